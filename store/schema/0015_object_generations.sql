@@ -1,0 +1,2 @@
+-- No changes yet.
+SELECT 1;
