@@ -1,8 +1,8 @@
 -- Partitions of compacted queues after ($1, $2), a queue's id and a partition's
 -- number, at most $3 of them, and what there is to compact:
 -- clean_to: below it no message is superseded by another below it.
--- upto: where what may be compacted ends. The last segment is left alone, as
---   Kafka leaves the one it writes to, unless it is older than the largest lag; and so is
+-- upto: where what may be compacted ends. The last segment is left alone unless it is
+--   older than the largest lag. So are the newest segments (see compaction_spared_1), and
 --   what is younger than the smallest lag, or not wholly below the last stable offset.
 -- clean_bytes, dirty_bytes: what lies below clean_to, and from there to upto.
 -- clean_total: the running size of what was written below clean_to.
@@ -18,7 +18,7 @@ SELECT p.queue_id, p.number, p.id, now.at, p.dirty_ratio_min, p.tombstone_retent
        COALESCE(c.tombstones_due <= now.at, false)
   FROM (SELECT clock_timestamp() AS at OFFSET 0) now,
        (SELECT q.id AS queue_id, q.dirty_ratio_min, q.tombstone_retention_ms, q.compaction_lag_min_ms,
-               q.compaction_lag_max_ms, l.id, l.number, l.start_offset
+               q.compaction_lag_max_ms, q.configs, l.id, l.number, l.start_offset
           FROM (SELECT x.* FROM queues x WHERE x.cleanup_compact AND x.id >= $1) q
          CROSS JOIN LATERAL (SELECT x.id, x.number, x.start_offset FROM log_partitions x
                               WHERE x.queue_id = q.id AND (q.id > $1 OR x.number > $2)
@@ -33,6 +33,7 @@ SELECT p.queue_id, p.number, p.id, now.at, p.dirty_ratio_min, p.tombstone_retent
   LEFT JOIN LATERAL (SELECT x.* FROM log_compactions x WHERE x.partition_id = p.id LIMIT 1) c ON true
  CROSS JOIN LATERAL (
         SELECT LEAST(CASE WHEN n.age_ms > p.compaction_lag_max_ms THEN n.end_offset + 1 ELSE n.base_offset END,
+                     compaction_spared_1(p.id, GREATEST(c.clean_to, p.start_offset), now.at, p.configs, p.compaction_lag_max_ms),
                      (SELECT x.base_offset FROM log_segments x
                        WHERE x.partition_id = p.id AND x.end_offset >= (
                                  SELECT t.open_from FROM log_txns t WHERE t.partition_id = p.id ORDER BY t.end_offset DESC LIMIT 1)

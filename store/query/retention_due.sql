@@ -9,6 +9,7 @@
 -- $4: the least age of the sidecar in seconds. Index: log_segments_pkey, log_txns_pkey, cursors_pkey.
 -- By consumption, the segments go that all retention_groups have completed; one
 -- that has no position keeps all.
+-- Time, size and consumption apply only if cleanup.policy includes delete.
 -- Only segments wholly below the last stable offset go.
 SELECT p.id, CASE WHEN GREATEST(s.next_start, b.next_start, d.next_start) IS NOT NULL THEN (
            SELECT g.end_offset + 1 FROM log_segments g
@@ -27,13 +28,8 @@ SELECT p.id, CASE WHEN GREATEST(s.next_start, b.next_start, d.next_start) IS NOT
   LEFT JOIN LATERAL (SELECT x.end_offset, x.created_at FROM log_segments x WHERE x.partition_id = p.id
                       ORDER BY x.end_offset LIMIT 1) f ON q.id IS NOT NULL
   LEFT JOIN LATERAL (
-        SELECT max(x.end_offset) + 1 AS next_start
-          FROM (SELECT g.end_offset, g.created_at FROM log_segments g
-                 WHERE g.partition_id = p.id
-                   AND (f.end_offset < p.start_offset OR f.created_at < q.expired)
-                 ORDER BY g.end_offset LIMIT $3) x
-         WHERE x.end_offset < p.start_offset -- left by a round that was cut off
-            OR x.created_at < q.expired
+        SELECT CASE WHEN f.end_offset < p.start_offset -- left by a round that was cut off
+                      OR f.created_at < q.expired THEN expired_to_1(p.id, p.start_offset, q.expired, $3) END AS next_start
        ) s ON q.id IS NOT NULL
   LEFT JOIN LATERAL (
         -- In the list, not in ON: what is joined is computed first and filtered then.
@@ -50,7 +46,7 @@ SELECT p.id, CASE WHEN GREATEST(s.next_start, b.next_start, d.next_start) IS NOT
          CROSS JOIN LATERAL (SELECT g.end_offset FROM log_segments g
                               WHERE g.partition_id = p.id AND g.end_offset < m.position
                               ORDER BY g.end_offset DESC LIMIT 1) x
-       ) d ON q.retention_groups <> '{}' AND NOT q.retention_disabled
+       ) d ON q.retention_groups <> '{}' AND q.cleanup_delete AND NOT q.retention_disabled
   LEFT JOIN LATERAL (
         SELECT count(*) = 2 AND min(x.created_at) < clock_timestamp()
                - make_interval(secs => GREATEST(q.dedup_window_seconds, q.completed_retention_seconds, $4)) AS old

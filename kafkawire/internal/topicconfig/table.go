@@ -172,20 +172,22 @@ var table = []Config{
 	},
 	{
 		Name: "retention.ms", Type: kmsg.ConfigTypeLong, Default: "604800000", brokerName: "log.retention.ms", brokerUnset: true, min: -1, max: math.MaxInt64,
-		Doc: "Records older than this are deleted. -1 means no limit, and is the default of queues created over HTTP.",
+		Doc: "Records are deleted this long after their timestamp or storage time, whichever is later. -1 means no limit, and is the default of queues created over HTTP.",
 		set: func(p *queen.OptionsPatch, v string) { p.RetentionMs = number[int64](v) },
 		get: func(o *queen.QueueOptions) string { return strconv.FormatInt(o.RetentionMs, 10) },
 	},
-	{Name: "segment.bytes", Type: kmsg.ConfigTypeInt, Default: "1073741824", brokerName: "log.segment.bytes", min: 14, max: math.MaxInt32, Doc: logFilesDoc},
+	{Name: "segment.bytes", Type: kmsg.ConfigTypeInt, Default: "1073741824", brokerName: "log.segment.bytes", min: 14, max: math.MaxInt32, Doc: segmentBytesDoc},
 	{Name: "segment.index.bytes", Type: kmsg.ConfigTypeInt, Default: "10485760", brokerName: "log.index.size.max.bytes", min: 4, max: math.MaxInt32, Doc: logFilesDoc},
 	{Name: "segment.jitter.ms", Type: kmsg.ConfigTypeLong, Default: "0", brokerName: "log.roll.jitter.ms", brokerUnset: true, max: math.MaxInt64, Doc: logFilesDoc},
-	{Name: "segment.ms", Type: kmsg.ConfigTypeLong, Default: "604800000", brokerName: "log.roll.ms", brokerUnset: true, min: 1, max: math.MaxInt64, Doc: logFilesDoc},
+	{Name: "segment.ms", Type: kmsg.ConfigTypeLong, Default: "604800000", brokerName: "log.roll.ms", brokerUnset: true, min: 1, max: math.MaxInt64, Doc: segmentMsDoc},
 	{Name: "unclean.leader.election.enable", Type: kmsg.ConfigTypeBoolean, Default: "false", brokerName: "unclean.leader.election.enable", Doc: replicationDoc},
 }
 
 const (
 	levelDoc          = "The compression level, used when compression.type names this codec."
 	logFilesDoc       = "No effect: records are not stored in Kafka's log files."
+	segmentBytesDoc   = "Compaction spares this many of a partition's newest bytes, for the time given by segment.ms."
+	segmentMsDoc      = "Compaction spares the newest segment.bytes for the least of this time, max.compaction.lag.ms and an hour."
 	replicationDoc    = "No effect: replication is configured in PostgreSQL."
 	tieredStorageDoc  = "No effect: use queen.storage and local.retention.ms."
 	localRetentionDoc = "The age at which records of tiered and direct topics move to the object store. -2 uses --local-retention, and -1 means never."

@@ -11,6 +11,7 @@ func CompactedTopic(t *testing.T, e *Broker, name string, change ...func(*queen.
 	t.Helper()
 	o := queen.TopicOptions()
 	o.CleanupDelete, o.CleanupCompact, o.DirtyRatioMin = false, true, 0
+	o.Configs = map[string]string{"segment.bytes": "14"} // spares only the last segment
 	for _, f := range change {
 		f(&o)
 	}

@@ -20,7 +20,7 @@ func TestRetentionStopsAtAnOpenTransaction(t *testing.T) {
 	p := q.producer("p", true)
 	p.send(0, "old").end(abort)
 	wantErr(t, q.append(q.plain("before"), p.item(0, "open")), nil)
-	q.exec(`UPDATE log_segments SET created_at = '2020-01-01'; UPDATE log_txns SET created_at = '2020-01-01'; UPDATE producers SET updated_at = '2020-01-01'`)
+	q.exec(`UPDATE log_segments SET created_at = '2020-01-01', max_timestamp = 0; UPDATE log_txns SET created_at = '2020-01-01'; UPDATE producers SET updated_at = '2020-01-01'`)
 	wantErr(t, q.e.Retention.RetainOnce(t.Context()), nil)
 	equal(t, "segments and aborts", []int{q.count("log_segments"), q.count("log_aborts")}, "[1 0]")
 	producers, err := q.e.Producers(t.Context(), q.at(0))
@@ -58,7 +58,10 @@ func TestDeleteRecordsKeepsAbortedRecordsHidden(t *testing.T) {
 
 func TestCompactionRespectsTransactions(t *testing.T) {
 	t.Parallel()
-	q := newTopic(t, open(t), func(o *queen.QueueOptions) { o.CleanupCompact, o.DirtyRatioMin, o.TombstoneRetentionMs = true, 0, 0 })
+	q := newTopic(t, open(t), func(o *queen.QueueOptions) {
+		o.CleanupCompact, o.DirtyRatioMin, o.TombstoneRetentionMs = true, 0, 0
+		o.Configs = map[string]string{"segment.bytes": "14"}
+	})
 	p := q.producer("p", true)
 	offsets := func() string {
 		enginetest.CompactNow(t, q.e)

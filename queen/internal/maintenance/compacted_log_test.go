@@ -27,7 +27,7 @@ func TestDuplicateOfACompactedMessageHasNoID(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.New(t), enginetest.ManualMaintenance)
 	yes, ratio := true, 0.0
-	if _, err := e.Configure(t.Context(), "q", queen.OptionsPatch{CleanupCompact: &yes, DirtyRatioMin: &ratio}); err != nil {
+	if _, err := e.Configure(t.Context(), "q", queen.OptionsPatch{CleanupCompact: &yes, DirtyRatioMin: &ratio, Configs: map[string]*string{"segment.bytes": new("14")}}); err != nil {
 		t.Fatal(err)
 	}
 	push := func(id, key string) queen.Pushed {

@@ -114,7 +114,7 @@ func TestCompactionLeavesRecordsWithoutKey(t *testing.T) {
 	noKey, _ := segment.AppendNative(nil, []*queen.Message{{Value: []byte("1")}, {Value: []byte("2")}}, time.Now(), 1<<20)
 	enginetest.AppendBatch(t, e, enginetest.At("t", 0), noKey)
 	yes, no, ratio := true, false, 0.0
-	if _, err := e.Configure(t.Context(), "t", queen.OptionsPatch{Merge: true, CleanupCompact: &yes, CleanupDelete: &no, DirtyRatioMin: &ratio}); err != nil {
+	if _, err := e.Configure(t.Context(), "t", queen.OptionsPatch{Merge: true, CleanupCompact: &yes, CleanupDelete: &no, DirtyRatioMin: &ratio, Configs: map[string]*string{"segment.bytes": new("14")}}); err != nil {
 		t.Fatal(err)
 	}
 	enginetest.AppendPairs(t, e, "t", enginetest.KeyValue("a", "1"), enginetest.KeyValue("a", "2"))

@@ -147,7 +147,7 @@ func uncommittedRejects(q topic) {
 }
 
 func compaction(q topic) {
-	q.configure("cleanup_compact = true, dirty_ratio_min = 0")
+	q.configure(`cleanup_compact = true, dirty_ratio_min = 0, configs = '{"segment.bytes": "14"}'`)
 	for _, keys := range []string{"abcd", "e", "be", "z"} {
 		var pairs []enginetest.Pair
 		for _, key := range keys {
