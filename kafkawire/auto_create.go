@@ -31,7 +31,7 @@ func (s *Server) createDefaultTopic(ctx context.Context, name string) (queen.Que
 		return queen.Queue{}, err
 	}
 	q, err := s.engine.CreateQueue(ctx, queen.NewQueue{
-		Name: name, Partitions: s.cfg.DefaultPartitions, Options: queen.TopicOptions(),
+		Name: name, Partitions: s.cfg.DefaultPartitions, Options: queen.TopicOptions(), AutoCreated: true,
 	})
 	if errors.Is(err, queen.ErrQueueExists) { // another broker created it first
 		var found []queen.QueueAnswer

@@ -22,7 +22,7 @@ func (db *DB) Append(ctx context.Context, segs []Segment, wait bool) ([]SegmentR
 	}
 	defer conn.Release()
 	epoch := incarnationOf(conn.Conn()).Epoch
-	args := append(appendArgs(segs, epoch, wait, thePlaceOfData{}), follows(segs), transactionalIDs(segs))
+	args := append(appendArgs(segs, epoch, wait, thePlaceOfData{}), follows(segs), transactionalIDs(segs), partitionCounts(segs))
 	rows, err := queryWithData(ctx, conn.Conn(), "append", appendSQL, args, dataOf(segs))
 	if err != nil {
 		return nil, db.writeError("append", conn.Conn(), err)

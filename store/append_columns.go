@@ -47,7 +47,16 @@ func transactionalIDs(segs []Segment) [][]byte {
 	return ids
 }
 
-// appendArgs turns segments into the arguments of append_2 but its last two, with data, their data,
+// partitionCounts lists the PartitionCount of each segment.
+func partitionCounts(segs []Segment) []int32 {
+	counts := make([]int32, len(segs))
+	for i := range segs {
+		counts[i] = segs[i].PartitionCount
+	}
+	return counts
+}
+
+// appendArgs turns segments into the arguments of append_3 but its last three, with data, their data,
 // in its place. What was learned in another incarnation than epoch does not go along.
 func appendArgs(segs []Segment, epoch int32, wait bool, data any) []any {
 	c := newAppendColumns(segs)
@@ -62,7 +71,7 @@ func appendArgs(segs []Segment, epoch int32, wait bool, data any) []any {
 	}
 }
 
-// appendColumns are the arrays of append_2, whose file says what each holds.
+// appendColumns are the arrays of append_3, whose file says what each holds.
 type appendColumns struct {
 	hasTTLs bool  // one segment has; then all of them need as many as they have hashes
 	asOf    int64 // the latest of the segments'

@@ -53,7 +53,7 @@ func TestAppendConcurrentIDsAreStoredOnce(t *testing.T) {
 func TestAppendRaceCatchesAProbeInTheLockingStatement(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)
-	l.mutate("append_2", [][2]string{
+	l.mutate("append_3", [][2]string{
 		{"ORDER BY p.id FOR NO KEY UPDATE);", "ORDER BY p.id);"},
 		{"FROM append_duplicates_1(v_pid, v_from,", "FROM (SELECT p.id FROM log_partitions p WHERE p.id = v_pid FOR NO KEY UPDATE) held CROSS JOIN LATERAL append_duplicates_1(held.id, v_from,"},
 		{"IF v_spans OR v_probe THEN", "IF true THEN"},

@@ -9,7 +9,7 @@ import (
 )
 
 // Arrays are written and read in PostgreSQL's binary form in one pass: hashes come by
-// the thousand, a call of append_2 has two dozen arrays of numbers, and pgx's generic
+// the thousand, a call of append_3 has two dozen arrays of numbers, and pgx's generic
 // encoder makes a plan for each element.
 //
 // The form: dimensions, flags, element type, length, lower bound, then each element

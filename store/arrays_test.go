@@ -10,7 +10,7 @@ import (
 )
 
 // What is written in one pass is what pgx writes. (Not of an empty array, which it
-// gives a dimension without elements; every call of append_2 has some of those.)
+// gives a dimension without elements; every call of append_3 has some of those.)
 func TestArraysAreEncodedAsPgxDoes(t *testing.T) {
 	t.Parallel()
 	ours, theirs := pgtype.NewMap(), pgtype.NewMap()

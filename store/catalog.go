@@ -20,6 +20,8 @@ var (
 	queueChangedSQL string
 	//go:embed query/queue_create.sql
 	queueCreateSQL string
+	//go:embed query/queue_first_id.sql
+	queueFirstIDSQL string
 	//go:embed query/queue_delete.sql
 	queueDeleteSQL string
 	//go:embed query/partition_ensure.sql
@@ -49,6 +51,9 @@ type QueueRow struct {
 	CreatedAt time.Time  `json:"created_at"`
 	Version   int64      `json:"version"`    // the catalog version of its last change
 	DeletedAt *time.Time `json:"deleted_at"` // only ChangedQueues and DeleteQueue return such rows
+
+	FormerCounts []int `json:"former_counts"` // the partition counts before each AddPartitions
+	AutoCreated  bool  `json:"auto_created"`  // as in NewQueue, until PrepareFirstID
 }
 
 // Deleted reports that only the queue's tombstone is left.
@@ -138,6 +143,7 @@ type NewQueue struct {
 	Fixed      bool
 	Partitions int // of a fixed queue; else 0
 	QueueOptions
+	AutoCreated bool // created by a lookup; see PrepareFirstID
 }
 
 // CreateQueue creates a queue with the partitions "0" … "n−1", or answers ErrExists. A
@@ -150,11 +156,18 @@ func (db *DB) CreateQueue(ctx context.Context, call uuid.UUID, q NewQueue) (Queu
 		q.RetentionGroups = []string{}
 	}
 	row, err := found(writeRows(ctx, db, db.admin, "create queue", pgx.RowTo[*QueueRow], queueCreateSQL,
-		call, q.Name, q.Fixed, q.Partitions, q.QueueOptions))
+		call, q.Name, q.Fixed, q.Partitions, q.QueueOptions, q.AutoCreated))
 	if errors.Is(err, ErrNotFound) {
 		return row, fmt.Errorf("create queue %q: %w", q.Name, ErrExists)
 	}
 	return row, optionsError(err)
+}
+
+// PrepareFirstID gives an auto-created topic a dedup window, unless it has been configured or
+// written to. Only the first call has an effect.
+func (db *DB) PrepareFirstID(ctx context.Context, queueID int64, windowSeconds int) error {
+	_, err := writeRows(ctx, db, db.admin, "set the default dedup window", pgx.RowTo[bool], queueFirstIDSQL, queueID, windowSeconds)
+	return err
 }
 
 // EnsurePartition finds a queue and its partition, and makes what is missing: a

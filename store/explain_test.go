@@ -192,7 +192,11 @@ func testPlans(t *testing.T, full bool) {
 		}},
 		{"outbox_publish", func() error {
 			_, args := store.AppendCall(nil, true)
-			return w.query("query/outbox_publish.sql", append(args[:39], []int64{1}, []int32{1}, []int32{1})...)
+			return w.query("query/outbox_publish.sql", append(args[:39], []int64{1}, []int32{1}, []int32{1}, []int32{})...)
+		}},
+		{"ids_stored", func() error {
+			one := []int32{1}
+			return w.query("query/ids_stored.sql", queue, 3600, p[:1], []int64{next - 5}, one, one, []uuid.UUID{{1}}, one, one, []int64{1}, []int64{1}, 0)
 		}},
 		{"timers_due", func() error { return w.query("query/timers_due.sql", 30_000, 32) }},
 		{"timer_list", func() error { return w.query("query/timer_list.sql", "q1", "k1", 5) }},
@@ -240,7 +244,7 @@ var (
 	scansIndex = regexp.MustCompile(`Index (Only )?Scan `)
 )
 
-// explainedAppend is a call that runs through every statement of append_2: it
+// explainedAppend is a call that runs through every statement of append_3: it
 // looks for its id base, knows a producer, probes hashes, minted ids and spans.
 func explainedAppend(partition, next int64) []store.Segment {
 	part := store.Part{Bytes: 4, Batches: 1, Span: 2, Records: 2, Producer: -1}

@@ -80,7 +80,7 @@ func (c Config) WithExtraLevels(n FeatureLevel) Config {
 
 // AppendCall returns the statement of Append and its arguments.
 func AppendCall(segs []Segment, wait bool) (sql string, args []any) {
-	return appendSQL, append(appendArgs(segs, 1, wait, join(dataOf(segs)).b), follows(segs), transactionalIDs(segs))
+	return appendSQL, append(appendArgs(segs, 1, wait, join(dataOf(segs)).b), follows(segs), transactionalIDs(segs), partitionCounts(segs))
 }
 
 // OutboxReadSQL is the statement of ReadOutbox.

@@ -40,6 +40,9 @@ type Segment struct {
 	// Withheld are ids of messages that are not sent because they seem to be
 	// stored: the segment is written only if every one of them is.
 	Withheld [][16]byte
+	// PartitionCount, unless 0, is the number of partitions that the queue must have for the
+	// segment to be written. Duplicates are reported in any case.
+	PartitionCount int32
 }
 
 // Part is a piece of a Segment with a verdict of its own: one Kafka batch, or
@@ -90,12 +93,12 @@ type Suspect struct {
 // SegmentStatus says what Append did with a Segment.
 type SegmentStatus int16
 
-// The statuses of a segment; see schema/functions/append_2.sql.
+// The statuses of a segment; see schema/functions/append_3.sql.
 const (
 	SegmentStored        SegmentStatus = 0
 	SegmentAlready       SegmentStatus = 1 // by an earlier attempt of this call
 	SegmentDuplicates    SegmentStatus = 2 // nothing written; Dups names them
-	SegmentWindowChanged SegmentStatus = 3 // nothing written: window or source are not those assumed; WindowSeconds is the stored one
+	SegmentWindowChanged SegmentStatus = 3 // nothing written: window, source or partition count are not those assumed; WindowSeconds is the stored one
 	SegmentGone          SegmentStatus = 4 // the queue was deleted
 	SegmentBusy          SegmentStatus = 5 // the row is locked (only with Wait false)
 	SegmentEmpty         SegmentStatus = 6 // every part was left out
@@ -104,7 +107,7 @@ const (
 // PartVerdict says what became of a Part of a segment that was not refused as a whole.
 type PartVerdict int16
 
-// The verdicts of a part; see schema/functions/append_2.sql.
+// The verdicts of a part; see schema/functions/append_3.sql.
 const (
 	PartStored     PartVerdict = 0
 	PartResend     PartVerdict = 1 // stored before; its offset is the original's

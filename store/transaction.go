@@ -25,6 +25,8 @@ type Transaction struct {
 	Timers []TimerOp
 	// Acks in ascending (partition, group), neither pair twice.
 	Acks []CursorAck
+	// Base, if set, is the offset that the first segment must get.
+	Base *int64
 }
 
 // NewPartition is a partition that is made for a segment, and its queue where
@@ -39,7 +41,7 @@ type NewPartition struct {
 type TransactionStatus string
 
 // The statuses of a transaction: all but the first have written nothing. See
-// schema/functions/transaction_2.sql.
+// schema/functions/transaction_3.sql.
 const (
 	TransactionCommitted TransactionStatus = "committed"
 	TransactionDuplicate TransactionStatus = "duplicate" // Dups names the ids that are stored already
@@ -48,6 +50,7 @@ const (
 	TransactionWindow    TransactionStatus = "window"    // Segments[At] assumed another window
 	TransactionGone      TransactionStatus = "gone"      // the queue of Segments[At] is deleted
 	TransactionStale     TransactionStatus = "stale"     // a partition to be made is there, or its queue is fixed
+	TransactionMoved     TransactionStatus = "moved"     // the first segment would not start at Base
 )
 
 // Transacted is what became of a Transaction.
@@ -137,10 +140,10 @@ func transactionArgs(call uuid.UUID, repeat bool, tx *Transaction, epoch int32) 
 	}
 	segments := appendArgs(tx.Segments, epoch, true, join(dataOf(tx.Segments)).b)
 	args := []any{call, repeat, texts[0], texts[1], texts[2], AckedMax, texts[3], segments[0], partitions}
-	return append(args, segments[3:]...), nil
+	return append(append(args, segments[3:]...), partitionCounts(tx.Segments), tx.Base), nil
 }
 
-// transactedJSON is the answer of transaction_2.
+// transactedJSON is the answer of transaction_3.
 type transactedJSON struct {
 	Status  TransactionStatus
 	At      []int

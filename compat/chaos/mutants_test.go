@@ -19,7 +19,7 @@ import (
 type change struct{ file, old, new string }
 
 const (
-	appendSQL = "store/schema/functions/append_2.sql"
+	appendSQL = "store/schema/functions/append_3.sql"
 	// underFaults is the run of this package, with the seed of the short lane.
 	underFaults = "TestNothingIsLostOrDoubledUnderFaults"
 )

@@ -10,7 +10,7 @@ import (
 	"queenmq/store"
 )
 
-// Clock is the clock that append_2 judges windows by, in the hands of a test. All other
+// Clock is the clock that append_3 judges windows by, in the hands of a test. All other
 // functions keep the server's.
 type Clock struct {
 	t    testing.TB
@@ -28,7 +28,7 @@ func NewClock(t testing.TB, db *store.DB) *Clock {
 	        'SELECT COALESCE(stopped, pg_catalog.clock_timestamp() + ahead) FROM the_clock'`)
 	c.exec(`DO $$ BEGIN EXECUTE (
 	          SELECT format('ALTER FUNCTION %s SET search_path = %I, pg_catalog, pg_temp', p.oid::regprocedure, current_schema())
-	            FROM pg_proc p WHERE p.pronamespace = current_schema()::regnamespace AND p.proname = 'append_2'); END $$`)
+	            FROM pg_proc p WHERE p.pronamespace = current_schema()::regnamespace AND p.proname = 'append_3'); END $$`)
 	return c
 }
 

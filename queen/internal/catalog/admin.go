@@ -90,7 +90,7 @@ func (adm *Admin) CreateQueue(ctx context.Context, n model.NewQueue) (model.Queu
 	var row store.QueueRow
 	err := adm.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
 		row, err = adm.db.CreateQueue(ctx, call, store.NewQueue{
-			Name: n.Name, Partitions: n.Partitions, Fixed: true,
+			Name: n.Name, Partitions: n.Partitions, Fixed: true, AutoCreated: n.AutoCreated,
 			QueueOptions: optionsRow(n.Options),
 		})
 		return err

@@ -170,6 +170,9 @@ func (c *Catalog) load(ctx context.Context, row store.QueueRow, parts ...store.P
 			return nil, err
 		}
 	}
+	if row.Version == q.version {
+		q.Routing.Store(routingOf(&row))
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if old := c.byName[d.Name]; old != nil && old != q {
@@ -222,7 +225,13 @@ func (c *Catalog) Reload(ctx context.Context, q *Queue) error {
 		c.removeLocked(q.Topic)
 		return model.UnknownQueueError(model.QueueRef{Name: q.Name()})
 	}
-	_, err = c.load(ctx, rows[0])
+	cached, err := c.load(ctx, rows[0])
+	if err == nil && cached != q { // q was evicted, but writes in flight still refer to it
+		q.Desc.Store(cached.Desc.Load())
+		if err = c.loadNewPartitions(ctx, q); err == nil {
+			q.Routing.Store(cached.Routing.Load())
+		}
+	}
 	return err
 }
 

@@ -19,6 +19,7 @@ type Queue struct {
 	Desc       atomic.Pointer[model.Queue] // replaced, never modified in place
 	Deleted    atomic.Bool                 // tells requests that resolved the queue earlier
 	RoundRobin atomic.Uint32               // counter for choosing the next partition
+	Routing    atomic.Pointer[Routing]     // replaced after the partitions that it counts are cached
 
 	version int64 // catalog version of Desc; guarded by Catalog.loading
 	counted int   // share of Catalog.partitions; guarded by Catalog.mu

@@ -67,7 +67,17 @@ func (t *transaction) refreshMetadata(ctx context.Context, targets []*txTarget, 
 	}
 	switch got.Status {
 	case store.TransactionWindow:
-		return nil, reload(targets[got.At].p.Queue)
+		// SQL names only the first stale queue, and the attempts are limited.
+		done := map[*catalog.Queue]bool{}
+		for _, target := range targets[got.At:] {
+			if q := target.p.Queue; !done[q] {
+				done[q] = true
+				if err := reload(q); err != nil {
+					return nil, err
+				}
+			}
+		}
+		return nil, nil
 	case store.TransactionGone:
 		target := targets[got.At]
 		if t.gone {
@@ -111,15 +121,15 @@ func (t *transaction) reportStored(ctx context.Context, targets []*txTarget, sto
 func (t *transaction) duplicates(targets []*txTarget, out []model.Pushed, dups []store.SegmentDup) *Transacted {
 	first := len(out)
 	indexOf := make(map[*model.Message]int, len(t.msgs))
-	for i, m := range t.msgs {
-		indexOf[m] = i
+	for i := range t.routes {
+		indexOf[t.routes[i].Message()] = i
 	}
 	for _, d := range dups {
 		m := targets[d.Segment].staged.Duplicate(int(d.Index), segment.IDBase{Hi: d.IDHi, Lo: d.IDLo}, d.Offset)
 		first = min(first, indexOf[m])
 	}
 	t.svc.writer.CountDuplicates(writer.LayerStore, len(dups))
-	m := t.msgs[first]
+	m := t.routes[first].Message()
 	v := t.rollback(RollbackDuplicate, t.msgAt[first], fmt.Errorf("transactionId %q is already stored in queue %q, partition %q, at offset %d",
 		m.ID, m.Queue, out[first].Partition, out[first].Offset))
 	v.Pushed = out

@@ -3,7 +3,6 @@ package httptxn
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,15 +10,13 @@ import (
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/writer"
-	"queenmq/store"
 )
 
 // txTarget is a partition that is pushed to.
 type txTarget struct {
 	p      *catalog.Partition
-	fresh  bool // the SQL call must create p
+	fresh  bool // the SQL call must create p, so that a rollback creates nothing
 	queue  string
 	first  int // index of its first message
 	staged *writer.Staged
@@ -31,14 +28,16 @@ func (t *transaction) targets(ctx context.Context, out []model.Pushed) (targets 
 	byName := map[[2]string]*txTarget{}
 	leader = make([]int, len(t.msgs))
 	var firsts dedup.Firsts
-	for i, m := range t.msgs {
-		p, fresh, err := t.svc.findTarget(ctx, m)
-		if err != nil {
+	t.routes = t.svc.writer.Route(ctx, t.msgs, t.mode)
+	for i := range t.routes {
+		r := &t.routes[i]
+		if err := r.Err; err != nil {
 			if v := t.refuse(t.msgAt[i], err); v != nil {
 				return nil, nil, v, nil
 			}
 			return nil, nil, nil, err
 		}
+		m, p := r.Message(), r.Partition
 		leader[i] = i
 		out[i] = model.Pushed{Status: model.Failed, TransactionID: m.ID, Partition: p.Name, Offset: -1}
 		var hash dedup.Hash
@@ -52,11 +51,11 @@ func (t *transaction) targets(ctx context.Context, out []model.Pushed) (targets 
 		key := [2]string{m.Queue, p.Name}
 		target := byName[key]
 		if target == nil {
-			target = &txTarget{p: p, fresh: fresh, queue: m.Queue, first: i, staged: t.svc.writer.Stage(p)}
+			target = &txTarget{p: p, fresh: p.ID == 0, queue: m.Queue, first: i, staged: t.svc.writer.Stage(p)}
 			byName[key] = target
 			targets = append(targets, target)
 		}
-		target.staged.Add(m, &out[i])
+		target.staged.Add(r, &out[i])
 	}
 	if len(targets) > TransactionPartitionsMax {
 		return nil, nil, t.rollback(RollbackBadRequest, -1, fmt.Errorf("%w: messages for %d partitions, a transaction has at most %d",
@@ -75,31 +74,4 @@ func boolInt(b bool) int {
 		return 1
 	}
 	return 0
-}
-
-// findTarget returns the partition of a message. If fresh is true, p is a placeholder: the
-// SQL call creates the partition and its queue, so a rollback creates neither.
-func (svc *Service) findTarget(ctx context.Context, m *model.Message) (p *catalog.Partition, fresh bool, err error) {
-	if err := model.ValidateMessage(m); err != nil {
-		return nil, false, err
-	}
-	q, err := svc.catalog.QueueUnchecked(ctx, model.QueueRef{Name: m.Queue})
-	switch {
-	case errors.Is(err, model.ErrUnknownQueue):
-		q = &catalog.Queue{}
-		q.Desc.Store(&model.Queue{Name: m.Queue, Options: model.DefaultOptions()})
-	case err != nil:
-		return nil, false, err
-	case q.Describe().Fixed:
-		if p, err = svc.writer.ChoosePartition(ctx, m); err != nil {
-			return nil, false, err
-		}
-		return p, false, writer.Fits(m, record.NativeSize(m), p)
-	}
-	name := cmp.Or(m.Partition, model.DefaultPartition)
-	if p = q.PartitionByName(name); p == nil {
-		p, fresh = &catalog.Partition{Name: name, Queue: q}, true
-		p.Observe(svc.db.Incarnation().Epoch, 0, 0, store.TxnMarks{})
-	}
-	return p, fresh, writer.Fits(m, record.NativeSize(m), p)
 }

@@ -11,6 +11,7 @@ import (
 	"queenmq/queen/internal/kv"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/timer"
+	"queenmq/queen/internal/writer"
 	"queenmq/store"
 )
 
@@ -72,7 +73,7 @@ type Transacted struct {
 // Transact runs tx in one SQL call. A rollback is a result, not an error. An error is one
 // of queen.Errors and means that nothing was done or that the outcome is unknown.
 func (svc *Service) Transact(ctx context.Context, tx Transaction) (Transacted, error) {
-	t := &transaction{svc: svc, id: uuid.Must(uuid.NewV7())}
+	t := &transaction{svc: svc, id: uuid.Must(uuid.NewV7()), mode: writer.RouteDeferred}
 	if out := t.validate(tx); out != nil {
 		return *out, nil
 	}
@@ -103,8 +104,10 @@ type transaction struct {
 	id       uuid.UUID // the same for all attempts, so that SQL recognizes a retry
 	again    bool      // an earlier attempt may still be running
 	gone     bool      // a queue was found deleted
-	msgs     []*model.Message
-	msgAt    []int // element index of each message; see Transacted.Failed
+	msgs     []model.Message
+	mode     writer.RouteMode
+	routes   []writer.Route // of msgs, in the current attempt
+	msgAt    []int          // element index of each message; see Transacted.Failed
 	acks     []delivery.Ack
 	ackAt    []int // element index of each ack
 	kvAt     int   // element index of the first key-value operation

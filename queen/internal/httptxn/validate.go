@@ -24,7 +24,7 @@ func (t *transaction) validate(tx Transaction) *Transacted {
 		}
 		for k := range o.Push {
 			m := &o.Push[k]
-			t.msgs, t.msgAt = append(t.msgs, m), append(t.msgAt, at)
+			t.msgs, t.msgAt = append(t.msgs, *m), append(t.msgAt, at)
 			size += record.NativeSize(m)
 			at++
 		}

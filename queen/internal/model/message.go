@@ -47,6 +47,9 @@ type Pushed struct {
 	Partition     string // the partition it was routed to
 	Offset        int64  // −1 with Failed
 	Err           error  // with Failed: one of Errors
+	// Unchecked is set if the message has an id but was stored without a search for it, because
+	// the queue has no dedup window.
+	Unchecked bool
 }
 
 // IDBytesMax limits a client's id (transactionId).

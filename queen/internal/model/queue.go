@@ -55,6 +55,9 @@ type NewQueue struct {
 	Partitions int  // at least 1
 	Validate   bool // check only, create nothing
 	Options    QueueOptions
+	// AutoCreated marks a topic that a lookup created. It gets the default dedup window if it is
+	// not configured and its first write is a push with an id.
+	AutoCreated bool
 }
 
 // Partition describes a partition and its watermarks.

@@ -27,8 +27,8 @@ type share struct {
 	queue     string
 	partition *catalog.Partition
 	rows      []int64
-	messages  []*model.Message // one per row
-	err       error            // why the rows cannot be published now
+	messages  []*writer.Route // one per row
+	err       error           // why the rows cannot be published now
 }
 
 // publish appends a batch, and returns an error for each queue that has rows left. With
@@ -123,7 +123,7 @@ func (svc *Service) send(ctx context.Context, epoch store.OutboxEpoch, bundle []
 		case store.SegmentGone:
 			staged[i].PartitionDeleted()
 			s.err = errQueueChanged
-		default: // the dedup window changed
+		default: // the routes are stale
 			s.err = cmp.Or(svc.cfg.Catalog.Reload(ctx, s.partition.Queue), errQueueChanged)
 		}
 	}

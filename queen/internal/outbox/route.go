@@ -12,7 +12,6 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/writer"
 	"queenmq/store"
 )
@@ -60,9 +59,10 @@ func (svc *Service) assign(ctx context.Context, rows []store.OutboxRow) (routing
 		msgs[i] = toMessage(&rows[i])
 	}
 	r := routing{shares: map[int64]*share{}}
+	routes := svc.cfg.Writer.Route(ctx, msgs, writer.RouteCreate)
 	var previous *catalog.Partition
 	for i, row := range rows {
-		p, err := svc.target(ctx, row.ID, &msgs[i], msgs[i+1:])
+		p, err := target(row.ID, &routes[i])
 		switch {
 		case isRejection(err):
 			r.rejected, r.reasons = append(r.rejected, row.ID), append(r.reasons, err.Error())
@@ -75,22 +75,21 @@ func (svc *Service) assign(ctx context.Context, rows []store.OutboxRow) (routing
 			r.shares[p.ID] = &share{queue: row.Queue, partition: p}
 		}
 		s := r.shares[p.ID]
-		s.rows, s.messages, previous = append(s.rows, row.ID), append(s.messages, &msgs[i]), p
+		s.rows, s.messages, previous = append(s.rows, row.ID), append(s.messages, &routes[i]), p
 	}
 	return r, nil
 }
 
 // target returns the partition of a row's message, if the queue accepts the message.
-func (svc *Service) target(ctx context.Context, row int64, m *model.Message, after []model.Message) (*catalog.Partition, error) {
-	p, err := svc.cfg.Writer.PushTarget(ctx, m, after)
-	if err != nil {
-		return nil, err
+func target(row int64, r *writer.Route) (*catalog.Partition, error) {
+	if r.Err != nil {
+		return nil, r.Err
 	}
-	if q := p.Queue; m.Partition == "" && m.Key == nil && m.ID == nil && q.Describe().Fixed {
+	if m, q := r.Message(), r.Partition.Queue; m.Partition == "" && m.Key == nil && m.ID == nil && q.Describe().Fixed {
 		// With round-robin, a retried row could land behind later rows in another partition.
-		p = q.Partition(int32(xxh3.HashString(strconv.FormatInt(row, 10)) % uint64(q.PartitionCount())))
+		r.Partition = q.Partition(int32(xxh3.HashString(strconv.FormatInt(row, 10)) % uint64(q.PartitionCount())))
 	}
-	return p, writer.Fits(m, record.NativeSize(m), p)
+	return r.Partition, nil
 }
 
 // isRejection reports whether err would recur until the queue is reconfigured.

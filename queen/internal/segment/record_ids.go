@@ -2,6 +2,7 @@ package segment
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -45,16 +46,14 @@ func ReadRecordIDs(b []byte, info record.BatchInfo, source string, decompressedM
 		}
 		ttl, ok := r.Header(HeaderTTL)
 		if ok {
-			ms, err := strconv.ParseUint(string(ttl), 10, 63)
-			if err != nil || ms < 1 {
-				return fmt.Errorf("record %d: header %s is %q, must be milliseconds as a decimal number above 0: %w",
-					r.OffsetDelta, HeaderTTL, ttl, model.ErrInvalidRecord)
+			ms, err := parseTTL(ttl)
+			if err != nil {
+				return fmt.Errorf("record %d: %w", r.OffsetDelta, err)
 			}
 			if ids.TTLs == nil {
 				ids.TTLs = make([]int64, info.Span)
 			}
-			// No window is longer, and a larger value could overflow a PostgreSQL interval.
-			ids.TTLs[r.OffsetDelta] = int64(min(ms, 1000*model.DedupWindowSecondsMax))
+			ids.TTLs[r.OffsetDelta] = ms
 		}
 		if id == nil {
 			return nil
@@ -66,4 +65,38 @@ func ReadRecordIDs(b []byte, info record.BatchInfo, source string, decompressedM
 		return nil
 	})
 	return ids, err
+}
+
+// ReadMessageID is ReadRecordIDs for a native message without an id of its own. id is nil if
+// the message lacks the key or header, and ttl is 0 for the queue's window.
+func ReadMessageID(m *model.Message, source string) (id []byte, ttl int64, err error) {
+	header := func(name string) ([]byte, bool) {
+		if i := slices.IndexFunc(m.Headers, func(h model.Header) bool { return h.Key == name }); i >= 0 {
+			return m.Headers[i].Value, true
+		}
+		return nil, false
+	}
+	id = m.Key
+	if name, ok := strings.CutPrefix(source, model.DedupSourceHeader); ok {
+		id, _ = header(name)
+	}
+	switch {
+	case len(id) == 0:
+		id = nil
+	case len(id) > model.IDBytesMax:
+		return nil, 0, fmt.Errorf("%w: the id from the dedup source %q has %d bytes, at most %d are allowed", model.ErrInvalidRecord, source, len(id), model.IDBytesMax)
+	}
+	if text, ok := header(HeaderTTL); ok {
+		ttl, err = parseTTL(text)
+	}
+	return id, ttl, err
+}
+
+func parseTTL(text []byte) (int64, error) {
+	ms, err := strconv.ParseUint(string(text), 10, 63)
+	if err != nil || ms < 1 {
+		return 0, fmt.Errorf("header %s is %q, must be milliseconds as a decimal number above 0: %w", HeaderTTL, text, model.ErrInvalidRecord)
+	}
+	// No window is longer, and a larger value could overflow a PostgreSQL interval.
+	return int64(min(ms, 1000*model.DedupWindowSecondsMax)), nil
 }

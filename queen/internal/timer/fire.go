@@ -11,7 +11,6 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/internal/writer"
 	"queenmq/store"
@@ -154,24 +153,23 @@ func (svc *Service) fire(ctx context.Context, due []store.DueTimer) (fired int, 
 // firings stages each timer's message, by ascending partition id. It postpones timers
 // whose message the queue rejects.
 func (svc *Service) firings(ctx context.Context, due []store.DueTimer) (all []firing, err error) {
-	for _, t := range due {
-		m := &model.Message{Queue: t.Queue, ID: t.ID, Value: t.Payload}
+	msgs := make([]model.Message, len(due))
+	for i, t := range due {
+		msgs[i] = model.Message{Queue: t.Queue, ID: t.ID, Value: t.Payload}
 		if t.Partition != nil {
-			m.Partition = *t.Partition
+			msgs[i].Partition = *t.Partition
 		}
-		size := record.NativeSize(m)
-		p, err := svc.writer.PushTarget(ctx, m, nil)
-		if err == nil {
-			err = writer.Fits(m, size, p)
-		}
-		if err != nil {
+	}
+	routes := svc.writer.Route(ctx, msgs, writer.RouteCreate)
+	for i, t := range due {
+		if err := routes[i].Err; err != nil {
 			if err := svc.delayTimer(ctx, t, err); err != nil {
 				return nil, err
 			}
 			continue
 		}
-		x := firing{t, svc.writer.Stage(p)}
-		x.staged.Add(m, &model.Pushed{})
+		x := firing{t, svc.writer.Stage(routes[i].Partition)}
+		x.staged.Add(&routes[i], &model.Pushed{})
 		x.staged.SetIDBase(x.idBase())
 		all = append(all, x)
 	}
@@ -196,7 +194,7 @@ func (svc *Service) applyResult(ctx context.Context, x firing, r *store.SegmentR
 	case store.SegmentGone: // the next poll resolves the queue name again
 		x.staged.PartitionDeleted()
 		return false, nil
-	default: // the dedup window changed
+	default: // the route is stale
 		return false, svc.catalog.Reload(ctx, x.staged.Partition().Queue)
 	}
 }

@@ -40,6 +40,9 @@ func (l *layout) flushRun() {
 		if it.uid {
 			l.uids = append(l.uids, store.UID{Index: int32(len(l.hashes)), Hi: it.hi, Lo: it.lo})
 		}
+		if it.ttl > 0 {
+			l.ttls = append(append(l.ttls, make([]int64, len(l.hashes)-len(l.ttls))...), it.ttl)
+		}
 		l.hashes = append(l.hashes, it.hash)
 	}
 	before := len(f.data)

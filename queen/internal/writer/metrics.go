@@ -11,6 +11,7 @@ import (
 // metrics holds the writer's counters and histograms.
 type metrics struct {
 	stored        prometheus.Counter
+	unchecked     prometheus.Counter
 	storedBytes   *prometheus.CounterVec
 	verdicts      map[DedupLayer][2]prometheus.Counter // new, duplicate
 	probeOffsets  [dedup.Off + 1]prometheus.Observer
@@ -61,7 +62,10 @@ func (m *metrics) initDedup() []prometheus.Collector {
 	for mode := range dedup.Off + 1 {
 		m.probeOffsets[mode], m.probeSeconds[mode] = offsets.WithLabelValues(mode.String()), seconds.WithLabelValues(mode.String())
 	}
-	return []prometheus.Collector{verdicts, offsets, seconds}
+	m.unchecked = prometheus.NewCounter(prometheus.CounterOpts{
+		Name: "queen_dedup_unchecked_total", Help: "Pushed messages whose id was not checked, because their queue has no dedup window.",
+	})
+	return []prometheus.Collector{m.unchecked, verdicts, offsets, seconds}
 }
 
 // probed records the size and duration of a call's duplicate search.

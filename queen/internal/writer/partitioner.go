@@ -1,15 +1,9 @@
 package writer
 
 import (
-	"context"
 	"encoding/binary"
-	"errors"
-	"fmt"
-	"strconv"
 
 	"queenmq/dedup"
-	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/model"
 )
 
 // keyPartition is where Kafka's clients send a record with this key: murmur2
@@ -48,40 +42,10 @@ func murmur2(b []byte) uint32 {
 	return h ^ h>>15
 }
 
-// PushTarget validates the names and id of a message, then calls ChoosePartition.
-func (w *Writer) PushTarget(ctx context.Context, m *model.Message, after []model.Message) (*catalog.Partition, error) {
-	if err := model.ValidateMessage(m); err != nil {
-		return nil, err
+// hashedPartition chooses among n partitions by key as Kafka clients do, or else by id.
+func (it *pushItem) hashedPartition(n int) int32 {
+	if it.msg.Key != nil {
+		return int32(keyPartition(it.msg.Key, n))
 	}
-	return w.ChoosePartition(ctx, m, after...)
-}
-
-// ChoosePartition returns the partition that m names, creating it if needed together with
-// the missing partitions of the messages in after. If m names none, a queue with fixed
-// partitions chooses by key as Kafka clients do, then by id, then round-robin.
-func (w *Writer) ChoosePartition(ctx context.Context, m *model.Message, after ...model.Message) (*catalog.Partition, error) {
-	name := m.Partition
-	if name == "" {
-		q, err := w.catalog.QueueUnchecked(ctx, model.QueueRef{Name: m.Queue})
-		if err != nil && !errors.Is(err, model.ErrUnknownQueue) {
-			return nil, err
-		}
-		if err == nil && q.Describe().Fixed {
-			n := q.PartitionCount()
-			var i int
-			switch {
-			case n == 0:
-				return nil, fmt.Errorf("%w: %q has no partitions", model.ErrUnknownPartition, m.Queue)
-			case m.Key != nil:
-				i = keyPartition(m.Key, n)
-			case m.ID != nil:
-				i = idPartition(dedup.Of(m.ID), n)
-			default:
-				i = int(q.RoundRobin.Add(1) % uint32(n))
-			}
-			return w.catalog.EnsurePartition(ctx, m.Queue, strconv.Itoa(i))
-		}
-		name = model.DefaultPartition
-	}
-	return w.catalog.EnsurePartition(ctx, m.Queue, name, after...)
+	return int32(idPartition(it.hash, n))
 }

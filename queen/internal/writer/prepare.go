@@ -34,6 +34,7 @@ func (w *Writer) prepare(ctx context.Context, f *flush) bool {
 			return false
 		}
 		f.changed = false
+		f.returnStale()
 	}
 	options := f.p.Queue.Describe().Options
 	window := options.DedupWindowSeconds
@@ -74,6 +75,7 @@ func (w *Writer) prepare(ctx context.Context, f *flush) bool {
 	if kafka {
 		f.call.Source = options.DedupSource
 	}
+	f.assumeBasis(&options)
 	now := time.Now()
 	for i, e := range f.kafka {
 		f.call.Parts[i].Follows = e != nil && w.failedBatches.follows(e.producerKey(), &e.info, now)

@@ -2,6 +2,7 @@ package writer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -9,22 +10,7 @@ import (
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/record"
 )
-
-// Fits checks that the partition's queue accepts a message whose record.NativeSize is
-// size.
-func Fits(m *model.Message, size int, p *catalog.Partition) error {
-	o := &p.Queue.Desc.Load().Options
-	if o.CleanupCompact && m.Key == nil {
-		return fmt.Errorf("%w: queue %q is compacted and rejects a message without a key", model.ErrInvalidRecord, m.Queue)
-	}
-	if limit := o.MaxMessageBytes; size > limit {
-		return fmt.Errorf("%w: the message takes %d bytes as a record batch, queue %q allows %d (maxMessageBytes)",
-			model.ErrTooLarge, size, m.Queue, limit)
-	}
-	return nil
-}
 
 // pushCall tracks one call of Push. It is done when every item is settled.
 type pushCall struct {
@@ -58,9 +44,30 @@ type pushFollower struct{ at, leader int }
 // Push stores messages and returns one result per message, in order. Within a request the
 // first message with a given queue, partition and id wins, even without a dedup window.
 //
-// If ctx ends first, every result is ErrOutcomeUnknown. The write then continues, so the
+// If ctx ends first, the results are ErrOutcomeUnknown. The write may then continue, so the
 // caller must not modify msgs.
 func (w *Writer) Push(ctx context.Context, msgs []model.Message) []model.Pushed {
+	out := w.pushOnce(ctx, msgs)
+	for range routeAttempts - 1 {
+		var stale []model.Message
+		var at []int
+		for i := range out {
+			if errors.Is(out[i].Err, errStaleRoute) {
+				stale, at = append(stale, msgs[i]), append(at, i)
+			}
+		}
+		if stale == nil {
+			break
+		}
+		for i, result := range w.pushOnce(ctx, stale) {
+			out[at[i]] = result
+		}
+	}
+	return out
+}
+
+// pushOnce is Push with the cached state of the queues.
+func (w *Writer) pushOnce(ctx context.Context, msgs []model.Message) []model.Pushed {
 	out := make([]model.Pushed, len(msgs))
 	pu := &pushCall{done: make(chan struct{})}
 	pu.open.Store(1) // held until all items are enqueued
@@ -104,20 +111,15 @@ func (w *Writer) Push(ctx context.Context, msgs []model.Message) []model.Pushed 
 func (w *Writer) planPush(ctx context.Context, msgs []model.Message, out []model.Pushed, pu *pushCall) (plan pushPlan) {
 	firsts := requestFirsts.Get().(*dedup.Firsts)
 	byPartition := map[*catalog.Partition]*pushShare{}
-	made := make([]pushItem, len(msgs)) // one allocation for all
-	var s *pushShare                    // the previous message's share
-	var named *model.Message            // the message that resolved s, if it named its partition
-	for i := range msgs {
-		m := &msgs[i]
-		out[i] = model.Pushed{Status: model.Failed, TransactionID: m.ID, Partition: m.Partition, Offset: -1}
-		n := record.NativeSize(m)
-		if named == nil || named.Queue != m.Queue || named.Partition != m.Partition {
-			named = nil
-			p, err := w.PushTarget(ctx, m, msgs[i+1:])
-			if err != nil {
-				out[i].Err = err
-				continue
-			}
+	routes := w.Route(ctx, msgs, RouteCreate)
+	var s *pushShare // the previous message's share
+	for i := range routes {
+		r := &routes[i]
+		out[i] = model.Pushed{Status: model.Failed, TransactionID: msgs[i].ID, Partition: msgs[i].Partition, Offset: -1, Err: r.Err}
+		if r.Err != nil {
+			continue
+		}
+		if p := r.Partition; s == nil || s.p != p {
 			if s = byPartition[p]; s == nil {
 				s = &pushShare{p: p}
 				if len(plan.shares) == 0 { // most requests have one partition
@@ -126,26 +128,16 @@ func (w *Writer) planPush(ctx context.Context, msgs []model.Message, out []model
 				byPartition[p] = s
 				plan.shares = append(plan.shares, s)
 			}
-			if m.Partition != "" {
-				named = m
-			}
 		}
-		err := model.ValidateID(m.ID)
-		if err == nil {
-			err = Fits(m, n, s.p)
-		}
-		if err != nil {
-			out[i].Err = err
-			continue
-		}
-		out[i].Partition = s.p.Name
-		made[i] = newPushItem(m, n, &out[i], pu)
-		if l, follows := firsts.Lead(m.Queue, s.p.Name, m.ID, made[i].hash, i); follows {
+		it, m := &r.item, r.Message()
+		it.out, it.push = &out[i], pu
+		out[i].Partition, out[i].TransactionID = s.p.Name, m.ID
+		if l, follows := firsts.Lead(m.Queue, s.p.Name, m.ID, it.hash, i); follows {
 			plan.followers = append(plan.followers, pushFollower{i, l})
 			continue
 		}
-		s.items = append(s.items, &made[i])
-		plan.size += n
+		s.items = append(s.items, it)
+		plan.size += it.size
 	}
 	plan.distinct = firsts.Apart()
 	if firsts.Reset(); len(msgs) <= pooledFirstsMax {

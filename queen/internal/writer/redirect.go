@@ -3,39 +3,25 @@ package writer
 import (
 	"context"
 
-	"github.com/google/uuid"
-
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
 )
 
-// redirect resolves the name of a deleted queue again and enqueues the entry there.
+// redirect resolves the name of a deleted queue again and enqueues the batch there. Native
+// messages go back to Push.
 func (w *Writer) redirect(en *entry) {
-	ctx, cancel := context.WithTimeout(w.ctx, w.cfg.WriteTimeout)
-	defer cancel()
-	if en.batch != nil {
-		p, err := w.catalog.Partition(ctx, model.PartitionRef{Queue: model.QueueRef{Name: en.ref.Name}, Number: en.number})
-		if err != nil {
-			w.failEntry(en, err)
-			return
-		}
-		w.enqueue(p, en)
+	if en.batch == nil {
+		w.failEntry(en, errStaleRoute)
 		return
 	}
-	open := en.items[:0:0]
-	for _, it := range en.items {
-		if !it.settled {
-			open = append(open, it)
-		}
+	ctx, cancel := context.WithTimeout(w.ctx, w.cfg.WriteTimeout)
+	defer cancel()
+	p, err := w.catalog.Partition(ctx, model.PartitionRef{Queue: model.QueueRef{Name: en.ref.Name}, Number: en.number})
+	if err != nil {
+		w.failEntry(en, err)
+		return
 	}
-	for _, it := range open {
-		p, err := w.ChoosePartition(ctx, it.msg)
-		if err != nil {
-			it.settle(model.Failed, uuid.UUID{}, -1, err)
-			continue
-		}
-		w.enqueue(p, &entry{items: []*pushItem{it}, ref: en.ref, retried: true})
-	}
+	w.enqueue(p, en)
 }
 
 // evict drops a deleted partition from the caches and wakes its readers.

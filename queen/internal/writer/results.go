@@ -123,6 +123,7 @@ func (w *Writer) settleParts(f *flush, r *store.SegmentResult) {
 		if e == nil {
 			for j, it := range items {
 				off := r.Offsets[i] + int64(j)
+				w.markUnchecked(f, it)
 				it.settle(model.Queued, f.base.ID(off-r.Base), off, nil)
 			}
 			continue
@@ -158,6 +159,18 @@ func (w *Writer) settleParts(f *flush, r *store.SegmentResult) {
 		w.putBack(f.p, again, f.seg.deadline)
 	}
 	w.settleFollowers(f)
+}
+
+// markUnchecked reports a client's id that was stored without a search for duplicates.
+func (w *Writer) markUnchecked(f *flush, it *pushItem) {
+	if f.call.Window > 0 || it.msg.ID == nil || it.replay {
+		return
+	}
+	if it.uid && it.hi == f.base.Hi && it.lo == f.base.Lo {
+		return // the generated id of a timer
+	}
+	it.out.Unchecked = true
+	w.metrics.unchecked.Inc()
 }
 
 // checkOriginals clears the message id of each duplicate whose original was removed by

@@ -6,7 +6,6 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
 	"queenmq/store"
 )
@@ -14,7 +13,7 @@ import (
 // Staged is a segment that another service stores with its own SQL call, atomically
 // with other changes. It serves one attempt and is not safe for concurrent use.
 //
-//  1. Call [Writer.Stage] for each partition and [Staged.Add] for each message.
+//  1. Call [Writer.Route], then [Writer.Stage] for each partition and [Staged.Add] for each message.
 //  2. Call [Writer.Reserve] if clients control how much is staged at once.
 //  3. Call [Writer.AcquireBarriers] for the partitions that already exist.
 //  4. Pass the result of [Staged.Encode] to the SQL call.
@@ -37,9 +36,11 @@ func (w *Writer) Stage(p *catalog.Partition) *Staged {
 	return s
 }
 
-// Add appends a message that passed [Fits]. Its result is written to out when reported.
-func (s *Staged) Add(m *model.Message, out *model.Pushed) {
-	it := newPushItem(m, record.NativeSize(m), out, &s.push)
+// Add appends a message that was routed to the segment's partition. Its result is written to out
+// when reported.
+func (s *Staged) Add(r *Route, out *model.Pushed) {
+	it := r.item
+	it.out, it.push = out, &s.push
 	s.entry.items = append(s.entry.items, &it)
 	s.push.open.Add(1)
 }
@@ -106,6 +107,7 @@ func (s *Staged) Stored(r *store.SegmentResult, base segment.IDBase) {
 	w.waiters.Wake(f.p.ID)
 	w.onWrite(f.p)
 	for i, it := range f.natives {
+		w.markUnchecked(f, it)
 		it.settle(model.Queued, base.ID(int64(i)), r.Base+int64(i), nil)
 	}
 }

@@ -1,0 +1,49 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/model"
+	"queenmq/store"
+)
+
+// Routing holds what the writer needs to choose partitions, all from one version of the queue's row.
+type Routing struct {
+	Count        int   // partitions of a topic; 0 for an HTTP queue
+	FormerCounts []int // the count before each growth
+	AutoCreated  bool  // PrepareFirstID has yet to run
+
+	// GrowthAge is a lower bound on the seconds since the last growth, by the database's clock.
+	GrowthAge atomic.Int64
+}
+
+func routingOf(row *store.QueueRow) *Routing {
+	if !row.Fixed {
+		return &Routing{}
+	}
+	return &Routing{Count: row.Partitions, FormerCounts: row.FormerCounts, AutoCreated: row.AutoCreated}
+}
+
+// PrepareFirstID gives an auto-created topic the default dedup window, unless it has been
+// configured or written to. Otherwise a mere lookup would turn deduplication off for later pushes.
+func (c *Catalog) PrepareFirstID(ctx context.Context, q *Queue) error {
+	if err := c.Retry(ctx, func(ctx context.Context) error {
+		return c.db.PrepareFirstID(ctx, q.ID, model.DefaultDedupWindowSeconds)
+	}); err != nil {
+		return dbcall.Wrap("set the default dedup window", err)
+	}
+	return c.ReloadNamed(ctx, q.Name())
+}
+
+// ReloadNamed reloads a queue if it is cached. A deleted queue is evicted without an error.
+func (c *Catalog) ReloadNamed(ctx context.Context, name string) error {
+	if q := c.Cached(model.QueueRef{Name: name}); q != nil {
+		if err := c.Reload(ctx, q); !errors.Is(err, model.ErrUnknownQueue) {
+			return err
+		}
+	}
+	return nil
+}

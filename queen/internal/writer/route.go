@@ -1,0 +1,167 @@
+package writer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/record"
+	"queenmq/queen/internal/segment"
+	"queenmq/store"
+)
+
+// Route is the destination of a native message.
+type Route struct {
+	Partition *catalog.Partition
+	Err       error // why the message cannot be written; the rest is then invalid
+	item      pushItem
+}
+
+// Message returns the message to store, with the id that the queue's dedup source gives it.
+func (r *Route) Message() *model.Message { return r.item.msg }
+
+// RouteMode says what [Writer.Route] may change and what it checks.
+type RouteMode int
+
+const (
+	// RouteCreate creates missing queues and partitions.
+	RouteCreate RouteMode = iota
+	// RouteDeferred returns a placeholder with ID 0 for a missing partition.
+	RouteDeferred
+	// RoutePreview is RouteDeferred for messages that are not written now.
+	RoutePreview
+	// RouteReplay is RouteDeferred for messages that the queue has accepted before. They are
+	// exempt from its size limit, which they may have met only when compressed.
+	RouteReplay
+)
+
+// queueView is one queue as a call of Route sees it. All its messages are routed by the same view,
+// so that a concurrent change cannot reorder them.
+type queueView struct {
+	queue   *catalog.Queue // a placeholder with ID 0 if the queue does not exist
+	routing *catalog.Routing
+	basis   routeBasis
+	err     error
+	hashed  []*Route // routes whose id may be stored under a former partition count
+
+	last     *catalog.Partition // the latest result of namedPartition
+	prepared bool               // PrepareFirstID has run
+}
+
+// Route validates messages and chooses their ids and partitions. Every native write starts here.
+// If the cached catalog was stale, SQL refuses the write with store.SegmentWindowChanged: reload
+// the queue and route again.
+func (w *Writer) Route(ctx context.Context, msgs []model.Message, mode RouteMode) []Route {
+	routes := make([]Route, len(msgs))
+	views := map[string]*queueView{}
+	var v *queueView
+	for i := range msgs {
+		if name := msgs[i].Queue; i == 0 || name != msgs[i-1].Queue {
+			if v = views[name]; v == nil {
+				v = w.viewQueue(ctx, name)
+				views[name] = v
+			}
+		}
+		routes[i].Err = w.route(ctx, v, &routes[i], msgs[i:], mode)
+	}
+	for _, v := range views {
+		if err := w.routeToOriginals(ctx, v); err != nil {
+			for i := range msgs {
+				if msgs[i].Queue == v.queue.Name() {
+					routes[i].Err = cmp.Or(routes[i].Err, err)
+				}
+			}
+		}
+	}
+	return routes
+}
+
+func (w *Writer) viewQueue(ctx context.Context, name string) *queueView {
+	if err := model.ValidateName("queue", name); err != nil {
+		return &queueView{err: err}
+	}
+	q, err := w.catalog.QueueUnchecked(ctx, model.QueueRef{Name: name})
+	if errors.Is(err, model.ErrUnknownQueue) {
+		q = &catalog.Queue{}
+		q.Desc.Store(&model.Queue{Name: name, Options: model.DefaultOptions()})
+		q.Routing.Store(&catalog.Routing{})
+	} else if err != nil {
+		return &queueView{err: err}
+	}
+	routing := q.Routing.Load()
+	return &queueView{queue: q, routing: routing, basis: basisOf(routing, &q.Desc.Load().Options)}
+}
+
+// route fills in r for msgs[0]. The missing partitions of the other messages are created with its own.
+func (w *Writer) route(ctx context.Context, v *queueView, r *Route, msgs []model.Message, mode RouteMode) (err error) {
+	m, ttl := &msgs[0], int64(0)
+	if err := cmp.Or(model.ValidateID(m.ID), v.err); err != nil {
+		return err
+	}
+	if m.ID == nil && v.basis.source != model.DedupSourceNone {
+		identified := *m
+		if identified.ID, ttl, err = segment.ReadMessageID(m, v.basis.source); err != nil {
+			return err
+		}
+		m = &identified
+	}
+	r.item = newPushItem(m, record.NativeSize(m), nil, nil)
+	r.item.basis, r.item.ttl, r.item.replay = &v.basis, ttl, mode == RouteReplay
+	switch n := v.routing.Count; {
+	case m.Partition != "" || n == 0:
+		if r.Partition, err = w.namedPartition(ctx, v, msgs, mode); err != nil {
+			return err
+		}
+	case m.Key != nil || m.ID != nil:
+		r.Partition = v.queue.Partition(r.item.hashedPartition(n))
+	default:
+		r.Partition = v.queue.Partition(int32(v.queue.RoundRobin.Add(1) % uint32(n)))
+	}
+	if err := r.fits(); err != nil || m.ID == nil {
+		return err
+	}
+	if m.Partition == "" && int64(v.basis.window) > v.routing.GrowthAge.Load() {
+		v.hashed = append(v.hashed, r)
+	}
+	if v.routing.AutoCreated && !v.prepared && mode != RoutePreview {
+		v.prepared, v.err = true, w.catalog.PrepareFirstID(ctx, v.queue)
+	}
+	return v.err
+}
+
+// namedPartition resolves the partition that msgs[0] names, or the default partition.
+func (w *Writer) namedPartition(ctx context.Context, v *queueView, msgs []model.Message, mode RouteMode) (p *catalog.Partition, err error) {
+	name := cmp.Or(msgs[0].Partition, model.DefaultPartition)
+	if v.last != nil && v.last.Name == name {
+		return v.last, nil
+	}
+	if err := model.ValidateName("partition", name); err != nil {
+		return nil, err
+	}
+	switch p = v.queue.PartitionByName(name); {
+	case p != nil:
+	case mode == RouteCreate || v.routing.Count > 0:
+		p, err = w.catalog.EnsurePartition(ctx, msgs[0].Queue, name, msgs[1:]...)
+	default:
+		p = &catalog.Partition{Name: name, Queue: v.queue}
+		p.Observe(w.db.Incarnation().Epoch, 0, 0, store.TxnMarks{})
+	}
+	v.last = p
+	return p, err
+}
+
+// fits checks that the queue accepts the message.
+func (r *Route) fits() error {
+	m, o := r.item.msg, &r.Partition.Queue.Desc.Load().Options
+	if o.CleanupCompact && m.Key == nil {
+		return fmt.Errorf("%w: queue %q is compacted and rejects a message without a key", model.ErrInvalidRecord, m.Queue)
+	}
+	if r.item.size > o.MaxMessageBytes && !r.item.replay {
+		return fmt.Errorf("%w: the message takes %d bytes as a record batch, queue %q allows %d (maxMessageBytes)",
+			model.ErrTooLarge, r.item.size, m.Queue, o.MaxMessageBytes)
+	}
+	return nil
+}

@@ -1,0 +1,41 @@
+package store
+
+import (
+	"context"
+	_ "embed"
+
+	"github.com/jackc/pgx/v5"
+)
+
+//go:embed query/ids_stored.sql
+var idsStoredSQL string
+
+// StoredIDs is the result of FindStoredIDs.
+type StoredIDs struct {
+	Positions []int32 // of the stored ids among the hashes of all searches, from 1
+	Grown     bool    // partitions were added within the window
+}
+
+// FindStoredIDs reports which ids an append to a queue's partitions would find in a window of so
+// many seconds. It locks nothing, so the append still decides. Of each search it uses Partition,
+// Hashes, UIDs, Epoch, Verified and AsOf. A deleted queue has no ids.
+func (db *DB) FindStoredIDs(ctx context.Context, queue int64, window int, searches []Segment) (StoredIDs, error) {
+	for epoch := db.Incarnation().Epoch; ; {
+		c := newAppendColumns(searches)
+		var first, last []int32
+		for i := range searches {
+			first = append(first, int32(len(c.hashes)+1))
+			c.addSegment(&searches[i], int32(i+1), searches[i].Epoch == epoch)
+			last = append(last, int32(len(c.hashes)))
+		}
+		rows, actual, err := collect(ctx, db, db.write, "find stored ids", db.readError, pgx.RowToStructByPos[StoredIDs], idsStoredSQL,
+			[]any{queue, window, c.partition, c.verified, first, last, c.hashes, c.uidSegment, c.uidIndex, c.uidHi, c.uidLo, c.asOf})
+		if err != nil || len(rows) == 0 {
+			return StoredIDs{}, err
+		}
+		if actual == epoch {
+			return rows[0], nil
+		}
+		epoch = actual
+	}
+}
