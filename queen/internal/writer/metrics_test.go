@@ -106,7 +106,7 @@ func TestDeduplicationIsCounted(t *testing.T) {
 		t.Fatal(err)
 	}
 	enginetest.PushOne(t, e, "off", "a")
-	moved("without a window", nil)
+	moved("without a window", map[string]float64{"queen_dedup_unchecked_total": 1})
 	many := make([]string, 300)
 	for i := range many {
 		many[i] = fmt.Sprint("id-", i)
