@@ -36,6 +36,9 @@ func (c *conn) respond(r *queuedRequest) error {
 	if s != nil {
 		s.release()
 	}
+	if acquired, ok := s.(*shareFetchResponse); ok && err != nil {
+		acquired.undo()
+	}
 	return err
 }
 

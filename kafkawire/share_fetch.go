@@ -50,6 +50,7 @@ func (c *conn) shareFetch(ctx context.Context, r *request) (kmsg.Response, error
 	req.Topics, req.ForgottenTopicsData = nil, nil
 	c.park(r, fetchBytes+partitionBytes*int64(len(fetch.Partitions)+len(acks))+ackBytesFactor*int64(r.size))
 	results := c.runShareFetch(ctx, r, fetch, req.IsRenewAck)
+	resp.unsent = results.unsent
 	switch req.ShareSessionEpoch {
 	case sharesession.EpochOpen: // later responses omit idle partitions
 		for _, p := range session.Fetching {
@@ -68,6 +69,7 @@ func (c *conn) shareFetch(ctx context.Context, r *request) (kmsg.Response, error
 	resp.ThrottleMillis = c.charge(r, access.ConsumerByteRate, size)
 	if err := c.reserveResponse(r, results.memoryEstimate()); err != nil {
 		resp.release()
+		resp.undo()
 		return nil, err
 	}
 	resp.fill(results, func(err error) int16 { return c.shareCode(r, err) })
@@ -141,7 +143,7 @@ func (c *conn) runShareFetch(ctx context.Context, r *request, fetch queen.ShareF
 		got.AckErrs = slices.Repeat([]error{err}, len(fetch.Acks))
 		got.Partitions = slices.Repeat([]queen.ShareFetched{{Err: err}}, len(fetch.Partitions))
 	}
-	results.lockMillis = int32(got.LockDuration.Milliseconds())
+	results.lockMillis, results.unsent = int32(got.LockDuration.Milliseconds()), got.Unsent
 	for i, err := range got.AckErrs {
 		results.of(fetch.Acks[i].Partition).ackErr = err
 	}

@@ -17,6 +17,7 @@ import (
 type shareResults struct {
 	partitions map[queen.PartitionRef]*shareResult
 	lockMillis int32
+	unsent     func() // nil without records
 }
 
 type shareResult struct {
@@ -62,6 +63,14 @@ type shareFetchResponse struct {
 	*kmsg.ShareFetchResponse
 	batches [][][]byte // per partition, in the order of Topics
 	memory  queen.AnswerRoom
+	unsent  func() // nil without records
+}
+
+// undo takes back the deliveries of a response that was not written.
+func (f *shareFetchResponse) undo() {
+	if f.unsent != nil {
+		f.unsent()
+	}
 }
 
 func (f *shareFetchResponse) dropDecoded() { f.Topics, f.batches = nil, nil }

@@ -123,7 +123,8 @@ func (e *Engine) buildServices(cfg Config) {
 		CallTimeout: cfg.CallTimeout, Registry: cfg.Registry, SeriesMax: cfg.MetricSeriesMax,
 	})
 	e.shares = share.New(share.Config{
-		DB: cfg.DB, Log: cfg.Log, Retrier: e.retrier, Brokers: e.brokers, Catalog: e.catalog, Reader: e.reader, Waiters: e.waiters,
+		OnReleased: e.readySet.OnOffsetMoved,
+		DB:         cfg.DB, Log: cfg.Log, Retrier: e.retrier, Brokers: e.brokers, Catalog: e.catalog, Reader: e.reader, Waiters: e.waiters,
 		ResponseBudget: e.responseBudget, GroupConfigs: e.groupConfigs, Offsets: e.groupOffsets, Stopping: e.stopping, Registry: cfg.Registry,
 	})
 	e.delivery = delivery.New(delivery.Config{

@@ -27,6 +27,7 @@ type ClaimRequest struct {
 	MaxBytes   int           // of segments, all together; the first comes in any case
 	Lease      uuid.UUID     // the id of the lease to give, a UUIDv7 minted by the caller
 	LeaseFor   time.Duration // from now by the database's clock; 0: as each queue says
+	Confirm    bool          // a last permitted delivery counts only after ConfirmLease
 }
 
 // Claim is a leased range of offsets of one partition and the segments that cover it.
@@ -41,6 +42,7 @@ type Claim struct {
 	// LastStable is above End, but may lie inside the last segment.
 	LastStable int64
 	Aborted    []AbortedTxn // those that overlap Segments
+	Uncounted  bool         // the delivery waits for ConfirmLease
 
 	// deliveredTimes[i] leases ended at offset deliveredTo[i].
 	deliveredTo    []int64
@@ -51,6 +53,9 @@ type Claim struct {
 // including this delivery.
 func (c Claim) DeliveryCount(offset int64) int {
 	n := 0
+	if c.Uncounted {
+		n = 1
+	}
 	for i, end := range c.deliveredTo {
 		if end >= offset {
 			n += int(c.deliveredTimes[i])
@@ -102,8 +107,9 @@ func (db *DB) Claim(ctx context.Context, r ClaimRequest) (given []Claim, refused
 		var why Refusal
 		var ms, next, end, stable *int64
 		var aborted []int64
+		var uncounted *bool
 		if err := row.Scan(&c.Partition, &why, &ms, &next, &end, &c.Acked, &s.end, &s.base, &s.createdAt,
-			&s.maxTimestamp, &s.epoch, &s.records, &s.size, &s.header, &s.data, &c.deliveredTo, &c.deliveredTimes, &stable, &aborted); err != nil {
+			&s.maxTimestamp, &s.epoch, &s.records, &s.size, &s.header, &s.data, &c.deliveredTo, &c.deliveredTimes, &stable, &aborted, &uncounted); err != nil {
 			return struct{}{}, err
 		}
 		var in time.Duration
@@ -115,7 +121,7 @@ func (db *DB) Claim(ctx context.Context, r ClaimRequest) (given []Claim, refused
 			return struct{}{}, nil
 		}
 		if n := len(given); n == 0 || given[n-1].Partition != c.Partition {
-			c.Next, c.End, c.Left = *next, *end, in
+			c.Next, c.End, c.Left, c.Uncounted = *next, *end, in, *uncounted
 			given = append(given, c)
 		}
 		last := &given[len(given)-1]
@@ -127,7 +133,7 @@ func (db *DB) Claim(ctx context.Context, r ClaimRequest) (given []Claim, refused
 		})
 		return struct{}{}, nil
 	}
-	_, err = pollRows(ctx, db, db.write, "claim", scan, claimSQL, r.Group, r.Partitions, r.Most, r.Batch, r.MaxBytes, r.Lease, lease)
+	_, err = pollRows(ctx, db, db.write, "claim", scan, claimSQL, r.Group, r.Partitions, r.Most, r.Batch, r.MaxBytes, r.Lease, lease, r.Confirm)
 	if err != nil {
 		return nil, nil, err
 	}

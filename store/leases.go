@@ -48,10 +48,14 @@ func (db *DB) ExtendLease(ctx context.Context, lease uuid.UUID, by time.Duration
 // ReleaseLease ends a lease as if it had never been given, and returns its group and
 // the partitions in which it was live. Repeating it is right.
 func (db *DB) ReleaseLease(ctx context.Context, lease uuid.UUID) (group string, partitions []int64, err error) {
-	partitions, err = writeRows(ctx, db, db.write, "release lease", func(row pgx.CollectableRow) (partition int64, err error) {
+	return db.releaseLease(ctx, replicated, lease, nil)
+}
+
+func (db *DB) releaseLease(ctx context.Context, wrap func(string) string, lease uuid.UUID, keep []int64) (group string, partitions []int64, err error) {
+	partitions, err = pollRows(ctx, db, db.write, "release lease", func(row pgx.CollectableRow) (partition int64, err error) {
 		err = row.Scan(&group, &partition)
 		return partition, err
-	}, forLease(lease, leaseReleaseSQL, unorderedReleaseSQL), lease)
+	}, wrap(forLease(lease, leaseReleaseSQL, unorderedReleaseSQL)), lease, keep)
 	return group, partitions, err
 }
 

@@ -89,6 +89,7 @@ type ShareWant struct {
 	LocksMax      int   `json:"locksMax"`      // unfinished records at which no new ones are granted
 	DeliveriesMax int   `json:"deliveriesMax"` // 0 is unlimited
 	DeadLetter    bool  `json:"deadLetter"`    // keep the records if they are rejected
+	Confirm       bool  `json:"confirm"`       // a last attempt counts only after ConfirmShare
 }
 
 // ShareAck holds acknowledgements that apply together or not at all.

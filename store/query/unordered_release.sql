@@ -1,2 +1,2 @@
--- The call of unordered_release_1.
-SELECT group_name, partition_id FROM unordered_release_1($1)
+-- The call of unordered_release_2.
+SELECT group_name, partition_id FROM unordered_release_2($1, $2)

@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/reader"
 	"queenmq/store"
 )
@@ -19,11 +19,11 @@ import (
 // claim tries to lease from the candidate partitions. Unclaimed candidates that may have
 // messages return to the ready set. The SQL call finishes even if the caller cancels, so
 // that its lease is known and can be released.
-func (svc *Service) claim(ctx context.Context, r *PopRequest, s *popSet, parts []*catalog.Partition) ([]Popped, error) {
+func (svc *Service) claim(ctx context.Context, r *pop, s *popSet, parts []*catalog.Partition) ([]Popped, error) {
 	slices.SortFunc(parts, func(a, b *catalog.Partition) int { return cmp.Compare(a.ID, b.ID) })
 	req := store.ClaimRequest{
 		Group: s.key.group, Most: r.Partitions, Batch: r.Batch, MaxBytes: r.MaxBytes,
-		Lease: uuid.Must(uuid.NewV7()), LeaseFor: r.Lease,
+		Lease: uuid.Must(uuid.NewV7()), LeaseFor: r.Lease, Confirm: true,
 	}
 	for _, p := range parts {
 		req.Partitions = append(req.Partitions, p.ID)
@@ -45,7 +45,9 @@ func (svc *Service) claim(ctx context.Context, r *PopRequest, s *popSet, parts [
 	req.MaxBytes = min(r.MaxBytes, n/reader.DecodedSizeFactor)
 	var claims []store.Claim
 	var refused []store.Refused
+	requested, attempts := time.Now(), 0
 	err = svc.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
+		attempts++
 		claims, refused, err = svc.db.Claim(ctx, req)
 		return err
 	})
@@ -57,7 +59,7 @@ func (svc *Service) claim(ctx context.Context, r *PopRequest, s *popSet, parts [
 	if err != nil {
 		svc.readySet.add(s, parts...)
 		if errors.Is(err, store.ErrOutcomeUnknown) {
-			svc.orphans.add(req.Lease)
+			svc.undos.Add(req.Group, svc.undoCall(req.Lease, nil))
 		}
 		return nil, dbcall.Wrap("claim", err)
 	}
@@ -66,18 +68,18 @@ func (svc *Service) claim(ctx context.Context, r *PopRequest, s *popSet, parts [
 		// The group was deleted after it subscribed, or has another kind.
 		err = svc.subscribeTo(ctx, s, unknown, r.subscription())
 	}
-	if len(claims) == 0 {
+	if len(claims) == 0 && attempts == 1 {
 		return nil, err
 	}
 	var got []Popped
-	var lastOffsets []int64
+	var holes map[int64][]int64
 	budget := reader.NewDecodeBudget(n)
 	if err == nil {
-		got, lastOffsets, err = svc.decodeClaims(ctx, r, s.key.group, req.Lease, parts, claims, budget)
+		got, holes, err = svc.decodeClaims(ctx, r, s.key.group, req.Lease, parts, claims, budget)
 	}
 	if shrink := (*shrinkError)(nil); errors.As(err, &shrink) {
 		// The claim cannot be delivered whole. Release it and claim fewer messages.
-		svc.Release(ctx, req.Lease)
+		svc.release(ctx, req.Group, req.Lease, nil)
 		svc.responseBudget.Adjust(reservation, n, 0)
 		n = 0
 		smaller := *r
@@ -89,19 +91,21 @@ func (svc *Service) claim(ctx context.Context, r *PopRequest, s *popSet, parts [
 	}
 	svc.responseBudget.Adjust(reservation, n, 2*budget.Used)
 	n = 0
+	if err == nil {
+		got, err = svc.confirm(ctx, req.Lease, requested, claims, got)
+	}
 	if err == nil && ctx.Err() != nil {
 		err = fmt.Errorf("pop: %w", context.Cause(ctx)) // the caller canceled during the claim
 	}
 	if err != nil {
-		svc.Release(ctx, req.Lease)
-		if model.IsUnreadable(err) && len(claims) < len(parts) {
-			// An unreadable partition that is always claimed first must not block the others.
-			return svc.claimSeparately(ctx, r, s, parts, err)
-		}
+		svc.release(ctx, req.Group, req.Lease, nil)
 		return nil, err
 	}
+	if attempts > 1 || len(got) < len(claims) { // a retry omits the partitions that it has lost
+		svc.release(ctx, req.Group, req.Lease, got)
+	}
 	if r.AutoAck {
-		return svc.autoAck(ctx, s.key.group, req.Lease, got, claims, lastOffsets)
+		return svc.autoAck(ctx, s.key.group, req.Lease, got, holes)
 	}
 	for i := range got {
 		got[i].LeaseID = req.Lease
@@ -112,22 +116,22 @@ func (svc *Service) claim(ctx context.Context, r *PopRequest, s *popSet, parts [
 
 // claimSeparately claims candidates one at a time until one yields messages, so that an
 // unreadable partition does not block the others.
-func (svc *Service) claimSeparately(ctx context.Context, r *PopRequest, s *popSet, parts []*catalog.Partition, readErr error) ([]Popped, error) {
+func (svc *Service) claimSeparately(ctx context.Context, r *pop, s *popSet, parts []*catalog.Partition, readErr error) ([]Popped, error) {
 	if len(parts) == 1 {
 		svc.reader.LogUnreadable(parts[0], readErr)
-		svc.readySet.add(s, parts...)
-		return nil, readErr
+		r.unreadable.add(parts[0], readErr)
+		return nil, nil
 	}
 	one := *r
 	one.Partitions = 1
 	for i := range parts {
 		got, err := svc.claim(ctx, &one, s, parts[i:i+1])
-		if len(got) > 0 || err != nil && !model.IsUnreadable(err) {
+		if len(got) > 0 || err != nil {
 			svc.readySet.add(s, parts[i+1:]...)
 			return got, err
 		}
 	}
-	return nil, readErr
+	return nil, nil
 }
 
 // recordClaims updates the ready set with a claim's results. It returns the sorted ids of
@@ -169,37 +173,4 @@ func (svc *Service) recordClaims(s *popSet, parts []*catalog.Partition, claims [
 // completed builds an ack that completes the offsets.
 func completed(group string, partition int64, lease uuid.UUID, offsets []int64) store.CursorAck {
 	return store.CursorAck{Group: group, Partition: partition, Lease: lease, Offsets: offsets, Outcomes: make([]store.Outcome, len(offsets))}
-}
-
-// autoAck completes each claim of an AutoAck pop up to its entry in lastOffsets. It drops
-// batches whose lease was lost. Completing in a second call costs a round trip, but a
-// caller that cancels during the claim loses no messages.
-func (svc *Service) autoAck(ctx context.Context, group string, lease uuid.UUID, got []Popped, claims []store.Claim, lastOffsets []int64) ([]Popped, error) {
-	acks := make([]store.CursorAck, 0, len(claims))
-	for i, c := range claims {
-		if lastOffsets[i] < c.Next {
-			continue // unreadable partition
-		}
-		offsets := make([]int64, 0, lastOffsets[i]-c.Next+1)
-		for o := c.Next; o <= lastOffsets[i]; o++ {
-			offsets = append(offsets, o)
-		}
-		acks = append(acks, completed(group, c.Partition, lease, offsets))
-	}
-	return svc.completeBatches(ctx, lease, got, acks)
-}
-
-// completeBatches applies the acks of an AutoAck pop and returns the batches that they completed.
-func (svc *Service) completeBatches(ctx context.Context, lease uuid.UUID, got []Popped, acks []store.CursorAck) ([]Popped, error) {
-	results, err := svc.ackUntilKnown(ctx, acks)
-	if err != nil {
-		svc.Release(ctx, lease) // no effect if the ack did commit
-		return nil, dbcall.Wrap("complete on delivery", err)
-	}
-	for i, v := range results {
-		if v.Err != nil {
-			got = slices.DeleteFunc(got, func(p Popped) bool { return p.PartitionID == acks[i].Partition })
-		}
-	}
-	return got, nil
 }

@@ -17,16 +17,15 @@ import (
 )
 
 // decodeClaims decodes claims and completes offsets that hold no message, since no consumer can
-// ack them. With AutoAck the caller completes them instead; lastOffsets holds the last
-// offset to complete for each claim.
-func (svc *Service) decodeClaims(ctx context.Context, r *PopRequest, group string, lease uuid.UUID, parts []*catalog.Partition, claims []store.Claim,
+// ack them. With AutoAck it returns the holes of each batch instead, by partition. It skips
+// unreadable partitions, which the caller must release.
+func (svc *Service) decodeClaims(ctx context.Context, r *pop, group string, lease uuid.UUID, parts []*catalog.Partition, claims []store.Claim,
 	budget *reader.DecodeBudget,
-) (got []Popped, lastOffsets []int64, err error) {
+) (got []Popped, batchHoles map[int64][]int64, err error) {
 	var empty []store.CursorAck
-	lastOffsets = make([]int64, len(claims))
+	batchHoles = map[int64][]int64{}
 	var decoded []*catalog.Partition
-	var readErr error
-	for i, c := range claims {
+	for _, c := range claims {
 		p := parts[slices.IndexFunc(parts, func(p *catalog.Partition) bool { return p.ID == c.Partition })]
 		msgs, holes, err := DecodeClaim(p, c, budget)
 		if err == nil && !r.AutoAck && p.Queue.Describe().Options.CumulativeAck {
@@ -37,31 +36,28 @@ func (svc *Service) decodeClaims(ctx context.Context, r *PopRequest, group strin
 		}
 		if model.IsUnreadable(err) {
 			svc.reader.LogUnreadable(p, err)
-			readErr, lastOffsets[i] = err, c.Next-1
+			r.unreadable.add(p, err)
 			continue
 		}
 		if err != nil {
 			return nil, nil, err
 		}
 		decoded = append(decoded, p)
-		lastOffsets[i] = c.End
-		if n := len(holes); n > 0 {
-			lastOffsets[i] = max(c.End, holes[n-1])
+		if r.AutoAck && len(msgs) > 0 {
+			batchHoles[p.ID] = holes
+		} else if len(holes) > 0 {
 			empty = append(empty, completed(group, p.ID, lease, holes))
 		}
 		if len(msgs) > 0 {
 			got = append(got, Popped{Queue: p.Queue.Name(), Partition: p.Name, PartitionID: p.ID, Group: r.Group, Messages: msgs})
 		}
 	}
-	if readErr != nil && len(got) == 0 {
-		return nil, nil, readErr
-	} // otherwise the unreadable partition stays leased, so the next pops skip it
-	if len(empty) > 0 && !r.AutoAck {
+	if len(empty) > 0 {
 		if _, err := svc.ackUntilKnown(ctx, empty); err != nil {
 			return nil, nil, dbcall.Wrap("claim", err)
 		}
 	}
-	return got, lastOffsets, nil
+	return got, batchHoles, nil
 }
 
 // DecodeClaim returns a claim's uncompleted messages and its offsets that hold no message.

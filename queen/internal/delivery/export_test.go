@@ -16,10 +16,13 @@ const (
 type PopSet = popSet
 
 var (
-	Claim      = (*Service).claim
 	Scan       = (*Service).scan
 	ScanShared = (*Service).scanShared
 )
+
+func Claim(ctx context.Context, svc *Service, r *PopRequest, s *PopSet, parts []*catalog.Partition) ([]Popped, error) {
+	return svc.claim(ctx, &pop{*r, &unreadable{}}, s, parts)
+}
 
 // Enter pins the set that a request selects.
 func (rs *ReadySet) Enter(r PopRequest) (*PopSet, error) {

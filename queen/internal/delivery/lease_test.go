@@ -271,7 +271,7 @@ func TestClaimReleasesItsLeaseIfSubscribingFails(t *testing.T) {
 	}
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
-	if got, err := delivery.Claim(e.Delivery, canceled, &r, s, parts); err == nil {
+	if got, err := delivery.Claim(canceled, e.Delivery, &r, s, parts); err == nil {
 		t.Fatalf("popped%s for a canceled caller", formatPopped(got))
 	}
 	if got := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "known", Group: "g"}); len(got.Messages) != 1 {

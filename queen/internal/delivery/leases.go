@@ -2,13 +2,17 @@ package delivery
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/share"
+	"queenmq/store"
 )
 
 // Extend makes a live lease last at least the given time from now; 0 means its original
@@ -25,22 +29,42 @@ func (svc *Service) Extend(ctx context.Context, lease uuid.UUID, by time.Duratio
 }
 
 // Release undoes a lease whose messages never reached the consumer. If the database is
-// unreachable, Run retries in the background.
-func (svc *Service) Release(ctx context.Context, lease uuid.UUID) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), svc.cfg.CallTimeout)
-	defer cancel()
-	if err := svc.release(ctx, lease); err != nil {
-		svc.orphans.add(lease)
+// unreachable, it is retried in the background.
+func (svc *Service) Release(ctx context.Context, lease uuid.UUID) { svc.release(ctx, "", lease, nil) }
+
+// release is Release for the partitions that have no batch in keep.
+func (svc *Service) release(ctx context.Context, group string, lease uuid.UUID, keep []Popped) {
+	svc.undos.Do(ctx, group, svc.undoCall(lease, keep))
+}
+
+func (svc *Service) undoCall(lease uuid.UUID, keep []Popped) func(context.Context) error {
+	var kept []int64
+	for i := range keep {
+		kept = append(kept, keep[i].PartitionID)
+	}
+	return func(ctx context.Context) error {
+		group, partitions, err := svc.db.UndoLease(ctx, lease, kept)
+		for _, id := range partitions {
+			svc.returned(group, id)
+		}
+		return err
 	}
 }
 
-func (svc *Service) release(ctx context.Context, lease uuid.UUID) error {
-	group, partitions, err := svc.db.ReleaseLease(ctx, lease)
-	if err != nil {
+// confirm is the last step before an ordered lease is sent, and returns the batches that it still
+// holds. It needs a commit only for a last permitted delivery or a late claim.
+func (svc *Service) confirm(ctx context.Context, lease uuid.UUID, requested time.Time, claims []store.Claim, got []Popped) ([]Popped, error) {
+	needed := func(c store.Claim) bool { return c.Uncounted || share.NeedsRenewal(requested, c.Left) }
+	if len(got) == 0 || ctx.Err() != nil || !slices.ContainsFunc(claims, needed) {
+		return got, nil
+	}
+	var held []int64
+	err := svc.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
+		held, err = svc.db.ConfirmLease(ctx, lease)
 		return err
+	})
+	if errors.Is(err, store.ErrOutcomeUnknown) {
+		return got, nil // the delivery may have been counted
 	}
-	for _, id := range partitions {
-		svc.returned(group, id)
-	}
-	return nil
+	return slices.DeleteFunc(got, func(p Popped) bool { return !slices.Contains(held, p.PartitionID) }), dbcall.Wrap("claim", err)
 }

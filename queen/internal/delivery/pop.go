@@ -75,45 +75,68 @@ func (svc *Service) Pop(ctx context.Context, r PopRequest) ([]Popped, error) {
 		r.MaxBytes = popBytesMax
 	}
 	arrived := time.Now()
-	deadline := arrived.Add(r.Wait)
 	s, err := svc.readySet.enter(key, r.subscription())
 	if err != nil {
 		return nil, err
 	}
 	defer svc.readySet.leave(s)
-	w := &popWaiter{wake: make(chan struct{}, 1)}
-	for scanned := false; ; {
+	svc.undos.Await(ctx, key.group)
+	p := &pop{r, &unreadable{}}
+	got, err := svc.leaseOrWait(ctx, p, s, arrived)
+	if err != nil {
+		p.unreadable.restore(svc.readySet, s)
+	}
+	return got, err
+}
+
+// pop is one call of Pop.
+type pop struct {
+	PopRequest
+	unreadable *unreadable
+}
+
+// leaseOrWait is the long-poll loop. An unreadable partition fails the pop only if no other
+// partition has messages. A download extends the wait, since the queue is not empty.
+func (svc *Service) leaseOrWait(ctx context.Context, r *pop, s *popSet, arrived time.Time) ([]Popped, error) {
+	w, skipped := &popWaiter{wake: make(chan struct{}, 1)}, r.unreadable
+	leasing := model.WithLoadWait(ctx, model.LoadWait)
+	for scanned := false; len(skipped.failed) < unreadableMax; {
 		if err := ctx.Err(); err != nil {
 			return nil, fmt.Errorf("pop: %w", context.Cause(ctx))
 		}
 		if err := svc.checkKind(ctx, s, arrived); err != nil {
 			return nil, err
 		}
-		if parts := svc.readySet.take(s, r.Partitions); len(parts) > 0 {
-			got, err := svc.lease(ctx, &r, s, parts)
-			if err != nil || len(got) > 0 {
+		if parts := skipped.take(svc.readySet, s, r.Partitions); len(parts) > 0 {
+			got, err := svc.lease(leasing, r, s, parts)
+			if skipped.backOff(svc.readySet, s); err != nil || len(got) > 0 {
 				return got, err
 			}
 			continue
 		}
-		left := time.Until(deadline)
-		if !scanned && (left <= 0 || !svc.readySet.fresh(s, svc.scanInterval())) {
+		left := r.Wait - time.Since(arrived)
+		if !scanned && (left <= 0 || skipped.err != nil || !svc.readySet.fresh(s, svc.scanInterval())) {
 			scanned = true
 			if err := svc.scanShared(ctx, s, arrived); err != nil {
 				return nil, err
 			}
 			continue
 		}
-		if left <= 0 {
-			return nil, nil
+		if skipped.loading != nil {
+			left = model.LoadWait
+		}
+		if left <= 0 || skipped.err != nil {
+			break
 		}
 		if !svc.readySet.park(s, w) {
 			continue // a partition became ready
 		}
 		more, err := svc.reader.Await(ctx, w.wake, left)
+		more = more || skipped.loading != nil && !svc.reader.Stopping()
 		svc.readySet.unpark(s, w, err == nil && more)
 		if err != nil || !more {
 			return nil, err
 		}
 	}
+	return nil, skipped.err
 }

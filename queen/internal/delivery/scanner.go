@@ -30,8 +30,8 @@ func (svc *Service) scanInterval() time.Duration {
 	return scanIntervalCluster
 }
 
-// Run expires deferrals, scans for parked pops, drops idle sets and releases orphaned
-// leases until ctx ends. It sleeps while there are no sets or orphans.
+// Run expires deferrals, scans for parked pops and drops idle sets until ctx ends. It sleeps
+// while there are no sets.
 func (svc *Service) Run(ctx context.Context) {
 	failed := dbcall.ErrorLogger(svc.log, "scan for messages to pop")
 	var lastCheck time.Time // last check for due sets
@@ -42,7 +42,7 @@ func (svc *Service) Run(ctx context.Context) {
 			return
 		case <-svc.readySet.started:
 		}
-		for svc.readySet.count.Load() > 0 || svc.orphans.any() {
+		for svc.readySet.count.Load() > 0 {
 			if dbcall.Sleep(ctx, popTick); ctx.Err() != nil {
 				return
 			}
@@ -63,7 +63,6 @@ func (svc *Service) Run(ctx context.Context) {
 					failed(err)
 				}
 			}
-			svc.orphans.release(ctx, svc)
 		}
 	}
 }

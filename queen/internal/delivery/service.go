@@ -39,8 +39,8 @@ type Service struct {
 	readySet       *ReadySet
 	reader         *reader.Reader
 
-	leases  *leaseCache
-	orphans orphans
+	leases *leaseCache
+	undos  *dbcall.UndoQueue
 }
 
 // New returns a Service. It starts no goroutines.
@@ -56,5 +56,6 @@ func New(cfg Config) *Service {
 		readySet:       cfg.ReadySet,
 		reader:         cfg.Reader,
 		leases:         newLeaseCache(),
+		undos:          cfg.Shares.Undos,
 	}
 }

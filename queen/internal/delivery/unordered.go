@@ -8,8 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/google/uuid"
-
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
@@ -20,7 +18,7 @@ import (
 
 // lease leases from candidates in the way that the group's kind requires. A lease has one
 // kind, so candidates that differ from the first return to the ready set.
-func (svc *Service) lease(ctx context.Context, r *PopRequest, s *popSet, parts []*catalog.Partition) ([]Popped, error) {
+func (svc *Service) lease(ctx context.Context, r *pop, s *popSet, parts []*catalog.Partition) ([]Popped, error) {
 	rs := svc.readySet
 	rs.mu.Lock()
 	unordered := s.unordered(parts[0])
@@ -49,7 +47,7 @@ func (s *popSet) unordered(p *catalog.Partition) bool {
 
 // leaseUnordered is claim for an unordered group. signals holds each candidate's entry of
 // s.signals from before the attempt.
-func (svc *Service) leaseUnordered(ctx context.Context, r *PopRequest, s *popSet, parts []*catalog.Partition, signals []uint64) (got []Popped, err error) {
+func (svc *Service) leaseUnordered(ctx context.Context, r *pop, s *popSet, parts []*catalog.Partition, signals []uint64) (got []Popped, err error) {
 	req := share.LeaseRequest{
 		Group: s.key.group, Lease: store.NewUnorderedLease(), Duration: r.Lease, Partitions: parts, Batch: r.Batch, MaxBytes: r.MaxBytes, Room: r.Room,
 	}
@@ -61,18 +59,19 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *PopRequest, s *popSet
 		defer req.Room.Release()
 	}
 	results, err := svc.cfg.Shares.Lease(ctx, req)
-	var readErr error
 	for i, l := range results {
 		switch p := parts[i]; {
 		case l.Drained || errors.Is(l.Err, model.ErrUnknownQueue):
 			svc.readySet.drained(s, p, signals[i], l.Due)
+			continue
+		case l.Err != nil:
+			r.unreadable.add(p, l.Err)
 			continue
 		case l.Unsubscribed:
 			err = cmp.Or(err, svc.subscribeTo(ctx, s, []int64{p.Queue.ID}, r.subscription()))
 		case len(l.Messages) > 0:
 			got = append(got, Popped{Queue: p.Queue.Name(), Partition: p.Name, PartitionID: p.ID, Group: r.Group, Messages: l.Messages})
 		}
-		readErr = cmp.Or(readErr, l.Err)
 		svc.readySet.add(s, parts[i]) // the next waiter tries for more
 	}
 	svc.readySet.addFirst(s, parts[len(results):])
@@ -81,30 +80,16 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *PopRequest, s *popSet
 	}
 	switch {
 	case err != nil:
-		svc.Release(ctx, req.Lease)
+		svc.release(ctx, req.Group, req.Lease, nil)
 		return nil, err
-	case len(got) == 0:
-		return nil, readErr
 	case r.AutoAck:
-		return svc.autoAckUnordered(ctx, s.key.group, req.Lease, got)
+		return svc.autoAck(ctx, s.key.group, req.Lease, got, nil)
 	}
 	for i := range got {
 		got[i].LeaseID = req.Lease
 		svc.leases.put(leaseKey{req.Lease, got[i].PartitionID}, got[i].Messages)
 	}
 	return got, nil
-}
-
-func (svc *Service) autoAckUnordered(ctx context.Context, group string, lease uuid.UUID, got []Popped) ([]Popped, error) {
-	acks := make([]store.CursorAck, len(got))
-	for i, batch := range got {
-		offsets := make([]int64, len(batch.Messages))
-		for n := range offsets {
-			offsets[n] = batch.Messages[n].Offset
-		}
-		acks[i] = completed(group, batch.PartitionID, lease, offsets)
-	}
-	return svc.completeBatches(ctx, lease, got, acks)
 }
 
 // addFirst puts candidates that a pop did not reach at the front, so that they are not starved.

@@ -25,12 +25,20 @@ func (rd *Reader) awaitWatching(ctx context.Context, items []readState, w *logca
 		if woken || err != nil || time.Until(deadline) <= 0 {
 			return woken, err
 		}
-		select {
-		case <-rd.stopping:
+		if rd.Stopping() {
 			return false, nil
-		default:
-			rd.watch(items)
 		}
+		rd.watch(items)
+	}
+}
+
+// Stopping reports whether the broker is shutting down.
+func (rd *Reader) Stopping() bool {
+	select {
+	case <-rd.stopping:
+		return true
+	default:
+		return false
 	}
 }
 

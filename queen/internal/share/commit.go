@@ -2,6 +2,7 @@ package share
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -44,6 +45,7 @@ func (svc *Service) acquire(ctx context.Context, p *partition, op *operation) {
 	svc.run(ctx, p, op)
 	for op.err == nil && op.records == 0 && op.proposed && op.want.First && ctx.Err() == nil && p.hasRecords(op.want.LocksMax, op.committed) {
 		*op = operation{want: op.want, committed: op.committed, attempt: op.attempt + 1, ackErr: op.ackErr}
+		svc.Undos.Await(ctx, p.Group)
 		svc.run(ctx, p, op)
 	}
 }
@@ -101,7 +103,8 @@ func (svc *Service) commit(ctx context.Context, p *partition, ops []*operation) 
 	if call.Acks == nil && call.Wants == nil {
 		return
 	}
-	result, err := svc.apply(ctx, p, call)
+	id, requested := uuid.Must(uuid.NewV7()), time.Now()
+	result, err := svc.apply(ctx, p, id, call)
 	if err != nil {
 		for _, op := range ops {
 			if op.err = err; op.ack != nil {
@@ -116,7 +119,10 @@ func (svc *Service) commit(ctx context.Context, p *partition, ops []*operation) 
 		}
 	}
 	for i, grants := range result.Grants {
-		wanting[i].granted = offer.collect(grants)
+		if op := wanting[i]; len(grants) > 0 {
+			op.granted = offer.collect(grants)
+			op.origin, op.requested = attemptOf(id, call, i), requested
+		}
 	}
 	if len(result.State.Available) > 0 || result.State.Unfinished < before.Unfinished {
 		svc.cfg.Waiters.Wake(releaseSignal(p.Partition))
@@ -173,12 +179,19 @@ func (svc *Service) demands(wanting []*operation) (demands []demand) {
 }
 
 // apply runs the call until its outcome is known, then stores the dead letters that it caused.
-func (svc *Service) apply(ctx context.Context, p *partition, call *store.ShareCall) (result store.ShareResult, err error) {
-	id, requested := uuid.Must(uuid.NewV7()), time.Now()
-	if err := svc.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
+func (svc *Service) apply(ctx context.Context, p *partition, id uuid.UUID, call *store.ShareCall) (result store.ShareResult, err error) {
+	requested, unknown := time.Now(), false
+	err = svc.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
 		result, err = svc.db.ApplyShare(ctx, id, call)
+		unknown = unknown || errors.Is(err, store.ErrOutcomeUnknown)
 		return err
-	}); err != nil {
+	})
+	for i := range call.Wants {
+		if unknown && (err != nil || len(result.Grants[i]) == 0) { // a retry omits expired grants
+			svc.Undos.Add(p.Group, svc.undoCall(attemptOf(id, call, i)))
+		}
+	}
+	if err != nil {
 		svc.Invalidate(p.ShareKey)
 		return result, dbcall.Wrap("acquire or acknowledge records", err)
 	}

@@ -24,8 +24,9 @@ type fetch struct {
 	settings groupconfig.Settings
 	result   FetchResult
 
-	parts   []*partition // in the order to try
-	results []*Fetched   // per entry of parts
+	parts   []*partition     // in the order to try
+	results []*Fetched       // per entry of parts
+	grants  map[int]*granted // by index in parts
 	// ack belongs to parts[0], and waits to be committed with its acquisition.
 	ack    *store.ShareAck
 	ackErr *error
@@ -34,7 +35,7 @@ type fetch struct {
 // Fetch applies acknowledgements and acquires records. It waits until it has a record or a
 // partition fails, for at most MaxWait. If it returns an error, nothing was done.
 func (svc *Service) Fetch(ctx context.Context, r FetchRequest) (_ FetchResult, err error) {
-	f := &fetch{FetchRequest: r, svc: svc}
+	f := &fetch{FetchRequest: r, svc: svc, grants: map[int]*granted{}}
 	if f.group, err = model.StoredGroupName(r.Group); err != nil {
 		return f.result, err
 	}
@@ -55,6 +56,7 @@ func (svc *Service) Fetch(ctx context.Context, r FetchRequest) (_ FetchResult, e
 	if len(f.parts) == 0 {
 		return f.result, nil
 	}
+	svc.Undos.Await(ctx, f.group)
 	if err := f.acquireOrWait(ctx); err != nil {
 		for _, out := range f.results {
 			out.Err = err
@@ -65,6 +67,7 @@ func (svc *Service) Fetch(ctx context.Context, r FetchRequest) (_ FetchResult, e
 		svc.run(ctx, f.parts[0], op)
 		*f.ackErr = op.ackErr
 	}
+	f.confirm(ctx)
 	return f.result, nil
 }
 
@@ -181,7 +184,7 @@ func (f *fetch) acquire(ctx context.Context, since time.Time) (done bool, err er
 	}
 	s := &f.settings
 	want := store.ShareWant{
-		Member: f.Member, Session: f.Session, Records: f.MaxRecords, Exact: f.RecordLimit, First: true,
+		Member: f.Member, Session: f.Session, Records: f.MaxRecords, Exact: f.RecordLimit, First: true, Confirm: true,
 		LockMs: s.ShareLockDuration.Milliseconds(), LocksMax: s.ShareLocksMax, DeliveriesMax: s.ShareDeliveryLimit, DeadLetter: s.DeadLetters,
 	}
 	if want.Bytes, err = f.svc.responseLimit(ctx, f.Room, f.MaxBytes); err != nil {
@@ -202,6 +205,9 @@ func (f *fetch) acquire(ctx context.Context, since time.Time) (done bool, err er
 		*f.results[i] = Fetched{Err: op.err, Batches: op.batches, Acquired: op.ranges}
 		if op.err == nil && op.records == 0 {
 			continue
+		}
+		if op.records > 0 {
+			f.grants[i] = &op.granted
 		}
 		f.svc.cfg.ResponseBudget.Adjust(f.Room, 0, op.bytes)
 		if served++; !op.deductFrom(&want) || served == fetchPartitionsMax || databaseFailed(op.err) {

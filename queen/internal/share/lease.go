@@ -44,7 +44,9 @@ func (svc *Service) Lease(ctx context.Context, r LeaseRequest) (out []Leased, er
 	}
 	want := store.ShareWant{
 		Member: r.Lease.String(), Records: r.Batch, Exact: true, Bytes: limit / responseSizeFactor, First: true, LocksMax: store.AckedMax,
+		Confirm: true,
 	}
+	var grants []granted
 	for _, log := range r.Partitions {
 		options := log.Queue.Describe().Options
 		want.LockMs = cmp.Or(r.Duration, time.Duration(options.LeaseSeconds)*time.Second).Milliseconds()
@@ -54,8 +56,21 @@ func (svc *Service) Lease(ctx context.Context, r LeaseRequest) (out []Leased, er
 			return nil, leased.Err
 		}
 		svc.cfg.ResponseBudget.Adjust(r.Room, 0, responseSizeFactor*got.bytes)
+		grants = append(grants, got)
 		if out = append(out, leased); !got.deductFrom(&want) {
 			break
+		}
+	}
+	for i := range grants {
+		if grants[i].records == 0 {
+			continue
+		}
+		send, err := svc.confirm(ctx, &grants[i])
+		if err != nil {
+			return nil, err
+		}
+		if !send {
+			out[i].Messages = nil
 		}
 	}
 	return out, nil

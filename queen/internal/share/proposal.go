@@ -219,6 +219,8 @@ type granted struct {
 	messages       []model.StoredMessage
 	records, bytes int
 	lastAttempt    bool
+	origin         *store.ShareAttempt // set if there are records
+	requested      time.Time           // the locks began after this
 }
 
 // collect returns the proposed records that belong to grants.

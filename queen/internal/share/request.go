@@ -61,6 +61,9 @@ type FetchResult struct {
 	AckErrs      []error   // one per entry of Acks
 	Partitions   []Fetched // one per entry of Partitions
 	LockDuration time.Duration
+	// Unsent is set if records were acquired. Call it if the response could not be sent: they
+	// become available again, and the delivery does not count.
+	Unsent func()
 }
 
 // Fetched holds the records acquired from one partition.

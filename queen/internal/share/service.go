@@ -32,7 +32,8 @@ type Config struct {
 	ResponseBudget *reader.ResponseBudget
 	GroupConfigs   *groupconfig.Service
 	Offsets        *offsets.Service
-	Stopping       <-chan struct{} // closed at shutdown to end all waits
+	OnReleased     func(group string, p *catalog.Partition) // reports messages that an unordered group can pop again
+	Stopping       <-chan struct{}                          // closed at shutdown to end all waits
 	Registry       prometheus.Registerer
 }
 
@@ -41,6 +42,9 @@ type Service struct {
 	cfg     Config
 	db      *store.DB
 	metrics *metrics
+
+	// Undos takes back unsent deliveries, also for ordered groups. Run runs it.
+	Undos *dbcall.UndoQueue
 
 	readAheadBytes atomic.Int64 // of all partitions
 
@@ -51,6 +55,7 @@ type Service struct {
 // New returns a Service. It starts no goroutines.
 func New(cfg Config) *Service {
 	svc := &Service{cfg: cfg, db: cfg.DB, partitions: map[partitionKey]*partition{}}
+	svc.Undos = dbcall.NewUndoQueue(cfg.Log, cfg.Retrier.CallTimeout)
 	svc.metrics = newMetrics(cfg.Registry, &svc.readAheadBytes)
 	return svc
 }

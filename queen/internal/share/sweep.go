@@ -3,6 +3,7 @@ package share
 import (
 	"cmp"
 	"context"
+	"sync"
 	"time"
 
 	"queenmq/queen/internal/dbcall"
@@ -14,6 +15,9 @@ const sweepEvery = time.Second
 // Run expires locks and stores dead letters until ctx ends. Requests do the same for their
 // own partitions, so it checks only a page of partitions each second.
 func (svc *Service) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { svc.Undos.Run(ctx) })
 	logError := dbcall.ErrorLogger(svc.cfg.Log, "expire record locks")
 	for after := (store.ShareKey{}); ; {
 		if dbcall.Sleep(ctx, sweepEvery); ctx.Err() != nil {

@@ -1,0 +1,76 @@
+package share
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/google/uuid"
+
+	"queenmq/queen/internal/dbcall"
+	"queenmq/store"
+)
+
+// NeedsRenewal reports whether the broker itself has used up so much of a lease that it must
+// start again before the consumer gets it.
+func NeedsRenewal(requested time.Time, lease time.Duration) bool {
+	return time.Since(requested) > lease/4
+}
+
+func attemptOf(id uuid.UUID, call *store.ShareCall, want int) *store.ShareAttempt {
+	return &store.ShareAttempt{ShareKey: call.ShareKey, Call: id, Index: want, Want: call.Wants[want]}
+}
+
+func (svc *Service) undoCall(a *store.ShareAttempt) func(context.Context) error {
+	return func(ctx context.Context) error {
+		if err := svc.db.UndoShare(ctx, a); err != nil {
+			return err
+		}
+		if log := svc.Invalidate(a.ShareKey); log != nil {
+			svc.cfg.OnReleased(a.Group, log)
+		}
+		return nil
+	}
+}
+
+// confirm is the last step before granted records are sent. It needs a commit only for a last
+// attempt or a late grant. If it returns false, the grant is undone and must not be sent.
+func (svc *Service) confirm(ctx context.Context, g *granted) (send bool, err error) {
+	send = true
+	if ctx.Err() == nil && (g.lastAttempt || NeedsRenewal(g.requested, time.Duration(g.origin.Want.LockMs)*time.Millisecond)) {
+		err = svc.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
+			send, err = svc.db.ConfirmShare(ctx, g.origin)
+			return err
+		})
+		if errors.Is(err, store.ErrOutcomeUnknown) {
+			send, err = true, nil // the attempt may have been counted
+		}
+	}
+	if send = send && ctx.Err() == nil; !send {
+		svc.Undos.Do(ctx, g.origin.Group, svc.undoCall(g.origin))
+	}
+	return send, dbcall.Wrap("acquire records", err)
+}
+
+// confirm drops the grants that cannot be sent, and lets the caller undo the others.
+func (f *fetch) confirm(ctx context.Context) {
+	var sent []*store.ShareAttempt
+	for i, g := range f.grants {
+		if send, err := f.svc.confirm(ctx, g); send {
+			sent = append(sent, g.origin)
+		} else {
+			*f.results[i] = Fetched{Err: err}
+		}
+	}
+	if svc := f.svc; sent != nil {
+		f.result.Unsent = func() {
+			for _, a := range sent {
+				if a.Want.First { // possibly a last attempt, which closing the session would reject
+					svc.Undos.Do(ctx, a.Group, svc.undoCall(a))
+				} else {
+					svc.Undos.Add(a.Group, svc.undoCall(a))
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,62 @@
+package store
+
+import (
+	"context"
+	_ "embed"
+	"strings"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+)
+
+var (
+	//go:embed query/unreplicated.sql
+	unreplicatedSQL string
+	//go:embed query/lease_confirm.sql
+	leaseConfirmSQL string
+	//go:embed query/share_confirm.sql
+	shareConfirmSQL string
+	//go:embed query/share_undo.sql
+	shareUndoSQL string
+)
+
+// unreplicated wraps a statement so that it does not wait for the standby. The calls in this file
+// record whether a delivery was sent, which matters most while the standby is away. They
+// acknowledge nothing, and losing one in a failover changes a delivery count by one.
+func unreplicated(sql string) string {
+	return strings.Replace(unreplicatedSQL, "SELECT 'placeholder for the write'", sql, 1)
+}
+
+// ConfirmLease restarts an ordered lease and counts its Uncounted claim. It returns the
+// partitions that the lease still holds. It is idempotent and does not wait for the standby.
+func (db *DB) ConfirmLease(ctx context.Context, lease uuid.UUID) ([]int64, error) {
+	return pollRows(ctx, db, db.write, "confirm lease", pgx.RowTo[int64], unreplicated(leaseConfirmSQL), lease)
+}
+
+// UndoLease is ReleaseLease for the partitions outside keep. It does not wait for the standby.
+func (db *DB) UndoLease(ctx context.Context, lease uuid.UUID, keep []int64) (group string, partitions []int64, err error) {
+	return db.releaseLease(ctx, unreplicated, lease, keep)
+}
+
+// ShareAttempt identifies the grants for one want of ApplyShare, even if its outcome is unknown.
+type ShareAttempt struct {
+	ShareKey
+	Call  uuid.UUID
+	Index int // in ShareCall.Wants
+	Want  ShareWant
+}
+
+// ConfirmShare restarts the attempt's locks and counts a last attempt. It returns false if a lock
+// was lost. It is idempotent and does not wait for the standby.
+func (db *DB) ConfirmShare(ctx context.Context, a *ShareAttempt) (bool, error) {
+	return only(pollRows(ctx, db, db.write, "confirm record locks", pgx.RowTo[bool], unreplicated(shareConfirmSQL),
+		a.Call, a.Index, a.Partition, a.Group, a.Want.Member, a.Want.Session, a.Want.LockMs))
+}
+
+// UndoShare releases records that were not sent and takes back their delivery, even after the
+// locks have expired. It is idempotent and does not wait for the standby.
+func (db *DB) UndoShare(ctx context.Context, a *ShareAttempt) error {
+	_, err := pollRows(ctx, db, db.write, "release unsent records", noColumns, unreplicated(shareUndoSQL),
+		a.Call, a.Index, a.Partition, a.Group, a.Want.Member, a.Want.Session)
+	return err
+}
