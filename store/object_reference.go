@@ -54,13 +54,20 @@ type Extent struct {
 // Read returns the range in a buffer that may be passed to Recycle.
 func (e Extent) Read(ctx context.Context, from objects.Store) ([]byte, error) {
 	data := Borrow(int(e.To - e.From))[:e.To-e.From]
-	err := from.ReadAt(ctx, e.Object.String(), data, e.From)
+	read := from.ReadAt
+	if dir, ok := from.(objects.Directory); ok {
+		read = dir.ReadInPlace
+	}
+	err := read(ctx, e.Object.String(), data, e.From)
 	for _, permanent := range []error{objects.ErrNotFound, objects.ErrTruncated} {
 		if errors.Is(err, permanent) {
 			return nil, fmt.Errorf("object %s is %w: %w", e.Object, ErrObjectDamaged, permanent)
 		}
 	}
-	return data, err
+	if err != nil {
+		return nil, err
+	}
+	return data, nil
 }
 
 // References are the references of one row: ascending ranges of one object.

@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +14,7 @@ import (
 )
 
 // Directory is an [Appender] that keeps each object in a file of this directory. Only Put
-// creates the directory.
+// creates the directory. Each method returns when its context ends, even if the file system hangs.
 type Directory string
 
 // String implements [Store].
@@ -29,6 +30,11 @@ func (d Directory) Put(ctx context.Context, name string, data ...[]byte) error {
 	if err != nil {
 		return err
 	}
+	whole := bytes.Join(data, nil) // an abandoned call must not read the caller's buffers
+	return interruptibly(ctx, path, func() error { return d.put(ctx, path, whole) })
+}
+
+func (d Directory) put(ctx context.Context, path string, data []byte) error {
 	if err := makeDirectory(string(d)); err != nil {
 		return err
 	}
@@ -36,8 +42,8 @@ func (d Directory) Put(ctx context.Context, name string, data ...[]byte) error {
 	if err != nil {
 		return err
 	}
-	_, err = (&appendFile{f: f}).Append(data...)
-	if err = errors.Join(err, f.Close()); err == nil {
+	_, err = (&appendFile{f: f}).Append(data)
+	if err = errors.Join(err, f.Close(), ctx.Err()); err == nil {
 		err = os.Rename(f.Name(), path)
 	}
 	if err != nil {
@@ -52,6 +58,10 @@ func (d Directory) Create(ctx context.Context, name string, reserve int64) (File
 	if err != nil {
 		return nil, err
 	}
+	return interruptible(ctx, path, func() (File, error) { return d.create(path, reserve) }, func(f File) { _ = f.Close() })
+}
+
+func (d Directory) create(path string, reserve int64) (File, error) {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return nil, err
@@ -65,19 +75,40 @@ func (d Directory) Create(ctx context.Context, name string, reserve int64) (File
 	return &appendFile{f: f}, nil
 }
 
+// readChunkBytes is how much a read transfers between reports of progress.
+const readChunkBytes = 256 << 10
+
 // ReadAt implements [Store].
 func (d Directory) ReadAt(ctx context.Context, name string, p []byte, position int64) error {
+	buffer := make([]byte, len(p))
+	err := d.ReadInPlace(ctx, name, buffer, position)
+	if err == nil {
+		copy(p, buffer)
+	}
+	return err
+}
+
+// ReadInPlace is ReadAt without a copy. After an error the caller must not use p again, because
+// a hung read may still write to it.
+func (d Directory) ReadInPlace(ctx context.Context, name string, p []byte, position int64) error {
 	path, err := d.path(ctx, name)
 	if err != nil {
 		return err
 	}
-	f, err := os.Open(path)
-	if err != nil {
-		return fileError(name, err)
-	}
-	defer f.Close()
-	_, err = f.ReadAt(p, position)
-	return fileError(name, err)
+	return fileError(name, interruptibly(ctx, path, func() error {
+		f, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		for at := 0; at < len(p); at += readChunkBytes {
+			if _, err := f.ReadAt(p[at:min(at+readChunkBytes, len(p))], position+int64(at)); err != nil {
+				return err
+			}
+			Progress(ctx)
+		}
+		return nil
+	}))
 }
 
 // Size implements [Store]. The size of an open file includes its reserved space.
@@ -86,7 +117,7 @@ func (d Directory) Size(ctx context.Context, name string) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	info, err := os.Stat(path)
+	info, err := interruptible(ctx, path, func() (fs.FileInfo, error) { return os.Stat(path) }, nil)
 	if err != nil {
 		return 0, fileError(name, err)
 	}
@@ -99,16 +130,18 @@ func (d Directory) Delete(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return syncDirectory(string(d))
+	return interruptibly(ctx, path, func() error {
+		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return syncDirectory(string(d))
+	})
 }
 
 // List implements [Store]. It skips subdirectories and files with invalid names.
 func (d Directory) List(ctx context.Context) iter.Seq2[Info, error] {
 	return func(yield func(Info, error) bool) {
-		entries, err := os.ReadDir(string(d))
+		entries, err := interruptible(ctx, string(d), func() ([]fs.DirEntry, error) { return os.ReadDir(string(d)) }, nil)
 		if err != nil {
 			yield(Info{}, fileError(string(d), err))
 			return

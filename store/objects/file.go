@@ -1,8 +1,10 @@
 package objects
 
 import (
+	"context"
 	"errors"
 	"os"
+	"time"
 )
 
 // blockBytes aligns each append, so that a torn write cannot damage an earlier append.
@@ -13,6 +15,9 @@ const (
 	directBytesMin = 8 << 10
 	gatherBytesMax = 256 << 10
 )
+
+// closeTimeout keeps a hung mount from blocking shutdown. The appended bytes are durable already.
+const closeTimeout = 5 * time.Second
 
 // appendFile implements File.
 type appendFile struct {
@@ -58,5 +63,9 @@ func (a *appendFile) Append(data ...[]byte) (int64, error) {
 
 // Close truncates at a block boundary, so that no acknowledged block is written again.
 func (a *appendFile) Close() error {
-	return errors.Join(a.f.Truncate((a.end+blockBytes-1)/blockBytes*blockBytes), a.f.Close())
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	defer cancel()
+	return interruptibly(ctx, a.f.Name(), func() error {
+		return errors.Join(a.f.Truncate((a.end+blockBytes-1)/blockBytes*blockBytes), a.f.Close())
+	})
 }

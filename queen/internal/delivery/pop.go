@@ -99,7 +99,7 @@ type pop struct {
 // partition has messages. A download extends the wait, since the queue is not empty.
 func (svc *Service) leaseOrWait(ctx context.Context, r *pop, s *popSet, arrived time.Time) ([]Popped, error) {
 	w, skipped := &popWaiter{wake: make(chan struct{}, 1)}, r.unreadable
-	leasing := model.WithLoadWait(ctx, model.LoadWait)
+	leasing := model.WithLoadWait(ctx)
 	for scanned := false; len(skipped.failed) < unreadableMax; {
 		if err := ctx.Err(); err != nil {
 			return nil, fmt.Errorf("pop: %w", context.Cause(ctx))

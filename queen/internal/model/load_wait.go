@@ -8,27 +8,29 @@ import (
 )
 
 // ErrLoading means that a segment is still being read from the object store. The read continues
-// in the background. Only a caller that uses WithLoadWait gets this error.
+// in the background. See WithLoadWait.
 var ErrLoading = fmt.Errorf("%w: the read is still in progress", ErrObjectStore)
 
 // LoadWait is how long a slow object may delay the other partitions of a request.
 const LoadWait = 250 * time.Millisecond
 
+// loadWaitMin lets a healthy file be read after a hung one has used up the wait.
+const loadWaitMin = 5 * time.Millisecond
+
 type loadWaitKey struct{}
 
 type loadWait struct {
-	limit    time.Duration
 	once     sync.Once
 	deadline time.Time
 }
 
-// WithLoadWait limits how long all reads under the returned context wait for objects, counted
-// from the first such read. An earlier limit stays in force.
-func WithLoadWait(ctx context.Context, limit time.Duration) context.Context {
+// WithLoadWait makes all reads under the returned context wait at most LoadWait for objects,
+// counted from the first such read. An earlier limit stays in force.
+func WithLoadWait(ctx context.Context) context.Context {
 	if ctx.Value(loadWaitKey{}) != nil {
 		return ctx
 	}
-	return context.WithValue(ctx, loadWaitKey{}, &loadWait{limit: limit})
+	return context.WithValue(ctx, loadWaitKey{}, &loadWait{})
 }
 
 // LoadDeadline returns when to stop waiting for a read that began at a given time. So a read
@@ -38,9 +40,6 @@ func LoadDeadline(ctx context.Context, began time.Time) (deadline time.Time, ok 
 	if !ok {
 		return deadline, false
 	}
-	w.once.Do(func() { w.deadline = time.Now().Add(w.limit) })
-	if deadline = began.Add(w.limit); w.deadline.Before(deadline) {
-		deadline = w.deadline
-	}
-	return deadline, true
+	w.once.Do(func() { w.deadline = time.Now().Add(LoadWait) })
+	return began.Add(min(max(w.deadline.Sub(began), loadWaitMin), LoadWait)), true
 }

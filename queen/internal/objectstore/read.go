@@ -21,33 +21,21 @@ const (
 	readAheadRows  = 64       // per partition
 )
 
-// load implements store.ObjectLoader.
-func (s *Service) load(ctx context.Context, rows []*store.SegmentRow) {
-	if !s.Local() {
-		s.loadRemote(ctx, rows)
-		return
-	}
-	for _, row := range rows {
-		data, err := s.readRow(ctx, row.Data)
-		s.setLoaded(ctx, row, data, err)
-	}
-}
-
 // readRow resolves the references of a row without the cache.
-func (s *Service) readRow(ctx context.Context, refs []byte) ([]byte, error) {
-	began := time.Now()
-	data, err := store.ReadReferenced(ctx, s.cfg.Store, refs)
-	s.metrics.observe("read", began, int64(len(data)), err)
-	return data, err
+func (s *Service) readRow(ctx context.Context, row []byte) ([]byte, error) {
+	refs, err := store.DecodeReferences(row)
+	if err != nil {
+		return nil, err
+	}
+	data, err := s.read(ctx, refs.Extent())
+	if err != nil {
+		return nil, err
+	}
+	return refs.Extract(data)
 }
 
 // setLoaded stores the result of a read. The text of its error is safe to show to clients.
-func (s *Service) setLoaded(ctx context.Context, row *store.SegmentRow, data []byte, err error) {
-	if errors.Is(err, objects.ErrNotFound) {
-		if _, markerErr := s.cfg.Store.Size(ctx, store.StoreMarker); markerErr != nil {
-			err = markerErr // the whole store is away, so the object may be intact
-		}
-	}
+func setLoaded(row *store.SegmentRow, data []byte, err error) {
 	switch {
 	case err == nil:
 		row.Data, row.Loaded = data, true
@@ -58,8 +46,12 @@ func (s *Service) setLoaded(ctx context.Context, row *store.SegmentRow, data []b
 	}
 }
 
-// loadRemote reads rows concurrently through the cache, and reads ahead of them.
-func (s *Service) loadRemote(ctx context.Context, all []*store.SegmentRow) {
+// load implements store.ObjectLoader. It reads rows concurrently, and reads ahead of them in a
+// remote store.
+func (s *Service) load(ctx context.Context, all []*store.SegmentRow) {
+	if s.health.stalled.Load() { // background work must not wait for one timeout per partition
+		ctx = model.WithLoadWait(ctx)
+	}
 	var rows []*store.SegmentRow
 	var refs []store.References
 	var extents []store.Extent
@@ -69,31 +61,32 @@ func (s *Service) loadRemote(ctx context.Context, all []*store.SegmentRow) {
 			rows, refs, extents = append(rows, row), append(refs, r), append(extents, r.Extent())
 		}
 	}
-	entries := s.fetch(extents)
+	_, polls := model.LoadDeadline(ctx, time.Time{})
 	ends := map[int64]int64{} // of the partitions whose readers have advanced
-	for i, e := range entries {
-		if !e.used.Swap(true) {
-			ends[rows[i].Partition] = rows[i].End
-		}
-	}
-	s.readAhead(ends)
-	for i, e := range entries {
-		data, err := e.await(ctx)
+	complete := true
+	for i, e := range s.fetch(extents, polls) {
+		data, err := s.cache.await(ctx, e)
 		if err == nil {
 			if data, err = refs[i].Extract(data); err != nil {
 				s.cache.remove(e)
 			}
 		}
-		s.setLoaded(ctx, rows[i], data, err)
+		setLoaded(rows[i], data, err)
+		if complete = complete && err == nil; complete && !s.Local() && !e.used.Swap(true) {
+			ends[rows[i].Partition] = rows[i].End
+		}
+	}
+	if complete && len(ends) > 0 { // otherwise it would compete with reads that are needed now
+		s.readAhead(ends)
 	}
 }
 
-// fetch returns an entry for each extent, and starts reading those that are not cached.
-func (s *Service) fetch(extents []store.Extent) []*cachedExtent {
-	entries, missing := s.cache.get(extents)
+// fetch is extentCache.get, and starts reading the missing entries.
+func (s *Service) fetch(extents []store.Extent, optional bool) []*cachedExtent {
+	entries, missing := s.cache.get(extents, optional)
 	for len(missing) > 0 {
 		whole, n := missing[0].Extent, 1
-		for ; n < len(missing) && missing[n].Object == whole.Object && missing[n].From == whole.To && missing[n].To-whole.From <= rangeBytesMax; n++ {
+		for ; !s.Local() && n < len(missing) && missing[n].Object == whole.Object && missing[n].From == whole.To && missing[n].To-whole.From <= rangeBytesMax; n++ {
 			whole.To = missing[n].To
 		}
 		go s.fill(whole, missing[:n])
@@ -105,25 +98,16 @@ func (s *Service) fetch(extents []store.Extent) []*cachedExtent {
 // fill reads adjacent entries with one request. Several readers may wait for it, so it does not
 // end with any of them.
 func (s *Service) fill(whole store.Extent, entries []*cachedExtent) {
-	ctx, cancel := context.WithTimeout(s.cfg.Context, s.cfg.ReadTimeout)
-	defer cancel()
-	s.reads <- struct{}{}
-	began := time.Now()
-	data, err := whole.Read(ctx, s.cfg.Store)
-	<-s.reads
-	s.metrics.observe("read", began, whole.To-whole.From, err)
+	data, err := s.readInTurn(whole)
 	for i, e := range entries {
 		switch {
 		case errors.Is(err, objects.ErrTruncated) && len(entries) > 1:
 			s.fill(e.Extent, entries[i:i+1]) // the earlier segments may be intact
-			continue
 		case err != nil:
-			e.err = err
-			s.cache.remove(e)
+			s.cache.finish(e, nil, err, false)
 		default:
-			e.data = data[e.From-whole.From : e.To-whole.From]
+			s.cache.finish(e, data[e.From-whole.From:e.To-whole.From], nil, !s.Local()) // files have the page cache
 		}
-		close(e.done)
 	}
 }
 
@@ -151,7 +135,7 @@ func (s *Service) readAhead(ends map[int64]int64) {
 					}
 				}
 			}
-			s.fetch(extents)
+			s.fetch(extents, true)
 		}
 	}()
 }

@@ -68,6 +68,7 @@ type Service struct {
 	metrics  *metrics
 	targets  targets
 	cache    extentCache
+	health   readHealth
 	sweep    sweep
 
 	writes, reads, readAheads chan struct{} // semaphores

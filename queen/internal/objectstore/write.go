@@ -9,6 +9,7 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/store"
+	"queenmq/store/objects"
 )
 
 const (
@@ -19,26 +20,28 @@ const (
 
 // Write stores non-empty pieces in one object, and returns a reference to each.
 func (s *Service) Write(ctx context.Context, pieces [][]byte) ([]store.Reference, error) {
-	return s.writeBy(ctx, pieces, time.Now().Add(backgroundTimeout))
+	call, cancel := objects.WithStallTimeout(ctx, backgroundTimeout)
+	defer cancel()
+	return s.writeBy(ctx, call, pieces)
 }
 
 // WriteDirect is Write for a waiting client. It returns nil if the pieces must go to PostgreSQL.
 func (s *Service) WriteDirect(ctx context.Context, pieces [][]byte, deadline time.Time) []store.Reference {
-	refs, err := s.writeBy(ctx, pieces, deadline)
+	call, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	refs, err := s.writeBy(ctx, call, pieces)
 	if err != nil {
 		s.metrics.fallbacks.Inc()
 	}
 	return refs
 }
 
-// writeBy abandons the write at the deadline, because a write to a file cannot be canceled.
+// writeBy abandons the write when call ends, because a write to a file cannot be canceled.
 // Nothing ever refers to the bytes of an abandoned write.
-func (s *Service) writeBy(ctx context.Context, pieces [][]byte, deadline time.Time) ([]store.Reference, error) {
+func (s *Service) writeBy(ctx, call context.Context, pieces [][]byte) ([]store.Reference, error) {
 	if err := s.Problem(); err != nil || len(pieces) == 0 {
 		return nil, err
 	}
-	call, cancel := context.WithDeadline(ctx, deadline)
-	defer cancel()
 	refs, size := make([]store.Reference, len(pieces)), int64(0)
 	for i, p := range pieces {
 		refs[i] = store.Reference{Position: size, Length: uint32(len(p)), Checksum: store.Checksum(p)}
@@ -58,7 +61,7 @@ func (s *Service) writeBy(ctx context.Context, pieces [][]byte, deadline time.Ti
 	select {
 	case err = <-done:
 	case <-call.Done():
-		err = fmt.Errorf("write %d bytes: %w", size, call.Err())
+		err = fmt.Errorf("write %d bytes: %w", size, context.Cause(call))
 	}
 	if err == nil {
 		return refs, nil

@@ -20,8 +20,8 @@ type corruptionLog struct {
 // LogUnreadable logs that p has an unreadable segment, at most once a second across all
 // partitions.
 func (rd *Reader) LogUnreadable(p *catalog.Partition, err error) {
-	if errors.Is(err, context.Canceled) {
-		return // the client left during an object read
+	if errors.Is(err, context.Canceled) || errors.Is(err, model.ErrLoading) {
+		return // the object read has not failed
 	}
 	rd.corruptionLog.mu.Lock()
 	defer rd.corruptionLog.mu.Unlock()

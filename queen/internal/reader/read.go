@@ -19,6 +19,7 @@ type readState struct {
 	segs      []*segment.Segment // the segments that back result.Batches
 	recycle   bool               // recycle the result's buffers on Release
 	committed bool               // stop at result.LastStable; the same for all items of a read
+	loading   error              // set if the result is empty because an object is still being read
 }
 
 // appendBatches adds up to limit bytes of whole batches to the result and returns their
@@ -98,7 +99,7 @@ func (rd *Reader) read(ctx context.Context, items []readState, r ReadRequest) (h
 }
 
 // readOrWait is the long-poll loop: it reads, waits for a write if there is too little data,
-// and reads again.
+// and reads again. A slow object delays the response only while there is nothing else to return.
 func (rd *Reader) readOrWait(ctx context.Context, items []readState, r ReadRequest, held *Reservation) error {
 	rd.syncEpoch()
 	bytesMax := min(r.MaxBytes, rd.cfg.ReadBytesMax)
@@ -112,12 +113,14 @@ func (rd *Reader) readOrWait(ctx context.Context, items []readState, r ReadReque
 		if err != nil {
 			return err
 		}
-		if failed || n >= min(r.MinBytes, budget.bytesMax) || r.MaxWait <= 0 {
+		polling := !r.once && slices.ContainsFunc(items, func(s readState) bool { return s.loading != nil })
+		loading := polling && n == 0
+		if failed || !loading && (n >= min(r.MinBytes, budget.bytesMax) || r.MaxWait <= 0) {
 			return nil
 		}
 		// Watch even if a slow read used up the wait, or every later fetch would read again.
 		rd.watch(items)
-		if time.Until(deadline) <= 0 {
+		if late := time.Since(deadline); late >= 0 && !loading || late >= loadOvertime && r.MaxWait > 0 {
 			return nil
 		}
 		if waiter == nil {
@@ -128,7 +131,11 @@ func (rd *Reader) readOrWait(ctx context.Context, items []readState, r ReadReque
 			defer waiter.Close()
 			continue
 		}
-		if more, err := rd.awaitWatching(ctx, items, waiter, deadline); err != nil || !more {
+		if polling {
+			if err := rd.awaitLoading(ctx, waiter); err != nil {
+				return err
+			}
+		} else if more, err := rd.awaitWatching(ctx, items, waiter, deadline); err != nil || !more {
 			return err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"queenmq/queen/internal/catalog"
@@ -68,7 +69,7 @@ func (rd *Reader) readOnce(ctx context.Context, items []readState, budget *attem
 			continue
 		}
 		s.result.Release() // from the previous attempt
-		s.result, s.segs = ReadResult{}, nil
+		s.result, s.segs, s.loading = ReadResult{}, nil, nil
 		if s.p.Queue.Deleted.Load() {
 			s.result, failed = errorResult(model.UnknownQueueError(s.item.Partition.Queue)), true
 			continue
@@ -127,24 +128,42 @@ func (rd *Reader) readOnce(ctx context.Context, items []readState, budget *attem
 	if len(spans) == 0 {
 		return n, failed, nil
 	}
-	rows, errs, err := rd.readSpans(ctx, spans, max(budget.bytesMax-n, 1), misses[0].committed)
+	n, err = rd.readMisses(model.WithLoadWait(ctx), misses, spans, n, budget.bytesMax)
+	return n, failed || slices.ContainsFunc(misses, func(s *readState) bool { return s.result.Err != nil }), err
+}
+
+// readMisses reads items from PostgreSQL, and adds their bytes to n. Unreadable segments count
+// against the query's byte limit, so it asks again for the items that they have crowded out.
+func (rd *Reader) readMisses(ctx context.Context, misses []*readState, spans []store.ReadSpan, n, bytesMax int) (int, error) {
+	now := time.Now()
+	rows, errs, err := rd.readSpans(ctx, spans, max(bytesMax-n, 1), misses[0].committed)
 	if err != nil {
-		return 0, false, err
+		return 0, err
 	}
 	rd.Metrics.StoreReads.Add(float64(len(spans)))
+	var rest []*readState
+	var restSpans []store.ReadSpan
+	wasted := false
 	for k, s := range misses {
 		if errs != nil && errs[k] != nil {
 			rd.LogUnreadable(s.p, errs[k])
 			s.result = rd.empty(s.p)
-			s.result.Err, failed = errs[k], true
+			s.result.Err = errs[k]
 			continue
 		}
 		pollStateOf(s.p).queriedAt.Store(now.UnixNano())
-		got := rd.applySpan(s, rows[k], min(s.item.MaxBytes, budget.bytesMax-n), n == 0)
-		n += got
-		failed = failed || s.result.Err != nil
+		n += rd.applySpan(s, rows[k], min(s.item.MaxBytes, bytesMax-n), n == 0)
+		switch {
+		case s.loading != nil || s.result.Err != nil:
+			wasted = wasted || len(rows[k].Segments) > 0
+		case wasted && len(rows[k].Segments) == 0 && s.item.Offset < rows[k].NextOffset:
+			rest, restSpans = append(rest, s), append(restSpans, spans[k])
+		}
 	}
-	return n, failed, nil
+	if n >= max(bytesMax, 1) || rest == nil {
+		return n, nil
+	}
+	return rd.readMisses(ctx, rest, restSpans, n, bytesMax)
 }
 
 // readSpans reads all spans in one query. If PostgreSQL reports corruption, it reads them
@@ -239,7 +258,9 @@ func (rd *Reader) applySpan(s *readState, r store.SpanRead, limit int, first boo
 		seg, err := segment.LoadRow(row)
 		if err != nil {
 			rd.LogUnreadable(s.p, err)
-			if len(segs) == 0 {
+			if len(segs) == 0 && errors.Is(err, model.ErrLoading) {
+				s.loading = err
+			} else if len(segs) == 0 {
 				s.result.Err = err
 			}
 			break

@@ -27,7 +27,8 @@ type ReadRequest struct {
 	// ReadCommitted stops at the last stable offset and fills in ReadResult.Aborted.
 	ReadCommitted bool
 
-	sizeFactor int // bytes of response budget per batch byte
+	sizeFactor int  // bytes of response budget per batch byte
+	once       bool // do not wait for a slow object either
 }
 
 // ReadResult is the result of a ReadItem.

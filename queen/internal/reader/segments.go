@@ -1,6 +1,7 @@
 package reader
 
 import (
+	"cmp"
 	"context"
 
 	"queenmq/queen/internal/catalog"
@@ -9,12 +10,13 @@ import (
 )
 
 // Segments returns whole segments from an offset on, of about maxBytes, without waiting. The
-// caller may keep them. With committed, they have passed through a segment.Filter.
+// caller may keep them. With committed, they have passed through a segment.Filter. It returns
+// model.ErrLoading for a slow object.
 func (rd *Reader) Segments(ctx context.Context, p *catalog.Partition, offset int64, maxBytes int, committed bool) ([]*segment.Segment, error) {
 	items := []readState{{p: p, committed: committed, item: ReadItem{
 		Partition: p.Ref(), Offset: offset, MaxBytes: maxBytes, CurrentEpoch: -1, LastFetchedEpoch: -1,
 	}}}
-	held, err := rd.read(ctx, items, ReadRequest{MaxBytes: maxBytes, sizeFactor: 1})
+	held, err := rd.read(ctx, items, ReadRequest{MaxBytes: maxBytes, sizeFactor: 1, once: true})
 	if err != nil {
 		return nil, err
 	}
@@ -26,7 +28,7 @@ func (rd *Reader) Segments(ctx context.Context, p *catalog.Partition, offset int
 			s.segs[i] = filter.Apply(seg)
 		}
 	}
-	return s.segs, s.result.Err
+	return s.segs, cmp.Or(s.result.Err, s.loading)
 }
 
 // Observe records watermarks that another service has read. If the log has grown it wakes the

@@ -2,6 +2,7 @@ package share
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -23,6 +24,7 @@ type fetch struct {
 	group    string // the stored name
 	settings groupconfig.Settings
 	result   FetchResult
+	loading  bool // the last round skipped a partition whose object is still being read
 
 	parts   []*partition     // in the order to try
 	results []*Fetched       // per entry of parts
@@ -134,13 +136,16 @@ func (f *fetch) acquireOrWait(ctx context.Context) error {
 		return err
 	}
 	for since := (time.Time{}); ; {
-		if done, err := f.acquire(ctx, since); done || err != nil {
+		if done, err := f.acquire(model.WithLoadWait(ctx), since); done || err != nil {
 			return err
 		}
 		left := f.MaxWait - time.Since(arrived)
 		if f.MaxWait <= 0 && since.IsZero() {
 			since = arrived // there will be no poll, so do not trust the cache
 			continue
+		}
+		if f.MaxWait <= 0 && f.loading {
+			left = pollEvery
 		}
 		if left <= 0 {
 			return nil
@@ -191,6 +196,7 @@ func (f *fetch) acquire(ctx context.Context, since time.Time) (done bool, err er
 		return false, err
 	}
 	served := 0
+	f.loading = false
 	for i, p := range f.parts {
 		op := &operation{ack: f.ack, want: &want, committed: s.ShareReadCommitted}
 		if f.ack != nil || ctx.Err() == nil && p.hasRecords(want.LocksMax, op.committed) {
@@ -201,6 +207,9 @@ func (f *fetch) acquire(ctx context.Context, since time.Time) (done bool, err er
 		}
 		if log, state := p.view(); op.records == 0 && (state.Gone || log.Queue.Deleted.Load()) {
 			op.err = model.UnknownQueueError(model.QueueRef{TopicID: log.Queue.Topic})
+		}
+		if errors.Is(op.err, model.ErrLoading) {
+			op.err, f.loading = nil, true
 		}
 		*f.results[i] = Fetched{Err: op.err, Batches: op.batches, Acquired: op.ranges}
 		if op.err == nil && op.records == 0 {

@@ -19,8 +19,10 @@ import (
 const (
 	attemptsMax    = 5
 	backoffMin     = 50 * time.Millisecond
-	attemptTimeout = 5 * time.Second // plus timeoutPerByte
-	timeoutPerByte = time.Microsecond
+	attemptTimeout = 5 * time.Second // without progress
+	// An upload shows no progress while the socket's buffer drains, so it gets extra time.
+	bufferedBytesMax = 4 << 20
+	timeoutPerByte   = 10 * time.Microsecond
 )
 
 var errWrongRange = errors.New("the server did not return the requested range; it and any proxy must support the Range header")
@@ -28,13 +30,16 @@ var errWrongRange = errors.New("the server did not return the requested range; i
 // retry makes a request about an object until it succeeds or fails permanently. The
 // library's retries do not cover stalled or broken bodies, and they rewind a request body
 // that the previous attempt may still be reading.
-func (s *Store) retry(ctx context.Context, name string, bytes int, request func(ctx context.Context, key string) error) error {
+func (s *Store) retry(ctx context.Context, name string, uploadBytes int, request func(ctx context.Context, key string) error) error {
 	if err := objects.CheckName(name); err != nil {
 		return err
 	}
 	for attempt, backoff := 1, backoffMin; ; attempt, backoff = attempt+1, 2*backoff {
-		limited, cancel := context.WithTimeout(ctx, s.timeout+time.Duration(bytes)*timeoutPerByte)
+		limited, cancel := objects.WithStallTimeout(ctx, s.timeout+time.Duration(min(uploadBytes, bufferedBytesMax))*timeoutPerByte)
 		err := request(limited, s.prefix+name)
+		if errors.Is(err, context.Canceled) && limited.Err() != nil {
+			err = context.Cause(limited)
+		}
 		cancel()
 		if err == nil {
 			return nil
@@ -45,8 +50,8 @@ func (s *Store) retry(ctx context.Context, name string, bytes int, request func(
 		select {
 		case <-time.After(backoff + rand.N(backoff)):
 		case <-ctx.Done():
-			if !errors.Is(err, ctx.Err()) {
-				err = fmt.Errorf("%w after: %w", ctx.Err(), err)
+			if !errors.Is(err, context.Cause(ctx)) {
+				err = fmt.Errorf("%w after: %w", context.Cause(ctx), err)
 			}
 			return s.explain(name, err)
 		}

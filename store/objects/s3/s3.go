@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -28,7 +29,7 @@ type Store struct {
 	location
 	client  minio.Core    // makes one attempt; see retry
 	lister  *minio.Client // retries each page by itself
-	timeout time.Duration // of an attempt without a payload
+	timeout time.Duration // of an attempt without progress
 }
 
 // Open validates a URL and returns its store, without using the network. getenv, usually
@@ -51,7 +52,7 @@ func Open(storeURL string, getenv func(string) string) (*Store, error) {
 	transport.MaxIdleConnsPerHost = transport.MaxIdleConns // there is only one host
 	newClient := func(attempts int) (*minio.Client, error) {
 		client, err := minio.New(l.endpoint.Host, &minio.Options{
-			Creds: creds, Secure: secure, Transport: transport, Region: l.region, BucketLookup: l.lookup, MaxRetries: attempts,
+			Creds: creds, Secure: secure, Transport: notFoundChecker{transport}, Region: l.region, BucketLookup: l.lookup, MaxRetries: attempts,
 		})
 		if err != nil {
 			return nil, fmt.Errorf("endpoint: %w", err)
@@ -86,7 +87,7 @@ func (s *Store) Put(ctx context.Context, name string, data ...[]byte) error {
 	return s.retry(ctx, name, size, func(ctx context.Context, key string) error {
 		body := &requestBody{rest: slices.Clone(data)}
 		defer body.detach()
-		_, err := s.client.PutObject(ctx, s.bucket, key, body, int64(size), digest, "", minio.PutObjectOptions{DisableContentSha256: true})
+		_, err := s.client.PutObject(ctx, s.bucket, key, withProgress(ctx, body), int64(size), digest, "", minio.PutObjectOptions{DisableContentSha256: true})
 		return err
 	})
 }
@@ -98,7 +99,7 @@ func (s *Store) ReadAt(ctx context.Context, name string, p []byte, position int6
 	if err := options.SetRange(position, end-1); err != nil {
 		return s.explain(name, err)
 	}
-	return s.retry(ctx, name, len(p), func(ctx context.Context, key string) error {
+	return s.retry(ctx, name, 0, func(ctx context.Context, key string) error {
 		body, info, header, err := s.client.GetObject(ctx, s.bucket, key, options)
 		if err != nil {
 			return err
@@ -116,7 +117,7 @@ func (s *Store) ReadAt(ctx context.Context, name string, p []byte, position int6
 		case first != position || last < end-1:
 			return errWrongRange
 		}
-		_, err = io.ReadFull(body, p)
+		_, err = io.ReadFull(withProgress(ctx, body), p)
 		return err
 	})
 }
@@ -126,6 +127,13 @@ func (s *Store) Size(ctx context.Context, name string) (size int64, err error) {
 	err = s.retry(ctx, name, 0, func(ctx context.Context, key string) error {
 		info, err := s.client.StatObject(ctx, s.bucket, key, minio.StatObjectOptions{})
 		size = info.Size
+		if response, _ := errors.AsType[minio.ErrorResponse](err); response.StatusCode == http.StatusNotFound {
+			// The response to HEAD has no body, so only GET shows whether S3 sent it.
+			var body io.ReadCloser
+			if body, info, _, err = s.client.GetObject(ctx, s.bucket, key, minio.GetObjectOptions{}); err == nil {
+				size, err = info.Size, body.Close()
+			}
+		}
 		return err
 	})
 	return size, err

@@ -12,9 +12,12 @@ func checkObjectStore(ctx context.Context, f *facts, r *report) {
 	state := f.db.ObjectStore
 	configured, err := f.flags.OpenStore()
 	if err == nil && configured != nil {
-		ctx, cancel := context.WithTimeout(ctx, diagnoseTimeout)
+		ctx, cancel := context.WithTimeout(ctx, objectStoreTimeout)
 		defer cancel()
 		err = state.Check(ctx, configured)
+	}
+	if err == nil && configured != nil {
+		err = sampleObjects(ctx, configured)
 	}
 	switch {
 	case f.db.SchemaErr != nil:

@@ -1,0 +1,68 @@
+package objectstore
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"queenmq/store"
+	"queenmq/store/objects"
+)
+
+// readHealth tells a slow store from a hung one.
+type readHealth struct {
+	progress atomic.Int64 // grows whenever a read receives bytes
+	stalled  atomic.Bool  // a read has timed out, and none has received bytes since
+}
+
+func (h *readHealth) advance() {
+	h.progress.Add(1)
+	h.stalled.Store(false)
+}
+
+// read reads an extent for as long as it makes progress.
+func (s *Service) read(ctx context.Context, extent store.Extent) ([]byte, error) {
+	ctx, cancel := objects.WithStallTimeout(ctx, s.cfg.ReadTimeout)
+	defer cancel()
+	began := time.Now()
+	data, err := extent.Read(objects.OnProgress(ctx, s.health.advance), s.cfg.Store)
+	if errors.Is(err, objects.ErrNotFound) {
+		if _, markerErr := s.cfg.Store.Size(ctx, store.StoreMarker); markerErr != nil {
+			err = markerErr // the whole store is away, so the object may be intact
+		}
+	}
+	if err == nil {
+		s.health.advance()
+	} else if errors.Is(context.Cause(ctx), objects.ErrStalled) {
+		if !errors.Is(err, objects.ErrStalled) {
+			err = objects.ErrStalled
+		}
+		if !s.health.stalled.Swap(true) {
+			s.cfg.Log.Warn("the object store does not respond; records in it cannot be read", "object", extent.Object, "error", err)
+		}
+	}
+	s.metrics.observe("read", began, extent.To-extent.From, err)
+	return data, err
+}
+
+// readInTurn is read within the limit on concurrent requests. It waits for its turn as long as
+// other reads make progress. A file store has limits of its own.
+func (s *Service) readInTurn(extent store.Extent) ([]byte, error) {
+	if s.Local() {
+		return s.read(s.cfg.Context, extent)
+	}
+	for {
+		before := s.health.progress.Load()
+		select {
+		case s.reads <- struct{}{}:
+			data, err := s.read(s.cfg.Context, extent)
+			<-s.reads
+			return data, err
+		case <-time.After(s.cfg.ReadTimeout):
+			if s.health.progress.Load() == before {
+				return nil, objects.ErrStalled
+			}
+		}
+	}
+}
