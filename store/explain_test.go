@@ -122,7 +122,7 @@ func testPlans(t *testing.T, full bool) {
 				1, 1, 1, []byte{2}, []byte("marker"), 1)
 		}},
 		{"claim", func() error {
-			return w.query("query/claim.sql", "new", p[:2], 1, 5, 1<<20, uuid.New(), time.Hour.Milliseconds())
+			return w.query("query/claim.sql", "new", p[:2], 1, 5, 1<<20, uuid.New(), time.Hour.Milliseconds(), true)
 		}},
 		{"share_apply", func() error {
 			exec(t, pool, `SELECT share_init_1('s', $1, '{}', '{}')`, queue)
