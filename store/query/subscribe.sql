@@ -1,2 +1,2 @@
--- The call of subscribe_2.
-SELECT subscribe_2($1, $2, $3, $4, $5)
+-- The call of subscribe_3.
+SELECT subscribe_3($1, $2, $3, $4, $5)
