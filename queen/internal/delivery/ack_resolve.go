@@ -125,8 +125,15 @@ func (svc *Service) resolve(ctx context.Context, k ackKey, acks []Ack, index []i
 		}
 	}
 	copies = batch.copiesOf(offsets)
-	if len(missing) == 0 || store.IsUnorderedLease(k.lease) {
+	if len(missing) == 0 {
 		return offsets, copies, nil
+	}
+	ids := make([][]byte, len(index))
+	for n, i := range index {
+		ids[n] = acks[i].TransactionID
+	}
+	if store.IsUnorderedLease(k.lease) {
+		return offsets, copies, dbcall.Wrap("resolve ids", svc.resolveRemoved(ctx, k, &batch, ids, offsets, missing))
 	}
 	if cached {
 		rows, err := svc.db.Cursors(ctx, k.group, []int64{k.partition})
@@ -137,20 +144,29 @@ func (svc *Service) resolve(ctx context.Context, k ackKey, acks []Ack, index []i
 			from = rows[0].Offset // all lower offsets are completed
 		}
 	}
+	if err = svc.lookUpIDs(ctx, k.partition, from, ids, offsets, missing); err == nil {
+		err = svc.dropHidden(ctx, k.partition, offsets, missing)
+	}
+	return offsets, copies, dbcall.Wrap("resolve ids", err)
+}
+
+// lookUpIDs sets offsets[n], for each n in missing, to the first offset of ids[n] in the stored id
+// index from an offset on.
+func (svc *Service) lookUpIDs(ctx context.Context, partition, from int64, ids [][]byte, offsets []int64, missing []int) error {
 	hashes := make([][16]byte, len(missing))
 	uids := make([]store.UID, 0, len(missing))
 	uidOf := make([]int, 0, len(missing))
 	for m, n := range missing {
-		id := acks[index[n]].TransactionID
+		id := ids[n]
 		hashes[m] = dedup.Of(id)
 		if hi, lo, ok := segment.ParseID(id); ok {
 			uids = append(uids, store.UID{Hi: hi, Lo: lo})
 			uidOf = append(uidOf, n)
 		}
 	}
-	byHash, byUID, err := svc.db.ResolveIDs(ctx, k.partition, from, hashes, uids)
+	byHash, byUID, err := svc.db.ResolveIDs(ctx, partition, from, hashes, uids)
 	if err != nil {
-		return nil, nil, dbcall.Wrap("resolve ids", err)
+		return err
 	}
 	for m, n := range missing {
 		offsets[n] = byHash[m]
@@ -160,7 +176,7 @@ func (svc *Service) resolve(ctx context.Context, k ackKey, acks []Ack, index []i
 			offsets[n] = byUID[m]
 		}
 	}
-	return offsets, copies, dbcall.Wrap("resolve ids", svc.dropHidden(ctx, k.partition, offsets, missing))
+	return nil
 }
 
 // readLease reads the batch of an uncached lease from the log, and the group's next
