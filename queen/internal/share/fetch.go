@@ -54,6 +54,7 @@ func (svc *Service) Fetch(ctx context.Context, r FetchRequest) (_ FetchResult, e
 	f.result = FetchResult{Partitions: make([]Fetched, len(r.Partitions)), LockDuration: f.settings.ShareLockDuration}
 	f.enter(ctx)
 	defer svc.leave(f.parts...)
+	defer f.leaveLines()
 	f.acknowledge(ctx)
 	if len(f.parts) == 0 {
 		return f.result, nil
@@ -199,9 +200,7 @@ func (f *fetch) acquire(ctx context.Context, since time.Time) (done bool, err er
 	f.loading = false
 	for i, p := range f.parts {
 		op := &operation{ack: f.ack, want: &want, committed: s.ShareReadCommitted}
-		if f.ack != nil || ctx.Err() == nil && p.hasRecords(want.LocksMax, op.committed) {
-			f.svc.acquire(ctx, p, op)
-		}
+		f.acquireInTurn(ctx, p, op)
 		if f.ack != nil {
 			f.ack, *f.ackErr = nil, op.ackErr
 		}

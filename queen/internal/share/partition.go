@@ -36,6 +36,7 @@ type partition struct {
 
 	committing chan struct{} // capacity 1; held by the request that commits for all
 	readAhead  readAhead     // guarded by committing
+	turns      turns
 
 	mu      sync.Mutex
 	log     *catalog.Partition
