@@ -208,25 +208,11 @@ kafka: ## Start a local Apache Kafka node
 
 ##@ Fault tests
 
-.PHONY: chaos
-chaos: ## Inject faults under load and check for lost or duplicated messages (CHAOS_TIME=10m CHAOS_SEED=1,2,3)
+.PHONY: chaos-all chaos
+chaos: chaos-all
+chaos-all: ## Run all features at once under faults, for CHAOS_TIME per seed (CHAOS_TIME=10m CHAOS_SEED=1,2,3)
 	@.ci/need postgresql
-	CHAOS_TIME=$(CHAOS_TIME) CHAOS_SEED=$(CHAOS_SEED) $(GO) test -count=1 -v -timeout 24h -run '^TestNothingIsLostOrDoubledUnderFaults$$' ./compat/chaos
-
-.PHONY: chaos-txn
-chaos-txn: ## Inject faults into Kafka transactions and check exactly-once processing (CHAOS_TIME=10m CHAOS_SEED=1,2,3)
-	@.ci/need postgresql
-	CHAOS_TIME=$(CHAOS_TIME) CHAOS_SEED=$(CHAOS_SEED) $(GO) test -count=1 -v -timeout 24h -run '^TestKafkaTransactionsAreExactlyOnceUnderFaults$$' ./compat/chaos
-
-.PHONY: chaos-outbox
-chaos-outbox: ## Inject faults while SQL transactions publish, and compare the table with the topics (CHAOS_TIME=10m CHAOS_SEED=1,2,3)
-	@.ci/need postgresql
-	CHAOS_TIME=$(CHAOS_TIME) CHAOS_SEED=$(CHAOS_SEED) $(GO) test -count=1 -v -timeout 24h -run '^TestOutboxMatchesTheApplicationUnderFaults$$' ./compat/chaos
-
-.PHONY: chaos-share
-chaos-share: ## Inject faults into share groups and unordered groups (CHAOS_TIME=10m CHAOS_SEED=1,2,3)
-	@.ci/need postgresql
-	CHAOS_TIME=$(CHAOS_TIME) CHAOS_SEED=$(CHAOS_SEED) $(GO) test -count=1 -v -timeout 24h -run '^TestSharedRecordsFinishOnceUnderFaults$$' ./compat/chaos
+	CHAOS_TIME=$(CHAOS_TIME) CHAOS_SEED=$(CHAOS_SEED) $(GO) test -count=1 -v -timeout 24h -run '^TestAllFeaturesUnderFaults$$' ./compat/chaos
 
 .PHONY: workers
 workers: ## Check message order while HTTP workers and brokers fail (WORKERS_TIME=3m)

@@ -1,214 +1,122 @@
 package chaos
 
 import (
-	"context"
 	"fmt"
 	"log/slog"
-	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	"queenmq/compat/broker"
 )
 
-// lane is how a run is made.
-type lane struct {
-	span        time.Duration
+// plan holds the settings of a run.
+type plan struct {
+	span        time.Duration // of the faults, per seed
 	seeds       []uint64
-	least, most time.Duration // of a round
-	longest     time.Duration // that a fault lasts, about
-	patience    time.Duration // with clients that are not served after the last fault
+	least, most time.Duration // the length of a round of faults
+	longest     time.Duration // the approximate limit of one fault
+	resume      time.Duration // the time in which plain writes must resume after the faults
 }
 
-// theLane is a short run with one seed, the same always, so that a machine that
-// is busy does the same as one that is not. With CHAOS_TIME it is as long as that,
-// over three new seeds or those of CHAOS_SEED (comma between them), with faults
-// that last and all bounds as they are promised.
-func theLane(t *testing.T) lane {
+// phaseMax limits the time between two checks that all work resumes.
+const phaseMax = 150 * time.Second
+
+// readPlan returns a short run with a fixed seed, or a long one if CHAOS_TIME is set.
+func readPlan(t *testing.T) plan {
 	t.Helper()
-	l := lane{
-		span: 40 * time.Second, seeds: []uint64{1}, least: time.Second, most: 3 * time.Second,
-		longest: 2 * time.Second, patience: 40 * time.Second,
-	}
+	p := plan{span: 40 * time.Second, seeds: []uint64{1}, least: time.Second / 2, most: 2 * time.Second, longest: 2 * time.Second, resume: progressTimeout}
 	if s := os.Getenv("CHAOS_TIME"); s != "" {
-		all, err := time.ParseDuration(s)
+		span, err := time.ParseDuration(s)
 		if err != nil {
-			t.Fatal(err)
+			t.Fatal("CHAOS_TIME: ", err)
 		}
 		now := uint64(time.Now().Unix())
-		l = lane{
-			span: all, seeds: []uint64{now, now + 1, now + 2}, least: 5 * time.Second, most: 10 * time.Second,
-			longest: 10 * time.Second, patience: 10 * time.Second,
-		}
+		p = plan{span: span, seeds: []uint64{now, now + 1, now + 2}, least: 3 * time.Second, most: 8 * time.Second, longest: 10 * time.Second, resume: 10 * time.Second}
 	}
 	if s := os.Getenv("CHAOS_SEED"); s != "" {
-		l.seeds = nil
-		for f := range strings.SplitSeq(s, ",") {
-			seed, err := strconv.ParseUint(strings.TrimSpace(f), 10, 64)
+		p.seeds = nil
+		for field := range strings.SplitSeq(s, ",") {
+			seed, err := strconv.ParseUint(strings.TrimSpace(field), 10, 64)
 			if err != nil {
-				t.Fatal(err)
+				t.Fatal("CHAOS_SEED: ", err)
 			}
-			l.seeds = append(l.seeds, seed)
+			p.seeds = append(p.seeds, seed)
 		}
 	}
-	l.span /= time.Duration(len(l.seeds))
-	return l
+	return p
 }
 
-// Everything is broken at random, under load through both doors of three brokers.
-// Then nothing acknowledged is lost, nothing is there twice, no offset is missing,
-// all answers agree, and every client is served again.
-func TestNothingIsLostOrDoubledUnderFaults(t *testing.T) {
+// workload is a set of running clients with its own invariants.
+type workload struct {
+	name         string
+	progress     func() int    // rises while all its parts work
+	resumeWithin time.Duration // 0 means progressTimeout
+	faults       []Fault       // aimed at this workload
+	// check runs after the faults and the input have ended.
+	check func() (summary string, err error)
+}
+
+var workloads = []struct {
+	name  string
+	start func(*scenario) workload
+}{
+	{"log", startLog},
+	{"kafka-transactions", startPipeline},
+	{"http-transactions", startSteppers},
+	{"share", startWorkQueue},
+	{"outbox", startOutbox},
+	{"timers", startTimers},
+	{"compaction", startCompaction},
+	{"administration", startAdministration},
+	{"replay", startReplay},
+	{"delivery-limit", startDeliveryLimit},
+}
+
+func TestAllFeaturesUnderFaults(t *testing.T) {
 	t.Parallel()
-	l := theLane(t)
-	for _, seed := range l.seeds {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { l.run(t, seed) })
+	p := readPlan(t)
+	for _, seed := range p.seeds {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			t.Logf("CHAOS_SEED=%d CHAOS_TIME=%s", seed, p.span)
+			openScenario(t, p, seed).run()
+		})
 	}
 }
 
-func (l lane) run(t *testing.T, seed uint64) {
-	t.Logf("CHAOS_SEED=%d CHAOS_TIME=%s", seed, l.span)
-	ctx := timeout(t, l.span+5*time.Minute)
-	bin, err := queenBinary()
-	if err != nil {
-		t.Fatal(err)
-	}
-	site, err := openSite(ctx, t, bin, broker.TempDataDir(t), broker.TempDataDir(t), broker.TempDataDir(t))
-	if err != nil {
-		t.Fatal(err)
-	}
-	closed := false
-	defer func() {
-		if !closed {
-			_ = site.Close() // the test has failed already
-		}
-	}()
-	w := &Workload{
-		Cluster: site.Cluster(), Queues: []string{"chaos-a", "chaos-b"}, Topic: "chaos", Partitions: 4,
-		Pushers: 12, Racers: 2, Producers: 3, Pause: 100 * time.Millisecond, Seed: seed,
-	}
-	h := NewHistory()
-	prepare(ctx, t, w, h)
-
-	writing, stopWriting := context.WithCancel(ctx)
-	defer stopWriting()
-	worked := make(chan error, 1)
-	settled, stopSettling := context.WithCancelCause(ctx)
-	defer stopSettling(nil)
-	go func() { worked <- w.Run(settled, writing, h) }()
-	nemesis := Nemesis{
-		Faults: site.Faults(l.longest), Least: l.least, Most: l.most, AtOnce: 3,
-		Seed: seed, Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
-	}
-	made, err := nemesis.Run(ctx, l.span)
-	if err != nil {
-		for _, n := range site.Nodes {
-			t.Logf("%s:\n%s", n.Name, n.Log())
-		}
-		t.Fatal(err)
-	}
-	healed := time.Now()
-	stopWriting()
-	late := time.AfterFunc(l.patience, func() { stopSettling(fmt.Errorf("not settled %s after the last fault", l.patience)) })
-	defer late.Stop()
-	if err := <-worked; err != nil {
-		t.Error(err)
-	}
-	t.Logf("all served %s after the last fault", time.Since(healed).Round(time.Millisecond))
-	logs := l.readAll(settled, t, w)
-	for _, v := range Check(h, logs) {
-		t.Error(v)
-	}
-	l.judge(t, h, made)
-	closed = true
-	if err := site.Close(); err != nil {
-		t.Error(err)
-	}
-	if found, err := site.Deadlocks(); err != nil || len(found) > 0 {
-		t.Errorf("deadlocks: %q %v", found, err)
-	}
-	if t.Failed() {
-		keep(t, seed, h)
-	}
-}
-
-// readAll reads everything at every broker: they show one log.
-func (l lane) readAll(ctx context.Context, t *testing.T, w *Workload) map[string][]Entry {
-	t.Helper()
-	var logs map[string][]Entry
-	for _, addr := range w.Cluster.Kafka {
-		ls, err := w.ReadLogs(ctx, addr)
-		if err != nil {
-			t.Error(err)
-		}
-		if logs != nil && !maps.EqualFunc(logs, ls, slices.Equal[[]Entry]) {
-			t.Errorf("broker at %s shows another log than the one before", addr)
-		}
-		logs = ls
-	}
-	return logs
-}
-
-// judge says what there was, and whether it is enough to show anything.
-func (l lane) judge(t *testing.T, h *History, made map[string]int) {
-	t.Helper()
-	faults := 0
-	for _, n := range made {
-		faults += n
-	}
-	counts := h.Counts()
-	all := 0
-	for _, n := range counts {
-		all += n
-	}
-	t.Logf("writes: %d (%.0f/s): %v; looks at ends: %d; %d faults: %v", all, float64(all)/l.span.Seconds(), counts, len(h.Ends), faults, made)
-	if counts[Stored] < 200 || counts[Duplicate] == 0 || counts[Unknown] == 0 {
-		t.Errorf("the run shows little: %v", counts)
-	}
-}
-
-// keep saves a history that shows a violation.
-func keep(t *testing.T, seed uint64, h *History) {
-	t.Helper()
-	path := filepath.Join(os.TempDir(), fmt.Sprintf("chaos-%d-%d.jsonl", seed, os.Getpid()))
-	f, err := os.Create(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	if _, err := h.WriteTo(f); err != nil {
-		t.Fatal(err)
-	}
-	t.Logf("history: %s", path)
-}
-
-// prepare makes the topic, and the queues' partitions in order, so that every log
-// exists and a partition's name is its number.
-func prepare(ctx context.Context, t *testing.T, w *Workload, h *History) {
-	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(w.Cluster.Kafka...))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cl.Close()
-	if _, err := kadm.NewClient(cl).CreateTopic(ctx, w.Partitions, 1, nil, w.Topic); err != nil {
-		t.Fatal(err)
-	}
-	p := w.pusher(h, "first", 1<<32)
-	for _, q := range w.Queues {
-		for i := range w.Partitions {
-			p.next++
-			if err := p.settle(ctx, "", []item{{q, i, fmt.Sprintf("first/%d", p.next)}}); err != nil {
-				t.Fatal(err)
-			}
+func (s *scenario) run() {
+	var running []workload
+	only := strings.Fields(os.Getenv("CHAOS_ONLY"))
+	for _, w := range workloads {
+		if len(only) == 0 || slices.Contains(only, w.name) {
+			started := w.start(s)
+			started.name = w.name
+			running, s.faults = append(running, started), append(s.faults, started.faults...)
 		}
 	}
+	if len(running) < len(only) {
+		s.Fatalf("CHAOS_ONLY=%q names an unknown workload; see the list in chaos_test.go", only)
+	}
+	s.awaitProgress(running)
+	for phase, left := uint64(0), s.span; left > 0 && !s.Failed(); phase, left = phase+1, left-phaseMax {
+		made, err := Nemesis{
+			Faults: s.faults, Least: s.least, Most: s.most, AtOnce: 3,
+			Seed: s.seed + phase<<32, Log: slog.New(slog.NewTextHandler(s.Output(), nil)),
+		}.Run(s.ctx, min(left, phaseMax))
+		s.must(err)
+		s.Log("faults:", made)
+		s.awaitProgress(running)
+		s.report("a locked partition", s.checkLockedPartition(fmt.Sprint("locked-", phase)))
+		if s.bucket != nil {
+			s.report("an unreadable partition", s.checkUnreadablePartition(fmt.Sprint("unreadable-", phase)))
+		}
+	}
+	s.endInput()
+	for _, w := range running {
+		summary, err := w.check()
+		s.report(w.name, err)
+		s.Logf("%s: %s", w.name, summary)
+	}
+	s.checkStorage()
 }

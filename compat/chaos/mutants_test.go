@@ -21,7 +21,7 @@ type change struct{ file, old, new string }
 const (
 	appendSQL = "store/schema/functions/append_3.sql"
 	// underFaults is the run of this package, with the seed of the short lane.
-	underFaults = "TestNothingIsLostOrDoubledUnderFaults"
+	underFaults = "TestAllFeaturesUnderFaults"
 )
 
 // mutant is a deliberate bug, with the test that must catch it.

@@ -17,7 +17,7 @@ func init() {
 			{"kafkawire/join_group.go", "return c.refusedClaims", "return false"},
 		}},
 		mutant{
-			name: "Fetch ignores read_committed", pkg: "./compat/chaos", test: "TestKafkaTransactionsAreExactlyOnceUnderFaults",
+			name: "Fetch ignores read_committed", pkg: "./compat/chaos", test: underFaults,
 			says:    []string{"aborted read (G1a)"},
 			changes: []change{{"kafkawire/fetch.go", "req.IsolationLevel == readCommitted", "false"}},
 		},

@@ -3,106 +3,25 @@ package chaos
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
-	"os"
-	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	"queenmq/compat/broker"
 	"queenmq/compat/chaos/txncheck"
 )
 
 // endCallText is part of the text of the SQL call that ends a Kafka transaction.
 const endCallText = "txn_end_"
 
-// Transactional clients of both protocol versions copy records through three topics on two
-// brokers, while brokers, clients and PostgreSQL are killed and paused. Set CHAOS_TRACE=1 for
-// the debug logs of the clients.
-func TestKafkaTransactionsAreExactlyOnceUnderFaults(t *testing.T) {
-	t.Parallel()
-	l, short := theLane(t), os.Getenv("CHAOS_TIME") == ""
-	if short {
-		l.span = 15 * time.Second
-	}
-	for _, seed := range l.seeds {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			t.Logf("CHAOS_SEED=%d CHAOS_TIME=%s", seed, l.span)
-			ctx := timeout(t, l.span+6*time.Minute)
-			site := openPipelineSite(ctx, t)
-			p, clients := startPipeline(ctx, t, site, seed)
-			r := rand.New(rand.NewPCG(seed, 0))
-			// The pipeline must work before and after the faults, however slow the machine is.
-			p.awaitProgress(ctx, t, r)
-			faults := slices.DeleteFunc(site.Faults(l.longest), func(f Fault) bool {
-				return short && !slices.Contains([]string{"kill -9 a broker", "SIGSTOP a broker", "stop PostgreSQL at once"}, f.Name)
-			})
-			made, err := Nemesis{
-				Faults: append(faults, pipelineFaults(t, site, clients, l.longest)...), Least: l.least, Most: l.most, AtOnce: 3,
-				Seed: seed, Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
-			}.Run(ctx, l.span)
-			if err != nil {
-				t.Fatal(err)
-			}
-			p.awaitProgress(ctx, t, r)
-			if found := p.drain(ctx, r); len(found) > 0 {
-				t.Errorf("%d anomalies:\n%s", len(found), strings.Join(found[:min(len(found), 30)], "\n"))
-			}
-			n, _ := p.count()
-			t.Logf("%d committed, %d aborted, %d unknown; faults: %v", n[txncheck.Committed], n[txncheck.Aborted], n[txncheck.Unknown], made)
-		})
-	}
-}
-
-// openPipelineSite starts two brokers and creates the topics. Its cleanup checks for panics
-// and deadlocks.
-func openPipelineSite(ctx context.Context, t *testing.T) *Site {
-	t.Helper()
-	bin, err := queenBinary()
-	if err != nil {
-		t.Fatal(err)
-	}
-	site, err := openSite(context.WithoutCancel(ctx), t, bin, broker.TempDataDir(t), broker.TempDataDir(t))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := site.Close(); err != nil {
-			t.Error(err)
-		}
-		if found, err := site.Deadlocks(); err != nil || len(found) > 0 {
-			t.Errorf("deadlocks: %q %v", found, err)
-		}
-		for _, n := range site.Nodes {
-			if log := n.Log(); t.Failed() {
-				t.Logf("%s:\n%s", n.Name, log[max(0, len(log)-3000):])
-			}
-		}
-	})
-	cl, err := kgo.NewClient(kgo.SeedBrokers(site.Cluster().Kafka...))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cl.Close()
+// startPipeline has transactional clients of both protocol versions copy records through three
+// topics. Set CHAOS_TRACE=1 for the debug logs of the clients.
+func startPipeline(s *scenario) workload {
 	for _, topic := range stages {
-		if _, err := kadm.NewClient(cl).CreateTopic(ctx, stagePartitions, 1, nil, topic); err != nil {
-			t.Fatal(err)
-		}
+		s.createTopic(topic, stagePartitions, nil, nil)
 	}
-	return site
-}
-
-// startPipeline runs all clients until the test ends.
-func startPipeline(ctx context.Context, t *testing.T, site *Site, seed uint64) (*pipeline, []*txnClient) {
-	t.Helper()
-	p := &pipeline{cluster: site.Cluster(), history: txncheck.History{Txns: map[string]txncheck.Txn{}, Readers: map[string][]txncheck.Read{}}}
+	p := &pipeline{cluster: s.site.Cluster(), history: txncheck.History{Txns: map[string]txncheck.Txn{}, Readers: map[string][]txncheck.Read{}}}
 	clients := []*txnClient{
 		{pipeline: p, name: "feeder-v1", feeder: true, v1: true},
 		{pipeline: p, name: "feeder-v2", feeder: true},
@@ -114,21 +33,29 @@ func startPipeline(ctx context.Context, t *testing.T, site *Site, seed uint64) (
 	for _, c := range clients {
 		tasks = append(tasks, c.run)
 	}
-	for _, n := range site.Nodes {
+	for _, n := range s.site.Nodes {
 		tasks = append(tasks,
 			func(ctx context.Context, r *rand.Rand) error { return p.followKafka(ctx, r, n) },
 			func(ctx context.Context, r *rand.Rand) error { return p.followHTTP(ctx, r, n) })
 	}
-	var running sync.WaitGroup
-	t.Cleanup(running.Wait)
-	for i, task := range tasks {
-		running.Go(func() {
-			if err := task(ctx, rand.New(rand.NewPCG(seed, uint64(i+1)))); err != nil {
-				t.Error(err)
-			}
-		})
+	for _, task := range tasks {
+		r := s.random()
+		s.clients.Go(func() { s.report("pipeline", task(s.ctx, r)) })
 	}
-	return p, clients
+	context.AfterFunc(s.input, func() { p.draining.Store(true) })
+	return workload{
+		faults: pipelineFaults(s.T, s.site, clients, s.longest),
+		progress: func() int {
+			_, transformed := p.count()
+			return transformed / 5
+		},
+		check: func() (string, error) {
+			// Waiting for the clients cannot hide an anomaly, because history and log only grow.
+			err := s.eventually(func() error { return p.check(s.ctx) })
+			n, _ := p.count()
+			return fmt.Sprintf("%d committed, %d aborted, %d unknown", n[txncheck.Committed], n[txncheck.Aborted], n[txncheck.Unknown]), err
+		},
+	}
 }
 
 // pipelineFaults returns the faults aimed at transactions.
@@ -196,39 +123,13 @@ func (p *pipeline) count() (outcomes map[txncheck.Outcome]int, transformed int) 
 	return outcomes, transformed
 }
 
-// awaitProgress waits until the consumer group has committed ten more transactions.
-func (p *pipeline) awaitProgress(ctx context.Context, t *testing.T, r *rand.Rand) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(ctx, 90*time.Second)
-	defer cancel()
-	_, before := p.count()
-	for now := before; now < before+10; _, now = p.count() {
-		if !wait(ctx, r, pipelinePause) {
-			t.Fatalf("the pipeline is stuck after %d transactions", now)
-		}
+func (p *pipeline) check(ctx context.Context) error {
+	log, err := p.committedLog(ctx)
+	if err != nil {
+		return err
 	}
-}
-
-// drain stops the input and checks the history until the clients have caught up. It returns
-// the anomalies that remain. Waiting cannot hide one, because history and log only grow.
-func (p *pipeline) drain(ctx context.Context, r *rand.Rand) (found []string) {
-	p.draining.Store(true)
 	isInput := func(partition string) bool { return !strings.HasPrefix(partition, stages[len(stages)-1]) }
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); {
-		if !wait(ctx, r, time.Second) {
-			return append(found, "the test timed out")
-		}
-		log, err := p.committedLog(ctx)
-		if err != nil {
-			found = []string{err.Error()}
-			continue
-		}
-		p.mu.Lock()
-		found = txncheck.Check(p.history, log, isInput)
-		p.mu.Unlock()
-		if len(found) == 0 {
-			break
-		}
-	}
-	return found
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return violations(txncheck.Check(p.history, log, isInput))
 }

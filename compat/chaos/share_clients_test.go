@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/compat/chaos/sharecheck"
 )
@@ -16,18 +15,14 @@ import (
 // The clients ignore errors, which are expected under faults. A group that makes no progress
 // fails the test.
 
-func (q *workQueue) anyNode(r *rand.Rand) *Node { return q.site.Nodes[r.IntN(len(q.site.Nodes))] }
-
-// write appends a batch. Its outcome does not matter, because the check starts from the log.
-func (q *workQueue) write(ctx context.Context, r *rand.Rand) {
-	if q.draining.Load() {
-		return
-	}
+// pushBatch ignores the outcome, because the check starts from the log.
+func (q *workQueue) pushBatch(r *rand.Rand) error {
 	var items []map[string]any
 	for p, n := r.IntN(stagePartitions), 1+r.IntN(12); len(items) < n; {
 		items = append(items, map[string]any{"queue": q.topic, "partition": fmt.Sprint(p), "payload": 1})
 	}
-	_ = callJSON(ctx, http.MethodPost, q.anyNode(r), "push", map[string]any{"items": items}, nil)
+	_ = callJSON(q.ctx, http.MethodPost, q.anyNode(r), "push", map[string]any{"items": items}, nil)
+	return nil
 }
 
 // deliver starts the record of a delivery, and chooses its action.
@@ -73,73 +68,26 @@ func (q *workQueue) poll(ctx context.Context, r *rand.Rand, cl *kgo.Client) {
 	q.work(ctx, r)
 }
 
-// shareConsumer fetches all partitions from one broker, whether or not that broker leads them.
-type shareConsumer struct {
-	*workQueue
-	member string
-	broker *kgo.Broker
-	epoch  int32
-	held   [stagePartitions][]heldRecord
-}
-
-type heldRecord struct {
-	job
-	sharecheck.Delivery
-}
-
-// step sends one ShareFetch, which acknowledges the records of the previous one.
-func (c *shareConsumer) step(ctx context.Context, r *rand.Rand) {
-	c.work(ctx, r)
+// fetch sends one ShareFetch, which acknowledges the records of the previous one.
+func (q *workQueue) fetch(ctx context.Context, r *rand.Rand, c *shareConsumer) {
+	q.work(ctx, r)
 	if c.epoch > 0 && r.IntN(30) == 0 {
 		c.epoch = -1
 	}
-	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	sent, acknowledged := time.Now(), map[int32]bool{}
-	resp, err := c.request(r).RequestWith(ctx, c.broker)
-	if c.epoch++; err != nil || resp.ErrorCode != 0 {
-		c.epoch, resp = 0, &kmsg.ShareFetchResponse{}
+	sent, previous := time.Now(), c.held
+	acknowledged := c.fetch(ctx, 1+r.Int32N(16), int8(r.IntN(2)))
+	for i, h := range c.held {
+		c.held[i].Delivery = q.deliver(r, h.Count, sent)
 	}
-	previous := c.held
-	clear(c.held[:])
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			acknowledged[p.Partition] = p.AcknowledgeErrorCode == 0
-			for _, a := range p.AcquiredRecords {
-				for offset := a.FirstOffset; offset <= a.LastOffset; offset++ {
-					c.held[p.Partition] = append(c.held[p.Partition], heldRecord{job{kafkaGroup, p.Partition, offset}, c.deliver(r, int(a.DeliveryCount), sent)})
-				}
-			}
-		}
-	}
-	for _, records := range previous {
-		for _, h := range records {
-			c.record(h.job, h.Delivery, sent, acknowledged[h.Partition])
-		}
+	for _, h := range previous {
+		q.record(h.job, h.Delivery, sent, acknowledged[h.Partition])
 	}
 }
 
-func (c *shareConsumer) request(r *rand.Rand) *kmsg.ShareFetchRequest {
-	topic := kmsg.ShareFetchRequestTopic{TopicID: c.topicID}
-	for number, records := range c.held {
-		p := kmsg.ShareFetchRequestTopicPartition{Partition: int32(number)}
-		for _, h := range records {
-			if h.Action != sharecheck.Abandon {
-				p.AcknowledgementBatches = append(p.AcknowledgementBatches, kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch{
-					FirstOffset: h.Offset, LastOffset: h.Offset, AcknowledgeTypes: []int8{int8(h.Action)},
-				})
-			}
-		}
-		topic.Partitions = append(topic.Partitions, p)
-	}
-	return &kmsg.ShareFetchRequest{
-		GroupID: new(kafkaGroup), MemberID: &c.member, ShareSessionEpoch: c.epoch, Topics: []kmsg.ShareFetchRequestTopic{topic},
-		MaxWaitMillis: 200, MaxBytes: 1 << 20, MaxRecords: 1 + r.Int32N(16), ShareAcquireMode: int8(r.IntN(2)),
-	}
-}
-
-// pop leases messages from any broker and acknowledges them at any broker.
-func (q *workQueue) pop(ctx context.Context, r *rand.Rand) {
+// lease pops messages from any broker and acknowledges them at any broker.
+func (q *workQueue) lease(ctx context.Context, r *rand.Rand) {
 	var popped struct {
 		Messages []struct {
 			job
@@ -150,7 +98,7 @@ func (q *workQueue) pop(ctx context.Context, r *rand.Rand) {
 	requested := time.Now()
 	path := fmt.Sprintf("pop/queue/%s?consumerGroup=%s&ordered=false&wait=true&timeout=200&partitions=%d&batch=%d&leaseSeconds=%d",
 		q.topic, httpGroup, stagePartitions, 1+r.IntN(16), shareLock/time.Second)
-	if callJSON(ctx, http.MethodGet, q.anyNode(r), path, nil, &popped) != nil {
+	if callJSON(ctx, http.MethodGet, q.anyNode(r), path, nil, &popped) != nil || len(popped.Messages) == 0 {
 		return
 	}
 	var held []heldRecord

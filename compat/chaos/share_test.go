@@ -2,18 +2,12 @@ package chaos
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
-	"net/http"
-	"os"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
-	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -25,7 +19,7 @@ import (
 const (
 	kafkaGroup, httpGroup = "kafka-workers", "http-workers"
 	shareLock             = 2 * time.Second
-	sharePause            = 50 * time.Millisecond
+	sharePause            = 150 * time.Millisecond
 	shareCallText         = "share_" // part of the text of the SQL calls that acquire and acknowledge
 )
 
@@ -38,52 +32,14 @@ type job struct {
 
 // workQueue is a topic that a share group and an unordered HTTP group consume.
 type workQueue struct {
-	site     *Site
+	*scenario
 	topic    string
-	topicID  [16]byte
-	client   *kgo.Client
 	draining atomic.Bool // nothing more is written, and consumers accept everything
 
 	mu        sync.Mutex
 	history   map[job][]sharecheck.Delivery
-	confirmed map[string]int // acknowledgements by group
-}
-
-// Consumers of both protocols accept, release, reject and abandon records on two brokers, while
-// brokers are killed and SQL calls are lost or delayed. With CHAOS_TIME, all other faults are added.
-func TestSharedRecordsFinishOnceUnderFaults(t *testing.T) {
-	t.Parallel()
-	l, short := theLane(t), os.Getenv("CHAOS_TIME") == ""
-	if short {
-		l.span, l.least, l.most = 3*time.Second, 0, time.Second/2
-	}
-	for _, seed := range l.seeds {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			t.Logf("CHAOS_SEED=%d CHAOS_TIME=%s", seed, l.span)
-			ctx, r := timeout(t, l.span+6*time.Minute), rand.New(rand.NewPCG(seed, 0))
-			q := startWorkQueue(ctx, t, openPipelineSite(ctx, t), seed)
-			q.awaitProgress(ctx, t, r)
-			faults := slices.DeleteFunc(q.site.Faults(l.longest), func(f Fault) bool { return short && f.Name != "kill -9 a broker" })
-			made, err := Nemesis{
-				Faults: append(faults, shareFaults(q.site, l.longest)...), Least: l.least, Most: l.most, AtOnce: 3,
-				Seed: seed, Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
-			}.Run(ctx, l.span)
-			if err != nil {
-				t.Fatal(err)
-			}
-			q.awaitProgress(ctx, t, r)
-			q.draining.Store(true)
-			// Waiting cannot hide a violation, because the history and the dead letters only grow.
-			summary, err := q.check(ctx)
-			for deadline := time.Now().Add(2 * time.Minute); err != nil && time.Now().Before(deadline) && wait(ctx, r, 5*sharePause); {
-				summary, err = q.check(ctx)
-			}
-			if err != nil {
-				t.Error(err)
-			}
-			t.Logf("%s; faults: %v", summary, made)
-		})
-	}
+	confirmed map[string]int // acknowledgements by group since the last advance
+	advances  int
 }
 
 func shareFaults(s *Site, longest time.Duration) []Fault {
@@ -103,73 +59,38 @@ func shareFaults(s *Site, longest time.Duration) []Fault {
 	}
 }
 
-// startWorkQueue runs the writer and the consumers until the test ends.
-func startWorkQueue(ctx context.Context, t *testing.T, site *Site, seed uint64) *workQueue {
-	t.Helper()
-	q := &workQueue{site: site, topic: stages[0], history: map[job][]sharecheck.Delivery{}, confirmed: map[string]int{}}
-	client := func(opts ...kgo.Opt) *kgo.Client {
-		cl, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(site.Cluster().Kafka...), kgo.WithContext(ctx)}, opts...)...)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(cl.Close)
-		return cl
+// startWorkQueue has consumers of both protocols accept, release, reject and abandon records.
+func startWorkQueue(s *scenario) workload {
+	q := &workQueue{scenario: s, topic: "jobs", history: map[job][]sharecheck.Delivery{}, confirmed: map[string]int{}}
+	s.createTopic(q.topic, stagePartitions, nil, nil)
+	s.configureShareGroup(kafkaGroup, 3, shareLock)
+	member := s.kafka(kgo.ShareGroup(kafkaGroup), kgo.ConsumeTopics(q.topic), kgo.ShareMaxRecords(5), kgo.FetchMaxWait(200*time.Millisecond))
+	steps := []func(context.Context, *rand.Rand){func(ctx context.Context, r *rand.Rand) { q.poll(ctx, r, member) }}
+	for i, n := range slices.Repeat(s.site.Nodes, 2) {
+		raw := s.newShareConsumer(kafkaGroup, fmt.Sprint("member-", i), q.topic, stagePartitions, kgo.SeedBrokers(n.Kafka.Addr()))
+		steps = append(steps, func(ctx context.Context, r *rand.Rand) { q.fetch(ctx, r, raw) }, q.lease)
 	}
-	q.client = client()
-	topics, err := kadm.NewClient(q.client).ListTopics(ctx, q.topic)
-	// The Kafka API refuses locks below 15 seconds.
-	_, sqlErr := q.queryInt(ctx, `INSERT INTO queen.group_configs (group_name, configs) VALUES ($1, $2) RETURNING 1`, kafkaGroup, map[string]string{
-		"share.auto.offset.reset": "earliest", "share.delivery.count.limit": "3", "share.record.lock.duration.ms": fmt.Sprint(shareLock.Milliseconds()),
-	})
-	if err := errors.Join(err, sqlErr); err != nil {
-		t.Fatal(err)
+	s.write(sharePause, q.pushBatch)
+	for _, step := range steps {
+		s.consume(sharePause, func(r *rand.Rand) error { step(s.ctx, r); return nil })
 	}
-	q.topicID = topics[q.topic].ID
-	member := client(kgo.ShareGroup(kafkaGroup), kgo.ConsumeTopics(q.topic), kgo.ShareMaxRecords(5), kgo.FetchMaxWait(4*sharePause))
-	steps := []func(context.Context, *rand.Rand){q.write, func(ctx context.Context, r *rand.Rand) { q.poll(ctx, r, member) }}
-	for i, n := range slices.Repeat(site.Nodes, 2) {
-		raw := &shareConsumer{workQueue: q, member: fmt.Sprint("member-", i), broker: client(kgo.SeedBrokers(n.Kafka.Addr())).SeedBrokers()[0]}
-		steps = append(steps, raw.step, q.pop)
-	}
-	var running sync.WaitGroup
-	t.Cleanup(running.Wait)
-	for i, step := range steps {
-		running.Go(func() {
-			for r := rand.New(rand.NewPCG(seed, uint64(i+1))); wait(ctx, r, sharePause); {
-				step(ctx, r)
-			}
-		})
-	}
-	return q
+	context.AfterFunc(s.input, func() { q.draining.Store(true) })
+	return workload{faults: shareFaults(s.site, s.longest), progress: q.progress, check: func() (summary string, err error) {
+		// Waiting cannot hide a violation, because the history and the dead letters only grow.
+		err = s.eventually(func() (err error) { summary, err = q.check(s.ctx); return err })
+		return summary, err
+	}}
 }
 
-func (q *workQueue) queryInt(ctx context.Context, sql string, args ...any) (n int, _ error) {
-	conn, err := q.site.connect(ctx)
-	if err != nil {
-		return 0, err
+// progress rises each time both groups have confirmed ten more acknowledgements.
+func (q *workQueue) progress() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if min(q.confirmed[kafkaGroup], q.confirmed[httpGroup]) >= 10 {
+		clear(q.confirmed)
+		q.advances++
 	}
-	defer conn.Close(ctx)
-	err = conn.QueryRow(ctx, sql, args...).Scan(&n)
-	return n, err
-}
-
-// awaitProgress waits until each group has 20 more confirmed acknowledgements.
-func (q *workQueue) awaitProgress(ctx context.Context, t *testing.T, r *rand.Rand) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(ctx, 90*time.Second)
-	defer cancel()
-	for _, group := range []string{kafkaGroup, httpGroup} {
-		count := func() int {
-			q.mu.Lock()
-			defer q.mu.Unlock()
-			return q.confirmed[group]
-		}
-		for before := count(); count() < before+20; {
-			if !wait(ctx, r, sharePause) {
-				t.Fatalf("%s is stuck after %d acknowledgements", group, count())
-			}
-		}
-	}
+	return q.advances
 }
 
 // check returns an error unless every record in the log has finished correctly in both groups.
@@ -180,13 +101,17 @@ func (q *workQueue) check(ctx context.Context) (summary string, _ error) {
 	}
 	defer admin.Close()
 	ends, err := admin.ListEndOffsets(ctx, q.topic)
-	unfinished, sqlErr := q.queryInt(ctx, `SELECT count(*) FROM queen.share_ranges`)
-	dead, deadErr := q.deadLetters(ctx)
+	unfinished, sqlErr := q.queryInt(`SELECT count(*) FROM queen.share_ranges WHERE group_name IN ($1, $2)`, kafkaGroup, httpGroup)
+	letters, deadErr := deadLetters[job](q.scenario, q.topic)
 	if err := errors.Join(err, ends.Error(), sqlErr, deadErr); err != nil {
 		return "", err
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	dead := map[job]int{}
+	for _, j := range letters {
+		dead[j]++
+	}
 	var found []string
 	records := int64(0)
 	for p := range int32(stagePartitions) {
@@ -199,37 +124,8 @@ func (q *workQueue) check(ctx context.Context) (summary string, _ error) {
 			}
 		}
 	}
-	if len(found) > 0 || unfinished > 0 || records == 0 {
-		err = fmt.Errorf("%d unfinished ranges and %d violations:\n%s", unfinished, len(found), strings.Join(found[:min(len(found), 20)], "\n"))
+	if unfinished > 0 || records == 0 {
+		err = fmt.Errorf("%d records, with %d unfinished ranges", records, unfinished)
 	}
-	return fmt.Sprintf("%d records, %d dead letters, acknowledgements %v", records, len(dead), q.confirmed), err
-}
-
-// deadLetters counts the dead letters of each job.
-func (q *workQueue) deadLetters(ctx context.Context) (map[job]int, error) {
-	dead := map[job]int{}
-	for offset := 0; ; {
-		var page struct{ Messages []job }
-		err := callJSON(ctx, http.MethodGet, q.site.Nodes[0], fmt.Sprintf("dlq?queue=%s&limit=500&offset=%d", q.topic, offset), nil, &page)
-		if err != nil || len(page.Messages) == 0 {
-			return dead, err
-		}
-		for _, j := range page.Messages {
-			dead[j]++
-		}
-		offset += len(page.Messages)
-	}
-}
-
-// callJSON sends one API request, and decodes a response with status 200.
-func callJSON(ctx context.Context, method string, n *Node, path string, body, response any) error {
-	encoded, err := json.Marshal(body)
-	if err != nil {
-		return err
-	}
-	status, text, err := send(ctx, method, "http://"+n.HTTP.Addr()+"/api/v1/"+path, encoded)
-	if err != nil || status != http.StatusOK {
-		return errors.Join(err, fmt.Errorf("%s: status %d: %s", path, status, text))
-	}
-	return json.Unmarshal(text, response)
+	return fmt.Sprintf("%d records, %d dead letters", records, len(dead)), errors.Join(err, violations(found))
 }

@@ -35,6 +35,7 @@ type Node struct {
 	process sync.Mutex
 	live    *broker.Process
 	before  []string // logs of its processes that have ended
+	killed  []time.Time
 }
 
 // stopTimeout is how long a broker may take to end after SIGTERM.
@@ -42,14 +43,15 @@ const stopTimeout = 30 * time.Second
 
 // Open starts one broker per data folder. Close ends it all.
 func Open(ctx context.Context, binary string, dataDirs ...string) (*Site, error) {
-	return openWith(ctx, binary, nil, dataDirs)
+	return openWith(ctx, broker.Config{Binary: binary}, dataDirs)
 }
 
-// openWith is Open with more arguments for queen serve.
-func openWith(ctx context.Context, binary string, args, dataDirs []string) (*Site, error) {
+// openWith is Open with a configuration for all brokers.
+func openWith(ctx context.Context, cfg broker.Config, dataDirs []string) (*Site, error) {
 	s := &Site{home: dataDirs[0]}
 	for i, dir := range dataDirs {
-		n := &Node{Name: fmt.Sprintf("b%d", i), cfg: broker.Config{Binary: binary, DataDir: dir, Args: args}}
+		cfg.DataDir = dir
+		n := &Node{Name: fmt.Sprintf("b%d", i), cfg: cfg}
 		s.Nodes = append(s.Nodes, n)
 		if err := s.open(ctx, n, i > 0); err != nil {
 			return nil, errors.Join(err, s.Close())
@@ -94,6 +96,7 @@ func (n *Node) start(ctx context.Context) error {
 // kill ends the process as if its machine had stopped.
 func (n *Node) kill() error {
 	n.before = append(n.before, n.live.Log())
+	n.killed = append(n.killed, time.Now())
 	return n.live.Kill()
 }
 

@@ -15,35 +15,6 @@ import (
 	"queenmq/compat/broker"
 )
 
-// storageArgs makes merging, uploads and garbage collection happen within a short run.
-func storageArgs(mode, dir string) []string {
-	args := []string{"--merge-after=2s"}
-	if mode == "database" {
-		return args
-	}
-	return append(args, "--object-store=file://"+dir, "--default-storage="+mode, "--direct-min-bytes=1", "--local-retention=4s", "--object-delete-delay=10s")
-}
-
-// openSite is Open in the mode that CHAOS_STORAGE names. After the test, it checks that the
-// mode was used and that no object is missing, damaged or leaked.
-func openSite(ctx context.Context, t *testing.T, bin string, dataDirs ...string) (*Site, error) {
-	t.Helper()
-	mode, dir := os.Getenv("CHAOS_STORAGE"), t.TempDir()
-	if mode == "" {
-		return Open(ctx, bin, dataDirs...)
-	}
-	if mode != "database" {
-		t.Cleanup(func() {
-			flags := []string{"--data-dir", dataDirs[0], "--object-store=file://" + dir}
-			if out := runQueen(t, 0, "intact objects", flags, "storage", "verify"); strings.Contains(out, "objects: 0") {
-				t.Error("the run stored nothing in objects")
-			}
-			t.Log(runQueen(t, 0, "unknown objects: 0", flags, "storage", "status"))
-		})
-	}
-	return openWith(ctx, bin, storageArgs(mode, dir), dataDirs)
-}
-
 // runQueen runs a command and checks its exit code and output.
 func runQueen(t *testing.T, code int, text string, flags []string, args ...string) string {
 	t.Helper()
@@ -52,6 +23,7 @@ func runQueen(t *testing.T, code int, text string, flags []string, args ...strin
 		t.Fatal(err)
 	}
 	cmd := exec.CommandContext(context.WithoutCancel(t.Context()), bin, append(append(args, "--log-level=error"), flags...)...)
+	cmd.Env = append(os.Environ(), bucketEnv...)
 	out, err := cmd.CombinedOutput()
 	if code >= 0 && cmd.ProcessState.ExitCode() != code || !strings.Contains(string(out), text) {
 		t.Fatalf("queen %v: %v, want exit code %d and %q:\n%s", args, err, code, text, out)

@@ -1,79 +1,30 @@
 package chaos
 
 import (
-	"bytes"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"log/slog"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"slices"
-	"testing"
+	"sync/atomic"
 	"time"
-
-	"queenmq/compat/broker"
 )
 
 // stepper is a worker that makes one message into another, step by step: it pushes
 // an input, pops it, and in one transaction completes it, pushes its output and
 // counts. It repeats what it was told nothing of, at whichever broker answers.
 type stepper struct {
+	*scenario
 	name  string
-	hosts []string
-	rand  *rand.Rand
 	steps int // done
 }
 
-// ask sends a request until an answer is definite: neither lost nor "repeat this".
-// again says that an attempt before the last may have taken effect.
-func (s *stepper) ask(ctx context.Context, method, path string, body any) (status int, text []byte, again bool, err error) {
-	sent, err := json.Marshal(body)
-	if err != nil {
-		return 0, nil, false, err
-	}
-	for ctx.Err() == nil {
-		host := s.hosts[s.rand.IntN(len(s.hosts))]
-		status, text, err = send(ctx, method, "http://"+host+path, sent)
-		if err == nil && status < 500 {
-			return status, text, again, nil
-		}
-		again = true
-		pause := time.NewTimer(50 * time.Millisecond)
-		select {
-		case <-pause.C:
-		case <-ctx.Done():
-		}
-	}
-	return 0, nil, again, fmt.Errorf("%s %s: %w; the last answer was %d %s", method, path, errors.Join(context.Cause(ctx), err), status, text)
-}
-
-func send(ctx context.Context, method, target string, body []byte) (int, []byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, method, target, bytes.NewReader(body))
-	if err != nil {
-		return 0, nil, err
-	}
-	if method == http.MethodGet {
-		req.Body, req.ContentLength = nil, 0
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return 0, nil, err
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	return resp.StatusCode, text, err
-}
-
 // step does one step, whatever it takes.
-func (s *stepper) step(ctx context.Context) error {
+func (s *stepper) step() error {
 	in := fmt.Sprintf("%s-%d", s.name, s.steps)
-	status, text, _, err := s.ask(ctx, "POST", "/api/v1/push", map[string]any{"items": []map[string]any{
+	status, text, _, err := s.ask("POST", "push", map[string]any{"items": []map[string]any{
 		{"queue": "tx-in", "partition": s.name, "transactionId": in, "payload": s.steps},
 	}})
 	if err != nil || status != http.StatusCreated {
@@ -81,7 +32,7 @@ func (s *stepper) step(ctx context.Context) error {
 	}
 	doubt := false // an attempt may have taken effect
 	for {
-		lease, partition, popped, err := s.pop(ctx, in)
+		lease, partition, popped, err := s.next(in)
 		if err != nil {
 			return err
 		}
@@ -106,7 +57,7 @@ func (s *stepper) step(ctx context.Context) error {
 				"type": "ack", "transactionId": in, "partitionId": "1", "leaseId": lease, "status": "completed", "consumerGroup": "nobody",
 			})
 		}
-		status, text, again, err := s.ask(ctx, "POST", "/api/v1/transaction", map[string]any{
+		status, text, again, err := s.ask("POST", "transaction", map[string]any{
 			"operations": operations, "kv": []map[string]any{{"op": "incr", "ns": "tx", "key": s.name, "forever": true}},
 		})
 		if err != nil || status != http.StatusOK {
@@ -133,9 +84,9 @@ func (s *stepper) step(ctx context.Context) error {
 	}
 }
 
-// pop takes the worker's next message, which must be the one named.
-func (s *stepper) pop(ctx context.Context, want string) (lease, partition string, popped bool, err error) {
-	status, text, _, err := s.ask(ctx, "GET", "/api/v1/pop/queue/tx-in/partition/"+url.PathEscape(s.name)+"?batch=1&consumerGroup=g&leaseSeconds=1&wait=true&timeout=1500", nil)
+// next pops the worker's next message, which must be the one named.
+func (s *stepper) next(want string) (lease, partition string, popped bool, err error) {
+	status, text, _, err := s.ask("GET", "pop/queue/tx-in/partition/"+url.PathEscape(s.name)+"?batch=1&consumerGroup=g&leaseSeconds=1&wait=true&timeout=1500", nil)
 	if err != nil || status == http.StatusNoContent {
 		return "", "", false, err
 	}
@@ -152,79 +103,33 @@ func (s *stepper) pop(ctx context.Context, want string) (lease, partition string
 	return got.LeaseID, got.PartitionID, true, nil
 }
 
-// TestTransactionsAreWholeUnderFaults: while everything is broken at random, each
-// step takes effect once and as a whole: its input is completed, its output is there
-// in two queues, and the counter counted.
-func TestTransactionsAreWholeUnderFaults(t *testing.T) {
-	t.Parallel()
-	l := theLane(t)
-	l.span = min(l.span, max(6*time.Second, l.span/4))
-	seed := l.seeds[0]
-	ctx := timeout(t, l.span+5*time.Minute)
-	bin, err := queenBinary()
-	if err != nil {
-		t.Fatal(err)
-	}
-	site, err := openSite(ctx, t, bin, broker.TempDataDir(t), broker.TempDataDir(t))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		if err := site.Close(); err != nil {
-			t.Error(err)
-		}
-		if found, err := site.Deadlocks(); err != nil || len(found) > 0 {
-			t.Errorf("deadlocks: %q %v", found, err)
-		}
-	}()
+// startSteppers checks that each step takes effect once and as a whole: its input is completed,
+// its output is in two queues, and the counter has risen.
+func startSteppers(s *scenario) workload {
+	var total atomic.Int64
 	var workers []*stepper
-	done := make(chan error)
-	writing, stop := context.WithCancel(ctx)
-	defer stop()
-	for i := range uint64(4) {
-		w := &stepper{name: fmt.Sprint("w", i), hosts: site.Cluster().HTTP, rand: rand.New(rand.NewPCG(seed, i))}
+	for i := range 4 {
+		w := &stepper{scenario: s, name: fmt.Sprint("w", i)}
 		workers = append(workers, w)
-		go func() {
-			for writing.Err() == nil {
-				if err := w.step(ctx); err != nil {
-					done <- fmt.Errorf("%s, step %d: %w", w.name, w.steps, err)
-					return
-				}
-				w.steps++
+		s.write(200*time.Millisecond, func(*rand.Rand) error {
+			if err := w.step(); err != nil {
+				return fmt.Errorf("%s, step %d: %w", w.name, w.steps, err)
 			}
-			done <- nil
-		}()
+			w.steps++
+			total.Add(1)
+			return nil
+		})
 	}
-	nemesis := Nemesis{
-		Faults: site.Faults(l.longest), Least: l.least, Most: l.most, AtOnce: 2, Seed: seed,
-		Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
-	}
-	made, err := nemesis.Run(ctx, l.span)
-	if err != nil {
-		t.Fatal(err)
-	}
-	stop()
-	for range workers {
-		err = errors.Join(err, <-done)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	total := 0
-	for _, w := range workers {
-		if err := w.check(ctx); err != nil {
-			t.Errorf("%s, %d steps: %v", w.name, w.steps, err)
+	return workload{progress: func() int { return int(total.Load()) / len(workers) }, check: func() (_ string, err error) {
+		for _, w := range workers {
+			err = errors.Join(err, w.check())
 		}
-		total += w.steps
-	}
-	t.Logf("%d steps under %v", total, made)
-	if total == 0 {
-		t.Error("no step was done")
-	}
+		return fmt.Sprint(total.Load(), " steps"), err
+	}}
 }
 
 // check compares what the worker did with what is there.
-func (s *stepper) check(ctx context.Context) error {
+func (s *stepper) check() error {
 	var want []string
 	for n := range s.steps {
 		want = append(want, fmt.Sprintf("out-%s-%d", s.name, n))
@@ -232,7 +137,7 @@ func (s *stepper) check(ctx context.Context) error {
 	for _, queue := range []string{"tx-out", "tx-copy"} {
 		var ids []string
 		for len(ids) < len(want) {
-			_, text, _, err := s.ask(ctx, "POST", "/api/v1/fetch", map[string]any{"entries": []map[string]any{{"queue": queue, "partition": s.name, "offset": len(ids)}}})
+			_, text, _, err := s.ask("POST", "fetch", map[string]any{"entries": []map[string]any{{"queue": queue, "partition": s.name, "offset": len(ids)}}})
 			if err != nil {
 				return err
 			}
@@ -255,12 +160,12 @@ func (s *stepper) check(ctx context.Context) error {
 			return fmt.Errorf("%s holds %q, want %q", queue, ids, want)
 		}
 	}
-	_, text, _, err := s.ask(ctx, "GET", "/api/v1/kv/tx/"+s.name, nil)
+	_, text, _, err := s.ask("GET", "kv/tx/"+s.name, nil)
 	var counted struct{ Value int }
 	if err != nil || s.steps > 0 && json.Unmarshal(text, &counted) != nil || counted.Value != s.steps {
 		return fmt.Errorf("counted %s (%w), want %d", text, err, s.steps)
 	}
-	if _, _, popped, err := s.pop(ctx, ""); popped || err != nil {
+	if _, _, popped, err := s.next(""); popped || err != nil {
 		return fmt.Errorf("an input is left: %w", err)
 	}
 	return nil

@@ -1,0 +1,133 @@
+package chaos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const (
+	limitTopic      = "limited"
+	limitShareGroup = "limited-share"
+	deliveriesMax   = 2
+)
+
+// deliveryLimit checks that only deliveries that a broker sent count towards the limit. Its
+// consumers bypass the proxies and never give up on a response, so they see all of those. The
+// exception is a broker that is killed, of which nobody can know whether it has sent.
+type deliveryLimit struct {
+	*scenario
+
+	mu       sync.Mutex
+	pushed   map[int64]time.Time // by offset: when the push began
+	received map[job]int
+	newest   map[string]int64 // the highest received offset by group
+}
+
+func startDeliveryLimit(s *scenario) workload {
+	d := &deliveryLimit{scenario: s, pushed: map[int64]time.Time{}, received: map[job]int{}, newest: map[string]int64{}}
+	s.createTopic(limitTopic, 1, fields{"queen.dedup.window.seconds": "86400"}, fields{"maxDeliveries": deliveriesMax})
+	s.configureShareGroup(limitShareGroup, deliveriesMax, time.Second)
+	s.write(150*time.Millisecond, func(*rand.Rand) error {
+		began := time.Now()
+		at, err := s.push(limitTopic, "0", fmt.Sprintf("%0200d", len(d.pushed))) // large enough for an object
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.pushed[at.Offset] = began
+		return err
+	})
+	// The pauses leave a backlog for each fault to meet.
+	const pause = 700 * time.Millisecond
+	for _, n := range s.site.Nodes {
+		for group, query := range httpGroups {
+			s.consume(pause, func(*rand.Rand) error { return d.work(n, group, query) })
+		}
+		member := s.newShareConsumer(limitShareGroup, "at-"+n.Name, limitTopic, 1, kgo.RequestTimeoutOverhead(15*time.Minute),
+			kgo.Dialer(func(ctx context.Context, network, _ string) (net.Conn, error) {
+				return new(net.Dialer).DialContext(ctx, network, behind(n.Kafka))
+			}))
+		s.consume(pause/2, func(*rand.Rand) error {
+			for _, j := range member.acceptAndFetch(s.ctx) {
+				d.receive(j)
+			}
+			return nil
+		})
+	}
+	return workload{check: d.check, progress: func() int {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		return int(min(d.newest["ordered"], d.newest["unordered"], d.newest[limitShareGroup]))
+	}}
+}
+
+// behind returns the address that a proxy forwards to.
+func behind(p *Proxy) string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.target
+}
+
+func (d *deliveryLimit) receive(j job) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.received[j]++
+	d.newest[j.Group] = max(d.newest[j.Group], j.Offset)
+}
+
+func (d *deliveryLimit) work(n *Node, group, query string) error {
+	status, text, err := send(d.ctx, behind(n.HTTP), http.MethodPost, popPath(limitTopic, group, query), nil)
+	if err != nil || status == http.StatusServiceUnavailable {
+		return nil //nolint:nilerr // expected under faults
+	}
+	var popped struct{ Messages []received }
+	err = decode("pop", status, text, &popped)
+	for _, m := range popped.Messages {
+		d.receive(job{group, 0, m.Offset})
+	}
+	return errors.Join(err, d.ack("completed", popped.Messages))
+}
+
+func (d *deliveryLimit) check() (summary string, _ error) {
+	var unsent []string
+	err := d.eventually(func() error {
+		letters, err := deadLetters[received](d.scenario, limitTopic)
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		summary, unsent = fmt.Sprintf("%d messages, %d dead letters", len(d.pushed), len(letters)), nil
+		dead := map[job]bool{}
+		for _, m := range letters {
+			j := job{m.ConsumerGroup, 0, m.Offset}
+			if dead[j] = true; d.received[j]+d.killsBetween(d.pushed[m.Offset], m.FailedAt) < deliveriesMax {
+				unsent = append(unsent, fmt.Sprintf("%+v was dead-lettered at %s after %d deliveries", j, m.FailedAt.Format(time.StampMilli), d.received[j]))
+			}
+		}
+		var skipped []string
+		for offset := range d.pushed {
+			for group := range d.newest {
+				if j := (job{group, 0, offset}); d.received[j] == 0 && !dead[j] {
+					skipped = append(skipped, fmt.Sprintf("%+v was skipped", j))
+				}
+			}
+		}
+		return errors.Join(err, violations(skipped))
+	})
+	return summary, errors.Join(err, violations(unsent))
+}
+
+func (d *deliveryLimit) killsBetween(from, to time.Time) (kills int) {
+	for _, n := range d.site.Nodes {
+		for _, at := range n.killed {
+			if at.After(from) && at.Before(to) {
+				kills++
+			}
+		}
+	}
+	return kills
+}

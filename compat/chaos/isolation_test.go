@@ -1,0 +1,152 @@
+package chaos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// These checks make partition 0 of a new topic fail while the workloads run. Partition 1 must
+// keep working, and partition 0 must lose nothing.
+
+// checkLockedPartition writes in every way while a transaction holds partition 0.
+func (s *scenario) checkLockedPartition(topic string) error {
+	s.createTopic(topic, 2, fields{"queen.dedup.window.seconds": "3600"}, nil)
+	conn, err := s.site.connect(s.ctx)
+	if err != nil {
+		return err
+	}
+	var writes sync.WaitGroup
+	defer writes.Wait()
+	defer conn.Close(s.ctx)
+	if _, err := conn.Exec(s.ctx, `BEGIN; SELECT FROM queen.log_partitions p JOIN queen.queues q ON q.id = p.queue_id
+		WHERE q.name = '`+topic+`' AND p.number = 0 FOR NO KEY UPDATE OF p`); err != nil {
+		return err
+	}
+	const ways = 4
+	for number := range int32(2) {
+		name, producer := fmt.Sprint(number), s.kafka(kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		s.must(s.call(http.MethodPost, "timers", timerOf(topic, name, "timer-"+name, 0), nil),
+			s.exec(fmt.Sprintf(`SELECT queen.push('%s', to_json(1), partition_name => '%s')`, topic, name)))
+		writes.Go(func() { s.report("push", s.call(http.MethodPost, "push", pushOf(topic, name, "pushed"), nil)) })
+		writes.Go(func() {
+			s.report("produce", produceUntilKilled(s.ctx, producer, &kgo.Record{Topic: topic, Partition: number}))
+		})
+	}
+	await := func(want int) error {
+		return s.eventually(func() error {
+			if got := s.written(topic)(); got != want {
+				return fmt.Errorf("%d messages are stored, want %d", got, want)
+			}
+			return nil
+		})
+	}
+	return errors.Join(await(ways), conn.Close(s.ctx), await(2*ways))
+}
+
+// promptly is below the store's timeouts. A reader that waits for the hung object never meets
+// it, while any other has many attempts to, however busy the machine is.
+const promptly = 3 * time.Second
+
+// checkUnreadablePartition reads in every way while the store hangs for the object of partition 0.
+func (s *scenario) checkUnreadablePartition(topic string) error {
+	s.createTopic(topic, 2, fields{"queen.storage": "direct"}, fields{"maxDeliveries": deliveriesMax})
+	s.configureShareGroup(topic, deliveriesMax, time.Second)
+	// Only the broker that writes has the message in its cache.
+	writer, reader, text := s.site.Nodes[0], s.site.Nodes[1], "text of "+topic
+	s.must(callJSON(s.ctx, http.MethodPost, writer, "push", pushOf(topic, "0", text+strings.Repeat(".", 200)), nil), s.eventually(func() error {
+		_, err := s.queryInt(`SELECT 1 FROM queen.object_references r JOIN queen.log_partitions p ON p.id = r.partition_id
+			JOIN queen.queues q ON q.id = p.queue_id WHERE q.name = $1`, topic)
+		return err
+	}))
+	s.bucket.hung.Store(0)
+	s.bucket.unreadable.Store(&text)
+	readers := s.readersAt(reader, topic)
+	delayed := s.eachEventually(readers, func(read readFunc) error {
+		fresh, err := s.push(topic, "1", "fresh")
+		if began := time.Now(); err == nil && (!read()[fresh] || time.Since(began) > promptly) {
+			err = errors.New("partition 1 waits for partition 0")
+		}
+		return err
+	})
+	if s.bucket.unreadable.Store(nil); s.bucket.hung.Load() == 0 {
+		return errors.New("no read of the object hung")
+	}
+	return errors.Join(delayed, s.eachEventually(readers, func(read readFunc) error {
+		if !read()[position{"0", 0}] {
+			return errors.New("partition 0 is not delivered after the fault")
+		}
+		return nil
+	}))
+}
+
+// readFunc makes one request for both partitions, and returns the messages that it delivered.
+type readFunc func() map[position]bool
+
+func (s *scenario) readersAt(n *Node, topic string) map[string]readFunc {
+	member := s.newShareConsumer(topic, "member", topic, 2, kgo.SeedBrokers(n.Kafka.Addr()))
+	readers := map[string]readFunc{
+		"ShareFetch": func() map[position]bool {
+			got := map[position]bool{}
+			for _, j := range member.acceptAndFetch(s.ctx) {
+				got[position{fmt.Sprint(j.Partition), j.Offset}] = true
+			}
+			return got
+		},
+		"Fetch": func() map[position]bool {
+			cl, got := s.kafka(append(onlyAt(n.Kafka.Addr()), kgo.ConsumeTopics(topic), kgo.FetchMaxWait(500*time.Millisecond))...), map[position]bool{}
+			defer cl.PurgeTopicsFromConsuming(topic)
+			ctx, cancel := context.WithTimeout(s.ctx, promptly)
+			defer cancel()
+			for r := range cl.PollFetches(ctx).RecordsAll() {
+				got[position{fmt.Sprint(r.Partition), r.Offset}] = true
+			}
+			return got
+		},
+		"HTTP fetch": func() map[position]bool {
+			got := map[position]bool{}
+			reads, _ := fetchNext(s.ctx, n.HTTP.Addr(), []fetchEntry{{Queue: topic}, {Queue: topic, Partition: 1}})
+			for _, r := range reads {
+				got[position{strings.TrimPrefix(r.Partition, topic+"/"), r.Offset}] = true
+			}
+			return got
+		},
+	}
+	for group, query := range httpGroups {
+		readers[group+" pop"] = func() map[position]bool {
+			var popped struct{ Messages []received }
+			got := map[position]bool{}
+			_ = callJSON(s.ctx, http.MethodPost, n, popPath(topic, group, query), nil, &popped)
+			for _, m := range popped.Messages {
+				got[m.position] = true
+			}
+			s.report("ack", s.ack("completed", popped.Messages))
+			return got
+		}
+	}
+	return readers
+}
+
+// eachEventually repeats a check for all readers at once, until it has passed for each.
+func (s *scenario) eachEventually(readers map[string]readFunc, check func(readFunc) error) (all error) {
+	errs := make(chan error)
+	for name, read := range readers {
+		go func() {
+			err := s.eventually(func() error { return check(read) })
+			if err != nil {
+				err = fmt.Errorf("%s: %w", name, err)
+			}
+			errs <- err
+		}()
+	}
+	for range readers {
+		all = errors.Join(all, <-errs)
+	}
+	return all
+}

@@ -1,0 +1,58 @@
+package chaos
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+)
+
+// startLog writes and reads through both protocols. Nothing acknowledged may be lost or stored
+// twice, no offset may be missing, and all responses must agree.
+func startLog(s *scenario) workload {
+	h, w := NewHistory(), &Workload{
+		Cluster: s.site.Cluster(), Queues: []string{"chaos-a", "chaos-b"}, Topic: "chaos", Partitions: 4,
+		Pushers: 6, Racers: 2, Producers: 3, Pause: 200 * time.Millisecond, Seed: s.seed,
+	}
+	s.createTopic(w.Topic, int(w.Partitions), nil, nil)
+	// Create the queues' partitions in order, so that a partition's name is its number.
+	first := w.pusher(h, "first", 1<<32)
+	for _, q := range w.Queues {
+		for i := range w.Partitions {
+			first.next++
+			s.must(first.settle(s.ctx, "", []item{{q, i, fmt.Sprintf("first/%d", first.next)}}))
+		}
+	}
+	s.writers.Go(func() { s.report("log", w.Run(s.ctx, s.input, h)) })
+	return workload{
+		progress: func() int { return h.Counts()[Stored] / 10 }, resumeWithin: s.resume,
+		check: func() (string, error) {
+			return fmt.Sprintf("writes %v, %d reads of the end offset", h.Counts(), len(h.Ends)), s.checkLog(w, h)
+		},
+	}
+}
+
+func (s *scenario) checkLog(w *Workload, h *History) (all error) {
+	ctx, cancel := context.WithTimeout(s.ctx, progressTimeout)
+	defer cancel()
+	var logs map[string][]Entry
+	for _, addr := range w.Cluster.Kafka {
+		read, err := w.ReadLogs(ctx, addr)
+		if err == nil && logs != nil && !maps.EqualFunc(logs, read, slices.Equal[[]Entry]) {
+			err = errors.New("the brokers show different logs")
+		}
+		logs, all = read, errors.Join(all, err)
+	}
+	if counts := h.Counts(); counts[Stored] < 200 || counts[Duplicate] == 0 || counts[Unknown] == 0 {
+		all = errors.Join(all, fmt.Errorf("the run shows little: %v", counts))
+	}
+	if all = errors.Join(all, violations(Check(h, logs))); all != nil {
+		var history bytes.Buffer
+		_, _ = h.WriteTo(&history) // a buffer does not fail
+		s.save("history.jsonl", history.Bytes())
+	}
+	return all
+}

@@ -1,0 +1,60 @@
+package chaos
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"sync/atomic"
+	"time"
+)
+
+// startReplay has two groups dead-letter one message, and replays it. That must add one copy.
+// Each round has its own queue, which a late request of an earlier round cannot reach.
+func startReplay(s *scenario) workload {
+	var rounds atomic.Int64
+	var found []string
+	s.write(time.Second, func(r *rand.Rand) error {
+		queue := fmt.Sprint("replay-", rounds.Load())
+		if _, err := s.push(queue, "", "rejected"); err != nil {
+			return err
+		}
+		err := s.untilDeadLetters(r, queue, len(httpGroups), func() (err error) {
+			for group, query := range httpGroups {
+				messages, popErr := s.pop(queue, group, query)
+				err = errors.Join(err, popErr, s.ack("dlq", messages))
+			}
+			return err
+		})
+		if err == nil {
+			err = s.untilDeadLetters(r, queue, 0, func() error { return s.call(http.MethodPost, "dlq/replay", fields{"queue": queue}, nil) })
+		}
+		if err != nil {
+			return err
+		}
+		next, err := s.push(queue, "", "next")
+		if next.Offset != 2 {
+			found = append(found, fmt.Sprintf("%s: the replay added %d copies", queue, next.Offset-1))
+		}
+		_, _, _, deleteErr := s.ask(http.MethodDelete, "resources/queues/"+queue, nil)
+		rounds.Add(1)
+		return errors.Join(err, deleteErr)
+	})
+	return workload{
+		progress: func() int { return int(rounds.Load()) },
+		check:    func() (string, error) { return fmt.Sprint(rounds.Load(), " rounds"), violations(found) },
+	}
+}
+
+// untilDeadLetters repeats a step until a queue has n dead letters.
+func (s *scenario) untilDeadLetters(r *rand.Rand, queue string, n int, step func() error) error {
+	for wait(s.ctx, r, 100*time.Millisecond) {
+		if err := step(); err != nil {
+			return err
+		}
+		if dead, err := deadLetters[received](s, queue); err != nil || len(dead) == n {
+			return err
+		}
+	}
+	return s.ctx.Err()
+}

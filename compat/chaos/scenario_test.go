@@ -1,0 +1,181 @@
+package chaos
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"queenmq/compat/broker"
+)
+
+// progressTimeout is the time after which work without faults counts as stuck. It exceeds the
+// session timeouts of the Kafka groups.
+const progressTimeout = 90 * time.Second
+
+// scenario is one run: two brokers, everything they depend on, and the clients' goroutines.
+type scenario struct {
+	*testing.T
+	plan
+	seed     uint64
+	ctx      context.Context
+	site     *Site
+	faults   []Fault
+	storeURL string  // empty without an object store
+	bucket   *bucket // nil unless the store is one
+
+	input     context.Context // ends when no more messages are to be written
+	stopInput context.CancelFunc
+	writers   sync.WaitGroup // end with input
+	clients   sync.WaitGroup // end with ctx
+	streams   atomic.Uint64  // of random numbers
+}
+
+func openScenario(t *testing.T, p plan, seed uint64) *scenario {
+	t.Helper()
+	s := &scenario{T: t, plan: p, seed: seed, ctx: timeout(t, 2*p.span+12*time.Minute)}
+	s.input, s.stopInput = context.WithCancel(s.ctx)
+	bin, err := queenBinary()
+	s.must(err)
+	home := s.openDisk()
+	cfg := broker.Config{Binary: bin, Args: s.openStore(home), Env: bucketEnv}
+	standby := s.newStandby(home) // outlives the brokers, whose shutdown commits
+	s.site, err = openWith(context.WithoutCancel(s.ctx), cfg, []string{home, broker.TempDataDir(t)})
+	s.must(err)
+	t.Cleanup(s.close)
+	s.faults = append(s.faults, s.site.Faults(p.longest)...)
+
+	// The broker with the lowest id publishes the outbox. Make it the one whose SQL calls pass the proxy.
+	direct := s.site.Nodes[0]
+	direct.cfg.Args = append(direct.cfg.Args, "--broker-id=9")
+	s.must(direct.stop(), direct.start(s.ctx))
+	standby.require(s)
+	return s
+}
+
+// close stops the brokers, and checks for panics and deadlocks.
+func (s *scenario) close() {
+	s.writers.Wait()
+	s.clients.Wait()
+	s.report("shutdown", s.site.Close())
+	if found, err := s.site.Deadlocks(); err != nil || len(found) > 0 {
+		s.Errorf("deadlocks: %q %v", found, err)
+	}
+	if s.Failed() {
+		for _, n := range s.site.Nodes {
+			s.save(n.Name+".log", []byte(n.Log()))
+		}
+	}
+}
+
+// save keeps evidence of a failed run.
+func (s *scenario) save(name string, data []byte) {
+	path := filepath.Join(os.TempDir(), fmt.Sprintf("chaos-%d-%d-%s", s.seed, os.Getpid(), name))
+	s.report(path, os.WriteFile(path, data, 0o600))
+	s.Log("saved", path)
+}
+
+func (s *scenario) must(errs ...error) {
+	s.Helper()
+	if err := errors.Join(errs...); err != nil {
+		s.Fatal(err)
+	}
+}
+
+func (s *scenario) report(subject string, err error) {
+	s.Helper()
+	if err != nil {
+		s.Errorf("%s: %v", subject, err)
+	}
+}
+
+// violations turns the first findings of a check into an error.
+func violations[T ~string](found []T) error {
+	if len(found) == 0 {
+		return nil
+	}
+	var text strings.Builder
+	for _, v := range found[:min(len(found), 20)] {
+		text.WriteString("\n" + string(v))
+	}
+	return fmt.Errorf("%d violations:%s", len(found), &text)
+}
+
+func (s *scenario) random() *rand.Rand { return rand.New(rand.NewPCG(s.seed, s.streams.Add(1))) }
+
+// write repeats a step until the input ends. A step that has begun is finished.
+func (s *scenario) write(pause time.Duration, step func(*rand.Rand) error) {
+	s.repeat(s.input, &s.writers, pause, step)
+}
+
+// consume repeats a step until the test ends.
+func (s *scenario) consume(pause time.Duration, step func(*rand.Rand) error) {
+	s.repeat(s.ctx, &s.clients, pause, step)
+}
+
+func (s *scenario) repeat(ctx context.Context, wg *sync.WaitGroup, pause time.Duration, step func(*rand.Rand) error) {
+	r := s.random()
+	wg.Go(func() {
+		for wait(ctx, r, pause) {
+			if err := step(r); err != nil && s.ctx.Err() == nil {
+				s.Error(err)
+				return
+			}
+		}
+	})
+}
+
+// endInput waits for the writers to finish their steps.
+func (s *scenario) endInput() {
+	s.stopInput()
+	done := make(chan struct{})
+	go func() { s.writers.Wait(); close(done) }()
+	select {
+	case <-done:
+	case <-time.After(progressTimeout):
+		s.Fatal("a writer is stuck after the last fault")
+	}
+}
+
+// eventually repeats a check until it passes, and returns its last error.
+func (s *scenario) eventually(check func() error) error {
+	ctx, cancel := context.WithTimeout(s.ctx, progressTimeout)
+	defer cancel()
+	for r := s.random(); ; {
+		if err := check(); err == nil || !wait(ctx, r, 200*time.Millisecond) {
+			return err
+		}
+	}
+}
+
+// awaitProgress requires two more units of progress from each workload, since the first may
+// have begun earlier.
+func (s *scenario) awaitProgress(running []workload) {
+	var wg sync.WaitGroup
+	began, took := time.Now(), make([]string, len(running))
+	for i, w := range running {
+		wg.Go(func() {
+			limit := cmp.Or(w.resumeWithin, progressTimeout)
+			for before, r := w.progress(), s.random(); w.progress() < before+2; {
+				if !wait(s.ctx, r, 100*time.Millisecond) || time.Since(began) > limit {
+					s.Errorf("%s: stuck for %s without a fault", w.name, limit)
+					break
+				}
+			}
+			took[i] = fmt.Sprintf("%s %.1f s", w.name, time.Since(began).Seconds())
+		})
+	}
+	wg.Wait()
+	s.Log("progress after:", strings.Join(took, ", "))
+}
+
+// outlast keeps a fault in place, usually for longer than several leases.
+func (s *scenario) outlast(ctx context.Context, r *rand.Rand) { wait(ctx, r, s.longest*3/2) }
