@@ -70,7 +70,7 @@ var layers = map[string][][]string{
 		{"model"},
 	},
 	"store": {
-		{"connpool"},
+		{"connpool", "lineage"},
 	},
 	"kafkawire": {
 		{"coordinator"},

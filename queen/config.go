@@ -78,6 +78,7 @@ type Config struct {
 	DirectBytesMin    int           // smaller writes of direct topics go to PostgreSQL; default 128 KiB with a file store, otherwise 512 KiB
 	LocalRetention    time.Duration // of topics that do not set local.retention.ms; default 5 min
 	ObjectDeleteDelay time.Duration // how long an unused object is kept; default 1 h
+	ObjectEraseAfter  time.Duration // how long deleted records may share an object with others; default 7 days
 	MergeAfter        time.Duration // age at which small segments are merged; default 1 min, negative for never
 	StorageEvery      time.Duration // pause between rounds of merging and garbage collection; default 10 s
 }
@@ -117,6 +118,7 @@ func (c Config) withDefaults() Config {
 	dur(&c.TxnIDExpiry, 7*24*time.Hour)
 	dur(&c.LocalRetention, 5*time.Minute)
 	dur(&c.ObjectDeleteDelay, time.Hour)
+	dur(&c.ObjectEraseAfter, 7*24*time.Hour)
 	dur(&c.MergeAfter, time.Minute)
 	dur(&c.StorageEvery, 10*time.Second)
 	c.DefaultStorage = cmp.Or(c.DefaultStorage, StorageDefault)
@@ -153,8 +155,8 @@ func (c Config) validate() error {
 		return fmt.Errorf("queen: Config.TxnTimeoutMax is %v and TxnIDExpiry is %v, both must be positive", c.TxnTimeoutMax, c.TxnIDExpiry)
 	case !slices.Contains(StorageModes(), c.DefaultStorage):
 		return fmt.Errorf("queen: Config.DefaultStorage is %q, must be one of %q", c.DefaultStorage, StorageModes())
-	case min(c.LocalRetention, c.ObjectDeleteDelay, c.StorageEvery) < 0 || c.DirectBytesMin < 0:
-		return errors.New("queen: Config.LocalRetention, ObjectDeleteDelay, StorageEvery and DirectBytesMin must not be negative")
+	case min(c.LocalRetention, c.ObjectDeleteDelay, c.ObjectEraseAfter, c.StorageEvery) < 0 || c.DirectBytesMin < 0:
+		return errors.New("queen: Config.LocalRetention, ObjectDeleteDelay, ObjectEraseAfter, StorageEvery and DirectBytesMin must not be negative")
 	case c.UnpackMax < 1 || c.UnpackMax > 1024:
 		return fmt.Errorf("queen: Config.UnpackMax is %d, must be 1 to 1024", c.UnpackMax)
 	case c.SegmentBytesMax < 1<<10 || c.SegmentBytesMax > 64<<20:

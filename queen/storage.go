@@ -44,7 +44,7 @@ func (e *Engine) openObjectStore(ctx context.Context, cfg Config) (err error) {
 	e.objects, err = objectstore.Open(ctx, objectstore.Config{
 		Context: e.ctx, DB: cfg.DB, Log: cfg.Log, Store: cfg.ObjectStore, Registry: cfg.Registry,
 		DefaultMode: cfg.DefaultStorage, DirectBytesMin: cfg.DirectBytesMin,
-		DeleteDelay: cfg.ObjectDeleteDelay, CollectEvery: cfg.StorageEvery, ReadTimeout: cfg.CallTimeout,
+		DeleteDelay: cfg.ObjectDeleteDelay, EraseAfter: cfg.ObjectEraseAfter, CollectEvery: cfg.StorageEvery, ReadTimeout: cfg.CallTimeout,
 	})
 	return err
 }

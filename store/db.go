@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"queenmq/store/internal/connpool"
+	"queenmq/store/internal/lineage"
 	"queenmq/store/pgurl"
 )
 
@@ -147,7 +148,8 @@ type DB struct {
 	denials  denials
 	horizon  horizon // for SafeTime without pg_stat_activity
 
-	objectLoader atomic.Pointer[ObjectLoader] // nil without an object store
+	objectLoader  atomic.Pointer[ObjectLoader]  // nil without an object store
+	servedLineage atomic.Pointer[lineage.State] // after this process last renewed it
 
 	featureLevel atomic.Int32 // of the cluster, as last read
 

@@ -35,7 +35,8 @@ type Diagnosis struct {
 	SchemaErr         error       // why this binary cannot use the schema
 	Brokers           []BrokerRow // live brokers; nil if SchemaErr is set
 
-	ObjectStore ObjectStoreState // zero if SchemaErr is set
+	ObjectStore    ObjectStoreState // zero if SchemaErr is set
+	ObjectDeletion ObjectDeletion   // zero without a store
 
 	Outbox    OutboxBacklog // zero if SchemaErr or OutboxErr is set
 	OutboxErr error         // why the outbox could not be counted
@@ -74,6 +75,9 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 	}
 	if d.SchemaErr == nil {
 		d.SchemaErr = conn.QueryRow(ctx, objectStoreReadSQL, BrokerDeadAfter.Milliseconds()).Scan(&d.ObjectStore)
+	}
+	if d.ObjectStore.Recorded {
+		d.SchemaErr = conn.QueryRow(ctx, objectsHeldSQL).Scan(&d.ObjectDeletion)
 	}
 	if d.SchemaErr == nil {
 		d.OutboxErr = conn.QueryRow(ctx, outboxBacklogSQL).Scan(&d.Outbox)

@@ -27,7 +27,7 @@
 //	log_run_blocks   the contents of the runs
 //	log_compactions  partition → compaction progress
 //	log_merges       (partition, pass) → progress of merging and offloading
-//	object_store     one row: the identity and owner of the object store
+//	object_store     one row: the identity, owner and lineage of the object store
 //	object_store_copy  a materialized view: a random ID that a restored dump does not keep
 //	objects          every object that may exist, and when to delete it
 //	object_references  object → the segments and dead segments that it holds
@@ -144,6 +144,7 @@
 //	objects.go                   the life cycle of objects
 //	object_reference.go          references to objects, and resolving them
 //	object_identity.go           the identity and owner of the object store
+//	object_authority.go          which copy of the database may delete objects
 //	object_audit.go              finding damaged and unknown objects
 //
 // Consumers and other state:

@@ -5,6 +5,7 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
@@ -130,6 +131,9 @@ func (db *DB) AttachObjectStore(ctx context.Context, to objects.Store) error {
 		return fmt.Errorf("%w: %s belongs to cluster %s; give each cluster its own directory or prefix", ErrWrongStore, to, marker.Cluster)
 	}
 	_, err = writeRows(ctx, db, db.admin, "record the object store", noColumns, objectStoreConfirmSQL, to.String(), marker.Store, marker.Owner)
+	if err == nil {
+		_ = db.beginLineage(ctx, to) // CheckObjectStore reports the cause, and brokers retry
+	}
 	return err
 }
 
@@ -139,9 +143,21 @@ func (db *DB) AdoptObjectStore(ctx context.Context, configured objects.Store) er
 	if err != nil && !errors.Is(err, ErrStoreNotOwned) {
 		return err
 	}
-	state.Owner, err = only(writeRows(ctx, db, db.admin, "adopt the object store", pgx.RowTo[uuid.UUID], objectStoreAdoptSQL, configured.String()))
+	previous, err := readMarker(ctx, configured)
 	if err != nil {
 		return err
 	}
-	return configured.Put(ctx, StoreMarker, state.encode())
+	state.Owner, err = only(pollRows(ctx, db, db.admin, "adopt the object store", pgx.RowTo[uuid.UUID], objectStoreAdoptSQL, configured.String()))
+	if err != nil {
+		return err
+	}
+	if err := configured.Put(ctx, StoreMarker, state.encode()); err != nil {
+		return err
+	}
+	return errors.Join(db.beginLineage(ctx, configured), configured.Delete(ctx, lineageName(previous.Owner)))
+}
+
+// beginLineage runs the first round of a new owner, in which the delete delay has no effect.
+func (db *DB) beginLineage(ctx context.Context, in objects.Store) error {
+	return db.RenewObjectAuthority(ctx, in, time.Hour)
 }

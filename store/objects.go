@@ -23,6 +23,10 @@ var (
 	objectListSQL string
 	//go:embed query/object_measure.sql
 	objectMeasureSQL string
+	//go:embed query/object_written.sql
+	objectWrittenSQL string
+	//go:embed query/objects_dirty.sql
+	objectsDirtySQL string
 	//go:embed query/objects_close.sql
 	objectsCloseSQL string
 	//go:embed query/objects_due.sql
@@ -68,6 +72,10 @@ type ObjectRow struct {
 	Idle      bool  // its lease has passed and it is not closed
 	Size      int64 // -1 until it is measured
 	LiveBytes int64 // referred to by segments and dead letters
+
+	Written  int64         // Size without a file's padding, as far as that is known
+	DirtyFor time.Duration // the time since MarkObjectsDirty, or negative
+	Foreign  bool          // it is inherited, and another copy of the database uses the store
 }
 
 // Objects lists up to limit objects with ids above after.
@@ -81,14 +89,27 @@ func (db *DB) SetObjectSize(ctx context.Context, id uuid.UUID, size int64) error
 	return err
 }
 
+// SetObjectWritten records how many bytes were appended to a file that its writer has closed.
+func (db *DB) SetObjectWritten(ctx context.Context, id uuid.UUID, bytes int64) error {
+	_, err := pollRows(ctx, db, db.admin, "record a file's length", noColumns, objectWrittenSQL, id, bytes)
+	return err
+}
+
+// MarkObjectsDirty records that objects hold bytes that nothing refers to.
+func (db *DB) MarkObjectsDirty(ctx context.Context, ids []uuid.UUID) error {
+	_, err := pollRows(ctx, db, db.admin, "mark objects for erasure", noColumns, objectsDirtySQL, ids)
+	return err
+}
+
 // CloseObjects schedules the deletion of those idle objects that nothing refers to, and
 // returns their number.
 func (db *DB) CloseObjects(ctx context.Context, ids []uuid.UUID, delay time.Duration) (int, error) {
 	return only(pollRows(ctx, db, db.admin, "close objects", pgx.RowTo[int], objectsCloseSQL, ids, delay))
 }
 
-// DueObjects lists up to limit objects that may be deleted, and the latest due time. It waits
-// for the standby, where a failover could otherwise revive their references.
+// DueObjects lists up to limit objects that may be deleted, and the latest due time. It leaves out
+// those that a known standby or, as of RenewObjectAuthority, another copy may need. It also waits for
+// the synchronous standby, which may have no slot and be away.
 func (db *DB) DueObjects(ctx context.Context, limit int) (ids []uuid.UUID, due time.Time, err error) {
 	ids, err = readRows(ctx, db, db.admin, "list closed objects", func(row pgx.CollectableRow) (id uuid.UUID, err error) {
 		err = row.Scan(&id, &due)

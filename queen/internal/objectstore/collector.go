@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"errors"
 	"time"
 
 	"github.com/google/uuid"
@@ -11,6 +12,7 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/store"
+	"queenmq/store/objects"
 )
 
 // Limits of garbage collection.
@@ -35,13 +37,29 @@ func (s *Service) runCollector(ctx context.Context, mine func(int64) bool) {
 	}
 }
 
-// CollectOnce closes unreferenced objects, rewrites mostly dead objects, and deletes objects
+// CollectOnce closes unreferenced objects, rewrites those with dead bytes, and deletes those
 // that are due. It resumes where the last round ended, and must not run concurrently with itself.
 func (s *Service) CollectOnce(ctx context.Context, mine func(int64) bool) error {
+	s.reportFiles(ctx)
 	if s.Check(ctx) != nil {
 		return nil //nolint:nilerr // Check has logged it
 	}
-	var failed error
+	if err := s.checkAuthority(ctx); err != nil {
+		return err
+	}
+	failed := s.sweepOnce(ctx, mine)
+	if mine(0) { // one broker deletes
+		failed = cmp.Or(dbcall.RepeatStep(ctx, func() (bool, error) { return s.deleteDue(ctx) }), s.db.VerifyUpgradedStore(ctx, s.cfg.Store), failed)
+	}
+	// On a database that has lost the store, counting scans all objects, so do it once per sweep.
+	if s.sweep.after == uuid.Nil || !s.Status().Deletion.Lost {
+		failed = cmp.Or(failed, s.observeDeletion(ctx))
+	}
+	return failed
+}
+
+// sweepOnce visits pages of objects until the cycle ends or little is left to do.
+func (s *Service) sweepOnce(ctx context.Context, mine func(int64) bool) (failed error) {
 	for idle := 0; idle < idlePagesMax; {
 		rows, err := s.db.Objects(ctx, s.sweep.after, collectPage)
 		if err != nil {
@@ -58,28 +76,32 @@ func (s *Service) CollectOnce(ctx context.Context, mine func(int64) bool) error 
 			break
 		}
 	}
-	if !mine(0) { // one broker deletes
-		return failed
-	}
-	return cmp.Or(dbcall.RepeatStep(ctx, func() (bool, error) { return s.deleteDue(ctx) }), failed)
+	return failed
 }
 
 // collect handles one page of objects. A failure with one object does not stop the others.
 func (s *Service) collect(ctx context.Context, rows []store.ObjectRow, mine func(int64) bool) (worked bool, failed error) {
-	var unused, unmeasured []uuid.UUID
+	var unused, unmeasured, dirty []uuid.UUID
+	var used []bool // parallel to unmeasured
 	for _, o := range rows {
 		s.sweep.after = o.ID
 		s.sweep.usage.Objects += min(o.LiveBytes, 1)
 		s.sweep.usage.LiveBytes += o.LiveBytes
 		switch {
 		case !o.Idle || !mine(int64(binary.BigEndian.Uint32(o.ID[12:]))):
-		case o.LiveBytes == 0:
+		case o.LiveBytes == 0 && !o.Foreign:
 			unused = append(unused, o.ID)
 		case o.Size < 0:
-			unmeasured = append(unmeasured, o.ID)
-		case mostlyDead(o) && s.Problem() == nil:
+			unmeasured, used = append(unmeasured, o.ID), append(used, o.LiveBytes > 0)
+		case o.Foreign: // it stays open, so that the whole delay follows an adoption
+		case (mostlyDead(o) || o.Written > o.LiveBytes && o.DirtyFor >= s.cfg.EraseAfter) && s.Problem() == nil:
 			failed = cmp.Or(failed, s.rewrite(ctx, o.ID))
+		case o.Written > o.LiveBytes && o.DirtyFor < 0:
+			dirty = append(dirty, o.ID)
 		}
+	}
+	if len(dirty) > 0 {
+		failed = cmp.Or(failed, s.db.MarkObjectsDirty(ctx, dirty))
 	}
 	if len(unused) > 0 {
 		_, err := s.db.CloseObjects(ctx, unused, s.cfg.DeleteDelay)
@@ -88,6 +110,9 @@ func (s *Service) collect(ctx context.Context, rows []store.ObjectRow, mine func
 	sizes := make([]int64, len(unmeasured))
 	measured, err := s.forEach(ctx, "size", unmeasured, func(ctx context.Context, i int) (err error) {
 		sizes[i], err = s.cfg.Store.Size(ctx, unmeasured[i].String())
+		if !used[i] && errors.Is(err, objects.ErrNotFound) {
+			return nil // never written, or deleted by the other copy
+		}
 		return err
 	})
 	for _, i := range measured {
@@ -99,11 +124,13 @@ func (s *Service) collect(ctx context.Context, rows []store.ObjectRow, mine func
 // deleteDue deletes one page of objects, and then their rows.
 func (s *Service) deleteDue(ctx context.Context) (more bool, err error) {
 	epoch := s.db.Incarnation().Epoch
-	ids, due, err := s.db.DueObjects(ctx, collectPage)
-	if err != nil || len(ids) == 0 {
-		return false, err
+	ids, due, err := s.db.DueObjects(ctx, 1)
+	if err == nil && len(ids) > 0 { // the last check may be old by now
+		if err = s.checkAuthority(ctx); err == nil {
+			ids, due, err = s.db.DueObjects(ctx, collectPage)
+		}
 	}
-	if err := s.Check(ctx); err != nil || s.db.Incarnation().Epoch != epoch {
+	if err != nil || len(ids) == 0 || s.db.Incarnation().Epoch != epoch {
 		return false, err
 	}
 	succeeded, err := s.forEach(ctx, "delete", ids, func(ctx context.Context, i int) error { return s.cfg.Store.Delete(ctx, ids[i].String()) })

@@ -25,7 +25,7 @@ type remote struct {
 }
 
 func run(ctx context.Context, h *hook, name string) error {
-	if h == nil || name == store.StoreMarker {
+	if h == nil || strings.HasPrefix(name, "queen-") {
 		return nil
 	}
 	return (*h)(ctx)

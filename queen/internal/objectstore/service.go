@@ -8,6 +8,7 @@
 //   - A reference is returned only once its bytes are durable, and is verified on each read.
 //   - An object is deleted only after it was closed without references, and a delay passed.
 //   - Nothing is written or deleted unless this database owns the store.
+//   - Nothing is deleted that a known standby, or the source of a copied database, may need.
 //   - No lock or database connection is held during object I/O.
 package objectstore
 
@@ -38,6 +39,7 @@ type Config struct {
 	DefaultMode    string        // StorageDefault chooses by the kind of store
 	DirectBytesMin int           // 0 chooses by the kind of store
 	DeleteDelay    time.Duration // from closing an object to deleting it
+	EraseAfter     time.Duration // from finding deleted records in an object to rewriting it
 	CollectEvery   time.Duration // pause between rounds of garbage collection
 	ReadTimeout    time.Duration
 }
@@ -73,10 +75,11 @@ type Service struct {
 
 	writes, reads, readAheads chan struct{} // semaphores
 
-	mu      sync.Mutex
-	problem error // guarded by mu: why writes go to PostgreSQL, or nil
-	epoch   int32 // guarded by mu: the database epoch of the last check
-	usage   Usage // guarded by mu
+	mu       sync.Mutex
+	problem  error                // guarded by mu: why writes go to PostgreSQL, or nil
+	epoch    int32                // guarded by mu: the database epoch of the last check
+	usage    Usage                // guarded by mu
+	deletion store.ObjectDeletion // guarded by mu
 }
 
 // Open attaches the store to the cluster on first use. It fails for a wrong store, but not for
@@ -99,8 +102,11 @@ func Open(ctx context.Context, cfg Config) (*Service, error) {
 	}
 	if err := s.Check(ctx); errors.Is(err, store.ErrWrongStore) || errors.Is(err, store.ErrUnavailable) {
 		return nil, err
+	} else if err == nil {
+		_ = s.renew(ctx) // begins the generation before the first write; Run retries
 	}
 	s.metrics = newMetrics(s)
+	s.registerDeletionMetrics()
 	s.db.SetObjectLoader(s.load)
 	return s, nil
 }
@@ -110,12 +116,16 @@ func Open(ctx context.Context, cfg Config) (*Service, error) {
 func (s *Service) Run(ctx context.Context, mine func(int64) bool) {
 	var wg sync.WaitGroup
 	wg.Go(func() { s.runCollector(ctx, mine) })
+	wg.Go(func() { s.runRenewals(ctx) })
 	for dbcall.Sleep(ctx, checkInterval); ctx.Err() == nil; dbcall.Sleep(ctx, checkInterval) {
 		_ = s.Check(ctx) // it logs the result
 		s.targets.drop(func(t *target) bool { return !s.usable(t) })
 	}
 	wg.Wait()
 	s.Retire()
+	report, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	s.reportFiles(report)
 }
 
 var (
@@ -197,6 +207,7 @@ type Status struct {
 	Location    string
 	DefaultMode string
 	Problem     error // nil if the store is writable
+	Deletion    store.ObjectDeletion
 }
 
 // Status returns the status from memory.
@@ -204,5 +215,7 @@ func (s *Service) Status() Status {
 	problem := s.Problem()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return Status{s.usage, s.cfg.Store.String(), s.profile.mode, problem}
+	deletion := s.deletion
+	deletion.Authority = deletion.Authority && !errors.Is(problem, store.ErrStoreNotOwned)
+	return Status{s.usage, s.cfg.Store.String(), s.profile.mode, problem, deletion}
 }

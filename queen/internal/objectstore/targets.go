@@ -23,18 +23,38 @@ type target struct {
 	registered time.Time
 	epoch      int32
 	file       objects.File // nil before the first write, and in a remote store
-}
-
-func (t *target) close() {
-	if t.file != nil {
-		_ = t.file.Close() // its data is durable; a failure only wastes the reserved space
-	}
+	written    int64        // including failed writes
 }
 
 // targets is a stack of idle targets, so that few files are open.
 type targets struct {
-	mu   sync.Mutex
-	idle []*target
+	mu     sync.Mutex
+	idle   []*target
+	closed []*target // files for reportFiles
+}
+
+func (ts *targets) close(t *target) {
+	if t.file == nil {
+		return
+	}
+	_ = t.file.Close() // its data is durable; a failure only wastes the reserved space
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	ts.closed = append(ts.closed, t)
+}
+
+// reportFiles records how much was written to closed files, which tells padding from deleted
+// records. A file whose report is lost is rewritten once without need.
+func (s *Service) reportFiles(ctx context.Context) {
+	s.targets.mu.Lock()
+	closed := s.targets.closed
+	s.targets.closed = nil
+	s.targets.mu.Unlock()
+	for _, t := range closed {
+		if s.db.SetObjectWritten(ctx, t.id, t.written) != nil {
+			return
+		}
+	}
 }
 
 func (ts *targets) push(t *target) {
@@ -65,7 +85,7 @@ func (ts *targets) drop(match func(*target) bool) {
 	})
 	ts.mu.Unlock()
 	for _, t := range dropped {
-		t.close()
+		ts.close(t)
 	}
 }
 
@@ -82,7 +102,7 @@ func (s *Service) nextTarget(ctx context.Context) (*target, error) {
 		if s.usable(t) {
 			return t, nil
 		}
-		t.close()
+		s.targets.close(t)
 	}
 	now, epoch := time.Now(), s.db.Incarnation().Epoch
 	ids, err := s.db.RegisterObjects(ctx, s.profile.registerAhead, s.lease())

@@ -78,6 +78,7 @@ func (s *Service) write(ctx context.Context, pieces [][]byte, size int64, refs [
 	if err != nil {
 		return err
 	}
+	t.written += size
 	began := time.Now()
 	position, err := s.writeTo(ctx, t, pieces)
 	s.metrics.observe("write", began, size, err)
@@ -91,7 +92,7 @@ func (s *Service) write(ctx context.Context, pieces [][]byte, size int64, refs [
 	if err == nil && t.file != nil && position+2*size <= fileBytes && s.usable(t) {
 		s.targets.push(t)
 	} else {
-		t.close()
+		s.targets.close(t)
 	}
 	return err
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"queenmq/cmd/queen/internal/terminal"
 	"queenmq/store"
 )
 
@@ -19,6 +20,8 @@ func checkObjectStore(ctx context.Context, f *facts, r *report) {
 	if err == nil && configured != nil {
 		err = sampleObjects(ctx, configured)
 	}
+	deletion := f.db.ObjectDeletion
+	obstacle, fix := deletion.Obstacle()
 	switch {
 	case f.db.SchemaErr != nil:
 		r.skip("needs the schema")
@@ -30,8 +33,12 @@ func checkObjectStore(ctx context.Context, f *facts, r *report) {
 		r.skip("all records are in PostgreSQL")
 	case state.BrokersWithout > 0:
 		r.fail(fmt.Sprintf("brokers without the store: %d", state.BrokersWithout), "restart them with --object-store")
+	case obstacle != "":
+		r.warn(fmt.Sprintf("%s, so unused objects are kept: %d (%s)", obstacle, deletion.HeldObjects, terminal.ByteSize(deletion.HeldBytes)), fix)
 	case configured == nil:
 		r.warn(state.Location+" was not checked", "run queen doctor with --object-store")
+	case !deletion.Authority:
+		r.otherwiseOK("%s belongs to this database; older objects are deleted once brokers have seen that no other copy uses it", configured)
 	default:
 		r.otherwiseOK("%s belongs to this database", configured)
 	}

@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/cmd/queen/internal/database"
@@ -15,7 +16,7 @@ import (
 type Commands struct {
 	Status statusCommand `cmd:"" help:"Show the store's owner, and count used, unused and unknown objects."`
 	Verify verifyCommand `cmd:"" help:"Read all records in the store and check their checksums. Exits 1 if any are missing or damaged."`
-	Adopt  adoptCommand  `cmd:"" help:"Let this restored database write to the store and delete from it. Every other copy loses that right."`
+	Adopt  adoptCommand  `cmd:"" help:"Let this restored, moved or promoted database write to the store and delete from it. Every other copy loses that right."`
 	Prune  pruneCommand  `cmd:"" help:"List the objects that the database does not know. With --yes, delete them."`
 }
 
@@ -78,15 +79,19 @@ func (c *statusCommand) Run(env *command.Env) error {
 			unknown.add(o.Size)
 			return nil
 		}))
-		if err != nil {
+		deletion, deletionErr := s.db.ObjectDeletion(env.Ctx)
+		if err := errors.Join(err, deletionErr); err != nil {
 			return err
 		}
 		owner := "this database"
-		if !s.owned {
+		if seen, _ := s.db.OtherCopySeen(env.Ctx, s.objects); !s.owned || deletion.Lost || !seen.IsZero() {
 			owner = "another copy of this database; see queen storage adopt --help"
 		}
 		_, err = fmt.Fprintf(env.Stdout, "store: %s\nowner: %s\nobjects in use: %s\nobjects reserved or awaiting deletion: %d\nunknown objects: %s\n",
 			terminal.Escape(s.objects.String()), owner, &used, unused, &unknown)
+		if cause, fix := deletion.Obstacle(); cause != "" && err == nil {
+			_, err = fmt.Fprintf(env.Stdout, "held objects: %s, because %s; %s\n", &total{deletion.HeldObjects, deletion.HeldBytes}, terminal.Escape(cause), fix)
+		}
 		return err
 	})
 }
@@ -126,6 +131,9 @@ func (c *verifyCommand) Run(env *command.Env) error {
 	})
 }
 
+// runningWithin is the age of a renewal up to which its database counts as running.
+const runningWithin = 5 * time.Minute
+
 type adoptCommand struct {
 	target
 	Yes bool `help:"Confirm that no other cluster uses the store. Required."`
@@ -136,6 +144,11 @@ func (c *adoptCommand) Run(env *command.Env) error {
 		return command.Exit(command.ExitUsage, errors.New("this database would delete objects that another copy may need; if no other cluster uses the store, add --yes"))
 	}
 	return c.with(env, func(s session) error {
+		// An adoption also replaces a record that cannot be read.
+		if seen, _ := s.db.OtherCopySeen(env.Ctx, s.objects); time.Since(seen) < runningWithin {
+			fmt.Fprintf(env.Stderr, "warning: another copy of this database used the store %s ago. If it must keep its records, "+
+				"run queen storage adopt on it again before a broker runs on this one\n", time.Since(seen).Round(time.Second))
+		}
 		if err := s.db.AdoptObjectStore(env.Ctx, s.objects); err != nil {
 			return err
 		}
@@ -154,10 +167,7 @@ func (c *pruneCommand) Run(env *command.Env) error {
 		var found total
 		err := s.db.UnknownObjects(env.Ctx, s.objects, func(o objects.Info) (err error) {
 			if c.Yes {
-				// A new owner's objects are unknown here, so check before each deletion.
-				if _, err = s.db.CheckObjectStore(env.Ctx, s.objects); err == nil {
-					err = s.objects.Delete(env.Ctx, o.Name)
-				}
+				err = s.db.PruneObject(env.Ctx, s.objects, o.Name)
 			}
 			if err == nil {
 				found.add(o.Size)

@@ -46,6 +46,7 @@ type ServeFlags struct {
 	DirectMinBytes    int           `env:"QUEEN_DIRECT_MIN_BYTES" default:"0" placeholder:"BYTES" help:"Smaller writes of direct topics go to PostgreSQL first. 0 is 128 KiB with a file store and 512 KiB with S3."`
 	LocalRetention    time.Duration `env:"QUEEN_LOCAL_RETENTION" default:"5m" placeholder:"TIME" help:"Age at which records move to the object store, unless the topic sets local.retention.ms (default: ${default})."`
 	ObjectDeleteDelay time.Duration `env:"QUEEN_OBJECT_DELETE_DELAY" default:"1h" placeholder:"TIME" help:"How long an unused object is kept. Older database backups need their own copy of the objects (default: ${default})."`
+	ObjectEraseAfter  time.Duration `env:"QUEEN_OBJECT_ERASE_AFTER" default:"168h" placeholder:"TIME" help:"How long deleted records may stay in an object that other records still use, before it is rewritten without them (default: ${default})."`
 	MergeAfter        time.Duration `env:"QUEEN_MERGE_AFTER" default:"1m" placeholder:"TIME" help:"Age at which small segments are merged. 0 disables merging (default: ${default})."`
 }
 
@@ -65,11 +66,13 @@ func (f *ServeFlags) CheckStorage(set command.SetFlags) error {
 		return fmt.Errorf("--local-retention is %s, must be 1s to 10 years", f.LocalRetention)
 	case f.ObjectDeleteDelay < deleteDelayMin || f.ObjectDeleteDelay > tenYears:
 		return fmt.Errorf("--object-delete-delay is %s, must be %s to 10 years", f.ObjectDeleteDelay, deleteDelayMin)
+	case f.ObjectEraseAfter < time.Second || f.ObjectEraseAfter > tenYears:
+		return fmt.Errorf("--object-erase-after is %s, must be 1s to 10 years", f.ObjectEraseAfter)
 	case f.MergeAfter != 0 && (f.MergeAfter < time.Second || f.MergeAfter > 24*time.Hour):
 		return fmt.Errorf("--merge-after is %s, must be 0, or 1s to 24h", f.MergeAfter)
 	}
 	_, err := f.OpenStore()
-	for _, flag := range []string{"default-storage", "direct-min-bytes", "local-retention", "object-delete-delay"} {
+	for _, flag := range []string{"default-storage", "direct-min-bytes", "local-retention", "object-delete-delay", "object-erase-after"} {
 		err = errors.Join(err, set.Reject(command.Unused{Flag: flag, When: f.ObjectStore == "", Reason: "without --object-store; set it, or remove the flag"}))
 	}
 	return err
@@ -78,6 +81,7 @@ func (f *ServeFlags) CheckStorage(set command.SetFlags) error {
 // ConfigureStorage applies the flags to the engine's configuration.
 func (f *ServeFlags) ConfigureStorage(cfg *queen.Config) (err error) {
 	cfg.DirectBytesMin, cfg.LocalRetention, cfg.ObjectDeleteDelay = f.DirectMinBytes, f.LocalRetention, f.ObjectDeleteDelay
+	cfg.ObjectEraseAfter = f.ObjectEraseAfter
 	cfg.MergeAfter, cfg.StorageEvery = f.MergeAfter, min(f.MergeAfter/2, roundPauseMax)
 	if f.MergeAfter == 0 {
 		cfg.MergeAfter = -1

@@ -158,6 +158,15 @@ groups:
           summary: "A queue rejected messages pushed from SQL"
           description: "The SQL view outbox_failed gives the reasons."
 
+      - alert: QueenObjectsHeld
+        expr: max by (job) (queen_objects_held) > 0
+        for: 2h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Unused objects are kept for a standby or another copy of the database"
+          description: "The object store grows meanwhile. queen doctor names the cause."
+
       - alert: QueenMetricsStale
         expr: time() - queen_metrics_refresh_timestamp_seconds > 600
         for: 5m
