@@ -125,7 +125,7 @@ $(GOBIN)/golangci-lint:
 	$(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_LINT_VERSION)
 
 .PHONY: upgrade-test
-upgrade-test: ## Test the upgrade from the last release, built from git history
+upgrade-test: ## Test the upgrade from each release, built from git history
 	@.ci/need postgresql kcat
 	$(GO) test -count=1 -vet=off -timeout 20m -tags upgrade ./compat/upgrade
 

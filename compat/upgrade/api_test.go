@@ -10,36 +10,48 @@ import (
 	"go/token"
 	"go/types"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
 
 func TestReleasedCommandCompilesAgainstCurrentPackages(t *testing.T) {
-	t.Parallel()
-	source, err := releasedSource()
+	forEachRelease(t, testReleasedCommandCompilesAgainstCurrentPackages)
+}
+
+func testReleasedCommandCompilesAgainstCurrentPackages(t *testing.T, r release) {
+	source, err := r.source()
 	check(t, err)
-	files, err := filepath.Glob(filepath.Join(source, "cmd/queen/*.*"))
-	check(t, err)
+	// The command's own files replace the current ones. Package bench is part of the API.
 	replace := map[string]string{}
-	for _, file := range files {
-		replace["cmd/released/"+filepath.Base(file)] = file
+	for _, root := range []string{currentSource, source} {
+		check(t, fs.WalkDir(os.DirFS(root), "cmd/queen", func(path string, entry fs.DirEntry, err error) error {
+			if err == nil && !entry.IsDir() && !strings.HasPrefix(path, "cmd/queen/bench/") {
+				if replace[path] = ""; root == source {
+					replace[path] = filepath.Join(source, path)
+				}
+			}
+			return err
+		}))
 	}
 	overlay, err := json.Marshal(map[string]any{"Replace": replace})
 	path := filepath.Join(t.TempDir(), "overlay.json")
 	check(t, err, os.WriteFile(path, overlay, 0o600))
-	_, err = run(t.Context(), currentSource, "go", "build", "-buildvcs=false", "-overlay", path, "-o", os.DevNull, "./cmd/released")
+	_, err = run(t.Context(), currentSource, "go", "build", "-buildvcs=false", "-overlay", path, "-o", os.DevNull, "./cmd/queen")
 	check(t, err)
 }
 
-func TestReleasedGoAPIIsKept(t *testing.T) {
-	t.Parallel()
-	source, err := releasedSource()
+func TestReleasedGoAPIIsKept(t *testing.T) { forEachRelease(t, testReleasedGoAPIIsKept) }
+
+func testReleasedGoAPIIsKept(t *testing.T, r release) {
+	source, err := r.source()
 	check(t, err)
 	list, err := run(t.Context(), source, "go", "list", "-f", `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}}{{end}}`, "./...")
 	check(t, err)
-	paths := strings.Fields(list)
+	paths := slices.DeleteFunc(strings.Fields(list), func(path string) bool { return strings.Contains(path, "/internal/") })
 	if len(paths) < 5 {
 		t.Fatalf("the release has only the packages %v", paths)
 	}

@@ -1,7 +1,7 @@
-// Package upgrade tests this source tree against the last release. Run it with
+// Package upgrade tests this source tree against every release. Run it with
 //
 //	make upgrade-test
 //
-// The tests build the release from git history. They check that its data, its running
+// The tests build each release from git history. They check that its data, its running
 // brokers and programs written against its Go packages keep working.
 package upgrade

@@ -17,7 +17,7 @@ func TestMembersAreForgottenAfterTheReleasedBrokerCoordinated(t *testing.T) {
 	t.Parallel()
 	db := externalDatabase(t)
 	cfg := broker.Config{DatabaseURL: db.url}
-	old, current := start(t, releasedBinary, cfg), start(t, currentBinary, cfg)
+	old, current := start(t, firstRelease.binary, cfg), start(t, currentBinary, cfg)
 	join := &kmsg.JoinGroupRequest{
 		InstanceID: new("i"), SessionTimeoutMillis: 600_000, ProtocolType: "test", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "p"}},
 	}

@@ -20,12 +20,11 @@ import (
 )
 
 const (
-	releasedCommit = "1bac6cae0a837a063621619f6c26297965656209"
-	currentSource  = "../.."
-	timeout        = 2 * time.Minute
+	currentSource = "../.."
+	timeout       = 2 * time.Minute
 )
 
-// workDir holds the released source and both binaries.
+// workDir holds the released sources and all binaries.
 var workDir string
 
 func TestMain(m *testing.M) {
@@ -39,24 +38,49 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-var releasedSource = sync.OnceValues(func() (string, error) {
-	archive := filepath.Join(workDir, "released.tar")
-	if _, err := run(context.Background(), currentSource, "git", "archive", "--prefix=released/", "-o", archive, releasedCommit); err != nil {
-		return "", fmt.Errorf("the upgrade tests need the git history; in a shallow clone, run git fetch --unshallow: %w", err)
-	}
-	_, err := run(context.Background(), workDir, "tar", "-xf", archive)
-	return filepath.Join(workDir, "released"), err
-})
+// release is a commit whose data and programs must keep working.
+type release struct {
+	name           string
+	featureLevel   int
+	source, binary func() (string, error)
+}
 
-var releasedBinary = sync.OnceValues(func() (string, error) {
-	source, err := releasedSource()
-	if err != nil {
-		return "", err
+var (
+	firstRelease = newRelease("1bac6cae0a837a063621619f6c26297965656209", 0)
+	releases     = []release{firstRelease, newRelease("c8842a8f867d36c8632b36db80956e84198dd1f9", 3)}
+)
+
+func newRelease(commit string, featureLevel int) release {
+	r, ctx := release{name: commit[:7], featureLevel: featureLevel}, context.Background()
+	r.source = sync.OnceValues(func() (string, error) {
+		archive := filepath.Join(workDir, r.name+".tar")
+		if _, err := run(ctx, currentSource, "git", "archive", "--prefix="+r.name+"/", "-o", archive, commit); err != nil {
+			return "", fmt.Errorf("the upgrade tests need the git history; in a shallow clone, run git fetch --unshallow: %w", err)
+		}
+		_, err := run(ctx, workDir, "tar", "-xf", archive)
+		return filepath.Join(workDir, r.name), err
+	})
+	r.binary = sync.OnceValues(func() (string, error) {
+		source, err := r.source()
+		if err != nil {
+			return "", err
+		}
+		binary := filepath.Join(workDir, "queen-"+r.name)
+		_, err = run(ctx, source, "go", "build", "-buildvcs=false", "-o", binary, "./cmd/queen")
+		return binary, err
+	})
+	return r
+}
+
+func forEachRelease(t *testing.T, test func(*testing.T, release)) {
+	t.Parallel()
+	for _, r := range releases {
+		t.Run(r.name, func(t *testing.T) {
+			t.Parallel()
+			test(t, r)
+		})
 	}
-	binary := filepath.Join(workDir, "queen-released")
-	_, err = run(context.Background(), source, "go", "build", "-buildvcs=false", "-o", binary, "./cmd/queen")
-	return binary, err
-})
+}
 
 var currentBinary = sync.OnceValues(func() (string, error) { return broker.Build(context.Background(), workDir) })
 

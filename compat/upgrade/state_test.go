@@ -22,14 +22,19 @@ import (
 type state struct {
 	leased     any // messages of queue jobs, of which the second is acknowledged
 	producerID int64
+	level3     *level3State // nil for an earlier release
 }
 
-// storeState fills every table of the released schema through the broker's APIs.
-func storeState(t *testing.T, n node, db database) state {
+// storeState fills every table of the released schema through the broker's APIs. A running
+// broker leaves nothing in outbox_pending.
+func storeState(t *testing.T, r release, n node, db database) state {
 	t.Helper()
 	s := state{producerID: storeKafkaState(t, n), leased: storeHTTPState(t, n)}
+	if r.featureLevel >= 3 {
+		s.level3 = storeLevel3State(t, n, db)
+	}
 	db.exec(t, `INSERT INTO group_activity VALUES ('members', now()) ON CONFLICT DO NOTHING`) // a broker writes it too seldom to wait for
-	for _, table := range db.column(t, `SELECT tablename::text FROM pg_tables WHERE schemaname = 'queen'`) {
+	for _, table := range db.column(t, `SELECT tablename::text FROM pg_tables WHERE schemaname = 'queen' AND tablename <> 'outbox_pending'`) {
 		await(t, "a row in "+table, func() bool { return len(db.column(t, `SELECT 'row' FROM `+table+` LIMIT 1`)) > 0 })
 	}
 	await(t, "compaction", func() bool { return len(n.consume(t, "compacted", "%k")) == 2 })
@@ -199,4 +204,7 @@ func (s state) resume(t *testing.T, n node, db database) {
 	db.exec(t, `UPDATE timers SET due_at = now(), deliver_at = now()`)
 	await(t, "the timer", func() bool { return len(db.column(t, `SELECT timer_key FROM timers`)) == 0 })
 	equal(t, "timer messages", pluck(n.pop(t, "reminders", "g"), "transactionId"), "[reminder]")
+	if s.level3 != nil {
+		s.level3.resume(t, n, db)
+	}
 }

@@ -19,7 +19,7 @@ import (
 func TestPausedReleasedBrokerServesNoAbortedRecord(t *testing.T) {
 	t.Parallel()
 	dir := broker.TempDataDir(t)
-	old := start(t, releasedBinary, broker.Config{DataDir: dir})
+	old := start(t, firstRelease.binary, broker.Config{DataDir: dir})
 	db := openDatabase(t, dir)
 	old.push(t, "q", "before")
 	current := start(t, currentBinary, broker.Config{DatabaseURL: db.url})

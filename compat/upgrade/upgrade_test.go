@@ -21,20 +21,21 @@ import (
 func externalDatabase(t *testing.T) database {
 	t.Helper()
 	dir := broker.TempDataDir(t)
-	start(t, releasedBinary, broker.Config{DataDir: dir}) // only runs the server
+	start(t, firstRelease.binary, broker.Config{DataDir: dir}) // only runs the server
 	host := openDatabase(t, dir)
 	host.exec(t, `CREATE DATABASE external`)
 	return connect(t, strings.Replace(host.url, "/queen?", "/external?", 1))
 }
 
-func TestRollingUpgrade(t *testing.T) {
-	t.Parallel()
+func TestRollingUpgrade(t *testing.T) { forEachRelease(t, testRollingUpgrade) }
+
+func testRollingUpgrade(t *testing.T, r release) {
 	_, err := currentBinary() // before the load starts
 	check(t, err)
 	db := externalDatabase(t)
-	cfg := broker.Config{DatabaseURL: db.url}
-	old := start(t, releasedBinary, cfg)
-	stored := storeState(t, old, db)
+	cfg := broker.Config{DatabaseURL: db.url, Args: r.args(t)}
+	old := start(t, r.binary, cfg)
+	stored := storeState(t, r, old, db)
 	want := readState(t, old)
 	db.exec(t, `CREATE PUBLICATION everything FOR ALL TABLES`)
 
@@ -46,7 +47,7 @@ func TestRollingUpgrade(t *testing.T) {
 	sameState(t, "new broker beside it", readState(t, current), want)
 	oldLoad.advance(t, 20)
 	newLoad.advance(t, 20)
-	equal(t, "feature level beside the released broker", db.column(t, `SELECT feature_level::text FROM cluster`), "[0]")
+	equal(t, "feature level beside the released broker", db.column(t, `SELECT feature_level::text FROM cluster`)[0], fmt.Sprint(r.featureLevel))
 	equal(t, "released broker reads the new one's record", at(old.call(t, "GET /api/v1/messages?queue=load-new", ""), "messages", 0) != nil, "true")
 
 	oldLoad.stop(t)
@@ -64,18 +65,23 @@ func TestRollingUpgrade(t *testing.T) {
 		}
 	}
 
-	binary, err := releasedBinary()
+	if r.name != firstRelease.name {
+		equal(t, "push to a restarted released broker", start(t, r.binary, cfg).push(t, "many", "new", "newer"), "[duplicate queued]")
+		return
+	}
+	binary, err := r.binary()
 	check(t, err)
 	if _, err := run(t.Context(), ".", binary, "migrate", "--database-url", db.url); !strings.Contains(fmt.Sprint(err), "schema is newer") {
 		t.Errorf("the released binary on the migrated schema: %v, want a refusal", err)
 	}
 }
 
-func TestReleasedDataDirectoryOpens(t *testing.T) {
-	t.Parallel()
-	cfg := broker.Config{DataDir: broker.TempDataDir(t)}
-	old := start(t, releasedBinary, cfg)
-	stored := storeState(t, old, openDatabase(t, cfg.DataDir))
+func TestReleasedDataDirectoryOpens(t *testing.T) { forEachRelease(t, testReleasedDataDirectoryOpens) }
+
+func testReleasedDataDirectoryOpens(t *testing.T, r release) {
+	cfg := broker.Config{DataDir: broker.TempDataDir(t), Args: r.args(t)}
+	old := start(t, r.binary, cfg)
+	stored := storeState(t, r, old, openDatabase(t, cfg.DataDir))
 	want := readState(t, old)
 	check(t, old.Stop(timeout))
 
@@ -95,7 +101,7 @@ func TestPausedReleasedBrokerCannotWriteAtAHigherFeatureLevel(t *testing.T) {
 	binary, err := currentBinary()
 	check(t, err)
 	dir := broker.TempDataDir(t)
-	old := start(t, releasedBinary, broker.Config{DataDir: dir})
+	old := start(t, firstRelease.binary, broker.Config{DataDir: dir})
 	db := openDatabase(t, dir)
 	old.push(t, "q", "before")
 	_, err = run(t.Context(), ".", binary, "migrate", "--database-url", db.url)
