@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"math/rand/v2"
 	"net/http"
@@ -63,7 +64,7 @@ func (s *scenario) openStore(home string) []string {
 	default:
 		s.openBucket()
 	}
-	return append(args, "--object-store="+s.storeURL, "--default-storage="+mode, "--direct-min-bytes=200", "--local-retention=4s", "--object-delete-delay=10s")
+	return append(args, "--object-store="+s.storeURL, "--default-storage="+mode, "--direct-min-bytes=200", "--local-retention=4s", "--object-delete-delay=10s", "--object-erase-after=5s")
 }
 
 func (s *scenario) openBucket() {
@@ -100,6 +101,13 @@ func (s *scenario) checkStorage() {
 	if s.storeURL == "" {
 		return
 	}
+	// Deletion must have resumed by itself after every restart.
+	before, err := s.queryInt(`SELECT extract(epoch FROM now())::bigint`)
+	s.report("delete unused objects", errors.Join(err, s.eventually(func() error {
+		_, err := s.queryInt(`SELECT 1 FROM queen.object_store WHERE (lineage->>'Authority')::boolean
+			AND NOT EXISTS (SELECT FROM queen.objects WHERE delete_at < to_timestamp($1::bigint))`, before)
+		return err
+	})))
 	flags := []string{"--data-dir", s.site.home, "--object-store", s.storeURL}
 	if out := runQueen(s.T, 0, "intact objects", flags, "storage", "verify"); strings.Contains(out, "objects: 0") {
 		s.Error("the run stored nothing in objects")

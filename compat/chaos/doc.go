@@ -16,6 +16,6 @@
 //	standby_test.go, bucket_test.go, disk_test.go  the dependencies and their faults
 //
 // The larger checkers are pure functions, tested with invalid histories: checker.go and
-// register.go for the clients in workload.go, package txncheck for Kafka transactions, and
+// register.go for what workload.go records in history.go, package txncheck for Kafka transactions, and
 // package sharecheck for record locks.
 package chaos

@@ -1,7 +1,6 @@
 package chaos
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // These checks make partition 0 of a new topic fail while the workloads run. Partition 1 must
@@ -91,6 +91,7 @@ type readFunc func() map[position]bool
 
 func (s *scenario) readersAt(n *Node, topic string) map[string]readFunc {
 	member := s.newShareConsumer(topic, "member", topic, 2, kgo.SeedBrokers(n.Kafka.Addr()))
+	fetcher := s.kafka(kgo.SeedBrokers(n.Kafka.Addr())).SeedBrokers()[0]
 	readers := map[string]readFunc{
 		"ShareFetch": func() map[position]bool {
 			got := map[position]bool{}
@@ -100,12 +101,22 @@ func (s *scenario) readersAt(n *Node, topic string) map[string]readFunc {
 			return got
 		},
 		"Fetch": func() map[position]bool {
-			cl, got := s.kafka(append(onlyAt(n.Kafka.Addr()), kgo.ConsumeTopics(topic), kgo.FetchMaxWait(500*time.Millisecond))...), map[position]bool{}
-			defer cl.PurgeTopicsFromConsuming(topic)
-			ctx, cancel := context.WithTimeout(s.ctx, promptly)
-			defer cancel()
-			for r := range cl.PollFetches(ctx).RecordsAll() {
-				got[position{fmt.Sprint(r.Partition), r.Offset}] = true
+			got, req := map[position]bool{}, kmsg.NewPtrFetchRequest()
+			req.MaxWaitMillis, req.MinBytes, req.Topics = 500, 1, []kmsg.FetchRequestTopic{{Topic: topic, TopicID: member.topicID}}
+			for number := range int32(2) {
+				p := kmsg.NewFetchRequestTopicPartition()
+				p.Partition, p.PartitionMaxBytes = number, 1<<20
+				req.Topics[0].Partitions = append(req.Topics[0].Partitions, p)
+			}
+			resp, err := req.RequestWith(s.ctx, fetcher)
+			if err != nil || len(resp.Topics) == 0 {
+				return nil
+			}
+			for _, p := range resp.Topics[0].Partitions {
+				fetched, _ := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{}, &p, kgo.DefaultDecompressor(), nil)
+				for _, r := range fetched.Records {
+					got[position{fmt.Sprint(p.Partition), r.Offset}] = true
+				}
 			}
 			return got
 		},
