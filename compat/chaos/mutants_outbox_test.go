@@ -19,5 +19,5 @@ func init() {
 	add("deleted rows are appended", service, "TestALateOrLostCallPublishesOnce",
 		"store/schema/functions/outbox_claim_1.sql", "v_locked < cardinality(p_rows)", "false")
 	add("new rows are deleted with a duplicate", service, "TestPublishing/duplicates", publish, " AND r.position = ANY (a.dup_index)", "")
-	add("a retry changes the partition", service, "TestPublishing/locked", "queen/internal/outbox/route.go", "q.Describe().Fixed", "false")
+	add("a retry changes the partition", service, "TestPublishing/locked", "queen/internal/outbox/route.go", "r.Count > 0", "false")
 }

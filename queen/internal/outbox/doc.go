@@ -15,5 +15,7 @@
 // # Isolation
 //
 // All queues share one loop, which does not wait for locked partitions. A queue whose rows
-// it cannot publish is isolated: it gets its own goroutine and cursor until it has caught up.
+// it cannot publish, or that has a backlog, is isolated: it gets its own goroutine and cursor until
+// it has caught up. Isolated queues take turns, a batch at a time, and read past the rows of a
+// partition that fails.
 package outbox

@@ -2,14 +2,11 @@ package outbox
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/store"
 )
 
@@ -84,7 +81,11 @@ func (svc *Service) Run(ctx context.Context) {
 			}
 			continue
 		}
-		for queue := range svc.publish(ctx, read, false) {
+		isolate := svc.publish(ctx, read)
+		for _, queue := range backlogged(read) {
+			isolate[queue] = true
+		}
+		for queue := range isolate {
 			shared.Queues = append(shared.Queues, queue)
 			q := store.OutboxQuery{After: read.Next.Rewind(read.Rows[0].ID), Queues: []string{queue}, Only: true}
 			wg.Go(func() {
@@ -101,39 +102,6 @@ func (svc *Service) Run(ctx context.Context) {
 			pause = pollPause(len(read.Rows), time.Since(lastRow))
 		}
 	}
-}
-
-// drainIsolated publishes the rows of one queue until it has caught up, and returns its position.
-func (svc *Service) drainIsolated(ctx context.Context, q store.OutboxQuery) store.OutboxQuery {
-	logError := dbcall.ErrorLogger(svc.cfg.Log, fmt.Sprintf("publish outbox rows to queue %q", q.Queues[0]))
-	backoff := pollMin
-	for !q.After.CaughtUp() && ctx.Err() == nil && svc.cfg.Active() {
-		var err error
-		if q.After, err = svc.isolatedBatch(ctx, q); err == nil {
-			backoff = pollMin
-			continue
-		}
-		if backoff == retryMax && ctx.Err() == nil && !errors.Is(err, model.ErrClosing) {
-			logError(err) // brief contention is normal
-		}
-		dbcall.Sleep(ctx, backoff)
-		backoff = min(2*backoff, retryMax)
-	}
-	return q
-}
-
-// isolatedBatch publishes one batch of an isolated queue, and returns the cursor for the next.
-func (svc *Service) isolatedBatch(ctx context.Context, q store.OutboxQuery) (store.OutboxCursor, error) {
-	svc.isolatedSlots <- struct{}{} // the holders return when ctx ends
-	defer func() { <-svc.isolatedSlots }()
-	read, err := svc.read(ctx, q)
-	if err != nil {
-		return read.Next, err
-	}
-	if err := svc.publish(ctx, read, true)[q.Queues[0]]; err != nil {
-		return read.Next.Rewind(read.Rows[0].ID), err
-	}
-	return read.Next, nil
 }
 
 func (svc *Service) read(ctx context.Context, q store.OutboxQuery) (store.OutboxBatch, error) {

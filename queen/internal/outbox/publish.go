@@ -26,40 +26,42 @@ var (
 type share struct {
 	queue     string
 	partition *catalog.Partition
+	count     int // of the partitions that the rows were routed over
 	rows      []int64
 	messages  []*writer.Route // one per row
 	err       error           // why the rows cannot be published now
 }
 
-// publish appends a batch, and returns an error for each queue that has rows left. With
-// wait, it then waits for each partition that failed, in a call of its own.
-func (svc *Service) publish(ctx context.Context, batch store.OutboxBatch, wait bool) (blocked map[string]error) {
+// publish appends a batch without waiting for any partition, and returns the queues that have rows left.
+func (svc *Service) publish(ctx context.Context, batch store.OutboxBatch) (blocked map[string]bool) {
 	byQueue := map[string][]store.OutboxRow{}
 	for _, row := range batch.Rows {
 		byQueue[row.Queue] = append(byQueue[row.Queue], row)
 	}
-	blocked = map[string]error{}
+	blocked = map[string]bool{}
 	var shares []*share
 	for queue, rows := range byQueue {
 		routed, err := svc.route(ctx, batch.Epoch, rows)
 		if err != nil {
-			blocked[queue] = err
+			blocked[queue] = true
 		}
 		shares = append(shares, routed...)
 	}
-	slices.SortFunc(shares, func(a, b *share) int { return cmp.Compare(a.partition.ID, b.partition.ID) })
-	for bundle := range slices.Chunk(shares, svc.cfg.PartitionsMax) {
-		svc.appendBundle(ctx, batch.Epoch, bundle, false)
-	}
+	svc.appendShares(ctx, batch.Epoch, shares)
 	for _, s := range shares {
-		if s.err != nil && wait && blocked[s.queue] == nil {
-			svc.appendBundle(ctx, batch.Epoch, []*share{s}, true)
-		}
 		if s.err != nil {
-			blocked[s.queue] = s.err
+			blocked[s.queue] = true
 		}
 	}
 	return blocked
+}
+
+// appendShares appends shares in as few calls as possible, without waiting for any partition.
+func (svc *Service) appendShares(ctx context.Context, epoch store.OutboxEpoch, shares []*share) {
+	slices.SortFunc(shares, func(a, b *share) int { return cmp.Compare(a.partition.ID, b.partition.ID) })
+	for bundle := range slices.Chunk(shares, svc.cfg.PartitionsMax) {
+		svc.appendBundle(ctx, epoch, bundle, false)
+	}
 }
 
 // appendBundle appends shares, which are in partition order, until each is empty or has an error.
@@ -73,7 +75,7 @@ func (svc *Service) appendBundle(ctx context.Context, epoch store.OutboxEpoch, b
 	var left []*share
 	for _, s := range bundle {
 		var release func()
-		if release, s.err = svc.cfg.Writer.AcquireBarriers(waiting, []*catalog.Partition{s.partition}); s.err == nil {
+		if release, s.err = svc.cfg.Writer.AcquireBarrierUnlessStalled(waiting, s.partition); s.err == nil {
 			defer release()
 			left = append(left, s)
 		}

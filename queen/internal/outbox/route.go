@@ -2,7 +2,6 @@ package outbox
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"strconv"
@@ -64,7 +63,7 @@ func (svc *Service) assign(ctx context.Context, rows []store.OutboxRow) (routing
 	for i, row := range rows {
 		p, err := target(row.ID, &routes[i])
 		switch {
-		case isRejection(err):
+		case writer.IsRejection(err):
 			r.rejected, r.reasons = append(r.rejected, row.ID), append(r.reasons, err.Error())
 			continue
 		case err != nil:
@@ -72,7 +71,7 @@ func (svc *Service) assign(ctx context.Context, rows []store.OutboxRow) (routing
 		case previous != nil && previous.Queue.ID != p.Queue.ID:
 			return r, errQueueChanged // later rows would reach the new queue first
 		case r.shares[p.ID] == nil:
-			r.shares[p.ID] = &share{queue: row.Queue, partition: p}
+			r.shares[p.ID] = &share{queue: row.Queue, partition: p, count: routes[i].Count}
 		}
 		s := r.shares[p.ID]
 		s.rows, s.messages, previous = append(s.rows, row.ID), append(s.messages, &routes[i]), p
@@ -85,18 +84,11 @@ func target(row int64, r *writer.Route) (*catalog.Partition, error) {
 	if r.Err != nil {
 		return nil, r.Err
 	}
-	if m, q := r.Message(), r.Partition.Queue; m.Partition == "" && m.Key == nil && m.ID == nil && q.Describe().Fixed {
+	if m, q := r.Message(), r.Partition.Queue; m.Partition == "" && m.Key == nil && m.ID == nil && r.Count > 0 {
 		// With round-robin, a retried row could land behind later rows in another partition.
-		r.Partition = q.Partition(int32(xxh3.HashString(strconv.FormatInt(row, 10)) % uint64(q.PartitionCount())))
+		r.Partition = q.Partition(int32(xxh3.HashString(strconv.FormatInt(row, 10)) % uint64(r.Count)))
 	}
 	return r.Partition, nil
-}
-
-// isRejection reports whether err would recur until the queue is reconfigured.
-func isRejection(err error) bool {
-	return slices.ContainsFunc([]error{
-		model.ErrTooLarge, model.ErrInvalidRecord, model.ErrUnknownPartition, model.ErrInvalidName, model.ErrInvalidRequest,
-	}, func(kind error) bool { return errors.Is(err, kind) })
 }
 
 func toMessage(r *store.OutboxRow) model.Message {

@@ -5,8 +5,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
 )
 
@@ -42,6 +44,23 @@ func (w *Writer) AcquireBarriers(ctx context.Context, parts []*catalog.Partition
 	}
 	return release, nil
 }
+
+// AcquireBarrierUnlessStalled is AcquireBarriers for one partition. It also gives up once the
+// partition has stored nothing for stallTimeout, so it waits for a busy partition but not for
+// a blocked one.
+func (w *Writer) AcquireBarrierUnlessStalled(ctx context.Context, p *catalog.Partition) (release func(), err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		defer cancel()
+		for seen := int64(-1); ctx.Err() == nil && seen != p.Watermarks().Next; dbcall.Sleep(ctx, stallTimeout) {
+			seen = p.Watermarks().Next
+		}
+	}()
+	return w.AcquireBarriers(ctx, []*catalog.Partition{p})
+}
+
+const stallTimeout = 2 * time.Second
 
 // requestBarrier queues a write barrier. It is granted when the channel closes, or
 // immediately if the channel is nil, and is held until finish.

@@ -2,8 +2,10 @@ package writer
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"queenmq/dedup"
+	"queenmq/queen/internal/catalog"
 )
 
 // keyPartition is where Kafka's clients send a record with this key: murmur2
@@ -48,4 +50,18 @@ func (it *pushItem) hashedPartition(n int) int32 {
 		return int32(keyPartition(it.msg.Key, n))
 	}
 	return int32(idPartition(it.hash, n))
+}
+
+// KeyPartitions returns the distinct partitions that a topic's present and former counts give a key.
+func KeyPartitions(q *catalog.Queue, key []byte) (parts []*catalog.Partition) {
+	r := q.Routing.Load()
+	if r.Count == 0 {
+		return nil
+	}
+	for _, n := range append([]int{r.Count}, r.FormerCounts...) {
+		if p := q.Partition(int32(keyPartition(key, n))); !slices.Contains(parts, p) {
+			parts = append(parts, p)
+		}
+	}
+	return parts
 }

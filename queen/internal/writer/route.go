@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
@@ -16,6 +17,7 @@ import (
 // Route is the destination of a native message.
 type Route struct {
 	Partition *catalog.Partition
+	Count     int   // the topic's partition count when the route was chosen; 0 for an HTTP queue
 	Err       error // why the message cannot be written; the rest is then invalid
 	item      pushItem
 }
@@ -110,7 +112,8 @@ func (w *Writer) route(ctx context.Context, v *queueView, r *Route, msgs []model
 	}
 	r.item = newPushItem(m, record.NativeSize(m), nil, nil)
 	r.item.basis, r.item.ttl, r.item.replay = &v.basis, ttl, mode == RouteReplay
-	switch n := v.routing.Count; {
+	r.Count = v.routing.Count
+	switch n := r.Count; {
 	case m.Partition != "" || n == 0:
 		if r.Partition, err = w.namedPartition(ctx, v, msgs, mode); err != nil {
 			return err
@@ -164,4 +167,11 @@ func (r *Route) fits() error {
 			model.ErrTooLarge, r.item.size, m.Queue, o.MaxMessageBytes)
 	}
 	return nil
+}
+
+// IsRejection reports whether a route's error would recur until the queue is reconfigured.
+func IsRejection(err error) bool {
+	return slices.ContainsFunc([]error{
+		model.ErrTooLarge, model.ErrInvalidRecord, model.ErrUnknownPartition, model.ErrInvalidName, model.ErrInvalidRequest,
+	}, func(kind error) bool { return errors.Is(err, kind) })
 }
