@@ -15,6 +15,10 @@ type DeadLetter = deadletter.DeadLetter
 // Replayed is the result of replaying one dead letter.
 type Replayed = deadletter.Replayed
 
+// ErrSuperseded is the ErrPolicy of a dead letter whose key has, or may have had, a newer record
+// in a compacted topic. DeadQuery.Force replays it anyway.
+var ErrSuperseded = deadletter.ErrSuperseded
+
 // DeadLettersMax limits the dead letters that one call lists or replays.
 const DeadLettersMax = deadletter.DeadLettersMax
 
@@ -31,7 +35,8 @@ func (e *Engine) PurgeDeadLetters(ctx context.Context, q DeadQuery) (int, error)
 }
 
 // ReplayDeadLetters appends up to Limit matching dead letters to their partitions under
-// new ids, then deletes them. A retry stores nothing twice.
+// new ids, then deletes them. A retry stores nothing twice. Dead letters that cannot be
+// replayed stay and do not count, and up to Limit of them are reported too.
 func (e *Engine) ReplayDeadLetters(ctx context.Context, q DeadQuery) ([]Replayed, error) {
 	return e.dlq.ReplayDeadLetters(ctx, q)
 }

@@ -12,6 +12,8 @@ import (
 var (
 	//go:embed query/dead_letter_list.sql
 	deadLetterListSQL string
+	//go:embed query/dead_letters_at.sql
+	deadLettersAtSQL string
 	//go:embed query/dead_segment_find.sql
 	deadSegmentFindSQL string
 	//go:embed query/dead_letters_delete.sql
@@ -71,6 +73,11 @@ func (db *DB) DeadLetters(ctx context.Context, f DeadFilter, limit, skip int) (l
 		_, total, err = db.DeadLetters(ctx, f, 1, 0)
 	}
 	return letters, total, err
+}
+
+// DeadLettersAt returns the ids of all groups' dead letters for one message.
+func (db *DB) DeadLettersAt(ctx context.Context, partition, offset int64) ([]int64, error) {
+	return readRows(ctx, db, db.read, "list dead letters", pgx.RowTo[int64], deadLettersAtSQL, partition, offset)
 }
 
 // DeadSegment returns the segment that was kept for dead letters; ErrNotFound

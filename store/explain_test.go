@@ -198,7 +198,7 @@ func testPlans(t *testing.T, full bool) {
 			one := []int32{1}
 			return w.query("query/ids_stored.sql", queue, 3600, p[:1], []int64{next - 5}, one, one, []uuid.UUID{{1}}, one, one, []int64{1}, []int64{1}, 0)
 		}},
-		{"timers_due", func() error { return w.query("query/timers_due.sql", 30_000, 32) }},
+		{"timers_due", func() error { return w.query("query/timers_due.sql", 30_000, 32, []string{}, false, nil, 500) }},
 		{"timer_list", func() error { return w.query("query/timer_list.sql", "q1", "k1", 5) }},
 		{"segments_purge", func() error {
 			exec(t, pool, `UPDATE log_partitions SET start_offset = 5`)

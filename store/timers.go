@@ -20,6 +20,8 @@ var (
 	timersFireSQL string
 	//go:embed query/timer_delay.sql
 	timerDelaySQL string
+	//go:embed query/timers_failed.sql
+	timersFailedSQL string
 	//go:embed query/timer_find.sql
 	timerFindSQL string
 	//go:embed query/timer_list.sql
@@ -72,23 +74,35 @@ type DueTimer struct {
 	IDHi, IDLo int64
 	Attempts   int
 	Wait       time.Duration // until it is due; 0 or less: now
+	DueAt      time.Time
 }
 
 // DueTimers lists the timers that are next to fire, rowsMax at most. Those that
 // have been due for longer than since are left out, unless since is 0.
 func (db *DB) DueTimers(ctx context.Context, since time.Duration, rowsMax int) ([]DueTimer, error) {
-	var bound *int64
-	if since > 0 {
-		ms := since.Milliseconds()
-		bound = &ms
-	}
+	return db.FindDueTimers(ctx, TimerQuery{Since: max(since, 0), RowsMax: rowsMax})
+}
+
+// TimerQuery selects timers by due time. A zero bound does not apply.
+type TimerQuery struct {
+	Since, Within time.Duration // before and after now
+	After         time.Time
+	// Queues lists the queues to skip, or with Only, the queues to read.
+	Queues  []string
+	Only    bool
+	RowsMax int
+}
+
+// FindDueTimers lists the matching timers that are next to fire.
+func (db *DB) FindDueTimers(ctx context.Context, q TimerQuery) ([]DueTimer, error) {
 	scan := func(row pgx.CollectableRow) (t DueTimer, err error) {
 		var wait int64
-		err = row.Scan(&t.Queue, &t.Key, &t.Partition, &t.ID, &t.Payload, &t.IDHi, &t.IDLo, &t.Attempts, &wait)
+		err = row.Scan(&t.Queue, &t.Key, &t.Partition, &t.ID, &t.Payload, &t.IDHi, &t.IDLo, &t.Attempts, &wait, &t.DueAt)
 		t.Wait = time.Duration(wait) * time.Millisecond
 		return t, err
 	}
-	return readRows(ctx, db, db.read, "find due timers", scan, timersDueSQL, bound, rowsMax)
+	return readRows(ctx, db, db.read, "find due timers", scan, timersDueSQL,
+		orNull(q.Since.Milliseconds()), q.RowsMax, append([]string{}, q.Queues...), q.Only, orNull(q.After), orNull(q.Within.Milliseconds()))
 }
 
 // FiringTimer is a timer and the segment of one message it becomes. The segment's
@@ -103,13 +117,19 @@ type FiringTimer struct {
 // at all: the others are gone, rescheduled, or in somebody else's hands. A repeat
 // after ErrOutcomeUnknown fires what the first attempt did not.
 func (db *DB) FireTimers(ctx context.Context, timers []FiringTimer) (res []SegmentResult, fired []bool, err error) {
+	return db.FireTimersWithin(ctx, timers, 0)
+}
+
+// FireTimersWithin is FireTimers, but reports SegmentBusy for a partition that stays locked for
+// wait. Zero sets no limit.
+func (db *DB) FireTimersWithin(ctx context.Context, timers []FiringTimer, wait time.Duration) (res []SegmentResult, fired []bool, err error) {
 	conn, err := db.write.Acquire(ctx)
 	if err != nil {
 		return nil, nil, db.acquireError("fire timers", err)
 	}
 	defer conn.Release()
 	epoch := incarnationOf(conn.Conn()).Epoch
-	rows, err := conn.Query(ctx, timersFireSQL, fireArgs(timers, epoch)...)
+	rows, err := conn.Query(ctx, timersFireSQL, append(fireArgs(timers, epoch), orNull(wait.Milliseconds()))...)
 	if err == nil {
 		res, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (r SegmentResult, err error) {
 			var status *int16
@@ -176,6 +196,18 @@ func fireArgs(timers []FiringTimer, epoch int32) []any {
 // and notes why; nothing where it was rescheduled meanwhile.
 func (db *DB) DelayTimer(ctx context.Context, t DueTimer, by time.Duration, why string) error {
 	_, err := writeRows(ctx, db, db.write, "delay timer", pgx.RowTo[bool], timerDelaySQL, t.Queue, t.Key, t.IDHi, t.IDLo, by.Milliseconds(), why)
+	return err
+}
+
+// RecordTimerFailure notes why some timers of one queue did not fire. They stay due, and so keep their order.
+func (db *DB) RecordTimerFailure(ctx context.Context, timers []DueTimer, why string) error {
+	var queue string
+	var keys []string
+	var ids []int64
+	for _, t := range timers {
+		queue, keys, ids = t.Queue, append(keys, t.Key), append(ids, t.IDLo)
+	}
+	_, err := pollRows(ctx, db, db.write, "record timer failure", noColumns, timersFailedSQL, queue, keys, ids, why)
 	return err
 }
 

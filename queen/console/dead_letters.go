@@ -99,10 +99,14 @@ func (c *Console) replayDeadLetters(r *request) error {
 		return err
 	}
 	back := link("/topic/dead-letters", "topic", q.Queue)
-	if ok, err := r.confirmed(confirmation{
+	question := confirmation{
 		Title: "Replay " + phrase + "?", Button: "Replay", Back: back,
 		Text: fmt.Sprintf("Each message is appended to its partition under a new id, so every group receives it again. One replay takes up to %d messages.", replayMax),
-	}); !ok {
+	}
+	if q.Force = r.Has("force"); q.Force {
+		question.Details = []string{"Replayed messages overwrite newer values of their keys, and restore deleted keys."}
+	}
+	if ok, err := r.confirmed(question); !ok {
 		return err
 	}
 	q.Limit = replayMax

@@ -103,7 +103,7 @@ func (s *Server) purgeDLQ(x *exchange) (answer, error) {
 }
 
 // replayDLQ serves POST /api/v1/dlq/replay {"queue", "partition"?, "consumerGroup"?,
-// "ids"?, "limit"?}: the dead letters chosen, oldest first, are pushed again at the
+// "ids"?, "limit"?, "force"?}: the dead letters chosen, oldest first, are pushed again at the
 // end of their partitions, under ids of their own, and forgotten. Sent again, it
 // goes on with what is left.
 func (s *Server) replayDLQ(x *exchange) (answer, error) {
@@ -134,6 +134,8 @@ func (s *Server) replayDLQ(x *exchange) (answer, error) {
 			var n int64
 			n, err = r.integer(1, queen.DeadLettersMax)
 			q.Limit = int(n)
+		case "force":
+			q.Force, err = r.boolean()
 		case "ids":
 			q.IDs = []int64{}
 			err = r.array(func(i int) error {

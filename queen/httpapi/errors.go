@@ -68,7 +68,10 @@ var errorTable = []errorRow{
 }
 
 // refinedErrors wrap an error of errorTable, so they are matched first.
-var refinedErrors = []errorRow{{err: queen.ErrGroupType, status: http.StatusConflict, word: "group_kind_conflict"}}
+var refinedErrors = []errorRow{
+	{err: queen.ErrGroupType, status: http.StatusConflict, word: "group_kind_conflict"},
+	{err: queen.ErrSuperseded, status: http.StatusConflict, word: "superseded"},
+}
 
 var allErrors = slices.Concat(refinedErrors, errorTable, accessErrors)
 

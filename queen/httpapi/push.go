@@ -161,6 +161,9 @@ func (t *sameText) appendPushed(b []byte, index int, m *queen.Message, o *queen.
 		b = append(b, `,"code":`...)
 		b = appendString(b, problemOf(o.Err).word)
 	}
+	if o.Unchecked {
+		b = append(b, `,"warning":"dedup_off"`...)
+	}
 	return append(b, '}')
 }
 

@@ -196,6 +196,9 @@ func appendTimer(b []byte, o *queen.TimerOp, r *queen.TimerResult) []byte {
 		b = append(b, `,"messageId":`...)
 		b = appendUUID(b, r.MessageID)
 	}
+	if r.Duplicate {
+		b = append(b, `,"warning":"duplicate"`...)
+	}
 	b = append(b, `,"deliverAt":`...)
 	return appendMoment(b, r.DeliverAt)
 }

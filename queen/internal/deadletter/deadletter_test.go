@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"queenmq/queen"
-	"queenmq/queen/internal/deadletter"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/store/storetest"
 )
@@ -34,7 +33,7 @@ func TestDeadLettersOutliveRetentionAndAreReplayedOnce(t *testing.T) {
 	}
 	for range 2 { // two callers that both listed the dead letters first
 		for _, l := range letters {
-			if got, err := deadletter.Replay(e.DLQ, t.Context(), l); err != nil {
+			if got, err := e.DLQ.Replay(t.Context(), l); err != nil {
 				t.Fatalf("%+v, %v", got, err)
 			}
 		}

@@ -1,3 +1,11 @@
 package deadletter
 
-var Replay = (*Service).replay
+import (
+	"context"
+
+	"queenmq/queen/internal/model"
+)
+
+func (svc *Service) Replay(ctx context.Context, l DeadLetter) (model.Pushed, error) {
+	return (&replay{Service: svc, copies: map[int64]model.Pushed{}}).letter(ctx, &l)
+}

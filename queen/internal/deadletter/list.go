@@ -29,6 +29,15 @@ type DeadQuery struct {
 	TransactionID []byte
 	From, To      time.Time // time of dead-lettering; To is exclusive
 	Limit, Skip   int       // Limit 0: DeadLettersMax
+	// Force makes a replay append to a compacted topic even over a newer record of the same key.
+	Force bool
+}
+
+func (q *DeadQuery) pageSize() int {
+	if q.Limit <= 0 {
+		return DeadLettersMax
+	}
+	return min(q.Limit, DeadLettersMax)
 }
 
 // DeadLetter is a message that a group rejected or failed too often.
@@ -43,18 +52,29 @@ type DeadLetter struct {
 	// dead-lettered, and only Offset, Partition and PartitionID are known.
 	Message model.StoredMessage
 	Lost    bool
+
+	loadErr error // why the message could not be read; Lost is then set too
 }
 
 // DeadLetters returns a page of dead letters, oldest first, and the total count. Large
 // messages may shorten the page.
 func (svc *Service) DeadLetters(ctx context.Context, q DeadQuery) ([]DeadLetter, int, error) {
+	letters, total, err := svc.list(ctx, q)
+	for i := range letters {
+		if err := letters[i].loadErr; err != nil {
+			return nil, 0, err
+		}
+	}
+	return letters, total, err
+}
+
+// list is DeadLetters, but includes those whose message cannot be read.
+func (svc *Service) list(ctx context.Context, q DeadQuery) ([]DeadLetter, int, error) {
 	f, err := svc.deadFilter(ctx, q)
 	if err != nil {
 		return nil, 0, err
 	}
-	if q.Limit <= 0 || q.Limit > DeadLettersMax {
-		q.Limit = DeadLettersMax
-	}
+	q.Limit = q.pageSize()
 	if q.TransactionID == nil {
 		rows, total, err := svc.db.DeadLetters(ctx, f, q.Limit, q.Skip)
 		if err != nil {
@@ -76,6 +96,9 @@ func (svc *Service) DeadLetters(ctx context.Context, q DeadQuery) ([]DeadLetter,
 			return nil, 0, err
 		}
 		for _, l := range letters {
+			if l.loadErr != nil {
+				return nil, 0, l.loadErr // it may be a match
+			}
 			if bytes.Equal(l.Message.TransactionID, q.TransactionID) {
 				if total++; total > q.Skip && len(found) < q.Limit {
 					found = append(found, l)
@@ -118,6 +141,7 @@ func (svc *Service) deadFilter(ctx context.Context, q DeadQuery) (store.DeadFilt
 func (svc *Service) loadLetters(ctx context.Context, queue string, rows []store.DeadLetter, maxBytes int) ([]DeadLetter, error) {
 	letters := make([]DeadLetter, 0, len(rows))
 	var seg *segment.Segment
+	var loadErr error
 	var loadedFor store.DeadLetter // the letter seg was loaded for
 	for _, r := range rows {
 		l := DeadLetter{
@@ -127,7 +151,7 @@ func (svc *Service) loadLetters(ctx context.Context, queue string, rows []store.
 		if r.Group == model.DefaultGroup {
 			l.Group = ""
 		}
-		if r.SegmentEnd >= 0 && (seg == nil || loadedFor.Partition != r.Partition || loadedFor.SegmentEnd != r.SegmentEnd) {
+		if r.SegmentEnd >= 0 && (loadedFor.Partition != r.Partition || loadedFor.SegmentEnd != r.SegmentEnd) {
 			row, err := svc.db.DeadSegment(ctx, r.Partition, r.SegmentEnd)
 			if errors.Is(err, store.ErrNotFound) {
 				continue // purged meanwhile
@@ -135,12 +159,12 @@ func (svc *Service) loadLetters(ctx context.Context, queue string, rows []store.
 			if err != nil {
 				return nil, dbcall.Wrap("read a dead letter", err)
 			}
-			if seg, err = segment.LoadRow(row); err != nil {
-				return nil, err
-			}
+			seg, loadErr = segment.LoadRow(row)
 			loadedFor = r
 		}
-		if r.SegmentEnd >= 0 {
+		if r.SegmentEnd >= 0 && loadErr != nil {
+			l.loadErr = loadErr
+		} else if r.SegmentEnd >= 0 {
 			err := segment.NewFilter(seg.End+1, r.Aborted()).Apply(seg).Messages(r.Offset, 1, func(m model.StoredMessage) bool {
 				if m.Offset == r.Offset {
 					m.Partition, m.PartitionID = r.PartitionName, r.Partition
@@ -149,7 +173,7 @@ func (svc *Service) loadLetters(ctx context.Context, queue string, rows []store.
 				return false
 			})
 			if err != nil {
-				return nil, fmt.Errorf("read a dead letter: %w", err)
+				l.loadErr = fmt.Errorf("read a dead letter: %w", err)
 			}
 		}
 		if maxBytes -= model.MessageSize(&l.Message); maxBytes < 0 && len(letters) > 0 {

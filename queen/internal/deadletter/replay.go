@@ -2,18 +2,10 @@ package deadletter
 
 import (
 	"context"
-	"fmt"
-	"strconv"
+	"errors"
 
-	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/httptxn"
-	"queenmq/queen/internal/kv"
+	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
-)
-
-const (
-	replayHeader    = "queen-replay-of"
-	replaySuffixMax = 32 // bytes reserved for a replay id's suffix
 )
 
 // Replayed is the result of replaying one dead letter.
@@ -23,73 +15,73 @@ type Replayed struct {
 	Err    error        // why the replay failed
 }
 
-// ReplayDeadLetters appends up to Limit matching dead letters to their partitions under
-// new ids, then deletes them. A retry stores nothing twice.
+// replay is the state of one call of ReplayDeadLetters.
+type replay struct {
+	*Service
+	keys   *keyIndex              // of the current page; nil unless newer records must be looked for
+	copies map[int64]model.Pushed // by id of a deleted dead letter
+
+	results       []Replayed
+	passed, tried budget // for dead letters that cannot be replayed, and for the others
+	remaining     int    // dead letters that were visited and still exist
+}
+
+// budget limits the results of one kind.
+type budget struct{ letters, bytes int }
+
+func (b budget) spent() bool { return b.letters <= 0 || b.bytes <= 0 }
+
+// ReplayDeadLetters appends up to Limit matching dead letters to their partitions under new ids,
+// then deletes them. A retry stores nothing twice. Dead letters that cannot be replayed stay and
+// do not count, and up to Limit of them are reported too.
 func (svc *Service) ReplayDeadLetters(ctx context.Context, q DeadQuery) ([]Replayed, error) {
-	letters, _, err := svc.DeadLetters(ctx, q)
+	queue, err := svc.freshQueue(ctx, q.Queue)
 	if err != nil {
 		return nil, err
 	}
-	out := make([]Replayed, len(letters))
-	if len(letters) == 0 {
-		return out, svc.retrier.AwaitStandby(ctx)
-	}
-	for i, l := range letters {
-		out[i].Letter = l
-		if l.Lost {
-			out[i].Err = fmt.Errorf("%w: the message was deleted before it was dead-lettered; purge it", model.ErrUnresolvable)
-			continue
+	limit := budget{q.pageSize(), deadLetterBytes}
+	r := &replay{Service: svc, copies: map[int64]model.Pushed{}, results: []Replayed{}, passed: limit, tried: limit}
+	for page := q; !r.tried.spent(); page.Limit, page.Skip = DeadLettersMax, q.Skip+r.remaining {
+		letters, total, err := svc.list(ctx, page)
+		if err != nil {
+			return nil, err
 		}
-		out[i].Pushed, out[i].Err = svc.replay(ctx, l)
+		if queue.Describe().Options.CleanupCompact && !q.Force {
+			r.keys = newKeyIndex(svc.db, queue, letters)
+		}
+		for i := 0; i < len(letters) && !r.tried.spent(); i++ {
+			r.visit(ctx, &letters[i])
+		}
+		if len(letters) == 0 || page.Skip+len(letters) >= total || ctx.Err() != nil {
+			break
+		}
 	}
-	return out, nil
+	if len(r.results) == 0 {
+		return r.results, svc.retrier.AwaitStandby(ctx)
+	}
+	return r.results, nil
 }
 
-// replayMessage builds the message to push. Its id is deterministic and differs from the
-// original, which may still be in the deduplication window.
-func replayMessage(l *DeadLetter) model.Message {
-	m := &l.Message
-	id := m.TransactionID
-	if n := model.IDBytesMax - replaySuffixMax; len(id) > n {
-		id = id[:n]
+// freshQueue resolves a queue with its current options, which another broker may have changed.
+func (svc *Service) freshQueue(ctx context.Context, name string) (*catalog.Queue, error) {
+	if err := svc.catalog.ReloadNamed(ctx, name); err != nil {
+		return nil, err
 	}
-	id = append(append(id[:len(id):len(id)], "#replay-"...), strconv.FormatInt(l.ID, 10)...)
-	return model.Message{
-		Queue: l.Queue, Partition: m.Partition, ID: id, Key: m.Key, Value: m.Value, TraceID: m.TraceID,
-		Headers: append(m.Headers[:len(m.Headers):len(m.Headers)], model.Header{Key: replayHeader, Value: m.TransactionID}),
-	}
+	return svc.catalog.Queue(ctx, model.QueueRef{Name: name})
 }
 
-// Replay markers are keyed by dead letter id. A marker expires replaySeconds after its
-// dead letter is deleted, which covers concurrent replays that had already read it.
-const (
-	replayNS      = "queen.replayed"
-	replaySeconds = 3600
-)
-
-// replay pushes one dead letter and then deletes it. The push commits together with a
-// marker, so a second replay stores nothing.
-func (svc *Service) replay(ctx context.Context, l DeadLetter) (model.Pushed, error) {
-	m := replayMessage(&l)
-	marker := kv.Op{Op: kv.PutIfAbsent, NS: replayNS, Key: strconv.FormatInt(l.ID, 10), Value: []byte("true"), Forever: true, Required: true}
-	got, err := svc.transactions.Transact(ctx, httptxn.Transaction{Operations: []httptxn.Operation{{Push: []model.Message{m}}}, KV: []kv.Op{marker}})
+// visit replays a dead letter and records the result.
+func (r *replay) visit(ctx context.Context, l *DeadLetter) {
+	pushed, err := r.letter(ctx, l)
+	b := &r.tried
 	if err != nil {
-		return model.Pushed{}, err
+		r.remaining++
+		if l.Lost || errors.Is(err, ErrSuperseded) || errors.Is(err, model.ErrInvalidRecord) {
+			b = &r.passed
+		}
 	}
-	out := model.Pushed{Status: model.Duplicate, TransactionID: m.ID, Partition: m.Partition, Offset: -1}
-	switch got.Reason {
-	case httptxn.RollbackNone, httptxn.RollbackDuplicate:
-		out = got.Pushed[0]
-	case httptxn.RollbackKVPrecondition: // replayed before
-	default:
-		return out, got.Err
+	if !b.spent() {
+		b.letters, b.bytes = b.letters-1, b.bytes-model.MessageSize(&l.Message)
+		r.results = append(r.results, Replayed{Letter: *l, Pushed: pushed, Err: err})
 	}
-	if _, err := svc.deleteLetters(ctx, []int64{l.ID}); err != nil {
-		return out, dbcall.Wrap("replay", err)
-	}
-	marker.Op, marker.Forever, marker.Required, marker.TTLSeconds = kv.Put, false, false, replaySeconds
-	if _, err := svc.keyValues.Apply(ctx, []kv.Op{marker}); err != nil {
-		return out, err
-	}
-	return out, nil
 }

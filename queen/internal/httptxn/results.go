@@ -25,7 +25,7 @@ func (t *transaction) committed(out []model.Pushed, leader []int, got store.Tran
 			t.svc.writer.CountDuplicates(writer.LayerRequest, 1)
 		}
 	}
-	done := &Transacted{Failed: -1, Pushed: out, Timers: timer.FromStore(t.timerOps, t.timers, got.Timers)}
+	done := &Transacted{Failed: -1, Pushed: out, Timers: timer.FromStore(t.timerOps, t.timers, got.Timers, t.forecast)}
 	if len(t.ops) > 0 {
 		done.KV = kv.FromStore(t.ops, t.kvSpans, got.KV).Results
 	}
@@ -39,6 +39,8 @@ func (t *transaction) refused(ctx context.Context, targets []*txTarget, out []mo
 	switch got.Status {
 	case store.TransactionDuplicate:
 		return t.duplicates(targets, out, got.Dups), nil
+	case store.TransactionMoved:
+		return nil, nil
 	case store.TransactionAck:
 		return t.ackRefused(got.At, got.Err), nil
 	case store.TransactionKV:

@@ -22,6 +22,7 @@ const (
 	TransactionPartitionsMax = 256      // pushed to
 	TransactionBytesMax      = 16 << 20 // pushed messages, measured as record batches
 	transactionAttempts      = 5        // attempts when cached metadata turns out to be stale
+	replayAttempts           = 50
 )
 
 // Transaction is a set of pushes, acks, key-value operations and timer operations that
@@ -73,16 +74,34 @@ type Transacted struct {
 // Transact runs tx in one SQL call. A rollback is a result, not an error. An error is one
 // of queen.Errors and means that nothing was done or that the outcome is unknown.
 func (svc *Service) Transact(ctx context.Context, tx Transaction) (Transacted, error) {
-	t := &transaction{svc: svc, id: uuid.Must(uuid.NewV7()), mode: writer.RouteDeferred}
+	return svc.run(ctx, &transaction{mode: writer.RouteDeferred}, tx, transactionAttempts)
+}
+
+// LogCheck inspects a partition and returns the log end offset up to which it looked.
+type LogCheck func(context.Context) (end int64, err error)
+
+// Replay is Transact for one message that its queue has accepted before, so no size limit
+// applies. If check is not nil, the message is stored only directly behind the records that check
+// has seen. It runs again if another broker writes in between.
+func (svc *Service) Replay(ctx context.Context, m model.Message, ops []kv.Op, check LogCheck) (Transacted, error) {
+	tx := Transaction{Operations: []Operation{{Push: []model.Message{m}}}, KV: ops}
+	return svc.run(ctx, &transaction{mode: writer.RouteReplay, check: check}, tx, replayAttempts)
+}
+
+func (svc *Service) run(ctx context.Context, t *transaction, tx Transaction, attempts int) (Transacted, error) {
+	t.svc, t.id = svc, uuid.Must(uuid.NewV7())
 	if out := t.validate(tx); out != nil {
 		return *out, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.WriteTimeout+svc.cfg.CallTimeout)
 	defer cancel()
+	if out, err := t.checkTimers(ctx); out != nil || err != nil {
+		return orZero(out), err
+	}
 	if out, err := t.resolveAcks(ctx); out != nil || err != nil {
 		return orZero(out), err
 	}
-	for range transactionAttempts {
+	for range attempts {
 		out, err := t.attempt(ctx)
 		if out != nil || err != nil {
 			return orZero(out), err
@@ -106,6 +125,7 @@ type transaction struct {
 	gone     bool      // a queue was found deleted
 	msgs     []model.Message
 	mode     writer.RouteMode
+	check    LogCheck       // may be nil
 	routes   []writer.Route // of msgs, in the current attempt
 	msgAt    []int          // element index of each message; see Transacted.Failed
 	acks     []delivery.Ack
@@ -116,6 +136,7 @@ type transaction struct {
 	kvSpans  [][2]int
 	timerOps []timer.Op
 	timers   []store.TimerOp
+	forecast timer.Forecast
 
 	cursors []store.CursorAck
 	ackOf   [][]int // per cursor, its acks
@@ -182,6 +203,13 @@ func (t *transaction) attempt(ctx context.Context) (*Transacted, error) {
 // call builds the arguments of the SQL call. The caller holds the write barriers.
 func (t *transaction) call(ctx context.Context, targets []*txTarget) (*store.Transaction, error) {
 	call := &store.Transaction{KV: t.kv, Timers: t.timers, Acks: t.cursors}
+	if t.check != nil {
+		end, err := t.check(ctx)
+		if err != nil {
+			return nil, err
+		}
+		call.Base = &end
+	}
 	for i, target := range targets {
 		seg, err := target.staged.Encode(ctx)
 		if err != nil {

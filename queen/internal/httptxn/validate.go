@@ -1,6 +1,7 @@
 package httptxn
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -8,6 +9,7 @@ import (
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/timer"
+	"queenmq/queen/internal/writer"
 )
 
 // validate runs the checks that need no query, and numbers the elements.
@@ -37,7 +39,7 @@ func (t *transaction) validate(tx Transaction) *Transacted {
 		return t.rollback(RollbackTooLarge, -1, fmt.Errorf("%w: %d messages, a transaction has at most %d", model.ErrTooLarge, len(t.msgs), TransactionPushesMax))
 	case len(t.acks) > TransactionAcksMax:
 		return bad(-1, "%d acks, a transaction has at most %d", len(t.acks), TransactionAcksMax)
-	case size > TransactionBytesMax:
+	case size > TransactionBytesMax && t.mode != writer.RouteReplay:
 		return t.rollback(RollbackTooLarge, -1, fmt.Errorf("%w: %d bytes of messages, a transaction has at most %d", model.ErrTooLarge, size, TransactionBytesMax))
 	}
 	if _, err := kv.Validate(tx.KV); err != nil {
@@ -53,6 +55,16 @@ func (t *transaction) validate(tx Transaction) *Transacted {
 		return t.refuse(at+len(tx.KV), err)
 	}
 	return nil
+}
+
+// checkTimers refuses timers that could not fire.
+func (t *transaction) checkTimers(ctx context.Context) (*Transacted, error) {
+	forecast, at, err := t.svc.scheduler.Check(ctx, t.timerOps, t.timers)
+	if out := t.refuse(t.kvAt+len(t.ops)+at, err); out != nil {
+		return out, nil
+	}
+	t.forecast = forecast
+	return nil, err
 }
 
 // refuse converts a client error at an element to a rollback. It returns nil for other

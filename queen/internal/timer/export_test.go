@@ -1,5 +1,13 @@
 package timer
 
+import dto "github.com/prometheus/client_model/go"
+
 const PollInterval = pollInterval
 
 var FireDue = (*Service).fireDue
+
+func Dropped(svc *Service) float64 {
+	var m dto.Metric
+	_ = svc.metrics.timersDropped.Write(&m)
+	return m.GetCounter().GetValue()
+}

@@ -16,143 +16,28 @@ import (
 	"queenmq/store"
 )
 
-// Every broker polls, so a timer scheduled on another broker is noticed within
-// pollInterval.
+// How long a call waits for a partition.
 const (
-	pollInterval     = 500 * time.Millisecond
-	batchSize        = 32               // timers fired in one SQL call
-	pollLookback     = 30 * time.Second // how far back a normal poll scans
-	fullScanInterval = 10 * time.Second // how often a poll scans all overdue timers
-	retryMin         = time.Second      // after a failed attempt, doubled each time
-	retryMax         = time.Minute
-	errorBytesMax    = 500 // bytes of the error text that are stored
+	sharedWait   = 20 * time.Millisecond
+	isolatedWait = 250 * time.Millisecond
 )
 
-// NotifyScheduled wakes Run if one of the committed ops is due before the next poll.
-func (svc *Service) NotifyScheduled(ops []Op) {
-	if slices.ContainsFunc(ops, func(o Op) bool { return !o.Cancel && o.Delay < pollInterval }) {
-		select {
-		case svc.timerSet <- struct{}{}:
-		default:
-		}
-	}
+var (
+	errLocked       = errors.New("another session has locked the partition")
+	errQueueChanged = errors.New("the queue was deleted or reconfigured")
+)
+
+// share holds the due timers of a batch for one partition.
+type share struct {
+	partition *catalog.Partition
+	timers    []store.DueTimer
+	routes    []*writer.Route // one per timer
+	taken     bool            // another broker is firing some of them, or they were rescheduled
+	err       error           // why they cannot be fired now
 }
 
-// Run fires due timers until ctx ends.
-func (svc *Service) Run(ctx context.Context) {
-	failed := dbcall.ErrorLogger(svc.log, "fire timers")
-	var all time.Time // time of the last full scan
-	for ctx.Err() == nil {
-		since := pollLookback
-		if time.Since(all) >= fullScanInterval {
-			since, all = 0, time.Now()
-		}
-		wait, err := svc.fireDue(ctx, since)
-		if err != nil {
-			if ctx.Err() == nil {
-				failed(err)
-			}
-			wait, all = pollInterval, time.Time{}
-		}
-		if wait <= 0 {
-			continue
-		}
-		t := time.NewTimer(wait)
-		select {
-		case <-ctx.Done():
-		case <-t.C:
-		case <-svc.timerSet:
-		}
-		t.Stop()
-	}
-}
-
-// fireDue fires one batch of due timers and returns the time until the next poll.
-//
-// Most polls look back only pollLookback. Fired timers leave dead index entries while any
-// snapshot is open, and a full scan has to step over them.
-func (svc *Service) fireDue(ctx context.Context, since time.Duration) (wait time.Duration, err error) {
-	call, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
-	defer cancel()
-	due, err := svc.db.DueTimers(call, since, batchSize)
-	if err != nil {
-		return 0, dbcall.Wrap("poll due timers", err)
-	}
-	wait = pollInterval
-	if n := slices.IndexFunc(due, func(t store.DueTimer) bool { return t.Wait > 0 }); n >= 0 {
-		wait = min(wait, due[n].Wait)
-		due = due[:n]
-	} else if len(due) == batchSize {
-		wait = 0
-	}
-	if len(due) == 0 {
-		return wait, nil
-	}
-	fired, err := svc.fire(call, due)
-	if fired == 0 && err == nil {
-		// Another broker is firing these timers, or all were postponed.
-		wait = pollInterval
-	}
-	return wait, err
-}
-
-// firing is a due timer with its staged message.
-type firing struct {
-	t      store.DueTimer
-	staged *writer.Staged
-}
-
-// idBase returns the message id assigned when the timer was scheduled.
-func (x firing) idBase() segment.IDBase { return segment.IDBase{Hi: x.t.IDHi, Lo: x.t.IDLo} }
-
-// fire stores the messages of due timers and returns how many timers it completed.
-func (svc *Service) fire(ctx context.Context, due []store.DueTimer) (fired int, err error) {
-	all, err := svc.firings(ctx, due)
-	if err != nil || len(all) == 0 {
-		return 0, err
-	}
-	var parts []*catalog.Partition
-	for _, x := range all {
-		if !slices.Contains(parts, x.staged.Partition()) {
-			parts = append(parts, x.staged.Partition())
-		}
-	}
-	release, err := svc.writer.AcquireBarriers(ctx, parts)
-	if err != nil {
-		return 0, err
-	}
-	defer release()
-	timers := make([]store.FiringTimer, len(all))
-	for i, x := range all {
-		seg, err := x.staged.Encode(ctx)
-		if err != nil {
-			return 0, err
-		}
-		timers[i] = store.FiringTimer{Queue: x.t.Queue, Key: x.t.Key, Segment: seg}
-	}
-	res, claimed, err := svc.db.FireTimers(ctx, timers)
-	if err != nil {
-		// If the call committed anyway, the next poll no longer finds these timers.
-		return 0, dbcall.Wrap("fire timers", err)
-	}
-	for i, x := range all {
-		if !claimed[i] {
-			continue
-		}
-		gone, err := svc.applyResult(ctx, x, &res[i])
-		if err != nil {
-			return fired, err
-		}
-		if gone {
-			fired++
-		}
-	}
-	return fired, nil
-}
-
-// firings stages each timer's message, by ascending partition id. It postpones timers
-// whose message the queue rejects.
-func (svc *Service) firings(ctx context.Context, due []store.DueTimer) (all []firing, err error) {
+// route groups timers by ascending partition id. It postpones those whose message the queue rejects.
+func (svc *Service) route(ctx context.Context, due []store.DueTimer) (shares []*share, err error) {
 	msgs := make([]model.Message, len(due))
 	for i, t := range due {
 		msgs[i] = model.Message{Queue: t.Queue, ID: t.ID, Value: t.Payload}
@@ -168,34 +53,104 @@ func (svc *Service) firings(ctx context.Context, due []store.DueTimer) (all []fi
 			}
 			continue
 		}
-		x := firing{t, svc.writer.Stage(routes[i].Partition)}
-		x.staged.Add(&routes[i], &model.Pushed{})
-		x.staged.SetIDBase(x.idBase())
-		all = append(all, x)
+		p := routes[i].Partition
+		at, found := slices.BinarySearchFunc(shares, p.ID, func(s *share, id int64) int { return cmp.Compare(s.partition.ID, id) })
+		if !found {
+			shares = slices.Insert(shares, at, &share{partition: p})
+		}
+		s := shares[at]
+		s.timers, s.routes = append(s.timers, t), append(s.routes, &routes[i])
 	}
-	slices.SortStableFunc(all, func(a, b firing) int { return cmp.Compare(a.staged.Partition().ID, b.staged.Partition().ID) })
-	return all, nil
+	return shares, nil
 }
 
-// applyResult handles the result of a timer that this broker claimed, and reports whether
-// the timer was deleted.
-func (svc *Service) applyResult(ctx context.Context, x firing, r *store.SegmentResult) (gone bool, err error) {
+// fire stores the messages of shares in one call, and records the outcome in each. With wait, it
+// waits longer for their partitions.
+func (svc *Service) fire(ctx context.Context, shares []*share, wait bool) {
+	barrierWait, lockWait := sharedWait, sharedWait
+	if wait {
+		barrierWait, lockWait = svc.cfg.CallTimeout, isolatedWait
+	}
+	waiting, cancel := context.WithTimeout(ctx, barrierWait)
+	defer cancel()
+	var ready []*share
+	for _, s := range shares {
+		var release func()
+		if release, s.err = svc.writer.AcquireBarrierUnlessStalled(waiting, s.partition); s.err == nil {
+			defer release()
+			ready = append(ready, s)
+		}
+	}
+	if len(ready) == 0 {
+		return
+	}
+	if err := svc.send(ctx, ready, lockWait); err != nil {
+		for _, s := range ready {
+			s.err = err
+		}
+	}
+}
+
+// firing is a due timer with its staged message.
+type firing struct {
+	share  *share
+	staged *writer.Staged
+	id     segment.IDBase // assigned when the timer was scheduled
+}
+
+// send makes the SQL call. The caller holds the write barriers.
+func (svc *Service) send(ctx context.Context, shares []*share, lockWait time.Duration) error {
+	var all []firing
+	var timers []store.FiringTimer
+	for _, s := range shares {
+		for i, t := range s.timers {
+			x := firing{s, svc.writer.Stage(s.partition), segment.IDBase{Hi: t.IDHi, Lo: t.IDLo}}
+			x.staged.Add(s.routes[i], &model.Pushed{})
+			x.staged.SetIDBase(x.id)
+			seg, err := x.staged.Encode(ctx)
+			if err != nil {
+				return err
+			}
+			all, timers = append(all, x), append(timers, store.FiringTimer{Queue: t.Queue, Key: t.Key, Segment: seg})
+		}
+	}
+	res, claimed, err := svc.db.FireTimersWithin(ctx, timers, lockWait)
+	if err != nil {
+		// If the call committed anyway, the next poll no longer finds these timers.
+		return dbcall.Wrap("fire timers", err)
+	}
+	for i, x := range all {
+		if claimed[i] {
+			svc.applyResult(ctx, x, &res[i])
+		} else {
+			x.share.taken = true
+		}
+	}
+	return nil
+}
+
+// applyResult handles the result of a timer that this broker claimed.
+func (svc *Service) applyResult(ctx context.Context, x firing, r *store.SegmentResult) {
+	s := x.share
 	if r.Next >= 0 {
-		x.staged.Partition().Observe(r.Epoch, r.LogStart, r.Next, r.Txn)
+		s.partition.Observe(r.Epoch, r.LogStart, r.Next, r.Txn)
 	}
 	switch r.Status {
 	case store.SegmentStored, store.SegmentAlready:
-		x.staged.Stored(r, x.idBase())
+		x.staged.Stored(r, x.id)
 		svc.metrics.timersFired.Inc()
-		return true, nil
 	case store.SegmentDuplicates:
 		svc.writer.CountDuplicates(writer.LayerStore, 1)
-		return true, nil
+		svc.metrics.timersDropped.Inc()
+	case store.SegmentBusy:
+		s.err = errLocked
 	case store.SegmentGone: // the next poll resolves the queue name again
 		x.staged.PartitionDeleted()
-		return false, nil
+		s.err = errQueueChanged
 	default: // the route is stale
-		return false, svc.catalog.Reload(ctx, x.staged.Partition().Queue)
+		if s.err == nil {
+			s.err = cmp.Or(svc.catalog.Reload(ctx, s.partition.Queue), errQueueChanged)
+		}
 	}
 }
 
@@ -210,10 +165,16 @@ func (svc *Service) delayTimer(ctx context.Context, t store.DueTimer, why error)
 	if t.Attempts < 6 {
 		by = retryMin << t.Attempts
 	}
-	text := why.Error()
+	text := errorText(why)
 	svc.log.Warn("timer cannot be fired; will retry", "queue", t.Queue, "key", t.Key, "error", text)
-	if err := svc.db.DelayTimer(ctx, t, by, strings.ToValidUTF8(text[:min(len(text), errorBytesMax)], "")); err != nil {
+	if err := svc.db.DelayTimer(ctx, t, by, text); err != nil {
 		return dbcall.Wrap("postpone timer", err)
 	}
 	return nil
+}
+
+// errorText returns the reason to store with a timer.
+func errorText(err error) string {
+	text := err.Error()
+	return strings.ToValidUTF8(text[:min(len(text), errorBytesMax)], "")
 }

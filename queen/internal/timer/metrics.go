@@ -6,13 +6,17 @@ import (
 )
 
 type metrics struct {
-	timersFired prometheus.Counter
+	timersFired   prometheus.Counter
+	timersDropped prometheus.Counter
 }
 
 func newMetrics(r prometheus.Registerer) *metrics {
 	return &metrics{
 		timersFired: promauto.With(r).NewCounter(prometheus.CounterOpts{
 			Name: "queen_timers_fired_total", Help: "Timers that became messages at this broker.",
+		}),
+		timersDropped: promauto.With(r).NewCounter(prometheus.CounterOpts{
+			Name: "queen_timers_dropped_total", Help: "Timers that came due at this broker and stored nothing, because their id was a duplicate.",
 		}),
 	}
 }

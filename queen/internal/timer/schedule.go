@@ -57,6 +57,9 @@ type Result struct {
 	MessageID uuid.UUID
 	// DeliverAt is the earliest time the timer fires. It is zero for TimerAbsent.
 	DeliverAt time.Time
+	// Duplicate warns that ID is already stored and will still be in the dedup window at
+	// DeliverAt, so the timer is expected to store nothing.
+	Duplicate bool
 }
 
 // PendingTimer is a timer that has not fired.
@@ -67,7 +70,7 @@ type PendingTimer struct {
 	MessageID uuid.UUID
 	DeliverAt time.Time
 	Attempts  int    // failed attempts to store the message
-	LastError string // error of the last failed attempt
+	LastError string // why the queue rejects the message, or why the last attempt failed
 	Payload   []byte // not set in listings
 }
 
@@ -75,6 +78,10 @@ type PendingTimer struct {
 func (svc *Service) Apply(ctx context.Context, ops []Op) ([]Result, error) {
 	call, err := ToStore(ops)
 	if err != nil || len(ops) == 0 {
+		return nil, err
+	}
+	forecast, _, err := svc.Check(ctx, ops, call)
+	if err != nil {
 		return nil, err
 	}
 	id := uuid.Must(uuid.NewV7())
@@ -87,7 +94,7 @@ func (svc *Service) Apply(ctx context.Context, ops []Op) ([]Result, error) {
 		return nil, err
 	}
 	svc.NotifyScheduled(ops)
-	return FromStore(ops, call, got), nil
+	return FromStore(ops, call, got, forecast), nil
 }
 
 // Get returns a pending timer. found is false if it does not exist or has fired.
@@ -102,7 +109,7 @@ func (svc *Service) Get(ctx context.Context, queue, key string) (t PendingTimer,
 	if err != nil {
 		return t, false, dbcall.Wrap("read timer", err)
 	}
-	return pendingTimer(&r), true, nil
+	return svc.describe(ctx, queue, r)[0], true, nil
 }
 
 // List returns a queue's pending timers with keys greater than after, in key order, and
@@ -124,10 +131,7 @@ func (svc *Service) List(ctx context.Context, queue, after string, limit int) (p
 	if err != nil {
 		return nil, false, dbcall.Wrap("list timers", err)
 	}
-	for i := range rows[:min(limit, len(rows))] {
-		page = append(page, pendingTimer(&rows[i]))
-	}
-	return page, len(rows) > limit, nil
+	return svc.describe(ctx, queue, rows[:min(limit, len(rows))]...), len(rows) > limit, nil
 }
 
 func pendingTimer(r *store.TimerRow) PendingTimer {
@@ -191,12 +195,13 @@ func (o *Op) validate() error {
 }
 
 // FromStore converts the store's results. call is the value ToStore returned for ops.
-func FromStore(ops []Op, call []store.TimerOp, got []store.TimerResult) []Result {
+func FromStore(ops []Op, call []store.TimerOp, got []store.TimerResult, forecast Forecast) []Result {
 	out := make([]Result, len(got))
 	for i, r := range got {
 		out[i] = Result{Status: Status(r.Status), DeliverAt: dbcall.TimeFromMicros(r.Deliver), ID: ops[i].ID}
 		if !ops[i].Cancel {
 			out[i].ID, out[i].MessageID = call[i].ID, segment.IDBase{Hi: call[i].IDHi, Lo: call[i].IDLo}.ID(0)
+			out[i].Duplicate = forecast[i].After(out[i].DeliverAt)
 		}
 	}
 	return out

@@ -34,6 +34,7 @@ type Service struct {
 	writer  *writer.Writer
 
 	metrics  *metrics
+	isolated isolatedQueues
 	timerSet chan struct{} // buffered: a timer is due soon
 }
 
@@ -47,6 +48,7 @@ func New(cfg Config) *Service {
 		catalog:  cfg.Catalog,
 		writer:   cfg.Writer,
 		metrics:  newMetrics(cfg.Registry),
+		isolated: isolatedQueues{slots: make(chan struct{}, isolatedBatchesMax)},
 		timerSet: make(chan struct{}, 1),
 	}
 }

@@ -136,8 +136,9 @@ func TestRejectedTimerIsPostponedWithAReason(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	enginetest.Schedule(t, e, queen.TimerOp{Queue: "q", Key: "large", Payload: []byte(strings.Repeat("x", queen.MessageBytesMin+1)), Delay: time.Hour})
 	limit(queen.MessageBytesMin)
-	enginetest.Schedule(t, e, queen.TimerOp{Queue: "q", Key: "large", Payload: []byte(strings.Repeat("x", queen.MessageBytesMin+1)), Delay: -1})
+	enginetest.Query[int](t, e.DB, `UPDATE timers SET due_at = now() RETURNING 1`)
 	enginetest.Schedule(t, e, queen.TimerOp{Queue: "q", Key: "small", Payload: []byte("x"), Delay: -1})
 	enginetest.UntilStored(t, e, "q", queen.DefaultPartition, 1)
 	ctx, cancel := enginetest.ContextWithTimeout()

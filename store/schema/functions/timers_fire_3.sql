@@ -31,7 +31,8 @@ CREATE FUNCTION timers_fire_3(
     p_span_from    bigint[],
     p_span_to      bigint[],
     p_as_of        bigint,
-    p_count        integer[]
+    p_count        integer[],
+    p_wait_ms      bigint     -- for a locked partition, whose timers then get status 5; null for the session's limit
 ) RETURNS TABLE (
     segment        integer,
     status         smallint,
@@ -51,6 +52,8 @@ AS $$
 DECLARE
     v_ours integer[];
     t      record;
+    v_locked  bigint[] := p_partition;
+    v_timeout text := current_setting('lock_timeout');
 BEGIN
     FOR t IN SELECT x.i FROM unnest(p_queue, p_key, p_hi, p_lo) WITH ORDINALITY x(queue, key, hi, lo, i)
               ORDER BY x.queue COLLATE "C", x.key COLLATE "C"
@@ -63,10 +66,23 @@ BEGIN
             v_ours := v_ours || t.i::integer;
         END IF;
     END LOOP;
+    IF v_ours IS NOT NULL THEN
+        BEGIN
+            PERFORM set_config('lock_timeout', COALESCE(p_wait_ms::text, v_timeout), true);
+            PERFORM FROM log_partitions p WHERE p.id = ANY (p_partition) ORDER BY p.id FOR NO KEY UPDATE;
+            PERFORM set_config('lock_timeout', v_timeout, true);
+        EXCEPTION WHEN lock_not_available THEN
+            -- Decide once per partition, so that no timer overtakes an earlier one.
+            v_locked := ARRAY(SELECT p.id FROM log_partitions p WHERE p.id = ANY (p_partition)
+                              ORDER BY p.id FOR NO KEY UPDATE SKIP LOCKED);
+        END;
+    END IF;
     FOR s IN 1 .. cardinality(p_partition) LOOP
         segment := s;
         status := NULL;
-        IF s = ANY (v_ours) THEN
+        IF s = ANY (v_ours) AND p_partition[s] <> ALL (v_locked) THEN
+            status := 5; next_offset := NULL;
+        ELSIF s = ANY (v_ours) THEN
             SELECT a.status, a.base_offset, a.end_offset, a.next_offset, a.log_start, a.window_seconds, a.created_at, a.open_from, a.last_abort
               INTO status, base_offset, end_offset, next_offset, log_start, window_seconds, created_at, open_from, last_abort
               FROM append_3(

@@ -82,6 +82,7 @@ type dlqReplayCommand struct {
 	deadLetterFilter
 	ID    []string `arg:"" optional:"" sep:"none" name:"id" help:"Dead letter IDs, as printed by queen dlq list (default: the oldest dead letters)."`
 	Limit int      `short:"n" default:"100" placeholder:"N" help:"Maximum number of dead letters (default: ${default})."`
+	Force bool     `help:"On a compacted topic, replay even over a newer value or deletion of the key."`
 }
 
 // Run replays up to --limit dead letters. Running it again continues with the rest.
@@ -99,6 +100,9 @@ func (c *dlqReplayCommand) Run(env *command.Env) error {
 			b = append(b, quote(id)...)
 		}
 		body.raw("ids", append(b, ']'))
+	}
+	if c.Force {
+		body.raw("force", []byte("true"))
 	}
 	body.raw("limit", []byte(itoa(c.Limit)))
 	response, err := c.request(env, "POST", endpoint(nil, "dlq", "replay"), body.end(), 0)

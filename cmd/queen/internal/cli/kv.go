@@ -14,7 +14,7 @@ type kvCommands struct {
 	List   kvListCommand   `cmd:"" help:"List keys by prefix."`
 	Put    kvPutCommand    `cmd:"" help:"Set a key."`
 	Once   kvOnceCommand   `cmd:"" help:"Set a key only if it does not exist. Exits 1 if it does."`
-	Incr   kvIncrCommand   `cmd:"" help:"Add to a counter."`
+	Incr   kvIncrCommand   `cmd:"" help:"Add to a counter. --ttl and --forever apply only to a new key."`
 	Delete kvDeleteCommand `cmd:"" help:"Delete a key."`
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	"queenmq/cmd/queen/internal/command"
@@ -82,11 +83,13 @@ func (c *pushCommand) Run(env *command.Env) error {
 	}
 	if c.ID != "" || c.IDField != "" {
 		u.rerun = "a rerun within the queue's deduplication window skips the stored messages"
-		// The push reports any error, and creates a missing queue with deduplication on.
-		if q, err := c.describe(env, c.Queue); err == nil && q.Window == 0 {
-			u.rerun = "a rerun stores the same messages again"
-			notice(env, "deduplication is off for %q, so %s; turn it on with queen queue set QUEUE dedupWindowSeconds=1h", c.Queue, u.rerun)
-		}
+		// The first push can turn deduplication on, so ask afterwards. The push reports any error.
+		u.afterRequest = sync.OnceFunc(func() {
+			if q, err := c.describe(env, c.Queue); err == nil && q.Window == 0 {
+				u.rerun = "a rerun stores the same messages again"
+				notice(env, "deduplication is off for %q, so %s; turn it on with queen queue set QUEUE dedupWindowSeconds=1h", c.Queue, u.rerun)
+			}
+		})
 	}
 	if len(c.Data) > 0 {
 		return u.sendArguments(c.Data)

@@ -33,6 +33,8 @@ type upload struct {
 	linger time.Duration                        // how long a partial batch waits; 0 is until the input ends
 	rerun  string                               // says what running the command again would do
 
+	afterRequest func() // may be nil
+
 	progress *progressBar // nil unless a person is watching
 	summary  uploadSummary
 }
@@ -206,6 +208,9 @@ func (u *upload) send(batch []inputItem) error {
 	}
 	body = append(bytes.TrimSuffix(body, []byte(",")), "]}"...)
 	response, err := u.client.request(u.env, "POST", endpoint(nil, "push"), body, 0)
+	if u.afterRequest != nil {
+		u.afterRequest()
+	}
 	if rejected, ok := errors.AsType[*apiError](err); ok && rejected.Items != nil && len(batch) > 1 {
 		response = rejected.Items // per-message results
 	} else if err != nil {

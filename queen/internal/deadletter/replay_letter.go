@@ -1,0 +1,125 @@
+package deadletter
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/httptxn"
+	"queenmq/queen/internal/kv"
+	"queenmq/queen/internal/model"
+)
+
+const (
+	replayHeader    = "queen-replay-of"
+	replaySuffixMax = 32 // bytes reserved for a replay id's suffix
+)
+
+// replayMessage builds the message to push. Its id is deterministic and differs from the
+// original, which may still be in the deduplication window.
+func replayMessage(l *DeadLetter) model.Message {
+	m := &l.Message
+	id := m.TransactionID
+	if n := model.IDBytesMax - replaySuffixMax; len(id) > n {
+		id = id[:n]
+	}
+	id = append(append(id[:len(id):len(id)], "#replay-"...), strconv.FormatInt(l.ID, 10)...)
+	return model.Message{
+		Queue: l.Queue, Partition: m.Partition, ID: id, Key: m.Key, Value: m.Value, TraceID: m.TraceID,
+		Headers: append(m.Headers[:len(m.Headers):len(m.Headers)], model.Header{Key: replayHeader, Value: m.TransactionID}),
+	}
+}
+
+// Replay markers are keyed by dead letter id. A marker expires replaySeconds after its
+// dead letter is deleted, which covers concurrent replays that had already read it.
+const (
+	replayNS      = "queen.replayed"
+	replaySeconds = 3600
+)
+
+// markers returns the operations that record the replay of dead letters, as far as one call holds them.
+func markers(ids []int64, ttlSeconds int64) []kv.Op {
+	ops := make([]kv.Op, min(len(ids), kv.OpsMax))
+	for i := range ops {
+		ops[i] = kv.Op{Op: kv.Put, NS: replayNS, Key: strconv.FormatInt(ids[i], 10), Value: []byte("true"), TTLSeconds: ttlSeconds, Forever: ttlSeconds == 0}
+	}
+	return ops
+}
+
+// letter pushes the message of a dead letter. Every group receives the copy, so it then deletes
+// the dead letters of all groups for that message. The push commits together with their markers,
+// so a second replay of any of them stores nothing.
+func (r *replay) letter(ctx context.Context, l *DeadLetter) (model.Pushed, error) {
+	if out, ok := r.copies[l.ID]; ok {
+		return out, nil
+	}
+	switch {
+	case l.loadErr != nil:
+		return model.Pushed{}, l.loadErr
+	case l.Lost:
+		return model.Pushed{}, fmt.Errorf("%w: the message was deleted before it was dead-lettered; purge it", model.ErrUnresolvable)
+	}
+	out, ids, err := r.push(ctx, l)
+	if err != nil {
+		return model.Pushed{}, err
+	}
+	if _, err := r.deleteLetters(ctx, ids); err != nil {
+		return out, dbcall.Wrap("replay", err)
+	}
+	for _, id := range ids {
+		r.copies[id] = out
+	}
+	_, err = r.keyValues.Apply(ctx, markers(ids, replaySeconds))
+	return out, err
+}
+
+// push stores the copy unless an earlier replay has, and returns the dead letters that it covers.
+func (r *replay) push(ctx context.Context, l *DeadLetter) (out model.Pushed, ids []int64, err error) {
+	m := replayMessage(l)
+	out, ids = model.Pushed{Status: model.Duplicate, TransactionID: m.ID, Partition: m.Partition, Offset: -1}, []int64{l.ID}
+	var check httptxn.LogCheck
+	if r.keys != nil && m.Key != nil {
+		check = func(ctx context.Context) (int64, error) { return r.keys.check(ctx, &l.Message) }
+		if _, err := check(ctx); err != nil { // the long scan, before writers have to wait
+			return out, ids, r.unlessReplayed(ctx, l, err)
+		}
+	}
+	others, err := r.db.DeadLettersAt(ctx, l.Message.PartitionID, l.Message.Offset)
+	if err != nil {
+		return out, nil, dbcall.Wrap("list dead letters", err)
+	}
+	for _, id := range others {
+		if id != l.ID {
+			ids = append(ids, id)
+		}
+	}
+	ops := markers(ids, 0)
+	ops[0].Op, ops[0].Required = kv.PutIfAbsent, true
+	switch got, err := r.transactions.Replay(ctx, m, ops, check); {
+	case err != nil:
+		return out, ids[:1], r.unlessReplayed(ctx, l, err)
+	case got.Reason == httptxn.RollbackNone:
+		return got.Pushed[0], ids, nil
+	case got.Reason == httptxn.RollbackDuplicate:
+		return got.Pushed[0], ids[:1], nil
+	case got.Reason == httptxn.RollbackKVPrecondition: // replayed before
+		return out, ids[:1], nil
+	default:
+		return out, nil, got.Err
+	}
+}
+
+// unlessReplayed returns nil in place of ErrSuperseded if the dead letter has a marker, because
+// the newer record is then its own copy.
+func (r *replay) unlessReplayed(ctx context.Context, l *DeadLetter, cause error) error {
+	if !errors.Is(cause, ErrSuperseded) {
+		return cause
+	}
+	got, err := r.keyValues.Apply(ctx, []kv.Op{{Op: kv.Get, NS: replayNS, Key: strconv.FormatInt(l.ID, 10)}})
+	if err != nil || got.Results[0].Applied {
+		return err
+	}
+	return cause
+}

@@ -1,0 +1,133 @@
+package deadletter_test
+
+import (
+	"errors"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/store/storetest"
+)
+
+type broker struct{ enginetest.StoredLog }
+
+// reject dead-letters all messages of a queue's next partition for a group.
+func (b broker) reject(queue, group string) {
+	b.T.Helper()
+	popped := enginetest.PopBatch(b.T, b.Broker, queen.PopRequest{Queue: queue, Group: group, Batch: 1000})
+	enginetest.AckAll(b.T, b.Broker, popped, queen.AckDead)
+}
+
+// replay returns one character per result: + for replayed, s for superseded and - for other errors.
+func (b broker) replay(q queen.DeadQuery) (outcomes string) {
+	results, err := b.ReplayDeadLetters(b.T.Context(), q)
+	if err != nil {
+		b.T.Error(err)
+	}
+	for _, r := range results {
+		switch {
+		case r.Err == nil:
+			outcomes += "+"
+		case errors.Is(r.Err, queen.ErrSuperseded):
+			outcomes += "s"
+		default:
+			outcomes += "-"
+		}
+	}
+	return outcomes
+}
+
+func TestReplay(t *testing.T) {
+	t.Parallel()
+	ctx, b, kv := t.Context(), broker{enginetest.OpenStoredLog(t, storetest.New(t))}, enginetest.KeyValue
+	run := func(name string, test func(t *testing.T, q string)) {
+		t.Run(name, func(t *testing.T) { b.T = t; test(t, name) })
+	}
+	run("newer_value", func(t *testing.T, q string) {
+		enginetest.CompactedTopic(t, b.Broker, q)
+		enginetest.AppendPairs(t, b.Broker, q, kv("k", "old"), kv("deleted", "old"), kv("twice", "1"), kv("twice", "2"))
+		b.reject(q, "")
+		enginetest.AppendPairs(t, b.Broker, q, kv("k", "new"), kv("deleted", ""))
+		b.Want(b.replay(queen.DeadQuery{Queue: q}), "sss+")
+		b.Want(b.replay(queen.DeadQuery{Queue: q, Limit: 1, Force: true}), "+")
+		b.Want(enginetest.Contents(t, b.Broker, q)[6:], "[6 twice=2 7 k=old]")
+	})
+	run("expired_tombstone", func(t *testing.T, q string) {
+		enginetest.CompactedTopic(t, b.Broker, q, func(o *queen.QueueOptions) { o.TombstoneRetentionMs = 0 })
+		enginetest.AppendPairs(t, b.Broker, q, kv("k", "old"))
+		b.reject(q, "")
+		enginetest.AppendPairs(t, b.Broker, q, kv("k", ""))
+		enginetest.AppendPairs(t, b.Broker, q, kv("other", "1"))
+		for len(enginetest.Contents(t, b.Broker, q)) > 1 {
+			enginetest.CompactNow(t, b.Broker)
+		}
+		b.Want(b.replay(queen.DeadQuery{Queue: q}), "s")
+	})
+	run("grown_topic", func(t *testing.T, q string) {
+		enginetest.CompactedTopic(t, b.Broker, q)
+		enginetest.AppendPairs(t, b.Broker, q, kv("k", "old"), kv("other", "old"))
+		b.reject(q, "")
+		b.Must(enginetest.ErrorOf(b.AddPartitions(ctx, q, 7, false)))
+		b.Want(b.Push(ctx, []queen.Message{{Queue: q, Key: []byte("k")}})[0].Partition != "0", true)
+		b.Want(b.replay(queen.DeadQuery{Queue: q}), "s+")
+	})
+	run("racing_write", func(t *testing.T, q string) {
+		other := enginetest.Open(t, storetest.OpenConfig(t, b.DB.Config()), func(c *queen.Config) { c.Broker.ID = -1 })
+		enginetest.CompactedTopic(t, b.Broker, q)
+		enginetest.AppendPairs(t, b.Broker, q, kv("k", "old"))
+		b.reject(q, "")
+		tx, err := b.Pool.Begin(ctx) // stops the replay between its scan and its append
+		b.Must(err, enginetest.ErrorOf(tx.Exec(ctx, `INSERT INTO kv SELECT 'queen.replayed', max(id), '', 0, now(), now() FROM dead_letters`)))
+		got := make(chan string)
+		go func() { got <- b.replay(queen.DeadQuery{Queue: q}) }()
+		for blocked := 0; blocked == 0; {
+			blocked = b.Count("pg_stat_activity WHERE " + strconv.Itoa(int(tx.Conn().PgConn().PID())) + " = ANY (pg_blocking_pids(pid))")
+		}
+		enginetest.AppendPairs(t, other, q, kv("k", "new"))
+		b.Must(tx.Rollback(ctx))
+		b.Want(<-got, "s")
+	})
+	run("two_groups", func(t *testing.T, q string) {
+		enginetest.CompactedTopic(t, b.Broker, q)
+		enginetest.AppendPairs(t, b.Broker, q, kv("k", "v"))
+		b.reject(q, "a")
+		b.reject(q, "b")
+		b.Want(b.replay(queen.DeadQuery{Queue: q}), "++")
+		b.Want(b.CatalogEnd(t, q), 2)
+	})
+	run("two_groups_at_once", func(t *testing.T, q string) {
+		enginetest.DeadLetter(t, b.Broker, q, "a", 5)
+		b.reject(q, "b")
+		var wg sync.WaitGroup
+		for _, group := range []string{"a", "b"} {
+			wg.Go(func() { b.replay(queen.DeadQuery{Queue: q, Group: &group}) })
+		}
+		wg.Wait()
+		b.Want(b.replay(queen.DeadQuery{Queue: q}), "")
+		b.Want(b.CatalogEnd(t, q), 10)
+	})
+	run("lost_messages", func(t *testing.T, q string) {
+		enginetest.DeadLetter(t, b.Broker, q, "lost", 103)
+		b.Exec(`UPDATE dead_letters SET segment_end = NULL WHERE group_name = 'lost' AND record_offset < 100`)
+		b.Want(b.replay(queen.DeadQuery{Queue: q, Limit: 2}), "--++")
+		b.Want(b.replay(queen.DeadQuery{Queue: q, Limit: 100}), strings.Repeat("-", 100)+"+")
+	})
+	run("unreadable_message", func(t *testing.T, q string) {
+		enginetest.DeadLetter(t, b.Broker, q, "", 1)
+		b.Exec(`UPDATE dead_segments SET header = '' WHERE partition_id = (SELECT max(id) FROM log_partitions)`)
+		enginetest.PushOne(t, b.Broker, q, "readable")
+		b.reject(q, "")
+		b.Want(b.replay(queen.DeadQuery{Queue: q, Limit: 1}), "-+")
+	})
+	run("fits_only_compressed", func(t *testing.T, q string) {
+		const gzip, size = 1, 2 << 20
+		enginetest.CreateTopic(t, b.Broker, q, 1)
+		enginetest.AppendBatch(t, b.Broker, enginetest.At(q, 0), enginetest.PairsBatch(t, gzip, kv("k", strings.Repeat("x", size))))
+		b.reject(q, "")
+		b.Want(b.replay(queen.DeadQuery{Queue: q}), "+")
+		b.Want(len(enginetest.FetchFrom(t, b.Broker, q, "0", 1)[0].Value), size)
+	})
+}

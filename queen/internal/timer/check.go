@@ -1,0 +1,92 @@
+package timer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/writer"
+	"queenmq/store"
+)
+
+// Forecast holds, by index of the operation, until when a timer's id is a duplicate.
+type Forecast map[int]time.Time
+
+// Check tests the messages of scheduled timers against their queues as they are now. call is the
+// value ToStore returned for ops. If a queue rejects a message, failed is the operation's index.
+func (svc *Service) Check(ctx context.Context, ops []Op, call []store.TimerOp) (f Forecast, failed int, err error) {
+	var msgs []model.Message
+	var at []int
+	for i, o := range ops {
+		if !o.Cancel {
+			msgs, at = append(msgs, model.Message{Queue: o.Queue, Partition: o.Partition, ID: call[i].ID, Value: o.Payload}), append(at, i)
+		}
+	}
+	if len(msgs) == 0 {
+		return nil, 0, nil
+	}
+	routes, err := svc.preview(ctx, msgs)
+	if err != nil {
+		return nil, 0, err
+	}
+	var withID []*writer.Route
+	for k, i := range at {
+		if err := routes[k].Err; err != nil {
+			return nil, i, fmt.Errorf("%w (timer %q)", explain(err), ops[i].Key)
+		}
+		if ops[i].ID != nil {
+			withID = append(withID, &routes[k])
+		}
+	}
+	until, err := svc.writer.DuplicateUntil(ctx, withID)
+	f = Forecast{}
+	for k, i := range at {
+		f[i] = until[&routes[k]]
+	}
+	return f, 0, err
+}
+
+// preview routes messages without creating anything. It confirms rejections with fresh options,
+// which another broker may just have changed.
+func (svc *Service) preview(ctx context.Context, msgs []model.Message) ([]writer.Route, error) {
+	routes := svc.writer.Route(ctx, msgs, writer.RoutePreview)
+	reloaded := map[string]bool{}
+	for i := range routes {
+		if queue := msgs[i].Queue; writer.IsRejection(routes[i].Err) && !reloaded[queue] {
+			reloaded[queue] = true
+			if err := svc.catalog.ReloadNamed(ctx, queue); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if len(reloaded) > 0 {
+		routes = svc.writer.Route(ctx, msgs, writer.RoutePreview)
+	}
+	return routes, nil
+}
+
+// explain adds to the rejection of a keyless message that timerKey is no remedy.
+func explain(err error) error {
+	if errors.Is(err, model.ErrInvalidRecord) {
+		return fmt.Errorf("%w; a timer's message has no key, so schedule it on a queue without compaction", err)
+	}
+	return err
+}
+
+// describe converts stored timers. A timer that its queue would reject shows why, even before it is due.
+func (svc *Service) describe(ctx context.Context, queue string, rows ...store.TimerRow) (timers []PendingTimer) {
+	var msgs []model.Message
+	for i := range rows {
+		t := pendingTimer(&rows[i])
+		timers, msgs = append(timers, t), append(msgs, model.Message{Queue: queue, Partition: t.Partition, ID: t.ID, Value: t.Payload})
+	}
+	routes := svc.writer.Route(ctx, msgs, writer.RoutePreview)
+	for i := range routes {
+		if err := routes[i].Err; writer.IsRejection(err) {
+			timers[i].LastError = explain(err).Error()
+		}
+	}
+	return timers
+}

@@ -1,0 +1,141 @@
+package timer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/model"
+	"queenmq/store"
+)
+
+const (
+	isolatedBatchesMax = 4 // in flight at once
+	// A queue with at least 1/backlogShare of a full batch is isolated.
+	backlogShare = 4
+	// A failed partition is retried after at most so many batches for other partitions.
+	passBatchesMax = 64
+)
+
+// isolatedQueues are the queues that the shared poll skips, because each has its own goroutine.
+type isolatedQueues struct {
+	wg    sync.WaitGroup
+	slots chan struct{} // semaphore for their batches
+
+	mu     sync.Mutex
+	queues []string // guarded by mu
+}
+
+func (q *isolatedQueues) names() []string {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return slices.Clone(q.queues)
+}
+
+// backlogged returns the queues whose timers would keep those of other queues waiting.
+func backlogged(due []store.DueTimer) (queues []string) {
+	counts := map[string]int{}
+	for _, t := range due {
+		if counts[t.Queue]++; len(due) == batchSize && counts[t.Queue] == batchSize/backlogShare {
+			queues = append(queues, t.Queue)
+		}
+	}
+	return queues
+}
+
+// isolate fires a queue's timers apart from the others, until none is due.
+func (svc *Service) isolate(ctx context.Context, queue string) {
+	q := &svc.isolated
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if slices.Contains(q.queues, queue) {
+		return
+	}
+	q.queues = append(q.queues, queue)
+	q.wg.Go(func() {
+		svc.drain(ctx, queue)
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		q.queues = slices.DeleteFunc(q.queues, func(name string) bool { return name == queue })
+		svc.wake()
+	})
+}
+
+func (svc *Service) drain(ctx context.Context, queue string) {
+	logError := dbcall.ErrorLogger(svc.log, fmt.Sprintf("fire timers of queue %q", queue))
+	for ctx.Err() == nil {
+		p := pass{Service: svc, queue: queue, held: map[int64]bool{}}
+		for more := true; more; {
+			more = p.batch(ctx) && (p.err == nil || p.batches < passBatchesMax)
+		}
+		switch {
+		case errors.Is(p.err, errQueueChanged):
+			dbcall.Sleep(ctx, sharedWait)
+		case p.err != nil && ctx.Err() == nil:
+			logError(p.err)
+			dbcall.Sleep(ctx, pollInterval)
+		case p.taken:
+			dbcall.Sleep(ctx, pollInterval) // leave the queue to the other broker
+		default:
+			return
+		}
+	}
+}
+
+// pass goes once through the due timers of an isolated queue. If a partition fails, the pass holds
+// back all its later timers to keep their order.
+type pass struct {
+	*Service
+	queue   string
+	after   time.Time      // the due time reached
+	held    map[int64]bool // by partition id
+	batches int            // that had timers to fire
+	taken   bool           // see share
+	err     error          // the last failure
+}
+
+// batch fires the next timers, and reports whether the pass goes on.
+func (p *pass) batch(ctx context.Context) bool {
+	p.isolated.slots <- struct{}{} // granted in order, so queues take turns; the holders return when ctx ends
+	defer func() { <-p.isolated.slots }()
+	ctx, cancel := context.WithTimeout(ctx, p.cfg.CallTimeout)
+	defer cancel()
+	due, err := p.db.FindDueTimers(ctx, store.TimerQuery{After: p.after, Within: time.Millisecond, Queues: []string{p.queue}, Only: true, RowsMax: batchSize})
+	due = slices.DeleteFunc(due, func(t store.DueTimer) bool { return t.Wait > 0 })
+	var shares []*share
+	if len(due) > 0 {
+		p.after = due[len(due)-1].DueAt
+		shares, err = p.route(ctx, due)
+	}
+	if err != nil {
+		p.err = err
+		return false
+	}
+	if shares = slices.DeleteFunc(shares, func(s *share) bool { return p.held[s.partition.ID] }); len(shares) > 0 {
+		p.batches++
+	}
+	p.fire(ctx, shares, false)
+	for _, s := range shares {
+		if s.err != nil {
+			p.fire(ctx, []*share{s}, len(p.held) == 0) // waits must not add up
+		}
+		switch {
+		case errors.Is(s.err, errQueueChanged), errors.Is(s.err, model.ErrStorageFull):
+			p.err = s.err
+			return false
+		case s.err != nil:
+			p.held[s.partition.ID] = true
+			p.err = errors.Join(s.err, p.db.RecordTimerFailure(ctx, s.timers, errorText(s.err)))
+		case s.taken:
+			p.taken = true
+		}
+	}
+	if len(p.held) == 0 {
+		p.after = p.after.Add(-time.Microsecond) // more timers may have the same due time
+	}
+	return len(due) == batchSize && !p.taken
+}

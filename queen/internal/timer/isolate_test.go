@@ -1,0 +1,54 @@
+package timer_test
+
+import (
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/store/storetest"
+)
+
+func until(t *testing.T, done func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(time.Minute); !done(); <-time.After(5 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal("timed out")
+		}
+	}
+}
+
+func TestFailingPartitionDelaysNoOtherTimer(t *testing.T) {
+	t.Parallel()
+	for name, fault := range enginetest.PartitionFaults {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			e := enginetest.OpenStoredLog(t, storetest.New(t))
+			enginetest.CreateTopic(t, e.Broker, "t", 2)
+			end := fault(e, "t", "0")
+			var ops []queen.TimerOp
+			for i := range 80 {
+				key := strconv.Itoa(100 + i)
+				ops = append(ops, queen.TimerOp{Queue: "t", Partition: "0", Key: key, Payload: []byte(key)})
+			}
+			ops[5].Partition, ops[78].Partition, ops[79].Queue = "1", "1", "u"
+			enginetest.Schedule(t, e.Broker, ops...)
+			until(t, func() bool { return e.Count("timers") == 77 && pending(t, e.Broker, "t")[0].LastError != "" })
+			end()
+			got := enginetest.UntilStored(t, e.Broker, "t", "0", 77)
+			e.Want(slices.IsSortedFunc(got, func(a, b queen.StoredMessage) int { return slices.Compare(a.Value, b.Value) }), true)
+		})
+	}
+}
+
+// Timers that came due during an outage are older than a normal poll looks back.
+func TestLongOverdueTimersAllFire(t *testing.T) {
+	t.Parallel()
+	db := storetest.New(t)
+	enginetest.Query[int](t, db, `INSERT INTO timers SELECT 'q' || n % 20, n, NULL, n::text::bytea, '1', n, n, now(), clock_timestamp() - interval '1 hour'
+		FROM generate_series(1, 300) n RETURNING 1`)
+	e := enginetest.OpenStoredLog(t, db)
+	until(t, func() bool { return e.Count("timers") == 0 })
+}
