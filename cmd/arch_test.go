@@ -72,6 +72,9 @@ var layers = map[string][][]string{
 	"store": {
 		{"connpool", "lineage"},
 	},
+	"store/localpg": {
+		{"diskguard"},
+	},
 	"kafkawire": {
 		{"coordinator"},
 		{"groupmigration"},
@@ -89,6 +92,7 @@ var testImports = map[string][]string{
 	"queen/httpapi":    {"store", "store/storetest", "queen/access/*"},
 	"kafkawire":        {"store", "store/storetest", "queen/access/*"},
 	"store":            {"store/storetest"},
+	"store/localpg":    {"store", "store/localpg"},
 	"store/objects":    {"store/objects/*"},
 	"store/objects/s3": {"store/objects/objectstest", "compat/broker"},
 }
@@ -186,7 +190,7 @@ func allowed(name, imported string, to []string) bool {
 	if !ours {
 		return true
 	}
-	if other == "store/localpg" && !strings.HasPrefix(name, "cmd/") && name != "store/storetest" {
+	if other == "store/localpg" && !strings.HasPrefix(name, "cmd/") && !covers(other, name) && name != "store/storetest" {
 		return false
 	}
 	for _, t := range to {

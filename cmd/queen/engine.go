@@ -14,6 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"queenmq/cmd/queen/internal/database"
 	"queenmq/kafkawire"
 	"queenmq/queen"
 	"queenmq/queen/httpapi"
@@ -57,6 +58,7 @@ func (b *broker) openEngine(ctx context.Context, db *store.DB, self queen.Broker
 	if err := b.flags.ConfigureStorage(&cfg); err != nil {
 		return nil, err
 	}
+	cfg.ObjectStore = database.ShareDisk(cfg.ObjectStore, dir)
 	e, err := queen.Open(ctx, cfg)
 	if err != nil {
 		return nil, err

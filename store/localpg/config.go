@@ -31,6 +31,9 @@ type Config struct {
 	// BinDir holds initdb and postgres (default: what BinDirVar names, else looked
 	// for, see locate.go).
 	BinDir string
+	// GuardDisk makes Queen's tables refuse new data before the disk is full, so that reads,
+	// acks, deletions and restarts keep working.
+	GuardDisk bool
 
 	// detached starts the server without tying its life to ours: what happens on
 	// systems without a parent-death signal. For tests.

@@ -37,6 +37,7 @@
 //	lock.go       the data directory lock
 //	initdb.go     creating the cluster atomically
 //	settings.go   queen.conf and the settings that cannot be overridden
+//	disk.go       the disk guard, which is in internal/diskguard
 //	backup.go     Backup and its file format
 //	restore.go    Restore
 package localpg

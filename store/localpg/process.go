@@ -14,6 +14,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"queenmq/store/localpg/internal/diskguard"
 )
 
 const (
@@ -129,6 +131,10 @@ func (s *Server) launch(ctx context.Context) (*process, error) {
 	for _, name := range slices.Sorted(maps.Keys(fixed)) {
 		args = append(args, "-c", name+"="+fixed[name])
 	}
+	if s.guard != nil {
+		args = append(args, "-c", diskguard.Setting)
+	}
+	diskguard.PrepareStart(s.pgDir)
 	// A file and not a pipe: it must not break when we die before the server.
 	out, err := os.OpenFile(s.startLogPath(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -251,6 +257,9 @@ func (s *Server) complaint() string {
 	}
 	if i := strings.LastIndex(late, "starting PostgreSQL"); i >= 0 {
 		late = late[i:]
+	}
+	if diskguard.CheckStart(s.pgDir) != nil {
+		return messages(late, "FATAL:", "PANIC:") // the hint after an interrupted recovery blames corruption
 	}
 	return messages(late, "FATAL:", "PANIC:", "DETAIL:", "HINT:")
 }

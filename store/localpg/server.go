@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"runtime"
 	"sync"
 	"time"
+
+	"queenmq/store/localpg/internal/diskguard"
 )
 
 // firstStartsMax is how often a server that was never ready is tried.
@@ -26,6 +29,7 @@ type Server struct {
 	pgDir     string
 	socketDir string
 	lock      *directoryLock
+	guard     *diskguard.Guard   // nil without Config.GuardDisk
 	cancel    context.CancelFunc // asks the supervisor to shut down
 	done      chan struct{}
 
@@ -46,7 +50,10 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 	}
 	s, err := prepare(ctx, cfg)
 	if err != nil {
-		return nil, fmt.Errorf("embedded PostgreSQL: %w", err)
+		return nil, fmt.Errorf("embedded PostgreSQL: %w", blameDisk(cfg.DataDir, err))
+	}
+	if cfg.GuardDisk {
+		s.guard = diskguard.New(diskguard.Config{Dir: s.pgDir, URL: s.URL(), Log: cfg.Log, Own: s.as.own, Measure: diskguard.Measure})
 	}
 	life, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	s.cancel = cancel
@@ -78,6 +85,7 @@ func prepare(ctx context.Context, cfg Config) (_ *Server, err error) {
 	if err != nil {
 		return nil, err
 	}
+	diskguard.PrepareStart(filepath.Join(dataDir, "pg"))
 	lock, err := lockFolder(dataDir)
 	if err != nil {
 		return nil, err
@@ -122,6 +130,9 @@ func prepare(ctx context.Context, cfg Config) (_ *Server, err error) {
 		return nil, err
 	}
 	tuned := tunedSettings(MemoryBytes(), walCompression(ctx, s.bin, as, s.pgDir))
+	if cfg.GuardDisk {
+		maps.Copy(tuned, diskguard.WALSettings(s.pgDir))
+	}
 	if err := writeSettings(s.pgDir, as, tuned, cfg.Settings); err != nil {
 		return nil, err
 	}
@@ -146,6 +157,7 @@ func (s *Server) supervise(ctx context.Context, first chan<- error) {
 			if err = s.waitReady(ctx, p); err == nil {
 				s.cfg.Log.InfoContext(ctx, "database ready", "pid", p.pid, "postgres", s.bin.major,
 					"adopted", p.adopted, "took", time.Since(began).Round(time.Millisecond), "url", s.URL())
+				stopGuard := s.startGuard(ctx)
 				if limit == firstStartsMax {
 					limit = s.cfg.RestartsMax
 					first <- nil
@@ -157,6 +169,7 @@ func (s *Server) supervise(ctx context.Context, first chan<- error) {
 					err = fmt.Errorf("server exited: %w", p.exitErr())
 				case <-ctx.Done():
 				}
+				stopGuard()
 			}
 			if ctx.Err() != nil {
 				s.end(nil, s.shutdown(p))
@@ -175,7 +188,10 @@ func (s *Server) supervise(ctx context.Context, first chan<- error) {
 		if time.Since(began) > restartWaitMax {
 			wait = restartWaitMin
 		}
-		failures++
+		err = blameDisk(s.pgDir, err)
+		if limit == firstStartsMax || diskguard.CheckStart(s.pgDir) == nil { // a running broker waits for space
+			failures++
+		}
 		if failures > limit {
 			err = fmt.Errorf("gave up after %d failed starts: %w", failures, err)
 			s.end(err, nil)

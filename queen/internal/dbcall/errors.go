@@ -35,7 +35,7 @@ func Wrap(verb string, err error) error {
 	case errors.Is(err, store.ErrOutcomeUnknown):
 		return &Error{verb, model.ErrOutcomeUnknown, err}
 	case errors.Is(err, store.ErrStorageFull):
-		return &Error{verb, model.ErrStorageFull, err}
+		return &Error{verb + ": the database's disk is full; retry once space is freed or topics are deleted", model.ErrStorageFull, err}
 	case errors.Is(err, store.ErrNewerSchema):
 		return &Error{verb + ": the schema is too new: upgrade this broker", model.ErrUnavailable, err}
 	case errors.Is(err, store.ErrGroupType):

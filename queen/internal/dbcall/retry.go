@@ -38,7 +38,7 @@ func (r *Retrier) UntilAvailable(ctx context.Context, verb string, call func(ctx
 		}
 		unknown = unknown || errors.Is(err, store.ErrOutcomeUnknown)
 		retry := errors.Is(err, store.ErrOutcomeUnknown) || errors.Is(err, store.ErrUnavailable) || errors.Is(err, store.ErrStorageFull)
-		if !retry || ctx.Err() != nil || time.Now().After(deadline) {
+		if !retry || store.IsDiskReserve(err) || ctx.Err() != nil || time.Now().After(deadline) {
 			if unknown {
 				return fmt.Errorf("%w: the database did not confirm in time; retry", model.ErrOutcomeUnknown)
 			}

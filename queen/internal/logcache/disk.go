@@ -105,10 +105,14 @@ func (s *disk) offer(partition int64, dbEpoch int32, seg *segment.Segment) {
 // Run writes queued segments until done is closed, then drops all files.
 func (s *disk) Run(done <-chan struct{}) {
 	defer s.dropAll()
+	check := time.NewTicker(time.Second)
+	defer check.Stop()
 	for {
 		select {
 		case <-done:
 			return
+		case <-check.C:
+			s.yieldSpace()
 		case pending := <-s.queue:
 			if err := s.write(pending); err != nil {
 				// The disk is full or broken. Free the files and try again later.
@@ -130,6 +134,9 @@ const spillPause = 30 * time.Second
 
 // write appends a segment to the newest file. Only Run calls it.
 func (s *disk) write(pending pendingSegment) error {
+	if s.yieldSpace() {
+		return nil
+	}
 	seg := pending.segment
 	if s.buf == nil {
 		s.buf = make([]byte, 0, 5*spillWriteMin)

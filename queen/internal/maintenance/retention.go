@@ -53,8 +53,8 @@ const (
 	retentionRowsMax       = 500  // rows deleted per call
 	sweepRowsMax           = 1000
 	// purgeBytesMax limits the bytes deleted per call, so that large segments cannot cause a
-	// statement timeout.
-	purgeBytesMax = 16 << 20
+	// statement timeout. A deletion can write as much WAL as it frees, which must fit on a full disk.
+	purgeBytesMax = 4 << 20
 
 	idIndexSecondsMin = 900 // minimum lifetime of the id index, which acks need
 	callSeconds       = 900 // how long results are kept for retried calls

@@ -83,7 +83,7 @@ func open(ctx context.Context, f Flags, version string, log *slog.Logger) (*Serv
 		return nil, err
 	}
 	db.Dir = dir
-	if db.local, err = localpg.Start(ctx, localpg.Config{DataDir: dir, BinDir: string(f.PostgresBin), Log: log}); err != nil {
+	if db.local, err = localpg.Start(ctx, localpg.Config{DataDir: dir, BinDir: string(f.PostgresBin), Log: log, GuardDisk: true}); err != nil {
 		return nil, dataDirError(dir, err)
 	}
 	db.config.URL = db.local.URL()
@@ -107,7 +107,7 @@ func (db *Server) lockDataDir(configured Location) (err error) {
 
 // dataDirError adds the fix to an error about an unusable data directory.
 func dataDirError(dir string, err error) error {
-	for _, e := range []error{fs.ErrPermission, syscall.EROFS, syscall.ENOTDIR, syscall.ENOSPC} {
+	for _, e := range []error{fs.ErrPermission, syscall.EROFS, syscall.ENOTDIR} {
 		if errors.Is(err, e) && !strings.Contains(err.Error(), "--data-dir") {
 			return fmt.Errorf("%w; the data directory is %s: choose another with --data-dir, or run as its owner", err, dir)
 		}

@@ -42,4 +42,10 @@ func (db *Server) RegisterMetrics(r prometheus.Registerer) {
 	}
 	gauge("queen_disk_free_bytes", "Free space on the file system of embedded PostgreSQL.", func(d Disk) int64 { return d.FreeBytes })
 	gauge("queen_disk_size_bytes", "Size of the file system of embedded PostgreSQL.", func(d Disk) int64 { return d.SizeBytes })
+	gauge("queen_disk_full", "1 while embedded PostgreSQL refuses writes because its disk is full.", func(Disk) int64 {
+		if db.local.DiskFull() {
+			return 1
+		}
+		return 0
+	})
 }

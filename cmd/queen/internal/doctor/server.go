@@ -10,6 +10,7 @@ import (
 	"queenmq/cmd/queen/internal/database"
 	"queenmq/cmd/queen/internal/terminal"
 	"queenmq/store"
+	"queenmq/store/localpg"
 )
 
 func checkDatabase(_ context.Context, f *facts, r *report) {
@@ -75,7 +76,7 @@ const (
 	diskFreePercentWarn = 10
 )
 
-func checkDisk(_ context.Context, f *facts, r *report) {
+func checkDisk(ctx context.Context, f *facts, r *report) {
 	if f.flags.DatabaseURL != "" {
 		r.skip("PostgreSQL does not report free space; monitor it on the database host")
 		return
@@ -88,6 +89,9 @@ func checkDisk(_ context.Context, f *facts, r *report) {
 	if err != nil {
 		r.skip(err.Error())
 		return
+	}
+	if full, err := localpg.DiskFull(ctx, dir); err == nil && full {
+		r.fail("the disk is full, so writes are refused", "free space, delete topics or shorten retention; writes then resume by themselves")
 	}
 	judgeDisk(disk, r)
 }

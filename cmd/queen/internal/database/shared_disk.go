@@ -1,0 +1,45 @@
+package database
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"sync"
+	"syscall"
+
+	"queenmq/store/objects"
+)
+
+// A file store leaves the database an eighth of a shared disk, within these limits. That is about
+// twice the reserve at which writes are refused.
+const (
+	databaseShareMin = 112 << 20
+	databaseShareMax = 512 << 20
+)
+
+// ShareDisk keeps a file store from taking the last space of the embedded database in dataDir.
+// Records then go to the database, which refuses them in time. Other stores are returned unchanged.
+func ShareDisk(store objects.Store, dataDir string) objects.Store {
+	if dir, ok := store.(objects.Directory); ok && dataDir != "" {
+		return &sharedDisk{Directory: dir, dataDir: dataDir}
+	}
+	return store
+}
+
+type sharedDisk struct {
+	objects.Directory
+	dataDir string
+	mu      sync.Mutex // held from measuring the space until it is reserved
+}
+
+func (s *sharedDisk) Create(ctx context.Context, name string, reserve int64) (objects.File, error) {
+	var files, database syscall.Stat_t
+	if syscall.Stat(string(s.Directory), &files) == nil && syscall.Stat(filepath.Join(s.dataDir, "pg"), &database) == nil && files.Dev == database.Dev {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if d, err := DiskOf(s.dataDir); err == nil && d.SizeBytes > 0 && d.FreeBytes-reserve < min(max(d.SizeBytes/8, databaseShareMin), databaseShareMax) {
+			return nil, fmt.Errorf("%w: the last %d MiB of the disk of %s are kept for embedded PostgreSQL", syscall.ENOSPC, d.FreeBytes>>20, s.Directory)
+		}
+	}
+	return s.Directory.Create(ctx, name, reserve)
+}
