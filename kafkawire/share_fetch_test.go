@@ -38,6 +38,7 @@ func TestShareGroupsOnPostgreSQL(t *testing.T) {
 	}{
 		{"sessions", (*shareSite).sessionsReleaseTheirOwnLocks},
 		{"crash", (*shareSite).locksSurviveTheBroker},
+		{"unsent", (*shareSite).unwrittenResponseDoesNotCount},
 		{"configs", (*shareSite).groupConfigsSetTimeouts},
 		{"memory", (*shareSite).responsesReturnTheirMemory},
 		{"names", (*shareSite).storedGroupWinsARaceForItsName},
@@ -242,4 +243,25 @@ func TestShareFetchResponseMatchesKmsg(t *testing.T) {
 			t.Errorf("v%d: %d topics, or the bytes differ", version, len(resp.Topics))
 		}
 	}
+}
+
+// observedShares reports the end of its only fetch.
+type observedShares struct {
+	*queen.Engine
+	acquired chan struct{}
+}
+
+func (e observedShares) ShareFetch(ctx context.Context, r queen.ShareFetchRequest) (queen.ShareFetchResult, error) {
+	defer close(e.acquired)
+	return e.Engine.ShareFetch(ctx, r)
+}
+
+func (s *shareSite) unwrittenResponseDoesNotCount() {
+	s.write(1, 1)
+	engine := observedShares{s.engine, make(chan struct{})}
+	c := open(s.t, func(c *Config) { c.Engine = engine }).dial()
+	c.send(s.request(0))
+	<-engine.acquired
+	_ = c.conn.Close()
+	s.acquires(s.dial(), s.request(0), 0, 1)
 }

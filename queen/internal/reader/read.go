@@ -67,7 +67,7 @@ func (rd *Reader) Read(ctx context.Context, r ReadRequest) ([]ReadResult, error)
 			items[i].p, items[i].result = nil, errorResult(err)
 		}
 	}
-	r.sizeFactor = 1
+	r.sizeFactor, r.punctual = 1, r.MaxWait > 0
 	held, err := rd.read(ctx, items, r)
 	if err != nil {
 		return nil, err
@@ -120,7 +120,7 @@ func (rd *Reader) readOrWait(ctx context.Context, items []readState, r ReadReque
 		}
 		// Watch even if a slow read used up the wait, or every later fetch would read again.
 		rd.watch(items)
-		if late := time.Since(deadline); late >= 0 && !loading || late >= loadOvertime && r.MaxWait > 0 {
+		if time.Until(deadline) <= 0 && (!loading || r.punctual) {
 			return nil
 		}
 		if waiter == nil {

@@ -29,6 +29,9 @@ type ReadRequest struct {
 
 	sizeFactor int  // bytes of response budget per batch byte
 	once       bool // do not wait for a slow object either
+	// punctual ends the wait for a slow object at MaxWait, because a Kafka fetch blocks its
+	// connection. Other callers may take an empty result for the end of the log.
+	punctual bool
 }
 
 // ReadResult is the result of a ReadItem.

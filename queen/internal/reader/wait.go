@@ -9,12 +9,7 @@ import (
 	"queenmq/queen/internal/model"
 )
 
-const (
-	loadPollEvery = 100 * time.Millisecond
-	// loadOvertime is how long past its MaxWait an empty long poll waits for an object. A read without
-	// MaxWait waits until the object arrives or fails, since its caller takes "empty" for the log's end.
-	loadOvertime = 2 * time.Second
-)
+const loadPollEvery = 100 * time.Millisecond
 
 // awaitLoading waits for a write, or until it is time to check a slow object again.
 func (rd *Reader) awaitLoading(ctx context.Context, w *logcache.Waiter) error {

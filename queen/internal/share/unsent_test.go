@@ -194,3 +194,21 @@ func TestAutoAckSendsMessagesThatMayBeCompleted(t *testing.T) {
 	})
 	q.Want(describe(got...), "a1")
 }
+
+func TestLeaseThatExpiredDuringItsCommitStartsAgain(t *testing.T) {
+	t.Parallel()
+	q, intercept := interceptedTopic(t)
+	var expiredAt atomic.Pointer[time.Time]
+	intercept(q.name, func() bool {
+		if expiredAt.Load() == nil && q.Count("leases") > 0 {
+			q.await("the expiry", func() bool { return !q.locked() })
+			expiredAt.Store(new(time.Now()))
+		}
+		return true
+	})
+	q.await("a delivery", func() bool {
+		got, _ := q.Pop(t.Context(), queen.PopRequest{Queue: q.name, Group: q.name, Lease: 50 * time.Millisecond})
+		return got != nil
+	})
+	q.Want(q.Count("cursors WHERE lease_until > '"+expiredAt.Load().Format(time.RFC3339Nano)+"'"), 1)
+}
