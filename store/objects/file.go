@@ -63,7 +63,7 @@ func (a *appendFile) Append(data ...[]byte) (int64, error) {
 
 // Close truncates at a block boundary, so that no acknowledged block is written again.
 func (a *appendFile) Close() error {
-	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout) //nolint:forbidigo // File.Close has no context
 	defer cancel()
 	return interruptibly(ctx, a.f.Name(), func() error {
 		return errors.Join(a.f.Truncate((a.end+blockBytes-1)/blockBytes*blockBytes), a.f.Close())

@@ -56,7 +56,7 @@ func (svc *Service) undoCall(lease uuid.UUID, keep []Popped) func(context.Contex
 func (svc *Service) confirm(ctx context.Context, lease uuid.UUID, requested time.Time, claims []store.Claim, got []Popped) ([]Popped, error) {
 	needed := func(c store.Claim) bool { return c.Uncounted || share.NeedsRenewal(requested, c.Left) }
 	if len(got) == 0 || ctx.Err() != nil || !slices.ContainsFunc(claims, needed) {
-		return got, nil
+		return got, nil //nolint:nilerr // the caller releases the lease of a canceled pop
 	}
 	var held []int64
 	err := svc.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
