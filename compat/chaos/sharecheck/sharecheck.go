@@ -42,10 +42,21 @@ func Check(deliveries []Delivery, deadLetters int) (found []string) {
 		accepted, rejected := d.Action == Accept && !d.Confirmed.IsZero(), d.Action == Reject && !d.Confirmed.IsZero()
 		report(accepted && deadLetters > 0, "accepted and dead-lettered")
 		report(rejected && deadLetters == 0, "rejected without a dead letter")
+		// A count may include unsent attempts that are taken back later. It never omits a sent one, so
+		// counts give the order of deliveries wherever they have no gap.
+		rank, repeated := 0, false
 		for k, other := range deliveries {
-			report(k > i && other.Count == d.Count, "delivery %d was granted twice", d.Count)
-			report(other.Count > d.Count && other.Received.Before(d.HeldUntil), "two live locks: deliveries %d and %d", d.Count, other.Count)
-			report((accepted || rejected) && (other.Count > d.Count || other.Requested.After(d.Confirmed)), "acquired after it was finished")
+			if other.Count <= d.Count {
+				rank++
+			}
+			repeated = repeated || k > i && other.Count == d.Count
+		}
+		report(rank > d.Count && repeated, "delivery %d was granted twice", d.Count)
+		for k, other := range deliveries {
+			later := rank == d.Count && other.Count > d.Count || other.Requested.After(d.Received) ||
+				k != i && other.Received.After(d.Received) && other.HeldUntil.After(other.Received)
+			report(later && other.Received.Before(d.HeldUntil), "two live locks: deliveries %d and %d", d.Count, other.Count)
+			report(later && (accepted || rejected), "acquired after it was finished")
 		}
 	}
 	report(deadLetters > 1, "%d dead letters", deadLetters)

@@ -25,6 +25,8 @@ func TestCheck(t *testing.T) {
 	check("", 0, confirmed(1, 0, Release), unknown(2, 10, Accept), confirmed(4, 20, Accept))
 	check("", 1, unknown(1, 0, Accept), confirmed(2, 10, Reject))
 	check("neither accepted nor dead-lettered", 0, unknown(1, 0, Abandon))
+	check("", 0, confirmed(3, 0, Release), confirmed(2, 10, Accept))
+	check("two live locks: deliveries 2 and 2", 0, confirmed(2, 0, Release), confirmed(2, 1, Accept))
 	check("2 dead letters", 2)
 	check("accepted and dead-lettered", 1, confirmed(1, 0, Accept))
 	check("rejected without a dead letter", 0, unknown(1, 0, Accept), confirmed(2, 10, Reject))
