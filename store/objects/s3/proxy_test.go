@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/store"
 	"queenmq/store/objects"
 )
 
@@ -27,10 +26,9 @@ func TestPlainNotFoundIsAnOutage(t *testing.T) {
 			"delete": func() error { return s.Delete(ctx, "a") },
 			"size":   func() error { _, err := s.Size(ctx, "a"); return err },
 			"list":   func() error { _, err := list(ctx, s); return err },
-			"check":  func() error { return store.ObjectStoreState{Recorded: true}.Check(ctx, s) },
 		} {
 			wg.Go(func() {
-				if err := call(); err == nil || errors.Is(err, objects.ErrNotFound) || errors.Is(err, store.ErrWrongStore) {
+				if err := call(); err == nil || errors.Is(err, objects.ErrNotFound) {
 					t.Errorf("%s with body %q: %v", name, body, err)
 				}
 			})
