@@ -33,8 +33,9 @@ var imports = map[string][]string{
 	"queen":           {"store", "store/objects", "dedup"},
 	"queen/parse":     {},
 	"store":           {"store/objects", "store/pgurl"},
-	"store/objects":   {},
-	"store/localpg":   {},
+	"store/objects":   {"store/fileowner"},
+	"store/fileowner": {},
+	"store/localpg":   {"store/fileowner"},
 	"store/storetest": {"store", "store/localpg"},
 	"dedup":           {},
 	"compat":          {"compat/*"}, // it reaches the broker only over the network

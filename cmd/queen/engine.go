@@ -19,6 +19,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/httpapi"
 	"queenmq/store"
+	"queenmq/store/fileowner"
 	"queenmq/store/localpg"
 )
 
@@ -92,7 +93,7 @@ func (b *broker) readCache() (dir string, bytesMax int64, err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return "", 0, fmt.Errorf("create read cache directory: %w", err)
 	}
-	return dir, bytesMax, nil
+	return dir, bytesMax, fileowner.Inherit(dir)
 }
 
 // startServers starts the Kafka and HTTP servers. At shutdown they finish in-flight requests

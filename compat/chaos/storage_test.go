@@ -86,7 +86,7 @@ func TestObjectStoreSurvivesAKillAndARestore(t *testing.T) {
 	object := wantObjects(1)[0]
 
 	backup, restored := filepath.Join(t.TempDir(), "backup"), broker.TempDataDir(t)
-	runQueen(t, 0, "does not include the records", nil, "backup", backup, "--data-dir", home)
+	runQueen(t, 0, "objects included: 1", nil, "backup", backup, "--data-dir", home)
 	must(nil, keeper.Stop(stopTimeout))
 	runQueen(t, 0, "queen storage adopt", nil, "restore", backup, "--data-dir", restored)
 	p := start(t, broker.Config{DataDir: restored, Args: args})

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"os/user"
+	"path/filepath"
 	"strconv"
 	"syscall"
 )
@@ -22,9 +23,10 @@ type account struct {
 // accountNames are tried in this order when root makes a new data directory.
 var accountNames = []string{"queen", "postgres", "_postgres", "nobody"}
 
-// chooseAccount picks the server's user: the owner of an existing cluster, else
-// the first of accountNames.
-func chooseAccount(pgDir string) (*account, error) {
+// chooseAccount picks the server's user: the owner of an existing cluster, else of the
+// nearest directory above it, else the first of accountNames.
+// Set needsName if initdb may run, which fails for a user without a name.
+func chooseAccount(pgDir string, needsName bool) (*account, error) {
 	me := os.Geteuid()
 	owner, err := ownerOf(pgDir)
 	exists := err == nil
@@ -38,12 +40,18 @@ func chooseAccount(pgDir string) (*account, error) {
 		}
 		return nil, nil
 	}
-	if exists && owner != 0 {
+	for dir := pgDir; errors.Is(err, fs.ErrNotExist) && dir != filepath.Dir(dir); {
+		dir = filepath.Dir(dir)
+		owner, err = ownerOf(dir)
+	}
+	if owner != 0 {
 		if u, err := user.LookupId(strconv.Itoa(int(owner))); err == nil {
 			return newAccount(u)
 		}
-		// A cluster from another machine or container: the number is enough.
-		return &account{name: userName(owner), uid: owner, gid: owner}, nil
+		if exists || !needsName {
+			// A cluster from another machine or container: the number is enough.
+			return &account{name: userName(owner), uid: owner, gid: owner}, nil
+		}
 	}
 	for _, name := range accountNames {
 		if u, err := user.Lookup(name); err == nil && u.Uid != "0" {
@@ -88,7 +96,7 @@ func (a *account) own(path string) error {
 	if a == nil {
 		return nil
 	}
-	return os.Chown(path, int(a.uid), int(a.gid))
+	return os.Lchown(path, int(a.uid), int(a.gid))
 }
 
 // id is the user id files of the server have.

@@ -17,7 +17,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// A backup is a zstd-compressed tar archive: the manifest, then the output of pg_basebackup.
+// A backup is a zstd-compressed tar archive: the manifest, then the output of pg_basebackup. A
+// second archive, the appendix, may follow it. Versions that do not know the appendix skip it.
 const (
 	manifestName = "queen-backup.json"
 	backupFormat = 1
@@ -54,6 +55,12 @@ const prepareBackupSQL = `SELECT (SELECT sum(pg_database_size(oid))::bigint FROM
 // everything committed before the call. It is a physical backup, because the snapshot of a
 // dump would delay vacuum and slow the broker down.
 func Backup(ctx context.Context, cfg Config, w io.Writer, progress Progress) error {
+	return BackupWith(ctx, cfg, w, progress, func(*tar.Writer) error { return nil })
+}
+
+// BackupWith is Backup with further files, which appendix writes after the database is copied.
+// A physical replication slot exists from before the copy until appendix returns.
+func BackupWith(ctx context.Context, cfg Config, w io.Writer, progress Progress, appendix func(*tar.Writer) error) error {
 	url, err := URLOf(cfg.DataDir)
 	if err != nil {
 		return err
@@ -83,7 +90,15 @@ func Backup(ctx context.Context, cfg Config, w io.Writer, progress Progress) err
 	if err := m.write(out); err != nil {
 		return err
 	}
-	if err := baseBackup(ctx, bin, conn.Config(), io.MultiWriter(out, &progressWriter{total: m.Bytes, report: progress})); err != nil {
+	counted := io.MultiWriter(out, &progressWriter{total: m.Bytes, report: progress})
+	if err := baseBackup(ctx, bin, conn.Config(), counted); err != nil {
+		return err
+	}
+	archive := tar.NewWriter(counted)
+	if err := appendix(archive); err != nil {
+		return err
+	}
+	if err := archive.Close(); err != nil {
 		return err
 	}
 	return out.Close()

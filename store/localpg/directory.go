@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+
+	"queenmq/store/fileowner"
 )
 
 // socketPathMax is what fits into sockaddr_un on every system we know (Linux
@@ -48,7 +50,7 @@ func makeDataDir(dir string, as *account) (string, error) {
 		if err := os.Mkdir(missing[i], mode); err != nil && !errors.Is(err, fs.ErrExist) {
 			return "", fmt.Errorf("create data directory: %w", err)
 		}
-		if err := os.Chmod(missing[i], mode); err != nil {
+		if err := errors.Join(os.Chmod(missing[i], mode), fileowner.Inherit(missing[i])); err != nil {
 			return "", fmt.Errorf("create data directory: %w", err)
 		}
 		if leaf {

@@ -26,7 +26,7 @@ func fakeInstall(t *testing.T, version string) (dir string) {
 
 func TestLocateRefusesOldVersions(t *testing.T) {
 	t.Parallel()
-	as, err := chooseAccount("")
+	as, err := chooseAccount("", true)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +57,7 @@ func TestLocateFollowsLinksInPATHAndPrefersTheNewest(t *testing.T) {
 	if dirs := candidateDirs(t.Context()); !slices.Contains(dirs, newest) || slices.Contains(dirs, links) {
 		t.Errorf("directories %v, want %s behind the links in %s", dirs, newest, links)
 	}
-	as, err := chooseAccount("")
+	as, err := chooseAccount("", true)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +76,7 @@ func TestLocateFollowsLinksInPATHAndPrefersTheNewest(t *testing.T) {
 // depends on which is newer and on who chose it.
 func TestClusterOfAnotherVersionNamesTheWaysOut(t *testing.T) {
 	t.Parallel()
-	as, err := chooseAccount("")
+	as, err := chooseAccount("", true)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+
+	"queenmq/store/fileowner"
 )
 
 // ErrInUse says that another live broker holds the data directory.
@@ -28,7 +30,7 @@ func Lock(dataDir string) (release func() error, err error) {
 }
 
 func lockFolder(dataDir string) (*directoryLock, error) {
-	f, err := os.OpenFile(filepath.Join(dataDir, "lock"), os.O_RDWR|os.O_CREATE, 0o600)
+	f, err := os.OpenFile(filepath.Join(dataDir, "lock"), os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("lock data directory: %w", err)
 	}
@@ -43,7 +45,7 @@ func lockFolder(dataDir string) (*directoryLock, error) {
 			ErrInUse, dataDir, strings.TrimSpace(string(by[:n])))
 	}
 	l := &directoryLock{f}
-	if err := errors.Join(f.Truncate(0), l.writePID()); err != nil {
+	if err := errors.Join(fileowner.Inherit(f.Name()), f.Truncate(0), l.writePID()); err != nil {
 		return nil, errors.Join(fmt.Errorf("lock data directory: %w", err), l.release())
 	}
 	return l, nil

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"queenmq/store/fileowner"
 	"queenmq/store/localpg/internal/diskguard"
 )
 
@@ -141,6 +142,9 @@ func (s *Server) launch(ctx context.Context) (*process, error) {
 		return nil, fmt.Errorf("start log: %w", err)
 	}
 	defer out.Close()
+	if err := fileowner.Inherit(out.Name()); err != nil {
+		return nil, err
+	}
 	// Only Stop ends the server, so its context must not.
 	cmd := s.bin.command(context.WithoutCancel(ctx), s.as, s.pgDir, "postgres", args...)
 	cmd.Stdout, cmd.Stderr = out, out

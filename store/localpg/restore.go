@@ -2,6 +2,7 @@ package localpg
 
 import (
 	"archive/tar"
+	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
@@ -25,7 +26,13 @@ const (
 // Restore creates the cluster of cfg.DataDir from a backup. It never replaces a cluster.
 // The copy is extracted and recovered in a staging directory, where finish is called with
 // its URL, and moves into place only if all of that succeeds.
-func Restore(ctx context.Context, cfg Config, backup io.Reader, progress Progress, finish func(url string) error) (err error) {
+func Restore(ctx context.Context, cfg Config, backup io.Reader, progress Progress, finish func(url string) error) error {
+	return RestoreWith(ctx, cfg, backup, progress, func(*tar.Reader) error { return nil }, finish)
+}
+
+// RestoreWith is Restore, and passes the files that BackupWith added to appendix. The backup's
+// checksum is verified after appendix and before finish.
+func RestoreWith(ctx context.Context, cfg Config, backup io.Reader, progress Progress, appendix func(*tar.Reader) error, finish func(url string) error) (err error) {
 	in, err := zstd.NewReader(backup, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(zstdWindowMax))
 	if err != nil {
 		return err
@@ -52,11 +59,12 @@ func Restore(ctx context.Context, cfg Config, backup io.Reader, progress Progres
 		return err
 	}
 	staged := filepath.Join(cfg.DataDir, "pg")
-	if err = extract(ctx, archive, staged, &progressWriter{total: m.Bytes, report: progress}); err == nil {
-		_, err = io.Copy(io.Discard, in) // the checksum is at the end
-	}
-	if err != nil {
+	counted := &progressWriter{total: m.Bytes, report: progress}
+	if err := extract(ctx, archive, staged, counted); err != nil {
 		return readError(ctx, err)
+	}
+	if err := readAppendix(ctx, io.TeeReader(in, counted), appendix); err != nil {
+		return err
 	}
 	if err := ownTree(cfg.DataDir, as); err != nil {
 		return err
@@ -68,6 +76,25 @@ func Restore(ctx context.Context, cfg Config, backup io.Reader, progress Progres
 		return err
 	}
 	return syncDir(dataDir)
+}
+
+// readAppendix reads the rest of a backup after the first archive.
+func readAppendix(ctx context.Context, r io.Reader, appendix func(*tar.Reader) error) error {
+	rest := bufio.NewReader(r)
+	next, err := rest.ReadByte()
+	for err == nil && next == 0 { // the first archive may be padded
+		next, err = rest.ReadByte()
+	}
+	if err == nil {
+		if err := errors.Join(rest.UnreadByte(), appendix(tar.NewReader(rest))); err != nil {
+			return err
+		}
+		_, err = io.Copy(io.Discard, rest) // the checksum is at the end
+	}
+	if err != nil && !errors.Is(err, io.EOF) {
+		return readError(ctx, err)
+	}
+	return nil
 }
 
 func readManifest(archive *tar.Reader) (m manifest, err error) {
@@ -107,7 +134,7 @@ func restoreTarget(ctx context.Context, cfg Config, m manifest) (as *account, da
 	if _, err := os.Lstat(pgDir); err == nil {
 		return nil, "", fmt.Errorf("%s already exists: choose another --data-dir, or stop the broker and move that directory away", pgDir)
 	}
-	if as, err = chooseAccount(pgDir); err != nil {
+	if as, err = chooseAccount(pgDir, false); err != nil {
 		return nil, "", err
 	}
 	bin, err := locate(ctx, cfg.BinDir, as, m.Postgres)

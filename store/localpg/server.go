@@ -77,7 +77,7 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 // prepare does everything up to the first launch and holds the directory's lock
 // when it succeeds.
 func prepare(ctx context.Context, cfg Config) (_ *Server, err error) {
-	as, err := chooseAccount(filepath.Join(cfg.DataDir, "pg"))
+	as, err := chooseAccount(filepath.Join(cfg.DataDir, "pg"), true)
 	if err != nil {
 		return nil, err
 	}

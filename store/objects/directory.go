@@ -11,6 +11,8 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+
+	"queenmq/store/fileowner"
 )
 
 // Directory is an [Appender] that keeps each object in a file of this directory. Only Put
@@ -43,7 +45,7 @@ func (d Directory) put(ctx context.Context, path string, data []byte) error {
 		return err
 	}
 	_, err = (&appendFile{f: f}).Append(data)
-	if err = errors.Join(err, f.Close(), ctx.Err()); err == nil {
+	if err = errors.Join(err, fileowner.Inherit(f.Name()), f.Close(), ctx.Err()); err == nil {
 		err = os.Rename(f.Name(), path)
 	}
 	if err != nil {
@@ -66,7 +68,7 @@ func (d Directory) create(path string, reserve int64) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err = preallocate(f, reserve); err == nil {
+	if err = errors.Join(fileowner.Inherit(path), preallocate(f, reserve)); err == nil {
 		err = syncDirectory(string(d))
 	}
 	if err != nil {
@@ -182,7 +184,7 @@ func makeDirectory(path string) error {
 	if err := os.Mkdir(path, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return syncDirectory(filepath.Dir(path))
+	return errors.Join(fileowner.Inherit(path), syncDirectory(filepath.Dir(path)))
 }
 
 func syncDirectory(path string) error {

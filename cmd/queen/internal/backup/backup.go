@@ -3,17 +3,20 @@
 package backup
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/cmd/queen/internal/database"
 	"queenmq/cmd/queen/internal/terminal"
 	"queenmq/store"
+	"queenmq/store/fileowner"
 	"queenmq/store/localpg"
 )
 
@@ -34,8 +37,8 @@ func (f *embeddedFlags) Validate() error {
 }
 
 // eachInstallation calls use for every schema in which Queen is installed.
-func (f *embeddedFlags) eachInstallation(env *command.Env, cfg store.Config, use func(store.Config) error) error {
-	schemas, err := store.Installations(env.Ctx, cfg)
+func (f *embeddedFlags) eachInstallation(ctx context.Context, cfg store.Config, use func(store.Config) error) error {
+	schemas, err := store.Installations(ctx, cfg)
 	if err != nil {
 		return err
 	}
@@ -53,6 +56,9 @@ func (f *embeddedFlags) eachInstallation(env *command.Env, cfg store.Config, use
 // Command is queen backup.
 type Command struct {
 	embeddedFlags
+	ObjectStore database.Location `env:"QUEEN_OBJECT_STORE" name:"object-store" placeholder:"URL" help:"The broker's object store. Needed to copy a bucket, or a directory that has moved (default: the directory that the database records)."`
+	Objects     string            `env:"QUEEN_OBJECTS" default:"auto" enum:"auto,all,none" help:"Objects to include: ${enum}. auto includes a file store, and all also a bucket."`
+
 	File string `arg:"" help:"File to create, such as queen.tar.zst, or - for standard output."`
 }
 
@@ -62,31 +68,41 @@ func (c *Command) Run(env *command.Env) error {
 	if err != nil {
 		return err
 	}
+	objects := &objectBackup{env: env}
 	write := func(w io.Writer) error {
 		return database.Attach(env.Ctx, database.Flags{DataDir: c.DataDir, PostgresBin: c.PostgresBin}, env.Version, env.Log, func(cfg store.Config) error {
-			if err := c.eachInstallation(env, cfg, func(cfg store.Config) error {
-				noteObjectStore(env, cfg, "copy them once it is complete, within --object-delete-delay")
-				return nil
-			}); err != nil {
+			if err := objects.prepare(c, cfg); err != nil {
 				return err
 			}
 			p := newProgress(env.Stderr, "backing up")
 			defer p.clear()
-			return localpg.Backup(env.Ctx, localpg.Config{DataDir: dir, BinDir: string(c.PostgresBin)}, w, p.update)
+			return localpg.BackupWith(env.Ctx, localpg.Config{DataDir: dir, BinDir: string(c.PostgresBin)}, w, p.update, objects.write)
 		})
 	}
 	if c.File == "-" {
 		if env.Terminal {
 			return command.Exit(command.ExitUsage, errors.New("a backup is binary: name a file, or redirect standard output"))
 		}
-		return write(env.Stdout)
+		return errors.Join(write(env.Stdout), objects.incomplete())
 	}
 	size, err := createFile(c.File, write)
 	if err != nil {
 		return err
 	}
+	if len(objects.sources) > 0 {
+		fmt.Fprintf(env.Stderr, "note: objects included: %d\n", objects.copied)
+	}
 	_, err = fmt.Fprintf(env.Stdout, "backed up %s to %s (%s)\n", terminal.Escape(dir), terminal.Escape(c.File), terminal.ByteSize(size))
-	return err
+	return errors.Join(err, handOver(c.File, dir), objects.incomplete())
+}
+
+// handOver gives a backup to the owner of its directory, if that user owns the database too.
+func handOver(file, dataDir string) error {
+	var dir, pg syscall.Stat_t
+	if syscall.Stat(filepath.Dir(file), &dir) == nil && syscall.Stat(filepath.Join(dataDir, "pg"), &pg) == nil && dir.Uid == pg.Uid {
+		return fileowner.Inherit(file)
+	}
+	return nil
 }
 
 // createFile creates a private file that appears only once it is complete and durable.

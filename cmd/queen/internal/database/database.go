@@ -16,6 +16,7 @@ import (
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/store"
+	"queenmq/store/fileowner"
 	"queenmq/store/localpg"
 )
 
@@ -97,7 +98,12 @@ func (db *Server) lockDataDir(configured Location) (err error) {
 	if dir == "" {
 		return nil
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if _, err = os.Stat(dir); err != nil {
+		if err = os.MkdirAll(dir, 0o700); err == nil {
+			err = fileowner.Inherit(dir)
+		}
+	}
+	if err != nil {
 		return dataDirError(dir, fmt.Errorf("create data directory: %w", err))
 	}
 	db.Dir = dir

@@ -1,0 +1,83 @@
+package main
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// memoryTempDir prefers a directory in memory, because each restore syncs a thousand files.
+func memoryTempDir(t *testing.T) string {
+	t.Helper()
+	var shm syscall.Statfs_t
+	if syscall.Statfs("/dev/shm", &shm) == nil && shm.Bavail*uint64(shm.Bsize) > 4<<30 {
+		if dir, err := os.MkdirTemp("/dev/shm", "queen-test-"); err == nil {
+			t.Cleanup(func() { _ = os.RemoveAll(dir) })
+			return dir
+		}
+	}
+	return openTempDir(t)
+}
+
+func TestBackupIncludesAFileStore(t *testing.T) {
+	t.Parallel()
+	root := memoryTempDir(t)
+	must := func(errs ...error) {
+		t.Helper()
+		if err := errors.Join(errs...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	owner := os.Geteuid()
+	if owner == 0 {
+		owner = 1 // daemon, which Queen never chooses by name
+		must(os.Chown(root, owner, owner))
+	}
+	// In a command line, @ stands for the test's directory.
+	f := func(wantCode int, want, line string) {
+		t.Helper()
+		if code, out, log := runQueen(strings.Fields(strings.ReplaceAll(line, "@", root+"/"))...); code != wantCode || !strings.Contains(out+log, want) {
+			t.Fatalf("queen %s: code %d, stdout %q, stderr %s; want code %d and %q", line, code, out, log, wantCode, want)
+		}
+	}
+	b := serve(t, root+"/source", "--object-store=file://"+root+"/objects", "--direct-min-bytes=1")
+	var objects []string
+	for i := 0; len(objects) == 0 && i < 1000; i++ { // the store may not be writable at once
+		f(0, "queued", "push orders 1 --url=http://"+readyPattern.FindStringSubmatch(b.ready)[2])
+		objects, _ = filepath.Glob(root + "/objects/0*")
+	}
+	f(0, "objects included: 1", "backup @whole --data-dir @source")
+	f(0, "does not include the records", "backup @bare --data-dir @source --objects=none")
+	marker, err := os.ReadFile(root + "/objects/queen-store")
+	must(err, os.Remove(objects[0])) // as garbage collection would, some time after the backup
+	f(1, "missing: object "+filepath.Base(objects[0]), "backup @partial --data-dir @source")
+
+	f(0, `with records of the topics ["orders"]`, "restore @bare --data-dir @a")
+	f(1, "another cluster may be using", "restore @whole --data-dir @b")
+	f(1, "neither empty nor", "restore @whole --data-dir @b --object-store file://@source")
+	whole, err := os.ReadFile(root + "/whole")
+	must(err, os.WriteFile(root+"/damaged", append(whole[:len(whole)-4], "oops"...), 0o600))
+	f(1, "damaged or incomplete", "restore @damaged --data-dir @b --object-store file://@new/objects")
+	must(os.Remove(root + "/damaged"))
+	f(0, "start the broker with this --object-store", "restore @whole --data-dir @b --object-store file://@new/objects")
+	f(0, "intact objects: 1", "storage verify --data-dir @b --object-store file://@new/objects")
+	f(0, "owner: this database", "storage status --data-dir @b --object-store file://@new/objects")
+
+	f(0, "objects: 1; the store is read-only", "restore @whole --data-dir @c --object-store file://@objects")
+	if now, err := os.ReadFile(root + "/objects/queen-store"); err != nil || string(now) != string(marker) {
+		t.Errorf("the source's marker became %q: %v", now, err)
+	}
+	b.end(t, syscall.SIGTERM)
+	f(0, "adopted", "storage adopt --yes --data-dir @c --object-store file://@objects")
+
+	must(filepath.Walk(root, func(path string, info fs.FileInfo, err error) error {
+		if err == nil && int(info.Sys().(*syscall.Stat_t).Uid) != owner {
+			t.Fatalf("%s does not belong to the owner of its directory", path)
+		}
+		return err
+	}))
+}
