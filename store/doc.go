@@ -156,7 +156,8 @@
 //	lag.go                     consumer lag and queue depth
 //	usage.go                   queue sizes and totals for metrics
 //	share.go share_groups.go   record locks, and Kafka share groups
-//	unordered.go, unsent.go               leases of unordered groups
+//	unordered.go               leases of unordered groups
+//	unsent.go                  confirming and undoing deliveries
 //	deadletters.go             dead letters
 //	kv.go                      the key-value store
 //	timers.go                  scheduled messages
