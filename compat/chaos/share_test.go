@@ -119,7 +119,7 @@ func (q *workQueue) check(ctx context.Context) (summary string, _ error) {
 		for offset := range ends[q.topic][p].Offset {
 			for _, j := range []job{{kafkaGroup, p, offset}, {httpGroup, p, offset}} {
 				for _, violation := range sharecheck.Check(q.history[j], dead[j]) {
-					found = append(found, fmt.Sprintf("%+v: %s: %+v", j, violation, q.history[j]))
+					found = append(found, fmt.Sprintf("%+v: %s: %v", j, violation, q.history[j]))
 				}
 			}
 		}

@@ -60,7 +60,7 @@ func TestObjectStoreSurvivesAKillAndARestore(t *testing.T) {
 	}
 	wantObjects := func(n int) []string {
 		t.Helper()
-		files, err := filepath.Glob(filepath.Join(dir, "*-*-*"))
+		files, err := filepath.Glob(filepath.Join(dir, "*-*-*-*-*"))
 		if err != nil || len(files) != n {
 			t.Fatalf("objects %q, want %d: %v", files, n, err)
 		}

@@ -29,6 +29,13 @@ type Delivery struct {
 	Confirmed time.Time // when the acknowledgement succeeded; zero if it failed or its result is unknown
 }
 
+// String returns the delivery on one short line.
+func (d Delivery) String() string {
+	const clock = "15:04:05.000"
+	return fmt.Sprintf("{count %d, requested %s, received %s, held until %s, action %d, confirmed %s}",
+		d.Count, d.Requested.Format(clock), d.Received.Format(clock), d.HeldUntil.Format(clock), d.Action, d.Confirmed.Format(clock))
+}
+
 // Check returns the violations for a record with these deliveries and this number of dead letters.
 func Check(deliveries []Delivery, deadLetters int) (found []string) {
 	report := func(violated bool, format string, args ...any) {

@@ -20,9 +20,8 @@ func mostlyDead(o store.ObjectRow) bool {
 }
 
 // rewrite copies an object's live segments to other objects. A later round closes the object.
+// It has no deadline, because each read and write fails when it stops making progress.
 func (s *Service) rewrite(ctx context.Context, id uuid.UUID) error {
-	ctx, cancel := context.WithTimeout(ctx, backgroundTimeout)
-	defer cancel()
 	for after := (store.ObjectSegment{}); ; {
 		rows, err := s.db.ObjectSegments(ctx, id, after, rewriteRowsMax)
 		if err != nil || len(rows) == 0 {

@@ -84,9 +84,11 @@ func (ts *targets) drop(match func(*target) bool) {
 		return true
 	})
 	ts.mu.Unlock()
+	var wg sync.WaitGroup // on a hung mount, each file waits for a timeout
 	for _, t := range dropped {
-		ts.close(t)
+		wg.Go(func() { ts.close(t) })
 	}
+	wg.Wait()
 }
 
 // Retire makes later writes use new objects. Call it when PostgreSQL refuses a reference.
