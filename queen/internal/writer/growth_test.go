@@ -9,6 +9,8 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/internal/writer"
+	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
@@ -109,8 +111,14 @@ func TestRetriesAreDuplicatesAfterATopicGrows(t *testing.T) {
 		first[i].Status = queen.Duplicate
 		a.Want(again, first[i])
 	}
-	// The ids leave the window, which is then raised.
+	// The ids leave the window between the lookup and the append. Later the window is raised.
+	moved := &a.Writer.Route(t.Context(), numbered("results", 2), writer.RouteCreate)[1]
 	a.Exec(`UPDATE log_txns SET created_at = created_at - interval '2 hours'`)
+	staged := a.Writer.Stage(moved.Partition)
+	staged.Add(moved, &queen.Pushed{})
+	seg, err := staged.Encode(t.Context())
+	a.Must(err, enginetest.ErrorOf(a.DB.Append(t.Context(), []store.Segment{seg}, true)))
+	a.wantStored("results", 30)
 	a.Exec(`UPDATE queues SET grown_at = grown_at - interval '2 hours'`)
 	writePaths["push"](b, numbered("results", 10))
 	a.wantStored("results", 40)
