@@ -82,6 +82,8 @@ func (s cliSession) topics() {
 	s.expect("topic purge a.b --yes", "", 1, "compacted")
 	s.ok("push a.b 1 --key k --id 1", "deduplication is off")
 	s.ok("topic set a.b dedupWindowSeconds=7d deadLetterQueue=False", `"dedupWindowSeconds":604800.*"deadLetterQueue":false`)
+	s.ok("topic set a.b --replace retentionSeconds=1d", `"retentionSeconds":86400`)
+	s.ok("topic describe a.b -o table", `policy +topic +compact\n`)
 	s.ok("topic delete a.b --yes", `"deleted":true`)
 	s.expect("pop a.b", "", 3, "does not exist")
 }

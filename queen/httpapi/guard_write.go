@@ -22,6 +22,10 @@ func (g guard) Configure(ctx context.Context, queue string, patch queen.OptionsP
 	if err := g.requireOrCreate(ctx, access.AlterConfigs, queue); err != nil {
 		return queen.Configured{}, err
 	}
+	patch, err := g.s.keepCleanupPolicy(ctx, queue, patch)
+	if err != nil {
+		return queen.Configured{}, err
+	}
 	return g.s.engine.Configure(ctx, queue, patch)
 }
 
