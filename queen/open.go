@@ -170,7 +170,7 @@ func (e *Engine) buildMaintenance(cfg Config) {
 		After: cfg.MergeAfter, LocalRetention: cfg.LocalRetention, Every: cfg.StorageEvery,
 	})
 	e.compactor = maintenance.NewCompactor(maintenance.CompactorConfig{
-		DB: cfg.DB, Log: cfg.Log, Brokers: e.brokers, LogCache: e.logCache,
+		DB: cfg.DB, Log: cfg.Log, Brokers: e.brokers, LogCache: e.logCache, Objects: e.objects,
 		CompactEvery: cfg.CompactEvery, CompactKeysMax: cfg.CompactKeysMax, Registry: cfg.Registry,
 	})
 }

@@ -122,6 +122,9 @@ func (db *DB) CompactSegments(ctx context.Context, partition int64, segs []Compa
 	case n == nil:
 		return 0, ErrNotCompacted
 	}
+	for _, s := range segs[:*n] {
+		db.vacuumAfterRewrite(ctx, int64(len(s.Data)))
+	}
 	return *n, nil
 }
 

@@ -140,6 +140,7 @@ type DB struct {
 	appends            *connpool.Lane // part of write, so that claims and acks do not queue behind flushes
 	bulkRead           *connpool.Lane // part of read, which leaves a connection for lookups
 	longAdmin          *connpool.Lane // part of admin; see long
+	rewrites           rewrites
 	heartbeat          *connpool.Lane // only for the calls that keep this broker in the cluster
 
 	headroomDenied atomic.Bool // the role may not count the server's connections

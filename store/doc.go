@@ -95,6 +95,7 @@
 //	call.go long.go     running a statement with the normal or a longer timeout
 //	calls.go            call IDs, which make retries idempotent
 //	standby.go          waiting for the synchronous standby
+//	vacuum.go           vacuuming the log during merging and compaction
 //	disk_reserve.go     writes that embedded PostgreSQL refuses for lack of space
 //	errors.go           error classification
 //	outage.go           rate-limited logging of failed calls

@@ -77,6 +77,10 @@ type MergedSegment struct {
 // MergeSegments stores m. It returns false if the segments have changed or may not be
 // merged. A call with an unknown outcome may be repeated or abandoned.
 func (db *DB) MergeSegments(ctx context.Context, m *MergedSegment) (bool, error) {
-	return only(pollRows(ctx, db, db.admin, "merge segments", pgx.RowTo[bool], segmentsMergeSQL,
+	done, err := only(pollRows(ctx, db, db.admin, "merge segments", pgx.RowTo[bool], segmentsMergeSQL,
 		m.Partition, m.FirstEnd, m.LastEnd, m.Was, m.Offsets, m.Times, m.Header, m.Data))
+	if done {
+		db.vacuumAfterRewrite(ctx, int64(len(m.Data)))
+	}
+	return done, err
 }

@@ -14,6 +14,7 @@ import (
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/logcache"
+	"queenmq/queen/internal/objectstore"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
 	"queenmq/store"
@@ -21,10 +22,11 @@ import (
 
 // CompactorConfig configures a Compactor.
 type CompactorConfig struct {
-	DB       *store.DB         // runs the SQL calls
-	Log      *slog.Logger      // receives background errors
-	Brokers  *cluster.Registry // tracks the live brokers
-	LogCache *logcache.Cache   // is invalidated when records are removed
+	DB       *store.DB            // runs the SQL calls
+	Log      *slog.Logger         // receives background errors
+	Brokers  *cluster.Registry    // tracks the live brokers
+	LogCache *logcache.Cache      // is invalidated when records are removed
+	Objects  *objectstore.Service // nil without an object store
 
 	CompactEvery   time.Duration         // is the pause between rounds
 	CompactKeysMax int                   // is a soft limit on the keys tracked in one pass
@@ -211,7 +213,13 @@ func (svc *Compactor) rewrite(ctx context.Context, r *store.CompactionRow, c *co
 		if len(edits) == 0 {
 			return nil
 		}
+		if err := svc.keepInObjects(ctx, edits); err != nil {
+			return err
+		}
 		done, err := svc.db.CompactSegments(ctx, r.Partition, edits)
+		if store.IsObjectClosed(err) {
+			svc.cfg.Objects.Retire()
+		}
 		if err != nil {
 			return err
 		}

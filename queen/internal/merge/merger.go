@@ -85,11 +85,15 @@ func (m *Merger) runRound(ctx context.Context, mine func(int64) bool) (more bool
 		return false, err
 	}
 	r := round{Merger: m, conflicts: map[int64]bool{}}
+	full := false // the disk is full, so only offloading can proceed
 	for i := range states {
 		s := &states[i]
 		m.after = s.Partition
-		if p, due := m.planFor(s); due && mine(s.Partition) {
-			if err := r.runPass(ctx, s, p); err != nil {
+		if p, due := m.planFor(s); due && mine(s.Partition) && (p.offload || !full) {
+			if err := r.runPass(ctx, s, p); store.IsDiskReserve(err) {
+				full = true
+				delete(r.conflicts, s.Partition)
+			} else if err != nil {
 				failed, r.conflicts[s.Partition] = cmp.Or(failed, err), true
 			}
 		}

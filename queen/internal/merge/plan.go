@@ -25,6 +25,20 @@ const (
 	offsetsMax     = 16 << 10 // limits the gaps left by compaction, which a pop completes offset by offset
 )
 
+// rowOverheadBytes is the size of a row and its index entry, without header and data.
+const rowOverheadBytes = 120
+
+// savesSpace reports whether the merged data is at most half the size of the rows it replaces. A
+// merged row moves to TOAST, which cannot use the space that small rows leave. So until new writes
+// reuse that space, the table grows by the size of the merged data.
+func savesSpace(merged *store.MergedSegment, rows []store.SegmentRow) bool {
+	freed := 0
+	for _, row := range rows[:len(merged.Was)] {
+		freed += rowOverheadBytes + len(row.Header) + len(row.Data)
+	}
+	return 2*len(merged.Data) <= freed
+}
+
 // plan holds the rules of one pass over one partition.
 type plan struct {
 	offload bool

@@ -79,7 +79,7 @@ func (r *round) rewrite(ctx context.Context, partition int64, group []store.Merg
 		if r.pendingBytes >= objectBytesMax || len(r.pending) >= objectRowsMax {
 			err = r.offload(ctx)
 		}
-	} else if len(merged.Was) > 1 {
+	} else if len(merged.Was) > 1 && savesSpace(merged, rows) {
 		_, err = r.replace(ctx, merged)
 	}
 	return len(merged.Was), err

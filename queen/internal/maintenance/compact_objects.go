@@ -1,0 +1,37 @@
+package maintenance
+
+import (
+	"context"
+
+	"queenmq/queen/internal/segment"
+	"queenmq/store"
+)
+
+// keepInObjects writes the edits of segments that were in objects to a new object, and makes them
+// refer to it. Otherwise one pass could bring a whole partition back into PostgreSQL. While the
+// store cannot be written, the pass fails and is repeated later.
+func (svc *Compactor) keepInObjects(ctx context.Context, edits []store.CompactedSegment) error {
+	var moved []*store.CompactedSegment
+	var pieces [][]byte
+	for i := range edits {
+		if was := (store.SegmentRow{Header: edits[i].Was}); was.InObject() && edits[i].Records > 0 {
+			moved, pieces = append(moved, &edits[i]), append(pieces, edits[i].Data)
+		}
+	}
+	if len(moved) == 0 || svc.cfg.Objects == nil {
+		return nil
+	}
+	refs, err := svc.cfg.Objects.Write(ctx, pieces)
+	if err != nil {
+		return err
+	}
+	for i, edit := range moved {
+		h, err := segment.DecodeHeader(edit.Header)
+		if err != nil {
+			return err
+		}
+		h.InObject = true
+		edit.Header, edit.Data = h.AppendTo(nil), refs[i].AppendTo(nil)
+	}
+	return nil
+}

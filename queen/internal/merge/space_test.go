@@ -1,0 +1,52 @@
+package merge_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/internal/logtest"
+	"queenmq/store/objects"
+)
+
+func TestRowsThatDoNotShrinkAreNotMerged(t *testing.T) {
+	t.Parallel()
+	l, random := open(t, 0), rand.New(rand.NewPCG(1, 2))
+	for range 20 {
+		pushed := l.Push(t.Context(), []queen.Message{{Queue: "random", Value: logtest.RandomBytes(random, 1000)}, {Queue: "zeros", Value: make([]byte, 1000)}})
+		l.Must(pushed[0].Err, pushed[1].Err)
+	}
+	l.Age()
+	l.Merge()
+	l.Want(l.Count("log_segments"), 20+1)
+}
+
+// appendMostlyLive writes segments of which compaction removes only one small record.
+func appendMostlyLive(l enginetest.StoredLog, segments int, value []byte) {
+	enginetest.CompactedTopic(l.T, l.Broker, "q")
+	for i := range segments {
+		enginetest.AppendPairs(l.T, l.Broker, "q", enginetest.KeyValue("hot", "v"), enginetest.KeyValue(fmt.Sprint(i), string(value)))
+	}
+}
+
+func TestCompactionVacuumsAsItGoes(t *testing.T) {
+	t.Parallel()
+	l := open(t, 0)
+	appendMostlyLive(l, 24, logtest.RandomBytes(rand.New(rand.NewPCG(1, 2)), 900_000))
+	enginetest.CompactNow(t, l.Broker)
+	// Other tests' snapshots can keep the dead rows, so the size proves nothing here. Only a
+	// vacuum records the pages of a TOAST table.
+	l.Want(l.Count(`pg_class WHERE relpages > 0 AND oid = (SELECT reltoastrelid FROM pg_class WHERE oid = 'log_segments'::regclass)`), 1)
+}
+
+func TestCompactionLeavesRecordsInObjects(t *testing.T) {
+	t.Parallel()
+	l := open(t, 0, func(c *queen.Config) { c.ObjectStore, c.DirectBytesMin = objects.Directory(t.TempDir()), 1 })
+	appendMostlyLive(l, 4, make([]byte, 3000))
+	before := enginetest.Contents(t, l.Broker, "q")
+	enginetest.CompactNow(t, l.Broker)
+	l.Want(l.Rows(), "1* 3* 5* 7*")
+	l.Want(enginetest.Contents(t, l.Broker, "q"), append(before[1:2], before[3:]...))
+}
