@@ -18,7 +18,7 @@ import (
 // is retried until its outcome is known. Each cursor succeeds or fails independently.
 func (svc *Service) Ack(ctx context.Context, acks []Ack) []Acked {
 	out := make([]Acked, len(acks))
-	cursors := svc.ResolveAcks(ctx, acks, out)
+	cursors := svc.resolveAcks(ctx, acks, out, true)
 	svc.confirmUnresolvable(ctx, out)
 	for len(cursors) > 0 {
 		cursors = svc.applyAcks(ctx, cursors, out)

@@ -9,8 +9,9 @@ import (
 // compacted away before this broker read the batch.
 //
 // The id index usually outlives a message. If it does not, nothing tells the trimmed messages
-// apart and none can be delivered again, so each unknown id stands for one of them.
-func (svc *Service) resolveRemoved(ctx context.Context, k ackKey, batch *leasedBatch, ids [][]byte, offsets []int64, missing []int) error {
+// apart and none can be delivered again, so with substitute each unknown id stands for one of them.
+// A transaction must not substitute: a repeated ack would commit its pushes a second time.
+func (svc *Service) resolveRemoved(ctx context.Context, k ackKey, batch *leasedBatch, ids [][]byte, offsets []int64, missing []int, substitute bool) error {
 	ranges, err := svc.db.LeasedRanges(ctx, k.group, k.partition, k.lease)
 	removed := batch.absent(ranges)
 	if len(removed) == 0 {
@@ -18,6 +19,12 @@ func (svc *Service) resolveRemoved(ctx context.Context, k ackKey, batch *leasedB
 	}
 	if err := svc.lookUpIDs(ctx, k.partition, removed[0], ids, offsets, missing); err != nil {
 		return err
+	}
+	// An id below the lease's remaining offsets is a repeated ack, not an unknown id.
+	if unknown := slices.DeleteFunc(slices.Clone(missing), func(n int) bool { return offsets[n] != unknownID }); len(unknown) > 0 {
+		if err := svc.lookUpIDs(ctx, k.partition, 0, ids, offsets, unknown); err != nil {
+			return err
+		}
 	}
 	marks, err := svc.db.Marks(ctx, []int64{k.partition})
 	if err != nil {
@@ -28,7 +35,7 @@ func (svc *Service) resolveRemoved(ctx context.Context, k ackKey, batch *leasedB
 		if _, found := slices.BinarySearch(removed, offsets[n]); found {
 			continue
 		}
-		if offsets[n] == unknownID && len(trimmed) > 0 {
+		if substitute && offsets[n] == unknownID && len(trimmed) > 0 {
 			offsets[n], trimmed = trimmed[0], trimmed[1:]
 		} else {
 			offsets[n] = unknownID

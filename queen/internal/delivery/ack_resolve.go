@@ -41,6 +41,11 @@ type CursorAcks struct {
 // ResolveAcks validates acks, resolves their offsets and groups them by cursor. It writes
 // the errors of rejected acks to out.
 func (svc *Service) ResolveAcks(ctx context.Context, acks []Ack, out []Acked) []CursorAcks {
+	return svc.resolveAcks(ctx, acks, out, false)
+}
+
+// resolveAcks implements ResolveAcks. See resolveRemoved for substitute.
+func (svc *Service) resolveAcks(ctx context.Context, acks []Ack, out []Acked, substitute bool) []CursorAcks {
 	byKey := map[ackKey][]int{}
 	var order []ackKey
 	for i, a := range acks {
@@ -61,7 +66,7 @@ func (svc *Service) ResolveAcks(ctx context.Context, acks []Ack, out []Acked) []
 	var cursors []CursorAcks
 	for _, k := range order {
 		index := byKey[k]
-		offsets, copies, err := svc.resolve(ctx, k, acks, index)
+		offsets, copies, err := svc.resolve(ctx, k, acks, index, substitute)
 		c := CursorAcks{CursorAck: store.CursorAck{Group: k.group, Partition: k.partition, Lease: k.lease, Copies: copies, FromConsumer: true}}
 		for n, i := range index {
 			switch {
@@ -104,7 +109,7 @@ const (
 // resolve maps acknowledged ids to offsets, using the leased batch first and then the
 // stored id index. It also returns the offsets of ids that occur more than once in the
 // batch.
-func (svc *Service) resolve(ctx context.Context, k ackKey, acks []Ack, index []int) (offsets []int64, copies [][]int64, err error) {
+func (svc *Service) resolve(ctx context.Context, k ackKey, acks []Ack, index []int, substitute bool) (offsets []int64, copies [][]int64, err error) {
 	var from int64
 	batch, cached := svc.leases.get(leaseKey{k.lease, k.partition})
 	if !cached {
@@ -133,7 +138,7 @@ func (svc *Service) resolve(ctx context.Context, k ackKey, acks []Ack, index []i
 		ids[n] = acks[i].TransactionID
 	}
 	if store.IsUnorderedLease(k.lease) {
-		return offsets, copies, dbcall.Wrap("resolve ids", svc.resolveRemoved(ctx, k, &batch, ids, offsets, missing))
+		return offsets, copies, dbcall.Wrap("resolve ids", svc.resolveRemoved(ctx, k, &batch, ids, offsets, missing, substitute))
 	}
 	if cached {
 		rows, err := svc.db.Cursors(ctx, k.group, []int64{k.partition})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
 )
 
 func TestAckElsewhereAfterTheMessageWasTrimmed(t *testing.T) {
@@ -22,7 +23,15 @@ func TestAckElsewhereAfterTheMessageWasTrimmed(t *testing.T) {
 			for _, table := range tables {
 				q.Exec(`DELETE FROM `+table+` WHERE partition_id = $1 AND end_offset < 3`, p.PartitionID)
 			}
-			q.Must(q.elsewhere().settle(p, "b", queen.AckCompleted), q.elsewhere().settle(p, "ca", queen.AckCompleted))
+			q.Must(q.elsewhere().settle(p, "a", queen.AckCompleted))
+
+			// A repeated ack must not take the place of another trimmed message.
+			repeated := []queen.Operation{{Ack: ackOf(p, 'a', queen.AckCompleted)}, enginetest.PushOp(enginetest.Msg(q.name, "0", "", "result"))}
+			q.Want(enginetest.Transact(q.T, q.other, queen.Transaction{Operations: repeated}).Reason, "ack_rejected")
+			if !slices.Contains(tables, "log_txns") {
+				q.wantErr(q.elsewhere().settle(p, "a", queen.AckCompleted), queen.ErrUnresolvable)
+			}
+			q.Must(q.elsewhere().settle(p, "cb", queen.AckCompleted))
 			q.wantErr(q.elsewhere().settle(p, "x", queen.AckCompleted), queen.ErrUnresolvable)
 			q.Must(q.elsewhere().settle(p, "d", queen.AckCompleted))
 			q.Want(q.rows("share_ranges"), 0)
