@@ -17,55 +17,73 @@ const (
 	entryOverhead = 320
 	// failureKept is how long a slow read keeps its error for the readers that poll it.
 	failureKept = 4 * model.LoadWait
+	// evictionsSpared is how often eviction passes over a slow read whose reader has not come back.
+	evictionsSpared = 8
 )
 
 // extentCache holds reads in progress and their results, and evicts the oldest result first.
 // Written bytes never change, so it needs no invalidation. The zero value is empty.
 type extentCache struct {
-	mu        sync.Mutex
-	entries   map[store.Extent]*cachedExtent
-	order     list.List // of finished entries
-	bytes     int64     // of finished entries
-	slowBytes int64     // of slow entries in progress
+	mu      sync.Mutex
+	entries map[store.Extent]*cachedExtent
+	order   list.List // of finished entries
+	bytes   int64     // of finished entries
+
+	partitions    map[int64]*partitionReads
+	arrivingBytes int64 // of slow entries in progress, in partitions without a silent read
+}
+
+// partitionExtent is a range and the partition that needs it.
+type partitionExtent struct {
+	store.Extent
+	partition int64
 }
 
 // cachedExtent is a range that was read or is being read.
 type cachedExtent struct {
 	store.Extent
-	began time.Time
-	used  atomic.Bool   // a reader has received it
-	done  chan struct{} // closed once data or err is set
-	data  []byte
-	err   error
+	partition *partitionReads
+	began     time.Time
+	used      atomic.Bool   // a reader has received it
+	done      chan struct{} // closed once data or err is set
+	data      []byte
+	err       error
 
 	// Guarded by extentCache.mu.
 	element  *list.Element
 	finished time.Time
 	shared   bool // requested more than once
 	slow     bool // a reader stopped waiting, and will come back
+	spared   int  // evictions that it still survives
 }
 
 func (e *cachedExtent) cost() int64 { return e.To - e.From + entryOverhead }
 
 // get returns an entry for each extent. The caller must finish the missing entries. With
 // optional, a missing entry is nil instead while slow reads would already fill the cache.
-func (c *extentCache) get(extents []store.Extent, optional bool) (entries, missing []*cachedExtent) {
+func (c *extentCache) get(extents []partitionExtent, optional bool) (entries, missing []*cachedExtent) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.entries == nil {
 		c.entries = map[store.Extent]*cachedExtent{}
+		c.partitions = map[int64]*partitionReads{}
 	}
 	for _, extent := range extents {
-		e := c.entries[extent]
+		e, p := c.entries[extent.Extent], c.partitions[extent.partition]
 		if e != nil && e.err != nil && time.Since(e.finished) > failureKept {
 			c.removeLocked(e)
 			e = nil
 		}
 		if e != nil {
 			e.shared = true
-		} else if !optional || c.slowBytes < cacheBytesMax {
-			e = &cachedExtent{Extent: extent, began: time.Now(), done: make(chan struct{})}
-			c.entries[extent], missing = e, append(missing, e)
+		} else if !optional || c.arrivingBytes < cacheBytesMax && (p == nil || p.slowBytes < cacheBytesMax) {
+			if p == nil {
+				p = &partitionReads{id: extent.partition, slots: make(chan struct{}, partitionReadsMax)}
+				c.partitions[p.id] = p
+			}
+			p.entries++
+			e = &cachedExtent{Extent: extent.Extent, partition: p, began: time.Now(), done: make(chan struct{})}
+			c.entries[e.Extent], missing = e, append(missing, e)
 		}
 		entries = append(entries, e)
 	}
@@ -78,16 +96,43 @@ func (c *extentCache) finish(e *cachedExtent, data []byte, err error, keep bool)
 	defer c.mu.Unlock()
 	defer close(e.done)
 	e.data, e.err, e.finished = data, err, time.Now()
+	if e.partition.entries--; e.partition.entries == 0 {
+		delete(c.partitions, e.partition.id)
+	}
 	if e.slow {
-		c.slowBytes -= e.cost()
+		c.accountLocked(e.partition, -e.cost(), 0)
+		if err == nil {
+			e.spared = evictionsSpared
+		}
 	} else if err != nil || !keep {
 		delete(c.entries, e.Extent)
 		return
 	}
 	e.element = c.order.PushBack(e)
 	for c.bytes += e.cost(); c.bytes > cacheBytesMax && c.order.Len() > 1; {
-		c.removeLocked(c.order.Front().Value.(*cachedExtent))
+		if oldest := c.order.Front().Value.(*cachedExtent); oldest.spared > 0 {
+			oldest.spared--
+			c.order.MoveToBack(oldest.element)
+		} else {
+			c.removeLocked(oldest)
+		}
 	}
+}
+
+// addSilent records that the read of entries has become silent (1), or no longer is (-1).
+func (c *extentCache) addSilent(entries []*cachedExtent, n int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, e := range entries {
+		c.accountLocked(e.partition, 0, n)
+	}
+}
+
+// accountLocked adds to the counters of a partition.
+func (c *extentCache) accountLocked(p *partitionReads, slowBytes int64, silent int) {
+	c.arrivingBytes -= p.arrivingBytes()
+	p.slowBytes, p.silent = p.slowBytes+slowBytes, p.silent+silent
+	c.arrivingBytes += p.arrivingBytes()
 }
 
 // await returns the bytes in a buffer that the caller owns, or ErrLoading after model.LoadDeadline.
@@ -107,8 +152,10 @@ func (c *extentCache) await(ctx context.Context, e *cachedExtent) ([]byte, error
 	c.mu.Lock()
 	running, private := e.finished.IsZero(), e.element == nil && !e.shared
 	if running && !e.slow {
-		e.slow, c.slowBytes = true, c.slowBytes+e.cost()
+		e.slow = true
+		c.accountLocked(e.partition, e.cost(), 0)
 	}
+	e.spared = 0
 	c.mu.Unlock()
 	switch {
 	case running:

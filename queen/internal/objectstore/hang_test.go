@@ -121,3 +121,34 @@ func TestSlowObjectsAreDownloadedOnce(t *testing.T) {
 	}
 	f.Want(downloads.Load(), w.Count("log_segments WHERE get_byte(header, 0) = 3"))
 }
+
+func TestOffsetLookupsWaitForOneTimeout(t *testing.T) {
+	t.Parallel()
+	f := open(t, false)
+	enginetest.CreateTopic(t, f.Broker, "q", 2)
+	enginetest.PushTo(t, f.Broker, "q", "0", 1)
+	enginetest.PushTo(t, f.Broker, "q", "1", 1)
+	var reads atomic.Int64
+	f.onRead.Store(new(hook(func(ctx context.Context) error {
+		if reads.Add(1) > 1 {
+			<-ctx.Done()
+		}
+		return objects.ErrStalled
+	})))
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	got, err := f.Offsets(ctx, []queen.OffsetQuery{
+		{Partition: enginetest.At("q", 0), CurrentEpoch: -1}, {Partition: enginetest.At("q", 1), CurrentEpoch: -1},
+	})
+	f.Must(err)
+	f.Want([]bool{errors.Is(got[0].Err, model.ErrObjectStore), errors.Is(got[1].Err, model.ErrLoading)}, "[true true]")
+}
+
+func TestKafkaFetchEndsAtItsMaxWaitWhileAnObjectLoads(t *testing.T) {
+	t.Parallel()
+	f, repair := hungPartition(t, true, func(*queen.Config) {})
+	defer repair()
+	item := queen.ReadItem{Partition: enginetest.At("q", 0), LastFetchedEpoch: -1}
+	got := enginetest.ReadPartition(t, f.Broker, item, time.Millisecond)
+	f.Want([]any{got.Err, len(got.Batches)}, "[<nil> 0]")
+}

@@ -14,7 +14,6 @@ import (
 
 // Limits of reads from a remote store.
 const (
-	readsMax       = 32       // concurrent requests
 	rangeBytesMax  = 2 << 20  // adjacent segments share a request up to this size
 	readAheadsMax  = 2        // concurrent queries for the next segments
 	readAheadBytes = 12 << 20 // shared by the partitions of a read
@@ -54,11 +53,11 @@ func (s *Service) load(ctx context.Context, all []*store.SegmentRow) {
 	}
 	var rows []*store.SegmentRow
 	var refs []store.References
-	var extents []store.Extent
+	var extents []partitionExtent
 	for _, row := range all {
 		var r store.References
 		if r, row.LoadErr = store.DecodeReferences(row.Data); row.LoadErr == nil {
-			rows, refs, extents = append(rows, row), append(refs, r), append(extents, r.Extent())
+			rows, refs, extents = append(rows, row), append(refs, r), append(extents, partitionExtent{r.Extent(), row.Partition})
 		}
 	}
 	_, polls := model.LoadDeadline(ctx, time.Time{})
@@ -82,7 +81,7 @@ func (s *Service) load(ctx context.Context, all []*store.SegmentRow) {
 }
 
 // fetch is extentCache.get, and starts reading the missing entries.
-func (s *Service) fetch(extents []store.Extent, optional bool) []*cachedExtent {
+func (s *Service) fetch(extents []partitionExtent, optional bool) []*cachedExtent {
 	entries, missing := s.cache.get(extents, optional)
 	for len(missing) > 0 {
 		whole, n := missing[0].Extent, 1
@@ -98,7 +97,7 @@ func (s *Service) fetch(extents []store.Extent, optional bool) []*cachedExtent {
 // fill reads adjacent entries with one request. Several readers may wait for it, so it does not
 // end with any of them.
 func (s *Service) fill(whole store.Extent, entries []*cachedExtent) {
-	data, err := s.readInTurn(whole)
+	data, err := s.readInTurn(whole, entries)
 	for i, e := range entries {
 		switch {
 		case errors.Is(err, objects.ErrTruncated) && len(entries) > 1:
@@ -125,13 +124,13 @@ func (s *Service) readAhead(ends map[int64]int64) {
 			if err != nil {
 				return
 			}
-			var extents []store.Extent
+			var extents []partitionExtent
 			left := int64(readAheadBytes / len(ends))
 			for _, data := range rows {
 				if refs, err := store.DecodeReferences(data); err == nil {
 					e := refs.Extent()
 					if left -= e.To - e.From; left >= 0 {
-						extents = append(extents, e)
+						extents = append(extents, partitionExtent{e, partition})
 					}
 				}
 			}

@@ -45,24 +45,3 @@ func (s *Service) read(ctx context.Context, extent store.Extent) ([]byte, error)
 	s.metrics.observe("read", began, extent.To-extent.From, err)
 	return data, err
 }
-
-// readInTurn is read within the limit on concurrent requests. It waits for its turn as long as
-// other reads make progress. A file store has limits of its own.
-func (s *Service) readInTurn(extent store.Extent) ([]byte, error) {
-	if s.Local() {
-		return s.read(s.cfg.Context, extent)
-	}
-	for {
-		before := s.health.progress.Load()
-		select {
-		case s.reads <- struct{}{}:
-			data, err := s.read(s.cfg.Context, extent)
-			<-s.reads
-			return data, err
-		case <-time.After(s.cfg.ReadTimeout):
-			if s.health.progress.Load() == before {
-				return nil, objects.ErrStalled
-			}
-		}
-	}
-}

@@ -73,7 +73,7 @@ type Service struct {
 	health   readHealth
 	sweep    sweep
 
-	writes, reads, readAheads chan struct{} // semaphores
+	writes, reads, silentReads, readAheads chan struct{} // semaphores
 
 	mu       sync.Mutex
 	problem  error                // guarded by mu: why writes go to PostgreSQL, or nil
@@ -88,6 +88,7 @@ func Open(ctx context.Context, cfg Config) (*Service, error) {
 	s := &Service{
 		cfg: cfg, db: cfg.DB, profile: remoteProfile,
 		writes: make(chan struct{}, writesMax), reads: make(chan struct{}, readsMax), readAheads: make(chan struct{}, readAheadsMax),
+		silentReads: make(chan struct{}, silentReadsMax),
 	}
 	if s.appender, _ = cfg.Store.(objects.Appender); s.Local() {
 		s.profile = localProfile

@@ -2,6 +2,7 @@ package reader
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"queenmq/queen/internal/catalog"
@@ -77,7 +78,7 @@ func (rd *Reader) Offsets(ctx context.Context, qs []OffsetQuery) ([]OffsetResult
 	if err != nil {
 		return nil, dbcall.Wrap("list offsets", err)
 	}
-	k := 0
+	k, storeFailed := 0, false
 	for i, p := range parts {
 		if p == nil {
 			continue
@@ -90,7 +91,12 @@ func (rd *Reader) Offsets(ctx context.Context, qs []OffsetQuery) ([]OffsetResult
 			continue
 		}
 		p.Observe(m.Incarnation, m.LogStart, m.NextOffset, m.Txn)
-		out[i], err = rd.OffsetAt(ctx, p, qs[i].Timestamp, m)
+		lookup := ctx
+		if storeFailed { // do not wait for one timeout per partition
+			lookup = model.WithLoadWait(ctx)
+		}
+		out[i], err = rd.OffsetAt(lookup, p, qs[i].Timestamp, m)
+		storeFailed = storeFailed || errors.Is(err, model.ErrObjectStore)
 		switch {
 		case model.IsUnreadable(err):
 			rd.LogUnreadable(p, err)

@@ -1,0 +1,129 @@
+package objectstore
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"queenmq/queen/internal/model"
+	"queenmq/store"
+	"queenmq/store/objects"
+)
+
+// gatedStore is a bucket of zeros. Reads that do not start at position 0 wait for open.
+type gatedStore struct {
+	objects.Store
+	open chan struct{}
+}
+
+func (g gatedStore) ReadAt(ctx context.Context, _ string, p []byte, position int64) error {
+	if position > 0 {
+		select {
+		case <-g.open:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	clear(p)
+	return nil
+}
+
+// gatedService has no database, and so does not read ahead.
+func gatedService(t *testing.T) (s *Service, open chan struct{}) {
+	t.Helper()
+	open = make(chan struct{})
+	s = &Service{cfg: Config{Context: t.Context(), Store: gatedStore{open: open}, ReadTimeout: time.Hour}}
+	s.reads, s.silentReads = make(chan struct{}, readsMax), make(chan struct{}, silentReadsMax)
+	s.metrics = newMetrics(s)
+	return s, open
+}
+
+// rowsAt returns rows that each refer to an object of their own.
+func rowsAt(partition, position int64, n, size int) (rows []store.SegmentRow) {
+	ref := store.Reference{Position: position, Length: uint32(size), Checksum: store.Checksum(make([]byte, size))}
+	for range n {
+		ref.Object = uuid.New()
+		rows = append(rows, store.SegmentRow{Partition: partition, Data: ref.AppendTo(nil)})
+	}
+	return rows
+}
+
+// poll loads rows as one attempt of a fetch does, and returns the error of the first.
+func poll(ctx context.Context, s *Service, rows []store.SegmentRow) error {
+	var copies []*store.SegmentRow
+	for _, row := range rows {
+		copies = append(copies, &row)
+	}
+	s.load(model.WithLoadWait(ctx), copies)
+	return copies[0].LoadErr
+}
+
+func pollUntilLoaded(t *testing.T, s *Service, rows []store.SegmentRow) {
+	t.Helper()
+	for began := time.Now(); poll(t.Context(), s, rows) != nil; <-time.After(10 * time.Millisecond) {
+		if time.Since(began) > 30*time.Second {
+			t.Fatal("a healthy object was not read")
+		}
+	}
+}
+
+func TestHungReadsStarveNoOtherPartition(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ partitions, objects, size int }{
+		"many objects":    {1, 1000, 10},
+		"many partitions": {50, 1, 10},
+		"many bytes":      {2, 3, 8 << 20},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s, _ := gatedService(t)
+			var hung []store.SegmentRow
+			for p := range c.partitions {
+				hung = append(hung, rowsAt(int64(p+1), 1, c.objects, c.size)...)
+			}
+			if err := poll(t.Context(), s, hung); !errors.Is(err, model.ErrLoading) {
+				t.Fatal(err)
+			}
+			pollUntilLoaded(t, s, rowsAt(0, 0, 1, 10))
+		})
+	}
+}
+
+func TestQueuedReadsFailWithTheirPartition(t *testing.T) {
+	t.Parallel()
+	s, _ := gatedService(t)
+	s.cfg.ReadTimeout, s.cfg.Log = 500*time.Millisecond, slog.New(slog.DiscardHandler)
+	var extents []partitionExtent
+	for range 100 * partitionReadsMax {
+		extents = append(extents, partitionExtent{store.Extent{Object: uuid.New(), From: 1, To: 2}, 1})
+	}
+	deadline := time.After(30 * time.Second) // less than 100 timeouts
+	for entries := s.fetch(extents, false); len(entries) > 0; {
+		select {
+		case <-entries[0].done:
+			entries = entries[1:]
+		case <-time.After(10 * time.Millisecond):
+			s.health.advance() // other partitions are healthy
+		case <-deadline:
+			t.Fatalf("%d reads still wait", len(entries))
+		}
+	}
+}
+
+func TestScanDoesNotEvictASlowReadBeforeItsReaderReturns(t *testing.T) {
+	t.Parallel()
+	s, open := gatedService(t)
+	slow := rowsAt(1, 1, 1, 10)
+	if err := poll(t.Context(), s, slow); !errors.Is(err, model.ErrLoading) {
+		t.Fatal(err)
+	}
+	open <- struct{}{} // a second download would hang
+	for range 2 * cacheBytesMax >> 20 {
+		pollUntilLoaded(t, s, rowsAt(2, 0, 1, 1<<20))
+	}
+	pollUntilLoaded(t, s, slow)
+}
