@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -20,19 +21,24 @@ const (
 )
 
 // deliveryLimit checks that only deliveries that a broker sent count towards the limit. Its
-// consumers bypass the proxies and never give up on a response, so they see all of those. The
-// exception is a broker that is killed, of which nobody can know whether it has sent.
+// consumers bypass the proxies and never give up on a response, so they see all of those. Nobody
+// can know whether a broker has sent if it is killed, or until it reaches PostgreSQL again. The
+// latter excuses one attempt, and never the last.
 type deliveryLimit struct {
 	*scenario
 
 	mu       sync.Mutex
 	pushed   map[int64]time.Time // by offset: when the push began
 	received map[job]int
-	newest   map[string]int64 // the highest received offset by group
+	newest   map[string]int64    // the highest received offset by group
+	stalls   map[string][]*stall // by group
 }
 
+// stall lasts from a request that failed or outlasted a lease until the next prompt response.
+type stall struct{ from, to time.Time }
+
 func startDeliveryLimit(s *scenario) workload {
-	d := &deliveryLimit{scenario: s, pushed: map[int64]time.Time{}, received: map[job]int{}, newest: map[string]int64{}}
+	d := &deliveryLimit{scenario: s, pushed: map[int64]time.Time{}, received: map[job]int{}, newest: map[string]int64{}, stalls: map[string][]*stall{}}
 	s.createTopic(limitTopic, 1, fields{"queen.dedup.window.seconds": "86400"}, fields{"maxDeliveries": deliveriesMax})
 	s.configureShareGroup(limitShareGroup, deliveriesMax, time.Second)
 	s.write(150*time.Millisecond, func(*rand.Rand) error {
@@ -47,13 +53,16 @@ func startDeliveryLimit(s *scenario) workload {
 	const pause = 700 * time.Millisecond
 	for _, n := range s.site.Nodes {
 		for group, query := range httpGroups {
-			s.consume(pause, func(*rand.Rand) error { return d.work(n, group, query) })
+			observe := d.stallObserver(group)
+			s.consume(pause, func(*rand.Rand) error { return d.work(n, group, query, observe) })
 		}
 		member := s.newShareConsumer(limitShareGroup, "at-"+n.Name, limitTopic, 1, kgo.RequestTimeoutOverhead(15*time.Minute),
 			kgo.Dialer(func(ctx context.Context, network, _ string) (net.Conn, error) {
 				return new(net.Dialer).DialContext(ctx, network, behind(n.Kafka))
 			}))
+		observe := d.stallObserver(limitShareGroup)
 		s.consume(pause/2, func(*rand.Rand) error {
+			defer func(began time.Time) { observe(began, member.failed) }(time.Now())
 			for _, j := range member.acceptAndFetch(s.ctx) {
 				d.receive(j)
 			}
@@ -81,10 +90,32 @@ func (d *deliveryLimit) receive(j job) {
 	d.newest[j.Group] = max(d.newest[j.Group], j.Offset)
 }
 
-func (d *deliveryLimit) work(n *Node, group, query string) error {
+// stallObserver returns a function that one consumer calls after each request.
+func (d *deliveryLimit) stallObserver(group string) func(began time.Time, failed bool) {
+	var current *stall
+	return func(began time.Time, failed bool) {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		stalled := failed || time.Since(began) > time.Second
+		if stalled && current == nil {
+			current = &stall{from: began}
+			d.stalls[group] = append(d.stalls[group], current)
+		}
+		if current != nil {
+			current.to = time.Now()
+		}
+		if !stalled {
+			current = nil
+		}
+	}
+}
+
+func (d *deliveryLimit) work(n *Node, group, query string, observe func(time.Time, bool)) error {
+	began := time.Now()
 	status, text, err := send(d.ctx, behind(n.HTTP), http.MethodPost, popPath(limitTopic, group, query), nil)
-	if err != nil || status == http.StatusServiceUnavailable {
-		return nil //nolint:nilerr // expected under faults
+	failed := err != nil || status == http.StatusServiceUnavailable
+	if observe(began, failed); failed {
+		return nil
 	}
 	var popped struct{ Messages []received }
 	err = decode("pop", status, text, &popped)
@@ -104,7 +135,7 @@ func (d *deliveryLimit) check() (summary string, _ error) {
 		dead := map[job]bool{}
 		for _, m := range letters {
 			j := job{m.ConsumerGroup, 0, m.Offset}
-			if dead[j] = true; d.received[j]+d.killsBetween(d.pushed[m.Offset], m.FailedAt) < deliveriesMax {
+			if dead[j] = true; d.received[j]+d.unknowable(j, m.FailedAt) < deliveriesMax {
 				unsent = append(unsent, fmt.Sprintf("%+v was dead-lettered at %s after %d deliveries", j, m.FailedAt.Format(time.StampMilli), d.received[j]))
 			}
 		}
@@ -121,13 +152,17 @@ func (d *deliveryLimit) check() (summary string, _ error) {
 	return summary, errors.Join(err, violations(unsent))
 }
 
-func (d *deliveryLimit) killsBetween(from, to time.Time) (kills int) {
+// unknowable returns how many attempts may have been in doubt when a message was dead-lettered.
+func (d *deliveryLimit) unknowable(j job, dead time.Time) (attempts int) {
+	if slices.ContainsFunc(d.stalls[j.Group], func(s *stall) bool { return s.from.Before(dead) && s.to.After(dead) }) {
+		attempts++
+	}
 	for _, n := range d.site.Nodes {
 		for _, at := range n.killed {
-			if at.After(from) && at.Before(to) {
-				kills++
+			if at.After(d.pushed[j.Offset]) && at.Before(dead) {
+				attempts++
 			}
 		}
 	}
-	return kills
+	return attempts
 }

@@ -28,6 +28,7 @@ type shareConsumer struct {
 	broker        *kgo.Broker
 	epoch         int32
 	held          []heldRecord // acquired by the last fetch
+	failed        bool         // the last fetch had an error
 }
 
 type heldRecord struct {
@@ -60,13 +61,15 @@ func (c *shareConsumer) fetch(ctx context.Context, records int32, mode int8) (ac
 		GroupID: &c.group, MemberID: &c.member, ShareSessionEpoch: c.epoch, Topics: []kmsg.ShareFetchRequestTopic{topic},
 		MaxWaitMillis: 200, MaxBytes: 1 << 20, MaxRecords: records, ShareAcquireMode: mode,
 	}).RequestWith(ctx, c.broker)
-	if c.epoch++; err != nil || resp.ErrorCode != 0 {
+	c.failed = err != nil || resp.ErrorCode != 0
+	if c.epoch++; c.failed {
 		c.epoch, resp = 0, &kmsg.ShareFetchResponse{}
 	}
 	c.held, acknowledged = nil, map[int32]bool{}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			acknowledged[p.Partition] = p.AcknowledgeErrorCode == 0
+			c.failed = c.failed || p.ErrorCode != 0
 			for _, a := range p.AcquiredRecords {
 				for offset := a.FirstOffset; offset <= a.LastOffset; offset++ {
 					c.held = append(c.held, heldRecord{job{c.group, p.Partition, offset}, sharecheck.Delivery{Count: int(a.DeliveryCount), Action: sharecheck.Accept}})
