@@ -64,6 +64,9 @@ func TestBackupAndRestoreRoundTrip(t *testing.T) {
 	f(1, "already exists", "", "backup", file, "--data-dir", source)
 	f(1, "already exists", "", "restore", file, "--data-dir", source)
 	b.end(t, syscall.SIGTERM)
+	if !strings.Contains(b.stderr.String(), "new, empty installation") {
+		t.Errorf("no warning about the second installation:\n%s", b.stderr)
+	}
 
 	f(0, "restoring: ", "", "restore", file, "--data-dir", first)
 	stream := f(0, "", "", "backup", "-", "--data-dir", first)

@@ -19,7 +19,7 @@ func (s *Server) keepCleanupPolicy(ctx context.Context, queue string, p queen.Op
 		return p, err
 	}
 	o := found[0].Queue.Options
-	if found[0].Err != nil || o.CleanupDelete && !o.CleanupCompact {
+	if exists := found[0].Err == nil; !exists || o.CleanupDelete && !o.CleanupCompact {
 		return p, nil
 	}
 	p.CleanupDelete, p.CleanupCompact, p.DirtyRatioMin = &o.CleanupDelete, &o.CleanupCompact, &o.DirtyRatioMin

@@ -121,11 +121,6 @@ func dataDirError(dir string, err error) error {
 	return err
 }
 
-// Migrate brings the schema to the version of this binary.
-func (db *Server) Migrate(ctx context.Context) error {
-	return db.annotate(store.Migrate(ctx, db.config))
-}
-
 // Connect opens the connection pools. Call Migrate first.
 func (db *Server) Connect(ctx context.Context) (*store.DB, error) {
 	pools, err := store.Open(ctx, db.config)
