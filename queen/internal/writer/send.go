@@ -106,7 +106,7 @@ func (w *Writer) afterError(ctx context.Context, bundle []*flush, err error) (ag
 	now := time.Now()
 	for _, f := range bundle {
 		f.unknown = f.unknown || unknown
-		if retry && now.Before(f.seg.deadline) && ctx.Err() == nil && !store.IsDiskReserve(err) {
+		if retry && !store.IsDiskReserve(err) && now.Before(f.seg.deadline) && ctx.Err() == nil {
 			again = append(again, f)
 			continue
 		}
