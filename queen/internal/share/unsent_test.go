@@ -178,7 +178,19 @@ func TestAcquisitionsWithoutAResponseDoNotCount(t *testing.T) {
 			attempt(func(leave func()) bool { leave(); return true })                 // the client leaves
 			attempt(func(leave func()) bool { leave(); q.expireAll(); return false }) // the retry comes too late
 			q.wantDelivery(kind, 1)
+
+			// A broker that is killed after locking the last attempt has not counted it yet.
+			q.expireAll()
+			var uncounted atomic.Bool
+			intercept(q.name, func() bool {
+				if q.locked() && q.Count("cursors WHERE 2 = ANY (delivered_times)")+q.Count("share_ranges WHERE deliveries = 2") == 0 {
+					uncounted.Store(true)
+				}
+				return true
+			})
 			q.wantLastDelivery(kind)
+			intercept(q.name, func() bool { return true })
+			q.Want(uncounted.Load(), true)
 		})
 	}
 }
