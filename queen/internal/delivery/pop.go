@@ -124,6 +124,8 @@ func (svc *Service) leaseOrWait(ctx context.Context, r *pop, s *popSet, arrived 
 		}
 		if skipped.loading != nil {
 			left = model.LoadWait
+		} else if left < unreadableBackoff && skipped.err == nil && svc.readySet.endBackoff(s) {
+			continue
 		}
 		if left <= 0 || skipped.err != nil {
 			break

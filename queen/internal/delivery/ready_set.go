@@ -90,6 +90,8 @@ type popSet struct {
 	signals    map[int64]uint64
 	lastSignal uint64
 
+	backedOff map[int64]*catalog.Partition // could not be read; see endBackoff
+
 	waiting list.List // of *popWaiter, first come first served
 	users   int       // pops in progress
 	usedAt  time.Time

@@ -40,7 +40,7 @@ func (u *unreadable) add(p *catalog.Partition, err error) {
 // backOff defers the partitions of the last attempt. Their release has marked them ready.
 func (u *unreadable) backOff(rs *ReadySet, s *popSet) {
 	for _, p := range u.recent {
-		rs.leased(s, p, unreadableBackoff)
+		rs.backOff(s, p)
 	}
 	u.recent = nil
 }
@@ -69,3 +69,27 @@ func (u *unreadable) take(rs *ReadySet, s *popSet, n int) []*catalog.Partition {
 
 // restore ends the backoff after a failed pop, so that the next pop does not report an empty queue.
 func (u *unreadable) restore(rs *ReadySet, s *popSet) { rs.add(s, u.failed...) }
+
+// backOff defers a partition that could not be read.
+func (rs *ReadySet) backOff(s *popSet, p *catalog.Partition) {
+	rs.leased(s, p, unreadableBackoff)
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	if s.backedOff == nil {
+		s.backedOff = map[int64]*catalog.Partition{}
+	}
+	s.backedOff[p.ID] = p
+}
+
+// endBackoff offers the partitions that earlier pops could not read, and reports whether there
+// were any. A pop tries them before it reports an empty queue.
+func (rs *ReadySet) endBackoff(s *popSet) bool {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	parts := s.backedOff
+	s.backedOff = nil
+	for _, p := range parts {
+		rs.markReady(s, p)
+	}
+	return len(parts) > 0
+}

@@ -30,6 +30,7 @@ func hungPartition(t *testing.T, local bool, change func(*queen.Config)) (f fixt
 	w.Objects.Retire()
 	path := w.files()[0]
 	enginetest.PushTo(t, w.Broker, "q", "1", 1)
+	w.Must(w.Close(t.Context())) // a sole broker trusts its ready set instead of scanning
 	saved := w.dir + "-saved"
 	w.Must(os.Rename(path, saved), syscall.Mkfifo(path, 0o600))
 	return openOn(t, storetest.Open(t, w.DB), w.dir, local, change), func() {
@@ -74,6 +75,20 @@ func TestHungObjectDelaysNoOtherPartition(t *testing.T) {
 		popAll("1")
 		repair()
 		popAll("0") // neither leased nor counted
+	}
+}
+
+func TestPopDoesNotReportASkippedPartitionAsEmpty(t *testing.T) {
+	t.Parallel()
+	f, repair := hungPartition(t, true, func(*queen.Config) {})
+	defer repair()
+	for _, ordered := range []bool{true, false} {
+		r := queen.PopRequest{Queue: "q", Group: strconv.FormatBool(ordered), Ordered: &ordered, Partitions: 2, Batch: 10}
+		f.Want(enginetest.PopBatch(t, f.Broker, r).Partition, "1")
+		ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
+		_, err := f.Pop(ctx, r)
+		cancel()
+		f.Want(err != nil, true) // it waited for partition 0
 	}
 }
 
