@@ -158,6 +158,7 @@
 //	usage.go                   queue sizes and totals for metrics
 //	share.go share_groups.go   record locks, and Kafka share groups
 //	unordered.go               leases of unordered groups
+//	stored_ids.go              looking up ids without a lock
 //	unsent.go                  confirming and undoing deliveries
 //	deadletters.go             dead letters
 //	kv.go                      the key-value store

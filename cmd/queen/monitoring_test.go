@@ -74,7 +74,7 @@ func monitoringQueries(t *testing.T) []string {
 
 func TestDashboardAndAlertsNameExistingMetrics(t *testing.T) {
 	t.Parallel()
-	b := serve(t, openTempDir(t), "--metrics-series-max=9")
+	b := serve(t, openTempDir(t), "--metrics-series-max=9", "--object-store=file://"+t.TempDir())
 	defer b.end(t, syscall.SIGTERM)
 	url := "http://" + readyPattern.FindStringSubmatch(b.ready)[2]
 	for _, args := range [][]string{{"push", "orders", "1"}, {"pop", "orders"}} {

@@ -71,7 +71,8 @@ var workloads = []struct {
 	{"compaction", startCompaction},
 	{"administration", startAdministration},
 	{"replay", startReplay},
-	{"delivery-limit", startDeliveryLimit},
+	{"one-delivery", func(s *scenario) workload { return startDeliveryLimit(s, 1) }},
+	{"two-deliveries", func(s *scenario) workload { return startDeliveryLimit(s, 2) }},
 }
 
 func TestAllFeaturesUnderFaults(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"net/http"
@@ -14,11 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-const (
-	limitTopic      = "limited"
-	limitShareGroup = "limited-share"
-	deliveriesMax   = 2
-)
+const limitShareGroup = "limited-share"
 
 // deliveryLimit checks that only deliveries that a broker sent count towards the limit. Its
 // consumers bypass the proxies and never give up on a response, so they see all of those. Nobody
@@ -26,6 +23,8 @@ const (
 // latter excuses one attempt, and never the last.
 type deliveryLimit struct {
 	*scenario
+	topic string
+	limit int
 
 	mu       sync.Mutex
 	pushed   map[int64]time.Time // by offset: when the push began
@@ -37,26 +36,37 @@ type deliveryLimit struct {
 // stall lasts from a request that failed or outlasted a lease until the next prompt response.
 type stall struct{ from, to time.Time }
 
-func startDeliveryLimit(s *scenario) workload {
-	d := &deliveryLimit{scenario: s, pushed: map[int64]time.Time{}, received: map[job]int{}, newest: map[string]int64{}, stalls: map[string][]*stall{}}
-	s.createTopic(limitTopic, 1, fields{"queen.dedup.window.seconds": "86400"}, fields{"maxDeliveries": deliveriesMax})
-	s.configureShareGroup(limitShareGroup, deliveriesMax, time.Second)
-	s.write(150*time.Millisecond, func(*rand.Rand) error {
+func startDeliveryLimit(s *scenario, limit int) workload {
+	d := &deliveryLimit{
+		scenario: s, topic: fmt.Sprint("limit-", limit), limit: limit,
+		pushed: map[int64]time.Time{}, received: map[job]int{}, newest: map[string]int64{"ordered": 0, "unordered": 0}, stalls: map[string][]*stall{},
+	}
+	s.createTopic(d.topic, 1, fields{"queen.dedup.window.seconds": "86400"}, fields{"maxDeliveries": d.limit})
+	// A last attempt delivers a single message, so those consumers must be quicker. Share groups
+	// allow no limit of 1.
+	pushPause, pause := 300*time.Millisecond, 100*time.Millisecond
+	if limit > 1 {
+		pushPause, pause = 150*time.Millisecond, 700*time.Millisecond // leaves a backlog for each fault to meet
+		s.configureShareGroup(limitShareGroup, limit, time.Second)
+		d.newest[limitShareGroup] = 0
+	}
+	s.write(pushPause, func(*rand.Rand) error {
 		began := time.Now()
-		at, err := s.push(limitTopic, "0", fmt.Sprintf("%0200d", len(d.pushed))) // large enough for an object
+		at, err := s.push(d.topic, "0", fmt.Sprintf("%0200d", len(d.pushed))) // large enough for an object
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		d.pushed[at.Offset] = began
 		return err
 	})
-	// The pauses leave a backlog for each fault to meet.
-	const pause = 700 * time.Millisecond
 	for _, n := range s.site.Nodes {
 		for group, query := range httpGroups {
 			observe := d.stallObserver(group)
 			s.consume(pause, func(*rand.Rand) error { return d.work(n, group, query, observe) })
 		}
-		member := s.newShareConsumer(limitShareGroup, "at-"+n.Name, limitTopic, 1, kgo.RequestTimeoutOverhead(15*time.Minute),
+		if limit == 1 {
+			continue
+		}
+		member := s.newShareConsumer(limitShareGroup, "at-"+n.Name, d.topic, 1, kgo.RequestTimeoutOverhead(15*time.Minute),
 			kgo.Dialer(func(ctx context.Context, network, _ string) (net.Conn, error) {
 				return new(net.Dialer).DialContext(ctx, network, behind(n.Kafka))
 			}))
@@ -72,7 +82,7 @@ func startDeliveryLimit(s *scenario) workload {
 	return workload{check: d.check, progress: func() int {
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		return int(min(d.newest["ordered"], d.newest["unordered"], d.newest[limitShareGroup]))
+		return int(slices.Min(slices.Collect(maps.Values(d.newest))))
 	}}
 }
 
@@ -112,7 +122,7 @@ func (d *deliveryLimit) stallObserver(group string) func(began time.Time, failed
 
 func (d *deliveryLimit) work(n *Node, group, query string, observe func(time.Time, bool)) error {
 	began := time.Now()
-	status, text, err := send(d.ctx, behind(n.HTTP), http.MethodPost, popPath(limitTopic, group, query), nil)
+	status, text, err := send(d.ctx, behind(n.HTTP), http.MethodPost, popPath(d.topic, group, query), nil)
 	failed := err != nil || status == http.StatusServiceUnavailable
 	if observe(began, failed); failed {
 		return nil
@@ -128,14 +138,14 @@ func (d *deliveryLimit) work(n *Node, group, query string, observe func(time.Tim
 func (d *deliveryLimit) check() (summary string, _ error) {
 	var unsent []string
 	err := d.eventually(func() error {
-		letters, err := deadLetters[received](d.scenario, limitTopic)
+		letters, err := deadLetters[received](d.scenario, d.topic)
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		summary, unsent = fmt.Sprintf("%d messages, %d dead letters", len(d.pushed), len(letters)), nil
 		dead := map[job]bool{}
 		for _, m := range letters {
 			j := job{m.ConsumerGroup, 0, m.Offset}
-			if dead[j] = true; d.received[j]+d.unknowable(j, m.FailedAt) < deliveriesMax {
+			if dead[j] = true; d.received[j]+d.unknowable(j, m.FailedAt) < d.limit {
 				unsent = append(unsent, fmt.Sprintf("%+v was dead-lettered at %s after %d deliveries", j, m.FailedAt.Format(time.StampMilli), d.received[j]))
 			}
 		}
@@ -154,7 +164,7 @@ func (d *deliveryLimit) check() (summary string, _ error) {
 
 // unknowable returns how many attempts may have been in doubt when a message was dead-lettered.
 func (d *deliveryLimit) unknowable(j job, dead time.Time) (attempts int) {
-	if slices.ContainsFunc(d.stalls[j.Group], func(s *stall) bool { return s.from.Before(dead) && s.to.After(dead) }) {
+	if d.limit > 1 && slices.ContainsFunc(d.stalls[j.Group], func(s *stall) bool { return s.from.Before(dead) && s.to.After(dead) }) {
 		attempts++
 	}
 	for _, n := range d.site.Nodes {

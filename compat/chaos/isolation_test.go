@@ -56,6 +56,7 @@ const promptly = 3 * time.Second
 
 // checkUnreadablePartition reads in every way while the store hangs for the object of partition 0.
 func (s *scenario) checkUnreadablePartition(topic string) error {
+	const deliveriesMax = 2
 	s.createTopic(topic, 2, fields{"queen.storage": "direct"}, fields{"maxDeliveries": deliveriesMax})
 	s.configureShareGroup(topic, deliveriesMax, time.Second)
 	// Only the broker that writes has the message in its cache.
