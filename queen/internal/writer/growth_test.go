@@ -156,5 +156,7 @@ func TestRetriesThatRaceGrowthAreStoredOnce(t *testing.T) {
 	if len(grown) > 0 {
 		t.Error("the topic grew while a partition was locked")
 	}
+	// Meanwhile the other partitions accept writes.
+	a.Must(b.Push(t.Context(), []queen.Message{enginetest.Msg("t", "0", "", "1")})[0].Err)
 	a.Must(tx.Rollback(t.Context()), <-grown)
 }

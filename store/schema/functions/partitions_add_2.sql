@@ -8,7 +8,7 @@
 -- So a session that sees the new count sees every message that was routed by the old one.
 --
 -- Locks: the call's advisory lock, the queue's row, its partitions in ascending id, then the
--- cluster and calls rows. Indexes: queues_pkey, log_partitions_queue_id_number_key.
+-- cluster and calls rows. Indexes: queues_pkey, log_partitions_pkey, log_partitions_queue_id_number_key.
 CREATE FUNCTION partitions_add_2(p_call uuid, p_queue bigint, p_count integer) RETURNS jsonb
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -18,6 +18,7 @@ DECLARE
     v_queue   queues;
     v_added   boolean;
     v_version bigint;
+    v_id      bigint;
 BEGIN
     IF v_answer IS NOT NULL THEN
         RETURN v_answer;
@@ -28,6 +29,15 @@ BEGIN
     ELSE
         v_added := v_queue.fixed AND v_queue.partitions < p_count;
         IF v_added THEN
+            -- First wait for each partition without holding another, so that a blocked one does not
+            -- stop the writes to the rest. The rollback releases the lock.
+            FOR v_id IN SELECT p.id FROM log_partitions p WHERE p.queue_id = p_queue LOOP
+                BEGIN
+                    PERFORM FROM log_partitions p WHERE p.id = v_id FOR NO KEY UPDATE;
+                    RAISE EXCEPTION USING ERRCODE = 'QT001';
+                EXCEPTION WHEN SQLSTATE 'QT001' THEN
+                END;
+            END LOOP;
             PERFORM FROM log_partitions p WHERE p.queue_id = p_queue ORDER BY p.id FOR NO KEY UPDATE;
             INSERT INTO log_partitions (queue_id, number, name)
             SELECT p_queue, n, n::text FROM generate_series(v_queue.partitions, p_count - 1) n;
