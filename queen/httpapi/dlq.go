@@ -328,7 +328,8 @@ func (s *Server) deleteMessage(x *exchange) (answer, error) {
 // retryMessage serves POST /api/v1/messages/{partition}/{message}/retry: the message's
 // dead letters are replayed. One that is no dead letter is a 409.
 func (s *Server) retryMessage(x *exchange) (answer, error) {
-	if err := x.noMembers(); err != nil {
+	force, err := readForce(x)
+	if err != nil {
 		return answer{}, err
 	}
 	ctx, cancel := x.context()
@@ -340,7 +341,34 @@ func (s *Server) retryMessage(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
+	q.Force = force
 	return s.replay(ctx, q)
+}
+
+// readForce reads the optional body {"force"?}.
+func readForce(x *exchange) (force bool, err error) {
+	if len(x.body) == 0 {
+		return false, nil
+	}
+	r, err := x.jsonBody()
+	if err != nil {
+		return false, err
+	}
+	seen := false
+	if err := r.object(func(name []byte) (err error) {
+		switch {
+		case string(name) != "force":
+			return unknownName(r)
+		case seen:
+			return repeated()
+		}
+		seen = true
+		force, err = r.boolean()
+		return err
+	}); err != nil {
+		return false, err
+	}
+	return force, r.end()
 }
 
 // awaitStandby waits until earlier reads are replicated, if the engine supports that.
