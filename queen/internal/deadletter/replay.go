@@ -76,7 +76,7 @@ func (r *replay) visit(ctx context.Context, l *DeadLetter) {
 	b := &r.tried
 	if err != nil {
 		r.remaining++
-		if l.Lost || errors.Is(err, ErrSuperseded) || errors.Is(err, model.ErrInvalidRecord) {
+		if l.Lost || hasNewer(err) || errors.Is(err, model.ErrInvalidRecord) {
 			b = &r.passed
 		}
 	}

@@ -2,7 +2,6 @@ package deadletter
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 
@@ -112,9 +111,9 @@ func (r *replay) push(ctx context.Context, l *DeadLetter) (out model.Pushed, ids
 }
 
 // unlessReplayed returns nil in place of ErrSuperseded if the dead letter has a marker, because
-// the newer record is then its own copy.
+// the newer record is then its own copy. It saves the query if the refusal would not be reported.
 func (r *replay) unlessReplayed(ctx context.Context, l *DeadLetter, cause error) error {
-	if !errors.Is(cause, ErrSuperseded) {
+	if !hasNewer(cause) || r.passed.spent() {
 		return cause
 	}
 	got, err := r.keyValues.Apply(ctx, []kv.Op{{Op: kv.Get, NS: replayNS, Key: strconv.FormatInt(l.ID, 10)}})

@@ -1,14 +1,20 @@
 package deadletter_test
 
 import (
+	"context"
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/internal/logtest"
 	"queenmq/store/storetest"
 )
 
@@ -19,6 +25,23 @@ func (b broker) reject(queue, group string) {
 	b.T.Helper()
 	popped := enginetest.PopBatch(b.T, b.Broker, queen.PopRequest{Queue: queue, Group: group, Batch: 1000})
 	enginetest.AckAll(b.T, b.Broker, popped, queen.AckDead)
+}
+
+// begin writes a key in a new Kafka transaction, and returns a function that ends it.
+func (b broker) begin(queue, key string) (end func(commit bool)) {
+	ctx := b.T.Context()
+	p := queen.TxnProducer{TransactionalID: key, Producer: queen.ProducerID{ID: -1, Epoch: -1}}
+	var err error
+	p.Producer, err = b.InitTxnProducer(ctx, p, 10*time.Minute)
+	b.Must(err)
+	batch := logtest.EncodeBatch(b.T, logtest.CodecNone, []kmsg.Record{{Key: []byte(key), Value: []byte("new")}}, func(r *kmsg.RecordBatch) {
+		r.Attributes, r.ProducerID, r.ProducerEpoch, r.FirstSequence = 0x10, p.Producer.ID, p.Producer.Epoch, 0
+	})
+	item := queen.AppendItem{Partition: enginetest.At(queue, 0), Batch: batch, TransactionalID: key, TxnV2: true}
+	b.Must(enginetest.ErrorOf(b.Append(ctx, []queen.AppendItem{item})[0].Result(ctx)))
+	return func(commit bool) {
+		b.Must(enginetest.ErrorOf(b.EndTxn(ctx, queen.TxnEnd{TxnProducer: p, Commit: commit, V2: true})))
+	}
 }
 
 // replay returns one character per result: + for replayed, s for superseded and - for other errors.
@@ -74,6 +97,23 @@ func TestReplay(t *testing.T) {
 		b.Want(b.Push(ctx, []queen.Message{{Queue: q, Key: []byte("k")}})[0].Partition != "0", true)
 		b.Want(b.replay(queen.DeadQuery{Queue: q}), "s+")
 	})
+	run("open_transaction", func(t *testing.T, q string) {
+		enginetest.CompactedTopic(t, b.Broker, q)
+		enginetest.AppendPairs(t, b.Broker, q, kv("aborts", "old"), kv("commits", "old"), kv("other", "old"))
+		b.reject(q, "")
+		endAborts, endCommits := b.begin(q, "aborts"), b.begin(q, "commits")
+		b.Want(b.replay(queen.DeadQuery{Queue: q, Limit: 2}), "--+") // "s" would advise a purge
+		endAborts(false)
+		endCommits(true)
+		b.Want(b.replay(queen.DeadQuery{Queue: q}), "+s")
+	})
+	run("dedup_source", func(t *testing.T, q string) {
+		b.Must(enginetest.ErrorOf(b.Configure(ctx, q, queen.OptionsPatch{Merge: true, DedupSource: new("key")})))
+		b.Must(b.Push(ctx, []queen.Message{{Queue: q, Key: []byte("k")}})[0].Err)
+		b.reject(q, "")
+		b.Want(b.replay(queen.DeadQuery{Queue: q}), "+")
+		b.Want(b.CatalogEnd(t, q), 2)
+	})
 	run("racing_write", func(t *testing.T, q string) {
 		other := enginetest.Open(t, storetest.OpenConfig(t, b.DB.Config()), func(c *queen.Config) { c.Broker.ID = -1 })
 		enginetest.CompactedTopic(t, b.Broker, q)
@@ -89,6 +129,16 @@ func TestReplay(t *testing.T) {
 		enginetest.AppendPairs(t, other, q, kv("k", "new"))
 		b.Must(tx.Rollback(ctx))
 		b.Want(<-got, "s")
+	})
+	run("busy_partition", func(t *testing.T, q string) {
+		enginetest.CompactedTopic(t, b.Broker, q)
+		enginetest.AppendPairs(t, b.Broker, q, kv("k", "old"))
+		defer enginetest.PartitionFaults["failing"](b.StoredLog, q, "0")() // an overtaken attempt must not write
+		overtaken := func(context.Context) (int64, error) { return 0, nil }
+		_, err := b.DLQ.Transactions().Replay(ctx, queen.Message{Queue: q, Key: []byte("k")}, nil, overtaken)
+		if !errors.Is(err, queen.ErrUnavailable) || !strings.Contains(err.Error(), "another broker") {
+			t.Errorf("error is %v, want a retriable one that names the cause", err)
+		}
 	})
 	run("two_groups", func(t *testing.T, q string) {
 		enginetest.CompactedTopic(t, b.Broker, q)
@@ -130,4 +180,20 @@ func TestReplay(t *testing.T) {
 		b.Want(b.replay(queen.DeadQuery{Queue: q}), "+")
 		b.Want(len(enginetest.FetchFrom(t, b.Broker, q, "0", 1)[0].Value), size)
 	})
+}
+
+// With a query for each, a request would time out before it got past some thousands of them.
+func TestReplayPassesSupersededLettersWithoutQueries(t *testing.T) {
+	t.Parallel()
+	proxy, db := enginetest.OpenThroughProxy(t)
+	b := broker{enginetest.OpenStoredLog(t, db, enginetest.ManualMaintenance)}
+	enginetest.CompactedTopic(t, b.Broker, "t")
+	const letters = 300
+	enginetest.AppendPairs(t, b.Broker, "t", slices.Repeat([]enginetest.Pair{enginetest.KeyValue("k", "v")}, letters)...)
+	b.reject("t", "")
+	markerCalls := proxy.Watch("queen.replayed")
+	b.Want(b.replay(queen.DeadQuery{Queue: "t", Limit: 1}), "s+")
+	if n := markerCalls(); n > letters/10 {
+		t.Errorf("%d calls for the markers of %d dead letters", n, letters)
+	}
 }

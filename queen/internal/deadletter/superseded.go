@@ -2,6 +2,7 @@ package deadletter
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -18,6 +19,12 @@ import (
 // ErrSuperseded means that a replay could overwrite a newer record of a compacted topic.
 var ErrSuperseded = fmt.Errorf("%w: the topic is compacted", model.ErrPolicy)
 
+// errUndecided means that the newer record may still be aborted.
+var errUndecided = fmt.Errorf("%w: the topic is compacted and has an open transaction", model.ErrUnavailable)
+
+// hasNewer reports whether keyIndex.check refused a dead letter, as opposed to failing.
+func hasNewer(err error) bool { return errors.Is(err, ErrSuperseded) || errors.Is(err, errUndecided) }
+
 const scanBytes = 4 << 20 // read in one query
 
 // keyIndex finds the newest record of the keys of some dead letters. It reads each part of a
@@ -32,6 +39,7 @@ type keyIndex struct {
 type keyScan struct {
 	newest map[string]keyRecord
 	next   int64 // the first offset not read
+	stable int64 // the last stable offset of the latest read
 	epoch  int32 // of the database; 0 before the first read
 	err    error // of a failed read, which is not repeated for each dead letter
 }
@@ -39,6 +47,7 @@ type keyScan struct {
 type keyRecord struct {
 	offset   int64 // -1 if the key was not seen
 	storedAt time.Time
+	unstable bool // at or above the last stable offset
 }
 
 func newKeyIndex(db *store.DB, queue *catalog.Queue, letters []DeadLetter) *keyIndex {
@@ -71,12 +80,19 @@ func (x *keyIndex) otherPartitions(m *model.StoredMessage) []*catalog.Partition 
 	return slices.Delete(parts, own, own+1)
 }
 
-// check returns ErrSuperseded unless m is the newest record of its key. end is the end offset
-// of m's partition, for which that holds.
+// check returns ErrSuperseded or errUndecided unless m is the newest record of its key. end is the
+// end offset of m's partition, for which that holds.
 func (x *keyIndex) check(ctx context.Context, m *model.StoredMessage) (end int64, err error) {
 	const advice = "purge the dead letter, or force the replay"
 	newer := func(partition string, r keyRecord) error {
-		return fmt.Errorf("%w, and key %.100q has a newer record at offset %d of partition %q; %s", ErrSuperseded, m.Key, r.offset, partition, advice)
+		kind, fix := ErrSuperseded, advice
+		if r.unstable {
+			kind, fix = errUndecided, "retry when the transaction has ended"
+		}
+		return fmt.Errorf("%w, and key %.100q has a newer record at offset %d of partition %q; %s", kind, m.Key, r.offset, partition, fix)
+	}
+	if r := x.scans[m.PartitionID].newest[string(m.Key)]; r.offset > m.Offset {
+		return 0, newer(m.Partition, r) // known without a query
 	}
 	for _, p := range x.otherPartitions(m) {
 		if r, err := x.newest(ctx, p.ID, m.Key); err != nil {
@@ -127,7 +143,7 @@ func (s *keyScan) advance(ctx context.Context, db *store.DB, partition int64) (e
 	if !read.Found || s.epoch != 0 && s.epoch != read.Incarnation {
 		return 0, errChanged
 	}
-	s.epoch = read.Incarnation
+	s.epoch, s.stable = read.Incarnation, read.LastStable
 	switch {
 	case s.next < read.LogStart:
 		s.next = read.LogStart
@@ -149,7 +165,7 @@ func (s *keyScan) advance(ctx context.Context, db *store.DB, partition int64) (e
 
 func (s *keyScan) observe(m model.StoredMessage) bool {
 	if _, watched := s.newest[string(m.Key)]; watched && m.Key != nil {
-		s.newest[string(m.Key)] = keyRecord{m.Offset, m.CreatedAt}
+		s.newest[string(m.Key)] = keyRecord{m.Offset, m.CreatedAt, m.Offset >= s.stable}
 	}
 	return true
 }

@@ -22,7 +22,7 @@ const (
 	TransactionPartitionsMax = 256      // pushed to
 	TransactionBytesMax      = 16 << 20 // pushed messages, measured as record batches
 	transactionAttempts      = 5        // attempts when cached metadata turns out to be stale
-	replayAttempts           = 50
+	replayAttempts           = 500      // another broker may overtake most of them
 )
 
 // Transaction is a set of pushes, acks, key-value operations and timer operations that
@@ -106,6 +106,10 @@ func (svc *Service) run(ctx context.Context, t *transaction, tx Transaction, att
 		if out != nil || err != nil {
 			return orZero(out), err
 		}
+	}
+	if t.check != nil {
+		return Transacted{}, fmt.Errorf("%w: another broker wrote to the compacted partition during every check for newer records; "+
+			"retry, if possible at the broker that its producers use", model.ErrUnavailable)
 	}
 	return Transacted{}, fmt.Errorf("%w: the transaction's queues changed during every attempt; retry", model.ErrUnavailable)
 }

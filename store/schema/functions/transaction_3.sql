@@ -119,6 +119,16 @@ BEGIN
             v_grown := v_grown || v_queue.id;
         END LOOP;
 
+        -- Before the append, so that the many attempts of a replay leave no dead log rows.
+        IF p_base IS NOT NULL AND v_kv ->> 'lost' IS NULL THEN
+            PERFORM FROM log_partitions p WHERE p.id = ANY (v_part) ORDER BY p.id FOR NO KEY UPDATE;
+            IF p_base <> COALESCE((SELECT x.end_offset + 1 FROM log_txns x WHERE x.partition_id = v_part[1]
+                                    ORDER BY x.end_offset DESC LIMIT 1), 0) THEN
+                v_status := 'moved';
+                RAISE EXCEPTION USING ERRCODE = 'QT001';
+            END IF;
+        END IF;
+
         IF cardinality(v_part) > 0 THEN
             FOR a IN SELECT x.* FROM append_3(
                 p_epoch => p_epoch, p_wait => true, p_partition => v_part,
@@ -168,11 +178,6 @@ BEGIN
 
         IF v_kv ->> 'lost' IS NOT NULL THEN
             v_status := 'kv';
-            RAISE EXCEPTION USING ERRCODE = 'QT001';
-        END IF;
-
-        IF (v_segments -> 0 ->> 'base')::bigint <> p_base THEN
-            v_status := 'moved';
             RAISE EXCEPTION USING ERRCODE = 'QT001';
         END IF;
 
