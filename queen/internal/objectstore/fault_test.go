@@ -120,7 +120,7 @@ func TestUnreadableObjectIsAnError(t *testing.T) {
 		wantErrors := func(want error, text string) {
 			f.T.Helper()
 			for _, err := range []error{f.TryFetch(ctx), enginetest.ErrorOf(f.Pop(ctx, queen.PopRequest{Queue: "q", Batch: 2}))} {
-				if !errors.Is(err, want) || !strings.Contains(err.Error(), text) || strings.Contains(err.Error(), f.dir) {
+				if !errors.Is(err, want) || !strings.Contains(err.Error(), text) || strings.Contains(err.Error(), f.dir) || strings.Contains(err.Error(), "database") {
 					f.T.Fatalf("got %v, want %v with %q", err, want, text)
 				}
 			}

@@ -36,10 +36,15 @@ func DecodeError(end int64, err error) error {
 
 func classify(err error) error {
 	if errors.Is(err, model.ErrNewerSegment) || errors.Is(err, model.ErrObjectStore) {
-		return fmt.Errorf("%w: %w", model.ErrUnavailable, err)
+		return retriable{err}
 	}
 	return fmt.Errorf("%w: %w", err, model.ErrCorruptBatch)
 }
+
+// retriable matches ErrUnavailable without its text, which would blame the database.
+type retriable struct{ error }
+
+func (e retriable) Unwrap() []error { return []error{model.ErrUnavailable, e.error} }
 
 // Segment is a committed segment, ready to be served. It is immutable, and so
 // is every slice it hands out.
