@@ -28,9 +28,9 @@ func unreplicated(sql string) string {
 }
 
 // ConfirmLease restarts an ordered lease and counts its Uncounted claim. It returns the
-// partitions that the lease still holds. It is idempotent and does not wait for the standby.
-func (db *DB) ConfirmLease(ctx context.Context, lease uuid.UUID) ([]int64, error) {
-	return pollRows(ctx, db, db.write, "confirm lease", pgx.RowTo[int64], unreplicated(leaseConfirmSQL), lease)
+// partitions whose messages are to be sent. It is idempotent and does not wait for the standby.
+func (db *DB) ConfirmLease(ctx context.Context, lease uuid.UUID, uncounted bool) ([]int64, error) {
+	return pollRows(ctx, db, db.write, "confirm lease", pgx.RowTo[int64], unreplicated(leaseConfirmSQL), lease, uncounted)
 }
 
 // UndoLease is ReleaseLease for the partitions outside keep. It does not wait for the standby.
@@ -46,8 +46,8 @@ type ShareAttempt struct {
 	Want  ShareWant
 }
 
-// ConfirmShare restarts the attempt's locks and counts a last attempt. It returns false if a lock
-// was lost. It is idempotent and does not wait for the standby.
+// ConfirmShare restarts the attempt's locks and counts a last attempt. It returns whether the
+// records are to be sent. It is idempotent and does not wait for the standby.
 func (db *DB) ConfirmShare(ctx context.Context, a *ShareAttempt) (bool, error) {
 	return only(pollRows(ctx, db, db.write, "confirm record locks", pgx.RowTo[bool], unreplicated(shareConfirmSQL),
 		a.Call, a.Index, a.Partition, a.Group, a.Want.Member, a.Want.Session, a.Want.LockMs))

@@ -79,7 +79,18 @@ func startDeliveryLimit(s *scenario, limit int) workload {
 			return nil
 		})
 	}
-	return workload{check: d.check, progress: func() int {
+	call := map[int]string{1: "_confirm_", 2: "claim_"}[limit]
+	lose := Fault{"lose the result of " + call + " and the connection", func(ctx context.Context, r *rand.Rand) error {
+		drop := func(p *Proxy, _ string) *Held { return p.DropReplyOfNext(call) }
+		return s.site.trapCalls(ctx, r, 2*s.longest, drop, func(ctx context.Context, h *Held) {
+			if p := s.site.proxied(r).Database; h.Caught(ctx) == nil {
+				p.Refuse()
+				wait(ctx, r, 2*time.Second)
+				p.Admit()
+			}
+		})
+	}}
+	return workload{check: d.check, faults: []Fault{lose}, progress: func() int {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		return int(slices.Min(slices.Collect(maps.Values(d.newest))))

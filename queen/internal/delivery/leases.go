@@ -60,7 +60,7 @@ func (svc *Service) confirm(ctx context.Context, lease uuid.UUID, requested time
 	}
 	var held []int64
 	err := svc.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
-		held, err = svc.db.ConfirmLease(ctx, lease)
+		held, err = svc.db.ConfirmLease(ctx, lease, slices.ContainsFunc(claims, func(c store.Claim) bool { return c.Uncounted }))
 		return err
 	})
 	if errors.Is(err, store.ErrOutcomeUnknown) {

@@ -195,6 +195,46 @@ func TestAcquisitionsWithoutAResponseDoNotCount(t *testing.T) {
 	}
 }
 
+// The response to the call that counts the last attempt is lost, and another broker dead-letters
+// the message before the retry.
+func TestCountedLastAttemptIsSent(t *testing.T) {
+	t.Parallel()
+	for _, kind := range groupKinds {
+		t.Run(string(kind), func(t *testing.T) {
+			t.Parallel()
+			q, intercept := interceptedTopic(t)
+			q.wantDelivery(kind, 1)
+			q.expireAll()
+			var lost atomic.Bool
+			intercept("_confirm_", func() bool { // its first use prepares the statement
+				intercept("\x00\x00\x00\x10"+string(q.lastAttemptID(kind)), func() bool {
+					if lost.Swap(true) {
+						return true
+					}
+					q.Exec(`UPDATE cursors SET lease_id = NULL, lease_end = NULL, lease_until = NULL, next_offset = 1; DELETE FROM share_ranges`)
+					return false
+				})
+				return true
+			})
+			var count int
+			q.await("the lost response", func() bool {
+				count, _ = q.receive(t.Context(), kind)
+				return count > 0 || lost.Load()
+			})
+			q.Want([]any{count, lost.Load()}, "[2 true]")
+		})
+	}
+}
+
+// lastAttemptID returns the id by which the newest attempt is confirmed.
+func (q topic) lastAttemptID(kind store.GroupKind) []byte {
+	sql := `SELECT uuid_send(id) FROM calls WHERE answer #> '{grants,0,0,3}' = '1'`
+	if kind == store.GroupOrdered {
+		sql = `SELECT uuid_send(lease_id) FROM cursors`
+	}
+	return enginetest.Query[[]byte](q.T, q.DB, sql)
+}
+
 func TestAutoAckSendsMessagesThatMayBeCompleted(t *testing.T) {
 	t.Parallel()
 	q, intercept := interceptedTopic(t)

@@ -1,6 +1,7 @@
 -- share_confirm_1 prepares the grants of one want of share_apply_2 for being sent: their locks
 -- start again, and a last attempt is counted. It returns false if a lock was lost; the caller must
--- then call share_undo_1. It is idempotent.
+-- then call share_undo_1. It is idempotent. Once a last attempt is counted, a retry returns true even
+-- if the lock is lost, because the record will get no other.
 --
 -- Locks: the call's advisory lock, then that of share_lock_1. Indexes: the primary keys.
 CREATE FUNCTION share_confirm_1(
@@ -32,6 +33,6 @@ BEGIN
         END IF;
     END LOOP;
     PERFORM share_save_1(s);
-    RETURN v_held;
+    RETURN v_held OR COALESCE(v_grants #> '{0,3}' = '1' AND v_grants #> '{0,4}' = '0', false);
 END
 $$;
