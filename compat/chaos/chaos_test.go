@@ -26,7 +26,7 @@ const phaseMax = 150 * time.Second
 // readPlan returns a short run with a fixed seed, or a long one if CHAOS_TIME is set.
 func readPlan(t *testing.T) plan {
 	t.Helper()
-	p := plan{span: 40 * time.Second, seeds: []uint64{1}, least: time.Second / 2, most: 2 * time.Second, longest: 2 * time.Second, resume: progressTimeout}
+	p := plan{span: 30 * time.Second, seeds: []uint64{1}, least: time.Second / 2, most: time.Second, longest: 2 * time.Second, resume: progressTimeout}
 	if s := os.Getenv("CHAOS_TIME"); s != "" {
 		span, err := time.ParseDuration(s)
 		if err != nil {
@@ -102,7 +102,7 @@ func (s *scenario) run() {
 	s.awaitProgress(running)
 	for phase, left := uint64(0), s.span; left > 0 && !s.Failed(); phase, left = phase+1, left-phaseMax {
 		made, err := Nemesis{
-			Faults: s.faults, Least: s.least, Most: s.most, AtOnce: 3,
+			Faults: s.faults, Least: s.least, Most: s.most, AtOnce: 3, Each: phase == 0,
 			Seed: s.seed + phase<<32, Log: slog.New(slog.NewTextHandler(s.Output(), nil)),
 		}.Run(s.ctx, min(left, phaseMax))
 		s.must(err)

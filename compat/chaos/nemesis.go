@@ -25,6 +25,8 @@ type Nemesis struct {
 	AtOnce int
 	Seed   uint64
 	Log    *slog.Logger
+	// Each extends a run until every fault has been made, however slow the machine is.
+	Each bool
 }
 
 // Run breaks things for a time, or until ctx ends, and returns when all is
@@ -37,7 +39,7 @@ func (n Nemesis) Run(ctx context.Context, span time.Duration) (map[string]int, e
 	made := make(map[string]int)
 	var deck []Fault
 	start := time.Now()
-	for round := uint64(1); time.Since(start) < span; round++ {
+	for round := uint64(1); time.Since(start) < span || n.Each && len(made) < len(n.Faults); round++ {
 		least := time.NewTimer(n.Least + time.Duration(r.Int64N(int64(n.Most-n.Least)+1)))
 		defer least.Stop()
 		count := 0
