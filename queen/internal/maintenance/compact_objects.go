@@ -35,3 +35,16 @@ func (svc *Compactor) keepInObjects(ctx context.Context, edits []store.Compacted
 	}
 	return nil
 }
+
+// stillUnwritable returns the store's problem if the partition's last pass failed to write there.
+// Otherwise every round would download the partition again, only to fail at the same point.
+func (svc *Compactor) stillUnwritable(partition int64) error {
+	if _, failed := svc.unwritten.Load(partition); !failed {
+		return nil
+	}
+	err := svc.cfg.Objects.Problem()
+	if err == nil {
+		svc.unwritten.Delete(partition)
+	}
+	return err
+}

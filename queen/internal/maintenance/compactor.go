@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -43,6 +44,7 @@ type Compactor struct {
 
 	metrics     *compactorMetrics
 	compactions atomic.Pointer[map[int64]compactedTo] // progress at the last round, by partition
+	unwritten   sync.Map                              // the IDs of the partitions whose last pass could not write an object
 }
 
 // NewCompactor returns a Compactor. It starts no goroutines.
@@ -147,6 +149,9 @@ var errCompactedElsewhere = errors.New("segments changed during compaction")
 // compactPartition compacts a partition's eligible range. If the keys do not fit in one
 // map, it makes several passes, each from the log start.
 func (svc *Compactor) compactPartition(ctx context.Context, r *store.CompactionRow) error {
+	if err := svc.stillUnwritable(r.Partition); err != nil {
+		return err
+	}
 	clean := store.Compacted{CleanTo: r.CleanTo, CleanTotal: r.CleanTotal}
 	for {
 		latest := newLatestKeys(svc.cfg.CompactKeysMax)
@@ -214,6 +219,7 @@ func (svc *Compactor) rewrite(ctx context.Context, r *store.CompactionRow, c *co
 			return nil
 		}
 		if err := svc.keepInObjects(ctx, edits); err != nil {
+			svc.unwritten.Store(r.Partition, true)
 			return err
 		}
 		done, err := svc.db.CompactSegments(ctx, r.Partition, edits)

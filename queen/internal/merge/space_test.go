@@ -8,6 +8,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
+	"queenmq/store"
 	"queenmq/store/objects"
 )
 
@@ -49,4 +50,21 @@ func TestCompactionLeavesRecordsInObjects(t *testing.T) {
 	enginetest.CompactNow(t, l.Broker)
 	l.Want(l.Rows(), "1* 3* 5* 7*")
 	l.Want(enginetest.Contents(t, l.Broker, "q"), append(before[1:2], before[3:]...))
+}
+
+func TestCompactionWaitsForAWritableStoreWithoutReading(t *testing.T) {
+	t.Parallel()
+	l := open(t, 0, func(c *queen.Config) { c.ObjectStore, c.DirectBytesMin = objects.Directory(t.TempDir()), 1 })
+	appendMostlyLive(l, 4, make([]byte, 3000))
+	compact := func() error { return l.Compactor.CompactOnce(t.Context(), enginetest.AnyPartition) }
+
+	l.Exec(`UPDATE object_store SET home = 'copy of ' || home`)
+	l.Want(l.Objects.Check(t.Context()), store.ErrStoreNotOwned)
+	l.Want(compact(), store.ErrStoreNotOwned)
+	l.Exec(`UPDATE log_segments SET header = header || 'x'`) // a read would report this damage
+	l.Want(compact(), store.ErrStoreNotOwned)
+
+	l.Exec(`UPDATE log_segments SET header = substr(header, 1, length(header) - 1); UPDATE object_store SET home = object_store_home()`)
+	l.Must(l.Objects.Check(t.Context()), compact())
+	l.Want(len(enginetest.Contents(t, l.Broker, "q")), 6)
 }
