@@ -1,8 +1,11 @@
 package main
 
 import (
+	"archive/tar"
+	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -16,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"queenmq/cmd/queen/internal/database"
 	"queenmq/store/localpg"
 )
 
@@ -108,18 +112,21 @@ func TestBrokerSurvivesAFullDisk(t *testing.T) {
 	if _, out, log := runQueen("doctor", "--data-dir", dir); !strings.Contains(out, "writes are refused") {
 		t.Errorf("queen doctor: %s%s", out, log)
 	}
+	if code, _, log := runQueen("backup", filepath.Join(t.TempDir(), "backup"), "--data-dir", dir); code != 1 || !strings.Contains(log, "too full for a backup") {
+		t.Fatalf("queen backup: code %d: %s", code, log)
+	}
 	must(txn.EndTransaction(t.Context(), kgo.TryCommit))
 	run("pop jobs -g g -n 1 --auto-ack", "kv delete n k", "topic alter-config kept -s retention.ms=30d")
 
-	database, err := localpg.URLOf(dir)
+	databaseURL, err := localpg.URLOf(dir)
 	must(err)
-	conn, err := pgx.Connect(t.Context(), database)
+	conn, err := pgx.Connect(t.Context(), databaseURL)
 	must(err)
 	if _, err := conn.Exec(t.Context(), `SELECT queen.push('jobs', '1')`); err == nil || !strings.Contains(err.Error(), "53100") {
 		t.Errorf("a push from SQL: %v, want disk_full", err)
 	}
 	must(conn.Close(t.Context()))
-	second := serve(t, t.TempDir(), "--database-url", database, objects)
+	second := serve(t, t.TempDir(), "--database-url", databaseURL, objects)
 	until(second, "POST /api/v1/push", push, "disk is full")
 	second.end(t, syscall.SIGTERM)
 
@@ -144,5 +151,35 @@ func TestBrokerSurvivesAFullDisk(t *testing.T) {
 	until(b, "POST /api/v1/pop/queue/jobs?consumerGroup=g&autoAck=true", "", `"data":2`)
 	must(os.Remove(filler))
 	until(b, "POST /api/v1/push", push, "queued")
+	checkStalledBackupYields(t, disk, dir)
 	b.end(t, syscall.SIGTERM)
+}
+
+// checkStalledBackupYields lets space run out under a stalled backup, which must release its WAL.
+func checkStalledBackupYields(t *testing.T, disk, dataDir string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	setFree := func(bytes int64) error {
+		d, err := database.DiskOf(dataDir)
+		return errors.Join(err, syscall.Mount("tmpfs", disk, "tmpfs", syscall.MS_REMOUNT, fmt.Sprint("size=", d.SizeBytes-d.FreeBytes+bytes)))
+	}
+	url, err := localpg.URLOf(dataDir)
+	if err := errors.Join(err, setFree(200<<20)); err != nil {
+		t.Fatal(err)
+	}
+	conn, err := pgx.Connect(ctx, url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close(ctx)
+	err = localpg.BackupWith(ctx, localpg.Config{DataDir: dataDir}, io.Discard, func(_, _ int64) {}, func(*tar.Writer) (err error) {
+		for held := true; held && err == nil; <-time.After(20 * time.Millisecond) {
+			err = errors.Join(setFree(20<<20), conn.QueryRow(ctx, `SELECT count(*) > 0 FROM pg_replication_slots`).Scan(&held))
+		}
+		return err
+	})
+	if err == nil || !strings.Contains(err.Error(), "too full for a backup") {
+		t.Errorf("a stalled backup ended with %v", err)
+	}
 }

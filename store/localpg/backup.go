@@ -3,6 +3,7 @@ package localpg
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -73,6 +74,10 @@ func BackupWith(ctx context.Context, cfg Config, w io.Writer, progress Progress,
 	if err != nil {
 		return err
 	}
+	space := backupSpace(filepath.Join(cfg.DataDir, "pg"))
+	if err := space.require(backupStartBytes); err != nil {
+		return err
+	}
 	conn, err := pgx.Connect(ctx, url)
 	if err != nil {
 		return err
@@ -81,9 +86,18 @@ func BackupWith(ctx context.Context, cfg Config, w io.Writer, progress Progress,
 	if err := conn.QueryRow(ctx, prepareBackupSQL).Scan(&m.Bytes); err != nil {
 		return fmt.Errorf("reserve WAL for the backup: %w", err)
 	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	socket := conn.PgConn().Conn()
+	go func() {
+		if err := space.watch(ctx); err != nil {
+			cancel(err)
+			_ = socket.Close() // drops the slot, even while a write to w hangs
+		}
+	}()
 	// One synchronous encoder leaves the other CPUs to the broker. After a failure it is not
 	// closed, so that the partial output cannot pass for a backup.
-	out, err := zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1))
+	out, err := zstd.NewWriter(io.MultiWriter(space, w), zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1))
 	if err != nil {
 		return err
 	}
@@ -98,7 +112,7 @@ func BackupWith(ctx context.Context, cfg Config, w io.Writer, progress Progress,
 	if err := appendix(archive); err != nil {
 		return err
 	}
-	if err := archive.Close(); err != nil {
+	if err := cmp.Or(context.Cause(ctx), archive.Close()); err != nil {
 		return err
 	}
 	return out.Close()

@@ -39,5 +39,6 @@
 //	settings.go   queen.conf and the settings that cannot be overridden
 //	disk.go       the disk guard, which is in internal/diskguard
 //	backup.go     Backup and its file format
+//	backup_space.go  stopping a backup before it fills the disk
 //	restore.go    Restore
 package localpg
