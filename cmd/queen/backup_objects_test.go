@@ -1,13 +1,19 @@
 package main
 
 import (
+	"archive/tar"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	"queenmq/store/localpg"
 )
 
 // memoryTempDir prefers a directory in memory, because each restore syncs a thousand files.
@@ -21,6 +27,32 @@ func memoryTempDir(t *testing.T) string {
 		}
 	}
 	return openTempDir(t)
+}
+
+// checkBackupHoldsObjects closes an object while a backup copies objects. Its deletion must wait.
+func checkBackupHoldsObjects(t *testing.T, dataDir string) {
+	t.Helper()
+	ctx := t.Context()
+	url, err := localpg.URLOf(dataDir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn, err := pgx.Connect(ctx, url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close(ctx) // rolls back
+	held := false
+	err = localpg.BackupWith(ctx, localpg.Config{DataDir: dataDir}, io.Discard, func(_, _ int64) {}, func(*tar.Writer) error {
+		tx, err := conn.Begin(ctx)
+		if err != nil {
+			return err
+		}
+		return tx.QueryRow(ctx, `UPDATE queen.objects SET delete_at = now() RETURNING closed_lsn > (queen.slowest_standby_1()).lsn`).Scan(&held)
+	})
+	if err != nil || !held {
+		t.Fatalf("an object that is closed during a backup is not held: %v", err)
+	}
 }
 
 func TestBackupIncludesAFileStore(t *testing.T) {
@@ -51,6 +83,7 @@ func TestBackupIncludesAFileStore(t *testing.T) {
 		objects, _ = filepath.Glob(root + "/objects/0*")
 	}
 	f(0, "objects included: 1", "backup @whole --data-dir @source")
+	checkBackupHoldsObjects(t, root+"/source")
 	f(0, "does not include the records", "backup @bare --data-dir @source --objects=none")
 	marker, err := os.ReadFile(root + "/objects/queen-store")
 	must(err, os.Remove(objects[0])) // as garbage collection would, some time after the backup
@@ -67,10 +100,21 @@ func TestBackupIncludesAFileStore(t *testing.T) {
 	f(0, "intact objects: 1", "storage verify --data-dir @b --object-store file://@new/objects")
 	f(0, "owner: this database", "storage status --data-dir @b --object-store file://@new/objects")
 
+	// A store that was restored or copied earlier has an older state of each file that was open.
+	must(os.WriteFile(root+"/new/objects/"+filepath.Base(objects[0]), make([]byte, 4096), 0o600))
+	f(1, "differs from the backup", "restore @whole --data-dir @c --object-store file://@new/objects")
+
 	f(0, "objects: 1; the store is read-only", "restore @whole --data-dir @c --object-store file://@objects")
 	if now, err := os.ReadFile(root + "/objects/queen-store"); err != nil || string(now) != string(marker) {
 		t.Errorf("the source's marker became %q: %v", now, err)
 	}
+
+	// Scripts that copy the store themselves need no access to the recorded directory.
+	must(os.Rename(root+"/objects", root+"/moved"), os.WriteFile(root+"/objects", nil, 0o600))
+	f(0, "warning: the backup does not include", "backup @unreachable --data-dir @source")
+	f(1, "--objects=none", "backup @all --data-dir @source --objects=all")
+	f(0, "objects were not restored", "restore @whole --data-dir @d")
+	must(os.Remove(root+"/objects"), os.Rename(root+"/moved", root+"/objects"))
 	b.end(t, syscall.SIGTERM)
 	f(0, "adopted", "storage adopt --yes --data-dir @c --object-store file://@objects")
 

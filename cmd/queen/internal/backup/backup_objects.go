@@ -46,17 +46,19 @@ func (b *objectBackup) prepare(c *Command, cfg store.Config) (err error) {
 	}
 	for i := range b.index {
 		s := &b.index[i]
-		from, _, err := c.openStore(c.ObjectStore, s, len(b.index))
-		if err != nil {
-			return err
-		}
-		if _, local := from.(objects.Appender); c.Objects == "none" || c.Objects == "auto" && !local {
+		from, named, err := c.openStore(c.ObjectStore, s, len(b.index))
+		if _, local := from.(objects.Appender); c.Objects == "none" || c.Objects == "auto" && !local && (err == nil || !s.isDirectory()) {
 			fmt.Fprintf(b.env.Stderr, "note: the backup does not include the records in %s; use --objects=all, or copy them once it is complete, within --object-delete-delay\n",
 				terminal.Escape(s.Location))
 			continue
 		}
-		if err = s.check(ctx, from); err == nil {
-			s.Marker, err = readObject(ctx, from, store.StoreMarker)
+		if err == nil {
+			s.Marker, err = s.readMarker(ctx, from)
+		}
+		if err != nil && c.Objects == "auto" && !named { // the store may have moved, and scheduled backups must go on
+			fmt.Fprintf(b.env.Stderr, "warning: the backup does not include the records in %s; if they have moved, set --object-store (%s)\n",
+				terminal.Escape(s.Location), terminal.Escape(err.Error()))
+			continue
 		}
 		if err != nil {
 			return fmt.Errorf("%w; --objects=none backs up only the database", err)
@@ -68,6 +70,14 @@ func (b *objectBackup) prepare(c *Command, cfg store.Config) (err error) {
 		b.sources = append(b.sources, objectSource{from, s.Schema, before})
 	}
 	return nil
+}
+
+// readMarker returns the marker of a store, if it is this installation's.
+func (s *recordedStore) readMarker(ctx context.Context, from objects.Store) ([]byte, error) {
+	if err := s.check(ctx, from); err != nil {
+		return nil, err
+	}
+	return readObject(ctx, from, store.StoreMarker)
 }
 
 // write writes the appendix.
@@ -111,7 +121,7 @@ func (b *objectBackup) incomplete() error {
 	if b.missing == 0 {
 		return nil
 	}
-	return fmt.Errorf("the backup is incomplete (missing objects: %d); check the store with queen storage verify, and back up again", b.missing)
+	return fmt.Errorf("the backup is incomplete (missing objects: %d); set --object-store if the store has moved, or check it with queen storage verify", b.missing)
 }
 
 // neededObjects returns the objects that may have held records between two listings.
@@ -132,6 +142,8 @@ func neededObjects(before, after []objectRow) map[string]objectRow {
 
 // readObject reads a whole object. An open file shrinks once, when its writer closes it.
 func readObject(ctx context.Context, from objects.Store, name string) ([]byte, error) {
+	ctx, cancel := objects.WithStallTimeout(ctx, stallTimeout)
+	defer cancel()
 	for again := false; ; again = true {
 		size, err := from.Size(ctx, name)
 		if err != nil || size == 0 {
@@ -141,8 +153,11 @@ func readObject(ctx context.Context, from objects.Store, name string) ([]byte, e
 			return nil, fmt.Errorf("it has %d bytes, and the limit is %d", size, objectBytesMax)
 		}
 		data := make([]byte, size)
-		if err = from.ReadAt(ctx, name, data, 0); again || !errors.Is(err, objects.ErrTruncated) {
-			return data, err
+		if err = from.ReadAt(ctx, name, data, 0); err == nil {
+			return data, nil
+		}
+		if again || !errors.Is(err, objects.ErrTruncated) {
+			return nil, err
 		}
 	}
 }

@@ -32,3 +32,12 @@ func TestObjectsClosedDuringTheBackupAreCopied(t *testing.T) {
 		t.Errorf("needed: %v", needed)
 	}
 }
+
+func TestOnlyALaterStateOfAFileCoversItsCopy(t *testing.T) {
+	t.Parallel()
+	for object, want := range map[string]bool{"ab\x00\x00": true, "ab": true, "abcde": true, "a\x00\x00\x00": false, "a": false, "xb": false} {
+		if got := covers([]byte(object), []byte("ab\x00\x00")); got != want {
+			t.Errorf("%q: got %t", object, got)
+		}
+	}
+}

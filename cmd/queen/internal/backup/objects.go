@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -31,6 +32,9 @@ const (
 	objectBytesMax = 1 << 30
 )
 
+// stallTimeout ends a read from a hung store, because a waiting backup makes the WAL grow.
+const stallTimeout = 2 * time.Minute
+
 // recordedStore is the object store of one installation.
 type recordedStore struct {
 	Schema   string              `json:"schema"`
@@ -43,6 +47,8 @@ func (s *recordedStore) isDirectory() bool { return strings.HasPrefix(s.Location
 
 // check returns an error unless a store has this installation's marker.
 func (s *recordedStore) check(ctx context.Context, in objects.Store) error {
+	ctx, cancel := objects.WithStallTimeout(ctx, stallTimeout)
+	defer cancel()
 	err := store.ObjectStoreState{StoreIdentity: s.Identity, Recorded: true, Location: s.Location}.Check(ctx, in)
 	if errors.Is(err, store.ErrStoreNotOwned) {
 		return nil

@@ -56,6 +56,9 @@ func (c *RestoreCommand) Run(env *command.Env) error {
 		fmt.Fprintln(env.Stderr, note)
 	}
 	result := "restored to " + terminal.Escape(dir)
+	if len(objects.skipped) > 0 {
+		result += " without the backup's objects"
+	}
 	if objects.missing > 0 {
 		result += fmt.Sprintf(", but records are missing (objects: %d); put the objects back, or list the offsets with queen storage verify", objects.missing)
 		if len(objects.targets) > 0 { // otherwise restoring the store is the operator's next step

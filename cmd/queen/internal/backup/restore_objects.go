@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,6 +28,7 @@ type objectRestore struct {
 	env     *command.Env
 	dataDir string
 	targets map[string]*objectTarget // by schema, for the stores that the backup includes
+	skipped []string                 // the schemas whose original directory cannot take their objects
 	missing int
 	notes   []string // printed once the restore has succeeded
 }
@@ -83,22 +85,32 @@ func (r *objectRestore) openTargets(index []byte) (err error) {
 		if t.Store == nil {
 			return fmt.Errorf("the backup includes the objects of %s: set --object-store to an empty directory or prefix for them", s.Location)
 		}
-		if t.empty, err = isEmpty(r.env.Ctx, t); err != nil {
-			return fmt.Errorf("list %s: %w; --object-store selects another store", t.Store, err)
-		}
-		if !t.empty {
-			if err = s.check(r.env.Ctx, t); errors.Is(err, store.ErrWrongStore) {
-				err = fmt.Errorf("%s is neither empty nor this cluster's store: set --object-store to an empty directory or prefix", t.Store)
-			}
-		} else if dir, ok := t.Store.(objects.Directory); ok {
-			err = r.makeDirectory(string(dir))
-		}
-		if err != nil {
+		switch err := r.prepareTarget(t, &s); {
+		case err == nil:
+			r.targets[s.Schema] = t
+		case t.named:
 			return err
+		default: // on another host, the operator may put the store elsewhere
+			r.skipped = append(r.skipped, s.Schema)
+			r.note("the backup's objects were not restored: %v", err)
 		}
-		r.targets[s.Schema] = t
 	}
 	return nil
+}
+
+// prepareTarget returns an error unless the target is empty or the installation's store.
+func (r *objectRestore) prepareTarget(t *objectTarget, s *recordedStore) (err error) {
+	if t.empty, err = isEmpty(r.env.Ctx, t); err != nil {
+		return fmt.Errorf("list %s: %w; --object-store selects another store", t.Store, err)
+	}
+	if !t.empty {
+		if err = s.check(r.env.Ctx, t); errors.Is(err, store.ErrWrongStore) {
+			err = fmt.Errorf("%s is neither empty nor this cluster's store: set --object-store to an empty directory or prefix", t.Store)
+		}
+	} else if dir, ok := t.Store.(objects.Directory); ok {
+		err = r.makeDirectory(string(dir))
+	}
+	return err
 }
 
 func isEmpty(ctx context.Context, s objects.Store) (bool, error) {
@@ -130,11 +142,18 @@ func (r *objectRestore) makeDirectory(path string) error {
 
 func (r *objectRestore) put(entry string, data []byte) error {
 	schema, name, _ := strings.Cut(entry, "/")
+	if slices.Contains(r.skipped, schema) {
+		return nil
+	}
 	t := r.targets[schema]
 	if t == nil {
 		return fmt.Errorf("the backup is damaged: entry %q belongs to no store", entry)
 	}
-	if _, err := t.Size(r.env.Ctx, name); !errors.Is(err, objects.ErrNotFound) {
+	present, err := readObject(r.env.Ctx, t, name)
+	if err == nil && !covers(present, data) {
+		return fmt.Errorf("object %s of %s differs from the backup, so one of them is older or damaged: set --object-store to an empty directory or prefix", name, t.Store)
+	}
+	if !errors.Is(err, objects.ErrNotFound) {
 		return err
 	}
 	if !t.empty && !t.named {
@@ -143,6 +162,17 @@ func (r *objectRestore) put(entry string, data []byte) error {
 	}
 	t.added = append(t.added, name)
 	return t.Put(r.env.Ctx, name, data)
+}
+
+// covers reports whether an object has the bytes of its saved copy. Zeros in the copy prove
+// nothing: they may be the reserved space of an open file, which is later filled or cut off.
+func covers(object, saved []byte) bool {
+	for i, b := range saved {
+		if b != 0 && (i >= len(object) || object[i] != b) {
+			return false
+		}
+	}
+	return true
 }
 
 // finish completes the stores, and compares them with the recovered database.
@@ -159,7 +189,9 @@ func (r *objectRestore) finishStore(cfg store.Config, s *recordedStore, stores i
 	const readOnly = "the store is read-only until you run queen storage adopt"
 	t := r.targets[s.Schema]
 	if t == nil {
-		r.note("the backup does not include the records in %s; %s", s.Location, readOnly)
+		if !slices.Contains(r.skipped, s.Schema) {
+			r.note("the backup does not include the records in %s; %s", s.Location, readOnly)
+		}
 		in, _, err := r.openStore(r.ObjectStore, s, stores)
 		if err == nil && in == nil {
 			err = errors.New("--object-store is not set")
