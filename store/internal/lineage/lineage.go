@@ -47,6 +47,8 @@ type State struct {
 	Renewed time.Time
 	Owner   uuid.UUID // of the store's marker; an adoption changes it
 	Adopted time.Time
+	// Interval is the longest time between rounds in History. A copy may have a shorter delay than its source.
+	Interval time.Duration
 }
 
 // Round holds the inputs of one call of [State.Next].
@@ -106,7 +108,10 @@ func (s State) Next(r Round) (State, *Record) {
 		}
 	}
 	s.History[len(s.History)-1].Counter++
-	s.Renewed = r.Now
+	if len(s.History) == 1 {
+		s.Interval = 0
+	}
+	s.Renewed, s.Interval = r.Now, max(s.Interval, Interval(r.Delay))
 	return s, &Record{History: s.History, Renewed: r.Now}
 }
 
@@ -116,7 +121,13 @@ func (s *State) begin(r Round) {
 		return
 	}
 	if len(s.History) == historyMax {
-		s.History = slices.Delete(s.History, 1, 2) // a gap can only turn a comparison into a tie
+		// A gap can only turn a comparison into a tie. Keep the second generation, whose age
+		// ends the first, and the one that wrote the record.
+		gap := 2
+		if s.History[gap].ID == r.Record.Writer() {
+			gap++
+		}
+		s.History = slices.Delete(s.History, gap, gap+1)
 	}
 	s.History = append(s.History, Generation{ID: r.NewID, Began: r.Now})
 }
@@ -127,10 +138,11 @@ func (s *State) lose(newID uuid.UUID) { s.Lost, s.Authority, s.Generation = true
 // settle applies the time that has passed without an objection. Once a generation is dropped from
 // the history, its other descendants can no longer dispute the store.
 func (s *State) settle(r Round) {
-	for len(s.History) > 1 && r.Now.Sub(s.History[1].Began) >= r.Delay {
+	wait := settleRounds * max(Interval(r.Delay), min(s.Interval, r.Delay))
+	for len(s.History) > 1 && r.Now.Sub(s.History[1].Began) >= max(r.Delay, wait) {
 		s.History = s.History[1:]
 	}
-	if !s.Unverified && r.Now.Sub(s.History[len(s.History)-1].Began) >= settleRounds*Interval(r.Delay) {
+	if !s.Unverified && r.Now.Sub(s.History[len(s.History)-1].Began) >= wait {
 		s.Authority = true
 	}
 }

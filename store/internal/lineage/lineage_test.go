@@ -1,6 +1,7 @@
 package lineage
 
 import (
+	"cmp"
 	"math"
 	"math/rand/v2"
 	"reflect"
@@ -24,6 +25,7 @@ type database struct {
 	State
 	epoch  int32
 	served uuid.UUID
+	delay  time.Duration // 0 for the usual one
 }
 
 // fork is a restart, a failover or a copy.
@@ -40,7 +42,7 @@ func (d *database) standing() string {
 }
 
 func (w *world) commit(d *database, read Record) (write *Record) {
-	d.State, write = d.Next(Round{Now: w.now, Epoch: d.epoch, Owner: uuid.Max, Record: read, NewID: uuid.New(), Delay: delay, Served: d.served})
+	d.State, write = d.Next(Round{Now: w.now, Epoch: d.epoch, Owner: uuid.Max, Record: read, NewID: uuid.New(), Delay: cmp.Or(d.delay, delay), Served: d.served})
 	d.served = uuid.Nil
 	return write
 }
@@ -96,6 +98,33 @@ func TestWhoHoldsTheStore(t *testing.T) {
 			for range 3 * historyMax {
 				d = d.fork()
 				w.run(time.Second, d)
+			}
+			return w.run(short, d)
+		}},
+		"a copy with a short delay": {"deletes lost", func(w *world, d *database) string {
+			hasty := d.fork()
+			hasty.delay = 10 * time.Second
+			if got := w.run(time.Minute, hasty); got != "waits" {
+				return got
+			}
+			return w.run(short, d, hasty)
+		}},
+		"restarts while the store is full": {"deletes", func(w *world, d *database) string {
+			for i := range 2 * historyMax {
+				if d = d.fork(); i < 2 {
+					w.run(time.Second, d)
+				}
+				w.commit(d, w.record)
+			}
+			return w.run(short, d)
+		}},
+		"frequent restarts after an upgrade": {"deletes", func(w *world, d *database) string {
+			w.record, d.State = Record{}, Upgraded(uuid.Max)
+			for range 3 * historyMax {
+				d = d.fork()
+				if w.run(2*Interval(delay), d); d.NeedsVerification() {
+					d.State = d.Verified(false, uuid.New())
+				}
 			}
 			return w.run(short, d)
 		}},
