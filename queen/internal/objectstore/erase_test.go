@@ -9,6 +9,23 @@ import (
 	"queenmq/queen/internal/enginetest"
 )
 
+// After an upgrade, all files become dirty at once. Rewriting them together would double the store.
+func TestErasureIsSpreadOverTime(t *testing.T) {
+	t.Parallel()
+	f := open(t, true)
+	const files = 30
+	for range files {
+		f.push(10, "")
+		f.Objects.Retire()
+	}
+	f.collectOnce()
+	f.Exec(`UPDATE objects SET written = NULL, dirty_at = now() - interval '126 hours' WHERE size > 0`)
+	f.collectOnce()
+	if left := f.Count(`objects o JOIN object_references r ON r.object_id = o.id WHERE o.dirty_at IS NOT NULL`); left == 0 || left == files {
+		t.Errorf("%d of %d files are left after three quarters of the time", left, files)
+	}
+}
+
 func TestDeletedRecordsAreErasedFromASharedObject(t *testing.T) {
 	t.Parallel()
 	inBothStores(t, func(f fixture) {

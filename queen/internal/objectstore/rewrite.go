@@ -2,6 +2,7 @@ package objectstore
 
 import (
 	"context"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -17,6 +18,12 @@ const (
 // mostlyDead reports whether a rewrite frees at least three times the bytes that it copies.
 func mostlyDead(o store.ObjectRow) bool {
 	return o.Size-o.LiveBytes >= max(3*o.LiveBytes, rewriteSavingMin)
+}
+
+// erasureDue spreads rewrites over the second half of EraseAfter, by a random byte of the id. Many
+// objects can become dirty at once, and each takes twice its space for the delete delay.
+func (s *Service) erasureDue(o store.ObjectRow) bool {
+	return o.Written > o.LiveBytes && o.DirtyFor >= s.cfg.EraseAfter-s.cfg.EraseAfter/512*time.Duration(o.ID[11])
 }
 
 // rewrite copies an object's live segments to other objects. A later round closes the object.
