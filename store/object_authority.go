@@ -52,6 +52,12 @@ func readLineageRecord(ctx context.Context, from objects.Store, owner uuid.UUID)
 	return r, err
 }
 
+// Renewed returns when a broker of any copy last wrote the store's lineage record, or zero.
+func (s ObjectStoreState) Renewed(ctx context.Context, in objects.Store) (time.Time, error) {
+	record, err := readLineageRecord(ctx, in, s.Owner)
+	return record.Renewed, err
+}
+
 // lineageRow is the database's side of a round.
 type lineageRow struct {
 	text  *string // as stored

@@ -4,18 +4,25 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"queenmq/cmd/queen/internal/terminal"
 	"queenmq/store"
 )
 
+// renewalAgeMax is far above the time between renewals of the lineage record, to allow for clock skew.
+const renewalAgeMax = 5 * time.Minute
+
 func checkObjectStore(ctx context.Context, f *facts, r *report) {
 	state := f.db.ObjectStore
+	var renewed time.Time
+	var recordErr error
 	configured, err := f.flags.OpenStore()
 	if err == nil && configured != nil {
 		ctx, cancel := context.WithTimeout(ctx, objectStoreTimeout)
 		defer cancel()
 		err = state.Check(ctx, configured)
+		renewed, recordErr = state.Renewed(ctx, configured)
 	}
 	if err == nil && configured != nil {
 		err = sampleObjects(ctx, configured)
@@ -33,10 +40,15 @@ func checkObjectStore(ctx context.Context, f *facts, r *report) {
 		r.skip("all records are in PostgreSQL")
 	case state.BrokersWithout > 0:
 		r.fail(fmt.Sprintf("brokers without the store: %d", state.BrokersWithout), "restart them with --object-store")
+	case recordErr != nil:
+		r.warn("no objects are deleted: "+recordErr.Error(), "check access to the store; if the record is damaged and no other cluster uses the store, run queen storage adopt")
 	case obstacle != "":
 		r.warn(fmt.Sprintf("%s, so unused objects are kept: %d (%s)", obstacle, deletion.HeldObjects, terminal.ByteSize(deletion.HeldBytes)), fix)
 	case configured == nil:
 		r.warn(state.Location+" was not checked", "run queen doctor with --object-store")
+	case len(f.db.Brokers) > 0 && !renewed.IsZero() && time.Since(renewed) > renewalAgeMax:
+		r.warn("brokers do not renew the store's lineage record, so a copy of the database cannot see them, and deletion does not resume after a restart",
+			"free some space in the store, let brokers overwrite queen-lineage-*, and upgrade all brokers")
 	case !deletion.Authority:
 		r.otherwiseOK("%s belongs to this database; older objects are deleted once brokers have seen that no other copy uses it", configured)
 	default:

@@ -84,7 +84,11 @@ func (c *statusCommand) Run(env *command.Env) error {
 			return err
 		}
 		owner := "this database"
-		if seen, _ := s.db.OtherCopySeen(env.Ctx, s.objects); !s.owned || deletion.Lost || !seen.IsZero() {
+		seen, err := s.db.OtherCopySeen(env.Ctx, s.objects)
+		if err != nil {
+			fmt.Fprintln(env.Stderr, "warning: no objects are deleted:", terminal.Escape(err.Error()))
+		}
+		if !s.owned || deletion.Lost || !seen.IsZero() {
 			owner = "another copy of this database; see queen storage adopt --help"
 		}
 		_, err = fmt.Fprintf(env.Stdout, "store: %s\nowner: %s\nobjects in use: %s\nobjects reserved or awaiting deletion: %d\nunknown objects: %s\n",
