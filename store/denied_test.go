@@ -17,7 +17,7 @@ const denySystemFunctions = `
 		AS 'BEGIN RAISE feature_not_supported; END';
 	ALTER FUNCTION pg_current_wal_lsn RENAME TO pg_current_wal_lsn_real;
 	ALTER FUNCTION pg_current_wal_lsn_denied RENAME TO pg_current_wal_lsn;
-	REVOKE EXECUTE ON FUNCTION pg_control_system, pg_database_size(name), pg_current_xact_id_if_assigned FROM PUBLIC;
+	REVOKE EXECUTE ON FUNCTION pg_control_system, pg_database_size(name), pg_current_xact_id_if_assigned, pg_sequence_last_value FROM PUBLIC;
 	REVOKE SELECT ON pg_stat_activity, pg_stat_replication, pg_replication_slots, pg_prepared_xacts, pg_stat_user_tables,
 		pg_settings, pg_database, pg_roles, pg_locks FROM PUBLIC`
 
@@ -63,6 +63,7 @@ func TestDeniedSystemFunctions(t *testing.T) {
 		t.Errorf("feature level %d, %v", db.FeatureLevel(), err)
 	}
 	exec(t, poolIn(t, configs["blind"].URL, "blind"), `SELECT object_store_home(), feature_level_raise_1(0, 0)`)
+	exec(t, poolIn(t, configs["blind"].URL, "blind"), `DELETE FROM log_segments`) // evaluates the disk guard's condition
 	for range 2 { // the second time from memory
 		if h, err := db.Health(ctx); err != nil || len(h.Denied) != 7 || h.Version == "" {
 			t.Errorf("Health: %+v, %v", h, err)

@@ -55,6 +55,16 @@ BEGIN
 END
 $$;
 
+-- PostgreSQL checks the privilege for each function in a trigger's condition, even one that it
+-- does not reach, and a managed service may deny this one.
+CREATE FUNCTION disk_space_is_limited(p_limit regclass) RETURNS boolean
+LANGUAGE plpgsql VOLATILE SECURITY INVOKER
+AS $$
+BEGIN
+    RETURN pg_catalog.pg_sequence_last_value(p_limit) IS NOT NULL;
+END
+$$;
+
 -- Only a guarded server has queen.disk_guard, on its command line. So a limit has no effect
 -- in a dump or a physical copy. The tables are in lock order.
 DO $$
@@ -71,7 +81,7 @@ BEGIN
         ('admit_cleanup', 'BEFORE UPDATE OR DELETE ON log_segments FOR EACH STATEMENT', '', 'cleanup')
     ) v(name, event, condition, argument) LOOP
         EXECUTE format($f$CREATE TRIGGER %s %s
-            WHEN (current_setting('queen.disk_guard', true) = 'on' AND pg_sequence_last_value('queen_wal_limit') IS NOT NULL %s)
+            WHEN (current_setting('queen.disk_guard', true) = 'on' AND disk_space_is_limited('queen_wal_limit') %s)
             EXECUTE FUNCTION await_disk_space(%s)$f$, t.name, t.event, t.condition, t.argument);
     END LOOP;
 END
