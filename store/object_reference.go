@@ -55,8 +55,11 @@ type Extent struct {
 func (e Extent) Read(ctx context.Context, from objects.Store) ([]byte, error) {
 	data := Borrow(int(e.To - e.From))[:e.To-e.From]
 	read := from.ReadAt
-	if dir, ok := from.(objects.Directory); ok {
-		read = dir.ReadInPlace
+	switch from := from.(type) {
+	case objects.Directory:
+		read = from.ReadInPlace
+	case interface{ ReadsFrom() objects.Directory }: // embedding alone would bypass a wrapper's ReadAt
+		read = from.ReadsFrom().ReadInPlace
 	}
 	err := read(ctx, e.Object.String(), data, e.From)
 	for _, permanent := range []error{objects.ErrNotFound, objects.ErrTruncated} {

@@ -32,6 +32,9 @@ type sharedDisk struct {
 	mu      sync.Mutex // held from measuring the space until it is reserved
 }
 
+// ReadsFrom lets package store read the files without a copy.
+func (s *sharedDisk) ReadsFrom() objects.Directory { return s.Directory }
+
 func (s *sharedDisk) Create(ctx context.Context, name string, reserve int64) (objects.File, error) {
 	var files, database syscall.Stat_t
 	if syscall.Stat(string(s.Directory), &files) == nil && syscall.Stat(filepath.Join(s.dataDir, "pg"), &database) == nil && files.Dev == database.Dev {
