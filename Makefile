@@ -99,6 +99,7 @@ race: ## Run the tests with the race detector, except cmd and compat
 
 .PHONY: gate
 gate: fmt-check builds lint tidy race test-console test-s3 upgrade-test ## Run everything in check except the test target
+	CHAOS_STORAGE=database $(GO) test -count=1 -vet=off -timeout 20m -run '^TestAllFeaturesUnderFaults$$' ./compat/chaos
 	@$(MAKE) --no-print-directory fuzz FUZZTIME=500x
 
 .PHONY: fmt-check

@@ -105,7 +105,8 @@ func (s *scenario) checkStorage() {
 	before, err := s.queryInt(`SELECT extract(epoch FROM now())::bigint`)
 	s.report("delete unused objects", errors.Join(err, s.eventually(func() error {
 		_, err := s.queryInt(`SELECT 1 FROM queen.object_store WHERE (lineage->>'Authority')::boolean
-			AND NOT EXISTS (SELECT FROM queen.objects WHERE delete_at < to_timestamp($1::bigint))`, before)
+			AND NOT EXISTS (SELECT FROM queen.objects o WHERE COALESCE(delete_at, busy_until) < to_timestamp($1::bigint)
+				AND NOT EXISTS (SELECT FROM queen.object_references WHERE object_id = o.id))`, before)
 		return err
 	})))
 	flags := []string{"--data-dir", s.site.home, "--object-store", s.storeURL}

@@ -28,11 +28,27 @@ func startLog(s *scenario) workload {
 	}
 	s.writers.Go(func() { s.report("log", w.Run(s.ctx, s.input, h)) })
 	return workload{
-		progress: func() int { return h.Counts()[Stored] / 10 }, resumeWithin: s.resume,
+		progress: func() int { return advances(h, w.Pushers+w.Producers) }, resumeWithin: s.resume,
 		check: func() (string, error) {
 			return fmt.Sprintf("writes %v, %d reads of the end offset", h.Counts(), len(h.Ends)), s.checkLog(w, h)
 		},
 	}
+}
+
+// advances counts the stretches of the history in which every pusher and producer stored a message.
+func advances(h *History, clients int) (n int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	served := map[string]bool{}
+	for i := range h.Writes {
+		if w := &h.Writes[i]; w.Outcome == Stored && (w.Client[0] == 'h' || w.Client[0] == 'k') {
+			if served[w.Client] = true; len(served) == clients {
+				clear(served)
+				n++
+			}
+		}
+	}
+	return n
 }
 
 func (s *scenario) checkLog(w *Workload, h *History) (all error) {

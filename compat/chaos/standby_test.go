@@ -2,7 +2,9 @@ package chaos
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,10 +17,10 @@ import (
 
 // standby is a synchronous standby. It is pg_receivewal, because the test never promotes it.
 type standby struct {
-	absent sync.Mutex // held by the fault
+	absent    sync.Mutex // held by the fault
+	receiving sync.Mutex // held while the process runs
 
-	mu         sync.Mutex
-	disconnect context.CancelFunc // guarded by mu
+	disconnect context.CancelFunc // guarded by absent
 }
 
 // newStandby keeps a standby connected to the embedded server of a data directory.
@@ -40,9 +42,9 @@ func (b *standby) receive(ctx context.Context, home, dir string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	b.absent.Lock()
-	b.mu.Lock()
+	b.receiving.Lock()
+	defer b.receiving.Unlock()
 	b.disconnect = cancel
-	b.mu.Unlock()
 	b.absent.Unlock()
 	pg, err := broker.Postgres(home)
 	if err != nil {
@@ -68,13 +70,23 @@ func (b *standby) require(s *scenario) {
 		_, err := s.queryInt(`SELECT pid FROM pg_stat_replication WHERE sync_state = 'sync'`)
 		return err
 	}))
+	const topic = "without-standby"
+	s.createTopic(topic, 1, fields{"queen.dedup.window.seconds": "3600"}, nil)
 	s.faults = append(s.faults, Fault{"the synchronous standby is absent", func(ctx context.Context, r *rand.Rand) error {
 		b.absent.Lock()
 		defer b.absent.Unlock()
-		b.mu.Lock()
 		b.disconnect()
-		b.mu.Unlock()
-		s.outlast(ctx, r)
+		b.receiving.Lock()
+		defer b.receiving.Unlock()
+		// The first push is new, and later ones find it committed on the primary alone.
+		away, back := context.WithTimeout(ctx, s.longest*3/4+time.Duration(r.Int64N(int64(s.longest*3/2))))
+		defer back()
+		for push := pushOf(topic, "0", fmt.Sprint(r.Uint64())); wait(away, r, 100*time.Millisecond); {
+			if callJSON(away, http.MethodPost, s.anyNode(r), "push", push, nil) == nil {
+				s.Error("a push was acknowledged without the standby")
+				break
+			}
+		}
 		return nil
 	}})
 }

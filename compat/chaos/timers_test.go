@@ -24,6 +24,9 @@ func startTimers(s *scenario) workload {
 	})
 	return workload{progress: s.written(queue), check: func() (string, error) {
 		return fmt.Sprint(len(confirmed), " scheduled"), s.eventually(func() error {
+			if _, err := s.queryInt(`SELECT 1 WHERE NOT EXISTS (TABLE queen.timers)`); err != nil {
+				return fmt.Errorf("wait for all timers: %w", err)
+			}
 			records, err := s.readTopics(queue)
 			if err != nil {
 				return err
