@@ -215,7 +215,7 @@ func (db *DB) ObjectDeletion(ctx context.Context) (ObjectDeletion, error) {
 func (d ObjectDeletion) Obstacle() (cause, fix string) {
 	switch {
 	case d.Lost:
-		return "another copy of this database has used the store", "if no other cluster uses the store now, run queen storage adopt"
+		return "another copy of this database may use the store", "if no other cluster uses the store now, run queen storage adopt"
 	case d.StandbyHidden:
 		return "the position of " + d.Standby + " is unknown", "grant pg_read_all_stats to the brokers' role, or give the standby a replication slot"
 	case d.Standby != "":

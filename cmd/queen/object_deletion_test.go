@@ -57,7 +57,7 @@ func TestEveryInterfaceShowsWhatStopsDeletion(t *testing.T) {
 
 	awaitPage("/console/", "another copy of this database", func() { must(os.WriteFile(records[0], foreign, 0o644)) })
 	awaitPage("/metrics", "\nqueen_object_store_authority 0", func() {})
-	command("doctor", "another copy of this database has used the store")
+	command("doctor", "another copy of this database may use the store")
 	command("storage status", "held objects: 0 (0 B), because another copy")
 	command("storage prune --yes", "was not deleted")
 

@@ -129,6 +129,10 @@ func (s *level3State) resume(t *testing.T, n node, db database) {
 	equal(t, "records in objects", n.consume(t, "tasks", "%s"), `["a" "b" "c" "d" "e"]`)
 	equal(t, "segments in objects", db.column(t, `SELECT count(*)::text FROM object_references`), "[2]")
 	equal(t, "rejected outbox rows", db.column(t, `SELECT queue FROM outbox_failed`), "[compacted]")
+	quotas, err := kadm.NewClient(client).DescribeClientQuotas(ctx, false, nil)
+	check(t, err)
+	equal(t, "quota", quotas[0].Values[0].Value, "1e+06")
+	equal(t, "default retention", at(n.call(t, "POST /api/v1/resources/queues/later", `{"partitions":1}`), "options", "retentionSeconds"), "864000")
 	equal(t, "users", pluck(at(n.call(t, "GET /api/v1/users", ""), "users"), "name"), "[ANONYMOUS ann]")
 	equal(t, "ACLs", pluck(at(n.call(t, "GET /api/v1/acls", ""), "acls"), "resourceName"), "[events]")
 }

@@ -54,6 +54,23 @@ CREATE TRIGGER record_object_closing BEFORE UPDATE OF delete_at ON objects
 -- A lineage.State. It is null until the first broker of this version uses an existing store.
 ALTER TABLE object_store ADD COLUMN lineage jsonb;
 
+-- Older brokers write no lineage record. If some are registered and none has reached this server,
+-- they may still serve the database that this one was copied from.
+DO $$
+DECLARE
+    v_started_at timestamptz;
+BEGIN
+    BEGIN
+        v_started_at := pg_postmaster_start_time();
+    EXCEPTION WHEN OTHERS THEN
+        NULL;
+    END;
+    UPDATE object_store SET lineage = jsonb_build_object('Owner', owner, 'Lost', true)
+     WHERE (SELECT bool_and((c.started_at <> v_started_at) IS TRUE OR b.instance || '/' || b.beats = ANY (c.inherited_heartbeats))
+              FROM brokers b, cluster c);
+END
+$$;
+
 -- Logical replication starts from a dump without data, which leaves object_store_copy unpopulated.
 CREATE OR REPLACE FUNCTION object_store_home() RETURNS text
 LANGUAGE plpgsql STABLE
