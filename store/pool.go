@@ -44,9 +44,10 @@ func (db *DB) openPool(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	hosts := newHostOrder(cc)
 	db.pool = connpool.New(ctx, connpool.Config{
 		Max:       cfg.connLimit(),
-		Connect:   func(ctx context.Context) (*pgx.Conn, error) { return db.connect(ctx, cc) },
+		Connect:   func(ctx context.Context) (*pgx.Conn, error) { return db.connect(ctx, hosts) },
 		Usable:    db.usable,
 		IsRefusal: isRefusal,
 		OnRefusal: func(err error, held int) {
@@ -64,12 +65,12 @@ func (db *DB) openPool(ctx context.Context) error {
 
 // connect opens a connection for the pool. A pooler's mode is checked whenever the pool is
 // empty, because the pooler may have restarted with other settings.
-func (db *DB) connect(ctx context.Context, cc *pgx.ConnConfig) (*pgx.Conn, error) {
+func (db *DB) connect(ctx context.Context, hosts *hostOrder) (*pgx.Conn, error) {
 	resets, open := db.resets.Load(), db.pool.Stats().Open
 	if open == 0 {
 		db.reconnects.Add(1)
 	}
-	conn, err := db.cfg.connect(ctx, cc, open == 0)
+	conn, err := db.cfg.connect(ctx, hosts.config(), open == 0)
 	if err != nil {
 		return nil, err
 	}
@@ -80,9 +81,11 @@ func (db *DB) connect(ctx context.Context, cc *pgx.ConnConfig) (*pgx.Conn, error
 		err = db.measureHeadroom(ctx, conn, 1)
 	}
 	if err != nil {
+		hosts.startAt("") // pgx would choose this host again, although it is of no use
 		disconnect(ctx, conn)
 		return nil, err
 	}
+	hosts.startAt(conn.PgConn().Conn().RemoteAddr().String())
 	return conn, nil
 }
 
