@@ -27,10 +27,15 @@ func unreplicated(sql string) string {
 	return strings.Replace(unreplicatedSQL, "SELECT 'placeholder for the write'", sql, 1)
 }
 
-// ConfirmLease restarts an ordered lease and counts its Uncounted claim. It returns the
-// partitions whose messages are to be sent. It is idempotent and does not wait for the standby.
-func (db *DB) ConfirmLease(ctx context.Context, lease uuid.UUID, uncounted bool) ([]int64, error) {
-	return pollRows(ctx, db, db.write, "confirm lease", pgx.RowTo[int64], unreplicated(leaseConfirmSQL), lease, uncounted)
+// ConfirmLease restarts an ordered lease and counts its Uncounted claim. It returns a claim for each
+// partition whose messages are to be sent, with only Partition and DeliveryCount set. The count is 0
+// if the lease is lost. It is idempotent and does not wait for the standby.
+func (db *DB) ConfirmLease(ctx context.Context, lease uuid.UUID, uncounted bool) ([]Claim, error) {
+	scan := func(row pgx.CollectableRow) (c Claim, err error) {
+		err = row.Scan(&c.Partition, &c.deliveredTo, &c.deliveredTimes)
+		return c, err
+	}
+	return pollRows(ctx, db, db.write, "confirm lease", scan, unreplicated(leaseConfirmSQL), lease, uncounted)
 }
 
 // UndoLease is ReleaseLease for the partitions outside keep. It does not wait for the standby.

@@ -92,7 +92,7 @@ func (svc *Service) claim(ctx context.Context, r *pop, s *popSet, parts []*catal
 	svc.responseBudget.Adjust(reservation, n, 2*budget.Used)
 	n = 0
 	if err == nil {
-		got, err = svc.confirm(ctx, req.Lease, requested, claims, got)
+		got, err = svc.confirm(ctx, req.Group, req.Lease, requested, claims, got)
 	}
 	if err == nil && ctx.Err() != nil {
 		err = fmt.Errorf("pop: %w", context.Cause(ctx)) // the caller canceled during the claim

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -53,12 +54,16 @@ func (svc *Service) undoCall(lease uuid.UUID, keep []Popped) func(context.Contex
 
 // confirm is the last step before an ordered lease is sent, and returns the batches that it still
 // holds. It needs a commit only for a last permitted delivery or a late claim.
-func (svc *Service) confirm(ctx context.Context, lease uuid.UUID, requested time.Time, claims []store.Claim, got []Popped) ([]Popped, error) {
+func (svc *Service) confirm(ctx context.Context, group string, lease uuid.UUID, requested time.Time, claims []store.Claim, got []Popped) ([]Popped, error) {
 	needed := func(c store.Claim) bool { return c.Uncounted || share.NeedsRenewal(requested, c.Left) }
-	if len(got) == 0 || ctx.Err() != nil || !slices.ContainsFunc(claims, needed) {
+	if len(got) == 0 || !slices.ContainsFunc(claims, needed) {
+		return got, nil
+	}
+	svc.undos.Await(ctx, group) // the claim may have counted the unsent attempts of an outage
+	if ctx.Err() != nil {
 		return got, nil //nolint:nilerr // the caller releases the lease of a canceled pop
 	}
-	var held []int64
+	var held []store.Claim
 	err := svc.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
 		held, err = svc.db.ConfirmLease(ctx, lease, slices.ContainsFunc(claims, func(c store.Claim) bool { return c.Uncounted }))
 		return err
@@ -66,5 +71,17 @@ func (svc *Service) confirm(ctx context.Context, lease uuid.UUID, requested time
 	if errors.Is(err, store.ErrOutcomeUnknown) {
 		return got, nil // the delivery may have been counted
 	}
-	return slices.DeleteFunc(got, func(p Popped) bool { return !slices.Contains(held, p.PartitionID) }), dbcall.Wrap("claim", err)
+	var send []Popped
+	for _, batch := range got {
+		at := slices.IndexFunc(held, func(c store.Claim) bool { return c.Partition == batch.PartitionID })
+		if at < 0 {
+			continue
+		}
+		for i := range batch.Messages {
+			m := &batch.Messages[i]
+			m.DeliveryCount = cmp.Or(held[at].DeliveryCount(m.Offset), m.DeliveryCount)
+		}
+		send = append(send, batch)
+	}
+	return send, dbcall.Wrap("claim", err)
 }

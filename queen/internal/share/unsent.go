@@ -37,7 +37,11 @@ func (svc *Service) undoCall(a *store.ShareAttempt) func(context.Context) error 
 // attempt or a late grant. If it returns false, the grant is undone and must not be sent.
 func (svc *Service) confirm(ctx context.Context, g *granted) (send bool, err error) {
 	send = true
-	if ctx.Err() == nil && (g.lastAttempt || NeedsRenewal(g.requested, time.Duration(g.origin.Want.LockMs)*time.Millisecond)) {
+	needed := g.lastAttempt || NeedsRenewal(g.requested, time.Duration(g.origin.Want.LockMs)*time.Millisecond)
+	if needed {
+		svc.Undos.Await(ctx, g.origin.Group) // the grant is refused if it counted the unsent attempts of an outage
+	}
+	if needed && ctx.Err() == nil {
 		err = svc.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
 			send, err = svc.db.ConfirmShare(ctx, g.origin)
 			return err

@@ -195,6 +195,54 @@ func TestAcquisitionsWithoutAResponseDoNotCount(t *testing.T) {
 	}
 }
 
+// When an outage ends, a waiting request gets its lock before the broker has taken back the earlier
+// attempts. If they still counted, its first failure would dead-letter the message.
+func TestQueuedUndosPrecedeALastAttempt(t *testing.T) {
+	t.Parallel()
+	for _, kind := range groupKinds {
+		t.Run(string(kind), func(t *testing.T) {
+			t.Parallel()
+			q, intercept := interceptedTopic(t)
+			q.Exec(`CREATE TABLE outage AS SELECT;
+				CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN ASSERT NOT EXISTS (SELECT FROM outage); RETURN NEW; END';
+				CREATE TRIGGER undo BEFORE UPDATE ON cursors FOR EACH ROW WHEN (NEW.delivered_times < OLD.delivered_times) EXECUTE FUNCTION refuse();
+				CREATE TRIGGER undo BEFORE UPDATE ON share_ranges FOR EACH ROW WHEN (NEW.deliveries < OLD.deliveries) EXECUTE FUNCTION refuse()`)
+			onLock := func(do func()) {
+				intercept(q.name, func() bool {
+					if q.locked() {
+						do()
+					}
+					return true
+				})
+			}
+			ctx, leave := context.WithCancel(t.Context())
+			defer leave()
+			onLock(leave)
+			q.await("the unsent attempt", func() bool {
+				q.receive(ctx, kind)
+				return ctx.Err() != nil
+			})
+			q.expireAll()
+
+			var ended atomic.Pointer[time.Time]
+			onLock(func() {
+				if ended.CompareAndSwap(nil, new(time.Now())) {
+					intercept(q.name, func() bool { return true })
+					q.Exec(`DELETE FROM outage`)
+				}
+			})
+			var count int
+			q.await("a delivery", func() bool {
+				count, _ = q.receive(t.Context(), kind)
+				return count > 0
+			})
+			if gaveUp := time.Since(*ended.Load()) >= time.Second; !gaveUp { // see dbcall.UndoQueue.Await
+				q.Want(count, 1)
+			}
+		})
+	}
+}
+
 // The response to the call that counts the last attempt is lost, and another broker dead-letters
 // the message before the retry.
 func TestCountedLastAttemptIsSent(t *testing.T) {

@@ -1,14 +1,17 @@
 -- lease_confirm_1 prepares an ordered lease for being sent: its time starts again, and a last
--- permitted delivery is counted. It returns the partitions that nobody else has claimed since.
--- It is idempotent. p_last says that this is a last delivery: once counted, it is returned even if
--- the lease is lost, because the message will get no other.
+-- permitted delivery is counted. It returns the partitions that nobody else has claimed since,
+-- with their current delivery counts. It is idempotent. p_last says that this is a last delivery: once
+-- counted, it is returned even if the lease is lost, because the message will get no other. Its counts
+-- are then null.
 --
 -- Locks: the lease's advisory lock, cursors in ascending partition, then the lease's row.
 -- Indexes: leases_pkey, cursors_pkey.
-CREATE FUNCTION lease_confirm_1(p_lease uuid, p_last boolean) RETURNS SETOF bigint
+CREATE FUNCTION lease_confirm_1(p_lease uuid, p_last boolean)
+RETURNS TABLE (partition_id bigint, delivered_to bigint[], delivered_times integer[])
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
+#variable_conflict use_column
 DECLARE
     v_lease     leases;
     v_uncounted boolean;
@@ -26,12 +29,13 @@ BEGIN
                delivered_times = ARRAY(SELECT d.times + (v_uncounted AND d.upto = c.lease_end)::integer
                                          FROM unnest(c.delivered_to, c.delivered_times) d(upto, times) ORDER BY d.upto)
          WHERE c.partition_id = v_lease.partitions[i] AND c.group_name = v_lease.group_name AND c.lease_id = p_lease
-        RETURNING c.lease_end INTO v_end;
+        RETURNING c.lease_end, c.delivered_to, c.delivered_times INTO v_end, delivered_to, delivered_times;
         IF FOUND THEN
             v_lease.counted_to[i] := v_end;
         END IF;
         IF FOUND OR p_last AND NOT v_uncounted THEN
-            RETURN NEXT v_lease.partitions[i];
+            partition_id := v_lease.partitions[i];
+            RETURN NEXT;
         END IF;
     END LOOP;
     UPDATE leases l SET counted_to = v_lease.counted_to, until = GREATEST(l.until, v_lease.until) WHERE l.id = p_lease;
