@@ -125,3 +125,51 @@ func TestBackupIncludesAFileStore(t *testing.T) {
 		return err
 	}))
 }
+
+// A volume often belongs to root, and lets the service user write through its group.
+func TestRootKeepsTheOwnerOfAGroupWritableStore(t *testing.T) {
+	t.Parallel()
+	if os.Geteuid() != 0 {
+		t.Skip("only root can change owners")
+	}
+	const owner = 1
+	root := memoryTempDir(t)
+	must := func(errs ...error) {
+		t.Helper()
+		if err := errors.Join(errs...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	run := func(line string) {
+		t.Helper()
+		if code, out, log := runQueen(strings.Fields(strings.ReplaceAll(line, "@", root+"/"))...); code != 0 {
+			t.Fatalf("queen %s: code %d, stdout %q, stderr %s", line, code, out, log)
+		}
+	}
+	wantOwner := func(step string) {
+		t.Helper()
+		files, err := filepath.Glob(root + "/volume/*")
+		if must(err); len(files) != 3 {
+			t.Fatalf("after %s, the store has %q, want an object, the marker and the lineage record", step, files)
+		}
+		for _, file := range files {
+			var info syscall.Stat_t
+			if must(syscall.Stat(file, &info)); info.Uid != owner {
+				t.Errorf("after %s, %s belongs to user %d", step, file, info.Uid)
+			}
+		}
+	}
+	must(os.Chown(root, owner, owner), os.Mkdir(root+"/volume", 0o700), os.Chown(root+"/volume", 0, owner), os.Chmod(root+"/volume", 0o770))
+	b := serve(t, root+"/source", "--object-store=file://"+root+"/objects", "--direct-min-bytes=1")
+	var objects []string
+	for i := 0; len(objects) == 0 && i < 1000; i++ { // the store may not be writable at once
+		run("push orders 1 --url=http://" + readyPattern.FindStringSubmatch(b.ready)[2])
+		objects, _ = filepath.Glob(root + "/objects/0*")
+	}
+	b.end(t, syscall.SIGTERM)
+	run("backup @whole --data-dir @source")
+	run("restore @whole --data-dir @copy --object-store file://@volume")
+	wantOwner("restore")
+	run("storage adopt --yes --data-dir @copy --object-store file://@volume")
+	wantOwner("adopt")
+}

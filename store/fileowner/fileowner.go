@@ -12,7 +12,7 @@ import (
 // users, and follows no link.
 func Inherit(path string) error { return Match(path, filepath.Dir(path)) }
 
-// Match is Inherit with the owner of another directory.
+// Match is Inherit with the owner of another directory or file.
 func Match(path, dir string) error {
 	if os.Geteuid() != 0 {
 		return nil

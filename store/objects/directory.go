@@ -45,7 +45,7 @@ func (d Directory) put(ctx context.Context, path string, data []byte) error {
 		return err
 	}
 	_, err = (&appendFile{f: f}).Append(data)
-	if err = errors.Join(err, fileowner.Inherit(f.Name()), f.Close(), ctx.Err()); err == nil {
+	if err = errors.Join(err, d.handOver(f.Name()), f.Close(), ctx.Err()); err == nil {
 		err = os.Rename(f.Name(), path)
 	}
 	if err != nil {
@@ -68,13 +68,29 @@ func (d Directory) create(path string, reserve int64) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err = errors.Join(fileowner.Inherit(path), preallocate(f, reserve)); err == nil {
+	if err = errors.Join(d.handOver(path), preallocate(f, reserve)); err == nil {
 		err = syncDirectory(string(d))
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.Close(), os.Remove(path))
 	}
 	return &appendFile{f: f}, nil
+}
+
+// markerName is store.StoreMarker, which the first broker creates.
+const markerName = "queen-store"
+
+// handOver gives a file of root's to the directory's owner. If that is root too, brokers may write
+// through the directory's group, so the file goes to the marker's owner.
+func (d Directory) handOver(path string) error {
+	err := fileowner.Inherit(path)
+	if err == nil {
+		err = fileowner.Match(path, filepath.Join(string(d), markerName))
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
 }
 
 // readChunkBytes is how much a read transfers between reports of progress.

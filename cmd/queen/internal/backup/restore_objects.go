@@ -161,7 +161,16 @@ func (r *objectRestore) put(entry string, data []byte) error {
 			"set --object-store to an empty directory for a separate copy, or to this store to add the missing objects", name, t.Store)
 	}
 	t.added = append(t.added, name)
-	return t.Put(r.env.Ctx, name, data)
+	return r.add(t, name, data)
+}
+
+// add writes an object. An empty directory of root's has no owner to pass on, so the data directory's is used.
+func (r *objectRestore) add(t *objectTarget, name string, data []byte) error {
+	err := t.Put(r.env.Ctx, name, data)
+	if dir, ok := t.Store.(objects.Directory); ok && t.empty && err == nil {
+		err = fileowner.Match(filepath.Join(string(dir), name), r.dataDir)
+	}
+	return err
 }
 
 // covers reports whether an object has the bytes of its saved copy. Zeros in the copy prove
@@ -207,7 +216,7 @@ func (r *objectRestore) finishStore(cfg store.Config, s *recordedStore, stores i
 	advice := readOnly
 	if t.empty {
 		// The marker comes last, so that no broker takes an incomplete store for the cluster's.
-		if err := t.Put(r.env.Ctx, store.StoreMarker, t.marker); err != nil {
+		if err := r.add(t, store.StoreMarker, t.marker); err != nil {
 			return err
 		}
 		if err := adopt(r.env.Ctx, cfg, t.Store); err == nil {
