@@ -201,7 +201,7 @@ type ObjectDeletion struct {
 	Lost      bool // another copy of the database uses the store, so only an adoption gives authority
 
 	Standby       string // the slowest slot or standby, if objects wait for it
-	StandbyHidden bool   // the role may not see its position
+	StandbyHidden bool   // it reports no position, as a base backup, or the role may not see it
 
 	HeldObjects, HeldBytes int64
 }
@@ -217,7 +217,8 @@ func (d ObjectDeletion) Obstacle() (cause, fix string) {
 	case d.Lost:
 		return "another copy of this database may use the store", "if no other cluster uses the store now, run queen storage adopt"
 	case d.StandbyHidden:
-		return "the position of " + d.Standby + " is unknown", "grant pg_read_all_stats to the brokers' role, or give the standby a replication slot"
+		return "the position of " + d.Standby + " is unknown",
+			"if it is a backup, wait for it to end; otherwise grant pg_read_all_stats to the brokers' role, or give the standby a replication slot"
 	case d.Standby != "":
 		return d.Standby + " is behind by more than the delete delay", "let it catch up, or remove it"
 	}

@@ -187,7 +187,8 @@ func TestLaggingStandbyKeepsItsObjects(t *testing.T) {
 	diagnosis, err := store.Diagnose(t.Context(), cfg)
 	primary.Must(err)
 	_, fix := diagnosis.ObjectDeletion.Obstacle()
-	primary.Want(strings.Contains(fix, "pg_read_all_stats"), true)
+	// A running base backup has no position either, whatever the role may see.
+	primary.Want([]bool{strings.Contains(fix, "pg_read_all_stats"), strings.Contains(fix, "backup")}, "[true true]")
 
 	standby.Promote(t)
 	primary.Want(primary.at(standby.URL).ids(), "[large kept]")
