@@ -37,6 +37,7 @@ type objectTarget struct {
 	objects.Store
 	marker       []byte
 	named, empty bool
+	marked       bool // the restore may have written the marker
 	added        []string
 }
 
@@ -216,6 +217,7 @@ func (r *objectRestore) finishStore(cfg store.Config, s *recordedStore, stores i
 	advice := readOnly
 	if t.empty {
 		// The marker comes last, so that no broker takes an incomplete store for the cluster's.
+		t.marked = true
 		if err := r.add(t, store.StoreMarker, t.marker); err != nil {
 			return err
 		}
@@ -265,7 +267,11 @@ func (r *objectRestore) undo() error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.env.Ctx), time.Minute)
 	defer cancel()
 	for _, t := range r.targets {
-		for _, name := range t.added {
+		names := t.added
+		if t.marked { // first, so that the store never looks complete without its objects
+			names = append([]string{store.StoreMarker}, names...)
+		}
+		for _, name := range names {
 			if err := t.Delete(ctx, name); err != nil {
 				return fmt.Errorf("remove the restored objects from %s: %w", t.Store, err)
 			}

@@ -1,0 +1,75 @@
+package chaos
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/johannesboyne/gofakes3"
+	"github.com/johannesboyne/gofakes3/backend/s3mem"
+
+	"queenmq/compat/broker"
+)
+
+func TestBackupIncludesABucketOnRequest(t *testing.T) {
+	t.Parallel()
+	ctx, memory := timeout(t, 10*time.Minute), s3mem.New()
+	if err := memory.CreateBucket("backup"); err != nil {
+		t.Fatal(err)
+	}
+	var markerWrites atomic.Int32
+	s3 := gofakes3.New(memory).Server()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// A restore writes the marker, and its adoption replaces it.
+		if r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, "/copy/queen-store") && markerWrites.Add(1) == 2 {
+			http.Error(w, "<Error><Code>AccessDenied</Code></Error>", http.StatusForbidden)
+			return
+		}
+		s3.ServeHTTP(w, r)
+	}))
+	t.Cleanup(server.Close)
+	storeFlag := func(prefix string) string {
+		return "--object-store=s3://backup/" + prefix + "?region=us-east-1&endpoint=" + server.URL
+	}
+	keys := func(prefix string) (found []string) {
+		t.Helper()
+		list, err := memory.ListBucket("backup", &gofakes3.Prefix{HasPrefix: true, Prefix: prefix}, gofakes3.ListBucketPage{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, object := range list.Contents {
+			found = append(found, object.Key)
+		}
+		return found
+	}
+
+	home, whole, bare := broker.TempDataDir(t), filepath.Join(t.TempDir(), "whole"), filepath.Join(t.TempDir(), "bare")
+	source := start(t, broker.Config{DataDir: home, Args: []string{storeFlag("source"), "--default-storage=direct", "--direct-min-bytes=1"}, Env: bucketEnv})
+	for len(keys("source/0")) == 0 && ctx.Err() == nil { // the store may not be writable at once
+		runQueen(t, 0, "queued", nil, "push", "orders", `"in the bucket"`, "--url", "http://"+source.HTTP)
+	}
+	runQueen(t, 0, "does not include the records", nil, "backup", bare, "--data-dir", home)
+	runQueen(t, 0, "objects included: ", nil, "backup", whole, "--data-dir", home, "--objects=all", storeFlag("source"))
+	if err := source.Stop(stopTimeout); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := memory.DeleteMulti("backup", keys("source/")...); err != nil {
+		t.Fatal(err)
+	}
+
+	restored := []string{"--data-dir", broker.TempDataDir(t), storeFlag("copy")}
+	runQueen(t, 1, "", restored, "restore", whole)
+	if left := keys("copy/"); markerWrites.Load() != 2 || len(left) > 0 {
+		t.Fatalf("after %d writes of the marker, the failed restore left %q", markerWrites.Load(), left)
+	}
+	runQueen(t, 0, "start the broker with this --object-store", restored, "restore", whole)
+	if out := runQueen(t, 0, "intact objects", restored, "storage", "verify"); strings.Contains(out, "intact objects: 0") {
+		t.Errorf("no records are in objects:\n%s", out)
+	}
+	p := start(t, broker.Config{DataDir: restored[1], Args: restored[2:], Env: bucketEnv})
+	runQueen(t, 0, "in the bucket", nil, "pop", "orders", "--batch=1000", "--url", "http://"+p.HTTP)
+}
