@@ -30,10 +30,12 @@ type disk struct {
 	bytesMax int64  // limit on the total size of the files
 	fileMax  int64  // limit on the size of one file
 	bytesMin int64  // smaller segments are skipped
-	log      *slog.Logger
-	queue    chan pendingSegment
-	queued   atomic.Int64 // bytes in queue
-	buf      []byte       // write buffer, owned by Run
+	// freeMin is the free space of the disk below which no files are kept.
+	freeMin atomic.Uint64
+	log     *slog.Logger
+	queue   chan pendingSegment
+	queued  atomic.Int64 // bytes in queue
+	buf     []byte       // write buffer, owned by Run
 	// generation counts invalidations. A segment queued in an earlier generation is discarded.
 	generation atomic.Int64
 
@@ -81,10 +83,12 @@ type spillFile struct {
 // NewDisk returns a disk tier that keeps up to bytesMax bytes in dir. An empty dir
 // disables it.
 func NewDisk(dir string, bytesMax int64, log *slog.Logger) *disk {
-	return &disk{
+	s := &disk{
 		dir: dir, bytesMax: bytesMax, fileMax: min(spillFileMax, max(1, bytesMax/4)), bytesMin: spillBytesMin, log: log,
 		queue: make(chan pendingSegment, 1024), runs: make(map[int64][]diskEntry),
 	}
+	s.freeMin.Store(spillFreeMin)
+	return s
 }
 
 // offer queues an evicted segment, or skips it rather than block. The caller holds the

@@ -9,7 +9,7 @@ const spillFreeMin = 512 << 20
 // yieldSpace drops all files if the disk is nearly full, and reports whether it is. Only Run calls it.
 func (s *disk) yieldSpace() bool {
 	var fs syscall.Statfs_t
-	low := syscall.Statfs(s.dir, &fs) == nil && fs.Blocks > 0 && fs.Bavail*uint64(fs.Bsize) < spillFreeMin
+	low := syscall.Statfs(s.dir, &fs) == nil && fs.Blocks > 0 && fs.Bavail*uint64(fs.Bsize) < s.freeMin.Load()
 	if low {
 		s.dropAll()
 	}

@@ -3,6 +3,7 @@ package logcache_test
 import (
 	"bytes"
 	"log/slog"
+	"math"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -115,4 +116,29 @@ func TestUnusableDiskCausesOnlyMisses(t *testing.T) {
 	}
 	close(done)
 	writer.Wait()
+}
+
+// An idle cache must not keep space that PostgreSQL needs.
+func TestFilesAreDroppedWhenTheDiskIsNearlyFull(t *testing.T) {
+	t.Parallel()
+	s := logcache.NewDisk(t.TempDir(), 1<<20, slog.New(slog.DiscardHandler))
+	s.SetBytesMin(1)
+	s.SetFreeMin(0)
+	done := make(chan struct{})
+	var writer sync.WaitGroup
+	writer.Go(func() { s.Run(done) })
+	defer writer.Wait()
+	defer close(done)
+	await := func(segments int) {
+		t.Helper()
+		for deadline := time.Now().Add(time.Minute); s.SegmentCount(1) != segments; <-time.After(10 * time.Millisecond) {
+			if time.Now().After(deadline) {
+				t.Fatalf("%d segments are on disk, want %d", s.SegmentCount(1), segments)
+			}
+		}
+	}
+	s.Offer(1, 1, logcache.SampleSegment(t, 0, 1))
+	await(1)
+	s.SetFreeMin(math.MaxUint64)
+	await(0)
 }

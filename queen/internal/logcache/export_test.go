@@ -13,6 +13,8 @@ func (s *disk) SegmentCount(partition int64) int {
 
 func (s *disk) SetBytesMin(n int64) { s.bytesMin = n }
 
+func (s *disk) SetFreeMin(n uint64) { s.freeMin.Store(n) }
+
 func (s *disk) Offer(partition int64, dbEpoch int32, seg *segment.Segment) {
 	s.offer(partition, dbEpoch, seg)
 }
