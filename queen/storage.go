@@ -21,6 +21,14 @@ const (
 	StorageDirect   = model.StorageDirect
 )
 
+// These errors also match ErrUnavailable, although PostgreSQL works. They affect only some records.
+var (
+	// ErrObjectStore means that the records are in an object store that this broker cannot read now.
+	ErrObjectStore = model.ErrObjectStore
+	// ErrNewerSegment means that the records are in a format that only a newer broker can read.
+	ErrNewerSegment = model.ErrNewerSegment
+)
+
 // StorageModes lists the values of StorageConfig.
 func StorageModes() []string { return model.StorageModes() }
 

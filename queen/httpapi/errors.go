@@ -71,6 +71,8 @@ var errorTable = []errorRow{
 var refinedErrors = []errorRow{
 	{err: queen.ErrGroupType, status: http.StatusConflict, word: "group_kind_conflict"},
 	{err: queen.ErrSuperseded, status: http.StatusConflict, word: "superseded"},
+	{err: queen.ErrObjectStore, status: http.StatusServiceUnavailable, word: "unavailable"},
+	{err: queen.ErrNewerSegment, status: http.StatusServiceUnavailable, word: "unavailable"},
 }
 
 var allErrors = slices.Concat(refinedErrors, errorTable, accessErrors)

@@ -61,3 +61,14 @@ func TestOnlyUncertainOutcomesAskForARepeat(t *testing.T) {
 		t.Errorf("an unknown error is answered as %+v", p)
 	}
 }
+
+func TestUnreadableRecordsAreNotBlamedOnTheDatabase(t *testing.T) {
+	t.Parallel()
+	for _, cause := range []error{queen.ErrObjectStore, queen.ErrNewerSegment} {
+		// As from the engine, the error matches ErrUnavailable without its text.
+		p := problemOf(fmt.Errorf("pop: %w%.0w", cause, queen.ErrUnavailable))
+		if p.status != http.StatusServiceUnavailable || p.word != "unavailable" || !strings.HasPrefix(p.text, cause.Error()) || strings.Contains(p.text, "database") {
+			t.Errorf("%v: got %+v", cause, p)
+		}
+	}
+}
