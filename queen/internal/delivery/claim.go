@@ -13,6 +13,7 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/reader"
+	"queenmq/queen/internal/share"
 	"queenmq/store"
 )
 
@@ -91,10 +92,11 @@ func (svc *Service) claim(ctx context.Context, r *pop, s *popSet, parts []*catal
 	}
 	svc.responseBudget.Adjust(reservation, n, 2*budget.Used)
 	n = 0
+	counted := false
 	if err == nil {
-		got, err = svc.confirm(ctx, req.Group, req.Lease, requested, claims, got)
+		got, counted, err = svc.confirm(ctx, req.Group, req.Lease, requested, claims, got)
 	}
-	if err == nil && ctx.Err() != nil {
+	if err == nil && !share.MaySend(ctx, counted) {
 		err = fmt.Errorf("pop: %w", context.Cause(ctx)) // the caller canceled during the claim
 	}
 	if err != nil {

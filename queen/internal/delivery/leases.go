@@ -53,25 +53,26 @@ func (svc *Service) undoCall(lease uuid.UUID, keep []Popped) func(context.Contex
 }
 
 // confirm is the last step before an ordered lease is sent, and returns the batches that it still
-// holds. It needs a commit only for a last permitted delivery or a late claim.
-func (svc *Service) confirm(ctx context.Context, group string, lease uuid.UUID, requested time.Time, claims []store.Claim, got []Popped) ([]Popped, error) {
+// holds. It needs a commit only for a last permitted delivery or a late claim. counted reports
+// that it may have counted a last delivery.
+func (svc *Service) confirm(ctx context.Context, group string, lease uuid.UUID, requested time.Time, claims []store.Claim, got []Popped) (send []Popped, counted bool, err error) {
 	needed := func(c store.Claim) bool { return c.Uncounted || share.NeedsRenewal(requested, c.Left) }
 	if len(got) == 0 || !slices.ContainsFunc(claims, needed) {
-		return got, nil
+		return got, false, nil
 	}
 	svc.undos.Await(ctx, group) // the claim may have counted the unsent attempts of an outage
 	if ctx.Err() != nil {
-		return got, nil //nolint:nilerr // the caller releases the lease of a canceled pop
+		return got, false, nil //nolint:nilerr // the caller releases the lease of a canceled pop
 	}
+	counted = slices.ContainsFunc(claims, func(c store.Claim) bool { return c.Uncounted })
 	var held []store.Claim
-	err := svc.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
-		held, err = svc.db.ConfirmLease(ctx, lease, slices.ContainsFunc(claims, func(c store.Claim) bool { return c.Uncounted }))
+	err = svc.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
+		held, err = svc.db.ConfirmLease(ctx, lease, counted)
 		return err
 	})
 	if errors.Is(err, store.ErrOutcomeUnknown) {
-		return got, nil // the delivery may have been counted
+		return got, counted, nil // the delivery may have been counted
 	}
-	var send []Popped
 	for _, batch := range got {
 		at := slices.IndexFunc(held, func(c store.Claim) bool { return c.Partition == batch.PartitionID })
 		if at < 0 {
@@ -83,5 +84,5 @@ func (svc *Service) confirm(ctx context.Context, group string, lease uuid.UUID, 
 		}
 		send = append(send, batch)
 	}
-	return send, dbcall.Wrap("claim", err)
+	return send, counted, dbcall.Wrap("claim", err)
 }

@@ -59,6 +59,7 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *pop, s *popSet, parts
 		defer req.Room.Release()
 	}
 	results, err := svc.cfg.Shares.Lease(ctx, req)
+	counted := slices.ContainsFunc(results, func(l share.Leased) bool { return l.Counted })
 	for i, l := range results {
 		switch p := parts[i]; {
 		case l.Drained || errors.Is(l.Err, model.ErrUnknownQueue):
@@ -67,7 +68,7 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *pop, s *popSet, parts
 		case l.Err != nil:
 			r.unreadable.add(p, l.Err)
 			continue
-		case l.Unsubscribed:
+		case l.Unsubscribed && !counted: // otherwise left to the next pop, since a failure would discard the attempt
 			err = cmp.Or(err, svc.subscribeTo(ctx, s, []int64{p.Queue.ID}, r.subscription()))
 		case len(l.Messages) > 0:
 			got = append(got, Popped{Queue: p.Queue.Name(), Partition: p.Name, PartitionID: p.ID, Group: r.Group, Messages: l.Messages})
@@ -75,7 +76,7 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *pop, s *popSet, parts
 		svc.readySet.add(s, parts[i]) // the next waiter tries for more
 	}
 	svc.readySet.addFirst(s, parts[len(results):])
-	if err == nil && ctx.Err() != nil {
+	if err == nil && !share.MaySend(ctx, counted) {
 		err = fmt.Errorf("pop: %w", context.Cause(ctx))
 	}
 	switch {

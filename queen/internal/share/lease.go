@@ -29,6 +29,7 @@ type LeaseRequest struct {
 // Leased is the result for one partition.
 type Leased struct {
 	Messages     []model.StoredMessage
+	Counted      bool          // Messages is a last attempt that has been counted; see MaySend
 	Err          error         // of reading this partition
 	Unsubscribed bool          // the group was deleted, or has another kind
 	Drained      bool          // PostgreSQL confirmed that no message is available
@@ -69,7 +70,9 @@ func (svc *Service) Lease(ctx context.Context, r LeaseRequest) (out []Leased, er
 		if err != nil {
 			return nil, err
 		}
-		if !send {
+		if send {
+			out[i].Counted = grants[i].counted
+		} else {
 			out[i].Messages = nil
 		}
 	}

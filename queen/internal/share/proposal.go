@@ -219,6 +219,7 @@ type granted struct {
 	messages       []model.StoredMessage
 	records, bytes int
 	lastAttempt    bool
+	counted        bool                // confirm may have counted the last attempt
 	origin         *store.ShareAttempt // set if there are records
 	requested      time.Time           // the locks began after this
 }

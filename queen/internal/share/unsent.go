@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/model"
 	"queenmq/store"
 )
 
@@ -15,6 +16,14 @@ import (
 // start again before the consumer gets it.
 func NeedsRenewal(requested time.Time, lease time.Duration) bool {
 	return time.Since(requested) > lease/4
+}
+
+// MaySend reports whether messages may still be sent in response to the request of ctx. counted says
+// that they are a last attempt that has been counted. That attempt is sent even if the broker has
+// ended the request by a shutdown or timeout: the consumer still waits, and an undo may come too late.
+func MaySend(ctx context.Context, counted bool) bool {
+	cause := context.Cause(ctx)
+	return cause == nil || counted && (errors.Is(cause, model.ErrClosing) || errors.Is(cause, model.ErrTimedOut))
 }
 
 func attemptOf(id uuid.UUID, call *store.ShareCall, want int) *store.ShareAttempt {
@@ -42,6 +51,7 @@ func (svc *Service) confirm(ctx context.Context, g *granted) (send bool, err err
 		svc.Undos.Await(ctx, g.origin.Group) // the grant is refused if it counted the unsent attempts of an outage
 	}
 	if needed && ctx.Err() == nil {
+		g.counted = g.lastAttempt
 		err = svc.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
 			send, err = svc.db.ConfirmShare(ctx, g.origin)
 			return err
@@ -50,7 +60,7 @@ func (svc *Service) confirm(ctx context.Context, g *granted) (send bool, err err
 			send, err = true, nil // the attempt may have been counted
 		}
 	}
-	if send = send && ctx.Err() == nil; !send {
+	if send = send && MaySend(ctx, g.counted); !send {
 		svc.Undos.Do(ctx, g.origin.Group, svc.undoCall(g.origin))
 	}
 	return send, dbcall.Wrap("acquire records", err)
