@@ -31,6 +31,7 @@ type deliveryLimit struct {
 	received map[job]int
 	newest   map[string]int64    // the highest received offset by group
 	stalls   map[string][]*stall // by group
+	failures map[string][]stall  // the requests that failed, by group
 }
 
 // stall lasts from a request that failed or outlasted a lease until the next prompt response.
@@ -40,6 +41,7 @@ func startDeliveryLimit(s *scenario, limit int) workload {
 	d := &deliveryLimit{
 		scenario: s, topic: fmt.Sprint("limit-", limit), limit: limit,
 		pushed: map[int64]time.Time{}, received: map[job]int{}, newest: map[string]int64{"ordered": 0, "unordered": 0}, stalls: map[string][]*stall{},
+		failures: map[string][]stall{},
 	}
 	s.createTopic(d.topic, 1, fields{"queen.dedup.window.seconds": "86400"}, fields{"maxDeliveries": d.limit})
 	// A last attempt delivers a single message, so those consumers must be quicker. Share groups
@@ -79,21 +81,45 @@ func startDeliveryLimit(s *scenario, limit int) workload {
 			return nil
 		})
 	}
-	call := map[int]string{1: "_confirm_", 2: "claim_"}[limit]
-	lose := Fault{"lose the result of " + call + " and the connection", func(ctx context.Context, r *rand.Rand) error {
-		drop := func(p *Proxy, _ string) *Held { return p.DropReplyOfNext(call) }
-		return s.site.trapCalls(ctx, r, 2*s.longest, drop, func(ctx context.Context, h *Held) {
-			if p := s.site.proxied(r).Database; h.Caught(ctx) == nil {
-				p.Refuse()
-				wait(ctx, r, 2*time.Second)
-				p.Admit()
-			}
-		})
-	}}
-	return workload{check: d.check, faults: []Fault{lose}, progress: func() int {
+	faults := []Fault{s.loseResult("claim_", false)}
+	if limit == 1 {
+		faults = []Fault{s.loseResult("_confirm_", false), s.loseResult("_confirm_", true)}
+	}
+	return workload{check: d.check, faults: faults, progress: func() int {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		return int(slices.Min(slices.Collect(maps.Values(d.newest))))
+	}}
+}
+
+// loseResult drops the result of a call, and cuts its broker off from PostgreSQL for longer than
+// a lease. With stop, the broker gets SIGTERM meanwhile.
+func (s *scenario) loseResult(call string, stop bool) Fault {
+	name := "lose the result of " + call + " and the connection"
+	if stop {
+		name += " during a shutdown"
+	}
+	return Fault{name, func(ctx context.Context, r *rand.Rand) error {
+		var stopped error
+		drop := func(p *Proxy, _ string) *Held { return p.DropReplyOfNext(call) }
+		err := s.site.trapCalls(ctx, r, 2*s.longest, drop, func(trap context.Context, h *Held) {
+			if h.Caught(trap) != nil {
+				return
+			}
+			p := s.site.proxied(r).Database
+			p.Refuse()
+			var stopping sync.WaitGroup
+			if stop {
+				stopping.Go(func() { stopped = errors.Join(stopped, s.site.terminate(ctx, s.random())) })
+			}
+			select {
+			case <-time.After(2 * time.Second):
+			case <-ctx.Done():
+			}
+			p.Admit()
+			stopping.Wait()
+		})
+		return errors.Join(err, stopped)
 	}}
 }
 
@@ -117,6 +143,9 @@ func (d *deliveryLimit) stallObserver(group string) func(began time.Time, failed
 	return func(began time.Time, failed bool) {
 		d.mu.Lock()
 		defer d.mu.Unlock()
+		if failed {
+			d.failures[group] = append(d.failures[group], stall{began, time.Now()})
+		}
 		stalled := failed || time.Since(began) > time.Second
 		if stalled && current == nil {
 			current = &stall{from: began}
@@ -180,7 +209,9 @@ func (d *deliveryLimit) unknowable(j job, dead time.Time) (attempts int) {
 	}
 	for _, n := range d.site.Nodes {
 		for _, at := range n.killed {
-			if at.After(d.pushed[j.Offset]) && at.Before(dead) {
+			// A broker that is cut off holds its response, so the kill can follow the dead letter.
+			held := slices.ContainsFunc(d.failures[j.Group], func(s stall) bool { return s.from.Before(dead) && s.to.After(at) })
+			if at.After(d.pushed[j.Offset]) && (at.Before(dead) || held) {
 				attempts++
 			}
 		}
