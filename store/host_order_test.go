@@ -27,6 +27,7 @@ func newTCPHost(t *testing.T, server *pgconn.Config) *tcpHost {
 		t.Fatal(err)
 	}
 	h := &tcpHost{port: ln.Addr().(*net.TCPAddr).Port}
+	network, address := pgconn.NetworkAddress(server.Host, server.Port)
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for client, err := ln.Accept(); err == nil; client, err = ln.Accept() {
@@ -36,7 +37,7 @@ func newTCPHost(t *testing.T, server *pgconn.Config) *tcpHost {
 				if !h.up.Load() {
 					return
 				}
-				if pg, err := net.Dial(pgconn.NetworkAddress(server.Host, server.Port)); err == nil {
+				if pg, err := net.Dial(network, address); err == nil {
 					wg.Go(func() { _, _ = io.Copy(pg, client); _ = pg.Close() })
 					_, _ = io.Copy(client, pg)
 				}
