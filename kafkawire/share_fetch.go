@@ -131,14 +131,20 @@ func (c *conn) runShareFetch(ctx context.Context, r *request, fetch queen.ShareF
 	ctx, cancel := context.WithTimeoutCause(ctx, fetch.MaxWait+c.srv.cfg.ProduceTimeout, queen.ErrTimedOut)
 	defer cancel()
 	// Losing a permission ends the wait. The client's next request gets the authorization error.
-	watched, stop := c.srv.cfg.Access.Watch(ctx, func(*access.Image) error {
+	permitted := func(ctx context.Context) error {
 		if r.require(access.Read, access.Group(fetch.Group)) != nil || len(c.deniedShareTopics(ctx, r, fetch)) > 0 {
 			return context.Canceled
 		}
 		return nil
-	})
+	}
+	watched, stop := c.srv.cfg.Access.Watch(ctx, func(*access.Image) error { return permitted(ctx) })
 	defer stop()
 	got, err := c.srv.shares.ShareFetch(watched, fetch)
+	// A last attempt outlasts a shutdown or timeout, which hides a later disconnect or revocation from the engine.
+	if got.Unsent != nil && watched.Err() != nil && (errors.Is(context.Cause(c.ctx), errDisconnected) || permitted(context.WithoutCancel(ctx)) != nil) {
+		got.Unsent()
+		got.Partitions, got.Unsent = nil, nil
+	}
 	if err != nil {
 		got.AckErrs = slices.Repeat([]error{err}, len(fetch.Acks))
 		got.Partitions = slices.Repeat([]queen.ShareFetched{{Err: err}}, len(fetch.Partitions))

@@ -265,3 +265,55 @@ func (s *shareSite) unwrittenResponseDoesNotCount() {
 	_ = c.conn.Close()
 	s.acquires(s.dial(), s.request(0), 0, 1)
 }
+
+// lateShares returns a record after its request has ended, as the engine does with a last attempt.
+type lateShares struct {
+	*fakeTxns
+	fetching func()
+	undone   chan struct{}
+}
+
+func (e *lateShares) ShareFetch(ctx context.Context, _ queen.ShareFetchRequest) (queen.ShareFetchResult, error) {
+	e.fetching()
+	<-ctx.Done()
+	return queen.ShareFetchResult{
+		Partitions: []queen.ShareFetched{{Acquired: []queen.ShareAcquired{{DeliveryCount: 5}}}},
+		Unsent:     func() { close(e.undone) },
+	}, nil
+}
+
+func TestLateShareRecordsAreUndoneWithoutAConsumer(t *testing.T) {
+	t.Parallel()
+	for _, event := range []string{"revocation", "disconnect"} {
+		t.Run(event, func(t *testing.T) {
+			t.Parallel()
+			realm := newRealm(t)
+			engine := &lateShares{fakeTxns: new(fakeTxns), undone: make(chan struct{})}
+			d := &securedServer{realm: realm, testServer: open(t, engine.install, func(c *Config) { c.Engine, c.Access = engine, realm.Service })}
+			d.fake.topic("t", 1)
+			d.saslAddr = d.listen(Listener{Name: "SASL", SASL: true})
+			realm.grant("u", access.Read, access.Group("g"), access.Topic("t"))
+			fetching := make(chan struct{})
+			engine.fetching = func() { close(fetching) }
+			c := d.as("u")
+			topic := ask[*kmsg.MetadataResponse](c, &kmsg.MetadataRequest{Version: 12}).Topics[0].TopicID
+			req := shareFetchRequest("g", topic, 0)
+			req.MaxWaitMillis = 60_000
+			corr := c.send(req)
+			<-fetching
+			if event == "disconnect" {
+				_ = c.conn.Close()
+			} else {
+				realm.revokeAll()
+				if got := c.receive(req, corr).(*kmsg.ShareFetchResponse).Topics[0].Partitions[0].AcquiredRecords; len(got) > 0 {
+					t.Fatalf("sent %+v", got)
+				}
+			}
+			select {
+			case <-engine.undone:
+			case <-time.After(time.Minute):
+				t.Error("the attempt was not undone")
+			}
+		})
+	}
+}

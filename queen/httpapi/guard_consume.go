@@ -50,7 +50,8 @@ func (g guard) Pop(ctx context.Context, r queen.PopRequest) (batches []queen.Pop
 	queues := []string{r.Queue}
 	if r.Queue == "" {
 		if g.exempt() {
-			return g.popAsSuperuser(ctx, r)
+			batches, err = g.popAsSuperuser(ctx, r)
+			return g.withholdOnError(ctx, r, batches, err)
 		}
 		if queues, err = g.readableByLabel(ctx, r.Namespace, r.Task); err != nil {
 			return nil, err
@@ -62,6 +63,11 @@ func (g guard) Pop(ctx context.Context, r queen.PopRequest) (batches []queen.Pop
 		batches, err = g.s.engine.Pop(ctx, r)
 		return err
 	})
+	return g.withholdOnError(ctx, r, batches, err)
+}
+
+// withholdOnError releases the batches of a pop whose client has lost its permission.
+func (g guard) withholdOnError(ctx context.Context, r queen.PopRequest, batches []queen.Popped, err error) ([]queen.Popped, error) {
 	switch {
 	case err == nil || len(batches) == 0:
 		return batches, err
@@ -82,7 +88,11 @@ func (g guard) popAsSuperuser(ctx context.Context, r queen.PopRequest) ([]queen.
 		return nil
 	})
 	defer stop()
-	return g.s.engine.Pop(ctx, r)
+	batches, err := g.s.engine.Pop(ctx, r)
+	if !g.exempt() { // the watch ends with a shutdown or timeout, which a last attempt outlasts
+		err = access.ErrRevoked
+	}
+	return batches, err
 }
 
 func (g guard) readableByLabel(ctx context.Context, namespace, task string) (names []string, err error) {

@@ -142,6 +142,13 @@ func TestRevocationEndsWaitingRequests(t *testing.T) {
 		return t.Context()
 	}
 	s.send(s.bearer("read:topic:common"), "POST pop/queue/common", 403)
+	s.must(otherBroker.EnsureSuperuser(t.Context(), "admin", "old"))
+	engine.before = func(ctx context.Context) context.Context {
+		s.must(otherBroker.EnsureSuperuser(t.Context(), "admin", "new"))
+		<-ctx.Done()
+		return t.Context()
+	}
+	s.send("Basic "+encodeLogin("admin:old"), "POST pop?task=common", 401)
 	s.engine = engine.Engine
 	if got := s.send("", "POST pop/queue/common", 200); got == "" {
 		t.Error("the refused messages are still leased")
