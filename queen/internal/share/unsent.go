@@ -47,7 +47,7 @@ func (svc *Service) undoCall(a *store.ShareAttempt) func(context.Context) error 
 func (svc *Service) confirm(ctx context.Context, g *granted) (send bool, err error) {
 	send = true
 	needed := g.lastAttempt || NeedsRenewal(g.requested, time.Duration(g.origin.Want.LockMs)*time.Millisecond)
-	if needed {
+	if g.lastAttempt { // a request has at most one
 		svc.Undos.Await(ctx, g.origin.Group) // the grant is refused if it counted the unsent attempts of an outage
 	}
 	if needed && ctx.Err() == nil {

@@ -236,9 +236,10 @@ func TestQueuedUndosPrecedeALastAttempt(t *testing.T) {
 				count, _ = q.receive(t.Context(), kind)
 				return count > 0
 			})
-			if gaveUp := time.Since(*ended.Load()) >= time.Second; !gaveUp { // see dbcall.UndoQueue.Await
-				q.Want(count, 1)
+			if count != 1 && time.Since(*ended.Load()) >= time.Second {
+				t.Skip("the undo took longer than dbcall.UndoQueue.Await waits")
 			}
+			q.Want(count, 1)
 		})
 	}
 }
@@ -269,10 +270,10 @@ func TestCountedLastAttemptIsSent(t *testing.T) {
 						if lost.Swap(true) {
 							return true
 						}
-						q.Exec(`UPDATE cursors SET lease_id = NULL, lease_end = NULL, lease_until = NULL, next_offset = 1; DELETE FROM share_ranges`)
 						if c.cause != nil {
 							end(c.cause)
 						}
+						q.Exec(`UPDATE cursors SET lease_id = NULL, lease_end = NULL, lease_until = NULL, next_offset = 1; DELETE FROM share_ranges`)
 						return false
 					})
 					return true
