@@ -21,11 +21,14 @@ func TestBackupIncludesABucketOnRequest(t *testing.T) {
 	if err := memory.CreateBucket("backup"); err != nil {
 		t.Fatal(err)
 	}
-	var markerWrites atomic.Int32
+	var adopted, refused atomic.Bool
 	s3 := gofakes3.New(memory).Server()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		// A restore writes the marker, and its adoption replaces it.
-		if r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, "/copy/queen-store") && markerWrites.Add(1) == 2 {
+		// The first restore fails at its last step: the listing after it has adopted the store.
+		if r.Method == http.MethodPut && strings.Contains(r.URL.Path, "/copy/queen-lineage-") {
+			adopted.Store(true)
+		}
+		if adopted.Load() && r.URL.Query().Has("prefix") && !refused.Swap(true) {
 			http.Error(w, "<Error><Code>AccessDenied</Code></Error>", http.StatusForbidden)
 			return
 		}
@@ -63,8 +66,8 @@ func TestBackupIncludesABucketOnRequest(t *testing.T) {
 
 	restored := []string{"--data-dir", broker.TempDataDir(t), storeFlag("copy")}
 	runQueen(t, 1, "", restored, "restore", whole)
-	if left := keys("copy/"); markerWrites.Load() != 2 || len(left) > 0 {
-		t.Fatalf("after %d writes of the marker, the failed restore left %q", markerWrites.Load(), left)
+	if left := keys("copy/"); !refused.Load() || len(left) > 0 {
+		t.Fatalf("the failed restore left %q; listing refused: %t", left, refused.Load())
 	}
 	runQueen(t, 0, "start the broker with this --object-store", restored, "restore", whole)
 	if out := runQueen(t, 0, "intact objects", restored, "storage", "verify"); strings.Contains(out, "intact objects: 0") {

@@ -262,6 +262,9 @@ func (r *objectRestore) note(format string, args ...any) {
 	r.notes = append(r.notes, "note: "+terminal.Escape(fmt.Sprintf(format, args...)))
 }
 
+// lineagePrefix starts the name of the record that an adoption writes.
+const lineagePrefix = "queen-lineage-"
+
 // undo deletes the objects that a failed restore added, which may come from a damaged backup.
 func (r *objectRestore) undo() error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.env.Ctx), time.Minute)
@@ -270,6 +273,11 @@ func (r *objectRestore) undo() error {
 		names := t.added
 		if t.marked { // first, so that the store never looks complete without its objects
 			names = append([]string{store.StoreMarker}, names...)
+			for info, err := range t.List(ctx) {
+				if err == nil && strings.HasPrefix(info.Name, lineagePrefix) {
+					names = append(names, info.Name)
+				}
+			}
 		}
 		for _, name := range names {
 			if err := t.Delete(ctx, name); err != nil {
