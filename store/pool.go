@@ -72,6 +72,9 @@ func (db *DB) connect(ctx context.Context, hosts *hostOrder) (*pgx.Conn, error) 
 	}
 	conn, err := db.cfg.connect(ctx, hosts.config(), open == 0)
 	if err != nil {
+		if errors.Is(err, errShared) {
+			hosts.startAt("")
+		}
 		return nil, err
 	}
 	ctx, cancel := db.whileAnswered(ctx)
@@ -81,7 +84,9 @@ func (db *DB) connect(ctx context.Context, hosts *hostOrder) (*pgx.Conn, error) 
 		err = db.measureHeadroom(ctx, conn, 1)
 	}
 	if err != nil {
-		hosts.startAt("") // pgx would choose this host again, although it is of no use
+		if !conn.IsClosed() { // the host was rejected, but pgx would choose it again
+			hosts.startAt("")
+		}
 		disconnect(ctx, conn)
 		return nil, err
 	}
