@@ -29,9 +29,14 @@ type deliveryLimit struct {
 	mu       sync.Mutex
 	pushed   map[int64]time.Time // by offset: when the push began
 	received map[job]int
-	newest   map[string]int64    // the highest received offset by group
-	stalls   map[string][]*stall // by group
-	failures map[string][]stall  // the requests that failed, by group
+	newest   map[string]int64       // the highest received offset by group
+	stalls   map[string][]*stall    // by group
+	failures map[consumerAt][]stall // the requests that failed
+}
+
+type consumerAt struct {
+	node  *Node
+	group string
 }
 
 // stall lasts from a request that failed or outlasted a lease until the next prompt response.
@@ -41,7 +46,7 @@ func startDeliveryLimit(s *scenario, limit int) workload {
 	d := &deliveryLimit{
 		scenario: s, topic: fmt.Sprint("limit-", limit), limit: limit,
 		pushed: map[int64]time.Time{}, received: map[job]int{}, newest: map[string]int64{"ordered": 0, "unordered": 0}, stalls: map[string][]*stall{},
-		failures: map[string][]stall{},
+		failures: map[consumerAt][]stall{},
 	}
 	s.createTopic(d.topic, 1, fields{"queen.dedup.window.seconds": "86400"}, fields{"maxDeliveries": d.limit})
 	// A last attempt delivers a single message, so those consumers must be quicker. Share groups
@@ -62,7 +67,7 @@ func startDeliveryLimit(s *scenario, limit int) workload {
 	})
 	for _, n := range s.site.Nodes {
 		for group, query := range httpGroups {
-			observe := d.stallObserver(group)
+			observe := d.stallObserver(n, group)
 			s.consume(pause, func(*rand.Rand) error { return d.work(n, group, query, observe) })
 		}
 		if limit == 1 {
@@ -72,7 +77,7 @@ func startDeliveryLimit(s *scenario, limit int) workload {
 			kgo.Dialer(func(ctx context.Context, network, _ string) (net.Conn, error) {
 				return new(net.Dialer).DialContext(ctx, network, behind(n.Kafka))
 			}))
-		observe := d.stallObserver(limitShareGroup)
+		observe := d.stallObserver(n, limitShareGroup)
 		s.consume(pause/2, func(*rand.Rand) error {
 			defer func(began time.Time) { observe(began, member.failed) }(time.Now())
 			for _, j := range member.acceptAndFetch(s.ctx) {
@@ -138,13 +143,13 @@ func (d *deliveryLimit) receive(j job) {
 }
 
 // stallObserver returns a function that one consumer calls after each request.
-func (d *deliveryLimit) stallObserver(group string) func(began time.Time, failed bool) {
+func (d *deliveryLimit) stallObserver(n *Node, group string) func(began time.Time, failed bool) {
 	var current *stall
 	return func(began time.Time, failed bool) {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		if failed {
-			d.failures[group] = append(d.failures[group], stall{began, time.Now()})
+			d.failures[consumerAt{n, group}] = append(d.failures[consumerAt{n, group}], stall{began, time.Now()})
 		}
 		stalled := failed || time.Since(began) > time.Second
 		if stalled && current == nil {
@@ -210,7 +215,7 @@ func (d *deliveryLimit) unknowable(j job, dead time.Time) (attempts int) {
 	for _, n := range d.site.Nodes {
 		for _, at := range n.killed {
 			// A broker that is cut off holds its response, so the kill can follow the dead letter.
-			held := slices.ContainsFunc(d.failures[j.Group], func(s stall) bool { return s.from.Before(dead) && s.to.After(at) })
+			held := slices.ContainsFunc(d.failures[consumerAt{n, j.Group}], func(s stall) bool { return s.from.Before(dead) && s.to.After(at) })
 			if at.After(d.pushed[j.Offset]) && (at.Before(dead) || held) {
 				attempts++
 			}
