@@ -61,6 +61,37 @@ type partState struct {
 	// gave it up; up to is the value after its last.
 	held time.Time
 	upTo int
+	// acks counts, by value, the acknowledgements that have or may have taken effect.
+	acks map[int]int
+}
+
+// beginAck records that an acknowledgement of v is about to be sent.
+func (s *partState) beginAck(v int) {
+	if s.acks == nil {
+		s.acks = map[int]int{}
+	}
+	s.acks[v]++
+	s.tried = max(s.tried, v+1)
+}
+
+// refuseAck records that an acknowledgement of v did not take effect. Another worker's still may.
+func (s *partState) refuseAck(v int) {
+	if s.acks[v]--; s.acks[v] == 0 && s.tried == v+1 {
+		s.tried = v
+	}
+}
+
+func TestRefusedAckDoesNotCancelAnotherWorkersAck(t *testing.T) {
+	t.Parallel()
+	var s partState
+	s.beginAck(19) // of a worker that slept through its lease
+	s.beginAck(19)
+	if s.refuseAck(19); s.tried != 20 {
+		t.Errorf("tried is %d while an ack of 19 is in flight, want 20", s.tried)
+	}
+	if s.refuseAck(19); s.tried != 19 {
+		t.Errorf("tried is %d after both acks were refused, want 19", s.tried)
+	}
 }
 
 // TestWorkersFinishEveryMessageInOrder: workers die, sleep past their leases and
@@ -306,7 +337,7 @@ func (f *fleet) ack(ctx context.Context, r *rand.Rand, msgs []popped) {
 	for _, m := range msgs {
 		acks = append(acks, map[string]any{"transactionId": m.TransactionID, "partitionId": m.PartitionID, "leaseId": m.LeaseID, "status": "completed"})
 		p, v := place(m.TransactionID)
-		f.parts[p].tried = max(f.parts[p].tried, v+1)
+		f.parts[p].beginAck(v)
 		f.parts[p].held = time.Time{} // from now on it may end at any moment
 	}
 	f.mu.Unlock()
@@ -336,8 +367,8 @@ func (f *fleet) ack(ctx context.Context, r *rand.Rand, msgs []popped) {
 			case o.Success && v >= s.done:
 				s.done = v + 1
 				f.completed.Add(1)
-			case !o.Success && !lost && s.done <= v && s.tried == v+1:
-				s.tried = v // it did not take effect, and nobody else tried
+			case !o.Success && !lost && s.done <= v:
+				s.refuseAck(v)
 			}
 		}
 		return
