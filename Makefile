@@ -33,6 +33,8 @@ MAJORS_PKG := $(if $(filter ./...,$(PKG)),./store/... ./queen/... ./kafkawire ./
 SCALE      ?= partitions connections log
 # Packages whose tests need no database.
 SHORT    := ./cmd ./dedup/... ./kafkawire/... ./queen/httpapi/...
+# The combined fault test takes minutes, so gate runs it instead of test.
+FAULT_TEST := ^TestAllFeaturesUnderFaults$$
 RACE     ?= ./dedup/... ./kafkawire/... ./queen/... ./store
 # Tests of dedup's data structures that use one goroutine and take minutes with -race.
 RACE_SKIP := ^Test(MergedMemoryMissesNothing|BlockFindsWhat|Filter(IsAsPrecise|CostsWhat|NamesEvery|OfManyShards))
@@ -56,7 +58,7 @@ build: ## Compile bin/queen
 .PHONY: test
 test: ## Run the tests, installing missing tools first (PKG=./store/...)
 	@.ci/need postgresql pgbouncer kcat jq curl openssl
-	$(GO) test $(TESTFLAGS) $(PKG)
+	$(GO) test $(TESTFLAGS) -skip '$(FAULT_TEST)' $(PKG)
 
 .PHONY: fmt
 fmt: $(GOBIN)/golangci-lint ## Format all Go files
@@ -99,7 +101,8 @@ race: ## Run the tests with the race detector, except cmd and compat
 
 .PHONY: gate
 gate: fmt-check builds lint tidy race test-console test-s3 upgrade-test ## Run everything in check except the test target
-	CHAOS_STORAGE=database $(GO) test -count=1 -vet=off -timeout 20m -run '^TestAllFeaturesUnderFaults$$' ./compat/chaos
+	$(GO) test -count=1 -vet=off -timeout 20m -run '$(FAULT_TEST)' ./compat/chaos
+	CHAOS_STORAGE=database $(GO) test -count=1 -vet=off -timeout 20m -run '$(FAULT_TEST)' ./compat/chaos
 	@$(MAKE) --no-print-directory fuzz FUZZTIME=500x
 
 .PHONY: fmt-check
@@ -213,7 +216,7 @@ kafka: ## Start a local Apache Kafka node
 chaos: chaos-all
 chaos-all: ## Run all features at once under faults, for CHAOS_TIME per seed (CHAOS_TIME=10m CHAOS_SEED=1,2,3)
 	@.ci/need postgresql
-	CHAOS_TIME=$(CHAOS_TIME) CHAOS_SEED=$(CHAOS_SEED) $(GO) test -count=1 -v -timeout 24h -run '^TestAllFeaturesUnderFaults$$' ./compat/chaos
+	CHAOS_TIME=$(CHAOS_TIME) CHAOS_SEED=$(CHAOS_SEED) $(GO) test -count=1 -v -timeout 24h -run '$(FAULT_TEST)' ./compat/chaos
 
 .PHONY: workers
 workers: ## Check message order while HTTP workers and brokers fail (WORKERS_TIME=3m)
