@@ -168,6 +168,7 @@ func (s *scenario) createTopic(name string, partitions int, configs, options fie
 func (s *scenario) kafka(opts ...kgo.Opt) *kgo.Client {
 	cl, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(s.site.Cluster().Kafka...), kgo.WithContext(s.ctx), kgo.MetadataMinAge(250 * time.Millisecond),
+		kgo.AlwaysRetryEOF(), // the proxy of a stopped broker accepts connections and closes them
 	}, opts...)...)
 	s.must(err)
 	s.Cleanup(cl.Close)
