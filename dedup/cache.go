@@ -159,6 +159,9 @@ func (c *Cache) ask(q Question) Answer {
 		if e = c.admit(q); e == nil {
 			return c.unkept(q)
 		}
+		if q.Next > 0 { // a load has started; the result must not depend on how fast it is
+			return Answer{Verified: -1, Mode: Cold}
+		}
 	}
 	now := c.cfg.Now()
 	e.used.Store(c.clock(now))

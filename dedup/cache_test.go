@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -443,4 +444,26 @@ func TestConcurrentUse(t *testing.T) {
 	if n := b.c.bytes.Load(); n != 0 {
 		t.Errorf("%d bytes are charged for nothing", n)
 	}
+}
+
+// The query that starts a load is cold even if the load finishes before the query does.
+func TestTheQueryThatStartsALoadIsCold(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := newLedger()
+		l.append(1, 1000, ids(0, 1000))
+		var cache atomic.Pointer[Cache]
+		var stalled atomic.Bool
+		b := newBroker(t, l, 60, Config{Now: func() time.Time {
+			// Once the entry exists, the next reading of the clock waits for the whole load.
+			if c := cache.Load(); c != nil && c.lookup(1) != nil && stalled.CompareAndSwap(false, true) {
+				<-time.After(time.Millisecond)
+			}
+			return time.Now()
+		}})
+		cache.Store(b.c)
+		wantAnswer(t, "the first query", b.ask(1, ids(0, 1)), Cold, -1)
+		<-time.After(time.Second)
+		wantAnswer(t, "the next query", b.ask(1, ids(0, 1)), Suspect, 999, Span{0, 15})
+	})
 }
