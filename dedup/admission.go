@@ -2,9 +2,9 @@ package dedup
 
 import "time"
 
-// admit makes an entry for a partition that has none, or returns nil and
-// unkept says why. A brand-new partition is known completely: it is empty. Any
-// other is read back in the background, if it is worth it and fits.
+// admit creates the entry for a partition that has none. An empty partition needs no load. Any
+// other partition is loaded in the background if its window is large enough and fits the budget. If
+// admit returns nil, unkept gives the reason.
 func (c *Cache) admit(q Question) *entry {
 	e := &entry{partition: q.Partition, epoch: q.Epoch, window: q.WindowSeconds, seen: q.Next - 1}
 	if q.Next <= 0 {
@@ -38,7 +38,7 @@ func (c *Cache) admit(q Question) *entry {
 		return c.same(e, q)
 	}
 	if !c.queueLoad(e) {
-		c.drop(e) // asked about again soon
+		c.drop(e) // the queue is full; a later Ask retries
 		return nil
 	}
 	return e
@@ -58,7 +58,7 @@ func (c *Cache) queueLoad(e *entry) bool {
 	}
 }
 
-// same returns e if the question is about its window and epoch.
+// same returns e if it has q's window and epoch, and otherwise nil.
 func (c *Cache) same(e *entry, q Question) *entry {
 	if e.epoch != q.Epoch || e.window != q.WindowSeconds {
 		return nil
@@ -66,9 +66,10 @@ func (c *Cache) same(e *entry, q Question) *entry {
 	return e
 }
 
-// roomFor makes room for a newcomer. It may always make filters less precise.
-// It may evict what was idle for a whole cooldown only if it was itself asked
-// about often during its own: among partitions used equally nobody replaces anybody.
+// roomFor tries to free n bytes below the admission limit for a partition with note t. It may
+// always thin other entries. It may evict entries that were idle for a whole cooldown, but only if
+// the partition had AsksToEvict lookups during its own cooldown. This keeps equally busy partitions
+// from evicting each other.
 func (c *Cache) roomFor(n int64, t note, now time.Time) bool {
 	idle := time.Duration(0)
 	if t.asks >= c.cfg.AsksToEvict {
@@ -77,7 +78,8 @@ func (c *Cache) roomFor(n int64, t note, now time.Time) bool {
 	return c.makeRoom(c.cfg.BytesMax/100*int64(c.cfg.FitPercent)-n, idle, now)
 }
 
-// unkept answers for a partition without an entry, and counts the question.
+// unkept returns the Answer for a partition without an entry. If the partition is suppressed, it
+// counts the lookup towards AsksToEvict.
 func (c *Cache) unkept(q Question) Answer {
 	a := Answer{Verified: -1, Mode: Cold}
 	if q.Next < c.cfg.KeepMin {
@@ -101,7 +103,7 @@ func (c *Cache) unkept(q Question) Answer {
 	return a
 }
 
-// isTiny reports whether the window has surely fewer offsets than keepMin.
+// isTiny reports whether the window certainly has fewer than keepMin offsets.
 func (t note) isTiny(next, keepMin int64) bool {
 	return t.tiny && next-t.tinyAt+t.width < keepMin
 }

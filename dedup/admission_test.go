@@ -34,8 +34,8 @@ func fill(l *ledger, rng *rand.ChaCha8, p int64, n int) {
 	}
 }
 
-// A MiB holds two windows of 50,000 ids (8 bytes each, too few for a filter) under
-// its 90 %, and a third one does not fit.
+// Two windows of 50,000 IDs fit within 90% of 1 MiB, and a third does not. Each ID takes 8 bytes,
+// because the windows are too small for a filter.
 func TestWhatDoesNotFitIsSuppressedForAWhile(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -49,7 +49,7 @@ func TestWhatDoesNotFitIsSuppressedForAWhile(t *testing.T) {
 		b.warm(t, 1)
 		for p := range int64(3) {
 			wantAnswer(t, "a newcomer", b.ask(p+2, nil), Cold, -1)
-			synctest.Wait() // it was tried, and stopped where it became too much
+			synctest.Wait() // the load starts, and stops at the admission limit
 			wantAnswer(t, "suppressed", b.ask(p+2, nil), Suppressed, -1)
 		}
 		if s := b.c.Stats(); s.Suppressed != 3 || s.Evictions != 0 || s.Vouching != 2 || s.Bytes > s.BytesMax*9/10 {
@@ -58,7 +58,7 @@ func TestWhatDoesNotFitIsSuppressedForAWhile(t *testing.T) {
 		if warnings.n != 1 {
 			t.Errorf("%d warnings within a minute", warnings.n)
 		}
-		for range 29 { // residents stay in use
+		for range 29 { // keep the cached partitions in use
 			<-time.After(time.Second)
 			for p := range int64(5) {
 				b.ask(p, nil)
@@ -69,7 +69,7 @@ func TestWhatDoesNotFitIsSuppressedForAWhile(t *testing.T) {
 				t.Errorf("partition %d was read %d times before its cooldown was over", p+2, n)
 			}
 		}
-		b.c.Forget(0) // the load shrank
+		b.c.Forget(0) // free enough memory for one window
 		<-time.After(1500 * time.Millisecond)
 		b.ask(2, nil)
 		synctest.Wait()
@@ -110,7 +110,7 @@ func TestShrunkWindowIsAdmitted(t *testing.T) {
 	})
 }
 
-// Growth evicts what was not used for five seconds, the longest idle first.
+// Growth evicts entries that were idle for five seconds, least recently used first.
 func TestGrowthEvictsTheLongestIdle(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -142,7 +142,7 @@ func TestGrowthEvictsTheLongestIdle(t *testing.T) {
 		resident(false, true, true)
 		growUntil(evictions(2))
 		resident(false, false, true)
-		// The third was used too lately: the one that grows gives up itself.
+		// The third was used too recently to be evicted, so the growing entry is dropped instead.
 		growUntil(func() bool { return b.c.lookup(9) == nil })
 		resident(false, false, true)
 		if s := b.c.Stats(); s.Evictions != 2 || s.Overflows != 1 || s.Bytes > s.BytesMax {
@@ -176,8 +176,7 @@ func TestResidentsAreNeverGated(t *testing.T) {
 	})
 }
 
-// Somebody who asks all the time gets the place of one who has not for a whole
-// cooldown.
+// A busy uncached partition replaces an entry that was idle for a whole cooldown.
 func TestIdleResidentMakesRoomForABusyNewcomer(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -202,8 +201,8 @@ func TestIdleResidentMakesRoomForABusyNewcomer(t *testing.T) {
 	})
 }
 
-// Twice the budget, all used alike, for two minutes: a stable part is served
-// from memory, nobody is read back more than once in 30 s, nobody in use goes.
+// Equally busy partitions need twice the budget for at least two minutes. A stable subset stays
+// cached, no partition is loaded twice within 30 s, and no entry in use is evicted for another.
 func TestTwiceTheBudgetDoesNotThrash(t *testing.T) {
 	t.Parallel()
 	for _, period := range []time.Duration{time.Second, 6 * time.Second, 12 * time.Second, 40 * time.Second} {
@@ -256,7 +255,7 @@ func TestTwiceTheBudgetDoesNotThrash(t *testing.T) {
 				if n := b.c.Stats().Overflows; gone > n {
 					t.Errorf("%d partitions went while in use, %d of their own accord", gone, n)
 				}
-				if n := b.c.Stats().Evictions; n != 0 && period > 30*time.Second { // shorter, growth may evict
+				if n := b.c.Stats().Evictions; n != 0 && period > 30*time.Second { // with shorter periods, growth may evict
 					t.Errorf("%d partitions had to go for others that are used no more than they", n)
 				}
 				if vouched < asked/4 {
@@ -268,7 +267,7 @@ func TestTwiceTheBudgetDoesNotThrash(t *testing.T) {
 	}
 }
 
-// A window that fits only with fewer bits per id is read back with fewer.
+// A window that fits only with less precise filters is thinned while it loads.
 func TestReadingThinsWhatItReads(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -363,7 +362,7 @@ func TestEstimateAges(t *testing.T) {
 	f("long after", 36_000, 3600, 10, 36)
 }
 
-// What is promised of a cache that is told nothing.
+// The defaults of a zero Config must not change by accident.
 func TestDefaultsArePromised(t *testing.T) {
 	t.Parallel()
 	c := Config{}.withDefaults()
@@ -375,7 +374,7 @@ func TestDefaultsArePromised(t *testing.T) {
 	}
 }
 
-// Between choosing whom to evict and doing it a partition may be used.
+// An entry that is used after it was chosen for eviction must stay.
 func TestWhoIsUsedMeanwhileIsNotEvicted(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -393,7 +392,7 @@ func TestWhoIsUsedMeanwhileIsNotEvicted(t *testing.T) {
 	})
 }
 
-// A load can end before the question that queued it returns. Its backoff must survive that.
+// A load can end before the Ask that queued it returns. Its backoff must survive that.
 func TestFastLoadKeepsItsBackoff(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

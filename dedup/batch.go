@@ -2,23 +2,22 @@ package dedup
 
 import "bytes"
 
-// Firsts finds the first of equal ids inside one request: the leader. Ids are
-// compared byte by byte, together with queue and partition as three fields: no
-// separator inside one of them can make two different messages equal. Their hashes
-// only say which to compare.
+// Firsts finds repeated IDs within one request. The first message with an ID is the leader, and
+// later messages with that ID are its followers. Hashes only select candidates; the IDs are
+// compared byte by byte. Queue, partition and ID are compared as separate fields, so no separator
+// character in them can make different messages equal.
 //
-// Only what passed validation is given to Lead, so a refused message never
-// leads. The partition is the one the message will be written to: no partition
-// and "Default" are resolved before.
+// Pass only valid messages to Lead, so that a rejected message never becomes a leader. Pass the
+// partition that the message will be written to: the caller resolves a missing partition and
+// "Default" first.
 //
-// The zero value is ready; Reset keeps its memory for the next request. A Firsts is
-// not safe for concurrent use.
+// The zero value is ready to use. A Firsts is not safe for concurrent use.
 type Firsts struct {
-	leaders map[placedHash]int // number in firsts
+	leaders map[placedHash]int // index into firsts
 	firsts  []firstID
-	others  map[placedID]int // ids whose hash another id of their partition has: index
+	others  map[placedID]int // request index of each leader whose hash collides with another's
 	places  map[[2]string]int32
-	at      int32 // place of queue and partition, those of the last message
+	at      int32 // cached result of place for queue and part
 	queue   string
 	part    string
 }
@@ -34,13 +33,13 @@ type placedID struct {
 }
 
 type firstID struct {
-	id    []byte // the caller's
+	id    []byte // owned by the caller
 	index int
 }
 
-// Lead says who leads the message at index i of the request: i itself, or the
-// index of an earlier one it follows. A message without an id (nil) follows nobody.
-// h is the id's hash; the id must stay as it is until Reset.
+// Lead returns the leader of the request's message i: either i itself, or an earlier message that
+// it follows. A message with a nil id is always its own leader. h is the hash of id. The caller
+// must not modify id until Reset.
 func (f *Firsts) Lead(queue, partition string, id []byte, h Hash, i int) (leader int, follows bool) {
 	if id == nil {
 		return i, false
@@ -68,7 +67,8 @@ func (f *Firsts) Lead(queue, partition string, id []byte, h Hash, i int) (leader
 	return i, false
 }
 
-// place numbers partitions. Neighbours of a request mostly share theirs.
+// place returns a number that identifies the queue and partition. It caches the last result,
+// because consecutive messages usually share a partition.
 func (f *Firsts) place(queue, partition string) int32 {
 	if len(f.places) > 0 && queue == f.queue && partition == f.part {
 		return f.at
@@ -85,11 +85,11 @@ func (f *Firsts) place(queue, partition string) int32 {
 	return at
 }
 
-// Apart says whether all leaders of a partition have different hashes, so that
-// SegmentFirsts would find nothing among them.
+// Apart reports whether the leaders of each partition all have distinct hashes. If so,
+// SegmentFirsts would find no repeats among them.
 func (f *Firsts) Apart() bool { return len(f.others) == 0 }
 
-// Reset forgets everything.
+// Reset clears f and keeps its allocations for reuse.
 func (f *Firsts) Reset() {
 	clear(f.leaders)
 	clear(f.firsts)
@@ -97,15 +97,14 @@ func (f *Firsts) Reset() {
 	*f = Firsts{leaders: f.leaders, firsts: f.firsts[:0], places: f.places}
 }
 
-// SegmentFirsts finds the first of equal hashes inside one segment, where the
-// queue's window is not 0. The zero value is ready; Reset keeps its memory for
-// the next segment. It is not safe for concurrent use.
+// SegmentFirsts finds repeated hashes within one segment. It is used only for queues with a dedup
+// window. The zero value is ready to use. It is not safe for concurrent use.
 type SegmentFirsts struct {
 	leaders map[Hash]int
 }
 
-// Lead says who leads the message at index i of the segment: i itself, or the
-// index of an earlier one with the same hash. A minted message follows nobody.
+// Lead returns the leader of the segment's message i: either i itself, or the first message with
+// the same hash. A minted message is always its own leader.
 func (f *SegmentFirsts) Lead(h Hash, i int) (leader int, follows bool) {
 	if h.IsMinted() {
 		return i, false
@@ -120,5 +119,5 @@ func (f *SegmentFirsts) Lead(h Hash, i int) (leader int, follows bool) {
 	return i, false
 }
 
-// Reset forgets everything.
+// Reset clears f and keeps its allocations for reuse.
 func (f *SegmentFirsts) Reset() { clear(f.leaders) }

@@ -18,7 +18,7 @@ func TestFirstOfEqualIDsLeadsTheRequest(t *testing.T) {
 	lead(0, "q", "p", []byte("a"), 0, false)
 	lead(1, "q", "p", []byte("b"), 1, false)
 	lead(2, "q", "p", []byte("a"), 0, true)
-	lead(3, "q", "p", []byte("a"), 0, true) // the leader, not the follower before
+	lead(3, "q", "p", []byte("a"), 0, true) // follows the leader, not the previous follower
 	lead(4, "q", "other", []byte("a"), 4, false)
 	lead(5, "other", "p", []byte("a"), 5, false)
 	lead(6, "q", "p", nil, 6, false)
@@ -48,7 +48,7 @@ func TestFieldsOfAnIDAreComparedApart(t *testing.T) {
 	}
 }
 
-// hashOf is the zero hash for a message without an id.
+// hashOf returns the hash of id, or the zero Hash if id is nil.
 func hashOf(id []byte) (h Hash) {
 	if id != nil {
 		h = Of(id)
@@ -56,7 +56,7 @@ func hashOf(id []byte) (h Hash) {
 	return h
 }
 
-// Two ids of one hash are two messages of a request; each leads its own kind.
+// Different IDs with the same hash are not duplicates. Each leads its own repeats.
 func TestIDsOfOneHashAreComparedByTheirBytes(t *testing.T) {
 	t.Parallel()
 	var f Firsts
@@ -80,8 +80,8 @@ func TestIDsOfOneHashAreComparedByTheirBytes(t *testing.T) {
 	}
 }
 
-// Against a map of the three fields, with ids that share hashes, as a table is used
-// again from request to request.
+// The model is a map keyed by queue, partition and ID. Hashes collide on purpose, and one Firsts is
+// reused across requests.
 func TestFirstsAgreeWithTheFieldsThemselves(t *testing.T) {
 	t.Parallel()
 	var f Firsts

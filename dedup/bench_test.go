@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// stocked is a cache with one partition of n random ids, merged as far as they will be.
+// stocked returns a cache with one fully merged partition of n random IDs, and a sample of them.
 func stocked(b *testing.B, n int) (*broker, []Hash) {
 	b.Helper()
 	br := newBroker(b, newLedger(), 3600, Config{})
@@ -35,7 +35,7 @@ func stock(br *broker, partition int64, n int) []Hash {
 	return some
 }
 
-// BenchmarkPush is one push of 100 new ids that is stored, to one of some partitions.
+// BenchmarkPush measures Ask and Committed for 100 new IDs, rotating over the partitions.
 func BenchmarkPush(b *testing.B) {
 	for _, v := range []struct{ partitions, ids int }{{1, 10_000_000}, {12, 10_000_000}, {1000, 10_000_000}} {
 		b.Run(fmt.Sprintf("parts=%d/ids=%d", v.partitions, v.ids), func(b *testing.B) {
@@ -55,14 +55,14 @@ func BenchmarkPush(b *testing.B) {
 				br.c.Committed(Commit{Partition: int64(p), WindowSeconds: 3600, Base: at, End: at + 99, CreatedAt: time.Now(), Hashes: h})
 				next[p] += 100
 			}
-			b.ReportMetric(float64((processTime(b)-began).Nanoseconds())/float64(b.N)/100, "cpu-ns/id") // merges too
+			b.ReportMetric(float64((processTime(b)-began).Nanoseconds())/float64(b.N)/100, "cpu-ns/id") // includes background merges
 			s := br.c.Stats()
 			b.ReportMetric(float64(s.Bytes)/float64(s.Hashes), "B/id")
 		})
 	}
 }
 
-// processTime is the processor time this process has taken.
+// processTime returns the CPU time that this process has used.
 func processTime(b *testing.B) time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
@@ -71,7 +71,7 @@ func processTime(b *testing.B) time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// BenchmarkAsk is one push of 100 ids.
+// BenchmarkAsk measures a lookup of 100 IDs.
 func BenchmarkAsk(b *testing.B) {
 	for _, n := range []int{10_000, 1_000_000, 10_000_000} {
 		br, known := stocked(b, n)
@@ -111,8 +111,8 @@ func BenchmarkAsk(b *testing.B) {
 	})
 }
 
-// BenchmarkCommitted is one push of 100 ids that was stored; evicting: over the
-// budget all the time, in as many partitions as do not fit.
+// BenchmarkCommitted measures a commit of 100 IDs. In the evicting case the partitions do not fit,
+// so the cache is always at its budget.
 func BenchmarkCommitted(b *testing.B) {
 	for _, v := range []struct {
 		state      string

@@ -7,49 +7,50 @@ import (
 	"unsafe"
 )
 
-// blockIDsMax is the size of a sealed block. A power of two: a buffer that grew
-// to it by doubling is handed off as it is.
+// blockIDsMax is the number of IDs at which the hot buffer is sealed into a block. It is a power of
+// two, so a buffer that grew by doubling is exactly full and needs no copy.
 const blockIDsMax = 4096
 
-// leafIDs is how many consecutive ids of a block share a leaf: what is known of
-// an id's place, and so about how many SQL has to look through for one that a
-// block holds. The number of its leaf takes a key's last bits. A filter has no room
-// for numbers so large: its leaves are some of a block's together.
+// A leaf is a run of leafIDs consecutive IDs in a block. A block records each ID's leaf instead of
+// its offset, so SQL reads about leafIDs IDs per hit. The leaf number is stored in the low leafBits
+// of the key. A filter has fewer bits for the number, so each of its leaves combines several block
+// leaves.
 const (
 	leafIDs       = 16
 	leafBits      = 16
 	leafMask      = 1<<leafBits - 1
-	filterLeafLog = 4 // log₂ of the leaves of a block that are one of a filter
+	filterLeafLog = 4 // log₂ of the block leaves per filter leaf
 )
 
-// A block of a higher level is mergedBlocks of the one below. It has an index that
-// says where the keys with a prefix begin, a few of them each, so that a look-up
-// fetches about two lines of memory, however many ids there are.
+// A block above level 0 is merged from mergedBlocks blocks of the level below. Its index maps each
+// key prefix to a bucket of a few keys, so a lookup touches about two cache lines whatever the size
+// of the block.
 const (
 	mergedBlocks   = 4
-	bucketKeysLog  = 3  // log₂ of the keys of a bucket, about
-	bucketKeysMany = 32 // in a bucket of ids made to look alike: bisect, and sort otherwise
+	bucketKeysLog  = 3  // approximate log₂ of the keys per bucket
+	bucketKeysMany = 32 // larger buckets (crafted IDs) use binary search and a general sort
 )
 
-// key is what memory keeps of a hash: its first 48 bits. That two different ids
-// share them costs one narrow probe (10^7 ids: once in 3·10^7 look-ups); it never
-// costs a verdict, because memory gives none.
+// key returns the first 48 bits of the hash, which is all the cache keeps. A collision between two
+// IDs costs one narrow search in SQL: with 10^7 cached IDs, once in 3·10^7 lookups. It cannot cause
+// a false duplicate, because only SQL decides.
 func (h Hash) key() uint64 { return binary.BigEndian.Uint64(h[:8]) &^ leafMask }
 
-// Span is a run of offsets, both ends included.
+// Span is an inclusive range of offsets.
 type Span struct{ From, To int64 }
 
-// block is a sealed run of ids, sorted by key, immutable.
+// block is an immutable run of consecutive IDs, sorted by key.
 type block struct {
 	leaves
-	newest int64    // creation time of the newest, Unix nanoseconds
-	keys   []uint64 // sorted; each with the number of its leaf
-	index  []uint32 // above level 0: by prefix, the first key with it, and their number at the end
-	shift  uint8    // 64 − bits of the prefix
+	newest int64    // creation time of the newest ID, in Unix nanoseconds
+	keys   []uint64 // sorted; the low bits hold the leaf number
+	index  []uint32 // above level 0: the position of each prefix's first key, then len(keys)
+	shift  uint8    // 64 minus the prefix length in bits
 	level  uint8
 }
 
-// leaves are consecutive runs of offsets: where each begins, and where the last ends.
+// leaves divides a range of offsets into consecutive spans. starts holds the first offset of each
+// leaf, and to is the last offset of the last leaf.
 type leaves struct {
 	starts []int64
 	to     int64
@@ -62,7 +63,7 @@ func (l *leaves) span(i int) Span {
 	return Span{l.starts[i], l.to}
 }
 
-// bytes is what a block costs, its place in the ring included.
+// bytes returns the size of the block, including its pointer in memory.blocks.
 func (b *block) bytes() int64 {
 	return int64(unsafe.Sizeof(*b)) + 8*int64(cap(b.keys)) + 8*int64(cap(b.starts)) + 4*int64(cap(b.index)) +
 		int64(unsafe.Sizeof(b))
@@ -76,8 +77,8 @@ func (b *block) find(k uint64, hits []hit) []hit {
 	return hits
 }
 
-// merge makes one block of consecutive ones, which have leafMask+1 leaves at most.
-// Keys are spread evenly, so they are sorted by prefix in one pass.
+// merge combines consecutive blocks, which must have at most leafMask+1 leaves in total. Keys are
+// uniformly distributed, so a counting sort by prefix leaves only small buckets to sort.
 func merge(blocks []*block) *block {
 	n, leaves := 0, 0
 	for _, b := range blocks {
@@ -106,7 +107,7 @@ func merge(blocks []*block) *block {
 			*at++
 		}
 	}
-	// Each now stands at its end, which is where the next begins.
+	// Each index entry now points to its bucket's end, which is the start of the next bucket.
 	copy(out.index[1:], out.index)
 	out.index[0] = 0
 	for i := range len(out.index) - 1 {
@@ -115,7 +116,8 @@ func merge(blocks []*block) *block {
 	return out
 }
 
-// sortKeys sorts few keys quickly, and many, of ids made to look alike, well.
+// sortKeys sorts one bucket. It uses insertion sort unless the bucket is large, as it can be with
+// IDs crafted to share a prefix.
 func sortKeys(keys []uint64) {
 	if len(keys) > bucketKeysMany {
 		slices.Sort(keys)
@@ -128,8 +130,8 @@ func sortKeys(keys []uint64) {
 	}
 }
 
-// findAll appends the spans of the leaves that hold one of the keys. It works in
-// strides, places first and keys after, so that many lines of memory are fetched at once.
+// findAll appends the span of each leaf that holds one of the keys. It handles the keys in groups,
+// reading all index entries before any bucket, so that the cache misses overlap.
 func (b *block) findAll(keys []uint64, hits []hit) []hit {
 	if b.index == nil {
 		for _, k := range keys {
@@ -171,9 +173,9 @@ func (b *block) findAll(keys []uint64, hits []hit) []hit {
 	return hits
 }
 
-// lowerBound is the index of the first key not below k. It looks where a
-// uniformly spread key should be, walks a little, and bisects what is left if the
-// keys are not spread like that.
+// lowerBound returns the index of the first key that is at least k. It starts at the position
+// expected for uniformly distributed keys and scans a short distance. If the keys are skewed, it
+// falls back to binary search.
 func lowerBound(keys []uint64, k uint64) int {
 	const walk = 64
 	n := len(keys)

@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// keysLike draws keys that are spread as hashes are, or not at all.
+// keysLike draws n keys that are either uniformly distributed or heavily skewed.
 func keysLike(t *rapid.T, label string, n int) []uint64 {
 	rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, label), 1))
 	base, shape := rng.Uint64(), rapid.SampledFrom([]string{"spread", "low", "high", "near", "few"}).Draw(t, label+" shape")
@@ -84,7 +84,7 @@ func TestBlockFindsWhatItHoldsAndNothingElse(t *testing.T) {
 		check("merged", func(k uint64) []hit { return all.findAll([]uint64{k}, nil) })
 		slices.Sort(ask)
 		at := 0
-		for _, got := range all.findAll(ask, nil) { // many at once: in the order asked, each found
+		for _, got := range all.findAll(ask, nil) { // a batch lookup returns hits in query order
 			for ask[at] != got.key {
 				if at++; at == len(ask) {
 					t.Fatalf("%x is found and was not asked for", got.key)

@@ -9,32 +9,36 @@ import (
 	"time"
 )
 
-// The budget. BytesMax holds for everything kept; what grows beyond it makes
-// room, first by making filters less precise, then by evicting what was not used
-// for GuardFor, oldest first; when that is not enough, it gives up its own place.
-// A newcomer may only fill FitPercent: the rest is for residents to grow into, so
-// that an admission does not evict the set it just joined.
+// The memory budget. When an entry grows and the cache exceeds BytesMax, the cache frees memory in
+// three steps, stopping as soon as it fits:
+//
+//   - It thins entries: it drops sieves and makes filters less precise.
+//   - It evicts entries that were idle for GuardFor, least recently used first.
+//   - It drops the entry that grew.
+//
+// Partitions are loaded only up to FitPercent of the budget, the admission limit. The rest is
+// headroom for growth, so that admitting a partition does not lead to evicting others.
 
-// room is what looking for room remembers.
+// room holds the state of makeRoom and of the "cache is full" warning.
 type room struct {
 	mu      sync.Mutex
-	lastTry time.Time // guarded by mu: nothing was found then
+	lastTry time.Time // when makeRoom last failed; guarded by mu
 	warned  atomic.Int64
 }
 
-// roomPause is how long a search for room that found nothing stands for all.
+// roomPause is how long makeRoom fails immediately after it could not free enough memory.
 const roomPause = 250 * time.Millisecond
 
-// evictExtra is the part of a limit that eviction frees beyond what is asked
-// for, so that not every commit at the budget's edge looks at every entry.
+// Eviction frees 1/evictExtra of the limit more than needed. Otherwise every commit to a full cache
+// would scan all entries.
 const evictExtra = 64
 
-// fits reports whether n bytes more stay under the newcomers' share.
+// fits reports whether n more bytes fit within the admission limit.
 func (c *Cache) fits(n int64) bool {
 	return c.bytes.Load()+n <= c.cfg.BytesMax/100*int64(c.cfg.FitPercent)
 }
 
-// relieve brings the bytes back under the budget after e has grown.
+// relieve brings the cache back within its budget after e has grown. As a last resort it drops e.
 func (c *Cache) relieve(e *entry) {
 	if c.bytes.Load() <= c.cfg.BytesMax {
 		return
@@ -49,7 +53,7 @@ func (c *Cache) relieve(e *entry) {
 		return
 	}
 	c.stats.overflows.Add(1)
-	held := e.mem == nil || e.mem.verified+1 >= c.cfg.KeepMin // else its next offset says that it is tiny
+	held := e.mem == nil || e.mem.verified+1 >= c.cfg.KeepMin // otherwise Ask sees it is tiny without a note
 	if held {
 		c.remember(e, now)
 		c.suppress(e.partition, now)
@@ -58,7 +62,7 @@ func (c *Cache) relieve(e *entry) {
 	e.mu.Unlock()
 }
 
-// remember notes what an entry costs, before it goes. Under e.mu.
+// remember saves an entry's size in its note before the entry is dropped. The caller holds e.mu.
 func (c *Cache) remember(e *entry, now time.Time) {
 	if e.mem == nil {
 		return
@@ -69,7 +73,7 @@ func (c *Cache) remember(e *entry, now time.Time) {
 	})
 }
 
-// suppress holds a partition back for the cooldown.
+// suppress keeps a partition from being loaded for the cooldown, and logs a rate-limited warning.
 func (c *Cache) suppress(partition int64, now time.Time) {
 	c.notes.update(partition, c.clock(now), func(t *note) {
 		t.until, t.suppressed, t.asks = c.clock(now.Add(c.cfg.Cooldown)), true, 0
@@ -85,8 +89,9 @@ func (c *Cache) suppress(partition int64, now time.Time) {
 	}
 }
 
-// makeRoom thins and evicts until at most limit bytes are charged, and reports
-// whether it got there. Only entries idle for at least minIdle are evicted; none if it is 0.
+// makeRoom thins and evicts entries until at most limit bytes are charged, and reports whether it
+// succeeded. It evicts only entries that were idle for at least minIdle. A minIdle of 0 disables
+// eviction.
 func (c *Cache) makeRoom(limit int64, minIdle time.Duration, now time.Time) bool {
 	c.room.mu.Lock()
 	defer c.room.mu.Unlock()
@@ -107,7 +112,7 @@ func (c *Cache) makeRoom(limit int64, minIdle time.Duration, now time.Time) bool
 		return true
 	})
 	slices.SortFunc(all, func(a, b idle) int { return cmp.Compare(a.used, b.used) })
-	for vain := int64(1); vain <= c.cfg.VainIDsMax; { // what costs least first
+	for vain := int64(1); vain <= c.cfg.VainIDsMax; { // start where it adds the fewest false positives
 		thinned := false
 		for _, v := range all {
 			if !c.thin(v.e, vain) {
@@ -141,7 +146,7 @@ func (c *Cache) makeRoom(limit int64, minIdle time.Duration, now time.Time) bool
 	return false
 }
 
-// evict drops an entry that was not used after latest.
+// evict drops an entry and starts its cooldown, unless it was used after latest.
 func (c *Cache) evict(e *entry, latest int64, now time.Time) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -156,8 +161,8 @@ func (c *Cache) evict(e *entry, latest int64, now time.Time) {
 	c.stats.evictions.Add(1)
 }
 
-// runSweeper expires what nobody asks about, and drops what has become too
-// small to be worth its place.
+// runSweeper periodically expires old IDs, which idle entries would otherwise keep. It also drops
+// idle entries that have become too small to be worth caching.
 func (c *Cache) runSweeper(ctx context.Context) {
 	t := time.NewTicker(c.cfg.SweepEvery)
 	defer t.Stop()
@@ -181,7 +186,7 @@ func (c *Cache) sweep() {
 			return true
 		}
 		e.mem.expire(e.mem.bound(now, c.cfg.Slack))
-		c.wantMerge(e) // also what nobody asks about takes few bytes once they count
+		c.wantMerge(e) // idle entries must shrink under memory pressure too
 		c.charge(e)
 		unused := now.Sub(c.start) - time.Duration(e.used.Load())
 		if unused >= c.cfg.GuardFor && e.mem.width() < c.cfg.KeepMin && !e.reading {
@@ -191,9 +196,9 @@ func (c *Cache) sweep() {
 	})
 }
 
-// tooSmall drops an entry whose window is cheaper to probe. Under e.mu.
+// tooSmall drops an entry whose window is cheap for SQL to search. The caller holds e.mu.
 func (c *Cache) tooSmall(e *entry, now time.Time) {
-	if next := e.mem.verified + 1; next >= c.cfg.KeepMin { // else its next offset says it
+	if next := e.mem.verified + 1; next >= c.cfg.KeepMin { // otherwise Ask sees it is tiny without a note
 		width := e.mem.width()
 		c.notes.update(e.partition, c.clock(now), func(t *note) { *t = note{tiny: true, width: width, tinyAt: next} })
 	}

@@ -7,29 +7,31 @@ import (
 	"time"
 )
 
-// Mode says why an answer is what it is.
+// Mode classifies an Answer, for metrics.
 type Mode uint8
 
-// The modes, from best to worst; only the first three vouch.
+// The modes, from best to worst. Only the first three can have a Verified above -1.
 const (
-	Vouched    Mode = iota // nothing of the question is known: SQL need only look above Verified
-	Suspect                // something may be known: the suspect spans too
-	Gap                    // as the two above, but another broker wrote after Verified
-	Tiny                   // the whole window is cheaper to probe than to keep
-	Cold                   // not known yet; being read back if there is a place for it
-	Suppressed             // does not fit into the budget
-	Off                    // switched off, or a window of 0
+	Vouched    Mode = iota // no hash was found: SQL searches only above Verified
+	Suspect                // a hash may be stored: SQL also searches the Suspects
+	Gap                    // like Vouched or Suspect, but offsets above Verified are not cached yet
+	Tiny                   // not cached, because the window is cheap to search
+	Cold                   // not loaded yet
+	Suppressed             // not cached, because it did not fit the budget or was evicted
+	Off                    // the cache is disabled, or the dedup window is 0
 )
 
-// String is the mode's name in metrics.
+// String returns the mode's metric label.
 func (m Mode) String() string {
 	return [...]string{"vouched", "suspect", "gap", "tiny", "cold", "suppressed", "off"}[m]
 }
 
-// Question asks what a push to one partition may say. Hashes that are zero
-// (minted) are ignored; Next is the partition's next offset as far as known.
-// Partition, Epoch and WindowSeconds must be those the append will be judged by:
-// SQL refuses a window that is not the queue's.
+// Question is a lookup of the hashes that a write is about to append to one partition. Zero
+// (minted) hashes are ignored. Next is the partition's next offset as far as the caller knows, and
+// may be stale.
+//
+// Partition, Epoch and WindowSeconds must match the append that uses the Answer. SQL rejects an
+// append whose window differs from the queue's.
 type Question struct {
 	Partition     int64
 	Epoch         int32
@@ -38,13 +40,13 @@ type Question struct {
 	Next          int64
 }
 
-// Answer is what the push may say: within the window each of the hashes occurs
-// at or below Verified in those of Suspects only that Holding names, if any. Suspects
-// are in order and apart. Verified −1 vouches for nothing and is always true.
+// Answer tells SQL where to search for duplicates. It guarantees that, within the dedup window, a
+// queried hash is stored at or below Verified only in the Suspects that Holding returns for it.
+// Suspects are sorted and disjoint. A Verified of -1 guarantees nothing, so it is always correct.
 //
-// All of this is from AsOf on (microseconds since 1970, by the database's clock, which
-// was seen beyond it): what had left the window by then may have been forgotten. Should
-// that clock be put back before it, the answer says nothing.
+// The guarantee holds while the database clock is at or after AsOf, in Unix microseconds. The cache
+// may have dropped IDs that had left the window by then. If the clock is set back before AsOf,
+// those IDs are in the window again and SQL must ignore the Answer.
 type Answer struct {
 	Verified int64
 	AsOf     int64
@@ -53,12 +55,11 @@ type Answer struct {
 	held     holders
 }
 
-// Suspected reports whether the hash, one of those asked about, is why there
-// are Suspects: it probably occurs in them.
+// Suspected reports whether h, one of the queried hashes, may be stored in the Suspects.
 func (a Answer) Suspected(h Hash) bool { return len(a.Holding(h)) > 0 }
 
-// Holding returns the indexes of the Suspects that may hold the hash, one of those
-// asked about. The slice is the answer's: only to read.
+// Holding returns the indexes of the Suspects that may contain h, one of the queried hashes. The
+// caller must not modify the slice.
 func (a Answer) Holding(h Hash) []int32 {
 	if h.IsMinted() {
 		return nil
@@ -66,9 +67,9 @@ func (a Answer) Holding(h Hash) []int32 {
 	return a.held.of(h.key())
 }
 
-// Commit tells of an append that was stored: its offsets, its creation time by
-// the database's clock, and one hash per offset, or none if all were minted.
-// Nothing that failed, or whose outcome is unknown, is ever told.
+// Commit describes a committed append: its first and last offset, its creation time by the database
+// clock, and one hash per offset. Hashes may be empty if all messages were minted. An append that
+// failed or has an unknown outcome must never be reported.
 type Commit struct {
 	Partition     int64
 	Epoch         int32
@@ -78,22 +79,21 @@ type Commit struct {
 	Hashes        []Hash
 }
 
-// Cache remembers the ids in the windows of many partitions, under one budget.
-// It narrows what SQL has to look through and never decides anything.
+// Cache holds the IDs in the dedup windows of many partitions, under one memory budget. It narrows
+// the search in SQL and never decides that a message is a duplicate.
 //
-// Its goroutines, all started by New and ended by Close: ReadsMax readers of
-// windows (reading.go), one that merges blocks into filters (merge.go), and one
-// that sweeps (budget.go).
+// New starts these goroutines and Close stops them: ReadsMax loaders (reading.go), one merger
+// (merge.go) and one sweeper (budget.go).
 //
-// Locks: an entry's, then notes'. No lock is held while a window is read or a
-// filter is built, and never two entries' at once. The map of entries has none.
+// The lock order is room.mu, entry.mu, notes.mu. At most one entry is locked at a time. No lock is
+// held while waiting for the Source or building a filter.
 type Cache struct {
 	cfg   Config
 	start time.Time
 
 	entries sync.Map // int64 → *entry
 	count   atomic.Int64
-	bytes   atomic.Int64 // charged for entries, scratch and what is being read
+	bytes   atomic.Int64 // budget in use: entries, merge scratch space and loads in progress
 	notes   notes
 	room    room
 
@@ -105,7 +105,7 @@ type Cache struct {
 	stats counters
 }
 
-// New starts a cache.
+// New creates a cache and starts its goroutines.
 func New(cfg Config) (*Cache, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
@@ -119,7 +119,7 @@ func New(cfg Config) (*Cache, error) {
 	if cfg.Disabled {
 		return c, nil
 	}
-	ctx, cancel := context.WithCancel(context.Background()) //nolint:forbidigo // ended by Close
+	ctx, cancel := context.WithCancel(context.Background()) //nolint:forbidigo // canceled by Close
 	c.stop = cancel
 	for range cfg.ReadsMax {
 		c.wg.Go(func() { c.runReader(ctx) })
@@ -129,13 +129,13 @@ func New(cfg Config) (*Cache, error) {
 	return c, nil
 }
 
-// Close ends the cache's goroutines and waits for them. The caller has stopped asking.
+// Close stops the cache's goroutines and waits for them. The caller must have stopped calling Ask.
 func (c *Cache) Close() {
 	c.stop()
 	c.wg.Wait()
 }
 
-// Ask answers what a push may say. It never waits for SQL.
+// Ask returns the offsets that SQL must search for q's hashes. It never waits for the database.
 func (c *Cache) Ask(q Question) Answer {
 	a := c.ask(q)
 	c.stats.answers[a.Mode].Add(1)
@@ -188,7 +188,7 @@ func (c *Cache) ask(q Question) Answer {
 		for _, s := range a.Suspects {
 			wide += max(spanOffsetsMin, s.To-s.From+1)
 		}
-		// Reading so much through many spans costs SQL more than reading all of it once.
+		// Searching this many spans costs SQL more than one scan of the whole window.
 		if len(a.Suspects) > 1 && wide > e.mem.width()/c.cfg.SuspectsShare {
 			a.Verified, a.Suspects, a.held = -1, nil, holders{}
 		}
@@ -200,11 +200,11 @@ func (c *Cache) ask(q Question) Answer {
 	return a
 }
 
-// spanOffsetsMin is how many offsets read in a row cost SQL as much as finding
-// a span and the row it is in.
+// spanOffsetsMin is the minimum cost of a span, in offsets. Locating a span's row costs SQL about
+// as much as scanning this many consecutive offsets.
 const spanOffsetsMin = 64
 
-// Committed learns a stored append. Hashes are copied.
+// Committed adds a committed append to the cache. It does not retain cm.Hashes.
 func (c *Cache) Committed(cm Commit) {
 	if c.cfg.Disabled {
 		return
@@ -219,7 +219,7 @@ func (c *Cache) Committed(cm Commit) {
 			c.notes.grew(cm.Partition, int64(len(cm.Hashes)))
 			return
 		}
-		// The first append of all: what was there before is nothing.
+		// This is the partition's first append, so there is nothing to load.
 		if e = c.admit(Question{Partition: cm.Partition, Epoch: cm.Epoch, WindowSeconds: cm.WindowSeconds}); e == nil {
 			return
 		}
@@ -232,14 +232,13 @@ func (c *Cache) Committed(cm Commit) {
 	e.used.Store(c.clock(now))
 	if !c.learn(e, cm, now) {
 		c.stats.contradictions.Add(1)
-		c.drop(e) // born again by the next question
+		c.drop(e) // the next Ask reloads it
 		return
 	}
 	c.relieve(e)
 }
 
-// learn applies a commit to its entry. It reports false when the commit
-// contradicts what the entry knows.
+// learn applies a commit to its entry. It returns false if the commit contradicts the entry.
 func (c *Cache) learn(e *entry, cm Commit, now time.Time) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -269,17 +268,17 @@ func (c *Cache) learn(e *entry, cm Commit, now time.Time) bool {
 	return true
 }
 
-// Unwindowed drops what is kept of a partition whose window is 0 now. When to try it
-// again, should it get one, stays as it was.
+// Unwindowed drops the entry of a partition whose dedup window was set to 0. It keeps the
+// partition's note, so a cooldown still applies if dedup is enabled again.
 func (c *Cache) Unwindowed(partition int64) { c.drop(c.lookup(partition)) }
 
-// Forget drops what is known about a partition.
+// Forget drops a partition's entry and note.
 func (c *Cache) Forget(partition int64) {
 	c.drop(c.lookup(partition))
 	c.notes.forget(partition)
 }
 
-// ForgetAll drops everything: the database is another incarnation.
+// ForgetAll drops all entries and notes. Call it when the database epoch changes.
 func (c *Cache) ForgetAll() {
 	c.entries.Range(func(_, v any) bool {
 		c.drop(v.(*entry))
@@ -288,7 +287,7 @@ func (c *Cache) ForgetAll() {
 	c.notes.forgetAll()
 }
 
-// clock is nanoseconds since the cache's start.
+// clock converts now to nanoseconds since the cache was created.
 func (c *Cache) clock(now time.Time) int64 { return int64(now.Sub(c.start)) }
 
 func (c *Cache) lookup(partition int64) *entry {

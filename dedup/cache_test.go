@@ -14,7 +14,7 @@ import (
 	"unsafe"
 )
 
-// wantAnswer compares an answer.
+// wantAnswer checks the mode, verified offset and suspects of an Answer.
 func wantAnswer(t *testing.T, what string, a Answer, mode Mode, verified int64, suspects ...Span) {
 	t.Helper()
 	if a.Mode != mode || a.Verified != verified || !slices.Equal(a.Suspects, suspects) {
@@ -22,7 +22,7 @@ func wantAnswer(t *testing.T, what string, a Answer, mode Mode, verified int64, 
 	}
 }
 
-// warm has a partition's window read back, and waits for it.
+// warm triggers the load of a partition and waits for it.
 func (b *broker) warm(t *testing.T, p int64) {
 	t.Helper()
 	b.ask(p, nil)
@@ -40,7 +40,7 @@ func TestBrandNewPartitionIsKnownAtOnce(t *testing.T) {
 		wantAnswer(t, "new ids", b.push(1, ids(10, 20)), Vouched, 9)
 		wantAnswer(t, "an old id", b.ask(1, ids(15, 25)), Suspect, 19, Span{0, 19})
 		wantAnswer(t, "another partition", b.ask(2, ids(0, 10)), Vouched, -1)
-		// Its first append may come without a question: all minted.
+		// A first append of only minted messages is not preceded by an Ask.
 		b.tell(3, b.l.append(3, 1000, nil))
 		wantAnswer(t, "after minted ones", b.ask(3, ids(0, 10)), Vouched, 999)
 		if len(b.l.reads) != 0 {
@@ -70,7 +70,7 @@ func TestEntryIsBornCompleteWithSlack(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		l := newLedger()
-		l.append(1, 1000, ids(0, 1000)) // 66 s old at the reading
+		l.append(1, 1000, ids(0, 1000)) // 66 s old at the time of the load
 		<-time.After(3 * time.Second)
 		l.append(1, 1000, ids(1000, 2000)) // 63 s: out of the window, within the slack
 		<-time.After(33 * time.Second)
@@ -88,8 +88,7 @@ func TestEntryIsBornCompleteWithSlack(t *testing.T) {
 	})
 }
 
-// A reading stands still while pushes go on: none of them waits, and all are
-// known when it is done.
+// Pushes do not wait for a stalled load, and the cache contains them once the load finishes.
 func TestReadingBlocksNobodyAndMissesNoCommit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -117,7 +116,7 @@ func TestCommitReadInTheSnapshotIsNotTakenTwice(t *testing.T) {
 		l := newLedger()
 		l.append(1, 1000, ids(0, 1000))
 		b := newBroker(t, l, 60, Config{})
-		r := l.append(1, 10, ids(1000, 1010)) // stored; its answer is still on the way
+		r := l.append(1, 10, ids(1000, 1010)) // committed, but the response is still in flight
 		b.warm(t, 1)
 		b.tell(1, r)
 		wantAnswer(t, "after", b.ask(1, ids(1005, 1006)), Suspect, 1009, Span{992, 1007})
@@ -127,8 +126,8 @@ func TestCommitReadInTheSnapshotIsNotTakenTwice(t *testing.T) {
 	})
 }
 
-// While another broker's rows are unknown the bound stays where it was: it is
-// as true as before, and SQL looks above it anyway.
+// Verified does not advance until another broker's rows have been read. It remains correct, because
+// SQL searches everything above it.
 func TestGapKeepsTheBoundUntilItIsFilled(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -143,7 +142,7 @@ func TestGapKeepsTheBoundUntilItIsFilled(t *testing.T) {
 		synctest.Wait()
 		wantAnswer(t, "with a gap", b.ask(1, ids(105, 125)), Gap, 99)
 		wantAnswer(t, "with a gap", b.ask(1, ids(50, 51)), Gap, 99, Span{48, 63})
-		b.push(1, ids(120, 130)) // kept until the gap is filled
+		b.push(1, ids(120, 130)) // buffered until the gap is filled
 		close(gate)
 		synctest.Wait()
 		wantAnswer(t, "filled", b.ask(1, ids(105, 106)), Suspect, 129, Span{96, 111})
@@ -151,7 +150,7 @@ func TestGapKeepsTheBoundUntilItIsFilled(t *testing.T) {
 		if s := b.c.Stats(); s.Gaps != 2 || s.CatchUps != 1 || s.Hydrations != 0 || s.Contradictions != 0 {
 			t.Errorf("%+v", s)
 		}
-		// A gap is seen as soon as the partition's end is, without a commit.
+		// Question.Next alone reveals a gap, without a commit.
 		l.append(1, 10, ids(140, 150))
 		<-time.After(time.Second)
 		wantAnswer(t, "the end moved", b.ask(1, ids(145, 146)), Gap, 129)
@@ -186,15 +185,15 @@ func TestWindowChangeIsRebuiltHoweverOftenItFails(t *testing.T) {
 		b.push(1, ids(0, 1000))
 		<-time.After(70 * time.Second)
 		b.push(1, ids(1000, 2000))
-		b.warm(t, 1) // left alone, it had become too small to keep
+		b.warm(t, 1) // the sweeper dropped the idle entry as too small
 		wantAnswer(t, "expired", b.ask(1, ids(0, 1)), Vouched, 1999)
-		b.window, l.fail = 600, errDown // what has expired is in the window again
+		b.window, l.fail = 600, errDown // expired IDs are in the window again
 		for range 5 {
 			wantAnswer(t, "not rebuilt", b.ask(1, ids(0, 1)), Cold, -1)
 			synctest.Wait()
 			<-time.After(2 * time.Second)
 		}
-		b.window = 60 // and back: what is known of it was dropped
+		b.window = 60 // the entry for the original window is already gone
 		wantAnswer(t, "not rebuilt", b.ask(1, ids(0, 1)), Cold, -1)
 		synctest.Wait()
 		b.window = 600
@@ -206,7 +205,7 @@ func TestWindowChangeIsRebuiltHoweverOftenItFails(t *testing.T) {
 		if n := b.c.Stats().ReadFailures; n < 4 {
 			t.Errorf("%d readings failed", n)
 		}
-		// Shrunk: a commit under the new window is as good a sign as a question.
+		// A commit with a different window drops the entry, just as an Ask does.
 		b.window = 30
 		b.tell(1, l.append(1, 10, ids(2000, 2010)))
 		if b.c.lookup(1) != nil {
@@ -226,7 +225,7 @@ func TestOtherIncarnationIsForgotten(t *testing.T) {
 		b.push(1, ids(0, 1000))
 		b.push(2, ids(0, 1000))
 		l.mu.Lock()
-		l.parts[1] = nil // failed over to before the push
+		l.parts[1] = nil // the failover lost the push
 		l.epoch++
 		l.mu.Unlock()
 		wantAnswer(t, "the new one's question", b.ask(1, ids(0, 1)), Vouched, -1)
@@ -237,7 +236,7 @@ func TestOtherIncarnationIsForgotten(t *testing.T) {
 		wantAnswer(t, "after all was forgotten", b.ask(2, ids(0, 1)), Cold, -1)
 		synctest.Wait()
 		wantAnswer(t, "read again", b.ask(2, ids(0, 1)), Suspect, 999, Span{0, 15})
-		// What is read from one does not count for the other.
+		// A load from one database epoch is not used for another.
 		b.c.Forget(2)
 		b.c.Ask(Question{Partition: 2, Epoch: l.epoch - 1, WindowSeconds: 60, Next: 1000})
 		synctest.Wait()
@@ -259,7 +258,7 @@ func TestWindowOfZeroAndTheKillSwitchKeepNothing(t *testing.T) {
 		if s := b.c.Stats(); s.Entries != 0 || s.Bytes != 0 {
 			t.Errorf("window 0: %+v", s)
 		}
-		// So does a commit, or whoever hears of it.
+		// A commit with a window of 0 also drops the entry, and so does Unwindowed.
 		b.window = 60
 		b.ask(1, nil)
 		synctest.Wait()
@@ -321,13 +320,13 @@ func TestHugeSuspectsAreNotWorthNarrowing(t *testing.T) {
 		for i := range 11 {
 			b.push(1, ids(i*blockIDsMax, (i+1)*blockIDsMax))
 		}
-		every := func(step int) (h []Hash) { // one id of so many
+		every := func(step int) (h []Hash) { // every step-th ID
 			for i := 0; i < 11*blockIDsMax; i += step {
 				h = append(h, id(i))
 			}
 			return h
 		}
-		// A look at a span costs about as much as spanOffsetsMin offsets.
+		// Each span costs at least spanOffsetsMin offsets.
 		most := 11 * blockIDsMax / 2 / spanOffsetsMin
 		if a := b.ask(1, every(129)); a.Mode != Suspect || a.Verified != 11*blockIDsMax-1 || len(a.Suspects) != 350 || most < 350 {
 			t.Errorf("one id of 129: %s, %d, %d spans of %d", a.Mode, a.Verified, len(a.Suspects), most)
@@ -402,8 +401,8 @@ func TestEntrySizeIsPinned(t *testing.T) {
 	}
 }
 
-// Many partitions at once, with readings, evictions, window changes and
-// scrapes, for the race detector; no id may be missed in the end.
+// This test gives the race detector concurrent writes, loads, evictions and scrapes on several
+// partitions. No Answer may miss an ID.
 func TestConcurrentUse(t *testing.T) {
 	t.Parallel()
 	l := newLedger()

@@ -7,33 +7,33 @@ import (
 	"time"
 )
 
-// Config is what a Cache is made of. The zero value of a field means its default.
+// Config configures a Cache. A zero field selects the default, given after the semicolon.
 type Config struct {
-	BytesMax int64 // of everything kept, scratch included; 512 MiB
-	Disabled bool  // the kill switch: every answer is −1, nothing is kept
+	BytesMax int64 // memory budget for entries, loads and merges; 512 MiB
+	Disabled bool  // cache nothing and always return a Verified of -1
 	Source   Source
-	Log      *slog.Logger     // slog.Default()
-	Now      func() time.Time // with a monotonic reading; time.Now
+	Log      *slog.Logger     // destination of log messages; slog.Default()
+	Now      func() time.Time // clock, which must have a monotonic reading; time.Now
 
-	Slack        time.Duration // added to a window on the safe side; 5 s
-	Cooldown     time.Duration // a partition that did not fit is not tried again before; 30 s
-	GuardFor     time.Duration // what was used so recently is never evicted; 5 s
-	WarnEvery    time.Duration // one warning about suppressed partitions in; 1 min
-	SweepEvery   time.Duration // idle entries are expired every; 5 s
-	ReadTimeout  time.Duration // for reading one window back; 10 min
-	RetryPause   time.Duration // after a failed reading; 1 s
-	CatchUpPause time.Duration // between two readings of what other brokers wrote; 20 ms
+	Slack        time.Duration // IDs are kept this much longer than the window; 5 s
+	Cooldown     time.Duration // wait before reloading an evicted or rejected partition; 30 s
+	GuardFor     time.Duration // an entry used this recently is not evicted for another; 5 s
+	WarnEvery    time.Duration // minimum interval between "cache is full" warnings; 1 min
+	SweepEvery   time.Duration // interval of the background expiry pass; 5 s
+	ReadTimeout  time.Duration // timeout of one load or catch-up; 10 min
+	RetryPause   time.Duration // backoff after a failed load or catch-up; 1 s
+	CatchUpPause time.Duration // minimum pause between catch-ups of one partition; 20 ms
 
-	FitPercent    int   // of BytesMax a newcomer may fill; 90
-	KeepMin       int64 // a window of fewer offsets is probed, not kept; 256
-	ReadsMax      int   // partitions read back at once; 2
-	ReadsQueued   int   // partitions waiting for that, beyond it they are asked about again; 1024
-	LateIDsMax    int   // ids kept of commits that arrive while a window is read; 65,536
-	NotesMax      int   // partitions remembered without an entry; 100,000
-	AsksToEvict   int64 // questions during a cooldown that let a newcomer evict what was idle as long; 4
-	VainIDsMax    int64 // ids SQL may read in vain per id looked up, for filters to be thinned rather than dropped; 1024
-	FilterIDsMax  int   // ids under one filter; 2 Mi
-	SuspectsShare int64 // suspects wider than the covered span divided by this are answered −1; 2
+	FitPercent    int   // percentage of BytesMax up to which partitions are loaded; 90
+	KeepMin       int64 // windows with fewer offsets are left to SQL to search; 256
+	ReadsMax      int   // concurrent loads and catch-ups; 2
+	ReadsQueued   int   // queued loads and catch-ups (if full, a later Ask retries); 1024
+	LateIDsMax    int   // committed IDs buffered per entry during a load or catch-up; 65,536
+	NotesMax      int   // uncached partitions to keep a note about; 100,000
+	AsksToEvict   int64 // lookups in its cooldown before a partition may evict idle ones; 4
+	VainIDsMax    int64 // limit on thinning: false-positive IDs SQL reads per ID looked up; 1024
+	FilterIDsMax  int   // largest target size of a filter, in IDs; 2 Mi
+	SuspectsShare int64 // search in full if the suspects exceed 1/SuspectsShare of the window; 2
 }
 
 func (c Config) withDefaults() Config {

@@ -15,6 +15,15 @@
 // -1 always satisfies this, so any entry can be evicted at any time. The proof is in the
 // comment on type memory.
 //
+// Terms:
+//
+//	span     an inclusive range of offsets
+//	row      a row of log_txns: the offsets, creation time and ID hashes of one append
+//	minted   a message without a client-supplied ID; it is never deduplicated
+//	key      the first 48 bits of a hash, which is all the cache keeps of it
+//	leaf     a run of consecutive IDs; a lookup locates a key only to its leaf's span
+//	epoch    the database epoch, which changes with each restart, failover or restore
+//
 // Files:
 //
 //	hash.go          ID hashes

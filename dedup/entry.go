@@ -7,31 +7,32 @@ import (
 	"unsafe"
 )
 
-// entry is one partition's place in the cache. It has one window and one epoch
-// for life; another one means another entry, born complete like the first.
+// entry is the cache's state for one partition. Its window and epoch never change. If the
+// partition's do, the entry is dropped and a new one is loaded.
 type entry struct {
 	// immutable
 	partition     int64
 	epoch, window int32
 
-	used atomic.Int64 // nanoseconds since the cache's start
+	used atomic.Int64 // time of last use, in nanoseconds since the cache was created
 
 	mu sync.Mutex
 	// guarded by mu
 	dead    bool
-	mem     *memory // nil until the window was read
-	charged int64   // bytes of the budget that are this entry's
-	reading bool    // queued or under way
+	mem     *memory // nil until the window is loaded
+	charged int64   // bytes charged to the budget for this entry
+	reading bool    // a load or catch-up is queued or in flight
 	merging bool
 	seen    int64 // highest offset known to exist
 	nextTry time.Time
 	late    late
 }
 
-// entryBytes is what an entry costs besides its memory: itself, and its place in the map.
+// entryBytes is the fixed cost of an entry: the struct and its slot in the map.
 const entryBytes = int64(unsafe.Sizeof(entry{})) + 160
 
-// insert puts a new entry into the map, or returns the one that is there.
+// insert adds e to the map and returns true. If the partition already has an entry, it returns that
+// entry and false.
 func (c *Cache) insert(e *entry) (*entry, bool) {
 	e.used.Store(c.clock(c.cfg.Now()))
 	e.mu.Lock()
@@ -48,7 +49,7 @@ func (c *Cache) insert(e *entry) (*entry, bool) {
 	return e, true
 }
 
-// drop removes an entry and gives its bytes back.
+// drop removes an entry, which may be nil, and returns its bytes to the budget.
 func (c *Cache) drop(e *entry) {
 	if e == nil {
 		return
@@ -70,7 +71,7 @@ func (c *Cache) dropLocked(e *entry) {
 	}
 }
 
-// charge brings the budget in line with what an entry costs now. Under e.mu.
+// charge updates the budget to the entry's current size. The caller holds e.mu.
 func (c *Cache) charge(e *entry) {
 	var n int64
 	if !e.dead {

@@ -12,19 +12,19 @@ import (
 	"time"
 )
 
-// ledger is an honest small database: rows per partition, its own clock, and
-// the search that alone decides.
+// ledger is an in-memory stand-in for PostgreSQL. It has rows per partition, its own clock, and an
+// exact search against which the cache is checked.
 type ledger struct {
 	mu    sync.Mutex
-	step  time.Duration // its clock against ours
+	step  time.Duration // offset of its clock from the local clock
 	parts map[int64][]row
 	epoch int32
 
-	// Faults and gates of a reading, where a test wants them.
+	// Fault injection, hooks and counters for Window.
 	fail   error
-	before func(partition int64) // called with the snapshot taken, nothing streamed yet
+	before func(partition int64) // called after the snapshot is taken, before any row is sent
 	reads  map[int64][]time.Time // when each partition was read in full
-	above  int                   // readings above an offset
+	above  int                   // number of catch-up reads
 }
 
 type row struct {
@@ -39,7 +39,7 @@ func newLedger() *ledger {
 
 func (l *ledger) now() time.Time { return time.Now().Add(l.step) }
 
-// append stores hashes as one row, as SQL does: created never falls.
+// append stores hashes as one row. As in SQL, creation times never decrease.
 func (l *ledger) append(p int64, n int64, hashes []Hash) row {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -66,14 +66,14 @@ func (l *ledger) next(p int64) int64 {
 	return 0
 }
 
-// missed returns an offset in the window, at or below verified and outside the
-// spans named for it, that holds one of the hashes; −1 if there is none.
+// missed returns the offset of a false negative in a, or -1 if there is none. That is an offset in
+// the window and at or below Verified that holds a queried hash outside that hash's suspects.
 func (l *ledger) missed(p int64, window int32, hashes []Hash, a Answer) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := l.now()
 	if now.UnixMicro() < a.AsOf {
-		return -1 // as SQL does, it takes the answer for none
+		return -1 // like SQL, ignore an Answer from a later time
 	}
 	since := now.Add(-time.Duration(window) * time.Second)
 	asked := make(map[Hash]bool, len(hashes))
@@ -97,7 +97,7 @@ func (l *ledger) missed(p int64, window int32, hashes []Hash, a Answer) int64 {
 	return -1
 }
 
-// Window is the Source.
+// Window implements Source.
 func (l *ledger) Window(ctx context.Context, p int64, seconds int32, after int64,
 	row func(int64, int64, time.Time, []Hash) error,
 ) (int64, int32, time.Time, error) {
@@ -139,7 +139,7 @@ func id(n int) Hash {
 	return Of(binary.BigEndian.AppendUint64(nil, uint64(n)))
 }
 
-// ids is the hashes of numbers from a to b, b excluded.
+// ids returns the hashes of the numbers in [a, b).
 func ids(a, b int) []Hash {
 	h := make([]Hash, 0, b-a)
 	for i := a; i < b; i++ {
@@ -148,7 +148,7 @@ func ids(a, b int) []Hash {
 	return h
 }
 
-// randomHashes is fast and spread like hashes are.
+// randomHashes returns n uniformly distributed hashes without the cost of hashing.
 func randomHashes(rng *rand.ChaCha8, n int) []Hash {
 	h := make([]Hash, n)
 	for i := range h {
@@ -158,7 +158,7 @@ func randomHashes(rng *rand.ChaCha8, n int) []Hash {
 	return h
 }
 
-// broker is what a writer does with its cache.
+// broker uses a cache the way the writer does.
 type broker struct {
 	c      *Cache
 	l      *ledger
@@ -180,7 +180,7 @@ func (b *broker) ask(p int64, hashes []Hash) Answer {
 	return b.c.Ask(Question{Partition: p, Epoch: b.l.epoch, WindowSeconds: b.window, Hashes: hashes, Next: b.l.next(p)})
 }
 
-// push asks, stores, and tells, without looking for duplicates.
+// push calls Ask, appends the hashes and calls Committed. It does not remove duplicates.
 func (b *broker) push(p int64, hashes []Hash) Answer {
 	a := b.ask(p, hashes)
 	b.tell(p, b.l.append(p, int64(len(hashes)), hashes))

@@ -8,45 +8,44 @@ import (
 	"unsafe"
 )
 
-// filter stands for many blocks at a few bytes per id. Asked for a key it
-// names the one leaf of a block that may hold it, or none; it may name a leaf in
-// vain, and never none where there is one.
+// filter replaces a run of blocks with a few bytes per ID. A lookup returns the leaf that may hold
+// the key, or nothing. It has false positives but no false negatives.
 //
-// It is a binary fuse filter (Graf and Lemire, 2022; four cells per key) whose
-// cells hold a value instead of only a fingerprint: the exclusive or of a key's
-// four cells is
+// It is a binary fuse filter (Graf and Lemire, 2022) with four cells per key. The cells encode a
+// leaf number as well as a fingerprint. The XOR of a key's four cells is this 24-bit value:
 //
-//	23          main           8 7          planes          0
-//	[ mix: eight bits ][ number of the leaf ][ mix: the rest ]
+//	[ fingerprint: 8 bits ][ leaf number: leafBits ][ fingerprint: the remaining bits ]
 //
-// The upper sixteen bits are in main, the lower eight in planes of two bits. The
-// columns of such a table are independent of each other, so a plane may be dropped
-// at any time, without the keys. What is left names more in vain, or, where bits of
-// the leaf's number went, several leaves for one: either way SQL reads about
-// ids/2^bits ids in vain per key asked for.
+// The upper 16 bits of each cell are stored in main, and the lower 8 in up to four planes of 2 bits
+// each. Bit positions are independent under XOR, so the lowest plane can be dropped at any time
+// without the original keys. This is called thinning. Losing fingerprint bits causes more false
+// positives, and losing bits of the leaf number widens a hit to several leaves. Either way, SQL
+// reads about ids/2^bits IDs needlessly per key looked up, where bits is the remaining width of a
+// cell.
 type filter struct {
-	leaves   // of the blocks, oldest first
+	leaves   // oldest first; each combines several block leaves
 	newest   int64
 	ids      int64
 	leafBits uint8
-	shift    uint8 // 64 − bits of a key that choose its shard
+	shift    uint8 // 64 minus the number of key bits that select the shard
 	shards   []shard
 	main     []uint16
 	planes   [][]byte
 	repeats  []repeat // sorted
 }
 
-// shard is a table of its own for the keys with one prefix, so that the scratch
-// of building one is small.
+// shard is an independent table for the keys with one prefix. Building one shard at a time limits
+// the scratch memory.
 type shard struct {
 	seed       uint64
-	at         uint32 // of its first cell
-	starts     uint32 // cells a key's first may be
-	segment    uint32 // cells between a key's first and second, and so on; a power of two
-	segmentTop uint32 // segment − 1
+	at         uint32 // index of the shard's first cell
+	starts     uint32 // number of possible positions for a key's first cell
+	segment    uint32 // cells per segment; a power of two
+	segmentTop uint32 // segment - 1, used as a mask
 }
 
-// repeat is a further leaf of a key that is in more than one.
+// repeat records an additional leaf for a key that occurs in several. The cells hold only the
+// first.
 type repeat struct {
 	key  uint64
 	leaf uint32
@@ -55,25 +54,25 @@ type repeat struct {
 const (
 	valueBits   = 24
 	mainBits    = 16
-	mixBits     = 8 // of a mix that come first: one key in 256 looks further than main
+	mixBits     = 8 // leading fingerprint bits; 1 in 256 absent keys passes them and reads the planes
 	planesMax   = (valueBits - mainBits) / 2
 	leavesMax   = 1 << 14
 	shardIDsMax = 1 << 18
 	triesMax    = 40
-	// Segments are short so that a key's four cells lie within two pages or three.
+	// Segments are short so that a key's four cells lie within two or three memory pages.
 	segmentLogMin, segmentLogMax = 4, 10
-	growEvery                    = 4 // failed tries after which a shard is made larger
+	growEvery                    = 4 // a shard is enlarged after this many failed attempts
 	mixFactor                    = 0xff51afd7ed558ccd
 	mixFactorTwo                 = 0xc4ceb9fe1a85ec53
 )
 
-// scratchBytes is what building a filter over n ids takes besides the result.
+// scratchBytes estimates the temporary memory needed to build a filter of n IDs.
 func scratchBytes(n int64) int64 {
-	n = min(n, shardIDsMax+shardIDsMax/32) // keys are spread over the shards evenly
+	n = min(n, shardIDsMax+shardIDsMax/32) // one shard is built at a time, and shards are about equal
 	return n * (16 + 4 + 4 + 6*5/4 + 4*5/4 + 4)
 }
 
-// filterBytes is about what a filter over n ids will cost.
+// filterBytes estimates the size of a filter of n IDs.
 func filterBytes(n int64, planes int) int64 {
 	return n/(leafIDs<<filterLeafLog)*8 + int64(float64(n)*cellsPerID(int(min(n, shardIDsMax)))*float64(mainBits+2*planes)/8) + 4096
 }
@@ -90,9 +89,9 @@ func (f *filter) bytes() int64 {
 	return n
 }
 
-// find appends the span of each leaf that may hold one of the keys. It works in
-// strides, places first and cells after, so that many cells are fetched at once:
-// with hundreds of MB of filters nearly every one comes from main memory.
+// find appends the span of each leaf that may hold one of the keys. It handles the keys in groups,
+// computing all positions before reading any cell, so that the cache misses overlap. With hundreds
+// of MB of filters, nearly every cell read is a miss.
 func (f *filter) find(keys []uint64, hits []hit) []hit {
 	const stride = 16
 	var at [stride][4]uint32
@@ -131,8 +130,8 @@ func (f *filter) findRepeats(k uint64, hits []hit) []hit {
 	return hits
 }
 
-// leaf returns the leaves one of which may hold the key; the first one, if it
-// is in several.
+// leaf returns the range of leaves that may hold the key. The range is a single leaf unless
+// thinning removed bits of the leaf number. For a key in several leaves, it covers the first.
 func (f *filter) leaf(k uint64) (from, to int, ok bool) {
 	s := &f.shards[k>>f.shift]
 	h := mix(k, s.seed)
@@ -153,12 +152,12 @@ func (f *filter) leaf(k uint64) (from, to int, ok bool) {
 	return from, to, from <= to
 }
 
-// numberMask is where in a value the number of the leaf is.
+// numberMask returns the bits of a value that hold the leaf number.
 func (f *filter) numberMask() uint32 {
 	return (1<<f.leafBits - 1) << (valueBits - mixBits - f.leafBits)
 }
 
-// fingerprint is the part of a value that is not the number of the leaf.
+// fingerprint returns the expected value for the mixed key h, with the leaf number bits cleared.
 func (f *filter) fingerprint(h uint64) uint32 {
 	return uint32(h*0x9e3779b97f4a7c15>>(64-valueBits)) &^ f.numberMask()
 }
@@ -170,7 +169,8 @@ func mix(k, seed uint64) uint64 {
 	return h ^ h>>33
 }
 
-// cells are the four places of a key: in consecutive segments, one in each.
+// cells returns the four cell indexes for the mixed key h, one in each of four consecutive
+// segments.
 func (s *shard) cells(h uint64) (a, b, c, d uint32) {
 	hi, _ := bits.Mul64(h, uint64(s.starts))
 	first := uint32(hi)
@@ -181,7 +181,7 @@ func (s *shard) cells(h uint64) (a, b, c, d uint32) {
 	return a, b, c, d
 }
 
-// thin drops planes beyond n.
+// thin drops all but the first n planes.
 func (f *filter) thin(n int) {
 	for len(f.planes) > n {
 		f.planes[len(f.planes)-1] = nil
@@ -189,7 +189,7 @@ func (f *filter) thin(n int) {
 	}
 }
 
-// cellsPerID is how much room n keys need to find their places soon.
+// cellsPerID returns the cells per key that a shard of n keys needs to build in few attempts.
 func cellsPerID(n int) float64 {
 	if n < 2 {
 		return 2
@@ -197,7 +197,7 @@ func cellsPerID(n int) float64 {
 	return max(1.075, 0.77+0.305*math.Log(600_000)/math.Log(float64(n)))
 }
 
-// cellCount is how many cells a shard has.
+// cellCount returns the number of cells in the shard.
 func (s *shard) cellCount() int { return int(s.starts + 3*s.segment) }
 
 func (s *shard) places(k uint64) [4]uint32 {

@@ -16,22 +16,22 @@ type keyedLeaf struct {
 	leaf uint32
 }
 
-// builder is the scratch of building filters.
+// builder holds the reusable scratch space for building filters.
 type builder struct {
 	pairs  []keyedLeaf
 	bucket []uint32
 	degree []uint8
-	xor    []uint32 // of the indexes of the keys in a cell
+	xor    []uint32 // per cell, the XOR of the indexes of its keys
 	queue  []uint32
-	order  []uint32 // keys as they were peeled …
-	place  []uint32 // … and the cell each found for itself
+	order  []uint32 // key indexes in peeling order
+	place  []uint32 // the cell assigned to each key in order
 	values []uint32
 }
 
 var errNoPlace = errors.New("BUG: filter construction could not place all keys")
 
-// build makes a filter over blocks that are in order. It looks every key up
-// again before it is content: what a filter does not find would be lost.
+// build creates a filter from consecutive blocks. It verifies the filter by looking up every key,
+// because a false negative would let a duplicate be stored.
 func (b *builder) build(ctx context.Context, blocks []*block, planes int) (*filter, error) {
 	last := blocks[len(blocks)-1]
 	f := &filter{leaves: leaves{to: last.to}, newest: last.newest}
@@ -57,7 +57,7 @@ func (b *builder) build(ctx context.Context, blocks []*block, planes int) (*filt
 	for i := range f.planes {
 		f.planes[i] = make([]byte, 0, (cells+3)/4)
 	}
-	at := make([]int, len(blocks)) // where each block's next shard begins
+	at := make([]int, len(blocks)) // per block, the index of the next shard's first key
 	for i := range f.shards {
 		if err := ctx.Err(); err != nil {
 			return nil, err
@@ -70,12 +70,12 @@ func (b *builder) build(ctx context.Context, blocks []*block, planes int) (*filt
 	return f, nil
 }
 
-// filterLeaves is how many leaves of a filter a block makes.
+// filterLeaves returns the number of filter leaves needed for a block.
 func filterLeaves(b *block) int { return (len(b.starts) + 1<<filterLeafLog - 1) >> filterLeafLog }
 
-// collect gathers the keys with a shard's prefix, each once; where a key is in several
-// leaves, the others become repeats. Equal keys are brought together by sorting,
-// in buckets, because keys are spread evenly.
+// collect fills b.pairs with the distinct keys that have the shard's prefix. If a key occurs in
+// several leaves, all but the first go to f.repeats. A bucket sort brings equal keys together,
+// which is fast because keys are uniformly distributed.
 func (b *builder) collect(f *filter, blocks []*block, at []int, prefix uint64) {
 	n := 0
 	to := make([]int, len(blocks))
@@ -86,7 +86,7 @@ func (b *builder) collect(f *filter, blocks []*block, at []int, prefix uint64) {
 		}
 		to[i], n = j, n+j-at[i]
 	}
-	// Buckets go by the bits below the shard's.
+	// The bits after the shard prefix select the bucket.
 	bucketBits := max(0, bits.Len(uint(n))-bucketKeysLog)
 	bucket := func(k uint64) uint64 { return k << (64 - f.shift) >> (64 - bucketBits) }
 	b.bucket = zeroed(b.bucket, 1<<bucketBits+1)
@@ -102,7 +102,7 @@ func (b *builder) collect(f *filter, blocks []*block, at []int, prefix uint64) {
 		b.pairs = make([]keyedLeaf, n)
 	}
 	b.pairs = b.pairs[:n]
-	first := uint32(0) // leaf of the block
+	first := uint32(0) // the current block's first filter leaf
 	for i, bl := range blocks {
 		for _, k := range bl.keys[at[i]:to[i]] {
 			j := &b.bucket[bucket(k)]
@@ -113,7 +113,7 @@ func (b *builder) collect(f *filter, blocks []*block, at []int, prefix uint64) {
 		first += uint32(filterLeaves(bl))
 	}
 	begin := uint32(0)
-	for _, end := range b.bucket[:1<<bucketBits] { // each now stands at its end
+	for _, end := range b.bucket[:1<<bucketBits] { // each counter now points to its bucket's end
 		sortPairs(b.pairs[begin:end])
 		begin = end
 	}
@@ -151,7 +151,8 @@ func sortPairs(p []keyedLeaf) {
 	})
 }
 
-// shard finds places for the collected keys and writes the table of shard i.
+// shard builds the table of shard i from the collected keys. If peeling fails, it retries with
+// another seed.
 func (b *builder) shard(f *filter, i int) error {
 	s := &f.shards[i]
 	n := len(b.pairs)
@@ -169,10 +170,10 @@ func (b *builder) shard(f *filter, i int) error {
 	return errNoPlace
 }
 
-// shiftSeed differs between shards.
+// shiftSeed returns a seed that is different for each shard.
 func (f *filter) shiftSeed(i int) uint64 { return uint64(i)<<8 | uint64(f.shift) }
 
-// size chooses the segments of a shard for n keys.
+// size chooses the segment length and count for n keys, at room cells per key.
 func (s *shard) size(n int, room float64) {
 	seg := float64(segmentLogMin)
 	if n > 64 {
@@ -184,7 +185,8 @@ func (s *shard) size(n int, room float64) {
 	s.starts = max(segments, 4)*s.segment - 3*s.segment
 }
 
-// peel orders the keys so that each has a cell no later one uses.
+// peel orders the keys so that each has a cell that no later key uses. It reports whether it found
+// such an order.
 func (b *builder) peel(s *shard) bool {
 	local := *s
 	local.at = 0
@@ -224,8 +226,8 @@ func (b *builder) peel(s *shard) bool {
 	return len(b.order) == n
 }
 
-// assign fills the cells in reverse order of the peeling, appends them to the
-// filter, and looks every key up.
+// assign fills the cells in reverse peeling order and appends them to the filter. It then verifies
+// that every key is found.
 func (b *builder) assign(f *filter, s *shard) error {
 	m := s.cellCount()
 	b.values = zeroed(b.values, m)
@@ -235,7 +237,7 @@ func (b *builder) assign(f *filter, s *shard) error {
 		h := mix(p.key, s.seed)
 		x, y, z, w := local.cells(h)
 		v := p.leaf<<(valueBits-mixBits-f.leafBits) | f.fingerprint(h)
-		// The key's own cell is still 0, so it may be part of the sum.
+		// The key's own cell is still 0, so including it in the XOR has no effect.
 		b.values[b.place[j]] = v ^ b.values[x] ^ b.values[y] ^ b.values[z] ^ b.values[w]
 	}
 	s.at = uint32(len(f.main))
@@ -263,7 +265,7 @@ func (b *builder) assign(f *filter, s *shard) error {
 	return nil
 }
 
-// zeroed returns n zeros, in s if it is large enough.
+// zeroed returns a slice of n zeros, reusing s if it is large enough.
 func zeroed[T uint8 | uint32](s []T, n int) []T {
 	if cap(s) < n {
 		return make([]T, n)

@@ -24,8 +24,7 @@ func spreadBlocks(rng *rand.ChaCha8, n, size int) []*block {
 	return bs
 }
 
-// missing returns a key of the blocks for which the filter does not name every
-// leaf that holds it.
+// missing returns a key from the blocks for which the filter misses a leaf that holds it.
 func missing(f *filter, blocks []*block) (uint64, bool) {
 	for _, b := range blocks {
 		for _, k := range b.keys {
@@ -79,7 +78,7 @@ func TestFilterNamesEveryLeafThatHoldsAKey(t *testing.T) {
 
 func TestFilterOfManyShardsFindsAll(t *testing.T) {
 	t.Parallel()
-	blocks := spreadBlocks(rand.NewChaCha8([32]byte{3}), 130, blockIDsMax) // 3 shards' worth in 4
+	blocks := spreadBlocks(rand.NewChaCha8([32]byte{3}), 130, blockIDsMax) // needs 3 shards, rounded up to 4
 	var b builder
 	f, err := b.build(t.Context(), blocks, planesMax)
 	if err != nil {
@@ -93,8 +92,8 @@ func TestFilterOfManyShardsFindsAll(t *testing.T) {
 	}
 }
 
-// With whatever bits are left, ids/2^bits ids are named in vain, as single
-// leaves or as runs of them.
+// At every precision, false positives cover about ids/2^bits IDs per lookup, whether as single
+// leaves or as ranges of leaves.
 func TestFilterIsAsPreciseAsItsBits(t *testing.T) {
 	t.Parallel()
 	rng := rand.NewChaCha8([32]byte{5})

@@ -6,16 +6,16 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// Hash is the identity of an explicit id: the 128-bit xxh3 of its bytes,
-// unkeyed, high half first, both big-endian (xxh3's canonical form). It is
-// stored, one per message, so it never changes.
+// Hash identifies a client-supplied ID. It is the unseeded 128-bit xxh3 of the ID in canonical
+// form: high half first, both halves big-endian. One Hash is stored per message, so this definition
+// must never change.
 //
-// The zero Hash means "minted": a message without an explicit id. It equals no
-// other, not even itself.
+// The zero Hash marks a minted message, which has no client-supplied ID. Minted messages are never
+// duplicates, not even of each other.
 type Hash [16]byte
 
-// Of is the hash of an explicit id. It is never the zero Hash: an id whose
-// xxh3 happens to be 0 gets 1, which costs one collision in 2^128.
+// Of returns the hash of a client-supplied ID. It never returns the zero Hash: an xxh3 of 0 is
+// mapped to 1, which adds a collision probability of 2^-128.
 func Of(id []byte) Hash {
 	return fromHalves(xxh3.Hash128(id))
 }
@@ -29,5 +29,5 @@ func fromHalves(u xxh3.Uint128) (h Hash) {
 	return h
 }
 
-// IsMinted reports whether h stands for a message without an explicit id.
+// IsMinted reports whether h marks a message without a client-supplied ID.
 func (h Hash) IsMinted() bool { return h == Hash{} }

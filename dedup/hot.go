@@ -4,18 +4,18 @@ import (
 	"slices"
 )
 
-// hotIDsMin is what a buffer has room for at first.
+// hotIDsMin is the initial capacity of a hot buffer.
 const hotIDsMin = 8
 
-// hot is the mutable end of an entry: ids in order of arrival. It grows from
-// small by doubling and never beyond a block.
+// hot buffers a partition's newest IDs in arrival order. It starts small and doubles up to
+// blockIDsMax.
 type hot struct {
 	leaves
 	oldest, newest int64
 	keys           []uint64
 }
 
-// add appends one id; the caller seals before it is full.
+// add appends one ID. The caller must seal the buffer when it reaches blockIDsMax.
 func (h *hot) add(k uint64, offset, created int64) {
 	n := len(h.keys)
 	if n == 0 {
@@ -24,7 +24,7 @@ func (h *hot) add(k uint64, offset, created int64) {
 	if n%leafIDs == 0 {
 		h.starts = append(h.starts, offset)
 	}
-	if n == cap(h.keys) { // append alone would not double
+	if n == cap(h.keys) { // append does not always double the capacity
 		h.keys = append(make([]uint64, 0, max(hotIDsMin, 2*n)), h.keys...)
 	}
 	h.keys = append(h.keys, k)
@@ -34,7 +34,7 @@ func (h *hot) add(k uint64, offset, created int64) {
 // find appends the span of each leaf that holds one of the sorted keys. It scans
 // the buffer once, however many keys are asked for.
 func (h *hot) find(keys []uint64, hits []hit) []hit {
-	var seen [64]uint64 // one bit per twelve bits of a key
+	var seen [64]uint64 // bitmap of the queried keys, indexed by 12 of their bits
 	for _, k := range keys {
 		seen[k>>(leafBits+6)&63] |= 1 << (k >> leafBits & 63)
 	}
@@ -49,8 +49,8 @@ func (h *hot) find(keys []uint64, hits []hit) []hit {
 	return hits
 }
 
-// seal turns the buffer into a block and leaves an empty one. A full buffer is
-// handed off; a part-full one is copied, so that a block never holds more than it counts.
+// seal converts the buffer into a block and resets it. The block takes over a full key slice. A
+// partly filled slice is copied, so that the block does not retain unused capacity.
 func (h *hot) seal() *block {
 	keys := h.keys
 	if len(keys) < cap(keys) {
@@ -65,5 +65,5 @@ func (h *hot) seal() *block {
 	return b
 }
 
-// bytes is what the buffer costs beside its place in the entry.
+// bytes returns the size of the buffer's slices. The struct itself is counted with the memory.
 func (h *hot) bytes() int64 { return 8 * int64(cap(h.keys)+cap(h.starts)) }

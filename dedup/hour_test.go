@@ -10,9 +10,10 @@ import (
 	"time"
 )
 
-// BenchmarkHour fills the default budget with an hour of 50,000 ids a second,
-// and then some, so that the window rolls. It takes minutes and 2 GiB, hence its
-// build tag: go test -tags hour -run '^$' -bench Hour -benchtime 500x ./dedup
+// BenchmarkHour writes 50,000 IDs a second for 75 simulated minutes under the default budget, so
+// that the one-hour window starts to expire. It takes minutes and 2 GiB, so it has a build tag:
+//
+//	go test -tags hour -run '^$' -bench Hour -benchtime 500x ./dedup
 func BenchmarkHour(b *testing.B) {
 	for _, partitions := range []int{1, 100} {
 		b.Run(fmt.Sprintf("parts=%d", partitions), func(b *testing.B) {
@@ -31,7 +32,7 @@ func BenchmarkHour(b *testing.B) {
 				h := randomHashes(rng, per)
 				br.c.Committed(Commit{Partition: int64(p), WindowSeconds: 3600, Base: next[p], End: next[p] + int64(per) - 1, CreatedAt: now, Hashes: h})
 				next[p] += int64(per)
-				for settled := false; !settled; { // a broker would be slower than the merger
+				for settled := false; !settled; { // wait for the merger, which a real broker would not outrun
 					e := br.c.lookup(int64(p))
 					if e == nil {
 						s := br.c.Stats()

@@ -8,81 +8,81 @@ import (
 	"unsafe"
 )
 
-// memory is what is known about one partition: a pure value, without lock and
-// clock. Oldest first, its ids lie in
+// memory holds the cached IDs of one partition. It is a pure data structure: it takes no locks and
+// reads no clock. The IDs are in three tiers, listed oldest first, plus a Bloom filter:
 //
-//	filters   large runs of ids, a few bytes each      (filter.go)
-//	blocks    sorted, immutable, larger the older       (block.go)
-//	hot       in order of arrival
-//	sieve     knows which ids are neither in blocks nor in hot   (sieve.go)
+//	filters   approximate, a few bytes per ID                 (filter.go)
+//	blocks    sorted and immutable; older ones are larger     (block.go)
+//	hot       a buffer in arrival order                       (hot.go)
+//	sieve     a Bloom filter over blocks and hot              (sieve.go)
 //
 // # The invariant
 //
-// memory knows every hash stored at an offset in (from, verified], and nothing
-// at or below from lies in the window. What it knows may be too much, never too
-// little: a hash that memory does not find is stored nowhere at or below
-// verified, as far as the window reaches. Since the window moves by a clock that may be
-// put back, that is true while it begins at lost or later.
+// memory contains every hash stored at an offset in (from, verified], and no offset at or below
+// from is in the dedup window. A lookup may return false positives but never false negatives. So a
+// hash that find does not return is not stored in the window at or below verified.
 //
-// Only the functions from born to expire move verified or from, and this is why they may:
+// The window follows the database clock, which can be set back. The invariant therefore holds only
+// while the window starts at or after lost.
 //
-//   - born: an empty partition, or a reading that is about to begin.
-//   - commit: one more row, whose first offset is verified+1. Offsets are given
-//     out without gaps under the partition's row lock, so nothing lies between;
-//     the hashes are added before verified moves.
-//   - read: the same for a row of a snapshot of everything above verified. Only
-//     rows older than the window (plus slack) are left out of it, and they lie
-//     before all others, so a first row may leave a hole: what is in the hole is
-//     older than the window, and so is everything before it; age only grows.
-//   - readAll: verified is the end of the newest row of that snapshot. Had it been
-//     in the window, it would have been read; so nothing up to it is.
-//   - expire: drops whole blocks from the front whose newest id is older than a
-//     bound that is never later than the window's start by the database's clock, and raises
-//     lost beyond it. Creation times do not fall within a partition, so all before is older too.
+// Only these functions change verified or from, and each preserves the invariant:
+//
+//   - born starts with an empty range, for an empty partition or a load that is about to begin.
+//   - commit adds a row that starts at verified+1. Offsets are assigned without gaps under the
+//     partition's row lock, so no offset is skipped. The hashes are added before verified advances.
+//   - read does the same for a row from a snapshot of everything above verified. The snapshot omits
+//     only rows older than the window plus slack, and these precede all other rows. So only the
+//     first row can skip offsets. The skipped offsets and all earlier ones have left the window,
+//     and they only get older.
+//   - readAll advances verified to the end of the snapshot's newest row. If that row was not read,
+//     it is outside the window, and so are all earlier rows.
+//   - expire drops whole filters and blocks from the front if their newest ID is older than a
+//     bound, and raises lost past that ID. The bound is never later than the start of the window by
+//     the database clock. Creation times never decrease within a partition, so all earlier offsets
+//     are outside the window too.
 type memory struct {
 	from, verified int64
-	told           int64 // at or below it everything was read, not committed by us
+	told           int64 // highest offset covered by a snapshot; commits up to it are ignored
 	window         int64 // nanoseconds
 
 	filters []*filter
 	blocks  []*block
 	hot     hot
-	sieve   *sieve // nil: there are few, or bytes count
-	planes  uint8  // of filters, fewer under pressure
+	sieve   *sieve // nil if there are few IDs, there are filters, or memory is short
+	planes  uint8  // bit planes per filter; reduced under memory pressure
 
-	ids  int64 // kept
+	ids  int64 // number of IDs in all tiers
 	size int64 // bytes of filters, blocks and sieve
 
-	// Nothing that was created at lost (Unix nanoseconds) or later was forgotten or left
-	// out: the invariant holds while the window begins there or later, which a clock that
-	// is put back may end. hole says that a reading under way leaves something out, so far of
-	// an age nobody told.
+	// No ID created at or after lost (Unix nanoseconds) has been expired or omitted by a load. hole
+	// is set while a load or catch-up in flight has skipped offsets. Their age is unknown until
+	// readAll raises lost, so the memory must not serve lookups until then.
 	lost int64
 	hole bool
 
-	// The database's clock was at least clock when ours showed at.
+	// The database clock was at least clock (Unix nanoseconds) at local time at.
 	clock int64
 	at    time.Time
 }
 
-// outcome says what a commit was to memory.
+// outcome is the result of adding a row to a memory.
 type outcome int
 
 const (
-	followed   outcome = iota // taken in
-	known                     // part of what was read already
-	gap                       // something before it is missing
-	impossible                // contradicts what is known
+	followed   outcome = iota // added
+	known                     // ignored, because it is already covered
+	gap                       // not added, because earlier offsets are missing
+	impossible                // not added, because it overlaps cached offsets
 )
 
-// born is a memory of what a whole-window snapshot with no rows (yet) says:
-// nothing at or below verified lies in the window.
+// born returns an empty memory. The caller guarantees that no offset at or below verified is in the
+// window.
 func born(verified int64, window time.Duration) *memory {
 	return &memory{from: verified, verified: verified, told: verified, window: int64(window), planes: planesMax}
 }
 
-// commit takes in an append that this process committed. hashes is empty when
-// all ids were minted, else has one element per offset.
+// commit adds an append that this process committed. hashes has one element per offset, or is empty
+// if all messages were minted.
 func (m *memory) commit(base, end int64, created int64, hashes []Hash) outcome {
 	switch {
 	case end <= m.told:
@@ -96,9 +96,9 @@ func (m *memory) commit(base, end int64, created int64, hashes []Hash) outcome {
 	return followed
 }
 
-// read takes in a row of a snapshot that was asked for all rows above an offset
-// at or below verified, in order. first says that no row came before it: what
-// the snapshot left out below it is older than the window.
+// read adds a row from a snapshot. The snapshot must start at or below verified and deliver its
+// rows in order. first marks its first row, which may skip offsets because the snapshot omits rows
+// older than the window.
 func (m *memory) read(base, end int64, created int64, hashes []Hash, first bool) outcome {
 	switch {
 	case end <= m.verified:
@@ -117,10 +117,10 @@ func (m *memory) read(base, end int64, created int64, hashes []Hash, first bool)
 	return followed
 }
 
-// readAll ends a stream of reads: the snapshot's newest row ends at verified, and what
-// was left out, above the last one read or before the first, is older than since.
+// readAll completes a series of read calls. verified is the last offset of the snapshot's newest
+// row. All rows that the snapshot omitted were created before since.
 func (m *memory) readAll(verified, since int64) {
-	if verified > m.verified { // no row was left in the window
+	if verified > m.verified { // the newest row is outside the window
 		m.from, m.verified, m.hole = verified, verified, true
 	}
 	if m.hole {
@@ -141,8 +141,8 @@ func (m *memory) follow(base, end int64, created int64, hashes []Hash) {
 	m.verified = end
 }
 
-// expire forgets whole blocks, filters and the hot buffer where all is older
-// than bound, and says whether it forgot anything.
+// expire drops each filter, block or hot buffer whose IDs were all created before bound. It reports
+// whether it dropped any IDs.
 func (m *memory) expire(bound int64) bool {
 	before := m.ids
 	for len(m.filters) > 0 && m.filters[0].newest < bound {
@@ -171,34 +171,35 @@ func (m *memory) forget(to, newest, ids, bytes int64) {
 	m.size -= bytes
 }
 
-// bound is the latest creation time that is surely before the window at now.
-// The database's clock is only ever guessed too early: what a commit or a
-// snapshot showed, plus our own elapsed time less 1/64 for a fast clock here,
-// less the slack for a clock set back there.
+// bound returns a creation time below which IDs are certainly outside the window at now. It
+// underestimates the database clock on purpose. It starts from the last time seen in a commit or
+// snapshot and adds the elapsed local time, less 1/64 in case the local clock runs fast. It
+// subtracts slack in case the database clock is set back.
 func (m *memory) bound(now time.Time, slack time.Duration) int64 {
 	return m.dbClock(now) - m.window - int64(slack)
 }
 
 func (m *memory) dbClock(now time.Time) int64 {
 	if m.at.IsZero() {
-		return 0 // nothing was shown yet: nothing is surely old
+		return 0 // the database clock is unknown, so nothing may expire
 	}
 	elapsed := max(0, now.Sub(m.at))
 	return m.clock + int64(elapsed-elapsed/64)
 }
 
-// saw notes that the database's clock is at least db.
+// saw records that the database clock was at least db at local time now.
 func (m *memory) saw(db int64, now time.Time) {
 	if m.at.IsZero() || db > m.dbClock(now) {
 		m.clock, m.at = db, now
 	}
 }
 
-// add keeps one id.
+// add appends one ID to the hot buffer and seals the buffer when needed.
 func (m *memory) add(k uint64, offset, created int64) {
 	if n := len(m.hot.keys); n > 0 {
-		// A block of a sparse partition must be able to expire, and one among many
-		// minted ids must not make SQL read them all: both are sealed early.
+		// Seal early in two cases. A slow partition needs blocks that cover little time, so that
+		// they can expire. IDs scattered among minted messages need blocks that cover few offsets,
+		// so that a hit does not make SQL read a wide span.
 		old := created-m.hot.oldest > m.window/blocksPerWindow
 		wide := offset-m.hot.starts[0] >= blockSpanMax && n >= blockIDsMin
 		if old || wide {
@@ -217,9 +218,9 @@ func (m *memory) add(k uint64, offset, created int64) {
 }
 
 const (
-	blocksPerWindow = 8       // a window is cut into at least as many blocks, however few ids there are
-	blockSpanMax    = 1 << 16 // offsets after which a block is sealed …
-	blockIDsMin     = 256     // … if it has as many ids
+	blocksPerWindow = 8       // a block covers at most this fraction (1/n) of the window's time
+	blockSpanMax    = 1 << 16 // a block is sealed once it spans this many offsets...
+	blockIDsMin     = 256     // ...and holds at least this many IDs
 )
 
 func (m *memory) seal() {
@@ -228,13 +229,13 @@ func (m *memory) seal() {
 	m.size += b.bytes()
 }
 
-// bytes is what a memory costs.
+// bytes returns the size that is charged to the budget.
 func (m *memory) bytes() int64 {
 	return int64(unsafe.Sizeof(*m)) + m.size + m.hot.bytes()
 }
 
-// asOf is since when, by the database's clock in microseconds since 1970, the invariant
-// holds: since the window has begun at lost. 0: always.
+// asOf returns the database time, in Unix microseconds, from which the invariant holds. At that
+// time the window starts at lost. Zero means that it always holds.
 func (m *memory) asOf() int64 {
 	if m.lost == 0 {
 		return 0
@@ -242,7 +243,7 @@ func (m *memory) asOf() int64 {
 	return (m.lost + m.window + 999) / 1000
 }
 
-// width is how many offsets of the window are covered.
+// width returns the number of offsets that the memory covers.
 func (m *memory) width() int64 { return m.verified - m.from }
 
 // hit is a key with a span that may hold it.
@@ -251,13 +252,13 @@ type hit struct {
 	Span
 }
 
-// holders are keys with the spans that may hold them, by key.
+// holders maps keys to the spans that may contain them. It is sorted by key.
 type holders struct {
 	keys []uint64
-	at   []int32 // indexes of spans, as long
+	at   []int32 // at[i] is the index of a span that may contain keys[i]
 }
 
-// of returns the spans that may hold a key.
+// of returns the indexes of the spans that may contain key.
 func (h holders) of(key uint64) []int32 {
 	from, _ := slices.BinarySearch(h.keys, key)
 	to := from
@@ -267,8 +268,8 @@ func (h holders) of(key uint64) []int32 {
 	return h.at[from:to]
 }
 
-// find returns the spans that may hold one of the keys, apart and in order, and
-// which of them may hold which. keys are the caller's to lose.
+// find returns the sorted, disjoint spans that may contain any of the keys, and the mapping from
+// keys to spans. It may reorder and overwrite keys.
 func (m *memory) find(keys []uint64) (spans []Span, held holders) {
 	if len(keys) == 0 || m.ids == 0 {
 		return nil, holders{}
@@ -306,7 +307,7 @@ func (m *memory) find(keys []uint64) (spans []Span, held holders) {
 	return spans, held
 }
 
-// findSifted looks into blocks and buffer. The keys are sorted for it.
+// findSifted searches the blocks and the hot buffer. It sorts keys in place.
 func (m *memory) findSifted(keys []uint64, hits []hit) []hit {
 	slices.Sort(keys)
 	for _, b := range m.blocks {
@@ -333,7 +334,7 @@ func mergeSpans(s []Span) []Span {
 	return out
 }
 
-// dropFirst removes the first element and lets go of it.
+// dropFirst removes the first element and clears its slot, so that it can be garbage collected.
 func dropFirst[T any](s []*T) []*T {
 	s[0] = nil
 	if s = s[1:]; len(s) == 0 {

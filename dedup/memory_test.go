@@ -22,7 +22,7 @@ func TestGapRule(t *testing.T) {
 			t.Errorf("commit of %d to %d: outcome %d, verified %d; want %d, %d", base, end, got, m.verified, want, verified)
 		}
 	}
-	commit(90, 99, ids(0, 10), known, 99) // it was in the snapshot: its answer took long
+	commit(90, 99, ids(0, 10), known, 99) // a slow response for a row that the snapshot included
 	commit(100, 101, ids(10, 12), followed, 101)
 	commit(102, 1000, nil, followed, 1000) // all minted
 	commit(1005, 1006, ids(12, 14), gap, 1000)
@@ -53,7 +53,7 @@ func TestReadingFillsAGap(t *testing.T) {
 	read(10, 19, false, known, 19)
 	read(25, 26, false, gap, 19)
 	read(15, 22, false, impossible, 19)
-	read(30, 39, true, followed, 39) // what is between was left out as too old
+	read(30, 39, true, followed, 39) // offsets 20 to 29 were omitted as too old
 	if m.from != 29 {
 		t.Errorf("nothing up to 29 is in the window, from is %d", m.from)
 	}
@@ -87,8 +87,8 @@ func TestHashesThatDoNotMatchTheOffsetsAreABug(t *testing.T) {
 	born(-1, time.Minute).commit(0, 9, second, ids(0, 9))
 }
 
-// An id a second for as long as it takes: what is kept is the window and a bit,
-// though a block would hold an hour of it.
+// At one ID a second, filling a block would take over an hour. The cache must still keep only
+// slightly more than the window.
 func TestHalfFullBlocksOfASparsePartitionExpire(t *testing.T) {
 	t.Parallel()
 	const window = 80
@@ -143,7 +143,7 @@ func TestIDInTwoBlocksIsKnownUntilTheLastIsDropped(t *testing.T) {
 	}
 }
 
-// Among many minted messages a block ends before SQL would have to read them all.
+// When IDs are scattered among minted messages, blocks are sealed early to keep spans narrow.
 func TestBlockAmongMintedMessagesStaysNarrow(t *testing.T) {
 	t.Parallel()
 	m := born(-1, time.Hour)
@@ -181,7 +181,7 @@ func TestDatabaseClockIsNeverGuessedTooLate(t *testing.T) {
 	if got := m.bound(start, 5*time.Second); got != (1000-60-5)*second {
 		t.Errorf("bound is %v", time.Duration(got))
 	}
-	m.saw(1010*second, start.Add(64*time.Second)) // a creation time from before
+	m.saw(1010*second, start.Add(64*time.Second)) // an older creation time
 	if got := m.dbClock(start.Add(64 * time.Second)); got != 1063*second {
 		t.Errorf("the clock went back to %v", time.Duration(got))
 	}
@@ -195,8 +195,8 @@ func TestSpansAreMerged(t *testing.T) {
 	}
 }
 
-// Merging changes what a memory costs and how wide its suspects are, and never
-// lets go of an id, whatever expires between planning and installing.
+// Merging changes a memory's size and the width of its suspects. It never loses an ID in the
+// window, even if blocks expire between planning and installing.
 func TestMergedMemoryMissesNothing(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
@@ -207,18 +207,18 @@ func TestMergedMemoryMissesNothing(t *testing.T) {
 		}
 		var all []stored
 		now, bound, target := int64(0), int64(0), int64(rapid.SampledFrom([]int{1, 500, 5000}).Draw(t, "target"))
-		rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 1)) // of what is asked for
+		rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 1)) // chooses the keys to look up
 		dense, blockIDs := rapid.Bool().Draw(t, "dense"), rapid.SampledFrom([]int64{100, 2000, 1 << 20}).Draw(t, "ids of a block")
 		sieveIDs := rapid.SampledFrom([]int64{1, 300, 1 << 20}).Draw(t, "ids of the first sieve")
 		var b builder
 		n := 0
-		// store adds as many blocks of a size, and leaves the last one open where that is 2.
+		// store adds the given number of blocks of size IDs. A size of 2 leaves the IDs unsealed.
 		store := func(blocks, size int) {
 			for range blocks {
 				now++
 				for range size {
 					k := id(n).key()
-					if n%3 == 2 { // stored before, long ago or just now
+					if n%3 == 2 { // repeat an earlier ID, old or recent
 						k = all[n*n%len(all)].key
 					}
 					off := int64(n)
@@ -319,8 +319,7 @@ func TestMergedMemoryMissesNothing(t *testing.T) {
 	})
 }
 
-// TestNothingExpiresBeforeTheClockIsKnown: a question may come while the first
-// rows are being read, before anything has shown the database's time.
+// An Ask can arrive while the first rows are being read, before the database clock is known.
 func TestNothingExpiresBeforeTheClockIsKnown(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
@@ -334,7 +333,8 @@ func TestNothingExpiresBeforeTheClockIsKnown(t *testing.T) {
 	}
 }
 
-// spansOf is where a memory finds any of the keys; it must say the same of which.
+// spansOf returns the spans in which m finds any of the keys. It panics if looking up a key alone
+// disagrees with the batch lookup.
 func spansOf(m *memory, keys []uint64) []Span {
 	spans, held := m.find(keys)
 	for _, k := range keys {
@@ -346,8 +346,8 @@ func spansOf(m *memory, keys []uint64) []Span {
 	return spans
 }
 
-// A buffer doubles from little to a block: many sparse partitions take little, and a busy
-// one is not copied with each id.
+// The hot buffer starts small, so that slow partitions use little memory. It doubles up to the
+// block size, so that a busy partition does not copy it for each ID.
 func TestBufferGrowsByDoubling(t *testing.T) {
 	t.Parallel()
 	var h hot

@@ -5,34 +5,34 @@ import (
 	"slices"
 )
 
-// Merging. A look into each of very many blocks of 4096 ids would take long, so
-// they are put together:
+// Merging. Searching thousands of 4096-ID blocks would be slow, so a background goroutine combines
+// them:
 //
-//	4 blocks of a level ──► one of the next: sorted, indexed, exact; 8 bytes per id
-//	the oldest blocks ────► filter: 2 to 4 bytes per id, and finds some in vain
-//	all blocks ───────────► sieve: 1 to 2 bytes per id, beside them
+//	4 blocks of one level ──► a block of the next level: indexed, exact, 8 bytes per ID
+//	the oldest blocks ──────► a filter: has false positives, 2 to 4 bytes per ID
+//	all blocks ─────────────► a sieve: kept beside the blocks, 1 to 2 bytes per ID
 //
-// Filters are made only where bytes count (half of the budget is used) or
-// look-ups would touch too many blocks. A filter or a block covers a part of
-// the partition's ids, so that what expires last with it is a part of the whole.
+// Filters are built only under memory pressure (more than half of the budget is used) or when a
+// lookup would touch too many blocks. A filter or block expires as a whole, so each is limited to a
+// fraction of the partition's IDs. That limits the memory held by expired IDs.
 const (
 	filterIDsMin = 16 * blockIDsMax
-	// A filter grows to this part of a partition: while memory is plenty to a
-	// larger one, because a look-up asks every filter.
+	// A filter covers up to 1/n of a partition's IDs. Without memory pressure filters are larger
+	// and therefore fewer, because a lookup checks each of them.
 	filtersPerAll   = 16
-	filtersPerAllIf = 4 // while the budget is used to a half at most
-	// A block does to half of the partition, and never beyond this, nor so that making
-	// a filter of it takes a large part of the budget.
+	filtersPerAllIf = 4 // used while at most half of the budget is in use
+	// A merged block covers up to half of a partition's IDs, and at most mergedIDsMax. The budget
+	// limits it too, so that converting it to a filter needs only a small part of the budget.
 	mergedIDsMax    = 1 << 20
-	mergedPerBudget = 512 // bytes of the budget per id of a block
-	// plentyBlocks is how many blocks a partition keeps while memory is plenty.
-	// Each costs a look-up about what a filter does.
+	mergedPerBudget = 512 // a block holds at most one ID per this many bytes of budget
+	// plentyBlocks is the number of blocks above which filters are built even without memory
+	// pressure. Searching a block takes about as long as searching a filter.
 	plentyBlocks = 24
 	mergesQueued = 1024
 )
 
-// plan is what to make next of consecutive blocks of a memory: the oldest of
-// them for a filter, all for a sieve.
+// plan describes one merge of consecutive blocks. A filter takes the oldest blocks, and a sieve
+// takes all of them.
 type plan struct {
 	kind   planKind
 	blocks []*block
@@ -48,20 +48,22 @@ const (
 	toSieve
 )
 
-// merged is what became of a plan's blocks: one of these.
+// merged is the result of a plan. Exactly one field is set.
 type merged struct {
 	filter *filter
 	block  *block
 	sieve  *sieve
 }
 
-// dense says that bytes count: what can be under filters should be.
+// dense reports whether the cache is under memory pressure and should convert blocks to filters.
 func (c *Cache) dense() bool { return c.bytes.Load() > c.cfg.BytesMax/2 }
 
-// sifts says that there is room for first sieves. Between this and dense there are no more and no fewer of them.
+// sifts reports whether there is enough free memory to give an entry its first sieve. Between this
+// threshold and that of dense, sieves are neither added nor dropped, which avoids flapping.
 func (c *Cache) sifts() bool { return c.bytes.Load() <= c.cfg.BytesMax/8*3 }
 
-// target is how many ids the next filter of a memory should cover.
+// target returns the number of IDs for the next filter: a power of two near m.ids/filters, between
+// filterIDsMin and filterIDsMax.
 func (m *memory) target(filters int64, filterIDsMax int) int64 {
 	target := int64(filterIDsMin)
 	for 2*target <= min(m.ids/filters, int64(filterIDsMax)) {
@@ -70,12 +72,12 @@ func (m *memory) target(filters int64, filterIDsMax int) int64 {
 	return target
 }
 
-// plan is the next merge of a memory, if there is one to make.
+// plan returns the next merge for m, if one is due.
 func (c *Cache) plan(m *memory) (plan, bool) {
 	if c.dense() {
 		return m.next(m.target(filtersPerAll, c.cfg.FilterIDsMax), true, filterIDsMin)
 	}
-	if m.sieve != nil || c.sifts() { // another takes the place of the old one
+	if m.sieve != nil || c.sifts() { // an existing sieve may be rebuilt above the sifts threshold
 		if p, ok := m.nextSieve(sieveIDsMin); ok {
 			return p, true
 		}
@@ -83,8 +85,8 @@ func (c *Cache) plan(m *memory) (plan, bool) {
 	return m.next(m.target(filtersPerAllIf, c.cfg.FilterIDsMax), false, max(filterIDsMin, min(m.ids/2, mergedIDsMax, c.cfg.BytesMax/mergedPerBudget)))
 }
 
-// next plans a merge: a filter over target ids first where bytes count, else
-// blocks of blockIDs at most first.
+// next plans a filter of target IDs or a merged block of at most blockIDs. It prefers the filter if
+// dense is set, and otherwise the block.
 func (m *memory) next(target int64, dense bool, blockIDs int64) (plan, bool) {
 	if dense {
 		if p, ok := m.nextFilter(target); ok {
@@ -100,7 +102,8 @@ func (m *memory) next(target int64, dense bool, blockIDs int64) (plan, bool) {
 	return plan{}, false
 }
 
-// nextFilter takes the oldest blocks, of target ids or somewhat more.
+// nextFilter plans a filter from the oldest blocks. It takes blocks until they hold at least target
+// IDs or more than half of leavesMax leaves.
 func (m *memory) nextFilter(target int64) (plan, bool) {
 	ids, leaves := int64(0), 0
 	for i, b := range m.blocks {
@@ -112,8 +115,9 @@ func (m *memory) nextFilter(target int64) (plan, bool) {
 	return plan{}, false
 }
 
-// nextBlock takes the oldest blocks of the lowest level that has enough side by
-// side. Newer ones first would leave some behind that never have neighbours again.
+// nextBlock plans a merge of the oldest run of mergedBlocks adjacent blocks of one level,
+// preferring the lowest level. Merging newer blocks first would strand older ones without
+// neighbours of their level.
 func (m *memory) nextBlock(blockIDs int64) (p plan, ok bool) {
 	for end := mergedBlocks; end <= len(m.blocks); end++ {
 		run := m.blocks[end-mergedBlocks : end]
@@ -125,13 +129,13 @@ func (m *memory) nextBlock(blockIDs int64) (p plan, ok bool) {
 			ids, leaves, same = ids+int64(len(b.keys)), leaves+len(b.starts), same && b.level == run[0].level
 		}
 		if same && ids <= blockIDs && leaves <= leafMask+1 {
-			p, ok = plan{blocks: slices.Clone(run), ids: ids}, true // expiry lets go of the originals
+			p, ok = plan{blocks: slices.Clone(run), ids: ids}, true // cloned because expire clears slots of m.blocks
 		}
 	}
 	return p, ok
 }
 
-// bytes is what a merge costs while it is made, its result included.
+// bytes estimates the peak memory of the merge, including its result.
 func (p *plan) bytes() int64 {
 	switch p.kind {
 	case toFilter:
@@ -142,8 +146,9 @@ func (p *plan) bytes() int64 {
 	return (8 + 4) * p.ids
 }
 
-// install puts what was made of a plan in the place of its blocks, as far as
-// these have not expired meanwhile. What has makes the result know more than it must.
+// install replaces the plan's blocks with the merge result, or installs the new sieve. Some of the
+// blocks may have expired during the merge. The result still contains their IDs, which can only
+// cause false positives. If all have expired, a new block or filter is discarded.
 func (m *memory) install(p plan, r merged) {
 	first, last := p.blocks[0].starts[0], p.blocks[len(p.blocks)-1].to
 	if p.kind == toSieve {
@@ -161,7 +166,7 @@ func (m *memory) install(p plan, r merged) {
 		to++
 	}
 	if p.kind == toFilter {
-		m.dropSieve() // what has filters is short of bytes, or asks many of them anyway
+		m.dropSieve() // with filters, memory is short or lookups are dominated by the filters
 		m.blocks = slices.Clone(m.blocks[to:])
 		r.filter.thin(int(m.planes))
 		m.filters = append(m.filters, r.filter)
@@ -174,13 +179,14 @@ func (m *memory) install(p plan, r merged) {
 	m.ids += int64(len(r.block.keys))
 }
 
-// mergeDue says that there is something to merge.
+// mergeDue reports whether m has anything to merge.
 func (c *Cache) mergeDue(m *memory) bool {
 	_, ok := c.plan(m)
 	return ok
 }
 
-// wantMerge has an entry's blocks merged, if there are enough. Under e.mu, and before the entry is charged.
+// wantMerge queues the entry for the merger if a merge is due. Under memory pressure it also drops
+// the sieve, so the caller must charge the entry afterwards. The caller holds e.mu.
 func (c *Cache) wantMerge(e *entry) {
 	if c.dense() {
 		e.mem.dropSieve()
@@ -191,7 +197,7 @@ func (c *Cache) wantMerge(e *entry) {
 	select {
 	case c.merges <- e:
 		e.merging = true
-	default: // the next commit tries again
+	default: // the queue is full; the next commit or sweep retries
 	}
 }
 
@@ -208,13 +214,13 @@ func (c *Cache) runMerger(ctx context.Context) {
 			e.mu.Lock()
 			e.merging = false
 			e.mu.Unlock()
-			b = builder{} // it is not counted while idle, so it is not kept
+			b = builder{} // free the scratch space, which is charged only during a merge
 		}
 	}
 }
 
-// mergeOne makes one merge of an entry's blocks, outside its lock. It reports
-// false when there is nothing to do, or no room for doing it.
+// mergeOne performs one merge for an entry, without holding its lock during the build. It returns
+// false if no merge is due, the merge failed, or the entry was dropped.
 func (c *Cache) mergeOne(ctx context.Context, b *builder, e *entry) bool {
 	e.mu.Lock()
 	m := e.mem
@@ -241,8 +247,9 @@ func (c *Cache) mergeOne(ctx context.Context, b *builder, e *entry) bool {
 	return true
 }
 
-// make merges what is planned, the memory it takes charged meanwhile, or
-// reports false: then the blocks stay as they are, which is only larger or slower.
+// make executes a plan and charges its memory to the budget while it runs. It returns false if the
+// memory is unavailable or the build fails. That is safe: the unmerged blocks are only larger or
+// slower to search.
 func (c *Cache) make(ctx context.Context, b *builder, p plan) (merged, bool) {
 	n := p.bytes()
 	c.bytes.Add(n)
@@ -267,7 +274,8 @@ func (c *Cache) make(ctx context.Context, b *builder, p plan) (merged, bool) {
 	return merged{filter: f}, true
 }
 
-// mergeAlone merges what is being read and not yet looked up.
+// mergeAlone performs all due merges on a memory that is still loading. No other goroutine can see
+// that memory, so no lock is needed.
 func (c *Cache) mergeAlone(ctx context.Context, b *builder, m *memory) {
 	for {
 		p, ok := c.plan(m)
@@ -282,8 +290,9 @@ func (c *Cache) mergeAlone(ctx context.Context, b *builder, m *memory) {
 	}
 }
 
-// thin drops a memory's sieve, or else a plane of its filters, if SQL then reads at
-// most vain ids in vain per id looked up, and reports whether it did.
+// thin frees memory and reports whether it did. It drops the sieve if there is one. Otherwise it
+// drops one plane from every filter, provided that false positives then make SQL read at most vain
+// IDs per ID looked up.
 func (m *memory) thin(vain int64) bool {
 	if m.sieve != nil {
 		m.dropSieve()
@@ -301,7 +310,7 @@ func (m *memory) thin(vain int64) bool {
 	return true
 }
 
-// thin makes an entry smaller, slower and less precise.
+// thin applies memory.thin to an entry and updates the budget.
 func (c *Cache) thin(e *entry, vain int64) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()

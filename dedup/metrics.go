@@ -8,29 +8,30 @@ type counters struct {
 	evictions, overflows, suppressions, merges, thinnings atomic.Int64
 }
 
-// Stats is what the cache counts. Gauges are as of now, counters since New.
+// Stats holds the cache's current gauges, and its counters since New.
 type Stats struct {
 	Bytes, BytesMax int64
-	Hashes          int64 // ids kept
+	Hashes          int64 // cached IDs
 	Entries         int64 // partitions with an entry
-	Vouching        int64 // those that know their window
-	Notes           int64 // partitions remembered without an entry
-	Suppressed      int64 // those held back for want of room
+	Vouching        int64 // entries that have finished loading
+	Notes           int64 // uncached partitions with a note
+	Suppressed      int64 // partitions rejected or evicted for lack of memory
 
 	Answers        map[Mode]int64
-	Hydrations     int64 // whole windows read
-	CatchUps       int64 // readings of what other brokers wrote
+	Hydrations     int64 // attempted loads of a whole window
+	CatchUps       int64 // attempted reads of other brokers' writes
 	ReadFailures   int64
-	Gaps           int64 // commits that left a gap
-	Contradictions int64 // commits that made an entry start again
-	Evictions      int64 // entries dropped for others' growth, or for a newcomer
-	Overflows      int64 // entries that gave up because they could not grow
+	Gaps           int64 // commits that started beyond the cached offsets
+	Contradictions int64 // commits that overlapped cached offsets and forced a reload
+	Evictions      int64 // entries dropped to free memory for other partitions
+	Overflows      int64 // entries dropped because their own growth did not fit
 	Suppressions   int64
-	Merges         int64 // filters built
-	Thinnings      int64 // times filters were made less precise
+	Merges         int64 // builds of a merged block, a filter or a sieve
+	Thinnings      int64 // times an entry lost its sieve or some filter precision
 }
 
-// Stats counts. It looks at every entry, so it is for a scrape, not for a push.
+// Stats returns the current statistics. It locks every entry in turn, so it suits a metrics scrape
+// but not the write path.
 func (c *Cache) Stats() Stats {
 	s := Stats{
 		Bytes: c.bytes.Load(), BytesMax: c.cfg.BytesMax, Entries: c.count.Load(),

@@ -9,9 +9,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// history is one random life of a cache next to another broker that writes to
-// the same ledger without it. The model is the ledger's own search: no hash at or
-// below what is vouched for may lie in the window outside the suspects.
+// history runs random operations on a cache while another broker writes to the same database. It
+// checks each Answer against the fake's exact search: within the window, no queried hash may be
+// stored at or below Verified outside the suspects.
 func history(t *rapid.T) {
 	l := newLedger()
 	window := rapid.SampledFrom([]int32{2, 20, 400}).Draw(t, "window")
@@ -54,7 +54,7 @@ func history(t *rapid.T) {
 			}
 		}
 	}
-	// told are commits that were not told yet: their answers are on the way.
+	// told holds the commits whose responses are still in flight, so the cache has not seen them.
 	told := map[int64][]row{}
 	tell := func(p int64) {
 		for _, r := range told[p] {
@@ -147,12 +147,12 @@ func history(t *rapid.T) {
 	})
 }
 
-// inBubble hides the test's deadline, which is the real clock's, from rapid.
+// inBubble hides the test's deadline from rapid, because synctest uses a fake clock.
 type inBubble struct{ rapid.TB }
 
 func TestNoIDInTheWindowIsMissed(t *testing.T) {
 	t.Parallel()
-	for range 4 { // times rapid's hundred histories
+	for range 4 { // each run checks 100 histories
 		synctest.Test(t, func(t *testing.T) { rapid.Check(inBubble{t}, history) })
 	}
 }

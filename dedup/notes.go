@@ -5,35 +5,35 @@ import (
 	"time"
 )
 
-// notes remembers a little about partitions without an entry: when to try them
-// again and how much they would cost. Losing a note costs a measurement.
+// notes holds a small record for partitions without an entry: when they may be loaded again, and
+// how large they would be. Losing a note is safe. At worst it causes an unnecessary load.
 type notes struct {
 	max int
 
 	mu sync.Mutex
-	m  map[int64]note // guarded by mu; at most max
+	m  map[int64]note // guarded by mu; at most max notes
 }
 
-// note is about one partition. Times are nanoseconds since the cache's start.
+// note describes one uncached partition. Times are nanoseconds since the cache was created.
 type note struct {
-	until int64 // not to be read back before
-	asks  int64 // questions since it is suppressed
+	until int64 // earliest time of the next load
+	asks  int64 // lookups since the partition was last suppressed
 
-	// The window when it was last known: bytes and ids, when, how long it was,
-	// and how many ids were committed since.
+	// The last measurement: the entry had this many bytes and ids at time at, with a window of this
+	// many seconds. grown counts the IDs committed since.
 	bytes, ids, grown int64
 	at                int64
 	window            int32
 
-	suppressed bool // because it does not fit
+	suppressed bool // rejected or evicted for lack of memory
 
-	// The window had width offsets when the partition's next was tinyAt.
+	// If tiny is set, the window had width offsets when the partition's next offset was tinyAt.
 	tiny   bool
 	width  int64
 	tinyAt int64
 }
 
-// update changes a partition's note and returns it.
+// update applies f to a partition's note, creating the note if needed, and returns the result.
 func (n *notes) update(partition int64, now int64, f func(*note)) note {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -56,7 +56,7 @@ func (n *notes) get(partition int64) (note, bool) {
 	return t, ok
 }
 
-// grew counts ids that went to a partition without an entry, if it has a note.
+// grew adds newly committed IDs to a partition's note, if it has one.
 func (n *notes) grew(partition, ids int64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -66,7 +66,8 @@ func (n *notes) grew(partition, ids int64) {
 	}
 }
 
-// prune makes room: notes that hold nobody back go first, then any.
+// prune deletes the notes without an active cooldown or backoff. It then deletes arbitrary notes
+// until the map is less than three quarters full.
 func (n *notes) prune(now int64) {
 	for p, t := range n.m {
 		if t.until <= now {
@@ -93,7 +94,7 @@ func (n *notes) forgetAll() {
 	n.m = nil
 }
 
-// suppressed counts partitions that are held back for want of room.
+// suppressed returns the number of suppressed partitions and the total number of notes.
 func (n *notes) suppressed() (held, all int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -105,8 +106,8 @@ func (n *notes) suppressed() (held, all int) {
 	return held, len(n.m)
 }
 
-// estimate is what the partition's window would cost now. What was known at
-// the time leaves the window evenly; what came since is counted.
+// estimate returns the expected size in bytes of the partition's entry if it were loaded now. It
+// assumes that the measured IDs expire at an even rate, and adds the IDs committed since.
 func (t note) estimate(now int64, window int32) int64 {
 	if t.bytes == 0 || t.window == 0 {
 		return 0

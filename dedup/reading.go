@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// Reading back: after a start, an eviction or a change of the window an entry
-// is born from one snapshot of its whole window; when another broker wrote, it
-// catches up with what is above verified. Either streams, and pushes go on meanwhile.
+// Loads and catch-ups. After a start, an eviction or a change of window, an entry is loaded from
+// one snapshot of the whole window. After another broker writes, the entry catches up by reading
+// the rows above verified. Both stream their rows in the background while writes continue.
 
-// late keeps commits that arrive while an entry is being read.
+// late buffers the commits that arrive during a load or catch-up.
 type late struct {
 	commits []lateCommit
 	ids     int
@@ -23,8 +23,8 @@ type lateCommit struct {
 	hashes             []Hash
 }
 
-// keep copies a commit. Beyond idsMax nothing more is kept: there is a gap
-// then, which is read like any other.
+// keep buffers a copy of a commit, unless that would exceed idsMax. A discarded commit leaves a
+// gap, which a later catch-up fills.
 func (l *late) keep(cm Commit, idsMax int) {
 	if l.ids+len(cm.Hashes) > idsMax || len(l.commits) >= idsMax {
 		return
@@ -45,7 +45,8 @@ var (
 	errOtherRows = errors.New("the stored rows are inconsistent with the cache")
 )
 
-// catchUp has what other brokers wrote read, at most one reading at a time. Under e.mu.
+// catchUp queues a read of other brokers' writes, unless one is already pending or the last one
+// ended within CatchUpPause. The caller holds e.mu.
 func (c *Cache) catchUp(e *entry, now time.Time) {
 	if e.reading || e.dead || now.Before(e.nextTry) {
 		return
@@ -53,7 +54,7 @@ func (c *Cache) catchUp(e *entry, now time.Time) {
 	select {
 	case c.reads <- e:
 		e.reading = true
-	default: // the next question tries again
+	default: // the queue is full; a later Ask retries
 	}
 }
 
@@ -90,7 +91,7 @@ func (c *Cache) read(ctx context.Context, e *entry) {
 		return
 	}
 	now := c.cfg.Now()
-	defer c.drop(e) // after the backoff is set, or a question in between would load it again
+	defer c.drop(e) // set the backoff first, or a concurrent Ask would reload at once
 	switch {
 	case errors.Is(err, errTooBig):
 		c.suppress(e.partition, now)
@@ -101,7 +102,7 @@ func (c *Cache) read(ctx context.Context, e *entry) {
 	}
 }
 
-// readWindow gives an entry its memory: the whole window, from one snapshot.
+// readWindow loads the whole window from one snapshot and installs it as the entry's memory.
 func (c *Cache) readWindow(ctx context.Context, e *entry) error {
 	window := time.Duration(e.window) * time.Second
 	m := born(-1, window)
@@ -157,8 +158,8 @@ func (c *Cache) readWindow(ctx context.Context, e *entry) error {
 	return c.readDone(e)
 }
 
-// noteTooBig notes what the window would have cost: as much again for each
-// part of its time that was not read.
+// noteTooBig records the estimated size of a window that did not fit. It extrapolates from the
+// fraction of the window's time that was read.
 func (c *Cache) noteTooBig(e *entry, m *memory, oldest, newest int64, began time.Time) {
 	share := 1.0
 	if newest > oldest {
@@ -211,7 +212,8 @@ func (c *Cache) readAbove(ctx context.Context, e *entry) error {
 	return c.readDone(e)
 }
 
-// readDone applies what arrived meanwhile, by the gap rule. Under e.mu.
+// readDone ends a load or catch-up by applying the buffered commits. A commit that follows a gap is
+// discarded, and a later catch-up reads it. The caller holds e.mu.
 func (c *Cache) readDone(e *entry) error {
 	commits := e.late.commits
 	e.late = late{}
@@ -232,13 +234,13 @@ func (c *Cache) readDone(e *entry) error {
 	return nil
 }
 
-// readSince is when, in Unix nanoseconds, the oldest row that a reading at dbNow does
-// not leave out can have been created.
+// readSince returns the cutoff of a snapshot taken at dbNow, in Unix nanoseconds. The snapshot
+// omits rows created before it.
 func (e *entry) readSince(dbNow time.Time, slack time.Duration) int64 {
 	return dbNow.UnixNano() - int64(e.readSeconds(slack))*int64(time.Second)
 }
 
-// readSeconds is the window with slack, rounded up.
+// readSeconds returns the window plus slack, rounded up to whole seconds.
 func (e *entry) readSeconds(slack time.Duration) int32 {
 	return int32(min(int64(e.window)+int64((slack+time.Second-1)/time.Second), math.MaxInt32))
 }

@@ -6,23 +6,23 @@ import (
 	"unsafe"
 )
 
-// sieve says of most keys that are neither in a memory's blocks nor in its buffer
-// that they are not, with one line of memory each, so that new ids, which most are,
-// need no look into either. It may let a key through in vain, and never keeps one back.
+// sieve is a Bloom filter over a memory's blocks and hot buffer. Most IDs are new, and the sieve
+// rules out nearly all of those by reading one cache line each. It has false positives but no false
+// negatives.
 //
-// It is a Bloom filter split into lines of 512 bits, a bit of each word per key
-// (Putze, Sanders and Singler, 2007; Lang et al., 2019). Nothing is ever taken out:
-// when as much again was added as it was made for, the next is made of what is there.
+// It is a split block Bloom filter with 512-bit lines, in which a key sets one bit in each word of
+// its line (Putze, Sanders and Singler, 2007; Lang et al., 2019). Keys are never removed. Once the
+// number of keys has doubled, the sieve is rebuilt from the current blocks.
 type sieve struct {
 	lines []sieveLine
-	left  int64 // keys that may still be added before the next is due
+	left  int64 // keys that can be added before a rebuild is due
 }
 
 type sieveLine [8]uint64
 
 const (
-	sieveIDsMin     = 2 * blockIDsMax // below it, looking into blocks is as cheap
-	sieveBitsPerID  = 16              // of the keys it is made of; half as many per key when the next is due
+	sieveIDsMin     = 2 * blockIDsMax // with fewer IDs, searching the blocks is just as cheap
+	sieveBitsPerID  = 16              // when built; half as many by the time a rebuild is due
 	sieveBitsOfLine = 512
 )
 
@@ -32,7 +32,7 @@ func sieveBytes(ids int64) int64 {
 	return int64(unsafe.Sizeof(sieve{})) + sieveLines(ids)*int64(unsafe.Sizeof(sieveLine{}))
 }
 
-// newSieve makes a sieve of the keys of some blocks.
+// newSieve builds a sieve, sized for ids keys, from the keys of the blocks.
 func newSieve(blocks []*block, ids int64) *sieve {
 	s := &sieve{lines: make([]sieveLine, sieveLines(ids)), left: ids}
 	for _, b := range blocks {
@@ -41,7 +41,7 @@ func newSieve(blocks []*block, ids int64) *sieve {
 	return s
 }
 
-// place is the line of a key, and six bits for each of its words.
+// place returns the key's line, and a hash that selects one bit per word, using six bits for each.
 func (s *sieve) place(k uint64) (*sieveLine, uint64) {
 	k &^= leafMask
 	at, _ := bits.Mul64(k, uint64(len(s.lines)))
@@ -62,8 +62,8 @@ func (s *sieve) addAll(keys []uint64) {
 	}
 }
 
-// pass keeps those of the keys, in their order and place, that it may have. It does not branch on
-// what it finds: the lines of many keys are fetched at once.
+// pass filters keys in place, keeping in order those that the sieve may contain. The loop does not
+// branch on the result, so the cache misses of many keys overlap.
 func (s *sieve) pass(keys []uint64) []uint64 {
 	n := 0
 	for _, k := range keys {
@@ -83,7 +83,8 @@ func (s *sieve) bytes() int64 {
 	return int64(unsafe.Sizeof(*s)) + int64(len(s.lines))*int64(unsafe.Sizeof(sieveLine{}))
 }
 
-// nextSieve plans a memory's first sieve, of idsMin ids at least, or the next.
+// nextSieve plans a first sieve or a rebuild, if one is due and the blocks hold at least idsMin
+// IDs. A memory with filters gets no sieve.
 func (m *memory) nextSieve(idsMin int64) (plan, bool) {
 	if len(m.filters) > 0 || m.sieve != nil && m.sieve.left > 0 {
 		return plan{}, false
@@ -99,8 +100,8 @@ func (m *memory) nextSieve(idsMin int64) (plan, bool) {
 	return p, true
 }
 
-// sift puts a new sieve in the place of the old one. What came after the blocks it
-// was made of is added.
+// sift installs a new sieve that was built from the blocks up to offset upTo. It first adds the
+// keys that arrived after those blocks.
 func (m *memory) sift(s *sieve, upTo int64) {
 	for i := len(m.blocks) - 1; i >= 0 && m.blocks[i].to > upTo; i-- {
 		s.addAll(m.blocks[i].keys)
@@ -111,7 +112,7 @@ func (m *memory) sift(s *sieve, upTo int64) {
 	m.sieve = s
 }
 
-// dropSieve gives a sieve's bytes back, if there is one.
+// dropSieve removes the sieve, if there is one, and updates m.size.
 func (m *memory) dropSieve() {
 	m.size -= m.sieve.bytes()
 	m.sieve = nil

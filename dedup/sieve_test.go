@@ -14,8 +14,7 @@ func keysOf(h []Hash) []uint64 {
 	return keys
 }
 
-// A sieve keeps back nearly every id it does not have, also when the next is
-// due, and none of those it has.
+// A sieve rejects nearly all absent keys, even when a rebuild is due, and never a key it contains.
 func TestSieveIsAsPreciseAsItsBits(t *testing.T) {
 	t.Parallel()
 	const n = 100_000
@@ -49,7 +48,7 @@ func TestSieveIsAsPreciseAsItsBits(t *testing.T) {
 	}
 }
 
-// What passes keeps its order, and what is between is left out.
+// pass removes the absent keys and preserves the order of the rest.
 func TestSievePassesInOrder(t *testing.T) {
 	t.Parallel()
 	rng := rand.NewChaCha8([32]byte{4})
@@ -65,8 +64,8 @@ func TestSievePassesInOrder(t *testing.T) {
 	}
 }
 
-// A memory makes its sieve anew when as much was added as it was made for, and has
-// none where filters, or no blocks, are.
+// A sieve is rebuilt once its keys have doubled. It is dropped by thinning, and when all blocks
+// have expired.
 func TestSieveIsMadeAnewInTime(t *testing.T) {
 	t.Parallel()
 	m := born(-1, 1<<40)
