@@ -12,16 +12,16 @@ import (
 	"queenmq/queen/access"
 )
 
-// ackItem is one acknowledgment of a body. Its ids are opaque to clients, so
-// one that is not of our making is an outcome of the item, not a bad request.
+// ackItem is one acknowledgment in a request. Lease and partition ids are opaque to clients, so a
+// malformed id fails only its item and not the request.
 type ackItem struct {
 	ack     queen.Ack
-	outcome error // set where the engine need not be asked
-	grouped bool  // it named its group itself
+	outcome error // set if the item fails without an engine call
+	grouped bool  // the item has its own consumerGroup
 }
 
-// ack serves POST /api/v1/ack with one acknowledgment; the answer is an array
-// of one.
+// ack serves POST /api/v1/ack, which takes one acknowledgment. The response is an array with one
+// result.
 func (s *Server) ack(x *exchange) (answer, error) {
 	r, err := x.jsonBody()
 	if err != nil {
@@ -37,9 +37,8 @@ func (s *Server) ack(x *exchange) (answer, error) {
 	return s.ackAll(x, []ackItem{item})
 }
 
-// ackBatch serves POST /api/v1/ack/batch {"acknowledgments":[…], "consumerGroup"?}.
-// A body of the wrong form acknowledges nothing; otherwise each item has an
-// outcome of its own.
+// ackBatch serves POST /api/v1/ack/batch {"acknowledgments":[…], "consumerGroup"?}. A malformed
+// body acknowledges nothing. Otherwise each item succeeds or fails independently.
 func (s *Server) ackBatch(x *exchange) (answer, error) {
 	r, err := x.jsonBody()
 	if err != nil {
@@ -96,7 +95,7 @@ func (s *Server) ackBatch(x *exchange) (answer, error) {
 	return s.ackAll(x, items)
 }
 
-// optional reads a string; null reads as empty.
+// optional reads a string, treating null as "".
 func (r *reader) optional() (string, error) {
 	if r.null() {
 		return "", nil
@@ -105,7 +104,7 @@ func (r *reader) optional() (string, error) {
 	return string(v), err
 }
 
-// readAck reads an acknowledgment; members named as known are passed over.
+// readAck parses an acknowledgment. It skips the fields listed in known, which the caller handles.
 func readAck(r *reader, known ...string) (ackItem, error) {
 	var it ackItem
 	var seen []string
@@ -160,7 +159,7 @@ func readAck(r *reader, known ...string) (ackItem, error) {
 	return it, err
 }
 
-// partition reads a partition's id: text as we answer it, or a number.
+// partition reads a partition id, given as a string (as in responses) or as a number.
 func (it *ackItem) partition(r *reader) error {
 	var text []byte
 	var err error
@@ -184,8 +183,9 @@ func statusOf(word string) (queen.AckStatus, error) {
 	return keyword(word, queen.AckCompleted, queen.AckFailed, queen.AckRetry, queen.AckDead)
 }
 
-// ackAll asks the engine and answers 200 with one outcome per item, in order;
-// 503 where none has a definite one, and 403 if all are denied.
+// ackAll sends the acks to the engine and responds 200 with one result per item, in order. If every
+// item has a server error, or every item is denied, the response is the first item's error instead
+// (usually 503 or 403).
 func (s *Server) ackAll(x *exchange, items []ackItem) (answer, error) {
 	ctx, cancel := x.context()
 	defer cancel()

@@ -19,12 +19,12 @@ import (
 type budget struct {
 	mu    sync.Mutex
 	free  int64
-	freed chan struct{} // closed when bytes come back; nil where nobody waits
+	freed chan struct{} // closed when bytes are released; nil if there are no waiters
 }
 
 func newBudget(n int64) *budget { return &budget{free: n} }
 
-// try takes n bytes where they are there.
+// try reserves n bytes without waiting, and reports whether it succeeded.
 func (b *budget) try(n int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -35,7 +35,7 @@ func (b *budget) try(n int64) bool {
 	return true
 }
 
-// take takes n bytes, waiting for them; ErrOverloaded where ctx ended first.
+// take reserves n bytes, waiting if necessary. It returns ErrOverloaded if ctx ends first.
 func (b *budget) take(ctx context.Context, n int64) error {
 	for {
 		b.mu.Lock()
@@ -67,15 +67,15 @@ func (b *budget) give(n int64) {
 	b.mu.Unlock()
 }
 
-// firstRead is what a body gets before it has shown any byte.
+// firstRead is the number of bytes reserved for a body before any of it has arrived.
 const firstRead = 16 << 10
 
-// shownTimes is how many times what it has shown a small body is believed to be.
+// shownTimes limits the trust in Content-Length. A body of up to scratchBytesMax is reserved in
+// full once its length is at most firstRead plus shownTimes times the bytes received.
 const shownTimes = 8
 
-// readBody reads the body of a request: at most max bytes, within the deadline
-// set for it, taking from the budget as bytes really arrive, so that a declared length
-// alone holds nothing.
+// readBody reads a request body of at most max bytes. It reserves budget as the bytes arrive, so a
+// client cannot tie up memory just by declaring a large Content-Length.
 func (s *Server) readBody(x *exchange, max int64) ([]byte, error) {
 	r := x.req
 	if r.ContentLength > max {
@@ -88,7 +88,7 @@ func (s *Server) readBody(x *exchange, max int64) ([]byte, error) {
 	if strings.HasPrefix(strings.ToLower(r.Header.Get("Content-Type")), "application/x-queen") {
 		return nil, &problem{status: http.StatusUnsupportedMediaType, word: "unsupported_media_type", text: "binary bodies are not supported; send JSON"}
 	}
-	whole := max + 1 // one byte more, to see the end
+	whole := max + 1 // one extra byte, to detect the end of the body
 	if length >= 0 {
 		whole = length + 1
 	}
@@ -96,7 +96,7 @@ func (s *Server) readBody(x *exchange, max int64) ([]byte, error) {
 	if x.scratch != nil {
 		buf = x.scratch.body[:0]
 	}
-	room := int64(0) // of the budget, and so of buf
+	room := int64(0) // bytes reserved so far; buf is filled only up to this
 	for {
 		more := min(whole, 2*room+firstRead)
 		if shown := int64(len(buf)); whole <= min(firstRead+shownTimes*shown, scratchBytesMax) {
@@ -128,12 +128,12 @@ func (s *Server) readBody(x *exchange, max int64) ([]byte, error) {
 	}
 }
 
-// tooLarge refuses a body. Many clients only listen once all of it is sent, and
-// would see a broken connection instead of the answer; so up to twice the limit
-// is read and thrown away, unless the client asked first, or means to send more.
+// tooLarge returns the 413 for an oversized body. Many clients read the response only after sending
+// the whole body, and would otherwise see a broken connection. So it first discards up to twice the
+// limit, unless the client sent an Expect header or declared an even larger body.
 func tooLarge(r *http.Request, max int64) *problem {
 	if r.Header.Get("Expect") == "" && r.ContentLength <= 2*max {
-		_, _ = io.CopyN(io.Discard, r.Body, 2*max) // what then remains ends the connection
+		_, _ = io.CopyN(io.Discard, r.Body, 2*max) // net/http closes the connection if much is left
 	}
 	return &problem{
 		status: http.StatusRequestEntityTooLarge, word: "body_too_large",

@@ -5,14 +5,14 @@ import (
 	"strconv"
 )
 
-// bodyError says what is wrong with a JSON body, and where.
+// bodyError describes an invalid JSON body, field or query parameter, and its location.
 type bodyError struct {
 	path string // "items[3].payload"
 	what string
-	// fatal: the text is not JSON, or not to be read further. Otherwise only the
-	// value is refused and the reader stands behind it.
+	// fatal means that parsing cannot continue, for example after a syntax error. Otherwise only
+	// one value is rejected, and the reader is positioned after it.
 	fatal bool
-	at    int // byte of the body, where fatal
+	at    int // byte offset in the body, if fatal
 	code  string
 }
 
@@ -39,14 +39,15 @@ func (e *bodyError) word() string {
 	}
 }
 
-// refuse is an error about the value just read.
+// refuse returns a non-fatal error about the value just read. An empty code means invalid_request.
 func refuse(code, format string, args ...any) *bodyError {
 	return &bodyError{code: code, what: fmt.Sprintf(format, args...)}
 }
 
-// under puts a step in front of an error's path.
+// under prepends a field name or array index to the path of a *bodyError. It returns other errors
+// unchanged.
 func under(step string, err error) error {
-	e, ok := err.(*bodyError) //nolint:errorlint // made here, and never wrapped before it gets here
+	e, ok := err.(*bodyError) //nolint:errorlint // a bodyError is never wrapped before this point
 	if !ok {
 		return err
 	}
@@ -57,7 +58,7 @@ func under(step string, err error) error {
 	return e
 }
 
-// show is a member name as it may stand in an error's path.
+// show formats a field name for an error path. It truncates long names and quotes ambiguous ones.
 func show(name []byte) string {
 	const max = 64
 	if len(name) > max {

@@ -10,32 +10,33 @@ import (
 	"queenmq/queen/access"
 )
 
-// The bounds of a page.
+// Limits of one page.
 const (
 	browseMax = 1000 // messages
-	// browseReads bounds how often a page asks: of a selection that is thin, or full of
-	// holes, or whose partitions are empty, it shows what it found and says where to go on.
+	// browseReads limits the engine calls per page. A selective filter, gaps in the log or empty
+	// partitions can use them up. The page is then short and says where to continue.
 	browseReads      = 64
-	browsePartitions = 1000 // looked at with one of them
+	browsePartitions = 1000 // partitions listed per engine call
 )
 
-// browseParams are the parameters of a browse.
+// browseParams holds the query parameters of GET /api/v1/messages.
 type browseParams struct {
 	queue, partition, group string
-	status                  string // "": any
+	status                  string // empty matches any status
 	limit                   int
-	skip                    int64 // messages of the selection to pass by
-	fromPartition           int   // by number; −1: the first
-	fromOffset              int64 // of that partition, or the one named; −1: from the log start
+	skip                    int64 // matching messages to skip
+	fromPartition           int   // partition number to start at; -1 for the first
+	fromOffset              int64 // start offset in fromPartition or partition; -1 for the log start
 	from                    time.Time
 }
 
 // browse serves GET /api/v1/messages?queue=&partition=&consumerGroup=&status=&from=
-// &fromPartition=&fromOffset=&offset=&limit=: what is stored, by partition and offset,
-// without a lease. A message's status is what consumerGroup (the group-less mode, where
-// none is named) has made of it: completed, processing under a live lease, or pending. A
-// page may be short of limit; next has the parameters that take the place of this
-// page's to go on.
+// &fromPartition=&fromOffset=&offset=&limit=. It lists stored messages by partition and offset,
+// without leasing them.
+//
+// A message's status is relative to consumerGroup, or to the default group: completed, processing
+// (under a live lease) or pending. A page may hold fewer than limit messages. "next" holds the
+// parameters to override in the request for the next page.
 func (s *Server) browse(x *exchange) (answer, error) {
 	p := browseParams{limit: 50, fromPartition: -1, fromOffset: -1}
 	if err := eachParam(x.req.URL.RawQuery, p.set); err != nil {
@@ -104,13 +105,13 @@ const (
 	statusCompleted  = "completed"
 )
 
-// browseSpan is what of a partition is asked for.
+// browseSpan is the range of offsets to read in one partition.
 type browseSpan struct {
 	lag      *queen.PartitionLag
-	from, to int64 // to is not included
+	from, to int64 // to is exclusive
 }
 
-// span narrows a partition to where messages of the status can be.
+// span returns the offsets of a partition that can match fromOffset and the status filter.
 func (p *browseParams) span(l *queen.PartitionLag) browseSpan {
 	sp := browseSpan{lag: l, from: l.LogStart, to: l.LogEnd}
 	if p.partition != "" || l.Number == p.fromPartition {
@@ -128,7 +129,7 @@ func (p *browseParams) span(l *queen.PartitionLag) browseSpan {
 	return sp
 }
 
-// statusOf is what the group has made of an offset.
+// statusOf returns the group's status for an offset.
 func (sp *browseSpan) statusOf(offset int64) string {
 	switch completed, leased := sp.lag.Status(offset); {
 	case completed:
@@ -139,23 +140,23 @@ func (sp *browseSpan) statusOf(offset int64) string {
 	return statusPending
 }
 
-// browsing is a page on its way.
+// browsing is the state of a page that is being built.
 type browsing struct {
 	s     *Server
 	x     *exchange
 	p     *browseParams
 	body  []byte
-	shown int   // messages
-	reads int   // of browseReads
-	bytes int   // of messages, still to be shown
-	skip  int64 // messages still to be passed by
+	shown int   // messages in the page
+	reads int   // engine calls so far, limited by browseReads
+	bytes int   // message bytes that may still be read
+	skip  int64 // matching messages still to skip
 	next  []byte
 }
 
-// full says that nothing more goes into the page.
+// full reports whether the page has reached one of its limits.
 func (b *browsing) full() bool { return b.shown == b.p.limit || b.reads >= browseReads || b.bytes <= 0 }
 
-// goOn ends the page; the next one begins at an offset of a partition.
+// goOn ends the page and records the partition number and offset at which the next page starts.
 func (b *browsing) goOn(number int, offset int64) {
 	b.next = append(b.next, `{"fromPartition":`...)
 	b.next = appendInt(b.next, int64(number))
@@ -173,7 +174,7 @@ func (b *browsing) answer() answer {
 	return ok(append(append(b.body, b.next...), '}'))
 }
 
-// positions reads where the group stands in the partitions from a number on.
+// positions returns the group's offsets and the watermarks, starting at partition number from.
 func (b *browsing) positions(from int) (*queen.PositionsPage, error) {
 	ctx, cancel := b.x.context()
 	defer cancel()
@@ -183,7 +184,7 @@ func (b *browsing) positions(from int) (*queen.PositionsPage, error) {
 	})
 }
 
-// partitions shows the messages of some partitions, until the page is full.
+// partitions adds the messages of the given partitions until the page is full.
 func (b *browsing) partitions(lags []queen.PartitionLag) error {
 	for i := range lags {
 		sp := b.p.span(&lags[i])
@@ -206,7 +207,7 @@ func (b *browsing) partitions(lags []queen.PartitionLag) error {
 	return nil
 }
 
-// since narrows a span to what the time asked for leaves of it.
+// since advances the start of a span to the first message at or after the "from" time.
 func (b *browsing) since(sp *browseSpan) error {
 	ctx, cancel := b.x.context()
 	defer cancel()
@@ -220,7 +221,7 @@ func (b *browsing) since(sp *browseSpan) error {
 		return err
 	case at[0].Err != nil:
 		return at[0].Err
-	case at[0].Offset < 0: // nothing is that new
+	case at[0].Offset < 0: // all messages are older
 		sp.from = sp.to
 	default:
 		sp.from = max(sp.from, at[0].Offset)
@@ -228,9 +229,10 @@ func (b *browsing) since(sp *browseSpan) error {
 	return nil
 }
 
-// messages shows what is read of a span from an offset on, and says where that ends.
+// messages does one read at offset at and adds the matching messages to the page. It returns the
+// offset to continue from.
 func (b *browsing) messages(sp *browseSpan, at int64) (int64, error) {
-	// Where every offset of the span counts, those to pass by need not be read.
+	// Without a status filter, skip by offset instead of reading the messages.
 	if b.p.status == "" && b.skip > 0 {
 		jump := min(b.skip, sp.to-at)
 		b.skip -= jump
@@ -239,11 +241,11 @@ func (b *browsing) messages(sp *browseSpan, at int64) (int64, error) {
 	got, err := b.read(sp, at)
 	switch {
 	case errors.Is(got.Err, queen.ErrOffsetOutOfRange) && got.LogStart > at:
-		return got.LogStart, nil // removed since it was counted
+		return got.LogStart, nil // deleted since the watermarks were read
 	case err != nil || got.Err != nil:
 		return at, cmp.Or(err, got.Err)
 	case len(got.Messages) == 0:
-		return sp.to, nil // holes to the end
+		return sp.to, nil // the rest of the span has no messages
 	}
 	for k := range got.Messages {
 		m := &got.Messages[k]

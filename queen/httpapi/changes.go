@@ -8,10 +8,12 @@ import (
 	"queenmq/queen"
 )
 
-// changed serves POST /api/v1/partitions/changed {"entries":[{"queue", "since"?,
-// "after"?, "limit"?}]}: which partitions were written to at or after a time, by
-// number, and up to which moment the answer holds every write (safeTime, the next
-// since). after is the next of the page before. Errors are named as Kafka names them.
+// changed serves POST /api/v1/partitions/changed {"entries":[{"queue", "since"?, "after"?,
+// "limit"?}]}. It lists the partitions written at or after "since", by partition number.
+//
+// The response covers every write up to "safeTime", which the client uses as its next "since". To
+// get the next page, the client passes the response's "next" as "after". Errors have Kafka-style
+// names.
 func (s *Server) changed(x *exchange) (answer, error) {
 	r, err := x.jsonBody()
 	if err != nil {
@@ -143,8 +145,8 @@ func appendChanges(b []byte, queue string, c *queen.Changes) []byte {
 	return append(b, '}')
 }
 
-// appendMicros appends a time with all the digits the database has, so that what is
-// sent back as since misses nothing; as text such times compare as they follow.
+// appendMicros appends a time with PostgreSQL's microsecond precision, so that a client that sends
+// it back as "since" misses no write. The fixed width makes these times sort correctly as text.
 func appendMicros(b []byte, t time.Time) []byte {
 	b = append(b, '"')
 	b = t.UTC().AppendFormat(b, "2006-01-02T15:04:05.000000Z")

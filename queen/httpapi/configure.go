@@ -9,7 +9,7 @@ import (
 	"queenmq/queen/parse"
 )
 
-// secondsMax bounds options in seconds: the database keeps an integer.
+// secondsMax limits options given in seconds, which PostgreSQL stores as 32-bit integers.
 const secondsMax = math.MaxInt32
 
 // The values of the ackMode option.
@@ -18,9 +18,9 @@ const (
 	ackCumulative = "cumulative"
 )
 
-// stillOptions are options of the original that nothing enforces yet, so only
-// the value that promises nothing is taken: the published clients send all of
-// them, set or not.
+// stillOptions maps the Queen MQ options that this broker does not implement to their "off" values.
+// The published clients always send these options, so that value is accepted. Any other is
+// rejected.
 var stillOptions = map[string]string{
 	"priority":          "0",
 	"windowBuffer":      "0",
@@ -28,16 +28,16 @@ var stillOptions = map[string]string{
 	"encryptionEnabled": "false",
 }
 
-// configureBody is a configure request as read.
+// configureBody is a parsed configure request.
 type configureBody struct {
 	queue string
 	patch queen.OptionsPatch
 	seen  map[string]bool
 }
 
-// configure serves POST /api/v1/configure {"queue", "options"?, "mode"?}. It is a
-// full replace: an option left out, or null, goes back to its default, and the
-// answer lists those that changed by it under "reset"; "mode":"merge" keeps them.
+// configure serves POST /api/v1/configure {"queue", "options"?, "mode"?}. By default it replaces
+// all options: an omitted or null option returns to its default, and is listed under "reset" in the
+// response if that changed it. With "mode":"merge", such options keep their values.
 func (s *Server) configure(x *exchange) (answer, error) {
 	r, err := x.jsonBody()
 	if err != nil {
@@ -133,7 +133,7 @@ func (c *configureBody) member(r *reader, name string) error {
 		}
 		return r.object(func(option []byte) error { return c.option(r, string(option)) })
 	case "namespace", "task":
-		// null is as if left out.
+		// null is the same as omitting the field.
 		v, err := r.optional()
 		switch {
 		case err != nil || v == "":
@@ -152,7 +152,7 @@ func (c *configureBody) option(r *reader, name string) error {
 		return repeated()
 	}
 	c.seen["options."+name] = true
-	if r.null() { // as if left out
+	if r.null() { // same as omitting the option
 		if !knownOption(name) {
 			return unknownOption(name)
 		}
@@ -281,7 +281,7 @@ func appendBool(b []byte, v bool) []byte {
 	return append(b, "false"...)
 }
 
-// appendLabels appends what a queue is labelled with; null is nothing.
+// appendLabels appends a queue's namespace and task, with null for an unset label.
 func appendLabels(b []byte, o *queen.QueueOptions) []byte {
 	for _, label := range []struct{ name, v string }{{"namespace", o.Namespace}, {"task", o.Task}} {
 		b = append(b, `,"`...)
@@ -296,8 +296,9 @@ func appendLabels(b []byte, o *queen.QueueOptions) []byte {
 	return b
 }
 
-// appendOptions appends all options a queue has. Retention in seconds is rounded
-// up, since a topic may be set in milliseconds; retentionMs is exact, −1 for ever.
+// appendOptions appends a queue's options. retentionSeconds is rounded up, because Kafka clients
+// set retention in milliseconds. retentionMs is exact. Unlimited retention is 0 in retentionSeconds
+// and -1 in retentionMs.
 func appendOptions(b []byte, o *queen.QueueOptions) []byte {
 	b = append(b, `{"dedupWindowSeconds":`...)
 	b = appendInt(b, int64(o.DedupWindowSeconds))

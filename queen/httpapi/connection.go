@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// boundedListener accepts a bounded number of connections; more wait in the
-// kernel's queue.
+// boundedListener limits the number of open connections. Further connections wait in the kernel's
+// listen backlog.
 type boundedListener struct {
 	net.Listener
 	slots  chan struct{}
@@ -40,24 +40,25 @@ func (l *boundedListener) Accept() (net.Conn, error) {
 	return &boundedConn{Conn: c, release: sync.OnceFunc(func() { <-l.slots })}, nil
 }
 
-// boundedConn is one connection. net/http writes the head of an answer together with
-// the first 4 KB of its body, and the rest after it; where it is told to join them
-// they go out by one call of the kernel, which wakes the client once.
+// boundedConn is a connection that holds a listener slot and can coalesce writes. net/http sends
+// the header and the start of the body in one 4 KiB write, and the rest in another. With joins set,
+// both go out in one system call, which wakes the client only once.
 type boundedConn struct {
 	net.Conn
 	release  func()
 	endLogin func() // set on listeners with login
-	// Owned by the goroutine that answers:
-	joins bool   // the next write is the first of several
-	held  []byte // it
+	// Owned by the goroutine that writes the response:
+	joins bool   // buffer the next write instead of sending it
+	held  []byte // the buffered write, sent together with the following one
 }
 
 type connKey struct{}
 
-// joinedMin is the size from which a body needs more than one write.
+// joinedMin is the body size from which net/http needs more than one write.
 const joinedMin = 4 << 10
 
-// writeJoined writes a body whose answer has its length.
+// writeJoined writes a response body, in the same system call as the header if possible.
+// Content-Length must be set.
 func (x *exchange) writeJoined(body []byte) error {
 	c, is := x.req.Context().Value(connKey{}).(*boundedConn)
 	if !is || len(body) < joinedMin {
@@ -67,10 +68,10 @@ func (x *exchange) writeJoined(body []byte) error {
 	c.joins = true
 	_, err := x.w.Write(body)
 	if err == nil {
-		err = x.control.Flush() // what net/http still has
+		err = x.control.Flush() // send whatever net/http has buffered
 	}
 	c.joins = false
-	if err == nil && len(c.held) > 0 { // it was one write after all
+	if err == nil && len(c.held) > 0 { // there was no second write, so send the buffered one
 		_, err = c.Write(nil)
 	}
 	return err

@@ -12,15 +12,14 @@ import (
 	"queenmq/queen/access"
 )
 
-// dlqPage is how many dead letters a page or a replay has where the request does
-// not say.
+// dlqPage is the default limit of a dead letter listing or replay.
 const dlqPage = 100
 
-// dlqParams are the parameters of requests about dead letters.
+// dlqParams holds the query parameters of the dead letter routes.
 type dlqParams struct {
 	q       queen.DeadQuery
-	paged   bool // limit and offset are known
-	queried bool // queue was named
+	paged   bool // accept limit and offset instead of id
+	queried bool // the queue parameter was given
 }
 
 func (p *dlqParams) set(name, v string) (err error) {
@@ -60,8 +59,8 @@ func (p *dlqParams) read(x *exchange) error {
 	return nil
 }
 
-// listDLQ serves GET /api/v1/dlq?queue=&partition=&consumerGroup=&from=&to=&limit=&offset=:
-// a queue's dead letters, oldest first, and how many there are in all.
+// listDLQ serves GET /api/v1/dlq?queue=&partition=&consumerGroup=&from=&to=&limit=&offset=. It
+// returns a page of a queue's dead letters, oldest first, and the total count.
 func (s *Server) listDLQ(x *exchange) (answer, error) {
 	p := dlqParams{paged: true, q: queen.DeadQuery{Limit: dlqPage}}
 	if err := p.read(x); err != nil {
@@ -86,8 +85,8 @@ func (s *Server) listDLQ(x *exchange) (answer, error) {
 	return ok(append(b, '}')), nil
 }
 
-// purgeDLQ serves DELETE /api/v1/dlq?queue=&partition=&consumerGroup=&from=&to=&id=:
-// all dead letters chosen are forgotten.
+// purgeDLQ serves DELETE /api/v1/dlq?queue=&partition=&consumerGroup=&from=&to=&id=. It deletes all
+// matching dead letters.
 func (s *Server) purgeDLQ(x *exchange) (answer, error) {
 	var p dlqParams
 	if err := p.read(x); err != nil {
@@ -102,10 +101,9 @@ func (s *Server) purgeDLQ(x *exchange) (answer, error) {
 	return ok(append(appendInt([]byte(`{"success":true,"deleted":`), int64(n)), '}')), nil
 }
 
-// replayDLQ serves POST /api/v1/dlq/replay {"queue", "partition"?, "consumerGroup"?,
-// "ids"?, "limit"?, "force"?}: the dead letters chosen, oldest first, are pushed again at the
-// end of their partitions, under ids of their own, and forgotten. Sent again, it
-// goes on with what is left.
+// replayDLQ serves POST /api/v1/dlq/replay {"queue", "partition"?, "consumerGroup"?, "ids"?,
+// "limit"?, "force"?}. It appends the matching dead letters to their partitions under new ids,
+// oldest first, and deletes them. Repeating the request continues with the remaining ones.
 func (s *Server) replayDLQ(x *exchange) (answer, error) {
 	r, err := x.jsonBody()
 	if err != nil {
@@ -217,7 +215,7 @@ func (s *Server) replay(ctx context.Context, q queen.DeadQuery) (answer, error) 
 	return ok(append(append(b, items...), "]}"...)), nil
 }
 
-// appendLetter appends a dead letter: the message, and why it is one.
+// appendLetter appends a dead letter: the message and the details of its failure.
 func (s *Server) appendLetter(b []byte, l *queen.DeadLetter) []byte {
 	group := l.Group
 	if group == "" {
@@ -248,8 +246,8 @@ func (s *Server) appendLetter(b []byte, l *queen.DeadLetter) []byte {
 	return s.appendMessage(b, l.Queue, place, m)
 }
 
-// message is the message that a path names by its partition's id and its own. An
-// id that is not of our making names nothing.
+// message returns the partition id and transaction id from the path. A malformed partition id
+// becomes -1, which matches nothing.
 func (x *exchange) message() (partition int64, id []byte) {
 	partition, err := strconv.ParseInt(x.names.partition, 10, 64)
 	if err != nil {
@@ -258,8 +256,9 @@ func (x *exchange) message() (partition int64, id []byte) {
 	return partition, []byte(x.names.message)
 }
 
-// getMessage serves GET /api/v1/messages/{partition}/{message}: a message by its
-// partition's id and its transactionId, while its id is known; a dead letter as one.
+// getMessage serves GET /api/v1/messages/{partition}/{message}. It finds a message by partition id
+// and transactionId, for as long as that id is stored. If the engine finds it as a dead letter, the
+// response includes the failure details.
 func (s *Server) getMessage(x *exchange) (answer, error) {
 	partition, id := x.message()
 	ctx, cancel := x.context()
@@ -280,8 +279,8 @@ func (s *Server) getMessage(x *exchange) (answer, error) {
 	return ok(s.appendMessage(nil, queue, appendPartitionID(place, m.PartitionID), &m)), nil
 }
 
-// letters chooses the dead letters of the message that the path names; inLog says
-// that it is none.
+// letters returns a query for the dead letters of the message in the path. If the message exists
+// but has no dead letter, it returns a 409 with the text inLog.
 func (s *Server) letters(ctx context.Context, x *exchange, inLog string) (queen.DeadQuery, error) {
 	partition, id := x.message()
 	queue, m, dead, err := s.engine.FindMessage(ctx, partition, id)
@@ -293,7 +292,7 @@ func (s *Server) letters(ctx context.Context, x *exchange, inLog string) (queen.
 	}
 	q := queen.DeadQuery{Queue: queue, Partition: m.Partition, TransactionID: id}
 	if dead == nil {
-		// It is in the log still; of a group that gave up on it, it is a dead letter too.
+		// The message is still in the log, but a group may have dead-lettered it as well.
 		_, n, err := s.engine.DeadLetters(ctx, q)
 		if err == nil && n == 0 {
 			err = cmp.Or[error](s.awaitStandby(ctx), &problem{status: http.StatusConflict, word: "not_a_dead_letter", text: inLog})
@@ -305,9 +304,9 @@ func (s *Server) letters(ctx context.Context, x *exchange, inLog string) (queen.
 	return q, nil
 }
 
-// deleteMessage serves DELETE /api/v1/messages/{partition}/{message}: the message's dead
-// letters are forgotten. The log itself is only cut by retention, so one that is no
-// dead letter is a 409.
+// deleteMessage serves DELETE /api/v1/messages/{partition}/{message}. It deletes the message's dead
+// letters. A single message cannot be deleted from the log, so a message without dead letters gets
+// a 409.
 func (s *Server) deleteMessage(x *exchange) (answer, error) {
 	ctx, cancel := x.context()
 	defer cancel()
@@ -325,8 +324,8 @@ func (s *Server) deleteMessage(x *exchange) (answer, error) {
 	return ok(append(appendInt([]byte(`{"success":true,"deleted":`), int64(n)), '}')), nil
 }
 
-// retryMessage serves POST /api/v1/messages/{partition}/{message}/retry: the message's
-// dead letters are replayed. One that is no dead letter is a 409.
+// retryMessage serves POST /api/v1/messages/{partition}/{message}/retry. It replays the message's
+// dead letters. A message without dead letters gets a 409.
 func (s *Server) retryMessage(x *exchange) (answer, error) {
 	force, err := readForce(x)
 	if err != nil {

@@ -10,20 +10,20 @@ import (
 	"queenmq/queen"
 )
 
-// errorRow translates one error of the engine. The word is unique, so that a
-// client can translate back.
+// errorRow maps an engine error to an HTTP status and an error code, called word here. Codes are
+// unique within errorTable, so that a client can map them back.
 type errorRow struct {
 	err    error
 	status int
 	word   string
-	// fetch is the name /fetch uses in an entry: the published clients compare
-	// it with Kafka's names. Empty: the word in capitals.
+	// fetch is the error name in a /fetch entry, which the published clients compare with Kafka's
+	// error names. If it is empty, the name is word in upper case.
 	fetch string
 }
 
-// errorTable lists every error of queen.Errors; of an error that is several of
-// them, the first row counts, so the special stands before the general. Those answered 503 carry
-// Retry-After: repeating the same request is right.
+// errorTable has a row for each error in queen.Errors. The first matching row wins, so specific
+// errors precede general ones. A 503 carries Retry-After and means that the client should retry the
+// same request.
 var errorTable = []errorRow{
 	{err: queen.ErrOutcomeUnknown, status: http.StatusServiceUnavailable, word: "outcome_unknown"},
 	{err: queen.ErrUnavailable, status: http.StatusServiceUnavailable, word: "unavailable"},
@@ -77,8 +77,8 @@ var refinedErrors = []errorRow{
 
 var allErrors = slices.Concat(refinedErrors, errorTable, accessErrors)
 
-// rowOf is the row of an error that came out of the engine. A deadline of ours
-// reads as timed out; anything unknown is our mistake, and its text stays inside.
+// rowOf returns the row for an error and reports whether the error is known. Context errors map to
+// ErrTimedOut. An unknown error is an internal error, whose text must not reach the client.
 func rowOf(err error) (errorRow, bool) {
 	for _, row := range allErrors {
 		if errors.Is(err, row.err) {
@@ -91,8 +91,8 @@ func rowOf(err error) (errorRow, bool) {
 	return errorRow{err: err, status: http.StatusInternalServerError, word: "internal"}, false
 }
 
-// textOf is what a user reads about an engine error. It starts with the
-// sentinel's own words, whatever was wrapped around them.
+// textOf returns the client-facing message for an engine error. It always starts with the sentinel
+// error's text, however the error was wrapped.
 func textOf(err error) string {
 	row, known := rowOf(err)
 	if !known {
@@ -105,7 +105,7 @@ func textOf(err error) string {
 	return is + ": " + text
 }
 
-// fetchName is the name /fetch gives an error in an entry.
+// fetchName returns the name of an error in a /fetch entry.
 func fetchName(err error) string {
 	row, _ := rowOf(err)
 	if row.fetch != "" {
@@ -114,24 +114,25 @@ func fetchName(err error) string {
 	return strings.ToUpper(row.word)
 }
 
-// problem is an error of the request's form, found before the engine is called.
+// problem is an HTTP error response. Handlers return one for an invalid request, and problemOf
+// converts every other error to one.
 type problem struct {
 	status int
 	word   string
 	text   string
 	allow  string // the Allow header, with 405
-	items  []byte // the answer per item, where every item was refused
+	items  []byte // JSON array of per-item results, if every item failed
 }
 
 // Error implements error.
 func (p *problem) Error() string { return p.text }
 
-// badRequest is a 400 with a word and a text.
+// badRequest returns a 400 with the given error code and message.
 func badRequest(word, text string) *problem {
 	return &problem{status: http.StatusBadRequest, word: word, text: text}
 }
 
-// problemOf is how any error is answered.
+// problemOf converts any error to its HTTP response.
 func problemOf(err error) *problem {
 	var p *problem
 	if errors.As(err, &p) {

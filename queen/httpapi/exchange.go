@@ -15,7 +15,7 @@ import (
 	"queenmq/queen/access"
 )
 
-// exchange is one request on its way to its answer.
+// exchange holds the state of one request and its response.
 type exchange struct {
 	s       *Server
 	w       http.ResponseWriter
@@ -25,30 +25,30 @@ type exchange struct {
 	names   names
 	client  *access.Identity // nil for public routes, and without Config.Access
 	checker *access.Checker
-	body    []byte           // read whole, for routes that have one
-	room    queen.AnswerRoom // what the messages of the answer hold, until it is written
-	taken   int64            // bytes taken from the budget, given back at the end
-	scratch *scratch         // of a push
-	unread  bool             // nobody but us reads scratch any more
-	route   string           // the row's path; "none" where no row matches
+	body    []byte           // the complete request body, if the route takes one
+	room    queen.AnswerRoom // response memory reserved in the engine, held until the write ends
+	taken   int64            // bytes reserved from the body budget, released when the request ends
+	scratch *scratch         // pooled buffers; only for a push
+	unread  bool             // the engine no longer reads scratch, so it can be reused
+	route   string           // the route's path pattern, or "none" if no route matched
 	status  int              // 0 until the header is written
 }
 
-// answer is what a handler returns: a status and a JSON body, or a handler of
-// the outside that writes for itself.
+// answer is a handler's response: either a status and a JSON body, or an http.Handler that writes
+// the response itself.
 type answer struct {
 	status  int
 	body    []byte
 	handler http.Handler
-	at      time.Time // as of when it is; zero: now
-	// undelivered is called where the client has gone before it had the answer,
-	// as far as can be seen from here; nil: that makes no difference.
+	at      time.Time // when the data was computed, for the Age header; zero if it is current
+	// undelivered, if set, is called when the client is known not to have received the response: it
+	// disconnected first, or the write failed.
 	undelivered func()
 }
 
 func ok(body []byte) answer { return answer{status: http.StatusOK, body: body} }
 
-// serve answers one request.
+// serve handles one request.
 func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	began := time.Now()
 	s.metrics.inFlight.Inc()
@@ -67,7 +67,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 			s.log.Debug("http request", "method", r.Method, "path", r.URL.EscapedPath(), "status", x.status,
 				"took", took, "request_id", x.id, "remote", r.RemoteAddr)
 		}
-		if x.status == 0 { // the answer cannot be finished: let the client see that
+		if x.status == 0 { // the response is incomplete: abort the connection so the client notices
 			panic(http.ErrAbortHandler)
 		}
 	}()
@@ -82,12 +82,12 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	x.write(a)
 }
 
-// run finds the handler, reads the body and calls it.
+// run routes and authorizes the request, reads its body and calls the handler.
 func (x *exchange) run() (answer, error) {
 	if x.req.ContentLength != 0 {
-		// Also for a body that nobody reads: net/http reads some of it before the
-		// connection is used again. It takes the deadline away at the body's end.
-		_ = x.control.SetReadDeadline(time.Now().Add(x.s.cfg.BodyTimeout)) // not every test's reader has one
+		// Set the deadline even if no handler reads the body, because net/http drains it before
+		// reusing the connection. net/http clears the deadline at the end of the body.
+		_ = x.control.SetReadDeadline(time.Now().Add(x.s.cfg.BodyTimeout)) // httptest recorders have no deadlines
 	}
 	if console := x.s.consoleHandler(x.req); console != nil {
 		x.route = consolePath
@@ -125,7 +125,7 @@ func (x *exchange) run() (answer, error) {
 		case smallBody, optionalBody, emptyBody:
 			max = x.s.cfg.BodyBytesMax
 		case pushedBody:
-			x.memory() // read into it
+			x.memory() // makes readBody use the pooled buffer
 		}
 		body, err := x.s.readBody(x, max)
 		if err != nil {
@@ -141,7 +141,7 @@ func (x *exchange) run() (answer, error) {
 	return row.handle(x.s, x)
 }
 
-// take takes bytes from the budget until the exchange ends.
+// take reserves n bytes of the body budget until the request ends. It waits up to InFlightWait.
 func (x *exchange) take(n int64) error {
 	if x.s.budget.try(n) {
 		x.taken += n
@@ -156,15 +156,15 @@ func (x *exchange) take(n int64) error {
 	return nil
 }
 
-// context is the context of an engine call that does not wait for messages.
+// context returns the context for an engine call that does not long-poll.
 func (x *exchange) context() (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(x.req.Context(), x.s.cfg.RequestTimeout, queen.ErrTimedOut)
 }
 
-// jsonBody starts reading the body.
+// jsonBody returns a JSON reader for the request body.
 func (x *exchange) jsonBody() (*reader, error) { return newReader(x.body, x.s.cfg.JSONDepthMax) }
 
-// noMembers wants no body, or an empty object.
+// noMembers returns an error unless the body is absent or an empty object.
 func (x *exchange) noMembers() error {
 	if len(x.body) == 0 {
 		return nil
@@ -180,7 +180,7 @@ func (x *exchange) noMembers() error {
 }
 
 func (x *exchange) write(a answer) {
-	_ = x.control.SetWriteDeadline(time.Now().Add(x.s.cfg.AnswerTimeout)) // not every test's writer has one
+	_ = x.control.SetWriteDeadline(time.Now().Add(x.s.cfg.AnswerTimeout)) // httptest recorders have no deadlines
 	defer x.room.CutWhenWanted(func() { _ = x.control.SetWriteDeadline(time.Unix(1, 0)) })()
 	if a.handler != nil {
 		a.handler.ServeHTTP(x.w, x.req)
@@ -190,8 +190,8 @@ func (x *exchange) write(a answer) {
 		return
 	}
 	if a.undelivered != nil && x.req.Context().Err() != nil {
-		// It has gone already. Later than this it may be one that has its answer and
-		// closes its connection.
+		// The client has already disconnected. This check is only valid before the write:
+		// afterwards, a disconnect may come from a client that received the response.
 		a.undelivered()
 		a.undelivered = nil
 	}
@@ -207,20 +207,20 @@ func (x *exchange) write(a answer) {
 	}
 	x.w.WriteHeader(a.status)
 	if a.status != http.StatusNoContent && x.req.Method != http.MethodHead {
-		err := x.writeJoined(a.body) // a client that has gone needs no answer
+		err := x.writeJoined(a.body) // an error matters only for undelivered
 		if a.undelivered == nil {
 			return
 		}
 		if err == nil {
 			err = x.control.Flush()
 		}
-		if err != nil && !errors.Is(err, http.ErrNotSupported) { // not every test's writer flushes
+		if err != nil && !errors.Is(err, http.ErrNotSupported) { // some test writers cannot flush
 			a.undelivered()
 		}
 	}
 }
 
-// writeProblem answers an error: {"error": text, "code": word, "requestId": id}.
+// writeProblem writes an error response: {"error": text, "code": word, "requestId": id}.
 func (x *exchange) writeProblem(p *problem) {
 	if p.allow != "" {
 		x.w.Header().Set("Allow", p.allow)
@@ -245,9 +245,9 @@ func (x *exchange) writeProblem(p *problem) {
 	x.write(answer{status: p.status, body: append(b, '}')})
 }
 
-// recovered turns a panic into a 500; the process goes on.
+// recovered logs a handler's panic and responds with 500, if the response has not started.
 func (x *exchange) recovered(v any) {
-	if v == nil || v == http.ErrAbortHandler { //nolint:errorlint // the value itself, as net/http compares it
+	if v == nil || v == http.ErrAbortHandler { //nolint:errorlint // net/http also compares the value directly
 		return
 	}
 	x.s.metrics.panics.Inc()
@@ -256,10 +256,11 @@ func (x *exchange) recovered(v any) {
 		x.writeProblem(&problem{status: http.StatusInternalServerError, word: "internal", text: "internal error"})
 		return
 	}
-	x.status = 0 // half an answer is out
+	x.status = 0 // the response has started, so make serve abort the connection
 }
 
-// requestID is the client's own id where it is short and plain, else a new one.
+// requestID returns the client's X-Request-Id if it is short and has only safe characters.
+// Otherwise it generates an id.
 func requestID(r *http.Request) string {
 	const max = 128
 	id := r.Header.Get("X-Request-Id")
@@ -276,7 +277,7 @@ func requestID(r *http.Request) string {
 	return id
 }
 
-// statusWriter remembers the status that went out.
+// statusWriter records the response status.
 type statusWriter struct {
 	http.ResponseWriter
 	status *int

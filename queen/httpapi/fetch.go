@@ -9,10 +9,9 @@ import (
 	"queenmq/queen"
 )
 
-// fetch serves POST /api/v1/fetch {"entries":[{"queue","partition"?,"offset",
-// "maxBytes"?}], "maxWaitMs"?, "minBytes"?, "maxBytes"?}: messages by offset,
-// without a lease or a group. Each entry has an outcome of its own, named as
-// Kafka names it.
+// fetch serves POST /api/v1/fetch {"entries":[{"queue", "partition"?, "offset", "maxBytes"?}],
+// "maxWaitMs"?, "minBytes"?, "maxBytes"?, "base64"?}. It reads messages by offset, without a lease
+// or a group. Each entry succeeds or fails independently, with Kafka-style error names.
 func (s *Server) fetch(x *exchange) (answer, error) {
 	q, err := x.readFetch()
 	if err != nil {
@@ -197,7 +196,7 @@ func (s *Server) appendFetched(b []byte, it *queen.FetchItem, f *queen.Fetched, 
 	return append(b, '}')
 }
 
-// appendMark appends a watermark; null where it is not known.
+// appendMark appends a watermark, or null if it is unknown (negative).
 func appendMark(b []byte, n int64) []byte {
 	if n < 0 {
 		return append(b, "null"...)

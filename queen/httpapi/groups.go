@@ -11,8 +11,8 @@ import (
 	"queenmq/queen"
 )
 
-// listGroups serves GET /api/v1/consumer-groups?search=&limit=&offset=: an array, a line
-// per group and queue, of groups whose name has search in it.
+// listGroups serves GET /api/v1/consumer-groups?search=&limit=&offset=. It returns an array with
+// one element per group and queue, for the groups whose name contains search.
 func (s *Server) listGroups(x *exchange) (answer, error) {
 	page, err := readPage(x.req.URL.RawQuery, "search")
 	if err != nil {
@@ -27,7 +27,7 @@ func (s *Server) listGroups(x *exchange) (answer, error) {
 	return counted(c, append(page.groups([]byte("["), c.Groups), ']')), nil
 }
 
-// groups are those of the page.
+// groups appends the groups that match the filter and belong to the page.
 func (p *listPage) groups(b []byte, all []queen.GroupLag) []byte {
 	for i := range all {
 		if !strings.Contains(cmp.Or(all[i].Group, noGroup), p.filter) {
@@ -76,8 +76,7 @@ func appendKind(b []byte, kind queen.GroupKind) []byte {
 	return appendString(append(b, `,"kind":`...), string(kind))
 }
 
-// seconds are whole ones: a lag of half a second is 0. The clock may have been
-// set back since; nothing is newer than now.
+// seconds rounds d down to whole seconds. A negative d, caused by a clock set back, becomes 0.
 func seconds(d time.Duration) int64 { return max(int64(d/time.Second), 0) }
 
 func appendTimeOrNull(b []byte, t time.Time) []byte {
@@ -88,8 +87,8 @@ func appendTimeOrNull(b []byte, t time.Time) []byte {
 }
 
 // describeGroup serves GET /api/v1/consumer-groups/{group}?queue=&fromQueue=
-// &fromPartition=&limit=: what the group owes in each partition of its queues, or of one;
-// next says where the next page begins.
+// &fromPartition=&limit=. It returns the group's lag per partition, in one queue or in all of its
+// queues. "next" gives the start of the next page.
 func (s *Server) describeGroup(x *exchange) (answer, error) {
 	q := queen.PositionsQuery{Group: x.names.group}
 	err := eachParam(x.req.URL.RawQuery, func(name, v string) (err error) {
@@ -152,7 +151,7 @@ func unknownGroup(group string) error {
 	return fmt.Errorf("%w: %q has no committed offset in any queue", queen.ErrUnknownGroup, group)
 }
 
-// appendGroupQueue appends what a group owes in one queue.
+// appendGroupQueue appends a group's lag in one queue.
 func appendGroupQueue(b []byte, parts []queen.PartitionLag) []byte {
 	var pending, oldest int64
 	for i := range parts {
@@ -201,9 +200,9 @@ func appendGroupQueue(b []byte, parts []queen.PartitionLag) []byte {
 	return append(b, "]}"...)
 }
 
-// lagging serves GET /api/v1/consumer-groups/lagging?minLagSeconds=: an array of the
-// partitions in which a group has owed something for so long, the longest first.
-// The names of its members are those of the original.
+// lagging serves GET /api/v1/consumer-groups/lagging?minLagSeconds=. It returns an array of the
+// partitions in which a group's oldest unconsumed message is at least that old, oldest first. The
+// field names follow Queen MQ.
 func (s *Server) lagging(x *exchange) (answer, error) {
 	least := 60
 	err := eachParam(x.req.URL.RawQuery, func(name, v string) (err error) {
@@ -249,9 +248,9 @@ func (s *Server) lagging(x *exchange) (answer, error) {
 	return a, nil
 }
 
-// deleteGroup serves DELETE /api/v1/consumer-groups/{group}[/queues/{queue}]
-// ?deleteMetadata=: the group's positions, and what it subscribed to unless
-// deleteMetadata is false. A group that holds a lease is not deleted.
+// deleteGroup serves DELETE /api/v1/consumer-groups/{group}[/queues/{queue}]?deleteMetadata=. It
+// deletes the group's committed offsets, and also its subscriptions unless deleteMetadata is false.
+// A group that holds a lease is not deleted.
 func (s *Server) deleteGroup(x *exchange) (answer, error) {
 	subscriptions := true
 	err := eachParam(x.req.URL.RawQuery, func(name, v string) (err error) {
@@ -278,13 +277,12 @@ func (s *Server) deleteGroup(x *exchange) (answer, error) {
 	return ok(append(b, '}')), nil
 }
 
-// oneTarget is what a seek must have exactly one of.
+// oneTarget lists the fields of which a seek needs exactly one.
 const oneTarget = "toEnd, toStart, timestamp or offset"
 
-// seekGroup serves POST /api/v1/consumer-groups/{group}/queues/{queue}/seek
-// {"toEnd":true | "toStart":true | "timestamp":"…" | "offset":N, "partition"?}: the
-// group goes there in every partition, or in the one named. An offset is one of a
-// partition, so it needs the name.
+// seekGroup serves POST /api/v1/consumer-groups/{group}/queues/{queue}/seek {"toEnd":true |
+// "toStart":true | "timestamp":"…" | "offset":N, "partition"?}. It moves the group's committed
+// offset in the named partition, or in all partitions. "offset" requires "partition".
 func (s *Server) seekGroup(x *exchange) (answer, error) {
 	r, err := x.jsonBody()
 	if err != nil {
@@ -304,7 +302,7 @@ func (s *Server) seekGroup(x *exchange) (answer, error) {
 			partition, err = r.optionalIdentifier()
 			return err
 		}
-		if r.null() { // as if left out
+		if r.null() { // same as omitting the field
 			if name == "toEnd" || name == "toStart" || name == "timestamp" || name == "offset" {
 				return nil
 			}
@@ -376,8 +374,8 @@ func seekMember(r *reader, name string, to *queen.SeekTo) error {
 }
 
 // setSubscription serves POST /api/v1/consumer-groups/{group}/subscription
-// {"subscriptionTimestamp":"…"}: where the group begins in partitions that it has no
-// position in.
+// {"subscriptionTimestamp":"…"}. It sets where the group starts in partitions without a committed
+// offset.
 func (s *Server) setSubscription(x *exchange) (answer, error) {
 	r, err := x.jsonBody()
 	if err != nil {

@@ -89,7 +89,7 @@ func (g guard) popAsSuperuser(ctx context.Context, r queen.PopRequest) ([]queen.
 	})
 	defer stop()
 	batches, err := g.s.engine.Pop(ctx, r)
-	if !g.exempt() { // the watch ends with a shutdown or timeout, which a last attempt outlasts
+	if !g.exempt() { // the pop's last attempt can outlast the watch on shutdown or timeout
 		err = access.ErrRevoked
 	}
 	return batches, err

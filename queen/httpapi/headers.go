@@ -4,15 +4,18 @@ import (
 	"queenmq/queen"
 )
 
-// headers reads {"name": "value" | null, …}, order and repeats kept, or
-// [{"key" | "keyBase64": …, "value" | "valueBase64": …}, …], which can also hold
-// what is not UTF-8, and is how they are answered.
+// headers reads message headers in one of two forms, preserving order and repeated keys:
+//
+//	{"name": "value" | null, …}
+//	[{"key" | "keyBase64": …, "value" | "valueBase64": …}, …]
+//
+// The array form can also hold bytes that are not UTF-8, and responses use it.
 func (r *reader) headers() ([]queen.Header, error) {
 	text, err := r.raw()
 	if err != nil {
 		return nil, err
 	}
-	// Read again on its own: what is refused in it must not stop the outer reader.
+	// Use a separate reader, so that the outer one is past the whole value even after an error.
 	in := &reader{src: text, depthMax: r.depthMax}
 	var hs []queen.Header
 	switch in.next() {

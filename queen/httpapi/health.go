@@ -8,11 +8,11 @@ import (
 	"queenmq/queen"
 )
 
-// livez serves GET /livez: this process answers. It never asks the database, so
-// that an outage there does not restart every broker.
+// livez serves GET /livez, the liveness check. It never queries the database, so that a database
+// outage does not get every broker restarted.
 func (s *Server) livez(*exchange) (answer, error) { return ok([]byte(`{"status":"alive"}`)), nil }
 
-// readyz serves GET /readyz: 200 where this broker takes writes, else 503.
+// readyz serves GET /readyz. It responds 200 if this broker accepts writes, and otherwise 503.
 func (s *Server) readyz(x *exchange) (answer, error) {
 	if err := s.ready(x.req.Context()); err != nil {
 		return answer{}, notReady(err)
@@ -20,8 +20,8 @@ func (s *Server) readyz(x *exchange) (answer, error) {
 	return ok([]byte(`{"status":"ready"}`)), nil
 }
 
-// health serves GET /health, as readyz with the version, for people and for the
-// published clients.
+// health serves GET /health, for people and for the published clients. It is readyz with the
+// version added.
 func (s *Server) health(x *exchange) (answer, error) {
 	if err := s.ready(x.req.Context()); err != nil {
 		return answer{}, notReady(err)
@@ -39,14 +39,14 @@ func (s *Server) ready(ctx context.Context) error {
 	return s.engine.Ready(ctx)
 }
 
-// notReady is any reason as a 503, so that a balancer reads one thing.
+// notReady converts any error to a 503, so that a load balancer sees a single failure status.
 func notReady(err error) *problem {
 	p := problemOf(err)
 	p.status = http.StatusServiceUnavailable
 	return p
 }
 
-// status serves GET /status from memory: who this broker is, and its peers.
+// status serves GET /status. It describes this broker and its peers without a database query.
 func (s *Server) status(*exchange) (answer, error) {
 	c := s.engine.Cluster()
 	b := []byte(`{"version":`)
@@ -77,7 +77,7 @@ func (s *Server) status(*exchange) (answer, error) {
 	return ok(append(b, "]}"...)), nil
 }
 
-// prometheus serves GET /metrics/prometheus.
+// prometheus serves GET /metrics and /metrics/prometheus.
 func (s *Server) prometheus(*exchange) (answer, error) {
 	return answer{handler: s.metrics.exposed}, nil
 }

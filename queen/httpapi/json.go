@@ -7,26 +7,24 @@ import (
 	"unicode/utf8"
 )
 
-// reader walks one JSON text once. It is strict (RFC 8259, valid UTF-8, a bound
-// on depth) and copies nothing: values come back as parts of the body, byte for
-// byte, so that large numbers, repeated keys, \u0000 and lone surrogates inside
-// a payload survive. Member names are compared exactly.
+// reader is a single-pass JSON parser. It is strict: it enforces RFC 8259, valid UTF-8 and a depth
+// limit. Raw values are returned as slices of the body, so a payload keeps its large numbers,
+// repeated keys, \u0000 and unpaired surrogates. Field names are case-sensitive.
 //
-// encoding/json does not fit: it matches names without regard to case, keeps the
-// last of two equal names, and scans a body twice. It also replaces an unpaired
-// surrogate with U+FFFD, which would make two different ids duplicates.
-// FuzzPushJSON checks this reader against json.Valid.
+// encoding/json is unsuitable. It matches names case-insensitively, keeps the last of two equal
+// names, and scans the body twice. It also replaces an unpaired surrogate with U+FFFD, which would
+// make two different ids duplicates. FuzzPushJSON checks this reader against json.Valid.
 type reader struct {
 	src      []byte
 	pos      int
 	depth    int
 	depthMax int
-	// plain: src has no control character, not even between its values, and no
-	// backslash. So a string ends at the next quote.
+	// plain is set if src has no backslash and no control character, not even as white space. Every
+	// string then ends at the next quote, which allows a fast path.
 	plain bool
 }
 
-// newReader starts reading a body.
+// newReader returns a reader for src, or an error if src is not valid UTF-8.
 func newReader(src []byte, depthMax int) (*reader, error) {
 	ascii, controls := survey(src)
 	if !ascii && !utf8.Valid(src) {
@@ -43,7 +41,7 @@ func newReader(src []byte, depthMax int) (*reader, error) {
 	return &reader{src: src, depthMax: depthMax, plain: !controls && bytes.IndexByte(src, '\\') < 0}, nil
 }
 
-// survey says whether b is ASCII alone, and whether it has control characters.
+// survey reports whether b is all ASCII, and whether it contains a byte below 0x20.
 func survey(b []byte) (ascii, controls bool) {
 	const ones, tops = 0x0101010101010101, 0x8080808080808080
 	var top, low uint64
@@ -63,7 +61,7 @@ func (r *reader) fail(what string) error {
 	return &bodyError{fatal: true, at: r.pos, what: what}
 }
 
-// next skips white space and looks at the next byte; 0 at the end.
+// next skips white space and returns the next byte without consuming it, or 0 at the end.
 func (r *reader) next() byte {
 	for r.pos < len(r.src) {
 		switch c := r.src[r.pos]; c {
@@ -76,7 +74,7 @@ func (r *reader) next() byte {
 	return 0
 }
 
-// end is the end of the body.
+// end returns an error if anything but white space remains.
 func (r *reader) end() error {
 	if r.next(); r.pos < len(r.src) {
 		return r.fail("text after the value")
@@ -92,8 +90,8 @@ func (r *reader) enter() error {
 	return nil
 }
 
-// object reads an object; each must read the member's value. The name is valid
-// only during the call.
+// object reads an object and calls each for every field. each must consume the field's value. The
+// name is valid only during the call.
 func (r *reader) object(each func(name []byte) error) error {
 	if r.next() != '{' {
 		return r.mistyped("an object")
@@ -112,7 +110,7 @@ func (r *reader) object(each func(name []byte) error) error {
 			return err
 		}
 		if escaped {
-			name, _ = unescape(name) // a lone surrogate is no name of ours
+			name, _ = unescape(name) // a name with an unpaired surrogate matches no known field
 		}
 		if err := each(name); err != nil {
 			return under(show(name), err)
@@ -130,7 +128,7 @@ func (r *reader) object(each func(name []byte) error) error {
 	}
 }
 
-// array reads an array; each must read the element.
+// array reads an array and calls each for every element. each must consume the element.
 func (r *reader) array(each func(i int) error) error {
 	if r.next() != '[' {
 		return r.mistyped("an array")
@@ -160,7 +158,7 @@ func (r *reader) array(each func(i int) error) error {
 	}
 }
 
-// mistyped reads a value of another type and refuses it.
+// mistyped consumes a value of the wrong type and returns an error that names the expected type.
 func (r *reader) mistyped(want string) error {
 	if _, err := r.raw(); err != nil {
 		return err
@@ -195,8 +193,8 @@ func (r *reader) raw() ([]byte, error) {
 	return r.src[start:r.pos], nil
 }
 
-// skip reads an object or an array whose contents nobody asks for. Most bytes of
-// most bodies go through here, so it makes no calls back and keeps no path.
+// skip validates and consumes an object or array. Payloads go through here, so for speed it uses no
+// callbacks and tracks no error path.
 func (r *reader) skip(object bool) error {
 	if err := r.enter(); err != nil {
 		return err
@@ -232,7 +230,7 @@ func (r *reader) skip(object bool) error {
 	}
 }
 
-// rawName reads a member's name and its colon.
+// rawName reads a field name and the colon after it.
 func (r *reader) rawName() (raw []byte, escaped bool, err error) {
 	if r.next() != '"' {
 		return nil, false, r.fail("a quoted field name was expected")
@@ -294,7 +292,7 @@ func (r *reader) digits() int {
 	return r.pos - start
 }
 
-// null reads null where it comes next.
+// null consumes the next value if it is null, and reports whether it was.
 func (r *reader) null() bool {
 	if r.next() == 'n' && r.word("null") == nil {
 		return true
@@ -332,7 +330,7 @@ func (r *reader) integer(lo, hi int64) (int64, error) {
 	return n, nil
 }
 
-// isJSON tells whether a stored value can be embedded in an answer as it is.
+// isJSON reports whether a stored value is valid JSON that a response can embed unchanged.
 func isJSON(value []byte, depthMax int) bool {
 	if !utf8.Valid(value) {
 		return false

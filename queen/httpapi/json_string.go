@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-// plain are the bytes that stand for themselves in a string.
+// plain marks the bytes that need no escaping in a JSON string.
 var plain = func() (t [256]bool) {
 	for c := 0x20; c < 256; c++ {
 		t[c] = c != '"' && c != '\\'
@@ -17,16 +17,16 @@ var plain = func() (t [256]bool) {
 	return t
 }()
 
-// special marks bytes of w that may not stand for themselves in a string: those below
-// 0x20, '"' and '\\'. It is 0 where there is none; above the lowest byte marked others may
-// be marked that are none.
+// special sets the top bit of each byte of w that must be escaped in a string: '"', '\\' and bytes
+// below 0x20. It returns 0 if there are none. Only the lowest mark is reliable, because borrows can
+// mark higher bytes falsely.
 func special(w uint64) uint64 {
 	const ones, tops = 0x0101010101010101, 0x8080808080808080
 	quote, backslash := w^ones*'"', w^ones*'\\'
 	return ((w - ones*0x20) &^ w & tops) | ((quote - ones) &^ quote & tops) | ((backslash - ones) &^ backslash & tops)
 }
 
-// plainLen is how many bytes at the start of b stand for themselves in a string.
+// plainLen returns the length of the longest prefix of b that needs no escaping.
 func plainLen(b []byte) int {
 	n := 0
 	for ; len(b)-n >= 8; n += 8 {
@@ -40,7 +40,7 @@ func plainLen(b []byte) int {
 	return n
 }
 
-// rawString reads a string and returns what stands between its quotes.
+// rawString reads a string and returns the bytes between its quotes, without decoding escapes.
 func (r *reader) rawString() (raw []byte, escaped bool, err error) {
 	r.pos++
 	start := r.pos
@@ -86,8 +86,7 @@ func (r *reader) rawString() (raw []byte, escaped bool, err error) {
 	return nil, false, r.fail("unterminated string")
 }
 
-// str reads a string and returns its bytes, part of the body where nothing was
-// escaped.
+// str reads and decodes a string. If it has no escapes, the result is a slice of the body.
 func (r *reader) str() ([]byte, error) {
 	if r.next() != '"' {
 		return nil, r.mistyped("a string")
@@ -123,8 +122,8 @@ func hex4(s []byte) (rune, bool) {
 	return v, true
 }
 
-// unescape decodes what stands between quotes; not ok for half of a surrogate
-// pair, which has no UTF-8 form (and two of which must not become the same id).
+// unescape decodes the result of rawString. ok is false if it contains an unpaired surrogate. Those
+// have no UTF-8 encoding, and replacing them could make two different ids equal.
 func unescape(raw []byte) (s []byte, ok bool) {
 	out := make([]byte, 0, len(raw))
 	ok = true
@@ -169,7 +168,8 @@ func unescape(raw []byte) (s []byte, ok bool) {
 	return out, ok
 }
 
-// base64 reads a string of standard base64; what it says may be empty, never nil.
+// base64 reads and decodes a standard base64 string. On success the result is never nil, even if it
+// is empty.
 func (r *reader) base64() ([]byte, error) {
 	s, err := r.str()
 	if err != nil {

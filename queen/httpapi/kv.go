@@ -7,15 +7,15 @@ import (
 	"queenmq/queen"
 )
 
-// kvOp is an operation of a body.
+// kvOp is a key-value operation parsed from a request.
 type kvOp struct {
 	queen.KVOp
-	asked string // its word; once is a putIfAbsent
+	asked string // the "op" of the request; "once" runs as putIfAbsent
 }
 
-// kv serves POST /api/v1/kv {"operations":[…]}, or the array alone: operations on
-// keys that take effect together, in order. One that did not apply is an outcome
-// of its element; where it was required nothing applied, which is also a 200.
+// kv serves POST /api/v1/kv {"operations":[…]}, or the bare array. The operations are applied
+// atomically and in order. An operation whose condition fails reports that in its own result. If it
+// was marked required, nothing is applied, and the response is 200 with success false.
 func (s *Server) kv(x *exchange) (answer, error) {
 	r, err := x.jsonBody()
 	if err != nil {
@@ -86,8 +86,8 @@ func engineOps(ops []kvOp) []queen.KVOp {
 	return out
 }
 
-// getKV serves GET /api/v1/kv/{ns}/{key}: 200 also where nothing is there. The
-// key is the rest of the path, slashes and all.
+// getKV serves GET /api/v1/kv/{ns}/{key}. The key is the rest of the path, including slashes. A
+// missing key is a 200 with found false.
 func (s *Server) getKV(x *exchange) (answer, error) {
 	return s.oneKV(x, &kvOp{KVOp: queen.KVOp{Op: queen.KVGet}, asked: "get"})
 }

@@ -7,7 +7,7 @@ import (
 	"queenmq/queen"
 )
 
-// appendLost appends what is said of a required operation that did not apply.
+// appendLost appends the details of a required operation whose condition failed.
 func appendLost(b []byte, lost *queen.KVResult) []byte {
 	b = append(b, `,"kvReason":`...)
 	b = appendString(b, lost.Reason)
@@ -20,7 +20,7 @@ func appendLost(b []byte, lost *queen.KVResult) []byte {
 	return b
 }
 
-// appendKV appends the members of an operation's outcome.
+// appendKV appends the fields of an operation's result.
 func appendKV(b []byte, o *kvOp, r *queen.KVResult) []byte {
 	b = append(b, `"op":`...)
 	b = appendString(b, o.asked)
@@ -72,7 +72,7 @@ func appendKV(b []byte, o *kvOp, r *queen.KVResult) []byte {
 	return appendKVRow(b, &r.KVRow)
 }
 
-// appendKVRow appends what is there; nothing where nothing is.
+// appendKVRow appends a key's value, version and times, or nothing if the key does not exist.
 func appendKVRow(b []byte, r *queen.KVRow) []byte {
 	if r.Version == 0 {
 		return b
@@ -89,7 +89,7 @@ func appendKVRow(b []byte, r *queen.KVRow) []byte {
 	return appendMoment(b, r.UpdatedAt)
 }
 
-// appendMoment appends a time, or null for none.
+// appendMoment appends a time, or null for the zero time.
 func appendMoment(b []byte, t time.Time) []byte {
 	if t.IsZero() {
 		return append(b, "null"...)

@@ -9,7 +9,7 @@ import (
 	"queenmq/queen"
 )
 
-// kvOpMembers are the members each operation takes, beside op and ns.
+// kvOpMembers lists the fields that each operation accepts besides op and ns.
 var kvOpMembers = map[string][]string{
 	"get":         {"key"},
 	"getMany":     {"keys"},
@@ -22,14 +22,14 @@ var kvOpMembers = map[string][]string{
 	"incr":        {"key", "delta", "min", "max", "ttlSeconds", "forever", "required"},
 }
 
-// kvMembersAll are all of them.
+// kvMembersAll lists the fields of all operations.
 var kvMembersAll = []string{
 	"op", "ns", "key", "keys", "prefix", "after", "limit", "keysOnly", "value", "ttlSeconds", "forever", "expect",
 	"required", "delta", "min", "max",
 }
 
-// kvOps reads an array of operations. alone says that they are a call of their
-// own, in which a once that is lost is an outcome; in a transaction it is required.
+// kvOps reads an array of operations. alone is false inside a transaction, where a "once" is
+// required: if its key exists, the transaction rolls back.
 func (r *reader) kvOps(ops *[]kvOp, alone bool) error {
 	return r.array(func(i int) error {
 		if i == queen.KVOpsMax {
@@ -47,8 +47,8 @@ func (r *reader) kvOps(ops *[]kvOp, alone bool) error {
 	})
 }
 
-// kvOp reads an operation, of which only some members are known here. named says
-// that namespace and key are among them.
+// kvOp reads one operation, accepting only the fields in known. named is true if the namespace and
+// key come from the body instead of the path.
 func (r *reader) kvOp(o *kvOp, known []string, named bool) error {
 	var seen []string
 	err := r.object(func(name []byte) error {

@@ -8,11 +8,10 @@ import (
 	"queenmq/queen"
 )
 
-// extendLease serves POST /api/v1/lease/{lease}/extend {"leaseSeconds"?}: the lease
-// runs on that long from now, or as long as it was asked for at first, in all
-// partitions where it is live. Whether it was is success, always with 200: a lease
-// that is over is an outcome, as it is for an ack. "seconds" is Queen MQ's name for
-// "leaseSeconds".
+// extendLease serves POST /api/v1/lease/{lease}/extend {"leaseSeconds"?}. In each partition where
+// the lease is still live, it now expires after leaseSeconds, or by default after its original
+// duration. As with an ack, an ended lease is not an HTTP error: the response is 200 with success
+// false. "seconds" is accepted as Queen MQ's name for "leaseSeconds".
 func (s *Server) extendLease(x *exchange) (answer, error) {
 	var by time.Duration
 	if len(x.body) > 0 {
@@ -54,7 +53,7 @@ func (s *Server) extendLease(x *exchange) (answer, error) {
 	b = appendBool(b, got.Partitions > 0)
 	b = append(b, `,"renewed":`...)
 	b = appendInt(b, int64(got.Partitions))
-	for _, name := range [...]string{"newExpiresAt", "expiresAt", "lease_expires_at"} { // one thing by three names that clients read
+	for _, name := range [...]string{"newExpiresAt", "expiresAt", "lease_expires_at"} { // clients use all three names
 		b = append(b, `,"`...)
 		b = append(b, name...)
 		b = append(b, `":`...)

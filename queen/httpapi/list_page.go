@@ -6,18 +6,17 @@ import (
 	"queenmq/queen"
 )
 
-// listMax bounds the elements of an answer that is a list, and is what one has at most
-// where the request does not say.
+// listMax is the default and maximum number of elements in a list response.
 const listMax = queen.LagPageMax
 
-// listPage is the part of a list that a request asks for, and how far its answer has come.
+// listPage applies a request's limit and offset while a list response is built.
 type listPage struct {
 	filter        string
 	limit, offset int
-	total, shown  int // elements of the list so far, and those of the page among them
+	total, shown  int // elements seen so far, and how many of them are in the page
 }
 
-// readPage reads a request's limit and offset, and its filter, which has this name.
+// readPage parses the query parameters limit and offset, and the one named by filter.
 func readPage(query, filter string) (p listPage, err error) {
 	p.limit = listMax
 	err = eachParam(query, func(name, v string) (err error) {
@@ -36,8 +35,8 @@ func readPage(query, filter string) (p listPage, err error) {
 	return p, err
 }
 
-// span counts the next n elements of the list, and says which of them are of the page:
-// count of them after the first from.
+// span advances over the next n elements of the list. Of those, count elements starting at index
+// from belong to the page.
 func (p *listPage) span(n int) (from, count int) {
 	from = max(p.offset-p.total, 0)
 	p.total += n
@@ -46,8 +45,8 @@ func (p *listPage) span(n int) (from, count int) {
 	return from, count
 }
 
-// next counts an element of the list, and says whether b is to have it: then it
-// follows the one before.
+// next advances over one element and reports whether it belongs to the page. If so, it appends the
+// separating comma, and the caller appends the element.
 func (p *listPage) next(b []byte) ([]byte, bool) {
 	if p.total++; p.total <= p.offset || p.shown == p.limit {
 		return b, false
@@ -57,7 +56,7 @@ func (p *listPage) next(b []byte) ([]byte, bool) {
 	return b, true
 }
 
-// end closes the array of elements, and says how many there are in all.
+// end closes the array and the response object, adding the total number of elements.
 func (p *listPage) end(b []byte) answer {
 	b = append(b, `],"total":`...)
 	return ok(append(appendInt(b, int64(p.total)), '}'))

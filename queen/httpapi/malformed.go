@@ -5,13 +5,13 @@ import (
 	"net/http"
 )
 
-// plainTail is how net/http heads its own answer to a request it could not read,
-// which no handler sees. It writes the answer in one piece and closes.
+// plainTail is the header block of the plain-text response that net/http sends for a request it
+// cannot parse. No handler sees such a request. net/http sends the response in one write and closes
+// the connection.
 var plainTail = []byte("\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n")
 
-// malformed turns such an answer into one in the form of all others; nil where b
-// is anything else, and so the answer of a handler. Where net/http comes to
-// word its answers differently they go out as they are.
+// malformed rewrites such a response in the API's JSON error format. It returns nil if b is
+// anything else. If a future net/http changes its format, those responses pass through unchanged.
 func malformed(b []byte) []byte {
 	const version = "HTTP/1.1 "
 	line, text, is := bytes.Cut(b[:min(len(b), 512)], plainTail)

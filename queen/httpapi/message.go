@@ -6,8 +6,8 @@ import (
 	"queenmq/queen"
 )
 
-// appendValue appends a value as exactly one of three members: as it is under
-// name where it is JSON text, else in base64, or a mark for null.
+// appendValue appends a message value as exactly one of three fields: name with the unchanged value
+// if it is JSON, name+"Base64" if it is not, or "tombstone" if it is nil.
 func appendValue(b []byte, name string, v []byte, depthMax int) []byte {
 	switch {
 	case v == nil:
@@ -25,8 +25,8 @@ func appendValue(b []byte, name string, v []byte, depthMax int) []byte {
 	}
 }
 
-// appendHeaders appends headers as an array of pairs, in order, repeats and
-// nulls kept; null where there are none.
+// appendHeaders appends headers as an array of key-value objects, or null if there are none. It
+// preserves their order, repeated keys and null values.
 func appendHeaders(b []byte, headers []queen.Header) []byte {
 	if len(headers) == 0 {
 		return append(b, `"headers":null`...)
@@ -43,8 +43,8 @@ func appendHeaders(b []byte, headers []queen.Header) []byte {
 	return append(b, ']')
 }
 
-// appendPartitionID appends a partition's id: text, because clients treat it as
-// opaque and some of them would read a large number as a float.
+// appendPartitionID appends a partition id as a string. Clients treat it as opaque, and some would
+// round a large number to a float.
 func appendPartitionID(b []byte, id int64) []byte {
 	b = append(b, '"')
 	b = strconv.AppendInt(b, id, 10)

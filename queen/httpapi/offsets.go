@@ -8,8 +8,8 @@ import (
 	"queenmq/queen"
 )
 
-// offsetsPageMax limits the partitions of one offset lookup or purge, each of which costs
-// database queries per partition.
+// offsetsPageMax limits the partitions in one offset lookup or purge, because each partition costs
+// database queries.
 const offsetsPageMax = 1000
 
 // offsetsByTime serves GET /api/v1/resources/queues/{queue}/offsets.

@@ -7,25 +7,24 @@ import (
 	"io/fs"
 )
 
-// fragments are the parts of the OpenAPI document, one file per subject. A new
-// route adds its operation to the file of its subject; openapi_test.go holds
-// the table of routes, the document and the golden exchanges together.
+// fragments holds the parts of the OpenAPI document, one file per subject. openapi_test.go checks
+// that the document, the route table and the golden exchanges agree.
 //
 //go:embed openapi/*.json
 var fragments embed.FS
 
-// fragment is one file. The top of the document is in all.json alone.
+// fragment is one file of the document. Only all.json has the openapi and info fields.
 type fragment struct {
 	OpenAPI    string                                `json:"openapi,omitempty"`
 	Info       map[string]string                     `json:"info,omitempty"`
 	Tags       []json.RawMessage                     `json:"tags,omitempty"`
 	Security   []json.RawMessage                     `json:"security,omitempty"`
 	Paths      map[string]map[string]json.RawMessage `json:"paths"`      // path → method → operation
-	Components map[string]map[string]json.RawMessage `json:"components"` // kind → name → what it is
+	Components map[string]map[string]json.RawMessage `json:"components"` // kind → name → definition
 }
 
-// document merges the fragments into one OpenAPI 3.1 document. What two of them
-// define is an error: one would win silently.
+// document merges the fragments into one OpenAPI 3.1 document. An operation or component defined
+// twice is an error, because one definition would silently replace the other.
 func document(files fs.FS, version string) ([]byte, error) {
 	all := fragment{Paths: map[string]map[string]json.RawMessage{}, Components: map[string]map[string]json.RawMessage{}}
 	names, err := fs.Glob(files, "openapi/*.json")

@@ -9,15 +9,16 @@ import (
 	"queenmq/queen"
 )
 
-// counted is an answer from a count, with its age in seconds.
+// counted returns a 200 whose Age header says how old the count c is.
 func counted(c *queen.Count, body []byte) answer {
 	a := ok(body)
 	a.at = c.At
 	return a
 }
 
-// overview serves GET /api/v1/resources/overview and /api/v1/status: what there is,
-// counted in the database; where that takes long, some time ago (Age).
+// overview serves GET /api/v1/resources/overview and /api/v1/status. It returns cluster-wide totals
+// from the database. If counting is slow, it returns the previous count, and the Age header says
+// how old that is.
 func (s *Server) overview(x *exchange) (answer, error) {
 	ctx, cancel := x.context()
 	defer cancel()
@@ -64,7 +65,7 @@ func (s *Server) overview(x *exchange) (answer, error) {
 func namespaceOf(o *queen.QueueOptions) string { return o.Namespace }
 func taskOf(o *queen.QueueOptions) string      { return o.Task }
 
-// label counts what carries one.
+// label counts the queues and partitions that have one namespace or task.
 type label struct{ queues, partitions int64 }
 
 func labels(all []queen.Queue, of func(*queen.QueueOptions) string) map[string]label {
@@ -80,12 +81,12 @@ func labels(all []queen.Queue, of func(*queen.QueueOptions) string) map[string]l
 	return found
 }
 
-// namespaces serves GET /api/v1/resources/namespaces?search=&limit=&offset=, by name.
+// namespaces serves GET /api/v1/resources/namespaces?search=&limit=&offset=, in name order.
 func (s *Server) namespaces(x *exchange) (answer, error) {
 	return s.labelled(x, "namespace", namespaceOf)
 }
 
-// tasks serves GET /api/v1/resources/tasks?search=&limit=&offset=, by name.
+// tasks serves GET /api/v1/resources/tasks?search=&limit=&offset=, in name order.
 func (s *Server) tasks(x *exchange) (answer, error) { return s.labelled(x, "task", taskOf) }
 
 func (s *Server) labelled(x *exchange, what string, of func(*queen.QueueOptions) string) (answer, error) {
@@ -120,7 +121,7 @@ func (s *Server) labelled(x *exchange, what string, of func(*queen.QueueOptions)
 	return page.end(b), nil
 }
 
-// queueTotals serves GET /api/v1/status/queues?search=&limit=&offset=, by name.
+// queueTotals serves GET /api/v1/status/queues?search=&limit=&offset=, in name order.
 func (s *Server) queueTotals(x *exchange) (answer, error) {
 	page, err := readPage(x.req.URL.RawQuery, "search")
 	if err != nil {
@@ -164,8 +165,8 @@ func appendTotals(b []byte, t *queen.QueueTotals) []byte {
 	return appendInt(b, t.Pending)
 }
 
-// queueStatus serves GET /api/v1/status/queues/{queue}?search=&limit=&offset=: its
-// totals, and the groups that read it, of which consumerGroups says how many there are.
+// queueStatus serves GET /api/v1/status/queues/{queue}?search=&limit=&offset=. It returns the
+// queue's totals and a page of its groups. "consumerGroups" is the total number of groups.
 func (s *Server) queueStatus(x *exchange) (answer, error) {
 	page, err := readPage(x.req.URL.RawQuery, "search")
 	if err != nil {
@@ -184,8 +185,8 @@ func (s *Server) queueStatus(x *exchange) (answer, error) {
 	return counted(c, append(b, "]}"...)), nil
 }
 
-// refresh serves POST /api/v1/stats/refresh, which has nothing to do: what this
-// API returns is counted when it is asked for, as often as that may be.
+// refresh serves POST /api/v1/stats/refresh. It does nothing, because statistics are computed on
+// demand.
 func (s *Server) refresh(x *exchange) (answer, error) {
 	if err := x.noMembers(); err != nil {
 		return answer{}, err

@@ -14,11 +14,11 @@ import (
 	"queenmq/queen/parse"
 )
 
-// noGroup is the group-less mode's name on the wire; the published clients send
-// it back where an answer named it.
+// noGroup is the API's name for the default group, which is used when a request names none. The
+// published clients send it back after seeing it in a response.
 const noGroup = "__QUEUE_MODE__"
 
-// appendGroup appends a group's name on the wire.
+// appendGroup appends a group's name, using noGroup for the default group.
 func appendGroup(b []byte, group string) []byte {
 	if group == "" {
 		group = noGroup
@@ -26,7 +26,7 @@ func appendGroup(b []byte, group string) []byte {
 	return appendString(b, group)
 }
 
-// groupOf is the engine's word for a group named on the wire.
+// groupOf converts a group name from the API to the engine's, where the default group is "".
 func groupOf(name string) string {
 	if name == noGroup {
 		return ""
@@ -34,14 +34,14 @@ func groupOf(name string) string {
 	return name
 }
 
-// partitionsAuto is how many partitions a pop takes from at most where the client
-// leaves that to us (autopilot=true).
+// partitionsAuto is the partition limit of a pop that sets autopilot=true and no limit of its own.
 const partitionsAuto = 16
 
-// pop serves GET /api/v1/pop/queue/{queue}[/partition/{partition}] and, over the
-// queues with some labels, GET /api/v1/pop?namespace=&task=: 200 with leased batches
-// of up to "partitions" partitions under one lease, or 204 where nothing came in
-// time. A client that has gone gets no lease: what it was to get is given back.
+// pop serves GET and POST /api/v1/pop/queue/{queue}[/partition/{partition}]. It also serves
+// /api/v1/pop?namespace=&task=, which selects queues by label.
+//
+// It responds 200 with batches from up to "partitions" partitions under one lease, or 204 if no
+// message arrived in time. If the response cannot be delivered, the lease is released.
 func (s *Server) pop(x *exchange) (answer, error) {
 	p := popParams{s: s, batch: s.cfg.PopBatchDefault}
 	if err := p.read(x.req.URL.RawQuery); err != nil {
@@ -78,8 +78,7 @@ func (s *Server) pop(x *exchange) (answer, error) {
 	return a, nil
 }
 
-// popParams are the parameters of a pop. Each known one is enforced, and any
-// other is refused by name.
+// popParams holds the query parameters of a pop. Unknown parameters are rejected by name.
 type popParams struct {
 	s          *Server
 	batch      int
@@ -94,7 +93,7 @@ type popParams struct {
 	lease      time.Duration
 	fromEnd    bool
 	from       time.Time
-	autopilot  bool // the client leaves the size to us, and reads what we took
+	autopilot  bool // the server chooses the limits and reports them in the response
 }
 
 func (p *popParams) read(query string) error {
@@ -151,7 +150,7 @@ func (p *popParams) set(name, v string) (err error) {
 	case "autopilot":
 		p.autopilot, err = truth(v)
 	case "frames":
-		// A question whether we would; the answer in JSON says no.
+		// The client offers to accept binary frames. Responding in JSON declines the offer.
 		_, err = truth(v)
 	case "subscriptionMode":
 		if v, err = keyword(v, "new", "all"); v == "new" {
@@ -216,7 +215,7 @@ func (s *Server) appendPopped(b []byte, p *popParams, got []queen.Popped) []byte
 	return append(b, '}')
 }
 
-// batchMembers are the members that every message of a batch repeats, written once.
+// batchMembers encodes, once per batch, the fields that all its messages share.
 func batchMembers(got *queen.Popped) []byte {
 	var shared []byte
 	shared = append(shared, `,"partition":`...)
@@ -236,7 +235,8 @@ func batchMembers(got *queen.Popped) []byte {
 	return appendString(shared, got.Group)
 }
 
-// beginMessage opens the object of a stored message, with what every answer says of one.
+// beginMessage opens a message's JSON object and appends the fields common to pop, browse and dead
+// letter responses.
 func (s *Server) beginMessage(b []byte, queue string, m *queen.StoredMessage) []byte {
 	b = append(b, `{"id":`...)
 	b = appendUUID(b, m.ID)

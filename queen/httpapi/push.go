@@ -9,11 +9,12 @@ import (
 	"queenmq/queen"
 )
 
-// push serves POST /api/v1/push {"items":[…]}: 201 with one outcome per item, in
-// request order. An item that is refused does not touch the others. Where no
-// item was taken the whole answer is an error, with the outcomes under "items":
-// 4xx where each was refused as the client's mistake, 503 where none has a
-// definite outcome.
+// push serves POST /api/v1/push {"items":[…]}. It responds 201 with one result per item, in request
+// order. A rejected item does not affect the others.
+//
+// If every item fails, the response is an error with the results under "items". Its status is 4xx
+// if all failures are client errors, and 5xx (usually 503) if all are server errors. A mix of the
+// two is still a 201.
 func (s *Server) push(x *exchange) (answer, error) {
 	items, err := x.readPush()
 	if err != nil {
@@ -50,7 +51,8 @@ func (s *Server) push(x *exchange) (answer, error) {
 	return answer{status: http.StatusCreated, body: b}, nil
 }
 
-// pushAll hands over what was not refused and puts the outcomes back in order.
+// pushAll sends the valid items to the engine and returns a result for every item, in request
+// order.
 func (s *Server) pushAll(x *exchange, items *pushItems) []queen.Pushed {
 	ctx, cancel := x.context()
 	defer cancel()
@@ -79,8 +81,8 @@ func (s *Server) pushAll(x *exchange, items *pushItems) []queen.Pushed {
 	return outcomes
 }
 
-// noneTaken is the answer where no item was stored and none is a duplicate; nil
-// where one is, or where refusals and unknown outcomes mix.
+// noneTaken returns the error response for a push in which every item failed. It returns nil if any
+// item was stored or is a duplicate, or if client and server errors are mixed.
 func noneTaken(outcomes []queen.Pushed) *problem {
 	var first *problem
 	status, retry := 0, 0
@@ -106,12 +108,13 @@ func noneTaken(outcomes []queen.Pushed) *problem {
 		return nil
 	}
 	if retry > 0 && status < http.StatusInternalServerError {
-		status = http.StatusServiceUnavailable // several kinds of "not now"
+		status = http.StatusServiceUnavailable // the items failed with different 5xx statuses
 	}
 	return &problem{status: status, word: first.word, text: first.text}
 }
 
-// sameText is what neighbours mostly have in common, as it was written last.
+// sameText caches the encoded queue, partition and status of the previous result, because
+// consecutive items usually share them.
 type sameText struct {
 	queue, partition string
 	status           queen.PushStatus
@@ -167,7 +170,7 @@ func (t *sameText) appendPushed(b []byte, index int, m *queen.Message, o *queen.
 	return append(b, '}')
 }
 
-// itemText is what a user reads about one item: which, where in it, and what.
+// itemText returns the error message for one item, prefixed with its path in the request.
 func itemText(index int, err error) string {
 	item := "items[" + strconv.Itoa(index) + "]"
 	var bad *bodyError

@@ -7,26 +7,26 @@ import (
 	"queenmq/queen"
 )
 
-// idBytesMax is the longest transactionId of the contract.
+// idBytesMax is the maximum length of a transactionId.
 const idBytesMax = 65_535
 
-// pushItems are the items of a push body, in request order. What a message
-// holds is part of the body wherever nothing had to be decoded.
+// pushItems holds the items of a push, in request order. The messages point into the request body,
+// except for values that had to be decoded.
 type pushItems struct {
 	msgs []queen.Message
-	// refused says why an item goes no further; nil where none is refused.
+	// refused maps the index of each invalid item to its error. It is nil if all are valid.
 	refused map[int]*bodyError
 }
 
-// itemBytes is what an item costs besides the bytes of its text: the message,
-// its outcome and its share of the answer.
+// itemBytes is the budget charged per item in addition to the body. It covers the message, its
+// result and its part of the response.
 const itemBytes = int64(unsafe.Sizeof(queen.Message{})+unsafe.Sizeof(queen.Pushed{})) + 256
 
-// itemsPerTake is how many items are paid for at a time.
+// itemsPerTake is the number of items for which budget is reserved at a time.
 const itemsPerTake = 256
 
-// readPush reads {"items":[…]}. An error is about the whole body: it is no JSON,
-// or not of this form. What is wrong inside one item only refuses that item.
+// readPush parses {"items":[…]}. It returns an error only if the request as a whole must fail, for
+// example on invalid JSON. An invalid item is recorded in refused.
 func (x *exchange) readPush() (*pushItems, error) {
 	r, err := x.jsonBody()
 	if err != nil {
@@ -77,14 +77,14 @@ func (x *exchange) readItem(r *reader, items *pushItems, i int) error {
 	if err == nil && d.bad == nil {
 		d.bad = d.missing()
 	}
-	if e, is := err.(*bodyError); is && !e.fatal { //nolint:errorlint // made by the reader, not wrapped
+	if e, is := err.(*bodyError); is && !e.fatal { //nolint:errorlint // the reader does not wrap its errors
 		d.bad = e // not an object
 	} else if err != nil {
 		return err
 	}
 	if len(items.msgs) == cap(items.msgs) {
-		// The first time, room for as many as this one lets expect, and at most for
-		// those that are paid for.
+		// Estimate the number of remaining items from the size of this one, but do not grow for
+		// more items than the budget was charged for.
 		more := 1 + (len(r.src)-r.pos)/max(1, r.pos-start)
 		items.msgs = slices.Grow(items.msgs, min(more, itemsPerTake-i%itemsPerTake))
 	}
@@ -98,17 +98,17 @@ func (x *exchange) readItem(r *reader, items *pushItems, i int) error {
 	return nil
 }
 
-// itemReader reads one item. The first thing wrong refuses it; the rest is
-// still read.
+// itemReader parses one item. It keeps the first error and still consumes the rest of the item.
 type itemReader struct {
 	r    *reader
 	msg  queen.Message
-	last *queen.Message // whose names are taken over where they are the same
-	seen uint32         // members met, by bit
+	last *queen.Message // the previous item, whose name strings are reused if equal
+	seen uint32         // the saw* bits of the fields read so far
 	bad  *bodyError
 }
 
-// The members of an item. Two that say the same thing share a bit with onlyOne.
+// Bits for itemReader.seen. Alternative fields, such as key and keyBase64, share a bit, so that an
+// item can set only one of them.
 const (
 	sawQueue = 1 << iota
 	sawPartition
@@ -121,7 +121,7 @@ const (
 
 func (d *itemReader) member(name []byte) error {
 	err := d.read(name)
-	if e, is := err.(*bodyError); is && !e.fatal { //nolint:errorlint // made by the reader, not wrapped
+	if e, is := err.(*bodyError); is && !e.fatal { //nolint:errorlint // the reader does not wrap its errors
 		if d.bad == nil {
 			d.bad = e
 			_ = under(show(name), e)
@@ -194,7 +194,8 @@ func (d *itemReader) read(name []byte) (err error) {
 
 const oneValue = "payload, data, dataBase64 or tombstone"
 
-// once refuses a second member of one kind, whose value is still read.
+// once marks a field as seen. If its bit is already set, once consumes the value and returns an
+// error.
 func (d *itemReader) once(bit uint32, what string) error {
 	if d.seen&bit == 0 {
 		d.seen |= bit
@@ -206,7 +207,8 @@ func (d *itemReader) once(bit uint32, what string) error {
 	return refuse("", "conflicts with an earlier field; set %s only once", what)
 }
 
-// name reads a name. The items of a body mostly share theirs: one string then.
+// name reads a queue or partition name. If it equals the previous item's, it reuses that string to
+// avoid an allocation.
 func (d *itemReader) name(read func() ([]byte, error), of func(*queen.Message) string) (string, error) {
 	v, err := read()
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"queenmq/queen/access"
 )
 
-// listQueues serves GET /api/v1/resources/queues?search=&limit=&offset=, by name.
+// listQueues serves GET /api/v1/resources/queues?search=&limit=&offset=, in name order.
 func (s *Server) listQueues(x *exchange) (answer, error) {
 	page, err := readPage(x.req.URL.RawQuery, "search")
 	if err != nil {
@@ -49,8 +49,8 @@ func (s *Server) getQueue(x *exchange) (answer, error) {
 	return ok(appendQueue(nil, &got[0].Queue)), nil
 }
 
-// deleteQueue serves DELETE /api/v1/resources/queues/{queue}: the queue with all
-// its messages. Its name is free at once.
+// deleteQueue serves DELETE /api/v1/resources/queues/{queue}. It deletes the queue and its
+// messages. The name can be reused immediately.
 func (s *Server) deleteQueue(x *exchange) (answer, error) {
 	ctx, cancel := x.context()
 	defer cancel()
@@ -64,8 +64,8 @@ func (s *Server) deleteQueue(x *exchange) (answer, error) {
 	return ok(append(appendUUID(b, q.TopicID), '}')), nil
 }
 
-// listPartitions serves GET /api/v1/resources/queues/{queue}/partitions?fromPartition=
-// &limit=: a page by number, and next, the number at which the next one begins.
+// listPartitions serves GET /api/v1/resources/queues/{queue}/partitions?fromPartition=&limit=.
+// Partitions are ordered by number, and "next" is the first number of the next page.
 func (s *Server) listPartitions(x *exchange) (answer, error) {
 	var from, limit int
 	err := eachParam(x.req.URL.RawQuery, func(name, v string) (err error) {
@@ -100,7 +100,7 @@ func (s *Server) listPartitions(x *exchange) (answer, error) {
 	return ok(append(appendNext(append(b, ']'), next), '}')), nil
 }
 
-// appendNext says at which partition the next page begins; 0 is none.
+// appendNext appends the first partition number of the next page, or null if next is 0.
 func appendNext(b []byte, next int) []byte {
 	b = append(b, `,"next":`...)
 	if next == 0 {
@@ -143,8 +143,8 @@ func appendPartition(b []byte, p *queen.Partition) []byte {
 	return appendInt(b, p.LogEnd)
 }
 
-// allPartitions serves GET /api/v1/resources/partitions?queue=&limit=&offset=: the
-// partitions of one queue or of all, by queue and number.
+// allPartitions serves GET /api/v1/resources/partitions?queue=&limit=&offset=. It lists the
+// partitions of one queue or of all queues, ordered by queue and number.
 func (s *Server) allPartitions(x *exchange) (answer, error) {
 	page, err := readPage(x.req.URL.RawQuery, "queue")
 	if err != nil {
@@ -184,7 +184,7 @@ func (s *Server) allPartitions(x *exchange) (answer, error) {
 	return page.end(b), nil
 }
 
-// queuesNamed is the queue of a name, or without one all queues, by name.
+// queuesNamed returns the named queue, or all visible queues in name order if name is empty.
 func (s *Server) queuesNamed(ctx context.Context, g guard, name string) ([]queen.Queue, error) {
 	if name == "" {
 		return g.AllQueues(ctx)
@@ -199,10 +199,10 @@ func (s *Server) queuesNamed(ctx context.Context, g guard, name string) ([]queen
 	return []queen.Queue{got[0].Queue}, got[0].Err
 }
 
-// depth serves GET /api/v1/resources/queues/{queue}/depth?group=&fromPartition=&limit=:
-// what waits in each partition, and next, the number of the partition at which the next
-// page begins. Without a group, what the group that is furthest behind owes. There is
-// no conflation here, so the work is what is pending. The sums are of the page.
+// depth serves GET /api/v1/resources/queues/{queue}/depth?group=&fromPartition=&limit=. It returns
+// the group's lag per partition. Without a group, it returns the lag of each partition's slowest
+// group. The totals cover only this page, and "next" is the first partition number of the next
+// page. Conflation is not supported, so effectivePending always equals pending.
 func (s *Server) depth(x *exchange) (answer, error) {
 	var group *string
 	var from, limit int

@@ -10,21 +10,20 @@ import (
 	"queenmq/queen/access"
 )
 
-// route is one row of the table.
+// route is one row of the route table.
 type route struct {
 	method string
-	// path is matched segment by segment, before unescaping: {x} takes one
-	// segment whole, so that %2F in a queue's name is part of the name. Nothing is
-	// cleaned or redirected.
+	// path is matched segment by segment, before unescaping. A variable such as {queue} matches one
+	// whole segment, so %2F can be part of a name. Paths are never cleaned or redirected.
 	path string
 	body bodyKind
-	// query says who looks at the parameters behind the path.
+	// query selects how query parameters are handled.
 	query queryKind
-	// tail: the last variable takes all segments that are left, slashes and all.
+	// tail makes the last variable match the rest of the path, including slashes.
 	tail bool
-	// safe: reads only. HEAD is served too, and pages of other sites may ask.
+	// safe marks a read-only route. It also serves HEAD, and accepts cross-origin requests.
 	safe bool
-	// probe: a health check. It reveals no data, so the browser rules do not apply.
+	// probe marks a health check. It reveals no data, so the browser rules do not apply.
 	probe  bool
 	needs  requirement
 	handle func(*Server, *exchange) (answer, error)
@@ -34,23 +33,22 @@ type bodyKind int
 
 const (
 	noBody       bodyKind = iota
-	smallBody             // Config.BodyBytesMax
-	largeBody             // Config.PushBytesMax
-	pushedBody            // as large, in memory that is used again; see scratch.go
-	optionalBody          // a small one, or none
-	emptyBody             // none, or {}
+	smallBody             // up to Config.BodyBytesMax
+	largeBody             // up to Config.PushBytesMax
+	pushedBody            // like largeBody, but read into a pooled buffer (scratch.go)
+	optionalBody          // like smallBody, but may be absent
+	emptyBody             // absent, or {}
 )
 
 type queryKind int
 
 const (
-	noQuery  queryKind = iota // none is known: each is refused by name
-	ownQuery                  // the handler reads them
-	anyQuery                  // not looked at: probes and scrapers add their own
+	noQuery  queryKind = iota // any parameter is rejected by name
+	ownQuery                  // the handler parses the parameters
+	anyQuery                  // ignored, because probes and scrapers add their own
 )
 
-// routes is the table of all routes, each described in
-// openapi/*.json too.
+// routes is the route table. The first match wins. Each route is also described in openapi/*.json.
 var routes = []route{
 	{method: "POST", path: "/api/v1/push", body: pushedBody, needs: producing, handle: (*Server).push},
 	{method: "GET", path: "/api/v1/pop/queue/{queue}", query: ownQuery, needs: consuming, handle: (*Server).pop},
@@ -103,7 +101,7 @@ var routes = []route{
 	{method: "DELETE", path: "/api/v1/dlq", query: ownQuery, needs: inHandler("delete queue"), handle: (*Server).purgeDLQ},
 	{method: "POST", path: "/api/v1/dlq/replay", body: smallBody, needs: replaying, handle: (*Server).replayDLQ},
 	{method: "GET", path: "/api/v1/consumer-groups", query: ownQuery, safe: true, needs: listingGroups, handle: (*Server).listGroups},
-	// Before {group}: a group of that name is listed, and cannot be asked for alone.
+	// This must precede {group}. A group named "lagging" is listed, but cannot be described.
 	{method: "GET", path: "/api/v1/consumer-groups/lagging", query: ownQuery, safe: true, needs: listingGroups, handle: (*Server).lagging},
 	{method: "GET", path: "/api/v1/consumer-groups/{group}", query: ownQuery, safe: true, needs: onGroup(access.Describe), handle: (*Server).describeGroup},
 	{method: "DELETE", path: "/api/v1/consumer-groups/{group}", query: ownQuery, needs: onGroup(access.Delete), handle: (*Server).deleteGroup},
@@ -127,7 +125,7 @@ var routes = []route{
 	{method: "GET", path: "/metrics/prometheus", query: anyQuery, safe: true, needs: scraping, handle: (*Server).prometheus},
 }
 
-// paths is the table with its paths cut into segments, once.
+// paths holds each route's path, split into segments.
 var paths = func() [][]string {
 	cut := make([][]string, len(routes))
 	for i, r := range routes {
@@ -136,11 +134,11 @@ var paths = func() [][]string {
 	return cut
 }()
 
-// names are the variables of a path, unescaped.
+// names holds the unescaped path variables of a request.
 type names struct{ queue, partition, group, lease, message, ns, key, user string }
 
-// match finds the row of a request. Where the path is known and the method is
-// not, the problem names the methods that are.
+// match returns the route for a request. If the path exists but not for this method, the problem is
+// a 405 that lists the allowed methods.
 func match(method, escapedPath string) (*route, names, *problem) {
 	var allowed []string
 	segments := strings.Split(escapedPath, "/")
@@ -171,8 +169,8 @@ func match(method, escapedPath string) (*route, names, *problem) {
 	}
 }
 
-// eachParam calls set with every parameter behind the path; one that is given
-// twice is refused, and the error of set is put under the parameter's name.
+// eachParam calls set for each query parameter, in name order. It rejects repeated parameters, and
+// prefixes a *bodyError from set with the parameter's name.
 func eachParam(query string, set func(name, v string) error) error {
 	values, err := url.ParseQuery(query)
 	if err != nil {
@@ -189,10 +187,10 @@ func eachParam(query string, set func(name, v string) error) error {
 	return nil
 }
 
-// noSuchParam refuses a parameter.
+// noSuchParam returns the error for an unknown query parameter.
 func noSuchParam() error { return refuse("unknown_parameter", notKnown) }
 
-// refuseQuery names a parameter that was sent where none is known.
+// refuseQuery returns an error that names a query parameter, if there is any.
 func refuseQuery(query string) error {
 	return eachParam(query, func(string, string) error { return noSuchParam() })
 }
@@ -238,5 +236,5 @@ func match1(pattern, segments []string, tail bool) (n names, ok bool, err error)
 	return n, true, err
 }
 
-// notKnown is said of a member or parameter that its place does not have.
+// notKnown is the error text for an unknown JSON field or query parameter.
 const notKnown = "is not recognized; see GET /api/v1/openapi.json"

@@ -6,15 +6,15 @@ import (
 	"queenmq/queen"
 )
 
-// scratch is the memory of a push: what its body says, its items, and its answer.
-// A push of a hundred small messages takes some 90 KB of it, which the next one
-// uses again: most of what this package would allocate otherwise.
+// scratch holds the pooled buffers of a push: the request body, the parsed messages and the
+// response. A push of 100 small messages needs about 90 KB, which would otherwise be most of this
+// package's allocations.
 type scratch struct {
 	body, answer []byte
-	msgs         []queen.Message // parts of the body
+	msgs         []queen.Message // these point into body
 }
 
-// What is larger is left to the collector, so that one large push is not kept for small ones.
+// Larger buffers are not pooled, so that one large push does not pin its memory.
 const (
 	scratchBytesMax = 1 << 20
 	scratchItemsMax = 4096
@@ -22,7 +22,7 @@ const (
 
 var scratches = sync.Pool{New: func() any { return new(scratch) }}
 
-// memory is the exchange's, for as long as it lasts.
+// memory returns the request's scratch, taking it from the pool on first use.
 func (x *exchange) memory() *scratch {
 	if x.scratch == nil {
 		x.scratch = scratches.Get().(*scratch)
@@ -30,14 +30,14 @@ func (x *exchange) memory() *scratch {
 	return x.scratch
 }
 
-// giveBack leaves it to others once the answer is written, unless somebody may still
-// read it: the engine goes on with messages whose request ended first.
+// giveBack returns the scratch to the pool after the response is written. It does not if the engine
+// may still be reading the messages, which happens when the request ends before the push does.
 func (x *exchange) giveBack() {
 	m := x.scratch
 	if m == nil || !x.unread || cap(m.body) > scratchBytesMax || cap(m.answer) > scratchBytesMax || cap(m.msgs) > scratchItemsMax {
 		return
 	}
 	x.scratch = nil
-	clear(m.msgs) // they point at strings of their own
+	clear(m.msgs) // drop their references to separately allocated data
 	scratches.Put(m)
 }

@@ -25,13 +25,13 @@ type Server struct {
 	http    *http.Server
 	origin  *http.CrossOriginProtection
 	started time.Time
-	// document is the OpenAPI document, merged when first asked for.
+	// document returns the OpenAPI document, which is merged on first use.
 	document func() ([]byte, error)
 
 	partitionQueues partitionQueues
 
 	closing atomic.Bool
-	parked  parked // ended by Shutdown: waiting requests answer at once
+	parked  parked // long polls in progress, which Shutdown interrupts
 }
 
 // New returns a server for the engine and registers its metrics.
@@ -81,8 +81,8 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	return err
 }
 
-// waiting is the context of an engine call that may wait: it ends with the
-// client, with Shutdown, and RequestTimeout after the wait asked for.
+// waiting returns the context for an engine call that may long-poll. It ends when the client
+// disconnects, when Shutdown is called, or after wait plus RequestTimeout.
 func (s *Server) waiting(ctx context.Context, wait time.Duration) (context.Context, context.CancelFunc) {
 	ctx, end := context.WithTimeoutCause(ctx, wait+s.cfg.RequestTimeout, queen.ErrTimedOut)
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -90,10 +90,10 @@ func (s *Server) waiting(ctx context.Context, wait time.Duration) (context.Conte
 	return ctx, func() { leave(); cancel(nil); end() }
 }
 
-// parked is the set of requests that wait, so that Shutdown can end them.
+// parked tracks the long polls in progress, so that Shutdown can cancel them.
 type parked struct {
 	mu    sync.Mutex
-	ended error // set once
+	ended error // set by Shutdown; later long polls are canceled at once
 	waits map[*context.CancelCauseFunc]struct{}
 }
 

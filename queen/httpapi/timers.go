@@ -9,8 +9,8 @@ import (
 	"queenmq/queen"
 )
 
-// timers serves POST /api/v1/timers {"operations":[…]}, or the array alone: timers
-// are scheduled and cancelled together.
+// timers serves POST /api/v1/timers {"operations":[…]}, or the bare array. It schedules and cancels
+// the timers atomically.
 func (s *Server) timers(x *exchange) (answer, error) {
 	r, err := x.jsonBody()
 	if err != nil {
@@ -73,7 +73,7 @@ func (r *reader) timerOps(ops *[]queen.TimerOp) error {
 	})
 }
 
-// timerMembers are the members of a schedule; a cancel has the first four.
+// timerMembers lists the fields of a schedule operation. A cancel accepts only the first four.
 var timerMembers = []string{"op", "queue", "timerKey", "txn", "partition", "payload", "data", "delayMs", "deliverAt", "payloadZstd"}
 
 func (r *reader) timerOp() (o queen.TimerOp, err error) {
@@ -180,7 +180,7 @@ func (r *reader) delayUntil() (time.Duration, error) {
 	return (delay + time.Millisecond - 1).Truncate(time.Millisecond), err
 }
 
-// appendTimer appends the members of an operation's outcome.
+// appendTimer appends the fields of an operation's result.
 func appendTimer(b []byte, o *queen.TimerOp, r *queen.TimerResult) []byte {
 	b = append(b, `"ok":`...)
 	b = appendBool(b, r.Status != queen.TimerAbsent)
@@ -203,8 +203,8 @@ func appendTimer(b []byte, o *queen.TimerOp, r *queen.TimerResult) []byte {
 	return appendMoment(b, r.DeliverAt)
 }
 
-// deleteTimer serves DELETE /api/v1/timers/{queue}/{timerKey}?txn=: 200 also where
-// nothing is pending. The key is the rest of the path; txn only comes back.
+// deleteTimer serves DELETE /api/v1/timers/{queue}/{timerKey}?txn=. It responds 200 even if no such
+// timer is pending. The key is the rest of the path. txn is only echoed in the response.
 func (s *Server) deleteTimer(x *exchange) (answer, error) {
 	o := queen.TimerOp{Cancel: true, Queue: x.names.queue, Key: x.names.key}
 	values, err := url.ParseQuery(x.req.URL.RawQuery)
@@ -229,7 +229,8 @@ func (s *Server) deleteTimer(x *exchange) (answer, error) {
 	return ok(append(appendTimer([]byte{'{'}, &o, &got[0]), '}')), nil
 }
 
-// getTimer serves GET /api/v1/timers/{queue}/{timerKey}: 200 also where none is pending.
+// getTimer serves GET /api/v1/timers/{queue}/{timerKey}. If no such timer is pending, it responds
+// 200 with found false.
 func (s *Server) getTimer(x *exchange) (answer, error) {
 	ctx, cancel := x.context()
 	defer cancel()
@@ -272,7 +273,7 @@ func appendPending(b []byte, t *queen.PendingTimer) []byte {
 	return appendString(b, t.LastError)
 }
 
-// listTimers serves GET /api/v1/timers/{queue}?after=&limit=, by key.
+// listTimers serves GET /api/v1/timers/{queue}?after=&limit=, in key order.
 func (s *Server) listTimers(x *exchange) (answer, error) {
 	values, err := url.ParseQuery(x.req.URL.RawQuery)
 	if err != nil {

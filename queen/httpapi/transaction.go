@@ -12,7 +12,7 @@ import (
 	"queenmq/queen"
 )
 
-// txBody is a transaction as read.
+// txBody is a parsed transaction request.
 type txBody struct {
 	tx     queen.Transaction
 	kv     []kvOp
@@ -21,10 +21,10 @@ type txBody struct {
 	count  int // messages and acks
 }
 
-// transaction serves POST /api/v1/transaction {"operations":[{"type":"push"|"ack", …}],
-// "kv":[…], "timers":[…], "requiredLeases":[…]}: all of it or nothing. One that is well formed
-// and rolls back is 200 with success false and the reason. An ack that names no
-// lease is under the one that is required, where that is only one.
+// transaction serves POST /api/v1/transaction {"operations":[{"type":"push"|"ack", …}], "kv":[…],
+// "timers":[…], "requiredLeases":[…]}. It applies all parts atomically. If a well-formed
+// transaction rolls back, the response is 200 with success false and the reason. If requiredLeases
+// has exactly one lease, acks without a leaseId use it.
 func (s *Server) transaction(x *exchange) (answer, error) {
 	r, err := x.jsonBody()
 	if err != nil {
@@ -77,7 +77,8 @@ func (s *Server) transaction(x *exchange) (answer, error) {
 	return ok(t.appendCommit(nil, &got)), nil
 }
 
-// leaseOf reads a lease's id. One that is not of our making is no lease that lives.
+// leaseOf parses a lease id. A malformed or nil id becomes a random one, which matches no live
+// lease. uuid.Nil would instead mean that no lease was given.
 func leaseOf(text string) uuid.UUID {
 	if id, err := uuid.Parse(text); err == nil && id != uuid.Nil {
 		return id
@@ -89,7 +90,7 @@ func leaseOf(text string) uuid.UUID {
 	return nobody
 }
 
-// readOperation reads one operation, which says what it is in any of its members.
+// readOperation reads one operation in two passes, because "type" may follow the other fields.
 func (x *exchange) readOperation(r *reader, t *txBody) error {
 	text, err := r.raw()
 	if err != nil {
@@ -123,7 +124,8 @@ func (x *exchange) readOperation(r *reader, t *txBody) error {
 	return under("type", refuse("", "must be push or ack"))
 }
 
-// counted bounds messages and acks, and pays for them.
+// counted counts one message or ack against the transaction's limit, and charges it to the body
+// budget.
 func (x *exchange) counted(t *txBody) error {
 	if t.count == queen.TransactionPushesMax {
 		return &problem{status: http.StatusRequestEntityTooLarge, word: "too_many_items", text: "more than " + string(appendInt(nil, int64(t.count))) + " messages and acks; split the request"}
@@ -137,8 +139,8 @@ func (x *exchange) counted(t *txBody) error {
 	return nil
 }
 
-// readPushOperation reads {"type":"push", "items":[…]}, or one item's members in
-// the place of items.
+// readPushOperation reads {"type":"push", "items":[…]}, or the same with the fields of a single
+// item in place of "items".
 func (x *exchange) readPushOperation(r *reader, t *txBody) error {
 	var o queen.Operation
 	one := itemReader{r: r}
@@ -206,14 +208,14 @@ func (x *exchange) readAckOperation(r *reader, t *txBody) error {
 		return err
 	}
 	if it.outcome != nil && it.ack.LeaseID == uuid.Nil && it.ack.PartitionID != 0 {
-		it.ack.LeaseID = leaseOf("") // a lease not of our making
+		it.ack.LeaseID = leaseOf("") // the leaseId was malformed, so the ack must fail
 	}
 	t.tx.Operations = append(t.tx.Operations, queen.Operation{Ack: &it.ack})
 	return nil
 }
 
-// lend gives the one lease that is required to acks that name none. A lease that no
-// ack is under cannot be required.
+// lend assigns the required lease, if there is exactly one, to the acks without a lease. It rejects
+// a required lease that no ack uses.
 func (t *txBody) lend() error {
 	slices.SortFunc(t.leases, func(a, b uuid.UUID) int { return bytes.Compare(a[:], b[:]) })
 	t.leases = slices.Compact(t.leases)
@@ -235,8 +237,8 @@ func (t *txBody) lend() error {
 	return nil
 }
 
-// appendCommit answers what took effect: one result per message and ack in the
-// order of operations, then per operation on keys, then on timers.
+// appendCommit appends the response for a committed transaction. The results are in request order:
+// messages and acks first, then key-value operations, then timers.
 func (t *txBody) appendCommit(b []byte, got *queen.Transacted) []byte {
 	b = append(b, `{"success":true,"results":[`...)
 	var same sameText
@@ -283,7 +285,7 @@ func (t *txBody) appendCommit(b []byte, got *queen.Transacted) []byte {
 	return append(b, "]}"...)
 }
 
-// appendRollback answers that nothing took effect, and why.
+// appendRollback appends the response for a transaction that rolled back.
 func (t *txBody) appendRollback(b []byte, got *queen.Transacted) []byte {
 	b = append(b, `{"success":false,"reason":`...)
 	b = appendString(b, string(got.Reason))
@@ -294,7 +296,7 @@ func (t *txBody) appendRollback(b []byte, got *queen.Transacted) []byte {
 	if got.Lost != nil {
 		b = appendLost(b, got.Lost)
 	}
-	// Clients show this text alone: it begins with the reason.
+	// Clients display only this text, so it starts with the reason.
 	b = append(b, `,"error":`...)
 	b = appendString(b, string(got.Reason)+": "+got.Err.Error())
 	if got.Reason == queen.RollbackDuplicate {

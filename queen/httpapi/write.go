@@ -9,11 +9,11 @@ import (
 	"github.com/google/uuid"
 )
 
-// The functions below append JSON to a buffer, and return it.
+// The functions in this file append JSON to a buffer and return the extended buffer.
 
 const hexDigits = "0123456789abcdef"
 
-// appendComma separates the element of index i from the one before it.
+// appendComma appends the comma that precedes element i, unless i is 0.
 func appendComma(b []byte, i int) []byte {
 	if i > 0 {
 		b = append(b, ',')
@@ -21,8 +21,8 @@ func appendComma(b []byte, i int) []byte {
 	return b
 }
 
-// appendString appends a string in quotes. Bytes that are not UTF-8 become the
-// replacement character; callers that must keep them use appendBytes.
+// appendString appends a quoted string. Invalid UTF-8 becomes U+FFFD, so use appendBytes for data
+// that must be preserved.
 func appendString[S string | []byte](b []byte, s S) []byte {
 	b = append(b, '"')
 	start := 0
@@ -64,8 +64,8 @@ func appendString[S string | []byte](b []byte, s S) []byte {
 	return append(b, '"')
 }
 
-// appendBytes appends a member that is text where it is UTF-8, and base64 under
-// name+suffix where it is not; nil is null.
+// appendBytes appends the field name with v as a string, or null if v is nil. If v is not valid
+// UTF-8, it appends the field name+suffix with v in base64 instead.
 func appendBytes(b []byte, name, suffix string, v []byte) []byte {
 	b = append(b, '"')
 	b = append(b, name...)
@@ -101,8 +101,7 @@ func appendUUID(b []byte, u uuid.UUID) []byte {
 	return append(b, '"')
 }
 
-// appendTime appends a time in UTC with milliseconds, as the published clients
-// expect it.
+// appendTime appends a UTC time with millisecond precision, which the published clients expect.
 func appendTime(b []byte, t time.Time) []byte {
 	b = append(b, '"')
 	b = t.UTC().AppendFormat(b, "2006-01-02T15:04:05.000Z")
