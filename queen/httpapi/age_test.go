@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// TestWhatWasCountedBeforeTellsItsAge: only what may be of an earlier count has one.
+// Only responses that may come from a cached count have an Age header.
 func TestWhatWasCountedBeforeTellsItsAge(t *testing.T) {
 	t.Parallel()
 	f := newFake()

@@ -1,4 +1,4 @@
-// Under the race detector pools lose what they get at random.
+// Under the race detector, sync.Pool drops items at random.
 
 //go:build !race
 
@@ -11,9 +11,8 @@ import (
 	"testing"
 )
 
-// TestPushUsesTheMemoryOfOthers: reading a body and its items and writing the answer
-// allocates next to nothing for each, once other pushes were served. Not parallel: it
-// counts what the whole process allocates.
+// Once the scratch pool is warm, a push allocates almost nothing per item. The test is not
+// parallel, because it counts the allocations of the whole process.
 func TestPushUsesTheMemoryOfOthers(t *testing.T) {
 	s, f := newTestServer(Config{})
 	s.engine = &instant{fake: f}
@@ -39,7 +38,7 @@ func TestPushUsesTheMemoryOfOthers(t *testing.T) {
 		push()
 	}
 	runtime.ReadMemStats(&after)
-	// A request of httptest takes 5 KB.
+	// The limit allows for the 5 KB that httptest allocates per request.
 	if n := (after.TotalAlloc - before.TotalAlloc) / (items * pushes); n > 100 {
 		t.Errorf("%d bytes allocated for each item of %d bytes", n, len(body)/items)
 	}

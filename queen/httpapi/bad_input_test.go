@@ -270,5 +270,5 @@ func TestHeadIsServedWhereNothingChanges(t *testing.T) {
 	}
 }
 
-// kvOf is a body with one operation on keys.
+// kvOf returns a request body with one key-value operation.
 func kvOf(members string) string { return `{"operations":[{` + members + `}]}` }

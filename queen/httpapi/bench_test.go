@@ -18,7 +18,7 @@ import (
 	"queenmq/queen"
 )
 
-// instant is an engine that takes everything and keeps nothing.
+// instant is an engine that accepts every push and stores nothing.
 type instant struct {
 	*fake
 	pushed []queen.Pushed
@@ -73,8 +73,8 @@ func BenchmarkPush(b *testing.B) {
 	}
 }
 
-// BenchmarkPushOverTCP is the whole door, connection and all, with an engine that
-// costs nothing; the client's part is small.
+// BenchmarkPushOverTCP measures the whole HTTP path, including the connection, with a no-op engine.
+// The client adds little to the cost.
 func BenchmarkPushOverTCP(b *testing.B) {
 	const items = 100
 	s, f := newTestServer(Config{})
@@ -111,7 +111,7 @@ func BenchmarkPushOverTCP(b *testing.B) {
 	b.ReportMetric(float64((processTime(b)-began).Nanoseconds())/float64(b.N)/items, "cpu-ns/item")
 }
 
-// processTime is the processor time this process has taken.
+// processTime returns the CPU time that this process has used.
 func processTime(b *testing.B) time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
@@ -140,8 +140,7 @@ func BenchmarkPop(b *testing.B) {
 	}
 }
 
-// TestPushAllocatesNothingPerItem: reading a plain item and writing its outcome costs
-// its share of the slices they are kept in, and no allocation of its own.
+// Parsing a simple item and encoding its result use shared slices, with no allocation per item.
 func TestPushAllocatesNothingPerItem(t *testing.T) {
 	s, f := newTestServer(Config{})
 	s.engine = &instant{fake: f}
@@ -159,7 +158,7 @@ func TestPushAllocatesNothingPerItem(t *testing.T) {
 	}
 }
 
-// TestPopAllocatesNothingPerMessage: the same for a message of a pop's answer.
+// Encoding a pop response needs no allocation per message.
 func TestPopAllocatesNothingPerMessage(t *testing.T) {
 	s, f := newTestServer(Config{})
 	e := &instant{fake: f}

@@ -23,7 +23,7 @@ func TestBodiesAreBounded(t *testing.T) {
 		t.Helper()
 		var body io.Reader = strings.NewReader(item(`"payload":"` + strings.Repeat("x", size) + `"`))
 		if chunked {
-			body = struct{ io.Reader }{body} // its length is not known
+			body = struct{ io.Reader }{body} // hides the length, which forces chunked encoding
 		}
 		r, err := http.Post("http://"+addr+path, "application/json", body)
 		if err != nil {
@@ -54,11 +54,10 @@ func TestBodiesAreBounded(t *testing.T) {
 	}
 }
 
-// TestAClientThatOnlySendsStillHears413: many clients listen only once the whole
-// body is out.
+// Many clients read the response only after sending the whole body. They must still get the 413.
 func TestAClientThatOnlySendsStillHears413(t *testing.T) {
 	t.Parallel()
-	const limit = 8 << 20 // more than sockets hold
+	const limit = 8 << 20 // larger than the socket buffers
 	s, _ := newTestServer(Config{PushBytesMax: limit})
 	addr := listen(t, s)
 	f := func(head, body string) {
@@ -119,8 +118,7 @@ func TestABodyThatDoesNotArriveIsGivenUp(t *testing.T) {
 	}
 }
 
-// TestBodiesShareABudget: what does not fit waits for its share, and is refused
-// where it waits too long.
+// A body that does not fit the budget waits, and is rejected if the wait times out.
 func TestBodiesShareABudget(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -144,8 +142,7 @@ func TestBodiesShareABudget(t *testing.T) {
 	})
 }
 
-// TestABodysDeadlineEndsWithTheBody: a request that waits longer than a body may
-// take is not taken for a client that hung up.
+// A long poll that outlasts BodyTimeout must not be mistaken for a disconnected client.
 func TestABodysDeadlineEndsWithTheBody(t *testing.T) {
 	t.Parallel()
 	s, e := newTestServer(Config{BodyTimeout: 50 * time.Millisecond})
@@ -165,8 +162,7 @@ func isTimeout(err error) bool {
 	return errors.As(err, &e) && e.Timeout()
 }
 
-// TestGarbageBodiesAllocateNoMoreThanTheirSize: whatever a body claims, it costs
-// its own bytes and a small multiple, never what it claims.
+// A malformed body allocates at most a small multiple of its actual size.
 func TestGarbageBodiesAllocateNoMoreThanTheirSize(t *testing.T) {
 	s, _ := newTestServer(Config{})
 	const size = 1 << 20
@@ -182,7 +178,7 @@ func TestGarbageBodiesAllocateNoMoreThanTheirSize(t *testing.T) {
 			t.Errorf("%s: %d", name, w.Code)
 		}
 		limit := uint64(8 * size)
-		if name == "items" || name == "strings" { // bounded by PushItemsMax, and paid for in the budget
+		if name == "items" || name == "strings" { // limited by PushItemsMax and charged to the budget
 			limit = 128 << 20
 		}
 		if got := after.TotalAlloc - before.TotalAlloc; got > limit {

@@ -12,7 +12,7 @@ import (
 	"queenmq/queen"
 )
 
-// walk follows a browse's pages and lists what they show.
+// walk follows all pages of a browse and returns the messages and the number of pages.
 func walk(t *testing.T, s *Server, params string) (seen []string, pages int) {
 	t.Helper()
 	q, err := url.ParseQuery(params)
@@ -46,8 +46,8 @@ func walk(t *testing.T, s *Server, params string) (seen []string, pages int) {
 	return nil, 0
 }
 
-// TestBrowseGoesThroughAllPartitions: whatever a page ends at, the next one goes on
-// there, and who follows them sees each message of the selection once.
+// Wherever a page ends, the next one continues there. A client that follows the pages sees each
+// matching message exactly once.
 func TestBrowseGoesThroughAllPartitions(t *testing.T) {
 	t.Parallel()
 	fake := newFake()
@@ -66,7 +66,7 @@ func TestBrowseGoesThroughAllPartitions(t *testing.T) {
 		t.Fatal(w.Code, w.Body)
 	}
 	for p := range partitions {
-		if p%48 == 3 { // nothing is pending but there
+		if p%48 == 3 { // only these partitions have pending messages
 			pending = append(pending, fmt.Sprintf("p%03d:1", p), fmt.Sprintf("p%03d:2", p), fmt.Sprintf("p%03d:3", p))
 		}
 		to := 1
@@ -107,7 +107,7 @@ func TestBrowseGoesThroughAllPartitions(t *testing.T) {
 	}
 }
 
-// narrowEngine tells of one partition at a time.
+// narrowEngine returns one partition per GroupPositions call.
 type narrowEngine struct{ *fake }
 
 func (e narrowEngine) GroupPositions(ctx context.Context, q queen.PositionsQuery) (*queen.PositionsPage, error) {
@@ -115,7 +115,7 @@ func (e narrowEngine) GroupPositions(ctx context.Context, q queen.PositionsQuery
 	return e.fake.GroupPositions(ctx, q)
 }
 
-// cutEngine removes the oldest messages after it was asked where the log begins.
+// cutEngine deletes the oldest messages after it has reported the log start offset.
 type cutEngine struct {
 	*fake
 	below int64
@@ -129,7 +129,7 @@ func (e cutEngine) GroupPositions(ctx context.Context, q queen.PositionsQuery) (
 	return page, err
 }
 
-// What retention takes while a page is made is left out, and nothing else.
+// If retention deletes messages while a page is built, only those messages are missing from it.
 func TestBrowseGoesOnBehindWhatWasRemoved(t *testing.T) {
 	t.Parallel()
 	s := New(Config{}, cutEngine{newFake(), 2})

@@ -13,8 +13,8 @@ import (
 	"testing"
 )
 
-// TestAnswersOfAnySizeArriveWhole: on one connection, around the sizes at which
-// net/http writes them in several pieces.
+// Responses arrive intact on one connection, at sizes around those where net/http splits its
+// writes.
 func TestAnswersOfAnySizeArriveWhole(t *testing.T) {
 	t.Parallel()
 	s, f := newTestServer(Config{})
@@ -37,7 +37,7 @@ func TestAnswersOfAnySizeArriveWhole(t *testing.T) {
 	in := bufio.NewReader(c)
 	sizes := map[int64]bool{}
 	for i := range 600 {
-		// An id makes the answer a byte longer each time, over twice the buffer of net/http.
+		// The id makes each response longer, until it is over twice the size of net/http's buffer.
 		body := fmt.Sprintf(`{"items":[{"queue":"q","payload":1,"transactionId":"%0*d"}]}`, 3500+i*10, i)
 		if i%2 == 1 {
 			body = pushBody(i%100+1, 20)
@@ -61,7 +61,7 @@ func TestAnswersOfAnySizeArriveWhole(t *testing.T) {
 	}
 }
 
-// recorded is a connection that remembers what is written, up to a failure.
+// recorded is a connection that records its writes and can be made to fail.
 type recorded struct {
 	net.Conn
 	written bytes.Buffer
@@ -76,7 +76,7 @@ func (c *recorded) Write(b []byte) (int, error) {
 	return c.written.Write(b)
 }
 
-// TestTheHeadOfAnAnswerWaitsForItsRest: and what becomes of the rest is what its writer is told.
+// The first write is held back until the second. The second write reports its own length and error.
 func TestTheHeadOfAnAnswerWaitsForItsRest(t *testing.T) {
 	t.Parallel()
 	inner := &recorded{}

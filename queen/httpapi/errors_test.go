@@ -40,8 +40,8 @@ func TestEveryEngineErrorHasARow(t *testing.T) {
 	}
 }
 
-// TestOnlyUncertainOutcomesAskForARepeat: what may have been written, or was not
-// written for now, is 503; nothing else is, so that no client repeats in vain.
+// Only unknown outcomes and temporary failures are 503, so that clients never retry a permanent
+// error.
 func TestOnlyUncertainOutcomesAskForARepeat(t *testing.T) {
 	t.Parallel()
 	again := map[error]bool{
@@ -65,7 +65,7 @@ func TestOnlyUncertainOutcomesAskForARepeat(t *testing.T) {
 func TestUnreadableRecordsAreNotBlamedOnTheDatabase(t *testing.T) {
 	t.Parallel()
 	for _, cause := range []error{queen.ErrObjectStore, queen.ErrNewerSegment} {
-		// As from the engine, the error matches ErrUnavailable without its text.
+		// Like the engine's errors, this one wraps ErrUnavailable without including its text.
 		p := problemOf(fmt.Errorf("pop: %w%.0w", cause, queen.ErrUnavailable))
 		if p.status != http.StatusServiceUnavailable || p.word != "unavailable" || !strings.HasPrefix(p.text, cause.Error()) || strings.Contains(p.text, "database") {
 			t.Errorf("%v: got %+v", cause, p)

@@ -9,7 +9,7 @@ import (
 	"queenmq/queen"
 )
 
-// The dead letters of the fake, in f.dead.
+// bury adds a dead letter to f.dead.
 
 func (f *fake) bury(queue string, a *queen.Ack, m queen.StoredMessage) {
 	f.dead = append(f.dead, queen.DeadLetter{

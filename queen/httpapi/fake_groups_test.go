@@ -9,9 +9,10 @@ import (
 	"queenmq/queen"
 )
 
-// The consumer groups of the fake. It has no subscriptions.
+// This file implements the fake's consumer groups. The fake has no subscriptions.
 
-// lags lists what groups owe, by group, queue and number; nil and "" are all.
+// lags returns the lag per group, queue and partition, in that order. A nil group or an empty queue
+// selects all.
 func (f *fake) lags(group *string, queue string) []queen.PartitionLag {
 	var out []queen.PartitionLag
 	for _, q := range f.queues {

@@ -11,7 +11,7 @@ import (
 	"queenmq/queen"
 )
 
-// fakeKeys are keys and values in a map; its clock is the fake's.
+// fakeKeys is an in-memory key-value store that uses the fake's clock.
 type fakeKeys struct {
 	rows     map[[2]string]queen.KVRow
 	versions int64

@@ -14,8 +14,8 @@ import (
 	"queenmq/queen"
 )
 
-// fake is an engine in a map: a small honest broker without persistence. Ids
-// and times are counted, so that answers are known before they are made.
+// fake is a small in-memory Engine. Its ids and times are deterministic, so tests can compare whole
+// responses.
 type fake struct {
 	mu      sync.Mutex
 	now     time.Time
@@ -26,16 +26,16 @@ type fake struct {
 	keys    fakeKeys
 	timers  []fakeTimer
 
-	countedAt time.Time // what Count and Lagging say; zero: now
+	countedAt time.Time // time reported by Count and Lagging; zero means now
 
-	down   error // every call answers it
+	down   error // if set, every call fails with it
 	poison string
-	waits  chan struct{} // told of each pop that begins to wait
+	waits  chan struct{} // signalled when a pop starts to wait
 
-	// What was asked last.
+	// Arguments of the most recent calls.
 	lastPop  queen.PopRequest
 	released []uuid.UUID
-	// beforeAnswer is called when a pop has something to give.
+	// beforeAnswer is called before a pop returns messages.
 	beforeAnswer func()
 	dead         []queen.DeadLetter
 	lastAcks     []queen.Ack
@@ -168,7 +168,7 @@ func (f *fake) push(m queen.Message) queen.Pushed {
 		Key: bytes.Clone(m.Key), Value: bytes.Clone(m.Value), Headers: slices.Clone(m.Headers), TraceID: m.TraceID,
 		Timestamp: f.now, CreatedAt: f.now,
 	}
-	for i, h := range s.Headers { // the request's memory, like the rest
+	for i, h := range s.Headers { // headers also point into the request's pooled buffer
 		s.Headers[i].Value = bytes.Clone(h.Value)
 	}
 	if m.ID == nil {

@@ -9,7 +9,7 @@ import (
 	"queenmq/queen"
 )
 
-// fakeTimer is a timer of the fake; its clock stands still, so none fires.
+// fakeTimer is a pending timer. It never fires, because the fake's clock does not advance.
 type fakeTimer struct {
 	queue string
 	queen.PendingTimer
@@ -155,7 +155,7 @@ func (f *fake) transact(tx queen.Transaction) queen.Transacted {
 	return out
 }
 
-// snapshot returns how to go back to what is there now.
+// snapshot returns a function that restores the fake's current state.
 func (f *fake) snapshot() (undo func()) {
 	queues, parts, keys, timers, ids := map[string]*fakeQueue{}, map[int64]*fakePartition{}, maps.Clone(f.keys.rows), slices.Clone(f.timers), f.ids
 	for name, q := range f.queues {

@@ -20,9 +20,9 @@ import (
 	"queenmq/queen/parse"
 )
 
-// FuzzPushJSON: the reader takes exactly what the standard library takes (and
-// is valid UTF-8, and not too deep); a push never panics nor answers 500, and
-// what it stores comes back byte for byte.
+// FuzzPushJSON checks that the reader accepts the same input as json.Valid, apart from its UTF-8
+// and depth limits. A push must never panic or return 500, and stored payloads must come back
+// unchanged.
 func FuzzPushJSON(f *testing.F) {
 	for _, seed := range []string{
 		`{"items":[{"queue":"q","payload":{"a":[1,2.5e-3,null,true,"\ud83d\ude00"]},"transactionId":"t","key":"k","headers":{"a":null}}]}`,
@@ -38,7 +38,7 @@ func FuzzPushJSON(f *testing.F) {
 			t.Fatalf("read as JSON: %v, by the standard library: %v", got, want)
 		}
 		if r, err := newReader(body, 10_000); err == nil {
-			// What is known of the whole body changes nothing but the time it takes.
+			// The fast path for plain bodies must give the same result as the general one.
 			slow := *r
 			slow.plain = false
 			got, err := r.raw()
@@ -94,7 +94,7 @@ func FuzzPushJSON(f *testing.F) {
 	})
 }
 
-// escape escapes every byte of a name.
+// escape percent-encodes every byte of a name.
 func escape(name string) string {
 	var b strings.Builder
 	for _, c := range []byte(name) {
@@ -103,7 +103,7 @@ func escape(name string) string {
 	return b.String()
 }
 
-// FuzzRoutes: any request line gets an answer of ours, and a body in JSON.
+// FuzzRoutes checks that every request line gets a response from this API, with a JSON body.
 func FuzzRoutes(f *testing.F) {
 	for _, r := range routes {
 		f.Add(r.method, r.path, "", "")
@@ -120,9 +120,9 @@ func FuzzRoutes(f *testing.F) {
 		line := method + " " + target + " HTTP/1.1\r\nHost: x\r\n\r\n"
 		r, err := readRequest(line, body)
 		if err != nil {
-			return // net/http answers 400 by itself
+			return // net/http itself responds with 400
 		}
-		if strings.Contains(query, "wait") { // would park
+		if strings.Contains(query, "wait") { // would long-poll
 			return
 		}
 		s, _ := newTestServer(Config{})
@@ -140,9 +140,9 @@ func FuzzRoutes(f *testing.F) {
 	})
 }
 
-// FuzzBodies: whatever is sent to a route that takes a body, the answer is JSON and
-// never a 500; what is no JSON by the standard library is a 4xx that says where, and
-// changes nothing.
+// FuzzBodies sends arbitrary bodies to every route that takes one. The response must be JSON and
+// never a 500. A body that encoding/json rejects must change nothing and get a 4xx that gives the
+// error's location.
 func FuzzBodies(f *testing.F) {
 	var taking []route
 	for _, r := range routes {
@@ -190,14 +190,14 @@ func FuzzBodies(f *testing.F) {
 	})
 }
 
-// hostile are bodies that no route takes.
+// hostile lists bodies that every route must reject.
 var hostile = []string{
 	" ", "x", "{", "[", `"`, "nul", "01", "1e", "{}x", "{,}", `{"a"}`, `{"a":}`, "{\"a\":\"\xff\"}", "{\"\xff\":1}", "\ufeff\ufeff{}", "\xff\xfe{", "{\"a\":\"\x00\"}",
 	strings.Repeat("[", 5000), strings.Repeat(`{"a":`, 5000) + "1" + strings.Repeat("}", 5000), `{"a":1,"a":1}`, `{"nosuch":1}`, "5", `"text"`, "null",
 }
 
-// TestEveryBodyIsReadStrictly: each of them is a 400 everywhere, with what is wrong
-// and where; and so is every described member that is given twice.
+// Every route rejects each hostile body with a 400 that describes and locates the error. The same
+// holds for any documented field that is repeated.
 func TestEveryBodyIsReadStrictly(t *testing.T) {
 	t.Parallel()
 	d := readDocument(t)
@@ -228,7 +228,7 @@ func TestEveryBodyIsReadStrictly(t *testing.T) {
 	}
 }
 
-// goldenExchanges are those of all files.
+// goldenExchanges returns the exchanges of all testdata/*.http files.
 func goldenExchanges(t testing.TB) []goldenExchange {
 	t.Helper()
 	files, err := filepath.Glob("testdata/*.http")

@@ -16,7 +16,7 @@ import (
 	"queenmq/store/storetest"
 )
 
-// newTestServer is a door on a fake engine, silent.
+// newTestServer returns a server with a fake engine and no log output.
 func newTestServer(cfg Config) (*Server, *fake) {
 	e := newFake()
 	cfg.Logger = slog.New(slog.DiscardHandler)
@@ -42,11 +42,17 @@ func do(s *Server, method, target, body string, header ...string) *httptest.Resp
 	return w
 }
 
-// TestGoldenExchanges replays testdata/*.http: "> METHOD target", the request's
-// body in lines with ">", then "< status", headers to compare as "< Name: value",
-// and the answer's body in lines with "<". Lines are joined without their line
-// break; others are comments. The answers were written by hand from the
-// contract; the fake counts ids and stops the clock.
+// TestGoldenExchanges replays testdata/*.http. An exchange consists of these lines:
+//
+//	> METHOD target
+//	> request body
+//	< status
+//	< Name: value of a header to compare
+//	< response body
+//
+// A body may span several lines, which are joined without line breaks. All other lines are
+// comments. The expected responses follow the API contract and are not recorded from the server.
+// The fake uses sequential ids and a fixed clock.
 func TestGoldenExchanges(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("testdata/*.http")
@@ -130,7 +136,7 @@ func parseExchanges(t testing.TB, text string) []goldenExchange {
 	return all
 }
 
-// valid tells whether an answer is JSON, by the other reader in this house.
+// valid reports whether a response is JSON according to this package's reader.
 func valid(b []byte) bool { return len(bytes.TrimSpace(b)) > 0 && isJSON(b, 1000) }
 
 func scan(s string, n *int) (int, error) { return fmt.Sscan(s, n) }

@@ -21,7 +21,7 @@ func (e *countingEngine) Partitions(ctx context.Context, queue string, from, lim
 	return e.fake.Partitions(ctx, queue, from, limit)
 }
 
-// TestListsAreBounded: no answer is as long as what there is, asked for or not.
+// List responses are capped at listMax, whether or not the request sets a limit.
 func TestListsAreBounded(t *testing.T) {
 	t.Parallel()
 	s := New(Config{}, newFake())
@@ -78,7 +78,7 @@ func TestListsAreBounded(t *testing.T) {
 	}
 }
 
-// TestAPageOfPartitionsAsksForItsQueuesAlone: of the others it is known how many they have.
+// A page lists partitions only for the queues it covers. For other queues, the count is enough.
 func TestAPageOfPartitionsAsksForItsQueuesAlone(t *testing.T) {
 	t.Parallel()
 	e := &countingEngine{fake: newFake()}

@@ -154,7 +154,7 @@ func TestRevocationEndsWaitingRequests(t *testing.T) {
 		t.Error("the refused messages are still leased")
 	}
 
-	// A wait ends with its token.
+	// A long poll ends when its token expires.
 	short := guard{client: &access.Identity{Expires: time.Now().Add(time.Minute)}}
 	if wait := short.untilExpiry(time.Hour); wait > time.Minute {
 		t.Errorf("a token that expires in a minute waits for %s", wait)

@@ -15,7 +15,7 @@ import (
 	"testing/fstest"
 )
 
-// described is the document as served, ready to look things up in.
+// described is the served OpenAPI document, parsed for lookups.
 type described struct {
 	schemas
 	paths map[string]any
@@ -39,14 +39,14 @@ func readDocument(t *testing.T) described {
 	return described{schemas{root}, doc["paths"].(map[string]any)}
 }
 
-// operation finds what the document says of a row.
+// operation returns the document's operation for a route.
 func (d described) operation(method, path string) map[string]any {
 	methods, _ := d.paths[path].(map[string]any)
 	op, _ := methods[strings.ToLower(method)].(map[string]any)
 	return op
 }
 
-// at is the member of v, references followed.
+// at returns the value at a path of field names below v, following references.
 func (d described) at(v any, names ...string) any {
 	for _, name := range names {
 		m, _ := d.follow(v).(map[string]any)
@@ -67,8 +67,7 @@ func (d described) follow(v any) any {
 	return v
 }
 
-// parameters are the parameters of an operation by name, those in the path or
-// those behind it.
+// parameters returns an operation's parameters by name. in is "path" or "query".
 func (d described) parameters(op map[string]any, in string) map[string]map[string]any {
 	found := map[string]map[string]any{}
 	list, _ := op["parameters"].([]any)
@@ -96,7 +95,7 @@ func (d described) checkBody(content any, body string) error {
 	return nil
 }
 
-// checkAnswer checks an answer against what the document says of its status.
+// checkAnswer validates a response against the schema documented for its status.
 func (d described) checkAnswer(op map[string]any, w *httptest.ResponseRecorder) error {
 	code := strconv.Itoa(w.Code)
 	responses, _ := op["responses"].(map[string]any)
@@ -153,8 +152,7 @@ func TestOpenAPIDescribesTheRoutes(t *testing.T) {
 	}
 }
 
-// TestOpenAPIParametersAreThoseRead: a parameter that is described is known to
-// the handler, and one that is not described is refused.
+// Handlers recognize every documented parameter and reject undocumented ones.
 func TestOpenAPIParametersAreThoseRead(t *testing.T) {
 	t.Parallel()
 	d := readDocument(t)
@@ -180,7 +178,7 @@ func TestOpenAPIParametersAreThoseRead(t *testing.T) {
 	}
 }
 
-// concrete puts a name that every variable takes into a path.
+// concrete replaces each path variable with a value that is valid for all of them.
 func concrete(path string) string {
 	segments := strings.Split(path, "/")
 	for i, s := range segments {
@@ -191,8 +189,7 @@ func concrete(path string) string {
 	return strings.Join(segments, "/")
 }
 
-// TestOpenAPIMembersAreThoseRead: a member that is described, at any depth, is
-// known to the handler.
+// Handlers recognize every documented body field, at any depth.
 func TestOpenAPIMembersAreThoseRead(t *testing.T) {
 	t.Parallel()
 	d := readDocument(t)
@@ -221,9 +218,9 @@ func TestOpenAPIMembersAreThoseRead(t *testing.T) {
 	}
 }
 
-// eachMember calls f with a body for each member of a schema's objects.
+// eachMember calls f for each field in a schema, with a body that contains that field.
 func (d described) eachMember(schema any, around string, depth int, f func(body, name string)) {
-	if depth > 8 { // schemas may hold themselves
+	if depth > 8 { // schemas can be recursive
 		return
 	}
 	rules, _ := d.follow(schema).(map[string]any)
@@ -243,15 +240,15 @@ func (d described) eachMember(schema any, around string, depth int, f func(body,
 	}
 }
 
-// TestGoldenExchangesFitOpenAPI: every golden answer, and every golden request
-// that was taken, is as described; and each route has a golden exchange.
+// Every golden response and every accepted golden request matches the OpenAPI document. Every route
+// has a golden exchange.
 func TestGoldenExchangesFitOpenAPI(t *testing.T) {
 	t.Parallel()
 	d := readDocument(t)
 	taken := map[string]bool{
-		// Not golden: its text is of the library, and a list of everything.
+		// No golden exchange: the Prometheus library generates the text, which lists every metric.
 		"GET /metrics": true, "GET /metrics/prometheus": true,
-		// Not golden: it is read by every test here.
+		// No golden exchange: every test in this file reads it.
 		"GET /api/v1/openapi.json": true,
 	}
 	files, err := filepath.Glob("testdata/*.http")
@@ -270,7 +267,7 @@ func TestGoldenExchangesFitOpenAPI(t *testing.T) {
 			}
 			row, _, p := match(x.method, u.EscapedPath())
 			if p != nil {
-				continue // answered before any route
+				continue // rejected before routing
 			}
 			op := d.operation(row.method, row.path)
 			w := httptest.NewRecorder()
@@ -283,7 +280,7 @@ func TestGoldenExchangesFitOpenAPI(t *testing.T) {
 				continue
 			}
 			taken[row.method+" "+row.path] = true
-			refused := strings.Contains(x.want, `"status":"error"`) // an item of it
+			refused := strings.Contains(x.want, `"status":"error"`) // one of its items was rejected
 			if row.body != noBody && x.body != "" && !refused {
 				if err := d.checkBody(d.at(op, "requestBody", "content"), x.body); err != nil {
 					t.Errorf("%s:%d: the request: %v", file, x.line, err)
@@ -305,7 +302,7 @@ func TestGoldenExchangesFitOpenAPI(t *testing.T) {
 	}
 }
 
-// checkParameter checks a parameter's text, as text and as what it may spell.
+// checkParameter validates a parameter as a string or, failing that, as a JSON value.
 func (d described) checkParameter(p map[string]any, v string) error {
 	err := d.check(p["schema"], v)
 	if spelled, bad := decode([]byte(v)); err != nil && bad == nil {
@@ -314,8 +311,8 @@ func (d described) checkParameter(p map[string]any, v string) error {
 	return err
 }
 
-// TestOpenAPIUsesWhatIsChecked: references lead somewhere, nothing lies unused,
-// and no schema has a keyword that the validator would not look at.
+// Every reference resolves, every component is used, and no schema has a keyword that the validator
+// would ignore.
 func TestOpenAPIUsesWhatIsChecked(t *testing.T) {
 	t.Parallel()
 	d := readDocument(t)
@@ -360,7 +357,7 @@ func TestOpenAPIUsesWhatIsChecked(t *testing.T) {
 	})
 }
 
-// eachSchema visits every schema of the document, and those inside them.
+// eachSchema visits every schema in the document, including nested ones.
 func (d described) eachSchema(v any, f func(map[string]any)) {
 	var inside func(v any)
 	inside = func(v any) {

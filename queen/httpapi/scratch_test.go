@@ -11,8 +11,8 @@ import (
 	"queenmq/queen"
 )
 
-// lingering is an engine that keeps the messages of a push whose request ends first,
-// as the real one does until they are stored.
+// lingering is an engine that keeps a push's messages after the request ends, as the real engine
+// does until they are stored.
 type lingering struct {
 	*fake
 	kept []queen.Message
@@ -26,8 +26,7 @@ func (e *lingering) Push(ctx context.Context, msgs []queen.Message) []queen.Push
 	return slices.Repeat([]queen.Pushed{{Status: queen.Failed, Err: queen.ErrOutcomeUnknown}}, len(msgs))
 }
 
-// TestMemoryOfPushIsNotUsedWhileItIsRead: what a push that outlives its request holds
-// is still what its client sent after others were served.
+// If a push outlives its request, later requests must not overwrite its messages.
 func TestMemoryOfPushIsNotUsedWhileItIsRead(t *testing.T) {
 	s, f := newTestServer(Config{})
 	e := &lingering{fake: f}

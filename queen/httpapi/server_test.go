@@ -32,7 +32,7 @@ func listen(t *testing.T, s *Server) string {
 	go func() { done <- s.Serve(l) }()
 	t.Cleanup(func() {
 		ctx, cancel := context.WithCancel(context.Background())
-		cancel() // do not wait for anybody
+		cancel() // make Shutdown return without waiting
 		_ = s.Shutdown(ctx)
 		if err := <-done; !errors.Is(err, http.ErrServerClosed) {
 			t.Errorf("Serve: %v", err)
@@ -41,7 +41,7 @@ func listen(t *testing.T, s *Server) string {
 	return l.Addr().String()
 }
 
-// panicky is an engine with a bug.
+// panicky is an engine that panics.
 type panicky struct{ *fake }
 
 func (panicky) Cluster() queen.Cluster { panic("a bug") }
@@ -96,8 +96,7 @@ func TestGarbageIsAnsweredAndTheProcessGoesOn(t *testing.T) {
 	f("GET /livez HTTP/1.1\r\nHost: x\r\n\r\n", " 200 ")
 }
 
-// TestWhatHTTPRefusesIsAnsweredInJSON: net/http answers a request it cannot
-// read itself, before any handler.
+// net/http rejects unparsable requests before any handler runs. Those responses must be JSON too.
 func TestWhatHTTPRefusesIsAnsweredInJSON(t *testing.T) {
 	t.Parallel()
 	s, _ := newTestServer(Config{HeaderBytesMax: 4096})
@@ -153,7 +152,7 @@ func TestPopWaitsForAMessage(t *testing.T) {
 	})
 }
 
-// slow is an engine whose fetch takes its time.
+// slow is an engine whose Fetch is delayed.
 type slow struct {
 	*fake
 	takes time.Duration
@@ -198,7 +197,7 @@ func TestAClientThatHangsUpEndsItsWait(t *testing.T) {
 	}
 	<-e.waits
 	_ = c.Close()
-	if err := s.http.Shutdown(t.Context()); err != nil { // waits for it, without ending it
+	if err := s.http.Shutdown(t.Context()); err != nil { // waits for the pop without canceling it
 		t.Fatal(err)
 	}
 	push(t, s, item(`"payload":1`))
@@ -266,7 +265,7 @@ func TestShutdownClosesWhatIsLeftAtItsDeadline(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = c.Close() }()
-	// The head of a push whose body never comes.
+	// Send the headers of a push, but never its body.
 	if _, err := io.WriteString(c, "POST /api/v1/push HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 10\r\n\r\n"); err != nil {
 		t.Fatal(err)
 	}

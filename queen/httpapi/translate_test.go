@@ -128,7 +128,7 @@ func TestNullEmptyAndJSONNullStayApart(t *testing.T) {
 	f(`"tombstone":true`, `"tombstone":true`, `"tombstone":true`)
 	f(`"dataBase64":""`, `"dataBase64":""`, `"payloadBase64":""`)
 	f(`"data":""`, `"data":""`, `"payload":""`)
-	f(`"dataBase64":"bnVsbA=="`, `"data":null`, `"payload":null`) // the bytes of null
+	f(`"dataBase64":"bnVsbA=="`, `"data":null`, `"payload":null`) // base64 of "null"
 	f(`"dataBase64":"e30gIA=="`, `"data":{}  `, `"payload":{}  `)
 	f(`"payloadBase64":"e30gfQ=="`, `"dataBase64":"e30gfQ=="`, `"payloadBase64":"e30gfQ=="`) // "{} }"
 }

@@ -8,13 +8,13 @@ import (
 	"testing"
 )
 
-// failingWriter is a connection that breaks with the answer.
+// failingWriter simulates a connection that breaks while the response is written.
 type failingWriter struct{ *httptest.ResponseRecorder }
 
 func (w failingWriter) Write([]byte) (int, error) { return 0, errors.New("broken pipe") }
 
-// TestPopGivesBackWhatCannotBeDelivered, and only that: a client that has its answer
-// may be gone a moment later.
+// A pop releases its lease only if the response could not be delivered. A client that disconnects
+// right after receiving the response keeps its lease.
 func TestPopGivesBackWhatCannotBeDelivered(t *testing.T) {
 	t.Parallel()
 	f := func(want int, leave bool, wrap func(*httptest.ResponseRecorder) http.ResponseWriter) {

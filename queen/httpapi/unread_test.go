@@ -15,8 +15,8 @@ import (
 	"queenmq/store/storetest"
 )
 
-// pipes is a listener of connections that a test makes, which hold nothing between
-// their ends: what is not read is not written.
+// pipes is a listener for net.Pipe connections. They have no buffer, so a write blocks until the
+// other end reads.
 type pipes struct {
 	conns chan net.Conn
 	done  chan struct{}
@@ -32,14 +32,14 @@ func (p *pipes) Accept() (net.Conn, error) {
 }
 
 func (p *pipes) Close() error {
-	close(p.done) // by Shutdown, once
+	close(p.done) // called once, by Shutdown
 	return nil
 }
 
 func (p *pipes) Addr() net.Addr { return &net.UnixAddr{Name: "pipe"} }
 
-// TestAnAnswerNobodyReadsIsCut: a client that asks and does not read keeps the memory
-// of its answer for some seconds only, when others wait for it.
+// A client that does not read its response holds the response memory for only a few seconds while
+// other requests are waiting for it.
 func TestAnAnswerNobodyReadsIsCut(t *testing.T) {
 	t.Parallel()
 	const size = 200 << 10
@@ -61,7 +61,7 @@ func TestAnAnswerNobodyReadsIsCut(t *testing.T) {
 	go func() { served <- s.Serve(l) }()
 	defer func() {
 		ended, cancel := context.WithCancel(t.Context())
-		cancel() // it waits for nobody
+		cancel() // make Shutdown return without waiting
 		_ = s.Shutdown(ended)
 		<-served
 	}()
@@ -83,8 +83,8 @@ func TestAnAnswerNobodyReadsIsCut(t *testing.T) {
 	if unread.StatusCode != http.StatusOK {
 		t.Fatalf("status %d", unread.StatusCode)
 	}
-	// Now the answer is being written. Of others one may give up before it is cut, on
-	// a busy machine, but not one after the other.
+	// The unread response is now blocked in its write. On a busy machine another pop may time out
+	// before that write is aborted, so allow three attempts.
 	given := int64(0)
 	for try := 0; try < 3 && given < size; try++ {
 		reader, w := asks("busy")

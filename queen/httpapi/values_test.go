@@ -56,7 +56,7 @@ func TestDurationsAndSizesTakeUnits(t *testing.T) {
 
 func TestEveryTimeTakesEveryForm(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) { // the clock stands at 2000-01-01
+	synctest.Test(t, func(t *testing.T) { // the fake clock starts at 2000-01-01
 		s, e := newTestServer(Config{})
 		wantResponse(t, s, "POST push", item(`"payload":1`), "queued")
 		const schedule = `[{"op":"schedule","queue":"q","timerKey":"k","data":1,"deliverAt":`
