@@ -20,38 +20,38 @@ var (
 	idsResolveSQL string
 )
 
-// AckedMax bounds the offsets a group may complete ahead of its position in a
-// partition, and those that failed there.
+// AckedMax limits, per group and partition, the offsets that are completed ahead of the committed
+// offset. The same limit applies to the offsets that have a failure count.
 const AckedMax = 10000
 
 var (
-	// ErrLeaseLost: the lease named by an ack is over, or was voided by a Kafka commit.
+	// ErrLeaseLost means that the ack's lease has ended, or that a Kafka commit canceled it.
 	ErrLeaseLost = errors.New("lease lost")
-	// ErrTooManyAcked: AckedMax would be exceeded.
+	// ErrTooManyAcked means that the ack would exceed AckedMax.
 	ErrTooManyAcked = errors.New("too many messages acknowledged ahead of the committed offset")
 )
 
-// OffsetUnderLostLease stands for the offset of an id that was not looked for because
-// the lease named was over; an ack with one is refused with ErrLeaseLost.
+// OffsetUnderLostLease replaces the offset of an id that was not looked up because its lease had
+// ended. An ack that contains it fails with ErrLeaseLost.
 const OffsetUnderLostLease = -2
 
-// Outcome is what became of a message.
+// Outcome is the result that an ack reports for a message.
 type Outcome int16
 
 // The outcomes of an acknowledgment.
 const (
 	Completed Outcome = iota
-	Failed            // counted; beyond the queue's limit it is a dead letter
-	GivenBack         // to be given again at once, not counted
-	Dead              // a dead letter
+	Failed            // counts as a failure; dead-lettered beyond the queue's retry limit
+	GivenBack         // redelivered at once, without counting a failure
+	Dead              // dead-lettered on request
 )
 
-// CursorAck acknowledges messages of one partition for one group. An offset
-// without a record must be named like the others, or the position stops there.
+// CursorAck acknowledges messages of one partition for one group. It must also list offsets that
+// hold no record, or the committed offset stops at them.
 type CursorAck struct {
 	Group     string
 	Partition int64
-	Lease     uuid.UUID // they were given under; zero for whatever there is
+	Lease     uuid.UUID // the lease that delivered the messages; zero matches any lease
 	Offsets   []int64
 	Outcomes  []Outcome // one per offset
 	Reasons   []string  // nil, or one per offset; free text
@@ -63,14 +63,14 @@ type CursorAck struct {
 	FromConsumer bool
 }
 
-// Acked is the verdict on a CursorAck.
+// Acked is the result of a CursorAck.
 type Acked struct {
-	// Err: ErrLeaseLost, ErrNotFound (the group has no position there) or
-	// ErrTooManyAcked; then nothing of it is noted.
+	// Err is nil, ErrLeaseLost, ErrTooManyAcked, or ErrNotFound if the group has no cursor in the
+	// partition. After an error, no part of the CursorAck was applied.
 	Err  error
-	Next int64         // the group's position
-	Live bool          // the lease goes on
-	Wait time.Duration // after a failure: until then nothing is given
+	Next int64         // the group's committed offset
+	Live bool          // the lease is still live
+	Wait time.Duration // the retry delay after a failure, during which nothing is delivered
 	Dead []int64       // offsets that became dead letters
 	// Offsets holds the offset that each ack was applied to. It is nil without Copies.
 	Offsets []int64
@@ -79,9 +79,9 @@ type Acked struct {
 	Unordered bool
 }
 
-// Ack notes what became of messages; one verdict per cursor, in order, each
-// judged for itself. The acks must be in ascending (partition, group). A repeat with
-// the same call id, at any broker, takes effect once and is answered like the first.
+// Ack applies acknowledgments and returns one result per CursorAck, in order. Each succeeds or
+// fails independently. The acks must be sorted by (partition, group). A retry with the same call
+// id, on any broker, returns the first attempt's result.
 func (db *DB) Ack(ctx context.Context, call uuid.UUID, acks []CursorAck) ([]Acked, error) {
 	request, err := json.Marshal(encodeAcks(acks))
 	if err != nil {
@@ -145,9 +145,8 @@ func decodeAcked(results []ackedJSON, acks []CursorAck) (out []Acked) {
 	return out
 }
 
-// ResolveIDs finds where ids lie in a partition: of each hash and of each minted
-// id (Index is not used) the lowest offset at or above from, or −1 where the
-// sidecar does not know it (any more).
+// ResolveIDs returns the lowest offset at or above from of each hash and each generated id in a
+// partition. The offset is -1 if log_txns has no such id, or has purged it. UID.Index is ignored.
 func (db *DB) ResolveIDs(ctx context.Context, partition, from int64, hashes [][16]byte, uids []UID) (byHash, byUID []int64, err error) {
 	hi, lo := make([]int64, len(uids)), make([]int64, len(uids))
 	for i, u := range uids {
@@ -181,7 +180,7 @@ func (db *DB) ResolveIDs(ctx context.Context, partition, from int64, hashes [][1
 	return byHash, byUID, nil
 }
 
-// ackError is why ack_apply_2 refused; nil for verdict 0.
+// ackError converts a status of ack_apply_2 to an error. Status 0 is success.
 func ackError(verdict int16, group string) error {
 	switch verdict {
 	case 0:

@@ -9,12 +9,12 @@ import (
 //go:embed query/append.sql
 var appendSQL string
 
-// Append stores segments of several partitions in one autocommit call. The
-// segments must be in ascending order of Partition, none twice. With wait
-// false, partitions whose row is locked are answered SegmentBusy.
+// Append stores segments of several partitions in one autocommit call. The segments must be sorted
+// by Partition, with at most one per partition. If wait is false, a partition whose row is locked
+// gets SegmentBusy.
 //
-// An error speaks of the whole call. After ErrOutcomeUnknown the call may be
-// repeated as it is, however often: what an attempt stored is found by its id base.
+// An error applies to the whole call. After ErrOutcomeUnknown, the same call can be retried any
+// number of times, because SQL finds an earlier attempt's segments by their id base.
 func (db *DB) Append(ctx context.Context, segs []Segment, wait bool) ([]SegmentResult, error) {
 	conn, err := db.appends.Acquire(ctx)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// dataOf is the data of all segments, one after another.
+// dataOf lists the Data of each segment.
 func dataOf(segs []Segment) [][]byte {
 	out := make([][]byte, len(segs))
 	for i := range segs {
@@ -16,7 +16,7 @@ func dataOf(segs []Segment) [][]byte {
 	return out
 }
 
-// follows lists the parts, from 1, that must not be the first of their producer.
+// follows lists the parts that have Follows set, numbered from 1 across all segments.
 func follows(segs []Segment) []int32 {
 	parts, n := []int32{}, int32(0)
 	for i := range segs {
@@ -56,8 +56,9 @@ func partitionCounts(segs []Segment) []int32 {
 	return counts
 }
 
-// appendArgs turns segments into the arguments of append_3 but its last three, with data, their data,
-// in its place. What was learned in another incarnation than epoch does not go along.
+// appendArgs converts segments to the arguments of append_3, except the last three. data is the
+// argument for the segments' bytes. Cached state from a database epoch other than epoch is left
+// out.
 func appendArgs(segs []Segment, epoch int32, wait bool, data any) []any {
 	c := newAppendColumns(segs)
 	for i := range segs {
@@ -71,10 +72,10 @@ func appendArgs(segs []Segment, epoch int32, wait bool, data any) []any {
 	}
 }
 
-// appendColumns are the arrays of append_3, whose file says what each holds.
+// appendColumns holds the array parameters of append_3. Its SQL file documents each of them.
 type appendColumns struct {
-	hasTTLs bool  // one segment has; then all of them need as many as they have hashes
-	asOf    int64 // the latest of the segments'
+	hasTTLs bool  // some segment has TTLs, so every hash of the call needs one
+	asOf    int64 // the latest AsOf of the segments
 
 	// One element per segment.
 	partition, known, idHi, idLo, verified []int64
@@ -91,17 +92,18 @@ type appendColumns struct {
 	bytes, size, batches, span, records, producerEpoch, sequence, sequences []int32
 	maxTS, producer, answer                                                 []int64
 
-	// One per id that looks like a minted one.
+	// One per id that has the form of a generated id.
 	uidSegment, uidIndex []int32
 	uidHi, uidLo         []int64
 
-	// One per suspect span, spanIDs apart.
+	// One per suspect span. spanIDs holds the ids of all spans, and spanHits where each span's ids
+	// end.
 	spanSegment, spanHits, spanIDs []int32
 	spanFrom, spanTo               []int64
 }
 
-// newAppendColumns makes columns with room for segs, all of them empty and none nil,
-// which would be NULL.
+// newAppendColumns returns empty columns with capacity for segs. No column is nil, because pgx
+// would send it as NULL.
 func newAppendColumns(segs []Segment) appendColumns {
 	var parts, hashes, withheld, uids, spans, spanIDs, ttls int
 	for i := range segs {
@@ -141,8 +143,8 @@ func newAppendColumns(segs []Segment) appendColumns {
 	}
 }
 
-// addSegment adds a segment, which has a number from 1. here says that what it was
-// told of its partition holds on the connection used; else everything is looked through.
+// addSegment adds a segment, numbered from 1. here says that the segment's cached state belongs to
+// the connection's database epoch. Otherwise that state is dropped, and SQL does a full search.
 func (c *appendColumns) addSegment(s *Segment, number int32, here bool) {
 	known, verified := s.Known, s.Verified
 	if !here {
@@ -214,8 +216,8 @@ func (c *appendColumns) addSuspects(suspects []Suspect, segment int32) {
 	}
 }
 
-// readSegmentResults reads the rows of append.sql, n of them. Their columns come in
-// binary form and are read as such: pgx would plan how to read each of them for each call.
+// readSegmentResults reads the n expected rows of append.sql. It decodes the binary columns itself,
+// because pgx would plan the scan of every column on every call.
 func readSegmentResults(rows pgx.Rows, n int) ([]SegmentResult, error) {
 	defer rows.Close()
 	out := make([]SegmentResult, 0, n)

@@ -8,19 +8,20 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// Arrays are written and read in PostgreSQL's binary form in one pass: hashes come by
-// the thousand, a call of append_3 has two dozen arrays of numbers, and pgx's generic
-// encoder makes a plan for each element.
+// This file encodes and decodes arrays in PostgreSQL's binary format, in one pass. pgx's generic
+// encoder makes a plan for each element, and a call of append_3 has two dozen numeric arrays and
+// often thousands of hashes.
 //
-// The form: dimensions, flags, element type, length, lower bound, then each element
-// with its length; of an empty array the first three.
+// The format is: dimensions, flags, element type, length, lower bound, then each element prefixed
+// with its length. An empty array has only the first three fields.
 
 // uuidArray is a uuid[] parameter.
 type uuidArray [][16]byte
 
 const arrayHeaderLen = 20
 
-// appendArrayHeader begins an array of n elements of so many bytes each, and makes room for them.
+// appendArrayHeader appends the header of an array of n elements of size bytes each, and reserves
+// capacity for the elements.
 func appendArrayHeader(buf []byte, oid uint32, n, size int) []byte {
 	buf = slices.Grow(buf, arrayHeaderLen+n*(4+size))
 	dimensions := min(n, 1)
@@ -61,8 +62,8 @@ func appendInt8s(buf []byte, a []int64) []byte {
 	return buf
 }
 
-// arrayCodec lets pgx encode T, a Go type of one kind of array, by append; everything
-// else about that array stays pgx's.
+// arrayCodec encodes values of type T with the append function. It leaves other Go types, the text
+// format and all decoding to the embedded pgx codec.
 type arrayCodec[T any] struct {
 	pgtype.Codec
 	append func(buf []byte, a T) []byte
@@ -102,8 +103,8 @@ func registerArray[T any](m *pgtype.Map, oid uint32, encode func([]byte, T) []by
 	m.RegisterType(&pgtype.Type{Name: t.Name, OID: t.OID, Codec: arrayCodec[T]{t.Codec, encode}})
 }
 
-// arrayElements returns what follows the head of a binary array without nulls:
-// its elements, each after its length, which is size.
+// arrayElements returns the bytes after the header of a binary array without nulls: the elements,
+// each of size bytes and prefixed with its length. It reports false if the type or length is wrong.
 func arrayElements(b []byte, oid uint32, size int) ([]byte, bool) {
 	if len(b) < 12 || binary.BigEndian.Uint32(b[8:]) != oid {
 		return nil, false

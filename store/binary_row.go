@@ -8,9 +8,8 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// binaryRow reads a row in binary form, from its first column to its last. A column
-// that is not what it is read as is its error. It is for rows that come by the thousand
-// or with every call: pgx would make a plan for each of their columns.
+// binaryRow decodes the columns of a binary row from first to last. A column with an unexpected
+// format sets err. It is used on hot paths, where pgx's scan plan for each column costs too much.
 type binaryRow struct {
 	values [][]byte
 	err    error
@@ -45,7 +44,7 @@ func number(b []byte) (n int64, ok bool) {
 	return 0, false
 }
 
-// integer is the next column, and null where that is NULL.
+// integer reads the next column as an integer. It returns null for NULL.
 func (r *binaryRow) integer(null int64) int64 {
 	b := r.next()
 	if b == nil {
@@ -58,7 +57,7 @@ func (r *binaryRow) integer(null int64) int64 {
 	return n
 }
 
-// time is a timestamptz; NULL is the zero time.
+// time reads a timestamptz. It returns the zero time for NULL.
 func (r *binaryRow) time() time.Time {
 	b := r.next()
 	if b == nil {
@@ -71,7 +70,7 @@ func (r *binaryRow) time() time.Time {
 	return time.UnixMicro(n + epochMicros)
 }
 
-// integers is an array without nulls, whose elements have size bytes; NULL is none.
+// integers reads an array without nulls whose elements have size bytes. It returns nil for NULL.
 func (r *binaryRow) integers(oid uint32, size int) []int64 {
 	b := r.next()
 	if b == nil {

@@ -35,10 +35,10 @@ const AnyBrokerID int32 = -1
 // BrokerRow is a registered broker.
 type BrokerRow struct {
 	ID          int32
-	Instance    uuid.UUID // of the process; another one after each start
-	Host        string    // where clients reach it
+	Instance    uuid.UUID // identifies the process; changes with each start
+	Host        string    // the address advertised to clients
 	Port        int32
-	PeerAddr    string // host:port, where other brokers reach it; empty: nowhere
+	PeerAddr    string // host:port for other brokers; empty if there is none
 	Version     string
 	Functions   []string // the numbered functions it calls, and its feature level; Register fills them in
 	StartedAt   time.Time
@@ -46,16 +46,17 @@ type BrokerRow struct {
 	Endpoints   *Endpoints // nil if Host and Port are its only listener and it has no key
 }
 
-// fields are the places to scan a broker's columns into.
+// fields returns the scan targets for a broker's columns.
 func (b *BrokerRow) fields() []any {
 	return []any{&b.ID, &b.Instance, &b.Host, &b.Port, &b.PeerAddr, &b.Version, &b.Functions, &b.StartedAt, &b.HeartbeatAt}
 }
 
-// Register takes an id for the broker b (Instance, Host, Port, PeerAddr, Endpoints and Version count):
-// the one wanted, or with AnyBrokerID the lowest free one from 1. previous is the
-// instance the process had before its restart, as its data folder remembers, or
-// zero: its row is taken over although its heartbeat is fresh. Where another
-// live broker has the wanted id the error is ErrExists.
+// Register registers a broker under the wanted id, or with AnyBrokerID under the lowest free id
+// from 1. It uses the fields Instance, Host, Port, PeerAddr, Endpoints and Version of b. It returns
+// ErrExists if another live broker has the wanted id.
+//
+// previous is the instance that the data directory recorded before a restart, or zero. Register
+// takes over that instance's row even if its heartbeat is recent.
 func (db *DB) Register(ctx context.Context, b BrokerRow, wanted int32, previous uuid.UUID) (id int32, err error) {
 	type answer struct {
 		status int16
@@ -79,13 +80,14 @@ func (db *DB) Register(ctx context.Context, b BrokerRow, wanted int32, previous 
 	return a.row.ID, nil
 }
 
-// Heartbeat says that the broker is alive. ok is false when the id is another's
-// by now, because this broker was silent for too long. A database that does not
-// know of the heartbeat before is another one: it becomes another incarnation. One that
-// was made unsafe meanwhile is not used until it is safe again, nor is one whose pooler
-// has left session mode.
+// Heartbeat records that the broker is alive. ok is false if the broker has lost its id, because it
+// was silent for too long.
+//
+// Heartbeat also detects changes under open connections. If the database lacks the previous
+// heartbeat, it has lost commits, and a new database epoch begins. If the server is no longer
+// durable, or its pooler has left session mode, the database is not used until that is fixed.
 func (db *DB) Heartbeat(ctx context.Context, id int32, instance uuid.UUID) (ok bool, err error) {
-	before := db.lastPulse() // from before it is sent: two may be under way
+	before := db.lastPulse() // read before sending, because two heartbeats may be in flight
 	safe := true
 	var backend uint32
 	scan := func(row pgx.CollectableRow) (beats int64, err error) {
@@ -112,7 +114,7 @@ func (db *DB) Heartbeat(ctx context.Context, id int32, instance uuid.UUID) (ok b
 		db.felt(pulse{epoch, id, instance, rows[0]})
 	}
 	if !safe && !db.cfg.UnsafeDatabase {
-		db.reset() // those opened next say why they are refused
+		db.reset() // new connections fail with an error that names the setting
 	}
 	return len(rows) == 1, nil
 }
@@ -128,20 +130,20 @@ func scanBroker(row pgx.CollectableRow) (b BrokerRow, err error) {
 	return b, err
 }
 
-// brokerGoneAfter is how long a process that is silent may yet go on, with a call
-// that was under way when it was paused.
+// brokerGoneAfter is how long a silent broker is assumed to be able to write. A paused process can
+// resume with a call that was already in flight.
 const brokerGoneAfter = time.Hour
 
-// Registrations counts the registrations of brokers: where it differs between two
-// moments, one was registered in between.
+// Registrations counts broker registrations. If two values differ, a broker may have registered
+// between the two reads.
 type Registrations struct {
-	Incarnation int32 // the epoch of the connection that answered
+	Incarnation int32 // the database epoch of the connection that read Count
 	Count       int64
 }
 
-// Registrations says how often a broker was registered, and whether a process other
-// than instance may write. Between two moments at which none may, and with the same
-// registrations, none could.
+// Registrations returns the registration count, and whether a process other than instance may
+// write. If two calls return the same count and both report no others, no other process could write
+// between them.
 func (db *DB) Registrations(ctx context.Context, instance uuid.UUID) (r Registrations, others bool, err error) {
 	scan := func(row pgx.CollectableRow) (n int64, err error) {
 		err = row.Scan(&n, &others)
@@ -163,10 +165,10 @@ func (db *DB) ExpireHeartbeat(ctx context.Context, id int32, instance uuid.UUID)
 	return err
 }
 
-// Unregister gives the id back when the broker ends.
+// Unregister frees the broker's id at shutdown.
 func (db *DB) Unregister(ctx context.Context, id int32, instance uuid.UUID) error {
 	db.mu.Lock()
-	db.pulse = nil // nothing to be missed
+	db.pulse = nil // the row is deleted on purpose, which is no sign of lost commits
 	db.mu.Unlock()
 	_, err := pollRows(ctx, db, db.heartbeat, "unregister broker", pgx.RowTo[int32], brokerDeleteSQL, id, instance)
 	return err

@@ -29,8 +29,8 @@ func readRows[T any](ctx context.Context, db *DB, lane *connpool.Lane, verb stri
 	return rows, err
 }
 
-// collect is both, with translate, which is db.writeError or db.readError; epoch is
-// that of the connection which answered.
+// collect implements pollRows and readRows. translate is db.writeError or db.readError. epoch is
+// the database epoch of the connection that ran the statement.
 func collect[T any](ctx context.Context, db *DB, lane *connpool.Lane, verb string, translate func(string, *pgx.Conn, error) error,
 	scan pgx.RowToFunc[T], sql string, args []any,
 ) (res []T, epoch int32, err error) {
@@ -51,23 +51,23 @@ func collect[T any](ctx context.Context, db *DB, lane *connpool.Lane, verb strin
 	return res, incarnationOf(conn.Conn()).Epoch, nil
 }
 
-// answerGrace is how long after the end of its time on the server a statement's answer
-// may take to arrive.
+// answerGrace is how long the client waits for a response beyond the server's statement timeout.
 const answerGrace = 5 * time.Second
 
-// whileAnswered bounds a statement that is about to be sent, whoever waits for it and
-// however long: the server ends it at StatementTimeout, so an answer that has not come
-// then and a little later does not come. The server's process stands still, or what lies
-// between swallows it, and keepalives find nothing wrong. (Appends, transactions and
-// timers send much first; their callers bound them.)
+// whileAnswered sets a client-side deadline for the next statement. The server ends a statement at
+// StatementTimeout, so a response that is much later will never arrive. This happens when the
+// backend is frozen or a proxy drops the response, and TCP keepalives detect neither.
+//
+// Appends, transactions and timer firing do not use it, because they upload a lot of data before
+// the statement starts. Their callers set the deadline.
 func (db *DB) whileAnswered(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, db.cfg.StatementTimeout+answerGrace)
 }
 
-// noColumns scans the row of a function that answers nothing.
+// noColumns scans the row of a function that returns no value.
 func noColumns(pgx.CollectableRow) (struct{}, error) { return struct{}{}, nil }
 
-// only returns the one row of a result that has one or none.
+// only returns the single row of a result, or ErrNotFound if there is none.
 func only[T any](rows []T, err error) (T, error) {
 	var zero T
 	if err != nil {
@@ -79,7 +79,7 @@ func only[T any](rows []T, err error) (T, error) {
 	return rows[0], nil
 }
 
-// found is only for an answer in JSON, where null is ErrNotFound.
+// found is like only for a JSON result. It also returns ErrNotFound for a JSON null.
 func found[T any](rows []*T, err error) (T, error) {
 	p, err := only(rows, err)
 	if err == nil && p == nil {
@@ -92,7 +92,7 @@ func found[T any](rows []*T, err error) (T, error) {
 	return *p, nil
 }
 
-// orMinus1 is a column where NULL means −1.
+// orMinus1 converts a nullable column, with -1 for NULL.
 func orMinus1(p *int64) int64 {
 	if p == nil {
 		return -1
@@ -100,7 +100,7 @@ func orMinus1(p *int64) int64 {
 	return *p
 }
 
-// orNull is a parameter that is NULL where v is its type's zero value.
+// orNull converts v to a parameter, with NULL for the zero value.
 func orNull[T comparable](v T) *T {
 	var zero T
 	if v == zero {

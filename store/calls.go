@@ -11,15 +11,14 @@ import (
 //go:embed query/calls_purge.sql
 var callsPurgeSQL string
 
-// PurgeCalls forgets up to about rowsMax calls that are older than keepSeconds,
-// those after a moment; it returns how many went, and the moment to go on after.
-// The zero time starts at the oldest.
+// PurgeCalls deletes up to about rowsMax stored call results that are older than keepSeconds and
+// newer than after. It returns the number deleted, and the value of after for the next step. The
+// zero time starts at the oldest.
 func (db *DB) PurgeCalls(ctx context.Context, after time.Time, keepSeconds, rowsMax int) (deleted int, upto time.Time, err error) {
 	return db.purgeAfter(ctx, "purge stored call results", callsPurgeSQL, after, keepSeconds, rowsMax)
 }
 
-// purgeAfter makes a step of forgetting that goes on where the one before ended; args
-// are the statement's.
+// purgeAfter runs one step of a purge that resumes at the time where the previous step ended.
 func (db *DB) purgeAfter(ctx context.Context, verb, sql string, args ...any) (deleted int, upto time.Time, err error) {
 	type answer struct {
 		deleted int

@@ -45,7 +45,7 @@ type QueueRow struct {
 	ID         int64     `json:"id"`
 	Name       string    `json:"name"`
 	TopicID    uuid.UUID `json:"topic_id"`
-	Fixed      bool      `json:"fixed"` // made by a Kafka client: partitions "0", "1", … and no others
+	Fixed      bool      `json:"fixed"` // a Kafka topic: its only partitions are "0", "1", …
 	Partitions int       `json:"partitions"`
 	QueueOptions
 	CreatedAt time.Time  `json:"created_at"`
@@ -56,7 +56,7 @@ type QueueRow struct {
 	AutoCreated  bool  `json:"auto_created"`  // as in NewQueue, until PrepareFirstID
 }
 
-// Deleted reports that only the queue's tombstone is left.
+// Deleted reports whether the row is the tombstone of a deleted queue.
 func (q *QueueRow) Deleted() bool { return q.DeletedAt != nil }
 
 func scanQueue(row pgx.CollectableRow) (q QueueRow, err error) {
@@ -64,14 +64,14 @@ func scanQueue(row pgx.CollectableRow) (q QueueRow, err error) {
 	return q, err
 }
 
-// PartitionRow is a partition and its marks.
+// PartitionRow is a partition and its watermarks.
 type PartitionRow struct {
 	ID, QueueID          int64
 	Number               int
 	Name                 string
 	LogStart, NextOffset int64
-	// Incarnation is the epoch of the connection that answered: the marks mean
-	// nothing to another one. Only Partitions and EnsurePartition tell it.
+	// Incarnation is the database epoch in which the watermarks were read. They are invalid in any
+	// other. Only Partitions and EnsurePartition set it.
 	Incarnation int32
 }
 
@@ -80,7 +80,8 @@ func scanPartition(row pgx.CollectableRow) (p PartitionRow, err error) {
 	return p, err
 }
 
-// Queues returns those of the named queues, by name or topic id, that exist, in no order.
+// Queues returns the existing queues that have one of the names or topic ids, in no particular
+// order.
 func (db *DB) Queues(ctx context.Context, names []string, ids []uuid.UUID) ([]QueueRow, error) {
 	return readRows(ctx, db, db.read, "find queues", scanQueue, queueFindSQL, names, uuidArrayOf(ids))
 }
@@ -96,11 +97,11 @@ func (db *DB) CatalogVersion(ctx context.Context) (int64, error) {
 	return only(readRows(ctx, db, db.read, "read catalog version", pgx.RowTo[int64], catalogVersionSQL))
 }
 
-// CatalogChanges is what ChangedQueues found.
+// CatalogChanges is the result of ChangedQueues.
 type CatalogChanges struct {
-	Version int64 // the catalog version now: these are all changes up to it
-	// Swept says that a queue was deleted after the version asked for and is swept:
-	// it is in no list any more.
+	Version int64 // the current catalog version; the result covers all changes up to it
+	// Swept means that Queues is incomplete: a queue was deleted after the requested version, and
+	// its tombstone has already been removed.
 	Swept  bool
 	Queues []QueueRow
 }
@@ -122,8 +123,8 @@ func (db *DB) ChangedQueues(ctx context.Context, version int64) (CatalogChanges,
 	return c, err
 }
 
-// Partitions returns the partitions of a queue from a number on, below another one,
-// ordered by number. Their numbers are dense.
+// Partitions returns a queue's partitions with numbers in [from, below), in order. Partition
+// numbers have no gaps.
 func (db *DB) Partitions(ctx context.Context, queueID int64, from, below int) ([]PartitionRow, error) {
 	rows, epoch, err := collect(ctx, db, db.read, "list partitions", db.readError, scanPartition, partitionListSQL, []any{queueID, from, below})
 	for i := range rows {
@@ -137,17 +138,17 @@ func (db *DB) PartitionByName(ctx context.Context, queueID int64, name string) (
 	return only(readRows(ctx, db, db.read, "find partition", scanPartition, partitionFindSQL, queueID, name))
 }
 
-// NewQueue says what CreateQueue creates. Nothing has a default.
+// NewQueue describes the queue that CreateQueue creates. Zero fields are not replaced by defaults.
 type NewQueue struct {
 	Name       string
 	Fixed      bool
-	Partitions int // of a fixed queue; else 0
+	Partitions int // 0 unless Fixed is set
 	QueueOptions
 	AutoCreated bool // created by a lookup; see PrepareFirstID
 }
 
-// CreateQueue creates a queue with the partitions "0" … "n−1", or answers ErrExists. A
-// repeat of a call, under the same id, is told what its first attempt did.
+// CreateQueue creates a queue with the partitions "0" to "n-1", or returns ErrExists. A retry with
+// the same call id returns the first attempt's result.
 func (db *DB) CreateQueue(ctx context.Context, call uuid.UUID, q NewQueue) (QueueRow, error) {
 	if q.Configs == nil {
 		q.Configs = map[string]string{}
@@ -170,9 +171,9 @@ func (db *DB) PrepareFirstID(ctx context.Context, queueID int64, windowSeconds i
 	return err
 }
 
-// EnsurePartition finds a queue and its partition, and makes what is missing: a
-// native queue with default options, and the partition. The one that a fixed
-// queue lacks is ErrNotFound, with the queue's row.
+// EnsurePartition returns a queue and one of its partitions, and creates either if it is missing. A
+// new queue is an HTTP queue with default options. If a fixed queue lacks the partition,
+// EnsurePartition returns the queue's row and ErrNotFound.
 func (db *DB) EnsurePartition(ctx context.Context, queue, partition string) (QueueRow, PartitionRow, error) {
 	type pair struct {
 		q QueueRow
@@ -192,16 +193,15 @@ func (db *DB) EnsurePartition(ctx context.Context, queue, partition string) (Que
 	return r.q, r.p, err
 }
 
-// EnsurePartitions is EnsurePartition for several partitions of a queue, in one
-// call, and returns the queue's row. Those that a fixed queue lacks are not made.
+// EnsurePartitions is EnsurePartition for several partitions in one call. It returns the queue's
+// row. A fixed queue is left unchanged.
 func (db *DB) EnsurePartitions(ctx context.Context, queue string, partitions []string) (QueueRow, error) {
 	return only(writeRows(ctx, db, db.admin, "ensure partitions", scanQueue, partitionsEnsureSQL, queue, partitions))
 }
 
-// AddPartitions widens a fixed queue to count partitions. It says whether any
-// were added: none are where there are as many, or where the queue is not fixed.
-// ErrNotFound where there is no such queue. A repeat of a call, under the same id, is
-// told what its first attempt did.
+// AddPartitions grows a fixed queue to count partitions. added is false if the queue is large
+// enough or is not fixed. It returns ErrNotFound if the queue does not exist. A retry with the same
+// call id returns the first attempt's result.
 func (db *DB) AddPartitions(ctx context.Context, call uuid.UUID, queueID int64, count int) (q QueueRow, added bool, err error) {
 	type widened struct {
 		Queue QueueRow
@@ -211,16 +211,15 @@ func (db *DB) AddPartitions(ctx context.Context, call uuid.UUID, queueID int64, 
 	return w.Queue, w.Added, err
 }
 
-// DeleteQueue frees a queue's name and hides its rows, which SweepDeleted
-// removes. No append to it is under way when this returns. ErrNotFound where
-// there is no such queue. A repeat of a call, under the same id, is told what its
-// first attempt did.
+// DeleteQueue frees a queue's name and hides its rows, which SweepDeleted removes later. When it
+// returns, no append to the queue is in flight. It returns ErrNotFound if the queue does not exist.
+// A retry with the same call id returns the first attempt's result.
 func (db *DB) DeleteQueue(ctx context.Context, call uuid.UUID, id int64) (QueueRow, error) {
 	return found(writeRows(ctx, db, db.admin, "delete queue", pgx.RowTo[*QueueRow], queueDeleteSQL, call, id))
 }
 
-// SweepDeleted removes at most rowsMax rows of a deleted queue, none after bytesMax
-// bytes, and says whether there was none left to sweep.
+// SweepDeleted removes up to rowsMax rows of a deleted queue, and stops once it has removed
+// bytesMax bytes. done is true if it found no queue to sweep.
 func (db *DB) SweepDeleted(ctx context.Context, rowsMax int, bytesMax int64) (done bool, err error) {
 	return only(pollRows(ctx, db, db.admin, "sweep deleted queues", pgx.RowTo[bool], deletedSweepSQL, rowsMax, bytesMax))
 }

@@ -22,26 +22,26 @@ var (
 type ClaimRequest struct {
 	Group      string
 	Partitions []int64       // candidates, ascending
-	Most       int           // partitions to give at most; at least 1
-	Batch      int           // offsets at most, all together; at least 1
-	MaxBytes   int           // of segments, all together; the first comes in any case
-	Lease      uuid.UUID     // the id of the lease to give, a UUIDv7 minted by the caller
-	LeaseFor   time.Duration // from now by the database's clock; 0: as each queue says
+	Most       int           // the most partitions to lease; at least 1
+	Batch      int           // the most offsets in total; at least 1
+	MaxBytes   int           // the most segment bytes in total; the first segment may exceed it
+	Lease      uuid.UUID     // the id of the new lease, a UUIDv7 that the caller generates
+	LeaseFor   time.Duration // from now, by the database's clock; 0 uses each queue's setting
 	Confirm    bool          // a last permitted delivery counts only after ConfirmLease
 }
 
 // Claim is a leased range of offsets of one partition and the segments that cover it.
 type Claim struct {
 	Partition int64
-	// Next … End are the offsets given. Those in Acked were completed before,
-	// and some may hold no record.
+	// The lease covers the offsets from Next to End, inclusive. The offsets in Acked were completed
+	// earlier, and others may hold no record.
 	Next, End int64
-	Left      time.Duration // of the lease, by the database's clock
+	Left      time.Duration // the lease's remaining time, by the database's clock
 	Acked     []int64       // ascending
 	Segments  []SegmentRow
 	// LastStable is above End, but may lie inside the last segment.
 	LastStable int64
-	Aborted    []AbortedTxn // those that overlap Segments
+	Aborted    []AbortedTxn // the aborted transactions that overlap Segments
 	Uncounted  bool         // the delivery waits for ConfirmLease
 
 	// deliveredTimes[i] leases ended at offset deliveredTo[i].
@@ -64,29 +64,28 @@ func (c Claim) DeliveryCount(offset int64) int {
 	return n
 }
 
-// Refusal is why a candidate was not given.
+// Refusal is the reason why a candidate partition was not leased.
 type Refusal int16
 
-// The reasons why a candidate is not given.
+// The values of Refusal.
 const (
-	ClaimNothing Refusal = iota + 1 // nothing is there
-	ClaimLater                      // a lease is live, or a delay runs
-	ClaimBusy                       // another claim or ack holds it at this moment
-	ClaimGone                       // it does not exist (any more)
-	ClaimUnknown                    // the group has no position here and never subscribed to the queue
+	ClaimNothing Refusal = iota + 1 // there are no messages to deliver
+	ClaimLater                      // a lease is live, or a delay has not passed
+	ClaimBusy                       // another call holds the cursor's lock
+	ClaimGone                       // the partition does not exist
+	ClaimUnknown                    // the group has neither a cursor here nor an ordered subscription
 )
 
-// Refused is a candidate that was looked at and not given.
+// Refused is a candidate partition that was checked and not leased.
 type Refused struct {
 	Partition int64
 	Why       Refusal
-	In        time.Duration // with ClaimLater: when to look again
+	In        time.Duration // with ClaimLater: the time until the next attempt
 }
 
-// Claim gives the next messages of the first candidates that have something above
-// the group's position and no live lease. A candidate that is in neither list was
-// not looked at. Repeating a claim whose outcome is unknown is right: what the
-// lease covers already is found again.
+// Claim leases the next messages of the first candidates that have messages for the group and no
+// live lease. A candidate that is in neither result was not checked. A retry after an unknown
+// outcome is safe, and returns what the lease already covers.
 func (db *DB) Claim(ctx context.Context, r ClaimRequest) (given []Claim, refused []Refused, err error) {
 	if len(r.Partitions) == 0 {
 		return nil, nil, nil
@@ -145,7 +144,7 @@ func (db *DB) Claim(ctx context.Context, r ClaimRequest) (given []Claim, refused
 	return given, refused, nil
 }
 
-// GroupQueue is a group at a queue.
+// GroupQueue is a pair of a queue and a group.
 type GroupQueue struct {
 	Queue int64
 	Group string
@@ -153,15 +152,15 @@ type GroupQueue struct {
 
 // Ready is a partition that a group could claim.
 type Ready struct {
-	Pair      int // in the list asked for
+	Pair      int // the index of the pair or selection in the request
 	Partition int64
-	// Unknown: the group has no position here and never subscribed to the queue.
+	// Unknown means that the group has neither a cursor here nor a subscription to the queue.
 	Unknown bool
-	In      time.Duration // kept back so long yet, by the database's clock
+	In      time.Duration // the time until it can be claimed, by the database's clock
 }
 
-// Ready lists what groups could claim in queues, up to rowsMax partitions: a
-// look, Claim judges.
+// Ready lists up to rowsMax partitions that the groups could claim. The result is only a hint, and
+// Claim decides.
 func (db *DB) Ready(ctx context.Context, pairs []GroupQueue, rowsMax int) ([]Ready, error) {
 	selections := make([]Selection, len(pairs))
 	for i, p := range pairs {
@@ -196,15 +195,15 @@ func (db *DB) ReadyIn(ctx context.Context, selections []Selection, rowsMax int) 
 	return readRows(ctx, db, db.read, "list claimable partitions", scan, readyListSQL, queues, groups, rowsMax, names)
 }
 
-// Subscription says where a group begins in a queue it asks for the first time.
-// The zero value: with everything that is stored.
+// Subscription says where a group starts in a queue that it reads for the first time. The zero
+// value starts at the oldest stored message.
 type Subscription struct {
-	From time.Time     // with what was stored after then
-	New  bool          // with what was stored after its first request, …
-	Ago  time.Duration // … which it made so long ago
+	From time.Time     // start with the messages stored after this time
+	New  bool          // start with the messages stored after the group's first request
+	Ago  time.Duration // with New: the time since that request
 }
 
-// Subscribe notes where a group begins in queues. What was noted before stays.
+// Subscribe records where a group starts in the queues. Existing subscriptions are not changed.
 func (db *DB) Subscribe(ctx context.Context, queues []int64, group string, s Subscription) error {
 	_, err := db.SubscribeAs(ctx, queues, group, s, "")
 	return err

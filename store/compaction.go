@@ -20,29 +20,28 @@ var (
 	compactionDoneSQL string
 )
 
-// CompactionRow is what there is to compact in a partition of a compacted queue
-// that has any segment.
+// CompactionRow describes the compaction work in one non-empty partition of a compacted queue.
 type CompactionRow struct {
 	Queue     int64
 	Number    int
 	Partition int64
 	Now       time.Time // the database's clock
 
-	DirtyRatioMin        float64 // of dirty bytes to all, above which the log is to be compacted
+	DirtyRatioMin        float64 // the ratio of dirty to total bytes above which compaction is due
 	TombstoneRetentionMs int64
 
 	LogStart int64
-	CleanTo  int64 // below it no message is superseded by another below it
+	CleanTo  int64 // the end of the compacted range, within which no record supersedes another
 	Upto     int64 // nothing at or above it may be compacted yet
-	// CleanBytes lie below CleanTo, DirtyBytes from there to Upto.
+	// CleanBytes is the size of the log below CleanTo, and DirtyBytes its size from there to Upto.
 	CleanBytes, DirtyBytes int64
-	CleanTotal             int64 // of all that was written below CleanTo, as SegmentRow.TotalSize
-	Overdue                bool  // something has waited longer than the largest lag allowed
-	Tombstones             bool  // a tombstone may go
+	CleanTotal             int64 // the bytes ever written below CleanTo; see SegmentRow.TotalSize
+	Overdue                bool  // a dirty record is older than the maximum compaction lag
+	Tombstones             bool  // a tombstone is due for removal
 }
 
-// CompactionDue looks at up to max partitions of compacted queues, in the order of
-// queues and numbers, after the given ones.
+// CompactionDue checks up to max partitions of compacted queues. It goes in order of (queue,
+// number), starting after the given pair.
 func (db *DB) CompactionDue(ctx context.Context, afterQueue int64, afterNumber, max int) ([]CompactionRow, error) {
 	return readRows(ctx, db, db.admin, "find partitions to compact", func(row pgx.CollectableRow) (c CompactionRow, err error) {
 		err = row.Scan(&c.Queue, &c.Number, &c.Partition, &c.Now, &c.DirtyRatioMin, &c.TombstoneRetentionMs,
@@ -51,8 +50,9 @@ func (db *DB) CompactionDue(ctx context.Context, afterQueue int64, afterNumber, 
 	}, compactionDueSQL, afterQueue, afterNumber, max)
 }
 
-// ScanSegments returns a partition's segments from the one that ends at or above
-// an offset on, until they have bytesMax bytes or are rowsMax in number; at least one, if there is any.
+// ScanSegments returns a partition's segments in order, starting with the first that ends at or
+// above from. It stops at bytesMax bytes or rowsMax rows, but returns at least one segment if there
+// is any.
 func (db *DB) ScanSegments(ctx context.Context, partition, from int64, bytesMax, rowsMax int) ([]SegmentRow, error) {
 	rows, _, err := db.ScanWithAborted(ctx, partition, from, bytesMax, rowsMax)
 	return rows, err
@@ -83,24 +83,24 @@ func (db *DB) scan(ctx context.Context, partition, from int64, bytesMax, rowsMax
 	return rows, aborted, err
 }
 
-// CompactedSegment is a segment less some of its messages.
+// CompactedSegment is a segment from which compaction has removed records.
 type CompactedSegment struct {
-	End          int64  // of the segment it was made from
-	Was          []byte // that one's header
-	NewEnd       int64  // its own last offset: at most End
-	Records      int    // 0: nothing is left, the row goes
+	End          int64  // the last offset of the original segment
+	Was          []byte // the header of the original segment
+	NewEnd       int64  // the new last offset; at most End
+	Records      int    // 0 deletes the row
 	Size         int    // bytes as served
 	Header, Data []byte
 }
 
-// ErrNotCompacted: the queue is gone, or its policy is another one now.
+// ErrNotCompacted means that the queue was deleted, or that its policy no longer includes
+// compaction.
 var ErrNotCompacted = errors.New("the queue is not compacted")
 
-// CompactSegments puts segments in the place of those they were made from, in
-// order, and returns how many. It stops at the first whose stored one is another by now, or is
-// the partition's last and would be cut. Nothing else is changed, so a
-// call whose outcome is unknown may be repeated or left. ErrNotCompacted where
-// the queue is not to be compacted.
+// CompactSegments replaces segments with their compacted versions, in order, and returns how many
+// it replaced. It stops at the first segment whose stored row has changed, or that would shorten
+// the partition's last segment. It changes nothing else, so a call with an unknown outcome may be
+// retried or abandoned. It returns ErrNotCompacted if the queue is no longer compacted.
 func (db *DB) CompactSegments(ctx context.Context, partition int64, segs []CompactedSegment) (done int, err error) {
 	var (
 		end     = make([]int64, len(segs))
@@ -128,16 +128,17 @@ func (db *DB) CompactSegments(ctx context.Context, partition int64, segs []Compa
 	return *n, nil
 }
 
-// Compacted is how far a partition is compacted.
+// Compacted is the compaction progress of a partition.
 type Compacted struct {
 	CleanTo    int64
-	CleanBytes int64 // what is left below CleanTo
-	CleanTotal int64 // SegmentRow.TotalSize of the last segment there was below it
-	// TombstonesDue is when the first tombstone below CleanTo may go; zero: there is none.
+	CleanBytes int64 // the bytes that remain below CleanTo
+	CleanTotal int64 // SegmentRow.TotalSize of the last segment that was written below CleanTo
+	// TombstonesDue is when the first tombstone below CleanTo may be removed, or zero if there is
+	// none.
 	TombstonesDue time.Time
 }
 
-// CompactionDone notes how far a partition is compacted.
+// CompactionDone records the compaction progress of a partition.
 func (db *DB) CompactionDone(ctx context.Context, partition int64, c Compacted) error {
 	var due *time.Time
 	if !c.TombstonesDue.IsZero() {

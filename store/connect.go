@@ -35,7 +35,7 @@ func (c Config) settings() map[string]string {
 		"application_name":                    "queen/" + c.Application,
 		"search_path":                         pgx.Identifier{c.Schema}.Sanitize() + ",pg_temp",
 		"client_encoding":                     "UTF8",
-		"client_min_messages":                 "warning", // onNotice must hear of commits that skipped their standby
+		"client_min_messages":                 "warning", // onNotice needs the warning about a skipped standby
 		"extra_float_digits":                  "1",       // a number that is stored as text keeps its value
 		"default_transaction_isolation":       "read committed",
 		"synchronous_commit":                  "on",
@@ -64,7 +64,7 @@ func (c Config) connConfig() (*pgx.ConnConfig, error) {
 	for name := range c.settings() {
 		delete(cc.RuntimeParams, name)
 	}
-	cc.RuntimeParams["client_encoding"] = "UTF8" // that of the statement which applies them
+	cc.RuntimeParams["client_encoding"] = "UTF8" // the statement that applies them needs it already
 	cc.ConnectTimeout = c.ConnectTimeout
 	cc.DialFunc = dialer(c.ConnectTimeout).DialContext
 	cc.ValidateConnect = requireWritable

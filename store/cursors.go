@@ -31,15 +31,15 @@ var (
 	producerIDNewSQL string
 )
 
-// CursorRow is a group's position in a partition.
+// CursorRow is a group's committed offset in a partition.
 type CursorRow struct {
 	Partition int64
-	Offset    int64 // the next one to read; on committing, also one that the log does not have
-	Epoch     int32 // leader epoch the client sent along, −1 for none
+	Offset    int64 // the next offset to read; a commit may pass an offset outside the log
+	Epoch     int32 // the leader epoch that the client sent, or -1
 	Metadata  []byte
 
-	// Only on reading:
-	Committed   int64 // what the client committed: Offset, or one the log did not have then
+	// Only reads set the fields below.
+	Committed   int64 // the offset as the client sent it; differs from Offset if the log did not have it
 	CommittedAt time.Time
 	Kafka       bool // last written by a Kafka commit
 	Queue       string
@@ -47,14 +47,17 @@ type CursorRow struct {
 	Number      int // of the partition in its queue
 }
 
-// CommitCursors stores positions as a Kafka client commits them; native leases
-// on them are void. A position above the log's end is kept to be read back, and the
-// group is at that end; the same where the log was cut below it since the epoch it
-// names. Without kafka they are moved by hand, which is the same. gone says of each
-// whether its partition does not exist (any more), so that it was not stored; one that a
-// commit of a higher Serial came before is not told from one that was stored just before it.
-// ErrFenced: nothing was stored, another broker coordinates the group by now.
-// A Kafka commit that failed with ErrOutcomeUnknown cannot undo a later seek or deletion.
+// CommitCursors stores committed offsets, and cancels the HTTP leases on those cursors. kafka is
+// true for a Kafka client's commit and false for a seek.
+//
+// An offset beyond the log's end reads back as sent, but the group continues at that end. Likewise,
+// if the log was truncated below the offset after the leader epoch that the commit names, the group
+// continues at the point of truncation.
+//
+// gone is true for each cursor that was not stored because its partition does not exist. A commit
+// that one with a higher Serial has overtaken is reported as stored. ErrFenced means that nothing
+// was stored, because another broker now coordinates the group. A Kafka commit that failed with
+// ErrOutcomeUnknown cannot undo a later seek or deletion.
 func (db *DB) CommitCursors(ctx context.Context, group string, under Fence, cursors []CursorRow, kafka bool) (gone []bool, err error) {
 	parts, offsets, epochs, metadata := cursorColumns(cursors)
 	var committed []int64
@@ -98,8 +101,8 @@ func cursorColumns(cursors []CursorRow) (parts, offsets []int64, epochs []int32,
 	return parts, offsets, epochs, metadata
 }
 
-// Cursors returns a group's positions in those of the partitions where it has
-// one, all of its positions where partitions is nil; ordered by partition.
+// Cursors returns a group's committed offsets in the given partitions, or in all if partitions is
+// nil. The result is ordered by partition, and omits partitions without a committed offset.
 func (db *DB) Cursors(ctx context.Context, group string, partitions []int64) ([]CursorRow, error) {
 	scan := func(row pgx.CollectableRow) (c CursorRow, err error) {
 		err = row.Scan(&c.Partition, &c.Offset, &c.Committed, &c.Epoch, &c.Metadata, &c.CommittedAt, &c.Kafka, &c.Queue, &c.TopicID, &c.Number)
@@ -111,33 +114,35 @@ func (db *DB) Cursors(ctx context.Context, group string, partitions []int64) ([]
 	return readRows(ctx, db, db.read, "find committed offsets", scan, cursorFindSQL, group, partitions)
 }
 
-// ErrLeased: a member of the group holds a lease.
+// ErrLeased means that a member of the group holds a lease or a record lock.
 var ErrLeased = errors.New("leased")
 
-// Groups returns the names of the groups that have a position, ascending.
+// Groups returns the sorted names of the groups that have a committed offset.
 func (db *DB) Groups(ctx context.Context) ([]string, error) {
 	return readRows(ctx, db, db.admin, "list groups", pgx.RowTo[string], groupListSQL)
 }
 
-// HasCursors says whether a group has a position in a queue that is there.
+// HasCursors reports whether a group has a committed offset in an existing queue.
 func (db *DB) HasCursors(ctx context.Context, group string) (bool, error) {
 	return only(readRows(ctx, db, db.read, "find group", pgx.RowTo[bool], groupFindSQL, group))
 }
 
-// CursorScope says which of a group's positions DeleteCursors deletes.
+// CursorScope selects the committed offsets that DeleteCursors deletes.
 type CursorScope struct {
-	Partitions    []int64 // those in these partitions; nil: those in Queue
-	Queue         int64   // 0: all
-	Subscriptions bool    // with the last of them what the group subscribed to there
+	Partitions    []int64 // nil selects all partitions of Queue
+	Queue         int64   // 0 selects all queues
+	Subscriptions bool    // the last step also deletes the group's subscriptions in scope
 }
 
-// DeleteCursors deletes a step of a group's positions: up to rowsMax of those in
-// scope and above partition after, ascending. It says how many positions and
-// subscriptions went, and the partition to go on after, 0 after the last step. A
-// repeat of a call, under the same id, is told what its first attempt did. ErrLeased:
-// a lease is on one of them, or, in the first step (after 0), on any in scope. What was
-// committed under a higher Serial stays;
-// ErrFenced: another broker coordinates the group by now. Then this step deleted nothing.
+// DeleteCursors runs one step of deleting a group's committed offsets. It deletes up to rowsMax
+// offsets in scope, in ascending order of partition and starting above after. Offsets committed
+// with a higher Serial are kept. n counts the deleted offsets and subscriptions. next is the value
+// of after for the next step, or 0 after the last. A retry with the same call id returns the first
+// attempt's result.
+//
+// It returns ErrLeased if a cursor of this step is leased. The first step (after is 0) checks every
+// cursor in scope. It returns ErrFenced if another broker now coordinates the group. In both cases
+// the step deletes nothing.
 func (db *DB) DeleteCursors(ctx context.Context, call uuid.UUID, group string, under Fence, scope CursorScope, after int64, rowsMax int) (n int, next int64, err error) {
 	type step struct {
 		Refused string
@@ -157,9 +162,9 @@ func (db *DB) DeleteCursors(ctx context.Context, call uuid.UUID, group string, u
 	return s.Deleted, s.After, nil
 }
 
-// SetSubscription moves where a group begins in the partitions it has no position in:
-// with what is stored after a moment. It returns the names of the queues that the
-// group is in, none where there is no such group.
+// SetSubscription makes a group start with the messages stored after at, in the partitions where it
+// has no committed offset. It returns the names of the group's queues, or none if the group does
+// not exist.
 func (db *DB) SetSubscription(ctx context.Context, group string, at time.Time) ([]string, error) {
 	return writeRows(ctx, db, db.admin, "set subscription", pgx.RowTo[string], subscriptionSetSQL, group, at)
 }

@@ -12,13 +12,12 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// thePlaceOfData is the argument of queryWithData that stands for the data.
+// thePlaceOfData is the placeholder for the data in the arguments of queryWithData.
 type thePlaceOfData struct{}
 
-// queryWithData is a query with one large bytea parameter, which may lie in
-// several pieces. pgx would copy it into memory of its own, growing that piece by
-// piece, before it copies it into its message; here only the latter is left.
-// The statement is prepared under a name once for each connection.
+// queryWithData runs a query with one large bytea parameter, which is passed in pieces. It avoids
+// the copy that pgx would make into a growing parameter buffer before it builds the protocol
+// message. The statement is prepared under name, once per connection.
 func queryWithData(ctx context.Context, conn *pgx.Conn, name, sql string, args []any, data [][]byte) (pgx.Rows, error) {
 	at := slices.Index(args, any(thePlaceOfData{}))
 	if at < 0 {
@@ -37,16 +36,16 @@ func queryWithData(ctx context.Context, conn *pgx.Conn, name, sql string, args [
 	joined := join(data)
 	defer joined.release()
 	q.values[at], q.formats[at] = joined.b, pgx.BinaryFormatCode
-	// All has been copied into the message, or sent, when this returns.
+	// ExecStatement has copied or sent the parameters when it returns, so the buffers can be
+	// reused.
 	rr := conn.PgConn().ExecStatement(ctx, sd, q.values, q.formats, q.results)
 	return pgx.RowsFromResultReader(conn.TypeMap(), rr), nil
 }
 
-// paramBuffer is the memory in which parameters are encoded, and used again: three
-// dozen small values with each call.
+// paramBuffer is reusable memory for the encoded parameters of a call, about forty small values.
 type paramBuffer struct {
 	values           [][]byte
-	bytes            []byte // values are parts of it, but for the data
+	bytes            []byte // backs all values except the data
 	formats, results []int16
 }
 
@@ -84,22 +83,22 @@ func (p *paramBuffer) encode(m *pgtype.Map, sd *pgconn.StatementDescription, arg
 }
 
 func (p *paramBuffer) release() {
-	clear(p.values) // the data is somebody else's
+	clear(p.values) // do not keep a reference to the caller's data
 	if cap(p.bytes) <= paramBytesMax {
 		params.Put(p)
 	}
 }
 
-// prepareAnew forgets a statement after an error of its execution that may say
-// that the server's is gone, or another: the next query prepares it again.
+// prepareAnew deallocates a statement if err suggests that the server has lost it or that its plan
+// is no longer valid. The next query prepares it again.
 func prepareAnew(ctx context.Context, conn *pgx.Conn, name string, err error) {
 	var pe *pgconn.PgError
 	if errors.As(err, &pe) && (pe.Code == "26000" || pe.Code == "0A000") {
-		_ = conn.Deallocate(ctx, name) // or the connection is gone as well
+		_ = conn.Deallocate(ctx, name) // if this fails, the connection is lost too
 	}
 }
 
-// joinedData is data in one piece; its memory may have been borrowed.
+// joinedData is data in one contiguous slice. lent is set if its memory came from joinBuffers.
 type joinedData struct {
 	b    []byte
 	lent *[]byte

@@ -20,16 +20,16 @@ import (
 	"queenmq/store/pgurl"
 )
 
-// DefaultSchema is the schema used where Config names none.
+// DefaultSchema is the default of Config.Schema.
 const DefaultSchema = "queen"
 
-// serverVersionMin is the oldest PostgreSQL served, as server_version_num.
+// serverVersionMin is the oldest supported PostgreSQL version, as server_version_num.
 const serverVersionMin = 140000
 
 // Config says which database to use, and how. The zero value of a field means
 // its default.
 type Config struct {
-	// URL is a PostgreSQL connection string, several hosts included.
+	// URL is a PostgreSQL connection string. It may list several hosts.
 	URL string
 	// Schema holds every table and function; default "queen".
 	Schema string
@@ -41,13 +41,12 @@ type Config struct {
 	// The defaults are 8, 4 and 3, and grow in proportion to a MaxConns above 15.
 	WriteConns, ReadConns, AdminConns int
 
-	// ConnectTimeout bounds one attempt to reach one host. The default is the URL's
+	// ConnectTimeout limits one attempt to reach one host. The default is the URL's
 	// connect_timeout, or else 3 s.
 	ConnectTimeout time.Duration
-	// StatementTimeout bounds a statement on the server; default 10 s.
+	// StatementTimeout limits a statement on the server; default 10 s.
 	StatementTimeout time.Duration
-	// LockTimeout bounds a wait for one lock, and is below StatementTimeout;
-	// default 2 s.
+	// LockTimeout limits the wait for one lock, and must be below StatementTimeout; default 2 s.
 	LockTimeout time.Duration
 
 	// UnsafeDatabase accepts a server that runs with fsync or full_page_writes
@@ -57,18 +56,18 @@ type Config struct {
 	// may be replaced when their text changes. It has no effect on a schema that exists.
 	Scratch bool
 
-	// Application is "<version>/<broker>", seen as application_name queen/….
+	// Application is "<version>/<broker>". PostgreSQL shows it in application_name, after "queen/".
 	Application string
-	// Log receives what a caller cannot be told; default discards.
+	// Log receives events and the details of failed calls. The default discards them.
 	Log *slog.Logger
-	// OnIncarnation is called when a connection met another incarnation of the
-	// database than the one before, the first one included. It must not block.
+	// OnIncarnation is called for the first database epoch and whenever a connection finds a new
+	// one. It must not block.
 	OnIncarnation func(Incarnation)
 
 	extraLevels FeatureLevel // lets tests act as a later release
 }
 
-// withDefaults returns a copy in which nothing is left to guess.
+// withDefaults returns a copy with the defaults filled in.
 func (c Config) withDefaults() Config {
 	def := func(v *int, d int) {
 		if *v == 0 {
@@ -103,7 +102,7 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// validate refuses what could not work, naming field, value and range.
+// validate rejects invalid values. The error names the field, its value and the allowed range.
 func (c Config) validate() error {
 	if c.MaxConns != 0 && (c.MaxConns < MinConns || c.MaxConns > ConnsMax) {
 		return fmt.Errorf("MaxConns is %d, must be %d to %d", c.MaxConns, MinConns, ConnsMax)
@@ -145,7 +144,7 @@ type DB struct {
 
 	headroomDenied atomic.Bool // the role may not count the server's connections
 
-	failures failures // what the log is told
+	failures failures // logs failed calls
 	denials  denials
 	horizon  horizon // for SafeTime without pg_stat_activity
 
@@ -154,25 +153,25 @@ type DB struct {
 
 	featureLevel atomic.Int32 // of the cluster, as last read
 
-	// resets counts how often the idle connections were dropped; a connection
-	// remembers the count it was opened under, so that each loss resets once.
+	// resets counts the pool resets after a lost server. Each connection records the count at which
+	// it was opened, so that one loss causes only one reset.
 	resets atomic.Int64
 	// reconnects counts the connection attempts of an empty pool. The server may have
 	// recovered from a crash before each.
 	reconnects atomic.Int64
 
 	mu          sync.Mutex
-	incarnation Incarnation  // the newest one met; guarded by mu
-	pulse       *pulse       // confirmed in that one, or nil; guarded by mu
-	floor       int32        // the lowest epoch that can be taken; guarded by mu
-	epoch       atomic.Int32 // the same, for usable
+	incarnation Incarnation  // the newest one seen; guarded by mu
+	pulse       *pulse       // the last heartbeat confirmed in that epoch, or nil; guarded by mu
+	floor       int32        // the lowest acceptable database epoch; guarded by mu
+	epoch       atomic.Int32 // a copy of floor, which usable reads without the lock
 
 	outdated atomic.Bool // the newest connection found the schema too new for this binary
 }
 
-// Open connects to a migrated schema. It fails where the database cannot be
-// reached (ErrUnavailable), is too old or not durable (ErrUnsafeDatabase), or
-// its schema is not the one of this binary (ErrNotMigrated, ErrNewerSchema).
+// Open connects to a migrated schema. It fails if the server is unreachable (ErrUnavailable), too
+// old (ErrUnsupportedServer) or not durable (ErrUnsafeDatabase), or if the schema does not match
+// this binary (ErrNotMigrated, ErrNewerSchema).
 func Open(ctx context.Context, cfg Config) (*DB, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
@@ -202,27 +201,27 @@ func Open(ctx context.Context, cfg Config) (*DB, error) {
 	return db, nil
 }
 
-// Config returns the configuration in force, defaults filled in.
+// Config returns the configuration with its defaults filled in.
 func (db *DB) Config() Config { return db.cfg }
 
 // Close closes all connections, waiting for those in use.
 func (db *DB) Close() { db.pool.Close() }
 
-// session is what is remembered of a connection, in its CustomData.
+// session is the state of a connection, kept in its CustomData.
 type session struct {
 	incarnation Incarnation
 	resets      int64  // DB.resets when it was opened
 	backend     uint32 // the server process it was opened to
 	pooled      bool   // it goes through a connection pooler
-	// unreplicated is set by a notice that a commit is durable here, but that
-	// waiting for the synchronous standby was given up. Written and read by
-	// whoever holds the connection: notices arrive while it reads.
+	// unreplicated is set by the notice that a commit is durable locally, but that its wait for the
+	// synchronous standby was canceled. It needs no lock, because notices arrive in the goroutine
+	// that holds the connection.
 	unreplicated bool
 }
 
 const sessionKey = "queen"
 
-// sessionOf returns what is remembered of a pooled connection.
+// sessionOf returns the state of a connection that Config.connect opened.
 func sessionOf(conn *pgx.Conn) *session {
 	s, ok := conn.PgConn().CustomData()[sessionKey].(*session)
 	if !ok {
@@ -231,11 +230,11 @@ func sessionOf(conn *pgx.Conn) *session {
 	return s
 }
 
-// incarnationOf returns the incarnation a pooled connection belongs to. A
-// connection does not outlive its server, so this never changes.
+// incarnationOf returns the database epoch of a connection from the pool. It never changes, because
+// a connection does not outlive its server.
 func incarnationOf(conn *pgx.Conn) Incarnation { return sessionOf(conn).incarnation }
 
-// afterConnect checks the server and meets its incarnation.
+// afterConnect checks the server and the schema version, and reads the database epoch.
 func (db *DB) afterConnect(ctx context.Context, conn *pgx.Conn) error {
 	registerArrays(conn.TypeMap())
 	if err := checkServer(ctx, conn, db.cfg); err != nil {
@@ -262,9 +261,9 @@ func (db *DB) usable(conn *pgx.Conn) bool {
 	return incarnationOf(conn).Epoch >= db.epoch.Load() && !db.outdated.Load()
 }
 
-// onNotice watches for the one notice that changes the meaning of a success:
-// the commit did not wait for the synchronous standby. It is known by the
-// routine that raised it, because its text is translated.
+// onNotice watches for the one notice that changes the meaning of a success: the commit did not
+// wait for the synchronous standby. It matches the routine that raised the notice, because the text
+// may be localized.
 func onNotice(pc *pgconn.PgConn, n *pgconn.Notice) {
 	if n.Routine != "SyncRepWaitForLSN" {
 		return
@@ -274,9 +273,9 @@ func onNotice(pc *pgconn.PgConn, n *pgconn.Notice) {
 	}
 }
 
-// lost is told about every error met on a connection. Where the server went
-// away, or is no primary any more, all idle connections are dropped at once: a
-// promoted standby must be found now, not after one failure per connection.
+// lost must be called with every error on a connection. If the server is gone or is no longer the
+// primary, it resets the pool. A promoted standby is then found at once, instead of after one
+// failure per connection.
 func (db *DB) lost(conn *pgx.Conn, err error) {
 	if err == nil {
 		return
@@ -287,21 +286,21 @@ func (db *DB) lost(conn *pgx.Conn, err error) {
 	}
 	opened := sessionOf(conn).resets
 	if !db.resets.CompareAndSwap(opened, opened+1) {
-		return // opened before the last reset: dropped already
+		return // the connection predates the last reset, which handled this loss
 	}
 	db.reset()
 }
 
-// reset has all connections opened anew, those in use when they are given back.
+// reset closes idle connections now, and the others when they are released.
 func (db *DB) reset() { db.pool.Reset() }
 
-// isLoss says whether err means that other connections are gone too.
+// isLoss reports whether err means that the other connections are lost too.
 func isLoss(closed bool, err error) bool {
 	var pe *pgconn.PgError
 	if errors.As(err, &pe) {
 		return pe.Code == "25006" || strings.HasPrefix(pe.Code, "57P0") || closed && pe.Code == poolerErrorCode
 	}
-	// A connection that broke by itself; one closed because its caller's
-	// context ended says nothing about the others.
+	// A connection that was closed because its caller's context ended says nothing about the
+	// others.
 	return closed && !errors.Is(err, context.Canceled) && !errors.Is(err, context.DeadlineExceeded)
 }

@@ -22,7 +22,8 @@ var (
 	partitionPlaceSQL string
 )
 
-// DeadFilter chooses dead letters of a queue; what is nil or zero is any.
+// DeadFilter selects dead letters of a queue. A nil or zero field other than Queue matches
+// everything.
 type DeadFilter struct {
 	Queue     int64
 	Group     *string
@@ -39,8 +40,8 @@ type DeadLetter struct {
 	PartitionName string
 	Group         string
 	Offset        int64
-	SegmentEnd    int64 // in the segments kept beside; −1: its bytes were gone already
-	Failures      int   // that were counted
+	SegmentEnd    int64 // the key of its segment in dead_segments; -1 if the segment was already deleted
+	Failures      int   // the number of counted failures
 	Reason        string
 	DiedAt        time.Time
 
@@ -55,7 +56,7 @@ func (l DeadLetter) Aborted() []AbortedTxn {
 	return abortedTxns(*l.aborted)
 }
 
-// DeadLetters lists dead letters, oldest first, and says how many there are.
+// DeadLetters returns a page of the matching dead letters, oldest first, and their total number.
 func (db *DB) DeadLetters(ctx context.Context, f DeadFilter, limit, skip int) (letters []DeadLetter, total int, err error) {
 	scan := func(row pgx.CollectableRow) (l DeadLetter, err error) {
 		err = row.Scan(&l.ID, &l.Partition, &l.PartitionName, &l.Group, &l.Offset, &l.SegmentEnd, &l.Failures, &l.Reason, &l.DiedAt, &total, &l.aborted)
@@ -80,8 +81,8 @@ func (db *DB) DeadLettersAt(ctx context.Context, partition, offset int64) ([]int
 	return readRows(ctx, db, db.read, "list dead letters", pgx.RowTo[int64], deadLettersAtSQL, partition, offset)
 }
 
-// DeadSegment returns the segment that was kept for dead letters; ErrNotFound
-// where they are gone.
+// DeadSegment returns a segment that was kept for dead letters, or ErrNotFound if they have been
+// deleted.
 func (db *DB) DeadSegment(ctx context.Context, partition, end int64) (SegmentRow, error) {
 	scan := func(row pgx.CollectableRow) (s SegmentRow, err error) {
 		s.Partition = partition
@@ -93,14 +94,14 @@ func (db *DB) DeadSegment(ctx context.Context, partition, end int64) (SegmentRow
 	return only(rows, err)
 }
 
-// DeleteDeadLetters forgets dead letters and says how many there were. A repeat of a
-// call, under the same id, is told what its first attempt did.
+// DeleteDeadLetters deletes dead letters and returns how many existed. A retry with the same call
+// id returns the first attempt's result.
 func (db *DB) DeleteDeadLetters(ctx context.Context, call uuid.UUID, ids []int64) (int, error) {
 	return only(writeRows(ctx, db, db.write, "delete dead letters", pgx.RowTo[int], deadLettersDeleteSQL, call, ids))
 }
 
-// PartitionPlace returns the names of a partition's queue and of itself, and its
-// log start; ErrNotFound where it is gone.
+// PartitionPlace returns a partition's queue name, its own name and its log start offset, or
+// ErrNotFound.
 func (db *DB) PartitionPlace(ctx context.Context, partition int64) (queue, name string, logStart int64, err error) {
 	_, err = only(readRows(ctx, db, db.read, "find partition", func(row pgx.CollectableRow) (_ struct{}, err error) {
 		err = row.Scan(&queue, &name, &logStart)

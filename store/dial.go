@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// keepaliveDialer notices a peer that fell silent within 15 s + 3 × 5 s.
+// keepaliveDialer returns a dialer whose connections detect a dead peer within 15 s + 3 × 5 s.
 func keepaliveDialer(timeout time.Duration) *net.Dialer {
 	return &net.Dialer{
 		Timeout: timeout,

@@ -13,7 +13,7 @@ const tcpUserTimeout = 15 * time.Second
 
 const sockoptTCPUserTimeout = 0x12 // TCP_USER_TIMEOUT, the same on all Linux architectures
 
-// dialer connects with keepalive, and with a bound on unacknowledged bytes.
+// dialer enables TCP keepalive and limits how long sent bytes may stay unacknowledged.
 func dialer(timeout time.Duration) *net.Dialer {
 	d := keepaliveDialer(timeout)
 	d.Control = func(network, _ string, c syscall.RawConn) error {

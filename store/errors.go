@@ -12,58 +12,57 @@ import (
 	"queenmq/store/pgurl"
 )
 
-// What an error of this package may be, by errors.Is. The text around it says
-// which call, and what PostgreSQL said.
+// The errors of this package. Test for them with errors.Is. The wrapping error names the call and
+// includes PostgreSQL's message.
 var (
-	// ErrOutcomeUnknown: the call was sent and its answer was lost, or its commit
-	// may not have reached the synchronous standby. It took effect or not;
-	// repeating the same call finds out.
+	// ErrOutcomeUnknown means that the call may or may not have taken effect. Its response was
+	// lost, or its commit may not have reached the synchronous standby. Retry the same call to find
+	// out.
 	ErrOutcomeUnknown = errors.New("outcome unknown")
-	// ErrUnavailable: nothing was written; PostgreSQL cannot be reached, or
-	// refuses for now. Retry is right.
+	// ErrUnavailable means that PostgreSQL is unreachable or temporarily refuses the call. Nothing
+	// was written, and a retry is safe.
 	ErrUnavailable = errors.New("database unavailable")
-	// ErrStorageFull: nothing was written; PostgreSQL has no space left.
+	// ErrStorageFull means that PostgreSQL has no space left. Nothing was written.
 	ErrStorageFull = errors.New("database storage full")
 
-	// ErrCorrupted: nothing was written; PostgreSQL cannot read what it stored.
+	// ErrCorrupted means that PostgreSQL found damaged data. Nothing was written.
 	ErrCorrupted = errors.New("data corrupted")
 
-	// ErrNotMigrated: the schema lacks something this binary calls.
+	// ErrNotMigrated means that the schema lacks a migration or function that this binary needs.
 	ErrNotMigrated = errors.New("database schema not migrated")
-	// ErrNewerSchema: the schema or its feature level needs a newer binary.
+	// ErrNewerSchema means that the schema or its feature level needs a newer binary.
 	ErrNewerSchema = errors.New("database schema is newer than this version")
-	// ErrChangedText: a migration or function that was applied has another text in this binary.
+	// ErrChangedText means that an applied migration or function differs from this binary's copy.
 	ErrChangedText = errors.New("released SQL was changed")
-	// ErrForbidden: the role lacks a right that this binary needs.
+	// ErrForbidden means that the role lacks a privilege that this binary needs.
 	ErrForbidden = errors.New("insufficient database privileges")
-	// ErrUnsafeDatabase: the server is set to lose commits when its machine stops.
+	// ErrUnsafeDatabase means that the server's settings can lose commits when its machine crashes.
 	ErrUnsafeDatabase = errors.New("unsafe database")
-	// ErrUnsupportedServer: the server is too old, the database's encoding is not UTF8, or
-	// a connection pooler is not in session mode.
+	// ErrUnsupportedServer means that the server is too old, the database's encoding is not UTF8,
+	// or a connection pooler is not in session mode.
 	ErrUnsupportedServer = errors.New("unsupported database server")
 
-	// ErrNotFound: there is no such row.
+	// ErrNotFound means that the row does not exist.
 	ErrNotFound = errors.New("not found")
-	// ErrExists: the name is taken.
+	// ErrExists means that the name or id is taken.
 	ErrExists = errors.New("already exists")
 )
 
-// outcome is what an error says about the statement it came from.
+// outcome classifies a failed statement.
 type outcome int
 
 const (
-	refused     outcome = iota // rolled back, and would be again: a mistake of ours, or bad input
+	refused     outcome = iota // rolled back, and a retry would fail too: a bug or bad input
 	unavailable                // rolled back or never sent; the same call may work later
-	full                       // rolled back for want of space
-	unknown                    // sent, and no definite answer
+	full                       // rolled back because the disk is full
+	unknown                    // sent, and may have committed
 )
 
-// classify judges an error of a statement in autocommit mode. closed says
-// whether the connection did not survive.
+// classify returns the outcome of a failed autocommit statement. closed says whether the connection
+// is closed.
 //
-// The server's ERROR is definite: the transaction is rolled back before the
-// reply is sent. FATAL and PANIC are not: the session may have been told to end
-// while its commit was being acknowledged.
+// An ERROR is definite, because the server rolls back before it responds. FATAL and PANIC are not:
+// the session may have been terminated after the commit, but before its acknowledgment.
 func classify(err error, closed bool) outcome {
 	var ce *pgconn.ConnectError
 	if errors.As(err, &ce) || pgconn.SafeToRetry(err) {
@@ -74,7 +73,7 @@ func classify(err error, closed bool) outcome {
 		if closed || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 			return unknown
 		}
-		return refused // the connection lives: an argument or a result that does not fit its type
+		return refused // the connection is open, so an argument or result did not fit its type
 	}
 	if pe.SeverityUnlocalized != "ERROR" {
 		return classifyFatal(pe.Code)
@@ -105,21 +104,21 @@ func classify(err error, closed bool) outcome {
 	return refused
 }
 
-// classifyFatal judges the error that ended a session which had been opened.
+// classifyFatal returns the outcome for the SQLSTATE of an error that ended the session.
 func classifyFatal(code string) outcome {
 	switch code {
 	case "57P03", // cannot_connect_now
 		"57P05", // idle_session_timeout: it was idle, so it had not read the call
 		"25P03", // idle_in_transaction_session_timeout: before the commit was sent
-		"53300": // too_many_connections: said instead of opening
+		"53300": // too_many_connections: the session never started
 		return unavailable
 	}
-	return unknown // 57P01 admin_shutdown, 57P02 crash_shutdown, and whatever else
+	return unknown // 57P01 admin_shutdown, 57P02 crash_shutdown, and all others
 }
 
-// writeError translates the error of a write call, named verb, that was one statement
-// in autocommit mode on conn. It must also be called on success: a commit that did
-// not wait for its synchronous standby is a success PostgreSQL warned about.
+// writeError translates the error of an autocommit write on conn. verb names the call. It must also
+// be called on success, because PostgreSQL reports a commit that skipped its synchronous standby as
+// a success with a warning.
 func (db *DB) writeError(verb string, conn *pgx.Conn, err error) error {
 	s := sessionOf(conn)
 	unreplicated := s.unreplicated
@@ -145,8 +144,8 @@ func (db *DB) writeError(verb string, conn *pgx.Conn, err error) error {
 	}
 }
 
-// readError translates the error of a read, named verb, on conn: an answer that was
-// lost is only unavailable, because there is nothing to be unsure of.
+// readError translates the error of a read on conn. verb names the read. A lost response becomes
+// ErrUnavailable, because a read has no outcome to be unsure of.
 func (db *DB) readError(verb string, conn *pgx.Conn, err error) error {
 	if err == nil {
 		db.failures.answered()
@@ -164,8 +163,8 @@ func (db *DB) readError(verb string, conn *pgx.Conn, err error) error {
 	}
 }
 
-// refusedError is that of a call which would be refused again; where PostgreSQL found a
-// page, a row or an index damaged it says so.
+// refusedError wraps a permanent error. It recognizes a group kind conflict (ErrGroupType) and a
+// damaged page, row or index (ErrCorrupted).
 func refusedError(verb string, err error) error {
 	var pe *pgconn.PgError
 	if isGroupTypeError(err) {
@@ -177,18 +176,18 @@ func refusedError(verb string, err error) error {
 	return fmt.Errorf("%s: %w", verb, err)
 }
 
-// acquireError translates the error of taking a connection from a pool for the call
-// named verb, when nothing has been sent yet.
+// acquireError translates a failure to get a connection from the pool. Nothing was sent, so the
+// result is always ErrUnavailable.
 func (db *DB) acquireError(verb string, err error) error {
 	db.failures.failed(verb, err)
 	return fmt.Errorf("%s: %w: %w", verb, ErrUnavailable, err)
 }
 
-// lostError says ErrUnavailable of what failed because the connection broke or the
-// server was not ready, and may be done again from the start.
+// lostError wraps err in ErrUnavailable if the connection broke or the server was not ready. Use it
+// only for operations that are safe to run again from the start.
 func lostError(err error, closed bool) error {
 	if errors.Is(err, ErrUnsupportedServer) {
-		return err // a pooler ends the connection as it says so
+		return err // a pooler closes the connection with this error, but a retry would not help
 	}
 	switch classify(err, closed) {
 	case unknown, unavailable:
@@ -197,8 +196,8 @@ func lostError(err error, closed bool) error {
 	return err
 }
 
-// openError translates the error of the first connection: what no retry can
-// mend is returned as it is.
+// openError translates the error of the first connection. Permanent errors are returned without
+// ErrUnavailable, so that the caller does not retry.
 func openError(err error) error {
 	err = pgurl.Explain(err)
 	for _, final := range []error{ErrNotMigrated, ErrNewerSchema, ErrUnsafeDatabase, ErrUnsupportedServer} {
@@ -210,9 +209,9 @@ func openError(err error) error {
 	if errors.As(err, &pe) {
 		switch {
 		case strings.HasPrefix(pe.Code, "28"), pe.Code == "3D000", pe.Code == "42501":
-			return err // who we are, a database that does not exist, or may not be entered
+			return err // authentication failed, or the database is missing or forbidden
 		case pe.Code == "42704", pe.Code == "22023", pe.Code == "55P02", pe.Code == "42601", pe.Code == "42602":
-			return err // the URL sets a parameter that does not exist, or to what it cannot be
+			return err // the URL sets an unknown parameter or an invalid value
 		}
 	}
 	if final := poolerLoginError(err); final != nil {

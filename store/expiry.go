@@ -18,22 +18,22 @@ var (
 	offsetsExpireSQL string
 )
 
-// ExpirableRow is a group with positions.
+// ExpirableRow is a group that has committed offsets.
 type ExpirableRow struct {
 	Group string
-	// Old says that a Kafka client committed one of them long ago.
+	// Old means that a Kafka client committed one of the offsets at least the given age ago.
 	Old bool
 }
 
-// ExpirableGroups returns up to groupsMax groups that have a position, by name from
-// after (exclusive) on, and whether one was committed by a Kafka client age ago.
+// ExpirableGroups returns up to groupsMax groups that have committed offsets, in order of name and
+// starting above after. age is the threshold for ExpirableRow.Old.
 func (db *DB) ExpirableGroups(ctx context.Context, after string, groupsMax int, age time.Duration) ([]ExpirableRow, error) {
 	return readRows(ctx, db, db.admin, "find expired offsets", pgx.RowToStructByPos[ExpirableRow], groupExpirableSQL,
 		after, groupsMax, age.Milliseconds())
 }
 
-// GroupsSeen notes that groups have, or just had, members. It forgets some of
-// those not seen for forget that have no positions either.
+// GroupsSeen records that groups have, or just had, members. It also deletes the activity rows of
+// up to rowsMax groups that have no committed offsets and were not seen for the duration forget.
 func (db *DB) GroupsSeen(ctx context.Context, groups []string, forget time.Duration, rowsMax int) error {
 	if groups == nil {
 		groups = []string{}
@@ -43,11 +43,11 @@ func (db *DB) GroupsSeen(ctx context.Context, groups []string, forget time.Durat
 	return err
 }
 
-// ExpireCursors deletes up to rowsMax positions of a group that Kafka clients
-// committed age ago or earlier; it returns how many. keep nil: nobody is in the
-// group, and nothing is deleted where somebody was seen in it less than seen ago.
-// Else it has members, who read the queues keep. ErrFenced: nothing was deleted,
-// another broker coordinates the group by now.
+// ExpireCursors deletes up to rowsMax offsets of a group that Kafka clients committed at least age
+// ago, and returns how many. If the group has members, keep lists the queues that they read, whose
+// offsets stay. Otherwise keep is nil, and nothing is deleted if the group had a member within the
+// duration seen. ErrFenced means that nothing was deleted, because another broker now coordinates
+// the group.
 func (db *DB) ExpireCursors(ctx context.Context, group string, under Fence, age, seen time.Duration, keep []string, rowsMax int) (int, error) {
 	n, err := only(pollRows(ctx, db, db.admin, "expire offsets", pgx.RowTo[int], offsetsExpireSQL,
 		group, under.Slot, under.Epoch, age.Milliseconds(), seen.Milliseconds(), keep, rowsMax))

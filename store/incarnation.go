@@ -18,26 +18,27 @@ var incarnationObserveSQL string
 //go:embed query/server_check.sql
 var serverCheckSQL string
 
-// Incarnation tells one life of the database from another: after a failover to
-// a standby or a restore from a backup what a broker remembers may never have
-// happened. The epoch tells them apart. System identifier and timeline are for people:
-// a dump restored in place, or files put back, have those of the life that is lost.
+// Incarnation identifies a database epoch: a period without a restart, failover or restore. Such an
+// event can lose commits, so state that a broker cached in one epoch is invalid in another.
+//
+// Only Epoch tells two periods apart. SystemID and Timeline are informational, because they stay
+// the same when a dump or a copy of the files is restored in place.
 type Incarnation struct {
-	ClusterID uuid.UUID // of the schema; the same in all incarnations
+	ClusterID uuid.UUID // identifies the schema; the same in all epochs
 	SystemID  int64     // of the server's data directory
 	Timeline  int64
-	Epoch     int32 // leader epoch: raised with each incarnation, from 1
+	Epoch     int32 // starts at 1 and only rises; Kafka clients see it as the leader epoch
 }
 
-// Incarnation returns the newest incarnation a connection has met.
+// Incarnation returns the newest database epoch that a connection has seen.
 func (db *DB) Incarnation() Incarnation {
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	return db.incarnation
 }
 
-// pulse is a heartbeat of this process that the database has confirmed: one that
-// does not know of it is not the database it was. See docs/architecture.md.
+// pulse is a committed heartbeat of this process. A database that lacks it has lost commits. See
+// "Database epochs" in docs/architecture.md.
 type pulse struct {
 	epoch    int32 // of the connection that confirmed it
 	broker   int32
@@ -45,14 +46,14 @@ type pulse struct {
 	beats    int64
 }
 
-// lastPulse is the last heartbeat confirmed in the newest incarnation, or nil.
+// lastPulse returns the last heartbeat confirmed in the newest database epoch, or nil.
 func (db *DB) lastPulse() *pulse {
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	return db.pulse
 }
 
-// felt takes over a heartbeat that was confirmed, unless on a connection that is over.
+// felt records a confirmed heartbeat, unless it belongs to an earlier database epoch.
 func (db *DB) felt(p pulse) {
 	db.mu.Lock()
 	defer db.mu.Unlock()
@@ -61,13 +62,13 @@ func (db *DB) felt(p pulse) {
 	}
 }
 
-// missed is said of the last pulse when the database does not know of it: its
-// epoch is over, and all connections are opened anew.
+// missed handles a confirmed heartbeat that the database no longer has. It ends that heartbeat's
+// database epoch and resets the pool.
 func (db *DB) missed(p *pulse) {
 	db.mu.Lock()
 	if p.epoch < db.floor {
 		db.mu.Unlock()
-		return // by another heartbeat
+		return // another heartbeat has already ended the epoch
 	}
 	db.floor = p.epoch + 1
 	db.epoch.Store(db.floor)
@@ -77,8 +78,9 @@ func (db *DB) missed(p *pulse) {
 	db.reset()
 }
 
-// observe tells the database which incarnation it is and learns its epoch. The
-// lowest epoch that can be taken goes along: a restored database remembers a lower one.
+// observe returns the database epoch of a new connection. SQL begins a new epoch if the server's
+// identity has changed. The call passes db.floor, because a restored database stores a lower epoch
+// than this broker has seen.
 func (db *DB) observe(ctx context.Context, conn *pgx.Conn) (Incarnation, error) {
 	var inc Incarnation
 	db.mu.Lock()
@@ -94,7 +96,7 @@ func (db *DB) observe(ctx context.Context, conn *pgx.Conn) (Incarnation, error) 
 		return inc, fmt.Errorf("read database epoch: %w", err)
 	}
 	db.mu.Lock()
-	// A connection to a server that was replaced meanwhile may come in late.
+	// A connection to a server that has since been replaced may finish opening late.
 	changed := inc != db.incarnation && inc.Epoch >= db.incarnation.Epoch
 	if changed {
 		db.incarnation, db.pulse = inc, nil
@@ -115,7 +117,7 @@ func (db *DB) observe(ctx context.Context, conn *pgx.Conn) (Incarnation, error) 
 // statement of their own, in case a proxy resets the session.
 var verifiedSettings = []string{"search_path", "default_transaction_isolation", "synchronous_commit", "client_min_messages", "client_encoding"}
 
-// checkServer refuses servers on which the promises of this package do not hold.
+// checkServer rejects a server on which the guarantees of this package do not hold.
 func checkServer(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 	var version int
 	var fsync, fullPageWrites, encoding string

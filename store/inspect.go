@@ -15,8 +15,7 @@ var (
 	producerListSQL string
 )
 
-// Sizes returns the bytes that each partition holds, in order; 0 where there is
-// no such partition.
+// Sizes returns the retained bytes of each partition, in order. A missing partition has size 0.
 func (db *DB) Sizes(ctx context.Context, partitions []int64) ([]int64, error) {
 	type sized struct {
 		i    int
@@ -40,11 +39,11 @@ type ProducerRow struct {
 	LastSequence   int32
 	UpdatedAt      time.Time // when its last batch was stored
 	TxnOpen        bool      // it has records of an open transaction in the partition
-	TxnStartOffset int64     // the first of them, or -1
+	TxnStartOffset int64     // the offset of the first such record, or -1
 }
 
-// Producers lists the idempotent producers that wrote to a partition within so
-// many seconds, by id, at most max.
+// Producers lists up to max idempotent producers that wrote to a partition within the given number
+// of seconds, ordered by id.
 func (db *DB) Producers(ctx context.Context, partition int64, seconds, max int) ([]ProducerRow, error) {
 	return readRows(ctx, db, db.admin, "list producers", func(row pgx.CollectableRow) (r ProducerRow, err error) {
 		err = row.Scan(&r.ID, &r.Epoch, &r.LastSequence, &r.UpdatedAt, &r.TxnOpen, &r.TxnStartOffset)

@@ -28,39 +28,39 @@ type KVOp struct {
 	NS    string `json:"ns"`
 	Key   string `json:"key"`
 	Value string `json:"value,omitempty"` // put: JSON text
-	// Expect is the version the key must have, 0 for a key that must not be
-	// there; nil is no condition.
+	// Expect is the version that the key must have, or 0 if the key must not exist. Nil sets no
+	// condition.
 	Expect *int64 `json:"expect,omitempty"`
-	// TTL is how long the value lives, seconds; 0 is for ever.
+	// TTL is the value's lifetime in seconds. With 0 it never expires.
 	TTL int64 `json:"ttl,omitempty"`
-	// Delta, Low and High are of incr, decimal numbers; Low and High may be empty.
+	// Delta, Low and High are the decimal arguments of incr. Low and High may be empty.
 	Delta string `json:"delta,omitempty"`
 	Low   string `json:"low,omitempty"`
 	High  string `json:"high,omitempty"`
-	// Required: unless it applies nothing of the call does.
+	// Required rolls back the whole call if this operation does not apply.
 	Required bool `json:"required,omitempty"`
 }
 
-// KVResult is what became of a KVOp, and what is there now.
+// KVResult is the result of a KVOp, with the state of the key afterwards.
 type KVResult struct {
 	Applied bool    `json:"applied"`
-	Reason  string  `json:"reason"`  // why not: exists, absent, version, limit, type
-	Version int64   `json:"version"` // 0: nothing is there
-	Value   *string `json:"value"`   // nil also where a put has just set it
+	Reason  string  `json:"reason"`  // unless Applied: exists, absent, version, limit or type
+	Version int64   `json:"version"` // 0 if the key does not exist
+	Value   *string `json:"value"`   // also nil after a successful put
 	Expires *int64  `json:"expires"` // µs since 1970; nil: never
 	Updated *int64  `json:"updated"` // µs since 1970
 }
 
-// KVAnswer is what became of a call.
+// KVAnswer is the result of a call of KV.
 type KVAnswer struct {
 	Results []KVResult `json:"results"` // one per operation, in order
-	// Lost is the first operation that was required and did not apply: then none
-	// took effect. nil: none is.
+	// Lost is the index of the first required operation that did not apply, or nil. If it is set,
+	// no operation took effect.
 	Lost *int `json:"lost"`
 }
 
-// KV applies operations in one autocommit call. The call's id makes a repeat
-// after ErrOutcomeUnknown, with repeat set, answer what the first attempt did.
+// KV applies operations in one autocommit call. After ErrOutcomeUnknown, retry with the same call
+// id and repeat set. The retry returns the first attempt's result.
 func (db *DB) KV(ctx context.Context, call uuid.UUID, repeat bool, ops []KVOp) (KVAnswer, error) {
 	var a KVAnswer
 	text, err := json.Marshal(ops)
@@ -80,33 +80,32 @@ func (db *DB) KV(ctx context.Context, call uuid.UUID, repeat bool, ops []KVOp) (
 // KVKey names one key.
 type KVKey struct{ NS, Key string }
 
-// KVPage asks for keys that begin with a prefix, in ascending order of bytes.
+// KVPage asks for keys that begin with a prefix, in ascending byte order.
 type KVPage struct {
 	NS, Prefix string
-	After      string // go on after this key
-	Rows       int    // at most
-	Values     bool   // else keys only
+	After      string // start after this key
+	Rows       int    // the most keys to return
+	Values     bool   // false returns only the keys
 }
 
-// KVRow is a key that is there.
+// KVRow is an existing key.
 type KVRow struct {
-	// Place says who asked for it: the place among the keys, and then among the
-	// pages, from 0.
+	// Place is the index of the KVKey or KVPage that asked for the row. It starts at 0, and the
+	// pages are numbered after the keys.
 	Place     int
 	Key       string
-	Value     string // empty where none was wanted, or the bytes were used up; JSON never is
+	Value     string // JSON; empty only if it was not requested or bytesMax was reached
 	Version   int64
 	ExpiresAt time.Time // zero: never
 	UpdatedAt time.Time
 }
 
-// lastKey is above whatever can follow a prefix: as many of the highest character
-// as a key can hold.
+// lastKey is the upper bound for the suffixes of a prefix: the highest code point, repeated to the
+// maximum key length.
 var lastKey = strings.Repeat("\U0010ffff", 1024/4)
 
-// KVRead reads keys and pages of keys as of one moment, and calls each with every row.
-// Rows of pages come without their values once those have bytesMax bytes, but for the
-// first one of each.
+// KVRead reads keys and pages from one snapshot, and calls each for every row. Once the values of
+// the pages reach bytesMax bytes, further rows have no value. The first row of each page is exempt.
 func (db *DB) KVRead(ctx context.Context, keys []KVKey, pages []KVPage, bytesMax int, each func(KVRow)) error {
 	ns, key, pns, prefix, upto, after := []string{}, []string{}, []string{}, []string{}, []string{}, []string{} // nil would be NULL
 	rows, vals := []int32{}, []bool{}
@@ -130,7 +129,7 @@ func (db *DB) KVRead(ctx context.Context, keys []KVKey, pages []KVPage, bytesMax
 		for res.Next() {
 			var r KVRow
 			var value *string
-			var expires pgtype.Timestamptz // infinity is none of time.Time
+			var expires pgtype.Timestamptz // time.Time cannot represent infinity
 			if err = res.Scan(&r.Place, &r.Key, &value, &r.Version, &expires, &r.UpdatedAt); err != nil {
 				break
 			}
@@ -149,8 +148,8 @@ func (db *DB) KVRead(ctx context.Context, keys []KVKey, pages []KVPage, bytesMax
 	return db.readError("read keys", conn.Conn(), err)
 }
 
-// PurgeKV deletes up to rowsMax expired keys, those that expired after a moment,
-// oldest first; it returns how many went, and the moment to go on after.
+// PurgeKV deletes up to rowsMax keys that expired later than after, oldest first. It returns the
+// number deleted, and the value of after for the next step.
 func (db *DB) PurgeKV(ctx context.Context, after time.Time, rowsMax int) (deleted int, upto time.Time, err error) {
 	return db.purgeAfter(ctx, "purge keys", kvPurgeSQL, after, rowsMax)
 }

@@ -21,37 +21,36 @@ var (
 	groupQueuesSQL string
 )
 
-// Span is the partitions of a queue whose number is at least From and below To. A
-// statement over spans takes some 15 µs of the database for each of their partitions
-// and groups.
+// Span is the partitions of a queue with numbers in [From, To). A lag query costs PostgreSQL about
+// 15 µs per partition and group.
 type Span struct {
 	Queue    int64
 	From, To int
 }
 
-// SpanGroup names a group in one of some spans.
+// SpanGroup names a group in the span with the given index.
 type SpanGroup struct {
 	Span  int
 	Group string
 }
 
-// LagRow is what a group owes in one partition. A group without a position there
-// owes what it would be given first.
+// LagRow is a group's lag in one partition. For a group without a cursor, the lag counts from where
+// the group would start.
 type LagRow struct {
-	Span             int // of those asked about
+	Span             int // the index of the span in the request
 	Group            string
 	Partition        int64
 	Number           int
 	Name             string // of the partition
 	LogStart, LogEnd int64
-	Next             int64 // the first offset owed; never below the log start
-	Known            bool  // the group has a position here
+	Next             int64 // the first unfinished offset; never below the log start
+	Known            bool  // the group has a cursor here
 	Acked            []int64
 	CommittedAt      *time.Time
-	LeaseEnd         *int64 // the last offset under a live lease; nil: there is none
+	LeaseEnd         *int64 // the last offset of the live lease; nil without one
 	LeaseUntil       *time.Time
-	Pending          int64      // offsets owed, those completed ahead left out
-	OldestAt         *time.Time // when the first of them was stored; nil: none is owed
+	Pending          int64      // the unfinished offsets, not counting those completed out of order
+	OldestAt         *time.Time // when the first of them was stored; nil without lag
 	AgeMs            *int64     // of OldestAt, by the database's clock
 	Kind             GroupKind
 	// Unless the group is ordered, the offsets below AcquiredTo are finished, except for the
@@ -60,14 +59,14 @@ type LagRow struct {
 	Unfinished [][]int64
 }
 
-// Lag lists what groups owe in each partition of their spans, by span and number.
+// Lag returns the lag of groups in each partition of their spans, ordered by span and number.
 func (db *DB) Lag(ctx context.Context, spans []Span, groups []SpanGroup) ([]LagRow, error) {
 	return readRows(ctx, db, db.admin, "list lag", scanLag, groupLagSQL, append(spanArrays(spans), groupArrays(groups)...)...)
 }
 
-// Lagging lists the limit partitions of spans in which a group has owed something
-// longest, the longest first; with before, those that have since before then. A group that
-// has neither a position in a span nor a subscription is looked at only where it is named.
+// Lagging returns the limit pairs of partition and group with the oldest unfinished messages,
+// oldest first. If before is set, the message must have been stored before that time. A group with
+// neither a cursor in the span nor a subscription is included only if groups names it.
 func (db *DB) Lagging(ctx context.Context, spans []Span, groups []SpanGroup, before *time.Time, limit int) ([]LagRow, error) {
 	args := append(spanArrays(spans), groupArrays(groups)...)
 	return readRows(ctx, db, db.admin, "list lagging groups", scanLag, groupLaggingSQL, append(args, before, limit)...)
@@ -96,7 +95,7 @@ func scanLag(row pgx.CollectableRow) (r LagRow, err error) {
 	return r, err
 }
 
-// DepthRow is what waits in one partition.
+// DepthRow is the backlog of one partition.
 type DepthRow struct {
 	Partition int64
 	Number    int
@@ -104,9 +103,9 @@ type DepthRow struct {
 	Pending   int64
 }
 
-// Depth lists what waits in each partition of a span, by number: what the group that is
-// furthest behind owes, of those that have a position in it, a subscription, or are
-// named; all that is stored where there is none.
+// Depth returns the backlog of each partition of a span, ordered by number. The backlog is the
+// largest lag among the named groups and those with a cursor or a subscription. Without any group,
+// it is the number of stored offsets.
 func (db *DB) Depth(ctx context.Context, span Span, groups []string) ([]DepthRow, error) {
 	if groups == nil {
 		groups = []string{}
@@ -114,26 +113,26 @@ func (db *DB) Depth(ctx context.Context, span Span, groups []string) ([]DepthRow
 	return readRows(ctx, db, db.admin, "measure depth", pgx.RowToStructByPos[DepthRow], groupDepthSQL, span.Queue, span.From, span.To, groups)
 }
 
-// LagSummary is what a group owes in one span.
+// LagSummary is a group's lag in one span.
 type LagSummary struct {
 	Span        int
-	Group       *string // nil: whoever has neither a position in it nor a subscription
+	Group       *string // nil stands for any group without a cursor or a subscription
 	Partitions  int     // of the span
-	Positions   int     // partitions in which the group has a position
-	Behind      int     // partitions in which it owes something
+	Positions   int     // partitions in which the group has a cursor
+	Behind      int     // partitions in which it has lag
 	Pending     int64
-	Leases      int // live ones
+	Leases      int // live leases
 	CommittedAt *time.Time
-	OldestAt    *time.Time // nil: nothing is owed
+	OldestAt    *time.Time // nil without lag
 	AgeMs       *int64
-	// Furthest, where Group is nil, is what the group of the span that is furthest behind
-	// owes, partition by partition; nil: there is none.
+	// Furthest is set only if Group is nil. It is the sum, over the partitions, of the largest lag
+	// of any group. It is nil if the span has no groups.
 	Furthest *int64
 	Kind     GroupKind
 }
 
-// LagSummaries says what groups owe in spans, a line for each span and group that has a
-// position in it or a subscription, and one for all others.
+// LagSummaries returns a row for each span and each group that has a cursor or a subscription
+// there. Each span has one more row with a nil Group.
 func (db *DB) LagSummaries(ctx context.Context, spans []Span) ([]LagSummary, error) {
 	scan := func(row pgx.CollectableRow) (r LagSummary, err error) {
 		err = row.Scan(&r.Span, &r.Group, &r.Partitions, &r.Positions, &r.Behind, &r.Pending, &r.Leases,
@@ -144,7 +143,8 @@ func (db *DB) LagSummaries(ctx context.Context, spans []Span) ([]LagSummary, err
 	return readRows(ctx, db, db.admin, "count messages", scan, groupSummarySQL, spanArrays(spans)...)
 }
 
-// GroupQueues names the queues in which a group has a position or a subscription, ascending.
+// GroupQueues returns the sorted names of the queues in which a group has a cursor or a
+// subscription.
 func (db *DB) GroupQueues(ctx context.Context, group string) ([]string, error) {
 	return readRows(ctx, db, db.admin, "list queues of a group", pgx.RowTo[string], groupQueuesSQL, group)
 }

@@ -22,9 +22,9 @@ var (
 	leasesPurgeSQL string
 )
 
-// ExtendLease lets a live lease run at least so long from now, 0: as long as it
-// was asked for at first. It returns in how many partitions it is live, 0 where it is
-// over, and its end by the database's clock. Repeating it is right.
+// ExtendLease makes a live lease last for at least by from now. If by is 0, it uses the lease's
+// original duration. It returns the number of partitions in which the lease is live, which is 0 if
+// it has ended, and its expiry by the database's clock. It is idempotent.
 func (db *DB) ExtendLease(ctx context.Context, lease uuid.UUID, by time.Duration) (partitions int, until time.Time, err error) {
 	var ms *int64
 	if by > 0 {
@@ -45,8 +45,8 @@ func (db *DB) ExtendLease(ctx context.Context, lease uuid.UUID, by time.Duration
 	return a.renewed, until, err
 }
 
-// ReleaseLease ends a lease as if it had never been given, and returns its group and
-// the partitions in which it was live. Repeating it is right.
+// ReleaseLease ends a lease without counting its deliveries. It returns the lease's group and the
+// partitions that it released. It is idempotent.
 func (db *DB) ReleaseLease(ctx context.Context, lease uuid.UUID) (group string, partitions []int64, err error) {
 	return db.releaseLease(ctx, replicated, lease, nil)
 }
@@ -59,26 +59,25 @@ func (db *DB) releaseLease(ctx context.Context, wrap func(string) string, lease 
 	return group, partitions, err
 }
 
-// PurgeLeases forgets up to about rowsMax leases that ended more than keepSeconds
-// ago, those that ended after a moment; it returns how many went, and the moment to
-// go on after. The zero time starts at the oldest.
+// PurgeLeases deletes up to about rowsMax leases that ended more than keepSeconds ago and later
+// than after. It returns the number deleted, and the value of after for the next step. The zero
+// time starts at the oldest.
 func (db *DB) PurgeLeases(ctx context.Context, after time.Time, keepSeconds, rowsMax int) (deleted int, upto time.Time, err error) {
 	return db.purgeAfter(ctx, "purge leases", leasesPurgeSQL, after, keepSeconds, rowsMax)
 }
 
 // LeasedSpan is what a group has leased in a partition.
 type LeasedSpan struct {
-	Next  int64     // its position
-	Lease uuid.UUID // that is live; zero: none
-	End   int64     // the last offset under it; −1: none
+	Next  int64     // the group's committed offset
+	Lease uuid.UUID // the live lease, or zero
+	End   int64     // the last offset of Lease, or -1
 	// LateLease was ended by a failure or retry, but its holder may still acknowledge
 	// messages up to LateEnd. It is zero if there is none.
 	LateLease uuid.UUID
 	LateEnd   int64
 }
 
-// LeasedSpan returns what a group has leased in a partition; ErrNotFound where it
-// has no position there.
+// LeasedSpan returns a group's lease in a partition, or ErrNotFound if it has no cursor there.
 func (db *DB) LeasedSpan(ctx context.Context, group string, partition int64) (LeasedSpan, error) {
 	return only(readRows(ctx, db, db.read, "find lease", func(row pgx.CollectableRow) (s LeasedSpan, err error) {
 		var lease, late uuid.NullUUID
@@ -90,7 +89,7 @@ func (db *DB) LeasedSpan(ctx context.Context, group string, partition int64) (Le
 	}, leasedSpanSQL, group, partition))
 }
 
-// LeaseRow is what a lease was given for.
+// LeaseRow holds the group and partitions of a lease.
 type LeaseRow struct {
 	Group      string
 	Partitions []int64

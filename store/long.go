@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// resetTimeout bounds giving a connection back its own statement timeout.
+// resetTimeout limits the statement that restores a session's settings.
 const resetTimeout = 5 * time.Second
 
 // long runs a call, named verb, with a longer statement timeout. Such calls leave one
@@ -31,8 +31,8 @@ func (db *DB) long(ctx context.Context, verb string, timeout time.Duration, f fu
 	if conn.IsClosed() {
 		return err
 	}
-	// ctx may have ended between two statements of f, and the connection lives on in
-	// the pool: it must not keep the long timeout for whoever takes it next.
+	// ctx may have ended between two statements of f, which leaves the connection open. It must not
+	// return to the pool with the long timeout.
 	ctx, cancelReset := context.WithTimeout(context.WithoutCancel(ctx), resetTimeout)
 	defer cancelReset()
 	_, reset := conn.Exec(ctx, fmt.Sprintf("SET statement_timeout = %d", db.cfg.StatementTimeout.Milliseconds()))

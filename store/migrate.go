@@ -50,9 +50,9 @@ var (
 // updates the table.
 const versionTable = "schema_version"
 
-// sqlFile is a migration or a function: what is applied, and known by its checksum.
+// sqlFile is a migration or a function. schema_files records its checksum once it is applied.
 type sqlFile struct {
-	name string // the file's, without .sql
+	name string // the file name without .sql
 	text string
 }
 
@@ -61,15 +61,14 @@ func (f sqlFile) checksum() string {
 	return hex.EncodeToString(sum[:])
 }
 
-// functionName is the name of a numbered function, which is also its file's.
+// functionName matches the name of a numbered function, which is also the name of its file.
 var functionName = regexp.MustCompile(`^[a-z]+(_[a-z]+)*_[0-9]+$`)
 
-// Migrate brings the schema to the state this binary needs: it creates it,
-// applies the missing migrations, installs the missing functions and drops
-// functions nobody calls. Any number of them may run at once, and a killed one is
-// continued by the next. While another session locks a table that it must change, it
-// retries until ctx ends. A newer schema is accepted unless one of its migrations or
-// its feature level excludes this binary (ErrNewerSchema).
+// Migrate creates or upgrades the schema for this binary. It applies missing migrations, installs
+// missing functions and drops unused functions. Concurrent calls are safe, and an interrupted call
+// is continued by the next. While another session locks a table that it must change, it retries
+// until ctx ends. A newer schema is accepted unless one of its migrations or its feature level
+// excludes this binary (ErrNewerSchema).
 func Migrate(ctx context.Context, cfg Config) error {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
@@ -92,7 +91,7 @@ func Migrate(ctx context.Context, cfg Config) error {
 		return fmt.Errorf("migrate: %w", lostError(err, conn.IsClosed()))
 	}
 	if err := migrateOn(ctx, conn, cfg, migrationFiles, functionFiles); err != nil {
-		// Each step commits whole, and the next run finds what is done.
+		// A retry is safe: each step commits atomically, and the next run skips it.
 		return fmt.Errorf("migrate: %w", lostError(err, conn.IsClosed()))
 	}
 	// Start the first database epoch now. A backup without one would begin at epoch 1
@@ -103,7 +102,7 @@ func Migrate(ctx context.Context, cfg Config) error {
 	return nil
 }
 
-// migrateOn is Migrate on a connection, with the files given.
+// migrateOn runs the migration on an open connection, with the given files.
 func migrateOn(ctx context.Context, conn *pgx.Conn, cfg Config, migrations, functions fs.FS) error {
 	return withMigrationLock(ctx, conn, cfg, func() error { return migrateLocked(ctx, conn, cfg, migrations, functions) })
 }
@@ -143,8 +142,8 @@ func migrateLocked(ctx context.Context, conn *pgx.Conn, cfg Config, migrations, 
 	return rights.explain(cfg.Schema, err)
 }
 
-// checkMigrated is Migrate for a role that may change rows and nothing else: it is
-// enough that there is nothing to do.
+// checkMigrated replaces the migration for a role that may only change rows. It succeeds if every
+// file has already been applied.
 func checkMigrated(ctx context.Context, conn *pgx.Conn, cfg Config, rights schemaRights, migrations, functions fs.FS) error {
 	files, applied, err := filesAndApplied(ctx, conn, migrations, functions)
 	if err != nil {
@@ -160,7 +159,7 @@ func checkMigrated(ctx context.Context, conn *pgx.Conn, cfg Config, rights schem
 			return fmt.Errorf("%w: %s was applied to schema %q with different contents", ErrChangedText, f.name, cfg.Schema)
 		}
 	}
-	for _, f := range files { // somebody is about to call it
+	for _, f := range files { // mark them as in use, so that dropUnused keeps them
 		if _, err := conn.Exec(ctx, filesPutSQL, f.name, f.checksum()); err != nil {
 			return fmt.Errorf("note %s: %w", f.name, err)
 		}
@@ -184,13 +183,13 @@ func shippedFiles(trees ...fs.FS) (shipped []sqlFile, err error) {
 	return shipped, nil
 }
 
-// filesAndApplied returns all that this binary ships, and what the schema has of it.
+// filesAndApplied returns this binary's SQL files, and the checksums of the applied files by name.
 func filesAndApplied(ctx context.Context, conn *pgx.Conn, trees ...fs.FS) (shipped []sqlFile, applied map[string]string, err error) {
 	if shipped, err = shippedFiles(trees...); err != nil {
 		return nil, nil, err
 	}
 	var pe *pgconn.PgError
-	if applied, err = appliedFiles(ctx, conn); errors.As(err, &pe) && pe.Code == "42P01" { // somebody made an empty schema
+	if applied, err = appliedFiles(ctx, conn); errors.As(err, &pe) && pe.Code == "42P01" { // the schema is empty
 		return shipped, nil, nil
 	}
 	return shipped, applied, err
@@ -258,8 +257,8 @@ func migrateTables(ctx context.Context, conn *pgx.Conn, cfg Config, files fs.FS)
 	return nil
 }
 
-// installFunctions creates the functions that are missing and drops those no
-// binary asked for lately, in one transaction. It drops nothing from a newer schema.
+// installFunctions creates missing functions and drops unused ones, in one transaction. It drops
+// nothing from a newer schema.
 func installFunctions(ctx context.Context, conn *pgx.Conn, files fs.FS, newerSchema bool) error {
 	sub, err := fs.Sub(files, "schema/functions")
 	if err != nil {
@@ -305,7 +304,7 @@ func installFunctions(ctx context.Context, conn *pgx.Conn, files fs.FS, newerSch
 					return fmt.Errorf("create function %s: %w", f.name, err)
 				}
 			}
-			// Also says that somebody is about to call it.
+			// This also marks the function as in use, so that another binary's dropUnused keeps it.
 			if _, err := tx.Exec(ctx, filesPutSQL, f.name, f.checksum()); err != nil {
 				return fmt.Errorf("record function %s: %w", f.name, err)
 			}
@@ -317,8 +316,8 @@ func installFunctions(ctx context.Context, conn *pgx.Conn, files fs.FS, newerSch
 	})
 }
 
-// dropUnused drops the functions that are not shipped, that no broker alive in
-// the last hour registered and no migration asked for in that time.
+// dropUnused drops the functions that this binary does not ship, unless a broker or a call of
+// Migrate has needed them within the last hour.
 func dropUnused(ctx context.Context, tx pgx.Tx, shipped []string) error {
 	rows, err := tx.Query(ctx, functionsUnusedSQL, shipped)
 	if err != nil {
@@ -369,7 +368,7 @@ type querier interface {
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 }
 
-// missingFunctions says which of names the schema lacks.
+// missingFunctions returns the subset of names that the schema lacks.
 func missingFunctions(ctx context.Context, q querier, names []string) (map[string]bool, error) {
 	rows, err := q.Query(ctx, functionsMissingSQL, names)
 	if err != nil {
@@ -386,7 +385,7 @@ func missingFunctions(ctx context.Context, q querier, names []string) (map[strin
 	return missing, nil
 }
 
-// appliedFiles returns the checksums of what was applied, by name.
+// appliedFiles returns the checksums of the applied files, by name.
 func appliedFiles(ctx context.Context, q querier) (map[string]string, error) {
 	rows, err := q.Query(ctx, filesListSQL)
 	if err != nil {
@@ -404,7 +403,7 @@ func appliedFiles(ctx context.Context, q querier) (map[string]string, error) {
 	return applied, nil
 }
 
-// readFiles reads the .sql files of a folder, in order of name.
+// readFiles reads the .sql files of a directory, in order of name.
 func readFiles(dir fs.FS) ([]sqlFile, error) {
 	names, err := fs.Glob(dir, "*.sql")
 	if err != nil {

@@ -80,7 +80,7 @@ func takeMigrationLock(ctx context.Context, conn *pgx.Conn) error {
 func applyMigration(ctx context.Context, conn *pgx.Conn, cfg Config, m *migrate.Migrator, next *migrate.Migration) error {
 	timeout := tableLockTimeout
 	if strings.Contains(next.UpSQL, noTransactionMarker) {
-		timeout = 0 // a concurrent index build waits for older transactions and blocks nobody
+		timeout = 0 // a concurrent index build waits for older transactions and blocks no other session
 	}
 	if err := setLockTimeout(ctx, conn, timeout); err != nil {
 		return err

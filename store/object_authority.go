@@ -43,7 +43,7 @@ func readLineageRecord(ctx context.Context, from objects.Store, owner uuid.UUID)
 	data := make([]byte, lineage.RecordLen)
 	switch err = from.ReadAt(ctx, lineageName(owner), data, 0); {
 	case errors.Is(err, objects.ErrNotFound):
-		_, err = readMarker(ctx, from) // the whole store may be away
+		_, err = readMarker(ctx, from) // the whole store may be unavailable
 	case err == nil, errors.Is(err, objects.ErrTruncated):
 		if r, err = lineage.Decode(data); err != nil {
 			err = fmt.Errorf("%s in %s is %w; queen storage adopt replaces it", lineageName(owner), from, err)
@@ -181,7 +181,7 @@ func (db *DB) PruneObject(ctx context.Context, in objects.Store, name string) er
 	return in.Delete(ctx, name)
 }
 
-// OtherCopySeen returns when another copy of the database last renewed its hold on the store, or zero.
+// OtherCopySeen returns when another copy of the database last renewed the lineage record, or zero.
 func (db *DB) OtherCopySeen(ctx context.Context, in objects.Store) (time.Time, error) {
 	marker, err := readMarker(ctx, in)
 	if err != nil {

@@ -109,7 +109,7 @@ func (db *DB) CloseObjects(ctx context.Context, ids []uuid.UUID, delay time.Dura
 
 // DueObjects lists up to limit objects that may be deleted, and the latest due time. It leaves out
 // those that a known standby or, as of RenewObjectAuthority, another copy may need. It also waits for
-// the synchronous standby, which may have no slot and be away.
+// the synchronous standby, which may be disconnected and have no slot.
 func (db *DB) DueObjects(ctx context.Context, limit int) (ids []uuid.UUID, due time.Time, err error) {
 	ids, err = readRows(ctx, db, db.admin, "list closed objects", func(row pgx.CollectableRow) (id uuid.UUID, err error) {
 		err = row.Scan(&id, &due)

@@ -16,13 +16,13 @@ import (
 //go:embed query/queue_configure.sql
 var queueConfigureSQL string
 
-// QueueOptions are the columns of a queue that its users choose, named as in the
-// table. A new one also needs its line in queue_options_set_2 and in QueuePatch.
+// QueueOptions are the configurable columns of a queue. The JSON names are the column names. A new
+// option must also be added to queue_options_set_2 and QueuePatch.
 type QueueOptions struct {
 	DedupWindowSeconds        int    `json:"dedup_window_seconds"`
 	WindowFrom                string `json:"window_from"`   // "default", "configured" or "kafka"
-	DedupSource               string `json:"dedup_source"`  // of a Kafka record's id: "none", "key" or "header:NAME"
-	DedupMaxIDs               int64  `json:"dedup_max_ids"` // how many offsets back an id is known
+	DedupSource               string `json:"dedup_source"`  // the source of a Kafka record's id: "none", "key" or "header:NAME"
+	DedupMaxIDs               int64  `json:"dedup_max_ids"` // limits the dedup window to this many offsets
 	MaxMessageBytes           int    `json:"max_message_bytes"`
 	RetentionMs               int64  `json:"retention_ms"`
 	RetentionBytes            int64  `json:"retention_bytes"`
@@ -30,14 +30,14 @@ type QueueOptions struct {
 	LogAppendTime             bool   `json:"log_append_time"`
 	TimestampBeforeMaxMs      int64  `json:"timestamp_before_max_ms"`
 	TimestampAfterMaxMs       int64  `json:"timestamp_after_max_ms"`
-	// What becomes of old messages: what expired goes, what was superseded goes, or both.
+	// The cleanup policy: delete expired records, remove superseded records, or both.
 	CleanupDelete        bool    `json:"cleanup_delete"`
 	CleanupCompact       bool    `json:"cleanup_compact"`
 	CompactionLagMinMs   int64   `json:"compaction_lag_min_ms"`
 	CompactionLagMaxMs   int64   `json:"compaction_lag_max_ms"`
 	TombstoneRetentionMs int64   `json:"tombstone_retention_ms"`
 	DirtyRatioMin        float64 `json:"dirty_ratio_min"`
-	Compression          string  `json:"compression"` // of Kafka batches as stored; "producer": as sent
+	Compression          string  `json:"compression"` // the codec of stored Kafka batches; "producer" keeps them as sent
 	// Configs are the topic configs set by name through Kafka, as text; never nil
 	// when read.
 	Configs      map[string]string `json:"configs"`
@@ -45,9 +45,10 @@ type QueueOptions struct {
 	RetryLimit   int               `json:"retry_limit"`
 	RetryDelayMs int64             `json:"retry_delay_ms"`
 	DelaySeconds int               `json:"delay_seconds"`
-	// RetentionGroups: what all of them completed may go; never nil when read.
+	// RetentionGroups lets retention delete the messages that all these groups have completed. It
+	// is never nil when read.
 	RetentionGroups []string `json:"retention_groups"`
-	// Namespace and Task are labels; empty is none.
+	// Namespace and Task are optional labels.
 	Namespace string `json:"namespace"`
 	Task      string `json:"task"`
 
@@ -61,8 +62,7 @@ type QueueOptions struct {
 // DedupMaxIDsNone as QueueOptions.DedupMaxIDs sets no limit.
 const DedupMaxIDsNone = math.MaxInt64
 
-// DefaultQueueOptions are the table's defaults: the options of a native queue
-// nobody configured.
+// DefaultQueueOptions returns the table's defaults, which apply to an unconfigured HTTP queue.
 func DefaultQueueOptions() QueueOptions {
 	return QueueOptions{
 		DedupWindowSeconds: 3600,
@@ -90,7 +90,7 @@ func DefaultQueueOptions() QueueOptions {
 	}
 }
 
-// QueuePatch says what Configure changes; nil leaves an option out.
+// QueuePatch lists the options that Configure sets. A nil field is omitted; see ConfigureMode.
 type QueuePatch struct {
 	DedupWindowSeconds        *int    `json:"dedup_window_seconds,omitempty"`
 	WindowFrom                *string `json:"window_from,omitempty"`
@@ -118,9 +118,9 @@ type QueuePatch struct {
 	RetryLimit   *int   `json:"retry_limit,omitempty"`
 	RetryDelayMs *int64 `json:"retry_delay_ms,omitempty"`
 	DelaySeconds *int   `json:"delay_seconds,omitempty"`
-	// RetentionGroups: nil leaves it out; an empty list is none.
+	// RetentionGroups is omitted if nil. An empty list clears the option.
 	RetentionGroups *[]string `json:"retention_groups,omitempty"`
-	// Configs sets topic configs by name; a nil value takes one away.
+	// Configs sets topic configs by name. A nil value removes the config.
 	Configs map[string]*string `json:"-"`
 
 	MaxDeliveries           *int  `json:"max_deliveries,omitempty"`
@@ -130,27 +130,26 @@ type QueuePatch struct {
 	RetentionDisabled       *bool `json:"retention_disabled,omitempty"`
 }
 
-// ErrSourceOrCompact: a source of record ids in a compacted queue.
+// ErrSourceOrCompact means that a queue would have both a dedup source and compaction.
 var ErrSourceOrCompact = errors.New("a record ID source cannot be used with a compacted queue")
 
-// ErrSourceNeedsWindow: a source of record ids without a window to look for them in.
+// ErrSourceNeedsWindow means that a queue would have a dedup source but no dedup window.
 var ErrSourceNeedsWindow = errors.New("a record ID source requires a deduplication window")
 
-// ConfigureMode says what becomes of options that a patch leaves out, and of
-// a queue that does not exist.
+// ConfigureMode says how Configure treats omitted options and a missing queue.
 type ConfigureMode int
 
 // The modes of Configure.
 const (
-	ConfigureReplace  ConfigureMode = iota // left out: back to the default; a missing queue is created
-	ConfigureMerge                         // left out: kept; a missing queue is created
-	ConfigureExisting                      // left out: kept; a missing queue is ErrNotFound
+	ConfigureReplace  ConfigureMode = iota // omitted options are reset; a missing queue is created
+	ConfigureMerge                         // omitted options are kept; a missing queue is created
+	ConfigureExisting                      // omitted options are kept; a missing queue is ErrNotFound
 )
 
-// Configure applies a patch under the queue's row lock. It returns the row after,
-// the row before (the defaults of a new queue) and whether the queue is new. A
-// window counts as configured where the patch does not say where it is from. A repeat
-// of a call, under the same id, is told what its first attempt did.
+// Configure applies a patch under the queue's row lock. It returns the row after and before the
+// change, and whether it created the queue. For a new queue, before holds the defaults. If the
+// patch sets the dedup window but not WindowFrom, WindowFrom becomes "configured". A retry with the
+// same call id returns the first attempt's result.
 func (db *DB) Configure(ctx context.Context, call uuid.UUID, name string, p QueuePatch, mode ConfigureMode) (after, before QueueRow, created bool, err error) {
 	if p.DedupWindowSeconds != nil && p.WindowFrom == nil {
 		configured := "configured"
@@ -178,7 +177,7 @@ func (db *DB) Configure(ctx context.Context, call uuid.UUID, name string, p Queu
 	return c.After, c.Before, c.Created, optionsError(err)
 }
 
-// optionsError names the constraint of the table that options broke.
+// optionsError maps violations of the constraints on queue options to their errors.
 func optionsError(err error) error {
 	var pe *pgconn.PgError
 	if !errors.As(err, &pe) {

@@ -13,30 +13,29 @@ import (
 )
 
 const (
-	// failureLineEvery is the least time between two lines about failed calls.
+	// failureLineEvery is the minimum interval between log lines about failed calls.
 	failureLineEvery = time.Second
-	// backAfter is how long no call may have failed before the database is said to
-	// be back: connections from before an outage fail for a while after it.
+	// backAfter is how long calls must go without an outage error before recovery is logged.
+	// Connections from before an outage keep failing for a while after it.
 	backAfter = 3 * time.Second
 )
 
-// failures tells the log of calls that failed, in one place for all of them,
-// since an outage fails every call of every task: a line a second at most, with
-// what callers need not know (user, host, what PostgreSQL said), and one line
-// when it is over.
+// failures logs failed calls for the whole DB, because an outage fails every call of every task. It
+// writes at most one line a second, and one when the outage ends. The lines hold details that
+// clients need not see, such as the user, the host and PostgreSQL's message.
 type failures struct {
 	log  *slog.Logger
-	down atomic.Bool // an outage was told and its end was not
+	down atomic.Bool // an outage has begun, and its end is not logged yet
 
-	mu    sync.Mutex // guards what is below
+	mu    sync.Mutex // guards the fields below
 	since time.Time  // the first failure of the outage
-	last  time.Time  // the newest one
+	last  time.Time  // the latest failure of the outage
 	told  time.Time
-	more  int // not told since
+	more  int // failures suppressed since the last line, which was logged at told
 }
 
-// failed is told about every error of a call, and what the call is for, but not of
-// one that its caller gave up, or that a client caused.
+// failed records the error of the call named verb. It ignores cancellations and ErrGroupType
+// conflicts, which clients cause.
 func (f *failures) failed(verb string, err error) {
 	if errors.Is(err, context.Canceled) || isGroupTypeError(err) {
 		return
@@ -62,8 +61,8 @@ func (f *failures) failed(verb string, err error) {
 	f.told, f.more = now, 0
 }
 
-// where says in which functions an error came up, innermost first, and at which
-// line of each. What PostgreSQL adds of their statements is left out.
+// where returns the PL/pgSQL stack of an error, innermost first, as function names and line
+// numbers. It omits the statement texts that PostgreSQL adds.
 func where(err error) string {
 	var pe *pgconn.PgError
 	if !errors.As(err, &pe) {
@@ -71,14 +70,14 @@ func where(err error) string {
 	}
 	var at []string
 	for line := range strings.Lines(pe.Where) {
-		if strings.Contains(line, "PL/pgSQL") { // in any language
+		if strings.Contains(line, "PL/pgSQL") { // this word survives localization
 			at = append(at, strings.TrimSpace(line))
 		}
 	}
 	return strings.Join(at, "; ")
 }
 
-// answered is told about every call that did not fail.
+// answered records a successful call, and logs the end of an outage.
 func (f *failures) answered() {
 	if !f.down.Load() {
 		return
@@ -91,8 +90,8 @@ func (f *failures) answered() {
 	}
 }
 
-// isOutage says whether an error is about the database, rather than about one
-// statement on a session that lives.
+// isOutage reports whether an error affects the whole database, rather than one statement in a
+// healthy session.
 func isOutage(err error) bool {
 	var pe *pgconn.PgError
 	if !errors.As(err, &pe) || pe.SeverityUnlocalized != "ERROR" {

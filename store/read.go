@@ -25,14 +25,14 @@ var (
 // SegmentRow is one stored segment.
 type SegmentRow struct {
 	Partition     int64
-	Base, End     int64 // offsets, both included
+	Base, End     int64 // the first and last offset
 	CreatedAt     time.Time
-	MaxTimestamp  int64 // of all records of the partition up to End, ms
+	MaxTimestamp  int64 // the partition's largest record timestamp up to End, in ms
 	Epoch         int32 // leader epoch
 	Records, Size int
-	Header, Data  []byte // owned by the caller, who may Recycle the Data
-	// TotalSize is the size of all that was written to the partition up to this
-	// segment, whatever became of it. Only ScanSegments tells it.
+	Header, Data  []byte // owned by the caller, which may pass Data to Recycle
+	// TotalSize counts the bytes ever written to the partition up to this segment, including those
+	// deleted since. Only ScanSegments, ScanWithAborted and ScanRows set it.
 	TotalSize int64
 	// If the segment is InObject, Data holds references unless Loaded is set. LoadErr says
 	// why they could not be resolved.
@@ -46,28 +46,28 @@ type ReadSpan struct {
 	MaxBytes          int
 }
 
-// SpanRead answers one ReadSpan.
+// SpanRead is the result for one ReadSpan.
 type SpanRead struct {
-	Found bool // the partition exists; else the rest is zero
-	// Incarnation is the epoch of the connection that answered: the marks mean
-	// nothing to another one.
+	Found bool // the partition exists; otherwise only Incarnation is set
+	// Incarnation is the database epoch in which the watermarks were read. They are invalid in any
+	// other.
 	Incarnation int32
 	LogStart    int64
 	NextOffset  int64
 	LastStable  int64
-	// Segments are those that end at or above the offset asked, in order. There
-	// are none when the offset is below LogStart.
+	// Segments end at or above the requested offset, and are in order. There are none if that
+	// offset is below LogStart.
 	Segments []SegmentRow
 	Txn      TxnMarks
-	Aborted  []AbortedTxn // from ReadCommitted: in marker order; may go on beyond Segments
+	Aborted  []AbortedTxn // set by ReadCommitted, in marker order; may extend beyond Segments
 }
 
-// Read returns marks and segments of all spans from one snapshot, so that a
-// segment is never at or above the NextOffset it comes with. The bytes of each
-// span are bounded by its MaxBytes, those of all together by bytesMax. Earlier spans
-// come first, but where many have something, one may get less than it could. A span's
-// first segment comes whole if it fits what bytesMax leaves, the very first one in
-// any case.
+// Read returns the watermarks and segments of all spans from one snapshot, so every segment lies
+// below its span's NextOffset.
+//
+// MaxBytes limits each span, and bytesMax the total. Earlier spans have priority, but if many spans
+// have data, a span may get less than its limit. A span's first segment may exceed MaxBytes if it
+// fits the rest of bytesMax. The first segment of the whole result is returned whatever its size.
 func (db *DB) Read(ctx context.Context, spans []ReadSpan, bytesMax int) ([]SpanRead, error) {
 	return db.readSpans(ctx, spans, bytesMax, false)
 }
@@ -117,7 +117,7 @@ func (db *DB) querySpans(ctx context.Context, spans []ReadSpan, bytesMax int, co
 	return reads, nil
 }
 
-// collectSpans sorts the rows of segment_read.sql into the answers.
+// collectSpans distributes the rows of segment_read.sql to reads.
 func collectSpans(rows pgx.Rows, reads []SpanRead) error {
 	var (
 		i                             int
@@ -152,13 +152,13 @@ func collectSpans(rows pgx.Rows, reads []SpanRead) error {
 	return err
 }
 
-// Mark is where a partition's log begins and ends.
+// Mark holds a partition's watermarks.
 type Mark struct {
-	Found       bool  // the partition exists; else the rest is zero
-	Incarnation int32 // the epoch of the connection that answered
+	Found       bool  // the partition exists; otherwise the other fields are zero
+	Incarnation int32 // the database epoch in which they were read
 	LogStart    int64
 	NextOffset  int64
-	Epoch       int32 // leader epoch of the newest segment, −1 for none
+	Epoch       int32 // the leader epoch of the newest segment, or -1
 	Txn         TxnMarks
 }
 
@@ -186,17 +186,17 @@ func (db *DB) Marks(ctx context.Context, partitions []int64) ([]Mark, error) {
 	return marks, nil
 }
 
-// SegmentAtTime returns the first segment, at or above the log start, whose
-// running maximum timestamp is at least ts (milliseconds), or ErrNotFound. It
-// holds the first record of that time or later, except where that maximum
-// stems from a record that is gone: then the caller looks on in the segments after it.
+// SegmentAtTime returns the first segment at or above the log start whose running maximum timestamp
+// is at least ts (milliseconds), or ErrNotFound. Normally it holds the first record with a
+// timestamp of at least ts. If the maximum came from a record that has been deleted, the caller
+// must scan the following segments.
 func (db *DB) SegmentAtTime(ctx context.Context, partition, ts int64) (SegmentRow, error) {
 	return db.segmentAt(ctx, partition, &ts)
 }
 
-// MaxTimestampSegment returns the segment with which the running maximum
-// timestamp reached its present value, or ErrNotFound in an empty log. The
-// exception of SegmentAtTime holds here too.
+// MaxTimestampSegment returns the segment at which the running maximum timestamp reached its
+// current value, or ErrNotFound for an empty log. As with SegmentAtTime, the record with that
+// timestamp may have been deleted.
 func (db *DB) MaxTimestampSegment(ctx context.Context, partition int64) (SegmentRow, error) {
 	return db.segmentAt(ctx, partition, nil)
 }
@@ -207,9 +207,9 @@ type SegmentHeader struct {
 	Header []byte
 }
 
-// SegmentHeaders returns the headers of a partition's segments from the one that ends at
-// or above an offset on, until they have bytesMax bytes or are rowsMax in number; at
-// least one, if there is any.
+// SegmentHeaders returns the headers of a partition's segments, starting with the first that ends
+// at or above from. It stops at bytesMax bytes or rowsMax rows, but returns at least one header if
+// there is any.
 func (db *DB) SegmentHeaders(ctx context.Context, partition, from int64, bytesMax, rowsMax int) ([]SegmentHeader, error) {
 	return readRows(ctx, db, db.read, "read segment headers", func(row pgx.CollectableRow) (h SegmentHeader, err error) {
 		err = row.Scan(&h.End, &h.Header)
@@ -228,9 +228,9 @@ func (db *DB) segmentAt(ctx context.Context, partition int64, ts *int64) (Segmen
 	return only(rows, err)
 }
 
-// EpochEnd returns the largest leader epoch at or below the one asked for that
-// wrote into the partition, or, where nothing of such is left, the one asked for, and
-// where the next epoch began or will. ok is false where the partition has no segments.
+// EpochEnd returns the partition's largest leader epoch that is at most epoch, and the offset at
+// which the next epoch began or will begin. If no segment of such an epoch remains, found is the
+// requested epoch. ok is false if the partition has no segments.
 func (db *DB) EpochEnd(ctx context.Context, partition int64, epoch int32) (found int32, end int64, ok bool, err error) {
 	type epochEnd struct {
 		epoch int32

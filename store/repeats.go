@@ -6,16 +6,15 @@ import (
 	"sync"
 )
 
-// repeatTables are hash tables of mayRepeat, used again.
+// repeatTables pools the hash tables of mayRepeat.
 var repeatTables = sync.Pool{New: func() any { return new([]uint64) }}
 
 // pooledRepeatsMax is the largest table kept for another call, in slots.
 const pooledRepeatsMax = 1 << 13
 
-// mayRepeat says whether an id may occur twice among the segment's hashes and those
-// withheld. It compares hashes folded to 64 bits, so it may say yes in vain (SQL then
-// looks), and no only where all differ. In SQL the same count takes some 20 µs for a
-// hundred ids, under the partition's lock.
+// mayRepeat reports whether an id may occur twice in Hashes and Withheld together. It compares
+// hashes folded to 64 bits, so it has false positives, which SQL resolves, but no false negatives.
+// The same check in SQL takes about 20 µs per hundred ids, under the partition lock.
 func (s *Segment) mayRepeat() bool {
 	n := len(s.Hashes) + len(s.Withheld)
 	if n < 2 {
@@ -33,7 +32,7 @@ func (s *Segment) mayRepeat() bool {
 	}
 	mask := uint64(size - 1)
 	seen := func(h *[16]byte) bool {
-		if *h == ([16]byte{}) { // minted
+		if *h == ([16]byte{}) { // a generated id has no hash
 			return false
 		}
 		k := binary.BigEndian.Uint64(h[:8]) ^ bits.RotateLeft64(binary.BigEndian.Uint64(h[8:]), 32)

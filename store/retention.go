@@ -18,18 +18,18 @@ var (
 	txnsPurgeSQL string
 )
 
-// DueRow is a partition that may have something to forget.
+// DueRow describes the retention work in one partition.
 type DueRow struct {
 	Partition int64
-	// LogStart is where the log may start; −1 when nothing has expired.
+	// LogStart is the offset to which the log start may rise, or -1 if nothing has expired.
 	LogStart int64
-	// Sidecar says that the oldest sidecar row is past its use.
+	// Sidecar means that the oldest row of log_txns (the "sidecar") has expired.
 	Sidecar bool
 }
 
-// RetentionDue looks at up to partitionsMax partitions with an id above after,
-// each up to segmentsMax segments ahead, and returns one row for each. Sidecar
-// rows are kept for the deduplication window and at least keepSeconds.
+// RetentionDue returns a row for each of up to partitionsMax partitions with ids above after. It
+// checks the age of up to segmentsMax segments per partition. Rows of log_txns are kept for the
+// dedup window, and for at least keepSeconds.
 func (db *DB) RetentionDue(ctx context.Context, after int64, partitionsMax, segmentsMax, keepSeconds int) ([]DueRow, error) {
 	return readRows(ctx, db, db.admin, "find expired data", func(row pgx.CollectableRow) (d DueRow, err error) {
 		var start *int64
@@ -40,8 +40,8 @@ func (db *DB) RetentionDue(ctx context.Context, after int64, partitionsMax, segm
 	}, retentionDueSQL, after, partitionsMax, segmentsMax, keepSeconds)
 }
 
-// RaiseLogStart makes start the partition's first offset, unless it is higher
-// already; it never passes the log's end. It returns the log start.
+// RaiseLogStart raises the log start offset to start, but never beyond the log's end. It never
+// lowers it. It returns the resulting log start, or ErrNotFound.
 func (db *DB) RaiseLogStart(ctx context.Context, partition, start int64) (int64, error) {
 	at, err := only(writeRows(ctx, db, db.admin, "raise log start", pgx.RowTo[*int64], logStartRaiseSQL, partition, start))
 	if err == nil && at == nil {
@@ -50,21 +50,22 @@ func (db *DB) RaiseLogStart(ctx context.Context, partition, start int64) (int64,
 	return orMinus1(at), err
 }
 
-// PurgeSegments deletes up to rowsMax segments below the log start, and none after
-// bytesMax bytes. It returns how many, and whether there are more.
+// PurgeSegments deletes up to rowsMax segments below the log start, and stops once it has deleted
+// bytesMax bytes. It returns the number deleted, and whether more remain.
 func (db *DB) PurgeSegments(ctx context.Context, partition int64, rowsMax int, bytesMax int64) (n int, more bool, err error) {
 	return purged(pollRows(ctx, db, db.admin, "purge segments", scanPurge, segmentsPurgeSQL, partition, rowsMax, bytesMax))
 }
 
-// PurgeSidecar deletes up to rowsMax sidecar rows older than the window and
-// keepSeconds, none after bytesMax bytes of ids, and as many producer states unused for
-// producerSeconds. It returns how many, and whether there may be more.
+// PurgeSidecar deletes up to rowsMax rows of log_txns that are older than both the dedup window and
+// keepSeconds. It stops once it has deleted bytesMax bytes of ids. It also deletes up to rowsMax
+// producer states that were unused for producerSeconds. It returns the total deleted, and whether
+// more may remain.
 func (db *DB) PurgeSidecar(ctx context.Context, partition int64, rowsMax int, bytesMax int64, keepSeconds, producerSeconds int) (n int, more bool, err error) {
 	return purged(pollRows(ctx, db, db.admin, "purge dedup IDs", scanPurge, txnsPurgeSQL,
 		partition, rowsMax, bytesMax, keepSeconds, producerSeconds))
 }
 
-// purge is what a step of forgetting did.
+// purge is the result of one purge step.
 type purge struct {
 	n    int
 	more bool

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// schemaRights is what this role may do with the schema.
+// schemaRights holds the current role's privileges on the schema.
 type schemaRights struct {
 	exists                bool
 	owner, role, database string
@@ -31,9 +31,8 @@ func findSchema(ctx context.Context, q querier, schema string) (r schemaRights, 
 	return r, nil
 }
 
-// mayUse refuses a role that is kept out of the schema. PostgreSQL leaves such a
-// schema out of the search path without a word, so that tables would be made among
-// the temporary ones, and be gone with the connection.
+// mayUse rejects a role without USAGE on the schema. PostgreSQL silently drops such a schema from
+// the search path, so the migration would create temporary tables that vanish with the connection.
 func (r schemaRights) mayUse(schema string) error {
 	if r.usage {
 		return nil
@@ -42,7 +41,7 @@ func (r schemaRights) mayUse(schema string) error {
 		ErrForbidden, r.role, schema, r.owner, quote(r.owner), quote(r.role))
 }
 
-// explain says what to do where PostgreSQL only says that permission was denied.
+// explain turns PostgreSQL's "permission denied" into an error that says how to fix it.
 func (r schemaRights) explain(schema string, err error) error {
 	var pe *pgconn.PgError
 	if !errors.As(err, &pe) || pe.Code != "42501" {

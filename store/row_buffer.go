@@ -5,21 +5,21 @@ import (
 	"sync"
 )
 
-// The data of segments read comes in memory that is used again where the reader
-// gives it back: a consumer that catches up reads hundreds of megabytes a second,
-// which would have to be cleared first and collected afterwards.
+// Segment data is read into pooled buffers, which the reader may return with Recycle. A consumer
+// that catches up reads hundreds of megabytes a second, and fresh memory would have to be zeroed
+// and garbage collected.
 //
-// Buffers have four sizes for each doubling between these two, so that at most a
-// fifth of one is idle. The upper one is above a segment's usual bound, or a
-// batch's; other sizes are left to the collector.
+// There are four size classes per doubling between these limits, so at most a fifth of a buffer is
+// unused. The upper limit exceeds the usual size limits of a segment and a batch. Other sizes are
+// not pooled.
 const (
 	rowBufferBytesMin = 32 << 10
 	rowBufferBytesMax = 2 << 20
 )
 
-var rowBuffers [4*6 + 1]sync.Pool // TestRowBufferSizes
+var rowBuffers [4*6 + 1]sync.Pool // one per size class; TestRowBufferSizes checks the count
 
-// rowBuffer is a bytea column read into such memory; NULL is nil.
+// rowBuffer scans a bytea column into a pooled buffer. NULL becomes nil.
 type rowBuffer struct{ b []byte }
 
 // ScanBytes implements pgtype.BytesScanner.
@@ -31,7 +31,7 @@ func (r *rowBuffer) ScanBytes(v []byte) error {
 	return nil
 }
 
-// Borrow is an empty slice with room for n bytes, which may be recycled.
+// Borrow returns an empty slice with capacity for n bytes. It may be passed to Recycle.
 func Borrow(n int) []byte {
 	if n < rowBufferBytesMin || n > rowBufferBytesMax {
 		return make([]byte, 0, n)
@@ -43,16 +43,16 @@ func Borrow(n int) []byte {
 	return make([]byte, 0, size)
 }
 
-// rowBufferClass is the smallest size that holds n bytes, and its place among them.
+// rowBufferClass returns the index and size of the smallest class that holds n bytes.
 func rowBufferClass(n int) (class, size int) {
 	n = max(n, rowBufferBytesMin)
-	step := bits.Len(uint(n)) - 3 // of a quarter of the power of two at or below n
+	step := bits.Len(uint(n)) - 3 // log2 of a quarter of the power of two at or below n
 	quarters := (n + 1<<step - 1) >> step
 	return 4*(step+2-bits.Len(rowBufferBytesMin-1)) + quarters - 4, quarters << step
 }
 
-// Recycle takes back the Data of a SegmentRow that Read returned, or what was
-// borrowed. Nothing may look at it any more.
+// Recycle returns a buffer from Borrow, or the Data of a SegmentRow from Read, to the pool. The
+// buffer must not be used afterwards.
 func Recycle(data []byte) {
 	n := cap(data)
 	if n < rowBufferBytesMin || n > rowBufferBytesMax {

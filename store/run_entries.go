@@ -6,34 +6,35 @@ import (
 	"slices"
 )
 
-// runBlockIDs is how many entries a block of a run has on average, of 8 bytes each. Hardly
-// one in ten thousand has more than the 245 that stay in line.
+// runBlockIDs is the average number of 8-byte entries in a block of a run. At most about one block
+// in ten thousand exceeds the 245 entries that PostgreSQL stores inline, without TOAST.
 const runBlockIDs = 190
 
-// runEntries are what a run consists of, in one number each: the first 32 bits of a hash,
-// its key, and the offset it was stored at, counted from the run's first. They compare by
-// key, then by offset. Hashes may share a key: what a run finds is confirmed in the sidecar.
+// runEntries holds the entries of a run. The high half of an entry is its key, the first 32 bits of
+// a hash. The low half is the id's offset relative to the run's first offset. Entries therefore
+// sort by key, then by offset. Different hashes may share a key, so SQL confirms each hit in
+// log_txns.
 type runEntries []int64
 
-// runEntry makes an entry; off is at most a run's span, see spansRun.
+// runEntry builds an entry. off must be within the limit that spansRun checks.
 func runEntry(h *[16]byte, off int64) int64 {
 	return int64(binary.BigEndian.Uint32(h[:4]))<<32 | off
 }
 
-// blockOf says which of so many blocks has an entry: each has an equal part of all keys, in
-// their order. runs_probe_1 says the same.
+// blockOf returns the index of the block that holds an entry. The blocks divide the key space into
+// equal, ascending ranges. runs_probe_1 must use the same formula.
 func blockOf(entry int64, blocks int) int {
 	return int(((entry>>32 + 1<<31) * int64(blocks)) >> 32)
 }
 
-// sorted returns the entries in ascending order, and the end of each block, of
-// about so many on average. Hashes are spread evenly, so entries are put into buckets by
-// prefix first.
+// sorted returns the entries in ascending order, and the end index of each block. Blocks average
+// about perBlock entries. Hashes are uniformly distributed, so it uses a bucket sort on their
+// prefix.
 func (e runEntries) sorted(perBlock int) (sorted []int64, ends []int32) {
 	const perBucket = 8
 	shift := 64 - max(1, bits.Len(uint(len(e)/perBucket)))
 	bucket := func(x int64) uint64 { return (uint64(x) ^ 1<<63) >> shift }
-	to := make([]int32, 1<<(64-shift)+1) // by prefix: where its next entry goes
+	to := make([]int32, 1<<(64-shift)+1) // the next write position of each bucket
 	for _, x := range e {
 		to[bucket(x)+1]++
 	}
@@ -47,7 +48,7 @@ func (e runEntries) sorted(perBlock int) (sorted []int64, ends []int32) {
 		*at++
 	}
 	begin := int32(0)
-	for _, end := range to[:len(to)-1] { // each now stands at its end
+	for _, end := range to[:len(to)-1] { // each position is now the end of its bucket
 		slices.Sort(sorted[begin:end])
 		begin = end
 	}
@@ -56,7 +57,7 @@ func (e runEntries) sorted(perBlock int) (sorted []int64, ends []int32) {
 		ends[blockOf(x, len(ends))] = int32(i + 1)
 	}
 	for i := 1; i < len(ends); i++ {
-		ends[i] = max(ends[i], ends[i-1]) // of one without entries
+		ends[i] = max(ends[i], ends[i-1]) // an empty block ends where the previous one does
 	}
 	return sorted, ends
 }

@@ -24,45 +24,46 @@ var (
 	runWriteSQL string
 )
 
-// RunIDs is how many ids a run of level 0 has, about. A probe reads at most about
-// twice as many hashes that no run covers, and per id one small row per run.
+// RunIDs is the approximate number of ids in a run of level 0. An id search scans at most about
+// twice as many hashes that no run covers, and reads one small row per id and run.
 const RunIDs = 65536
 
-// runShape is what a partition's runs are to be like.
+// runShape holds the parameters for building and merging runs.
 type runShape struct {
-	ids      int // of a run of level 0
-	few      int // so many runs are left as they are
+	ids      int // ids in a run of level 0
+	few      int // a partition with at most this many runs is not merged
 	fanout   int // runs merged into one of the next level
 	levelMax int
 }
 
-// shapeOfRuns: a merge sorts half a million ids, some 12 MB for a moment. Ten million
-// ids have 19 large runs and some small ones, so where there are no more than that,
-// merging would make nothing cheaper that is not cheap enough.
+// shapeOfRuns is the shape used in production. A merge sorts half a million ids and briefly needs
+// about 12 MB. Ten million ids make 19 merged runs and a few small ones. Searching that many runs
+// is cheap enough, so merging starts only above that number.
 var shapeOfRuns = runShape{ids: RunIDs, few: 24, fanout: 8, levelMax: 1}
 
-// runBuildTimeout bounds one step; a merge sorts half a million ids.
+// runBuildTimeout limits one step of BuildRun, which sorts up to about half a million ids.
 const runBuildTimeout = time.Minute
 
-// run is a sorted run: an entry for each hash of the rows from first to last, both offsets.
+// run describes a sorted run. It has an entry for each hash at the offsets from first to last.
 type run struct {
 	last, first int64
 	level, ids  int32
 }
 
-// BuildRun makes one step of sorting a partition's sidecar into runs and says
-// whether it made one: a run of level 0 of the oldest rows that no run covers, if
-// they have RunIDs hashes, else one of some neighbours of a level, where a partition
-// has more than a few. Runs are
-// derived: they change the cost of a probe, never its verdict. Sorting is done here:
-// in PostgreSQL it took almost three times as long.
+// BuildRun runs one step of indexing a partition's log_txns rows into sorted runs, and reports
+// whether it wrote a run. If the rows that no run covers have at least RunIDs hashes, the oldest of
+// them become a run of level 0. Otherwise, if the partition has many runs, it merges adjacent runs
+// of one level.
+//
+// Runs are derived data: they change the cost of an id search, but never its result. The broker
+// sorts them, because PostgreSQL takes almost three times as long.
 func (db *DB) BuildRun(ctx context.Context, partition int64) (bool, error) {
 	return db.buildRun(ctx, partition, shapeOfRuns)
 }
 
 func (db *DB) buildRun(ctx context.Context, partition int64, shape runShape) (did bool, err error) {
-	// One connection for all: rows read in one incarnation of the database must
-	// not become a run in another.
+	// Use one connection throughout, so that rows read in one database epoch cannot become a run in
+	// another.
 	err = db.long(ctx, "build dedup index run", runBuildTimeout, func(ctx context.Context, conn *pgx.Conn) error {
 		w, err := planRun(ctx, conn, partition, shape)
 		if err != nil {
@@ -78,7 +79,7 @@ func (db *DB) buildRun(ctx context.Context, partition int64, shape runShape) (di
 			entries, ends).Scan(&wrote)
 		var pe *pgconn.PgError
 		if errors.As(err, &pe) && pe.Code == "23505" { // unique_violation
-			return nil // somebody else was faster
+			return nil // another broker wrote the run first
 		}
 		did = err == nil && wrote != nil
 		return db.writeError("build dedup index run", conn, err)
@@ -89,12 +90,12 @@ func (db *DB) buildRun(ctx context.Context, partition int64, shape runShape) (di
 // runWork is a run to be written.
 type runWork struct {
 	run
-	above    int64 // of level 0: the end of the newest run
+	above    int64 // for level 0: the last offset of the newest existing run
 	replaced []int64
 	entries  runEntries
 }
 
-// planRun decides on a step and reads what it sorts; nil: there is none to make.
+// planRun chooses the next step and reads its entries. It returns nil if there is nothing to do.
 func planRun(ctx context.Context, conn *pgx.Conn, partition int64, shape runShape) (*runWork, error) {
 	runs, err := listRuns(ctx, conn, partition)
 	if err != nil {
@@ -145,9 +146,9 @@ func planRun(ctx context.Context, conn *pgx.Conn, partition int64, shape runShap
 	return w, w.collectBlocks(rows, shift)
 }
 
-// spansRun says whether a run may reach so far: its entries count offsets from its
-// first in 32 bits. Few ids among billions of minted ones are left to the sidecar,
-// because an offset that wrapped would hide its id.
+// spansRun reports whether one run can cover the offsets from first to last. Entries store relative
+// offsets in 32 bits, and an overflow would hide an id. A few explicit ids among billions of
+// generated ones therefore get no run, and are searched in log_txns.
 func spansRun(first, last int64) bool { return last-first <= math.MaxInt32 }
 
 func listRuns(ctx context.Context, conn *pgx.Conn, partition int64) ([]run, error) {
@@ -161,8 +162,8 @@ func listRuns(ctx context.Context, conn *pgx.Conn, partition int64) ([]run, erro
 	})
 }
 
-// neighbours returns the oldest runs of the lowest level below levelMax that has
-// a fanout of them side by side, or nil.
+// neighbours returns the oldest fanout adjacent runs of one level, choosing the lowest level below
+// levelMax. It returns nil if there are none, or if the partition has too few runs to merge.
 func (s runShape) neighbours(runs []run) (out []run) {
 	if len(runs) <= s.few {
 		return nil
@@ -180,7 +181,7 @@ func (s runShape) neighbours(runs []run) (out []run) {
 	return out
 }
 
-// collectRows adds the ids of sidecar rows.
+// collectRows adds an entry for each hash in rows of log_txns.
 func (w *runWork) collectRows(rows pgx.Rows) error {
 	defer rows.Close()
 	var hashes [][16]byte
@@ -192,7 +193,7 @@ func (w *runWork) collectRows(rows pgx.Rows) error {
 			return row.err
 		}
 		for k := range hashes {
-			if hashes[k] != ([16]byte{}) { // minted
+			if hashes[k] != ([16]byte{}) { // a generated id has no hash
 				w.entries = append(w.entries, runEntry(&hashes[k], base-w.first+int64(k)))
 			}
 		}
@@ -200,8 +201,8 @@ func (w *runWork) collectRows(rows pgx.Rows) error {
 	return rows.Err()
 }
 
-// collectBlocks adds the ids of runs that are merged. shift says by the end of each
-// run how much further its first offset is than that of the new one.
+// collectBlocks adds the entries of the runs being merged. shift maps the last offset of each run
+// to the distance from the new run's first offset to its own.
 func (w *runWork) collectBlocks(rows pgx.Rows, shift map[int64]int64) error {
 	defer rows.Close()
 	var entries []int64

@@ -5,71 +5,71 @@ import (
 	"time"
 )
 
-// Segment is what one partition is asked to store in a call of Append.
+// Segment is the data that a call of Append stores in one partition.
 type Segment struct {
 	Partition int64
-	// Epoch is the incarnation in which Known, Verified and Suspects were learned.
-	// On a connection to another one they mean nothing: the call then looks through everything.
+	// Epoch is the database epoch in which Known, Verified and Suspects were computed. A connection
+	// in another epoch ignores them and does a full search.
 	Epoch int32
-	// Known is the partition's next offset as known when IDHi, IDLo were minted:
-	// an earlier attempt of the same call can only lie at or above it.
+	// Known is the partition's next offset as known when IDHi and IDLo were generated. An earlier
+	// attempt of the same call can only be stored at or above it.
 	Known      int64
 	IDHi, IDLo int64 // the id base, halves of a UUIDv7
-	Window     int32 // the deduplication window assumed, seconds
-	// Source is the source of record ids assumed; empty where no record was read
-	// for its id.
+	Window     int32 // the dedup window that the broker assumed, in seconds
+	// Source is the dedup source that the broker assumed. It is empty if no id was extracted from a
+	// record.
 	Source string
-	// Verified says that none of Hashes, Withheld and UIDs occurs at or below this
-	// offset but where Suspects say that it may; −1 says nothing.
+	// Verified is the offset up to which the dedup cache has checked the ids. At or below it,
+	// Hashes, Withheld and UIDs can occur only within Suspects. It is -1 if nothing was checked.
 	Verified int64
-	// AsOf is since when Verified holds, in microseconds since 1970: what left the window
-	// by then is not known any more. Where the database's clock is before it, having been
-	// put back, the call looks through everything.
+	// AsOf is the time from which Verified is valid, in Unix microseconds. The cache has dropped
+	// the ids that left the window before then. If the database's clock was set back to before
+	// AsOf, SQL does a full search.
 	AsOf   int64
 	Header []byte // its last 32 bytes per batch describe the batches
-	Data   []byte // record batches, one after another, each as it is stored
+	Data   []byte // the concatenated record batches, in their stored form
 	Parts  []Part
-	// Hashes is empty, or has one element per offset; the zero hash stands for
-	// a minted id.
+	// Hashes is empty, or has one element per offset. The zero hash stands for an id that the
+	// broker generated.
 	Hashes [][16]byte
-	// TTLs is empty, or has one element per hash: how long its id is known, in
-	// milliseconds, where less than the window; 0 for the window.
+	// TTLs is empty, or has one element per hash: the id's lifetime in milliseconds if it is
+	// shorter than the window, and otherwise 0.
 	TTLs     []int64
 	UIDs     []UID
 	Suspects []Suspect
-	// Withheld are ids of messages that are not sent because they seem to be
-	// stored: the segment is written only if every one of them is.
+	// Withheld holds the hashes of likely duplicates, whose messages are not sent. The segment is
+	// written only if all of them are already stored.
 	Withheld [][16]byte
 	// PartitionCount, unless 0, is the number of partitions that the queue must have for the
 	// segment to be written. Duplicates are reported in any case.
 	PartitionCount int32
 }
 
-// Part is a piece of a Segment with a verdict of its own: one Kafka batch, or
-// one HTTP batch.
+// Part is a piece of a Segment that is accepted or rejected on its own: one Kafka batch, or one
+// HTTP batch.
 type Part struct {
 	Bytes, Batches int32
 	Size           int32 // bytes as served; 0 means Bytes
 	Span           int32 // offsets consumed
 	Records        int32
 	MaxTimestamp   int64
-	Producer       int64 // −1: none
+	Producer       int64 // -1 for none
 	ProducerEpoch  int32
 	BaseSequence   int32
 	// Sequences is how many sequence numbers the part consumes; 0 means Span.
 	Sequences int32
-	// Answered is set for a part that stores nothing because all its records are
-	// duplicates: Answer is the offset to give, now and to a resend.
+	// Answered marks a part that stores nothing, because all its records are duplicates. Answer is
+	// the offset to return for it, now and for a resend.
 	Answered bool
 	Answer   int64
-	// Follows is set for a part that is out of order where nothing is known of its
-	// producer: an earlier batch came, and is to come again.
+	// Follows marks a part that must not be its producer's first, because an earlier batch failed
+	// and will be resent. If the partition has no state for the producer, the part is out of order.
 	Follows bool
 	// TransactionalID is set for a batch of a Kafka transaction.
 	TransactionalID string
 }
 
-// served is how many bytes the part has for who reads it.
+// served returns the part's size as consumers receive it.
 func (p *Part) served() int32 {
 	if p.Size == 0 {
 		return p.Bytes
@@ -77,14 +77,15 @@ func (p *Part) served() int32 {
 	return p.Size
 }
 
-// UID is an explicit id that looks like a minted one.
+// UID is an id from a client that has the form of a generated message id. Generated ids have no
+// hash, so SQL also compares it with the id bases of stored segments.
 type UID struct {
 	Index  int32 // offset within the segment, from 0
 	Hi, Lo int64
 }
 
-// Suspect is a range of offsets, both ends included, and the ids that may occur in
-// it: their places in Hashes, those in Withheld counted on, from 0.
+// Suspect is an inclusive range of offsets, with the ids that may occur in it. IDs holds indexes,
+// from 0, into Hashes followed by Withheld.
 type Suspect struct {
 	From, To int64
 	IDs      []int32
@@ -97,14 +98,14 @@ type SegmentStatus int16
 const (
 	SegmentStored        SegmentStatus = 0
 	SegmentAlready       SegmentStatus = 1 // by an earlier attempt of this call
-	SegmentDuplicates    SegmentStatus = 2 // nothing written; Dups names them
-	SegmentWindowChanged SegmentStatus = 3 // nothing written: window, source or partition count are not those assumed; WindowSeconds is the stored one
+	SegmentDuplicates    SegmentStatus = 2 // nothing written; Dups lists the duplicates
+	SegmentWindowChanged SegmentStatus = 3 // nothing written: the window, source or partition count differs; see WindowSeconds
 	SegmentGone          SegmentStatus = 4 // the queue was deleted
-	SegmentBusy          SegmentStatus = 5 // the row is locked (only with Wait false)
+	SegmentBusy          SegmentStatus = 5 // the partition is locked, and the call did not wait for it
 	SegmentEmpty         SegmentStatus = 6 // every part was left out
 )
 
-// PartVerdict says what became of a Part of a segment that was not refused as a whole.
+// PartVerdict is the result for one Part of a segment that was not rejected as a whole.
 type PartVerdict int16
 
 // The verdicts of a part; see schema/functions/append_3.sql.
@@ -123,31 +124,31 @@ const (
 
 // Dup is one id of a segment that is stored already.
 type Dup struct {
-	Index      int32 // offset within the segment, or place among the withheld, from 0
+	Index      int32 // the offset within the segment, or the index in Withheld, from 0
 	Offset     int64 // of the original
-	IDHi, IDLo int64 // its message id; both 0 when it can no longer be read
+	IDHi, IDLo int64 // the original's message id; both 0 if it can no longer be read
 }
 
-// SegmentResult is the answer to one Segment.
+// SegmentResult is the result for one Segment.
 type SegmentResult struct {
 	Status        SegmentStatus
-	Epoch         int32 // the incarnation that answered; of the segment, where Stored
+	Epoch         int32 // the connection's database epoch; with Stored, also the segment's leader epoch
 	Base, End     int64 // of the stored segment
 	Next          int64 // the partition's next offset after the call
 	LogStart      int64
 	WindowSeconds int32
 	CreatedAt     time.Time
 	Verdicts      []PartVerdict // one per part, with Stored, Already and Empty
-	Offsets       []int64       // one per part, −1 where refused
+	Offsets       []int64       // one per part; -1 for a rejected part
 	Dups          []Dup
-	Withheld      []Dup // of the withheld ids; all of them with Stored, none with Already
-	// Compacted, with Dups: originals may be gone although their ids are told.
+	Withheld      []Dup // the originals of the withheld ids: all with Stored, none with Already
+	// Compacted is valid with Dups. It means that compaction may have removed the originals.
 	Compacted bool
 	Txn       TxnMarks // at Next
 }
 
-// splitDups parts the ids found into those of a segment with so many hashes and
-// those withheld from it, which follow.
+// splitDups moves the duplicates of withheld ids from Dups to Withheld. SQL numbers the withheld
+// ids after the segment's own hashes, of which there are hashed.
 func (r *SegmentResult) splitDups(hashed int32) {
 	i := slices.IndexFunc(r.Dups, func(d Dup) bool { return d.Index >= hashed })
 	if i < 0 {

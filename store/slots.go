@@ -17,25 +17,25 @@ var (
 	slotsAssignSQL string
 )
 
-// GroupSlots is how many slots the coordination of consumer groups is cut into.
+// GroupSlots is the number of coordinator slots. Each consumer group hashes to one of them.
 const GroupSlots = 64
 
-// ErrFenced: nothing was written, the slot changed hands since.
+// ErrFenced means that the group's slot has changed owner. Nothing was written.
 var ErrFenced = errors.New("fenced: another broker coordinates the group")
 
-// Fence is what a coordinator writes under: a slot and the epoch in which it is
-// its own. Epoch 0, which no owner ever has, asks for nothing.
+// Fence is a coordinator's fencing token: a slot, and the slot epoch in which the coordinator owns
+// it. No owner has epoch 0, which disables the check.
 type Fence struct {
 	Slot  int
 	Epoch int64
-	// Serial rises from write to write of the owner, as they were begun: one that
-	// arrives after a later one leaves what that one wrote.
+	// Serial rises with each write that the owner starts. A delayed write does not overwrite the
+	// data of a write with a higher Serial.
 	Serial int64
 }
 
-// SlotRow is who coordinates the groups of a slot.
+// SlotRow is the owner of a coordinator slot.
 type SlotRow struct {
-	Owner uuid.UUID // a process, as BrokerRow.Instance; zero: nobody
+	Owner uuid.UUID // a BrokerRow.Instance, or zero if the slot has no owner
 	Epoch int64     // raised whenever the owner changes
 }
 
@@ -56,8 +56,8 @@ func (db *DB) Slots(ctx context.Context) (slots [GroupSlots]SlotRow, err error) 
 	return slots, err
 }
 
-// AssignSlots gives slots to processes, the zero one being nobody, as far as they
-// are self's, nobody's, or of a broker that is dead. It says how many changed hands.
+// AssignSlots sets the owners of slots. The zero UUID releases a slot. It changes only slots that
+// belong to self, to a dead broker or to no broker. It returns the number of slots changed.
 func (db *DB) AssignSlots(ctx context.Context, self uuid.UUID, owners map[int]uuid.UUID) (int, error) {
 	numbers, to := make([]int32, 0, len(owners)), make([]*uuid.UUID, 0, len(owners))
 	for slot, owner := range owners {

@@ -16,9 +16,9 @@ type StoredIDs struct {
 	Grown     bool    // partitions were added within the window
 }
 
-// FindStoredIDs reports which ids an append to a queue's partitions would find in a window of so
-// many seconds. It locks nothing, so the append still decides. Of each search it uses Partition,
-// Hashes, UIDs, Epoch, Verified and AsOf. A deleted queue has no ids.
+// FindStoredIDs reports which ids an append to a queue's partitions would find, given a dedup
+// window in seconds. It locks nothing, so the append still decides. It uses the fields Partition,
+// Hashes, UIDs, Epoch, Verified and AsOf of each search. A deleted queue has no ids.
 func (db *DB) FindStoredIDs(ctx context.Context, queue int64, window int, searches []Segment) (StoredIDs, error) {
 	for epoch := db.Incarnation().Epoch; ; {
 		c := newAppendColumns(searches)

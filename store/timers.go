@@ -33,22 +33,22 @@ type TimerOp struct {
 	Op        string  `json:"op"` // schedule, cancel
 	Queue     string  `json:"queue"`
 	Key       string  `json:"key"`
-	Partition *string `json:"partition,omitempty"` // nil: as for a push that names none
+	Partition *string `json:"partition,omitempty"` // nil routes it like a push without a partition
 	ID        []byte  `json:"txn,omitempty"`       // the message's transactionId
 	Payload   []byte  `json:"payload"`
-	IDHi      int64   `json:"hi"` // the message's id, which names this scheduling
+	IDHi      int64   `json:"hi"` // the message id, which identifies this scheduling of the key
 	IDLo      int64   `json:"lo"`
-	DelayMs   int64   `json:"delay"` // from now by the database's clock; negative: at once
+	DelayMs   int64   `json:"delay"` // from now, by the database's clock; a negative delay is due at once
 }
 
-// TimerResult is what became of a TimerOp.
+// TimerResult is the result of a TimerOp.
 type TimerResult struct {
 	Status  string `json:"status"`  // scheduled, rescheduled, cancelled, absent
-	Deliver *int64 `json:"deliver"` // µs since 1970, of what was scheduled or cancelled
+	Deliver *int64 `json:"deliver"` // the due time of the scheduled or cancelled timer, in Unix µs
 }
 
-// Timers schedules and cancels timers in one autocommit call. The call's id makes
-// a repeat after ErrOutcomeUnknown answer what the first attempt did.
+// Timers schedules and cancels timers in one autocommit call. After ErrOutcomeUnknown, a retry with
+// the same call id returns the first attempt's result.
 func (db *DB) Timers(ctx context.Context, call uuid.UUID, ops []TimerOp) ([]TimerResult, error) {
 	text, err := json.Marshal(ops)
 	if err != nil {
@@ -70,15 +70,15 @@ type DueTimer struct {
 	Queue, Key string
 	Partition  *string
 	ID         []byte
-	Payload    []byte // with Wait 0 or less
+	Payload    []byte // set only if the timer is due
 	IDHi, IDLo int64
 	Attempts   int
-	Wait       time.Duration // until it is due; 0 or less: now
+	Wait       time.Duration // the time until it is due; 0 or less if it is due
 	DueAt      time.Time
 }
 
-// DueTimers lists the timers that are next to fire, rowsMax at most. Those that
-// have been due for longer than since are left out, unless since is 0.
+// DueTimers lists the next rowsMax timers to fire. Unless since is 0, it omits timers that have
+// been due for longer than since.
 func (db *DB) DueTimers(ctx context.Context, since time.Duration, rowsMax int) ([]DueTimer, error) {
 	return db.FindDueTimers(ctx, TimerQuery{Since: max(since, 0), RowsMax: rowsMax})
 }
@@ -105,17 +105,17 @@ func (db *DB) FindDueTimers(ctx context.Context, q TimerQuery) ([]DueTimer, erro
 		orNull(q.Since.Milliseconds()), q.RowsMax, append([]string{}, q.Queues...), q.Only, orNull(q.After), orNull(q.Within.Milliseconds()))
 }
 
-// FiringTimer is a timer and the segment of one message it becomes. The segment's
-// id base is the timer's message id.
+// FiringTimer is a timer with the segment that holds its message. The segment's id base is the
+// timer's message id.
 type FiringTimer struct {
 	Queue, Key string
 	Segment    Segment
 }
 
-// FireTimers turns due timers into messages in one autocommit call, ascending by
-// partition; it returns what Append would of each. Fired says which were fired
-// at all: the others are gone, rescheduled, or in somebody else's hands. A repeat
-// after ErrOutcomeUnknown fires what the first attempt did not.
+// FireTimers appends the messages of due timers and deletes the timers, in one autocommit call. The
+// timers must be sorted by partition. res holds the result that Append would return for each. fired
+// is false for a timer that was deleted, rescheduled, locked or not due. After ErrOutcomeUnknown, a
+// retry fires only the timers that the first attempt did not.
 func (db *DB) FireTimers(ctx context.Context, timers []FiringTimer) (res []SegmentResult, fired []bool, err error) {
 	return db.FireTimersWithin(ctx, timers, 0)
 }
@@ -179,7 +179,7 @@ func fireArgs(timers []FiringTimer, epoch int32) []any {
 			uidHi[i], uidLo[i] = &s.UIDs[0].Hi, &s.UIDs[0].Lo
 		}
 		if s.Epoch != epoch {
-			continue // what was known, was known of another incarnation
+			continue // the cached state belongs to another database epoch
 		}
 		known[i], verified[i], asOf = s.Known, s.Verified, max(asOf, s.AsOf)
 		for _, sp := range s.Suspects {
@@ -192,14 +192,15 @@ func fireArgs(timers []FiringTimer, epoch int32) []any {
 	}
 }
 
-// DelayTimer puts off a timer whose message cannot be stored, by so long from now,
-// and notes why; nothing where it was rescheduled meanwhile.
+// DelayTimer postpones a timer whose message cannot be stored to by from now, and records the
+// reason. It does nothing if the timer is locked or has been rescheduled.
 func (db *DB) DelayTimer(ctx context.Context, t DueTimer, by time.Duration, why string) error {
 	_, err := writeRows(ctx, db, db.write, "delay timer", pgx.RowTo[bool], timerDelaySQL, t.Queue, t.Key, t.IDHi, t.IDLo, by.Milliseconds(), why)
 	return err
 }
 
-// RecordTimerFailure notes why some timers of one queue did not fire. They stay due, and so keep their order.
+// RecordTimerFailure records why some timers of one queue did not fire. They stay due, and so keep
+// their order.
 func (db *DB) RecordTimerFailure(ctx context.Context, timers []DueTimer, why string) error {
 	var queue string
 	var keys []string
@@ -216,7 +217,7 @@ type TimerRow struct {
 	Key        string
 	Partition  *string
 	ID         []byte
-	Payload    []byte // of Timer only
+	Payload    []byte // only Timer sets it
 	IDHi, IDLo int64
 	DeliverAt  time.Time
 	Attempts   int
@@ -228,12 +229,12 @@ func scanTimerRow(row pgx.CollectableRow) (t TimerRow, err error) {
 	return t, err
 }
 
-// Timer reads one timer; ErrNotFound where there is none.
+// Timer returns one timer, or ErrNotFound.
 func (db *DB) Timer(ctx context.Context, queue, key string) (TimerRow, error) {
 	return only(readRows(ctx, db, db.read, "read timer", scanTimerRow, timerFindSQL, queue, key))
 }
 
-// ListTimers lists a queue's timers by key, those after a key, rowsMax at most.
+// ListTimers lists up to rowsMax timers of a queue with keys above after, in key order.
 func (db *DB) ListTimers(ctx context.Context, queue, after string, rowsMax int) ([]TimerRow, error) {
 	return readRows(ctx, db, db.read, "list timers", scanTimerRow, timerListSQL, queue, after, rowsMax)
 }

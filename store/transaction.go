@@ -14,54 +14,52 @@ import (
 //go:embed query/transaction.sql
 var transactionSQL string
 
-// Transaction is work that is done together, or not at all.
+// Transaction is a set of writes that commit atomically.
 type Transaction struct {
-	// Segments to append: those of partitions that are there ascending by
-	// Partition, none twice; then those of partitions to be made.
+	// Segments lists the segments to append. Those of existing partitions come first, sorted by
+	// Partition and with at most one per partition. Those of new partitions follow.
 	Segments []Segment
-	// New says where the segments with a zero Partition go.
+	// New names the partitions of the segments whose Partition is zero.
 	New    []NewPartition
 	KV     []KVOp
 	Timers []TimerOp
-	// Acks in ascending (partition, group), neither pair twice.
+	// Acks must be sorted by (partition, group), with at most one per pair.
 	Acks []CursorAck
 	// Base, if set, is the offset that the first segment must get.
 	Base *int64
 }
 
-// NewPartition is a partition that is made for a segment, and its queue where
-// there is none.
+// NewPartition is a partition to create for a segment. Its queue is created too if it is missing.
 type NewPartition struct {
 	Segment int    `json:"segment"` // from 0
 	Queue   string `json:"queue"`
 	Name    string `json:"name"`
 }
 
-// TransactionStatus says what became of a Transaction.
+// TransactionStatus is the outcome of a Transaction.
 type TransactionStatus string
 
-// The statuses of a transaction: all but the first have written nothing. See
+// The values of TransactionStatus. Only TransactionCommitted has written anything. See
 // schema/functions/transaction_3.sql.
 const (
 	TransactionCommitted TransactionStatus = "committed"
-	TransactionDuplicate TransactionStatus = "duplicate" // Dups names the ids that are stored already
+	TransactionDuplicate TransactionStatus = "duplicate" // Dups lists the ids that are already stored
 	TransactionAck       TransactionStatus = "ack"       // Acks[At] was refused with Err
 	TransactionKV        TransactionStatus = "kv"        // KV.Lost did not apply
-	TransactionWindow    TransactionStatus = "window"    // Segments[At] assumed another window
+	TransactionWindow    TransactionStatus = "window"    // Segments[At] assumed other dedup options or another partition count
 	TransactionGone      TransactionStatus = "gone"      // the queue of Segments[At] is deleted
-	TransactionStale     TransactionStatus = "stale"     // a partition to be made is there, or its queue is fixed
+	TransactionStale     TransactionStatus = "stale"     // a new partition already exists, or its queue is fixed
 	TransactionMoved     TransactionStatus = "moved"     // the first segment would not start at Base
 )
 
-// Transacted is what became of a Transaction.
+// Transacted is the result of a Transaction.
 type Transacted struct {
 	Status TransactionStatus
 	At     int
 	Err    error
 	Dups   []SegmentDup
-	// Segments says where each lies, in order, with Committed. IDHi and IDLo are
-	// its id base: of a call that was repeated after being made anew, that of the
-	// attempt which committed.
+	// Segments has the location of each segment, in order, if the transaction committed. IDHi and
+	// IDLo are the id base of the attempt that committed, even if a retry rebuilt the segment.
 	Segments []StoredSegment
 	KV       KVAnswer
 	Timers   []TimerResult
@@ -81,8 +79,8 @@ type StoredSegment struct {
 	IDHi, IDLo int64
 }
 
-// Transact does a transaction in one autocommit call. The call's id makes a
-// repeat after ErrOutcomeUnknown, with repeat set, answer what the first attempt did.
+// Transact runs a transaction in one autocommit call. After ErrOutcomeUnknown, retry with the same
+// call id and repeat set. The retry returns the first attempt's result.
 func (db *DB) Transact(ctx context.Context, call uuid.UUID, repeat bool, tx *Transaction) (Transacted, error) {
 	conn, err := db.write.Acquire(ctx)
 	if err != nil {
@@ -143,7 +141,7 @@ func transactionArgs(call uuid.UUID, repeat bool, tx *Transaction, epoch int32) 
 	return append(append(args, segments[3:]...), partitionCounts(tx.Segments), tx.Base), nil
 }
 
-// transactedJSON is the answer of transaction_3.
+// transactedJSON is the result of transaction_3.
 type transactedJSON struct {
 	Status  TransactionStatus
 	At      []int

@@ -21,7 +21,7 @@ var (
 )
 
 // unreplicated wraps a statement so that it does not wait for the standby. The calls in this file
-// record whether a delivery was sent, which matters most while the standby is away. They
+// record whether a delivery was sent, which matters most while the standby is down. They
 // acknowledge nothing, and losing one in a failover changes a delivery count by one.
 func unreplicated(sql string) string {
 	return strings.Replace(unreplicatedSQL, "SELECT 'placeholder for the write'", sql, 1)

@@ -11,28 +11,28 @@ import (
 //go:embed query/window_read.sql
 var windowReadSQL string
 
-// windowReadTimeout bounds the reading of one window.
+// windowReadTimeout limits one call of ReadWindow.
 const windowReadTimeout = 2 * time.Minute
 
-// WindowRow is the ids of one segment: Hashes is empty where all are minted,
-// else it has one element per offset, the zero hash for a minted one. It is
-// good until the next row is read.
+// WindowRow holds the id hashes of one segment. Hashes is empty if the broker generated all the
+// ids. Otherwise it has one element per offset, with the zero hash for a generated id. Hashes is
+// valid only until the next row is read.
 type WindowRow struct {
 	Base, End int64
 	CreatedAt time.Time
 	Hashes    [][16]byte
 }
 
-// Window is the frame of what ReadWindow read: where the log ended, and when.
+// Window describes the snapshot that ReadWindow read: where the log ended, and at what time.
 type Window struct {
-	End   int64 // the last offset; −1 for an empty log
+	End   int64 // the last offset; -1 for an empty log
 	At    time.Time
-	Epoch int32 // incarnation
+	Epoch int32 // the database epoch
 }
 
-// ReadWindow streams the sidecar rows of a partition that end above the offset
-// after and were created in the last seconds, oldest first, from one snapshot.
-// An error of row ends it.
+// ReadWindow calls row for each log_txns row of a partition that ends above the offset after and
+// was created within the given number of seconds. The rows come from one snapshot, oldest first. An
+// error from row ends the read.
 func (db *DB) ReadWindow(ctx context.Context, partition int64, seconds int32, after int64, row func(WindowRow) error) (Window, error) {
 	var w Window
 	err := db.long(ctx, "read dedup window", windowReadTimeout, func(ctx context.Context, conn *pgx.Conn) error {
@@ -49,8 +49,8 @@ func (db *DB) ReadWindow(ctx context.Context, partition int64, seconds int32, af
 	return w, nil
 }
 
-// collect calls row with each of the rows. Where the window is empty, there is one
-// that has only the frame.
+// collect fills in w and calls row for each result row. For an empty window, the query returns one
+// row with only the fields of w.
 func (w *Window) collect(rows pgx.Rows, row func(WindowRow) error) error {
 	defer rows.Close()
 	var r WindowRow

@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// Inherit gives a file of root's the owner and group of its directory. It does nothing for other
-// users, and follows no link.
+// Inherit gives a file that root owns the owner and group of its directory. It does nothing unless
+// the process runs as root, and it follows no links.
 func Inherit(path string) error { return Match(path, filepath.Dir(path)) }
 
 // Match is Inherit with the owner of another directory or file.

@@ -11,8 +11,8 @@ import (
 	"syscall"
 )
 
-// account is the user the server runs as; nil means ourselves. PostgreSQL
-// refuses to run as root, so root must pick one.
+// account is the OS user that the server runs as. Nil means the current user. PostgreSQL refuses to
+// run as root, so root must choose another user.
 type account struct {
 	name   string
 	uid    uint32
@@ -20,7 +20,7 @@ type account struct {
 	groups []uint32
 }
 
-// accountNames are tried in this order when root makes a new data directory.
+// accountNames are tried in this order when root creates a new data directory.
 var accountNames = []string{"queen", "postgres", "_postgres", "nobody"}
 
 // chooseAccount picks the server's user: the owner of an existing cluster, else of the
@@ -49,7 +49,7 @@ func chooseAccount(pgDir string, needsName bool) (*account, error) {
 			return newAccount(u)
 		}
 		if exists || !needsName {
-			// A cluster from another machine or container: the number is enough.
+			// The cluster comes from another machine or container. The numeric id is enough.
 			return &account{name: userName(owner), uid: owner, gid: owner}, nil
 		}
 	}
@@ -91,7 +91,7 @@ func (a *account) sysProcAttr() *syscall.SysProcAttr {
 	return attr
 }
 
-// own gives a path to the account; a no-op when the account is ourselves.
+// own makes the account the owner of path. It does nothing for the current user.
 func (a *account) own(path string) error {
 	if a == nil {
 		return nil
@@ -99,7 +99,7 @@ func (a *account) own(path string) error {
 	return os.Lchown(path, int(a.uid), int(a.gid))
 }
 
-// id is the user id files of the server have.
+// id returns the user id that owns the server's files.
 func (a *account) id() uint32 {
 	if a == nil {
 		return uint32(os.Geteuid())

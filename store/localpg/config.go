@@ -9,39 +9,38 @@ import (
 	"time"
 )
 
-// Config says where the server lives. The zero value of every field but DataDir
+// Config configures the embedded server. DataDir is required, and a zero value in any other field
 // means its default.
 type Config struct {
-	// DataDir holds everything; it is created when missing.
+	// DataDir holds all files of the server. It is created if it is missing.
 	DataDir string
 	// Port is the suffix of the socket's name (default 5432). No port is opened.
 	Port int
-	// Log receives what happens to the server (default: discarded).
+	// Log receives the server's events. The default discards them.
 	Log *slog.Logger
-	// StartTimeout bounds how long the server may be silent while it starts, or
-	// how long a leftover one may take to shut down (default 60 s). Crash
-	// recovery is not silent and takes as long as it takes.
+	// StartTimeout limits how long a starting server may show no progress, and how long a leftover
+	// server may take to shut down (default 60 s). Crash recovery has no timeout.
 	StartTimeout time.Duration
-	// RestartsMax is how often in a row a server that never becomes ready is
-	// started again before the supervisor gives up (default 20).
+	// RestartsMax is the number of consecutive failed restarts after which the supervisor gives up
+	// (default 20).
 	RestartsMax int
-	// Settings are further server settings. Those that protect data or say who
-	// can connect cannot be changed.
+	// Settings are additional PostgreSQL settings. They cannot override the settings for durability
+	// and access.
 	Settings map[string]string
-	// BinDir holds initdb and postgres (default: what BinDirVar names, else looked
-	// for, see locate.go).
+	// BinDir is the directory of initdb and postgres. The default is the value of BinDirVar, or
+	// else the result of the search in locate.go.
 	BinDir string
 	// GuardDisk makes Queen's tables refuse new data before the disk is full, so that reads,
 	// acks, deletions and restarts keep working.
 	GuardDisk bool
 
-	// detached starts the server without tying its life to ours: what happens on
-	// systems without a parent-death signal. For tests.
+	// detached lets the server outlive this process, as it does on systems without a parent-death
+	// signal. Only tests set it.
 	detached bool
 }
 
-// BinDirVar is the variable of the environment that says which PostgreSQL is run:
-// the directory of its programs. Tests obey it too, so that all of a run is on one.
+// BinDirVar is the environment variable that names the directory of PostgreSQL's programs. Tests
+// use it too, so that a whole test run uses one PostgreSQL version.
 const BinDirVar = "QUEEN_POSTGRES_BIN"
 
 const (

@@ -20,7 +20,7 @@ const (
 // Conn is an acquired connection.
 type Conn struct {
 	conn       *pgx.Conn
-	lane       *Lane // that uses it, or used it last
+	lane       *Lane // the lane that uses it, or used it last
 	generation int
 	idleSince  time.Time
 	expires    time.Time

@@ -84,7 +84,7 @@ func (s State) Next(r Round) (State, *Record) {
 		s = State{Owner: r.Owner, Adopted: r.Now, Authority: true}
 		s.begin(r)
 	case r.Served != uuid.Nil && r.Served == recorded && !r.Record.Disputed && (s.Lost || !s.Continues(r.Record)):
-		// The broker has followed a failover that lost commits, and vouches for this database.
+		// The broker has followed a failover that lost commits, so this database is the successor.
 		s.History, s.Lost, s.Disputed, s.Authority = slices.Clone(r.Record.History), false, false, false
 		s.begin(r)
 	case s.Epoch != r.Epoch:
@@ -181,7 +181,7 @@ const (
 	ahead                  // the record is part of the history, or comes from a copy of the running generation
 )
 
-// compare looks at the newest generation that both have.
+// compare decides by the newest generation that the history and the record share.
 func compare(history []Generation, r Record) relation {
 	if len(r.History) == 0 {
 		return ahead
