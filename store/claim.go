@@ -33,7 +33,7 @@ type ClaimRequest struct {
 // Claim is a leased range of offsets of one partition and the segments that cover it.
 type Claim struct {
 	Partition int64
-	// The lease covers the offsets from Next to End, inclusive. The offsets in Acked were completed
+	// Next and End are the first and last leased offset. The offsets in Acked were completed
 	// earlier, and others may hold no record.
 	Next, End int64
 	Left      time.Duration // the lease's remaining time, by the database's clock

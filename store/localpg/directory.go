@@ -15,12 +15,12 @@ import (
 	"queenmq/store/fileowner"
 )
 
-// socketPathMax is what fits into sockaddr_un on every system we know (Linux
-// holds 108 bytes with the closing zero, macOS 104).
+// socketPathMax is the longest socket path on all supported systems. sockaddr_un holds 108 bytes on
+// Linux and 104 on macOS, including the terminating zero.
 const socketPathMax = 103
 
-// makeDataDir creates the data directory and its missing parents, and returns the
-// path without links: the server records it, and the recorded one is compared.
+// makeDataDir creates the data directory and its missing parents. It returns the path with symlinks
+// resolved, because that path is later compared with the one of a running server.
 func makeDataDir(dir string, as *account) (string, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -41,8 +41,8 @@ func makeDataDir(dir string, as *account) (string, error) {
 		missing = append(missing, at)
 	}
 	for i := len(missing) - 1; i >= 0; i-- {
-		// Parents stay open to the server's user whatever the umask is; the
-		// directory itself is the server's and closed to others.
+		// The server's user must be able to enter the parents, whatever the umask. The data
+		// directory itself belongs to that user and is private.
 		mode, leaf := fs.FileMode(0o755), i == 0
 		if leaf {
 			mode = 0o700
@@ -62,9 +62,9 @@ func makeDataDir(dir string, as *account) (string, error) {
 	return filepath.EvalSymlinks(dir)
 }
 
-// checkReach fails when the account cannot enter the directory, naming the parent
-// that is in the way. The question is put to the system, which knows about
-// access lists and security modules: a program is started there.
+// checkReach fails if the account cannot enter dir, and names the parent that blocks it. It tests
+// this by running a program in dir, because ACLs and security modules make the mode bits
+// unreliable.
 func checkReach(ctx context.Context, dir string, as *account, b binaries) error {
 	if as == nil {
 		return nil
@@ -102,11 +102,10 @@ func (a *account) mayEnter(fi fs.FileInfo) bool {
 	return fi.Mode()&0o001 != 0
 }
 
-// makeSocketDir returns the directory of the socket: run/ in the data directory, or,
-// when that path is too long for a socket, a directory under the system's
-// temporary one whose name follows from the data directory, so that the next start
-// finds the same. Either belongs to the account and is closed to others, which
-// is why connections need no password.
+// makeSocketDir creates the socket directory, normally run/ in the data directory. If that path is
+// too long or has a comma, it uses a temporary directory named after a hash of the data directory,
+// so that the next start finds it again. Only the account can access the directory, which is why
+// connections need no password.
 func makeSocketDir(dataDir string, port int, as *account) (string, error) {
 	dir := filepath.Join(dataDir, "run")
 	if len(socketPath(dir, port)) > socketPathMax || strings.Contains(dir, ",") { // a comma separates socket directories
@@ -124,14 +123,14 @@ func makeSocketDir(dataDir string, port int, as *account) (string, error) {
 	} else if !errors.Is(err, fs.ErrExist) {
 		return "", fmt.Errorf("create socket directory: %w", err)
 	}
-	// Lstat: in a directory where everybody may write, a link is an attack.
+	// Use Lstat, because another user could plant a symlink in a world-writable parent.
 	fi, err := os.Lstat(dir)
 	if err != nil {
 		return "", fmt.Errorf("socket directory: %w", err)
 	}
 	owner := fi.Sys().(*syscall.Stat_t).Uid
 	if owner == 0 && as != nil && fi.IsDir() {
-		// Root made it and was killed before it gave it away.
+		// An earlier run as root was killed between mkdir and chown.
 		if err := as.own(dir); err != nil {
 			return "", fmt.Errorf("change owner of socket directory to %s: %w", as, err)
 		}
@@ -150,7 +149,7 @@ func socketPath(dir string, port int) string {
 	return filepath.Join(dir, fmt.Sprintf(".s.PGSQL.%d", port))
 }
 
-// replaceFile writes a file of the account's as a whole or not at all.
+// replaceFile atomically replaces a file, and makes the account its owner.
 func replaceFile(path string, as *account, text string) error {
 	tmp := path + ".tmp"
 	if err := os.WriteFile(tmp, []byte(text), 0o600); err != nil {

@@ -18,13 +18,12 @@ const (
 	databaseName = "queen"
 )
 
-// hba lets everybody in who can open the socket, and only the server's user (and
-// root) can.
+// hba trusts every connection on the socket, which only the server's user and root can open.
 const hba = "# Written by queen. Other users cannot access the socket directory.\n" +
 	"local all all trust\n" +
 	"local replication all trust\n"
 
-// clusterMajor reads which PostgreSQL made the cluster; 0 when there is none.
+// clusterMajor returns the major version that created the cluster, or 0 if there is no cluster.
 func clusterMajor(pgDir string) (int, error) {
 	b, err := os.ReadFile(filepath.Join(pgDir, "PG_VERSION"))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -43,8 +42,8 @@ func clusterMajor(pgDir string) (int, error) {
 	return major, nil
 }
 
-// initCluster makes the cluster in a directory beside it and renames that when all
-// is on disk, so whoever kills us leaves no half cluster behind.
+// initCluster runs initdb in a temporary directory, and renames it to pgDir once it is durable. A
+// crash therefore leaves no partial cluster in pgDir.
 func initCluster(ctx context.Context, b binaries, as *account, dataDir, pgDir string) (err error) {
 	tmp, err := os.MkdirTemp(dataDir, "pg.new-*")
 	if err != nil {
@@ -87,7 +86,8 @@ func initCluster(ctx context.Context, b binaries, as *account, dataDir, pgDir st
 	return nil
 }
 
-// sweepUnfinished removes what a killed initdb left. The caller holds the lock.
+// sweepUnfinished removes the directories of an interrupted initdb or restore. The caller holds the
+// data directory lock.
 func sweepUnfinished(dataDir string) error {
 	left, err := filepath.Glob(filepath.Join(globEscape(dataDir), "pg.new-*"))
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"strings"
 )
 
-// majorMin is the oldest PostgreSQL we run on.
+// majorMin is the oldest supported major version of PostgreSQL.
 const majorMin = 14
 
 // installHint ends every error about missing binaries.
@@ -43,9 +43,9 @@ var binPatterns = []string{
 	"/Applications/Postgres.app/Contents/Versions/*/bin",
 }
 
-// locate finds the binaries: those of binDir when given, else the newest
-// installed; for an existing cluster, the ones of its major version. Every
-// candidate is run as the account that will run the server.
+// locate finds PostgreSQL's binaries in binDir, or among all installations if binDir is empty. An
+// existing cluster needs its own major version, and a new one gets the newest. Each candidate is
+// tested as the account that will run the server.
 func locate(ctx context.Context, binDir string, as *account, clusterMajor int) (binaries, error) {
 	dirs := candidateDirs(ctx)
 	if binDir != "" {
@@ -83,8 +83,8 @@ func locate(ctx context.Context, binDir string, as *account, clusterMajor int) (
 	return binaries{}, otherMajor(clusterMajor, found, binDir != "")
 }
 
-// otherMajor says what to do about a cluster that none of the binaries found can
-// run, newest first: a cluster is run by the major version that made it.
+// otherMajor returns the error for a cluster whose major version is not among found, which is
+// sorted newest first. named says that the user chose the binary directory.
 func otherMajor(cluster int, found []binaries, named bool) error {
 	var majors []string
 	for _, b := range found {
@@ -103,11 +103,11 @@ func otherMajor(cluster int, found []binaries, named bool) error {
 		cluster, where, strings.Join(majors, ", "), ways)
 }
 
-// candidateDirs lists the directories that hold both programs we need, once each.
+// candidateDirs lists the directories that hold both initdb and postgres, without duplicates.
 func candidateDirs(ctx context.Context) []string {
 	var dirs []string
 	add := func(dir string) {
-		// A link in /usr/local/bin leads to the directory where the rest is.
+		// initdb may be a symlink, as in /usr/local/bin. The other programs are beside its target.
 		program, err := filepath.EvalSymlinks(filepath.Join(dir, "initdb"))
 		if err != nil {
 			return
@@ -152,9 +152,9 @@ func probe(ctx context.Context, dir string, as *account) (major int, err error) 
 	return strconv.Atoi(string(m[1]))
 }
 
-// command prepares a program of this installation, run as the account in the
-// directory, in a process group of its own (a Ctrl-C at our terminal is ours to
-// act on), without our environment's PG* variables.
+// command prepares a program of this installation to run as the account, in dir. The program gets
+// none of the PG* environment variables. It has its own process group, so that Ctrl-C in the
+// terminal reaches only the broker.
 func (b binaries) command(ctx context.Context, as *account, dir, program string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, filepath.Join(b.dir, program), args...)
 	cmd.Dir = dir
@@ -163,10 +163,9 @@ func (b binaries) command(ctx context.Context, as *account, dir, program string,
 	return cmd
 }
 
-// mallocEnv keeps memory of a statement for the next one. A call of append takes
-// several buffers of up to 1 MiB; by default glibc maps each anew, and clearing and
-// unmapping their pages took an eighth of the server's time. Other C libraries
-// ignore these.
+// mallocEnv makes glibc keep freed memory for the next statement. An append allocates several
+// buffers of up to 1 MiB. By default glibc maps each one separately, and zeroing and unmapping the
+// pages costs an eighth of the server's time. Other C libraries ignore these variables.
 var mallocEnv = []string{"MALLOC_MMAP_THRESHOLD_=16777216", "MALLOC_TRIM_THRESHOLD_=16777216", "MALLOC_TOP_PAD_=4194304"}
 
 func childEnv(home string) []string {

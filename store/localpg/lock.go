@@ -11,16 +11,15 @@ import (
 	"queenmq/store/fileowner"
 )
 
-// ErrInUse says that another live broker holds the data directory.
+// ErrInUse means that another running process holds the data directory.
 var ErrInUse = errors.New("data directory is in use")
 
-// directoryLock is held as long as the file is open: the system releases it when
-// its process dies, however it dies.
+// directoryLock is an flock on the lock file. The kernel releases it when the process dies.
 type directoryLock struct{ f *os.File }
 
-// Lock takes a data directory that holds no server of ours, as Start takes one
-// that does; ErrInUse when another live process has it. It ends with release or
-// with the process.
+// Lock takes the same lock on a data directory as Start, without starting a server. It returns
+// ErrInUse if another process holds it. The lock lasts until release is called or the process
+// exits.
 func Lock(dataDir string) (release func() error, err error) {
 	l, err := lockFolder(dataDir)
 	if err != nil {
@@ -56,8 +55,8 @@ func (l *directoryLock) writePID() error {
 	return err
 }
 
-// release unlocks before it closes: a child being started at this moment has
-// the file open too, until it runs its program.
+// release unlocks explicitly before it closes the file. A child between fork and exec shares the
+// descriptor, and would keep the lock alive.
 func (l *directoryLock) release() error {
 	return errors.Join(syscall.Flock(int(l.f.Fd()), syscall.LOCK_UN), l.f.Close())
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// pidfile is what a postmaster writes about itself into postmaster.pid.
+// pidfile holds the fields of postmaster.pid.
 type pidfile struct {
 	pid       int
 	dataDir   string
@@ -21,8 +21,8 @@ type pidfile struct {
 
 func pidfilePath(pgDir string) string { return filepath.Join(pgDir, "postmaster.pid") }
 
-// readPidfile returns false when there is none, or it is empty (the server was
-// killed while it wrote it).
+// readPidfile reports false if the file is missing or has no valid pid, as happens when the server
+// was killed while writing it.
 func readPidfile(pgDir string) (pidfile, bool, error) {
 	b, err := os.ReadFile(pidfilePath(pgDir))
 	if errors.Is(err, fs.ErrNotExist) {

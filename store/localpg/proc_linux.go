@@ -8,16 +8,15 @@ import (
 	"syscall"
 )
 
-// dieWithParent makes the system send the signal to the child when the thread
-// that started it ends, so the starter must be locked to a thread that lives as
-// long as the child should.
+// dieWithParent makes the kernel send sig to the child when the thread that started it exits. The
+// caller must stay locked to its thread for as long as the child should live.
 func dieWithParent(attr *syscall.SysProcAttr, sig syscall.Signal) { attr.Pdeathsig = sig }
 
 // parentDeathSignal says whether dieWithParent does anything.
 const parentDeathSignal = true
 
-// isServer says whether the process is a PostgreSQL process of this cluster:
-// all of them work inside the cluster's directory.
+// isServer reports whether pid is a live PostgreSQL process of this cluster. All such processes
+// have the cluster's directory as their working directory.
 func isServer(pid int, pgDir string) bool {
 	proc := filepath.Join("/proc", strconv.Itoa(pid))
 	cwd, err := os.Readlink(filepath.Join(proc, "cwd"))
@@ -28,14 +27,14 @@ func isServer(pid int, pgDir string) bool {
 	if err != nil {
 		return false
 	}
-	// An upgraded package leaves " (deleted)" behind the name.
+	// After a package upgrade, the link has the suffix " (deleted)".
 	return strings.TrimSuffix(filepath.Base(exe), " (deleted)") == "postgres" && !zombie(proc)
 }
 
-// gone says whether an adopted server has ended.
+// gone reports whether an adopted server has exited.
 func gone(pid int, pgDir string) bool { return !isServer(pid, pgDir) }
 
-// zombie processes have ended and wait for a parent to notice.
+// zombie reports whether a process has exited, even if its parent has not reaped it yet.
 func zombie(proc string) bool {
 	b, err := os.ReadFile(filepath.Join(proc, "stat"))
 	if err != nil {
@@ -61,7 +60,7 @@ func serverProcesses(pgDir string) []int {
 	return pids
 }
 
-// recoveryTitle is what the process that replays the log says it is doing.
+// recoveryTitle returns the status in the title of the startup process, which replays the WAL.
 func recoveryTitle(pgDir string) string {
 	for _, pid := range serverProcesses(pgDir) {
 		b, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "cmdline"))

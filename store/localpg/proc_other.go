@@ -11,17 +11,16 @@ import (
 	"syscall"
 )
 
-// dieWithParent does nothing here: a server that outlives us is adopted at the
+// dieWithParent does nothing on this system. A server that outlives the broker is adopted at the
 // next start.
 func dieWithParent(*syscall.SysProcAttr, syscall.Signal) {}
 
 // parentDeathSignal says whether dieWithParent does anything.
 const parentDeathSignal = false
 
-// isServer says whether the process was started as the postmaster of this
-// cluster, by its command line.
+// isServer reports whether the command line of pid is that of this cluster's postmaster.
 func isServer(pid int, pgDir string) bool {
-	out, err := exec.Command("ps", "-ww", "-o", "command=", "-p", strconv.Itoa(pid)).Output() //nolint:noctx // answers at once
+	out, err := exec.Command("ps", "-ww", "-o", "command=", "-p", strconv.Itoa(pid)).Output() //nolint:noctx // ps returns at once
 	if err != nil {
 		return false
 	}
@@ -29,13 +28,13 @@ func isServer(pid int, pgDir string) bool {
 	return filepath.Base(program) == "postgres" && strings.Contains(args, pgDir)
 }
 
-// gone says whether an adopted server has ended.
+// gone reports whether an adopted server has exited.
 func gone(pid int, _ string) bool {
 	return errors.Is(syscall.Kill(pid, 0), syscall.ESRCH)
 }
 
-// serverProcesses is not known here; leftover children end by themselves when
-// they notice that their postmaster is gone.
+// serverProcesses is not implemented on this system. Leftover children exit when they notice that
+// their postmaster is gone.
 func serverProcesses(string) []int { return nil }
 
 func recoveryTitle(string) string { return "" }

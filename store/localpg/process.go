@@ -21,10 +21,10 @@ import (
 
 const (
 	pollEvery = 20 * time.Millisecond
-	// adoptSettle is how long a leftover server is looked at before it is
-	// believed: the signal its dying parent left it may still be on its way.
+	// adoptSettle is how long a leftover server must keep running before it is adopted. The signal
+	// from its parent's death may not have taken effect yet.
 	adoptSettle = 250 * time.Millisecond
-	// leftoverWait is how long the children of a dead postmaster get to follow it.
+	// leftoverWait is how long the children of a dead postmaster get to exit after each signal.
 	leftoverWait = 2 * time.Second
 )
 
@@ -38,7 +38,7 @@ type process struct {
 	err     error // set before exited closes
 }
 
-// exitErr is why it ended; only after exited closed.
+// exitErr returns the reason for the exit. Call it only after exited is closed.
 func (p *process) exitErr() error {
 	if p.err != nil {
 		return fmt.Errorf("%w (%w)", errServerEnded, p.err)
@@ -46,9 +46,8 @@ func (p *process) exitErr() error {
 	return errServerEnded
 }
 
-// adoptOrLaunch returns a postmaster of our cluster: the one that is already
-// there, when it is as we want it, else a new one. What a dead one left behind
-// is cleared away first. Runs on the supervisor's thread.
+// adoptOrLaunch adopts the cluster's running postmaster if it is usable. Otherwise it cleans up
+// after the old one and launches a new one. It must run on the supervisor's thread.
 func (s *Server) adoptOrLaunch(ctx context.Context) (*process, error) {
 	file, exists, err := readPidfile(s.pgDir)
 	if err != nil {
@@ -64,9 +63,8 @@ func (s *Server) adoptOrLaunch(ctx context.Context) (*process, error) {
 		}
 	}
 	killLeftovers(s.pgDir)
-	// No server of this cluster lives. The process these files name got the
-	// number of a dead one, or is the dead one as a zombie nobody collects, and
-	// the server would refuse to start because of it.
+	// No server of this cluster is running. The pid in these files may have been reused, or may
+	// belong to an unreaped zombie. PostgreSQL would then refuse to start.
 	socket := socketPath(s.socketDir, s.cfg.Port)
 	for _, stale := range []string{pidfilePath(s.pgDir), socket + ".lock", socket} {
 		if err := os.Remove(stale); err == nil {
@@ -78,8 +76,8 @@ func (s *Server) adoptOrLaunch(ctx context.Context) (*process, error) {
 	return s.launch(ctx)
 }
 
-// adoptable looks at a leftover server for a moment: it must stay, not be on its
-// way out, and listen where our URL points.
+// adoptable watches a leftover server briefly. The server must keep running, must not be shutting
+// down, and must listen on the socket in Server.URL.
 func (s *Server) adoptable(ctx context.Context, p *process) bool {
 	deadline := time.After(s.cfg.StartTimeout)
 	settled := time.After(adoptSettle)
@@ -110,8 +108,8 @@ func (s *Server) adoptable(ctx context.Context, p *process) bool {
 	}
 }
 
-// waitGone waits for a server that is shutting down, and loses patience when it
-// takes too long or when we are told to stop.
+// waitGone waits for a server that is shutting down. It stops the server by force after
+// StartTimeout, or when ctx ends.
 func (s *Server) waitGone(ctx context.Context, p *process) error {
 	s.cfg.Log.InfoContext(ctx, "waiting for an orphaned database server to shut down", "pid", p.pid)
 	select {
@@ -136,7 +134,7 @@ func (s *Server) launch(ctx context.Context) (*process, error) {
 		args = append(args, "-c", diskguard.Setting)
 	}
 	diskguard.PrepareStart(s.pgDir)
-	// A file and not a pipe: it must not break when we die before the server.
+	// Use a file, because a pipe would break if the broker died before the server.
 	out, err := os.OpenFile(s.startLogPath(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("start log: %w", err)
@@ -145,7 +143,7 @@ func (s *Server) launch(ctx context.Context) (*process, error) {
 	if err := fileowner.Inherit(out.Name()); err != nil {
 		return nil, err
 	}
-	// Only Stop ends the server, so its context must not.
+	// Only Stop may end the server, so the command must ignore the cancellation of ctx.
 	cmd := s.bin.command(context.WithoutCancel(ctx), s.as, s.pgDir, "postgres", args...)
 	cmd.Stdout, cmd.Stderr = out, out
 	if !s.cfg.detached {
@@ -162,7 +160,7 @@ func (s *Server) launch(ctx context.Context) (*process, error) {
 	return p, nil
 }
 
-// watch follows a postmaster that is not our child.
+// watch polls for the exit of a postmaster that is not a child of this process.
 func (s *Server) watch(pid int) *process {
 	p := &process{pid: pid, adopted: true, exited: make(chan struct{})}
 	go func() {
@@ -180,11 +178,11 @@ func (p *process) signal(sig syscall.Signal) {
 	select {
 	case <-p.exited:
 	default:
-		_ = syscall.Kill(p.pid, sig) // it may have ended in between
+		_ = syscall.Kill(p.pid, sig) // it may have exited since the check
 	}
 }
 
-// shutdown ends the server within what Stop's caller allowed.
+// shutdown requests a fast shutdown, and forces the server to stop when the context of Stop ends.
 func (s *Server) shutdown(p *process) error {
 	s.mu.Lock()
 	ctx := s.stopCtx
@@ -192,7 +190,7 @@ func (s *Server) shutdown(p *process) error {
 	p.signal(syscall.SIGINT)
 	select {
 	case <-p.exited:
-		killLeftovers(s.pgDir) // its logger may be a moment behind
+		killLeftovers(s.pgDir) // the logging collector may exit slightly later
 		return nil
 	case <-ctx.Done():
 	}
@@ -200,7 +198,7 @@ func (s *Server) shutdown(p *process) error {
 	return fmt.Errorf("database did not shut down in time and was stopped forcibly: %w", ctx.Err())
 }
 
-// abandon ends a server without a checkpoint, and all that is left of it.
+// abandon stops a server and its children immediately, without a checkpoint.
 func (s *Server) abandon(p *process) {
 	p.signal(syscall.SIGQUIT)
 	select {
@@ -212,9 +210,8 @@ func (s *Server) abandon(p *process) {
 	killLeftovers(s.pgDir)
 }
 
-// killLeftovers ends the children of a dead postmaster. They notice its death
-// by themselves, but not in the middle of a long statement, and while one lives
-// no new server can start.
+// killLeftovers kills the children of a dead postmaster. A child in a long statement does not
+// notice the death, and no new server can start while it lives.
 func killLeftovers(pgDir string) {
 	for _, sig := range []syscall.Signal{syscall.SIGQUIT, syscall.SIGKILL} {
 		deadline := time.Now().Add(leftoverWait)
@@ -234,8 +231,8 @@ func killLeftovers(pgDir string) {
 	}
 }
 
-// runLocked runs a program that dies with us: the thread that starts it must
-// not end before it.
+// runLocked runs a command that uses dieWithParent. It keeps the starting thread alive until the
+// command has exited.
 func runLocked(cmd *exec.Cmd) error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -244,8 +241,8 @@ func runLocked(cmd *exec.Cmd) error {
 
 func (s *Server) startLogPath() string { return filepath.Join(s.dataDir, "start.log") }
 
-// complaint is what the server itself said about why it did not start: in its
-// log if it got as far as opening one, else in ours.
+// complaint returns the server's messages about a failed start. They are in the server's log if it
+// got as far as opening that, and otherwise in start.log.
 func (s *Server) complaint() string {
 	early, _ := os.ReadFile(s.startLogPath())
 	if !strings.Contains(string(early), "logging collector") {
@@ -268,11 +265,11 @@ func (s *Server) complaint() string {
 	return messages(late, "FATAL:", "PANIC:", "DETAIL:", "HINT:")
 }
 
-// messages picks the last few messages of the given levels out of a log; those
-// to clients who came too early, and what is added to them, explain nothing.
+// messages returns the last five messages of the given levels in a log. It skips the errors and
+// details for clients that connected before the server was ready, which explain nothing.
 func messages(log string, levels ...string) string {
 	var found []string
-	early := map[string]bool{} // what their lines begin with, but for the time
+	early := map[string]bool{} // the backends of those clients, by log prefix without the time
 	for line := range strings.SplitSeq(log, "\n") {
 		for _, level := range levels {
 			from, msg, ok := strings.Cut(line, level)

@@ -15,17 +15,17 @@ const (
 	progressEvery  = time.Second
 )
 
-// answer is what one attempt to connect learned.
+// answer is the result of one connection attempt.
 type answer int
 
 const (
-	silent     answer = iota // nobody answers
-	recovering               // it answers: not yet
+	silent     answer = iota // no response, or an unexpected error
+	recovering               // the server responds, but is not ready yet
 	ready
 )
 
-// waitReady returns when the database takes connections. Silence is bounded by
-// StartTimeout; recovery is not, and is reported once a second.
+// waitReady returns once the database accepts connections. It fails if the server does not respond
+// for StartTimeout. Recovery has no timeout, and its progress is logged once a second.
 func (s *Server) waitReady(ctx context.Context, p *process) error {
 	began := time.Now()
 	heard := began
@@ -70,8 +70,7 @@ func (s *Server) logStarting(ctx context.Context, elapsed time.Duration, a answe
 	s.cfg.Log.InfoContext(ctx, "database is starting", attrs...)
 }
 
-// tryConnect opens a connection to our database, making the database on the way
-// when the cluster is new.
+// tryConnect connects to the broker's database, and creates it first if the cluster is new.
 func (s *Server) tryConnect(ctx context.Context) (answer, error) {
 	a, err := s.tryDatabase(ctx, databaseName, "SELECT pg_is_in_recovery()")
 	if code(err) != "3D000" { // invalid_catalog_name
@@ -80,8 +79,8 @@ func (s *Server) tryConnect(ctx context.Context) (answer, error) {
 	if a, err = s.tryDatabase(ctx, "postgres", "SELECT pg_is_in_recovery()"); a != ready {
 		return a, err
 	}
-	// Not in recovery, so this is the first start. A name in a statement cannot
-	// be a parameter; it is a constant of ours.
+	// The server is ready and lacks the database, so this is the first start. An identifier cannot
+	// be a parameter, but the name is a constant.
 	if _, err = s.tryDatabase(ctx, "postgres", "CREATE DATABASE "+databaseName); err != nil && code(err) != "42P04" {
 		return silent, err
 	}

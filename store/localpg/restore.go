@@ -187,7 +187,7 @@ func extractFile(path string, r io.Reader) error {
 	return errors.Join(err, f.Close())
 }
 
-// ownTree gives a tree to the account. The top directory comes last, so that the account
+// ownTree makes the account the owner of a tree. The top directory comes last, so that the account
 // cannot change the tree meanwhile.
 func ownTree(dir string, as *account) error {
 	var paths []string

@@ -14,12 +14,11 @@ import (
 	"queenmq/store/localpg/internal/diskguard"
 )
 
-// firstStartsMax is how often a server that was never ready is tried.
+// firstStartsMax is how often a failed first start is retried.
 const firstStartsMax = 3
 
-// Server is a running local PostgreSQL. Its one goroutine of importance is the
-// supervisor; it starts the server, starts it again when it dies, and shuts it
-// down.
+// Server is a running embedded PostgreSQL. Its supervisor goroutine starts the server, restarts it
+// when it dies, and shuts it down.
 type Server struct {
 	// Immutable after Start.
 	cfg       Config
@@ -34,15 +33,15 @@ type Server struct {
 	done      chan struct{}
 
 	mu      sync.Mutex
-	pid     int             // the postmaster's; 0 while there is none
-	stopCtx context.Context // set by the first Stop: how long a fast shutdown may take
-	err     error           // why there is no server any more; set before done closes
-	stopErr error           // what Stop answers; set before done closes
+	pid     int             // of the postmaster; 0 while there is none
+	stopCtx context.Context // set by the first Stop; limits the fast shutdown
+	err     error           // why the supervisor gave up; set before done closes
+	stopErr error           // the result of Stop; set before done closes
 }
 
-// Start makes the cluster if there is none, starts its server or adopts the one
-// a killed predecessor left, and returns when the first connection succeeded.
-// The context bounds the start only; Stop ends the server.
+// Start creates the cluster if there is none. It then launches the server, or adopts one that a
+// killed broker left running, and returns after the first successful connection. ctx limits only
+// the start. Call Stop to end the server.
 func Start(ctx context.Context, cfg Config) (*Server, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
@@ -65,8 +64,8 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 		err = ctx.Err()
 	}
 	if err != nil {
-		// The start's own context may be over; a server that is not ready yet has
-		// nothing worth a slow shutdown.
+		// ctx may have ended already. A server that is not ready has no work that would justify a
+		// slow shutdown.
 		short, release := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer release()
 		return nil, fmt.Errorf("embedded PostgreSQL: %w", errors.Join(err, s.Stop(short)))
@@ -74,8 +73,8 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 	return s, nil
 }
 
-// prepare does everything up to the first launch and holds the directory's lock
-// when it succeeds.
+// prepare runs all steps before the first launch. On success, the returned Server holds the data
+// directory lock.
 func prepare(ctx context.Context, cfg Config) (_ *Server, err error) {
 	as, err := chooseAccount(filepath.Join(cfg.DataDir, "pg"), true)
 	if err != nil {
@@ -139,9 +138,9 @@ func prepare(ctx context.Context, cfg Config) (_ *Server, err error) {
 	return s, nil
 }
 
-// supervise owns the server until Stop or until it cannot be started any more.
-// It stays on one thread: the system ends the server when the thread that
-// started it ends, which must mean that we died and nothing else.
+// supervise runs the server until Stop, or until restarts keep failing. It stays locked to one
+// thread, because the kernel signals the server when the thread that started it exits. That must
+// happen only when the broker dies.
 func (s *Server) supervise(ctx context.Context, first chan<- error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -178,7 +177,7 @@ func (s *Server) supervise(ctx context.Context, first chan<- error) {
 			s.abandon(p)
 			s.setPID(0)
 			if p.adopted && errors.Is(err, errServerEnded) {
-				continue // it was on its way out when we met it
+				continue // it was already shutting down when it was adopted
 			}
 		}
 		if ctx.Err() != nil {
@@ -209,7 +208,7 @@ func (s *Server) supervise(ctx context.Context, first chan<- error) {
 	}
 }
 
-// end records how it ended; the supervisor returns right after.
+// end records the final result. The supervisor returns right afterwards.
 func (s *Server) end(err, stopErr error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -224,7 +223,7 @@ func (s *Server) setPID(pid int) {
 
 func (s *Server) releaseFolder(ctx context.Context) {
 	if s.socketDir != filepath.Join(s.dataDir, "run") {
-		// Fails when somebody put something there; the next start uses it again.
+		// This fails if the directory is not empty. The next start then reuses it.
 		_ = os.Remove(s.socketDir)
 	}
 	if err := s.lock.release(); err != nil {
@@ -232,8 +231,8 @@ func (s *Server) releaseFolder(ctx context.Context) {
 	}
 }
 
-// Stop shuts the server down: fast until the context ends, then immediately
-// (the next start recovers from the log), and reports when it was not clean.
+// Stop requests a fast shutdown. If ctx ends first, it forces an immediate shutdown and returns an
+// error, and the next start runs crash recovery.
 func (s *Server) Stop(ctx context.Context) error {
 	s.mu.Lock()
 	if s.stopCtx == nil {
@@ -247,22 +246,22 @@ func (s *Server) Stop(ctx context.Context) error {
 	return s.stopErr
 }
 
-// Done is closed when the server is gone for good: after Stop, or when it could
-// not be started again, which Err explains.
+// Done is closed once the server has stopped for good: after Stop, or after restarts have failed.
+// Err tells the two cases apart.
 func (s *Server) Done() <-chan struct{} { return s.done }
 
-// Err says why the server is gone; nil while it is not, and after Stop.
+// Err returns the reason why the supervisor gave up. It is nil while the server runs, and after
+// Stop.
 func (s *Server) Err() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.err
 }
 
-// DataDir is the data directory without links.
+// DataDir returns the data directory with symlinks resolved.
 func (s *Server) DataDir() string { return s.dataDir }
 
-// PID is the process id of the running postmaster; 0 between a death and the
-// start after it.
+// PID returns the process id of the postmaster, or 0 if none is running.
 func (s *Server) PID() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()

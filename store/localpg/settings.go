@@ -17,13 +17,12 @@ import (
 const (
 	confFile      = "queen.conf"
 	localConfFile = "local.conf"
-	// connectionsMax leaves room for two brokers' worth of pools, psql and backups.
+	// connectionsMax is enough for the pools of two brokers, psql and backups.
 	connectionsMax = 64
 )
 
-// fixedSettings go on the server's command line, which wins over every file and
-// over ALTER SYSTEM: no edit can make a commit less than durable, or open a
-// door to others.
+// fixedSettings go on the server's command line, which overrides every file and ALTER SYSTEM. No
+// configuration change can therefore weaken durability or expose the server to other users.
 func fixedSettings(socketDir string, port int) map[string]string {
 	return map[string]string{
 		"fsync":                   "on",
@@ -36,8 +35,8 @@ func fixedSettings(socketDir string, port int) map[string]string {
 	}
 }
 
-// tunedSettings are what a log of small commits and large values wants; an
-// operator changes them in local.conf.
+// tunedSettings suit a workload of small commits and large values. Operators can override them in
+// local.conf.
 func tunedSettings(memory int64, walCompression string) map[string]string {
 	return map[string]string{
 		"cluster_name":             "queen",
@@ -68,13 +67,13 @@ func tunedSettings(memory int64, walCompression string) map[string]string {
 	}
 }
 
-// sharedBuffers is a quarter of the memory, between 128 MB and 2 GB: the broker
-// and the page cache want the rest.
+// sharedBuffers returns a quarter of the memory, between 128 MB and 2 GB. The broker and the page
+// cache need the rest.
 func sharedBuffers(memory int64) int64 {
 	return min(max(memory/4, 128<<20), 2<<30)
 }
 
-// MemoryBytes is what this machine or container may use; 0 when unknown.
+// MemoryBytes returns the memory of this machine or the limit of this container, or 0 if unknown.
 func MemoryBytes() int64 {
 	var total int64
 	if f, err := os.Open("/proc/meminfo"); err == nil {
@@ -94,7 +93,7 @@ func MemoryBytes() int64 {
 	return total
 }
 
-// walCompression asks the server which of the methods it was built with.
+// walCompression returns the best WAL compression method that the server was built with.
 func walCompression(ctx context.Context, b binaries, as *account, pgDir string) string {
 	for _, method := range []string{"zstd", "lz4"} {
 		cmd := b.command(ctx, as, pgDir, "postgres", "-C", "wal_compression",
@@ -106,7 +105,7 @@ func walCompression(ctx context.Context, b binaries, as *account, pgDir string) 
 	return "on"
 }
 
-// writeSettings replaces queen.conf as a whole.
+// writeSettings replaces queen.conf atomically.
 func writeSettings(pgDir string, as *account, tuned, extra map[string]string) error {
 	var b strings.Builder
 	b.WriteString("# Written by queen at every start. Your own settings go into " + localConfFile + ".\n")
@@ -119,8 +118,8 @@ func writeSettings(pgDir string, as *account, tuned, extra map[string]string) er
 	return replaceFile(filepath.Join(pgDir, confFile), as, b.String())
 }
 
-// includeSettings makes postgresql.conf read our file, unless it names it already. A
-// cluster that pg_upgrade filled has the file that its initdb wrote.
+// includeSettings makes postgresql.conf include queen.conf, unless it already does. After
+// pg_upgrade, the cluster has a new postgresql.conf without that line.
 func includeSettings(pgDir string) (err error) {
 	path := filepath.Join(pgDir, "postgresql.conf")
 	text, err := os.ReadFile(path)

@@ -10,10 +10,10 @@ import (
 	"strings"
 )
 
-// ErrNotRunning says that a data directory has no live server.
+// ErrNotRunning means that a data directory has no running server.
 var ErrNotRunning = errors.New("no database is running")
 
-// URL is what pgx connects with: the socket, the owner's role, no password.
+// URL returns the connection URL, which uses the Unix socket and needs no password.
 func (s *Server) URL() string { return socketURL(s.socketDir, s.cfg.Port) }
 
 func socketURL(socketDir string, port int) string {
@@ -22,8 +22,8 @@ func socketURL(socketDir string, port int) string {
 	return (&url.URL{Scheme: "postgres", User: url.User(roleName), Path: "/" + databaseName, RawQuery: query}).String()
 }
 
-// URLOf is the URL of the server another process runs in a data directory, for
-// tools beside a broker. It says ErrNotRunning when there is none.
+// URLOf returns the URL of the server that another process runs in a data directory, or
+// ErrNotRunning. It is for tools that run beside a broker.
 func URLOf(dataDir string) (string, error) {
 	none := fmt.Errorf("embedded PostgreSQL: %w in %s", ErrNotRunning, dataDir)
 	pgDir, err := filepath.EvalSymlinks(filepath.Join(dataDir, "pg"))

@@ -80,8 +80,8 @@ func (d Directory) create(path string, reserve int64) (File, error) {
 // markerName is store.StoreMarker, which the first broker creates.
 const markerName = "queen-store"
 
-// handOver gives a file of root's to the directory's owner. If that is root too, brokers may write
-// through the directory's group, so the file goes to the marker's owner.
+// handOver changes the owner of a file that root created to the directory's owner. If that is root
+// too, brokers may be writing through the directory's group, so the file gets the marker's owner.
 func (d Directory) handOver(path string) error {
 	err := fileowner.Inherit(path)
 	if err == nil {

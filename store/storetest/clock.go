@@ -10,15 +10,14 @@ import (
 	"queenmq/store"
 )
 
-// Clock is the clock that append_3 judges windows by, in the hands of a test. All other
-// functions keep the server's.
+// Clock lets a test control the clock by which append_3 evaluates dedup windows. All other SQL
+// functions keep the server's clock.
 type Clock struct {
 	t    testing.TB
 	pool *pgxpool.Pool
 }
 
-// NewClock takes over the clock of a database's schema: it goes with the server's until
-// it is put elsewhere or stopped.
+// NewClock installs a Clock in the schema of db. It follows the server's clock until Put or Stop.
 func NewClock(t testing.TB, db *store.DB) *Clock {
 	t.Helper()
 	c := &Clock{t, Pool(t, db)}
@@ -32,13 +31,13 @@ func NewClock(t testing.TB, db *store.DB) *Clock {
 	return c
 }
 
-// Put makes the clock go as far ahead of the server's as d says; behind it, if negative.
+// Put makes the clock run ahead of the server's by d, which may be negative.
 func (c *Clock) Put(d time.Duration) {
 	c.t.Helper()
 	c.exec(`UPDATE the_clock SET ahead = $1, stopped = NULL`, d)
 }
 
-// Stop makes the clock stand at a time.
+// Stop freezes the clock at the given time.
 func (c *Clock) Stop(at time.Time) {
 	c.t.Helper()
 	c.exec(`UPDATE the_clock SET stopped = $1`, at)

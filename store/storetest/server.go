@@ -23,21 +23,21 @@ import (
 	"queenmq/store/localpg"
 )
 
-// startTimeout bounds initdb and the start of a server on a busy machine.
+// startTimeout limits initdb and the start of a server. It allows for a busy machine.
 const startTimeout = 2 * time.Minute
 
 // Server is a private PostgreSQL on a unix socket.
 type Server struct {
-	URL  string // of its database postgres, as superuser
+	URL  string // connects to the database postgres as superuser
 	Dir  string // holds data/, the socket and log
 	bin  string
 	cred *syscall.Credential
-	pipe io.Closer // to the guard: closed when it is collected
+	pipe io.Closer // the guard's stdin; kept so that the garbage collector does not close it
 }
 
-// NewServer starts a server for one test, with settings like "fsync=off" over
-// the defaults, and removes it after the test. It is for tests that stop it or
-// change it; others share one.
+// NewServer starts a server for one test, and removes it afterwards. settings such as "fsync=off"
+// override the defaults. Use it for tests that stop or reconfigure the server. Other tests share
+// one.
 func NewServer(t testing.TB, settings ...string) *Server {
 	t.Helper()
 	s, err := startServer(t, settings...)
@@ -47,9 +47,9 @@ func NewServer(t testing.TB, settings ...string) *Server {
 	return s
 }
 
-// guard makes the cluster, runs its server, and reads from the test process.
-// However that ends, the pipe closes: then the guard stops all it started, also
-// a server that was restarted meanwhile, and removes the folder.
+// guard is a shell script that creates the cluster, runs the server and waits on a pipe from the
+// test process. The pipe closes however that process ends. The script then stops everything it
+// started, and a server that was restarted meanwhile, and removes the directory.
 const guard = `dir=$1 bin=$2 conf=$3
 umask 077
 mkdir "$dir" || exit 1
@@ -68,8 +68,8 @@ wait
 while [ -n "$pid" ] && kill -0 "$pid" 2>/dev/null; do sleep 0.05; done
 until rm -rf "$dir"; do sleep 0.1; done`
 
-// startServer makes a data folder and starts a server in it. Without t it
-// lives as long as the process.
+// startServer creates a data directory and starts a server in it. If t is nil, the server lives as
+// long as the process.
 func startServer(t testing.TB, settings ...string) (*Server, error) {
 	bin, err := findBin()
 	if err != nil {
@@ -87,7 +87,7 @@ func startServer(t testing.TB, settings ...string) (*Server, error) {
 	}, settings...)
 	cmd := exec.Command("/bin/sh", "-c", guard, "sh", dir, bin, strings.Join(conf, "\n"))
 	cmd.Dir = "/"
-	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: cred, Setpgid: true} // apart from a terminal's interrupt
+	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: cred, Setpgid: true} // keeps Ctrl-C from reaching the guard
 	pipe, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -107,7 +107,7 @@ func startServer(t testing.TB, settings ...string) (*Server, error) {
 
 func (s *Server) data() string { return filepath.Join(s.Dir, "data") }
 
-// command prepares one of PostgreSQL's programs, run as its own user.
+// command prepares one of PostgreSQL's programs to run as the server's user.
 func (s *Server) command(name string, args ...string) *exec.Cmd {
 	cmd := exec.Command(filepath.Join(s.bin, name), args...)
 	cmd.Dir = s.Dir
@@ -129,7 +129,7 @@ func (s *Server) configure(settings []string) error {
 	return f.Close()
 }
 
-// WaitReady waits until the server answers.
+// WaitReady waits until the server accepts connections.
 func (s *Server) WaitReady() error {
 	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
@@ -153,8 +153,8 @@ func (s *Server) WaitReady() error {
 	}
 }
 
-// Restart stops the server in the given mode ("fast" or "immediate"), starts it
-// again and waits until it answers.
+// Restart stops the server in the given mode ("fast" or "immediate"), starts it again and waits
+// until it accepts connections.
 func (s *Server) Restart(t testing.TB, mode string) {
 	t.Helper()
 	cmd := s.command("pg_ctl", "restart", "-D", s.data(), "-m", mode, "-w", "-l", filepath.Join(s.Dir, "log"))
@@ -174,8 +174,7 @@ func (s *Server) Stop(t testing.TB, mode string) {
 	}
 }
 
-// StartNewTimeline starts a stopped server as if it had been restored or
-// promoted: its write-ahead log goes on in a new timeline.
+// StartNewTimeline starts a stopped server on a new WAL timeline, as after a restore or promotion.
 func (s *Server) StartNewTimeline(t testing.TB) {
 	t.Helper()
 	if err := s.configure([]string{"restore_command='false'"}); err != nil {
@@ -187,7 +186,7 @@ func (s *Server) StartNewTimeline(t testing.TB) {
 	s.Start(t)
 }
 
-// Copy copies the data folder of a stopped server, as a snapshot of its file system would.
+// Copy copies the data directory of a stopped server, like a file system snapshot.
 func (s *Server) Copy(t testing.TB) (dir string) {
 	t.Helper()
 	dir = filepath.Join(s.Dir, "copy-"+random())
@@ -195,7 +194,7 @@ func (s *Server) Copy(t testing.TB) (dir string) {
 	return dir
 }
 
-// PutBack makes a copy of the data folder the data of a stopped server.
+// PutBack replaces the data directory of a stopped server with a copy from Copy.
 func (s *Server) PutBack(t testing.TB, dir string) {
 	t.Helper()
 	// Database epochs are times in seconds. Like any real restore, this one must not
@@ -217,8 +216,8 @@ func (s *Server) copyFolder(t testing.TB, from, to string) {
 	}
 }
 
-// Run runs one of PostgreSQL's programs against the server, as superuser of the database
-// postgres, with what it reads, and returns what it writes.
+// Run runs one of PostgreSQL's programs against the database postgres, as superuser. It passes
+// input on stdin and returns stdout.
 func (s *Server) Run(t testing.TB, input []byte, name string, args ...string) []byte {
 	t.Helper()
 	cmd := s.command(name, args...)
@@ -232,7 +231,7 @@ func (s *Server) Run(t testing.TB, input []byte, name string, args ...string) []
 	return out.Bytes()
 }
 
-// Start starts a stopped server and waits until it answers.
+// Start starts a stopped server and waits until it accepts connections.
 func (s *Server) Start(t testing.TB) {
 	t.Helper()
 	cmd := s.command("pg_ctl", "start", "-D", s.data(), "-w", "-l", filepath.Join(s.Dir, "log"))
@@ -257,11 +256,11 @@ func (s *Server) Config(t testing.TB, change func(*store.Config)) store.Config {
 	return cfg
 }
 
-// Standby starts a streaming replica of s, named in application_name, which is removed
-// after the test.
+// Standby starts a streaming replica of s with the given application_name. It is removed after the
+// test.
 func (s *Server) Standby(t testing.TB, name string) *Server {
 	t.Helper()
-	r, err := startServer(t) // for its folder and guard
+	r, err := startServer(t) // for its directory and guard
 	if err != nil {
 		t.Fatalf("start PostgreSQL: %v", err)
 	}
@@ -285,14 +284,14 @@ func (s *Server) Promote(t testing.TB) {
 	}
 }
 
-// findBin finds the folder of PostgreSQL's server programs: the one brokers are told
-// of, else the first in PATH, else the newest.
+// findBin returns the directory of PostgreSQL's server programs. It tries localpg.BinDirVar, then
+// PATH, then the usual installation directories.
 func findBin() (string, error) {
 	if dir := os.Getenv(localpg.BinDirVar); dir != "" {
 		return dir, nil
 	}
 	if p, err := exec.LookPath("initdb"); err == nil {
-		if p, err = filepath.EvalSymlinks(p); err != nil { // the others may have no link beside it
+		if p, err = filepath.EvalSymlinks(p); err != nil { // the other programs may have no symlink in PATH
 			return "", err
 		}
 		return filepath.Dir(p), nil
@@ -311,8 +310,8 @@ func findBin() (string, error) {
 	return "", errors.New("no initdb in PATH or the usual folders; install PostgreSQL's server (Debian: apt-get install postgresql)")
 }
 
-// unprivileged returns whom to run the server as, nil for ourselves: PostgreSQL
-// refuses root.
+// unprivileged returns the user to run the server as, because PostgreSQL refuses to run as root.
+// Nil means the current user.
 func unprivileged() (*syscall.Credential, error) {
 	if os.Geteuid() != 0 {
 		return nil, nil

@@ -1,7 +1,7 @@
 // Package storetest gives each test a schema of its own on a real PostgreSQL.
 //
-// One server serves a test binary. It is started when the first test asks, and
-// ends with the process, however that ends.
+// The tests of one binary share a server. It starts on first use, and stops when the process exits
+// for any reason.
 package storetest
 
 import (
@@ -51,21 +51,22 @@ func NewSchema(t testing.TB) store.Config {
 	return cfg
 }
 
-// random returns twelve characters nobody else uses.
+// random returns twelve random hex digits.
 func random() string {
 	var b [6]byte
 	_, _ = rand.Read(b[:])
 	return hex.EncodeToString(b[:])
 }
 
-// config names a schema nobody else uses.
+// config returns a configuration with a unique schema name.
 func config(url string) store.Config {
 	return store.Config{
 		URL:        url,
 		Schema:     "t_" + random(),
 		WriteConns: 4, ReadConns: 2, AdminConns: 2,
 		Scratch: true,
-		// A machine that runs many tests at once may be slow; no test waits for these.
+		// The timeouts allow for a machine that runs many tests at once. No test waits for them to
+		// expire.
 		LockTimeout: 30 * time.Second, StatementTimeout: time.Minute, ConnectTimeout: 30 * time.Second,
 	}
 }

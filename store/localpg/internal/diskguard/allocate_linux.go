@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// allocate gives a file n bytes of the disk.
+// allocate reserves n bytes of disk space for a file.
 func allocate(f *os.File, n int64) error {
 	err := syscall.Fallocate(int(f.Fd()), 0, 0, n)
 	if err != nil {

@@ -8,7 +8,8 @@ import (
 	"os"
 )
 
-// allocate gives a file n bytes of the disk. Zeros might be compressed.
+// allocate reserves n bytes of disk space for a file. It writes random bytes, because the file
+// system might compress zeros.
 func allocate(f *os.File, n int64) error {
 	_, err := io.CopyN(f, rand.Reader, n)
 	return err

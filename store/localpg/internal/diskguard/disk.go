@@ -64,7 +64,7 @@ func PrepareStart(pgDir string) {
 	}
 }
 
-// ballast is a file that holds space against other programs.
+// ballast is a file that reserves disk space, so that other programs cannot take it.
 type ballast struct {
 	path     string
 	own      func(path string) error

@@ -36,7 +36,7 @@ type Config struct {
 	Dir     string // the cluster's directory
 	URL     string // connects as a superuser
 	Log     *slog.Logger
-	Own     func(path string) error        // gives a file to the server's user
+	Own     func(path string) error        // makes the server's user the owner of a file
 	Measure func(dir string) (Disk, error) // [Measure], except in tests
 }
 

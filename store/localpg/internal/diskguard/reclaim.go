@@ -59,7 +59,7 @@ func (g *Guard) reclaim(ctx context.Context, db *session) error {
 	g.vacuumed = failed == nil
 	var s sample
 	err = db.scan(ctx, walSQL, &s.position, &s.redo, &s.walBytes, &s.walAhead)
-	// Autovacuum may have been first, and may have written little WAL.
+	// Also measure periodically: autovacuum may have freed space without writing much WAL.
 	if err == nil && (changed || s.position-g.vacancy.Load().position > creditMin/2 || time.Since(g.measured) > measureEvery) {
 		g.measured = time.Now()
 		err = g.measureVacancy(ctx, db, s.position)
@@ -118,7 +118,7 @@ const (
 	pageBytes    = 8192
 	mapSlots     = 4069 // per page
 	mapUnitBytes = 32
-	chunkBytes   = 2048 // a TOAST chunk, and the largest row that stays in line
+	chunkBytes   = 2048 // a TOAST chunk, and the largest row that is stored inline
 )
 
 // vacantBytes adds up the gaps that fit any row. A table that was never vacuumed may have no map.
