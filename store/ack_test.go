@@ -10,7 +10,8 @@ import (
 	"queenmq/store"
 )
 
-// ack completes offsets, gives the last back with retry, and checks what it answers.
+// ack completes offsets and checks the result. With retry, it also asks for a redelivery of the
+// message at the committed offset.
 func (c consumer) ack(partition int64, lease uuid.UUID, retry bool, wantNext int64, wantLive bool, offsets ...int64) {
 	c.t.Helper()
 	a := store.CursorAck{Group: "g", Partition: partition, Lease: lease, Offsets: offsets, Outcomes: make([]store.Outcome, len(offsets))}
@@ -22,7 +23,7 @@ func (c consumer) ack(partition int64, lease uuid.UUID, retry bool, wantNext int
 	}
 }
 
-// acked makes one call of one ack.
+// acked sends a single CursorAck and returns its result.
 func (c consumer) acked(a store.CursorAck) store.Acked {
 	c.t.Helper()
 	if a.Group == "" {
@@ -47,15 +48,15 @@ func TestAckMovesPositionToFirstNotCompleted(t *testing.T) {
 	_, lease, _ := c.claim(r)
 	c.ack(p[0], lease, false, 0, true, 2, 4)
 	c.ack(p[0], lease, false, 1, true, 0, 0)
-	c.ack(p[0], lease, false, 1, true, 0) // completed before: nothing moves back
-	// Not looked for: the lease was over for who asked, whatever it is by now.
+	c.ack(p[0], lease, false, 1, true, 0) // already completed, so the committed offset stays
+	// OffsetUnderLostLease is refused even while the lease is live.
 	if v := c.acked(store.CursorAck{Partition: p[0], Lease: lease, Offsets: []int64{3, store.OffsetUnderLostLease}}); !errors.Is(v.Err, store.ErrLeaseLost) {
 		t.Errorf("Ack of what was not looked for: %v, want ErrLeaseLost", v.Err)
 	}
 	if _, _, ok := c.claim(r); ok {
 		t.Error("claimed under a live lease")
 	}
-	c.ack(p[0], lease, true, 1, false) // retry gives back what is left
+	c.ack(p[0], lease, true, 1, false) // a retry releases the rest of the lease
 	got, lease, ok := c.claim(r)
 	c.want(got, ok, p[0], 1, 5, 9)
 	if !slices.Equal(got.Acked, []int64{2, 4}) {
@@ -122,8 +123,8 @@ func TestResolveIDsFindsLowestAtOrAbove(t *testing.T) {
 	row := func(partition, base, end, hi, lo int64, hashes ...[16]byte) {
 		c.exec(`INSERT INTO log_txns VALUES ($1, $3, $2, now(), 0, $4, $5, $6)`, partition, base, end, hi, lo, append([][16]byte{}, hashes...))
 	}
-	row(p[0], 0, 2, 7, 100, h(1), h(0), h(2)) // a minted id between two explicit ones
-	row(p[0], 3, 5, 8, 100)                   // all minted
+	row(p[0], 0, 2, 7, 100, h(1), h(0), h(2)) // a generated id between two explicit ones
+	row(p[0], 3, 5, 8, 100)                   // only generated ids
 	row(p[0], 6, 7, 9, 100, h(1), h(3))
 	row(p[1], 0, 0, 10, 100, h(4))
 	byHash, byUID, err := c.db.ResolveIDs(t.Context(), p[0], 0, [][16]byte{h(1), h(4), h(3)},
@@ -137,7 +138,7 @@ func TestResolveIDsFindsLowestAtOrAbove(t *testing.T) {
 	}
 }
 
-// TestFailuresAreCountedUntilTheMessageIsADeadLetter: retries and expiries are free.
+// Requested redeliveries and expired leases do not count as failures.
 func TestFailuresAreCountedUntilTheMessageIsADeadLetter(t *testing.T) {
 	t.Parallel()
 	c := newConsumer(t)
@@ -155,7 +156,7 @@ func TestFailuresAreCountedUntilTheMessageIsADeadLetter(t *testing.T) {
 		if v.Err != nil || v.Next != next || v.Live != live || !slices.Equal(v.Dead, dead) {
 			t.Errorf("%v %v: %+v; want position %d, live %v, dead %v", offsets, outcomes, v, next, live, dead)
 		}
-		c.exec(`UPDATE cursors SET lease_until = clock_timestamp()`) // what is left runs out
+		c.exec(`UPDATE cursors SET lease_until = clock_timestamp()`) // expire the rest of the lease
 	}
 	const completed, failed, back, dead = store.Completed, store.Failed, store.GivenBack, store.Dead
 	f(0, false, nil, []int64{1, 2, 3}, failed, completed, failed) // 1: once, 3: once
@@ -176,7 +177,7 @@ func TestFailuresAreCountedUntilTheMessageIsADeadLetter(t *testing.T) {
 	if got != "1:3:2 3:2:5 5:0:5" {
 		t.Errorf("dead letters %s", got)
 	}
-	// Retention of the log takes none of them.
+	// Dead letters keep their segments after retention has deleted the log.
 	if _, err := c.db.RaiseLogStart(t.Context(), p[0], 6); err != nil {
 		t.Fatal(err)
 	}
@@ -188,7 +189,7 @@ func TestFailuresAreCountedUntilTheMessageIsADeadLetter(t *testing.T) {
 	}
 }
 
-// TestAckRepeatedCountsOnce: a call whose answer was lost is sent again.
+// A retry after a lost response must not count a failure twice.
 func TestAckRepeatedCountsOnce(t *testing.T) {
 	t.Parallel()
 	c := newConsumer(t)

@@ -37,20 +37,20 @@ func TestAppendDuplicateNamesTheLowestLiveOriginal(t *testing.T) {
 	})
 }
 
-// Among a few ids new ones are told without the probe, which costs several times what
-// storing them does; whatever may be a duplicate is still the probe's to say.
+// In a small partition, append_3 recognizes new ids without probe_1, which costs several times as
+// much as storing them. Possible duplicates still go to probe_1.
 func TestAppendOfNewIDsToALittlePartitionNeedsNoProbe(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)
 	l.exec(`ALTER FUNCTION probe_1 RENAME TO probe_away`)
 	l.want(l.append(l.db, l.segment(0, 3600, 1, 2))[0], store.SegmentStored, 0, 1, 2)
-	l.want(l.append(l.db, l.segment(0, 3600, 3, -1, 4))[0], store.SegmentStored, 2, 4, 5) // with a minted one
+	l.want(l.append(l.db, l.segment(0, 3600, 3, -1, 4))[0], store.SegmentStored, 2, 4, 5) // with a generated id
 	for _, ids := range [][]int{{5, 2}, {6, 6}} {
 		if _, err := l.db.Append(t.Context(), []store.Segment{l.segment(0, 3600, ids...)}, true); err == nil {
 			t.Errorf("ids %d were not probed", ids)
 		}
 	}
-	many := make([]int, 4000) // a large look is the probe's: it joins by hash
+	many := make([]int, 4000) // a large search needs the hash join of probe_1
 	for i := range many {
 		many[i] = 100 + i
 	}
@@ -68,7 +68,7 @@ func TestAppendMintedIDGivenBackIsADuplicate(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)
 	minted := l.segment(0, 3600, -1, -1)
-	minted.Hashes = nil // all minted: no hashes are kept
+	minted.Hashes = nil // a segment with only generated ids stores no hashes
 	l.append(l.db, minted)
 	mixed := l.segment(0, 3600, 5, -1)
 	l.append(l.db, mixed)
@@ -83,14 +83,14 @@ func TestAppendMintedIDGivenBackIsADuplicate(t *testing.T) {
 	if r := give(mixed.IDHi, mixed.IDLo+1); len(r.Dups) != 1 || r.Dups[0].Offset != 3 {
 		t.Fatalf("minted id beside an explicit one: %+v, want a duplicate of offset 3", r)
 	}
-	// The place of an explicit id has no minted one.
+	// An offset with an explicit id has no generated id to match.
 	if r := give(mixed.IDHi, mixed.IDLo); r.Status != store.SegmentStored {
 		t.Fatalf("id of a place with an explicit id: %+v, want stored", r)
 	}
 }
 
-// A segment without the messages that seem to be stored is written only when
-// those, and no others, are.
+// A segment with withheld ids is written only if all of those, and none of its own, are already
+// stored.
 func TestAppendWithoutWhatSeemsStored(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)
@@ -172,7 +172,7 @@ func TestAppendKnowsIDsOnlySoFarBack(t *testing.T) {
 	}
 }
 
-// A span that reaches further back than ids are known finds nothing there.
+// A suspect span finds nothing further back than dedup_max_ids.
 func TestSpansEndWhereIDsAreForgotten(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)

@@ -9,8 +9,8 @@ import (
 	"queenmq/store"
 )
 
-// TestAppendLeavesOutRefusedParts sends four parts of one producer: a new one,
-// the same again, one with a gap, and the next in order.
+// TestAppendLeavesOutRefusedParts sends four parts of one producer: a new part, its resend, a part
+// after a sequence gap, and the next part in order.
 func TestAppendLeavesOutRefusedParts(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)
@@ -18,7 +18,7 @@ func TestAppendLeavesOutRefusedParts(t *testing.T) {
 	s.Data = []byte("AAaaBBccc") // parts of 2, 2, 2 and 3 bytes
 	s.Header = []byte{1, 2, 3, 4}
 	s.Parts = nil
-	// Stored in these bytes, served in ten times as many.
+	// The served size of each part is ten times its stored size.
 	for i, p := range []struct{ bytes, span, seq int32 }{{2, 2, 0}, {2, 2, 0}, {2, 1, 9}, {3, 1, 2}} {
 		s.Header = append(s.Header, []byte(strings.Repeat(fmt.Sprint(i), 32))...)
 		s.Parts = append(s.Parts, store.Part{Bytes: p.bytes, Size: 10 * p.bytes, Batches: 1, Span: p.span, Records: p.span, Producer: 5, BaseSequence: p.seq})
@@ -50,8 +50,8 @@ func TestAppendLeavesOutRefusedParts(t *testing.T) {
 	}
 }
 
-// TestAppendPartWhoseRecordsAreAllDuplicatesKeepsItsSequence: nothing of it is
-// stored, its producer goes on after it, and a resend gets the same answer.
+// A part with only duplicates stores nothing, but advances its producer's sequence. A resend gets
+// the same offset.
 func TestAppendPartWhoseRecordsAreAllDuplicatesKeepsItsSequence(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)

@@ -8,8 +8,8 @@ import (
 	"queenmq/store/storetest"
 )
 
-// race sends the same ids through two databases at once, rounds times, and
-// counts ids that were stored more than once.
+// race appends the same ids concurrently through two DBs, rounds times. It returns the number of
+// ids that were stored more than once.
 func (l *ledger) race(rounds int) (repeated int) {
 	l.t.Helper()
 	dbs := []*store.DB{l.db, storetest.Open(l.t, l.db)}
@@ -47,9 +47,8 @@ func TestAppendConcurrentIDsAreStoredOnce(t *testing.T) {
 	}
 }
 
-// TestAppendRaceCatchesAProbeInTheLockingStatement plants the mistake the
-// function is built around: a probe in the statement that takes the lock sees
-// a snapshot from before it waited.
+// This checks that the race test can fail. It mutates append_3 to search for ids in the statement
+// that takes the lock, whose snapshot predates the wait for that lock.
 func TestAppendRaceCatchesAProbeInTheLockingStatement(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)
@@ -58,7 +57,7 @@ func TestAppendRaceCatchesAProbeInTheLockingStatement(t *testing.T) {
 		{"FROM append_duplicates_1(v_pid, v_from,", "FROM (SELECT p.id FROM log_partitions p WHERE p.id = v_pid FOR NO KEY UPDATE) held CROSS JOIN LATERAL append_duplicates_1(held.id, v_from,"},
 		{"IF v_spans OR v_probe THEN", "IF true THEN"},
 		{"s, v_probe, v_spans,", "s, true, v_spans,"},
-		// The rest of the function is left as right as it can be.
+		// Keep the rest of the function correct, so that only the search is stale.
 		{"            -- 5 Write.\n", `
 			SELECT t.end_offset + 1, t.created_at INTO next_offset, v_newest FROM log_txns t
 			 WHERE t.partition_id = v_pid ORDER BY t.end_offset DESC LIMIT 1;
@@ -67,7 +66,7 @@ func TestAppendRaceCatchesAProbeInTheLockingStatement(t *testing.T) {
 			v_at := next_offset + p_parts[s];
 `},
 	})
-	for _, inner := range []string{"append_duplicates_1", "probe_1", "rows_probe_1", "runs_probe_1"} { // one snapshot for all of it
+	for _, inner := range []string{"append_duplicates_1", "probe_1", "rows_probe_1", "runs_probe_1"} { // STABLE makes them share the caller's snapshot
 		l.mutate(inner, [][2]string{{"LANGUAGE plpgsql VOLATILE", "LANGUAGE plpgsql STABLE"}})
 	}
 	for range 30 {

@@ -21,7 +21,7 @@ func TestAppendRepeatedCallIsStoredOnce(t *testing.T) {
 			l.want(l.append(l.db, s)[0], store.SegmentStored, 0, 2, 3)
 			first := l.append(l.db, s)[0]
 			l.want(first, store.SegmentAlready, 0, 2, 3)
-			// A stranger's segment in between does not hide it.
+			// Another writer's segment in between does not hide the first attempt.
 			l.want(l.append(l.db, l.segment(0, window, 4))[0], store.SegmentStored, 3, 3, 4)
 			l.want(l.append(l.db, s)[0], store.SegmentAlready, 0, 2, 4)
 			if !slices.Equal(first.Offsets, []int64{0}) {
@@ -41,7 +41,7 @@ func TestAppendRepeatOnAnotherIncarnationLooksThroughEverything(t *testing.T) {
 	l := newLedger(t, 0, 1)
 	s := l.segment(0, 0, 1)
 	l.append(l.db, s)
-	// What was known came from a log that was longer than this one.
+	// Known comes from an earlier database epoch, in which the log was longer.
 	s.Known, s.Epoch = 1000, s.Epoch-1
 	l.want(l.append(l.db, s)[0], store.SegmentAlready, 0, 0, 1)
 }
@@ -77,7 +77,7 @@ func TestAppendCallThatLostItsAnswerIsUnknownAndRepeatable(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 0, 1)
 	s := l.segment(0, 0, 1)
-	// The call waits for the row until its caller gives up; the server goes on.
+	// The call waits for the row lock until its context ends. The server may still complete it.
 	tx, err := l.pool.Begin(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -9,8 +9,8 @@ import (
 	"queenmq/store"
 )
 
-// What is written in one pass is what pgx writes. (Not of an empty array, which it
-// gives a dimension without elements; every call of append_3 has some of those.)
+// The one-pass encoder must produce the same bytes as pgx. Empty arrays are not compared, because
+// pgx gives them one dimension without elements. Every call of append_3 covers them.
 func TestArraysAreEncodedAsPgxDoes(t *testing.T) {
 	t.Parallel()
 	ours, theirs := pgtype.NewMap(), pgtype.NewMap()
@@ -47,7 +47,7 @@ func TestArraysAreEncodedAsPgxDoes(t *testing.T) {
 	}
 }
 
-// A call's arrays cost an allocation or two each, however long they are.
+// Encoding an array takes at most two allocations, whatever its length.
 func TestEncodingArraysAllocatesNothingPerElement(t *testing.T) {
 	m := pgtype.NewMap()
 	store.RegisterTypes(m)

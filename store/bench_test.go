@@ -10,8 +10,8 @@ import (
 	"queenmq/store/storetest"
 )
 
-// BenchmarkAppend compares one call of append with a bare insert of the same
-// bytes into a table of the same shape, on the same server, eight writers.
+// BenchmarkAppend compares Append with a bare insert of the same bytes into a similar table. Both
+// use eight connections to the same server.
 func BenchmarkAppend(b *testing.B) {
 	for _, size := range []int{1 << 10, 25 << 10, 256 << 10, 1 << 20} {
 		data := make([]byte, size)
@@ -74,8 +74,8 @@ func BenchmarkAppend(b *testing.B) {
 	}
 }
 
-// BenchmarkBuildRun sorts the ids of segments of 100 into a run, one run after the other
-// in one partition, merges included.
+// BenchmarkBuildRun measures building the runs of one partition, including merges. Each segment has
+// 500 ids.
 func BenchmarkBuildRun(b *testing.B) {
 	db := storetest.New(b)
 	_, p, err := db.EnsurePartition(b.Context(), "q", "p")
@@ -112,8 +112,8 @@ func BenchmarkBuildRun(b *testing.B) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(next), "ns/id")
 }
 
-// BenchmarkColdProbe pushes a hundred new ids to a partition that holds ten million in
-// its window, of which nobody vouches for any.
+// BenchmarkColdProbe appends a hundred new ids to a partition with ten million ids in its window,
+// without help from the dedup cache.
 func BenchmarkColdProbe(b *testing.B) {
 	const stored, each = 10_000_000, 10_000
 	db := storetest.New(b)

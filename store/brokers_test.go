@@ -40,7 +40,7 @@ func TestRegisterGivesLowestFreeIDToOne(t *testing.T) {
 	}
 }
 
-// A start that fails after it has registered is tried again by the same process.
+// A process registers again if its start failed after the first registration.
 func TestRegisterAgainIsNoConflict(t *testing.T) {
 	t.Parallel()
 	db := storetest.New(t)
@@ -55,8 +55,8 @@ func TestRegisterAgainIsNoConflict(t *testing.T) {
 	}
 }
 
-// A database that does not know of a heartbeat it confirmed is not the one it was, even
-// under connections that were never cut: tables were emptied and loaded again, say.
+// A missing heartbeat begins a new database epoch even if no connection was lost, for example when
+// the tables were emptied and reloaded.
 func TestHeartbeatThatIsForgottenEndsTheIncarnation(t *testing.T) {
 	t.Parallel()
 	db := storetest.New(t)
@@ -92,7 +92,7 @@ func TestHeartbeatThatIsForgottenEndsTheIncarnation(t *testing.T) {
 	exec(t, pool, `DELETE FROM brokers`)
 	beat(false, true)
 	beat(false, false)
-	// Who leaves misses nothing.
+	// A heartbeat after Unregister does not begin a new epoch.
 	if _, err := db.Register(t.Context(), b, id, uuid.UUID{}); err != nil {
 		t.Fatal(err)
 	}

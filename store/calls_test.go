@@ -10,8 +10,8 @@ import (
 	"queenmq/store/storetest"
 )
 
-// TestCallTakesEffectOnce sends a call again while its first attempt is under
-// way, and after: both are answered like the first.
+// TestCallTakesEffectOnce retries a call while its first attempt is in flight, and again
+// afterwards. Both retries get the first attempt's result.
 func TestCallTakesEffectOnce(t *testing.T) {
 	t.Parallel()
 	pool := storetest.Pool(t, storetest.New(t))
@@ -32,7 +32,7 @@ func TestCallTakesEffectOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer tx.Rollback(context.WithoutCancel(t.Context())) //nolint:errcheck // committed, if all is well
+	defer tx.Rollback(context.WithoutCancel(t.Context())) //nolint:errcheck // fails after the commit
 	if _, err := tx.Exec(t.Context(), `SELECT act($1, '"first"')`, call); err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +44,7 @@ func TestCallTakesEffectOnce(t *testing.T) {
 		}
 		got <- answer
 	}()
-	// The repeat has reached the lock that its first attempt holds.
+	// Wait until the retry blocks on the first attempt's lock.
 	for deadline := time.Now().Add(time.Minute); ; {
 		if query[int](t, pool, `SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND NOT granted`) > 0 {
 			break

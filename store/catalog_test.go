@@ -67,8 +67,8 @@ func TestCreateQueueMakesFixedPartitions(t *testing.T) {
 	}
 }
 
-// Numbers are dense and in the order of the names, whatever is there already and
-// whoever else makes some.
+// Partition numbers have no gaps and follow the order of the requested names, even if some of the
+// partitions exist already.
 func TestEnsurePartitionsMakesWhatIsMissing(t *testing.T) {
 	t.Parallel()
 	db := storetest.New(t)
@@ -225,7 +225,7 @@ func TestEveryOptionIsStored(t *testing.T) {
 	if v := reflect.ValueOf(want); !allSet(v) {
 		t.Fatalf("%+v leaves an option out", want)
 	}
-	sourced := want // exclude each other
+	sourced := want // a dedup source and compaction exclude each other
 	sourced.DedupSource, sourced.CleanupCompact, sourced.CleanupDelete = "header:id", false, true
 	only := want
 	only.CleanupDelete = false
@@ -306,13 +306,13 @@ func TestConfigureRefusesWhatDoesNotGoTogether(t *testing.T) {
 	}
 }
 
-// On a full disk no table gets another page: what frees space must do without.
+// On a full disk no table can grow, so deleting a queue must not need a new page.
 func TestDeleteTakesNoSpace(t *testing.T) {
 	t.Parallel()
 	db := storetest.New(t)
 	pool := storetest.Pool(t, db)
 	first, second := createQueue(t, db, "first", 3), createQueue(t, db, "second", 1)
-	if _, err := pool.Exec(t.Context(), `TRUNCATE calls`); err != nil { // nothing has a page to spare there
+	if _, err := pool.Exec(t.Context(), `TRUNCATE calls`); err != nil { // leaves the table without a page
 		t.Fatal(err)
 	}
 	sizes := func() (text string) {
@@ -389,7 +389,8 @@ func TestDeleteFreesNameAndSweepsRows(t *testing.T) {
 
 	const rows = 3 * (10 + 10 + 10 + 1 + 1)
 	steps := 0
-	// Half of them by rows, half by bytes: of what has a size one row, or two.
+	// Limit the first steps by rows, and the rest by bytes. A limit of one byte allows only one or
+	// two rows with data per step.
 	for done := false; !done; steps++ {
 		rowsMax, bytesMax := 7, int64(1<<20)
 		if steps >= rows/7/2 {
@@ -412,7 +413,7 @@ func TestDeleteFreesNameAndSweepsRows(t *testing.T) {
 	if want := 10 + 10 + 10 + 1 + 1 + 2 + 2; err != nil || left != want {
 		t.Errorf("%d rows are left, want %d of the other queues (%v)", left, want, err)
 	}
-	// Who had seen the tombstone misses nothing now; who had not is told so.
+	// Swept is set only for a caller whose version predates the tombstone.
 	for after, swept := range map[int64]bool{version: true, version + 1: false} {
 		if changed, err := db.ChangedQueues(t.Context(), after); err != nil || changed.Swept != swept {
 			t.Errorf("ChangedQueues after %d of %d: swept %v, %v; want %v", after, version+1, changed.Swept, err, swept)
@@ -423,7 +424,7 @@ func TestDeleteFreesNameAndSweepsRows(t *testing.T) {
 	}
 }
 
-// A partition is made while another one of the same queue is being made.
+// A partition is created while another transaction is creating one in the same queue.
 func TestEnsurePartitionWaitsForItsNeighbour(t *testing.T) {
 	t.Parallel()
 	db := openNamed(t, storetest.Config(t), nil)
@@ -431,7 +432,7 @@ func TestEnsurePartitionWaitsForItsNeighbour(t *testing.T) {
 	if _, _, err := db.EnsurePartition(t.Context(), "q", "first"); err != nil {
 		t.Fatal(err)
 	}
-	// The neighbour is half way: it has the lock and its row, but not yet counted it.
+	// The other transaction has the lock and has inserted its row, but has not updated the count.
 	tx, err := pool.Begin(t.Context())
 	if err != nil {
 		t.Fatal(err)

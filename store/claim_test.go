@@ -15,7 +15,7 @@ import (
 	"queenmq/store/storetest"
 )
 
-// consumer is a native group on one database.
+// consumer is a test fixture for HTTP consumer groups on one database.
 type consumer struct {
 	t    *testing.T
 	db   *store.DB
@@ -27,7 +27,7 @@ func newConsumer(t *testing.T) consumer {
 	return consumer{t, db, storetest.Pool(t, db)}
 }
 
-// claimAll asks for batches and returns them, what was refused, and their lease.
+// claimAll runs Claim with defaults for the zero fields. It also returns the lease id.
 func (c consumer) claimAll(r store.ClaimRequest) ([]store.Claim, []store.Refused, uuid.UUID) {
 	c.t.Helper()
 	if r.Lease == uuid.Nil {
@@ -52,8 +52,8 @@ func (c consumer) claimAll(r store.ClaimRequest) ([]store.Claim, []store.Refused
 	return given, refused, r.Lease
 }
 
-// claim asks a subscribed group's batch of one partition and returns it with its
-// lease; ok is false when nothing was there.
+// claim subscribes the group, and returns its first claim and the lease id. It reports false if
+// nothing was leased.
 func (c consumer) claim(r store.ClaimRequest) (store.Claim, uuid.UUID, bool) {
 	c.t.Helper()
 	c.subscribe(cmp.Or(r.Group, "g"), store.Subscription{})
@@ -64,7 +64,7 @@ func (c consumer) claim(r store.ClaimRequest) (store.Claim, uuid.UUID, bool) {
 	return given[0], lease, true
 }
 
-// subscribe has a group begin in all queues.
+// subscribe subscribes a group to all queues.
 func (c consumer) subscribe(group string, s store.Subscription) {
 	c.t.Helper()
 	qs, err := c.db.AllQueues(c.t.Context())
@@ -115,7 +115,7 @@ func TestClaimTakesFirstPartitionWithSomethingFree(t *testing.T) {
 	if got, _, ok = c.claim(all); ok {
 		t.Errorf("claimed %+v under a live lease", got)
 	}
-	all.Group = "other" // has its own position
+	all.Group = "other" // has its own cursor
 	got, _, ok = c.claim(all)
 	c.want(got, ok, p[1], 0, 4, 2, 5)
 	if _, _, ok := c.claim(store.ClaimRequest{Batch: 1}); ok {
@@ -144,7 +144,7 @@ func TestClaimBoundsBatchByOffsetsAndBytes(t *testing.T) {
 		got, _, ok := c.claim(store.ClaimRequest{Group: string(rune('a' + i)), Partitions: p, Batch: f.batch, MaxBytes: f.bytes})
 		c.want(got, ok, p[0], 0, f.end, f.ends...)
 	}
-	// Below the log start nothing is given.
+	// Nothing below the log start is delivered.
 	c.exec(`UPDATE log_partitions SET start_offset = 4`)
 	got, _, ok := c.claim(store.ClaimRequest{Group: "a2", Partitions: p, Batch: 2})
 	c.want(got, ok, p[0], 4, 5, 5)
@@ -169,13 +169,13 @@ func TestSubscriptionSaysWhereAGroupBegins(t *testing.T) {
 	if given, refused, _ := c.claimAll(r); len(given) != 0 || refused[0].Why != store.ClaimNothing {
 		t.Fatalf("claimed %v, stored before; %v", given, refused)
 	}
-	c.subscribe("g", store.Subscription{}) // what was said first stays
+	c.subscribe("g", store.Subscription{}) // does not change the first subscription
 	var between time.Time
 	if err := c.pool.QueryRow(t.Context(), `SELECT clock_timestamp()`).Scan(&between); err != nil {
 		t.Fatal(err)
 	}
 	fill(t, c.pool, p[0], stored{records: 1, size: 1}, stored{records: 1, size: 1})
-	fill(t, c.pool, p[1], stored{records: 3, size: 1}) // of before there was nothing: it starts at 0
+	fill(t, c.pool, p[1], stored{records: 3, size: 1}) // empty at the subscription, so it starts at 0
 	got, _, ok := c.claim(r)
 	c.want(got, ok, p[0], 10, 11, 10, 11)
 	got, _, ok = c.claim(r)
@@ -201,8 +201,7 @@ func (c consumer) position(partition int64) (next int64) {
 	return next
 }
 
-// TestClaimOfManyPartitionsSharesOneBudgetAndLease: each partition has a batch of
-// its own.
+// One lease and one set of limits cover all partitions, but each has its own batch.
 func TestClaimOfManyPartitionsSharesOneBudgetAndLease(t *testing.T) {
 	t.Parallel()
 	c := newConsumer(t)
@@ -254,7 +253,7 @@ func TestClaimOfManyPartitionsSharesOneBudgetAndLease(t *testing.T) {
 	})
 }
 
-// TestClaimRepeatedFindsItsLease: the answer was lost, the lease is not.
+// A retry after a lost response returns the same lease.
 func TestClaimRepeatedFindsItsLease(t *testing.T) {
 	t.Parallel()
 	c := newConsumer(t)
@@ -315,7 +314,7 @@ func TestClaimSaysWhenToComeAgain(t *testing.T) {
 	}
 }
 
-// Many consumers of one group through two databases: each offset is given once.
+// Many consumers of one group claim through two DBs. Each offset must be delivered once.
 func TestClaimGivesEachOffsetOnce(t *testing.T) {
 	t.Parallel()
 	c := newConsumer(t)

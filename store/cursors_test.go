@@ -34,7 +34,7 @@ func TestCommitCursorsStoresWhatExists(t *testing.T) {
 		{Partition: 1 << 40, Offset: 5},
 		{Partition: goneParts[0].ID, Offset: 5},
 		{Partition: p[0], Offset: 9, Epoch: -1},
-		{Partition: p[0], Offset: 4, Epoch: -1}, // the later one counts, also backwards
+		{Partition: p[0], Offset: 4, Epoch: -1}, // the last entry wins, even with a lower offset
 	}, true)
 	if want := []bool{false, true, true, false, false}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("CommitCursors = %v, %v; want %v", got, err, want)
@@ -78,15 +78,15 @@ func TestNewProducerIDNeverRepeats(t *testing.T) {
 	}
 }
 
-// TestCommitOfWhatWasLostIsNotOneOfWhatIsThere: after a failover that lost the end of
-// a log its offsets are given again. Who had read the lost ones has not read those.
+// A failover that loses the end of a log reuses its offsets. A client that read the lost records
+// must not skip the new ones at those offsets.
 func TestCommitOfWhatWasLostIsNotOneOfWhatIsThere(t *testing.T) {
 	t.Parallel()
 	db := storetest.New(t)
 	pool := storetest.Pool(t, db)
 	exec(t, pool, `UPDATE cluster SET epoch = 9`)
 	p := partitions(t, db, "q", 2)
-	// 0–9 of epoch 2, 10–13 of 3, 14–17 of 7.
+	// Offsets 0–9 have leader epoch 2, 10–13 have epoch 3, and 14–17 have epoch 7.
 	fill(t, pool, p[0], stored{records: 10, size: 1, epoch: 2}, stored{records: 4, size: 1, epoch: 3}, stored{records: 4, size: 1, epoch: 7})
 	f := func(partition, offset int64, epoch int32, want int64) {
 		t.Helper()
@@ -99,18 +99,18 @@ func TestCommitOfWhatWasLostIsNotOneOfWhatIsThere(t *testing.T) {
 			t.Errorf("commit of %d, epoch %d: %+v, %v; want the group at %d", offset, epoch, rows, err, want)
 		}
 	}
-	f(p[0], 10, 2, 10) // read to where its epoch ended
-	f(p[0], 12, 2, 10) // and two that were lost
+	f(p[0], 10, 2, 10) // read to the end of its epoch
+	f(p[0], 12, 2, 10) // also read two records that were lost
 	f(p[0], 18, 2, 10)
 	f(p[0], 12, 3, 12)
-	f(p[0], 16, 5, 14) // an epoch that left nothing
+	f(p[0], 16, 5, 14) // an epoch with no surviving records
 	f(p[0], 16, 1, 0)
 	f(p[0], 18, 7, 18)
-	f(p[0], 16, 9, 16) // above all there is: nothing says that it was lost
+	f(p[0], 16, 9, 16) // newer than every segment, so there is no sign of a loss
 	f(p[0], 16, -1, 16)
 	f(p[0], 30, 3, 14)
 	f(p[0], 30, 9, 18)
-	f(p[0], 16, 0, 16) // no epoch of ours
+	f(p[0], 16, 0, 16) // epoch 0 is never used
 	f(p[0], 0, 2, 0)
 	f(p[0], math.MinInt64, 2, math.MinInt64)
 	f(p[1], 3, 2, 0) // nothing was ever written

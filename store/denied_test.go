@@ -64,7 +64,7 @@ func TestDeniedSystemFunctions(t *testing.T) {
 	}
 	exec(t, poolIn(t, configs["blind"].URL, "blind"), `SELECT object_store_home(), feature_level_raise_1(0, 0)`)
 	exec(t, poolIn(t, configs["blind"].URL, "blind"), `DELETE FROM log_segments`) // evaluates the disk guard's condition
-	// The second result comes from memory.
+	// The second call uses the remembered denials.
 	for range 2 {
 		if h, err := db.Health(ctx); err != nil || len(h.Denied) != 7 || h.Version == "" {
 			t.Errorf("Health: %+v, %v", h, err)

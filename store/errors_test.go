@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// safeError is an error of pgconn's that says nothing was sent.
+// safeError imitates a pgconn error which reports that nothing was sent.
 type safeError struct{ error }
 
 func (safeError) SafeToRetry() bool { return true }
@@ -32,7 +32,7 @@ func TestClassifyKnowsWhatWasWritten(t *testing.T) {
 		{"connection found closed before sending", safeError{io.EOF}, true, unavailable},
 		{"context ended before sending", safeError{context.Canceled}, false, unavailable},
 
-		// Something was sent, no reply came.
+		// The call was sent, and no response came.
 		{"cut before the reply", io.ErrUnexpectedEOF, true, unknown},
 		{"deadline while waiting", fmt.Errorf("timeout: %w", context.DeadlineExceeded), true, unknown},
 		{"canceled while waiting", context.Canceled, false, unknown},
@@ -59,7 +59,7 @@ func TestClassifyKnowsWhatWasWritten(t *testing.T) {
 		{"plan of an older table", stale, false, unavailable},
 		{"disk full", reply("ERROR", "53100"), false, full},
 
-		// The statement was rolled back, and would be again.
+		// The statement was rolled back, and a retry would fail too.
 		{"unique violation", reply("ERROR", "23505"), false, refused},
 		{"bad input", reply("ERROR", "22P02"), false, refused},
 		{"no such function", reply("ERROR", "42883"), false, refused},

@@ -12,8 +12,8 @@ import (
 	"queenmq/store/storetest"
 )
 
-// Old are only positions that a Kafka client wrote last, of groups that nobody
-// was seen in, or that its members do not read any more.
+// An offset expires only if a Kafka client wrote it last. In addition, the group must have had no
+// recent members, or its members must no longer read the queue.
 func TestOldPositionsExpire(t *testing.T) {
 	t.Parallel()
 	db := storetest.New(t)
@@ -102,7 +102,7 @@ func TestOldPositionsExpire(t *testing.T) {
 	}
 }
 
-// A position that is committed while it is about to expire stays.
+// An offset that is committed concurrently with its expiry must survive.
 func TestAPositionCommittedMeanwhileDoesNotExpire(t *testing.T) {
 	t.Parallel()
 	db := storetest.New(t)
@@ -147,7 +147,7 @@ func TestAPositionCommittedMeanwhileDoesNotExpire(t *testing.T) {
 	}
 }
 
-// Of the groups that were seen, those with positions stay known.
+// The activity row of an idle group is deleted only if the group has no committed offsets.
 func TestGroupsSeenLongAgoAreForgotten(t *testing.T) {
 	t.Parallel()
 	db := storetest.New(t)

@@ -21,14 +21,14 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-// goldenVersion is the PostgreSQL whose plans the golden files hold. On
-// another one only what holds everywhere is checked.
+// goldenVersion is the PostgreSQL major version of the golden plans. Other versions are only
+// checked for full scans.
 const goldenVersion = 15
 
-// The plans of the hot statements, read from what the server executed: with
-// auto_explain also those inside functions. They are the same on tables of
-// more than 100,000 rows and, but for the golden text, on empty ones: a
-// connection keeps its plans, and may have made them when there was nothing.
+// This test captures the executed plans of the hot statements with auto_explain, including those
+// inside functions. No plan may scan a whole table, whether the tables have over 100,000 rows or
+// none. A connection caches its plans, and may have made them while the tables were empty. Only the
+// plans on full tables are compared with the golden files.
 func TestHotStatementsEnterTablesByKey(t *testing.T) {
 	t.Parallel()
 	t.Run("empty", func(t *testing.T) {
@@ -236,16 +236,16 @@ func testPlans(t *testing.T, full bool) {
 	}
 }
 
-// scansTable and scansIndex match what may read a whole table; an index that is
-// entered by key has a condition in its next line. The table cluster has one row,
-// the index queues_deleted what is to be swept.
+// scansTable and scansIndex match plan nodes that may read a whole table. An index lookup by key
+// has a condition on the next line. Two full scans are allowed: the table cluster has one row, and
+// the index queues_deleted holds only queues that wait to be swept.
 var (
 	scansTable = regexp.MustCompile(`Bitmap|Seq Scan on (log_|outbox_|producers|cursors|queues|subscriptions|group_slots|group_record|leases|retries|dead_|share_|transaction|calls)`)
 	scansIndex = regexp.MustCompile(`Index (Only )?Scan `)
 )
 
-// explainedAppend is a call that runs through every statement of append_3: it
-// looks for its id base, knows a producer, probes hashes, minted ids and spans.
+// explainedAppend returns a call that reaches every statement of append_3. It searches for an
+// earlier attempt, checks a producer, and searches for hashes, generated ids and suspect spans.
 func explainedAppend(partition, next int64) []store.Segment {
 	part := store.Part{Bytes: 4, Batches: 1, Span: 2, Records: 2, Producer: -1}
 	producer := part
@@ -259,7 +259,7 @@ func explainedAppend(partition, next int64) []store.Segment {
 	}}
 }
 
-// watch is a connection like a pooled one that hears the plans of all it runs.
+// watch is a connection with the pool's settings that records the plan of every statement.
 type watch struct {
 	t       *testing.T
 	conn    *pgx.Conn
@@ -310,7 +310,7 @@ func newWatch(t *testing.T, db *store.DB) *watch {
 		`LOAD 'auto_explain'`,
 		`SET auto_explain.log_min_duration = 0`,
 		`SET auto_explain.log_nested_statements = on`,
-		`SET auto_explain.log_level = warning`, // connections ask for nothing below
+		`SET auto_explain.log_level = warning`, // client_min_messages hides lower levels
 	} {
 		if _, err := w.conn.Exec(t.Context(), sql); err != nil {
 			t.Fatal(err)
@@ -329,7 +329,7 @@ func (w *watch) exec(sql string, args ...any) error {
 	return rows.Err()
 }
 
-// query runs the statement of a file.
+// query runs the statement in a file.
 func (w *watch) query(file string, args ...any) error {
 	text, err := os.ReadFile(file)
 	if err != nil {

@@ -18,7 +18,7 @@ func BuildRunOf(db *DB, ctx context.Context, partition int64, ids, fanout, level
 	return db.buildRun(ctx, partition, runShape{ids: ids, fanout: fanout, levelMax: levelMax})
 }
 
-// BuildRunBeyond is BuildRunOf where so few runs are left as they are.
+// BuildRunBeyond is BuildRunOf, but merges only when there are more than few runs.
 func BuildRunBeyond(db *DB, ctx context.Context, partition int64, ids, few int) (bool, error) {
 	return db.buildRun(ctx, partition, runShape{ids: ids, few: few, fanout: 2, levelMax: 1})
 }
@@ -58,7 +58,7 @@ func (l Lane) Exec(ctx context.Context, sql string) (pgconn.CommandTag, error) {
 	return conn.Conn().Exec(ctx, sql)
 }
 
-// Long runs f as a call that may take until timeout.
+// Long runs f with the given statement timeout.
 func (db *DB) Long(ctx context.Context, timeout time.Duration, f func(context.Context, *pgx.Conn) error) error {
 	return db.long(ctx, "test", timeout, f)
 }
@@ -103,10 +103,10 @@ func (db *DB) QueryWriter(ctx context.Context, sql string, args []any, dst ...an
 	return Lane{db.write}.QueryRow(ctx, sql, args...).Scan(dst...)
 }
 
-// SortRun returns the entries of a run, and where each of its blocks ends.
+// SortRun returns the sorted entries of a run, and the end index of each block.
 func SortRun(in []int64, perBlock int) (entries []int64, ends []int32) {
 	return runEntries(in).sorted(perBlock)
 }
 
-// UUIDArray is what hashes are sent as.
+// UUIDArray is the parameter type for hashes.
 type UUIDArray = uuidArray

@@ -19,13 +19,13 @@ import (
 	"queenmq/store/storetest"
 )
 
-// commit is a write call that waits for whoever holds a lock on the cursors.
+// commit commits an offset. Tests block this write by locking the table cursors.
 func commit(ctx context.Context, db *store.DB, partition, offset int64) error {
 	_, err := db.CommitCursors(ctx, "g", store.Fence{}, []store.CursorRow{{Partition: partition, Offset: offset}}, true)
 	return err
 }
 
-// holdTable locks a table against everybody and returns how to let go.
+// holdTable locks a table exclusively until release is called.
 func holdTable(t *testing.T, pool *pgxpool.Pool, table string) (release func()) {
 	t.Helper()
 	tx, err := pool.Begin(t.Context())
@@ -42,8 +42,8 @@ func holdTable(t *testing.T, pool *pgxpool.Pool, table string) (release func()) 
 	})
 }
 
-// backend waits for a backend of db (by its application name) that fulfils a
-// condition on pg_stat_activity, and returns its pid.
+// backend waits until a backend of db meets a condition on pg_stat_activity, and returns its pid.
+// db must come from openNamed.
 func backend(t *testing.T, pool *pgxpool.Pool, db *store.DB, condition string) (pid int) {
 	t.Helper()
 	sql := fmt.Sprintf(`SELECT COALESCE(min(pid), 0) FROM pg_stat_activity WHERE application_name = 'queen/%s' AND %s`,
@@ -58,7 +58,7 @@ func backend(t *testing.T, pool *pgxpool.Pool, db *store.DB, condition string) (
 
 const waiting = "wait_event_type = 'Lock'"
 
-// openNamed opens a database whose backends can be told from others.
+// openNamed opens a DB with a unique application name, which identifies its backends.
 func openNamed(t *testing.T, cfg store.Config, change func(*store.Config)) *store.DB {
 	t.Helper()
 	cfg.Application = "test/" + cfg.Schema
@@ -98,8 +98,8 @@ func TestTerminatedWriteIsUnknownAndReadUnavailable(t *testing.T) {
 	}
 }
 
-// TestACallThatIsNotAnsweredEnds: its process in the server stands still, and its caller
-// waits without an end of its own, as background work does.
+// A call must time out when its backend is frozen, even if its context has no deadline, as in
+// background work.
 func TestACallThatIsNotAnsweredEnds(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -140,7 +140,7 @@ func TestACallThatIsNotAnsweredEnds(t *testing.T) {
 				select {
 				case err := <-done:
 					if strings.Contains(fmt.Sprint(err), "55P03") {
-						continue // it was stopped too late: the lock was not waited for any longer
+						continue // the lock timeout fired before the backend was stopped
 					}
 					if !errors.Is(err, c.want) {
 						t.Errorf("%v, want %v", err, c.want)
@@ -195,7 +195,7 @@ func TestLostConnectionDropsIdleOnes(t *testing.T) {
 func TestTimeoutsOnTheServerAreDefinite(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.Config(t)
-	var said bytes.Buffer // no call runs beside another here
+	var said bytes.Buffer // needs no lock, because the calls are sequential
 	cfg.Log = slog.New(slog.NewTextHandler(&said, nil))
 	db := openNamed(t, cfg, func(c *store.Config) { c.LockTimeout, c.StatementTimeout = 20*time.Millisecond, time.Minute })
 	pool := storetest.Pool(t, db)
@@ -219,7 +219,7 @@ func TestTimeoutsOnTheServerAreDefinite(t *testing.T) {
 	if err := commit(t.Context(), db, p[0], 5); !errors.Is(err, store.ErrUnavailable) || errors.Is(err, store.ErrOutcomeUnknown) {
 		t.Errorf("statement timeout: %v, want ErrUnavailable", err)
 	}
-	// The log says which calls they were, and how far each was.
+	// The log names each failed call and the function in which it failed.
 	for _, want := range []string{`SQLSTATE 55P03`, `SQLSTATE 57014`, `cursors_commit_1(`, `function stall()`} {
 		if !strings.Contains(said.String(), want) {
 			t.Errorf("no %q in the log", want)
@@ -258,7 +258,7 @@ func TestContextThatEndsWhileWaitingLeavesOutcomeUnknown(t *testing.T) {
 
 func TestCommitThatSkippedItsStandbyIsUnknown(t *testing.T) {
 	t.Parallel()
-	s := storetest.NewServer(t, "client_min_messages=error") // what warns of it is wanted all the same
+	s := storetest.NewServer(t, "client_min_messages=error") // the session must override this to get the warning
 	db := openNamed(t, s.Config(t, nil), nil)
 	pool := storetest.Pool(t, db)
 	p := partitions(t, db, "q", 1)
@@ -273,7 +273,7 @@ func TestCommitThatSkippedItsStandbyIsUnknown(t *testing.T) {
 	set("ghost")
 	done := make(chan error, 1)
 	go func() { done <- commit(t.Context(), db, p[0], 5) }()
-	// The setting may arrive after the first commit: then there is another one.
+	// The setting may take effect only after the first commit. In that case, commit again.
 	var pid int
 	for pid == 0 {
 		select {
@@ -304,7 +304,7 @@ func TestServerThatStoppedIsUnavailableAndFoundAgain(t *testing.T) {
 	t.Parallel()
 	s := storetest.NewServer(t)
 	cfg := s.Config(t, nil)
-	var said bytes.Buffer // no call runs beside another here
+	var said bytes.Buffer // needs no lock, because the calls are sequential
 	cfg.Log = slog.New(slog.NewTextHandler(&said, nil))
 	db := storetest.OpenConfig(t, cfg)
 	p := partitions(t, db, "q", 1)
@@ -320,7 +320,7 @@ func TestServerThatStoppedIsUnavailableAndFoundAgain(t *testing.T) {
 	if err := commit(t.Context(), db, p[0], 2); err != nil {
 		t.Errorf("second call after the restart: %v", err)
 	}
-	// The files may have been others: only their age says so, and nobody knows that.
+	// A restart cannot be told from a restore of older files, so it begins a new epoch.
 	restarted := db.Incarnation()
 	if restarted.Epoch <= before.Epoch || restarted.Timeline != before.Timeline || restarted.SystemID != before.SystemID {
 		t.Errorf("incarnation after a restart is %+v, want another epoch than %+v", restarted, before)
@@ -333,7 +333,7 @@ func TestServerThatStoppedIsUnavailableAndFoundAgain(t *testing.T) {
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	for opened := false; !opened; { // until the dead connections are found out
+	for opened := false; !opened; { // until the dead connections are replaced
 		opened = commit(t.Context(), db, p[0], 2) == nil
 	}
 	if got := db.Incarnation(); got != restarted {
@@ -373,7 +373,7 @@ func TestNewTimelineIsNewIncarnation(t *testing.T) {
 	if first.Epoch != 1 || second.Epoch <= first.Epoch || second != want || db.Incarnation() != want {
 		t.Errorf("incarnations are %+v, then %+v; want %+v", first, second, want)
 	}
-	// A database that remembers a lower epoch than its broker lost commits.
+	// A database that stores a lower epoch than its broker has seen must have lost commits.
 	pool := storetest.Pool(t, db)
 	if _, err := pool.Exec(t.Context(), `UPDATE cluster SET epoch = 1`); err != nil {
 		t.Fatal(err)
@@ -441,7 +441,7 @@ func TestConnectionsPinTheirSettings(t *testing.T) {
 		`ALTER ROLE postgres SET search_path = pg_catalog`,
 		`ALTER DATABASE postgres SET plan_cache_mode = force_custom_plan`,
 		`ALTER ROLE postgres SET idle_session_timeout = '50s'`,
-		// From PostgreSQL 17 on; before, nothing has this name.
+		// The setting exists only in PostgreSQL 17 and later.
 		`DO $$ BEGIN
 			IF current_setting('server_version_num')::integer >= 170000 THEN ALTER ROLE postgres SET transaction_timeout = '40s'; END IF;
 		END $$`,
@@ -479,7 +479,7 @@ func TestConnectionsPinTheirSettings(t *testing.T) {
 	}
 }
 
-// A pooler in between, or an administrator, may drop what a connection prepared.
+// A pooler or an administrator may deallocate a connection's prepared statements.
 func TestAppendPreparesItsStatementAnew(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.Config(t)

@@ -23,8 +23,7 @@ func kvValue(t *testing.T, db *store.DB, key string) (value string) {
 	return value
 }
 
-// TestKVCallRepeatedTakesEffectOnce repeats a call whose first attempt committed
-// without its caller knowing, and one whose first attempt is still under way.
+// TestKVCallRepeatedTakesEffectOnce retries a call whose first attempt has committed.
 func TestKVCallRepeatedTakesEffectOnce(t *testing.T) {
 	t.Parallel()
 	db := storetest.New(t)
@@ -45,8 +44,8 @@ func TestKVCallRepeatedTakesEffectOnce(t *testing.T) {
 	}
 }
 
-// TestKVLateAttemptDoesNotUndoAVerdict: after a repeat was told that nothing
-// applied, the first attempt arrives when it would apply.
+// A retry reports that nothing applied. The delayed first attempt then arrives when its condition
+// holds, and must still have no effect.
 func TestKVLateAttemptDoesNotUndoAVerdict(t *testing.T) {
 	t.Parallel()
 	db := storetest.New(t)
@@ -77,8 +76,8 @@ func TestKVLateAttemptDoesNotUndoAVerdict(t *testing.T) {
 	}
 }
 
-// What is not wanted any more does not come: a call of many pages of large values
-// would read gigabytes for an answer of some megabytes.
+// Values beyond bytesMax are not read. Otherwise many pages of large values would read gigabytes
+// for a response of a few megabytes.
 func TestKVPagesComeWithSoManyBytesOfValues(t *testing.T) {
 	t.Parallel()
 	db := storetest.New(t)
@@ -103,7 +102,7 @@ func TestKVPagesComeWithSoManyBytesOfValues(t *testing.T) {
 	}
 }
 
-// TestKVAttemptsOfOneCallGoOneAfterTheOther has both under way at once.
+// Two attempts of one call are in flight at once, and must take effect once.
 func TestKVAttemptsOfOneCallGoOneAfterTheOther(t *testing.T) {
 	t.Parallel()
 	db := openNamed(t, storetest.Config(t), nil)

@@ -14,7 +14,7 @@ import (
 	"queenmq/store/storetest"
 )
 
-// ledger is a migrated schema with one queue and some partitions.
+// ledger is a test fixture: a migrated schema with one queue and some partitions.
 type ledger struct {
 	t     *testing.T
 	db    *store.DB
@@ -53,15 +53,16 @@ func (l *ledger) exec(sql string, args ...any) {
 	}
 }
 
-// hash is the test's own id → hash; the store does not care how it is made.
-// Two neighbours have one first half, which is all that runs keep.
+// hash maps a test id to a hash. The store accepts any hash function. The ids 2n and 2n+1 share
+// their first half, so their keys collide in sorted runs.
 func hash(id int) (h [16]byte) {
 	binary.BigEndian.PutUint64(h[:8], uint64(id/2)*0x9E3779B97F4A7C15)
 	binary.BigEndian.PutUint64(h[8:], uint64(id)+1)
 	return h
 }
 
-// ids makes a segment of one native part with these ids; an id below 0 is minted.
+// segment returns a segment of one HTTP part with the given ids. A negative id stands for a
+// generated one.
 func (l *ledger) segment(part, window int, ids ...int) store.Segment {
 	n := int32(len(ids))
 	s := store.Segment{
@@ -97,7 +98,7 @@ func (l *ledger) want(got store.SegmentResult, status store.SegmentStatus, base,
 	}
 }
 
-// mutate replaces a function by its text with replacements made in it.
+// mutate redefines a SQL function with the given text replacements.
 func (l *ledger) mutate(name string, replace [][2]string) {
 	l.t.Helper()
 	b, err := os.ReadFile("schema/functions/" + name + ".sql")

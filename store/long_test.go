@@ -10,8 +10,8 @@ import (
 	"queenmq/store/storetest"
 )
 
-// Whoever takes the connection of a long call after it has the timeout of every other
-// statement, also where the caller gave up between two statements of the call.
+// A long call restores the normal statement timeout for the connection's next user, even if its
+// context ended between two statements.
 func TestALongCallGivesBackTheStatementTimeout(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.Config(t)

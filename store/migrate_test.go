@@ -84,7 +84,7 @@ func TestMigrateReplacesNothingReleased(t *testing.T) {
 		}
 		pool := storetest.Pool(t, storetest.OpenConfig(t, cfg))
 		before := query[int64](t, pool, function)
-		cfg.Scratch = true // comes too late for a schema that exists
+		cfg.Scratch = true // has no effect on an existing schema
 		exec(t, pool, `UPDATE schema_files SET checksum = 'another' WHERE name = 'append_1'`)
 		err := store.Migrate(t.Context(), cfg)
 		after := query[int64](t, pool, function)
@@ -190,7 +190,7 @@ func TestMigrateGoesOnWhereItWasKilled(t *testing.T) {
 		}
 		return conn
 	}
-	// Killed in its last migration.
+	// Kill the first run during its last migration.
 	cfg.Application = cfg.Schema
 	done := make(chan error, 1)
 	conn := connect()
@@ -205,7 +205,8 @@ func TestMigrateGoesOnWhereItWasKilled(t *testing.T) {
 	if err := <-done; err == nil {
 		t.Fatal("a killed migration reports success")
 	}
-	// Killed after its migrations, in a function: the next one also notes their checksums.
+	// The second run applies the migrations and fails in a function. The third must complete the
+	// schema, with all checksums recorded.
 	conn = connect()
 	broken := fstest.MapFS{"schema/functions/broken_1.sql": {Data: []byte("no SQL")}}
 	more := layered(t, "more", "-- More.\nCREATE TABLE more ();")

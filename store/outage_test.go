@@ -32,7 +32,7 @@ func TestOutageIsALineASecondAndOneWhenItIsOver(t *testing.T) {
 		}
 		lines("level=WARN", 10)
 		lines("more=9", 9)
-		f.answered() // one connection of many
+		f.answered() // one success does not end the outage
 		lines("available again", 0)
 		f.failed("append", gone)
 		<-time.After(backAfter)

@@ -17,21 +17,21 @@ import (
 	"queenmq/store/storetest"
 )
 
-// pooling is how a pooler lends its connections to the server, in pgbouncer's words.
+// pooling is how a pooler assigns server connections, like PgBouncer's pool_mode.
 type pooling int
 
 const (
 	perSession pooling = iota
 	perTransaction
-	roundRobin // per transaction, and whichever connection rested longest
+	roundRobin // per transaction, using the connection that was idle longest
 )
 
-// pooler stands between clients and a server, as pgbouncer does: clients are told of
-// processes that do not exist, and servers are lent to them.
+// pooler is a minimal imitation of PgBouncer. It gives clients made-up process ids and lends them
+// server connections.
 type pooler struct {
 	socket string // of the server
 	mode   atomic.Int64
-	drops  []string // parameters clients are not heard with
+	drops  []string // startup parameters that are not forwarded
 
 	mu   sync.Mutex
 	idle []*lent // guarded by mu; the one used last is last
@@ -44,7 +44,8 @@ type lent struct {
 	front *pgproto3.Frontend
 }
 
-// startPooler starts a pooler before a server, given by its connection string, and returns it with a connection string.
+// startPooler starts a pooler for the server with the given connection string. It returns the
+// pooler and a connection string for it.
 func startPooler(t *testing.T, server string, mode pooling, drops ...string) (*pooler, string) {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "pooler") // short: a socket's path has at most 107 bytes
@@ -78,7 +79,7 @@ func startPooler(t *testing.T, server string, mode pooling, drops ...string) (*p
 	return p, "host=" + dir + " user=postgres dbname=postgres sslmode=disable"
 }
 
-// serve is the life of one client.
+// serve handles one client connection.
 func (p *pooler) serve(c net.Conn) {
 	client := pgproto3.NewBackend(c, c)
 	first, err := client.ReceiveStartupMessage()
@@ -87,7 +88,7 @@ func (p *pooler) serve(c net.Conn) {
 	}
 	startup, ok := first.(*pgproto3.StartupMessage)
 	if !ok {
-		return // a request to cancel
+		return // a cancel request
 	}
 	for _, name := range p.drops {
 		delete(startup.Parameters, name)
@@ -97,7 +98,7 @@ func (p *pooler) serve(c net.Conn) {
 		return
 	}
 	defer func() {
-		if to != nil { // what its client did on it is not undone here, so nobody gets it
+		if to != nil { // its session state is not reset, so it must not be reused
 			_ = to.Close()
 		}
 	}()
@@ -128,7 +129,7 @@ func (p *pooler) serve(c net.Conn) {
 				return
 			}
 			if status == 'I' && pooling(p.mode.Load()) != perSession {
-				p.giveBack(to) // before its client knows, who may ask on another connection at once
+				p.giveBack(to) // before the flush, because the client may use another connection at once
 				to = nil
 			}
 			if client.Flush() != nil {
@@ -138,8 +139,8 @@ func (p *pooler) serve(c net.Conn) {
 	}
 }
 
-// answer takes what the server says up to its being ready to the client, who is not sent
-// it yet, and returns how the server is then; 0 when its connection broke.
+// answer buffers the server's messages for the client, up to ReadyForQuery, without flushing them.
+// It returns the transaction status, or 0 if the server connection broke.
 func (p *pooler) answer(from *lent, client *pgproto3.Backend) byte {
 	for {
 		m, err := from.front.Receive()
@@ -166,7 +167,7 @@ func (p *pooler) pid() uint32 {
 	return 1<<30 + p.pids
 }
 
-// take returns an idle connection to the server, or opens one as a client asked to.
+// take returns an idle server connection, or opens one with the client's startup message.
 func (p *pooler) take(startup *pgproto3.StartupMessage) (*lent, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -199,8 +200,8 @@ func (p *pooler) take(startup *pgproto3.StartupMessage) (*lent, error) {
 	}
 }
 
-// A pooler that lends a server process for each transaction would take a client from one
-// incarnation to the next, and a migration's lock to whoever comes next.
+// Transaction pooling could move a client to another database epoch unnoticed, and pass the
+// migration lock on to another client.
 func TestPoolerThatSharesIsRefused(t *testing.T) {
 	t.Parallel()
 	direct := storetest.Config(t)
@@ -229,7 +230,7 @@ func TestPoolerThatSharesIsRefused(t *testing.T) {
 	}
 }
 
-// One that keeps a process for each session is as good as none, until it shares.
+// Session pooling works like a direct connection, until the pooler switches to transaction mode.
 func TestPoolerOfSessionsIsServedUntilItShares(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.Config(t)
@@ -254,7 +255,7 @@ func TestPoolerOfSessionsIsServedUntilItShares(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.mode.Store(int64(perTransaction))
-	if _, err := db.Heartbeat(t.Context(), id, b.Instance); err != nil { // its process is given back
+	if _, err := db.Heartbeat(t.Context(), id, b.Instance); err != nil { // returns its backend to the pooler
 		t.Fatal(err)
 	}
 	taken, err := p.take(nil)
@@ -262,7 +263,7 @@ func TestPoolerOfSessionsIsServedUntilItShares(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer p.giveBack(taken)
-	for !errors.Is(err, store.ErrUnsupportedServer) { // what it had prepared is missed first
+	for !errors.Is(err, store.ErrUnsupportedServer) { // the first error is a missing prepared statement
 		_, err = db.Heartbeat(t.Context(), id, b.Instance)
 	}
 	if err := commit(t.Context(), db, parts[0], 2); !errors.Is(err, store.ErrUnsupportedServer) || !errors.Is(err, store.ErrUnavailable) {
@@ -300,8 +301,8 @@ func TestSettingsHoldBehindAPoolerThatDropsStartupParameters(t *testing.T) {
 	}
 }
 
-// What made a database unsafe under open connections is noticed with the next heartbeat,
-// and nothing is written until it is safe again.
+// The next heartbeat notices that durability was turned off under open connections. Nothing is
+// written until it is turned on again.
 func TestDatabaseMadeUnsafeIsNotUsed(t *testing.T) {
 	t.Parallel()
 	s := storetest.NewServer(t)

@@ -27,7 +27,7 @@ func TestQueriesPrepare(t *testing.T) {
 			t.Fatal(err)
 		}
 		if filepath.Base(f) == "migration_lock.sql" {
-			continue // several statements
+			continue // uses nothing from the schema
 		}
 		if _, err := conn.Conn().PgConn().Prepare(t.Context(), "", string(text), nil); err != nil {
 			t.Errorf("%s: %v", f, err)

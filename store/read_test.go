@@ -17,9 +17,9 @@ import (
 	"queenmq/store/storetest"
 )
 
-// stored describes a segment a test puts into the log by hand.
+// stored describes a segment that a test inserts directly into the log.
 type stored struct {
-	records int   // offsets it takes
+	records int   // the number of offsets
 	size    int   // bytes
 	maxTS   int64 // running maximum
 	epoch   int32
@@ -133,8 +133,8 @@ func TestReadBoundsBytesAndReturnsFirstWhole(t *testing.T) {
 	}
 }
 
-// What a read walks is what it gives, not what each of its partitions could give:
-// of a thousand that are behind by small segments it took seconds, and then too long.
+// The rows that a read visits must depend on the size of its result, not on the backlog of each
+// partition. Otherwise a read of a thousand partitions with small segments takes seconds.
 func TestReadOfManyPartitionsWalksWhatItGives(t *testing.T) {
 	t.Parallel()
 	const parts, rows = 20, 50
@@ -169,7 +169,7 @@ func TestReadOfManyPartitionsWalksWhatItGives(t *testing.T) {
 	}
 }
 
-// Small segments are given by the ten thousand, not by the million.
+// One read returns at most 50,000 segments, however small they are.
 func TestReadEndsAfterManyRows(t *testing.T) {
 	t.Parallel()
 	db := storetest.New(t)
@@ -199,7 +199,7 @@ func TestReadEndsAfterManyRows(t *testing.T) {
 	}
 }
 
-// join writes an array for PostgreSQL, without its braces.
+// join formats a PostgreSQL array without its braces.
 func join(n []int64) string {
 	var b []byte
 	for i, v := range n {
@@ -220,7 +220,7 @@ func TestMarks(t *testing.T) {
 	fill(t, pool, p[2], stored{records: 1, size: 1, epoch: 7})
 	for _, sql := range []string{
 		`UPDATE log_partitions SET start_offset = 1 WHERE number = 2`,
-		`DELETE FROM log_segments WHERE leader_epoch = 7`, // all data aged out, the sidecar's last row stays
+		`DELETE FROM log_segments WHERE leader_epoch = 7`, // all segments have expired, but the last log_txns row stays
 	} {
 		if _, err := pool.Exec(t.Context(), sql); err != nil {
 			t.Fatal(err)
@@ -288,7 +288,7 @@ func TestTimeAndEpochSearchAgreeWithScan(t *testing.T) {
 			t.Errorf("round %d: MaxTimestampSegment ends at %d, want %d", round, got, want)
 		}
 		for e := int32(0); e <= epoch+1; e++ {
-			wantEpoch, wantEnd := e, int64(0) // older than all there is: it ended where the log begins
+			wantEpoch, wantEnd := e, int64(0) // an epoch older than every segment ends at the log's start
 			if len(segs) == 0 {
 				wantEpoch, wantEnd = -1, -1
 			}
@@ -305,7 +305,7 @@ func TestTimeAndEpochSearchAgreeWithScan(t *testing.T) {
 	}
 }
 
-// However many read segments, a connection is left to what is short.
+// Segment reads always leave a connection free for short lookups.
 func TestReadsOfSegmentsKeepNobodyOut(t *testing.T) {
 	t.Parallel()
 	db := openNamed(t, storetest.Config(t), nil)

@@ -7,7 +7,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestRepeatsAreNeverMissed compares with a map: of a "no" SQL makes nothing of its own.
+// TestRepeatsAreNeverMissed compares mayRepeat with a map. SQL trusts a false result without
+// checking.
 func TestRepeatsAreNeverMissed(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

@@ -28,7 +28,7 @@ func TestRetentionRaisesLogStartThenDeletesSegments(t *testing.T) {
 	if d := due(); d.LogStart != -1 || d.Sidecar {
 		t.Fatalf("%+v, want nothing to forget without retention", d)
 	}
-	l.exec(`UPDATE queues SET retention_ms = 9223372036854775807`) // Kafka's clients' word for ever
+	l.exec(`UPDATE queues SET retention_ms = 9223372036854775807`) // how Kafka clients say "forever"
 	l.exec(`UPDATE log_segments SET created_at = created_at - interval '61 s' WHERE end_offset < 3`)
 	if d := due(); d.LogStart != -1 {
 		t.Fatalf("%+v, want nothing to forget for ever", d)
@@ -48,7 +48,7 @@ func TestRetentionRaisesLogStartThenDeletesSegments(t *testing.T) {
 			t.Fatalf("purged %d, more %v, %v; want %d", n, more, err, want)
 		}
 	}
-	// A round that was cut off is taken up, retention or not.
+	// An interrupted purge is resumed, even if retention has been turned off.
 	l.exec(`UPDATE queues SET retention_ms = -1`)
 	l.exec(`UPDATE log_partitions SET start_offset = 4`)
 	if d := due(); d.LogStart != 4 {
@@ -60,8 +60,8 @@ func TestRetentionRaisesLogStartThenDeletesSegments(t *testing.T) {
 	l.want(l.append(l.db, l.segment(0, 0, 9))[0], store.SegmentStored, 5, 5, 6)
 }
 
-// A look at what is due reads as much of a long log as of a short one: a round is
-// over all partitions, and most have nothing to forget.
+// The cost of RetentionDue must not depend on the length of a log, because each round checks all
+// partitions and most have nothing to delete.
 func TestALookForWhatHasExpiredReadsOneRowOfALog(t *testing.T) {
 	t.Parallel()
 	const parts, rows = 3, 40
@@ -86,9 +86,9 @@ func TestALookForWhatHasExpiredReadsOneRowOfALog(t *testing.T) {
 	}
 }
 
-// rowsRead runs a statement with parameters of types as a pooled connection would
-// and counts the rows of a table that it reads. No plan shows what a function reads:
-// where the one for sizes is called it fails.
+// rowsRead runs a statement with the pool's planner settings, and counts the rows that it reads
+// from a table. types and args are the statement's parameter types and values. A plan does not show
+// what a function reads, so retained_from_1 is replaced by a function that fails.
 func rowsRead(t *testing.T, pool *pgxpool.Pool, sql, types, args, table string) int {
 	t.Helper()
 	tx, err := pool.Begin(t.Context())
@@ -153,7 +153,7 @@ func TestRetentionBySizeKeepsThatManyBytes(t *testing.T) {
 			t.Errorf("keep %d bytes: log starts %d and, empty, %d; want %d and -1", c.keep, rows[0].LogStart, rows[1].LogStart, c.start)
 		}
 	}
-	// Whichever of time and size asks for more.
+	// With limits on both time and size, the one that deletes more applies.
 	l.exec(`UPDATE queues SET retention_bytes = 400, retention_ms = 60000`)
 	l.exec(`UPDATE log_segments SET created_at = created_at - interval '61 s' WHERE end_offset < 2`)
 	if rows, err := l.db.RetentionDue(t.Context(), 0, 10, 100, 900); err != nil || rows[0].LogStart != 2 {
@@ -241,8 +241,8 @@ func TestNothingIsDueWhereOnlyTheNewestRowIsLeft(t *testing.T) {
 	}
 }
 
-// TestDeletedQueuesTakePartInTheCount: a caller that gets fewer rows than it
-// asked for takes them for the last.
+// The partitions of deleted queues count toward the limit, because a caller treats a short result
+// as the last page.
 func TestDeletedQueuesTakePartInTheCount(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 60, 3)
@@ -258,7 +258,7 @@ func TestDeletedQueuesTakePartInTheCount(t *testing.T) {
 	}
 }
 
-// Two raise the log start at once, the lower one last: it stays where it was raised to.
+// Two calls raise the log start concurrently. The lower value arrives last and must not lower it.
 func TestLogStartIsRaisedUnderTheLock(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 0, 1)
@@ -293,7 +293,7 @@ func TestLogStartIsRaisedUnderTheLock(t *testing.T) {
 	}
 }
 
-// TestRetentionByConsumptionWaitsForAllItsGroups, and for no other.
+// Retention by consumption waits for all retention groups, and for no other group.
 func TestRetentionByConsumptionWaitsForAllItsGroups(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 0, 1)
@@ -333,13 +333,13 @@ func TestRetentionByConsumptionWaitsForAllItsGroups(t *testing.T) {
 	commit("b", 10)
 	f("all is completed", 10)
 	commit("a", 99)
-	commit("b", 99) // before there was so much
+	commit("b", 99) // beyond the log's end
 	l.append(l.db, l.segment(0, 3600, 100))
 	f("what was written since is not", 10)
 }
 
-// A step of forgetting ends after so many bytes, however few rows have them, and after
-// so many producers: what a statement deletes takes time.
+// A purge step is limited by bytes as well as rows, and also limits the producer states, because
+// the time of a statement grows with the data that it deletes.
 func TestForgettingEndsAfterSoManyBytes(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)
@@ -383,8 +383,8 @@ func TestForgettingEndsAfterSoManyBytes(t *testing.T) {
 	}
 }
 
-// A step of the purge takes the partition's lock and then reads the window: one that is
-// raised while it waits is the one it keeps to.
+// A purge step reads the dedup window after it has locked the partition. It therefore respects a
+// window that was raised while it waited.
 func TestSidecarPurgeReadsTheWindowUnderTheLock(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)
@@ -429,8 +429,8 @@ func TestSidecarPurgeReadsTheWindowUnderTheLock(t *testing.T) {
 	}
 }
 
-// A step of the purge forgets so many rows, raises txns_start to behind them, and says
-// that there is more.
+// A purge step deletes up to rowsMax rows, raises txns_start past them, and reports whether more
+// may remain.
 func TestSidecarPurgeGoesInSteps(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)

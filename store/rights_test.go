@@ -14,8 +14,8 @@ import (
 	"queenmq/store/storetest"
 )
 
-// A role that may change rows and nothing else serves a schema that somebody else
-// migrates; what it lacks is named, with who can give it.
+// A role that may only change rows can use a schema that another role migrates. Errors name the
+// missing privilege and the role that can grant it.
 func TestMigrateByARoleOfFewRights(t *testing.T) {
 	t.Parallel()
 	owner := storetest.NewSchema(t)

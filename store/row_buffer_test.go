@@ -2,8 +2,8 @@ package store
 
 import "testing"
 
-// Every size has one place, at most a fifth of a buffer is idle, and what is taken
-// back is found again by whoever needs that much.
+// Each size maps to one class, and at most a fifth of a buffer is unused. A recycled buffer returns
+// to the class that it came from.
 func TestRowBufferSizes(t *testing.T) {
 	t.Parallel()
 	sizes := map[int]int{}

@@ -10,7 +10,7 @@ import (
 	"queenmq/store"
 )
 
-// TestRunIsSortedAndCutByKey: ascending, complete, and each entry in the block its key belongs to.
+// A run is sorted and complete, and each entry is in the block for its key.
 func TestRunIsSortedAndCutByKey(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
@@ -35,7 +35,7 @@ func TestRunIsSortedAndCutByKey(t *testing.T) {
 		begin := int32(0)
 		for i, end := range ends {
 			for _, e := range entries[begin:end] {
-				// Of 2^32 keys from the smallest on, each block has an equal part.
+				// The blocks divide the 2^32 keys into equal, ascending ranges.
 				if part := (float64(e>>32) + 1<<31) / (1 << 32) * float64(len(ends)); int(part) != i {
 					t.Fatalf("entry %d is in block %d of %d", e, i, len(ends))
 				}

@@ -10,9 +10,8 @@ import (
 	"queenmq/store/storetest"
 )
 
-// TestRunsChangeNoVerdict asks the same questions with sorted runs and after
-// dropping them, over a history with ids stored twice (window 0), rows past the
-// window, rows purged and rows no run covers.
+// TestRunsChangeNoVerdict runs the same id searches with and without sorted runs. The history has
+// ids that were stored twice (window 0), expired rows, purged rows and rows that no run covers.
 func TestRunsChangeNoVerdict(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 0, 1)
@@ -22,7 +21,7 @@ func TestRunsChangeNoVerdict(t *testing.T) {
 		for range n {
 			ids := make([]int, 1+rnd.IntN(6))
 			for i := range ids {
-				ids[i] = rnd.IntN(250) - 10 // repeats, and now and then minted
+				ids[i] = rnd.IntN(250) - 10 // with repeats and some generated ids
 			}
 			l.append(l.db, l.segment(0, 0, ids...))
 		}
@@ -55,7 +54,7 @@ func TestRunsChangeNoVerdict(t *testing.T) {
 	if len(levels) < 2 || slices.Max(levels) == 0 {
 		t.Fatalf("runs of levels %v, want merged ones and others", levels)
 	}
-	// Only ends of segments are vouched for: a voucher inside one would be false.
+	// Verified must be the last offset of a segment.
 	var a, b, c int64
 	l.scan(`SELECT min(end_offset) FILTER (WHERE end_offset >= 120), min(end_offset) FILTER (WHERE end_offset >= 250),
 	               max(end_offset) - 20 FROM log_txns`, nil, &a, &b, &c)
@@ -101,7 +100,7 @@ func TestRunsChangeNoVerdict(t *testing.T) {
 	}
 }
 
-// appendUndone asks append for its verdict and takes back what it stored.
+// appendUndone appends a segment, deletes whatever was stored, and returns the result.
 func (l *ledger) appendUndone(s store.Segment) store.SegmentResult {
 	l.t.Helper()
 	r := l.append(l.db, s)[0]
@@ -112,12 +111,12 @@ func (l *ledger) appendUndone(s store.Segment) store.SegmentResult {
 	return r
 }
 
-// TestRunsFindTheFirstAndTheLastKeys: a key is a signed number to PostgreSQL and the first
-// bytes of a hash to us, and says the block it is in.
+// A key selects its block. It is a signed number in PostgreSQL and the first bytes of a hash in Go,
+// so both must agree at the extremes.
 func TestRunsFindTheFirstAndTheLastKeys(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)
-	s := l.segment(0, 3600, make([]int, 600)...) // of four blocks
+	s := l.segment(0, 3600, make([]int, 600)...) // fills four blocks
 	for i := range s.Hashes {
 		binary.BigEndian.PutUint32(s.Hashes[i][:], uint32(i)*7158279)
 		s.Hashes[i][15] = 1
@@ -130,7 +129,7 @@ func TestRunsFindTheFirstAndTheLastKeys(t *testing.T) {
 	if did, err := store.BuildRunOf(l.db, t.Context(), l.parts[0], 600, 8, 1); err != nil || !did {
 		t.Fatal(did, err)
 	}
-	// What is found now is found through the run, which covers all.
+	// The run covers the whole log, so every hit comes from it.
 	r := l.append(l.db, store.Segment{
 		Partition: s.Partition, Epoch: s.Epoch, Window: 3600, Verified: -1, IDHi: 8 << 16, IDLo: 1 << 40,
 		Header: s.Header, Data: s.Data, Parts: s.Parts, Hashes: s.Hashes,
@@ -145,8 +144,8 @@ func TestRunsFindTheFirstAndTheLastKeys(t *testing.T) {
 	}
 }
 
-// TestRunsBeginAfterWhatWasPurged sorts a partition whose oldest rows, and
-// those after its newest run, had been purged before anybody sorted them.
+// TestRunsBeginAfterWhatWasPurged builds runs after rows were purged before any run covered them:
+// first the oldest rows, and then the rows after the newest run.
 func TestRunsBeginAfterWhatWasPurged(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)
@@ -158,7 +157,7 @@ func TestRunsBeginAfterWhatWasPurged(t *testing.T) {
 			next++
 		}
 	}
-	purgeAll := func() { // but the newest row
+	purgeAll := func() { // except the newest row
 		t.Helper()
 		l.exec(`UPDATE log_txns SET created_at = created_at - interval '2 hours'`)
 		if _, _, err := l.db.PurgeSidecar(t.Context(), l.parts[0], 1000, 1<<20, 900, 86400); err != nil {
@@ -181,8 +180,8 @@ func TestRunsBeginAfterWhatWasPurged(t *testing.T) {
 	}
 }
 
-// TestRunsOfTwoBuilders lets brokers sort one partition at once: whatever
-// they do to each other, runs are whole and follow one another, and every id is found.
+// TestRunsOfTwoBuilders lets several brokers build the runs of one partition concurrently. The runs
+// must be complete and must not overlap, and every id must be found.
 func TestRunsOfTwoBuilders(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)
@@ -195,7 +194,7 @@ func TestRunsOfTwoBuilders(t *testing.T) {
 		db := storetest.Open(t, l.db) // each runs one step at a time
 		go func() {
 			n := 0
-			for range rows { // false may mean that another was faster
+			for range rows { // false may mean that another builder was first
 				did, err := store.BuildRunOf(db, t.Context(), l.parts[0], 12, 3, 2)
 				if err != nil {
 					t.Error(err)
@@ -219,7 +218,7 @@ func TestRunsOfTwoBuilders(t *testing.T) {
 	           (SELECT FROM log_runs r WHERE r.partition_id = b.partition_id AND r.last_offset = b.last_offset)`, nil, &orphans)
 	l.scan(`SELECT count(*) FROM log_runs r WHERE r.ids <> (SELECT sum(cardinality(b.entries)) FROM log_run_blocks b
 	         WHERE b.partition_id = r.partition_id AND b.last_offset = r.last_offset)`, nil, &lost)
-	// 15 runs of 12 ids; 5 merges of three; one of three of those.
+	// 15 runs of 12 ids, 5 merges of three runs each, and one merge of three merged runs.
 	if total != 15+5+1 || runs != 3 || overlapping+orphans+lost != 0 {
 		t.Fatalf("%d steps, %d runs left, %d overlapping, %d blocks of none, %d without all their ids; want 21, 3, 0, 0, 0",
 			total, runs, overlapping, orphans, lost)
@@ -232,8 +231,8 @@ func TestRunsOfTwoBuilders(t *testing.T) {
 	}
 }
 
-// TestRunsLeaveWhatIsTooWide: a run counts offsets in 32 bits. Ids further apart stay
-// with the sidecar, and are found there.
+// A run stores relative offsets in 32 bits. Ids that are further apart get no run, and are found in
+// log_txns.
 func TestRunsLeaveWhatIsTooWide(t *testing.T) {
 	t.Parallel()
 	for _, apart := range []struct {
@@ -255,8 +254,7 @@ func TestRunsLeaveWhatIsTooWide(t *testing.T) {
 	}
 }
 
-// TestFewRunsAreLeftAsTheyAre: merging writes every id once more, so it begins
-// where a probe would otherwise ask many runs.
+// Merging rewrites every id, so it starts only when a search would otherwise read many runs.
 func TestFewRunsAreLeftAsTheyAre(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)
@@ -287,8 +285,9 @@ func TestFewRunsAreLeftAsTheyAre(t *testing.T) {
 	levels(1, 1, 0)
 }
 
-// TestRunsAreReplacedTogetherOrNotAtAll lets one of the runs of a merge go while its
-// call waits: without the others in one of its own they would hide their ids.
+// TestRunsAreReplacedTogetherOrNotAtAll deletes one input of a merge while the merge waits for its
+// lock. The other inputs must stay, because deleting them without a replacement would hide their
+// ids.
 func TestRunsAreReplacedTogetherOrNotAtAll(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)
@@ -337,8 +336,7 @@ func TestRunsAreReplacedTogetherOrNotAtAll(t *testing.T) {
 	}
 }
 
-// TestRunsOnlySayWhereToLook: what a run names is a duplicate only if the sidecar has that
-// id there, in the window.
+// A hit in a run is a duplicate only if log_txns has that id at that offset, within the window.
 func TestRunsOnlySayWhereToLook(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)
@@ -352,7 +350,7 @@ func TestRunsOnlySayWhereToLook(t *testing.T) {
 	l.exec(`DELETE FROM log_txns WHERE end_offset = 2`)
 	for id, known := range []bool{true, false, false, true} {
 		s := l.segment(0, 3600, 100, id)
-		s.UIDs = []store.UID{{Hi: 1, Lo: 1}} // so that runs are asked, few as the rows are
+		s.UIDs = []store.UID{{Hi: 1, Lo: 1}} // forces a search of the runs, although there are few rows
 		if r := l.appendUndone(s); (r.Status == store.SegmentDuplicates) != known {
 			t.Errorf("id %d: status %d, %+v; want a duplicate: %v", id, r.Status, r.Dups, known)
 		}

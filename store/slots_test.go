@@ -10,7 +10,7 @@ import (
 	"queenmq/store/storetest"
 )
 
-// registered is a broker that is alive.
+// registered registers a live broker and returns its instance id.
 func registered(t *testing.T, db *store.DB) uuid.UUID {
 	t.Helper()
 	b := broker()
@@ -29,8 +29,7 @@ func slot(t *testing.T, db *store.DB, n int) store.SlotRow {
 	return slots[n]
 }
 
-// A slot changes hands only when its owner gives it or is dead, and then its
-// epoch rises.
+// A slot changes owner only if its owner hands it over or is dead. Each change raises its epoch.
 func TestSlotsAreTakenFromTheDeadOnly(t *testing.T) {
 	t.Parallel()
 	db := storetest.New(t)
@@ -51,12 +50,12 @@ func TestSlotsAreTakenFromTheDeadOnly(t *testing.T) {
 	want(3, uuid.Nil, 0)
 	assign(a, 2, map[int]uuid.UUID{3: a, 4: a})
 	want(3, a, 1)
-	assign(a, 0, map[int]uuid.UUID{3: a}) // its own already
+	assign(a, 0, map[int]uuid.UUID{3: a}) // already its own
 	want(3, a, 1)
-	assign(b, 1, map[int]uuid.UUID{3: b, 5: b}) // 3 belongs to the living
+	assign(b, 1, map[int]uuid.UUID{3: b, 5: b}) // 3 belongs to a live broker
 	want(3, a, 1)
 	want(5, b, 1)
-	assign(a, 1, map[int]uuid.UUID{3: b}) // given
+	assign(a, 1, map[int]uuid.UUID{3: b}) // handed over
 	want(3, b, 2)
 	exec(t, pool, `UPDATE brokers SET heartbeat_at = heartbeat_at - interval '5 seconds' WHERE instance = $1`, a)
 	assign(b, 1, map[int]uuid.UUID{3: b, 4: b})
@@ -67,8 +66,8 @@ func TestSlotsAreTakenFromTheDeadOnly(t *testing.T) {
 	want(5, uuid.Nil, 2)
 }
 
-// What a coordinator writes after another has taken its slot is refused, whichever
-// of them locked the slot first.
+// A coordinator's write is refused after another broker has taken its slot, even if the write was
+// already waiting for the slot's lock.
 func TestWhatIsWrittenUnderAnOldEpochIsRefused(t *testing.T) {
 	t.Parallel()
 	db := storetest.New(t)
@@ -94,7 +93,7 @@ func TestWhatIsWrittenUnderAnOldEpochIsRefused(t *testing.T) {
 	}
 	stored(1)
 
-	// The slot changes hands while the commit waits for it.
+	// The slot changes owner while the commit waits for its lock.
 	tx, err := pool.Begin(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -132,7 +131,7 @@ func TestWhatIsWrittenUnderAnOldEpochIsRefused(t *testing.T) {
 	}
 }
 
-// Whoever takes a slot waits for commits under way: afterwards there are none.
+// A takeover waits for commits in flight, so that none of them applies afterwards.
 func TestATakeoverWaitsForCommitsUnderWay(t *testing.T) {
 	t.Parallel()
 	db := storetest.New(t)
@@ -168,8 +167,8 @@ func TestATakeoverWaitsForCommitsUnderWay(t *testing.T) {
 	}
 }
 
-// Of two writes under one epoch the one that was begun later counts, whichever arrives
-// first; the first of the next owner counts after all of them.
+// Within a slot epoch, the write with the higher serial wins, whichever arrives first. Any write of
+// the next owner wins over all of them.
 func TestWritesUnderASlotCountAsTheyWereBegun(t *testing.T) {
 	t.Parallel()
 	db := storetest.New(t)

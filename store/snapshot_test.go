@@ -9,10 +9,9 @@ import (
 	"queenmq/store"
 )
 
-// TestAppendCostsTheSameUnderAnOpenSnapshot appends through one idempotent
-// producer while a forgotten transaction keeps every dead row, and counts the
-// pages an append touches: a row that each append updates would leave a chain
-// of dead versions to walk, and the count would grow with it.
+// TestAppendCostsTheSameUnderAnOpenSnapshot counts the pages that an idempotent producer's append
+// touches while an old snapshot keeps every dead row. If each append updated a row, the count would
+// grow with that row's chain of dead versions.
 func TestAppendCostsTheSameUnderAnOpenSnapshot(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)
@@ -32,7 +31,7 @@ func TestAppendCostsTheSameUnderAnOpenSnapshot(t *testing.T) {
 		seq++
 		return s
 	}
-	// The pages of one call: the mean of some, since an index splits now and then.
+	// pages averages over several calls, because an index page sometimes splits.
 	pages := func() float64 {
 		t.Helper()
 		const calls = 20
@@ -64,7 +63,7 @@ func TestAppendCostsTheSameUnderAnOpenSnapshot(t *testing.T) {
 			}
 		}
 	}
-	many(1000) // past the first growth of the indexes, which is not what is looked for
+	many(1000) // skip the initial growth of the indexes
 	before := pages()
 	many(2000)
 	after := pages()

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestFilesSayWhatTheyPromise holds the .sql files to their form: a header,
-// functions named like their file, with a pinned search path.
+// TestFilesSayWhatTheyPromise checks the conventions of the .sql files. Each has a header. A
+// function is named like its file, lists its locks and pins its search path.
 func TestFilesSayWhatTheyPromise(t *testing.T) {
 	t.Parallel()
 	for _, dir := range []string{"query", "schema", "schema/functions"} {

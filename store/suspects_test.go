@@ -24,15 +24,15 @@ func TestAppendProbesOnlyAboveVerifiedAndInSuspectSpans(t *testing.T) {
 	if r := l.append(l.db, s)[0]; len(r.Dups) != 1 || r.Dups[0].Offset != 3 {
 		t.Fatalf("%+v, want a duplicate of offset 3 found above verified", r)
 	}
-	// A voucher is believed: that is what makes it cheap, and why it must be sound.
+	// SQL trusts Verified. That makes the search cheap, and is why the dedup cache must be right.
 	s = l.segment(0, 3600, 0)
 	s.Verified = 3
 	l.want(l.append(l.db, s)[0], store.SegmentStored, 4, 4, 5)
 }
 
-// TestSpanReadsItsPartOfRows looks for every id of three rows through spans that
-// begin and end inside rows: what lies in a span is found, at its place and by its own
-// time to live, and what does not is taken for vouched for.
+// TestSpanReadsItsPartOfRows searches for every id of three rows, with spans that begin and end
+// inside rows. An id in a span is found at its offset, unless its own TTL has passed. An id outside
+// the spans counts as verified, and is not found.
 func TestSpanReadsItsPartOfRows(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)
@@ -48,7 +48,7 @@ func TestSpanReadsItsPartOfRows(t *testing.T) {
 		bases[i] = l.segment(0, 3600, ids(10*i, 10)...)
 		if i == 1 {
 			bases[i].TTLs = make([]int64, 10)
-			bases[i].TTLs[4] = 1 // of id 14: over at once
+			bases[i].TTLs[4] = 1 // id 14 expires at once
 		}
 		rows[i] = l.append(l.db, bases[i])[0]
 	}
@@ -84,8 +84,8 @@ func TestSpanReadsItsPartOfRows(t *testing.T) {
 	}
 }
 
-// What a segment holds twice, stored while the window was 0, is found at its first
-// live place, within a span and over several; a place with a minted id is nobody's.
+// An id that was stored twice while the window was 0 is found at its first unexpired offset, within
+// one span or across several. The zero hash of a generated id matches nothing.
 func TestAppendFindsTheFirstLivePlaceInSuspectSpans(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 0, 1)
@@ -100,7 +100,7 @@ func TestAppendFindsTheFirstLivePlaceInSuspectSpans(t *testing.T) {
 		t.Helper()
 		s := l.segment(0, 3600, 1000, id, -1)
 		for i := range spans {
-			spans[i].IDs = []int32{2, 1, 0} // not in order, the minted one with them
+			spans[i].IDs = []int32{2, 1, 0} // unsorted, and including the generated id
 		}
 		s.Verified, s.Suspects = 8, spans
 		r := l.appendUndone(s)
@@ -116,14 +116,14 @@ func TestAppendFindsTheFirstLivePlaceInSuspectSpans(t *testing.T) {
 	f(5, 3, store.Suspect{From: 3, To: 3}, store.Suspect{From: 7, To: 8})
 	f(5, 8, store.Suspect{From: 4, To: 8})
 	f(6, 2, store.Suspect{From: 1, To: 2}, store.Suspect{From: 5, To: 6})
-	f(7, 5, store.Suspect{From: 4, To: 6}) // the first is over
+	f(7, 5, store.Suspect{From: 4, To: 6}) // the first copy has expired
 	f(7, 5, store.Suspect{From: 0, To: 8})
 	f(7, -1, store.Suspect{From: 4, To: 4})
 	f(9, -1, store.Suspect{From: 0, To: 8})
 }
 
-// What a memory suspects is not all that is looked at: everything above what it vouches
-// for is too, in the same call, for the ids that no span may hold as well.
+// One call searches both the suspect spans and everything above Verified. The second search also
+// covers the ids that no span lists.
 func TestAppendLooksInSpansAndAboveVerifiedAtOnce(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)
@@ -145,13 +145,13 @@ func TestAppendLooksInSpansAndAboveVerifiedAtOnce(t *testing.T) {
 	}
 	f([]int64{1, 5}, 3, []int32{0}, 1, 5)
 	f([]int64{4, 1}, 3, []int32{1}, 4, 1)
-	f([]int64{4}, 3, []int32{1}, 4, 100) // a suspect in vain
-	f([]int64{5}, 4, []int32{1}, 4, 5)   // 4 is vouched for
+	f([]int64{4}, 3, []int32{1}, 4, 100) // a false positive
+	f([]int64{5}, 4, []int32{1}, 4, 5)   // offset 4 is verified
 	f([]int64{1}, 5, []int32{0}, 1, 100)
 }
 
-// Below txns_start nothing is known, whatever still lies there: rows, spans, runs and
-// minted ids end at the same offset.
+// Ids below txns_start are never found, even if their rows still exist. This holds for searches of
+// rows, spans, runs and generated ids.
 func TestAppendLooksAtNothingThatWasPurged(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)

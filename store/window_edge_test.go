@@ -8,8 +8,8 @@ import (
 	"queenmq/store/storetest"
 )
 
-// Wherever an id is looked for, the window ends at the same microsecond: what was
-// created exactly so long ago is still in it. A time to live is over when it is.
+// Every search path ends the window at the same microsecond. An id that is exactly as old as the
+// window is still a duplicate, but an id that is exactly as old as its TTL is not.
 func TestWindowEndsAtTheSameMicrosecondEverywhere(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)
@@ -50,8 +50,8 @@ func TestWindowEndsAtTheSameMicrosecondEverywhere(t *testing.T) {
 	each("runs", func(*store.Segment) {})
 }
 
-// A clock that is put back makes ids young again that a memory has let go of as too
-// old: what it vouches for holds from a time on.
+// Setting the clock back returns ids to the window that the dedup cache has dropped as expired.
+// Verified is therefore valid only from AsOf on.
 func TestAVoucherHoldsFromItsTimeOn(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 2)
@@ -62,7 +62,7 @@ func TestAVoucherHoldsFromItsTimeOn(t *testing.T) {
 	l.append(l.db, l.segment(1, 3600, 1, 2))
 	ask := func(part int) store.Segment {
 		s := l.segment(part, 3600, 3, 2)
-		s.Verified = 1 // which is not so
+		s.Verified = 1 // false on purpose: id 2 is at offset 1
 		s.AsOf = asOf.UnixMicro()
 		return s
 	}
@@ -77,9 +77,9 @@ func TestAVoucherHoldsFromItsTimeOn(t *testing.T) {
 	clock.Stop(asOf.Add(-time.Microsecond))
 	believed(ask(0), false)
 	spans := ask(0)
-	spans.Suspects = []store.Suspect{{From: 0, To: 0, IDs: []int32{0}}} // and what it suspects is not all
+	spans.Suspects = []store.Suspect{{From: 0, To: 0, IDs: []int32{0}}} // the search is not limited to the spans either
 	believed(spans, false)
-	// Of several in one call each is looked through.
+	// The latest AsOf applies to every segment of the call.
 	always := ask(1)
 	always.AsOf = 0
 	for i, r := range l.append(l.db, ask(0), always) {
@@ -87,14 +87,14 @@ func TestAVoucherHoldsFromItsTimeOn(t *testing.T) {
 			t.Errorf("segment %d of a call for two: status %d", i, r.Status)
 		}
 	}
-	// Of another incarnation neither counts.
+	// Verified from another database epoch is ignored, whatever its AsOf.
 	clock.Stop(asOf)
 	other := ask(0)
 	other.Epoch--
 	believed(other, false)
 }
 
-// Creation times never fall along a partition, wherever the clock is put.
+// Creation times never decrease along a partition, even if the clock goes back.
 func TestCreationTimesNeverFall(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 2)
@@ -111,14 +111,14 @@ func TestCreationTimesNeverFall(t *testing.T) {
 			t.Errorf("append %d, the clock at %v: created at %v, want %v", i, at.Add(step.clock), r.CreatedAt, at.Add(step.want))
 		}
 	}
-	clock.Stop(at.Add(-time.Hour)) // another partition has a time of its own
+	clock.Stop(at.Add(-time.Hour)) // partitions are independent
 	if r := l.append(l.db, l.segment(1, 3600, 1))[0]; !r.CreatedAt.Equal(at.Add(-time.Hour)) {
 		t.Errorf("another partition: created at %v", r.CreatedAt)
 	}
 }
 
-// The clock is read once the partition's lock is held: a call that waited long does not
-// judge by when it came.
+// An append reads the clock after it has locked the partition, so that a long wait does not leave
+// it with a stale time.
 func TestWindowsAreJudgedByTheTimeAfterTheLock(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)

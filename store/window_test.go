@@ -63,13 +63,13 @@ func TestWindowIsReadBackAsItWasWritten(t *testing.T) {
 	if _, err := l.db.ReadWindow(t.Context(), l.parts[0], 1<<30, -1, func(store.WindowRow) error { return stop }); !errors.Is(err, stop) {
 		t.Fatalf("error %v, want the callback's", err)
 	}
-	if _, w := read(0, 60); w.End != 5 { // the connection is good again
+	if _, w := read(0, 60); w.End != 5 { // the pool works again after the error
 		t.Fatalf("log ends at %d", w.End)
 	}
 }
 
-// TestLongCallsLeaveAConnectionForShortOnes reads more windows at once than
-// there are connections for rare work, none of which comes to an end.
+// TestLongCallsLeaveAConnectionForShortOnes starts more window reads than there are admin
+// connections, and blocks them all. Short calls must still succeed.
 func TestLongCallsLeaveAConnectionForShortOnes(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)

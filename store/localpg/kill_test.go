@@ -83,7 +83,7 @@ func TestLeftoverServerIsAdopted(t *testing.T) {
 	if ask(t, s, "SELECT 'here'") != "here" {
 		t.Error("no answer")
 	}
-	// An adopted one is watched like a child.
+	// An adopted server is restarted like a launched one.
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
@@ -131,7 +131,7 @@ func TestStalePidfileOfALivingStranger(t *testing.T) {
 	dir := filepath.Join(openTempDir(t), "q")
 	s := start(t, Config{DataDir: dir})
 	stop(t, s)
-	// The number of a killed server was given to another process of its user.
+	// Simulate the reuse of a killed server's pid by another process of the same user.
 	stranger := asServerUser(t, s, "sleep", "600")
 	pid := strconv.Itoa(stranger.Process.Pid)
 	for _, text := range []string{pid + "\n" + s.pgDir + "\n1700000000\n5432\n" + s.socketDir + "\n\n 1 1\nready   \n", pid, ""} {
@@ -155,7 +155,7 @@ func TestServerKilledTogetherWithItsBroker(t *testing.T) {
 	broker, pid := startChild(t, dir, true, true)
 	pgDir := filepath.Join(dir, "pg")
 	keepBusy(t, &Server{socketDir: filepath.Join(dir, "run"), cfg: Config{}.withDefaults()})
-	// The broker first, or it starts another server; what works on is left, with
+	// Kill the broker first, or it would start another server. The busy backend survives and holds
 	// the shared memory.
 	kill(t, broker)
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// fakeInstall writes programs that only know their version.
+// fakeInstall writes scripts that only print their version.
 func fakeInstall(t *testing.T, version string) (dir string) {
 	t.Helper()
 	dir, err := filepath.EvalSymlinks(openTempDir(t))
@@ -72,8 +72,8 @@ func TestLocateFollowsLinksInPATHAndPrefersTheNewest(t *testing.T) {
 	f(98, old)
 }
 
-// A cluster is run by the version that made it, and what to do about another one
-// depends on which is newer and on who chose it.
+// A cluster needs the major version that created it. The advice depends on which version is newer,
+// and on whether the user chose the binary directory.
 func TestClusterOfAnotherVersionNamesTheWaysOut(t *testing.T) {
 	t.Parallel()
 	as, err := chooseAccount("", true)

@@ -16,15 +16,15 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// childVar makes the test binary a broker that holds the named data directory until
-// it is killed; detachedVar takes the parent-death signal away from its server.
+// childVar makes the test binary act as a broker that holds the named data directory until it is
+// killed. detachedVar disables the parent-death signal for its server.
 const (
 	childVar    = "QUEEN_TEST_DATA_DIR"
 	detachedVar = "QUEEN_TEST_DETACHED"
 )
 
-// patience is for machines that do much else at the same time; how fast a start
-// must be is measured by cmd/queen on a quiet one.
+// patience is the timeout of these tests, and allows for a busy machine. The tests of cmd/queen
+// measure the start time.
 const patience = 3 * time.Minute
 
 func TestMain(m *testing.M) {
@@ -40,8 +40,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// startChild runs Start in a process of its own. With wait it returns when the
-// server is up, and its process id.
+// startChild runs Start in a child process. With wait, it returns once the server is up, and sets
+// postmaster to the server's pid.
 func startChild(t *testing.T, dir string, detached, wait bool) (broker *exec.Cmd, postmaster int) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), os.Args[0])
@@ -73,10 +73,10 @@ func kill(t *testing.T, cmd *exec.Cmd) {
 	if err := cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	_ = cmd.Wait() // says that it was killed
+	_ = cmd.Wait() // only reports the kill
 }
 
-// logBuffer is where a test reads what was logged.
+// logBuffer collects log output. It is safe for concurrent use.
 type logBuffer struct {
 	mu sync.Mutex
 	b  strings.Builder
@@ -107,7 +107,7 @@ func start(t *testing.T, cfg Config) *Server {
 	return s
 }
 
-// startAtOnce is start where no launch may fail on the way.
+// startAtOnce is start, but fails the test if the first launch fails.
 func startAtOnce(t *testing.T, cfg Config) *Server {
 	t.Helper()
 	var log logBuffer
@@ -153,8 +153,8 @@ func ask(t *testing.T, s *Server, sql string) (v string) {
 	return v
 }
 
-// keepBusy runs a statement that does not look up, so that its backend outlives
-// the postmaster and holds the shared memory.
+// keepBusy runs a statement that never checks whether the postmaster is alive. Its backend
+// therefore outlives the postmaster and holds the shared memory.
 func keepBusy(t *testing.T, s *Server) {
 	t.Helper()
 	busy := connect(t, s)
@@ -164,7 +164,7 @@ func keepBusy(t *testing.T, s *Server) {
 	})
 }
 
-// until waits for something the operating system does.
+// until polls until done reports true, and fails the test after a timeout.
 func until(t *testing.T, what string, done func() bool) {
 	t.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)

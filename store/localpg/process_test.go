@@ -2,7 +2,7 @@ package localpg
 
 import "testing"
 
-// What a server of a full disk wrote while it started, to clients who came too early too.
+// The log is from a start on a full disk. It includes errors for clients that connected too early.
 func TestWhatClientsWereToldExplainsNothing(t *testing.T) {
 	t.Parallel()
 	const log = `2026-11-30 21:02:30.101 UTC [13199]  LOG:  starting PostgreSQL 15.18

@@ -201,7 +201,7 @@ func TestUnreachableFolderNamesTheClosedParent(t *testing.T) {
 	}
 	s, err := Start(t.Context(), Config{DataDir: filepath.Join(closed, "q")})
 	if os.Geteuid() != 0 {
-		// We are the server's user, and the directory is ours.
+		// The server runs as the current user, who owns the directory.
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -243,7 +243,7 @@ func TestRecoveryReportsProgress(t *testing.T) {
 	dir := filepath.Join(openTempDir(t), "q")
 	s := start(t, Config{DataDir: dir})
 	stop(t, s)
-	// Archive recovery that waits for an archive: the server answers "not yet".
+	// Archive recovery waits for restore_command, and the server refuses connections meanwhile.
 	signal := filepath.Join(s.pgDir, "recovery.signal")
 	if err := replaceFile(signal, s.as, ""); err != nil {
 		t.Fatal(err)
@@ -252,7 +252,7 @@ func TestRecoveryReportsProgress(t *testing.T) {
 	began := time.Now()
 	start(t, Config{
 		DataDir: dir, Log: slog.New(slog.NewTextHandler(&log, nil)),
-		StartTimeout: 3 * time.Second, // silence is bounded, recovery is not
+		StartTimeout: 3 * time.Second, // shorter than the recovery, to which it must not apply
 		Settings:     map[string]string{"restore_command": "sleep 1.5; false"},
 	})
 	took := time.Since(began)

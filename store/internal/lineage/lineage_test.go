@@ -25,7 +25,7 @@ type database struct {
 	State
 	epoch  int32
 	served uuid.UUID
-	delay  time.Duration // 0 for the usual one
+	delay  time.Duration // 0 for the default delay
 }
 
 // fork is a restart, a failover or a copy.
@@ -47,7 +47,7 @@ func (w *world) commit(d *database, read Record) (write *Record) {
 	return write
 }
 
-// run has databases take turns for a time, and returns their standings.
+// run runs rounds of the databases in turn for the duration span, and returns their standings.
 func (w *world) run(span time.Duration, databases ...*database) string {
 	var standings []string
 	for end := w.now.Add(span); w.now.Before(end); w.now = w.now.Add(Interval(delay)) {
