@@ -18,7 +18,7 @@ import (
 	"queenmq/compat/broker"
 )
 
-// balancer is one address in front of brokers, which take turns.
+// balancer is a round-robin TCP load balancer in front of several brokers.
 type balancer struct {
 	net.Listener
 	turn atomic.Int64
@@ -53,7 +53,7 @@ func newBalancer(t *testing.T) *balancer {
 	return b
 }
 
-// carry joins a connection to the next broker.
+// carry forwards a connection to the next broker.
 func (b *balancer) carry(ctx context.Context, nc net.Conn) {
 	defer func() { _ = nc.Close() }()
 	b.mu.Lock()
@@ -78,8 +78,8 @@ func (b *balancer) carry(ctx context.Context, nc net.Conn) {
 	both.Wait()
 }
 
-// Brokers that share one advertised address serve groups all the same: whichever a
-// client reaches, its group's coordinator answers.
+// Groups work when brokers share one advertised address: whichever broker a client reaches forwards
+// its requests to the group's coordinator.
 func TestGroupsWorkBehindOneAddress(t *testing.T) {
 	t.Parallel()
 	front := newBalancer(t)
@@ -110,7 +110,8 @@ func TestGroupsWorkBehindOneAddress(t *testing.T) {
 					kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll())
 				members.Go(func() {
 					for ctx.Err() == nil {
-						// Not for ever: a commit that failed is made again without new records.
+						// Poll with a timeout, so that a failed commit is retried even without new
+						// records.
 						poll, done := context.WithTimeout(ctx, time.Second)
 						total.Add(int64(cl.PollFetches(poll).NumRecords()))
 						done()
@@ -149,7 +150,7 @@ func TestGroupsWorkBehindOneAddress(t *testing.T) {
 				k.Fatalf("the groups did not settle; %d records of %d were read; %s", total.Load(), n*len(groups), strings.Join(seen, "; "))
 			}
 		}
-		// Whoever is asked lists all of them.
+		// Every broker lists all groups.
 		for range 4 {
 			w := k.dial()
 			listed := make(map[string]bool)

@@ -45,7 +45,7 @@ func createDescribeDelete(ctx context.Context, t *T) {
 	}
 }
 
-// control connects to the broker that takes changes of topics.
+// control connects to the broker that Metadata names as the controller.
 func (t *T) control() *wire {
 	md, err := t.adm().BrokerMetadata(t.ctx)
 	t.must(err, "metadata")
@@ -194,7 +194,8 @@ func deleteRefusals(ctx context.Context, t *T) {
 	t.wantCode("delete by id again", byID(tp.id), kerr.UnknownTopicID.Code)
 }
 
-// recreated: nothing of a deleted topic comes back with its name. Case A06.
+// recreated checks that a topic created under the name of a deleted topic inherits none of its
+// records, producer state or committed offsets.
 func recreated(ctx context.Context, t *T) {
 	name := t.name("compat")
 	old := t.createTopic(name, 1, nil)
@@ -215,7 +216,7 @@ func recreated(ctx context.Context, t *T) {
 	_, err := t.adm().DeleteTopic(ctx, name)
 	t.must(err, "delete")
 	t.gone(ctx, name)
-	// Until the broker has let go of the old one, creating may have to be repeated.
+	// Creation can fail until the broker has finished deleting the old topic.
 	t.until("the name is free again", func() bool {
 		_, err := t.adm().CreateTopic(ctx, 2, -1, nil, name)
 		return err == nil
@@ -267,7 +268,7 @@ func metadataAllNone(_ context.Context, t *T) {
 	offered, _ := t.offers(kmsg.Metadata)
 	for v := offered.min; v <= t.max(kmsg.Metadata, newest); v++ {
 		none, all := []kmsg.MetadataRequestTopic{}, []kmsg.MetadataRequestTopic(nil)
-		if v == 0 { // has no null: empty is all
+		if v == 0 { // v0 has no null list, so an empty list means all topics
 			if _, found := ask1(v, none); !found {
 				t.Errorf("v0, empty list: %s is not among all topics", tp.name)
 			}
@@ -305,7 +306,8 @@ func describeCluster(_ context.Context, t *T) {
 	}
 }
 
-// namedTwice: what a request names again is answered once, and a delete of it does nothing.
+// namedTwice checks that a topic or partition listed twice in a request appears once in the
+// response. DeleteTopics and ListOffsets reject such an entry with INVALID_REQUEST.
 func namedTwice(_ context.Context, t *T) {
 	tp := t.topic(1)
 	w := t.dial()

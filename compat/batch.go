@@ -10,25 +10,25 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// batch describes one record batch of magic 2, true or not: every field of the
-// header that a case may want to lie about can be set.
+// batch describes a record batch of magic 2. A case can set its header fields to wrong values to
+// build a malformed batch.
 type batch struct {
 	records    []kmsg.Record
-	producer   int64 // with epoch and seq; noProducer leaves all three out
+	producer   int64 // producer id, or noProducer for a batch without idempotence
 	epoch      int16
 	seq        int32
 	attributes int16
 	timestamp  int64                     // of the first record
-	count      int32                     // claimed number of records; 0 tells the truth
-	codec      *kgo.CompressionCodec     // nil: as they are
-	mangle     func(b *kmsg.RecordBatch) // before the CRC is made
+	count      int32                     // record count to put in the header; 0 means the true count
+	codec      *kgo.CompressionCodec     // nil means uncompressed
+	mangle     func(b *kmsg.RecordBatch) // edits the batch before the CRC is computed
 }
 
 const noProducer = -1
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Offsets in a record batch, and where the CRC begins to count.
+// Byte positions in a record batch. The CRC covers everything from the attributes on.
 const (
 	batchMagicAt      = 16
 	batchCRCAt        = 17
@@ -36,10 +36,11 @@ const (
 	batchHeaderSize   = 61
 )
 
-// today is when this process started: two brokers that are compared are sent the same.
+// today is the start time of this process. Using it as the record timestamp gives identical batches
+// to two brokers that are being compared.
 var today = time.Now().UnixMilli()
 
-// values makes a plain batch of records with these values, of today.
+// values returns an uncompressed, non-idempotent batch with one record per value.
 func values(vs ...string) batch {
 	b := batch{producer: noProducer, epoch: -1, seq: -1, timestamp: today}
 	for _, v := range vs {
@@ -48,19 +49,19 @@ func values(vs ...string) batch {
 	return b
 }
 
-// from makes a batch the next of an idempotent producer.
+// from sets the producer id, epoch and first sequence of an idempotent batch.
 func (b batch) from(producer int64, epoch int16, seq int32) batch {
 	b.producer, b.epoch, b.seq = producer, epoch, seq
 	return b
 }
 
-// at sets the time of the records.
+// at sets the batch's first timestamp.
 func (b batch) at(timestamp int64) batch {
 	b.timestamp = timestamp
 	return b
 }
 
-// encode makes the bytes as a producer would send them.
+// encode returns the batch in wire format.
 func (b batch) encode() []byte {
 	var records []byte
 	maxTimestamp := b.timestamp
@@ -102,7 +103,7 @@ func (b batch) encode() []byte {
 	return out
 }
 
-// compress uses franz-go's own compressor; none leaves the records as they are.
+// compress compresses records with franz-go's compressor. The codec none returns them unchanged.
 func compress(codec kgo.CompressionCodec, records []byte) ([]byte, kgo.CompressionCodecType) {
 	c, err := kgo.DefaultCompressor(codec)
 	if err != nil {
@@ -114,10 +115,10 @@ func compress(codec kgo.CompressionCodec, records []byte) ([]byte, kgo.Compressi
 	return c.Compress(new(bytes.Buffer), records)
 }
 
-// encodeRecord writes a record in front of its own length.
+// encodeRecord encodes a record with the correct length prefix.
 func encodeRecord(r kmsg.Record) []byte {
 	r.Length = 0
-	r.Length = int32(len(r.AppendTo(nil)) - 1) // a length of 0 took one byte
+	r.Length = int32(len(r.AppendTo(nil)) - 1) // the length prefix of 0 takes one byte
 	return r.AppendTo(nil)
 }
 

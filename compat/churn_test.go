@@ -20,15 +20,15 @@ import (
 	"queenmq/compat/broker"
 )
 
-// churnSize is how much is done to a group.
+// churnSize sets the scale of a churn test.
 type churnSize struct {
-	members int           // at most, at a time
-	lasts   time.Duration // coming and going
-	idleMax time.Duration // from the end of that until all is read and committed
-	hard    bool          // the coordinator is killed, not asked to end
+	members int           // maximum number of concurrent members
+	lasts   time.Duration // how long members join and leave
+	idleMax time.Duration // limit for reading and committing everything afterwards
+	hard    bool          // kill the coordinator instead of sending SIGTERM
 }
 
-// churnSizeFromEnv is what CHURN_TIME and CHURN_MEMBERS say, else a smoke test.
+// churnSizeFromEnv reads CHURN_TIME and CHURN_MEMBERS. Without them it returns a smoke test's size.
 func churnSizeFromEnv(t *testing.T) churnSize {
 	t.Helper()
 	text := os.Getenv("CHURN_TIME")
@@ -48,25 +48,25 @@ func churnSizeFromEnv(t *testing.T) churnSize {
 	return size
 }
 
-// churn is a group whose members, all of one client id, come, leave and die, and what
-// they saw.
+// churn tracks a group whose members join, leave and crash. All members use one client id. A plan
+// is the assignment of one generation.
 type churn struct {
 	k          *T
 	topic      topic
 	group      string
 	partitions int
 
-	serial atomic.Int64 // plans and members get their numbers from it
-	plans  atomic.Int64 // plans that somebody followed
+	serial atomic.Int64 // numbers the plans
+	plans  atomic.Int64 // number of plans that a member received
 
 	mu     sync.Mutex
 	owners map[string]map[int32]string // plan, partition → member
-	acked  []int64                     // per partition, the highest position whose commit was answered with success
-	read   []map[int64]bool            // per partition, offsets that members were given
+	acked  []int64                     // per partition, the highest acknowledged commit
+	read   []map[int64]bool            // per partition, the offsets that members received
 }
 
-// planned is a range balancer whose leader signs its plan, so that every member can
-// tell which plan it follows, and that what it got was meant for it.
+// planned is a range balancer whose leader tags each assignment with the plan's number and the
+// member id. Members can then report which plan they follow.
 type planned struct {
 	kgo.GroupBalancer
 	c *churn
@@ -77,7 +77,7 @@ func (p planned) MemberBalancer(ms []kmsg.JoinGroupResponseMember) (kgo.GroupMem
 	return plannedMembers{b, p.c}, topics, err
 }
 
-// ParseSyncAssignment notes whom the plan made an owner.
+// ParseSyncAssignment records the member as the owner of its partitions in the plan.
 func (p planned) ParseSyncAssignment(assignment []byte) (map[string][]int32, error) {
 	owned, err := p.GroupBalancer.ParseSyncAssignment(assignment)
 	var a kmsg.ConsumerMemberAssignment
@@ -111,7 +111,7 @@ type plannedMembers struct {
 	c *churn
 }
 
-// BalanceOrError is how the client balances.
+// BalanceOrError implements kgo.GroupMemberBalancerOrError.
 func (p plannedMembers) BalanceOrError(topics map[string]int32) (kgo.IntoSyncAssignment, error) {
 	plan, err := p.GroupMemberBalancer.(kgo.GroupMemberBalancerOrError).BalanceOrError(topics)
 	return signed{plan, p.c}, err
@@ -122,7 +122,7 @@ type signed struct {
 	c    *churn
 }
 
-// IntoSyncAssignment is the plan as the leader sends it.
+// IntoSyncAssignment returns the plan with the tags in each assignment's user data.
 func (s signed) IntoSyncAssignment() []kmsg.SyncGroupRequestGroupAssignment {
 	all := s.plan.IntoSyncAssignment()
 	plan := s.c.serial.Add(1)
@@ -148,7 +148,7 @@ type churner struct {
 	done chan struct{}
 }
 
-// errDead is what a member that was killed gets from the network.
+// errDead is the dial error of a member that has crashed.
 var errDead = errors.New("this member is dead")
 
 func (m *churner) dial(ctx context.Context, network, addr string) (net.Conn, error) {
@@ -164,7 +164,7 @@ func (m *churner) dial(ctx context.Context, network, addr string) (net.Conn, err
 	return nc, err
 }
 
-// join starts a member, which reads and commits until it ends.
+// join starts a member that reads and commits until it is stopped.
 func (c *churn) join(ctx context.Context) *churner {
 	m := &churner{done: make(chan struct{})}
 	ctx, m.stop = context.WithCancel(ctx)
@@ -197,7 +197,7 @@ func (c *churn) join(ctx context.Context) *churner {
 	return m
 }
 
-// committed notes positions that are stored: from now on nobody may see lower ones.
+// committed records acknowledged commits. From now on, OffsetFetch must not return lower offsets.
 func (c *churn) committed(cl *kgo.Client, req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse, err error) {
 	if err != nil || resp == nil {
 		cl.ForceRebalance() // read and commit these records again
@@ -214,7 +214,7 @@ func (c *churn) committed(cl *kgo.Client, req *kmsg.OffsetCommitRequest, resp *k
 	}
 }
 
-// leave ends a member: politely, or so that it falls silent.
+// leave stops a member. With die, the member loses its network first, so it sends no LeaveGroup.
 func (c *churn) leave(m *churner, die bool) {
 	if die {
 		m.dead.Store(true)
@@ -229,7 +229,7 @@ func (c *churn) leave(m *churner, die bool) {
 	m.cl.CloseAllowingRebalance()
 }
 
-// positions asks once for the group's positions; those not there are 0.
+// positions fetches the group's committed offsets by partition. A missing offset is 0.
 func (c *churn) positions(ctx context.Context, adm *kadm.Client) ([]int64, error) {
 	got, err := adm.FetchOffsets(ctx, c.group)
 	if err != nil {
@@ -245,7 +245,8 @@ func (c *churn) positions(ctx context.Context, adm *kadm.Client) ([]int64, error
 	return at, err
 }
 
-// watch checks over and over that no position goes back, until ctx ends.
+// watch polls the committed offsets until ctx ends, and checks that none decreases. It returns the
+// number of successful polls.
 func (c *churn) watch(ctx context.Context) (looks int) {
 	last := make([]int64, c.partitions)
 	for ctx.Err() == nil {
@@ -258,7 +259,7 @@ func (c *churn) watch(ctx context.Context) (looks int) {
 				now, err := c.positions(call, adm)
 				cancel()
 				if err != nil {
-					break // with a new client
+					break // retry with a new client
 				}
 				looks++
 				for p := range now {
@@ -274,9 +275,9 @@ func (c *churn) watch(ctx context.Context) (looks int) {
 	return looks
 }
 
-// groupChurn has members of one client id join, leave and die at random, and a
-// coordinator end: in every plan a partition has one owner, no position goes back,
-// everything is read, and soon after all is quiet nothing is left to read.
+// groupChurn makes members join, leave and crash at random, and stops the coordinator partway. It
+// checks that each plan gives a partition one owner, that no committed offset decreases, that every
+// record is read, and that the lag reaches zero soon after the churn ends.
 func groupChurn(t *testing.T, coordinator, other *broker.Process, brokers int, size churnSize) {
 	r := RunCase(t.Context(), Options{Brokers: []string{other.Kafka}, Timeout: size.lasts + 4*time.Minute}, Case{t.Name(), func(ctx context.Context, k *T) {
 		const partitions = 24

@@ -17,10 +17,10 @@ var compactionCases = []Case{
 	{"compaction/nobody-deletes-records", noDeleteRecords},
 }
 
-// keyed makes a batch of records, each a key and a value; a null value is "".
+// keyed returns a batch built from key and value pairs. The value "" stands for null.
 func keyed(kv ...string) batch {
 	b := values()
-	b.timestamp = time.Now().UnixMilli() // segments are rolled by it
+	b.timestamp = time.Now().UnixMilli() // Kafka rolls segments by record timestamp
 	for i := 0; i < len(kv); i += 2 {
 		r := kmsg.Record{Key: []byte(kv[i]), Value: []byte(kv[i+1])}
 		if kv[i+1] == "" {
@@ -31,7 +31,7 @@ func keyed(kv ...string) batch {
 	return b
 }
 
-// compacting makes a topic that is compacted as soon as a broker may.
+// compacting creates a topic that the broker compacts as early as possible.
 func (t *T) compacting() topic {
 	return t.createTopic(t.name("compat"), 1, map[string]*string{
 		"cleanup.policy": kmsg.StringPtr("compact"), "min.cleanable.dirty.ratio": kmsg.StringPtr("0.01"),
@@ -39,18 +39,18 @@ func (t *T) compacting() topic {
 	})
 }
 
-// compactsKeys: superseded records go, without any request but to produce, and
-// tombstones after their time; what stays has its offset. A reader from the start
-// finds the latest value of every key at any time.
+// compactsKeys checks that compaction removes superseded records and expired tombstones, with no
+// trigger other than Produce requests. The remaining records keep their offsets. At all times, a
+// consumer that reads from the start finds the latest value of every key.
 func compactsKeys(ctx context.Context, t *T) {
 	tp := t.compacting()
 	w := t.dialTo(t.leader(tp.name, 0))
 	v := t.max(kmsg.Produce, newest)
 	gzip := kgo.GzipCompression()
 	for i, b := range []batch{
-		keyed("a", "1", "b", "1", "gone", "1"), // 0–2
+		keyed("a", "1", "b", "1", "gone", "1"), // offsets 0-2
 		keyed("a", "2"),                        // 3
-		keyed("b", "2", "c", "1"),              // 4, 5
+		keyed("b", "2", "c", "1"),              // 4-5
 		keyed("gone", ""),                      // 6
 		keyed("a", "3"),                        // 7
 	} {
@@ -62,7 +62,7 @@ func compactsKeys(ctx context.Context, t *T) {
 	want := []string{"4 b=2", "5 c=1", "7 a=3"}
 	start := time.Now()
 	for n := 0; ; n++ {
-		// The segment that is written to is not compacted: there has to be another.
+		// Kafka does not compact the active segment, so keep producing until it rolls.
 		t.wantCode("produce", w.produce(tp, v, -1, part{0, keyed("filler", fmt.Sprint(n)).encode()})[0].ErrorCode, 0)
 		got := t.readAll(ctx, tp)
 		latest := make(map[string]string)
@@ -92,14 +92,14 @@ func compactsKeys(ctx context.Context, t *T) {
 	if o, _ := starts.Lookup(tp.name, 0); o.Offset != 0 {
 		t.Errorf("the log starts at %d, want 0 still", o.Offset)
 	}
-	// A fetch in the middle of what is gone goes on with what is there.
+	// A fetch at a removed offset returns the next remaining records.
 	f := w.fetch(tp, t.max(kmsg.Fetch, newest), fetchSpec{maxBytes: 1 << 20, offset: 1}, 0)
 	if f.ErrorCode != 0 || len(f.RecordBatches) == 0 {
 		t.Errorf("a fetch at 1: code %d and %d bytes", f.ErrorCode, len(f.RecordBatches))
 	}
 }
 
-// readAll reads a partition from its start to the end it has now.
+// readAll reads partition 0 from offset 0 to its current end.
 func (t *T) readAll(ctx context.Context, tp topic) []*kgo.Record {
 	end := t.endOffset(tp.name, 0)
 	cl, err := t.newClient(kgo.FetchMaxWait(100*time.Millisecond),
@@ -115,12 +115,13 @@ func (t *T) readAll(ctx context.Context, tp topic) []*kgo.Record {
 	return got
 }
 
-// refusesKeyless: the whole batch is refused, and told which records are to blame.
+// refusesKeyless checks that a compacted topic rejects a whole batch if a record has no key. From
+// Produce v8, the response lists the offending records.
 func refusesKeyless(_ context.Context, t *T) {
 	tp := t.compacting()
 	w := t.dialTo(t.leader(tp.name, 0))
 	b := keyed("a", "1", "b", "2", "c", "3", "", "4")
-	b.records[1].Key, b.records[2].Key = nil, nil // empty is a key
+	b.records[1].Key, b.records[2].Key = nil, nil // the empty key of the last record is valid
 	offered, _ := t.offers(kmsg.Produce)
 	for v := max(offered.min, 3); v <= t.max(kmsg.Produce, newest); v++ {
 		got := w.produce(tp, v, -1, part{0, b.encode()})[0]

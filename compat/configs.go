@@ -47,7 +47,7 @@ func (w *wire) describe(version int16, kind kmsg.ConfigResourceType, name string
 	return r.Resources[0]
 }
 
-// configs lists a topic's configs as "value source".
+// configs returns a topic's configs by name, each formatted as "value source".
 func (w *wire) configs(topic string) map[string]string {
 	res := w.describe(w.t.max(kmsg.DescribeConfigs, newest), kmsg.ConfigResourceTypeTopic, topic)
 	w.t.wantCode("describe "+topic, res.ErrorCode, 0)
@@ -60,7 +60,8 @@ func (w *wire) configs(topic string) map[string]string {
 	return out
 }
 
-// awaitConfigs waits until a topic's configs are these: name, then value and source.
+// awaitConfigs waits until a topic has the given configs. want alternates between a config name and
+// its "value source".
 func (w *wire) awaitConfigs(topic string, want ...string) {
 	w.t.until(fmt.Sprintf("%s has %q", topic, want), func() bool {
 		got := w.configs(topic)
@@ -113,7 +114,7 @@ func describeTopicConfigs(_ context.Context, t *T) {
 	}
 }
 
-// describeBrokerConfigs is what tools ask before they do anything. Case A08.
+// describeBrokerConfigs checks the broker configs that admin tools read at startup.
 func describeBrokerConfigs(ctx context.Context, t *T) {
 	md, err := t.adm().BrokerMetadata(ctx)
 	t.must(err, "metadata")
@@ -226,7 +227,7 @@ func alterIncrementally(_ context.Context, t *T) {
 	}
 	t.wantCode("set", w.alterTopic(tp.name, change{"segment.ms", opSet, "5000"}, change{"flush.messages", opSet, "7"}, change{"retention.bytes", opSet, "9000"}), 0)
 	w.awaitConfigs(tp.name, "segment.ms", "5000 1", "flush.messages", "7 1", "retention.bytes", "9000 1")
-	// A value equal to the default was set all the same.
+	// A value that equals the default is still reported as set on the topic.
 	t.wantCode("set to the default", w.alterTopic(tp.name, change{"retention.ms", opSet, "604800000"}, change{"flush.messages", opDelete, ""}), 0)
 	w.awaitConfigs(tp.name, "retention.ms", "604800000 1", "flush.messages", "9223372036854775807 5", "segment.ms", "5000 1")
 	t.wantCode("delete", w.alterTopic(tp.name, change{"retention.ms", opDelete, ""}, change{"segment.ms", opDelete, ""}, change{"max.message.bytes", opDelete, ""}), 0)
@@ -387,7 +388,7 @@ func timestampLimits(_ context.Context, t *T) {
 		t.wantCode(what, w.produce(tp, v, -1, part{0, values("x").at(c.at).encode()})[0].ErrorCode, c.want)
 	}
 	t.wantStored(tp, 0, 3)
-	// One of three: the whole batch is refused, and told which record it was.
+	// One bad timestamp rejects the whole batch, and the response identifies the record.
 	b := values("a", "b", "c").at(now)
 	b.records[1].TimestampDelta64 = 120_000
 	got := w.produce(tp, v, -1, part{0, b.encode()})[0]
@@ -398,8 +399,8 @@ func timestampLimits(_ context.Context, t *T) {
 	t.wantStored(tp, 0, 3)
 }
 
-// compressionType: what a topic says of it holds for what is stored, whatever
-// producers send; a batch in that codec is stored as it came.
+// compressionType checks that batches are stored in the topic's compression.type, whichever codec
+// the producer used. A batch that already has that codec is stored unchanged.
 func compressionType(_ context.Context, t *T) {
 	codecs := []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()}
 	text := strings.Repeat("so much the same ", 3000)
@@ -436,8 +437,8 @@ func compressionType(_ context.Context, t *T) {
 	}
 }
 
-// appendTimeTopic: the broker's clock is stamped into the batch, whose CRC is
-// made anew; the records themselves stay as they were sent.
+// appendTimeTopic checks that a LogAppendTime topic writes the broker's time into the batch header
+// and recomputes the CRC.
 func appendTimeTopic(_ context.Context, t *T) {
 	tp := t.createTopic(t.name("compat"), 1, map[string]*string{"message.timestamp.type": kmsg.StringPtr("LogAppendTime")})
 	w := t.dialTo(t.leader(tp.name, 0))
@@ -470,7 +471,7 @@ func appendTimeTopic(_ context.Context, t *T) {
 		}
 		rest = rest[size:]
 	}
-	// A plain consumer sees the stamp on every record, and a search by time finds it.
+	// A consumer sees the append time on every record.
 	cl := t.client(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{tp.name: {0: kgo.NewOffset().AtStart()}}))
 	for n := 0; n < 2*len(codecs); {
 		fs := cl.PollFetches(t.ctx)
@@ -484,8 +485,8 @@ func appendTimeTopic(_ context.Context, t *T) {
 	}
 }
 
-// cleanupPolicy: a policy that is accepted is honoured, or it is refused; never
-// accepted and treated as another. Case A17.
+// cleanupPolicy checks that the broker either rejects a cleanup.policy or reports it back as set.
+// The broker must not silently substitute another policy.
 func cleanupPolicy(_ context.Context, t *T) {
 	w := t.control()
 	v := t.max(kmsg.CreateTopics, newest)

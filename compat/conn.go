@@ -20,8 +20,8 @@ var connCases = []Case{
 	{"conn/lying-lengths-close-only-their-connection", lyingLengths},
 }
 
-// pipelined: a slow request is not overtaken on its own socket, and holds up
-// nobody on another.
+// pipelined checks that later requests on a connection do not overtake a slow request, and that the
+// slow request does not delay other connections.
 func pipelined(_ context.Context, t *T) {
 	tp := t.topic(1)
 	addr := t.leader(tp.name, 0)
@@ -31,7 +31,7 @@ func pipelined(_ context.Context, t *T) {
 
 	fetch := fetchRequest(tp, fetchSpec{maxWait: 3 * time.Second, minBytes: 1, maxBytes: 1 << 20}, 0)
 	produce := produceRequest(tp, 1, part{0, values("late").encode()})
-	// All four in one write, so that they are there before any is answered.
+	// Send all four requests in one write, so that they arrive before the first response.
 	var all []byte
 	var corrs []int32
 	reqs := []kmsg.Request{fetch, kmsg.NewPtrMetadataRequest(), kmsg.NewPtrApiVersionsRequest(), produce}
@@ -62,7 +62,8 @@ func pipelined(_ context.Context, t *T) {
 	t.Notef("other socket %s, slow one %s", other.Round(time.Millisecond), slow.Round(time.Millisecond))
 }
 
-// acksZero: the next reply on the socket belongs to the next request.
+// acksZero checks that a Produce with acks=0 gets no response: the next response on the connection
+// belongs to the next request.
 func acksZero(_ context.Context, t *T) {
 	tp := t.topic(1)
 	w := t.dialTo(t.leader(tp.name, 0))
@@ -88,8 +89,8 @@ func trickled(_ context.Context, t *T) {
 	answer[*kmsg.MetadataResponse](w, req, corr)
 }
 
-// foreignBytes: port scanners, health checks and browsers must be shown out
-// while a producer works on undisturbed.
+// foreignBytes checks that the broker closes connections that do not speak Kafka, such as those of
+// port scanners, health checks and browsers. A concurrent producer must be unaffected.
 func foreignBytes(ctx context.Context, t *T) {
 	tp := t.topic(1)
 	producer := t.client(kgo.DefaultProduceTopic(tp.name))
@@ -133,7 +134,7 @@ func foreignBytes(ctx context.Context, t *T) {
 				t.Errorf("connect: %v", err)
 				return
 			}
-			_, _ = conn.Write([]byte("abc")[:i%4]) // it may be closed on us
+			_, _ = conn.Write([]byte("abc")[:i%4]) // the broker may have closed the connection
 			_ = conn.Close()
 		})
 	}
@@ -145,10 +146,10 @@ func foreignBytes(ctx context.Context, t *T) {
 	}
 }
 
-// lyingLengths: inside a frame of honest size, counts that claim more than
-// follows. A refusal or a closed connection are both fine; a hang or a crash is not.
+// lyingLengths sends frames of the correct size whose inner lengths and counts exceed the data. The
+// broker may respond or close the connection, but must not hang or crash.
 func lyingLengths(_ context.Context, t *T) {
-	v := t.max(kmsg.Metadata, 8) // not flexible: four-byte counts
+	v := t.max(kmsg.Metadata, 8) // not a flexible version, so counts take four bytes
 	bomb := func(key, version int16, body []byte) []byte {
 		var b bytes.Buffer
 		head := []any{int32(10 + len(body)), key, version, int32(7), int16(-1)}

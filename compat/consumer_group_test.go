@@ -14,7 +14,7 @@ import (
 	"queenmq/compat/broker"
 )
 
-// Members of a consumer group find the broker that takes their group over and read on.
+// Members of a KIP-848 group find the new coordinator after theirs is killed, and keep consuming.
 func TestConsumerGroupSurvivesItsCoordinator(t *testing.T) {
 	t.Parallel()
 	ctx, dir := within(t, 3*time.Minute), server(t)
@@ -35,12 +35,13 @@ func TestConsumerGroupSurvivesItsCoordinator(t *testing.T) {
 			if c.Err == nil {
 				return fmt.Sprintf("%s:%d", c.Host, c.Port)
 			}
-			if !shortly(ctx, 50*time.Millisecond) { // while slots change hands
+			if !shortly(ctx, 50*time.Millisecond) { // coordinator slots are moving
 				t.Fatal(c.Err)
 			}
 		}
 	}
-	// A group of one of the two: the third broker has the database.
+	// Find a group that one of the two brokers coordinates. The third broker runs the database and
+	// must not be killed.
 	group, at := "", ""
 	for i := 0; at != brokers[0].Kafka && at != brokers[1].Kafka; i++ {
 		group = fmt.Sprint("survivors-", i)
@@ -84,8 +85,8 @@ func TestConsumerGroupSurvivesItsCoordinator(t *testing.T) {
 	for range 3 {
 		cl := kafka(t, brokers[0], seeds, kgo.ConsumeTopics(topic), kgo.ConsumerGroup(group), kgo.ServerSideBalancer(),
 			kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.DisableAutoCommit(), kgo.AlwaysRetryEOF(),
-			// A heartbeat that reaches nobody does not make franz-go 1.22 look for
-			// another coordinator; that the broker is gone from metadata does.
+			// franz-go 1.22 does not look for a new coordinator after a failed heartbeat, only once
+			// the broker has left the metadata.
 			kgo.MetadataMaxAge(time.Second), kgo.MetadataMinAge(100*time.Millisecond))
 		reading.Go(func() {
 			for {
@@ -96,7 +97,7 @@ func TestConsumerGroupSurvivesItsCoordinator(t *testing.T) {
 				mu.Lock()
 				fs.EachRecord(func(r *kgo.Record) { seen[string(r.Value)]++ })
 				mu.Unlock()
-				// Between coordinators this may fail. The next round tries again.
+				// This may fail while the coordinator moves. The next iteration retries.
 				_ = cl.CommitUncommittedOffsets(ctx)
 				select {
 				case news <- struct{}{}:
@@ -108,7 +109,7 @@ func TestConsumerGroupSurvivesItsCoordinator(t *testing.T) {
 	}
 	produce()
 	until("with both brokers")
-	at = coordinator(group) // the third may have come later than the second
+	at = coordinator(group) // it may have moved while the brokers were joining
 	left := brokers[0]
 	for i, p := range brokers {
 		if p.Kafka == at {
@@ -120,7 +121,7 @@ func TestConsumerGroupSurvivesItsCoordinator(t *testing.T) {
 	}
 	produce()
 	until("with one broker less")
-	// A client of its own: one that has met the killed coordinator goes on asking it.
+	// Use a new client, because the old one keeps trying the killed coordinator.
 	cl := kafka(t, left)
 	adm = kadm.NewClient(cl)
 	for coordinator(group) == at {
@@ -130,7 +131,7 @@ func TestConsumerGroupSurvivesItsCoordinator(t *testing.T) {
 	}
 	produce()
 	until("with another coordinator")
-	// All members are known there, and have committed all.
+	// The new coordinator must know all members, and every record must be committed.
 	for {
 		members := 0
 		describe := kmsg.NewPtrConsumerGroupDescribeRequest()
@@ -158,7 +159,7 @@ func pollBriefly(ctx context.Context, cl *kgo.Client, recordsMax int) kgo.Fetche
 	return cl.PollRecords(ctx, recordsMax)
 }
 
-// shortly lets time pass between two looks; false means that ctx has ended.
+// shortly sleeps between two polls. It returns false if ctx ends first.
 func shortly(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):

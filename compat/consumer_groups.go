@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The group protocol of KIP-848. A coordinator may take its time to make an
-// assignment, and epochs are its own affair: the cases ask until it is there.
+// Cases for the KIP-848 group protocol. A coordinator may compute assignments asynchronously and
+// chooses the epochs itself, so the cases poll until they see the expected state.
 var consumerGroupCases = []Case{
 	{"consumer-groups/a-member-has-everything", soleConsumer},
 	{"consumer-groups/nothing-is-given-before-it-is-let-go-of", revokeFirst},
@@ -29,14 +29,14 @@ var consumerGroupCases = []Case{
 	{"consumer-groups/two-clients-split-the-partitions", twoConsumers},
 }
 
-// consumerMember is a member of a consumer group, driven by hand.
+// consumerMember is a KIP-848 group member on a raw connection.
 type consumerMember struct {
 	t     *T
 	w     *wire
 	group string
 	id    string
 	epoch int32
-	owns  []string // topic-partition, ordered
+	owns  []string // sorted, each as "topic/partition"
 
 	instance string
 	topics   []string
@@ -45,7 +45,7 @@ type consumerMember struct {
 	names    map[[16]byte]topic
 }
 
-// consumer is a member that has not joined yet.
+// consumer returns a member that has not joined yet.
 func (t *T) consumer(w *wire, group string, topics ...topic) *consumerMember {
 	m := &consumerMember{t: t, w: w, group: group, id: t.name("member"), names: map[[16]byte]topic{}, topics: []string{}}
 	for _, tp := range topics {
@@ -57,7 +57,7 @@ func (t *T) consumer(w *wire, group string, topics ...topic) *consumerMember {
 
 func (m *consumerMember) knows(tp topic) { m.names[tp.id] = tp }
 
-// request is a heartbeat that says everything.
+// request returns a full heartbeat, which includes the subscription and the owned partitions.
 func (m *consumerMember) request(epoch int32) *kmsg.ConsumerGroupHeartbeatRequest {
 	r := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	r.Group, r.MemberID, r.MemberEpoch, r.RebalanceTimeoutMillis = m.group, m.id, epoch, 60_000
@@ -94,7 +94,7 @@ func (m *consumerMember) send(r *kmsg.ConsumerGroupHeartbeatRequest) *kmsg.Consu
 	return ask[*kmsg.ConsumerGroupHeartbeatResponse](m.w, r, m.t.max(kmsg.ConsumerGroupHeartbeat, newest))
 }
 
-// beat says everything and answers what the member may have, without taking it.
+// beat sends a full heartbeat and returns the assigned partitions. It does not update m.owns.
 func (m *consumerMember) beat() []string {
 	r := m.send(m.request(m.epoch))
 	if r.ErrorCode != 0 {
@@ -121,7 +121,8 @@ func (m *consumerMember) beat() []string {
 	return given
 }
 
-// until beats, taking and letting go as told, until it owns n partitions.
+// until sends heartbeats for m and the others, and applies their assignments, until m owns n
+// partitions.
 func (m *consumerMember) until(n int, others ...*consumerMember) {
 	m.t.until(fmt.Sprintf("%s owns %d partitions", m.id, n), func() bool {
 		for _, o := range append(others, m) {
@@ -131,7 +132,7 @@ func (m *consumerMember) until(n int, others ...*consumerMember) {
 	})
 }
 
-// leave sends a heartbeat of epoch -1 or -2.
+// leave sends a heartbeat with epoch -1, or -2 for a static member that will return.
 func (m *consumerMember) leave(epoch int32) {
 	r := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	r.Group, r.MemberID, r.MemberEpoch = m.group, m.id, epoch
@@ -146,7 +147,7 @@ func (m *consumerMember) leave(epoch int32) {
 	m.owns = nil
 }
 
-// describeConsumer asks for one consumer group.
+// describeConsumer sends ConsumerGroupDescribe for one group.
 func (t *T) describeConsumer(w *wire, group string) kmsg.ConsumerGroupDescribeResponseGroup {
 	r := kmsg.NewPtrConsumerGroupDescribeRequest()
 	r.Groups = []string{group}
@@ -164,12 +165,13 @@ func deref(s *string) string {
 	return *s
 }
 
-// place is where a case keeps its group: a connection to its coordinator.
+// place returns a new group name and a connection to its coordinator. It skips the case if the
+// broker does not support KIP-848.
 func (t *T) place() (*wire, string) {
 	t.max(kmsg.ConsumerGroupHeartbeat, newest)
 	group := t.group()
 	w := t.dialTo(t.coordinator(group))
-	// A new Apache Kafka cluster names a coordinator before that has loaded its groups.
+	// A new Apache Kafka cluster names a coordinator before the coordinator has loaded its groups.
 	t.until("the coordinator is ready", func() bool { return !kerr.IsRetriable(kerr.ErrorForCode(t.heartbeat(w, group, "nobody", 1))) })
 	return w, group
 }
@@ -194,7 +196,7 @@ func soleConsumer(_ context.Context, t *T) {
 			t.Errorf("%s described as %+v", what, a)
 		}
 	}
-	// A heartbeat that says nothing new is told nothing new.
+	// A heartbeat without changes gets a response without an assignment.
 	r := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	r.Group, r.MemberID, r.MemberEpoch = group, m.id, m.epoch
 	if a := m.send(r); a.ErrorCode != 0 || a.Assignment != nil || a.MemberEpoch != m.epoch {
@@ -211,7 +213,7 @@ func revokeFirst(_ context.Context, t *T) {
 	all := a.owns
 	var keeps []string
 	t.until("the first member is asked to revoke partitions", func() bool { keeps = a.beat(); b.owns = b.beat(); return len(keeps) == 2 })
-	for range 5 { // it still owns all four
+	for range 5 { // a has not revoked anything yet
 		if given := b.beat(); len(given) != 0 {
 			t.Fatalf("the second member was given %v, which the first one owns", given)
 		}
@@ -275,7 +277,7 @@ func memberEpochs(_ context.Context, t *T) {
 	t.wantCode("a future epoch", a.send(a.request(a.epoch+1)).ErrorCode, kerr.FencedMemberEpoch.Code)
 	t.wantCode("a stale epoch", a.send(a.request(1)).ErrorCode, kerr.FencedMemberEpoch.Code, 0)
 	keeps := slices.Clone(a.owns)
-	// Whoever starts over under its id gets back what it had.
+	// A member that rejoins with epoch 0 and the same id gets its partitions back.
 	r := a.send(a.request(0))
 	t.wantCode("starting over", r.ErrorCode, 0)
 	if r.Assignment == nil || r.MemberEpoch < a.epoch {
@@ -331,8 +333,8 @@ func memberCommits(_ context.Context, t *T) {
 	t.wantCode("without an epoch", w.commit(group, tp, v, commit{offset: 9, member: a.id, generation: -1}), kerr.StaleMemberEpoch.Code)
 	t.wantCode("an unknown member", w.commit(group, tp, v, commit{offset: 9, member: "stranger", generation: a.epoch}), kerr.UnknownMemberID.Code)
 	t.wantCode("an admin", w.commit(group, tp, v, commit{offset: 9}), kerr.UnknownMemberID.Code)
-	// Partition 0 is one of theirs: who has had it since before may name the older
-	// epoch, who got it later may not.
+	// The owner of partition 0 may commit with the older epoch only if it already owned the
+	// partition in that epoch.
 	owner, late := a, false
 	if len(b.owns) == 1 && b.owns[0] == tp.name+"/0" {
 		owner, late = b, true
@@ -357,8 +359,8 @@ func memberCommits(_ context.Context, t *T) {
 	t.wantCode("an unknown member fetches offsets", fetch(&stranger, a.epoch), kerr.UnknownMemberID.Code)
 }
 
-// serverAssignors: with range everybody has the same numbers of both topics, with
-// uniform everybody has as many as the other.
+// serverAssignors checks the two server-side assignors. With range, a member gets the same
+// partition numbers in both topics. With uniform, all members get equally many partitions.
 func serverAssignors(_ context.Context, t *T) {
 	for _, assignor := range []string{"range", "uniform"} {
 		one, two := t.topic(3), t.topic(3)
@@ -399,7 +401,7 @@ func serverAssignors(_ context.Context, t *T) {
 func regexSubscription(_ context.Context, t *T) {
 	prefix := t.name("compat-regex")
 	one := t.createTopic(prefix+"-a1", 1, nil)
-	t.createTopic("x"+prefix+"-a2", 1, nil) // names must match whole
+	t.createTopic("x"+prefix+"-a2", 1, nil) // the expression must match the whole name
 	t.createTopic(prefix+"-b", 1, nil)
 	w, group := t.place()
 	m := t.consumer(w, group)
@@ -428,7 +430,8 @@ func newPartitions(ctx context.Context, t *T) {
 	t.until("they are assigned", func() bool { t.pause(200 * time.Millisecond); m.owns = m.beat(); return len(m.owns) == 3 })
 }
 
-// listedGroup is how ListGroups shows a group, empty if it does not.
+// listedGroup returns a group's type, protocol type and state from ListGroups, or "" if the group
+// is not listed.
 func (t *T) listedGroup(w *wire, group string, types ...string) string {
 	r := kmsg.NewPtrListGroupsRequest()
 	r.TypesFilter = types
@@ -487,7 +490,7 @@ func consumerAdmin(_ context.Context, t *T) {
 		}
 		t.wantCode("OffsetDelete of "+rt.Topic, rt.Partitions[0].ErrorCode, want)
 	}
-	// An admin removes the member with the request of the other protocol.
+	// An admin client removes a KIP-848 member with the classic LeaveGroup request.
 	l := kmsg.NewPtrLeaveGroupRequest()
 	l.Group = group
 	for _, id := range []string{"stranger", m.id} {
@@ -545,7 +548,7 @@ func changesProtocol(_ context.Context, t *T) {
 	}
 }
 
-// twoConsumers: franz-go's consumers share the partitions, and one takes all again.
+// twoConsumers runs T.split with franz-go consumers that use the KIP-848 protocol.
 func twoConsumers(ctx context.Context, t *T) {
 	t.max(kmsg.ConsumerGroupHeartbeat, newest)
 	t.split(ctx, kgo.CooperativeStickyBalancer(), kgo.ServerSideBalancer())

@@ -22,9 +22,8 @@ import (
 	"queenmq/compat/broker"
 )
 
-// coordinated makes the name of a group that the broker coordinates and keeps: it
-// and the broker of the case know of all there are, so what is not to be its own was
-// given away.
+// coordinated returns the name of a new group that the broker by coordinates. It first waits until
+// both that broker and the case's broker list all brokers, so that the group will not move.
 func (t *T) coordinated(by *broker.Process, brokers int) string {
 	w := t.dialTo(by.Kafka)
 	for _, at := range []*wire{t.dial(), w} {
@@ -46,7 +45,8 @@ func (t *T) coordinated(by *broker.Process, brokers int) string {
 	}
 }
 
-// coordinator is where the broker says that a group's coordinator is; empty for nowhere.
+// coordinator returns the address of a group's coordinator according to this broker, or "" if there
+// is none.
 func (w *wire) coordinator(group string) string {
 	req := kmsg.NewPtrFindCoordinatorRequest()
 	req.CoordinatorKeys = []string{group}
@@ -57,8 +57,7 @@ func (w *wire) coordinator(group string) string {
 	return net.JoinHostPort(c.Host, strconv.Itoa(int(c.Port)))
 }
 
-// movedFrom waits until the broker of the case says that another than addr
-// coordinates the group, and answers which.
+// movedFrom waits until the case's broker names a coordinator other than addr, and returns it.
 func (t *T) movedFrom(group, addr string) string {
 	w := t.dial()
 	for {
@@ -71,8 +70,8 @@ func (t *T) movedFrom(group, addr string) string {
 	}
 }
 
-// asAdmin asks as a client that has just come: one that knew a killed broker keeps
-// to what it knew until it refreshes its metadata.
+// asAdmin calls ask with a new admin client. An older client would keep trying a killed broker
+// until its next metadata refresh.
 func (t *T) asAdmin(ask func(*kadm.Client)) {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(t.brokers...))
 	t.must(err, "new client")
@@ -80,13 +79,13 @@ func (t *T) asAdmin(ask func(*kadm.Client)) {
 	ask(kadm.NewClient(cl))
 }
 
-// pausedNow stops a process and returns when it has stopped.
+// pausedNow sends SIGSTOP to a broker and waits until the process has stopped.
 func (t *T) pausedNow(p *broker.Process) {
 	t.must(p.Signal(syscall.SIGSTOP), "stop a broker")
 	for {
 		b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.PID()))
 		if errors.Is(err, fs.ErrNotExist) {
-			return // no Linux: it is as good as stopped
+			return // not Linux: assume that it has stopped
 		}
 		t.must(err, "look at a process")
 		if _, state, ok := strings.Cut(string(b), ") "); ok && state[0] == 'T' {
@@ -98,7 +97,8 @@ func (t *T) pausedNow(p *broker.Process) {
 	}
 }
 
-// slowly is on for steps that wait for brokers to be missed.
+// slowly is like on, for steps that wait until a broker's failure is detected. It has a timeout of
+// two minutes and logs the case's notes.
 func slowly(t *testing.T, p *broker.Process, steps func(ctx context.Context, k *T)) {
 	t.Helper()
 	r := RunCase(t.Context(), Options{Brokers: []string{p.Kafka}, Timeout: 2 * time.Minute}, Case{t.Name(), steps})
@@ -108,8 +108,8 @@ func slowly(t *testing.T, p *broker.Process, steps func(ctx context.Context, k *
 	t.Log(r.Detail)
 }
 
-// Of three brokers one is stopped, wakes up again, and is killed; a second one ends
-// while members come and go (make churn does that for longer, and alone).
+// Of three brokers, one is paused, resumed and then killed. A second one stops while members join
+// and leave. `make churn` runs only that last part, for longer.
 func TestCoordinatorsAreReplaced(t *testing.T) {
 	t.Parallel()
 	dir := broker.TempDataDir(t)
@@ -124,8 +124,8 @@ func TestCoordinatorsAreReplaced(t *testing.T) {
 	t.Run("churn", func(t *testing.T) { groupChurn(t, b, keeper, left, churnSizeFromEnv(t)) })
 }
 
-// A coordinator that was stopped for longer than it takes to be replaced wakes up
-// with a commit in its hands: it is refused, and what its successor stored stays.
+// A coordinator is paused until it has been replaced, and then resumes with a commit waiting on its
+// connection. That commit must be rejected, and the successor's committed offset must stay.
 func pausedCoordinatorCannotCommit(t *testing.T, a, b *broker.Process) {
 	slowly(t, b, func(ctx context.Context, k *T) {
 		tp := k.topic(1)
@@ -144,7 +144,7 @@ func pausedCoordinatorCannotCommit(t *testing.T, a, b *broker.Process) {
 		beatCorr := old.send(beat, k.max(kmsg.Heartbeat, newest))
 
 		var next *wire
-		for settled := false; !settled; { // who is named may not know it yet
+		for settled := false; !settled; { // the new coordinator may not know its role yet
 			next = k.dialTo(k.movedFrom(group, a.Kafka))
 			settled = k.heartbeat(next, group, "nobody", 1) != 16
 			if !settled && !k.pause(50*time.Millisecond) {
@@ -160,7 +160,7 @@ func pausedCoordinatorCannotCommit(t *testing.T, a, b *broker.Process) {
 		r := answer[*kmsg.OffsetCommitResponse](old, stale, corr)
 		k.wantCode("the commit it had in its hands", r.Topics[0].Partitions[0].ErrorCode, 16, 25)
 		k.wantCode("a heartbeat to it", answer[*kmsg.HeartbeatResponse](old, beat, beatCorr).ErrorCode, 16, 25)
-		for { // the slot may be on its way back
+		for { // the slot may be moving back
 			var got kadm.OffsetResponses
 			var err error
 			k.asAdmin(func(c *kadm.Client) { got, err = c.FetchOffsets(ctx, group) })
@@ -177,8 +177,8 @@ func pausedCoordinatorCannotCommit(t *testing.T, a, b *broker.Process) {
 	})
 }
 
-// Members go on elsewhere, from what they committed, when their coordinator is
-// killed: within their session, and without reading twice what was committed.
+// When the coordinator is killed, the members move to its successor within their session timeout
+// and do not reread committed records.
 func killedCoordinatorIsReplaced(t *testing.T, a, b *broker.Process) {
 	const session, n, partitions = 30 * time.Second, 200, 4
 	slowly(t, b, func(ctx context.Context, k *T) {
@@ -203,7 +203,7 @@ func killedCoordinatorIsReplaced(t *testing.T, a, b *broker.Process) {
 						total.Add(1)
 					}
 					mu.Unlock()
-					_ = cl.CommitUncommittedOffsets(ctx) // while the group moves it is refused
+					_ = cl.CommitUncommittedOffsets(ctx) // fails while the group moves
 					cl.AllowRebalance()
 				}
 			})

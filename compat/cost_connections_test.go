@@ -9,13 +9,13 @@ import (
 	"time"
 )
 
-// costOfConnections: the same load costs the same over one connection as
-// over a thousand, and a connection that asks nothing costs its memory.
+// costOfConnections measures the same load over a growing number of connections, and the memory of
+// idle connections. The cost per message should not depend on the number of connections.
 func (s *site) costOfConnections(size costSizes) {
 	const partitions, queue = 100, "cost-native-100"
 	s.makeTopics(partitions)
 	to := func(r *rand.Rand, _ int) int { return r.IntN(partitions) }
-	s.load(1, 0, 0, s.pushes(queue, 1000, to)(costHTTP)) // makes them
+	s.load(1, 0, 0, s.pushes(queue, 1000, to)(costHTTP)) // creates the partitions
 	for _, n := range size.connections {
 		step := strconv.Itoa(n)
 		pace := min(200, 20*float64(n)/size.span.Seconds())
@@ -34,7 +34,7 @@ func (s *site) costOfConnections(size costSizes) {
 	}
 }
 
-// onOwnConnection gives each client a connection that nobody else uses.
+// onOwnConnection gives each client a dedicated HTTP connection.
 func (s *site) onOwnConnection(client func(*http.Client) func(int) (turn, error)) func(int) (turn, error) {
 	return func(i int) (turn, error) {
 		tr := &http.Transport{MaxConnsPerHost: 1, DisableCompression: true}
@@ -43,7 +43,7 @@ func (s *site) onOwnConnection(client func(*http.Client) func(int) (turn, error)
 	}
 }
 
-// idleConnections holds connections to both doors that ask for nothing more.
+// idleConnections measures the cost of n idle connections to each listener.
 func (s *site) idleConnections(step string, n int, size costSizes) {
 	s.t.Helper()
 	before, _ := residentMB(s.t, s.p.PID())

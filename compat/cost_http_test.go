@@ -13,12 +13,12 @@ import (
 // costHTTP keeps a connection for each client.
 var costHTTP = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 2000, DisableCompression: true}}
 
-// costIDs makes every id new.
+// costIDs generates unique ids.
 var costIDs atomic.Int64
 
 const costValueBytes = 256
 
-// letters is text that compresses little, to take values from.
+// letters is poorly compressible text from which values are cut.
 var letters = func() []byte {
 	r := rand.New(rand.NewPCG(1, 2))
 	b := make([]byte, 1<<20)
@@ -28,7 +28,7 @@ var letters = func() []byte {
 	return b
 }()
 
-// asks makes one HTTP request on a client's own connections.
+// asks sends one HTTP request with c and returns the status and body.
 func (s *site) asks(ctx context.Context, c *http.Client, method, path string, body []byte) (int, []byte, error) {
 	req, err := http.NewRequestWithContext(ctx, method, "http://"+s.p.HTTP+path, bytes.NewReader(body))
 	if err != nil {
@@ -49,8 +49,8 @@ func value(r *rand.Rand) []byte {
 	return letters[at : at+costValueBytes]
 }
 
-// pushes pushes n messages a request, each with an id, to the partitions that to
-// names, and wants all of them stored.
+// pushes returns clients that push n messages per request, each with a new id. to chooses each
+// message's partition. A request fails unless all its messages are stored.
 func (s *site) pushes(queue string, n int, to func(r *rand.Rand, i int) int) func(*http.Client) func(int) (turn, error) {
 	return func(c *http.Client) func(int) (turn, error) {
 		return func(int) (turn, error) { return s.pusher(c, queue, n, to), nil }
@@ -81,7 +81,8 @@ func (s *site) pusher(c *http.Client, queue string, n int, to func(r *rand.Rand,
 	}
 }
 
-// pops takes up to n messages a request and completes them. An empty answer is no error.
+// pops returns clients that pop up to n messages per request with autoAck. An empty response is
+// counted in empty and is not an error.
 func (s *site) pops(queue string, n int, group string, empty *atomic.Int64) func(int) (turn, error) {
 	path := fmt.Sprintf("/api/v1/pop/queue/%s?batch=%d&autoAck=true&consumerGroup=%s", queue, n, group)
 	return func(int) (turn, error) {
@@ -93,7 +94,7 @@ func (s *site) pops(queue string, n int, group string, empty *atomic.Int64) func
 			if status == http.StatusNoContent {
 				empty.Add(1)
 			}
-			return max(0, bytes.Count(text, []byte(`"partitionId"`))-1), nil // once of all
+			return max(0, bytes.Count(text, []byte(`"partitionId"`))-1), nil // the field also appears once at the top level
 		}, nil
 	}
 }

@@ -13,16 +13,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The versions spoken: the last ones with names and the session of a fetch.
+// The request versions of the load clients. Both are flexible and identify topics by name.
 const (
 	costProduce = 9
 	costFetch   = 12
 )
 
-// topicWidth is how many partitions a topic has at most.
+// topicWidth is the maximum number of partitions per topic.
 const topicWidth = 10_000
 
-// kafkaConn is a bare connection for load: it decodes no more than it must.
+// kafkaConn is a raw Kafka connection with little overhead, for generating load.
 type kafkaConn struct {
 	conn net.Conn
 	r    *bufio.Reader
@@ -40,7 +40,7 @@ func (s *site) kafkaConn() (*kafkaConn, error) {
 	return &kafkaConn{conn: conn, r: bufio.NewReaderSize(conn, 64<<10), form: kmsg.NewRequestFormatter(kmsg.FormatterClientID("cost"))}, nil
 }
 
-// ask sends a request and reads its answer.
+// ask sends a request and reads its response.
 func (c *kafkaConn) ask(ctx context.Context, req kmsg.Request, version int16) (kmsg.Response, error) {
 	if deadline, ok := ctx.Deadline(); ok {
 		if err := c.conn.SetDeadline(deadline); err != nil {
@@ -68,18 +68,18 @@ func (c *kafkaConn) ask(ctx context.Context, req kmsg.Request, version int16) (k
 	return decode(body, req)
 }
 
-// topicOf is the topic and number of the i-th of so many partitions.
+// topicOf returns the topic and partition number of the i-th partition in a set of the given size.
 func topicOf(partitions, i int) (string, int32) {
 	return fmt.Sprintf("cost-%d-%d", partitions, i/topicWidth), int32(i % topicWidth)
 }
 
-// produces sends batches of n records to partitions that follow any one.
+// produces is producesFrom with a random first partition.
 func (s *site) produces(partitions, n, batches int) func(int) (turn, error) {
 	return s.producesFrom(partitions, n, batches, func(r *rand.Rand) int { return r.IntN(partitions) })
 }
 
-// producesFrom sends batches of n records, one to each of the partitions that
-// follow the one named.
+// producesFrom returns clients whose requests have one batch of n records for each of several
+// consecutive partitions. from chooses the first partition.
 func (s *site) producesFrom(partitions, n, batches int, from func(r *rand.Rand) int) func(int) (turn, error) {
 	return func(int) (turn, error) {
 		c, err := s.kafkaConn()
@@ -125,10 +125,10 @@ func (s *site) producesFrom(partitions, n, batches int, from func(r *rand.Rand) 
 	}
 }
 
-// plain is a batch of records with these values, of now.
+// plain encodes a batch of these values with the current time.
 func plain(vs []string) []byte { return values(vs...).at(time.Now().UnixMilli()).encode() }
 
-// makeTopics makes the topics of so many partitions.
+// makeTopics creates enough topics to hold the given number of partitions.
 func (s *site) makeTopics(partitions int) {
 	s.t.Helper()
 	r := RunCase(s.t.Context(), Options{Brokers: []string{s.p.Kafka}, Timeout: 10 * time.Minute}, Case{s.t.Name(), func(_ context.Context, k *T) {

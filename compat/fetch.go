@@ -30,13 +30,13 @@ var fetchCases = []Case{
 	{"fetch/read-committed-reads-plain-records", readCommitted},
 }
 
-// namedFetch are Fetch versions in use that name topics: kafka-python 4, kcat
-// and kafkajs 11, the first flexible one.
+// namedFetch lists Fetch versions that identify topics by name: 4 (kafka-python), 11 (kcat and
+// kafkajs) and 12 (the first flexible version).
 var namedFetch = []int16{4, 11, 12}
 
-// reallyWaits counts the answers an idle consumer gets in ten seconds. A broker
-// that answers at once gives thousands; the last of three loops waits through an
-// incremental session, where waiting is easily forgotten.
+// reallyWaits counts the responses that an idle consumer gets in ten seconds. A broker that ignores
+// the maximum wait sends thousands. One of the three consumers uses incremental fetches, a separate
+// code path that must also wait.
 func reallyWaits(_ context.Context, t *T) {
 	tp := t.topic(3)
 	addr := t.leader(tp.name, 0)
@@ -66,7 +66,7 @@ func reallyWaits(_ context.Context, t *T) {
 		turn++
 		next := half
 		next.session, next.turn = r.SessionID, turn
-		if r.SessionID == 0 { // no session was given, which is allowed
+		if r.SessionID == 0 { // a broker may decline to create a session
 			return fetchRequest(tp, opening, 0, 1, 2)
 		}
 		return fetchRequest(tp, next)
@@ -79,14 +79,14 @@ func reallyWaits(_ context.Context, t *T) {
 		func() { inSession = count(opening, incremental) },
 	} {
 		wg.Go(func() {
-			defer func() { _ = recover() }() // Fatalf is noted already
+			defer func() { _ = recover() }() // Fatalf has already recorded the failure
 			f()
 		})
 	}
 	wg.Wait()
 	t.Notef("%d and %d in a session at 500 ms, %d at 5 s", atHalf, inSession, atLong)
-	// One more than span / wait may begin inside the span; a session's first
-	// answer may come at once.
+	// One request more than span / wait can start within the span, and the first response of a
+	// session may return immediately.
 	if atHalf > 22 || atHalf < 8 {
 		t.Errorf("%d responses in 10s at 500ms, want about 20", atHalf)
 	}
@@ -98,7 +98,7 @@ func reallyWaits(_ context.Context, t *T) {
 	}
 }
 
-// wakes: the waiting fetch comes back with the record long before its deadline.
+// wakes checks that a waiting fetch returns a new record long before its deadline.
 func wakes(ctx context.Context, t *T) {
 	tp := t.topic(1)
 	addr := t.leader(tp.name, 0)
@@ -108,7 +108,7 @@ func wakes(ctx context.Context, t *T) {
 		w := t.dialTo(addr)
 		req := fetchRequest(tp, fetchSpec{maxWait: 30 * time.Second, minBytes: 1, maxBytes: 1 << 20, offset: offset}, 0)
 		corr := w.send(req, v)
-		t.pause(time.Second) // so that it waits by now
+		t.pause(time.Second) // let the fetch start waiting
 		got := t.dialTo(addr).produce(tp, t.max(kmsg.Produce, newest), -1, part{0, values("wake up").encode()})
 		t.wantCode("produce", got[0].ErrorCode, 0)
 		stored := time.Now()
@@ -117,8 +117,8 @@ func wakes(ctx context.Context, t *T) {
 		if len(r.Topics) != 1 || len(r.Topics[0].Partitions[0].RecordBatches) == 0 {
 			t.Errorf("v%d woke up with nothing", v)
 		}
-		// 200 ms is what a free machine must do; ten times that is still far
-		// from a deadline of 30 s.
+		// An idle machine should need at most 200 ms. The limit is ten times that, which is still
+		// far below the deadline of 30 s.
 		if took > 2*time.Second {
 			t.Errorf("v%d woke up %s after the record was stored", v, took)
 		}
@@ -126,7 +126,8 @@ func wakes(ctx context.Context, t *T) {
 	}
 }
 
-// deadlineAnswers: what is there, though less than asked for, comes at the deadline.
+// deadlineAnswers checks that a fetch with less than minBytes available returns that data at its
+// deadline.
 func deadlineAnswers(_ context.Context, t *T) {
 	tp := t.topic(1)
 	w := t.dialTo(t.leader(tp.name, 0))
@@ -157,14 +158,14 @@ func manyWaiters(_ context.Context, t *T) {
 		req := fetchRequest(tp, fetchSpec{maxWait: 60 * time.Second, minBytes: 1, maxBytes: 1 << 20}, i)
 		corr := w.send(req, v)
 		wg.Go(func() {
-			defer func() { _ = recover() }() // Fatalf is noted already
+			defer func() { _ = recover() }() // Fatalf has already recorded the failure
 			r := answer[*kmsg.FetchResponse](w, req, corr)
 			if len(r.Topics) == 1 && len(r.Topics[0].Partitions[0].RecordBatches) > 0 {
 				woken.Add(1)
 			}
 		})
 	}
-	t.pause(time.Second) // so that most of them wait by now
+	t.pause(time.Second) // let most fetches start waiting
 	var parts []part
 	for i := range int32(n) {
 		parts = append(parts, part{i, values("wake up").encode()})
@@ -181,7 +182,8 @@ func manyWaiters(_ context.Context, t *T) {
 	}
 }
 
-// firstBatchWhole: a batch above every limit still comes, or the consumer never advances.
+// firstBatchWhole checks that a fetch returns its first batch even if the batch exceeds every size
+// limit. Otherwise the consumer could never advance.
 func firstBatchWhole(ctx context.Context, t *T) {
 	tp := t.topic(1)
 	w := t.dialTo(t.leader(tp.name, 0))
@@ -236,8 +238,8 @@ func pastTheEnd(_ context.Context, t *T) {
 	}
 }
 
-// clientsReset: a group whose committed offset lies beyond the log starts over
-// as its reset policy says.
+// clientsReset checks that a group whose committed offset is past the log end applies its reset
+// policy.
 func clientsReset(ctx context.Context, t *T) {
 	tp := t.topic(1)
 	cl := t.client(kgo.DefaultProduceTopic(tp.name))
@@ -271,8 +273,7 @@ func middleOfBatch(_ context.Context, t *T) {
 	}
 }
 
-// everyPartition: with room for one batch at a time, a reader of four partitions
-// still gets to the end of all.
+// everyPartition checks that no partition starves when each response has space for only one batch.
 func everyPartition(ctx context.Context, t *T) {
 	const parts, each = 4, 30
 	tp := t.topic(parts)

@@ -21,7 +21,7 @@ var groupMigrationCases = []Case{
 	{"group-migration/cooperative-client", func(_ context.Context, t *T) { t.migrateUnderClient(kgo.CooperativeStickyBalancer()) }},
 }
 
-// eagerMember is the only classic member of a group, driven by hand.
+// eagerMember is a classic member on a raw connection. It must be its group's only classic member.
 type eagerMember struct {
 	w          *wire
 	topic      topic

@@ -26,7 +26,7 @@ var groupCases = []Case{
 	{"groups/known-after-its-last-member", knownAfterLast},
 }
 
-// group makes the name of a group of its own.
+// group returns a unique group name.
 func (t *T) group() string { return t.name("compat-group") }
 
 func coordinatorLookup(_ context.Context, t *T) {
@@ -57,7 +57,8 @@ func coordinatorLookup(_ context.Context, t *T) {
 	}
 }
 
-// join takes both steps of joining and answers the second reply.
+// join sends JoinGroup, repeats it with the new member id after MEMBER_ID_REQUIRED, and returns the
+// last response.
 func (t *T) join(w *wire, group, member string, version int16) *kmsg.JoinGroupResponse {
 	return t.joinWith(w, joinRequest(group, member, 6*time.Second), version)
 }
@@ -71,7 +72,7 @@ func (t *T) joinWith(w *wire, req *kmsg.JoinGroupRequest, version int16) *kmsg.J
 	return r
 }
 
-// sync gives every member an assignment of its own name, if it leads.
+// sync sends SyncGroup. The leader gives each member the assignment "for " plus its member id.
 func (t *T) sync(w *wire, group string, j *kmsg.JoinGroupResponse) *kmsg.SyncGroupResponse {
 	req := kmsg.NewPtrSyncGroupRequest()
 	req.Group, req.MemberID, req.Generation = group, j.MemberID, j.Generation
@@ -96,8 +97,8 @@ func (t *T) stable(w *wire, group string) *kmsg.JoinGroupResponse {
 	return j
 }
 
-// memberIDRequired: the first step gives an id and no membership, so a client
-// that dies between the steps holds nobody up.
+// memberIDRequired checks that the first JoinGroup returns a member id without adding a member. A
+// client that dies before its second JoinGroup therefore does not block the group.
 func memberIDRequired(_ context.Context, t *T) {
 	offered, _ := t.offers(kmsg.JoinGroup)
 	for v := max(offered.min, 4); v <= t.max(kmsg.JoinGroup, newest); v++ {
@@ -181,8 +182,8 @@ func (t *T) heartbeat(w *wire, group, member string, generation int32) int16 {
 	return ask[*kmsg.HeartbeatResponse](w, req, t.max(kmsg.Heartbeat, newest)).ErrorCode
 }
 
-// heartbeatCodes: a member is told by its heartbeat that someone joins, and the
-// one who joins may wait longer than its session.
+// heartbeatCodes checks the error codes of Heartbeat, including REBALANCE_IN_PROGRESS when another
+// member joins. The joining member may wait longer than its session timeout.
 func heartbeatCodes(_ context.Context, t *T) {
 	group := t.group()
 	addr := t.coordinator(group)
@@ -197,18 +198,19 @@ func heartbeatCodes(_ context.Context, t *T) {
 	second := make(chan *kmsg.JoinGroupResponse, 1)
 	go func() {
 		defer close(second)
-		defer func() { _ = recover() }() // Fatalf is noted already
+		defer func() { _ = recover() }() // Fatalf has already recorded the failure
 		req := joinRequest(group, "", 6*time.Second)
 		req.RebalanceTimeoutMillis = 60_000
 		second <- t.joinWith(b, req, v)
 	}()
-	// B's join reaches the coordinator at some time; from then on A hears of it.
+	// A's heartbeats succeed until B's JoinGroup reaches the coordinator.
 	told := int16(0)
 	for told == 0 && t.pause(50*time.Millisecond) {
 		told = t.heartbeat(a, group, j.MemberID, j.Generation)
 	}
 	t.wantCode("while B joins", told, kerr.RebalanceInProgress.Code)
-	// Longer than B's session, A only beats. (A's own rebalance timeout is 10 s.)
+	// A sends only heartbeats for 8 s. That exceeds B's session timeout (6 s) but not A's rebalance
+	// timeout (10 s).
 	for range 16 {
 		t.pause(500 * time.Millisecond)
 		t.wantCode("still joining", t.heartbeat(a, group, j.MemberID, j.Generation), kerr.RebalanceInProgress.Code)
@@ -256,7 +258,7 @@ func commitGeneration(_ context.Context, t *T) {
 	t.wantCode("a non-member of the now empty group", w.commit(group, tp, v, commit{offset: 7}), 0)
 }
 
-// resumes: what was committed before the members left is where the next begins.
+// resumes checks that a new member starts at the offsets that the previous member committed.
 func resumes(ctx context.Context, t *T) {
 	tp := t.topic(2)
 	group := t.group()
@@ -293,7 +295,7 @@ func resumes(ctx context.Context, t *T) {
 	}
 }
 
-// member is a consumer that counts what it owns and what it saw.
+// member is a franz-go consumer that tracks its assigned partitions and the values it received.
 type member struct {
 	cl    *kgo.Client
 	mu    sync.Mutex
@@ -351,7 +353,7 @@ func (m *member) saw(values map[string]bool) {
 	}
 }
 
-// until looks again and again until something holds.
+// until polls until holds returns true, and fails the case if it times out.
 func (t *T) until(what string, holds func() bool) {
 	for !holds() {
 		if !t.pause(50 * time.Millisecond) {
@@ -366,7 +368,8 @@ func twoMembers(ctx context.Context, t *T) {
 	}
 }
 
-// split has two members share four partitions, and one take all again.
+// split checks that two members share four partitions, and that one gets all four when the other
+// leaves.
 func (t *T) split(ctx context.Context, balancer kgo.GroupBalancer, opts ...kgo.Opt) {
 	const parts, n = 4, 400
 	name := balancer.ProtocolName()
@@ -406,8 +409,8 @@ func (t *T) split(ctx context.Context, balancer kgo.GroupBalancer, opts ...kgo.O
 	t.until(name+": it sees every record", all)
 }
 
-// silentMember: who neither beats nor leaves is expelled after its session, and
-// its partitions go to the others.
+// silentMember checks that a member that stops sending heartbeats is evicted after its session
+// timeout, and that the rebalance completes without it.
 func silentMember(ctx context.Context, t *T) {
 	tp := t.topic(2)
 	group := t.group()
@@ -416,7 +419,7 @@ func silentMember(ctx context.Context, t *T) {
 	j := t.stable(w, group)
 	start := time.Now()
 	m := t.dialTo(addr)
-	again := t.join(m, group, "", t.max(kmsg.JoinGroup, newest)) // waits for the silent one
+	again := t.join(m, group, "", t.max(kmsg.JoinGroup, newest)) // blocks until the eviction
 	took := time.Since(start)
 	if again.ErrorCode != 0 || len(again.Members) != 1 || again.LeaderID != again.MemberID {
 		t.Errorf("after %s: code %s, %d members, leader %s of %s",
@@ -435,8 +438,8 @@ func silentMember(ctx context.Context, t *T) {
 	_ = ctx
 }
 
-// knownAfterLast: a group that never had a position is still there when its last
-// member has gone, empty. Admin clients describe and delete groups right then.
+// knownAfterLast checks that a group without committed offsets still exists, in state Empty, after
+// its last member leaves. Admin clients describe and delete groups at that point.
 func knownAfterLast(_ context.Context, t *T) {
 	group := t.name("compat-group")
 	w := t.dialTo(t.coordinator(group))

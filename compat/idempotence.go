@@ -21,8 +21,8 @@ var idempotenceCases = []Case{
 	{"produce/idempotent-client-in-order", idempotentClient},
 }
 
-// newProducer asks for a producer id of its own; a broker that has just started
-// may need a moment for its first.
+// newProducer returns a new producer id and epoch. It retries while a newly started broker reports
+// COORDINATOR_LOAD_IN_PROGRESS.
 func (t *T) newProducer(w *wire) (id int64, epoch int16) {
 	req := kmsg.NewPtrInitProducerIDRequest()
 	req.ProducerID, req.ProducerEpoch = -1, -1
@@ -60,7 +60,7 @@ func resend(_ context.Context, t *T) {
 	t.wantStored(tp, 0, 15)
 	got := w.produce(tp, v, -1, part{0, values("next").from(id, epoch, 15).encode()})
 	t.wantCode("the next sequence", got[0].ErrorCode, 0)
-	// Five batches are remembered: the first of six is no longer.
+	// The broker remembers a producer's last five batches, so it has forgotten the first of six.
 	got = w.produce(tp, v, -1, part{0, sent[0]})
 	t.wantCode("the sixth last batch again", got[0].ErrorCode, kerr.OutOfOrderSequenceNumber.Code, kerr.DuplicateSequenceNumber.Code)
 	t.wantStored(tp, 0, 16)
@@ -97,8 +97,8 @@ func staleEpoch(_ context.Context, t *T) {
 	t.wantStored(tp, 0, 2)
 }
 
-// sequenceWraps: behind 2,147,483,647 comes 0. A producer nobody remembers may
-// begin anywhere.
+// sequenceWraps checks that sequence 0 follows 2,147,483,647. It relies on the rule that an unknown
+// producer may start at any sequence.
 func sequenceWraps(_ context.Context, t *T) {
 	tp := t.topic(1)
 	w := t.dialTo(t.leader(tp.name, 0))
@@ -112,7 +112,7 @@ func sequenceWraps(_ context.Context, t *T) {
 		{math.MaxInt32 - 1, []string{"a"}, 0},
 		{math.MaxInt32, []string{"b", "c"}, 1}, // 2147483647 and 0
 		{1, []string{"d"}, 3},
-		{math.MaxInt32, []string{"b", "c"}, 1}, // once more
+		{math.MaxInt32, []string{"b", "c"}, 1}, // a retry
 		{2, []string{"e"}, 4},
 	} {
 		got := w.produce(tp, v, -1, part{0, values(c.records...).from(id, epoch, c.seq).encode()})
@@ -124,8 +124,8 @@ func sequenceWraps(_ context.Context, t *T) {
 	t.wantStored(tp, 0, 5)
 }
 
-// fiveInFlight: five batches of one producer are sent before any is answered,
-// and the third twice in a row.
+// fiveInFlight pipelines five batches of one producer without waiting for responses, and sends the
+// third batch twice in a row.
 func fiveInFlight(_ context.Context, t *T) {
 	tp := t.topic(1)
 	w := t.dialTo(t.leader(tp.name, 0))
@@ -163,7 +163,8 @@ func producerIDs(_ context.Context, t *T) {
 	}
 }
 
-// idempotentClient: franz-go as it comes, with batches in flight on three partitions.
+// idempotentClient checks that franz-go's default idempotent producer keeps the order with several
+// batches in flight on three partitions.
 func idempotentClient(ctx context.Context, t *T) {
 	const n, parts = 20_000, 3
 	tp := t.topic(parts)

@@ -53,7 +53,7 @@ func describesPartitions(_ context.Context, t *T) {
 			want = append(want, fmt.Sprintf("%s/%d", tp.name, p))
 		}
 	}
-	// Topics come by name, whatever the order asked, a few partitions at a time.
+	// Pages list the topics sorted by name, whatever their order in the request.
 	var all []string
 	var cursor *kmsg.DescribeTopicPartitionsRequestCursor
 	for pages := 0; ; pages++ {
@@ -186,8 +186,8 @@ func noElection(_ context.Context, t *T) {
 	}
 }
 
-// reassignments: a partition may be assigned to who has it already, and there is
-// nothing to be cancelled.
+// reassignments checks that a partition can be reassigned to its current replicas, that this leaves
+// nothing to cancel, and that invalid assignments are rejected.
 func reassignments(_ context.Context, t *T) {
 	tp := t.topic(1)
 	w := t.control()

@@ -15,8 +15,8 @@ import (
 	"queenmq/compat/broker"
 )
 
-// The tests of this package run the real binary as a process, so that it can be
-// killed. Those that do not kill it share one.
+// The tests of this package run the queen binary as a child process, so that they can kill it.
+// Tests that do not kill it share one broker.
 var (
 	queenBinary = sync.OnceValues(func() (string, error) {
 		dir, err := os.MkdirTemp("", "queen-binary-")
@@ -36,7 +36,7 @@ var (
 			return nil, err
 		}
 		leftovers = append(leftovers, func() error { return broker.Discard(dir) })
-		// Consumer groups hand over at heartbeats: every second, where a case waits for it.
+		// KIP-848 groups move partitions on heartbeats, so a short interval speeds up the cases.
 		p, err := broker.Start(context.Background(), broker.Config{Binary: bin, DataDir: dir, Args: []string{"--kafka-group-heartbeat=1s"}})
 		if err != nil {
 			return nil, err
@@ -58,7 +58,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// caseMax is what a case may take on a machine that has others to serve.
+// caseMax is the timeout of a case. It allows for a busy machine.
 const caseMax = 5 * time.Minute
 
 // TestSuite runs every case against COMPAT_SEEDS, or else against the real
@@ -89,7 +89,7 @@ func seeds(t *testing.T) []string {
 	return []string{shared(t).Kafka}
 }
 
-// shared is the broker that tests share.
+// shared returns the shared broker, starting it on first use.
 func shared(t *testing.T) *broker.Process {
 	t.Helper()
 	p, err := sharedBroker()
@@ -99,7 +99,7 @@ func shared(t *testing.T) *broker.Process {
 	return p
 }
 
-// start runs a broker; what is left of it at the end of the test is killed.
+// start runs a broker and kills it when the test ends.
 func start(t *testing.T, cfg broker.Config) *broker.Process {
 	t.Helper()
 	bin, err := queenBinary()
@@ -133,8 +133,8 @@ func second(t *testing.T, firstDataDir string, env ...string) *broker.Process {
 	return start(t, broker.Config{DataDir: broker.TempDataDir(t), DatabaseURL: pg.URL(), Env: env})
 }
 
-// server is a database that outlives the brokers of a test: that of a broker
-// which is left alone. It answers the data folder.
+// server starts a broker only for its embedded PostgreSQL, so that the database outlives the
+// brokers that the test kills. It returns the data directory.
 func server(t *testing.T) string {
 	t.Helper()
 	dir := broker.TempDataDir(t)
@@ -142,8 +142,8 @@ func server(t *testing.T) string {
 	return dir
 }
 
-// within is a context of a test that ends early. A parallel subtest makes its own: it may
-// wait for its turn longer than its parent has.
+// within returns the test's context with a timeout. A parallel subtest must create its own, because
+// its parent's may expire before the subtest starts.
 func within(t *testing.T, d time.Duration) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), d)
@@ -151,7 +151,7 @@ func within(t *testing.T, d time.Duration) context.Context {
 	return ctx
 }
 
-// on runs steps with the helpers of the suite against one broker, as a case.
+// on runs steps as a suite case against one broker, which gives them the helpers of T.
 func on(t *testing.T, p *broker.Process, steps func(ctx context.Context, k *T)) {
 	t.Helper()
 	r := RunCase(t.Context(), Options{Brokers: []string{p.Kafka}, Timeout: caseMax}, Case{t.Name(), steps})
@@ -170,7 +170,7 @@ func kafka(t *testing.T, p *broker.Process, opts ...kgo.Opt) *kgo.Client {
 	return cl
 }
 
-// readAll reads a topic from its start until n records are there.
+// readAll reads a topic from its start until it has n records.
 func readAll(ctx context.Context, t *testing.T, p *broker.Process, topic string, n int) []*kgo.Record {
 	t.Helper()
 	cl := kafka(t, p, kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
@@ -182,8 +182,8 @@ func readAll(ctx context.Context, t *testing.T, p *broker.Process, topic string,
 			t.Fatalf("%d of %d records came; last error: %v", len(rs), n, last)
 		}
 		for _, e := range fs.Errors() {
-			// For a few seconds the list of brokers names one that was killed, and
-			// its port may be another program's by then.
+			// Metadata lists a killed broker for a few more seconds, and another program may have
+			// taken its port by then.
 			var foreign *kgo.ErrFirstReadEOF
 			if !errors.As(e.Err, &foreign) {
 				t.Fatal(e.Err)

@@ -65,12 +65,12 @@ func headerKeys(ctx context.Context, t *T) {
 	}
 }
 
-// oddGroups: an id is taken, and then works, or it is refused with a code that
-// says so. Nothing is half done.
+// oddGroups checks that an unusual group id either works fully or is rejected with a fitting error
+// code.
 func oddGroups(_ context.Context, t *T) {
 	tp := t.topic(1)
 	v := t.max(kmsg.OffsetCommit, 9)
-	t.coordinator(t.group()) // the offsets topic exists from here on
+	t.coordinator(t.group()) // makes Kafka create the offsets topic
 	w := t.dial()
 	clear := []int16{0, kerr.InvalidRequest.Code, kerr.InvalidGroupID.Code, kerr.InvalidTopicException.Code, kerr.OffsetMetadataTooLarge.Code}
 	odd := []string{"nul\x00" + t.group(), "😀" + t.group(), "a b/c;'\"" + t.group(), strings.Repeat("g", 30_000) + t.group()}
@@ -126,7 +126,7 @@ func oddClientIDs(_ context.Context, t *T) {
 		for kerr.IsRetriable(kerr.ErrorForCode(r.ErrorCode)) && t.pause(100*time.Millisecond) { // the coordinator is loading
 			r = ask[*kmsg.JoinGroupResponse](w, join, version)
 		}
-		// The member id is made of the client id, and must fit its field.
+		// The member id contains the client id, and must still fit in its field.
 		t.wantCode(fmt.Sprintf("join by client %.20q", id), r.ErrorCode, kerr.MemberIDRequired.Code, kerr.InvalidRequest.Code)
 	}
 	w := t.dial()

@@ -43,8 +43,8 @@ func timeLookup(_ context.Context, t *T) {
 	}
 }
 
-// timeLookupInside: the record is found inside its batch, compressed or not,
-// though times go back and forth.
+// timeLookupInside checks that a lookup by timestamp finds a record inside a batch, in every codec,
+// when the timestamps are out of order.
 func timeLookupInside(_ context.Context, t *T) {
 	for _, c := range codecs {
 		tp := t.topic(1)
@@ -65,8 +65,8 @@ func timeLookupInside(_ context.Context, t *T) {
 	}
 }
 
-// timeLookupAboveStart: what was deleted is not found, also where the log starts
-// inside a batch, and what follows it there is.
+// timeLookupAboveStart checks that a lookup by timestamp ignores records below the log start
+// offset. If the log starts inside a batch, the rest of that batch is still searched.
 func timeLookupAboveStart(_ context.Context, t *T) {
 	v := t.max(kmsg.ListOffsets, newest)
 	for _, c := range codecs {
@@ -140,7 +140,8 @@ func offsetsUnknown(_ context.Context, t *T) {
 	}
 }
 
-// leaderEpochEnd: the epoch in force ends at the end of the log, across versions. Case O17.
+// leaderEpochEnd checks that OffsetForLeaderEpoch returns the log end offset for the current epoch,
+// in every version from 2.
 func leaderEpochEnd(_ context.Context, t *T) {
 	tp := t.topic(1)
 	w := t.dialTo(t.leader(tp.name, 0))
@@ -174,8 +175,8 @@ func leaderEpochEnd(_ context.Context, t *T) {
 	}
 }
 
-// commitEveryVersion: a position set from outside a group, with its metadata
-// and leader epoch, comes back in every shape the requests have had.
+// commitEveryVersion commits an offset with metadata and a leader epoch from outside the group, in
+// each OffsetCommit version. It reads each commit back in each OffsetFetch version.
 func commitEveryVersion(_ context.Context, t *T) {
 	tp := t.topic(1)
 	group := t.group()
@@ -204,7 +205,7 @@ func commitEveryVersion(_ context.Context, t *T) {
 	}
 }
 
-// unknownGroup: not having committed is no error.
+// unknownGroup checks that OffsetFetch returns -1 and no error for a group without commits.
 func unknownGroup(_ context.Context, t *T) {
 	tp := t.topic(1)
 	group := t.group()
@@ -222,7 +223,7 @@ func commitRefusals(_ context.Context, t *T) {
 	tp := t.topic(1)
 	group := t.group()
 	w := t.dialTo(t.coordinator(group))
-	v := t.max(kmsg.OffsetCommit, 9) // by name
+	v := t.max(kmsg.OffsetCommit, 9) // the last version with topic names
 	long := strings.Repeat("x", 4097)
 	fits := long[:4096]
 	t.wantCode("metadata of 4097 bytes", w.commit(group, tp, v, commit{metadata: &long}), kerr.OffsetMetadataTooLarge.Code)
@@ -235,9 +236,8 @@ func commitRefusals(_ context.Context, t *T) {
 		kerr.UnknownMemberID.Code, kerr.IllegalGeneration.Code, kerr.GroupIDNotFound.Code)
 }
 
-// negativePosition: a position below 0 is not refused. kafkajs commits −2 to start
-// over after it was told that its position is out of range, and waits for ever if
-// that does not work.
+// negativePosition checks that a negative offset can be committed. After OFFSET_OUT_OF_RANGE,
+// kafkajs commits -2 to reset its position, and hangs if that commit fails.
 func negativePosition(_ context.Context, t *T) {
 	tp := t.topic(1)
 	group := t.name("compat-group")

@@ -123,7 +123,7 @@ func deleteRecords(_ context.Context, t *T) {
 	t.wantStored(tp, 0, 11)
 }
 
-// commitAs stores a position for a group nobody is in.
+// commitAs commits offset 1 in partition 0 of each topic, for a group without members.
 func (t *T) commitAs(group string, topics ...string) {
 	position := make(kadm.Offsets)
 	for _, name := range topics {
@@ -133,7 +133,7 @@ func (t *T) commitAs(group string, topics ...string) {
 	t.must(t.adm().CommitAllOffsets(t.ctx, group, position), "commit")
 }
 
-// joined brings a consumer into a group and waits until it is stable.
+// joined adds a consumer to a group and waits until the group is stable.
 func (t *T) joined(group, topic string) {
 	t.coordinator(group)
 	cl := t.client(kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit(), kgo.Balancers(kgo.RangeBalancer()))

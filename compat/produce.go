@@ -28,11 +28,11 @@ var produceCases = []Case{
 	{"produce/one-topic-from-twenty-clients-at-once", autoCreateRace},
 }
 
-// namedProduce are the Produce versions by topic name that clients use: kcat
-// and kafkajs 7, librdkafka 10, and the oldest flexible one.
+// namedProduce lists Produce versions that identify topics by name: 7 (kcat and kafkajs), 9 (the
+// first flexible version) and 12 (the last version with names).
 var namedProduce = []int16{7, 9, 12}
 
-// wantStored checks that a partition holds exactly so many records.
+// wantStored checks that a partition's log end offset is want.
 func (t *T) wantStored(tp topic, partition int32, want int64) {
 	if got := t.endOffset(tp.name, partition); got != want {
 		t.Errorf("log end of partition %d is %d, want %d", partition, got, want)
@@ -72,8 +72,8 @@ func oneBatch(_ context.Context, t *T) {
 	t.wantCode("a valid batch after the invalid batches", got[0].ErrorCode, 0)
 }
 
-// nullRecords: an error or a closed connection, never a success. Apache Kafka
-// itself says nothing at all, so silence is let pass too.
+// nullRecords checks that a Produce with null records does not succeed. An error or a closed
+// connection passes. So does a missing response, because Apache Kafka sends none.
 func (t *T) nullRecords(addr string, tp topic, version int16) {
 	w := t.dialTo(addr)
 	req := produceRequest(tp, -1, part{0, nil})
@@ -185,7 +185,7 @@ var codecs = []struct {
 	{"zstd", kgo.ZstdCompression()},
 }
 
-// codecsRoundTrip sends the same records in every codec to a partition of each.
+// codecsRoundTrip produces records with each codec, one partition per codec, and reads them back.
 func codecsRoundTrip(ctx context.Context, t *T) {
 	const n = 3000
 	tp := t.topic(int32(len(codecs)))
@@ -223,7 +223,7 @@ func codecsRoundTrip(ctx context.Context, t *T) {
 	}
 }
 
-// collect polls until n records are there and answers them by partition.
+// collect polls until it has n records and returns them by partition.
 func (t *T) collect(ctx context.Context, cl *kgo.Client, n int) map[int32][]*kgo.Record {
 	got := make(map[int32][]*kgo.Record)
 	for total := 0; total < n; {
@@ -242,8 +242,8 @@ func (t *T) collect(ctx context.Context, cl *kgo.Client, n int) map[int32][]*kgo
 	return got
 }
 
-// storedAsSent: with compression.type=producer a batch comes back byte for
-// byte, but for the base offset and the leader epoch in front of the CRC.
+// storedAsSent checks that with compression.type=producer a batch is returned byte for byte. Only
+// the base offset and the leader epoch, which the CRC does not cover, may differ.
 func storedAsSent(_ context.Context, t *T) {
 	tp := t.topic(1)
 	w := t.dialTo(t.leader(tp.name, 0))
@@ -275,8 +275,8 @@ func storedAsSent(_ context.Context, t *T) {
 	}
 }
 
-// nullIsNotEmpty: keys, values and header values keep the difference; header
-// keys keep their order and repeats.
+// nullIsNotEmpty checks that null and empty stay distinct in keys, values and header values, and
+// that headers keep their order and duplicate keys.
 func nullIsNotEmpty(ctx context.Context, t *T) {
 	tp := t.topic(1)
 	headers := []kgo.RecordHeader{
@@ -313,7 +313,7 @@ func nullIsNotEmpty(ctx context.Context, t *T) {
 	}
 }
 
-// noise makes bytes that no codec can shrink.
+// noise returns n incompressible bytes.
 func noise(n int, seed uint64) []byte {
 	b := make([]byte, n)
 	r := rand.NewChaCha8([32]byte{byte(seed), byte(seed >> 8)})
@@ -351,7 +351,8 @@ func largeMessages(ctx context.Context, t *T) {
 	}
 }
 
-// tooLarge: max.message.bytes counts the batch as sent, 1,048,588 bytes by default.
+// tooLarge checks that max.message.bytes limits the size of the batch as sent. The default is
+// 1,048,588 bytes.
 func tooLarge(_ context.Context, t *T) {
 	tp := t.topic(1)
 	w := t.dialTo(t.leader(tp.name, 0))
@@ -362,7 +363,7 @@ func tooLarge(_ context.Context, t *T) {
 		return b.encode()
 	}
 	limit := 1_048_588
-	over := len(fits(1_048_000)) - 1_048_000 // what goes around a value of about that size
+	over := len(fits(1_048_000)) - 1_048_000 // batch overhead for a value of about this size
 	got := w.produce(tp, v, -1, part{0, fits(limit - over)})
 	t.wantCode("a batch of exactly the limit", got[0].ErrorCode, 0)
 	got = w.produce(tp, v, -1, part{0, fits(limit - over + 1)})
@@ -394,7 +395,8 @@ func everyAcks(ctx context.Context, t *T) {
 	t.wantStored(tp, 0, 300)
 }
 
-// ownVerdicts: every partition asked for is answered, good ones in spite of bad ones.
+// ownVerdicts checks that each partition of a Produce request gets its own result, so that a bad
+// partition does not fail the others.
 func ownVerdicts(_ context.Context, t *T) {
 	tp := t.topic(3)
 	w := t.dialTo(t.leader(tp.name, 0))
@@ -426,11 +428,11 @@ func unknownTopicID(_ context.Context, t *T) {
 	t.wantCode("Produce to an unknown ID", got[0].ErrorCode, kerr.UnknownTopicID.Code)
 }
 
-// autoCreate: a topic comes into being through Metadata, when the client allows
-// it and the broker does, and can be used at once. Case P19.
+// autoCreate checks that Metadata creates a topic only if both the client and the broker allow it,
+// and that the new topic then accepts records.
 func autoCreate(ctx context.Context, t *T) {
 	v := t.max(kmsg.Metadata, newest)
-	produceV := t.max(kmsg.Produce, 12) // by name
+	produceV := t.max(kmsg.Produce, 12) // the last version with topic names
 	w := t.dial()
 
 	unasked := t.name("compat-unasked")
@@ -457,7 +459,8 @@ func autoCreate(ctx context.Context, t *T) {
 	t.Notef("slowest first record after %s", worst.Round(time.Millisecond))
 }
 
-// autoCreated makes one topic through Metadata; without auto-creation the case ends here.
+// autoCreated creates a topic through Metadata and returns its id. It skips the case if the broker
+// does not auto-create topics.
 func (t *T) autoCreated(w *wire, version int16, name string) [16]byte {
 	t.cleanup(func() { t.deleteTopic(name) })
 	for tries := 0; ; tries++ {
@@ -471,7 +474,7 @@ func (t *T) autoCreated(w *wire, version int16, name string) [16]byte {
 	}
 }
 
-// untilStored produces to a topic just made until it takes the record.
+// untilStored produces to a new topic until it accepts a record, and returns how long that took.
 func (t *T) untilStored(w *wire, name string, version int16) time.Duration {
 	start := time.Now()
 	for {
@@ -502,7 +505,7 @@ func metadataOf(w *wire, version int16, name string, create bool) kmsg.MetadataR
 	return r.Topics[0]
 }
 
-// autoCreateRace: however many ask at once, there is one topic of a name. Case P19.
+// autoCreateRace checks that concurrent Metadata requests for one name create a single topic.
 func autoCreateRace(_ context.Context, t *T) {
 	v := t.max(kmsg.Metadata, newest)
 	probe := t.dial()
@@ -516,7 +519,7 @@ func autoCreateRace(_ context.Context, t *T) {
 		for range cap(ids) {
 			w := t.dial()
 			wg.Go(func() {
-				defer func() { _ = recover() }() // Fatalf from here is noted already
+				defer func() { _ = recover() }() // Fatalf has already recorded the failure
 				<-start
 				ids <- t.autoCreated(w, v, name)
 			})

@@ -6,13 +6,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// part is what a Produce sends to one partition.
+// part is the data for one partition in a Produce request.
 type part struct {
 	partition int32
 	records   []byte
 }
 
-// produceRequest names the topic both ways; the version decides which is sent.
+// produceRequest sets both the topic name and the topic id. The version decides which is sent.
 func produceRequest(tp topic, acks int16, parts ...part) *kmsg.ProduceRequest {
 	req := kmsg.NewPtrProduceRequest()
 	req.Acks = acks
@@ -28,7 +28,7 @@ func produceRequest(tp topic, acks int16, parts ...part) *kmsg.ProduceRequest {
 	return req
 }
 
-// produce sends batches and answers what became of each, in the order sent.
+// produce sends one Produce request and returns the response for each partition.
 func (w *wire) produce(tp topic, version, acks int16, parts ...part) []kmsg.ProduceResponseTopicPartition {
 	r := ask[*kmsg.ProduceResponse](w, produceRequest(tp, acks, parts...), version)
 	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != len(parts) {
@@ -37,17 +37,17 @@ func (w *wire) produce(tp topic, version, acks int16, parts ...part) []kmsg.Prod
 	return r.Topics[0].Partitions
 }
 
-// fetchSpec is what a Fetch asks for; the zero value never waits.
+// fetchSpec holds the parameters of a Fetch request. The zero value does not wait for data.
 type fetchSpec struct {
 	maxWait  time.Duration
 	minBytes int32
-	maxBytes int32 // of the answer
-	partMax  int32 // of one partition; 0: as maxBytes
-	offset   int64 // in every partition
-	epoch    int32 // current leader epoch; 0 is sent as −1, unknown
+	maxBytes int32 // limit for the whole response
+	partMax  int32 // limit per partition; 0 means maxBytes
+	offset   int64 // fetch offset, the same for every partition
+	epoch    int32 // current leader epoch; 0 is sent as -1 (unknown)
 	session  int32
 	turn     int32 // session epoch
-	open     bool  // with session 0: ask for a session; otherwise there is none
+	open     bool  // if session is 0: request a new session instead of a sessionless fetch
 }
 
 func fetchRequest(tp topic, s fetchSpec, partitions ...int32) *kmsg.FetchRequest {
@@ -79,7 +79,7 @@ func fetchRequest(tp topic, s fetchSpec, partitions ...int32) *kmsg.FetchRequest
 	return req
 }
 
-// fetch asks for one partition and answers it.
+// fetch fetches one partition and returns its part of the response.
 func (w *wire) fetch(tp topic, version int16, s fetchSpec, partition int32) kmsg.FetchResponseTopicPartition {
 	r := ask[*kmsg.FetchResponse](w, fetchRequest(tp, s, partition), version)
 	w.t.wantCode("Fetch", r.ErrorCode, 0)
@@ -102,7 +102,7 @@ func listOffsetsRequest(topic string, timestamp int64, partitions ...int32) *kms
 	return req
 }
 
-// offsetAt looks a timestamp up in one partition.
+// offsetAt sends ListOffsets for a timestamp in one partition.
 func (w *wire) offsetAt(topic string, version int16, partition int32, timestamp int64) kmsg.ListOffsetsResponseTopicPartition {
 	r := ask[*kmsg.ListOffsetsResponse](w, listOffsetsRequest(topic, timestamp, partition), version)
 	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
@@ -121,7 +121,7 @@ func deleteRecordsRequest(topic string, partition int32, before int64) *kmsg.Del
 	return req
 }
 
-// deleteRecords deletes those of one partition below an offset.
+// deleteRecords deletes the records of one partition below an offset.
 func (w *wire) deleteRecords(topic string, version int16, partition int32, before int64) kmsg.DeleteRecordsResponseTopicPartition {
 	r := ask[*kmsg.DeleteRecordsResponse](w, deleteRecordsRequest(topic, partition, before), version)
 	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
@@ -150,7 +150,7 @@ type commit struct {
 	offset      int64
 	leaderEpoch int32
 	metadata    *string
-	generation  int32 // with member; empty member commits from outside the group
+	generation  int32 // ignored if member is empty, which commits from outside the group
 	member      string
 }
 
@@ -169,7 +169,7 @@ func offsetCommitRequest(group string, tp topic, c commit) *kmsg.OffsetCommitReq
 	return req
 }
 
-// commit stores one position and answers the code.
+// commit commits one offset and returns the partition's error code.
 func (w *wire) commit(group string, tp topic, version int16, c commit) int16 {
 	r := ask[*kmsg.OffsetCommitResponse](w, offsetCommitRequest(group, tp, c), version)
 	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
@@ -178,8 +178,8 @@ func (w *wire) commit(group string, tp topic, version int16, c commit) int16 {
 	return r.Topics[0].Partitions[0].ErrorCode
 }
 
-// offsetFetchRequest asks for partition 0: by one group up to version 7, by a
-// list of one from 8, by topic id from 10.
+// offsetFetchRequest requests the committed offset of partition 0. The request names a single group
+// up to version 7, a list of groups from version 8, and topics by id from version 10.
 func offsetFetchRequest(group string, version int16, tp topic) *kmsg.OffsetFetchRequest {
 	req := kmsg.NewPtrOffsetFetchRequest()
 	if version < 8 {
@@ -198,7 +198,7 @@ func offsetFetchRequest(group string, version int16, tp topic) *kmsg.OffsetFetch
 	return req
 }
 
-// committed is a stored position as OffsetFetch tells it.
+// committed is a committed offset as OffsetFetch returns it.
 type committed struct {
 	groupCode, code int16
 	offset          int64
@@ -206,7 +206,7 @@ type committed struct {
 	metadata        *string
 }
 
-// committed asks for a group's committed offset in partition 0, whatever shape the version has.
+// committed returns a group's committed offset in partition 0, for any OffsetFetch version.
 func (w *wire) committed(group string, tp topic, version int16) committed {
 	r := ask[*kmsg.OffsetFetchResponse](w, offsetFetchRequest(group, version, tp), version)
 	if version < 8 {
@@ -230,7 +230,7 @@ func (w *wire) committed(group string, tp topic, version int16) committed {
 	return committed{0, p.ErrorCode, p.Offset, p.LeaderEpoch, p.Metadata}
 }
 
-// joinRequest joins with one protocol named "range" and no metadata.
+// joinRequest returns a JoinGroup request with the protocol "range" and an empty subscription.
 func joinRequest(group, member string, session time.Duration) *kmsg.JoinGroupRequest {
 	req := kmsg.NewPtrJoinGroupRequest()
 	req.Group, req.MemberID = group, member

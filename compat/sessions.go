@@ -15,8 +15,8 @@ var sessionCases = []Case{
 	{"fetch-session/new-data-wakes-an-incremental-fetch", sessionWakes},
 }
 
-// session opens a fetch session over partitions; without one the case is skipped,
-// since refusing to keep sessions is always allowed.
+// session opens a fetch session and returns its id. A broker may always decline to create a
+// session, in which case the case is skipped.
 func (t *T) session(w *wire, tp topic, version int16, partitions ...int32) int32 {
 	r := ask[*kmsg.FetchResponse](w, fetchRequest(tp, fetchSpec{maxBytes: 1 << 20, open: true}, partitions...), version)
 	t.wantCode("open a session", r.ErrorCode, 0)
@@ -51,7 +51,7 @@ func sessionChanges(_ context.Context, t *T) {
 	if partitionsIn(r) != 1 || r.Topics[0].Partitions[0].Partition != 1 || len(r.Topics[0].Partitions[0].RecordBatches) == 0 {
 		t.Errorf("partition 1 changed: returned %+v", r.Topics)
 	}
-	// The position is the client's: until it moves it, the data comes again.
+	// Only the client advances the fetch offset. Until it does, the same data is returned again.
 	r = ask[*kmsg.FetchResponse](w, fetchRequest(tp, fetchSpec{maxBytes: 1 << 20, session: id, turn: 3}), v)
 	if partitionsIn(r) != 1 {
 		t.Errorf("the position did not move, yet %d partitions came", partitionsIn(r))

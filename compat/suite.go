@@ -15,19 +15,19 @@ import (
 	"queenmq/compat/login"
 )
 
-// Case is one behaviour of Apache Kafka, shown against a running broker.
+// Case checks one behaviour of Apache Kafka against a running broker.
 type Case struct {
 	// Name is subject/behaviour, such as "produce/resend-answers-original-offset".
 	Name string
-	// Run shows the behaviour or fails t. It returns when ctx ends.
+	// Run checks the behaviour and reports failures to t. It must return when ctx ends.
 	Run func(ctx context.Context, t *T)
 }
 
-// Outcome is what a case came to.
+// Outcome says whether a case passed, failed or was skipped.
 type Outcome string
 
-// The outcomes of a case. Skip means that the broker does not offer what the
-// case is about (it is not advertised), which is no failure.
+// The outcomes of a case. Skip means that the broker lacks a feature that the case needs, such as
+// an API version. A skip is not a failure.
 const (
 	Pass Outcome = "pass"
 	Fail Outcome = "fail"
@@ -39,7 +39,7 @@ type Result struct {
 	Name   string  `json:"name"`
 	Result Outcome `json:"result"`
 	MS     int64   `json:"ms"`
-	// Detail is why it failed or was skipped; for a pass, what it measured, if anything.
+	// Detail is the reason for a failure or skip. For a pass it holds any measurements.
 	Detail string `json:"detail"`
 }
 
@@ -48,23 +48,23 @@ type Report struct {
 	Cases []Result `json:"cases"`
 }
 
-// Failed tells whether any case failed.
+// Failed reports whether any case failed.
 func (r Report) Failed() bool {
 	return slices.ContainsFunc(r.Cases, func(c Result) bool { return c.Result == Fail })
 }
 
-// Options says what to run, against what.
+// Options selects the cases to run and the brokers to run them against.
 type Options struct {
-	// Brokers are the addresses to begin with, host:port.
+	// Brokers are the bootstrap addresses, as host:port.
 	Brokers []string
 	// Filter is a regular expression on case names; empty runs all.
 	Filter string
-	// Timeout bounds each case; 0 means 90 s.
+	// Timeout limits the duration of each case; 0 means 90 s.
 	Timeout time.Duration
-	// Parallel is how many cases run at once; 0 means 4. They share nothing but
-	// the broker: each has topics and groups of its own.
+	// Parallel is the number of cases that run at once; 0 means 4. Each case uses its own topics
+	// and groups.
 	Parallel int
-	// Each, if set, is called with every result as it comes, one at a time.
+	// Each, if set, is called with each result as soon as the case ends. Calls do not overlap.
 	Each func(Result)
 	// Login, if set, holds the TLS settings and a superuser's credentials. The cases that
 	// create users and check their permissions run only with a SASL login.
@@ -94,7 +94,7 @@ func (o Options) validate() error {
 	return nil
 }
 
-// Cases answers the whole suite.
+// Cases returns all cases of the suite.
 func Cases() []Case {
 	return slices.Concat(versionCases, connCases, produceCases, idempotenceCases, fetchCases,
 		sessionCases, offsetCases, groupCases, consumerGroupCases, groupMigrationCases, groupConfigCases,
@@ -102,8 +102,8 @@ func Cases() []Case {
 		partitionCases, inspectCases, nameCases, transactionCases, shareGroupCases, saslCases, aclCases, quotaCases)
 }
 
-// Run runs the cases that Options selects and reports on each. The error is
-// about the options, the broker being out of reach or the end of ctx, never about a case.
+// Run runs the selected cases and reports the result of each. It returns an error if the options
+// are invalid, no broker is reachable or ctx ends. A failed case is not an error.
 func Run(ctx context.Context, o Options) (Report, error) {
 	o = o.withDefaults()
 	if err := o.validate(); err != nil {
@@ -114,7 +114,7 @@ func Run(ctx context.Context, o Options) (Report, error) {
 		return Report{}, fmt.Errorf("compat: filter: %w", err)
 	}
 	cases := slices.DeleteFunc(Cases(), func(c Case) bool { return !filter.MatchString(c.Name) })
-	if len(cases) == 0 { // a run of nothing would be a run in which nothing failed
+	if len(cases) == 0 { // an empty run would look like a success
 		return Report{}, fmt.Errorf("compat: no case matches %q; list the cases with queen compat --list", o.Filter)
 	}
 	if err := reach(ctx, o.Brokers, o.Login); err != nil {
@@ -158,8 +158,8 @@ func RunCase(ctx context.Context, o Options, c Case) Result {
 		defer close(done)
 		defer t.finish()
 		defer func() {
-			// Fatalf and Skipf end the case with stopped; anything else is a bug
-			// of the case and its failure.
+			// Fatalf and Skipf panic with stopped. Any other panic is a bug in the case, and fails
+			// it.
 			if p := recover(); p != nil && p != (stopped{}) {
 				t.Errorf("panic: %v\n%s", p, debug.Stack())
 			}
@@ -179,8 +179,8 @@ func RunCase(ctx context.Context, o Options, c Case) Result {
 	return t.result(c.Name, time.Since(start))
 }
 
-// reach waits a moment for one of the brokers to answer, so that a wrong
-// address is one clear error and not fifty failed cases.
+// reach waits up to 15 s for a broker to respond, so that a wrong address causes one clear error
+// instead of a failure in every case.
 func reach(ctx context.Context, brokers []string, l *login.Config) error {
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 	defer cancel()

@@ -19,14 +19,14 @@ import (
 	"queenmq/compat/login"
 )
 
-// cleanupMax bounds what a case may spend on putting things away.
+// cleanupMax limits the time that a case may spend on cleanup.
 const cleanupMax = 20 * time.Second
 
-// stopped ends a case from within.
+// stopped is the panic value with which Fatalf and Skipf end a case.
 type stopped struct{}
 
-// T is handed to a case: it takes the verdict and gives clients, connections
-// and topics, which it puts away at the end.
+// T records the result of a case. It also creates the case's clients, connections and topics, and
+// cleans them up when the case ends.
 type T struct {
 	ctx     context.Context
 	brokers []string
@@ -38,12 +38,12 @@ type T struct {
 	notes    []string
 	cleanups []func()
 	admin    *kadm.Client
-	offered  map[int16]versionRange // what ApiVersions said
+	offered  map[int16]versionRange // cached ApiVersions response, by API key
 }
 
 type versionRange struct{ min, max int16 }
 
-// Errorf notes a failure and goes on.
+// Errorf records a failure and lets the case continue.
 func (t *T) Errorf(format string, args ...any) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -52,13 +52,13 @@ func (t *T) Errorf(format string, args ...any) {
 	}
 }
 
-// Fatalf notes a failure and ends the case. Only the goroutine of the case may call it.
+// Fatalf records a failure and ends the case. Only the case's own goroutine may call it.
 func (t *T) Fatalf(format string, args ...any) {
 	t.Errorf(format, args...)
 	panic(stopped{})
 }
 
-// Skipf ends the case because the broker does not offer what it is about.
+// Skipf ends the case as skipped, because the broker lacks a feature that the case needs.
 func (t *T) Skipf(format string, args ...any) {
 	t.mu.Lock()
 	t.skipped = fmt.Sprintf(format, args...)
@@ -73,14 +73,14 @@ func (t *T) Notef(format string, args ...any) {
 	t.notes = append(t.notes, fmt.Sprintf(format, args...))
 }
 
-// must ends the case on an error.
+// must fails and ends the case if err is not nil.
 func (t *T) must(err error, doing string) {
 	if err != nil {
 		t.Fatalf("%s: %v", doing, err)
 	}
 }
 
-// wantCode compares Kafka error codes, by number and name.
+// wantCode records a failure unless the Kafka error code got is one of want.
 func (t *T) wantCode(what string, got int16, want ...int16) {
 	for _, w := range want {
 		if got == w {
@@ -104,7 +104,7 @@ func codeName(code int16) string {
 	return strconv.Itoa(int(code))
 }
 
-// cleanup has f called when the case is over, last first.
+// cleanup registers f to run when the case ends. Cleanups run in reverse order.
 func (t *T) cleanup(f func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -139,7 +139,7 @@ func (t *T) result(name string, took time.Duration) Result {
 	return r
 }
 
-// name makes a name nobody else uses.
+// name returns a unique name with the given prefix.
 func (t *T) name(prefix string) string {
 	var b [6]byte
 	_, _ = rand.Read(b[:]) // never fails
@@ -151,7 +151,7 @@ func (t *T) newClient(opts ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(append(t.login.KafkaOptions(kgo.SeedBrokers(t.brokers...)), opts...)...)
 }
 
-// client gives a franz-go client, closed at the end.
+// client returns a franz-go client that is closed when the case ends.
 func (t *T) client(opts ...kgo.Opt) *kgo.Client {
 	cl, err := t.newClient(opts...)
 	t.must(err, "new client")
@@ -159,8 +159,7 @@ func (t *T) client(opts ...kgo.Opt) *kgo.Client {
 	return cl
 }
 
-// adm gives the admin client of the case. It is the only one that outlives ctx,
-// because cleanups use it.
+// adm returns the case's admin client. It is closed last, because other cleanups use it.
 func (t *T) adm() *kadm.Client {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -175,14 +174,14 @@ func (t *T) adm() *kadm.Client {
 	return t.admin
 }
 
-// topic is a topic made for a case.
+// topic identifies a topic created for a case.
 type topic struct {
 	name string
 	id   [16]byte
 }
 
-// topic makes a topic and waits until every partition answers. It is deleted at the end.
-// It keeps everything: Apache Kafka goes by the times of records, which cases make up.
+// topic creates a topic, waits until it is usable, and deletes it when the case ends. Retention is
+// unlimited, because Apache Kafka expires records by timestamp and cases invent old timestamps.
 func (t *T) topic(partitions int32) topic {
 	return t.topicWith(partitions, map[string]*string{"retention.ms": kmsg.StringPtr("-1")})
 }
@@ -198,8 +197,8 @@ func (t *T) createTopic(name string, partitions int32, configs map[string]*strin
 	return t.await(name, int(partitions))
 }
 
-// await waits until a topic can be used: a controller's yes may be ahead of
-// what the broker knows.
+// await waits until every partition of a topic serves requests. The controller may confirm a new
+// topic before the brokers know about it.
 func (t *T) await(name string, partitions int) topic {
 	var last error
 	for wait := 5 * time.Millisecond; ; wait = min(2*wait, 200*time.Millisecond) {
@@ -220,14 +219,14 @@ func (t *T) await(name string, partitions int) topic {
 	return topic{name: name, id: [16]byte(md.Topics[name].ID)}
 }
 
-// deleteTopic removes a topic for tidiness; not being able to is no verdict.
+// deleteTopic deletes a topic during cleanup. An error does not fail the case.
 func (t *T) deleteTopic(name string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.ctx), cleanupMax/2)
 	defer cancel()
 	_, _ = t.adm().DeleteTopic(ctx, name)
 }
 
-// endOffset asks for the end of a partition's log.
+// endOffset returns a partition's log end offset.
 func (t *T) endOffset(topic string, partition int32) int64 {
 	ends, err := t.adm().ListEndOffsets(t.ctx, topic)
 	t.must(err, "list end offsets")
@@ -239,8 +238,8 @@ func (t *T) endOffset(topic string, partition int32) int64 {
 	return o.Offset
 }
 
-// pause lets time pass where the passing of time is the subject, or between two
-// looks at something that cannot be waited on. False means the case is out of time.
+// pause sleeps for d, and returns false if the case times out first. Use it only when elapsed time
+// is under test, or between polls for a condition that has no event to wait on.
 func (t *T) pause(d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -252,7 +251,7 @@ func (t *T) pause(d time.Duration) bool {
 	}
 }
 
-// offers tells which versions of a request the broker advertises.
+// offers returns the versions of an API that the broker advertises.
 func (t *T) offers(key kmsg.Key) (versionRange, bool) {
 	t.mu.Lock()
 	known := t.offered
@@ -272,8 +271,8 @@ func (t *T) offers(key kmsg.Key) (versionRange, bool) {
 	return r, ok
 }
 
-// max answers the newest version of a request that both sides know, but not
-// above limit; the case is skipped when there is none.
+// max returns the highest version of an API, up to limit, that both the broker and franz-go
+// support. It skips the case if there is none.
 func (t *T) max(key kmsg.Key, limit int16) int16 {
 	r, ok := t.offers(key)
 	if !ok {
@@ -286,10 +285,10 @@ func (t *T) max(key kmsg.Key, limit int16) int16 {
 	return v
 }
 
-// newest is a limit that does not limit.
+// newest is the limit to pass to T.max for the highest common version.
 const newest = 1<<15 - 1
 
-// leader answers the address of the broker that leads a partition.
+// leader returns the address of a partition's leader.
 func (t *T) leader(topic string, partition int32) string {
 	md, err := t.adm().Metadata(t.ctx, topic)
 	t.must(err, "metadata")
@@ -306,8 +305,8 @@ func (t *T) leader(topic string, partition int32) string {
 	return ""
 }
 
-// coordinator answers the address of a group's coordinator. The first group of
-// a fresh broker may have to wait for the offsets topic to be made.
+// coordinator returns the address of a group's coordinator. It retries, because a new cluster may
+// first have to create the offsets topic.
 func (t *T) coordinator(group string) string {
 	for wait := 20 * time.Millisecond; ; wait = min(2*wait, 500*time.Millisecond) {
 		r := t.adm().FindGroupCoordinators(t.ctx, group)

@@ -32,8 +32,8 @@ const (
 	controlBatch       = 1 << 5
 )
 
-// txnProducer is a transactional producer on raw connections. A copy keeps the epoch it
-// had, so it acts as a zombie once the original moves on.
+// txnProducer is a transactional producer on raw connections. A copy keeps its epoch, so it acts as
+// a zombie once the epoch is bumped.
 type txnProducer struct {
 	txnProtocol
 	t           *T

@@ -21,8 +21,9 @@ var versionCases = []Case{
 	{"versions/unknown-request-closes-only-its-connection", unknownRequest},
 }
 
-// newerThanBroker: a client that opens with too new an ApiVersions must learn
-// what it may use, in a shape any client can read, on a socket that stays open.
+// newerThanBroker checks the response to an ApiVersions version that the broker does not know. The
+// broker must list its supported range in the v0 format, which every client can read, and keep the
+// connection open.
 func newerThanBroker(_ context.Context, t *T) {
 	hello := func() *kmsg.ApiVersionsRequest {
 		req := kmsg.NewPtrApiVersionsRequest()
@@ -72,8 +73,9 @@ func badSoftwareName(_ context.Context, t *T) {
 	}
 }
 
-// advertisedMinima: older librdkafka turns compression off unless Produce 0 is
-// in range, and others fail without JoinGroup 0, though nobody sends Produce 0–2.
+// advertisedMinima checks that Produce and JoinGroup are advertised from version 0. Older
+// librdkafka disables compression without Produce v0, although it never sends v0-v2. Other clients
+// fail without JoinGroup v0.
 func advertisedMinima(_ context.Context, t *T) {
 	for _, key := range []kmsg.Key{kmsg.Produce, kmsg.JoinGroup} {
 		if r, ok := t.offers(key); !ok || r.min != 0 {
@@ -82,9 +84,9 @@ func advertisedMinima(_ context.Context, t *T) {
 	}
 }
 
-// everythingAdvertised sends a minimal request for every key at every version
-// offered. Each reply must decode at that version to the last byte and hold
-// neither "unsupported" nor "unknown server error", wherever codes are found.
+// everythingAdvertised sends a minimal request for every advertised API and version. Each response
+// must decode without trailing bytes, and no error code in it may be UNSUPPORTED_VERSION or
+// UNKNOWN_SERVER_ERROR.
 func everythingAdvertised(ctx context.Context, t *T) {
 	tp := t.topic(1)
 	t.offers(kmsg.ApiVersions)
@@ -98,7 +100,7 @@ func everythingAdvertised(ctx context.Context, t *T) {
 		}
 		from := offered.min
 		if key == kmsg.Produce.Int16() {
-			from = max(from, 3) // 0–2 are advertised for old librdkafka and refused
+			from = max(from, 3) // v0-v2 are advertised for old librdkafka, but rejected
 		}
 		for v := from; v <= min(offered.max, sample.MaxVersion()); v++ {
 			if ctx.Err() != nil {
@@ -111,7 +113,7 @@ func everythingAdvertised(ctx context.Context, t *T) {
 	t.Notef("%d requests over %d keys", calls, len(t.offered))
 }
 
-// tryVersion uses a connection of its own, so that one failure is one failure.
+// tryVersion uses a new connection, so that a failure does not affect later requests.
 func (t *T) tryVersion(key, version int16, tp topic) {
 	what := fmt.Sprintf("%s v%d", kmsg.NameForKey(key), version)
 	conn, err := t.connect(t.brokers...)
@@ -133,7 +135,7 @@ func (t *T) tryVersion(key, version int16, tp topic) {
 	}
 	for _, code := range errorCodes(reflect.ValueOf(resp)) {
 		if key == topologyUpdate && code == kerr.UnsupportedVersion.Code {
-			continue // Apache Kafka's own answer where no plugin takes topologies
+			continue // Apache Kafka returns this if it has no topology plugin
 		}
 		if code == kerr.UnsupportedVersion.Code || code == kerr.UnknownServerError.Code {
 			t.Errorf("%s: returned %s", what, codeName(code))
@@ -168,8 +170,8 @@ func errorCodes(v reflect.Value) []int16 {
 	return codes
 }
 
-// minimal makes a small valid request. What is not listed is sent as kmsg's
-// defaults make it: empty lists, which every request allows.
+// minimal returns a small valid request. APIs not listed here use kmsg's defaults, whose empty
+// lists are always valid.
 func (t *T) minimal(key, version int16, tp topic) kmsg.Request {
 	group := t.name("compat-versions")
 	switch req := kmsg.RequestForKey(key).(type) {
@@ -240,7 +242,7 @@ func (t *T) minimal(key, version int16, tp topic) kmsg.Request {
 		req.Topics = append(req.Topics, rt)
 		return req
 	case *kmsg.AddPartitionsToTxnRequest:
-		// From version 4 a list of transactions, which is not answered when empty.
+		// From version 4 the request is a list of transactions. An empty list gets no response.
 		req.TransactionalID = group
 		tx := kmsg.NewAddPartitionsToTxnRequestTransaction()
 		tx.TransactionalID = group
@@ -260,15 +262,15 @@ func (t *T) minimal(key, version int16, tp topic) kmsg.Request {
 	}
 }
 
-// unknownRequest: no reply can be encoded for a key nobody knows, so the
-// connection ends, and nothing else does.
+// unknownRequest checks that an unknown API key or version closes the connection, because no
+// response can be encoded for it. Other connections must keep working.
 func unknownRequest(_ context.Context, t *T) {
 	other := t.dial()
 	for _, head := range [][]byte{
 		{0x7f, 0xff, 0, 0}, // key 32767
 		{0xff, 0xff, 0, 0}, // key -1
 		{0, 3, 0x7f, 0xff}, // Metadata v32767
-		{0, 4, 0, 0},       // LeaderAndIsr: for brokers among themselves
+		{0, 4, 0, 0},       // LeaderAndIsr, an inter-broker API
 	} {
 		w := t.dial()
 		frame := append([]byte{0, 0, 0, 14}, head...)

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// wire is a bare connection that speaks exactly the version asked for, in the
-// order asked for. Cases use it where a client would choose or hide something.
+// wire is a raw Kafka connection that sends requests in exactly the given version and order. Cases
+// use it where a client library would choose a version, retry or hide an error.
 type wire struct {
 	t    *T
 	conn net.Conn
@@ -23,14 +23,13 @@ type wire struct {
 	corr int32
 }
 
-// frameMax bounds what a case is ready to read; the suite asks for nothing larger.
+// frameMax is the largest response that a case reads. The suite requests nothing larger.
 const frameMax = 64 << 20
 
-// dial connects to the first broker that answers.
+// dial connects to the first reachable bootstrap broker.
 func (t *T) dial() *wire { return t.dialTo(t.brokers...) }
 
-// dialTo connects to the first of some addresses that answers. The connection
-// ends with the case.
+// dialTo connects to the first reachable address. The connection is closed when the case ends.
 func (t *T) dialTo(addrs ...string) *wire {
 	conn, err := t.connect(addrs...)
 	t.must(err, "dial")
@@ -76,14 +75,14 @@ func (t *T) newWire(conn net.Conn) *wire {
 
 func (w *wire) close() { _ = w.conn.Close() }
 
-// frame encodes a request at a version under the next correlation id.
+// frame encodes a request in the given version, with the next correlation id.
 func (w *wire) frame(req kmsg.Request, version int16) ([]byte, int32) {
 	w.corr++
 	req.SetVersion(version)
 	return w.form.AppendRequest(nil, req, w.corr), w.corr
 }
 
-// send writes a request and answers its correlation id.
+// send writes a request and returns its correlation id.
 func (w *wire) send(req kmsg.Request, version int16) int32 {
 	f, corr := w.frame(req, version)
 	w.write(f)
@@ -95,10 +94,10 @@ func (w *wire) write(b []byte) {
 	w.t.must(err, "write")
 }
 
-// reply is one frame as it came, behind its length.
+// reply is one undecoded response frame, without its length prefix.
 type reply struct {
 	corr int32
-	body []byte // behind the correlation id; a flexible header's tags still in front
+	body []byte // follows the correlation id; starts with the tagged fields of a flexible header
 }
 
 func (w *wire) read() (reply, error) {
@@ -117,8 +116,7 @@ func (w *wire) read() (reply, error) {
 	return reply{int32(binary.BigEndian.Uint32(head[4:])), body}, nil
 }
 
-// next reads the reply to the request with this correlation id, which must be
-// the next to come.
+// next reads the next response and returns its body. The response must have correlation id corr.
 func (w *wire) next(corr int32) []byte {
 	r, err := w.read()
 	w.t.must(err, "read")
@@ -128,8 +126,8 @@ func (w *wire) next(corr int32) []byte {
 	return r.body
 }
 
-// decode reads a body into the response of a request. ApiVersions never has a
-// flexible header: its reader does not know the version yet.
+// decode decodes the body of the response to req. An ApiVersions response never has a flexible
+// header, because the client does not yet know which versions the broker supports.
 func decode(body []byte, req kmsg.Request) (kmsg.Response, error) {
 	resp := req.ResponseKind()
 	resp.SetVersion(req.GetVersion())
@@ -169,21 +167,21 @@ func skipTags(b []byte) ([]byte, error) {
 	return b, nil
 }
 
-// ask sends a request and reads its reply, strictly: the next frame must be it
-// and hold nothing else.
+// ask sends a request and decodes its response. The response must be the next frame and must have
+// no trailing bytes.
 func ask[R kmsg.Response](w *wire, req kmsg.Request, version int16) R {
 	corr := w.send(req, version)
 	return answer[R](w, req, corr)
 }
 
-// answer reads the reply to a request sent before.
+// answer reads and decodes the response to a request that was sent earlier.
 func answer[R kmsg.Response](w *wire, req kmsg.Request, corr int32) R {
 	resp, err := decode(w.next(corr), req)
 	w.t.must(err, fmt.Sprintf("decode %s v%d", kmsg.NameForKey(req.Key()), req.GetVersion()))
 	return resp.(R)
 }
 
-// ended tells whether the broker closes the connection without another byte.
+// ended reports whether the broker closes the connection in time, without sending another byte.
 func (w *wire) ended(within time.Duration) bool {
 	_ = w.conn.SetReadDeadline(time.Now().Add(within))
 	_, err := w.r.ReadByte()

@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// NewDataDir makes a folder for a broker's data. Root's PostgreSQL runs as
-// another user, so the folder can be entered by all.
+// NewDataDir returns the path for a broker's data directory, inside a new temporary directory. That
+// parent is accessible to all users, because under root PostgreSQL runs as another user.
 func NewDataDir() (string, error) {
 	dir, err := os.MkdirTemp("", "queen-")
 	if err != nil {
@@ -25,8 +25,8 @@ func NewDataDir() (string, error) {
 	return filepath.Join(dir, "data"), nil
 }
 
-// Discard removes what NewDataDir made, ending first a PostgreSQL that a killed
-// broker left behind.
+// Discard removes a directory from NewDataDir. It first stops any PostgreSQL server that a killed
+// broker left running there.
 func Discard(dataDir string) error {
 	var err error
 	if pg, pgErr := Postgres(dataDir); pgErr == nil {
@@ -35,10 +35,10 @@ func Discard(dataDir string) error {
 	return errors.Join(err, os.RemoveAll(filepath.Dir(dataDir)))
 }
 
-// PG is the PostgreSQL of a data folder, as its own files describe it.
+// PG describes the embedded PostgreSQL server of a data directory.
 type PG struct {
 	PID       int
-	Dir       string // the cluster
+	Dir       string // PostgreSQL's data directory
 	SocketDir string
 	Port      int
 }
@@ -68,22 +68,23 @@ func (pg PG) Socket() string {
 	return filepath.Join(pg.SocketDir, ".s.PGSQL."+strconv.Itoa(pg.Port))
 }
 
-// URL connects over the socket, as a second broker or an administrator would.
+// URL returns a connection URL that uses the unix socket.
 func (pg PG) URL() string {
 	q := url.Values{"host": {pg.SocketDir}, "port": {strconv.Itoa(pg.Port)}, "sslmode": {"disable"}}
 	return "postgres://queen@/queen?" + q.Encode()
 }
 
-// URLAt connects to the same database through a TCP address, such as a proxy's.
+// URLAt returns a URL for the same database at a TCP address, such as a proxy's.
 func (pg PG) URLAt(addr string) string {
 	return "postgres://queen@" + addr + "/queen?sslmode=disable"
 }
 
-// Immediate ends the server as `pg_ctl stop -m immediate` does: without a
-// checkpoint, so that the next start recovers.
+// Immediate stops the server like `pg_ctl stop -m immediate`. There is no checkpoint, so the next
+// start runs crash recovery.
 func (pg PG) Immediate() error { return syscall.Kill(pg.PID, syscall.SIGQUIT) }
 
-// end stops the server and waits; a leftover is worth no clean shutdown.
+// end stops the server and waits for it to exit. Its data is about to be deleted, so a clean
+// shutdown is unnecessary.
 func (pg PG) end() error {
 	if err := pg.Immediate(); errors.Is(err, syscall.ESRCH) {
 		return nil

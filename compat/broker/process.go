@@ -19,38 +19,38 @@ import (
 
 // Config says how to start a broker.
 type Config struct {
-	// Binary is the queen executable; Build makes one.
+	// Binary is the path of the queen executable. See Build.
 	Binary string
-	// DataDir is the data folder, with the database of the broker in it unless
-	// DatabaseURL is given. NewDataDir makes one.
+	// DataDir is the data directory. It holds the embedded database unless DatabaseURL is set. See
+	// NewDataDir.
 	DataDir string
-	// DatabaseURL is an existing database to use; empty starts a PostgreSQL of its own.
+	// DatabaseURL names an existing database. If it is empty, the broker runs embedded PostgreSQL.
 	DatabaseURL string
-	// Args are more flags of `queen serve`; they come last, so they win.
+	// Args are additional flags for `queen serve`. They come last, so they override Start's flags.
 	Args []string
-	// Env is more environment, NAME=value.
+	// Env holds additional environment variables, as NAME=value.
 	Env []string
-	// Log takes what the broker writes to stderr; nil keeps it for errors only.
+	// Log, if set, receives the broker's stderr. Process.Log has it in any case.
 	Log io.Writer
-	// ReadyTimeout bounds the wait for the ready line; 0 means 60 s.
+	// ReadyTimeout limits the wait for the ready line; 0 means 60 s.
 	ReadyTimeout time.Duration
 }
 
 // Process is a running broker.
 type Process struct {
-	// Kafka and HTTP are the addresses of the ready line, host:port.
+	// Kafka and HTTP are the listener addresses from the ready line, as host:port.
 	Kafka, HTTP string
-	// Ready is the whole ready line, and ReadyAfter how long it took to come.
+	// Ready is the whole ready line. ReadyAfter is the time from the start until that line.
 	Ready      string
 	ReadyAfter time.Duration
 
 	cmd    *exec.Cmd
-	exited chan struct{} // closed when the process is gone and its output read
+	exited chan struct{} // closed once the process has exited and its output is read
 	out    output        // stdout
 	log    output        // stderr
 }
 
-// output keeps what a process wrote.
+// output collects a process's output. It is safe for concurrent use.
 type output struct {
 	mu  sync.Mutex
 	buf bytes.Buffer
@@ -68,8 +68,8 @@ func (o *output) String() string {
 	return o.buf.String()
 }
 
-// Build compiles the binary into dir and answers its path. QUEEN_BINARY names one
-// that is there already.
+// Build compiles the queen binary into dir and returns its path. If QUEEN_BINARY is set, Build
+// returns that path instead.
 func Build(ctx context.Context, dir string) (string, error) {
 	if path := os.Getenv("QUEEN_BINARY"); path != "" {
 		return path, nil
@@ -82,7 +82,7 @@ func Build(ctx context.Context, dir string) (string, error) {
 	return path, nil
 }
 
-// Start runs `queen serve` on free loopback ports and returns with the ready line.
+// Start runs `queen serve` on free loopback ports and waits for its ready line.
 func Start(ctx context.Context, cfg Config) (*Process, error) {
 	if cfg.ReadyTimeout == 0 {
 		cfg.ReadyTimeout = 60 * time.Second
@@ -93,17 +93,18 @@ func Start(ctx context.Context, cfg Config) (*Process, error) {
 	}
 	p := &Process{cmd: exec.Command(cfg.Binary, append(args, cfg.Args...)...), exited: make(chan struct{})}
 	p.cmd.Env = os.Environ()
-	if cfg.DatabaseURL != "" { // the tests' own PostgreSQL obeys this; beside a named one it is refused
+	if cfg.DatabaseURL != "" { // the broker rejects QUEEN_POSTGRES_BIN with an external database
 		p.cmd.Env = slices.DeleteFunc(p.cmd.Env, func(v string) bool { return strings.HasPrefix(v, "QUEEN_POSTGRES_BIN=") })
 	}
-	// Tests start many groups and stop many brokers. Older binaries would reject these as flags.
+	// Disable the group delays, because tests start many groups and stop many brokers. These are
+	// environment variables because older binaries would reject the flags.
 	p.cmd.Env = append(p.cmd.Env, "QUEEN_KAFKA_GROUP_INITIAL_DELAY=0s", "QUEEN_KAFKA_GROUP_DRAIN=0s")
 	p.cmd.Env = append(p.cmd.Env, cfg.Env...)
 	p.cmd.Stderr = &p.log
 	if cfg.Log != nil {
 		p.cmd.Stderr = io.MultiWriter(&p.log, cfg.Log)
 	}
-	// Its own group: a signal to the tests is not one to the broker.
+	// A separate process group keeps signals for the test process from reaching the broker.
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	dieWithParent(p.cmd.SysProcAttr)
 	stdout, err := p.cmd.StdoutPipe()
@@ -133,8 +134,8 @@ func Start(ctx context.Context, cfg Config) (*Process, error) {
 	return p, nil
 }
 
-// run starts the process, reads its stdout to the end, hands over the first
-// line, and waits. It keeps its thread, for with that the process would end.
+// run starts the process, sends the first line of its stdout to ready, and waits for it to exit. It
+// stays on one OS thread, because the parent-death signal fires when the starting thread exits.
 func (p *Process) run(stdout io.Reader, started chan<- error, ready chan<- string) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -144,7 +145,7 @@ func (p *Process) run(stdout io.Reader, started chan<- error, ready chan<- strin
 		return
 	}
 	r := bufio.NewReader(io.TeeReader(stdout, &p.out))
-	line, _ := r.ReadString('\n') // what ends without a line is reported as it is
+	line, _ := r.ReadString('\n') // parseReady reports an incomplete line
 	ready <- strings.TrimSpace(line)
 	_, _ = io.Copy(io.Discard, r)
 	_ = p.cmd.Wait() // the state is in p.cmd.ProcessState
@@ -174,17 +175,17 @@ func (p *Process) parseReady() error {
 // PID is the broker's process id.
 func (p *Process) PID() int { return p.cmd.Process.Pid }
 
-// Exited is closed when the process is gone.
+// Exited returns a channel that is closed when the process has exited.
 func (p *Process) Exited() <-chan struct{} { return p.exited }
 
-// Stdout is everything it has written there, the ready line included.
+// Stdout returns everything the broker has written to stdout, including the ready line.
 func (p *Process) Stdout() string { return p.out.String() }
 
-// Log is everything it has written to stderr.
+// Log returns everything the broker has written to stderr.
 func (p *Process) Log() string { return p.log.String() }
 
-// Kill ends the process the hard way (kill -9) and waits until it is gone. Its
-// PostgreSQL, if it had one, is not touched.
+// Kill sends SIGKILL to the broker and waits for it to exit. It does not signal the broker's
+// embedded PostgreSQL.
 func (p *Process) Kill() error {
 	err := p.cmd.Process.Kill()
 	<-p.exited
@@ -194,11 +195,11 @@ func (p *Process) Kill() error {
 	return err
 }
 
-// Signal sends a signal to the broker alone.
+// Signal sends a signal to the broker process only, not to its process group.
 func (p *Process) Signal(s os.Signal) error { return p.cmd.Process.Signal(s) }
 
-// Stop asks the process to end (SIGTERM) and waits. An exit code other than 0,
-// or none in time, is an error; the process is gone in any case.
+// Stop sends SIGTERM and waits for the broker to exit. It returns an error if the broker had
+// already exited, exits with a non-zero code, or has to be killed after the timeout.
 func (p *Process) Stop(timeout time.Duration) error {
 	select {
 	case <-p.exited:

@@ -2,6 +2,6 @@ package broker
 
 import "syscall"
 
-// dieWithParent has the broker killed when its starter ends, however that ends:
-// a test that runs out of time puts nothing away.
+// dieWithParent makes the kernel kill the broker when the test process exits. A test that times out
+// runs no cleanups.
 func dieWithParent(attr *syscall.SysProcAttr) { attr.Pdeathsig = syscall.SIGKILL }

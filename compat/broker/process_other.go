@@ -4,5 +4,5 @@ package broker
 
 import "syscall"
 
-// dieWithParent does nothing here: a broker may be left by a test that is killed.
+// dieWithParent does nothing on this platform, so a killed test may leave a broker running.
 func dieWithParent(*syscall.SysProcAttr) {}

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// TB is what these helpers need of a *testing.T.
+// TB is the subset of testing.TB that these helpers use.
 type TB interface {
 	Helper()
 	Cleanup(f func())
@@ -15,7 +15,7 @@ type TB interface {
 	Fatal(args ...any)
 }
 
-// TempDataDir is a data folder for the time of a test; a PostgreSQL left in it is ended.
+// TempDataDir returns a data directory that is discarded when the test ends. See Discard.
 func TempDataDir(t TB) string {
 	t.Helper()
 	dir, err := NewDataDir()
@@ -30,10 +30,10 @@ func TempDataDir(t TB) string {
 	return dir
 }
 
-// stopMax is more than a broker gives itself.
+// stopMax is longer than the broker's own shutdown timeout.
 const stopMax = 40 * time.Second
 
-// Temporary builds the binary and runs it for the time of a test, on a data folder of its own.
+// Temporary builds the binary and runs a broker on a new data directory until the test ends.
 func Temporary(t TB) *Process {
 	t.Helper()
 	binary, err := Build(t.Context(), t.TempDir())

@@ -8,14 +8,17 @@ import (
 	"time"
 )
 
-// Violation is one rule broken, in words.
+// Violation describes one broken guarantee.
 type Violation string
 
-// Check judges a run: what clients were told, against the logs as they are at
-// the end (all offsets from 0, by partition). No violations: nothing acknowledged
-// is lost, nothing is stored twice, no offset is missing or has two values,
-// nothing is out of order, all answers about an id agree, and no end of a log
-// went back.
+// Check compares the clients' history with the final logs, which hold each partition from offset 0.
+// An empty result means that:
+//
+//   - no acknowledged message is lost, and no message is stored twice;
+//   - no offset is missing or has two values;
+//   - messages are in order;
+//   - all responses about an id agree;
+//   - no log end offset decreased.
 func Check(h *History, logs map[string][]Entry) []Violation {
 	c := &checker{logs: logs}
 	c.dense()
@@ -38,7 +41,7 @@ func (c *checker) violation(format string, args ...any) {
 	c.found = append(c.found, Violation(fmt.Sprintf(format, args...)))
 }
 
-// dense: offsets count from 0 without a hole or a repeat.
+// dense checks that offsets count up from 0 without gaps or repeats.
 func (c *checker) dense() {
 	for _, p := range slices.Sorted(maps.Keys(c.logs)) {
 		for i, e := range c.logs[p] {
@@ -50,22 +53,22 @@ func (c *checker) dense() {
 	}
 }
 
-// message is everything known of one id in one partition.
+// message holds all write attempts and stored copies of one id in one partition.
 type message struct {
 	partition, id string
-	attempts      []Write // in the order in which they are recorded
-	at            []int64 // where it is in the end
-	// It came into the log between these: the first attempt's start, and the first
-	// answer that says where it is.
+	attempts      []Write // in history order
+	at            []int64 // its offsets in the final log
+	// The message entered the log between begun, the start of its first attempt, and done, the
+	// first response that gave its offset.
 	begun, done time.Duration
 }
 
 func (m *message) String() string { return m.partition + " " + m.id }
 
-// never is after everything.
+// never is later than any time in a history.
 const never = time.Duration(1<<63 - 1)
 
-// messages gathers what was asked and what is stored, by partition and id.
+// messages groups the write attempts and the log entries by partition and id.
 func (c *checker) messages(all []Write) []*message {
 	byKey := make(map[[2]string]*message)
 	var ms []*message
@@ -99,7 +102,7 @@ func (c *checker) messages(all []Write) []*message {
 	return ms
 }
 
-// writes: every id is stored as often, and where, as its answers say.
+// writes checks that every id is stored at most once, at the offset that its responses gave.
 func (c *checker) writes(ms []*message) {
 	for _, m := range ms {
 		if len(m.at) > 1 {
@@ -148,7 +151,8 @@ func (c *checker) oneMessage(m *message) {
 	}
 }
 
-// names: all answers about a message give it one message id, which no other has.
+// names checks that all responses about a message give the same message id, and that no two
+// messages share a message id.
 func (c *checker) names(ms []*message) {
 	owner := make(map[string]*message)
 	for _, m := range ms {
@@ -169,9 +173,9 @@ func (c *checker) names(ms []*message) {
 	}
 }
 
-// order: what a client knew to be stored before the first attempt of another
-// message lies before that, even if the attempt was late or its answer lost, and
-// a client's messages lie in the order it sent them.
+// order checks two rules. If message A was acknowledged before the first attempt of B began, A
+// precedes B in the log, even if that attempt was delayed or its response lost. A producer's
+// messages are in the order in which it sent them.
 func (c *checker) order(ms []*message) {
 	byPartition := make(map[string][]*message)
 	for _, m := range ms {
@@ -184,7 +188,8 @@ func (c *checker) order(ms []*message) {
 		starts := slices.Clone(dones)
 		slices.SortFunc(starts, func(a, b *message) int { return cmp.Compare(a.begun, b.begun) })
 		slices.SortFunc(dones, func(a, b *message) int { return cmp.Compare(a.done, b.done) })
-		// Going through the starts in time, the highest offset known before.
+		// Visit the messages by start time. before is the message with the highest offset that had
+		// been acknowledged by then.
 		var before *message
 		next := 0
 		for _, m := range starts {
@@ -214,14 +219,16 @@ func (c *checker) order(ms []*message) {
 	}
 }
 
-// ends: a log's end never goes back, and covers what was acknowledged before the look.
+// ends checks that a log end offset never decreases, and that it covers every write acknowledged
+// before the lookup began.
 func (c *checker) ends(ends []End, writes []Write) {
 	byPartition := make(map[string][]End)
 	for _, e := range ends {
 		byPartition[e.Partition] = append(byPartition[e.Partition], e)
 	}
 	for _, p := range slices.Sorted(maps.Keys(byPartition)) {
-		// What must be covered from when on: acknowledged offsets and seen ends.
+		// A floor is a lower bound for lookups that start after since. Each acknowledged write and
+		// each observed end offset sets one.
 		type floor struct {
 			since  time.Duration
 			offset int64
@@ -258,8 +265,8 @@ func (c *checker) ends(ends []End, writes []Write) {
 	}
 }
 
-// reads: a reader was given a stretch of the log as it is: nothing appeared
-// behind it, nothing it saw is gone or has changed.
+// reads checks that each reader received a contiguous range of the final log. No message was
+// skipped, and no message that it received has since vanished or changed.
 func (c *checker) reads(reads map[string]map[string][]Entry) {
 	for _, reader := range slices.Sorted(maps.Keys(reads)) {
 		for _, p := range slices.Sorted(maps.Keys(reads[reader])) {

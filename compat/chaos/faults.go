@@ -13,11 +13,11 @@ import (
 	"queenmq/compat/broker"
 )
 
-// callText is part of the text of the call that stores messages.
+// callText is a substring of the SQL statement that appends messages.
 const callText = "append_"
 
-// Faults are all that can be done to a site. Each mends what it broke; those that
-// last do so for up to longest.
+// Faults returns the faults that can be injected into a site. Each fault repairs its own damage
+// before it returns. The duration of a lasting fault is random and on the order of longest.
 func (s *Site) Faults(longest time.Duration) []Fault {
 	last := func(ctx context.Context, r *rand.Rand) {
 		wait(ctx, r, longest/20+time.Duration(r.Int64N(int64(longest))))
@@ -39,11 +39,11 @@ func (s *Site) Faults(longest time.Duration) []Fault {
 		{"SIGSTOP a backend", func(ctx context.Context, r *rand.Rand) error {
 			pids := s.backends(ctx, r, 1)
 			for _, pid := range pids {
-				_ = syscall.Kill(pid, syscall.SIGSTOP) // it may have ended
+				_ = syscall.Kill(pid, syscall.SIGSTOP) // it may have exited
 			}
 			last(ctx, r)
 			for _, pid := range pids {
-				_ = syscall.Kill(pid, syscall.SIGCONT) // the server may have been killed under it
+				_ = syscall.Kill(pid, syscall.SIGCONT) // another fault may have killed the server
 			}
 			return nil
 		}},
@@ -92,8 +92,8 @@ func (s *Site) Faults(longest time.Duration) []Fault {
 	}
 }
 
-// proxied is a broker whose connections to the database pass a proxy; it may be
-// killed without the database.
+// proxied returns a random broker other than the keeper. Its database connections go through a
+// proxy, and killing it leaves PostgreSQL running.
 func (s *Site) proxied(r *rand.Rand) *Node { return s.Nodes[1+r.IntN(len(s.Nodes)-1)] }
 
 func (s *Site) kill(ctx context.Context, r *rand.Rand) error {
@@ -107,7 +107,8 @@ func (s *Site) kill(ctx context.Context, r *rand.Rand) error {
 	return n.start(ctx)
 }
 
-// killAll kills every broker, half of the time the keeper too and so PostgreSQL.
+// killAll kills and restarts all brokers. Half of the time that includes the keeper, and therefore
+// PostgreSQL.
 func (s *Site) killAll(ctx context.Context, r *rand.Rand) error {
 	nodes := s.Nodes[r.IntN(2):]
 	for _, n := range nodes {
@@ -135,8 +136,8 @@ func (s *Site) terminate(ctx context.Context, r *rand.Rand) error {
 	return errors.Join(n.stop(), n.start(ctx))
 }
 
-// backends are some of the server's processes that work for brokers, busy ones
-// first. While the server is down there are none.
+// backends returns the pids of up to n random PostgreSQL backends. Half of the time it prefers
+// active ones. It returns none while the server is down.
 func (s *Site) backends(ctx context.Context, r *rand.Rand, n int) []int {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -154,18 +155,18 @@ func (s *Site) backends(ctx context.Context, r *rand.Rand, n int) []int {
 	return pids
 }
 
-// endBackends ends a few connections of brokers to the database, several times.
+// endBackends terminates a few of the brokers' database connections, several times over.
 func (s *Site) endBackends(ctx context.Context, r *rand.Rand) error {
 	for range 1 + r.IntN(5) {
 		for _, pid := range s.backends(ctx, r, 1+r.IntN(3)) {
-			_ = syscall.Kill(pid, syscall.SIGTERM) // what pg_terminate_backend does; it may have ended
+			_ = syscall.Kill(pid, syscall.SIGTERM) // as pg_terminate_backend does; it may have exited
 		}
 		wait(ctx, r, 300*time.Millisecond)
 	}
 	return nil
 }
 
-// stopServer ends PostgreSQL without a checkpoint; its keeper starts it again.
+// stopServer stops PostgreSQL without a checkpoint and waits until the keeper has restarted it.
 func (s *Site) stopServer(ctx context.Context, r *rand.Rand) error {
 	keeper := s.Nodes[0]
 	keeper.process.Lock()
@@ -189,13 +190,14 @@ func (s *Site) stopServer(ctx context.Context, r *rand.Rand) error {
 	return fmt.Errorf("PostgreSQL has not come back: %w", context.Cause(ctx))
 }
 
-// trapCalls catches calls of one broker, one after the other, for a time.
+// trapCalls intercepts up to eight append calls of one broker, one after another, and passes each
+// to do.
 func (s *Site) trapCalls(ctx context.Context, r *rand.Rand, longest time.Duration, set func(*Proxy, string) *Held, do func(context.Context, *Held)) error {
 	p := s.proxied(r).Database
 	ctx, cancel := context.WithTimeout(ctx, longest/2)
 	defer cancel()
 	for range 1 + r.IntN(8) {
-		do(ctx, set(p, callText)) // the broker may be down: then nothing is caught
+		do(ctx, set(p, callText)) // catches nothing if the broker is down
 		if !wait(ctx, r, longest/50) {
 			break
 		}
@@ -204,7 +206,8 @@ func (s *Site) trapCalls(ctx context.Context, r *rand.Rand, longest time.Duratio
 	return nil
 }
 
-// swallow makes a silence. When it ends, what was said in it arrives or is lost.
+// swallow blocks traffic on the links for a while. Afterwards the blocked data is either delivered
+// or lost with its connections, at random.
 func swallow(ctx context.Context, r *rand.Rand, last func(context.Context, *rand.Rand), links []*Proxy, ways ...Way) error {
 	lost := r.IntN(2) == 0
 	for _, p := range links {

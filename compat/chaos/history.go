@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// Outcome is what a client was told.
+// Outcome is the result of a write as its client saw it.
 type Outcome string
 
-// The outcomes of a write. Unknown is every answer that leaves it open whether
-// something was stored; Failed is one that says that nothing was.
+// The outcomes of a write. Failed means that the message was certainly not stored. Unknown means
+// that it may have been.
 const (
 	Stored    Outcome = "stored"
 	Duplicate Outcome = "duplicate"
@@ -19,22 +19,22 @@ const (
 	Unknown   Outcome = "unknown"
 )
 
-// Write is one attempt to store one message. Repeating a push is another Write
-// of the same ID. Those of one request are recorded in its order, with one Start.
+// Write is one attempt to store one message. A retry is another Write with the same ID. The Writes
+// of one request are recorded in request order and share a Start.
 type Write struct {
 	Client    string        `json:"client"`
 	Partition string        `json:"partition"`
-	ID        string        `json:"id"`  // unique per message of the partition, and what is stored
-	Seq       int64         `json:"seq"` // order in which the client produced it to the partition; −1: none is promised
+	ID        string        `json:"id"`  // unique within the partition; also the payload
+	Seq       int64         `json:"seq"` // position in the client's send order; -1 if no order is guaranteed
 	Start     time.Duration `json:"start"`
 	End       time.Duration `json:"end"`
 	Outcome   Outcome       `json:"outcome"`
-	Offset    int64         `json:"offset"`            // with Stored and Duplicate
-	Message   string        `json:"message,omitempty"` // the message id of the answer; Kafka's have none
+	Offset    int64         `json:"offset"`            // set for Stored and Duplicate
+	Message   string        `json:"message,omitempty"` // message id from an HTTP response; empty for Kafka
 	Detail    string        `json:"detail,omitempty"`
 }
 
-// End is one look at where a log ends.
+// End is one observation of a partition's log end offset.
 type End struct {
 	Client    string        `json:"client"`
 	Partition string        `json:"partition"`
@@ -47,7 +47,7 @@ type End struct {
 type Entry struct {
 	Offset int64  `json:"offset"`
 	ID     string `json:"id"`
-	Client string `json:"client"` // who produced it
+	Client string `json:"client"` // the client that produced it
 	Seq    int64  `json:"seq"`
 }
 
@@ -57,11 +57,11 @@ type History struct {
 	began  time.Time
 	Writes []Write
 	Ends   []End
-	// Reads are what each tailing reader saw of each partition, in its order.
+	// Reads holds the messages that each tailing reader received, by reader and partition.
 	Reads map[string]map[string][]Entry
 }
 
-// NewHistory starts the clock of a run.
+// NewHistory returns an empty history whose clock starts now.
 func NewHistory() *History {
 	return &History{began: time.Now(), Reads: make(map[string]map[string][]Entry)}
 }
@@ -76,14 +76,14 @@ func (h *History) Write(w Write) {
 	h.Writes = append(h.Writes, w)
 }
 
-// End records a look at a log's end.
+// End records an observed log end offset.
 func (h *History) End(e End) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.Ends = append(h.Ends, e)
 }
 
-// Read records a message that a tailing reader was given.
+// Read records a message that a tailing reader received.
 func (h *History) Read(reader, partition string, e Entry) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -93,7 +93,7 @@ func (h *History) Read(reader, partition string, e Entry) {
 	h.Reads[reader][partition] = append(h.Reads[reader][partition], e)
 }
 
-// Counts says how much of what there was.
+// Counts returns the number of writes with each outcome.
 func (h *History) Counts() map[Outcome]int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -104,8 +104,8 @@ func (h *History) Counts() map[Outcome]int {
 	return n
 }
 
-// WriteTo writes the history as one JSON object per line, each kind in the order
-// in which it ended.
+// WriteTo writes the history as one JSON object per line: the writes, then the end offsets, then
+// the reads. Writes and end offsets are in completion order.
 func (h *History) WriteTo(w io.Writer) (int64, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -144,7 +144,7 @@ func (h *History) WriteTo(w io.Writer) (int64, error) {
 	return out.n, nil
 }
 
-// counted counts what is written.
+// counted counts the bytes written to w.
 type counted struct {
 	w io.Writer
 	n int64

@@ -10,30 +10,31 @@ import (
 	"time"
 )
 
-// Fault breaks something and mends it again.
+// Fault injects one failure. Do repairs it before returning.
 type Fault struct {
 	Name string
 	Do   func(ctx context.Context, r *rand.Rand) error
 }
 
-// Nemesis breaks things while clients work.
+// Nemesis injects faults, in rounds, while the clients run.
 type Nemesis struct {
 	Faults []Fault
-	// Least and Most bound how long a round lasts, or longer if its faults do.
+	// Least and Most bound the random length of a round. A round lasts longer if its faults do.
 	Least, Most time.Duration
-	// AtOnce is how many faults a round has at most.
+	// AtOnce is the maximum number of concurrent faults in a round.
 	AtOnce int
 	Seed   uint64
 	Log    *slog.Logger
-	// Each extends a run until every fault has been made, however slow the machine is.
+	// Each extends a run until every fault has been injected, however slow the machine is.
 	Each bool
 }
 
-// Run breaks things for a time, or until ctx ends, and returns when all is
-// mended, with how often each fault was made. A quarter of the rounds are quiet,
-// the others have some of the faults at once. They are drawn like cards: none
-// comes again before all have come. What is drawn depends on the seed alone. A
-// fault that cannot be made ends the run: a run without its faults shows nothing.
+// Run injects faults for the duration span or until ctx ends. It returns once all faults are
+// repaired, with the number of times each was injected.
+//
+// A quarter of the rounds have no faults. Faults are drawn from a shuffled deck, so none repeats
+// before all have run. The sequence depends only on the seed. A fault that cannot be injected ends
+// the run with an error, because a run without its faults proves nothing.
 func (n Nemesis) Run(ctx context.Context, span time.Duration) (map[string]int, error) {
 	r := rand.New(rand.NewPCG(n.Seed, 0))
 	made := make(map[string]int)

@@ -12,26 +12,25 @@ import (
 	"sync"
 )
 
-// Proxy stands on a loopback port in front of a server, and is the network's
-// ill will: it breaks connections, refuses them, and swallows what is said.
+// Proxy is a loopback proxy that injects network faults. It can cut connections, refuse them and
+// block their traffic.
 //
-// In front of PostgreSQL it reads the messages of the protocol well enough to
-// know which statement a call runs, so that one call can be held back while the
-// broker believes its connection lost, or its answer be dropped.
+// In front of PostgreSQL it parses enough of the protocol to know which statement a call runs. It
+// can then delay one call while the broker sees a lost connection, or drop the call's response.
 //
 //	broker ──TCP──► Proxy ──unix or TCP──► PostgreSQL
 //	client ──TCP──► Proxy ──TCP──► broker
 type Proxy struct {
 	ln      net.Listener
 	network string
-	plain   bool // carries bytes of any protocol
+	plain   bool // forwards bytes without parsing them
 
 	mu      sync.Mutex
 	target  string
 	conns   map[*proxied]struct{}
 	closed  bool
 	refuses bool
-	shut    [2]chan struct{} // per way: not nil while nothing passes, closed when it does again
+	shut    [2]chan struct{} // per direction: non-nil while blocked, closed on Resume
 	trap    *trap
 	wg      sync.WaitGroup
 }
@@ -39,22 +38,22 @@ type Proxy struct {
 // Way is a direction through a proxy.
 type Way int
 
-// The ways: to the server, and back to the client.
+// There is the direction from client to server, and Back the reverse.
 const (
 	There Way = iota
 	Back
 )
 
-// trap waits for the next call of a statement.
+// trap intercepts the next call of a matching statement.
 type trap struct {
 	match string // part of the statement's text
-	reply bool   // let the call through and drop its reply; otherwise hold the call
+	reply bool   // forward the call and drop its response, instead of holding the call
 	held  *Held
 }
 
 // Held is a call caught by a trap.
 type Held struct {
-	caught chan struct{} // closed when a call is in the trap and its client cut off
+	caught chan struct{} // closed once a call is caught and its client disconnected
 	conn   *proxied
 	call   []byte // from the Bind to the Sync, not yet sent
 	err    error
@@ -63,19 +62,19 @@ type Held struct {
 // proxied is one connection through the proxy.
 type proxied struct {
 	client, server net.Conn
-	statements     map[string]string // name → text, as parsed
-	ended          chan struct{}     // closed when the server has ended its side
+	statements     map[string]string // SQL text by prepared statement name
+	ended          chan struct{}     // closed when the server has closed its side
 	broken         chan struct{}     // closed by close
 	once           sync.Once
 }
 
-// NewProxy listens on a free loopback port and forwards to the PostgreSQL at the
-// target, such as "unix" and a socket's path, while ctx lives.
+// NewProxy listens on a free loopback port and forwards to a PostgreSQL server until ctx ends.
+// network and target are as for net.Dial, such as "unix" and a socket path.
 func NewProxy(ctx context.Context, network, target string) (*Proxy, error) {
 	return newProxy(ctx, network, target, false)
 }
 
-// NewLink is a proxy over TCP for any protocol. It has no target before Aim.
+// NewLink returns a TCP proxy for any protocol. Call Aim to set its target.
 func NewLink(ctx context.Context) (*Proxy, error) { return newProxy(ctx, "tcp", "", true) }
 
 func newProxy(ctx context.Context, network, target string, plain bool) (*Proxy, error) {
@@ -89,10 +88,10 @@ func newProxy(ctx context.Context, network, target string, plain bool) (*Proxy, 
 	return p, nil
 }
 
-// Addr is where to connect, host:port.
+// Addr returns the proxy's listen address, as host:port.
 func (p *Proxy) Addr() string { return p.ln.Addr().String() }
 
-// Close ends the proxy and every connection through it.
+// Close stops the proxy and closes all its connections.
 func (p *Proxy) Close() error {
 	p.mu.Lock()
 	p.closed = true
@@ -104,7 +103,7 @@ func (p *Proxy) Close() error {
 	return err
 }
 
-// Cut breaks every connection through the proxy; new ones are let in.
+// Cut closes all current connections. New connections are still accepted.
 func (p *Proxy) Cut() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -113,14 +112,14 @@ func (p *Proxy) Cut() {
 	}
 }
 
-// Aim has connections made from now on go to another address.
+// Aim sets the target address for new connections.
 func (p *Proxy) Aim(target string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.target = target
 }
 
-// Refuse breaks every connection, and each new one at once, until Admit.
+// Refuse closes all current connections, and closes each new one immediately until Admit is called.
 func (p *Proxy) Refuse() {
 	p.mu.Lock()
 	p.refuses = true
@@ -135,9 +134,9 @@ func (p *Proxy) Admit() {
 	p.refuses = false
 }
 
-// Swallow lets nothing more pass these ways: connections stay, and are made, but
-// what is said does not arrive before Resume. Both ways it is a black hole; only
-// back, the server acts and its answers come late.
+// Swallow blocks traffic in the given directions until Resume. Connections stay open and new ones
+// are accepted. Blocking both directions makes a black hole. If only Back is blocked, the server
+// executes requests and its responses are delayed.
 func (p *Proxy) Swallow(ways ...Way) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -148,8 +147,7 @@ func (p *Proxy) Swallow(ways ...Way) {
 	}
 }
 
-// Resume ends Swallow: what was said meanwhile arrives now, unless its
-// connection was cut.
+// Resume ends Swallow. Blocked data is delivered unless its connection was cut.
 func (p *Proxy) Resume() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -161,7 +159,7 @@ func (p *Proxy) Resume() {
 	}
 }
 
-// pass waits until a way is open; false means that the connection broke first.
+// pass waits until direction w is unblocked. It returns false if the connection is closed first.
 func (p *Proxy) pass(c *proxied, w Way) bool {
 	for {
 		p.mu.Lock()
@@ -178,7 +176,7 @@ func (p *Proxy) pass(c *proxied, w Way) bool {
 	}
 }
 
-// carry copies one way to the end of what is said there.
+// carry copies data in one direction until EOF or an error.
 func (p *Proxy) carry(c *proxied, w Way, to io.Writer, from io.Reader) error {
 	buf := make([]byte, 32<<10)
 	for {
@@ -219,7 +217,7 @@ func (p *Proxy) accept(ctx context.Context) {
 		}
 		server, err := d.DialContext(ctx, p.network, target)
 		if err != nil {
-			_ = client.Close() // the server is down: so is the door
+			_ = client.Close() // the server is down, so the proxy must look down too
 			continue
 		}
 		c := &proxied{
@@ -250,22 +248,20 @@ func (p *Proxy) accept(ctx context.Context) {
 	}
 }
 
-// backward carries what the server says to its end, though nobody may be left
-// to hear it.
+// backward forwards the server's output. It reads to EOF even after the client has disconnected.
 func (p *Proxy) backward(c *proxied) {
 	defer close(c.ended)
 	defer c.client.Close()
-	_ = p.carry(c, Back, c.client, c.server) // either end may break at any time
+	_ = p.carry(c, Back, c.client, c.server) // either side may close at any time
 	_, _ = io.Copy(io.Discard, c.server)
 }
 
-// HoldNext catches the next call of a statement whose text contains match: the
-// call is not sent, and its client's connection breaks, as if the network had
-// swallowed it. Release sends it after all.
+// HoldNext intercepts the next call of a statement whose text contains match. The proxy holds the
+// call back and closes the client's connection. Held.Release delivers the call late.
 func (p *Proxy) HoldNext(match string) *Held { return p.set(match, false) }
 
-// DropReplyOfNext lets the next such call through and breaks the client's
-// connection before any answer: PostgreSQL does it, nobody hears of it.
+// DropReplyOfNext forwards the next matching call, but closes the client's connection first.
+// PostgreSQL executes the call and the client never learns the outcome.
 func (p *Proxy) DropReplyOfNext(match string) *Held { return p.set(match, true) }
 
 func (p *Proxy) set(match string, reply bool) *Held {
@@ -276,14 +272,14 @@ func (p *Proxy) set(match string, reply bool) *Held {
 	return h
 }
 
-// Disarm takes away a trap that has caught nothing.
+// Disarm removes a trap that has not caught a call.
 func (p *Proxy) Disarm() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.trap = nil
 }
 
-// spring takes the trap if this statement is the one it waits for.
+// spring removes and returns the trap if it matches the statement text.
 func (p *Proxy) spring(text string) *trap {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -295,11 +291,11 @@ func (p *Proxy) spring(text string) *trap {
 	return t
 }
 
-// messageMax bounds one message; a call of the broker holds at most a few segments.
+// messageMax limits the size of a protocol message. A broker's call holds at most a few segments.
 const messageMax = 256 << 20
 
-// readMessage reads one message with its head; typed is false for the messages
-// that begin a connection.
+// readMessage reads one PostgreSQL message, including its header. typed is false for startup
+// messages, which have no type byte.
 func readMessage(r io.Reader, typed bool) ([]byte, error) {
 	n := 4
 	if typed {
@@ -319,8 +315,8 @@ func readMessage(r io.Reader, typed bool) ([]byte, error) {
 	return msg, err
 }
 
-// forward carries what the client says; true means that the server's end is
-// kept for a held call.
+// forward forwards the client's messages. It returns true if the server connection must stay open
+// for a caught call.
 func (p *Proxy) forward(c *proxied) bool {
 	if p.plain {
 		_ = p.carry(c, There, c.server, c.client) // as in backward
@@ -368,7 +364,7 @@ func (p *Proxy) forward(c *proxied) bool {
 	}
 }
 
-// catch collects the call up to its end and breaks the client's connection.
+// catch reads the rest of the call, up to its Sync, and closes the client's connection.
 func (p *Proxy) catch(c *proxied, t *trap, call []byte) bool {
 	h := t.held
 	defer close(h.caught)
@@ -381,14 +377,14 @@ func (p *Proxy) catch(c *proxied, t *trap, call []byte) bool {
 		call, last = append(call, msg...), msg[0]
 	}
 	h.conn, h.call = c, call
-	_ = c.client.Close() // before the server hears of the call, so that no reply can slip through
+	_ = c.client.Close() // before the call is sent, so that no response can reach the client
 	if t.reply {
 		h.err = h.send()
 	}
 	return true
 }
 
-// Caught waits until a call is in the trap.
+// Caught waits until the trap has caught a call.
 func (h *Held) Caught(ctx context.Context) error {
 	select {
 	case <-h.caught:
@@ -398,7 +394,7 @@ func (h *Held) Caught(ctx context.Context) error {
 	}
 }
 
-// Release sends a held call and waits until the server has done it.
+// Release sends a held call and waits until the server has executed it.
 func (h *Held) Release(ctx context.Context) error {
 	if err := h.Caught(ctx); err != nil {
 		return err
@@ -412,7 +408,7 @@ func (h *Held) Release(ctx context.Context) error {
 	return h.Done(ctx)
 }
 
-// Drop forgets a held call: the server never hears of it.
+// Drop discards a held call without sending it to the server.
 func (h *Held) Drop(ctx context.Context) error {
 	if err := h.Caught(ctx); err != nil {
 		return err
@@ -422,7 +418,7 @@ func (h *Held) Drop(ctx context.Context) error {
 	return nil
 }
 
-// send gives the server the call and the end of the connection behind it.
+// send writes the call to the server, followed by a Terminate message.
 func (h *Held) send() error {
 	_, err := h.conn.server.Write(append(h.call, 'X', 0, 0, 0, 4))
 	h.call = nil

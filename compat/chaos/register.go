@@ -6,12 +6,12 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// nowhere is the place of a message that is not stored.
+// nowhere is the offset of a message that is not stored.
 const nowhere = int64(-1)
 
-// idRegister is what an id of a partition is: it is stored once, and from then
-// on every answer is where. The input of an attempt is where the message is in
-// the end, its output the Write.
+// idRegister models one id in one partition as a write-once register: the message is stored once,
+// and every later response gives that offset. An operation's input is the message's offset in the
+// final log. Its output is the Write.
 var idRegister = porcupine.Model{
 	Init: func() any { return nowhere },
 	Step: func(state, input, output any) (bool, any) {
@@ -21,7 +21,7 @@ var idRegister = porcupine.Model{
 			return at == nowhere, w.Offset
 		case Duplicate:
 			return at == w.Offset, at
-		case Unknown: // it may have been stored, and nobody knows when
+		case Unknown: // the attempt may have stored the message at any time
 			if at == nowhere {
 				return true, input
 			}
@@ -33,9 +33,8 @@ var idRegister = porcupine.Model{
 	Equal: func(a, b any) bool { return a.(int64) == b.(int64) },
 }
 
-// register: the answers about each id can be put in an order that respects time
-// and is that of a register which is written once. This is the same law as writes,
-// names and order judge, found by search and not by our own reasoning.
+// register checks that the responses for each id are linearizable under idRegister. This overlaps
+// with writes, names and order, but uses a generic search and so cross-checks their logic.
 func (c *checker) register(ms []*message) {
 	for _, m := range ms {
 		if ops := operations(m); len(ops) > 0 && !porcupine.CheckOperations(idRegister, ops) {
@@ -44,9 +43,8 @@ func (c *checker) register(ms []*message) {
 	}
 }
 
-// operations are the attempts at a message. One whose outcome is unknown may take
-// effect at any time after its start, so the first of them can do what any other
-// can, and stands for all.
+// operations converts a message's attempts to Porcupine operations. An attempt with an unknown
+// outcome may take effect at any time after its start, so the earliest one represents them all.
 func operations(m *message) (ops []porcupine.Operation) {
 	at := nowhere
 	if len(m.at) > 0 {

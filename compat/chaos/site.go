@@ -15,33 +15,33 @@ import (
 	"queenmq/compat/broker"
 )
 
-// Site is brokers on one database, with a proxy on every link a fault may hit.
-// The first is the keeper: the database is its own, so the two end together.
+// Site is a set of brokers on one database, with a proxy on every link that a fault may hit. The
+// first broker is the keeper: it runs the embedded PostgreSQL, which stops when the keeper does.
 //
 //	clients ──► Kafka, HTTP ──► broker ──► Database ──► PostgreSQL
 type Site struct {
 	Nodes []*Node
-	home  string // the keeper's data folder
+	home  string // the keeper's data directory
 }
 
-// Node is a broker that is killed and started again, at addresses that stay.
+// Node is a broker whose proxies keep the same addresses across restarts.
 type Node struct {
 	Name        string
 	Kafka, HTTP *Proxy // from clients
-	Database    *Proxy // to PostgreSQL; nil for the keeper, which has a socket of its own
+	Database    *Proxy // to PostgreSQL; nil for the keeper, which uses the unix socket
 
 	cfg broker.Config
-	// One fault at a time does something to the process.
+	// process is held by a fault while it signals or restarts the broker.
 	process sync.Mutex
 	live    *broker.Process
-	before  []string // logs of its processes that have ended
+	before  []string // logs of earlier processes
 	killed  []time.Time
 }
 
-// stopTimeout is how long a broker may take to end after SIGTERM.
+// stopTimeout is how long a broker may take to exit after SIGTERM.
 const stopTimeout = 30 * time.Second
 
-// Open starts one broker per data folder. Close ends it all.
+// Open starts one broker per data directory. The caller must call Close.
 func Open(ctx context.Context, binary string, dataDirs ...string) (*Site, error) {
 	return openWith(ctx, broker.Config{Binary: binary}, dataDirs)
 }
@@ -81,7 +81,7 @@ func (s *Site) open(ctx context.Context, n *Node, proxied bool) (err error) {
 	return n.start(ctx)
 }
 
-// start has the links lead to a new process.
+// start starts a broker process and points the proxies at it.
 func (n *Node) start(ctx context.Context) error {
 	p, err := broker.Start(ctx, n.cfg)
 	if err != nil {
@@ -93,26 +93,26 @@ func (n *Node) start(ctx context.Context) error {
 	return nil
 }
 
-// kill ends the process as if its machine had stopped.
+// kill sends SIGKILL to the broker, to simulate a machine crash.
 func (n *Node) kill() error {
 	n.before = append(n.before, n.live.Log())
 	n.killed = append(n.killed, time.Now())
 	return n.live.Kill()
 }
 
-// stop asks the process to end.
+// stop shuts the broker down with SIGTERM.
 func (n *Node) stop() error {
 	err := n.live.Stop(stopTimeout)
 	n.before = append(n.before, n.live.Log())
 	return err
 }
 
-// Log is what all its processes wrote.
+// Log returns the stderr of all the node's processes, past and present.
 func (n *Node) Log() string {
 	return strings.Join(append(n.before[:len(n.before):len(n.before)], n.live.Log()), "\n")
 }
 
-// Cluster is where clients find the site.
+// Cluster returns the addresses that clients use.
 func (s *Site) Cluster() (c Cluster) {
 	for _, n := range s.Nodes {
 		c.Kafka, c.HTTP = append(c.Kafka, n.Kafka.Addr()), append(c.HTTP, n.HTTP.Addr())
@@ -120,7 +120,7 @@ func (s *Site) Cluster() (c Cluster) {
 	return c
 }
 
-// connect is an administrator's connection, past all proxies.
+// connect opens a database connection that bypasses the proxies.
 func (s *Site) connect(ctx context.Context) (*pgx.Conn, error) {
 	pg, err := broker.Postgres(s.home)
 	if err != nil {
@@ -129,8 +129,8 @@ func (s *Site) connect(ctx context.Context) (*pgx.Conn, error) {
 	return pgx.Connect(ctx, pg.URL())
 }
 
-// Deadlocks are what PostgreSQL wrote about statements it ended because they
-// waited for each other. Its counter is 0 again after a crash; its log is not.
+// Deadlocks returns the deadlock errors in PostgreSQL's logs. It reads the logs because a crash
+// resets the deadlock counter.
 func (s *Site) Deadlocks() ([]string, error) {
 	logs, err := filepath.Glob(filepath.Join(s.home, "pg", "log", "*"))
 	if err == nil && len(logs) == 0 {
@@ -154,8 +154,8 @@ func (s *Site) Deadlocks() ([]string, error) {
 	return found, nil
 }
 
-// Close stops the brokers in order, the keeper last. An error says that one
-// ended by itself, did not end when asked, or panicked at any time.
+// Close stops the brokers, the keeper last. It returns an error if a broker had already exited, did
+// not shut down cleanly, or panicked at any time during the run.
 func (s *Site) Close() error {
 	var errs []error
 	for i := len(s.Nodes) - 1; i >= 0; i-- {

@@ -20,35 +20,35 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 )
 
-// Cluster is where clients find the brokers of a run. Addresses stay the same
-// across restarts.
+// Cluster holds the brokers' client addresses. They stay the same across restarts.
 type Cluster struct {
-	Kafka []string // host:port of each broker's Kafka door
-	HTTP  []string // and of its HTTP door, in the same order
+	Kafka []string // host:port of each broker's Kafka listener
+	HTTP  []string // host:port of each broker's HTTP listener, in the same order
 }
 
-// Workload is what clients do in a run. They write until Writing ends, then
-// finish what they have begun while Settling lasts: every message ends with a
-// definite answer or is given up as unknown.
+// Workload configures the clients of a run. They write for a while, and then settle: they retry
+// until every message has a definite outcome, or give up and leave it Unknown.
 type Workload struct {
 	Cluster Cluster
 	// Queues are deduplicated queues, written over HTTP.
 	Queues []string
 	// Topic is written by idempotent Kafka producers.
 	Topic string
-	// Partitions is how many each queue and the topic have, named by their numbers.
+	// Partitions is the partition count of each queue and of the topic. Partitions are named by
+	// their numbers.
 	Partitions int32
-	// Pushers, Racers and Producers are how many clients of each kind write at once.
+	// Pushers, Racers and Producers are the numbers of concurrent clients of each kind. See
+	// pusher.run, pusher.race and producer.
 	Pushers, Racers, Producers int
-	// Pause is what a client waits between two steps, on average.
+	// Pause is a client's average delay between two steps.
 	Pause time.Duration
 	Seed  uint64
 
 	known known
 }
 
-// Run has the clients write until writing ends and settle until ctx ends. It
-// returns when all are done. The error is about clients that could not work at all.
+// Run lets the clients write until writing ends, and settle until ctx ends. It returns when all are
+// done. An error means that a client could not start or could not settle.
 func (w *Workload) Run(ctx, writing context.Context, h *History) error {
 	var wg sync.WaitGroup
 	errs := make(chan error, w.Pushers+w.Racers+w.Producers)
@@ -64,7 +64,7 @@ func (w *Workload) Run(ctx, writing context.Context, h *History) error {
 		p := &producer{w: w, h: h, name: fmt.Sprintf("k%d", i), rand: rand.New(rand.NewPCG(w.Seed, uint64(2000+i)))}
 		wg.Go(func() { errs <- p.run(ctx, writing) })
 	}
-	// Watchers and readers have nothing to settle.
+	// Watchers and readers have nothing to settle, so they stop with the writing.
 	for i, addr := range w.Cluster.Kafka {
 		wg.Go(func() { w.watchEnds(writing, h, fmt.Sprintf("e%d", i), addr) })
 		wg.Go(func() { w.tail(writing, h, fmt.Sprintf("r%d", i), addr) })
@@ -78,7 +78,7 @@ func (w *Workload) Run(ctx, writing context.Context, h *History) error {
 	return all
 }
 
-// wait pauses about d; false means that ctx has ended.
+// wait sleeps for a random time between d/2 and 3d/2. It returns false if ctx ends first.
 func wait(ctx context.Context, r *rand.Rand, d time.Duration) bool {
 	t := time.NewTimer(d/2 + time.Duration(r.Int64N(int64(d)+1)))
 	defer t.Stop()
@@ -90,8 +90,8 @@ func wait(ctx context.Context, r *rand.Rand, d time.Duration) bool {
 	}
 }
 
-// pusher pushes batches over HTTP and repeats them, at whichever broker, until
-// each message is known to be stored.
+// pusher pushes batches over HTTP. It retries on random brokers until each message is known to be
+// stored.
 type pusher struct {
 	w    *Workload
 	h    *History
@@ -113,13 +113,13 @@ type item struct {
 
 func (i item) log() string { return fmt.Sprintf("%s/%d", i.queue, i.partition) }
 
-// known are messages that some client knows to be stored, a random sample.
+// known is a random sample of the messages that are known to be stored.
 type known struct {
 	mu    sync.Mutex
 	items []item
 }
 
-// knownMax bounds the sample.
+// knownMax limits the size of the sample.
 const knownMax = 4096
 
 func (k *known) add(i item, r *rand.Rand) {
@@ -141,7 +141,7 @@ func (k *known) any(r *rand.Rand) (item, bool) {
 	return k.items[r.IntN(len(k.items))], true
 }
 
-// fresh is a message of an id that was never used, of any partition.
+// fresh returns a message with a new id, for a random queue and partition.
 func (p *pusher) fresh() item {
 	p.next++
 	return item{
@@ -149,9 +149,8 @@ func (p *pusher) fresh() item {
 	}
 }
 
-// run pushes bundles over any partitions. Some messages come twice in one
-// request; some that any client has pushed before it repeats for no reason, as
-// retrying clients do.
+// run pushes batches that span partitions. Some batches contain a message twice. Some resend a
+// message that any client has already stored, as a retrying client would.
 func (p *pusher) run(ctx, writing context.Context) error {
 	for wait(writing, p.rand, p.w.Pause) {
 		var batch []item
@@ -172,10 +171,9 @@ func (p *pusher) run(ctx, writing context.Context) error {
 	return nil
 }
 
-// race has several clients push the same messages at once, each in an order of
-// its own and to a broker of its own, two of them to the same one: that one may
-// store both requests in one flush. An id is pushed to several partitions, where
-// it is as many messages.
+// race pushes the same messages to all brokers concurrently, in a different order for each. One
+// broker gets two requests, which it may combine in one flush. An id may be pushed to several
+// partitions, and is a separate message in each.
 func (p *pusher) race(ctx, writing context.Context) error {
 	for wait(writing, p.rand, 3*p.w.Pause) {
 		var batch []item
@@ -205,8 +203,8 @@ func (p *pusher) race(ctx, writing context.Context) error {
 	return nil
 }
 
-// settle repeats a batch until all of it has definite answers or ctx ends, at the
-// first address, if there is one, and then at any.
+// settle retries a batch until every message has a definite outcome or ctx ends. The first attempt
+// goes to the address first, if set. All others go to a random broker.
 func (p *pusher) settle(ctx context.Context, first string, batch []item) error {
 	for try := 0; len(batch) > 0; try++ {
 		if try > 0 && !wait(ctx, p.rand, 100*time.Millisecond) {
@@ -241,7 +239,7 @@ func (p *pusher) settle(ctx context.Context, first string, batch []item) error {
 	return nil
 }
 
-// answer is the outcome of one pushed message as the HTTP door tells it.
+// answer is the result for one message in the response to an HTTP push.
 type answer struct {
 	Status  string `json:"status"`
 	Offset  int64  `json:"offset"`
@@ -256,11 +254,11 @@ func (a answer) outcome() Outcome {
 	case "duplicate":
 		return Duplicate
 	default:
-		return Unknown // an error may or may not have stored it
+		return Unknown // after an error, the message may still have been stored
 	}
 }
 
-// pushTimeout is how long a pusher waits for an answer.
+// pushTimeout is how long a pusher waits for a response.
 const pushTimeout = 5 * time.Second
 
 func pushBatch(ctx context.Context, addr string, batch []item) ([]answer, error) {
@@ -302,7 +300,8 @@ func pushBatch(ctx context.Context, addr string, batch []item) ([]answer, error)
 	return answers, nil
 }
 
-// producer is franz-go as it comes: idempotent, with five batches in flight, patient.
+// producer is an idempotent franz-go producer with the defaults of five requests in flight and
+// unlimited retries.
 type producer struct {
 	w    *Workload
 	h    *History
@@ -340,7 +339,7 @@ func (p *producer) run(ctx, writing context.Context) error {
 	return nil
 }
 
-// watchEnds asks one broker over and over where the logs end.
+// watchEnds polls one broker for the log end offsets.
 func (w *Workload) watchEnds(ctx context.Context, h *History, name, addr string) {
 	cl, err := kgo.NewClient(append(onlyAt(addr), kgo.MetadataMinAge(100*time.Millisecond))...)
 	if err != nil {
@@ -355,7 +354,7 @@ func (w *Workload) watchEnds(ctx context.Context, h *History, name, addr string)
 		ends, err := adm.ListEndOffsets(ctx, topics...)
 		end := h.Now()
 		if err != nil {
-			continue // a broker that is down says nothing
+			continue // the broker may be down
 		}
 		ends.Each(func(o kadm.ListedOffset) {
 			if o.Err == nil {
@@ -365,12 +364,12 @@ func (w *Workload) watchEnds(ctx context.Context, h *History, name, addr string)
 	}
 }
 
-// partition names a log.
+// partition returns a partition's name in the history.
 func partition(topic string, p int32) string { return fmt.Sprintf("%s/%d", topic, p) }
 
-// onlyAt makes a client talk to one broker, whoever it is told leads a partition:
-// any broker serves any. From ApiVersions 5 on a client says whom it means to talk
-// to, and is sent away; so it goes with the versions before.
+// onlyAt makes a client send every request to one broker, whichever broker is the leader. Any Queen
+// broker serves any partition. The versions are capped because from ApiVersions v5 a client names
+// the broker it expects, and a different broker rejects it.
 func onlyAt(addr string) []kgo.Opt {
 	return []kgo.Opt{
 		kgo.SeedBrokers(addr), kgo.MaxVersions(kversion.V4_0_0()),
@@ -381,7 +380,7 @@ func onlyAt(addr string) []kgo.Opt {
 	}
 }
 
-// tail reads everything from the start as it comes, at one broker.
+// tail follows all partitions from their start, through one broker.
 func (w *Workload) tail(ctx context.Context, h *History, name, addr string) {
 	cl, err := kgo.NewClient(append(w.reader(), onlyAt(addr)...)...)
 	if err != nil {
@@ -392,7 +391,8 @@ func (w *Workload) tail(ctx context.Context, h *History, name, addr string) {
 		cl.PollFetches(ctx).EachPartition(func(f kgo.FetchTopicPartition) {
 			p := partition(f.Topic, f.Partition)
 			if f.Err == nil {
-				// When the broker looked is not known: this end binds later looks, not itself.
+				// The start of the fetch is unknown. With Start left at 0, this observation
+				// constrains later ones, but earlier ones do not constrain it.
 				h.End(End{Client: name, Partition: p, End: h.Now(), Offset: f.HighWatermark})
 			}
 			f.EachRecord(func(r *kgo.Record) { h.Read(name, p, entry(r)) })
@@ -408,19 +408,19 @@ func (w *Workload) reader() []kgo.Opt {
 	}
 }
 
-// entry understands a stored message: a producer's value is its id, a pusher's
-// the id as JSON.
+// entry decodes a stored record. The value is the id: raw from a producer, or as a JSON string from
+// a pusher.
 func entry(r *kgo.Record) Entry {
 	e := Entry{Offset: r.Offset, ID: strings.Trim(string(r.Value), `"`), Seq: -1}
 	client, n, _ := strings.Cut(e.ID, "/")
 	e.Client = client
-	if seq, err := strconv.ParseInt(n, 10, 64); err == nil && strings.HasPrefix(client, "k") { // a producer's
+	if seq, err := strconv.ParseInt(n, 10, 64); err == nil && strings.HasPrefix(client, "k") { // producers are named k0, k1, ...
 		e.Seq = seq
 	}
 	return e
 }
 
-// ReadLogs reads everything from the start to the present ends, at one broker.
+// ReadLogs reads all partitions from their start to their current end, through one broker.
 func (w *Workload) ReadLogs(ctx context.Context, addr string) (map[string][]Entry, error) {
 	cl, err := kgo.NewClient(append(w.reader(), onlyAt(addr)...)...)
 	if err != nil {

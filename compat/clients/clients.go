@@ -13,27 +13,26 @@ import (
 	"queenmq/compat/kafkanode"
 )
 
-// Client is one row of the matrix.
+// Client is one test program in the client matrix.
 type Client struct {
-	// Name is how it is selected and listed.
+	// Name identifies the client on the command line and in the results.
 	Name string
-	// Quick clients need nothing but Go and what `make test` installs, and are
-	// done in seconds.
+	// Quick clients need only Go and the tools that `make test` needs, and finish in seconds.
 	Quick bool
-	// HTTP clients speak to the HTTP door, and take its address.
+	// HTTP clients take the address of the HTTP listener instead of the Kafka listener.
 	HTTP bool
-	// prepare answers the command line that takes the broker's address behind it,
-	// and what to add to its environment.
+	// prepare builds the program. It returns the command line, to which Run appends the broker's
+	// address, and additional environment variables.
 	prepare func(ctx context.Context, k kit) (argv, env []string, err error)
 }
 
-// kit is where a client is prepared.
+// kit holds the directories for building a client.
 type kit struct {
-	source string // the folder of this package
-	work   string // gone after the run
+	source string // this package's directory
+	work   string // temporary; removed after the run
 }
 
-// Clients answers all rows, quick ones first.
+// Clients returns the client matrix, quick clients first.
 func Clients() []Client {
 	return []Client{
 		{Name: "kcat", Quick: true, prepare: script("kcat/run.sh")},
@@ -60,7 +59,7 @@ func script(path string) func(context.Context, kit) ([]string, []string, error) 
 	}
 }
 
-// golang builds the module in a folder.
+// golang builds the Go module in a subdirectory.
 func golang(folder string) func(context.Context, kit) ([]string, []string, error) {
 	return func(ctx context.Context, k kit) ([]string, []string, error) {
 		binary := filepath.Join(k.work, folder)
@@ -70,7 +69,7 @@ func golang(folder string) func(context.Context, kit) ([]string, []string, error
 	}
 }
 
-// java compiles the sources in a folder against the jars of its pom.xml.
+// java compiles the sources in a subdirectory against the jars of its pom.xml.
 func java(folder, main string, properties ...string) func(context.Context, kit) ([]string, []string, error) {
 	return func(ctx context.Context, k kit) ([]string, []string, error) {
 		source := filepath.Join(k.source, folder)
@@ -91,8 +90,8 @@ func java(folder, main string, properties ...string) func(context.Context, kit) 
 	}
 }
 
-// withJars builds the module in a folder, which runs Java programs out of the jars of
-// the pom.xml beside it.
+// withJars builds a Go module that runs Java programs. The jars of the module's pom.xml are passed
+// to it in CLASSPATH.
 func withJars(folder string, properties ...string) func(context.Context, kit) ([]string, []string, error) {
 	return func(ctx context.Context, k kit) ([]string, []string, error) {
 		argv, env, err := golang(folder)(ctx, k)
@@ -112,7 +111,7 @@ func jarsOf(ctx context.Context, k kit, folder string, properties ...string) (st
 	return kafkanode.JarsOf(ctx, pom, properties...)
 }
 
-// python runs main.py of a folder in an environment made of its requirements.txt.
+// python runs a subdirectory's main.py in a virtual environment built from its requirements.txt.
 func python(folder string) func(context.Context, kit) ([]string, []string, error) {
 	return func(ctx context.Context, k kit) ([]string, []string, error) {
 		source := filepath.Join(k.source, folder)
@@ -130,7 +129,7 @@ func python(folder string) func(context.Context, kit) ([]string, []string, error
 	}
 }
 
-// node runs main.js of a folder with the packages of its package.json.
+// node runs a subdirectory's main.js with the packages of its package.json.
 func node(folder string) func(context.Context, kit) ([]string, []string, error) {
 	return nodeScript(folder, "main.js")
 }
@@ -152,8 +151,8 @@ func nodeScript(folder, script string) func(context.Context, kit) ([]string, []s
 	}
 }
 
-// installed answers a folder in the user's cache that was filled once by commands
-// for this content of a manifest. One that was filled half is filled again.
+// installed returns a directory in the user's cache, keyed by the content of a manifest. It runs
+// commands to fill the directory on first use, and again if that was interrupted.
 func installed(manifest string, commands func(dir string) []*exec.Cmd) (string, error) {
 	content, err := os.ReadFile(manifest)
 	if err != nil {
@@ -183,7 +182,7 @@ func installed(manifest string, commands func(dir string) []*exec.Cmd) (string, 
 	return dir, os.WriteFile(complete, nil, 0o644)
 }
 
-// run runs a command of the preparation; its error has what was printed.
+// run runs a build command. Its error includes the command's output.
 func run(cmd *exec.Cmd) error {
 	out, err := cmd.CombinedOutput()
 	if err != nil {

@@ -15,35 +15,35 @@ import (
 	"time"
 )
 
-// timeout bounds one client, its preparation not counted.
+// timeout limits the run time of one client, excluding its build.
 const timeout = 10 * time.Minute
 
-// Step is a line that a client printed.
+// Step is the result of one step, parsed from a client's output.
 type Step struct {
 	Name    string
 	Outcome string // PASS, FAIL or SKIP
 	Detail  string
 }
 
-// Result is what became of one client.
+// Result is the outcome of one client.
 type Result struct {
 	Client  string
 	Version string
 	Steps   []Step
-	// Took is the run without its preparation, Prepared the preparation.
+	// Took is the run time, and Prepared the build time.
 	Took, Prepared time.Duration
-	// Err says why the client as a whole failed, whatever its steps say.
+	// Err is set if the client could not be built, timed out or exited with a non-zero code.
 	Err error
 }
 
-// Failed tells whether anything did: a step, the exit code, or that no step passed.
+// Failed reports whether Err is set, a step failed, or no step passed.
 func (r Result) Failed() bool {
 	return r.Err != nil || !slices.ContainsFunc(r.Steps, func(s Step) bool { return s.Outcome == "PASS" }) ||
 		slices.ContainsFunc(r.Steps, func(s Step) bool { return s.Outcome == "FAIL" })
 }
 
-// Run prepares one client and runs it against the broker at addr. What it prints
-// goes to log as well.
+// Run builds one client and runs it against the broker at addr. It copies the client's output to
+// log.
 func Run(ctx context.Context, c Client, addr string, log io.Writer) Result {
 	r := Result{Client: c.Name}
 	r.Err = func() error {
@@ -51,7 +51,7 @@ func Run(ctx context.Context, c Client, addr string, log io.Writer) Result {
 		if err != nil {
 			return err
 		}
-		defer func() { _ = os.RemoveAll(work) }() // what is left is in nobody's way
+		defer func() { _ = os.RemoveAll(work) }() // a leftover is harmless
 		out, err := exec.CommandContext(ctx, "go", "list", "-f", "{{.Dir}}", "queenmq/compat/clients").Output()
 		if err != nil {
 			return fmt.Errorf("find the programs: %w", err)
@@ -74,7 +74,7 @@ func (r *Result) run(ctx context.Context, argv, env []string, log io.Writer) err
 	defer cancel()
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	cmd.Env = append(os.Environ(), env...)
-	// A program may have started others: they end with it.
+	// Cancellation kills the whole process group, because a program may have child processes.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = 10 * time.Second
@@ -98,7 +98,7 @@ func (r *Result) run(ctx context.Context, argv, env []string, log io.Writer) err
 	return err
 }
 
-// read takes in one line of a program's output.
+// read parses one line of a program's output.
 func (r *Result) read(line string) {
 	word, rest, _ := strings.Cut(line, " ")
 	switch word {
@@ -134,7 +134,7 @@ func Table(w io.Writer, results []Result) {
 		fmt.Fprintf(t, "%s\t%s\t%s\t%d\t%d\t%d\t%s\n", r.Client, r.Version, word,
 			count["PASS"], count["SKIP"], count["FAIL"], r.Took.Round(100*time.Millisecond))
 	}
-	_ = t.Flush() // w says so itself
+	_ = t.Flush() // the output is best effort
 	for _, line := range more {
 		fmt.Fprintln(w, line)
 	}

@@ -16,13 +16,12 @@ import (
 //go:embed pom.xml
 var pom []byte
 
-// Jars answers the class path of Apache Kafka and its tools, fetching the jars
-// on first use.
+// Jars returns the class path of Apache Kafka and its tools, downloading the jars on first use.
 func Jars(ctx context.Context) (string, error) { return JarsOf(ctx, pom) }
 
-// JarsOf answers the class path of what a pom.xml depends on at run time, given
-// properties as NAME=VALUE. The jars are kept under the user's cache folder in one
-// folder per content and properties, so changing a version never mixes two sets.
+// JarsOf returns the class path of a pom.xml's runtime dependencies. Properties are NAME=VALUE. The
+// jars are cached in the user's cache directory, keyed by the pom and the properties, so the jars
+// of two versions never mix.
 func JarsOf(ctx context.Context, pom []byte, properties ...string) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
@@ -39,8 +38,8 @@ func JarsOf(ctx context.Context, pom []byte, properties ...string) (string, erro
 	return filepath.Join(dir, "*"), nil
 }
 
-// fetch fills dir by way of a sibling folder and a rename, so that a fetch cut
-// short is never taken for a complete one.
+// fetch downloads the jars to a sibling directory and renames it to dir, so that an interrupted
+// download never looks complete.
 func fetch(ctx context.Context, dir string, pom []byte, properties []string) error {
 	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 		return fmt.Errorf("kafka jars: %w", err)
@@ -49,7 +48,7 @@ func fetch(ctx context.Context, dir string, pom []byte, properties []string) err
 	if err != nil {
 		return fmt.Errorf("kafka jars: %w", err)
 	}
-	defer func() { _ = os.RemoveAll(tmp) }() // what is left is in nobody's way
+	defer func() { _ = os.RemoveAll(tmp) }() // a leftover is harmless
 	if err := os.WriteFile(filepath.Join(tmp, "pom.xml"), pom, 0o644); err != nil {
 		return fmt.Errorf("kafka jars: %w", err)
 	}
@@ -64,7 +63,7 @@ func fetch(ctx context.Context, dir string, pom []byte, properties []string) err
 		return fmt.Errorf("kafka jars: mvn dependency:copy-dependencies: %w\n%s", err, out)
 	}
 	if err := os.Rename(jars, dir); err != nil {
-		// Another process was faster: its folder is as good as ours.
+		// Another process finished the same download first.
 		if _, statErr := os.Stat(dir); errors.Is(err, os.ErrExist) || statErr == nil {
 			return nil
 		}

@@ -18,20 +18,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Config says how to run a node. The zero value is good.
+// Config says how to run a node. The zero value is valid.
 type Config struct {
-	// Properties are appended to server.properties, so they win.
+	// Properties are appended to server.properties, so they override the defaults.
 	Properties map[string]string
 	// HeapMax is Java's -Xmx; empty means 512m.
 	HeapMax string
-	// Java are more arguments of its Java.
+	// Java holds additional JVM arguments.
 	Java []string
-	// StartTimeout bounds the wait for the node to answer; 0 means 5 min. One that
-	// ended is not waited for.
+	// StartTimeout limits the wait for the node to respond; 0 means 5 min. The wait ends early if
+	// the process exits.
 	StartTimeout time.Duration
-	// StopTimeout bounds a clean stop, after which the process is killed; 0 means 20 s.
+	// StopTimeout limits a clean shutdown, after which the process is killed; 0 means 20 s.
 	StopTimeout time.Duration
-	// Log takes what the process prints; nil drops it.
+	// Log receives the process's output; nil discards it.
 	Log io.Writer
 	// Authorizer enables Kafka's standard authorizer and a SASL_PLAINTEXT listener at
 	// Node.SASLAddr. Clients of Node.Addr stay superusers.
@@ -54,8 +54,8 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// AsShipped runs a node as Apache Kafka's own start script and configuration do,
-// for whoever measures it; what it logs is dropped.
+// AsShipped returns the settings of Apache Kafka's own start script and configuration, for
+// benchmarks. The node's output is discarded.
 func AsShipped() Config {
 	return Config{
 		HeapMax: "1G",
@@ -78,11 +78,11 @@ type Node struct {
 	cfg    Config
 	dir    string
 	cmd    *exec.Cmd
-	exited chan struct{} // closed once the process is gone
+	exited chan struct{} // closed once the process has exited
 }
 
-// defaults make one small node: every internal topic has one replica and few
-// partitions, and groups do not wait for members that will never come.
+// defaults configures a small single node. Internal topics have one replica and few partitions, and
+// new groups do not wait for more members.
 const defaults = `process.roles=broker,controller
 node.id=1
 controller.listener.names=CONTROLLER
@@ -113,8 +113,8 @@ sasl.enabled.mechanisms=SCRAM-SHA-256
 listener.name.sasl.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;
 `
 
-// Start runs a node on free loopback ports and returns once it answers. Its
-// data folder is temporary and removed by Stop.
+// Start runs a node on free loopback ports and waits until it responds. Stop removes its temporary
+// data directory.
 func Start(ctx context.Context, cfg Config) (*Node, error) {
 	cfg = cfg.withDefaults()
 	classpath, err := Jars(ctx)
@@ -150,8 +150,8 @@ func (n *Node) start(ctx context.Context, classpath string) error {
 	n.cmd = exec.Command("java", slices.Concat([]string{"-Xmx" + n.cfg.HeapMax}, n.cfg.Java, []string{"-cp", classpath, "kafka.Kafka", props})...)
 	n.cmd.Stdout = io.MultiWriter(&said, n.cfg.Log)
 	n.cmd.Stderr = n.cmd.Stdout
-	// Its own process group: an interrupt at the terminal reaches us, and we
-	// stop it in order.
+	// With its own process group, the node does not get the terminal's interrupt. The parent does,
+	// and then stops the node cleanly.
 	n.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := n.cmd.Start(); err != nil {
 		return fmt.Errorf("kafka node: %w", err)
@@ -193,8 +193,7 @@ func (n *Node) writeProperties() (string, error) {
 	return path, os.WriteFile(path, b.Bytes(), 0o600)
 }
 
-// awaitAnswer asks until the node lists itself as a broker: a controller that
-// answers before the broker has registered would name none.
+// awaitAnswer pings the node's client listener until it responds.
 func (n *Node) awaitAnswer(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.StartTimeout)
 	defer cancel()
@@ -220,14 +219,14 @@ func (n *Node) awaitAnswer(ctx context.Context) error {
 	}
 }
 
-// Exited is closed when the process is gone, whoever ended it.
+// Exited returns a channel that is closed when the process has exited, for any reason.
 func (n *Node) Exited() <-chan struct{} { return n.exited }
 
-// Stop ends the node, cleanly if it will, and removes its data.
+// Stop shuts the node down, kills it after Config.StopTimeout, and removes its data.
 func (n *Node) Stop() error {
 	var err error
 	if n.cmd != nil && n.cmd.Process != nil {
-		_ = n.cmd.Process.Signal(syscall.SIGTERM) // it may be gone already
+		_ = n.cmd.Process.Signal(syscall.SIGTERM) // it may have exited already
 		select {
 		case <-n.exited:
 		case <-time.After(n.cfg.StopTimeout):

@@ -32,8 +32,8 @@ var tools = map[string]string{
 	"kafka-share-groups":        "org.apache.kafka.tools.consumer.group.ShareGroupCommand",
 }
 
-// Tool prepares one of Kafka's console tools, named like its shell script. The
-// caller runs it; ending ctx ends it.
+// Tool returns the command for one of Kafka's console tools, named like its shell script. The
+// caller runs the command. It is killed when ctx ends.
 func Tool(ctx context.Context, name string, args ...string) (*exec.Cmd, error) {
 	class, ok := tools[name]
 	if !ok {
@@ -44,7 +44,7 @@ func Tool(ctx context.Context, name string, args ...string) (*exec.Cmd, error) {
 	if err != nil {
 		return nil, err
 	}
-	// A tool lives for seconds: compiling less makes it start in half the time.
+	// A tool runs for seconds, and less JIT compilation halves its start time.
 	java := append([]string{"-XX:TieredStopAtLevel=1", "-Xmx256m", "-cp", classpath, class}, args...)
 	return exec.CommandContext(ctx, "java", java...), nil
 }

@@ -31,10 +31,10 @@ var versions = map[string]string{
 	"18": "18.0.0",
 }
 
-// Majors are the versions there are, the oldest first.
+// Majors returns the available major versions, oldest first.
 func Majors() []string { return slices.Sorted(maps.Keys(versions)) }
 
-// platforms says how the archives name what Go calls otherwise.
+// platforms maps GOOS/GOARCH to the platform name of the archives.
 var platforms = map[string]string{
 	"linux/amd64":  "linux-amd64",
 	"linux/arm64":  "linux-arm64v8",
@@ -42,8 +42,8 @@ var platforms = map[string]string{
 	"darwin/arm64": "darwin-arm64v8",
 }
 
-// Binaries answers the folder that holds initdb, pg_ctl and postgres of a major
-// version, fetching it on first use.
+// Binaries returns the directory that holds initdb, pg_ctl and postgres for a major version,
+// downloading them on first use.
 func Binaries(ctx context.Context, major string) (string, error) {
 	version, ok := versions[major]
 	if !ok {
@@ -70,8 +70,8 @@ func Binaries(ctx context.Context, major string) (string, error) {
 	return filepath.Join(dir, "bin"), nil
 }
 
-// cacheDir is where versions are unpacked. Root's server runs as another user, who
-// does not get into root's home.
+// cacheDir returns the directory in which versions are unpacked. Under root, the server runs as
+// another user, who cannot enter root's home directory.
 func cacheDir() (string, error) {
 	if os.Geteuid() == 0 {
 		return "/var/cache/queen-postgres", nil
@@ -80,8 +80,8 @@ func cacheDir() (string, error) {
 	return filepath.Join(cache, "queen-postgres"), err
 }
 
-// unpack fills dir with the archive in the only jar of a class path, by way of a
-// sibling folder and a rename, so that a half of it is never taken for all.
+// unpack extracts the archive in the only jar of a class path. It extracts to a sibling directory
+// and renames that to dir, so that a partial result never looks complete.
 func unpack(ctx context.Context, jars, dir string) error {
 	found, err := filepath.Glob(jars + ".jar")
 	if err != nil || len(found) != 1 {
@@ -98,7 +98,7 @@ func unpack(ctx context.Context, jars, dir string) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.RemoveAll(tmp) }() // what is left is in nobody's way
+	defer func() { _ = os.RemoveAll(tmp) }() // a leftover is harmless
 	if err := os.Chmod(tmp, 0o755); err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func unpack(ctx context.Context, jars, dir string) error {
 		return fmt.Errorf("tar -xJ: %w\n%s", err, out)
 	}
 	if err := os.Rename(tmp, dir); err != nil {
-		// Another process was faster: its folder is as good as ours.
+		// Another process unpacked the same version first.
 		if _, statErr := os.Stat(dir); statErr == nil {
 			return nil
 		}
@@ -117,7 +117,7 @@ func unpack(ctx context.Context, jars, dir string) error {
 	return nil
 }
 
-// archiveOf reads the one .txz of a jar.
+// archiveOf returns the .txz file in a jar.
 func archiveOf(jar string) ([]byte, error) {
 	r, err := zip.OpenReader(jar)
 	if err != nil {

@@ -23,11 +23,11 @@ import (
 
 const lines = 300
 
-// program is what the steps share.
+// program holds the state that the steps share.
 type program struct {
 	broker, dir, name string
 	workers           []*worker
-	written           strings.Builder // what is in the source file
+	written           strings.Builder // the contents of the source file
 }
 
 func main() {
@@ -90,14 +90,14 @@ plugin.discovery=hybrid_warn
 listeners=http://%[3]s
 `
 
-// start runs a worker and waits until it knows the group's connectors.
+// start runs a worker and waits until its REST API lists the connectors.
 func (p *program) start(ctx context.Context) (*worker, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
 	}
 	addr := l.Addr().String()
-	_ = l.Close() // only its number was wanted
+	_ = l.Close() // the listener only served to find a free port
 	file := filepath.Join(p.dir, strings.ReplaceAll(addr, ":", "-")+".properties")
 	if err := os.WriteFile(file, fmt.Appendf(nil, properties, p.broker, p.name, addr), 0o600); err != nil {
 		return nil, err
@@ -127,9 +127,9 @@ func (p *program) start(ctx context.Context) (*worker, error) {
 
 func tail(s string) string { return s[max(0, len(s)-600):] }
 
-// end ends a worker by a signal; one that does not go by itself is killed.
+// end signals a worker and waits for it to exit. It kills the worker after 30 s.
 func (w *worker) end(s syscall.Signal) {
-	_ = w.cmd.Process.Signal(s) // it may be gone
+	_ = w.cmd.Process.Signal(s) // it may have exited
 	select {
 	case <-w.done:
 	case <-time.After(30 * time.Second):
@@ -197,12 +197,12 @@ func (p *program) copied(ctx context.Context) error {
 		if err != nil {
 			return false, err
 		}
-		// At least once: a worker that was killed may copy some lines again.
+		// Delivery is at least once: after a worker is killed, some lines may be copied again.
 		return distinct(string(got)) == want, fmt.Errorf("the source has %d bytes, the sink %d", len(want), len(got))
 	})
 }
 
-// distinct drops lines that were there before; no line is written twice.
+// distinct removes repeated lines. Every line of the source is unique.
 func distinct(s string) string {
 	seen := map[string]bool{}
 	var b strings.Builder
@@ -234,7 +234,7 @@ func (p *program) fileToFile(ctx context.Context) error {
 	return p.copied(ctx)
 }
 
-// running waits until both connectors and their tasks run, as a worker tells it.
+// running waits until worker w reports both connectors and their tasks as running.
 func (p *program) running(ctx context.Context, w *worker) error {
 	return steps.Wait(ctx, "all connectors run", func() (bool, error) {
 		b, err := w.call(ctx, http.MethodGet, "/connectors?expand=status", nil)
@@ -263,7 +263,7 @@ func (p *program) firstWorkerKilled(ctx context.Context) error {
 	return p.running(ctx, p.workers[1])
 }
 
-// allRestarted has a new worker find connectors and positions in the topics alone.
+// allRestarted checks that a new worker recovers the connectors and offsets from the topics alone.
 func (p *program) allRestarted(ctx context.Context) error {
 	p.workers[1].end(syscall.SIGTERM)
 	p.workers = nil
@@ -283,7 +283,7 @@ func (p *program) offsets(ctx context.Context) error {
 		b, err := w.call(ctx, http.MethodGet, path+"/offsets", nil)
 		var n int
 		if m := regexp.MustCompile(`"kafka_offset":(\d+)`).FindSubmatch(b); m != nil {
-			_, _ = fmt.Sscan(string(m[1]), &n) // digits
+			_, _ = fmt.Sscan(string(m[1]), &n) // the pattern matched only digits
 		}
 		// A source that was killed may have written some lines twice.
 		return n >= strings.Count(p.written.String(), "\n"), fmt.Errorf("it is %s, want %s: %w", b, want, err)
@@ -293,7 +293,7 @@ func (p *program) offsets(ctx context.Context) error {
 	if _, err := w.call(ctx, http.MethodPut, path+"/stop", nil); err != nil {
 		return err
 	}
-	// The group must be empty before its positions may go.
+	// The offsets can be reset only once the sink's group is empty.
 	return steps.Wait(ctx, "positions are reset", func() (bool, error) {
 		_, err := w.call(ctx, http.MethodDelete, path+"/offsets", nil)
 		return err == nil, err

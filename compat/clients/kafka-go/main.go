@@ -1,4 +1,4 @@
-// Command kafka-go-client is the segmentio kafka-go row of the client matrix.
+// Command kafka-go-client tests the segmentio/kafka-go client against a broker.
 package main
 
 import (
@@ -18,7 +18,7 @@ const (
 	records    = 400
 )
 
-// program is what the steps share.
+// program holds the state that the steps share.
 type program struct {
 	addr         string
 	topic, group string
@@ -102,7 +102,7 @@ func (p *program) send(ctx context.Context, topic string, codec kafka.Compressio
 	return errors.Join(w.WriteMessages(ctx, msgs...), w.Close())
 }
 
-// read reads partition 0 from its start until n messages are there.
+// read reads the first n messages of partition 0.
 func (p *program) read(ctx context.Context, topic string, n int) ([]kafka.Message, error) {
 	r := kafka.NewReader(kafka.ReaderConfig{Brokers: []string{p.addr}, Topic: topic, Partition: 0, MaxWait: 500 * time.Millisecond})
 	var got []kafka.Message
@@ -166,7 +166,7 @@ func (p *program) shapes(ctx context.Context) error {
 			{Key: "h", Value: nil}, {Key: "h", Value: []byte("x")}, {Key: "é", Value: []byte{0, 255}},
 		}},
 	}
-	// The topic is made by asking for it, which the client repeats until it is there.
+	// The first write auto-creates the topic, so retry until the topic is ready.
 	if err := steps.Wait(ctx, "written", func() (bool, error) {
 		err := p.send(ctx, topic, 0, &kafka.RoundRobin{}, sent)
 		return err == nil, err
@@ -206,7 +206,7 @@ func (p *program) codec(ctx context.Context, codec kafka.Compression) error {
 	return errors.Join(same(got), p.drop(ctx, topic))
 }
 
-// conn uses the client's oldest layer, which pins versions and does not negotiate.
+// conn tests kafka.Conn, the client's low-level API, which uses old request versions.
 func (p *program) conn(ctx context.Context) error {
 	topic := steps.Name("kafka-go-conn")
 	if err := p.create(ctx, topic, 1); err != nil {
@@ -259,7 +259,7 @@ func (p *program) reader(group string) *kafka.Reader {
 	})
 }
 
-// resume reads a half of the topic as one member and the rest as another.
+// resume reads half of the topic as one group member, commits, and reads the rest as another.
 func (p *program) resume(ctx context.Context) error {
 	seen := map[string]int{}
 	for range 2 {
@@ -288,7 +288,7 @@ func (p *program) resume(ctx context.Context) error {
 	return nil
 }
 
-// rebalance has a second member come and go again.
+// rebalance checks the assignments as a second member joins and leaves.
 func (p *program) rebalance(ctx context.Context) error {
 	group := steps.Name("kafka-go-rebalance")
 	// drain keeps a member in its group until stop is called.
@@ -332,7 +332,7 @@ func (p *program) rebalance(ctx context.Context) error {
 	return errors.Join(err, stopA())
 }
 
-// shares answers how many partitions each member of a group has.
+// shares returns the number of partitions assigned to each member of a group.
 func (p *program) shares(ctx context.Context, group string) ([]int, error) {
 	resp, err := p.client.DescribeGroups(ctx, &kafka.DescribeGroupsRequest{GroupIDs: []string{group}})
 	if err != nil {

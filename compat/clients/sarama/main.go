@@ -18,7 +18,7 @@ const (
 	records    = 400
 )
 
-// program is what the steps share.
+// program holds the state that the steps share.
 type program struct {
 	brokers      []string
 	topic, group string
@@ -79,7 +79,7 @@ func (p *program) createTopic(ctx context.Context) (err error) {
 	})
 }
 
-// send produces messages and checks that offsets count up from the start of each partition.
+// send produces messages to a topic and waits for their acknowledgements.
 func (p *program) send(c *sarama.Config, topic string, msgs []*sarama.ProducerMessage) error {
 	producer, err := sarama.NewSyncProducer(p.brokers, c)
 	if err != nil {
@@ -95,7 +95,7 @@ func (p *program) send(c *sarama.Config, topic string, msgs []*sarama.ProducerMe
 	return nil
 }
 
-// read consumes one partition from its start until n messages are there.
+// read consumes the first n messages of partition 0.
 func (p *program) read(ctx context.Context, c *sarama.Config, topic string, n int) ([]*sarama.ConsumerMessage, error) {
 	consumer, err := sarama.NewConsumer(p.brokers, c)
 	if err != nil {
@@ -136,7 +136,7 @@ func batch(n int, partition func(i int) int32) []*sarama.ProducerMessage {
 
 func first(int) int32 { return 0 }
 
-// same compares what came back with batch(n, first).
+// same checks that got matches batch(n, first).
 func same(got []*sarama.ConsumerMessage) error {
 	for i, m := range got {
 		if m.Offset != int64(i) || string(m.Key) != fmt.Sprintf("key-%d", i) || !bytes.Equal(m.Value, value(i)) {
@@ -171,7 +171,7 @@ func (p *program) shapes(ctx context.Context) error {
 			Headers: []sarama.RecordHeader{h("h", nil), h("h", []byte{}), h("h", []byte("x")), h("é", []byte{0, 255})},
 		},
 	}
-	if err := p.send(config(), topic, sent); err != nil { // the topic is made by asking for it
+	if err := p.send(config(), topic, sent); err != nil { // auto-creates the topic
 		return err
 	}
 	got, err := p.read(ctx, config(), topic, len(sent))
@@ -210,7 +210,7 @@ func (p *program) idempotent(ctx context.Context) error {
 	topic := steps.Name("sarama-idempotent")
 	c := config()
 	c.Producer.Idempotent = true
-	c.Net.MaxOpenRequests = 1 // the client insists
+	c.Net.MaxOpenRequests = 1 // Sarama requires this for idempotence
 	if err := p.send(c, topic, batch(records, first)); err != nil {
 		return err
 	}
@@ -221,7 +221,7 @@ func (p *program) idempotent(ctx context.Context) error {
 	return errors.Join(same(got), p.admin.DeleteTopic(topic))
 }
 
-// oldVersions is a service that was never told of a newer Kafka.
+// oldVersions produces and consumes with Sarama configured for Kafka 0.11 and 2.1.
 func (p *program) oldVersions(ctx context.Context) error {
 	for _, v := range []sarama.KafkaVersion{sarama.V0_11_0_0, sarama.V2_1_0_0} {
 		topic := steps.Name("sarama-old")
@@ -241,11 +241,11 @@ func (p *program) oldVersions(ctx context.Context) error {
 	return nil
 }
 
-// member is a consumer in a group; it stops at a number of messages, if given.
+// member is a group consumer. It stops after stop messages, or never if stop is -1.
 type member struct {
 	mu      sync.Mutex
 	stop    int
-	claims  int // partitions it has
+	claims  int // number of assigned partitions
 	commits bool
 	seen    map[string]int
 	full    chan struct{}
@@ -286,7 +286,7 @@ func (m *member) ConsumeClaim(s sarama.ConsumerGroupSession, claim sarama.Consum
 	}
 }
 
-// take notes a message, unless there are enough.
+// take records a message. It returns false if the member already has enough.
 func (m *member) take(msg *sarama.ConsumerMessage) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -306,7 +306,7 @@ func (m *member) holds() int {
 	return m.claims
 }
 
-// consume runs a member until stop is called, which waits for it to leave.
+// consume runs a member in the background. The returned stop waits until it has left the group.
 func (p *program) consume(group string, m *member) (stop func() error, err error) {
 	c := config()
 	c.Consumer.Offsets.AutoCommit.Enable = true
@@ -330,7 +330,7 @@ func (p *program) consume(group string, m *member) (stop func() error, err error
 	}, nil
 }
 
-// resume reads a half of the topic as one member and the rest as another.
+// resume reads half of the topic as one group member, commits, and reads the rest as another.
 func (p *program) resume(ctx context.Context) error {
 	seen := map[string]int{}
 	for range 2 {
@@ -362,7 +362,7 @@ func (p *program) resume(ctx context.Context) error {
 	return nil
 }
 
-// rebalance has a second member come and go again.
+// rebalance checks the assignments as a second member joins and leaves.
 func (p *program) rebalance(ctx context.Context) error {
 	group := steps.Name("sarama-rebalance")
 	a, b := newMember(-1, false), newMember(-1, false)

@@ -13,17 +13,17 @@ import (
 	"time"
 )
 
-// timeout bounds one step: generous, for a machine that does much else.
+// timeout limits one step. It is generous because the machine may be busy.
 const timeout = 90 * time.Second
 
-// Step is one thing a client does against the broker.
+// Step is one named check of a client against the broker.
 type Step struct {
 	Name string
 	Run  func(ctx context.Context) error
 }
 
-// Main runs steps in order, prints the client's version and a line for each step,
-// and exits with 1 if any failed. A step is run even when one before it failed.
+// Main runs the steps in order, prints the client's version and a line for each step, and exits
+// with 1 if any failed. A failed step does not stop the later ones.
 func Main(version string, all ...Step) {
 	if len(os.Args) != 2 {
 		fmt.Fprintln(os.Stderr, "usage: "+os.Args[0]+" HOST:PORT")
@@ -54,7 +54,7 @@ func run(s Step) error {
 	done := make(chan error, 1)
 	go func() {
 		defer func() {
-			// A step whose predecessor failed may find nothing to work on.
+			// A step may panic on missing state if an earlier step failed.
 			if p := recover(); p != nil {
 				done <- fmt.Errorf("panic: %v", p)
 			}
@@ -67,14 +67,14 @@ func run(s Step) error {
 	case <-ctx.Done():
 	}
 	select {
-	case err := <-done: // it knows better what it waited for
+	case err := <-done: // the step's own error is more specific
 		return err
 	case <-time.After(5 * time.Second):
 		return context.Cause(ctx)
 	}
 }
 
-// Version is that of a module this program was built with.
+// Version returns the version of a module that this program was built with.
 func Version(module string) string {
 	info, _ := debug.ReadBuildInfo()
 	for _, d := range info.Deps {
@@ -85,14 +85,14 @@ func Version(module string) string {
 	return "unknown"
 }
 
-// Name makes a name that no earlier run used.
+// Name returns a unique name with the given prefix.
 func Name(prefix string) string {
 	var b [4]byte
 	_, _ = rand.Read(b[:]) // never fails
 	return prefix + "-" + hex.EncodeToString(b[:])
 }
 
-// Wait looks until cond holds or ctx ends; the error of cond's last look says what was missing.
+// Wait polls cond until it holds or ctx ends. On timeout, the error includes cond's last error.
 func Wait(ctx context.Context, what string, cond func() (bool, error)) error {
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()

@@ -16,8 +16,8 @@ import (
 	"strings"
 )
 
-// classes maps the names of the shell scripts to the classes they start, newest
-// first: tools moved between the releases.
+// classes maps each Kafka shell script to the classes it may start, newest first. Some tools moved
+// between releases.
 var classes = map[string][]string{
 	"acls":           {"org.apache.kafka.tools.AclCommand", "kafka.admin.AclCommand"},
 	"topics":         {"org.apache.kafka.tools.TopicCommand"},
@@ -37,7 +37,7 @@ var classes = map[string][]string{
 	"cluster":        {"org.apache.kafka.tools.ClusterTool"},
 }
 
-// program is what the steps share.
+// program holds the state that the steps share.
 type program struct {
 	broker, topic, group string
 	there                map[string]bool // classes on the class path
@@ -77,7 +77,7 @@ func main() {
 	)...)
 }
 
-// lookAround notes which classes and which version the jars have.
+// lookAround finds the Kafka version and the classes in the jars on the class path.
 func (p *program) lookAround() error {
 	jars, err := filepath.Glob(filepath.Join(filepath.Dir(os.Getenv("CLASSPATH")), "*.jar"))
 	if err != nil {
@@ -110,7 +110,7 @@ func (p *program) lookAround() error {
 	return nil
 }
 
-// tool runs a tool to its end and answers what it wrote to stdout.
+// tool runs a tool to completion and returns its stdout.
 func (p *program) tool(ctx context.Context, stdin, name string, args ...string) (string, error) {
 	for _, class := range classes[name] {
 		if !p.there[class] {
@@ -163,7 +163,7 @@ func (p *program) produceConsume(ctx context.Context) error {
 		fmt.Fprintf(&in, "h1:one,h2:%d\tkey-%d\tline %d\n", i, i, i)
 	}
 	topic := p.topic + "-lines"
-	// 4.x warns of the old names of these options on stdout.
+	// Kafka 4.x prints a warning on stdout for the old names of these options.
 	reader, formatter := "--reader-property", "--formatter-property"
 	if strings.HasPrefix(p.version, "3.") {
 		reader, formatter = "--property", "--property"
@@ -272,7 +272,7 @@ func (p *program) cluster(ctx context.Context) error {
 	return err
 }
 
-// logDirs: an answer, or a clear word that there is none.
+// logDirs checks that kafka-log-dirs lists the topic or reports that the API is unsupported.
 func (p *program) logDirs(ctx context.Context) error {
 	out, err := p.at(ctx, "", "log-dirs", "--describe", "--topic-list", p.topic)
 	if err != nil && strings.Contains(err.Error(), "UnsupportedVersionException") {

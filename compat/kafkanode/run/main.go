@@ -81,7 +81,7 @@ func around(ctx context.Context, cfg kafkanode.Config, name string, args []strin
 		return err
 	}
 	cmd := exec.CommandContext(ctx, name, args...)
-	// Asked to stop as we are, so that it can clean up.
+	// Cancel with SIGTERM instead of SIGKILL, so that the command can clean up.
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.Env = append(os.Environ(), "COMPAT_SEEDS="+n.Addr)
 	if cfg.Authorizer {

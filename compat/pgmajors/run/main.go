@@ -75,7 +75,8 @@ func run(ctx context.Context, args []string) error {
 	return nil
 }
 
-// test runs go test with all servers of the tests, and of brokers they start, on bin.
+// test runs go test so that every PostgreSQL server, including embedded ones, uses the binaries in
+// bin.
 func test(ctx context.Context, bin string, args []string) error {
 	if len(args) == 0 {
 		return errors.New("usage: run [-majors '14 18'] (bin | -- ARG… of go test)")
