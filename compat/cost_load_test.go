@@ -11,10 +11,10 @@ import (
 	"time"
 )
 
-// cost is what a load took.
+// cost holds the measurements of one load.
 type cost struct {
 	messages   int64
-	turns      int // requests
+	turns      int // number of requests
 	took       time.Duration
 	broker, db time.Duration
 	p50, p99   time.Duration
@@ -22,16 +22,16 @@ type cost struct {
 
 func (c cost) rate() float64 { return float64(c.messages) / c.took.Seconds() }
 
-// each is microseconds of processor time per message.
+// each returns the CPU time per message in microseconds, for broker and database together.
 func (c cost) each() float64 {
 	return float64((c.broker + c.db).Microseconds()) / float64(max(1, c.messages))
 }
 
-// turn makes one request and answers how many messages it was about.
+// turn makes one request and returns the number of messages in it.
 type turn func(ctx context.Context, r *rand.Rand) (messages int, err error)
 
-// load has clients make requests for a time, each as soon as its last was
-// answered, or with pace over zero that often a second all together.
+// load runs clients for the duration span. With pace 0, each client sends its next request as soon
+// as it has a response. Otherwise the clients together send pace requests per second.
 func (s *site) load(clients int, span time.Duration, pace float64, client func(i int) (turn, error)) cost {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), 5*time.Minute)
@@ -70,7 +70,7 @@ func (s *site) load(clients int, span time.Duration, pace float64, client func(i
 					return
 				}
 				messages.Add(int64(n))
-				mine = append(mine, time.Since(due)) // from when it was due
+				mine = append(mine, time.Since(due)) // measured from the scheduled send time
 				if pace > 0 {
 					due = due.Add(time.Duration(float64(clients) / pace * float64(time.Second)))
 				}
@@ -105,7 +105,7 @@ func pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// rest measures what is used while nothing is asked, in hundredths of a core.
+// rest measures the CPU use while no load runs, as a percentage of one core.
 func (s *site) rest(step, what string, span time.Duration) {
 	s.t.Helper()
 	before := usedBy(s.t, s.p.PID(), s.dir)
@@ -118,7 +118,7 @@ func (s *site) rest(step, what string, span time.Duration) {
 	s.table.add(step, what, "", percent(after.broker-before.broker), percent(after.database-before.database), "", "", strconv.Itoa(rss), "")
 }
 
-// note adds a load's line to the table.
+// note adds a load's row to the table.
 func (s *site) note(step, what string, c cost, more string) {
 	rss, _ := residentMB(s.t, s.p.PID())
 	per := func(d time.Duration) string {
@@ -128,10 +128,11 @@ func (s *site) note(step, what string, c cost, more string) {
 	s.table.add(step, what, fmt.Sprintf("%.0f", c.rate()), per(c.broker), per(c.db), ms(c.p50), ms(c.p99), strconv.Itoa(rss), more)
 }
 
-// costGrows is how much more a message may cost at a later step.
+// costGrows is the factor by which the cost per message may exceed that of the first step.
 const costGrows = 2
 
-// flat is note for a load that must not cost more than it did.
+// flat is note for a load whose cost must stay flat. In a full-size run, it fails the test if the
+// cost per message grows by more than costGrows.
 func (s *site) flat(step, what string, c cost, more string) {
 	s.t.Helper()
 	s.note(step, what, c, more)

@@ -15,11 +15,11 @@ import (
 	"queenmq/compat/broker"
 )
 
-// logPartitions is how many partitions the log that grows has.
+// logPartitions is the partition count of the growing log.
 const logPartitions = 12
 
-// costOfTheLog: what is stored and not asked for costs nothing, neither
-// those who write and read nor in the background.
+// costOfTheLog measures writes, reads and idle CPU as the log grows. Stored data that nobody reads
+// should add no cost.
 func (s *site) costOfTheLog(size costSizes) {
 	s.makeTopics(logPartitions)
 	on(s.t, s.p, func(ctx context.Context, k *T) {
@@ -63,7 +63,7 @@ func perMB(d time.Duration, bytes int64) float64 {
 	return float64(d.Microseconds()) / 1000 / (float64(max(1, bytes)) / (1 << 20))
 }
 
-// fills produces batches of nearly 1 MB until so many bytes are stored.
+// fills produces batches of nearly 1 MB until filled reaches to bytes.
 func (s *site) fills(filled *atomic.Int64, to int64) func(int) (turn, error) {
 	return func(i int) (turn, error) {
 		c, err := s.kafkaConn()
@@ -105,7 +105,7 @@ func (s *site) fills(filled *atomic.Int64, to int64) func(int) (turn, error) {
 	}
 }
 
-// fetches reads a partition on from its start, or its last records again and again.
+// fetches reads a partition from its start or, with atEnd, rereads its last records.
 func (s *site) fetches(atEnd bool, bytes *atomic.Int64) func(int) (turn, error) {
 	return func(i int) (turn, error) {
 		c, err := s.kafkaConn()
@@ -139,7 +139,7 @@ func (s *site) fetches(atEnd bool, bytes *atomic.Int64) func(int) (turn, error) 
 			switch {
 			case atEnd && next == first:
 				offset = max(0, got.HighWatermark-900)
-			case atEnd: // the same again
+			case atEnd: // reread the same records
 				offset = max(0, got.HighWatermark-900)
 			case next >= got.HighWatermark:
 				offset = 0
@@ -151,7 +151,7 @@ func (s *site) fetches(atEnd bool, bytes *atomic.Int64) func(int) (turn, error) 
 	}
 }
 
-// offsetsByTime looks up the first record since a moment of the last minutes.
+// offsetsByTime looks up the offset for a random time within the last five minutes.
 func (s *site) offsetsByTime() func(int) (turn, error) {
 	return func(int) (turn, error) {
 		c, err := s.kafkaConn()
@@ -172,7 +172,7 @@ func (s *site) offsetsByTime() func(int) (turn, error) {
 	}
 }
 
-// restart ends the broker with its database and starts both again.
+// restart restarts the broker and its embedded database, and records how long that takes.
 func (s *site) restart(step string) {
 	s.t.Helper()
 	began := time.Now()

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// costOfPartitions: a message costs what it costs, however many
-// partitions there are; those that nobody uses cost nothing.
+// costOfPartitions measures loads as the number of partitions grows. The cost per message should
+// stay flat, and unused partitions should cost nothing.
 func (s *site) costOfPartitions(size costSizes) {
 	s.rest("0", "idle", size.idle)
 	for _, n := range size.partitions {
@@ -41,7 +41,7 @@ func (s *site) costOf(size costSizes, n int) {
 	anyOf := func(r *rand.Rand, _ int) int { return r.IntN(n) }
 	before, _ := residentMB(s.t, s.p.PID())
 
-	// Made by their first messages, or before these.
+	// HTTP partitions are created by their first push, and Kafka topics before their first produce.
 	began := time.Now()
 	per := min(500, n)
 	c := s.load(min(size.clients, n), 0, 0, s.eachOnce(n, per, func(next func() int) (turn, error) {
@@ -64,7 +64,7 @@ func (s *site) costOf(size costSizes, n int) {
 
 	to1 := s.flat
 	if n == 1 {
-		to1 = s.note // all clients meet in it, and are fused
+		to1 = s.note // not comparable: all clients' writes share one partition's flushes
 	}
 	to1(step, "push, 100 to a partition", s.load(size.clients, size.span, 0, func(int) (turn, error) {
 		var to int
@@ -94,11 +94,11 @@ func (s *site) costOf(size costSizes, n int) {
 	s.metadata(step, n)
 }
 
-// tail has one consumer read all partitions at their ends, idle and while records
-// come at a rate, each to any of them.
+// tail measures one consumer at the end of all partitions, first idle and then while records arrive
+// at a fixed rate in random partitions.
 func (s *site) tail(step string, n int, size costSizes) {
 	s.t.Helper()
-	read := min(n, 5*topicWidth) // a frame of Fetch has 2 MiB at most
+	read := min(n, 5*topicWidth) // a Fetch request is limited to 2 MiB
 	ends := map[string]map[int32]kgo.Offset{}
 	for i := range read {
 		topic, number := topicOf(n, i)
@@ -121,7 +121,7 @@ func (s *site) tail(step string, n int, size costSizes) {
 			})
 		}
 	}()
-	// It reads when one of the records that follow one another has come.
+	// Produce single records until one arrives, which shows that the consumer is fetching.
 	produce := s.producesFrom(n, 1, 1, func(r *rand.Rand) int { return r.IntN(read) })
 	one, err := produce(0)
 	if err != nil {
@@ -151,8 +151,8 @@ func (s *site) tail(step string, n int, size costSizes) {
 	cl.Close()
 }
 
-// eachOnce has clients go over n partitions together, so many in each request,
-// from where next says.
+// eachOnce returns clients that together cover n partitions once, some per request. next returns
+// the first partition of a request.
 func (s *site) eachOnce(n, some int, client func(next func() int) (turn, error)) func(int) (turn, error) {
 	var at atomic.Int64
 	return func(int) (turn, error) {
@@ -168,7 +168,7 @@ func (s *site) eachOnce(n, some int, client func(next func() int) (turn, error))
 	}
 }
 
-// drain takes all there is.
+// drain pops until the queue is empty.
 func (s *site) drain(queue string) {
 	var empty atomic.Int64
 	s.load(8, 0, 0, func(i int) (turn, error) {
@@ -183,7 +183,7 @@ func (s *site) drain(queue string) {
 	})
 }
 
-// parked has workers wait for messages that do not come.
+// parked measures the cost of long polls that receive no messages.
 func (s *site) parked(step, queue string, size costSizes) {
 	ctx, cancel := context.WithCancel(s.t.Context())
 	var wg sync.WaitGroup

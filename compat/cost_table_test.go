@@ -11,7 +11,7 @@ var costColumns = []string{"step", "load", "msg/s", "broker µs/msg", "database 
 type costTable struct {
 	title    string
 	rows     [][]string
-	progress func(...any) // nil: none is told
+	progress func(...any) // if not nil, called for each new row
 }
 
 func (c *costTable) add(cells ...string) {
@@ -21,7 +21,7 @@ func (c *costTable) add(cells ...string) {
 	}
 }
 
-// String is the table. Of what is idle the processor columns are hundredths of a core.
+// String renders the table. In idle rows, the CPU columns are percentages of one core.
 func (c *costTable) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n\n| %s |\n|---|---|%s\n", c.title, strings.Join(costColumns, " | "), strings.Repeat("---:|", len(costColumns)-2))

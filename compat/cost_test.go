@@ -12,26 +12,24 @@ import (
 	"queenmq/compat/broker"
 )
 
-// What a message costs as something grows: partitions, connections, the log. It
-// is told in processor time of the broker and of its database, which a busy
-// machine moves less than rates and times. `make scale` runs it at size (SCALE
-// names the parts) and prints tables; in every run it is small and asserts nothing
-// but that all of it works.
+// These tests measure the cost of a message as the number of partitions, the number of connections
+// or the log grows. Cost is the CPU time of the broker and its database, which varies less on a
+// busy machine than rates and latencies do. `make scale` runs them at full size and prints tables;
+// SCALE selects the parts. A normal test run is small and checks only that the loads work.
 
-// costSizes are how far things grow, and how long each is measured.
+// costSizes holds the steps of each part and the duration of each measurement.
 type costSizes struct {
 	sized       bool
 	partitions  []int
 	connections []int
 	logMB       []int
-	span        time.Duration // of a load
+	span        time.Duration // duration of one load
 	idle        time.Duration
 	clients     int
 }
 
-// costSizesOf is what SCALE says of a part, or small; ok is false where others
-// are asked for. SCALE names parts, each with the steps to take or all of them:
-// "partitions:1,10000 log".
+// costSizesOf returns the sizes for a part: small ones, or those that SCALE selects. ok is false if
+// SCALE names only other parts. SCALE lists parts with optional steps: "partitions:1,10000 log".
 func costSizesOf(t *testing.T, part string) (s costSizes, ok bool) {
 	t.Helper()
 	asked := os.Getenv("SCALE")
@@ -66,14 +64,14 @@ func costSizesOf(t *testing.T, part string) (s costSizes, ok bool) {
 	return s, false
 }
 
-// site is a broker with its database, and what is asked of them.
+// site is the broker and database under measurement, with the results so far.
 type site struct {
 	t     *testing.T
 	p     *broker.Process
 	dir   string
 	db    *pgx.Conn
 	table costTable
-	first map[string]float64 // µs per message of a load, where it was first compared; nil: nothing is
+	first map[string]float64 // µs per message at each load's first step; nil disables flat's check
 }
 
 // TestCost measures what a message costs as partitions, connections and the log grow.
@@ -87,20 +85,20 @@ func TestCost(t *testing.T) {
 		{"partitions", "Cost as partitions grow", (*site).costOfPartitions},
 		{"scattered", "Cost of scattered writes", (*site).costOfScattering},
 		{"connections", "Cost as connections grow", (*site).costOfConnections},
-		{"log", "Cost as the log grows", (*site).costOfTheLog}, // the last: it starts the broker anew
+		{"log", "Cost as the log grows", (*site).costOfTheLog}, // last, because it restarts the broker
 	} {
 		size, asked := costSizesOf(t, part.name)
 		if !asked {
 			continue
 		}
-		if p == nil || size.sized { // small, they share a broker
+		if p == nil || size.sized { // small runs share a broker
 			dir = broker.TempDataDir(t)
 			p = start(t, broker.Config{DataDir: dir, Args: strings.Fields(os.Getenv("SCALE_ARGS"))})
 		}
 		t.Run(part.name, func(t *testing.T) {
 			s := &site{t: t, p: p, dir: dir, db: database(t.Context(), t, dir), table: costTable{title: part.title}}
 			if size.sized {
-				s.table.progress = t.Log // it takes minutes
+				s.table.progress = t.Log // a full-size run takes minutes
 				s.first = map[string]float64{}
 			}
 			defer func() { t.Logf("\n%s", s.table.String()) }()

@@ -10,7 +10,7 @@ import (
 	"queenmq/compat/broker"
 )
 
-// database connects to the PostgreSQL of a data folder, as an administrator would.
+// database connects to the embedded PostgreSQL of a data directory.
 func database(ctx context.Context, t *testing.T, dataDir string) *pgx.Conn {
 	t.Helper()
 	pg, err := broker.Postgres(dataDir)
@@ -25,8 +25,8 @@ func database(ctx context.Context, t *testing.T, dataDir string) *pgx.Conn {
 	return c
 }
 
-// olderThan tells whether the oldest stored row is older than some time, by the
-// database's clock, which is the one that windows go by.
+// olderThan reports whether the oldest log_txns row is older than age. It uses the database's
+// clock, as dedup windows do.
 func olderThan(ctx context.Context, t *testing.T, dataDir string, age time.Duration) bool {
 	t.Helper()
 	var older bool

@@ -14,8 +14,8 @@ import (
 	"queenmq/compat/broker"
 )
 
-// The two pushes of the contract, then again after everything that could make
-// a broker forget.
+// A second push of an id is a duplicate: immediately, through another broker, after a crash, after
+// a clean restart, and with the dedup cache disabled.
 func TestASecondPushIsADuplicate(t *testing.T) {
 	t.Parallel()
 	ctx, dir := within(t, 3*time.Minute), broker.TempDataDir(t)
@@ -60,7 +60,7 @@ func restarted(t *testing.T, p *broker.Process, dir string, env ...string) *brok
 	return start(t, broker.Config{DataDir: dir, Env: env})
 }
 
-// stored counts the messages of a partition by reading its mark.
+// stored returns a partition's high watermark, which here is its number of messages.
 func stored(ctx context.Context, t *testing.T, p *broker.Process, queue, partition string) int64 {
 	t.Helper()
 	var a struct {
@@ -79,8 +79,8 @@ func stored(ctx context.Context, t *testing.T, p *broker.Process, queue, partiti
 	return 0
 }
 
-// A thousand ids, each pushed four times at once through two brokers to one
-// partition: a thousand are queued, all answers for an id agree.
+// A thousand ids are each pushed four times concurrently, through two brokers, to one partition.
+// Each id is queued once, and all responses for an id agree.
 func TestTwoBrokersQueueEachIDOnce(t *testing.T) {
 	t.Parallel()
 	for name, env := range map[string]string{"cache on": "QUEEN_DEDUP_CACHE=1", "cache off": "QUEEN_DEDUP_CACHE=0"} {
@@ -93,12 +93,12 @@ func TestTwoBrokersQueueEachIDOnce(t *testing.T) {
 	}
 }
 
-// race pushes every id from several connections at once, in batches of mixed
-// order, and checks the verdicts against each other and against the log.
+// race pushes every id from several clients concurrently, in differently ordered batches. It checks
+// the results against each other and against the log.
 func race(ctx context.Context, t *testing.T, brokers []*broker.Process, ids, times int) {
 	t.Helper()
 	const batch = 20
-	verdicts := make([]map[string]verdict, times) // by id, of each pusher
+	verdicts := make([]map[string]verdict, times) // per pusher, by id
 	var wg sync.WaitGroup
 	begin := make(chan struct{})
 	for k := range times {
@@ -108,7 +108,7 @@ func race(ctx context.Context, t *testing.T, brokers []*broker.Process, ids, tim
 			for from := 0; from < ids; from += batch {
 				var items []item
 				for i := range batch {
-					// Each pusher walks a batch in an order of its own.
+					// Each pusher sends a batch's ids in a different order.
 					id := fmt.Sprintf("id-%d", from+(i*7+k*3)%batch)
 					items = append(items, item{Queue: "race", Partition: "one", Payload: id, TransactionID: id})
 				}
@@ -178,7 +178,7 @@ func tryPush(ctx context.Context, p *broker.Process, items []item) ([]verdict, e
 	return vs, nil
 }
 
-// Fifty connections push one new id at a barrier: one is queued.
+// Fifty connections push the same new id at the same moment, and exactly one push is queued.
 func TestConcurrentFirstPushesQueueOne(t *testing.T) {
 	t.Parallel()
 	p, ctx := shared(t), within(t, 2*time.Minute)
@@ -223,8 +223,8 @@ func TestConcurrentFirstPushesQueueOne(t *testing.T) {
 	t.Logf("p50 %s, p99 %s", took[len(took)/2], took[len(took)*99/100])
 }
 
-// Pushers send the same twenty ids, each in an order of its own: one of each is
-// stored, and nobody waits for somebody who waits for him.
+// Concurrent pushers send the same twenty ids in different orders. Each id is stored once, and the
+// pushes do not deadlock.
 func TestConcurrentBatchesInAnyOrderQueueEachIDOnce(t *testing.T) {
 	t.Parallel()
 	p, ctx := shared(t), within(t, 2*time.Minute)
@@ -237,7 +237,7 @@ func TestConcurrentBatchesInAnyOrderQueueEachIDOnce(t *testing.T) {
 		for range pushers {
 			var items []item
 			for _, i := range rand.Perm(ids) {
-				// Two partitions, so that calls for several meet too.
+				// Use two partitions, so that multi-partition calls also contend.
 				items = append(items, item{
 					Queue: "orders-of-ids", Partition: fmt.Sprint(i % 2), Payload: i, TransactionID: fmt.Sprint(round, "-", i),
 				})
@@ -276,8 +276,8 @@ func TestConcurrentBatchesInAnyOrderQueueEachIDOnce(t *testing.T) {
 	}
 }
 
-// The window is raised, and an id from before is pushed at once: whatever the
-// broker remembers of the old window must not make it new.
+// After the dedup window is raised, an id that had left the old window is a duplicate immediately.
+// State cached under the old window must not make it look new.
 func TestARaisedWindowHoldsAtOnce(t *testing.T) {
 	t.Parallel()
 	ctx, dir := within(t, time.Minute), broker.TempDataDir(t)
@@ -292,14 +292,14 @@ func TestARaisedWindowHoldsAtOnce(t *testing.T) {
 	x := item{Queue: "raised", Payload: "x", TransactionID: "x"}
 	window(a, 1)
 	first := push(ctx, t, a, x)[0]
-	// The window of one second passes, by the database's clock.
+	// Wait until the one-second window has passed by the database's clock.
 	for {
 		v := push(ctx, t, a, item{Queue: "raised", Payload: "x", TransactionID: fmt.Sprint("other", time.Now().UnixNano())})[0]
 		if v.Offset > 1 && olderThan(ctx, t, dir, 1500*time.Millisecond) {
 			break
 		}
 	}
-	window(b, 3600) // the other broker; a is not told
+	window(b, 3600) // through the other broker, so that a does not know yet
 	for who, p := range map[string]*broker.Process{"the broker that raised it": b, "the other one": a} {
 		v := push(ctx, t, p, x)[0]
 		if v.Status != "duplicate" || v.MessageID != first.MessageID || v.Offset != first.Offset {

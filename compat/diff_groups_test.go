@@ -11,7 +11,7 @@ import (
 )
 
 func diffGroups(s *side) {
-	s.coordinator("diff-group") // waits until there is one
+	s.coordinator("diff-group") // waits for the coordinator
 	find := func(kind int8, keys ...string) func() kmsg.Request {
 		return func() kmsg.Request {
 			req := kmsg.NewPtrFindCoordinatorRequest()

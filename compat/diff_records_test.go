@@ -186,7 +186,7 @@ func diffOffsets(s *side) {
 	committed.IsolationLevel = 1
 	s.last("read-committed", committed)
 
-	// The epoch in force, as the broker tells it.
+	// Ask the broker for the current leader epoch.
 	end := ask[*kmsg.ListOffsetsResponse](s.w, listOffsetsRequest(tp.name, -1, 0), s.served[kmsg.ListOffsets.Int16()].max)
 	epoch := end.Topics[0].Partitions[0].LeaderEpoch
 	s.each("epoch", func() kmsg.Request { return leaderEpochRequest(tp.name, epoch, 0) })

@@ -26,9 +26,9 @@ import (
 // expected lists the intended differences, which docs/kafka-compatibility.md describes.
 const expected = "expect/diff.txt"
 
-// The same conversations with Apache Kafka and with us are answered alike, field
-// by field, but for what expect/diff.txt lists. A line there that no longer
-// happens fails as well, so that the list shrinks.
+// Queen and Apache Kafka must give the same responses to the same requests, field by field, except
+// for the differences in expect/diff.txt. An entry that no longer matches also fails the test,
+// which keeps the list current.
 func TestAnswersAreThoseOfApacheKafka(t *testing.T) {
 	t.Parallel()
 	ours, theirs := asShipped(t), apacheKafka(t)
@@ -66,8 +66,8 @@ func TestAnswersAreThoseOfApacheKafka(t *testing.T) {
 	}
 }
 
-// asShipped is COMPAT_SEEDS, or else a broker of ours with the defaults that it answers;
-// the one that tests share has others.
+// asShipped returns the first address in COMPAT_SEEDS, or starts a Queen broker with default
+// settings. The shared broker has other settings, which would show in its responses.
 func asShipped(t *testing.T) string {
 	t.Helper()
 	if os.Getenv("COMPAT_SEEDS") != "" {
@@ -76,7 +76,7 @@ func asShipped(t *testing.T) string {
 	return start(t, broker.Config{DataDir: broker.TempDataDir(t)}).Kafka
 }
 
-// apacheKafka is COMPAT_KAFKA, or else a node of its own.
+// apacheKafka returns COMPAT_KAFKA, or starts an Apache Kafka node.
 func apacheKafka(t *testing.T) string {
 	t.Helper()
 	if addr := os.Getenv("COMPAT_KAFKA"); addr != "" {
@@ -105,8 +105,8 @@ func expectations(t *testing.T) []string {
 	})
 }
 
-// match finds the expectation that a difference is one of: glob patterns, one for
-// each of its words. A pattern's star reaches over slashes.
+// match returns the line that matches a difference, or "". A line has one glob pattern for each
+// word of the difference. A star also matches slashes.
 func match(lines []string, difference string) string {
 	words := strings.Fields(difference)
 	flat := func(s string) string { return strings.NewReplacer("/", "\x00", "[", "(", "]", ")").Replace(s) }
@@ -133,8 +133,8 @@ type conversation struct {
 	run  func(s *side)
 }
 
-// conversations cover the requests that both serve: valid ones at every version,
-// and what may be wrong with them at the oldest and the newest.
+// conversations cover the APIs that both brokers serve. Valid requests are sent in every version,
+// and invalid ones in the oldest and the newest.
 var conversations = []conversation{
 	{"metadata", diffMetadata},
 	{"topics", diffTopics},
@@ -155,7 +155,7 @@ var conversations = []conversation{
 	{"share-fetch", diffShareFetch},
 }
 
-// side is one broker's part in a conversation.
+// side runs a conversation against one of the two brokers and records its responses.
 type side struct {
 	*T
 	w       *wire
@@ -163,10 +163,10 @@ type side struct {
 	answers []answerSeen
 	topics  map[[16]byte]string // id → name
 	members map[string]string   // id → label
-	version int16               // of the request in hand
+	version int16               // version of the request being built
 }
 
-// answerSeen is an answer as a map from a field's path to what it says.
+// answerSeen is a response, flattened to a map from field path to normalized value.
 type answerSeen struct {
 	label  string
 	fields map[string]string
@@ -187,8 +187,8 @@ func converse(t *testing.T, addr string, served map[int16]versionRange, c conver
 	return s.answers
 }
 
-// ready waits until groups are coordinated and producer ids given out: a broker
-// that has just started may ask for patience.
+// ready waits until the broker coordinates groups and issues producer ids. A broker that has just
+// started returns retriable errors for both.
 func (s *side) ready() {
 	loading := func(code int16) bool {
 		return code == kerr.CoordinatorLoadInProgress.Code || code == kerr.CoordinatorNotAvailable.Code || code == kerr.NotCoordinator.Code
@@ -203,7 +203,7 @@ func (s *side) ready() {
 	await("a producer id", func() int16 {
 		return ask[*kmsg.InitProducerIDResponse](s.w, kmsg.NewPtrInitProducerIDRequest(), 0).ErrorCode
 	})
-	for i := range 32 { // more than there are partitions of Kafka's topic of groups
+	for i := range 32 { // more groups than Kafka's offsets topic has partitions
 		group := fmt.Sprint("diff-ready-", i)
 		s.coordinator(group)
 		await("a coordinator", func() int16 {
@@ -214,7 +214,7 @@ func (s *side) ready() {
 	}
 }
 
-// commonVersions are those that both advertise, and kmsg knows.
+// commonVersions returns the versions that all the brokers advertise and that kmsg supports.
 func commonVersions(t *testing.T, addrs ...string) map[int16]versionRange {
 	t.Helper()
 	var all map[int16]versionRange
@@ -246,14 +246,14 @@ func commonVersions(t *testing.T, addrs ...string) map[int16]versionRange {
 		}
 		v.max = min(v.max, req.MaxVersion())
 		if key == kmsg.Produce.Int16() {
-			v.min = 3 // what is below is advertised and not served
+			v.min = 3 // older versions are advertised but not served
 		}
 		all[key] = v
 	}
 	return all
 }
 
-// each has f make a request for every version that both serve, and asks it.
+// each sends the request from f in every version that both brokers serve.
 func (s *side) each(label string, f func() kmsg.Request) {
 	r, ok := s.served[f().Key()]
 	if !ok {
@@ -265,7 +265,7 @@ func (s *side) each(label string, f func() kmsg.Request) {
 	}
 }
 
-// ends is each for the oldest and the newest version alone.
+// ends is like each, but uses only the oldest and the newest version.
 func (s *side) ends(label string, f func() kmsg.Request) {
 	r, ok := s.served[f().Key()]
 	if !ok {
@@ -277,13 +277,13 @@ func (s *side) ends(label string, f func() kmsg.Request) {
 	}
 }
 
-// last asks once, in the newest version.
+// last sends a request once, in the newest version.
 func (s *side) last(label string, req kmsg.Request) kmsg.Response {
 	return s.ask(label, s.served[req.Key()].max, req)
 }
 
-// ask sends a request and notes the answer. A connection that is closed instead,
-// or stays silent, is an answer too.
+// ask sends a request and records the response. A closed connection or a missing response is
+// recorded too.
 func (s *side) ask(label string, version int16, req kmsg.Request) kmsg.Response {
 	corr := s.w.send(req, version)
 	label = fmt.Sprintf("%s:%s-v%d", label, kmsg.NameForKey(req.Key()), version)
@@ -309,10 +309,10 @@ func (s *side) ask(label string, version int16, req kmsg.Request) kmsg.Response 
 	return resp
 }
 
-// identity are fields that tell elements of a list apart.
+// identity lists the fields that identify an element of a list.
 var identity = []string{"Topic", "Name", "Group", "Partition", "ApiKey", "ResourceName", "Key", "MemberID", "InstanceID", "TopicID", "Index"}
 
-// walk notes the fields of an answer, without what is a broker's own.
+// walk flattens a response into out, omitting or normalizing broker-specific values.
 func (s *side) walk(v reflect.Value, at string, out map[string]string) {
 	switch v.Kind() {
 	case reflect.Pointer:
@@ -373,8 +373,9 @@ func seen(out map[string]string, prefix string) bool {
 	return false
 }
 
-// plain says what a field holds, in words that do not depend on the broker:
-// ids, addresses, clocks and texts for people are put in words of their own.
+// plain returns a field's value in a broker-independent form. Ids, addresses, times and
+// human-readable messages become placeholders. It returns false for a field that walk must descend
+// into.
 func (s *side) plain(name string, v reflect.Value) (string, bool) {
 	if v.Kind() == reflect.Pointer {
 		if v.IsNil() {
@@ -449,7 +450,7 @@ func (s *side) text(name, text string) string {
 	switch name {
 	case "ErrorMessage", "AcknowledgeErrorMessage", "Documentation":
 		if text == "" {
-			return "null" // no text is no text
+			return "null" // treat an empty message as null
 		}
 		return "text"
 	case "ClusterID", "Host":
@@ -470,7 +471,8 @@ func (s *side) text(name, text string) string {
 	return strings.ReplaceAll(fmt.Sprintf("%q", text), " ", "_")
 }
 
-// bytes leaves a batch's leader epoch out, which each broker writes as its own.
+// bytes formats a byte field. It zeroes the leader epoch of record batches, which differs between
+// the brokers.
 func (s *side) bytes(name string, b []byte) string {
 	if b == nil {
 		return "null"
@@ -492,7 +494,7 @@ func (s *side) bytes(name string, b []byte) string {
 	return fmt.Sprintf("%d-bytes-%x", len(b), b)
 }
 
-// differences lists `PATH ours=… kafka=…`, in order.
+// differences returns a sorted line `PATH ours=… kafka=…` for each field that differs.
 func differences(us, them answerSeen) []string {
 	all := maps.Clone(us.fields)
 	maps.Copy(all, them.fields)

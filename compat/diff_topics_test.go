@@ -10,13 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// made makes a topic of a name that is the same at both brokers.
+// made creates a topic that has the same name on both brokers.
 func (s *side) made(name string, partitions int32, configs map[string]*string) topic {
 	name = "diff-" + name
-	if configs == nil { // records of the suite are of 2023, and must stay
+	if configs == nil { // some records have old timestamps and must not expire
 		configs = map[string]*string{"retention.ms": kmsg.StringPtr("-1")}
 	}
-	_, _ = s.adm().DeleteTopic(s.ctx, name) // one that a run cut short left
+	_, _ = s.adm().DeleteTopic(s.ctx, name) // left over from an interrupted run
 	var tp topic
 	for wait := 20 * time.Millisecond; ; wait *= 2 {
 		_, err := s.adm().CreateTopic(s.ctx, partitions, 1, configs, name)
@@ -51,7 +51,7 @@ func diffMetadata(s *side) {
 	}
 	s.each("one", ask(tp, nil))
 	s.each("none-such", func() kmsg.Request {
-		if s.version < 4 { // asks for the topic to be made, which each does in its own time
+		if s.version < 4 { // these versions would auto-create the topic, with broker-specific timing
 			return ask(tp, nil)()
 		}
 		return ask(noTopic, nil)()

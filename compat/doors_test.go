@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// door is a message as pop shows it, whole.
+// door is a message in an HTTP pop response, with its key, value and headers.
 type door struct {
 	TransactionID *string `json:"transactionId"`
 	Data          json.RawMessage
@@ -35,7 +35,7 @@ type door struct {
 	}
 }
 
-// value is the message's value as bytes; nil for none.
+// value returns the message's value as bytes, or nil for a tombstone.
 func (d *door) value(t *testing.T) []byte {
 	t.Helper()
 	switch {
@@ -56,7 +56,7 @@ func unBase64(t *testing.T, s string) []byte {
 	return b
 }
 
-// headers are name=value texts, with null where there is no value.
+// headers returns the headers as "name=value", or "name null" for a null value.
 func (d *door) headers(t *testing.T) []string {
 	t.Helper()
 	var all []string
@@ -85,8 +85,8 @@ func kafkaHeaders(r *kgo.Record) []string {
 	return all
 }
 
-// TestBothDoorsSeeOneQueue: H15. What one door writes the other reads: values,
-// keys, headers, nulls, offsets, order.
+// TestBothDoorsSeeOneQueue checks that the HTTP and Kafka listeners each read what the other
+// writes, with the same values, keys, headers, nulls, offsets and order.
 func TestBothDoorsSeeOneQueue(t *testing.T) {
 	t.Parallel()
 	p := shared(t)
@@ -157,7 +157,7 @@ func TestBothDoorsSeeOneQueue(t *testing.T) {
 			case d.KeyBase64 != nil:
 				key = unBase64(t, *d.KeyBase64)
 			}
-			// White space around a value is not part of the JSON, and not kept by the reader here.
+			// Decoding into json.RawMessage drops the white space around a value.
 			value := d.value(t)
 			if d.Offset != r.Offset || !bytes.Equal(value, bytes.TrimSpace(r.Value)) || (value == nil) != (r.Value == nil) ||
 				!bytes.Equal(key, r.Key) || (key == nil) != (r.Key == nil) || !slices.Equal(d.headers(t), kafkaHeaders(r)) {

@@ -11,8 +11,8 @@ import (
 	"queenmq/compat/broker"
 )
 
-// call sends a JSON request and decodes the answer, which must have one of the
-// statuses; what it had is returned.
+// call sends a JSON request, decodes the response into answer, and returns the status. It fails the
+// test unless the status is one of statuses.
 func call(ctx context.Context, t *testing.T, p *broker.Process, method, path string, body, answer any, statuses ...int) int {
 	t.Helper()
 	status, text, err := try(ctx, p, method, path, body)
@@ -34,7 +34,7 @@ func call(ctx context.Context, t *testing.T, p *broker.Process, method, path str
 	return 0
 }
 
-// try sends a JSON request and answers what came, for tests of faults.
+// try sends a JSON request and returns the status and body, for tests that expect failures.
 func try(ctx context.Context, p *broker.Process, method, path string, body any) (int, []byte, error) {
 	var b bytes.Buffer
 	if body != nil {
@@ -83,7 +83,7 @@ func push(ctx context.Context, t *testing.T, p *broker.Process, items ...item) [
 	return vs
 }
 
-// popped is one message handed out by pop.
+// popped is one message in a pop response.
 type popped struct {
 	ID            string          `json:"id"`
 	TransactionID string          `json:"transactionId"`
@@ -93,7 +93,7 @@ type popped struct {
 	LeaseID       string          `json:"leaseId"`
 }
 
-// pop takes up to n messages; none is an empty answer.
+// pop sends a pop request and returns its messages, if any.
 func pop(ctx context.Context, t *testing.T, p *broker.Process, path string) []popped {
 	t.Helper()
 	var a struct {
@@ -103,7 +103,7 @@ func pop(ctx context.Context, t *testing.T, p *broker.Process, path string) []po
 	return a.Messages
 }
 
-// queue is what resources say of one.
+// queue is a queue's description from /api/v1/resources/queues.
 type queue struct {
 	Name               string `json:"name"`
 	Partitions         int    `json:"partitions"`

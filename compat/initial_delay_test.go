@@ -8,7 +8,7 @@ import (
 	"queenmq/compat/broker"
 )
 
-// Other test brokers run without the delay.
+// The flag overrides the zero delay that broker.Start sets for all other tests.
 func TestInitialDelayFlagAppliesToBothProtocols(t *testing.T) {
 	t.Parallel()
 	const delay = 300 * time.Millisecond

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// kcat runs the stock client of librdkafka.
+// kcat runs kcat, the command-line client built on librdkafka, and returns its stdout.
 func kcat(ctx context.Context, t *testing.T, args ...string) []byte {
 	t.Helper()
 	cmd := exec.CommandContext(ctx, "kcat", args...)
@@ -25,8 +25,7 @@ func kcat(ctx context.Context, t *testing.T, args ...string) []byte {
 	return out
 }
 
-// A hundred thousand lines go in and come out, in every codec, with their keys
-// and headers.
+// kcat produces and consumes 100,000 lines with keys and headers, in every codec.
 func TestKcatRoundTrip(t *testing.T) {
 	t.Parallel()
 	p := shared(t)
@@ -67,7 +66,7 @@ func firstDifference(got, want []byte) string {
 	return fmt.Sprintf("%d lines, want %d", len(g), len(w))
 }
 
-// kcat -G joins a group, and a second run goes on where the first stopped.
+// kcat -G joins a group, and a second run resumes where the first stopped.
 func TestKcatGroup(t *testing.T) {
 	t.Parallel()
 	p, ctx := shared(t), within(t, 2*time.Minute)

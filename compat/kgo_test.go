@@ -20,11 +20,10 @@ import (
 	"queenmq/compat/broker"
 )
 
-// TestFranzGoPassesItsOwnTests runs the tests of franz-go's package kgo against
-// our broker. What does not pass is listed, each with its reason, in
-// expect/kgo.txt, which must stay true in both directions. The test of groups is
-// run again with connections cut. KGO_TEST_RECORDS says how many records the
-// larger tests move.
+// TestFranzGoPassesItsOwnTests runs the tests of franz-go's package kgo against Queen.
+// expect/kgo.txt lists each test that fails or is skipped, with the reason, and must match the
+// results exactly. The group test is run again with connections being cut. KGO_TEST_RECORDS sets
+// the number of records in the larger tests.
 func TestFranzGoPassesItsOwnTests(t *testing.T) {
 	t.Parallel()
 	expected := readExpected(t, "expect/kgo.txt")
@@ -41,7 +40,7 @@ func TestFranzGoPassesItsOwnTests(t *testing.T) {
 		s.env = append(s.env, "KGO_TEST_RECORDS=50000")
 	}
 
-	// A test that must fail may never end, or keep others from ending.
+	// Expected failures run separately, because they may hang or block other tests.
 	var failing []string
 	for name, e := range expected {
 		if e.verdict == "fail" {
@@ -73,7 +72,7 @@ func TestFranzGoPassesItsOwnTests(t *testing.T) {
 			t.Errorf("%s: %s; the list says that it fails, as %s", name, v, expected[name].why)
 		}
 	}
-	// Groups of both protocols once more, with connections cut every second or so.
+	// Run the group test again, for both protocols, with connections cut about once a second.
 	s.env = append(s.env, "KGO_TEST_CHAOS=1")
 	cut, out := s.run(t, 10*time.Minute, "-test.run=^TestGroupETL$")
 	if v := cut["TestGroupETL"]; v != "pass" {
@@ -82,7 +81,7 @@ func TestFranzGoPassesItsOwnTests(t *testing.T) {
 	t.Logf("%d tests, %d of them listed", len(verdicts)+len(failing), len(expected))
 }
 
-// expectation is a line of a list of tests that do not pass.
+// expectation is the expected result of a test that does not pass, and the reason.
 type expectation struct{ verdict, why string }
 
 func readExpected(t *testing.T, path string) map[string]expectation {
@@ -109,7 +108,7 @@ func readExpected(t *testing.T, path string) map[string]expectation {
 	return out
 }
 
-// foreignSuite is the compiled tests of a package that is not ours.
+// foreignSuite is the compiled test binary of a third-party package.
 type foreignSuite struct {
 	binary, dir string
 	env         []string
@@ -131,7 +130,7 @@ func newForeignSuite(t *testing.T, module, pkg string) *foreignSuite {
 
 var verdictLine = regexp.MustCompile(`(?m)^--- (PASS|FAIL|SKIP): (\S+) `)
 
-// run answers the verdict on each test that ended, and what was printed.
+// run returns the result of each test that finished, and the output.
 func (s *foreignSuite) run(t *testing.T, limit time.Duration, args ...string) (map[string]string, []byte) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), limit+time.Minute)
@@ -152,7 +151,7 @@ func (s *foreignSuite) run(t *testing.T, limit time.Duration, args ...string) (m
 	return verdicts, out
 }
 
-// about answers the lines before a test's verdict, where its errors are.
+// about returns the lines before a test's FAIL line, which contain its errors.
 func about(out []byte, name string) string {
 	var last []string
 	lines := bufio.NewScanner(bytes.NewReader(out))

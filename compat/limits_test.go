@@ -17,7 +17,7 @@ import (
 	"queenmq/compat/broker"
 )
 
-// rss reads what a process holds in memory and what it ever held, in bytes.
+// rss returns a process's current and peak resident memory, in bytes.
 func rss(t *testing.T, pid int) (now, peak int64) {
 	t.Helper()
 	f, err := os.Open(fmt.Sprintf("/proc/%d/status", pid))
@@ -37,7 +37,7 @@ func rss(t *testing.T, pid int) (now, peak int64) {
 	return now, peak
 }
 
-// An idle broker is small, and what strangers say to it does not make it large.
+// An idle broker uses little memory, and frames that declare large sizes do not make it grow.
 func TestMemoryOfAnIdleAndOfAMolestedBroker(t *testing.T) {
 	t.Parallel()
 	ctx := within(t, time.Minute)
@@ -48,16 +48,17 @@ func TestMemoryOfAnIdleAndOfAMolestedBroker(t *testing.T) {
 		t.Errorf("an idle broker holds %d MiB, want under 60", idle>>20)
 	}
 	on(t, p, func(_ context.Context, k *T) {
-		// Frames that promise much and send little, many at once, kept open. What
-		// they promise together stays under what may be in flight, so that nobody waits.
+		// Open many connections that each declare a large frame and send only its start. The sizes
+		// that the broker accepts add up to less than its in-flight budget, so no other request has
+		// to wait.
 		for i := range 300 {
 			w := k.dial()
 			size := []uint32{256 << 10, 100<<20 + 1, 1 << 30, 64 << 10}[i%4]
-			// The head of a Produce, Metadata, Fetch or CreateTopics.
+			// The header of a Produce, Metadata, Fetch or CreateTopics request.
 			head := append(binary.BigEndian.AppendUint32(nil, size), 0, []byte{0, 3, 1, 19}[i%4])
-			_, _ = w.conn.Write(append(head, 0, 4, 0, 0, 0, 1, 0xff, 0xff)) // it may be closed on us
+			_, _ = w.conn.Write(append(head, 0, 4, 0, 0, 0, 1, 0xff, 0xff)) // the broker may have closed the connection
 		}
-		// Someone with honest business is served meanwhile.
+		// Valid requests are still served meanwhile.
 		ask[*kmsg.MetadataResponse](k.dial(), kmsg.NewPtrMetadataRequest(), k.max(kmsg.Metadata, newest))
 		push(ctx, t, p, item{Queue: "q", Payload: 2})
 	})
@@ -68,7 +69,7 @@ func TestMemoryOfAnIdleAndOfAMolestedBroker(t *testing.T) {
 	t.Logf("idle %d MiB, after lying frames %d MiB", idle>>20, after>>20)
 }
 
-// Null records are refused with a code, where Apache Kafka says nothing.
+// Queen returns an error code for null records, whereas Apache Kafka sends no response.
 func TestNullRecordsAreRefused(t *testing.T) {
 	t.Parallel()
 	on(t, shared(t), func(_ context.Context, k *T) {
@@ -84,7 +85,7 @@ func TestNullRecordsAreRefused(t *testing.T) {
 	})
 }
 
-// Bytes that are no HTTP get a 400 or a closed connection on the HTTP port.
+// On the HTTP port, malformed input gets status 400 or a closed connection.
 func TestForeignBytesOnTheHTTPPort(t *testing.T) {
 	t.Parallel()
 	p, ctx := shared(t), within(t, time.Minute)

@@ -16,7 +16,7 @@ import (
 	"queenmq/compat/broker"
 )
 
-// raw sends a body as it is.
+// raw sends an HTTP request with the body unchanged, and returns the status and response body.
 func raw(ctx context.Context, t *testing.T, p *broker.Process, method, path, body string) (int, string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(ctx, method, "http://"+p.HTTP+path, strings.NewReader(body))
@@ -35,9 +35,9 @@ func raw(ctx context.Context, t *testing.T, p *broker.Process, method, path, bod
 	return res.StatusCode, string(text)
 }
 
-// TestOddThingsOverHTTP: L07 and the whole kind. A payload comes back byte for byte
-// or is refused with its path; a name or an id works everywhere it can be sent, or
-// is refused; a refused item does not touch its neighbours; nothing is a 500.
+// TestOddThingsOverHTTP sends unusual input to the HTTP API. A payload is returned byte for byte or
+// rejected with its JSON path. A name or id works on every endpoint or is rejected. A rejected item
+// does not affect the others in its request. No input causes status 500.
 func TestOddThingsOverHTTP(t *testing.T) {
 	t.Parallel()
 	p := shared(t)

@@ -19,12 +19,12 @@ import (
 	"queenmq/compat/broker"
 )
 
-// The broker compresses uncompressed batches for storage. These tests
-// read such rows with clients, from brokers that have nothing but the database.
+// The broker compresses ("packs") uncompressed batches for storage. These tests read such rows with
+// real clients. They disable the read cache, so that every read comes from the database.
 
 const noReadCache = "QUEEN_READ_CACHE_MB=0"
 
-// orders is JSON of about n bytes, as applications send it.
+// orders returns about n bytes of typical application JSON.
 func orders(r *rand.Rand, n int) []byte {
 	b := []byte(`{"orders":[`)
 	for len(b) < n {
@@ -33,14 +33,14 @@ func orders(r *rand.Rand, n int) []byte {
 	return append(b[:len(b)-1], "]}"...)
 }
 
-// packedLog is what was sent to the one partition of a topic.
+// packedLog records what was sent to a topic's only partition.
 type packedLog struct {
 	tp      topic
 	batches [][]byte
 	records []*kgo.Record
 }
 
-// produce sends a batch by the very broker that is asked.
+// produce sends a batch over w and adds it to the expected contents.
 func (l *packedLog) produce(k *T, w *wire, b batch) {
 	sent := b.encode()
 	got := w.produce(l.tp, k.max(kmsg.Produce, newest), -1, part{0, sent})[0]
@@ -59,7 +59,7 @@ func (l *packedLog) produce(k *T, w *wire, b batch) {
 	}
 }
 
-// batchOf makes a batch of JSON records whose times go back and forth.
+// batchOf returns a batch of n JSON records whose timestamps are out of order.
 func (l *packedLog) batchOf(r *rand.Rand, n int) batch {
 	b := values()
 	b.timestamp = 1_700_000_000_000 + int64(len(l.records))*1000
@@ -76,7 +76,7 @@ func (l *packedLog) batchOf(r *rand.Rand, n int) batch {
 	return b
 }
 
-// at is the offset of the first record of a time or later, from start on.
+// at returns the offset of the first record from start on whose timestamp is at least ts, or -1.
 func (l *packedLog) at(ts, start int64) int64 {
 	for _, r := range l.records[start:] {
 		if r.Timestamp.UnixMilli() >= ts {
@@ -86,8 +86,8 @@ func (l *packedLog) at(ts, start int64) int64 {
 	return -1
 }
 
-// wantServed fetches all from an offset on, from the very broker that is asked: whole
-// batches, byte for byte as they were sent but for what the log decides.
+// wantServed fetches everything from an offset on, from the case's broker even if it is not the
+// leader. Each batch must equal the one sent, except for the base offset and the leader epoch.
 func (l *packedLog) wantServed(k *T, from int64) {
 	w := k.dial()
 	var got [][]byte
@@ -126,7 +126,8 @@ func (l *packedLog) wantServed(k *T, from int64) {
 	}
 }
 
-// wantTimes looks times up in a log that begins at start, also those of before.
+// wantTimes checks lookups by timestamp in a log that begins at start. It includes timestamps of
+// records below start.
 func (l *packedLog) wantTimes(k *T, start int64) {
 	w := k.dial()
 	for i := max(0, start-100); i < int64(len(l.records)); i += 37 {
@@ -140,7 +141,7 @@ func (l *packedLog) wantTimes(k *T, start int64) {
 	}
 }
 
-// line is a record as kcat is told to show it.
+// line formats a record like the kcat format string in wantRead.
 func line(r *kgo.Record) string {
 	var headers []string
 	for _, h := range r.Headers {
@@ -149,7 +150,7 @@ func line(r *kgo.Record) string {
 	return fmt.Sprintf("%d|%d|%s|%s|%s\n", r.Offset, r.Timestamp.UnixMilli(), r.Key, strings.Join(headers, ","), r.Value)
 }
 
-// wantRead reads all from an offset on by stock clients and over HTTP.
+// wantRead reads everything from an offset on, with franz-go, kcat, HTTP fetch and HTTP pop.
 func (l *packedLog) wantRead(ctx context.Context, t *testing.T, p *broker.Process, from int64, group string) {
 	t.Helper()
 	var want bytes.Buffer
@@ -206,7 +207,7 @@ func (l *packedLog) wantRead(ctx context.Context, t *testing.T, p *broker.Proces
 	}
 }
 
-// wantPacked: the rows of a topic take at most half of what is served of them.
+// wantPacked checks that a topic's stored size is at most half of its served size.
 func wantPacked(ctx context.Context, t *testing.T, dir, topic string) {
 	t.Helper()
 	var rows, stored, served int64
@@ -218,8 +219,8 @@ func wantPacked(ctx context.Context, t *testing.T, dir, topic string) {
 	}
 }
 
-// What one broker wrote another reads from the database alone, as sent, and so does
-// the first after a restart; also where the log begins inside a row.
+// Packed batches are served as they were sent, both by a second broker and after a restart. This
+// also holds when the log starts in the middle of a row.
 func TestPackedLogIsReadAsItWasSent(t *testing.T) {
 	t.Parallel()
 	ctx, dir := within(t, 5*time.Minute), broker.TempDataDir(t)
@@ -274,8 +275,8 @@ func TestPackedLogIsReadAsItWasSent(t *testing.T) {
 	l.wantRead(ctx, t, p, start, "after")
 }
 
-// Retention by size goes by what is served, and what compaction leaves of a row is
-// packed again.
+// Retention by size counts served bytes, not stored bytes. Rows that compaction rewrites are packed
+// again.
 func TestPackedLogIsForgottenBySizeAndByKey(t *testing.T) {
 	t.Parallel()
 	ctx, dir := within(t, 5*time.Minute), broker.TempDataDir(t)
@@ -300,8 +301,8 @@ func TestPackedLogIsForgottenBySizeAndByKey(t *testing.T) {
 		compacted.tp = create("compacted", map[string]*string{
 			"cleanup.policy": kmsg.StringPtr("compact"), "min.cleanable.dirty.ratio": kmsg.StringPtr("0.01"), "segment.ms": kmsg.StringPtr("100"),
 		})
-		// Of each batch the first 15 keys are not in the next. The last one stands for
-		// the segment that is written to, which is not compacted.
+		// The first 15 keys of each batch do not recur in the next. The final single record
+		// represents the active segment, which is not compacted.
 		for i := range 5 {
 			b := compacted.batchOf(r, 40)
 			for j := range b.records {
@@ -314,7 +315,7 @@ func TestPackedLogIsForgottenBySizeAndByKey(t *testing.T) {
 		}
 		compacted.produce(k, w, keyed("last", "of all"))
 		kept = append(kept, compacted.records[4*40:]...)
-		// The size kept is that of five batches, so seven go.
+		// retention.bytes is the size of five batches, so seven of the twelve are deleted.
 		for {
 			at := k.dial().offsetAt("sized", k.max(kmsg.ListOffsets, newest), 0, -2).Offset
 			if at == 7*50 {

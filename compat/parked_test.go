@@ -15,10 +15,9 @@ import (
 	"queenmq/compat/broker"
 )
 
-// TestParkedPollsHoldNothingOfTheDatabase parks long polls, half of them on one
-// queue and the rest on queues of their own: no connection is added, none is busy,
-// and each is served by the push that it waits for. PARKED=1000 makes it the sized
-// run, which also counts what they cost.
+// TestParkedPollsHoldNothingOfTheDatabase starts many long polls, half on one queue and half on a
+// queue each. While they wait ("parked"), they must hold no database connections. Each must return
+// once its message is pushed. PARKED=1000 runs the full size and also measures CPU use.
 func TestParkedPollsHoldNothingOfTheDatabase(t *testing.T) {
 	t.Parallel()
 	n, sized := 60, false
@@ -84,9 +83,9 @@ func TestParkedPollsHoldNothingOfTheDatabase(t *testing.T) {
 			t.Errorf("they cost %.1f %% of a core, want under 10", 100*used.Seconds()/span.Seconds())
 		}
 	}
-	// The pools are what they are for any load: parked polls are many more.
+	// There are far more waiting polls than the connection pool may have connections.
 	all, busy := backends()
-	for i := 0; busy > 2 && i < 100; i++ { // the broker's own: heartbeat, catalog, retention
+	for i := 0; busy > 2 && i < 100; i++ { // background work: heartbeat, catalog, retention
 		all, busy = backends()
 	}
 	if all > 20 || busy > 2 {
@@ -107,10 +106,9 @@ func TestParkedPollsHoldNothingOfTheDatabase(t *testing.T) {
 	}
 }
 
-// hangUps (H07): somebody waits for a message and leaves; the next one has it at
-// once, with a lease and without. Where the two are as close as can be the broker
-// may have written the answer to somebody who had just left, and then it is given
-// when that lease ends.
+// hangUps checks that a long poll whose client disconnects consumes no message: the next pop gets
+// it immediately, with or without autoAck. If the disconnect races with the push, the broker may
+// already have written the response. The message is then redelivered when its lease expires.
 func hangUps(ctx context.Context, t *testing.T, p *broker.Process) {
 	for i := range 30 {
 		race, more := i%3 == 2, "&leaseSeconds=300"
@@ -126,7 +124,7 @@ func hangUps(ctx context.Context, t *testing.T, p *broker.Process) {
 			status, _, _ := try(leaving, p, "GET", "/api/v1/pop/queue/left?wait=true&timeout=60000"+more, nil)
 			left <- status
 		}()
-		untilInFlight(ctx, t, p, 2) // with the question itself
+		untilInFlight(ctx, t, p, 2) // the metrics request counts too
 		if race {
 			go leave()
 		} else {
@@ -137,7 +135,7 @@ func hangUps(ctx context.Context, t *testing.T, p *broker.Process) {
 		id := fmt.Sprintf("hangup-%d", i)
 		push(ctx, t, p, item{Queue: "left", Payload: i, TransactionID: id})
 		if race {
-			if status := <-left; status != 0 { // it was there to the end; its lease of a second ends
+			if status := <-left; status != 0 { // it got the message; its one-second lease will expire
 				t.Logf("round %d: the answer came before the hang-up", i)
 			}
 		}
@@ -149,13 +147,13 @@ func hangUps(ctx context.Context, t *testing.T, p *broker.Process) {
 	}
 }
 
-// untilInFlight waits until the broker holds so many requests.
+// untilInFlight waits until the broker has at least n HTTP requests in flight.
 func untilInFlight(ctx context.Context, t *testing.T, p *broker.Process, n int) {
 	t.Helper()
 	inFlight(ctx, t, p, func(v int) bool { return v >= n })
 }
 
-// untilFewer waits until it holds fewer.
+// untilFewer waits until the broker has fewer than n HTTP requests in flight.
 func untilFewer(ctx context.Context, t *testing.T, p *broker.Process, n int) {
 	t.Helper()
 	inFlight(ctx, t, p, func(v int) bool { return v < n })
@@ -178,7 +176,7 @@ func inFlight(ctx context.Context, t *testing.T, p *broker.Process, enough func(
 	t.Fatal("the requests are not as many as they should be")
 }
 
-// statements is how many transactions the database has ended.
+// statements returns the number of transactions that the database has completed.
 func statements(ctx context.Context, t *testing.T, db *pgx.Conn) (n int64) {
 	t.Helper()
 	if err := db.QueryRow(ctx, `SELECT xact_commit + xact_rollback FROM pg_stat_database WHERE datname = current_database()`).Scan(&n); err != nil {

@@ -12,8 +12,8 @@ import (
 	"queenmq/compat/broker"
 )
 
-// A stock Kafka producer on a topic that takes its ids from keys: what it sends
-// again, also as another producer and after kill -9, is stored once.
+// On a topic that takes its dedup ids from record keys, a record that an unmodified Kafka producer
+// resends is stored once. This also holds for another producer, and after kill -9.
 func TestStockProducerIsDeduplicatedByKey(t *testing.T) {
 	t.Parallel()
 	ctx, dir := within(t, 3*time.Minute), broker.TempDataDir(t)

@@ -13,8 +13,8 @@ import (
 	"queenmq/compat/broker"
 )
 
-// The sequences of an idempotent producer are in the database: a batch resent
-// byte for byte gets its offset from whichever broker it reaches.
+// An idempotent producer's sequences are stored in the database, so every broker responds to a
+// resent batch with its original offset.
 func TestProducerSequencesSurvive(t *testing.T) {
 	t.Parallel()
 	dir := server(t)
@@ -76,15 +76,15 @@ func TestProducerSequencesSurvive(t *testing.T) {
 	}
 }
 
-// ends checks a log's end at the very broker that is asked: a client would ask
-// the leader, which may be the one just killed.
+// ends checks the log end offset at the case's broker. A client library would ask the leader, which
+// may have just been killed.
 func ends(k *T, tp topic, want int64) {
 	if got := k.dial().offsetAt(tp.name, k.max(kmsg.ListOffsets, newest), 0, -1); got.ErrorCode != 0 || got.Offset != want {
 		k.Errorf("the log ends at %d, code %d, want %d", got.Offset, got.ErrorCode, want)
 	}
 }
 
-// A group goes on where it stopped after its broker was killed.
+// A group resumes at its committed offsets after its broker is killed.
 func TestGroupResumesAfterKill(t *testing.T) {
 	t.Parallel()
 	ctx, dir := within(t, 2*time.Minute), broker.TempDataDir(t)
@@ -137,8 +137,7 @@ func TestGroupResumesAfterKill(t *testing.T) {
 	}
 }
 
-// The leader epoch does not go back, and the end of its log is known, across
-// restarts.
+// Across a restart, the leader epoch does not decrease and its end offset is still known.
 func TestLeaderEpochSurvives(t *testing.T) {
 	t.Parallel()
 	dir := broker.TempDataDir(t)
@@ -172,7 +171,7 @@ func TestLeaderEpochSurvives(t *testing.T) {
 	look(restarted(t, p, dir), true)
 }
 
-// A broker says one line on stdout, stops when asked, and leaves no server.
+// A broker prints exactly one line on stdout, exits on SIGTERM, and stops its embedded PostgreSQL.
 func TestServeStopsCleanly(t *testing.T) {
 	t.Parallel()
 	ctx, dir := within(t, time.Minute), broker.TempDataDir(t)

@@ -19,14 +19,14 @@ import (
 	"queenmq/compat/broker"
 )
 
-// scaleSizes are how large TestScale is.
+// scaleSizes sets the size of TestScale.
 type scaleSizes struct {
 	topics, partitions, consumers int
 	rest, measured                time.Duration
-	holds                         bool // to what is promised of times and processors
+	holds                         bool // enforce the latency and CPU limits
 }
 
-// scale is small in every run, and as promised with COMPAT_SCALE=1 (make scale-kafka).
+// scale returns small sizes, or the full ones if COMPAT_SCALE=1 (make scale-kafka).
 func scale() scaleSizes {
 	if os.Getenv("COMPAT_SCALE") == "" {
 		return scaleSizes{topics: 100, partitions: 100, consumers: 50, rest: 100 * time.Millisecond, measured: 100 * time.Millisecond}
@@ -34,13 +34,13 @@ func scale() scaleSizes {
 	return scaleSizes{topics: 10_000, partitions: 10_000, consumers: 1000, rest: 10 * time.Second, measured: time.Minute, holds: true}
 }
 
-// The bounds of the promise.
+// The limits that a full-size run enforces.
 const (
 	metadataWithin = 200 * time.Millisecond
 	idleCores      = 0.10 // of one core, user and system
 )
 
-// TestScale: many topics, many partitions, and many consumers with nothing to read.
+// TestScale tests many topics, many partitions, and many idle consumers.
 func TestScale(t *testing.T) {
 	size := scale()
 	dir := broker.TempDataDir(t)
@@ -84,7 +84,7 @@ func TestScale(t *testing.T) {
 			}
 		})
 	}
-	// What the collector aims at is twice what is in use.
+	// The garbage collector's target is twice the live heap.
 	all := size.topics + size.partitions
 	t.Logf("about %d bytes of memory for each of %d partitions", int(max(0, gauge(t, p, "go_memstats_next_gc_bytes")-before)/2)/all, all)
 	idleConsumers(t, p, dir, size, wide)
@@ -100,8 +100,8 @@ func (w *wire) makeTopics(ts ...kmsg.CreateTopicsRequestTopic) {
 	}
 }
 
-// metadataTakes measures Metadata of some topics, or all, to the last byte of the
-// answer: the best of several, because others use this machine too.
+// metadataTakes measures a Metadata request for some topics, or all, up to the last byte of the
+// response. It returns the best of ten attempts, because the machine may be busy.
 func (t *T) metadataTakes(topics []string, partitions int) (best time.Duration, bytes int) {
 	w := t.dial()
 	v := t.max(kmsg.Metadata, newest)
@@ -131,8 +131,8 @@ func (t *T) metadataTakes(topics []string, partitions int) (best time.Duration, 
 	return best, bytes
 }
 
-// idleConsumers has consumers poll partitions that have nothing, in fetch sessions
-// with the default wait, and measures what that costs.
+// idleConsumers measures the cost of consumers that poll empty partitions, using fetch sessions and
+// the default maximum wait.
 func idleConsumers(t *testing.T, p *broker.Process, dir string, size scaleSizes, topicName string) {
 	var polls atomic.Int64
 	ctx, stop := context.WithCancel(t.Context())
@@ -175,7 +175,7 @@ func idleConsumers(t *testing.T, p *broker.Process, dir string, size scaleSizes,
 	wait(t, size.rest)
 	db := database(t.Context(), t, dir)
 	before := readIdle(t, p, db, &polls)
-	// Each polls some times at least, however busy this machine is.
+	// Wait for two polls per consumer on average, however busy the machine is.
 	wait(t, size.measured)
 	for polls.Load() < before.polls+2*int64(size.consumers) {
 		wait(t, 100*time.Millisecond)
@@ -203,7 +203,7 @@ func idleConsumers(t *testing.T, p *broker.Process, dir string, size scaleSizes,
 	}
 }
 
-// wait lets time pass: here it is what is measured.
+// wait sleeps for d. The tests use it for measurement intervals.
 func wait(t *testing.T, d time.Duration) {
 	t.Helper()
 	timer := time.NewTimer(d)
@@ -215,12 +215,12 @@ func wait(t *testing.T, d time.Duration) {
 	}
 }
 
-// idle is what was used up to a moment.
+// idle is a snapshot of the cumulative usage counters.
 type idle struct {
 	at         time.Time
 	polls      int64
 	cpu        float64 // seconds, user and system
-	reads      float64 // partition reads answered by the database
+	reads      float64 // partition reads that went to the database
 	statements int64   // transactions, each of which is one statement
 }
 

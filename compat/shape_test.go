@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A topic made by a Kafka client has no window: the same record a thousand
-// times is a thousand messages, each with an id of its own.
+// A topic created by a Kafka client has no dedup window. The same record sent a thousand times
+// becomes a thousand messages with distinct ids.
 func TestKafkaTopicsStoreEveryRecord(t *testing.T) {
 	t.Parallel()
 	p := shared(t)
@@ -81,7 +81,7 @@ func TestKafkaTopicsStoreEveryRecord(t *testing.T) {
 			if last.Offset != n-1 {
 				t.Errorf("last offset %d, want %d", last.Offset, n-1)
 			}
-			// Window 0: two pushes of one id are two messages.
+			// With a window of 0, two pushes of one id are two messages.
 			first := push(ctx, t, p, item{Queue: topic, Payload: 1, TransactionID: "x"})[0]
 			again := push(ctx, t, p, item{Queue: topic, Payload: 1, TransactionID: "x"})[0]
 			if first.Status != "queued" || again.Status != "queued" || again.Offset != first.Offset+1 {
@@ -91,7 +91,7 @@ func TestKafkaTopicsStoreEveryRecord(t *testing.T) {
 	}
 }
 
-// A queue made over HTTP keeps its window, whatever Kafka clients do to it.
+// A queue created over HTTP keeps its dedup window when Kafka clients produce to it.
 func TestHTTPQueuesKeepTheirWindow(t *testing.T) {
 	t.Parallel()
 	p, ctx := shared(t), within(t, time.Minute)
@@ -131,7 +131,7 @@ func TestHTTPQueuesKeepTheirWindow(t *testing.T) {
 	}
 }
 
-// Both doors write and read one log: interleaved, every reader sees one order.
+// Concurrent HTTP and Kafka writes go to one log, and readers of both protocols see the same order.
 func TestBothDoorsShareOneLog(t *testing.T) {
 	t.Parallel()
 	p, ctx := shared(t), within(t, time.Minute)
@@ -163,7 +163,7 @@ func TestBothDoorsShareOneLog(t *testing.T) {
 		var door string
 		var k int
 		if _, err := fmt.Sscanf(string(r.Value), `"%5s%d"`, &door, &k); err != nil {
-			continue // the first
+			continue // the initial message
 		}
 		if k != next[door] {
 			t.Fatalf("%s at %d, where %d of its door is due", r.Value, i, next[door])

@@ -20,8 +20,8 @@ import (
 	"queenmq/compat/broker"
 )
 
-// What deduplication costs at sizes that take minutes: `make dedup-size`. Each
-// test says its numbers and fails beyond the bounds the product promises.
+// These tests measure deduplication at sizes that take minutes: `make dedup-size`. Each logs its
+// figures and fails if they exceed the product's limits.
 
 const (
 	sizedIDs     = 10_000_000 // in one partition's window
@@ -30,7 +30,8 @@ const (
 
 var sizedHTTP = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 2 * sizedClients}}
 
-// pushIDs pushes new ids, one for each partition named, and fails unless all are queued.
+// pushIDs pushes one new id for each entry of partitions and returns the latency. It fails unless
+// all are queued.
 func pushIDs(ctx context.Context, t *testing.T, p *broker.Process, queue string, partitions []string, from int64) time.Duration {
 	t.Helper()
 	var b bytes.Buffer
@@ -63,7 +64,7 @@ func pushIDs(ctx context.Context, t *testing.T, p *broker.Process, queue string,
 
 func repeat(part string, n int) []string { return slices.Repeat([]string{part}, n) }
 
-// fillIDs stores ids from 0 in one partition.
+// fillIDs stores the given number of ids, counting from 0, in one partition.
 func fillIDs(ctx context.Context, t *testing.T, p *broker.Process, queue, part string, ids int64) {
 	t.Helper()
 	const batch = 2000
@@ -83,7 +84,7 @@ func fillIDs(ctx context.Context, t *testing.T, p *broker.Process, queue, part s
 	wg.Wait()
 }
 
-// metric sums the samples of a metric, those with all of the labels given.
+// metric sums the samples of a metric that have all the given labels.
 func metric(ctx context.Context, t *testing.T, p *broker.Process, name string, labels ...string) float64 {
 	t.Helper()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+p.HTTP+"/metrics/prometheus", nil)
@@ -129,8 +130,9 @@ func quantile(t *testing.T, took []time.Duration, q float64) time.Duration {
 	return took[min(len(took)-1, int(q*float64(len(took))))]
 }
 
-// TestTenMillionIDs restarts on a partition with ten million ids in its window,
-// with the cache, which must answer at once and warm up beside, and without.
+// TestTenMillionIDs restarts a broker that has ten million ids in one partition's window. With the
+// dedup cache, the broker must respond immediately and warm the cache in the background. The test
+// then measures pushes without the cache.
 func TestTenMillionIDs(t *testing.T) {
 	ctx, dir := within(t, 20*time.Minute), broker.TempDataDir(t)
 	p := start(t, broker.Config{DataDir: dir})
@@ -160,8 +162,8 @@ func TestTenMillionIDs(t *testing.T) {
 	}
 
 	p = restarted(t, p, dir, "QUEEN_DEDUP_CACHE=0")
-	// What is asked is what the search costs, not PostgreSQL's first reads of 200 MB of
-	// sorted runs after its own restart: those come first, and are told.
+	// The limit applies to the search, not to PostgreSQL's cold reads of 200 MB of sorted runs
+	// after its restart. The first 50 pushes absorb those reads and are only logged.
 	var reads, took []time.Duration
 	for range 50 {
 		reads = append(reads, one())
@@ -179,8 +181,8 @@ func TestTenMillionIDs(t *testing.T) {
 	neighbours(ctx, t, p, func() { one() })
 }
 
-// neighbours compares pushes to a hundred other partitions with and without one that
-// probes all of its window, and beside a process that does nothing but keep a core busy.
+// neighbours measures pushes to a hundred other partitions under three conditions: alone, next to
+// pushes that search a whole large window, and next to a busy loop that occupies one core.
 func neighbours(ctx context.Context, t *testing.T, p *broker.Process, probe func()) {
 	t.Helper()
 	others := make([]string, 100)
@@ -196,8 +198,8 @@ func neighbours(ctx context.Context, t *testing.T, p *broker.Process, probe func
 		var all []time.Duration
 		for c := range sizedClients / 2 {
 			wg.Go(func() {
-				// At a pace that leaves room: what is asked is whether they wait for
-				// one another, not how two cores are shared.
+				// Keep the rate low. The test is about pushes blocking each other, not about
+				// competition for two cores.
 				pace := time.NewTicker(20 * time.Millisecond)
 				defer pace.Stop()
 				for i := c; within.Err() == nil; i += sizedClients / 2 {
@@ -228,10 +230,10 @@ func neighbours(ctx context.Context, t *testing.T, p *broker.Process, probe func
 			probing += time.Since(since)
 		}},
 		{what: "a loop that keeps a core busy", do: func(ctx context.Context) {
-			_ = exec.CommandContext(ctx, "sh", "-c", "while :; do :; done").Run() // killed when it is over
+			_ = exec.CommandContext(ctx, "sh", "-c", "while :; do :; done").Run() // killed when ctx ends
 		}},
 	}
-	load(beside[1].do) // makes the partitions
+	load(beside[1].do) // creates the partitions
 	probes, probing = 0, 0
 	for round := range 20 {
 		for i := range beside {
@@ -251,7 +253,8 @@ func neighbours(ctx context.Context, t *testing.T, p *broker.Process, probe func
 	}
 }
 
-// TestTwiceTheBudget loads partitions whose windows need twice the budget, evenly.
+// TestTwiceTheBudget pushes evenly to partitions whose dedup windows need twice the cache's memory
+// budget.
 func TestTwiceTheBudget(t *testing.T) {
 	const (
 		partitions, idsEach = 64, 30_000

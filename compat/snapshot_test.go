@@ -14,10 +14,10 @@ import (
 	"queenmq/compat/broker"
 )
 
-// TestAnOpenSnapshotDoesNotSlowPops pushes, pops and acknowledges at a fixed rate
-// over 100 partitions, first without and then beside a transaction that somebody
-// forgot: rate and median stay within twice of before. SNAPSHOT_TIME=5m is the
-// sized run, in which the ratios are held; else it only goes through it.
+// TestAnOpenSnapshotDoesNotSlowPops pushes, pops and acknowledges at a fixed rate over 100
+// partitions, first alone and then while another transaction holds a snapshot open. The rate and
+// the median latencies must stay within a factor of two. Only the full-size run, SNAPSHOT_TIME=5m,
+// checks that. Otherwise the test just runs the load.
 func TestAnOpenSnapshotDoesNotSlowPops(t *testing.T) {
 	t.Parallel()
 	span, sized := 500*time.Millisecond, false
@@ -32,13 +32,13 @@ func TestAnOpenSnapshotDoesNotSlowPops(t *testing.T) {
 	ctx := within(t, span+3*before+10*time.Minute)
 	dir := broker.TempDataDir(t)
 	p := start(t, broker.Config{DataDir: dir})
-	steady(ctx, t, p, min(10*time.Second, before)) // partitions are made, memory is warm
+	steady(ctx, t, p, min(10*time.Second, before)) // warm-up: creates the partitions and fills the caches
 	was := steady(ctx, t, p, before)
 	tx, err := database(ctx, t, dir).Begin(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
-	// A transaction of READ COMMITTED holds a snapshot only while it has a cursor open.
+	// Between statements, a READ COMMITTED transaction holds a snapshot only if a cursor is open.
 	if _, err := tx.Exec(ctx, `DECLARE forgotten CURSOR FOR SELECT generate_series(1, 10)`); err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +66,7 @@ func TestAnOpenSnapshotDoesNotSlowPops(t *testing.T) {
 	}
 }
 
-// latencies of one stretch.
+// latencies holds the request latencies of one measurement period.
 type latencies struct {
 	span               time.Duration
 	pushes, pops, acks []time.Duration
@@ -82,14 +82,14 @@ func (latencies) median(d []time.Duration) time.Duration {
 	return d[len(d)/2]
 }
 
-// String shows rate and medians.
+// String formats the rates and the median latencies.
 func (l latencies) String() string {
 	return fmt.Sprintf("%.0f pushes/s, %.0f pops with acks/s; p50 of push %s, pop %s, ack %s", float64(len(l.pushes))/l.span.Seconds(), l.rate(),
 		l.median(l.pushes).Round(10*time.Microsecond), l.median(l.pops).Round(10*time.Microsecond), l.median(l.acks).Round(10*time.Microsecond))
 }
 
-// steady pushes 200 messages a second, one at a time, to 100 partitions, and pops and
-// acknowledges what comes.
+// steady pushes 200 messages a second, one per request, to 100 partitions. It pops and acknowledges
+// them concurrently.
 func steady(ctx context.Context, t *testing.T, p *broker.Process, span time.Duration) latencies {
 	t.Helper()
 	const partitions, rate, pushers, workers = 100, 200, 4, 4
@@ -128,7 +128,8 @@ func steady(ctx context.Context, t *testing.T, p *broker.Process, span time.Dura
 					return
 				}
 				if status == http.StatusNoContent {
-					// Nothing yet: wait for it, which is not the time of a pop.
+					// The queue is empty. Use a long poll, whose wait does not count as pop
+					// latency.
 					_, text, err = try(ctx, p, "GET", "/api/v1/pop/queue/steady?consumerGroup=g&batch=1&wait=true&timeout=200", nil)
 					if err != nil {
 						t.Error(err)

@@ -11,7 +11,7 @@ import (
 	"queenmq/compat/broker"
 )
 
-// used is the processor time taken so far.
+// used holds the cumulative CPU time of the broker and its database at one moment.
 type used struct {
 	broker, database time.Duration
 	at               time.Time
@@ -19,7 +19,7 @@ type used struct {
 
 func (u used) all() time.Duration { return u.broker + u.database }
 
-// usedBy reads /proc. Of the database, processes that have ended count too.
+// usedBy reads the CPU times from /proc. The database's time includes backends that have exited.
 func usedBy(t *testing.T, pid int, dataDir string) used {
 	t.Helper()
 	pg, err := broker.Postgres(dataDir)
@@ -38,7 +38,7 @@ func usedBy(t *testing.T, pid int, dataDir string) used {
 		}
 		text, err := os.ReadFile("/proc/" + e.Name() + "/stat")
 		if err != nil {
-			continue // it has ended
+			continue // it has exited
 		}
 		fields := strings.Fields(string(text)[strings.LastIndexByte(string(text), ')')+1:])
 		ticks := func(from, to int) (sum int64) {
@@ -52,7 +52,7 @@ func usedBy(t *testing.T, pid int, dataDir string) used {
 		case id == pid:
 			inBroker += ticks(11, 13) // user and system
 		case id == pg.PID:
-			inDatabase += ticks(11, 15) // and of children that ended
+			inDatabase += ticks(11, 15) // also of children that have exited
 		case parent == pg.PID:
 			inDatabase += ticks(11, 13)
 		}
@@ -61,7 +61,7 @@ func usedBy(t *testing.T, pid int, dataDir string) used {
 	return used{time.Duration(inBroker) * tick, time.Duration(inDatabase) * tick, time.Now()}
 }
 
-// residentMB is a process's memory in MB, now and at most.
+// residentMB returns a process's current and peak resident memory, in MB.
 func residentMB(t *testing.T, pid int) (now, peak int) {
 	t.Helper()
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))

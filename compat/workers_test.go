@@ -15,11 +15,11 @@ import (
 	"queenmq/compat/broker"
 )
 
-// fleetSize is how large a run of workers is. WORKERS_TIME makes it the sized one.
+// fleetSize sets the scale of the worker test. WORKERS_TIME selects the full size.
 type fleetSize struct {
 	workers, partitions int
 	lease               time.Duration
-	span                time.Duration // pushing goes on so long; then the rest is drained
+	span                time.Duration // how long to push before draining the rest
 	killEvery           time.Duration
 }
 
@@ -36,8 +36,8 @@ func theFleetSize(t *testing.T) fleetSize {
 	return fleetSize{workers: 20, partitions: 1000, lease: 5 * time.Second, span: span, killEvery: 15 * time.Second}
 }
 
-// fleet is workers of one group on a queue, and what is known of each partition.
-// Values are numbered in each partition, so its state is two numbers.
+// fleet is a set of workers in one group on one queue, with the expected state of each partition.
+// The values in a partition are consecutive numbers, so a few counters describe its state.
 type fleet struct {
 	fleetSize
 	t *testing.T
@@ -48,17 +48,16 @@ type fleet struct {
 	faults  map[string]int
 
 	pushed, completed, redelivered atomic.Int64
-	drained                        chan struct{} // closed when all is pushed
+	drained                        chan struct{} // closed when the last push is stored
 }
 
-// partState is what the workers know of one partition.
+// partState is the workers' view of one partition.
 type partState struct {
-	pushed int // values 0 … pushed−1 are stored
-	// Values below done were acknowledged and the answer said so; those below tried
-	// may have been.
+	pushed int // values 0 to pushed-1 are stored
+	// Values below done have a confirmed ack. Values below tried may have been acknowledged.
 	done, tried int
-	// held is until when the last delivery's lease may be live, unless its worker
-	// gave it up; up to is the value after its last.
+	// held is the earliest time at which the last delivery's lease can expire, or zero once its
+	// worker has begun to ack. upTo is one more than the highest value delivered.
 	held time.Time
 	upTo int
 	// acks counts, by value, the acknowledgements that have or may have taken effect.
@@ -94,9 +93,9 @@ func TestRefusedAckDoesNotCancelAnotherWorkersAck(t *testing.T) {
 	}
 }
 
-// TestWorkersFinishEveryMessageInOrder: workers die, sleep past their leases and
-// lose their brokers; every message is finished, in its partition's order, and none
-// is given again while somebody holds it or after it was finished.
+// TestWorkersFinishEveryMessageInOrder runs workers that die, sleep past their leases and lose
+// their brokers. Every message must be completed, in partition order. No message may be redelivered
+// while it is leased or after it is completed.
 func TestWorkersFinishEveryMessageInOrder(t *testing.T) {
 	t.Parallel()
 	size := theFleetSize(t)
@@ -113,7 +112,7 @@ func TestWorkersFinishEveryMessageInOrder(t *testing.T) {
 	}
 	wg.Go(func() { f.push(ctx, began.Add(size.span)) })
 	wg.Go(func() {
-		// Brokers are killed in turn, and start again.
+		// Kill the two brokers alternately, and replace each.
 		tick := time.NewTicker(size.killEvery)
 		defer tick.Stop()
 		for i := 0; time.Since(began) < size.span; i++ {
@@ -138,8 +137,8 @@ func TestWorkersFinishEveryMessageInOrder(t *testing.T) {
 	if ctx.Err() != nil {
 		t.Fatalf("%d of %d messages were finished in time", f.completed.Load(), f.pushed.Load())
 	}
-	// Of acks whose answer was lost, some were not taken: what is left is given once
-	// the last lease has ended, in order too.
+	// Some acks whose response was lost did not take effect. Those messages are redelivered, still
+	// in order, once their leases expire.
 	r := rand.New(rand.NewPCG(2, 0))
 	for ctx.Err() == nil {
 		path := fmt.Sprintf("/api/v1/pop/queue/work?consumerGroup=g&batch=100&partitions=100&wait=true&timeout=%d", 2*size.lease.Milliseconds())
@@ -177,8 +176,8 @@ func (f *fleet) fault(what string) {
 	f.faults[what]++
 }
 
-// push pushes a value to each partition, round after round, each under its id, until
-// it is known to be stored.
+// push pushes one value to each partition per round. Each value has an id, and is retried until it
+// is known to be stored.
 func (f *fleet) push(ctx context.Context, until time.Time) {
 	const batch = 50
 	for round := 0; (time.Now().Before(until) || round == 0) && ctx.Err() == nil; round++ {
@@ -213,7 +212,7 @@ func (f *fleet) push(ctx context.Context, until time.Time) {
 	close(f.drained)
 }
 
-// finished says whether nothing is left to do.
+// finished reports whether pushing has ended and an ack was sent for every value.
 func (f *fleet) finished() bool {
 	select {
 	case <-f.drained:
@@ -230,7 +229,7 @@ func (f *fleet) finished() bool {
 	return true
 }
 
-// pause waits for something outside to change.
+// pause sleeps for d or until ctx ends.
 func (f *fleet) pause(ctx context.Context, d time.Duration) {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -240,8 +239,8 @@ func (f *fleet) pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// work is one worker after another: each pops, handles and acknowledges until it
-// dies.
+// work pops and acknowledges in a loop. It randomly simulates a worker that dies or outsleeps its
+// lease.
 func (f *fleet) work(ctx context.Context, r *rand.Rand) {
 	for ctx.Err() == nil && !f.finished() {
 		path := fmt.Sprintf("/api/v1/pop/queue/work?consumerGroup=g&batch=10&partitions=%d&leaseSeconds=%d&wait=true&timeout=500", 1+r.IntN(4), int(f.lease.Seconds()))
@@ -266,7 +265,7 @@ func (f *fleet) work(ctx context.Context, r *rand.Rand) {
 		switch n := r.IntN(100); {
 		case n < 3:
 			f.fault("worker killed")
-			continue // dead: whoever comes next waits for the lease
+			continue // no ack, so the messages wait for their lease to expire
 		case n < 5:
 			f.fault("lease slept through")
 			f.pause(ctx, f.lease+f.lease/2)
@@ -275,7 +274,7 @@ func (f *fleet) work(ctx context.Context, r *rand.Rand) {
 	}
 }
 
-// dones is what is surely finished at this moment.
+// dones returns a snapshot of each partition's done counter.
 func (f *fleet) dones() []int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -286,7 +285,7 @@ func (f *fleet) dones() []int {
 	return out
 }
 
-// place is a message's partition and number.
+// place parses an id into its partition and value.
 func place(id string) (partition, value int) {
 	if _, err := fmt.Sscanf(id, "%d-%d", &partition, &value); err != nil {
 		return -1, -1
@@ -294,7 +293,8 @@ func place(id string) (partition, value int) {
 	return partition, value
 }
 
-// delivered judges what a pop that was sent at a moment gave.
+// delivered checks the messages of a pop. sent is when the pop was sent, and done is the result of
+// dones at that time.
 func (f *fleet) delivered(msgs []popped, done []int, sent time.Time) {
 	now := time.Now()
 	f.mu.Lock()
@@ -324,13 +324,13 @@ func (f *fleet) delivered(msgs []popped, done []int, sent time.Time) {
 		last[p] = v
 	}
 	for p, v := range last {
-		// Its lease began after the pop was sent: it cannot end before this.
+		// The lease began after the pop was sent, so it cannot expire before this time.
 		f.parts[p].held, f.parts[p].upTo = sent.Add(f.lease), max(f.parts[p].upTo, v+1)
 	}
 }
 
-// ack acknowledges a batch, in order. An answer that is lost may have been yes; one
-// that says the lease was lost is final.
+// ack acknowledges a batch in order, retrying until it gets a response. If a response was lost, the
+// ack may have taken effect. Otherwise a rejection is final.
 func (f *fleet) ack(ctx context.Context, r *rand.Rand, msgs []popped) {
 	var acks []map[string]any
 	f.mu.Lock()
@@ -338,7 +338,7 @@ func (f *fleet) ack(ctx context.Context, r *rand.Rand, msgs []popped) {
 		acks = append(acks, map[string]any{"transactionId": m.TransactionID, "partitionId": m.PartitionID, "leaseId": m.LeaseID, "status": "completed"})
 		p, v := place(m.TransactionID)
 		f.parts[p].beginAck(v)
-		f.parts[p].held = time.Time{} // from now on it may end at any moment
+		f.parts[p].held = time.Time{} // the ack may end the lease at any moment
 	}
 	f.mu.Unlock()
 	lost := false

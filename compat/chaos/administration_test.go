@@ -14,9 +14,9 @@ const (
 	adminPartitionsMax = 24
 )
 
-// administration grows, purges and rewinds a topic while ids are pushed, retried and consumed.
-// An id keeps its position, a purge deletes only what it names, and a group receives every
-// remaining message after its last seek.
+// administration adds partitions, purges and seeks on a topic while ids are pushed, retried and
+// consumed. A retried id must keep its position, a purge must delete only the requested range, and
+// a group must receive every remaining message after its last seek.
 type administration struct {
 	*scenario
 	partitions int
@@ -89,7 +89,8 @@ func (a *administration) work(group, query string) error {
 	return errors.Join(err, a.ack("completed", messages))
 }
 
-// operate takes turns among operations that may also arrive late or twice.
+// operate rotates through adding a partition, seeking and purging. Under faults, each request may
+// arrive late or twice.
 func (a *administration) operate(r *rand.Rand) (err error) {
 	const topicPath = "resources/queues/" + adminTopic
 	switch turn := a.operations % 3; {

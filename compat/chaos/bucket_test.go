@@ -27,7 +27,7 @@ type bucket struct {
 	slow       atomic.Int32           // the number of faults that delay responses
 	misrouted  atomic.Int32           // the number of faults under which a proxy responds with 404
 	unreadable atomic.Pointer[string] // a response that contains this text hangs
-	hung       atomic.Int32           // counts those responses
+	hung       atomic.Int32           // number of responses that have hung
 }
 
 func (b *bucket) ServeHTTP(w http.ResponseWriter, req *http.Request) {
@@ -49,7 +49,7 @@ func (b *bucket) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	}
 	maps.Copy(w.Header(), response.Header())
 	w.WriteHeader(response.Code)
-	_, _ = response.Body.WriteTo(w) // the broker may have left
+	_, _ = response.Body.WriteTo(w) // the broker may have disconnected
 }
 
 // openStore prepares the storage that CHAOS_STORAGE names, and returns the brokers' flags.

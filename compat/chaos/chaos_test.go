@@ -13,10 +13,10 @@ import (
 
 // plan holds the settings of a run.
 type plan struct {
-	span        time.Duration // of the faults, per seed
+	span        time.Duration // duration of the faults, per seed
 	seeds       []uint64
 	least, most time.Duration // the length of a round of faults
-	longest     time.Duration // the approximate limit of one fault
+	longest     time.Duration // the approximate maximum duration of one fault
 	resume      time.Duration // the time in which plain writes must resume after the faults
 }
 
@@ -51,7 +51,7 @@ func readPlan(t *testing.T) plan {
 // workload is a set of running clients with its own invariants.
 type workload struct {
 	name         string
-	progress     func() int    // rises while all its parts work
+	progress     func() int    // increases only while all parts of the workload succeed
 	resumeWithin time.Duration // 0 means progressTimeout
 	faults       []Fault       // aimed at this workload
 	// check runs after the faults and the input have ended.

@@ -35,14 +35,14 @@ func TestCheckerTakesGoodHistories(t *testing.T) {
 	t.Parallel()
 	h := NewHistory()
 	for _, w := range []Write{
-		ack("m0", 0, 1, 5), ack("m1", 1, 2, 4), // at once: either order
+		ack("m0", 0, 1, 5), ack("m1", 1, 2, 4), // concurrent: either order is valid
 		ack("m2", 2, 6, 7),
-		told(Unknown, "m3", 0), told(Duplicate, "m3", 3), told(Duplicate, "m3", 3), // stored, answer lost
+		told(Unknown, "m3", 0), told(Duplicate, "m3", 3), told(Duplicate, "m3", 3), // stored, response lost
 		told(Unknown, "m4", 0), ack("m4", 4, 9, 10), // not stored at first
-		told(Unknown, "m5", 0), // stored, never repeated
+		told(Unknown, "m5", 0), // stored, never retried
 		told(Unknown, "m6", 0), // not stored
 		told(Failed, "m7", 0),  // not stored
-		// Pushed by two clients at once.
+		// Pushed by several clients concurrently.
 		named(told(Stored, "m8", 6), "M8"), named(told(Duplicate, "m8", 6), "M8"), named(told(Duplicate, "m8", 6), "M8"),
 	} {
 		h.Write(w)
@@ -85,7 +85,7 @@ func TestCheckerCatchesBadHistories(t *testing.T) {
 		{want: "stored twice: 2 attempts of p m0", writes: []Write{ack("m0", 0, 1, 2), ack("m0", 0, 3, 4)}, log: log("m0")},
 		{want: "undead: every attempt of p m0", writes: []Write{told(Failed, "m0", 0)}, log: log("m0")},
 		{want: "no original: p m0", writes: []Write{told(Duplicate, "m0", 0)}, log: log("m0")},
-		// Its answer lost, the repeat is told where the late attempt is: behind what was known before.
+		// m1 began after m0 was acknowledged, but precedes it. Only the retry reveals m1's offset.
 		{want: "reorder: p m1", writes: []Write{ack("m0", 1, 1, 2), unknown("m1", 3), told(Duplicate, "m1", 0)}, log: log("m1", "m0")},
 		{want: "last wins: p m0", writes: []Write{told(Duplicate, "m0", 0), told(Stored, "m0", 0)}, log: log("m0")},
 		{want: "two names: p m0 is message A and message B", writes: []Write{
@@ -94,7 +94,7 @@ func TestCheckerCatchesBadHistories(t *testing.T) {
 		{want: "one name: p m0 and p m1", writes: []Write{
 			named(ack("m0", 0, 1, 2), "A"), named(ack("m1", 1, 3, 4), "A"),
 		}, log: log("m0", "m1")},
-		// Nothing else sees this one: it is a duplicate before anything was stored.
+		// Only the register check finds this: a duplicate is reported before anything was stored.
 		{want: "no order: the responses for p m0", writes: []Write{
 			{Client: "a", Partition: "p", ID: "m0", Seq: -1, Start: 1, End: 2, Outcome: Duplicate}, ack("m0", 0, 3, 4),
 		}, log: log("m0")},
@@ -129,8 +129,7 @@ func TestCheckerCatchesBadHistories(t *testing.T) {
 	}
 }
 
-// The register, found by search, agrees with the rules: of each bad history of
-// one id it finds no order, of each good one it finds one.
+// The register check accepts each valid history of one id and rejects each invalid one.
 func TestRegister(t *testing.T) {
 	t.Parallel()
 	at := func(o Outcome, offset int64, start, end time.Duration) Write {

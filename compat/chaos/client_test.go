@@ -103,7 +103,8 @@ type position struct {
 	Offset    int64
 }
 
-// pushOf is a push of one message whose payload is its id. An empty partition is left to the broker.
+// pushOf returns the body of a push of one message, whose payload is its id. If partition is empty,
+// the broker chooses one.
 func pushOf(queue, partition, id string) fields {
 	item := fields{"queue": queue, "transactionId": id, "payload": id}
 	if partition != "" {
@@ -231,7 +232,7 @@ func (s *scenario) queryInt(sql string, args ...any) (n int, _ error) {
 	return n, err
 }
 
-// written returns a function that counts the offsets of the queues that match a LIKE pattern.
+// written returns a function that sums the end offsets of the queues that match a LIKE pattern.
 func (s *scenario) written(pattern string) func() int {
 	return func() (n int) {
 		s.report(pattern, s.eventually(func() (err error) {

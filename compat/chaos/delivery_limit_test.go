@@ -17,10 +17,11 @@ import (
 
 const limitShareGroup = "limited-share"
 
-// deliveryLimit checks that only deliveries that a broker sent count towards the limit. Its
-// consumers bypass the proxies and never give up on a response, so they see all of those. Nobody
-// can know whether a broker has sent if it is killed, or until it reaches PostgreSQL again. The
-// latter excuses one attempt, and never the last.
+// deliveryLimit checks that only deliveries that a broker actually sent count towards the limit.
+// Its consumers bypass the proxies and never time out, so they see every such delivery.
+//
+// Whether a broker sent a delivery is unknowable in two cases: the broker was killed, or it cannot
+// reach PostgreSQL yet. The second case excuses one missing attempt, but never the last one.
 type deliveryLimit struct {
 	*scenario
 	topic string
@@ -39,7 +40,8 @@ type consumerAt struct {
 	group string
 }
 
-// stall lasts from a request that failed or outlasted a lease until the next prompt response.
+// stall is the period from a request that failed or took longer than a lease until the next prompt
+// response.
 type stall struct{ from, to time.Time }
 
 func startDeliveryLimit(s *scenario, limit int) workload {
@@ -49,11 +51,11 @@ func startDeliveryLimit(s *scenario, limit int) workload {
 		failures: map[consumerAt][]stall{},
 	}
 	s.createTopic(d.topic, 1, fields{"queen.dedup.window.seconds": "86400"}, fields{"maxDeliveries": d.limit})
-	// A last attempt delivers a single message, so those consumers must be quicker. Share groups
-	// allow no limit of 1.
+	// A last attempt delivers a single message, so with a limit of 1 the consumers must poll
+	// faster. Share groups do not allow a limit of 1.
 	pushPause, pause := 300*time.Millisecond, 100*time.Millisecond
 	if limit > 1 {
-		pushPause, pause = 150*time.Millisecond, 700*time.Millisecond // leaves a backlog for each fault to meet
+		pushPause, pause = 150*time.Millisecond, 700*time.Millisecond // keeps a backlog during every fault
 		s.configureShareGroup(limitShareGroup, limit, time.Second)
 		d.newest[limitShareGroup] = 0
 	}
@@ -214,7 +216,8 @@ func (d *deliveryLimit) unknowable(j job, dead time.Time) (attempts int) {
 	}
 	for _, n := range d.site.Nodes {
 		for _, at := range n.killed {
-			// A broker that is cut off holds its response, so the kill can follow the dead letter.
+			// A broker that is cut off from PostgreSQL delays its response, so a kill after the
+			// dead letter can still lose a delivery.
 			held := slices.ContainsFunc(d.failures[consumerAt{n, j.Group}], func(s stall) bool { return s.from.Before(dead) && s.to.After(at) })
 			if at.After(d.pushed[j.Offset]) && (at.Before(dead) || held) {
 				attempts++

@@ -18,8 +18,8 @@ const (
 	diskBytesLeft = 4 << 20 // during the fault: less than a WAL segment
 )
 
-// openDisk returns the data directory for PostgreSQL. If the user may mount, it is on a file
-// system of its own, which a fault fills.
+// openDisk returns the keeper's data directory. If the user may mount file systems, the directory
+// is on its own tmpfs, and a fault that fills it is added.
 func (s *scenario) openDisk() string {
 	dir := broker.TempDataDir(s.T)
 	s.must(os.Mkdir(dir, 0o755))
@@ -43,7 +43,7 @@ func (s *scenario) openDisk() string {
 	s.faults = append(s.faults, Fault{"the disk is full", func(ctx context.Context, r *rand.Rand) error {
 		full.Lock()
 		defer full.Unlock()
-		// The size is refused if the files have grown past it meanwhile.
+		// The remount fails if the files have grown past the new size meanwhile, so retry.
 		if err := s.eventually(func() error {
 			var fs syscall.Statfs_t
 			if err := syscall.Statfs(dir, &fs); err != nil {

@@ -15,7 +15,8 @@ import (
 // These checks make partition 0 of a new topic fail while the workloads run. Partition 1 must
 // keep working, and partition 0 must lose nothing.
 
-// checkLockedPartition writes in every way while a transaction holds partition 0.
+// checkLockedPartition writes by push, Produce, timer and outbox while a transaction locks
+// partition 0.
 func (s *scenario) checkLockedPartition(topic string) error {
 	s.createTopic(topic, 2, fields{"queen.dedup.window.seconds": "3600"}, nil)
 	conn, err := s.site.connect(s.ctx)
@@ -50,11 +51,12 @@ func (s *scenario) checkLockedPartition(topic string) error {
 	return errors.Join(await(ways), conn.Close(s.ctx), await(2*ways))
 }
 
-// promptly is below the store's timeouts. A reader that waits for the hung object never meets
-// it, while any other has many attempts to, however busy the machine is.
+// promptly is shorter than the object store's timeouts, so a reader that waits for the hung object
+// can never finish within it. Any other reader gets many attempts, however busy the machine is.
 const promptly = 3 * time.Second
 
-// checkUnreadablePartition reads in every way while the store hangs for the object of partition 0.
+// checkUnreadablePartition reads through every API while the object store hangs on partition 0's
+// object.
 func (s *scenario) checkUnreadablePartition(topic string) error {
 	const deliveriesMax = 2
 	s.createTopic(topic, 2, fields{"queen.storage": "direct"}, fields{"maxDeliveries": deliveriesMax})

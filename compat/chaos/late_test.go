@@ -16,14 +16,14 @@ import (
 	"queenmq/compat/broker"
 )
 
-// throughProxy runs a broker whose connections to PostgreSQL pass a proxy.
+// throughProxy runs a broker whose connections to PostgreSQL go through a proxy.
 func throughProxy(t *testing.T) (*broker.Process, *Proxy) {
 	t.Helper()
 	pg, proxy := postgres(t)
 	return start(t, broker.Config{DataDir: broker.TempDataDir(t), DatabaseURL: pg.URLAt(proxy.Addr())}), proxy
 }
 
-// request sends JSON to a broker's HTTP door.
+// request sends JSON to a broker's HTTP listener.
 func request(ctx context.Context, p *broker.Process, method, path string, body any) (int, []byte, error) {
 	text, err := json.Marshal(body)
 	if err != nil {
@@ -42,15 +42,15 @@ func request(ctx context.Context, p *broker.Process, method, path string, body a
 	return resp.StatusCode, answer, err
 }
 
-// A first attempt that arrives after its repeat stores nothing: on a queue with
-// a window, on one without, and for a Kafka batch. One whose reply was lost is told
-// where it is.
+// An append that reaches PostgreSQL after its own retry stores nothing. If an append's response is
+// lost, the retry returns the original offset. Both hold for a queue with a dedup window, for one
+// without, and for a Kafka batch.
 func TestALateFirstAttemptStoresNothing(t *testing.T) {
 	t.Parallel()
 	ctx := timeout(t, 2*time.Minute)
 	p, proxy := throughProxy(t)
 	cl, err := kgo.NewClient(append(onlyAt(p.Kafka), kgo.DefaultProduceTopic("kafka"),
-		// The client must not resend: the repeat is the broker's.
+		// The client must not resend, because the broker's own retry is under test.
 		kgo.DisableIdempotentWrite(), kgo.RecordRetries(0))...)
 	if err != nil {
 		t.Fatal(err)

@@ -35,7 +35,8 @@ func startLog(s *scenario) workload {
 	}
 }
 
-// advances counts the stretches of the history in which every pusher and producer stored a message.
+// advances splits the history into consecutive periods in which every pusher and producer stored a
+// message, and counts them.
 func advances(h *History, clients int) (n int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// start runs a broker until the end of the test, which kills what is left of it.
+// start runs a broker and kills it when the test ends.
 func start(t *testing.T, cfg broker.Config) *broker.Process {
 	t.Helper()
 	bin, err := queenBinary()
@@ -53,7 +53,7 @@ func start(t *testing.T, cfg broker.Config) *broker.Process {
 	return p
 }
 
-// timeout is a context of a test.
+// timeout returns the test's context with a timeout.
 func timeout(t *testing.T, d time.Duration) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), d)

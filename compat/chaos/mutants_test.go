@@ -15,12 +15,12 @@ import (
 	"time"
 )
 
-// change is one replacement in a file of the product.
+// change is one text replacement in a source file.
 type change struct{ file, old, new string }
 
 const (
 	appendSQL = "store/schema/functions/append_3.sql"
-	// underFaults is the run of this package, with the seed of the short lane.
+	// underFaults is this package's chaos test. By default it does a short run with a fixed seed.
 	underFaults = "TestAllFeaturesUnderFaults"
 )
 
@@ -35,7 +35,7 @@ type mutant struct {
 	says []string
 }
 
-// mutants are those of the core. Each feature appends its own in an init function.
+// mutants lists the bugs of the core engine. Each feature appends its own in an init function.
 var mutants = []mutant{
 	{name: "probe in the statement that locks", pkg: "./store", test: "TestAppendConcurrentIDsAreStoredOnce", changes: []change{
 		{appendSQL, "ORDER BY p.id FOR NO KEY UPDATE);", "ORDER BY p.id);"},
@@ -196,8 +196,8 @@ func hasTest(t *testing.T, dir, pattern string) bool {
 	return false
 }
 
-// Every mutant is caught. The product is not touched: the compiler is told to read
-// the changed text in place of a file.
+// Every mutant makes its test fail. The source tree is not modified: the compiler reads the changed
+// files through -overlay.
 func TestMutantsAreCaught(t *testing.T) {
 	root, err := filepath.Abs("../..")
 	if err != nil {
@@ -263,7 +263,7 @@ func overlay(t *testing.T, root string, changes []change) string {
 	return path
 }
 
-// run runs the go command, which must succeed, or must not.
+// run runs the go command and checks that it succeeds or fails as expected.
 func run(t *testing.T, root string, env []string, succeeds bool, args ...string) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)

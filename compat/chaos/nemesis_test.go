@@ -14,7 +14,8 @@ import (
 	"time"
 )
 
-// schedule runs a nemesis in a bubble and answers when it made which fault.
+// schedule runs a nemesis in a synctest bubble. It returns the time of each fault, the count per
+// fault, and the number of rounds without faults.
 func schedule(t *testing.T, seed uint64) (at []string, made map[string]int, quiet int) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {

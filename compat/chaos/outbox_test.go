@@ -61,7 +61,7 @@ func (s *scenario) compareAccounts() (messages int, err error) {
 		return 0, err
 	}
 	defer conn.Close(ctx)
-	// The lock waits for transactions whose client has left, and keeps later ones out.
+	// The lock waits for transactions whose client has disconnected, and blocks later ones.
 	if _, err := conn.Exec(ctx, `BEGIN; LOCK accounts`); err != nil {
 		return 0, err
 	}

@@ -14,7 +14,7 @@ import (
 	"queenmq/compat/broker"
 )
 
-// postgres gives the PostgreSQL of a broker and a proxy in front of it.
+// postgres starts a broker and returns its embedded PostgreSQL, with a proxy in front of it.
 func postgres(t *testing.T) (broker.PG, *Proxy) {
 	t.Helper()
 	dir := broker.TempDataDir(t)
@@ -119,7 +119,7 @@ func TestProxyHoldsACallWhileItsRepeatPasses(t *testing.T) {
 	}
 }
 
-// echo is a server that says what it hears.
+// echo starts a TCP echo server and returns its address.
 func echo(t *testing.T) string {
 	t.Helper()
 	ln, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")

@@ -30,13 +30,13 @@ type scenario struct {
 	site     *Site
 	faults   []Fault
 	storeURL string  // empty without an object store
-	bucket   *bucket // nil unless the store is one
+	bucket   *bucket // nil unless the object store is S3
 
 	input     context.Context // ends when no more messages are to be written
 	stopInput context.CancelFunc
-	writers   sync.WaitGroup // end with input
-	clients   sync.WaitGroup // end with ctx
-	streams   atomic.Uint64  // of random numbers
+	writers   sync.WaitGroup // stop when input ends
+	clients   sync.WaitGroup // stop when ctx ends
+	streams   atomic.Uint64  // number of random streams handed out
 }
 
 func openScenario(t *testing.T, p plan, seed uint64) *scenario {
@@ -47,7 +47,7 @@ func openScenario(t *testing.T, p plan, seed uint64) *scenario {
 	s.must(err)
 	home := s.openDisk()
 	cfg := broker.Config{Binary: bin, Args: s.openStore(home), Env: bucketEnv}
-	standby := s.newStandby(home) // outlives the brokers, whose shutdown commits
+	standby := s.newStandby(home) // must outlive the brokers, which commit during shutdown
 	s.site, err = openWith(context.WithoutCancel(s.ctx), cfg, []string{home, broker.TempDataDir(t)})
 	s.must(err)
 	t.Cleanup(s.close)
@@ -76,7 +76,7 @@ func (s *scenario) close() {
 	}
 }
 
-// save keeps evidence of a failed run.
+// save writes a file for debugging a failed run.
 func (s *scenario) save(name string, data []byte) {
 	path := filepath.Join(os.TempDir(), fmt.Sprintf("chaos-%d-%d-%s", s.seed, os.Getpid(), name))
 	s.report(path, os.WriteFile(path, data, 0o600))
@@ -177,5 +177,5 @@ func (s *scenario) awaitProgress(running []workload) {
 	s.Log("progress after:", strings.Join(took, ", "))
 }
 
-// outlast keeps a fault in place, usually for longer than several leases.
+// outlast sleeps for the duration of a fault, which is usually longer than several leases.
 func (s *scenario) outlast(ctx context.Context, r *rand.Rand) { wait(ctx, r, s.longest*3/2) }

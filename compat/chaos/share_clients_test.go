@@ -40,7 +40,8 @@ func (q *workQueue) deliver(r *rand.Rand, count int, requested time.Time) sharec
 	return d
 }
 
-// record adds a delivery to the history. ok says whether its acknowledgement, sent then, succeeded.
+// record adds a delivery to the history. sent is when its acknowledgement was sent, and ok says
+// whether that succeeded.
 func (q *workQueue) record(j job, d sharecheck.Delivery, sent time.Time, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -78,7 +78,8 @@ func (b *standby) require(s *scenario) {
 		b.disconnect()
 		b.receiving.Lock()
 		defer b.receiving.Unlock()
-		// The first push is new, and later ones find it committed on the primary alone.
+		// The first push commits on the primary only. Its retries find it there as a duplicate, and
+		// must not be acknowledged either.
 		away, back := context.WithTimeout(ctx, s.longest*3/4+time.Duration(r.Int64N(int64(s.longest*3/2))))
 		defer back()
 		for push := pushOf(topic, "0", fmt.Sprint(r.Uint64())); wait(away, r, 100*time.Millisecond); {

@@ -12,16 +12,16 @@ import (
 	"time"
 )
 
-// stepper is a worker that makes one message into another, step by step: it pushes
-// an input, pops it, and in one transaction completes it, pushes its output and
-// counts. It repeats what it was told nothing of, at whichever broker answers.
+// stepper is a worker that transforms messages in steps. A step pushes an input and pops it. One
+// HTTP transaction then completes the input, pushes the output and increments a counter. A request
+// without a response is retried on any broker.
 type stepper struct {
 	*scenario
 	name  string
-	steps int // done
+	steps int // number of completed steps
 }
 
-// step does one step, whatever it takes.
+// step performs one step, retrying until it has taken effect.
 func (s *stepper) step() error {
 	in := fmt.Sprintf("%s-%d", s.name, s.steps)
 	status, text, _, err := s.ask("POST", "push", map[string]any{"items": []map[string]any{
@@ -38,10 +38,11 @@ func (s *stepper) step() error {
 		}
 		if !popped {
 			if !doubt {
-				continue // the lease of a pop whose answer was lost has to end
+				continue // a pop's response was lost, so wait for its lease to expire
 			}
-			// Done by an attempt that was given up, or leased by a lost pop: only the
-			// output can tell.
+			// Either an earlier attempt completed the input, or a pop whose response was lost
+			// leased it. Send the transaction with an invalid lease: a duplicate output shows that
+			// the step is done.
 			lease = "00000000-0000-0000-0000-000000000000"
 		}
 		operations := []map[string]any{{"type": "push", "items": []map[string]any{
@@ -75,16 +76,16 @@ func (s *stepper) step() error {
 		case got.Success:
 			return nil
 		case got.Reason == "duplicate" && doubt:
-			return nil // an attempt whose answer was lost
+			return nil // an attempt whose response was lost succeeded
 		case got.Reason == "ack_rejected":
-			doubt = true // the lease ended: pop again
+			doubt = true // the lease expired, so pop again
 		default:
 			return fmt.Errorf("step %s: %s", in, text)
 		}
 	}
 }
 
-// next pops the worker's next message, which must be the one named.
+// next pops the worker's next message, which must have the id want.
 func (s *stepper) next(want string) (lease, partition string, popped bool, err error) {
 	status, text, _, err := s.ask("GET", "pop/queue/tx-in/partition/"+url.PathEscape(s.name)+"?batch=1&consumerGroup=g&leaseSeconds=1&wait=true&timeout=1500", nil)
 	if err != nil || status == http.StatusNoContent {
@@ -103,8 +104,8 @@ func (s *stepper) next(want string) (lease, partition string, popped bool, err e
 	return got.LeaseID, got.PartitionID, true, nil
 }
 
-// startSteppers checks that each step takes effect once and as a whole: its input is completed,
-// its output is in two queues, and the counter has risen.
+// startSteppers checks that each step takes effect exactly once and atomically: its input is
+// completed, its output is in two queues, and the counter is incremented.
 func startSteppers(s *scenario) workload {
 	var total atomic.Int64
 	var workers []*stepper
@@ -128,7 +129,7 @@ func startSteppers(s *scenario) workload {
 	}}
 }
 
-// check compares what the worker did with what is there.
+// check compares the worker's completed steps with the queues and the counter.
 func (s *stepper) check() error {
 	var want []string
 	for n := range s.steps {

@@ -9,8 +9,7 @@ import (
 	"queenmq/compat/broker"
 )
 
-// Other people's clients work: those that need only Go and what the tests install
-// anyway. `make clients` runs them all.
+// This test runs the third-party clients that need no extra tools. `make clients` runs them all.
 func TestQuickClientsWork(t *testing.T) {
 	t.Parallel()
 	addr := os.Getenv("COMPAT_SEEDS")
@@ -31,7 +30,7 @@ func TestQuickClientsWork(t *testing.T) {
 	}
 }
 
-// A client fails by a step, by its exit code, and by doing nothing.
+// A client fails if a step fails, if its exit code is not 0, or if no step passes.
 func TestAClientThatDoesNotPassFails(t *testing.T) {
 	t.Parallel()
 	for name, f := range map[string]struct {

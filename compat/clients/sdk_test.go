@@ -9,7 +9,7 @@ import (
 	"queenmq/compat/broker"
 )
 
-// The original's Python SDK works unmodified; it needs what PyPI has.
+// Queen MQ's Python SDK works unmodified. The test installs it from PyPI.
 func TestPythonSDKWorks(t *testing.T) {
 	t.Parallel()
 	p := broker.Temporary(t)

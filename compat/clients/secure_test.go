@@ -8,7 +8,7 @@ import (
 	"queenmq/compat/broker"
 )
 
-// The compatibility cases that need a login, and librdkafka, against the real binary.
+// This test runs kcat and the suite's cases that need a login against a SASL_SSL listener.
 func TestSASLSSL(t *testing.T) {
 	t.Parallel()
 	binary, err := broker.Build(t.Context(), t.TempDir())

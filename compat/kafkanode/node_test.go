@@ -17,7 +17,7 @@ import (
 	"queenmq/compat/login"
 )
 
-// The suite says what Apache Kafka does, so Apache Kafka passes it, whole.
+// The suite describes Apache Kafka's behaviour, so Apache Kafka must pass every case.
 func TestApacheKafkaPassesTheSuite(t *testing.T) {
 	t.Parallel()
 	n, err := kafkanode.Start(t.Context(), kafkanode.Config{Authorizer: true})
@@ -41,7 +41,7 @@ func TestApacheKafkaPassesTheSuite(t *testing.T) {
 	}
 }
 
-// tool runs a console tool and answers what it printed.
+// tool runs a console tool and returns its stdout.
 func tool(ctx context.Context, t *testing.T, stdin, name string, args ...string) string {
 	t.Helper()
 	cmd, err := kafkanode.Tool(ctx, name, args...)
@@ -62,12 +62,11 @@ func output(t *testing.T, cmd *exec.Cmd, stdin string) string {
 	return string(out)
 }
 
-// Apache Kafka's own console tools work against us: a topic is made, listed and
-// deleted, ten thousand lines go through with keys and headers, and a group goes
-// on where it stopped.
+// Apache Kafka's console tools work against Queen. They create, list and delete a topic, produce
+// and consume 10,000 lines with keys and headers, and resume a group at its committed offset.
 func TestConsoleToolsWorkAgainstQueen(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), 9*time.Minute) // a busy machine takes its time over 20 starts of Java
+	ctx, cancel := context.WithTimeout(t.Context(), 9*time.Minute) // starting many JVMs is slow on a busy machine
 	t.Cleanup(cancel)
 	p := broker.Temporary(t)
 	at := []string{"--bootstrap-server", p.Kafka}
@@ -100,7 +99,7 @@ func TestConsoleToolsWorkAgainstQueen(t *testing.T) {
 			t.Errorf("%s: %d bytes in, %d out through two members, one after the other", protocol, lines.Len(), len(got))
 		}
 		out := run("", "kafka-consumer-groups", "--describe", "--group", "console-"+protocol)
-		if want := fmt.Sprintf("%d", n); strings.Count(out, want) != 2 { // the position, and the end
+		if want := fmt.Sprintf("%d", n); strings.Count(out, want) != 2 { // the committed offset and the log end offset
 			t.Errorf("%s: positions are shown as %q", protocol, out)
 		}
 	}

@@ -12,7 +12,8 @@ import (
 	"queenmq/compat/broker"
 )
 
-// The released broker may give a stored member's partitions to others, and stores nothing.
+// The first release stores no group members, and may give a stored member's partitions to others.
+// Once it has coordinated a group, the stored members must not be restored.
 func TestMembersAreForgottenAfterTheReleasedBrokerCoordinated(t *testing.T) {
 	t.Parallel()
 	db := externalDatabase(t)

@@ -12,7 +12,8 @@ import (
 	"queenmq/compat/broker"
 )
 
-// An idle c8842a8 broker leaves no trace in the store, so only the copy itself shows that it runs.
+// An idle broker of release c8842a8 writes nothing to the object store. Only the copied database
+// can show that the source is still running.
 func TestUpgradeOfACopySparesTheSourcesObjects(t *testing.T) {
 	t.Parallel()
 	store := t.TempDir()

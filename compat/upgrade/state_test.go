@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// state is what clients remember of the work they began with the released broker.
+// state is the client-side state of work begun against the released broker.
 type state struct {
 	leased     any // messages of queue jobs, of which the second is acknowledged
 	producerID int64
@@ -33,7 +33,7 @@ func storeState(t *testing.T, r release, n node, db database) state {
 	if r.featureLevel >= 3 {
 		s.level3 = storeLevel3State(t, n, db)
 	}
-	db.exec(t, `INSERT INTO group_activity VALUES ('members', now()) ON CONFLICT DO NOTHING`) // a broker writes it too seldom to wait for
+	db.exec(t, `INSERT INTO group_activity VALUES ('members', now()) ON CONFLICT DO NOTHING`) // a broker writes this table too rarely to wait for it
 	for _, table := range db.column(t, `SELECT tablename::text FROM pg_tables WHERE schemaname = 'queen' AND tablename <> 'outbox_pending'`) {
 		await(t, "a row in "+table, func() bool { return len(db.column(t, `SELECT 'row' FROM `+table+` LIMIT 1`)) > 0 })
 	}
