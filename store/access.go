@@ -10,9 +10,9 @@ import (
 )
 
 var (
-	//go:embed query/access_read.sql
+	//go:embed query/catalog/access_read.sql
 	accessReadSQL string
-	//go:embed query/access_change.sql
+	//go:embed query/catalog/access_change.sql
 	accessChangeSQL string
 )
 

@@ -14,9 +14,9 @@ import (
 )
 
 var (
-	//go:embed query/ack.sql
+	//go:embed query/delivery/ack.sql
 	ackSQL string
-	//go:embed query/ids_resolve.sql
+	//go:embed query/delivery/ids_resolve.sql
 	idsResolveSQL string
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 )
 
-//go:embed query/append.sql
+//go:embed query/log/append.sql
 var appendSQL string
 
 // Append stores segments of several partitions in one autocommit call. The segments must be sorted

@@ -11,17 +11,17 @@ import (
 )
 
 var (
-	//go:embed query/broker_register.sql
+	//go:embed query/cluster/broker_register.sql
 	brokerRegisterSQL string
-	//go:embed query/broker_heartbeat.sql
+	//go:embed query/cluster/broker_heartbeat.sql
 	brokerHeartbeatSQL string
-	//go:embed query/broker_list.sql
+	//go:embed query/cluster/broker_list.sql
 	brokerListSQL string
-	//go:embed query/broker_delete.sql
+	//go:embed query/cluster/broker_delete.sql
 	brokerDeleteSQL string
-	//go:embed query/broker_expire.sql
+	//go:embed query/cluster/broker_expire.sql
 	brokerExpireSQL string
-	//go:embed query/broker_others.sql
+	//go:embed query/cluster/broker_others.sql
 	brokerOthersSQL string
 )
 

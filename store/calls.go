@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed query/calls_purge.sql
+//go:embed query/cluster/calls_purge.sql
 var callsPurgeSQL string
 
 // PurgeCalls deletes up to about rowsMax stored call results that are older than keepSeconds and

@@ -12,31 +12,31 @@ import (
 )
 
 var (
-	//go:embed query/queue_find.sql
+	//go:embed query/catalog/queue_find.sql
 	queueFindSQL string
-	//go:embed query/queue_list.sql
+	//go:embed query/catalog/queue_list.sql
 	queueListSQL string
-	//go:embed query/queue_changed.sql
+	//go:embed query/catalog/queue_changed.sql
 	queueChangedSQL string
-	//go:embed query/queue_create.sql
+	//go:embed query/catalog/queue_create.sql
 	queueCreateSQL string
-	//go:embed query/queue_first_id.sql
+	//go:embed query/catalog/queue_first_id.sql
 	queueFirstIDSQL string
-	//go:embed query/queue_delete.sql
+	//go:embed query/catalog/queue_delete.sql
 	queueDeleteSQL string
-	//go:embed query/partition_ensure.sql
+	//go:embed query/catalog/partition_ensure.sql
 	partitionEnsureSQL string
-	//go:embed query/partitions_ensure.sql
+	//go:embed query/catalog/partitions_ensure.sql
 	partitionsEnsureSQL string
-	//go:embed query/partitions_add.sql
+	//go:embed query/catalog/partitions_add.sql
 	partitionsAddSQL string
-	//go:embed query/partition_list.sql
+	//go:embed query/catalog/partition_list.sql
 	partitionListSQL string
-	//go:embed query/partition_find.sql
+	//go:embed query/catalog/partition_find.sql
 	partitionFindSQL string
-	//go:embed query/catalog_version.sql
+	//go:embed query/catalog/catalog_version.sql
 	catalogVersionSQL string
-	//go:embed query/deleted_sweep.sql
+	//go:embed query/catalog/deleted_sweep.sql
 	deletedSweepSQL string
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed query/partition_changes.sql
+//go:embed query/log/partition_changes.sql
 var partitionChangesSQL string
 
 // ChangedPartition is a partition with the offset and time of its latest write.

@@ -10,11 +10,11 @@ import (
 )
 
 var (
-	//go:embed query/claim.sql
+	//go:embed query/delivery/claim.sql
 	claimSQL string
-	//go:embed query/ready_list.sql
+	//go:embed query/delivery/ready_list.sql
 	readyListSQL string
-	//go:embed query/subscribe.sql
+	//go:embed query/delivery/subscribe.sql
 	subscribeSQL string
 )
 

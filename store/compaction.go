@@ -10,13 +10,13 @@ import (
 )
 
 var (
-	//go:embed query/compaction_due.sql
+	//go:embed query/log/compaction_due.sql
 	compactionDueSQL string
-	//go:embed query/segment_scan.sql
+	//go:embed query/log/segment_scan.sql
 	segmentScanSQL string
-	//go:embed query/segments_compact.sql
+	//go:embed query/log/segments_compact.sql
 	segmentsCompactSQL string
-	//go:embed query/compaction_done.sql
+	//go:embed query/log/compaction_done.sql
 	compactionDoneSQL string
 )
 

@@ -16,7 +16,7 @@ import (
 	"queenmq/store/pgurl"
 )
 
-//go:embed query/settings_apply.sql
+//go:embed query/cluster/settings_apply.sql
 var settingsApplySQL string
 
 // cancelGrace is how long a statement in a small pool may go on after its caller has left.

@@ -13,21 +13,21 @@ import (
 )
 
 var (
-	//go:embed query/cursor_commit.sql
+	//go:embed query/delivery/cursor_commit.sql
 	cursorCommitSQL string
-	//go:embed query/cursor_list.sql
+	//go:embed query/delivery/cursor_list.sql
 	cursorListSQL string
-	//go:embed query/cursor_find.sql
+	//go:embed query/delivery/cursor_find.sql
 	cursorFindSQL string
-	//go:embed query/cursors_delete.sql
+	//go:embed query/delivery/cursors_delete.sql
 	cursorsDeleteSQL string
-	//go:embed query/group_list.sql
+	//go:embed query/delivery/group_list.sql
 	groupListSQL string
-	//go:embed query/group_find.sql
+	//go:embed query/delivery/group_find.sql
 	groupFindSQL string
-	//go:embed query/subscription_set.sql
+	//go:embed query/delivery/subscription_set.sql
 	subscriptionSetSQL string
-	//go:embed query/producer_id_new.sql
+	//go:embed query/log/producer_id_new.sql
 	producerIDNewSQL string
 )
 

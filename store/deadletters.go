@@ -10,15 +10,15 @@ import (
 )
 
 var (
-	//go:embed query/dead_letter_list.sql
+	//go:embed query/delivery/dead_letter_list.sql
 	deadLetterListSQL string
-	//go:embed query/dead_letters_at.sql
+	//go:embed query/delivery/dead_letters_at.sql
 	deadLettersAtSQL string
-	//go:embed query/dead_segment_find.sql
+	//go:embed query/delivery/dead_segment_find.sql
 	deadSegmentFindSQL string
-	//go:embed query/dead_letters_delete.sql
+	//go:embed query/delivery/dead_letters_delete.sql
 	deadLettersDeleteSQL string
-	//go:embed query/partition_place.sql
+	//go:embed query/delivery/partition_place.sql
 	partitionPlaceSQL string
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed query/queue_deleted.sql
+//go:embed query/catalog/queue_deleted.sql
 var queueDeletedSQL string
 
 // Deletions is the result of DeletedQueues.

@@ -11,11 +11,11 @@ import (
 )
 
 var (
-	//go:embed query/diagnosis.sql
+	//go:embed query/cluster/diagnosis.sql
 	diagnosisSQL string
-	//go:embed query/diagnosis_settings.sql
+	//go:embed query/cluster/diagnosis_settings.sql
 	diagnosisSettingsSQL string
-	//go:embed query/brokers_clear.sql
+	//go:embed query/cluster/brokers_clear.sql
 	brokersClearSQL string
 )
 

@@ -111,8 +111,9 @@
 //	versions.go         schema compatibility and feature levels
 //	shared_schema.go    finding installations, and name conflicts with an application
 //	rights.go           privilege checks
-//	schema/             migrations, and one file per SQL function
-//	query/              one file per statement
+//	sql_files.go        the embedded migrations and functions, and their checksums
+//	schema/             migrations, and one file per SQL function; superseded ones are in retired/
+//	query/              one file per statement, in one directory per subject
 //
 // Catalog and cluster:
 //

@@ -10,11 +10,11 @@ import (
 )
 
 var (
-	//go:embed query/group_expirable.sql
+	//go:embed query/delivery/group_expirable.sql
 	groupExpirableSQL string
-	//go:embed query/groups_seen.sql
+	//go:embed query/delivery/groups_seen.sql
 	groupsSeenSQL string
-	//go:embed query/offsets_expire.sql
+	//go:embed query/delivery/offsets_expire.sql
 	offsetsExpireSQL string
 )
 

@@ -77,17 +77,17 @@ func testPlans(t *testing.T, full bool) {
 		run  func() error
 	}{
 		{"segment_read", func() error {
-			return w.query("query/segment_read.sql", []int64{first, p[1]}, []int64{5, 5}, []int64{30, 1 << 20}, 1<<20, true)
+			return w.query("query/log/segment_read.sql", []int64{first, p[1]}, []int64{5, 5}, []int64{30, 1 << 20}, 1<<20, true)
 		}},
-		{"mark_list", func() error { return w.query("query/mark_list.sql", p) }},
-		{"segment_at_time", func() error { return w.query("query/segment_at_time.sql", first, 7) }},
-		{"segment_headers", func() error { return w.query("query/segment_headers.sql", first, 5, 100, 10) }},
-		{"epoch_end", func() error { return w.query("query/epoch_end.sql", first, 1) }},
-		{"partition_list", func() error { return w.query("query/partition_list.sql", queue, 100, 200) }},
-		{"cursor_find", func() error { return w.query("query/cursor_find.sql", "g1", p[:10]) }},
-		{"cursor_list", func() error { return w.query("query/cursor_list.sql", "g1") }},
+		{"mark_list", func() error { return w.query("query/log/mark_list.sql", p) }},
+		{"segment_at_time", func() error { return w.query("query/log/segment_at_time.sql", first, 7) }},
+		{"segment_headers", func() error { return w.query("query/log/segment_headers.sql", first, 5, 100, 10) }},
+		{"epoch_end", func() error { return w.query("query/log/epoch_end.sql", first, 1) }},
+		{"partition_list", func() error { return w.query("query/catalog/partition_list.sql", queue, 100, 200) }},
+		{"cursor_find", func() error { return w.query("query/delivery/cursor_find.sql", "g1", p[:10]) }},
+		{"cursor_list", func() error { return w.query("query/delivery/cursor_list.sql", "g1") }},
 		{"cursor_commit", func() error {
-			return w.query("query/cursor_commit.sql", "g1", 5, 1, 1, p[:2], []int64{1, 1}, []int32{1, 1}, [][]byte{{}, {}}, true, nil)
+			return w.query("query/delivery/cursor_commit.sql", "g1", 5, 1, 1, p[:2], []int64{1, 1}, []int32{1, 1}, [][]byte{{}, {}}, true, nil)
 		}},
 		{"append", func() error {
 			sql, args := store.AppendCall(explainedAppend(first, next), true)
@@ -102,8 +102,8 @@ func testPlans(t *testing.T, full bool) {
 		}},
 		{"txn_add", func() error {
 			exec(t, pool, `INSERT INTO transactional_ids (id, producer_id, timeout_ms) VALUES ('t', 1000, 1000)`)
-			return errors.Join(w.query("query/txn_add.sql", []byte("t"), 1000, 0, nil, p[2:3], nil, 100, true),
-				w.query("query/txn_add.sql", []byte("t"), 1000, 0, nil, p[3:4], nil, 100, true))
+			return errors.Join(w.query("query/txn/txn_add.sql", []byte("t"), 1000, 0, nil, p[2:3], nil, 100, true),
+				w.query("query/txn/txn_add.sql", []byte("t"), 1000, 0, nil, p[3:4], nil, 100, true))
 		}},
 		{"txn_append", func() error {
 			s := explainedAppend(p[2], 0)[0]
@@ -113,105 +113,107 @@ func testPlans(t *testing.T, full bool) {
 			return w.exec(sql, args...)
 		}},
 		{"txn_offsets", func() error {
-			return w.query("query/txn_offsets.sql", []byte("t"), 1000, 0, nil, 100, "g1", 5, 1, 1, p[:1], []int64{1}, []int32{1}, [][]byte{{}})
+			return w.query("query/txn/txn_offsets.sql", []byte("t"), 1000, 0, nil, 100, "g1", 5, 1, 1, p[:1], []int64{1}, []int32{1}, [][]byte{{}})
 		}},
-		{"txn_find", func() error { return w.query("query/txn_find.sql", []byte("t")) }},
-		{"txn_pending", func() error { return w.query("query/txn_pending.sql", "g1") }},
+		{"txn_find", func() error { return w.query("query/txn/txn_find.sql", []byte("t")) }},
+		{"txn_pending", func() error { return w.query("query/txn/txn_pending.sql", "g1") }},
 		{"txn_end", func() error {
-			return w.query("query/txn_end.sql", uuid.New(), []byte("t"), 1000, 0, 1, "Ongoing", 1000, 1, 1000, 0, "CompleteAbort", 1000,
+			return w.query("query/txn/txn_end.sql", uuid.New(), []byte("t"), 1000, 0, 1, "Ongoing", 1000, 1, 1000, 0, "CompleteAbort", 1000,
 				1, 1, 1, []byte{2}, []byte("marker"), 1)
 		}},
 		{"claim", func() error {
-			return w.query("query/claim.sql", "new", p[:2], 1, 5, 1<<20, uuid.New(), time.Hour.Milliseconds(), true)
+			return w.query("query/delivery/claim.sql", "new", p[:2], 1, 5, 1<<20, uuid.New(), time.Hour.Milliseconds(), true)
 		}},
 		{"share_apply", func() error {
 			exec(t, pool, `SELECT share_init_1('s', $1, '{}', '{}')`, queue)
 			apply := func(acks []store.ShareAck) error {
-				return w.query("query/share_apply.sql", uuid.New(), first, "s", "share", nil, 1, acks, []uuid.UUID{{1}},
+				return w.query("query/share/share_apply.sql", uuid.New(), first, "s", "share", nil, 1, acks, []uuid.UUID{{1}},
 					[]store.ShareWant{{Member: "m", Records: 4, Exact: true, First: true, LockMs: 3_600_000, LocksMax: 100, DeadLetter: true}},
 					[]int64{0}, []int64{19}, []int64{-1}, []int64{19}, []int64{1})
 			}
 			return errors.Join(apply(nil), apply([]store.ShareAck{{Member: "m", Ranges: [][3]int64{{0, 0, 3}, {1, 1, 2}}}}), apply(nil))
 		}},
-		{"share_due", func() error { return w.query("query/share_due.sql", 0, "", 10) }},
-		{"share_sweep", func() error { return w.query("query/share_sweep.sql", first, "s") }},
+		{"share_due", func() error { return w.query("query/share/share_due.sql", 0, "", 10) }},
+		{"share_sweep", func() error { return w.query("query/share/share_sweep.sql", first, "s") }},
 		{"ready_list", func() error {
-			return w.query("query/ready_list.sql", []int64{queue, queue}, []string{"new", "new"}, 1000, []string{"", "1"})
+			return w.query("query/delivery/ready_list.sql", []int64{queue, queue}, []string{"new", "new"}, 1000, []string{"", "1"})
 		}},
-		{"queue_deleted", func() error { return w.query("query/queue_deleted.sql", 1) }},
+		{"queue_deleted", func() error { return w.query("query/catalog/queue_deleted.sql", 1) }},
 		{"group_summary", func() error {
-			return w.query("query/group_summary.sql", []int64{queue, queue}, []int32{0, 100}, []int32{100, 1000})
+			return w.query("query/delivery/group_summary.sql", []int64{queue, queue}, []int32{0, 100}, []int32{100, 1000})
 		}},
 		{"group_lag", func() error {
-			return w.query("query/group_lag.sql", []int64{queue}, []int32{0}, []int32{100}, []int32{1, 1}, []string{"g1", "new"})
+			return w.query("query/delivery/group_lag.sql", []int64{queue}, []int32{0}, []int32{100}, []int32{1, 1}, []string{"g1", "new"})
 		}},
-		{"group_depth", func() error { return w.query("query/group_depth.sql", queue, 0, 100, []string{}) }},
-		{"group_queues", func() error { return w.query("query/group_queues.sql", "g1") }},
+		{"group_depth", func() error { return w.query("query/delivery/group_depth.sql", queue, 0, 100, []string{}) }},
+		{"group_queues", func() error { return w.query("query/delivery/group_queues.sql", "g1") }},
 		{"retention_due", func() error {
 			exec(t, pool, `UPDATE queues SET retention_ms = 1, retention_bytes = 1, retention_groups = '{g1,g2}'`)
-			return w.query("query/retention_due.sql", 0, 10, 500, 900)
+			return w.query("query/log/retention_due.sql", 0, 10, 500, 900)
 		}},
 		{"ack", func() error {
 			acks := []map[string]any{{"group": "new", "partition": first, "offsets": []int{1, 2, 3}, "outcomes": []int{0, 1, 3}}}
-			return w.query("query/ack.sql", uuid.New(), acks, 10)
+			return w.query("query/delivery/ack.sql", uuid.New(), acks, 10)
 		}},
 		{"ids_resolve", func() error {
-			return w.query("query/ids_resolve.sql", first, 0, []uuid.UUID{{1}}, []int64{1}, []int64{1})
+			return w.query("query/delivery/ids_resolve.sql", first, 0, []uuid.UUID{{1}}, []int64{1}, []int64{1})
 		}},
-		{"merge_due", func() error { return w.query("query/merge_due.sql", 0, 10, 3) }},
-		{"merge_candidates", func() error { return w.query("query/merge_candidates.sql", first, 5, 1000, 10) }},
-		{"object_list", func() error { return w.query("query/object_list.sql", uuid.Nil, 10) }},
-		{"objects_close", func() error { return w.query("query/objects_close.sql", []uuid.UUID{{1}}, time.Hour) }},
+		{"merge_due", func() error { return w.query("query/log/merge_due.sql", 0, 10, 3) }},
+		{"merge_candidates", func() error { return w.query("query/log/merge_candidates.sql", first, 5, 1000, 10) }},
+		{"object_list", func() error { return w.query("query/objects/object_list.sql", uuid.Nil, 10) }},
+		{"objects_close", func() error { return w.query("query/objects/objects_close.sql", []uuid.UUID{{1}}, time.Hour) }},
 		{"group_records_write", func() error {
 			exec(t, pool, `UPDATE group_slots SET owner = $1`, uuid.UUID{1})
-			return w.query("query/group_records_write.sql", uuid.UUID{1}, 5, 1, 1, 0, [][]byte{{1}, {1}}, []int64{1, 2}, [][]byte{{1}, nil})
+			return w.query("query/cluster/group_records_write.sql", uuid.UUID{1}, 5, 1, 1, 0, [][]byte{{1}, {1}}, []int64{1, 2}, [][]byte{{1}, nil})
 		}},
-		{"group_records_read", func() error { return w.query("query/group_records_read.sql", uuid.UUID{1}, []int32{5}, []int64{1}) }},
-		{"size_list", func() error { return w.query("query/size_list.sql", p[:2]) }},
-		{"queue_changed", func() error { return w.query("query/queue_changed.sql", 1) }},
-		{"producer_list", func() error { return w.query("query/producer_list.sql", first, 86400, 10) }},
-		{"partitions_ensure", func() error { return w.query("query/partitions_ensure.sql", "made", []string{"b", "a", "b"}) }},
-		{"segment_scan", func() error { return w.query("query/segment_scan.sql", first, 5, 100, 10) }},
+		{"group_records_read", func() error {
+			return w.query("query/cluster/group_records_read.sql", uuid.UUID{1}, []int32{5}, []int64{1})
+		}},
+		{"size_list", func() error { return w.query("query/log/size_list.sql", p[:2]) }},
+		{"queue_changed", func() error { return w.query("query/catalog/queue_changed.sql", 1) }},
+		{"producer_list", func() error { return w.query("query/log/producer_list.sql", first, 86400, 10) }},
+		{"partitions_ensure", func() error { return w.query("query/catalog/partitions_ensure.sql", "made", []string{"b", "a", "b"}) }},
+		{"segment_scan", func() error { return w.query("query/log/segment_scan.sql", first, 5, 100, 10) }},
 		{"compaction_due", func() error {
 			exec(t, pool, `UPDATE queues SET cleanup_compact = true, compaction_lag_min_ms = 1`)
-			return w.query("query/compaction_due.sql", 0, 0, 3)
+			return w.query("query/log/compaction_due.sql", 0, 0, 3)
 		}},
 		{"kv_apply", func() error {
-			return w.query("query/kv_apply.sql", uuid.New(), false, []byte(`[{"op":"put","ns":"n1","key":"new","value":"1"},{"op":"incr","ns":"n1","key":"k1","delta":"1"},
+			return w.query("query/delivery/kv_apply.sql", uuid.New(), false, []byte(`[{"op":"put","ns":"n1","key":"new","value":"1"},{"op":"incr","ns":"n1","key":"k1","delta":"1"},
 				{"op":"delete","ns":"n2","key":"k2"},{"op":"get","ns":"n3","key":"k3"}]`))
 		}},
 		{"kv_read", func() error {
-			return w.query("query/kv_read.sql", []string{"n1"}, []string{"k1"}, []string{"n1"}, []string{"k1"}, []string{"k2"}, []string{""}, []int32{5}, []bool{true}, 1<<20)
+			return w.query("query/delivery/kv_read.sql", []string{"n1"}, []string{"k1"}, []string{"n1"}, []string{"k1"}, []string{"k2"}, []string{""}, []int32{5}, []bool{true}, 1<<20)
 		}},
-		{"kv_purge", func() error { return w.query("query/kv_purge.sql", time.Time{}, 5) }},
+		{"kv_purge", func() error { return w.query("query/delivery/kv_purge.sql", time.Time{}, 5) }},
 		{"timers_apply", func() error {
-			return w.query("query/timers_apply.sql", uuid.New(), []byte(`[{"op":"schedule","queue":"q1","key":"k1","txn":"","payload":"","hi":1,"lo":1,"delay":1},{"op":"cancel","queue":"q2","key":"k2"}]`))
+			return w.query("query/delivery/timers_apply.sql", uuid.New(), []byte(`[{"op":"schedule","queue":"q1","key":"k1","txn":"","payload":"","hi":1,"lo":1,"delay":1},{"op":"cancel","queue":"q2","key":"k2"}]`))
 		}},
 		{"outbox_read", func() error {
-			return w.query("query/outbox_read.sql", 5, 3, []int64{1}, nil, []string{}, false, 10, 1<<20)
+			return w.query("query/log/outbox_read.sql", 5, 3, []int64{1}, nil, []string{}, false, 10, 1<<20)
 		}},
 		{"outbox_publish", func() error {
 			_, args := store.AppendCall(nil, true)
-			return w.query("query/outbox_publish.sql", append(args[:39], []int64{1}, []int32{1}, []int32{1}, []int32{})...)
+			return w.query("query/log/outbox_publish.sql", append(args[:39], []int64{1}, []int32{1}, []int32{1}, []int32{})...)
 		}},
 		{"ids_stored", func() error {
 			one := []int32{1}
-			return w.query("query/ids_stored.sql", queue, 3600, p[:1], []int64{next - 5}, one, one, []uuid.UUID{{1}}, one, one, []int64{1}, []int64{1}, 0)
+			return w.query("query/log/ids_stored.sql", queue, 3600, p[:1], []int64{next - 5}, one, one, []uuid.UUID{{1}}, one, one, []int64{1}, []int64{1}, 0)
 		}},
-		{"timers_due", func() error { return w.query("query/timers_due.sql", 30_000, 32, []string{}, false, nil, 500) }},
-		{"timer_list", func() error { return w.query("query/timer_list.sql", "q1", "k1", 5) }},
+		{"timers_due", func() error { return w.query("query/delivery/timers_due.sql", 30_000, 32, []string{}, false, nil, 500) }},
+		{"timer_list", func() error { return w.query("query/delivery/timer_list.sql", "q1", "k1", 5) }},
 		{"segments_purge", func() error {
 			exec(t, pool, `UPDATE log_partitions SET start_offset = 5`)
-			return w.query("query/segments_purge.sql", first, 500, 1<<20)
+			return w.query("query/log/segments_purge.sql", first, 500, 1<<20)
 		}},
 		{"txns_purge", func() error {
 			exec(t, pool, `UPDATE log_txns SET created_at = created_at - interval '1 day' WHERE partition_id = $1 AND end_offset < 5`, first)
-			return w.query("query/txns_purge.sql", first, 500, 1<<20, 900, 86400)
+			return w.query("query/log/txns_purge.sql", first, 500, 1<<20, 900, 86400)
 		}},
 		{"deleted_sweep", func() error {
 			exec(t, pool, `UPDATE queues SET deleted_at = now()`)
 			// The first call deletes only the share state.
-			return errors.Join(w.query("query/deleted_sweep.sql", 10, 1), w.query("query/deleted_sweep.sql", 1_000_000, 1<<40))
+			return errors.Join(w.query("query/catalog/deleted_sweep.sql", 10, 1), w.query("query/catalog/deleted_sweep.sql", 1_000_000, 1<<40))
 		}},
 	} {
 		w.plans.Reset()

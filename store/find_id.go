@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed query/id_find.sql
+//go:embed query/log/id_find.sql
 var idFindSQL string
 
 // IDRow is the result of FindID for one partition.

@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed query/partition_first.sql
+//go:embed query/catalog/partition_first.sql
 var partitionFirstSQL string
 
 // EnsureFirstPartition creates the named partition if the queue has no partitions.

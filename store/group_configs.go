@@ -9,11 +9,11 @@ import (
 )
 
 var (
-	//go:embed query/group_configs.sql
+	//go:embed query/catalog/group_configs.sql
 	groupConfigsSQL string
-	//go:embed query/group_configs_alter.sql
+	//go:embed query/catalog/group_configs_alter.sql
 	groupConfigsAlterSQL string
-	//go:embed query/group_configs_list.sql
+	//go:embed query/catalog/group_configs_list.sql
 	groupConfigsListSQL string
 )
 

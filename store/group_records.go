@@ -11,9 +11,9 @@ import (
 )
 
 var (
-	//go:embed query/group_records_read.sql
+	//go:embed query/cluster/group_records_read.sql
 	groupRecordsReadSQL string
-	//go:embed query/group_records_write.sql
+	//go:embed query/cluster/group_records_write.sql
 	groupRecordsWriteSQL string
 )
 

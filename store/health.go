@@ -12,21 +12,21 @@ import (
 )
 
 var (
-	//go:embed query/health.sql
+	//go:embed query/cluster/health.sql
 	healthSQL string
-	//go:embed query/health_size.sql
+	//go:embed query/cluster/health_size.sql
 	healthSizeSQL string
-	//go:embed query/health_sessions.sql
+	//go:embed query/cluster/health_sessions.sql
 	healthSessionsSQL string
-	//go:embed query/health_prepared.sql
+	//go:embed query/cluster/health_prepared.sql
 	healthPreparedSQL string
-	//go:embed query/health_id_age.sql
+	//go:embed query/cluster/health_id_age.sql
 	healthIDAgeSQL string
-	//go:embed query/health_wal.sql
+	//go:embed query/cluster/health_wal.sql
 	healthWALSQL string
-	//go:embed query/health_standbys.sql
+	//go:embed query/cluster/health_standbys.sql
 	healthStandbysSQL string
-	//go:embed query/health_slots.sql
+	//go:embed query/cluster/health_slots.sql
 	healthSlotsSQL string
 )
 

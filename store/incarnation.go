@@ -12,10 +12,10 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-//go:embed query/incarnation_observe.sql
+//go:embed query/cluster/incarnation_observe.sql
 var incarnationObserveSQL string
 
-//go:embed query/server_check.sql
+//go:embed query/cluster/server_check.sql
 var serverCheckSQL string
 
 // Incarnation identifies a database epoch: a period without a restart, failover or restore. Such an

@@ -9,9 +9,9 @@ import (
 )
 
 var (
-	//go:embed query/size_list.sql
+	//go:embed query/log/size_list.sql
 	sizeListSQL string
-	//go:embed query/producer_list.sql
+	//go:embed query/log/producer_list.sql
 	producerListSQL string
 )
 

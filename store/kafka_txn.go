@@ -10,15 +10,15 @@ import (
 )
 
 var (
-	//go:embed query/txn_create.sql
+	//go:embed query/txn/txn_create.sql
 	txnCreateSQL string
-	//go:embed query/txn_add.sql
+	//go:embed query/txn/txn_add.sql
 	txnAddSQL string
-	//go:embed query/txn_offsets.sql
+	//go:embed query/txn/txn_offsets.sql
 	txnOffsetsSQL string
-	//go:embed query/txn_end.sql
+	//go:embed query/txn/txn_end.sql
 	txnEndSQL string
-	//go:embed query/txn_expire.sql
+	//go:embed query/txn/txn_expire.sql
 	txnExpireSQL string
 )
 

@@ -10,17 +10,17 @@ import (
 )
 
 var (
-	//go:embed query/txn_find.sql
+	//go:embed query/txn/txn_find.sql
 	txnFindSQL string
-	//go:embed query/txn_serial.sql
+	//go:embed query/txn/txn_serial.sql
 	txnSerialSQL string
-	//go:embed query/txn_list.sql
+	//go:embed query/txn/txn_list.sql
 	txnListSQL string
-	//go:embed query/txn_of_producer.sql
+	//go:embed query/txn/txn_of_producer.sql
 	txnOfProducerSQL string
-	//go:embed query/txn_open.sql
+	//go:embed query/txn/txn_open.sql
 	txnOpenSQL string
-	//go:embed query/txn_pending.sql
+	//go:embed query/txn/txn_pending.sql
 	txnPendingSQL string
 )
 

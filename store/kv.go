@@ -14,11 +14,11 @@ import (
 )
 
 var (
-	//go:embed query/kv_apply.sql
+	//go:embed query/delivery/kv_apply.sql
 	kvApplySQL string
-	//go:embed query/kv_read.sql
+	//go:embed query/delivery/kv_read.sql
 	kvReadSQL string
-	//go:embed query/kv_purge.sql
+	//go:embed query/delivery/kv_purge.sql
 	kvPurgeSQL string
 )
 

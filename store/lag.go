@@ -9,15 +9,15 @@ import (
 )
 
 var (
-	//go:embed query/group_lag.sql
+	//go:embed query/delivery/group_lag.sql
 	groupLagSQL string
-	//go:embed query/group_lagging.sql
+	//go:embed query/delivery/group_lagging.sql
 	groupLaggingSQL string
-	//go:embed query/group_depth.sql
+	//go:embed query/delivery/group_depth.sql
 	groupDepthSQL string
-	//go:embed query/group_summary.sql
+	//go:embed query/delivery/group_summary.sql
 	groupSummarySQL string
-	//go:embed query/group_queues.sql
+	//go:embed query/delivery/group_queues.sql
 	groupQueuesSQL string
 )
 

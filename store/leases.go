@@ -10,15 +10,15 @@ import (
 )
 
 var (
-	//go:embed query/lease_extend.sql
+	//go:embed query/delivery/lease_extend.sql
 	leaseExtendSQL string
-	//go:embed query/lease_find.sql
+	//go:embed query/delivery/lease_find.sql
 	leaseFindSQL string
-	//go:embed query/lease_release.sql
+	//go:embed query/delivery/lease_release.sql
 	leaseReleaseSQL string
-	//go:embed query/leased_span.sql
+	//go:embed query/delivery/leased_span.sql
 	leasedSpanSQL string
-	//go:embed query/leases_purge.sql
+	//go:embed query/delivery/leases_purge.sql
 	leasesPurgeSQL string
 )
 

@@ -9,13 +9,13 @@ import (
 )
 
 var (
-	//go:embed query/merge_due.sql
+	//go:embed query/log/merge_due.sql
 	mergeDueSQL string
-	//go:embed query/merge_candidates.sql
+	//go:embed query/log/merge_candidates.sql
 	mergeCandidatesSQL string
-	//go:embed query/merge_progress.sql
+	//go:embed query/log/merge_progress.sql
 	mergeProgressSQL string
-	//go:embed query/segments_merge.sql
+	//go:embed query/log/segments_merge.sql
 	segmentsMergeSQL string
 )
 

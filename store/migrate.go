@@ -2,67 +2,42 @@ package store
 
 import (
 	"context"
-	"crypto/sha256"
-	"embed"
-	"encoding/hex"
+	_ "embed"
 	"errors"
 	"fmt"
 	"io/fs"
-	"path"
-	"regexp"
-	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/tern/v2/migrate"
 )
 
-//go:embed schema/*.sql
-var migrationFiles embed.FS
-
-//go:embed schema/functions/*.sql
-var functionFiles embed.FS
-
 var (
-	//go:embed query/version_table_identity.sql
+	//go:embed query/migrate/version_table_identity.sql
 	versionTableIdentitySQL string
-	//go:embed query/schema_find.sql
+	//go:embed query/migrate/schema_find.sql
 	schemaFindSQL string
-	//go:embed query/files_create.sql
+	//go:embed query/migrate/files_create.sql
 	filesCreateSQL string
-	//go:embed query/files_list.sql
+	//go:embed query/migrate/files_list.sql
 	filesListSQL string
-	//go:embed query/files_put.sql
+	//go:embed query/migrate/files_put.sql
 	filesPutSQL string
-	//go:embed query/file_forget.sql
+	//go:embed query/migrate/file_forget.sql
 	fileForgetSQL string
-	//go:embed query/functions_unused.sql
+	//go:embed query/migrate/functions_unused.sql
 	functionsUnusedSQL string
-	//go:embed query/functions_missing.sql
+	//go:embed query/migrate/functions_missing.sql
 	functionsMissingSQL string
-	//go:embed query/scratch_set.sql
+	//go:embed query/migrate/scratch_set.sql
 	scratchSetSQL string
-	//go:embed query/scratch_get.sql
+	//go:embed query/migrate/scratch_get.sql
 	scratchGetSQL string
 )
 
 // versionTable is tern's. It must be qualified, because tern resets search_path before it
 // updates the table.
 const versionTable = "schema_version"
-
-// sqlFile is a migration or a function. schema_files records its checksum once it is applied.
-type sqlFile struct {
-	name string // the file name without .sql
-	text string
-}
-
-func (f sqlFile) checksum() string {
-	sum := sha256.Sum256([]byte(f.text))
-	return hex.EncodeToString(sum[:])
-}
-
-// functionName matches the name of a numbered function, which is also the name of its file.
-var functionName = regexp.MustCompile(`^[a-z]+(_[a-z]+)*_[0-9]+$`)
 
 // Migrate creates or upgrades the schema for this binary. It applies missing migrations, installs
 // missing functions and drops unused functions. Concurrent calls are safe, and an interrupted call
@@ -167,25 +142,9 @@ func checkMigrated(ctx context.Context, conn *pgx.Conn, cfg Config, rights schem
 	return nil
 }
 
-// shippedFiles returns the migrations, then the functions.
-func shippedFiles(trees ...fs.FS) (shipped []sqlFile, err error) {
-	for i, dir := range []string{"schema", "schema/functions"} {
-		sub, err := fs.Sub(trees[i], dir)
-		if err != nil {
-			return nil, err
-		}
-		files, err := readFiles(sub)
-		if err != nil {
-			return nil, err
-		}
-		shipped = append(shipped, files...)
-	}
-	return shipped, nil
-}
-
 // filesAndApplied returns this binary's SQL files, and the checksums of the applied files by name.
-func filesAndApplied(ctx context.Context, conn *pgx.Conn, trees ...fs.FS) (shipped []sqlFile, applied map[string]string, err error) {
-	if shipped, err = shippedFiles(trees...); err != nil {
+func filesAndApplied(ctx context.Context, conn *pgx.Conn, migrations, functions fs.FS) (shipped []sqlFile, applied map[string]string, err error) {
+	if shipped, err = shippedFiles(migrations, functions); err != nil {
 		return nil, nil, err
 	}
 	var pe *pgconn.PgError
@@ -224,7 +183,7 @@ func migrateTables(ctx context.Context, conn *pgx.Conn, cfg Config, files fs.FS)
 		return fmt.Errorf("read version: %w", err)
 	}
 	from = min(from, int32(len(m.Migrations))) // the schema may be newer
-	shipped, err := readFiles(sub)
+	shipped, err := readFiles(files, migrationPattern)
 	if err != nil {
 		return err
 	}
@@ -260,11 +219,7 @@ func migrateTables(ctx context.Context, conn *pgx.Conn, cfg Config, files fs.FS)
 // installFunctions creates missing functions and drops unused ones, in one transaction. It drops
 // nothing from a newer schema.
 func installFunctions(ctx context.Context, conn *pgx.Conn, files fs.FS, newerSchema bool) error {
-	sub, err := fs.Sub(files, "schema/functions")
-	if err != nil {
-		return err
-	}
-	shipped, err := readFiles(sub)
+	shipped, err := readFiles(files, functionPattern, retiredPattern)
 	if err != nil {
 		return err
 	}
@@ -346,23 +301,6 @@ func dropFunction(ctx context.Context, tx pgx.Tx, name string) error {
 	return nil
 }
 
-// FunctionNames lists the numbered functions this binary calls, in order.
-func FunctionNames() []string {
-	sub, err := fs.Sub(functionFiles, "schema/functions")
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
-	files, err := readFiles(sub)
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
-	names := make([]string, len(files))
-	for i, f := range files {
-		names[i] = f.name
-	}
-	return names
-}
-
 // querier is what a connection and a transaction have in common.
 type querier interface {
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
@@ -401,21 +339,4 @@ func appliedFiles(ctx context.Context, q querier) (map[string]string, error) {
 		return nil, fmt.Errorf("list applied files: %w", err)
 	}
 	return applied, nil
-}
-
-// readFiles reads the .sql files of a directory, in order of name.
-func readFiles(dir fs.FS) ([]sqlFile, error) {
-	names, err := fs.Glob(dir, "*.sql")
-	if err != nil {
-		return nil, err
-	}
-	files := make([]sqlFile, 0, len(names))
-	for _, name := range names {
-		text, err := fs.ReadFile(dir, name)
-		if err != nil {
-			return nil, err
-		}
-		files = append(files, sqlFile{name: strings.TrimSuffix(path.Base(name), ".sql"), text: string(text)})
-	}
-	return files, nil
 }

@@ -15,11 +15,11 @@ import (
 )
 
 var (
-	//go:embed query/migration_lock.sql
+	//go:embed query/migrate/migration_lock.sql
 	migrationLockSQL string
-	//go:embed query/migration_unlock.sql
+	//go:embed query/migrate/migration_unlock.sql
 	migrationUnlockSQL string
-	//go:embed query/lock_timeout_set.sql
+	//go:embed query/migrate/lock_timeout_set.sql
 	lockTimeoutSetSQL string
 )
 

@@ -11,7 +11,7 @@ import (
 	"queenmq/store/objects"
 )
 
-//go:embed query/objects_unknown.sql
+//go:embed query/objects/objects_unknown.sql
 var objectsUnknownSQL string
 
 const auditPage = 500

@@ -19,13 +19,13 @@ import (
 // This file does the I/O for package lineage.
 
 var (
-	//go:embed query/object_lineage_read.sql
+	//go:embed query/objects/object_lineage_read.sql
 	objectLineageReadSQL string
-	//go:embed query/object_lineage_write.sql
+	//go:embed query/objects/object_lineage_write.sql
 	objectLineageWriteSQL string
-	//go:embed query/object_newest_inherited.sql
+	//go:embed query/objects/object_newest_inherited.sql
 	objectNewestInheritedSQL string
-	//go:embed query/objects_held.sql
+	//go:embed query/objects/objects_held.sql
 	objectsHeldSQL string
 )
 

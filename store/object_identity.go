@@ -14,13 +14,13 @@ import (
 )
 
 var (
-	//go:embed query/object_store_read.sql
+	//go:embed query/objects/object_store_read.sql
 	objectStoreReadSQL string
-	//go:embed query/object_store_propose.sql
+	//go:embed query/objects/object_store_propose.sql
 	objectStoreProposeSQL string
-	//go:embed query/object_store_confirm.sql
+	//go:embed query/objects/object_store_confirm.sql
 	objectStoreConfirmSQL string
-	//go:embed query/object_store_adopt.sql
+	//go:embed query/objects/object_store_adopt.sql
 	objectStoreAdoptSQL string
 )
 

@@ -14,7 +14,7 @@ import (
 	"queenmq/store/objects"
 )
 
-//go:embed query/references_after.sql
+//go:embed query/objects/references_after.sql
 var referencesAfterSQL string
 
 // Reference locates bytes in an object. Its stored form is the fields in order, big-endian.

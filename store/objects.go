@@ -15,27 +15,27 @@ import (
 // a reference and closing exclude each other through the lock on the object's row.
 
 var (
-	//go:embed query/objects_register.sql
+	//go:embed query/objects/objects_register.sql
 	objectsRegisterSQL string
-	//go:embed query/object_late.sql
+	//go:embed query/objects/object_late.sql
 	objectLateSQL string
-	//go:embed query/object_list.sql
+	//go:embed query/objects/object_list.sql
 	objectListSQL string
-	//go:embed query/object_measure.sql
+	//go:embed query/objects/object_measure.sql
 	objectMeasureSQL string
-	//go:embed query/object_written.sql
+	//go:embed query/objects/object_written.sql
 	objectWrittenSQL string
-	//go:embed query/objects_dirty.sql
+	//go:embed query/objects/objects_dirty.sql
 	objectsDirtySQL string
-	//go:embed query/objects_close.sql
+	//go:embed query/objects/objects_close.sql
 	objectsCloseSQL string
-	//go:embed query/objects_due.sql
+	//go:embed query/objects/objects_due.sql
 	objectsDueSQL string
-	//go:embed query/objects_forget.sql
+	//go:embed query/objects/objects_forget.sql
 	objectsForgetSQL string
-	//go:embed query/object_segments.sql
+	//go:embed query/objects/object_segments.sql
 	objectSegmentsSQL string
-	//go:embed query/segments_relocate.sql
+	//go:embed query/objects/segments_relocate.sql
 	segmentsRelocateSQL string
 )
 

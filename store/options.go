@@ -13,7 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-//go:embed query/queue_configure.sql
+//go:embed query/catalog/queue_configure.sql
 var queueConfigureSQL string
 
 // QueueOptions are the configurable columns of a queue. The JSON names are the column names. A new

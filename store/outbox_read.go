@@ -13,9 +13,9 @@ import (
 )
 
 var (
-	//go:embed query/outbox_read.sql
+	//go:embed query/log/outbox_read.sql
 	outboxReadSQL string
-	//go:embed query/outbox_backlog.sql
+	//go:embed query/log/outbox_backlog.sql
 	outboxBacklogSQL string
 )
 

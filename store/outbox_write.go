@@ -11,9 +11,9 @@ import (
 )
 
 var (
-	//go:embed query/outbox_publish.sql
+	//go:embed query/log/outbox_publish.sql
 	outboxPublishSQL string
-	//go:embed query/outbox_reject.sql
+	//go:embed query/log/outbox_reject.sql
 	outboxRejectSQL string
 )
 

@@ -12,7 +12,7 @@ import (
 	"queenmq/store/internal/connpool"
 )
 
-//go:embed query/connection_limit.sql
+//go:embed query/cluster/connection_limit.sql
 var connectionLimitSQL string
 
 const (

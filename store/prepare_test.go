@@ -17,7 +17,7 @@ func TestQueriesPrepare(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Release()
-	files, err := filepath.Glob("query/*.sql")
+	files, err := filepath.Glob("query/*/*.sql")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("%d files, %v", len(files), err)
 	}
@@ -25,9 +25,6 @@ func TestQueriesPrepare(t *testing.T) {
 		text, err := os.ReadFile(f)
 		if err != nil {
 			t.Fatal(err)
-		}
-		if filepath.Base(f) == "migration_lock.sql" {
-			continue // uses nothing from the schema
 		}
 		if _, err := conn.Conn().PgConn().Prepare(t.Context(), "", string(text), nil); err != nil {
 			t.Errorf("%s: %v", f, err)

@@ -10,15 +10,15 @@ import (
 )
 
 var (
-	//go:embed query/segment_read.sql
+	//go:embed query/log/segment_read.sql
 	segmentReadSQL string
-	//go:embed query/mark_list.sql
+	//go:embed query/log/mark_list.sql
 	markListSQL string
-	//go:embed query/segment_at_time.sql
+	//go:embed query/log/segment_at_time.sql
 	segmentAtTimeSQL string
-	//go:embed query/segment_headers.sql
+	//go:embed query/log/segment_headers.sql
 	segmentHeadersSQL string
-	//go:embed query/epoch_end.sql
+	//go:embed query/log/epoch_end.sql
 	epochEndSQL string
 )
 

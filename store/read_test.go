@@ -146,7 +146,7 @@ func TestReadOfManyPartitionsWalksWhatItGives(t *testing.T) {
 		fill(t, pool, id, slices.Repeat([]stored{{records: 1, size: 100}}, rows)...)
 		spans = append(spans, store.ReadSpan{Partition: id, MaxBytes: 1 << 20})
 	}
-	text, err := os.ReadFile("query/segment_read.sql")
+	text, err := os.ReadFile("query/log/segment_read.sql")
 	if err != nil {
 		t.Fatal(err)
 	}

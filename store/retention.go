@@ -8,13 +8,13 @@ import (
 )
 
 var (
-	//go:embed query/retention_due.sql
+	//go:embed query/log/retention_due.sql
 	retentionDueSQL string
-	//go:embed query/log_start_raise.sql
+	//go:embed query/log/log_start_raise.sql
 	logStartRaiseSQL string
-	//go:embed query/segments_purge.sql
+	//go:embed query/log/segments_purge.sql
 	segmentsPurgeSQL string
-	//go:embed query/txns_purge.sql
+	//go:embed query/log/txns_purge.sql
 	txnsPurgeSQL string
 )
 

@@ -72,7 +72,7 @@ func TestALookForWhatHasExpiredReadsOneRowOfALog(t *testing.T) {
 	if rows, err := l.db.RetentionDue(t.Context(), 0, 10, 500, 900); err != nil || len(rows) != parts || rows[0].LogStart != -1 {
 		t.Fatalf("%+v, %v; want %d partitions in which nothing is due", rows, err, parts)
 	}
-	text, err := os.ReadFile("query/retention_due.sql")
+	text, err := os.ReadFile("query/log/retention_due.sql")
 	if err != nil {
 		t.Fatal(err)
 	}

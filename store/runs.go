@@ -12,15 +12,15 @@ import (
 )
 
 var (
-	//go:embed query/run_list.sql
+	//go:embed query/log/run_list.sql
 	runListSQL string
-	//go:embed query/run_due.sql
+	//go:embed query/log/run_due.sql
 	runDueSQL string
-	//go:embed query/run_rows.sql
+	//go:embed query/log/run_rows.sql
 	runRowsSQL string
-	//go:embed query/run_blocks.sql
+	//go:embed query/log/run_blocks.sql
 	runBlocksSQL string
-	//go:embed query/run_write.sql
+	//go:embed query/log/run_write.sql
 	runWriteSQL string
 )
 

@@ -10,9 +10,9 @@ import (
 )
 
 var (
-	//go:embed query/safe_time.sql
+	//go:embed query/log/safe_time.sql
 	safeTimeSQL string
-	//go:embed query/safe_time_horizon.sql
+	//go:embed query/log/safe_time_horizon.sql
 	safeTimeHorizonSQL string
 )
 

@@ -10,13 +10,13 @@ import (
 )
 
 var (
-	//go:embed query/share_state.sql
+	//go:embed query/share/share_state.sql
 	shareStateSQL string
-	//go:embed query/share_apply.sql
+	//go:embed query/share/share_apply.sql
 	shareApplySQL string
-	//go:embed query/share_due.sql
+	//go:embed query/share/share_due.sql
 	shareDueSQL string
-	//go:embed query/share_sweep.sql
+	//go:embed query/share/share_sweep.sql
 	shareSweepSQL string
 )
 

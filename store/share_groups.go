@@ -12,13 +12,13 @@ import (
 )
 
 var (
-	//go:embed query/share_init.sql
+	//go:embed query/share/share_init.sql
 	shareInitSQL string
-	//go:embed query/share_alter.sql
+	//go:embed query/share/share_alter.sql
 	shareAlterSQL string
-	//go:embed query/share_group_find.sql
+	//go:embed query/share/share_group_find.sql
 	shareGroupFindSQL string
-	//go:embed query/share_group_list.sql
+	//go:embed query/share/share_group_list.sql
 	shareGroupListSQL string
 )
 

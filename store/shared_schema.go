@@ -15,9 +15,9 @@ import (
 )
 
 var (
-	//go:embed query/installations.sql
+	//go:embed query/migrate/installations.sql
 	installationsSQL string
-	//go:embed query/names_taken.sql
+	//go:embed query/migrate/names_taken.sql
 	namesTakenSQL string
 )
 

@@ -11,9 +11,9 @@ import (
 )
 
 var (
-	//go:embed query/slot_list.sql
+	//go:embed query/cluster/slot_list.sql
 	slotListSQL string
-	//go:embed query/slots_assign.sql
+	//go:embed query/cluster/slots_assign.sql
 	slotsAssignSQL string
 )
 

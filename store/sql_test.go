@@ -1,8 +1,8 @@
 package store
 
 import (
-	"io/fs"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -12,23 +12,23 @@ import (
 // function is named like its file, lists its locks and pins its search path.
 func TestFilesSayWhatTheyPromise(t *testing.T) {
 	t.Parallel()
-	for _, dir := range []string{"query", "schema", "schema/functions"} {
-		names, err := fs.Glob(os.DirFS(dir), "*.sql")
+	for _, dir := range []string{"query/*", "schema", "schema/functions", "schema/functions/retired"} {
+		names, err := filepath.Glob(dir + "/*.sql")
 		if err != nil || len(names) == 0 {
 			t.Fatalf("%s: %d files, %v", dir, len(names), err)
 		}
 		for _, name := range names {
-			text, err := fs.ReadFile(os.DirFS(dir), name)
+			text, err := os.ReadFile(name)
 			if err != nil {
 				t.Fatal(err)
 			}
 			if !strings.HasPrefix(string(text), "-- ") {
-				t.Errorf("%s/%s has no header", dir, name)
+				t.Errorf("%s has no header", name)
 			}
-			if dir != "schema/functions" {
+			if !strings.HasPrefix(dir, "schema/functions") {
 				continue
 			}
-			fn := strings.TrimSuffix(name, ".sql")
+			fn := strings.TrimSuffix(filepath.Base(name), ".sql")
 			if !functionName.MatchString(fn) || !strings.HasPrefix(string(text), "-- "+fn+" ") {
 				t.Errorf("%s: file, header and function must share a numbered name", name)
 			}
@@ -38,5 +38,39 @@ func TestFilesSayWhatTheyPromise(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// A function is retired exactly when no query or migration calls it, directly or indirectly.
+func TestOnlyUnusedFunctionsAreRetired(t *testing.T) {
+	t.Parallel()
+	read := func(patterns ...string) []sqlFile {
+		files, err := readFiles(os.DirFS("."), patterns...)
+		if err != nil || len(files) == 0 {
+			t.Fatalf("%s: %d files, %v", patterns, len(files), err)
+		}
+		return files
+	}
+	unused := map[string]sqlFile{}
+	for _, f := range read(functionPattern, retiredPattern) {
+		unused[f.name] = f
+	}
+	comment, word := regexp.MustCompile(`--.*`), regexp.MustCompile(`\w+`)
+	for callers := read("query/*/*.sql", migrationPattern); len(callers) > 0; callers = callers[1:] {
+		for _, name := range word.FindAllString(comment.ReplaceAllString(callers[0].text, ""), -1) {
+			if f, ok := unused[name]; ok {
+				delete(unused, name)
+				callers = append(callers, f)
+			}
+		}
+	}
+	for _, f := range read(retiredPattern) {
+		if _, ok := unused[f.name]; !ok {
+			t.Errorf("%s is retired but still called", f.name)
+		}
+		delete(unused, f.name)
+	}
+	for name := range unused {
+		t.Errorf("nothing calls %s: move it to schema/functions/retired, or delete it if it is unreleased", name)
 	}
 }

@@ -9,9 +9,9 @@ import (
 )
 
 var (
-	//go:embed query/replicated.sql
+	//go:embed query/cluster/replicated.sql
 	replicatedSQL string
-	//go:embed query/standby_wait.sql
+	//go:embed query/cluster/standby_wait.sql
 	standbyWaitSQL string
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed query/ids_stored.sql
+//go:embed query/log/ids_stored.sql
 var idsStoredSQL string
 
 // StoredIDs is the result of FindStoredIDs.

@@ -12,19 +12,19 @@ import (
 )
 
 var (
-	//go:embed query/timers_apply.sql
+	//go:embed query/delivery/timers_apply.sql
 	timersApplySQL string
-	//go:embed query/timers_due.sql
+	//go:embed query/delivery/timers_due.sql
 	timersDueSQL string
-	//go:embed query/timers_fire.sql
+	//go:embed query/delivery/timers_fire.sql
 	timersFireSQL string
-	//go:embed query/timer_delay.sql
+	//go:embed query/delivery/timer_delay.sql
 	timerDelaySQL string
-	//go:embed query/timers_failed.sql
+	//go:embed query/delivery/timers_failed.sql
 	timersFailedSQL string
-	//go:embed query/timer_find.sql
+	//go:embed query/delivery/timer_find.sql
 	timerFindSQL string
-	//go:embed query/timer_list.sql
+	//go:embed query/delivery/timer_list.sql
 	timerListSQL string
 )
 

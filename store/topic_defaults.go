@@ -9,9 +9,9 @@ import (
 )
 
 var (
-	//go:embed query/topic_defaults.sql
+	//go:embed query/catalog/topic_defaults.sql
 	topicDefaultsSQL string
-	//go:embed query/topic_defaults_set.sql
+	//go:embed query/catalog/topic_defaults_set.sql
 	topicDefaultsSetSQL string
 )
 

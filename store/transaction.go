@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed query/transaction.sql
+//go:embed query/txn/transaction.sql
 var transactionSQL string
 
 // Transaction is a set of writes that commit atomically.

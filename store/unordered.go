@@ -9,11 +9,11 @@ import (
 )
 
 var (
-	//go:embed query/unordered_extend.sql
+	//go:embed query/share/unordered_extend.sql
 	unorderedExtendSQL string
-	//go:embed query/unordered_release.sql
+	//go:embed query/share/unordered_release.sql
 	unorderedReleaseSQL string
-	//go:embed query/unordered_leased.sql
+	//go:embed query/share/unordered_leased.sql
 	unorderedLeasedSQL string
 )
 

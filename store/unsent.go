@@ -10,13 +10,13 @@ import (
 )
 
 var (
-	//go:embed query/unreplicated.sql
+	//go:embed query/cluster/unreplicated.sql
 	unreplicatedSQL string
-	//go:embed query/lease_confirm.sql
+	//go:embed query/delivery/lease_confirm.sql
 	leaseConfirmSQL string
-	//go:embed query/share_confirm.sql
+	//go:embed query/share/share_confirm.sql
 	shareConfirmSQL string
-	//go:embed query/share_undo.sql
+	//go:embed query/share/share_undo.sql
 	shareUndoSQL string
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed query/span_usage.sql
+//go:embed query/log/span_usage.sql
 var spanUsageSQL string
 
 // SpanUsage holds the totals of a span's partitions.

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed query/log_size.sql
+//go:embed query/log/log_size.sql
 var logSizeSQL string
 
 const (

@@ -16,11 +16,11 @@ import (
 )
 
 var (
-	//go:embed query/versions_read.sql
+	//go:embed query/migrate/versions_read.sql
 	versionsReadSQL string
-	//go:embed query/feature_level_declare.sql
+	//go:embed query/migrate/feature_level_declare.sql
 	featureLevelDeclareSQL string
-	//go:embed query/feature_level_raise.sql
+	//go:embed query/migrate/feature_level_raise.sql
 	featureLevelRaiseSQL string
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed query/window_read.sql
+//go:embed query/log/window_read.sql
 var windowReadSQL string
 
 // windowReadTimeout limits one call of ReadWindow.

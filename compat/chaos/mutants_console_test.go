@@ -21,7 +21,7 @@ func init() {
 			{dir + "scan.go", "p.ready[0].Offset + 1", "p.ready[0].Offset"},
 		}},
 		{name: "finding an id overstates dedupMaxIds", pkg: "./queen/internal/reader", test: "TestFindIDAgreesWithTheNextPush", changes: []change{
-			{"store/query/id_find.sql", "< q.dedup_max_ids", "<= q.dedup_max_ids"},
+			{"store/query/log/id_find.sql", "< q.dedup_max_ids", "<= q.dedup_max_ids"},
 		}},
 	}...)
 }

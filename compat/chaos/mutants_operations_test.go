@@ -5,7 +5,7 @@ package chaos
 func init() {
 	mutants = append(mutants, []mutant{
 		{name: "a copy lists the brokers of its source", pkg: "./store", test: "TestCopyDoesNotListTheBrokersOfItsSource", changes: []change{
-			{"store/query/broker_list.sql", "ANY (c.inherited_heartbeats)", "''"},
+			{"store/query/cluster/broker_list.sql", "ANY (c.inherited_heartbeats)", "''"},
 		}},
 		{name: "partition series ignore the series limit", pkg: "./queen/internal/monitor", test: "TestMetricsDescribeTheCluster", changes: []change{
 			{"queen/internal/monitor/selection.go", "limit -= n\n", "\n"},

@@ -5,8 +5,8 @@ package chaos
 func init() {
 	const (
 		schema  = "store/schema/0013_outbox.sql"
-		read    = "store/query/outbox_read.sql"
-		publish = "store/query/outbox_publish.sql"
+		read    = "store/query/log/outbox_read.sql"
+		publish = "store/query/log/outbox_publish.sql"
 		service = "./queen/internal/outbox"
 	)
 	add := func(name, pkg, test, file, from, to string) {
