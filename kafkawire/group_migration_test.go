@@ -40,7 +40,7 @@ func (c *client) wantSynced(joined *kmsg.JoinGroupResponse, want ...int32) {
 
 func TestMixedGroupsSurviveATakeover(t *testing.T) {
 	t.Parallel()
-	b := startStoringBroker(t, storetest.New(t))
+	b := startStoringBroker(t, storetest.Isolated(t))
 	b.createTopic("t", 4)
 	join := func(id string, owned ...int32) *kmsg.JoinGroupResponse {
 		return ask[*kmsg.JoinGroupResponse](b.client, subscribingJoin(id, owned...))

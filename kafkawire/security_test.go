@@ -27,7 +27,7 @@ type realm struct {
 }
 
 func newRealm(t testing.TB) *realm {
-	r := &realm{t: t, db: storetest.New(t), issuer: accesstest.NewIssuer(t)}
+	r := &realm{t: t, db: storetest.Isolated(t), issuer: accesstest.NewIssuer(t)}
 	r.Service = accesstest.Open(t, access.Config{DB: r.db, VerifyToken: r.issuer.Verifier(t).Verify})
 	return r
 }

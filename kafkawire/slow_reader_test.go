@@ -16,7 +16,7 @@ import (
 func TestUnreadFetchResponseIsAborted(t *testing.T) {
 	t.Parallel()
 	const size = 4 * writeBufferBytes
-	e, err := queen.Open(t.Context(), queen.Config{DB: storetest.New(t), Broker: queen.BrokerConfig{ID: -1}, AnswerBytesMax: size / 2})
+	e, err := queen.Open(t.Context(), queen.Config{DB: storetest.Isolated(t), Broker: queen.BrokerConfig{ID: -1}, AnswerBytesMax: size / 2})
 	if err != nil {
 		t.Fatal(err)
 	}

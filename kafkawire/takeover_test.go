@@ -17,7 +17,7 @@ import (
 
 func TestGroupsSurviveATakeover(t *testing.T) {
 	t.Parallel()
-	b := startStoringBroker(t, storetest.New(t))
+	b := startStoringBroker(t, storetest.Isolated(t))
 	topic := b.createTopic("t", 2)
 	const classic = "classic\x00"
 	member := b.stableClassic(classic)
@@ -77,7 +77,7 @@ func TestGroupsSurviveATakeover(t *testing.T) {
 // The slot moves just before each write. No client may learn of the change.
 func TestChangesAreStoredBeforeTheyAreRevealed(t *testing.T) {
 	t.Parallel()
-	b := startStoringBroker(t, storetest.New(t))
+	b := startStoringBroker(t, storetest.Isolated(t))
 	b.createTopic("t", 1)
 	member := b.stableClassic("stable")
 	leader := ask[*kmsg.JoinGroupResponse](b.client, staticJoin("joined", "", "i")).MemberID
@@ -103,7 +103,7 @@ func TestChangesAreStoredBeforeTheyAreRevealed(t *testing.T) {
 
 func TestGroupWriteWithUnknownOutcome(t *testing.T) {
 	t.Parallel()
-	b := startStoringBroker(t, storetest.New(t))
+	b := startStoringBroker(t, storetest.Isolated(t))
 	b.createTopic("t", 1)
 	for _, applied := range []bool{false, true} {
 		group, neighbor := fmt.Sprint("applied-", applied), ""
@@ -142,7 +142,7 @@ func TestGroupWriteWithUnknownOutcome(t *testing.T) {
 func TestOnlyChangedMembersAreWritten(t *testing.T) {
 	t.Parallel()
 	const members = 40
-	b := startStoringBroker(t, storetest.New(t))
+	b := startStoringBroker(t, storetest.Isolated(t))
 	b.createTopic("t", 1)
 	var epochs [members]int32
 	for i := range epochs {
@@ -165,7 +165,7 @@ func TestOnlyChangedMembersAreWritten(t *testing.T) {
 
 func TestLoadedMembersExpireWithoutAnyRequest(t *testing.T) {
 	t.Parallel()
-	b := startStoringBroker(t, storetest.New(t))
+	b := startStoringBroker(t, storetest.Isolated(t))
 	b.wantHeartbeat(consumerJoin("g", "a"), errcode.None, 1, "")
 	if n := b.storedRecords(); n != 3 {
 		t.Fatalf("%d records, want those of the group, its topics and its member", n)
@@ -179,7 +179,7 @@ func TestLoadedMembersExpireWithoutAnyRequest(t *testing.T) {
 // Until a group is loaded, nothing may treat it as empty.
 func TestRequestsWaitForTheGroupToLoad(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	b := startStoringBroker(t, db)
 	b.createTopic("t", 1)
 	b.wantHeartbeat(consumerJoin("g", "a", "t"), errcode.None, 1, "[0]")
@@ -209,7 +209,7 @@ func TestRequestsWaitForTheGroupToLoad(t *testing.T) {
 
 func TestUnusableGroupRecords(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	b, pool := startStoringBroker(t, db), storetest.Pool(t, db)
 	exec := func(sql string) {
 		t.Helper()

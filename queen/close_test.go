@@ -16,7 +16,7 @@ import (
 
 // Not parallel: it counts the goroutines of the whole process.
 func TestCloseLeavesNothingRunning(t *testing.T) { //nolint:paralleltest // see above
-	cfg := storetest.Config(t)
+	cfg := storetest.IsolatedConfig(t)
 	before := goleak.IgnoreCurrent()
 	db, err := store.Open(t.Context(), cfg)
 	if err != nil {

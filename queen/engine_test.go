@@ -13,7 +13,7 @@ import (
 
 func TestAppendAndReadBack(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	enginetest.CreateTopic(t, e, "t", 3)
 	for i := range 5 {
@@ -56,7 +56,7 @@ func TestAppendAndReadBack(t *testing.T) {
 
 func TestDeletedAndRecreatedQueueStartsOver(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e, other := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db), func(c *queen.Config) { c.CatalogEvery = time.Hour })
 	enginetest.CreateTopic(t, e, "t", 1)
 	enginetest.AppendBatch(t, e, enginetest.At("t", 0), enginetest.KafkaBatch(t, 3))

@@ -33,7 +33,7 @@ func wantUpgradeAdvice(t *testing.T, call string, err error) {
 
 func TestCompactionKeepsSegmentOfNewerVersion(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
 	enginetest.CompactedTopic(t, e, "t")
 	enginetest.AppendPairs(t, e, "t", enginetest.KeyValue("a", "1"))
 	enginetest.CompactNow(t, e)
@@ -51,7 +51,7 @@ func TestCompactionKeepsSegmentOfNewerVersion(t *testing.T) {
 
 func TestPopSkipsNothingInSegmentOfNewerVersion(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
 	push := func(partition string) {
 		if got := e.Push(t.Context(), []queen.Message{{Queue: "q", Partition: partition, Value: []byte("1")}})[0]; got.Err != nil {
 			t.Fatal(got.Err)
@@ -78,7 +78,7 @@ func TestPopSkipsNothingInSegmentOfNewerVersion(t *testing.T) {
 
 func TestEngineStopsServingAnIncompatibleSchema(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
 	enginetest.Query[int](t, e.DB, `UPDATE cluster SET min_schema_version = 9999 RETURNING 1`)
 	if err := e.Brokers.Round(t.Context()); !errors.Is(err, store.ErrNewerSchema) {
 		t.Fatalf("heartbeat: %v, want ErrNewerSchema", err)
@@ -88,7 +88,7 @@ func TestEngineStopsServingAnIncompatibleSchema(t *testing.T) {
 
 func TestMaxDeliveriesSparesSegmentOfNewerVersion(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
 	push := func(partition string) {
 		if got := e.Push(t.Context(), []queen.Message{{Queue: "q", Partition: partition, Value: []byte("1")}})[0]; got.Err != nil {
 			t.Fatal(got.Err)

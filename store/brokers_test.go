@@ -18,7 +18,7 @@ func broker() store.BrokerRow {
 
 func TestRegisterGivesLowestFreeIDToOne(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	var mu sync.Mutex
 	var ids []int32
 	var wg sync.WaitGroup
@@ -43,7 +43,7 @@ func TestRegisterGivesLowestFreeIDToOne(t *testing.T) {
 // A process registers again if its start failed after the first registration.
 func TestRegisterAgainIsNoConflict(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	if _, err := db.Register(t.Context(), broker(), store.AnyBrokerID, uuid.UUID{}); err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +59,7 @@ func TestRegisterAgainIsNoConflict(t *testing.T) {
 // the tables were emptied and reloaded.
 func TestHeartbeatThatIsForgottenEndsTheIncarnation(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	b := broker()
 	id, err := db.Register(t.Context(), b, store.AnyBrokerID, uuid.UUID{})
@@ -105,7 +105,7 @@ func TestHeartbeatThatIsForgottenEndsTheIncarnation(t *testing.T) {
 
 func TestRegisterRefusesLiveIDButNotToItsSuccessor(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	first := broker()
 	got, err := db.Register(t.Context(), first, 7, uuid.UUID{})

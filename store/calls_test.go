@@ -14,7 +14,7 @@ import (
 // afterwards. Both retries get the first attempt's result.
 func TestCallTakesEffectOnce(t *testing.T) {
 	t.Parallel()
-	pool := storetest.Pool(t, storetest.New(t))
+	pool := storetest.Pool(t, storetest.Isolated(t))
 	exec(t, pool, `
 		CREATE TABLE effects (n integer);
 		CREATE FUNCTION act(p_call uuid, p_answer jsonb) RETURNS jsonb LANGUAGE plpgsql VOLATILE SET search_path FROM CURRENT AS $$
@@ -72,7 +72,7 @@ func TestCallTakesEffectOnce(t *testing.T) {
 
 func TestPurgeCallsKeepsTheYoung(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	exec(t, pool, `INSERT INTO calls SELECT gen_random_uuid(), clock_timestamp() - n * interval '100 s', '0' FROM generate_series(0, 20) n`)
 	var after time.Time

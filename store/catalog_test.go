@@ -29,7 +29,7 @@ func createQueue(t *testing.T, db *store.DB, name string, n int) store.QueueRow 
 
 func TestCreateQueueMakesFixedPartitions(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	before, err := db.CatalogVersion(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -71,7 +71,7 @@ func TestCreateQueueMakesFixedPartitions(t *testing.T) {
 // partitions exist already.
 func TestEnsurePartitionsMakesWhatIsMissing(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	names := func(q store.QueueRow) (out []string) {
 		t.Helper()
 		rows, err := db.Partitions(t.Context(), q.ID, 0, 1000)
@@ -107,7 +107,7 @@ func TestEnsurePartitionsMakesWhatIsMissing(t *testing.T) {
 
 func TestEnsurePartitionOnceForTwentyCallers(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	other := storetest.Open(t, db)
 	var mu sync.Mutex
 	ids := map[string]map[int64]bool{}
@@ -162,7 +162,7 @@ func TestEnsurePartitionOnceForTwentyCallers(t *testing.T) {
 
 func TestConfigureReplacesOrMerges(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	window, size, keep := 60, 5000, int64(1000)
 	after, _, created, err := db.Configure(t.Context(), uuid.New(), "q", store.QueuePatch{DedupWindowSeconds: &window, RetentionMs: &keep}, store.ConfigureReplace)
 	if err != nil || !created || after.DedupWindowSeconds != 60 || after.WindowFrom != "configured" || after.RetentionMs != 1000 {
@@ -204,7 +204,7 @@ func TestConfigureReplacesOrMerges(t *testing.T) {
 // and at creation, and reads it back.
 func TestEveryOptionIsStored(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	_, fresh, err := func() (store.QueueRow, store.QueueRow, error) {
 		after, before, _, err := db.Configure(t.Context(), uuid.New(), "fresh", store.QueuePatch{}, store.ConfigureMerge)
 		return after, before, err
@@ -285,7 +285,7 @@ func allSet(v reflect.Value) bool {
 
 func TestConfigureRefusesWhatDoesNotGoTogether(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	if _, _, _, err := db.Configure(t.Context(), uuid.New(), "absent", store.QueuePatch{}, store.ConfigureExisting); !errors.Is(err, store.ErrNotFound) {
 		t.Errorf("a queue that is not there: %v, want ErrNotFound", err)
 	}
@@ -309,7 +309,7 @@ func TestConfigureRefusesWhatDoesNotGoTogether(t *testing.T) {
 // On a full disk no table can grow, so deleting a queue must not need a new page.
 func TestDeleteTakesNoSpace(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	first, second := createQueue(t, db, "first", 3), createQueue(t, db, "second", 1)
 	if _, err := pool.Exec(t.Context(), `TRUNCATE calls`); err != nil { // leaves the table without a page
@@ -351,7 +351,7 @@ func TestDeleteTakesNoSpace(t *testing.T) {
 
 func TestDeleteFreesNameAndSweepsRows(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	old := createQueue(t, db, "q", 3)
 	keep := createQueue(t, db, "keep", 1)
@@ -427,7 +427,7 @@ func TestDeleteFreesNameAndSweepsRows(t *testing.T) {
 // A partition is created while another transaction is creating one in the same queue.
 func TestEnsurePartitionWaitsForItsNeighbour(t *testing.T) {
 	t.Parallel()
-	db := openNamed(t, storetest.Config(t), nil)
+	db := openNamed(t, storetest.IsolatedConfig(t), nil)
 	pool := storetest.Pool(t, db)
 	if _, _, err := db.EnsurePartition(t.Context(), "q", "first"); err != nil {
 		t.Fatal(err)

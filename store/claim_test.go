@@ -23,7 +23,7 @@ type consumer struct {
 }
 
 func newConsumer(t *testing.T) consumer {
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	return consumer{t, db, storetest.Pool(t, db)}
 }
 

@@ -13,7 +13,7 @@ import (
 
 func TestCommitCursorsStoresWhatExists(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	p := partitions(t, db, "q", 3)
 	pool := storetest.Pool(t, db)
 	fill(t, pool, p[0], stored{records: 9, size: 1, epoch: 1})
@@ -66,7 +66,7 @@ func TestCommitCursorsStoresWhatExists(t *testing.T) {
 
 func TestNewProducerIDNeverRepeats(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	other := storetest.Open(t, db)
 	seen := map[int64]bool{}
 	for i := range 20 {
@@ -82,7 +82,7 @@ func TestNewProducerIDNeverRepeats(t *testing.T) {
 // must not skip the new ones at those offsets.
 func TestCommitOfWhatWasLostIsNotOneOfWhatIsThere(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	exec(t, pool, `UPDATE cluster SET epoch = 9`)
 	p := partitions(t, db, "q", 2)

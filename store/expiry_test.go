@@ -16,7 +16,7 @@ import (
 // recent members, or its members must no longer read the queue.
 func TestOldPositionsExpire(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	q, r := partitions(t, db, "q", 3), partitions(t, db, "r", 1)
 	a := registered(t, db)
@@ -105,7 +105,7 @@ func TestOldPositionsExpire(t *testing.T) {
 // An offset that is committed concurrently with its expiry must survive.
 func TestAPositionCommittedMeanwhileDoesNotExpire(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	p := partitions(t, db, "q", 1)
 	a := registered(t, db)
@@ -150,7 +150,7 @@ func TestAPositionCommittedMeanwhileDoesNotExpire(t *testing.T) {
 // The activity row of an idle group is deleted only if the group has no committed offsets.
 func TestGroupsSeenLongAgoAreForgotten(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	p := partitions(t, db, "q", 1)
 	seen := func(groups ...string) {

@@ -42,7 +42,7 @@ func TestHotStatementsEnterTablesByKey(t *testing.T) {
 }
 
 func testPlans(t *testing.T, full bool) {
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	p := partitions(t, db, "q", 500)
 	first, queue := p[0], query[int64](t, pool, `SELECT id FROM queues`)

@@ -70,7 +70,7 @@ func openNamed(t *testing.T, cfg store.Config, change func(*store.Config)) *stor
 
 func TestTerminatedWriteIsUnknownAndReadUnavailable(t *testing.T) {
 	t.Parallel()
-	db := openNamed(t, storetest.Config(t), nil)
+	db := openNamed(t, storetest.IsolatedConfig(t), nil)
 	pool := storetest.Pool(t, db)
 	p := partitions(t, db, "q", 1)
 	for _, c := range []struct {
@@ -122,7 +122,7 @@ func TestACallThatIsNotAnsweredEnds(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			db := openNamed(t, storetest.Config(t), func(cfg *store.Config) {
+			db := openNamed(t, storetest.IsolatedConfig(t), func(cfg *store.Config) {
 				cfg.LockTimeout, cfg.StatementTimeout = 6*time.Second, 7*time.Second
 			})
 			pool := storetest.Pool(t, db)
@@ -156,7 +156,7 @@ func TestACallThatIsNotAnsweredEnds(t *testing.T) {
 
 func TestLostConnectionDropsIdleOnes(t *testing.T) {
 	t.Parallel()
-	db := openNamed(t, storetest.Config(t), nil)
+	db := openNamed(t, storetest.IsolatedConfig(t), nil)
 	pool := storetest.Pool(t, db)
 	p := partitions(t, db, "q", 1)
 	write, read, _ := db.Pools()
@@ -194,7 +194,7 @@ func TestLostConnectionDropsIdleOnes(t *testing.T) {
 
 func TestTimeoutsOnTheServerAreDefinite(t *testing.T) {
 	t.Parallel()
-	cfg := storetest.Config(t)
+	cfg := storetest.IsolatedConfig(t)
 	var said bytes.Buffer // needs no lock, because the calls are sequential
 	cfg.Log = slog.New(slog.NewTextHandler(&said, nil))
 	db := openNamed(t, cfg, func(c *store.Config) { c.LockTimeout, c.StatementTimeout = 20*time.Millisecond, time.Minute })
@@ -238,7 +238,7 @@ func TestTimeoutsOnTheServerAreDefinite(t *testing.T) {
 
 func TestContextThatEndsWhileWaitingLeavesOutcomeUnknown(t *testing.T) {
 	t.Parallel()
-	db := openNamed(t, storetest.Config(t), nil)
+	db := openNamed(t, storetest.IsolatedConfig(t), nil)
 	pool := storetest.Pool(t, db)
 	p := partitions(t, db, "q", 1)
 	release := holdTable(t, pool, "cursors")
@@ -482,7 +482,7 @@ func TestConnectionsPinTheirSettings(t *testing.T) {
 // A pooler or an administrator may deallocate a connection's prepared statements.
 func TestAppendPreparesItsStatementAnew(t *testing.T) {
 	t.Parallel()
-	cfg := storetest.Config(t)
+	cfg := storetest.IsolatedConfig(t)
 	cfg.WriteConns = 1
 	db := storetest.OpenConfig(t, cfg)
 	_, p, err := db.EnsurePartition(t.Context(), "q", "0")

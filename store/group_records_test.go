@@ -60,7 +60,7 @@ func (o slotOwner) want(want string) {
 
 func TestLateGroupRecordsAreRefused(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	a := slotOwner{t: t, db: db}.handOver(registered(t, db))
 	a.want("0 []")
 	a.write(1, 0, 1, "a", nil)
@@ -85,7 +85,7 @@ func TestLateGroupRecordsAreRefused(t *testing.T) {
 
 func TestGroupRecordsAreStaleAfterAnOlderBroker(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	current, older := registered(t, db), registered(t, db)
 	exec(t, pool, `UPDATE cluster SET feature_level = 0`)
@@ -105,7 +105,7 @@ func TestGroupRecordsAreStaleAfterAnOlderBroker(t *testing.T) {
 
 func TestGroupRecordsAreStaleAfterARestore(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	o := slotOwner{t: t, db: db}.handOver(registered(t, db))
 	// reopen makes the stored identity of the server differ from the real one.

@@ -32,7 +32,7 @@ func TestMissingStandbys(t *testing.T) {
 
 func TestCopyDoesNotListTheBrokersOfItsSource(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	b := broker()
 	id, err := db.Register(t.Context(), b, store.AnyBrokerID, uuid.Nil)

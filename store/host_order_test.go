@@ -53,7 +53,7 @@ func TestNewConnectionsStartAtTheHostInUse(t *testing.T) {
 	for _, name := range []string{"127.0.0.1", "localhost"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			cfg := storetest.Config(t)
+			cfg := storetest.IsolatedConfig(t)
 			server, err := pgconn.ParseConfig(cfg.URL)
 			if err != nil {
 				t.Fatal(err)

@@ -26,7 +26,7 @@ func kvValue(t *testing.T, db *store.DB, key string) (value string) {
 // TestKVCallRepeatedTakesEffectOnce retries a call whose first attempt has committed.
 func TestKVCallRepeatedTakesEffectOnce(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	id := uuid.New()
 	first, err := db.KV(t.Context(), id, false, []store.KVOp{incrOp("a")})
 	if err != nil || !first.Results[0].Applied {
@@ -48,7 +48,7 @@ func TestKVCallRepeatedTakesEffectOnce(t *testing.T) {
 // holds, and must still have no effect.
 func TestKVLateAttemptDoesNotUndoAVerdict(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	put := store.KVOp{Op: "put", NS: "n", Key: "a", Value: "1", Expect: new(int64), Required: true}
 	if _, err := db.KV(t.Context(), uuid.New(), false, []store.KVOp{put}); err != nil {
 		t.Fatal(err)
@@ -80,7 +80,7 @@ func TestKVLateAttemptDoesNotUndoAVerdict(t *testing.T) {
 // for a response of a few megabytes.
 func TestKVPagesComeWithSoManyBytesOfValues(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	var ops []store.KVOp
 	for _, key := range []string{"a1", "a2", "a3", "b1", "b2"} {
 		ops = append(ops, store.KVOp{Op: "put", NS: "n", Key: key, Value: `"` + strings.Repeat("x", 1000) + `"`})
@@ -105,7 +105,7 @@ func TestKVPagesComeWithSoManyBytesOfValues(t *testing.T) {
 // Two attempts of one call are in flight at once, and must take effect once.
 func TestKVAttemptsOfOneCallGoOneAfterTheOther(t *testing.T) {
 	t.Parallel()
-	db := openNamed(t, storetest.Config(t), nil)
+	db := openNamed(t, storetest.IsolatedConfig(t), nil)
 	pool := storetest.Pool(t, db)
 	if _, err := db.KV(t.Context(), uuid.New(), false, []store.KVOp{incrOp("a")}); err != nil {
 		t.Fatal(err)

@@ -26,7 +26,7 @@ type ledger struct {
 
 func newLedger(t *testing.T, window, partitions int) *ledger {
 	t.Helper()
-	l := &ledger{t: t, db: storetest.New(t)}
+	l := &ledger{t: t, db: storetest.Isolated(t)}
 	l.pool = storetest.Pool(t, l.db)
 	l.scan(`INSERT INTO queues (name, fixed, partitions, dedup_window_seconds) VALUES ('q', false, $1, $2) RETURNING id`,
 		[]any{partitions, window}, &l.queue)

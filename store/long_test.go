@@ -14,7 +14,7 @@ import (
 // context ended between two statements.
 func TestALongCallGivesBackTheStatementTimeout(t *testing.T) {
 	t.Parallel()
-	cfg := storetest.Config(t)
+	cfg := storetest.IsolatedConfig(t)
 	cfg.AdminConns = 1
 	db := storetest.OpenConfig(t, cfg)
 	timeout := func(conn interface {

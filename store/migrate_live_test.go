@@ -107,7 +107,7 @@ func TestWaitingBrokerDoesNotDeadlockAConcurrentIndexBuild(t *testing.T) {
 
 func TestBlockedMigrationLetsBrokersWorkAndFinishesLater(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	cfg, pool, p := db.Config(), storetest.Pool(t, db), partitions(t, db, "q", 1)[0]
 	retries := make(retryLog, 2)
 	cfg.Log = slog.New(slog.NewTextHandler(retries, nil))

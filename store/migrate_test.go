@@ -65,7 +65,7 @@ func query[T any](t *testing.T, pool *pgxpool.Pool, sql string, args ...any) (v 
 
 func TestMigrateRefusesNewerSchema(t *testing.T) {
 	t.Parallel()
-	cfg := storetest.Config(t)
+	cfg := storetest.IsolatedConfig(t)
 	pool := storetest.Pool(t, storetest.OpenConfig(t, cfg))
 	exec(t, pool, `UPDATE schema_version SET version = version + 1; UPDATE cluster SET min_schema_version = (SELECT version FROM schema_version)`)
 	if err := store.Migrate(t.Context(), cfg); !errors.Is(err, store.ErrNewerSchema) {
@@ -103,7 +103,7 @@ func TestMigrateReplacesNothingReleased(t *testing.T) {
 
 func TestMigrateDropsFunctionsNobodyCalls(t *testing.T) {
 	t.Parallel()
-	cfg := storetest.Config(t)
+	cfg := storetest.IsolatedConfig(t)
 	db := storetest.OpenConfig(t, cfg)
 	pool := storetest.Pool(t, db)
 	for _, f := range []struct{ name, used string }{{"unused_1", "2 hours"}, {"recent_1", "1 minute"}, {"called_1", "2 hours"}} {

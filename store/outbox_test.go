@@ -121,7 +121,7 @@ func TestOutboxCursorSkipsNoRow(t *testing.T) {
 // that had not reached the WAL.
 func TestOutboxCursorDoesNotOutliveTheConnections(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	const reuseID = `INSERT INTO outbox_pending (xact, size, queue, payload) VALUES (5, 1, 'q', '1'); SELECT push('q', '2')`
 	before := wantOutbox(t, db, store.OutboxCursor{}, "")
@@ -135,7 +135,7 @@ func TestOutboxCursorDoesNotOutliveTheConnections(t *testing.T) {
 // That recovery can also reuse the row ids of an application that commits asynchronously.
 func TestOutboxBatchDoesNotOutliveTheConnections(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	exec(t, storetest.Pool(t, db), `SELECT push('q', '1')`)
 	for _, want := range []error{store.ErrOutboxChanged, nil} {
 		b, err := db.ReadOutbox(t.Context(), store.OutboxQuery{RowsMax: 1, BytesMax: 1000})
@@ -153,7 +153,7 @@ func TestOutboxBatchDoesNotOutliveTheConnections(t *testing.T) {
 
 func TestOutboxPollDoesNotReadDeletedRows(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool, w := storetest.Pool(t, db), newWatch(t, db)
 	// The old transaction has a snapshot and uncommitted rows of its own.
 	const fill = `INSERT INTO outbox_pending (size, queue, payload) SELECT 1, 'q', repeat('x', 1000)::bytea FROM generate_series(1, 2000);`
@@ -182,7 +182,7 @@ func TestOutboxPollDoesNotReadDeletedRows(t *testing.T) {
 
 func TestPushAsAnApplicationRole(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	cfg, pool := db.Config(), storetest.Pool(t, db)
 	role := cfg.Schema + "_app"
 	exec(t, pool, `CREATE ROLE `+role+` LOGIN`)

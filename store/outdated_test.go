@@ -10,7 +10,7 @@ import (
 
 func TestRefusedConnectionAlsoStopsTheOpenOnes(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	write, _, _ := db.Pools()
 	held, err := write.Acquire(t.Context()) // so that the read needs a new connection
 	if err != nil {

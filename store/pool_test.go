@@ -44,7 +44,7 @@ func registerForHeartbeats(t *testing.T, db *store.DB) func() error {
 
 func TestFourConnectionsStarveNothing(t *testing.T) {
 	t.Parallel()
-	db := openNamed(t, storetest.Config(t), func(c *store.Config) { c.MaxConns, c.WriteConns, c.ReadConns, c.AdminConns = 4, 0, 0, 0 })
+	db := openNamed(t, storetest.IsolatedConfig(t), func(c *store.Config) { c.MaxConns, c.WriteConns, c.ReadConns, c.AdminConns = 4, 0, 0, 0 })
 	pool, p, heartbeat := storetest.Pool(t, db), partitions(t, db, "q", 1), registerForHeartbeats(t, db)
 	check := func(err error) {
 		if err != nil {
@@ -82,7 +82,7 @@ func TestFourConnectionsStarveNothing(t *testing.T) {
 
 func TestRoleLimitIsSharedWithOtherClients(t *testing.T) {
 	t.Parallel()
-	owner := storetest.New(t)
+	owner := storetest.Isolated(t)
 	pool, p, cfg := storetest.Pool(t, owner), partitions(t, owner, "q", 1), owner.Config()
 	role := cfg.Schema
 	exec(t, pool, "CREATE ROLE "+role+" LOGIN CONNECTION LIMIT 2 IN ROLE postgres")

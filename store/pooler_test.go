@@ -204,7 +204,7 @@ func (p *pooler) take(startup *pgproto3.StartupMessage) (*lent, error) {
 // migration lock on to another client.
 func TestPoolerThatSharesIsRefused(t *testing.T) {
 	t.Parallel()
-	direct := storetest.Config(t)
+	direct := storetest.IsolatedConfig(t)
 	for name, mode := range map[string]pooling{"last used": perTransaction, "first used": roundRobin} {
 		p, url := startPooler(t, direct.URL, mode)
 		cfg := direct
@@ -233,7 +233,7 @@ func TestPoolerThatSharesIsRefused(t *testing.T) {
 // Session pooling works like a direct connection, until the pooler switches to transaction mode.
 func TestPoolerOfSessionsIsServedUntilItShares(t *testing.T) {
 	t.Parallel()
-	cfg := storetest.Config(t)
+	cfg := storetest.IsolatedConfig(t)
 	p, url := startPooler(t, cfg.URL, perSession)
 	cfg.URL = url
 	if err := store.Migrate(t.Context(), cfg); err != nil {

@@ -11,7 +11,7 @@ import (
 // TestQueriesPrepare checks each statement against the migrated schema.
 func TestQueriesPrepare(t *testing.T) {
 	t.Parallel()
-	pool := storetest.Pool(t, storetest.New(t))
+	pool := storetest.Pool(t, storetest.Isolated(t))
 	conn, err := pool.Acquire(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -72,7 +72,7 @@ func partitions(t *testing.T, db *store.DB, name string, n int) []int64 {
 
 func TestReadBoundsBytesAndReturnsFirstWhole(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	p := partitions(t, db, "q", 4)
 	for _, id := range p[:2] {
@@ -138,7 +138,7 @@ func TestReadBoundsBytesAndReturnsFirstWhole(t *testing.T) {
 func TestReadOfManyPartitionsWalksWhatItGives(t *testing.T) {
 	t.Parallel()
 	const parts, rows = 20, 50
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	p := partitions(t, db, "q", parts)
 	var spans []store.ReadSpan
@@ -172,7 +172,7 @@ func TestReadOfManyPartitionsWalksWhatItGives(t *testing.T) {
 // One read returns at most 50,000 segments, however small they are.
 func TestReadEndsAfterManyRows(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	p := partitions(t, db, "q", 2)
 	exec(t, pool, `INSERT INTO log_segments SELECT $1, n, n, clock_timestamp(), n, 1, 1, 1, '', '' FROM generate_series(0, 59999) n`, p[1])
@@ -213,7 +213,7 @@ func join(n []int64) string {
 
 func TestMarks(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	p := partitions(t, db, "q", 3)
 	fill(t, pool, p[1], stored{records: 4, size: 1, epoch: 2}, stored{records: 2, size: 1, epoch: 3})
@@ -237,7 +237,7 @@ func TestMarks(t *testing.T) {
 
 func TestTimeAndEpochSearchAgreeWithScan(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	rng := rand.New(rand.NewPCG(1, 2))
 	for round, id := range partitions(t, db, "q", 12) {
@@ -308,7 +308,7 @@ func TestTimeAndEpochSearchAgreeWithScan(t *testing.T) {
 // Segment reads always leave a connection free for short lookups.
 func TestReadsOfSegmentsKeepNobodyOut(t *testing.T) {
 	t.Parallel()
-	db := openNamed(t, storetest.Config(t), nil)
+	db := openNamed(t, storetest.IsolatedConfig(t), nil)
 	pool := storetest.Pool(t, db)
 	p := partitions(t, db, "q", 1)
 	release := holdTable(t, pool, "log_segments")

@@ -94,7 +94,7 @@ func TestTwoInstallationsInOneDatabase(t *testing.T) {
 	if err := store.Migrate(t.Context(), cfg); err != nil {
 		t.Fatal(err)
 	}
-	odd := &ledger{t: t, db: storetest.OpenConfig(t, cfg), pool: poolIn(t, storetest.URL(t), cfg.Schema), parts: make([]int64, 1)}
+	odd := &ledger{t: t, db: storetest.OpenConfig(t, cfg), pool: poolIn(t, plain.db.Config().URL, cfg.Schema), parts: make([]int64, 1)}
 	odd.exec(`INSERT INTO queues (name, fixed, partitions, dedup_window_seconds) VALUES ('q', false, 1, 60)`)
 	odd.scan(`INSERT INTO log_partitions (queue_id, number, name) SELECT id, 0, '0' FROM queues RETURNING id`, nil, &odd.parts[0])
 	for _, l := range []*ledger{plain, odd} {

@@ -32,7 +32,7 @@ func slot(t *testing.T, db *store.DB, n int) store.SlotRow {
 // A slot changes owner only if its owner hands it over or is dead. Each change raises its epoch.
 func TestSlotsAreTakenFromTheDeadOnly(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	a, b := registered(t, db), registered(t, db)
 	assign := func(self uuid.UUID, moved int, owners map[int]uuid.UUID) {
@@ -70,7 +70,7 @@ func TestSlotsAreTakenFromTheDeadOnly(t *testing.T) {
 // already waiting for the slot's lock.
 func TestWhatIsWrittenUnderAnOldEpochIsRefused(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	p := partitions(t, db, "q", 1)
 	a := registered(t, db)
@@ -134,7 +134,7 @@ func TestWhatIsWrittenUnderAnOldEpochIsRefused(t *testing.T) {
 // A takeover waits for commits in flight, so that none of them applies afterwards.
 func TestATakeoverWaitsForCommitsUnderWay(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	p := partitions(t, db, "q", 1)
 	a := registered(t, db)
@@ -171,7 +171,7 @@ func TestATakeoverWaitsForCommitsUnderWay(t *testing.T) {
 // the next owner wins over all of them.
 func TestWritesUnderASlotCountAsTheyWereBegun(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	p := partitions(t, db, "q", 2)
 	exec(t, pool, `UPDATE group_slots SET epoch = 1`)

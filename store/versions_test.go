@@ -15,7 +15,7 @@ import (
 
 func TestBrokerRestartsOnNewerCompatibleSchema(t *testing.T) {
 	t.Parallel()
-	cfg := storetest.Config(t)
+	cfg := storetest.IsolatedConfig(t)
 	pool := storetest.Pool(t, storetest.OpenConfig(t, cfg))
 	if err := <-startMigration(t, cfg, `CREATE TABLE more (); CREATE FUNCTION later_1() RETURNS integer RETURN 1;`); err != nil {
 		t.Fatal(err)
@@ -38,7 +38,7 @@ func TestBrokerRestartsOnNewerCompatibleSchema(t *testing.T) {
 func TestOutdatedBrokerStopsAndCannotRestart(t *testing.T) {
 	t.Parallel()
 	for _, change := range []string{"min_schema_version = 9999", "feature_level = 9999"} {
-		db := storetest.New(t)
+		db := storetest.Isolated(t)
 		p := partitions(t, db, "q", 1)[0]
 		exec(t, storetest.Pool(t, db), `UPDATE cluster SET `+change)
 		_, opened := store.Open(t.Context(), db.Config())
@@ -55,7 +55,7 @@ func TestOutdatedBrokerStopsAndCannotRestart(t *testing.T) {
 
 func TestOpenRefusesSchemaThatLacksAMigration(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	exec(t, storetest.Pool(t, db), `UPDATE schema_version SET version = version - 1`)
 	if _, err := store.Open(t.Context(), db.Config()); !errors.Is(err, store.ErrNotMigrated) {
 		t.Errorf("Open: %v, want ErrNotMigrated", err)
@@ -96,7 +96,7 @@ func (b leveledBroker) wantLevel(t *testing.T, extra store.FeatureLevel) {
 
 func TestFeatureLevelFollowsTheOldestBroker(t *testing.T) {
 	t.Parallel()
-	cfg := storetest.Config(t)
+	cfg := storetest.IsolatedConfig(t)
 	brokers := []leveledBroker{joinWithLevels(t, cfg, 0), joinWithLevels(t, cfg, 1), joinWithLevels(t, cfg, 2)}
 	for i, oldest := range brokers {
 		brokers[2].wantLevel(t, store.FeatureLevel(i))
@@ -121,7 +121,7 @@ func setUptime(t *testing.T, pool *pgxpool.Pool, schema, interval string) {
 
 func TestPausedBrokerIsRefusedOnceTheLevelRises(t *testing.T) {
 	t.Parallel()
-	cfg := storetest.Config(t)
+	cfg := storetest.IsolatedConfig(t)
 	paused, newer := joinWithLevels(t, cfg, 0), joinWithLevels(t, cfg, 1)
 	pool := storetest.Pool(t, newer.DB)
 	silentFor := func(interval string) {
@@ -148,7 +148,7 @@ func TestPausedBrokerIsRefusedOnceTheLevelRises(t *testing.T) {
 
 func TestHeartbeatInFlightHoldsTheLevelBack(t *testing.T) {
 	t.Parallel()
-	cfg := storetest.Config(t)
+	cfg := storetest.IsolatedConfig(t)
 	joinWithLevels(t, cfg, 0)
 	newer := joinWithLevels(t, cfg, 1)
 	pool := storetest.Pool(t, newer.DB)
@@ -167,7 +167,7 @@ func TestHeartbeatInFlightHoldsTheLevelBack(t *testing.T) {
 
 func TestLogTriggerNamesTheNewestFeatureLevel(t *testing.T) {
 	t.Parallel()
-	got := query[string](t, storetest.Pool(t, storetest.New(t)),
+	got := query[string](t, storetest.Pool(t, storetest.Isolated(t)),
 		`SELECT pg_get_triggerdef(oid) FROM pg_trigger WHERE tgrelid = 'log_segments'::regclass AND tgname = 'refuse_outdated_broker'`)
 	if want := fmt.Sprintf("IS DISTINCT FROM '%d'", store.NewestFeatureLevel); !strings.Contains(got, want) {
 		t.Errorf("replace the trigger in a migration, so that its condition ends in %s:\n%s", want, got)

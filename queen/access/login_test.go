@@ -42,7 +42,7 @@ func openWithAdmin(t testing.TB, db *store.DB, log io.Writer, delay time.Duratio
 
 func TestSCRAM(t *testing.T) {
 	t.Parallel()
-	s := openWithAdmin(t, storetest.New(t), io.Discard, 1)
+	s := openWithAdmin(t, storetest.Isolated(t), io.Discard, 1)
 	for _, m := range mechanisms {
 		for _, c := range []struct {
 			user, password, authzID string
@@ -90,7 +90,7 @@ func TestSCRAM(t *testing.T) {
 }
 
 func FuzzSCRAMNeedsThePassword(f *testing.F) {
-	s := openWithAdmin(f, storetest.New(f), io.Discard, 1)
+	s := openWithAdmin(f, storetest.Isolated(f), io.Discard, 1)
 	s.Close() // spares each input a query
 	f.Add("n,,n=admin,r=abc", "c=biws,r=NONCE,p="+strings.Repeat("A", 43)+"=")
 	f.Add("n,,n=nobody,r=abc,x=y", "c=biws,r=abcNONCE,p=")
@@ -107,7 +107,7 @@ func FuzzSCRAMNeedsThePassword(f *testing.F) {
 func TestPasswordIdentity(t *testing.T) {
 	t.Parallel()
 	var log strings.Builder
-	ctx, db := t.Context(), storetest.New(t)
+	ctx, db := t.Context(), storetest.Isolated(t)
 	s := openWithAdmin(t, db, &log, 1)
 	login := func(name, password string, want error) *Identity {
 		t.Helper()
@@ -143,7 +143,7 @@ func TestPasswordIdentity(t *testing.T) {
 
 func TestAnonymousStaysWhileAnOlderBrokerRuns(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	s := openWithAdmin(t, db, io.Discard, 1)
 	if _, err := storetest.Pool(t, db).Exec(t.Context(), `INSERT INTO brokers (id, instance, host, port, peer_addr, version, functions, heartbeat_at)
 		VALUES (7, gen_random_uuid(), '', 0, '', 'old', '{append_1}', now() + interval '4 seconds')`); err != nil {
@@ -156,7 +156,7 @@ func TestAnonymousStaysWhileAnOlderBrokerRuns(t *testing.T) {
 
 func TestWrongPasswordsDoNotLockOutTheRightOne(t *testing.T) {
 	t.Parallel()
-	s := openWithAdmin(t, storetest.New(t), io.Discard, time.Hour)
+	s := openWithAdmin(t, storetest.Isolated(t), io.Discard, time.Hour)
 	ctx, cancel := context.WithCancel(t.Context())
 	var started, finished sync.WaitGroup
 	for i := range 1000 {

@@ -38,7 +38,7 @@ func wantEqual[T any](t testing.TB, got, want T) {
 
 func TestChangesReachOtherBrokers(t *testing.T) {
 	t.Parallel()
-	ctx, db := t.Context(), storetest.New(t)
+	ctx, db := t.Context(), storetest.Isolated(t)
 	polling := accesstest.Open(t, access.Config{DB: db})
 	idle := accesstest.Open(t, access.Config{DB: db, PollEvery: time.Hour})
 
@@ -73,7 +73,7 @@ func TestChangesReachOtherBrokers(t *testing.T) {
 
 func TestLastSuperuserStays(t *testing.T) {
 	t.Parallel()
-	ctx, db := t.Context(), storetest.New(t)
+	ctx, db := t.Context(), storetest.Isolated(t)
 	a, b := accesstest.Open(t, access.Config{DB: db}), accesstest.Open(t, access.Config{DB: db})
 	anonymous := access.Anonymous(host)
 	wantEqual(t, a.Image().Superuser(anonymous), true)

@@ -16,7 +16,7 @@ const keyPattern = `<dt>Key</dt><dd>(\d+)<`
 
 func TestBrowsingShowsEachMessageOnce(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, storetest.New(t))
+	s := newSite(t, storetest.Isolated(t))
 	v := visit(t, s.url)
 	s.addTopic("t", 3)
 	const total = 210

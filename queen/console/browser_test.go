@@ -95,7 +95,7 @@ func (b *browser) press(selector, text string) {
 }
 
 func TestBrowserFlows(t *testing.T) {
-	s := newSite(t, storetest.New(t))
+	s := newSite(t, storetest.Isolated(t))
 	check(s.cfg.Access.CreateUser(t.Context(), nil, "admin", testPassword, true))
 	b := newBrowser(t)
 	open := func(page string, pairs ...any) { b.open(s.loginURL + link(page, pairs...)) }

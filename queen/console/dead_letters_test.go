@@ -9,7 +9,7 @@ import (
 
 func TestReplayOverANewerValueMustBeForced(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	s := newSite(t, db)
 	v := visit(t, s.url)
 	s.push(queen.Message{Queue: "q", Key: []byte("k"), Value: []byte("old")})

@@ -8,7 +8,7 @@ import (
 
 func TestOverviewShowsTheOutboxBacklog(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	must(storetest.Pool(t, db).Exec(t.Context(), `INSERT INTO outbox_rejected SELECT generate_series(1, 1200), now(), now(), 'too large', 'q'`))
 	s := newSite(t, db)
 	must(s.engine.OutboxBacklog(t.Context())) // the page would not wait for a slow machine

@@ -16,7 +16,7 @@ import (
 
 func TestTopicLifecycle(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, storetest.New(t))
+	s := newSite(t, storetest.Isolated(t))
 	v := visit(t, s.url)
 	stored := func() queen.Queue { return must(s.engine.AllQueues(t.Context()))[0] }
 	v.get("").want(200, "Send your first message", "Healthy", "This broker")
@@ -63,7 +63,7 @@ func TestTopicLifecycle(t *testing.T) {
 
 func TestDeadLettersAndOffsets(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, storetest.New(t))
+	s := newSite(t, storetest.Isolated(t))
 	v := visit(t, s.url)
 	for i := range 4 {
 		s.push(queen.Message{Queue: "q", ID: fmt.Append(nil, "m", i), Value: fmt.Append(nil, i)})
@@ -108,7 +108,7 @@ func TestDeadLettersAndOffsets(t *testing.T) {
 
 func TestEveryBrokerShowsGroupMembers(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	a := newSite(t, db)
 	a.addTopic("t", 3)
 	a.addUser("viewer", accesstest.Allow("viewer", access.Read, access.Group("*")), accesstest.Allow("viewer", access.Read, access.Topic("t")))
@@ -143,7 +143,7 @@ func TestEveryBrokerShowsGroupMembers(t *testing.T) {
 
 func TestTenThousandTopicsArePaged(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	must(storetest.Pool(t, db).Exec(t.Context(), `INSERT INTO queues (name, fixed) SELECT 'topic-' || n, false FROM generate_series(10000, 19999) n`))
 	v := visit(t, newSite(t, db).url)
 	if rows := v.get("/topics").want(200, "1–50 of 10,000").all(`>(topic-\d+)<`); len(rows) != pageSize {
@@ -155,7 +155,7 @@ func TestTenThousandTopicsArePaged(t *testing.T) {
 
 func TestOverviewReportsADatabaseOutage(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	s := newSite(t, db)
 	check(s.engine.Resign(t.Context()))
 	db.Close()
@@ -164,7 +164,7 @@ func TestOverviewReportsADatabaseOutage(t *testing.T) {
 
 func TestOpenTransactionHidesMessagesUntilAborted(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, storetest.New(t))
+	s := newSite(t, storetest.Isolated(t))
 	v := visit(t, s.url)
 	s.addTopic("t", 1)
 	s.begin("stuck", "t")

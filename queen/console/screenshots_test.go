@@ -23,7 +23,7 @@ import (
 // TestBrowserLayout opens every page, empty and full, and checks that it fits the window.
 // If SCREENSHOTS names a directory, it saves each page there in both themes.
 func TestBrowserLayout(t *testing.T) {
-	s := newSite(t, storetest.New(t))
+	s := newSite(t, storetest.Isolated(t))
 	b := newBrowser(t)
 	capture := func(name string) {
 		b.await(`document.documentElement.scrollWidth <= innerWidth && !document.title.startsWith('Internal')`)

@@ -49,7 +49,7 @@ var routePermissions = map[string]string{
 
 func TestEveryRouteChecksLoginCSRFAndACLs(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, storetest.New(t))
+	s := newSite(t, storetest.Isolated(t))
 	s.addTopic("t", 1)
 	s.addUser("u")
 	user, stranger := s.logIn("u"), visit(t, s.loginURL)
@@ -117,7 +117,7 @@ func TestEveryRouteChecksLoginCSRFAndACLs(t *testing.T) {
 
 func TestPagesHideAndEscape(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, storetest.New(t))
+	s := newSite(t, storetest.Isolated(t))
 	const markup = `../"'><img src=x>&#?`
 	text := []byte(markup)
 	for _, topic := range []string{markup, "secret"} {
@@ -148,7 +148,7 @@ func TestPagesHideAndEscape(t *testing.T) {
 
 func TestLoginUsersAndACLs(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, storetest.New(t))
+	s := newSite(t, storetest.Isolated(t))
 	s.addTopic("orders", 1)
 	admin, v := visit(t, s.url), visit(t, s.loginURL)
 	password := admin.post("/users", "name", "ann").want(200).all(`id="password">(\w+)`)[0]

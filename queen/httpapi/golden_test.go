@@ -68,7 +68,7 @@ func TestGoldenExchanges(t *testing.T) {
 			}
 			var cfg Config
 			if filepath.Base(file) == "access.http" {
-				cfg.Access = accesstest.Open(t, access.Config{DB: storetest.New(t)})
+				cfg.Access = accesstest.Open(t, access.Config{DB: storetest.Isolated(t)})
 			}
 			s, _ := newTestServer(cfg)
 			for _, x := range parseExchanges(t, string(text)) {

@@ -20,7 +20,7 @@ func encodeLogin(pair string) string { return base64.StdEncoding.EncodeToString(
 
 func TestAuthorizationIsIgnoredUntilAUserExists(t *testing.T) {
 	t.Parallel()
-	service := accesstest.Open(t, access.Config{DB: storetest.New(t)})
+	service := accesstest.Open(t, access.Config{DB: storetest.Isolated(t)})
 	server, _ := newTestServer(Config{Access: service})
 	s := &secured{Server: server, t: t}
 	s.send("Bearer for-a-proxy", "GET /status", 200)

@@ -45,7 +45,7 @@ type secured struct {
 
 func newSecured(t *testing.T) *secured {
 	t.Helper()
-	s, log := &secured{t: t, db: storetest.New(t), issuer: accesstest.NewIssuer(t)}, slog.New(slog.DiscardHandler)
+	s, log := &secured{t: t, db: storetest.Isolated(t), issuer: accesstest.NewIssuer(t)}, slog.New(slog.DiscardHandler)
 	engine, err := queen.Open(t.Context(), queen.Config{DB: s.db, Log: log, Broker: queen.BrokerConfig{ID: -1}})
 	s.must(err)
 	t.Cleanup(func() { s.must(engine.Close(context.Background())) })

@@ -43,7 +43,7 @@ func (p *pipes) Addr() net.Addr { return &net.UnixAddr{Name: "pipe"} }
 func TestAnAnswerNobodyReadsIsCut(t *testing.T) {
 	t.Parallel()
 	const size = 200 << 10
-	e, err := queen.Open(t.Context(), queen.Config{DB: storetest.New(t), Broker: queen.BrokerConfig{ID: -1}, AnswerBytesMax: size / 2})
+	e, err := queen.Open(t.Context(), queen.Config{DB: storetest.Isolated(t), Broker: queen.BrokerConfig{ID: -1}, AnswerBytesMax: size / 2})
 	if err != nil {
 		t.Fatal(err)
 	}

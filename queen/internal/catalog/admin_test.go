@@ -14,7 +14,7 @@ import (
 
 func TestAddedPartitionsAreVisibleOnEveryBroker(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e, other := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db), func(c *queen.Config) { c.CatalogEvery = 1 << 50 })
 	enginetest.CreateTopic(t, e, "t", 2)
 	enginetest.AppendBatch(t, other, enginetest.At("t", 1), enginetest.KafkaBatch(t, 1))
@@ -65,7 +65,7 @@ func TestAddedPartitionsAreVisibleOnEveryBroker(t *testing.T) {
 
 func TestQueueLabelsAreOptions(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e, other := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
 	ns, task := "billing", "invoice"
 	f := func(p queen.OptionsPatch, wantNS, wantTask string) {
@@ -93,7 +93,7 @@ func TestQueueLabelsAreOptions(t *testing.T) {
 // The cached list reflects every acknowledged change.
 func TestAllQueuesIsNeverStale(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	a, b := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
 	names := func(e *enginetest.Broker) (out []string) {
 		t.Helper()

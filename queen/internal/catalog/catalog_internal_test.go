@@ -15,7 +15,7 @@ import (
 // The partition count stays exact as queues grow past the limit and are evicted.
 func TestCachedPartitionCount(t *testing.T) {
 	t.Parallel()
-	c := New(storetest.New(t), 10)
+	c := New(storetest.Isolated(t), 10)
 	held := func() (n int) {
 		for _, q := range c.byTopic {
 			n += q.PartitionCount()
@@ -42,7 +42,7 @@ func TestCachedPartitionCount(t *testing.T) {
 
 func TestCatalogKeepsTheNewerRow(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	c := New(db, 10)
 	older, _, err := db.EnsurePartition(t.Context(), "q", "p")
 	if err != nil {
@@ -70,7 +70,7 @@ func TestCatalogKeepsTheNewerRow(t *testing.T) {
 // purged.
 func TestRefreshReadsOnlyChangedQueues(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	c := New(db, 100)
 	names := []string{"a", "b", "c", "d", "e"}

@@ -56,7 +56,7 @@ func TestEpochChangeEvictsLostPartitions(t *testing.T) {
 // All the new partitions of a queue are created in one commit.
 func TestPushCreatesPartitionsInOneCall(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	version := func() int64 {
 		t.Helper()
 		v, err := e.DB.CatalogVersion(t.Context())
@@ -94,7 +94,7 @@ func TestPushCreatesPartitionsInOneCall(t *testing.T) {
 // A name that PostgreSQL would reject is unknown and does not fail the other items.
 func TestInvalidQueueNameIsUnknown(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	enginetest.CreateTopic(t, enginetest.Open(t, db), "t", 1)
 	e := enginetest.Open(t, storetest.Open(t, db)) // cold cache
 	got, err := e.Queues(t.Context(), []queen.QueueRef{{Name: "a\x00b"}, {Name: "t"}, {Name: "\xff"}})
@@ -128,7 +128,7 @@ func TestFailedLookupIsNotAMissingQueue(t *testing.T) {
 // The deleting broker has cached an older, deleted queue of the same name.
 func TestDeleteByNameIgnoresStaleCache(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	stale := enginetest.Open(t, db, func(c *queen.Config) { c.CatalogEvery = 1 << 50 })
 	other := enginetest.Open(t, storetest.Open(t, db))
 	push := func(e *enginetest.Broker) {

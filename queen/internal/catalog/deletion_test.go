@@ -27,7 +27,7 @@ func mustDelete(t *testing.T, e *enginetest.Broker, name string) {
 
 func TestNoBrokerServesADeletedTopic(t *testing.T) {
 	t.Parallel()
-	db, ctx := storetest.New(t), t.Context()
+	db, ctx := storetest.Isolated(t), t.Context()
 	a, b := enginetest.Open(t, db, noRefresh), enginetest.Open(t, storetest.Open(t, db), noRefresh)
 	// The old topic has 1 partition and 7 records. The new one has 2 and 3.
 	f := func(name string, check func(name string) (got any, ok bool)) {
@@ -96,7 +96,7 @@ func TestASlowLookupDoesNotBringADeletedQueueBack(t *testing.T) {
 	for _, path := range []string{"reload", "new-partition"} {
 		t.Run(path, func(t *testing.T) {
 			t.Parallel()
-			db := storetest.New(t)
+			db := storetest.Isolated(t)
 			var hold atomic.Pointer[[]byte]
 			held, release := make(chan struct{}), make(chan struct{})
 			e := enginetest.Open(t, storetest.Intercept(t, db, func(request []byte) bool {
@@ -144,7 +144,7 @@ func TestASlowLookupDoesNotBringADeletedQueueBack(t *testing.T) {
 
 func TestAPausedBrokerNeitherBlocksNorMissesADeletion(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	var pause sync.RWMutex
 	a := enginetest.Open(t, db, noRefresh)
 	b := enginetest.Open(t, storetest.Intercept(t, db, func([]byte) bool {
@@ -163,7 +163,7 @@ func TestAPausedBrokerNeitherBlocksNorMissesADeletion(t *testing.T) {
 
 func TestCachedMetadataIsServedDuringAnOutage(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	var down atomic.Bool
 	a := enginetest.Open(t, db)
 	b := enginetest.Open(t, storetest.Intercept(t, db, func([]byte) bool { return !down.Load() }))
@@ -184,7 +184,7 @@ func TestCachedMetadataIsServedDuringAnOutage(t *testing.T) {
 
 func TestADeletionEndsWaitingFetchesAtEveryBroker(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	noSweep := func(c *queen.Config) { c.RetentionEvery = time.Hour }
 	a, b := enginetest.Open(t, db, noSweep), enginetest.Open(t, storetest.Open(t, db), noSweep)
 	enginetest.CreateTopic(t, a, "t", 1)
@@ -204,7 +204,7 @@ func TestADeletionEndsWaitingFetchesAtEveryBroker(t *testing.T) {
 
 func TestDeleteQueuesReportsEachQueue(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CreateTopic(t, e, "a", 1)
 	enginetest.CreateTopic(t, e, "b", 1)
 	got := e.DeleteQueues(t.Context(), []queen.QueueRef{{Name: "a"}, {Name: "missing"}, {TopicID: enginetest.LookUpQueue(t, e, "b").Queue.TopicID}})

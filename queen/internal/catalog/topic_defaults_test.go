@@ -20,7 +20,7 @@ func retentionDefault(ms int64) map[string]*queen.TopicDefault {
 
 func TestTopicDefaultsLeaveOverridesAndHTTPQueuesAlone(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	setDefaults := func(changes map[string]*queen.TopicDefault) {
 		t.Helper()
 		if err := e.SetTopicDefaults(t.Context(), changes); err != nil {
@@ -68,7 +68,7 @@ func TestTopicDefaultsLeaveOverridesAndHTTPQueuesAlone(t *testing.T) {
 
 func TestTopicCreatedDuringAChangeOfDefaultsInheritsIt(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	const rounds = 20
 	for i := range rounds {
 		var wg sync.WaitGroup
@@ -93,7 +93,7 @@ func TestTopicCreatedDuringAChangeOfDefaultsInheritsIt(t *testing.T) {
 
 func TestPartitionZeroOfAnEmptyQueueIsCreatedOnFirstUse(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	var deleted queen.Queue
 	for _, name := range []string{"q", "deleted"} {

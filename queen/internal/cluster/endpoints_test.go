@@ -14,7 +14,7 @@ import (
 
 func TestEndpointsBelongToOneRegistration(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	previous := uuid.Nil
 	for _, want := range []*queen.Endpoints{

@@ -16,7 +16,7 @@ import (
 
 func TestBrokerLogsNewOwnerOfItsID(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	var log enginetest.LogBuffer
 	first := uuid.New()
 	e := enginetest.Open(t, db, func(c *queen.Config) {

@@ -42,7 +42,7 @@ func awaitCoordinator(t *testing.T, e *enginetest.Broker, group, what string, ok
 // resigning returns the slots.
 func TestSlotsAreSharedAndReturned(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	a := enginetest.Open(t, db)
 	enginetest.CreateTopic(t, a, "t", 1)
 	c := awaitCoordinator(t, a, "any", "coordinated locally", func(c queen.Coordination) bool { return c.Mine })
@@ -105,7 +105,7 @@ func TestSlotsAreSharedAndReturned(t *testing.T) {
 // resumes in the same epoch.
 func TestCoordinatorStopsWhenHeartbeatExpires(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	mine := func(c queen.Coordination) bool { return c.Mine }
 	before := awaitCoordinator(t, e, "g", "coordinated locally", mine)
 	resume := e.Brokers.ExpireLease()
@@ -120,7 +120,7 @@ func TestCoordinatorStopsWhenHeartbeatExpires(t *testing.T) {
 
 func TestDrainingBrokerRedirectsAndRemainsAWriter(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	a := enginetest.Open(t, db)
 	b := enginetest.Open(t, storetest.Open(t, db))
 	group := groupOf(t, b)

@@ -12,7 +12,7 @@ import (
 // The queue has no dedup window, so only the marker prevents a second copy.
 func TestDeadLettersOutliveRetentionAndAreReplayedOnce(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	window := 0
 	if _, err := e.Configure(t.Context(), "q", queen.OptionsPatch{DedupWindowSeconds: &window}); err != nil {
@@ -58,7 +58,7 @@ func TestDeadLettersOutliveRetentionAndAreReplayedOnce(t *testing.T) {
 // A message is found in the log or, once deleted there, among the dead letters.
 func TestFindMessage(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	enginetest.DeadLetter(t, e, "q", "", 2)
 	partition := enginetest.Query[int64](t, db, `SELECT id FROM log_partitions`)

@@ -65,7 +65,7 @@ func (b broker) replay(q queen.DeadQuery) (outcomes string) {
 
 func TestReplay(t *testing.T) {
 	t.Parallel()
-	ctx, b, kv := t.Context(), broker{enginetest.OpenStoredLog(t, storetest.New(t))}, enginetest.KeyValue
+	ctx, b, kv := t.Context(), broker{enginetest.OpenStoredLog(t, storetest.Isolated(t))}, enginetest.KeyValue
 	run := func(name string, test func(t *testing.T, q string)) {
 		t.Run(name, func(t *testing.T) { b.T = t; test(t, name) })
 	}

@@ -42,7 +42,7 @@ func formatPopped(got []queen.Popped) string {
 
 func TestPopOfManyPartitionsHasOneLease(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	for _, p := range []string{"a", "b", "c"} {
 		enginetest.PushTo(t, e, "q", p, 2)
 	}
@@ -72,7 +72,7 @@ func TestPopOfManyPartitionsHasOneLease(t *testing.T) {
 // A pop by label also covers queues that are created while it waits.
 func TestPopByLabels(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	ns, task := "n", "t"
 	f := func(queue string, p queen.OptionsPatch) {
 		t.Helper()
@@ -109,7 +109,7 @@ func TestPopByLabels(t *testing.T) {
 // Only AckFailed counts toward the retry limit.
 func TestFailuresEndAsDeadLetters(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	limit, delay := 1, int64(3_600_000)
 	if _, err := e.Configure(t.Context(), "q", queen.OptionsPatch{RetryLimit: &limit}); err != nil {
@@ -144,7 +144,7 @@ func TestFailuresEndAsDeadLetters(t *testing.T) {
 // The ids of a backlog have left the id index, and the acks go to another broker.
 func TestLeasedMessagesCanBeAckedAfterTheirIDsExpire(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e, other := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
 	for i := range 4 {
 		enginetest.PushOne(t, e, "q", fmt.Sprint("id-", i))
@@ -170,7 +170,7 @@ func TestLeasedMessagesCanBeAckedAfterTheirIDsExpire(t *testing.T) {
 // Every broker reports the lost lease, even if another consumer has completed the message.
 func TestAcksUnderAnEndedLeaseFail(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	enginetest.PushTo(t, e, "q", "p", 3)
 	late := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Batch: 2})
@@ -201,7 +201,7 @@ func TestAcksUnderAnEndedLeaseFail(t *testing.T) {
 // waiting for a lease to expire.
 func TestCanceledPopGetsNoLease(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.PushOne(t, e, "q", "first")
 	popAll(t, e, queen.PopRequest{Queue: "q", AutoAck: true})
 	for i := range 60 {
@@ -250,7 +250,7 @@ func TestCanceledPopGetsNoLease(t *testing.T) {
 // fails because the caller has canceled.
 func TestClaimReleasesItsLeaseIfSubscribingFails(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.PushTo(t, e, "known", "a", 1)
 	enginetest.PushTo(t, e, "unknown", "a", 1)
 	var parts []*catalog.Partition
@@ -282,7 +282,7 @@ func TestClaimReleasesItsLeaseIfSubscribingFails(t *testing.T) {
 // A parked pop sees another broker's pushes and acks, and expired leases.
 func TestParkedPopsSeeOtherBrokers(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e, other := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
 	got := make(chan []queen.Popped, 1)
 	pop := func() {
@@ -316,7 +316,7 @@ func TestParkedPopsSeeOtherBrokers(t *testing.T) {
 // The deleted group restarts from the log start.
 func TestParkedPopSeesItsGroupDeleted(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.PushTo(t, e, "q", "a", 2)
 	popAll(t, e, queen.PopRequest{Queue: "q", Group: "g", Batch: 2, AutoAck: true})
 	got := make(chan []queen.Popped, 1)
@@ -338,7 +338,7 @@ func TestParkedPopSeesItsGroupDeleted(t *testing.T) {
 // A group's starting point also applies to its later pops.
 func TestFirstPopSetsTheStartingPoint(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.PushOne(t, e, "q", "old")
 	f := func(r queen.PopRequest, want string) {
 		t.Helper()
@@ -361,7 +361,7 @@ func TestFirstPopSetsTheStartingPoint(t *testing.T) {
 // Each message wakes one waiter, and no wake-up is lost.
 func TestEveryParkedPopIsServed(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	const n = 40
 	got := make(chan []queen.Popped, n)
 	for range n {

@@ -15,7 +15,7 @@ import (
 // Identical Kafka records are all stored, and each gets an id that can be acked.
 func TestKafkaRecordsArePoppedWithGeneratedIDs(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e, other := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
 	enginetest.CreateTopic(t, e, "t", 1)
 	for range 10 {
@@ -44,7 +44,7 @@ func TestKafkaRecordsArePoppedWithGeneratedIDs(t *testing.T) {
 // The pop returns an error, and its messages are available again immediately.
 func TestFailedAutoAckReleasesItsLease(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	pool := storetest.Pool(t, db)
 	enginetest.PushTo(t, e, "q", "a", 3)
@@ -69,7 +69,7 @@ func TestFailedAutoAckReleasesItsLease(t *testing.T) {
 
 func TestPopLeasesAndRedelivers(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	for i := range 4 {
 		enginetest.PushOne(t, e, "q", fmt.Sprint("id-", i))
 	}
@@ -107,7 +107,7 @@ func TestPopLeasesAndRedelivers(t *testing.T) {
 
 func TestPopWaitsForTheQueueAndItsFirstMessage(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	got := make(chan []queen.Popped, 1)
 	go func() {
 		p, err := e.Pop(t.Context(), queen.PopRequest{Queue: "q", Wait: time.Minute})
@@ -124,7 +124,7 @@ func TestPopWaitsForTheQueueAndItsFirstMessage(t *testing.T) {
 
 func TestKafkaAndHTTPShareCommittedOffsets(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	for i := range 5 {
 		enginetest.PushOne(t, e, "q", fmt.Sprint("id-", i))
 	}
@@ -146,7 +146,7 @@ func TestKafkaAndHTTPShareCommittedOffsets(t *testing.T) {
 // have no reset policy, so the broker must choose a valid offset for them.
 func TestOutOfRangeCommitHidesNoMessages(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	commit := func(group string, offset int64) {
 		t.Helper()
 		cs, err := e.CommitOffsets(t.Context(), group, e.Coordinator(group).Fence, []queen.Cursor{{Partition: enginetest.At("q", 0), Offset: offset, Epoch: -1}})

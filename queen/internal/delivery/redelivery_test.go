@@ -22,7 +22,7 @@ type worker struct {
 // newWorker configures the queue without deduplication and pushes one message per letter of ids.
 func newWorker(t *testing.T, options queen.OptionsPatch, ids string) worker {
 	t.Helper()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	w := worker{t: t, engine: enginetest.Open(t, db), peer: enginetest.Open(t, storetest.Open(t, db))}
 	w.exec = func(sql string) {

@@ -20,7 +20,7 @@ import (
 func TestPopsParkedOnNamedPartitionsShareOneQuery(t *testing.T) {
 	t.Parallel()
 	const pops, group = 100, "parked-group"
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	a := enginetest.Open(t, db)
 	msgs := make([]queen.Message, pops)
 	for i := range msgs {
@@ -70,7 +70,7 @@ func TestPopsParkedOnNamedPartitionsShareOneQuery(t *testing.T) {
 // A scan covers all partitions of a queue, so concurrent empty pops need only one.
 func TestConcurrentPopsShareAScan(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CreateTopic(t, e, "t", 1)
 	s, err := e.ReadySet.Enter(queen.PopRequest{Queue: "t", Group: "g"})
 	if err != nil {
@@ -105,7 +105,7 @@ func TestConcurrentPopsShareAScan(t *testing.T) {
 // run since the last scan.
 func TestSingleBrokerSkipsNeedlessScans(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	pop := func() int {
 		t.Helper()
@@ -159,7 +159,7 @@ func TestSingleBrokerSkipsNeedlessScans(t *testing.T) {
 // the least recently scanned sets go first.
 func TestScanLimitsPartitionsPerQuery(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	e.ReadySet.SetScanPartitionsMax(3)
 	labels := "many"
 	for _, name := range []string{"a", "b", "c"} {

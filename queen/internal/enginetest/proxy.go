@@ -44,7 +44,7 @@ func (l *Proxy) Watch(text string) (count func() int) {
 // OpenThroughProxy opens a database through a lossy connection, on a schema of its own.
 func OpenThroughProxy(t *testing.T) (*Proxy, *store.DB) {
 	t.Helper()
-	cfg := storetest.Config(t)
+	cfg := storetest.IsolatedConfig(t)
 	dir, err := os.MkdirTemp("", "lossy") // short: a socket's path is bounded
 	if err != nil {
 		t.Fatal(err)

@@ -21,7 +21,7 @@ func Query[T any](t *testing.T, db *store.DB, sql string, args ...any) (v T) {
 // OpenNamed opens a database with a unique application name, to identify its backends.
 func OpenNamed(t *testing.T) *store.DB {
 	t.Helper()
-	cfg := storetest.Config(t)
+	cfg := storetest.IsolatedConfig(t)
 	cfg.Application = "test/" + cfg.Schema
 	return storetest.OpenConfig(t, cfg)
 }

@@ -25,7 +25,7 @@ type values = map[string]string
 
 func TestChangesAreAtomicAndVisibleAtOnce(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t), func(c *queen.Config) { c.CatalogEvery = time.Hour })
+	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.CatalogEvery = time.Hour })
 	const group = "odd\x00id"
 	for i, step := range []struct {
 		change groupconfig.Change
@@ -58,7 +58,7 @@ func TestChangesAreAtomicAndVisibleAtOnce(t *testing.T) {
 
 func TestCacheFollowsOtherBrokers(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	var version int64
 	s := groupconfig.New(groupconfig.Config{DB: db, CatalogVersion: func() int64 { return version }})
 	poll := func() {

@@ -127,7 +127,7 @@ func TestTransactionsAgreeWithAModel(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			db := storetest.New(t)
+			db := storetest.Isolated(t)
 			brokers := []*enginetest.Broker{enginetest.Open(t, db, mode), enginetest.Open(t, storetest.Open(t, db), mode)}
 			round := 0
 			rapid.Check(t, func(t *rapid.T) {
@@ -306,7 +306,7 @@ func checkTransacted(t *rapid.T, e *enginetest.Broker, m *txModel, queues [3]str
 // ended lease or its marker key.
 func TestTransactionIsRetriedSafely(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.PushOne(t, e, "in", "a")
 	p := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "in", Batch: 5})
 	step := queen.Transaction{
@@ -342,7 +342,7 @@ func TestTransactionIsRetriedSafely(t *testing.T) {
 // Two brokers run the same pipeline step concurrently.
 func TestTransactionOfManyBrokersTakesEffectOnce(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	brokers := []*enginetest.Broker{enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))}
 	for _, gate := range []string{"marker", "id"} {
 		var mu sync.Mutex
@@ -383,7 +383,7 @@ func TestTransactionOfManyBrokersTakesEffectOnce(t *testing.T) {
 // cache.
 func TestTransactionsAndPushesLeaveNoGap(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.PushOne(t, e, "q", "first")
 	enginetest.PushOne(t, e, "r", "first")
 	var wg sync.WaitGroup
@@ -417,7 +417,7 @@ func TestTransactionsAndPushesLeaveNoGap(t *testing.T) {
 
 func TestTransactionRollbackReasons(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CreateTopic(t, e, "topic", 2)
 	for name, c := range map[string]struct {
 		tx     queen.Transaction

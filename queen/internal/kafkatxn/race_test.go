@@ -104,7 +104,7 @@ func TestDelayedCallsDoNotTouchALaterTransaction(t *testing.T) {
 func TestLostResponsesTakeEffectOnce(t *testing.T) {
 	t.Parallel()
 	var lose atomic.Int64 // counts down the calls that name the transactional id
-	db := storetest.Intercept(t, storetest.New(t), func(request []byte) bool {
+	db := storetest.Intercept(t, storetest.Isolated(t), func(request []byte) bool {
 		return !bytes.Contains(request, []byte("unlucky")) || lose.Add(-1) != 0
 	})
 	q := newTopic(t, enginetest.Open(t, db))

@@ -186,7 +186,7 @@ func TestUnusedIDsExpire(t *testing.T) {
 
 func TestTransactionsWaitForTheFeatureLevel(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	enginetest.Query[int](t, db, `INSERT INTO brokers (id, instance, host, port, peer_addr, version, functions, heartbeat_at)
 		VALUES (9, gen_random_uuid(), '', 0, '', 'old', '{}', now() + interval '50 seconds') RETURNING 1`)
 	q := newTopic(t, enginetest.Open(t, db))

@@ -19,7 +19,7 @@ import (
 // call, and calls that roll back because something required did not apply.
 func TestKeysAndValuesAgreeWithAMap(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	pool := storetest.Pool(t, db)
 	space := 0
@@ -104,7 +104,7 @@ func TestKeysAndValuesAgreeWithAMap(t *testing.T) {
 // and counters lose no increment.
 func TestOneOfManyWinsAKey(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	brokers := []*enginetest.Broker{enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))}
 	const callers = 16
 	var mu sync.Mutex
@@ -147,7 +147,7 @@ func TestOneOfManyWinsAKey(t *testing.T) {
 // The purge runs in limited steps that resume from each other, and keeps live keys.
 func TestPurgeDeletesExpiredKeys(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db, func(c *queen.Config) { c.RetentionEvery = time.Hour })
 	pool := storetest.Pool(t, db)
 	var ops []queen.KVOp

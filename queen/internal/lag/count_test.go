@@ -14,7 +14,7 @@ import (
 // A group may have offsets in one step's partitions only, and still lag in all the others.
 func TestReportsDoNotDependOnStepOrPageSize(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	whole, small := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
 	small.Lag.SetStepSize(1)
 	for _, q := range []string{"p", "q", "r"} {

@@ -15,7 +15,7 @@ import (
 // full, or from the subscription if the group asked for new messages only.
 func TestLagCountsPendingMessages(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e, other := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
 	none, g, late := "", "g", "late"
 	enginetest.PushTo(t, e, "q", "a", 5)
@@ -88,7 +88,7 @@ func TestLagCountsPendingMessages(t *testing.T) {
 
 func TestSeekMovesAGroup(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e, other := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db), func(c *queen.Config) { c.CatalogEvery = 1 << 50 })
 	enginetest.PushTo(t, e, "q", "a", 3)
 	// other caches the queue before partition b exists.
@@ -141,7 +141,7 @@ func TestSeekMovesAGroup(t *testing.T) {
 // The pop waits at the log end, and no new message arrives.
 func TestSeekBackWakesAParkedPop(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.PushTo(t, e, "q", "a", 1)
 	enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Group: "g", AutoAck: true})
 	got := make(chan []queen.Popped, 1)
@@ -162,7 +162,7 @@ func TestSeekBackWakesAParkedPop(t *testing.T) {
 
 func TestGroupIsDeletedFromOneQueue(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	for _, q := range []string{"p", "q"} {
 		enginetest.PushTo(t, e, q, "a", 2)
 		enginetest.PopBatch(t, e, queen.PopRequest{Queue: q, Group: "g", Batch: 2, FromEnd: true})
@@ -204,7 +204,7 @@ func TestGroupIsDeletedFromOneQueue(t *testing.T) {
 
 func TestSubscriptionIsMoved(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.PushTo(t, e, "q", "a", 2)
 	if got := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Group: "g", Batch: 9, FromEnd: true}); len(got.Messages) != 0 {
 		t.Fatalf("%d messages from before the subscription", len(got.Messages))

@@ -10,7 +10,7 @@ import (
 
 func TestUsageAddsUpTheStepsOfAQueue(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	e.Lag.SetStepSize(1)
 	enginetest.DeadLetter(t, e, "q", "g", 2)
 	enginetest.PushTo(t, e, "q", "other", 3)

@@ -20,7 +20,7 @@ import (
 // A lagging consumer gets the same data from the disk tier as from PostgreSQL.
 func TestLaggingReadsAreServedFromDisk(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	dir := t.TempDir()
 	e := enginetest.Open(t, db, func(c *queen.Config) { c.TailBytesMax, c.SpillDir = 1, dir })
 	plain := enginetest.Open(t, db, func(c *queen.Config) { c.TailBytesMax = 1 })

@@ -25,7 +25,7 @@ import (
 // As after retention, the result is a duplicate with an offset but no message id.
 func TestDuplicateOfACompactedMessageHasNoID(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
 	yes, ratio := true, 0.0
 	if _, err := e.Configure(t.Context(), "q", queen.OptionsPatch{CleanupCompact: &yes, DirtyRatioMin: &ratio, Configs: map[string]*string{"segment.bytes": new("14")}}); err != nil {
 		t.Fatal(err)
@@ -60,7 +60,7 @@ func TestDuplicateOfACompactedMessageHasNoID(t *testing.T) {
 // AutoAck.
 func TestPopSkipsCompactedGaps(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
 	enginetest.CompactedTopic(t, e, "t")
 	many := make([]enginetest.Pair, 3000)
 	for i := range many {
@@ -116,7 +116,7 @@ func TestPopSkipsCompactedGaps(t *testing.T) {
 // ends where the next epoch begins.
 func TestEpochsOutliveTheirRecords(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	if _, err := storetest.Pool(t, db).Exec(t.Context(), `UPDATE cluster SET epoch = 9`); err != nil {
 		t.Fatal(err)
 	}
@@ -161,7 +161,7 @@ func TestEpochsOutliveTheirRecords(t *testing.T) {
 
 func TestTimestampLookupsIgnoreCompactedRecords(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
 	enginetest.CompactedTopic(t, e, "t")
 	now := time.Now().UnixMilli()
 	for i, ms := range []int64{100, 900, 300, 500, 200} { // 900 is superseded
@@ -208,7 +208,7 @@ func TestTimestampLookupsIgnoreCompactedRecords(t *testing.T) {
 // served from memory forever.
 func TestCompactionIsSeenThroughEveryBroker(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	a, b := enginetest.Open(t, db, enginetest.ManualMaintenance), enginetest.Open(t, storetest.Open(t, db), enginetest.ManualMaintenance)
 	enginetest.CompactedTopic(t, a, "t")
 	add := func(e *enginetest.Broker, value string) {
@@ -256,7 +256,7 @@ func TestCompactionIsSeenThroughEveryBroker(t *testing.T) {
 // Retention by size uses the size after compaction.
 func TestRetentionBySizeOfACompactedLog(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
 	enginetest.CompactedTopic(t, e, "t", func(o *queen.QueueOptions) { o.CleanupDelete = true })
 	enginetest.AppendPairs(t, e, "t", enginetest.KeyValue("z", "1"))
 	for i := range 20 {

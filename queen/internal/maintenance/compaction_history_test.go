@@ -33,7 +33,7 @@ func TestTheLatestValueIsReadableWhileTwoBrokersCompact(t *testing.T) {
 }
 
 func testLatestWhileCompacting(t *testing.T, tombstoneRetentionMs int64, readBytes int) {
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	fast := func(c *queen.Config) { c.CompactEvery, c.CompactKeysMax = time.Hour, 20 }
 	brokers := []*enginetest.Broker{enginetest.Open(t, db, fast), enginetest.Open(t, storetest.Open(t, db), fast)}
 	enginetest.CompactedTopic(t, brokers[0], "t", func(o *queen.QueueOptions) { o.TombstoneRetentionMs = tombstoneRetentionMs })

@@ -21,7 +21,7 @@ func TestCompactionKeepsLatestRecordsAndTheirOffsets(t *testing.T) {
 	for codec, name := range record.CodecNames {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			e := enginetest.Open(t, storetest.New(t), enginetest.ManualMaintenance)
+			e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
 			enginetest.CompactedTopic(t, e, "t")
 			add := func(pairs ...enginetest.Pair) {
 				enginetest.AppendBatch(t, e, enginetest.At("t", 0), enginetest.PairsBatch(t, int8(codec), pairs...))
@@ -54,7 +54,7 @@ func TestCompactionKeepsLatestRecordsAndTheirOffsets(t *testing.T) {
 
 func TestCompactionRespectsLagAndDirtyRatio(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
 	all := []string{"0 a=1", "1 a=2", "2 b=1"}
 	write := func(topic string) {
 		enginetest.AppendPairs(t, e, topic, enginetest.KeyValue("a", "1"))
@@ -88,7 +88,7 @@ func TestCompactionRespectsLagAndDirtyRatio(t *testing.T) {
 // Several passes give the same result as one.
 func TestCompactionOfMoreKeysThanFit(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t), enginetest.ManualMaintenance, func(c *queen.Config) { c.CompactKeysMax = 7 })
+	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance, func(c *queen.Config) { c.CompactKeysMax = 7 })
 	enginetest.CompactedTopic(t, e, "t")
 	for i := range 300 {
 		enginetest.AppendPairs(t, e, "t", enginetest.KeyValue(strconv.Itoa(i%100), strconv.Itoa(i)), enginetest.KeyValue("x", strconv.Itoa(i)))
@@ -109,7 +109,7 @@ func TestCompactionOfMoreKeysThanFit(t *testing.T) {
 // Records without a key predate the policy, and nothing can supersede them.
 func TestCompactionLeavesRecordsWithoutKey(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
 	enginetest.CreateTopic(t, e, "t", 1)
 	noKey, _ := segment.AppendNative(nil, []*queen.Message{{Value: []byte("1")}, {Value: []byte("2")}}, time.Now(), 1<<20)
 	enginetest.AppendBatch(t, e, enginetest.At("t", 0), noKey)
@@ -126,7 +126,7 @@ func TestCompactionLeavesRecordsWithoutKey(t *testing.T) {
 // An abandoned call may run after later calls. It must replace only unchanged segments.
 func TestALateCompactionChangesNothing(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
 	enginetest.CompactedTopic(t, e, "t")
 	enginetest.AppendPairs(t, e, "t", enginetest.KeyValue("a", "1"), enginetest.KeyValue("b", "1"), enginetest.KeyValue("c", "1"))
 	enginetest.AppendPairs(t, e, "t", enginetest.KeyValue("a", "2"))
@@ -181,7 +181,7 @@ func TestALateCompactionChangesNothing(t *testing.T) {
 
 func TestKeylessRecordsAreRejectedByIndex(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
 	enginetest.CompactedTopic(t, e, "t", func(o *queen.QueueOptions) { o.LogAppendTime = true })
 	batch, _ := segment.AppendNative(nil, []*queen.Message{{Key: []byte("a")}, {Value: []byte("1")}, {Key: []byte(""), Value: []byte("2")}, {Value: []byte("3")}}, time.Now(), 1<<20)
 	_, err := e.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At("t", 0), Batch: batch}})[0].Result(t.Context())

@@ -15,7 +15,7 @@ import (
 
 func TestRetentionNeedsTheDeletePolicy(t *testing.T) {
 	t.Parallel()
-	l := enginetest.OpenStoredLog(t, storetest.New(t))
+	l := enginetest.OpenStoredLog(t, storetest.Isolated(t))
 	for rule, set := range map[string]func(*queen.QueueOptions){
 		"groups": func(o *queen.QueueOptions) { o.RetentionGroups = []string{"g"} },
 		"time":   func(o *queen.QueueOptions) { o.RetentionMs = 0 },
@@ -36,7 +36,7 @@ func TestRetentionNeedsTheDeletePolicy(t *testing.T) {
 
 func TestCompactionSparesTheNewestRecords(t *testing.T) {
 	t.Parallel()
-	l := enginetest.OpenStoredLog(t, storetest.New(t))
+	l := enginetest.OpenStoredLog(t, storetest.Isolated(t))
 	size := len(enginetest.PairsBatch(t, logtest.CodecNone, enginetest.KeyValue("k", "0")))
 	cases := []struct {
 		configs map[string]string
@@ -75,7 +75,7 @@ func TestCompactionSparesTheNewestRecords(t *testing.T) {
 func TestRetentionCountsFromTheLaterOfRecordAndStorageTime(t *testing.T) {
 	t.Parallel()
 	for _, merged := range []bool{false, true} {
-		l := enginetest.OpenStoredLog(t, storetest.New(t))
+		l := enginetest.OpenStoredLog(t, storetest.Isolated(t))
 		enginetest.CreateTopic(t, l.Broker, "q", 1)
 		write := func(ahead ...time.Duration) {
 			for _, d := range ahead {

@@ -36,7 +36,7 @@ func expiredSegments(t *testing.T, e *enginetest.Broker, ref queen.PartitionRef,
 
 func TestOneRetentionRoundDeletesAllExpiredSegments(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t), func(c *queen.Config) { c.RetentionEvery = time.Hour })
+	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.RetentionEvery = time.Hour })
 	enginetest.CreateTopic(t, e, "t", 1)
 	const n = 2*maintenance.RetentionRowsMax + 7
 	expiredSegments(t, e, enginetest.At("t", 0), n)
@@ -52,7 +52,7 @@ func TestOneRetentionRoundDeletesAllExpiredSegments(t *testing.T) {
 func TestRetentionResumesWhereTheLastRoundEnded(t *testing.T) {
 	t.Parallel()
 	const n = maintenance.RetentionRoundMax + 5
-	e := enginetest.Open(t, storetest.New(t), func(c *queen.Config) { c.RetentionEvery = time.Hour })
+	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.RetentionEvery = time.Hour })
 	enginetest.CreateTopic(t, e, "t", n)
 	expiredSegments(t, e, enginetest.At("t", 0), 3)
 	expiredSegments(t, e, enginetest.At("t", n-1), 3)
@@ -71,7 +71,7 @@ func TestRetentionResumesWhereTheLastRoundEnded(t *testing.T) {
 
 func TestRetentionContinuesPastALockedPartition(t *testing.T) {
 	t.Parallel()
-	cfg := storetest.Config(t)
+	cfg := storetest.IsolatedConfig(t)
 	cfg.LockTimeout = 50 * time.Millisecond
 	db := storetest.OpenConfig(t, cfg)
 	e := enginetest.Open(t, db, func(c *queen.Config) { c.RetentionEvery = time.Hour })

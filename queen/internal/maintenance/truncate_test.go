@@ -13,7 +13,7 @@ import (
 
 func TestTruncateHidesLowerOffsets(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e, other := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
 	enginetest.CreateTopic(t, e, "t", 1)
 	for range 4 {
@@ -56,7 +56,7 @@ func TestTruncateHidesLowerOffsets(t *testing.T) {
 // A push is a duplicate even after its original was deleted.
 func TestTruncateKeepsIDsDeduplicated(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	first := enginetest.PushOne(t, e, "q", "a")
 	if got := e.Truncate(t.Context(), []queen.Truncation{{Partition: enginetest.At("q", 0), Before: queen.ToLogEnd}})[0]; got.Err != nil || got.LogStart != 1 {
 		t.Fatalf("%+v", got)

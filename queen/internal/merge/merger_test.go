@@ -17,7 +17,7 @@ import (
 
 func open(t *testing.T, messages int, change ...func(*queen.Config)) enginetest.StoredLog {
 	t.Helper()
-	l := enginetest.OpenStoredLog(t, storetest.New(t), change...)
+	l := enginetest.OpenStoredLog(t, storetest.Isolated(t), change...)
 	for i := range messages {
 		enginetest.PushOne(t, l.Broker, "q", fmt.Sprint("id-", i))
 	}
@@ -139,7 +139,7 @@ func TestDeadLettersFromBeforeAndAfterAMerge(t *testing.T) {
 
 func TestNewFormatsWaitForOlderBrokers(t *testing.T) {
 	t.Parallel()
-	db, dir := storetest.New(t), objects.Directory(t.TempDir())
+	db, dir := storetest.Isolated(t), objects.Directory(t.TempDir())
 	enginetest.Query[int](t, db, `INSERT INTO brokers (id, instance, host, port, peer_addr, version, functions, heartbeat_at)
 		VALUES (9, gen_random_uuid(), '', 0, '', '', '{feature_level=1}', now() + interval '50 seconds') RETURNING 1`)
 	l := enginetest.OpenStoredLog(t, db, func(c *queen.Config) { c.ObjectStore, c.DirectBytesMin = dir, 1 })

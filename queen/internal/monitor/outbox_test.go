@@ -9,7 +9,7 @@ import (
 
 func TestMetricsShowTheOutboxBacklog(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	conn, err := storetest.Pool(t, db).Acquire(t.Context())
 	if err != nil {
 		t.Fatal(err)

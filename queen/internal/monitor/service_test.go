@@ -55,7 +55,7 @@ func (s samples) want(t *testing.T, want samples) {
 
 func TestMetricsDescribeTheCluster(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	enginetest.CreateTopic(t, e, "idle", 3)
 	enginetest.CreateTopic(t, e, "orders", 2)

@@ -144,7 +144,7 @@ func TestUnreadableObjectIsAnError(t *testing.T) {
 
 func TestWrongStoreIsRefused(t *testing.T) {
 	t.Parallel()
-	db, other := storetest.New(t), open(t, true)
+	db, other := storetest.Isolated(t), open(t, true)
 	refused := func(s objects.Store) {
 		t.Helper()
 		if _, err := queen.Open(t.Context(), queen.Config{DB: db, ObjectStore: s}); !errors.Is(err, store.ErrWrongStore) {

@@ -69,7 +69,7 @@ func openOn(t *testing.T, db *store.DB, dir string, local bool, change ...func(*
 
 func open(t *testing.T, local bool, change ...func(*queen.Config)) fixture {
 	t.Helper()
-	return openOn(t, storetest.New(t), filepath.Join(t.TempDir(), "objects"), local, change...)
+	return openOn(t, storetest.Isolated(t), filepath.Join(t.TempDir(), "objects"), local, change...)
 }
 
 func inBothStores(t *testing.T, test func(fixture)) {

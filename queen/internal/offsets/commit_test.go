@@ -13,7 +13,7 @@ import (
 // If a later chunk is rejected, each partition reports its own outcome.
 func TestLargeCommitIsStoredInChunks(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	pool := storetest.Pool(t, db)
 	const n = 2*offsets.CommitRowsMax + 10
@@ -81,7 +81,7 @@ func TestLargeCommitIsStoredInChunks(t *testing.T) {
 // A lease granted during the deletion stops it, and a retry finishes it.
 func TestLargeGroupIsDeletedInChunks(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	pool := storetest.Pool(t, db)
 	const n = 2*offsets.CommitRowsMax + 10

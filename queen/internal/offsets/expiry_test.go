@@ -17,7 +17,7 @@ import (
 // committed it earlier.
 func TestOnlyKafkaOffsetsExpire(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	for _, id := range []string{"1", "2", "3"} {
 		enginetest.PushOne(t, e, "q", id)
@@ -59,7 +59,7 @@ func TestOnlyKafkaOffsetsExpire(t *testing.T) {
 // The groups span several pages.
 func TestOldOffsetsVisitsEveryGroupOnce(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	enginetest.CreateTopic(t, e, "t", 1)
 	if _, err := storetest.Pool(t, db).Exec(t.Context(), `

@@ -15,7 +15,7 @@ import (
 func TestKafkaGroupIDsFollowKafkasRules(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CreateTopic(t, e, "t", 1)
 	enginetest.AppendBatch(t, e, enginetest.At("t", 0), enginetest.KafkaBatch(t, 10))
 	ids := []string{"", "\x01", "a\x00^@", "a\x00\x00", "a^@^@", "__kafka_group:x^", strings.Repeat("\t", 1024), strings.Repeat("g", 250)}

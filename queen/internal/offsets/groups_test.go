@@ -14,7 +14,7 @@ import (
 
 func TestGroupsAreListedAndDeleted(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CreateTopic(t, e, "t", 2)
 	enginetest.CreateTopic(t, e, "gone", 1)
 	commit := func(group, queue string, partition int32) {

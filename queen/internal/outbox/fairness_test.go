@@ -12,7 +12,7 @@ import (
 
 func TestQueuesAndPartitionsDoNotWaitForEachOther(t *testing.T) {
 	t.Parallel()
-	cfg := storetest.New(t).Config()
+	cfg := storetest.Isolated(t).Config()
 	cfg.StatementTimeout, cfg.LockTimeout = 2*time.Hour, time.Hour // a timeout must not be what lets the other rows pass
 	a := open(t, storetest.OpenConfig(t, cfg), func(c *queen.Config) { c.CallTimeout = time.Hour })
 	a.run("backlog", func(a app) {

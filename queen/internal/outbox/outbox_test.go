@@ -77,7 +77,7 @@ func (a app) numbers(queue, partition string) (values []int) {
 
 func TestPublishing(t *testing.T) {
 	t.Parallel()
-	ctx, a := t.Context(), open(t, storetest.New(t))
+	ctx, a := t.Context(), open(t, storetest.Isolated(t))
 	a.run("fields", func(a app) {
 		a.Exec(`SELECT push('fields', '{"b":1,  "a":"é"}', 'id', 'p', 'k', '{"z": null, "long": 1.50, "e": ""}'),
 			push_bytes('fields', '\x00ff', 'bytes', 'p', ''), push_bytes('fields', NULL, 'null', 'p', '\xfe'), push_bytes('fields', '', 'empty', 'p', headers => '{}')`)
@@ -173,7 +173,7 @@ func TestPublishing(t *testing.T) {
 
 func TestCompetingBrokersPublishEachRowOnceAndInOrder(t *testing.T) {
 	t.Parallel()
-	a := open(t, storetest.New(t))
+	a := open(t, storetest.Isolated(t))
 	b := open(t, storetest.Open(t, a.DB))
 	a.Want([]bool{a.Brokers.DrainsOutbox(), b.Brokers.DrainsOutbox()}, "[true false]")
 	ctx, cancel := context.WithCancel(t.Context())
@@ -214,7 +214,7 @@ func TestALateOrLostCallPublishesOnce(t *testing.T) {
 
 func TestAnOlderBrokerIsNotChosenToDrain(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	enginetest.Query[int](t, db, `INSERT INTO brokers VALUES (0, $1, 'old', 1, '', 'old', '{append_1}') RETURNING id`, uuid.New())
 	if !open(t, db).Brokers.DrainsOutbox() {
 		t.Error("this broker leaves the outbox to a release that has none")
@@ -227,7 +227,7 @@ func TestDirectTopicsDoNotDependOnTheObjectStore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := open(t, storetest.New(t), func(c *queen.Config) {
+	a := open(t, storetest.Isolated(t), func(c *queen.Config) {
 		c.ObjectStore, c.DefaultStorage, c.DirectBytesMin = files, queen.StorageDirect, 1
 	})
 	a.Exec(`SELECT push('q', rpad(n::text, 400000)) FROM generate_series(1, 3) n`)

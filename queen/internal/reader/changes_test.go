@@ -14,7 +14,7 @@ import (
 
 func TestChangedPartitionsMissNoWrite(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e, other := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
 	for _, p := range []string{"a", "b", "c"} {
 		enginetest.PushTo(t, e, "q", p, 2)

@@ -111,7 +111,7 @@ func randomText() string {
 func corruptibleDB(t *testing.T, set string) (cfg store.Config, damage func()) {
 	t.Helper()
 	if set != "" {
-		cfg = storetest.Config(t)
+		cfg = storetest.IsolatedConfig(t)
 		pool := storetest.Pool(t, storetest.OpenConfig(t, cfg))
 		return cfg, func() {
 			if _, err := pool.Exec(t.Context(), `UPDATE log_segments SET `+set+` WHERE end_offset = 1

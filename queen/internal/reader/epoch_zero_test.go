@@ -10,7 +10,7 @@ import (
 
 func TestLeaderEpochZeroDoesNotRewindAConsumer(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CreateTopic(t, e, "t", 1)
 	enginetest.AppendBatch(t, e, enginetest.At("t", 0), enginetest.KafkaBatch(t, 7))
 	end := queen.EpochEnd{Epoch: 0, EndOffset: 7}

@@ -14,7 +14,7 @@ import (
 // Each case stores an id, changes something, and checks FindID against the next push.
 func TestFindIDAgreesWithTheNextPush(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e, pool := enginetest.Open(t, db, func(c *queen.Config) { c.DedupCacheOff = true }), storetest.Pool(t, db)
 	const age = `UPDATE log_txns SET created_at = created_at - interval '2 hours' WHERE partition_id = $1`
 	for _, c := range []struct {

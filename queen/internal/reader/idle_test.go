@@ -14,7 +14,7 @@ import (
 // On a slow database the first read uses up the whole wait. A wait of 1 ns does the same.
 func TestAnIdleFetcherReadsOnceHoweverSlowTheDatabase(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	var statements atomic.Int64
 	// A partition id that can be found in the parameters of a statement.
 	if _, err := storetest.Pool(t, db).Exec(t.Context(),
@@ -46,7 +46,7 @@ func TestAnIdleFetcherReadsOnceHoweverSlowTheDatabase(t *testing.T) {
 func TestAFetchThatOutlastsWatchForSeesAnotherBrokersWrite(t *testing.T) {
 	t.Parallel()
 	const watchFor = 50 * time.Millisecond
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	a, b := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db), func(c *queen.Config) { c.WatchFor = watchFor })
 	enginetest.CreateTopic(t, a, "t", 1)
 	got := make(chan queen.ReadAnswer)

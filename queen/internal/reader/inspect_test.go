@@ -16,7 +16,7 @@ import (
 // Sizes exclude records removed by retention, deletion or compaction.
 func TestSizesExcludeDeletedRecords(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db, enginetest.ManualMaintenance)
 	enginetest.CompactedTopic(t, e, "t", func(o *queen.QueueOptions) { o.CleanupDelete = true })
 	size := func() int64 {
@@ -57,7 +57,7 @@ func TestSizesExcludeDeletedRecords(t *testing.T) {
 
 func TestProducersAreListed(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	enginetest.CreateTopic(t, e, "t", 1)
 	start := time.Now().Add(-time.Minute)

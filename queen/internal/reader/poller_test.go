@@ -14,7 +14,7 @@ import (
 // A single broker postpones an expensive poll until another broker joins.
 func TestPollIsDueWhenBrokerJoins(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	var was reader.Membership
 	f := func(what string, want bool) {
@@ -52,7 +52,7 @@ func TestCacheSeesRemoteRecordDeletion(t *testing.T) {
 	f := func(name string, wantReads float64, change func(*queen.Config)) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			db := storetest.New(t)
+			db := storetest.Isolated(t)
 			e := enginetest.Open(t, db, change, func(c *queen.Config) { c.RetentionEvery = time.Hour }) // retention must not reveal the deletion
 			enginetest.CreateTopic(t, e, "t", 1)
 			for range 4 {

@@ -12,7 +12,7 @@ import (
 
 func TestReadWaitsForLocalAndRemoteWrites(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	reader := enginetest.Open(t, db)
 	enginetest.CreateTopic(t, reader, "t", 1)
 	for name, writer := range map[string]*enginetest.Broker{"here": reader, "elsewhere": enginetest.Open(t, storetest.Open(t, db))} {
@@ -38,7 +38,7 @@ func TestReadWaitsForLocalAndRemoteWrites(t *testing.T) {
 
 func TestOffsetsByTime(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CreateTopic(t, e, "t", 1)
 	for _, ms := range []int64{2, 4, 6, 8} {
 		data, _ := segment.AppendNative(nil, []*queen.Message{{Value: []byte("x")}}, time.UnixMilli(ms), 1<<20)

@@ -20,7 +20,7 @@ import (
 func TestResponsesShrinkAsBudgetFills(t *testing.T) {
 	t.Parallel()
 	const budget, size = 4 << 20, 100 << 10
-	e := enginetest.Open(t, storetest.New(t), func(c *queen.Config) { c.AnswerBytesMax = budget })
+	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.AnswerBytesMax = budget })
 	enginetest.CreateTopic(t, e, "t", 1)
 	value := bytes.Repeat([]byte("0123456789abcdef"), size/16)
 	for range 40 {
@@ -87,7 +87,7 @@ func TestResponsesShrinkAsBudgetFills(t *testing.T) {
 func TestDecodedSizeIsLimited(t *testing.T) {
 	t.Parallel()
 	const budget, size, batches = 1 << 20, 60 << 10, 6
-	e := enginetest.Open(t, storetest.New(t), func(c *queen.Config) { c.AnswerBytesMax = budget })
+	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.AnswerBytesMax = budget })
 	enginetest.CreateTopic(t, e, "t", 1)
 	for range batches {
 		enginetest.AppendBatch(t, e, enginetest.At("t", 0), logtest.ValuesBatch(t, logtest.CodecGzip, nil, make([]byte, size), make([]byte, size)))

@@ -16,7 +16,7 @@ import (
 func TestRejectedRecordsOutliveMergedAndOffloadedSegments(t *testing.T) {
 	t.Parallel()
 	dir := objects.Directory(t.TempDir())
-	q := newTopic(enginetest.OpenStoredLog(t, storetest.New(t), func(c *queen.Config) { c.ObjectStore = dir }), nil, "q")
+	q := newTopic(enginetest.OpenStoredLog(t, storetest.Isolated(t), func(c *queen.Config) { c.ObjectStore = dir }), nil, "q")
 	q.produce(2, 2, 2, 2)
 	q.Want(q.fetch("a", 9), "0-7x1 b1 b3 b5 b7")
 	q.Must(q.ack("a", acks(5, 5, reject)))
@@ -71,7 +71,7 @@ func TestFetchSurvivesALostResponseAndReadsAheadLittle(t *testing.T) {
 
 func TestShareStateWaitsForAllBrokers(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	enginetest.Query[int](t, db, `INSERT INTO brokers (id, instance, host, port, peer_addr, version, functions, heartbeat_at)
 		VALUES (9, gen_random_uuid(), '', 0, '', '', '{feature_level=2}', now() + interval '50 seconds') RETURNING 1`)
 	q := newTopic(enginetest.OpenStoredLog(t, db), nil, "q")
@@ -85,7 +85,7 @@ func TestShareStateWaitsForAllBrokers(t *testing.T) {
 
 func TestShareGroupIsDeletedInSteps(t *testing.T) {
 	t.Parallel()
-	q := newTopic(enginetest.OpenStoredLog(t, storetest.New(t)), nil, "q")
+	q := newTopic(enginetest.OpenStoredLog(t, storetest.Isolated(t)), nil, "q")
 	q.Must(q.InitShareGroup(t.Context(), "q", []queen.QueueRef{{Name: "q"}}))
 	for _, step := range []struct{ call, after, next, left int64 }{{1, 0, -1, 1}, {1, 0, -1, 1}, {2, -1, 0, 0}} {
 		_, next, err := q.DB.DeleteCursors(t.Context(), [16]byte{byte(step.call)}, "q", store.Fence{}, store.CursorScope{Subscriptions: true}, step.after, 1)

@@ -30,7 +30,7 @@ type topic struct {
 // runCases gives each case a topic on one pair of brokers.
 func runCases(t *testing.T, cases map[string]func(topic)) {
 	t.Helper()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	log, other := enginetest.OpenStoredLog(t, db), enginetest.Open(t, storetest.Open(t, db), enginetest.ManualMaintenance)
 	for name, run := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -131,7 +131,7 @@ func (q topic) acquireInStore(kind store.GroupKind) {
 func interceptedTopic(t *testing.T) (q topic, intercept func(text string, hook func() bool)) {
 	t.Helper()
 	var current atomic.Pointer[func([]byte) bool]
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	lossy := storetest.Intercept(t, db, func(request []byte) bool {
 		hook := current.Load()
 		return hook == nil || (*hook)(request)

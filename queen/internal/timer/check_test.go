@@ -14,7 +14,7 @@ import (
 
 func TestTimerThatCannotFireIsRefused(t *testing.T) {
 	t.Parallel()
-	e := enginetest.OpenStoredLog(t, storetest.New(t), func(c *queen.Config) { c.CatalogEvery = time.Hour })
+	e := enginetest.OpenStoredLog(t, storetest.Isolated(t), func(c *queen.Config) { c.CatalogEvery = time.Hour })
 	ops := []queen.TimerOp{{Queue: "other", Key: "k", Payload: []byte("1"), Delay: time.Hour}, {Queue: "t", Key: "k", Payload: []byte("1"), Delay: time.Hour}}
 	enginetest.Schedule(t, e.Broker, ops[1])
 	enginetest.CompactedTopic(t, e.Broker, "t")
@@ -33,7 +33,7 @@ func TestTimerThatCannotFireIsRefused(t *testing.T) {
 
 func TestTimerWithAStoredIDWarnsAndIsCounted(t *testing.T) {
 	t.Parallel()
-	e := enginetest.OpenStoredLog(t, storetest.New(t))
+	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
 	enginetest.PushOne(t, e.Broker, "q", "stored")
 	op := func(id string, delay time.Duration) queen.TimerOp {
 		return queen.TimerOp{Queue: "q", Key: id + delay.String(), ID: []byte(id), Payload: []byte("1"), Delay: delay}

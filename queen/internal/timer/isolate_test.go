@@ -25,7 +25,7 @@ func TestFailingPartitionDelaysNoOtherTimer(t *testing.T) {
 	for name, fault := range enginetest.PartitionFaults {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			e := enginetest.OpenStoredLog(t, storetest.New(t))
+			e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
 			enginetest.CreateTopic(t, e.Broker, "t", 2)
 			end := fault(e, "t", "0")
 			var ops []queen.TimerOp
@@ -46,7 +46,7 @@ func TestFailingPartitionDelaysNoOtherTimer(t *testing.T) {
 // Timers that came due during an outage are older than a normal poll looks back.
 func TestLongOverdueTimersAllFire(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	enginetest.Query[int](t, db, `INSERT INTO timers SELECT 'q' || n % 20, n, NULL, n::text::bytea, '1', n, n, now(), clock_timestamp() - interval '1 hour'
 		FROM generate_series(1, 300) n RETURNING 1`)
 	e := enginetest.OpenStoredLog(t, db)

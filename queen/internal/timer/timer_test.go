@@ -29,7 +29,7 @@ func pending(t *testing.T, e *enginetest.Broker, queue string) []queen.PendingTi
 // window.
 func TestTimersFireOnceOnManyBrokers(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	brokers := []*enginetest.Broker{enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db)), enginetest.Open(t, storetest.Open(t, db))}
 	zero := 0
 	if _, err := brokers[0].Configure(t.Context(), "off", queen.OptionsPatch{DedupWindowSeconds: &zero}); err != nil {
@@ -75,7 +75,7 @@ func TestTimersFireOnceOnManyBrokers(t *testing.T) {
 
 func TestTimersAreReplacedCancelledAndListed(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	later := func(key, id string) queen.TimerOp {
 		return queen.TimerOp{Queue: "q", Key: key, ID: []byte(id), Payload: []byte(id), Delay: time.Hour}
 	}
@@ -117,7 +117,7 @@ func TestTimersAreReplacedCancelledAndListed(t *testing.T) {
 // The queue's dedup window applies to timers.
 func TestTimerWithADuplicateIDStoresNothing(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.PushOne(t, e, "q", "a")
 	enginetest.Schedule(t, e, queen.TimerOp{Queue: "q", Key: "1", ID: []byte("a"), Payload: []byte("2")}, queen.TimerOp{Queue: "q", Key: "2", ID: []byte("b"), Payload: []byte("3")},
 		queen.TimerOp{Queue: "q", Key: "3", ID: []byte("b"), Payload: []byte("4")})
@@ -129,7 +129,7 @@ func TestTimerWithADuplicateIDStoresNothing(t *testing.T) {
 
 func TestRejectedTimerIsPostponedWithAReason(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	limit := func(n int) {
 		t.Helper()
 		if _, err := e.Configure(t.Context(), "q", queen.OptionsPatch{MaxMessageBytes: &n}); err != nil {
@@ -163,7 +163,7 @@ func TestRejectedTimerIsPostponedWithAReason(t *testing.T) {
 // The loop sleeps until the next timer is due, but at most for the poll interval.
 func TestTimerPollsWhenTheNextIsDue(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	if wait, err := timer.FireDue(e.Scheduler, t.Context(), 0); err != nil || wait != timer.PollInterval {
 		t.Errorf("nothing there: %v, %v; want %v", wait, err, timer.PollInterval)
 	}
@@ -205,7 +205,7 @@ func TestTimerFiresOnceWhenTheResponseIsLost(t *testing.T) {
 // A timer refers to its queue by name and recreates it.
 func TestTimerOutlivesItsQueue(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.PushOne(t, e, "q", "a")
 	enginetest.Schedule(t, e, queen.TimerOp{Queue: "q", Key: "k", Payload: []byte("later"), Delay: time.Hour})
 	if _, err := e.DeleteQueue(t.Context(), queen.QueueRef{Name: "q"}); err != nil {

@@ -25,7 +25,7 @@ const (
 
 // Not parallel: it counts what the whole process allocates.
 func TestRecordsAreNotCopiedMoreThanNeeded(t *testing.T) {
-	e := enginetest.Open(t, storetest.New(t), func(c *queen.Config) { c.TailBytesMax = 1 })
+	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.TailBytesMax = 1 })
 	enginetest.CreateTopic(t, e, "t", 1)
 	value := make([]byte, 900<<10)
 	_, _ = rand.Read(value)

@@ -52,7 +52,7 @@ func logged(t interface {
 // were sent, and sizes refer to the served form.
 func TestCompressedLogRoundTrips(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	pool := storetest.Pool(t, db)
 	n, cut := 0, 0
@@ -160,7 +160,7 @@ func TestCompressedLogRoundTrips(t *testing.T) {
 // After a restart, every read path returns the pushed messages.
 func TestCompressedMessagesAreReadEverywhere(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	r := rand.New(rand.NewPCG(5, 6))
 	var msgs []queen.Message
@@ -215,7 +215,7 @@ func TestCompressedMessagesAreReadEverywhere(t *testing.T) {
 // records keep their offsets, even if the batch is resent.
 func TestCompressedBatchLosesItsDuplicates(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	createDedupTopic(t, e, "t", queen.DedupSourceKey)
 	r := rand.New(rand.NewPCG(9, 10))
@@ -313,7 +313,7 @@ func TestCompressedSegmentIsRetriedUnchanged(t *testing.T) {
 
 func TestCompressedSegmentsAreCompacted(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db, enginetest.ManualMaintenance)
 	enginetest.CompactedTopic(t, e, "t")
 	r := rand.New(rand.NewPCG(9, 10))

@@ -33,7 +33,7 @@ func zipped(t *testing.T, batch []byte) []byte {
 // errors leak no slot.
 func TestCompressedBatchesWaitForASlot(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t), func(c *queen.Config) { c.UnpackMax = 1 })
+	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.UnpackMax = 1 })
 	enginetest.CreateTopic(t, e, "t", 1)
 	o := queen.TopicOptions()
 	o.Compression = "zstd"
@@ -84,7 +84,7 @@ func TestCompressedBatchesWaitForASlot(t *testing.T) {
 // partition that is skipped is served by a later fetch.
 func TestFetchLimitsDecompressedBytes(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t), func(c *queen.Config) { c.ReadBytesMax = 1 << 20 })
+	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.ReadBytesMax = 1 << 20 })
 	enginetest.CreateTopic(t, e, "t", 2)
 	large, _ := segment.AppendNative(nil, []*queen.Message{{Value: make([]byte, 700<<10)}}, time.Now(), 1<<20)
 	for partition := range int32(2) {

@@ -80,7 +80,7 @@ func TestDeduplicationEdgeCases(t *testing.T) {
 			t.Parallel()
 			for edge, f := range edges {
 				t.Run(edge, func(t *testing.T) {
-					db := storetest.New(t)
+					db := storetest.Isolated(t)
 					f(&fixture{Broker: enginetest.Open(t, db, mode), t: t, db: db, pool: storetest.Pool(t, db), mode: mode})
 				})
 			}
@@ -470,7 +470,7 @@ var edges = map[string]func(*fixture){
 // without a later push.
 func TestAPartitionWithoutAWindowTakesNoMemory(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	r := &fixture{Broker: enginetest.Open(t, db), t: t, db: db, pool: storetest.Pool(t, db)}
 	other := enginetest.Open(t, storetest.Open(t, db), func(c *queen.Config) { c.CatalogEvery = time.Hour })
 	entries := func(e *enginetest.Broker, want int64) {

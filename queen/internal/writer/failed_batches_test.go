@@ -23,7 +23,7 @@ func TestABatchDoesNotOvertakeAFirstOneThatFailed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			db := storetest.New(t)
+			db := storetest.Isolated(t)
 			enginetest.CreateTopic(t, enginetest.Open(t, db), "t", 1)
 			e := enginetest.Open(t, db, func(c *queen.Config) { c.WriteTimeout = time.Millisecond }) // the topic is not cached yet
 			rename := func(from, to string) {

@@ -148,7 +148,7 @@ func TestIDsOfAResentBatchAreNotCached(t *testing.T) {
 // If the window became 0 after folding, the folded messages are stored too.
 func TestFoldedMessagesAreStoredWhenTheWindowIsRemoved(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t), func(c *queen.Config) { c.CatalogEvery = time.Hour })
+	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.CatalogEvery = time.Hour })
 	enginetest.PushOne(t, e, "q", "before")
 	p, err := e.Catalog.EnsurePartition(t.Context(), "q", queen.DefaultPartition)
 	if err != nil {

@@ -19,7 +19,7 @@ type unpolled struct{ enginetest.StoredLog }
 
 func openUnpolled(t *testing.T) (a, b unpolled) {
 	t.Helper()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	never := func(c *queen.Config) { c.CatalogEvery, c.Broker.ID = time.Hour, -1 }
 	return unpolled{enginetest.OpenStoredLog(t, db, never)}, unpolled{enginetest.OpenStoredLog(t, storetest.OpenConfig(t, db.Config()), never)}
 }

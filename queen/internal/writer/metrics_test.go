@@ -42,7 +42,7 @@ func gathered(t *testing.T, r *prometheus.Registry) map[string]float64 {
 // Dedup results are counted by layer, and searched offsets by dedup cache mode.
 func TestDeduplicationIsCounted(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	r := prometheus.NewRegistry()
 	e := enginetest.Open(t, db, func(c *queen.Config) { c.Registry = r })
 	var was map[string]float64

@@ -18,7 +18,7 @@ import (
 // another broker.
 func TestPushRetryIsADuplicateThatNamesTheOriginal(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	first := enginetest.PushOne(t, e, "payments", "order-1")
 	if first.Status != queen.Queued || first.Offset != 0 || first.MessageID == uuid.Nil {
@@ -37,7 +37,7 @@ func TestPushRetryIsADuplicateThatNamesTheOriginal(t *testing.T) {
 
 func TestPushWithoutIDIsNamedByItsMessageID(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	a, b := enginetest.PushOne(t, e, "q", ""), enginetest.PushOne(t, e, "q", "")
 	if a.Status != queen.Queued || b.Status != queen.Queued || a.MessageID == b.MessageID || string(a.TransactionID) != a.MessageID.String() {
 		t.Fatalf("%+v and %+v, want two messages named by their ids", a, b)
@@ -51,7 +51,7 @@ func TestPushWithoutIDIsNamedByItsMessageID(t *testing.T) {
 
 func TestPushRepeatedInOneRequestFollowsItsLeader(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	zero := 0
 	if _, err := e.Configure(t.Context(), "off", queen.OptionsPatch{DedupWindowSeconds: &zero}); err != nil {
 		t.Fatal(err)
@@ -116,7 +116,7 @@ func TestPushTheSameIDInOneFlushFollowsItsLeader(t *testing.T) {
 
 func TestPushOfOldAndNewIDsKeepsOrderWithoutGaps(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	old := enginetest.PushOne(t, e, "q", "id-3")
 	var msgs []queen.Message
 	for i := range 6 {
@@ -145,7 +145,7 @@ func TestPushOfOldAndNewIDsKeepsOrderWithoutGaps(t *testing.T) {
 
 func TestPushTheSameIDsThroughTwoBrokersStoresEachOnce(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	engines := []*enginetest.Broker{enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))}
 	const ids, copies = 200, 4
 	results := make([][]queen.Pushed, copies)
@@ -185,7 +185,7 @@ func TestPushTheSameIDsThroughTwoBrokersStoresEachOnce(t *testing.T) {
 
 func TestWindowRaisedIsHonouredAtOnce(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	// A broker that learns of changes only by its own calls.
 	e := enginetest.Open(t, db, func(c *queen.Config) { c.CatalogEvery = time.Hour })
 	pool := storetest.Pool(t, db)

@@ -18,7 +18,7 @@ import (
 
 func TestTopicsStoreBatchesInTheirOwnCodec(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	for codec, name := range record.CodecNames {
 		if codec == 0 {
 			name = "uncompressed"
@@ -77,7 +77,7 @@ func TestTopicsStoreBatchesInTheirOwnCodec(t *testing.T) {
 func TestRecompressedBatchesCountAsTheyAreStored(t *testing.T) {
 	t.Parallel()
 	const size = 300 << 10
-	e := enginetest.Open(t, storetest.New(t), func(c *queen.Config) { c.PendingBytesMax = 2 << 20 })
+	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.PendingBytesMax = 2 << 20 })
 	o := queen.TopicOptions()
 	o.Compression = "uncompressed"
 	if _, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: "t", Partitions: 1, Options: o}); err != nil {

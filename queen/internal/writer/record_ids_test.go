@@ -90,7 +90,7 @@ func inEachMode(t *testing.T, f func(t *testing.T, r *fixture)) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			db := storetest.New(t)
+			db := storetest.Isolated(t)
 			f(t, &fixture{Broker: enginetest.Open(t, db, mode), t: t, db: db, pool: storetest.Pool(t, db), mode: mode})
 		})
 	}
@@ -220,7 +220,7 @@ func TestDuplicatesAreDroppedFromEveryCodec(t *testing.T) {
 	for _, codec := range logtest.AllCodecs {
 		t.Run(fmt.Sprintf("codec=%d", codec), func(t *testing.T) {
 			t.Parallel()
-			e := enginetest.Open(t, storetest.New(t))
+			e := enginetest.Open(t, storetest.Isolated(t))
 			createDedupTopic(t, e, "t", queen.DedupSourceKey)
 			wantBase(t, e, "t", keyed(t, codec, "a", "b", "c"), 0)
 			wantBase(t, e, "t", keyed(t, codec, "d", "a", "e", "d", "f"), 3)
@@ -414,7 +414,7 @@ func TestSourceSetOnAnotherBrokerHoldsAtOnce(t *testing.T) {
 
 func TestDedupSourceRequirements(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	o := queen.TopicOptions()
 	o.DedupSource = queen.DedupSourceKey
 	if _, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: "t", Partitions: 1, Options: o}); !errors.Is(err, queen.ErrInvalidConfig) {

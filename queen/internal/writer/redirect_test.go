@@ -12,10 +12,10 @@ import (
 func TestRedirectEndsWithTheEngine(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, enginetest.OpenNamed(t))
-	enginetest.StopBackends(t, e)
 	if err := e.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+	enginetest.StopBackends(t, e)
 	pending := e.Writer.Redirect("t", enginetest.KafkaBatch(t, 1))
 	if _, err := pending.Result(t.Context()); !errors.Is(err, queen.ErrUnavailable) {
 		t.Errorf("%v, want ErrUnavailable", err)

@@ -17,7 +17,7 @@ import (
 // from the reference model.
 func TestSequenceChecksAgreeWithAModel(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	_, part, err := db.EnsurePartition(t.Context(), "q", "p")
 	if err != nil {
 		t.Fatal(err)

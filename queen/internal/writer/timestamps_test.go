@@ -15,7 +15,7 @@ import (
 func TestBrokerStampsBatchesOfALogAppendTimeTopic(t *testing.T) {
 	t.Parallel()
 	for _, codec := range logtest.AllCodecs {
-		e := enginetest.Open(t, storetest.New(t))
+		e := enginetest.Open(t, storetest.Isolated(t))
 		createDedupTopic(t, e, "t", queen.DedupSourceKey, func(o *queen.QueueOptions) { o.LogAppendTime, o.TimestampAfterMaxMs = true, 0 })
 		start := time.Now().Add(-time.Millisecond)
 		got := enginetest.AppendBatch(t, e, enginetest.At("t", 0), keyed(t, codec, "a", "b"))

@@ -52,7 +52,7 @@ func wantPushed(t *testing.T, out []queen.Pushed, original uuid.UUID, status []q
 
 func TestMixOfOldAndNewIDsTakesOneCall(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	old := enginetest.PushOne(t, e, "q", "old")
 	before := e.Calls(t)
 	var msgs []queen.Message
@@ -70,7 +70,7 @@ func TestMixOfOldAndNewIDsTakesOneCall(t *testing.T) {
 // result of the withheld message.
 func TestWithheldMessageIsRecheckedAfterALostResponse(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	f, out := manualFlush(t, e)
 	res, err := e.DB.Append(t.Context(), []store.Segment{*f.Call()}, true)
 	if err != nil || res[0].Status != store.SegmentStored || len(res[0].Withheld) != 1 {
@@ -94,7 +94,7 @@ func TestWithheldMessageIsRecheckedAfterALostResponse(t *testing.T) {
 // A withheld id that turns out to be new is stored in request order.
 func TestWithheldNewMessageKeepsItsOrder(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.New(t))
+	e := enginetest.Open(t, storetest.Isolated(t))
 	f, out := manualFlush(t, e)
 	if _, err := storetest.Pool(t, e.DB).Exec(t.Context(), `UPDATE log_txns SET created_at = created_at - interval '2 hours'`); err != nil {
 		t.Fatal(err)

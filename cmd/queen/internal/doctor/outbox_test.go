@@ -9,7 +9,7 @@ import (
 
 func TestOutboxCheckFindsOldAndFailedMessages(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	for _, step := range []struct{ sql, status, text string }{
 		{`SELECT push('q', '1')`, statusOK, "pending messages: 1"},
