@@ -148,6 +148,7 @@ func (s *Server) supervise(ctx context.Context, first chan<- error) {
 	defer s.releaseFolder(ctx)
 
 	failures, limit, wait := 0, firstStartsMax, restartWaitMin
+	wasReady := false
 	for {
 		began := time.Now()
 		p, err := s.adoptOrLaunch(ctx)
@@ -157,8 +158,8 @@ func (s *Server) supervise(ctx context.Context, first chan<- error) {
 				s.cfg.Log.InfoContext(ctx, "database ready", "pid", p.pid, "postgres", s.bin.major,
 					"adopted", p.adopted, "took", time.Since(began).Round(time.Millisecond), "url", s.URL())
 				stopGuard := s.startGuard(ctx)
-				if limit == firstStartsMax {
-					limit = s.cfg.RestartsMax
+				if !wasReady {
+					wasReady, limit = true, s.cfg.RestartsMax
 					first <- nil
 				}
 				failures = 0
@@ -188,7 +189,7 @@ func (s *Server) supervise(ctx context.Context, first chan<- error) {
 			wait = restartWaitMin
 		}
 		err = blameDisk(s.pgDir, err)
-		if limit == firstStartsMax || diskguard.CheckStart(s.pgDir) == nil { // a running broker waits for space
+		if !wasReady || diskguard.CheckStart(s.pgDir) == nil { // a running broker waits for space
 			failures++
 		}
 		if failures > limit {

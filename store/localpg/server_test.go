@@ -114,7 +114,8 @@ func TestFolderInUseIsRefused(t *testing.T) {
 
 func TestKilledServerIsStartedAgain(t *testing.T) {
 	t.Parallel()
-	s := start(t, Config{DataDir: filepath.Join(openTempDir(t), "q")})
+	// With equal limits, the supervisor must still tell a restart from the first start.
+	s := start(t, Config{DataDir: filepath.Join(openTempDir(t), "q"), RestartsMax: firstStartsMax})
 	run(t, s, "CREATE TABLE kept AS SELECT 7 AS n")
 	keepBusy(t, s)
 	for range 2 {
