@@ -71,7 +71,7 @@ func (c *conn) contactFor(b queen.Broker) queen.Broker {
 		return b
 	}
 	cl := c.cluster()
-	live := brokers(cl)
+	live := withSelf(cl)
 	return live[slices.IndexFunc(live, func(b queen.Broker) bool { return b.ID == cl.Self })]
 }
 

@@ -3,13 +3,24 @@ package kafkawire
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
 	"slices"
 
 	"queenmq/queen"
 )
 
-// brokers returns the live brokers. This broker is always included.
+// brokers returns the live brokers that clients are told about: those with an address, or all
+// if none has one. The result is never empty.
 func brokers(cl queen.Cluster) []queen.Broker {
+	live := withSelf(cl)
+	if !slices.ContainsFunc(live, queen.Broker.HasAddress) {
+		return live
+	}
+	return slices.DeleteFunc(slices.Clone(live), func(b queen.Broker) bool { return !b.HasAddress() })
+}
+
+// withSelf returns the live brokers. This broker is always included.
+func withSelf(cl queen.Cluster) []queen.Broker {
 	if slices.ContainsFunc(cl.Brokers, func(b queen.Broker) bool { return b.ID == cl.Self }) {
 		return cl.Brokers
 	}
@@ -19,8 +30,8 @@ func brokers(cl queen.Cluster) []queen.Broker {
 // controller returns the live broker with the lowest id. Clients need a controller for
 // admin requests, although any broker can serve them.
 func controller(cl queen.Cluster) int32 {
-	id := cl.Self
-	for _, b := range cl.Brokers {
+	id := int32(math.MaxInt32)
+	for _, b := range brokers(cl) {
 		id = min(id, b.ID)
 	}
 	return id

@@ -8,7 +8,8 @@ import (
 	"queenmq/store"
 )
 
-// BrokerConfig holds this broker's identity and advertised addresses.
+// BrokerConfig holds this broker's identity and advertised addresses. An engine without Host,
+// Port and listeners is hidden from Kafka clients while any broker with an address is alive.
 type BrokerConfig = cluster.BrokerConfig
 
 // Fence is the fencing token for a coordinator's writes: the group's slot and the epoch in
@@ -20,7 +21,7 @@ type Fence = cluster.Fence
 // Coordination identifies a group's coordinator.
 type Coordination = cluster.Coordination
 
-// Broker is one live broker, as Metadata reports it.
+// Broker is one live broker, or an embedded engine without an address.
 type Broker = model.Broker
 
 // Cluster is a broker's cached view of itself and its peers.

@@ -28,11 +28,24 @@ type Address struct {
 const (
 	peerKeyEntry  = "peer_key=" // followed by the fingerprint
 	listenerEntry = "listener=" // followed by NAME=HOST:PORT
+	// noListenerEntry keeps an engine without an address out of the Kafka metadata of release
+	// c8842a8, which omits a broker that has listeners, but not the client's.
+	noListenerEntry = listenerEntry + "NONE=:0"
 )
 
-func (e *Endpoints) entries() (entries []string) {
+// HasAddress reports whether the row advertises an address to Kafka clients. A program that
+// only embeds the engine has none.
+func (b BrokerRow) HasAddress() bool {
+	return b.Host != "" || b.Port != 0 || b.Endpoints != nil && len(b.Endpoints.Listeners) > 0
+}
+
+func (b BrokerRow) endpointEntries() (entries []string) {
+	if !b.HasAddress() {
+		entries = append(entries, noListenerEntry)
+	}
+	e := b.Endpoints
 	if e == nil {
-		return nil
+		return entries
 	}
 	if e.PeerKey != "" {
 		entries = append(entries, peerKeyEntry+e.PeerKey)
@@ -44,13 +57,13 @@ func (e *Endpoints) entries() (entries []string) {
 	return entries
 }
 
-// parseEndpoints is the inverse of entries. It skips all other entries.
+// parseEndpoints is the inverse of endpointEntries. It skips all other entries.
 func parseEndpoints(entries []string) *Endpoints {
 	e := &Endpoints{Listeners: map[string]Address{}}
 	for _, entry := range entries {
 		if key, ok := strings.CutPrefix(entry, peerKeyEntry); ok {
 			e.PeerKey = key
-		} else if listener, ok := strings.CutPrefix(entry, listenerEntry); ok {
+		} else if listener, ok := strings.CutPrefix(entry, listenerEntry); ok && entry != noListenerEntry {
 			name, addr, _ := strings.Cut(listener, "=")
 			host, port, _ := net.SplitHostPort(addr) // an error leaves port empty
 			if n, err := strconv.ParseInt(port, 10, 32); err == nil {

@@ -67,7 +67,7 @@ func (db *DB) Register(ctx context.Context, b BrokerRow, wanted int32, previous 
 		return a, err
 	}
 	a, err := only(pollRows(ctx, db, db.heartbeat, "register broker", scan, brokerRegisterSQL,
-		wanted, b.Instance, previous, b.Host, b.Port, b.PeerAddr, b.Version, append(b.Endpoints.entries(), db.capabilities()...),
+		wanted, b.Instance, previous, b.Host, b.Port, b.PeerAddr, b.Version, append(b.endpointEntries(), db.capabilities()...),
 		BrokerDeadAfter.Milliseconds()))
 	if err != nil {
 		return 0, err

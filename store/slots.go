@@ -58,6 +58,7 @@ func (db *DB) Slots(ctx context.Context) (slots [GroupSlots]SlotRow, err error) 
 
 // AssignSlots sets the owners of slots. The zero UUID releases a slot. It changes only slots that
 // belong to self, to a dead broker or to no broker. It returns the number of slots changed.
+// An owner without an address gets no slot while a broker with an address is alive.
 func (db *DB) AssignSlots(ctx context.Context, self uuid.UUID, owners map[int]uuid.UUID) (int, error) {
 	numbers, to := make([]int32, 0, len(owners)), make([]*uuid.UUID, 0, len(owners))
 	for slot, owner := range owners {

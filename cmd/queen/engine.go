@@ -160,7 +160,8 @@ func (b *broker) drainGroups(ctx context.Context, e *queen.Engine) {
 
 // hasSeveralAddresses reports whether clients could be redirected to another address.
 func hasSeveralAddresses(c queen.Cluster) bool {
-	return slices.ContainsFunc(c.Brokers, func(b queen.Broker) bool { return b.Host != c.Brokers[0].Host || b.Port != c.Brokers[0].Port })
+	live := slices.DeleteFunc(slices.Clone(c.Brokers), func(b queen.Broker) bool { return !b.HasAddress() })
+	return slices.ContainsFunc(live, func(b queen.Broker) bool { return b.Host != live[0].Host || b.Port != live[0].Port })
 }
 
 // serverStopped stops the broker if a server exited unexpectedly.

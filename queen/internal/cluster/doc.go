@@ -11,6 +11,10 @@
 // by rendezvous hashing, so a broker that joins or leaves moves only its own share. A slot
 // is never taken from a live broker: the owner hands it over.
 //
+// An engine without an address is the exception, because no client can be directed to it. It
+// owns slots only while no live broker has an address, and such a broker takes them at once.
+// For all other purposes it counts as a broker.
+//
 // A broker owns its slots while its heartbeat is fresh. PostgreSQL measures that from the
 // heartbeat's arrival. The broker measures from before it sent the heartbeat, so it stops
 // coordinating before another broker can take over. A write that arrives late anyway is

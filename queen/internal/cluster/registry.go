@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,7 +18,8 @@ import (
 	"queenmq/store"
 )
 
-// BrokerConfig holds this broker's identity and advertised addresses.
+// BrokerConfig holds this broker's identity and advertised addresses. An engine without Host,
+// Port and listeners is hidden from Kafka clients while any broker with an address is alive.
 type BrokerConfig struct {
 	// ID is the requested broker id. -1 selects the lowest free id, starting at 1.
 	ID int32
@@ -146,21 +148,31 @@ func (b *Registry) Round(ctx context.Context) error {
 // rebalance applies slotMoves.
 func (b *Registry) rebalance(ctx context.Context) error {
 	b.mu.Lock()
-	moves := slotMoves(b.cfg.Instance, &b.slots, b.live)
-	for slot := range moves {
-		if b.slots[slot].Owner == b.cfg.Instance {
+	moves := map[uuid.UUID]map[int]uuid.UUID{} // by the instance in whose name they are made
+	for slot, to := range slotMoves(b.cfg.Instance, &b.slots, slotCandidates(b.live)) {
+		from := b.cfg.Instance
+		switch owner := b.slots[slot].Owner; {
+		case owner == b.cfg.Instance:
 			b.slots[slot].Owner = uuid.Nil // stop coordinating first: the call's outcome may be unknown
+		case slices.ContainsFunc(b.live, func(r store.BrokerRow) bool { return r.Instance == owner }):
+			from = owner // it has no address, and an older release would keep the slot
 		}
+		if moves[from] == nil {
+			moves[from] = map[int]uuid.UUID{}
+		}
+		moves[from][slot] = to
 	}
 	b.mu.Unlock()
 	if len(moves) == 0 {
 		return nil
 	}
-	moved, err := b.db.AssignSlots(ctx, b.cfg.Instance, moves)
-	if err != nil {
-		return err
+	for from, owners := range moves {
+		moved, err := b.db.AssignSlots(ctx, from, owners)
+		if err != nil {
+			return err
+		}
+		b.log.Debug("reassigned group coordinator slots", "slots", moved)
 	}
-	b.log.Debug("reassigned group coordinator slots", "slots", moved)
 	return b.loadMembership(ctx)
 }
 

@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"slices"
+
 	"github.com/google/uuid"
 	"github.com/zeebo/xxh3"
 
@@ -35,6 +37,15 @@ type Coordination struct {
 // though the broker is still alive.
 func slotOf(group string) int {
 	return int(xxh3.HashString(group) % store.GroupSlots)
+}
+
+// slotCandidates returns the live brokers that may own slots: those with an address, or all
+// if none has one.
+func slotCandidates(live []store.BrokerRow) []store.BrokerRow {
+	if !slices.ContainsFunc(live, store.BrokerRow.HasAddress) {
+		return live
+	}
+	return slices.DeleteFunc(slices.Clone(live), func(b store.BrokerRow) bool { return !b.HasAddress() })
 }
 
 // ownerOf picks a slot's owner by rendezvous hashing. It returns zero if live is empty.

@@ -69,7 +69,7 @@ type Partition struct {
 	LogEnd   int64 // the next offset
 }
 
-// Broker is one live broker, as Metadata reports it.
+// Broker is one live broker, or an embedded engine without an address.
 type Broker struct {
 	ID   int32
 	Host string
@@ -79,6 +79,11 @@ type Broker struct {
 	Slots    int // how many of the 64 group coordinator slots it owns
 	// Endpoints lists all listeners. Nil means one plaintext listener at Host and Port.
 	Endpoints *store.Endpoints
+}
+
+// HasAddress reports whether b advertises an address to Kafka clients.
+func (b Broker) HasAddress() bool {
+	return store.BrokerRow{Host: b.Host, Port: b.Port, Endpoints: b.Endpoints}.HasAddress()
 }
 
 // Cluster is a broker's cached view of itself and its peers.

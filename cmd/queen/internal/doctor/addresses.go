@@ -15,6 +15,9 @@ const dialTimeout = 3 * time.Second
 
 // advertised returns the distinct addresses that a broker gives to Kafka clients.
 func advertised(b store.BrokerRow) []store.Address {
+	if !b.HasAddress() {
+		return nil
+	}
 	if b.Endpoints == nil || len(b.Endpoints.Listeners) == 0 {
 		return []store.Address{{Host: b.Host, Port: b.Port}}
 	}
@@ -36,6 +39,9 @@ func checkAddresses(ctx context.Context, f *facts, r *report) {
 		r.skip("no broker is running")
 	}
 	for _, b := range f.db.Brokers {
+		if !b.HasAddress() {
+			r.add(statusOK, fmt.Sprintf("broker %d is an embedded engine without an address", b.ID), "")
+		}
 		for _, a := range advertised(b) {
 			addr := net.JoinHostPort(a.Host, fmt.Sprint(a.Port))
 			detail := fmt.Sprintf("broker %d advertises %s", b.ID, addr)

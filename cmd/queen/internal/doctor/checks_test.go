@@ -131,6 +131,8 @@ func TestAdvertisedAddresses(t *testing.T) {
 	want(t, checkAddresses, f, statusWarn, "listens on the network")
 	f.db.Brokers[0].Port = -1
 	want(t, checkAddresses, f, statusWarn, "unreachable")
+	f.db.Brokers[0] = store.BrokerRow{}
+	want(t, checkAddresses, f, statusOK, "without an address")
 }
 
 func TestCertificates(t *testing.T) {

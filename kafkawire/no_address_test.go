@@ -1,0 +1,54 @@
+package kafkawire
+
+import (
+	"context"
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"queenmq/queen"
+	"queenmq/store/storetest"
+)
+
+// fixedView is an engine whose view of the cluster survives late heartbeats.
+type fixedView struct {
+	Engine
+	cluster queen.Cluster
+}
+
+func (e *fixedView) Cluster() queen.Cluster { return e.cluster }
+
+func TestMetadataOmitsEnginesWithoutAnAddress(t *testing.T) {
+	t.Parallel()
+	db := storetest.New(t)
+	embedded := startStoringBroker(t, db)
+	embedded.createTopic("t", 4)
+	wantOnly := func(c *client, id int32) {
+		t.Helper()
+		got := ask[*kmsg.MetadataResponse](c, metadataRequest(12, false, "t"))
+		ledByOther := func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader != id }
+		if len(got.Brokers) != 1 || got.Brokers[0].NodeID != id || got.ControllerID != id || slices.ContainsFunc(got.Topics[0].Partitions, ledByOther) {
+			t.Errorf("brokers %+v, controller %d, partitions %+v; want only broker %d", got.Brokers, got.ControllerID, got.Topics[0].Partitions, id)
+		}
+	}
+	wantOnly(embedded.client, embedded.engine.Cluster().Self) // there is no other broker to name
+
+	e, err := queen.Open(t.Context(), queen.Config{DB: storetest.Open(t, db), Broker: queen.BrokerConfig{ID: 7, Host: "queen.test", Port: 9092}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := e.Close(context.Background()); err != nil {
+			t.Errorf("close: %v", err)
+		}
+	})
+	for _, engine := range []*queen.Engine{e, embedded.engine.Engine} {
+		view := &fixedView{Engine: engine}
+		pollUntil(t, "the two see each other", func() bool {
+			view.cluster = engine.Cluster()
+			return len(view.cluster.Brokers) == 2
+		})
+		wantOnly(open(t, func(c *Config) { c.Engine = view }).dial(), 7)
+	}
+}
