@@ -27,7 +27,7 @@ func (c *conn) offsetDelete(ctx context.Context, r *request) (kmsg.Response, err
 		return resp, nil
 	}
 	if empty && !c.srv.groups.RetainsEmpty(req.Group, fence) {
-		if has, err := c.srv.engine.HasPositions(ctx, req.Group); err != nil || !has {
+		if has, err := c.srv.hasOffsets(ctx, req.Group); err != nil || !has {
 			resp.ErrorCode = errcode.GroupIDNotFound
 			if err == nil {
 				err = c.srv.awaitStandby(ctx) // an earlier attempt may have deleted the last offsets
@@ -75,6 +75,15 @@ func (c *conn) offsetDelete(ctx context.Context, r *request) (kmsg.Response, err
 		resp.Topics = append(resp.Topics, rt)
 	}
 	return resp, nil
+}
+
+// hasOffsets reports whether a group has a committed offset, or one pending in a transaction.
+func (s *Server) hasOffsets(ctx context.Context, group string) (bool, error) {
+	if has, err := s.engine.HasPositions(ctx, group); has || err != nil || s.txns == nil {
+		return has, err
+	}
+	offsets, err := s.txns.FetchStableOffsets(ctx, group, nil)
+	return len(offsets) > 0, err
 }
 
 // awaitStandby waits until earlier reads are replicated, if the engine supports that.

@@ -140,6 +140,8 @@ type CursorScope struct {
 // of after for the next step, or 0 after the last. A retry with the same call id returns the first
 // attempt's result.
 //
+// The first step also deletes and counts the offsets in scope that are pending in Kafka transactions.
+//
 // It returns ErrLeased if a cursor of this step is leased. The first step (after is 0) checks every
 // cursor in scope. It returns ErrFenced if another broker now coordinates the group. In both cases
 // the step deletes nothing.

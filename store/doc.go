@@ -71,7 +71,8 @@
 //  3. queues (the whole table when topic defaults change), then one row of transactional_ids
 //  4. log_partitions, by ascending ID
 //  5. group_slots, ascending, then one row of group_record_writes
-//  6. subscriptions; then share_partitions by partition and group;
+//  6. transaction_offsets by primary key; then subscriptions;
+//     then share_partitions by partition and group;
 //     then cursors by ascending partition, each before its rows in retries;
 //     then dead_segments by ascending partition and offset
 //  7. access_state, group_activity, cluster, then brokers

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
@@ -31,15 +32,20 @@ func (q topic) race(whileBlocked func(), calls ...func() error) []error {
 	defer func() { _ = tx.Rollback(q.t.Context()) }()
 	for i, call := range calls {
 		wg.Go(func() { errs[i] = call() })
-		await(q.t, "a call to block", func() bool {
-			var n int
-			wantErr(q.t, pool.QueryRow(q.t.Context(), `SELECT count(*) FROM pg_stat_activity WHERE application_name = 'queen/' || $1 AND wait_event_type = 'Lock'`,
-				q.e.DB.Config().Application).Scan(&n), nil)
-			return n > i
-		})
+		q.awaitBlocked(pool, i+1)
 	}
 	whileBlocked()
 	return errs
+}
+
+// awaitBlocked waits until that many calls of the broker wait for a lock.
+func (q topic) awaitBlocked(pool *pgxpool.Pool, calls int) {
+	await(q.t, "a call to block", func() bool {
+		var n int
+		wantErr(q.t, pool.QueryRow(q.t.Context(), `SELECT count(*) FROM pg_stat_activity WHERE application_name = 'queen/' || $1 AND wait_event_type = 'Lock'`,
+			q.e.DB.Config().Application).Scan(&n), nil)
+		return n >= calls
+	})
 }
 
 func TestProduceRacingAnAbortStaysHidden(t *testing.T) {

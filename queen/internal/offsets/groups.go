@@ -46,7 +46,7 @@ func (svc *Service) HasPositions(ctx context.Context, group string) (bool, error
 // DeleteGroup deletes a group's offsets and subscriptions under its coordinator's fence.
 // It returns ErrUnknownGroup if there are none, and ErrGroupNotEmpty if an HTTP consumer
 // holds a lease. The coordinator must check for Kafka members. A failed call may be partly
-// applied and is safe to retry.
+// applied and is safe to retry. Every deletion includes the offsets pending in transactions.
 func (svc *Service) DeleteGroup(ctx context.Context, group string, fence cluster.Fence) error {
 	group, err := model.StoredGroupName(group)
 	if err != nil {
