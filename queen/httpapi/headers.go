@@ -20,7 +20,7 @@ func (r *reader) headers() ([]queen.Header, error) {
 	var hs []queen.Header
 	switch in.next() {
 	case '{':
-		err = in.object(func(name []byte) error {
+		err = in.dictionary(func(name []byte) error {
 			h := queen.Header{Key: string(name)}
 			if !in.null() {
 				if h.Value, err = in.identifier(); err != nil {

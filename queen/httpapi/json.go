@@ -90,9 +90,15 @@ func (r *reader) enter() error {
 	return nil
 }
 
-// object reads an object and calls each for every field. each must consume the field's value. The
-// name is valid only during the call.
-func (r *reader) object(each func(name []byte) error) error {
+// object reads an object with known field names and calls each for every field. each must consume
+// the field's value. The name is valid only during the call. An unpaired surrogate in it becomes
+// U+FFFD, so that it matches no known field.
+func (r *reader) object(each func(name []byte) error) error { return r.members(false, each) }
+
+// dictionary is object for names that the client chooses. Like str, it refuses an unpaired surrogate.
+func (r *reader) dictionary(each func(name []byte) error) error { return r.members(true, each) }
+
+func (r *reader) members(exactNames bool, each func(name []byte) error) error {
 	if r.next() != '{' {
 		return r.mistyped("an object")
 	}
@@ -110,7 +116,10 @@ func (r *reader) object(each func(name []byte) error) error {
 			return err
 		}
 		if escaped {
-			name, _ = unescape(name) // a name with an unpaired surrogate matches no known field
+			var ok bool
+			if name, ok = unescape(name); !ok && exactNames {
+				return under(show(name), unpairedSurrogate())
+			}
 		}
 		if err := each(name); err != nil {
 			return under(show(name), err)
@@ -350,3 +359,7 @@ func unknownName(r *reader) error {
 }
 
 func repeated() error { return refuse("", "is given twice") }
+
+func unpairedSurrogate() error {
+	return refuse("", `contains an unpaired surrogate (\ud800 to \udfff)`)
+}

@@ -97,7 +97,7 @@ func (r *reader) str() ([]byte, error) {
 	}
 	s, ok := unescape(raw)
 	if !ok {
-		return nil, refuse("", `contains an unpaired surrogate (\ud800 to \udfff)`)
+		return nil, unpairedSurrogate()
 	}
 	return s, nil
 }

@@ -46,7 +46,7 @@ func (t *topicBody) readPartitions(r *reader) error {
 
 func (t *topicBody) readConfigs(r *reader) error {
 	t.configs = map[string]*string{}
-	return r.object(func(name []byte) error {
+	return r.dictionary(func(name []byte) error {
 		if _, seen := t.configs[string(name)]; seen {
 			return repeated()
 		}
