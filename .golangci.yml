@@ -1,6 +1,6 @@
 version: "2"
 run:
-  build-tags: [browser, deploy, install, mutant, outboxbench, s3, upgrade]
+  build-tags: [browser, cost, deploy, install, mutant, outboxbench, s3, upgrade]
 linters:
   default: none
   enable:

@@ -278,7 +278,7 @@ bench-cmp: ## Compare a package's Go benchmarks with another commit (PKG=./dedup
 .PHONY: scale
 scale: ## Measure the cost per message as partitions, connections and the log grow (SCALE='partitions:1,10000 log')
 	@.ci/need postgresql
-	SCALE='$(SCALE)' $(GO) test -count=1 -v -timeout 60m -run '^TestCost$$' ./compat
+	SCALE='$(SCALE)' $(GO) test -count=1 -v -timeout 60m -tags cost -run '^TestCost$$' ./compat
 
 .PHONY: scale-kafka
 scale-kafka: ## Test 10,000 topics, a topic with 10,000 partitions, and 1,000 idle consumers
@@ -298,4 +298,4 @@ parked: ## Measure the cost of idle long polls (PARKED=1000)
 .PHONY: snapshot
 snapshot: ## Measure push, pop and ack during a long-running PostgreSQL transaction (SNAPSHOT_TIME=5m)
 	@.ci/need postgresql
-	SNAPSHOT_TIME=$(SNAPSHOT_TIME) $(GO) test -count=1 -v -timeout 1h -run '^TestAnOpenSnapshotDoesNotSlowPops$$' ./compat
+	SNAPSHOT_TIME=$(SNAPSHOT_TIME) $(GO) test -count=1 -v -timeout 1h -tags cost -run '^TestAnOpenSnapshotDoesNotSlowPops$$' ./compat

@@ -29,6 +29,7 @@
 //
 // Other tests (shape_test.go, dedup_test.go, restart_test.go, packed_test.go,
 // limits_test.go, kcat_test.go) check Queen's guarantees beyond Kafka's.
-// diff_test.go (build tag java) compares responses with Apache Kafka's. cost_test.go
-// measures how the cost per message changes with scale (make scale).
+// diff_test.go (build tag java) compares responses with Apache Kafka's. cost_test.go and
+// snapshot_test.go (build tag cost) measure how the cost per message changes with scale
+// (make scale) and beside a long transaction (make snapshot).
 package compat
