@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"net"
 	"os"
 	"strings"
@@ -17,36 +16,17 @@ import (
 	"queenmq/compat/broker"
 )
 
-// rss returns a process's current and peak resident memory, in bytes.
-func rss(t *testing.T, pid int) (now, peak int64) {
-	t.Helper()
-	f, err := os.Open(fmt.Sprintf("/proc/%d/status", pid))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	for s := bufio.NewScanner(f); s.Scan(); {
-		var kb int64
-		if _, err := fmt.Sscanf(s.Text(), "VmRSS: %d kB", &kb); err == nil {
-			now = kb << 10
-		}
-		if _, err := fmt.Sscanf(s.Text(), "VmHWM: %d kB", &kb); err == nil {
-			peak = kb << 10
-		}
-	}
-	return now, peak
-}
-
 // An idle broker uses little memory, and frames that declare large sizes do not make it grow.
 func TestMemoryOfAnIdleAndOfAMolestedBroker(t *testing.T) {
 	t.Parallel()
 	ctx := within(t, time.Minute)
 	p := start(t, broker.Config{DataDir: broker.TempDataDir(t)})
 	push(ctx, t, p, item{Queue: "q", Payload: 1})
-	_, idle := rss(t, p.PID())
+	_, idle := resident(t, p.PID())
 	if idle > 60<<20 {
 		t.Errorf("an idle broker holds %d MiB, want under 60", idle>>20)
 	}
+	var during int64
 	on(t, p, func(_ context.Context, k *T) {
 		// Open many connections that each declare a large frame and send only its start. The sizes
 		// that the broker accepts add up to less than its in-flight budget, so no other request has
@@ -61,8 +41,11 @@ func TestMemoryOfAnIdleAndOfAMolestedBroker(t *testing.T) {
 		// Valid requests are still served meanwhile.
 		ask[*kmsg.MetadataResponse](k.dial(), kmsg.NewPtrMetadataRequest(), k.max(kmsg.Metadata, newest))
 		push(ctx, t, p, item{Queue: "q", Payload: 2})
+		// Only Linux reports the peak, so also measure while the connections are open.
+		during, _ = resident(t, p.PID())
 	})
-	_, after := rss(t, p.PID())
+	_, after := resident(t, p.PID())
+	after = max(after, during)
 	if grown := after - idle; grown > 20<<20 {
 		t.Errorf("300 lying frames made it %d MiB larger, want under 20", grown>>20)
 	}

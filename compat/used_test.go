@@ -3,6 +3,8 @@ package compat
 import (
 	"fmt"
 	"os"
+	"os/exec"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -19,18 +21,48 @@ type used struct {
 
 func (u used) all() time.Duration { return u.broker + u.database }
 
-// usedBy reads the CPU times from /proc. The database's time includes backends that have exited.
+// hasProc selects the source of process statistics. Linux has /proc, and its ps rounds CPU times to
+// seconds and may not be installed. Other systems use ps.
+const hasProc = runtime.GOOS == "linux"
+
+// usedBy returns the CPU times so far. The database's time includes backends that have exited.
 func usedBy(t *testing.T, pid int, dataDir string) used {
 	t.Helper()
 	pg, err := broker.Postgres(dataDir)
 	if err != nil {
 		t.Fatal(err)
 	}
+	list := processesFromPS
+	if hasProc {
+		list = processesFromProc
+	}
+	var u used
+	for _, p := range list(t) {
+		switch {
+		case p.id == pid:
+			u.broker += p.cpu
+		case p.id == pg.PID:
+			u.database += p.cpu + p.exitedChildren
+		case p.parent == pg.PID:
+			u.database += p.cpu
+		}
+	}
+	u.at = time.Now()
+	return u
+}
+
+// processTimes holds the user and system CPU time of one process.
+type processTimes struct {
+	id, parent          int
+	cpu, exitedChildren time.Duration
+}
+
+func processesFromProc(t *testing.T) (all []processTimes) {
+	t.Helper()
 	entries, err := os.ReadDir("/proc")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var inBroker, inDatabase int64
 	for _, e := range entries {
 		id, err := strconv.Atoi(e.Name())
 		if err != nil {
@@ -41,43 +73,78 @@ func usedBy(t *testing.T, pid int, dataDir string) used {
 			continue // it has exited
 		}
 		fields := strings.Fields(string(text)[strings.LastIndexByte(string(text), ')')+1:])
-		ticks := func(from, to int) (sum int64) {
+		ticks := func(from, to int) (sum time.Duration) {
 			for _, f := range fields[from:to] {
 				n, _ := strconv.ParseInt(f, 10, 64)
-				sum += n
+				sum += time.Duration(n) * time.Second / 100
 			}
 			return sum
 		}
-		switch parent, _ := strconv.Atoi(fields[1]); {
-		case id == pid:
-			inBroker += ticks(11, 13) // user and system
-		case id == pg.PID:
-			inDatabase += ticks(11, 15) // also of children that have exited
-		case parent == pg.PID:
-			inDatabase += ticks(11, 13)
-		}
+		parent, _ := strconv.Atoi(fields[1])
+		all = append(all, processTimes{id, parent, ticks(11, 13), ticks(13, 15)})
 	}
-	const tick = time.Second / 100
-	return used{time.Duration(inBroker) * tick, time.Duration(inDatabase) * tick, time.Now()}
+	return all
 }
 
-// residentMB returns a process's current and peak resident memory, in MB.
-func residentMB(t *testing.T, pid int) (now, peak int) {
+// processesFromPS counts exited children in cpu, because ps has no separate column for them.
+func processesFromPS(t *testing.T) (all []processTimes) {
 	t.Helper()
+	for line := range strings.Lines(ps(t, "axS", "-o", "pid=", "-o", "ppid=", "-o", "time=")) {
+		var p processTimes
+		var clock string // [hours:]minutes:seconds, where seconds may have a fraction
+		if _, err := fmt.Sscan(line, &p.id, &p.parent, &clock); err != nil {
+			t.Fatalf("ps printed %q: %v", line, err)
+		}
+		for field := range strings.SplitSeq(clock, ":") {
+			n, err := strconv.ParseFloat(field, 64)
+			if err != nil {
+				t.Fatalf("ps printed %q: %v", line, err)
+			}
+			p.cpu = 60*p.cpu + time.Duration(n*float64(time.Second))
+		}
+		all = append(all, p)
+	}
+	return all
+}
+
+// resident returns a process's current and peak resident memory, in bytes. Without /proc the peak
+// is unknown, and the current size is returned for both.
+func resident(t *testing.T, pid int) (now, peak int64) {
+	t.Helper()
+	bytes := func(kb string) int64 {
+		var n int64
+		if _, err := fmt.Sscan(kb, &n); err != nil {
+			t.Fatalf("resident memory of process %d is %q: %v", pid, kb, err)
+		}
+		return n << 10
+	}
+	if !hasProc {
+		now = bytes(ps(t, "-o", "rss=", "-p", strconv.Itoa(pid)))
+		return now, now
+	}
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
 		t.Fatal(err)
 	}
-	for line := range strings.Lines(string(text)) {
-		for name, to := range map[string]*int{"VmRSS:": &now, "VmHWM:": &peak} {
-			if rest, ok := strings.CutPrefix(line, name); ok {
-				kb, err := strconv.Atoi(strings.Fields(rest)[0])
-				if err != nil {
-					t.Fatal(err)
-				}
-				*to = kb >> 10
-			}
-		}
+	_, current, _ := strings.Cut(string(text), "VmRSS:")
+	_, highest, _ := strings.Cut(string(text), "VmHWM:")
+	return bytes(current), bytes(highest)
+}
+
+// residentMB is resident in MB.
+func residentMB(t *testing.T, pid int) (now, peak int) {
+	t.Helper()
+	n, p := resident(t, pid)
+	return int(n >> 20), int(p >> 20)
+}
+
+func ps(t *testing.T, args ...string) string {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), "ps", args...)
+	cmd.Env = append(os.Environ(), "LC_ALL=C") // for the decimal point
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%s: %v", cmd, err)
 	}
-	return now, peak
+	return string(out)
 }
