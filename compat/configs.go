@@ -221,9 +221,14 @@ func alterIncrementally(_ context.Context, t *T) {
 	offered, _ := t.offers(kmsg.IncrementalAlterConfigs)
 	for v := offered.min; v <= t.max(kmsg.IncrementalAlterConfigs, newest); v++ {
 		one := alteration(kmsg.ConfigResourceTypeTopic, tp.name, change{"retention.ms", opSet, fmt.Sprint(1_000_000 + int(v))})
-		t.wantCode("validate", w.alter(v, true, one)[tp.name], 0)
+		validated := alteration(kmsg.ConfigResourceTypeTopic, tp.name, change{"flush.ms", opSet, "1234"})
+		t.wantCode("validate", w.alter(v, true, validated)[tp.name], 0)
 		t.wantCode("alter", w.alter(v, false, one)[tp.name], 0)
 		w.awaitConfigs(tp.name, "retention.ms", fmt.Sprintf("%d 1", 1_000_000+int(v)))
+		// Changes apply in order, so the validated change would be visible by now.
+		if got := w.configs(tp.name)["flush.ms"]; got != "9223372036854775807 5" {
+			t.Errorf("v%d: the request was only validated, but flush.ms is %s", v, got)
+		}
 	}
 	t.wantCode("set", w.alterTopic(tp.name, change{"segment.ms", opSet, "5000"}, change{"flush.messages", opSet, "7"}, change{"retention.bytes", opSet, "9000"}), 0)
 	w.awaitConfigs(tp.name, "segment.ms", "5000 1", "flush.messages", "7 1", "retention.bytes", "9000 1")

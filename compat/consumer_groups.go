@@ -38,6 +38,8 @@ type consumerMember struct {
 	epoch int32
 	owns  []string // sorted, each as "topic/partition"
 
+	previousEpoch int32
+
 	instance string
 	topics   []string
 	regex    string
@@ -106,7 +108,9 @@ func (m *consumerMember) beat() []string {
 	if r.MemberEpoch < m.epoch || r.HeartbeatIntervalMillis <= 0 {
 		m.t.Errorf("epoch %d after %d, interval %d ms", r.MemberEpoch, m.epoch, r.HeartbeatIntervalMillis)
 	}
-	m.epoch = r.MemberEpoch
+	if r.MemberEpoch != m.epoch {
+		m.previousEpoch, m.epoch = m.epoch, r.MemberEpoch
+	}
 	given := []string{}
 	for _, at := range r.Assignment.Topics {
 		tp, ok := m.names[at.TopicID]
@@ -272,10 +276,15 @@ func memberEpochs(_ context.Context, t *T) {
 	a, b := t.consumer(w, group, tp), t.consumer(w, group, tp)
 	a.until(2)
 	was := a.epoch
+	withBoth := a.request(was)
 	b.until(1, a)
 	t.until("both are at one epoch", func() bool { a.beat(); b.beat(); return a.epoch == b.epoch && a.epoch > was })
 	t.wantCode("a future epoch", a.send(a.request(a.epoch+1)).ErrorCode, kerr.FencedMemberEpoch.Code)
-	t.wantCode("a stale epoch", a.send(a.request(1)).ErrorCode, kerr.FencedMemberEpoch.Code, 0)
+	// The response with the new epoch may have been lost. The previous epoch is therefore accepted,
+	// but only from a member that claims no partition outside its assignment.
+	withBoth.MemberEpoch = a.previousEpoch
+	t.wantCode("the previous epoch with a revoked partition", a.send(withBoth).ErrorCode, kerr.FencedMemberEpoch.Code)
+	t.wantCode("the previous epoch", a.send(a.request(a.previousEpoch)).ErrorCode, 0)
 	keeps := slices.Clone(a.owns)
 	// A member that rejoins with epoch 0 and the same id gets its partitions back.
 	r := a.send(a.request(0))
@@ -288,6 +297,9 @@ func memberEpochs(_ context.Context, t *T) {
 	if !slices.Equal(a.owns, keeps) {
 		t.Errorf("it had %v and has %v", keeps, a.owns)
 	}
+	b.leave(-1)
+	a.until(2)
+	t.wantCode("an epoch before the previous one", a.send(a.request(was)).ErrorCode, kerr.FencedMemberEpoch.Code)
 }
 
 func staticConsumer(_ context.Context, t *T) {

@@ -137,21 +137,22 @@ func (s *stepper) check() error {
 	}
 	for _, queue := range []string{"tx-out", "tx-copy"} {
 		var ids []string
-		for len(ids) < len(want) {
+		for len(ids) <= len(want) { // one fetch past the expected end finds extra outputs
 			_, text, _, err := s.ask("POST", "fetch", map[string]any{"entries": []map[string]any{{"queue": queue, "partition": s.name, "offset": len(ids)}}})
 			if err != nil {
 				return err
 			}
 			var got struct {
 				Entries []struct {
+					Error   any
 					Records []struct{ TransactionID string }
 				}
 			}
-			if err := json.Unmarshal(text, &got); err != nil || len(got.Entries) != 1 {
+			if err := json.Unmarshal(text, &got); err != nil || len(got.Entries) != 1 || s.steps > 0 && got.Entries[0].Error != nil {
 				return fmt.Errorf("fetch: %s %w", text, err)
 			}
 			if len(got.Entries[0].Records) == 0 {
-				return fmt.Errorf("%s ends after %d messages, want %d", queue, len(ids), len(want))
+				break
 			}
 			for _, r := range got.Entries[0].Records {
 				ids = append(ids, r.TransactionID)

@@ -149,6 +149,9 @@ func (p *program) produce(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if n := len(resp.Topics[p.topic]); n != partitions {
+		return fmt.Errorf("offsets of %d partitions, want %d", n, partitions)
+	}
 	for _, o := range resp.Topics[p.topic] {
 		if o.Error != nil || o.FirstOffset != 0 || o.LastOffset != records/partitions {
 			return fmt.Errorf("offsets of partition %d: %+v", o.Partition, o)
