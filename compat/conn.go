@@ -21,7 +21,8 @@ var connCases = []Case{
 }
 
 // pipelined checks that later requests on a connection do not overtake a slow request, and that the
-// slow request does not delay other connections.
+// slow request does not delay other connections. The slow request is a fetch that waits for a record
+// from a second connection.
 func pipelined(_ context.Context, t *T) {
 	tp := t.topic(1)
 	addr := t.leader(tp.name, 0)
@@ -29,8 +30,8 @@ func pipelined(_ context.Context, t *T) {
 	metaV := t.max(kmsg.Metadata, newest)
 	w, second := t.dialTo(addr), t.dialTo(addr)
 
-	fetch := fetchRequest(tp, fetchSpec{maxWait: 3 * time.Second, minBytes: 1, maxBytes: 1 << 20}, 0)
-	produce := produceRequest(tp, 1, part{0, values("late").encode()})
+	fetch := fetchRequest(tp, fetchSpec{maxWait: longWait, minBytes: 1, maxBytes: 1 << 20}, 0)
+	produce := produceRequest(tp, 1, part{0, values("too late").encode()})
 	// Send all four requests in one write, so that they arrive before the first response.
 	var all []byte
 	var corrs []int32
@@ -39,27 +40,28 @@ func pipelined(_ context.Context, t *T) {
 		f, corr := w.frame(reqs[i], v)
 		all, corrs = append(all, f...), append(corrs, corr)
 	}
-	start := time.Now()
 	w.write(all)
+	t.pause(2500 * time.Millisecond) // time for the later requests to overtake the fetch
 
 	ask[*kmsg.MetadataResponse](second, kmsg.NewPtrMetadataRequest(), metaV)
-	other := time.Since(start)
-	f := answer[*kmsg.FetchResponse](w, fetch, corrs[0])
-	slow := time.Since(start)
-	if other >= slow {
-		t.Errorf("the second socket waited %s, as long as the slow request (%s)", other, slow)
+	first := second.produce(tp, produceV, 1, part{0, values("wake up").encode()})[0]
+	t.wantCode("produce on the second connection", first.ErrorCode, 0)
+	var fetched []byte
+	if f := answer[*kmsg.FetchResponse](w, fetch, corrs[0]); partitionsIn(f) == 1 {
+		fetched = f.Topics[0].Partitions[0].RecordBatches
 	}
-	if slow < 2500*time.Millisecond {
-		t.Errorf("the fetch of an empty partition returned after %s of 3s", slow)
-	}
-	if n := len(f.Topics); n == 1 && len(f.Topics[0].Partitions[0].RecordBatches) > 0 {
+	if bytes.Contains(fetched, []byte("too late")) {
 		t.Errorf("the fetch saw the record of the produce behind it")
+	} else if !bytes.Contains(fetched, []byte("wake up")) {
+		t.Errorf("the fetch returned no record: it did not wait, or it blocked the second connection")
 	}
 	answer[*kmsg.MetadataResponse](w, reqs[1], corrs[1])
 	answer[*kmsg.ApiVersionsResponse](w, reqs[2], corrs[2])
-	p := answer[*kmsg.ProduceResponse](w, produce, corrs[3])
-	t.wantCode("produce", p.Topics[0].Partitions[0].ErrorCode, 0)
-	t.Notef("other socket %s, slow one %s", other.Round(time.Millisecond), slow.Round(time.Millisecond))
+	p := answer[*kmsg.ProduceResponse](w, produce, corrs[3]).Topics[0].Partitions[0]
+	t.wantCode("produce", p.ErrorCode, 0)
+	if p.BaseOffset != 1 {
+		t.Errorf("the produce behind the fetch got offset %d, want 1", p.BaseOffset)
+	}
 }
 
 // acksZero checks that a Produce with acks=0 gets no response: the next response on the connection

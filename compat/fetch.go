@@ -42,14 +42,25 @@ func reallyWaits(_ context.Context, t *T) {
 	addr := t.leader(tp.name, 0)
 	v := t.max(kmsg.Fetch, newest)
 	const span = 10 * time.Second
-	count := func(spec fetchSpec, after func(*kmsg.FetchResponse) *kmsg.FetchRequest) (n int) {
+	count := func(what string, spec fetchSpec, onTime int, after func(*kmsg.FetchResponse) *kmsg.FetchRequest) (n int) {
 		w := t.dialTo(addr)
-		end := time.Now().Add(span)
 		req := fetchRequest(tp, spec, 0, 1, 2)
-		for time.Now().Before(end) {
+		// A broker must not wait too long either. A busy machine delays some responses, so continue
+		// after the span until enough of them were on time.
+		limit := spec.maxWait * 5 / 2
+		for start := time.Now(); time.Since(start) < span || onTime > 0; {
+			sent := time.Now()
+			if sent.Sub(start) > longWait {
+				t.Fatalf("%s: too few responses took at most %s", what, limit)
+			}
 			r := ask[*kmsg.FetchResponse](w, req, v)
-			t.wantCode("fetch", r.ErrorCode, 0)
-			n++
+			t.wantCode(what, r.ErrorCode, 0)
+			if sent.Sub(start) < span {
+				n++
+			}
+			if time.Since(sent) <= limit {
+				onTime--
+			}
 			if after != nil {
 				req = after(r)
 			}
@@ -74,9 +85,9 @@ func reallyWaits(_ context.Context, t *T) {
 	var atHalf, atLong, inSession int
 	var wg sync.WaitGroup
 	for _, f := range []func(){
-		func() { atHalf = count(half, nil) },
-		func() { atLong = count(long, nil) },
-		func() { inSession = count(opening, incremental) },
+		func() { atHalf = count("fetch at 500ms", half, 8, nil) },
+		func() { atLong = count("fetch at 5s", long, 1, nil) },
+		func() { inSession = count("fetch at 500ms through a session", opening, 8, incremental) },
 	} {
 		wg.Go(func() {
 			defer func() { _ = recover() }() // Fatalf has already recorded the failure
@@ -87,13 +98,13 @@ func reallyWaits(_ context.Context, t *T) {
 	t.Notef("%d and %d in a session at 500 ms, %d at 5 s", atHalf, inSession, atLong)
 	// One request more than span / wait can start within the span, and the first response of a
 	// session may return immediately.
-	if atHalf > 22 || atHalf < 8 {
+	if atHalf > 22 {
 		t.Errorf("%d responses in 10s at 500ms, want about 20", atHalf)
 	}
-	if inSession > 23 || inSession < 8 {
+	if inSession > 23 {
 		t.Errorf("%d responses in 10s at 500ms through a session, want about 20", inSession)
 	}
-	if atLong > 3 || atLong < 1 {
+	if atLong > 3 {
 		t.Errorf("%d responses in 10s at 5s, want 2 or 3", atLong)
 	}
 }
@@ -104,24 +115,22 @@ func wakes(ctx context.Context, t *T) {
 	addr := t.leader(tp.name, 0)
 	for _, limit := range []int16{4, 11, newest} {
 		v := t.max(kmsg.Fetch, limit)
-		offset := t.endOffset(tp.name, 0)
-		w := t.dialTo(addr)
-		req := fetchRequest(tp, fetchSpec{maxWait: 30 * time.Second, minBytes: 1, maxBytes: 1 << 20, offset: offset}, 0)
-		corr := w.send(req, v)
-		t.pause(time.Second) // let the fetch start waiting
-		got := t.dialTo(addr).produce(tp, t.max(kmsg.Produce, newest), -1, part{0, values("wake up").encode()})
-		t.wantCode("produce", got[0].ErrorCode, 0)
-		stored := time.Now()
-		r := answer[*kmsg.FetchResponse](w, req, corr)
-		took := time.Since(stored)
-		if len(r.Topics) != 1 || len(r.Topics[0].Partitions[0].RecordBatches) == 0 {
-			t.Errorf("v%d woke up with nothing", v)
-		}
-		// An idle machine should need at most 200 ms. The limit is ten times that, which is still
-		// far below the deadline of 30 s.
-		if took > 2*time.Second {
-			t.Errorf("v%d woke up %s after the record was stored", v, took)
-		}
+		// An idle machine should need at most 200 ms. The limit is ten times that.
+		took := t.promptly(fmt.Sprintf("waking a v%d fetch", v), 2*time.Second, func() time.Duration {
+			offset := t.endOffset(tp.name, 0)
+			w := t.dialTo(addr)
+			req := fetchRequest(tp, fetchSpec{maxWait: longWait, minBytes: 1, maxBytes: 1 << 20, offset: offset}, 0)
+			corr := w.send(req, v)
+			t.pause(time.Second) // let the fetch start waiting
+			got := t.dialTo(addr).produce(tp, t.max(kmsg.Produce, newest), -1, part{0, values("wake up").encode()})
+			t.wantCode("produce", got[0].ErrorCode, 0)
+			stored := time.Now()
+			r := answer[*kmsg.FetchResponse](w, req, corr)
+			if len(r.Topics) != 1 || len(r.Topics[0].Partitions[0].RecordBatches) == 0 {
+				t.Errorf("v%d woke up with nothing", v)
+			}
+			return time.Since(stored)
+		})
 		t.Notef("v%d %s", v, took.Round(100*time.Microsecond))
 	}
 }
@@ -133,13 +142,15 @@ func deadlineAnswers(_ context.Context, t *T) {
 	w := t.dialTo(t.leader(tp.name, 0))
 	got := w.produce(tp, t.max(kmsg.Produce, newest), -1, part{0, values(string(make([]byte, 100))).encode()})
 	t.wantCode("produce", got[0].ErrorCode, 0)
-	start := time.Now()
-	p := w.fetch(tp, t.max(kmsg.Fetch, newest), fetchSpec{maxWait: 2 * time.Second, minBytes: 100_000, maxBytes: 1 << 20}, 0)
-	took := time.Since(start)
-	if len(p.RecordBatches) < 100 {
-		t.Errorf("%d bytes at the deadline, want the record", len(p.RecordBatches))
-	}
-	if took < 1900*time.Millisecond || took > 6*time.Second {
+	took := t.promptly("a fetch with a deadline of 2s", 6*time.Second, func() time.Duration {
+		start := time.Now()
+		p := w.fetch(tp, t.max(kmsg.Fetch, newest), fetchSpec{maxWait: 2 * time.Second, minBytes: 100_000, maxBytes: 1 << 20}, 0)
+		if len(p.RecordBatches) < 100 {
+			t.Errorf("%d bytes at the deadline, want the record", len(p.RecordBatches))
+		}
+		return time.Since(start)
+	})
+	if took < 1900*time.Millisecond {
 		t.Errorf("responded after %s, want 2s", took)
 	}
 	t.Notef("%s", took.Round(time.Millisecond))

@@ -57,10 +57,90 @@ func coordinatorLookup(_ context.Context, t *T) {
 	}
 }
 
+// loadedCoordinator returns the address of a new group's coordinator once it serves the group. A
+// new Apache Kafka cluster names a coordinator earlier. That coordinator first responds with
+// NOT_COORDINATOR, and then accepts every heartbeat while it loads its groups.
+func (t *T) loadedCoordinator(group string) string {
+	addr := t.coordinator(group)
+	w := t.dialTo(addr)
+	defer w.close()
+	t.until("the coordinator rejects an unknown member", func() bool {
+		err := kerr.ErrorForCode(t.heartbeat(w, group, "nobody", 1))
+		return err != nil && !kerr.IsRetriable(err)
+	})
+	return addr
+}
+
+const (
+	// shortSession is the lowest session timeout that Apache Kafka accepts by default.
+	shortSession = 6 * time.Second
+	// longSession is the session and rebalance timeout of a member whose expiry is not under test.
+	longSession = 2 * time.Minute
+)
+
+// longJoinRequest returns a JoinGroup request whose timeouts outlast any stall.
+func longJoinRequest(group, member string) *kmsg.JoinGroupRequest {
+	req := joinRequest(group, member, longSession)
+	req.RebalanceTimeoutMillis = req.SessionTimeoutMillis
+	return req
+}
+
 // join sends JoinGroup, repeats it with the new member id after MEMBER_ID_REQUIRED, and returns the
 // last response.
 func (t *T) join(w *wire, group, member string, version int16) *kmsg.JoinGroupResponse {
-	return t.joinWith(w, joinRequest(group, member, 6*time.Second), version)
+	return t.joinWith(w, longJoinRequest(group, member), version)
+}
+
+// joinShort joins as a new member with shortSession. It requests the member id with longSession,
+// because an unused id expires after the session timeout too.
+func (t *T) joinShort(w *wire, group string) *kmsg.JoinGroupResponse {
+	req, v := longJoinRequest(group, ""), t.max(kmsg.JoinGroup, newest)
+	if v >= 4 {
+		r := ask[*kmsg.JoinGroupResponse](w, req, v)
+		if r.ErrorCode != kerr.MemberIDRequired.Code {
+			t.Fatalf("the first step of a join returned %s", codeName(r.ErrorCode))
+		}
+		req.MemberID = r.MemberID
+	}
+	req.SessionTimeoutMillis = int32(shortSession.Milliseconds())
+	return ask[*kmsg.JoinGroupResponse](w, req, v)
+}
+
+// sessionClock tells whether a member with shortSession got an error because of a stall.
+type sessionClock struct {
+	renewed time.Time // just before the member's last request was sent
+	stalled bool
+}
+
+// send runs a request of the member and returns its error code. It sets stalled if the time since
+// the previous request explains the error: the session has expired, or the broker was unresponsive
+// for so long that it gave up coordinating the group.
+func (c *sessionClock) send(request func() int16) int16 {
+	sent := time.Now()
+	code := request()
+	gap := time.Since(c.renewed)
+	if code == kerr.UnknownMemberID.Code && gap >= shortSession || kerr.IsRetriable(kerr.ErrorForCode(code)) && gap >= shortSession/3 {
+		c.stalled = true
+	}
+	c.renewed = sent
+	return code
+}
+
+// stableShort joins a new group with shortSession and syncs. It starts over if a stall lets the
+// member expire between the two requests.
+func (t *T) stableShort() (w *wire, group string, j *kmsg.JoinGroupResponse, clock *sessionClock) {
+	for {
+		group = t.group()
+		w = t.dialTo(t.loadedCoordinator(group))
+		clock = &sessionClock{renewed: time.Now()}
+		j = t.joinShort(w, group)
+		t.must(kerr.ErrorForCode(j.ErrorCode), "join")
+		code := clock.send(func() int16 { return t.sync(w, group, j).ErrorCode })
+		if !clock.stalled {
+			t.must(kerr.ErrorForCode(code), "sync")
+			return w, group, j, clock
+		}
+	}
 }
 
 func (t *T) joinWith(w *wire, req *kmsg.JoinGroupRequest, version int16) *kmsg.JoinGroupResponse {
@@ -103,9 +183,9 @@ func memberIDRequired(_ context.Context, t *T) {
 	offered, _ := t.offers(kmsg.JoinGroup)
 	for v := max(offered.min, 4); v <= t.max(kmsg.JoinGroup, newest); v++ {
 		group := t.group()
-		addr := t.coordinator(group)
+		addr := t.loadedCoordinator(group)
 		w := t.dialTo(addr)
-		r := ask[*kmsg.JoinGroupResponse](w, joinRequest(group, "", 6*time.Second), v)
+		r := ask[*kmsg.JoinGroupResponse](w, joinRequest(group, "", longWait), v)
 		t.wantCode(fmt.Sprintf("v%d, first step", v), r.ErrorCode, kerr.MemberIDRequired.Code)
 		if r.MemberID == "" {
 			t.Errorf("v%d, first step: no member id", v)
@@ -117,7 +197,8 @@ func memberIDRequired(_ context.Context, t *T) {
 			t.Errorf("v%d, second client: code %d, member %s, leader %s, %d members, generation %d",
 				v, second.ErrorCode, second.MemberID, second.LeaderID, len(second.Members), second.Generation)
 		}
-		if took := time.Since(start); took > 10*time.Second {
+		// A broker that waits for the first client does so until its id expires, after longWait.
+		if took := time.Since(start); took > stallMax {
 			t.Errorf("v%d, second client joined after %s", v, took)
 		}
 	}
@@ -130,7 +211,7 @@ func joinAtOnce(_ context.Context, t *T) {
 	}
 	for v := offered.min; v <= min(t.max(kmsg.JoinGroup, newest), 3); v++ {
 		group := t.group()
-		r := ask[*kmsg.JoinGroupResponse](t.dialTo(t.coordinator(group)), joinRequest(group, "", 6*time.Second), v)
+		r := ask[*kmsg.JoinGroupResponse](t.dialTo(t.loadedCoordinator(group)), joinRequest(group, "", 6*time.Second), v)
 		if r.ErrorCode != 0 || r.MemberID == "" || r.LeaderID != r.MemberID || len(r.Members) != 1 {
 			t.Errorf("v%d: code %d, member %q, leader %q, %d members", v, r.ErrorCode, r.MemberID, r.LeaderID, len(r.Members))
 		}
@@ -139,7 +220,7 @@ func joinAtOnce(_ context.Context, t *T) {
 
 func halfJoins(_ context.Context, t *T) {
 	group := t.group()
-	addr := t.coordinator(group)
+	addr := t.loadedCoordinator(group)
 	w := t.dialTo(addr)
 	v := t.max(kmsg.JoinGroup, newest)
 	ids := make(map[string]bool)
@@ -159,7 +240,7 @@ func halfJoins(_ context.Context, t *T) {
 
 func joinRefusals(_ context.Context, t *T) {
 	group := t.group()
-	w := t.dialTo(t.coordinator(group))
+	w := t.dialTo(t.loadedCoordinator(group))
 	v := t.max(kmsg.JoinGroup, newest)
 	t.wantCode("empty group id", t.join(w, "", "", v).ErrorCode, kerr.InvalidGroupID.Code)
 	for _, session := range []time.Duration{time.Second, time.Hour} {
@@ -186,39 +267,57 @@ func (t *T) heartbeat(w *wire, group, member string, generation int32) int16 {
 // member joins. The joining member may wait longer than its session timeout.
 func heartbeatCodes(_ context.Context, t *T) {
 	group := t.group()
-	addr := t.coordinator(group)
-	a, v := t.dialTo(addr), t.max(kmsg.JoinGroup, newest)
+	addr := t.loadedCoordinator(group)
+	a := t.dialTo(addr)
 	j := t.stable(a, group)
 	t.wantCode("stable", t.heartbeat(a, group, j.MemberID, j.Generation), 0)
 	t.wantCode("wrong generation", t.heartbeat(a, group, j.MemberID, j.Generation+1), kerr.IllegalGeneration.Code)
 	t.wantCode("unknown member", t.heartbeat(a, group, "stranger", j.Generation), kerr.UnknownMemberID.Code)
 	t.wantCode("unknown group", t.heartbeat(a, t.group(), "stranger", 1), kerr.UnknownMemberID.Code)
+	for !t.slowRebalance() {
+		t.Notef("repeated after a stall")
+	}
+}
 
-	b := t.dialTo(addr)
+// slowRebalance checks that two members survive a rebalance that outlasts their session timeouts:
+// A because it sends heartbeats, and B because its JoinGroup is waiting. It returns false if a
+// stall kept A from sending a heartbeat in time.
+func (t *T) slowRebalance() (conclusive bool) {
+	a, group, j, clock := t.stableShort()
+	beat := func() int16 { return t.heartbeat(a, group, j.MemberID, j.Generation) }
+	b := t.dialTo(t.coordinator(group))
 	second := make(chan *kmsg.JoinGroupResponse, 1)
 	go func() {
 		defer close(second)
 		defer func() { _ = recover() }() // Fatalf has already recorded the failure
-		req := joinRequest(group, "", 6*time.Second)
-		req.RebalanceTimeoutMillis = 60_000
-		second <- t.joinWith(b, req, v)
+		second <- t.joinShort(b, group)
 	}()
 	// A's heartbeats succeed until B's JoinGroup reaches the coordinator.
 	told := int16(0)
 	for told == 0 && t.pause(50*time.Millisecond) {
-		told = t.heartbeat(a, group, j.MemberID, j.Generation)
+		told = clock.send(beat)
 	}
-	t.wantCode("while B joins", told, kerr.RebalanceInProgress.Code)
-	// A sends only heartbeats for 8 s. That exceeds B's session timeout (6 s) but not A's rebalance
-	// timeout (10 s).
-	for range 16 {
-		t.pause(500 * time.Millisecond)
-		t.wantCode("still joining", t.heartbeat(a, group, j.MemberID, j.Generation), kerr.RebalanceInProgress.Code)
+	end := time.Now().Add(shortSession + 2*time.Second)
+	for told == kerr.RebalanceInProgress.Code && time.Now().Before(end) && t.pause(500*time.Millisecond) {
+		told = clock.send(beat)
 	}
-	again := t.join(a, group, j.MemberID, v)
+	var again *kmsg.JoinGroupResponse
+	if told == kerr.RebalanceInProgress.Code {
+		clock.send(func() int16 {
+			again = t.join(a, group, j.MemberID, t.max(kmsg.JoinGroup, newest))
+			return again.ErrorCode
+		})
+	}
+	if clock.stalled {
+		<-second
+		return false
+	}
+	if again == nil {
+		t.Fatalf("while B joins: returned %s, want %s", codeName(told), codeName(kerr.RebalanceInProgress.Code))
+	}
 	bj, ok := <-second
 	if !ok {
-		return
+		return true
 	}
 	if again.ErrorCode != 0 || bj.ErrorCode != 0 || again.Generation != bj.Generation || again.Generation <= j.Generation {
 		t.Errorf("after the rebalance: codes %d and %d, generations %d and %d, before %d",
@@ -227,12 +326,13 @@ func heartbeatCodes(_ context.Context, t *T) {
 	if n, m := len(again.Members), len(bj.Members); n+m != 2 {
 		t.Errorf("only the leader should receive the two members, got %d and %d", n, m)
 	}
+	return true
 }
 
 func commitGeneration(_ context.Context, t *T) {
 	tp := t.topic(1)
 	group := t.group()
-	w := t.dialTo(t.coordinator(group))
+	w := t.dialTo(t.loadedCoordinator(group))
 	j := t.stable(w, group)
 	v := t.max(kmsg.OffsetCommit, 9)
 	mine := commit{offset: 5, member: j.MemberID, generation: j.Generation}
@@ -413,20 +513,18 @@ func (t *T) split(ctx context.Context, balancer kgo.GroupBalancer, opts ...kgo.O
 // timeout, and that the rebalance completes without it.
 func silentMember(ctx context.Context, t *T) {
 	tp := t.topic(2)
-	group := t.group()
+	w, group, j, clock := t.stableShort()
 	addr := t.coordinator(group)
-	w := t.dialTo(addr)
-	j := t.stable(w, group)
-	start := time.Now()
 	m := t.dialTo(addr)
 	again := t.join(m, group, "", t.max(kmsg.JoinGroup, newest)) // blocks until the eviction
-	took := time.Since(start)
+	took := time.Since(clock.renewed)
 	if again.ErrorCode != 0 || len(again.Members) != 1 || again.LeaderID != again.MemberID {
 		t.Errorf("after %s: code %s, %d members, leader %s of %s",
 			took, codeName(again.ErrorCode), len(again.Members), again.LeaderID, again.MemberID)
 	}
-	if took < 4*time.Second {
-		t.Errorf("evicted after %s, but the session timeout is 6s", took)
+	// Without session expiry, the rebalance timeout would evict the member after longSession.
+	if took < shortSession-time.Second || took > longSession/2 {
+		t.Errorf("evicted after %s, but the session timeout is %s", took, shortSession)
 	}
 	t.wantCode("the evicted member's heartbeat", t.heartbeat(w, group, j.MemberID, j.Generation), kerr.UnknownMemberID.Code)
 	old := commit{offset: 3, member: j.MemberID, generation: j.Generation}
@@ -442,7 +540,7 @@ func silentMember(ctx context.Context, t *T) {
 // its last member leaves. Admin clients describe and delete groups at that point.
 func knownAfterLast(_ context.Context, t *T) {
 	group := t.name("compat-group")
-	w := t.dialTo(t.coordinator(group))
+	w := t.dialTo(t.loadedCoordinator(group))
 	describe := kmsg.NewPtrDescribeGroupsRequest()
 	describe.Groups = []string{group}
 	drop := kmsg.NewPtrDeleteGroupsRequest()

@@ -70,7 +70,7 @@ func TestParkedPollsHoldNothingOfTheDatabase(t *testing.T) {
 			served <- resp.StatusCode
 		}()
 	}
-	untilInFlight(ctx, t, p, n)
+	untilInFlight(ctx, t, p, n+1) // the metrics request counts too
 	if sized {
 		span := 20 * time.Second
 		before, calls := usedBy(t, p.PID(), dir).all(), statements(ctx, t, db)
@@ -84,12 +84,18 @@ func TestParkedPollsHoldNothingOfTheDatabase(t *testing.T) {
 		}
 	}
 	// There are far more waiting polls than the connection pool may have connections.
-	all, busy := backends()
-	for i := 0; busy > 2 && i < 100; i++ { // background work: heartbeat, catalog, retention
-		all, busy = backends()
-	}
-	if all > 20 || busy > 2 {
-		t.Errorf("%d parked polls: %d connections, %d busy", n, all, busy)
+	// Their first queries may still be running, and so may background work: heartbeat, catalog,
+	// retention. A poll that held a connection would keep it for its whole wait of ten minutes.
+	sample := time.NewTicker(10 * time.Millisecond)
+	defer sample.Stop()
+	for quiet, end := 0, time.Now().Add(time.Minute); quiet < 3; <-sample.C {
+		all, busy := backends()
+		if all > 20 || busy > 2 && time.Now().After(end) {
+			t.Fatalf("%d parked polls: %d connections, %d busy", n, all, busy)
+		}
+		if quiet++; busy > 2 {
+			quiet = 0
+		}
 	}
 	for i := range n {
 		push(ctx, t, p, item{Queue: queueOf(i), Partition: fmt.Sprint(i), Payload: i})

@@ -100,21 +100,21 @@ func sessionErrors(_ context.Context, t *T) {
 }
 
 func sessionWakes(_ context.Context, t *T) {
-	tp := t.topic(2)
-	w := t.dialTo(t.leader(tp.name, 0))
 	v := t.max(kmsg.Fetch, newest)
-	id := t.session(w, tp, v, 0, 1)
-	req := fetchRequest(tp, fetchSpec{maxWait: 30 * time.Second, minBytes: 1, maxBytes: 1 << 20, session: id, turn: 1})
-	corr := w.send(req, v)
-	t.pause(500 * time.Millisecond)
-	got := t.dial().produce(tp, t.max(kmsg.Produce, newest), -1, part{1, values("x").encode()})
-	t.wantCode("produce", got[0].ErrorCode, 0)
-	start := time.Now()
-	r := answer[*kmsg.FetchResponse](w, req, corr)
-	if took := time.Since(start); took > 5*time.Second {
-		t.Errorf("woke up %s after the record was stored", took)
-	}
-	if partitionsIn(r) != 1 || r.Topics[0].Partitions[0].Partition != 1 {
-		t.Errorf("woke up with %+v", r.Topics)
-	}
+	t.promptly("waking the fetch", 5*time.Second, func() time.Duration {
+		tp := t.topic(2)
+		w := t.dialTo(t.leader(tp.name, 0))
+		id := t.session(w, tp, v, 0, 1)
+		req := fetchRequest(tp, fetchSpec{maxWait: longWait, minBytes: 1, maxBytes: 1 << 20, session: id, turn: 1})
+		corr := w.send(req, v)
+		t.pause(500 * time.Millisecond)
+		got := t.dial().produce(tp, t.max(kmsg.Produce, newest), -1, part{1, values("x").encode()})
+		t.wantCode("produce", got[0].ErrorCode, 0)
+		stored := time.Now()
+		r := answer[*kmsg.FetchResponse](w, req, corr)
+		if partitionsIn(r) != 1 || r.Topics[0].Partitions[0].Partition != 1 {
+			t.Errorf("woke up with %+v", r.Topics)
+		}
+		return time.Since(stored)
+	})
 }

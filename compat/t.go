@@ -251,6 +251,31 @@ func (t *T) pause(d time.Duration) bool {
 	}
 }
 
+const (
+	// stallMax is the longest delay that a case attributes to a busy machine.
+	stallMax = 30 * time.Second
+	// longWait is the maximum wait of a fetch that must return for another reason. It exceeds
+	// stallMax, so a stall cannot be mistaken for the end of the wait.
+	longWait = 2 * stallMax
+)
+
+// promptly checks that an operation can finish within limit, and returns its duration. attempt runs
+// the operation and measures it. A busy machine delays some attempts, but a wrong broker delays all
+// of them, so a late attempt is repeated. An attempt longer than stallMax ends the case.
+func (t *T) promptly(what string, limit time.Duration, attempt func() time.Duration) time.Duration {
+	const attempts = 5
+	var late []time.Duration
+	for {
+		took := attempt()
+		if took <= limit {
+			return took
+		}
+		if late = append(late, took); took > stallMax || len(late) == attempts {
+			t.Fatalf("%s took %v, want at most %s", what, late, limit)
+		}
+	}
+}
+
 // offers returns the versions of an API that the broker advertises.
 func (t *T) offers(key kmsg.Key) (versionRange, bool) {
 	t.mu.Lock()
