@@ -73,7 +73,7 @@ func TestSuite(t *testing.T) {
 			case Fail:
 				t.Error(r.Detail)
 			case Skip:
-				t.Logf("not offered: %s", r.Detail)
+				reportSkip(t, r)
 			default:
 				t.Log(r.Detail)
 			}
