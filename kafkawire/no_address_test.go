@@ -21,7 +21,7 @@ func (e *fixedView) Cluster() queen.Cluster { return e.cluster }
 
 func TestMetadataOmitsEnginesWithoutAnAddress(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	embedded := startStoringBroker(t, db)
 	embedded.createTopic("t", 4)
 	wantOnly := func(c *client, id int32) {

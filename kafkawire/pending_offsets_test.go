@@ -13,7 +13,7 @@ import (
 
 func TestGroupWithOnlyPendingOffsetsCanBeDeleted(t *testing.T) {
 	t.Parallel()
-	b := startStoringBroker(t, storetest.New(t))
+	b := startStoringBroker(t, storetest.Isolated(t))
 	b.createTopic("t", 1)
 	refs := []queen.PartitionRef{{Queue: queen.QueueRef{Name: "t"}}}
 	deleteOffset := func(group string) int16 {

@@ -14,7 +14,7 @@ import (
 func openEngine(t *testing.T) *queen.Engine {
 	t.Helper()
 	e, err := queen.Open(t.Context(), queen.Config{
-		DB: storetest.New(t), Log: slog.New(slog.DiscardHandler), Broker: queen.BrokerConfig{ID: -1},
+		DB: storetest.Isolated(t), Log: slog.New(slog.DiscardHandler), Broker: queen.BrokerConfig{ID: -1},
 		WriteTimeout: time.Hour, CallTimeout: 5 * time.Minute,
 	})
 	if err != nil {

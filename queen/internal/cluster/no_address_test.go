@@ -29,7 +29,7 @@ func awaitAllSlots(t *testing.T, e *enginetest.Broker, before func()) {
 
 func TestEngineWithoutAnAddressCoordinatesOnlyWithoutBrokers(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db, func(c *queen.Config) { c.Broker = queen.BrokerConfig{ID: -1} })
 	awaitAllSlots(t, e, func() {})
 	b := enginetest.Open(t, storetest.Open(t, db), func(c *queen.Config) {
@@ -49,7 +49,7 @@ func TestEngineWithoutAnAddressCoordinatesOnlyWithoutBrokers(t *testing.T) {
 // Release c8842a8 shares the slots among all live rows. The test makes its calls.
 func TestOlderReleasesLeaveNoSlotWithoutAnAddress(t *testing.T) {
 	t.Parallel()
-	db := storetest.New(t)
+	db := storetest.Isolated(t)
 	old := store.BrokerRow{Instance: uuid.New()}
 	register := func() {
 		if _, err := db.Register(t.Context(), old, 70, uuid.Nil); err != nil {
