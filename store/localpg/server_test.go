@@ -118,7 +118,7 @@ func TestKilledServerIsStartedAgain(t *testing.T) {
 	s := start(t, Config{DataDir: filepath.Join(openTempDir(t), "q"), RestartsMax: firstStartsMax})
 	run(t, s, "CREATE TABLE kept AS SELECT 7 AS n")
 	keepBusy(t, s)
-	for range 2 {
+	for range 3 {
 		dead := s.PID()
 		if err := syscall.Kill(dead, syscall.SIGKILL); err != nil {
 			t.Fatal(err)
