@@ -86,9 +86,10 @@ func (s *Server) awaitHandover(ctx context.Context, group string, deadline time.
 	}
 }
 
-// setCoordinator fills in the coordinator's address, or an error if it is unknown.
+// setCoordinator fills in the coordinator's address, or an error if it has none.
 func (c *conn) setCoordinator(at queen.Coordination, a *kmsg.FindCoordinatorResponseCoordinator) {
-	if !at.Known {
+	// An engine without an address takes over the slots while the last broker shuts down.
+	if !at.Known || !at.Mine && !at.Broker.HasAddress() {
 		a.ErrorCode = errcode.CoordinatorNotAvailable
 		return
 	}

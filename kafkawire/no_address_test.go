@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"queenmq/kafkawire/internal/errcode"
 	"queenmq/queen"
 	"queenmq/store/storetest"
 )
@@ -50,5 +51,21 @@ func TestMetadataOmitsEnginesWithoutAnAddress(t *testing.T) {
 			return len(view.cluster.Brokers) == 2
 		})
 		wantOnly(open(t, func(c *Config) { c.Engine = view }).dial(), 7)
+	}
+}
+
+// foreignCoordinator is an engine whose groups belong to another engine, which has no address.
+type foreignCoordinator struct{ Engine }
+
+func (foreignCoordinator) Coordinator(string) queen.Coordination {
+	return queen.Coordination{Known: true, Broker: queen.Broker{ID: 9}}
+}
+
+func TestFindCoordinatorDoesNotNameAnEngineWithoutAnAddress(t *testing.T) {
+	t.Parallel()
+	c := open(t, func(c *Config) { c.Engine = foreignCoordinator{c.Engine} }).dial()
+	got := ask[*kmsg.FindCoordinatorResponse](c, &kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: "g"})
+	if got.ErrorCode != errcode.CoordinatorNotAvailable {
+		t.Errorf("error code %d and address %s:%d, want COORDINATOR_NOT_AVAILABLE", got.ErrorCode, got.Host, got.Port)
 	}
 }
