@@ -46,9 +46,10 @@ func reallyWaits(_ context.Context, t *T) {
 		w := t.dialTo(addr)
 		req := fetchRequest(tp, spec, 0, 1, 2)
 		// A broker must not wait too long either. A busy machine delays some responses, so continue
-		// after the span until enough of them were on time.
+		// after the span until onTime responses in a row were on time.
 		limit := spec.maxWait * 5 / 2
-		for start := time.Now(); time.Since(start) < span || onTime > 0; {
+		needed := onTime
+		for start := time.Now(); time.Since(start) < span || needed > 0; {
 			sent := time.Now()
 			if sent.Sub(start) > longWait {
 				t.Fatalf("%s: too few responses took at most %s", what, limit)
@@ -59,7 +60,9 @@ func reallyWaits(_ context.Context, t *T) {
 				n++
 			}
 			if time.Since(sent) <= limit {
-				onTime--
+				needed--
+			} else if needed > 0 {
+				needed = onTime
 			}
 			if after != nil {
 				req = after(r)

@@ -259,19 +259,21 @@ const (
 	longWait = 2 * stallMax
 )
 
-// promptly checks that an operation can finish within limit, and returns its duration. attempt runs
-// the operation and measures it. A busy machine delays some attempts, but a wrong broker delays all
-// of them, so a late attempt is repeated. An attempt longer than stallMax ends the case.
+// promptly checks that an operation finishes within limit, and returns its duration. attempt runs
+// the operation and measures it. A busy machine delays an attempt now and then, so a late attempt is
+// excused if five prompt ones follow in a row. An attempt longer than stallMax ends the case.
 func (t *T) promptly(what string, limit time.Duration, attempt func() time.Duration) time.Duration {
-	const attempts = 5
+	const lateMax, promptAfterLate = 3, 5
 	var late []time.Duration
-	for {
+	for needed := 1; ; {
 		took := attempt()
-		if took <= limit {
+		if took > limit {
+			if late = append(late, took); took > stallMax || len(late) > lateMax {
+				t.Fatalf("%s took %v, want at most %s", what, late, limit)
+			}
+			needed = promptAfterLate
+		} else if needed--; needed == 0 {
 			return took
-		}
-		if late = append(late, took); took > stallMax || len(late) == attempts {
-			t.Fatalf("%s took %v, want at most %s", what, late, limit)
 		}
 	}
 }
