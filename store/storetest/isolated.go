@@ -8,8 +8,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"queenmq/store"
 )
@@ -31,11 +33,7 @@ var template = sync.OnceValue(func() error {
 	}
 	cfg := config(s.databaseURL(templateName))
 	cfg.Schema = templateName
-	if err := store.Migrate(context.Background(), cfg); err != nil {
-		return err
-	}
-	// A database cannot be copied while it has a session, and the migration's may still be exiting.
-	return execute(s.URL, "ALTER DATABASE "+templateName+" ALLOW_CONNECTIONS false")
+	return store.Migrate(context.Background(), cfg)
 })
 
 // Isolated is like New, but the schema is in a database of its own. See IsolatedConfig.
@@ -55,7 +53,7 @@ func IsolatedConfig(t testing.TB) store.Config {
 	s, _ := shared() // template has reported any error
 	cfg := config("")
 	cfg.URL = s.databaseURL(cfg.Schema)
-	if err := execute(s.URL, "CREATE DATABASE "+cfg.Schema+" TEMPLATE "+templateName); err != nil {
+	if err := s.copyTemplate(cfg.Schema); err != nil {
 		t.Fatalf("copy the template database: %v", err)
 	}
 	t.Cleanup(func() {
@@ -71,6 +69,18 @@ func IsolatedConfig(t testing.TB) store.Config {
 		t.Fatalf("rename the copied schema: %v", err)
 	}
 	return cfg
+}
+
+// copyTemplate creates a database from the template. Each attempt waits five seconds for sessions
+// in the template to end, which on a busy machine may be too short for the migration's.
+func (s *Server) copyTemplate(name string) error {
+	const objectInUse = "55006"
+	for began := time.Now(); ; {
+		err := execute(s.URL, "CREATE DATABASE "+name+" TEMPLATE "+templateName)
+		if pe, ok := errors.AsType[*pgconn.PgError](err); !ok || pe.Code != objectInUse || time.Since(began) > startTimeout {
+			return err
+		}
+	}
 }
 
 // dropping limits the background drops to one connection.

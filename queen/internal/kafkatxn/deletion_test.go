@@ -105,7 +105,8 @@ func TestDeletionRacingACommitLeavesNoOffset(t *testing.T) {
 		// A deletion that waits for the commit must not hold cursors, or the two could deadlock.
 		var lockers int
 		wantErr(t, pool.QueryRow(t.Context(), `SELECT count(DISTINCT pid) FROM pg_locks
-			WHERE relation = 'cursors'::regclass AND mode = 'RowShareLock' AND pid <> $1`, tx.Conn().PgConn().PID()).Scan(&lockers), nil)
+			WHERE relation = 'cursors'::regclass AND mode = 'RowShareLock' AND pid <> $1
+			  AND database = (SELECT oid FROM pg_database WHERE datname = current_database())`, tx.Conn().PgConn().PID()).Scan(&lockers), nil)
 		wantErr(t, tx.Rollback(t.Context()), nil)
 		wg.Wait()
 		wantErr(t, errors.Join(errs[:]...), nil)

@@ -4,7 +4,9 @@
 -- in cursors, an offset stays if the slot's owner began its request later.
 --
 -- Pending offsets are locked before cursors, as in txn_end_offsets_1. A transaction that is
--- committing therefore finishes first, and its cursors are deleted too.
+-- committing therefore finishes first, and its cursors are deleted too. A deadlock remains
+-- possible with both the end of a transaction and the sweep of one of its queues. PostgreSQL
+-- then aborts one of the three calls, which is safe to retry.
 --
 -- Locks: the call's advisory lock; the slot (shared); transaction_offsets in primary key order;
 -- then those of share_delete_1. The caller holds the group's lock.
