@@ -169,13 +169,17 @@ func TestOutboxPollDoesNotReadDeletedRows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var plans []struct{ Plan map[string]any }
-	err = w.conn.QueryRow(t.Context(), `EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) EXECUTE poll($1, $2, $3, NULL, '{}', false, 10, 1000)`,
-		pgx.QueryExecModeSimpleProtocol, from, xmax, running).Scan(&plans)
-	if err != nil {
-		t.Fatal(err)
+	var counts []int
+	for range 5 {
+		var plans []struct{ Plan map[string]any }
+		err = w.conn.QueryRow(t.Context(), `EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) EXECUTE poll($1, $2, $3, NULL, '{}', false, 10, 1000)`,
+			pgx.QueryExecModeSimpleProtocol, from, xmax, running).Scan(&plans)
+		if err != nil {
+			t.Fatal(err)
+		}
+		counts = append(counts, int(plans[0].Plan["Shared Hit Blocks"].(float64)+plans[0].Plan["Shared Read Blocks"].(float64)))
 	}
-	if pages := plans[0].Plan["Shared Hit Blocks"].(float64) + plans[0].Plan["Shared Read Blocks"].(float64); pages > 150 {
+	if pages := medianPages(counts); pages > 150 {
 		t.Errorf("an empty poll read %v pages; each set of rows fills 286", pages)
 	}
 }

@@ -38,7 +38,7 @@ func TestShareCallCostsTheSameUnderAnOpenSnapshot(t *testing.T) {
 	_, err = tx.Exec(t.Context(), `SELECT FROM share_ranges`)
 	r.same("snapshot", err, nil)
 	// Each call accepts one offset and acquires the next.
-	pages := func(from, to int) int {
+	batch := func(from, to int) int {
 		var plans []struct {
 			Plan struct {
 				Hit  int `json:"Shared Hit Blocks"`
@@ -53,10 +53,19 @@ func TestShareCallCostsTheSameUnderAnOpenSnapshot(t *testing.T) {
 			&plans), nil)
 		return (plans[0].Plan.Hit + plans[0].Plan.Read) / (to - from)
 	}
+	pages := func(from, to int) int {
+		var counts []int
+		for ; from < to; from += 80 {
+			counts = append(counts, batch(from, from+80))
+		}
+		return medianPages(counts)
+	}
 	pages(0, 400) // until the indexes have a second level
 	before := pages(400, 800)
 	pages(800, 1600)
-	if after := pages(1600, 2000); after > before*12/10 {
+	after := pages(1600, 2000)
+	t.Logf("%d pages before, %d after", before, after)
+	if after > before*12/10 {
 		t.Errorf("a call touches %d pages, and touched %d at first", after, before)
 	}
 	r.same("start offset", query[int64](t, r.pool, `SELECT start_offset FROM share_progress`), 1999)

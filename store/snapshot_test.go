@@ -2,12 +2,20 @@ package store_test
 
 import (
 	"encoding/json"
+	"slices"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
 
 	"queenmq/store"
 )
+
+// medianPages returns the median of several page counts. A single count can be far too high: an index
+// page splits, or DDL in another test makes the backend reload its catalog caches and plans.
+func medianPages(counts []int) int {
+	slices.Sort(counts)
+	return counts[len(counts)/2]
+}
 
 // TestAppendCostsTheSameUnderAnOpenSnapshot counts the pages that an idempotent producer's append
 // touches while an old snapshot keeps every dead row. If each append updated a row, the count would
@@ -31,12 +39,10 @@ func TestAppendCostsTheSameUnderAnOpenSnapshot(t *testing.T) {
 		seq++
 		return s
 	}
-	// pages averages over several calls, because an index page sometimes splits.
-	pages := func() float64 {
+	pages := func() int {
 		t.Helper()
-		const calls = 20
-		total := 0
-		for range calls {
+		var counts []int
+		for range 21 {
 			sql, args := store.AppendCall([]store.Segment{next()}, true)
 			var out []byte
 			if err := l.db.QueryWriter(t.Context(), "EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) "+sql, args, &out); err != nil {
@@ -51,9 +57,9 @@ func TestAppendCostsTheSameUnderAnOpenSnapshot(t *testing.T) {
 			if err := json.Unmarshal(out, &plans); err != nil {
 				t.Fatal(err)
 			}
-			total += plans[0].Plan.Hit + plans[0].Plan.Read
+			counts = append(counts, plans[0].Plan.Hit+plans[0].Plan.Read)
 		}
-		return float64(total) / calls
+		return medianPages(counts)
 	}
 	many := func(n int) {
 		t.Helper()
@@ -67,8 +73,8 @@ func TestAppendCostsTheSameUnderAnOpenSnapshot(t *testing.T) {
 	before := pages()
 	many(2000)
 	after := pages()
-	t.Logf("%.1f pages before, %.1f after", before, after)
-	if after > 1.3*before {
-		t.Fatalf("an append touches %.1f pages after 2,000 others under an open snapshot, %.1f before", after, before)
+	t.Logf("%d pages before, %d after", before, after)
+	if after > before*13/10 {
+		t.Fatalf("an append touches %d pages after 2,000 others under an open snapshot, %d before", after, before)
 	}
 }
