@@ -35,7 +35,8 @@ var imports = map[string][]string{
 	"store":           {"store/objects", "store/pgurl"},
 	"store/objects":   {"store/fileowner"},
 	"store/fileowner": {},
-	"store/localpg":   {"store/fileowner"},
+	"store/datadir":   {"store/fileowner"},
+	"store/localpg":   {"store/datadir", "store/fileowner"},
 	"store/storetest": {"store", "store/localpg"},
 	"dedup":           {},
 	"compat":          {"compat/*"}, // it reaches the broker only over the network

@@ -111,6 +111,7 @@
 //	migration_locks.go  the migration lock and retries after lock conflicts
 //	versions.go         schema compatibility and feature levels
 //	shared_schema.go    finding installations, and name conflicts with an application
+//	schema_name.go      the schema names that a user may choose
 //	rights.go           privilege checks
 //	sql_files.go        the embedded migrations and functions, and their checksums
 //	schema/             migrations, and one file per SQL function; superseded ones are in retired/

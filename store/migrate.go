@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -65,6 +66,7 @@ func Migrate(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return fmt.Errorf("migrate: %w", lostError(err, conn.IsClosed()))
 	}
+	before, _ := installations(ctx, conn) // migrateOn repeats the query, and explains its error
 	if err := migrateOn(ctx, conn, cfg, migrationFiles, functionFiles); err != nil {
 		// A retry is safe: each step commits atomically, and the next run skips it.
 		return fmt.Errorf("migrate: %w", lostError(err, conn.IsClosed()))
@@ -73,6 +75,11 @@ func Migrate(ctx context.Context, cfg Config) error {
 	// again when restored, and reuse the ids that running brokers hold.
 	if _, err := conn.Exec(ctx, incarnationObserveSQL, 0); err != nil {
 		return fmt.Errorf("migrate: start the database epoch: %w", lostError(err, conn.IsClosed()))
+	}
+	// The schema may be forgotten or mistyped. This is no error: installations may share a database.
+	if len(before) > 0 && !slices.Contains(before, cfg.Schema) {
+		cfg.Log.WarnContext(ctx, "created a new, empty installation; to use an existing one, set --database-schema",
+			"schema", cfg.Schema, "existing", before)
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ type Server struct {
 	dataDir   string
 	pgDir     string
 	socketDir string
-	lock      *directoryLock
+	unlock    func() error
 	guard     *diskguard.Guard   // nil without Config.GuardDisk
 	cancel    context.CancelFunc // asks the supervisor to shut down
 	done      chan struct{}
@@ -85,17 +85,17 @@ func prepare(ctx context.Context, cfg Config) (_ *Server, err error) {
 		return nil, err
 	}
 	diskguard.PrepareStart(filepath.Join(dataDir, "pg"))
-	lock, err := lockFolder(dataDir)
+	unlock, err := Lock(dataDir)
 	if err != nil {
 		return nil, err
 	}
 	s := &Server{
 		cfg: cfg, as: as, dataDir: dataDir, pgDir: filepath.Join(dataDir, "pg"),
-		lock: lock, done: make(chan struct{}),
+		unlock: unlock, done: make(chan struct{}),
 	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, lock.release())
+			err = errors.Join(err, unlock())
 		}
 	}()
 	if err := sweepUnfinished(dataDir); err != nil {
@@ -227,7 +227,7 @@ func (s *Server) releaseFolder(ctx context.Context) {
 		// This fails if the directory is not empty. The next start then reuses it.
 		_ = os.Remove(s.socketDir)
 	}
-	if err := s.lock.release(); err != nil {
+	if err := s.unlock(); err != nil {
 		s.cfg.Log.WarnContext(ctx, "failed to unlock the data directory", "error", err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"queenmq/store"
+	"queenmq/store/datadir"
 	"queenmq/store/localpg"
 )
 
@@ -44,7 +45,7 @@ func Attach(ctx context.Context, f Flags, version string, log *slog.Logger, use 
 		return use(cfg)
 	}
 	if !errors.Is(err, localpg.ErrNotRunning) {
-		return dataDirError(dir, err)
+		return datadir.Explain(dir, err)
 	}
 	db, err := open(ctx, f, version, log)
 	if err != nil {

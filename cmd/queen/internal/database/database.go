@@ -7,15 +7,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
-	"strings"
-	"syscall"
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/store"
+	"queenmq/store/datadir"
 	"queenmq/store/fileowner"
 	"queenmq/store/localpg"
 )
@@ -85,7 +83,7 @@ func open(ctx context.Context, f Flags, version string, log *slog.Logger) (*Serv
 	}
 	db.Dir = dir
 	if db.local, err = localpg.Start(ctx, localpg.Config{DataDir: dir, BinDir: string(f.PostgresBin), Log: log, GuardDisk: true}); err != nil {
-		return nil, dataDirError(dir, err)
+		return nil, datadir.Explain(dir, err)
 	}
 	db.config.URL = db.local.URL()
 	return db, nil
@@ -104,21 +102,16 @@ func (db *Server) lockDataDir(configured Location) (err error) {
 		}
 	}
 	if err != nil {
-		return dataDirError(dir, fmt.Errorf("create data directory: %w", err))
+		return datadir.Explain(dir, fmt.Errorf("create data directory: %w", err))
 	}
 	db.Dir = dir
-	db.unlock, err = localpg.Lock(dir)
-	return dataDirError(dir, err)
+	db.unlock, err = datadir.Lock(dir)
+	return datadir.Explain(dir, err)
 }
 
-// dataDirError adds the fix to an error about an unusable data directory.
-func dataDirError(dir string, err error) error {
-	for _, e := range []error{fs.ErrPermission, syscall.EROFS, syscall.ENOTDIR} {
-		if errors.Is(err, e) && !strings.Contains(err.Error(), "--data-dir") {
-			return fmt.Errorf("%w; the data directory is %s: choose another with --data-dir, or run as its owner", err, dir)
-		}
-	}
-	return err
+// Migrate brings the schema to the version of this binary.
+func (db *Server) Migrate(ctx context.Context) error {
+	return db.annotate(store.Migrate(ctx, db.config))
 }
 
 // Connect opens the connection pools. Call Migrate first.

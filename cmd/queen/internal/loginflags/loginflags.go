@@ -7,11 +7,11 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"strings"
 
 	"queenmq/compat/login"
+	"queenmq/queen/parse"
 )
 
 // Flags holds the flags for both protocols. Secrets come from files or the environment,
@@ -92,22 +92,5 @@ func (f *Flags) tlsConfig() (*tls.Config, error) {
 	return cfg, nil
 }
 
-const fileBytesMax = 1 << 20
-
-// ReadText returns a file's contents without a byte order mark and final line breaks.
-func ReadText(flag, path string) (string, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return "", fmt.Errorf("%s: %w", flag, err)
-	}
-	defer func() { _ = f.Close() }()
-	b, err := io.ReadAll(io.LimitReader(f, fileBytesMax+1))
-	if err != nil {
-		return "", fmt.Errorf("%s: %w", flag, err)
-	}
-	text := strings.TrimRight(strings.TrimPrefix(string(b), "\ufeff"), "\r\n")
-	if text == "" || len(b) > fileBytesMax || strings.Contains(text, "\x00") {
-		return "", fmt.Errorf("%s: %s must hold 1 byte to 1 MiB of UTF-8 text", flag, path)
-	}
-	return text, nil
-}
+// ReadText returns the text of the file that a flag names. See [parse.File].
+func ReadText(flag, path string) (string, error) { return parse.File(flag, path) }

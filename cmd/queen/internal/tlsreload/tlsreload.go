@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"queenmq/cmd/queen/internal/loginflags"
+	"queenmq/queen/parse"
 )
 
 const (
@@ -52,11 +52,11 @@ func Open(files Files, log *slog.Logger) (*Reloader, error) {
 }
 
 func (f Files) read() (*material, error) {
-	cert, err := loginflags.ReadText("--tls-cert", f.Cert)
+	cert, err := parse.File("--tls-cert", f.Cert)
 	if err != nil {
 		return nil, err
 	}
-	key, err := loginflags.ReadText("--tls-key", f.Key)
+	key, err := parse.File("--tls-key", f.Key)
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +67,7 @@ func (f Files) read() (*material, error) {
 	if f.ClientCA == "" {
 		return m, nil
 	}
-	if m.source[2], err = loginflags.ReadText("--tls-client-ca", f.ClientCA); err != nil {
+	if m.source[2], err = parse.File("--tls-client-ca", f.ClientCA); err != nil {
 		return nil, err
 	}
 	if !m.clientCAs.AppendCertsFromPEM([]byte(m.source[2])) {

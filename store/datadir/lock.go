@@ -1,8 +1,11 @@
-package localpg
+// Package datadir holds what a broker needs for its data directory, with or without embedded
+// PostgreSQL. Call [Lock] before using the directory, and size its caches by [MemoryBytes].
+package datadir
 
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,18 +20,9 @@ var ErrInUse = errors.New("data directory is in use")
 // directoryLock is an flock on the lock file. The kernel releases it when the process dies.
 type directoryLock struct{ f *os.File }
 
-// Lock takes the same lock on a data directory as Start, without starting a server. It returns
-// ErrInUse if another process holds it. The lock lasts until release is called or the process
-// exits.
+// Lock locks a data directory. It returns ErrInUse if another broker holds it. The lock lasts
+// until release is called or the process exits.
 func Lock(dataDir string) (release func() error, err error) {
-	l, err := lockFolder(dataDir)
-	if err != nil {
-		return nil, err
-	}
-	return l.release, nil
-}
-
-func lockFolder(dataDir string) (*directoryLock, error) {
 	f, err := os.OpenFile(filepath.Join(dataDir, "lock"), os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("lock data directory: %w", err)
@@ -47,7 +41,7 @@ func lockFolder(dataDir string) (*directoryLock, error) {
 	if err := errors.Join(fileowner.Inherit(f.Name()), f.Truncate(0), l.writePID()); err != nil {
 		return nil, errors.Join(fmt.Errorf("lock data directory: %w", err), l.release())
 	}
-	return l, nil
+	return l.release, nil
 }
 
 func (l *directoryLock) writePID() error {
@@ -59,4 +53,14 @@ func (l *directoryLock) writePID() error {
 // descriptor, and would keep the lock alive.
 func (l *directoryLock) release() error {
 	return errors.Join(syscall.Flock(int(l.f.Fd()), syscall.LOCK_UN), l.f.Close())
+}
+
+// Explain adds the fix to an error about an unusable data directory.
+func Explain(dir string, err error) error {
+	for _, e := range []error{fs.ErrPermission, syscall.EROFS, syscall.ENOTDIR} {
+		if errors.Is(err, e) && !strings.Contains(err.Error(), "--data-dir") {
+			return fmt.Errorf("%w; the data directory is %s: choose another with --data-dir, or run as its owner", err, dir)
+		}
+	}
+	return err
 }
