@@ -27,6 +27,7 @@ type goPackage struct {
 var imports = map[string][]string{
 	"cmd":             {"*"},
 	"kafkawire":       {"queen", "queen/parse", "queen/access"},
+	"queen/broker":    {"queen", "queen/parse", "queen/access", "queen/access/token", "queen/httpapi", "queen/console", "kafkawire", "store", "store/datadir", "store/fileowner", "store/objects", "store/pgurl"},
 	"queen/httpapi":   {"queen", "queen/parse", "queen/access", "queen/access/httpauth"},
 	"queen/console":   {"queen", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/model"},
 	"queen/access":    {"queen/access", "queen/access/token", "queen/internal/dbcall", "queen/internal/model", "store"},
@@ -71,6 +72,9 @@ var layers = map[string][][]string{
 		{"dbcall"},
 		{"model"},
 	},
+	"queen/broker": {
+		{"listenaddr", "tlsreload"},
+	},
 	"store": {
 		{"connpool", "lineage"},
 	},
@@ -88,6 +92,7 @@ var layers = map[string][][]string{
 
 // testImports lists what tests may import in addition.
 var testImports = map[string][]string{
+	"queen/broker":     {"queen/broker", "queen/access/accesstest", "queen/internal/enginetest", "store/storetest"},
 	"queen/console":    {"queen/*", "kafkawire", "store", "store/storetest"},
 	"queen/access":     {"queen/access/*", "store/storetest"},
 	"queen":            {"store/storetest", "queen", "queen/internal/*"},

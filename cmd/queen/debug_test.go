@@ -1,58 +1,40 @@
 package main
 
 import (
-	"context"
 	"io"
-	"log/slog"
 	"net/http"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
+
+	"queenmq/cmd/queen/internal/command"
 )
 
 func TestDebugAddressMustBeLoopback(t *testing.T) {
 	t.Parallel()
 	for _, addr := range []string{"0.0.0.0:0", "192.0.2.1:0", ":0"} {
-		b := &broker{flags: &serveCommand{DebugAddr: addr, Insecure: true}, log: slog.New(slog.DiscardHandler)}
-		if err := b.openDebug(t.Context()); err == nil || !strings.Contains(err.Error(), "--debug-addr") {
-			t.Errorf("--debug-addr %s: error %v, want it refused, --insecure or not", addr, err)
+		code, _, log := runQueen("serve", "--data-dir", t.TempDir(), "--kafka-addr=127.0.0.1:0", "--http-addr=127.0.0.1:0", "--insecure", "--debug-addr", addr)
+		if code != command.ExitFailed || !strings.Contains(log, "use a loopback address") {
+			t.Errorf("--debug-addr %s: code %d, stderr %q; want it refused, --insecure or not", addr, code, log)
 		}
 	}
 }
 
-func TestProfilesAreServedUntilClosed(t *testing.T) {
+func TestProfilesAreServed(t *testing.T) {
 	t.Parallel()
-	log := &lockedBuffer{}
-	b := &broker{flags: &serveCommand{DebugAddr: "127.0.0.1:0"}, log: slog.New(slog.NewTextHandler(log, nil)), failed: make(chan error, 4)}
-	if err := b.openDebug(t.Context()); err != nil {
+	s := serve(t, openTempDir(t), "--debug-addr=127.0.0.1:0")
+	defer s.end(t, syscall.SIGTERM)
+	for !strings.Contains(s.stderr.String(), "msg=ready") {
+		<-time.After(time.Millisecond) // stderr is a separate pipe
+	}
+	res, err := http.Get(regexp.MustCompile(`http://\S+/debug/pprof/`).FindString(s.stderr.String()) + "goroutine?debug=1")
+	if err != nil {
 		t.Fatal(err)
 	}
-	url := regexp.MustCompile(`http://\S+/`).FindString(log.String()) + "goroutine?debug=1"
-	get := func() (string, error) {
-		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		res, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Do(req)
-		if err != nil {
-			return "", err
-		}
-		defer res.Body.Close()
-		body, err := io.ReadAll(res.Body)
-		return string(body), err
-	}
-	if body, err := get(); err != nil || !strings.Contains(body, "TestProfilesAreServedUntilClosed") {
-		t.Errorf("goroutines: %.200q, %v, want this test among them", body, err)
-	}
-	if err := b.close(context.Background()); err != nil {
-		t.Error(err)
-	}
-	if _, err := get(); err == nil {
-		t.Error("profiles are still served after close")
-	}
-	select {
-	case err := <-b.failed:
-		t.Errorf("closing counts as a failure: %v", err)
-	default:
+	defer res.Body.Close()
+	if body, err := io.ReadAll(res.Body); err != nil || !strings.Contains(string(body), "(*serveCommand).Run") {
+		t.Errorf("goroutines: %.200q, %v; want queen serve among them", body, err)
 	}
 }

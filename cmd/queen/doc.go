@@ -1,17 +1,12 @@
 // Command queen runs the broker and its command-line tools. Start a broker with
 // "queen serve", and list the other commands with "queen --help".
 //
-// This package only declares flags and wires other packages together:
+// This package only declares flags. Package queen/broker starts and stops the broker.
 //
 //	main.go      the command tree and the global flags
-//	serve.go     queen serve: its flags, startup order and shutdown
-//	engine.go    configures the engine and the Kafka and HTTP servers
-//	listeners.go binds and serves the Kafka, HTTP and metrics ports
-//	security.go  TLS, token and admin flags; opens the access service
-//	console.go   opens the web console
-//	address.go   advertised and peer addresses
-//	identity.go  the broker ID saved in the data directory
-//	debug.go     the pprof listener
+//	serve.go     queen serve: its flags and the ready line
+//	security.go  TLS, token and admin flags
+//	debug.go     the pprof handlers
 //	log.go       the logger
 //	signals.go   SIGINT and SIGTERM handling
 //	migrate.go   queen migrate
@@ -28,7 +23,5 @@
 //	internal/command   parsing, the configuration file, usage errors and exit codes
 //	internal/completion  shell completion
 //	internal/msgfile   splits files and stdin into messages
-//	internal/listenaddr  the syntax of listener addresses
-//	internal/tlsreload   certificates that are reloaded from files
 //	internal/terminal  escaping of untrusted text
 package main

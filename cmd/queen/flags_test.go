@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"queenmq/cmd/queen/internal/command"
+	"queenmq/queen/broker"
 )
 
 // parseLine parses a command line without running it.
@@ -58,6 +59,22 @@ func TestFlagsUseTheSharedParsers(t *testing.T) {
 	wantParseError(t, "serve --dedup-cache-mb 1G", "1GB or 1GiB")
 	wantParseError(t, "serve --debug-addr https://localhost:1", "scheme must be http")
 	wantParseError(t, "pop q --group --auto-ack", "--group") // a flag is not a value
+}
+
+func TestFlagDefaultsAreThoseOfPackageBroker(t *testing.T) {
+	t.Parallel()
+	if got, want := *mustParse(t, "serve").Serve.config().Settings, *broker.DefaultSettings(); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+func TestEmptyAddressVariableIsNotTheDefault(t *testing.T) {
+	t.Setenv("QUEEN_KAFKA_ADDR", "")
+	t.Setenv("QUEEN_HTTP_ADDR", "")
+	code, _, log := runQueen("serve", "--data-dir", t.TempDir())
+	if code != command.ExitFailed || strings.Count(log, "has no address") != 2 {
+		t.Errorf("code %d, stderr %q; want both addresses refused", code, log)
+	}
 }
 
 func TestConfigFile(t *testing.T) {

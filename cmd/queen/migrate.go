@@ -22,7 +22,6 @@ func (c *migrateCommand) Run(env *command.Env) error {
 		if _, err := database.ExistingDataDir(c.DataDir); c.DataDir != "" && err == nil {
 			env.Log.Warn("migrating --database-url (QUEEN_DATABASE_URL); unset it to migrate the embedded database in --data-dir", "dir", c.DataDir)
 		}
-		c.DataDir = "" // not needed here, and a running broker may have locked it
 	} else if err := c.mustExist(); err != nil {
 		return err
 	}

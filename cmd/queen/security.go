@@ -1,28 +1,14 @@
 package main
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"os"
-	"slices"
-	"sync"
-	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
 
 	"queenmq/cmd/queen/internal/command"
-	"queenmq/cmd/queen/internal/loginflags"
-	"queenmq/cmd/queen/internal/tlsreload"
-	"queenmq/queen/access"
-	"queenmq/queen/access/token"
-	"queenmq/store"
+	"queenmq/queen/parse"
 )
 
-const (
-	adminUser        = "admin"
-	adminPasswordVar = "QUEEN_ADMIN_PASSWORD" // not a flag, because other users can read command lines
-)
+const adminPasswordVar = "QUEEN_ADMIN_PASSWORD" // not a flag, because other users can read command lines
 
 type securityFlags struct {
 	TLSCert     string `env:"QUEEN_TLS_CERT" name:"tls-cert" placeholder:"FILE" help:"PEM certificate chain of the TLS listeners. Reloaded when it changes."`
@@ -42,12 +28,7 @@ type securityFlags struct {
 
 // checkCombinations rejects flags that are set without those they depend on.
 func (f *securityFlags) checkCombinations(set command.SetFlags) error {
-	switch {
-	case (f.TLSCert == "") != (f.TLSKey == ""):
-		return errors.New("--tls-cert and --tls-key must be set together")
-	case f.JWTKeys != "" && (f.JWTIssuer == "" || f.JWTAudience == ""):
-		return errors.New("--jwt-keys requires --jwt-issuer and --jwt-audience")
-	case f.AdminPasswordFile != "" && os.Getenv(adminPasswordVar) != "":
+	if f.AdminPasswordFile != "" && os.Getenv(adminPasswordVar) != "" {
 		return errors.New("--admin-password-file and " + adminPasswordVar + " are both set; remove one")
 	}
 	unused := []command.Unused{{Flag: "tls-user", When: f.TLSClientCA == "", Reason: "without --tls-client-ca"}}
@@ -57,74 +38,9 @@ func (f *securityFlags) checkCombinations(set command.SetFlags) error {
 	return set.Reject(unused...)
 }
 
-// credentials is what securityFlags point to.
-type credentials struct {
-	tls           *tlsreload.Reloader // nil without --tls-cert
-	tokens        *token.Verifier     // nil without --jwt-keys
-	adminPassword string
-}
-
-// loadCredentials runs before the database starts, so that a bad file is reported at once.
-func (b *broker) loadCredentials(ctx context.Context) (err error) {
-	f := &b.flags.securityFlags
-	b.credentials.adminPassword = os.Getenv(adminPasswordVar)
-	if f.AdminPasswordFile != "" {
-		if b.credentials.adminPassword, err = loginflags.ReadText("--admin-password-file", f.AdminPasswordFile); err != nil {
-			return err
-		}
+func (f *securityFlags) adminPassword() (string, error) {
+	if f.AdminPasswordFile == "" {
+		return os.Getenv(adminPasswordVar), nil
 	}
-	if f.JWTKeys != "" {
-		b.credentials.tokens, err = token.Open(ctx, token.Config{
-			Keys: f.JWTKeys, Issuer: f.JWTIssuer, Audience: f.JWTAudience, UserClaim: f.JWTUser, RolesClaim: f.JWTRoles, Log: b.log,
-		})
-		if err != nil {
-			return fmt.Errorf("--jwt-keys: %w", err)
-		}
-		b.onClose("JWKS reloading", func(context.Context) error { b.credentials.tokens.Close(); return nil })
-	}
-	if f.TLSCert == "" {
-		return nil
-	}
-	return b.loadCertificate(ctx, tlsreload.Files{Cert: f.TLSCert, Key: f.TLSKey, ClientCA: f.TLSClientCA})
-}
-
-func (b *broker) loadCertificate(ctx context.Context, files tlsreload.Files) error {
-	reloader, err := tlsreload.Open(files, b.log)
-	if err != nil {
-		return err
-	}
-	b.credentials.tls = reloader
-	ctx, cancel := context.WithCancel(ctx)
-	var running sync.WaitGroup
-	running.Go(func() { reloader.Run(ctx) })
-	b.onClose("certificate reloading", func(context.Context) error { cancel(); running.Wait(); return nil })
-	return b.metrics.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "queen_tls_certificate_expiry_timestamp_seconds", Help: "Unix time at which the certificate of the TLS listeners expires.",
-	}, func() float64 { return float64(reloader.Expires().Unix()) }))
-}
-
-// openAccess loads the users and ACLs, and makes sure that somebody can administer them.
-func (b *broker) openAccess(ctx context.Context, db *store.DB, deadline time.Time) error {
-	cfg := access.Config{DB: db, Log: b.log, Registry: b.metrics, CertificateUser: b.flags.TLSUser, AllowIfNoACL: b.flags.AllowIfNoACL}
-	if b.credentials.tokens != nil {
-		cfg.VerifyToken = b.credentials.tokens.Verify
-	}
-	if err := b.retryUnavailable(ctx, deadline, func() (err error) {
-		b.access, err = access.Open(ctx, cfg)
-		return err
-	}); err != nil {
-		return err
-	}
-	b.onClose("access control", func(context.Context) error { b.access.Close(); return nil })
-	if password := b.credentials.adminPassword; password != "" {
-		if err := b.retryUnavailable(ctx, deadline, func() error { return b.access.EnsureSuperuser(ctx, adminUser, password) }); err != nil {
-			return fmt.Errorf("set the password of %s: %w", adminUser, err)
-		}
-		return nil
-	}
-	open := slices.ContainsFunc(slices.Concat(b.listeners.kafka, b.listeners.http), listener.Open)
-	if !slices.ContainsFunc(b.access.Image().Users(), func(u access.User) bool { return u.Superuser && (open || len(u.Credentials) > 0) }) {
-		return fmt.Errorf("no superuser could log in to this broker: set %s or --admin-password-file to create the user %s", adminPasswordVar, adminUser)
-	}
-	return nil
+	return parse.File("--admin-password-file", f.AdminPasswordFile)
 }

@@ -1,26 +1,19 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"net"
 	"os"
-	"regexp"
 	"time"
 
-	"github.com/google/uuid"
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/cmd/queen/internal/database"
 	"queenmq/cmd/queen/internal/storage"
-	"queenmq/kafkawire"
-	"queenmq/queen"
-	"queenmq/queen/access"
-	"queenmq/store"
+	"queenmq/queen/broker"
 )
 
 type serveCommand struct {
@@ -68,50 +61,8 @@ type serveCommand struct {
 	ShutdownTimeout time.Duration `env:"QUEEN_SHUTDOWN_TIMEOUT" default:"30s" placeholder:"TIME" help:"Time limit for a graceful shutdown (default: ${default})."`
 }
 
-// retentionMax is ten years. Twice this value must still fit in a time.Duration.
-const retentionMax = 10 * 365 * 24 * time.Hour
-
 // Validate checks flag values before anything is started.
-func (c *serveCommand) Validate() error {
-	allowedHost := regexp.MustCompile(`^(\*|\w[\w.-]*)$`)
-	for _, host := range c.HTTPAllowedHosts {
-		if !allowedHost.MatchString(host) {
-			return fmt.Errorf("--http-allowed-hosts has %q, must be * or host names such as queen.example.com, without scheme, port or spaces", host)
-		}
-	}
-	switch {
-	case c.BrokerID < 0:
-		return fmt.Errorf("--broker-id is %d, must not be negative", c.BrokerID)
-	case c.KafkaMaxPartitions < 1:
-		return fmt.Errorf("--kafka-max-partitions is %d, must be at least 1", c.KafkaMaxPartitions)
-	case c.KafkaDefaultPartitions < 1 || c.KafkaDefaultPartitions > c.KafkaMaxPartitions:
-		return fmt.Errorf("--kafka-default-partitions is %d, must be 1 to %d", c.KafkaDefaultPartitions, c.KafkaMaxPartitions)
-	case c.KafkaGroupHeartbeat < time.Millisecond:
-		return fmt.Errorf("--kafka-group-heartbeat is %s, must be at least 1ms", c.KafkaGroupHeartbeat)
-	case c.KafkaGroupSession <= c.KafkaGroupHeartbeat || c.KafkaGroupSession > time.Hour:
-		return fmt.Errorf("--kafka-group-session is %s, must be greater than --kafka-group-heartbeat (%s) and at most 1h",
-			c.KafkaGroupSession, c.KafkaGroupHeartbeat)
-	case c.KafkaGroupInitialDelay < 0 || c.KafkaGroupInitialDelay > time.Minute:
-		return fmt.Errorf("--kafka-group-initial-delay is %s, must be 0s to 1m", c.KafkaGroupInitialDelay)
-	case c.KafkaGroupDrain < 0:
-		return fmt.Errorf("--kafka-group-drain is %s, must not be negative", c.KafkaGroupDrain)
-	case c.KafkaTransactionMaxTimeout < time.Second || c.KafkaTransactionMaxTimeout > 7*24*time.Hour:
-		return fmt.Errorf("--kafka-transaction-max-timeout is %s, must be 1s to 168h", c.KafkaTransactionMaxTimeout)
-	case c.OffsetsRetention < time.Second || c.OffsetsRetention > retentionMax:
-		return fmt.Errorf("--offsets-retention is %s, must be 1s to %s", c.OffsetsRetention, retentionMax)
-	case c.DedupCacheMB < 1 || c.DedupCacheMB > 1<<20:
-		return fmt.Errorf("--dedup-cache-mb is %d, must be 1 to %d", c.DedupCacheMB, 1<<20)
-	case c.ReadCacheMB < 0 || c.ReadCacheMB > 1<<20:
-		return fmt.Errorf("--read-cache-mb is %d, must be 0 to %d", c.ReadCacheMB, 1<<20)
-	case c.MetricsSeriesMax < 0:
-		return fmt.Errorf("--metrics-series-max is %d, must not be negative", c.MetricsSeriesMax)
-	case c.DatabaseWait < 0:
-		return fmt.Errorf("--database-wait is %s, must not be negative", c.DatabaseWait)
-	case c.ShutdownTimeout <= 0:
-		return fmt.Errorf("--shutdown-timeout is %s, must be positive", c.ShutdownTimeout)
-	}
-	return nil
-}
+func (c *serveCommand) Validate() error { return c.config().Validate() }
 
 // RejectUnused implements command.UnusedChecker.
 func (c *serveCommand) RejectUnused(set command.SetFlags) error {
@@ -121,34 +72,69 @@ func (c *serveCommand) RejectUnused(set command.SetFlags) error {
 	))
 }
 
-// broker holds the running components of queen serve.
-type broker struct {
-	flags   *serveCommand
-	log     *slog.Logger
-	metrics *prometheus.Registry
-	failed  chan error  // receives the error of a component that stopped unexpectedly
-	opened  []component // in startup order
-	serving bool        // whether startup completed
-
-	listeners   listeners
-	credentials credentials
-	access      *access.Service
-	peer        *kafkawire.PeerIdentity
-
-	// instance identifies this process to other brokers. It is kept across attempts to open the
-	// engine, so that a retry can reclaim the broker ID that an earlier attempt registered.
-	instance uuid.UUID
-	dataDir  string // empty if the broker has no data directory
+// config copies the flags that need neither a file nor the environment.
+func (c *serveCommand) config() broker.Config {
+	return broker.Config{
+		DatabaseURL: string(c.DatabaseURL), DatabaseSchema: string(c.DatabaseSchema), DataDir: string(c.DataDir),
+		DatabaseMaxConnections: int(c.DatabaseMaxConnections), UnsafeDatabase: c.UnsafeDatabase,
+		// A variable that is set but empty must be an error, so the space keeps the default away.
+		KafkaAddr: cmp.Or(c.KafkaAddr, " "), HTTPAddr: cmp.Or(c.HTTPAddr, " "),
+		AdvertisedAddr: c.AdvertisedAddr, PeerAddr: c.PeerAddr, Insecure: c.Insecure, HTTPAllowedHosts: c.HTTPAllowedHosts,
+		MetricsAddr: c.MetricsAddr, DebugAddr: c.DebugAddr, DebugHandler: profiles(),
+		TLSCert: c.TLSCert, TLSKey: c.TLSKey, TLSClientCA: c.TLSClientCA, TLSUser: c.TLSUser,
+		JWTKeys: c.JWTKeys, JWTIssuer: c.JWTIssuer, JWTAudience: c.JWTAudience, JWTUser: c.JWTUser, JWTRoles: c.JWTRoles,
+		AllowIfNoACL: c.AllowIfNoACL, BrokerID: c.BrokerID, Version: version,
+		Settings: &broker.Settings{
+			KafkaAutoCreate:            c.KafkaAutoCreate,
+			KafkaDefaultPartitions:     c.KafkaDefaultPartitions,
+			KafkaMaxPartitions:         c.KafkaMaxPartitions,
+			KafkaGroupHeartbeat:        c.KafkaGroupHeartbeat,
+			KafkaGroupSession:          c.KafkaGroupSession,
+			KafkaGroupInitialDelay:     c.KafkaGroupInitialDelay,
+			KafkaGroupDrain:            c.KafkaGroupDrain,
+			KafkaTransactionMaxTimeout: c.KafkaTransactionMaxTimeout,
+			OffsetsRetention:           c.OffsetsRetention,
+			DedupCache:                 c.DedupCache,
+			DedupCacheMB:               c.DedupCacheMB,
+			ReadCacheMB:                c.ReadCacheMB,
+			MetricsSeriesMax:           c.MetricsSeriesMax,
+			DatabaseWait:               c.DatabaseWait,
+			ShutdownTimeout:            c.ShutdownTimeout,
+			Console:                    c.Console,
+			DefaultStorage:             c.DefaultStorage,
+			DirectMinBytes:             c.DirectMinBytes,
+			LocalRetention:             c.LocalRetention,
+			ObjectDeleteDelay:          c.ObjectDeleteDelay,
+			ObjectEraseAfter:           c.ObjectEraseAfter,
+			MergeAfter:                 c.MergeAfter,
+		},
+	}
 }
 
-// component is something that must be closed at shutdown.
-type component struct {
-	name  string
-	close func(context.Context) error
-}
-
-func (b *broker) onClose(name string, f func(context.Context) error) {
-	b.opened = append(b.opened, component{name, f})
+// start completes the configuration and starts the broker.
+func (c *serveCommand) start(env *command.Env) (_ *broker.Broker, err error) {
+	cfg := c.config()
+	cfg.Log = env.Log
+	if cfg.AdminPassword, err = c.adminPassword(); err != nil {
+		return nil, err
+	}
+	if cfg.ObjectStore, err = c.OpenStore(); err != nil {
+		return nil, err
+	}
+	if c.DatabaseURL == "" {
+		if cfg.DataDir, err = database.DataDir(c.DataDir); err != nil {
+			return nil, err
+		}
+		cfg.StartDatabase = func(ctx context.Context, metrics prometheus.Registerer) (broker.Database, error) {
+			postgres, err := database.Open(ctx, c.Flags, version, env.Log)
+			if err != nil {
+				return nil, err
+			}
+			postgres.RegisterMetrics(metrics)
+			return postgres.Embedded, nil
+		}
+	}
+	return broker.Start(env.Ctx, cfg)
 }
 
 // Run serves until the process receives a signal or a component fails.
@@ -156,156 +142,23 @@ func (c *serveCommand) Run(env *command.Env) error {
 	if os.Getenv("GOGC") == "" { // an explicit GOGC takes precedence
 		defer command.TuneGC()()
 	}
-	b := &broker{
-		flags: c, log: env.Log, metrics: prometheus.NewRegistry(), failed: make(chan error, 4), instance: uuid.New(),
-	}
-	b.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-
-	ready, err := b.open(env.Ctx)
-	if err == nil {
-		b.serving = true
-		if _, err = fmt.Fprintln(env.Stdout, ready); err == nil {
-			select {
-			case <-env.Ctx.Done():
-				b.log.Info("stopping", "reason", context.Cause(env.Ctx))
-			case err = <-b.failed:
-				b.log.Error("stopping", "error", err)
-			}
-		}
-	} else if env.Ctx.Err() != nil {
-		err = nil // a signal interrupted startup
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(env.Ctx), c.ShutdownTimeout)
-	defer cancel()
-	return errors.Join(err, b.close(ctx))
-}
-
-// open starts the components in dependency order and returns the ready line.
-func (b *broker) open(ctx context.Context) (string, error) {
-	// Bind before starting the database, so that a port conflict is reported immediately.
-	// Connections are not accepted until the engine is open.
-	if err := b.bindListeners(ctx); err != nil {
-		return "", err
-	}
-	registration, err := b.registration()
-	if err != nil {
-		return "", err
-	}
-	if err := b.loadCredentials(ctx); err != nil {
-		return "", err
-	}
-	if err := b.openDebug(ctx); err != nil {
-		return "", err
-	}
-
-	postgres, err := database.Open(ctx, b.flags.Flags, version, b.log)
-	if err != nil {
-		return "", err
-	}
-	b.onClose("database", postgres.Close)
-	b.dataDir = postgres.Dir
-	postgres.RegisterMetrics(b.metrics)
-	b.watch("database", postgres)
-	deadline := time.Now().Add(b.flags.DatabaseWait)
-	var db *store.DB
-	if err := b.retryUnavailable(ctx, deadline, func() (err error) {
-		if err = postgres.Migrate(ctx); err == nil {
-			db, err = postgres.Connect(ctx)
-		}
+	b, err := c.start(env)
+	if errors.Is(err, context.Canceled) && env.Ctx.Err() != nil {
+		return nil // a signal interrupted startup
+	} else if err != nil {
 		return err
-	}); err != nil {
-		return "", err
 	}
-	b.onClose("connections", func(context.Context) error { db.Close(); return nil })
-
-	if err := b.openAccess(ctx, db, deadline); err != nil {
-		return "", err
+	kind := "external"
+	if c.DatabaseURL == "" {
+		kind = "managed"
 	}
-	var engine *queen.Engine
-	if err := b.retryUnavailable(ctx, deadline, func() (err error) {
-		engine, err = b.openEngine(ctx, db, registration)
-		return err
-	}); err != nil {
-		return "", err
-	}
-	if err := b.startServers(ctx, engine); err != nil {
-		return "", err
-	}
-	kafka, http := b.listeners.kafka[0].socket, b.listeners.http[0].socket
-	b.log.Info("ready", "kafka", kafka.Addr(), "http", http.Addr(), "broker", engine.Cluster().Self, "database", postgres.Kind())
-	return fmt.Sprintf("ready kafka=%s http=%s database=%s version=%s", kafka.Addr(), http.Addr(), postgres.Kind(), version), nil
-}
-
-// databaseRetry is the delay between attempts to reach the database at startup.
-const databaseRetry = 500 * time.Millisecond
-
-// retryUnavailable retries a startup step while the database is unavailable, for example
-// because it is starting, restarting or failing over. The step must be idempotent.
-func (b *broker) retryUnavailable(ctx context.Context, deadline time.Time, step func() error) error {
-	for logged := false; ; logged = true {
-		err := step()
-		if err == nil || !errors.Is(err, store.ErrUnavailable) && !errors.Is(err, store.ErrOutcomeUnknown) || time.Now().After(deadline) {
-			return err
-		}
-		if !logged {
-			b.log.Warn("waiting for the database", "for", time.Until(deadline).Round(time.Second), "error", err)
-		}
+	if _, err = fmt.Fprintf(env.Stdout, "ready kafka=%s http=%s database=%s version=%s\n", b.KafkaAddr(), b.HTTPAddr(), kind, version); err == nil {
 		select {
-		case <-time.After(databaseRetry):
-		case <-ctx.Done():
-			return errors.Join(context.Cause(ctx), err)
+		case <-env.Ctx.Done():
+			env.Log.Info("stopping", "reason", context.Cause(env.Ctx))
+		case err = <-b.Failed():
+			env.Log.Error("stopping", "error", err)
 		}
 	}
-}
-
-// watch stops the broker if embedded PostgreSQL exits and cannot be restarted.
-func (b *broker) watch(name string, postgres *database.Server) {
-	done := postgres.Done()
-	if done == nil {
-		return
-	}
-	go func() {
-		<-done
-		if err := postgres.Err(); err != nil {
-			b.fail(fmt.Errorf("%s: %w", name, err))
-		}
-	}()
-}
-
-func (b *broker) fail(err error) {
-	select {
-	case b.failed <- err:
-	default: // the broker is already stopping
-	}
-}
-
-// close closes the components in reverse order, continuing after errors.
-func (b *broker) close(ctx context.Context) error {
-	var errs []error
-	for i := len(b.opened) - 1; i >= 0; i-- {
-		part := b.opened[i]
-		start := time.Now()
-		err := part.close(ctx)
-		log := b.log.With("part", part.name, "took", time.Since(start).Round(time.Millisecond))
-		if err != nil {
-			errs = append(errs, fmt.Errorf("close %s: %w", part.name, err))
-			log.Error("close failed", "error", err)
-			continue
-		}
-		level := slog.LevelInfo
-		if !b.serving { // keep the startup error easy to find
-			level = slog.LevelDebug
-		}
-		log.Log(ctx, level, "closed")
-	}
-	return errors.Join(errs...)
-}
-
-func closeListener(l net.Listener) func(context.Context) error {
-	return func(context.Context) error {
-		if err := l.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
-			return err
-		}
-		return nil
-	}
+	return errors.Join(err, b.Close(context.WithoutCancel(env.Ctx)))
 }

@@ -14,7 +14,6 @@ import (
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/store"
 	"queenmq/store/datadir"
-	"queenmq/store/fileowner"
 	"queenmq/store/localpg"
 )
 
@@ -38,12 +37,10 @@ func (f *Flags) RejectUnused(set command.SetFlags) error {
 
 // Server is an embedded or external PostgreSQL server.
 type Server struct {
+	Embedded *localpg.Server // nil when external
+
 	config store.Config
-	local  *localpg.Server // nil when external
-	// Dir is the data directory. With an external database it is optional and holds only the
-	// broker ID and the read cache.
-	Dir    string
-	unlock func() error // unlocks Dir; set only with an external database
+	dir    string // the data directory of Embedded
 }
 
 // Location is a flag value that holds a directory or a database URL. It rejects an empty
@@ -75,38 +72,18 @@ func open(ctx context.Context, f Flags, version string, log *slog.Logger) (*Serv
 		MaxConns: int(f.DatabaseMaxConnections),
 	}}
 	if f.DatabaseURL != "" {
-		return db, db.lockDataDir(f.DataDir)
+		return db, nil
 	}
 	dir, err := DataDir(f.DataDir)
 	if err != nil {
 		return nil, err
 	}
-	db.Dir = dir
-	if db.local, err = localpg.Start(ctx, localpg.Config{DataDir: dir, BinDir: string(f.PostgresBin), Log: log, GuardDisk: true}); err != nil {
+	db.dir = dir
+	if db.Embedded, err = localpg.Start(ctx, localpg.Config{DataDir: dir, BinDir: string(f.PostgresBin), Log: log, GuardDisk: true}); err != nil {
 		return nil, datadir.Explain(dir, err)
 	}
-	db.config.URL = db.local.URL()
+	db.config.URL = db.Embedded.URL()
 	return db, nil
-}
-
-// lockDataDir creates and locks the data directory of a broker that uses an external
-// database. Two brokers sharing it would have the same ID and evict each other.
-func (db *Server) lockDataDir(configured Location) (err error) {
-	dir := string(configured)
-	if dir == "" {
-		return nil
-	}
-	if _, err = os.Stat(dir); err != nil {
-		if err = os.MkdirAll(dir, 0o700); err == nil {
-			err = fileowner.Inherit(dir)
-		}
-	}
-	if err != nil {
-		return datadir.Explain(dir, fmt.Errorf("create data directory: %w", err))
-	}
-	db.Dir = dir
-	db.unlock, err = datadir.Lock(dir)
-	return datadir.Explain(dir, err)
 }
 
 // Migrate brings the schema to the version of this binary.
@@ -122,41 +99,18 @@ func (db *Server) Connect(ctx context.Context) (*store.DB, error) {
 
 // annotate prefixes errors from an external database with the flag that selected it.
 func (db *Server) annotate(err error) error {
-	if err == nil || db.local != nil {
+	if err == nil || db.Embedded != nil {
 		return err
 	}
 	return fmt.Errorf("--database-url: %w", err)
 }
 
-// Kind returns the value of the ready line's database field.
-func (db *Server) Kind() string {
-	if db.local != nil {
-		return "managed"
-	}
-	return "external"
-}
-
-// Done returns a channel that is closed when embedded PostgreSQL has stopped permanently. It
-// returns nil for an external database.
-func (db *Server) Done() <-chan struct{} {
-	if db.local == nil {
-		return nil
-	}
-	return db.local.Done()
-}
-
-// Err reports why the embedded server stopped. Call it only after Done is closed.
-func (db *Server) Err() error { return db.local.Err() }
-
-// Close stops the embedded server, if there is one, and unlocks the data directory.
+// Close stops the embedded server, if there is one.
 func (db *Server) Close(ctx context.Context) error {
-	if db.local == nil {
-		if db.unlock != nil {
-			return db.unlock()
-		}
+	if db.Embedded == nil {
 		return nil
 	}
-	return db.local.Stop(ctx)
+	return db.Embedded.Stop(ctx)
 }
 
 // DataDir returns the configured data directory, or the default for the current user.

@@ -25,15 +25,11 @@ func DiskOf(dataDir string) (Disk, error) {
 	return Disk{FreeBytes: int64(s.Bavail * block), SizeBytes: int64(s.Blocks * block)}, nil
 }
 
-// RegisterMetrics exports the disk space of embedded PostgreSQL. An external server does
-// not report its own.
+// RegisterMetrics exports the disk space of embedded PostgreSQL.
 func (db *Server) RegisterMetrics(r prometheus.Registerer) {
-	if db.local == nil {
-		return
-	}
 	gauge := func(name, help string, value func(Disk) int64) {
 		r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 {
-			disk, err := DiskOf(db.Dir)
+			disk, err := DiskOf(db.dir)
 			if err != nil {
 				return math.NaN()
 			}
@@ -43,7 +39,7 @@ func (db *Server) RegisterMetrics(r prometheus.Registerer) {
 	gauge("queen_disk_free_bytes", "Free space on the file system of embedded PostgreSQL.", func(d Disk) int64 { return d.FreeBytes })
 	gauge("queen_disk_size_bytes", "Size of the file system of embedded PostgreSQL.", func(d Disk) int64 { return d.SizeBytes })
 	gauge("queen_disk_full", "1 while embedded PostgreSQL refuses writes because its disk is full.", func(Disk) int64 {
-		if db.local.DiskFull() {
+		if db.Embedded.DiskFull() {
 			return 1
 		}
 		return 0

@@ -11,7 +11,6 @@ import (
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/cmd/queen/internal/database"
-	"queenmq/queen"
 	"queenmq/store/objects"
 	"queenmq/store/objects/s3"
 )
@@ -50,45 +49,11 @@ type ServeFlags struct {
 	MergeAfter        time.Duration `env:"QUEEN_MERGE_AFTER" default:"1m" placeholder:"TIME" help:"Age at which small segments are merged. 0 disables merging (default: ${default})."`
 }
 
-const (
-	deleteDelayMin = 10 * time.Second // longer than the timeout of a read
-	tenYears       = 10 * 365 * 24 * time.Hour
-	directBytesMax = 1 << 20
-	roundPauseMax  = 10 * time.Second
-)
-
-// CheckStorage rejects invalid values, and flags that need an object store if there is none.
+// CheckStorage rejects an invalid --object-store, and flags that need one if there is none.
 func (f *ServeFlags) CheckStorage(set command.SetFlags) error {
-	switch {
-	case f.DirectMinBytes < 0 || f.DirectMinBytes > directBytesMax:
-		return fmt.Errorf("--direct-min-bytes is %d, must be 0 to 1MiB", f.DirectMinBytes)
-	case f.LocalRetention < time.Second || f.LocalRetention > tenYears:
-		return fmt.Errorf("--local-retention is %s, must be 1s to 10 years", f.LocalRetention)
-	case f.ObjectDeleteDelay < deleteDelayMin || f.ObjectDeleteDelay > tenYears:
-		return fmt.Errorf("--object-delete-delay is %s, must be %s to 10 years", f.ObjectDeleteDelay, deleteDelayMin)
-	case f.ObjectEraseAfter < time.Second || f.ObjectEraseAfter > tenYears:
-		return fmt.Errorf("--object-erase-after is %s, must be 1s to 10 years", f.ObjectEraseAfter)
-	case f.MergeAfter != 0 && (f.MergeAfter < time.Second || f.MergeAfter > 24*time.Hour):
-		return fmt.Errorf("--merge-after is %s, must be 0, or 1s to 24h", f.MergeAfter)
-	}
 	_, err := f.OpenStore()
 	for _, flag := range []string{"default-storage", "direct-min-bytes", "local-retention", "object-delete-delay", "object-erase-after"} {
 		err = errors.Join(err, set.Reject(command.Unused{Flag: flag, When: f.ObjectStore == "", Reason: "without --object-store; set it, or remove the flag"}))
 	}
-	return err
-}
-
-// ConfigureStorage applies the flags to the engine's configuration.
-func (f *ServeFlags) ConfigureStorage(cfg *queen.Config) (err error) {
-	cfg.DirectBytesMin, cfg.LocalRetention, cfg.ObjectDeleteDelay = f.DirectMinBytes, f.LocalRetention, f.ObjectDeleteDelay
-	cfg.ObjectEraseAfter = f.ObjectEraseAfter
-	cfg.MergeAfter, cfg.StorageEvery = f.MergeAfter, min(f.MergeAfter/2, roundPauseMax)
-	if f.MergeAfter == 0 {
-		cfg.MergeAfter = -1
-	}
-	if f.DefaultStorage != "auto" {
-		cfg.DefaultStorage = f.DefaultStorage
-	}
-	cfg.ObjectStore, err = f.OpenStore()
 	return err
 }

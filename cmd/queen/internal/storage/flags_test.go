@@ -19,8 +19,7 @@ func TestFlagsAreChecked(t *testing.T) {
 		"--object-store=file:///a --direct-min-bytes=64KiB --object-delete-delay=7d --merge-after=0": "",
 
 		"--object-store=/a": "file:///DIR", "--object-store=": "empty", "--default-storage=direct": "without --object-store",
-		"--object-delete-delay=1s": "10s", "--merge-after=1ms": "1s", "--local-retention=0": "1s", "--direct-min-bytes=1GB": "1MiB",
-		"--object-erase-after=0": "1s", "--object-erase-after=1d": "without --object-store",
+		"--object-erase-after=1d": "without --object-store",
 	} {
 		var out strings.Builder
 		var grammar struct {

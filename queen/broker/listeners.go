@@ -1,4 +1,4 @@
-package main
+package broker
 
 import (
 	"context"
@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/url"
 	"slices"
+	"strconv"
 
-	"queenmq/cmd/queen/internal/listenaddr"
 	"queenmq/kafkawire"
 	"queenmq/queen"
+	"queenmq/queen/broker/internal/listenaddr"
 	"queenmq/queen/httpapi"
 )
 
@@ -20,14 +22,14 @@ type listener struct {
 	socket net.Listener
 }
 
-// listeners holds the bound ports. The ready line shows the first of each protocol.
+// listeners holds the bound ports.
 type listeners struct {
 	kafka, http []listener
 	metrics     net.Listener // nil without --metrics-addr
 }
 
 // parseListeners parses one flag and checks that the TLS flags provide what it needs.
-func (c *serveCommand) parseListeners(flag, list string, protocol listenaddr.Protocol) ([]listenaddr.Listener, error) {
+func (c *Config) parseListeners(flag, list string, protocol listenaddr.Protocol) ([]listenaddr.Listener, error) {
 	parsed, err := listenaddr.Parse(protocol, list, c.Insecure)
 	if err != nil {
 		return nil, fmt.Errorf("%s %w", flag, err)
@@ -50,18 +52,18 @@ func usesTLS(l listenaddr.Listener) bool          { return l.TLS }
 func needsCertificate(l listenaddr.Listener) bool { return l.TLS && !l.Login }
 
 // bindListeners checks all addresses and then binds them.
-func (b *broker) bindListeners(ctx context.Context) error {
-	kafka, kafkaErr := b.flags.parseListeners("--kafka-addr", b.flags.KafkaAddr, listenaddr.Kafka)
-	http, err := b.flags.parseListeners("--http-addr", b.flags.HTTPAddr, listenaddr.HTTP)
+func (b *Broker) bindListeners(ctx context.Context) error {
+	kafka, kafkaErr := b.cfg.parseListeners("--kafka-addr", b.cfg.KafkaAddr, listenaddr.Kafka)
+	http, err := b.cfg.parseListeners("--http-addr", b.cfg.HTTPAddr, listenaddr.HTTP)
 	switch err := errors.Join(kafkaErr, err); {
 	case err != nil:
 		return err
-	case b.flags.TLSCert != "" && !slices.ContainsFunc(slices.Concat(kafka, http), usesTLS):
+	case b.cfg.TLSCert != "" && !slices.ContainsFunc(slices.Concat(kafka, http), usesTLS):
 		return errors.New("--tls-cert has no effect, because no listener uses TLS: put sasl_ssl:// before a --kafka-addr, or https:// before an --http-addr")
-	case b.flags.TLSClientCA != "" && !slices.ContainsFunc(kafka, needsCertificate) && !slices.ContainsFunc(http, usesTLS):
+	case b.cfg.TLSClientCA != "" && !slices.ContainsFunc(kafka, needsCertificate) && !slices.ContainsFunc(http, usesTLS):
 		return errors.New("--tls-client-ca has no effect without an ssl:// or https:// listener")
 	}
-	if err := listenaddr.SetDefaultAdvertised(kafka, b.flags.AdvertisedAddr); err != nil {
+	if err := listenaddr.SetDefaultAdvertised(kafka, b.cfg.AdvertisedAddr); err != nil {
 		return fmt.Errorf("--advertised-addr %w", err)
 	}
 	if b.listeners.kafka, err = b.bindAll(ctx, "kafka", kafka); err != nil {
@@ -70,13 +72,13 @@ func (b *broker) bindListeners(ctx context.Context) error {
 	if b.listeners.http, err = b.bindAll(ctx, "http", http); err != nil {
 		return err
 	}
-	if b.flags.MetricsAddr != "" {
-		b.listeners.metrics, err = b.bind(ctx, "metrics", b.flags.MetricsAddr)
+	if b.cfg.MetricsAddr != "" {
+		b.listeners.metrics, err = b.bind(ctx, "metrics", b.cfg.MetricsAddr)
 	}
 	return err
 }
 
-func (b *broker) bindAll(ctx context.Context, kind string, addresses []listenaddr.Listener) (bound []listener, err error) {
+func (b *Broker) bindAll(ctx context.Context, kind string, addresses []listenaddr.Listener) (bound []listener, err error) {
 	for _, l := range addresses {
 		socket, err := b.bind(ctx, kind, l.Address)
 		if err != nil {
@@ -88,7 +90,7 @@ func (b *broker) bindAll(ctx context.Context, kind string, addresses []listenadd
 }
 
 // bind binds an address of the flag --KIND-addr until shutdown.
-func (b *broker) bind(ctx context.Context, kind, address string) (net.Listener, error) {
+func (b *Broker) bind(ctx context.Context, kind, address string) (net.Listener, error) {
 	socket, err := (&net.ListenConfig{}).Listen(ctx, "tcp", address)
 	if err != nil {
 		return nil, fmt.Errorf("--%s-addr: %w", kind, err)
@@ -97,8 +99,17 @@ func (b *broker) bind(ctx context.Context, kind, address string) (net.Listener, 
 	return socket, nil
 }
 
+func closeListener(l net.Listener) func(context.Context) error {
+	return func(context.Context) error {
+		if err := l.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
+			return err
+		}
+		return nil
+	}
+}
+
 // registration returns the addresses and the key under which this broker joins the cluster.
-func (b *broker) registration() (cfg queen.BrokerConfig, err error) {
+func (b *Broker) registration() (cfg queen.BrokerConfig, err error) {
 	if b.peer, err = kafkawire.NewPeerIdentity(); err != nil {
 		return cfg, err
 	}
@@ -118,37 +129,49 @@ func (b *broker) registration() (cfg queen.BrokerConfig, err error) {
 			forPeers = l
 		}
 	}
-	cfg.PeerAddr, err = peerAddr(b.flags.PeerAddr, forPeers.socket.Addr(), net.InterfaceAddrs)
+	cfg.PeerAddr, err = peerAddr(b.cfg.PeerAddr, forPeers.socket.Addr(), net.InterfaceAddrs)
 	return cfg, err
 }
 
 // serveListeners starts accepting connections on every bound port.
-func (b *broker) serveListeners(kafka *kafkawire.Server, api *httpapi.Server) {
+func (b *Broker) serveListeners(kafka *kafkawire.Server, api *httpapi.Server) {
 	for _, l := range b.listeners.kafka {
 		options := kafkawire.Listener{Name: l.Name, TLS: b.tlsConfig(l, tls.NoClientCert), SASL: l.Login, SCRAMOnly: l.unencryptedLogin()}
 		b.logListener("kafka", l)
-		go func() { b.serverStopped("kafka server", kafka.ServeListener(l.socket, options)) }()
+		b.running.Go(func() { b.serverStopped("kafka server", kafka.ServeListener(l.socket, options)) })
 	}
 	optionalCertificate := tls.NoClientCert
-	if b.flags.TLSClientCA != "" {
+	if b.cfg.TLSClientCA != "" {
 		optionalCertificate = tls.VerifyClientCertIfGiven
 	}
 	for _, l := range b.listeners.http {
 		options := httpapi.Listener{TLS: b.tlsConfig(l, optionalCertificate, "http/1.1"), Login: !l.Open()}
 		b.logListener("http", l)
-		go func() { b.serverStopped("http server", api.ServeListener(l.socket, options)) }()
+		b.running.Go(func() { b.serverStopped("http server", api.ServeListener(l.socket, options)) })
 	}
 	if socket := b.listeners.metrics; socket != nil {
 		b.log.Info("listening", "protocol", "metrics", "address", socket.Addr().String())
-		go func() {
+		b.running.Go(func() {
 			b.serverStopped("metrics server", api.ServeListener(socket, httpapi.Listener{Monitoring: true}))
-		}()
+		})
 	}
+}
+
+// url returns the URL under which this host reaches an HTTP listener.
+func (l listener) url() string {
+	u := url.URL{Scheme: "http", Host: l.socket.Addr().String()}
+	if l.TLS {
+		u.Scheme = "https"
+	}
+	if addr, ok := l.socket.Addr().(*net.TCPAddr); ok && addr.IP.IsUnspecified() {
+		u.Host = net.JoinHostPort("localhost", strconv.Itoa(addr.Port))
+	}
+	return u.String()
 }
 
 func (l listener) unencryptedLogin() bool { return l.Login && !l.TLS && !l.Loopback }
 
-func (b *broker) logListener(protocol string, l listener) {
+func (b *Broker) logListener(protocol string, l listener) {
 	log := b.log.With("protocol", protocol, "name", l.Name, "address", l.socket.Addr().String())
 	log.Info("listening")
 	if l.unencryptedLogin() {
@@ -157,7 +180,7 @@ func (b *broker) logListener(protocol string, l listener) {
 }
 
 // tlsConfig returns nil for a listener without TLS. clientAuth applies to listeners with login.
-func (b *broker) tlsConfig(l listener, clientAuth tls.ClientAuthType, protocols ...string) *tls.Config {
+func (b *Broker) tlsConfig(l listener, clientAuth tls.ClientAuthType, protocols ...string) *tls.Config {
 	if !l.TLS {
 		return nil
 	}

@@ -1,4 +1,4 @@
-package main
+package broker
 
 import (
 	"cmp"
@@ -14,19 +14,21 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"queenmq/cmd/queen/internal/database"
 	"queenmq/kafkawire"
 	"queenmq/queen"
 	"queenmq/queen/httpapi"
 	"queenmq/store"
+	"queenmq/store/datadir"
 	"queenmq/store/fileowner"
-	"queenmq/store/localpg"
 )
+
+// storagePauseMax limits the pause between rounds of merging and garbage collection.
+const storagePauseMax = 10 * time.Second
 
 // openEngine opens the engine. The broker ID is --broker-id if set, then the saved ID, then
 // the lowest free ID.
-func (b *broker) openEngine(ctx context.Context, db *store.DB, self queen.BrokerConfig) (*queen.Engine, error) {
-	dir := b.dataDir
+func (b *Broker) openEngine(ctx context.Context, db *store.DB, self queen.BrokerConfig) (*queen.Engine, error) {
+	dir := b.cfg.DataDir
 	var saved identity
 	if dir != "" {
 		var err error
@@ -36,8 +38,8 @@ func (b *broker) openEngine(ctx context.Context, db *store.DB, self queen.Broker
 	}
 	wanted := int32(-1)
 	switch {
-	case b.flags.BrokerID > 0:
-		wanted = b.flags.BrokerID
+	case b.cfg.BrokerID > 0:
+		wanted = b.cfg.BrokerID
 	case saved.BrokerID > 0:
 		wanted = saved.BrokerID
 	}
@@ -45,21 +47,24 @@ func (b *broker) openEngine(ctx context.Context, db *store.DB, self queen.Broker
 	if err != nil {
 		return nil, err
 	}
-	self.ID, self.Instance, self.Predecessor, self.Version = wanted, b.instance, saved.Instance, version
+	self.ID, self.Instance, self.Predecessor, self.Version = wanted, b.instance, saved.Instance, b.cfg.Version
 	// Use a new registry for each attempt, so that a retry does not register metrics twice.
 	metrics := prometheus.NewRegistry()
 	cfg := queen.Config{
 		DB: db, Log: b.log, Registry: metrics,
-		MetricSeriesMax: cmp.Or(b.flags.MetricsSeriesMax, -1), // for the engine, 0 means the default
-		DedupCacheOff:   !b.flags.DedupCache, DedupCacheBytesMax: int64(b.flags.DedupCacheMB) << 20,
+		MetricSeriesMax: cmp.Or(b.settings.MetricsSeriesMax, -1), // for the engine, 0 means the default
+		DedupCacheOff:   !b.settings.DedupCache, DedupCacheBytesMax: int64(b.settings.DedupCacheMB) << 20,
 		SpillDir: cacheDir, SpillBytesMax: cacheBytes,
-		TxnTimeoutMax: b.flags.KafkaTransactionMaxTimeout,
+		TxnTimeoutMax: b.settings.KafkaTransactionMaxTimeout,
 		Broker:        self,
+
+		ObjectStore: shareDisk(b.cfg.ObjectStore, dir), DirectBytesMin: b.settings.DirectMinBytes, LocalRetention: b.settings.LocalRetention,
+		ObjectDeleteDelay: b.settings.ObjectDeleteDelay, ObjectEraseAfter: b.settings.ObjectEraseAfter,
+		MergeAfter: cmp.Or(b.settings.MergeAfter, -1), StorageEvery: min(b.settings.MergeAfter/2, storagePauseMax),
 	}
-	if err := b.flags.ConfigureStorage(&cfg); err != nil {
-		return nil, err
+	if b.settings.DefaultStorage != storageAuto {
+		cfg.DefaultStorage = b.settings.DefaultStorage
 	}
-	cfg.ObjectStore = database.ShareDisk(cfg.ObjectStore, dir)
 	e, err := queen.Open(ctx, cfg)
 	if err != nil {
 		return nil, err
@@ -81,15 +86,15 @@ const readCacheMemoryDivisor = 20
 
 // readCache creates the read cache directory and returns it with its size limit. The
 // directory is "" if the cache is disabled.
-func (b *broker) readCache() (dir string, bytesMax int64, err error) {
-	if b.dataDir == "" || b.flags.ReadCacheMB == 0 {
+func (b *Broker) readCache() (dir string, bytesMax int64, err error) {
+	if b.cfg.DataDir == "" || b.settings.ReadCacheMB == 0 {
 		return "", 0, nil
 	}
-	bytesMax = int64(b.flags.ReadCacheMB) << 20
-	if memory := localpg.MemoryBytes(); memory > 0 {
+	bytesMax = int64(b.settings.ReadCacheMB) << 20
+	if memory := datadir.MemoryBytes(); memory > 0 {
 		bytesMax = min(bytesMax, memory/readCacheMemoryDivisor)
 	}
-	dir = filepath.Join(b.dataDir, "read-cache")
+	dir = filepath.Join(b.cfg.DataDir, "read-cache")
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return "", 0, fmt.Errorf("create read cache directory: %w", err)
 	}
@@ -98,17 +103,17 @@ func (b *broker) readCache() (dir string, bytesMax int64, err error) {
 
 // startServers starts the Kafka and HTTP servers. At shutdown they finish in-flight requests
 // before the engine closes.
-func (b *broker) startServers(ctx context.Context, e *queen.Engine) error {
+func (b *Broker) startServers(ctx context.Context, e *queen.Engine) error {
 	kafka, err := kafkawire.New(context.WithoutCancel(ctx), kafkawire.Config{
 		Engine: e, Logger: b.log, Registry: b.metrics, Access: b.access, Peer: b.peer,
-		AutoCreate:        b.flags.KafkaAutoCreate,
-		DefaultPartitions: b.flags.KafkaDefaultPartitions,
-		PartitionsMax:     b.flags.KafkaMaxPartitions,
+		AutoCreate:        b.settings.KafkaAutoCreate,
+		DefaultPartitions: b.settings.KafkaDefaultPartitions,
+		PartitionsMax:     b.settings.KafkaMaxPartitions,
 		Groups: kafkawire.GroupConfig{
-			ConsumerHeartbeat: b.flags.KafkaGroupHeartbeat,
-			ConsumerSession:   b.flags.KafkaGroupSession,
-			InitialDelay:      b.flags.KafkaGroupInitialDelay,
-			OffsetsRetention:  b.flags.OffsetsRetention,
+			ConsumerHeartbeat: b.settings.KafkaGroupHeartbeat,
+			ConsumerSession:   b.settings.KafkaGroupSession,
+			InitialDelay:      b.settings.KafkaGroupInitialDelay,
+			OffsetsRetention:  b.settings.OffsetsRetention,
 		},
 	})
 	if err != nil {
@@ -119,7 +124,7 @@ func (b *broker) startServers(ctx context.Context, e *queen.Engine) error {
 	if err != nil {
 		return err
 	}
-	api := httpapi.New(httpapi.Config{Logger: b.log, Registry: b.metrics, Version: version, Access: b.access, Topics: kafka.Topics(), Console: ui, AllowedHosts: strings.Join(b.flags.HTTPAllowedHosts, ",")}, e)
+	api := httpapi.New(httpapi.Config{Logger: b.log, Registry: b.metrics, Version: b.cfg.Version, Access: b.access, Topics: kafka.Topics(), Console: ui, AllowedHosts: strings.Join(b.cfg.HTTPAllowedHosts, ",")}, e)
 	b.onClose("http server", api.Shutdown)
 	// This runs first at shutdown. It completes long polls so that the servers can drain, and
 	// redirects group members to their next coordinator while they are still connected.
@@ -137,9 +142,9 @@ func (b *broker) startServers(ctx context.Context, e *queen.Engine) error {
 // drainGroups hands over the consumer groups and keeps serving for a while, so that each
 // member's next heartbeat is redirected. A franz-go consumer that finds the port closed instead
 // may give up its partitions.
-func (b *broker) drainGroups(ctx context.Context, e *queen.Engine) {
-	wait := min(b.flags.KafkaGroupDrain, b.flags.ShutdownTimeout/2)
-	if wait == 0 || !hasSeveralAddresses(e.Cluster()) {
+func (b *Broker) drainGroups(ctx context.Context, e *queen.Engine) {
+	wait := min(b.settings.KafkaGroupDrain, b.closeTimeout/2)
+	if wait <= 0 || !hasSeveralAddresses(e.Cluster()) {
 		return
 	}
 	b.log.Info("redirecting group members", "for", wait)
@@ -165,7 +170,7 @@ func hasSeveralAddresses(c queen.Cluster) bool {
 }
 
 // serverStopped stops the broker if a server exited unexpectedly.
-func (b *broker) serverStopped(name string, err error) {
+func (b *Broker) serverStopped(name string, err error) {
 	if err != nil && !errors.Is(err, http.ErrServerClosed) {
 		b.fail(errors.Join(errors.New(name+" stopped unexpectedly"), err))
 	}

@@ -1,4 +1,4 @@
-package database
+package broker
 
 import (
 	"context"
@@ -17,9 +17,9 @@ const (
 	databaseShareMax = 512 << 20
 )
 
-// ShareDisk keeps a file store from taking the last space of the embedded database in dataDir.
+// shareDisk keeps a file store from taking the last space of the embedded database in dataDir.
 // Records then go to the database, which refuses them in time. Other stores are returned unchanged.
-func ShareDisk(store objects.Store, dataDir string) objects.Store {
+func shareDisk(store objects.Store, dataDir string) objects.Store {
 	if dir, ok := store.(objects.Directory); ok && dataDir != "" {
 		return &sharedDisk{Directory: dir, dataDir: dataDir}
 	}
@@ -40,8 +40,11 @@ func (s *sharedDisk) Create(ctx context.Context, name string, reserve int64) (ob
 	if syscall.Stat(string(s.Directory), &files) == nil && syscall.Stat(filepath.Join(s.dataDir, "pg"), &database) == nil && files.Dev == database.Dev {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if d, err := DiskOf(s.dataDir); err == nil && d.SizeBytes > 0 && d.FreeBytes-reserve < min(max(d.SizeBytes/8, databaseShareMin), databaseShareMax) {
-			return nil, fmt.Errorf("%w: the last %d MiB of the disk of %s are kept for embedded PostgreSQL", syscall.ENOSPC, d.FreeBytes>>20, s.Directory)
+		var disk syscall.Statfs_t
+		err := syscall.Statfs(string(s.Directory), &disk)
+		free, size := int64(disk.Bavail*uint64(disk.Bsize)), int64(disk.Blocks*uint64(disk.Bsize))
+		if err == nil && size > 0 && free-reserve < min(max(size/8, databaseShareMin), databaseShareMax) {
+			return nil, fmt.Errorf("%w: the last %d MiB of the disk of %s are kept for embedded PostgreSQL", syscall.ENOSPC, free>>20, s.Directory)
 		}
 	}
 	return s.Directory.Create(ctx, name, reserve)

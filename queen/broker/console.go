@@ -1,0 +1,29 @@
+package broker
+
+import (
+	"context"
+	"net/http"
+
+	"queenmq/kafkawire"
+	"queenmq/queen"
+	"queenmq/queen/console"
+)
+
+// openConsole returns the web console and logs its addresses. It returns nil with --no-console.
+func (b *Broker) openConsole(ctx context.Context, e *queen.Engine, kafka *kafkawire.Server) (http.Handler, error) {
+	if !b.settings.Console {
+		return nil, nil
+	}
+	ui, err := console.Open(ctx, console.Config{
+		Engine: e, Access: b.access, Groups: kafka, Topics: kafka.Topics(),
+		Log: b.log, Version: b.cfg.Version, PartitionsMax: b.settings.KafkaMaxPartitions,
+	})
+	if err != nil {
+		return nil, err
+	}
+	b.onClose("console", func(context.Context) error { ui.Close(); return nil })
+	for _, l := range b.listeners.http {
+		b.log.Info("web console", "url", l.url()+"/console/")
+	}
+	return ui, nil
+}
