@@ -18,6 +18,7 @@ const module = "queenmq/"
 // goPackage is what `go list -json` says about a package of ours.
 type goPackage struct {
 	ImportPath, Name, Doc              string
+	GoFiles                            []string
 	Imports, TestImports, XTestImports []string
 }
 
@@ -230,7 +231,7 @@ func packages(t *testing.T) []goPackage {
 	if err != nil {
 		t.Fatal(err)
 	}
-	out, err := exec.CommandContext(t.Context(), "go", "list", "-json=ImportPath,Name,Doc,Imports,TestImports,XTestImports", module+"...").Output()
+	out, err := exec.CommandContext(t.Context(), "go", "list", "-json=ImportPath,Name,Doc,GoFiles,Imports,TestImports,XTestImports", module+"...").Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}

@@ -10,15 +10,23 @@ import (
 	"queenmq/store"
 )
 
-// The types of Kafka transactions.
-type (
-	TxnProducer = kafkatxn.TxnProducer
-	TxnEnd      = kafkatxn.EndRequest
-	TxnEnded    = kafkatxn.Ended
-	TxnInfo     = kafkatxn.Info
-	TxnState    = store.TxnState
-	AbortedTxn  = store.AbortedTxn
-)
+// TxnProducer is the sender of a transactional request.
+type TxnProducer = kafkatxn.TxnProducer
+
+// TxnEnd asks to commit or abort a transaction.
+type TxnEnd = kafkatxn.EndRequest
+
+// TxnEnded is the result of a TxnEnd.
+type TxnEnded = kafkatxn.Ended
+
+// TxnInfo describes a transactional id and its latest transaction.
+type TxnInfo = kafkatxn.Info
+
+// TxnState is the state of a transactional id, under Kafka's name.
+type TxnState = store.TxnState
+
+// AbortedTxn is the offset range of an aborted transaction in one partition.
+type AbortedTxn = store.AbortedTxn
 
 // The states of a transactional id.
 const (

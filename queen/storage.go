@@ -32,6 +32,10 @@ var (
 // StorageModes lists the values of StorageConfig.
 func StorageModes() []string { return model.StorageModes() }
 
+// ObjectStoreUsage counts the objects that segments refer to, as of the garbage collector's last
+// sweep. ObjectStoreStatus embeds it under the field name Usage.
+type ObjectStoreUsage = objectstore.Usage
+
 // ObjectStoreStatus is a broker's view of the object store.
 type ObjectStoreStatus = objectstore.Status
 
