@@ -19,6 +19,15 @@ import (
 
 // PeerIdentity is the key with which a broker authenticates to other brokers. Register its
 // Fingerprint as queen.Endpoints.PeerKey, and set it as Config.Peer.
+//
+//	type PeerIdentity struct{}
+//
+//	// Fingerprint returns the SHA-256 of the public key, in hex.
+//	func (*PeerIdentity) Fingerprint() string
+//
+//	// TLSConfig returns the configuration for either end of a connection. The handshake fails
+//	// unless the other end holds a key whose fingerprint is trusted.
+//	func (*PeerIdentity) TLSConfig(trusted func(fingerprint string) bool) *tls.Config
 type PeerIdentity = peer.Key
 
 // NewPeerIdentity generates the key of a broker process.

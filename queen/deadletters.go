@@ -7,12 +7,44 @@ import (
 )
 
 // DeadQuery selects dead letters of a queue. Nil and zero fields match everything.
+//
+//	type DeadQuery struct {
+//		Queue     string
+//		Partition string
+//		Group     *string // empty: the default group
+//		IDs       []int64
+//		// TransactionID is the message's id.
+//		TransactionID []byte
+//		From, To      time.Time // time of dead-lettering; To is exclusive
+//		Limit, Skip   int       // Limit 0: DeadLettersMax
+//		// Force makes a replay append to a compacted topic even over a newer record of the same key.
+//		Force bool
+//	}
 type DeadQuery = deadletter.DeadQuery
 
 // DeadLetter is a message that a group rejected or failed too often.
+//
+//	type DeadLetter struct {
+//		ID       int64 // never reused
+//		Queue    string
+//		Group    string // empty: the default group
+//		Failures int    // failed deliveries
+//		Reason   string
+//		DiedAt   time.Time
+//		// Message is the stored message. If Lost is set, it was deleted before it was
+//		// dead-lettered, and only Offset, Partition and PartitionID are known.
+//		Message StoredMessage
+//		Lost    bool
+//	}
 type DeadLetter = deadletter.DeadLetter
 
 // Replayed is the result of replaying one dead letter.
+//
+//	type Replayed struct {
+//		Letter DeadLetter
+//		Pushed Pushed // the new message
+//		Err    error  // why the replay failed
+//	}
 type Replayed = deadletter.Replayed
 
 // ErrSuperseded is the ErrPolicy of a dead letter whose key has, or may have had, a newer record

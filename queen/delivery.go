@@ -10,21 +10,77 @@ import (
 )
 
 // PopRequest asks for leased batches of messages.
+//
+//	type PopRequest struct {
+//		Queue     string
+//		Partition string // empty: any partition with messages
+//		// Namespace and Task select queues by label if Queue is empty. An empty label matches
+//		// all queues.
+//		Namespace, Task string
+//		Group           string        // empty: the default group
+//		Batch           int           // maximum messages across all partitions; 0 means 1
+//		Partitions      int           // maximum partitions, one batch from each; 0 means 1
+//		MaxBytes        int           // soft limit on the response size; the default and maximum is 32 MiB
+//		Wait            time.Duration // how long to wait for a first message
+//		Lease           time.Duration // 0: the queue's lease time
+//		AutoAck         bool          // complete the messages on delivery
+//		// FromEnd and From set a group's starting point on its first pop from a queue: new
+//		// messages only (subscriptionMode=new), or messages stored after a time. The default is
+//		// the log start.
+//		FromEnd bool
+//		From    time.Time
+//		// Among, if set, limits the pop to the queues of these names.
+//		Among *[]string
+//		// Room, if set, holds the response's share of the memory budget until it is released.
+//		Room *AnswerRoom
+//		// Ordered, if set, chooses the group's kind on its first pop from a queue, and must match it
+//		// later. The workers of an unordered group share a partition. The default is ordered.
+//		Ordered *bool
+//	}
 type PopRequest = delivery.PopRequest
 
 // Popped is a leased batch from one partition.
+//
+//	type Popped struct {
+//		Queue       string
+//		Partition   string
+//		PartitionID int64
+//		LeaseID     uuid.UUID // shared by the batches of one pop; zero with AutoAck
+//		Group       string
+//		Messages    []StoredMessage
+//	}
 type Popped = delivery.Popped
 
 // AckStatus is the outcome of processing a leased message.
 type AckStatus = delivery.AckStatus
 
 // Ack reports the outcome of one message.
+//
+//	type Ack struct {
+//		TransactionID []byte
+//		PartitionID   int64
+//		LeaseID       uuid.UUID // zero: the current lease of an ordered group
+//		Group         string
+//		Status        AckStatus
+//		Reason        string // free text, kept with a dead letter
+//	}
 type Ack = delivery.Ack
 
 // Acked is the outcome of one Ack: nil Err means it took effect.
+//
+//	type Acked struct {
+//		Err error
+//		// Dead reports that the message was dead-lettered.
+//		Dead bool
+//	}
 type Acked = delivery.Acked
 
 // Extended is the result of extending a lease.
+//
+//	type Extended struct {
+//		Partitions int       // partitions still leased; 0 if the lease has ended
+//		Until      time.Time // by the database's clock
+//	}
 type Extended = delivery.Extended
 
 // The outcomes that a consumer can report.

@@ -34,9 +34,19 @@ func StorageModes() []string { return model.StorageModes() }
 
 // ObjectStoreUsage counts the objects that segments refer to, as of the garbage collector's last
 // sweep. ObjectStoreStatus embeds it under the field name Usage.
+//
+//	type ObjectStoreUsage struct{ Objects, LiveBytes int64 }
 type ObjectStoreUsage = objectstore.Usage
 
 // ObjectStoreStatus is a broker's view of the object store.
+//
+//	type ObjectStoreStatus struct {
+//		ObjectStoreUsage
+//		Location    string
+//		DefaultMode string
+//		Problem     error // nil if the store is writable
+//		Deletion    store.ObjectDeletion
+//	}
 type ObjectStoreStatus = objectstore.Status
 
 // ObjectStore returns the status of the object store from memory, or nil if there is none.

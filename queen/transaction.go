@@ -8,15 +8,43 @@ import (
 
 // Transaction is a set of pushes, acks, key-value operations and timer operations that
 // commit atomically.
+//
+//	type Transaction struct {
+//		Operations []Operation
+//		KV         []KVOp
+//		Timers     []TimerOp
+//	}
 type Transaction = httptxn.Transaction
 
 // Operation is a push of messages, or an ack.
+//
+//	type Operation struct {
+//		Push []Message
+//		Ack  *Ack
+//	}
 type Operation = httptxn.Operation
 
 // Rollback is the reason a transaction was rolled back.
 type Rollback = httptxn.Rollback
 
 // Transacted is the result of a transaction.
+//
+//	type Transacted struct {
+//		// Reason is empty after a commit. After a rollback, Err describes the cause and Failed is
+//		// the index of the first failing element (among acks, any failing ack), or -1. Indexes
+//		// count messages and acks in request order, then key-value operations, then timers.
+//		Reason Rollback
+//		Failed int
+//		Err    error
+//		// Pushed has one result per message, in order. An id repeated within the transaction is a
+//		// Duplicate of its first occurrence. After RollbackDuplicate, the results of the
+//		// duplicates identify their originals.
+//		Pushed []Pushed
+//		// Lost is the required key-value operation that did not apply.
+//		Lost   *KVResult
+//		KV     []KVResult
+//		Timers []TimerResult
+//	}
 type Transacted = httptxn.Transacted
 
 // The limits of a transaction, and the reasons for a rollback.
