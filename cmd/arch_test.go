@@ -77,7 +77,7 @@ var layers = map[string][][]string{
 		{"listenaddr", "tlsreload"},
 	},
 	"store": {
-		{"connpool", "lineage"},
+		{"connpool", "lineage", "pgbinary"},
 	},
 	"store/localpg": {
 		{"diskguard"},

@@ -11,6 +11,8 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+
+	"queenmq/store/internal/pgbinary"
 )
 
 var (
@@ -160,7 +162,7 @@ func (db *DB) ResolveIDs(ctx context.Context, partition, from int64, hashes [][1
 		err = row.Scan(&p.i, &p.offset)
 		return p, err
 	}
-	places, err := readRows(ctx, db, db.read, "resolve ids", scan, idsResolveSQL, partition, from, uuidArray(hashes), hi, lo)
+	places, err := readRows(ctx, db, db.read, "resolve ids", scan, idsResolveSQL, partition, from, pgbinary.UUIDArray(hashes), hi, lo)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -5,6 +5,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"queenmq/store/internal/pgbinary"
 )
 
 // dataOf lists the Data of each segment.
@@ -85,7 +87,7 @@ type appendColumns struct {
 	repeats                                []bool
 
 	// One per id.
-	hashes, withheldHashes uuidArray
+	hashes, withheldHashes pgbinary.UUIDArray
 	ttls                   []int64
 
 	// One per part.
@@ -131,7 +133,7 @@ func newAppendColumns(segs []Segment) appendColumns {
 		window: int4s(n), parts: int4s(n), hashed: int4s(n), withheld: int4s(n),
 		source: make([]string, 0, n), header: make([][]byte, 0, n), repeats: make([]bool, 0, n),
 
-		hashes: make(uuidArray, 0, hashes), withheldHashes: make(uuidArray, 0, withheld), ttls: int8s(ttls),
+		hashes: make(pgbinary.UUIDArray, 0, hashes), withheldHashes: make(pgbinary.UUIDArray, 0, withheld), ttls: int8s(ttls),
 
 		bytes: int4s(parts), size: int4s(parts), batches: int4s(parts), span: int4s(parts), records: int4s(parts),
 		producerEpoch: int4s(parts), sequence: int4s(parts), sequences: int4s(parts),
@@ -222,23 +224,23 @@ func readSegmentResults(rows pgx.Rows, n int) ([]SegmentResult, error) {
 	defer rows.Close()
 	out := make([]SegmentResult, 0, n)
 	for rows.Next() {
-		row := binaryRow{values: rows.RawValues()}
+		row := pgbinary.Row{Values: rows.RawValues()}
 		r := SegmentResult{
-			Status: SegmentStatus(row.integer(0)),
-			Base:   row.integer(-1), End: row.integer(-1), Next: row.integer(-1), LogStart: row.integer(-1),
-			WindowSeconds: int32(row.integer(0)), CreatedAt: row.time(),
+			Status: SegmentStatus(row.Integer(0)),
+			Base:   row.Integer(-1), End: row.Integer(-1), Next: row.Integer(-1), LogStart: row.Integer(-1),
+			WindowSeconds: int32(row.Integer(0)), CreatedAt: row.Time(),
 		}
-		verdicts := row.integers(pgtype.Int2OID, 2)
-		r.Offsets = row.integers(pgtype.Int8OID, 8)
-		index := row.integers(pgtype.Int4OID, 4)
-		offset, hi, lo := row.integers(pgtype.Int8OID, 8), row.integers(pgtype.Int8OID, 8), row.integers(pgtype.Int8OID, 8)
-		r.Compacted = row.integer(0) != 0
-		r.Txn = txnMarks(row.integer(-1), row.integer(-1))
-		if row.err == nil && (len(offset) != len(index) || len(hi) != len(index) || len(lo) != len(index)) {
-			row.err = fmt.Errorf("inconsistent append result: %d duplicates, %d offsets, and %d and %d ID halves", len(index), len(offset), len(hi), len(lo))
+		verdicts := row.Integers(pgtype.Int2OID, 2)
+		r.Offsets = row.Integers(pgtype.Int8OID, 8)
+		index := row.Integers(pgtype.Int4OID, 4)
+		offset, hi, lo := row.Integers(pgtype.Int8OID, 8), row.Integers(pgtype.Int8OID, 8), row.Integers(pgtype.Int8OID, 8)
+		r.Compacted = row.Integer(0) != 0
+		r.Txn = txnMarks(row.Integer(-1), row.Integer(-1))
+		if row.Err == nil && (len(offset) != len(index) || len(hi) != len(index) || len(lo) != len(index)) {
+			row.Err = fmt.Errorf("inconsistent append result: %d duplicates, %d offsets, and %d and %d ID halves", len(index), len(offset), len(hi), len(lo))
 		}
-		if row.err != nil {
-			return nil, row.err
+		if row.Err != nil {
+			return nil, row.Err
 		}
 		r.Verdicts = make([]PartVerdict, len(verdicts))
 		for i, v := range verdicts {

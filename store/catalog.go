@@ -9,6 +9,8 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+
+	"queenmq/store/internal/pgbinary"
 )
 
 var (
@@ -225,8 +227,8 @@ func (db *DB) SweepDeleted(ctx context.Context, rowsMax int, bytesMax int64) (do
 }
 
 // uuidArrayOf returns ids as a parameter; nil is an empty array.
-func uuidArrayOf(ids []uuid.UUID) uuidArray {
-	a := make(uuidArray, len(ids))
+func uuidArrayOf(ids []uuid.UUID) pgbinary.UUIDArray {
+	a := make(pgbinary.UUIDArray, len(ids))
 	for i, id := range ids {
 		a[i] = id
 	}

@@ -17,6 +17,7 @@ import (
 
 	"queenmq/store/internal/connpool"
 	"queenmq/store/internal/lineage"
+	"queenmq/store/internal/pgbinary"
 	"queenmq/store/pgurl"
 )
 
@@ -236,7 +237,7 @@ func incarnationOf(conn *pgx.Conn) Incarnation { return sessionOf(conn).incarnat
 
 // afterConnect checks the server and the schema version, and reads the database epoch.
 func (db *DB) afterConnect(ctx context.Context, conn *pgx.Conn) error {
-	registerArrays(conn.TypeMap())
+	pgbinary.RegisterArrays(conn.TypeMap())
 	if err := checkServer(ctx, conn, db.cfg); err != nil {
 		return err
 	}

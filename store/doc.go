@@ -134,7 +134,7 @@
 //
 //	append.go segment.go append_columns.go  the write path
 //	repeats.go                   detecting repeated IDs within a segment
-//	arrays.go binary_row.go      PostgreSQL's binary array and row formats
+//	internal/pgbinary            PostgreSQL's binary array and row formats
 //	data_param.go row_buffer.go  sending and receiving segment data
 //	window.go                    reading ID hashes for the dedup cache
 //	runs.go run_entries.go       building sorted runs of ID hashes

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"queenmq/store/internal/connpool"
+	"queenmq/store/internal/pgbinary"
 )
 
 // BuildRunOf is BuildRun with runs small enough for a test.
@@ -88,7 +89,7 @@ var OutboxReadSQL = outboxReadSQL
 
 // RegisterTypes gives a test's own connection the types of a pooled one.
 func RegisterTypes(m *pgtype.Map) {
-	registerArrays(m)
+	pgbinary.RegisterArrays(m)
 }
 
 // Migration internals, for tests with files of their own.
@@ -107,6 +108,3 @@ func (db *DB) QueryWriter(ctx context.Context, sql string, args []any, dst ...an
 func SortRun(in []int64, perBlock int) (entries []int64, ends []int32) {
 	return runEntries(in).sorted(perBlock)
 }
-
-// UUIDArray is the parameter type for hashes.
-type UUIDArray = uuidArray

@@ -9,6 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"queenmq/store/internal/pgbinary"
 )
 
 var (
@@ -186,11 +188,11 @@ func (w *runWork) collectRows(rows pgx.Rows) error {
 	defer rows.Close()
 	var hashes [][16]byte
 	for rows.Next() {
-		row := binaryRow{values: rows.RawValues()}
-		base := row.integer(0)
-		hashes = row.uuids(hashes[:0])
-		if row.err != nil {
-			return row.err
+		row := pgbinary.Row{Values: rows.RawValues()}
+		base := row.Integer(0)
+		hashes = row.UUIDs(hashes[:0])
+		if row.Err != nil {
+			return row.Err
 		}
 		for k := range hashes {
 			if hashes[k] != ([16]byte{}) { // a generated id has no hash
@@ -207,11 +209,11 @@ func (w *runWork) collectBlocks(rows pgx.Rows, shift map[int64]int64) error {
 	defer rows.Close()
 	var entries []int64
 	for rows.Next() {
-		row := binaryRow{values: rows.RawValues()}
-		by := shift[row.integer(0)]
-		entries = row.int8s(entries[:0])
-		if row.err != nil {
-			return row.err
+		row := pgbinary.Row{Values: rows.RawValues()}
+		by := shift[row.Integer(0)]
+		entries = row.Int8s(entries[:0])
+		if row.Err != nil {
+			return row.Err
 		}
 		for _, e := range entries {
 			w.entries = append(w.entries, e+by)

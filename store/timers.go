@@ -9,6 +9,8 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+
+	"queenmq/store/internal/pgbinary"
 )
 
 var (
@@ -166,7 +168,7 @@ func fireArgs(timers []FiringTimer, epoch int32) []any {
 	queue, key := make([]string, n), make([]string, n)
 	hi, lo, partition, known, verified := make([]int64, n), make([]int64, n), make([]int64, n), make([]int64, n), make([]int64, n)
 	window, header, data := make([]int32, n), make([][]byte, n), make([][]byte, n)
-	hash, bytes, size, maxTS := make(uuidArray, n), make([]int32, n), make([]int32, n), make([]int64, n)
+	hash, bytes, size, maxTS := make(pgbinary.UUIDArray, n), make([]int32, n), make([]int32, n), make([]int64, n)
 	uidHi, uidLo, count := make([]*int64, n), make([]*int64, n), make([]int32, n)
 	spanSeg, spanFrom, spanTo, asOf := []int32{}, []int64{}, []int64{}, int64(0)
 	for i := range timers {

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"queenmq/store/internal/pgbinary"
 )
 
 //go:embed query/log/window_read.sql
@@ -55,15 +57,15 @@ func (w *Window) collect(rows pgx.Rows, row func(WindowRow) error) error {
 	defer rows.Close()
 	var r WindowRow
 	for rows.Next() {
-		b := binaryRow{values: rows.RawValues()}
-		w.End, w.At = b.integer(-1), b.time()
-		if b.values[0] == nil {
+		b := pgbinary.Row{Values: rows.RawValues()}
+		w.End, w.At = b.Integer(-1), b.Time()
+		if b.Values[0] == nil {
 			continue
 		}
-		r.Base, r.End, r.CreatedAt = b.integer(0), b.integer(0), b.time()
-		r.Hashes = b.uuids(r.Hashes[:0])
-		if b.err != nil {
-			return b.err
+		r.Base, r.End, r.CreatedAt = b.Integer(0), b.Integer(0), b.Time()
+		r.Hashes = b.UUIDs(r.Hashes[:0])
+		if b.Err != nil {
+			return b.Err
 		}
 		if err := row(r); err != nil {
 			return err

@@ -1,12 +1,10 @@
-package store_test
+package pgbinary
 
 import (
 	"bytes"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgtype"
-
-	"queenmq/store"
 )
 
 // The one-pass encoder must produce the same bytes as pgx. Empty arrays are not compared, because
@@ -14,7 +12,7 @@ import (
 func TestArraysAreEncodedAsPgxDoes(t *testing.T) {
 	t.Parallel()
 	ours, theirs := pgtype.NewMap(), pgtype.NewMap()
-	store.RegisterTypes(ours)
+	RegisterArrays(ours)
 	same := func(oid uint32, value any) {
 		t.Helper()
 		got, err := ours.Encode(oid, pgtype.BinaryFormatCode, value, []byte("before"))
@@ -37,7 +35,7 @@ func TestArraysAreEncodedAsPgxDoes(t *testing.T) {
 	same(pgtype.Int8ArrayOID, []int32{1, 2})
 	same(pgtype.UUIDArrayOID, [][16]byte{{1}, {15: 2}})
 
-	got, err := ours.Encode(pgtype.UUIDArrayOID, pgtype.BinaryFormatCode, store.UUIDArray{{1}, {15: 2}}, nil)
+	got, err := ours.Encode(pgtype.UUIDArrayOID, pgtype.BinaryFormatCode, UUIDArray{{1}, {15: 2}}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,10 +48,10 @@ func TestArraysAreEncodedAsPgxDoes(t *testing.T) {
 // Encoding an array takes at most two allocations, whatever its length.
 func TestEncodingArraysAllocatesNothingPerElement(t *testing.T) {
 	m := pgtype.NewMap()
-	store.RegisterTypes(m)
+	RegisterArrays(m)
 	buf := make([]byte, 0, 64<<10)
 	for oid, value := range map[uint32]any{
-		pgtype.Int4ArrayOID: make([]int32, 1000), pgtype.Int8ArrayOID: make([]int64, 1000), pgtype.UUIDArrayOID: make(store.UUIDArray, 1000),
+		pgtype.Int4ArrayOID: make([]int32, 1000), pgtype.Int8ArrayOID: make([]int64, 1000), pgtype.UUIDArrayOID: make(UUIDArray, 1000),
 	} {
 		if n := testing.AllocsPerRun(10, func() {
 			if _, err := m.Encode(oid, pgtype.BinaryFormatCode, value, buf); err != nil {

@@ -1,4 +1,6 @@
-package store
+// Package pgbinary encodes arrays and decodes rows in PostgreSQL's binary format, for the hot
+// paths of package store. Call [RegisterArrays] on each connection, and read results with [Row].
+package pgbinary
 
 import (
 	"encoding/binary"
@@ -15,8 +17,8 @@ import (
 // The format is: dimensions, flags, element type, length, lower bound, then each element prefixed
 // with its length. An empty array has only the first three fields.
 
-// uuidArray is a uuid[] parameter.
-type uuidArray [][16]byte
+// UUIDArray is a uuid[] parameter.
+type UUIDArray [][16]byte
 
 const arrayHeaderLen = 20
 
@@ -35,7 +37,7 @@ func appendArrayHeader(buf []byte, oid uint32, n, size int) []byte {
 	return binary.BigEndian.AppendUint32(buf, 1)
 }
 
-func (a uuidArray) appendBinary(buf []byte) []byte {
+func (a UUIDArray) appendBinary(buf []byte) []byte {
 	buf = appendArrayHeader(buf, pgtype.UUIDOID, len(a), 16)
 	for i := range a {
 		buf = binary.BigEndian.AppendUint32(buf, 16)
@@ -88,9 +90,9 @@ func (e encodeArray[T]) Encode(value any, buf []byte) ([]byte, error) {
 	return e(buf, a), nil
 }
 
-// registerArrays makes a connection encode uuidArray, []int32 and []int64 as uuid[], integer[] and bigint[].
-func registerArrays(m *pgtype.Map) {
-	registerArray(m, pgtype.UUIDArrayOID, func(buf []byte, a uuidArray) []byte { return a.appendBinary(buf) })
+// RegisterArrays makes a connection encode UUIDArray, []int32 and []int64 as uuid[], integer[] and bigint[].
+func RegisterArrays(m *pgtype.Map) {
+	registerArray(m, pgtype.UUIDArrayOID, func(buf []byte, a UUIDArray) []byte { return a.appendBinary(buf) })
 	registerArray(m, pgtype.Int4ArrayOID, appendInt4s)
 	registerArray(m, pgtype.Int8ArrayOID, appendInt8s)
 }

@@ -1,4 +1,4 @@
-package store
+package pgbinary
 
 import (
 	"encoding/binary"
@@ -8,11 +8,11 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// binaryRow decodes the columns of a binary row from first to last. A column with an unexpected
-// format sets err. It is used on hot paths, where pgx's scan plan for each column costs too much.
-type binaryRow struct {
-	values [][]byte
-	err    error
+// Row decodes the columns of a binary row from first to last. A column with an unexpected
+// format sets Err. It is used on hot paths, where pgx's scan plan for each column costs too much.
+type Row struct {
+	Values [][]byte // the columns not read yet
+	Err    error
 }
 
 var errNotBinary = errors.New("column is not in the expected binary number or array format")
@@ -20,12 +20,12 @@ var errNotBinary = errors.New("column is not in the expected binary number or ar
 // epochMicros is PostgreSQL's 2000-01-01 in microseconds since 1970.
 const epochMicros = 946_684_800_000_000
 
-func (r *binaryRow) next() (b []byte) {
-	if len(r.values) == 0 {
-		r.err = errNotBinary
+func (r *Row) next() (b []byte) {
+	if len(r.Values) == 0 {
+		r.Err = errNotBinary
 		return nil
 	}
-	b, r.values = r.values[0], r.values[1:]
+	b, r.Values = r.Values[0], r.Values[1:]
 	return b
 }
 
@@ -44,41 +44,41 @@ func number(b []byte) (n int64, ok bool) {
 	return 0, false
 }
 
-// integer reads the next column as an integer. It returns null for NULL.
-func (r *binaryRow) integer(null int64) int64 {
+// Integer reads the next column as an integer. It returns null for NULL.
+func (r *Row) Integer(null int64) int64 {
 	b := r.next()
 	if b == nil {
 		return null
 	}
 	n, ok := number(b)
 	if !ok {
-		r.err = errNotBinary
+		r.Err = errNotBinary
 	}
 	return n
 }
 
-// time reads a timestamptz. It returns the zero time for NULL.
-func (r *binaryRow) time() time.Time {
+// Time reads a timestamptz. It returns the zero time for NULL.
+func (r *Row) Time() time.Time {
 	b := r.next()
 	if b == nil {
 		return time.Time{}
 	}
 	n, ok := number(b)
 	if !ok || len(b) != 8 {
-		r.err = errNotBinary
+		r.Err = errNotBinary
 	}
 	return time.UnixMicro(n + epochMicros)
 }
 
-// integers reads an array without nulls whose elements have size bytes. It returns nil for NULL.
-func (r *binaryRow) integers(oid uint32, size int) []int64 {
+// Integers reads an array without nulls whose elements have size bytes. It returns nil for NULL.
+func (r *Row) Integers(oid uint32, size int) []int64 {
 	b := r.next()
 	if b == nil {
 		return nil
 	}
 	elements, ok := arrayElements(b, oid, size)
 	if !ok {
-		r.err = errNotBinary
+		r.Err = errNotBinary
 		return nil
 	}
 	out := make([]int64, 0, len(elements)/(4+size))
@@ -89,11 +89,11 @@ func (r *binaryRow) integers(oid uint32, size int) []int64 {
 	return out
 }
 
-// uuids appends the elements of a uuid[] to dst.
-func (r *binaryRow) uuids(dst [][16]byte) [][16]byte {
+// UUIDs appends the elements of a uuid[] to dst.
+func (r *Row) UUIDs(dst [][16]byte) [][16]byte {
 	elements, ok := arrayElements(r.next(), pgtype.UUIDOID, 16)
 	if !ok {
-		r.err = errNotBinary
+		r.Err = errNotBinary
 	}
 	for ; len(elements) > 0; elements = elements[20:] {
 		dst = append(dst, [16]byte(elements[4:20]))
@@ -101,11 +101,11 @@ func (r *binaryRow) uuids(dst [][16]byte) [][16]byte {
 	return dst
 }
 
-// int8s appends the elements of a bigint[] to dst.
-func (r *binaryRow) int8s(dst []int64) []int64 {
+// Int8s appends the elements of a bigint[] to dst.
+func (r *Row) Int8s(dst []int64) []int64 {
 	elements, ok := arrayElements(r.next(), pgtype.Int8OID, 8)
 	if !ok {
-		r.err = errNotBinary
+		r.Err = errNotBinary
 	}
 	for ; len(elements) > 0; elements = elements[12:] {
 		dst = append(dst, int64(binary.BigEndian.Uint64(elements[4:])))
