@@ -87,7 +87,7 @@ var layers = map[string][][]string{
 		{"groupmigration"},
 		{"classicgroup", "consumergroup", "sharegroup"},
 		{"fetchsession", "sharesession", "topicconfig", "sasl", "peer", "throttle"},
-		{"frame", "errcode", "grouprecord", "transcript"},
+		{"budget", "frame", "errcode", "grouprecord", "transcript"},
 	},
 }
 

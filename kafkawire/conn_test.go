@@ -149,8 +149,8 @@ func TestDisconnectCancelsWaits(t *testing.T) {
 			t.Errorf("it took %v", waited)
 		}
 		for _, b := range d.requestMemory.pools {
-			if b.free != b.size {
-				t.Errorf("%d bytes were not given back", b.size-b.free)
+			if b.Held() != 0 {
+				t.Errorf("%d bytes were not given back", b.Held())
 			}
 		}
 	})

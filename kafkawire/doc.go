@@ -33,6 +33,7 @@
 //	internal/sasl            SASL mechanisms
 //	internal/peer            TLS between brokers
 //	internal/throttle        byte rates for quotas
+//	internal/budget          the byte semaphore behind the memory limits
 //	internal/frame           framing, headers, buffer pool
 //	internal/errcode         Kafka error codes
 //

@@ -43,8 +43,8 @@ func FuzzFrame(f *testing.F) {
 			t.Fatalf("the connection did not end: %v", err)
 		}
 		for _, b := range d.requestMemory.pools {
-			if b.free != b.size {
-				t.Errorf("%d bytes were not given back", b.size-b.free)
+			if b.Held() != 0 {
+				t.Errorf("%d bytes were not given back", b.Held())
 			}
 		}
 		if bytes.Contains([]byte(d.logs.String()), []byte("BUG:")) {

@@ -1,11 +1,15 @@
 package kafkawire
 
-import "context"
+import (
+	"context"
+
+	"queenmq/kafkawire/internal/budget"
+)
 
 // requestMemory limits the memory of requests in flight across all connections. It has
 // separate pools, so that slow or large requests cannot starve the others.
 type requestMemory struct {
-	pools [poolCount]*budget
+	pools [poolCount]*budget.Budget
 }
 
 // The pools, in acquisition order. A request acquires from each pool at most once, and while
@@ -46,7 +50,7 @@ func (s *reservation) bytes() int64 {
 func newRequestMemory(size int64) *requestMemory {
 	r := &requestMemory{}
 	for i, tenths := range poolTenths {
-		r.pools[i] = newBudget(size * tenths / 10)
+		r.pools[i] = budget.New(size * tenths / 10)
 	}
 	return r
 }
@@ -63,7 +67,7 @@ func poolFor(small int, n int64) int {
 // size of the pool.
 func (r *requestMemory) acquire(ctx context.Context, s *reservation, pool int, n int64) error {
 	b := r.pools[pool]
-	took, err := b.acquire(ctx, min(n, b.size-s[pool]))
+	took, err := b.Acquire(ctx, min(n, b.Size()-s[pool]))
 	s[pool] += took
 	return err
 }
@@ -71,8 +75,8 @@ func (r *requestMemory) acquire(ctx context.Context, s *reservation, pool int, n
 // tryAcquire is acquire without waiting.
 func (r *requestMemory) tryAcquire(s *reservation, pool int, n int64) bool {
 	b := r.pools[pool]
-	n = min(n, b.size-s[pool])
-	if n > 0 && !b.tryAcquire(n) { // zero bytes must not queue behind waiters
+	n = min(n, b.Size()-s[pool])
+	if n > 0 && !b.TryAcquire(n) { // zero bytes must not queue behind waiters
 		return false
 	}
 	s[pool] += n
@@ -82,7 +86,7 @@ func (r *requestMemory) tryAcquire(s *reservation, pool int, n int64) bool {
 // park shrinks s to at most n bytes, and moves it to poolWaiting if that has space.
 func (r *requestMemory) park(s *reservation, n int64) {
 	var parked reservation
-	if n < r.pools[poolWaiting].size && r.tryAcquire(&parked, poolWaiting, n) {
+	if n < r.pools[poolWaiting].Size() && r.tryAcquire(&parked, poolWaiting, n) {
 		r.release(s)
 		*s = parked
 		return
@@ -90,7 +94,7 @@ func (r *requestMemory) park(s *reservation, n int64) {
 	for i := range s {
 		kept := min(s[i], n)
 		n -= kept
-		r.pools[i].release(s[i] - kept)
+		r.pools[i].Release(s[i] - kept)
 		s[i] = kept
 	}
 }
@@ -98,7 +102,7 @@ func (r *requestMemory) park(s *reservation, n int64) {
 // release returns all of s to the pools.
 func (r *requestMemory) release(s *reservation) {
 	for i := range s {
-		r.pools[i].release(s[i])
+		r.pools[i].Release(s[i])
 		s[i] = 0
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"queenmq/kafkawire/internal/budget"
 )
 
 // responseMemory limits the memory of responses being built or written, across all
@@ -16,7 +18,7 @@ import (
 // because the engine limits them. Neither are responses that fit the connection's write
 // buffer.
 type responseMemory struct {
-	budget      *budget
+	budget      *budget.Budget
 	waitMax     time.Duration // a longer wait for memory closes the connection
 	slowTimeout time.Duration // see slowReaderTimeout
 }
@@ -32,7 +34,7 @@ const responseBuildFactor = 4
 var errResponseMemory = errors.New("timed out waiting for response memory: ReplyBytesMax is used up by responses that clients are not reading")
 
 func newResponseMemory(cfg *Config) *responseMemory {
-	return &responseMemory{budget: newBudget(cfg.ReplyBytesMax), waitMax: cfg.InFlightWait, slowTimeout: slowReaderTimeout}
+	return &responseMemory{budget: budget.New(cfg.ReplyBytesMax), waitMax: cfg.InFlightWait, slowTimeout: slowReaderTimeout}
 }
 
 // acquire waits for n bytes and stores the reserved amount in *held, which must be zero.
@@ -43,7 +45,7 @@ func (r *responseMemory) acquire(ctx context.Context, held *int64, n int64) erro
 	ctx, stop := context.WithTimeoutCause(ctx, r.waitMax, errResponseMemory)
 	defer stop()
 	var err error
-	*held, err = r.budget.acquire(ctx, n)
+	*held, err = r.budget.Acquire(ctx, n)
 	return err
 }
 
@@ -52,7 +54,7 @@ func (r *responseMemory) resize(held *int64, n int64) {
 	if n <= writeBufferBytes {
 		n = 0
 	}
-	r.budget.release(*held - n)
+	r.budget.Release(*held - n)
 	*held = n
 }
 
@@ -69,7 +71,7 @@ func (r *responseMemory) abortOnPressure(abort func()) (stop func()) {
 		defer mu.Unlock()
 		switch {
 		case stopped:
-		case r.budget.hasWaiters():
+		case r.budget.HasWaiters():
 			abort()
 		default:
 			timer.Reset(r.slowTimeout / 5)

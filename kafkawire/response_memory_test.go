@@ -16,10 +16,7 @@ import (
 
 // heldByResponses returns the reserved response memory.
 func (d *testServer) heldByResponses() int64 {
-	b := d.responseMemory.budget
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.size - b.free
+	return d.responseMemory.budget.Held()
 }
 
 // Clients that never read large responses cannot exhaust memory. Other large requests

@@ -2,7 +2,6 @@ package kafkawire
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -13,14 +12,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/frame"
-	"queenmq/queen"
 )
 
 // held returns the reserved request memory.
 func (d *testServer) held() int64 {
 	n := int64(0)
 	for _, b := range d.requestMemory.pools {
-		n += b.size - b.free
+		n += b.Held()
 	}
 	return n
 }
@@ -96,7 +94,8 @@ func TestPartialLargeFramesDoNotBlockOthers(t *testing.T) {
 			t.Fatal(err)
 		}
 		synctest.Wait()
-		if free := d.requestMemory.pools[poolRestLarge].free; free != 0 {
+		large := d.requestMemory.pools[poolRestLarge]
+		if free := large.Size() - large.Held(); free != 0 {
 			t.Fatalf("large frames left %d bytes to other large ones, the test means nothing", free)
 		}
 		ask[*kmsg.MetadataResponse](d.dial(), at(kmsg.NewPtrMetadataRequest(), 9))
@@ -168,7 +167,7 @@ func TestStalledClientsDoNotBlockSmallRequests(t *testing.T) {
 			go func() { _, _ = d.dial().conn.Write(sent) }()
 		}
 		synctest.Wait()
-		if d.requestMemory.pools[poolFirstChunk].queue.Len() == 0 {
+		if !d.requestMemory.pools[poolFirstChunk].HasWaiters() {
 			t.Fatal("setup failed: no request waits for memory")
 		}
 		ask[*kmsg.MetadataResponse](d.dial(), at(kmsg.NewPtrMetadataRequest(), 9))
@@ -242,61 +241,6 @@ func TestWaitingFetchesTakeLittleOfTheBudget(t *testing.T) {
 	})
 }
 
-func TestBudgetServesInOrder(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		b := newBudget(10)
-		ctx := t.Context()
-		if _, err := b.acquire(ctx, 8); err != nil {
-			t.Fatal(err)
-		}
-		var order []string
-		take := func(name string, n int64) {
-			go func() {
-				took, err := b.acquire(ctx, n)
-				if err != nil {
-					t.Errorf("%s: %v", name, err)
-				}
-				order = append(order, name)
-				b.release(took)
-			}()
-			synctest.Wait()
-		}
-		take("large", 10)
-		take("small", 1) // fits, but must not overtake
-		b.release(8)
-		synctest.Wait()
-		if got := strings.Join(order, " "); got != "large small" {
-			t.Errorf("served %q", got)
-		}
-
-		// A canceled waiter unblocks the next one.
-		if _, err := b.acquire(ctx, 5); err != nil {
-			t.Fatal(err)
-		}
-		impatient, cancel := context.WithCancelCause(ctx)
-		gaveUp := make(chan error)
-		go func() {
-			_, err := b.acquire(impatient, 6)
-			gaveUp <- err
-		}()
-		synctest.Wait()
-		order = nil
-		take("small", 1)
-		if len(order) != 0 {
-			t.Error("the small one overtook the large one")
-		}
-		cancel(queen.ErrOverloaded)
-		if err := <-gaveUp; !errors.Is(err, queen.ErrOverloaded) {
-			t.Errorf("take: %v", err)
-		}
-		synctest.Wait()
-		if len(order) != 1 {
-			t.Error("the small one still waits behind one that gave up")
-		}
-	})
-}
-
 // A complete frame that needs no more memory must not queue, because it holds memory that
 // the waiters need.
 func TestZeroByteReservationDoesNotWait(t *testing.T) {
@@ -309,7 +253,7 @@ func TestZeroByteReservationDoesNotWait(t *testing.T) {
 		}
 		go func() { _ = r.acquire(t.Context(), &waiting, poolRest, 1) }()
 		synctest.Wait()
-		if r.pools[poolRest].queue.Len() != 1 {
+		if !r.pools[poolRest].HasWaiters() {
 			t.Fatal("setup failed: no request waits")
 		}
 		if !r.tryAcquire(new(reservation), poolRest, 0) {
