@@ -86,7 +86,7 @@ var layers = map[string][][]string{
 		{"coordinator"},
 		{"groupmigration"},
 		{"classicgroup", "consumergroup", "sharegroup"},
-		{"fetchsession", "sharesession", "topicconfig", "sasl", "peer", "throttle"},
+		{"fetchsession", "sharesession", "topicconfig", "placement", "sasl", "peer", "throttle"},
 		{"budget", "frame", "errcode", "grouprecord", "transcript"},
 	},
 }

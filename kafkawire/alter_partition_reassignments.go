@@ -7,6 +7,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"queenmq/kafkawire/internal/placement"
 	"queenmq/queen"
 	"queenmq/queen/access"
 )
@@ -22,22 +23,22 @@ func (c *conn) alterPartitionReassignments(ctx context.Context, r *request) (kms
 		resp.ErrorCode, resp.ErrorMessage = codeOf(err), message(err)
 		return resp, nil
 	}
-	live := brokers(c.cluster())
+	live := placement.Brokers(c.cluster())
 	leadersOf := make(map[uuid.UUID][]int32) // computed once, however often a topic is listed
 	for _, t := range req.Topics {
 		rt := kmsg.NewAlterPartitionAssignmentsResponseTopic()
 		rt.Topic = t.Topic
 		q, err := c.srv.lookupTopic(ctx, t.Topic)
 		_ = c.logUnexpected(r, err)
-		if err == nil && len(leadersOf[q.TopicID]) != visiblePartitions(q) {
-			leadersOf[q.TopicID] = leaders(q, live)
+		if err == nil && len(leadersOf[q.TopicID]) != placement.VisiblePartitions(q) {
+			leadersOf[q.TopicID] = placement.Leaders(q, live)
 		}
 		for _, p := range t.Partitions {
 			rp := kmsg.NewAlterPartitionAssignmentsResponseTopicPartition()
 			rp.Partition = p.Partition
 			perr := err
 			if perr == nil {
-				perr = checkPartition(q, p.Partition)
+				perr = placement.CheckPartition(q, p.Partition)
 			}
 			if perr == nil {
 				perr = checkReassignment(p.Replicas, leadersOf[q.TopicID][p.Partition], live)
@@ -56,7 +57,7 @@ func checkReassignment(replicas []int32, leader int32, live []queen.Broker) erro
 	if replicas == nil {
 		return errNoReassignment
 	}
-	if err := checkBrokers(replicas, live); err != nil {
+	if err := placement.CheckBrokers(replicas, live); err != nil {
 		return fmt.Errorf("%w: %w", errAssignment, err)
 	}
 	if len(replicas) != 1 || replicas[0] != leader {

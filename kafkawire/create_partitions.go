@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"queenmq/kafkawire/internal/placement"
 	"queenmq/queen"
 	"queenmq/queen/access"
 )
@@ -71,12 +72,12 @@ func (c *conn) checkReplicas(assignments []kmsg.CreatePartitionsRequestTopicAssi
 	if len(assignments) != n {
 		return fmt.Errorf("%w: %d partitions are added, %d are assigned", errAssignment, n, len(assignments))
 	}
-	live := brokers(c.cluster())
+	live := placement.Brokers(c.cluster())
 	for i, a := range assignments {
 		if len(a.Replicas) == 0 {
 			return fmt.Errorf("%w: new partition %d has no replicas", errAssignment, i)
 		}
-		if err := checkBrokers(a.Replicas, live); err != nil {
+		if err := placement.CheckBrokers(a.Replicas, live); err != nil {
 			return fmt.Errorf("%w: new partition %d: %w", errAssignment, i, err)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
+	"queenmq/kafkawire/internal/placement"
 	"queenmq/kafkawire/internal/topicconfig"
 	"queenmq/queen"
 	"queenmq/queen/access"
@@ -119,7 +120,7 @@ func (c *conn) partitionCount(t kmsg.CreateTopicsRequestTopic) (int, error) {
 }
 
 func (c *conn) checkAssignment(assignments []kmsg.CreateTopicsRequestTopicReplicaAssignment) error {
-	live := brokers(c.cluster())
+	live := placement.Brokers(c.cluster())
 	seen := make(map[int32]bool, len(assignments))
 	for _, a := range assignments {
 		if a.Partition < 0 || int(a.Partition) >= len(assignments) || seen[a.Partition] {
@@ -129,7 +130,7 @@ func (c *conn) checkAssignment(assignments []kmsg.CreateTopicsRequestTopicReplic
 		if len(a.Replicas) == 0 || len(a.Replicas) > len(live) {
 			return fmt.Errorf("%w: partition %d has %d replicas, %d brokers are live", errAssignment, a.Partition, len(a.Replicas), len(live))
 		}
-		if err := checkBrokers(a.Replicas, live); err != nil {
+		if err := placement.CheckBrokers(a.Replicas, live); err != nil {
 			return fmt.Errorf("%w: partition %d: %w", errAssignment, a.Partition, err)
 		}
 	}

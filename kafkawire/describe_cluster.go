@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
+	"queenmq/kafkawire/internal/placement"
 	"queenmq/queen/access"
 )
 
@@ -31,9 +32,9 @@ func (c *conn) describeCluster(_ context.Context, r *request) (kmsg.Response, er
 		}
 		return resp, nil
 	}
-	resp.ControllerID = controller(cl)
+	resp.ControllerID = placement.Controller(cl)
 	resp.ClusterAuthorizedOperations = r.operations(req.IncludeClusterAuthorizedOperations, clusterOperations, access.Cluster())
-	for _, b := range brokers(cl) {
+	for _, b := range placement.Brokers(cl) {
 		rb := kmsg.NewDescribeClusterResponseBroker()
 		rb.NodeID, rb.Host, rb.Port = b.ID, b.Host, b.Port
 		resp.Brokers = append(resp.Brokers, rb)

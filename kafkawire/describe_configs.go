@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/coordinator"
+	"queenmq/kafkawire/internal/placement"
 	"queenmq/kafkawire/internal/topicconfig"
 	"queenmq/queen"
 	"queenmq/queen/access"
@@ -113,7 +114,7 @@ func (c *conn) checkBrokerID(name string) error {
 		return fmt.Errorf("%w: broker id must be an integer, but it is: %s", queen.ErrInvalidRequest, name)
 	}
 	cl := c.cluster()
-	if !slices.ContainsFunc(brokers(cl), func(b queen.Broker) bool { return b.ID == int32(id) }) {
+	if !slices.ContainsFunc(placement.Brokers(cl), func(b queen.Broker) bool { return b.ID == int32(id) }) {
 		return fmt.Errorf("%w: unexpected broker id, expected %d or empty string, but received %s", queen.ErrInvalidRequest, cl.Self, name)
 	}
 	return nil

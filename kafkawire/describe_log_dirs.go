@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
+	"queenmq/kafkawire/internal/placement"
 	"queenmq/queen"
 	"queenmq/queen/access"
 )
@@ -73,13 +74,13 @@ type ledPartition struct {
 // topic and without duplicates.
 func (c *conn) ledPartitions(ctx context.Context, req *kmsg.DescribeLogDirsRequest) (led []ledPartition, err error) {
 	cl := c.cluster()
-	live := brokers(cl)
+	live := placement.Brokers(cl)
 	add := func(q queen.Queue, requested func(number int32) bool) {
 		if q.Partitions > c.srv.cfg.PartitionsMax {
 			return
 		}
 		// Asking for the size of a partition 0 that does not exist yet would create it.
-		for n, leader := range leaders(q, live)[:q.Partitions] {
+		for n, leader := range placement.Leaders(q, live)[:q.Partitions] {
 			if leader == cl.Self && requested(int32(n)) {
 				led = append(led, ledPartition{q, int32(n)})
 			}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"queenmq/kafkawire/internal/placement"
 	"queenmq/queen"
 )
 
@@ -22,7 +23,7 @@ func TestDescribeLogDirsReportsPartitionsThisBrokerLeads(t *testing.T) {
 	var want []string
 	for _, q := range []queen.Queue{a, b} {
 		for n := range int32(q.Partitions) {
-			if leaders(q, live)[n] == 1 {
+			if placement.Leaders(q, live)[n] == 1 {
 				size := 0
 				if q.Name == "a" && n == 7 {
 					size = 50

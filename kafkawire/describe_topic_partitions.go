@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
+	"queenmq/kafkawire/internal/placement"
 	"queenmq/queen"
 	"queenmq/queen/access"
 )
@@ -59,7 +60,7 @@ func (c *conn) describeTopicPartitions(ctx context.Context, r *request) (kmsg.Re
 		default:
 			begin := int32(0)
 			if name == from {
-				begin = min(first, int32(visiblePartitions(f.Queue)))
+				begin = min(first, int32(placement.VisiblePartitions(f.Queue)))
 			}
 			ps := partitionMetadata(f.Queue, cl)[begin:]
 			if len(ps) > remaining {

@@ -29,6 +29,7 @@
 //	internal/sharegroup      state machine of share group membership (KIP-932)
 //	internal/sharesession    share sessions
 //	internal/fetchsession    incremental fetch sessions
+//	internal/placement       the brokers and partition leaders that clients see
 //	internal/topicconfig     topic configs
 //	internal/sasl            SASL mechanisms
 //	internal/peer            TLS between brokers

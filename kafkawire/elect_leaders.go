@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
+	"queenmq/kafkawire/internal/placement"
 	"queenmq/queen"
 	"queenmq/queen/access"
 )
@@ -35,7 +36,7 @@ func (c *conn) electLeaders(ctx context.Context, r *request) (kmsg.Response, err
 			rp.Partition = number
 			perr := err
 			if perr == nil {
-				if perr = checkPartition(q, number); perr == nil {
+				if perr = placement.CheckPartition(q, number); perr == nil {
 					perr = errNoElection
 				}
 			}

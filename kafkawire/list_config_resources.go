@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
+	"queenmq/kafkawire/internal/placement"
 	"queenmq/queen/access"
 )
 
@@ -58,7 +59,7 @@ func (c *conn) configResourceNames(ctx context.Context, kind kmsg.ConfigResource
 			return engine.ConfiguredGroups(ctx)
 		}
 	case kmsg.ConfigResourceTypeBroker:
-		for _, b := range brokers(c.cluster()) {
+		for _, b := range placement.Brokers(c.cluster()) {
 			names = append(names, strconv.Itoa(int(b.ID)))
 		}
 	case kmsg.ConfigResourceTypeTopic:

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"slices"
 
+	"queenmq/kafkawire/internal/placement"
 	"queenmq/kafkawire/internal/sasl"
 	"queenmq/queen"
 )
@@ -71,7 +72,7 @@ func (c *conn) contactFor(b queen.Broker) queen.Broker {
 		return b
 	}
 	cl := c.cluster()
-	live := withSelf(cl)
+	live := placement.WithSelf(cl)
 	return live[slices.IndexFunc(live, func(b queen.Broker) bool { return b.ID == cl.Self })]
 }
 

@@ -14,6 +14,7 @@ import (
 	"queenmq/kafkawire/internal/classicgroup"
 	"queenmq/kafkawire/internal/coordinator"
 	"queenmq/kafkawire/internal/errcode"
+	"queenmq/kafkawire/internal/placement"
 	"queenmq/queen"
 	"queenmq/queen/access"
 )
@@ -35,7 +36,7 @@ func (s *Server) HasGroupMembers() bool {
 func (s *Server) GroupStates(ctx context.Context, as *access.Identity) (map[string]string, error) {
 	states := make(map[string]string)
 	var failures error
-	for _, b := range brokers(s.engine.Cluster()) {
+	for _, b := range placement.Brokers(s.engine.Cluster()) {
 		resp, err := s.queryBroker(ctx, as, b, "", &kmsg.ListGroupsRequest{Version: 4})
 		if list, ok := resp.(*kmsg.ListGroupsResponse); ok {
 			err = brokerError(b, kerr.ErrorForCode(list.ErrorCode))

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
+	"queenmq/kafkawire/internal/placement"
 	"queenmq/queen"
 	"queenmq/queen/access"
 )
@@ -24,8 +25,8 @@ func (c *conn) metadata(ctx context.Context, r *request) (kmsg.Response, error) 
 	req := r.body.(*kmsg.MetadataRequest)
 	resp := req.ResponseKind().(*kmsg.MetadataResponse)
 	cl := c.cluster()
-	resp.ClusterID, resp.ControllerID = &cl.ID, controller(cl)
-	for _, b := range brokers(cl) {
+	resp.ClusterID, resp.ControllerID = &cl.ID, placement.Controller(cl)
+	for _, b := range placement.Brokers(cl) {
 		rb := kmsg.NewMetadataResponseBroker()
 		rb.NodeID, rb.Host, rb.Port = b.ID, b.Host, b.Port
 		resp.Brokers = append(resp.Brokers, rb)
@@ -98,7 +99,7 @@ func distinctTopics(topics []kmsg.MetadataRequestTopic) []kmsg.MetadataRequestTo
 
 // partitionMetadata describes a queue's partitions.
 func partitionMetadata(q queen.Queue, cl queen.Cluster) []kmsg.MetadataResponseTopicPartition {
-	replicas := leaders(q, brokers(cl))
+	replicas := placement.Leaders(q, placement.Brokers(cl))
 	ps := make([]kmsg.MetadataResponseTopicPartition, len(replicas))
 	for n := range ps {
 		p := kmsg.NewMetadataResponseTopicPartition()

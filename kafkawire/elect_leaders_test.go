@@ -1,12 +1,11 @@
 package kafkawire
 
 import (
-	"slices"
 	"testing"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"queenmq/kafkawire/internal/placement"
 	"queenmq/queen"
 )
 
@@ -51,7 +50,7 @@ func TestReassignmentAcceptsOnlyTheCurrentLeader(t *testing.T) {
 	q := d.fake.topic("t", 1)
 	d.fake.setBrokers(queen.Broker{ID: 1, Host: "h", Port: 1}, queen.Broker{ID: 2, Host: "h", Port: 2})
 	c := d.dial()
-	leader := leaders(q, d.fake.Cluster().Brokers)[0]
+	leader := placement.Leaders(q, d.fake.Cluster().Brokers)[0]
 	f := func(want int16, topic string, partition int32, replicas []int32) {
 		t.Helper()
 		for version := int16(0); version <= 1; version++ {
@@ -77,54 +76,5 @@ func TestReassignmentAcceptsOnlyTheCurrentLeader(t *testing.T) {
 	f(3, "absent", 0, []int32{leader})
 	if resp := ask[*kmsg.ListPartitionReassignmentsResponse](c, kmsg.NewPtrListPartitionReassignmentsRequest()); resp.ErrorCode != 0 || len(resp.Topics) != 0 {
 		t.Errorf("%+v, want none in progress", resp)
-	}
-}
-
-func TestFewLeadersMoveWhenABrokerLeaves(t *testing.T) {
-	t.Parallel()
-	three := []queen.Broker{{ID: 1}, {ID: 2}, {ID: 3}}
-	const n = 3000
-	share := make(map[int32]int)
-	moved := 0
-	q := queen.Queue{TopicID: uuid.UUID{1, 2, 3}, Partitions: n}
-	after := leaders(q, three[:2])
-	for p, was := range leaders(q, three) {
-		share[was]++
-		if after[p] != was && was != 3 {
-			moved++
-		}
-	}
-	for _, b := range three {
-		if s := share[b.ID]; s != n/3 {
-			t.Errorf("broker %d leads %d of %d", b.ID, s, n)
-		}
-	}
-	if moved > n/50 { // a few move to keep the shares equal
-		t.Errorf("%d partitions of the others moved when broker 3 left", moved)
-	}
-}
-
-func TestLeadersOfEveryTopicAreSpreadEvenly(t *testing.T) {
-	t.Parallel()
-	var live []queen.Broker
-	for id := range int32(6) {
-		live = append(live, queen.Broker{ID: id})
-		firstLeaders := make([]int, len(live))
-		for topic := range byte(240) {
-			q := queen.Queue{TopicID: uuid.UUID{15: topic}}
-			firstLeaders[leaders(q, live)[0]]++
-			for q.Partitions = 1; q.Partitions <= 20; q.Partitions++ {
-				shares := make([]int, len(live))
-				for _, leader := range leaders(q, live) {
-					shares[leader]++
-				}
-				if slices.Max(shares)-slices.Min(shares) > 1 {
-					t.Fatalf("topic %d: %d partitions are spread as %v", topic, q.Partitions, shares)
-				}
-			}
-		}
-		if slices.Min(firstLeaders) < 240/len(live)/2 {
-			t.Errorf("240 single-partition topics are spread as %v", firstLeaders)
-		}
 	}
 }

@@ -1,4 +1,6 @@
-package kafkawire
+// Package placement decides which brokers, partitions and leaders Kafka clients see. Its
+// functions are pure, so brokers with the same view of the cluster agree.
+package placement
 
 import (
 	"encoding/binary"
@@ -9,42 +11,42 @@ import (
 	"queenmq/queen"
 )
 
-// brokers returns the live brokers that clients are told about: those with an address, or all
+// Brokers returns the live brokers that clients are told about: those with an address, or all
 // if none has one. The result is never empty.
-func brokers(cl queen.Cluster) []queen.Broker {
-	live := withSelf(cl)
+func Brokers(cl queen.Cluster) []queen.Broker {
+	live := WithSelf(cl)
 	if !slices.ContainsFunc(live, queen.Broker.HasAddress) {
 		return live
 	}
 	return slices.DeleteFunc(slices.Clone(live), func(b queen.Broker) bool { return !b.HasAddress() })
 }
 
-// withSelf returns the live brokers. This broker is always included.
-func withSelf(cl queen.Cluster) []queen.Broker {
+// WithSelf returns the live brokers. This broker is always included.
+func WithSelf(cl queen.Cluster) []queen.Broker {
 	if slices.ContainsFunc(cl.Brokers, func(b queen.Broker) bool { return b.ID == cl.Self }) {
 		return cl.Brokers
 	}
 	return append([]queen.Broker{{ID: cl.Self}}, cl.Brokers...)
 }
 
-// controller returns the live broker with the lowest id. Clients need a controller for
+// Controller returns the live broker with the lowest id. Clients need a controller for
 // admin requests, although any broker can serve them.
-func controller(cl queen.Cluster) int32 {
+func Controller(cl queen.Cluster) int32 {
 	id := int32(math.MaxInt32)
-	for _, b := range brokers(cl) {
+	for _, b := range Brokers(cl) {
 		id = min(id, b.ID)
 	}
 	return id
 }
 
-// leaders returns the leader of each partition of a queue. Any broker serves any
+// Leaders returns the leader of each partition of a queue. Any broker serves any
 // partition, so leaders only spread the clients.
 //
 // It uses rendezvous hashing with bounded load: a partition goes to the broker with the
 // highest hash that is still below its fair share. Shares of a topic differ by at most
 // one partition, and few other partitions move when a broker joins or leaves.
-func leaders(q queen.Queue, live []queen.Broker) []int32 {
-	ids := make([]int32, visiblePartitions(q))
+func Leaders(q queen.Queue, live []queen.Broker) []int32 {
+	ids := make([]int32, VisiblePartitions(q))
 	share, extras := len(ids)/len(live), len(ids)%len(live)
 	load := make([]int, len(live))
 	seed := mix(binary.BigEndian.Uint64(q.TopicID[:8]) ^ binary.BigEndian.Uint64(q.TopicID[8:]))
@@ -71,20 +73,21 @@ func mix(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-// visiblePartitions returns the partition count that Kafka clients see. A queue created
+// VisiblePartitions returns the partition count that Kafka clients see. A queue created
 // over HTTP has no partition until its first message, but a producer cannot write to
 // such a topic. The engine creates partition 0 when a client first uses it.
-func visiblePartitions(q queen.Queue) int { return max(q.Partitions, 1) }
+func VisiblePartitions(q queen.Queue) int { return max(q.Partitions, 1) }
 
-func checkPartition(q queen.Queue, number int32) error {
-	if number < 0 || int(number) >= visiblePartitions(q) {
+// CheckPartition requires a partition number that Kafka clients can see.
+func CheckPartition(q queen.Queue, number int32) error {
+	if number < 0 || int(number) >= VisiblePartitions(q) {
 		return fmt.Errorf("%w: %s has no partition %d", queen.ErrUnknownPartition, q.Name, number)
 	}
 	return nil
 }
 
-// checkBrokers requires replicas to be distinct live brokers.
-func checkBrokers(replicas []int32, live []queen.Broker) error {
+// CheckBrokers requires replicas to be distinct live brokers.
+func CheckBrokers(replicas []int32, live []queen.Broker) error {
 	for i, id := range replicas {
 		switch {
 		case slices.Contains(replicas[:i], id):
