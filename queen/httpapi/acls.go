@@ -3,9 +3,11 @@ package httpapi
 import (
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"queenmq/queen/access"
+	"queenmq/queen/api"
 )
 
 // listACLs serves GET /api/v1/acls?principal=&resourceType=&resourceName=. A name selects
@@ -32,7 +34,14 @@ func (s *Server) listACLs(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	return marshalled(map[string]any{"acls": image.ACLs(filter)})
+	return okJSON(api.ACLList{ACLs: convert(image.ACLs(filter), apiACL)}), nil
+}
+
+func apiACL(a *access.ACL) api.ACL {
+	return api.ACL{
+		ResourceType: a.Kind.String(), PatternType: a.Pattern.String(), ResourceName: a.Name,
+		Principal: a.Principal, Host: a.Host, Operation: a.Operation.String(), Permission: a.Permission.String(),
+	}
 }
 
 // createACLs serves POST /api/v1/acls {"acls":[…]}.
@@ -73,11 +82,7 @@ func (s *Server) deleteACLs(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	deleted := []access.ACL{}
-	for _, match := range matches {
-		deleted = append(deleted, match...)
-	}
-	return marshalled(map[string]any{"acls": deleted})
+	return okJSON(api.ACLList{ACLs: convert(slices.Concat(matches...), apiACL)}), nil
 }
 
 func (x *exchange) readACLs(check func(access.ACL) error) (acls []access.ACL, err error) {
@@ -147,5 +152,10 @@ func (s *Server) checkACL(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	return marshalled(image.Decide(image.Impersonate(client.User, client.Roles, client.Host), op, resource))
+	d := image.Decide(image.Impersonate(client.User, client.Roles, client.Host), op, resource)
+	decision := api.Decision{Allowed: d.Allowed, Superuser: d.Superuser}
+	if d.ACL != nil {
+		decision.ACL = ptr(apiACL(d.ACL))
+	}
+	return okJSON(decision), nil
 }

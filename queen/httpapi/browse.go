@@ -8,6 +8,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/api"
 )
 
 // Limits of one page.
@@ -150,7 +151,7 @@ type browsing struct {
 	reads int   // engine calls so far, limited by browseReads
 	bytes int   // message bytes that may still be read
 	skip  int64 // matching messages still to skip
-	next  []byte
+	next  *api.MessageCursor
 }
 
 // full reports whether the page has reached one of its limits.
@@ -158,20 +159,12 @@ func (b *browsing) full() bool { return b.shown == b.p.limit || b.reads >= brows
 
 // goOn ends the page and records the partition number and offset at which the next page starts.
 func (b *browsing) goOn(number int, offset int64) {
-	b.next = append(b.next, `{"fromPartition":`...)
-	b.next = appendInt(b.next, int64(number))
-	b.next = append(b.next, `,"fromOffset":`...)
-	b.next = appendInt(b.next, offset)
-	b.next = append(b.next, `,"offset":`...)
-	b.next = append(appendInt(b.next, b.skip), '}')
+	b.next = &api.MessageCursor{FromPartition: number, FromOffset: offset, Skip: b.skip}
 }
 
 func (b *browsing) answer() answer {
 	b.body = append(b.body, `],"next":`...)
-	if b.next == nil {
-		b.next = []byte("null")
-	}
-	return ok(append(append(b.body, b.next...), '}'))
+	return ok(append(append(b.body, encode(b.next)...), '}'))
 }
 
 // positions returns the group's offsets and the watermarks, starting at partition number from.
@@ -287,6 +280,7 @@ func (b *browsing) read(sp *browseSpan, at int64) (queen.Fetched, error) {
 	return got[0], nil
 }
 
+// appendBrowsed appends an api.BrowsedMessage. It is written by hand to keep the payload unchanged.
 func (s *Server) appendBrowsed(b []byte, p *browseParams, sp *browseSpan, m *queen.StoredMessage, status string) []byte {
 	b = s.beginMessage(b, p.queue, m)
 	b = append(b, `,"partition":`...)

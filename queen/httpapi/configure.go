@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"queenmq/queen"
+	"queenmq/queen/api"
 	"queenmq/queen/parse"
 )
 
@@ -59,19 +60,12 @@ func (s *Server) configure(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	b := []byte(`{"success":true,"configured":true,"queue":`)
-	b = appendString(b, got.Queue.Name)
-	b = append(b, `,"created":`...)
-	b = appendBool(b, got.Created)
-	b = appendLabels(b, &got.Queue.Options)
-	b = append(b, `,"options":`...)
-	b = appendOptions(b, &got.Queue.Options)
-	b = append(b, `,"reset":[`...)
-	for i, key := range c.reset(&got) {
-		b = appendComma(b, i)
-		b = appendString(b, key)
-	}
-	return ok(append(b, "]}"...)), nil
+	o := &got.Queue.Options
+	return okJSON(api.QueueConfigured{
+		Success: true, Configured: true, Queue: got.Queue.Name, Created: got.Created,
+		Namespace: orNull(o.Namespace), Task: orNull(o.Task),
+		Options: appendOptions(nil, o), Reset: append([]string{}, c.reset(&got)...),
+	}), nil
 }
 
 // reset lists the options that went back to their default because the request
@@ -279,21 +273,6 @@ func appendBool(b []byte, v bool) []byte {
 		return append(b, "true"...)
 	}
 	return append(b, "false"...)
-}
-
-// appendLabels appends a queue's namespace and task, with null for an unset label.
-func appendLabels(b []byte, o *queen.QueueOptions) []byte {
-	for _, label := range []struct{ name, v string }{{"namespace", o.Namespace}, {"task", o.Task}} {
-		b = append(b, `,"`...)
-		b = append(b, label.name...)
-		b = append(b, `":`...)
-		if label.v == "" {
-			b = append(b, "null"...)
-		} else {
-			b = appendString(b, label.v)
-		}
-	}
-	return b
 }
 
 // appendOptions appends a queue's options. retentionSeconds is rounded up, because Kafka clients

@@ -7,9 +7,11 @@ import (
 	"math"
 	"net/http"
 	"strconv"
+	"unicode/utf8"
 
 	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/api"
 )
 
 // dlqPage is the default limit of a dead letter listing or replay.
@@ -98,7 +100,7 @@ func (s *Server) purgeDLQ(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	return ok(append(appendInt([]byte(`{"success":true,"deleted":`), int64(n)), '}')), nil
+	return okJSON(api.DeadLettersDeleted{Success: true, Deleted: n}), nil
 }
 
 // replayDLQ serves POST /api/v1/dlq/replay {"queue", "partition"?, "consumerGroup"?, "ids"?,
@@ -178,53 +180,39 @@ func (s *Server) replay(ctx context.Context, q queen.DeadQuery) (answer, error) 
 	if err != nil {
 		return answer{}, err
 	}
-	n := 0
-	items := []byte{}
-	for i := range got {
-		g := &got[i]
-		items = appendComma(items, i)
-		items = append(items, `{"deadLetterId":`...)
-		items = appendPartitionID(items, g.Letter.ID)
-		items = append(items, `,"success":`...)
-		items = appendBool(items, g.Err == nil)
-		if g.Err == nil {
-			n++
-			items = append(items, ',')
-			items = appendBytes(items, "transaction_id", "_base64", g.Pushed.TransactionID)
-			items = append(items, `,"partition":`...)
-			items = appendString(items, g.Pushed.Partition)
-			if g.Pushed.Offset >= 0 { // else an earlier attempt replayed it
-				items = append(items, `,"message_id":`...)
-				items = appendUUID(items, g.Pushed.MessageID)
-				items = append(items, `,"offset":`...)
-				items = appendInt(items, g.Pushed.Offset)
-			}
-		} else {
-			p := problemOf(g.Err)
-			items = append(items, `,"error":`...)
-			items = appendString(items, p.text)
-			items = append(items, `,"code":`...)
-			items = appendString(items, p.word)
+	replay := api.Replay{Results: convert(got, apiReplayResult)}
+	for _, r := range replay.Results {
+		if r.Success {
+			replay.Replayed++
 		}
-		items = append(items, '}')
 	}
-	b := append([]byte(`{"success":`), strconv.FormatBool(n == len(got))...)
-	b = append(b, `,"replayed":`...)
-	b = appendInt(b, int64(n))
-	b = append(b, `,"results":[`...)
-	return ok(append(append(b, items...), "]}"...)), nil
+	replay.Success = replay.Replayed == len(got)
+	return okJSON(replay), nil
 }
 
-// appendLetter appends a dead letter: the message and the details of its failure.
-func (s *Server) appendLetter(b []byte, l *queen.DeadLetter) []byte {
-	group := l.Group
-	if group == "" {
-		group = noGroup
+func apiReplayResult(g *queen.Replayed) api.ReplayResult {
+	if g.Err != nil {
+		p := problemOf(g.Err)
+		return api.ReplayResult{DeadLetterID: g.Letter.ID, Error: p.text, Code: p.word}
 	}
+	r := api.ReplayResult{DeadLetterID: g.Letter.ID, Success: true, Partition: g.Pushed.Partition}
+	if id := g.Pushed.TransactionID; utf8.Valid(id) {
+		r.TransactionID = ptr(string(id))
+	} else {
+		r.TransactionIDBase64 = id
+	}
+	if g.Pushed.Offset >= 0 { // else an earlier attempt replayed it
+		r.MessageID, r.Offset = g.Pushed.MessageID.String(), &g.Pushed.Offset
+	}
+	return r
+}
+
+// appendLetter appends an api.DeadLetter. It is written by hand to keep the payload unchanged.
+func (s *Server) appendLetter(b []byte, l *queen.DeadLetter) []byte {
 	more := append([]byte(`,"deadLetterId":`), '"')
 	more = appendInt(more, l.ID)
 	more = append(more, `","consumerGroup":`...)
-	more = appendString(more, group)
+	more = appendString(more, groupName(l.Group))
 	more = append(more, `,"errorMessage":`...)
 	more = appendString(more, l.Reason)
 	more = append(more, `,"retryCount":`...)
@@ -321,7 +309,7 @@ func (s *Server) deleteMessage(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	return ok(append(appendInt([]byte(`{"success":true,"deleted":`), int64(n)), '}')), nil
+	return okJSON(api.DeadLettersDeleted{Success: true, Deleted: n}), nil
 }
 
 // retryMessage serves POST /api/v1/messages/{partition}/{message}/retry. It replays the message's

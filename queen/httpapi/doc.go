@@ -13,6 +13,11 @@
 // calls the engine and encodes the response. One table maps engine errors to HTTP
 // statuses and error codes.
 //
+// Administrative responses are the structs of [queenmq/queen/api], written with
+// encoding/json. Responses on the message path (push, pop, ack, fetch, transactions,
+// leases, timers, key-value, changed partitions) and all that carry a payload are
+// written by hand.
+//
 // # Guarantees
 //
 //   - Payloads are never re-encoded: consumers get the bytes that were pushed.
@@ -29,6 +34,5 @@
 //	go test ./queen/httpapi -run TestManual -update
 //
 // Tests check that they all agree. Give object schemas "additionalProperties":
-// false, so that an undocumented response field fails a test. The OpenAPI files
-// are not generated, because the handlers use no Go types that mirror the JSON.
+// false, so that an undocumented response field fails a test.
 package httpapi

@@ -13,6 +13,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/api"
 )
 
 // exchange holds the state of one request and its response.
@@ -232,17 +233,7 @@ func (x *exchange) writeProblem(p *problem) {
 	if p.status == http.StatusServiceUnavailable {
 		x.w.Header().Set("Retry-After", "1")
 	}
-	b := append([]byte(nil), `{"error":`...)
-	b = appendString(b, p.text)
-	b = append(b, `,"code":`...)
-	b = appendString(b, p.word)
-	b = append(b, `,"requestId":`...)
-	b = appendString(b, x.id)
-	if p.items != nil {
-		b = append(b, `,"items":`...)
-		b = append(b, p.items...)
-	}
-	x.write(answer{status: p.status, body: append(b, '}')})
+	x.write(answer{status: p.status, body: encode(api.Error{Message: p.text, Code: p.word, RequestID: x.id, Items: p.items})})
 }
 
 // recovered logs a handler's panic and responds with 500, if the response has not started.

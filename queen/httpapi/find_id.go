@@ -5,11 +5,11 @@ import (
 	"encoding/base64"
 	"net/http"
 	"slices"
-	"strconv"
 
 	"github.com/google/uuid"
 
 	"queenmq/queen"
+	"queenmq/queen/api"
 )
 
 // idFinder is the optional part of an Engine that findID needs.
@@ -54,26 +54,17 @@ func (s *Server) findID(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	b := strconv.AppendBool([]byte(`{"stored":`), slices.ContainsFunc(found.Matches, func(m queen.IDMatch) bool { return m.Stored }))
-	b = strconv.AppendBool(append(b, `,"complete":`...), found.Complete)
-	b = append(b, `,"matches":[`...)
-	for i, m := range found.Matches {
-		b = appendIDMatch(appendComma(b, i), m)
-	}
-	return ok(append(b, "]}"...)), nil
+	stored := slices.ContainsFunc(found.Matches, func(m queen.IDMatch) bool { return m.Stored })
+	return okJSON(api.IDSearch{Stored: stored, Complete: found.Complete, Matches: convert(found.Matches, apiIDMatch)}), nil
 }
 
-func appendIDMatch(b []byte, m queen.IDMatch) []byte {
-	b = appendString(append(b, `{"partition":`...), m.Partition)
-	b = appendPartitionID(append(b, `,"partitionId":`...), m.PartitionID)
-	b = appendInt(append(b, `,"offset":`...), m.Offset)
-	b = appendTime(append(b, `,"createdAt":`...), m.StoredAt)
-	b = strconv.AppendBool(append(b, `,"stored":`...), m.Stored)
+func apiIDMatch(m *queen.IDMatch) api.IDMatch {
+	match := api.IDMatch{
+		Partition: m.Partition, PartitionID: m.PartitionID, Offset: m.Offset, CreatedAt: api.Time{Time: m.StoredAt},
+		Stored: m.Stored, DeduplicatedUntil: timeOrNull(m.DeduplicatedUntil),
+	}
 	if m.MessageID != uuid.Nil {
-		b = appendUUID(append(b, `,"id":`...), m.MessageID)
+		match.MessageID = m.MessageID.String()
 	}
-	if m.DeduplicatedUntil.IsZero() {
-		return append(b, `,"deduplicatedUntil":null}`...)
-	}
-	return append(appendTime(append(b, `,"deduplicatedUntil":`...), m.DeduplicatedUntil), '}')
+	return match
 }

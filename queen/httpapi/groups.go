@@ -1,14 +1,12 @@
 package httpapi
 
 import (
-	"cmp"
 	"fmt"
 	"math"
-	"slices"
-	"strings"
 	"time"
 
 	"queenmq/queen"
+	"queenmq/queen/api"
 )
 
 // listGroups serves GET /api/v1/consumer-groups?search=&limit=&offset=. It returns an array with
@@ -24,67 +22,25 @@ func (s *Server) listGroups(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	return counted(c, append(page.groups([]byte("["), c.Groups), ']')), nil
+	return okJSONAt(c.At, page.groups(c.Groups)), nil
 }
 
-// groups appends the groups that match the filter and belong to the page.
-func (p *listPage) groups(b []byte, all []queen.GroupLag) []byte {
-	for i := range all {
-		if !strings.Contains(cmp.Or(all[i].Group, noGroup), p.filter) {
-			continue
-		}
-		var here bool
-		if b, here = p.next(b); here {
-			b = appendGroupLag(b, &all[i])
-		}
+// groups returns the groups that match the filter and belong to the page.
+func (p *listPage) groups(all []queen.GroupLag) []api.GroupLag {
+	return convert(pageOf(p, all, func(g *queen.GroupLag) string { return groupName(g.Group) }), apiGroupLag)
+}
+
+func apiGroupLag(g *queen.GroupLag) api.GroupLag {
+	return api.GroupLag{
+		Name: groupName(g.Group), Queue: g.Queue, Kind: string(g.Kind), Topics: []string{g.Queue},
+		Partitions: g.Partitions, Positions: g.Positions, Leases: g.Leases, PartitionsWithLag: g.Behind,
+		TotalLag: g.Pending, MaxTimeLag: seconds(g.OldestAge),
+		OldestUnconsumedAt: timeOrNull(g.OldestAt), CommittedAt: timeOrNull(g.CommittedAt),
 	}
-	return b
-}
-
-func appendGroupLag(b []byte, g *queen.GroupLag) []byte {
-	b = append(b, `{"name":`...)
-	b = appendGroup(b, g.Group)
-	b = append(b, `,"queueName":`...)
-	b = appendString(b, g.Queue)
-	b = appendKind(b, g.Kind)
-	b = append(b, `,"topics":[`...)
-	b = appendString(b, g.Queue)
-	b = append(b, `],"partitions":`...)
-	b = appendInt(b, int64(g.Partitions))
-	b = append(b, `,"positions":`...)
-	b = appendInt(b, int64(g.Positions))
-	b = append(b, `,"leases":`...)
-	b = appendInt(b, int64(g.Leases))
-	b = append(b, `,"partitionsWithLag":`...)
-	b = appendInt(b, int64(g.Behind))
-	b = append(b, `,"totalLag":`...)
-	b = appendInt(b, g.Pending)
-	b = append(b, `,"maxTimeLag":`...)
-	b = appendInt(b, seconds(g.OldestAge))
-	b = append(b, `,"oldestUnconsumedAt":`...)
-	b = appendTimeOrNull(b, g.OldestAt)
-	b = append(b, `,"committedAt":`...)
-	b = appendTimeOrNull(b, g.CommittedAt)
-	return append(b, '}')
-}
-
-// appendKind appends a group's kind, if the engine reports one.
-func appendKind(b []byte, kind queen.GroupKind) []byte {
-	if kind == "" {
-		return b
-	}
-	return appendString(append(b, `,"kind":`...), string(kind))
 }
 
 // seconds rounds d down to whole seconds. A negative d, caused by a clock set back, becomes 0.
 func seconds(d time.Duration) int64 { return max(int64(d/time.Second), 0) }
-
-func appendTimeOrNull(b []byte, t time.Time) []byte {
-	if t.IsZero() {
-		return append(b, "null"...)
-	}
-	return appendTime(b, t)
-}
 
 // describeGroup serves GET /api/v1/consumer-groups/{group}?queue=&fromQueue=
 // &fromPartition=&limit=. It returns the group's lag per partition, in one queue or in all of its
@@ -118,86 +74,42 @@ func (s *Server) describeGroup(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	all := page.Partitions
-	if len(all) == 0 && q.FromQueue == "" && q.From == 0 {
+	if len(page.Partitions) == 0 && q.FromQueue == "" && q.From == 0 {
 		return answer{}, unknownGroup(x.names.group)
 	}
-	b := []byte(`{"name":`)
-	b = appendGroup(b, x.names.group)
-	b = append(b, `,"queues":[`...)
-	for first := 0; first < len(all); {
-		next := first + slices.IndexFunc(all[first:], func(p queen.PartitionLag) bool { return p.Queue != all[first].Queue })
-		if next < first {
-			next = len(all)
-		}
-		b = appendComma(b, first)
-		b = appendGroupQueue(b, all[first:next])
-		first = next
+	group := api.Group{Name: groupName(x.names.group), Queues: apiGroupQueues(page.Partitions)}
+	if page.More {
+		group.Next = &api.GroupCursor{FromQueue: page.NextQueue, FromPartition: page.Next}
 	}
-	b = append(b, `],"next":`...)
-	if !page.More {
-		return ok(append(b, "null}"...)), nil
-	}
-	b = append(b, `{"fromQueue":`...)
-	b = appendString(b, page.NextQueue)
-	b = append(b, `,"fromPartition":`...)
-	return ok(append(appendInt(b, int64(page.Next)), "}}"...)), nil
+	return okJSON(group), nil
 }
 
 func unknownGroup(group string) error {
-	if group == "" {
-		group = noGroup
-	}
-	return fmt.Errorf("%w: %q has no committed offset in any queue", queen.ErrUnknownGroup, group)
+	return fmt.Errorf("%w: %q has no committed offset in any queue", queen.ErrUnknownGroup, groupName(group))
 }
 
-// appendGroupQueue appends a group's lag in one queue.
-func appendGroupQueue(b []byte, parts []queen.PartitionLag) []byte {
-	var pending, oldest int64
-	for i := range parts {
-		pending += parts[i].Pending
-		oldest = max(oldest, seconds(parts[i].OldestAge))
-	}
-	b = append(b, `{"queueName":`...)
-	b = appendString(b, parts[0].Queue)
-	b = appendKind(b, parts[0].Kind)
-	b = append(b, `,"totalLag":`...)
-	b = appendInt(b, pending)
-	b = append(b, `,"maxTimeLag":`...)
-	b = appendInt(b, oldest)
-	b = append(b, `,"partitions":[`...)
+// apiGroupQueues groups partitions by queue. They must be ordered by queue.
+func apiGroupQueues(parts []queen.PartitionLag) []api.GroupQueue {
+	queues := []api.GroupQueue{}
 	for i := range parts {
 		p := &parts[i]
-		b = appendComma(b, i)
-		b = append(b, `{"partition":`...)
-		b = appendString(b, p.Partition)
-		b = append(b, `,"partitionId":`...)
-		b = appendPartitionID(b, p.PartitionID)
-		b = append(b, `,"number":`...)
-		b = appendInt(b, int64(p.Number))
-		b = append(b, `,"offset":`...)
-		if p.Known {
-			b = appendInt(b, p.Position)
-		} else {
-			b = append(b, "null"...)
+		if i == 0 || p.Queue != parts[i-1].Queue {
+			queues = append(queues, api.GroupQueue{Queue: p.Queue, Kind: string(p.Kind)})
 		}
-		b = append(b, `,"lag":`...)
-		b = appendInt(b, p.Pending)
-		b = append(b, `,"timeLag":`...)
-		b = appendInt(b, seconds(p.OldestAge))
-		b = append(b, `,"logStartOffset":`...)
-		b = appendInt(b, p.LogStart)
-		b = append(b, `,"highWatermark":`...)
-		b = appendInt(b, p.LogEnd)
-		b = append(b, `,"oldestUnconsumedAt":`...)
-		b = appendTimeOrNull(b, p.OldestAt)
-		b = append(b, `,"committedAt":`...)
-		b = appendTimeOrNull(b, p.CommittedAt)
-		b = append(b, `,"leaseExpiresAt":`...)
-		b = appendTimeOrNull(b, p.LeaseUntil)
-		b = append(b, '}')
+		part := api.GroupPartition{
+			Partition: p.Partition, PartitionID: p.PartitionID, Number: p.Number,
+			Lag: p.Pending, TimeLag: seconds(p.OldestAge), LogStartOffset: p.LogStart, HighWatermark: p.LogEnd,
+			OldestUnconsumedAt: timeOrNull(p.OldestAt), CommittedAt: timeOrNull(p.CommittedAt), LeaseExpiresAt: timeOrNull(p.LeaseUntil),
+		}
+		if p.Known {
+			part.Offset = &p.Position
+		}
+		q := &queues[len(queues)-1]
+		q.TotalLag += part.Lag
+		q.MaxTimeLag = max(q.MaxTimeLag, part.TimeLag)
+		q.Partitions = append(q.Partitions, part)
 	}
-	return append(b, "]}"...)
+	return queues
 }
 
 // lagging serves GET /api/v1/consumer-groups/lagging?minLagSeconds=. It returns an array of the
@@ -221,31 +133,13 @@ func (s *Server) lagging(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	b := []byte("[")
-	for i := range all {
-		p := &all[i]
-		b = appendComma(b, i)
-		b = append(b, `{"consumer_group":`...)
-		b = appendGroup(b, p.Group)
-		b = append(b, `,"queue_name":`...)
-		b = appendString(b, p.Queue)
-		b = append(b, `,"partition_name":`...)
-		b = appendString(b, p.Partition)
-		b = append(b, `,"partition_id":`...)
-		b = appendPartitionID(b, p.PartitionID)
-		b = append(b, `,"offset_lag":`...)
-		b = appendInt(b, p.Pending)
-		b = append(b, `,"time_lag_seconds":`...)
-		b = appendInt(b, seconds(p.OldestAge))
-		b = append(b, `,"oldest_unconsumed_at":`...)
-		b = appendTimeOrNull(b, p.OldestAt)
-		b = append(b, `,"last_consumed_at":`...)
-		b = appendTimeOrNull(b, p.CommittedAt)
-		b = append(b, '}')
-	}
-	a := ok(append(b, ']'))
-	a.at = at
-	return a, nil
+	return okJSONAt(at, convert(all, func(p *queen.PartitionLag) api.LaggingPartition {
+		return api.LaggingPartition{
+			Group: groupName(p.Group), Queue: p.Queue, Partition: p.Partition, PartitionID: p.PartitionID,
+			Lag: p.Pending, TimeLag: seconds(p.OldestAge),
+			OldestUnconsumedAt: timeOrNull(p.OldestAt), CommittedAt: timeOrNull(p.CommittedAt),
+		}
+	})), nil
 }
 
 // deleteGroup serves DELETE /api/v1/consumer-groups/{group}[/queues/{queue}]?deleteMetadata=. It
@@ -268,13 +162,7 @@ func (s *Server) deleteGroup(x *exchange) (answer, error) {
 	if err := s.engine.DeleteGroupFrom(ctx, x.names.group, x.names.queue, subscriptions); err != nil {
 		return answer{}, err
 	}
-	b := []byte(`{"success":true,"deleted":true,"consumerGroup":`)
-	b = appendGroup(b, x.names.group)
-	if x.names.queue != "" {
-		b = append(b, `,"queue":`...)
-		b = appendString(b, x.names.queue)
-	}
-	return ok(append(b, '}')), nil
+	return okJSON(api.GroupDeleted{Success: true, Deleted: true, Group: groupName(x.names.group), Queue: x.names.queue}), nil
 }
 
 // oneTarget lists the fields of which a seek needs exactly one.
@@ -328,24 +216,10 @@ func (s *Server) seekGroup(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	b := []byte(`{"success":true,"consumerGroup":`)
-	b = appendGroup(b, x.names.group)
-	b = append(b, `,"queue":`...)
-	b = appendString(b, x.names.queue)
-	b = append(b, `,"partitions":[`...)
-	for i := range got {
-		b = appendComma(b, i)
-		b = append(b, `{"partition":`...)
-		b = appendString(b, got[i].Partition)
-		b = append(b, `,"partitionId":`...)
-		b = appendPartitionID(b, got[i].PartitionID)
-		b = append(b, `,"number":`...)
-		b = appendInt(b, int64(got[i].Number))
-		b = append(b, `,"offset":`...)
-		b = appendInt(b, got[i].Offset)
-		b = append(b, '}')
-	}
-	return ok(append(b, "]}"...)), nil
+	offsets := convert(got, func(p *queen.Sought) api.PartitionOffset {
+		return api.PartitionOffset{Partition: p.Partition, PartitionID: p.PartitionID, Number: p.Number, Offset: p.Offset}
+	})
+	return okJSON(api.SeekResult{Success: true, Group: groupName(x.names.group), Queue: x.names.queue, Partitions: offsets}), nil
 }
 
 func seekMember(r *reader, name string, to *queen.SeekTo) error {
@@ -408,8 +282,5 @@ func (s *Server) setSubscription(x *exchange) (answer, error) {
 	if err := x.guard().SetSubscription(ctx, x.names.group, at); err != nil {
 		return answer{}, err
 	}
-	b := []byte(`{"success":true,"consumerGroup":`)
-	b = appendGroup(b, x.names.group)
-	b = append(b, `,"subscriptionTimestamp":`...)
-	return ok(append(appendTime(b, at), '}')), nil
+	return okJSON(api.Subscription{Success: true, Group: groupName(x.names.group), Timestamp: api.Time{Time: at}}), nil
 }

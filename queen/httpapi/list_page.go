@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"math"
+	"strings"
 
 	"queenmq/queen"
 )
@@ -45,19 +46,16 @@ func (p *listPage) span(n int) (from, count int) {
 	return from, count
 }
 
-// next advances over one element and reports whether it belongs to the page. If so, it appends the
-// separating comma, and the caller appends the element.
-func (p *listPage) next(b []byte) ([]byte, bool) {
-	if p.total++; p.total <= p.offset || p.shown == p.limit {
-		return b, false
+// pageOf returns the page's part of the elements whose name contains the filter.
+func pageOf[T any](p *listPage, all []T, name func(*T) string) []T {
+	var page []T
+	for i := range all {
+		if !strings.Contains(name(&all[i]), p.filter) {
+			continue
+		}
+		if _, count := p.span(1); count == 1 {
+			page = append(page, all[i])
+		}
 	}
-	b = appendComma(b, p.shown)
-	p.shown++
-	return b, true
-}
-
-// end closes the array and the response object, adding the total number of elements.
-func (p *listPage) end(b []byte) answer {
-	b = append(b, `],"total":`...)
-	return ok(append(appendInt(b, int64(p.total)), '}'))
+	return page
 }

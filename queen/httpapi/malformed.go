@@ -3,6 +3,8 @@ package httpapi
 import (
 	"bytes"
 	"net/http"
+
+	"queenmq/queen/api"
 )
 
 // plainTail is the header block of the plain-text response that net/http sends for a request it
@@ -25,9 +27,7 @@ func malformed(b []byte) []byte {
 	case string(text) == "400 "+http.StatusText(http.StatusBadRequest):
 		text = []byte("400 Bad Request: the request line or a header is malformed; check the percent-encoding of the path")
 	}
-	body := appendString([]byte(`{"error":`), text)
-	body = append(body, `,"code":`...)
-	body = append(appendString(body, word), '}')
+	body := encode(api.Error{Message: string(text), Code: word})
 	out := append([]byte(nil), line...)
 	out = append(out, "\r\nContent-Type: application/json\r\nConnection: close\r\nContent-Length: "...)
 	out = appendInt(out, int64(len(body)))

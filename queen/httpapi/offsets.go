@@ -46,7 +46,11 @@ func (s *Server) offsetsByTime(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	return partitionValues(x.names.queue, parts, "offset", offsets, next), nil
+	page := partitionPage(x.names.queue, parts, next)
+	for i := range offsets {
+		page.Partitions[i].Offset = &offsets[i]
+	}
+	return okJSON(page), nil
 }
 
 // offsetsAt returns, for each partition, the first offset whose timestamp is at or after the
@@ -75,16 +79,4 @@ func (s *Server) offsetsAt(ctx context.Context, queue string, parts []queen.Part
 
 func partitionRef(queue string, p *queen.Partition) queen.PartitionRef {
 	return queen.PartitionRef{Queue: queen.QueueRef{Name: queue}, Number: int32(p.Number)}
-}
-
-// partitionValues encodes a page of partitions with one additional field each.
-func partitionValues(queue string, parts []queen.Partition, field string, values []int64, next int) answer {
-	b := appendString([]byte(`{"queue":`), queue)
-	b = append(b, `,"partitions":[`...)
-	for i := range parts {
-		b = appendPartition(append(appendComma(b, i), '{'), &parts[i])
-		b = appendString(append(b, ','), field)
-		b = append(appendInt(append(b, ':'), values[i]), '}')
-	}
-	return ok(append(appendNext(append(b, ']'), next), '}'))
 }

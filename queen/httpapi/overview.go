@@ -1,20 +1,14 @@
 package httpapi
 
 import (
+	"cmp"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"queenmq/queen"
+	"queenmq/queen/api"
 )
-
-// counted returns a 200 whose Age header says how old the count c is.
-func counted(c *queen.Count, body []byte) answer {
-	a := ok(body)
-	a.at = c.At
-	return a
-}
 
 // overview serves GET /api/v1/resources/overview and /api/v1/status. It returns cluster-wide totals
 // from the database. If counting is slow, it returns the previous count, and the Age header says
@@ -30,95 +24,66 @@ func (s *Server) overview(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	totals, groups := c.Queues, c.Groups
-	var partitions, messages, pending int64
-	for i := range totals {
-		partitions += int64(totals[i].Partitions)
-		messages += totals[i].Messages
-		pending += totals[i].Pending
+	groups := make(map[string]bool)
+	for i := range c.Groups {
+		groups[c.Groups[i].Group] = true
 	}
-	names := make(map[string]bool)
-	for i := range groups {
-		names[groups[i].Group] = true
+	o := api.Overview{
+		Queues: len(c.Queues), Namespaces: len(labels(all, namespaceOf)), Tasks: len(labels(all, taskOf)), ConsumerGroups: len(groups),
+		ServerVersion: s.cfg.Version, UptimeSeconds: seconds(time.Since(s.started)),
 	}
-	b := []byte(`{"queues":`)
-	b = appendInt(b, int64(len(totals)))
-	b = append(b, `,"partitions":`...)
-	b = appendInt(b, partitions)
-	b = append(b, `,"namespaces":`...)
-	b = appendInt(b, int64(len(labels(all, namespaceOf))))
-	b = append(b, `,"tasks":`...)
-	b = appendInt(b, int64(len(labels(all, taskOf))))
-	b = append(b, `,"consumerGroups":`...)
-	b = appendInt(b, int64(len(names)))
-	b = append(b, `,"totalMessages":`...)
-	b = appendInt(b, messages)
-	b = append(b, `,"pendingMessages":`...)
-	b = appendInt(b, pending)
-	b = append(b, `,"serverVersion":`...)
-	b = appendString(b, s.cfg.Version)
-	b = append(b, `,"uptime":`...)
-	b = appendInt(b, int64(time.Since(s.started).Seconds()))
-	return counted(c, append(b, '}')), nil
+	for _, q := range c.Queues {
+		o.Partitions += int64(q.Partitions)
+		o.TotalMessages += q.Messages
+		o.PendingMessages += q.Pending
+	}
+	return okJSONAt(c.At, o), nil
 }
 
-func namespaceOf(o *queen.QueueOptions) string { return o.Namespace }
-func taskOf(o *queen.QueueOptions) string      { return o.Task }
+func namespaceOf(o *queen.QueueOptions) api.Label { return api.Label{Namespace: o.Namespace} }
+func taskOf(o *queen.QueueOptions) api.Label      { return api.Label{Task: o.Task} }
 
-// label counts the queues and partitions that have one namespace or task.
-type label struct{ queues, partitions int64 }
+func labelName(l *api.Label) string { return cmp.Or(l.Namespace, l.Task) }
 
-func labels(all []queen.Queue, of func(*queen.QueueOptions) string) map[string]label {
-	found := make(map[string]label)
+// labels counts the queues and partitions of each namespace or each task, in name order.
+func labels(all []queen.Queue, of func(*queen.QueueOptions) api.Label) []api.Label {
+	found := make(map[string]api.Label)
 	for i := range all {
-		if name := of(&all[i].Options); name != "" {
-			l := found[name]
-			l.queues++
-			l.partitions += int64(all[i].Partitions)
+		l := of(&all[i].Options)
+		if name := labelName(&l); name != "" {
+			l.Queues = found[name].Queues + 1
+			l.Partitions = found[name].Partitions + int64(all[i].Partitions)
 			found[name] = l
 		}
 	}
-	return found
+	return convert(slices.Sorted(maps.Keys(found)), func(name *string) api.Label { return found[*name] })
 }
 
 // namespaces serves GET /api/v1/resources/namespaces?search=&limit=&offset=, in name order.
 func (s *Server) namespaces(x *exchange) (answer, error) {
-	return s.labelled(x, "namespace", namespaceOf)
+	found, total, err := x.labelPage(namespaceOf)
+	return okJSON(api.LabelList{Namespaces: found, Total: total}), err
 }
 
 // tasks serves GET /api/v1/resources/tasks?search=&limit=&offset=, in name order.
-func (s *Server) tasks(x *exchange) (answer, error) { return s.labelled(x, "task", taskOf) }
+func (s *Server) tasks(x *exchange) (answer, error) {
+	found, total, err := x.labelPage(taskOf)
+	return okJSON(api.LabelList{Tasks: found, Total: total}), err
+}
 
-func (s *Server) labelled(x *exchange, what string, of func(*queen.QueueOptions) string) (answer, error) {
+func (x *exchange) labelPage(of func(*queen.QueueOptions) api.Label) (found []api.Label, total int, err error) {
 	page, err := readPage(x.req.URL.RawQuery, "search")
 	if err != nil {
-		return answer{}, err
+		return nil, 0, err
 	}
 	ctx, cancel := x.context()
 	defer cancel()
 	all, err := x.guard().AllQueues(ctx)
 	if err != nil {
-		return answer{}, err
+		return nil, 0, err
 	}
-	found := labels(all, of)
-	b := []byte(`{"` + what + `s":[`)
-	for _, name := range slices.Sorted(maps.Keys(found)) {
-		if !strings.Contains(name, page.filter) {
-			continue
-		}
-		var here bool
-		if b, here = page.next(b); !here {
-			continue
-		}
-		b = append(b, `{"`+what+`":`...)
-		b = appendString(b, name)
-		b = append(b, `,"queues":`...)
-		b = appendInt(b, found[name].queues)
-		b = append(b, `,"partitions":`...)
-		b = appendInt(b, found[name].partitions)
-		b = append(b, '}')
-	}
-	return page.end(b), nil
+	found = append([]api.Label{}, pageOf(&page, labels(all, of), labelName)...)
+	return found, page.total, nil
 }
 
 // queueTotals serves GET /api/v1/status/queues?search=&limit=&offset=, in name order.
@@ -133,36 +98,12 @@ func (s *Server) queueTotals(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	totals := c.Queues
-	b := []byte(`{"queues":[`)
-	for i := range totals {
-		if !strings.Contains(totals[i].Queue, page.filter) {
-			continue
-		}
-		var here bool
-		if b, here = page.next(b); !here {
-			continue
-		}
-		b = append(b, '{')
-		b = appendTotals(b, &totals[i])
-		b = append(b, '}')
-	}
-	a := page.end(b)
-	a.at = c.At
-	return a, nil
+	totals := pageOf(&page, c.Queues, func(t *queen.QueueTotals) string { return t.Queue })
+	return okJSONAt(c.At, api.QueueTotalsList{Queues: convert(totals, apiTotals), Total: page.total}), nil
 }
 
-func appendTotals(b []byte, t *queen.QueueTotals) []byte {
-	b = append(b, `"name":`...)
-	b = appendString(b, t.Queue)
-	b = append(b, `,"partitions":`...)
-	b = appendInt(b, int64(t.Partitions))
-	b = append(b, `,"consumerGroups":`...)
-	b = appendInt(b, int64(t.Groups))
-	b = append(b, `,"totalMessages":`...)
-	b = appendInt(b, t.Messages)
-	b = append(b, `,"pendingMessages":`...)
-	return appendInt(b, t.Pending)
+func apiTotals(t *queen.QueueTotals) api.QueueTotals {
+	return api.QueueTotals{Name: t.Queue, Partitions: t.Partitions, ConsumerGroups: t.Groups, TotalMessages: t.Messages, PendingMessages: t.Pending}
 }
 
 // queueStatus serves GET /api/v1/status/queues/{queue}?search=&limit=&offset=. It returns the
@@ -178,11 +119,8 @@ func (s *Server) queueStatus(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	b := []byte("{")
-	b = appendTotals(b, &c.Queues[0])
-	b = append(b, `,"groups":[`...)
-	b = page.groups(b, x.guard().visibleGroups(c.Groups))
-	return counted(c, append(b, "]}"...)), nil
+	groups := page.groups(x.guard().visibleGroups(c.Groups))
+	return okJSONAt(c.At, api.QueueStatus{QueueTotals: apiTotals(&c.Queues[0]), Groups: groups}), nil
 }
 
 // refresh serves POST /api/v1/stats/refresh. It does nothing, because statistics are computed on
@@ -191,5 +129,5 @@ func (s *Server) refresh(x *exchange) (answer, error) {
 	if err := x.noMembers(); err != nil {
 		return answer{}, err
 	}
-	return ok([]byte(`{"success":true}`)), nil
+	return okJSON(api.Success{Success: true}), nil
 }

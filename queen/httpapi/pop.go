@@ -11,19 +11,20 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen"
+	"queenmq/queen/api"
 	"queenmq/queen/parse"
 )
 
 // noGroup is the API's name for the default group, which is used when a request names none. The
 // published clients send it back after seeing it in a response.
-const noGroup = "__QUEUE_MODE__"
+const noGroup = api.DefaultGroup
 
-// appendGroup appends a group's name, using noGroup for the default group.
-func appendGroup(b []byte, group string) []byte {
+// groupName converts a group name from the engine's to the API's. It is the inverse of groupOf.
+func groupName(group string) string {
 	if group == "" {
-		group = noGroup
+		return noGroup
 	}
-	return appendString(b, group)
+	return group
 }
 
 // groupOf converts a group name from the API to the engine's, where the default group is "".

@@ -76,15 +76,16 @@ func (s *Server) purge(x *exchange) (answer, error) {
 	for i := range parts {
 		truncations[i] = queen.Truncation{Partition: partitionRef(queue, &parts[i]), Before: ends[i]}
 	}
-	purged := make([]int64, len(parts))
+	page := partitionPage(queue, parts, next)
 	for i, t := range engine.Truncate(ctx, truncations) {
 		if t.Err != nil {
 			return answer{}, t.Err
 		}
-		purged[i] = t.LogStart - parts[i].LogStart
-		parts[i].LogStart, parts[i].LogEnd = t.LogStart, max(parts[i].LogEnd, t.LogStart)
+		p := &page.Partitions[i]
+		p.Purged = ptr(t.LogStart - p.LogStartOffset)
+		p.LogStartOffset, p.HighWatermark = t.LogStart, max(p.HighWatermark, t.LogStart)
 	}
-	return partitionValues(queue, parts, "purged", purged, next), nil
+	return okJSON(page), nil
 }
 
 // purgePartitions returns the partitions that a purge selects.

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"math"
-	"strings"
 
 	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/api"
 )
 
 // listQueues serves GET /api/v1/resources/queues?search=&limit=&offset=, in name order.
@@ -22,17 +22,8 @@ func (s *Server) listQueues(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	b := []byte(`{"queues":[`)
-	for i := range all {
-		if !strings.Contains(all[i].Name, page.filter) {
-			continue
-		}
-		var here bool
-		if b, here = page.next(b); here {
-			b = appendQueue(b, &all[i])
-		}
-	}
-	return page.end(b), nil
+	queues := pageOf(&page, all, func(q *queen.Queue) string { return q.Name })
+	return okJSON(api.QueueList{Queues: convert(queues, apiQueue), Total: page.total}), nil
 }
 
 // getQueue serves GET /api/v1/resources/queues/{queue}.
@@ -46,7 +37,7 @@ func (s *Server) getQueue(x *exchange) (answer, error) {
 	if err := got[0].Err; err != nil {
 		return answer{}, err
 	}
-	return ok(appendQueue(nil, &got[0].Queue)), nil
+	return okJSON(apiQueue(&got[0].Queue)), nil
 }
 
 // deleteQueue serves DELETE /api/v1/resources/queues/{queue}. It deletes the queue and its
@@ -58,10 +49,7 @@ func (s *Server) deleteQueue(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	b := []byte(`{"success":true,"deleted":true,"queue":`)
-	b = appendString(b, q.Name)
-	b = append(b, `,"topicId":`...)
-	return ok(append(appendUUID(b, q.TopicID), '}')), nil
+	return okJSON(api.QueueDeleted{Success: true, Deleted: true, Queue: q.Name, TopicID: q.TopicID.String()}), nil
 }
 
 // listPartitions serves GET /api/v1/resources/queues/{queue}/partitions?fromPartition=&limit=.
@@ -88,59 +76,25 @@ func (s *Server) listPartitions(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	b := []byte(`{"queue":`)
-	b = appendString(b, x.names.queue)
-	b = append(b, `,"partitions":[`...)
-	for i := range parts {
-		b = appendComma(b, i)
-		b = append(b, '{')
-		b = appendPartition(b, &parts[i])
-		b = append(b, '}')
+	return okJSON(partitionPage(x.names.queue, parts, next)), nil
+}
+
+// partitionPage converts a page of partitions. next is 0 on the last page.
+func partitionPage(queue string, parts []queen.Partition, next int) api.PartitionPage {
+	return api.PartitionPage{Queue: queue, Partitions: convert(parts, apiPartition), Next: orNull(next)}
+}
+
+func apiQueue(q *queen.Queue) api.Queue {
+	o := &q.Options
+	return api.Queue{
+		Name: q.Name, TopicID: q.TopicID.String(), Partitions: q.Partitions, FixedPartitions: q.Fixed,
+		CreatedAt: api.Time{Time: q.CreatedAt}, Namespace: orNull(o.Namespace), Task: orNull(o.Task),
+		DedupWindowSeconds: o.DedupWindowSeconds, WindowFrom: string(o.WindowFrom), Options: appendOptions(nil, o),
 	}
-	return ok(append(appendNext(append(b, ']'), next), '}')), nil
 }
 
-// appendNext appends the first partition number of the next page, or null if next is 0.
-func appendNext(b []byte, next int) []byte {
-	b = append(b, `,"next":`...)
-	if next == 0 {
-		return append(b, "null"...)
-	}
-	return appendInt(b, int64(next))
-}
-
-func appendQueue(b []byte, q *queen.Queue) []byte {
-	b = append(b, `{"name":`...)
-	b = appendString(b, q.Name)
-	b = append(b, `,"topicId":`...)
-	b = appendUUID(b, q.TopicID)
-	b = append(b, `,"partitions":`...)
-	b = appendInt(b, int64(q.Partitions))
-	b = append(b, `,"fixedPartitions":`...)
-	b = appendBool(b, q.Fixed)
-	b = append(b, `,"createdAt":`...)
-	b = appendTime(b, q.CreatedAt)
-	b = appendLabels(b, &q.Options)
-	b = append(b, `,"dedupWindowSeconds":`...)
-	b = appendInt(b, int64(q.Options.DedupWindowSeconds))
-	b = append(b, `,"windowFrom":`...)
-	b = appendString(b, string(q.Options.WindowFrom))
-	b = append(b, `,"options":`...)
-	b = appendOptions(b, &q.Options)
-	return append(b, '}')
-}
-
-func appendPartition(b []byte, p *queen.Partition) []byte {
-	b = append(b, `"id":`...)
-	b = appendPartitionID(b, p.ID)
-	b = append(b, `,"number":`...)
-	b = appendInt(b, int64(p.Number))
-	b = append(b, `,"name":`...)
-	b = appendString(b, p.Name)
-	b = append(b, `,"logStartOffset":`...)
-	b = appendInt(b, p.LogStart)
-	b = append(b, `,"highWatermark":`...)
-	return appendInt(b, p.LogEnd)
+func apiPartition(p *queen.Partition) api.Partition {
+	return api.Partition{ID: p.ID, Number: p.Number, Name: p.Name, LogStartOffset: p.LogStart, HighWatermark: p.LogEnd}
 }
 
 // allPartitions serves GET /api/v1/resources/partitions?queue=&limit=&offset=. It lists the
@@ -156,8 +110,7 @@ func (s *Server) allPartitions(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	listed := 0
-	b := []byte(`{"partitions":[`)
+	listed := []api.Partition{}
 	for i := range of {
 		name := of[i].Name
 		from, count := page.span(of[i].Partitions)
@@ -171,17 +124,12 @@ func (s *Server) allPartitions(x *exchange) (answer, error) {
 		if err != nil {
 			return answer{}, err
 		}
-		for i := range parts {
-			b = appendComma(b, listed)
-			listed++
-			b = append(b, `{"queue":`...)
-			b = appendString(b, name)
-			b = append(b, ',')
-			b = appendPartition(b, &parts[i])
-			b = append(b, '}')
+		for _, p := range convert(parts, apiPartition) {
+			p.Queue = name
+			listed = append(listed, p)
 		}
 	}
-	return page.end(b), nil
+	return okJSON(api.PartitionList{Partitions: listed, Total: page.total}), nil
 }
 
 // queuesNamed returns the named queue, or all visible queues in name order if name is empty.
@@ -232,34 +180,17 @@ func (s *Server) depth(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	var pending, behind int64
-	for i := range got {
-		pending += got[i].Pending
-		if got[i].Pending > 0 {
-			behind++
+	depth := api.Depth{Queue: x.names.queue, Partitions: make([]api.PartitionDepth, len(got)), Next: orNull(next)}
+	if group != nil {
+		depth.Group = ptr(groupName(*group))
+	}
+	for i, p := range got {
+		depth.Partitions[i] = api.PartitionDepth{Partition: p.Partition, Pending: p.Pending}
+		depth.Pending += p.Pending
+		if p.Pending > 0 {
+			depth.PartitionsPending++
 		}
 	}
-	b := []byte(`{"queue":`)
-	b = appendString(b, x.names.queue)
-	b = append(b, `,"group":`...)
-	if group == nil {
-		b = append(b, "null"...)
-	} else {
-		b = appendGroup(b, *group)
-	}
-	b = append(b, `,"pending":`...)
-	b = appendInt(b, pending)
-	b = append(b, `,"partitionsPending":`...)
-	b = appendInt(b, behind)
-	b = append(b, `,"conflation":false,"effectivePending":`...)
-	b = appendInt(b, pending)
-	b = append(b, `,"partitions":[`...)
-	for i := range got {
-		b = appendComma(b, i)
-		b = append(b, `{"partition":`...)
-		b = appendString(b, got[i].Partition)
-		b = append(b, `,"pending":`...)
-		b = append(appendInt(b, got[i].Pending), '}')
-	}
-	return ok(append(appendNext(append(b, ']'), next), '}')), nil
+	depth.EffectivePending = depth.Pending
+	return okJSON(depth), nil
 }

@@ -2,11 +2,11 @@ package httpapi
 
 import (
 	"context"
-	"encoding/json"
 	"math"
 	"net/http"
 
 	"queenmq/queen"
+	"queenmq/queen/api"
 )
 
 // TopicAdmin manages topics under the rules of the Kafka API. kafkawire.Server.Topics
@@ -79,7 +79,7 @@ func (s *Server) createTopic(x *exchange) (answer, error) {
 	ctx, cancel := x.context()
 	defer cancel()
 	q, err := s.cfg.Topics.Create(ctx, x.names.queue, t.partitions, t.configs)
-	return answer{status: http.StatusCreated, body: appendQueue(nil, &q)}, err
+	return answer{status: http.StatusCreated, body: encode(apiQueue(&q))}, err
 }
 
 // growTopic serves POST /api/v1/resources/queues/{queue}/partitions. It takes the new total
@@ -97,7 +97,7 @@ func (s *Server) growTopic(x *exchange) (answer, error) {
 	ctx, cancel := x.context()
 	defer cancel()
 	q, err := s.cfg.Topics.Grow(ctx, x.names.queue, t.partitions)
-	return ok(appendQueue(nil, &q)), err
+	return okJSON(apiQueue(&q)), err
 }
 
 // topicConfigs serves GET and POST /api/v1/resources/queues/{queue}/configs. Only POST has
@@ -126,6 +126,5 @@ func (s *Server) topicConfigs(x *exchange) (answer, error) {
 		return answer{}, err
 	}
 	values, overridden := s.cfg.Topics.Configs(&q)
-	body, err := json.Marshal(map[string]any{"queue": q.Name, "configs": values, "overridden": append([]string{}, overridden...)})
-	return ok(body), err
+	return okJSON(api.TopicConfigs{Queue: q.Name, Configs: values, Overridden: append([]string{}, overridden...)}), nil
 }

@@ -165,6 +165,9 @@ func TestStringsAreEscapedForJSONAndTerminals(t *testing.T) {
 		if got := string(appendString(nil, in)); got != want {
 			t.Errorf("%q: %s, want %s", in, got, want)
 		}
+		if got := string(encode(in)); strings.ReplaceAll(got, `\ufffd`, "\ufffd") != want {
+			t.Errorf("%q: encoded as %s, want %s", in, got, want)
+		}
 	}
 	f("é😀</script>", `"é😀</script>"`)
 	f("\x00\x1b\x7f", `"\u0000\u001b\u007f"`)

@@ -1,10 +1,10 @@
 package httpapi
 
 import (
-	"encoding/json"
 	"net/http"
 
 	"queenmq/queen/access"
+	"queenmq/queen/api"
 )
 
 var errNoAccess = &problem{status: http.StatusNotFound, word: "not_served", text: "this server runs without users and ACLs"}
@@ -23,12 +23,7 @@ func (x *exchange) changeAccess(status int, change func(*access.Service) error) 
 	if x.s.cfg.Access == nil {
 		return answer{}, errNoAccess
 	}
-	return answer{status: status, body: []byte(`{"success":true}`)}, change(x.s.cfg.Access)
-}
-
-func marshalled(v any) (answer, error) {
-	body, err := json.Marshal(v)
-	return ok(body), err
+	return answer{status: status, body: encode(api.Success{Success: true})}, change(x.s.cfg.Access)
 }
 
 // listUsers serves GET /api/v1/users.
@@ -37,20 +32,15 @@ func (s *Server) listUsers(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	type user struct {
-		Name       string   `json:"name"`
-		Superuser  bool     `json:"superuser"`
-		Mechanisms []string `json:"mechanisms"`
-	}
-	users := []user{}
+	users := []api.User{}
 	for _, u := range image.Users() {
 		mechanisms := []string{}
 		for _, c := range u.Credentials {
 			mechanisms = append(mechanisms, c.Mechanism.String())
 		}
-		users = append(users, user{u.Name, u.Superuser, mechanisms})
+		users = append(users, api.User{Name: u.Name, Superuser: u.Superuser, Mechanisms: mechanisms})
 	}
-	return marshalled(map[string]any{"users": users})
+	return okJSON(api.UserList{Users: users}), nil
 }
 
 // createUser serves POST /api/v1/users {"name", "password", "superuser"?}.

@@ -1,0 +1,36 @@
+package api
+
+// User is a stored user.
+type User struct {
+	Name       string   `json:"name"`
+	Superuser  bool     `json:"superuser"`
+	Mechanisms []string `json:"mechanisms"` // the SCRAM mechanisms for which it has a credential
+}
+
+// UserList is the response of GET /users.
+type UserList struct {
+	Users []User `json:"users"`
+}
+
+// ACL allows or denies a principal one operation on the resources that match a name.
+type ACL struct {
+	ResourceType string `json:"resourceType"`
+	PatternType  string `json:"patternType"`
+	ResourceName string `json:"resourceName"`
+	Principal    string `json:"principal"` // User:NAME, Role:NAME or User:*
+	Host         string `json:"host"`      // an IP address or *
+	Operation    string `json:"operation"`
+	Permission   string `json:"permission"`
+}
+
+// ACLList is the body of the requests and responses of /acls and /acls/delete.
+type ACLList struct {
+	ACLs []ACL `json:"acls"`
+}
+
+// Decision is the response of GET /acls/check.
+type Decision struct {
+	Allowed   bool `json:"allowed"`
+	Superuser bool `json:"superuser"`
+	ACL       *ACL `json:"acl,omitempty"` // the ACL that decided, if any
+}

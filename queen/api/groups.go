@@ -1,0 +1,98 @@
+package api
+
+// GroupLag summarizes one group in one queue. GET /consumer-groups returns an array of them.
+type GroupLag struct {
+	Name               string   `json:"name"`
+	Queue              string   `json:"queueName"`
+	Kind               string   `json:"kind,omitempty"`
+	Topics             []string `json:"topics"` // only Queue
+	Partitions         int      `json:"partitions"`
+	Positions          int      `json:"positions"` // partitions with a committed offset
+	Leases             int      `json:"leases"`
+	PartitionsWithLag  int      `json:"partitionsWithLag"`
+	TotalLag           int64    `json:"totalLag"`
+	MaxTimeLag         int64    `json:"maxTimeLag"` // seconds
+	OldestUnconsumedAt *Time    `json:"oldestUnconsumedAt"`
+	CommittedAt        *Time    `json:"committedAt"`
+}
+
+// Group is the response of GET /consumer-groups/{group}: one page of the group's partitions.
+type Group struct {
+	Name   string       `json:"name"`
+	Queues []GroupQueue `json:"queues"`
+	Next   *GroupCursor `json:"next"`
+}
+
+// GroupCursor holds the query parameters of the next page of a Group.
+type GroupCursor struct {
+	FromQueue     string `json:"fromQueue"`
+	FromPartition int    `json:"fromPartition"`
+}
+
+// GroupQueue is a group's lag in one queue. Its totals cover only the listed partitions.
+type GroupQueue struct {
+	Queue      string           `json:"queueName"`
+	Kind       string           `json:"kind,omitempty"`
+	TotalLag   int64            `json:"totalLag"`
+	MaxTimeLag int64            `json:"maxTimeLag"` // seconds
+	Partitions []GroupPartition `json:"partitions"`
+}
+
+// GroupPartition is a group's committed offset and lag in one partition.
+type GroupPartition struct {
+	Partition          string `json:"partition"`
+	PartitionID        int64  `json:"partitionId,string"`
+	Number             int    `json:"number"`
+	Offset             *int64 `json:"offset"` // nil without a committed offset
+	Lag                int64  `json:"lag"`
+	TimeLag            int64  `json:"timeLag"` // seconds
+	LogStartOffset     int64  `json:"logStartOffset"`
+	HighWatermark      int64  `json:"highWatermark"`
+	OldestUnconsumedAt *Time  `json:"oldestUnconsumedAt"`
+	CommittedAt        *Time  `json:"committedAt"`
+	LeaseExpiresAt     *Time  `json:"leaseExpiresAt"`
+}
+
+// LaggingPartition is an element of the response of GET /consumer-groups/lagging. Its JSON names
+// follow Queen MQ.
+type LaggingPartition struct {
+	Group              string `json:"consumer_group"`
+	Queue              string `json:"queue_name"`
+	Partition          string `json:"partition_name"`
+	PartitionID        int64  `json:"partition_id,string"`
+	Lag                int64  `json:"offset_lag"`
+	TimeLag            int64  `json:"time_lag_seconds"`
+	OldestUnconsumedAt *Time  `json:"oldest_unconsumed_at"`
+	CommittedAt        *Time  `json:"last_consumed_at"`
+}
+
+// GroupDeleted is the response of DELETE /consumer-groups/{group}[/queues/{queue}].
+type GroupDeleted struct {
+	Success bool   `json:"success"`
+	Deleted bool   `json:"deleted"`
+	Group   string `json:"consumerGroup"`
+	Queue   string `json:"queue,omitempty"`
+}
+
+// SeekResult is the response of POST /consumer-groups/{group}/queues/{queue}/seek.
+type SeekResult struct {
+	Success    bool              `json:"success"`
+	Group      string            `json:"consumerGroup"`
+	Queue      string            `json:"queue"`
+	Partitions []PartitionOffset `json:"partitions"`
+}
+
+// PartitionOffset is a group's committed offset in a partition after a seek.
+type PartitionOffset struct {
+	Partition   string `json:"partition"`
+	PartitionID int64  `json:"partitionId,string"`
+	Number      int    `json:"number"`
+	Offset      int64  `json:"offset"`
+}
+
+// Subscription is the response of POST /consumer-groups/{group}/subscription.
+type Subscription struct {
+	Success   bool   `json:"success"`
+	Group     string `json:"consumerGroup"`
+	Timestamp Time   `json:"subscriptionTimestamp"`
+}
