@@ -60,6 +60,12 @@ func (e *Engine) DeadLetters(ctx context.Context, q DeadQuery) ([]DeadLetter, in
 	return e.dlq.DeadLetters(ctx, q)
 }
 
+// DeadLetterGroups returns the groups that have dead letters in a queue. An empty name is the
+// default group.
+func (e *Engine) DeadLetterGroups(ctx context.Context, queue string) ([]string, error) {
+	return e.dlq.Groups(ctx, queue)
+}
+
 // PurgeDeadLetters deletes all matching dead letters, ignoring Limit, and returns their
 // number.
 func (e *Engine) PurgeDeadLetters(ctx context.Context, q DeadQuery) (int, error) {

@@ -51,6 +51,9 @@ type SeekTo = offsets.SeekTo
 //	}
 type Sought = offsets.SeekResult
 
+// GroupDeletion selects the offsets of a group to delete.
+type GroupDeletion = offsets.Deletion
+
 // MetadataBytesMax limits the metadata of a committed offset, like Kafka's
 // offset.metadata.max.bytes.
 const MetadataBytesMax = offsets.MetadataBytesMax
@@ -92,11 +95,17 @@ func (e *Engine) DeleteGroup(ctx context.Context, group string, fence Fence) err
 	return e.groupOffsets.DeleteGroup(ctx, group, fence)
 }
 
-// DeleteGroupFrom deletes a group's offsets in one queue, or in all if queueName is empty,
-// without a fence. An empty group is the default group. If subscriptions is false, the
-// group keeps its subscriptions and restarts from them.
+// DeleteGroupOffsets deletes a group's offsets at any broker. It returns ErrUnknownGroup if there
+// are none. Unless forced, it returns ErrGroupNotEmpty if the group has a Kafka consumer, a lease
+// or a locked record. Members of share groups are not stored, so package admin checks for them.
+// A failed call may be partly applied and is safe to retry.
+func (e *Engine) DeleteGroupOffsets(ctx context.Context, d GroupDeletion) error {
+	return e.groupOffsets.Delete(ctx, d)
+}
+
+// DeleteGroupFrom is DeleteGroupOffsets without force.
 func (e *Engine) DeleteGroupFrom(ctx context.Context, group, queueName string, subscriptions bool) error {
-	return e.groupOffsets.DeleteGroupFrom(ctx, group, queueName, subscriptions)
+	return e.DeleteGroupOffsets(ctx, GroupDeletion{Group: group, Queue: queueName, KeepSubscriptions: !subscriptions})
 }
 
 // DeleteOffsets deletes a group's offsets in the given partitions under its coordinator's
@@ -111,10 +120,13 @@ func (e *Engine) SetSubscription(ctx context.Context, group string, at time.Time
 	return e.groupOffsets.SetSubscription(ctx, group, at)
 }
 
-// Seek sets a group's offset in the named partition, or in all partitions of the queue,
-// and voids its leases there. An empty group is the default group. A failed call may be
-// partly applied and is safe to retry. Partitions created later start at 0. An active
-// Kafka consumer does not notice the seek and overwrites it with its next commit.
+// Seek sets a group's offset in the named partition, or in all partitions of the queue. An empty
+// group is the default group. Partitions created later start at 0. A failed call may be partly
+// applied and is safe to retry.
+//
+// Running consumers cannot undo a seek. Their leases in these partitions end, and offsets
+// pending in transactions are dropped. All Kafka consumers are removed from the group, so they
+// rejoin and continue at its committed offsets.
 func (e *Engine) Seek(ctx context.Context, group, queueName, partitionName string, to SeekTo) ([]Sought, error) {
 	return e.groupOffsets.Seek(ctx, group, queueName, partitionName, to)
 }

@@ -3,8 +3,10 @@ package queen
 import (
 	"context"
 
+	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/writer"
+	"queenmq/store"
 )
 
 // IDQuery asks where a queue has a transaction id.
@@ -50,6 +52,9 @@ type IDSearch = reader.IDSearch
 //	}
 type WriteTotals = writer.Totals
 
+// OffsetRange is a range of offsets in a partition, which is given by its id.
+type OffsetRange = store.OffsetRange
+
 // FindID reports whether a queue has a transaction id, where, and until when it is
 // deduplicated. A producer that got no response should retry instead of calling FindID,
 // because its first attempt may still be in flight.
@@ -57,11 +62,18 @@ func (e *Engine) FindID(ctx context.Context, q IDQuery) (IDSearch, error) {
 	return e.reader.FindID(ctx, q)
 }
 
+// GaplessEnds returns for each range an offset below which every offset of the range holds one
+// message. It reads no message data, so the offset may be lower than necessary.
+func (e *Engine) GaplessEnds(ctx context.Context, ranges []OffsetRange) ([]int64, error) {
+	ends, err := e.db.GaplessEnds(ctx, ranges)
+	return ends, dbcall.Wrap("count messages", err)
+}
+
 // WriteTotals returns this broker's counters. It does not query the database.
 func (e *Engine) WriteTotals() WriteTotals { return e.writer.Totals() }
 
 // GroupMembership describes a Kafka group as its coordinator sees it. The Kafka listener
-// provides it, because members are not stored.
+// provides it.
 type GroupMembership struct {
 	State    string // Kafka's name, such as Stable or Empty
 	Protocol string // classic, consumer or share; empty if the coordinator does not hold the group

@@ -201,6 +201,10 @@ type Subscription struct {
 	From time.Time     // start with the messages stored after this time
 	New  bool          // start with the messages stored after the group's first request
 	Ago  time.Duration // with New: the time since that request
+
+	// Kafka, if set, is the consumer group of the same name. While it has members, the group is
+	// ordered in every new queue.
+	Kafka *KafkaGroup
 }
 
 // Subscribe records where a group starts in the queues. Existing subscriptions are not changed.
@@ -221,5 +225,6 @@ func (db *DB) SubscribeAs(ctx context.Context, queues []int64, group string, s S
 		ms := s.Ago.Milliseconds()
 		ago = &ms
 	}
-	return only(writeRows(ctx, db, db.write, "subscribe", pgx.RowTo[[]GroupKind], subscribeSQL, queues, group, from, ago, orNull(kind)))
+	slot, id := s.Kafka.params()
+	return only(writeRows(ctx, db, db.write, "subscribe", pgx.RowTo[[]GroupKind], subscribeSQL, queues, group, from, ago, orNull(kind), slot, id))
 }

@@ -21,6 +21,8 @@ var (
 	cursorFindSQL string
 	//go:embed query/delivery/cursors_delete.sql
 	cursorsDeleteSQL string
+	//go:embed query/delivery/group_seek.sql
+	groupSeekSQL string
 	//go:embed query/delivery/group_list.sql
 	groupListSQL string
 	//go:embed query/delivery/group_find.sql
@@ -80,12 +82,33 @@ func (db *DB) CommitCursors(ctx context.Context, group string, under Fence, curs
 	if len(committed) > 0 && committed[0] < 0 {
 		return nil, fmt.Errorf("commit offsets of %q: %w", group, ErrFenced)
 	}
-	gone = make([]bool, len(parts))
-	for i, p := range parts {
-		_, found := slices.BinarySearch(committed, p)
+	return missing(parts, committed), nil
+}
+
+// SeekCursors is CommitCursors for a seek within one queue that no earlier consumer can undo. It
+// deletes the offsets in these partitions that are pending in Kafka transactions. Unless members
+// is nil, it also removes that group's members, and returns their number.
+func (db *DB) SeekCursors(ctx context.Context, group string, members *KafkaGroup, cursors []CursorRow) (gone []bool, removed int, err error) {
+	parts, offsets, epochs, metadata := cursorColumns(cursors)
+	slot, id := members.params()
+	stored, err := only(writeRows(ctx, db, db.write, "seek", func(row pgx.CollectableRow) (stored []int64, err error) {
+		err = row.Scan(&stored, &removed)
+		return stored, err
+	}, groupSeekSQL, group, slot, id, parts, offsets, epochs, metadata))
+	if err != nil {
+		return nil, 0, err
+	}
+	return missing(parts, stored), removed, nil
+}
+
+// missing reports for each partition whether the sorted list lacks it.
+func missing(partitions, sorted []int64) []bool {
+	gone := make([]bool, len(partitions))
+	for i, p := range partitions {
+		_, found := slices.BinarySearch(sorted, p)
 		gone[i] = !found
 	}
-	return gone, nil
+	return gone
 }
 
 // cursorColumns converts offsets to the array parameters of a commit.
@@ -132,6 +155,11 @@ type CursorScope struct {
 	Partitions    []int64 // nil selects all partitions of Queue
 	Queue         int64   // 0 selects all queues
 	Subscriptions bool    // the last step also deletes the group's subscriptions in scope
+
+	// Members, if set, is the Kafka consumer group that must have no members.
+	Members *KafkaGroup
+	// Force removes and counts those members instead, and ends the leases and record locks in Queue.
+	Force bool
 }
 
 // DeleteCursors runs one step of deleting a group's committed offsets. It deletes up to rowsMax
@@ -143,21 +171,25 @@ type CursorScope struct {
 // The first step also deletes and counts the offsets in scope that are pending in Kafka transactions.
 //
 // It returns ErrLeased if a cursor of this step is leased. The first step (after is 0) checks every
-// cursor in scope. It returns ErrFenced if another broker now coordinates the group. In both cases
-// the step deletes nothing.
+// cursor in scope. It returns ErrFenced if another broker now coordinates the group, and
+// ErrHasMembers for scope.Members. In these cases the step deletes no offset.
 func (db *DB) DeleteCursors(ctx context.Context, call uuid.UUID, group string, under Fence, scope CursorScope, after int64, rowsMax int) (n int, next int64, err error) {
 	type step struct {
 		Refused string
 		Deleted int
 		After   int64
 	}
+	slot, id := scope.Members.params()
 	s, err := only(writeRows(ctx, db, db.admin, "delete committed offsets", pgx.RowTo[step], cursorsDeleteSQL,
-		call, group, under.Slot, under.Epoch, under.Serial, orNull(scope.Queue), scope.Partitions, scope.Subscriptions, after, rowsMax))
+		call, group, under.Slot, under.Epoch, under.Serial, orNull(scope.Queue), scope.Partitions, scope.Subscriptions, after, rowsMax,
+		slot, id, scope.Force))
 	switch {
 	case err != nil:
 		return 0, 0, err
 	case s.Refused == "leased":
 		return 0, 0, fmt.Errorf("delete committed offsets of %q: %w", group, ErrLeased)
+	case s.Refused == "members":
+		return 0, 0, fmt.Errorf("delete committed offsets of %q: %w", group, ErrHasMembers)
 	case s.Refused == "fenced":
 		return 0, 0, fmt.Errorf("delete committed offsets of %q: %w", group, ErrFenced)
 	}

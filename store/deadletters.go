@@ -12,6 +12,8 @@ import (
 var (
 	//go:embed query/delivery/dead_letter_list.sql
 	deadLetterListSQL string
+	//go:embed query/delivery/dead_letter_groups.sql
+	deadLetterGroupsSQL string
 	//go:embed query/delivery/dead_letters_at.sql
 	deadLettersAtSQL string
 	//go:embed query/delivery/dead_segment_find.sql
@@ -31,6 +33,7 @@ type DeadFilter struct {
 	IDs       []int64
 	Offset    *int64
 	From, To  time.Time // To is not included
+	Among     []string  // groups; unlike nil, an empty list matches nothing
 }
 
 // DeadLetter is a message a group gave up on.
@@ -69,11 +72,16 @@ func (db *DB) DeadLetters(ctx context.Context, f DeadFilter, limit, skip int) (l
 		return &t
 	}
 	letters, err = readRows(ctx, db, db.read, "list dead letters", scan, deadLetterListSQL,
-		f.Queue, f.Group, orNull(f.Partition), f.IDs, f.Offset, at(f.From), at(f.To), limit, skip)
+		f.Queue, f.Group, orNull(f.Partition), f.IDs, f.Offset, at(f.From), at(f.To), limit, skip, f.Among)
 	if err == nil && len(letters) == 0 && skip > 0 {
 		_, total, err = db.DeadLetters(ctx, f, 1, 0)
 	}
 	return letters, total, err
+}
+
+// DeadLetterGroups returns the sorted names of the groups that have dead letters in a queue.
+func (db *DB) DeadLetterGroups(ctx context.Context, queue int64) ([]string, error) {
+	return readRows(ctx, db, db.read, "list dead letters", pgx.RowTo[string], deadLetterGroupsSQL, queue)
 }
 
 // DeadLettersAt returns the ids of all groups' dead letters for one message.

@@ -82,6 +82,9 @@ func testPlans(t *testing.T, full bool) {
 		{"mark_list", func() error { return w.query("query/log/mark_list.sql", p) }},
 		{"segment_at_time", func() error { return w.query("query/log/segment_at_time.sql", first, 7) }},
 		{"segment_headers", func() error { return w.query("query/log/segment_headers.sql", first, 5, 100, 10) }},
+		{"segment_gapless", func() error {
+			return w.query("query/log/segment_gapless.sql", []int64{first, p[1]}, []int64{5, 5}, []int64{30, 1 << 20}, 10)
+		}},
 		{"epoch_end", func() error { return w.query("query/log/epoch_end.sql", first, 1) }},
 		{"partition_list", func() error { return w.query("query/catalog/partition_list.sql", queue, 100, 200) }},
 		{"cursor_find", func() error { return w.query("query/delivery/cursor_find.sql", "g1", p[:10]) }},

@@ -15,10 +15,12 @@ var (
 	groupRecordsReadSQL string
 	//go:embed query/cluster/group_records_write.sql
 	groupRecordsWriteSQL string
+	//go:embed query/cluster/group_members.sql
+	groupMembersSQL string
 )
 
 // GroupRecord is one part of the state of a Kafka consumer group, such as a member. The Kafka
-// listener defines the keys and values.
+// listener defines the keys and values. The keys above 0 are members.
 type GroupRecord struct {
 	Group string
 	Key   int64
@@ -78,4 +80,27 @@ func (db *DB) WriteGroupRecords(ctx context.Context, owner uuid.UUID, changes Sl
 		return 0, fmt.Errorf("store the groups of slot %d: %w", f.Slot, ErrRecordsChanged)
 	}
 	return version, err
+}
+
+// KafkaGroup locates the records of a Kafka consumer group.
+type KafkaGroup struct {
+	ID   string
+	Slot int
+}
+
+// params returns the SQL parameters for a group, or a null id for nil.
+func (g *KafkaGroup) params() (slot int, id []byte) {
+	if g == nil {
+		return 0, nil
+	}
+	return g.Slot, append([]byte{}, g.ID...)
+}
+
+// ErrHasMembers means that a Kafka consumer group has members. Nothing was written.
+var ErrHasMembers = errors.New("the group has members")
+
+// GroupMembers returns the number of a Kafka consumer group's stored members.
+func (db *DB) GroupMembers(ctx context.Context, g *KafkaGroup) (int, error) {
+	slot, id := g.params()
+	return only(readRows(ctx, db, db.read, "count group members", pgx.RowTo[int], groupMembersSQL, slot, id))
 }

@@ -47,6 +47,7 @@ func (b *Registry) WriteGroupRecords(ctx context.Context, changes store.SlotReco
 // groupRecordsError translates err, and logs it if it is unexpected.
 func (b *Registry) groupRecordsError(ctx context.Context, verb string, err error) error {
 	if errors.Is(err, store.ErrFenced) {
+		b.SlotsChanged()
 		return fmt.Errorf("%w: %s", model.ErrNotCoordinator, verb)
 	}
 	if err != nil && ctx.Err() == nil && !dbcall.AlreadyLogged(err) && !errors.Is(err, store.ErrRecordsChanged) {

@@ -43,8 +43,9 @@ type Registry struct {
 	log         *slog.Logger
 	interval    time.Duration
 
-	registering atomic.Bool  // set while a goroutine registers this broker again
-	serial      atomic.Int64 // the last Fence.Serial assigned
+	stale       chan struct{} // capacity 1; asks Run for an early round
+	registering atomic.Bool   // set while a goroutine registers this broker again
+	serial      atomic.Int64  // the last Fence.Serial assigned
 
 	mu          sync.RWMutex
 	self        int32
@@ -71,7 +72,7 @@ type Config struct {
 
 // Open registers this broker and claims its share of the unowned slots.
 func Open(ctx context.Context, cfg Config) (*Registry, error) {
-	b := &Registry{callTimeout: cfg.CallTimeout, db: cfg.DB, cfg: cfg.Broker, log: cfg.Log, interval: heartbeatInterval}
+	b := &Registry{callTimeout: cfg.CallTimeout, db: cfg.DB, cfg: cfg.Broker, log: cfg.Log, interval: heartbeatInterval, stale: make(chan struct{}, 1)}
 	if b.cfg.Instance == uuid.Nil {
 		b.cfg.Instance = uuid.New()
 	}
@@ -306,6 +307,7 @@ func (b *Registry) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-t.C:
+		case <-b.stale:
 		}
 		call, cancel := context.WithTimeout(ctx, 3*b.interval)
 		err := b.Round(call)
@@ -314,6 +316,15 @@ func (b *Registry) Run(ctx context.Context) {
 			last = time.Now()
 			b.log.Warn("heartbeat failed; will retry", "error", err)
 		}
+	}
+}
+
+// SlotsChanged makes Run read the slots now. Until it has, the groups of a slot with a new epoch
+// cannot commit.
+func (b *Registry) SlotsChanged() {
+	select {
+	case b.stale <- struct{}{}:
+	default:
 	}
 }
 

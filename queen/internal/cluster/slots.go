@@ -39,6 +39,16 @@ func slotOf(group string) int {
 	return int(xxh3.HashString(group) % store.GroupSlots)
 }
 
+// KafkaGroup returns the Kafka consumer group that shares the offsets stored under a name, or
+// nil for the default group.
+func KafkaGroup(name string) *store.KafkaGroup {
+	if name == model.DefaultGroup {
+		return nil
+	}
+	id := model.KafkaGroupID(name)
+	return &store.KafkaGroup{ID: id, Slot: slotOf(id)}
+}
+
 // slotCandidates returns the live brokers that may own slots: those with an address, or all
 // if none has one.
 func slotCandidates(live []store.BrokerRow) []store.BrokerRow {

@@ -17,7 +17,8 @@ func AlreadyLogged(err error) bool {
 // isDefinitive reports whether err is a rejection that a retry would get again.
 func isDefinitive(err error) bool {
 	for _, target := range []error{
-		store.ErrNotFound, store.ErrExists, store.ErrLeased, store.ErrFenced, store.ErrGroupType, store.ErrSourceNeedsWindow, store.ErrSourceOrCompact,
+		store.ErrNotFound, store.ErrExists, store.ErrLeased, store.ErrHasMembers, store.ErrFenced, store.ErrGroupType,
+		store.ErrSourceNeedsWindow, store.ErrSourceOrCompact,
 	} {
 		if errors.Is(err, target) {
 			return true

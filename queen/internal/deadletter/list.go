@@ -2,9 +2,11 @@ package deadletter
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"queenmq/queen/internal/dbcall"
@@ -31,6 +33,8 @@ type DeadQuery struct {
 	Limit, Skip   int       // Limit 0: DeadLettersMax
 	// Force makes a replay append to a compacted topic even over a newer record of the same key.
 	Force bool
+	// Among restricts the query to these groups. Unlike nil, an empty list matches nothing.
+	Among []string
 }
 
 func (q *DeadQuery) pageSize() int {
@@ -111,6 +115,19 @@ func (svc *Service) list(ctx context.Context, q DeadQuery) ([]DeadLetter, int, e
 	}
 }
 
+// Groups returns the groups that have dead letters in a queue. An empty name is the default group.
+func (svc *Service) Groups(ctx context.Context, queue string) ([]string, error) {
+	q, err := svc.catalog.Queue(ctx, model.QueueRef{Name: queue})
+	if err != nil {
+		return nil, err
+	}
+	groups, err := svc.db.DeadLetterGroups(ctx, q.ID)
+	if i := slices.Index(groups, model.DefaultGroup); i >= 0 {
+		groups[i] = ""
+	}
+	return groups, dbcall.Wrap("list dead letters", err)
+}
+
 // deadFilter resolves a query's names to ids.
 func (svc *Service) deadFilter(ctx context.Context, q DeadQuery) (store.DeadFilter, error) {
 	f := store.DeadFilter{IDs: q.IDs, From: q.From, To: q.To}
@@ -132,6 +149,10 @@ func (svc *Service) deadFilter(ctx context.Context, q DeadQuery) (store.DeadFilt
 			return f, err
 		}
 		f.Group = &group
+	}
+	f.Among = slices.Clone(q.Among)
+	for i, group := range f.Among {
+		f.Among[i] = cmp.Or(group, model.DefaultGroup)
 	}
 	return f, nil
 }

@@ -15,10 +15,11 @@ func (svc *Service) PurgeDeadLetters(ctx context.Context, q DeadQuery) (int, err
 	if err != nil {
 		return 0, err
 	}
+	q.Limit, q.Skip = 0, 0
 	for n := 0; ; {
 		var ids []int64
 		if q.TransactionID != nil {
-			letters, _, err := svc.DeadLetters(ctx, DeadQuery{Queue: q.Queue, Partition: q.Partition, Group: q.Group, IDs: q.IDs, TransactionID: q.TransactionID, From: q.From, To: q.To})
+			letters, _, err := svc.DeadLetters(ctx, q)
 			if err != nil {
 				return n, err
 			}

@@ -6,6 +6,7 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
+	"queenmq/store"
 )
 
 // Replayed is the result of replaying one dead letter.
@@ -18,6 +19,7 @@ type Replayed struct {
 // replay is the state of one call of ReplayDeadLetters.
 type replay struct {
 	*Service
+	scope  store.DeadFilter       // the queue and the groups whose dead letters may be deleted
 	keys   *keyIndex              // of the current page; nil unless newer records must be looked for
 	copies map[int64]model.Pushed // by id of a deleted dead letter
 
@@ -39,8 +41,12 @@ func (svc *Service) ReplayDeadLetters(ctx context.Context, q DeadQuery) ([]Repla
 	if err != nil {
 		return nil, err
 	}
+	scope, err := svc.deadFilter(ctx, DeadQuery{Queue: q.Queue, Among: q.Among})
+	if err != nil {
+		return nil, err
+	}
 	limit := budget{q.pageSize(), deadLetterBytes}
-	r := &replay{Service: svc, copies: map[int64]model.Pushed{}, results: []Replayed{}, passed: limit, tried: limit}
+	r := &replay{Service: svc, scope: scope, copies: map[int64]model.Pushed{}, results: []Replayed{}, passed: limit, tried: limit}
 	for page := q; !r.tried.spent(); page.Limit, page.Skip = DeadLettersMax, q.Skip+r.remaining {
 		letters, total, err := svc.list(ctx, page)
 		if err != nil {

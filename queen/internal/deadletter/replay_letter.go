@@ -48,8 +48,8 @@ func markers(ids []int64, ttlSeconds int64) []kv.Op {
 }
 
 // letter pushes the message of a dead letter. Every group receives the copy, so it then deletes
-// the dead letters of all groups for that message. The push commits together with their markers,
-// so a second replay of any of them stores nothing.
+// the dead letters of all groups in scope for that message. The push commits together with their
+// markers, so a second replay of any of them stores nothing.
 func (r *replay) letter(ctx context.Context, l *DeadLetter) (model.Pushed, error) {
 	if out, ok := r.copies[l.ID]; ok {
 		return out, nil
@@ -85,7 +85,7 @@ func (r *replay) push(ctx context.Context, l *DeadLetter) (out model.Pushed, ids
 			return out, ids, r.unlessReplayed(ctx, l, err)
 		}
 	}
-	others, err := r.db.DeadLettersAt(ctx, l.Message.PartitionID, l.Message.Offset)
+	others, err := r.lettersOf(ctx, &l.Message)
 	if err != nil {
 		return out, nil, dbcall.Wrap("list dead letters", err)
 	}
@@ -108,6 +108,22 @@ func (r *replay) push(ctx context.Context, l *DeadLetter) (out model.Pushed, ids
 	default:
 		return out, nil, got.Err
 	}
+}
+
+// lettersOf returns the ids of a message's dead letters in the scope of the replay.
+func (r *replay) lettersOf(ctx context.Context, m *model.StoredMessage) ([]int64, error) {
+	ids, err := r.db.DeadLettersAt(ctx, m.PartitionID, m.Offset)
+	if err != nil || r.scope.Among == nil || len(ids) < 2 {
+		return ids, err
+	}
+	f := r.scope
+	f.IDs = ids
+	letters, _, err := r.db.DeadLetters(ctx, f, len(ids), 0)
+	ids = nil
+	for _, l := range letters {
+		ids = append(ids, l.ID)
+	}
+	return ids, err
 }
 
 // unlessReplayed returns nil in place of ErrSuperseded if the dead letter has a marker, because

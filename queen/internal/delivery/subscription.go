@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
 	"queenmq/store"
@@ -36,6 +37,7 @@ func (svc *Service) subscribe(ctx context.Context, s *popSet) error {
 // subscribeTo subscribes a set's group and records its kind in each queue. A conflict is left
 // in the set for checkKind, so that it does not fail the scan of other sets.
 func (svc *Service) subscribeTo(ctx context.Context, s *popSet, queues []int64, start store.Subscription) error {
+	start.Kafka = cluster.KafkaGroup(s.key.group)
 	kinds, err := svc.db.SubscribeAs(ctx, queues, s.key.group, start, s.key.kind)
 	if err != nil {
 		return dbcall.Wrap("subscribe", err)

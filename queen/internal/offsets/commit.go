@@ -3,6 +3,7 @@ package offsets
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -47,11 +48,16 @@ func (svc *Service) CommitOffsets(ctx context.Context, group string, fence clust
 	}
 	fence = svc.brokers.AssignSerial(fence)
 	out, moves := svc.resolveCommit(ctx, cs)
-	stored, err := svc.commit(ctx, group, fence, moves, true, func(m move, deleted bool) {
+	stored, err := svc.commit(group, moves, func(rows []store.CursorRow) ([]bool, error) {
+		return svc.db.CommitCursors(ctx, group, fence, rows, true)
+	}, func(m move, deleted bool) {
 		if deleted {
 			out[m.i].Err = model.UnknownQueueError(cs[m.i].Partition.Queue)
 		}
 	})
+	if errors.Is(err, store.ErrFenced) {
+		svc.brokers.SlotsChanged()
+	}
 	if err != nil {
 		err = GroupError("commit offsets", group, err)
 		if stored == 0 {
@@ -101,7 +107,7 @@ type move struct {
 // valid offset. An offset beyond the log end would otherwise hide messages from HTTP
 // consumers and let retention by consumption delete them. It is clamped at commit time,
 // because clamping at the next pop would skip the messages written in between.
-func (svc *Service) commit(ctx context.Context, group string, fence cluster.Fence, moves []move, kafka bool, report func(m move, deleted bool)) (int, error) {
+func (svc *Service) commit(group string, moves []move, write func([]store.CursorRow) (deleted []bool, err error), report func(m move, deleted bool)) (int, error) {
 	slices.SortStableFunc(moves, func(a, b move) int { return cmp.Compare(a.row.Partition, b.row.Partition) })
 	done := 0
 	for step := range slices.Chunk(moves, commitRowsMax) {
@@ -109,7 +115,7 @@ func (svc *Service) commit(ctx context.Context, group string, fence cluster.Fenc
 		for i, m := range step {
 			rows[i] = m.row
 		}
-		deleted, err := svc.db.CommitCursors(ctx, group, fence, rows, kafka)
+		deleted, err := write(rows)
 		if err != nil {
 			return done, err
 		}

@@ -52,36 +52,62 @@ func (svc *Service) DeleteGroup(ctx context.Context, group string, fence cluster
 	if err != nil {
 		return err
 	}
-	return svc.deleteGroup(ctx, group, fence, 0, "", true)
+	return svc.deleteGroup(ctx, group, fence, "", store.CursorScope{Subscriptions: true})
 }
 
-// DeleteGroupFrom deletes a group's offsets in one queue, or in all if queueName is empty,
-// without a fence. An empty group is the default group. If subscriptions is false, the
-// group keeps its subscriptions and restarts from them.
-func (svc *Service) DeleteGroupFrom(ctx context.Context, group, queueName string, subscriptions bool) error {
-	name, err := model.StoredHTTPGroup(group)
+// Deletion selects the offsets of a group to delete.
+type Deletion struct {
+	Group string // empty: the default group
+	Queue string // empty: all queues
+	// KeepSubscriptions makes the group restart from its subscriptions.
+	KeepSubscriptions bool
+	// Force removes Kafka consumers and ends leases and record locks, instead of failing with
+	// ErrGroupNotEmpty.
+	Force bool
+	// IgnoreMembers neither checks for nor removes Kafka consumers. Set it if none reads Queue.
+	IgnoreMembers bool
+}
+
+// forceAttempts limits the attempts of a forced deletion. One fails only if a consumer leases a
+// partition that is new to the group during the call.
+const forceAttempts = 5
+
+// Delete deletes a group's offsets at any broker.
+func (svc *Service) Delete(ctx context.Context, d Deletion) error {
+	name, err := model.StoredHTTPGroup(d.Group)
 	if err != nil {
 		return err
 	}
-	var queueID int64
-	if queueName != "" {
-		q, err := svc.catalog.Queue(ctx, model.QueueRef{Name: queueName})
+	scope := store.CursorScope{Subscriptions: !d.KeepSubscriptions, Force: d.Force}
+	if !d.IgnoreMembers {
+		scope.Members = cluster.KafkaGroup(name)
+	}
+	if d.Queue != "" {
+		q, err := svc.catalog.Queue(ctx, model.QueueRef{Name: d.Queue})
 		if err != nil {
 			return err
 		}
-		queueID = q.ID
+		scope.Queue = q.ID
 	}
-	return svc.deleteGroup(ctx, name, cluster.Fence{}, queueID, queueName, subscriptions)
+	if d.Force {
+		defer svc.brokers.SlotsChanged()
+	}
+	for attempt := 1; ; attempt++ {
+		err := svc.deleteGroup(ctx, name, cluster.Fence{}, d.Queue, scope)
+		if !d.Force || attempt == forceAttempts || !errors.Is(err, model.ErrGroupNotEmpty) {
+			return err
+		}
+	}
 }
 
 // Unsubscribe deletes a group's state in one queue under its coordinator's fence. It takes the
 // stored name, and fails like DeleteGroup.
 func (svc *Service) Unsubscribe(ctx context.Context, name string, fence cluster.Fence, q *catalog.Queue) error {
-	return svc.deleteGroup(ctx, name, fence, q.ID, q.Name(), true)
+	return svc.deleteGroup(ctx, name, fence, q.Name(), store.CursorScope{Queue: q.ID, Subscriptions: true})
 }
 
-func (svc *Service) deleteGroup(ctx context.Context, name string, fence cluster.Fence, queueID int64, queueName string, subscriptions bool) error {
-	n, err := svc.deleteCursors(ctx, name, fence, store.CursorScope{Queue: queueID, Subscriptions: subscriptions})
+func (svc *Service) deleteGroup(ctx context.Context, name string, fence cluster.Fence, queueName string, scope store.CursorScope) error {
+	n, err := svc.deleteCursors(ctx, name, fence, scope)
 	switch shown := model.DisplayGroup(name); {
 	case err != nil:
 		return GroupError("delete group", shown, err)
@@ -123,6 +149,8 @@ func GroupError(verb, group string, err error) error {
 	switch {
 	case errors.Is(err, store.ErrLeased):
 		return fmt.Errorf("%w: a member of %q holds a lease", model.ErrGroupNotEmpty, group)
+	case errors.Is(err, store.ErrHasMembers):
+		return fmt.Errorf("%w: %q has Kafka consumers", model.ErrGroupNotEmpty, group)
 	case errors.Is(err, store.ErrFenced):
 		return fmt.Errorf("%w: another broker now coordinates %q; look up the coordinator again", model.ErrNotCoordinator, group)
 	}

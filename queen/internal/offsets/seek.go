@@ -28,10 +28,8 @@ type SeekResult struct {
 	Offset      int64
 }
 
-// Seek sets a group's offset in the named partition, or in all partitions of the queue,
-// and voids its leases there. An empty group is the default group. A failed call may be
-// partly applied and is safe to retry. Partitions created later start at 0. An active
-// Kafka consumer does not notice the seek and overwrites it with its next commit.
+// Seek sets a group's offset in the named partition, or in all partitions of the queue. See
+// queen.Engine.Seek.
 func (svc *Service) Seek(ctx context.Context, group, queueName, partitionName string, to SeekTo) ([]SeekResult, error) {
 	name, err := model.StoredHTTPGroup(group)
 	if err != nil {
@@ -63,7 +61,13 @@ func (svc *Service) Seek(ctx context.Context, group, queueName, partitionName st
 		out[i] = SeekResult{Partition: p.Name, PartitionID: p.ID, Number: int(p.Number), Offset: targets[i]}
 	}
 	var queueDeleted bool
-	_, err = svc.commit(ctx, name, cluster.Fence{}, moves, false, func(_ move, deleted bool) { queueDeleted = queueDeleted || deleted })
+	_, err = svc.commit(name, moves, func(rows []store.CursorRow) ([]bool, error) {
+		deleted, removed, err := svc.db.SeekCursors(ctx, name, cluster.KafkaGroup(name), rows)
+		if removed > 0 {
+			svc.brokers.SlotsChanged()
+		}
+		return deleted, err
+	}, func(_ move, deleted bool) { queueDeleted = queueDeleted || deleted })
 	switch {
 	case err != nil:
 		return nil, dbcall.Wrap("seek", err)

@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/groupconfig"
 	"queenmq/queen/internal/model"
@@ -61,7 +62,7 @@ func (svc *Service) InitGroup(ctx context.Context, id string, topics []model.Que
 	if g.exists {
 		err = svc.cfg.Retrier.AwaitStandby(ctx)
 	} else {
-		err = svc.storeStart(ctx, g.name, 0, nil, nil)
+		err = svc.create(ctx, g.name)
 	}
 	if err != nil {
 		return err
@@ -77,6 +78,19 @@ func (svc *Service) InitGroup(ctx context.Context, id string, topics []model.Que
 		g.topics = append(g.topics, q.Topic)
 	}
 	return err
+}
+
+// create stores a new share group, unless another kind of group has the name. A consumer group
+// has it as soon as it has members, even before its first commit.
+func (svc *Service) create(ctx context.Context, name string) error {
+	members, err := svc.db.GroupMembers(ctx, cluster.KafkaGroup(name))
+	if members > 0 {
+		err = store.ErrGroupType
+	}
+	if err != nil {
+		return dbcall.Wrap("create share group", err)
+	}
+	return svc.storeStart(ctx, name, 0, nil, nil)
 }
 
 // initTopic applies share.auto.offset.reset to every partition of a topic.

@@ -6,12 +6,15 @@
 -- last stable offset, so that the group gets the whole transaction.
 --
 -- If the group has another kind in any of the queues, nothing is stored, and its kind in the
--- new queues is empty.
+-- new queues is empty. While the Kafka consumer group p_id in slot p_slot has members, the group
+-- is ordered in every queue that is new to it.
 --
 -- Locks: the group's advisory lock, exclusive for 'unordered' to keep offset commits out; then
 -- subscriptions in ascending queue; then new cursors or share state in ascending partition.
 -- Indexes: log_partitions_queue_id_number_key and the primary keys.
-CREATE FUNCTION subscribe_3(p_queues bigint[], p_group text, p_from timestamptz, p_ago_ms bigint, p_kind text) RETURNS text[]
+CREATE FUNCTION subscribe_3(
+    p_queues bigint[], p_group text, p_from timestamptz, p_ago_ms bigint, p_kind text, p_slot integer, p_id bytea
+) RETURNS text[]
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
@@ -26,7 +29,9 @@ BEGIN
     IF EXISTS (SELECT FROM share_groups g WHERE g.group_name = p_group) THEN
         RETURN array_fill('share'::text, ARRAY[cardinality(p_queues)]);
     END IF;
-    v_ordered := CASE WHEN p_kind = 'unordered' THEN offset_queues_1(p_group) END;
+    IF p_kind = 'unordered' THEN
+        v_ordered := CASE WHEN group_members_1(p_slot, p_id) > 0 THEN p_queues ELSE offset_queues_1(p_group) END;
+    END IF;
     v_kinds := ARRAY(SELECT COALESCE((SELECT b.kind FROM subscriptions b WHERE b.queue_id = u.id AND b.group_name = p_group),
                                      CASE WHEN u.id = ANY (v_ordered) THEN 'ordered' ELSE '' END)
                        FROM unnest(p_queues) WITH ORDINALITY u(id, i) ORDER BY u.i);
