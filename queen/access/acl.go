@@ -2,6 +2,7 @@ package access
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 )
 
@@ -74,7 +75,15 @@ func (a ACL) Validate() error {
 }
 
 func (a ACL) String() string {
-	return fmt.Sprintf("%s %s to %s %s %q (%s) from host %s", a.Permission, a.Principal, a.Operation, a.Kind, a.Name, a.Pattern, a.Host)
+	return fmt.Sprintf("%s %s to %s %s %q (%s) from host %s", a.Permission, word(a.Principal), a.Operation, a.Kind, a.Name, a.Pattern, word(a.Host))
+}
+
+// word quotes text that would not read as one word.
+func word(text string) string {
+	if quoted := strconv.Quote(text); quoted != `"`+text+`"` || strings.Contains(text, " ") {
+		return quoted
+	}
+	return text
 }
 
 // coversName reports whether the ACL applies to a resource of that name.

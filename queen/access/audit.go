@@ -80,7 +80,11 @@ func (a *auditLog) changed(by *Identity, before *Image, change store.AccessChang
 		log.Info("ACL deleted", "acl", aclFromRow(row).String())
 	}
 	for _, row := range change.InsertACLs {
-		log.Info("ACL created", "acl", aclFromRow(row).String())
+		acl := aclFromRow(row)
+		log.Info("ACL created", "acl", acl.String())
+		if warning := acl.Warning(); warning != "" {
+			log.Warn("an ACL does not match what it appears to", "acl", acl.String(), "reason", warning)
+		}
 	}
 	for _, row := range change.DeleteQuotas {
 		log.Info("quota removed", "entity", entityFromRow(row).String(), "key", row.Key, "value", row.Value)

@@ -61,6 +61,11 @@ func (c *Checker) Require(op Operation, resource Resource) error {
 	return fmt.Errorf("%w: %s needs the %s permission on %s", ErrDenied, c.id.Principal(), op, resource)
 }
 
+// Denied is [Image.Denied]. Use it for a resource that is open unless an ACL closes it.
+func (c *Checker) Denied(op Operation, resource Resource) bool {
+	return !c.holds(func(m *Image) bool { return !m.Denied(c.id, op, resource) })
+}
+
 // RequireCreate requires Create on the topic or on the cluster.
 func (c *Checker) RequireCreate(topic string) error {
 	if c.holds(func(m *Image) bool {

@@ -10,5 +10,5 @@
 // checks for one before it refuses anything, so a new grant works at once on every broker.
 //
 // Methods that change users, ACLs or quotas take the caller's identity for the audit log.
-// They do not authorize the caller; the listener does.
+// They do not authorize the caller; package admin does.
 package access

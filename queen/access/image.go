@@ -130,6 +130,12 @@ func (m *Image) Allowed(id *Identity, op Operation, resource Resource) bool {
 	return m.Decide(id, op, resource).Allowed
 }
 
+// Denied reports whether a deny ACL applies. The lack of an allow ACL does not count.
+func (m *Image) Denied(id *Identity, op Operation, resource Resource) bool {
+	acl := m.Decide(id, op, resource).ACL
+	return acl != nil && acl.Permission == Deny
+}
+
 // AllowedAny reports whether id may perform op on some resource of a kind.
 func (m *Image) AllowedAny(id *Identity, op Operation, kind Kind) bool {
 	valid, superuser := m.standing(id)
