@@ -27,10 +27,11 @@ type goPackage struct {
 // allows everything, and "dir/*" a directory with all below it.
 var imports = map[string][]string{
 	"cmd":             {"*"},
-	"kafkawire":       {"queen", "queen/parse", "queen/access"},
+	"kafkawire":       {"queen", "queen/admin", "queen/parse", "queen/access"},
 	"queen/broker":    {"queen", "queen/parse", "queen/access", "queen/access/token", "queen/httpapi", "queen/console", "kafkawire", "store", "store/datadir", "store/fileowner", "store/objects", "store/pgurl"},
-	"queen/httpapi":   {"queen", "queen/api", "queen/parse", "queen/access", "queen/access/httpauth"},
-	"queen/console":   {"queen", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/model"},
+	"queen/httpapi":   {"queen", "queen/admin", "queen/api", "queen/parse", "queen/access", "queen/access/httpauth"},
+	"queen/console":   {"queen", "queen/admin", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/model"},
+	"queen/admin":     {"queen", "queen/access", "queen/internal/model"},
 	"queen/access":    {"queen/access", "queen/access/token", "queen/internal/dbcall", "queen/internal/model", "store"},
 	"queen":           {"store", "store/objects", "dedup"},
 	"queen/parse":     {},
@@ -96,6 +97,7 @@ var layers = map[string][][]string{
 var testImports = map[string][]string{
 	"queen/broker":     {"queen/broker", "queen/access/accesstest", "queen/internal/enginetest", "store/storetest"},
 	"queen/console":    {"queen/*", "kafkawire", "store", "store/storetest"},
+	"queen/admin":      {"queen/*", "store", "store/storetest"},
 	"queen/access":     {"queen/access/*", "store/storetest"},
 	"queen":            {"store/storetest", "queen", "queen/internal/*"},
 	"queen/httpapi":    {"store", "store/storetest", "queen/access/*"},

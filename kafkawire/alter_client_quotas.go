@@ -10,6 +10,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/admin"
 )
 
 // alterClientQuotas handles AlterClientQuotas (49) v0–1 for users and client ids. Each
@@ -17,7 +18,7 @@ import (
 func (c *conn) alterClientQuotas(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.AlterClientQuotasRequest)
 	resp := req.ResponseKind().(*kmsg.AlterClientQuotasResponse)
-	err := r.require(access.AlterConfigs, access.Cluster())
+	err := c.requireOnCluster(ctx, r, admin.AlterQuotas)
 	rejected := make([]error, len(req.Entries))
 	var valid []access.QuotaChange
 	for i, e := range req.Entries {

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/queen/access"
+	"queenmq/queen/admin"
 )
 
 var (
@@ -27,7 +28,7 @@ type credentialChange struct {
 func (c *conn) alterUserSCRAMCredentials(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.AlterUserSCRAMCredentialsRequest)
 	resp := req.ResponseKind().(*kmsg.AlterUserSCRAMCredentialsResponse)
-	denied := r.require(access.Alter, access.Cluster())
+	denied := c.requireOnCluster(ctx, r, admin.AlterAccess)
 	changes := map[string]*credentialChange{}
 	changeOf := func(user string, m access.Mechanism) *credentialChange {
 		change := changes[user]

@@ -10,6 +10,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/admin"
 )
 
 // permission is an operation on a type of resource.
@@ -43,6 +44,16 @@ var (
 // denial is audited. To filter a list, use r.checker.Allowed instead.
 func (r *request) require(op access.Operation, resource access.Resource) error {
 	return denial(resource.Kind, r.checker.Require(op, resource))
+}
+
+// caller returns the client of a request, for administrative operations.
+func (c *conn) caller(ctx context.Context, r *request) admin.Caller {
+	return c.srv.admin.As(ctx, r.identity)
+}
+
+// requireOnCluster returns an error for codeOf unless the client may perform an action on the cluster.
+func (c *conn) requireOnCluster(ctx context.Context, r *request, a admin.Action) error {
+	return denial(access.KindCluster, c.caller(ctx, r).Require(a, "", ""))
 }
 
 // requireTopic is require for a topic. A name that Kafka forbids counts as unknown.

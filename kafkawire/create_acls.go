@@ -7,14 +7,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/queen/access"
+	"queenmq/queen/admin"
 )
 
 // createACLs handles CreateAcls (30) v0–3. Each invalid ACL gets its own error, and the
-// others are stored together.
+// others are stored together. As in Kafka, that includes ACLs that no client can match, which
+// admin.Caller.CreateACLs refuses. The audit log warns of them.
 func (c *conn) createACLs(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.CreateACLsRequest)
 	resp := req.ResponseKind().(*kmsg.CreateACLsResponse)
-	err := r.require(access.Alter, access.Cluster())
+	err := c.requireOnCluster(ctx, r, admin.AlterAccess)
 	rejected := make([]error, len(req.Creations))
 	var valid []access.ACL
 	for i, w := range req.Creations {

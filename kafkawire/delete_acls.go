@@ -7,13 +7,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/queen/access"
+	"queenmq/queen/admin"
 )
 
 // deleteACLs handles DeleteAcls (31) v0–3. An ACL is reported under every filter it matches.
 func (c *conn) deleteACLs(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.DeleteACLsRequest)
 	resp := req.ResponseKind().(*kmsg.DeleteACLsResponse)
-	err := r.require(access.Alter, access.Cluster())
+	err := c.requireOnCluster(ctx, r, admin.AlterAccess)
 	rejected := make([]error, len(req.Filters))
 	var valid []access.Filter
 	for i, w := range req.Filters {

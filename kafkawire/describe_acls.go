@@ -1,7 +1,6 @@
 package kafkawire
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,13 +16,13 @@ func (c *conn) describeACLs(ctx context.Context, r *request) (kmsg.Response, err
 		ResourceType: req.ResourceType, ResourceName: req.ResourceName, ResourcePatternType: req.ResourcePatternType,
 		Principal: req.Principal, Host: req.Host, Operation: req.Operation, PermissionType: req.PermissionType,
 	})
-	image, err := c.currentAccess(ctx, r, access.Describe)
-	if err = cmp.Or(err, filter.Validate()); err != nil {
+	acls, err := c.caller(ctx, r).ACLs(ctx, filter)
+	if err = c.logUnexpected(r, denial(access.KindCluster, err)); err != nil {
 		resp.ErrorCode, resp.ErrorMessage = adminCode(err), message(err)
 		return resp, nil
 	}
 	indexes := map[access.ACL]int{} // by resource pattern
-	for _, a := range image.ACLs(filter) {
+	for _, a := range acls {
 		pattern, w := access.ACL{Kind: a.Kind, Pattern: a.Pattern, Name: a.Name}, wireACL(a)
 		i, ok := indexes[pattern]
 		if !ok {
@@ -38,14 +37,4 @@ func (c *conn) describeACLs(ctx context.Context, r *request) (kmsg.Response, err
 		})
 	}
 	return resp, nil
-}
-
-// currentAccess requires op on the cluster, and returns the users, ACLs and quotas with
-// every change committed so far.
-func (c *conn) currentAccess(ctx context.Context, r *request, op access.Operation) (*access.Image, error) {
-	if err := r.require(op, access.Cluster()); err != nil {
-		return nil, err
-	}
-	err := c.srv.cfg.Access.Refresh(ctx)
-	return c.srv.cfg.Access.Image(), c.logUnexpected(r, err)
 }

@@ -24,13 +24,14 @@ const (
 func (c *conn) describeClientQuotas(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.DescribeClientQuotasRequest)
 	resp := req.ResponseKind().(*kmsg.DescribeClientQuotasResponse)
-	image, err := c.currentAccess(ctx, r, access.DescribeConfigs)
+	quotas, err := c.caller(ctx, r).Quotas(ctx)
+	err = c.logUnexpected(r, denial(access.KindCluster, err))
 	if err = cmp.Or(err, checkQuotaFilter(req.Components)); err != nil {
 		resp.ErrorCode, resp.ErrorMessage = adminCode(err), message(err)
 		return resp, nil
 	}
 	resp.Entries = []kmsg.DescribeClientQuotasResponseEntry{} // null means an error
-	for _, q := range image.Quotas() {
+	for _, q := range quotas {
 		entry := kmsg.DescribeClientQuotasResponseEntry{Entity: wireEntity(q.Entity)}
 		if !quotaFilterMatches(req, entry.Entity) {
 			continue

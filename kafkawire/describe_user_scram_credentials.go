@@ -14,8 +14,8 @@ import (
 func (c *conn) describeUserSCRAMCredentials(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.DescribeUserSCRAMCredentialsRequest)
 	resp := req.ResponseKind().(*kmsg.DescribeUserSCRAMCredentialsResponse)
-	image, err := c.currentAccess(ctx, r, access.Describe)
-	if err != nil {
+	users, err := c.caller(ctx, r).Users(ctx)
+	if err = c.logUnexpected(r, denial(access.KindCluster, err)); err != nil {
 		resp.ErrorCode, resp.ErrorMessage = adminCode(err), message(err)
 		return resp, nil
 	}
@@ -26,16 +26,15 @@ func (c *conn) describeUserSCRAMCredentials(ctx context.Context, r *request) (km
 			names = append(names, u.Name)
 		}
 	}
-	if len(req.Users) == 0 {
-		for _, u := range image.Users() {
-			if len(u.Credentials) > 0 {
-				names = append(names, u.Name)
-			}
+	byName := make(map[string]access.User, len(users))
+	for _, u := range users {
+		if byName[u.Name] = u; len(req.Users) == 0 && len(u.Credentials) > 0 {
+			names = append(names, u.Name)
 		}
 	}
 	for _, name := range names {
 		result := kmsg.DescribeUserSCRAMCredentialsResponseResult{User: name}
-		switch u, _ := image.User(name); {
+		switch u := byName[name]; {
 		case counts[name] > 1:
 			result.ErrorCode, result.ErrorMessage = errcode.DuplicateResource, optional("the request lists the user more than once")
 		case len(u.Credentials) == 0:

@@ -15,6 +15,7 @@ import (
 	"queenmq/kafkawire/internal/sharesession"
 	"queenmq/kafkawire/internal/throttle"
 	"queenmq/queen"
+	"queenmq/queen/admin"
 )
 
 // Server serves the Kafka protocol. Create it with New. Shutdown waits for all of its
@@ -22,6 +23,7 @@ import (
 type Server struct {
 	cfg            Config // immutable after New
 	engine         Engine
+	admin          *admin.Service
 	txns           TransactionEngine // nil if the engine has no transactions
 	shares         ShareEngine       // nil if the engine has no share groups
 	log            *slog.Logger
@@ -82,6 +84,7 @@ func New(ctx context.Context, cfg Config) (*Server, error) {
 		conns:          make(map[*conn]struct{}),
 		perIP:          make(map[string]int),
 	}
+	s.admin = admin.New(admin.Config{Engine: cfg.Engine, Access: cfg.Access, Groups: s})
 	s.txns, _ = cfg.Engine.(TransactionEngine)
 	s.shares, _ = cfg.Engine.(ShareEngine)
 	for _, a := range apiTable(cfg) {

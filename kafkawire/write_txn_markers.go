@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/queen"
-	"queenmq/queen/access"
+	"queenmq/queen/admin"
 )
 
 // writeTxnMarkers handles WriteTxnMarkers (27) v1–2 for `kafka-transactions.sh abort`.
@@ -17,7 +17,7 @@ func (c *conn) writeTxnMarkers(ctx context.Context, r *request) (kmsg.Response, 
 	resp := req.ResponseKind().(*kmsg.WriteTxnMarkersResponse)
 	ctx, cancel := withRequestTimeout(ctx, 0)
 	defer cancel()
-	denied := r.require(access.Alter, access.Cluster())
+	denied := c.requireOnCluster(ctx, r, admin.AbortTransaction)
 	for _, m := range req.Markers {
 		rm := kmsg.WriteTxnMarkersResponseMarker{ProducerID: m.ProducerID}
 		aborted := false

@@ -21,6 +21,14 @@ type ACL struct {
 	Host         string `json:"host"`      // an IP address or *
 	Operation    string `json:"operation"`
 	Permission   string `json:"permission"`
+	// Warning says why the ACL matches nothing, or less than it appears to. Requests ignore it.
+	Warning string `json:"warning,omitempty"`
+}
+
+// ACLsCreated is the response of POST /acls.
+type ACLsCreated struct {
+	Success  bool     `json:"success"`
+	Warnings []string `json:"warnings,omitempty"` // the distinct warnings of the ACLs
 }
 
 // ACLList is the body of the requests and responses of /acls and /acls/delete.

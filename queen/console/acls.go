@@ -2,7 +2,6 @@ package console
 
 import (
 	"cmp"
-	"net/netip"
 	"slices"
 	"strings"
 
@@ -10,29 +9,28 @@ import (
 )
 
 func (c *Console) listACLs(r *request) error {
-	acls := slices.DeleteFunc(c.cfg.Access.Image().ACLs(access.AnyACL()), func(a access.ACL) bool {
-		return !r.searched(a.Principal) && !r.searched(a.Name)
-	})
+	acls, err := r.caller.ACLs(r.ctx, access.AnyACL())
+	if err != nil {
+		return err
+	}
+	acls = slices.DeleteFunc(acls, func(a access.ACL) bool { return !r.searched(a.Principal) && !r.searched(a.Name) })
 	return r.render("acls", fields{"ACLs": paginate(r, "page", acls)})
 }
 
-func aclFromForm(r *request) (access.ACL, error) {
+func aclFromForm(r *request, operation string) (access.ACL, error) {
 	a := access.ACL{Name: r.Get("name"), Principal: r.Get("principal"), Host: r.Get("host")}
 	err := cmp.Or(
 		a.Kind.UnmarshalText([]byte(r.Get("kind"))),
 		a.Pattern.UnmarshalText([]byte(r.Get("pattern"))),
-		a.Operation.UnmarshalText([]byte(r.Get("operation"))),
+		a.Operation.UnmarshalText([]byte(operation)),
 		a.Permission.UnmarshalText([]byte(r.Get("permission"))),
 	)
 	return a, err
 }
 
-// createACL fills in defaults, and refuses input that would be stored but never match.
-func (c *Console) createACL(r *request) error {
-	a, err := aclFromForm(r)
-	if err != nil {
-		return err
-	}
+// aclsToCreate reads the form that adds an ACL, and fills in its defaults.
+func aclsToCreate(r *request) ([]access.ACL, error) {
+	a, err := aclFromForm(r, strings.Replace(r.Get("operation"), "read-only", "read", 1))
 	a.Name, a.Principal = strings.TrimSpace(a.Name), strings.TrimSpace(a.Principal)
 	a.Host = access.HostOf(cmp.Or(strings.TrimSpace(a.Host), access.Wildcard))
 	if a.Principal != "" && !strings.Contains(a.Principal, ":") {
@@ -41,31 +39,41 @@ func (c *Console) createACL(r *request) error {
 	if a.Kind == access.KindCluster {
 		a.Name = cmp.Or(a.Name, access.ClusterName)
 	}
-	_, notIP := netip.ParseAddr(a.Host)
-	switch {
-	case !strings.HasPrefix(a.Principal, "User:") && !strings.HasPrefix(a.Principal, "Role:"):
-		return badInput("the principal must be a user name, User:NAME or Role:NAME")
-	case notIP != nil && a.Host != access.Wildcard:
-		return badInput("the host must be an IP address or *, not %.80q", a.Host)
-	case strings.HasSuffix(a.Name, "*") && (a.Name != access.Wildcard || a.Pattern == access.Prefixed):
-		return badInput("to match a prefix, choose prefixed and leave out the *; to match everything, use the literal name *")
+	if err := cmp.Or(err, a.Check()); err != nil || r.Get("operation") != "read-only" {
+		return []access.ACL{a}, err
 	}
-	if a.Permission == access.Deny {
-		if ok, err := r.confirmed(confirmation{
-			Title: "Add a deny rule?", Text: "It overrides every allow rule and applies to connected clients.",
-			Details: []string{a.String()}, Button: "Add ACL", Back: link("/acls"),
-		}); !ok {
+	return a.ReadOnly()
+}
+
+func (c *Console) createACL(r *request) error {
+	acls, err := aclsToCreate(r)
+	if err != nil {
+		return err
+	}
+	var rules []string
+	for _, a := range acls {
+		rules = append(rules, a.String())
+	}
+	question := confirmation{Details: rules, Button: "Add ACL", Back: link("/acls")}
+	switch a := acls[len(acls)-1]; {
+	case a.Warning() != "":
+		question.Title, question.Text = "Add a rule that may match nothing?", "Warning: "+a.Warning()+"."
+	case a.Permission == access.Deny:
+		question.Title, question.Text = "Add a deny rule?", "It overrides every allow rule and applies to connected clients."
+	}
+	if question.Title != "" {
+		if ok, err := r.confirmed(question); !ok {
 			return err
 		}
 	}
-	if err := c.cfg.Access.CreateACLs(r.ctx, r.User, []access.ACL{a}); err != nil {
+	if err := r.caller.CreateACLs(r.ctx, acls); err != nil {
 		return err
 	}
-	return r.done(link("/acls"), "Added: %s.", a)
+	return r.done(link("/acls"), "Added: %s.", strings.Join(rules, "; "))
 }
 
 func (c *Console) deleteACL(r *request) error {
-	a, err := aclFromForm(r)
+	a, err := aclFromForm(r, r.Get("operation"))
 	if err != nil {
 		return err
 	}
@@ -75,7 +83,7 @@ func (c *Console) deleteACL(r *request) error {
 	}); !ok {
 		return err
 	}
-	deleted, err := c.cfg.Access.DeleteACLs(r.ctx, r.User, []access.Filter{a.Filter()})
+	deleted, err := r.caller.DeleteACLs(r.ctx, []access.Filter{a.Filter()})
 	if err != nil {
 		return err
 	}

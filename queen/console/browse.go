@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"queenmq/queen"
-	"queenmq/queen/access"
+	"queenmq/queen/admin"
 )
 
 // cursor holds an offset for each partition number. In a URL it is "0.17_1.42".
@@ -47,7 +47,7 @@ type messagePage struct {
 }
 
 func (c *Console) browse(r *request) error {
-	if !r.check.Allowed(access.Read, access.Topic(r.Get("topic"))) {
+	if !r.caller.Can(admin.ReadQueue, r.Get("topic"), "") {
 		return r.redirect(link("/topic/partitions", "topic", r.Get("topic")))
 	}
 	topic, err := c.topic(r)
@@ -60,103 +60,51 @@ func (c *Console) browse(r *request) error {
 }
 
 func (c *Console) readMessages(r *request, topic queen.Queue) (*messagePage, error) {
-	page := &messagePage{Backward: r.Get("start") == "" || r.Get("start") == "newest"}
-	if r.Get("partition") == "" {
+	q, err := browseQuery(r)
+	if err != nil {
+		return nil, err
+	}
+	page := &messagePage{Backward: q.Order == admin.NewestFirst}
+	if q.Partition == "" {
 		page.Partitions = r.pager("page", topic.Partitions)
 	}
-	positions, err := c.engine.GroupPositions(r.ctx, queen.PositionsQuery{
-		Queue: topic.Name, Partition: r.Get("partition"), From: page.Partitions.From, Limit: pageSize,
-	})
+	q.Queue, q.FromPartition = topic.Name, page.Partitions.From
+	found, err := r.caller.Browse(r.ctx, q)
 	if err != nil {
 		return nil, err
 	}
-	s := &scan{engine: c.engine, topic: topic.Name, backward: page.Backward, filter: []byte(strings.ToLower(r.Get("q"))), budget: scanBytesMax}
-	for _, p := range positions.Partitions {
-		s.parts = append(s.parts, &partitionScan{Number: p.Number, Name: p.Partition, from: p.LogStart, to: p.LogEnd, step: stepMin})
+	for _, m := range found.Messages {
+		page.Messages = append(page.Messages, viewMessage(topic.Name, m.StoredMessage))
 	}
-	// Stop at the last stable offset, or following would skip what a transaction hides now.
-	ends, err := s.offsetsAt(r.ctx, queen.AtEnd)
-	if err != nil {
-		return nil, err
+	page.Examined, page.Hidden = found.Examined, found.Hidden
+	if found.Next != nil {
+		page.Next = r.Here("cursor", cursor(found.Next))
 	}
-	for _, p := range s.parts {
-		page.Hidden += max(p.to-ends[p.Number], 0)
-		p.to = ends[p.Number]
-	}
-	if err := c.narrow(r, s); err != nil {
-		return nil, err
-	}
-	messages, err := s.page(r.ctx)
-	if err != nil {
-		return nil, err
-	}
-	for _, m := range messages {
-		page.Messages = append(page.Messages, viewMessage(topic.Name, m))
-	}
-	page.Examined = s.examined
-	if at, more := s.position(); more {
-		page.Next = r.Here("cursor", at)
-	}
-	if s.backward && r.Get("cursor") == "" {
-		page.Newer = r.Here("after", ends)
+	if page.Backward && r.Get("cursor") == "" {
+		page.Newer = r.Here("after", cursor(found.Ends))
 	}
 	return page, nil
 }
 
-// narrow limits a scan to the offsets that the request selects.
-func (c *Console) narrow(r *request, s *scan) error {
-	position, err := parseCursor(r.Get("cursor"))
-	if err != nil {
-		return err
+// browseQuery reads the search form and the position that a link to another page holds.
+func browseQuery(r *request) (q admin.BrowseQuery, err error) {
+	q = admin.BrowseQuery{Partition: r.Get("partition"), Order: admin.OldestFirst, Partitions: pageSize, Limit: pageSize, Contains: r.Get("q")}
+	if q.From, err = parseCursor(r.Get("cursor")); err != nil {
+		return q, err
 	}
-	lowest := position
-	switch {
-	case s.backward:
-		lowest, err = parseCursor(r.Get("after"))
-	case len(position) == 0:
-		lowest, err = c.startOffsets(r, s)
+	switch start := r.Get("start"); {
+	case start == "" || start == "newest":
+		q.Order, q.Before = admin.NewestFirst, q.From
+		q.From, err = parseCursor(r.Get("after"))
+	case start == "oldest" || len(q.From) > 0:
+	case start == "offset":
+		q.MinOffset, err = r.offsetParam("at")
+	case start == "time":
+		q.Since, err = r.timeParam("at")
+	default:
+		err = badInput("start must be newest, oldest, offset or time")
 	}
-	for _, p := range s.parts {
-		p.from = max(p.from, lowest[p.Number])
-		if s.backward && len(position) > 0 {
-			p.to = min(p.to, position[p.Number])
-		}
-	}
-	return err
-}
-
-// startOffsets returns where the first page of a forward scan begins.
-func (c *Console) startOffsets(r *request, s *scan) (cursor, error) {
-	start := cursor{}
-	switch r.Get("start") {
-	case "oldest":
-		return start, nil
-	case "offset":
-		offset, err := r.offsetParam("at")
-		for _, p := range s.parts {
-			start[p.Number] = offset
-		}
-		return start, err
-	case "time":
-		at, err := r.timeParam("at")
-		if err != nil {
-			return nil, err
-		}
-		return s.offsetsAt(r.ctx, at.UnixMilli())
-	}
-	return nil, badInput("start must be newest, oldest, offset or time")
-}
-
-// message returns the message at an offset.
-func (c *Console) message(r *request, partition string, offset int64) (queen.StoredMessage, error) {
-	got, err := fetch(r.ctx, c.engine, queen.FetchItem{Queue: r.Get("topic"), Partition: partition, Offset: offset, MaxBytes: 1})
-	if err != nil {
-		return queen.StoredMessage{}, err
-	}
-	if len(got) == 0 || got[0].Offset != offset {
-		return queen.StoredMessage{}, errNoMessage
-	}
-	return got[0], nil
+	return q, err
 }
 
 var errNoMessage = &statusError{http.StatusNotFound, "this message no longer exists"}
@@ -171,7 +119,7 @@ func (c *Console) downloadValue(r *request) error {
 	if r.Has("letter") {
 		m, err = c.deadMessage(r)
 	} else {
-		m, err = c.message(r, r.Get("partition"), offset)
+		m, err = r.caller.Message(r.ctx, r.Get("topic"), r.Get("partition"), offset)
 	}
 	if err != nil {
 		return err

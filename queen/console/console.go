@@ -7,7 +7,7 @@
 //
 // Pages are rendered with html/template, and every change is a form POST. JavaScript only
 // refreshes parts of a page. To add a page, write a handler and a template, and add a row
-// with its permissions to routes.go.
+// with its admin.Action to routes.go.
 package console
 
 import (
@@ -26,6 +26,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/admin"
 )
 
 //go:embed templates static
@@ -59,6 +60,7 @@ type Config struct {
 type Console struct {
 	cfg       Config
 	engine    *queen.Engine
+	admin     *admin.Service
 	routes    map[string]route
 	templates map[string]*template.Template
 	assets    map[string]asset
@@ -89,6 +91,7 @@ func newConsole(cfg Config, files fs.FS) (c *Console, err error) {
 	cfg.Log = cmp.Or(cfg.Log, slog.Default())
 	cfg.PartitionsMax = cmp.Or(cfg.PartitionsMax, 10_000)
 	c = &Console{cfg: cfg, engine: cfg.Engine, running: semaphore.NewWeighted(runningMax)}
+	c.admin = admin.New(admin.Config{Engine: cfg.Engine, Access: cfg.Access, Groups: cfg.Groups})
 	c.routes = c.routeTable()
 	if c.assets, err = readAssets(files); err != nil {
 		return nil, err

@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"queenmq/queen"
-	"queenmq/queen/access"
+	"queenmq/queen/admin"
 )
 
 // replayMax limits one replay, so that it ends within the request timeout.
@@ -19,7 +19,7 @@ func (c *Console) deadLetterTopics(r *request) error {
 		return err
 	}
 	counts := slices.DeleteFunc(slices.Clone(usage.Queues), func(n queen.QueueUsage) bool {
-		return n.DeadLetters == 0 || !r.searched(n.Queue) || !r.check.Allowed(access.Read, access.Topic(n.Queue))
+		return n.DeadLetters == 0 || !r.searched(n.Queue) || !r.caller.Can(admin.ReadQueue, n.Queue, "")
 	})
 	return r.render("dead_letter_topics", fields{"Topics": paginate(r, "page", counts), "CountedAt": usage.At})
 }
@@ -37,7 +37,7 @@ func (c *Console) listDeadLetters(r *request) error {
 	// Large messages shorten a page, so pages are addressed by row, not by number.
 	skip, _ := strconv.Atoi(r.Get("skip"))
 	skip = max(skip, 0)
-	letters, total, err := c.engine.DeadLetters(r.ctx, queen.DeadQuery{Queue: topic.Name, Limit: pageSize, Skip: skip})
+	letters, total, err := r.caller.DeadLetters(r.ctx, queen.DeadQuery{Queue: topic.Name, Limit: pageSize, Skip: skip})
 	if err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func (c *Console) deadMessage(r *request) (queen.StoredMessage, error) {
 		return queen.StoredMessage{}, err
 	}
 	q.Limit = 1
-	letters, _, err := c.engine.DeadLetters(r.ctx, q)
+	letters, _, err := r.caller.DeadLetters(r.ctx, q)
 	if err != nil || len(letters) == 0 || letters[0].Lost {
 		return queen.StoredMessage{}, cmp.Or[error](err, errNoMessage)
 	}
@@ -110,7 +110,7 @@ func (c *Console) replayDeadLetters(r *request) error {
 		return err
 	}
 	q.Limit = replayMax
-	results, err := c.engine.ReplayDeadLetters(r.ctx, q)
+	results, err := r.caller.ReplayDeadLetters(r.ctx, q)
 	if err != nil {
 		return err
 	}
@@ -132,7 +132,7 @@ func (c *Console) purgeDeadLetters(r *request) error {
 	}); !ok {
 		return err
 	}
-	n, err := c.engine.PurgeDeadLetters(r.ctx, q)
+	n, err := r.caller.PurgeDeadLetters(r.ctx, q)
 	if err != nil {
 		return err
 	}

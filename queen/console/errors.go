@@ -33,7 +33,7 @@ var errorStatuses = []struct {
 		queen.ErrClosing, queen.ErrNotCoordinator, context.DeadlineExceeded, context.Canceled,
 	}},
 	{http.StatusForbidden, []error{access.ErrDenied, access.ErrRevoked, access.ErrLoginFailed}},
-	{http.StatusNotFound, []error{queen.ErrUnknownQueue, queen.ErrUnknownGroup, queen.ErrUnknownTransactionalID, access.ErrNotFound}},
+	{http.StatusNotFound, []error{queen.ErrUnknownQueue, queen.ErrUnknownGroup, queen.ErrUnresolvable, queen.ErrUnknownTransactionalID, access.ErrNotFound}},
 	{http.StatusConflict, []error{queen.ErrQueueExists, queen.ErrGroupNotEmpty, queen.ErrGroupType, queen.ErrTxnChanged, access.ErrUserExists, access.ErrUnsafeChange}},
 	{http.StatusInternalServerError, []error{queen.ErrCorruptBatch}},
 	{http.StatusBadRequest, append([]error{access.ErrBadCredential}, queen.Errors...)},

@@ -4,22 +4,20 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen"
-	"queenmq/queen/access"
+	"queenmq/queen/admin"
 )
 
 // suggestionsMax limits the topic names offered for completion.
 const suggestionsMax = 200
 
 func (c *Console) findID(r *request) error {
-	all, err := c.engine.AllQueues(r.ctx)
+	all, err := r.caller.AllQueues(r.ctx)
 	if err != nil {
 		return err
 	}
 	var names []string
-	for i := 0; i < len(all) && len(names) < suggestionsMax; i++ {
-		if r.seesTopic(all[i].Name) {
-			names = append(names, all[i].Name)
-		}
+	for _, q := range all[:min(len(all), suggestionsMax)] {
+		names = append(names, q.Name)
 	}
 	page := fields{"Topics": names, "Result": nil, "Message": nil}
 	if r.Get("id") != "" {
@@ -30,7 +28,7 @@ func (c *Console) findID(r *request) error {
 
 // searchID adds the matches to the page, and the message if there is exactly one.
 func (c *Console) searchID(r *request, page fields) error {
-	if err := r.check.Require(access.Read, access.Topic(r.Get("topic"))); err != nil {
+	if err := r.caller.Require(admin.ReadQueue, r.Get("topic"), ""); err != nil {
 		return err
 	}
 	found, err := c.engine.FindID(r.ctx, queen.IDQuery{Queue: r.Get("topic"), Partition: r.Get("partition"), ID: []byte(r.Get("id"))})
@@ -41,7 +39,7 @@ func (c *Console) searchID(r *request, page fields) error {
 	if len(found.Matches) != 1 || found.Matches[0].MessageID == uuid.Nil {
 		return nil
 	}
-	m, err := c.message(r, found.Matches[0].Partition, found.Matches[0].Offset)
+	m, err := r.caller.Message(r.ctx, r.Get("topic"), found.Matches[0].Partition, found.Matches[0].Offset)
 	if err == nil {
 		page["Message"] = viewMessage(r.Get("topic"), m)
 	}

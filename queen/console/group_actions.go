@@ -6,20 +6,6 @@ import (
 	"queenmq/queen"
 )
 
-// idleGroup returns the request's group unless it has Kafka members, whose next commit
-// would overwrite a change.
-func (c *Console) idleGroup(r *request) (string, error) {
-	group, err := r.group()
-	if err != nil {
-		return "", err
-	}
-	m, err := c.membership(r, group)
-	if len(m.Members) > 0 {
-		return "", fmt.Errorf("%w: stop its %s first", queen.ErrGroupNotEmpty, plural(len(m.Members), "Kafka consumer"))
-	}
-	return group, err
-}
-
 // seekTarget reads the reset form, and describes the target in words.
 func seekTarget(r *request) (queen.SeekTo, string, error) {
 	switch r.Get("to") {
@@ -41,7 +27,7 @@ func seekTarget(r *request) (queen.SeekTo, string, error) {
 }
 
 func (c *Console) resetOffsets(r *request) error {
-	group, err := c.idleGroup(r)
+	group, err := r.group()
 	if err != nil {
 		return err
 	}
@@ -57,12 +43,13 @@ func (c *Console) resetOffsets(r *request) error {
 	back := link("/group", "group", groupName(group), "topic", topic)
 	if ok, err := r.confirmed(confirmation{
 		Title: "Reset the offsets of " + groupName(group) + "?", Button: "Reset offsets", Back: back,
-		Text:    "The group will skip earlier messages and receive all later ones, even if it has processed them. Leases of HTTP consumers end.",
+		Text: "The group will skip earlier messages and receive all later ones, even if it has processed them. " +
+			"Leases of HTTP consumers end. Kafka consumers rejoin the group and continue at its committed offsets.",
 		Details: []string{scope + " of " + topic + " → " + target},
 	}); !ok {
 		return err
 	}
-	moved, err := c.engine.Seek(r.ctx, group, topic, partition, to)
+	moved, err := r.caller.Seek(r.ctx, group, topic, partition, to)
 	if err != nil {
 		return err
 	}
@@ -70,21 +57,26 @@ func (c *Console) resetOffsets(r *request) error {
 }
 
 func (c *Console) deleteGroup(r *request) error {
-	group, err := c.idleGroup(r)
+	group, err := r.group()
 	if err != nil {
 		return err
 	}
-	if group == "" {
-		return badInput("%s is shared by all topics; reset its offsets instead", defaultGroup)
-	}
-	if ok, err := r.confirmed(confirmation{
-		Title: "Delete the offsets of " + group + "?", Button: "Delete offsets", Back: link("/group", "group", group),
+	name := groupName(group)
+	question := confirmation{
+		Title: "Delete the offsets of " + name + "?", Button: "Delete offsets", Back: link("/group", "group", name),
 		Text: "The group loses its position in every topic, and its consumers start as a new group. This cannot be undone.",
-	}); !ok {
+	}
+	if group == "" {
+		question.Details, question.Typed = []string{"This affects the consumers without a group of every topic that you may read."}, name
+	}
+	if r.Has("force") {
+		question.Details = append(question.Details, "Running consumers lose their partitions and leases, and may skip or repeat messages.")
+	}
+	if ok, err := r.confirmed(question); !ok {
 		return err
 	}
-	if err := c.engine.DeleteGroupFrom(r.ctx, group, "", true); err != nil {
+	if err := r.caller.DeleteGroup(r.ctx, queen.GroupDeletion{Group: group, Force: r.Has("force")}); err != nil {
 		return err
 	}
-	return r.done(link("/groups"), "Deleted the offsets of %s.", group)
+	return r.done(link("/groups"), "Deleted the offsets of %s.", name)
 }

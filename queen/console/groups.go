@@ -9,36 +9,28 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/admin"
 	"queenmq/queen/internal/model"
 )
 
-// defaultGroup is the HTTP API's name for the consumers that name no group.
-const defaultGroup = "__QUEUE_MODE__"
-
 // groupName converts the engine's name of a group to the one in pages and URLs.
-func groupName(group string) string { return cmp.Or(group, defaultGroup) }
+func groupName(group string) string { return cmp.Or(group, access.DefaultGroupName) }
 
-func groupResource(name string) access.Resource { return access.Group(model.KafkaGroupID(name)) }
+// engineGroup is the inverse of groupName.
+func engineGroup(name string) string {
+	if name == access.DefaultGroupName {
+		return ""
+	}
+	return name
+}
 
 // group returns the engine's name of the group that the request names.
 func (r *request) group() (string, error) {
-	switch name := r.Get("group"); name {
-	case "":
+	if r.Get("group") == "" {
 		return "", badInput("the group name is missing")
-	case defaultGroup:
-		return "", nil
-	default:
-		return model.StoredHTTPGroup(name)
 	}
-}
-
-func (r *request) seesGroup(group string) bool {
-	return group == "" || r.check.Allowed(access.Describe, groupResource(group))
-}
-
-// visibleLag copies the rows whose group and topic the user may see.
-func (r *request) visibleLag(count *queen.Count) []queen.GroupLag {
-	return slices.DeleteFunc(slices.Clone(count.Groups), func(g queen.GroupLag) bool { return !r.seesGroup(g.Group) || !r.seesTopic(g.Queue) })
+	_, err := model.StoredHTTPGroup(r.Get("group"))
+	return engineGroup(r.Get("group")), err
 }
 
 type groupRow struct {
@@ -52,18 +44,16 @@ type groupRow struct {
 }
 
 func (c *Console) listGroups(r *request) error {
-	count, err := c.engine.Count(r.ctx)
+	count, err := r.caller.Count(r.ctx)
 	if err != nil {
 		return err
 	}
 	groups := map[string]groupRow{}
-	states, statesErr := c.cfg.Groups.GroupStates(r.ctx, r.User)
-	for id, state := range states {
-		if name, err := model.StoredGroupName(id); err == nil && r.seesGroup(name) {
-			groups[name] = groupRow{State: state}
-		}
+	states, statesErr := r.caller.GroupStates(r.ctx)
+	for name, state := range states {
+		groups[name] = groupRow{State: state}
 	}
-	for _, g := range r.visibleLag(count) {
+	for _, g := range count.Groups {
 		row := groups[g.Group]
 		if row.Kinds == nil {
 			row.Kinds = map[queen.GroupKind]bool{}
@@ -99,26 +89,11 @@ func (c *Console) topicGroups(r *request) error {
 	if err != nil {
 		return err
 	}
-	count, err := c.engine.CountQueue(r.ctx, topic.Name)
+	count, err := r.caller.CountQueue(r.ctx, topic.Name)
 	if err != nil {
 		return err
 	}
-	return r.render("topic_groups", fields{"Topic": topic, "Groups": paginate(r, "page", r.visibleLag(count))})
-}
-
-// membership returns a group's Kafka members, without the topics hidden from the user.
-func (c *Console) membership(r *request, group string) (queen.GroupMembership, error) {
-	if group == "" {
-		return queen.GroupMembership{}, nil
-	}
-	m, err := c.cfg.Groups.GroupMembership(r.ctx, r.User, model.KafkaGroupID(group))
-	if err != nil {
-		return queen.GroupMembership{State: "Unknown"}, err
-	}
-	for _, member := range m.Members {
-		maps.DeleteFunc(member.Assigned, func(topic string, _ []int32) bool { return !r.seesTopic(topic) })
-	}
-	return m, nil
+	return r.render("topic_groups", fields{"Topic": topic, "Groups": paginate(r, "page", count.Groups)})
 }
 
 func (c *Console) groupPage(r *request) error {
@@ -126,12 +101,15 @@ func (c *Console) groupPage(r *request) error {
 	if err != nil {
 		return err
 	}
-	count, err := c.engine.Count(r.ctx)
+	count, err := r.caller.Count(r.ctx)
 	if err != nil {
 		return err
 	}
-	topics := slices.DeleteFunc(r.visibleLag(count), func(g queen.GroupLag) bool { return g.Group != group })
-	membership, membersErr := c.membership(r, group)
+	topics := slices.DeleteFunc(slices.Clone(count.Groups), func(g queen.GroupLag) bool { return g.Group != group })
+	membership, membersErr := r.caller.GroupMembership(r.ctx, group)
+	if membersErr != nil {
+		membership = queen.GroupMembership{State: "Unknown"}
+	}
 	if len(topics) == 0 && membership.Protocol == "" && membersErr == nil && r.Get("topic") == "" {
 		return fmt.Errorf("%w: %q has no members, and no offsets that you may see", queen.ErrUnknownGroup, groupName(group))
 	}
@@ -156,7 +134,7 @@ type partitionLagRow struct {
 }
 
 func (c *Console) groupPartitions(r *request, group string, members []queen.GroupMember) (shown list[partitionLagRow], err error) {
-	if err := r.check.Require(access.Describe, access.Topic(r.Get("topic"))); err != nil {
+	if err := r.caller.Require(admin.DescribeLag, r.Get("topic"), group); err != nil {
 		return shown, err
 	}
 	topic, err := c.topic(r)
@@ -164,7 +142,7 @@ func (c *Console) groupPartitions(r *request, group string, members []queen.Grou
 		return shown, err
 	}
 	shown.Pager = r.pager("page", topic.Partitions)
-	positions, err := c.engine.GroupPositions(r.ctx, queen.PositionsQuery{Group: group, Queue: topic.Name, From: shown.Pager.From, Limit: pageSize})
+	positions, err := r.caller.GroupPositions(r.ctx, queen.PositionsQuery{Group: group, Queue: topic.Name, From: shown.Pager.From, Limit: pageSize})
 	if err != nil {
 		return shown, err
 	}

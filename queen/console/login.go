@@ -14,13 +14,13 @@ import (
 func (c *Console) identify(r *request) {
 	if user, ok := c.sessions.find(r.cookie(sessionCookie), time.Now()); ok {
 		user.Host = access.HostOf(r.http.RemoteAddr) // ACLs apply to the current address
-		if check := c.cfg.Access.Checker(r.ctx, &user); check.Valid() {
-			r.User, r.check, r.Session = &user, check, true
+		if c.cfg.Access.Checker(r.ctx, &user).Valid() {
+			r.User, r.Session = &user, true
 			return
 		}
 	}
 	if user, err := httpauth.Authenticate(c.cfg.Access, r.http); err == nil {
-		r.User, r.check = user, c.cfg.Access.Checker(r.ctx, user)
+		r.User = user
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"queenmq/queen"
-	"queenmq/queen/access"
+	"queenmq/queen/admin"
 )
 
 const (
@@ -49,7 +49,7 @@ func (c *Console) overview(r *request) error {
 }
 
 // SeesCluster reports whether the user may see figures about the whole cluster.
-func (r *request) SeesCluster() bool { return r.check.Allowed(access.Describe, access.Cluster()) }
+func (r *request) SeesCluster() bool { return r.caller.Can(admin.DescribeCluster, "", "") }
 
 func (c *Console) totals(r *request) (*clusterTotals, error) {
 	count, err := c.engine.Count(r.ctx)
@@ -74,7 +74,9 @@ func (c *Console) totals(r *request) (*clusterTotals, error) {
 			t.Groups++
 		}
 	}
-	t.Lagging = slices.DeleteFunc(r.visibleLag(count), func(g queen.GroupLag) bool { return g.Pending == 0 })
+	t.Lagging = slices.DeleteFunc(slices.Clone(count.Groups), func(g queen.GroupLag) bool {
+		return g.Pending == 0 || !r.caller.Can(admin.DescribeLag, g.Queue, g.Group)
+	})
 	slices.SortStableFunc(t.Lagging, func(a, b queen.GroupLag) int { return cmp.Compare(b.Pending, a.Pending) })
 	t.Lagging = t.Lagging[:min(len(t.Lagging), laggingShown)]
 	return t, nil

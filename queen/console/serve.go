@@ -12,6 +12,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/admin"
 )
 
 // Limits on requests.
@@ -33,7 +34,7 @@ type request struct {
 	ctx     context.Context
 	w       http.ResponseWriter
 	http    *http.Request
-	check   *access.Checker
+	caller  admin.Caller
 	status  int
 	body    []byte
 
@@ -69,6 +70,7 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		r.setCookie(csrfCookie, r.CSRF, 0)
 	}
 	c.identify(r)
+	r.caller = c.admin.As(ctx, r.User)
 	if err := c.dispatch(r); err != nil {
 		r.fail(err)
 		if err := r.render("error", fields{"Status": http.StatusText(r.status)}); err != nil {

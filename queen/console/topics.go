@@ -9,6 +9,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/admin"
 )
 
 type topicRow struct {
@@ -33,7 +34,7 @@ var topicOrders = map[string]func(topicRow) int64{
 }
 
 func (c *Console) listTopics(r *request) error {
-	all, err := c.engine.AllQueues(r.ctx)
+	all, err := r.caller.AllQueues(r.ctx)
 	if err != nil {
 		return err
 	}
@@ -47,7 +48,7 @@ func (c *Console) listTopics(r *request) error {
 	}
 	var rows []topicRow
 	for i := range all {
-		if q := &all[i]; r.searched(q.Name) && r.seesTopic(q.Name) {
+		if q := &all[i]; r.searched(q.Name) {
 			rows = append(rows, topicRow{q, totals[q.Name]})
 		}
 	}
@@ -56,13 +57,13 @@ func (c *Console) listTopics(r *request) error {
 	}
 	return r.render("topics", fields{
 		"Topics": paginate(r, "page", rows), "CountedAt": count.At,
-		"MayCreate": r.check.AllowedAny(access.Create, access.KindTopic) || r.check.Allowed(access.Create, access.Cluster()),
+		"MayCreate": r.caller.Checker().AllowedAny(access.Create, access.KindTopic) || r.caller.Checker().Allowed(access.Create, access.Cluster()),
 	})
 }
 
 // SeesSettings reports whether the user may see a topic's options.
 func (r *request) SeesSettings(topic string) bool {
-	return r.check.Allowed(access.DescribeConfigs, access.Topic(topic))
+	return r.caller.Can(admin.DescribeQueueConfigs, topic, "")
 }
 
 // topic returns the topic that the request names. It uses the full list, which unlike a
@@ -83,7 +84,7 @@ func (c *Console) newTopicPage(r *request) error { return r.render("topic_new", 
 
 func (c *Console) createTopic(r *request) error {
 	name := strings.TrimSpace(r.Get("topic"))
-	if err := r.check.RequireCreate(name); err != nil {
+	if err := r.caller.Checker().RequireCreate(name); err != nil {
 		return err
 	}
 	partitions, err := c.partitionCount(r)

@@ -20,7 +20,7 @@ type transactionRow struct {
 func (c *Console) listTransactions(r *request) error {
 	var open []transactionRow
 	if err := c.engine.ListTxns(r.ctx, func(t queen.TxnInfo) bool {
-		if t.State == queen.TxnOngoing && r.searched(t.TransactionalID) && r.check.Allowed(access.Describe, access.TransactionalID(t.TransactionalID)) {
+		if t.State == queen.TxnOngoing && r.searched(t.TransactionalID) && r.caller.Checker().Allowed(access.Describe, access.TransactionalID(t.TransactionalID)) {
 			open = append(open, transactionRow{t, map[string][]int32{}})
 		}
 		return true

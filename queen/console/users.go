@@ -9,7 +9,11 @@ import (
 )
 
 func (c *Console) listUsers(r *request) error {
-	users := slices.DeleteFunc(slices.Clone(c.cfg.Access.Image().Users()), func(u access.User) bool { return !r.searched(u.Name) })
+	users, err := r.caller.Users(r.ctx)
+	if err != nil {
+		return err
+	}
+	users = slices.DeleteFunc(users, func(u access.User) bool { return !r.searched(u.Name) })
 	return r.render("users", fields{"Users": paginate(r, "page", users)})
 }
 
@@ -19,7 +23,7 @@ func (c *Console) createUser(r *request) error {
 	if generated {
 		password = rand.Text()
 	}
-	if err := c.cfg.Access.CreateUser(r.ctx, r.User, name, password, r.Has("superuser")); err != nil {
+	if err := r.caller.CreateUser(r.ctx, name, password, r.Has("superuser")); err != nil {
 		return err
 	}
 	if generated {
@@ -37,7 +41,7 @@ func (c *Console) resetPassword(r *request) error {
 		return err
 	}
 	password := rand.Text()
-	if err := c.cfg.Access.UpdateUser(r.ctx, r.User, name, &password, nil); err != nil {
+	if err := r.caller.UpdateUser(r.ctx, name, &password, nil); err != nil {
 		return err
 	}
 	return r.render("password", fields{"Name": name, "Password": password})
@@ -55,7 +59,7 @@ func (c *Console) deleteUser(r *request) error {
 	if ok, err := r.confirmed(question); !ok {
 		return err
 	}
-	if err := c.cfg.Access.DeleteUser(r.ctx, r.User, name); err != nil {
+	if err := r.caller.DeleteUser(r.ctx, name); err != nil {
 		return err
 	}
 	return r.done(link("/users"), "Deleted %s.", name)

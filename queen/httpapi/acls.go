@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"net/http"
-	"net/netip"
 	"slices"
 	"strings"
 
@@ -30,40 +29,37 @@ func (s *Server) listACLs(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	image, err := x.accessImage()
+	acls, err := x.caller.ACLs(x.req.Context(), filter)
 	if err != nil {
 		return answer{}, err
 	}
-	return okJSON(api.ACLList{ACLs: convert(image.ACLs(filter), apiACL)}), nil
+	return okJSON(api.ACLList{ACLs: convert(acls, apiACL)}), nil
 }
 
 func apiACL(a *access.ACL) api.ACL {
 	return api.ACL{
 		ResourceType: a.Kind.String(), PatternType: a.Pattern.String(), ResourceName: a.Name,
-		Principal: a.Principal, Host: a.Host, Operation: a.Operation.String(), Permission: a.Permission.String(),
+		Principal: a.Principal, Host: a.Host, Operation: a.Operation.String(), Permission: a.Permission.String(), Warning: a.Warning(),
 	}
 }
 
 // createACLs serves POST /api/v1/acls {"acls":[…]}.
 func (s *Server) createACLs(x *exchange) (answer, error) {
-	acls, err := x.readACLs(checkMatchable)
+	acls, err := x.readACLs(access.ACL.Check) // as the Caller does, but the error names the element
 	if err != nil {
 		return answer{}, err
 	}
-	return x.changeAccess(http.StatusCreated, func(a *access.Service) error { return a.CreateACLs(x.req.Context(), x.client, acls) })
+	created := api.ACLsCreated{Success: true}
+	for _, a := range acls {
+		if warning := a.Warning(); warning != "" && !slices.Contains(created.Warnings, warning) && len(created.Warnings) < warningsMax {
+			created.Warnings = append(created.Warnings, warning)
+		}
+	}
+	return answer{status: http.StatusCreated, body: encode(created)}, x.caller.CreateACLs(x.req.Context(), acls)
 }
 
-// checkMatchable refuses ACLs that Kafka would store, but that can never match a client.
-func checkMatchable(a access.ACL) error {
-	kind, name, _ := strings.Cut(a.Principal, ":")
-	if name == "" || kind != "User" && (kind != "Role" || name == access.Wildcard) {
-		return refuse("", "principal %.80q must be User:NAME, Role:NAME or User:*", a.Principal)
-	}
-	if _, err := netip.ParseAddr(a.Host); err != nil && a.Host != access.Wildcard {
-		return refuse("", "host %.80q must be one IP address or *", a.Host)
-	}
-	return a.Validate()
-}
+// warningsMax limits the warnings of a response. The list of ACLs has them all.
+const warningsMax = 100
 
 // deleteACLs serves POST /api/v1/acls/delete {"acls":[…]} and returns those that existed.
 func (s *Server) deleteACLs(x *exchange) (answer, error) {
@@ -71,14 +67,11 @@ func (s *Server) deleteACLs(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	if s.cfg.Access == nil {
-		return answer{}, errNoAccess
-	}
 	var filters []access.Filter
 	for _, a := range acls {
 		filters = append(filters, a.Filter())
 	}
-	matches, err := s.cfg.Access.DeleteACLs(x.req.Context(), x.client, filters)
+	matches, err := x.caller.DeleteACLs(x.req.Context(), filters)
 	if err != nil {
 		return answer{}, err
 	}
@@ -108,6 +101,7 @@ func readACL(r *reader) (access.ACL, error) {
 		"resourceType": textInto(&a.Kind), "patternType": textInto(&a.Pattern), "resourceName": stringInto(&a.Name),
 		"principal": stringInto(&a.Principal), "host": stringInto(&a.Host),
 		"operation": textInto(&a.Operation), "permission": textInto(&a.Permission),
+		"warning": stringInto(new(string)), // so that a listed ACL can be sent back
 	}.read(r)
 	if a.Kind == access.KindCluster && a.Name == "" {
 		a.Name = access.ClusterName
@@ -148,11 +142,10 @@ func (s *Server) checkACL(x *exchange) (answer, error) {
 	case client.User == "" && len(client.Roles) == 0, op == 0, resource.Kind == 0, resource.Name == "":
 		return answer{}, badRequest("invalid_request", "user or roles, operation, resourceType and resourceName are required")
 	}
-	image, err := x.accessImage()
+	d, err := x.caller.Decide(x.req.Context(), client, op, resource)
 	if err != nil {
 		return answer{}, err
 	}
-	d := image.Decide(image.Impersonate(client.User, client.Roles, client.Host), op, resource)
 	decision := api.Decision{Allowed: d.Allowed, Superuser: d.Superuser}
 	if d.ACL != nil {
 		decision.ACL = ptr(apiACL(d.ACL))

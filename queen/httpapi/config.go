@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"queenmq/queen/access"
+	"queenmq/queen/admin"
 )
 
 // Config configures a [Server]. A zero field selects its default.
@@ -32,6 +33,10 @@ type Config struct {
 	// Topics serves the routes that create, grow and configure Kafka topics. If it is nil,
 	// they fail with not_served.
 	Topics TopicAdmin
+
+	// Groups provides the members of Kafka groups. If it is nil, they cannot be listed, and a share
+	// group can be deleted whenever it has no locked record.
+	Groups admin.Groups
 
 	PushBytesMax     int64         // body limit of push, batch ack, transaction, KV batch and timer requests (413); default 64 MiB
 	BodyBytesMax     int64         // body limit of other requests (413); default 1 MiB

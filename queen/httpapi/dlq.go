@@ -1,16 +1,11 @@
 package httpapi
 
 import (
-	"cmp"
-	"context"
-	"errors"
 	"math"
-	"net/http"
 	"strconv"
 	"unicode/utf8"
 
 	"queenmq/queen"
-	"queenmq/queen/access"
 	"queenmq/queen/api"
 )
 
@@ -68,12 +63,9 @@ func (s *Server) listDLQ(x *exchange) (answer, error) {
 	if err := p.read(x); err != nil {
 		return answer{}, err
 	}
-	if err := x.guard().requireBoth(access.Read, p.q.Queue, p.q.Group); err != nil {
-		return answer{}, err
-	}
 	ctx, cancel := x.context()
 	defer cancel()
-	letters, total, err := s.engine.DeadLetters(ctx, p.q)
+	letters, total, err := x.caller.DeadLetters(ctx, p.q)
 	if err != nil {
 		return answer{}, err
 	}
@@ -96,7 +88,7 @@ func (s *Server) purgeDLQ(x *exchange) (answer, error) {
 	}
 	ctx, cancel := x.context()
 	defer cancel()
-	n, err := x.guard().PurgeDeadLetters(ctx, p.q)
+	n, err := x.caller.PurgeDeadLetters(ctx, p.q)
 	if err != nil {
 		return answer{}, err
 	}
@@ -167,19 +159,13 @@ func (s *Server) replayDLQ(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	if err := cmp.Or(x.guard().requireQueue(access.Read, q.Queue), x.guard().requireQueue(access.Write, q.Queue)); err != nil {
-		return answer{}, err
-	}
 	ctx, cancel := x.context()
 	defer cancel()
-	return s.replay(ctx, q)
+	got, err := x.caller.ReplayDeadLetters(ctx, q)
+	return okJSON(apiReplay(got)), err
 }
 
-func (s *Server) replay(ctx context.Context, q queen.DeadQuery) (answer, error) {
-	got, err := s.engine.ReplayDeadLetters(ctx, q)
-	if err != nil {
-		return answer{}, err
-	}
+func apiReplay(got []queen.Replayed) api.Replay {
 	replay := api.Replay{Results: convert(got, apiReplayResult)}
 	for _, r := range replay.Results {
 		if r.Success {
@@ -187,7 +173,7 @@ func (s *Server) replay(ctx context.Context, q queen.DeadQuery) (answer, error) 
 		}
 	}
 	replay.Success = replay.Replayed == len(got)
-	return okJSON(replay), nil
+	return replay
 }
 
 func apiReplayResult(g *queen.Replayed) api.ReplayResult {
@@ -232,136 +218,4 @@ func (s *Server) appendLetter(b []byte, l *queen.DeadLetter) []byte {
 		return append(b, '}')
 	}
 	return s.appendMessage(b, l.Queue, place, m)
-}
-
-// message returns the partition id and transaction id from the path. A malformed partition id
-// becomes -1, which matches nothing.
-func (x *exchange) message() (partition int64, id []byte) {
-	partition, err := strconv.ParseInt(x.names.partition, 10, 64)
-	if err != nil {
-		partition = -1
-	}
-	return partition, []byte(x.names.message)
-}
-
-// getMessage serves GET /api/v1/messages/{partition}/{message}. It finds a message by partition id
-// and transactionId, for as long as that id is stored. If the engine finds it as a dead letter, the
-// response includes the failure details.
-func (s *Server) getMessage(x *exchange) (answer, error) {
-	partition, id := x.message()
-	ctx, cancel := x.context()
-	defer cancel()
-	if err := x.requireMessage(ctx, access.Read); err != nil {
-		return answer{}, err
-	}
-	queue, m, dead, err := s.engine.FindMessage(ctx, partition, id)
-	if err != nil {
-		return answer{}, err
-	}
-	if dead != nil {
-		return ok(s.appendLetter(nil, dead)), nil
-	}
-	place := append([]byte(nil), `,"partition":`...)
-	place = appendString(place, m.Partition)
-	place = append(place, `,"partitionId":`...)
-	return ok(s.appendMessage(nil, queue, appendPartitionID(place, m.PartitionID), &m)), nil
-}
-
-// letters returns a query for the dead letters of the message in the path. If the message exists
-// but has no dead letter, it returns a 409 with the text inLog.
-func (s *Server) letters(ctx context.Context, x *exchange, inLog string) (queen.DeadQuery, error) {
-	partition, id := x.message()
-	queue, m, dead, err := s.engine.FindMessage(ctx, partition, id)
-	if errors.Is(err, queen.ErrUnresolvable) {
-		err = cmp.Or(s.awaitStandby(ctx), err) // an earlier attempt may have removed the dead letter
-	}
-	if err != nil {
-		return queen.DeadQuery{}, err
-	}
-	q := queen.DeadQuery{Queue: queue, Partition: m.Partition, TransactionID: id}
-	if dead == nil {
-		// The message is still in the log, but a group may have dead-lettered it as well.
-		_, n, err := s.engine.DeadLetters(ctx, q)
-		if err == nil && n == 0 {
-			err = cmp.Or[error](s.awaitStandby(ctx), &problem{status: http.StatusConflict, word: "not_a_dead_letter", text: inLog})
-		}
-		if err != nil {
-			return q, err
-		}
-	}
-	return q, nil
-}
-
-// deleteMessage serves DELETE /api/v1/messages/{partition}/{message}. It deletes the message's dead
-// letters. A single message cannot be deleted from the log, so a message without dead letters gets
-// a 409.
-func (s *Server) deleteMessage(x *exchange) (answer, error) {
-	ctx, cancel := x.context()
-	defer cancel()
-	if err := x.requireMessage(ctx, access.Delete); err != nil {
-		return answer{}, err
-	}
-	q, err := s.letters(ctx, x, "only dead letters can be deleted individually; to skip this message, ack it")
-	if err != nil {
-		return answer{}, err
-	}
-	n, err := x.guard().PurgeDeadLetters(ctx, q)
-	if err != nil {
-		return answer{}, err
-	}
-	return okJSON(api.DeadLettersDeleted{Success: true, Deleted: n}), nil
-}
-
-// retryMessage serves POST /api/v1/messages/{partition}/{message}/retry. It replays the message's
-// dead letters. A message without dead letters gets a 409.
-func (s *Server) retryMessage(x *exchange) (answer, error) {
-	force, err := readForce(x)
-	if err != nil {
-		return answer{}, err
-	}
-	ctx, cancel := x.context()
-	defer cancel()
-	if err := x.requireMessage(ctx, access.Read, access.Write); err != nil {
-		return answer{}, err
-	}
-	q, err := s.letters(ctx, x, "the message is not a dead letter; to redeliver it, ack it with status retry or seek the group")
-	if err != nil {
-		return answer{}, err
-	}
-	q.Force = force
-	return s.replay(ctx, q)
-}
-
-// readForce reads the optional body {"force"?}.
-func readForce(x *exchange) (force bool, err error) {
-	if len(x.body) == 0 {
-		return false, nil
-	}
-	r, err := x.jsonBody()
-	if err != nil {
-		return false, err
-	}
-	seen := false
-	if err := r.object(func(name []byte) (err error) {
-		switch {
-		case string(name) != "force":
-			return unknownName(r)
-		case seen:
-			return repeated()
-		}
-		seen = true
-		force, err = r.boolean()
-		return err
-	}); err != nil {
-		return false, err
-	}
-	return force, r.end()
-}
-
-// awaitStandby waits until earlier reads are replicated, if the engine supports that.
-func (s *Server) awaitStandby(ctx context.Context) error {
-	if e, ok := s.engine.(interface{ AwaitStandby(context.Context) error }); ok {
-		return e.AwaitStandby(ctx)
-	}
-	return nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/admin"
 	"queenmq/queen/api"
 )
 
@@ -25,7 +26,7 @@ type exchange struct {
 	id      string
 	names   names
 	client  *access.Identity // nil for public routes, and without Config.Access
-	checker *access.Checker
+	caller  admin.Caller
 	body    []byte           // the complete request body, if the route takes one
 	room    queen.AnswerRoom // response memory reserved in the engine, held until the write ends
 	taken   int64            // bytes reserved from the body budget, released when the request ends

@@ -18,7 +18,7 @@ func (s *Server) listGroups(x *exchange) (answer, error) {
 	}
 	ctx, cancel := x.context()
 	defer cancel()
-	c, err := x.guard().Count(ctx)
+	c, err := x.caller.Count(ctx)
 	if err != nil {
 		return answer{}, err
 	}
@@ -70,7 +70,7 @@ func (s *Server) describeGroup(x *exchange) (answer, error) {
 	}
 	ctx, cancel := x.context()
 	defer cancel()
-	page, err := x.guard().GroupPositions(ctx, q)
+	page, err := x.caller.GroupPositions(ctx, q)
 	if err != nil {
 		return answer{}, err
 	}
@@ -129,7 +129,7 @@ func (s *Server) lagging(x *exchange) (answer, error) {
 	}
 	ctx, cancel := x.context()
 	defer cancel()
-	all, at, err := x.guard().Lagging(ctx, time.Duration(least)*time.Second)
+	all, at, err := x.caller.Lagging(ctx, time.Duration(least)*time.Second)
 	if err != nil {
 		return answer{}, err
 	}
@@ -142,16 +142,19 @@ func (s *Server) lagging(x *exchange) (answer, error) {
 	})), nil
 }
 
-// deleteGroup serves DELETE /api/v1/consumer-groups/{group}[/queues/{queue}]?deleteMetadata=. It
-// deletes the group's committed offsets, and also its subscriptions unless deleteMetadata is false.
-// A group that holds a lease is not deleted.
+// deleteGroup serves DELETE /api/v1/consumer-groups/{group}[/queues/{queue}]?deleteMetadata=&force=.
+// It deletes the group's committed offsets, and also its subscriptions unless deleteMetadata is false.
 func (s *Server) deleteGroup(x *exchange) (answer, error) {
-	subscriptions := true
+	d, subscriptions := queen.GroupDeletion{Group: x.names.group, Queue: x.names.queue}, true
 	err := eachParam(x.req.URL.RawQuery, func(name, v string) (err error) {
-		if name != "deleteMetadata" {
-			return noSuchParam()
+		switch name {
+		case "deleteMetadata":
+			subscriptions, err = truth(v)
+		case "force":
+			d.Force, err = truth(v)
+		default:
+			err = noSuchParam()
 		}
-		subscriptions, err = truth(v)
 		return err
 	})
 	if err != nil {
@@ -159,7 +162,8 @@ func (s *Server) deleteGroup(x *exchange) (answer, error) {
 	}
 	ctx, cancel := x.context()
 	defer cancel()
-	if err := s.engine.DeleteGroupFrom(ctx, x.names.group, x.names.queue, subscriptions); err != nil {
+	d.KeepSubscriptions = !subscriptions
+	if err := x.caller.DeleteGroup(ctx, d); err != nil {
 		return answer{}, err
 	}
 	return okJSON(api.GroupDeleted{Success: true, Deleted: true, Group: groupName(x.names.group), Queue: x.names.queue}), nil
@@ -212,7 +216,7 @@ func (s *Server) seekGroup(x *exchange) (answer, error) {
 	}
 	ctx, cancel := x.context()
 	defer cancel()
-	got, err := s.engine.Seek(ctx, x.names.group, x.names.queue, partition, to)
+	got, err := x.caller.Seek(ctx, x.names.group, x.names.queue, partition, to)
 	if err != nil {
 		return answer{}, err
 	}
@@ -279,7 +283,7 @@ func (s *Server) setSubscription(x *exchange) (answer, error) {
 	}
 	ctx, cancel := x.context()
 	defer cancel()
-	if err := x.guard().SetSubscription(ctx, x.names.group, at); err != nil {
+	if err := x.caller.SetSubscription(ctx, x.names.group, at); err != nil {
 		return answer{}, err
 	}
 	return okJSON(api.Subscription{Success: true, Group: groupName(x.names.group), Timestamp: api.Time{Time: at}}), nil

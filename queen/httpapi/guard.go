@@ -10,54 +10,34 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/admin"
 )
 
-// guard makes engine calls on behalf of a client. Each exported method authorizes the
-// engine method of the same name and then calls it.
+// guard produces and consumes on behalf of a client. Each exported method authorizes the engine
+// method of the same name and then calls it. Administrative operations use the Caller instead.
 type guard struct {
-	s       *Server
-	client  *access.Identity
-	checker *access.Checker // nil without Config.Access
+	s      *Server
+	client *access.Identity
+	admin.Caller
 }
 
-func (x *exchange) guard() guard { return guard{x.s, x.client, x.checker} }
+func (x *exchange) guard() guard { return guard{x.s, x.client, x.caller} }
 
-// exempt reports whether the client may do everything, so that lookups can be skipped.
-func (g guard) exempt() bool { return g.checker == nil || g.s.cfg.Access.Image().Superuser(g.client) }
-
-func (g guard) requireQueue(op access.Operation, queue string) error {
-	return g.checker.Require(op, access.Topic(queue))
-}
-
-// requireGroup needs nothing for the default group, which belongs to its queue.
-func (g guard) requireGroup(op access.Operation, group *string) error {
-	if group == nil || *group == "" {
-		return nil
-	}
-	return g.checker.Require(op, groupResource(*group))
-}
-
-func (g guard) requireBoth(op access.Operation, queue string, group *string) error {
-	if err := g.requireQueue(op, queue); err != nil {
-		return err
-	}
-	return g.requireGroup(op, group)
-}
+func (g guard) requireQueue(a admin.Action, queue string) error { return g.Require(a, queue, "") }
 
 // resolver is the part of queen.Engine that finds the resources of a request. With an
 // engine that lacks it, only superusers can make the requests that need it.
 type resolver interface {
 	QueueExists(ctx context.Context, name string) (bool, error)
 	QueueOfPartition(ctx context.Context, id int64) (string, error)
-	QueuesOfGroup(ctx context.Context, group string) ([]string, error)
 	LeaseScope(ctx context.Context, lease uuid.UUID) (group string, partitions []int64, err error)
 }
 
 var errNoResolver = errors.New("the engine cannot resolve ids for authorization")
 
 // requireOrCreate is requireQueue for a call that creates the queue if it is missing.
-func (g guard) requireOrCreate(ctx context.Context, op access.Operation, queue string) error {
-	if err := g.requireQueue(op, queue); err != nil || g.exempt() {
+func (g guard) requireOrCreate(ctx context.Context, a admin.Action, queue string) error {
+	if err := g.requireQueue(a, queue); err != nil || g.Exempt() {
 		return err
 	}
 	if g.s.cfg.Access.Image().Allowed(g.client, access.Create, access.Topic(queue)) {
@@ -68,12 +48,12 @@ func (g guard) requireOrCreate(ctx context.Context, op access.Operation, queue s
 			return err
 		}
 	}
-	return g.checker.RequireCreate(queue)
+	return g.Checker().RequireCreate(queue)
 }
 
-// requirePartition is requireQueue by partition id. A denial does not reveal the queue's name.
-func (g guard) requirePartition(ctx context.Context, op access.Operation, id int64) error {
-	if g.exempt() {
+// requirePartition is Require by partition id. A denial does not reveal the queue's name.
+func (g guard) requirePartition(ctx context.Context, a admin.Action, id int64, group string) error {
+	if g.Exempt() {
 		return nil
 	}
 	r, ok := g.s.engine.(resolver)
@@ -82,10 +62,10 @@ func (g guard) requirePartition(ctx context.Context, op access.Operation, id int
 	}
 	queue, err := g.s.partitionQueues.lookup(ctx, r, id)
 	if err == nil {
-		err = g.requireQueue(op, queue)
+		err = g.Require(a, queue, group)
 	}
 	if errors.Is(err, access.ErrDenied) {
-		return fmt.Errorf("%w: %s needs the %s permission on the queue of partition %d", access.ErrDenied, g.client.Principal(), op, id)
+		return fmt.Errorf("%w: %s needs these permissions for the queue of partition %d: %s", access.ErrDenied, g.client.Principal(), id, a)
 	}
 	return err
 }

@@ -3,28 +3,31 @@ package httpapi
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/google/uuid"
 
 	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/admin"
 )
 
-// whileReadable runs a read that may wait, and interrupts it if the client loses Read on a
-// queue or the group. It checks once more afterwards, because data can arrive first.
-func (g guard) whileReadable(ctx context.Context, queues []string, group string, read func(context.Context) error) error {
+// whileAllowed runs a read that may wait, and interrupts it if the client may no longer perform the
+// action in one of the queues. It checks once more afterwards, because data can arrive first.
+func (g guard) whileAllowed(ctx context.Context, a admin.Action, queues []string, group string, read func(context.Context) error) error {
 	check := func(*access.Image) error {
-		if !g.checker.Valid() {
+		if !g.Checker().Valid() {
 			return access.ErrRevoked
 		}
 		for _, queue := range queues {
-			if err := g.requireQueue(access.Read, queue); err != nil {
+			if err := g.Require(a, queue, group); err != nil {
 				return err
 			}
 		}
-		return g.requireGroup(access.Read, &group)
+		if a == admin.Consume && len(queues) == 0 {
+			return g.Require(admin.UseGroup, "", group)
+		}
+		return nil
 	}
 	if err := check(nil); err != nil {
 		return err
@@ -49,17 +52,17 @@ func (g guard) untilExpiry(wait time.Duration) time.Duration {
 func (g guard) Pop(ctx context.Context, r queen.PopRequest) (batches []queen.Popped, err error) {
 	queues := []string{r.Queue}
 	if r.Queue == "" {
-		if g.exempt() {
+		if g.Exempt() {
 			batches, err = g.popAsSuperuser(ctx, r)
 			return g.withholdOnError(ctx, r, batches, err)
 		}
-		if queues, err = g.readableByLabel(ctx, r.Namespace, r.Task); err != nil {
+		if queues, err = g.consumableByLabel(ctx, &r); err != nil {
 			return nil, err
 		}
 		r.Among = &queues
 	}
 	r.Wait = g.untilExpiry(r.Wait)
-	err = g.whileReadable(ctx, queues, r.Group, func(ctx context.Context) (err error) {
+	err = g.whileAllowed(ctx, admin.Consume, queues, r.Group, func(ctx context.Context) (err error) {
 		batches, err = g.s.engine.Pop(ctx, r)
 		return err
 	})
@@ -89,19 +92,19 @@ func (g guard) popAsSuperuser(ctx context.Context, r queen.PopRequest) ([]queen.
 	})
 	defer stop()
 	batches, err := g.s.engine.Pop(ctx, r)
-	if !g.exempt() { // the pop's last attempt can outlast the watch on shutdown or timeout
+	if !g.Exempt() { // the pop's last attempt can outlast the watch on shutdown or timeout
 		err = access.ErrRevoked
 	}
 	return batches, err
 }
 
-func (g guard) readableByLabel(ctx context.Context, namespace, task string) (names []string, err error) {
+func (g guard) consumableByLabel(ctx context.Context, r *queen.PopRequest) (names []string, err error) {
 	all, err := g.s.engine.AllQueues(ctx)
 	image := g.s.cfg.Access.Image() // not the checker, which would query for each pop
 	for i := range all {
 		q := &all[i]
-		labelled := (namespace == "" || namespace == q.Options.Namespace) && (task == "" || task == q.Options.Task)
-		if labelled && image.Allowed(g.client, access.Read, access.Topic(q.Name)) {
+		labelled := (r.Namespace == "" || r.Namespace == q.Options.Namespace) && (r.Task == "" || r.Task == q.Options.Task)
+		if labelled && image.Allowed(g.client, access.Read, access.Topic(q.Name)) && g.Can(admin.Consume, q.Name, r.Group) {
 			names = append(names, q.Name)
 		}
 	}
@@ -114,7 +117,7 @@ func (g guard) Fetch(ctx context.Context, r queen.FetchRequest) (results []queen
 		queues[i] = r.Items[i].Queue
 	}
 	r.MaxWait = g.untilExpiry(r.MaxWait)
-	err = g.whileReadable(ctx, queues, "", func(ctx context.Context) (err error) {
+	err = g.whileAllowed(ctx, admin.ReadQueue, queues, "", func(ctx context.Context) (err error) {
 		results, err = g.s.engine.Fetch(ctx, r)
 		return err
 	})
@@ -130,10 +133,10 @@ type groupPartition struct {
 func cursorOf(a *queen.Ack) groupPartition { return groupPartition{a.Group, a.PartitionID} }
 
 func (g guard) requireCursor(ctx context.Context, c groupPartition) error {
-	if err := g.requireGroup(access.Read, &c.group); err != nil {
+	if err := g.Require(admin.UseGroup, "", c.group); err != nil {
 		return err
 	}
-	return g.requirePartition(ctx, access.Read, c.partition)
+	return g.requirePartition(ctx, admin.Consume, c.partition, c.group)
 }
 
 func (g guard) Ack(ctx context.Context, acks []queen.Ack) []queen.Acked {
@@ -144,7 +147,7 @@ func (g guard) Ack(ctx context.Context, acks []queen.Ack) []queen.Acked {
 }
 
 func (g guard) Extend(ctx context.Context, lease uuid.UUID, by time.Duration) (queen.Extended, error) {
-	if g.exempt() {
+	if g.Exempt() {
 		return g.s.engine.Extend(ctx, lease, by)
 	}
 	r, ok := g.s.engine.(resolver)
@@ -164,38 +167,11 @@ func (g guard) Extend(ctx context.Context, lease uuid.UUID, by time.Duration) (q
 	return g.s.engine.Extend(ctx, lease, by)
 }
 
-// SetSubscription needs Read on all queues of the group, because like a seek it can make
-// their consumers skip messages. A denial does not reveal the queue's name.
-func (g guard) SetSubscription(ctx context.Context, group string, at time.Time) error {
-	if g.exempt() {
-		return g.s.engine.SetSubscription(ctx, group, at)
-	}
-	r, ok := g.s.engine.(resolver)
-	if !ok {
-		return errNoResolver
-	}
-	queues, err := r.QueuesOfGroup(ctx, group)
-	if err != nil {
-		return err
-	}
-	for _, queue := range queues {
-		switch err := g.requireQueue(access.Read, queue); {
-		case errors.Is(err, access.ErrDenied):
-			return fmt.Errorf("%w: %s needs the %s permission on every queue of the group", access.ErrDenied, g.client.Principal(), access.Read)
-		case err != nil:
-			return err
+func (g guard) Changed(ctx context.Context, queries []queen.ChangesQuery) (time.Time, []queen.Changes, error) {
+	for _, q := range queries {
+		if err := g.requireQueue(admin.DescribeQueue, q.Queue); err != nil {
+			return time.Time{}, nil, err
 		}
 	}
-	return g.s.engine.SetSubscription(ctx, group, at)
-}
-
-// requireMessage checks operations on the queue of the message that the path names.
-func (x *exchange) requireMessage(ctx context.Context, ops ...access.Operation) error {
-	partition, _ := x.message()
-	for _, op := range ops {
-		if err := x.guard().requirePartition(ctx, op, partition); err != nil {
-			return err
-		}
-	}
-	return nil
+	return g.s.engine.Changed(ctx, queries)
 }

@@ -5,21 +5,22 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/admin"
 )
 
 func (g guard) Push(ctx context.Context, msgs []queen.Message) []queen.Pushed {
-	if g.exempt() {
+	if g.Exempt() {
 		return g.s.engine.Push(ctx, msgs)
 	}
 	return callAllowed(msgs,
 		func(m *queen.Message) string { return m.Queue },
-		func(queue string) error { return g.requireOrCreate(ctx, access.Write, queue) },
+		func(queue string) error { return g.requireOrCreate(ctx, admin.WriteQueue, queue) },
 		func(allowed []queen.Message) []queen.Pushed { return g.s.engine.Push(ctx, allowed) },
 		func(err error) queen.Pushed { return queen.Pushed{Status: queen.Failed, Offset: -1, Err: err} })
 }
 
 func (g guard) Configure(ctx context.Context, queue string, patch queen.OptionsPatch) (queen.Configured, error) {
-	if err := g.requireOrCreate(ctx, access.AlterConfigs, queue); err != nil {
+	if err := g.requireOrCreate(ctx, admin.AlterQueueConfigs, queue); err != nil {
 		return queen.Configured{}, err
 	}
 	patch, err := g.s.keepCleanupPolicy(ctx, queue, patch)
@@ -56,7 +57,7 @@ func (g guard) Transact(ctx context.Context, tx queen.Transaction) (queen.Transa
 
 // requireParts authorizes every part of a transaction.
 func (g guard) requireParts(ctx context.Context, tx queen.Transaction) error {
-	if g.exempt() {
+	if g.Exempt() {
 		return nil
 	}
 	written := map[string]bool{}
@@ -73,12 +74,12 @@ func (g guard) requireParts(ctx context.Context, tx queen.Transaction) error {
 	for _, op := range tx.Timers {
 		if !op.Cancel {
 			written[op.Queue] = true
-		} else if err := g.requireQueue(access.Write, op.Queue); err != nil {
+		} else if err := g.requireQueue(admin.WriteQueue, op.Queue); err != nil {
 			return err
 		}
 	}
 	for queue := range written {
-		if err := g.requireOrCreate(ctx, access.Write, queue); err != nil {
+		if err := g.requireOrCreate(ctx, admin.WriteQueue, queue); err != nil {
 			return err
 		}
 	}
@@ -90,22 +91,22 @@ func (g guard) requireParts(ctx context.Context, tx queen.Transaction) error {
 	return nil
 }
 
-func kvPermission(op queen.KVKind) access.Operation {
+func kvPermission(op queen.KVKind) admin.Action {
 	if op == queen.KVGet || op == queen.KVGetMany || op == queen.KVGetPrefix || op == queen.KVCheck {
-		return access.Read
+		return admin.ReadQueue
 	}
-	return access.Write
+	return admin.WriteQueue
 }
 
 // hideValues keeps a client without Read from learning stored values through writes, which
 // return the current value when their condition fails.
 func (g guard) hideValues(ops []queen.KVOp, results []queen.KVResult, failed *queen.KVResult) {
-	if g.exempt() {
+	if g.Exempt() {
 		return
 	}
 	image := g.s.cfg.Access.Image() // not the checker, which would query for each write
 	for i, op := range ops {
-		if kvPermission(op.Op) == access.Read || image.Allowed(g.client, access.Read, access.Topic(op.NS)) {
+		if kvPermission(op.Op) == admin.ReadQueue || image.Allowed(g.client, access.Read, access.Topic(op.NS)) {
 			continue
 		}
 		if i < len(results) {
@@ -115,11 +116,4 @@ func (g guard) hideValues(ops []queen.KVOp, results []queen.KVResult, failed *qu
 			failed.Value = nil
 		}
 	}
-}
-
-func (g guard) PurgeDeadLetters(ctx context.Context, q queen.DeadQuery) (int, error) {
-	if err := g.requireQueue(access.Delete, q.Queue); err != nil {
-		return 0, err
-	}
-	return g.s.engine.PurgeDeadLetters(ctx, q)
 }

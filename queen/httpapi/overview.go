@@ -78,7 +78,7 @@ func (x *exchange) labelPage(of func(*queen.QueueOptions) api.Label) (found []ap
 	}
 	ctx, cancel := x.context()
 	defer cancel()
-	all, err := x.guard().AllQueues(ctx)
+	all, err := x.caller.AllQueues(ctx)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -94,7 +94,7 @@ func (s *Server) queueTotals(x *exchange) (answer, error) {
 	}
 	ctx, cancel := x.context()
 	defer cancel()
-	c, err := x.guard().Count(ctx)
+	c, err := x.caller.Count(ctx)
 	if err != nil {
 		return answer{}, err
 	}
@@ -115,11 +115,11 @@ func (s *Server) queueStatus(x *exchange) (answer, error) {
 	}
 	ctx, cancel := x.context()
 	defer cancel()
-	c, err := s.engine.CountQueue(ctx, x.names.queue)
+	c, err := x.caller.CountQueue(ctx, x.names.queue)
 	if err != nil {
 		return answer{}, err
 	}
-	groups := page.groups(x.guard().visibleGroups(c.Groups))
+	groups := page.groups(c.Groups)
 	return okJSONAt(c.At, api.QueueStatus{QueueTotals: apiTotals(&c.Queues[0]), Groups: groups}), nil
 }
 

@@ -6,7 +6,7 @@ import (
 	"math"
 
 	"queenmq/queen"
-	"queenmq/queen/access"
+	"queenmq/queen/admin"
 	"queenmq/queen/api"
 )
 
@@ -18,7 +18,7 @@ func (s *Server) listQueues(x *exchange) (answer, error) {
 	}
 	ctx, cancel := x.context()
 	defer cancel()
-	all, err := x.guard().AllQueues(ctx)
+	all, err := x.caller.AllQueues(ctx)
 	if err != nil {
 		return answer{}, err
 	}
@@ -106,7 +106,7 @@ func (s *Server) allPartitions(x *exchange) (answer, error) {
 	}
 	ctx, cancel := x.context()
 	defer cancel()
-	of, err := s.queuesNamed(ctx, x.guard(), page.filter)
+	of, err := s.queuesNamed(ctx, x.caller, page.filter)
 	if err != nil {
 		return answer{}, err
 	}
@@ -133,11 +133,11 @@ func (s *Server) allPartitions(x *exchange) (answer, error) {
 }
 
 // queuesNamed returns the named queue, or all visible queues in name order if name is empty.
-func (s *Server) queuesNamed(ctx context.Context, g guard, name string) ([]queen.Queue, error) {
+func (s *Server) queuesNamed(ctx context.Context, caller admin.Caller, name string) ([]queen.Queue, error) {
 	if name == "" {
-		return g.AllQueues(ctx)
+		return caller.AllQueues(ctx)
 	}
-	if err := g.requireQueue(access.Describe, name); err != nil {
+	if err := caller.Require(admin.DescribeQueue, name, ""); err != nil {
 		return nil, err
 	}
 	got, err := s.engine.Queues(ctx, []queen.QueueRef{{Name: name}})
@@ -171,7 +171,10 @@ func (s *Server) depth(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	if err := x.guard().requireBoth(access.Describe, x.names.queue, group); err != nil {
+	if err = x.caller.Require(admin.DescribeQueue, x.names.queue, ""); err == nil && group != nil {
+		err = x.caller.Require(admin.DescribeLag, x.names.queue, *group)
+	}
+	if err != nil {
 		return answer{}, err
 	}
 	ctx, cancel := x.context()

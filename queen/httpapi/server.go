@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"queenmq/queen"
+	"queenmq/queen/admin"
 )
 
 // Server serves the HTTP API. It starts no goroutines other than those of its
@@ -19,6 +20,7 @@ type Server struct {
 	// Immutable after New.
 	cfg     Config
 	engine  Engine
+	admin   *admin.Service
 	log     *slog.Logger
 	metrics *metrics
 	budget  *budget
@@ -39,6 +41,7 @@ func New(cfg Config, e Engine) *Server {
 	cfg = cfg.withDefaults()
 	s := &Server{
 		cfg: cfg, engine: e, log: cfg.Logger,
+		admin:   admin.New(admin.Config{Engine: e, Access: cfg.Access, Groups: cfg.Groups}),
 		metrics: newMetrics(cfg.Registry),
 		budget:  newBudget(cfg.InFlightBytesMax),
 		origin:  http.NewCrossOriginProtection(),

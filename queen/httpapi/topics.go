@@ -66,7 +66,7 @@ func (t *topicBody) readConfigs(r *reader) error {
 
 // createTopic serves POST /api/v1/resources/queues/{queue}.
 func (s *Server) createTopic(x *exchange) (answer, error) {
-	if err := x.checker.RequireCreate(x.names.queue); err != nil {
+	if err := x.caller.Checker().RequireCreate(x.names.queue); err != nil {
 		return answer{}, err
 	}
 	var t topicBody

@@ -1,0 +1,226 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"queenmq/queen"
+)
+
+// Order is the order in which Browse lists messages. Each keeps the order within a partition.
+type Order uint8
+
+// The orders. The last two merge partitions by timestamp.
+const (
+	ByPartition Order = iota
+	OldestFirst
+	NewestFirst
+)
+
+// The statuses of a message for a group.
+const (
+	StatusPending    = "pending"
+	StatusProcessing = "processing" // under a live lease
+	StatusCompleted  = "completed"
+)
+
+// BrowseQuery selects stored messages. A zero field selects everything, or its default.
+type BrowseQuery struct {
+	Queue, Partition string
+	Order            Order
+	FromPartition    int // the lowest partition number
+	Partitions       int // how many partitions a merged order covers; default and maximum 1,000
+
+	MinOffset    int64         // in every partition
+	From, Before map[int]int64 // offset limits by partition number; Before is exclusive
+	Since        time.Time     // start each partition at its first message with this timestamp or later
+
+	Group    string // the group that statuses refer to
+	Status   string
+	Contains string // text in the key, id, value or headers, in any case
+
+	Skip     int64 // matching messages to leave out; only with ByPartition
+	Limit    int   // default 50
+	BytesMax int   // soft limit on the bytes read for the page; default 32 MiB
+	// Room, if set, receives the memory reservations of the reads. The caller must release it.
+	Room *queen.AnswerRoom
+}
+
+// BrowsedMessage is a message and its status for BrowseQuery.Group.
+type BrowsedMessage struct {
+	queen.StoredMessage
+	Status string
+}
+
+// BrowsePage is the result of Browse. It can be short, or empty, although more messages follow.
+type BrowsePage struct {
+	Messages []BrowsedMessage
+	// Next is nil after the last page. Otherwise it is the next query's Before for NewestFirst, and
+	// its From for the other orders. With ByPartition, its only key is the next FromPartition.
+	Next map[int]int64
+	Skip int64 // the next query's Skip
+
+	// Ends holds the last stable offset of each partition. Hidden counts the offsets above them,
+	// which an open transaction hides.
+	Ends     map[int]int64
+	Hidden   int64
+	Examined int // messages compared with the filters
+}
+
+// Limits of one page.
+const (
+	partitionsMax = 1000 // per engine call
+	// Engine calls. A selective filter or many small partitions can use them up.
+	readsByPartition = 64
+	readsMerged      = 1024
+)
+
+// Browse lists committed messages without leasing them. Successive pages hold each message once.
+func (c Caller) Browse(ctx context.Context, q BrowseQuery) (*BrowsePage, error) {
+	action := Consume
+	if q.Group == "" { // a read-only client may not use the default group
+		action = ReadQueue
+	}
+	engine, err := authorized[scanEngine](c, action, q.Queue, q.Group)
+	switch {
+	case err != nil:
+		return nil, err
+	case q.Queue == "":
+		return nil, invalid("the queue is missing")
+	case q.Skip != 0 && q.Order != ByPartition:
+		return nil, invalid("messages can be skipped only in the order by partition")
+	}
+	q.Limit, q.Partitions = cmp.Or(q.Limit, 50), min(cmp.Or(q.Partitions, partitionsMax), partitionsMax)
+	s := &scan{
+		engine: engine, q: &q, text: []byte(strings.ToLower(q.Contains)), bytes: cmp.Or(q.BytesMax, 32<<20),
+		page: &BrowsePage{Skip: q.Skip, Ends: map[int]int64{}},
+	}
+	if q.Order == ByPartition {
+		s.reads = readsByPartition
+		err = s.byPartition(ctx)
+	} else {
+		s.reads = readsMerged
+		err = s.merge(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.page, nil
+}
+
+// byPartition fills the page from one partition after another.
+func (s *scan) byPartition(ctx context.Context) error {
+	for first := s.q.FromPartition; ; {
+		parts, next, err := s.open(ctx, first, stepMax)
+		if err == nil {
+			err = s.findGapless(ctx, parts)
+		}
+		if err != nil {
+			return err
+		}
+		for _, p := range parts {
+			if err := s.drain(ctx, p); err != nil {
+				return err
+			}
+			if p.more() {
+				s.page.Next = map[int]int64{p.Number: s.position(p)}
+				return nil
+			}
+		}
+		if first = next; first == 0 {
+			return nil
+		}
+		if s.full() || s.spent() {
+			s.page.Next = map[int]int64{first: 0}
+			return nil
+		}
+	}
+}
+
+// drain moves the matches of a partition to the page, until either ends or the budget is spent.
+func (s *scan) drain(ctx context.Context, p *partitionScan) (err error) {
+	for err == nil && p.more() && !s.full() {
+		switch {
+		case len(p.ready) > 0 && s.page.Skip > 0:
+			p.ready = p.ready[1:]
+			s.page.Skip--
+		case len(p.ready) > 0:
+			s.take(p)
+		case s.spent():
+			return nil
+		case !p.started:
+			err = s.start(ctx, p)
+		case s.skipsAll():
+			err = s.skip(ctx, p)
+		default:
+			err = s.read(ctx, p)
+		}
+	}
+	return err
+}
+
+// merge fills the page from all partitions by timestamp.
+func (s *scan) merge(ctx context.Context) error {
+	parts, _, err := s.open(ctx, s.q.FromPartition, stepMin)
+	for i := 0; err == nil && i < len(parts); i++ {
+		err = s.start(ctx, parts[i])
+	}
+	if err != nil {
+		return err
+	}
+	for !s.full() {
+		if err := s.fill(ctx, parts); err != nil {
+			return err
+		}
+		var next *partitionScan
+		for _, p := range parts {
+			if len(p.ready) > 0 && (next == nil || p.ready[0].Timestamp.Before(next.ready[0].Timestamp) != s.backward()) {
+				next = p
+			}
+		}
+		if next == nil {
+			break
+		}
+		s.take(next)
+	}
+	positions := map[int]int64{}
+	for _, p := range parts {
+		if positions[p.Number] = s.position(p); p.more() {
+			s.page.Next = positions
+		}
+	}
+	return nil
+}
+
+// fill reads until each partition has a match or is exhausted. Partitions take turns, so that one
+// without matches does not use the whole budget.
+func (s *scan) fill(ctx context.Context, parts []*partitionScan) error {
+	for progress := true; progress; {
+		progress = false
+		for _, p := range parts {
+			if len(p.ready) == 0 && p.more() && !s.spent() {
+				if err := s.read(ctx, p); err != nil {
+					return err
+				}
+				progress = true
+			}
+		}
+	}
+	return nil
+}
+
+// Message returns the message at an offset, or queen.ErrUnresolvable.
+func (c Caller) Message(ctx context.Context, queue, partition string, offset int64) (none queen.StoredMessage, _ error) {
+	engine, err := authorized[scanEngine](c, ReadQueue, queue, "")
+	if err != nil {
+		return none, err
+	}
+	got, err := fetch(ctx, engine, queen.FetchItem{Queue: queue, Partition: partition, Offset: offset, MaxBytes: 1}, nil)
+	if err != nil || len(got) == 0 || got[0].Offset != offset {
+		return none, cmp.Or(err, fmt.Errorf("%w: the message at offset %d no longer exists", queen.ErrUnresolvable, offset))
+	}
+	return got[0], nil
+}

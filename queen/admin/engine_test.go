@@ -1,0 +1,16 @@
+package admin
+
+import "queenmq/queen"
+
+// The engine has every method that an operation asks for.
+var _ interface {
+	queueLister
+	lagEngine
+	groupEngine
+	groupQueues
+	groupDeleter
+	deadLetterEngine
+	deadLetterGroups
+	scanEngine
+	gaplessEngine
+} = (*queen.Engine)(nil)

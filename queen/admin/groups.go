@@ -1,0 +1,153 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"queenmq/queen"
+	"queenmq/queen/access"
+)
+
+type (
+	groupEngine interface {
+		Seek(ctx context.Context, group, queue, partition string, to queen.SeekTo) ([]queen.Sought, error)
+		SetSubscription(ctx context.Context, group string, at time.Time) error
+		DeleteGroupFrom(ctx context.Context, group, queue string, subscriptions bool) error
+	}
+	groupQueues interface {
+		QueuesOfGroup(ctx context.Context, group string) ([]string, error)
+	}
+	groupDeleter interface {
+		IsShareGroup(ctx context.Context, id string) (bool, error)
+		DeleteGroupOffsets(ctx context.Context, d queen.GroupDeletion) error
+	}
+)
+
+// Seek is [queen.Engine.Seek].
+func (c Caller) Seek(ctx context.Context, group, queue, partition string, to queen.SeekTo) ([]queen.Sought, error) {
+	engine, err := authorized[groupEngine](c, SeekGroup, queue, group)
+	if err != nil {
+		return nil, err
+	}
+	return engine.Seek(ctx, group, queue, partition, to)
+}
+
+// SetSubscription is [queen.Engine.SetSubscription]. It can make consumers skip messages, so it
+// needs the permissions for a seek in every queue of the group.
+func (c Caller) SetSubscription(ctx context.Context, group string, at time.Time) error {
+	engine, err := authorized[groupEngine](c, SetSubscription, "", group)
+	if err != nil {
+		return err
+	}
+	if !c.Exempt() {
+		queues, err := c.queuesOf(ctx, group)
+		if err != nil {
+			return err
+		}
+		for _, queue := range queues {
+			switch err := c.Require(SeekGroup, queue, group); {
+			case errors.Is(err, access.ErrDenied): // its text would reveal the queue's name
+				return fmt.Errorf("%w: %s needs the %s permission on every queue of the group", access.ErrDenied, c.id.Principal(), access.Read)
+			case err != nil:
+				return err
+			}
+		}
+	}
+	return engine.SetSubscription(ctx, group, at)
+}
+
+func (c Caller) queuesOf(ctx context.Context, group string) ([]string, error) {
+	engine, err := engineAs[groupQueues](c)
+	if err != nil {
+		return nil, err
+	}
+	return engine.QueuesOfGroup(ctx, group)
+}
+
+// DeleteGroup deletes a group's offsets. Unless forced, it returns queen.ErrGroupNotEmpty while the
+// group has a member, a lease or a locked record in the selected queues. It ignores d.IgnoreMembers.
+//
+// As in Kafka, the permission on a named group covers its offsets in all queues. The default group
+// is shared by everyone, so it is deleted only from the queues that the caller may read.
+func (c Caller) DeleteGroup(ctx context.Context, d queen.GroupDeletion) error {
+	action := DeleteOffsets
+	if d.Queue == "" {
+		action = DeleteGroup
+	}
+	err := c.Require(action, d.Queue, d.Group)
+	switch {
+	case err != nil:
+	case d.Group == "" && d.Queue == "" && !c.Exempt():
+		err = c.deleteDefaultGroup(ctx, d)
+	default:
+		err = c.deleteOffsets(ctx, d)
+	}
+	if errors.Is(err, queen.ErrGroupNotEmpty) && !d.Force {
+		return fmt.Errorf("%w; stop its consumers, or force the deletion", err)
+	}
+	return err
+}
+
+func (c Caller) deleteDefaultGroup(ctx context.Context, d queen.GroupDeletion) error {
+	queues, err := c.queuesOf(ctx, "")
+	if err != nil {
+		return err
+	}
+	deleted := 0
+	for _, d.Queue = range queues {
+		if !c.Can(DeleteOffsets, d.Queue, "") {
+			continue
+		}
+		switch err := c.deleteOffsets(ctx, d); {
+		case err == nil:
+			deleted++
+		case !errors.Is(err, queen.ErrUnknownGroup) && !errors.Is(err, queen.ErrUnknownQueue):
+			return fmt.Errorf("%w in queue %q (queues deleted before it: %d)", err, d.Queue, deleted)
+		}
+	}
+	if deleted == 0 {
+		return fmt.Errorf("%w: %q has no offsets in a queue that you may read", queen.ErrUnknownGroup, access.DefaultGroupName)
+	}
+	return nil
+}
+
+func (c Caller) deleteOffsets(ctx context.Context, d queen.GroupDeletion) error {
+	engine, err := engineAs[groupDeleter](c)
+	if basic, ok := c.cfg.Engine.(groupEngine); err != nil && ok && !d.Force {
+		return basic.DeleteGroupFrom(ctx, d.Group, d.Queue, !d.KeepSubscriptions)
+	}
+	if err != nil {
+		return err
+	}
+	if d.IgnoreMembers = false; !d.Force && d.Group != "" && c.cfg.Groups != nil {
+		if d.IgnoreMembers, err = c.checkMembers(ctx, engine, d); err != nil {
+			return err
+		}
+	}
+	return engine.DeleteGroupOffsets(ctx, d)
+}
+
+// checkMembers asks the coordinator for what the engine cannot check: the members of a share
+// group, and the topics that members read. It reports whether there are members that read only
+// other queues than d.Queue.
+func (c Caller) checkMembers(ctx context.Context, engine groupDeleter, d queen.GroupDeletion) (elsewhere bool, _ error) {
+	share, err := engine.IsShareGroup(ctx, queen.KafkaGroupID(d.Group))
+	if err != nil || !share && d.Queue == "" {
+		return false, err
+	}
+	m, err := c.membership(ctx, d.Group)
+	reads := func(member queen.GroupMember) bool { return len(member.Assigned[d.Queue]) > 0 }
+	switch {
+	case err != nil && !share: // the engine refuses if there is any member
+		return false, nil
+	case errors.Is(err, access.ErrDenied) && c.Can(DescribeGroup, "", d.Group): // members read hidden topics
+	case err != nil || len(m.Members) == 0:
+		return false, err
+	case d.Queue != "" && m.State == "Stable" && !slices.ContainsFunc(m.Members, reads):
+		return true, nil
+	}
+	return false, fmt.Errorf("%w: %q has Kafka consumers", queen.ErrGroupNotEmpty, d.Group)
+}

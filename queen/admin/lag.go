@@ -1,0 +1,118 @@
+package admin
+
+import (
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"queenmq/queen"
+)
+
+// The lists in this file leave out the queues and groups that the caller may not describe.
+
+type lagEngine interface {
+	Count(ctx context.Context) (*queen.Count, error)
+	CountQueue(ctx context.Context, queue string) (*queen.Count, error)
+	Lagging(ctx context.Context, age time.Duration) ([]queen.PartitionLag, time.Time, error)
+	GroupPositions(ctx context.Context, q queen.PositionsQuery) (*queen.PositionsPage, error)
+}
+
+type queueLister interface {
+	AllQueues(ctx context.Context) ([]queen.Queue, error)
+}
+
+// visible filters a list without modifying it, because the engine caches its results.
+func visible[T any](c Caller, all []T, sees func(T) bool) []T {
+	if c.Exempt() {
+		return all
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(item T) bool { return !sees(item) })
+}
+
+func (c Caller) sees(queue string) bool { return c.Can(DescribeQueue, queue, "") }
+
+// AllQueues lists queues by name. The slice must not be modified.
+func (c Caller) AllQueues(ctx context.Context) ([]queen.Queue, error) {
+	engine, err := engineAs[queueLister](c)
+	if err != nil {
+		return nil, err
+	}
+	all, err := engine.AllQueues(ctx)
+	return visible(c, all, func(q queen.Queue) bool { return c.sees(q.Name) }), err
+}
+
+// Count returns queue sizes and group lag. Its slices must not be modified.
+func (c Caller) Count(ctx context.Context) (*queen.Count, error) {
+	engine, err := engineAs[lagEngine](c)
+	if err != nil {
+		return nil, err
+	}
+	return c.visibleCount(engine.Count(ctx))
+}
+
+// CountQueue is Count for one queue.
+func (c Caller) CountQueue(ctx context.Context, queue string) (*queen.Count, error) {
+	engine, err := authorized[lagEngine](c, DescribeQueue, queue, "")
+	if err != nil {
+		return nil, err
+	}
+	return c.visibleCount(engine.CountQueue(ctx, queue))
+}
+
+func (c Caller) visibleCount(all *queen.Count, err error) (*queen.Count, error) {
+	if err != nil {
+		return nil, err
+	}
+	count := *all
+	count.Queues = visible(c, all.Queues, func(t queen.QueueTotals) bool { return c.sees(t.Queue) })
+	count.Groups = visible(c, all.Groups, func(l queen.GroupLag) bool { return c.Can(DescribeLag, l.Queue, l.Group) })
+	return &count, nil
+}
+
+// Lagging returns the partitions that lag by at least age, and when that was measured.
+func (c Caller) Lagging(ctx context.Context, age time.Duration) ([]queen.PartitionLag, time.Time, error) {
+	engine, err := engineAs[lagEngine](c)
+	if err != nil {
+		return nil, time.Time{}, err
+	}
+	all, at, err := engine.Lagging(ctx, age)
+	return visible(c, all, func(l queen.PartitionLag) bool { return c.Can(DescribeLag, l.Queue, l.Group) }), at, err
+}
+
+// GroupPositions returns a page of a group's offsets. Not even its cursor names a hidden queue.
+func (c Caller) GroupPositions(ctx context.Context, q queen.PositionsQuery) (*queen.PositionsPage, error) {
+	action := DescribeLag
+	if q.Queue == "" {
+		action = DescribeGroup
+	}
+	engine, err := authorized[lagEngine](c, action, q.Queue, q.Group)
+	if err != nil {
+		return nil, err
+	}
+	if q.Queue != "" || c.Exempt() {
+		return engine.GroupPositions(ctx, q)
+	}
+	sees := func(queue string) bool { return c.Can(DescribeLag, queue, q.Group) }
+	var found []queen.PartitionLag
+	for {
+		page, err := engine.GroupPositions(ctx, q)
+		if err != nil {
+			return nil, err
+		}
+		seen := visible(c, page.Partitions, func(l queen.PartitionLag) bool { return sees(l.Queue) })
+		if len(found) == 0 {
+			found = seen
+		} else if len(seen) > 0 {
+			return &queen.PositionsPage{Partitions: found, More: true, NextQueue: seen[0].Queue, Next: seen[0].Number}, nil
+		}
+		if !page.More || len(found) > 0 && sees(page.NextQueue) {
+			page.Partitions = found
+			return page, nil
+		}
+		q.FromQueue, q.From = page.NextQueue, page.Next
+		if !sees(q.FromQueue) {
+			q.From = math.MaxInt32 // skips the rest of that queue
+		}
+	}
+}

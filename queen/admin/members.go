@@ -1,0 +1,60 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"maps"
+
+	"queenmq/queen"
+	"queenmq/queen/access"
+	"queenmq/queen/internal/model"
+)
+
+var errNoGroups = fmt.Errorf("%w: this server has no Kafka listener to ask for the members of groups", ErrNotServed)
+
+// GroupStates returns the state of each Kafka group that the caller may describe, by name. If a
+// broker does not respond, it returns the other brokers' groups and an error.
+func (c Caller) GroupStates(ctx context.Context) (map[string]string, error) {
+	if c.cfg.Groups == nil {
+		return nil, errNoGroups
+	}
+	byID, err := c.cfg.Groups.GroupStates(ctx, c.identity())
+	states := make(map[string]string, len(byID))
+	for id, state := range byID {
+		if name, err := model.StoredGroupName(id); err == nil && c.Can(DescribeGroup, "", name) {
+			states[name] = state
+		}
+	}
+	return states, err
+}
+
+// GroupMembership returns a group's Kafka members, without the topics hidden from the caller. An
+// unknown group has no members.
+func (c Caller) GroupMembership(ctx context.Context, group string) (queen.GroupMembership, error) {
+	if err := c.Require(DescribeGroup, "", group); err != nil {
+		return queen.GroupMembership{}, err
+	}
+	m, err := c.membership(ctx, group)
+	for _, member := range m.Members {
+		maps.DeleteFunc(member.Assigned, func(topic string, _ []int32) bool { return !c.sees(topic) })
+	}
+	return m, err
+}
+
+func (c Caller) membership(ctx context.Context, group string) (none queen.GroupMembership, _ error) {
+	switch _, err := model.StoredHTTPGroup(group); {
+	case err != nil || group == "":
+		return none, err
+	case c.cfg.Groups == nil:
+		return none, errNoGroups
+	}
+	return c.cfg.Groups.GroupMembership(ctx, c.identity(), queen.KafkaGroupID(group))
+}
+
+// identity is never nil, because other brokers need one even if this broker has no users.
+func (c Caller) identity() *access.Identity {
+	if c.id == nil {
+		return access.Anonymous("")
+	}
+	return c.id
+}

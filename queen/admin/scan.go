@@ -1,0 +1,235 @@
+package admin
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/model"
+)
+
+type scanEngine interface {
+	GroupPositions(ctx context.Context, q queen.PositionsQuery) (*queen.PositionsPage, error)
+	Offsets(ctx context.Context, qs []queen.OffsetQuery) ([]queen.OffsetAnswer, error)
+	Fetch(ctx context.Context, r queen.FetchRequest) ([]queen.Fetched, error)
+}
+
+// A partition is read in chunks that grow, so that a merge reads little from each of many.
+const (
+	stepMin       = 16 // offsets per chunk
+	stepMax       = 1 << 16
+	offsetBytes   = 512 // assumed size of a message
+	readBytesMax  = 1 << 20
+	chunkBytesMax = 4 << 20 // a larger chunk of a backward scan is read again in smaller steps
+)
+
+// scan is the state of one call of Browse.
+type scan struct {
+	engine       scanEngine
+	q            *BrowseQuery
+	text         []byte // q.Contains in lower case
+	bytes, reads int    // the remaining budget
+	page         *BrowsePage
+}
+
+// partitionScan is the state of a scan in one partition.
+type partitionScan struct {
+	*queen.PartitionLag
+	from, to  int64            // the offsets not read yet
+	started   bool             // from takes BrowseQuery.Since into account
+	step      int64            // offsets in the next chunk
+	ready     []BrowsedMessage // matches that are not on the page yet, in page order
+	gaplessTo int64            // each offset from "from" up to here holds a message; 0 if unknown
+}
+
+func (p *partitionScan) more() bool { return len(p.ready) > 0 || p.from < p.to }
+
+func (s *scan) backward() bool { return s.q.Order == NewestFirst }
+func (s *scan) full() bool     { return len(s.page.Messages) >= s.q.Limit }
+func (s *scan) spent() bool    { return s.bytes <= 0 || s.reads <= 0 }
+
+func (s *scan) take(p *partitionScan) {
+	s.page.Messages, p.ready = append(s.page.Messages, p.ready[0]), p.ready[1:]
+}
+
+// position returns the offset at which the next page continues in a partition.
+func (s *scan) position(p *partitionScan) int64 {
+	switch {
+	case len(p.ready) > 0 && s.backward():
+		return p.ready[0].Offset + 1
+	case len(p.ready) > 0:
+		return p.ready[0].Offset
+	case s.backward():
+		return p.to
+	}
+	return p.from
+}
+
+// open returns some partitions from a number on, limited to the offsets that can match, and the
+// number of the next partition, or 0.
+func (s *scan) open(ctx context.Context, first int, step int64) (parts []*partitionScan, next int, _ error) {
+	q := s.q
+	s.reads--
+	listed, err := s.engine.GroupPositions(ctx, queen.PositionsQuery{Group: q.Group, Queue: q.Queue, Partition: q.Partition, From: first, Limit: q.Partitions})
+	if err != nil {
+		return nil, 0, err
+	}
+	for i := range listed.Partitions {
+		parts = append(parts, &partitionScan{PartitionLag: &listed.Partitions[i], step: step, started: q.Since.IsZero()})
+	}
+	// Stop at the last stable offset, or a later page would skip what a transaction hides now.
+	ends, err := s.offsetsAt(ctx, queen.AtEnd, parts...)
+	if err != nil {
+		return nil, 0, err
+	}
+	for i, p := range parts {
+		p.from, p.to = max(p.LogStart, q.MinOffset, q.From[p.Number]), ends[i]
+		s.page.Ends[p.Number] = p.to
+		s.page.Hidden += max(p.LogEnd-p.to, 0)
+		if before, limited := q.Before[p.Number]; limited {
+			p.to = min(p.to, before)
+		}
+		switch q.Status {
+		case StatusPending:
+			p.from = max(p.from, p.Position)
+		case StatusProcessing:
+			p.from, p.to = max(p.from, p.Position), min(p.to, p.LeaseEnd+1)
+		case StatusCompleted:
+			p.to = min(p.to, p.CompletedEnd())
+		}
+	}
+	if listed.More {
+		next = listed.Next
+	}
+	return parts, next, nil
+}
+
+// start moves a partition to BrowseQuery.Since.
+func (s *scan) start(ctx context.Context, p *partitionScan) error {
+	if p.started || !p.more() {
+		return nil
+	}
+	s.reads--
+	at, err := s.offsetsAt(ctx, max(s.q.Since.UnixMilli(), 0), p)
+	if err != nil {
+		return err
+	}
+	if p.from, p.started = max(p.from, at[0]), true; at[0] < 0 { // all messages are older
+		p.from = p.to
+	}
+	return nil
+}
+
+func (s *scan) offsetsAt(ctx context.Context, timestamp int64, parts ...*partitionScan) ([]int64, error) {
+	queries := make([]queen.OffsetQuery, len(parts))
+	for i, p := range parts {
+		ref := queen.PartitionRef{Queue: queen.QueueRef{Name: s.q.Queue}, Number: int32(p.Number)}
+		queries[i] = queen.OffsetQuery{Partition: ref, Timestamp: timestamp, CurrentEpoch: -1, ReadCommitted: true}
+	}
+	results, err := s.engine.Offsets(ctx, queries)
+	offsets := make([]int64, len(results))
+	for i, r := range results {
+		offsets[i], err = r.Offset, cmp.Or(err, r.Err)
+	}
+	return offsets, err
+}
+
+// read reads a chunk at one end of the unread range, and keeps its matches.
+func (s *scan) read(ctx context.Context, p *partitionScan) error {
+	readChunk := s.readFirst
+	if s.backward() {
+		readChunk = s.readLast
+	}
+	before := s.bytes
+	chunk, err := readChunk(ctx, p)
+	if before-s.bytes < chunkBytesMax/8 {
+		p.step = min(4*p.step, stepMax)
+	}
+	s.page.Examined += len(chunk)
+	for i := range chunk {
+		m := BrowsedMessage{chunk[i], statusOf(p.PartitionLag, chunk[i].Offset)}
+		if s.matches(&m) {
+			m.StoredMessage = model.CloneMessage(m.StoredMessage) // frees the rest of its batch
+			p.ready = append(p.ready, m)
+		}
+	}
+	return err
+}
+
+func (s *scan) readFirst(ctx context.Context, p *partitionScan) (chunk []queen.StoredMessage, err error) {
+	chunk, p.from, err = s.readRange(ctx, p, p.from, p.to, min(p.step*offsetBytes, int64(s.bytes)))
+	return chunk, err
+}
+
+// readLast returns the newest message first. The log can only be read forward, so it has to
+// finish each chunk that it starts.
+func (s *scan) readLast(ctx context.Context, p *partitionScan) (chunk []queen.StoredMessage, _ error) {
+	from, before := max(p.to-p.step, p.from), s.bytes
+	for at := from; at < p.to; {
+		if before-s.bytes > chunkBytesMax {
+			p.step = max((p.to-from)/8, 1)
+			return s.readLast(ctx, p)
+		}
+		messages, next, err := s.readRange(ctx, p, at, p.to, (p.to-at)*offsetBytes)
+		if err != nil {
+			return nil, err
+		}
+		chunk, at = append(chunk, messages...), next
+	}
+	slices.Reverse(chunk)
+	p.to = from
+	return chunk, nil
+}
+
+// readRange makes one read, charges it to the budget, and returns the offset to continue from.
+func (s *scan) readRange(ctx context.Context, p *partitionScan, from, to, size int64) (messages []queen.StoredMessage, next int64, err error) {
+	item := queen.FetchItem{Queue: s.q.Queue, Partition: p.Partition, Offset: from, MaxBytes: int(min(size, readBytesMax))}
+	messages, err = fetch(ctx, s.engine, item, s.q.Room)
+	messages, next = below(messages, to)
+	s.reads--
+	for i := range messages {
+		s.bytes -= model.MessageSize(&messages[i]) + 256 + 48*len(messages[i].Headers) // as decoded
+	}
+	return messages, next, err
+}
+
+// below returns the messages of a read that are below an offset, and the offset to continue from.
+func below(messages []queen.StoredMessage, to int64) ([]queen.StoredMessage, int64) {
+	n, _ := slices.BinarySearchFunc(messages, to, func(m queen.StoredMessage, to int64) int { return cmp.Compare(m.Offset, to) })
+	if n == 0 || n < len(messages) {
+		return messages[:n], to
+	}
+	return messages, messages[n-1].Offset + 1
+}
+
+// fetch reads from one partition. It skips offsets that retention has just deleted.
+func fetch(ctx context.Context, engine scanEngine, item queen.FetchItem, room *queen.AnswerRoom) ([]queen.StoredMessage, error) {
+	got, err := engine.Fetch(ctx, queen.FetchRequest{Items: []queen.FetchItem{item}, MaxBytes: item.MaxBytes, Room: room})
+	if err != nil {
+		return nil, err
+	}
+	if errors.Is(got[0].Err, queen.ErrOffsetOutOfRange) && got[0].LogStart > item.Offset {
+		item.Offset = got[0].LogStart
+		return fetch(ctx, engine, item, room)
+	}
+	return got[0].Messages, got[0].Err
+}
+
+func statusOf(lag *queen.PartitionLag, offset int64) string {
+	switch completed, leased := lag.Status(offset); {
+	case completed:
+		return StatusCompleted
+	case leased:
+		return StatusProcessing
+	}
+	return StatusPending
+}
+
+func (s *scan) matches(m *BrowsedMessage) bool {
+	has := func(b []byte) bool { return bytes.Contains(bytes.ToLower(b), s.text) }
+	return (s.q.Status == "" || s.q.Status == m.Status) && (len(s.text) == 0 || has(m.Key) || has(m.TransactionID) || has(m.Value) ||
+		slices.ContainsFunc(m.Headers, func(h queen.Header) bool { return has([]byte(h.Key)) || has(h.Value) }))
+}

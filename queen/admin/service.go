@@ -1,0 +1,79 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"queenmq/queen"
+	"queenmq/queen/access"
+)
+
+// Groups provides the members of Kafka groups, wherever they are coordinated.
+// *kafkawire.Server implements it.
+type Groups interface {
+	// GroupStates returns the state of each group that a user may describe, by Kafka group id.
+	GroupStates(ctx context.Context, as *access.Identity) (map[string]string, error)
+	// GroupMembership describes a group to a user. An unknown group has no members.
+	GroupMembership(ctx context.Context, as *access.Identity, id string) (queen.GroupMembership, error)
+}
+
+// Config holds the dependencies of a Service.
+type Config struct {
+	// Engine is a *queen.Engine. The listeners also accept values with only some of its methods,
+	// so any value is allowed. An operation that needs a missing method returns ErrNotServed.
+	Engine any
+	// Access authorizes callers. If it is nil, everything is allowed.
+	Access *access.Service
+	// Groups is optional. Without it, members cannot be listed, and a share group counts as in
+	// use only while it has a locked record.
+	Groups Groups
+}
+
+// ErrNotServed means that the Config lacks a dependency of the operation.
+var ErrNotServed = errors.New("not served")
+
+// Service runs administrative operations. It has no state of its own.
+type Service struct{ cfg Config }
+
+// New returns a Service.
+func New(cfg Config) *Service { return &Service{cfg} }
+
+// Caller runs the operations of one request on behalf of a client.
+type Caller struct {
+	cfg   *Config
+	id    *access.Identity
+	check *access.Checker // nil without Config.Access
+}
+
+// As returns the Caller for a request that lasts as long as ctx. id may be nil without Config.Access.
+func (s *Service) As(ctx context.Context, id *access.Identity) Caller {
+	return Caller{&s.cfg, id, s.cfg.Access.Checker(ctx, id)}
+}
+
+// Checker returns the checker of the caller's request.
+func (c Caller) Checker() *access.Checker { return c.check }
+
+// Exempt reports whether the caller may do everything, so that lookups can be skipped.
+func (c Caller) Exempt() bool { return c.cfg.Access == nil || c.cfg.Access.Image().Superuser(c.id) }
+
+// engineAs returns the engine as the interface T.
+func engineAs[T any](c Caller) (T, error) {
+	engine, ok := c.cfg.Engine.(T)
+	if !ok {
+		return engine, fmt.Errorf("%w: this server's engine does not support the operation", ErrNotServed)
+	}
+	return engine, nil
+}
+
+// authorized requires an action and returns the engine as the interface T.
+func authorized[T any](c Caller, a Action, queue, group string) (none T, _ error) {
+	if err := c.Require(a, queue, group); err != nil {
+		return none, err
+	}
+	return engineAs[T](c)
+}
+
+func invalid(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", queen.ErrInvalidRequest, fmt.Sprintf(format, args...))
+}

@@ -1,0 +1,114 @@
+package httpapi
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+
+	"queenmq/queen"
+	"queenmq/queen/admin"
+	"queenmq/queen/api"
+)
+
+// foundMessage is the message that a path names by partition id and transaction id.
+type foundMessage struct {
+	queen.StoredMessage
+	letters queen.DeadQuery // selects its dead letters
+	inLog   bool            // otherwise only dead letters hold it
+}
+
+// findMessage authorizes an action on the queue of the message in the path, and looks it up.
+func (x *exchange) findMessage(ctx context.Context, a admin.Action) (foundMessage, error) {
+	partition, err := strconv.ParseInt(x.names.partition, 10, 64)
+	if err != nil {
+		partition = -1 // matches nothing
+	}
+	if err := x.guard().requirePartition(ctx, a, partition, ""); err != nil {
+		return foundMessage{}, err
+	}
+	id := []byte(x.names.message)
+	queue, m, dead, err := x.s.engine.FindMessage(ctx, partition, id)
+	if errors.Is(err, queen.ErrUnresolvable) && a != admin.ReadQueue {
+		err = cmp.Or(x.s.awaitStandby(ctx), err) // an earlier attempt may have removed the dead letter
+	}
+	return foundMessage{m, queen.DeadQuery{Queue: queue, Partition: m.Partition, TransactionID: id}, dead == nil}, err
+}
+
+// noLetter returns the error for a message without a dead letter that the client may use. advice
+// is for a message that is in the log.
+func (m *foundMessage) noLetter(advice string) error {
+	if m.inLog {
+		return &problem{status: http.StatusConflict, word: "not_a_dead_letter", text: advice}
+	}
+	return fmt.Errorf("%w: no message %q in partition %d; it may have aged out", queen.ErrUnresolvable, m.letters.TransactionID, m.PartitionID)
+}
+
+// getMessage serves GET /api/v1/messages/{partition}/{message}. It finds a message for as long as
+// its id is stored. If only a dead letter holds it, the response includes the failure details.
+func (s *Server) getMessage(x *exchange) (answer, error) {
+	ctx, cancel := x.context()
+	defer cancel()
+	m, err := x.findMessage(ctx, admin.ReadQueue)
+	if err != nil {
+		return answer{}, err
+	}
+	if !m.inLog {
+		m.letters.Limit = 1
+		letters, _, err := x.caller.DeadLetters(ctx, m.letters)
+		if err != nil || len(letters) == 0 {
+			return answer{}, cmp.Or(err, m.noLetter(""))
+		}
+		return ok(s.appendLetter(nil, &letters[0])), nil
+	}
+	place := appendString([]byte(`,"partition":`), m.Partition)
+	place = appendPartitionID(append(place, `,"partitionId":`...), m.PartitionID)
+	return ok(s.appendMessage(nil, m.letters.Queue, place, &m.StoredMessage)), nil
+}
+
+// deleteMessage serves DELETE /api/v1/messages/{partition}/{message}. It deletes the message's dead
+// letters. A single message cannot be deleted from the log.
+func (s *Server) deleteMessage(x *exchange) (answer, error) {
+	ctx, cancel := x.context()
+	defer cancel()
+	m, err := x.findMessage(ctx, admin.DeleteQueue)
+	if err != nil {
+		return answer{}, err
+	}
+	n, err := x.caller.PurgeDeadLetters(ctx, m.letters)
+	if err == nil && n == 0 {
+		err = m.noLetter("only dead letters can be deleted individually; to skip this message, ack it")
+	}
+	return okJSON(api.DeadLettersDeleted{Success: true, Deleted: n}), err
+}
+
+// retryMessage serves POST /api/v1/messages/{partition}/{message}/retry {"force"?}. It replays the
+// message's dead letters.
+func (s *Server) retryMessage(x *exchange) (answer, error) {
+	var force bool
+	if err := x.readFields(fieldReaders{"force": boolInto(&force)}); err != nil {
+		return answer{}, err
+	}
+	ctx, cancel := x.context()
+	defer cancel()
+	m, err := x.findMessage(ctx, admin.ReplayDeadLetters)
+	if err != nil {
+		return answer{}, err
+	}
+	m.letters.Force = force
+	got, err := x.caller.ReplayDeadLetters(ctx, m.letters)
+	if err == nil && len(got) == 0 {
+		err = m.noLetter("the message is not a dead letter; to redeliver it, ack it with status retry or seek the group")
+	}
+	return okJSON(apiReplay(got)), err
+}
+
+// awaitStandby waits until earlier reads are replicated, if the engine supports that.
+func (s *Server) awaitStandby(ctx context.Context) error {
+	if e, ok := s.engine.(interface{ AwaitStandby(context.Context) error }); ok {
+		return e.AwaitStandby(ctx)
+	}
+	return nil
+}
