@@ -100,7 +100,7 @@ var testImports = map[string][]string{
 	"queen/admin":      {"queen/*", "store", "store/storetest"},
 	"queen/access":     {"queen/access/*", "store/storetest"},
 	"queen":            {"store/storetest", "queen", "queen/internal/*"},
-	"queen/httpapi":    {"store", "store/storetest", "queen/access/*"},
+	"queen/httpapi":    {"kafkawire", "store", "store/storetest", "queen/access/*"},
 	"kafkawire":        {"store", "store/storetest", "queen/access/*"},
 	"store":            {"store/storetest"},
 	"store/localpg":    {"store", "store/localpg"},

@@ -1,16 +1,40 @@
 package httpapi
 
 import (
+	"context"
 	"testing"
 	"time"
+
+	"queenmq/queen"
 )
+
+// staleCounts reports its counts as 100 seconds old, as the engine does when counting is slow.
+type staleCounts struct{ *testEngine }
+
+func stale(c *queen.Count, err error) (*queen.Count, error) {
+	if err != nil {
+		return nil, err
+	}
+	return &queen.Count{At: c.At.Add(-100 * time.Second), Queues: c.Queues, Groups: c.Groups}, nil
+}
+
+func (e staleCounts) Count(ctx context.Context) (*queen.Count, error) {
+	return stale(e.testEngine.Count(ctx))
+}
+
+func (e staleCounts) CountQueue(ctx context.Context, queue string) (*queen.Count, error) {
+	return stale(e.testEngine.CountQueue(ctx, queue))
+}
+
+func (e staleCounts) Lagging(ctx context.Context, age time.Duration) ([]queen.PartitionLag, time.Time, error) {
+	lagging, at, err := e.testEngine.Lagging(ctx, age)
+	return lagging, at.Add(-100 * time.Second), err
+}
 
 // Only responses that may come from a cached count have an Age header.
 func TestWhatWasCountedBeforeTellsItsAge(t *testing.T) {
 	t.Parallel()
-	f := newFake()
-	f.countedAt = time.Now().Add(-100 * time.Second)
-	s := New(Config{}, f)
+	s := serverOn(staleCounts{openEngine(t)}, Config{})
 	if w := do(s, "POST", "/api/v1/push", `{"items":[{"queue":"q","payload":1}]}`); w.Code != 201 {
 		t.Fatal(w.Code, w.Body)
 	}

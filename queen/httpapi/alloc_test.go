@@ -14,8 +14,7 @@ import (
 // Once the scratch pool is warm, a push allocates almost nothing per item. The test is not
 // parallel, because it counts the allocations of the whole process.
 func TestPushUsesTheMemoryOfOthers(t *testing.T) {
-	s, f := newTestServer(Config{})
-	s.engine = &instant{fake: f}
+	s := serverOn(&instant{}, Config{})
 	const items, pushes = 100, 200
 	body := pushBody(items, 256)
 	push := func() {

@@ -5,10 +5,14 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"queenmq/store/storetest"
 )
 
 func TestBadRequestsAreNamed(t *testing.T) {
 	t.Parallel()
+	s, e := newTestServer(t, Config{})
+	pool := storetest.Pool(t, e.db)
 	const leased = `"partitionId":"1","status":"completed"`
 	for name, tc := range map[string]struct {
 		method, target, body string
@@ -192,13 +196,13 @@ func TestBadRequestsAreNamed(t *testing.T) {
 		"delete: unknown":   {"DELETE", "/api/v1/resources/queues/q", "", 404, "unknown_queue", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			s, e := newTestServer(Config{})
 			w := do(s, tc.method, tc.target, tc.body)
 			if w.Code != tc.status {
 				t.Fatalf("%d %s, want %d", w.Code, w.Body, tc.status)
 			}
-			if len(e.queues) != 0 || len(e.keys.rows) != 0 || len(e.timers) != 0 {
+			var rows int
+			must(t, pool.QueryRow(t.Context(), `SELECT (SELECT count(*) FROM queues) + (SELECT count(*) FROM kv) + (SELECT count(*) FROM timers)`).Scan(&rows))
+			if rows != 0 {
 				t.Error("something was changed")
 			}
 			if tc.method == http.MethodHead {
@@ -220,7 +224,7 @@ func TestBadRequestsAreNamed(t *testing.T) {
 
 func TestPagesOfOtherOriginsCannotChangeAnything(t *testing.T) {
 	t.Parallel()
-	s, e := newTestServer(Config{AllowedHosts: "example.com"})
+	s, e := newTestServer(t, Config{AllowedHosts: "example.com"})
 	body := item(`"payload":1`)
 	f := func(method, target, body, site string, want int) {
 		t.Helper()
@@ -230,7 +234,7 @@ func TestPagesOfOtherOriginsCannotChangeAnything(t *testing.T) {
 	}
 	f("POST", "/api/v1/push", body, "cross-site", 403)
 	f("GET", "/api/v1/pop/queue/q?autoAck=true", "", "cross-site", 403)
-	if len(e.queues) != 0 || len(e.keys.rows) != 0 || len(e.timers) != 0 {
+	if len(e.stored(t)) != 0 {
 		t.Error("stored")
 	}
 	f("POST", "/api/v1/push", body, "same-origin", 201)
@@ -242,7 +246,7 @@ func TestPagesOfOtherOriginsCannotChangeAnything(t *testing.T) {
 
 func TestRequestIDIsOursUnlessItIsPlain(t *testing.T) {
 	t.Parallel()
-	s, _ := newTestServer(Config{})
+	s := serverOn(nil, Config{})
 	f := func(sent string, kept bool) {
 		t.Helper()
 		got := do(s, "GET", "/livez", "", "X-Request-Id", sent).Header().Get("X-Request-Id")
@@ -261,7 +265,7 @@ func TestRequestIDIsOursUnlessItIsPlain(t *testing.T) {
 
 func TestHeadIsServedWhereNothingChanges(t *testing.T) {
 	t.Parallel()
-	s, _ := newTestServer(Config{})
+	s, _ := newTestServer(t, Config{})
 	for _, target := range []string{"/health", "/livez", "/readyz", "/status", "/api/v1/resources/queues"} {
 		w := do(s, "HEAD", target, "")
 		if w.Code != 200 || w.Body.Len() != 0 || w.Header().Get("Content-Length") == "0" {

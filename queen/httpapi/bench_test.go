@@ -18,9 +18,10 @@ import (
 	"queenmq/queen"
 )
 
-// instant is an engine that accepts every push and stores nothing.
+// instant replaces Push and Pop with calls that neither allocate nor block, so that a test measures
+// only this package. The embedded engine is nil.
 type instant struct {
-	*fake
+	*queen.Engine
 	pushed []queen.Pushed
 	popped queen.Popped
 }
@@ -56,8 +57,7 @@ func pushBody(items, size int) string {
 func BenchmarkPush(b *testing.B) {
 	for _, items := range []int{1, 100, 10_000} {
 		b.Run(fmt.Sprintf("items=%d/bytes=256", items), func(b *testing.B) {
-			s, f := newTestServer(Config{})
-			s.engine = &instant{fake: f}
+			s := serverOn(&instant{}, Config{})
 			body := pushBody(items, 256)
 			b.SetBytes(int64(len(body)))
 			b.ReportAllocs()
@@ -77,8 +77,7 @@ func BenchmarkPush(b *testing.B) {
 // The client adds little to the cost.
 func BenchmarkPushOverTCP(b *testing.B) {
 	const items = 100
-	s, f := newTestServer(Config{})
-	s.engine = &instant{fake: f}
+	s := serverOn(&instant{}, Config{})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		b.Fatal(err)
@@ -121,13 +120,12 @@ func processTime(b *testing.B) time.Duration {
 }
 
 func BenchmarkPop(b *testing.B) {
-	s, f := newTestServer(Config{})
 	value := []byte(`{"text":"` + strings.Repeat("x", 245) + `"}`)
-	e := &instant{fake: f, popped: queen.Popped{Queue: "orders", Partition: "p", PartitionID: 7, LeaseID: uuid.Max}}
+	e := &instant{popped: queen.Popped{Queue: "orders", Partition: "p", PartitionID: 7, LeaseID: uuid.Max}}
 	for i := range 100 {
 		e.popped.Messages = append(e.popped.Messages, queen.StoredMessage{TransactionID: []byte("order"), Offset: int64(i), Value: value})
 	}
-	s.engine = e
+	s := serverOn(e, Config{})
 	b.SetBytes(100 * 256)
 	b.ReportAllocs()
 	for b.Loop() {
@@ -142,8 +140,7 @@ func BenchmarkPop(b *testing.B) {
 
 // Parsing a simple item and encoding its result use shared slices, with no allocation per item.
 func TestPushAllocatesNothingPerItem(t *testing.T) {
-	s, f := newTestServer(Config{})
-	s.engine = &instant{fake: f}
+	s := serverOn(&instant{}, Config{})
 	allocs := func(items int) float64 {
 		x := &exchange{s: s, req: httptest.NewRequest("POST", "/api/v1/push", nil), body: []byte(pushBody(items, 64))}
 		return testing.AllocsPerRun(10, func() {
@@ -160,9 +157,8 @@ func TestPushAllocatesNothingPerItem(t *testing.T) {
 
 // Encoding a pop response needs no allocation per message.
 func TestPopAllocatesNothingPerMessage(t *testing.T) {
-	s, f := newTestServer(Config{})
-	e := &instant{fake: f}
-	s.engine = e
+	e := &instant{}
+	s := serverOn(e, Config{})
 	allocs := func(messages int) float64 {
 		e.popped = queen.Popped{Queue: "orders", Partition: "p", PartitionID: 7, LeaseID: uuid.Max}
 		for i := range messages {

@@ -17,7 +17,7 @@ import (
 
 func TestBodiesAreBounded(t *testing.T) {
 	t.Parallel()
-	s, e := newTestServer(Config{PushBytesMax: 1000, BodyBytesMax: 100})
+	s, e := newTestServer(t, Config{PushBytesMax: 1000, BodyBytesMax: 100})
 	addr := listen(t, s)
 	f := func(path string, size int, chunked bool, want int) {
 		t.Helper()
@@ -44,7 +44,7 @@ func TestBodiesAreBounded(t *testing.T) {
 	f("/api/v1/push", 1000, true, 413)
 	f("/api/v1/push", 300_000, true, 413)
 	f("/api/v1/configure", 100, false, 413)
-	if n := e.parts[1].LogEnd; n != 2 {
+	if n := e.stored(t)["q"]; n != 2 {
 		t.Errorf("%d stored", n)
 	}
 	s.budget.mu.Lock()
@@ -58,7 +58,7 @@ func TestBodiesAreBounded(t *testing.T) {
 func TestAClientThatOnlySendsStillHears413(t *testing.T) {
 	t.Parallel()
 	const limit = 8 << 20 // larger than the socket buffers
-	s, _ := newTestServer(Config{PushBytesMax: limit})
+	s := serverOn(nil, Config{PushBytesMax: limit})
 	addr := listen(t, s)
 	f := func(head, body string) {
 		t.Helper()
@@ -84,14 +84,14 @@ func TestAClientThatOnlySendsStillHears413(t *testing.T) {
 
 func TestUnknownEncodingsAndBinaryBodiesAreRefused(t *testing.T) {
 	t.Parallel()
-	s, e := newTestServer(Config{})
+	s, e := newTestServer(t, Config{})
 	if w := do(s, "POST", "/api/v1/push", item(`"payload":1`), "Content-Encoding", "br"); w.Code != 415 {
 		t.Errorf("br: %d %s", w.Code, w.Body)
 	}
 	if w := do(s, "POST", "/api/v1/push", item(`"payload":1`), "Content-Type", "application/x-queen-push"); w.Code != 415 {
 		t.Errorf("binary: %d %s", w.Code, w.Body)
 	}
-	if len(e.queues) != 0 {
+	if len(e.stored(t)) != 0 {
 		t.Error("stored")
 	}
 	if w := do(s, "POST", "/api/v1/push", item(`"payload":1`), "Content-Encoding", "identity", "Content-Type", "text/plain"); w.Code != 201 {
@@ -101,7 +101,7 @@ func TestUnknownEncodingsAndBinaryBodiesAreRefused(t *testing.T) {
 
 func TestABodyThatDoesNotArriveIsGivenUp(t *testing.T) {
 	t.Parallel()
-	s, _ := newTestServer(Config{BodyTimeout: 20 * time.Millisecond})
+	s := serverOn(nil, Config{BodyTimeout: 20 * time.Millisecond})
 	c, err := net.Dial("tcp", listen(t, s))
 	if err != nil {
 		t.Fatal(err)
@@ -122,7 +122,7 @@ func TestABodyThatDoesNotArriveIsGivenUp(t *testing.T) {
 func TestBodiesShareABudget(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s, _ := newTestServer(Config{InFlightBytesMax: 1 << 20})
+		s := serverOn(&instant{}, Config{InFlightBytesMax: 1 << 20})
 		body := item(`"payload":1`)
 		if err := s.budget.take(t.Context(), 1<<20); err != nil {
 			t.Fatal(err)
@@ -145,7 +145,7 @@ func TestBodiesShareABudget(t *testing.T) {
 // A long poll that outlasts BodyTimeout must not be mistaken for a disconnected client.
 func TestABodysDeadlineEndsWithTheBody(t *testing.T) {
 	t.Parallel()
-	s, e := newTestServer(Config{BodyTimeout: 50 * time.Millisecond})
+	s, e := newTestServer(t, Config{BodyTimeout: 50 * time.Millisecond})
 	s.engine = slow{e, 200 * time.Millisecond}
 	r, err := http.Post("http://"+listen(t, s)+"/api/v1/fetch", "", strings.NewReader(`{"entries":[{"queue":"q","offset":0}],"maxWaitMs":1000}`))
 	if err != nil {
@@ -164,7 +164,7 @@ func isTimeout(err error) bool {
 
 // A malformed body allocates at most a small multiple of its actual size.
 func TestGarbageBodiesAllocateNoMoreThanTheirSize(t *testing.T) {
-	s, _ := newTestServer(Config{})
+	s := serverOn(nil, Config{})
 	const size = 1 << 20
 	for name, unit := range map[string]string{
 		"brackets": "[", "braces": `{"a":`, "strings": `"a",`, "items": `{},`, "numbers": "9", "escapes": `\u0000`, "bytes": "\xff",
@@ -190,7 +190,7 @@ func TestGarbageBodiesAllocateNoMoreThanTheirSize(t *testing.T) {
 func TestASmallBodyPassesALargeOneThatWaitsForMemory(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s, _ := newTestServer(Config{InFlightBytesMax: 1 << 20})
+		s := serverOn(&instant{}, Config{InFlightBytesMax: 1 << 20})
 		if !s.budget.try(1 << 19) {
 			t.Fatal("the budget is not free")
 		}

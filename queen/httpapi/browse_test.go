@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -50,8 +51,8 @@ func walk(t *testing.T, s *Server, params string) (seen []string, pages int) {
 // matching message exactly once.
 func TestBrowseGoesThroughAllPartitions(t *testing.T) {
 	t.Parallel()
-	fake := newFake()
-	s, narrow := New(Config{}, fake), New(Config{}, narrowEngine{fake})
+	e := openEngine(t)
+	s, narrow := serverOn(e, Config{}), serverOn(narrowEngine{e}, Config{})
 	const partitions = 3 * browseReads
 	var all, pending, completed []string
 	var items []string
@@ -94,8 +95,8 @@ func TestBrowseGoesThroughAllPartitions(t *testing.T) {
 	f("queue=q&limit=7", all, len(all)/7)
 	f("queue=q&limit=1", all, len(all))
 	f("queue=q&limit=5&offset=11", all[11:], 1)
-	f("queue=q&limit=1000&from=2026-01-01T00:00:00Z", all, 6)
-	f("queue=q&limit=1000&from=2027-01-01T00:00:00Z", nil, 3)
+	f("queue=q&limit=1000&from=2020-01-01T00:00:00Z", all, 6)
+	f("queue=q&limit=1000&from=2100-01-01T00:00:00Z", nil, 3)
 	f("queue=q&fromPartition=190&limit=2", all[slices.Index(all, "p190:0"):], 2)
 	f("queue=q&fromPartition=190&fromOffset=1&limit=2", all[slices.Index(all, "p190:1"):], 2)
 	f("queue=q&partition=p003&fromOffset=1&limit=2", []string{"p003:1", "p003:2", "p003:3"}, 2)
@@ -108,31 +109,29 @@ func TestBrowseGoesThroughAllPartitions(t *testing.T) {
 }
 
 // narrowEngine returns one partition per GroupPositions call.
-type narrowEngine struct{ *fake }
+type narrowEngine struct{ *testEngine }
 
 func (e narrowEngine) GroupPositions(ctx context.Context, q queen.PositionsQuery) (*queen.PositionsPage, error) {
 	q.Limit = 1
-	return e.fake.GroupPositions(ctx, q)
+	return e.testEngine.GroupPositions(ctx, q)
 }
 
 // cutEngine deletes the oldest messages after it has reported the log start offset.
 type cutEngine struct {
-	*fake
+	*testEngine
 	below int64
 }
 
 func (e cutEngine) GroupPositions(ctx context.Context, q queen.PositionsQuery) (*queen.PositionsPage, error) {
-	page, err := e.fake.GroupPositions(ctx, q)
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.queues[q.Queue].parts[0].LogStart = e.below
-	return page, err
+	page, err := e.testEngine.GroupPositions(ctx, q)
+	cut := e.Truncate(ctx, []queen.Truncation{{Partition: queen.PartitionRef{Queue: queen.QueueRef{Name: q.Queue}}, Before: e.below}})
+	return page, cmp.Or(err, cut[0].Err)
 }
 
 // If retention deletes messages while a page is built, only those messages are missing from it.
 func TestBrowseGoesOnBehindWhatWasRemoved(t *testing.T) {
 	t.Parallel()
-	s := New(Config{}, cutEngine{newFake(), 2})
+	s := serverOn(cutEngine{openEngine(t), 2}, Config{})
 	if w := do(s, "POST", "/api/v1/push", `{"items":[{"queue":"q","payload":0},{"queue":"q","payload":1},{"queue":"q","payload":2},{"queue":"q","payload":3}]}`); w.Code != 201 {
 		t.Fatal(w.Code, w.Body)
 	}

@@ -19,6 +19,7 @@ func TestBrowserRules(t *testing.T) {
 	fetch := func(site, dest string, more ...string) []string {
 		return append(more, "Sec-Fetch-Site", site, "Sec-Fetch-Dest", dest)
 	}
+	s, e := newTestServer(t, Config{AllowedHosts: "second.example, Queen.example"})
 	for _, c := range []struct {
 		name, method, target string
 		header               []string
@@ -48,7 +49,7 @@ func TestBrowserRules(t *testing.T) {
 		{"Node fetch", "GET", foreign + pop, append(agent("node"), "Sec-Fetch-Mode", "cors", "Accept-Language", "*"), ""},
 		{"PowerShell", "GET", foreign + pop, agent("Mozilla/5.0 (Windows NT 10.0; en-US) PowerShell/7.4.0"), ""},
 	} {
-		s, _ := newTestServer(Config{AllowedHosts: "second.example, Queen.example"})
+		e.deleteQueues(t)
 		push(t, s, item(`"payload":1`))
 		w := do(s, c.method, c.target, "", c.header...)
 		status := 200
@@ -63,7 +64,7 @@ func TestBrowserRules(t *testing.T) {
 			t.Errorf("%s: %d %.100s, want %d %s", c.name, w.Code, w.Body, status, c.code)
 		}
 	}
-	s, _ := newTestServer(Config{AllowedHosts: "*"})
+	s = serverOn(e, Config{AllowedHosts: "*"})
 	if w := do(s, "GET", foreign+"/status", "", chrome...); w.Code != 200 {
 		t.Errorf("with every host allowed: %d %s", w.Code, w.Body)
 	}

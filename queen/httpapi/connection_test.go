@@ -17,8 +17,7 @@ import (
 // writes.
 func TestAnswersOfAnySizeArriveWhole(t *testing.T) {
 	t.Parallel()
-	s, f := newTestServer(Config{})
-	s.engine = &instant{fake: f}
+	s := serverOn(&instant{}, Config{})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

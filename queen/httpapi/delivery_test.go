@@ -1,30 +1,14 @@
 package httpapi
 
 import (
-	"context"
 	"strings"
 	"testing"
-
-	"queenmq/queen"
+	"time"
 )
-
-// redelivering reports every popped message as a third delivery.
-type redelivering struct{ *fake }
-
-func (e redelivering) Pop(ctx context.Context, r queen.PopRequest) ([]queen.Popped, error) {
-	batches, err := e.fake.Pop(ctx, r)
-	for _, b := range batches {
-		for i := range b.Messages {
-			b.Messages[i].DeliveryCount = 3
-		}
-	}
-	return batches, err
-}
 
 func TestDeliveryOptionsAndFields(t *testing.T) {
 	t.Parallel()
-	s, e := newTestServer(Config{})
-	s.engine = redelivering{e}
+	s, _ := newTestServer(t, Config{})
 	expect := func(method, path, body, want string) (rest string) {
 		t.Helper()
 		got := do(s, method, "/api/v1/"+path, body).Body.String()
@@ -49,9 +33,17 @@ func TestDeliveryOptionsAndFields(t *testing.T) {
 	configure(`"retentionEnabled":"false"`, "options.retentionEnabled: must be true or false")
 	configure(`"maxDeliveries":-1`, "options.maxDeliveries: must be a whole number")
 
-	expect("POST", "push", `{"items":[{"queue":"q","payload":1}]}`, "queued")
+	expect("POST", "push", `{"items":[{"queue":"q","payload":1,"transactionId":"a"}]}`, "queued")
+	for range 2 {
+		expect("GET", "pop/queue/q?consumerGroup=g", "", `"partitionId":"1"`)
+		expect("POST", "ack", `{"transactionId":"a","partitionId":"1","consumerGroup":"g","status":"retry"}`, `"success":true`)
+	}
 	expect("GET", "pop/queue/q?consumerGroup=g", "", `"deliveryCount":3`)
 	lease, _, _ := strings.Cut(expect("GET", "pop/queue/q", "", `"leaseId":"`), `"`)
-	expect("POST", "lease/"+lease+"/extend", `{"seconds":3600}`, `"expiresAt":"2026-01-02T04:04:05.678Z"`)
+	began := time.Now()
+	expires, _, _ := strings.Cut(expect("POST", "lease/"+lease+"/extend", `{"seconds":3600}`, `"expiresAt":"`), `"`)
+	if at, err := time.Parse(time.RFC3339, expires); err != nil || !since(began, at.Add(-time.Hour)) {
+		t.Errorf("the lease expires at %s, want an hour after %v", expires, began)
+	}
 	expect("POST", "lease/"+lease+"/extend", `{"seconds":1,"leaseSeconds":2}`, "twice")
 }

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 	"unicode/utf8"
 
 	"queenmq/queen/parse"
@@ -32,6 +33,7 @@ func FuzzPushJSON(f *testing.F) {
 	} {
 		f.Add([]byte(seed))
 	}
+	s, e := newTestServer(f, Config{})
 	f.Fuzz(func(t *testing.T, body []byte) {
 		want := json.Valid(body) && utf8.Valid(body)
 		if got := isJSON(body, 10_000); got != want {
@@ -59,7 +61,7 @@ func FuzzPushJSON(f *testing.F) {
 			}
 		}
 
-		s, e := newTestServer(Config{})
+		defer e.deleteQueues(t)
 		w := do(s, "POST", "/api/v1/push", string(body)+" ")
 		if w.Code != 201 && w.Code != 400 && w.Code != 413 {
 			t.Fatalf("%d %s", w.Code, w.Body)
@@ -67,31 +69,40 @@ func FuzzPushJSON(f *testing.F) {
 		if !json.Valid(w.Body.Bytes()) {
 			t.Fatalf("answered %s", w.Body)
 		}
-		stored := 0
-		for _, p := range e.parts {
-			stored += len(p.msgs)
-			for _, m := range p.msgs {
-				if m.Value != nil && json.Valid(m.Value) && !bytes.Contains(body, m.Value) && !bytes.Contains(body, []byte("ase64")) {
-					t.Fatalf("stored %q, which was not sent", m.Value)
+		for queue, stored := range e.stored(t) {
+			if w.Code != 201 && stored > 0 {
+				t.Fatalf("%d, but %d stored", w.Code, stored)
+			}
+			parts, _, err := e.Partitions(t.Context(), queue, 0, 0)
+			must(t, err)
+			for _, p := range parts {
+				popped := popAll(t, s, queue, p.Name)
+				for _, m := range e.messages(t, queue, p.Name) {
+					if m.Value != nil && json.Valid(m.Value) && !bytes.Contains(body, m.Value) && !bytes.Contains(body, []byte("ase64")) {
+						t.Fatalf("stored %q, which was not sent", m.Value)
+					}
+					if m.Value != nil && isJSON(m.Value, 1000) && !bytes.Contains(popped, m.Value) {
+						t.Fatalf("popped %s without %s", popped, m.Value)
+					}
 				}
 			}
-			for {
-				w := do(s, "GET", "/api/v1/pop/queue/"+escape(p.queue)+"/partition/"+escape(p.Name)+"?autoAck=true", "")
-				if w.Code == 204 {
-					break
-				}
-				if w.Code != 200 || !json.Valid(w.Body.Bytes()) || !utf8.Valid(w.Body.Bytes()) {
-					t.Fatalf("pop: %d %q", w.Code, w.Body)
-				}
-				if m := p.msgs[0]; m.Value != nil && isJSON(m.Value, 1000) && !bytes.Contains(w.Body.Bytes(), m.Value) {
-					t.Fatalf("popped %s without %s", w.Body, m.Value)
-				}
-			}
-		}
-		if w.Code != 201 && stored > 0 {
-			t.Fatalf("%d, but %d stored", w.Code, stored)
 		}
 	})
+}
+
+// popAll empties a partition and returns the concatenated responses.
+func popAll(t *testing.T, s *Server, queue, partition string) (responses []byte) {
+	t.Helper()
+	for {
+		w := do(s, "GET", "/api/v1/pop/queue/"+escape(queue)+"/partition/"+escape(partition)+"?autoAck=true", "")
+		if w.Code == 204 {
+			return responses
+		}
+		if w.Code != 200 || !json.Valid(w.Body.Bytes()) || !utf8.Valid(w.Body.Bytes()) {
+			t.Fatalf("pop: %d %q", w.Code, w.Body)
+		}
+		responses = append(responses, w.Body.Bytes()...)
+	}
 }
 
 // escape percent-encodes every byte of a name.
@@ -112,6 +123,7 @@ func FuzzRoutes(f *testing.F) {
 	f.Add("POST", "/api/v1/ack", "", `{"transactionId":"a","partitionId":"1","status":"completed"}`)
 	f.Add("POST", "/api/v1/configure", "a=b", `{"queue":"q","options":{"dedupWindowSeconds":1}}`)
 	f.Add("POST", "/api/v1/fetch", "", `{"entries":[{"queue":"q","offset":0}]}`)
+	s, e := newTestServer(f, Config{WaitMax: time.Millisecond})
 	f.Fuzz(func(t *testing.T, method, path, query, body string) {
 		target := path
 		if query != "" {
@@ -125,7 +137,7 @@ func FuzzRoutes(f *testing.F) {
 		if strings.Contains(query, "wait") { // would long-poll
 			return
 		}
-		s, _ := newTestServer(Config{})
+		defer e.deleteQueues(t)
 		w := httptest.NewRecorder()
 		s.Handler().ServeHTTP(w, r)
 		if w.Code >= 500 || w.Code < 200 {
@@ -165,12 +177,13 @@ func FuzzBodies(f *testing.F) {
 			}
 		}
 	}
+	s, e := newTestServer(f, Config{WaitMax: time.Millisecond})
 	f.Fuzz(func(t *testing.T, which uint8, body []byte) {
 		r := taking[int(which)%len(taking)]
 		if len(body) == 0 && r.body == optionalBody {
 			return
 		}
-		s, e := newTestServer(Config{})
+		defer e.deleteQueues(t)
 		w := do(s, r.method, concrete(r.path), string(body)+" ")
 		if w.Code >= 500 || w.Code < 200 {
 			t.Fatalf("%s %s %q: %d %s", r.method, r.path, body, w.Code, w.Body)
@@ -184,7 +197,7 @@ func FuzzBodies(f *testing.F) {
 		if w.Code != 400 && w.Code != 413 || !strings.Contains(w.Body.String(), `"error":`) {
 			t.Fatalf("%s %s %q is no JSON: %d %s", r.method, r.path, body, w.Code, w.Body)
 		}
-		if len(e.queues) > 0 {
+		if len(e.stored(t)) > 0 {
 			t.Fatalf("%s %s %q is no JSON, but made a queue", r.method, r.path, body)
 		}
 	})
@@ -201,13 +214,13 @@ var hostile = []string{
 func TestEveryBodyIsReadStrictly(t *testing.T) {
 	t.Parallel()
 	d := readDocument(t)
+	s, _ := newTestServer(t, Config{})
 	for _, r := range routes {
 		if r.body == noBody {
 			continue
 		}
 		f := func(body string) {
 			t.Helper()
-			s, _ := newTestServer(Config{})
 			w := do(s, r.method, concrete(r.path), body)
 			var a struct{ Error, Code string }
 			if err := json.Unmarshal(w.Body.Bytes(), &a); err != nil || w.Code != 400 || a.Error == "" || a.Code == "" {

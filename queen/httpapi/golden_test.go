@@ -2,8 +2,8 @@ package httpapi
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -13,17 +13,8 @@ import (
 
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
-	"queenmq/store/storetest"
+	"queenmq/queen/api"
 )
-
-// newTestServer returns a server with a fake engine and no log output.
-func newTestServer(cfg Config) (*Server, *fake) {
-	e := newFake()
-	cfg.Logger = slog.New(slog.DiscardHandler)
-	cfg.Version = "test"
-	cfg.Topics = fakeTopics{e}
-	return New(cfg, e), e
-}
 
 // do sends one request through the handler.
 func do(s *Server, method, target, body string, header ...string) *httptest.ResponseRecorder {
@@ -52,7 +43,7 @@ func do(s *Server, method, target, body string, header ...string) *httptest.Resp
 //
 // A body may span several lines, which are joined without line breaks. All other lines are
 // comments. The expected responses follow the API contract and are not recorded from the server.
-// The fake uses sequential ids and a fixed clock.
+// Each file runs on a new database. See normalizer for how ids and times are written.
 func TestGoldenExchanges(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("testdata/*.http")
@@ -62,31 +53,63 @@ func TestGoldenExchanges(t *testing.T) {
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".http"), func(t *testing.T) {
 			t.Parallel()
-			text, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			var cfg Config
-			if filepath.Base(file) == "access.http" {
-				cfg.Access = accesstest.Open(t, access.Config{DB: storetest.Isolated(t)})
-			}
-			s, _ := newTestServer(cfg)
-			for _, x := range parseExchanges(t, string(text)) {
-				w := do(s, x.method, x.target, x.body)
-				if w.Code != x.status {
-					t.Errorf("line %d: %s %s: status %d, want %d: %s", x.line, x.method, x.target, w.Code, x.status, w.Body)
-					continue
-				}
-				for name, want := range x.header {
-					if got := w.Header().Get(name); got != want {
-						t.Errorf("line %d: %s: %q, want %q", x.line, name, got, want)
-					}
-				}
-				if got := strings.TrimRight(w.Body.String(), "\n"); got != x.want {
-					t.Errorf("line %d: %s %s\n got %s\nwant %s", x.line, x.method, x.target, got, x.want)
-				}
-			}
+			replay(t, file, func(e *testEngine) Engine { return e }, nil)
 		})
+	}
+}
+
+// replay checks the exchanges of a file, except for those that skip selects, on a new database.
+func replay(t *testing.T, file string, wrap func(*testEngine) Engine, skip func(goldenExchange) bool) {
+	text, err := os.ReadFile(file)
+	must(t, err)
+	e := openEngine(t)
+	cfg := Config{Topics: topicAdmin(t, e.Engine)}
+	if filepath.Base(file) == "access.http" {
+		cfg.Access = accesstest.Open(t, access.Config{DB: e.db})
+	}
+	n := newNormalizer(e.Cluster().ID)
+	s := serverOn(wrap(e), cfg)
+	for _, x := range parseExchanges(t, string(text)) {
+		if skip != nil && skip(x) {
+			continue
+		}
+		w := do(s, x.method, n.request(x.target), n.request(x.body))
+		if w.Code != x.status {
+			t.Errorf("line %d: %s %s: status %d, want %d: %s", x.line, x.method, x.target, w.Code, x.status, w.Body)
+			continue
+		}
+		for name, want := range x.header {
+			if got := w.Header().Get(name); got != want {
+				t.Errorf("line %d: %s: %q, want %q", x.line, name, got, want)
+			}
+		}
+		if got := n.response(w.Body.String(), x.want); got != x.want {
+			t.Errorf("line %d: %s %s\n got %s\nwant %s", x.line, x.method, x.target, got, x.want)
+		}
+	}
+}
+
+// Responses with payloads are written by hand, so nothing else ties them to their structs.
+func TestHandWrittenResponsesFitTheirStructs(t *testing.T) {
+	t.Parallel()
+	for prefix, v := range map[string]any{
+		"/api/v1/dlq?": &api.DeadLetterList{}, "/api/v1/messages?": &api.MessagePage{}, "/api/v1/messages/": &api.Message{},
+	} {
+		checked := 0
+		for _, x := range goldenExchanges(t) {
+			if x.method != "GET" || x.status != 200 || !strings.HasPrefix(x.target, prefix) {
+				continue
+			}
+			checked++
+			d := json.NewDecoder(strings.NewReader(x.want))
+			d.DisallowUnknownFields()
+			if err := d.Decode(v); err != nil {
+				t.Errorf("%s: %v", x.target, err)
+			}
+		}
+		if checked == 0 {
+			t.Errorf("no golden exchange for %s", prefix)
+		}
 	}
 }
 

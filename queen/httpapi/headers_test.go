@@ -4,7 +4,7 @@ import "testing"
 
 func TestStoredNamesRefuseUnpairedSurrogates(t *testing.T) {
 	t.Parallel()
-	s := New(Config{Topics: fakeTopics{newFake()}}, openEngine(t))
+	s, _ := newTestServer(t, Config{})
 	const code, text = `"code":"invalid_request"`, ": contains an unpaired surrogate"
 	for _, headers := range []string{`[{"key":"a\ud800","value":"v"}]`, `{"a\ud800":"v","b":"c"}`, `{"\udc00":null}`} {
 		bad := `{"queue":"q","payload":1,"headers":` + headers + `}`

@@ -12,34 +12,21 @@ import (
 
 // countingEngine counts the queues whose partitions are listed.
 type countingEngine struct {
-	*fake
+	*testEngine
 	lists int
 }
 
 func (e *countingEngine) Partitions(ctx context.Context, queue string, from, limit int) ([]queen.Partition, int, error) {
 	e.lists++
-	return e.fake.Partitions(ctx, queue, from, limit)
+	return e.testEngine.Partitions(ctx, queue, from, limit)
 }
 
 // List responses are capped at listMax, whether or not the request sets a limit.
 func TestListsAreBounded(t *testing.T) {
 	t.Parallel()
-	s := New(Config{}, newFake())
-	body := []byte(`{"items":[`)
-	for i := range listMax + 1 {
-		body = fmt.Appendf(appendComma(body, i), `{"queue":"q","partition":"p%d","payload":1}`, i)
-		if i == listMax-1 {
-			if w := do(s, "POST", "/api/v1/push", string(body)+"]}"); w.Code != 201 {
-				t.Fatal(w.Code, w.Body)
-			}
-			body = []byte(`{"items":[`)
-			body = fmt.Appendf(body, `{"queue":"q","partition":"last","payload":1}`)
-			break
-		}
-	}
-	if w := do(s, "POST", "/api/v1/push", string(body)+"]}"); w.Code != 201 {
-		t.Fatal(w.Code, w.Body)
-	}
+	s, e := newTestServer(t, Config{})
+	_, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: "q", Partitions: listMax + 1, Options: queen.TopicOptions()})
+	must(t, err)
 	type page struct {
 		Partitions []struct{ Number int }
 		Next       *int
@@ -81,8 +68,8 @@ func TestListsAreBounded(t *testing.T) {
 // A page lists partitions only for the queues it covers. For other queues, the count is enough.
 func TestAPageOfPartitionsAsksForItsQueuesAlone(t *testing.T) {
 	t.Parallel()
-	e := &countingEngine{fake: newFake()}
-	s := New(Config{}, e)
+	e := &countingEngine{testEngine: openEngine(t)}
+	s := serverOn(e, Config{})
 	var all []string
 	for q := range 20 {
 		for p := range 3 {

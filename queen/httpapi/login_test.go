@@ -13,16 +13,15 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
-	"queenmq/store/storetest"
 )
 
 func encodeLogin(pair string) string { return base64.StdEncoding.EncodeToString([]byte(pair)) }
 
 func TestAuthorizationIsIgnoredUntilAUserExists(t *testing.T) {
 	t.Parallel()
-	service := accesstest.Open(t, access.Config{DB: storetest.Isolated(t)})
-	server, _ := newTestServer(Config{Access: service})
-	s := &secured{Server: server, t: t}
+	e := openEngine(t)
+	service := accesstest.Open(t, access.Config{DB: e.db})
+	s := &secured{Server: serverOn(e, Config{Access: service}), t: t}
 	s.send("Bearer for-a-proxy", "GET /status", 200)
 	s.must(service.EnsureSuperuser(t.Context(), "admin", "secret"))
 	s.send("Bearer for-a-proxy", "GET /status", 401)

@@ -23,7 +23,7 @@ type described struct {
 
 func readDocument(t *testing.T) described {
 	t.Helper()
-	s, _ := newTestServer(Config{})
+	s := serverOn(nil, Config{})
 	w := do(s, "GET", "/api/v1/openapi.json", "")
 	if w.Code != 200 || w.Header().Get("Content-Type") != "application/json" {
 		t.Fatalf("%d %s", w.Code, w.Body)
@@ -156,8 +156,8 @@ func TestOpenAPIDescribesTheRoutes(t *testing.T) {
 func TestOpenAPIParametersAreThoseRead(t *testing.T) {
 	t.Parallel()
 	d := readDocument(t)
+	s, _ := newTestServer(t, Config{})
 	refused := func(r route, name string) bool {
-		s, _ := newTestServer(Config{})
 		body := ""
 		if r.body != noBody {
 			body = "{}"
@@ -193,13 +193,13 @@ func concrete(path string) string {
 func TestOpenAPIMembersAreThoseRead(t *testing.T) {
 	t.Parallel()
 	d := readDocument(t)
+	s, _ := newTestServer(t, Config{})
 	for _, r := range routes {
 		schema := d.at(d.operation(r.method, r.path), "requestBody", "content", "application/json", "schema")
 		if schema == nil {
 			continue
 		}
 		send := func(body string) string {
-			s, _ := newTestServer(Config{})
 			w := do(s, r.method, concrete(r.path), body)
 			var e struct{ Code string }
 			if w.Code >= 400 && json.Unmarshal(w.Body.Bytes(), &e) != nil {

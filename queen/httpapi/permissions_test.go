@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"log/slog"
 	"net/http/httptest"
 	"os"
 	"slices"
@@ -18,7 +17,6 @@ import (
 	"queenmq/queen/access/accesstest"
 	"queenmq/queen/access/httpauth"
 	"queenmq/store"
-	"queenmq/store/storetest"
 )
 
 // describe renders a requirement for the manual.
@@ -45,12 +43,10 @@ type secured struct {
 
 func newSecured(t *testing.T) *secured {
 	t.Helper()
-	s, log := &secured{t: t, db: storetest.Isolated(t), issuer: accesstest.NewIssuer(t)}, slog.New(slog.DiscardHandler)
-	engine, err := queen.Open(t.Context(), queen.Config{DB: s.db, Log: log, Broker: queen.BrokerConfig{ID: -1}})
-	s.must(err)
-	t.Cleanup(func() { s.must(engine.Close(context.Background())) })
+	e := openEngine(t)
+	s := &secured{t: t, db: e.db, issuer: accesstest.NewIssuer(t)}
 	service := accesstest.Open(t, access.Config{DB: s.db, VerifyToken: s.issuer.Verifier(t).Verify})
-	s.Server = New(Config{Logger: log, Access: service, Topics: fakeTopics{newFake()}}, engine)
+	s.Server = serverOn(e.Engine, Config{Access: service, Topics: topicAdmin(t, e.Engine)})
 	return s
 }
 

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"queenmq/queen"
+	"queenmq/store/storetest"
 )
 
 type pushedJSON struct {
@@ -75,7 +77,7 @@ func TestPushRefusesABodyOfTheWrongForm(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s, e := newTestServer(Config{})
+			s := serverOn(nil, Config{})
 			w := do(s, "POST", "/api/v1/push", tc.body)
 			var got struct{ Error, Code, RequestID string }
 			if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil {
@@ -84,15 +86,13 @@ func TestPushRefusesABodyOfTheWrongForm(t *testing.T) {
 			if w.Code != 400 || got.Code != tc.code || !strings.Contains(got.Error, tc.has) {
 				t.Errorf("%d %s, want 400 %s with %q", w.Code, w.Body, tc.code, tc.has)
 			}
-			if len(e.queues) != 0 {
-				t.Error("something was stored")
-			}
 		})
 	}
 }
 
 func TestPushRefusesAnItemAlone(t *testing.T) {
 	t.Parallel()
+	s, e := newTestServer(t, Config{})
 	long := strings.Repeat("x", 65_536)
 	for name, tc := range map[string]struct{ item, code, has string }{
 		"no object":            {`1`, "invalid_request", "must be an object"},
@@ -133,8 +133,7 @@ func TestPushRefusesAnItemAlone(t *testing.T) {
 		"trace number":         {`{"queue":"q","payload":1,"traceId":1.5}`, "invalid_request", "traceId: must be a string"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			s, e := newTestServer(Config{})
+			e.deleteQueues(t)
 			got := push(t, s, `{"items":[{"queue":"ok","payload":1},`+tc.item+`,{"queue":"ok","payload":2}]}`)
 			if len(got) != 3 || got[0].Status != "queued" || got[2].Status != "queued" || *got[2].Offset != 1 {
 				t.Fatalf("the neighbours: %+v", got)
@@ -146,7 +145,7 @@ func TestPushRefusesAnItemAlone(t *testing.T) {
 			if bad.MessageID != nil || bad.Offset != nil {
 				t.Errorf("a refused item has an id or an offset: %+v", bad)
 			}
-			if len(e.queues) != 1 || len(e.parts) != 1 || e.parts[1].LogEnd != 2 {
+			if stored := e.stored(t); len(stored) != 1 || stored["ok"] != 2 {
 				t.Error("the refused item left something behind")
 			}
 			if w := do(s, "POST", "/api/v1/push", `{"items":[`+tc.item+`]}`); w.Code != 400 || !valid(w.Body.Bytes()) || !strings.HasPrefix(w.Body.String(), `{"error":"items[0]`) {
@@ -158,14 +157,15 @@ func TestPushRefusesAnItemAlone(t *testing.T) {
 
 func TestPushKeepsEveryIDOfTheContract(t *testing.T) {
 	t.Parallel()
+	s, e := newTestServer(t, Config{})
 	f := func(member, want string) {
 		t.Helper()
-		s, e := newTestServer(Config{})
+		e.deleteQueues(t)
 		got := push(t, s, item(`"payload":1,`+member))
 		if got[0].Status != "queued" {
 			t.Fatalf("%.60s: %+v", member, got[0])
 		}
-		if stored := string(e.parts[1].msgs[0].TransactionID); stored != want {
+		if stored := string(e.messages(t, "q", "")[0].TransactionID); stored != want {
 			t.Errorf("%.60s: stored as %.60q", member, stored)
 		}
 		if again := push(t, s, item(`"payload":1,`+member)); again[0].Status != "duplicate" {
@@ -181,21 +181,38 @@ func TestPushKeepsEveryIDOfTheContract(t *testing.T) {
 	f(`"\u0074ransactionId":"escaped name"`, "escaped name")
 }
 
+// failingPush fails the messages whose value contains marker, and stores the others.
+type failingPush struct {
+	*testEngine
+	marker string
+	err    error
+}
+
+func (e *failingPush) Push(ctx context.Context, msgs []queen.Message) (out []queen.Pushed) {
+	for _, m := range msgs {
+		if strings.Contains(string(m.Value), e.marker) {
+			out = append(out, queen.Pushed{Status: queen.Failed, Offset: -1, Err: e.err})
+		} else {
+			out = append(out, e.testEngine.Push(ctx, []queen.Message{m})...)
+		}
+	}
+	return out
+}
+
 func TestPushAnswers503OnlyWhereNothingIsKnown(t *testing.T) {
 	t.Parallel()
-	s, e := newTestServer(Config{})
-	e.down = queen.ErrUnavailable
+	e := &failingPush{testEngine: openEngine(t), err: queen.ErrUnavailable}
+	s := serverOn(e, Config{})
 	body := `{"items":[{"queue":"q","payload":1,"transactionId":"a"},{"queue":"q","payload":2,"transactionId":"b"}]}`
 	w := do(s, "POST", "/api/v1/push", body)
 	if w.Code != 503 || w.Header().Get("Retry-After") == "" || !strings.Contains(w.Body.String(), `"code":"unavailable","requestId":"r","items":[{"index":0`) {
 		t.Fatalf("database away: %d %v %s", w.Code, w.Header(), w.Body)
 	}
-	e.down = nil
+	e.marker, e.err = "poison", queen.ErrOutcomeUnknown
 	if got := push(t, s, body); got[0].Status != "queued" || got[1].Status != "queued" {
 		t.Fatalf("the failed push poisoned its ids: %+v", got)
 	}
 
-	e.poison = "poison"
 	got := push(t, s, `{"items":[{"queue":"q","payload":"poison","transactionId":"c"},{"queue":"q","payload":3,"transactionId":"d"}]}`)
 	if got[0].Status != "error" || got[0].Code != "outcome_unknown" || got[1].Status != "queued" {
 		t.Errorf("one of two: %+v", got)
@@ -214,7 +231,8 @@ func TestPushAnswers503OnlyWhereNothingIsKnown(t *testing.T) {
 
 func TestPushStaysADuplicateAfterTheOriginalWasConsumed(t *testing.T) {
 	t.Parallel()
-	s, e := newTestServer(Config{})
+	s, e := newTestServer(t, Config{})
+	clock := storetest.NewClock(t, e.db)
 	first := push(t, s, item(`"payload":1,"transactionId":"a"`))
 	if w := do(s, "GET", "/api/v1/pop/queue/q?autoAck=true", ""); w.Code != 200 {
 		t.Fatal(w.Code)
@@ -223,7 +241,7 @@ func TestPushStaysADuplicateAfterTheOriginalWasConsumed(t *testing.T) {
 	if again[0].Status != "duplicate" || *again[0].MessageID != *first[0].MessageID || *again[0].Offset != 0 {
 		t.Errorf("%+v", again)
 	}
-	e.now = e.now.Add(3601 * time.Second)
+	clock.Put(3601 * time.Second)
 	if later := push(t, s, item(`"payload":1,"transactionId":"a"`)); later[0].Status != "queued" {
 		t.Errorf("after the window: %+v", later)
 	}
@@ -231,8 +249,9 @@ func TestPushStaysADuplicateAfterTheOriginalWasConsumed(t *testing.T) {
 
 func TestPushToAFixedQueueRefusesAnUnknownPartition(t *testing.T) {
 	t.Parallel()
-	s, e := newTestServer(Config{})
-	e.queue("t", queen.DefaultOptions()).Fixed = true
+	s, e := newTestServer(t, Config{})
+	_, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: "t", Partitions: 1, Options: queen.TopicOptions()})
+	must(t, err)
 	w := do(s, "POST", "/api/v1/push", `{"items":[{"queue":"t","partition":"x","payload":1}]}`)
 	if w.Code != 400 || !strings.Contains(w.Body.String(), `"code":"unknown_partition"`) {
 		t.Errorf("%d %s", w.Code, w.Body)
@@ -241,7 +260,7 @@ func TestPushToAFixedQueueRefusesAnUnknownPartition(t *testing.T) {
 
 func TestPushBoundsItsItems(t *testing.T) {
 	t.Parallel()
-	s, e := newTestServer(Config{PushItemsMax: 3})
+	s, e := newTestServer(t, Config{PushItemsMax: 3})
 	body := func(n int) string {
 		return `{"items":[` + strings.Repeat(`{"queue":"q","payload":1},`, n-1) + `{"queue":"q","payload":1}]}`
 	}
@@ -251,14 +270,14 @@ func TestPushBoundsItsItems(t *testing.T) {
 	if w := do(s, "POST", "/api/v1/push", body(4)); w.Code != 413 || !strings.Contains(w.Body.String(), "too_many_items") {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
-	if e.parts[1].LogEnd != 3 {
-		t.Errorf("%d stored", e.parts[1].LogEnd)
+	if n := e.stored(t)["q"]; n != 3 {
+		t.Errorf("%d stored", n)
 	}
 }
 
 func TestPushTenThousandItemsKeepTheirOrder(t *testing.T) {
 	t.Parallel()
-	s, _ := newTestServer(Config{})
+	s, _ := newTestServer(t, Config{})
 	var b strings.Builder
 	b.WriteString(`{"items":[`)
 	for i := range 10_000 {

@@ -14,13 +14,13 @@ import (
 // lingering is an engine that keeps a push's messages after the request ends, as the real engine
 // does until they are stored.
 type lingering struct {
-	*fake
+	*testEngine
 	kept []queen.Message
 }
 
 func (e *lingering) Push(ctx context.Context, msgs []queen.Message) []queen.Pushed {
 	if ctx.Err() == nil {
-		return e.fake.Push(ctx, msgs)
+		return e.testEngine.Push(ctx, msgs)
 	}
 	e.kept = msgs
 	return slices.Repeat([]queen.Pushed{{Status: queen.Failed, Err: queen.ErrOutcomeUnknown}}, len(msgs))
@@ -28,9 +28,8 @@ func (e *lingering) Push(ctx context.Context, msgs []queen.Message) []queen.Push
 
 // If a push outlives its request, later requests must not overwrite its messages.
 func TestMemoryOfPushIsNotUsedWhileItIsRead(t *testing.T) {
-	s, f := newTestServer(Config{})
-	e := &lingering{fake: f}
-	s.engine = e
+	e := &lingering{testEngine: openEngine(t)}
+	s := serverOn(e, Config{})
 	body := func(id string) string {
 		return fmt.Sprintf(`{"items":[{"queue":"orders","transactionId":%q,"payload":%q}]}`, id, strings.Repeat(id, 10))
 	}

@@ -42,14 +42,14 @@ func listen(t *testing.T, s *Server) string {
 }
 
 // panicky is an engine that panics.
-type panicky struct{ *fake }
+type panicky struct{ *queen.Engine }
 
 func (panicky) Cluster() queen.Cluster { panic("a bug") }
 
 func TestAPanicAnswers500AndTheProcessGoesOn(t *testing.T) {
 	t.Parallel()
 	var log bytes.Buffer
-	s := New(Config{Logger: slog.New(slog.NewTextHandler(&log, nil))}, panicky{newFake()})
+	s := New(Config{Logger: slog.New(slog.NewTextHandler(&log, nil))}, panicky{})
 	w := do(s, "GET", "/status", "")
 	if w.Code != 500 || !strings.Contains(w.Body.String(), `"code":"internal"`) || strings.Contains(w.Body.String(), "a bug") {
 		t.Errorf("%d %s", w.Code, w.Body)
@@ -68,7 +68,7 @@ func TestAPanicAnswers500AndTheProcessGoesOn(t *testing.T) {
 
 func TestGarbageIsAnsweredAndTheProcessGoesOn(t *testing.T) {
 	t.Parallel()
-	s, _ := newTestServer(Config{HeaderBytesMax: 4096})
+	s := serverOn(nil, Config{HeaderBytesMax: 4096})
 	addr := listen(t, s)
 	f := func(sent string, want string) {
 		t.Helper()
@@ -99,7 +99,7 @@ func TestGarbageIsAnsweredAndTheProcessGoesOn(t *testing.T) {
 // net/http rejects unparsable requests before any handler runs. Those responses must be JSON too.
 func TestWhatHTTPRefusesIsAnsweredInJSON(t *testing.T) {
 	t.Parallel()
-	s, _ := newTestServer(Config{HeaderBytesMax: 4096})
+	s := serverOn(nil, Config{HeaderBytesMax: 4096})
 	addr := listen(t, s)
 	f := func(sent string, status int, word, has string) {
 		t.Helper()
@@ -131,37 +131,44 @@ func TestWhatHTTPRefusesIsAnsweredInJSON(t *testing.T) {
 
 func TestPopWaitsForAMessage(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		s, e := newTestServer(Config{})
-		began := time.Now()
-		if w := do(s, "GET", "/api/v1/pop/queue/q?wait=true&timeout=1500", ""); w.Code != 204 || time.Since(began) != 1500*time.Millisecond {
-			t.Errorf("%d after %v", w.Code, time.Since(began))
-		}
-		<-e.waits
-		if w := do(s, "GET", "/api/v1/pop/queue/q?timeout=1500", ""); w.Code != 204 || time.Since(began) != 1500*time.Millisecond {
-			t.Errorf("without wait: %d after %v", w.Code, time.Since(began))
-		}
-		go func() {
-			<-e.waits
-			do(s, "POST", "/api/v1/push", item(`"payload":"late"`))
-		}()
-		began = time.Now()
-		if w := do(s, "GET", "/api/v1/pop/queue/q?wait=true", ""); w.Code != 200 || !strings.Contains(w.Body.String(), `"data":"late"`) || time.Since(began) != 0 {
-			t.Errorf("%d %s after %v", w.Code, w.Body, time.Since(began))
-		}
+	s, e := newTestServer(t, Config{})
+	if w := do(s, "GET", "/api/v1/pop/queue/q?wait=true&timeout=15", ""); w.Code != 204 || e.lastPop.Wait != 15*time.Millisecond {
+		t.Errorf("%d after a wait of %v", w.Code, e.lastPop.Wait)
+	}
+	<-e.pops
+	if w := do(s, "GET", "/api/v1/pop/queue/q?timeout=1500", ""); w.Code != 204 || e.lastPop.Wait != 0 {
+		t.Errorf("without wait: %d after a wait of %v", w.Code, e.lastPop.Wait)
+	}
+	var pusher sync.WaitGroup
+	defer pusher.Wait()
+	pusher.Go(func() {
+		<-e.pops
+		do(s, "POST", "/api/v1/push", item(`"payload":"late"`))
 	})
+	if w := do(s, "GET", "/api/v1/pop/queue/q?wait=true&timeout=600000", ""); w.Code != 200 || !strings.Contains(w.Body.String(), `"data":"late"`) {
+		t.Errorf("%d %s", w.Code, w.Body)
+	}
 }
 
-// slow is an engine whose Fetch is delayed.
+// slow is an engine whose Fetch is delayed, and whose Pop finds nothing in the time allowed.
 type slow struct {
-	*fake
+	*testEngine
 	takes time.Duration
 }
 
 func (e slow) Fetch(ctx context.Context, r queen.FetchRequest) ([]queen.Fetched, error) {
 	select {
 	case <-time.After(e.takes):
-		return e.fake.Fetch(ctx, r)
+		return e.testEngine.Fetch(ctx, r)
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+}
+
+func (e slow) Pop(ctx context.Context, r queen.PopRequest) ([]queen.Popped, error) {
+	select {
+	case <-time.After(r.Wait):
+		return nil, nil
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
@@ -170,12 +177,11 @@ func (e slow) Fetch(ctx context.Context, r queen.FetchRequest) ([]queen.Fetched,
 func TestAWaitMayBeLongerThanARequest(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s, e := newTestServer(Config{RequestTimeout: time.Second})
+		s := serverOn(slow{takes: time.Hour}, Config{RequestTimeout: time.Second})
 		began := time.Now()
 		if w := do(s, "GET", "/api/v1/pop/queue/q?wait=true&timeout=5000", ""); w.Code != 204 || time.Since(began) != 5*time.Second {
 			t.Errorf("%d after %v", w.Code, time.Since(began))
 		}
-		s.engine = slow{e, time.Hour}
 		began = time.Now()
 		w := do(s, "POST", "/api/v1/fetch", `{"entries":[{"queue":"q","offset":0}],"maxWaitMs":5000}`)
 		if w.Code != 503 || !strings.Contains(w.Body.String(), "timed_out") || time.Since(began) != 6*time.Second {
@@ -186,7 +192,7 @@ func TestAWaitMayBeLongerThanARequest(t *testing.T) {
 
 func TestAClientThatHangsUpEndsItsWait(t *testing.T) {
 	t.Parallel()
-	s, e := newTestServer(Config{})
+	s, e := newTestServer(t, Config{})
 	addr := listen(t, s)
 	c, err := net.Dial("tcp", addr)
 	if err != nil {
@@ -195,7 +201,7 @@ func TestAClientThatHangsUpEndsItsWait(t *testing.T) {
 	if _, err := io.WriteString(c, "GET /api/v1/pop/queue/q?wait=true&timeout=600000 HTTP/1.1\r\nHost: x\r\n\r\n"); err != nil {
 		t.Fatal(err)
 	}
-	<-e.waits
+	<-e.pops
 	_ = c.Close()
 	if err := s.http.Shutdown(t.Context()); err != nil { // waits for the pop without canceling it
 		t.Fatal(err)
@@ -208,7 +214,7 @@ func TestAClientThatHangsUpEndsItsWait(t *testing.T) {
 
 func TestShutdownAnswersWhoWaits(t *testing.T) {
 	t.Parallel()
-	s, e := newTestServer(Config{})
+	s, e := newTestServer(t, Config{})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -229,7 +235,7 @@ func TestShutdownAnswersWhoWaits(t *testing.T) {
 		})
 	}
 	for range cap(statuses) {
-		<-e.waits
+		<-e.pops
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
@@ -259,7 +265,7 @@ func TestShutdownAnswersWhoWaits(t *testing.T) {
 
 func TestShutdownClosesWhatIsLeftAtItsDeadline(t *testing.T) {
 	t.Parallel()
-	s, _ := newTestServer(Config{})
+	s := serverOn(nil, Config{})
 	c, err := net.Dial("tcp", listen(t, s))
 	if err != nil {
 		t.Fatal(err)
@@ -283,16 +289,25 @@ func TestShutdownClosesWhatIsLeftAtItsDeadline(t *testing.T) {
 	}
 }
 
+// unready is an engine whose readiness check fails.
+type unready struct {
+	*testEngine
+	err error
+}
+
+func (e *unready) Ready(context.Context) error { return e.err }
+
 func TestHealthFollowsTheDatabase(t *testing.T) {
 	t.Parallel()
-	s, e := newTestServer(Config{})
-	e.down = fmt.Errorf("%w: connection refused", queen.ErrUnavailable)
+	e := &unready{testEngine: openEngine(t)}
+	s := serverOn(e, Config{})
+	e.err = fmt.Errorf("%w: connection refused", queen.ErrUnavailable)
 	for target, want := range map[string]int{"/health": 503, "/readyz": 503, "/livez": 200, "/status": 200, "/metrics/prometheus": 200} {
 		if w := do(s, "GET", target, ""); w.Code != want {
 			t.Errorf("%s: %d, want %d", target, w.Code, want)
 		}
 	}
-	e.down = errors.New("something odd")
+	e.err = errors.New("something odd")
 	if w := do(s, "GET", "/readyz", ""); w.Code != 503 || strings.Contains(w.Body.String(), "odd") {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
@@ -300,7 +315,7 @@ func TestHealthFollowsTheDatabase(t *testing.T) {
 
 func TestConnectionsAreBounded(t *testing.T) {
 	t.Parallel()
-	s, _ := newTestServer(Config{ConnectionsMax: 1})
+	s := serverOn(nil, Config{ConnectionsMax: 1})
 	addr := listen(t, s)
 	first, err := net.Dial("tcp", addr)
 	if err != nil {
@@ -334,7 +349,7 @@ func TestConnectionsAreBounded(t *testing.T) {
 
 func TestShutdownReturnsAtTheConnectionLimit(t *testing.T) {
 	t.Parallel()
-	s, _ := newTestServer(Config{ConnectionsMax: 1, IdleTimeout: time.Hour})
+	s := serverOn(nil, Config{ConnectionsMax: 1, IdleTimeout: time.Hour})
 	c, err := net.Dial("tcp", listen(t, s))
 	if err != nil {
 		t.Fatal(err)

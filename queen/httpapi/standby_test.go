@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"log/slog"
 	"net/http"
 	"testing"
 
@@ -10,13 +9,13 @@ import (
 )
 
 // standbyDown is an engine whose synchronous standby does not respond.
-type standbyDown struct{ *fake }
+type standbyDown struct{ *testEngine }
 
 func (standbyDown) AwaitStandby(context.Context) error { return queen.ErrOutcomeUnknown }
 
 func TestDeadLetterIsNotReportedGoneWithoutTheStandby(t *testing.T) {
 	t.Parallel()
-	s := New(Config{Logger: slog.New(slog.DiscardHandler)}, standbyDown{newFake()})
+	s := serverOn(standbyDown{openEngine(t)}, Config{})
 	for _, c := range []struct {
 		method, path, body string
 		want               int

@@ -1,7 +1,9 @@
 package httpapi
 
 import (
+	"context"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,9 +15,10 @@ import (
 
 func TestPopHandsOnWhatWasAsked(t *testing.T) {
 	t.Parallel()
+	s, e := newTestServer(t, Config{PopBatchDefault: 7, PopBytesMax: 1000})
 	f := func(target string, want queen.PopRequest) {
 		t.Helper()
-		s, e := newTestServer(Config{PopBatchDefault: 7, PopBytesMax: 1000})
+		e.deleteQueues(t)
 		push(t, s, `{"items":[{"queue":"q","partition":"p/1","payload":1}]}`)
 		want.Queue, want.MaxBytes, want.Partitions = "q", 1000, max(want.Partitions, 1)
 		do(s, "GET", "/api/v1/pop/queue/q"+target, "")
@@ -41,7 +44,7 @@ func TestPopHandsOnWhatWasAsked(t *testing.T) {
 
 func TestAckHandsOnWhatWasSaid(t *testing.T) {
 	t.Parallel()
-	s, e := newTestServer(Config{})
+	s, e := newTestServer(t, Config{})
 	lease := uuid.MustParse("01900000-0000-7000-8000-0000000000ff")
 	w := do(s, "POST", "/api/v1/ack/batch", `{"consumerGroup":"g","acknowledgments":[
 		{"transactionId":"a","partitionId":"3","leaseId":"01900000-0000-7000-8000-0000000000ff","status":"failed","error":"why"},
@@ -64,10 +67,16 @@ func TestAckHandsOnWhatWasSaid(t *testing.T) {
 	}
 }
 
+// unknownAcks is an engine that loses its database connection during every ack.
+type unknownAcks struct{ *queen.Engine }
+
+func (unknownAcks) Ack(_ context.Context, acks []queen.Ack) []queen.Acked {
+	return slices.Repeat([]queen.Acked{{Err: queen.ErrOutcomeUnknown}}, len(acks))
+}
+
 func TestAckAnswers503OnlyWhereNothingIsKnown(t *testing.T) {
 	t.Parallel()
-	s, e := newTestServer(Config{})
-	e.down = queen.ErrOutcomeUnknown
+	s := serverOn(unknownAcks{}, Config{})
 	const one = `{"transactionId":"a","partitionId":"3","status":"completed"}`
 	if w := do(s, "POST", "/api/v1/ack", one); w.Code != 503 || !strings.Contains(w.Body.String(), `"code":"outcome_unknown"`) {
 		t.Errorf("%d %s", w.Code, w.Body)
@@ -84,7 +93,7 @@ func TestAckAnswers503OnlyWhereNothingIsKnown(t *testing.T) {
 
 func TestFetchHandsOnWhatWasAsked(t *testing.T) {
 	t.Parallel()
-	s, e := newTestServer(Config{FetchBytesMax: 1000, FetchEntryDefault: 500})
+	s, e := newTestServer(t, Config{FetchBytesMax: 1000, FetchEntryDefault: 500})
 	f := func(body string, want queen.FetchRequest) {
 		t.Helper()
 		if w := do(s, "POST", "/api/v1/fetch", body); w.Code != 200 {
@@ -109,9 +118,10 @@ func TestFetchHandsOnWhatWasAsked(t *testing.T) {
 
 func TestNullEmptyAndJSONNullStayApart(t *testing.T) {
 	t.Parallel()
+	s, e := newTestServer(t, Config{})
 	f := func(member, popped, fetched string) {
 		t.Helper()
-		s, _ := newTestServer(Config{})
+		e.deleteQueues(t)
 		if got := push(t, s, item(member)); got[0].Status != "queued" {
 			t.Fatalf("%s: %+v", member, got)
 		}
@@ -135,10 +145,9 @@ func TestNullEmptyAndJSONNullStayApart(t *testing.T) {
 
 func TestRetentionInMillisecondsIsRoundedUp(t *testing.T) {
 	t.Parallel()
-	s, e := newTestServer(Config{})
-	o := queen.DefaultOptions()
-	o.RetentionMs = 1001
-	e.queue("t", o)
+	s, e := newTestServer(t, Config{})
+	_, err := e.Configure(t.Context(), "t", queen.OptionsPatch{RetentionMs: new(int64(1001))})
+	must(t, err)
 	if w := do(s, "GET", "/api/v1/resources/queues/t", ""); !strings.Contains(w.Body.String(), `"retentionSeconds":2,"retentionMs":1001`) {
 		t.Errorf("%s", w.Body)
 	}

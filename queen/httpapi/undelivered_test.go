@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+
+	"queenmq/queen"
 )
 
 // failingWriter simulates a connection that breaks while the response is written.
@@ -13,18 +15,32 @@ type failingWriter struct{ *httptest.ResponseRecorder }
 
 func (w failingWriter) Write([]byte) (int, error) { return 0, errors.New("broken pipe") }
 
+// leavingClient ends the request after the engine has leased the messages.
+type leavingClient struct {
+	*testEngine
+	leave func()
+}
+
+func (e leavingClient) Pop(ctx context.Context, r queen.PopRequest) ([]queen.Popped, error) {
+	defer e.leave()
+	return e.testEngine.Pop(ctx, r)
+}
+
 // A pop releases its lease only if the response could not be delivered. A client that disconnects
 // right after receiving the response keeps its lease.
 func TestPopGivesBackWhatCannotBeDelivered(t *testing.T) {
 	t.Parallel()
+	e := openEngine(t)
 	f := func(want int, leave bool, wrap func(*httptest.ResponseRecorder) http.ResponseWriter) {
 		t.Helper()
-		s, e := newTestServer(Config{})
+		e.deleteQueues(t)
+		e.released = nil
+		s := serverOn(e, Config{})
 		push(t, s, `{"items":[{"queue":"q","payload":1}]}`)
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		if leave {
-			e.beforeAnswer = cancel
+			s.engine = leavingClient{e, cancel}
 		}
 		r := httptest.NewRequestWithContext(ctx, "GET", "/api/v1/pop/queue/q", nil)
 		s.Handler().ServeHTTP(wrap(httptest.NewRecorder()), r)

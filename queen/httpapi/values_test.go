@@ -3,12 +3,15 @@ package httpapi
 import (
 	"bytes"
 	"compress/gzip"
+	"encoding/json"
 	"net/http/httptest"
 	"net/url"
+	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"queenmq/queen/api"
 )
 
 // wantResponse checks that the response to "METHOD path" contains each of want.
@@ -25,7 +28,7 @@ func wantResponse(t *testing.T, s *Server, request, body string, want ...string)
 
 func TestIntegersAreTheirDecimalText(t *testing.T) {
 	t.Parallel()
-	s, _ := newTestServer(Config{})
+	s, _ := newTestServer(t, Config{})
 	const id = "123456789012345678901234567890"
 	wantResponse(t, s, "POST push", item(`"payload":1,"transactionId":`+id+`,"partition":0,"key":-12`), `"transaction_id":"`+id+`"`, `"partition":"0"`)
 	wantResponse(t, s, "POST push", item(`"payload":1,"transactionId":"`+id+`","partition":"0"`), "duplicate")
@@ -40,7 +43,7 @@ func TestIntegersAreTheirDecimalText(t *testing.T) {
 
 func TestDurationsAndSizesTakeUnits(t *testing.T) {
 	t.Parallel()
-	s, e := newTestServer(Config{})
+	s, e := newTestServer(t, Config{})
 	wantResponse(t, s, "POST configure", `{"queue":"q","options":{"retentionSeconds":"7d","retentionBytes":"1GB","retryDelay":"2s","maxMessageBytes":"2MiB","dedupWindowSeconds":"1d","leaseTime":"1m"}}`,
 		`"retentionSeconds":604800,`, `"retentionBytes":1000000000,`, `"retryDelay":2000,`, `"maxMessageBytes":2097152,`, `"dedupWindowSeconds":86400,`, `"leaseTime":60,`)
 	wantResponse(t, s, "POST configure", `{"queue":"q","options":{"retentionSeconds":"500ms"}}`, "options.retentionSeconds: ", "multiple of 1s")
@@ -56,34 +59,41 @@ func TestDurationsAndSizesTakeUnits(t *testing.T) {
 
 func TestEveryTimeTakesEveryForm(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) { // the fake clock starts at 2000-01-01
-		s, e := newTestServer(Config{})
-		wantResponse(t, s, "POST push", item(`"payload":1`), "queued")
-		const schedule = `[{"op":"schedule","queue":"q","timerKey":"k","data":1,"deliverAt":`
-		for field, fromNow := range map[string]time.Duration{
-			`"2000-01-02"`: 24 * time.Hour, `"2000-01-01 03:00:00.5+01"`: 2*time.Hour + time.Second/2, `946684801000`: time.Second, `"-1h"`: -time.Hour,
-		} {
-			want, param := time.Now().Add(fromNow), url.QueryEscape(strings.Trim(field, `"`))
-			wantResponse(t, s, "POST consumer-groups/g/queues/q/seek", `{"timestamp":`+field+`}`, `"success":true`)
-			wantResponse(t, s, "POST consumer-groups/g/subscription", `{"subscriptionTimestamp":`+field+`}`, want.UTC().Format("2006-01-02T15:04:05"))
-			wantResponse(t, s, "POST partitions/changed", `{"entries":[{"queue":"q","since":`+field+`}]}`, "safeTime")
-			wantResponse(t, s, "GET messages?queue=q&from="+param, "", `"data":1`)
-			wantResponse(t, s, "GET dlq?queue=q&to="+param, "", `"total":0`)
-			wantResponse(t, s, "POST timers", schedule+field+`}]`, "scheduled")
-			do(s, "POST", "/api/v1/pop/queue/q?subscriptionFrom="+param, "")
-			if !e.lastSeek.Time.Equal(want) || !e.lastPop.From.Equal(want) || e.lastTimers[0].Delay != max(fromNow, 0) {
-				t.Errorf("%s: seek to %v, pop from %v, timer in %v; want %v", field, e.lastSeek.Time, e.lastPop.From, e.lastTimers[0].Delay, want)
-			}
+	s, e := newTestServer(t, Config{})
+	wantResponse(t, s, "POST push", item(`"payload":1`), "queued")
+	const schedule = `[{"op":"schedule","queue":"timed","timerKey":"k","data":1,"deliverAt":`
+	day := time.Now().UTC().Truncate(24*time.Hour).AddDate(0, 0, 2)
+	for field, want := range map[string]time.Time{
+		day.Format(`"2006-01-02"`):                    day,
+		day.Format(`"2006-01-02`) + ` 03:00:00.5+01"`: day.Add(2*time.Hour + time.Second/2),
+		strconv.FormatInt(day.UnixMilli()+1000, 10):   day.Add(time.Second),
+		`"-1h"`: {},
+	} {
+		began, relative, param := time.Now(), want.IsZero(), url.QueryEscape(strings.Trim(field, `"`))
+		right := func(got time.Time) bool { return got.Equal(want) || relative && since(began, got.Add(time.Hour)) }
+		wantResponse(t, s, "POST consumer-groups/g/queues/q/seek", `{"timestamp":`+field+`}`, `"success":true`)
+		var subscription api.Subscription
+		must(t, json.Unmarshal(do(s, "POST", "/api/v1/consumer-groups/g/subscription", `{"subscriptionTimestamp":`+field+`}`).Body.Bytes(), &subscription))
+		wantResponse(t, s, "POST partitions/changed", `{"entries":[{"queue":"q","since":`+field+`}]}`, "safeTime")
+		wantResponse(t, s, "GET messages?queue=q&from="+param, "", map[bool]string{true: `"data":1`, false: `"messages":[]`}[relative])
+		wantResponse(t, s, "GET dlq?queue=q&to="+param, "", `"total":0`)
+		wantResponse(t, s, "POST timers", schedule+field+`}]`, "scheduled")
+		do(s, "POST", "/api/v1/pop/queue/q?subscriptionFrom="+param, "")
+		if !right(e.lastSeek.Time) || !right(subscription.Timestamp.Time) || !right(e.lastPop.From) {
+			t.Errorf("%s: seek to %v, subscription at %v, pop from %v", field, e.lastSeek.Time, subscription.Timestamp, e.lastPop.From)
 		}
-		wantResponse(t, s, "POST timers", schedule+`"9999-01-01"}]`, "deliverAt: is more than 90 days")
-		wantResponse(t, s, "POST timers", schedule+`946684801}]`, "append 000")
-		wantResponse(t, s, "POST timers", schedule+`"now","delayMs":1}]`, "cannot be combined")
-	})
+		if delay := e.lastTimers[0].Delay; relative && delay != 0 || !relative && !since(began, want.Add(-delay)) {
+			t.Errorf("%s: timer in %v", field, delay)
+		}
+	}
+	wantResponse(t, s, "POST timers", schedule+`"9999-01-01"}]`, "deliverAt: is more than 90 days")
+	wantResponse(t, s, "POST timers", schedule+`946684801}]`, "append 000")
+	wantResponse(t, s, "POST timers", schedule+`"now","delayMs":1}]`, "cannot be combined")
 }
 
 func TestKeywordsIgnoreCase(t *testing.T) {
 	t.Parallel()
-	s, _ := newTestServer(Config{})
+	s, _ := newTestServer(t, Config{})
 	wantResponse(t, s, "POST configure", `{"queue":"q","mode":"MERGE","options":{"ackMode":"Cumulative","dedupSource":"HEADER:Id"}}`, `"cumulative"`, `"header:Id"`)
 	wantResponse(t, s, "POST transaction", `{"operations":[{"type":"PUSH","queue":"q","payload":1,"transactionId":"a"}]}`, `"success":true`)
 	wantResponse(t, s, "GET messages?queue=q&status=PENDING", "", `"data":1`)
@@ -96,7 +106,7 @@ func TestKeywordsIgnoreCase(t *testing.T) {
 
 func TestBodiesMayStartWithABOM(t *testing.T) {
 	t.Parallel()
-	s, _ := newTestServer(Config{})
+	s, _ := newTestServer(t, Config{})
 	body := item(`"payload":1,"transactionId":"é"`)
 	wide := []byte("\xff\xfe")
 	for _, r := range body {
@@ -111,7 +121,7 @@ func TestBodiesMayStartWithABOM(t *testing.T) {
 func TestGzipBodiesAreLimitedAfterDecompression(t *testing.T) {
 	t.Parallel()
 	const limit = 100_000
-	s, e := newTestServer(Config{PushBytesMax: limit})
+	s, e := newTestServer(t, Config{PushBytesMax: limit})
 	compress := func(text string) string {
 		var b bytes.Buffer
 		w := gzip.NewWriter(&b)
@@ -137,7 +147,7 @@ func TestGzipBodiesAreLimitedAfterDecompression(t *testing.T) {
 			t.Fatalf("%s: got %s, want %s", name, w.Body, tc.want)
 		}
 	}
-	if stored := e.parts[1].LogEnd; stored != 1 || s.budget.free != s.cfg.InFlightBytesMax {
+	if stored := e.stored(t)["q"]; stored != 1 || s.budget.free != s.cfg.InFlightBytesMax {
 		t.Errorf("%d messages stored and %d bytes of the budget free, want 1 and all", stored, s.budget.free)
 	}
 }
