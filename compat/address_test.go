@@ -94,7 +94,7 @@ func TestGroupsWorkBehindOneAddress(t *testing.T) {
 	front.mu.Lock()
 	front.to = []string{first.Kafka, other.Kafka}
 	front.mu.Unlock()
-	r := RunCase(t.Context(), Options{Brokers: []string{front.Addr().String()}, Timeout: 2 * time.Minute}, Case{t.Name(), func(ctx context.Context, k *T) {
+	onAddr(t, front.Addr().String(), 2*time.Minute, func(ctx context.Context, k *T) {
 		const n = 100
 		tp := k.topic(4)
 		ctx, stop := context.WithCancel(ctx)
@@ -130,7 +130,7 @@ func TestGroupsWorkBehindOneAddress(t *testing.T) {
 		for done := false; !done; {
 			var seen []string
 			done = true
-			k.asAdmin(func(adm *kadm.Client) {
+			asAdmin(k, func(adm *kadm.Client) {
 				described, err := adm.DescribeGroups(ctx, groups...)
 				done = err == nil && len(described) == len(groups)
 				for _, g := range described {
@@ -164,8 +164,14 @@ func TestGroupsWorkBehindOneAddress(t *testing.T) {
 			}
 			w.close()
 		}
-	}})
-	if r.Result != Pass {
-		t.Fatal(r.Detail)
-	}
+	})
+}
+
+// asAdmin calls ask with a new admin client. An older client would keep trying a killed broker
+// until its next metadata refresh.
+func asAdmin(t *T, ask func(*kadm.Client)) {
+	cl, err := kgo.NewClient(kgo.SeedBrokers(t.seeds()...))
+	t.must(err, "new client")
+	defer cl.Close()
+	ask(kadm.NewClient(cl))
 }

@@ -169,7 +169,7 @@ func (c *churn) join(ctx context.Context) *churner {
 	m := &churner{done: make(chan struct{})}
 	ctx, m.stop = context.WithCancel(ctx)
 	var err error
-	m.cl, err = kgo.NewClient(kgo.SeedBrokers(c.k.brokers...), kgo.ClientID("same"), kgo.Dialer(m.dial),
+	m.cl, err = kgo.NewClient(kgo.SeedBrokers(c.k.seeds()...), kgo.ClientID("same"), kgo.Dialer(m.dial),
 		kgo.ConsumerGroup(c.group), kgo.ConsumeTopics(c.topic.name), kgo.Balancers(planned{kgo.RangeBalancer(), c}),
 		kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.SessionTimeout(6*time.Second), kgo.HeartbeatInterval(500*time.Millisecond), kgo.RebalanceTimeout(6*time.Second),
@@ -250,7 +250,7 @@ func (c *churn) positions(ctx context.Context, adm *kadm.Client) ([]int64, error
 func (c *churn) watch(ctx context.Context) (looks int) {
 	last := make([]int64, c.partitions)
 	for ctx.Err() == nil {
-		c.k.asAdmin(func(adm *kadm.Client) {
+		asAdmin(c.k, func(adm *kadm.Client) {
 			for ctx.Err() == nil {
 				c.mu.Lock()
 				least := append([]int64{}, c.acked...)
@@ -279,10 +279,10 @@ func (c *churn) watch(ctx context.Context) (looks int) {
 // checks that each plan gives a partition one owner, that no committed offset decreases, that every
 // record is read, and that the lag reaches zero soon after the churn ends.
 func groupChurn(t *testing.T, coordinator, other *broker.Process, brokers int, size churnSize) {
-	r := RunCase(t.Context(), Options{Brokers: []string{other.Kafka}, Timeout: size.lasts + 4*time.Minute}, Case{t.Name(), func(ctx context.Context, k *T) {
+	onAddr(t, other.Kafka, size.lasts+4*time.Minute, func(ctx context.Context, k *T) {
 		const partitions = 24
 		c := &churn{
-			k: k, topic: k.topic(partitions), group: k.coordinated(coordinator, brokers), partitions: partitions,
+			k: k, topic: k.topic(partitions), group: coordinated(k, coordinator, brokers), partitions: partitions,
 			owners: make(map[string]map[int32]string), acked: make([]int64, partitions),
 		}
 		for range partitions {
@@ -355,7 +355,7 @@ func groupChurn(t *testing.T, coordinator, other *broker.Process, brokers int, s
 			all += n
 		}
 		for lag := int64(-1); lag != 0; {
-			k.asAdmin(func(adm *kadm.Client) {
+			asAdmin(k, func(adm *kadm.Client) {
 				if at, err := c.positions(ctx, adm); err == nil {
 					lag = all
 					for _, o := range at {
@@ -391,9 +391,5 @@ func groupChurn(t *testing.T, coordinator, other *broker.Process, brokers int, s
 		}
 		k.Notef("%d joined, %d left (%d of them silently), %d generations, %d records, %d looks; nothing left to read %s after",
 			joined, left, died, c.plans.Load(), all, looks, took.Round(10*time.Millisecond))
-	}})
-	if r.Result != Pass {
-		t.Fatal(r.Detail)
-	}
-	t.Log(r.Detail)
+	})
 }

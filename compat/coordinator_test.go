@@ -24,7 +24,7 @@ import (
 
 // coordinated returns the name of a new group that the broker by coordinates. It first waits until
 // both that broker and the case's broker list all brokers, so that the group will not move.
-func (t *T) coordinated(by *broker.Process, brokers int) string {
+func coordinated(t *T, by *broker.Process, brokers int) string {
 	w := t.dialTo(by.Kafka)
 	for _, at := range []*wire{t.dial(), w} {
 		for n := 0; n != brokers; {
@@ -36,7 +36,7 @@ func (t *T) coordinated(by *broker.Process, brokers int) string {
 	}
 	for {
 		group := t.group()
-		if w.coordinator(group) == by.Kafka {
+		if coordinatorAt(w, group) == by.Kafka {
 			return group
 		}
 		if !t.pause(10 * time.Millisecond) {
@@ -45,9 +45,9 @@ func (t *T) coordinated(by *broker.Process, brokers int) string {
 	}
 }
 
-// coordinator returns the address of a group's coordinator according to this broker, or "" if there
+// coordinatorAt returns the address of a group's coordinator according to this broker, or "" if there
 // is none.
-func (w *wire) coordinator(group string) string {
+func coordinatorAt(w *wire, group string) string {
 	req := kmsg.NewPtrFindCoordinatorRequest()
 	req.CoordinatorKeys = []string{group}
 	c := ask[*kmsg.FindCoordinatorResponse](w, req, w.t.max(kmsg.FindCoordinator, newest)).Coordinators[0]
@@ -58,10 +58,10 @@ func (w *wire) coordinator(group string) string {
 }
 
 // movedFrom waits until the case's broker names a coordinator other than addr, and returns it.
-func (t *T) movedFrom(group, addr string) string {
+func movedFrom(t *T, group, addr string) string {
 	w := t.dial()
 	for {
-		if now := w.coordinator(group); now != "" && now != addr {
+		if now := coordinatorAt(w, group); now != "" && now != addr {
 			return now
 		}
 		if !t.pause(50 * time.Millisecond) {
@@ -70,17 +70,8 @@ func (t *T) movedFrom(group, addr string) string {
 	}
 }
 
-// asAdmin calls ask with a new admin client. An older client would keep trying a killed broker
-// until its next metadata refresh.
-func (t *T) asAdmin(ask func(*kadm.Client)) {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(t.brokers...))
-	t.must(err, "new client")
-	defer cl.Close()
-	ask(kadm.NewClient(cl))
-}
-
 // pausedNow sends SIGSTOP to a broker and waits until the process has stopped.
-func (t *T) pausedNow(p *broker.Process) {
+func pausedNow(t *T, p *broker.Process) {
 	t.must(p.Signal(syscall.SIGSTOP), "stop a broker")
 	for {
 		b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.PID()))
@@ -95,17 +86,6 @@ func (t *T) pausedNow(p *broker.Process) {
 			t.Fatalf("broker %d did not stop", p.PID())
 		}
 	}
-}
-
-// slowly is like on, for steps that wait until a broker's failure is detected. It has a timeout of
-// two minutes and logs the case's notes.
-func slowly(t *testing.T, p *broker.Process, steps func(ctx context.Context, k *T)) {
-	t.Helper()
-	r := RunCase(t.Context(), Options{Brokers: []string{p.Kafka}, Timeout: 2 * time.Minute}, Case{t.Name(), steps})
-	if r.Result != Pass {
-		t.Fatal(r.Detail)
-	}
-	t.Log(r.Detail)
 }
 
 // Of three brokers, one is paused, resumed and then killed. A second one stops while members join
@@ -127,15 +107,15 @@ func TestCoordinatorsAreReplaced(t *testing.T) {
 // A coordinator is paused until it has been replaced, and then resumes with a commit waiting on its
 // connection. That commit must be rejected, and the successor's committed offset must stay.
 func pausedCoordinatorCannotCommit(t *testing.T, a, b *broker.Process) {
-	slowly(t, b, func(ctx context.Context, k *T) {
+	onAddr(t, b.Kafka, 2*time.Minute, func(ctx context.Context, k *T) {
 		tp := k.topic(1)
-		group := k.coordinated(a, 3)
+		group := coordinated(k, a, 3)
 		v := k.max(kmsg.OffsetCommit, newest)
 		old := k.dialTo(a.Kafka)
 		j := k.stable(old, group)
 		k.wantCode("the first commit", old.commit(group, tp, v, commit{member: j.MemberID, generation: j.Generation, offset: 5}), 0)
 
-		k.pausedNow(a)
+		pausedNow(k, a)
 		defer func() { _ = a.Signal(syscall.SIGCONT) }()
 		stale := offsetCommitRequest(group, tp, commit{member: j.MemberID, generation: j.Generation, offset: 1})
 		corr := old.send(stale, v)
@@ -145,7 +125,7 @@ func pausedCoordinatorCannotCommit(t *testing.T, a, b *broker.Process) {
 
 		var next *wire
 		for settled := false; !settled; { // the new coordinator may not know its role yet
-			next = k.dialTo(k.movedFrom(group, a.Kafka))
+			next = k.dialTo(movedFrom(k, group, a.Kafka))
 			settled = k.heartbeat(next, group, "nobody", 1) != 16
 			if !settled && !k.pause(50*time.Millisecond) {
 				k.Fatalf("nobody took the group over")
@@ -163,7 +143,7 @@ func pausedCoordinatorCannotCommit(t *testing.T, a, b *broker.Process) {
 		for { // the slot may be moving back
 			var got kadm.OffsetResponses
 			var err error
-			k.asAdmin(func(c *kadm.Client) { got, err = c.FetchOffsets(ctx, group) })
+			asAdmin(k, func(c *kadm.Client) { got, err = c.FetchOffsets(ctx, group) })
 			if o, ok := got.Lookup(tp.name, 0); err == nil && ok && o.Err == nil {
 				if o.At != 9 {
 					k.Errorf("the group is at %d, want 9", o.At)
@@ -181,9 +161,9 @@ func pausedCoordinatorCannotCommit(t *testing.T, a, b *broker.Process) {
 // and do not reread committed records.
 func killedCoordinatorIsReplaced(t *testing.T, a, b *broker.Process) {
 	const session, n, partitions = 30 * time.Second, 200, 4
-	slowly(t, b, func(ctx context.Context, k *T) {
+	onAddr(t, b.Kafka, 2*time.Minute, func(ctx context.Context, k *T) {
 		tp := k.topic(partitions)
-		group := k.coordinated(a, 3)
+		group := coordinated(k, a, 3)
 		var mu sync.Mutex
 		seen := make(map[string]int)
 		var total atomic.Int64
@@ -219,7 +199,7 @@ func killedCoordinatorIsReplaced(t *testing.T, a, b *broker.Process) {
 		committed := func(want int64) {
 			for {
 				lag := int64(-1)
-				k.asAdmin(func(c *kadm.Client) {
+				asAdmin(k, func(c *kadm.Client) {
 					if got, err := c.FetchOffsets(ctx, group); err == nil {
 						lag = want
 						got.Each(func(o kadm.OffsetResponse) { lag -= o.At })
@@ -237,11 +217,11 @@ func killedCoordinatorIsReplaced(t *testing.T, a, b *broker.Process) {
 		committed(n)
 		killed := time.Now()
 		k.must(a.Kill(), "kill a broker")
-		next := k.movedFrom(group, a.Kafka)
+		next := movedFrom(k, group, a.Kafka)
 		for {
 			var d kadm.DescribedGroups
 			var err error
-			k.asAdmin(func(c *kadm.Client) { d, err = c.DescribeGroups(ctx, group) })
+			asAdmin(k, func(c *kadm.Client) { d, err = c.DescribeGroups(ctx, group) })
 			g := d[group]
 			if err == nil && g.Err == nil && g.State == "Stable" && len(g.Members) == 2 {
 				break

@@ -133,14 +133,11 @@ func plain(vs []string) []byte { return values(vs...).at(time.Now().UnixMilli())
 // makeTopics creates enough topics to hold the given number of partitions.
 func (s *site) makeTopics(partitions int) {
 	s.t.Helper()
-	r := RunCase(s.t.Context(), Options{Brokers: []string{s.p.Kafka}, Timeout: 10 * time.Minute}, Case{s.t.Name(), func(_ context.Context, k *T) {
+	onAddr(s.t, s.p.Kafka, 10*time.Minute, func(_ context.Context, k *T) {
 		w := k.control()
 		for i := 0; i < partitions; i += topicWidth {
 			topic, _ := topicOf(partitions, i)
-			w.makeTopics(newTopic(topic, int32(min(topicWidth, partitions-i))))
+			makeTopics(w, newTopic(topic, int32(min(topicWidth, partitions-i))))
 		}
-	}})
-	if r.Result != Pass {
-		s.t.Fatal(r.Detail)
-	}
+	})
 }

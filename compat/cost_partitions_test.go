@@ -203,7 +203,7 @@ func (s *site) parked(step, queue string, size costSizes) {
 func (s *site) metadata(step string, n int) {
 	topic, _ := topicOf(n, 0)
 	on(s.t, s.p, func(_ context.Context, k *T) {
-		took, bytes := k.metadataTakes([]string{topic}, min(n, topicWidth))
+		took, bytes := metadataTakes(k, []string{topic}, min(n, topicWidth))
 		s.table.add(step, "Metadata of a topic", "", "", "", fmt.Sprintf("%.1f", float64(took.Microseconds())/1000), "", "", fmt.Sprintf("%d KiB", bytes>>10))
 	})
 }

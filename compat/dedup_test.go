@@ -52,14 +52,6 @@ func TestASecondPushIsADuplicate(t *testing.T) {
 	}
 }
 
-func restarted(t *testing.T, p *broker.Process, dir string, env ...string) *broker.Process {
-	t.Helper()
-	if err := p.Stop(30 * time.Second); err != nil {
-		t.Fatal(err)
-	}
-	return start(t, broker.Config{DataDir: dir, Env: env})
-}
-
 // stored returns a partition's high watermark, which here is its number of messages.
 func stored(ctx context.Context, t *testing.T, p *broker.Process, queue, partition string) int64 {
 	t.Helper()
@@ -316,4 +308,18 @@ func TestARaisedWindowHoldsAtOnce(t *testing.T) {
 	if v := push(ctx, t, b, x)[0]; v.Status != "duplicate" || v.Offset != first.Offset {
 		t.Errorf("stored twice, window raised: %+v, want a duplicate of the first, %+v", v, first)
 	}
+}
+
+// olderThan reports whether the oldest log_txns row is older than age. It uses the database's
+// clock, as dedup windows do.
+func olderThan(ctx context.Context, t *testing.T, dataDir string, age time.Duration) bool {
+	t.Helper()
+	var older bool
+	c := database(ctx, t, dataDir)
+	defer c.Close(ctx)
+	err := c.QueryRow(ctx, "SELECT min(created_at) < clock_timestamp() - $1::interval FROM queen.log_txns", age.String()).Scan(&older)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return older
 }

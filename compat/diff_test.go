@@ -175,15 +175,12 @@ type answerSeen struct {
 func converse(t *testing.T, addr string, served map[int16]versionRange, c conversation) []answerSeen {
 	t.Helper()
 	var s *side
-	r := RunCase(t.Context(), Options{Brokers: []string{addr}, Timeout: 3 * time.Minute}, Case{c.name, func(_ context.Context, k *T) {
+	onAddr(t, addr, 3*time.Minute, func(_ context.Context, k *T) {
 		s = &side{T: k, served: served, topics: map[[16]byte]string{}, members: map[string]string{}}
 		s.w = k.dial()
 		s.ready()
 		c.run(s)
-	}})
-	if r.Result != Pass {
-		t.Fatalf("%s: %s", addr, r.Detail)
-	}
+	})
 	return s.answers
 }
 
@@ -219,9 +216,8 @@ func commonVersions(t *testing.T, addrs ...string) map[int16]versionRange {
 	t.Helper()
 	var all map[int16]versionRange
 	for _, addr := range addrs {
-		r := RunCase(t.Context(), Options{Brokers: []string{addr}}, Case{"versions", func(_ context.Context, k *T) {
-			k.offers(kmsg.Metadata)
-			these := maps.Clone(k.offered)
+		onAddr(t, addr, 90*time.Second, func(_ context.Context, k *T) {
+			these := maps.Clone(k.versions())
 			for key, v := range all {
 				o, ok := these[key]
 				if !ok {
@@ -233,10 +229,7 @@ func commonVersions(t *testing.T, addrs ...string) map[int16]versionRange {
 			if all == nil {
 				all = these
 			}
-		}})
-		if r.Result != Pass {
-			t.Fatal(r.Detail)
-		}
+		})
 	}
 	for key, v := range all {
 		req := kmsg.RequestForKey(key)

@@ -16,10 +16,10 @@ func (s *side) made(name string, partitions int32, configs map[string]*string) t
 	if configs == nil { // some records have old timestamps and must not expire
 		configs = map[string]*string{"retention.ms": kmsg.StringPtr("-1")}
 	}
-	_, _ = s.adm().DeleteTopic(s.ctx, name) // left over from an interrupted run
+	_, _ = s.adm().DeleteTopic(s.context(), name) // left over from an interrupted run
 	var tp topic
 	for wait := 20 * time.Millisecond; ; wait *= 2 {
-		_, err := s.adm().CreateTopic(s.ctx, partitions, 1, configs, name)
+		_, err := s.adm().CreateTopic(s.context(), partitions, 1, configs, name)
 		if err == nil {
 			break
 		}

@@ -73,10 +73,7 @@ func consoleExamples(t *testing.T, text string) []consoleExample {
 // runExamples runs the commands in one shell, so that they can share variables.
 func runExamples(t *testing.T, p *broker.Process, examples []consoleExample) {
 	t.Helper()
-	binary, err := queenBinary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	binary := executable(t)
 	addresses := strings.NewReplacer("127.0.0.1:9092", p.Kafka, "localhost:9092", p.Kafka, "127.0.0.1:6632", p.HTTP, "localhost:6632", p.HTTP)
 	var script strings.Builder
 	for _, e := range examples {

@@ -47,9 +47,9 @@ func TestOutboxBench(t *testing.T) {
 			b := &outboxBench{T: t, dir: broker.TempDataDir(t)}
 			b.span = b.duration("OUTBOX_TIME", "3s")
 			b.broker = start(t, broker.Config{DataDir: b.dir})
-			b.admin = connectApplication(t, b.dir)
+			b.admin = database(t.Context(), t, b.dir)
 			for range outboxWriters {
-				b.writers = append(b.writers, connectApplication(t, b.dir))
+				b.writers = append(b.writers, database(t.Context(), t, b.dir))
 			}
 			b.exec(b.admin, `CREATE TABLE public.orders (id bigint PRIMARY KEY, state text);
 				CREATE TABLE public.events (id bigserial PRIMARY KEY, queue text, payload jsonb, transaction_id text)`)
@@ -178,7 +178,7 @@ func (b *outboxBench) backlog() {
 
 func (b *outboxBench) snapshot() {
 	span, began := b.duration("SNAPSHOT_TIME", "5m"), time.Now()
-	b.exec(connectApplication(b.T, b.dir), `BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT pg_current_xact_id()`)
+	b.exec(database(b.Context(), b.T, b.dir), `BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT pg_current_xact_id()`)
 	for range 5 {
 		rate := b.saturate(outboxPush, span/5)
 		b.Logf("snapshot %.0f s old: push %.0f/s, backlog at the end %d", time.Since(began).Seconds(), rate, b.drain())

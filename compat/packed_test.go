@@ -230,7 +230,7 @@ func TestPackedLogIsReadAsItWasSent(t *testing.T) {
 	r := rand.New(rand.NewPCG(7, 37))
 	on(t, p, func(ctx context.Context, k *T) {
 		k.adm() // the topic must outlive this case
-		_, err := k.admin.CreateTopic(ctx, 1, 1, nil, "packed")
+		_, err := k.adm().CreateTopic(ctx, 1, 1, nil, "packed")
 		k.must(err, "create")
 		l.tp = k.await("packed", 1)
 		w := k.dial()
@@ -287,7 +287,7 @@ func TestPackedLogIsForgottenBySizeAndByKey(t *testing.T) {
 	on(t, p, func(ctx context.Context, k *T) {
 		k.adm()
 		create := func(name string, configs map[string]*string) topic {
-			_, err := k.admin.CreateTopic(ctx, 1, 1, configs, name)
+			_, err := k.adm().CreateTopic(ctx, 1, 1, configs, name)
 			k.must(err, "create")
 			return k.await(name, 1)
 		}

@@ -25,7 +25,7 @@ func TestProducerSequencesSurvive(t *testing.T) {
 	var early, late []byte
 	on(t, a, func(ctx context.Context, k *T) {
 		k.adm() // the topic must outlive this case
-		if _, err := k.admin.CreateTopic(ctx, 1, 1, nil, "sequences"); err != nil {
+		if _, err := k.adm().CreateTopic(ctx, 1, 1, nil, "sequences"); err != nil {
 			k.Fatalf("create: %v", err)
 		}
 		tp = k.await("sequences", 1)

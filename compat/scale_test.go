@@ -46,25 +46,18 @@ func TestScale(t *testing.T) {
 	dir := broker.TempDataDir(t)
 	p := start(t, broker.Config{DataDir: dir})
 	before := gauge(t, p, "go_memstats_next_gc_bytes")
-	on1 := func(steps func(ctx context.Context, k *T)) {
-		t.Helper()
-		o := Options{Brokers: []string{p.Kafka}, Timeout: 10 * time.Minute}
-		if r := RunCase(t.Context(), o, Case{t.Name(), steps}); r.Result != Pass {
-			t.Fatal(r.Detail)
-		}
-	}
 	wide := "scale-wide"
-	on1(func(_ context.Context, k *T) {
+	onAddr(t, p.Kafka, 10*time.Minute, func(_ context.Context, k *T) {
 		w := k.control()
 		made := time.Now()
-		w.makeTopics(newTopic(wide, int32(size.partitions)))
+		makeTopics(w, newTopic(wide, int32(size.partitions)))
 		one := time.Since(made)
 		for i := 0; i < size.topics; i += 500 {
 			var ts []kmsg.CreateTopicsRequestTopic
 			for j := i; j < min(i+500, size.topics); j++ {
 				ts = append(ts, newTopic(fmt.Sprintf("scale-%05d", j), 1))
 			}
-			w.makeTopics(ts...)
+			makeTopics(w, ts...)
 		}
 		t.Logf("one topic of %d partitions made in %s, %d topics in %s", size.partitions, one.Round(time.Millisecond), size.topics, (time.Since(made) - one).Round(time.Millisecond))
 	})
@@ -76,8 +69,8 @@ func TestScale(t *testing.T) {
 		{fmt.Sprintf("all %d topics", size.topics+1), nil, size.topics + size.partitions},
 		{fmt.Sprintf("one topic of %d partitions", size.partitions), []string{wide}, size.partitions},
 	} {
-		on1(func(_ context.Context, k *T) {
-			took, bytes := k.metadataTakes(c.topics, c.partitions)
+		onAddr(t, p.Kafka, 10*time.Minute, func(_ context.Context, k *T) {
+			took, bytes := metadataTakes(k, c.topics, c.partitions)
 			t.Logf("Metadata of %s: %s, %d KiB", c.what, took.Round(100*time.Microsecond), bytes>>10)
 			if size.holds && took > metadataWithin {
 				t.Errorf("Metadata of %s took %s, promised are %s", c.what, took, metadataWithin)
@@ -90,7 +83,7 @@ func TestScale(t *testing.T) {
 	idleConsumers(t, p, dir, size, wide)
 }
 
-func (w *wire) makeTopics(ts ...kmsg.CreateTopicsRequestTopic) {
+func makeTopics(w *wire, ts ...kmsg.CreateTopicsRequestTopic) {
 	req := createTopicsRequest(false, ts...)
 	req.TimeoutMillis = 300_000
 	for _, rt := range ask[*kmsg.CreateTopicsResponse](w, req, w.t.max(kmsg.CreateTopics, newest)).Topics {
@@ -102,7 +95,7 @@ func (w *wire) makeTopics(ts ...kmsg.CreateTopicsRequestTopic) {
 
 // metadataTakes measures a Metadata request for some topics, or all, up to the last byte of the
 // response. It returns the best of ten attempts, because the machine may be busy.
-func (t *T) metadataTakes(topics []string, partitions int) (best time.Duration, bytes int) {
+func metadataTakes(t *T, topics []string, partitions int) (best time.Duration, bytes int) {
 	w := t.dial()
 	v := t.max(kmsg.Metadata, newest)
 	for i := range 10 {
@@ -139,11 +132,10 @@ func idleConsumers(t *testing.T, p *broker.Process, dir string, size scaleSizes,
 	defer stop()
 	var ready, all sync.WaitGroup
 	ready.Add(size.consumers)
-	o := Options{Brokers: []string{p.Kafka}, Timeout: 10 * time.Minute}
 	tp := topic{name: topicName}
 	var v int16
 	on(t, p, func(_ context.Context, k *T) {
-		md, err := k.adm().Metadata(k.ctx, topicName)
+		md, err := k.adm().Metadata(k.context(), topicName)
 		k.must(err, "metadata")
 		tp.id, v = [16]byte(md.Topics[topicName].ID), k.max(kmsg.Fetch, newest)
 	})
@@ -152,7 +144,7 @@ func idleConsumers(t *testing.T, p *broker.Process, dir string, size scaleSizes,
 		all.Go(func() {
 			once := sync.OnceFunc(ready.Done)
 			defer once()
-			r := RunCase(t.Context(), o, Case{t.Name(), func(_ context.Context, k *T) {
+			r := runSteps(t.Context(), []string{p.Kafka}, nil, 10*time.Minute, func(_ context.Context, k *T) {
 				dialing <- struct{}{}
 				w := k.dial()
 				<-dialing
@@ -165,9 +157,9 @@ func idleConsumers(t *testing.T, p *broker.Process, dir string, size scaleSizes,
 					polls.Add(1)
 					once()
 				}
-			}})
-			if r.Result != Pass {
-				t.Error(r.Detail)
+			})
+			if r.failed || r.skipped {
+				t.Error(r.detail)
 			}
 		})
 	}

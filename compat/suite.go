@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"regexp"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -14,14 +13,6 @@ import (
 
 	"queenmq/compat/login"
 )
-
-// Case checks one behaviour of Apache Kafka against a running broker.
-type Case struct {
-	// Name is subject/behaviour, such as "produce/resend-answers-original-offset".
-	Name string
-	// Run checks the behaviour and reports failures to t. It must return when ctx ends.
-	Run func(ctx context.Context, t *T)
-}
 
 // Outcome says whether a case passed, failed or was skipped.
 type Outcome string
@@ -94,14 +85,6 @@ func (o Options) validate() error {
 	return nil
 }
 
-// Cases returns all cases of the suite.
-func Cases() []Case {
-	return slices.Concat(versionCases, connCases, produceCases, idempotenceCases, fetchCases,
-		sessionCases, offsetCases, groupCases, consumerGroupCases, groupMigrationCases, groupConfigCases,
-		adminCases, configCases, compactionCases,
-		partitionCases, inspectCases, nameCases, transactionCases, shareGroupCases, saslCases, aclCases, quotaCases)
-}
-
 // Run runs the selected cases and reports the result of each. It returns an error if the options
 // are invalid, no broker is reachable or ctx ends. A failed case is not an error.
 func Run(ctx context.Context, o Options) (Report, error) {
@@ -150,33 +133,14 @@ func Run(ctx context.Context, o Options) (Report, error) {
 func RunCase(ctx context.Context, o Options, c Case) Result {
 	o = o.withDefaults()
 	start := time.Now()
-	ctx, cancel := context.WithTimeoutCause(ctx, o.Timeout, fmt.Errorf("not finished after %s", o.Timeout))
-	defer cancel()
-	t := &T{ctx: ctx, brokers: o.Brokers, login: o.Login}
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		defer t.finish()
-		defer func() {
-			// Fatalf and Skipf panic with stopped. Any other panic is a bug in the case, and fails
-			// it.
-			if p := recover(); p != nil && p != (stopped{}) {
-				t.Errorf("panic: %v\n%s", p, debug.Stack())
-			}
-		}()
-		c.Run(ctx, t)
-	}()
-	select {
-	case <-done:
-	case <-ctx.Done():
-		t.Errorf("%v", context.Cause(ctx))
-		select {
-		case <-done:
-		case <-time.After(cleanupMax):
-			t.Errorf("still running %s later", cleanupMax)
-		}
+	f := runSteps(ctx, o.Brokers, o.Login, o.Timeout, c.Run)
+	r := Result{Name: c.Name, Result: Pass, MS: time.Since(start).Milliseconds(), Detail: f.detail}
+	if f.failed {
+		r.Result = Fail
+	} else if f.skipped {
+		r.Result = Skip
 	}
-	return t.result(c.Name, time.Since(start))
+	return r
 }
 
 // reach waits up to 15 s for a broker to respond, so that a wrong address causes one clear error

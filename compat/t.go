@@ -27,6 +27,8 @@ type stopped struct{}
 
 // T records the result of a case. It also creates the case's clients, connections and topics, and
 // cleans them up when the case ends.
+//
+// T must have no exported fields, because they would become part of compat.T.
 type T struct {
 	ctx     context.Context
 	brokers []string
@@ -42,6 +44,12 @@ type T struct {
 }
 
 type versionRange struct{ min, max int16 }
+
+// context returns the case's context.
+func (t *T) context() context.Context { return t.ctx }
+
+// seeds returns the bootstrap addresses.
+func (t *T) seeds() []string { return t.brokers }
 
 // Errorf records a failure and lets the case continue.
 func (t *T) Errorf(format string, args ...any) {
@@ -124,19 +132,6 @@ func (t *T) finish() {
 		t.mu.Unlock()
 		f()
 	}
-}
-
-func (t *T) result(name string, took time.Duration) Result {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	r := Result{Name: name, Result: Pass, MS: took.Milliseconds(), Detail: strings.Join(t.notes, "; ")}
-	switch {
-	case len(t.failures) > 0:
-		r.Result, r.Detail = Fail, strings.Join(t.failures, "\n")
-	case t.skipped != "":
-		r.Result, r.Detail = Skip, t.skipped
-	}
-	return r
 }
 
 // name returns a unique name with the given prefix.
@@ -278,8 +273,9 @@ func (t *T) promptly(what string, limit time.Duration, attempt func() time.Durat
 	}
 }
 
-// offers returns the versions of an API that the broker advertises.
-func (t *T) offers(key kmsg.Key) (versionRange, bool) {
+// versions returns the versions that the broker advertises, by API key. The caller must not change
+// the map.
+func (t *T) versions() map[int16]versionRange {
 	t.mu.Lock()
 	known := t.offered
 	t.mu.Unlock()
@@ -294,7 +290,12 @@ func (t *T) offers(key kmsg.Key) (versionRange, bool) {
 		t.offered = known
 		t.mu.Unlock()
 	}
-	r, ok := known[key.Int16()]
+	return known
+}
+
+// offers returns the versions of an API that the broker advertises.
+func (t *T) offers(key kmsg.Key) (versionRange, bool) {
+	r, ok := t.versions()[key.Int16()]
 	return r, ok
 }
 

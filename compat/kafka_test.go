@@ -1,0 +1,67 @@
+package compat
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"queenmq/compat/broker"
+)
+
+// caseMax is the timeout of a case. It allows for a busy machine.
+const caseMax = 5 * time.Minute
+
+// on runs steps like a suite case against one broker, which gives them the helpers of suite.T.
+func on(t *testing.T, p *broker.Process, steps func(ctx context.Context, k *T)) {
+	t.Helper()
+	onAddr(t, p.Kafka, caseMax, steps)
+}
+
+// onAddr is On with any Kafka address and timeout. It logs the notes of the steps.
+func onAddr(t *testing.T, addr string, timeout time.Duration, steps func(ctx context.Context, k *T)) {
+	t.Helper()
+	switch f := runSteps(t.Context(), []string{addr}, nil, timeout, steps); {
+	case f.failed || f.skipped:
+		t.Fatalf("%s: %s", addr, f.detail)
+	case f.detail != "":
+		t.Log(f.detail)
+	}
+}
+
+func kafka(t *testing.T, p *broker.Process, opts ...kgo.Opt) *kgo.Client {
+	t.Helper()
+	cl, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(p.Kafka)}, opts...)...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(cl.CloseAllowingRebalance)
+	return cl
+}
+
+// readAll reads a topic from its start until it has n records.
+func readAll(ctx context.Context, t *testing.T, p *broker.Process, topic string, n int) []*kgo.Record {
+	t.Helper()
+	cl := kafka(t, p, kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	var rs []*kgo.Record
+	var last error
+	for len(rs) < n {
+		fs := cl.PollFetches(ctx)
+		if ctx.Err() != nil {
+			t.Fatalf("%d of %d records came; last error: %v", len(rs), n, last)
+		}
+		for _, e := range fs.Errors() {
+			// Metadata lists a killed broker for a few more seconds, and another program may have
+			// taken its port by then.
+			var foreign *kgo.ErrFirstReadEOF
+			if !errors.As(e.Err, &foreign) {
+				t.Fatal(e.Err)
+			}
+			last = e.Err
+		}
+		rs = append(rs, fs.Records()...)
+	}
+	return rs
+}
