@@ -34,7 +34,7 @@ func allow(u *login.Config, op kmsg.ACLOperation, kind kmsg.ACLResourceType, nam
 // createACL returns the error code of CreateAcls. The ACL is deleted at the end of the case.
 func (t *T) createACL(a acl) int16 {
 	req := &kmsg.CreateACLsRequest{Creations: []acl{a}}
-	code := ask[*kmsg.CreateACLsResponse](t.dial(), req, t.max(kmsg.CreateACLs, newest)).Results[0].ErrorCode
+	code := Ask[*kmsg.CreateACLsResponse](t.Dial(), req, t.Max(kmsg.CreateACLs, Newest)).Results[0].ErrorCode
 	if code == kerr.SecurityDisabled.Code {
 		t.Skipf("the broker has no authorizer")
 	}
@@ -44,7 +44,7 @@ func (t *T) createACL(a acl) int16 {
 	return code
 }
 
-func (t *T) grant(a acl) { t.must(kerr.ErrorForCode(t.createACL(a)), "create ACL") }
+func (t *T) grant(a acl) { t.Must(kerr.ErrorForCode(t.createACL(a)), "create ACL") }
 
 func deleteACLRequest(a acl) *kmsg.DeleteACLsRequest {
 	return &kmsg.DeleteACLsRequest{Filters: []kmsg.DeleteACLsRequestFilter{{
@@ -68,17 +68,17 @@ func aclLifecycle(_ context.Context, t *T) {
 	for _, a := range []acl{literal, literal, prefixed} {
 		t.grant(a)
 	}
-	w := t.dial()
+	w := t.Dial()
 	await := func(want int, pattern kmsg.ACLResourcePatternType, name *string) {
 		for {
 			got := 0
-			for _, r := range ask[*kmsg.DescribeACLsResponse](w, describeACLsRequest(literal.Principal, pattern, name), t.max(kmsg.DescribeACLs, newest)).Resources {
+			for _, r := range Ask[*kmsg.DescribeACLsResponse](w, describeACLsRequest(literal.Principal, pattern, name), t.Max(kmsg.DescribeACLs, Newest)).Resources {
 				got += len(r.ACLs)
 			}
 			if got == want {
 				return
 			}
-			if !t.pause(100 * time.Millisecond) {
+			if !t.Pause(100 * time.Millisecond) {
 				t.Fatalf("the filter %s matches %d ACLs, want %d", pattern, got, want)
 			}
 		}
@@ -87,7 +87,7 @@ func aclLifecycle(_ context.Context, t *T) {
 	await(2, kmsg.ACLResourcePatternTypeMatch, &literal.ResourceName)
 	await(1, kmsg.ACLResourcePatternTypeAny, &literal.ResourceName)
 	await(0, kmsg.ACLResourcePatternTypeLiteral, &prefix)
-	deleted := ask[*kmsg.DeleteACLsResponse](w, deleteACLRequest(prefixed), t.max(kmsg.DeleteACLs, newest)).Results[0]
+	deleted := Ask[*kmsg.DeleteACLsResponse](w, deleteACLRequest(prefixed), t.Max(kmsg.DeleteACLs, Newest)).Results[0]
 	if len(deleted.MatchingACLs) != 1 || deleted.MatchingACLs[0].ResourceName != prefix {
 		t.Errorf("deleted %+v, want the prefixed ACL", deleted)
 	}
@@ -96,58 +96,58 @@ func aclLifecycle(_ context.Context, t *T) {
 
 func invalidACLs(_ context.Context, t *T) {
 	u := &login.Config{User: t.name("compat")}
-	t.wantCode("empty name", t.createACL(allow(u, kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, "")), kerr.InvalidRequest.Code)
-	t.wantCode("wrong cluster name", t.createACL(allow(u, kmsg.ACLOperationAlter, kmsg.ACLResourceTypeCluster, "other")), kerr.InvalidRequest.Code)
+	t.WantCode("empty name", t.createACL(allow(u, kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, "")), kerr.InvalidRequest.Code)
+	t.WantCode("wrong cluster name", t.createACL(allow(u, kmsg.ACLOperationAlter, kmsg.ACLResourceTypeCluster, "other")), kerr.InvalidRequest.Code)
 }
 
 func denyWins(_ context.Context, t *T) {
-	u, tp := t.newUser(), t.topic(1)
-	w, denied := t.dialAs(u, t.leader(tp.name, 0)), kerr.TopicAuthorizationFailed.Code
+	u, tp := t.newUser(), t.Topic(1)
+	w, denied := t.dialAs(u, t.leader(tp.Name, 0)), kerr.TopicAuthorizationFailed.Code
 	produce := func() int16 {
-		return w.produce(tp, t.max(kmsg.Produce, newest), 1, part{0, values("x").encode()})[0].ErrorCode
+		return w.Produce(tp, t.Max(kmsg.Produce, Newest), 1, Part{0, Values("x").Encode()})[0].ErrorCode
 	}
-	t.wantCode("Produce without an ACL", produce(), denied)
-	prefixed := allow(u, kmsg.ACLOperationWrite, kmsg.ACLResourceTypeTopic, tp.name[:len(tp.name)-1])
+	t.WantCode("Produce without an ACL", produce(), denied)
+	prefixed := allow(u, kmsg.ACLOperationWrite, kmsg.ACLResourceTypeTopic, tp.Name[:len(tp.Name)-1])
 	prefixed.ResourcePatternType = kmsg.ACLResourcePatternTypePrefixed
 	t.grant(prefixed)
 	t.awaitCode("Produce with a prefixed ACL", 0, produce)
-	t.wantCode("ListOffsets with Write", w.offsetAt(tp.name, t.max(kmsg.ListOffsets, newest), 0, -1).ErrorCode, 0)
-	t.wantCode("InitProducerId with Write", ask[*kmsg.InitProducerIDResponse](w, kmsg.NewPtrInitProducerIDRequest(), 1).ErrorCode, 0, kerr.CoordinatorLoadInProgress.Code)
-	t.wantCode("Fetch with Write", w.fetch(tp, t.max(kmsg.Fetch, newest), fetchSpec{maxBytes: 1 << 20}, 0).ErrorCode, denied)
-	t.wantCode("DeleteRecords with Write", w.deleteRecords(tp.name, t.max(kmsg.DeleteRecords, newest), 0, 0).ErrorCode, denied)
+	t.WantCode("ListOffsets with Write", w.OffsetAt(tp.Name, t.Max(kmsg.ListOffsets, Newest), 0, -1).ErrorCode, 0)
+	t.WantCode("InitProducerId with Write", Ask[*kmsg.InitProducerIDResponse](w, kmsg.NewPtrInitProducerIDRequest(), 1).ErrorCode, 0, kerr.CoordinatorLoadInProgress.Code)
+	t.WantCode("Fetch with Write", w.Fetch(tp, t.Max(kmsg.Fetch, Newest), FetchSpec{MaxBytes: 1 << 20}, 0).ErrorCode, denied)
+	t.WantCode("DeleteRecords with Write", w.DeleteRecords(tp.Name, t.Max(kmsg.DeleteRecords, Newest), 0, 0).ErrorCode, denied)
 
-	deny := allow(u, kmsg.ACLOperationWrite, kmsg.ACLResourceTypeTopic, tp.name)
+	deny := allow(u, kmsg.ACLOperationWrite, kmsg.ACLResourceTypeTopic, tp.Name)
 	deny.PermissionType = kmsg.ACLPermissionTypeDeny
 	t.grant(deny)
 	t.awaitCode("Produce with a deny ACL", denied, produce)
 }
 
 func deniedTopicIsHidden(_ context.Context, t *T) {
-	u, tp := t.newUser(), t.topic(1)
+	u, tp := t.newUser(), t.Topic(1)
 	w, denied := t.dialAs(u, t.brokers...), kerr.TopicAuthorizationFailed.Code
 	metadata := func(topics ...kmsg.MetadataRequestTopic) []kmsg.MetadataResponseTopic {
 		req := &kmsg.MetadataRequest{Topics: topics, IncludeTopicAuthorizedOperations: true}
-		return ask[*kmsg.MetadataResponse](w, req, t.max(kmsg.Metadata, newest)).Topics
+		return Ask[*kmsg.MetadataResponse](w, req, t.Max(kmsg.Metadata, Newest)).Topics
 	}
 	listed := func() bool {
-		return slices.ContainsFunc(metadata(), func(m kmsg.MetadataResponseTopic) bool { return m.TopicID == tp.id })
+		return slices.ContainsFunc(metadata(), func(m kmsg.MetadataResponseTopic) bool { return m.TopicID == tp.ID })
 	}
-	for _, name := range []string{tp.name, t.name("missing")} {
+	for _, name := range []string{tp.Name, t.name("missing")} {
 		if got := metadata(kmsg.MetadataRequestTopic{Topic: &name})[0]; got.ErrorCode != denied || got.TopicID != [16]byte{} {
 			t.Errorf("Metadata of %s: %+v, want 29 and no id", name, got)
 		}
-		t.wantCode("DeleteTopics", ask[*kmsg.DeleteTopicsResponse](w, deleteTopicsRequest(name), t.max(kmsg.DeleteTopics, 5)).Topics[0].ErrorCode, denied)
-		create := createTopicsRequest(false, newTopic(name, 1))
-		t.wantCode("CreateTopics", ask[*kmsg.CreateTopicsResponse](w, create, t.max(kmsg.CreateTopics, newest)).Topics[0].ErrorCode, denied)
+		t.WantCode("DeleteTopics", Ask[*kmsg.DeleteTopicsResponse](w, DeleteTopicsRequest(name), t.Max(kmsg.DeleteTopics, 5)).Topics[0].ErrorCode, denied)
+		create := CreateTopicsRequest(false, NewTopic(name, 1))
+		t.WantCode("CreateTopics", Ask[*kmsg.CreateTopicsResponse](w, create, t.Max(kmsg.CreateTopics, Newest)).Topics[0].ErrorCode, denied)
 	}
-	if got := metadata(kmsg.MetadataRequestTopic{TopicID: tp.id})[0]; got.ErrorCode != denied || got.Topic != nil {
+	if got := metadata(kmsg.MetadataRequestTopic{TopicID: tp.ID})[0]; got.ErrorCode != denied || got.Topic != nil {
 		t.Errorf("Metadata by id: %+v, want 29 and no name", got)
 	}
 	if listed() {
 		t.Errorf("the topic is listed without an ACL")
 	}
-	t.grant(allow(u, kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, tp.name))
-	byName := kmsg.MetadataRequestTopic{Topic: &tp.name}
+	t.grant(allow(u, kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, tp.Name))
+	byName := kmsg.MetadataRequestTopic{Topic: &tp.Name}
 	t.awaitCode("Metadata with Read", 0, func() int16 { return metadata(byName)[0].ErrorCode })
 	if got := metadata(byName)[0].AuthorizedOperations; got != 1<<kmsg.ACLOperationRead|1<<kmsg.ACLOperationDescribe || !listed() {
 		t.Errorf("with Read: operations %b, listed %t; want Read and Describe, listed", got, listed())
@@ -155,33 +155,33 @@ func deniedTopicIsHidden(_ context.Context, t *T) {
 }
 
 func groupACLs(_ context.Context, t *T) {
-	u, tp, group := t.newUser(), t.topic(1), t.name("compat")
-	w, denied := t.dialAs(u, t.coordinator(group)), kerr.GroupAuthorizationFailed.Code
-	commitOffset := func() int16 { return w.commit(group, tp, t.max(kmsg.OffsetCommit, newest), commit{}) }
-	t.wantCode("FindCoordinator", ask[*kmsg.FindCoordinatorResponse](w, &kmsg.FindCoordinatorRequest{CoordinatorKey: group}, 3).ErrorCode, denied)
-	t.wantCode("JoinGroup", ask[*kmsg.JoinGroupResponse](w, joinRequest(group, "", 10*time.Second), t.max(kmsg.JoinGroup, newest)).ErrorCode, denied)
-	t.wantCode("OffsetCommit without ACLs", commitOffset(), denied)
+	u, tp, group := t.newUser(), t.Topic(1), t.name("compat")
+	w, denied := t.dialAs(u, t.Coordinator(group)), kerr.GroupAuthorizationFailed.Code
+	commitOffset := func() int16 { return w.Commit(group, tp, t.Max(kmsg.OffsetCommit, Newest), Commit{}) }
+	t.WantCode("FindCoordinator", Ask[*kmsg.FindCoordinatorResponse](w, &kmsg.FindCoordinatorRequest{CoordinatorKey: group}, 3).ErrorCode, denied)
+	t.WantCode("JoinGroup", Ask[*kmsg.JoinGroupResponse](w, JoinRequest(group, "", 10*time.Second), t.Max(kmsg.JoinGroup, Newest)).ErrorCode, denied)
+	t.WantCode("OffsetCommit without ACLs", commitOffset(), denied)
 	t.grant(allow(u, kmsg.ACLOperationRead, kmsg.ACLResourceTypeGroup, group))
 	t.awaitCode("OffsetCommit with the group's ACL", kerr.TopicAuthorizationFailed.Code, commitOffset)
-	t.grant(allow(u, kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, tp.name))
+	t.grant(allow(u, kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, tp.Name))
 	t.awaitCode("OffsetCommit with both ACLs", 0, commitOffset)
-	t.wantCode("DeleteGroups with Read", ask[*kmsg.DeleteGroupsResponse](w, &kmsg.DeleteGroupsRequest{Groups: []string{group}}, 1).Groups[0].ErrorCode, denied)
+	t.WantCode("DeleteGroups with Read", Ask[*kmsg.DeleteGroupsResponse](w, &kmsg.DeleteGroupsRequest{Groups: []string{group}}, 1).Groups[0].ErrorCode, denied)
 }
 
 func clusterACLs(_ context.Context, t *T) {
 	u := t.newUser()
 	w, denied := t.dialAs(u, t.brokers...), kerr.ClusterAuthorizationFailed.Code
 	describe := func() int16 {
-		return ask[*kmsg.DescribeACLsResponse](w, describeACLsRequest("User:"+u.User, kmsg.ACLResourcePatternTypeAny, nil), 1).ErrorCode
+		return Ask[*kmsg.DescribeACLsResponse](w, describeACLsRequest("User:"+u.User, kmsg.ACLResourcePatternTypeAny, nil), 1).ErrorCode
 	}
-	t.wantCode("DescribeAcls", describe(), denied)
-	t.wantCode("InitProducerId", ask[*kmsg.InitProducerIDResponse](w, kmsg.NewPtrInitProducerIDRequest(), 1).ErrorCode, denied)
+	t.WantCode("DescribeAcls", describe(), denied)
+	t.WantCode("InitProducerId", Ask[*kmsg.InitProducerIDResponse](w, kmsg.NewPtrInitProducerIDRequest(), 1).ErrorCode, denied)
 	users := &kmsg.DescribeUserSCRAMCredentialsRequest{Users: []kmsg.DescribeUserSCRAMCredentialsRequestUser{{Name: u.User}}}
-	t.wantCode("DescribeUserScramCredentials", ask[*kmsg.DescribeUserSCRAMCredentialsResponse](w, users, 0).ErrorCode, denied)
+	t.WantCode("DescribeUserScramCredentials", Ask[*kmsg.DescribeUserSCRAMCredentialsResponse](w, users, 0).ErrorCode, denied)
 	a := allow(u, kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeCluster, "kafka-cluster")
 	t.grant(a)
 	t.awaitCode("DescribeAcls with Describe", 0, describe)
-	t.wantCode("DescribeClientQuotas with Describe", ask[*kmsg.DescribeClientQuotasResponse](w, &kmsg.DescribeClientQuotasRequest{}, 0).ErrorCode, denied)
-	t.wantCode("CreateAcls with Describe", ask[*kmsg.CreateACLsResponse](w, &kmsg.CreateACLsRequest{Creations: []acl{a}}, 1).Results[0].ErrorCode, denied)
-	t.wantCode("DeleteAcls with Describe", ask[*kmsg.DeleteACLsResponse](w, deleteACLRequest(a), 1).Results[0].ErrorCode, denied)
+	t.WantCode("DescribeClientQuotas with Describe", Ask[*kmsg.DescribeClientQuotasResponse](w, &kmsg.DescribeClientQuotasRequest{}, 0).ErrorCode, denied)
+	t.WantCode("CreateAcls with Describe", Ask[*kmsg.CreateACLsResponse](w, &kmsg.CreateACLsRequest{Creations: []acl{a}}, 1).Results[0].ErrorCode, denied)
+	t.WantCode("DeleteAcls with Describe", Ask[*kmsg.DeleteACLsResponse](w, deleteACLRequest(a), 1).Results[0].ErrorCode, denied)
 }

@@ -85,28 +85,28 @@ func TestGroupsWorkBehindOneAddress(t *testing.T) {
 	front := newBalancer(t)
 	dir := broker.TempDataDir(t)
 	args := []string{"--advertised-addr", front.Addr().String()}
-	first := start(t, broker.Config{DataDir: dir, Args: args})
+	first := Start(t, broker.Config{DataDir: dir, Args: args})
 	pg, err := broker.Postgres(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	other := start(t, broker.Config{DataDir: broker.TempDataDir(t), DatabaseURL: pg.URL(), Args: args})
+	other := Start(t, broker.Config{DataDir: broker.TempDataDir(t), DatabaseURL: pg.URL(), Args: args})
 	front.mu.Lock()
 	front.to = []string{first.Kafka, other.Kafka}
 	front.mu.Unlock()
-	onAddr(t, front.Addr().String(), 2*time.Minute, func(ctx context.Context, k *T) {
+	OnAddr(t, front.Addr().String(), 2*time.Minute, func(ctx context.Context, k *T) {
 		const n = 100
-		tp := k.topic(4)
+		tp := k.Topic(4)
 		ctx, stop := context.WithCancel(ctx)
 		var members sync.WaitGroup
 		defer members.Wait()
 		defer stop()
-		groups := []string{k.group(), k.group(), k.group(), k.group(), k.group(), k.group()}
+		groups := []string{k.Group(), k.Group(), k.Group(), k.Group(), k.Group(), k.Group()}
 		var total atomic.Int64
 		var refused sync.Map // by group: the last error of a commit
 		for _, group := range groups {
 			for range 2 {
-				cl := k.client(kgo.ConsumerGroup(group), kgo.ConsumeTopics(tp.name), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
+				cl := k.Client(kgo.ConsumerGroup(group), kgo.ConsumeTopics(tp.Name), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 					kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll())
 				members.Go(func() {
 					for ctx.Err() == nil {
@@ -123,9 +123,9 @@ func TestGroupsWorkBehindOneAddress(t *testing.T) {
 				})
 			}
 		}
-		producer := k.client(kgo.DefaultProduceTopic(tp.name))
+		producer := k.Client(kgo.DefaultProduceTopic(tp.Name))
 		for i := range n {
-			k.must(producer.ProduceSync(ctx, kgo.StringRecord(fmt.Sprint(i))).FirstErr(), "produce")
+			k.Must(producer.ProduceSync(ctx, kgo.StringRecord(fmt.Sprint(i))).FirstErr(), "produce")
 		}
 		for done := false; !done; {
 			var seen []string
@@ -146,15 +146,15 @@ func TestGroupsWorkBehindOneAddress(t *testing.T) {
 					seen = append(seen, fmt.Sprintf("%s lag %d, %v; last refused commit: %v", group, lag, err, last))
 				}
 			})
-			if !done && !k.pause(100*time.Millisecond) {
+			if !done && !k.Pause(100*time.Millisecond) {
 				k.Fatalf("the groups did not settle; %d records of %d were read; %s", total.Load(), n*len(groups), strings.Join(seen, "; "))
 			}
 		}
 		// Every broker lists all groups.
 		for range 4 {
-			w := k.dial()
+			w := k.Dial()
 			listed := make(map[string]bool)
-			for _, g := range ask[*kmsg.ListGroupsResponse](w, kmsg.NewPtrListGroupsRequest(), k.max(kmsg.ListGroups, newest)).Groups {
+			for _, g := range Ask[*kmsg.ListGroupsResponse](w, kmsg.NewPtrListGroupsRequest(), k.Max(kmsg.ListGroups, Newest)).Groups {
 				listed[g.Group] = true
 			}
 			for _, group := range groups {
@@ -162,7 +162,7 @@ func TestGroupsWorkBehindOneAddress(t *testing.T) {
 					k.Errorf("%s is not listed", group)
 				}
 			}
-			w.close()
+			w.Close()
 		}
 	})
 }
@@ -170,8 +170,8 @@ func TestGroupsWorkBehindOneAddress(t *testing.T) {
 // asAdmin calls ask with a new admin client. An older client would keep trying a killed broker
 // until its next metadata refresh.
 func asAdmin(t *T, ask func(*kadm.Client)) {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(t.seeds()...))
-	t.must(err, "new client")
+	cl, err := kgo.NewClient(kgo.SeedBrokers(t.Seeds()...))
+	t.Must(err, "new client")
 	defer cl.Close()
 	ask(kadm.NewClient(cl))
 }

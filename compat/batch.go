@@ -10,79 +10,79 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// batch describes a record batch of magic 2. A case can set its header fields to wrong values to
+// Batch describes a record batch of magic 2. A case can set its header fields to wrong values to
 // build a malformed batch.
-type batch struct {
-	records    []kmsg.Record
+type Batch struct {
+	Records    []kmsg.Record
 	producer   int64 // producer id, or noProducer for a batch without idempotence
 	epoch      int16
 	seq        int32
 	attributes int16
-	timestamp  int64                     // of the first record
+	Timestamp  int64                     // of the first record
 	count      int32                     // record count to put in the header; 0 means the true count
-	codec      *kgo.CompressionCodec     // nil means uncompressed
-	mangle     func(b *kmsg.RecordBatch) // edits the batch before the CRC is computed
+	Codec      *kgo.CompressionCodec     // nil means uncompressed
+	Mangle     func(b *kmsg.RecordBatch) // edits the batch before the CRC is computed
 }
 
 const noProducer = -1
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+var Castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Byte positions in a record batch. The CRC covers everything from the attributes on.
 const (
-	batchMagicAt      = 16
+	BatchMagicAt      = 16
 	batchCRCAt        = 17
 	batchAttributesAt = 21
-	batchHeaderSize   = 61
+	BatchHeaderSize   = 61
 )
 
 // today is the start time of this process. Using it as the record timestamp gives identical batches
 // to two brokers that are being compared.
 var today = time.Now().UnixMilli()
 
-// values returns an uncompressed, non-idempotent batch with one record per value.
-func values(vs ...string) batch {
-	b := batch{producer: noProducer, epoch: -1, seq: -1, timestamp: today}
+// Values returns an uncompressed, non-idempotent batch with one record per value.
+func Values(vs ...string) Batch {
+	b := Batch{producer: noProducer, epoch: -1, seq: -1, Timestamp: today}
 	for _, v := range vs {
-		b.records = append(b.records, kmsg.Record{Value: []byte(v)})
+		b.Records = append(b.Records, kmsg.Record{Value: []byte(v)})
 	}
 	return b
 }
 
-// from sets the producer id, epoch and first sequence of an idempotent batch.
-func (b batch) from(producer int64, epoch int16, seq int32) batch {
+// From sets the producer id, epoch and first sequence of an idempotent batch.
+func (b Batch) From(producer int64, epoch int16, seq int32) Batch {
 	b.producer, b.epoch, b.seq = producer, epoch, seq
 	return b
 }
 
-// at sets the batch's first timestamp.
-func (b batch) at(timestamp int64) batch {
-	b.timestamp = timestamp
+// At sets the batch's first timestamp.
+func (b Batch) At(timestamp int64) Batch {
+	b.Timestamp = timestamp
 	return b
 }
 
-// encode returns the batch in wire format.
-func (b batch) encode() []byte {
+// Encode returns the batch in wire format.
+func (b Batch) Encode() []byte {
 	var records []byte
-	maxTimestamp := b.timestamp
-	for i, r := range b.records {
+	maxTimestamp := b.Timestamp
+	for i, r := range b.Records {
 		r.OffsetDelta = int32(i)
-		maxTimestamp = max(maxTimestamp, b.timestamp+r.TimestampDelta64)
+		maxTimestamp = max(maxTimestamp, b.Timestamp+r.TimestampDelta64)
 		records = append(records, encodeRecord(r)...)
 	}
 	attributes := b.attributes
-	if b.codec != nil {
+	if b.Codec != nil {
 		var codec kgo.CompressionCodecType
-		records, codec = compress(*b.codec, records)
+		records, codec = compress(*b.Codec, records)
 		attributes |= int16(codec)
 	}
-	count := int32(len(b.records))
+	count := int32(len(b.Records))
 	rb := kmsg.RecordBatch{
 		PartitionLeaderEpoch: -1,
 		Magic:                2,
 		Attributes:           attributes,
 		LastOffsetDelta:      count - 1,
-		FirstTimestamp:       b.timestamp,
+		FirstTimestamp:       b.Timestamp,
 		MaxTimestamp:         maxTimestamp,
 		ProducerID:           b.producer,
 		ProducerEpoch:        b.epoch,
@@ -94,12 +94,12 @@ func (b batch) encode() []byte {
 		rb.NumRecords = b.count
 		rb.LastOffsetDelta = b.count - 1
 	}
-	if b.mangle != nil {
-		b.mangle(&rb)
+	if b.Mangle != nil {
+		b.Mangle(&rb)
 	}
 	out := rb.AppendTo(nil)
 	binary.BigEndian.PutUint32(out[8:], uint32(len(out)-12))
-	binary.BigEndian.PutUint32(out[batchCRCAt:], crc32.Checksum(out[batchAttributesAt:], castagnoli))
+	binary.BigEndian.PutUint32(out[batchCRCAt:], crc32.Checksum(out[batchAttributesAt:], Castagnoli))
 	return out
 }
 
@@ -122,5 +122,5 @@ func encodeRecord(r kmsg.Record) []byte {
 	return r.AppendTo(nil)
 }
 
-// baseOffset reads the first offset of a stored batch.
-func baseOffset(b []byte) int64 { return int64(binary.BigEndian.Uint64(b)) }
+// BaseOffset reads the first offset of a stored batch.
+func BaseOffset(b []byte) int64 { return int64(binary.BigEndian.Uint64(b)) }

@@ -45,9 +45,9 @@ var (
 	leftovers []func() error
 )
 
-// runTests is the body of TestMain in a package that starts brokers. It runs the tests, stops the shared
+// RunTests is the body of TestMain in a package that starts brokers. It runs the tests, stops the shared
 // broker and removes the binary.
-func runTests(m *testing.M) {
+func RunTests(m *testing.M) {
 	code := m.Run()
 	for _, remove := range slices.Backward(leftovers) {
 		if err := remove(); err != nil {
@@ -58,8 +58,8 @@ func runTests(m *testing.M) {
 	os.Exit(code)
 }
 
-// executable returns the path of the queen binary, which it builds on first use.
-func executable(t *testing.T) string {
+// Executable returns the path of the queen binary, which it builds on first use.
+func Executable(t *testing.T) string {
 	t.Helper()
 	path, err := queenBinary()
 	if err != nil {
@@ -68,8 +68,8 @@ func executable(t *testing.T) string {
 	return path
 }
 
-// shared returns the shared broker, starting it on first use.
-func shared(t *testing.T) *broker.Process {
+// Shared returns the shared broker, starting it on first use.
+func Shared(t *testing.T) *broker.Process {
 	t.Helper()
 	p, err := sharedBroker()
 	if err != nil {
@@ -78,10 +78,10 @@ func shared(t *testing.T) *broker.Process {
 	return p
 }
 
-// start runs a broker and kills it when the test ends.
-func start(t *testing.T, cfg broker.Config) *broker.Process {
+// Start runs a broker and kills it when the test ends.
+func Start(t *testing.T, cfg broker.Config) *broker.Process {
 	t.Helper()
-	cfg.Binary = executable(t)
+	cfg.Binary = Executable(t)
 	p, err := broker.Start(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -98,35 +98,35 @@ func start(t *testing.T, cfg broker.Config) *broker.Process {
 	return p
 }
 
-// second runs another broker on the database of the first.
-func second(t *testing.T, firstDataDir string, env ...string) *broker.Process {
+// Second runs another broker on the database of the first.
+func Second(t *testing.T, firstDataDir string, env ...string) *broker.Process {
 	t.Helper()
 	pg, err := broker.Postgres(firstDataDir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return start(t, broker.Config{DataDir: broker.TempDataDir(t), DatabaseURL: pg.URL(), Env: env})
+	return Start(t, broker.Config{DataDir: broker.TempDataDir(t), DatabaseURL: pg.URL(), Env: env})
 }
 
-// server starts a broker only for its embedded PostgreSQL, so that the database outlives the
+// Server starts a broker only for its embedded PostgreSQL, so that the database outlives the
 // brokers that the test kills. It returns the data directory.
-func server(t *testing.T) string {
+func Server(t *testing.T) string {
 	t.Helper()
 	dir := broker.TempDataDir(t)
-	start(t, broker.Config{DataDir: dir})
+	Start(t, broker.Config{DataDir: dir})
 	return dir
 }
 
-func restarted(t *testing.T, p *broker.Process, dir string, env ...string) *broker.Process {
+func Restarted(t *testing.T, p *broker.Process, dir string, env ...string) *broker.Process {
 	t.Helper()
 	if err := p.Stop(30 * time.Second); err != nil {
 		t.Fatal(err)
 	}
-	return start(t, broker.Config{DataDir: dir, Env: env})
+	return Start(t, broker.Config{DataDir: dir, Env: env})
 }
 
-// database connects to the embedded PostgreSQL of a data directory.
-func database(ctx context.Context, t *testing.T, dataDir string) *pgx.Conn {
+// Database connects to the embedded PostgreSQL of a data directory.
+func Database(ctx context.Context, t *testing.T, dataDir string) *pgx.Conn {
 	t.Helper()
 	pg, err := broker.Postgres(dataDir)
 	if err != nil {
@@ -140,20 +140,20 @@ func database(ctx context.Context, t *testing.T, dataDir string) *pgx.Conn {
 	return c
 }
 
-// within returns the test's context with a timeout. A parallel subtest must create its own, because
+// Within returns the test's context with a timeout. A parallel subtest must create its own, because
 // its parent's may expire before the subtest starts.
-func within(t *testing.T, d time.Duration) context.Context {
+func Within(t *testing.T, d time.Duration) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-// seeds returns the addresses in COMPAT_SEEDS, or else that of the shared broker.
-func seeds(t *testing.T) []string {
+// Seeds returns the addresses in COMPAT_SEEDS, or else that of the shared broker.
+func Seeds(t *testing.T) []string {
 	t.Helper()
 	if s := os.Getenv("COMPAT_SEEDS"); s != "" {
 		return strings.Split(s, ",")
 	}
-	return []string{shared(t).Kafka}
+	return []string{Shared(t).Kafka}
 }

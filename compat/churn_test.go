@@ -52,7 +52,7 @@ func churnSizeFromEnv(t *testing.T) churnSize {
 // is the assignment of one generation.
 type churn struct {
 	k          *T
-	topic      topic
+	topic      Topic
 	group      string
 	partitions int
 
@@ -86,7 +86,7 @@ func (p planned) ParseSyncAssignment(assignment []byte) (map[string][]int32, err
 		if _, err := fmt.Sscan(string(a.UserData), &plan, &member); err != nil {
 			p.c.k.Errorf("a plan says %q", a.UserData)
 		}
-		p.c.follow(plan, member, owned[p.c.topic.name])
+		p.c.follow(plan, member, owned[p.c.topic.Name])
 	}
 	return owned, err
 }
@@ -169,12 +169,12 @@ func (c *churn) join(ctx context.Context) *churner {
 	m := &churner{done: make(chan struct{})}
 	ctx, m.stop = context.WithCancel(ctx)
 	var err error
-	m.cl, err = kgo.NewClient(kgo.SeedBrokers(c.k.seeds()...), kgo.ClientID("same"), kgo.Dialer(m.dial),
-		kgo.ConsumerGroup(c.group), kgo.ConsumeTopics(c.topic.name), kgo.Balancers(planned{kgo.RangeBalancer(), c}),
+	m.cl, err = kgo.NewClient(kgo.SeedBrokers(c.k.Seeds()...), kgo.ClientID("same"), kgo.Dialer(m.dial),
+		kgo.ConsumerGroup(c.group), kgo.ConsumeTopics(c.topic.Name), kgo.Balancers(planned{kgo.RangeBalancer(), c}),
 		kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.SessionTimeout(6*time.Second), kgo.HeartbeatInterval(500*time.Millisecond), kgo.RebalanceTimeout(6*time.Second),
 		kgo.MetadataMinAge(100*time.Millisecond), kgo.MetadataMaxAge(2*time.Second), kgo.FetchMaxWait(500*time.Millisecond))
-	c.k.must(err, "new member")
+	c.k.Must(err, "new member")
 	go func() {
 		defer close(m.done)
 		for ctx.Err() == nil {
@@ -188,7 +188,7 @@ func (c *churn) join(ctx context.Context) *churner {
 			})
 			if len(next) > 0 {
 				commit, cancel := context.WithTimeout(ctx, 5*time.Second)
-				m.cl.CommitOffsetsSync(commit, map[string]map[int32]kgo.EpochOffset{c.topic.name: next}, c.committed)
+				m.cl.CommitOffsetsSync(commit, map[string]map[int32]kgo.EpochOffset{c.topic.Name: next}, c.committed)
 				cancel()
 			}
 			m.cl.AllowRebalance()
@@ -268,7 +268,7 @@ func (c *churn) watch(ctx context.Context) (looks int) {
 					}
 				}
 				last = now
-				c.k.pause(50 * time.Millisecond)
+				c.k.Pause(50 * time.Millisecond)
 			}
 		})
 	}
@@ -279,10 +279,10 @@ func (c *churn) watch(ctx context.Context) (looks int) {
 // checks that each plan gives a partition one owner, that no committed offset decreases, that every
 // record is read, and that the lag reaches zero soon after the churn ends.
 func groupChurn(t *testing.T, coordinator, other *broker.Process, brokers int, size churnSize) {
-	onAddr(t, other.Kafka, size.lasts+4*time.Minute, func(ctx context.Context, k *T) {
+	OnAddr(t, other.Kafka, size.lasts+4*time.Minute, func(ctx context.Context, k *T) {
 		const partitions = 24
 		c := &churn{
-			k: k, topic: k.topic(partitions), group: coordinated(k, coordinator, brokers), partitions: partitions,
+			k: k, topic: k.Topic(partitions), group: coordinated(k, coordinator, brokers), partitions: partitions,
 			owners: make(map[string]map[int32]string), acked: make([]int64, partitions),
 		}
 		for range partitions {
@@ -300,7 +300,7 @@ func groupChurn(t *testing.T, coordinator, other *broker.Process, brokers int, s
 		stored := make([]int64, partitions)
 		var produced sync.WaitGroup
 		produced.Go(func() {
-			cl := k.client(kgo.DefaultProduceTopic(c.topic.name), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+			cl := k.Client(kgo.DefaultProduceTopic(c.topic.Name), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 			for n := int32(0); producing.Err() == nil; n++ {
 				var rs []*kgo.Record
 				for i := range int32(10) {
@@ -313,21 +313,21 @@ func groupChurn(t *testing.T, coordinator, other *broker.Process, brokers int, s
 						k.Errorf("produce: %v", res.Err)
 					}
 				}
-				k.pause(50 * time.Millisecond)
+				k.Pause(50 * time.Millisecond)
 			}
 		})
 
 		members := []*churner{c.join(ctx)}
-		k.until("the first member has an assignment", func() bool { return c.plans.Load() > 0 })
+		k.Until("the first member has an assignment", func() bool { return c.plans.Load() > 0 })
 		joined, left, died := 1, 0, 0
 		begun, stopped := time.Now(), false
 		for time.Since(begun) < size.lasts {
 			if !stopped && time.Since(begun) > size.lasts/3 {
 				stopped = true
 				if size.hard {
-					k.must(coordinator.Kill(), "kill the coordinator")
+					k.Must(coordinator.Kill(), "kill the coordinator")
 				} else {
-					k.must(coordinator.Stop(time.Minute), "stop the coordinator")
+					k.Must(coordinator.Stop(time.Minute), "stop the coordinator")
 				}
 			}
 			switch x := rand.IntN(10); {
@@ -343,7 +343,7 @@ func groupChurn(t *testing.T, coordinator, other *broker.Process, brokers int, s
 					died++
 				}
 			}
-			if !k.pause(size.lasts / time.Duration(8*size.members)) {
+			if !k.Pause(size.lasts / time.Duration(8*size.members)) {
 				k.Fatalf("out of time")
 			}
 		}
@@ -363,7 +363,7 @@ func groupChurn(t *testing.T, coordinator, other *broker.Process, brokers int, s
 					}
 				}
 			})
-			if lag != 0 && !k.pause(100*time.Millisecond) {
+			if lag != 0 && !k.Pause(100*time.Millisecond) {
 				k.Fatalf("%d records are neither read nor committed", lag)
 			}
 		}
@@ -371,7 +371,7 @@ func groupChurn(t *testing.T, coordinator, other *broker.Process, brokers int, s
 		if took > size.idleMax {
 			k.Errorf("it took %s until nothing was left to read, want %s at most", took, size.idleMax)
 		}
-		k.until("the group has rebalanced", func() bool { return c.plans.Load() > 1 })
+		k.Until("the group has rebalanced", func() bool { return c.plans.Load() > 1 })
 		end()
 		beside.Wait()
 		for _, m := range members {

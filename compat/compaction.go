@@ -17,22 +17,22 @@ var compactionCases = []Case{
 	{"compaction/nobody-deletes-records", noDeleteRecords},
 }
 
-// keyed returns a batch built from key and value pairs. The value "" stands for null.
-func keyed(kv ...string) batch {
-	b := values()
-	b.timestamp = time.Now().UnixMilli() // Kafka rolls segments by record timestamp
+// Keyed returns a batch built from key and value pairs. The value "" stands for null.
+func Keyed(kv ...string) Batch {
+	b := Values()
+	b.Timestamp = time.Now().UnixMilli() // Kafka rolls segments by record timestamp
 	for i := 0; i < len(kv); i += 2 {
 		r := kmsg.Record{Key: []byte(kv[i]), Value: []byte(kv[i+1])}
 		if kv[i+1] == "" {
 			r.Value = nil
 		}
-		b.records = append(b.records, r)
+		b.Records = append(b.Records, r)
 	}
 	return b
 }
 
 // compacting creates a topic that the broker compacts as early as possible.
-func (t *T) compacting() topic {
+func (t *T) compacting() Topic {
 	return t.createTopic(t.name("compat"), 1, map[string]*string{
 		"cleanup.policy": kmsg.StringPtr("compact"), "min.cleanable.dirty.ratio": kmsg.StringPtr("0.01"),
 		"segment.ms": kmsg.StringPtr("100"), "delete.retention.ms": kmsg.StringPtr("100"),
@@ -44,27 +44,27 @@ func (t *T) compacting() topic {
 // consumer that reads from the start finds the latest value of every key.
 func compactsKeys(ctx context.Context, t *T) {
 	tp := t.compacting()
-	w := t.dialTo(t.leader(tp.name, 0))
-	v := t.max(kmsg.Produce, newest)
+	w := t.DialTo(t.leader(tp.Name, 0))
+	v := t.Max(kmsg.Produce, Newest)
 	gzip := kgo.GzipCompression()
-	for i, b := range []batch{
-		keyed("a", "1", "b", "1", "gone", "1"), // offsets 0-2
-		keyed("a", "2"),                        // 3
-		keyed("b", "2", "c", "1"),              // 4-5
-		keyed("gone", ""),                      // 6
-		keyed("a", "3"),                        // 7
+	for i, b := range []Batch{
+		Keyed("a", "1", "b", "1", "gone", "1"), // offsets 0-2
+		Keyed("a", "2"),                        // 3
+		Keyed("b", "2", "c", "1"),              // 4-5
+		Keyed("gone", ""),                      // 6
+		Keyed("a", "3"),                        // 7
 	} {
 		if i%2 == 0 {
-			b.codec = &gzip
+			b.Codec = &gzip
 		}
-		t.wantCode("produce", w.produce(tp, v, -1, part{0, b.encode()})[0].ErrorCode, 0)
+		t.WantCode("produce", w.Produce(tp, v, -1, Part{0, b.Encode()})[0].ErrorCode, 0)
 	}
 	want := []string{"4 b=2", "5 c=1", "7 a=3"}
 	start := time.Now()
 	for n := 0; ; n++ {
 		// Kafka does not compact the active segment, so keep producing until it rolls.
-		t.wantCode("produce", w.produce(tp, v, -1, part{0, keyed("filler", fmt.Sprint(n)).encode()})[0].ErrorCode, 0)
-		got := t.readAll(ctx, tp)
+		t.WantCode("produce", w.Produce(tp, v, -1, Part{0, Keyed("filler", fmt.Sprint(n)).Encode()})[0].ErrorCode, 0)
+		got := t.ReadAll(ctx, tp)
 		latest := make(map[string]string)
 		kept := []string{}
 		for _, r := range got {
@@ -82,34 +82,34 @@ func compactsKeys(ctx context.Context, t *T) {
 		if slices.Equal(kept, want) {
 			break
 		}
-		if !t.pause(300 * time.Millisecond) {
+		if !t.Pause(300 * time.Millisecond) {
 			t.Fatalf("not compacted after %s: %v", time.Since(start).Round(time.Second), kept)
 		}
 	}
 	t.Notef("compacted in %s", time.Since(start).Round(time.Second))
-	starts, err := t.adm().ListStartOffsets(ctx, tp.name)
-	t.must(err, "list start offsets")
-	if o, _ := starts.Lookup(tp.name, 0); o.Offset != 0 {
+	starts, err := t.Admin().ListStartOffsets(ctx, tp.Name)
+	t.Must(err, "list start offsets")
+	if o, _ := starts.Lookup(tp.Name, 0); o.Offset != 0 {
 		t.Errorf("the log starts at %d, want 0 still", o.Offset)
 	}
 	// A fetch at a removed offset returns the next remaining records.
-	f := w.fetch(tp, t.max(kmsg.Fetch, newest), fetchSpec{maxBytes: 1 << 20, offset: 1}, 0)
+	f := w.Fetch(tp, t.Max(kmsg.Fetch, Newest), FetchSpec{MaxBytes: 1 << 20, Offset: 1}, 0)
 	if f.ErrorCode != 0 || len(f.RecordBatches) == 0 {
 		t.Errorf("a fetch at 1: code %d and %d bytes", f.ErrorCode, len(f.RecordBatches))
 	}
 }
 
-// readAll reads partition 0 from offset 0 to its current end.
-func (t *T) readAll(ctx context.Context, tp topic) []*kgo.Record {
-	end := t.endOffset(tp.name, 0)
+// ReadAll reads partition 0 from offset 0 to its current end.
+func (t *T) ReadAll(ctx context.Context, tp Topic) []*kgo.Record {
+	end := t.endOffset(tp.Name, 0)
 	cl, err := t.newClient(kgo.FetchMaxWait(100*time.Millisecond),
-		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{tp.name: {0: kgo.NewOffset().At(0)}}))
-	t.must(err, "new client")
+		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{tp.Name: {0: kgo.NewOffset().At(0)}}))
+	t.Must(err, "new client")
 	defer cl.Close()
 	var got []*kgo.Record
 	for len(got) == 0 || got[len(got)-1].Offset < end-1 {
 		fs := cl.PollFetches(ctx)
-		t.must(fs.Err(), "consume")
+		t.Must(fs.Err(), "consume")
 		got = append(got, fs.Records()...)
 	}
 	return got
@@ -119,13 +119,13 @@ func (t *T) readAll(ctx context.Context, tp topic) []*kgo.Record {
 // Produce v8, the response lists the offending records.
 func refusesKeyless(_ context.Context, t *T) {
 	tp := t.compacting()
-	w := t.dialTo(t.leader(tp.name, 0))
-	b := keyed("a", "1", "b", "2", "c", "3", "", "4")
-	b.records[1].Key, b.records[2].Key = nil, nil // the empty key of the last record is valid
+	w := t.DialTo(t.leader(tp.Name, 0))
+	b := Keyed("a", "1", "b", "2", "c", "3", "", "4")
+	b.Records[1].Key, b.Records[2].Key = nil, nil // the empty key of the last record is valid
 	offered, _ := t.offers(kmsg.Produce)
-	for v := max(offered.min, 3); v <= t.max(kmsg.Produce, newest); v++ {
-		got := w.produce(tp, v, -1, part{0, b.encode()})[0]
-		t.wantCode(fmt.Sprintf("v%d", v), got.ErrorCode, kerr.InvalidRecord.Code)
+	for v := max(offered.Min, 3); v <= t.Max(kmsg.Produce, Newest); v++ {
+		got := w.Produce(tp, v, -1, Part{0, b.Encode()})[0]
+		t.WantCode(fmt.Sprintf("v%d", v), got.ErrorCode, kerr.InvalidRecord.Code)
 		var named []int32
 		for _, r := range got.ErrorRecords {
 			named = append(named, r.RelativeOffset)
@@ -134,15 +134,15 @@ func refusesKeyless(_ context.Context, t *T) {
 			t.Errorf("v%d: record errors name %v, want 1 and 2; the message is %v", v, named, got.ErrorMessage)
 		}
 	}
-	t.wantStored(tp, 0, 0)
-	t.wantCode("with keys", w.produce(tp, t.max(kmsg.Produce, newest), -1, part{0, keyed("a", "1", "", "2").encode()})[0].ErrorCode, 0)
-	t.wantStored(tp, 0, 2)
+	t.WantStored(tp, 0, 0)
+	t.WantCode("with keys", w.Produce(tp, t.Max(kmsg.Produce, Newest), -1, Part{0, Keyed("a", "1", "", "2").Encode()})[0].ErrorCode, 0)
+	t.WantStored(tp, 0, 2)
 }
 
 func noDeleteRecords(_ context.Context, t *T) {
 	tp := t.compacting()
-	w := t.dialTo(t.leader(tp.name, 0))
-	t.wantCode("produce", w.produce(tp, t.max(kmsg.Produce, newest), -1, part{0, keyed("a", "1").encode()})[0].ErrorCode, 0)
-	got := w.deleteRecords(tp.name, t.max(kmsg.DeleteRecords, newest), 0, 1)
-	t.wantCode("delete records of a compacted topic", got.ErrorCode, kerr.PolicyViolation.Code)
+	w := t.DialTo(t.leader(tp.Name, 0))
+	t.WantCode("produce", w.Produce(tp, t.Max(kmsg.Produce, Newest), -1, Part{0, Keyed("a", "1").Encode()})[0].ErrorCode, 0)
+	got := w.DeleteRecords(tp.Name, t.Max(kmsg.DeleteRecords, Newest), 0, 1)
+	t.WantCode("delete records of a compacted topic", got.ErrorCode, kerr.PolicyViolation.Code)
 }

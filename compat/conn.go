@@ -24,14 +24,14 @@ var connCases = []Case{
 // slow request does not delay other connections. The slow request is a fetch that waits for a record
 // from a second connection.
 func pipelined(_ context.Context, t *T) {
-	tp := t.topic(1)
-	addr := t.leader(tp.name, 0)
-	fetchV, produceV := t.max(kmsg.Fetch, newest), t.max(kmsg.Produce, newest)
-	metaV := t.max(kmsg.Metadata, newest)
-	w, second := t.dialTo(addr), t.dialTo(addr)
+	tp := t.Topic(1)
+	addr := t.leader(tp.Name, 0)
+	fetchV, produceV := t.Max(kmsg.Fetch, Newest), t.Max(kmsg.Produce, Newest)
+	metaV := t.Max(kmsg.Metadata, Newest)
+	w, second := t.DialTo(addr), t.DialTo(addr)
 
-	fetch := fetchRequest(tp, fetchSpec{maxWait: longWait, minBytes: 1, maxBytes: 1 << 20}, 0)
-	produce := produceRequest(tp, 1, part{0, values("too late").encode()})
+	fetch := FetchRequest(tp, FetchSpec{MaxWait: longWait, MinBytes: 1, MaxBytes: 1 << 20}, 0)
+	produce := ProduceRequest(tp, 1, Part{0, Values("too late").Encode()})
 	// Send all four requests in one write, so that they arrive before the first response.
 	var all []byte
 	var corrs []int32
@@ -41,13 +41,13 @@ func pipelined(_ context.Context, t *T) {
 		all, corrs = append(all, f...), append(corrs, corr)
 	}
 	w.write(all)
-	t.pause(2500 * time.Millisecond) // time for the later requests to overtake the fetch
+	t.Pause(2500 * time.Millisecond) // time for the later requests to overtake the fetch
 
-	ask[*kmsg.MetadataResponse](second, kmsg.NewPtrMetadataRequest(), metaV)
-	first := second.produce(tp, produceV, 1, part{0, values("wake up").encode()})[0]
-	t.wantCode("produce on the second connection", first.ErrorCode, 0)
+	Ask[*kmsg.MetadataResponse](second, kmsg.NewPtrMetadataRequest(), metaV)
+	first := second.Produce(tp, produceV, 1, Part{0, Values("wake up").Encode()})[0]
+	t.WantCode("produce on the second connection", first.ErrorCode, 0)
 	var fetched []byte
-	if f := answer[*kmsg.FetchResponse](w, fetch, corrs[0]); partitionsIn(f) == 1 {
+	if f := Answer[*kmsg.FetchResponse](w, fetch, corrs[0]); PartitionsIn(f) == 1 {
 		fetched = f.Topics[0].Partitions[0].RecordBatches
 	}
 	if bytes.Contains(fetched, []byte("too late")) {
@@ -55,10 +55,10 @@ func pipelined(_ context.Context, t *T) {
 	} else if !bytes.Contains(fetched, []byte("wake up")) {
 		t.Errorf("the fetch returned no record: it did not wait, or it blocked the second connection")
 	}
-	answer[*kmsg.MetadataResponse](w, reqs[1], corrs[1])
-	answer[*kmsg.ApiVersionsResponse](w, reqs[2], corrs[2])
-	p := answer[*kmsg.ProduceResponse](w, produce, corrs[3]).Topics[0].Partitions[0]
-	t.wantCode("produce", p.ErrorCode, 0)
+	Answer[*kmsg.MetadataResponse](w, reqs[1], corrs[1])
+	Answer[*kmsg.ApiVersionsResponse](w, reqs[2], corrs[2])
+	p := Answer[*kmsg.ProduceResponse](w, produce, corrs[3]).Topics[0].Partitions[0]
+	t.WantCode("produce", p.ErrorCode, 0)
 	if p.BaseOffset != 1 {
 		t.Errorf("the produce behind the fetch got offset %d, want 1", p.BaseOffset)
 	}
@@ -67,35 +67,35 @@ func pipelined(_ context.Context, t *T) {
 // acksZero checks that a Produce with acks=0 gets no response: the next response on the connection
 // belongs to the next request.
 func acksZero(_ context.Context, t *T) {
-	tp := t.topic(1)
-	w := t.dialTo(t.leader(tp.name, 0))
-	v := t.max(kmsg.Produce, newest)
+	tp := t.Topic(1)
+	w := t.DialTo(t.leader(tp.Name, 0))
+	v := t.Max(kmsg.Produce, Newest)
 	for range 3 {
-		w.send(produceRequest(tp, 0, part{0, values("x").encode()}), v)
+		w.Send(ProduceRequest(tp, 0, Part{0, Values("x").Encode()}), v)
 	}
-	ask[*kmsg.MetadataResponse](w, kmsg.NewPtrMetadataRequest(), t.max(kmsg.Metadata, newest))
-	p := w.produce(tp, v, 1, part{0, values("y").encode()})
-	t.wantCode("produce behind acks=0", p[0].ErrorCode, 0)
+	Ask[*kmsg.MetadataResponse](w, kmsg.NewPtrMetadataRequest(), t.Max(kmsg.Metadata, Newest))
+	p := w.Produce(tp, v, 1, Part{0, Values("y").Encode()})
+	t.WantCode("produce behind acks=0", p[0].ErrorCode, 0)
 	if p[0].BaseOffset != 3 {
 		t.Errorf("offset %d behind three records of acks=0, want 3", p[0].BaseOffset)
 	}
 }
 
 func trickled(_ context.Context, t *T) {
-	w := t.dial()
+	w := t.Dial()
 	req := kmsg.NewPtrMetadataRequest()
-	f, corr := w.frame(req, t.max(kmsg.Metadata, newest))
+	f, corr := w.frame(req, t.Max(kmsg.Metadata, Newest))
 	for _, b := range f {
 		w.write([]byte{b})
 	}
-	answer[*kmsg.MetadataResponse](w, req, corr)
+	Answer[*kmsg.MetadataResponse](w, req, corr)
 }
 
 // foreignBytes checks that the broker closes connections that do not speak Kafka, such as those of
 // port scanners, health checks and browsers. A concurrent producer must be unaffected.
 func foreignBytes(ctx context.Context, t *T) {
-	tp := t.topic(1)
-	producer := t.client(kgo.DefaultProduceTopic(tp.name))
+	tp := t.Topic(1)
+	producer := t.Client(kgo.DefaultProduceTopic(tp.Name))
 	stop := make(chan struct{})
 	var acked int64
 	var working sync.WaitGroup
@@ -119,7 +119,7 @@ func foreignBytes(ctx context.Context, t *T) {
 		"\xff\xff\xff\xff", "\x80\x00\x00\x00", "\x00\x00\x00\x00",
 		"\x7f\xff\xff\xff", "\x06\x40\x00\x01", // 100 MiB and one byte
 	} {
-		w := t.dial()
+		w := t.Dial()
 		w.write([]byte(junk))
 		if !w.ended(20 * time.Second) {
 			t.Errorf("after %q the connection is still open", junk)
@@ -143,7 +143,7 @@ func foreignBytes(ctx context.Context, t *T) {
 	many.Wait()
 	close(stop)
 	working.Wait()
-	if got := t.endOffset(tp.name, 0); got != acked || acked == 0 {
+	if got := t.endOffset(tp.Name, 0); got != acked || acked == 0 {
 		t.Errorf("the producer on another connection has %d records stored of %d acknowledged", got, acked)
 	}
 }
@@ -151,7 +151,7 @@ func foreignBytes(ctx context.Context, t *T) {
 // lyingLengths sends frames of the correct size whose inner lengths and counts exceed the data. The
 // broker may respond or close the connection, but must not hang or crash.
 func lyingLengths(_ context.Context, t *T) {
-	v := t.max(kmsg.Metadata, 8) // not a flexible version, so counts take four bytes
+	v := t.Max(kmsg.Metadata, 8) // not a flexible version, so counts take four bytes
 	bomb := func(key, version int16, body []byte) []byte {
 		var b bytes.Buffer
 		head := []any{int32(10 + len(body)), key, version, int32(7), int16(-1)}
@@ -172,12 +172,12 @@ func lyingLengths(_ context.Context, t *T) {
 		"client id beyond the end": {0, 0, 0, 10, 0, 3, 0, 1, 0, 0, 0, 1, 0x7f, 0xff},
 		"header cut short":         {0, 0, 0, 5, 0, 3, 0, 1, 0},
 	} {
-		w := t.dial()
+		w := t.Dial()
 		w.write(frame)
-		_ = w.conn.SetReadDeadline(time.Now().Add(20 * time.Second))
-		if _, err := w.read(); err != nil && strings.Contains(err.Error(), "timeout") {
+		_ = w.Conn.SetReadDeadline(time.Now().Add(20 * time.Second))
+		if _, err := w.Read(); err != nil && strings.Contains(err.Error(), "timeout") {
 			t.Errorf("%s: no response, and the connection is still open", what)
 		}
 	}
-	ask[*kmsg.MetadataResponse](t.dial(), kmsg.NewPtrMetadataRequest(), t.max(kmsg.Metadata, newest))
+	Ask[*kmsg.MetadataResponse](t.Dial(), kmsg.NewPtrMetadataRequest(), t.Max(kmsg.Metadata, Newest))
 }

@@ -17,13 +17,13 @@ import (
 // Members of a KIP-848 group find the new coordinator after theirs is killed, and keep consuming.
 func TestConsumerGroupSurvivesItsCoordinator(t *testing.T) {
 	t.Parallel()
-	ctx, dir := within(t, 3*time.Minute), server(t)
+	ctx, dir := Within(t, 3*time.Minute), Server(t)
 	brokers := []*broker.Process{
-		second(t, dir, "QUEEN_KAFKA_GROUP_HEARTBEAT=500ms"), second(t, dir, "QUEEN_KAFKA_GROUP_HEARTBEAT=500ms"),
+		Second(t, dir, "QUEEN_KAFKA_GROUP_HEARTBEAT=500ms"), Second(t, dir, "QUEEN_KAFKA_GROUP_HEARTBEAT=500ms"),
 	}
 	seeds := kgo.SeedBrokers(brokers[0].Kafka, brokers[1].Kafka)
 	const topic, partitions, n = "survive", 6, 300
-	producer := kafka(t, brokers[0], seeds, kgo.DefaultProduceTopic(topic), kgo.UnknownTopicRetries(-1))
+	producer := Kafka(t, brokers[0], seeds, kgo.DefaultProduceTopic(topic), kgo.UnknownTopicRetries(-1))
 	adm := kadm.NewClient(producer)
 	if _, err := adm.CreateTopic(ctx, partitions, 1, nil, topic); err != nil {
 		t.Fatal(err)
@@ -83,7 +83,7 @@ func TestConsumerGroupSurvivesItsCoordinator(t *testing.T) {
 	var reading sync.WaitGroup
 	t.Cleanup(reading.Wait)
 	for range 3 {
-		cl := kafka(t, brokers[0], seeds, kgo.ConsumeTopics(topic), kgo.ConsumerGroup(group), kgo.ServerSideBalancer(),
+		cl := Kafka(t, brokers[0], seeds, kgo.ConsumeTopics(topic), kgo.ConsumerGroup(group), kgo.ServerSideBalancer(),
 			kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.DisableAutoCommit(), kgo.AlwaysRetryEOF(),
 			// franz-go 1.22 does not look for a new coordinator after a failed heartbeat, only once
 			// the broker has left the metadata.
@@ -122,7 +122,7 @@ func TestConsumerGroupSurvivesItsCoordinator(t *testing.T) {
 	produce()
 	until("with one broker less")
 	// Use a new client, because the old one keeps trying the killed coordinator.
-	cl := kafka(t, left)
+	cl := Kafka(t, left)
 	adm = kadm.NewClient(cl)
 	for coordinator(group) == at {
 		if !shortly(ctx, 100*time.Millisecond) {

@@ -25,21 +25,21 @@ import (
 // coordinated returns the name of a new group that the broker by coordinates. It first waits until
 // both that broker and the case's broker list all brokers, so that the group will not move.
 func coordinated(t *T, by *broker.Process, brokers int) string {
-	w := t.dialTo(by.Kafka)
-	for _, at := range []*wire{t.dial(), w} {
+	w := t.DialTo(by.Kafka)
+	for _, at := range []*Wire{t.Dial(), w} {
 		for n := 0; n != brokers; {
-			md := ask[*kmsg.MetadataResponse](at, kmsg.NewPtrMetadataRequest(), t.max(kmsg.Metadata, newest))
-			if n = len(md.Brokers); n != brokers && !t.pause(50*time.Millisecond) {
+			md := Ask[*kmsg.MetadataResponse](at, kmsg.NewPtrMetadataRequest(), t.Max(kmsg.Metadata, Newest))
+			if n = len(md.Brokers); n != brokers && !t.Pause(50*time.Millisecond) {
 				t.Fatalf("%d brokers, want %d", n, brokers)
 			}
 		}
 	}
 	for {
-		group := t.group()
+		group := t.Group()
 		if coordinatorAt(w, group) == by.Kafka {
 			return group
 		}
-		if !t.pause(10 * time.Millisecond) {
+		if !t.Pause(10 * time.Millisecond) {
 			t.Fatalf("%s coordinates no group", by.Kafka)
 		}
 	}
@@ -47,10 +47,10 @@ func coordinated(t *T, by *broker.Process, brokers int) string {
 
 // coordinatorAt returns the address of a group's coordinator according to this broker, or "" if there
 // is none.
-func coordinatorAt(w *wire, group string) string {
+func coordinatorAt(w *Wire, group string) string {
 	req := kmsg.NewPtrFindCoordinatorRequest()
 	req.CoordinatorKeys = []string{group}
-	c := ask[*kmsg.FindCoordinatorResponse](w, req, w.t.max(kmsg.FindCoordinator, newest)).Coordinators[0]
+	c := Ask[*kmsg.FindCoordinatorResponse](w, req, w.T.Max(kmsg.FindCoordinator, Newest)).Coordinators[0]
 	if c.ErrorCode != 0 {
 		return ""
 	}
@@ -59,12 +59,12 @@ func coordinatorAt(w *wire, group string) string {
 
 // movedFrom waits until the case's broker names a coordinator other than addr, and returns it.
 func movedFrom(t *T, group, addr string) string {
-	w := t.dial()
+	w := t.Dial()
 	for {
 		if now := coordinatorAt(w, group); now != "" && now != addr {
 			return now
 		}
-		if !t.pause(50 * time.Millisecond) {
+		if !t.Pause(50 * time.Millisecond) {
 			t.Fatalf("%s still coordinates %s", addr, group)
 		}
 	}
@@ -72,17 +72,17 @@ func movedFrom(t *T, group, addr string) string {
 
 // pausedNow sends SIGSTOP to a broker and waits until the process has stopped.
 func pausedNow(t *T, p *broker.Process) {
-	t.must(p.Signal(syscall.SIGSTOP), "stop a broker")
+	t.Must(p.Signal(syscall.SIGSTOP), "stop a broker")
 	for {
 		b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.PID()))
 		if errors.Is(err, fs.ErrNotExist) {
 			return // not Linux: assume that it has stopped
 		}
-		t.must(err, "look at a process")
+		t.Must(err, "look at a process")
 		if _, state, ok := strings.Cut(string(b), ") "); ok && state[0] == 'T' {
 			return
 		}
-		if !t.pause(time.Millisecond) {
+		if !t.Pause(time.Millisecond) {
 			t.Fatalf("broker %d did not stop", p.PID())
 		}
 	}
@@ -93,8 +93,8 @@ func pausedNow(t *T, p *broker.Process) {
 func TestCoordinatorsAreReplaced(t *testing.T) {
 	t.Parallel()
 	dir := broker.TempDataDir(t)
-	keeper := start(t, broker.Config{DataDir: dir}) // its database outlives the brokers
-	a, b := second(t, dir), second(t, dir)
+	keeper := Start(t, broker.Config{DataDir: dir}) // its database outlives the brokers
+	a, b := Second(t, dir), Second(t, dir)
 	left := 3
 	t.Run("paused", func(t *testing.T) { pausedCoordinatorCannotCommit(t, a, b) })
 	t.Run("killed", func(t *testing.T) {
@@ -107,50 +107,50 @@ func TestCoordinatorsAreReplaced(t *testing.T) {
 // A coordinator is paused until it has been replaced, and then resumes with a commit waiting on its
 // connection. That commit must be rejected, and the successor's committed offset must stay.
 func pausedCoordinatorCannotCommit(t *testing.T, a, b *broker.Process) {
-	onAddr(t, b.Kafka, 2*time.Minute, func(ctx context.Context, k *T) {
-		tp := k.topic(1)
+	OnAddr(t, b.Kafka, 2*time.Minute, func(ctx context.Context, k *T) {
+		tp := k.Topic(1)
 		group := coordinated(k, a, 3)
-		v := k.max(kmsg.OffsetCommit, newest)
-		old := k.dialTo(a.Kafka)
-		j := k.stable(old, group)
-		k.wantCode("the first commit", old.commit(group, tp, v, commit{member: j.MemberID, generation: j.Generation, offset: 5}), 0)
+		v := k.Max(kmsg.OffsetCommit, Newest)
+		old := k.DialTo(a.Kafka)
+		j := k.Stable(old, group)
+		k.WantCode("the first commit", old.Commit(group, tp, v, Commit{Member: j.MemberID, Generation: j.Generation, Offset: 5}), 0)
 
 		pausedNow(k, a)
 		defer func() { _ = a.Signal(syscall.SIGCONT) }()
-		stale := offsetCommitRequest(group, tp, commit{member: j.MemberID, generation: j.Generation, offset: 1})
-		corr := old.send(stale, v)
+		stale := OffsetCommitRequest(group, tp, Commit{Member: j.MemberID, Generation: j.Generation, Offset: 1})
+		corr := old.Send(stale, v)
 		beat := kmsg.NewPtrHeartbeatRequest()
 		beat.Group, beat.MemberID, beat.Generation = group, j.MemberID, j.Generation
-		beatCorr := old.send(beat, k.max(kmsg.Heartbeat, newest))
+		beatCorr := old.Send(beat, k.Max(kmsg.Heartbeat, Newest))
 
-		var next *wire
+		var next *Wire
 		for settled := false; !settled; { // the new coordinator may not know its role yet
-			next = k.dialTo(movedFrom(k, group, a.Kafka))
-			settled = k.heartbeat(next, group, "nobody", 1) != 16
-			if !settled && !k.pause(50*time.Millisecond) {
+			next = k.DialTo(movedFrom(k, group, a.Kafka))
+			settled = k.Heartbeat(next, group, "nobody", 1) != 16
+			if !settled && !k.Pause(50*time.Millisecond) {
 				k.Fatalf("nobody took the group over")
 			}
 		}
 		leave := &kmsg.LeaveGroupRequest{Group: group, MemberID: j.MemberID}
-		k.wantCode("the member leaves or has expired", ask[*kmsg.LeaveGroupResponse](next, leave, 2).ErrorCode, 0, 25)
-		now := k.stable(next, group)
-		k.wantCode("a commit at the successor", next.commit(group, tp, v, commit{member: now.MemberID, generation: now.Generation, offset: 9}), 0)
+		k.WantCode("the member leaves or has expired", Ask[*kmsg.LeaveGroupResponse](next, leave, 2).ErrorCode, 0, 25)
+		now := k.Stable(next, group)
+		k.WantCode("a commit at the successor", next.Commit(group, tp, v, Commit{Member: now.MemberID, Generation: now.Generation, Offset: 9}), 0)
 
-		k.must(a.Signal(syscall.SIGCONT), "wake a broker")
-		r := answer[*kmsg.OffsetCommitResponse](old, stale, corr)
-		k.wantCode("the commit it had in its hands", r.Topics[0].Partitions[0].ErrorCode, 16, 25)
-		k.wantCode("a heartbeat to it", answer[*kmsg.HeartbeatResponse](old, beat, beatCorr).ErrorCode, 16, 25)
+		k.Must(a.Signal(syscall.SIGCONT), "wake a broker")
+		r := Answer[*kmsg.OffsetCommitResponse](old, stale, corr)
+		k.WantCode("the commit it had in its hands", r.Topics[0].Partitions[0].ErrorCode, 16, 25)
+		k.WantCode("a heartbeat to it", Answer[*kmsg.HeartbeatResponse](old, beat, beatCorr).ErrorCode, 16, 25)
 		for { // the slot may be moving back
 			var got kadm.OffsetResponses
 			var err error
 			asAdmin(k, func(c *kadm.Client) { got, err = c.FetchOffsets(ctx, group) })
-			if o, ok := got.Lookup(tp.name, 0); err == nil && ok && o.Err == nil {
+			if o, ok := got.Lookup(tp.Name, 0); err == nil && ok && o.Err == nil {
 				if o.At != 9 {
 					k.Errorf("the group is at %d, want 9", o.At)
 				}
 				return
 			}
-			if !k.pause(50 * time.Millisecond) {
+			if !k.Pause(50 * time.Millisecond) {
 				k.Fatalf("no position: %v", err)
 			}
 		}
@@ -161,8 +161,8 @@ func pausedCoordinatorCannotCommit(t *testing.T, a, b *broker.Process) {
 // and do not reread committed records.
 func killedCoordinatorIsReplaced(t *testing.T, a, b *broker.Process) {
 	const session, n, partitions = 30 * time.Second, 200, 4
-	onAddr(t, b.Kafka, 2*time.Minute, func(ctx context.Context, k *T) {
-		tp := k.topic(partitions)
+	OnAddr(t, b.Kafka, 2*time.Minute, func(ctx context.Context, k *T) {
+		tp := k.Topic(partitions)
 		group := coordinated(k, a, 3)
 		var mu sync.Mutex
 		seen := make(map[string]int)
@@ -172,7 +172,7 @@ func killedCoordinatorIsReplaced(t *testing.T, a, b *broker.Process) {
 		defer members.Wait()
 		defer stop()
 		for range 2 {
-			cl := k.client(kgo.ConsumerGroup(group), kgo.ConsumeTopics(tp.name), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
+			cl := k.Client(kgo.ConsumerGroup(group), kgo.ConsumeTopics(tp.Name), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
 				kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.SessionTimeout(session), kgo.HeartbeatInterval(500*time.Millisecond))
 			members.Go(func() {
 				for ctx.Err() == nil {
@@ -188,13 +188,13 @@ func killedCoordinatorIsReplaced(t *testing.T, a, b *broker.Process) {
 				}
 			})
 		}
-		producer := k.client(kgo.DefaultProduceTopic(tp.name))
+		producer := k.Client(kgo.DefaultProduceTopic(tp.Name))
 		produce := func(from int) {
 			var rs []*kgo.Record
 			for i := range n {
 				rs = append(rs, &kgo.Record{Key: fmt.Append(nil, i), Value: fmt.Append(nil, from+i)})
 			}
-			k.must(producer.ProduceSync(ctx, rs...).FirstErr(), "produce")
+			k.Must(producer.ProduceSync(ctx, rs...).FirstErr(), "produce")
 		}
 		committed := func(want int64) {
 			for {
@@ -208,7 +208,7 @@ func killedCoordinatorIsReplaced(t *testing.T, a, b *broker.Process) {
 				if lag == 0 {
 					return
 				}
-				if !k.pause(100 * time.Millisecond) {
+				if !k.Pause(100 * time.Millisecond) {
 					k.Fatalf("%d of %d are not committed", lag, want)
 				}
 			}
@@ -216,7 +216,7 @@ func killedCoordinatorIsReplaced(t *testing.T, a, b *broker.Process) {
 		produce(0)
 		committed(n)
 		killed := time.Now()
-		k.must(a.Kill(), "kill a broker")
+		k.Must(a.Kill(), "kill a broker")
 		next := movedFrom(k, group, a.Kafka)
 		for {
 			var d kadm.DescribedGroups
@@ -226,7 +226,7 @@ func killedCoordinatorIsReplaced(t *testing.T, a, b *broker.Process) {
 			if err == nil && g.Err == nil && g.State == "Stable" && len(g.Members) == 2 {
 				break
 			}
-			if !k.pause(100 * time.Millisecond) {
+			if !k.Pause(100 * time.Millisecond) {
 				k.Fatalf("the group did not come back: %v, %s with %d members", errors.Join(err, g.Err), g.State, len(g.Members))
 			}
 		}

@@ -60,14 +60,14 @@ func (c *kafkaConn) ask(ctx context.Context, req kmsg.Request, version int16) (k
 		return nil, err
 	}
 	size := int(binary.BigEndian.Uint32(head[:4])) - 4
-	if got := int32(binary.BigEndian.Uint32(head[4:])); got != c.corr || size < 0 || size > frameMax {
+	if got := int32(binary.BigEndian.Uint32(head[4:])); got != c.corr || size < 0 || size > FrameMax {
 		return nil, fmt.Errorf("a frame of %d bytes answers request %d, not %d", size, got, c.corr)
 	}
 	body := make([]byte, size)
 	if _, err := io.ReadFull(c.r, body); err != nil {
 		return nil, err
 	}
-	return decode(body, req)
+	return Decode(body, req)
 }
 
 // topicOf returns the topic and partition number of the i-th partition in a set of the given size.
@@ -117,7 +117,7 @@ func (s *site) producesFrom(partitions, n, batches int, from func(r *rand.Rand) 
 			for _, rt := range resp.(*kmsg.ProduceResponse).Topics {
 				for _, rp := range rt.Partitions {
 					if rp.ErrorCode != 0 {
-						return 0, fmt.Errorf("produce to %s %d: %s", rt.Topic, rp.Partition, codeName(rp.ErrorCode))
+						return 0, fmt.Errorf("produce to %s %d: %s", rt.Topic, rp.Partition, CodeName(rp.ErrorCode))
 					}
 					stored += n
 				}
@@ -128,16 +128,16 @@ func (s *site) producesFrom(partitions, n, batches int, from func(r *rand.Rand) 
 }
 
 // plain encodes a batch of these values with the current time.
-func plain(vs []string) []byte { return values(vs...).at(time.Now().UnixMilli()).encode() }
+func plain(vs []string) []byte { return Values(vs...).At(time.Now().UnixMilli()).Encode() }
 
 // makeTopics creates enough topics to hold the given number of partitions.
 func (s *site) makeTopics(partitions int) {
 	s.t.Helper()
-	onAddr(s.t, s.p.Kafka, 10*time.Minute, func(_ context.Context, k *T) {
-		w := k.control()
+	OnAddr(s.t, s.p.Kafka, 10*time.Minute, func(_ context.Context, k *T) {
+		w := k.Control()
 		for i := 0; i < partitions; i += topicWidth {
 			topic, _ := topicOf(partitions, i)
-			makeTopics(w, newTopic(topic, int32(min(topicWidth, partitions-i))))
+			makeTopics(w, NewTopic(topic, int32(min(topicWidth, partitions-i))))
 		}
 	})
 }

@@ -50,13 +50,13 @@ func (s *site) load(clients int, span time.Duration, pace float64, client func(i
 	var mu sync.Mutex
 	var took []time.Duration
 	var wg sync.WaitGroup
-	before := usedBy(s.t, s.p.PID(), s.dir)
-	end := before.at.Add(span)
+	before := UsedBy(s.t, s.p.PID(), s.dir)
+	end := before.At.Add(span)
 	for i, next := range turns {
 		wg.Go(func() {
 			r := rand.New(rand.NewPCG(uint64(i), 7))
 			var mine []time.Duration
-			due := before.at
+			due := before.At
 			if pace > 0 {
 				due = due.Add(time.Duration(float64(i) / pace * float64(time.Second)))
 			}
@@ -83,13 +83,13 @@ func (s *site) load(clients int, span time.Duration, pace float64, client func(i
 		})
 	}
 	wg.Wait()
-	after := usedBy(s.t, s.p.PID(), s.dir)
+	after := UsedBy(s.t, s.p.PID(), s.dir)
 	if s.t.Failed() {
 		s.t.FailNow()
 	}
 	slices.Sort(took)
-	c.messages, c.turns, c.took = messages.Load(), len(took), after.at.Sub(before.at)
-	c.broker, c.db = after.broker-before.broker, after.database-before.database
+	c.messages, c.turns, c.took = messages.Load(), len(took), after.At.Sub(before.At)
+	c.broker, c.db = after.Broker-before.Broker, after.Database-before.Database
 	c.p50, c.p99 = took[len(took)/2], took[len(took)*99/100]
 	return c
 }
@@ -110,19 +110,19 @@ func pause(ctx context.Context, d time.Duration) {
 // rest measures the CPU use while no load runs, as a percentage of one core.
 func (s *site) rest(step, what string, span time.Duration) {
 	s.t.Helper()
-	before := usedBy(s.t, s.p.PID(), s.dir)
+	before := UsedBy(s.t, s.p.PID(), s.dir)
 	pause(s.t.Context(), span)
-	after := usedBy(s.t, s.p.PID(), s.dir)
+	after := UsedBy(s.t, s.p.PID(), s.dir)
 	percent := func(d time.Duration) string {
-		return fmt.Sprintf("%.1f %%", 100*float64(d)/float64(after.at.Sub(before.at)))
+		return fmt.Sprintf("%.1f %%", 100*float64(d)/float64(after.At.Sub(before.At)))
 	}
-	rss, _ := residentMB(s.t, s.p.PID())
-	s.table.add(step, what, "", percent(after.broker-before.broker), percent(after.database-before.database), "", "", strconv.Itoa(rss), "")
+	rss, _ := ResidentMB(s.t, s.p.PID())
+	s.table.add(step, what, "", percent(after.Broker-before.Broker), percent(after.Database-before.Database), "", "", strconv.Itoa(rss), "")
 }
 
 // note adds a load's row to the table.
 func (s *site) note(step, what string, c cost, more string) {
-	rss, _ := residentMB(s.t, s.p.PID())
+	rss, _ := ResidentMB(s.t, s.p.PID())
 	per := func(d time.Duration) string {
 		return fmt.Sprintf("%.1f", float64(d.Microseconds())/float64(max(1, c.messages)))
 	}

@@ -95,10 +95,10 @@ func TestCost(t *testing.T) {
 		}
 		if p == nil || size.sized { // small runs share a broker
 			dir = broker.TempDataDir(t)
-			p = start(t, broker.Config{DataDir: dir, Args: strings.Fields(os.Getenv("SCALE_ARGS"))})
+			p = Start(t, broker.Config{DataDir: dir, Args: strings.Fields(os.Getenv("SCALE_ARGS"))})
 		}
 		t.Run(part.name, func(t *testing.T) {
-			s := &site{t: t, p: p, dir: dir, db: database(t.Context(), t, dir), table: costTable{title: part.title}}
+			s := &site{t: t, p: p, dir: dir, db: Database(t.Context(), t, dir), table: costTable{title: part.title}}
 			if size.sized {
 				s.table.progress = t.Log // a full-size run takes minutes
 				s.first = map[string]float64{}

@@ -60,7 +60,7 @@ func TestGroupsSurviveADeploy(t *testing.T) {
 // databaseWithoutBrokers returns the URL of an empty database.
 func databaseWithoutBrokers(t *testing.T) string {
 	t.Helper()
-	pg, err := broker.Postgres(server(t))
+	pg, err := broker.Postgres(Server(t))
 	if err != nil {
 		t.Fatal(err)
 	}

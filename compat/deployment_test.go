@@ -59,7 +59,7 @@ func (m *steadyMember) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e kgo.Broker
 }
 
 func newDeployment(t *testing.T, databaseURL string, brokers int) *deployment {
-	d := &deployment{t: t, ctx: within(t, caseMax), url: databaseURL, brokers: make([]atomic.Pointer[broker.Process], brokers)}
+	d := &deployment{t: t, ctx: Within(t, CaseMax), url: databaseURL, brokers: make([]atomic.Pointer[broker.Process], brokers)}
 	for range brokers {
 		d.dirs = append(d.dirs, broker.TempDataDir(t))
 	}
@@ -88,7 +88,7 @@ func (d *deployment) start(i int) {
 	if d.defaults {
 		env = []string{"QUEEN_KAFKA_GROUP_DRAIN=7s"}
 	}
-	p := start(d.t, broker.Config{DataDir: d.dirs[i], DatabaseURL: d.url, Env: env})
+	p := Start(d.t, broker.Config{DataDir: d.dirs[i], DatabaseURL: d.url, Env: env})
 	d.indexes.Store(p.Kafka, i)
 	d.brokers[i].Store(p)
 }
@@ -118,7 +118,7 @@ func (d *deployment) dial(ctx context.Context, network, addr string) (net.Conn, 
 func (d *deployment) client(opts ...kgo.Opt) *kgo.Client {
 	d.t.Helper()
 	cl, err := kgo.NewClient(append(opts, kgo.WithContext(d.ctx), kgo.SeedBrokers(deploySeed), kgo.Dialer(d.dial), kgo.AlwaysRetryEOF(),
-		kgo.RequestRetries(10_000), kgo.RetryTimeout(caseMax), kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }),
+		kgo.RequestRetries(10_000), kgo.RetryTimeout(CaseMax), kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }),
 		kgo.FetchMaxWait(500*time.Millisecond), kgo.MetadataMaxAge(time.Second), kgo.MetadataMinAge(100*time.Millisecond))...)
 	d.check(err)
 	d.t.Cleanup(cl.Close)
@@ -198,7 +198,7 @@ func (d *deployment) startMember(group string, opts []kgo.Opt) {
 	if d.defaults {
 		m.client = d.defaultClient(opts...)
 	} else {
-		m.client = d.client(append(opts, kgo.SessionTimeout(caseMax), kgo.HeartbeatInterval(250*time.Millisecond))...)
+		m.client = d.client(append(opts, kgo.SessionTimeout(CaseMax), kgo.HeartbeatInterval(250*time.Millisecond))...)
 	}
 	d.members = append(d.members, m)
 	var polling sync.WaitGroup
@@ -234,7 +234,7 @@ func (d *deployment) verify(after string) {
 	d.produced += batch
 	for _, m := range d.members {
 		d.until(m.group+" has a coordinator", func() bool {
-			req := offsetCommitRequest(m.group, topic{name: deployTopic, id: d.topicID}, commit{member: m.id, generation: m.generation, leaderEpoch: -1})
+			req := OffsetCommitRequest(m.group, Topic{Name: deployTopic, ID: d.topicID}, Commit{Member: m.id, Generation: m.generation, LeaderEpoch: -1})
 			resp, err := req.RequestWith(d.ctx, d.producer) // the member must find the coordinator by itself
 			if err != nil {
 				return false

@@ -11,7 +11,7 @@ import (
 )
 
 func diffGroups(s *side) {
-	s.coordinator("diff-group") // waits for the coordinator
+	s.Coordinator("diff-group") // waits for the coordinator
 	find := func(kind int8, keys ...string) func() kmsg.Request {
 		return func() kmsg.Request {
 			req := kmsg.NewPtrFindCoordinatorRequest()
@@ -30,7 +30,7 @@ func diffGroups(s *side) {
 
 	join := func(group, member string, session time.Duration, change func(*kmsg.JoinGroupRequest)) func() kmsg.Request {
 		return func() kmsg.Request {
-			req := joinRequest(group, member, session)
+			req := JoinRequest(group, member, session)
 			if change != nil {
 				change(req)
 			}
@@ -46,7 +46,7 @@ func diffGroups(s *side) {
 	s.last("join-no-type", join("diff-joins", "m", half, func(r *kmsg.JoinGroupRequest) { r.ProtocolType = "" })())
 	s.last("join-half", join("diff-halves", "", half, nil)())
 
-	for v := s.served[kmsg.JoinGroup.Int16()].min; v <= s.served[kmsg.JoinGroup.Int16()].max; v++ {
+	for v := s.served[kmsg.JoinGroup.Int16()].Min; v <= s.served[kmsg.JoinGroup.Int16()].Max; v++ {
 		group := fmt.Sprint("diff-group-", v)
 		s.version = v
 		first, _ := s.ask("join", v, join(group, "", half, nil)()).(*kmsg.JoinGroupResponse)
@@ -56,7 +56,7 @@ func diffGroups(s *side) {
 		}
 		id, generation := first.MemberID, first.Generation
 		s.members[id] = "member-1"
-		lesser := func(key kmsg.Key) int16 { return min(v, s.served[key.Int16()].max) }
+		lesser := func(key kmsg.Key) int16 { return min(v, s.served[key.Int16()].Max) }
 		describe := func(label string) {
 			req := kmsg.NewPtrDescribeGroupsRequest()
 			req.Groups, req.IncludeAuthorizedOperations = []string{group}, v%2 == 1
@@ -146,34 +146,34 @@ func diffGroups(s *side) {
 func diffCommits(s *side) {
 	tp := s.made("commits", 2, nil)
 	const group = "diff-commits"
-	s.coordinator(group)
-	put := func(c commit, change func(*kmsg.OffsetCommitRequest)) func() kmsg.Request {
+	s.Coordinator(group)
+	put := func(c Commit, change func(*kmsg.OffsetCommitRequest)) func() kmsg.Request {
 		return func() kmsg.Request {
-			req := offsetCommitRequest(group, tp, c)
+			req := OffsetCommitRequest(group, tp, c)
 			if change != nil {
 				change(req)
 			}
 			return req
 		}
 	}
-	get := func(group string, t topic) func() kmsg.Request {
-		return func() kmsg.Request { return offsetFetchRequest(group, s.version, t) }
+	get := func(group string, t Topic) func() kmsg.Request {
+		return func() kmsg.Request { return OffsetFetchRequest(group, s.version, t) }
 	}
 	s.each("none-yet", get(group, tp))
-	s.each("commit", put(commit{offset: 5, leaderEpoch: -1, metadata: kmsg.StringPtr("m")}, nil))
+	s.each("commit", put(Commit{Offset: 5, LeaderEpoch: -1, Metadata: kmsg.StringPtr("m")}, nil))
 	s.each("fetch", get(group, tp))
 	s.each("fetch-of-nobody", get("diff-nobody", tp))
 	s.each("fetch-no-topic", get(group, noTopic))
-	s.ends("commit-null-metadata", put(commit{partition: 1, offset: 5, leaderEpoch: 0}, nil))
-	s.ends("commit-minus-2", put(commit{partition: 1, offset: -2, leaderEpoch: -1}, nil))
-	s.ends("commit-no-partition", put(commit{partition: 9, offset: 5, leaderEpoch: -1}, nil))
-	s.each("commit-no-topic", put(commit{offset: 5, leaderEpoch: -1}, func(r *kmsg.OffsetCommitRequest) {
-		r.Topics[0].Topic, r.Topics[0].TopicID = noTopic.name, noTopic.id
+	s.ends("commit-null-metadata", put(Commit{Partition: 1, Offset: 5, LeaderEpoch: 0}, nil))
+	s.ends("commit-minus-2", put(Commit{Partition: 1, Offset: -2, LeaderEpoch: -1}, nil))
+	s.ends("commit-no-partition", put(Commit{Partition: 9, Offset: 5, LeaderEpoch: -1}, nil))
+	s.each("commit-no-topic", put(Commit{Offset: 5, LeaderEpoch: -1}, func(r *kmsg.OffsetCommitRequest) {
+		r.Topics[0].Topic, r.Topics[0].TopicID = noTopic.Name, noTopic.ID
 	}))
-	s.ends("commit-long-metadata", put(commit{offset: 5, leaderEpoch: -1, metadata: kmsg.StringPtr(strings.Repeat("x", 4097))}, nil))
-	s.each("commit-unknown-member", put(commit{offset: 5, leaderEpoch: -1, member: "who", generation: 3}, nil))
-	s.each("commit-unknown-group", put(commit{offset: 5, leaderEpoch: -1, member: "who", generation: 3}, func(r *kmsg.OffsetCommitRequest) { r.Group = "diff-no-group" }))
-	s.ends("commit-nothing", put(commit{}, func(r *kmsg.OffsetCommitRequest) { r.Topics = nil }))
+	s.ends("commit-long-metadata", put(Commit{Offset: 5, LeaderEpoch: -1, Metadata: kmsg.StringPtr(strings.Repeat("x", 4097))}, nil))
+	s.each("commit-unknown-member", put(Commit{Offset: 5, LeaderEpoch: -1, Member: "who", Generation: 3}, nil))
+	s.each("commit-unknown-group", put(Commit{Offset: 5, LeaderEpoch: -1, Member: "who", Generation: 3}, func(r *kmsg.OffsetCommitRequest) { r.Group = "diff-no-group" }))
+	s.ends("commit-nothing", put(Commit{}, func(r *kmsg.OffsetCommitRequest) { r.Topics = nil }))
 	all := func() kmsg.Request {
 		req := kmsg.NewPtrOffsetFetchRequest()
 		req.Group = group
@@ -196,10 +196,10 @@ func diffCommits(s *side) {
 			return req
 		}
 	}
-	s.each("delete", drop(group, tp.name, 0))
-	s.each("delete-again", drop(group, tp.name, 0))
-	s.each("delete-no-topic", drop(group, noTopic.name, 0))
-	s.each("delete-of-nobody", drop("diff-nobody", tp.name, 0))
+	s.each("delete", drop(group, tp.Name, 0))
+	s.each("delete-again", drop(group, tp.Name, 0))
+	s.each("delete-no-topic", drop(group, noTopic.Name, 0))
+	s.each("delete-of-nobody", drop("diff-nobody", tp.Name, 0))
 	s.each("fetch-deleted", get(group, tp))
 	groups := func(names ...string) func() kmsg.Request {
 		return func() kmsg.Request {
@@ -220,11 +220,11 @@ func diffCommits(s *side) {
 func diffConsumerGroups(s *side) {
 	tp := s.made("consumers", 2, nil)
 	const group, id = "diff-consumers", "AAAAAAAAAAAAAAAAAAAAAA"
-	s.coordinator(group)
+	s.Coordinator(group)
 	beat := func(label string, change func(*kmsg.ConsumerGroupHeartbeatRequest)) *kmsg.ConsumerGroupHeartbeatResponse {
 		req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 		req.Group, req.MemberID, req.MemberEpoch = group, id, 0
-		req.RebalanceTimeoutMillis, req.SubscribedTopicNames = 30_000, []string{tp.name}
+		req.RebalanceTimeoutMillis, req.SubscribedTopicNames = 30_000, []string{tp.Name}
 		req.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 		if change != nil {
 			change(req)
@@ -239,7 +239,7 @@ func diffConsumerGroups(s *side) {
 	beat("no-subscription", func(r hb) { r.SubscribedTopicNames = nil })
 	beat("no-partitions", func(r hb) { r.Topics = nil })
 	beat("partitions-at-join", func(r hb) {
-		r.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{{TopicID: tp.id, Partitions: []int32{0}}}
+		r.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{{TopicID: tp.ID, Partitions: []int32{0}}}
 	})
 	beat("unknown-assignor", func(r hb) { r.ServerAssignor = kmsg.StringPtr("nonsense") })
 	beat("bad-regex", func(r hb) { r.SubscribedTopicRegex, r.SubscribedTopicNames = kmsg.StringPtr("["), nil })
@@ -251,7 +251,7 @@ func diffConsumerGroups(s *side) {
 	epoch := joined.MemberEpoch
 	beat("owns-all", func(r hb) {
 		r.MemberEpoch = epoch
-		r.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{{TopicID: tp.id, Partitions: []int32{0, 1}}}
+		r.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{{TopicID: tp.ID, Partitions: []int32{0, 1}}}
 	})
 	beat("keep", func(r hb) {
 		r.MemberEpoch, r.RebalanceTimeoutMillis, r.SubscribedTopicNames, r.Topics = epoch, -1, nil, nil
@@ -269,10 +269,10 @@ func diffConsumerGroups(s *side) {
 	classic := kmsg.NewPtrDescribeGroupsRequest()
 	classic.Groups = []string{group}
 	s.last("describe-as-classic", classic)
-	s.ask("commit-of-member", 9, offsetCommitRequest(group, tp, commit{offset: 1, leaderEpoch: -1, member: id, generation: epoch}))
-	s.ask("commit-of-old-epoch", 9, offsetCommitRequest(group, tp, commit{offset: 1, leaderEpoch: -1, member: id, generation: epoch - 1}))
-	s.ask("commit-of-nobody", 9, offsetCommitRequest(group, tp, commit{offset: 1, leaderEpoch: -1, member: "who", generation: epoch}))
-	s.ask("commit-from-outside", 9, offsetCommitRequest(group, tp, commit{offset: 1, leaderEpoch: -1}))
+	s.ask("commit-of-member", 9, OffsetCommitRequest(group, tp, Commit{Offset: 1, LeaderEpoch: -1, Member: id, Generation: epoch}))
+	s.ask("commit-of-old-epoch", 9, OffsetCommitRequest(group, tp, Commit{Offset: 1, LeaderEpoch: -1, Member: id, Generation: epoch - 1}))
+	s.ask("commit-of-nobody", 9, OffsetCommitRequest(group, tp, Commit{Offset: 1, LeaderEpoch: -1, Member: "who", Generation: epoch}))
+	s.ask("commit-from-outside", 9, OffsetCommitRequest(group, tp, Commit{Offset: 1, LeaderEpoch: -1}))
 	beat("leave", func(r hb) { r.MemberEpoch = -1 })
 	beat("leave-again", func(r hb) { r.MemberEpoch = -1 })
 	describe("describe-left", group)

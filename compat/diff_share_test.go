@@ -7,25 +7,25 @@ import (
 )
 
 // diffShareGroup returns a group on a new topic with one batch of six records.
-func (s *side) diffShareGroup(name string) *shareGroup {
-	g := s.shareGroup(s.made(name, 1, nil))
-	s.members[g.name] = "the-group"
-	g.write(6)
+func (s *side) diffShareGroup(name string) *ShareGroup {
+	g := s.ShareGroup(s.made(name, 1, nil))
+	s.members[g.Name] = "the-group"
+	g.Write(6)
 	return g
 }
 
 // diffShareGroups covers the coordinator's requests.
 func diffShareGroups(s *side) {
 	g := s.diffShareGroup("share-groups")
-	admin := func(label string, g *shareGroup) {
-		s.last(label, &kmsg.ShareGroupDescribeRequest{GroupIDs: []string{g.name}, IncludeAuthorizedOperations: true})
-		s.last(label+"-all", g.offsetsRequest())
-		s.last(label, g.offsetsRequest(0))
-		s.last(label, g.deleteOffsetsRequest())
-		s.last(label, g.alterRequest(0, 2))
+	admin := func(label string, g *ShareGroup) {
+		s.last(label, &kmsg.ShareGroupDescribeRequest{GroupIDs: []string{g.Name}, IncludeAuthorizedOperations: true})
+		s.last(label+"-all", g.OffsetsRequest())
+		s.last(label, g.OffsetsRequest(0))
+		s.last(label, g.DeleteOffsetsRequest())
+		s.last(label, g.AlterRequest(0, 2))
 	}
 	heartbeat := func(label string, epoch int32, change func(*kmsg.ShareGroupHeartbeatRequest)) {
-		req := g.member().heartbeatRequest(epoch)
+		req := g.Member().HeartbeatRequest(epoch)
 		if change != nil {
 			change(req)
 		}
@@ -38,76 +38,76 @@ func diffShareGroups(s *side) {
 	heartbeat("epoch-minus-2", -2, nil)
 	heartbeat("unknown-group", 1, nil)
 	heartbeat("leave-unknown-group", -1, nil)
-	admin("no-group", &shareGroup{topic: g.topic})
+	admin("no-group", &ShareGroup{Topic: g.Topic})
 	admin("unknown-group", g)
 
-	m := g.join()
+	m := g.Join()
 	heartbeat("unknown-member", 1, nil)
 	heartbeat("leave-unknown-member", -1, nil)
-	s.last("future-epoch", m.heartbeatRequest(m.epoch+1))
-	s.last("full", m.heartbeatRequest(m.epoch))
-	s.last("short", &kmsg.ShareGroupHeartbeatRequest{GroupID: g.name, MemberID: m.id, MemberEpoch: m.epoch})
+	s.last("future-epoch", m.HeartbeatRequest(m.Epoch+1))
+	s.last("full", m.HeartbeatRequest(m.Epoch))
+	s.last("short", &kmsg.ShareGroupHeartbeatRequest{GroupID: g.Name, MemberID: m.ID, MemberEpoch: m.Epoch})
 	admin("stable", g)
-	s.last("share-group", &kmsg.DescribeGroupsRequest{Groups: []string{g.name}})
-	s.last("share-group", &kmsg.ConsumerGroupDescribeRequest{Groups: []string{g.name}})
-	s.last("leave", m.heartbeatRequest(-1))
-	admin("unknown-topic", &shareGroup{name: g.name, topic: noTopic})
-	s.last("unknown-partition", g.alterRequest(7, 0))
-	s.last("delete", g.deleteOffsetsRequest())
-	s.last("delete-again", g.deleteOffsetsRequest())
+	s.last("share-group", &kmsg.DescribeGroupsRequest{Groups: []string{g.Name}})
+	s.last("share-group", &kmsg.ConsumerGroupDescribeRequest{Groups: []string{g.Name}})
+	s.last("leave", m.HeartbeatRequest(-1))
+	admin("unknown-topic", &ShareGroup{Name: g.Name, Topic: noTopic})
+	s.last("unknown-partition", g.AlterRequest(7, 0))
+	s.last("delete", g.DeleteOffsetsRequest())
+	s.last("delete-again", g.DeleteOffsetsRequest())
 
-	other := s.defaultShareGroup(g.topic)
-	s.members[other.name] = "the-group"
-	s.consumer(s.w, other.name, g.topic).beat()
+	other := s.DefaultShareGroup(g.Topic)
+	s.members[other.Name] = "the-group"
+	s.Consumer(s.w, other.Name, g.Topic).Beat()
 	admin("consumer-group", other)
 }
 
 // diffShareFetch covers share sessions and acknowledgements.
 func diffShareFetch(s *side) {
 	g := s.diffShareGroup("share-fetch")
-	m := g.join()
-	m.leader = s.w
-	m.expect("0x1")
+	m := g.Join()
+	m.Leader = s.w
+	m.Expect("0x1")
 	first := func(label string, change func(*kmsg.ShareFetchRequest)) {
-		other := g.member()
-		req := other.fetchRequest(1)
+		other := g.Member()
+		req := other.FetchRequest(1)
 		change(req)
-		s.w = other.leader
+		s.w = other.Leader
 		s.last(label, req)
-		s.w = m.leader
+		s.w = m.Leader
 	}
-	s.ask("batch", 1, m.fetchRequest(5))
-	s.last("idle", m.fetchRequest(1))
+	s.ask("batch", 1, m.FetchRequest(5))
+	s.last("idle", m.FetchRequest(1))
 	first("first-idle", func(*kmsg.ShareFetchRequest) {})
 	first("no-group", func(r *kmsg.ShareFetchRequest) { r.GroupID = nil })
 	first("no-member", func(r *kmsg.ShareFetchRequest) { r.MemberID = new("") })
 	first("no-session", func(r *kmsg.ShareFetchRequest) { r.ShareSessionEpoch = 1 })
 	first("close-no-session", func(r *kmsg.ShareFetchRequest) { r.ShareSessionEpoch = -1 })
-	first("unknown-topic", func(r *kmsg.ShareFetchRequest) { r.Topics[0].TopicID = noTopic.id })
+	first("unknown-topic", func(r *kmsg.ShareFetchRequest) { r.Topics[0].TopicID = noTopic.ID })
 	first("unknown-partition", func(r *kmsg.ShareFetchRequest) { r.Topics[0].Partitions[0].Partition = 7 })
 	first("renew-with-limits", func(r *kmsg.ShareFetchRequest) { r.IsRenewAck = true })
 	first("first-with-acks", func(r *kmsg.ShareFetchRequest) {
-		r.Topics[0].Partitions[0].AcknowledgementBatches = []shareAck{ackRange(0, 0, ackAccept)}
+		r.Topics[0].Partitions[0].AcknowledgementBatches = []ShareAck{AckRange(0, 0, AckAccept)}
 	})
 
-	s.last("accept", m.fetchRequest(1, ackRange(1, 1, ackAccept)))
-	s.last("accept-again", m.fetchRequest(1, ackRange(1, 1, ackAccept)))
-	s.ask("accept", 1, m.ackRequest(ackRange(0, 0, ackAccept)))
-	s.last("below-start", m.ackRequest(ackRange(0, 0, ackAccept)))
-	s.last("beyond-end", m.ackRequest(ackRange(50, 50, ackAccept)))
-	s.last("overlap", m.ackRequest(ackRange(2, 4, ackAccept), ackRange(3, 5, ackAccept)))
-	s.last("no-batches", m.ackRequest())
-	s.ask("renew", 1, m.ackRequest(ackRange(2, 2, ackRenew)))
-	s.last("renew", m.ackRequest(ackRange(2, 2, ackRenew)))
-	s.last("renew-without-flag", m.fetchRequest(1, ackRange(2, 2, ackRenew)))
-	renew := m.fetchRequest(0, ackRange(2, 2, ackRenew))
+	s.last("accept", m.FetchRequest(1, AckRange(1, 1, AckAccept)))
+	s.last("accept-again", m.FetchRequest(1, AckRange(1, 1, AckAccept)))
+	s.ask("accept", 1, m.AckRequest(AckRange(0, 0, AckAccept)))
+	s.last("below-start", m.AckRequest(AckRange(0, 0, AckAccept)))
+	s.last("beyond-end", m.AckRequest(AckRange(50, 50, AckAccept)))
+	s.last("overlap", m.AckRequest(AckRange(2, 4, AckAccept), AckRange(3, 5, AckAccept)))
+	s.last("no-batches", m.AckRequest())
+	s.ask("renew", 1, m.AckRequest(AckRange(2, 2, AckRenew)))
+	s.last("renew", m.AckRequest(AckRange(2, 2, AckRenew)))
+	s.last("renew-without-flag", m.FetchRequest(1, AckRange(2, 2, AckRenew)))
+	renew := m.FetchRequest(0, AckRange(2, 2, AckRenew))
 	renew.IsRenewAck, renew.MaxWaitMillis, renew.MinBytes, renew.MaxBytes = true, 0, 0, 0
 	s.last("renew", renew)
-	unknown := m.ackRequest(ackRange(0, 0, ackAccept))
-	unknown.Topics[0].TopicID = noTopic.id
+	unknown := m.AckRequest(AckRange(0, 0, AckAccept))
+	unknown.Topics[0].TopicID = noTopic.ID
 	s.last("unknown-topic", unknown)
-	m.sessionEpoch += 5
-	s.last("wrong-epoch", m.fetchRequest(1))
-	m.sessionEpoch = -1
-	s.last("close", m.fetchRequest(1, ackRange(2, 2, ackAccept)))
+	m.SessionEpoch += 5
+	s.last("wrong-epoch", m.FetchRequest(1))
+	m.SessionEpoch = -1
+	s.last("close", m.FetchRequest(1, AckRange(2, 2, AckAccept)))
 }

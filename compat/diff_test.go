@@ -71,9 +71,9 @@ func TestAnswersAreThoseOfApacheKafka(t *testing.T) {
 func asShipped(t *testing.T) string {
 	t.Helper()
 	if os.Getenv("COMPAT_SEEDS") != "" {
-		return seeds(t)[0]
+		return Seeds(t)[0]
 	}
-	return start(t, broker.Config{DataDir: broker.TempDataDir(t)}).Kafka
+	return Start(t, broker.Config{DataDir: broker.TempDataDir(t)}).Kafka
 }
 
 // apacheKafka returns COMPAT_KAFKA, or starts an Apache Kafka node.
@@ -158,8 +158,8 @@ var conversations = []conversation{
 // side runs a conversation against one of the two brokers and records its responses.
 type side struct {
 	*T
-	w       *wire
-	served  map[int16]versionRange
+	w       *Wire
+	served  map[int16]VersionRange
 	answers []answerSeen
 	topics  map[[16]byte]string // id → name
 	members map[string]string   // id → label
@@ -172,12 +172,12 @@ type answerSeen struct {
 	fields map[string]string
 }
 
-func converse(t *testing.T, addr string, served map[int16]versionRange, c conversation) []answerSeen {
+func converse(t *testing.T, addr string, served map[int16]VersionRange, c conversation) []answerSeen {
 	t.Helper()
 	var s *side
-	onAddr(t, addr, 3*time.Minute, func(_ context.Context, k *T) {
+	OnAddr(t, addr, 3*time.Minute, func(_ context.Context, k *T) {
 		s = &side{T: k, served: served, topics: map[[16]byte]string{}, members: map[string]string{}}
-		s.w = k.dial()
+		s.w = k.Dial()
 		s.ready()
 		c.run(s)
 	})
@@ -192,39 +192,39 @@ func (s *side) ready() {
 	}
 	await := func(what string, ask func() int16) {
 		for loading(ask()) {
-			if !s.pause(50 * time.Millisecond) {
+			if !s.Pause(50 * time.Millisecond) {
 				s.Fatalf("%s is not to be had", what)
 			}
 		}
 	}
 	await("a producer id", func() int16 {
-		return ask[*kmsg.InitProducerIDResponse](s.w, kmsg.NewPtrInitProducerIDRequest(), 0).ErrorCode
+		return Ask[*kmsg.InitProducerIDResponse](s.w, kmsg.NewPtrInitProducerIDRequest(), 0).ErrorCode
 	})
 	for i := range 32 { // more groups than Kafka's offsets topic has partitions
 		group := fmt.Sprint("diff-ready-", i)
-		s.coordinator(group)
+		s.Coordinator(group)
 		await("a coordinator", func() int16 {
 			req := kmsg.NewPtrHeartbeatRequest()
 			req.Group, req.MemberID = group, "nobody"
-			return ask[*kmsg.HeartbeatResponse](s.w, req, 0).ErrorCode
+			return Ask[*kmsg.HeartbeatResponse](s.w, req, 0).ErrorCode
 		})
 	}
 }
 
 // commonVersions returns the versions that all the brokers advertise and that kmsg supports.
-func commonVersions(t *testing.T, addrs ...string) map[int16]versionRange {
+func commonVersions(t *testing.T, addrs ...string) map[int16]VersionRange {
 	t.Helper()
-	var all map[int16]versionRange
+	var all map[int16]VersionRange
 	for _, addr := range addrs {
-		onAddr(t, addr, 90*time.Second, func(_ context.Context, k *T) {
-			these := maps.Clone(k.versions())
+		OnAddr(t, addr, 90*time.Second, func(_ context.Context, k *T) {
+			these := maps.Clone(k.Versions())
 			for key, v := range all {
 				o, ok := these[key]
 				if !ok {
 					delete(all, key)
 					continue
 				}
-				all[key] = versionRange{max(v.min, o.min), min(v.max, o.max)}
+				all[key] = VersionRange{Min: max(v.Min, o.Min), Max: min(v.Max, o.Max)}
 			}
 			if all == nil {
 				all = these
@@ -237,9 +237,9 @@ func commonVersions(t *testing.T, addrs ...string) map[int16]versionRange {
 			delete(all, key)
 			continue
 		}
-		v.max = min(v.max, req.MaxVersion())
+		v.Max = min(v.Max, req.MaxVersion())
 		if key == kmsg.Produce.Int16() {
-			v.min = 3 // older versions are advertised but not served
+			v.Min = 3 // older versions are advertised but not served
 		}
 		all[key] = v
 	}
@@ -252,7 +252,7 @@ func (s *side) each(label string, f func() kmsg.Request) {
 	if !ok {
 		s.Fatalf("%s is not served by both", kmsg.NameForKey(f().Key()))
 	}
-	for v := r.min; v <= r.max; v++ {
+	for v := r.Min; v <= r.Max; v++ {
 		s.version = v
 		s.ask(label, v, f())
 	}
@@ -264,7 +264,7 @@ func (s *side) ends(label string, f func() kmsg.Request) {
 	if !ok {
 		s.Fatalf("%s is not served by both", kmsg.NameForKey(f().Key()))
 	}
-	for _, v := range slices.Compact([]int16{r.min, r.max}) {
+	for _, v := range slices.Compact([]int16{r.Min, r.Max}) {
 		s.version = v
 		s.ask(label, v, f())
 	}
@@ -272,30 +272,30 @@ func (s *side) ends(label string, f func() kmsg.Request) {
 
 // last sends a request once, in the newest version.
 func (s *side) last(label string, req kmsg.Request) kmsg.Response {
-	return s.ask(label, s.served[req.Key()].max, req)
+	return s.ask(label, s.served[req.Key()].Max, req)
 }
 
 // ask sends a request and records the response. A closed connection or a missing response is
 // recorded too.
 func (s *side) ask(label string, version int16, req kmsg.Request) kmsg.Response {
-	corr := s.w.send(req, version)
+	corr := s.w.Send(req, version)
 	label = fmt.Sprintf("%s:%s-v%d", label, kmsg.NameForKey(req.Key()), version)
-	s.must(s.w.conn.SetReadDeadline(time.Now().Add(20*time.Second)), "set a deadline")
-	got, err := s.w.read()
+	s.Must(s.w.Conn.SetReadDeadline(time.Now().Add(20*time.Second)), "set a deadline")
+	got, err := s.w.Read()
 	if err != nil {
 		how := "closed"
 		if errors.Is(err, os.ErrDeadlineExceeded) {
 			how = "silent"
 		}
 		s.answers = append(s.answers, answerSeen{label, map[string]string{"connection": how}})
-		s.w = s.dial()
+		s.w = s.Dial()
 		return nil
 	}
-	if got.corr != corr {
+	if got.Corr != corr {
 		s.Fatalf("%s: the answer is to another request", label)
 	}
-	resp, err := decode(got.body, req)
-	s.must(err, "decode "+label)
+	resp, err := Decode(got.Body, req)
+	s.Must(err, "decode "+label)
 	fields := map[string]string{}
 	s.walk(reflect.ValueOf(resp).Elem(), "", fields)
 	s.answers = append(s.answers, answerSeen{label, fields})

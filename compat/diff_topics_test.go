@@ -11,37 +11,37 @@ import (
 )
 
 // made creates a topic that has the same name on both brokers.
-func (s *side) made(name string, partitions int32, configs map[string]*string) topic {
+func (s *side) made(name string, partitions int32, configs map[string]*string) Topic {
 	name = "diff-" + name
 	if configs == nil { // some records have old timestamps and must not expire
 		configs = map[string]*string{"retention.ms": kmsg.StringPtr("-1")}
 	}
-	_, _ = s.adm().DeleteTopic(s.context(), name) // left over from an interrupted run
-	var tp topic
+	_, _ = s.Admin().DeleteTopic(s.Context(), name) // left over from an interrupted run
+	var tp Topic
 	for wait := 20 * time.Millisecond; ; wait *= 2 {
-		_, err := s.adm().CreateTopic(s.context(), partitions, 1, configs, name)
+		_, err := s.Admin().CreateTopic(s.Context(), partitions, 1, configs, name)
 		if err == nil {
 			break
 		}
-		if !s.pause(wait) {
+		if !s.Pause(wait) {
 			s.Fatalf("create %s: %v", name, err)
 		}
 	}
-	s.cleanup(func() { s.deleteTopic(name) })
-	tp = s.await(name, int(partitions))
-	s.topics[tp.id] = name
+	s.Cleanup(func() { s.DeleteTopic(name) })
+	tp = s.Await(name, int(partitions))
+	s.topics[tp.ID] = name
 	return tp
 }
 
-var noTopic = topic{"diff-nobody-made-this", [16]byte{1, 2, 3}}
+var noTopic = Topic{Name: "diff-nobody-made-this", ID: [16]byte{1, 2, 3}}
 
 func diffMetadata(s *side) {
 	tp := s.made("metadata", 2, nil)
-	ask := func(t topic, change func(*kmsg.MetadataRequest)) func() kmsg.Request {
+	ask := func(t Topic, change func(*kmsg.MetadataRequest)) func() kmsg.Request {
 		return func() kmsg.Request {
 			req := kmsg.NewPtrMetadataRequest()
 			rt := kmsg.NewMetadataRequestTopic()
-			rt.Topic = kmsg.StringPtr(t.name)
+			rt.Topic = kmsg.StringPtr(t.Name)
 			req.Topics = append(req.Topics, rt)
 			if change != nil {
 				change(req)
@@ -56,10 +56,10 @@ func diffMetadata(s *side) {
 		}
 		return ask(noTopic, nil)()
 	})
-	s.ends("bad-name", ask(topic{name: "a b"}, nil))
-	s.ends("empty-name", ask(topic{name: ""}, nil))
-	s.last("by-id", ask(tp, func(r *kmsg.MetadataRequest) { r.Topics[0].Topic, r.Topics[0].TopicID = nil, tp.id })())
-	s.last("by-unknown-id", ask(tp, func(r *kmsg.MetadataRequest) { r.Topics[0].Topic, r.Topics[0].TopicID = nil, noTopic.id })())
+	s.ends("bad-name", ask(Topic{Name: "a b"}, nil))
+	s.ends("empty-name", ask(Topic{Name: ""}, nil))
+	s.last("by-id", ask(tp, func(r *kmsg.MetadataRequest) { r.Topics[0].Topic, r.Topics[0].TopicID = nil, tp.ID })())
+	s.last("by-unknown-id", ask(tp, func(r *kmsg.MetadataRequest) { r.Topics[0].Topic, r.Topics[0].TopicID = nil, noTopic.ID })())
 	s.last("operations", ask(tp, func(r *kmsg.MetadataRequest) { r.IncludeTopicAuthorizedOperations = true })())
 	s.ask("with-cluster-operations", 8, ask(tp, func(r *kmsg.MetadataRequest) { r.IncludeClusterAuthorizedOperations = true })())
 	s.ends("twice", ask(tp, func(r *kmsg.MetadataRequest) { r.Topics = append(r.Topics, r.Topics[0]) }))
@@ -80,11 +80,11 @@ func diffTopics(s *side) {
 	create := func(change func(*kmsg.CreateTopicsRequestTopic)) func() kmsg.Request {
 		return func() kmsg.Request {
 			n++
-			rt := newTopic(fmt.Sprintf("diff-topics-%d", n), 2)
+			rt := NewTopic(fmt.Sprintf("diff-topics-%d", n), 2)
 			if change != nil {
 				change(&rt)
 			}
-			return createTopicsRequest(true, rt)
+			return CreateTopicsRequest(true, rt)
 		}
 	}
 	for _, c := range []struct {
@@ -92,13 +92,13 @@ func diffTopics(s *side) {
 		change func(*kmsg.CreateTopicsRequestTopic)
 	}{
 		{"checked", nil},
-		{"exists", func(rt *kmsg.CreateTopicsRequestTopic) { rt.Topic = existing.name }},
+		{"exists", func(rt *kmsg.CreateTopicsRequestTopic) { rt.Topic = existing.Name }},
 		{"empty-name", func(rt *kmsg.CreateTopicsRequestTopic) { rt.Topic = "" }},
 		{"dot", func(rt *kmsg.CreateTopicsRequestTopic) { rt.Topic = "." }},
 		{"dots", func(rt *kmsg.CreateTopicsRequestTopic) { rt.Topic = ".." }},
 		{"slash", func(rt *kmsg.CreateTopicsRequestTopic) { rt.Topic = "a/b" }},
 		{"long-name", func(rt *kmsg.CreateTopicsRequestTopic) { rt.Topic = strings.Repeat("x", 250) }},
-		{"collides", func(rt *kmsg.CreateTopicsRequestTopic) { rt.Topic = strings.ReplaceAll(existing.name, ".", "_") }},
+		{"collides", func(rt *kmsg.CreateTopicsRequestTopic) { rt.Topic = strings.ReplaceAll(existing.Name, ".", "_") }},
 		{"no-partitions", func(rt *kmsg.CreateTopicsRequestTopic) { rt.NumPartitions = 0 }},
 		{"partitions-minus-2", func(rt *kmsg.CreateTopicsRequestTopic) { rt.NumPartitions = -2 }},
 		{"default-partitions", func(rt *kmsg.CreateTopicsRequestTopic) { rt.NumPartitions, rt.ReplicationFactor = -1, -1 }},
@@ -122,30 +122,30 @@ func diffTopics(s *side) {
 		s.ends(c.label, create(c.change))
 	}
 	s.ends("twice-in-one", func() kmsg.Request {
-		return createTopicsRequest(true, newTopic("diff-topics-twice", 1), newTopic("diff-topics-twice", 1))
+		return CreateTopicsRequest(true, NewTopic("diff-topics-twice", 1), NewTopic("diff-topics-twice", 1))
 	})
-	s.ends("none", func() kmsg.Request { return createTopicsRequest(false) })
+	s.ends("none", func() kmsg.Request { return CreateTopicsRequest(false) })
 	s.each("create-and-drop", func() kmsg.Request {
 		name := fmt.Sprintf("diff-topics-real-%d", s.version)
-		s.cleanup(func() { s.deleteTopic(name) })
-		return createTopicsRequest(false, newTopic(name, 1))
+		s.Cleanup(func() { s.DeleteTopic(name) })
+		return CreateTopicsRequest(false, NewTopic(name, 1))
 	})
-	s.ends("drop-unknown", func() kmsg.Request { return deleteTopicsRequest(noTopic.name) })
-	s.ends("drop-bad-name", func() kmsg.Request { return deleteTopicsRequest("a b") })
-	s.ends("drop-none", func() kmsg.Request { return deleteTopicsRequest() })
-	s.ends("drop-twice-in-one", func() kmsg.Request { return deleteTopicsRequest(noTopic.name, noTopic.name) })
+	s.ends("drop-unknown", func() kmsg.Request { return DeleteTopicsRequest(noTopic.Name) })
+	s.ends("drop-bad-name", func() kmsg.Request { return DeleteTopicsRequest("a b") })
+	s.ends("drop-none", func() kmsg.Request { return DeleteTopicsRequest() })
+	s.ends("drop-twice-in-one", func() kmsg.Request { return DeleteTopicsRequest(noTopic.Name, noTopic.Name) })
 	byID := kmsg.NewPtrDeleteTopicsRequest()
-	byID.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: noTopic.id}}
+	byID.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: noTopic.ID}}
 	s.last("drop-unknown-id", byID)
 	both := kmsg.NewPtrDeleteTopicsRequest()
-	both.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: existing.id, Topic: kmsg.StringPtr(existing.name)}}
+	both.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: existing.ID, Topic: kmsg.StringPtr(existing.Name)}}
 	s.last("drop-by-name-and-id", both)
 	neither := kmsg.NewPtrDeleteTopicsRequest()
 	neither.Topics = []kmsg.DeleteTopicsRequestTopic{{}}
 	s.last("drop-by-nothing", neither)
 	id := kmsg.NewPtrDeleteTopicsRequest()
 	id.TimeoutMillis = 15_000
-	id.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: existing.id}}
+	id.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: existing.ID}}
 	s.last("drop-by-id", id)
 }
 
@@ -172,48 +172,48 @@ func diffConfigs(s *side) {
 		}
 	}
 	topics, brokers := kmsg.ConfigResourceTypeTopic, kmsg.ConfigResourceTypeBroker
-	s.each("describe", describe(topics, tp.name, names))
-	s.last("describe-all", describe(topics, tp.name, nil)())
-	s.last("describe-nothing", describe(topics, tp.name, []string{})())
-	s.ends("describe-no-topic", describe(topics, noTopic.name, names))
+	s.each("describe", describe(topics, tp.Name, names))
+	s.last("describe-all", describe(topics, tp.Name, nil)())
+	s.last("describe-nothing", describe(topics, tp.Name, []string{})())
+	s.ends("describe-no-topic", describe(topics, noTopic.Name, names))
 	s.ends("describe-bad-name", describe(topics, "a b", names))
 	s.ends("describe-broker", describe(brokers, "1", []string{"num.partitions", "auto.create.topics.enable", "default.replication.factor", "log.retention.ms", "nope"}))
 	s.ends("describe-all-brokers", describe(brokers, "", nil))
 	s.ends("describe-no-broker", describe(brokers, "99", nil))
 	s.ends("describe-bad-broker", describe(brokers, "abc", nil))
 	s.ends("describe-kind-3", describe(3, "x", nil))
-	alter := func(kind kmsg.ConfigResourceType, name string, validate bool, changes ...change) func() kmsg.Request {
+	alter := func(kind kmsg.ConfigResourceType, name string, validate bool, changes ...Change) func() kmsg.Request {
 		return func() kmsg.Request {
 			req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-			req.Resources = append(req.Resources, alteration(kind, name, changes...))
+			req.Resources = append(req.Resources, Alteration(kind, name, changes...))
 			req.ValidateOnly = validate
 			return req
 		}
 	}
 	for _, c := range []struct {
 		label string
-		c     []change
+		c     []Change
 	}{
-		{"set", []change{{"retention.ms", opSet, "700000"}}},
-		{"delete", []change{{"retention.ms", opDelete, ""}}},
-		{"delete-not-set", []change{{"flush.ms", opDelete, ""}}},
-		{"append", []change{{"cleanup.policy", opAppend, "compact"}}},
-		{"subtract", []change{{"cleanup.policy", opSubtract, "compact"}}},
-		{"append-to-no-list", []change{{"retention.ms", opAppend, "1"}}},
-		{"operation-9", []change{{"retention.ms", 9, "1"}}},
-		{"unknown", []change{{"no.such", opSet, "1"}}},
-		{"wrong-kind", []change{{"retention.ms", opSet, "soon"}}},
-		{"out-of-range", []change{{"segment.bytes", opSet, "1"}}},
-		{"policy-nonsense", []change{{"cleanup.policy", opSet, "nonsense"}}},
-		{"twice", []change{{"retention.ms", opSet, "1"}, {"retention.ms", opSet, "2"}}},
+		{"set", []Change{{Name: "retention.ms", Op: OpSet, Value: "700000"}}},
+		{"delete", []Change{{Name: "retention.ms", Op: OpDelete, Value: ""}}},
+		{"delete-not-set", []Change{{Name: "flush.ms", Op: OpDelete, Value: ""}}},
+		{"append", []Change{{Name: "cleanup.policy", Op: OpAppend, Value: "compact"}}},
+		{"subtract", []Change{{Name: "cleanup.policy", Op: OpSubtract, Value: "compact"}}},
+		{"append-to-no-list", []Change{{Name: "retention.ms", Op: OpAppend, Value: "1"}}},
+		{"operation-9", []Change{{Name: "retention.ms", Op: 9, Value: "1"}}},
+		{"unknown", []Change{{Name: "no.such", Op: OpSet, Value: "1"}}},
+		{"wrong-kind", []Change{{Name: "retention.ms", Op: OpSet, Value: "soon"}}},
+		{"out-of-range", []Change{{Name: "segment.bytes", Op: OpSet, Value: "1"}}},
+		{"policy-nonsense", []Change{{Name: "cleanup.policy", Op: OpSet, Value: "nonsense"}}},
+		{"twice", []Change{{Name: "retention.ms", Op: OpSet, Value: "1"}, {Name: "retention.ms", Op: OpSet, Value: "2"}}},
 		{"nothing", nil},
 	} {
-		s.ends("alter-"+c.label, alter(topics, tp.name, false, c.c...))
-		s.ends("check-"+c.label, alter(topics, tp.name, true, c.c...))
+		s.ends("alter-"+c.label, alter(topics, tp.Name, false, c.c...))
+		s.ends("check-"+c.label, alter(topics, tp.Name, true, c.c...))
 	}
-	s.ends("alter-no-topic", alter(topics, noTopic.name, false, change{"retention.ms", opSet, "1"}))
-	s.ends("alter-kind-3", alter(3, "x", false, change{"a", opSet, "1"}))
-	s.last("described-after", describe(topics, tp.name, names)())
+	s.ends("alter-no-topic", alter(topics, noTopic.Name, false, Change{Name: "retention.ms", Op: OpSet, Value: "1"}))
+	s.ends("alter-kind-3", alter(3, "x", false, Change{Name: "a", Op: OpSet, Value: "1"}))
+	s.last("described-after", describe(topics, tp.Name, names)())
 	replace := func(name string, kv ...string) func() kmsg.Request {
 		return func() kmsg.Request {
 			req := kmsg.NewPtrAlterConfigsRequest()
@@ -226,16 +226,16 @@ func diffConfigs(s *side) {
 			return req
 		}
 	}
-	s.each("replace", replace(tp.name, "flush.ms", "5000"))
-	s.ends("replace-unknown", replace(tp.name, "no.such", "1"))
-	s.ends("replace-bad", replace(tp.name, "retention.ms", "soon"))
-	s.ends("replace-no-topic", replace(noTopic.name, "flush.ms", "5000"))
-	s.last("described-replaced", describe(topics, tp.name, names)())
+	s.each("replace", replace(tp.Name, "flush.ms", "5000"))
+	s.ends("replace-unknown", replace(tp.Name, "no.such", "1"))
+	s.ends("replace-bad", replace(tp.Name, "retention.ms", "soon"))
+	s.ends("replace-no-topic", replace(noTopic.Name, "flush.ms", "5000"))
+	s.last("described-replaced", describe(topics, tp.Name, names)())
 }
 
 func diffPartitions(s *side) {
 	tp := s.made("partitions", 2, nil)
-	s.last("fill", produceRequest(tp, -1, part{0, values("a", "b", "c").encode()}))
+	s.last("fill", ProduceRequest(tp, -1, Part{Partition: 0, Records: Values("a", "b", "c").Encode()}))
 	n := int32(2)
 	grow := func(name string, count func() int32, change func(*kmsg.CreatePartitionsRequest)) func() kmsg.Request {
 		return func() kmsg.Request {
@@ -251,30 +251,30 @@ func diffPartitions(s *side) {
 		}
 	}
 	fixed := func(n int32) func() int32 { return func() int32 { return n } }
-	s.each("grow", grow(tp.name, func() int32 { n++; return n }, nil))
-	s.ends("grow-not", grow(tp.name, func() int32 { return n }, nil))
-	s.ends("shrink", grow(tp.name, fixed(1), nil))
-	s.ends("grow-to-0", grow(tp.name, fixed(0), nil))
-	s.ends("grow-to-minus-1", grow(tp.name, fixed(-1), nil))
-	s.ends("grow-no-topic", grow(noTopic.name, fixed(5), nil))
-	s.ends("grow-checked", grow(tp.name, fixed(20), func(r *kmsg.CreatePartitionsRequest) { r.ValidateOnly = true }))
-	s.ends("grow-twice-in-one", grow(tp.name, fixed(20), func(r *kmsg.CreatePartitionsRequest) { r.Topics = append(r.Topics, r.Topics[0]) }))
-	s.ends("grow-wrong-assignment", grow(tp.name, fixed(20), func(r *kmsg.CreatePartitionsRequest) {
+	s.each("grow", grow(tp.Name, func() int32 { n++; return n }, nil))
+	s.ends("grow-not", grow(tp.Name, func() int32 { return n }, nil))
+	s.ends("shrink", grow(tp.Name, fixed(1), nil))
+	s.ends("grow-to-0", grow(tp.Name, fixed(0), nil))
+	s.ends("grow-to-minus-1", grow(tp.Name, fixed(-1), nil))
+	s.ends("grow-no-topic", grow(noTopic.Name, fixed(5), nil))
+	s.ends("grow-checked", grow(tp.Name, fixed(20), func(r *kmsg.CreatePartitionsRequest) { r.ValidateOnly = true }))
+	s.ends("grow-twice-in-one", grow(tp.Name, fixed(20), func(r *kmsg.CreatePartitionsRequest) { r.Topics = append(r.Topics, r.Topics[0]) }))
+	s.ends("grow-wrong-assignment", grow(tp.Name, fixed(20), func(r *kmsg.CreatePartitionsRequest) {
 		r.Topics[0].Assignment = []kmsg.CreatePartitionsRequestTopicAssignment{{Replicas: []int32{1}}}
 	}))
 	trim := func(name string, partition int32, to int64) func() kmsg.Request {
-		return func() kmsg.Request { return deleteRecordsRequest(name, partition, to) }
+		return func() kmsg.Request { return DeleteRecordsRequest(name, partition, to) }
 	}
-	s.each("trim-1", trim(tp.name, 0, 1))
-	s.ends("trim-back", trim(tp.name, 0, 0))
-	s.ends("trim-beyond", trim(tp.name, 0, 9))
-	s.ends("trim-minus-2", trim(tp.name, 0, -2))
-	s.ends("trim-all", trim(tp.name, 0, -1))
-	s.ends("trim-no-topic", trim(noTopic.name, 0, 1))
-	s.ends("trim-no-partition", trim(tp.name, 99, 1))
-	s.last("start", listOffsetsRequest(tp.name, -2, 0))
+	s.each("trim-1", trim(tp.Name, 0, 1))
+	s.ends("trim-back", trim(tp.Name, 0, 0))
+	s.ends("trim-beyond", trim(tp.Name, 0, 9))
+	s.ends("trim-minus-2", trim(tp.Name, 0, -2))
+	s.ends("trim-all", trim(tp.Name, 0, -1))
+	s.ends("trim-no-topic", trim(noTopic.Name, 0, 1))
+	s.ends("trim-no-partition", trim(tp.Name, 99, 1))
+	s.last("start", ListOffsetsRequest(tp.Name, -2, 0))
 	compacted := s.made("partitions-compacted", 1, map[string]*string{"cleanup.policy": kmsg.StringPtr("compact")})
-	s.last("trim-compacted", trim(compacted.name, 0, 0)())
+	s.last("trim-compacted", trim(compacted.Name, 0, 0)())
 }
 
 func diffInspection(s *side) {
@@ -304,8 +304,8 @@ func diffInspection(s *side) {
 			return req
 		},
 	} {
-		s.each("one", func() kmsg.Request { return f(tp.name, 1) })
-		s.each("no-such-topic", func() kmsg.Request { return f(noTopic.name, 0) })
-		s.each("no-such-partition", func() kmsg.Request { return f(tp.name, 9) })
+		s.each("one", func() kmsg.Request { return f(tp.Name, 1) })
+		s.each("no-such-topic", func() kmsg.Request { return f(noTopic.Name, 0) })
+		s.each("no-such-partition", func() kmsg.Request { return f(tp.Name, 9) })
 	}
 }

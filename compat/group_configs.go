@@ -17,14 +17,14 @@ var groupConfigCases = []Case{
 
 const groupResource = kmsg.ConfigResourceTypeGroupConfig
 
-func (w *wire) alterGroupConfigs(group string, validate bool, changes ...change) int16 {
-	return w.alter(w.t.max(kmsg.IncrementalAlterConfigs, newest), validate, alteration(groupResource, group, changes...))[group]
+func (w *Wire) alterGroupConfigs(group string, validate bool, changes ...Change) int16 {
+	return w.Alter(w.T.Max(kmsg.IncrementalAlterConfigs, Newest), validate, Alteration(groupResource, group, changes...))[group]
 }
 
 // awaitGroupConfigs waits until exactly these configs, as sorted name=value, are set.
-func (w *wire) awaitGroupConfigs(group string, want ...string) {
-	w.t.until(fmt.Sprintf("%s has %q", group, want), func() bool {
-		described := w.describe(w.t.max(kmsg.DescribeConfigs, newest), groupResource, group)
+func (w *Wire) awaitGroupConfigs(group string, want ...string) {
+	w.T.Until(fmt.Sprintf("%s has %q", group, want), func() bool {
+		described := w.Describe(w.T.Max(kmsg.DescribeConfigs, Newest), groupResource, group)
 		var got []string
 		for _, c := range described.Configs {
 			if c.Source == kmsg.ConfigSourceGroupConfig {
@@ -38,33 +38,33 @@ func (w *wire) awaitGroupConfigs(group string, want ...string) {
 
 func groupConfigLifecycle(_ context.Context, t *T) {
 	const heartbeat, session = "consumer.heartbeat.interval.ms", "consumer.session.timeout.ms"
-	listVersion := t.max(kmsg.ListConfigResources, newest)
-	w, group := t.place()
-	t.wantCode("validate", w.alterGroupConfigs(group, true, change{"share.isolation.level", opSet, "read_committed"}), 0)
-	t.wantCode("set", w.alterGroupConfigs(group, false, change{heartbeat, opSet, "7000"}, change{session, opSet, "50000"}), 0)
+	listVersion := t.Max(kmsg.ListConfigResources, Newest)
+	w, group := t.Place()
+	t.WantCode("validate", w.alterGroupConfigs(group, true, Change{"share.isolation.level", OpSet, "read_committed"}), 0)
+	t.WantCode("set", w.alterGroupConfigs(group, false, Change{heartbeat, OpSet, "7000"}, Change{session, OpSet, "50000"}), 0)
 	w.awaitGroupConfigs(group, heartbeat+"=7000", session+"=50000")
-	t.until("the group is listed", func() bool {
+	t.Until("the group is listed", func() bool {
 		list := &kmsg.ListConfigResourcesRequest{ResourceTypes: []int8{int8(groupResource)}}
-		return listVersion == 0 || slices.ContainsFunc(ask[*kmsg.ListConfigResourcesResponse](w, list, listVersion).ConfigResources,
+		return listVersion == 0 || slices.ContainsFunc(Ask[*kmsg.ListConfigResourcesResponse](w, list, listVersion).ConfigResources,
 			func(r kmsg.ListConfigResourcesResponseConfigResource) bool { return r.Name == group })
 	})
-	m := t.consumer(w, group, t.topic(1))
-	t.until("the member gets the interval", func() bool { return m.send(m.request(0)).HeartbeatIntervalMillis == 7000 })
+	m := t.Consumer(w, group, t.Topic(1))
+	t.Until("the member gets the interval", func() bool { return m.send(m.request(0)).HeartbeatIntervalMillis == 7000 })
 	m.leave(-1)
-	t.wantCode("delete the group", t.deleteGroup(w, group), 0)
+	t.WantCode("delete the group", t.deleteGroup(w, group), 0)
 	w.awaitGroupConfigs(group, heartbeat+"=7000", session+"=50000")
 
 	replace := &kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{{
 		ResourceType: groupResource, ResourceName: group, Configs: []kmsg.AlterConfigsRequestResourceConfig{{Name: session, Value: new("55000")}},
 	}}}
-	t.wantCode("replace", ask[*kmsg.AlterConfigsResponse](w, replace, t.max(kmsg.AlterConfigs, newest)).Resources[0].ErrorCode, 0)
+	t.WantCode("replace", Ask[*kmsg.AlterConfigsResponse](w, replace, t.Max(kmsg.AlterConfigs, Newest)).Resources[0].ErrorCode, 0)
 	w.awaitGroupConfigs(group, session+"=55000")
-	t.wantCode("delete", w.alterGroupConfigs(group, false, change{session, opDelete, ""}), 0)
+	t.WantCode("delete", w.alterGroupConfigs(group, false, Change{session, OpDelete, ""}), 0)
 	w.awaitGroupConfigs(group)
 }
 
 func groupConfigRefusals(_ context.Context, t *T) {
-	w, group := t.place()
+	w, group := t.Place()
 	invalid, malformed := kerr.InvalidConfig.Code, kerr.InvalidRequest.Code
 	for name, bounds := range map[string][2]int{
 		"consumer.session.timeout.ms": {45_000, 60_000}, "consumer.heartbeat.interval.ms": {5_000, 15_000},
@@ -72,20 +72,20 @@ func groupConfigRefusals(_ context.Context, t *T) {
 		"share.record.lock.duration.ms": {15_000, 60_000}, "share.delivery.count.limit": {2, 10}, "share.partition.max.record.locks": {100, 4_000},
 	} {
 		for value, want := range map[int]int16{bounds[0] - 1: invalid, bounds[0]: 0, bounds[1]: 0, bounds[1] + 1: invalid} {
-			t.wantCode(fmt.Sprint(name, "=", value), w.alterGroupConfigs(group, true, change{name, opSet, fmt.Sprint(value)}), want)
+			t.WantCode(fmt.Sprint(name, "=", value), w.alterGroupConfigs(group, true, Change{name, OpSet, fmt.Sprint(value)}), want)
 		}
 	}
-	for c, want := range map[change]int16{
-		{"share.auto.offset.reset", opSet, "by_duration:P1DT2H"}: 0,
-		{"share.auto.offset.reset", opSet, "none"}:               invalid,
-		{"share.auto.offset.reset", opAppend, "latest"}:          invalid,
-		{"share.auto.offset.reset", opSet, ""}:                   malformed,
-		{"share.isolation.level", opSet, "serializable"}:         invalid,
-		{"no.such.config", opSet, "1"}:                           invalid,
-		{"no.such.config", opDelete, ""}:                         0,
+	for c, want := range map[Change]int16{
+		{"share.auto.offset.reset", OpSet, "by_duration:P1DT2H"}: 0,
+		{"share.auto.offset.reset", OpSet, "none"}:               invalid,
+		{"share.auto.offset.reset", OpAppend, "latest"}:          invalid,
+		{"share.auto.offset.reset", OpSet, ""}:                   malformed,
+		{"share.isolation.level", OpSet, "serializable"}:         invalid,
+		{"no.such.config", OpSet, "1"}:                           invalid,
+		{"no.such.config", OpDelete, ""}:                         0,
 	} {
-		t.wantCode(fmt.Sprint(c), w.alterGroupConfigs(group, true, c), want)
+		t.WantCode(fmt.Sprint(c), w.alterGroupConfigs(group, true, c), want)
 	}
-	t.wantCode("alter the empty name", w.alterGroupConfigs("", true, change{"share.auto.offset.reset", opSet, "latest"}), malformed)
-	t.wantCode("describe the empty name", w.describe(t.max(kmsg.DescribeConfigs, newest), groupResource, "").ErrorCode, malformed)
+	t.WantCode("alter the empty name", w.alterGroupConfigs("", true, Change{"share.auto.offset.reset", OpSet, "latest"}), malformed)
+	t.WantCode("describe the empty name", w.Describe(t.Max(kmsg.DescribeConfigs, Newest), groupResource, "").ErrorCode, malformed)
 }

@@ -26,18 +26,18 @@ var groupCases = []Case{
 	{"groups/known-after-its-last-member", knownAfterLast},
 }
 
-// group returns a unique group name.
-func (t *T) group() string { return t.name("compat-group") }
+// Group returns a unique group name.
+func (t *T) Group() string { return t.name("compat-group") }
 
 func coordinatorLookup(_ context.Context, t *T) {
-	group := t.group()
-	addr := t.coordinator(group)
-	w := t.dial()
+	group := t.Group()
+	addr := t.Coordinator(group)
+	w := t.Dial()
 	offered, _ := t.offers(kmsg.FindCoordinator)
-	for v := offered.min; v <= t.max(kmsg.FindCoordinator, newest); v++ {
+	for v := offered.Min; v <= t.Max(kmsg.FindCoordinator, Newest); v++ {
 		req := kmsg.NewPtrFindCoordinatorRequest()
 		req.CoordinatorKey, req.CoordinatorKeys = group, []string{group, group + "-2"}
-		r := ask[*kmsg.FindCoordinatorResponse](w, req, v)
+		r := Ask[*kmsg.FindCoordinatorResponse](w, req, v)
 		if v < 4 {
 			if got := fmt.Sprintf("%s:%d", r.Host, r.Port); r.ErrorCode != 0 || got != addr {
 				t.Errorf("v%d: code %d, %s; want %s", v, r.ErrorCode, got, addr)
@@ -49,7 +49,7 @@ func coordinatorLookup(_ context.Context, t *T) {
 			continue
 		}
 		for _, c := range r.Coordinators {
-			t.wantCode(fmt.Sprintf("v%d, %s", v, c.Key), c.ErrorCode, 0)
+			t.WantCode(fmt.Sprintf("v%d, %s", v, c.Key), c.ErrorCode, 0)
 			if got := fmt.Sprintf("%s:%d", c.Host, c.Port); c.Key == group && got != addr {
 				t.Errorf("v%d: %s, want %s", v, got, addr)
 			}
@@ -61,11 +61,11 @@ func coordinatorLookup(_ context.Context, t *T) {
 // new Apache Kafka cluster names a coordinator earlier. That coordinator first responds with
 // NOT_COORDINATOR, and then accepts every heartbeat while it loads its groups.
 func (t *T) loadedCoordinator(group string) string {
-	addr := t.coordinator(group)
-	w := t.dialTo(addr)
-	defer w.close()
-	t.until("the coordinator rejects an unknown member", func() bool {
-		err := kerr.ErrorForCode(t.heartbeat(w, group, "nobody", 1))
+	addr := t.Coordinator(group)
+	w := t.DialTo(addr)
+	defer w.Close()
+	t.Until("the coordinator rejects an unknown member", func() bool {
+		err := kerr.ErrorForCode(t.Heartbeat(w, group, "nobody", 1))
 		return err != nil && !kerr.IsRetriable(err)
 	})
 	return addr
@@ -80,30 +80,30 @@ const (
 
 // longJoinRequest returns a JoinGroup request whose timeouts outlast any stall.
 func longJoinRequest(group, member string) *kmsg.JoinGroupRequest {
-	req := joinRequest(group, member, longSession)
+	req := JoinRequest(group, member, longSession)
 	req.RebalanceTimeoutMillis = req.SessionTimeoutMillis
 	return req
 }
 
 // join sends JoinGroup, repeats it with the new member id after MEMBER_ID_REQUIRED, and returns the
 // last response.
-func (t *T) join(w *wire, group, member string, version int16) *kmsg.JoinGroupResponse {
+func (t *T) join(w *Wire, group, member string, version int16) *kmsg.JoinGroupResponse {
 	return t.joinWith(w, longJoinRequest(group, member), version)
 }
 
 // joinShort joins as a new member with shortSession. It requests the member id with longSession,
 // because an unused id expires after the session timeout too.
-func (t *T) joinShort(w *wire, group string) *kmsg.JoinGroupResponse {
-	req, v := longJoinRequest(group, ""), t.max(kmsg.JoinGroup, newest)
+func (t *T) joinShort(w *Wire, group string) *kmsg.JoinGroupResponse {
+	req, v := longJoinRequest(group, ""), t.Max(kmsg.JoinGroup, Newest)
 	if v >= 4 {
-		r := ask[*kmsg.JoinGroupResponse](w, req, v)
+		r := Ask[*kmsg.JoinGroupResponse](w, req, v)
 		if r.ErrorCode != kerr.MemberIDRequired.Code {
-			t.Fatalf("the first step of a join returned %s", codeName(r.ErrorCode))
+			t.Fatalf("the first step of a join returned %s", CodeName(r.ErrorCode))
 		}
 		req.MemberID = r.MemberID
 	}
 	req.SessionTimeoutMillis = int32(shortSession.Milliseconds())
-	return ask[*kmsg.JoinGroupResponse](w, req, v)
+	return Ask[*kmsg.JoinGroupResponse](w, req, v)
 }
 
 // sessionClock tells whether a member with shortSession got an error because of a stall.
@@ -128,32 +128,32 @@ func (c *sessionClock) send(request func() int16) int16 {
 
 // stableShort joins a new group with shortSession and syncs. It starts over if a stall lets the
 // member expire between the two requests.
-func (t *T) stableShort() (w *wire, group string, j *kmsg.JoinGroupResponse, clock *sessionClock) {
+func (t *T) stableShort() (w *Wire, group string, j *kmsg.JoinGroupResponse, clock *sessionClock) {
 	for {
-		group = t.group()
-		w = t.dialTo(t.loadedCoordinator(group))
+		group = t.Group()
+		w = t.DialTo(t.loadedCoordinator(group))
 		clock = &sessionClock{renewed: time.Now()}
 		j = t.joinShort(w, group)
-		t.must(kerr.ErrorForCode(j.ErrorCode), "join")
+		t.Must(kerr.ErrorForCode(j.ErrorCode), "join")
 		code := clock.send(func() int16 { return t.sync(w, group, j).ErrorCode })
 		if !clock.stalled {
-			t.must(kerr.ErrorForCode(code), "sync")
+			t.Must(kerr.ErrorForCode(code), "sync")
 			return w, group, j, clock
 		}
 	}
 }
 
-func (t *T) joinWith(w *wire, req *kmsg.JoinGroupRequest, version int16) *kmsg.JoinGroupResponse {
-	r := ask[*kmsg.JoinGroupResponse](w, req, version)
+func (t *T) joinWith(w *Wire, req *kmsg.JoinGroupRequest, version int16) *kmsg.JoinGroupResponse {
+	r := Ask[*kmsg.JoinGroupResponse](w, req, version)
 	if r.ErrorCode == kerr.MemberIDRequired.Code && r.MemberID != "" {
 		req.MemberID = r.MemberID
-		r = ask[*kmsg.JoinGroupResponse](w, req, version)
+		r = Ask[*kmsg.JoinGroupResponse](w, req, version)
 	}
 	return r
 }
 
 // sync sends SyncGroup. The leader gives each member the assignment "for " plus its member id.
-func (t *T) sync(w *wire, group string, j *kmsg.JoinGroupResponse) *kmsg.SyncGroupResponse {
+func (t *T) sync(w *Wire, group string, j *kmsg.JoinGroupResponse) *kmsg.SyncGroupResponse {
 	req := kmsg.NewPtrSyncGroupRequest()
 	req.Group, req.MemberID, req.Generation = group, j.MemberID, j.Generation
 	req.ProtocolType, req.Protocol = kmsg.StringPtr("consumer"), j.Protocol
@@ -162,17 +162,17 @@ func (t *T) sync(w *wire, group string, j *kmsg.JoinGroupResponse) *kmsg.SyncGro
 		a.MemberID, a.MemberAssignment = m.MemberID, []byte("for "+m.MemberID)
 		req.GroupAssignment = append(req.GroupAssignment, a)
 	}
-	return ask[*kmsg.SyncGroupResponse](w, req, t.max(kmsg.SyncGroup, newest))
+	return Ask[*kmsg.SyncGroupResponse](w, req, t.Max(kmsg.SyncGroup, Newest))
 }
 
-// stable joins as the only member and syncs.
-func (t *T) stable(w *wire, group string) *kmsg.JoinGroupResponse {
-	j := t.join(w, group, "", t.max(kmsg.JoinGroup, newest))
+// Stable joins as the only member and syncs.
+func (t *T) Stable(w *Wire, group string) *kmsg.JoinGroupResponse {
+	j := t.join(w, group, "", t.Max(kmsg.JoinGroup, Newest))
 	if j.ErrorCode != 0 {
-		t.Fatalf("join returned %s", codeName(j.ErrorCode))
+		t.Fatalf("join returned %s", CodeName(j.ErrorCode))
 	}
 	if s := t.sync(w, group, j); s.ErrorCode != 0 || string(s.MemberAssignment) != "for "+j.MemberID {
-		t.Fatalf("sync returned %s, %q", codeName(s.ErrorCode), s.MemberAssignment)
+		t.Fatalf("sync returned %s, %q", CodeName(s.ErrorCode), s.MemberAssignment)
 	}
 	return j
 }
@@ -181,18 +181,18 @@ func (t *T) stable(w *wire, group string) *kmsg.JoinGroupResponse {
 // client that dies before its second JoinGroup therefore does not block the group.
 func memberIDRequired(_ context.Context, t *T) {
 	offered, _ := t.offers(kmsg.JoinGroup)
-	for v := max(offered.min, 4); v <= t.max(kmsg.JoinGroup, newest); v++ {
-		group := t.group()
+	for v := max(offered.Min, 4); v <= t.Max(kmsg.JoinGroup, Newest); v++ {
+		group := t.Group()
 		addr := t.loadedCoordinator(group)
-		w := t.dialTo(addr)
-		r := ask[*kmsg.JoinGroupResponse](w, joinRequest(group, "", longWait), v)
-		t.wantCode(fmt.Sprintf("v%d, first step", v), r.ErrorCode, kerr.MemberIDRequired.Code)
+		w := t.DialTo(addr)
+		r := Ask[*kmsg.JoinGroupResponse](w, JoinRequest(group, "", longWait), v)
+		t.WantCode(fmt.Sprintf("v%d, first step", v), r.ErrorCode, kerr.MemberIDRequired.Code)
 		if r.MemberID == "" {
 			t.Errorf("v%d, first step: no member id", v)
 		}
-		w.close()
+		w.Close()
 		start := time.Now()
-		second := t.join(t.dialTo(addr), group, "", v)
+		second := t.join(t.DialTo(addr), group, "", v)
 		if second.ErrorCode != 0 || second.LeaderID != second.MemberID || len(second.Members) != 1 || second.Generation != 1 {
 			t.Errorf("v%d, second client: code %d, member %s, leader %s, %d members, generation %d",
 				v, second.ErrorCode, second.MemberID, second.LeaderID, len(second.Members), second.Generation)
@@ -206,12 +206,12 @@ func memberIDRequired(_ context.Context, t *T) {
 
 func joinAtOnce(_ context.Context, t *T) {
 	offered, ok := t.offers(kmsg.JoinGroup)
-	if !ok || offered.min > 3 {
+	if !ok || offered.Min > 3 {
 		t.Skipf("JoinGroup below 4 is not offered")
 	}
-	for v := offered.min; v <= min(t.max(kmsg.JoinGroup, newest), 3); v++ {
-		group := t.group()
-		r := ask[*kmsg.JoinGroupResponse](t.dialTo(t.loadedCoordinator(group)), joinRequest(group, "", 6*time.Second), v)
+	for v := offered.Min; v <= min(t.Max(kmsg.JoinGroup, Newest), 3); v++ {
+		group := t.Group()
+		r := Ask[*kmsg.JoinGroupResponse](t.DialTo(t.loadedCoordinator(group)), JoinRequest(group, "", 6*time.Second), v)
 		if r.ErrorCode != 0 || r.MemberID == "" || r.LeaderID != r.MemberID || len(r.Members) != 1 {
 			t.Errorf("v%d: code %d, member %q, leader %q, %d members", v, r.ErrorCode, r.MemberID, r.LeaderID, len(r.Members))
 		}
@@ -219,61 +219,61 @@ func joinAtOnce(_ context.Context, t *T) {
 }
 
 func halfJoins(_ context.Context, t *T) {
-	group := t.group()
+	group := t.Group()
 	addr := t.loadedCoordinator(group)
-	w := t.dialTo(addr)
-	v := t.max(kmsg.JoinGroup, newest)
+	w := t.DialTo(addr)
+	v := t.Max(kmsg.JoinGroup, Newest)
 	ids := make(map[string]bool)
 	for range 1000 {
-		r := ask[*kmsg.JoinGroupResponse](w, joinRequest(group, "", 6*time.Second), v)
-		t.wantCode("first step", r.ErrorCode, kerr.MemberIDRequired.Code)
+		r := Ask[*kmsg.JoinGroupResponse](w, JoinRequest(group, "", 6*time.Second), v)
+		t.WantCode("first step", r.ErrorCode, kerr.MemberIDRequired.Code)
 		ids[r.MemberID] = true
 	}
 	if len(ids) != 1000 {
 		t.Errorf("%d different ids in 1000 first steps", len(ids))
 	}
-	j := t.join(t.dialTo(addr), group, "", v)
+	j := t.join(t.DialTo(addr), group, "", v)
 	if j.ErrorCode != 0 || len(j.Members) != 1 {
-		t.Errorf("a client that goes on: code %s, %d members", codeName(j.ErrorCode), len(j.Members))
+		t.Errorf("a client that goes on: code %s, %d members", CodeName(j.ErrorCode), len(j.Members))
 	}
 }
 
 func joinRefusals(_ context.Context, t *T) {
-	group := t.group()
-	w := t.dialTo(t.loadedCoordinator(group))
-	v := t.max(kmsg.JoinGroup, newest)
-	t.wantCode("empty group id", t.join(w, "", "", v).ErrorCode, kerr.InvalidGroupID.Code)
+	group := t.Group()
+	w := t.DialTo(t.loadedCoordinator(group))
+	v := t.Max(kmsg.JoinGroup, Newest)
+	t.WantCode("empty group id", t.join(w, "", "", v).ErrorCode, kerr.InvalidGroupID.Code)
 	for _, session := range []time.Duration{time.Second, time.Hour} {
-		r := t.joinWith(w, joinRequest(group, "", session), v)
-		t.wantCode("session timeout "+session.String(), r.ErrorCode, kerr.InvalidSessionTimeout.Code)
+		r := t.joinWith(w, JoinRequest(group, "", session), v)
+		t.WantCode("session timeout "+session.String(), r.ErrorCode, kerr.InvalidSessionTimeout.Code)
 	}
-	t.wantCode("an unknown member ID", t.join(w, group, "stranger", v).ErrorCode, kerr.UnknownMemberID.Code)
-	t.stable(w, group)
-	odd := joinRequest(group, "", 6*time.Second)
+	t.WantCode("an unknown member ID", t.join(w, group, "stranger", v).ErrorCode, kerr.UnknownMemberID.Code)
+	t.Stable(w, group)
+	odd := JoinRequest(group, "", 6*time.Second)
 	odd.ProtocolType = "connect"
-	t.wantCode("another protocol type", t.joinWith(t.dialTo(t.coordinator(group)), odd, v).ErrorCode, kerr.InconsistentGroupProtocol.Code)
-	odd = joinRequest(group, "", 6*time.Second)
+	t.WantCode("another protocol type", t.joinWith(t.DialTo(t.Coordinator(group)), odd, v).ErrorCode, kerr.InconsistentGroupProtocol.Code)
+	odd = JoinRequest(group, "", 6*time.Second)
 	odd.Protocols[0].Name = "unheard-of"
-	t.wantCode("no protocol in common", t.joinWith(t.dialTo(t.coordinator(group)), odd, v).ErrorCode, kerr.InconsistentGroupProtocol.Code)
+	t.WantCode("no protocol in common", t.joinWith(t.DialTo(t.Coordinator(group)), odd, v).ErrorCode, kerr.InconsistentGroupProtocol.Code)
 }
 
-func (t *T) heartbeat(w *wire, group, member string, generation int32) int16 {
+func (t *T) Heartbeat(w *Wire, group, member string, generation int32) int16 {
 	req := kmsg.NewPtrHeartbeatRequest()
 	req.Group, req.MemberID, req.Generation = group, member, generation
-	return ask[*kmsg.HeartbeatResponse](w, req, t.max(kmsg.Heartbeat, newest)).ErrorCode
+	return Ask[*kmsg.HeartbeatResponse](w, req, t.Max(kmsg.Heartbeat, Newest)).ErrorCode
 }
 
 // heartbeatCodes checks the error codes of Heartbeat, including REBALANCE_IN_PROGRESS when another
 // member joins. The joining member may wait longer than its session timeout.
 func heartbeatCodes(_ context.Context, t *T) {
-	group := t.group()
+	group := t.Group()
 	addr := t.loadedCoordinator(group)
-	a := t.dialTo(addr)
-	j := t.stable(a, group)
-	t.wantCode("stable", t.heartbeat(a, group, j.MemberID, j.Generation), 0)
-	t.wantCode("wrong generation", t.heartbeat(a, group, j.MemberID, j.Generation+1), kerr.IllegalGeneration.Code)
-	t.wantCode("unknown member", t.heartbeat(a, group, "stranger", j.Generation), kerr.UnknownMemberID.Code)
-	t.wantCode("unknown group", t.heartbeat(a, t.group(), "stranger", 1), kerr.UnknownMemberID.Code)
+	a := t.DialTo(addr)
+	j := t.Stable(a, group)
+	t.WantCode("stable", t.Heartbeat(a, group, j.MemberID, j.Generation), 0)
+	t.WantCode("wrong generation", t.Heartbeat(a, group, j.MemberID, j.Generation+1), kerr.IllegalGeneration.Code)
+	t.WantCode("unknown member", t.Heartbeat(a, group, "stranger", j.Generation), kerr.UnknownMemberID.Code)
+	t.WantCode("unknown group", t.Heartbeat(a, t.Group(), "stranger", 1), kerr.UnknownMemberID.Code)
 	for !t.slowRebalance() {
 		t.Notef("repeated after a stall")
 	}
@@ -284,8 +284,8 @@ func heartbeatCodes(_ context.Context, t *T) {
 // stall kept A from sending a heartbeat in time.
 func (t *T) slowRebalance() (conclusive bool) {
 	a, group, j, clock := t.stableShort()
-	beat := func() int16 { return t.heartbeat(a, group, j.MemberID, j.Generation) }
-	b := t.dialTo(t.coordinator(group))
+	beat := func() int16 { return t.Heartbeat(a, group, j.MemberID, j.Generation) }
+	b := t.DialTo(t.Coordinator(group))
 	second := make(chan *kmsg.JoinGroupResponse, 1)
 	go func() {
 		defer close(second)
@@ -294,17 +294,17 @@ func (t *T) slowRebalance() (conclusive bool) {
 	}()
 	// A's heartbeats succeed until B's JoinGroup reaches the coordinator.
 	told := int16(0)
-	for told == 0 && t.pause(50*time.Millisecond) {
+	for told == 0 && t.Pause(50*time.Millisecond) {
 		told = clock.send(beat)
 	}
 	end := time.Now().Add(shortSession + 2*time.Second)
-	for told == kerr.RebalanceInProgress.Code && time.Now().Before(end) && t.pause(500*time.Millisecond) {
+	for told == kerr.RebalanceInProgress.Code && time.Now().Before(end) && t.Pause(500*time.Millisecond) {
 		told = clock.send(beat)
 	}
 	var again *kmsg.JoinGroupResponse
 	if told == kerr.RebalanceInProgress.Code {
 		clock.send(func() int16 {
-			again = t.join(a, group, j.MemberID, t.max(kmsg.JoinGroup, newest))
+			again = t.join(a, group, j.MemberID, t.Max(kmsg.JoinGroup, Newest))
 			return again.ErrorCode
 		})
 	}
@@ -313,7 +313,7 @@ func (t *T) slowRebalance() (conclusive bool) {
 		return false
 	}
 	if again == nil {
-		t.Fatalf("while B joins: returned %s, want %s", codeName(told), codeName(kerr.RebalanceInProgress.Code))
+		t.Fatalf("while B joins: returned %s, want %s", CodeName(told), CodeName(kerr.RebalanceInProgress.Code))
 	}
 	bj, ok := <-second
 	if !ok {
@@ -330,21 +330,21 @@ func (t *T) slowRebalance() (conclusive bool) {
 }
 
 func commitGeneration(_ context.Context, t *T) {
-	tp := t.topic(1)
-	group := t.group()
-	w := t.dialTo(t.loadedCoordinator(group))
-	j := t.stable(w, group)
-	v := t.max(kmsg.OffsetCommit, 9)
-	mine := commit{offset: 5, member: j.MemberID, generation: j.Generation}
-	t.wantCode("the current generation", w.commit(group, tp, v, mine), 0)
+	tp := t.Topic(1)
+	group := t.Group()
+	w := t.DialTo(t.loadedCoordinator(group))
+	j := t.Stable(w, group)
+	v := t.Max(kmsg.OffsetCommit, 9)
+	mine := Commit{Offset: 5, Member: j.MemberID, Generation: j.Generation}
+	t.WantCode("the current generation", w.Commit(group, tp, v, mine), 0)
 	old := mine
-	old.generation, old.offset = j.Generation-1, 9
-	t.wantCode("the generation before", w.commit(group, tp, v, old), kerr.IllegalGeneration.Code)
+	old.Generation, old.Offset = j.Generation-1, 9
+	t.WantCode("the generation before", w.Commit(group, tp, v, old), kerr.IllegalGeneration.Code)
 	stranger := mine
-	stranger.member, stranger.offset = "stranger", 9
-	t.wantCode("an unknown member", w.commit(group, tp, v, stranger), kerr.UnknownMemberID.Code)
-	t.wantCode("a non-member of a non-empty group", w.commit(group, tp, v, commit{offset: 9}), kerr.UnknownMemberID.Code)
-	if got := w.committed(group, tp, t.max(kmsg.OffsetFetch, newest)); got.offset != 5 {
+	stranger.Member, stranger.Offset = "stranger", 9
+	t.WantCode("an unknown member", w.Commit(group, tp, v, stranger), kerr.UnknownMemberID.Code)
+	t.WantCode("a non-member of a non-empty group", w.Commit(group, tp, v, Commit{Offset: 9}), kerr.UnknownMemberID.Code)
+	if got := w.committed(group, tp, t.Max(kmsg.OffsetFetch, Newest)); got.offset != 5 {
 		t.Errorf("committed %d, want 5", got.offset)
 	}
 	req := kmsg.NewPtrLeaveGroupRequest()
@@ -352,17 +352,17 @@ func commitGeneration(_ context.Context, t *T) {
 	m := kmsg.NewLeaveGroupRequestMember()
 	m.MemberID = j.MemberID
 	req.Members = append(req.Members, m)
-	r := ask[*kmsg.LeaveGroupResponse](w, req, t.max(kmsg.LeaveGroup, newest))
-	t.wantCode("leave", r.ErrorCode, 0)
-	t.wantCode("a heartbeat after leaving", t.heartbeat(w, group, j.MemberID, j.Generation), kerr.UnknownMemberID.Code)
-	t.wantCode("a non-member of the now empty group", w.commit(group, tp, v, commit{offset: 7}), 0)
+	r := Ask[*kmsg.LeaveGroupResponse](w, req, t.Max(kmsg.LeaveGroup, Newest))
+	t.WantCode("leave", r.ErrorCode, 0)
+	t.WantCode("a heartbeat after leaving", t.Heartbeat(w, group, j.MemberID, j.Generation), kerr.UnknownMemberID.Code)
+	t.WantCode("a non-member of the now empty group", w.Commit(group, tp, v, Commit{Offset: 7}), 0)
 }
 
 // resumes checks that a new member starts at the offsets that the previous member committed.
 func resumes(ctx context.Context, t *T) {
-	tp := t.topic(2)
-	group := t.group()
-	producer := t.client(kgo.DefaultProduceTopic(tp.name))
+	tp := t.Topic(2)
+	group := t.Group()
+	producer := t.Client(kgo.DefaultProduceTopic(tp.Name))
 	next := 0
 	produce := func(n int) {
 		var rs []*kgo.Record
@@ -370,19 +370,19 @@ func resumes(ctx context.Context, t *T) {
 			rs = append(rs, &kgo.Record{Value: fmt.Append(nil, next)})
 			next++
 		}
-		t.must(producer.ProduceSync(ctx, rs...).FirstErr(), "produce")
+		t.Must(producer.ProduceSync(ctx, rs...).FirstErr(), "produce")
 	}
 	seen := make(map[string]int)
 	for range 3 {
 		produce(100)
-		cl := t.client(kgo.ConsumerGroup(group), kgo.ConsumeTopics(tp.name),
+		cl := t.Client(kgo.ConsumerGroup(group), kgo.ConsumeTopics(tp.Name),
 			kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.DisableAutoCommit())
 		for _, rs := range t.collect(ctx, cl, 100) {
 			for _, r := range rs {
 				seen[string(r.Value)]++
 			}
 		}
-		t.must(cl.CommitUncommittedOffsets(ctx), "commit")
+		t.Must(cl.CommitUncommittedOffsets(ctx), "commit")
 		cl.Close() // leaves the group
 	}
 	if len(seen) != next {
@@ -412,7 +412,7 @@ func (t *T) member(ctx context.Context, group, topic string, opts ...kgo.Opt) *m
 			delete(m.owned, p)
 		}
 	}
-	m.cl = t.client(append([]kgo.Opt{
+	m.cl = t.Client(append([]kgo.Opt{
 		kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.SessionTimeout(6 * time.Second), kgo.HeartbeatInterval(200 * time.Millisecond),
 		kgo.AutoCommitInterval(200 * time.Millisecond),
@@ -453,10 +453,10 @@ func (m *member) saw(values map[string]bool) {
 	}
 }
 
-// until polls until holds returns true, and fails the case if it times out.
-func (t *T) until(what string, holds func() bool) {
+// Until polls until holds returns true, and fails the case if it times out.
+func (t *T) Until(what string, holds func() bool) {
 	for !holds() {
-		if !t.pause(50 * time.Millisecond) {
+		if !t.Pause(50 * time.Millisecond) {
 			t.Fatalf("timed out waiting until %s", what)
 		}
 	}
@@ -474,9 +474,9 @@ func (t *T) split(ctx context.Context, balancer kgo.GroupBalancer, opts ...kgo.O
 	const parts, n = 4, 400
 	name := balancer.ProtocolName()
 	opts = append(opts, kgo.Balancers(balancer))
-	tp := t.topic(parts)
-	group := t.group()
-	producer := t.client(kgo.DefaultProduceTopic(tp.name), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	tp := t.Topic(parts)
+	group := t.Group()
+	producer := t.Client(kgo.DefaultProduceTopic(tp.Name), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	produced := 0
 	produce := func() {
 		for range n {
@@ -488,13 +488,13 @@ func (t *T) split(ctx context.Context, balancer kgo.GroupBalancer, opts ...kgo.O
 			})
 			produced++
 		}
-		t.must(producer.Flush(ctx), "flush")
+		t.Must(producer.Flush(ctx), "flush")
 	}
 	produce()
-	a := t.member(ctx, group, tp.name, opts...)
-	t.until(name+": the first member has all", func() bool { return a.owns() == parts })
-	b := t.member(ctx, group, tp.name, opts...)
-	t.until(name+": each has two", func() bool { return a.owns() == parts/2 && b.owns() == parts/2 })
+	a := t.member(ctx, group, tp.Name, opts...)
+	t.Until(name+": the first member has all", func() bool { return a.owns() == parts })
+	b := t.member(ctx, group, tp.Name, opts...)
+	t.Until(name+": each has two", func() bool { return a.owns() == parts/2 && b.owns() == parts/2 })
 	produce()
 	all := func() bool {
 		values := make(map[string]bool)
@@ -502,33 +502,33 @@ func (t *T) split(ctx context.Context, balancer kgo.GroupBalancer, opts ...kgo.O
 		b.saw(values)
 		return len(values) == produced
 	}
-	t.until(name+": both together saw every record", all)
+	t.Until(name+": both together saw every record", all)
 	a.cl.Close()
-	t.until(name+": the one left has all", func() bool { return b.owns() == parts })
+	t.Until(name+": the one left has all", func() bool { return b.owns() == parts })
 	produce()
-	t.until(name+": it sees every record", all)
+	t.Until(name+": it sees every record", all)
 }
 
 // silentMember checks that a member that stops sending heartbeats is evicted after its session
 // timeout, and that the rebalance completes without it.
 func silentMember(ctx context.Context, t *T) {
-	tp := t.topic(2)
+	tp := t.Topic(2)
 	w, group, j, clock := t.stableShort()
-	addr := t.coordinator(group)
-	m := t.dialTo(addr)
-	again := t.join(m, group, "", t.max(kmsg.JoinGroup, newest)) // blocks until the eviction
+	addr := t.Coordinator(group)
+	m := t.DialTo(addr)
+	again := t.join(m, group, "", t.Max(kmsg.JoinGroup, Newest)) // blocks until the eviction
 	took := time.Since(clock.renewed)
 	if again.ErrorCode != 0 || len(again.Members) != 1 || again.LeaderID != again.MemberID {
 		t.Errorf("after %s: code %s, %d members, leader %s of %s",
-			took, codeName(again.ErrorCode), len(again.Members), again.LeaderID, again.MemberID)
+			took, CodeName(again.ErrorCode), len(again.Members), again.LeaderID, again.MemberID)
 	}
 	// Without session expiry, the rebalance timeout would evict the member after longSession.
 	if took < shortSession-time.Second || took > longSession/2 {
 		t.Errorf("evicted after %s, but the session timeout is %s", took, shortSession)
 	}
-	t.wantCode("the evicted member's heartbeat", t.heartbeat(w, group, j.MemberID, j.Generation), kerr.UnknownMemberID.Code)
-	old := commit{offset: 3, member: j.MemberID, generation: j.Generation}
-	t.wantCode("its commit", t.dialTo(addr).commit(group, tp, t.max(kmsg.OffsetCommit, 9), old),
+	t.WantCode("the evicted member's heartbeat", t.Heartbeat(w, group, j.MemberID, j.Generation), kerr.UnknownMemberID.Code)
+	old := Commit{Offset: 3, Member: j.MemberID, Generation: j.Generation}
+	t.WantCode("its commit", t.DialTo(addr).Commit(group, tp, t.Max(kmsg.OffsetCommit, 9), old),
 		kerr.UnknownMemberID.Code, kerr.IllegalGeneration.Code)
 	if strings.TrimSpace(again.MemberID) == "" {
 		t.Errorf("no member id")
@@ -540,30 +540,30 @@ func silentMember(ctx context.Context, t *T) {
 // its last member leaves. Admin clients describe and delete groups at that point.
 func knownAfterLast(_ context.Context, t *T) {
 	group := t.name("compat-group")
-	w := t.dialTo(t.loadedCoordinator(group))
+	w := t.DialTo(t.loadedCoordinator(group))
 	describe := kmsg.NewPtrDescribeGroupsRequest()
 	describe.Groups = []string{group}
 	drop := kmsg.NewPtrDeleteGroupsRequest()
 	drop.Groups = []string{group}
-	v := t.max(kmsg.DescribeGroups, newest)
+	v := t.Max(kmsg.DescribeGroups, Newest)
 
-	join := ask[*kmsg.JoinGroupResponse](w, joinRequest(group, "", 30*time.Second), 2)
-	t.wantCode("join", join.ErrorCode, 0)
+	join := Ask[*kmsg.JoinGroupResponse](w, JoinRequest(group, "", 30*time.Second), 2)
+	t.WantCode("join", join.ErrorCode, 0)
 	leave := kmsg.NewPtrLeaveGroupRequest()
 	leave.Group, leave.MemberID = group, join.MemberID
-	t.wantCode("leave", ask[*kmsg.LeaveGroupResponse](w, leave, 1).ErrorCode, 0)
+	t.WantCode("leave", Ask[*kmsg.LeaveGroupResponse](w, leave, 1).ErrorCode, 0)
 
-	g := ask[*kmsg.DescribeGroupsResponse](w, describe, v).Groups[0]
+	g := Ask[*kmsg.DescribeGroupsResponse](w, describe, v).Groups[0]
 	if g.ErrorCode != 0 || g.State != "Empty" || g.ProtocolType != "consumer" || len(g.Members) > 0 {
 		t.Errorf("described as %+v", g)
 	}
 	found := false
-	for _, l := range ask[*kmsg.ListGroupsResponse](w, kmsg.NewPtrListGroupsRequest(), t.max(kmsg.ListGroups, newest)).Groups {
+	for _, l := range Ask[*kmsg.ListGroupsResponse](w, kmsg.NewPtrListGroupsRequest(), t.Max(kmsg.ListGroups, Newest)).Groups {
 		found = found || l.Group == group && l.GroupState == "Empty" && l.ProtocolType == "consumer"
 	}
 	if !found {
 		t.Errorf("not listed as empty")
 	}
-	t.wantCode("delete", ask[*kmsg.DeleteGroupsResponse](w, drop, t.max(kmsg.DeleteGroups, newest)).Groups[0].ErrorCode, 0)
-	t.wantCode("delete again", ask[*kmsg.DeleteGroupsResponse](w, drop, t.max(kmsg.DeleteGroups, newest)).Groups[0].ErrorCode, kerr.GroupIDNotFound.Code)
+	t.WantCode("delete", Ask[*kmsg.DeleteGroupsResponse](w, drop, t.Max(kmsg.DeleteGroups, Newest)).Groups[0].ErrorCode, 0)
+	t.WantCode("delete again", Ask[*kmsg.DeleteGroupsResponse](w, drop, t.Max(kmsg.DeleteGroups, Newest)).Groups[0].ErrorCode, kerr.GroupIDNotFound.Code)
 }

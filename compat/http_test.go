@@ -11,11 +11,11 @@ import (
 	"queenmq/compat/broker"
 )
 
-// call sends a JSON request, decodes the response into answer, and returns the status. It fails the
+// Call sends a JSON request, decodes the response into answer, and returns the status. It fails the
 // test unless the status is one of statuses.
-func call(ctx context.Context, t *testing.T, p *broker.Process, method, path string, body, answer any, statuses ...int) int {
+func Call(ctx context.Context, t *testing.T, p *broker.Process, method, path string, body, answer any, statuses ...int) int {
 	t.Helper()
-	status, text, err := try(ctx, p, method, path, body)
+	status, text, err := Try(ctx, p, method, path, body)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,8 +34,8 @@ func call(ctx context.Context, t *testing.T, p *broker.Process, method, path str
 	return 0
 }
 
-// try sends a JSON request and returns the status and body, for tests that expect failures.
-func try(ctx context.Context, p *broker.Process, method, path string, body any) (int, []byte, error) {
+// Try sends a JSON request and returns the status and body, for tests that expect failures.
+func Try(ctx context.Context, p *broker.Process, method, path string, body any) (int, []byte, error) {
 	var b bytes.Buffer
 	if body != nil {
 		if err := json.NewEncoder(&b).Encode(body); err != nil {
@@ -56,16 +56,16 @@ func try(ctx context.Context, p *broker.Process, method, path string, body any) 
 	return resp.StatusCode, text, err
 }
 
-// item is one message to push.
-type item struct {
+// Item is one message to push.
+type Item struct {
 	Queue         string `json:"queue"`
 	Partition     string `json:"partition,omitempty"`
 	Payload       any    `json:"payload"`
 	TransactionID string `json:"transactionId,omitempty"`
 }
 
-// verdict is the outcome of one pushed item.
-type verdict struct {
+// Verdict is the outcome of one pushed item.
+type Verdict struct {
 	MessageID     string `json:"message_id"`
 	TransactionID string `json:"transaction_id"`
 	Status        string `json:"status"`
@@ -73,18 +73,18 @@ type verdict struct {
 	Error         string `json:"error"`
 }
 
-func push(ctx context.Context, t *testing.T, p *broker.Process, items ...item) []verdict {
+func Push(ctx context.Context, t *testing.T, p *broker.Process, items ...Item) []Verdict {
 	t.Helper()
-	var vs []verdict
-	call(ctx, t, p, "POST", "/api/v1/push", map[string]any{"items": items}, &vs, http.StatusCreated)
+	var vs []Verdict
+	Call(ctx, t, p, "POST", "/api/v1/push", map[string]any{"items": items}, &vs, http.StatusCreated)
 	if len(vs) != len(items) {
 		t.Fatalf("%d verdicts for %d items", len(vs), len(items))
 	}
 	return vs
 }
 
-// popped is one message in a pop response.
-type popped struct {
+// Popped is one message in a pop response.
+type Popped struct {
 	ID            string          `json:"id"`
 	TransactionID string          `json:"transactionId"`
 	Data          json.RawMessage `json:"data"`
@@ -93,13 +93,13 @@ type popped struct {
 	LeaseID       string          `json:"leaseId"`
 }
 
-// pop sends a pop request and returns its messages, if any.
-func pop(ctx context.Context, t *testing.T, p *broker.Process, path string) []popped {
+// Pop sends a pop request and returns its messages, if any.
+func Pop(ctx context.Context, t *testing.T, p *broker.Process, path string) []Popped {
 	t.Helper()
 	var a struct {
-		Messages []popped `json:"messages"`
+		Messages []Popped `json:"messages"`
 	}
-	call(ctx, t, p, "GET", path, nil, &a, http.StatusOK, http.StatusNoContent)
+	Call(ctx, t, p, "GET", path, nil, &a, http.StatusOK, http.StatusNoContent)
 	return a.Messages
 }
 
@@ -110,9 +110,9 @@ type queue struct {
 	DedupWindowSeconds int    `json:"dedupWindowSeconds"`
 }
 
-func describeQueue(ctx context.Context, t *testing.T, p *broker.Process, name string) queue {
+func DescribeQueue(ctx context.Context, t *testing.T, p *broker.Process, name string) queue {
 	t.Helper()
 	var q queue
-	call(ctx, t, p, "GET", "/api/v1/resources/queues/"+name, nil, &q, http.StatusOK)
+	Call(ctx, t, p, "GET", "/api/v1/resources/queues/"+name, nil, &q, http.StatusOK)
 	return q
 }

@@ -12,14 +12,14 @@ import (
 func TestInitialDelayFlagAppliesToBothProtocols(t *testing.T) {
 	t.Parallel()
 	const delay = 300 * time.Millisecond
-	p := start(t, broker.Config{DataDir: broker.TempDataDir(t), Args: []string{"--kafka-group-initial-delay", delay.String()}})
-	on(t, p, func(_ context.Context, k *T) {
-		tp := k.topic(1)
-		for protocol, join := range map[string]func(*wire, string){
-			"classic":  func(w *wire, group string) { k.stable(w, group) },
-			"consumer": func(w *wire, group string) { k.consumer(w, group, tp).until(1) },
+	p := Start(t, broker.Config{DataDir: broker.TempDataDir(t), Args: []string{"--kafka-group-initial-delay", delay.String()}})
+	On(t, p, func(_ context.Context, k *T) {
+		tp := k.Topic(1)
+		for protocol, join := range map[string]func(*Wire, string){
+			"classic":  func(w *Wire, group string) { k.Stable(w, group) },
+			"consumer": func(w *Wire, group string) { k.Consumer(w, group, tp).Until(1) },
 		} {
-			w, group := k.place()
+			w, group := k.Place()
 			began := time.Now()
 			if join(w, group); time.Since(began) < delay {
 				k.Errorf("%s: the first member did not wait", protocol)

@@ -18,27 +18,27 @@ var inspectCases = []Case{
 }
 
 func describesPartitions(_ context.Context, t *T) {
-	first, second := t.topic(3), t.topic(2)
-	if second.name < first.name {
+	first, second := t.Topic(3), t.Topic(2)
+	if second.Name < first.Name {
 		first, second = second, first
 	}
-	n := map[string]int{first.name: len(t.partitionsOf(first)), second.name: len(t.partitionsOf(second))}
-	w := t.dial()
-	v := t.max(kmsg.DescribeTopicPartitions, newest)
+	n := map[string]int{first.Name: len(t.partitionsOf(first)), second.Name: len(t.partitionsOf(second))}
+	w := t.Dial()
+	v := t.Max(kmsg.DescribeTopicPartitions, Newest)
 	page := func(limit int32, cursor *kmsg.DescribeTopicPartitionsRequestCursor, topics ...string) (*kmsg.DescribeTopicPartitionsResponse, []string) {
 		req := kmsg.NewPtrDescribeTopicPartitionsRequest()
 		req.ResponsePartitionLimit, req.Cursor = limit, cursor
 		for _, name := range topics {
 			req.Topics = append(req.Topics, kmsg.DescribeTopicPartitionsRequestTopic{Topic: name})
 		}
-		r := ask[*kmsg.DescribeTopicPartitionsResponse](w, req, v)
+		r := Ask[*kmsg.DescribeTopicPartitionsResponse](w, req, v)
 		var got []string
 		for _, rt := range r.Topics {
-			if rt.ErrorCode == 0 && (rt.TopicID != first.id && rt.TopicID != second.id || rt.AuthorizedOperations == -2147483648) {
+			if rt.ErrorCode == 0 && (rt.TopicID != first.ID && rt.TopicID != second.ID || rt.AuthorizedOperations == -2147483648) {
 				t.Errorf("topic %s: id %x, operations %d", *rt.Topic, rt.TopicID, rt.AuthorizedOperations)
 			}
 			for _, p := range rt.Partitions {
-				t.wantCode("partition", p.ErrorCode, 0)
+				t.WantCode("partition", p.ErrorCode, 0)
 				if len(p.Replicas) == 0 || !slices.Contains(p.ISR, p.LeaderID) || p.LeaderEpoch < 0 {
 					t.Errorf("%s/%d: %+v", *rt.Topic, p.Partition, p)
 				}
@@ -48,16 +48,16 @@ func describesPartitions(_ context.Context, t *T) {
 		return r, got
 	}
 	var want []string
-	for _, tp := range []topic{first, second} {
-		for p := range n[tp.name] {
-			want = append(want, fmt.Sprintf("%s/%d", tp.name, p))
+	for _, tp := range []Topic{first, second} {
+		for p := range n[tp.Name] {
+			want = append(want, fmt.Sprintf("%s/%d", tp.Name, p))
 		}
 	}
 	// Pages list the topics sorted by name, whatever their order in the request.
 	var all []string
 	var cursor *kmsg.DescribeTopicPartitionsRequestCursor
 	for pages := 0; ; pages++ {
-		r, got := page(2, cursor, second.name, first.name)
+		r, got := page(2, cursor, second.Name, first.Name)
 		if all = append(all, got...); len(got) > 2 || pages > 5 {
 			t.Fatalf("page %d of two partitions: %v", pages, got)
 		}
@@ -74,15 +74,15 @@ func describesPartitions(_ context.Context, t *T) {
 	if len(r.Topics) != 1 {
 		t.Fatalf("an unknown topic is listed %d times", len(r.Topics))
 	}
-	t.wantCode("an unknown topic", r.Topics[0].ErrorCode, kerr.UnknownTopicOrPartition.Code)
+	t.WantCode("an unknown topic", r.Topics[0].ErrorCode, kerr.UnknownTopicOrPartition.Code)
 }
 
 // partitionsOf lists a topic's partitions.
-func (t *T) partitionsOf(tp topic) []int32 {
-	md, err := t.adm().Metadata(t.ctx, tp.name)
-	t.must(err, "metadata")
+func (t *T) partitionsOf(tp Topic) []int32 {
+	md, err := t.Admin().Metadata(t.ctx, tp.Name)
+	t.Must(err, "metadata")
 	var ps []int32
-	for p := range md.Topics[tp.name].Partitions {
+	for p := range md.Topics[tp.Name].Partitions {
 		ps = append(ps, p)
 	}
 	slices.Sort(ps)
@@ -90,25 +90,25 @@ func (t *T) partitionsOf(tp topic) []int32 {
 }
 
 func describesLogDirs(_ context.Context, t *T) {
-	tp := t.topic(2)
-	w := t.dialTo(t.leader(tp.name, 0))
+	tp := t.Topic(2)
+	w := t.DialTo(t.leader(tp.Name, 0))
 	offered, _ := t.offers(kmsg.DescribeLogDirs)
 	size := func(v int16) int64 {
 		req := kmsg.NewPtrDescribeLogDirsRequest()
 		rt := kmsg.NewDescribeLogDirsRequestTopic()
-		rt.Topic, rt.Partitions = tp.name, []int32{0}
+		rt.Topic, rt.Partitions = tp.Name, []int32{0}
 		req.Topics = append(req.Topics, rt)
-		r := ask[*kmsg.DescribeLogDirsResponse](w, req, v)
-		t.wantCode("describe log dirs", r.ErrorCode, 0)
+		r := Ask[*kmsg.DescribeLogDirsResponse](w, req, v)
+		t.WantCode("describe log dirs", r.ErrorCode, 0)
 		found := int64(-1)
 		for _, d := range r.Dirs {
-			t.wantCode("dir "+d.Dir, d.ErrorCode, 0)
+			t.WantCode("dir "+d.Dir, d.ErrorCode, 0)
 			if d.Dir == "" {
 				t.Errorf("v%d: a dir without a name", v)
 			}
 			for _, rt := range d.Topics {
 				for _, p := range rt.Partitions {
-					if rt.Topic != tp.name || p.Partition != 0 || p.OffsetLag != 0 || p.IsFuture || found >= 0 {
+					if rt.Topic != tp.Name || p.Partition != 0 || p.OffsetLag != 0 || p.IsFuture || found >= 0 {
 						t.Errorf("v%d: %s/%d: %+v", v, rt.Topic, p.Partition, p)
 					}
 					found = p.Size
@@ -118,9 +118,9 @@ func describesLogDirs(_ context.Context, t *T) {
 		return found
 	}
 	last := int64(0)
-	for v := max(offered.min, 1); v <= t.max(kmsg.DescribeLogDirs, newest); v++ {
-		b := values("some", "more").encode()
-		t.wantCode("produce", w.produce(tp, t.max(kmsg.Produce, newest), -1, part{0, b})[0].ErrorCode, 0)
+	for v := max(offered.Min, 1); v <= t.Max(kmsg.DescribeLogDirs, Newest); v++ {
+		b := Values("some", "more").Encode()
+		t.WantCode("produce", w.Produce(tp, t.Max(kmsg.Produce, Newest), -1, Part{0, b})[0].ErrorCode, 0)
 		now := size(v)
 		if now != last+int64(len(b)) {
 			t.Errorf("v%d: %d bytes, want %d and a batch of %d", v, now, last, len(b))
@@ -130,27 +130,27 @@ func describesLogDirs(_ context.Context, t *T) {
 }
 
 func describesProducers(_ context.Context, t *T) {
-	tp := t.topic(1)
-	w := t.dialTo(t.leader(tp.name, 0))
-	v := t.max(kmsg.DescribeProducers, newest)
-	id, epoch := t.newProducer(w)
+	tp := t.Topic(1)
+	w := t.DialTo(t.leader(tp.Name, 0))
+	v := t.Max(kmsg.DescribeProducers, Newest)
+	id, epoch := t.NewProducer(w)
 	for seq := range int32(3) {
-		t.wantCode("produce", w.produce(tp, t.max(kmsg.Produce, newest), -1, part{0, values("a").from(id, epoch, seq).encode()})[0].ErrorCode, 0)
+		t.WantCode("produce", w.Produce(tp, t.Max(kmsg.Produce, Newest), -1, Part{0, Values("a").From(id, epoch, seq).Encode()})[0].ErrorCode, 0)
 	}
-	t.wantCode("produce without an id", w.produce(tp, t.max(kmsg.Produce, newest), -1, part{0, values("a").encode()})[0].ErrorCode, 0)
+	t.WantCode("produce without an id", w.Produce(tp, t.Max(kmsg.Produce, Newest), -1, Part{0, Values("a").Encode()})[0].ErrorCode, 0)
 	req := kmsg.NewPtrDescribeProducersRequest()
-	for _, name := range []string{tp.name, t.name("compat-missing")} {
+	for _, name := range []string{tp.Name, t.name("compat-missing")} {
 		rt := kmsg.NewDescribeProducersRequestTopic()
 		rt.Topic, rt.Partitions = name, []int32{0}
 		req.Topics = append(req.Topics, rt)
 	}
-	for _, rt := range ask[*kmsg.DescribeProducersResponse](w, req, v).Topics {
+	for _, rt := range Ask[*kmsg.DescribeProducersResponse](w, req, v).Topics {
 		p := rt.Partitions[0]
-		if rt.Topic != tp.name {
-			t.wantCode("an unknown topic", p.ErrorCode, kerr.UnknownTopicOrPartition.Code)
+		if rt.Topic != tp.Name {
+			t.WantCode("an unknown topic", p.ErrorCode, kerr.UnknownTopicOrPartition.Code)
 			continue
 		}
-		t.wantCode("producers", p.ErrorCode, 0)
+		t.WantCode("producers", p.ErrorCode, 0)
 		if len(p.ActiveProducers) != 1 {
 			t.Fatalf("%d producers, want the idempotent one", len(p.ActiveProducers))
 		}
@@ -162,17 +162,17 @@ func describesProducers(_ context.Context, t *T) {
 }
 
 func noElection(_ context.Context, t *T) {
-	tp := t.topic(2)
-	w := t.control()
+	tp := t.Topic(2)
+	w := t.Control()
 	offered, _ := t.offers(kmsg.ElectLeaders)
-	for v := offered.min; v <= t.max(kmsg.ElectLeaders, newest); v++ {
+	for v := offered.Min; v <= t.Max(kmsg.ElectLeaders, Newest); v++ {
 		req := kmsg.NewPtrElectLeadersRequest()
 		req.TimeoutMillis = 15_000
 		rt := kmsg.NewElectLeadersRequestTopic()
-		rt.Topic, rt.Partitions = tp.name, []int32{0, 1, 99}
+		rt.Topic, rt.Partitions = tp.Name, []int32{0, 1, 99}
 		req.Topics = append(req.Topics, rt)
-		r := ask[*kmsg.ElectLeadersResponse](w, req, v)
-		t.wantCode(fmt.Sprintf("v%d", v), r.ErrorCode, 0)
+		r := Ask[*kmsg.ElectLeadersResponse](w, req, v)
+		t.WantCode(fmt.Sprintf("v%d", v), r.ErrorCode, 0)
 		if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 3 {
 			t.Fatalf("v%d: three partitions asked: %+v", v, r.Topics)
 		}
@@ -181,7 +181,7 @@ func noElection(_ context.Context, t *T) {
 			if p.Partition == 99 {
 				want = kerr.UnknownTopicOrPartition.Code
 			}
-			t.wantCode(fmt.Sprintf("v%d partition %d", v, p.Partition), p.ErrorCode, want)
+			t.WantCode(fmt.Sprintf("v%d partition %d", v, p.Partition), p.ErrorCode, want)
 		}
 	}
 }
@@ -189,11 +189,11 @@ func noElection(_ context.Context, t *T) {
 // reassignments checks that a partition can be reassigned to its current replicas, that this leaves
 // nothing to cancel, and that invalid assignments are rejected.
 func reassignments(_ context.Context, t *T) {
-	tp := t.topic(1)
-	w := t.control()
-	md, err := t.adm().Metadata(t.ctx, tp.name)
-	t.must(err, "metadata")
-	now := md.Topics[tp.name].Partitions[0].Replicas
+	tp := t.Topic(1)
+	w := t.Control()
+	md, err := t.Admin().Metadata(t.ctx, tp.Name)
+	t.Must(err, "metadata")
+	now := md.Topics[tp.Name].Partitions[0].Replicas
 	offered, _ := t.offers(kmsg.AlterPartitionAssignments)
 	assign := func(v int16, topic string, partition int32, replicas []int32) int16 {
 		req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
@@ -202,26 +202,26 @@ func reassignments(_ context.Context, t *T) {
 		rt.Topic = topic
 		rt.Partitions = []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: partition, Replicas: replicas}}
 		req.Topics = append(req.Topics, rt)
-		r := ask[*kmsg.AlterPartitionAssignmentsResponse](w, req, v)
-		t.wantCode("alter", r.ErrorCode, 0)
+		r := Ask[*kmsg.AlterPartitionAssignmentsResponse](w, req, v)
+		t.WantCode("alter", r.ErrorCode, 0)
 		return r.Topics[0].Partitions[0].ErrorCode
 	}
-	for v := offered.min; v <= t.max(kmsg.AlterPartitionAssignments, newest); v++ {
-		t.wantCode("reassign to the current replicas", assign(v, tp.name, 0, now), 0)
-		t.wantCode("cancel none", assign(v, tp.name, 0, nil), kerr.NoReassignmentInProgress.Code)
-		t.wantCode("reassign to no replicas", assign(v, tp.name, 0, []int32{}), kerr.InvalidReplicaAssignment.Code)
-		t.wantCode("reassign to a duplicate replica", assign(v, tp.name, 0, []int32{now[0], now[0]}), kerr.InvalidReplicaAssignment.Code)
-		t.wantCode("to an unknown broker", assign(v, tp.name, 0, []int32{9999}), kerr.InvalidReplicaAssignment.Code)
-		t.wantCode("an unknown partition", assign(v, tp.name, 9, now), kerr.UnknownTopicOrPartition.Code)
-		t.wantCode("an unknown topic", assign(v, t.name("compat-missing"), 0, now), kerr.UnknownTopicOrPartition.Code)
+	for v := offered.Min; v <= t.Max(kmsg.AlterPartitionAssignments, Newest); v++ {
+		t.WantCode("reassign to the current replicas", assign(v, tp.Name, 0, now), 0)
+		t.WantCode("cancel none", assign(v, tp.Name, 0, nil), kerr.NoReassignmentInProgress.Code)
+		t.WantCode("reassign to no replicas", assign(v, tp.Name, 0, []int32{}), kerr.InvalidReplicaAssignment.Code)
+		t.WantCode("reassign to a duplicate replica", assign(v, tp.Name, 0, []int32{now[0], now[0]}), kerr.InvalidReplicaAssignment.Code)
+		t.WantCode("to an unknown broker", assign(v, tp.Name, 0, []int32{9999}), kerr.InvalidReplicaAssignment.Code)
+		t.WantCode("an unknown partition", assign(v, tp.Name, 9, now), kerr.UnknownTopicOrPartition.Code)
+		t.WantCode("an unknown topic", assign(v, t.name("compat-missing"), 0, now), kerr.UnknownTopicOrPartition.Code)
 	}
 	list := kmsg.NewPtrListPartitionReassignmentsRequest()
 	list.TimeoutMillis = 15_000
 	rt := kmsg.NewListPartitionReassignmentsRequestTopic()
-	rt.Topic, rt.Partitions = tp.name, []int32{0}
+	rt.Topic, rt.Partitions = tp.Name, []int32{0}
 	list.Topics = append(list.Topics, rt)
-	r := ask[*kmsg.ListPartitionReassignmentsResponse](w, list, t.max(kmsg.ListPartitionReassignments, newest))
-	t.wantCode("list", r.ErrorCode, 0)
+	r := Ask[*kmsg.ListPartitionReassignmentsResponse](w, list, t.Max(kmsg.ListPartitionReassignments, Newest))
+	t.WantCode("list", r.ErrorCode, 0)
 	if len(r.Topics) != 0 {
 		t.Errorf("reassignments are in progress: %+v", r.Topics)
 	}

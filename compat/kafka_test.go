@@ -11,27 +11,27 @@ import (
 	"queenmq/compat/broker"
 )
 
-// caseMax is the timeout of a case. It allows for a busy machine.
-const caseMax = 5 * time.Minute
+// CaseMax is the timeout of a case. It allows for a busy machine.
+const CaseMax = 5 * time.Minute
 
-// on runs steps like a suite case against one broker, which gives them the helpers of suite.T.
-func on(t *testing.T, p *broker.Process, steps func(ctx context.Context, k *T)) {
+// On runs steps like a suite case against one broker, which gives them the helpers of suite.T.
+func On(t *testing.T, p *broker.Process, steps func(ctx context.Context, k *T)) {
 	t.Helper()
-	onAddr(t, p.Kafka, caseMax, steps)
+	OnAddr(t, p.Kafka, CaseMax, steps)
 }
 
-// onAddr is On with any Kafka address and timeout. It logs the notes of the steps.
-func onAddr(t *testing.T, addr string, timeout time.Duration, steps func(ctx context.Context, k *T)) {
+// OnAddr is On with any Kafka address and timeout. It logs the notes of the steps.
+func OnAddr(t *testing.T, addr string, timeout time.Duration, steps func(ctx context.Context, k *T)) {
 	t.Helper()
-	switch f := runSteps(t.Context(), []string{addr}, nil, timeout, steps); {
-	case f.failed || f.skipped:
-		t.Fatalf("%s: %s", addr, f.detail)
-	case f.detail != "":
-		t.Log(f.detail)
+	switch f := RunSteps(t.Context(), []string{addr}, nil, timeout, steps); {
+	case f.Failed || f.Skipped:
+		t.Fatalf("%s: %s", addr, f.Detail)
+	case f.Detail != "":
+		t.Log(f.Detail)
 	}
 }
 
-func kafka(t *testing.T, p *broker.Process, opts ...kgo.Opt) *kgo.Client {
+func Kafka(t *testing.T, p *broker.Process, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	cl, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(p.Kafka)}, opts...)...)
 	if err != nil {
@@ -41,10 +41,10 @@ func kafka(t *testing.T, p *broker.Process, opts ...kgo.Opt) *kgo.Client {
 	return cl
 }
 
-// readAll reads a topic from its start until it has n records.
-func readAll(ctx context.Context, t *testing.T, p *broker.Process, topic string, n int) []*kgo.Record {
+// ReadAll reads a topic from its start until it has n records.
+func ReadAll(ctx context.Context, t *testing.T, p *broker.Process, topic string, n int) []*kgo.Record {
 	t.Helper()
-	cl := kafka(t, p, kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	cl := Kafka(t, p, kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	var rs []*kgo.Record
 	var last error
 	for len(rs) < n {

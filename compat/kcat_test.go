@@ -28,7 +28,7 @@ func kcat(ctx context.Context, t *testing.T, args ...string) []byte {
 // kcat produces and consumes 100,000 lines with keys and headers, in every codec.
 func TestKcatRoundTrip(t *testing.T) {
 	t.Parallel()
-	p := shared(t)
+	p := Shared(t)
 	const n = 100_000
 	var in, want bytes.Buffer
 	for i := range n {
@@ -40,12 +40,12 @@ func TestKcatRoundTrip(t *testing.T) {
 	if err := os.WriteFile(file, in.Bytes(), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, c := range codecs {
-		t.Run(c.name, func(t *testing.T) {
+	for _, c := range Codecs {
+		t.Run(c.Name, func(t *testing.T) {
 			t.Parallel()
-			ctx := within(t, 2*time.Minute)
-			topic := "kcat-" + c.name
-			kcat(ctx, t, "-P", "-q", "-b", p.Kafka, "-t", topic, "-p", "0", "-K", "|", "-z", c.name,
+			ctx := Within(t, 2*time.Minute)
+			topic := "kcat-" + c.Name
+			kcat(ctx, t, "-P", "-q", "-b", p.Kafka, "-t", topic, "-p", "0", "-K", "|", "-z", c.Name,
 				"-H", "h1=one", "-H", "h2=", "-l", file)
 			got := kcat(ctx, t, "-C", "-q", "-b", p.Kafka, "-t", topic, "-p", "0", "-o", "beginning", "-e",
 				"-f", "%o|%k|%h|%s\n")
@@ -69,7 +69,7 @@ func firstDifference(got, want []byte) string {
 // kcat -G joins a group, and a second run resumes where the first stopped.
 func TestKcatGroup(t *testing.T) {
 	t.Parallel()
-	p, ctx := shared(t), within(t, 2*time.Minute)
+	p, ctx := Shared(t), Within(t, 2*time.Minute)
 	const topic, group = "kcat-group", "kcat-readers"
 	lines := func(from int) string {
 		var b strings.Builder

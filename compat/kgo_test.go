@@ -29,10 +29,10 @@ func TestFranzGoPassesItsOwnTests(t *testing.T) {
 	expected := readExpected(t, "expect/kgo.txt")
 	s := newForeignSuite(t, "github.com/twmb/franz-go", "pkg/kgo")
 	s.env = append(s.env,
-		"KGO_SEEDS="+start(t, broker.Config{DataDir: broker.TempDataDir(t), Args: []string{"--kafka-group-heartbeat=1s"}}).Kafka,
+		"KGO_SEEDS="+Start(t, broker.Config{DataDir: broker.TempDataDir(t), Args: []string{"--kafka-group-heartbeat=1s"}}).Kafka,
 		"KGO_TEST_RF=1", "KGO_LOG_LEVEL=none")
 	password := rand.Text()
-	withLogin := start(t, broker.Config{
+	withLogin := Start(t, broker.Config{
 		DataDir: broker.TempDataDir(t), Args: []string{"--kafka-addr=sasl_plaintext://127.0.0.1:0"}, Env: []string{"QUEEN_ADMIN_PASSWORD=" + password},
 	})
 	s.env = append(s.env, "KGO_TEST_SCRAM_SEEDS="+withLogin.Kafka, "KGO_TEST_SCRAM=admin:"+password)

@@ -19,32 +19,32 @@ import (
 // An idle broker uses little memory, and frames that declare large sizes do not make it grow.
 func TestMemoryOfAnIdleAndOfAMolestedBroker(t *testing.T) {
 	t.Parallel()
-	ctx := within(t, time.Minute)
-	p := start(t, broker.Config{DataDir: broker.TempDataDir(t)})
-	push(ctx, t, p, item{Queue: "q", Payload: 1})
-	_, idle := resident(t, p.PID())
+	ctx := Within(t, time.Minute)
+	p := Start(t, broker.Config{DataDir: broker.TempDataDir(t)})
+	Push(ctx, t, p, Item{Queue: "q", Payload: 1})
+	_, idle := Resident(t, p.PID())
 	if idle > 60<<20 {
 		t.Errorf("an idle broker holds %d MiB, want under 60", idle>>20)
 	}
 	var during int64
-	on(t, p, func(_ context.Context, k *T) {
+	On(t, p, func(_ context.Context, k *T) {
 		// Open many connections that each declare a large frame and send only its start. The sizes
 		// that the broker accepts add up to less than its in-flight budget, so no other request has
 		// to wait.
 		for i := range 300 {
-			w := k.dial()
+			w := k.Dial()
 			size := []uint32{256 << 10, 100<<20 + 1, 1 << 30, 64 << 10}[i%4]
 			// The header of a Produce, Metadata, Fetch or CreateTopics request.
 			head := append(binary.BigEndian.AppendUint32(nil, size), 0, []byte{0, 3, 1, 19}[i%4])
-			_, _ = w.conn.Write(append(head, 0, 4, 0, 0, 0, 1, 0xff, 0xff)) // the broker may have closed the connection
+			_, _ = w.Conn.Write(append(head, 0, 4, 0, 0, 0, 1, 0xff, 0xff)) // the broker may have closed the connection
 		}
 		// Valid requests are still served meanwhile.
-		ask[*kmsg.MetadataResponse](k.dial(), kmsg.NewPtrMetadataRequest(), k.max(kmsg.Metadata, newest))
-		push(ctx, t, p, item{Queue: "q", Payload: 2})
+		Ask[*kmsg.MetadataResponse](k.Dial(), kmsg.NewPtrMetadataRequest(), k.Max(kmsg.Metadata, Newest))
+		Push(ctx, t, p, Item{Queue: "q", Payload: 2})
 		// Only Linux reports the peak, so also measure while the connections are open.
-		during, _ = resident(t, p.PID())
+		during, _ = Resident(t, p.PID())
 	})
-	_, after := resident(t, p.PID())
+	_, after := Resident(t, p.PID())
 	after = max(after, during)
 	if grown := after - idle; grown > 20<<20 {
 		t.Errorf("300 lying frames made it %d MiB larger, want under 20", grown>>20)
@@ -55,23 +55,23 @@ func TestMemoryOfAnIdleAndOfAMolestedBroker(t *testing.T) {
 // Queen returns an error code for null records, whereas Apache Kafka sends no response.
 func TestNullRecordsAreRefused(t *testing.T) {
 	t.Parallel()
-	on(t, shared(t), func(_ context.Context, k *T) {
-		tp := k.topic(1)
-		for _, limit := range []int16{3, 7, 9, newest} {
-			v := k.max(kmsg.Produce, limit)
-			got := k.dial().produce(tp, v, -1, part{0, nil})
+	On(t, Shared(t), func(_ context.Context, k *T) {
+		tp := k.Topic(1)
+		for _, limit := range []int16{3, 7, 9, Newest} {
+			v := k.Max(kmsg.Produce, limit)
+			got := k.Dial().Produce(tp, v, -1, Part{Partition: 0, Records: nil})
 			if got[0].ErrorCode == 0 {
 				k.Errorf("v%d: null records were taken", v)
 			}
 		}
-		k.wantStored(tp, 0, 0)
+		k.WantStored(tp, 0, 0)
 	})
 }
 
 // On the HTTP port, malformed input gets status 400 or a closed connection.
 func TestForeignBytesOnTheHTTPPort(t *testing.T) {
 	t.Parallel()
-	p, ctx := shared(t), within(t, time.Minute)
+	p, ctx := Shared(t), Within(t, time.Minute)
 	for _, junk := range []string{
 		"\x00\x00\x00\x0e\x00\x12\x00\x00\x00\x00\x00\x01\xff\xff", // a Kafka frame
 		"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03",             // TLS
@@ -102,5 +102,5 @@ func TestForeignBytesOnTheHTTPPort(t *testing.T) {
 		}
 		conn.Close()
 	}
-	push(ctx, t, p, item{Queue: "after-junk", Payload: 1})
+	Push(ctx, t, p, Item{Queue: "after-junk", Payload: 1})
 }

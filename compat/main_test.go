@@ -4,13 +4,13 @@ import (
 	"testing"
 )
 
-func TestMain(m *testing.M) { runTests(m) }
+func TestMain(m *testing.M) { RunTests(m) }
 
 // TestSuite runs every case against COMPAT_SEEDS, or else against the real
 // binary on a fresh database.
 func TestSuite(t *testing.T) {
 	t.Parallel()
-	o := Options{Brokers: seeds(t), Timeout: caseMax}
+	o := Options{Brokers: Seeds(t), Timeout: CaseMax}
 	for _, c := range Cases() {
 		t.Run(c.Name, func(t *testing.T) {
 			t.Parallel()

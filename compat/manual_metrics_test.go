@@ -38,10 +38,10 @@ func TestManualListsTheMetrics(t *testing.T) {
 	t.Parallel()
 	const page = "docs/metrics.md"
 	text := readRepoFile(t, page)
-	p := start(t, broker.Config{DataDir: broker.TempDataDir(t), Args: []string{"--object-store=file://" + t.TempDir()}})
+	p := Start(t, broker.Config{DataDir: broker.TempDataDir(t), Args: []string{"--object-store=file://" + t.TempDir()}})
 	// A metric with labels appears only after its first use, which the page's examples provide.
 	runExamples(t, p, consoleExamples(t, text))
-	status, body, err := try(t.Context(), p, http.MethodGet, "/metrics", nil)
+	status, body, err := Try(t.Context(), p, http.MethodGet, "/metrics", nil)
 	if err != nil || status != http.StatusOK {
 		t.Fatalf("GET /metrics: status %d, %v", status, err)
 	}

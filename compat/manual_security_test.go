@@ -26,7 +26,7 @@ func TestManualSecurityWalkthrough(t *testing.T) {
 
 	runExamples(t, &broker.Process{}, []consoleExample{{redirect(certificate, "2>/dev/null"), ""}})
 	free.Close()
-	p := start(t, broker.Config{DataDir: broker.TempDataDir(t), Args: strings.Fields(strings.TrimPrefix(serve, "queen serve"))})
+	p := Start(t, broker.Config{DataDir: broker.TempDataDir(t), Args: strings.Fields(strings.TrimPrefix(serve, "queen serve"))})
 	runExamples(t, p, []consoleExample{
 		{redirect(grant, ">/dev/null"), ""},
 		{redirect(connect, "2>kcat.log || cat kcat.log"), "hello\n"},

@@ -7,7 +7,7 @@ import (
 // runSQLExamples runs the sql blocks of a page in one session.
 func runSQLExamples(t *testing.T, dataDir, page string) {
 	t.Helper()
-	conn := database(t.Context(), t, dataDir)
+	conn := Database(t.Context(), t, dataDir)
 	for _, block := range fencedBlock.FindAllStringSubmatch(readRepoFile(t, page), -1) {
 		if block[1] != "sql" {
 			continue

@@ -73,17 +73,17 @@ func consoleExamples(t *testing.T, text string) []consoleExample {
 // runExamples runs the commands in one shell, so that they can share variables.
 func runExamples(t *testing.T, p *broker.Process, examples []consoleExample) {
 	t.Helper()
-	binary := executable(t)
+	binary := Executable(t)
 	addresses := strings.NewReplacer("127.0.0.1:9092", p.Kafka, "localhost:9092", p.Kafka, "127.0.0.1:6632", p.HTTP, "localhost:6632", p.HTTP)
 	var script strings.Builder
 	for _, e := range examples {
 		// A NUL byte ends the output of each command that succeeded.
 		script.WriteString(addresses.Replace(e.command) + "[ $? = 0 ]; printf '\\0'\n")
 	}
-	cmd := exec.CommandContext(within(t, caseMax), "bash", "-euo", "pipefail", "-c", script.String())
+	cmd := exec.CommandContext(Within(t, CaseMax), "bash", "-euo", "pipefail", "-c", script.String())
 	cmd.Dir = t.TempDir()
 	cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"), "QUEEN_URL=http://"+p.HTTP)
-	cmd.WaitDelay = caseMax / 10 // a hung client keeps the output pipe open after its shell is killed
+	cmd.WaitDelay = CaseMax / 10 // a hung client keeps the output pipe open after its shell is killed
 	out, err := cmd.CombinedOutput()
 	outputs := strings.Split(string(out), "\x00")
 	for i, e := range examples {
@@ -106,7 +106,7 @@ func TestManualExamplesPrintWhatTheyShow(t *testing.T) {
 			t.Parallel()
 			if examples := consoleExamples(t, readRepoFile(t, page)); len(examples) > 0 {
 				dir := broker.TempDataDir(t)
-				p := start(t, broker.Config{DataDir: dir})
+				p := Start(t, broker.Config{DataDir: dir})
 				if page == "docs/outbox.md" {
 					runSQLExamples(t, dir, page)
 				}

@@ -22,7 +22,7 @@ var nameCases = []Case{
 }
 
 func anyBytes(ctx context.Context, t *T) {
-	tp := t.topic(1)
+	tp := t.Topic(1)
 	every := make([]byte, 256)
 	for i := range every {
 		every[i] = byte(i)
@@ -31,12 +31,12 @@ func anyBytes(ctx context.Context, t *T) {
 		every, {0}, {0, 0, 0}, {0xff, 0xfe}, []byte("\xc3\x28"), []byte("\xed\xa0\x80"), // not UTF-8
 		[]byte("null"), []byte("\\u0000"), []byte("'; DROP TABLE segments; --"), []byte("😀é"), bytes.Repeat([]byte{0}, 100_000),
 	}
-	cl := t.client(kgo.DefaultProduceTopic(tp.name))
+	cl := t.Client(kgo.DefaultProduceTopic(tp.Name))
 	for _, p := range payloads {
 		r := &kgo.Record{Key: p, Value: p, Headers: []kgo.RecordHeader{{Key: "h", Value: p}}}
-		t.must(cl.ProduceSync(ctx, r).FirstErr(), "produce")
+		t.Must(cl.ProduceSync(ctx, r).FirstErr(), "produce")
 	}
-	reader := t.client(kgo.ConsumeTopics(tp.name), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	reader := t.Client(kgo.ConsumeTopics(tp.Name), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	for i, r := range t.collect(ctx, reader, len(payloads))[0] {
 		if p := payloads[i]; !bytes.Equal(r.Key, p) || !bytes.Equal(r.Value, p) || !bytes.Equal(r.Headers[0].Value, p) {
 			t.Errorf("payload %d came back changed", i)
@@ -45,15 +45,15 @@ func anyBytes(ctx context.Context, t *T) {
 }
 
 func headerKeys(ctx context.Context, t *T) {
-	tp := t.topic(1)
+	tp := t.Topic(1)
 	keys := []string{"a\x00b", "\x00", "😀", strings.Repeat("k", 10_000), " ", "queen-transaction-id", "transactionId"}
 	r := &kgo.Record{Value: []byte("v")}
 	for _, k := range keys {
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: k, Value: []byte(k)})
 	}
-	cl := t.client(kgo.DefaultProduceTopic(tp.name))
-	t.must(cl.ProduceSync(ctx, r).FirstErr(), "produce")
-	reader := t.client(kgo.ConsumeTopics(tp.name), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	cl := t.Client(kgo.DefaultProduceTopic(tp.Name))
+	t.Must(cl.ProduceSync(ctx, r).FirstErr(), "produce")
+	reader := t.Client(kgo.ConsumeTopics(tp.Name), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	got := t.collect(ctx, reader, 1)[0][0].Headers
 	if len(got) != len(keys) {
 		t.Fatalf("%d headers came back for %d", len(got), len(keys))
@@ -68,44 +68,44 @@ func headerKeys(ctx context.Context, t *T) {
 // oddGroups checks that an unusual group id either works fully or is rejected with a fitting error
 // code.
 func oddGroups(_ context.Context, t *T) {
-	tp := t.topic(1)
-	v := t.max(kmsg.OffsetCommit, 9)
-	t.coordinator(t.group()) // makes Kafka create the offsets topic
-	w := t.dial()
+	tp := t.Topic(1)
+	v := t.Max(kmsg.OffsetCommit, 9)
+	t.Coordinator(t.Group()) // makes Kafka create the offsets topic
+	w := t.Dial()
 	clear := []int16{0, kerr.InvalidRequest.Code, kerr.InvalidGroupID.Code, kerr.InvalidTopicException.Code, kerr.OffsetMetadataTooLarge.Code}
-	odd := []string{"nul\x00" + t.group(), "😀" + t.group(), "a b/c;'\"" + t.group(), strings.Repeat("g", 30_000) + t.group()}
+	odd := []string{"nul\x00" + t.Group(), "😀" + t.Group(), "a b/c;'\"" + t.Group(), strings.Repeat("g", 30_000) + t.Group()}
 	for i, id := range odd {
 		note := fmt.Sprintf("nul \x00 😀 %d", i)
-		code := w.commit(id, tp, v, commit{offset: int64(i), metadata: &note})
-		t.wantCode(fmt.Sprintf("commit by group %.20q", id), code, clear...)
+		code := w.Commit(id, tp, v, Commit{Offset: int64(i), Metadata: &note})
+		t.WantCode(fmt.Sprintf("commit by group %.20q", id), code, clear...)
 		if code != 0 {
 			continue
 		}
-		got := w.committed(id, tp, t.max(kmsg.OffsetFetch, newest))
+		got := w.committed(id, tp, t.Max(kmsg.OffsetFetch, Newest))
 		if got.groupCode != 0 || got.code != 0 || got.offset != int64(i) || got.metadata == nil || *got.metadata != note {
 			t.Errorf("committed offset of group %.20q: %+v, want %d %q", id, got, i, note)
 		}
 	}
 	for _, id := range odd {
-		j := t.join(w, id, "", t.max(kmsg.JoinGroup, newest))
-		t.wantCode(fmt.Sprintf("join of group %.20q", id), j.ErrorCode, clear...)
+		j := t.join(w, id, "", t.Max(kmsg.JoinGroup, Newest))
+		t.WantCode(fmt.Sprintf("join of group %.20q", id), j.ErrorCode, clear...)
 	}
-	t.wantCode("heartbeat of an odd member", t.heartbeat(w, odd[0], "m\x00😀", 1), kerr.UnknownMemberID.Code, kerr.InvalidGroupID.Code)
+	t.WantCode("heartbeat of an odd member", t.Heartbeat(w, odd[0], "m\x00😀", 1), kerr.UnknownMemberID.Code, kerr.InvalidGroupID.Code)
 }
 
 func unusualGroupIDsCommit(_ context.Context, t *T) {
-	tp := t.topic(1)
-	for i, id := range []string{"", "tab\tnul\x00" + t.group(), strings.Repeat("g", 900) + t.group()} {
-		w := t.dialTo(t.coordinator(id))
-		t.wantCode(fmt.Sprintf("commit by group %.20q", id), w.commit(id, tp, t.max(kmsg.OffsetCommit, 9), commit{offset: int64(i)}), 0)
-		if got := w.committed(id, tp, t.max(kmsg.OffsetFetch, newest)); got.groupCode != 0 || got.code != 0 || got.offset != int64(i) {
+	tp := t.Topic(1)
+	for i, id := range []string{"", "tab\tnul\x00" + t.Group(), strings.Repeat("g", 900) + t.Group()} {
+		w := t.DialTo(t.Coordinator(id))
+		t.WantCode(fmt.Sprintf("commit by group %.20q", id), w.Commit(id, tp, t.Max(kmsg.OffsetCommit, 9), Commit{Offset: int64(i)}), 0)
+		if got := w.committed(id, tp, t.Max(kmsg.OffsetFetch, Newest)); got.groupCode != 0 || got.code != 0 || got.offset != int64(i) {
 			t.Errorf("offset of group %.20q: %+v, want %d", id, got, i)
 		}
 		// Cases run in parallel, so only this one may change the group with the empty id.
 		for _, want := range []int16{0, kerr.GroupIDNotFound.Code} {
 			req := kmsg.NewPtrDeleteGroupsRequest()
 			req.Groups = []string{id}
-			groups := ask[*kmsg.DeleteGroupsResponse](w, req, t.max(kmsg.DeleteGroups, 2)).Groups
+			groups := Ask[*kmsg.DeleteGroupsResponse](w, req, t.Max(kmsg.DeleteGroups, 2)).Groups
 			if len(groups) != 1 || groups[0].ErrorCode != want {
 				t.Errorf("delete group %.20q: %+v, want error %d", id, groups, want)
 			}
@@ -115,30 +115,30 @@ func unusualGroupIDsCommit(_ context.Context, t *T) {
 
 func oddClientIDs(_ context.Context, t *T) {
 	for _, id := range []string{"", "nul\x00", "😀", strings.Repeat("c", 30_000), "a=b,c=d"} {
-		w := t.dial()
+		w := t.Dial()
 		w.form = kmsg.NewRequestFormatter(kmsg.FormatterClientID(id))
-		ask[*kmsg.MetadataResponse](w, kmsg.NewPtrMetadataRequest(), t.max(kmsg.Metadata, newest))
-		group := t.group()
-		w = t.dialTo(t.coordinator(group))
+		Ask[*kmsg.MetadataResponse](w, kmsg.NewPtrMetadataRequest(), t.Max(kmsg.Metadata, Newest))
+		group := t.Group()
+		w = t.DialTo(t.Coordinator(group))
 		w.form = kmsg.NewRequestFormatter(kmsg.FormatterClientID(id))
-		join, version := joinRequest(group, "", 6*time.Second), t.max(kmsg.JoinGroup, newest)
-		r := ask[*kmsg.JoinGroupResponse](w, join, version)
-		for kerr.IsRetriable(kerr.ErrorForCode(r.ErrorCode)) && t.pause(100*time.Millisecond) { // the coordinator is loading
-			r = ask[*kmsg.JoinGroupResponse](w, join, version)
+		join, version := JoinRequest(group, "", 6*time.Second), t.Max(kmsg.JoinGroup, Newest)
+		r := Ask[*kmsg.JoinGroupResponse](w, join, version)
+		for kerr.IsRetriable(kerr.ErrorForCode(r.ErrorCode)) && t.Pause(100*time.Millisecond) { // the coordinator is loading
+			r = Ask[*kmsg.JoinGroupResponse](w, join, version)
 		}
 		// The member id contains the client id, and must still fit in its field.
-		t.wantCode(fmt.Sprintf("join by client %.20q", id), r.ErrorCode, kerr.MemberIDRequired.Code, kerr.InvalidRequest.Code)
+		t.WantCode(fmt.Sprintf("join by client %.20q", id), r.ErrorCode, kerr.MemberIDRequired.Code, kerr.InvalidRequest.Code)
 	}
-	w := t.dial()
+	w := t.Dial()
 	w.form = kmsg.NewRequestFormatter() // a null client id
-	ask[*kmsg.MetadataResponse](w, kmsg.NewPtrMetadataRequest(), t.max(kmsg.Metadata, newest))
+	Ask[*kmsg.MetadataResponse](w, kmsg.NewPtrMetadataRequest(), t.Max(kmsg.Metadata, Newest))
 }
 
 func oddTopics(_ context.Context, t *T) {
-	w := t.dial()
-	v := t.max(kmsg.Metadata, newest)
+	w := t.Dial()
+	v := t.Max(kmsg.Metadata, Newest)
 	for _, name := range []string{"", ".", "..", "a/b", "nul\x00", "größe", "😀", strings.Repeat("t", 250), "../../etc"} {
-		md := metadataOf(w, v, name, true)
-		t.wantCode(fmt.Sprintf("Metadata of %.20q", name), md.ErrorCode, kerr.InvalidTopicException.Code)
+		md := MetadataOf(w, v, name, true)
+		t.WantCode(fmt.Sprintf("Metadata of %.20q", name), md.ErrorCode, kerr.InvalidTopicException.Code)
 	}
 }

@@ -15,9 +15,9 @@ import (
 func TestMessagesAreDeliveredBesideAnOpenSnapshot(t *testing.T) {
 	t.Parallel()
 	dir := broker.TempDataDir(t)
-	p := start(t, broker.Config{DataDir: dir})
-	ctx := within(t, caseMax)
-	tx, err := database(ctx, t, dir).BeginTx(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead})
+	p := Start(t, broker.Config{DataDir: dir})
+	ctx := Within(t, CaseMax)
+	tx, err := Database(ctx, t, dir).BeginTx(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,12 +27,12 @@ func TestMessagesAreDeliveredBesideAnOpenSnapshot(t *testing.T) {
 	// The second message can be popped only if the first ack released the partition.
 	for i := range 2 {
 		id := fmt.Sprint("message-", i)
-		push(ctx, t, p, item{Queue: "q", Payload: i, TransactionID: id})
-		got := pop(ctx, t, p, "/api/v1/pop/queue/q?leaseSeconds=300&wait=true&timeout=60000")
+		Push(ctx, t, p, Item{Queue: "q", Payload: i, TransactionID: id})
+		got := Pop(ctx, t, p, "/api/v1/pop/queue/q?leaseSeconds=300&wait=true&timeout=60000")
 		if len(got) != 1 || got[0].TransactionID != id {
 			t.Fatalf("popped %+v, want %s", got, id)
 		}
-		call(ctx, t, p, "POST", "/api/v1/ack", map[string]any{
+		Call(ctx, t, p, "POST", "/api/v1/ack", map[string]any{
 			"transactionId": id, "partitionId": got[0].PartitionID, "leaseId": got[0].LeaseID, "status": "completed",
 		}, nil, http.StatusOK)
 	}

@@ -35,22 +35,22 @@ func orders(r *rand.Rand, n int) []byte {
 
 // packedLog records what was sent to a topic's only partition.
 type packedLog struct {
-	tp      topic
+	tp      Topic
 	batches [][]byte
 	records []*kgo.Record
 }
 
 // produce sends a batch over w and adds it to the expected contents.
-func (l *packedLog) produce(k *T, w *wire, b batch) {
-	sent := b.encode()
-	got := w.produce(l.tp, k.max(kmsg.Produce, newest), -1, part{0, sent})[0]
+func (l *packedLog) produce(k *T, w *Wire, b Batch) {
+	sent := b.Encode()
+	got := w.Produce(l.tp, k.Max(kmsg.Produce, Newest), -1, Part{Partition: 0, Records: sent})[0]
 	if got.ErrorCode != 0 || got.BaseOffset != int64(len(l.records)) {
 		k.Fatalf("produce: code %d, offset %d, want %d", got.ErrorCode, got.BaseOffset, len(l.records))
 	}
 	l.batches = append(l.batches, sent)
-	for _, r := range b.records {
+	for _, r := range b.Records {
 		record := &kgo.Record{
-			Offset: int64(len(l.records)), Timestamp: time.UnixMilli(b.timestamp + r.TimestampDelta64), Key: r.Key, Value: r.Value,
+			Offset: int64(len(l.records)), Timestamp: time.UnixMilli(b.Timestamp + r.TimestampDelta64), Key: r.Key, Value: r.Value,
 		}
 		for _, h := range r.Headers {
 			record.Headers = append(record.Headers, kgo.RecordHeader(h))
@@ -60,9 +60,9 @@ func (l *packedLog) produce(k *T, w *wire, b batch) {
 }
 
 // batchOf returns a batch of n JSON records whose timestamps are out of order.
-func (l *packedLog) batchOf(r *rand.Rand, n int) batch {
-	b := values()
-	b.timestamp = 1_700_000_000_000 + int64(len(l.records))*1000
+func (l *packedLog) batchOf(r *rand.Rand, n int) Batch {
+	b := Values()
+	b.Timestamp = 1_700_000_000_000 + int64(len(l.records))*1000
 	for i := range n {
 		rec := kmsg.Record{Value: orders(r, 100+r.IntN(1500)), TimestampDelta64: int64(i)*1000 + r.Int64N(5000)}
 		if i%3 > 0 {
@@ -71,7 +71,7 @@ func (l *packedLog) batchOf(r *rand.Rand, n int) batch {
 		if i%4 > 0 {
 			rec.Headers = []kmsg.Header{{Key: "trace", Value: fmt.Appendf(nil, "%x", r.Uint64())}, {Key: "trace", Value: []byte("again")}}
 		}
-		b.records = append(b.records, rec)
+		b.Records = append(b.Records, rec)
 	}
 	return b
 }
@@ -89,11 +89,11 @@ func (l *packedLog) at(ts, start int64) int64 {
 // wantServed fetches everything from an offset on, from the case's broker even if it is not the
 // leader. Each batch must equal the one sent, except for the base offset and the leader epoch.
 func (l *packedLog) wantServed(k *T, from int64) {
-	w := k.dial()
+	w := k.Dial()
 	var got [][]byte
 	for offset := from; ; {
-		f := w.fetch(l.tp, k.max(kmsg.Fetch, newest), fetchSpec{maxBytes: 200 << 10, offset: offset}, 0)
-		k.wantCode("fetch", f.ErrorCode, 0)
+		f := w.Fetch(l.tp, k.Max(kmsg.Fetch, Newest), FetchSpec{MaxBytes: 200 << 10, Offset: offset}, 0)
+		k.WantCode("fetch", f.ErrorCode, 0)
 		if f.HighWatermark != int64(len(l.records)) {
 			k.Errorf("the log ends at %d, want %d", f.HighWatermark, len(l.records))
 		}
@@ -103,7 +103,7 @@ func (l *packedLog) wantServed(k *T, from int64) {
 		for b := f.RecordBatches; len(b) > 0; {
 			size := 12 + int(binary.BigEndian.Uint32(b[8:]))
 			got = append(got, b[:size])
-			offset = baseOffset(b) + int64(binary.BigEndian.Uint32(b[23:])) + 1
+			offset = BaseOffset(b) + int64(binary.BigEndian.Uint32(b[23:])) + 1
 			b = b[size:]
 		}
 	}
@@ -114,8 +114,8 @@ func (l *packedLog) wantServed(k *T, from int64) {
 			switch {
 			case i == len(got):
 				k.Fatalf("from %d: %d batches, and none at %d", from, i, base)
-			case baseOffset(got[i]) != base || !bytes.Equal(got[i][8:12], sent[8:12]) || !bytes.Equal(got[i][batchMagicAt:], sent[batchMagicAt:]):
-				k.Fatalf("from %d: batch %d is at %d with %d bytes, want that of %d with %d as sent", from, i, baseOffset(got[i]), len(got[i]), base, len(sent))
+			case BaseOffset(got[i]) != base || !bytes.Equal(got[i][8:12], sent[8:12]) || !bytes.Equal(got[i][BatchMagicAt:], sent[BatchMagicAt:]):
+				k.Fatalf("from %d: batch %d is at %d with %d bytes, want that of %d with %d as sent", from, i, BaseOffset(got[i]), len(got[i]), base, len(sent))
 			}
 			i++
 		}
@@ -129,11 +129,11 @@ func (l *packedLog) wantServed(k *T, from int64) {
 // wantTimes checks lookups by timestamp in a log that begins at start. It includes timestamps of
 // records below start.
 func (l *packedLog) wantTimes(k *T, start int64) {
-	w := k.dial()
+	w := k.Dial()
 	for i := max(0, start-100); i < int64(len(l.records)); i += 37 {
 		for _, off := range []int64{0, 1} {
 			ts := l.records[i].Timestamp.UnixMilli() + off
-			got := w.offsetAt(l.tp.name, k.max(kmsg.ListOffsets, newest), 0, ts)
+			got := w.OffsetAt(l.tp.Name, k.Max(kmsg.ListOffsets, Newest), 0, ts)
 			if want := l.at(ts, start); got.ErrorCode != 0 || got.Offset != want {
 				k.Errorf("at %d: offset %d, code %d; want %d", ts, got.Offset, got.ErrorCode, want)
 			}
@@ -158,13 +158,13 @@ func (l *packedLog) wantRead(ctx context.Context, t *testing.T, p *broker.Proces
 		want.WriteString(line(r))
 	}
 	var got bytes.Buffer
-	for _, r := range readAll(ctx, t, p, l.tp.name, len(l.records)-int(from)) {
+	for _, r := range ReadAll(ctx, t, p, l.tp.Name, len(l.records)-int(from)) {
 		got.WriteString(line(r))
 	}
 	if !bytes.Equal(got.Bytes(), want.Bytes()) {
 		t.Errorf("franz-go from %d: %s", from, firstDifference(got.Bytes(), want.Bytes()))
 	}
-	if got := kcat(ctx, t, "-C", "-q", "-b", p.Kafka, "-t", l.tp.name, "-p", "0", "-o", "beginning", "-e", "-f", "%o|%T|%k|%h|%s\n"); !bytes.Equal(got, want.Bytes()) {
+	if got := kcat(ctx, t, "-C", "-q", "-b", p.Kafka, "-t", l.tp.Name, "-p", "0", "-o", "beginning", "-e", "-f", "%o|%T|%k|%h|%s\n"); !bytes.Equal(got, want.Bytes()) {
 		t.Errorf("kcat from %d: %s", from, firstDifference(got, want.Bytes()))
 	}
 	native := func(how string, offset int64, d door) {
@@ -185,8 +185,8 @@ func (l *packedLog) wantRead(ctx context.Context, t *testing.T, p *broker.Proces
 				LogStartOffset int64
 			}
 		}
-		call(ctx, t, p, "POST", "/api/v1/fetch", map[string]any{"entries": []any{map[string]any{
-			"queue": l.tp.name, "partition": "0", "offset": offset, "maxBytes": 100_000,
+		Call(ctx, t, p, "POST", "/api/v1/fetch", map[string]any{"entries": []any{map[string]any{
+			"queue": l.tp.Name, "partition": "0", "offset": offset, "maxBytes": 100_000,
 		}}}, &a, http.StatusOK)
 		if len(a.Entries[0].Records) == 0 || a.Entries[0].LogStartOffset != from {
 			t.Fatalf("fetch at %d: %d records, the log starts at %d, want %d", offset, len(a.Entries[0].Records), a.Entries[0].LogStartOffset, from)
@@ -199,7 +199,7 @@ func (l *packedLog) wantRead(ctx context.Context, t *testing.T, p *broker.Proces
 	}
 	for offset := from; offset < int64(len(l.records)); {
 		var a struct{ Messages []door }
-		call(ctx, t, p, "GET", "/api/v1/pop/queue/"+l.tp.name+"?batch=150&autoAck=true&consumerGroup="+group, nil, &a, http.StatusOK)
+		Call(ctx, t, p, "GET", "/api/v1/pop/queue/"+l.tp.Name+"?batch=150&autoAck=true&consumerGroup="+group, nil, &a, http.StatusOK)
 		for _, d := range a.Messages {
 			native("pop", offset, d)
 			offset++
@@ -211,7 +211,7 @@ func (l *packedLog) wantRead(ctx context.Context, t *testing.T, p *broker.Proces
 func wantPacked(ctx context.Context, t *testing.T, dir, topic string) {
 	t.Helper()
 	var rows, stored, served int64
-	err := database(ctx, t, dir).QueryRow(ctx, `SELECT count(*), sum(octet_length(g.data)), sum(g.size)
+	err := Database(ctx, t, dir).QueryRow(ctx, `SELECT count(*), sum(octet_length(g.data)), sum(g.size)
 		FROM queen.queues q JOIN queen.log_partitions p ON p.queue_id = q.id JOIN queen.log_segments g ON g.partition_id = p.id
 		WHERE q.name = $1`, topic).Scan(&rows, &stored, &served)
 	if err != nil || rows == 0 || 2*stored > served {
@@ -223,28 +223,28 @@ func wantPacked(ctx context.Context, t *testing.T, dir, topic string) {
 // also holds when the log starts in the middle of a row.
 func TestPackedLogIsReadAsItWasSent(t *testing.T) {
 	t.Parallel()
-	ctx, dir := within(t, 5*time.Minute), broker.TempDataDir(t)
-	p := start(t, broker.Config{DataDir: dir, Env: []string{noReadCache}})
-	other := second(t, dir, noReadCache)
+	ctx, dir := Within(t, 5*time.Minute), broker.TempDataDir(t)
+	p := Start(t, broker.Config{DataDir: dir, Env: []string{noReadCache}})
+	other := Second(t, dir, noReadCache)
 	var l packedLog
 	r := rand.New(rand.NewPCG(7, 37))
-	on(t, p, func(ctx context.Context, k *T) {
-		k.adm() // the topic must outlive this case
-		_, err := k.adm().CreateTopic(ctx, 1, 1, nil, "packed")
-		k.must(err, "create")
-		l.tp = k.await("packed", 1)
-		w := k.dial()
+	On(t, p, func(ctx context.Context, k *T) {
+		k.Admin() // the topic must outlive this case
+		_, err := k.Admin().CreateTopic(ctx, 1, 1, nil, "packed")
+		k.Must(err, "create")
+		l.tp = k.Await("packed", 1)
+		w := k.Dial()
 		for _, n := range []int{1, 40, 3, 500, 120, 7, 250} {
 			l.produce(k, w, l.batchOf(r, n))
 		}
 		gzip := kgo.GzipCompression()
 		b := l.batchOf(r, 30)
-		b.codec = &gzip
+		b.Codec = &gzip
 		l.produce(k, w, b)
 		l.produce(k, w, l.batchOf(r, 60))
 	})
-	wantPacked(ctx, t, dir, l.tp.name)
-	on(t, other, func(_ context.Context, k *T) {
+	wantPacked(ctx, t, dir, l.tp.Name)
+	On(t, other, func(_ context.Context, k *T) {
 		l.wantServed(k, 0)
 		l.wantTimes(k, 0)
 	})
@@ -253,8 +253,8 @@ func TestPackedLogIsReadAsItWasSent(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	p = start(t, broker.Config{DataDir: dir, Env: []string{noReadCache}})
-	on(t, p, func(_ context.Context, k *T) {
+	p = Start(t, broker.Config{DataDir: dir, Env: []string{noReadCache}})
+	On(t, p, func(_ context.Context, k *T) {
 		for _, from := range []int64{0, 1, 300, 543, 544, int64(len(l.records)) - 1} {
 			l.wantServed(k, from)
 		}
@@ -262,13 +262,13 @@ func TestPackedLogIsReadAsItWasSent(t *testing.T) {
 	})
 	l.wantRead(ctx, t, p, 0, "before")
 	const start = 300 // inside the fourth batch
-	on(t, p, func(_ context.Context, k *T) {
-		if got := k.dial().deleteRecords(l.tp.name, k.max(kmsg.DeleteRecords, newest), 0, start); got.ErrorCode != 0 || got.LowWatermark != start {
+	On(t, p, func(_ context.Context, k *T) {
+		if got := k.Dial().DeleteRecords(l.tp.Name, k.Max(kmsg.DeleteRecords, Newest), 0, start); got.ErrorCode != 0 || got.LowWatermark != start {
 			k.Fatalf("delete records: code %d, the log starts at %d", got.ErrorCode, got.LowWatermark)
 		}
 	})
-	p = restarted(t, p, dir, noReadCache)
-	on(t, p, func(_ context.Context, k *T) {
+	p = Restarted(t, p, dir, noReadCache)
+	On(t, p, func(_ context.Context, k *T) {
 		l.wantServed(k, start)
 		l.wantTimes(k, start)
 	})
@@ -279,21 +279,21 @@ func TestPackedLogIsReadAsItWasSent(t *testing.T) {
 // again.
 func TestPackedLogIsForgottenBySizeAndByKey(t *testing.T) {
 	t.Parallel()
-	ctx, dir := within(t, 5*time.Minute), broker.TempDataDir(t)
-	p := start(t, broker.Config{DataDir: dir, Env: []string{noReadCache}})
+	ctx, dir := Within(t, 5*time.Minute), broker.TempDataDir(t)
+	p := Start(t, broker.Config{DataDir: dir, Env: []string{noReadCache}})
 	r := rand.New(rand.NewPCG(8, 37))
 	var sized, compacted packedLog
 	var kept []*kgo.Record
-	on(t, p, func(ctx context.Context, k *T) {
-		k.adm()
-		create := func(name string, configs map[string]*string) topic {
-			_, err := k.adm().CreateTopic(ctx, 1, 1, configs, name)
-			k.must(err, "create")
-			return k.await(name, 1)
+	On(t, p, func(ctx context.Context, k *T) {
+		k.Admin()
+		create := func(name string, configs map[string]*string) Topic {
+			_, err := k.Admin().CreateTopic(ctx, 1, 1, configs, name)
+			k.Must(err, "create")
+			return k.Await(name, 1)
 		}
-		w := k.dial()
+		w := k.Dial()
 		b := sized.batchOf(r, 50)
-		size := len(b.encode())
+		size := len(b.Encode())
 		sized.tp = create("sized", map[string]*string{"retention.bytes": kmsg.StringPtr(fmt.Sprint(5 * size))})
 		for range 12 {
 			sized.produce(k, w, b)
@@ -305,46 +305,46 @@ func TestPackedLogIsForgottenBySizeAndByKey(t *testing.T) {
 		// represents the active segment, which is not compacted.
 		for i := range 5 {
 			b := compacted.batchOf(r, 40)
-			for j := range b.records {
-				b.records[j].Key = fmt.Appendf(nil, "key-%d", 15*i+j)
+			for j := range b.Records {
+				b.Records[j].Key = fmt.Appendf(nil, "key-%d", 15*i+j)
 			}
 			compacted.produce(k, w, b)
 			if i < 4 {
 				kept = append(kept, compacted.records[40*i:][:15]...)
 			}
 		}
-		compacted.produce(k, w, keyed("last", "of all"))
+		compacted.produce(k, w, Keyed("last", "of all"))
 		kept = append(kept, compacted.records[4*40:]...)
 		// retention.bytes is the size of five batches, so seven of the twelve are deleted.
 		for {
-			at := k.dial().offsetAt("sized", k.max(kmsg.ListOffsets, newest), 0, -2).Offset
+			at := k.Dial().OffsetAt("sized", k.Max(kmsg.ListOffsets, Newest), 0, -2).Offset
 			if at == 7*50 {
 				break
 			}
-			if at > 7*50 || !k.pause(100*time.Millisecond) {
+			if at > 7*50 || !k.Pause(100*time.Millisecond) {
 				k.Fatalf("the log starts at %d, want 350", at)
 			}
 		}
 		sized.wantServed(k, 7*50)
 		for {
-			left := len(k.readAll(ctx, compacted.tp))
+			left := len(k.ReadAll(ctx, compacted.tp))
 			if left == len(kept) {
 				break
 			}
-			if left < len(kept) || !k.pause(300*time.Millisecond) {
+			if left < len(kept) || !k.Pause(300*time.Millisecond) {
 				k.Fatalf("%d records are left, want %d", left, len(kept))
 			}
 		}
 	})
 	wantPacked(ctx, t, dir, "sized")
 	wantPacked(ctx, t, dir, "compacted")
-	p = restarted(t, p, dir, noReadCache)
-	on(t, p, func(_ context.Context, k *T) { sized.wantServed(k, 7*50) })
+	p = Restarted(t, p, dir, noReadCache)
+	On(t, p, func(_ context.Context, k *T) { sized.wantServed(k, 7*50) })
 	var want, got bytes.Buffer
 	for _, r := range kept {
 		want.WriteString(line(r))
 	}
-	for _, r := range readAll(ctx, t, p, "compacted", len(kept)) {
+	for _, r := range ReadAll(ctx, t, p, "compacted", len(kept)) {
 		got.WriteString(line(r))
 	}
 	if !bytes.Equal(got.Bytes(), want.Bytes()) {

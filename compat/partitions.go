@@ -21,7 +21,7 @@ var partitionCases = []Case{
 	{"offsets/delete", deleteOffsets},
 }
 
-func (w *wire) widen(version int16, validate bool, topic string, count int32, replicas ...[]int32) int16 {
+func (w *Wire) widen(version int16, validate bool, topic string, count int32, replicas ...[]int32) int16 {
 	req := kmsg.NewPtrCreatePartitionsRequest()
 	req.TimeoutMillis, req.ValidateOnly = 15_000, validate
 	rt := kmsg.NewCreatePartitionsRequestTopic()
@@ -30,97 +30,97 @@ func (w *wire) widen(version int16, validate bool, topic string, count int32, re
 		rt.Assignment = append(rt.Assignment, kmsg.CreatePartitionsRequestTopicAssignment{Replicas: r})
 	}
 	req.Topics = append(req.Topics, rt)
-	r := ask[*kmsg.CreatePartitionsResponse](w, req, version)
+	r := Ask[*kmsg.CreatePartitionsResponse](w, req, version)
 	if len(r.Topics) != 1 {
-		w.t.Fatalf("CreatePartitions of one topic returned %d", len(r.Topics))
+		w.T.Fatalf("CreatePartitions of one topic returned %d", len(r.Topics))
 	}
 	return r.Topics[0].ErrorCode
 }
 
 func createPartitions(_ context.Context, t *T) {
-	tp := t.topic(1)
+	tp := t.Topic(1)
 	t.produceTo(tp, 0, "before")
-	w := t.control()
+	w := t.Control()
 	offered, _ := t.offers(kmsg.CreatePartitions)
 	n := int32(1)
-	for v := offered.min; v <= t.max(kmsg.CreatePartitions, newest); v++ {
+	for v := offered.Min; v <= t.Max(kmsg.CreatePartitions, Newest); v++ {
 		n++
-		t.wantCode(fmt.Sprintf("validate v%d", v), w.widen(v, true, tp.name, n), 0)
-		t.wantCode(fmt.Sprintf("create v%d", v), w.widen(v, false, tp.name, n), 0)
+		t.WantCode(fmt.Sprintf("validate v%d", v), w.widen(v, true, tp.Name, n), 0)
+		t.WantCode(fmt.Sprintf("create v%d", v), w.widen(v, false, tp.Name, n), 0)
 	}
-	if again := t.await(tp.name, int(n)); again.id != tp.id {
+	if again := t.Await(tp.Name, int(n)); again.ID != tp.ID {
 		t.Errorf("the topic has another id")
 	}
 	for p := range n {
 		t.produceTo(tp, p, "after")
 	}
-	t.wantStored(tp, 0, 2)
-	t.wantStored(tp, n-1, 1)
+	t.WantStored(tp, 0, 2)
+	t.WantStored(tp, n-1, 1)
 }
 
 // produceTo stores one record.
-func (t *T) produceTo(tp topic, partition int32, value string) {
-	w := t.dialTo(t.leader(tp.name, partition))
-	got := w.produce(tp, t.max(kmsg.Produce, newest), -1, part{partition, values(value).encode()})
-	t.wantCode("produce", got[0].ErrorCode, 0)
+func (t *T) produceTo(tp Topic, partition int32, value string) {
+	w := t.DialTo(t.leader(tp.Name, partition))
+	got := w.Produce(tp, t.Max(kmsg.Produce, Newest), -1, Part{partition, Values(value).Encode()})
+	t.WantCode("produce", got[0].ErrorCode, 0)
 }
 
 func createPartitionsRefusals(_ context.Context, t *T) {
-	tp := t.topic(2)
-	w := t.control()
-	v := t.max(kmsg.CreatePartitions, newest)
+	tp := t.Topic(2)
+	w := t.Control()
+	v := t.Max(kmsg.CreatePartitions, Newest)
 	for _, validate := range []bool{true, false} {
-		t.wantCode("the current partition count", w.widen(v, validate, tp.name, 2), kerr.InvalidPartitions.Code)
-		t.wantCode("fewer", w.widen(v, validate, tp.name, 1), kerr.InvalidPartitions.Code)
-		t.wantCode("none", w.widen(v, validate, tp.name, 0), kerr.InvalidPartitions.Code)
-		t.wantCode("an unknown topic", w.widen(v, validate, t.name("compat-missing"), 2), kerr.UnknownTopicOrPartition.Code)
-		t.wantCode("two added, one assigned", w.widen(v, validate, tp.name, 4, []int32{1}), kerr.InvalidReplicaAssignment.Code)
-		t.wantCode("assigned to an unknown broker", w.widen(v, validate, tp.name, 3, []int32{9999}), kerr.InvalidReplicaAssignment.Code)
-		t.wantCode("assigned to no broker", w.widen(v, validate, tp.name, 3, []int32{}), kerr.InvalidReplicaAssignment.Code)
+		t.WantCode("the current partition count", w.widen(v, validate, tp.Name, 2), kerr.InvalidPartitions.Code)
+		t.WantCode("fewer", w.widen(v, validate, tp.Name, 1), kerr.InvalidPartitions.Code)
+		t.WantCode("none", w.widen(v, validate, tp.Name, 0), kerr.InvalidPartitions.Code)
+		t.WantCode("an unknown topic", w.widen(v, validate, t.name("compat-missing"), 2), kerr.UnknownTopicOrPartition.Code)
+		t.WantCode("two added, one assigned", w.widen(v, validate, tp.Name, 4, []int32{1}), kerr.InvalidReplicaAssignment.Code)
+		t.WantCode("assigned to an unknown broker", w.widen(v, validate, tp.Name, 3, []int32{9999}), kerr.InvalidReplicaAssignment.Code)
+		t.WantCode("assigned to no broker", w.widen(v, validate, tp.Name, 3, []int32{}), kerr.InvalidReplicaAssignment.Code)
 	}
-	t.await(tp.name, 2)
+	t.Await(tp.Name, 2)
 }
 
 func deleteRecords(_ context.Context, t *T) {
-	tp := t.topic(1)
+	tp := t.Topic(1)
 	for range 10 {
 		t.produceTo(tp, 0, "x")
 	}
-	w := t.dialTo(t.leader(tp.name, 0))
+	w := t.DialTo(t.leader(tp.Name, 0))
 	offered, _ := t.offers(kmsg.DeleteRecords)
-	for v := offered.min; v <= t.max(kmsg.DeleteRecords, newest); v++ {
+	for v := offered.Min; v <= t.Max(kmsg.DeleteRecords, Newest); v++ {
 		f := func(what, topic string, partition int32, before int64, code int16, low int64) {
-			got := w.deleteRecords(topic, v, partition, before)
-			t.wantCode(fmt.Sprintf("%s v%d", what, v), got.ErrorCode, code)
+			got := w.DeleteRecords(topic, v, partition, before)
+			t.WantCode(fmt.Sprintf("%s v%d", what, v), got.ErrorCode, code)
 			if got.LowWatermark != low {
 				t.Errorf("%s v%d: low watermark %d, want %d", what, v, got.LowWatermark, low)
 			}
 		}
 		at := int64(v) + 1
-		f("some", tp.name, 0, at, 0, at)
-		f("again", tp.name, 0, at, 0, at)
-		f("fewer", tp.name, 0, 0, 0, at)
-		f("beyond the end", tp.name, 0, 11, kerr.OffsetOutOfRange.Code, -1)
-		f("an unknown partition", tp.name, 7, 1, kerr.UnknownTopicOrPartition.Code, -1)
+		f("some", tp.Name, 0, at, 0, at)
+		f("again", tp.Name, 0, at, 0, at)
+		f("fewer", tp.Name, 0, 0, 0, at)
+		f("beyond the end", tp.Name, 0, 11, kerr.OffsetOutOfRange.Code, -1)
+		f("an unknown partition", tp.Name, 7, 1, kerr.UnknownTopicOrPartition.Code, -1)
 		f("an unknown topic", t.name("compat-missing"), 0, 1, kerr.UnknownTopicOrPartition.Code, -1)
-		fv := t.max(kmsg.Fetch, newest)
-		t.wantCode("fetch below", w.fetch(tp, fv, fetchSpec{maxBytes: 1 << 20, offset: at - 1}, 0).ErrorCode, kerr.OffsetOutOfRange.Code)
-		got := w.fetch(tp, fv, fetchSpec{maxBytes: 1 << 20, offset: at}, 0)
-		t.wantCode("fetch", got.ErrorCode, 0)
+		fv := t.Max(kmsg.Fetch, Newest)
+		t.WantCode("fetch below", w.Fetch(tp, fv, FetchSpec{MaxBytes: 1 << 20, Offset: at - 1}, 0).ErrorCode, kerr.OffsetOutOfRange.Code)
+		got := w.Fetch(tp, fv, FetchSpec{MaxBytes: 1 << 20, Offset: at}, 0)
+		t.WantCode("fetch", got.ErrorCode, 0)
 		if got.LogStartOffset != at || got.HighWatermark != 10 {
 			t.Errorf("fetch: log start %d, high watermark %d, want %d and 10", got.LogStartOffset, got.HighWatermark, at)
 		}
-		if v == t.max(kmsg.DeleteRecords, newest) {
-			f("all", tp.name, 0, -1, 0, 10)
+		if v == t.Max(kmsg.DeleteRecords, Newest) {
+			f("all", tp.Name, 0, -1, 0, 10)
 		}
 	}
-	starts, err := t.adm().ListStartOffsets(t.ctx, tp.name)
-	t.must(err, "list start offsets")
-	if o, _ := starts.Lookup(tp.name, 0); o.Offset != 10 {
+	starts, err := t.Admin().ListStartOffsets(t.ctx, tp.Name)
+	t.Must(err, "list start offsets")
+	if o, _ := starts.Lookup(tp.Name, 0); o.Offset != 10 {
 		t.Errorf("the log starts at %d, want 10", o.Offset)
 	}
 	t.produceTo(tp, 0, "y")
-	t.wantStored(tp, 0, 11)
+	t.WantStored(tp, 0, 11)
 }
 
 // commitAs commits offset 1 in partition 0 of each topic, for a group without members.
@@ -129,34 +129,34 @@ func (t *T) commitAs(group string, topics ...string) {
 	for _, name := range topics {
 		position.AddOffset(name, 0, 1, -1)
 	}
-	t.coordinator(group)
-	t.must(t.adm().CommitAllOffsets(t.ctx, group, position), "commit")
+	t.Coordinator(group)
+	t.Must(t.Admin().CommitAllOffsets(t.ctx, group, position), "commit")
 }
 
 // joined adds a consumer to a group and waits until the group is stable.
 func (t *T) joined(group, topic string) {
-	t.coordinator(group)
-	cl := t.client(kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit(), kgo.Balancers(kgo.RangeBalancer()))
+	t.Coordinator(group)
+	cl := t.Client(kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit(), kgo.Balancers(kgo.RangeBalancer()))
 	go cl.PollFetches(t.ctx)
-	t.until(group+" is stable", func() bool {
-		d, err := t.adm().DescribeGroups(t.ctx, group)
+	t.Until(group+" is stable", func() bool {
+		d, err := t.Admin().DescribeGroups(t.ctx, group)
 		return err == nil && d[group].State == "Stable"
 	})
 }
 
 func listGroups(_ context.Context, t *T) {
-	tp := t.topic(1)
-	empty, stable := t.group(), t.group()
-	t.commitAs(empty, tp.name)
-	t.joined(stable, tp.name)
+	tp := t.Topic(1)
+	empty, stable := t.Group(), t.Group()
+	t.commitAs(empty, tp.Name)
+	t.joined(stable, tp.Name)
 	offered, _ := t.offers(kmsg.ListGroups)
-	w := t.dialTo(t.coordinator(stable))
-	for v := offered.min; v <= t.max(kmsg.ListGroups, newest); v++ {
+	w := t.DialTo(t.Coordinator(stable))
+	for v := offered.Min; v <= t.Max(kmsg.ListGroups, Newest); v++ {
 		list := func(states, types []string) map[string]kmsg.ListGroupsResponseGroup {
 			req := kmsg.NewPtrListGroupsRequest()
 			req.StatesFilter, req.TypesFilter = states, types
-			r := ask[*kmsg.ListGroupsResponse](w, req, v)
-			t.wantCode("list", r.ErrorCode, 0)
+			r := Ask[*kmsg.ListGroupsResponse](w, req, v)
+			t.WantCode("list", r.ErrorCode, 0)
 			out := make(map[string]kmsg.ListGroupsResponseGroup)
 			for _, g := range r.Groups {
 				if g.Group == empty || g.Group == stable {
@@ -197,20 +197,20 @@ func listGroups(_ context.Context, t *T) {
 }
 
 func deleteGroups(_ context.Context, t *T) {
-	tp := t.topic(1)
-	stable := t.group()
-	t.joined(stable, tp.name)
+	tp := t.Topic(1)
+	stable := t.Group()
+	t.joined(stable, tp.Name)
 	offered, _ := t.offers(kmsg.DeleteGroups)
-	w := t.dialTo(t.coordinator(stable))
-	for v := offered.min; v <= min(t.max(kmsg.DeleteGroups, newest), 2); v++ {
-		empty, missing := t.group(), t.group()
-		t.commitAs(empty, tp.name)
-		t.coordinator(missing)
+	w := t.DialTo(t.Coordinator(stable))
+	for v := offered.Min; v <= min(t.Max(kmsg.DeleteGroups, Newest), 2); v++ {
+		empty, missing := t.Group(), t.Group()
+		t.commitAs(empty, tp.Name)
+		t.Coordinator(missing)
 		del := func() string {
 			req := kmsg.NewPtrDeleteGroupsRequest()
 			req.Groups = []string{empty, stable, missing}
 			var got []string
-			for _, g := range ask[*kmsg.DeleteGroupsResponse](w, req, v).Groups {
+			for _, g := range Ask[*kmsg.DeleteGroupsResponse](w, req, v).Groups {
 				got = append(got, fmt.Sprint(g.Group, " ", g.ErrorCode))
 			}
 			slices.Sort(got)
@@ -227,44 +227,44 @@ func deleteGroups(_ context.Context, t *T) {
 		if got, want := del(), line(69); got != want {
 			t.Errorf("v%d again: %s, want %s", v, got, want)
 		}
-		if c := w.committed(empty, tp, t.max(kmsg.OffsetFetch, newest)); c.groupCode != 0 || c.offset != -1 {
+		if c := w.committed(empty, tp, t.Max(kmsg.OffsetFetch, Newest)); c.groupCode != 0 || c.offset != -1 {
 			t.Errorf("v%d: the deleted group's committed offset is %+v, want -1", v, c)
 		}
 	}
 }
 
 func deleteOffsets(_ context.Context, t *T) {
-	tp, other := t.topic(1), t.topic(1)
+	tp, other := t.Topic(1), t.Topic(1)
 	missing := t.name("compat-missing")
 	del := func(group string) (int16, map[string]int16) {
 		req := kmsg.NewPtrOffsetDeleteRequest()
 		req.Group = group
-		for _, name := range []string{tp.name, other.name, missing} {
+		for _, name := range []string{tp.Name, other.Name, missing} {
 			rt := kmsg.NewOffsetDeleteRequestTopic()
 			rt.Topic = name
 			rt.Partitions = []kmsg.OffsetDeleteRequestTopicPartition{{Partition: 0}}
 			req.Topics = append(req.Topics, rt)
 		}
-		r := ask[*kmsg.OffsetDeleteResponse](t.dialTo(t.coordinator(group)), req, 0)
+		r := Ask[*kmsg.OffsetDeleteResponse](t.DialTo(t.Coordinator(group)), req, 0)
 		codes := make(map[string]int16)
 		for _, rt := range r.Topics {
 			codes[rt.Topic] = rt.Partitions[0].ErrorCode
 		}
 		return r.ErrorCode, codes
 	}
-	simple := t.group()
-	t.commitAs(simple, tp.name, other.name)
+	simple := t.Group()
+	t.commitAs(simple, tp.Name, other.Name)
 	code, codes := del(simple)
-	t.wantCode("of a group without members", code, 0)
-	t.wantCode("a position", codes[tp.name], 0)
-	t.wantCode("another", codes[other.name], 0)
-	t.wantCode("in an unknown topic", codes[missing], kerr.UnknownTopicOrPartition.Code)
-	code, _ = del(t.group())
-	t.wantCode("of an unknown group", code, kerr.GroupIDNotFound.Code)
-	stable := t.group()
-	t.joined(stable, tp.name)
+	t.WantCode("of a group without members", code, 0)
+	t.WantCode("a position", codes[tp.Name], 0)
+	t.WantCode("another", codes[other.Name], 0)
+	t.WantCode("in an unknown topic", codes[missing], kerr.UnknownTopicOrPartition.Code)
+	code, _ = del(t.Group())
+	t.WantCode("of an unknown group", code, kerr.GroupIDNotFound.Code)
+	stable := t.Group()
+	t.joined(stable, tp.Name)
 	code, codes = del(stable)
-	t.wantCode("of a consumer group", code, 0)
-	t.wantCode("in a topic it subscribes to", codes[tp.name], kerr.GroupSubscribedToTopic.Code)
-	t.wantCode("in one that it does not", codes[other.name], 0)
+	t.WantCode("of a consumer group", code, 0)
+	t.WantCode("in a topic it subscribes to", codes[tp.Name], kerr.GroupSubscribedToTopic.Code)
+	t.WantCode("in one that it does not", codes[other.Name], 0)
 }

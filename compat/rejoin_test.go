@@ -22,17 +22,17 @@ func (h heartbeatHook) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, _ kgo.Broker
 // position. It would process records again that another member has committed.
 func TestRemovedMemberResumesAtTheCommittedOffset(t *testing.T) {
 	t.Parallel()
-	on(t, shared(t), func(ctx context.Context, k *T) {
-		tp, group := k.topic(1), k.group()
-		w := k.dialTo(k.coordinator(group))
-		w.produce(tp, 9, -1, part{0, values("0", "1", "2").encode()})
+	On(t, Shared(t), func(ctx context.Context, k *T) {
+		tp, group := k.Topic(1), k.Group()
+		w := k.DialTo(k.Coordinator(group))
+		w.Produce(tp, 9, -1, Part{Partition: 0, Records: Values("0", "1", "2").Encode()})
 		// The client sends one early heartbeat after each join, and then none for minutes.
 		heartbeats := make(chan struct{}, 100)
-		cl := k.client(kgo.ConsumerGroup(group), kgo.ConsumeTopics(tp.name), kgo.DisableAutoCommit(),
+		cl := k.Client(kgo.ConsumerGroup(group), kgo.ConsumeTopics(tp.Name), kgo.DisableAutoCommit(),
 			kgo.HeartbeatInterval(2*time.Minute), kgo.SessionTimeout(5*time.Minute), kgo.RebalanceTimeout(5*time.Minute),
 			kgo.WithHooks(heartbeatHook(func() { heartbeats <- struct{}{} })))
 		offsetAfterJoin := func(joins int) int64 {
-			k.until("the consumer has joined", func() bool { return len(heartbeats) >= joins })
+			k.Until("the consumer has joined", func() bool { return len(heartbeats) >= joins })
 			for ctx.Err() == nil {
 				if records := cl.PollRecords(ctx, 1).Records(); len(records) > 0 {
 					return records[0].Offset
@@ -42,8 +42,8 @@ func TestRemovedMemberResumesAtTheCommittedOffset(t *testing.T) {
 		}
 		first := offsetAfterJoin(1)
 		member, _ := cl.GroupMetadata()
-		k.mustSucceed("LeaveGroup", ask[*kmsg.LeaveGroupResponse](w, &kmsg.LeaveGroupRequest{Group: group, MemberID: member}, 2).ErrorCode)
-		k.mustSucceed("OffsetCommit", w.commit(group, tp, 8, commit{offset: 2, leaderEpoch: -1}))
+		k.MustSucceed("LeaveGroup", Ask[*kmsg.LeaveGroupResponse](w, &kmsg.LeaveGroupRequest{Group: group, MemberID: member}, 2).ErrorCode)
+		k.MustSucceed("OffsetCommit", w.Commit(group, tp, 8, Commit{Offset: 2, LeaderEpoch: -1}))
 		cl.ForceRebalance()
 		if second := offsetAfterJoin(2); first != 0 || second != 2 {
 			k.Errorf("read offsets %d and %d, want 0 and 2", first, second)

@@ -6,72 +6,72 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// part is the data for one partition in a Produce request.
-type part struct {
-	partition int32
-	records   []byte
+// Part is the data for one partition in a Produce request.
+type Part struct {
+	Partition int32
+	Records   []byte
 }
 
-// produceRequest sets both the topic name and the topic id. The version decides which is sent.
-func produceRequest(tp topic, acks int16, parts ...part) *kmsg.ProduceRequest {
+// ProduceRequest sets both the topic name and the topic id. The version decides which is sent.
+func ProduceRequest(tp Topic, acks int16, parts ...Part) *kmsg.ProduceRequest {
 	req := kmsg.NewPtrProduceRequest()
 	req.Acks = acks
 	req.TimeoutMillis = 30_000
 	rt := kmsg.NewProduceRequestTopic()
-	rt.Topic, rt.TopicID = tp.name, tp.id
+	rt.Topic, rt.TopicID = tp.Name, tp.ID
 	for _, p := range parts {
 		rp := kmsg.NewProduceRequestTopicPartition()
-		rp.Partition, rp.Records = p.partition, p.records
+		rp.Partition, rp.Records = p.Partition, p.Records
 		rt.Partitions = append(rt.Partitions, rp)
 	}
 	req.Topics = append(req.Topics, rt)
 	return req
 }
 
-// produce sends one Produce request and returns the response for each partition.
-func (w *wire) produce(tp topic, version, acks int16, parts ...part) []kmsg.ProduceResponseTopicPartition {
-	r := ask[*kmsg.ProduceResponse](w, produceRequest(tp, acks, parts...), version)
+// Produce sends one Produce request and returns the response for each partition.
+func (w *Wire) Produce(tp Topic, version, acks int16, parts ...Part) []kmsg.ProduceResponseTopicPartition {
+	r := Ask[*kmsg.ProduceResponse](w, ProduceRequest(tp, acks, parts...), version)
 	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != len(parts) {
-		w.t.Fatalf("Produce v%d of %d partitions returned %+v", version, len(parts), r.Topics)
+		w.T.Fatalf("Produce v%d of %d partitions returned %+v", version, len(parts), r.Topics)
 	}
 	return r.Topics[0].Partitions
 }
 
-// fetchSpec holds the parameters of a Fetch request. The zero value does not wait for data.
-type fetchSpec struct {
-	maxWait  time.Duration
-	minBytes int32
-	maxBytes int32 // limit for the whole response
-	partMax  int32 // limit per partition; 0 means maxBytes
-	offset   int64 // fetch offset, the same for every partition
-	epoch    int32 // current leader epoch; 0 is sent as -1 (unknown)
-	session  int32
-	turn     int32 // session epoch
-	open     bool  // if session is 0: request a new session instead of a sessionless fetch
+// FetchSpec holds the parameters of a Fetch request. The zero value does not wait for data.
+type FetchSpec struct {
+	MaxWait  time.Duration
+	MinBytes int32
+	MaxBytes int32 // limit for the whole response
+	PartMax  int32 // limit per partition; 0 means MaxBytes
+	Offset   int64 // fetch offset, the same for every partition
+	Epoch    int32 // current leader epoch; 0 is sent as -1 (unknown)
+	Session  int32
+	Turn     int32 // session epoch
+	Open     bool  // if session is 0: request a new session instead of a sessionless fetch
 }
 
-func fetchRequest(tp topic, s fetchSpec, partitions ...int32) *kmsg.FetchRequest {
+func FetchRequest(tp Topic, s FetchSpec, partitions ...int32) *kmsg.FetchRequest {
 	req := kmsg.NewPtrFetchRequest()
-	req.MaxWaitMillis = int32(s.maxWait.Milliseconds())
-	req.MinBytes, req.MaxBytes = s.minBytes, s.maxBytes
-	req.SessionID, req.SessionEpoch = s.session, s.turn
-	if s.session == 0 && !s.open {
+	req.MaxWaitMillis = int32(s.MaxWait.Milliseconds())
+	req.MinBytes, req.MaxBytes = s.MinBytes, s.MaxBytes
+	req.SessionID, req.SessionEpoch = s.Session, s.Turn
+	if s.Session == 0 && !s.Open {
 		req.SessionEpoch = -1
 	}
 	if len(partitions) == 0 {
 		return req
 	}
 	rt := kmsg.NewFetchRequestTopic()
-	rt.Topic, rt.TopicID = tp.name, tp.id
+	rt.Topic, rt.TopicID = tp.Name, tp.ID
 	for _, p := range partitions {
 		rp := kmsg.NewFetchRequestTopicPartition()
-		rp.Partition, rp.FetchOffset = p, s.offset
-		rp.PartitionMaxBytes = s.partMax
-		if s.partMax == 0 {
-			rp.PartitionMaxBytes = s.maxBytes
+		rp.Partition, rp.FetchOffset = p, s.Offset
+		rp.PartitionMaxBytes = s.PartMax
+		if s.PartMax == 0 {
+			rp.PartitionMaxBytes = s.MaxBytes
 		}
-		if s.epoch != 0 {
-			rp.CurrentLeaderEpoch = s.epoch
+		if s.Epoch != 0 {
+			rp.CurrentLeaderEpoch = s.Epoch
 		}
 		rt.Partitions = append(rt.Partitions, rp)
 	}
@@ -79,17 +79,17 @@ func fetchRequest(tp topic, s fetchSpec, partitions ...int32) *kmsg.FetchRequest
 	return req
 }
 
-// fetch fetches one partition and returns its part of the response.
-func (w *wire) fetch(tp topic, version int16, s fetchSpec, partition int32) kmsg.FetchResponseTopicPartition {
-	r := ask[*kmsg.FetchResponse](w, fetchRequest(tp, s, partition), version)
-	w.t.wantCode("Fetch", r.ErrorCode, 0)
+// Fetch fetches one partition and returns its part of the response.
+func (w *Wire) Fetch(tp Topic, version int16, s FetchSpec, partition int32) kmsg.FetchResponseTopicPartition {
+	r := Ask[*kmsg.FetchResponse](w, FetchRequest(tp, s, partition), version)
+	w.T.WantCode("Fetch", r.ErrorCode, 0)
 	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
-		w.t.Fatalf("Fetch v%d of one partition returned %+v", version, r.Topics)
+		w.T.Fatalf("Fetch v%d of one partition returned %+v", version, r.Topics)
 	}
 	return r.Topics[0].Partitions[0]
 }
 
-func listOffsetsRequest(topic string, timestamp int64, partitions ...int32) *kmsg.ListOffsetsRequest {
+func ListOffsetsRequest(topic string, timestamp int64, partitions ...int32) *kmsg.ListOffsetsRequest {
 	req := kmsg.NewPtrListOffsetsRequest()
 	rt := kmsg.NewListOffsetsRequestTopic()
 	rt.Topic = topic
@@ -102,16 +102,16 @@ func listOffsetsRequest(topic string, timestamp int64, partitions ...int32) *kms
 	return req
 }
 
-// offsetAt sends ListOffsets for a timestamp in one partition.
-func (w *wire) offsetAt(topic string, version int16, partition int32, timestamp int64) kmsg.ListOffsetsResponseTopicPartition {
-	r := ask[*kmsg.ListOffsetsResponse](w, listOffsetsRequest(topic, timestamp, partition), version)
+// OffsetAt sends ListOffsets for a timestamp in one partition.
+func (w *Wire) OffsetAt(topic string, version int16, partition int32, timestamp int64) kmsg.ListOffsetsResponseTopicPartition {
+	r := Ask[*kmsg.ListOffsetsResponse](w, ListOffsetsRequest(topic, timestamp, partition), version)
 	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
-		w.t.Fatalf("ListOffsets v%d of one partition returned %+v", version, r.Topics)
+		w.T.Fatalf("ListOffsets v%d of one partition returned %+v", version, r.Topics)
 	}
 	return r.Topics[0].Partitions[0]
 }
 
-func deleteRecordsRequest(topic string, partition int32, before int64) *kmsg.DeleteRecordsRequest {
+func DeleteRecordsRequest(topic string, partition int32, before int64) *kmsg.DeleteRecordsRequest {
 	req := kmsg.NewPtrDeleteRecordsRequest()
 	req.TimeoutMillis = 15_000
 	rt := kmsg.NewDeleteRecordsRequestTopic()
@@ -121,16 +121,16 @@ func deleteRecordsRequest(topic string, partition int32, before int64) *kmsg.Del
 	return req
 }
 
-// deleteRecords deletes the records of one partition below an offset.
-func (w *wire) deleteRecords(topic string, version int16, partition int32, before int64) kmsg.DeleteRecordsResponseTopicPartition {
-	r := ask[*kmsg.DeleteRecordsResponse](w, deleteRecordsRequest(topic, partition, before), version)
+// DeleteRecords deletes the records of one partition below an offset.
+func (w *Wire) DeleteRecords(topic string, version int16, partition int32, before int64) kmsg.DeleteRecordsResponseTopicPartition {
+	r := Ask[*kmsg.DeleteRecordsResponse](w, DeleteRecordsRequest(topic, partition, before), version)
 	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
-		w.t.Fatalf("DeleteRecords v%d of one partition returned %+v", version, r.Topics)
+		w.T.Fatalf("DeleteRecords v%d of one partition returned %+v", version, r.Topics)
 	}
 	return r.Topics[0].Partitions[0]
 }
 
-func leaderEpochRequest(topic string, epoch int32, partitions ...int32) *kmsg.OffsetForLeaderEpochRequest {
+func LeaderEpochRequest(topic string, epoch int32, partitions ...int32) *kmsg.OffsetForLeaderEpochRequest {
 	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
 	req.ReplicaID = -1
 	rt := kmsg.NewOffsetForLeaderEpochRequestTopic()
@@ -144,55 +144,55 @@ func leaderEpochRequest(topic string, epoch int32, partitions ...int32) *kmsg.Of
 	return req
 }
 
-// commit is a group's committed offset in one partition.
-type commit struct {
-	partition   int32
-	offset      int64
-	leaderEpoch int32
-	metadata    *string
-	generation  int32 // ignored if member is empty, which commits from outside the group
-	member      string
+// Commit is a group's committed offset in one partition.
+type Commit struct {
+	Partition   int32
+	Offset      int64
+	LeaderEpoch int32
+	Metadata    *string
+	Generation  int32 // ignored if member is empty, which commits from outside the group
+	Member      string
 }
 
-func offsetCommitRequest(group string, tp topic, c commit) *kmsg.OffsetCommitRequest {
+func OffsetCommitRequest(group string, tp Topic, c Commit) *kmsg.OffsetCommitRequest {
 	req := kmsg.NewPtrOffsetCommitRequest()
-	req.Group, req.Generation, req.MemberID = group, -1, c.member
-	if c.member != "" {
-		req.Generation = c.generation
+	req.Group, req.Generation, req.MemberID = group, -1, c.Member
+	if c.Member != "" {
+		req.Generation = c.Generation
 	}
 	rt := kmsg.NewOffsetCommitRequestTopic()
-	rt.Topic, rt.TopicID = tp.name, tp.id
+	rt.Topic, rt.TopicID = tp.Name, tp.ID
 	rp := kmsg.NewOffsetCommitRequestTopicPartition()
-	rp.Partition, rp.Offset, rp.LeaderEpoch, rp.Metadata = c.partition, c.offset, c.leaderEpoch, c.metadata
+	rp.Partition, rp.Offset, rp.LeaderEpoch, rp.Metadata = c.Partition, c.Offset, c.LeaderEpoch, c.Metadata
 	rt.Partitions = append(rt.Partitions, rp)
 	req.Topics = append(req.Topics, rt)
 	return req
 }
 
-// commit commits one offset and returns the partition's error code.
-func (w *wire) commit(group string, tp topic, version int16, c commit) int16 {
-	r := ask[*kmsg.OffsetCommitResponse](w, offsetCommitRequest(group, tp, c), version)
+// Commit commits one offset and returns the partition's error code.
+func (w *Wire) Commit(group string, tp Topic, version int16, c Commit) int16 {
+	r := Ask[*kmsg.OffsetCommitResponse](w, OffsetCommitRequest(group, tp, c), version)
 	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
-		w.t.Fatalf("OffsetCommit v%d of one partition returned %+v", version, r.Topics)
+		w.T.Fatalf("OffsetCommit v%d of one partition returned %+v", version, r.Topics)
 	}
 	return r.Topics[0].Partitions[0].ErrorCode
 }
 
-// offsetFetchRequest requests the committed offset of partition 0. The request names a single group
+// OffsetFetchRequest requests the committed offset of partition 0. The request names a single group
 // up to version 7, a list of groups from version 8, and topics by id from version 10.
-func offsetFetchRequest(group string, version int16, tp topic) *kmsg.OffsetFetchRequest {
+func OffsetFetchRequest(group string, version int16, tp Topic) *kmsg.OffsetFetchRequest {
 	req := kmsg.NewPtrOffsetFetchRequest()
 	if version < 8 {
 		req.Group = group
 		rt := kmsg.NewOffsetFetchRequestTopic()
-		rt.Topic, rt.Partitions = tp.name, []int32{0}
+		rt.Topic, rt.Partitions = tp.Name, []int32{0}
 		req.Topics = append(req.Topics, rt)
 		return req
 	}
 	rg := kmsg.NewOffsetFetchRequestGroup()
 	rg.Group = group
 	rt := kmsg.NewOffsetFetchRequestGroupTopic()
-	rt.Topic, rt.TopicID, rt.Partitions = tp.name, tp.id, []int32{0}
+	rt.Topic, rt.TopicID, rt.Partitions = tp.Name, tp.ID, []int32{0}
 	rg.Topics = append(rg.Topics, rt)
 	req.Groups = append(req.Groups, rg)
 	return req
@@ -207,31 +207,31 @@ type committed struct {
 }
 
 // committed returns a group's committed offset in partition 0, for any OffsetFetch version.
-func (w *wire) committed(group string, tp topic, version int16) committed {
-	r := ask[*kmsg.OffsetFetchResponse](w, offsetFetchRequest(group, version, tp), version)
+func (w *Wire) committed(group string, tp Topic, version int16) committed {
+	r := Ask[*kmsg.OffsetFetchResponse](w, OffsetFetchRequest(group, version, tp), version)
 	if version < 8 {
 		if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
-			w.t.Fatalf("OffsetFetch v%d of one partition returned %+v", version, r)
+			w.T.Fatalf("OffsetFetch v%d of one partition returned %+v", version, r)
 		}
 		p := r.Topics[0].Partitions[0]
 		return committed{r.ErrorCode, p.ErrorCode, p.Offset, p.LeaderEpoch, p.Metadata}
 	}
 	if len(r.Groups) != 1 {
-		w.t.Fatalf("OffsetFetch v%d of one group returned %+v", version, r)
+		w.T.Fatalf("OffsetFetch v%d of one group returned %+v", version, r)
 	}
 	g := r.Groups[0]
 	if g.ErrorCode != 0 {
 		return committed{groupCode: g.ErrorCode}
 	}
 	if len(g.Topics) != 1 || len(g.Topics[0].Partitions) != 1 {
-		w.t.Fatalf("OffsetFetch v%d of one partition returned %+v", version, r)
+		w.T.Fatalf("OffsetFetch v%d of one partition returned %+v", version, r)
 	}
 	p := g.Topics[0].Partitions[0]
 	return committed{0, p.ErrorCode, p.Offset, p.LeaderEpoch, p.Metadata}
 }
 
-// joinRequest returns a JoinGroup request with the protocol "range" and an empty subscription.
-func joinRequest(group, member string, session time.Duration) *kmsg.JoinGroupRequest {
+// JoinRequest returns a JoinGroup request with the protocol "range" and an empty subscription.
+func JoinRequest(group, member string, session time.Duration) *kmsg.JoinGroupRequest {
 	req := kmsg.NewPtrJoinGroupRequest()
 	req.Group, req.MemberID = group, member
 	req.SessionTimeoutMillis = int32(session.Milliseconds())
@@ -243,19 +243,19 @@ func joinRequest(group, member string, session time.Duration) *kmsg.JoinGroupReq
 	return req
 }
 
-func newTopic(name string, partitions int32) kmsg.CreateTopicsRequestTopic {
+func NewTopic(name string, partitions int32) kmsg.CreateTopicsRequestTopic {
 	rt := kmsg.NewCreateTopicsRequestTopic()
 	rt.Topic, rt.NumPartitions, rt.ReplicationFactor = name, partitions, 1
 	return rt
 }
 
-func createTopicsRequest(validateOnly bool, topics ...kmsg.CreateTopicsRequestTopic) *kmsg.CreateTopicsRequest {
+func CreateTopicsRequest(validateOnly bool, topics ...kmsg.CreateTopicsRequestTopic) *kmsg.CreateTopicsRequest {
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.ValidateOnly, req.Topics, req.TimeoutMillis = validateOnly, topics, 15_000
 	return req
 }
 
-func deleteTopicsRequest(names ...string) *kmsg.DeleteTopicsRequest {
+func DeleteTopicsRequest(names ...string) *kmsg.DeleteTopicsRequest {
 	req := kmsg.NewPtrDeleteTopicsRequest()
 	req.TopicNames, req.TimeoutMillis = names, 15_000
 	for _, n := range names {

@@ -29,13 +29,13 @@ func Cases() []Case {
 
 // findings is the outcome of a case. A failure takes precedence over a skip.
 type findings struct {
-	failed, skipped bool
-	// detail is the reason for a failure or skip, or else the case's notes.
-	detail string
+	Failed, Skipped bool
+	// Detail is the reason for a failure or skip, or else the case's notes.
+	Detail string
 }
 
-// runSteps runs the body of a case against the brokers, and cleans up after it.
-func runSteps(ctx context.Context, brokers []string, l *login.Config, timeout time.Duration, steps func(context.Context, *T)) findings {
+// RunSteps runs the body of a case against the brokers, and cleans up after it.
+func RunSteps(ctx context.Context, brokers []string, l *login.Config, timeout time.Duration, steps func(context.Context, *T)) findings {
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("not finished after %s", timeout))
 	defer cancel()
 	t := &T{ctx: ctx, brokers: brokers, login: l}
@@ -70,9 +70,9 @@ func (t *T) findings() findings {
 	defer t.mu.Unlock()
 	switch {
 	case len(t.failures) > 0:
-		return findings{failed: true, detail: strings.Join(t.failures, "\n")}
+		return findings{Failed: true, Detail: strings.Join(t.failures, "\n")}
 	case t.skipped != "":
-		return findings{skipped: true, detail: t.skipped}
+		return findings{Skipped: true, Detail: t.skipped}
 	}
-	return findings{detail: strings.Join(t.notes, "; ")}
+	return findings{Detail: strings.Join(t.notes, "; ")}
 }

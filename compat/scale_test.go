@@ -44,18 +44,18 @@ const (
 func TestScale(t *testing.T) {
 	size := scale()
 	dir := broker.TempDataDir(t)
-	p := start(t, broker.Config{DataDir: dir})
+	p := Start(t, broker.Config{DataDir: dir})
 	before := gauge(t, p, "go_memstats_next_gc_bytes")
 	wide := "scale-wide"
-	onAddr(t, p.Kafka, 10*time.Minute, func(_ context.Context, k *T) {
-		w := k.control()
+	OnAddr(t, p.Kafka, 10*time.Minute, func(_ context.Context, k *T) {
+		w := k.Control()
 		made := time.Now()
-		makeTopics(w, newTopic(wide, int32(size.partitions)))
+		makeTopics(w, NewTopic(wide, int32(size.partitions)))
 		one := time.Since(made)
 		for i := 0; i < size.topics; i += 500 {
 			var ts []kmsg.CreateTopicsRequestTopic
 			for j := i; j < min(i+500, size.topics); j++ {
-				ts = append(ts, newTopic(fmt.Sprintf("scale-%05d", j), 1))
+				ts = append(ts, NewTopic(fmt.Sprintf("scale-%05d", j), 1))
 			}
 			makeTopics(w, ts...)
 		}
@@ -69,7 +69,7 @@ func TestScale(t *testing.T) {
 		{fmt.Sprintf("all %d topics", size.topics+1), nil, size.topics + size.partitions},
 		{fmt.Sprintf("one topic of %d partitions", size.partitions), []string{wide}, size.partitions},
 	} {
-		onAddr(t, p.Kafka, 10*time.Minute, func(_ context.Context, k *T) {
+		OnAddr(t, p.Kafka, 10*time.Minute, func(_ context.Context, k *T) {
 			took, bytes := metadataTakes(k, c.topics, c.partitions)
 			t.Logf("Metadata of %s: %s, %d KiB", c.what, took.Round(100*time.Microsecond), bytes>>10)
 			if size.holds && took > metadataWithin {
@@ -83,12 +83,12 @@ func TestScale(t *testing.T) {
 	idleConsumers(t, p, dir, size, wide)
 }
 
-func makeTopics(w *wire, ts ...kmsg.CreateTopicsRequestTopic) {
-	req := createTopicsRequest(false, ts...)
+func makeTopics(w *Wire, ts ...kmsg.CreateTopicsRequestTopic) {
+	req := CreateTopicsRequest(false, ts...)
 	req.TimeoutMillis = 300_000
-	for _, rt := range ask[*kmsg.CreateTopicsResponse](w, req, w.t.max(kmsg.CreateTopics, newest)).Topics {
+	for _, rt := range Ask[*kmsg.CreateTopicsResponse](w, req, w.T.Max(kmsg.CreateTopics, Newest)).Topics {
 		if rt.ErrorCode != 0 {
-			w.t.Fatalf("create %s: %s", rt.Topic, codeName(rt.ErrorCode))
+			w.T.Fatalf("create %s: %s", rt.Topic, CodeName(rt.ErrorCode))
 		}
 	}
 }
@@ -96,22 +96,22 @@ func makeTopics(w *wire, ts ...kmsg.CreateTopicsRequestTopic) {
 // metadataTakes measures a Metadata request for some topics, or all, up to the last byte of the
 // response. It returns the best of ten attempts, because the machine may be busy.
 func metadataTakes(t *T, topics []string, partitions int) (best time.Duration, bytes int) {
-	w := t.dial()
-	v := t.max(kmsg.Metadata, newest)
+	w := t.Dial()
+	v := t.Max(kmsg.Metadata, Newest)
 	for i := range 10 {
 		req := kmsg.NewPtrMetadataRequest()
 		for _, name := range topics {
 			req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 		}
 		start := time.Now()
-		body := w.next(w.send(req, v))
+		body := w.Next(w.Send(req, v))
 		took := time.Since(start)
 		if i == 0 {
-			got, err := decode(body, req)
-			t.must(err, "decode")
+			got, err := Decode(body, req)
+			t.Must(err, "decode")
 			n := 0
 			for _, mt := range got.(*kmsg.MetadataResponse).Topics {
-				t.wantCode("topic", mt.ErrorCode, 0)
+				t.WantCode("topic", mt.ErrorCode, 0)
 				n += len(mt.Partitions)
 			}
 			if n != partitions {
@@ -132,40 +132,40 @@ func idleConsumers(t *testing.T, p *broker.Process, dir string, size scaleSizes,
 	defer stop()
 	var ready, all sync.WaitGroup
 	ready.Add(size.consumers)
-	tp := topic{name: topicName}
+	tp := Topic{Name: topicName}
 	var v int16
-	on(t, p, func(_ context.Context, k *T) {
-		md, err := k.adm().Metadata(k.context(), topicName)
-		k.must(err, "metadata")
-		tp.id, v = [16]byte(md.Topics[topicName].ID), k.max(kmsg.Fetch, newest)
+	On(t, p, func(_ context.Context, k *T) {
+		md, err := k.Admin().Metadata(k.Context(), topicName)
+		k.Must(err, "metadata")
+		tp.ID, v = [16]byte(md.Topics[topicName].ID), k.Max(kmsg.Fetch, Newest)
 	})
 	dialing := make(chan struct{}, 20)
 	for i := range size.consumers {
 		all.Go(func() {
 			once := sync.OnceFunc(ready.Done)
 			defer once()
-			r := runSteps(t.Context(), []string{p.Kafka}, nil, 10*time.Minute, func(_ context.Context, k *T) {
+			r := RunSteps(t.Context(), []string{p.Kafka}, nil, 10*time.Minute, func(_ context.Context, k *T) {
 				dialing <- struct{}{}
-				w := k.dial()
+				w := k.Dial()
 				<-dialing
-				id := k.session(w, tp, v, int32(i%size.partitions))
+				id := k.Session(w, tp, v, int32(i%size.partitions))
 				for turn := int32(1); ctx.Err() == nil; turn++ {
-					req := fetchRequest(tp, fetchSpec{maxWait: 500 * time.Millisecond, minBytes: 1, maxBytes: 50 << 20, session: id, turn: turn})
-					if got := ask[*kmsg.FetchResponse](w, req, v); got.ErrorCode != 0 || partitionsIn(got) != 0 {
-						k.Fatalf("an idle poll answered %s with %d partitions", codeName(got.ErrorCode), partitionsIn(got))
+					req := FetchRequest(tp, FetchSpec{MaxWait: 500 * time.Millisecond, MinBytes: 1, MaxBytes: 50 << 20, Session: id, Turn: turn})
+					if got := Ask[*kmsg.FetchResponse](w, req, v); got.ErrorCode != 0 || PartitionsIn(got) != 0 {
+						k.Fatalf("an idle poll answered %s with %d partitions", CodeName(got.ErrorCode), PartitionsIn(got))
 					}
 					polls.Add(1)
 					once()
 				}
 			})
-			if r.failed || r.skipped {
-				t.Error(r.detail)
+			if r.Failed || r.Skipped {
+				t.Error(r.Detail)
 			}
 		})
 	}
 	ready.Wait()
 	wait(t, size.rest)
-	db := database(t.Context(), t, dir)
+	db := Database(t.Context(), t, dir)
 	before := readIdle(t, p, db, &polls)
 	// Wait for two polls per consumer on average, however busy the machine is.
 	wait(t, size.measured)

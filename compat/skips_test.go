@@ -33,7 +33,7 @@ func reportSkip(t *testing.T, r Result) {
 // A stale entry would let its case be skipped later without a failure.
 func TestExpectedSkipsAreSkipped(t *testing.T) {
 	t.Parallel()
-	cases, o := Cases(), Options{Brokers: []string{shared(t).Kafka}, Timeout: caseMax}
+	cases, o := Cases(), Options{Brokers: []string{Shared(t).Kafka}, Timeout: CaseMax}
 	for _, name := range expectedSkips {
 		i := slices.IndexFunc(cases, func(c Case) bool { return c.Name == name })
 		if i < 0 {

@@ -31,12 +31,12 @@ func TestAnOpenSnapshotDoesNotSlowPops(t *testing.T) {
 		}
 		sized, before = true, min(time.Minute, span)
 	}
-	ctx := within(t, span+3*before+10*time.Minute)
+	ctx := Within(t, span+3*before+10*time.Minute)
 	dir := broker.TempDataDir(t)
-	p := start(t, broker.Config{DataDir: dir})
+	p := Start(t, broker.Config{DataDir: dir})
 	steady(ctx, t, p, min(10*time.Second, before)) // warm-up: creates the partitions and fills the caches
 	was := steady(ctx, t, p, before)
-	tx, err := database(ctx, t, dir).Begin(ctx)
+	tx, err := Database(ctx, t, dir).Begin(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -111,7 +111,7 @@ func steady(ctx context.Context, t *testing.T, p *broker.Process, span time.Dura
 			for i := k; time.Now().Before(end) && ctx.Err() == nil; i += pushers {
 				<-tick.C
 				began := time.Now()
-				status, text, err := try(ctx, p, "POST", "/api/v1/push", map[string]any{"items": []item{{Queue: "steady", Partition: fmt.Sprint(i % partitions), Payload: i}}})
+				status, text, err := Try(ctx, p, "POST", "/api/v1/push", map[string]any{"items": []Item{{Queue: "steady", Partition: fmt.Sprint(i % partitions), Payload: i}}})
 				if err != nil || status != http.StatusCreated {
 					t.Errorf("push: %d %s %v", status, text, err)
 					return
@@ -124,7 +124,7 @@ func steady(ctx context.Context, t *testing.T, p *broker.Process, span time.Dura
 		wg.Go(func() {
 			for time.Now().Before(end) && ctx.Err() == nil {
 				began := time.Now()
-				status, text, err := try(ctx, p, "GET", "/api/v1/pop/queue/steady?consumerGroup=g&batch=1", nil)
+				status, text, err := Try(ctx, p, "GET", "/api/v1/pop/queue/steady?consumerGroup=g&batch=1", nil)
 				if err != nil || status != http.StatusOK && status != http.StatusNoContent {
 					t.Errorf("pop: %d %s %v", status, text, err)
 					return
@@ -132,7 +132,7 @@ func steady(ctx context.Context, t *testing.T, p *broker.Process, span time.Dura
 				if status == http.StatusNoContent {
 					// The queue is empty. Use a long poll, whose wait does not count as pop
 					// latency.
-					_, text, err = try(ctx, p, "GET", "/api/v1/pop/queue/steady?consumerGroup=g&batch=1&wait=true&timeout=200", nil)
+					_, text, err = Try(ctx, p, "GET", "/api/v1/pop/queue/steady?consumerGroup=g&batch=1&wait=true&timeout=200", nil)
 					if err != nil {
 						t.Error(err)
 						return
@@ -141,7 +141,7 @@ func steady(ctx context.Context, t *testing.T, p *broker.Process, span time.Dura
 					note(&l.pops, began)
 				}
 				var a struct {
-					Messages []popped `json:"messages"`
+					Messages []Popped `json:"messages"`
 				}
 				if len(text) == 0 {
 					continue
@@ -152,7 +152,7 @@ func steady(ctx context.Context, t *testing.T, p *broker.Process, span time.Dura
 				}
 				for _, m := range a.Messages {
 					began = time.Now()
-					status, text, err := try(ctx, p, "POST", "/api/v1/ack", map[string]any{
+					status, text, err := Try(ctx, p, "POST", "/api/v1/ack", map[string]any{
 						"transactionId": m.TransactionID, "partitionId": m.PartitionID, "leaseId": m.LeaseID, "consumerGroup": "g", "status": "completed",
 					})
 					if err != nil || status != http.StatusOK {

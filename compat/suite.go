@@ -133,11 +133,11 @@ func Run(ctx context.Context, o Options) (Report, error) {
 func RunCase(ctx context.Context, o Options, c Case) Result {
 	o = o.withDefaults()
 	start := time.Now()
-	f := runSteps(ctx, o.Brokers, o.Login, o.Timeout, c.Run)
-	r := Result{Name: c.Name, Result: Pass, MS: time.Since(start).Milliseconds(), Detail: f.detail}
-	if f.failed {
+	f := RunSteps(ctx, o.Brokers, o.Login, o.Timeout, c.Run)
+	r := Result{Name: c.Name, Result: Pass, MS: time.Since(start).Milliseconds(), Detail: f.Detail}
+	if f.Failed {
 		r.Result = Fail
-	} else if f.skipped {
+	} else if f.Skipped {
 		r.Result = Skip
 	}
 	return r

@@ -35,19 +35,19 @@ func TestCaseOutcomes(t *testing.T) {
 		{"an end", func(_ context.Context, t *T) { t.Fatalf("one"); t.Errorf("two") }, Fail, "one"},
 		{"not offered", func(_ context.Context, t *T) { t.Skipf("no %s", "such") }, Skip, "no such"},
 		{"a failure before not offered", func(_ context.Context, t *T) { t.Errorf("one"); t.Skipf("no") }, Fail, "one"},
-		{"an error code", func(_ context.Context, t *T) { t.wantCode("x", 3, 0, 1) }, Fail, "x: returned 3 UNKNOWN_TOPIC_OR_PARTITION, want 0 or 1 OFFSET_OUT_OF_RANGE"},
+		{"an error code", func(_ context.Context, t *T) { t.WantCode("x", 3, 0, 1) }, Fail, "x: returned 3 UNKNOWN_TOPIC_OR_PARTITION, want 0 or 1 OFFSET_OUT_OF_RANGE"},
 		{"cleanup after an end", func(_ context.Context, t *T) {
-			t.cleanup(func() { t.Errorf("second") })
-			t.cleanup(func() { t.Errorf("first") })
+			t.Cleanup(func() { t.Errorf("second") })
+			t.Cleanup(func() { t.Errorf("first") })
 			t.Fatalf("end")
 		}, Fail, "end\nfirst\nsecond"},
 	} {
-		r := RunCase(t.Context(), Options{}, Case{"x/" + c.what, c.run})
+		r := RunCase(t.Context(), Options{}, Case{Name: "x/" + c.what, Run: c.run})
 		if r.Result != c.want || r.Detail != c.detail {
 			t.Errorf("%s: %s %q, want %s %q", c.what, r.Result, r.Detail, c.want, c.detail)
 		}
 	}
-	r := RunCase(t.Context(), Options{}, Case{"x/panic", func(context.Context, *T) { panic("boom") }})
+	r := RunCase(t.Context(), Options{}, Case{Name: "x/panic", Run: func(context.Context, *T) { panic("boom") }})
 	if r.Result != Fail || !strings.HasPrefix(r.Detail, "panic: boom") {
 		t.Errorf("a panic: %s %q", r.Result, r.Detail)
 	}
@@ -58,7 +58,7 @@ func TestCaseThatHangsFailsInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})
 		start := time.Now()
-		r := RunCase(t.Context(), Options{Timeout: time.Minute}, Case{"x/hang", func(context.Context, *T) { <-release }})
+		r := RunCase(t.Context(), Options{Timeout: time.Minute}, Case{Name: "x/hang", Run: func(context.Context, *T) { <-release }})
 		if want := "not finished after 1m0s\nstill running 20s later"; r.Result != Fail || r.Detail != want {
 			t.Errorf("%s %q, want %q", r.Result, r.Detail, want)
 		}
@@ -103,7 +103,7 @@ func TestCaseThatIsInterruptedSaysSo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, interrupt := context.WithCancelCause(t.Context())
 		release := make(chan struct{})
-		r := RunCase(ctx, Options{}, Case{"x/y", func(context.Context, *T) {
+		r := RunCase(ctx, Options{}, Case{Name: "x/y", Run: func(context.Context, *T) {
 			interrupt(errors.New("interrupted"))
 			<-release
 		}})

@@ -40,16 +40,16 @@ type T struct {
 	notes    []string
 	cleanups []func()
 	admin    *kadm.Client
-	offered  map[int16]versionRange // cached ApiVersions response, by API key
+	offered  map[int16]VersionRange // cached ApiVersions response, by API key
 }
 
-type versionRange struct{ min, max int16 }
+type VersionRange struct{ Min, Max int16 }
 
-// context returns the case's context.
-func (t *T) context() context.Context { return t.ctx }
+// Context returns the case's context.
+func (t *T) Context() context.Context { return t.ctx }
 
-// seeds returns the bootstrap addresses.
-func (t *T) seeds() []string { return t.brokers }
+// Seeds returns the bootstrap addresses.
+func (t *T) Seeds() []string { return t.brokers }
 
 // Errorf records a failure and lets the case continue.
 func (t *T) Errorf(format string, args ...any) {
@@ -81,15 +81,15 @@ func (t *T) Notef(format string, args ...any) {
 	t.notes = append(t.notes, fmt.Sprintf(format, args...))
 }
 
-// must fails and ends the case if err is not nil.
-func (t *T) must(err error, doing string) {
+// Must fails and ends the case if err is not nil.
+func (t *T) Must(err error, doing string) {
 	if err != nil {
 		t.Fatalf("%s: %v", doing, err)
 	}
 }
 
-// wantCode records a failure unless the Kafka error code got is one of want.
-func (t *T) wantCode(what string, got int16, want ...int16) {
+// WantCode records a failure unless the Kafka error code got is one of want.
+func (t *T) WantCode(what string, got int16, want ...int16) {
 	for _, w := range want {
 		if got == w {
 			return
@@ -97,12 +97,12 @@ func (t *T) wantCode(what string, got int16, want ...int16) {
 	}
 	names := make([]string, len(want))
 	for i, w := range want {
-		names[i] = codeName(w)
+		names[i] = CodeName(w)
 	}
-	t.Errorf("%s: returned %s, want %s", what, codeName(got), strings.Join(names, " or "))
+	t.Errorf("%s: returned %s, want %s", what, CodeName(got), strings.Join(names, " or "))
 }
 
-func codeName(code int16) string {
+func CodeName(code int16) string {
 	if code == 0 {
 		return "0"
 	}
@@ -112,8 +112,8 @@ func codeName(code int16) string {
 	return strconv.Itoa(int(code))
 }
 
-// cleanup registers f to run when the case ends. Cleanups run in reverse order.
-func (t *T) cleanup(f func()) {
+// Cleanup registers f to run when the case ends. Cleanups run in reverse order.
+func (t *T) Cleanup(f func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.cleanups = append(t.cleanups, f)
@@ -146,16 +146,16 @@ func (t *T) newClient(opts ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(append(t.login.KafkaOptions(kgo.SeedBrokers(t.brokers...)), opts...)...)
 }
 
-// client returns a franz-go client that is closed when the case ends.
-func (t *T) client(opts ...kgo.Opt) *kgo.Client {
+// Client returns a franz-go client that is closed when the case ends.
+func (t *T) Client(opts ...kgo.Opt) *kgo.Client {
 	cl, err := t.newClient(opts...)
-	t.must(err, "new client")
-	t.cleanup(cl.CloseAllowingRebalance)
+	t.Must(err, "new client")
+	t.Cleanup(cl.CloseAllowingRebalance)
 	return cl
 }
 
-// adm returns the case's admin client. It is closed last, because other cleanups use it.
-func (t *T) adm() *kadm.Client {
+// Admin returns the case's admin client. It is closed last, because other cleanups use it.
+func (t *T) Admin() *kadm.Client {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.admin == nil {
@@ -169,35 +169,35 @@ func (t *T) adm() *kadm.Client {
 	return t.admin
 }
 
-// topic identifies a topic created for a case.
-type topic struct {
-	name string
-	id   [16]byte
+// Topic identifies a topic created for a case.
+type Topic struct {
+	Name string
+	ID   [16]byte
 }
 
-// topic creates a topic, waits until it is usable, and deletes it when the case ends. Retention is
+// Topic creates a topic, waits until it is usable, and deletes it when the case ends. Retention is
 // unlimited, because Apache Kafka expires records by timestamp and cases invent old timestamps.
-func (t *T) topic(partitions int32) topic {
-	return t.topicWith(partitions, map[string]*string{"retention.ms": kmsg.StringPtr("-1")})
+func (t *T) Topic(partitions int32) Topic {
+	return t.TopicWith(partitions, map[string]*string{"retention.ms": kmsg.StringPtr("-1")})
 }
 
-func (t *T) topicWith(partitions int32, configs map[string]*string) topic {
+func (t *T) TopicWith(partitions int32, configs map[string]*string) Topic {
 	return t.createTopic(t.name("compat"), partitions, configs)
 }
 
-func (t *T) createTopic(name string, partitions int32, configs map[string]*string) topic {
-	_, err := t.adm().CreateTopic(t.ctx, partitions, -1, configs, name)
-	t.must(err, "create topic")
-	t.cleanup(func() { t.deleteTopic(name) })
-	return t.await(name, int(partitions))
+func (t *T) createTopic(name string, partitions int32, configs map[string]*string) Topic {
+	_, err := t.Admin().CreateTopic(t.ctx, partitions, -1, configs, name)
+	t.Must(err, "create topic")
+	t.Cleanup(func() { t.DeleteTopic(name) })
+	return t.Await(name, int(partitions))
 }
 
-// await waits until every partition of a topic serves requests. The controller may confirm a new
+// Await waits until every partition of a topic serves requests. The controller may confirm a new
 // topic before the brokers know about it.
-func (t *T) await(name string, partitions int) topic {
+func (t *T) Await(name string, partitions int) Topic {
 	var last error
 	for wait := 5 * time.Millisecond; ; wait = min(2*wait, 200*time.Millisecond) {
-		ends, err := t.adm().ListEndOffsets(t.ctx, name)
+		ends, err := t.Admin().ListEndOffsets(t.ctx, name)
 		if err == nil {
 			err = ends.Error()
 		}
@@ -205,37 +205,37 @@ func (t *T) await(name string, partitions int) topic {
 			break
 		}
 		last = err
-		if !t.pause(wait) {
+		if !t.Pause(wait) {
 			t.Fatalf("topic %s was not usable: %v", name, last)
 		}
 	}
-	md, err := t.adm().Metadata(t.ctx, name)
-	t.must(err, "metadata")
-	return topic{name: name, id: [16]byte(md.Topics[name].ID)}
+	md, err := t.Admin().Metadata(t.ctx, name)
+	t.Must(err, "metadata")
+	return Topic{Name: name, ID: [16]byte(md.Topics[name].ID)}
 }
 
-// deleteTopic deletes a topic during cleanup. An error does not fail the case.
-func (t *T) deleteTopic(name string) {
+// DeleteTopic deletes a topic during cleanup. An error does not fail the case.
+func (t *T) DeleteTopic(name string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.ctx), cleanupMax/2)
 	defer cancel()
-	_, _ = t.adm().DeleteTopic(ctx, name)
+	_, _ = t.Admin().DeleteTopic(ctx, name)
 }
 
 // endOffset returns a partition's log end offset.
 func (t *T) endOffset(topic string, partition int32) int64 {
-	ends, err := t.adm().ListEndOffsets(t.ctx, topic)
-	t.must(err, "list end offsets")
+	ends, err := t.Admin().ListEndOffsets(t.ctx, topic)
+	t.Must(err, "list end offsets")
 	o, ok := ends.Lookup(topic, partition)
 	if !ok {
 		t.Fatalf("no end offset for %s/%d", topic, partition)
 	}
-	t.must(o.Err, "end offset")
+	t.Must(o.Err, "end offset")
 	return o.Offset
 }
 
-// pause sleeps for d, and returns false if the case times out first. Use it only when elapsed time
+// Pause sleeps for d, and returns false if the case times out first. Use it only when elapsed time
 // is under test, or between polls for a condition that has no event to wait on.
-func (t *T) pause(d time.Duration) bool {
+func (t *T) Pause(d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
@@ -273,18 +273,18 @@ func (t *T) promptly(what string, limit time.Duration, attempt func() time.Durat
 	}
 }
 
-// versions returns the versions that the broker advertises, by API key. The caller must not change
+// Versions returns the versions that the broker advertises, by API key. The caller must not change
 // the map.
-func (t *T) versions() map[int16]versionRange {
+func (t *T) Versions() map[int16]VersionRange {
 	t.mu.Lock()
 	known := t.offered
 	t.mu.Unlock()
 	if known == nil {
-		w := t.dial()
-		defer w.close()
-		known = make(map[int16]versionRange)
-		for _, k := range ask[*kmsg.ApiVersionsResponse](w, kmsg.NewPtrApiVersionsRequest(), 0).ApiKeys {
-			known[k.ApiKey] = versionRange{k.MinVersion, k.MaxVersion}
+		w := t.Dial()
+		defer w.Close()
+		known = make(map[int16]VersionRange)
+		for _, k := range Ask[*kmsg.ApiVersionsResponse](w, kmsg.NewPtrApiVersionsRequest(), 0).ApiKeys {
+			known[k.ApiKey] = VersionRange{k.MinVersion, k.MaxVersion}
 		}
 		t.mu.Lock()
 		t.offered = known
@@ -294,32 +294,32 @@ func (t *T) versions() map[int16]versionRange {
 }
 
 // offers returns the versions of an API that the broker advertises.
-func (t *T) offers(key kmsg.Key) (versionRange, bool) {
-	r, ok := t.versions()[key.Int16()]
+func (t *T) offers(key kmsg.Key) (VersionRange, bool) {
+	r, ok := t.Versions()[key.Int16()]
 	return r, ok
 }
 
-// max returns the highest version of an API, up to limit, that both the broker and franz-go
+// Max returns the highest version of an API, up to limit, that both the broker and franz-go
 // support. It skips the case if there is none.
-func (t *T) max(key kmsg.Key, limit int16) int16 {
+func (t *T) Max(key kmsg.Key, limit int16) int16 {
 	r, ok := t.offers(key)
 	if !ok {
 		t.Skipf("%s is not advertised", key.Name())
 	}
-	v := min(r.max, key.Request().MaxVersion(), limit)
-	if v < r.min {
-		t.Skipf("%s below version %d is not advertised", key.Name(), r.min)
+	v := min(r.Max, key.Request().MaxVersion(), limit)
+	if v < r.Min {
+		t.Skipf("%s below version %d is not advertised", key.Name(), r.Min)
 	}
 	return v
 }
 
-// newest is the limit to pass to T.max for the highest common version.
-const newest = 1<<15 - 1
+// Newest is the limit to pass to T.max for the highest common version.
+const Newest = 1<<15 - 1
 
 // leader returns the address of a partition's leader.
 func (t *T) leader(topic string, partition int32) string {
-	md, err := t.adm().Metadata(t.ctx, topic)
-	t.must(err, "metadata")
+	md, err := t.Admin().Metadata(t.ctx, topic)
+	t.Must(err, "metadata")
 	p, ok := md.Topics[topic].Partitions[partition]
 	if !ok {
 		t.Fatalf("no partition %d in metadata of %s", partition, topic)
@@ -333,16 +333,16 @@ func (t *T) leader(topic string, partition int32) string {
 	return ""
 }
 
-// coordinator returns the address of a group's coordinator. It retries, because a new cluster may
+// Coordinator returns the address of a group's coordinator. It retries, because a new cluster may
 // first have to create the offsets topic.
-func (t *T) coordinator(group string) string {
+func (t *T) Coordinator(group string) string {
 	for wait := 20 * time.Millisecond; ; wait = min(2*wait, 500*time.Millisecond) {
-		r := t.adm().FindGroupCoordinators(t.ctx, group)
+		r := t.Admin().FindGroupCoordinators(t.ctx, group)
 		c, ok := r[group]
 		if ok && c.Err == nil {
 			return net.JoinHostPort(c.Host, strconv.Itoa(int(c.Port)))
 		}
-		if !t.pause(wait) {
+		if !t.Pause(wait) {
 			t.Fatalf("no coordinator for %s: %v", group, c.Err)
 		}
 	}

@@ -17,36 +17,36 @@ import (
 
 func TestClusterWideTopicDefaults(t *testing.T) {
 	t.Parallel()
-	on(t, start(t, broker.Config{DataDir: broker.TempDataDir(t)}), func(ctx context.Context, k *T) {
-		w := k.control()
-		alterCluster := func(changes ...change) int16 {
-			return w.alter(1, false, alteration(kmsg.ConfigResourceTypeBroker, "", changes...))[""]
+	On(t, Start(t, broker.Config{DataDir: broker.TempDataDir(t)}), func(ctx context.Context, k *T) {
+		w := k.Control()
+		alterCluster := func(changes ...Change) int16 {
+			return w.Alter(1, false, Alteration(kmsg.ConfigResourceTypeBroker, "", changes...))[""]
 		}
-		produce := func(tp topic) int16 {
-			return w.produce(tp, 9, -1, part{0, values(strings.Repeat("x", 3000)).encode()})[0].ErrorCode
+		produce := func(tp Topic) int16 {
+			return w.Produce(tp, 9, -1, Part{Partition: 0, Records: Values(strings.Repeat("x", 3000)).Encode()})[0].ErrorCode
 		}
-		existing := k.topicWith(1, nil)
-		dedup := k.topicWith(1, map[string]*string{"queen.dedup.source": kmsg.StringPtr("key"), "queen.dedup.window.seconds": kmsg.StringPtr("60")})
+		existing := k.TopicWith(1, nil)
+		dedup := k.TopicWith(1, map[string]*string{"queen.dedup.source": kmsg.StringPtr("key"), "queen.dedup.window.seconds": kmsg.StringPtr("60")})
 
 		for _, name := range [][2]string{{"message.max.bytes", "max.message.bytes"}, {"max.decompressed.message.bytes", "max.decompressed.message.bytes"}} {
-			k.wantCode("set "+name[0], alterCluster(change{name[0], opSet, "2000"}), 0)
-			large, codec := values(strings.Repeat("x", 3000)), kgo.GzipCompression()
+			k.WantCode("set "+name[0], alterCluster(Change{Name: name[0], Op: OpSet, Value: "2000"}), 0)
+			large, codec := Values(strings.Repeat("x", 3000)), kgo.GzipCompression()
 			if name[0] != "message.max.bytes" {
-				large.codec = &codec
+				large.Codec = &codec
 			}
-			for _, tp := range []topic{existing, k.topicWith(1, nil)} {
-				k.wantCode("above "+name[0], w.produce(tp, 9, -1, part{0, large.encode()})[0].ErrorCode, kerr.MessageTooLarge.Code)
+			for _, tp := range []Topic{existing, k.TopicWith(1, nil)} {
+				k.WantCode("above "+name[0], w.Produce(tp, 9, -1, Part{Partition: 0, Records: large.Encode()})[0].ErrorCode, kerr.MessageTooLarge.Code)
 			}
-			k.wantCode("override", w.alterTopic(existing.name, change{name[1], opSet, "104857600"}), 0)
-			k.wantCode("within the override", produce(existing), 0)
-			k.wantCode("delete the override", w.alterTopic(existing.name, change{name[1], opDelete, ""}), 0)
-			w.awaitConfigs(existing.name, name[1], "2000 3")
-			k.wantCode("delete the default", alterCluster(change{name[0], opDelete, ""}), 0)
-			k.wantCode("within the built-in default", produce(existing), 0)
+			k.WantCode("override", w.AlterTopic(existing.Name, Change{Name: name[1], Op: OpSet, Value: "104857600"}), 0)
+			k.WantCode("within the override", produce(existing), 0)
+			k.WantCode("delete the override", w.AlterTopic(existing.Name, Change{Name: name[1], Op: OpDelete, Value: ""}), 0)
+			w.AwaitConfigs(existing.Name, name[1], "2000 3")
+			k.WantCode("delete the default", alterCluster(Change{Name: name[0], Op: OpDelete, Value: ""}), 0)
+			k.WantCode("within the built-in default", produce(existing), 0)
 		}
 
-		k.wantCode("compact a deduplicated topic", alterCluster(change{"log.cleanup.policy", opSet, "compact"}), kerr.InvalidConfig.Code)
-		k.wantCode("exempt it", w.alterTopic(dedup.name, change{"cleanup.policy", opSubtract, "delete"}), 0)
+		k.WantCode("compact a deduplicated topic", alterCluster(Change{Name: "log.cleanup.policy", Op: OpSet, Value: "compact"}), kerr.InvalidConfig.Code)
+		k.WantCode("exempt it", w.AlterTopic(dedup.Name, Change{Name: "cleanup.policy", Op: OpSubtract, Value: "delete"}), 0)
 		defaults := [][3]string{
 			{"log.cleanup.policy", "cleanup.policy", "compact"},
 			{"compression.type", "compression.type", "zstd"},
@@ -62,30 +62,30 @@ func TestClusterWideTopicDefaults(t *testing.T) {
 			{"min.insync.replicas", "min.insync.replicas", "2"},
 		}
 		for _, d := range defaults {
-			k.wantCode(d[0], alterCluster(change{d[0], opSet, d[2]}), 0)
-			w.awaitConfigs(existing.name, d[1], d[2]+" 3")
+			k.WantCode(d[0], alterCluster(Change{Name: d[0], Op: OpSet, Value: d[2]}), 0)
+			w.AwaitConfigs(existing.Name, d[1], d[2]+" 3")
 		}
-		w.awaitConfigs(dedup.name, "cleanup.policy", " 1")
+		w.AwaitConfigs(dedup.Name, "cleanup.policy", " 1")
 
 		// AlterConfigs adds to the defaults when it names a broker, and replaces them otherwise.
-		md, err := k.adm().BrokerMetadata(ctx)
-		k.must(err, "metadata")
-		_, err = k.adm().AlterBrokerConfigsState(ctx, []kadm.AlterConfig{{Name: "log.roll.ms", Value: kmsg.StringPtr("7")}}, md.Controller)
-		k.must(err, "alter one broker")
-		if got := w.describe(4, kmsg.ConfigResourceTypeBroker, "").Configs; len(got) != len(defaults)+1 {
+		md, err := k.Admin().BrokerMetadata(ctx)
+		k.Must(err, "metadata")
+		_, err = k.Admin().AlterBrokerConfigsState(ctx, []kadm.AlterConfig{{Name: "log.roll.ms", Value: kmsg.StringPtr("7")}}, md.Controller)
+		k.Must(err, "alter one broker")
+		if got := w.Describe(4, kmsg.ConfigResourceTypeBroker, "").Configs; len(got) != len(defaults)+1 {
 			k.Errorf("%d cluster-wide defaults, want %d", len(got), len(defaults)+1)
 		}
-		if got := w.describe(4, kmsg.ConfigResourceTypeBroker, fmt.Sprint(md.Controller), "log.roll.ms").Configs[0]; *got.Value != "7" || got.ReadOnly {
+		if got := w.Describe(4, kmsg.ConfigResourceTypeBroker, fmt.Sprint(md.Controller), "log.roll.ms").Configs[0]; *got.Value != "7" || got.ReadOnly {
 			k.Errorf("log.roll.ms of the broker: %+v", got)
 		}
-		_, err = k.adm().AlterBrokerConfigsState(ctx, nil)
-		k.must(err, "remove all defaults")
-		wantOnlyDefaults(k, existing.name)
+		_, err = k.Admin().AlterBrokerConfigsState(ctx, nil)
+		k.Must(err, "remove all defaults")
+		wantOnlyDefaults(k, existing.Name)
 	})
 }
 
 func wantOnlyDefaults(k *T, name string) {
-	for config, got := range k.control().configs(name) {
+	for config, got := range k.Control().Configs(name) {
 		if !strings.HasSuffix(got, " 5") {
 			k.Errorf("%s of %s is %q, want a built-in default", config, name, got)
 		}
@@ -94,17 +94,17 @@ func wantOnlyDefaults(k *T, name string) {
 
 func TestKafkaClientsCanUseAnEmptyHTTPQueue(t *testing.T) {
 	t.Parallel()
-	p := start(t, broker.Config{DataDir: broker.TempDataDir(t)})
-	on(t, p, func(ctx context.Context, k *T) {
+	p := Start(t, broker.Config{DataDir: broker.TempDataDir(t)})
+	On(t, p, func(ctx context.Context, k *T) {
 		var response map[string]any
-		call(ctx, t, p, http.MethodPost, "/api/v1/configure", map[string]any{"queue": "plain"}, &response, http.StatusOK)
+		Call(ctx, t, p, http.MethodPost, "/api/v1/configure", map[string]any{"queue": "plain"}, &response, http.StatusOK)
 		wantOnlyDefaults(k, "plain")
-		call(ctx, t, p, http.MethodPost, "/api/v1/configure", map[string]any{"queue": "q", "options": map[string]any{"dedupSource": "key"}}, &response, http.StatusOK)
-		producer := k.client()
+		Call(ctx, t, p, http.MethodPost, "/api/v1/configure", map[string]any{"queue": "q", "options": map[string]any{"dedupSource": "key"}}, &response, http.StatusOK)
+		producer := k.Client()
 		for _, key := range []string{"a", "a", "b"} {
-			k.must(producer.ProduceSync(ctx, &kgo.Record{Topic: "q", Key: []byte(key), Value: []byte("1")}).FirstErr(), "produce")
+			k.Must(producer.ProduceSync(ctx, &kgo.Record{Topic: "q", Key: []byte(key), Value: []byte("1")}).FirstErr(), "produce")
 		}
-		if got := readAll(ctx, t, p, "q", 2); string(got[0].Key) != "a" || string(got[1].Key) != "b" {
+		if got := ReadAll(ctx, t, p, "q", 2); string(got[0].Key) != "a" || string(got[1].Key) != "b" {
 			k.Errorf("keys %q and %q, want a and b", got[0].Key, got[1].Key)
 		}
 	})

@@ -32,18 +32,18 @@ var transactionCases = slices.Concat(
 		{"txn/administrator-aborts", txnAdminAbort},
 	})
 
-func bothTxnProtocols(name string, run func(t *T, p *txnProducer)) []Case {
+func bothTxnProtocols(name string, run func(t *T, p *TxnProducer)) []Case {
 	return []Case{
-		{"txn/v1-" + name, func(_ context.Context, t *T) { run(t, t.txnProducer(txnV1)) }},
-		{"txn/v2-" + name, func(_ context.Context, t *T) { run(t, t.txnProducer(txnV2)) }},
+		{"txn/v1-" + name, func(_ context.Context, t *T) { run(t, t.TxnProducer(TxnV1)) }},
+		{"txn/v2-" + name, func(_ context.Context, t *T) { run(t, t.TxnProducer(TxnV2)) }},
 	}
 }
 
-func txnCommitAndAbort(t *T, p *txnProducer) {
-	tp := t.topic(2)
-	for i, end := range []func(){p.commit, p.abort, p.commit, p.abort} {
-		p.write(tp, 0, fmt.Sprint("a", i))
-		p.write(tp, 1, fmt.Sprint("b", i))
+func txnCommitAndAbort(t *T, p *TxnProducer) {
+	tp := t.Topic(2)
+	for i, end := range []func(){p.Commit, p.Abort, p.Commit, p.Abort} {
+		p.Write(tp, 0, fmt.Sprint("a", i))
+		p.Write(tp, 1, fmt.Sprint("b", i))
 		end()
 	}
 	t.wantCommitted(tp, 1, 0, 8, "b0 b2")
@@ -53,17 +53,17 @@ func txnCommitAndAbort(t *T, p *txnProducer) {
 	}
 }
 
-func txnHoldsBackReaders(t *T, p *txnProducer) {
-	tp, other := t.topic(1), t.txnProducer(p.txnProtocol)
-	w := t.dialTo(t.leader(tp.name, 0))
-	t.mustSucceed("Produce", w.produce(tp, p.produce, -1, part{0, values("before").encode()})[0].ErrorCode)
-	p.write(tp, 0, "first")
-	t.mustSucceed("Produce", w.produce(tp, p.produce, -1, part{0, values("plain").at(today + 10).encode()})[0].ErrorCode)
-	other.write(tp, 0, "second")
+func txnHoldsBackReaders(t *T, p *TxnProducer) {
+	tp, other := t.Topic(1), t.TxnProducer(p.TxnProtocol)
+	w := t.DialTo(t.leader(tp.Name, 0))
+	t.MustSucceed("Produce", w.Produce(tp, p.produce, -1, Part{0, Values("before").Encode()})[0].ErrorCode)
+	p.Write(tp, 0, "first")
+	t.MustSucceed("Produce", w.Produce(tp, p.produce, -1, Part{0, Values("plain").At(today + 10).Encode()})[0].ErrorCode)
+	other.Write(tp, 0, "second")
 	t.wantCommitted(tp, 0, 0, 1, "before")
 	t.wantCommitted(tp, 0, 2, 1, "")
 
-	dirty := w.fetch(tp, t.max(kmsg.Fetch, newest), fetchSpec{offset: 3, maxBytes: 1 << 20}, 0)
+	dirty := w.Fetch(tp, t.Max(kmsg.Fetch, Newest), FetchSpec{Offset: 3, MaxBytes: 1 << 20}, 0)
 	if got, _ := t.committedValues(dirty); !slices.Equal(got, []string{"second"}) || dirty.LastStableOffset != 1 || dirty.HighWatermark != 4 {
 		t.Errorf("read_uncommitted: %q, last stable offset %d, high watermark %d; want second, 1 and 4", got, dirty.LastStableOffset, dirty.HighWatermark)
 	}
@@ -71,312 +71,312 @@ func txnHoldsBackReaders(t *T, p *txnProducer) {
 		isolation       int8
 		timestamp, want int64
 	}{{0, -1, 4}, {1, -1, 1}, {0, today + 10, 2}, {1, today + 10, -1}} {
-		req := listOffsetsRequest(tp.name, c.timestamp, 0)
+		req := ListOffsetsRequest(tp.Name, c.timestamp, 0)
 		req.IsolationLevel = c.isolation
-		got := ask[*kmsg.ListOffsetsResponse](w, req, t.max(kmsg.ListOffsets, newest)).Topics[0].Partitions[0]
+		got := Ask[*kmsg.ListOffsetsResponse](w, req, t.Max(kmsg.ListOffsets, Newest)).Topics[0].Partitions[0]
 		if got.ErrorCode != 0 || got.Offset != c.want {
-			t.Errorf("ListOffsets %+v: offset %d, %s", c, got.Offset, codeName(got.ErrorCode))
+			t.Errorf("ListOffsets %+v: offset %d, %s", c, got.Offset, CodeName(got.ErrorCode))
 		}
 	}
-	p.abort()
+	p.Abort()
 	t.wantCommitted(tp, 0, 0, 3, "before plain")
-	other.commit()
+	other.Commit()
 	t.wantCommitted(tp, 0, 0, 6, "before plain second")
 }
 
-func txnWakesFetch(t *T, p *txnProducer) {
-	tp := t.topic(1)
-	p.write(tp, 0, "a")
-	w := t.dialTo(t.leader(tp.name, 0))
-	req := committedFetchRequest(tp, fetchSpec{maxWait: time.Hour, minBytes: 1}, 0)
-	corr := w.send(req, t.max(kmsg.Fetch, newest))
-	p.write(tp, 0, "b") // must not end the wait
-	p.commit()
-	got := answer[*kmsg.FetchResponse](w, req, corr).Topics[0].Partitions[0]
+func txnWakesFetch(t *T, p *TxnProducer) {
+	tp := t.Topic(1)
+	p.Write(tp, 0, "a")
+	w := t.DialTo(t.leader(tp.Name, 0))
+	req := committedFetchRequest(tp, FetchSpec{MaxWait: time.Hour, MinBytes: 1}, 0)
+	corr := w.Send(req, t.Max(kmsg.Fetch, Newest))
+	p.Write(tp, 0, "b") // must not end the wait
+	p.Commit()
+	got := Answer[*kmsg.FetchResponse](w, req, corr).Topics[0].Partitions[0]
 	if visible, _ := t.committedValues(got); len(visible) == 0 || got.LastStableOffset != 3 {
 		t.Errorf("the fetch returned %q with last stable offset %d, want records and 3", visible, got.LastStableOffset)
 	}
 }
 
-func txnResend(t *T, p *txnProducer) {
-	tp := t.topic(1)
-	first := p.batch(tp, 0, "a")
-	p.write(tp, 0, "a")
-	t.wantCode("the same batch again", p.sendBatch(tp, 0, first), 0)
-	t.wantCode("a sequence gap", p.sendBatch(tp, 0, first.from(p.id, p.epoch, 5)), kerr.OutOfOrderSequenceNumber.Code)
-	p.commit()
+func txnResend(t *T, p *TxnProducer) {
+	tp := t.Topic(1)
+	first := p.Batch(tp, 0, "a")
+	p.Write(tp, 0, "a")
+	t.WantCode("the same batch again", p.sendBatch(tp, 0, first), 0)
+	t.WantCode("a sequence gap", p.sendBatch(tp, 0, first.From(p.ID, p.Epoch, 5)), kerr.OutOfOrderSequenceNumber.Code)
+	p.Commit()
 	t.wantCommitted(tp, 0, 0, 2, "a")
 }
 
-func txnTakeover(t *T, p *txnProducer) {
-	tp, group := t.topic(1), t.group()
-	p.write(tp, 0, "zombie")
+func txnTakeover(t *T, p *TxnProducer) {
+	tp, group := t.Topic(1), t.Group()
+	p.Write(tp, 0, "zombie")
 	zombie := *p
-	p.restart()
-	if p.id != zombie.id || p.epoch <= zombie.epoch {
-		t.Errorf("producer %d epoch %d took over from producer %d epoch %d", p.id, p.epoch, zombie.id, zombie.epoch)
+	p.Restart()
+	if p.ID != zombie.ID || p.Epoch <= zombie.Epoch {
+		t.Errorf("producer %d epoch %d took over from producer %d epoch %d", p.ID, p.Epoch, zombie.ID, zombie.Epoch)
 	}
 	t.wantCommitted(tp, 0, 0, 2, "")
 	fenced := kerr.ProducerFenced.Code
-	t.wantCode("InitProducerId", zombie.init(), fenced)
-	p.write(tp, 0, "successor")
-	t.wantCode("Produce", zombie.send(tp, 0, "late"), kerr.InvalidProducerEpoch.Code)
-	t.wantCode("TxnOffsetCommit", zombie.sendOffset(zombie.offsetRequest(group, tp, commit{})), kerr.InvalidProducerEpoch.Code)
-	t.wantCode("AddPartitionsToTxn", zombie.add(tp, 0)[0], fenced)
-	t.wantCode("AddOffsetsToTxn", zombie.addGroup(group), fenced)
-	t.wantCode("commit", zombie.end(true), fenced)
-	t.wantCode("abort", zombie.end(false), fenced)
+	t.WantCode("InitProducerId", zombie.Init(), fenced)
+	p.Write(tp, 0, "successor")
+	t.WantCode("Produce", zombie.send(tp, 0, "late"), kerr.InvalidProducerEpoch.Code)
+	t.WantCode("TxnOffsetCommit", zombie.sendOffset(zombie.OffsetRequest(group, tp, Commit{})), kerr.InvalidProducerEpoch.Code)
+	t.WantCode("AddPartitionsToTxn", zombie.add(tp, 0)[0], fenced)
+	t.WantCode("AddOffsetsToTxn", zombie.AddGroup(group), fenced)
+	t.WantCode("commit", zombie.end(true), fenced)
+	t.WantCode("abort", zombie.end(false), fenced)
 	zombie.endTxn = 1
-	t.wantCode("EndTxn v1", zombie.end(true), kerr.InvalidProducerEpoch.Code)
-	p.commit()
+	t.WantCode("EndTxn v1", zombie.end(true), kerr.InvalidProducerEpoch.Code)
+	p.Commit()
 	t.wantCommitted(tp, 0, 0, 4, "successor")
 }
 
-func txnTimeout(t *T, p *txnProducer) {
-	tp := t.topic(1)
+func txnTimeout(t *T, p *TxnProducer) {
+	tp := t.Topic(1)
 	// On a slow machine the timeout can expire before the record is stored.
-	for p.timeout = 500 * time.Millisecond; ; p.timeout *= 2 {
-		p.restart()
+	for p.Timeout = 500 * time.Millisecond; ; p.Timeout *= 2 {
+		p.Restart()
 		if (p.implicit || p.add(tp, 0)[0] == 0) && p.send(tp, 0, "abandoned") == 0 {
 			break
 		}
 	}
-	p.awaitState("CompleteAbort")
-	t.wantCode("commit", p.end(true), kerr.ProducerFenced.Code, kerr.InvalidTxnState.Code)
-	t.wantCode("Produce", p.send(tp, 0, "late"), kerr.InvalidProducerEpoch.Code)
-	p.timeout = 5 * time.Minute
-	p.restart()
-	p.write(tp, 0, "next")
-	end := t.endOffset(tp.name, 0)
-	p.commit()
+	p.AwaitState("CompleteAbort")
+	t.WantCode("commit", p.end(true), kerr.ProducerFenced.Code, kerr.InvalidTxnState.Code)
+	t.WantCode("Produce", p.send(tp, 0, "late"), kerr.InvalidProducerEpoch.Code)
+	p.Timeout = 5 * time.Minute
+	p.Restart()
+	p.Write(tp, 0, "next")
+	end := t.endOffset(tp.Name, 0)
+	p.Commit()
 	t.wantCommitted(tp, 0, 0, end+1, "next")
 }
 
 // txnResumed does what Flink does after a restore: it commits a saved producer id and epoch
 // without InitProducerId, more than once.
-func txnResumed(t *T, p *txnProducer) {
-	tp := t.topic(1)
-	p.write(tp, 0, "checkpointed")
-	p.coordinator.close()
+func txnResumed(t *T, p *TxnProducer) {
+	tp := t.Topic(1)
+	p.Write(tp, 0, "checkpointed")
+	p.coordinator.Close()
 	for range 2 {
 		restored := *p
-		restored.coordinator = t.dialTo(p.coordinator.conn.RemoteAddr().String())
-		restored.commit()
+		restored.coordinator = t.DialTo(p.coordinator.Conn.RemoteAddr().String())
+		restored.Commit()
 	}
 	t.wantCommitted(tp, 0, 0, 2, "checkpointed")
 }
 
-func txnOffsets(t *T, p *txnProducer) {
-	tp, group := t.topic(1), t.group()
-	w := t.dialTo(t.coordinator(group))
-	version := t.max(kmsg.OffsetFetch, 7)
+func txnOffsets(t *T, p *TxnProducer) {
+	tp, group := t.Topic(1), t.Group()
+	w := t.DialTo(t.Coordinator(group))
+	version := t.Max(kmsg.OffsetFetch, 7)
 	stableCode := func() int16 {
-		req := offsetFetchRequest(group, version, tp)
+		req := OffsetFetchRequest(group, version, tp)
 		req.RequireStable = true
-		return ask[*kmsg.OffsetFetchResponse](w, req, version).Topics[0].Partitions[0].ErrorCode
+		return Ask[*kmsg.OffsetFetchResponse](w, req, version).Topics[0].Partitions[0].ErrorCode
 	}
 	want := func(when string, offset int64) {
 		if got := w.committed(group, tp, version); got.code != 0 || got.offset != offset {
-			t.Errorf("%s: offset %d, %s; want %d", when, got.offset, codeName(got.code), offset)
+			t.Errorf("%s: offset %d, %s; want %d", when, got.offset, CodeName(got.code), offset)
 		}
 	}
 	for _, c := range []struct {
 		end                   func()
 		offset, before, after int64
-	}{{p.commit, 5, -1, 5}, {p.abort, 9, 5, 5}, {p.restart, 11, 5, 5}, {p.commit, 2, 5, 2}} {
-		p.writeOffset(group, tp, commit{offset: c.offset, metadata: kmsg.StringPtr("note")})
-		t.wantCode("require_stable with a pending offset", stableCode(), kerr.UnstableOffsetCommit.Code)
+	}{{p.Commit, 5, -1, 5}, {p.Abort, 9, 5, 5}, {p.Restart, 11, 5, 5}, {p.Commit, 2, 5, 2}} {
+		p.writeOffset(group, tp, Commit{Offset: c.offset, Metadata: kmsg.StringPtr("note")})
+		t.WantCode("require_stable with a pending offset", stableCode(), kerr.UnstableOffsetCommit.Code)
 		want("while pending", c.before)
 		c.end()
-		t.until("the offset is stable", func() bool { return stableCode() == 0 })
+		t.Until("the offset is stable", func() bool { return stableCode() == 0 })
 		want("after the transaction", c.after)
 	}
 	if got := w.committed(group, tp, version); got.metadata == nil || *got.metadata != "note" {
 		t.Errorf("the metadata was not committed with the offset")
 	}
-	p.writeOffset(group, tp, commit{offset: 20})
-	t.mustSucceed("OffsetCommit", w.commit(group, tp, t.max(kmsg.OffsetCommit, 8), commit{offset: 15}))
-	p.commit()
+	p.writeOffset(group, tp, Commit{Offset: 20})
+	t.MustSucceed("OffsetCommit", w.Commit(group, tp, t.Max(kmsg.OffsetCommit, 8), Commit{Offset: 15}))
+	p.Commit()
 	want("after a later plain commit", 15)
 }
 
-func txnOffsetMembers(t *T, p *txnProducer) {
-	tp, group := t.topic(1), t.group()
-	w := t.dialTo(t.coordinator(group))
-	join := joinRequest(group, "", 5*time.Minute)
+func txnOffsetMembers(t *T, p *TxnProducer) {
+	tp, group := t.Topic(1), t.Group()
+	w := t.DialTo(t.Coordinator(group))
+	join := JoinRequest(group, "", 5*time.Minute)
 	join.InstanceID = kmsg.StringPtr("instance")
 	var member *kmsg.JoinGroupResponse
-	t.mustSucceed("JoinGroup", t.retry(func() int16 {
-		member = t.joinWith(w, join, t.max(kmsg.JoinGroup, newest))
+	t.MustSucceed("JoinGroup", t.retry(func() int16 {
+		member = t.joinWith(w, join, t.Max(kmsg.JoinGroup, Newest))
 		return member.ErrorCode
 	}))
-	t.mustSucceed("SyncGroup", t.sync(w, group, member).ErrorCode)
-	p.writeOffset(group, tp, commit{offset: 1}) // older clients name no member
-	p.writeOffset(group, tp, commit{offset: 2, member: member.MemberID, generation: member.Generation})
+	t.MustSucceed("SyncGroup", t.sync(w, group, member).ErrorCode)
+	p.writeOffset(group, tp, Commit{Offset: 1}) // older clients name no member
+	p.writeOffset(group, tp, Commit{Offset: 2, Member: member.MemberID, Generation: member.Generation})
 
-	req := p.offsetRequest(group, tp, commit{offset: 3, member: member.MemberID, generation: member.Generation + 1})
-	t.wantCode("wrong generation", p.sendOffset(req), kerr.IllegalGeneration.Code)
+	req := p.OffsetRequest(group, tp, Commit{Offset: 3, Member: member.MemberID, Generation: member.Generation + 1})
+	t.WantCode("wrong generation", p.sendOffset(req), kerr.IllegalGeneration.Code)
 	req.MemberID, req.Generation = "nobody", member.Generation
-	t.wantCode("unknown member", p.sendOffset(req), kerr.UnknownMemberID.Code)
+	t.WantCode("unknown member", p.sendOffset(req), kerr.UnknownMemberID.Code)
 	req.InstanceID = join.InstanceID
-	t.wantCode("replaced instance", p.sendOffset(req), kerr.FencedInstanceID.Code)
-	p.commit()
-	if got := w.committed(group, tp, t.max(kmsg.OffsetFetch, 7)); got.offset != 2 {
+	t.WantCode("replaced instance", p.sendOffset(req), kerr.FencedInstanceID.Code)
+	p.Commit()
+	if got := w.committed(group, tp, t.Max(kmsg.OffsetFetch, 7)); got.offset != 2 {
 		t.Errorf("committed offset %d, want 2", got.offset)
 	}
 }
 
 func txnInit(_ context.Context, t *T) {
-	p := t.txnProducer(txnV1)
+	p := t.TxnProducer(TxnV1)
 	first, retried := *p, *p
-	t.wantCode("with the current epoch", p.init(), 0)
-	t.wantCode("the same request again", retried.init(), 0)
-	if first.epoch != 0 || p.epoch != 1 || retried.epoch != 1 || p.id != first.id {
-		t.Errorf("epochs %d, %d and %d, want 0, 1 and 1 of one producer id", first.epoch, p.epoch, retried.epoch)
+	t.WantCode("with the current epoch", p.Init(), 0)
+	t.WantCode("the same request again", retried.Init(), 0)
+	if first.Epoch != 0 || p.Epoch != 1 || retried.Epoch != 1 || p.ID != first.ID {
+		t.Errorf("epochs %d, %d and %d, want 0, 1 and 1 of one producer id", first.Epoch, p.Epoch, retried.Epoch)
 	}
-	p.restart()
-	t.wantCode("with an old epoch", first.init(), kerr.ProducerFenced.Code)
-	t.wantCode("with the epoch before a takeover", retried.init(), kerr.ProducerFenced.Code)
-	for _, p.timeout = range []time.Duration{0, -time.Second, 24 * 24 * time.Hour} {
-		t.wantCode(fmt.Sprint("timeout ", p.timeout), p.init(), kerr.InvalidTransactionTimeout.Code)
+	p.Restart()
+	t.WantCode("with an old epoch", first.Init(), kerr.ProducerFenced.Code)
+	t.WantCode("with the epoch before a takeover", retried.Init(), kerr.ProducerFenced.Code)
+	for _, p.Timeout = range []time.Duration{0, -time.Second, 24 * 24 * time.Hour} {
+		t.WantCode(fmt.Sprint("timeout ", p.Timeout), p.Init(), kerr.InvalidTransactionTimeout.Code)
 	}
-	first.name = ""
-	t.wantCode("empty transactional id", first.init(), kerr.InvalidRequest.Code)
+	first.Name = ""
+	t.WantCode("empty transactional id", first.Init(), kerr.InvalidRequest.Code)
 }
 
 func txnEndV1(_ context.Context, t *T) {
-	p, tp, invalid := t.txnProducer(txnV1), t.topic(1), kerr.InvalidTxnState.Code
-	t.wantCode("commit in Empty", p.end(true), invalid)
-	t.wantCode("abort in Empty", p.end(false), invalid)
-	p.write(tp, 0, "a")
-	p.commit()
-	t.wantCode("commit in CompleteCommit", p.end(true), 0)
-	t.wantCode("abort in CompleteCommit", p.end(false), invalid)
-	p.write(tp, 0, "b")
-	p.abort()
-	t.wantCode("commit in CompleteAbort", p.end(true), invalid)
-	t.wantCode("abort in CompleteAbort", p.end(false), 0)
+	p, tp, invalid := t.TxnProducer(TxnV1), t.Topic(1), kerr.InvalidTxnState.Code
+	t.WantCode("commit in Empty", p.end(true), invalid)
+	t.WantCode("abort in Empty", p.end(false), invalid)
+	p.Write(tp, 0, "a")
+	p.Commit()
+	t.WantCode("commit in CompleteCommit", p.end(true), 0)
+	t.WantCode("abort in CompleteCommit", p.end(false), invalid)
+	p.Write(tp, 0, "b")
+	p.Abort()
+	t.WantCode("commit in CompleteAbort", p.end(true), invalid)
+	t.WantCode("abort in CompleteAbort", p.end(false), 0)
 	t.wantCommitted(tp, 0, 0, 4, "a")
 }
 
 func txnEndV2(_ context.Context, t *T) {
-	p, tp, invalid := t.txnProducer(txnV2), t.topic(1), kerr.InvalidTxnState.Code
+	p, tp, invalid := t.TxnProducer(TxnV2), t.Topic(1), kerr.InvalidTxnState.Code
 	// end checks that EndTxn bumps the epoch once, even if it is retried.
 	end := func(state string, commit bool) {
 		previous, retried := *p, *p
-		t.mustSucceed("EndTxn in "+state, p.end(commit))
-		t.wantCode("retry in "+state, retried.end(commit), 0)
-		if p.epoch != previous.epoch+1 || retried.epoch != p.epoch {
-			t.Errorf("in %s: epoch %d became %d, and %d on retry", state, previous.epoch, p.epoch, retried.epoch)
+		t.MustSucceed("EndTxn in "+state, p.end(commit))
+		t.WantCode("retry in "+state, retried.end(commit), 0)
+		if p.Epoch != previous.Epoch+1 || retried.Epoch != p.Epoch {
+			t.Errorf("in %s: epoch %d became %d, and %d on retry", state, previous.Epoch, p.Epoch, retried.Epoch)
 		}
-		t.wantCode("retry with the opposite outcome", previous.end(!commit), invalid, kerr.ProducerFenced.Code)
-		t.wantCode("commit without a transaction", p.end(true), invalid)
+		t.WantCode("retry with the opposite outcome", previous.end(!commit), invalid, kerr.ProducerFenced.Code)
+		t.WantCode("commit without a transaction", p.end(true), invalid)
 	}
-	t.wantCode("commit in Empty", p.end(true), invalid)
+	t.WantCode("commit in Empty", p.end(true), invalid)
 	end("Empty", false)
 	end("CompleteAbort", false)
-	p.write(tp, 0, "a")
+	p.Write(tp, 0, "a")
 	end("Ongoing", true)
 	end("CompleteCommit", false)
-	p.write(tp, 0, "b")
+	p.Write(tp, 0, "b")
 	end("Ongoing", false)
 	t.wantCommitted(tp, 0, 0, 4, "a")
 }
 
 func txnNotAdded(_ context.Context, t *T) {
-	p, tp, invalid := t.txnProducer(txnV1), t.topic(2), kerr.InvalidTxnState.Code
+	p, tp, invalid := t.TxnProducer(TxnV1), t.Topic(2), kerr.InvalidTxnState.Code
 	if t.featureLevel("transaction.version") >= 2 {
-		t.wantCode("Produce v11", p.send(tp, 0, "early"), kerr.TransactionAbortable.Code)
-		t.wantCode("TxnOffsetCommit v4", p.sendOffset(p.offsetRequest(t.group(), tp, commit{})), kerr.TransactionAbortable.Code)
+		t.WantCode("Produce v11", p.send(tp, 0, "early"), kerr.TransactionAbortable.Code)
+		t.WantCode("TxnOffsetCommit v4", p.sendOffset(p.OffsetRequest(t.Group(), tp, Commit{})), kerr.TransactionAbortable.Code)
 	}
 	p.produce, p.offsetCommit = 9, 3
 	codes := p.add(tp, 0, 7)
-	t.wantCode("unknown partition", codes[7], kerr.UnknownTopicOrPartition.Code)
-	t.wantCode("the partition beside it", codes[0], kerr.OperationNotAttempted.Code)
-	t.wantCode("Produce before the transaction", p.send(tp, 0, "early"), invalid)
-	p.write(tp, 0, "a")
-	t.wantCode("Produce to another partition", p.send(tp, 1, "elsewhere"), invalid)
-	t.wantCode("TxnOffsetCommit", p.sendOffset(p.offsetRequest(t.group(), tp, commit{})), invalid)
-	plain := part{0, values("plain").from(p.id, p.epoch, 1).encode()}
-	t.wantCode("a plain batch inside the transaction", t.dialTo(t.leader(tp.name, 0)).produce(tp, p.produce, -1, plain)[0].ErrorCode, invalid)
-	p.commit()
-	t.wantCode("Produce after the transaction", p.send(tp, 0, "late"), invalid)
+	t.WantCode("unknown partition", codes[7], kerr.UnknownTopicOrPartition.Code)
+	t.WantCode("the partition beside it", codes[0], kerr.OperationNotAttempted.Code)
+	t.WantCode("Produce before the transaction", p.send(tp, 0, "early"), invalid)
+	p.Write(tp, 0, "a")
+	t.WantCode("Produce to another partition", p.send(tp, 1, "elsewhere"), invalid)
+	t.WantCode("TxnOffsetCommit", p.sendOffset(p.OffsetRequest(t.Group(), tp, Commit{})), invalid)
+	plain := Part{0, Values("plain").From(p.ID, p.Epoch, 1).Encode()}
+	t.WantCode("a plain batch inside the transaction", t.DialTo(t.leader(tp.Name, 0)).Produce(tp, p.produce, -1, plain)[0].ErrorCode, invalid)
+	p.Commit()
+	t.WantCode("Produce after the transaction", p.send(tp, 0, "late"), invalid)
 	t.wantCommitted(tp, 0, 0, 2, "a")
-	t.wantStored(tp, 1, 0)
+	t.WantStored(tp, 1, 0)
 }
 
 func txnLateWrites(_ context.Context, t *T) {
-	p, tp := t.txnProducer(txnV2), t.topic(2)
-	p.write(tp, 0, "a")
+	p, tp := t.TxnProducer(TxnV2), t.Topic(2)
+	p.Write(tp, 0, "a")
 	late := *p
-	p.commit()
-	p.write(tp, 0, "b")
-	t.wantCode("Produce", late.send(tp, 0, "late"), kerr.InvalidProducerEpoch.Code)
-	t.wantCode("Produce to a new partition", late.send(tp, 1, "late"), kerr.InvalidProducerEpoch.Code)
-	t.wantCode("EndTxn", late.end(true), kerr.ProducerFenced.Code)
-	t.wantCode("a first sequence of 3", p.sendBatch(tp, 1, p.batch(tp, 1, "gap").from(p.id, p.epoch, 3)), kerr.OutOfOrderSequenceNumber.Code)
-	p.abort()
+	p.Commit()
+	p.Write(tp, 0, "b")
+	t.WantCode("Produce", late.send(tp, 0, "late"), kerr.InvalidProducerEpoch.Code)
+	t.WantCode("Produce to a new partition", late.send(tp, 1, "late"), kerr.InvalidProducerEpoch.Code)
+	t.WantCode("EndTxn", late.end(true), kerr.ProducerFenced.Code)
+	t.WantCode("a first sequence of 3", p.sendBatch(tp, 1, p.Batch(tp, 1, "gap").From(p.ID, p.Epoch, 3)), kerr.OutOfOrderSequenceNumber.Code)
+	p.Abort()
 	t.wantCommitted(tp, 0, 0, 4, "a")
 }
 
 func txnWrongProducer(_ context.Context, t *T) {
-	p, tp, group := t.txnProducer(txnV1), t.topic(1), t.group()
-	p.id += 1 << 40
+	p, tp, group := t.TxnProducer(TxnV1), t.Topic(1), t.Group()
+	p.ID += 1 << 40
 	mapping := kerr.InvalidProducerIDMapping.Code
-	t.wantCode("AddPartitionsToTxn", p.add(tp, 0)[0], mapping)
-	t.wantCode("AddOffsetsToTxn", p.addGroup(group), mapping)
-	t.wantCode("Produce", p.send(tp, 0, "a"), mapping)
-	t.wantCode("TxnOffsetCommit", p.sendOffset(p.offsetRequest(group, tp, commit{})), mapping)
-	t.wantCode("EndTxn", p.end(true), mapping)
-	t.wantStored(tp, 0, 0)
+	t.WantCode("AddPartitionsToTxn", p.add(tp, 0)[0], mapping)
+	t.WantCode("AddOffsetsToTxn", p.AddGroup(group), mapping)
+	t.WantCode("Produce", p.send(tp, 0, "a"), mapping)
+	t.WantCode("TxnOffsetCommit", p.sendOffset(p.OffsetRequest(group, tp, Commit{})), mapping)
+	t.WantCode("EndTxn", p.end(true), mapping)
+	t.WantStored(tp, 0, 0)
 }
 
 func txnDescribe(ctx context.Context, t *T) {
-	p, tp := t.txnProducer(txnV1), t.topic(2)
+	p, tp := t.TxnProducer(TxnV1), t.Topic(2)
 	if d := p.describe(); d.State != "Empty" || d.StartTimestamp != -1 {
 		t.Errorf("before the first transaction: %+v", d)
 	}
-	p.write(tp, 1, "a")
-	p.commit()
-	p.write(tp, 1, "b")
-	topics := []kmsg.DescribeTransactionsResponseTransactionStateTopic{{Topic: tp.name, Partitions: []int32{1}}}
-	if d := p.describe(); d.State != "Ongoing" || d.ProducerID != p.id || d.ProducerEpoch != p.epoch ||
-		int64(d.TimeoutMillis) != p.timeout.Milliseconds() || d.StartTimestamp <= 0 || !reflect.DeepEqual(d.Topics, topics) {
+	p.Write(tp, 1, "a")
+	p.Commit()
+	p.Write(tp, 1, "b")
+	topics := []kmsg.DescribeTransactionsResponseTransactionStateTopic{{Topic: tp.Name, Partitions: []int32{1}}}
+	if d := p.describe(); d.State != "Ongoing" || d.ProducerID != p.ID || d.ProducerEpoch != p.Epoch ||
+		int64(d.TimeoutMillis) != p.Timeout.Milliseconds() || d.StartTimestamp <= 0 || !reflect.DeepEqual(d.Topics, topics) {
 		t.Errorf("during a transaction: %+v", d)
 	}
 	for state, want := range map[string]int{"Ongoing": 1, "Empty": 0, "PrepareCommit": 0} {
-		listed, err := t.adm().ListTransactions(ctx, []int64{p.id}, []string{state})
-		t.must(err, "ListTransactions")
-		if len(listed) != want || want == 1 && listed[p.name].State != state {
+		listed, err := t.Admin().ListTransactions(ctx, []int64{p.ID}, []string{state})
+		t.Must(err, "ListTransactions")
+		if len(listed) != want || want == 1 && listed[p.Name].State != state {
 			t.Errorf("listed in state %s: %+v", state, listed)
 		}
 	}
 	wantStart := func(want int64) {
-		req := &kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{{Topic: tp.name, Partitions: []int32{1}}}}
-		got := ask[*kmsg.DescribeProducersResponse](t.dialTo(t.leader(tp.name, 1)), req, 0).Topics[0].Partitions[0].ActiveProducers
+		req := &kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{{Topic: tp.Name, Partitions: []int32{1}}}}
+		got := Ask[*kmsg.DescribeProducersResponse](t.DialTo(t.leader(tp.Name, 1)), req, 0).Topics[0].Partitions[0].ActiveProducers
 		if len(got) != 1 || got[0].CurrentTxnStartOffset != want {
 			t.Errorf("DescribeProducers: %+v, want a transaction start offset of %d", got, want)
 		}
 	}
 	wantStart(2)
-	p.abort()
+	p.Abort()
 	wantStart(-1)
-	unknown, err := (&kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{t.name("compat-missing")}}).RequestWith(ctx, t.client())
-	t.must(err, "DescribeTransactions")
-	t.wantCode("unknown transactional id", unknown.TransactionStates[0].ErrorCode, kerr.TransactionalIDNotFound.Code)
+	unknown, err := (&kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{t.name("compat-missing")}}).RequestWith(ctx, t.Client())
+	t.Must(err, "DescribeTransactions")
+	t.WantCode("unknown transactional id", unknown.TransactionStates[0].ErrorCode, kerr.TransactionalIDNotFound.Code)
 }
 
 func txnAdminAbort(_ context.Context, t *T) {
-	p, tp := t.txnProducer(txnV1), t.topic(1)
+	p, tp := t.TxnProducer(TxnV1), t.Topic(1)
 	stale := *p
-	p.restart()
-	p.write(tp, 0, "stuck")
-	w := t.dialTo(t.leader(tp.name, 0))
-	abort := func(p *txnProducer) int16 {
-		return ask[*kmsg.WriteTxnMarkersResponse](w, p.markerRequest(tp, 0), t.max(kmsg.WriteTxnMarkers, 1)).Markers[0].Topics[0].Partitions[0].ErrorCode
+	p.Restart()
+	p.Write(tp, 0, "stuck")
+	w := t.DialTo(t.leader(tp.Name, 0))
+	abort := func(p *TxnProducer) int16 {
+		return Ask[*kmsg.WriteTxnMarkersResponse](w, p.MarkerRequest(tp, 0), t.Max(kmsg.WriteTxnMarkers, 1)).Markers[0].Topics[0].Partitions[0].ErrorCode
 	}
-	t.wantCode("old epoch", abort(&stale), kerr.InvalidProducerEpoch.Code)
+	t.WantCode("old epoch", abort(&stale), kerr.InvalidProducerEpoch.Code)
 	t.wantCommitted(tp, 0, 0, 0, "")
-	t.mustSucceed("WriteTxnMarkers", abort(p))
+	t.MustSucceed("WriteTxnMarkers", abort(p))
 	t.wantCommitted(tp, 0, 0, 2, "")
 }

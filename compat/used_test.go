@@ -15,18 +15,18 @@ import (
 
 // used holds the cumulative CPU time of the broker and its database at one moment.
 type used struct {
-	broker, database time.Duration
-	at               time.Time
+	Broker, Database time.Duration
+	At               time.Time
 }
 
-func (u used) all() time.Duration { return u.broker + u.database }
+func (u used) All() time.Duration { return u.Broker + u.Database }
 
 // hasProc selects the source of process statistics. Linux has /proc, and its ps rounds CPU times to
 // seconds and may not be installed. Other systems use ps.
 const hasProc = runtime.GOOS == "linux"
 
-// usedBy returns the CPU times so far. The database's time includes backends that have exited.
-func usedBy(t *testing.T, pid int, dataDir string) used {
+// UsedBy returns the CPU times so far. The database's time includes backends that have exited.
+func UsedBy(t *testing.T, pid int, dataDir string) used {
 	t.Helper()
 	pg, err := broker.Postgres(dataDir)
 	if err != nil {
@@ -40,14 +40,14 @@ func usedBy(t *testing.T, pid int, dataDir string) used {
 	for _, p := range list(t) {
 		switch {
 		case p.id == pid:
-			u.broker += p.cpu
+			u.Broker += p.cpu
 		case p.id == pg.PID:
-			u.database += p.cpu + p.exitedChildren
+			u.Database += p.cpu + p.exitedChildren
 		case p.parent == pg.PID:
-			u.database += p.cpu
+			u.Database += p.cpu
 		}
 	}
-	u.at = time.Now()
+	u.At = time.Now()
 	return u
 }
 
@@ -107,9 +107,9 @@ func processesFromPS(t *testing.T) (all []processTimes) {
 	return all
 }
 
-// resident returns a process's current and peak resident memory, in bytes. Without /proc the peak
+// Resident returns a process's current and peak resident memory, in bytes. Without /proc the peak
 // is unknown, and the current size is returned for both.
-func resident(t *testing.T, pid int) (now, peak int64) {
+func Resident(t *testing.T, pid int) (now, peak int64) {
 	t.Helper()
 	bytes := func(kb string) int64 {
 		var n int64
@@ -131,10 +131,10 @@ func resident(t *testing.T, pid int) (now, peak int64) {
 	return bytes(current), bytes(highest)
 }
 
-// residentMB is resident in MB.
-func residentMB(t *testing.T, pid int) (now, peak int) {
+// ResidentMB is resident in MB.
+func ResidentMB(t *testing.T, pid int) (now, peak int) {
 	t.Helper()
-	n, p := resident(t, pid)
+	n, p := Resident(t, pid)
 	return int(n >> 20), int(p >> 20)
 }
 

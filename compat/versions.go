@@ -31,45 +31,45 @@ func newerThanBroker(_ context.Context, t *T) {
 		return req
 	}
 	top, _ := t.offers(kmsg.ApiVersions)
-	w := t.dial()
-	if top.max >= 4 {
-		r := ask[*kmsg.ApiVersionsResponse](w, hello(), 4)
-		t.wantCode("ApiVersions v4", r.ErrorCode, 0)
+	w := t.Dial()
+	if top.Max >= 4 {
+		r := Ask[*kmsg.ApiVersionsResponse](w, hello(), 4)
+		t.WantCode("ApiVersions v4", r.ErrorCode, 0)
 	}
 
-	w = t.dial()
+	w = t.Dial()
 	req := hello()
-	corr := w.send(req, 99)
+	corr := w.Send(req, 99)
 	v0 := kmsg.NewPtrApiVersionsResponse()
-	body := w.next(corr)
-	t.must(v0.ReadFrom(body), "decode the response to v99 as v0")
+	body := w.Next(corr)
+	t.Must(v0.ReadFrom(body), "decode the response to v99 as v0")
 	if n := len(v0.AppendTo(nil)); n != len(body) {
 		t.Fatalf("response to v99 has %d bytes, its v0 reading %d", len(body), n)
 	}
-	t.wantCode("ApiVersions v99", v0.ErrorCode, kerr.UnsupportedVersion.Code)
+	t.WantCode("ApiVersions v99", v0.ErrorCode, kerr.UnsupportedVersion.Code)
 	own := slices.IndexFunc(v0.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool {
 		return k.ApiKey == kmsg.ApiVersions.Int16()
 	})
 	switch {
 	case own < 0:
 		t.Errorf("the response to v99 does not list ApiVersions itself")
-	case v0.ApiKeys[own].MinVersion != top.min || v0.ApiKeys[own].MaxVersion != top.max:
+	case v0.ApiKeys[own].MinVersion != top.Min || v0.ApiKeys[own].MaxVersion != top.Max:
 		t.Errorf("the response to v99 lists ApiVersions as %d–%d, a proper one as %d–%d",
-			v0.ApiKeys[own].MinVersion, v0.ApiKeys[own].MaxVersion, top.min, top.max)
+			v0.ApiKeys[own].MinVersion, v0.ApiKeys[own].MaxVersion, top.Min, top.Max)
 	}
 	for _, v := range []int16{3, 0} {
-		r := ask[*kmsg.ApiVersionsResponse](w, hello(), v)
-		t.wantCode(fmt.Sprintf("ApiVersions v%d on the same socket", v), r.ErrorCode, 0)
+		r := Ask[*kmsg.ApiVersionsResponse](w, hello(), v)
+		t.WantCode(fmt.Sprintf("ApiVersions v%d on the same socket", v), r.ErrorCode, 0)
 	}
 }
 
 func badSoftwareName(_ context.Context, t *T) {
-	v := t.max(kmsg.ApiVersions, newest)
+	v := t.Max(kmsg.ApiVersions, Newest)
 	for _, name := range []string{"", "-probe", "probe-", "pro be", "próbe", strings.Repeat("x", 20) + "\x00"} {
 		req := kmsg.NewPtrApiVersionsRequest()
 		req.ClientSoftwareName, req.ClientSoftwareVersion = name, "1.0"
-		r := ask[*kmsg.ApiVersionsResponse](t.dial(), req, v)
-		t.wantCode(fmt.Sprintf("software name %q", name), r.ErrorCode, kerr.InvalidRequest.Code)
+		r := Ask[*kmsg.ApiVersionsResponse](t.Dial(), req, v)
+		t.WantCode(fmt.Sprintf("software name %q", name), r.ErrorCode, kerr.InvalidRequest.Code)
 	}
 }
 
@@ -78,8 +78,8 @@ func badSoftwareName(_ context.Context, t *T) {
 // fail without JoinGroup v0.
 func advertisedMinima(_ context.Context, t *T) {
 	for _, key := range []kmsg.Key{kmsg.Produce, kmsg.JoinGroup} {
-		if r, ok := t.offers(key); !ok || r.min != 0 {
-			t.Errorf("%s is advertised from %d (%t), want 0", key.Name(), r.min, ok)
+		if r, ok := t.offers(key); !ok || r.Min != 0 {
+			t.Errorf("%s is advertised from %d (%t), want 0", key.Name(), r.Min, ok)
 		}
 	}
 }
@@ -88,7 +88,7 @@ func advertisedMinima(_ context.Context, t *T) {
 // must decode without trailing bytes, and no error code in it may be UNSUPPORTED_VERSION or
 // UNKNOWN_SERVER_ERROR.
 func everythingAdvertised(ctx context.Context, t *T) {
-	tp := t.topic(1)
+	tp := t.Topic(1)
 	t.offers(kmsg.ApiVersions)
 	calls := 0
 	for _, key := range slices.Sorted(maps.Keys(t.offered)) {
@@ -98,11 +98,11 @@ func everythingAdvertised(ctx context.Context, t *T) {
 			t.Notef("key %d is unknown to kmsg", key)
 			continue
 		}
-		from := offered.min
+		from := offered.Min
 		if key == kmsg.Produce.Int16() {
 			from = max(from, 3) // v0-v2 are advertised for old librdkafka, but rejected
 		}
-		for v := from; v <= min(offered.max, sample.MaxVersion()); v++ {
+		for v := from; v <= min(offered.Max, sample.MaxVersion()); v++ {
 			if ctx.Err() != nil {
 				return
 			}
@@ -114,21 +114,21 @@ func everythingAdvertised(ctx context.Context, t *T) {
 }
 
 // tryVersion uses a new connection, so that a failure does not affect later requests.
-func (t *T) tryVersion(key, version int16, tp topic) {
+func (t *T) tryVersion(key, version int16, tp Topic) {
 	what := fmt.Sprintf("%s v%d", kmsg.NameForKey(key), version)
 	conn, err := t.connect(t.brokers...)
-	t.must(err, "dial")
+	t.Must(err, "dial")
 	defer conn.Close()
-	t.must(conn.SetDeadline(time.Now().Add(20*time.Second)), "deadline")
+	t.Must(conn.SetDeadline(time.Now().Add(20*time.Second)), "deadline")
 	w := t.speak(conn)
 	req := t.minimal(key, version, tp)
-	corr := w.send(req, version)
-	r, err := w.read()
-	if err != nil || r.corr != corr {
-		t.Errorf("%s: no response: corr %d, %v", what, r.corr, err)
+	corr := w.Send(req, version)
+	r, err := w.Read()
+	if err != nil || r.Corr != corr {
+		t.Errorf("%s: no response: corr %d, %v", what, r.Corr, err)
 		return
 	}
-	resp, err := decode(r.body, req)
+	resp, err := Decode(r.Body, req)
 	if err != nil {
 		t.Errorf("%s: %v", what, err)
 		return
@@ -138,7 +138,7 @@ func (t *T) tryVersion(key, version int16, tp topic) {
 			continue // Apache Kafka returns this if it has no topology plugin
 		}
 		if code == kerr.UnsupportedVersion.Code || code == kerr.UnknownServerError.Code {
-			t.Errorf("%s: returned %s", what, codeName(code))
+			t.Errorf("%s: returned %s", what, CodeName(code))
 		}
 	}
 }
@@ -172,30 +172,30 @@ func errorCodes(v reflect.Value) []int16 {
 
 // minimal returns a small valid request. APIs not listed here use kmsg's defaults, whose empty
 // lists are always valid.
-func (t *T) minimal(key, version int16, tp topic) kmsg.Request {
+func (t *T) minimal(key, version int16, tp Topic) kmsg.Request {
 	group := t.name("compat-versions")
 	switch req := kmsg.RequestForKey(key).(type) {
 	case *kmsg.ProduceRequest:
-		return produceRequest(tp, -1, part{0, values("v").encode()})
+		return ProduceRequest(tp, -1, Part{0, Values("v").Encode()})
 	case *kmsg.FetchRequest:
-		return fetchRequest(tp, fetchSpec{maxBytes: 1 << 20}, 0)
+		return FetchRequest(tp, FetchSpec{MaxBytes: 1 << 20}, 0)
 	case *kmsg.ListOffsetsRequest:
-		return listOffsetsRequest(tp.name, -1, 0)
+		return ListOffsetsRequest(tp.Name, -1, 0)
 	case *kmsg.MetadataRequest:
 		rt := kmsg.NewMetadataRequestTopic()
-		rt.Topic = kmsg.StringPtr(tp.name)
+		rt.Topic = kmsg.StringPtr(tp.Name)
 		req.Topics = append(req.Topics, rt)
 		return req
 	case *kmsg.OffsetCommitRequest:
-		return offsetCommitRequest(group, tp, commit{})
+		return OffsetCommitRequest(group, tp, Commit{})
 	case *kmsg.OffsetFetchRequest:
-		return offsetFetchRequest(group, version, tp)
+		return OffsetFetchRequest(group, version, tp)
 	case *kmsg.FindCoordinatorRequest:
 		req.CoordinatorKey = group
 		req.CoordinatorKeys = []string{group}
 		return req
 	case *kmsg.JoinGroupRequest:
-		return joinRequest(group, "", 6*time.Second)
+		return JoinRequest(group, "", 6*time.Second)
 	case *kmsg.SyncGroupRequest:
 		req.Group, req.MemberID = group, "nobody"
 		return req
@@ -212,11 +212,11 @@ func (t *T) minimal(key, version int16, tp topic) kmsg.Request {
 		req.ClientSoftwareName, req.ClientSoftwareVersion = "probe", "1.0"
 		return req
 	case *kmsg.CreateTopicsRequest:
-		return createTopicsRequest(true, newTopic(t.name("compat-never"), 1))
+		return CreateTopicsRequest(true, NewTopic(t.name("compat-never"), 1))
 	case *kmsg.DeleteTopicsRequest:
-		return deleteTopicsRequest(t.name("compat-missing"))
+		return DeleteTopicsRequest(t.name("compat-missing"))
 	case *kmsg.OffsetForLeaderEpochRequest:
-		return leaderEpochRequest(tp.name, 0, 0)
+		return LeaderEpochRequest(tp.Name, 0, 0)
 	case *kmsg.InitProducerIDRequest:
 		req.ProducerID, req.ProducerEpoch = -1, -1
 		return req
@@ -225,7 +225,7 @@ func (t *T) minimal(key, version int16, tp topic) kmsg.Request {
 		return req
 	case *kmsg.DescribeConfigsRequest:
 		r := kmsg.NewDescribeConfigsRequestResource()
-		r.ResourceType, r.ResourceName = kmsg.ConfigResourceTypeTopic, tp.name
+		r.ResourceType, r.ResourceName = kmsg.ConfigResourceTypeTopic, tp.Name
 		req.Resources = append(req.Resources, r)
 		return req
 	case *kmsg.DescribeACLsRequest:
@@ -238,7 +238,7 @@ func (t *T) minimal(key, version int16, tp topic) kmsg.Request {
 		return req
 	case *kmsg.DescribeTopicPartitionsRequest:
 		rt := kmsg.NewDescribeTopicPartitionsRequestTopic()
-		rt.Topic = tp.name
+		rt.Topic = tp.Name
 		req.Topics = append(req.Topics, rt)
 		return req
 	case *kmsg.AddPartitionsToTxnRequest:
@@ -265,14 +265,14 @@ func (t *T) minimal(key, version int16, tp topic) kmsg.Request {
 // unknownRequest checks that an unknown API key or version closes the connection, because no
 // response can be encoded for it. Other connections must keep working.
 func unknownRequest(_ context.Context, t *T) {
-	other := t.dial()
+	other := t.Dial()
 	for _, head := range [][]byte{
 		{0x7f, 0xff, 0, 0}, // key 32767
 		{0xff, 0xff, 0, 0}, // key -1
 		{0, 3, 0x7f, 0xff}, // Metadata v32767
 		{0, 4, 0, 0},       // LeaderAndIsr, an inter-broker API
 	} {
-		w := t.dial()
+		w := t.Dial()
 		frame := append([]byte{0, 0, 0, 14}, head...)
 		frame = append(frame, 0, 0, 0, 1, 0xff, 0xff, 0, 0, 0, 0)
 		w.write(frame)
@@ -280,5 +280,5 @@ func unknownRequest(_ context.Context, t *T) {
 			t.Errorf("after key/version % x the connection is still open", head)
 		}
 	}
-	ask[*kmsg.MetadataResponse](other, kmsg.NewPtrMetadataRequest(), t.max(kmsg.Metadata, newest))
+	Ask[*kmsg.MetadataResponse](other, kmsg.NewPtrMetadataRequest(), t.Max(kmsg.Metadata, Newest))
 }
