@@ -1,6 +1,6 @@
 version: "2"
 run:
-  build-tags: [browser, cost, deploy, install, mutant, outboxbench, s3, upgrade]
+  build-tags: [browser, cost, deploy, hour, install, java, kgo, long, mutant, outboxbench, s3, sdk, size, upgrade]
 linters:
   default: none
   enable:
@@ -54,7 +54,7 @@ linters:
       # cmd/arch_test.go says who imports whom; this keeps tests' tools out of what ships.
       rules:
         shipped:
-          files: ["!$test", "!**/store/*test/**", "!**/internal/*test/**", "!**/accesstest/**", "!**/objectstest/**"]
+          files: ["!$test", "!**/store/*test/**", "!**/internal/*test/**", "!**/accesstest/**", "!**/objectstest/**", "!**/internal/harness/**"]
           list-mode: lax
           deny:
             - pkg: testing
@@ -72,13 +72,13 @@ linters:
         path: ^cmd/|_test\.go$|^compat/(kafkanode|clients|pgmajors)/run/
       - linters: [forbidigo]
         text: take the caller's context
-        path: ^cmd/|_test\.go$|^store/storetest/|/internal/\w+test/|^compat/(kafkanode|clients|pgmajors)/run/
+        path: ^cmd/|_test\.go$|^store/storetest/|/internal/(\w+test|harness)/|^compat/(kafkanode|clients|pgmajors)/run/
       - linters: [forbidigo]
         text: a test waits
         path-except: _test\.go$
       # A server that outlives its starter's context is started without one.
       - linters: [noctx, usetesting]
-        path: _test\.go$|^store/storetest/|/internal/\w+test/|^compat/(kafkanode|broker)/
+        path: _test\.go$|^store/storetest/|/internal/(\w+test|harness)/|^compat/(kafkanode|broker)/
 formatters:
   enable: [gofumpt, goimports]
   settings:

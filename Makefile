@@ -159,7 +159,7 @@ golden: readme ## Regenerate golden files and reference tables; review with git 
 .PHONY: readme
 readme: ## Regenerate only the Kafka and metric tables in docs
 	@.ci/need postgresql jq curl
-	$(GO) test -run '^TestManualLists' ./kafkawire ./compat -update
+	$(GO) test -run '^TestManualLists' ./kafkawire ./compat/manual -update
 
 ##@ Compatibility
 
@@ -176,7 +176,7 @@ compat-kafka: ## Run that suite against Apache Kafka, and Kafka's console tools 
 .PHONY: diff
 diff: ## Compare the responses of Queen and Apache Kafka field by field
 	@.ci/need postgresql java maven
-	$(GO) test -count=1 -timeout 20m -tags java -run '^TestAnswersAreThoseOfApacheKafka$$' ./compat
+	$(GO) test -count=1 -timeout 20m -tags java -run '^TestAnswersAreThoseOfApacheKafka$$' ./compat/diff
 
 .PHONY: clients
 clients: ## Test third-party Kafka clients against Queen (CLIENTS='sarama kafkajs')
@@ -191,7 +191,7 @@ clients-kafka: ## Run the same client tests against Apache Kafka
 .PHONY: kgo
 kgo: ## Run franz-go's tests against Queen; compat/expect/kgo.txt lists known failures
 	@.ci/need postgresql
-	$(GO) test -count=1 -v -timeout 40m -tags kgo -run '^TestFranzGoPassesItsOwnTests$$' ./compat
+	$(GO) test -count=1 -v -timeout 40m -tags kgo -run '^TestFranzGoPassesItsOwnTests$$' ./compat/franzgo
 
 .PHONY: sdk
 sdk: ## Test the Queen MQ Python SDK against the HTTP API
@@ -221,17 +221,17 @@ chaos-all: ## Run all features at once under faults, for CHAOS_TIME per seed (CH
 .PHONY: workers
 workers: ## Check message order while HTTP workers and brokers fail (WORKERS_TIME=3m)
 	@.ci/need postgresql
-	WORKERS_TIME=$(WORKERS_TIME) $(GO) test -count=1 -v -timeout 1h -run '^TestWorkersFinishEveryMessageInOrder$$' ./compat
+	WORKERS_TIME=$(WORKERS_TIME) $(GO) test -count=1 -v -timeout 1h -run '^TestWorkersFinishEveryMessageInOrder$$' ./compat/e2e
 
 .PHONY: churn
 churn: ## Test a consumer group while members and its coordinator fail (CHURN_TIME=3m CHURN_MEMBERS=50)
 	@.ci/need postgresql
-	CHURN_TIME=$(CHURN_TIME) CHURN_MEMBERS=$(CHURN_MEMBERS) $(GO) test -count=1 -v -timeout 1h -run '^TestCoordinatorsAreReplaced$$/^churn$$' ./compat
+	CHURN_TIME=$(CHURN_TIME) CHURN_MEMBERS=$(CHURN_MEMBERS) $(GO) test -count=1 -v -timeout 1h -run '^TestCoordinatorsAreReplaced$$/^churn$$' ./compat/e2e
 
 .PHONY: deploy-test
 deploy-test: ## Check that no group rebalances while brokers restart and one is killed (DEPLOY_GROUPS=50)
 	@.ci/need postgresql
-	DEPLOY_GROUPS=$(DEPLOY_GROUPS) $(GO) test -tags deploy -count=1 -v -timeout 20m -run 'SurviveADeploy$$' ./compat
+	DEPLOY_GROUPS=$(DEPLOY_GROUPS) $(GO) test -tags deploy -count=1 -v -timeout 20m -run 'SurviveADeploy$$' ./compat/e2e
 
 .PHONY: mutants
 mutants: ## Inject known bugs one at a time and check that a test catches each
@@ -260,7 +260,7 @@ bench-singles: build ## Compare Queen with Apache Kafka on records written one a
 .PHONY: bench-outbox
 bench-outbox: ## Measure publishing from SQL (BENCH='throughput|latency|backlog|snapshot' OUTBOX_TIME=3s OUTBOX_ROWS=1000000 SNAPSHOT_TIME=5m)
 	@.ci/need postgresql
-	SNAPSHOT_TIME=$(SNAPSHOT_TIME) $(GO) test -count=1 -v -timeout 1h -tags outboxbench -run '^TestOutboxBench$$/($(BENCH))' ./compat
+	SNAPSHOT_TIME=$(SNAPSHOT_TIME) $(GO) test -count=1 -v -timeout 1h -tags outboxbench -run '^TestOutboxBench$$/($(BENCH))' ./compat/perf
 
 .PHONY: bench-go
 bench-go: ## Run the Go benchmarks once (PKG=./dedup BENCH=Append)
@@ -278,24 +278,24 @@ bench-cmp: ## Compare a package's Go benchmarks with another commit (PKG=./dedup
 .PHONY: scale
 scale: ## Measure the cost per message as partitions, connections and the log grow (SCALE='partitions:1,10000 log')
 	@.ci/need postgresql
-	SCALE='$(SCALE)' $(GO) test -count=1 -v -timeout 60m -tags cost -run '^TestCost$$' ./compat
+	SCALE='$(SCALE)' $(GO) test -count=1 -v -timeout 60m -tags cost -run '^TestCost$$' ./compat/perf
 
 .PHONY: scale-kafka
 scale-kafka: ## Test 10,000 topics, a topic with 10,000 partitions, and 1,000 idle consumers
 	@.ci/need postgresql
-	COMPAT_SCALE=1 $(GO) test -count=1 -v -timeout 30m -run '^TestScale$$' ./compat
+	COMPAT_SCALE=1 $(GO) test -count=1 -v -timeout 30m -run '^TestScale$$' ./compat/perf
 
 .PHONY: dedup-size
 dedup-size: ## Test deduplication with 10 million IDs, 100,000 partitions and an overfull cache
 	@.ci/need postgresql
-	$(GO) test -count=1 -timeout 60m -tags size -v -run 'TenMillion|TwiceTheBudget|HundredThousand' ./compat
+	$(GO) test -count=1 -timeout 60m -tags size -v -run 'TenMillion|TwiceTheBudget|HundredThousand' ./compat/perf
 
 .PHONY: parked
 parked: ## Measure the cost of idle long polls (PARKED=1000)
 	@.ci/need postgresql
-	PARKED=$(PARKED) $(GO) test -count=1 -v -timeout 1h -run '^TestParkedPollsHoldNothingOfTheDatabase$$' ./compat
+	PARKED=$(PARKED) $(GO) test -count=1 -v -timeout 1h -run '^TestParkedPollsHoldNothingOfTheDatabase$$' ./compat/perf
 
 .PHONY: snapshot
 snapshot: ## Measure push, pop and ack during a long-running PostgreSQL transaction (SNAPSHOT_TIME=5m)
 	@.ci/need postgresql
-	SNAPSHOT_TIME=$(SNAPSHOT_TIME) $(GO) test -count=1 -v -timeout 1h -tags cost -run '^TestAnOpenSnapshotDoesNotSlowPops$$' ./compat
+	SNAPSHOT_TIME=$(SNAPSHOT_TIME) $(GO) test -count=1 -v -timeout 1h -tags cost -run '^TestAnOpenSnapshotDoesNotSlowPops$$' ./compat/perf

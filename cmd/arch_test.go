@@ -49,6 +49,7 @@ var imports = map[string][]string{
 	"store/objects/s3": {"store/objects"},
 
 	// Test support.
+	"compat/internal/harness":   {"compat/broker", "compat/internal/suite"},
 	"store/objects/objectstest": {"store/objects"},
 	"queen/access/accesstest":   {"queen/access/*", "store"},
 	"queen/internal/enginetest": {"queen/*", "store", "store/storetest", "dedup"},
@@ -81,6 +82,9 @@ var layers = map[string][][]string{
 	"store": {
 		{"connpool", "lineage", "pgbinary"},
 	},
+	"compat": {
+		{"suite"},
+	},
 	"store/localpg": {
 		{"diskguard"},
 	},
@@ -110,10 +114,10 @@ var testImports = map[string][]string{
 
 // libraries lists third-party packages that only some components may use.
 var libraries = map[string][]string{
-	"github.com/jackc/pgx/":             {"queen/internal/enginetest", "store", "store/localpg", "store/storetest", "compat", "cmd"},
+	"github.com/jackc/pgx/":             {"queen/internal/enginetest", "store", "store/localpg", "store/storetest", "compat", "compat/internal/harness", "cmd"},
 	"github.com/jackc/tern/":            {"store"},
 	"github.com/twmb/franz-go/pkg/kmsg": {"queen/internal/logtest", "kafkawire", "compat", "cmd"},
-	"github.com/twmb/franz-go/pkg/kgo":  {"compat", "cmd"},
+	"github.com/twmb/franz-go/pkg/kgo":  {"compat", "compat/internal/harness", "cmd"},
 	"github.com/twmb/franz-go/pkg/kadm": {"compat", "cmd"},
 	"github.com/minio/":                 {"store/objects/s3"},
 	"github.com/alecthomas/kong":        {"cmd"},
@@ -121,7 +125,7 @@ var libraries = map[string][]string{
 	"github.com/zeebo/xxh3":             {"dedup", "queen"}, // hashes ids, and maps groups to slots
 	"pgregory.net/rapid":                {"queen/internal/enginetest"},
 	"go.uber.org/goleak":                {},
-	"testing":                           {"queen/access/accesstest", "queen/internal/enginetest", "queen/internal/logtest", "store/objects/objectstest", "store/storetest"},
+	"testing":                           {"queen/access/accesstest", "queen/internal/enginetest", "queen/internal/logtest", "store/objects/objectstest", "store/storetest", "compat/internal/harness"},
 }
 
 func TestImportsFollowTheLayers(t *testing.T) {

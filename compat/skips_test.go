@@ -4,6 +4,8 @@ import (
 	"os"
 	"slices"
 	"testing"
+
+	"queenmq/compat/internal/harness"
 )
 
 // expectedSkips lists the cases that the shared broker may skip. They need a SASL listener, which
@@ -33,7 +35,7 @@ func reportSkip(t *testing.T, r Result) {
 // A stale entry would let its case be skipped later without a failure.
 func TestExpectedSkipsAreSkipped(t *testing.T) {
 	t.Parallel()
-	cases, o := Cases(), Options{Brokers: []string{Shared(t).Kafka}, Timeout: CaseMax}
+	cases, o := Cases(), Options{Brokers: []string{harness.Shared(t).Kafka}, Timeout: harness.CaseMax}
 	for _, name := range expectedSkips {
 		i := slices.IndexFunc(cases, func(c Case) bool { return c.Name == name })
 		if i < 0 {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"queenmq/compat/internal/suite"
 	"queenmq/compat/login"
 )
 
@@ -133,7 +134,7 @@ func Run(ctx context.Context, o Options) (Report, error) {
 func RunCase(ctx context.Context, o Options, c Case) Result {
 	o = o.withDefaults()
 	start := time.Now()
-	f := RunSteps(ctx, o.Brokers, o.Login, o.Timeout, c.Run)
+	f := suite.RunSteps(ctx, o.Brokers, o.Login, o.Timeout, func(ctx context.Context, t *suite.T) { c.Run(ctx, (*T)(t)) })
 	r := Result{Name: c.Name, Result: Pass, MS: time.Since(start).Milliseconds(), Detail: f.Detail}
 	if f.Failed {
 		r.Result = Fail

@@ -35,10 +35,10 @@ func TestCaseOutcomes(t *testing.T) {
 		{"an end", func(_ context.Context, t *T) { t.Fatalf("one"); t.Errorf("two") }, Fail, "one"},
 		{"not offered", func(_ context.Context, t *T) { t.Skipf("no %s", "such") }, Skip, "no such"},
 		{"a failure before not offered", func(_ context.Context, t *T) { t.Errorf("one"); t.Skipf("no") }, Fail, "one"},
-		{"an error code", func(_ context.Context, t *T) { t.WantCode("x", 3, 0, 1) }, Fail, "x: returned 3 UNKNOWN_TOPIC_OR_PARTITION, want 0 or 1 OFFSET_OUT_OF_RANGE"},
+		{"an error code", func(_ context.Context, t *T) { t.internal().WantCode("x", 3, 0, 1) }, Fail, "x: returned 3 UNKNOWN_TOPIC_OR_PARTITION, want 0 or 1 OFFSET_OUT_OF_RANGE"},
 		{"cleanup after an end", func(_ context.Context, t *T) {
-			t.Cleanup(func() { t.Errorf("second") })
-			t.Cleanup(func() { t.Errorf("first") })
+			t.internal().Cleanup(func() { t.Errorf("second") })
+			t.internal().Cleanup(func() { t.Errorf("first") })
 			t.Fatalf("end")
 		}, Fail, "end\nfirst\nsecond"},
 	} {

@@ -13,11 +13,12 @@ import (
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
 )
 
 func TestBackupIncludesABucketOnRequest(t *testing.T) {
 	t.Parallel()
-	ctx, memory := timeout(t, 10*time.Minute), s3mem.New()
+	ctx, memory := harness.Within(t, 10*time.Minute), s3mem.New()
 	if err := memory.CreateBucket("backup"); err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +52,7 @@ func TestBackupIncludesABucketOnRequest(t *testing.T) {
 	}
 
 	home, whole, bare := broker.TempDataDir(t), filepath.Join(t.TempDir(), "whole"), filepath.Join(t.TempDir(), "bare")
-	source := start(t, broker.Config{DataDir: home, Args: []string{storeFlag("source"), "--default-storage=direct", "--direct-min-bytes=1"}, Env: bucketEnv})
+	source := harness.Start(t, broker.Config{DataDir: home, Args: []string{storeFlag("source"), "--default-storage=direct", "--direct-min-bytes=1"}, Env: bucketEnv})
 	for len(keys("source/0")) == 0 && ctx.Err() == nil { // the store may not be writable at once
 		runQueen(t, 0, "queued", nil, "push", "orders", `"in the bucket"`, "--url", "http://"+source.HTTP)
 	}
@@ -73,6 +74,6 @@ func TestBackupIncludesABucketOnRequest(t *testing.T) {
 	if out := runQueen(t, 0, "intact objects", restored, "storage", "verify"); strings.Contains(out, "intact objects: 0") {
 		t.Errorf("no records are in objects:\n%s", out)
 	}
-	p := start(t, broker.Config{DataDir: restored[1], Args: restored[2:], Env: bucketEnv})
+	p := harness.Start(t, broker.Config{DataDir: restored[1], Args: restored[2:], Env: bucketEnv})
 	runQueen(t, 0, "in the bucket", nil, "pop", "orders", "--batch=1000", "--url", "http://"+p.HTTP)
 }

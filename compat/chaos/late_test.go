@@ -14,13 +14,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
 )
 
 // throughProxy runs a broker whose connections to PostgreSQL go through a proxy.
 func throughProxy(t *testing.T) (*broker.Process, *Proxy) {
 	t.Helper()
 	pg, proxy := postgres(t)
-	return start(t, broker.Config{DataDir: broker.TempDataDir(t), DatabaseURL: pg.URLAt(proxy.Addr())}), proxy
+	return harness.Start(t, broker.Config{DataDir: broker.TempDataDir(t), DatabaseURL: pg.URLAt(proxy.Addr())}), proxy
 }
 
 // request sends JSON to a broker's HTTP listener.
@@ -47,7 +48,7 @@ func request(ctx context.Context, p *broker.Process, method, path string, body a
 // without, and for a Kafka batch.
 func TestALateFirstAttemptStoresNothing(t *testing.T) {
 	t.Parallel()
-	ctx := timeout(t, 2*time.Minute)
+	ctx := harness.Within(t, 2*time.Minute)
 	p, proxy := throughProxy(t)
 	cl, err := kgo.NewClient(append(onlyAt(p.Kafka), kgo.DefaultProduceTopic("kafka"),
 		// The client must not resend, because the broker's own retry is under test.

@@ -12,13 +12,14 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
 )
 
 // postgres starts a broker and returns its embedded PostgreSQL, with a proxy in front of it.
 func postgres(t *testing.T) (broker.PG, *Proxy) {
 	t.Helper()
 	dir := broker.TempDataDir(t)
-	start(t, broker.Config{DataDir: dir})
+	harness.Start(t, broker.Config{DataDir: dir})
 	pg, err := broker.Postgres(dir)
 	if err != nil {
 		t.Fatal(err)
@@ -47,7 +48,7 @@ func connect(ctx context.Context, t *testing.T, url string) *pgx.Conn {
 
 func TestProxyHoldsACallWhileItsRepeatPasses(t *testing.T) {
 	t.Parallel()
-	ctx := timeout(t, time.Minute)
+	ctx := harness.Within(t, time.Minute)
 	pg, proxy := postgres(t)
 	direct := connect(ctx, t, pg.URL())
 	if _, err := direct.Exec(ctx, "CREATE TABLE public.arrivals (n serial, who text)"); err != nil {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
 )
 
 // progressTimeout is the time after which work without faults counts as stuck. It exceeds the
@@ -41,13 +42,13 @@ type scenario struct {
 
 func openScenario(t *testing.T, p plan, seed uint64) *scenario {
 	t.Helper()
-	s := &scenario{T: t, plan: p, seed: seed, ctx: timeout(t, 2*p.span+12*time.Minute)}
+	s := &scenario{T: t, plan: p, seed: seed, ctx: harness.Within(t, 2*p.span+12*time.Minute)}
 	s.input, s.stopInput = context.WithCancel(s.ctx)
-	bin, err := queenBinary()
-	s.must(err)
+	bin := harness.Executable(t)
 	home := s.openDisk()
 	cfg := broker.Config{Binary: bin, Args: s.openStore(home), Env: bucketEnv}
 	standby := s.newStandby(home) // must outlive the brokers, which commit during shutdown
+	var err error
 	s.site, err = openWith(context.WithoutCancel(s.ctx), cfg, []string{home, broker.TempDataDir(t)})
 	s.must(err)
 	t.Cleanup(s.close)

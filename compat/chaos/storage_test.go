@@ -13,15 +13,13 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
 )
 
 // runQueen runs a command and checks its exit code and output.
 func runQueen(t *testing.T, code int, text string, flags []string, args ...string) string {
 	t.Helper()
-	bin, err := queenBinary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	bin := harness.Executable(t)
 	cmd := exec.CommandContext(context.WithoutCancel(t.Context()), bin, append(append(args, "--log-level=error"), flags...)...)
 	cmd.Env = append(os.Environ(), bucketEnv...)
 	out, err := cmd.CombinedOutput()
@@ -33,7 +31,7 @@ func runQueen(t *testing.T, code int, text string, flags []string, args ...strin
 
 func TestObjectStoreSurvivesAKillAndARestore(t *testing.T) {
 	t.Parallel()
-	ctx, dir, home := timeout(t, 5*time.Minute), t.TempDir(), broker.TempDataDir(t)
+	ctx, dir, home := harness.Within(t, 5*time.Minute), t.TempDir(), broker.TempDataDir(t)
 	must := func(_ any, err error) {
 		t.Helper()
 		if err != nil {
@@ -45,7 +43,7 @@ func TestObjectStoreSurvivesAKillAndARestore(t *testing.T) {
 		runQueen(t, 0, "queued", nil, "push", "q", "1", "--id", id, "--url", "http://"+p.HTTP)
 	}
 	args := []string{"--object-store=file://" + dir, "--direct-min-bytes=1", "--merge-after=1s"}
-	keeper := start(t, broker.Config{DataDir: home, Args: args})
+	keeper := harness.Start(t, broker.Config{DataDir: home, Args: args})
 	pg, err := broker.Postgres(home)
 	must(pg, err)
 	conn, err := pgx.Connect(ctx, pg.URL())
@@ -69,7 +67,7 @@ func TestObjectStoreSurvivesAKillAndARestore(t *testing.T) {
 	push(keeper, "a")
 
 	// The second broker uploads, and is killed while its commit waits for the partition.
-	victim := start(t, broker.Config{DataDir: broker.TempDataDir(t), DatabaseURL: pg.URL(), Args: args})
+	victim := harness.Start(t, broker.Config{DataDir: broker.TempDataDir(t), DatabaseURL: pg.URL(), Args: args})
 	must(conn.Exec(ctx, `BEGIN; SELECT FROM queen.log_partitions FOR UPDATE`))
 	go func() {
 		_, _, _ = request(ctx, victim, http.MethodPost, "/api/v1/push", map[string]any{"items": []any{map[string]any{"queue": "q", "payload": 1, "transactionId": "b"}}})
@@ -89,7 +87,7 @@ func TestObjectStoreSurvivesAKillAndARestore(t *testing.T) {
 	runQueen(t, 0, "objects included: 1", nil, "backup", backup, "--data-dir", home)
 	must(nil, keeper.Stop(stopTimeout))
 	runQueen(t, 0, "queen storage adopt", nil, "restore", backup, "--data-dir", restored)
-	p := start(t, broker.Config{DataDir: restored, Args: args})
+	p := harness.Start(t, broker.Config{DataDir: restored, Args: args})
 	runQueen(t, 0, `"b"`, nil, "pop", "q", "--batch=2", "--url", "http://"+p.HTTP)
 	flags := []string{"--data-dir", restored, args[0]}
 	for _, name := range []string{"01980000-abcd-7123-8123-456789abcdef", "notes.txt"} {

@@ -1,6 +1,6 @@
 //go:build java
 
-package compat
+package diff
 
 import (
 	"context"
@@ -20,11 +20,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
+	"queenmq/compat/internal/suite"
 	"queenmq/compat/kafkanode"
 )
 
 // expected lists the intended differences, which docs/kafka-compatibility.md describes.
-const expected = "expect/diff.txt"
+const expected = "../expect/diff.txt"
 
 // Queen and Apache Kafka must give the same responses to the same requests, field by field, except
 // for the differences in expect/diff.txt. An entry that no longer matches also fails the test,
@@ -71,9 +73,9 @@ func TestAnswersAreThoseOfApacheKafka(t *testing.T) {
 func asShipped(t *testing.T) string {
 	t.Helper()
 	if os.Getenv("COMPAT_SEEDS") != "" {
-		return Seeds(t)[0]
+		return harness.Seeds(t)[0]
 	}
-	return Start(t, broker.Config{DataDir: broker.TempDataDir(t)}).Kafka
+	return harness.Start(t, broker.Config{DataDir: broker.TempDataDir(t)}).Kafka
 }
 
 // apacheKafka returns COMPAT_KAFKA, or starts an Apache Kafka node.
@@ -157,9 +159,9 @@ var conversations = []conversation{
 
 // side runs a conversation against one of the two brokers and records its responses.
 type side struct {
-	*T
-	w       *Wire
-	served  map[int16]VersionRange
+	*suite.T
+	w       *suite.Wire
+	served  map[int16]suite.VersionRange
 	answers []answerSeen
 	topics  map[[16]byte]string // id → name
 	members map[string]string   // id → label
@@ -172,10 +174,10 @@ type answerSeen struct {
 	fields map[string]string
 }
 
-func converse(t *testing.T, addr string, served map[int16]VersionRange, c conversation) []answerSeen {
+func converse(t *testing.T, addr string, served map[int16]suite.VersionRange, c conversation) []answerSeen {
 	t.Helper()
 	var s *side
-	OnAddr(t, addr, 3*time.Minute, func(_ context.Context, k *T) {
+	harness.OnAddr(t, addr, 3*time.Minute, func(_ context.Context, k *suite.T) {
 		s = &side{T: k, served: served, topics: map[[16]byte]string{}, members: map[string]string{}}
 		s.w = k.Dial()
 		s.ready()
@@ -198,7 +200,7 @@ func (s *side) ready() {
 		}
 	}
 	await("a producer id", func() int16 {
-		return Ask[*kmsg.InitProducerIDResponse](s.w, kmsg.NewPtrInitProducerIDRequest(), 0).ErrorCode
+		return suite.Ask[*kmsg.InitProducerIDResponse](s.w, kmsg.NewPtrInitProducerIDRequest(), 0).ErrorCode
 	})
 	for i := range 32 { // more groups than Kafka's offsets topic has partitions
 		group := fmt.Sprint("diff-ready-", i)
@@ -206,17 +208,17 @@ func (s *side) ready() {
 		await("a coordinator", func() int16 {
 			req := kmsg.NewPtrHeartbeatRequest()
 			req.Group, req.MemberID = group, "nobody"
-			return Ask[*kmsg.HeartbeatResponse](s.w, req, 0).ErrorCode
+			return suite.Ask[*kmsg.HeartbeatResponse](s.w, req, 0).ErrorCode
 		})
 	}
 }
 
 // commonVersions returns the versions that all the brokers advertise and that kmsg supports.
-func commonVersions(t *testing.T, addrs ...string) map[int16]VersionRange {
+func commonVersions(t *testing.T, addrs ...string) map[int16]suite.VersionRange {
 	t.Helper()
-	var all map[int16]VersionRange
+	var all map[int16]suite.VersionRange
 	for _, addr := range addrs {
-		OnAddr(t, addr, 90*time.Second, func(_ context.Context, k *T) {
+		harness.OnAddr(t, addr, 90*time.Second, func(_ context.Context, k *suite.T) {
 			these := maps.Clone(k.Versions())
 			for key, v := range all {
 				o, ok := these[key]
@@ -224,7 +226,7 @@ func commonVersions(t *testing.T, addrs ...string) map[int16]VersionRange {
 					delete(all, key)
 					continue
 				}
-				all[key] = VersionRange{Min: max(v.Min, o.Min), Max: min(v.Max, o.Max)}
+				all[key] = suite.VersionRange{Min: max(v.Min, o.Min), Max: min(v.Max, o.Max)}
 			}
 			if all == nil {
 				all = these
@@ -294,7 +296,7 @@ func (s *side) ask(label string, version int16, req kmsg.Request) kmsg.Response 
 	if got.Corr != corr {
 		s.Fatalf("%s: the answer is to another request", label)
 	}
-	resp, err := Decode(got.Body, req)
+	resp, err := suite.Decode(got.Body, req)
 	s.Must(err, "decode "+label)
 	fields := map[string]string{}
 	s.walk(reflect.ValueOf(resp).Elem(), "", fields)

@@ -1,6 +1,6 @@
 //go:build java
 
-package compat
+package diff
 
 import (
 	"fmt"
@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"queenmq/compat/internal/suite"
 )
 
 func diffGroups(s *side) {
@@ -30,7 +32,7 @@ func diffGroups(s *side) {
 
 	join := func(group, member string, session time.Duration, change func(*kmsg.JoinGroupRequest)) func() kmsg.Request {
 		return func() kmsg.Request {
-			req := JoinRequest(group, member, session)
+			req := suite.JoinRequest(group, member, session)
 			if change != nil {
 				change(req)
 			}
@@ -147,33 +149,33 @@ func diffCommits(s *side) {
 	tp := s.made("commits", 2, nil)
 	const group = "diff-commits"
 	s.Coordinator(group)
-	put := func(c Commit, change func(*kmsg.OffsetCommitRequest)) func() kmsg.Request {
+	put := func(c suite.Commit, change func(*kmsg.OffsetCommitRequest)) func() kmsg.Request {
 		return func() kmsg.Request {
-			req := OffsetCommitRequest(group, tp, c)
+			req := suite.OffsetCommitRequest(group, tp, c)
 			if change != nil {
 				change(req)
 			}
 			return req
 		}
 	}
-	get := func(group string, t Topic) func() kmsg.Request {
-		return func() kmsg.Request { return OffsetFetchRequest(group, s.version, t) }
+	get := func(group string, t suite.Topic) func() kmsg.Request {
+		return func() kmsg.Request { return suite.OffsetFetchRequest(group, s.version, t) }
 	}
 	s.each("none-yet", get(group, tp))
-	s.each("commit", put(Commit{Offset: 5, LeaderEpoch: -1, Metadata: kmsg.StringPtr("m")}, nil))
+	s.each("commit", put(suite.Commit{Offset: 5, LeaderEpoch: -1, Metadata: kmsg.StringPtr("m")}, nil))
 	s.each("fetch", get(group, tp))
 	s.each("fetch-of-nobody", get("diff-nobody", tp))
 	s.each("fetch-no-topic", get(group, noTopic))
-	s.ends("commit-null-metadata", put(Commit{Partition: 1, Offset: 5, LeaderEpoch: 0}, nil))
-	s.ends("commit-minus-2", put(Commit{Partition: 1, Offset: -2, LeaderEpoch: -1}, nil))
-	s.ends("commit-no-partition", put(Commit{Partition: 9, Offset: 5, LeaderEpoch: -1}, nil))
-	s.each("commit-no-topic", put(Commit{Offset: 5, LeaderEpoch: -1}, func(r *kmsg.OffsetCommitRequest) {
+	s.ends("commit-null-metadata", put(suite.Commit{Partition: 1, Offset: 5, LeaderEpoch: 0}, nil))
+	s.ends("commit-minus-2", put(suite.Commit{Partition: 1, Offset: -2, LeaderEpoch: -1}, nil))
+	s.ends("commit-no-partition", put(suite.Commit{Partition: 9, Offset: 5, LeaderEpoch: -1}, nil))
+	s.each("commit-no-topic", put(suite.Commit{Offset: 5, LeaderEpoch: -1}, func(r *kmsg.OffsetCommitRequest) {
 		r.Topics[0].Topic, r.Topics[0].TopicID = noTopic.Name, noTopic.ID
 	}))
-	s.ends("commit-long-metadata", put(Commit{Offset: 5, LeaderEpoch: -1, Metadata: kmsg.StringPtr(strings.Repeat("x", 4097))}, nil))
-	s.each("commit-unknown-member", put(Commit{Offset: 5, LeaderEpoch: -1, Member: "who", Generation: 3}, nil))
-	s.each("commit-unknown-group", put(Commit{Offset: 5, LeaderEpoch: -1, Member: "who", Generation: 3}, func(r *kmsg.OffsetCommitRequest) { r.Group = "diff-no-group" }))
-	s.ends("commit-nothing", put(Commit{}, func(r *kmsg.OffsetCommitRequest) { r.Topics = nil }))
+	s.ends("commit-long-metadata", put(suite.Commit{Offset: 5, LeaderEpoch: -1, Metadata: kmsg.StringPtr(strings.Repeat("x", 4097))}, nil))
+	s.each("commit-unknown-member", put(suite.Commit{Offset: 5, LeaderEpoch: -1, Member: "who", Generation: 3}, nil))
+	s.each("commit-unknown-group", put(suite.Commit{Offset: 5, LeaderEpoch: -1, Member: "who", Generation: 3}, func(r *kmsg.OffsetCommitRequest) { r.Group = "diff-no-group" }))
+	s.ends("commit-nothing", put(suite.Commit{}, func(r *kmsg.OffsetCommitRequest) { r.Topics = nil }))
 	all := func() kmsg.Request {
 		req := kmsg.NewPtrOffsetFetchRequest()
 		req.Group = group
@@ -269,10 +271,10 @@ func diffConsumerGroups(s *side) {
 	classic := kmsg.NewPtrDescribeGroupsRequest()
 	classic.Groups = []string{group}
 	s.last("describe-as-classic", classic)
-	s.ask("commit-of-member", 9, OffsetCommitRequest(group, tp, Commit{Offset: 1, LeaderEpoch: -1, Member: id, Generation: epoch}))
-	s.ask("commit-of-old-epoch", 9, OffsetCommitRequest(group, tp, Commit{Offset: 1, LeaderEpoch: -1, Member: id, Generation: epoch - 1}))
-	s.ask("commit-of-nobody", 9, OffsetCommitRequest(group, tp, Commit{Offset: 1, LeaderEpoch: -1, Member: "who", Generation: epoch}))
-	s.ask("commit-from-outside", 9, OffsetCommitRequest(group, tp, Commit{Offset: 1, LeaderEpoch: -1}))
+	s.ask("commit-of-member", 9, suite.OffsetCommitRequest(group, tp, suite.Commit{Offset: 1, LeaderEpoch: -1, Member: id, Generation: epoch}))
+	s.ask("commit-of-old-epoch", 9, suite.OffsetCommitRequest(group, tp, suite.Commit{Offset: 1, LeaderEpoch: -1, Member: id, Generation: epoch - 1}))
+	s.ask("commit-of-nobody", 9, suite.OffsetCommitRequest(group, tp, suite.Commit{Offset: 1, LeaderEpoch: -1, Member: "who", Generation: epoch}))
+	s.ask("commit-from-outside", 9, suite.OffsetCommitRequest(group, tp, suite.Commit{Offset: 1, LeaderEpoch: -1}))
 	beat("leave", func(r hb) { r.MemberEpoch = -1 })
 	beat("leave-again", func(r hb) { r.MemberEpoch = -1 })
 	describe("describe-left", group)

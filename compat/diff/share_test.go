@@ -1,13 +1,15 @@
 //go:build java
 
-package compat
+package diff
 
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"queenmq/compat/internal/suite"
 )
 
 // diffShareGroup returns a group on a new topic with one batch of six records.
-func (s *side) diffShareGroup(name string) *ShareGroup {
+func (s *side) diffShareGroup(name string) *suite.ShareGroup {
 	g := s.ShareGroup(s.made(name, 1, nil))
 	s.members[g.Name] = "the-group"
 	g.Write(6)
@@ -17,7 +19,7 @@ func (s *side) diffShareGroup(name string) *ShareGroup {
 // diffShareGroups covers the coordinator's requests.
 func diffShareGroups(s *side) {
 	g := s.diffShareGroup("share-groups")
-	admin := func(label string, g *ShareGroup) {
+	admin := func(label string, g *suite.ShareGroup) {
 		s.last(label, &kmsg.ShareGroupDescribeRequest{GroupIDs: []string{g.Name}, IncludeAuthorizedOperations: true})
 		s.last(label+"-all", g.OffsetsRequest())
 		s.last(label, g.OffsetsRequest(0))
@@ -38,7 +40,7 @@ func diffShareGroups(s *side) {
 	heartbeat("epoch-minus-2", -2, nil)
 	heartbeat("unknown-group", 1, nil)
 	heartbeat("leave-unknown-group", -1, nil)
-	admin("no-group", &ShareGroup{Topic: g.Topic})
+	admin("no-group", &suite.ShareGroup{Topic: g.Topic})
 	admin("unknown-group", g)
 
 	m := g.Join()
@@ -51,7 +53,7 @@ func diffShareGroups(s *side) {
 	s.last("share-group", &kmsg.DescribeGroupsRequest{Groups: []string{g.Name}})
 	s.last("share-group", &kmsg.ConsumerGroupDescribeRequest{Groups: []string{g.Name}})
 	s.last("leave", m.HeartbeatRequest(-1))
-	admin("unknown-topic", &ShareGroup{Name: g.Name, Topic: noTopic})
+	admin("unknown-topic", &suite.ShareGroup{Name: g.Name, Topic: noTopic})
 	s.last("unknown-partition", g.AlterRequest(7, 0))
 	s.last("delete", g.DeleteOffsetsRequest())
 	s.last("delete-again", g.DeleteOffsetsRequest())
@@ -87,27 +89,27 @@ func diffShareFetch(s *side) {
 	first("unknown-partition", func(r *kmsg.ShareFetchRequest) { r.Topics[0].Partitions[0].Partition = 7 })
 	first("renew-with-limits", func(r *kmsg.ShareFetchRequest) { r.IsRenewAck = true })
 	first("first-with-acks", func(r *kmsg.ShareFetchRequest) {
-		r.Topics[0].Partitions[0].AcknowledgementBatches = []ShareAck{AckRange(0, 0, AckAccept)}
+		r.Topics[0].Partitions[0].AcknowledgementBatches = []suite.ShareAck{suite.AckRange(0, 0, suite.AckAccept)}
 	})
 
-	s.last("accept", m.FetchRequest(1, AckRange(1, 1, AckAccept)))
-	s.last("accept-again", m.FetchRequest(1, AckRange(1, 1, AckAccept)))
-	s.ask("accept", 1, m.AckRequest(AckRange(0, 0, AckAccept)))
-	s.last("below-start", m.AckRequest(AckRange(0, 0, AckAccept)))
-	s.last("beyond-end", m.AckRequest(AckRange(50, 50, AckAccept)))
-	s.last("overlap", m.AckRequest(AckRange(2, 4, AckAccept), AckRange(3, 5, AckAccept)))
+	s.last("accept", m.FetchRequest(1, suite.AckRange(1, 1, suite.AckAccept)))
+	s.last("accept-again", m.FetchRequest(1, suite.AckRange(1, 1, suite.AckAccept)))
+	s.ask("accept", 1, m.AckRequest(suite.AckRange(0, 0, suite.AckAccept)))
+	s.last("below-start", m.AckRequest(suite.AckRange(0, 0, suite.AckAccept)))
+	s.last("beyond-end", m.AckRequest(suite.AckRange(50, 50, suite.AckAccept)))
+	s.last("overlap", m.AckRequest(suite.AckRange(2, 4, suite.AckAccept), suite.AckRange(3, 5, suite.AckAccept)))
 	s.last("no-batches", m.AckRequest())
-	s.ask("renew", 1, m.AckRequest(AckRange(2, 2, AckRenew)))
-	s.last("renew", m.AckRequest(AckRange(2, 2, AckRenew)))
-	s.last("renew-without-flag", m.FetchRequest(1, AckRange(2, 2, AckRenew)))
-	renew := m.FetchRequest(0, AckRange(2, 2, AckRenew))
+	s.ask("renew", 1, m.AckRequest(suite.AckRange(2, 2, suite.AckRenew)))
+	s.last("renew", m.AckRequest(suite.AckRange(2, 2, suite.AckRenew)))
+	s.last("renew-without-flag", m.FetchRequest(1, suite.AckRange(2, 2, suite.AckRenew)))
+	renew := m.FetchRequest(0, suite.AckRange(2, 2, suite.AckRenew))
 	renew.IsRenewAck, renew.MaxWaitMillis, renew.MinBytes, renew.MaxBytes = true, 0, 0, 0
 	s.last("renew", renew)
-	unknown := m.AckRequest(AckRange(0, 0, AckAccept))
+	unknown := m.AckRequest(suite.AckRange(0, 0, suite.AckAccept))
 	unknown.Topics[0].TopicID = noTopic.ID
 	s.last("unknown-topic", unknown)
 	m.SessionEpoch += 5
 	s.last("wrong-epoch", m.FetchRequest(1))
 	m.SessionEpoch = -1
-	s.last("close", m.FetchRequest(1, AckRange(2, 2, AckAccept)))
+	s.last("close", m.FetchRequest(1, suite.AckRange(2, 2, suite.AckAccept)))
 }

@@ -1,6 +1,6 @@
 //go:build java
 
-package compat
+package diff
 
 import (
 	"fmt"
@@ -8,16 +8,18 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"queenmq/compat/internal/suite"
 )
 
 // made creates a topic that has the same name on both brokers.
-func (s *side) made(name string, partitions int32, configs map[string]*string) Topic {
+func (s *side) made(name string, partitions int32, configs map[string]*string) suite.Topic {
 	name = "diff-" + name
 	if configs == nil { // some records have old timestamps and must not expire
 		configs = map[string]*string{"retention.ms": kmsg.StringPtr("-1")}
 	}
 	_, _ = s.Admin().DeleteTopic(s.Context(), name) // left over from an interrupted run
-	var tp Topic
+	var tp suite.Topic
 	for wait := 20 * time.Millisecond; ; wait *= 2 {
 		_, err := s.Admin().CreateTopic(s.Context(), partitions, 1, configs, name)
 		if err == nil {
@@ -33,11 +35,11 @@ func (s *side) made(name string, partitions int32, configs map[string]*string) T
 	return tp
 }
 
-var noTopic = Topic{Name: "diff-nobody-made-this", ID: [16]byte{1, 2, 3}}
+var noTopic = suite.Topic{Name: "diff-nobody-made-this", ID: [16]byte{1, 2, 3}}
 
 func diffMetadata(s *side) {
 	tp := s.made("metadata", 2, nil)
-	ask := func(t Topic, change func(*kmsg.MetadataRequest)) func() kmsg.Request {
+	ask := func(t suite.Topic, change func(*kmsg.MetadataRequest)) func() kmsg.Request {
 		return func() kmsg.Request {
 			req := kmsg.NewPtrMetadataRequest()
 			rt := kmsg.NewMetadataRequestTopic()
@@ -56,8 +58,8 @@ func diffMetadata(s *side) {
 		}
 		return ask(noTopic, nil)()
 	})
-	s.ends("bad-name", ask(Topic{Name: "a b"}, nil))
-	s.ends("empty-name", ask(Topic{Name: ""}, nil))
+	s.ends("bad-name", ask(suite.Topic{Name: "a b"}, nil))
+	s.ends("empty-name", ask(suite.Topic{Name: ""}, nil))
 	s.last("by-id", ask(tp, func(r *kmsg.MetadataRequest) { r.Topics[0].Topic, r.Topics[0].TopicID = nil, tp.ID })())
 	s.last("by-unknown-id", ask(tp, func(r *kmsg.MetadataRequest) { r.Topics[0].Topic, r.Topics[0].TopicID = nil, noTopic.ID })())
 	s.last("operations", ask(tp, func(r *kmsg.MetadataRequest) { r.IncludeTopicAuthorizedOperations = true })())
@@ -80,11 +82,11 @@ func diffTopics(s *side) {
 	create := func(change func(*kmsg.CreateTopicsRequestTopic)) func() kmsg.Request {
 		return func() kmsg.Request {
 			n++
-			rt := NewTopic(fmt.Sprintf("diff-topics-%d", n), 2)
+			rt := suite.NewTopic(fmt.Sprintf("diff-topics-%d", n), 2)
 			if change != nil {
 				change(&rt)
 			}
-			return CreateTopicsRequest(true, rt)
+			return suite.CreateTopicsRequest(true, rt)
 		}
 	}
 	for _, c := range []struct {
@@ -122,18 +124,18 @@ func diffTopics(s *side) {
 		s.ends(c.label, create(c.change))
 	}
 	s.ends("twice-in-one", func() kmsg.Request {
-		return CreateTopicsRequest(true, NewTopic("diff-topics-twice", 1), NewTopic("diff-topics-twice", 1))
+		return suite.CreateTopicsRequest(true, suite.NewTopic("diff-topics-twice", 1), suite.NewTopic("diff-topics-twice", 1))
 	})
-	s.ends("none", func() kmsg.Request { return CreateTopicsRequest(false) })
+	s.ends("none", func() kmsg.Request { return suite.CreateTopicsRequest(false) })
 	s.each("create-and-drop", func() kmsg.Request {
 		name := fmt.Sprintf("diff-topics-real-%d", s.version)
 		s.Cleanup(func() { s.DeleteTopic(name) })
-		return CreateTopicsRequest(false, NewTopic(name, 1))
+		return suite.CreateTopicsRequest(false, suite.NewTopic(name, 1))
 	})
-	s.ends("drop-unknown", func() kmsg.Request { return DeleteTopicsRequest(noTopic.Name) })
-	s.ends("drop-bad-name", func() kmsg.Request { return DeleteTopicsRequest("a b") })
-	s.ends("drop-none", func() kmsg.Request { return DeleteTopicsRequest() })
-	s.ends("drop-twice-in-one", func() kmsg.Request { return DeleteTopicsRequest(noTopic.Name, noTopic.Name) })
+	s.ends("drop-unknown", func() kmsg.Request { return suite.DeleteTopicsRequest(noTopic.Name) })
+	s.ends("drop-bad-name", func() kmsg.Request { return suite.DeleteTopicsRequest("a b") })
+	s.ends("drop-none", func() kmsg.Request { return suite.DeleteTopicsRequest() })
+	s.ends("drop-twice-in-one", func() kmsg.Request { return suite.DeleteTopicsRequest(noTopic.Name, noTopic.Name) })
 	byID := kmsg.NewPtrDeleteTopicsRequest()
 	byID.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: noTopic.ID}}
 	s.last("drop-unknown-id", byID)
@@ -182,37 +184,37 @@ func diffConfigs(s *side) {
 	s.ends("describe-no-broker", describe(brokers, "99", nil))
 	s.ends("describe-bad-broker", describe(brokers, "abc", nil))
 	s.ends("describe-kind-3", describe(3, "x", nil))
-	alter := func(kind kmsg.ConfigResourceType, name string, validate bool, changes ...Change) func() kmsg.Request {
+	alter := func(kind kmsg.ConfigResourceType, name string, validate bool, changes ...suite.Change) func() kmsg.Request {
 		return func() kmsg.Request {
 			req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-			req.Resources = append(req.Resources, Alteration(kind, name, changes...))
+			req.Resources = append(req.Resources, suite.Alteration(kind, name, changes...))
 			req.ValidateOnly = validate
 			return req
 		}
 	}
 	for _, c := range []struct {
 		label string
-		c     []Change
+		c     []suite.Change
 	}{
-		{"set", []Change{{Name: "retention.ms", Op: OpSet, Value: "700000"}}},
-		{"delete", []Change{{Name: "retention.ms", Op: OpDelete, Value: ""}}},
-		{"delete-not-set", []Change{{Name: "flush.ms", Op: OpDelete, Value: ""}}},
-		{"append", []Change{{Name: "cleanup.policy", Op: OpAppend, Value: "compact"}}},
-		{"subtract", []Change{{Name: "cleanup.policy", Op: OpSubtract, Value: "compact"}}},
-		{"append-to-no-list", []Change{{Name: "retention.ms", Op: OpAppend, Value: "1"}}},
-		{"operation-9", []Change{{Name: "retention.ms", Op: 9, Value: "1"}}},
-		{"unknown", []Change{{Name: "no.such", Op: OpSet, Value: "1"}}},
-		{"wrong-kind", []Change{{Name: "retention.ms", Op: OpSet, Value: "soon"}}},
-		{"out-of-range", []Change{{Name: "segment.bytes", Op: OpSet, Value: "1"}}},
-		{"policy-nonsense", []Change{{Name: "cleanup.policy", Op: OpSet, Value: "nonsense"}}},
-		{"twice", []Change{{Name: "retention.ms", Op: OpSet, Value: "1"}, {Name: "retention.ms", Op: OpSet, Value: "2"}}},
+		{"set", []suite.Change{{Name: "retention.ms", Op: suite.OpSet, Value: "700000"}}},
+		{"delete", []suite.Change{{Name: "retention.ms", Op: suite.OpDelete, Value: ""}}},
+		{"delete-not-set", []suite.Change{{Name: "flush.ms", Op: suite.OpDelete, Value: ""}}},
+		{"append", []suite.Change{{Name: "cleanup.policy", Op: suite.OpAppend, Value: "compact"}}},
+		{"subtract", []suite.Change{{Name: "cleanup.policy", Op: suite.OpSubtract, Value: "compact"}}},
+		{"append-to-no-list", []suite.Change{{Name: "retention.ms", Op: suite.OpAppend, Value: "1"}}},
+		{"operation-9", []suite.Change{{Name: "retention.ms", Op: 9, Value: "1"}}},
+		{"unknown", []suite.Change{{Name: "no.such", Op: suite.OpSet, Value: "1"}}},
+		{"wrong-kind", []suite.Change{{Name: "retention.ms", Op: suite.OpSet, Value: "soon"}}},
+		{"out-of-range", []suite.Change{{Name: "segment.bytes", Op: suite.OpSet, Value: "1"}}},
+		{"policy-nonsense", []suite.Change{{Name: "cleanup.policy", Op: suite.OpSet, Value: "nonsense"}}},
+		{"twice", []suite.Change{{Name: "retention.ms", Op: suite.OpSet, Value: "1"}, {Name: "retention.ms", Op: suite.OpSet, Value: "2"}}},
 		{"nothing", nil},
 	} {
 		s.ends("alter-"+c.label, alter(topics, tp.Name, false, c.c...))
 		s.ends("check-"+c.label, alter(topics, tp.Name, true, c.c...))
 	}
-	s.ends("alter-no-topic", alter(topics, noTopic.Name, false, Change{Name: "retention.ms", Op: OpSet, Value: "1"}))
-	s.ends("alter-kind-3", alter(3, "x", false, Change{Name: "a", Op: OpSet, Value: "1"}))
+	s.ends("alter-no-topic", alter(topics, noTopic.Name, false, suite.Change{Name: "retention.ms", Op: suite.OpSet, Value: "1"}))
+	s.ends("alter-kind-3", alter(3, "x", false, suite.Change{Name: "a", Op: suite.OpSet, Value: "1"}))
 	s.last("described-after", describe(topics, tp.Name, names)())
 	replace := func(name string, kv ...string) func() kmsg.Request {
 		return func() kmsg.Request {
@@ -235,7 +237,7 @@ func diffConfigs(s *side) {
 
 func diffPartitions(s *side) {
 	tp := s.made("partitions", 2, nil)
-	s.last("fill", ProduceRequest(tp, -1, Part{Partition: 0, Records: Values("a", "b", "c").Encode()}))
+	s.last("fill", suite.ProduceRequest(tp, -1, suite.Part{Partition: 0, Records: suite.Values("a", "b", "c").Encode()}))
 	n := int32(2)
 	grow := func(name string, count func() int32, change func(*kmsg.CreatePartitionsRequest)) func() kmsg.Request {
 		return func() kmsg.Request {
@@ -263,7 +265,7 @@ func diffPartitions(s *side) {
 		r.Topics[0].Assignment = []kmsg.CreatePartitionsRequestTopicAssignment{{Replicas: []int32{1}}}
 	}))
 	trim := func(name string, partition int32, to int64) func() kmsg.Request {
-		return func() kmsg.Request { return DeleteRecordsRequest(name, partition, to) }
+		return func() kmsg.Request { return suite.DeleteRecordsRequest(name, partition, to) }
 	}
 	s.each("trim-1", trim(tp.Name, 0, 1))
 	s.ends("trim-back", trim(tp.Name, 0, 0))
@@ -272,7 +274,7 @@ func diffPartitions(s *side) {
 	s.ends("trim-all", trim(tp.Name, 0, -1))
 	s.ends("trim-no-topic", trim(noTopic.Name, 0, 1))
 	s.ends("trim-no-partition", trim(tp.Name, 99, 1))
-	s.last("start", ListOffsetsRequest(tp.Name, -2, 0))
+	s.last("start", suite.ListOffsetsRequest(tp.Name, -2, 0))
 	compacted := s.made("partitions-compacted", 1, map[string]*string{"cleanup.policy": kmsg.StringPtr("compact")})
 	s.last("trim-compacted", trim(compacted.Name, 0, 0)())
 }

@@ -1,6 +1,6 @@
 //go:build java
 
-package compat
+package diff
 
 import (
 	"fmt"
@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"queenmq/compat/internal/suite"
 )
 
 // diffProducer initializes a transactional id that is compared by its label.
-func (s *side) diffProducer(protocol TxnProtocol) *TxnProducer {
+func (s *side) diffProducer(protocol suite.TxnProtocol) *suite.TxnProducer {
 	p := s.TxnProducer(protocol)
 	s.members[p.Name] = "the-id"
 	return p
@@ -22,18 +24,18 @@ func diffEndTxn(s *side) {
 	tp := s.made("end-txn", 1, nil)
 	states := []struct {
 		name  string
-		enter func(p *TxnProducer)
+		enter func(p *suite.TxnProducer)
 	}{
-		{"empty", func(p *TxnProducer) { s.MustSucceed("InitProducerId", p.Init()) }},
-		{"ongoing", func(p *TxnProducer) { p.Abort(); p.Write(tp, 0, "a") }},
-		{"committed", func(p *TxnProducer) { p.Write(tp, 0, "a"); p.Commit() }},
-		{"aborted", func(p *TxnProducer) { p.Write(tp, 0, "a"); p.Abort() }},
+		{"empty", func(p *suite.TxnProducer) { s.MustSucceed("InitProducerId", p.Init()) }},
+		{"ongoing", func(p *suite.TxnProducer) { p.Abort(); p.Write(tp, 0, "a") }},
+		{"committed", func(p *suite.TxnProducer) { p.Write(tp, 0, "a"); p.Commit() }},
+		{"aborted", func(p *suite.TxnProducer) { p.Write(tp, 0, "a"); p.Abort() }},
 	}
 	for _, state := range states {
 		for behind, epoch := range []string{"current", "previous"} {
 			for _, outcome := range []string{"commit", "abort"} {
 				for _, version := range []int16{4, 5} {
-					p := s.diffProducer(TxnV2)
+					p := s.diffProducer(suite.TxnV2)
 					state.enter(p)
 					p.Epoch -= int16(behind)
 					s.ask(fmt.Sprintf("%s-%s-%s", state.name, epoch, outcome), version, p.EndRequest(outcome == "commit"))
@@ -41,7 +43,7 @@ func diffEndTxn(s *side) {
 			}
 		}
 	}
-	p := s.diffProducer(TxnV2)
+	p := s.diffProducer(suite.TxnV2)
 	p.Timeout = 3 * time.Second
 	p.Restart()
 	p.Write(tp, 0, "a")
@@ -54,26 +56,26 @@ func diffEndTxn(s *side) {
 // diffTransactionErrors sends invalid transactional requests.
 func diffTransactionErrors(s *side) {
 	tp, group := s.made("transactions", 2, nil), s.Group()
-	p, idle := s.diffProducer(TxnV1), s.diffProducer(TxnV1)
+	p, idle := s.diffProducer(suite.TxnV1), s.diffProducer(suite.TxnV1)
 	idle.Restart()
 	p.Restart()
 	p.Write(tp, 0, "a")
 	for _, c := range []struct {
 		label  string
-		change func(*TxnProducer)
+		change func(*suite.TxnProducer)
 	}{
-		{"old-epoch", func(p *TxnProducer) { p.Epoch-- }},
-		{"future-epoch", func(p *TxnProducer) { p.Epoch += 5 }},
-		{"wrong-producer", func(p *TxnProducer) { p.ID += 1 << 40 }},
-		{"unknown-id", func(p *TxnProducer) { p.Name += "-unknown" }},
-		{"empty-id", func(p *TxnProducer) { p.Name = "" }},
+		{"old-epoch", func(p *suite.TxnProducer) { p.Epoch-- }},
+		{"future-epoch", func(p *suite.TxnProducer) { p.Epoch += 5 }},
+		{"wrong-producer", func(p *suite.TxnProducer) { p.ID += 1 << 40 }},
+		{"unknown-id", func(p *suite.TxnProducer) { p.Name += "-unknown" }},
+		{"empty-id", func(p *suite.TxnProducer) { p.Name = "" }},
 	} {
 		bad := *p
 		c.change(&bad)
 		s.each(c.label, func() kmsg.Request { return bad.AddRequest(tp, 1) })
 		s.each(c.label, func() kmsg.Request { return bad.AddGroupRequest(group) })
 		s.each(c.label, func() kmsg.Request { return bad.EndRequest(true) })
-		s.each(c.label, func() kmsg.Request { return bad.OffsetRequest(group, tp, Commit{}) })
+		s.each(c.label, func() kmsg.Request { return bad.OffsetRequest(group, tp, suite.Commit{}) })
 		s.ends(c.label, func() kmsg.Request { return bad.ProduceRequest(tp, 1, bad.Batch(tp, 1, "b")) })
 		// With a transaction open, Kafka would abort it before it checks the epoch.
 		bad = *idle
@@ -87,23 +89,23 @@ func diffTransactionErrors(s *side) {
 		s.ask("not-added", v, p.ProduceRequest(tp, 1, p.Batch(tp, 1, "b")))
 	}
 	for _, v := range []int16{3, 4} {
-		s.ask("not-added", v, p.OffsetRequest(group, tp, Commit{}))
+		s.ask("not-added", v, p.OffsetRequest(group, tp, suite.Commit{}))
 	}
-	s.ask("flag-without-id", 11, ProduceRequest(tp, -1, Part{Partition: 0, Records: p.Batch(tp, 0, "b").Encode()}))
-	s.ask("id-without-flag", 11, p.ProduceRequest(tp, 0, Values("b").From(p.ID, p.Epoch, 1)))
+	s.ask("flag-without-id", 11, suite.ProduceRequest(tp, -1, suite.Part{Partition: 0, Records: p.Batch(tp, 0, "b").Encode()}))
+	s.ask("id-without-flag", 11, p.ProduceRequest(tp, 0, suite.Values("b").From(p.ID, p.Epoch, 1)))
 
 	s.MustSucceed("AddOffsetsToTxn", p.AddGroup(group))
-	offset := func(label string, tp Topic, c Commit) {
+	offset := func(label string, tp suite.Topic, c suite.Commit) {
 		for _, v := range []int16{3, s.served[kmsg.TxnOffsetCommit.Int16()].Max} {
 			s.ask(label, v, p.OffsetRequest(group, tp, c))
 		}
 	}
-	offset("unknown-group", tp, Commit{Member: "nobody", Generation: 1})
-	offset("unknown-topic", noTopic, Commit{})
-	offset("unknown-partition", tp, Commit{Partition: 7})
-	offset("long-metadata", tp, Commit{Metadata: kmsg.StringPtr(strings.Repeat("m", 5000))})
-	offset("good", tp, Commit{Offset: 1})
-	stable := OffsetFetchRequest(group, 7, tp)
+	offset("unknown-group", tp, suite.Commit{Member: "nobody", Generation: 1})
+	offset("unknown-topic", noTopic, suite.Commit{})
+	offset("unknown-partition", tp, suite.Commit{Partition: 7})
+	offset("long-metadata", tp, suite.Commit{Metadata: kmsg.StringPtr(strings.Repeat("m", 5000))})
+	offset("good", tp, suite.Commit{Offset: 1})
+	stable := suite.OffsetFetchRequest(group, 7, tp)
 	stable.RequireStable = true
 	s.ask("pending", 7, stable)
 
@@ -112,17 +114,17 @@ func diffTransactionErrors(s *side) {
 	join := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	join.Group, join.MemberID, join.RebalanceTimeoutMillis = group, "member", 60_000
 	join.SubscribedTopicNames, join.Topics = []string{tp.Name}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
-	epoch := Ask[*kmsg.ConsumerGroupHeartbeatResponse](s.w, join, 1).MemberEpoch
-	offset("consumer", tp, Commit{Member: "member", Generation: epoch})
-	offset("consumer-wrong-epoch", tp, Commit{Member: "member", Generation: epoch + 1})
-	offset("consumer-unknown", tp, Commit{Member: "nobody", Generation: epoch})
-	offset("consumer-unnamed", tp, Commit{})
+	epoch := suite.Ask[*kmsg.ConsumerGroupHeartbeatResponse](s.w, join, 1).MemberEpoch
+	offset("consumer", tp, suite.Commit{Member: "member", Generation: epoch})
+	offset("consumer-wrong-epoch", tp, suite.Commit{Member: "member", Generation: epoch + 1})
+	offset("consumer-unknown", tp, suite.Commit{Member: "nobody", Generation: epoch})
+	offset("consumer-unnamed", tp, suite.Commit{})
 }
 
 // diffTransactionAdmin covers the requests of kafka-transactions.sh.
 func diffTransactionAdmin(s *side) {
 	tp := s.made("transaction-admin", 2, nil)
-	p := s.diffProducer(TxnV1)
+	p := s.diffProducer(suite.TxnV1)
 	describe := &kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{p.Name, "diff-unknown", ""}}
 	s.last("empty", describe)
 	p.Write(tp, 0, "a")

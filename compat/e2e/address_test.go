@@ -1,4 +1,4 @@
-package compat
+package e2e
 
 import (
 	"context"
@@ -16,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
+	"queenmq/compat/internal/suite"
 )
 
 // balancer is a round-robin TCP load balancer in front of several brokers.
@@ -85,16 +87,16 @@ func TestGroupsWorkBehindOneAddress(t *testing.T) {
 	front := newBalancer(t)
 	dir := broker.TempDataDir(t)
 	args := []string{"--advertised-addr", front.Addr().String()}
-	first := Start(t, broker.Config{DataDir: dir, Args: args})
+	first := harness.Start(t, broker.Config{DataDir: dir, Args: args})
 	pg, err := broker.Postgres(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	other := Start(t, broker.Config{DataDir: broker.TempDataDir(t), DatabaseURL: pg.URL(), Args: args})
+	other := harness.Start(t, broker.Config{DataDir: broker.TempDataDir(t), DatabaseURL: pg.URL(), Args: args})
 	front.mu.Lock()
 	front.to = []string{first.Kafka, other.Kafka}
 	front.mu.Unlock()
-	OnAddr(t, front.Addr().String(), 2*time.Minute, func(ctx context.Context, k *T) {
+	harness.OnAddr(t, front.Addr().String(), 2*time.Minute, func(ctx context.Context, k *suite.T) {
 		const n = 100
 		tp := k.Topic(4)
 		ctx, stop := context.WithCancel(ctx)
@@ -154,7 +156,7 @@ func TestGroupsWorkBehindOneAddress(t *testing.T) {
 		for range 4 {
 			w := k.Dial()
 			listed := make(map[string]bool)
-			for _, g := range Ask[*kmsg.ListGroupsResponse](w, kmsg.NewPtrListGroupsRequest(), k.Max(kmsg.ListGroups, Newest)).Groups {
+			for _, g := range suite.Ask[*kmsg.ListGroupsResponse](w, kmsg.NewPtrListGroupsRequest(), k.Max(kmsg.ListGroups, suite.Newest)).Groups {
 				listed[g.Group] = true
 			}
 			for _, group := range groups {
@@ -169,7 +171,7 @@ func TestGroupsWorkBehindOneAddress(t *testing.T) {
 
 // asAdmin calls ask with a new admin client. An older client would keep trying a killed broker
 // until its next metadata refresh.
-func asAdmin(t *T, ask func(*kadm.Client)) {
+func asAdmin(t *suite.T, ask func(*kadm.Client)) {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(t.Seeds()...))
 	t.Must(err, "new client")
 	defer cl.Close()

@@ -1,4 +1,4 @@
-package compat
+package e2e
 
 import (
 	"context"
@@ -18,6 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
+	"queenmq/compat/internal/suite"
 )
 
 // churnSize sets the scale of a churn test.
@@ -51,8 +53,8 @@ func churnSizeFromEnv(t *testing.T) churnSize {
 // churn tracks a group whose members join, leave and crash. All members use one client id. A plan
 // is the assignment of one generation.
 type churn struct {
-	k          *T
-	topic      Topic
+	k          *suite.T
+	topic      suite.Topic
 	group      string
 	partitions int
 
@@ -279,7 +281,7 @@ func (c *churn) watch(ctx context.Context) (looks int) {
 // checks that each plan gives a partition one owner, that no committed offset decreases, that every
 // record is read, and that the lag reaches zero soon after the churn ends.
 func groupChurn(t *testing.T, coordinator, other *broker.Process, brokers int, size churnSize) {
-	OnAddr(t, other.Kafka, size.lasts+4*time.Minute, func(ctx context.Context, k *T) {
+	harness.OnAddr(t, other.Kafka, size.lasts+4*time.Minute, func(ctx context.Context, k *suite.T) {
 		const partitions = 24
 		c := &churn{
 			k: k, topic: k.Topic(partitions), group: coordinated(k, coordinator, brokers), partitions: partitions,

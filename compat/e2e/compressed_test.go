@@ -1,4 +1,4 @@
-package compat
+package e2e
 
 import (
 	"bytes"
@@ -17,6 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
+	"queenmq/compat/internal/suite"
 )
 
 // The broker compresses ("packs") uncompressed batches for storage. These tests read such rows with
@@ -35,15 +37,15 @@ func orders(r *rand.Rand, n int) []byte {
 
 // packedLog records what was sent to a topic's only partition.
 type packedLog struct {
-	tp      Topic
+	tp      suite.Topic
 	batches [][]byte
 	records []*kgo.Record
 }
 
 // produce sends a batch over w and adds it to the expected contents.
-func (l *packedLog) produce(k *T, w *Wire, b Batch) {
+func (l *packedLog) produce(k *suite.T, w *suite.Wire, b suite.Batch) {
 	sent := b.Encode()
-	got := w.Produce(l.tp, k.Max(kmsg.Produce, Newest), -1, Part{Partition: 0, Records: sent})[0]
+	got := w.Produce(l.tp, k.Max(kmsg.Produce, suite.Newest), -1, suite.Part{Partition: 0, Records: sent})[0]
 	if got.ErrorCode != 0 || got.BaseOffset != int64(len(l.records)) {
 		k.Fatalf("produce: code %d, offset %d, want %d", got.ErrorCode, got.BaseOffset, len(l.records))
 	}
@@ -60,8 +62,8 @@ func (l *packedLog) produce(k *T, w *Wire, b Batch) {
 }
 
 // batchOf returns a batch of n JSON records whose timestamps are out of order.
-func (l *packedLog) batchOf(r *rand.Rand, n int) Batch {
-	b := Values()
+func (l *packedLog) batchOf(r *rand.Rand, n int) suite.Batch {
+	b := suite.Values()
 	b.Timestamp = 1_700_000_000_000 + int64(len(l.records))*1000
 	for i := range n {
 		rec := kmsg.Record{Value: orders(r, 100+r.IntN(1500)), TimestampDelta64: int64(i)*1000 + r.Int64N(5000)}
@@ -88,11 +90,11 @@ func (l *packedLog) at(ts, start int64) int64 {
 
 // wantServed fetches everything from an offset on, from the case's broker even if it is not the
 // leader. Each batch must equal the one sent, except for the base offset and the leader epoch.
-func (l *packedLog) wantServed(k *T, from int64) {
+func (l *packedLog) wantServed(k *suite.T, from int64) {
 	w := k.Dial()
 	var got [][]byte
 	for offset := from; ; {
-		f := w.Fetch(l.tp, k.Max(kmsg.Fetch, Newest), FetchSpec{MaxBytes: 200 << 10, Offset: offset}, 0)
+		f := w.Fetch(l.tp, k.Max(kmsg.Fetch, suite.Newest), suite.FetchSpec{MaxBytes: 200 << 10, Offset: offset}, 0)
 		k.WantCode("fetch", f.ErrorCode, 0)
 		if f.HighWatermark != int64(len(l.records)) {
 			k.Errorf("the log ends at %d, want %d", f.HighWatermark, len(l.records))
@@ -103,7 +105,7 @@ func (l *packedLog) wantServed(k *T, from int64) {
 		for b := f.RecordBatches; len(b) > 0; {
 			size := 12 + int(binary.BigEndian.Uint32(b[8:]))
 			got = append(got, b[:size])
-			offset = BaseOffset(b) + int64(binary.BigEndian.Uint32(b[23:])) + 1
+			offset = suite.BaseOffset(b) + int64(binary.BigEndian.Uint32(b[23:])) + 1
 			b = b[size:]
 		}
 	}
@@ -114,8 +116,8 @@ func (l *packedLog) wantServed(k *T, from int64) {
 			switch {
 			case i == len(got):
 				k.Fatalf("from %d: %d batches, and none at %d", from, i, base)
-			case BaseOffset(got[i]) != base || !bytes.Equal(got[i][8:12], sent[8:12]) || !bytes.Equal(got[i][BatchMagicAt:], sent[BatchMagicAt:]):
-				k.Fatalf("from %d: batch %d is at %d with %d bytes, want that of %d with %d as sent", from, i, BaseOffset(got[i]), len(got[i]), base, len(sent))
+			case suite.BaseOffset(got[i]) != base || !bytes.Equal(got[i][8:12], sent[8:12]) || !bytes.Equal(got[i][suite.BatchMagicAt:], sent[suite.BatchMagicAt:]):
+				k.Fatalf("from %d: batch %d is at %d with %d bytes, want that of %d with %d as sent", from, i, suite.BaseOffset(got[i]), len(got[i]), base, len(sent))
 			}
 			i++
 		}
@@ -128,12 +130,12 @@ func (l *packedLog) wantServed(k *T, from int64) {
 
 // wantTimes checks lookups by timestamp in a log that begins at start. It includes timestamps of
 // records below start.
-func (l *packedLog) wantTimes(k *T, start int64) {
+func (l *packedLog) wantTimes(k *suite.T, start int64) {
 	w := k.Dial()
 	for i := max(0, start-100); i < int64(len(l.records)); i += 37 {
 		for _, off := range []int64{0, 1} {
 			ts := l.records[i].Timestamp.UnixMilli() + off
-			got := w.OffsetAt(l.tp.Name, k.Max(kmsg.ListOffsets, Newest), 0, ts)
+			got := w.OffsetAt(l.tp.Name, k.Max(kmsg.ListOffsets, suite.Newest), 0, ts)
 			if want := l.at(ts, start); got.ErrorCode != 0 || got.Offset != want {
 				k.Errorf("at %d: offset %d, code %d; want %d", ts, got.Offset, got.ErrorCode, want)
 			}
@@ -158,7 +160,7 @@ func (l *packedLog) wantRead(ctx context.Context, t *testing.T, p *broker.Proces
 		want.WriteString(line(r))
 	}
 	var got bytes.Buffer
-	for _, r := range ReadAll(ctx, t, p, l.tp.Name, len(l.records)-int(from)) {
+	for _, r := range harness.ReadAll(ctx, t, p, l.tp.Name, len(l.records)-int(from)) {
 		got.WriteString(line(r))
 	}
 	if !bytes.Equal(got.Bytes(), want.Bytes()) {
@@ -185,7 +187,7 @@ func (l *packedLog) wantRead(ctx context.Context, t *testing.T, p *broker.Proces
 				LogStartOffset int64
 			}
 		}
-		Call(ctx, t, p, "POST", "/api/v1/fetch", map[string]any{"entries": []any{map[string]any{
+		harness.Call(ctx, t, p, "POST", "/api/v1/fetch", map[string]any{"entries": []any{map[string]any{
 			"queue": l.tp.Name, "partition": "0", "offset": offset, "maxBytes": 100_000,
 		}}}, &a, http.StatusOK)
 		if len(a.Entries[0].Records) == 0 || a.Entries[0].LogStartOffset != from {
@@ -199,7 +201,7 @@ func (l *packedLog) wantRead(ctx context.Context, t *testing.T, p *broker.Proces
 	}
 	for offset := from; offset < int64(len(l.records)); {
 		var a struct{ Messages []door }
-		Call(ctx, t, p, "GET", "/api/v1/pop/queue/"+l.tp.Name+"?batch=150&autoAck=true&consumerGroup="+group, nil, &a, http.StatusOK)
+		harness.Call(ctx, t, p, "GET", "/api/v1/pop/queue/"+l.tp.Name+"?batch=150&autoAck=true&consumerGroup="+group, nil, &a, http.StatusOK)
 		for _, d := range a.Messages {
 			native("pop", offset, d)
 			offset++
@@ -211,7 +213,7 @@ func (l *packedLog) wantRead(ctx context.Context, t *testing.T, p *broker.Proces
 func wantPacked(ctx context.Context, t *testing.T, dir, topic string) {
 	t.Helper()
 	var rows, stored, served int64
-	err := Database(ctx, t, dir).QueryRow(ctx, `SELECT count(*), sum(octet_length(g.data)), sum(g.size)
+	err := harness.Database(ctx, t, dir).QueryRow(ctx, `SELECT count(*), sum(octet_length(g.data)), sum(g.size)
 		FROM queen.queues q JOIN queen.log_partitions p ON p.queue_id = q.id JOIN queen.log_segments g ON g.partition_id = p.id
 		WHERE q.name = $1`, topic).Scan(&rows, &stored, &served)
 	if err != nil || rows == 0 || 2*stored > served {
@@ -223,12 +225,12 @@ func wantPacked(ctx context.Context, t *testing.T, dir, topic string) {
 // also holds when the log starts in the middle of a row.
 func TestPackedLogIsReadAsItWasSent(t *testing.T) {
 	t.Parallel()
-	ctx, dir := Within(t, 5*time.Minute), broker.TempDataDir(t)
-	p := Start(t, broker.Config{DataDir: dir, Env: []string{noReadCache}})
-	other := Second(t, dir, noReadCache)
+	ctx, dir := harness.Within(t, 5*time.Minute), broker.TempDataDir(t)
+	p := harness.Start(t, broker.Config{DataDir: dir, Env: []string{noReadCache}})
+	other := harness.Second(t, dir, noReadCache)
 	var l packedLog
 	r := rand.New(rand.NewPCG(7, 37))
-	On(t, p, func(ctx context.Context, k *T) {
+	harness.On(t, p, func(ctx context.Context, k *suite.T) {
 		k.Admin() // the topic must outlive this case
 		_, err := k.Admin().CreateTopic(ctx, 1, 1, nil, "packed")
 		k.Must(err, "create")
@@ -244,7 +246,7 @@ func TestPackedLogIsReadAsItWasSent(t *testing.T) {
 		l.produce(k, w, l.batchOf(r, 60))
 	})
 	wantPacked(ctx, t, dir, l.tp.Name)
-	On(t, other, func(_ context.Context, k *T) {
+	harness.On(t, other, func(_ context.Context, k *suite.T) {
 		l.wantServed(k, 0)
 		l.wantTimes(k, 0)
 	})
@@ -253,8 +255,8 @@ func TestPackedLogIsReadAsItWasSent(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	p = Start(t, broker.Config{DataDir: dir, Env: []string{noReadCache}})
-	On(t, p, func(_ context.Context, k *T) {
+	p = harness.Start(t, broker.Config{DataDir: dir, Env: []string{noReadCache}})
+	harness.On(t, p, func(_ context.Context, k *suite.T) {
 		for _, from := range []int64{0, 1, 300, 543, 544, int64(len(l.records)) - 1} {
 			l.wantServed(k, from)
 		}
@@ -262,13 +264,13 @@ func TestPackedLogIsReadAsItWasSent(t *testing.T) {
 	})
 	l.wantRead(ctx, t, p, 0, "before")
 	const start = 300 // inside the fourth batch
-	On(t, p, func(_ context.Context, k *T) {
-		if got := k.Dial().DeleteRecords(l.tp.Name, k.Max(kmsg.DeleteRecords, Newest), 0, start); got.ErrorCode != 0 || got.LowWatermark != start {
+	harness.On(t, p, func(_ context.Context, k *suite.T) {
+		if got := k.Dial().DeleteRecords(l.tp.Name, k.Max(kmsg.DeleteRecords, suite.Newest), 0, start); got.ErrorCode != 0 || got.LowWatermark != start {
 			k.Fatalf("delete records: code %d, the log starts at %d", got.ErrorCode, got.LowWatermark)
 		}
 	})
-	p = Restarted(t, p, dir, noReadCache)
-	On(t, p, func(_ context.Context, k *T) {
+	p = harness.Restarted(t, p, dir, noReadCache)
+	harness.On(t, p, func(_ context.Context, k *suite.T) {
 		l.wantServed(k, start)
 		l.wantTimes(k, start)
 	})
@@ -279,14 +281,14 @@ func TestPackedLogIsReadAsItWasSent(t *testing.T) {
 // again.
 func TestPackedLogIsForgottenBySizeAndByKey(t *testing.T) {
 	t.Parallel()
-	ctx, dir := Within(t, 5*time.Minute), broker.TempDataDir(t)
-	p := Start(t, broker.Config{DataDir: dir, Env: []string{noReadCache}})
+	ctx, dir := harness.Within(t, 5*time.Minute), broker.TempDataDir(t)
+	p := harness.Start(t, broker.Config{DataDir: dir, Env: []string{noReadCache}})
 	r := rand.New(rand.NewPCG(8, 37))
 	var sized, compacted packedLog
 	var kept []*kgo.Record
-	On(t, p, func(ctx context.Context, k *T) {
+	harness.On(t, p, func(ctx context.Context, k *suite.T) {
 		k.Admin()
-		create := func(name string, configs map[string]*string) Topic {
+		create := func(name string, configs map[string]*string) suite.Topic {
 			_, err := k.Admin().CreateTopic(ctx, 1, 1, configs, name)
 			k.Must(err, "create")
 			return k.Await(name, 1)
@@ -313,11 +315,11 @@ func TestPackedLogIsForgottenBySizeAndByKey(t *testing.T) {
 				kept = append(kept, compacted.records[40*i:][:15]...)
 			}
 		}
-		compacted.produce(k, w, Keyed("last", "of all"))
+		compacted.produce(k, w, suite.Keyed("last", "of all"))
 		kept = append(kept, compacted.records[4*40:]...)
 		// retention.bytes is the size of five batches, so seven of the twelve are deleted.
 		for {
-			at := k.Dial().OffsetAt("sized", k.Max(kmsg.ListOffsets, Newest), 0, -2).Offset
+			at := k.Dial().OffsetAt("sized", k.Max(kmsg.ListOffsets, suite.Newest), 0, -2).Offset
 			if at == 7*50 {
 				break
 			}
@@ -338,13 +340,13 @@ func TestPackedLogIsForgottenBySizeAndByKey(t *testing.T) {
 	})
 	wantPacked(ctx, t, dir, "sized")
 	wantPacked(ctx, t, dir, "compacted")
-	p = Restarted(t, p, dir, noReadCache)
-	On(t, p, func(_ context.Context, k *T) { sized.wantServed(k, 7*50) })
+	p = harness.Restarted(t, p, dir, noReadCache)
+	harness.On(t, p, func(_ context.Context, k *suite.T) { sized.wantServed(k, 7*50) })
 	var want, got bytes.Buffer
 	for _, r := range kept {
 		want.WriteString(line(r))
 	}
-	for _, r := range ReadAll(ctx, t, p, "compacted", len(kept)) {
+	for _, r := range harness.ReadAll(ctx, t, p, "compacted", len(kept)) {
 		got.WriteString(line(r))
 	}
 	if !bytes.Equal(got.Bytes(), want.Bytes()) {

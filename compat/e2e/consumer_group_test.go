@@ -1,4 +1,4 @@
-package compat
+package e2e
 
 import (
 	"context"
@@ -12,18 +12,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
 )
 
 // Members of a KIP-848 group find the new coordinator after theirs is killed, and keep consuming.
 func TestConsumerGroupSurvivesItsCoordinator(t *testing.T) {
 	t.Parallel()
-	ctx, dir := Within(t, 3*time.Minute), Server(t)
+	ctx, dir := harness.Within(t, 3*time.Minute), harness.Server(t)
 	brokers := []*broker.Process{
-		Second(t, dir, "QUEEN_KAFKA_GROUP_HEARTBEAT=500ms"), Second(t, dir, "QUEEN_KAFKA_GROUP_HEARTBEAT=500ms"),
+		harness.Second(t, dir, "QUEEN_KAFKA_GROUP_HEARTBEAT=500ms"), harness.Second(t, dir, "QUEEN_KAFKA_GROUP_HEARTBEAT=500ms"),
 	}
 	seeds := kgo.SeedBrokers(brokers[0].Kafka, brokers[1].Kafka)
 	const topic, partitions, n = "survive", 6, 300
-	producer := Kafka(t, brokers[0], seeds, kgo.DefaultProduceTopic(topic), kgo.UnknownTopicRetries(-1))
+	producer := harness.Kafka(t, brokers[0], seeds, kgo.DefaultProduceTopic(topic), kgo.UnknownTopicRetries(-1))
 	adm := kadm.NewClient(producer)
 	if _, err := adm.CreateTopic(ctx, partitions, 1, nil, topic); err != nil {
 		t.Fatal(err)
@@ -83,7 +84,7 @@ func TestConsumerGroupSurvivesItsCoordinator(t *testing.T) {
 	var reading sync.WaitGroup
 	t.Cleanup(reading.Wait)
 	for range 3 {
-		cl := Kafka(t, brokers[0], seeds, kgo.ConsumeTopics(topic), kgo.ConsumerGroup(group), kgo.ServerSideBalancer(),
+		cl := harness.Kafka(t, brokers[0], seeds, kgo.ConsumeTopics(topic), kgo.ConsumerGroup(group), kgo.ServerSideBalancer(),
 			kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.DisableAutoCommit(), kgo.AlwaysRetryEOF(),
 			// franz-go 1.22 does not look for a new coordinator after a failed heartbeat, only once
 			// the broker has left the metadata.
@@ -122,7 +123,7 @@ func TestConsumerGroupSurvivesItsCoordinator(t *testing.T) {
 	produce()
 	until("with one broker less")
 	// Use a new client, because the old one keeps trying the killed coordinator.
-	cl := Kafka(t, left)
+	cl := harness.Kafka(t, left)
 	adm = kadm.NewClient(cl)
 	for coordinator(group) == at {
 		if !shortly(ctx, 100*time.Millisecond) {

@@ -1,4 +1,4 @@
-package compat
+package e2e
 
 import (
 	"context"
@@ -20,15 +20,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
+	"queenmq/compat/internal/suite"
 )
 
 // coordinated returns the name of a new group that the broker by coordinates. It first waits until
 // both that broker and the case's broker list all brokers, so that the group will not move.
-func coordinated(t *T, by *broker.Process, brokers int) string {
+func coordinated(t *suite.T, by *broker.Process, brokers int) string {
 	w := t.DialTo(by.Kafka)
-	for _, at := range []*Wire{t.Dial(), w} {
+	for _, at := range []*suite.Wire{t.Dial(), w} {
 		for n := 0; n != brokers; {
-			md := Ask[*kmsg.MetadataResponse](at, kmsg.NewPtrMetadataRequest(), t.Max(kmsg.Metadata, Newest))
+			md := suite.Ask[*kmsg.MetadataResponse](at, kmsg.NewPtrMetadataRequest(), t.Max(kmsg.Metadata, suite.Newest))
 			if n = len(md.Brokers); n != brokers && !t.Pause(50*time.Millisecond) {
 				t.Fatalf("%d brokers, want %d", n, brokers)
 			}
@@ -47,10 +49,10 @@ func coordinated(t *T, by *broker.Process, brokers int) string {
 
 // coordinatorAt returns the address of a group's coordinator according to this broker, or "" if there
 // is none.
-func coordinatorAt(w *Wire, group string) string {
+func coordinatorAt(w *suite.Wire, group string) string {
 	req := kmsg.NewPtrFindCoordinatorRequest()
 	req.CoordinatorKeys = []string{group}
-	c := Ask[*kmsg.FindCoordinatorResponse](w, req, w.T.Max(kmsg.FindCoordinator, Newest)).Coordinators[0]
+	c := suite.Ask[*kmsg.FindCoordinatorResponse](w, req, w.T.Max(kmsg.FindCoordinator, suite.Newest)).Coordinators[0]
 	if c.ErrorCode != 0 {
 		return ""
 	}
@@ -58,7 +60,7 @@ func coordinatorAt(w *Wire, group string) string {
 }
 
 // movedFrom waits until the case's broker names a coordinator other than addr, and returns it.
-func movedFrom(t *T, group, addr string) string {
+func movedFrom(t *suite.T, group, addr string) string {
 	w := t.Dial()
 	for {
 		if now := coordinatorAt(w, group); now != "" && now != addr {
@@ -71,7 +73,7 @@ func movedFrom(t *T, group, addr string) string {
 }
 
 // pausedNow sends SIGSTOP to a broker and waits until the process has stopped.
-func pausedNow(t *T, p *broker.Process) {
+func pausedNow(t *suite.T, p *broker.Process) {
 	t.Must(p.Signal(syscall.SIGSTOP), "stop a broker")
 	for {
 		b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.PID()))
@@ -93,8 +95,8 @@ func pausedNow(t *T, p *broker.Process) {
 func TestCoordinatorsAreReplaced(t *testing.T) {
 	t.Parallel()
 	dir := broker.TempDataDir(t)
-	keeper := Start(t, broker.Config{DataDir: dir}) // its database outlives the brokers
-	a, b := Second(t, dir), Second(t, dir)
+	keeper := harness.Start(t, broker.Config{DataDir: dir}) // its database outlives the brokers
+	a, b := harness.Second(t, dir), harness.Second(t, dir)
 	left := 3
 	t.Run("paused", func(t *testing.T) { pausedCoordinatorCannotCommit(t, a, b) })
 	t.Run("killed", func(t *testing.T) {
@@ -107,23 +109,23 @@ func TestCoordinatorsAreReplaced(t *testing.T) {
 // A coordinator is paused until it has been replaced, and then resumes with a commit waiting on its
 // connection. That commit must be rejected, and the successor's committed offset must stay.
 func pausedCoordinatorCannotCommit(t *testing.T, a, b *broker.Process) {
-	OnAddr(t, b.Kafka, 2*time.Minute, func(ctx context.Context, k *T) {
+	harness.OnAddr(t, b.Kafka, 2*time.Minute, func(ctx context.Context, k *suite.T) {
 		tp := k.Topic(1)
 		group := coordinated(k, a, 3)
-		v := k.Max(kmsg.OffsetCommit, Newest)
+		v := k.Max(kmsg.OffsetCommit, suite.Newest)
 		old := k.DialTo(a.Kafka)
 		j := k.Stable(old, group)
-		k.WantCode("the first commit", old.Commit(group, tp, v, Commit{Member: j.MemberID, Generation: j.Generation, Offset: 5}), 0)
+		k.WantCode("the first commit", old.Commit(group, tp, v, suite.Commit{Member: j.MemberID, Generation: j.Generation, Offset: 5}), 0)
 
 		pausedNow(k, a)
 		defer func() { _ = a.Signal(syscall.SIGCONT) }()
-		stale := OffsetCommitRequest(group, tp, Commit{Member: j.MemberID, Generation: j.Generation, Offset: 1})
+		stale := suite.OffsetCommitRequest(group, tp, suite.Commit{Member: j.MemberID, Generation: j.Generation, Offset: 1})
 		corr := old.Send(stale, v)
 		beat := kmsg.NewPtrHeartbeatRequest()
 		beat.Group, beat.MemberID, beat.Generation = group, j.MemberID, j.Generation
-		beatCorr := old.Send(beat, k.Max(kmsg.Heartbeat, Newest))
+		beatCorr := old.Send(beat, k.Max(kmsg.Heartbeat, suite.Newest))
 
-		var next *Wire
+		var next *suite.Wire
 		for settled := false; !settled; { // the new coordinator may not know its role yet
 			next = k.DialTo(movedFrom(k, group, a.Kafka))
 			settled = k.Heartbeat(next, group, "nobody", 1) != 16
@@ -132,14 +134,14 @@ func pausedCoordinatorCannotCommit(t *testing.T, a, b *broker.Process) {
 			}
 		}
 		leave := &kmsg.LeaveGroupRequest{Group: group, MemberID: j.MemberID}
-		k.WantCode("the member leaves or has expired", Ask[*kmsg.LeaveGroupResponse](next, leave, 2).ErrorCode, 0, 25)
+		k.WantCode("the member leaves or has expired", suite.Ask[*kmsg.LeaveGroupResponse](next, leave, 2).ErrorCode, 0, 25)
 		now := k.Stable(next, group)
-		k.WantCode("a commit at the successor", next.Commit(group, tp, v, Commit{Member: now.MemberID, Generation: now.Generation, Offset: 9}), 0)
+		k.WantCode("a commit at the successor", next.Commit(group, tp, v, suite.Commit{Member: now.MemberID, Generation: now.Generation, Offset: 9}), 0)
 
 		k.Must(a.Signal(syscall.SIGCONT), "wake a broker")
-		r := Answer[*kmsg.OffsetCommitResponse](old, stale, corr)
+		r := suite.Answer[*kmsg.OffsetCommitResponse](old, stale, corr)
 		k.WantCode("the commit it had in its hands", r.Topics[0].Partitions[0].ErrorCode, 16, 25)
-		k.WantCode("a heartbeat to it", Answer[*kmsg.HeartbeatResponse](old, beat, beatCorr).ErrorCode, 16, 25)
+		k.WantCode("a heartbeat to it", suite.Answer[*kmsg.HeartbeatResponse](old, beat, beatCorr).ErrorCode, 16, 25)
 		for { // the slot may be moving back
 			var got kadm.OffsetResponses
 			var err error
@@ -161,7 +163,7 @@ func pausedCoordinatorCannotCommit(t *testing.T, a, b *broker.Process) {
 // and do not reread committed records.
 func killedCoordinatorIsReplaced(t *testing.T, a, b *broker.Process) {
 	const session, n, partitions = 30 * time.Second, 200, 4
-	OnAddr(t, b.Kafka, 2*time.Minute, func(ctx context.Context, k *T) {
+	harness.OnAddr(t, b.Kafka, 2*time.Minute, func(ctx context.Context, k *suite.T) {
 		tp := k.Topic(partitions)
 		group := coordinated(k, a, 3)
 		var mu sync.Mutex

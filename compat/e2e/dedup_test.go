@@ -1,4 +1,4 @@
-package compat
+package e2e
 
 import (
 	"context"
@@ -12,41 +12,42 @@ import (
 	"time"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
 )
 
 // A second push of an id is a duplicate: immediately, through another broker, after a crash, after
 // a clean restart, and with the dedup cache disabled.
 func TestASecondPushIsADuplicate(t *testing.T) {
 	t.Parallel()
-	ctx, dir := Within(t, 3*time.Minute), broker.TempDataDir(t)
-	p := Start(t, broker.Config{DataDir: dir})
-	order := Item{Queue: "orders", Partition: "eu", Payload: map[string]int{"n": 1}, TransactionID: "order-1"}
-	first := Push(ctx, t, p, order)[0]
+	ctx, dir := harness.Within(t, 3*time.Minute), broker.TempDataDir(t)
+	p := harness.Start(t, broker.Config{DataDir: dir})
+	order := harness.Item{Queue: "orders", Partition: "eu", Payload: map[string]int{"n": 1}, TransactionID: "order-1"}
+	first := harness.Push(ctx, t, p, order)[0]
 	if first.Status != "queued" || first.Offset != 0 || first.MessageID == "" || first.TransactionID != "order-1" {
 		t.Fatalf("first push: %+v", first)
 	}
 	duplicate := func(when string, p *broker.Process) {
 		t.Helper()
-		got := Push(ctx, t, p, order)[0]
+		got := harness.Push(ctx, t, p, order)[0]
 		if got.Status != "duplicate" || got.MessageID != first.MessageID || got.Offset != first.Offset {
 			t.Errorf("%s: %+v, want a duplicate of %+v", when, got, first)
 		}
 	}
 	duplicate("at once", p)
-	duplicate("through a second broker", Second(t, dir))
+	duplicate("through a second broker", harness.Second(t, dir))
 	if err := p.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	p = Start(t, broker.Config{DataDir: dir})
+	p = harness.Start(t, broker.Config{DataDir: dir})
 	duplicate("after kill -9 and restart", p)
 	if err := p.Stop(30 * time.Second); err != nil {
 		t.Fatal(err)
 	}
-	p = Start(t, broker.Config{DataDir: dir})
+	p = harness.Start(t, broker.Config{DataDir: dir})
 	duplicate("after a clean restart", p)
-	p = Restarted(t, p, dir, "QUEEN_DEDUP_CACHE=0")
+	p = harness.Restarted(t, p, dir, "QUEEN_DEDUP_CACHE=0")
 	duplicate("with the cache off", p)
-	Push(ctx, t, p, Item{Queue: "orders", Partition: "eu", Payload: 2, TransactionID: "order-2"})
+	harness.Push(ctx, t, p, harness.Item{Queue: "orders", Partition: "eu", Payload: 2, TransactionID: "order-2"})
 	if n := stored(ctx, t, p, "orders", "eu"); n != 2 {
 		t.Errorf("%d messages are stored, want 2", n)
 	}
@@ -61,7 +62,7 @@ func stored(ctx context.Context, t *testing.T, p *broker.Process, queue, partiti
 			HighWatermark int64  `json:"highWatermark"`
 		} `json:"partitions"`
 	}
-	Call(ctx, t, p, "GET", "/api/v1/resources/queues/"+queue+"/partitions", nil, &a, http.StatusOK)
+	harness.Call(ctx, t, p, "GET", "/api/v1/resources/queues/"+queue+"/partitions", nil, &a, http.StatusOK)
 	for _, x := range a.Partitions {
 		if x.Name == partition {
 			return x.HighWatermark
@@ -78,9 +79,9 @@ func TestTwoBrokersQueueEachIDOnce(t *testing.T) {
 	for name, env := range map[string]string{"cache on": "QUEEN_DEDUP_CACHE=1", "cache off": "QUEEN_DEDUP_CACHE=0"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			ctx, dir := Within(t, 3*time.Minute), broker.TempDataDir(t)
-			a := Start(t, broker.Config{DataDir: dir, Env: []string{env}})
-			race(ctx, t, []*broker.Process{a, Second(t, dir, env)}, 1000, 4)
+			ctx, dir := harness.Within(t, 3*time.Minute), broker.TempDataDir(t)
+			a := harness.Start(t, broker.Config{DataDir: dir, Env: []string{env}})
+			race(ctx, t, []*broker.Process{a, harness.Second(t, dir, env)}, 1000, 4)
 		})
 	}
 }
@@ -90,19 +91,19 @@ func TestTwoBrokersQueueEachIDOnce(t *testing.T) {
 func race(ctx context.Context, t *testing.T, brokers []*broker.Process, ids, times int) {
 	t.Helper()
 	const batch = 20
-	verdicts := make([]map[string]Verdict, times) // per pusher, by id
+	verdicts := make([]map[string]harness.Verdict, times) // per pusher, by id
 	var wg sync.WaitGroup
 	begin := make(chan struct{})
 	for k := range times {
-		verdicts[k] = make(map[string]Verdict)
+		verdicts[k] = make(map[string]harness.Verdict)
 		wg.Go(func() {
 			<-begin
 			for from := 0; from < ids; from += batch {
-				var items []Item
+				var items []harness.Item
 				for i := range batch {
 					// Each pusher sends a batch's ids in a different order.
 					id := fmt.Sprintf("id-%d", from+(i*7+k*3)%batch)
-					items = append(items, Item{Queue: "race", Partition: "one", Payload: id, TransactionID: id})
+					items = append(items, harness.Item{Queue: "race", Partition: "one", Payload: id, TransactionID: id})
 				}
 				vs, err := tryPush(ctx, brokers[k%len(brokers)], items)
 				if err != nil {
@@ -152,15 +153,15 @@ func race(ctx context.Context, t *testing.T, brokers []*broker.Process, ids, tim
 	}
 }
 
-func tryPush(ctx context.Context, p *broker.Process, items []Item) ([]Verdict, error) {
-	status, text, err := Try(ctx, p, "POST", "/api/v1/push", map[string]any{"items": items})
+func tryPush(ctx context.Context, p *broker.Process, items []harness.Item) ([]harness.Verdict, error) {
+	status, text, err := harness.Try(ctx, p, "POST", "/api/v1/push", map[string]any{"items": items})
 	if err != nil {
 		return nil, err
 	}
 	if status != http.StatusCreated {
 		return nil, fmt.Errorf("answered %d: %s", status, text)
 	}
-	var vs []Verdict
+	var vs []harness.Verdict
 	if err := json.Unmarshal(text, &vs); err != nil {
 		return nil, err
 	}
@@ -173,19 +174,19 @@ func tryPush(ctx context.Context, p *broker.Process, items []Item) ([]Verdict, e
 // Fifty connections push the same new id at the same moment, and exactly one push is queued.
 func TestConcurrentFirstPushesQueueOne(t *testing.T) {
 	t.Parallel()
-	p, ctx := Shared(t), Within(t, 2*time.Minute)
+	p, ctx := harness.Shared(t), harness.Within(t, 2*time.Minute)
 	const rounds, pushers = 50, 50
 	var took []time.Duration
 	for round := range rounds {
 		var mu sync.Mutex
 		var wg sync.WaitGroup
-		var got []Verdict
+		var got []harness.Verdict
 		begin := make(chan struct{})
 		for range pushers {
 			wg.Go(func() {
 				<-begin
 				start := time.Now()
-				vs, err := tryPush(ctx, p, []Item{{Queue: "barrier", Payload: round, TransactionID: fmt.Sprint(round)}})
+				vs, err := tryPush(ctx, p, []harness.Item{{Queue: "barrier", Payload: round, TransactionID: fmt.Sprint(round)}})
 				mu.Lock()
 				defer mu.Unlock()
 				took = append(took, time.Since(start))
@@ -219,7 +220,7 @@ func TestConcurrentFirstPushesQueueOne(t *testing.T) {
 // pushes do not deadlock.
 func TestConcurrentBatchesInAnyOrderQueueEachIDOnce(t *testing.T) {
 	t.Parallel()
-	p, ctx := Shared(t), Within(t, 2*time.Minute)
+	p, ctx := harness.Shared(t), harness.Within(t, 2*time.Minute)
 	const rounds, pushers, ids = 20, 10, 20
 	for round := range rounds {
 		var mu sync.Mutex
@@ -227,10 +228,10 @@ func TestConcurrentBatchesInAnyOrderQueueEachIDOnce(t *testing.T) {
 		queued, offsets := map[string]int{}, map[string]int64{}
 		begin := make(chan struct{})
 		for range pushers {
-			var items []Item
+			var items []harness.Item
 			for _, i := range rand.Perm(ids) {
 				// Use two partitions, so that multi-partition calls also contend.
-				items = append(items, Item{
+				items = append(items, harness.Item{
 					Queue: "orders-of-ids", Partition: fmt.Sprint(i % 2), Payload: i, TransactionID: fmt.Sprint(round, "-", i),
 				})
 			}
@@ -272,40 +273,40 @@ func TestConcurrentBatchesInAnyOrderQueueEachIDOnce(t *testing.T) {
 // State cached under the old window must not make it look new.
 func TestARaisedWindowHoldsAtOnce(t *testing.T) {
 	t.Parallel()
-	ctx, dir := Within(t, time.Minute), broker.TempDataDir(t)
-	a := Start(t, broker.Config{DataDir: dir})
-	b := Second(t, dir)
+	ctx, dir := harness.Within(t, time.Minute), broker.TempDataDir(t)
+	a := harness.Start(t, broker.Config{DataDir: dir})
+	b := harness.Second(t, dir)
 	window := func(p *broker.Process, seconds int) {
 		t.Helper()
-		Call(ctx, t, p, "POST", "/api/v1/configure", map[string]any{
+		harness.Call(ctx, t, p, "POST", "/api/v1/configure", map[string]any{
 			"queue": "raised", "options": map[string]int{"dedupWindowSeconds": seconds},
 		}, nil, http.StatusOK, http.StatusCreated)
 	}
-	x := Item{Queue: "raised", Payload: "x", TransactionID: "x"}
+	x := harness.Item{Queue: "raised", Payload: "x", TransactionID: "x"}
 	window(a, 1)
-	first := Push(ctx, t, a, x)[0]
+	first := harness.Push(ctx, t, a, x)[0]
 	// Wait until the one-second window has passed by the database's clock.
 	for {
-		v := Push(ctx, t, a, Item{Queue: "raised", Payload: "x", TransactionID: fmt.Sprint("other", time.Now().UnixNano())})[0]
+		v := harness.Push(ctx, t, a, harness.Item{Queue: "raised", Payload: "x", TransactionID: fmt.Sprint("other", time.Now().UnixNano())})[0]
 		if v.Offset > 1 && olderThan(ctx, t, dir, 1500*time.Millisecond) {
 			break
 		}
 	}
 	window(b, 3600) // through the other broker, so that a does not know yet
 	for who, p := range map[string]*broker.Process{"the broker that raised it": b, "the other one": a} {
-		v := Push(ctx, t, p, x)[0]
+		v := harness.Push(ctx, t, p, x)[0]
 		if v.Status != "duplicate" || v.MessageID != first.MessageID || v.Offset != first.Offset {
 			t.Errorf("%s: %+v, want a duplicate of %+v", who, v, first)
 		}
 	}
 	window(a, 0)
 	for i := range 2 {
-		if v := Push(ctx, t, a, x)[0]; v.Status != "queued" {
+		if v := harness.Push(ctx, t, a, x)[0]; v.Status != "queued" {
 			t.Errorf("window 0, push %d: %+v", i, v)
 		}
 	}
 	window(a, 3600)
-	if v := Push(ctx, t, b, x)[0]; v.Status != "duplicate" || v.Offset != first.Offset {
+	if v := harness.Push(ctx, t, b, x)[0]; v.Status != "duplicate" || v.Offset != first.Offset {
 		t.Errorf("stored twice, window raised: %+v, want a duplicate of the first, %+v", v, first)
 	}
 }
@@ -315,7 +316,7 @@ func TestARaisedWindowHoldsAtOnce(t *testing.T) {
 func olderThan(ctx context.Context, t *testing.T, dataDir string, age time.Duration) bool {
 	t.Helper()
 	var older bool
-	c := Database(ctx, t, dataDir)
+	c := harness.Database(ctx, t, dataDir)
 	defer c.Close(ctx)
 	err := c.QueryRow(ctx, "SELECT min(created_at) < clock_timestamp() - $1::interval FROM queen.log_txns", age.String()).Scan(&older)
 	if err != nil {

@@ -1,6 +1,6 @@
 //go:build deploy
 
-package compat
+package e2e
 
 import (
 	"fmt"

@@ -1,4 +1,4 @@
-package compat
+package e2e
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
 )
 
 // With embedded PostgreSQL, the database restarts too.
@@ -60,7 +61,7 @@ func TestGroupsSurviveADeploy(t *testing.T) {
 // databaseWithoutBrokers returns the URL of an empty database.
 func databaseWithoutBrokers(t *testing.T) string {
 	t.Helper()
-	pg, err := broker.Postgres(Server(t))
+	pg, err := broker.Postgres(harness.Server(t))
 	if err != nil {
 		t.Fatal(err)
 	}

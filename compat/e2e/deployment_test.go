@@ -1,4 +1,4 @@
-package compat
+package e2e
 
 import (
 	"context"
@@ -17,6 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
+	"queenmq/compat/internal/suite"
 )
 
 const (
@@ -59,7 +61,7 @@ func (m *steadyMember) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e kgo.Broker
 }
 
 func newDeployment(t *testing.T, databaseURL string, brokers int) *deployment {
-	d := &deployment{t: t, ctx: Within(t, CaseMax), url: databaseURL, brokers: make([]atomic.Pointer[broker.Process], brokers)}
+	d := &deployment{t: t, ctx: harness.Within(t, harness.CaseMax), url: databaseURL, brokers: make([]atomic.Pointer[broker.Process], brokers)}
 	for range brokers {
 		d.dirs = append(d.dirs, broker.TempDataDir(t))
 	}
@@ -88,7 +90,7 @@ func (d *deployment) start(i int) {
 	if d.defaults {
 		env = []string{"QUEEN_KAFKA_GROUP_DRAIN=7s"}
 	}
-	p := Start(d.t, broker.Config{DataDir: d.dirs[i], DatabaseURL: d.url, Env: env})
+	p := harness.Start(d.t, broker.Config{DataDir: d.dirs[i], DatabaseURL: d.url, Env: env})
 	d.indexes.Store(p.Kafka, i)
 	d.brokers[i].Store(p)
 }
@@ -118,7 +120,7 @@ func (d *deployment) dial(ctx context.Context, network, addr string) (net.Conn, 
 func (d *deployment) client(opts ...kgo.Opt) *kgo.Client {
 	d.t.Helper()
 	cl, err := kgo.NewClient(append(opts, kgo.WithContext(d.ctx), kgo.SeedBrokers(deploySeed), kgo.Dialer(d.dial), kgo.AlwaysRetryEOF(),
-		kgo.RequestRetries(10_000), kgo.RetryTimeout(CaseMax), kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }),
+		kgo.RequestRetries(10_000), kgo.RetryTimeout(harness.CaseMax), kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }),
 		kgo.FetchMaxWait(500*time.Millisecond), kgo.MetadataMaxAge(time.Second), kgo.MetadataMinAge(100*time.Millisecond))...)
 	d.check(err)
 	d.t.Cleanup(cl.Close)
@@ -198,7 +200,7 @@ func (d *deployment) startMember(group string, opts []kgo.Opt) {
 	if d.defaults {
 		m.client = d.defaultClient(opts...)
 	} else {
-		m.client = d.client(append(opts, kgo.SessionTimeout(CaseMax), kgo.HeartbeatInterval(250*time.Millisecond))...)
+		m.client = d.client(append(opts, kgo.SessionTimeout(harness.CaseMax), kgo.HeartbeatInterval(250*time.Millisecond))...)
 	}
 	d.members = append(d.members, m)
 	var polling sync.WaitGroup
@@ -234,7 +236,7 @@ func (d *deployment) verify(after string) {
 	d.produced += batch
 	for _, m := range d.members {
 		d.until(m.group+" has a coordinator", func() bool {
-			req := OffsetCommitRequest(m.group, Topic{Name: deployTopic, ID: d.topicID}, Commit{Member: m.id, Generation: m.generation, LeaderEpoch: -1})
+			req := suite.OffsetCommitRequest(m.group, suite.Topic{Name: deployTopic, ID: d.topicID}, suite.Commit{Member: m.id, Generation: m.generation, LeaderEpoch: -1})
 			resp, err := req.RequestWith(d.ctx, d.producer) // the member must find the coordinator by itself
 			if err != nil {
 				return false

@@ -1,4 +1,4 @@
-package compat
+package e2e
 
 import (
 	"bytes"
@@ -10,6 +10,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"queenmq/compat/internal/harness"
+	"queenmq/compat/internal/suite"
 )
 
 // kcat runs kcat, the command-line client built on librdkafka, and returns its stdout.
@@ -28,7 +31,7 @@ func kcat(ctx context.Context, t *testing.T, args ...string) []byte {
 // kcat produces and consumes 100,000 lines with keys and headers, in every codec.
 func TestKcatRoundTrip(t *testing.T) {
 	t.Parallel()
-	p := Shared(t)
+	p := harness.Shared(t)
 	const n = 100_000
 	var in, want bytes.Buffer
 	for i := range n {
@@ -40,10 +43,10 @@ func TestKcatRoundTrip(t *testing.T) {
 	if err := os.WriteFile(file, in.Bytes(), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, c := range Codecs {
+	for _, c := range suite.Codecs {
 		t.Run(c.Name, func(t *testing.T) {
 			t.Parallel()
-			ctx := Within(t, 2*time.Minute)
+			ctx := harness.Within(t, 2*time.Minute)
 			topic := "kcat-" + c.Name
 			kcat(ctx, t, "-P", "-q", "-b", p.Kafka, "-t", topic, "-p", "0", "-K", "|", "-z", c.Name,
 				"-H", "h1=one", "-H", "h2=", "-l", file)
@@ -69,7 +72,7 @@ func firstDifference(got, want []byte) string {
 // kcat -G joins a group, and a second run resumes where the first stopped.
 func TestKcatGroup(t *testing.T) {
 	t.Parallel()
-	p, ctx := Shared(t), Within(t, 2*time.Minute)
+	p, ctx := harness.Shared(t), harness.Within(t, 2*time.Minute)
 	const topic, group = "kcat-group", "kcat-readers"
 	lines := func(from int) string {
 		var b strings.Builder

@@ -1,4 +1,4 @@
-package compat
+package e2e
 
 import (
 	"bufio"
@@ -14,20 +14,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
+	"queenmq/compat/internal/suite"
 )
 
 // An idle broker uses little memory, and frames that declare large sizes do not make it grow.
 func TestMemoryOfAnIdleAndOfAMolestedBroker(t *testing.T) {
 	t.Parallel()
-	ctx := Within(t, time.Minute)
-	p := Start(t, broker.Config{DataDir: broker.TempDataDir(t)})
-	Push(ctx, t, p, Item{Queue: "q", Payload: 1})
-	_, idle := Resident(t, p.PID())
+	ctx := harness.Within(t, time.Minute)
+	p := harness.Start(t, broker.Config{DataDir: broker.TempDataDir(t)})
+	harness.Push(ctx, t, p, harness.Item{Queue: "q", Payload: 1})
+	_, idle := harness.Resident(t, p.PID())
 	if idle > 60<<20 {
 		t.Errorf("an idle broker holds %d MiB, want under 60", idle>>20)
 	}
 	var during int64
-	On(t, p, func(_ context.Context, k *T) {
+	harness.On(t, p, func(_ context.Context, k *suite.T) {
 		// Open many connections that each declare a large frame and send only its start. The sizes
 		// that the broker accepts add up to less than its in-flight budget, so no other request has
 		// to wait.
@@ -39,12 +41,12 @@ func TestMemoryOfAnIdleAndOfAMolestedBroker(t *testing.T) {
 			_, _ = w.Conn.Write(append(head, 0, 4, 0, 0, 0, 1, 0xff, 0xff)) // the broker may have closed the connection
 		}
 		// Valid requests are still served meanwhile.
-		Ask[*kmsg.MetadataResponse](k.Dial(), kmsg.NewPtrMetadataRequest(), k.Max(kmsg.Metadata, Newest))
-		Push(ctx, t, p, Item{Queue: "q", Payload: 2})
+		suite.Ask[*kmsg.MetadataResponse](k.Dial(), kmsg.NewPtrMetadataRequest(), k.Max(kmsg.Metadata, suite.Newest))
+		harness.Push(ctx, t, p, harness.Item{Queue: "q", Payload: 2})
 		// Only Linux reports the peak, so also measure while the connections are open.
-		during, _ = Resident(t, p.PID())
+		during, _ = harness.Resident(t, p.PID())
 	})
-	_, after := Resident(t, p.PID())
+	_, after := harness.Resident(t, p.PID())
 	after = max(after, during)
 	if grown := after - idle; grown > 20<<20 {
 		t.Errorf("300 lying frames made it %d MiB larger, want under 20", grown>>20)
@@ -55,11 +57,11 @@ func TestMemoryOfAnIdleAndOfAMolestedBroker(t *testing.T) {
 // Queen returns an error code for null records, whereas Apache Kafka sends no response.
 func TestNullRecordsAreRefused(t *testing.T) {
 	t.Parallel()
-	On(t, Shared(t), func(_ context.Context, k *T) {
+	harness.On(t, harness.Shared(t), func(_ context.Context, k *suite.T) {
 		tp := k.Topic(1)
-		for _, limit := range []int16{3, 7, 9, Newest} {
+		for _, limit := range []int16{3, 7, 9, suite.Newest} {
 			v := k.Max(kmsg.Produce, limit)
-			got := k.Dial().Produce(tp, v, -1, Part{Partition: 0, Records: nil})
+			got := k.Dial().Produce(tp, v, -1, suite.Part{Partition: 0, Records: nil})
 			if got[0].ErrorCode == 0 {
 				k.Errorf("v%d: null records were taken", v)
 			}
@@ -71,7 +73,7 @@ func TestNullRecordsAreRefused(t *testing.T) {
 // On the HTTP port, malformed input gets status 400 or a closed connection.
 func TestForeignBytesOnTheHTTPPort(t *testing.T) {
 	t.Parallel()
-	p, ctx := Shared(t), Within(t, time.Minute)
+	p, ctx := harness.Shared(t), harness.Within(t, time.Minute)
 	for _, junk := range []string{
 		"\x00\x00\x00\x0e\x00\x12\x00\x00\x00\x00\x00\x01\xff\xff", // a Kafka frame
 		"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03",             // TLS
@@ -102,5 +104,5 @@ func TestForeignBytesOnTheHTTPPort(t *testing.T) {
 		}
 		conn.Close()
 	}
-	Push(ctx, t, p, Item{Queue: "after-junk", Payload: 1})
+	harness.Push(ctx, t, p, harness.Item{Queue: "after-junk", Payload: 1})
 }

@@ -1,4 +1,4 @@
-package compat
+package e2e
 
 import (
 	"bytes"
@@ -15,6 +15,8 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"queenmq/compat/internal/harness"
 )
 
 // door is a message in an HTTP pop response, with its key, value and headers.
@@ -89,18 +91,18 @@ func kafkaHeaders(r *kgo.Record) []string {
 // writes, with the same values, keys, headers, nulls, offsets and order.
 func TestBothDoorsSeeOneQueue(t *testing.T) {
 	t.Parallel()
-	p := Shared(t)
+	p := harness.Shared(t)
 	run := "-" + uuid.NewString()[:8]
 	popAll := func(ctx context.Context, t *testing.T, path string) []door {
 		t.Helper()
 		var a struct{ Messages []door }
-		Call(ctx, t, p, "GET", path, nil, &a, http.StatusOK, http.StatusNoContent)
+		harness.Call(ctx, t, p, "GET", path, nil, &a, http.StatusOK, http.StatusNoContent)
 		return a.Messages
 	}
 
 	t.Run("pushed over HTTP, read by Kafka", func(t *testing.T) {
 		t.Parallel()
-		ctx := Within(t, 2*time.Minute)
+		ctx := harness.Within(t, 2*time.Minute)
 		var items []map[string]any
 		for i := range 10 {
 			items = append(items, map[string]any{
@@ -109,9 +111,9 @@ func TestBothDoorsSeeOneQueue(t *testing.T) {
 			})
 		}
 		items[9] = map[string]any{"queue": "http-to-kafka" + run, "tombstone": true, "keyBase64": "/w==", "transactionIdBase64": "/w=="}
-		var vs []Verdict
-		Call(ctx, t, p, "POST", "/api/v1/push", map[string]any{"items": items}, &vs, http.StatusCreated)
-		for i, r := range ReadAll(ctx, t, p, "http-to-kafka"+run, 10) {
+		var vs []harness.Verdict
+		harness.Call(ctx, t, p, "POST", "/api/v1/push", map[string]any{"items": items}, &vs, http.StatusCreated)
+		for i, r := range harness.ReadAll(ctx, t, p, "http-to-kafka"+run, 10) {
 			value, key := fmt.Sprintf(`{"n":%d}`, i), fmt.Sprint("k", i)
 			headers := []string{"queen-transaction-id=" + fmt.Sprint("id-", i), "h=v", "h null", "b=\xff\x00"}
 			if i == 9 {
@@ -125,7 +127,7 @@ func TestBothDoorsSeeOneQueue(t *testing.T) {
 
 	t.Run("produced by Kafka, popped over HTTP", func(t *testing.T) {
 		t.Parallel()
-		ctx := Within(t, 2*time.Minute)
+		ctx := harness.Within(t, 2*time.Minute)
 		sent := []*kgo.Record{
 			{Value: []byte("\x00\xff not JSON")},
 			{Value: nil, Key: []byte("k")},
@@ -138,7 +140,7 @@ func TestBothDoorsSeeOneQueue(t *testing.T) {
 			{Value: []byte("\"\xff\"")},
 			{Value: []byte(" 2 ")},
 		}
-		cl := Kafka(t, p, kgo.DefaultProduceTopic("kafka-to-http"+run), kgo.AllowAutoTopicCreation())
+		cl := harness.Kafka(t, p, kgo.DefaultProduceTopic("kafka-to-http"+run), kgo.AllowAutoTopicCreation())
 		for _, r := range sent {
 			if err := cl.ProduceSync(ctx, r).FirstErr(); err != nil {
 				t.Fatal(err)
@@ -171,9 +173,9 @@ func TestBothDoorsSeeOneQueue(t *testing.T) {
 
 	t.Run("both at once on one partition", func(t *testing.T) {
 		t.Parallel()
-		ctx := Within(t, 2*time.Minute)
+		ctx := harness.Within(t, 2*time.Minute)
 		const each = 500
-		cl := Kafka(t, p, kgo.DefaultProduceTopic("both-doors"+run))
+		cl := harness.Kafka(t, p, kgo.DefaultProduceTopic("both-doors"+run))
 		if _, err := kadm.NewClient(cl).CreateTopic(ctx, 1, 1, nil, "both-doors"+run); err != nil {
 			t.Fatal(err)
 		}
@@ -188,18 +190,18 @@ func TestBothDoorsSeeOneQueue(t *testing.T) {
 			done <- nil
 		}()
 		for i := range each / 5 {
-			var items []Item
+			var items []harness.Item
 			for n := range 5 {
-				items = append(items, Item{Queue: "both-doors" + run, Partition: "0", Payload: fmt.Sprint("h", i*5+n)})
+				items = append(items, harness.Item{Queue: "both-doors" + run, Partition: "0", Payload: fmt.Sprint("h", i*5+n)})
 			}
-			Push(ctx, t, p, items...)
+			harness.Push(ctx, t, p, items...)
 		}
 		if err := <-done; err != nil {
 			t.Fatal(err)
 		}
 		var byKafka, byHTTP []string
 		next := map[byte]int{}
-		for i, r := range ReadAll(ctx, t, p, "both-doors"+run, 2*each) {
+		for i, r := range harness.ReadAll(ctx, t, p, "both-doors"+run, 2*each) {
 			byKafka = append(byKafka, fmt.Sprint(r.Offset, r.Value))
 			if want := fmt.Sprintf(`"%c%d"`, r.Value[1], next[r.Value[1]]); r.Offset != int64(i) || string(r.Value) != want {
 				t.Fatalf("record %d: offset %d, %s; want the next of its door, %s", i, r.Offset, r.Value, want)
@@ -222,8 +224,8 @@ func TestBothDoorsSeeOneQueue(t *testing.T) {
 
 	t.Run("a group of one name has one position", func(t *testing.T) {
 		t.Parallel()
-		ctx := Within(t, 2*time.Minute)
-		cl := Kafka(t, p, kgo.DefaultProduceTopic("one-group"+run), kgo.AllowAutoTopicCreation())
+		ctx := harness.Within(t, 2*time.Minute)
+		cl := harness.Kafka(t, p, kgo.DefaultProduceTopic("one-group"+run), kgo.AllowAutoTopicCreation())
 		for i := range 10 {
 			if err := cl.ProduceSync(ctx, kgo.StringRecord(fmt.Sprint(i))).FirstErr(); err != nil {
 				t.Fatal(err)
@@ -251,7 +253,7 @@ func TestBothDoorsSeeOneQueue(t *testing.T) {
 		for _, d := range got {
 			acks = append(acks, map[string]any{"transactionId": d.TransactionID, "partitionId": d.PartitionID, "leaseId": d.LeaseID, "status": "completed"})
 		}
-		Call(ctx, t, p, "POST", "/api/v1/ack/batch", map[string]any{"acknowledgments": acks, "consumerGroup": "doors-same" + run}, nil, http.StatusOK)
+		harness.Call(ctx, t, p, "POST", "/api/v1/ack/batch", map[string]any{"acknowledgments": acks, "consumerGroup": "doors-same" + run}, nil, http.StatusOK)
 		if same, other := position("doors-same"+run), position("doors-other"+run); same != 4 || other != 2 {
 			t.Errorf("after acks of 4 messages the group is at %d, another at %d; want 4 and 2", same, other)
 		}

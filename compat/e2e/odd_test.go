@@ -1,4 +1,4 @@
-package compat
+package e2e
 
 import (
 	"context"
@@ -14,6 +14,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
 )
 
 // raw sends an HTTP request with the body unchanged, and returns the status and response body.
@@ -40,12 +41,12 @@ func raw(ctx context.Context, t *testing.T, p *broker.Process, method, path, bod
 // does not affect the others in its request. No input causes status 500.
 func TestOddThingsOverHTTP(t *testing.T) {
 	t.Parallel()
-	p := Shared(t)
+	p := harness.Shared(t)
 	run := "odd-" + uuid.NewString()[:8]
 
 	t.Run("payloads", func(t *testing.T) {
 		t.Parallel()
-		ctx := Within(t, 2*time.Minute)
+		ctx := harness.Within(t, 2*time.Minute)
 		for i, payload := range []string{
 			`"\u0000"`, `"a\u0000b\ud800"`, `"\udfff\ud800"`, `1e400`, `-0`, `12345678901234567890.123456789012345678901234567890`,
 			`{"a":1,"a":2,"a":{"a":3}}`, `""`, `null`, `[ 1 ,	2 ]`, `"\/\b\f"`, `"` + strings.Repeat("x", 1_000_000) + `"`,
@@ -65,7 +66,7 @@ func TestOddThingsOverHTTP(t *testing.T) {
 
 	t.Run("bodies", func(t *testing.T) {
 		t.Parallel()
-		ctx := Within(t, 2*time.Minute)
+		ctx := harness.Within(t, 2*time.Minute)
 		item := func(payload string) string { return `{"items":[{"queue":"` + run + `-b","payload":` + payload + `}]}` }
 		for _, f := range []struct{ body, code, says string }{
 			{item(strings.Repeat("[", 10_000) + strings.Repeat("]", 10_000)), "bad_json", "nested deeper than 1000"},
@@ -95,11 +96,11 @@ func TestOddThingsOverHTTP(t *testing.T) {
 
 	t.Run("neighbours", func(t *testing.T) {
 		t.Parallel()
-		ctx := Within(t, 2*time.Minute)
+		ctx := harness.Within(t, 2*time.Minute)
 		q := run + "-n"
 		status, text := raw(ctx, t, p, "POST", "/api/v1/push", `{"items":[{"queue":"`+q+`","payload":1,"transactionId":"a"},{"queue":"`+q+`","payload":2,"transactionId":"\ud800"},`+
 			`{"queue":"`+q+`\u0001","payload":3},{"queue":"`+q+`","payload":"`+strings.Repeat("y", 2_000_000)+`"},{"queue":"`+q+`","payload":5,"transactionIdBase64":"AP8="}]}`)
-		var vs []Verdict
+		var vs []harness.Verdict
 		if status != http.StatusCreated || json.Unmarshal([]byte(text), &vs) != nil || len(vs) != 5 {
 			t.Fatalf("%d %.500s", status, text)
 		}
@@ -110,19 +111,19 @@ func TestOddThingsOverHTTP(t *testing.T) {
 		if got != "queued error error error queued " {
 			t.Errorf("outcomes %s: %s", got, text)
 		}
-		if ms := Pop(ctx, t, p, "/api/v1/pop/queue/"+q+"?batch=10"); len(ms) != 2 {
+		if ms := harness.Pop(ctx, t, p, "/api/v1/pop/queue/"+q+"?batch=10"); len(ms) != 2 {
 			t.Errorf("%d messages are there, want the two", len(ms))
 		}
 	})
 
 	t.Run("names", func(t *testing.T) {
 		t.Parallel()
-		ctx := Within(t, 2*time.Minute)
+		ctx := harness.Within(t, 2*time.Minute)
 		for _, name := range []string{
 			run + "/a%2Fb?c#d", run + "..", run + " ", run + "é漢😀", run + "\"\\{}'", run + "+&=;", run + "\u007f\u0085\u202e", run + strings.Repeat("x", 249-len(run)),
 		} {
 			at := url.PathEscape(name)
-			vs := Push(ctx, t, p, Item{Queue: name, Partition: name, Payload: 1, TransactionID: name})
+			vs := harness.Push(ctx, t, p, harness.Item{Queue: name, Partition: name, Payload: 1, TransactionID: name})
 			if vs[0].Status != "queued" || vs[0].TransactionID != name {
 				t.Errorf("%q: pushed as %+v", name, vs[0])
 				continue
@@ -136,13 +137,13 @@ func TestOddThingsOverHTTP(t *testing.T) {
 					t.Errorf("%q: GET %s: %d %s", name, path, status, text)
 				}
 			}
-			ms := Pop(ctx, t, p, "/api/v1/pop/queue/"+at+"/partition/"+at+"?consumerGroup="+url.QueryEscape(name))
+			ms := harness.Pop(ctx, t, p, "/api/v1/pop/queue/"+at+"/partition/"+at+"?consumerGroup="+url.QueryEscape(name))
 			if len(ms) != 1 || ms[0].TransactionID != name {
 				t.Errorf("%q: popped %+v", name, ms)
 				continue
 			}
 			var acked []struct{ Success bool }
-			Call(ctx, t, p, "POST", "/api/v1/ack", map[string]any{
+			harness.Call(ctx, t, p, "POST", "/api/v1/ack", map[string]any{
 				"transactionId": name, "partitionId": ms[0].PartitionID, "leaseId": ms[0].LeaseID, "consumerGroup": name, "status": "completed",
 			}, &acked, http.StatusOK)
 			if !acked[0].Success {
@@ -161,7 +162,7 @@ func TestOddThingsOverHTTP(t *testing.T) {
 
 	t.Run("ids that are no text", func(t *testing.T) {
 		t.Parallel()
-		ctx := Within(t, 2*time.Minute)
+		ctx := harness.Within(t, 2*time.Minute)
 		q := run + "-ids"
 		for _, id := range []string{"AA==", "/w==", "gIGC", "CgA="} {
 			body := `{"items":[{"queue":"` + q + `","payload":1,"transactionIdBase64":"` + id + `"}]}`
@@ -171,7 +172,7 @@ func TestOddThingsOverHTTP(t *testing.T) {
 					t.Errorf("%s, time %d: %d %s", id, n+1, status, text)
 				}
 			}
-			ms := Pop(ctx, t, p, "/api/v1/pop/queue/"+q)
+			ms := harness.Pop(ctx, t, p, "/api/v1/pop/queue/"+q)
 			if len(ms) != 1 {
 				t.Fatalf("%s: %d messages", id, len(ms))
 			}

@@ -1,4 +1,4 @@
-package compat
+package e2e
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
 )
 
 // Push, pop and ack must not wait for an unrelated transaction to end. `make snapshot` measures
@@ -15,9 +16,9 @@ import (
 func TestMessagesAreDeliveredBesideAnOpenSnapshot(t *testing.T) {
 	t.Parallel()
 	dir := broker.TempDataDir(t)
-	p := Start(t, broker.Config{DataDir: dir})
-	ctx := Within(t, CaseMax)
-	tx, err := Database(ctx, t, dir).BeginTx(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead})
+	p := harness.Start(t, broker.Config{DataDir: dir})
+	ctx := harness.Within(t, harness.CaseMax)
+	tx, err := harness.Database(ctx, t, dir).BeginTx(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,12 +28,12 @@ func TestMessagesAreDeliveredBesideAnOpenSnapshot(t *testing.T) {
 	// The second message can be popped only if the first ack released the partition.
 	for i := range 2 {
 		id := fmt.Sprint("message-", i)
-		Push(ctx, t, p, Item{Queue: "q", Payload: i, TransactionID: id})
-		got := Pop(ctx, t, p, "/api/v1/pop/queue/q?leaseSeconds=300&wait=true&timeout=60000")
+		harness.Push(ctx, t, p, harness.Item{Queue: "q", Payload: i, TransactionID: id})
+		got := harness.Pop(ctx, t, p, "/api/v1/pop/queue/q?leaseSeconds=300&wait=true&timeout=60000")
 		if len(got) != 1 || got[0].TransactionID != id {
 			t.Fatalf("popped %+v, want %s", got, id)
 		}
-		Call(ctx, t, p, "POST", "/api/v1/ack", map[string]any{
+		harness.Call(ctx, t, p, "POST", "/api/v1/ack", map[string]any{
 			"transactionId": id, "partitionId": got[0].PartitionID, "leaseId": got[0].LeaseID, "status": "completed",
 		}, nil, http.StatusOK)
 	}

@@ -1,4 +1,4 @@
-package compat
+package e2e
 
 import (
 	"fmt"
@@ -10,23 +10,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
 )
 
 // On a topic that takes its dedup ids from record keys, a record that an unmodified Kafka producer
 // resends is stored once. This also holds for another producer, and after kill -9.
 func TestStockProducerIsDeduplicatedByKey(t *testing.T) {
 	t.Parallel()
-	ctx, dir := Within(t, 3*time.Minute), broker.TempDataDir(t)
-	p := Start(t, broker.Config{DataDir: dir})
+	ctx, dir := harness.Within(t, 3*time.Minute), broker.TempDataDir(t)
+	p := harness.Start(t, broker.Config{DataDir: dir})
 	source, window := "key", "3600"
-	if _, err := kadm.NewClient(Kafka(t, p)).CreateTopic(ctx, 1, 1, map[string]*string{
+	if _, err := kadm.NewClient(harness.Kafka(t, p)).CreateTopic(ctx, 1, 1, map[string]*string{
 		"queen.dedup.source": &source, "queen.dedup.window.seconds": &window,
 	}, "orders"); err != nil {
 		t.Fatal(err)
 	}
 	offsets := func(p *broker.Process, opts ...kgo.Opt) (out []int64) {
 		t.Helper()
-		cl := Kafka(t, p, append(opts, kgo.DefaultProduceTopic("orders"))...)
+		cl := harness.Kafka(t, p, append(opts, kgo.DefaultProduceTopic("orders"))...)
 		defer cl.Close()
 		for i := range 5 {
 			r := &kgo.Record{Key: fmt.Appendf(nil, "order-%d", i), Value: []byte("x")}
@@ -47,13 +48,13 @@ func TestStockProducerIsDeduplicatedByKey(t *testing.T) {
 	check("first", offsets(p))
 	check("by another producer", offsets(p))
 	check("without idempotence, compressed", offsets(p, kgo.DisableIdempotentWrite(), kgo.ProducerBatchCompression(kgo.ZstdCompression())))
-	check("through a second broker", offsets(Second(t, dir)))
+	check("through a second broker", offsets(harness.Second(t, dir)))
 	if err := p.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	p = Start(t, broker.Config{DataDir: dir})
+	p = harness.Start(t, broker.Config{DataDir: dir})
 	check("after kill -9 and restart", offsets(p))
-	got := Push(ctx, t, p, Item{Queue: "orders", Partition: "0", Payload: 1, TransactionID: "order-3"})[0]
+	got := harness.Push(ctx, t, p, harness.Item{Queue: "orders", Partition: "0", Payload: 1, TransactionID: "order-3"})[0]
 	if got.Status != "duplicate" || got.Offset != 3 {
 		t.Errorf("the same id over HTTP: %+v, want a duplicate at 3", got)
 	}

@@ -1,4 +1,4 @@
-package compat
+package e2e
 
 import (
 	"context"
@@ -7,6 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"queenmq/compat/internal/harness"
+	"queenmq/compat/internal/suite"
 )
 
 // heartbeatHook is called after each Heartbeat response.
@@ -22,10 +25,10 @@ func (h heartbeatHook) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, _ kgo.Broker
 // position. It would process records again that another member has committed.
 func TestRemovedMemberResumesAtTheCommittedOffset(t *testing.T) {
 	t.Parallel()
-	On(t, Shared(t), func(ctx context.Context, k *T) {
+	harness.On(t, harness.Shared(t), func(ctx context.Context, k *suite.T) {
 		tp, group := k.Topic(1), k.Group()
 		w := k.DialTo(k.Coordinator(group))
-		w.Produce(tp, 9, -1, Part{Partition: 0, Records: Values("0", "1", "2").Encode()})
+		w.Produce(tp, 9, -1, suite.Part{Partition: 0, Records: suite.Values("0", "1", "2").Encode()})
 		// The client sends one early heartbeat after each join, and then none for minutes.
 		heartbeats := make(chan struct{}, 100)
 		cl := k.Client(kgo.ConsumerGroup(group), kgo.ConsumeTopics(tp.Name), kgo.DisableAutoCommit(),
@@ -42,8 +45,8 @@ func TestRemovedMemberResumesAtTheCommittedOffset(t *testing.T) {
 		}
 		first := offsetAfterJoin(1)
 		member, _ := cl.GroupMetadata()
-		k.MustSucceed("LeaveGroup", Ask[*kmsg.LeaveGroupResponse](w, &kmsg.LeaveGroupRequest{Group: group, MemberID: member}, 2).ErrorCode)
-		k.MustSucceed("OffsetCommit", w.Commit(group, tp, 8, Commit{Offset: 2, LeaderEpoch: -1}))
+		k.MustSucceed("LeaveGroup", suite.Ask[*kmsg.LeaveGroupResponse](w, &kmsg.LeaveGroupRequest{Group: group, MemberID: member}, 2).ErrorCode)
+		k.MustSucceed("OffsetCommit", w.Commit(group, tp, 8, suite.Commit{Offset: 2, LeaderEpoch: -1}))
 		cl.ForceRebalance()
 		if second := offsetAfterJoin(2); first != 0 || second != 2 {
 			k.Errorf("read offsets %d and %d, want 0 and 2", first, second)

@@ -1,4 +1,4 @@
-package compat
+package e2e
 
 import (
 	"fmt"
@@ -8,19 +8,21 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"queenmq/compat/internal/harness"
 )
 
 // A topic created by a Kafka client has no dedup window. The same record sent a thousand times
 // becomes a thousand messages with distinct ids.
 func TestKafkaTopicsStoreEveryRecord(t *testing.T) {
 	t.Parallel()
-	p := Shared(t)
+	p := harness.Shared(t)
 	for how, create := range map[string]bool{"by CreateTopics": true, "by auto-create": false} {
 		t.Run(how, func(t *testing.T) {
 			t.Parallel()
-			ctx := Within(t, time.Minute)
+			ctx := harness.Within(t, time.Minute)
 			topic := fmt.Sprintf("shape-%t", create)
-			cl := Kafka(t, p, kgo.DefaultProduceTopic(topic), kgo.AllowAutoTopicCreation())
+			cl := harness.Kafka(t, p, kgo.DefaultProduceTopic(topic), kgo.AllowAutoTopicCreation())
 			if create {
 				if _, err := kadm.NewClient(cl).CreateTopic(ctx, 1, 1, nil, topic); err != nil {
 					t.Fatal(err)
@@ -36,13 +38,13 @@ func TestKafkaTopicsStoreEveryRecord(t *testing.T) {
 			if err := cl.ProduceSync(ctx, rs...).FirstErr(); err != nil {
 				t.Fatal(err)
 			}
-			if q := DescribeQueue(ctx, t, p, topic); q.DedupWindowSeconds != 0 {
+			if q := harness.DescribeQueue(ctx, t, p, topic); q.DedupWindowSeconds != 0 {
 				t.Errorf("window of %d seconds, want 0", q.DedupWindowSeconds)
 			}
 			ids := make(map[string]bool)
-			var last Popped
+			var last harness.Popped
 			for len(ids) < n {
-				ms := Pop(ctx, t, p, "/api/v1/pop/queue/"+topic+"?batch=1000&consumerGroup=g&autoAck=true")
+				ms := harness.Pop(ctx, t, p, "/api/v1/pop/queue/"+topic+"?batch=1000&consumerGroup=g&autoAck=true")
 				if len(ms) == 0 {
 					t.Fatalf("%d of %d messages came", len(ids), n)
 				}
@@ -54,10 +56,10 @@ func TestKafkaTopicsStoreEveryRecord(t *testing.T) {
 					last = m
 				}
 			}
-			if ms := Pop(ctx, t, p, "/api/v1/pop/queue/"+topic+"?consumerGroup=g"); len(ms) > 0 {
+			if ms := harness.Pop(ctx, t, p, "/api/v1/pop/queue/"+topic+"?consumerGroup=g"); len(ms) > 0 {
 				t.Errorf("a message beyond the %d: offset %d", n, ms[0].Offset)
 			}
-			leased := Pop(ctx, t, p, "/api/v1/pop/queue/"+topic+"?batch=10&consumerGroup=other")
+			leased := harness.Pop(ctx, t, p, "/api/v1/pop/queue/"+topic+"?batch=10&consumerGroup=other")
 			if len(leased) != 10 {
 				t.Fatalf("another group got %d messages, want 10", len(leased))
 			}
@@ -66,7 +68,7 @@ func TestKafkaTopicsStoreEveryRecord(t *testing.T) {
 					Success bool   `json:"success"`
 					Error   string `json:"error"`
 				}
-				Call(ctx, t, p, "POST", "/api/v1/ack", map[string]any{
+				harness.Call(ctx, t, p, "POST", "/api/v1/ack", map[string]any{
 					"transactionId": m.TransactionID, "partitionId": m.PartitionID, "leaseId": m.LeaseID,
 					"consumerGroup": "other", "status": "completed",
 				}, &acks, http.StatusOK)
@@ -74,7 +76,7 @@ func TestKafkaTopicsStoreEveryRecord(t *testing.T) {
 					t.Fatalf("ack of %s: %+v", m.TransactionID, acks)
 				}
 			}
-			next := Pop(ctx, t, p, "/api/v1/pop/queue/"+topic+"?batch=1&consumerGroup=other")
+			next := harness.Pop(ctx, t, p, "/api/v1/pop/queue/"+topic+"?batch=1&consumerGroup=other")
 			if len(next) != 1 || next[0].Offset != 10 {
 				t.Errorf("after ten acks: %+v, want offset 10", next)
 			}
@@ -82,8 +84,8 @@ func TestKafkaTopicsStoreEveryRecord(t *testing.T) {
 				t.Errorf("last offset %d, want %d", last.Offset, n-1)
 			}
 			// With a window of 0, two pushes of one id are two messages.
-			first := Push(ctx, t, p, Item{Queue: topic, Payload: 1, TransactionID: "x"})[0]
-			again := Push(ctx, t, p, Item{Queue: topic, Payload: 1, TransactionID: "x"})[0]
+			first := harness.Push(ctx, t, p, harness.Item{Queue: topic, Payload: 1, TransactionID: "x"})[0]
+			again := harness.Push(ctx, t, p, harness.Item{Queue: topic, Payload: 1, TransactionID: "x"})[0]
 			if first.Status != "queued" || again.Status != "queued" || again.Offset != first.Offset+1 {
 				t.Errorf("pushes of one id where the window is 0: %+v, %+v", first, again)
 			}
@@ -94,13 +96,13 @@ func TestKafkaTopicsStoreEveryRecord(t *testing.T) {
 // A queue created over HTTP keeps its dedup window when Kafka clients produce to it.
 func TestHTTPQueuesKeepTheirWindow(t *testing.T) {
 	t.Parallel()
-	p, ctx := Shared(t), Within(t, time.Minute)
+	p, ctx := harness.Shared(t), harness.Within(t, time.Minute)
 	const name = "kept-window"
-	first := Push(ctx, t, p, Item{Queue: name, Payload: "a", TransactionID: "id-1"})[0]
+	first := harness.Push(ctx, t, p, harness.Item{Queue: name, Payload: "a", TransactionID: "id-1"})[0]
 	if first.Status != "queued" || first.Offset != 0 {
 		t.Fatalf("first push: %+v", first)
 	}
-	cl := Kafka(t, p, kgo.DefaultProduceTopic(name))
+	cl := harness.Kafka(t, p, kgo.DefaultProduceTopic(name))
 	const n = 1000
 	var rs []*kgo.Record
 	for range n {
@@ -109,14 +111,14 @@ func TestHTTPQueuesKeepTheirWindow(t *testing.T) {
 	if err := cl.ProduceSync(ctx, rs...).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
-	again := Push(ctx, t, p, Item{Queue: name, Payload: "b", TransactionID: "id-1"})[0]
+	again := harness.Push(ctx, t, p, harness.Item{Queue: name, Payload: "b", TransactionID: "id-1"})[0]
 	if again.Status != "duplicate" || again.MessageID != first.MessageID || again.Offset != 0 {
 		t.Errorf("second push: %+v, want a duplicate of %+v", again, first)
 	}
-	if q := DescribeQueue(ctx, t, p, name); q.DedupWindowSeconds != 3600 {
+	if q := harness.DescribeQueue(ctx, t, p, name); q.DedupWindowSeconds != 3600 {
 		t.Errorf("window of %d seconds, want 3600", q.DedupWindowSeconds)
 	}
-	got := ReadAll(ctx, t, p, name, n+1)
+	got := harness.ReadAll(ctx, t, p, name, n+1)
 	for i, r := range got {
 		if r.Offset != int64(i) {
 			t.Fatalf("offset %d where %d is due", r.Offset, i)
@@ -125,7 +127,7 @@ func TestHTTPQueuesKeepTheirWindow(t *testing.T) {
 	if string(got[0].Value) != `"a"` || string(got[n].Value) != "same" {
 		t.Errorf("values %q … %q", got[0].Value, got[n].Value)
 	}
-	minted := Push(ctx, t, p, Item{Queue: name, Payload: nil})[0]
+	minted := harness.Push(ctx, t, p, harness.Item{Queue: name, Payload: nil})[0]
 	if minted.Status != "queued" || minted.TransactionID != minted.MessageID {
 		t.Errorf("a push without an id: %+v, want its message id as transaction id", minted)
 	}
@@ -134,12 +136,12 @@ func TestHTTPQueuesKeepTheirWindow(t *testing.T) {
 // Concurrent HTTP and Kafka writes go to one log, and readers of both protocols see the same order.
 func TestBothDoorsShareOneLog(t *testing.T) {
 	t.Parallel()
-	p, ctx := Shared(t), Within(t, time.Minute)
+	p, ctx := harness.Shared(t), harness.Within(t, time.Minute)
 	const name, n = "mixed", 500
-	Push(ctx, t, p, Item{Queue: name, Payload: "first"})
+	harness.Push(ctx, t, p, harness.Item{Queue: name, Payload: "first"})
 	done := make(chan error, 1)
 	go func() {
-		cl := Kafka(t, p, kgo.DefaultProduceTopic(name), kgo.ProducerLinger(0))
+		cl := harness.Kafka(t, p, kgo.DefaultProduceTopic(name), kgo.ProducerLinger(0))
 		for i := range n {
 			if err := cl.ProduceSync(ctx, &kgo.Record{Value: fmt.Appendf(nil, `"kafka %d"`, i)}).FirstErr(); err != nil {
 				done <- err
@@ -149,12 +151,12 @@ func TestBothDoorsShareOneLog(t *testing.T) {
 		done <- nil
 	}()
 	for i := range n {
-		Push(ctx, t, p, Item{Queue: name, Payload: fmt.Sprintf("http %d", i), TransactionID: fmt.Sprintf("id %d", i)})
+		harness.Push(ctx, t, p, harness.Item{Queue: name, Payload: fmt.Sprintf("http %d", i), TransactionID: fmt.Sprintf("id %d", i)})
 	}
 	if err := <-done; err != nil {
 		t.Fatal(err)
 	}
-	overKafka := ReadAll(ctx, t, p, name, 2*n+1)
+	overKafka := harness.ReadAll(ctx, t, p, name, 2*n+1)
 	next := map[string]int{}
 	for i, r := range overKafka {
 		if r.Offset != int64(i) {
@@ -170,9 +172,9 @@ func TestBothDoorsShareOneLog(t *testing.T) {
 		}
 		next[door]++
 	}
-	var overHTTP []Popped
+	var overHTTP []harness.Popped
 	for len(overHTTP) < 2*n+1 {
-		ms := Pop(ctx, t, p, "/api/v1/pop/queue/"+name+"?batch=1000&consumerGroup=g&autoAck=true")
+		ms := harness.Pop(ctx, t, p, "/api/v1/pop/queue/"+name+"?batch=1000&consumerGroup=g&autoAck=true")
 		if len(ms) == 0 {
 			t.Fatalf("%d of %d messages came over HTTP", len(overHTTP), 2*n+1)
 		}

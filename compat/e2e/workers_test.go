@@ -1,4 +1,4 @@
-package compat
+package e2e
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
 )
 
 // fleetSize sets the scale of the worker test. WORKERS_TIME selects the full size.
@@ -99,12 +100,12 @@ func TestRefusedAckDoesNotCancelAnotherWorkersAck(t *testing.T) {
 func TestWorkersFinishEveryMessageInOrder(t *testing.T) {
 	t.Parallel()
 	size := theFleetSize(t)
-	dir := Server(t)
+	dir := harness.Server(t)
 	f := &fleet{
 		fleetSize: size, t: t, parts: make([]partState, size.partitions), faults: map[string]int{}, drained: make(chan struct{}),
-		brokers: []*broker.Process{Second(t, dir), Second(t, dir)},
+		brokers: []*broker.Process{harness.Second(t, dir), harness.Second(t, dir)},
 	}
-	ctx := Within(t, size.span+10*time.Minute)
+	ctx := harness.Within(t, size.span+10*time.Minute)
 	began := time.Now()
 	var wg sync.WaitGroup
 	for i := range size.workers {
@@ -124,7 +125,7 @@ func TestWorkersFinishEveryMessageInOrder(t *testing.T) {
 			if err := f.broker(i).Kill(); err != nil {
 				t.Error(err)
 			}
-			p := Second(t, dir)
+			p := harness.Second(t, dir)
 			f.mu.Lock()
 			f.brokers[i%2] = p
 			f.faults["broker killed"]++
@@ -143,7 +144,7 @@ func TestWorkersFinishEveryMessageInOrder(t *testing.T) {
 	for ctx.Err() == nil {
 		path := fmt.Sprintf("/api/v1/pop/queue/work?consumerGroup=g&batch=100&partitions=100&wait=true&timeout=%d", 2*size.lease.Milliseconds())
 		done, sent := f.dones(), time.Now()
-		msgs := Pop(ctx, t, f.broker(0), path)
+		msgs := harness.Pop(ctx, t, f.broker(0), path)
 		if len(msgs) == 0 {
 			break
 		}
@@ -158,7 +159,7 @@ func TestWorkersFinishEveryMessageInOrder(t *testing.T) {
 	var depth struct {
 		Pending int `json:"pending"`
 	}
-	Call(ctx, t, f.broker(0), "GET", "/api/v1/resources/queues/work/depth?group=g", nil, &depth, http.StatusOK)
+	harness.Call(ctx, t, f.broker(0), "GET", "/api/v1/resources/queues/work/depth?group=g", nil, &depth, http.StatusOK)
 	if depth.Pending != 0 {
 		t.Errorf("%d messages are pending", depth.Pending)
 	}
@@ -182,13 +183,13 @@ func (f *fleet) push(ctx context.Context, until time.Time) {
 	const batch = 50
 	for round := 0; (time.Now().Before(until) || round == 0) && ctx.Err() == nil; round++ {
 		for from := 0; from < f.partitions; from += batch {
-			var items []Item
+			var items []harness.Item
 			for p := from; p < min(from+batch, f.partitions); p++ {
-				items = append(items, Item{Queue: "work", Partition: fmt.Sprint(p), Payload: round, TransactionID: fmt.Sprintf("%d-%d", p, round)})
+				items = append(items, harness.Item{Queue: "work", Partition: fmt.Sprint(p), Payload: round, TransactionID: fmt.Sprintf("%d-%d", p, round)})
 			}
 			for i := 0; ctx.Err() == nil; i++ {
-				status, text, err := Try(ctx, f.broker(i), "POST", "/api/v1/push", map[string]any{"items": items})
-				var vs []Verdict
+				status, text, err := harness.Try(ctx, f.broker(i), "POST", "/api/v1/push", map[string]any{"items": items})
+				var vs []harness.Verdict
 				if err != nil || status != http.StatusCreated || json.Unmarshal(text, &vs) != nil {
 					f.pause(ctx, 20*time.Millisecond)
 					continue
@@ -246,7 +247,7 @@ func (f *fleet) work(ctx context.Context, r *rand.Rand) {
 		path := fmt.Sprintf("/api/v1/pop/queue/work?consumerGroup=g&batch=10&partitions=%d&leaseSeconds=%d&wait=true&timeout=500", 1+r.IntN(4), int(f.lease.Seconds()))
 		done := f.dones()
 		sent := time.Now()
-		status, text, err := Try(ctx, f.broker(r.IntN(2)), "GET", path, nil)
+		status, text, err := harness.Try(ctx, f.broker(r.IntN(2)), "GET", path, nil)
 		if err != nil || status == http.StatusServiceUnavailable {
 			f.pause(ctx, 20*time.Millisecond)
 			continue
@@ -255,7 +256,7 @@ func (f *fleet) work(ctx context.Context, r *rand.Rand) {
 			continue
 		}
 		var a struct {
-			Messages []Popped `json:"messages"`
+			Messages []harness.Popped `json:"messages"`
 		}
 		if status != http.StatusOK || json.Unmarshal(text, &a) != nil {
 			f.t.Errorf("pop: %d %s", status, text)
@@ -295,7 +296,7 @@ func place(id string) (partition, value int) {
 
 // delivered checks the messages of a pop. sent is when the pop was sent, and done is the result of
 // dones at that time.
-func (f *fleet) delivered(msgs []Popped, done []int, sent time.Time) {
+func (f *fleet) delivered(msgs []harness.Popped, done []int, sent time.Time) {
 	now := time.Now()
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -331,7 +332,7 @@ func (f *fleet) delivered(msgs []Popped, done []int, sent time.Time) {
 
 // ack acknowledges a batch in order, retrying until it gets a response. If a response was lost, the
 // ack may have taken effect. Otherwise a rejection is final.
-func (f *fleet) ack(ctx context.Context, r *rand.Rand, msgs []Popped) {
+func (f *fleet) ack(ctx context.Context, r *rand.Rand, msgs []harness.Popped) {
 	var acks []map[string]any
 	f.mu.Lock()
 	for _, m := range msgs {
@@ -343,7 +344,7 @@ func (f *fleet) ack(ctx context.Context, r *rand.Rand, msgs []Popped) {
 	f.mu.Unlock()
 	lost := false
 	for ctx.Err() == nil {
-		status, text, err := Try(ctx, f.broker(r.IntN(2)), "POST", "/api/v1/ack/batch", map[string]any{"acknowledgments": acks, "consumerGroup": "g"})
+		status, text, err := harness.Try(ctx, f.broker(r.IntN(2)), "POST", "/api/v1/ack/batch", map[string]any{"acknowledgments": acks, "consumerGroup": "g"})
 		if err != nil || status == http.StatusServiceUnavailable {
 			lost = true // it may have taken effect
 			f.fault("answer to an ack lost")

@@ -1,6 +1,6 @@
 //go:build kgo
 
-package compat
+package franzgo
 
 import (
 	"bufio"
@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
 )
 
 // TestFranzGoPassesItsOwnTests runs the tests of franz-go's package kgo against Queen.
@@ -26,13 +27,13 @@ import (
 // the number of records in the larger tests.
 func TestFranzGoPassesItsOwnTests(t *testing.T) {
 	t.Parallel()
-	expected := readExpected(t, "expect/kgo.txt")
+	expected := readExpected(t, "../expect/kgo.txt")
 	s := newForeignSuite(t, "github.com/twmb/franz-go", "pkg/kgo")
 	s.env = append(s.env,
-		"KGO_SEEDS="+Start(t, broker.Config{DataDir: broker.TempDataDir(t), Args: []string{"--kafka-group-heartbeat=1s"}}).Kafka,
+		"KGO_SEEDS="+harness.Start(t, broker.Config{DataDir: broker.TempDataDir(t), Args: []string{"--kafka-group-heartbeat=1s"}}).Kafka,
 		"KGO_TEST_RF=1", "KGO_LOG_LEVEL=none")
 	password := rand.Text()
-	withLogin := Start(t, broker.Config{
+	withLogin := harness.Start(t, broker.Config{
 		DataDir: broker.TempDataDir(t), Args: []string{"--kafka-addr=sasl_plaintext://127.0.0.1:0"}, Env: []string{"QUEEN_ADMIN_PASSWORD=" + password},
 	})
 	s.env = append(s.env, "KGO_TEST_SCRAM_SEEDS="+withLogin.Kafka, "KGO_TEST_SCRAM=admin:"+password)

@@ -1,4 +1,4 @@
-package compat
+package manual
 
 import (
 	"os"
@@ -9,9 +9,10 @@ import (
 	"testing"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
 )
 
-const repoRoot = ".."
+const repoRoot = "../.."
 
 var fencedBlock = regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```$")
 
@@ -73,17 +74,17 @@ func consoleExamples(t *testing.T, text string) []consoleExample {
 // runExamples runs the commands in one shell, so that they can share variables.
 func runExamples(t *testing.T, p *broker.Process, examples []consoleExample) {
 	t.Helper()
-	binary := Executable(t)
+	binary := harness.Executable(t)
 	addresses := strings.NewReplacer("127.0.0.1:9092", p.Kafka, "localhost:9092", p.Kafka, "127.0.0.1:6632", p.HTTP, "localhost:6632", p.HTTP)
 	var script strings.Builder
 	for _, e := range examples {
 		// A NUL byte ends the output of each command that succeeded.
 		script.WriteString(addresses.Replace(e.command) + "[ $? = 0 ]; printf '\\0'\n")
 	}
-	cmd := exec.CommandContext(Within(t, CaseMax), "bash", "-euo", "pipefail", "-c", script.String())
+	cmd := exec.CommandContext(harness.Within(t, harness.CaseMax), "bash", "-euo", "pipefail", "-c", script.String())
 	cmd.Dir = t.TempDir()
 	cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"), "QUEEN_URL=http://"+p.HTTP)
-	cmd.WaitDelay = CaseMax / 10 // a hung client keeps the output pipe open after its shell is killed
+	cmd.WaitDelay = harness.CaseMax / 10 // a hung client keeps the output pipe open after its shell is killed
 	out, err := cmd.CombinedOutput()
 	outputs := strings.Split(string(out), "\x00")
 	for i, e := range examples {
@@ -106,7 +107,7 @@ func TestManualExamplesPrintWhatTheyShow(t *testing.T) {
 			t.Parallel()
 			if examples := consoleExamples(t, readRepoFile(t, page)); len(examples) > 0 {
 				dir := broker.TempDataDir(t)
-				p := Start(t, broker.Config{DataDir: dir})
+				p := harness.Start(t, broker.Config{DataDir: dir})
 				if page == "docs/outbox.md" {
 					runSQLExamples(t, dir, page)
 				}

@@ -1,4 +1,4 @@
-package compat
+package manual
 
 import (
 	"flag"
@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
 )
 
 var updateManual = flag.Bool("update", false, "rewrite the table of metrics in the manual")
@@ -38,10 +39,10 @@ func TestManualListsTheMetrics(t *testing.T) {
 	t.Parallel()
 	const page = "docs/metrics.md"
 	text := readRepoFile(t, page)
-	p := Start(t, broker.Config{DataDir: broker.TempDataDir(t), Args: []string{"--object-store=file://" + t.TempDir()}})
+	p := harness.Start(t, broker.Config{DataDir: broker.TempDataDir(t), Args: []string{"--object-store=file://" + t.TempDir()}})
 	// A metric with labels appears only after its first use, which the page's examples provide.
 	runExamples(t, p, consoleExamples(t, text))
-	status, body, err := Try(t.Context(), p, http.MethodGet, "/metrics", nil)
+	status, body, err := harness.Try(t.Context(), p, http.MethodGet, "/metrics", nil)
 	if err != nil || status != http.StatusOK {
 		t.Fatalf("GET /metrics: status %d, %v", status, err)
 	}

@@ -1,4 +1,4 @@
-package compat
+package manual
 
 import (
 	"net"
@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
 )
 
 // The walkthrough starts its own broker, so it cannot run as console examples.
@@ -26,7 +27,7 @@ func TestManualSecurityWalkthrough(t *testing.T) {
 
 	runExamples(t, &broker.Process{}, []consoleExample{{redirect(certificate, "2>/dev/null"), ""}})
 	free.Close()
-	p := Start(t, broker.Config{DataDir: broker.TempDataDir(t), Args: strings.Fields(strings.TrimPrefix(serve, "queen serve"))})
+	p := harness.Start(t, broker.Config{DataDir: broker.TempDataDir(t), Args: strings.Fields(strings.TrimPrefix(serve, "queen serve"))})
 	runExamples(t, p, []consoleExample{
 		{redirect(grant, ">/dev/null"), ""},
 		{redirect(connect, "2>kcat.log || cat kcat.log"), "hello\n"},

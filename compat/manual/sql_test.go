@@ -1,13 +1,15 @@
-package compat
+package manual
 
 import (
 	"testing"
+
+	"queenmq/compat/internal/harness"
 )
 
 // runSQLExamples runs the sql blocks of a page in one session.
 func runSQLExamples(t *testing.T, dataDir, page string) {
 	t.Helper()
-	conn := Database(t.Context(), t, dataDir)
+	conn := harness.Database(t.Context(), t, dataDir)
 	for _, block := range fencedBlock.FindAllStringSubmatch(readRepoFile(t, page), -1) {
 		if block[1] != "sql" {
 			continue

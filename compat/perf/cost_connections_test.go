@@ -1,6 +1,6 @@
 //go:build cost
 
-package compat
+package perf
 
 import (
 	"fmt"
@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"strconv"
 	"time"
+
+	"queenmq/compat/internal/harness"
 )
 
 // costOfConnections measures the same load over a growing number of connections, and the memory of
@@ -48,7 +50,7 @@ func (s *site) onOwnConnection(client func(*http.Client) func(int) (turn, error)
 // idleConnections measures the cost of n idle connections to each listener.
 func (s *site) idleConnections(step string, n int, size costSizes) {
 	s.t.Helper()
-	before, _ := ResidentMB(s.t, s.p.PID())
+	before, _ := harness.ResidentMB(s.t, s.p.PID())
 	var conns []net.Conn
 	for _, addr := range []string{s.p.Kafka, s.p.HTTP} {
 		for range n {
@@ -60,7 +62,7 @@ func (s *site) idleConnections(step string, n int, size costSizes) {
 		}
 	}
 	s.rest(step, fmt.Sprintf("%d more connections, idle", len(conns)), size.idle/3)
-	now, _ := ResidentMB(s.t, s.p.PID())
+	now, _ := harness.ResidentMB(s.t, s.p.PID())
 	s.table.add(step, "memory", "", "", "", "", "", strconv.Itoa(now), fmt.Sprintf("%d MB more for %d connections", now-before, len(conns)))
 	for _, c := range conns {
 		c.Close()

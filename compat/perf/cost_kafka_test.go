@@ -1,6 +1,6 @@
 //go:build cost
 
-package compat
+package perf
 
 import (
 	"bufio"
@@ -13,6 +13,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"queenmq/compat/internal/harness"
+	"queenmq/compat/internal/suite"
 )
 
 // The request versions of the load clients. Both are flexible and identify topics by name.
@@ -60,14 +63,14 @@ func (c *kafkaConn) ask(ctx context.Context, req kmsg.Request, version int16) (k
 		return nil, err
 	}
 	size := int(binary.BigEndian.Uint32(head[:4])) - 4
-	if got := int32(binary.BigEndian.Uint32(head[4:])); got != c.corr || size < 0 || size > FrameMax {
+	if got := int32(binary.BigEndian.Uint32(head[4:])); got != c.corr || size < 0 || size > suite.FrameMax {
 		return nil, fmt.Errorf("a frame of %d bytes answers request %d, not %d", size, got, c.corr)
 	}
 	body := make([]byte, size)
 	if _, err := io.ReadFull(c.r, body); err != nil {
 		return nil, err
 	}
-	return Decode(body, req)
+	return suite.Decode(body, req)
 }
 
 // topicOf returns the topic and partition number of the i-th partition in a set of the given size.
@@ -117,7 +120,7 @@ func (s *site) producesFrom(partitions, n, batches int, from func(r *rand.Rand) 
 			for _, rt := range resp.(*kmsg.ProduceResponse).Topics {
 				for _, rp := range rt.Partitions {
 					if rp.ErrorCode != 0 {
-						return 0, fmt.Errorf("produce to %s %d: %s", rt.Topic, rp.Partition, CodeName(rp.ErrorCode))
+						return 0, fmt.Errorf("produce to %s %d: %s", rt.Topic, rp.Partition, suite.CodeName(rp.ErrorCode))
 					}
 					stored += n
 				}
@@ -128,16 +131,16 @@ func (s *site) producesFrom(partitions, n, batches int, from func(r *rand.Rand) 
 }
 
 // plain encodes a batch of these values with the current time.
-func plain(vs []string) []byte { return Values(vs...).At(time.Now().UnixMilli()).Encode() }
+func plain(vs []string) []byte { return suite.Values(vs...).At(time.Now().UnixMilli()).Encode() }
 
 // makeTopics creates enough topics to hold the given number of partitions.
 func (s *site) makeTopics(partitions int) {
 	s.t.Helper()
-	OnAddr(s.t, s.p.Kafka, 10*time.Minute, func(_ context.Context, k *T) {
+	harness.OnAddr(s.t, s.p.Kafka, 10*time.Minute, func(_ context.Context, k *suite.T) {
 		w := k.Control()
 		for i := 0; i < partitions; i += topicWidth {
 			topic, _ := topicOf(partitions, i)
-			makeTopics(w, NewTopic(topic, int32(min(topicWidth, partitions-i))))
+			makeTopics(w, suite.NewTopic(topic, int32(min(topicWidth, partitions-i))))
 		}
 	})
 }

@@ -1,6 +1,6 @@
 //go:build cost
 
-package compat
+package perf
 
 import (
 	"context"
@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"queenmq/compat/internal/harness"
 )
 
 // cost holds the measurements of one load.
@@ -50,7 +52,7 @@ func (s *site) load(clients int, span time.Duration, pace float64, client func(i
 	var mu sync.Mutex
 	var took []time.Duration
 	var wg sync.WaitGroup
-	before := UsedBy(s.t, s.p.PID(), s.dir)
+	before := harness.UsedBy(s.t, s.p.PID(), s.dir)
 	end := before.At.Add(span)
 	for i, next := range turns {
 		wg.Go(func() {
@@ -83,7 +85,7 @@ func (s *site) load(clients int, span time.Duration, pace float64, client func(i
 		})
 	}
 	wg.Wait()
-	after := UsedBy(s.t, s.p.PID(), s.dir)
+	after := harness.UsedBy(s.t, s.p.PID(), s.dir)
 	if s.t.Failed() {
 		s.t.FailNow()
 	}
@@ -110,19 +112,19 @@ func pause(ctx context.Context, d time.Duration) {
 // rest measures the CPU use while no load runs, as a percentage of one core.
 func (s *site) rest(step, what string, span time.Duration) {
 	s.t.Helper()
-	before := UsedBy(s.t, s.p.PID(), s.dir)
+	before := harness.UsedBy(s.t, s.p.PID(), s.dir)
 	pause(s.t.Context(), span)
-	after := UsedBy(s.t, s.p.PID(), s.dir)
+	after := harness.UsedBy(s.t, s.p.PID(), s.dir)
 	percent := func(d time.Duration) string {
 		return fmt.Sprintf("%.1f %%", 100*float64(d)/float64(after.At.Sub(before.At)))
 	}
-	rss, _ := ResidentMB(s.t, s.p.PID())
+	rss, _ := harness.ResidentMB(s.t, s.p.PID())
 	s.table.add(step, what, "", percent(after.Broker-before.Broker), percent(after.Database-before.Database), "", "", strconv.Itoa(rss), "")
 }
 
 // note adds a load's row to the table.
 func (s *site) note(step, what string, c cost, more string) {
-	rss, _ := ResidentMB(s.t, s.p.PID())
+	rss, _ := harness.ResidentMB(s.t, s.p.PID())
 	per := func(d time.Duration) string {
 		return fmt.Sprintf("%.1f", float64(d.Microseconds())/float64(max(1, c.messages)))
 	}

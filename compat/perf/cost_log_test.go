@@ -1,6 +1,6 @@
 //go:build cost
 
-package compat
+package perf
 
 import (
 	"context"
@@ -15,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
+	"queenmq/compat/internal/suite"
 )
 
 // logPartitions is the partition count of the growing log.
@@ -24,7 +26,7 @@ const logPartitions = 12
 // should add no cost.
 func (s *site) costOfTheLog(size costSizes) {
 	s.makeTopics(logPartitions)
-	On(s.t, s.p, func(ctx context.Context, k *T) {
+	harness.On(s.t, s.p, func(ctx context.Context, k *suite.T) {
 		name, retention := logTopic, "-1"
 		if _, err := k.Admin().CreateTopic(ctx, logPartitions, 1, map[string]*string{"retention.ms": &retention}, name); err != nil {
 			k.Fatalf("create %s: %v", name, err)
@@ -97,7 +99,7 @@ func (s *site) fills(filled *atomic.Int64, to int64) func(int) (turn, error) {
 					return n, err
 				}
 				if code := resp.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode; code != 0 {
-					return n, fmt.Errorf("produce: %s", CodeName(code))
+					return n, fmt.Errorf("produce: %s", suite.CodeName(code))
 				}
 				filled.Add(int64(len(records)))
 				n += len(vs)
@@ -130,11 +132,11 @@ func (s *site) fetches(atEnd bool, bytes *atomic.Int64) func(int) (turn, error) 
 			}
 			got := resp.(*kmsg.FetchResponse).Topics[0].Partitions[0]
 			if got.ErrorCode != 0 {
-				return 0, fmt.Errorf("fetch at %d: %s", offset, CodeName(got.ErrorCode))
+				return 0, fmt.Errorf("fetch at %d: %s", offset, suite.CodeName(got.ErrorCode))
 			}
 			first, next := offset, offset
-			for b := got.RecordBatches; len(b) >= BatchHeaderSize; {
-				next = BaseOffset(b) + int64(int32(binary.BigEndian.Uint32(b[23:]))) + 1
+			for b := got.RecordBatches; len(b) >= suite.BatchHeaderSize; {
+				next = suite.BaseOffset(b) + int64(int32(binary.BigEndian.Uint32(b[23:]))) + 1
 				b = b[min(len(b), 12+int(binary.BigEndian.Uint32(b[8:]))):]
 			}
 			bytes.Add(int64(len(got.RecordBatches)))
@@ -162,12 +164,12 @@ func (s *site) offsetsByTime() func(int) (turn, error) {
 		}
 		return func(ctx context.Context, r *rand.Rand) (int, error) {
 			at := time.Now().Add(-time.Duration(r.IntN(300_000)) * time.Millisecond).UnixMilli()
-			resp, err := c.ask(ctx, ListOffsetsRequest(logTopic, at, int32(r.IntN(logPartitions))), 5)
+			resp, err := c.ask(ctx, suite.ListOffsetsRequest(logTopic, at, int32(r.IntN(logPartitions))), 5)
 			if err != nil {
 				return 0, err
 			}
 			if code := resp.(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].ErrorCode; code != 0 {
-				return 0, fmt.Errorf("offset of a time: %s", CodeName(code))
+				return 0, fmt.Errorf("offset of a time: %s", suite.CodeName(code))
 			}
 			return 1, nil
 		}, nil
@@ -182,8 +184,8 @@ func (s *site) restart(step string) {
 		s.t.Fatal(err)
 	}
 	stopped := time.Since(began)
-	s.p = Start(s.t, broker.Config{DataDir: s.dir, ReadyTimeout: 2 * time.Minute})
-	s.db = Database(s.t.Context(), s.t, s.dir)
+	s.p = harness.Start(s.t, broker.Config{DataDir: s.dir, ReadyTimeout: 2 * time.Minute})
+	s.db = harness.Database(s.t.Context(), s.t, s.dir)
 	began = time.Now()
 	status, text, err := s.asks(s.t.Context(), costHTTP, http.MethodPost, "/api/v1/push", []byte(`{"items":[{"queue":"cost-log-native","partition":"0","payload":1}]}`))
 	if err != nil || status != http.StatusCreated {

@@ -1,6 +1,6 @@
 //go:build cost
 
-package compat
+package perf
 
 import (
 	"context"
@@ -14,6 +14,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"queenmq/compat/internal/harness"
+	"queenmq/compat/internal/suite"
 )
 
 // costOfPartitions measures loads as the number of partitions grows. The cost per message should
@@ -41,7 +44,7 @@ func (s *site) costOfScattering(size costSizes) {
 func (s *site) costOf(size costSizes, n int) {
 	step, queue := strconv.Itoa(n), fmt.Sprintf("cost-native-%d", n)
 	anyOf := func(r *rand.Rand, _ int) int { return r.IntN(n) }
-	before, _ := ResidentMB(s.t, s.p.PID())
+	before, _ := harness.ResidentMB(s.t, s.p.PID())
 
 	// HTTP partitions are created by their first push, and Kafka topics before their first produce.
 	began := time.Now()
@@ -62,7 +65,7 @@ func (s *site) costOf(size costSizes, n int) {
 	s.note(step, "produce, first records", s.load(min(size.clients, n), 0, 0, s.eachOnce(n, 100, func(next func() int) (turn, error) {
 		return s.producesFrom(n, 1, 100, func(*rand.Rand) int { return next() % n })(0)
 	})), "")
-	made, _ := ResidentMB(s.t, s.p.PID())
+	made, _ := harness.ResidentMB(s.t, s.p.PID())
 
 	to1 := s.flat
 	if n == 1 {
@@ -86,7 +89,7 @@ func (s *site) costOf(size costSizes, n int) {
 	s.drain(queue)
 	empty.Store(0)
 	s.note(step, "pop, nothing there", s.load(size.clients, size.span, 0, s.pops(queue, 100, "g", &empty)), fmt.Sprintf("%.0f pops/s", float64(empty.Load())/size.span.Seconds()))
-	now, _ := ResidentMB(s.t, s.p.PID())
+	now, _ := harness.ResidentMB(s.t, s.p.PID())
 	s.table.add(step, "memory", "", "", "", "", "", strconv.Itoa(now), fmt.Sprintf("%d MB before, %d MB made: %.1f KB a partition; cache %.0f MB",
 		before, made, float64(made-before)*1024/float64(2*n), gauge(s.t, s.p, "queen_dedup_cache_bytes")/(1<<20)))
 
@@ -109,7 +112,7 @@ func (s *site) tail(step string, n int, size costSizes) {
 		}
 		ends[topic][number] = kgo.NewOffset().AtEnd()
 	}
-	cl := Kafka(s.t, s.p, kgo.ConsumePartitions(ends), kgo.FetchMaxWait(500*time.Millisecond))
+	cl := harness.Kafka(s.t, s.p, kgo.ConsumePartitions(ends), kgo.FetchMaxWait(500*time.Millisecond))
 	ctx, cancel := context.WithCancel(s.t.Context())
 	var got atomic.Int64
 	var took []time.Duration
@@ -202,7 +205,7 @@ func (s *site) parked(step, queue string, size costSizes) {
 
 func (s *site) metadata(step string, n int) {
 	topic, _ := topicOf(n, 0)
-	On(s.t, s.p, func(_ context.Context, k *T) {
+	harness.On(s.t, s.p, func(_ context.Context, k *suite.T) {
 		took, bytes := metadataTakes(k, []string{topic}, min(n, topicWidth))
 		s.table.add(step, "Metadata of a topic", "", "", "", fmt.Sprintf("%.1f", float64(took.Microseconds())/1000), "", "", fmt.Sprintf("%d KiB", bytes>>10))
 	})

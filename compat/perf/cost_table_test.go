@@ -1,6 +1,6 @@
 //go:build cost
 
-package compat
+package perf
 
 import (
 	"fmt"

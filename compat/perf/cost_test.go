@@ -1,6 +1,6 @@
 //go:build cost
 
-package compat
+package perf
 
 import (
 	"os"
@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
 )
 
 // These tests measure the cost of a message as the number of partitions, the number of connections
@@ -95,10 +96,10 @@ func TestCost(t *testing.T) {
 		}
 		if p == nil || size.sized { // small runs share a broker
 			dir = broker.TempDataDir(t)
-			p = Start(t, broker.Config{DataDir: dir, Args: strings.Fields(os.Getenv("SCALE_ARGS"))})
+			p = harness.Start(t, broker.Config{DataDir: dir, Args: strings.Fields(os.Getenv("SCALE_ARGS"))})
 		}
 		t.Run(part.name, func(t *testing.T) {
-			s := &site{t: t, p: p, dir: dir, db: Database(t.Context(), t, dir), table: costTable{title: part.title}}
+			s := &site{t: t, p: p, dir: dir, db: harness.Database(t.Context(), t, dir), table: costTable{title: part.title}}
 			if size.sized {
 				s.table.progress = t.Log // a full-size run takes minutes
 				s.first = map[string]float64{}

@@ -1,6 +1,6 @@
 //go:build outboxbench
 
-package compat
+package perf
 
 import (
 	"cmp"
@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
 )
 
 const (
@@ -46,10 +47,10 @@ func TestOutboxBench(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := &outboxBench{T: t, dir: broker.TempDataDir(t)}
 			b.span = b.duration("OUTBOX_TIME", "3s")
-			b.broker = Start(t, broker.Config{DataDir: b.dir})
-			b.admin = Database(t.Context(), t, b.dir)
+			b.broker = harness.Start(t, broker.Config{DataDir: b.dir})
+			b.admin = harness.Database(t.Context(), t, b.dir)
 			for range outboxWriters {
-				b.writers = append(b.writers, Database(t.Context(), t, b.dir))
+				b.writers = append(b.writers, harness.Database(t.Context(), t, b.dir))
 			}
 			b.exec(b.admin, `CREATE TABLE public.orders (id bigint PRIMARY KEY, state text);
 				CREATE TABLE public.events (id bigserial PRIMARY KEY, queue text, payload jsonb, transaction_id text)`)
@@ -89,7 +90,7 @@ func (b *outboxBench) transact(conn *pgx.Conn, publish string) {
 // drain waits until every pushed message is in the log, and returns how many were not at first.
 // It does not count the outbox, whose dead rows would distort the measurement.
 func (b *outboxBench) drain() (behind int64) {
-	for ctx := Within(b.T, CaseMax); ; <-time.After(10 * time.Millisecond) {
+	for ctx := harness.Within(b.T, harness.CaseMax); ; <-time.After(10 * time.Millisecond) {
 		var n int64
 		err := b.admin.QueryRow(ctx, `SELECT last_value - (SELECT COALESCE(sum(end_offset), 0)::bigint FROM queen.partition_info)
 			FROM queen.outbox_pending_id_seq`).Scan(&n)
@@ -134,7 +135,7 @@ func (b *outboxBench) latency() {
 	sent := make([]atomic.Int64, int(rate*b.span.Seconds()))
 	b.exec(b.admin, `SELECT queen.push('timed', '0')`)
 	b.drain()
-	ctx, consumer := Within(b.T, b.span+CaseMax), Kafka(b.T, b.broker, kgo.ConsumeTopics("timed"))
+	ctx, consumer := harness.Within(b.T, b.span+harness.CaseMax), harness.Kafka(b.T, b.broker, kgo.ConsumeTopics("timed"))
 	consumer.PollFetches(ctx) // connects, and reads that message
 	began := time.Now()
 	var wg sync.WaitGroup
@@ -168,17 +169,17 @@ func (b *outboxBench) latency() {
 
 func (b *outboxBench) backlog() {
 	rows := cmp.Or(os.Getenv("OUTBOX_ROWS"), "1000000")
-	before, _ := ResidentMB(b.T, b.broker.PID())
+	before, _ := harness.ResidentMB(b.T, b.broker.PID())
 	b.exec(b.admin, `SELECT count(queen.push('events', $1::jsonb, n::text)) FROM generate_series(1, $2::text::integer) n`, outboxPayload, rows)
 	began := time.Now()
 	b.drain()
-	_, peak := ResidentMB(b.T, b.broker.PID())
+	_, peak := harness.ResidentMB(b.T, b.broker.PID())
 	b.Logf("%s rows drained in %.1f s; broker RSS %d MB before, %d MB at the peak, including its caches", rows, time.Since(began).Seconds(), before, peak)
 }
 
 func (b *outboxBench) snapshot() {
 	span, began := b.duration("SNAPSHOT_TIME", "5m"), time.Now()
-	b.exec(Database(b.Context(), b.T, b.dir), `BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT pg_current_xact_id()`)
+	b.exec(harness.Database(b.Context(), b.T, b.dir), `BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT pg_current_xact_id()`)
 	for range 5 {
 		rate := b.saturate(outboxPush, span/5)
 		b.Logf("snapshot %.0f s old: push %.0f/s, backlog at the end %d", time.Since(began).Seconds(), rate, b.drain())

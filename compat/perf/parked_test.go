@@ -1,4 +1,4 @@
-package compat
+package perf
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
 )
 
 // TestParkedPollsHoldNothingOfTheDatabase starts many long polls, half on one queue and half on a
@@ -28,12 +29,12 @@ func TestParkedPollsHoldNothingOfTheDatabase(t *testing.T) {
 		}
 		sized = true
 	}
-	ctx := Within(t, 5*time.Minute)
+	ctx := harness.Within(t, 5*time.Minute)
 	dir := broker.TempDataDir(t)
-	p := Start(t, broker.Config{DataDir: dir})
-	db := Database(ctx, t, dir)
-	Push(ctx, t, p, Item{Queue: "shared", Payload: 0})
-	Call(ctx, t, p, "GET", "/api/v1/pop/queue/shared?autoAck=true", nil, nil, http.StatusOK)
+	p := harness.Start(t, broker.Config{DataDir: dir})
+	db := harness.Database(ctx, t, dir)
+	harness.Push(ctx, t, p, harness.Item{Queue: "shared", Payload: 0})
+	harness.Call(ctx, t, p, "GET", "/api/v1/pop/queue/shared?autoAck=true", nil, nil, http.StatusOK)
 
 	t.Run("a client that hangs up takes nothing", func(t *testing.T) { hangUps(ctx, t, p) })
 
@@ -73,10 +74,10 @@ func TestParkedPollsHoldNothingOfTheDatabase(t *testing.T) {
 	untilInFlight(ctx, t, p, n+1) // the metrics request counts too
 	if sized {
 		span := 20 * time.Second
-		before, calls := UsedBy(t, p.PID(), dir).All(), statements(ctx, t, db)
+		before, calls := harness.UsedBy(t, p.PID(), dir).All(), statements(ctx, t, db)
 		quiet := time.NewTimer(span)
 		<-quiet.C
-		used := UsedBy(t, p.PID(), dir).All() - before
+		used := harness.UsedBy(t, p.PID(), dir).All() - before
 		t.Logf("%d parked polls for %s: %s of CPU (broker and its database), %.1f %% of a core; %d transactions a second", n, span,
 			used, 100*used.Seconds()/span.Seconds(), (statements(ctx, t, db)-calls)/int64(span.Seconds()))
 		if used > span/10 {
@@ -98,7 +99,7 @@ func TestParkedPollsHoldNothingOfTheDatabase(t *testing.T) {
 		}
 	}
 	for i := range n {
-		Push(ctx, t, p, Item{Queue: queueOf(i), Partition: fmt.Sprint(i), Payload: i})
+		harness.Push(ctx, t, p, harness.Item{Queue: queueOf(i), Partition: fmt.Sprint(i), Payload: i})
 	}
 	for range n {
 		select {
@@ -127,7 +128,7 @@ func hangUps(ctx context.Context, t *testing.T, p *broker.Process) {
 		leaving, leave := context.WithCancel(ctx)
 		left := make(chan int, 1)
 		go func() {
-			status, _, _ := Try(leaving, p, "GET", "/api/v1/pop/queue/left?wait=true&timeout=60000"+more, nil)
+			status, _, _ := harness.Try(leaving, p, "GET", "/api/v1/pop/queue/left?wait=true&timeout=60000"+more, nil)
 			left <- status
 		}()
 		untilInFlight(ctx, t, p, 2) // the metrics request counts too
@@ -139,14 +140,14 @@ func hangUps(ctx context.Context, t *testing.T, p *broker.Process) {
 			untilFewer(ctx, t, p, 2)
 		}
 		id := fmt.Sprintf("hangup-%d", i)
-		Push(ctx, t, p, Item{Queue: "left", Payload: i, TransactionID: id})
+		harness.Push(ctx, t, p, harness.Item{Queue: "left", Payload: i, TransactionID: id})
 		if race {
 			if status := <-left; status != 0 { // it got the message; its one-second lease will expire
 				t.Logf("round %d: the answer came before the hang-up", i)
 			}
 		}
 		leave()
-		next := Pop(ctx, t, p, "/api/v1/pop/queue/left?wait=true&timeout=60000&autoAck=true")
+		next := harness.Pop(ctx, t, p, "/api/v1/pop/queue/left?wait=true&timeout=60000&autoAck=true")
 		if len(next) != 1 || next[0].TransactionID != id {
 			t.Fatalf("round %d (%s): popped %+v, want %s", i, more, next, id)
 		}
@@ -168,7 +169,7 @@ func untilFewer(ctx context.Context, t *testing.T, p *broker.Process, n int) {
 func inFlight(ctx context.Context, t *testing.T, p *broker.Process, enough func(int) bool) {
 	t.Helper()
 	for ctx.Err() == nil {
-		_, text, err := Try(ctx, p, "GET", "/metrics/prometheus", nil)
+		_, text, err := harness.Try(ctx, p, "GET", "/metrics/prometheus", nil)
 		if err != nil {
 			t.Fatal(err)
 		}

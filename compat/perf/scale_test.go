@@ -1,4 +1,4 @@
-package compat
+package perf
 
 import (
 	"context"
@@ -17,6 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
+	"queenmq/compat/internal/suite"
 )
 
 // scaleSizes sets the size of TestScale.
@@ -44,18 +46,18 @@ const (
 func TestScale(t *testing.T) {
 	size := scale()
 	dir := broker.TempDataDir(t)
-	p := Start(t, broker.Config{DataDir: dir})
+	p := harness.Start(t, broker.Config{DataDir: dir})
 	before := gauge(t, p, "go_memstats_next_gc_bytes")
 	wide := "scale-wide"
-	OnAddr(t, p.Kafka, 10*time.Minute, func(_ context.Context, k *T) {
+	harness.OnAddr(t, p.Kafka, 10*time.Minute, func(_ context.Context, k *suite.T) {
 		w := k.Control()
 		made := time.Now()
-		makeTopics(w, NewTopic(wide, int32(size.partitions)))
+		makeTopics(w, suite.NewTopic(wide, int32(size.partitions)))
 		one := time.Since(made)
 		for i := 0; i < size.topics; i += 500 {
 			var ts []kmsg.CreateTopicsRequestTopic
 			for j := i; j < min(i+500, size.topics); j++ {
-				ts = append(ts, NewTopic(fmt.Sprintf("scale-%05d", j), 1))
+				ts = append(ts, suite.NewTopic(fmt.Sprintf("scale-%05d", j), 1))
 			}
 			makeTopics(w, ts...)
 		}
@@ -69,7 +71,7 @@ func TestScale(t *testing.T) {
 		{fmt.Sprintf("all %d topics", size.topics+1), nil, size.topics + size.partitions},
 		{fmt.Sprintf("one topic of %d partitions", size.partitions), []string{wide}, size.partitions},
 	} {
-		OnAddr(t, p.Kafka, 10*time.Minute, func(_ context.Context, k *T) {
+		harness.OnAddr(t, p.Kafka, 10*time.Minute, func(_ context.Context, k *suite.T) {
 			took, bytes := metadataTakes(k, c.topics, c.partitions)
 			t.Logf("Metadata of %s: %s, %d KiB", c.what, took.Round(100*time.Microsecond), bytes>>10)
 			if size.holds && took > metadataWithin {
@@ -83,21 +85,21 @@ func TestScale(t *testing.T) {
 	idleConsumers(t, p, dir, size, wide)
 }
 
-func makeTopics(w *Wire, ts ...kmsg.CreateTopicsRequestTopic) {
-	req := CreateTopicsRequest(false, ts...)
+func makeTopics(w *suite.Wire, ts ...kmsg.CreateTopicsRequestTopic) {
+	req := suite.CreateTopicsRequest(false, ts...)
 	req.TimeoutMillis = 300_000
-	for _, rt := range Ask[*kmsg.CreateTopicsResponse](w, req, w.T.Max(kmsg.CreateTopics, Newest)).Topics {
+	for _, rt := range suite.Ask[*kmsg.CreateTopicsResponse](w, req, w.T.Max(kmsg.CreateTopics, suite.Newest)).Topics {
 		if rt.ErrorCode != 0 {
-			w.T.Fatalf("create %s: %s", rt.Topic, CodeName(rt.ErrorCode))
+			w.T.Fatalf("create %s: %s", rt.Topic, suite.CodeName(rt.ErrorCode))
 		}
 	}
 }
 
 // metadataTakes measures a Metadata request for some topics, or all, up to the last byte of the
 // response. It returns the best of ten attempts, because the machine may be busy.
-func metadataTakes(t *T, topics []string, partitions int) (best time.Duration, bytes int) {
+func metadataTakes(t *suite.T, topics []string, partitions int) (best time.Duration, bytes int) {
 	w := t.Dial()
-	v := t.Max(kmsg.Metadata, Newest)
+	v := t.Max(kmsg.Metadata, suite.Newest)
 	for i := range 10 {
 		req := kmsg.NewPtrMetadataRequest()
 		for _, name := range topics {
@@ -107,7 +109,7 @@ func metadataTakes(t *T, topics []string, partitions int) (best time.Duration, b
 		body := w.Next(w.Send(req, v))
 		took := time.Since(start)
 		if i == 0 {
-			got, err := Decode(body, req)
+			got, err := suite.Decode(body, req)
 			t.Must(err, "decode")
 			n := 0
 			for _, mt := range got.(*kmsg.MetadataResponse).Topics {
@@ -132,27 +134,27 @@ func idleConsumers(t *testing.T, p *broker.Process, dir string, size scaleSizes,
 	defer stop()
 	var ready, all sync.WaitGroup
 	ready.Add(size.consumers)
-	tp := Topic{Name: topicName}
+	tp := suite.Topic{Name: topicName}
 	var v int16
-	On(t, p, func(_ context.Context, k *T) {
+	harness.On(t, p, func(_ context.Context, k *suite.T) {
 		md, err := k.Admin().Metadata(k.Context(), topicName)
 		k.Must(err, "metadata")
-		tp.ID, v = [16]byte(md.Topics[topicName].ID), k.Max(kmsg.Fetch, Newest)
+		tp.ID, v = [16]byte(md.Topics[topicName].ID), k.Max(kmsg.Fetch, suite.Newest)
 	})
 	dialing := make(chan struct{}, 20)
 	for i := range size.consumers {
 		all.Go(func() {
 			once := sync.OnceFunc(ready.Done)
 			defer once()
-			r := RunSteps(t.Context(), []string{p.Kafka}, nil, 10*time.Minute, func(_ context.Context, k *T) {
+			r := suite.RunSteps(t.Context(), []string{p.Kafka}, nil, 10*time.Minute, func(_ context.Context, k *suite.T) {
 				dialing <- struct{}{}
 				w := k.Dial()
 				<-dialing
 				id := k.Session(w, tp, v, int32(i%size.partitions))
 				for turn := int32(1); ctx.Err() == nil; turn++ {
-					req := FetchRequest(tp, FetchSpec{MaxWait: 500 * time.Millisecond, MinBytes: 1, MaxBytes: 50 << 20, Session: id, Turn: turn})
-					if got := Ask[*kmsg.FetchResponse](w, req, v); got.ErrorCode != 0 || PartitionsIn(got) != 0 {
-						k.Fatalf("an idle poll answered %s with %d partitions", CodeName(got.ErrorCode), PartitionsIn(got))
+					req := suite.FetchRequest(tp, suite.FetchSpec{MaxWait: 500 * time.Millisecond, MinBytes: 1, MaxBytes: 50 << 20, Session: id, Turn: turn})
+					if got := suite.Ask[*kmsg.FetchResponse](w, req, v); got.ErrorCode != 0 || suite.PartitionsIn(got) != 0 {
+						k.Fatalf("an idle poll answered %s with %d partitions", suite.CodeName(got.ErrorCode), suite.PartitionsIn(got))
 					}
 					polls.Add(1)
 					once()
@@ -165,7 +167,7 @@ func idleConsumers(t *testing.T, p *broker.Process, dir string, size scaleSizes,
 	}
 	ready.Wait()
 	wait(t, size.rest)
-	db := Database(t.Context(), t, dir)
+	db := harness.Database(t.Context(), t, dir)
 	before := readIdle(t, p, db, &polls)
 	// Wait for two polls per consumer on average, however busy the machine is.
 	wait(t, size.measured)

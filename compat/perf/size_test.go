@@ -1,6 +1,6 @@
 //go:build size
 
-package compat
+package perf
 
 import (
 	"bytes"
@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
 )
 
 // These tests measure deduplication at sizes that take minutes: `make dedup-size`. Each logs its
@@ -134,8 +135,8 @@ func quantile(t *testing.T, took []time.Duration, q float64) time.Duration {
 // dedup cache, the broker must respond immediately and warm the cache in the background. The test
 // then measures pushes without the cache.
 func TestTenMillionIDs(t *testing.T) {
-	ctx, dir := Within(t, 20*time.Minute), broker.TempDataDir(t)
-	p := Start(t, broker.Config{DataDir: dir})
+	ctx, dir := harness.Within(t, 20*time.Minute), broker.TempDataDir(t)
+	p := harness.Start(t, broker.Config{DataDir: dir})
 	began := time.Now()
 	fillIDs(ctx, t, p, "big", "p", sizedIDs)
 	t.Logf("%d ids stored in %s; cache %.1f MB, %.2f bytes per id", sizedIDs, time.Since(began).Round(time.Second),
@@ -147,7 +148,7 @@ func TestTenMillionIDs(t *testing.T) {
 		return took
 	}
 
-	p = Restarted(t, p, dir)
+	p = harness.Restarted(t, p, dir)
 	began = time.Now()
 	first := one()
 	slowest, pushes := first, 1
@@ -161,7 +162,7 @@ func TestTenMillionIDs(t *testing.T) {
 		t.Errorf("the first push took %s, want less than 1 s", first)
 	}
 
-	p = Restarted(t, p, dir, "QUEEN_DEDUP_CACHE=0")
+	p = harness.Restarted(t, p, dir, "QUEEN_DEDUP_CACHE=0")
 	// The limit applies to the search, not to PostgreSQL's cold reads of 200 MB of sorted runs
 	// after its restart. The first 50 pushes absorb those reads and are only logged.
 	var reads, took []time.Duration
@@ -261,13 +262,13 @@ func TestTwiceTheBudget(t *testing.T) {
 		budgetMB            = 4
 		load                = 2 * time.Minute
 	)
-	ctx, dir := Within(t, 20*time.Minute), broker.TempDataDir(t)
+	ctx, dir := harness.Within(t, 20*time.Minute), broker.TempDataDir(t)
 	names := make([]string, partitions)
 	for i := range names {
 		names[i] = fmt.Sprint("p", i)
 	}
-	p := Start(t, broker.Config{DataDir: dir, Env: []string{"QUEEN_DEDUP_CACHE_MB=" + fmt.Sprint(budgetMB)}})
-	off := Second(t, dir, "QUEEN_DEDUP_CACHE=0")
+	p := harness.Start(t, broker.Config{DataDir: dir, Env: []string{"QUEEN_DEDUP_CACHE_MB=" + fmt.Sprint(budgetMB)}})
+	off := harness.Second(t, dir, "QUEEN_DEDUP_CACHE=0")
 	for i, name := range names {
 		fillIDs(ctx, t, p, "wide", name, idsEach)
 		if i == 0 {
@@ -321,8 +322,8 @@ func TestTwiceTheBudget(t *testing.T) {
 // TestHundredThousandPartitions keeps ten ids in each of 100,000 partitions.
 func TestHundredThousandPartitions(t *testing.T) {
 	const partitions, perRequest = 100_000, 500
-	ctx, dir := Within(t, 30*time.Minute), broker.TempDataDir(t)
-	p := Start(t, broker.Config{DataDir: dir})
+	ctx, dir := harness.Within(t, 30*time.Minute), broker.TempDataDir(t)
+	p := harness.Start(t, broker.Config{DataDir: dir})
 	round := func(ids int, from int64) float64 {
 		var at atomic.Int64
 		var wg sync.WaitGroup
@@ -345,12 +346,12 @@ func TestHundredThousandPartitions(t *testing.T) {
 		wg.Wait()
 		return partitions / time.Since(began).Seconds()
 	}
-	idle, _ := ResidentMB(t, p.PID())
+	idle, _ := harness.ResidentMB(t, p.PID())
 	made := round(9, 0)
-	made9, _ := ResidentMB(t, p.PID())
+	made9, _ := harness.ResidentMB(t, p.PID())
 	again := round(1, 1_000_000)
 	third := round(1, 2_000_000)
-	now, peak := ResidentMB(t, p.PID())
+	now, peak := harness.ResidentMB(t, p.PID())
 	used, bound := metric(ctx, t, p, "queen_dedup_cache_bytes"), metric(ctx, t, p, "queen_dedup_cache_bytes_max")
 	t.Logf("%d partitions: %.0f/s made with 9 ids each, %.0f/s and %.0f/s with one more; RSS %d MB idle, %d MB made, %d MB at the end, peak %d MB; cache %.1f MB of %.0f MB, %.0f partitions in it",
 		partitions, made, again, third, idle, made9, now, peak, used/(1<<20), bound/(1<<20), metric(ctx, t, p, "queen_dedup_cache_partitions"))

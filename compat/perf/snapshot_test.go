@@ -1,6 +1,6 @@
 //go:build cost
 
-package compat
+package perf
 
 import (
 	"context"
@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
 )
 
 // TestAnOpenSnapshotDoesNotSlowPops pushes, pops and acknowledges at a fixed rate over 100
@@ -31,12 +32,12 @@ func TestAnOpenSnapshotDoesNotSlowPops(t *testing.T) {
 		}
 		sized, before = true, min(time.Minute, span)
 	}
-	ctx := Within(t, span+3*before+10*time.Minute)
+	ctx := harness.Within(t, span+3*before+10*time.Minute)
 	dir := broker.TempDataDir(t)
-	p := Start(t, broker.Config{DataDir: dir})
+	p := harness.Start(t, broker.Config{DataDir: dir})
 	steady(ctx, t, p, min(10*time.Second, before)) // warm-up: creates the partitions and fills the caches
 	was := steady(ctx, t, p, before)
-	tx, err := Database(ctx, t, dir).Begin(ctx)
+	tx, err := harness.Database(ctx, t, dir).Begin(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -111,7 +112,7 @@ func steady(ctx context.Context, t *testing.T, p *broker.Process, span time.Dura
 			for i := k; time.Now().Before(end) && ctx.Err() == nil; i += pushers {
 				<-tick.C
 				began := time.Now()
-				status, text, err := Try(ctx, p, "POST", "/api/v1/push", map[string]any{"items": []Item{{Queue: "steady", Partition: fmt.Sprint(i % partitions), Payload: i}}})
+				status, text, err := harness.Try(ctx, p, "POST", "/api/v1/push", map[string]any{"items": []harness.Item{{Queue: "steady", Partition: fmt.Sprint(i % partitions), Payload: i}}})
 				if err != nil || status != http.StatusCreated {
 					t.Errorf("push: %d %s %v", status, text, err)
 					return
@@ -124,7 +125,7 @@ func steady(ctx context.Context, t *testing.T, p *broker.Process, span time.Dura
 		wg.Go(func() {
 			for time.Now().Before(end) && ctx.Err() == nil {
 				began := time.Now()
-				status, text, err := Try(ctx, p, "GET", "/api/v1/pop/queue/steady?consumerGroup=g&batch=1", nil)
+				status, text, err := harness.Try(ctx, p, "GET", "/api/v1/pop/queue/steady?consumerGroup=g&batch=1", nil)
 				if err != nil || status != http.StatusOK && status != http.StatusNoContent {
 					t.Errorf("pop: %d %s %v", status, text, err)
 					return
@@ -132,7 +133,7 @@ func steady(ctx context.Context, t *testing.T, p *broker.Process, span time.Dura
 				if status == http.StatusNoContent {
 					// The queue is empty. Use a long poll, whose wait does not count as pop
 					// latency.
-					_, text, err = Try(ctx, p, "GET", "/api/v1/pop/queue/steady?consumerGroup=g&batch=1&wait=true&timeout=200", nil)
+					_, text, err = harness.Try(ctx, p, "GET", "/api/v1/pop/queue/steady?consumerGroup=g&batch=1&wait=true&timeout=200", nil)
 					if err != nil {
 						t.Error(err)
 						return
@@ -141,7 +142,7 @@ func steady(ctx context.Context, t *testing.T, p *broker.Process, span time.Dura
 					note(&l.pops, began)
 				}
 				var a struct {
-					Messages []Popped `json:"messages"`
+					Messages []harness.Popped `json:"messages"`
 				}
 				if len(text) == 0 {
 					continue
@@ -152,7 +153,7 @@ func steady(ctx context.Context, t *testing.T, p *broker.Process, span time.Dura
 				}
 				for _, m := range a.Messages {
 					began = time.Now()
-					status, text, err := Try(ctx, p, "POST", "/api/v1/ack", map[string]any{
+					status, text, err := harness.Try(ctx, p, "POST", "/api/v1/ack", map[string]any{
 						"transactionId": m.TransactionID, "partitionId": m.PartitionID, "leaseId": m.LeaseID, "consumerGroup": "g", "status": "completed",
 					})
 					if err != nil || status != http.StatusOK {

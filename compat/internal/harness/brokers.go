@@ -1,4 +1,4 @@
-package compat
+package harness
 
 import (
 	"context"
@@ -45,8 +45,8 @@ var (
 	leftovers []func() error
 )
 
-// RunTests is the body of TestMain in a package that starts brokers. It runs the tests, stops the shared
-// broker and removes the binary.
+// RunTests is the body of TestMain in a package that starts brokers. It runs the tests, stops the
+// shared broker and removes the binary.
 func RunTests(m *testing.M) {
 	code := m.Run()
 	for _, remove := range slices.Backward(leftovers) {
@@ -68,7 +68,8 @@ func Executable(t *testing.T) string {
 	return path
 }
 
-// Shared returns the shared broker, starting it on first use.
+// Shared returns the broker that the package's tests share, starting it on first use. A test must
+// not stop it.
 func Shared(t *testing.T) *broker.Process {
 	t.Helper()
 	p, err := sharedBroker()
@@ -117,6 +118,7 @@ func Server(t *testing.T) string {
 	return dir
 }
 
+// Restarted stops a broker cleanly and starts another on its data directory.
 func Restarted(t *testing.T, p *broker.Process, dir string, env ...string) *broker.Process {
 	t.Helper()
 	if err := p.Stop(30 * time.Second); err != nil {

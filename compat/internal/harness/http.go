@@ -1,4 +1,4 @@
-package compat
+package harness
 
 import (
 	"bytes"
@@ -73,6 +73,7 @@ type Verdict struct {
 	Error         string `json:"error"`
 }
 
+// Push pushes the items in one request and returns their outcomes.
 func Push(ctx context.Context, t *testing.T, p *broker.Process, items ...Item) []Verdict {
 	t.Helper()
 	var vs []Verdict
@@ -110,6 +111,7 @@ type queue struct {
 	DedupWindowSeconds int    `json:"dedupWindowSeconds"`
 }
 
+// DescribeQueue returns the description of a queue that exists.
 func DescribeQueue(ctx context.Context, t *testing.T, p *broker.Process, name string) queue {
 	t.Helper()
 	var q queue

@@ -1,4 +1,4 @@
-package compat
+package harness
 
 import (
 	"context"
@@ -9,21 +9,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/suite"
 )
 
 // CaseMax is the timeout of a case. It allows for a busy machine.
 const CaseMax = 5 * time.Minute
 
 // On runs steps like a suite case against one broker, which gives them the helpers of suite.T.
-func On(t *testing.T, p *broker.Process, steps func(ctx context.Context, k *T)) {
+func On(t *testing.T, p *broker.Process, steps func(ctx context.Context, k *suite.T)) {
 	t.Helper()
 	OnAddr(t, p.Kafka, CaseMax, steps)
 }
 
 // OnAddr is On with any Kafka address and timeout. It logs the notes of the steps.
-func OnAddr(t *testing.T, addr string, timeout time.Duration, steps func(ctx context.Context, k *T)) {
+func OnAddr(t *testing.T, addr string, timeout time.Duration, steps func(ctx context.Context, k *suite.T)) {
 	t.Helper()
-	switch f := RunSteps(t.Context(), []string{addr}, nil, timeout, steps); {
+	switch f := suite.RunSteps(t.Context(), []string{addr}, nil, timeout, steps); {
 	case f.Failed || f.Skipped:
 		t.Fatalf("%s: %s", addr, f.Detail)
 	case f.Detail != "":
@@ -31,6 +32,7 @@ func OnAddr(t *testing.T, addr string, timeout time.Duration, steps func(ctx con
 	}
 }
 
+// Kafka returns a franz-go client that is closed when the test ends.
 func Kafka(t *testing.T, p *broker.Process, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	cl, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(p.Kafka)}, opts...)...)

@@ -1,4 +1,4 @@
-package compat
+package suite
 
 import (
 	"context"
@@ -27,15 +27,15 @@ func Cases() []Case {
 		partitionCases, inspectCases, nameCases, transactionCases, shareGroupCases, saslCases, aclCases, quotaCases)
 }
 
-// findings is the outcome of a case. A failure takes precedence over a skip.
-type findings struct {
+// Findings is the outcome of a case. A failure takes precedence over a skip.
+type Findings struct {
 	Failed, Skipped bool
 	// Detail is the reason for a failure or skip, or else the case's notes.
 	Detail string
 }
 
 // RunSteps runs the body of a case against the brokers, and cleans up after it.
-func RunSteps(ctx context.Context, brokers []string, l *login.Config, timeout time.Duration, steps func(context.Context, *T)) findings {
+func RunSteps(ctx context.Context, brokers []string, l *login.Config, timeout time.Duration, steps func(context.Context, *T)) Findings {
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("not finished after %s", timeout))
 	defer cancel()
 	t := &T{ctx: ctx, brokers: brokers, login: l}
@@ -65,14 +65,14 @@ func RunSteps(ctx context.Context, brokers []string, l *login.Config, timeout ti
 	return t.findings()
 }
 
-func (t *T) findings() findings {
+func (t *T) findings() Findings {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch {
 	case len(t.failures) > 0:
-		return findings{Failed: true, Detail: strings.Join(t.failures, "\n")}
+		return Findings{Failed: true, Detail: strings.Join(t.failures, "\n")}
 	case t.skipped != "":
-		return findings{Skipped: true, Detail: t.skipped}
+		return Findings{Skipped: true, Detail: t.skipped}
 	}
-	return findings{Detail: strings.Join(t.notes, "; ")}
+	return Findings{Detail: strings.Join(t.notes, "; ")}
 }

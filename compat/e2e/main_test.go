@@ -1,0 +1,9 @@
+package e2e
+
+import (
+	"testing"
+
+	"queenmq/compat/internal/harness"
+)
+
+func TestMain(m *testing.M) { harness.RunTests(m) }

@@ -1,0 +1,11 @@
+//go:build kgo
+
+package franzgo
+
+import (
+	"testing"
+
+	"queenmq/compat/internal/harness"
+)
+
+func TestMain(m *testing.M) { harness.RunTests(m) }

@@ -1,0 +1,9 @@
+package perf
+
+import (
+	"testing"
+
+	"queenmq/compat/internal/harness"
+)
+
+func TestMain(m *testing.M) { harness.RunTests(m) }
