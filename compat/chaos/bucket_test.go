@@ -10,13 +10,17 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
+	"testing"
 	"time"
 
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
+
+	"queenmq/compat/internal/harness"
 )
 
 var bucketEnv = []string{"AWS_ACCESS_KEY_ID=test", "AWS_SECRET_ACCESS_KEY=test", "AWS_EC2_METADATA_DISABLED=true"}
@@ -114,4 +118,17 @@ func (s *scenario) checkStorage() {
 		s.Error("the run stored nothing in objects")
 	}
 	s.Log(runQueen(s.T, 0, "unknown objects: 0", flags, "storage", "status"))
+}
+
+// runQueen runs a command and checks its exit code and output.
+func runQueen(t *testing.T, code int, text string, flags []string, args ...string) string {
+	t.Helper()
+	bin := harness.Executable(t)
+	cmd := exec.CommandContext(context.WithoutCancel(t.Context()), bin, append(append(args, "--log-level=error"), flags...)...)
+	cmd.Env = append(os.Environ(), bucketEnv...)
+	out, err := cmd.CombinedOutput()
+	if code >= 0 && cmd.ProcessState.ExitCode() != code || !strings.Contains(string(out), text) {
+		t.Fatalf("queen %v: %v, want exit code %d and %q:\n%s", args, err, code, text, out)
+	}
+	return string(out)
 }

@@ -216,7 +216,7 @@ func TestMutantsAreCaught(t *testing.T) {
 				env = append(env, "QUEEN_BINARY="+bin)
 			}
 			begun := time.Now()
-			out := run(t, root, env, false, "test", "-count=1", "-vet=off", "-failfast", "-overlay", overlay, "-run", m.test, m.pkg)
+			out := run(t, root, env, false, "test", "-count=1", "-vet=off", "-tags", "long", "-failfast", "-overlay", overlay, "-run", m.test, m.pkg)
 			says := slices.IndexFunc(m.says, func(s string) bool { return strings.Contains(out, s) })
 			if !strings.Contains(out, "--- FAIL") || says < 0 {
 				t.Fatalf("%s fails, but not because of the mutant:\n%s", m.test, out)

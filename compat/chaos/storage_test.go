@@ -1,10 +1,10 @@
+//go:build long
+
 package chaos
 
 import (
-	"context"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -15,19 +15,6 @@ import (
 	"queenmq/compat/broker"
 	"queenmq/compat/internal/harness"
 )
-
-// runQueen runs a command and checks its exit code and output.
-func runQueen(t *testing.T, code int, text string, flags []string, args ...string) string {
-	t.Helper()
-	bin := harness.Executable(t)
-	cmd := exec.CommandContext(context.WithoutCancel(t.Context()), bin, append(append(args, "--log-level=error"), flags...)...)
-	cmd.Env = append(os.Environ(), bucketEnv...)
-	out, err := cmd.CombinedOutput()
-	if code >= 0 && cmd.ProcessState.ExitCode() != code || !strings.Contains(string(out), text) {
-		t.Fatalf("queen %v: %v, want exit code %d and %q:\n%s", args, err, code, text, out)
-	}
-	return string(out)
-}
 
 func TestObjectStoreSurvivesAKillAndARestore(t *testing.T) {
 	t.Parallel()

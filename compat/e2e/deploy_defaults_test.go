@@ -1,4 +1,4 @@
-//go:build deploy
+//go:build deploy && long
 
 package e2e
 
