@@ -155,7 +155,7 @@ func (s *Site) Deadlocks() ([]string, error) {
 }
 
 // Close stops the brokers, the keeper last. It returns an error if a broker had already exited, did
-// not shut down cleanly, or panicked at any time during the run.
+// not shut down cleanly, or panicked or reported a data race at any time during the run.
 func (s *Site) Close() error {
 	var errs []error
 	for i := len(s.Nodes) - 1; i >= 0; i-- {
@@ -166,6 +166,11 @@ func (s *Site) Close() error {
 			}
 			if log := n.Log(); strings.Contains(log, "panic:") || strings.Contains(log, "fatal error:") {
 				errs = append(errs, fmt.Errorf("%s panicked:\n%s", n.Name, log))
+			}
+			// The exit code does not show the races of a process that was killed.
+			if _, report, found := strings.Cut(n.Log(), "WARNING: DATA RACE"); found {
+				report, _, _ = strings.Cut(report, "==================")
+				errs = append(errs, fmt.Errorf("%s reported a data race:%s", n.Name, report))
 			}
 		}
 		for _, p := range []*Proxy{n.Kafka, n.HTTP, n.Database} {
