@@ -13,6 +13,8 @@ INSTALL_DIR = $(DESTDIR)$(patsubst ~/%,$(HOME)/%,$(PREFIX))
 DIST     ?= dist
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 PKG      ?= ./...
+# Build tags for make test. Tests with the tag long are left to make check.
+TAGS     ?=
 # Tests often wait for PostgreSQL, so run one package more than there are CPUs. make lint runs vet.
 TESTFLAGS ?= -vet=off -timeout 20m -p $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 1)))
 FUZZTIME ?= 10s
@@ -33,11 +35,17 @@ MAJORS_PKG := $(if $(filter ./...,$(PKG)),./store/... ./queen/... ./kafkawire ./
 SCALE      ?= partitions connections log
 # Packages whose tests need no database.
 SHORT    := ./cmd ./dedup/... ./kafkawire/... ./queen/httpapi/...
-# The combined fault test takes minutes, so gate runs it instead of test.
+# The combined fault test takes minutes, so it has its own targets.
 FAULT_TEST := ^TestAllFeaturesUnderFaults$$
-RACE     ?= ./dedup/... ./kafkawire/... ./queen/... ./store
+RACE     ?= ./dedup/... ./kafkawire/... ./queen/... ./store/...
 # Tests of dedup's data structures that use one goroutine and take minutes with -race.
 RACE_SKIP := ^Test(MergedMemoryMissesNothing|BlockFindsWhat|Filter(IsAsPrecise|CostsWhat|NamesEvery|OfManyShards))
+# Packages with tests that the race target does not run: those outside RACE, those with a file that
+# -race excludes, and dedup for RACE_SKIP.
+TEST_FILES := '{{.ImportPath}}:{{join .TestGoFiles ","}}:{{join .XTestGoFiles ","}}'
+NOT_RACED = $(sort queenmq/dedup $(foreach p,$(filter-out $(shell $(GO) list -race -tags long -f $(TEST_FILES) $(RACE)), \
+	$(shell $(GO) list -tags long -f $(TEST_FILES) ./...)),$(firstword $(subst :, ,$(p)))))
+RELEASE_STEPS ?= clients diff mutants postgres-majors install-test chaos-all
 
 .PHONY: help
 help:
@@ -56,16 +64,33 @@ build: ## Compile bin/queen
 	@$(BUILD) -o bin/queen ./cmd/queen
 
 .PHONY: test
-test: ## Run the tests, installing missing tools first (PKG=./store/...)
+test: bin/test/queen ## Run the tests, installing missing tools first (PKG=./store/..., TAGS=long adds the long ones)
 	@.ci/need postgresql pgbouncer kcat jq curl openssl
-	$(GO) test $(TESTFLAGS) -skip '$(FAULT_TEST)' $(PKG)
+	$(TEST_BINARY) $(GO) test $(TESTFLAGS) -tags '$(TAGS)' -skip '$(FAULT_TEST)' $(PKG)
+
+# Test packages share these binaries instead of each linking its own.
+TEST_BINARY := QUEEN_BINARY='$(or $(QUEEN_BINARY),$(CURDIR)/bin/test/queen)'
+.PHONY: bin/test/queen bin/race/queen
+bin/test/queen:
+	@$(GO) build -buildvcs=false -o $@ ./cmd/queen
+bin/race/queen:
+	@.ci/need gcc
+	@$(GO) build -buildvcs=false -race -o $@ ./cmd/queen
 
 .PHONY: fmt
 fmt: $(GOBIN)/golangci-lint ## Format all Go files
 	$(GOBIN)/golangci-lint fmt
 
-.PHONY: check
-check: test gate ## Run the tests and all other checks; use before pushing
+# franz-go's tests mostly wait, so the checks that need only the CPU run beside them. A test that
+# race runs is not repeated without -race.
+.PHONY: check gate
+gate: check
+check: ## Run all tests, including the long ones, and all other checks; use before pushing
+	@.ci/need postgresql gcc
+	@$(MAKE) --no-print-directory -j2 kgo static
+	@$(MAKE) --no-print-directory test TAGS=long PKG='$(NOT_RACED)'
+	@$(MAKE) --no-print-directory race test-console test-s3 upgrade-test faults
+	@$(MAKE) --no-print-directory fuzz FUZZTIME=500x
 
 ##@ Packages
 
@@ -95,15 +120,19 @@ short: ## Run the tests that need no database
 	$(GO) test $(SHORT)
 
 .PHONY: race
-race: ## Run the tests with the race detector, except cmd and compat
+race: ## Run the tests, including the long ones, with the race detector, except cmd and compat
 	@.ci/need postgresql pgbouncer gcc
-	$(GO) test -race $(TESTFLAGS) -skip '$(RACE_SKIP)' $(RACE)
+	$(GO) test -race $(TESTFLAGS) -tags long -skip '$(RACE_SKIP)' $(RACE)
 
-.PHONY: gate
-gate: fmt-check builds lint tidy race test-console test-s3 upgrade-test ## Run everything in check except the test target
-	$(GO) test -count=1 -vet=off -timeout 20m -run '$(FAULT_TEST)' ./compat/chaos
-	CHAOS_STORAGE=database $(GO) test -count=1 -vet=off -timeout 20m -run '$(FAULT_TEST)' ./compat/chaos
-	@$(MAKE) --no-print-directory fuzz FUZZTIME=500x
+.PHONY: static
+static: ## Run the checks that start no broker: formatting, builds, linters and go.mod
+	@nice $(MAKE) --no-print-directory fmt-check builds lint lint-scripts tidy bin/race/queen
+
+.PHONY: release-check
+release-check: ## Run the checks that take too long for check, and list the failures (RELEASE_STEPS='diff mutants')
+	@failed=; for step in $(RELEASE_STEPS); do echo "== make $$step"; \
+		$(MAKE) --no-print-directory $$step || failed="$$failed $$step"; done; \
+	[ -z "$$failed" ] || { echo "Failed:$$failed" >&2; exit 1; }
 
 .PHONY: fmt-check
 fmt-check: $(GOBIN)/golangci-lint ## Check formatting without changing files
@@ -114,13 +143,20 @@ vet: builds ## Run go vet, which lint includes, and the builds target
 	$(GO) vet ./...
 
 .PHONY: builds
-builds: ## Cross-compile for macOS and check that the mutants still apply
-	GOOS=darwin $(GO) build -o /dev/null ./cmd/queen
+builds: ## Compile for macOS, the tests without build tags and the nested modules; check that the mutants apply
+	GOOS=darwin $(GO) build ./...
+	$(GO) list -export -test ./... >/dev/null
+	@set -e; for mod in $$(git ls-files --cached --others --exclude-standard '*/go.mod'); do \
+		echo "$(GO) vet -C $${mod%/*} ./..."; $(GO) vet -C $${mod%/*} ./...; done
 	$(GO) test -vet=off -tags mutant -run '^TestMutantsFit$$' ./compat/chaos
 
 .PHONY: lint
-lint: $(GOBIN)/golangci-lint ## Run golangci-lint
+lint: $(GOBIN)/golangci-lint ## Run golangci-lint, which includes go vet, with all build tags
 	$(GOBIN)/golangci-lint run
+
+.PHONY: lint-scripts
+lint-scripts: ## Lint the shell, Python and JavaScript files
+	.ci/lint-scripts
 
 # Installs the pinned version unless it is already installed.
 .PHONY: $(GOBIN)/golangci-lint
@@ -129,9 +165,9 @@ $(GOBIN)/golangci-lint:
 	$(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_LINT_VERSION)
 
 .PHONY: upgrade-test
-upgrade-test: ## Test the upgrade from each release, built from git history
+upgrade-test: bin/test/queen ## Test the upgrade from each release, built from git history
 	@.ci/need postgresql kcat
-	$(GO) test -count=1 -vet=off -timeout 20m -tags upgrade ./compat/upgrade
+	$(TEST_BINARY) $(GO) test -count=1 -vet=off -timeout 20m -tags upgrade ./compat/upgrade
 
 .PHONY: test-console
 test-console: ## Test the web console in Chromium (SCREENSHOTS=DIR saves every page)
@@ -139,9 +175,9 @@ test-console: ## Test the web console in Chromium (SCREENSHOTS=DIR saves every p
 	SCREENSHOTS='$(abspath $(SCREENSHOTS))' $(GO) test -count=1 -vet=off -tags browser -run '^TestBrowser' ./queen/console
 
 .PHONY: test-s3
-test-s3: ## Test S3 storage against a local SeaweedFS (ARGS='-run none -bench .' measures it)
+test-s3: bin/test/queen ## Test S3 storage against a local SeaweedFS (ARGS='-run none -bench .' measures it)
 	@.ci/need postgresql seaweedfs
-	PATH="$$PATH:$(CURDIR)/bin/seaweedfs/bin" $(GO) test -count=1 -vet=off -timeout 20m -tags s3 ./store/objects/s3 $(ARGS)
+	PATH="$$PATH:$(CURDIR)/bin/seaweedfs/bin" $(TEST_BINARY) $(GO) test -count=1 -vet=off -timeout 20m -tags s3 ./store/objects/s3 $(ARGS)
 
 .PHONY: tidy
 tidy: ## Check that go.mod and go.sum are tidy
@@ -189,9 +225,9 @@ clients-kafka: ## Run the same client tests against Apache Kafka
 	$(GO) run ./compat/clients/run -kafka $(CLIENTS)
 
 .PHONY: kgo
-kgo: ## Run franz-go's tests against Queen; compat/expect/kgo.txt lists known failures
+kgo: bin/test/queen ## Run franz-go's tests against Queen; compat/expect/kgo.txt lists known failures
 	@.ci/need postgresql
-	$(GO) test -count=1 -v -timeout 40m -tags kgo -run '^TestFranzGoPassesItsOwnTests$$' ./compat/franzgo
+	$(TEST_BINARY) $(GO) test -count=1 -vet=off -v -timeout 40m -tags kgo -run '^TestFranzGoPassesItsOwnTests$$' ./compat/franzgo
 
 .PHONY: sdk
 sdk: ## Test the Queen MQ Python SDK against the HTTP API
@@ -202,7 +238,7 @@ sdk: ## Test the Queen MQ Python SDK against the HTTP API
 .PHONY: postgres-majors
 postgres-majors: ## Run the tests on each supported PostgreSQL version (MAJORS='14 18' PKG=./store ARGS='-run Name')
 	@.ci/need java maven xz pgbouncer kcat jq curl
-	$(GO) run ./compat/pgmajors/run -majors '$(MAJORS)' -- -p 1 -timeout 60m $(ARGS) $(MAJORS_PKG)
+	$(GO) run ./compat/pgmajors/run -majors '$(MAJORS)' -- -p 1 -timeout 60m -tags long $(ARGS) $(MAJORS_PKG)
 
 .PHONY: kafka
 kafka: ## Start a local Apache Kafka node
@@ -211,6 +247,12 @@ kafka: ## Start a local Apache Kafka node
 	@exec bin/kafkanode
 
 ##@ Fault tests
+
+.PHONY: faults
+faults: bin/test/queen bin/race/queen ## Run all features with each fault once, on two storage modes, one with the race detector
+	@.ci/need postgresql
+	QUEEN_BINARY='$(CURDIR)/bin/race/queen' $(GO) test -count=1 -vet=off -timeout 20m -run '$(FAULT_TEST)' ./compat/chaos
+	$(TEST_BINARY) CHAOS_STORAGE=database $(GO) test -count=1 -vet=off -timeout 20m -run '$(FAULT_TEST)' ./compat/chaos
 
 .PHONY: chaos-all chaos
 chaos: chaos-all
@@ -221,17 +263,17 @@ chaos-all: ## Run all features at once under faults, for CHAOS_TIME per seed (CH
 .PHONY: workers
 workers: ## Check message order while HTTP workers and brokers fail (WORKERS_TIME=3m)
 	@.ci/need postgresql
-	WORKERS_TIME=$(WORKERS_TIME) $(GO) test -count=1 -v -timeout 1h -run '^TestWorkersFinishEveryMessageInOrder$$' ./compat/e2e
+	WORKERS_TIME=$(WORKERS_TIME) $(GO) test -count=1 -v -timeout 1h -tags long -run '^TestWorkersFinishEveryMessageInOrder$$' ./compat/e2e
 
 .PHONY: churn
 churn: ## Test a consumer group while members and its coordinator fail (CHURN_TIME=3m CHURN_MEMBERS=50)
 	@.ci/need postgresql
-	CHURN_TIME=$(CHURN_TIME) CHURN_MEMBERS=$(CHURN_MEMBERS) $(GO) test -count=1 -v -timeout 1h -run '^TestCoordinatorsAreReplaced$$/^churn$$' ./compat/e2e
+	CHURN_TIME=$(CHURN_TIME) CHURN_MEMBERS=$(CHURN_MEMBERS) $(GO) test -count=1 -v -timeout 1h -tags long -run '^TestCoordinatorsAreReplaced$$/^churn$$' ./compat/e2e
 
 .PHONY: deploy-test
 deploy-test: ## Check that no group rebalances while brokers restart and one is killed (DEPLOY_GROUPS=50)
 	@.ci/need postgresql
-	DEPLOY_GROUPS=$(DEPLOY_GROUPS) $(GO) test -tags deploy -count=1 -v -timeout 20m -run 'SurviveADeploy$$' ./compat/e2e
+	DEPLOY_GROUPS=$(DEPLOY_GROUPS) $(GO) test -tags deploy,long -count=1 -v -timeout 20m -run 'SurviveADeploy$$' ./compat/e2e
 
 .PHONY: mutants
 mutants: ## Inject known bugs one at a time and check that a test catches each

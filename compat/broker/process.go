@@ -72,6 +72,8 @@ func (o *output) String() string {
 // returns that path instead.
 func Build(ctx context.Context, dir string) (string, error) {
 	if path := os.Getenv("QUEEN_BINARY"); path != "" {
+		// go test sees this call, and reuses no cached result after the binary has changed.
+		_, _ = os.Stat(path)
 		return path, nil
 	}
 	path := dir + "/queen"

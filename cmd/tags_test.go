@@ -1,0 +1,50 @@
+package cmd_test
+
+import (
+	"go/build"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// make lint compiles the files that its build tags select on Linux, and make builds compiles the
+// packages for macOS without their tests.
+func TestEveryGoFileIsCompiledByMakeCheck(t *testing.T) {
+	t.Parallel()
+	config, err := os.ReadFile("../.golangci.yml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	tags := regexp.MustCompile(`build-tags: \[(.*)\]`).FindSubmatch(config)
+	if tags == nil {
+		t.Fatal(".golangci.yml has no list of build tags")
+	}
+	linted, macOS := build.Default, build.Default
+	linted.GOOS, linted.BuildTags = "linux", strings.Split(string(tags[1]), ", ")
+	macOS.GOOS = "darwin"
+	err = filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
+		if err != nil || path == ".." {
+			return err
+		}
+		if d.IsDir() && (path == "../bin" || d.Name() == "testdata" || strings.HasPrefix(d.Name(), ".")) {
+			return fs.SkipDir
+		}
+		if filepath.Ext(path) != ".go" {
+			return nil
+		}
+		compiled, err := linted.MatchFile(filepath.Split(path))
+		if err == nil && !compiled && !strings.HasSuffix(path, "_test.go") {
+			compiled, err = macOS.MatchFile(filepath.Split(path))
+		}
+		if err == nil && !compiled {
+			t.Errorf("make check does not compile %s: add its build tag to .golangci.yml", path)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
