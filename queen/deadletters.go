@@ -19,6 +19,8 @@ import (
 //		Limit, Skip   int       // Limit 0: DeadLettersMax
 //		// Force makes a replay append to a compacted topic even over a newer record of the same key.
 //		Force bool
+//		// Among restricts the query to these groups. Unlike nil, an empty list matches nothing.
+//		Among []string
 //	}
 type DeadQuery = deadletter.DeadQuery
 

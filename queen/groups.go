@@ -52,6 +52,18 @@ type SeekTo = offsets.SeekTo
 type Sought = offsets.SeekResult
 
 // GroupDeletion selects the offsets of a group to delete.
+//
+//	type GroupDeletion struct {
+//		Group string // empty: the default group
+//		Queue string // empty: all queues
+//		// KeepSubscriptions makes the group restart from its subscriptions.
+//		KeepSubscriptions bool
+//		// Force removes Kafka consumers and ends leases and record locks, instead of failing with
+//		// ErrGroupNotEmpty.
+//		Force bool
+//		// IgnoreMembers neither checks for nor removes Kafka consumers. Set it if none reads Queue.
+//		IgnoreMembers bool
+//	}
 type GroupDeletion = offsets.Deletion
 
 // MetadataBytesMax limits the metadata of a committed offset, like Kafka's

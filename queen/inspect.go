@@ -53,6 +53,8 @@ type IDSearch = reader.IDSearch
 type WriteTotals = writer.Totals
 
 // OffsetRange is a range of offsets in a partition, which is given by its id.
+//
+//	type OffsetRange struct{ Partition, From, To int64 }
 type OffsetRange = store.OffsetRange
 
 // FindID reports whether a queue has a transaction id, where, and until when it is

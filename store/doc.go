@@ -158,6 +158,7 @@
 //	claim.go ack.go leases.go  leases and acknowledgments
 //	cursors.go expiry.go       committed offsets and their expiry
 //	group_configs.go           group configs
+//	gapless.go                 the offsets that hold one message each, for paging
 //	lag.go                     consumer lag and queue depth
 //	usage.go                   queue sizes and totals for metrics
 //	share.go share_groups.go   record locks, and Kafka share groups

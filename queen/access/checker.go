@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -58,7 +59,34 @@ func (c *Checker) Require(op Operation, resource Resource) error {
 		return ErrRevoked
 	}
 	c.service.audit.denied(time.Now(), c.id, op, resource)
-	return fmt.Errorf("%w: %s needs the %s permission on %s", ErrDenied, c.id.Principal(), op, resource)
+	return &denial{c.id.Principal(), op, resource.String(), c.service.Image().Denied(c.id, op, resource)}
+}
+
+// denial is the ErrDenied of one operation.
+type denial struct {
+	principal string
+	op        Operation
+	resource  string
+	byACL     bool // granting the permission would not help
+}
+
+func (d *denial) Unwrap() error { return ErrDenied }
+
+func (d *denial) Error() string {
+	text := fmt.Sprintf("%v: %s needs the %s permission on %s", ErrDenied, d.principal, d.op, d.resource)
+	if d.byACL {
+		text += ", which an ACL denies"
+	}
+	return text
+}
+
+// Redact replaces the resource in an error of Require, for a client that did not name it. It
+// returns any other error unchanged.
+func Redact(err error, resource string) error {
+	if d, ok := errors.AsType[*denial](err); ok {
+		return &denial{d.principal, d.op, resource, d.byACL}
+	}
+	return err
 }
 
 // Denied is [Image.Denied]. Use it for a resource that is open unless an ACL closes it.

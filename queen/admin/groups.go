@@ -48,11 +48,8 @@ func (c Caller) SetSubscription(ctx context.Context, group string, at time.Time)
 			return err
 		}
 		for _, queue := range queues {
-			switch err := c.Require(SeekGroup, queue, group); {
-			case errors.Is(err, access.ErrDenied): // its text would reveal the queue's name
-				return fmt.Errorf("%w: %s needs the %s permission on every queue of the group", access.ErrDenied, c.id.Principal(), access.Read)
-			case err != nil:
-				return err
+			if err := c.Require(SeekGroup, queue, group); err != nil {
+				return access.Redact(err, "every queue of the group")
 			}
 		}
 	}

@@ -55,7 +55,7 @@ func (s *Service) As(ctx context.Context, id *access.Identity) Caller {
 func (c Caller) Checker() *access.Checker { return c.check }
 
 // Exempt reports whether the caller may do everything, so that lookups can be skipped.
-func (c Caller) Exempt() bool { return c.cfg.Access == nil || c.cfg.Access.Image().Superuser(c.id) }
+func (c Caller) Exempt() bool { return c.check == nil || c.cfg.Access.Image().Superuser(c.id) }
 
 // engineAs returns the engine as the interface T.
 func engineAs[T any](c Caller) (T, error) {

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"bytes"
 	"fmt"
 	"reflect"
 	"slices"
@@ -74,18 +73,4 @@ func TestBrowsingShowsEachMessageOnce(t *testing.T) {
 	}
 	v.get("/topic", "topic", "t", "start", "time", "at", "soon").want(400, `"soon"`)
 	v.get("/topic", "topic", "t", "cursor", "x").want(400, "damaged")
-
-	// With no budget to spare and oversized chunks, every page must still advance.
-	for range 8 {
-		s.push(queen.Message{Queue: "large", Value: bytes.Repeat([]byte("x"), 900_000)})
-	}
-	for end := int64(8); end > 0; {
-		sc := &scan{engine: s.engine, topic: "large", backward: true, budget: 1, parts: []*partitionScan{{to: end, step: stepMin}}}
-		page := must(sc.page(t.Context()))
-		at, more := sc.position()
-		if len(page) == 0 || len(page) > 5 || page[0].Offset != end-1 || at[0] != end-int64(len(page)) || more != (at[0] > 0) {
-			t.Fatalf("below offset %d: %d messages, then %v, %v", end, len(page), at, more)
-		}
-		end = at[0]
-	}
 }

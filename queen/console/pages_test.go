@@ -84,13 +84,13 @@ func TestDeadLettersAndOffsets(t *testing.T) {
 
 	v.post("/group/reset", "group", "g", "topic", "q", "to", "oldest").want(200, "Reset the offsets of g?")
 	v.get("/group", "group", "g", "topic", "q").want(200, "Default – 4 5 1")
-	for _, group := range []string{"g", defaultGroup} {
+	for _, group := range []string{"g", access.DefaultGroupName} {
 		for _, c := range [][3]string{{"oldest", "", "0 5 5"}, {"offset", "2", "2 5 3"}, {"end", "", "5 5 0"}, {"time", "-1h", "0 5 5"}} {
 			v.post("/group/reset", "group", group, "topic", "q", "to", c[0], "at", c[1], "confirm", "yes").want(200, "Default – "+c[2])
 		}
 	}
 	v.post("/group/reset", "group", "g", "topic", "q", "to", "offset", "at", 99, "confirm", "yes").want(400, "out of range")
-	v.post("/group/delete", "group", defaultGroup, "confirm", "yes").want(400)
+	v.post("/group/delete", "group", access.DefaultGroupName, "confirm", "yes").want(400)
 	v.post("/group/delete", "group", "g", "confirm", "yes").want(200)
 	if must(s.engine.HasPositions(t.Context(), "g")) {
 		t.Error("the group still has offsets")
@@ -126,7 +126,7 @@ func TestEveryBrokerShowsGroupMembers(t *testing.T) {
 		for _, group := range []string{"classic", "consumer"} {
 			eventually(t, "the assignment of "+group, func() bool { return strings.Contains(v.get("/group", "group", group).text(), "t 0–2") })
 			v.get("/group", "group", group, "topic", "t").want(200, "Protocol "+group, "worker 127.0.0.1", "2 worker")
-			v.post("/group/reset", "group", group, "topic", "t", "to", "end", "confirm", "yes").want(409, "stop its 1 Kafka consumer")
+			visit(t, s.url).post("/group/delete", "group", group, "confirm", "yes").want(409, "has Kafka consumers")
 		}
 		v.get("/groups").want(200, "classic Stable", "consumer Stable")
 	}
@@ -138,7 +138,7 @@ func TestEveryBrokerShowsGroupMembers(t *testing.T) {
 	check(b.kafka.Close())
 	v := visit(t, a.url)
 	v.get("/groups").want(200, "Some states are unknown")
-	v.post("/group/reset", "group", "classic", "topic", "t", "to", "end", "confirm", "yes").want(503, "The members are unknown")
+	v.post("/group/delete", "group", "classic", "confirm", "yes").want(409, "The members are unknown")
 }
 
 func TestTenThousandTopicsArePaged(t *testing.T) {

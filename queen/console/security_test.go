@@ -162,7 +162,8 @@ func TestLoginUsersAndACLs(t *testing.T) {
 		}
 	}
 	acl := []any{"principal", "User:ann", "permission", "allow", "operation", "read", "kind", "topic", "pattern", "prefixed", "name", "ord", "host", "*"}
-	admin.post("/acls", append(acl, "name", "ord*")...).want(400, "leave out the *")
+	admin.post("/acls", append(acl, "name", "ord*")...).want(200, "may match nothing", "without the *")
+	admin.post("/acls", append(acl, "principal", "Role:*")...).want(400, "Role:NAME")
 	admin.post("/acls", append(acl, "principal", "ann", "host", "")...).want(200, "User:ann allow read topic ord prefix *")
 	admin.post("/acls/delete", acl...).want(200, "Delete this ACL?")
 	page := v.get("/topic", "topic", "orders").want(200)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/api"
 )
@@ -86,7 +87,10 @@ func (x *exchange) readACLs(check func(access.ACL) error) (acls []access.ACL, er
 				return err
 			}
 			acls = append(acls, a)
-			return check(a)
+			if err := check(a); err != nil {
+				return refuse("", "%s", strings.TrimPrefix(err.Error(), queen.ErrInvalidRequest.Error()+": "))
+			}
+			return nil
 		})
 	}})
 	if err == nil && len(acls) == 0 {

@@ -53,6 +53,7 @@ func TestBrowseGoesThroughAllPartitions(t *testing.T) {
 	t.Parallel()
 	e := openEngine(t)
 	s, narrow := serverOn(e, Config{}), serverOn(narrowEngine{e}, Config{})
+	const browseReads = 64 // engine calls per page
 	const partitions = 3 * browseReads
 	var all, pending, completed []string
 	var items []string

@@ -64,10 +64,10 @@ func (g guard) requirePartition(ctx context.Context, a admin.Action, id int64, g
 	if err == nil {
 		err = g.Require(a, queue, group)
 	}
-	if errors.Is(err, access.ErrDenied) {
-		return fmt.Errorf("%w: %s needs these permissions for the queue of partition %d: %s", access.ErrDenied, g.client.Principal(), id, a)
+	if err != nil {
+		return access.Redact(err, fmt.Sprint("the queue of partition ", id))
 	}
-	return err
+	return nil
 }
 
 const partitionQueuesMax = 100_000

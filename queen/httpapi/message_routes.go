@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"queenmq/queen"
+	"queenmq/queen/access"
 	"queenmq/queen/admin"
 	"queenmq/queen/api"
 )
@@ -37,13 +38,25 @@ func (x *exchange) findMessage(ctx context.Context, a admin.Action) (foundMessag
 	return foundMessage{m, queen.DeadQuery{Queue: queue, Partition: m.Partition, TransactionID: id}, dead == nil}, err
 }
 
-// noLetter returns the error for a message without a dead letter that the client may use. advice
-// is for a message that is in the log.
-func (m *foundMessage) noLetter(advice string) error {
-	if m.inLog {
+// notFound is the error for a message that is not in the log, nor in a dead letter of the client's groups.
+func (m *foundMessage) notFound() error {
+	return fmt.Errorf("%w: no message %q in partition %d; it may have aged out", queen.ErrUnresolvable, m.letters.TransactionID, m.PartitionID)
+}
+
+// noLetter explains why the client could not change a dead letter of a message. advice is for a
+// message that has none.
+func (x *exchange) noLetter(ctx context.Context, m *foundMessage, advice string) error {
+	letters, _, err := x.s.engine.DeadLetters(ctx, m.letters)
+	for _, l := range letters {
+		err = cmp.Or(err, access.Redact(x.caller.Require(admin.UseGroup, l.Queue, l.Group), "the group of this dead letter"))
+	}
+	switch err = cmp.Or(err, x.s.awaitStandby(ctx)); {
+	case err != nil:
+		return err
+	case m.inLog:
 		return &problem{status: http.StatusConflict, word: "not_a_dead_letter", text: advice}
 	}
-	return fmt.Errorf("%w: no message %q in partition %d; it may have aged out", queen.ErrUnresolvable, m.letters.TransactionID, m.PartitionID)
+	return m.notFound()
 }
 
 // getMessage serves GET /api/v1/messages/{partition}/{message}. It finds a message for as long as
@@ -59,7 +72,7 @@ func (s *Server) getMessage(x *exchange) (answer, error) {
 		m.letters.Limit = 1
 		letters, _, err := x.caller.DeadLetters(ctx, m.letters)
 		if err != nil || len(letters) == 0 {
-			return answer{}, cmp.Or(err, m.noLetter(""))
+			return answer{}, cmp.Or(err, m.notFound())
 		}
 		return ok(s.appendLetter(nil, &letters[0])), nil
 	}
@@ -79,7 +92,7 @@ func (s *Server) deleteMessage(x *exchange) (answer, error) {
 	}
 	n, err := x.caller.PurgeDeadLetters(ctx, m.letters)
 	if err == nil && n == 0 {
-		err = m.noLetter("only dead letters can be deleted individually; to skip this message, ack it")
+		err = x.noLetter(ctx, &m, "only dead letters can be deleted individually; to skip this message, ack it")
 	}
 	return okJSON(api.DeadLettersDeleted{Success: true, Deleted: n}), err
 }
@@ -100,7 +113,7 @@ func (s *Server) retryMessage(x *exchange) (answer, error) {
 	m.letters.Force = force
 	got, err := x.caller.ReplayDeadLetters(ctx, m.letters)
 	if err == nil && len(got) == 0 {
-		err = m.noLetter("the message is not a dead letter; to redeliver it, ack it with status retry or seek the group")
+		err = x.noLetter(ctx, &m, "the message is not a dead letter; to redeliver it, ack it with status retry or seek the group")
 	}
 	return okJSON(apiReplay(got)), err
 }

@@ -22,10 +22,8 @@ import (
 // describe renders a requirement for the manual.
 func (r requirement) describe() string {
 	var parts []string
-	for i, op := range []access.Operation{r.cluster, r.group, r.queue} {
-		if op != 0 {
-			parts = append(parts, op.String()+[]string{" cluster", " group", " queue"}[i])
-		}
+	if r.action != 0 {
+		parts = append(parts, r.action.String())
 	}
 	if r.inHandler != "" {
 		parts = append(parts, r.inHandler)
@@ -128,8 +126,9 @@ func TestEveryRouteEnforcesItsPermissions(t *testing.T) {
 		if needed == "public" {
 			continue
 		}
-		permissions := strings.Fields(strings.TrimPrefix(needed, "login"))
-		for i, missing := range permissions {
+		needed, selecting, _ := strings.Cut(strings.TrimPrefix(needed, "login"), "+")
+		permissions := strings.Fields(needed + selecting)
+		for i, missing := range strings.Fields(needed) {
 			refusal := s.send(s.bearer(slices.Concat(permissions[:i], permissions[i+1:])...), request, 403)
 			if op, _, _ := strings.Cut(missing, ":"); !strings.Contains(refusal, "needs the "+op+" permission") {
 				t.Errorf("%s without %s: %.300s", request, missing, refusal)

@@ -29,7 +29,7 @@ func (q topic) deleteGroup() error {
 	return q.e.DeleteGroup(q.t.Context(), q.name, q.e.Coordinator(q.name).Fence)
 }
 
-func TestDeletionDropsPendingOffsets(t *testing.T) {
+func TestDeletionAndSeekDropPendingOffsets(t *testing.T) {
 	t.Parallel()
 	e, ctx := open(t), t.Context()
 	other := newTopic(t, e)
@@ -40,6 +40,7 @@ func TestDeletionDropsPendingOffsets(t *testing.T) {
 		{"group", "[-1 -1 -1]", topic.deleteGroup},
 		{"group over HTTP", "[-1 -1 -1]", func(q topic) error { return e.DeleteGroupFrom(ctx, q.name, "", true) }},
 		{"one queue", "[-1 -1 7]", func(q topic) error { return e.DeleteGroupFrom(ctx, q.name, q.name, false) }},
+		{"seek", "[0 7 7]", func(q topic) error { return enginetest.ErrorOf(e.Seek(ctx, q.name, q.name, "0", queen.SeekTo{Start: true})) }},
 		{"one partition", "[-1 7 7]", func(q topic) error {
 			return enginetest.ErrorOf(e.DeleteOffsets(ctx, q.name, e.Coordinator(q.name).Fence, []queen.PartitionRef{q.at(0)}))
 		}},
