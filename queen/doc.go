@@ -12,8 +12,8 @@
 //	results := engine.Push(ctx, []queen.Message{{Queue: "orders", ID: []byte("order-1"), Value: payload}})
 //
 // This engine has no address. Beside brokers on the same schema, it leads no partition,
-// coordinates no Kafka group and is not in Kafka metadata. To serve Kafka clients, set Host and
-// Port in [BrokerConfig].
+// coordinates no Kafka group and is not in Kafka metadata. To serve Kafka clients, use package
+// queen/broker, or set Host and Port in [BrokerConfig].
 //
 // Nothing is acknowledged before PostgreSQL has committed it. [ErrOutcomeUnknown]
 // means that a write may have been committed: retry it with the same id.

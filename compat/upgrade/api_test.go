@@ -16,13 +16,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"queenmq/compat/broker"
 )
 
-func TestReleasedCommandCompilesAgainstCurrentPackages(t *testing.T) {
-	forEachRelease(t, testReleasedCommandCompilesAgainstCurrentPackages)
+func TestReleasedCommandRunsOnCurrentPackages(t *testing.T) {
+	forEachRelease(t, testReleasedCommandRunsOnCurrentPackages)
 }
 
-func testReleasedCommandCompilesAgainstCurrentPackages(t *testing.T, r release) {
+func testReleasedCommandRunsOnCurrentPackages(t *testing.T, r release) {
 	source, err := r.source()
 	check(t, err)
 	// The command's own files replace the current ones. Package bench is part of the API.
@@ -40,8 +42,14 @@ func testReleasedCommandCompilesAgainstCurrentPackages(t *testing.T, r release) 
 	overlay, err := json.Marshal(map[string]any{"Replace": replace})
 	path := filepath.Join(t.TempDir(), "overlay.json")
 	check(t, err, os.WriteFile(path, overlay, 0o600))
-	_, err = run(t.Context(), currentSource, "go", "build", "-buildvcs=false", "-overlay", path, "-o", os.DevNull, "./cmd/queen")
-	check(t, err)
+	n := start(t, func() (string, error) {
+		binary := filepath.Join(workDir, "queen-rebuilt-"+r.name)
+		_, err := run(t.Context(), currentSource, "go", "build", "-buildvcs=false", "-overlay", path, "-o", binary, "./cmd/queen")
+		return binary, err
+	}, broker.Config{})
+	equal(t, "pushes", n.push(t, "orders", "a", "a"), "[queued duplicate]")
+	equal(t, "ack", at(n.ack(t, at(n.pop(t, "orders", "workers"), 0), "completed"), "success"), "true")
+	equal(t, "records over Kafka", n.consume(t, "orders", "%s"), `["a"]`)
 }
 
 func TestReleasedGoAPIIsKept(t *testing.T) { forEachRelease(t, testReleasedGoAPIIsKept) }
