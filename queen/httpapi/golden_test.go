@@ -89,15 +89,20 @@ func replay(t *testing.T, file string, wrap func(*testEngine) Engine, skip func(
 	}
 }
 
-// Responses with payloads are written by hand, so nothing else ties them to their structs.
+// Nothing else ties the responses that are written by hand to their structs.
 func TestHandWrittenResponsesFitTheirStructs(t *testing.T) {
 	t.Parallel()
 	for prefix, v := range map[string]any{
-		"/api/v1/dlq?": &api.DeadLetterList{}, "/api/v1/messages?": &api.MessagePage{}, "/api/v1/messages/": &api.Message{},
+		"GET /api/v1/dlq?": &api.DeadLetterList{}, "GET /api/v1/messages?": &api.MessagePage{}, "GET /api/v1/messages/": &api.Message{},
+		"POST /api/v1/push": &[]api.PushResult{}, "POST /api/v1/ack": &[]api.AckResult{},
+		"GET /api/v1/pop": &struct {
+			api.Batch
+			Autopilot any
+		}{},
 	} {
 		checked := 0
 		for _, x := range goldenExchanges(t) {
-			if x.method != "GET" || x.status != 200 || !strings.HasPrefix(x.target, prefix) {
+			if x.status > 201 || !strings.HasPrefix(x.method+" "+x.target, prefix) {
 				continue
 			}
 			checked++

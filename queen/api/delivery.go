@@ -1,0 +1,64 @@
+package api
+
+// PushResult is an element of the response of POST /push.
+type PushResult struct {
+	Index               int     `json:"index"`
+	MessageID           *string `json:"message_id"`
+	TransactionID       *string `json:"transaction_id"`
+	TransactionIDBase64 []byte  `json:"transaction_id_base64,omitempty"`
+	Queue               string  `json:"queueName"`
+	Partition           string  `json:"partition,omitempty"`
+	Status              string  `json:"status"` // queued, duplicate or error
+	Offset              *int64  `json:"offset"`
+	Warning             string  `json:"warning,omitempty"`
+	Error               string  `json:"error,omitempty"`
+	Code                string  `json:"code,omitempty"`
+}
+
+// Batch is the response of a pop. Queue, Partition and PartitionID are those of the first message.
+type Batch struct {
+	Success     bool            `json:"success"`
+	Queue       string          `json:"queue"`
+	Partition   string          `json:"partition"`
+	PartitionID int64           `json:"partitionId,string"`
+	LeaseID     *string         `json:"leaseId"` // nil with autoAck
+	Group       string          `json:"consumerGroup"`
+	Messages    []LeasedMessage `json:"messages"`
+}
+
+// LeasedMessage is a popped message.
+type LeasedMessage struct {
+	Message
+	LeaseID *string `json:"leaseId"` // nil with autoAck
+	Group   string  `json:"consumerGroup"`
+}
+
+// Ack returns the acknowledgment of the message with the given status.
+func (m *LeasedMessage) Ack(status string) Ack {
+	return Ack{
+		TransactionID: m.TransactionID, TransactionIDBase64: m.TransactionIDBase64,
+		PartitionID: m.PartitionID, LeaseID: m.LeaseID, Group: m.Group, Status: status,
+	}
+}
+
+// Ack is an element of the body of POST /ack/batch.
+type Ack struct {
+	TransactionID       *string `json:"transactionId,omitempty"`
+	TransactionIDBase64 []byte  `json:"transactionIdBase64,omitempty"`
+	PartitionID         int64   `json:"partitionId,string"`
+	LeaseID             *string `json:"leaseId,omitempty"` // nil means the current lease
+	Group               string  `json:"consumerGroup,omitempty"`
+	Status              string  `json:"status"`          // completed, failed, retry or dlq
+	Error               string  `json:"error,omitempty"` // recorded with failed and dlq
+}
+
+// AckResult is an element of the response of POST /ack and POST /ack/batch.
+type AckResult struct {
+	Index               int     `json:"index"`
+	TransactionID       *string `json:"transactionId,omitempty"`
+	TransactionIDBase64 []byte  `json:"transactionIdBase64,omitempty"`
+	Success             bool    `json:"success"`
+	DeadLettered        bool    `json:"deadLettered,omitempty"`
+	Error               string  `json:"error,omitempty"`
+	Code                string  `json:"code,omitempty"`
+}

@@ -1,0 +1,66 @@
+package client_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/http/httptest"
+	"slices"
+	"testing"
+	"time"
+
+	"queenmq/kafkawire"
+	"queenmq/queen"
+	"queenmq/queen/httpapi"
+	"queenmq/store"
+	"queenmq/store/storetest"
+)
+
+// newServer returns the HTTP API of a real engine on db.
+func newServer(t testing.TB, db *store.DB, cfg httpapi.Config) *httpapi.Server {
+	t.Helper()
+	ctx, log := context.Background(), slog.New(slog.DiscardHandler)
+	engine, err := queen.Open(ctx, queen.Config{DB: db, Broker: queen.BrokerConfig{ID: 7, Host: "127.0.0.1", Port: 9092}, WriteTimeout: time.Hour, CallTimeout: 5 * time.Minute})
+	must(t, err)
+	t.Cleanup(func() { must(t, engine.Close(ctx)) })
+	kafka, err := kafkawire.New(ctx, kafkawire.Config{Engine: engine, Logger: log})
+	must(t, err)
+	t.Cleanup(func() { must(t, kafka.Shutdown(ctx)) })
+	cfg.Logger, cfg.Topics, cfg.RequestTimeout, cfg.ReadyTimeout = log, kafka.Topics(), time.Minute, time.Minute
+	return httpapi.New(cfg, engine)
+}
+
+// serve returns the URL of an HTTP API on a new database.
+func serve(t testing.TB) string {
+	t.Helper()
+	s := httptest.NewServer(newServer(t, storetest.Isolated(t), httpapi.Config{}).Handler())
+	t.Cleanup(s.Close)
+	return s.URL
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatalf("%v", err)
+	}
+}
+
+// startBroker is serve for examples, which have no testing.TB.
+func startBroker() (url string, stop func()) {
+	t := &exampleTB{}
+	return serve(t), func() {
+		for _, f := range slices.Backward(t.cleanups) {
+			f()
+		}
+	}
+}
+
+// exampleTB has the methods of testing.TB that serve calls.
+type exampleTB struct {
+	testing.TB
+	cleanups []func()
+}
+
+func (*exampleTB) Helper()                           {}
+func (t *exampleTB) Cleanup(f func())                { t.cleanups = append(t.cleanups, f) }
+func (*exampleTB) Fatalf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }

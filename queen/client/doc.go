@@ -1,0 +1,14 @@
+// Package client is a Go client for Queen's HTTP API.
+//
+// Each method of [Client] sends one request and never retries. The bodies are the structs of
+// [queenmq/queen/api]. Optional query parameters are passed as [net/url.Values], which may be nil,
+// under their names in docs/http-api.md. [Client.Do] reaches the routes that have no method.
+//
+// # Errors
+//
+//   - [*Error]: the broker refused the request. With status 503, repeat the same request.
+//   - [*net/url.Error]: no complete response arrived. The request may have taken effect.
+//   - [ErrBadResponse]: the response is not what the route returns.
+//
+// A push, an ack and a replay can succeed as a request while some items fail, so check each result.
+package client

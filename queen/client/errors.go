@@ -1,0 +1,46 @@
+package client
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"queenmq/queen/api"
+)
+
+// ErrBadResponse means that a successful response does not have the route's format.
+var ErrBadResponse = errors.New("decode the broker's response")
+
+// Error is a response with an error status. If the response did not come from a broker, for
+// example from a proxy, only Status is set.
+type Error struct {
+	Status    int
+	Code      string // such as unknown_queue; stable, unlike Message
+	Message   string
+	RequestID string
+	// Items is the array of results of a push or a batch ack in which every item failed.
+	Items json.RawMessage
+}
+
+// Error implements error.
+func (e *Error) Error() string {
+	if e.Message == "" {
+		return fmt.Sprintf("%d %s", e.Status, http.StatusText(e.Status))
+	}
+	return e.Message
+}
+
+// HasCode reports whether err is or wraps an [*Error] with the given code.
+func HasCode(err error, code string) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Code == code
+}
+
+func newError(status int, body []byte) *Error {
+	var e api.Error
+	if json.Unmarshal(body, &e) != nil || e.Message == "" {
+		return &Error{Status: status}
+	}
+	return &Error{Status: status, Code: e.Code, Message: e.Message, RequestID: e.RequestID, Items: e.Items}
+}

@@ -1,0 +1,33 @@
+package client
+
+import (
+	"context"
+	"net/url"
+
+	"queenmq/queen/api"
+)
+
+// Groups lists each group once per queue. Parameters: search, limit, offset.
+func (c *Client) Groups(ctx context.Context, query url.Values) ([]api.GroupLag, error) {
+	return call[[]api.GroupLag](ctx, c, "GET", Path(query, "consumer-groups"), nil)
+}
+
+// Group returns a page of a group's offsets. Parameters: queue, fromQueue, fromPartition, limit.
+func (c *Client) Group(ctx context.Context, group string, query url.Values) (api.Group, error) {
+	return call[api.Group](ctx, c, "GET", Path(query, "consumer-groups", group), nil)
+}
+
+// Seek moves a group's committed offsets in a queue.
+func (c *Client) Seek(ctx context.Context, group, queue string, r api.SeekRequest) (api.SeekResult, error) {
+	return call[api.SeekResult](ctx, c, "POST", Path(nil, "consumer-groups", group, "queues", queue, "seek"), r)
+}
+
+// DeleteGroup deletes a group's committed offsets in a queue, or in all queues if queue is empty.
+// Parameter: deleteMetadata.
+func (c *Client) DeleteGroup(ctx context.Context, group, queue string, query url.Values) (api.GroupDeleted, error) {
+	segments := []string{"consumer-groups", group}
+	if queue != "" {
+		segments = append(segments, "queues", queue)
+	}
+	return call[api.GroupDeleted](ctx, c, "DELETE", Path(query, segments...), nil)
+}
