@@ -2,12 +2,16 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 
 	"queenmq/cmd/queen/internal/command"
+	"queenmq/queen/api"
+	"queenmq/queen/client"
 	"queenmq/queen/parse"
 )
 
@@ -31,28 +35,18 @@ func (c *ackCommand) Validate() error {
 	return c.clientFlags.Validate()
 }
 
-// ackResult is the broker's result for one acknowledgment.
-type ackResult struct {
-	Index   int    `json:"index"`
-	Success bool   `json:"success"`
-	Error   string `json:"error"`
-	messageID
-}
-
 // Run sends the acknowledgments, prints every result, and fails if any had no effect.
 func (c *ackCommand) Run(env *command.Env) error {
 	acks, err := c.acks(env)
 	if err != nil {
 		return err
 	}
-	var body jsonObject
-	body.raw("acknowledgments", acks)
-	response, err := c.request(env, "POST", endpoint(nil, "ack", "batch"), body.end(), 0)
-	if err != nil {
+	var out []api.AckResult
+	response, err := c.call(env, func(broker *client.Client) (err error) {
+		out, err = broker.Ack(env.Ctx, acks...)
 		return err
-	}
-	var out []ackResult
-	if err := decodeResponse(response, &out); err != nil {
+	})
+	if err != nil {
 		return err
 	}
 	failed := 0
@@ -63,9 +57,9 @@ func (c *ackCommand) Run(env *command.Env) error {
 			failed++
 			outcome = o.Error
 		}
-		t.add(o.messageID.cell(), outcome)
+		t.add(idCell(o.TransactionID, o.TransactionIDBase64), outcome)
 	}
-	if err := c.show(env, response, func() (*table, error) { return t, nil }); err != nil {
+	if err := c.show(env, response, t); err != nil {
 		return err
 	}
 	if failed > 0 {
@@ -74,18 +68,22 @@ func (c *ackCommand) Run(env *command.Env) error {
 	return nil
 }
 
-// acks builds the JSON array of acknowledgments from the arguments or from stdin.
-func (c *ackCommand) acks(env *command.Env) ([]byte, error) {
-	var list []poppedMessage
+// ackInputBytesMax limits the output of queen pop that queen ack reads.
+const ackInputBytesMax = 256 << 20
+
+// acks builds the acknowledgments from the arguments or from stdin.
+func (c *ackCommand) acks(env *command.Env) (acks []api.Ack, err error) {
 	if c.PartitionID != "" {
-		for i := range c.ID {
-			m := poppedMessage{PartitionID: c.PartitionID, Group: c.Group}
-			m.ID = &c.ID[i]
-			list = append(list, m)
+		partition, err := strconv.ParseInt(c.PartitionID, 10, 64)
+		if err != nil {
+			partition = -1 // matches nothing, so the broker rejects each acknowledgment
+		}
+		for _, id := range c.ID {
+			acks = append(acks, api.Ack{TransactionID: &id, PartitionID: partition, Status: c.Status})
 		}
 	} else {
-		var got popResponse
-		text, err := io.ReadAll(io.LimitReader(parse.Text(env.Stdin), responseBytesMax))
+		var got api.Batch
+		text, err := io.ReadAll(io.LimitReader(parse.Text(env.Stdin), ackInputBytesMax))
 		if err == nil && len(bytes.TrimSpace(text)) == 0 { // an empty pop prints nothing
 			return nil, command.Exit(command.ExitNotFound, errors.New("nothing to acknowledge: stdin is empty"))
 		}
@@ -95,33 +93,16 @@ func (c *ackCommand) acks(env *command.Env) ([]byte, error) {
 		if err != nil {
 			return nil, fmt.Errorf("stdin is not the output of queen pop -o json: %w; to pass messages as arguments, use queen ack PARTITION-ID ID …", err)
 		}
-		list = got.Messages
+		for _, m := range got.Messages {
+			acks = append(acks, m.Ack(c.Status))
+		}
 	}
-	b := []byte("[")
-	for i, m := range list {
-		if i > 0 {
-			b = append(b, ',')
+	for i := range acks {
+		a := &acks[i]
+		a.Group, a.Error = cmp.Or(c.Group, a.Group), c.Reason
+		if c.Lease != "" {
+			a.LeaseID = &c.Lease
 		}
-		var o jsonObject
-		if m.ID != nil {
-			o.text("transactionId", *m.ID)
-		} else {
-			o.text("transactionIdBase64", m.IDBase64)
-		}
-		o.text("partitionId", m.PartitionID)
-		switch {
-		case c.Lease != "":
-			o.text("leaseId", c.Lease)
-		case m.LeaseID != nil:
-			o.text("leaseId", *m.LeaseID)
-		}
-		if c.Group != "" {
-			m.Group = c.Group
-		}
-		o.text("consumerGroup", m.Group)
-		o.text("status", c.Status)
-		o.text("error", c.Reason)
-		b = append(b, o.end()...)
 	}
-	return append(b, ']'), nil
+	return acks, nil
 }

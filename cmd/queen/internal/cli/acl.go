@@ -4,12 +4,15 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/url"
 	"slices"
 	"strings"
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/queen/access"
+	"queenmq/queen/api"
+	"queenmq/queen/client"
 )
 
 type aclCommands struct {
@@ -20,21 +23,33 @@ type aclCommands struct {
 	Check  aclCheckCommand  `cmd:"" help:"Show the ACL that decides an operation. Exits 1 if it is denied."`
 }
 
-// aclList is the body of requests and responses about ACLs.
-type aclList struct {
-	ACLs []access.ACL `json:"acls"`
+func apiACL(a access.ACL) api.ACL {
+	return api.ACL{
+		ResourceType: a.Kind.String(), PatternType: a.Pattern.String(), ResourceName: a.Name,
+		Principal: a.Principal, Host: a.Host, Operation: a.Operation.String(), Permission: a.Permission.String(),
+	}
 }
 
-func (c *clientFlags) showACLs(env *command.Env, list []byte) error {
-	return c.show(env, list, func() (*table, error) {
-		var got aclList
-		t := &table{header: []string{"PERMISSION", "PRINCIPAL", "OPERATION", "HOST", "RESOURCE"}}
-		err := decodeResponse(list, &got)
-		for _, a := range got.ACLs {
-			t.add(a.Permission.String(), a.Principal, a.Operation.String(), a.Host, formatResource(a))
+// accessACL is the inverse of apiACL.
+func accessACL(from api.ACL) (access.ACL, error) {
+	a := access.ACL{Name: from.ResourceName, Principal: from.Principal, Host: from.Host}
+	if err := cmp.Or(a.Kind.UnmarshalText([]byte(from.ResourceType)), a.Pattern.UnmarshalText([]byte(from.PatternType)),
+		a.Operation.UnmarshalText([]byte(from.Operation)), a.Permission.UnmarshalText([]byte(from.Permission))); err != nil {
+		return a, fmt.Errorf("%w: %w", client.ErrBadResponse, err)
+	}
+	return a, nil
+}
+
+func aclTable(acls []api.ACL) (*table, error) {
+	t := &table{header: []string{"PERMISSION", "PRINCIPAL", "OPERATION", "HOST", "RESOURCE"}}
+	for _, a := range acls {
+		parsed, err := accessACL(a)
+		if err != nil {
+			return nil, err
 		}
-		return t, err
-	})
+		t.add(a.Permission, a.Principal, a.Operation, a.Host, formatResource(parsed))
+	}
+	return t, nil
 }
 
 // aclChange is shared by the commands that create and remove ACLs.
@@ -43,24 +58,33 @@ type aclChange struct {
 	aclArguments
 }
 
-func (c *aclChange) post(env *command.Env, permission access.Permission, path ...string) (body, response []byte, err error) {
+// acls returns the ACLs that the arguments stand for.
+func (c *aclChange) acls(permission access.Permission) (list []api.ACL, err error) {
 	acls, err := c.expand(permission)
 	if err != nil {
-		return nil, nil, command.Exit(command.ExitUsage, err)
+		return nil, command.Exit(command.ExitUsage, err)
 	}
-	if body, err = json.Marshal(aclList{acls}); err == nil {
-		response, err = c.request(env, "POST", endpoint(nil, path...), body, 0)
+	for _, a := range acls {
+		list = append(list, apiACL(a))
 	}
-	return body, response, err
+	return list, nil
 }
 
 func (c *aclChange) create(env *command.Env, permission access.Permission) error {
-	created, _, err := c.post(env, permission, "acls")
+	acls, err := c.acls(permission)
 	if err != nil {
 		return err
 	}
+	if _, err := c.call(env, func(broker *client.Client) error { return broker.CreateACLs(env.Ctx, acls...) }); err != nil {
+		return err
+	}
 	c.warnOfUnknownUser(env)
-	return c.showACLs(env, created)
+	t, err := aclTable(acls)
+	if err != nil {
+		return err
+	}
+	created, _ := json.Marshal(api.ACLList{ACLs: acls}) // strings always encode
+	return c.show(env, created, t)
 }
 
 // warnOfUnknownUser points out a likely typo. The ACL is still valid, because clients with a
@@ -70,10 +94,8 @@ func (c *aclChange) warnOfUnknownUser(env *command.Env) {
 	if !isUser || name == "*" || name == access.AnonymousUser {
 		return
 	}
-	type user struct{ Name string }
-	var got struct{ Users []user }
-	response, err := c.request(env, "GET", endpoint(nil, "users"), nil, 0)
-	if err == nil && decodeResponse(response, &got) == nil && !slices.Contains(got.Users, user{name}) {
+	got, err := c.broker.Users(env.Ctx)
+	if err == nil && !slices.ContainsFunc(got.Users, func(u api.User) bool { return u.Name == name }) {
 		notice(env, "warning: the ACL is stored, but user %q does not exist; unless it logs in with a token or a certificate, check the name or run queen user add", name)
 	}
 }
@@ -99,15 +121,20 @@ func (c *aclRemoveCommand) Run(env *command.Env) error {
 	if c.Deny {
 		permission = access.Deny
 	}
-	_, response, err := c.post(env, permission, "acls", "delete")
-	var deleted aclList
-	if err := cmp.Or(err, decodeResponse(response, &deleted)); err != nil {
+	acls, err := c.acls(permission)
+	if err != nil {
 		return err
 	}
-	if len(deleted.ACLs) == 0 {
-		return command.Exit(command.ExitNotFound, errors.New("no such "+permission.String()+" ACL; compare with queen acl list, and check --deny and --host"))
-	}
-	return c.showACLs(env, response)
+	return c.report(env, func(broker *client.Client) (*table, error) {
+		deleted, err := broker.DeleteACLs(env.Ctx, acls...)
+		switch {
+		case err != nil:
+			return nil, err
+		case len(deleted.ACLs) == 0:
+			return nil, command.Exit(command.ExitNotFound, errors.New("no such "+permission.String()+" ACL; compare with queen acl list, and check --deny and --host"))
+		}
+		return aclTable(deleted.ACLs)
+	})
 }
 
 type aclListCommand struct {
@@ -127,11 +154,13 @@ func (c *aclListCommand) Run(env *command.Env) error {
 			return err
 		}
 	}
-	response, err := c.request(env, "GET", endpoint(query, "acls"), nil, 0)
-	if err != nil {
-		return err
-	}
-	return c.showACLs(env, response)
+	return c.report(env, func(broker *client.Client) (*table, error) {
+		got, err := broker.ACLs(env.Ctx, query)
+		if err != nil {
+			return nil, err
+		}
+		return aclTable(got.ACLs)
+	})
 }
 
 func setResource(query url.Values, text string) error {
@@ -166,9 +195,15 @@ func (c *aclCheckCommand) Run(env *command.Env) error {
 	if err := setResource(query, c.Resource); err != nil {
 		return err
 	}
-	response, err := c.request(env, "GET", endpoint(query, "acls", "check"), nil, 0)
-	var decision access.Decision
-	if err := cmp.Or(err, decodeResponse(response, &decision)); err != nil {
+	var decision api.Decision
+	var decisive access.ACL
+	response, err := c.call(env, func(broker *client.Client) (err error) {
+		if decision, err = broker.CheckACL(env.Ctx, query); decision.ACL != nil {
+			decisive, err = accessACL(*decision.ACL)
+		}
+		return err
+	})
+	if err != nil {
 		return err
 	}
 	result, reason := "allowed", "no ACL matches"
@@ -178,9 +213,7 @@ func (c *aclCheckCommand) Run(env *command.Env) error {
 	if decision.Superuser {
 		reason = "superuser"
 	} else if decision.ACL != nil {
-		reason = decision.ACL.String()
+		reason = decisive.String()
 	}
-	return cmp.Or(c.show(env, response, func() (*table, error) {
-		return &table{header: []string{"RESULT", "REASON"}, rows: [][]string{{result, reason}}}, nil
-	}), err)
+	return cmp.Or(c.show(env, response, &table{header: []string{"RESULT", "REASON"}, rows: [][]string{{result, reason}}}), err)
 }

@@ -6,16 +6,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
-	"strings"
 	"time"
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/cmd/queen/internal/loginflags"
-	"queenmq/compat/login"
+	"queenmq/queen/client"
 )
 
 // clientFlags holds the flags shared by all HTTP commands. Their other flags deliberately
@@ -25,16 +23,11 @@ type clientFlags struct {
 	Output string `env:"QUEEN_OUTPUT" short:"o" default:"auto" enum:"auto,table,json" help:"Output format: ${enum}. auto prints a table on a terminal and JSON otherwise."`
 	loginflags.Flags
 
-	// Set by the first request.
-	login  *login.Config
-	client *http.Client
+	broker *client.Client // set by the first request
 }
 
-// Request limits.
-const (
-	requestTimeout   = time.Minute // in addition to any long-poll wait
-	responseBytesMax = 256 << 20   // also limits the input of queen ack
-)
+// requestTimeout limits a request, in addition to any long-poll wait.
+const requestTimeout = time.Minute
 
 // Validate checks that --url is an HTTP or HTTPS URL.
 func (c *clientFlags) Validate() error {
@@ -45,55 +38,53 @@ func (c *clientFlags) Validate() error {
 	return nil
 }
 
-// endpoint builds an API path, escaping each segment, and appends the query string.
-func endpoint(query url.Values, segments ...string) string {
-	var b strings.Builder
-	b.WriteString("/api/v1")
-	for _, s := range segments {
-		b.WriteString("/" + url.PathEscape(s))
-	}
-	if len(query) > 0 {
-		b.WriteString("?" + query.Encode())
-	}
-	return b.String()
-}
-
-// request sends a request and returns the response body, or nil for 204 No Content. wait is
-// the long-poll time, which extends the timeout.
-func (c *clientFlags) request(env *command.Env, method, target string, body []byte, wait time.Duration) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(env.Ctx, wait+requestTimeout)
-	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(c.URL, "/")+target, bytes.NewReader(body))
-	if err != nil {
+// call runs requests and returns the body of the last response. It adds advice and an exit code
+// to their error.
+func (c *clientFlags) call(env *command.Env, requests func(*client.Client) error) ([]byte, error) {
+	if err := c.connect(env); err != nil {
 		return nil, err
 	}
-	if body != nil {
-		r.Header.Set("Content-Type", "application/json")
+	var last bytes.Buffer
+	err := requests(c.broker.WithBuffer(&last))
+	if refusal, ok := errors.AsType[*client.Error](err); ok {
+		return last.Bytes(), explainRefusal(refusal, last.Bytes())
 	}
-	r.Header.Set("User-Agent", "queen/"+env.Version)
-	client, err := c.authenticate(r)
-	if err != nil {
-		return nil, err
+	if failure, ok := errors.AsType[*url.Error](err); ok {
+		return nil, c.unreachable(env.Ctx, failure.Err)
 	}
-	res, err := client.Do(r)
-	if err != nil {
-		return nil, c.unreachable(env.Ctx, err)
-	}
-	defer res.Body.Close()
-	response, err := io.ReadAll(io.LimitReader(res.Body, responseBytesMax+1))
-	switch {
-	case err != nil:
-		return nil, c.unreachable(env.Ctx, err)
-	case len(response) > responseBytesMax:
-		return nil, fmt.Errorf("the response exceeds %d bytes; request fewer items", responseBytesMax)
-	case res.StatusCode == http.StatusNoContent:
-		return nil, nil
-	case res.StatusCode >= 300:
-		return response, responseError(res, response)
-	case !json.Valid(response):
+	if errors.Is(err, client.ErrBadResponse) && !json.Valid(last.Bytes()) {
 		return nil, fmt.Errorf("the response from %s is not JSON; check that --url points to a broker's HTTP API", c.URL)
 	}
-	return response, nil
+	return last.Bytes(), err
+}
+
+// report runs requests and prints their table, or the last response as JSON, according to --output.
+func (c *clientFlags) report(env *command.Env, requests func(*client.Client) (*table, error)) error {
+	var t *table
+	response, err := c.call(env, func(broker *client.Client) (err error) {
+		t, err = requests(broker)
+		return err
+	})
+	// JSON output passes a response on, even if this version cannot decode it.
+	if err != nil && (!errors.Is(err, client.ErrBadResponse) || !c.wantsJSON(env)) {
+		return err
+	}
+	return c.show(env, response, t)
+}
+
+// post sends JSON to a route that has no method in package client, and decodes the response into
+// v. wait is the long-poll time.
+func (c *clientFlags) post(env *command.Env, route string, body []byte, wait time.Duration, v any) error {
+	ctx, cancel := context.WithTimeout(env.Ctx, wait+requestTimeout)
+	defer cancel()
+	_, err := c.call(env, func(broker *client.Client) error {
+		response, err := broker.Do(ctx, "POST", client.Path(nil, route), body)
+		if err != nil {
+			return err
+		}
+		return decodeResponse(response, v)
+	})
+	return err
 }
 
 // unreachable returns the error for a request that got no response.
@@ -104,33 +95,11 @@ func (c *clientFlags) unreachable(ctx context.Context, err error) error {
 	if explained := tlsFailure(err); explained != nil {
 		return explained
 	}
-	var cause *url.Error
-	if errors.As(err, &cause) {
-		err = cause.Err
-	}
 	fix := "check that the broker is running, and that --url or QUEEN_URL names its HTTP port (6632 by default), not its Kafka port"
 	if network, ok := errors.AsType[*net.OpError](err); ok && network.Op == "dial" {
 		fix = "start a broker with queen serve, or set --url or QUEEN_URL"
 	}
 	return command.Exit(command.ExitRetry, fmt.Errorf("no response from %s: %w; %s", c.URL, err, fix))
-}
-
-// apiError is an error response from the HTTP API.
-type apiError struct {
-	Status int
-	Text   string          `json:"error"`
-	Code   string          `json:"code"`
-	ID     string          `json:"requestId"`
-	Items  json.RawMessage `json:"items"`
-}
-
-// Error implements error.
-func (r *apiError) Error() string {
-	text := r.Text
-	if fix := fixes[r.Code]; fix != "" {
-		text += "; " + fix
-	}
-	return text
 }
 
 // fixes maps API error codes to advice for the user.
@@ -153,24 +122,28 @@ var fixes = map[string]string{
 	"message_too_large": "see maxMessageBytes in queen queue get",
 }
 
-func responseError(res *http.Response, response []byte) error {
-	if bytes.Contains(response, []byte("HTTP request to an HTTPS server")) && !json.Valid(response) {
+// explainRefusal adds advice and an exit code to an error response.
+func explainRefusal(refusal *client.Error, response []byte) error {
+	switch {
+	case refusal.Message == "" && bytes.Contains(response, []byte("HTTP request to an HTTPS server")):
 		return errors.New("the broker uses TLS on this port; start --url with https://")
+	case refusal.Message == "":
+		return fmt.Errorf("%w; check that --url points to a broker's HTTP API", refusal)
 	}
-	r := &apiError{Status: res.StatusCode}
-	if json.Unmarshal(response, r) != nil || r.Text == "" {
-		return fmt.Errorf("%s; check that --url points to a broker's HTTP API", res.Status)
+	var err error = refusal
+	if fix := fixes[refusal.Code]; fix != "" {
+		err = fmt.Errorf("%w; %s", refusal, fix)
 	}
-	if res.StatusCode == http.StatusServiceUnavailable {
-		return command.Exit(command.ExitRetry, r)
+	if refusal.Status == http.StatusServiceUnavailable {
+		return command.Exit(command.ExitRetry, err)
 	}
-	return r
+	return err
 }
 
 // decodeResponse decodes a response body into v.
 func decodeResponse(response []byte, v any) error {
 	if err := json.Unmarshal(response, v); err != nil {
-		return fmt.Errorf("decode the broker's response: %w", err)
+		return fmt.Errorf("%w: %w", client.ErrBadResponse, err)
 	}
 	return nil
 }

@@ -2,8 +2,9 @@
 // in a kong grammar for the HTTP API commands, and add CompatCommand for the Kafka
 // compatibility suite.
 //
-// Each HTTP command builds a request, sends it, and prints the response as a table or as
-// JSON. To add one, embed clientFlags in a struct with a Run method and list it in Commands.
+// Each HTTP command sends a request with package client, and prints the response as a table or
+// as JSON. To add one, embed clientFlags in a struct whose Run method calls report, and list it
+// in Commands.
 package cli
 
 // Commands lists the commands that use the HTTP API.

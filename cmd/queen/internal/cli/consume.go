@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"queenmq/cmd/queen/internal/command"
+	"queenmq/queen/api"
+	"queenmq/queen/client"
 	"queenmq/queen/parse"
 )
 
@@ -117,13 +119,13 @@ func (r *consumer) done() bool { return r.Num > 0 && r.printed >= r.Num }
 
 // addPartitions adds cursors for the partitions that have not been listed yet.
 func (r *consumer) addPartitions(at *time.Time, start func(*partitionInfo) int64) error {
-	query, route := url.Values{}, "partitions"
-	if at != nil {
-		query, route = url.Values{"at": {at.UTC().Format(time.RFC3339Nano)}}, "offsets"
-	}
-	parts, err := partitionPages(r.listed, func(from int) ([]byte, error) {
-		query.Set("fromPartition", itoa(from))
-		return r.request(r.env, "GET", queuePath(query, r.Topic, route), nil, 0)
+	parts, err := r.partitionPages(r.env, r.listed, func(broker *client.Client, from int) (api.PartitionPage, error) {
+		query := url.Values{"fromPartition": {itoa(from)}}
+		if at == nil {
+			return broker.Partitions(r.env.Ctx, r.Topic, query)
+		}
+		query.Set("at", at.UTC().Format(time.RFC3339Nano))
+		return broker.Offsets(r.env.Ctx, r.Topic, query)
 	})
 	if err != nil {
 		return err
@@ -221,12 +223,8 @@ func (r *consumer) fetch(cursors []*cursor, wait time.Duration) (advanced bool, 
 	if err != nil {
 		return false, err
 	}
-	response, err := r.request(r.env, "POST", endpoint(nil, "fetch"), body, wait)
-	if err != nil {
-		return false, err
-	}
 	var got struct{ Entries []fetchEntry }
-	if err := decodeResponse(response, &got); err != nil {
+	if err := r.post(r.env, "fetch", body, wait, &got); err != nil {
 		return false, err
 	}
 	if len(got.Entries) != len(cursors) {

@@ -2,18 +2,22 @@ package cli
 
 import (
 	"bufio"
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"unicode/utf8"
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/cmd/queen/internal/terminal"
+	"queenmq/queen/api"
 )
 
 // fetchedRecord is a message in a fetch response.
 type fetchedRecord struct {
-	messageID
-	messageKey
+	ID        *string         `json:"transactionId"`
+	IDBase64  string          `json:"transactionIdBase64"`
+	Key       *string         `json:"key"`
+	KeyBase64 []byte          `json:"keyBase64"`
 	Offset    int64           `json:"offset"`
 	Time      string          `json:"ts"`
 	Value     []byte          `json:"payloadBase64"`
@@ -43,10 +47,10 @@ func (p *recordPrinter) print(cur *cursor, r *fetchedRecord) {
 	case p.json:
 		p.line(string(r.encode(cur)), terminal.EscapeJSON)
 	default:
-		value := messageValue{DataBase64: r.Value, Tombstone: r.Tombstone}
+		value := api.Message{DataBase64: r.Value, Tombstone: r.Tombstone}
 		p.rows = append(p.rows, [5]string{
 			truncate(terminal.Escape(cur.Partition), cellMax), itoa(r.Offset), terminal.Escape(r.Time),
-			truncate(terminal.Escape(r.messageKey.cell()), cellMax), terminal.Escape(value.cell()),
+			truncate(terminal.Escape(keyCell(r.Key, r.KeyBase64)), cellMax), terminal.Escape(valueCell(&value)),
 		})
 	}
 }
@@ -93,7 +97,7 @@ func (r *fetchedRecord) encode(cur *cursor) []byte {
 	if r.Key != nil {
 		o.raw("key", quote(*r.Key))
 	}
-	o.text("keyBase64", r.KeyBase64)
+	o.text("keyBase64", base64.StdEncoding.EncodeToString(r.KeyBase64))
 	switch {
 	case r.Tombstone:
 		o.raw("value", []byte("null"))

@@ -7,6 +7,8 @@ import (
 	"strconv"
 
 	"queenmq/cmd/queen/internal/command"
+	"queenmq/queen/api"
+	"queenmq/queen/client"
 )
 
 type dlqCommands struct {
@@ -52,25 +54,11 @@ func (c *dlqListCommand) Run(env *command.Env) error {
 			q.Set(name, v)
 		}
 	}
-	response, err := c.request(env, "GET", endpoint(q, "dlq"), nil, 0)
-	if err != nil {
-		return err
-	}
-	return c.show(env, response, func() (*table, error) {
-		var got struct {
-			Messages []struct {
-				poppedMessage
-				DeadLetterID string  `json:"deadLetterId"`
-				Failures     int     `json:"retryCount"`
-				FailedAt     string  `json:"failedAt"`
-				Reason       *string `json:"errorMessage"`
-			} `json:"messages"`
-			Total int `json:"total"`
-		}
+	return c.report(env, func(broker *client.Client) (*table, error) {
+		got, err := broker.DeadLetters(env.Ctx, q)
 		t := &table{header: []string{"ID", "PARTITION", "GROUP", "FAILURES", "GIVEN UP", "REASON", "TRANSACTION ID", "KEY", "DATA"}}
-		err := decodeResponse(response, &got)
 		for _, m := range got.Messages {
-			t.add(m.DeadLetterID, m.Partition, m.Group, itoa(m.Failures), m.FailedAt, orDash(m.Reason), m.messageID.cell(), m.messageKey.cell(), m.messageValue.cell())
+			t.addMessage(&m.Message, itoa(m.DeadLetterID), m.Partition, m.Group, itoa(m.RetryCount), m.FailedAt.String(), orDash(&m.ErrorMessage))
 		}
 		t.footer = fmt.Sprintf("%d of %d", len(got.Messages), got.Total)
 		return t, err
@@ -87,53 +75,31 @@ type dlqReplayCommand struct {
 
 // Run replays up to --limit dead letters. Running it again continues with the rest.
 func (c *dlqReplayCommand) Run(env *command.Env) error {
-	var body jsonObject
-	body.text("queue", c.Queue)
-	body.text("partition", c.Partition)
-	body.text("consumerGroup", c.Group)
-	if len(c.ID) > 0 {
-		b := []byte("[")
-		for i, id := range c.ID {
-			if i > 0 {
-				b = append(b, ',')
-			}
-			b = append(b, quote(id)...)
+	request := api.ReplayRequest{Queue: c.Queue, Partition: c.Partition, Group: c.Group, Limit: &c.Limit, Force: c.Force}
+	for _, text := range c.ID {
+		id, err := strconv.ParseInt(text, 10, 64)
+		if err != nil {
+			return fmt.Errorf("%s is not the id of a dead letter; list the dead letters with queen dlq list", excerpt(text))
 		}
-		body.raw("ids", append(b, ']'))
+		request.IDs = append(request.IDs, id)
 	}
-	if c.Force {
-		body.raw("force", []byte("true"))
-	}
-	body.raw("limit", []byte(itoa(c.Limit)))
-	response, err := c.request(env, "POST", endpoint(nil, "dlq", "replay"), body.end(), 0)
-	if err != nil {
+	var got api.Replay
+	response, err := c.call(env, func(broker *client.Client) (err error) {
+		got, err = broker.ReplayDeadLetters(env.Ctx, request)
 		return err
-	}
-	var got struct {
-		Replayed int `json:"replayed"`
-		Results  []struct {
-			DeadLetterID string  `json:"deadLetterId"`
-			Success      bool    `json:"success"`
-			ID           *string `json:"transaction_id"`
-			IDBase64     string  `json:"transaction_id_base64"`
-			Partition    string  `json:"partition"`
-			Offset       int64   `json:"offset"`
-			Error        string  `json:"error"`
-		} `json:"results"`
-	}
-	if err := decodeResponse(response, &got); err != nil {
+	})
+	if err != nil {
 		return err
 	}
 	t := &table{header: []string{"ID", "PARTITION", "OFFSET", "TRANSACTION ID"}, footer: itoa(got.Replayed) + " replayed"}
 	for _, r := range got.Results {
-		id := messageID{ID: r.ID, IDBase64: r.IDBase64}
 		if r.Success {
-			t.add(r.DeadLetterID, r.Partition, itoa(r.Offset), id.cell())
+			t.add(itoa(r.DeadLetterID), r.Partition, itoa(orZero(r.Offset)), idCell(r.TransactionID, r.TransactionIDBase64))
 		} else {
-			t.add(r.DeadLetterID, "-", "-", r.Error)
+			t.add(itoa(r.DeadLetterID), "-", "-", r.Error)
 		}
 	}
-	if err := c.show(env, response, func() (*table, error) { return t, nil }); err != nil {
+	if err := c.show(env, response, t); err != nil {
 		return err
 	}
 	if len(got.Results) < len(c.ID) {
@@ -161,15 +127,8 @@ func (c *dlqPurgeCommand) Run(env *command.Env) error {
 	if c.Letter != "" {
 		q.Set("id", c.Letter)
 	}
-	response, err := c.request(env, "DELETE", endpoint(q, "dlq"), nil, 0)
-	if err != nil {
-		return err
-	}
-	return c.show(env, response, func() (*table, error) {
-		var got struct {
-			Deleted int `json:"deleted"`
-		}
-		err := decodeResponse(response, &got)
-		return &table{header: []string{"FORGOTTEN"}, rows: [][]string{{itoa(got.Deleted)}}}, err
+	return c.report(env, func(broker *client.Client) (*table, error) {
+		got, err := broker.DeleteDeadLetters(env.Ctx, q)
+		return oneCell("FORGOTTEN", itoa(got.Deleted)), err
 	})
 }

@@ -5,6 +5,8 @@ import (
 	"net/url"
 
 	"queenmq/cmd/queen/internal/command"
+	"queenmq/queen/api"
+	"queenmq/queen/client"
 )
 
 type findCommand struct {
@@ -20,39 +22,27 @@ func (c *findCommand) Run(env *command.Env) error {
 	if c.Partition != "" {
 		q.Set("partition", c.Partition)
 	}
-	response, err := c.request(env, "GET", endpoint(q, "resources", "queues", c.Queue, "ids"), nil, 0)
-	if err != nil {
+	var got api.IDSearch
+	response, err := c.call(env, func(broker *client.Client) (err error) {
+		got, err = broker.FindID(env.Ctx, c.Queue, q)
 		return err
-	}
-	var got struct {
-		Complete bool `json:"complete"`
-		Matches  []struct {
-			Partition string  `json:"partition"`
-			Offset    int64   `json:"offset"`
-			CreatedAt string  `json:"createdAt"`
-			Stored    bool    `json:"stored"`
-			Until     *string `json:"deduplicatedUntil"`
-		} `json:"matches"`
-	}
-	if err := decodeResponse(response, &got); err != nil {
-		return err
-	}
+	})
 	switch {
+	case err != nil:
+		return err
 	case len(got.Matches) == 0 && got.Complete:
 		return command.Exit(command.ExitNotFound, fmt.Errorf("queue %s has no message with the ID %s", excerpt(c.Queue), excerpt(c.ID)))
 	case len(got.Matches) == 0:
 		return command.Exit(command.ExitNotFound, fmt.Errorf(
 			"the ID %s is not in the deduplication window; there are too many older messages to search them all (--partition narrows the search)", excerpt(c.ID)))
 	}
-	return c.show(env, response, func() (*table, error) {
-		t := &table{header: []string{"PARTITION", "OFFSET", "MESSAGE", "STORED AT", "DEDUPLICATED UNTIL"}}
-		for _, m := range got.Matches {
-			state := "stored"
-			if !m.Stored {
-				state = "deleted"
-			}
-			t.add(m.Partition, itoa(m.Offset), state, m.CreatedAt, orDash(m.Until))
+	t := &table{header: []string{"PARTITION", "OFFSET", "MESSAGE", "STORED AT", "DEDUPLICATED UNTIL"}}
+	for _, m := range got.Matches {
+		state := "stored"
+		if !m.Stored {
+			state = "deleted"
 		}
-		return t, nil
-	})
+		t.add(m.Partition, itoa(m.Offset), state, m.CreatedAt.String(), timeCell(m.DeduplicatedUntil))
+	}
+	return c.show(env, response, t)
 }

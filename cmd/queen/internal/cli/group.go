@@ -7,6 +7,8 @@ import (
 	"strconv"
 
 	"queenmq/cmd/queen/internal/command"
+	"queenmq/queen/api"
+	"queenmq/queen/client"
 )
 
 type groupCommands struct {
@@ -24,24 +26,11 @@ type groupListCommand struct {
 
 // Run lists groups.
 func (c *groupListCommand) Run(env *command.Env) error {
-	response, err := c.request(env, "GET", endpoint(url.Values{"limit": {strconv.Itoa(c.Limit)}, "offset": {strconv.Itoa(c.Skip)}}, "consumer-groups"), nil, 0)
-	if err != nil {
-		return err
-	}
-	return c.show(env, response, func() (*table, error) {
-		var got []struct {
-			Name    string  `json:"name"`
-			Kind    *string `json:"kind"`
-			Queue   string  `json:"queueName"`
-			Lag     int64   `json:"totalLag"`
-			Behind  int     `json:"partitionsWithLag"`
-			Leases  int     `json:"leases"`
-			Seconds int64   `json:"maxTimeLag"`
-		}
+	return c.report(env, func(broker *client.Client) (*table, error) {
+		got, err := broker.Groups(env.Ctx, url.Values{"limit": {itoa(c.Limit)}, "offset": {itoa(c.Skip)}})
 		t := &table{header: []string{"GROUP", "LAG", "OLDEST", "PARTITIONS BEHIND", "LEASES", "KIND", "QUEUE"}}
-		err := decodeResponse(response, &got)
 		for _, g := range got {
-			t.add(g.Name, itoa(g.Lag), itoa(g.Seconds)+"s", itoa(g.Behind), itoa(g.Leases), orDash(g.Kind), g.Queue)
+			t.add(g.Name, itoa(g.TotalLag), itoa(g.MaxTimeLag)+"s", itoa(g.PartitionsWithLag), itoa(g.Leases), orDash(&g.Kind), g.Queue)
 		}
 		if len(got) > 0 && len(got) == c.Limit {
 			t.footer = fmt.Sprintf("possibly more: --skip %d", c.Skip+len(got))
@@ -57,67 +46,29 @@ type groupGetCommand struct {
 
 // Run shows a group. Table output includes every page; JSON output is the first page only.
 func (c *groupGetCommand) Run(env *command.Env) error {
-	response, err := c.page(env, nil)
-	if err != nil {
-		return err
-	}
-	return c.show(env, response, func() (*table, error) {
+	return c.report(env, func(broker *client.Client) (*table, error) {
 		t := &table{header: []string{"QUEUE", "OFFSET", "END", "LAG", "OLDEST", "LEASED UNTIL", "KIND", "PARTITION"}}
-		for {
-			next, err := addOffsets(t, response)
-			if next == nil || err != nil {
+		for from := (url.Values{}); ; {
+			got, err := broker.Group(env.Ctx, c.Group, from)
+			addOffsets(t, got.Queues)
+			if err != nil || got.Next == nil || c.wantsJSON(env) {
 				return t, err
 			}
-			if response, err = c.page(env, next); err != nil {
-				return nil, err
-			}
+			from = url.Values{"fromQueue": {got.Next.FromQueue}, "fromPartition": {itoa(got.Next.FromPartition)}}
 		}
 	})
 }
 
-// offsetsCursor identifies the start of a page of a group's offsets.
-type offsetsCursor struct {
-	Queue     string `json:"fromQueue"`
-	Partition int64  `json:"fromPartition"`
-}
-
-func (c *groupGetCommand) page(env *command.Env, from *offsetsCursor) ([]byte, error) {
-	query := url.Values{}
-	if from != nil {
-		query.Set("fromQueue", from.Queue)
-		query.Set("fromPartition", itoa(from.Partition))
-	}
-	return c.request(env, "GET", endpoint(query, "consumer-groups", c.Group), nil, 0)
-}
-
-// addOffsets adds one page to the table and returns the cursor of the next page, if any.
-func addOffsets(t *table, response []byte) (*offsetsCursor, error) {
-	var got struct {
-		Queues []struct {
-			Queue      string  `json:"queueName"`
-			Kind       *string `json:"kind"`
-			Partitions []struct {
-				Partition string  `json:"partition"`
-				Offset    *int64  `json:"offset"`
-				Lag       int64   `json:"lag"`
-				Seconds   int64   `json:"timeLag"`
-				End       int64   `json:"highWatermark"`
-				Lease     *string `json:"leaseExpiresAt"`
-			} `json:"partitions"`
-		} `json:"queues"`
-		Next *offsetsCursor `json:"next"`
-	}
-	err := decodeResponse(response, &got)
-	for _, q := range got.Queues {
-		for _, x := range q.Partitions {
+func addOffsets(t *table, queues []api.GroupQueue) {
+	for _, q := range queues {
+		for _, p := range q.Partitions {
 			offset := "-"
-			if x.Offset != nil {
-				offset = itoa(*x.Offset)
+			if p.Offset != nil {
+				offset = itoa(*p.Offset)
 			}
-			t.add(q.Queue, offset, itoa(x.End), itoa(x.Lag), itoa(x.Seconds)+"s", orDash(x.Lease), orDash(q.Kind), x.Partition)
+			t.add(q.Queue, offset, itoa(p.HighWatermark), itoa(p.Lag), itoa(p.TimeLag)+"s", timeCell(p.LeaseExpiresAt), orDash(&q.Kind), p.Partition)
 		}
 	}
-	return got.Next, err
 }
 
 type groupSeekCommand struct {
@@ -151,33 +102,13 @@ func (c *groupSeekCommand) Validate() error {
 
 // Run moves a group.
 func (c *groupSeekCommand) Run(env *command.Env) error {
-	var body jsonObject
-	switch {
-	case c.ToEnd:
-		body.raw("toEnd", []byte("true"))
-	case c.ToStart:
-		body.raw("toStart", []byte("true"))
-	case c.ToTime != "":
-		body.text("timestamp", c.ToTime)
-	default:
-		body.raw("offset", []byte(itoa(*c.ToOffset)))
-	}
-	body.text("partition", c.Partition)
-	response, err := c.request(env, "POST", endpoint(nil, "consumer-groups", c.Group, "queues", c.Queue, "seek"), body.end(), 0)
-	if err != nil {
-		return err
-	}
-	return c.show(env, response, func() (*table, error) {
-		var got struct {
-			Partitions []struct {
-				Partition string `json:"partition"`
-				Offset    int64  `json:"offset"`
-			} `json:"partitions"`
-		}
+	return c.report(env, func(broker *client.Client) (*table, error) {
+		got, err := broker.Seek(env.Ctx, c.Group, c.Queue, api.SeekRequest{
+			ToEnd: c.ToEnd, ToStart: c.ToStart, Timestamp: c.ToTime, Offset: c.ToOffset, Partition: c.Partition,
+		})
 		t := &table{header: []string{"OFFSET", "PARTITION"}}
-		err := decodeResponse(response, &got)
-		for _, x := range got.Partitions {
-			t.add(itoa(x.Offset), x.Partition)
+		for _, p := range got.Partitions {
+			t.add(itoa(p.Offset), p.Partition)
 		}
 		return t, err
 	})
@@ -196,16 +127,8 @@ func (c *groupDeleteCommand) Run(env *command.Env) error {
 	if !c.Yes {
 		return command.Exit(command.ExitUsage, fmt.Errorf("this deletes the committed offsets of %s; confirm with --yes", strconv.Quote(c.Group)))
 	}
-	segments := []string{"consumer-groups", c.Group}
-	if c.Queue != "" {
-		segments = append(segments, "queues", c.Queue)
-	}
-	q := url.Values{"deleteMetadata": {strconv.FormatBool(!c.KeepSubscription)}}
-	response, err := c.request(env, "DELETE", endpoint(q, segments...), nil, 0)
-	if err != nil {
-		return err
-	}
-	return c.show(env, response, func() (*table, error) {
-		return &table{header: []string{"DELETED"}, rows: [][]string{{c.Group}}}, nil
+	return c.report(env, func(broker *client.Client) (*table, error) {
+		_, err := broker.DeleteGroup(env.Ctx, c.Group, c.Queue, url.Values{"deleteMetadata": {strconv.FormatBool(!c.KeepSubscription)}})
+		return oneCell("DELETED", c.Group), err
 	})
 }

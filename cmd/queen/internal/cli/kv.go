@@ -73,14 +73,10 @@ type kvRow struct {
 func (c *clientFlags) runKV(env *command.Env, op *jsonObject) error {
 	var body jsonObject
 	body.raw("operations", append(append([]byte{'['}, op.end()...), ']'))
-	response, err := c.request(env, "POST", endpoint(nil, "kv"), body.end(), 0)
-	if err != nil {
-		return err
-	}
 	var got struct {
 		Results []json.RawMessage `json:"results"`
 	}
-	if err := decodeResponse(response, &got); err != nil {
+	if err := c.post(env, "kv", body.end(), 0, &got); err != nil {
 		return err
 	}
 	if len(got.Results) != 1 {
@@ -90,7 +86,7 @@ func (c *clientFlags) runKV(env *command.Env, op *jsonObject) error {
 	if err := decodeResponse(got.Results[0], &o); err != nil {
 		return err
 	}
-	if err := c.show(env, got.Results[0], func() (*table, error) { return o.table(), nil }); err != nil {
+	if err := c.show(env, got.Results[0], o.table()); err != nil {
 		return err
 	}
 	switch {

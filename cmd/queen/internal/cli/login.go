@@ -8,31 +8,23 @@ import (
 	"net/http"
 
 	"queenmq/cmd/queen/internal/command"
+	"queenmq/queen/client"
 )
 
-// authenticate adds the credentials to r and returns the client to send it with.
-func (c *clientFlags) authenticate(r *http.Request) (*http.Client, error) {
-	if c.login == nil { // read once, because a file may be a pipe
-		login, err := c.Load()
-		if err != nil {
-			return nil, command.Exit(command.ExitUsage, err)
-		}
-		c.login, c.client = login, http.DefaultClient
-		if login.TLS != nil {
-			transport := http.DefaultTransport.(*http.Transport).Clone()
-			transport.TLSClientConfig = login.TLS
-			c.client = &http.Client{Transport: transport}
-		}
+// connect sets c.broker. It reads the login files only once, because a file may be a pipe.
+func (c *clientFlags) connect(env *command.Env) error {
+	if c.broker != nil {
+		return nil
 	}
-	if c.login.TLS != nil {
-		r.URL.Scheme = "https"
+	login, err := c.Load()
+	if err != nil {
+		return command.Exit(command.ExitUsage, err)
 	}
-	if c.login.Token != "" {
-		r.Header.Set("Authorization", "Bearer "+c.login.Token)
-	} else if c.login.User != "" {
-		r.SetBasicAuth(c.login.User, c.login.Password)
-	}
-	return c.client, nil
+	c.broker, err = client.New(client.Config{
+		URL: c.URL, TLS: login.TLS, User: login.User, Password: login.Password, Token: login.Token,
+		UserAgent: "queen/" + env.Version, Timeout: requestTimeout,
+	})
+	return err
 }
 
 // tlsFailure explains a failed TLS handshake, which a retry would not fix. It returns nil

@@ -1,33 +1,23 @@
 package cli
 
 import (
-	"errors"
 	"net/url"
 
 	"queenmq/cmd/queen/internal/command"
+	"queenmq/queen/api"
+	"queenmq/queen/client"
 )
 
-// queuePath returns the API path of a queue, or of a resource below it.
-func queuePath(query url.Values, queue string, below ...string) string {
-	return endpoint(query, append([]string{"resources", "queues", queue}, below...)...)
-}
-
 // describe looks up a queue.
-func (c *clientFlags) describe(env *command.Env, queue string) (q queueInfo, err error) {
-	response, err := c.request(env, "GET", queuePath(nil, queue), nil, 0)
-	if err == nil {
-		err = decodeResponse(response, &q)
-	}
+func (c *clientFlags) describe(env *command.Env, queue string) (q api.Queue, err error) {
+	_, err = c.call(env, func(broker *client.Client) (err error) {
+		q, err = broker.Queue(env.Ctx, queue)
+		return err
+	})
 	return q, err
 }
 
-// hasCode reports whether err is an API error with the given code.
-func hasCode(err error, code string) bool {
-	rejected, ok := errors.AsType[*apiError](err)
-	return ok && rejected.Code == code
-}
-
-// partitionInfo is a partition as the HTTP API returns it.
+// partitionInfo is a partition as the commands print it in JSON.
 type partitionInfo struct {
 	Number int    `json:"number"`
 	Name   string `json:"name"`
@@ -38,27 +28,28 @@ type partitionInfo struct {
 }
 
 // partitionPages requests all pages of a partition list, starting at a partition number.
-func partitionPages(from int, request func(from int) ([]byte, error)) ([]partitionInfo, error) {
+func (c *clientFlags) partitionPages(env *command.Env, from int, request func(broker *client.Client, from int) (api.PartitionPage, error)) ([]partitionInfo, error) {
 	all := []partitionInfo{}
-	for {
-		var page struct {
-			Partitions []partitionInfo `json:"partitions"`
-			Next       int             `json:"next"`
+	_, err := c.call(env, func(broker *client.Client) error {
+		for {
+			page, err := request(broker, from)
+			for _, p := range page.Partitions {
+				all = append(all, partitionInfo{
+					Number: p.Number, Name: p.Name, Start: p.LogStartOffset, End: p.HighWatermark, Offset: orZero(p.Offset), Purged: orZero(p.Purged),
+				})
+			}
+			if err != nil || orZero(page.Next) <= from {
+				return err
+			}
+			from = *page.Next
 		}
-		response, err := request(from)
-		if err == nil {
-			err = decodeResponse(response, &page)
-		}
-		if all = append(all, page.Partitions...); err != nil || page.Next <= from {
-			return all, err
-		}
-		from = page.Next
-	}
+	})
+	return all, err
 }
 
 // partitions lists all partitions of a queue.
 func (c *clientFlags) partitions(env *command.Env, queue string) ([]partitionInfo, error) {
-	return partitionPages(0, func(from int) ([]byte, error) {
-		return c.request(env, "GET", queuePath(url.Values{"fromPartition": {itoa(from)}}, queue, "partitions"), nil, 0)
+	return c.partitionPages(env, 0, func(broker *client.Client, from int) (api.PartitionPage, error) {
+		return broker.Partitions(env.Ctx, queue, url.Values{"fromPartition": {itoa(from)}})
 	})
 }

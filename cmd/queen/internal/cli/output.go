@@ -12,6 +12,7 @@ import (
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/cmd/queen/internal/terminal"
+	"queenmq/queen/api"
 )
 
 // table is the human-readable form of a response.
@@ -23,19 +24,19 @@ type table struct {
 
 func (t *table) add(cells ...string) { t.rows = append(t.rows, cells) }
 
+func oneCell(heading, cell string) *table {
+	return &table{header: []string{heading}, rows: [][]string{{cell}}}
+}
+
 // cellMax is the maximum cell width in runes. The last column is never truncated.
 const cellMax = 60
 
-// show prints a response as JSON or as the table that t builds, according to --output.
-func (c *clientFlags) show(env *command.Env, response []byte, t func() (*table, error)) error {
+// show prints a response as JSON or as the table t, according to --output.
+func (c *clientFlags) show(env *command.Env, response []byte, t *table) error {
 	if c.wantsJSON(env) {
 		return writeJSON(env, response)
 	}
-	shown, err := t()
-	if err != nil {
-		return err
-	}
-	_, err = io.WriteString(env.Stdout, shown.text())
+	_, err := io.WriteString(env.Stdout, t.text())
 	return err
 }
 
@@ -101,49 +102,55 @@ func truncate(s string, runes int) string {
 	return string([]rune(s)[:runes-1]) + "…"
 }
 
-// messageValue is a message's value. Tables show JSON and text unchanged, and other bytes in base64.
-type messageValue struct {
-	Data       json.RawMessage `json:"data"`
-	DataBase64 []byte          `json:"dataBase64"`
-	Tombstone  bool            `json:"tombstone"`
-}
-
-func (v *messageValue) cell() string {
+// valueCell shows a message's value: JSON and text unchanged, and other bytes in base64.
+func valueCell(m *api.Message) string {
 	switch {
-	case v.Tombstone:
+	case m.Tombstone:
 		return "(tombstone)"
-	case !utf8.Valid(v.DataBase64):
-		return "base64:" + base64.StdEncoding.EncodeToString(v.DataBase64)
-	case v.DataBase64 != nil:
-		return string(v.DataBase64)
+	case !utf8.Valid(m.DataBase64):
+		return base64Cell(m.DataBase64)
+	case m.DataBase64 != nil:
+		return string(m.DataBase64)
 	}
-	return string(v.Data)
+	return string(m.Data)
 }
 
-// messageKey is a message's key, as text or in base64.
-type messageKey struct {
-	Key       *string `json:"key"`
-	KeyBase64 string  `json:"keyBase64"`
-}
-
-func (k *messageKey) cell() string {
-	if k.KeyBase64 != "" {
-		return "base64:" + k.KeyBase64
+// keyCell shows a message's key, as text or in base64.
+func keyCell(text *string, binary []byte) string {
+	if len(binary) > 0 {
+		return base64Cell(binary)
 	}
-	return orDash(k.Key)
+	return orDash(text)
 }
 
-// messageID is a message's transaction ID, as text or in base64.
-type messageID struct {
-	ID       *string `json:"transactionId"`
-	IDBase64 string  `json:"transactionIdBase64"`
-}
-
-func (v *messageID) cell() string {
-	if v.ID != nil {
-		return *v.ID
+// idCell shows a transaction ID, as text or in base64.
+func idCell(text *string, binary []byte) string {
+	if text != nil {
+		return *text
 	}
-	return "base64:" + v.IDBase64
+	return base64Cell(binary)
+}
+
+func base64Cell(b []byte) string { return "base64:" + base64.StdEncoding.EncodeToString(b) }
+
+// addMessage adds a row that ends with the transaction ID, the key and the value of m.
+func (t *table) addMessage(m *api.Message, cells ...string) {
+	t.add(append(cells, idCell(m.TransactionID, m.TransactionIDBase64), keyCell(m.Key, m.KeyBase64), valueCell(m))...)
+}
+
+func timeCell(t *api.Time) string {
+	if t == nil {
+		return "-"
+	}
+	return t.String()
+}
+
+// orZero returns *p, or the zero value if p is nil.
+func orZero[T any](p *T) (v T) {
+	if p != nil {
+		v = *p
+	}
+	return v
 }
 
 func itoa[T int | int64](n T) string { return strconv.FormatInt(int64(n), 10) }

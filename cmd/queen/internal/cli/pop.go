@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net/url"
@@ -9,6 +10,8 @@ import (
 	"time"
 
 	"queenmq/cmd/queen/internal/command"
+	"queenmq/queen/api"
+	"queenmq/queen/client"
 )
 
 type popCommand struct {
@@ -41,42 +44,17 @@ func (c *popCommand) Validate() error {
 	return c.clientFlags.Validate()
 }
 
-// popResponse is a leased batch.
-type popResponse struct {
-	LeaseID       *string         `json:"leaseId"`
-	ConsumerGroup string          `json:"consumerGroup"`
-	Messages      []poppedMessage `json:"messages"`
-}
-
-type poppedMessage struct {
-	messageID
-	messageKey
-	messageValue
-	Partition   string  `json:"partition"`
-	PartitionID string  `json:"partitionId"`
-	LeaseID     *string `json:"leaseId"`
-	Group       string  `json:"consumerGroup"`
-	Offset      int64   `json:"offset"`
-	CreatedAt   string  `json:"createdAt"`
-}
-
-// queueModeGroup is the API's name for the consumers without a group.
-const queueModeGroup = "__QUEUE_MODE__"
-
 // explainEmpty says why a pop returned nothing, as far as the first page of the queue's depth shows.
 func (c *popCommand) explainEmpty(env *command.Env) error {
-	response, err := c.request(env, "GET", queuePath(url.Values{"group": {cmp.Or(c.Group, queueModeGroup)}}, c.Queue, "depth"), nil, 0)
+	depth, err := c.broker.Depth(env.Ctx, c.Queue, url.Values{"group": {cmp.Or(c.Group, api.DefaultGroup)}})
 	// A pop treats a missing queue as empty, so that consumers can start before producers.
-	if hasCode(err, "unknown_queue") {
+	if client.HasCode(err, "unknown_queue") {
 		return fmt.Errorf("nothing to pop: queue %q does not exist; %s", c.Queue, fixes["unknown_queue"])
 	}
-	var depth queueDepth
-	if err == nil && decodeResponse(response, &depth) == nil {
-		for _, p := range depth.Partitions {
-			if p.Pending > 0 && (c.Partition == "" || c.Partition == p.Partition) {
-				return fmt.Errorf("nothing to pop from %q: partition %q has %d pending, but may be leased to an earlier pop or delayed; "+
-					"acknowledge that pop with queen ack, or use --wait until the lease or delay ends", c.Queue, p.Partition, p.Pending)
-			}
+	for _, p := range depth.Partitions {
+		if p.Pending > 0 && (c.Partition == "" || c.Partition == p.Partition) {
+			return fmt.Errorf("nothing to pop from %q: partition %q has %d pending, but may be leased to an earlier pop or delayed; "+
+				"acknowledge that pop with queen ack, or use --wait until the lease or delay ends", c.Queue, p.Partition, p.Pending)
 		}
 	}
 	return fmt.Errorf("nothing to pop from %q", c.Queue)
@@ -104,30 +82,23 @@ func (c *popCommand) Run(env *command.Env) error {
 	if c.New {
 		q.Set("subscriptionMode", "new")
 	}
-	segments := []string{"pop", "queue", c.Queue}
-	if c.Partition != "" {
-		segments = append(segments, "partition", c.Partition)
-	}
-	response, err := c.request(env, "GET", endpoint(q, segments...), nil, c.Wait)
-	if err != nil {
-		return err
-	}
-	if response == nil {
-		return command.Exit(command.ExitNotFound, c.explainEmpty(env))
-	}
-	return c.show(env, response, func() (*table, error) {
-		var got popResponse
-		if err := decodeResponse(response, &got); err != nil {
+	ctx, cancel := context.WithTimeout(env.Ctx, c.Wait+requestTimeout)
+	defer cancel()
+	return c.report(env, func(broker *client.Client) (*table, error) {
+		got, err := broker.Pop(ctx, c.Queue, c.Partition, q)
+		switch {
+		case err != nil:
 			return nil, err
+		case len(got.Messages) == 0:
+			return nil, command.Exit(command.ExitNotFound, c.explainEmpty(env))
 		}
 		t := &table{header: []string{"PARTITION", "OFFSET", "CREATED", "TRANSACTION ID", "KEY", "DATA"}}
 		for _, m := range got.Messages {
-			t.add(m.Partition, itoa(m.Offset), m.CreatedAt, m.messageID.cell(), m.messageKey.cell(), m.messageValue.cell())
+			t.addMessage(&m.Message, m.Partition, itoa(m.Offset), m.CreatedAt.String())
 		}
-		if got.LeaseID != nil && len(got.Messages) > 0 {
-			m := got.Messages[0]
-			t.footer = fmt.Sprintf("leased as %s: queen ack %s ID … --lease %s --group %s, or queen pop -o json … | queen ack",
-				*got.LeaseID, m.PartitionID, *got.LeaseID, got.ConsumerGroup)
+		if got.LeaseID != nil {
+			t.footer = fmt.Sprintf("leased as %s: queen ack %d ID … --lease %s --group %s, or queen pop -o json … | queen ack",
+				*got.LeaseID, got.Messages[0].PartitionID, *got.LeaseID, got.Group)
 		}
 		return t, nil
 	})

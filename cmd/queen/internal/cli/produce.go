@@ -8,6 +8,8 @@ import (
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/cmd/queen/internal/msgfile"
+	"queenmq/queen/api"
+	"queenmq/queen/client"
 )
 
 type produceCommand struct {
@@ -44,7 +46,7 @@ func (c *produceCommand) Run(env *command.Env) error {
 		c.KeySeparator = "\t"
 	}
 	u := &upload{
-		client: &c.clientFlags, env: env, file: c.File, format: msgfile.Lines, encode: c.item,
+		flags: &c.clientFlags, env: env, file: c.File, format: msgfile.Lines, encode: c.item,
 		linger: produceLinger, rerun: "a rerun stores the same messages again",
 	}
 	if len(c.Value) > 0 {
@@ -56,10 +58,14 @@ func (c *produceCommand) Run(env *command.Env) error {
 // ensureTopic creates a missing topic, for which a push would create an HTTP queue.
 func (c *produceCommand) ensureTopic(env *command.Env) error {
 	_, err := c.describe(env, c.Topic)
-	if !hasCode(err, "unknown_queue") {
+	if !client.HasCode(err, "unknown_queue") {
 		return err
 	}
-	if _, err = c.request(env, "POST", queuePath(nil, c.Topic), nil, 0); hasCode(err, "queue_exists") {
+	_, err = c.call(env, func(broker *client.Client) error {
+		_, err := broker.CreateTopic(env.Ctx, c.Topic, api.TopicRequest{})
+		return err
+	})
+	if client.HasCode(err, "queue_exists") {
 		return nil
 	} else if err == nil {
 		notice(env, "created topic %q", c.Topic)

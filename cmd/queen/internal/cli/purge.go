@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"queenmq/cmd/queen/internal/command"
+	"queenmq/queen/api"
+	"queenmq/queen/client"
 )
 
 type purgeCommand struct {
@@ -31,15 +33,8 @@ func (c *purgeCommand) Run(env *command.Env) error {
 	if !c.Yes {
 		return command.Exit(command.ExitUsage, fmt.Errorf("this permanently deletes messages of %q; confirm with --yes", c.Queue))
 	}
-	parts, err := partitionPages(0, func(from int) ([]byte, error) {
-		var body jsonObject
-		body.raw("fromPartition", []byte(itoa(from)))
-		body.text("partition", c.Partition)
-		body.text("before", c.Before)
-		if c.BeforeOffset != nil {
-			body.raw("beforeOffset", []byte(itoa(*c.BeforeOffset)))
-		}
-		return c.request(env, "POST", queuePath(nil, c.Queue, "purge"), body.end(), 0)
+	parts, err := c.partitionPages(env, 0, func(broker *client.Client, from int) (api.PartitionPage, error) {
+		return broker.Purge(env.Ctx, c.Queue, api.PurgeRequest{FromPartition: from, Partition: c.Partition, Before: c.Before, BeforeOffset: c.BeforeOffset})
 	})
 	if err != nil {
 		return err
@@ -55,5 +50,5 @@ func (c *purgeCommand) Run(env *command.Env) error {
 	if err != nil {
 		return err
 	}
-	return c.show(env, text, func() (*table, error) { return t, nil })
+	return c.show(env, text, t)
 }

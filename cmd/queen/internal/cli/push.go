@@ -11,6 +11,7 @@ import (
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/cmd/queen/internal/msgfile"
+	"queenmq/queen/api"
 )
 
 type pushCommand struct {
@@ -58,21 +59,9 @@ func validatePairs(flag string, pairs []string) error {
 	return nil
 }
 
-// pushResult is the broker's result for one message.
-type pushResult struct {
-	Index     int     `json:"index"`
-	MessageID *string `json:"message_id"`
-	ID        *string `json:"transaction_id"`
-	IDBase64  string  `json:"transaction_id_base64"`
-	Partition string  `json:"partition"`
-	Status    string  `json:"status"`
-	Offset    *int64  `json:"offset"`
-	Error     string  `json:"error"`
-}
-
 // Run pushes the arguments, the file or stdin. It fails if any message is not stored.
 func (c *pushCommand) Run(env *command.Env) error {
-	u := &upload{client: &c.clientFlags, env: env, file: c.File, encode: c.item, rerun: "without --id-field, a rerun stores the same messages again"}
+	u := &upload{flags: &c.clientFlags, env: env, file: c.File, encode: c.item, rerun: "without --id-field, a rerun stores the same messages again"}
 	switch {
 	case c.Bytes:
 		u.format = msgfile.Bytes
@@ -85,7 +74,7 @@ func (c *pushCommand) Run(env *command.Env) error {
 		u.rerun = "a rerun within the queue's deduplication window skips the stored messages"
 		// The first push can turn deduplication on, so ask afterwards. The push reports any error.
 		u.afterRequest = sync.OnceFunc(func() {
-			if q, err := c.describe(env, c.Queue); err == nil && q.Window == 0 {
+			if q, err := c.describe(env, c.Queue); err == nil && q.DedupWindowSeconds == 0 {
 				u.rerun = "a rerun stores the same messages again"
 				notice(env, "deduplication is off for %q, so %s; turn it on with queen queue set QUEUE dedupWindowSeconds=1h", c.Queue, u.rerun)
 			}
@@ -146,11 +135,10 @@ func quoteBase64(b []byte) []byte {
 	return append(base64.StdEncoding.AppendEncode([]byte{'"'}, b), '"')
 }
 
-func pushedTable(out []pushResult) *table {
+func pushedTable(out []api.PushResult) *table {
 	t := &table{header: []string{"STATUS", "PARTITION", "OFFSET", "MESSAGE ID", "TRANSACTION ID"}}
 	for _, o := range out {
-		id := messageID{ID: o.ID, IDBase64: o.IDBase64}
-		last := id.cell()
+		last := idCell(o.TransactionID, o.TransactionIDBase64)
 		offset := "-"
 		if o.Offset != nil {
 			offset = itoa(*o.Offset)

@@ -4,12 +4,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
-	"sort"
+	"slices"
 	"strconv"
 	"strings"
 
 	"queenmq/cmd/queen/internal/command"
+	"queenmq/queen/api"
+	"queenmq/queen/client"
 	"queenmq/queen/parse"
 )
 
@@ -32,37 +35,17 @@ type queueListCommand struct {
 	Skip   int    `default:"0" placeholder:"N" help:"Number of queues to skip (default: ${default})."`
 }
 
-// queueInfo is a queue as the HTTP API returns it.
-type queueInfo struct {
-	Name       string                     `json:"name"`
-	Partitions int                        `json:"partitions"`
-	Fixed      bool                       `json:"fixedPartitions"`
-	CreatedAt  string                     `json:"createdAt"`
-	Namespace  *string                    `json:"namespace"`
-	Task       *string                    `json:"task"`
-	Window     int                        `json:"dedupWindowSeconds"`
-	Options    map[string]json.RawMessage `json:"options"`
-}
-
 // Run lists queues.
 func (c *queueListCommand) Run(env *command.Env) error {
 	q := url.Values{"limit": {strconv.Itoa(c.Limit)}, "offset": {strconv.Itoa(c.Skip)}}
 	if c.Search != "" {
 		q.Set("search", c.Search)
 	}
-	response, err := c.request(env, "GET", endpoint(q, "resources", "queues"), nil, 0)
-	if err != nil {
-		return err
-	}
-	return c.show(env, response, func() (*table, error) {
-		var got struct {
-			Queues []queueInfo `json:"queues"`
-			Total  int         `json:"total"`
-		}
+	return c.report(env, func(broker *client.Client) (*table, error) {
+		got, err := broker.Queues(env.Ctx, q)
 		t := &table{header: []string{"NAMESPACE", "TASK", "PARTITIONS", "WINDOW", "CREATED", "QUEUE"}}
-		err := decodeResponse(response, &got)
 		for _, q := range got.Queues {
-			t.add(orDash(q.Namespace), orDash(q.Task), itoa(q.Partitions), itoa(q.Window)+"s", q.CreatedAt, q.Name)
+			t.add(orDash(q.Namespace), orDash(q.Task), itoa(q.Partitions), itoa(q.DedupWindowSeconds)+"s", q.CreatedAt.String(), q.Name)
 		}
 		if shown := c.Skip + len(got.Queues); shown < got.Total {
 			t.footer = fmt.Sprintf("%d in all; more: --skip %d", got.Total, shown)
@@ -78,35 +61,30 @@ type queueGetCommand struct {
 
 // Run shows a queue.
 func (c *queueGetCommand) Run(env *command.Env) error {
-	response, err := c.request(env, "GET", queuePath(nil, c.Queue), nil, 0)
-	if err != nil {
-		return err
-	}
-	return c.show(env, response, func() (*table, error) {
-		var q queueInfo
-		if err := decodeResponse(response, &q); err != nil {
-			return nil, err
-		}
+	return c.report(env, func(broker *client.Client) (*table, error) {
+		q, err := broker.Queue(env.Ctx, c.Queue)
 		t := &table{header: []string{"PROPERTY", "VALUE"}}
 		t.add("name", q.Name)
 		t.add("namespace", orDash(q.Namespace))
 		t.add("task", orDash(q.Task))
 		t.add("partitions", itoa(q.Partitions))
-		t.add("fixedPartitions", strconv.FormatBool(q.Fixed))
-		t.add("createdAt", q.CreatedAt)
+		t.add("fixedPartitions", strconv.FormatBool(q.FixedPartitions))
+		t.add("createdAt", q.CreatedAt.String())
 		addOptions(t, q.Options)
-		return t, nil
+		return t, err
 	})
 }
 
-func addOptions(t *table, options map[string]json.RawMessage) {
-	names := make([]string, 0, len(options))
-	for name := range options {
-		names = append(names, name)
-	}
-	sort.Strings(names)
-	for _, name := range names {
-		t.add(name, string(options[name]))
+// optionValues splits a queue's options by name. It returns nil if they are not an object.
+func optionValues(options json.RawMessage) (values map[string]json.RawMessage) {
+	_ = json.Unmarshal(options, &values)
+	return values
+}
+
+func addOptions(t *table, options json.RawMessage) {
+	values := optionValues(options)
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		t.add(name, string(values[name]))
 	}
 }
 
@@ -136,13 +114,11 @@ func (c *queueSetCommand) Validate() error {
 
 // Run configures a queue.
 func (c *queueSetCommand) Run(env *command.Env) error {
-	var body, options jsonObject
-	body.text("queue", c.Queue)
-	body.text("namespace", c.Namespace)
-	body.text("task", c.Task)
+	request := api.ConfigureRequest{Queue: c.Queue, Namespace: c.Namespace, Task: c.Task}
 	if !c.Replace {
-		body.text("mode", "merge")
+		request.Mode = "merge"
 	}
+	var options jsonObject
 	for _, o := range c.Option {
 		name, value, _ := strings.Cut(o, "=")
 		if literal, err := parse.Keyword(value, "true", "false", "null"); err == nil {
@@ -154,21 +130,9 @@ func (c *queueSetCommand) Run(env *command.Env) error {
 			options.raw(name, quote(value))
 		}
 	}
-	body.raw("options", options.end())
-	response, err := c.request(env, "POST", endpoint(nil, "configure"), body.end(), 0)
-	if err != nil {
-		return err
-	}
-	return c.show(env, response, func() (*table, error) {
-		var got struct {
-			Queue   string                     `json:"queue"`
-			Created bool                       `json:"created"`
-			Options map[string]json.RawMessage `json:"options"`
-			Reset   []string                   `json:"reset"`
-		}
-		if err := decodeResponse(response, &got); err != nil {
-			return nil, err
-		}
+	request.Options = options.end()
+	return c.report(env, func(broker *client.Client) (*table, error) {
+		got, err := broker.Configure(env.Ctx, request)
 		t := &table{header: []string{"OPTION", "VALUE"}}
 		addOptions(t, got.Options)
 		switch {
@@ -177,7 +141,7 @@ func (c *queueSetCommand) Run(env *command.Env) error {
 		case len(got.Reset) > 0:
 			t.footer = "reset to default: " + strings.Join(got.Reset, ", ")
 		}
-		return t, nil
+		return t, err
 	})
 }
 
@@ -192,12 +156,9 @@ func (c *queueDeleteCommand) Run(env *command.Env) error {
 	if !c.Yes {
 		return command.Exit(command.ExitUsage, fmt.Errorf("this deletes %s with all its messages; confirm with --yes", strconv.Quote(c.Queue)))
 	}
-	response, err := c.request(env, "DELETE", queuePath(nil, c.Queue), nil, 0)
-	if err != nil {
-		return err
-	}
-	return c.show(env, response, func() (*table, error) {
-		return &table{header: []string{"DELETED"}, rows: [][]string{{c.Queue}}}, nil
+	return c.report(env, func(broker *client.Client) (*table, error) {
+		_, err := broker.DeleteQueue(env.Ctx, c.Queue)
+		return oneCell("DELETED", c.Queue), err
 	})
 }
 
@@ -226,30 +187,15 @@ type queueDepthCommand struct {
 	partitionPage
 }
 
-// queueDepth is one page of a queue's depth.
-type queueDepth struct {
-	Pending    int64 `json:"pending"`
-	Partitions []struct {
-		Partition string `json:"partition"`
-		Pending   int64  `json:"pending"`
-	} `json:"partitions"`
-	Next *int `json:"next"`
-}
-
 // Run shows a queue's depth.
 func (c *queueDepthCommand) Run(env *command.Env) error {
 	q := c.query()
 	if c.Group != "" {
 		q.Set("group", c.Group)
 	}
-	response, err := c.request(env, "GET", queuePath(q, c.Queue, "depth"), nil, 0)
-	if err != nil {
-		return err
-	}
-	return c.show(env, response, func() (*table, error) {
-		var got queueDepth
+	return c.report(env, func(broker *client.Client) (*table, error) {
+		got, err := broker.Depth(env.Ctx, c.Queue, q)
 		t := &table{header: []string{"PENDING", "PARTITION"}}
-		err := decodeResponse(response, &got)
 		for _, d := range got.Partitions {
 			t.add(itoa(d.Pending), d.Partition)
 		}
@@ -273,27 +219,12 @@ type queuePartitionsCommand struct {
 
 // Run lists a queue's partitions.
 func (c *queuePartitionsCommand) Run(env *command.Env) error {
-	response, err := c.request(env, "GET", queuePath(c.query(), c.Queue, "partitions"), nil, 0)
-	if err != nil {
-		return err
-	}
-	return c.show(env, response, func() (*table, error) {
-		var got struct {
-			Partitions []struct {
-				ID     string `json:"id"`
-				Number int    `json:"number"`
-				Name   string `json:"name"`
-				Start  int64  `json:"logStartOffset"`
-				End    int64  `json:"highWatermark"`
-			} `json:"partitions"`
-			Next *int `json:"next"`
+	return c.report(env, func(broker *client.Client) (*table, error) {
+		got, err := broker.Partitions(env.Ctx, c.Queue, c.query())
+		t := &table{header: []string{"ID", "NUMBER", "START", "END", "PARTITION"}, footer: c.more(got.Next)}
+		for _, p := range got.Partitions {
+			t.add(itoa(p.ID), itoa(p.Number), itoa(p.LogStartOffset), itoa(p.HighWatermark), p.Name)
 		}
-		t := &table{header: []string{"ID", "NUMBER", "START", "END", "PARTITION"}}
-		err := decodeResponse(response, &got)
-		for _, x := range got.Partitions {
-			t.add(x.ID, itoa(x.Number), itoa(x.Start), itoa(x.End), x.Name)
-		}
-		t.footer = c.more(got.Next)
 		return t, err
 	})
 }
@@ -334,25 +265,11 @@ func (c *queueBrowseCommand) Run(env *command.Env) error {
 			q.Set(name, itoa(*n))
 		}
 	}
-	response, err := c.request(env, "GET", endpoint(q, "messages"), nil, 0)
-	if err != nil {
-		return err
-	}
-	return c.show(env, response, func() (*table, error) {
-		var got struct {
-			Messages []struct {
-				poppedMessage
-				Status string `json:"status"`
-			} `json:"messages"`
-			Next *struct {
-				FromPartition int64 `json:"fromPartition"`
-				FromOffset    int64 `json:"fromOffset"`
-			} `json:"next"`
-		}
+	return c.report(env, func(broker *client.Client) (*table, error) {
+		got, err := broker.Browse(env.Ctx, q)
 		t := &table{header: []string{"PARTITION", "OFFSET", "STATUS", "CREATED", "TRANSACTION ID", "KEY", "DATA"}}
-		err := decodeResponse(response, &got)
 		for _, m := range got.Messages {
-			t.add(m.Partition, itoa(m.Offset), m.Status, m.CreatedAt, m.messageID.cell(), m.messageKey.cell(), m.messageValue.cell())
+			t.addMessage(&m.Message, m.Partition, itoa(m.Offset), m.Status, m.CreatedAt.String())
 		}
 		if got.Next != nil {
 			t.footer = fmt.Sprintf("more: --from-partition %d --offset %d", got.Next.FromPartition, got.Next.FromOffset)

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"queenmq/cmd/queen/internal/command"
+	"queenmq/queen/api"
+	"queenmq/queen/client"
 )
 
 type statusCommand struct {
@@ -17,63 +19,52 @@ type statusCommand struct {
 // Run summarizes the cluster. If the broker is not ready, it still prints what the broker
 // knows from memory.
 func (c *statusCommand) Run(env *command.Env) error {
-	broker, err := c.request(env, "GET", "/status", nil, 0)
+	var got api.BrokerStatus
+	status, err := c.call(env, func(broker *client.Client) (err error) {
+		got, err = broker.Status(env.Ctx)
+		return err
+	})
 	if err != nil {
 		return err
 	}
-	var totals []byte
-	_, problem := c.request(env, "GET", "/readyz", nil, 0)
-	ready := problem == nil
-	if ready {
-		totals, problem = c.request(env, "GET", endpoint(nil, "status"), nil, 0)
-	}
-	if problem != nil {
+	var ready bool
+	var overview api.Overview
+	totals, problem := c.call(env, func(broker *client.Client) (err error) {
+		if err = broker.Ready(env.Ctx); err == nil {
+			ready = true
+			overview, err = broker.Overview(env.Ctx)
+		}
+		return err
+	})
+	t := statusTable(ready, &got)
+	if problem == nil {
+		t.add("Topics", itoa(overview.Queues))
+		t.add("Partitions", itoa(overview.Partitions))
+		t.add("Groups", itoa(overview.ConsumerGroups))
+		t.add("Messages", itoa(overview.TotalMessages))
+		t.add("Unconsumed", itoa(overview.PendingMessages))
+	} else {
 		totals = nil
 	}
-	response, err := json.Marshal(map[string]any{"ready": ready, "broker": json.RawMessage(broker), "totals": json.RawMessage(totals)})
+	response, err := json.Marshal(map[string]any{"ready": ready, "broker": json.RawMessage(status), "totals": json.RawMessage(totals)})
 	if err != nil {
 		return err
 	}
-	return errors.Join(problem, c.show(env, response, func() (*table, error) { return statusTable(response) }))
+	return errors.Join(problem, c.show(env, response, t))
 }
 
-func statusTable(response []byte) (*table, error) {
-	var got struct {
-		Ready  bool
-		Broker struct {
-			Version, ClusterID      string
-			BrokerID, UptimeSeconds int64
-			Brokers                 []struct {
-				ID    int64
-				Kafka struct {
-					Host string
-					Port int
-				}
-			}
-		}
-		Totals *struct{ Queues, Partitions, ConsumerGroups, TotalMessages, PendingMessages int64 }
-	}
-	if err := decodeResponse(response, &got); err != nil {
-		return nil, err
-	}
+func statusTable(ready bool, got *api.BrokerStatus) *table {
 	t := &table{header: []string{"Status", "ready"}}
-	if !got.Ready {
+	if !ready {
 		t.header[1] = "not ready; run queen doctor on the broker's host"
 	}
-	t.add("Cluster", got.Broker.ClusterID)
-	for _, b := range got.Broker.Brokers {
+	t.add("Cluster", got.ClusterID)
+	for _, b := range got.Brokers {
 		text := net.JoinHostPort(b.Kafka.Host, itoa(b.Kafka.Port))
-		if b.ID == got.Broker.BrokerID {
-			text += fmt.Sprintf(" (this broker: version %s, up %s)", got.Broker.Version, time.Duration(got.Broker.UptimeSeconds)*time.Second)
+		if b.ID == got.BrokerID {
+			text += fmt.Sprintf(" (this broker: version %s, up %s)", got.Version, time.Duration(got.UptimeSeconds)*time.Second)
 		}
-		t.add("Broker "+itoa(b.ID), text)
+		t.add("Broker "+itoa(int(b.ID)), text)
 	}
-	if n := got.Totals; n != nil {
-		t.add("Topics", itoa(n.Queues))
-		t.add("Partitions", itoa(n.Partitions))
-		t.add("Groups", itoa(n.ConsumerGroups))
-		t.add("Messages", itoa(n.TotalMessages))
-		t.add("Unconsumed", itoa(n.PendingMessages))
-	}
-	return t, nil
+	return t
 }

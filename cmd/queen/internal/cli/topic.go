@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"queenmq/cmd/queen/internal/command"
+	"queenmq/queen/api"
+	"queenmq/queen/client"
 )
 
 // topicCommands manages the same objects as queueCommands, in Kafka's terms.
@@ -50,42 +52,40 @@ func (c *topicCreateCommand) Validate() error {
 
 // Run creates a topic.
 func (c *topicCreateCommand) Run(env *command.Env) error {
-	body := configsBody(c.TopicConfig, nil)
-	if c.Partitions != nil {
-		body.raw("partitions", []byte(itoa(*c.Partitions)))
-	}
-	response, err := c.request(env, "POST", queuePath(nil, c.Topic), body.end(), 0)
-	if c.IfNotExists && hasCode(err, "queue_exists") {
-		response, err = c.request(env, "GET", queuePath(nil, c.Topic), nil, 0)
-	}
-	if err != nil {
-		return err
-	}
-	return c.showTopic(env, response)
-}
-
-// configsBody starts a request that sets NAME=VALUE pairs and resets other configs.
-func configsBody(pairs, reset []string) *jsonObject {
-	var body, configs jsonObject
-	for _, pair := range pairs {
-		name, value, _ := strings.Cut(pair, "=")
-		configs.raw(name, quote(value))
-	}
-	for _, name := range reset {
-		configs.raw(name, []byte("null"))
-	}
-	body.raw("configs", configs.end())
-	return &body
-}
-
-func (c *clientFlags) showTopic(env *command.Env, response []byte) error {
-	return c.show(env, response, func() (*table, error) {
-		var q queueInfo
-		err := decodeResponse(response, &q)
-		t := &table{header: []string{"PARTITIONS", "RETENTION.MS", "DEDUP WINDOW", "TOPIC"}}
-		t.add(itoa(q.Partitions), string(q.Options["retentionMs"]), itoa(q.Window)+"s", q.Name)
-		return t, err
+	return c.report(env, func(broker *client.Client) (*table, error) {
+		configs, err := configChanges(c.TopicConfig, nil)
+		if err != nil {
+			return nil, err
+		}
+		q, err := broker.CreateTopic(env.Ctx, c.Topic, api.TopicRequest{Partitions: orZero(c.Partitions), Configs: configs})
+		if c.IfNotExists && client.HasCode(err, "queue_exists") {
+			q, err = broker.Queue(env.Ctx, c.Topic)
+		}
+		return topicTable(&q), err
 	})
+}
+
+// configChanges sets NAME=VALUE pairs and resets other configs.
+func configChanges(pairs, reset []string) (map[string]*string, error) {
+	configs := map[string]*string{}
+	for i, name := range slices.Concat(pairs, reset) {
+		var value *string
+		if i < len(pairs) {
+			value = new(string)
+			name, *value, _ = strings.Cut(name, "=")
+		}
+		if _, repeated := configs[name]; repeated {
+			return nil, fmt.Errorf("config %s is given twice", excerpt(name))
+		}
+		configs[name] = value
+	}
+	return configs, nil
+}
+
+func topicTable(q *api.Queue) *table {
+	t := &table{header: []string{"PARTITIONS", "RETENTION.MS", "DEDUP WINDOW", "TOPIC"}}
+	t.add(itoa(q.Partitions), string(optionValues(q.Options)["retentionMs"]), itoa(q.DedupWindowSeconds)+"s", q.Name)
+	return t
 }
 
 type topicGrowCommand struct {
@@ -112,24 +112,16 @@ func (c *topicGrowCommand) Run(env *command.Env) error {
 		}
 		c.Total = len(parts) + c.Num
 	}
-	response, err := c.request(env, "POST", queuePath(nil, c.Topic, "partitions"), fmt.Appendf(nil, `{"total":%d}`, c.Total), 0)
-	if err != nil {
-		return err
-	}
-	return c.showTopic(env, response)
-}
-
-// topicConfigs is the response of the configs route.
-type topicConfigs struct {
-	Queue      string            `json:"queue"`
-	Configs    map[string]string `json:"configs"`
-	Overridden []string          `json:"overridden"`
+	return c.report(env, func(broker *client.Client) (*table, error) {
+		q, err := broker.GrowTopic(env.Ctx, c.Topic, c.Total)
+		return topicTable(&q), err
+	})
 }
 
 // mainConfigs are shown even if they have their defaults.
 var mainConfigs = []string{"cleanup.policy", "max.message.bytes", "queen.dedup.window.seconds", "retention.bytes", "retention.ms"}
 
-func (c *topicConfigs) table(all bool) *table {
+func configsTable(c *api.TopicConfigs, all bool) *table {
 	t := &table{header: []string{"CONFIG", "SOURCE", "VALUE"}}
 	for _, name := range slices.Sorted(maps.Keys(c.Configs)) {
 		if slices.Contains(c.Overridden, name) {
@@ -149,29 +141,31 @@ type topicDescribeCommand struct {
 
 // Run shows a topic.
 func (c *topicDescribeCommand) Run(env *command.Env) error {
-	var topic struct {
-		topicConfigs
-		Partitions []partitionInfo `json:"partitions"`
-	}
-	response, err := c.request(env, "GET", queuePath(nil, c.Topic, "configs"), nil, 0)
+	var got api.TopicConfigs
+	_, err := c.call(env, func(broker *client.Client) (err error) {
+		got, err = broker.TopicConfigs(env.Ctx, c.Topic)
+		return err
+	})
 	if err != nil {
 		return err
 	}
-	if err := decodeResponse(response, &topic); err != nil {
-		return err
-	}
-	if topic.Partitions, err = c.partitions(env, c.Topic); err != nil {
+	partitions, err := c.partitions(env, c.Topic)
+	if err != nil {
 		return err
 	}
 	if c.wantsJSON(env) {
-		text, _ := json.Marshal(topic) // strings and integers always encode
+		text, _ := json.Marshal(struct { // strings and integers always encode
+			Queue string `json:"queue"` // comes first, unlike in the response
+			api.TopicConfigs
+			Partitions []partitionInfo `json:"partitions"`
+		}{got.Queue, got, partitions})
 		return writeJSON(env, text)
 	}
 	parts := &table{header: []string{"NUMBER", "START", "END", "PARTITION"}}
-	for _, p := range topic.Partitions {
+	for _, p := range partitions {
 		parts.add(itoa(p.Number), itoa(p.Start), itoa(p.End), p.Name)
 	}
-	_, err = fmt.Fprint(env.Stdout, topic.table(c.All).text(), "\n", parts.text())
+	_, err = fmt.Fprint(env.Stdout, configsTable(&got, c.All).text(), "\n", parts.text())
 	return err
 }
 
@@ -192,13 +186,12 @@ func (c *topicAlterCommand) Validate() error {
 
 // Run changes topic configs.
 func (c *topicAlterCommand) Run(env *command.Env) error {
-	response, err := c.request(env, "POST", queuePath(nil, c.Topic, "configs"), configsBody(c.Set, c.Delete).end(), 0)
-	if err != nil {
-		return err
-	}
-	return c.show(env, response, func() (*table, error) {
-		var got topicConfigs
-		err := decodeResponse(response, &got)
-		return got.table(false), err
+	return c.report(env, func(broker *client.Client) (*table, error) {
+		configs, err := configChanges(c.Set, c.Delete)
+		if err != nil {
+			return nil, err
+		}
+		got, err := broker.AlterTopicConfigs(env.Ctx, c.Topic, configs)
+		return configsTable(&got, false), err
 	})
 }

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -14,6 +13,8 @@ import (
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/cmd/queen/internal/msgfile"
 	"queenmq/cmd/queen/internal/terminal"
+	"queenmq/queen/api"
+	"queenmq/queen/client"
 )
 
 // A batch is sent when it reaches either limit.
@@ -25,7 +26,7 @@ const (
 // upload pushes the messages of a file or of stdin, in order. It stops after the first batch
 // that fails, because continuing would store messages out of order.
 type upload struct {
-	client *clientFlags
+	flags  *clientFlags
 	env    *command.Env
 	file   string // the value of --file; if it is set, a summary replaces the results
 	format msgfile.Format
@@ -87,9 +88,8 @@ func (u *upload) sendInput() error {
 	u.progress.clear()
 	s := u.summary
 	text, _ := json.Marshal(s) // integers always encode
-	return cmp.Or(err, u.client.show(u.env, text, func() (*table, error) {
-		return &table{header: []string{"STORED", "DUPLICATES", "FAILED"}, rows: [][]string{{itoa(s.Stored), itoa(s.Duplicates), itoa(s.Failed)}}}, nil
-	}))
+	t := &table{header: []string{"STORED", "DUPLICATES", "FAILED"}, rows: [][]string{{itoa(s.Stored), itoa(s.Duplicates), itoa(s.Failed)}}}
+	return cmp.Or(err, u.flags.show(u.env, text, t))
 }
 
 // check validates and counts the messages of a regular file, then rewinds it. It returns 0 for
@@ -202,27 +202,29 @@ func (u *upload) collect(items <-chan inputItem) (batch []inputItem, err error) 
 
 // send pushes one batch. It fails if any message is not stored.
 func (u *upload) send(batch []inputItem) error {
-	body := []byte(`{"items":[`)
-	for _, item := range batch {
-		body = append(append(body, item.json...), ',')
+	items := make([][]byte, len(batch))
+	for i := range batch {
+		items[i] = batch[i].json
 	}
-	body = append(bytes.TrimSuffix(body, []byte(",")), "]}"...)
-	response, err := u.client.request(u.env, "POST", endpoint(nil, "push"), body, 0)
+	var results []api.PushResult
+	response, err := u.flags.call(u.env, func(broker *client.Client) (err error) {
+		results, err = broker.Push(u.env.Ctx, items...)
+		return err
+	})
 	if u.afterRequest != nil {
 		u.afterRequest()
 	}
-	if rejected, ok := errors.AsType[*apiError](err); ok && rejected.Items != nil && len(batch) > 1 {
+	if rejected, ok := errors.AsType[*client.Error](err); ok && rejected.Items != nil && len(batch) > 1 {
 		response = rejected.Items // per-message results
+		if err := decodeResponse(response, &results); err != nil {
+			return err
+		}
 	} else if err != nil {
 		u.summary.Failed += len(batch)
 		return err
 	}
-	var results []pushResult
-	if err := decodeResponse(response, &results); err != nil {
-		return err
-	}
 	if u.file == "" {
-		if err := u.client.show(u.env, response, func() (*table, error) { return pushedTable(results), nil }); err != nil {
+		if err := u.flags.show(u.env, response, pushedTable(results)); err != nil {
 			return err
 		}
 	}
@@ -234,7 +236,7 @@ func (u *upload) send(batch []inputItem) error {
 }
 
 // count adds results to the summary, and returns an error if any is a failure.
-func (u *upload) count(batch []inputItem, results []pushResult) error {
+func (u *upload) count(batch []inputItem, results []api.PushResult) error {
 	first := ""
 	for i, r := range results {
 		switch r.Status {

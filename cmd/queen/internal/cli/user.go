@@ -11,6 +11,8 @@ import (
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/cmd/queen/internal/loginflags"
 	"queenmq/queen/access"
+	"queenmq/queen/api"
+	"queenmq/queen/client"
 )
 
 type userCommands struct {
@@ -47,24 +49,23 @@ func (c *passwordFlags) newPassword(env *command.Env, user string) (password str
 	return password, err
 }
 
-// setPassword sends body with the new password, and prints the password if it was generated.
-func (c *passwordFlags) setPassword(env *command.Env, user, method, target string, body jsonObject) error {
+// setPassword calls send with the new password, and prints the password if it was generated.
+func (c *passwordFlags) setPassword(env *command.Env, user string, send func(broker *client.Client, password string) error) error {
 	password, err := c.newPassword(env, user)
 	if err != nil {
 		return command.Exit(command.ExitUsage, err)
 	}
-	body.text("password", password)
-	if _, err := c.request(env, method, target, body.end(), 0); err != nil {
+	if _, err := c.call(env, func(broker *client.Client) error { return send(broker, password) }); err != nil {
 		return err
 	}
 	var result jsonObject
 	result.text("name", user)
-	shown := &table{header: []string{"USER"}, rows: [][]string{{user}}}
+	shown := oneCell("USER", user)
 	if c.NewPasswordFile == "" && password != "" {
 		result.text("password", password)
 		shown = &table{header: []string{"USER", "PASSWORD"}, rows: [][]string{{user, password}}, footer: "Save the password: it cannot be shown again."}
 	}
-	return c.show(env, result.end(), func() (*table, error) { return shown, nil })
+	return c.show(env, result.end(), shown)
 }
 
 type userAddCommand struct {
@@ -75,10 +76,9 @@ type userAddCommand struct {
 
 // Run creates a user.
 func (c *userAddCommand) Run(env *command.Env) error {
-	var body jsonObject
-	body.text("name", c.Name)
-	body.raw("superuser", strconv.AppendBool(nil, c.Superuser))
-	return c.setPassword(env, c.Name, "POST", endpoint(nil, "users"), body)
+	return c.setPassword(env, c.Name, func(broker *client.Client, password string) error {
+		return broker.CreateUser(env.Ctx, api.UserRequest{Name: c.Name, Password: password, Superuser: &c.Superuser})
+	})
 }
 
 type userPasswordCommand struct {
@@ -88,7 +88,9 @@ type userPasswordCommand struct {
 
 // Run replaces a password.
 func (c *userPasswordCommand) Run(env *command.Env) error {
-	return c.setPassword(env, c.Name, "PATCH", endpoint(nil, "users", c.Name), jsonObject{})
+	return c.setPassword(env, c.Name, func(broker *client.Client, password string) error {
+		return broker.UpdateUser(env.Ctx, c.Name, api.UserRequest{Password: password})
+	})
 }
 
 type userSetCommand struct {
@@ -99,9 +101,9 @@ type userSetCommand struct {
 
 // Run sets the superuser flag.
 func (c *userSetCommand) Run(env *command.Env) error {
-	var body jsonObject
-	body.raw("superuser", strconv.AppendBool(nil, c.Superuser))
-	return c.changeUser(env, "PATCH", c.Name, body.end(), "CHANGED")
+	return c.report(env, func(broker *client.Client) (*table, error) {
+		return oneCell("CHANGED", c.Name), broker.UpdateUser(env.Ctx, c.Name, api.UserRequest{Superuser: &c.Superuser})
+	})
 }
 
 type userRemoveCommand struct {
@@ -111,35 +113,18 @@ type userRemoveCommand struct {
 
 // Run deletes a user.
 func (c *userRemoveCommand) Run(env *command.Env) error {
-	return c.changeUser(env, "DELETE", c.Name, nil, "DELETED")
-}
-
-func (c *clientFlags) changeUser(env *command.Env, method, name string, body []byte, heading string) error {
-	response, err := c.request(env, method, endpoint(nil, "users", name), body, 0)
-	if err != nil {
-		return err
-	}
-	return c.show(env, response, func() (*table, error) { return &table{header: []string{heading}, rows: [][]string{{name}}}, nil })
+	return c.report(env, func(broker *client.Client) (*table, error) {
+		return oneCell("DELETED", c.Name), broker.DeleteUser(env.Ctx, c.Name)
+	})
 }
 
 type userListCommand struct{ clientFlags }
 
 // Run lists users.
 func (c *userListCommand) Run(env *command.Env) error {
-	response, err := c.request(env, "GET", endpoint(nil, "users"), nil, 0)
-	if err != nil {
-		return err
-	}
-	return c.show(env, response, func() (*table, error) {
-		var got struct {
-			Users []struct {
-				Name       string
-				Superuser  bool
-				Mechanisms []string
-			}
-		}
+	return c.report(env, func(broker *client.Client) (*table, error) {
+		got, err := broker.Users(env.Ctx)
 		t := &table{header: []string{"USER", "SUPERUSER", "MECHANISMS"}}
-		err := decodeResponse(response, &got)
 		for _, u := range got.Users {
 			t.add(u.Name, strconv.FormatBool(u.Superuser), orDash(new(strings.Join(u.Mechanisms, ","))))
 		}
