@@ -1,9 +1,9 @@
 package main
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"strings"
 	"sync"
@@ -13,6 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"queenmq/queen/client"
 	"queenmq/store/localpg"
 	"queenmq/store/storetest"
 )
@@ -28,23 +29,33 @@ func TestMaxConnectionsFlag(t *testing.T) {
 	}
 }
 
+// request sends a request on a new connection. It returns the body even with an error status.
+func (s *serving) request(t *testing.T, method, path, body string) (string, error) {
+	c, err := client.New(client.Config{URL: "http://" + readyPattern.FindStringSubmatch(s.ready)[2], Timeout: time.Hour})
+	if err != nil {
+		return "", err
+	}
+	defer c.Close()
+	var response bytes.Buffer
+	_, err = c.WithBuffer(&response).Do(t.Context(), method, path, []byte(body))
+	return response.String(), err
+}
+
+// page is like request, but fails the test only if there is no response.
+func (s *serving) page(t *testing.T, method, path, body string) string {
+	t.Helper()
+	got, err := s.request(t, method, path, body)
+	if _, responded := errors.AsType[*client.Error](err); err != nil && !responded {
+		t.Fatal(err)
+	}
+	return got
+}
+
 // wantResponse sends a request that must succeed with the given text in its response.
 func (s *serving) wantResponse(t *testing.T, method, path, body, want string) {
 	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), method, "http://"+readyPattern.FindStringSubmatch(s.ready)[2]+path, strings.NewReader(body))
-	if err != nil {
-		t.Error(err)
-		return
-	}
-	req.Close = true
-	res, err := http.DefaultClient.Do(req)
-	if err != nil {
-		t.Error(err)
-		return
-	}
-	defer res.Body.Close()
-	if got, err := io.ReadAll(res.Body); err != nil || res.StatusCode >= 300 || !strings.Contains(string(got), want) {
-		t.Errorf("%s %s: %s %.300s (%v), want %q", method, path, res.Status, got, err, want)
+	if got, err := s.request(t, method, path, body); err != nil || !strings.Contains(got, want) {
+		t.Errorf("%s %s: %.300s (%v), want %q", method, path, got, err, want)
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,9 +16,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/jackc/pgx/v5"
 
 	"queenmq/cmd/queen/internal/database"
 	"queenmq/store/localpg"
@@ -70,13 +70,8 @@ func TestBrokerSurvivesAFullDisk(t *testing.T) {
 		t.Helper()
 		method, path, _ := strings.Cut(path, " ")
 		for deadline := time.Now().Add(2 * time.Minute); ; <-time.After(20 * time.Millisecond) {
-			req, err := http.NewRequestWithContext(t.Context(), method, url(b)+path, strings.NewReader(body))
-			must(err)
-			resp, err := http.DefaultClient.Do(req)
-			must(err)
-			got, err := io.ReadAll(resp.Body)
-			must(errors.Join(err, resp.Body.Close()))
-			if strings.Contains(string(got), want) {
+			got := b.page(t, method, path, body)
+			if strings.Contains(got, want) {
 				return
 			}
 			if time.Now().After(deadline) {

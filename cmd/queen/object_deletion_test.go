@@ -3,8 +3,6 @@
 package main
 
 import (
-	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -37,14 +35,7 @@ func TestEveryInterfaceShowsWhatStopsDeletion(t *testing.T) {
 		t.Helper()
 		for deadline := time.Now().Add(time.Minute); ; <-time.After(50 * time.Millisecond) {
 			step()
-			req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+readyPattern.FindStringSubmatch(b.ready)[2]+path, nil)
-			must(err)
-			resp, err := http.DefaultClient.Do(req)
-			must(err)
-			page, err := io.ReadAll(resp.Body)
-			must(err)
-			must(resp.Body.Close())
-			if strings.Contains(string(page), want) {
+			if page := b.page(t, "GET", path, ""); strings.Contains(page, want) {
 				return
 			} else if time.Now().After(deadline) {
 				t.Fatalf("%s lacks %q:\n%s", path, want, page)

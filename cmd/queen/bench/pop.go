@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"sync/atomic"
 	"time"
+
+	"queenmq/queen/api"
 )
 
 // Pop is the side that takes leased batches over HTTP and acknowledges each. The
@@ -87,15 +89,12 @@ func (c *popper) take(ctx context.Context, group string, look func(answer []byte
 	if p.Unordered {
 		path += "&ordered=false"
 	}
-	status, got, err := p.ask(ctx, http.MethodGet, path, nil, &c.answer)
+	got, err := p.send(ctx, http.MethodGet, path, nil, &c.answer)
 	if err != nil {
 		return 0, fmt.Errorf("pop: %w", err)
 	}
-	if status == http.StatusNoContent {
+	if got == nil {
 		return 0, nil
-	}
-	if status != http.StatusOK {
-		return 0, fmt.Errorf("pop: status %d: %.300s", status, got)
 	}
 	if look != nil {
 		if err := look(got); err != nil {
@@ -107,12 +106,12 @@ func (c *popper) take(ctx context.Context, group string, look func(answer []byte
 		return 0, fmt.Errorf("pop: response has no messages: %.300s", got)
 	}
 	idle(ctx, time.Duration(n)*c.work)
-	status, got, err = p.ask(ctx, http.MethodPost, "/api/v1/ack/batch", c.ack, &c.answer)
+	got, err = p.send(ctx, http.MethodPost, "/api/v1/ack/batch", c.ack, &c.answer)
 	if err != nil {
 		return n, fmt.Errorf("ack: %w", err)
 	}
-	if done := bytes.Count(got, []byte(`"success":true`)); status != http.StatusOK || done != n {
-		return n, fmt.Errorf("ack: status %d, %d of %d acknowledged: %.300s", status, done, n, got)
+	if done := bytes.Count(got, []byte(`"success":true`)); done != n {
+		return n, fmt.Errorf("ack: %d of %d acknowledged: %.300s", done, n, got)
 	}
 	return n, nil
 }
@@ -164,18 +163,13 @@ func (p *Pop) Verify(ctx context.Context) (Verified, error) {
 	c := popper{side: p}
 	for {
 		n, err := c.take(ctx, "verify", func(answer []byte) error {
-			var got struct {
-				Messages []struct {
-					TransactionID string          `json:"transactionId"`
-					Data          json.RawMessage `json:"data"`
-				} `json:"messages"`
-			}
+			var got api.Batch
 			if err := json.Unmarshal(answer, &got); err != nil {
 				return fmt.Errorf("pop: %w", err)
 			}
 			for _, m := range got.Messages {
 				id, err := p.Payload.Check(m.Data)
-				if err == nil && m.TransactionID != string(p.IDs.appendID(nil, id)) {
+				if err == nil && (m.TransactionID == nil || *m.TransactionID != string(p.IDs.appendID(nil, id))) {
 					err = errForeign
 				}
 				back.count(&v, id, err)

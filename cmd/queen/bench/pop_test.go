@@ -50,10 +50,15 @@ func popSide(t *testing.T, s *popServer, pushed uint64) *Pop {
 	s.t = t
 	server := httptest.NewServer(s)
 	t.Cleanup(server.Close)
-	return &Pop{Take: 10, Push: &Push{
+	p := &Pop{Take: 10, Push: &Push{
 		Addr: server.Listener.Addr().String(), Queue: "q", Payload: payload(t, Text, 64), IDs: UUIDs,
-		client: server.Client(), next: []uint64{pushed},
+		next: []uint64{pushed},
 	}}
+	if err := p.connect(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(p.broker.Close)
+	return p
 }
 
 // message is one as a pop answers it: a number's value under an id.

@@ -6,21 +6,19 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
+	"net/url"
 	"strconv"
 	"sync/atomic"
 	"time"
 
 	"queenmq/compat/login"
+	"queenmq/queen/api"
+	"queenmq/queen/client"
 )
 
-const (
-	answerBytesMax  = 64 << 20
-	pushTimeout     = 60 * time.Second
-	fetchRecordsMax = 4 << 20 // bytes of one fetch when verifying
-)
+const fetchRecordsMax = 4 << 20 // bytes of one fetch when verifying
 
 // Push is the side that pushes batches over HTTP, each into one partition, every
 // message with an explicit id of its own.
@@ -43,7 +41,7 @@ type Push struct {
 	// Login is nil for an open listener.
 	Login *login.Config
 
-	client *http.Client
+	broker *client.Client
 	made   bool
 	next   []uint64
 }
@@ -56,22 +54,15 @@ func (p *Push) Clients() int { return p.Connections }
 
 // Prepare makes the queue with its window.
 func (p *Push) Prepare(ctx context.Context) error {
-	p.client = &http.Client{Timeout: pushTimeout, Transport: &http.Transport{
-		MaxIdleConnsPerHost: p.Connections, MaxConnsPerHost: p.Connections, TLSClientConfig: p.Login.TLSConfig(),
-	}}
-	p.next = make([]uint64, p.Connections)
-	body, err := json.Marshal(map[string]any{
-		"queue": p.Queue, "options": map[string]any{"dedupWindowSeconds": p.Window},
-	})
-	if err != nil {
+	if err := p.connect(); err != nil {
 		return err
 	}
-	status, answer, err := p.ask(ctx, http.MethodPost, "/api/v1/configure", body, nil)
-	if err != nil {
+	p.next = make([]uint64, p.Connections)
+	_, err := p.broker.Configure(ctx, api.ConfigureRequest{Queue: p.Queue, Options: fmt.Appendf(nil, `{"dedupWindowSeconds":%d}`, p.Window)})
+	if _, unreachable := errors.AsType[*url.Error](err); unreachable {
 		return fmt.Errorf("cannot reach a broker: %w; start one with `queen serve`, or set --http", err)
-	}
-	if status != http.StatusOK {
-		return fmt.Errorf("configure queue: status %d: %s", status, answer)
+	} else if err != nil {
+		return fmt.Errorf("configure queue: %w", err)
 	}
 	p.made = true
 	return p.fill(ctx)
@@ -98,37 +89,33 @@ func (p *Push) fill(ctx context.Context) error {
 				// Of a client that does not exist: no round has these ids.
 				body = p.appendItem(body, k, int(from/fillBatch)%p.Partitions, idOf(p.Connections, uint64(from)+uint64(k)), value)
 			}
-			status, got, err := p.ask(ctx, http.MethodPost, "/api/v1/push", append(body, "]}"...), &answer)
+			got, err := p.send(ctx, http.MethodPost, "/api/v1/push", append(body, "]}"...), &answer)
 			if err != nil {
 				return fmt.Errorf("preload IDs: %w", err)
 			}
-			if queued := bytes.Count(got, []byte(`"status":"queued"`)); status != http.StatusCreated || queued != n {
-				return fmt.Errorf("preload IDs: status %d, %d of %d queued: %.300s", status, queued, n, got)
+			if queued := bytes.Count(got, []byte(`"status":"queued"`)); queued != n {
+				return fmt.Errorf("preload IDs: %d of %d queued: %.300s", queued, n, got)
 			}
 		}
 		return ctx.Err()
 	})
 }
 
-// ask makes one request; the answer is read into buf when it fits.
-func (p *Push) ask(ctx context.Context, method, path string, body []byte, buf *bytes.Buffer) (int, []byte, error) {
-	req, err := http.NewRequestWithContext(ctx, method, "http://"+p.Addr+path, bytes.NewReader(body))
-	if err != nil {
-		return 0, nil, err
+// connect sets p.broker.
+func (p *Push) connect() (err error) {
+	cfg := client.Config{URL: "http://" + p.Addr, Transport: &http.Transport{
+		MaxIdleConnsPerHost: p.Connections, MaxConnsPerHost: p.Connections, TLSClientConfig: p.Login.TLSConfig(),
+	}}
+	if l := p.Login; l != nil {
+		cfg.TLS, cfg.User, cfg.Password, cfg.Token = l.TLS, l.User, l.Password, l.Token
 	}
-	req.Header.Set("Content-Type", "application/json")
-	p.Login.Apply(req)
-	res, err := p.client.Do(req)
-	if err != nil {
-		return 0, nil, err
-	}
-	defer res.Body.Close()
-	if buf == nil {
-		buf = new(bytes.Buffer)
-	}
-	buf.Reset()
-	_, err = buf.ReadFrom(io.LimitReader(res.Body, answerBytesMax))
-	return res.StatusCode, buf.Bytes(), err
+	p.broker, err = client.New(cfg)
+	return err
+}
+
+// send makes a request of a load loop. It reuses buf for the response and does not decode it.
+func (p *Push) send(ctx context.Context, method, path string, body []byte, buf *bytes.Buffer) ([]byte, error) {
+	return p.broker.WithBuffer(buf).Do(ctx, method, path, body)
 }
 
 // Round pushes until the time is over.
@@ -177,14 +164,14 @@ func (c *pusher) push(ctx context.Context) error {
 	p := c.side
 	var repeated int
 	c.body, repeated = p.appendBatch(c.body[:0], c.value, c.client)
-	status, got, err := p.ask(ctx, http.MethodPost, "/api/v1/push", c.body, &c.answer)
+	got, err := p.send(ctx, http.MethodPost, "/api/v1/push", c.body, &c.answer)
 	if err != nil {
 		return fmt.Errorf("push: %w", err)
 	}
 	queued, dups := bytes.Count(got, []byte(`"status":"queued"`)), bytes.Count(got, []byte(`"status":"duplicate"`))
-	if status != http.StatusCreated || queued != p.Batch-repeated || dups != repeated {
-		return fmt.Errorf("push: status %d, %d queued and %d duplicates, want %d and %d: %.300s",
-			status, queued, dups, p.Batch-repeated, repeated, got)
+	if queued != p.Batch-repeated || dups != repeated {
+		return fmt.Errorf("push: %d queued and %d duplicates, want %d and %d: %.300s",
+			queued, dups, p.Batch-repeated, repeated, got)
 	}
 	p.next[c.client] += uint64(p.Batch)
 	return nil
@@ -262,7 +249,7 @@ func (p *Push) fetch(ctx context.Context, partition string, offset int64) ([]fet
 	if err != nil {
 		return nil, err
 	}
-	status, answer, err := p.ask(ctx, http.MethodPost, "/api/v1/fetch", body, nil)
+	answer, err := p.broker.Do(ctx, http.MethodPost, "/api/v1/fetch", body)
 	if err != nil {
 		return nil, fmt.Errorf("fetch: %w", err)
 	}
@@ -272,11 +259,8 @@ func (p *Push) fetch(ctx context.Context, partition string, offset int64) ([]fet
 			Error   *string         `json:"error"`
 		} `json:"entries"`
 	}
-	if status == http.StatusOK {
-		err = json.Unmarshal(answer, &got)
-	}
-	if err != nil || status != http.StatusOK || len(got.Entries) != 1 {
-		return nil, fmt.Errorf("fetch: status %d: %.300s: %w", status, answer, errors.Join(err, errors.New("unexpected response")))
+	if err := json.Unmarshal(answer, &got); err != nil || len(got.Entries) != 1 {
+		return nil, fmt.Errorf("fetch: %.300s: %w", answer, errors.Join(err, errors.New("unexpected response")))
 	}
 	if e := got.Entries[0].Error; e != nil {
 		if *e == "UNKNOWN_TOPIC_OR_PARTITION" {
@@ -293,13 +277,9 @@ func (p *Push) Close(ctx context.Context) error {
 		return nil
 	}
 	p.made = false
-	defer p.client.CloseIdleConnections()
-	status, answer, err := p.ask(ctx, http.MethodDelete, "/api/v1/resources/queues/"+p.Queue, nil, nil)
-	if err != nil {
+	defer p.broker.Close()
+	if _, err := p.broker.DeleteQueue(ctx, p.Queue); err != nil && !client.HasCode(err, "unknown_queue") {
 		return fmt.Errorf("delete queue %s: %w", p.Queue, err)
-	}
-	if status >= http.StatusMultipleChoices && status != http.StatusNotFound {
-		return fmt.Errorf("delete queue %s: status %d: %.300s", p.Queue, status, answer)
 	}
 	return nil
 }
