@@ -36,9 +36,8 @@ func (c *Client) ACLs(ctx context.Context, query url.Values) (api.ACLList, error
 }
 
 // CreateACLs stores ACLs. Every field of an ACL must be set.
-func (c *Client) CreateACLs(ctx context.Context, acls ...api.ACL) error {
-	_, err := call[api.Success](ctx, c, "POST", Path(nil, "acls"), api.ACLList{ACLs: acls})
-	return err
+func (c *Client) CreateACLs(ctx context.Context, acls ...api.ACL) (api.ACLsCreated, error) {
+	return call[api.ACLsCreated](ctx, c, "POST", Path(nil, "acls"), api.ACLList{ACLs: acls})
 }
 
 // DeleteACLs deletes ACLs and returns those that existed.

@@ -119,7 +119,8 @@ func TestLoginWithPasswordTokenOrCertificate(t *testing.T) {
 	}
 	must(t, admin.CreateUser(ctx, api.UserRequest{Name: "ann", Password: "old"}))
 	must(t, admin.UpdateUser(ctx, "ann", api.UserRequest{Password: "new"}))
-	must(t, admin.CreateACLs(ctx, acl))
+	_, err = admin.CreateACLs(ctx, acl)
+	must(t, err)
 	want(t, "true", ok(admin.ACLs(ctx, nil)).ACLs[0] == acl)
 	want(t, "true", *ok(admin.CheckACL(ctx, url.Values{"user": {"ann"}, "operation": {"describe"}, "resourceType": {"cluster"}})).ACL == acl)
 

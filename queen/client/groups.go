@@ -23,7 +23,7 @@ func (c *Client) Seek(ctx context.Context, group, queue string, r api.SeekReques
 }
 
 // DeleteGroup deletes a group's committed offsets in a queue, or in all queues if queue is empty.
-// Parameter: deleteMetadata.
+// Parameter: deleteMetadata, force.
 func (c *Client) DeleteGroup(ctx context.Context, group, queue string, query url.Values) (api.GroupDeleted, error) {
 	segments := []string{"consumer-groups", group}
 	if queue != "" {

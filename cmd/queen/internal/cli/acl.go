@@ -40,14 +40,18 @@ func accessACL(from api.ACL) (access.ACL, error) {
 	return a, nil
 }
 
-func aclTable(acls []api.ACL) (*table, error) {
+// aclTable lists ACLs in the syntax that queen acl remove reads, and prints their warnings.
+func aclTable(env *command.Env, acls []api.ACL) (*table, error) {
 	t := &table{header: []string{"PERMISSION", "PRINCIPAL", "OPERATION", "HOST", "RESOURCE"}}
 	for _, a := range acls {
 		parsed, err := accessACL(a)
 		if err != nil {
 			return nil, err
 		}
-		t.add(a.Permission, a.Principal, a.Operation, a.Host, formatResource(parsed))
+		row := []string{a.Permission, formatPrincipal(a.Principal), a.Operation, quoteUnless(true, a.Host), formatResource(parsed)}
+		if t.add(row...); a.Warning != "" {
+			notice(env, "warning: %s: %s", strings.Join(row, " "), a.Warning)
+		}
 	}
 	return t, nil
 }
@@ -58,32 +62,35 @@ type aclChange struct {
 	aclArguments
 }
 
-// acls returns the ACLs that the arguments stand for.
-func (c *aclChange) acls(permission access.Permission) (list []api.ACL, err error) {
-	acls, err := c.expand(permission)
-	if err != nil {
-		return nil, command.Exit(command.ExitUsage, err)
-	}
+func apiACLs(acls []access.ACL) (list []api.ACL) {
 	for _, a := range acls {
 		list = append(list, apiACL(a))
 	}
-	return list, nil
+	return list
 }
 
 func (c *aclChange) create(env *command.Env, permission access.Permission) error {
-	acls, err := c.acls(permission)
+	acls, err := c.expand(permission)
 	if err != nil {
-		return err
+		return command.Exit(command.ExitUsage, err)
 	}
-	if _, err := c.call(env, func(broker *client.Client) error { return broker.CreateACLs(env.Ctx, acls...) }); err != nil {
+	acls = c.useful(acls)
+	list := apiACLs(acls)
+	if _, err := c.call(env, func(broker *client.Client) error {
+		_, err := broker.CreateACLs(env.Ctx, list...)
+		return err
+	}); err != nil {
 		return err
 	}
 	c.warnOfUnknownUser(env)
-	t, err := aclTable(acls)
+	for i, a := range acls {
+		list[i].Warning = a.Warning()
+	}
+	t, err := aclTable(env, list)
 	if err != nil {
 		return err
 	}
-	created, _ := json.Marshal(api.ACLList{ACLs: acls}) // strings always encode
+	created, _ := json.Marshal(api.ACLList{ACLs: list}) // strings always encode
 	return c.show(env, created, t)
 }
 
@@ -121,19 +128,19 @@ func (c *aclRemoveCommand) Run(env *command.Env) error {
 	if c.Deny {
 		permission = access.Deny
 	}
-	acls, err := c.acls(permission)
+	acls, err := c.expand(permission)
 	if err != nil {
-		return err
+		return command.Exit(command.ExitUsage, err)
 	}
 	return c.report(env, func(broker *client.Client) (*table, error) {
-		deleted, err := broker.DeleteACLs(env.Ctx, acls...)
+		deleted, err := broker.DeleteACLs(env.Ctx, apiACLs(acls)...)
 		switch {
 		case err != nil:
 			return nil, err
 		case len(deleted.ACLs) == 0:
-			return nil, command.Exit(command.ExitNotFound, errors.New("no such "+permission.String()+" ACL; compare with queen acl list, and check --deny and --host"))
+			return nil, command.Exit(command.ExitNotFound, errors.New("no such "+permission.String()+" ACL; copy it from queen acl list -o table, with any double quotes, and check --deny and --host"))
 		}
-		return aclTable(deleted.ACLs)
+		return aclTable(env, deleted.ACLs)
 	})
 }
 
@@ -159,7 +166,7 @@ func (c *aclListCommand) Run(env *command.Env) error {
 		if err != nil {
 			return nil, err
 		}
-		return aclTable(got.ACLs)
+		return aclTable(env, got.ACLs)
 	})
 }
 

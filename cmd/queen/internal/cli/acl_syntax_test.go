@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"queenmq/queen/access"
+	"queenmq/queen/api"
 )
 
 func TestACLArgumentsExpand(t *testing.T) {
@@ -16,6 +17,10 @@ func TestACLArgumentsExpand(t *testing.T) {
 		"* alter,DescribeConfigs cluster":        "[User:* alter cluster User:* describe-configs cluster]",
 		"spiffe://a/b write TransactionalId:a:b": "[User:spiffe://a/b write transactional-id:a:b]",
 		"a admin":                                "[User:a all cluster User:a all topic:* User:a all group:* User:a all transactional-id:*]",
+		"ann read-only or*":                      "[User:ann read group:__QUEUE_MODE__:or* User:ann read topic:or*]",
+		"ann read-only *":                        "[User:ann read group:__QUEUE_MODE__:* User:ann read topic:*]",
+		"ann read-only group:g":                  "only on topics",
+		`"Group:x" read "a:*"`:                   `[Group:x read topic:"a:*"]`,
 		"ann read":                               "the resource is missing",
 		"ann reed orders":                        `unknown operation "reed"`,
 		"ann read gruop:g":                       `unknown resource type "gruop"`,
@@ -44,6 +49,30 @@ func FuzzResourceSyntaxRoundTrips(f *testing.F) {
 			if b, err := parseResource(formatResource(a)); err != nil || a.Kind != b.Kind || a.Pattern != b.Pattern || a.Name != b.Name {
 				t.Fatalf("%v became %v, %v", a, b, err)
 			}
+		}
+	})
+}
+
+func FuzzEveryStoredACLPrintsAsArgumentsThatSelectIt(f *testing.F) {
+	for _, name := range []string{"pay*", "*", "a*b", `"a"`, `a\`, "a b", "cluster", "\u202e"} {
+		for _, principal := range []string{"User:a", "user:a", "Group:a", "Role:*", `"a:b"`, ":"} {
+			f.Add(name, principal, name, len(principal)%2 == 0)
+			f.Add(name, principal, "*", len(principal)%2 == 1)
+		}
+	}
+	f.Fuzz(func(t *testing.T, name, principal, host string, prefixed bool) {
+		a := access.ACL{Kind: access.KindGroup, Pattern: access.Literal, Name: name, Principal: principal, Host: host, Operation: access.Read, Permission: access.Deny}
+		if prefixed {
+			a.Pattern = access.Prefixed
+		}
+		if a.Validate() != nil {
+			return
+		}
+		table, _ := aclTable(nil, []api.ACL{apiACL(a)})
+		row := table.rows[0]
+		got, err := (&aclArguments{Principal: row[1], Operation: row[2], Host: row[3], Resource: row[4]}).expand(access.Deny)
+		if err != nil || len(got) != 1 || got[0] != a {
+			t.Fatalf("%v prints as %q, which means %v, %v", a, row, got, err)
 		}
 	})
 }

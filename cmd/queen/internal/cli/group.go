@@ -14,7 +14,7 @@ import (
 type groupCommands struct {
 	List   groupListCommand   `cmd:"" help:"List consumer groups and their lag."`
 	Get    groupGetCommand    `cmd:"" help:"Show a group's offset and lag in each partition."`
-	Seek   groupSeekCommand   `cmd:"" help:"Move a group's committed offsets forward or backward."`
+	Seek   groupSeekCommand   `cmd:"" help:"Move a group's committed offsets forward or backward. Running consumers continue there."`
 	Delete groupDeleteCommand `cmd:"" help:"Delete a group's committed offsets."`
 }
 
@@ -119,6 +119,7 @@ type groupDeleteCommand struct {
 	Group            string `arg:"" help:"Group to delete. Use __QUEUE_MODE__ for consumers without a group."`
 	Queue            string `short:"q" placeholder:"NAME" help:"Delete only the offsets for this queue."`
 	KeepSubscription bool   `help:"Keep the group's subscription start point, so that it restarts from there."`
+	Force            bool   `help:"Delete even if consumers are running. They lose their partitions and leases, and may skip or repeat messages."`
 	Yes              bool   `help:"Confirm the deletion. Required."`
 }
 
@@ -127,8 +128,15 @@ func (c *groupDeleteCommand) Run(env *command.Env) error {
 	if !c.Yes {
 		return command.Exit(command.ExitUsage, fmt.Errorf("this deletes the committed offsets of %s; confirm with --yes", strconv.Quote(c.Group)))
 	}
+	query := url.Values{"deleteMetadata": {strconv.FormatBool(!c.KeepSubscription)}}
+	if c.Force {
+		query.Set("force", "true")
+	}
 	return c.report(env, func(broker *client.Client) (*table, error) {
-		_, err := broker.DeleteGroup(env.Ctx, c.Group, c.Queue, url.Values{"deleteMetadata": {strconv.FormatBool(!c.KeepSubscription)}})
+		_, err := broker.DeleteGroup(env.Ctx, c.Group, c.Queue, query)
+		if client.HasCode(err, "group_not_empty") && !c.Force {
+			err = fmt.Errorf("%w with --force", err)
+		}
 		return oneCell("DELETED", c.Group), err
 	})
 }
