@@ -251,8 +251,8 @@ kafka: ## Start a local Apache Kafka node
 .PHONY: faults
 faults: bin/test/queen bin/race/queen ## Run all features with each fault once, on two storage modes, one with the race detector
 	@.ci/need postgresql
-	QUEEN_BINARY='$(CURDIR)/bin/race/queen' $(GO) test -count=1 -vet=off -timeout 20m -run '$(FAULT_TEST)' ./compat/chaos
-	$(TEST_BINARY) CHAOS_STORAGE=database $(GO) test -count=1 -vet=off -timeout 20m -run '$(FAULT_TEST)' ./compat/chaos
+	$(TEST_BINARY) $(GO) test -count=1 -vet=off -timeout 20m -run '$(FAULT_TEST)' ./compat/chaos
+	QUEEN_BINARY='$(CURDIR)/bin/race/queen' CHAOS_STORAGE=database $(GO) test -count=1 -vet=off -timeout 20m -run '$(FAULT_TEST)' ./compat/chaos
 
 .PHONY: chaos-all chaos
 chaos: chaos-all
