@@ -19,19 +19,18 @@ import (
 
 // TestAnOpenSnapshotDoesNotSlowPops pushes, pops and acknowledges at a fixed rate over 100
 // partitions, first alone and then while another transaction holds a snapshot open. The rate and
-// the median latencies must stay within a factor of two. Only the full-size run, SNAPSHOT_TIME=5m,
-// checks that. Otherwise the test just runs the load.
+// the median latencies must stay within a factor of two. SNAPSHOT_TIME sets how long the snapshot
+// is open before the last measurement.
 func TestAnOpenSnapshotDoesNotSlowPops(t *testing.T) {
 	t.Parallel()
-	span, sized := 500*time.Millisecond, false
-	before := span
+	span := 5 * time.Minute
 	if s := os.Getenv("SNAPSHOT_TIME"); s != "" {
 		var err error
 		if span, err = time.ParseDuration(s); err != nil {
 			t.Fatal(err)
 		}
-		sized, before = true, min(time.Minute, span)
 	}
+	before := min(time.Minute, span)
 	ctx := harness.Within(t, span+3*before+10*time.Minute)
 	dir := broker.TempDataDir(t)
 	p := harness.Start(t, broker.Config{DataDir: dir})
@@ -49,18 +48,12 @@ func TestAnOpenSnapshotDoesNotSlowPops(t *testing.T) {
 		t.Fatal(err)
 	}
 	is := steady(ctx, t, p, span)
-	var last latencies
-	if sized {
-		last = steady(ctx, t, p, before)
-	}
+	last := steady(ctx, t, p, before)
 	if err := tx.Rollback(ctx); err != nil {
 		t.Error(err)
 	}
 	t.Logf("before for %s: %s", before, was)
 	t.Logf("beside an open snapshot for %s: %s", span, is)
-	if !sized {
-		return
-	}
 	t.Logf("beside it for another %s: %s", before, last)
 	for _, l := range []latencies{is, last} {
 		if l.rate() < was.rate()/2 || l.median(l.pops) > 2*was.median(was.pops) || l.median(l.acks) > 2*was.median(was.acks) || l.median(l.pushes) > 2*was.median(was.pushes) {
