@@ -119,7 +119,7 @@ func TestLoginWithPasswordTokenOrCertificate(t *testing.T) {
 	}
 	must(t, admin.CreateUser(ctx, api.UserRequest{Name: "ann", Password: "old"}))
 	must(t, admin.UpdateUser(ctx, "ann", api.UserRequest{Password: "new"}))
-	_, err = admin.CreateACLs(ctx, acl)
+	_, err := admin.CreateACLs(ctx, acl)
 	must(t, err)
 	want(t, "true", ok(admin.ACLs(ctx, nil)).ACLs[0] == acl)
 	want(t, "true", *ok(admin.CheckACL(ctx, url.Values{"user": {"ann"}, "operation": {"describe"}, "resourceType": {"cluster"}})).ACL == acl)
@@ -127,7 +127,7 @@ func TestLoginWithPasswordTokenOrCertificate(t *testing.T) {
 	ok(as(client.Config{User: "ann", Password: "new"}).Users(ctx))
 	ok(as(client.Config{Token: issuer.Token(t, "ann", nil), User: "ignored"}).Users(ctx))
 	ok(as(client.Config{}, ca.Issue(t, "ann").TLS).Users(ctx))
-	_, err := as(client.Config{User: "ann", Password: "old"}).Users(ctx)
+	_, err = as(client.Config{User: "ann", Password: "old"}).Users(ctx)
 	want(t, "true", client.HasCode(err, "unauthorized"))
 
 	want(t, "1", len(ok(admin.DeleteACLs(ctx, acl)).ACLs))
