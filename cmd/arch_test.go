@@ -44,7 +44,7 @@ var imports = map[string][]string{
 	"store/localpg":   {"store/datadir", "store/fileowner"},
 	"store/storetest": {"store", "store/localpg"},
 	"dedup":           {},
-	"compat":          {"compat/*"}, // it reaches the broker only over the network
+	"compat":          {"compat/*", "queen/api", "queen/client"}, // it reaches the broker only over the network
 
 	// Only cmd imports it, so that the engine does not link the S3 client.
 	"store/objects/s3": {"store/objects"},

@@ -71,6 +71,7 @@ var workloads = []struct {
 	{"compaction", startCompaction},
 	{"administration", startAdministration},
 	{"replay", startReplay},
+	{"live-seek", startLiveSeek},
 	{"one-delivery", func(s *scenario) workload { return startDeliveryLimit(s, 1) }},
 	{"two-deliveries", func(s *scenario) workload { return startDeliveryLimit(s, 2) }},
 }

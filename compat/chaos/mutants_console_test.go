@@ -9,16 +9,16 @@ func init() {
 			{dir + "serve.go", "[]byte(r.CSRF)) != 1", "[]byte(r.CSRF)) > 1"},
 		}},
 		{name: "console: hidden topics are listed", pkg: pkg, test: "TestPagesHideAndEscape", changes: []change{
-			{dir + "routes.go", "return r.check.Allowed(access.Describe, access.Topic(name))", "return true"},
+			{"queen/admin/lag.go", `return c.Can(DescribeQueue, queue, "")`, "return true"},
 		}},
 		{name: "console: a session outlives its password", pkg: pkg, test: "TestLoginUsersAndACLs", changes: []change{
-			{dir + "login.go", "; check.Valid() {", "; true {"},
+			{dir + "login.go", "c.cfg.Access.Checker(r.ctx, &user).Valid() {", "true {"},
 		}},
 		{name: "console: an empty selection purges everything", pkg: pkg, test: "TestDeadLettersAndOffsets", changes: []change{
 			{dir + "dead_letters.go", "if len(q.IDs) == 0 {", "if false {"},
 		}},
 		{name: "console: paging back skips a message", pkg: pkg, test: "TestBrowsingShowsEachMessageOnce", changes: []change{
-			{dir + "scan.go", "p.ready[0].Offset + 1", "p.ready[0].Offset"},
+			{"queen/admin/scan.go", "p.ready[0].Offset + 1", "p.ready[0].Offset"},
 		}},
 		{name: "finding an id overstates dedupMaxIds", pkg: "./queen/internal/reader", test: "TestFindIDAgreesWithTheNextPush", changes: []change{
 			{"store/query/log/id_find.sql", "< q.dedup_max_ids", "<= q.dedup_max_ids"},

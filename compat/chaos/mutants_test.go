@@ -210,7 +210,7 @@ func TestMutantsAreCaught(t *testing.T) {
 		t.Run(m.name, func(t *testing.T) {
 			overlay := overlay(t, root, m.changes)
 			env := os.Environ()
-			if m.pkg == "./compat/chaos" {
+			if strings.HasPrefix(m.pkg, "./compat/") {
 				bin := filepath.Join(t.TempDir(), "queen")
 				run(t, root, env, true, "build", "-overlay", overlay, "-o", bin, "./cmd/queen")
 				env = append(env, "QUEEN_BINARY="+bin)

@@ -201,3 +201,13 @@ func (g *Group) ResponsesLost() {
 // NeedsFreshImage reports whether the group still has the topics that it was restored with.
 // A cached image may be older than those, and would revoke partitions.
 func (g *Group) NeedsFreshImage() bool { return g.image != nil && g.image.restored }
+
+// ContinueSessions makes the sessions of a restored group end when they would have in the group
+// that was stored. Sessions that would have ended already start again.
+func (g *Group) ContinueSessions(now time.Time, stored *Group) {
+	for id, m := range g.members {
+		if was := stored.members[id]; was != nil && was.deadline.After(now) {
+			m.deadline = was.deadline
+		}
+	}
+}

@@ -137,6 +137,7 @@ func (c *Coordinator) unloadLocked(e *entry) {
 	clear(e.waiting)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.keepForReload(e)
 	c.remove(e)
 }
 

@@ -21,7 +21,8 @@
 // A group belongs to one epoch of its coordinator slot and is unloaded when the epoch
 // changes. All writes carry the fence, so PostgreSQL rejects a stale coordinator.
 // While the broker cannot confirm ownership, the timers of its groups are paused. A
-// database outage alone therefore causes no rebalance.
+// database outage alone therefore causes no rebalance. The epoch also changes when a seek or
+// a forced deletion removes a group's members; see reload.go.
 //
 // # Protocols
 //

@@ -41,6 +41,7 @@ type slot struct {
 	writing       bool              // a writer is running
 	rewrite       bool              // the next write must replace all records
 	databaseEpoch int32             // of the load or the latest rewrite
+	unloaded      []*entry          // see keepForReload
 
 	// Owned by the writer:
 	version int64
@@ -102,19 +103,19 @@ func (c *Coordinator) LoadAll(ctx context.Context) error {
 	databaseEpoch := c.cfg.Store.Cluster().Epoch
 	slots, err := c.cfg.Store.ReadGroupRecords(ctx, gained)
 	for _, records := range slots {
-		c.unloadSlot(records.Fence.Slot)
-		c.install(records, databaseEpoch)
+		c.install(records, databaseEpoch, c.unloadSlot(records.Fence.Slot))
 	}
 	return err
 }
 
-// unloadSlot removes the groups that remain from an earlier epoch of a slot.
-func (c *Coordinator) unloadSlot(number int) {
+// unloadSlot removes the groups that remain from an earlier epoch of a slot, and returns those
+// kept for the reload.
+func (c *Coordinator) unloadSlot(number int) []*entry {
 	c.mu.Lock()
 	old := c.slots[number]
 	c.mu.Unlock()
 	if old == nil {
-		return
+		return nil
 	}
 	old.close()
 	for _, e := range c.all() {
@@ -122,11 +123,14 @@ func (c *Coordinator) unloadSlot(number int) {
 			c.unload(e)
 		}
 	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return old.unloaded
 }
 
 // install adds a slot's groups to the registry, and then opens the slot for requests. It
 // ignores GroupsMax and BytesMax, because the members are already consuming.
-func (c *Coordinator) install(from queen.SlotRecords, databaseEpoch int32) {
+func (c *Coordinator) install(from queen.SlotRecords, databaseEpoch int32, unloaded []*entry) {
 	s := &slot{
 		fence: from.Fence, unstored: map[string]uint64{}, progress: make(chan struct{}),
 		writing: true, // a writer would take the groups that are not yet installed for deleted
@@ -149,6 +153,9 @@ func (c *Coordinator) install(from queen.SlotRecords, databaseEpoch int32) {
 			c.markChanged(s, name)
 			c.mu.Unlock()
 		}
+	}
+	for _, old := range unloaded {
+		c.carryOver(old, s)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

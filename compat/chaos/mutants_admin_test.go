@@ -1,0 +1,29 @@
+//go:build mutant
+
+package chaos
+
+func init() {
+	const sql, offsets, admin = "store/schema/functions/", "./queen/internal/offsets", "./queen/admin"
+	add := func(name, pkg, test, file, old, replacement string) {
+		mutants = append(mutants, mutant{name: "admin: " + name, pkg: pkg, test: test, changes: []change{{file, old, replacement}}})
+	}
+	rule := func(name, test, file, old, replacement string) {
+		add(name, "./compat/rules", "TestEveryEntryPoint/"+test, file, old, replacement)
+	}
+	add("a seek keeps the slot's epoch", offsets, "TestSeekAndForcedDeletionFence", sql+"group_fence_1.sql", "s.epoch + 1", "s.epoch")
+	add("a seek keeps pending offsets", "./queen/internal/kafkatxn", "TestDeletionAndSeekDrop", sql+"group_seek_1.sql", "= ANY (p_partition)", "< 0")
+	add("a deletion ignores members", offsets, "TestDeletionIsRefused", sql+"group_delete_1.sql", "v_members > 0 AND", "false AND")
+	add("force keeps leases", offsets, "TestForcedDeletionEndsLeases", sql+"group_delete_1.sql", "IF p_force THEN", "IF false THEN")
+	add("an unordered pop takes a live name", offsets, "TestOtherKindsOfGroup", sql+"subscribe_3.sql", "p_id) > 0", "p_id) < 0")
+	add("a share fetch takes a live name", offsets, "TestOtherKindsOfGroup", "queen/internal/share/groups.go", "members > 0", "members < 0")
+	add("markers count as messages", admin, "TestPagesCountMessagesAndNotMarkers", "store/query/log/segment_gapless.sql", "ELSE false END", "ELSE true END")
+	add("removed records count as messages", admin, "TestPagesCountMessagesAndNotRemoved", "store/query/log/segment_gapless.sql", "x.records = x.end", "x.records <= x.end")
+	rule("a seek keeps the members", "seek_a_classic", sql+"group_seek_1.sql", "p_id, true)", "p_id, false)")
+	rule("the default group is deleted everywhere", "delete_the_default", "queen/admin/groups.go", `d.Queue == "" && !c.Exempt()`, "false")
+	rule("share members are ignored", "delete_a_share", "queen/admin/groups.go", `!share && d.Queue == ""`, `d.Queue == ""`)
+	rule("a deny on the default group is ignored", "deny_on_the_default", "queen/admin/permissions.go", "open && c.check.Denied(r.group, named)", "false")
+	rule("a read-only client consumes", "read-only", "queen/admin/permissions.go", "if c.check.Denied(r.group, part)", "if false")
+	rule("dead letters are not filtered", "dead_letters", "queen/admin/dead_letters.go", "q.Among = permitted", "_ = permitted")
+	rule("a replay deletes other groups' dead letters", "dead_letters", "queen/internal/deadletter/replay_letter.go", "r.scope.Among == nil", "true")
+	rule("an ACL that cannot match is stored", "users_and_ACLs", "queen/access/acl_check.go", `problem != ""`, `problem == "never"`)
+}

@@ -1,0 +1,231 @@
+package rules
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"queenmq/queen/api"
+)
+
+const (
+	all      = "kafka http console cli"
+	notKafka = "http console cli"
+)
+
+// cases holds each rule, and the entry points that it is sent through.
+var cases = []struct {
+	name, entryPoints string
+	run               func(*fixture)
+}{
+	{"topics", all, func(f *fixture) {
+		topic := f.a + ".new"
+		f.want(denied, createTopic(topic, 2))
+		f.acl("allow create cluster")
+		f.want(invalid, createTopic(topic+"!", 2))
+		f.want(invalid, createTopic(topic, 1_000_000))
+		f.want(done, createTopic(topic, 2))
+		f.want(conflict, createTopic(topic, 2))
+		f.want(invalid, createTopic(f.a+"_new", 2))
+
+		f.want(denied, growTopic(topic, 3))
+		f.acl("allow alter topic", topic)
+		f.want(invalid, growTopic(topic, 1))
+		f.want(invalid, growTopic(topic, 1_000_000))
+		f.want(done, growTopic(topic, 3))
+
+		f.want(denied, setConfig(topic, "retention.bytes", "1000"))
+		f.acl("allow alter-configs topic", topic)
+		f.want(invalid, setConfig(topic, "cleanup.policy", "shred"))
+		f.want(done, setConfig(topic, "retention.bytes", "1000"))
+		var configs api.TopicConfigs
+		if f.setUp("GET resources/queues/"+topic+"/configs", &configs); fmt.Sprint(configs.Overridden, configs.Configs["retention.bytes"]) != "[retention.bytes]1000" {
+			f.t.Errorf("configs: %+v", configs)
+		}
+
+		f.want(denied, deleteTopic(topic))
+		f.acl("allow delete topic", topic)
+		f.want(done, deleteTopic(topic))
+		f.want(notFound, deleteTopic(topic))
+	}},
+	{"seek and delete an idle group", all, func(f *fixture) {
+		f.acl("allow read topic", f.a)
+		f.want(denied, seek(f.group, f.a, 3))
+		f.acl("allow read group", f.group)
+		f.acl("allow describe topic", f.b)
+		f.want(denied, seek(f.group, f.b, 3))
+		f.want(done, seek(f.group, f.a, 3))
+		f.setUp(seek(f.group, f.b, 4).http)
+		f.want(denied, deleteGroup(f.group))
+		f.acl("allow delete group", f.group)
+		f.want(denied, deleteOffsets(f.group, f.b))
+		f.wantOffsets(f.group, 3, 4)
+		f.want(done, deleteGroup(f.group))
+		f.wantOffsets(f.group, -1, -1)
+		f.want(notFound, deleteGroup(f.group))
+	}},
+	{"delete the default group", notKafka, func(f *fixture) {
+		f.setUp(seek(defaultGroup, f.a, 3).http)
+		f.setUp(seek(defaultGroup, f.b, 4).http)
+		f.acl("allow read topic", f.a)
+		f.want(denied, deleteGroup(defaultGroup))
+		f.acl("allow delete group", defaultGroup)
+		f.want(done, deleteGroup(defaultGroup))
+		f.want(notFound, deleteGroup(defaultGroup))
+		f.wantOffsets(defaultGroup, -1, 4)
+	}},
+	{"deny on the default group", notKafka, func(f *fixture) {
+		f.acl("allow read topic", f.a)
+		f.want(done, pop(f.a, "", false))
+		f.want(denied, seek(defaultGroup, f.a, 9))
+		f.acl("allow read group *")
+		f.want(done, seek(defaultGroup, f.a, 2))
+		f.acl("deny read group", defaultGroup)
+		f.want(denied, seek(defaultGroup, f.a, 9), "an ACL denies")
+		f.want(denied, pop(f.a, "", false))
+		f.want(denied, operation{http: "POST pop?namespace=any"})
+		f.want(done, browse(f.a), "id-9")
+		f.wantOffsets(defaultGroup, 2, -1)
+	}},
+	{"read-only grant", "console cli", func(f *fixture) {
+		f.acl("allow alter cluster")
+		f.acl("allow read topic", f.b)
+		f.acl("allow all group", defaultGroup)
+		f.want(done, grantReadOnly(f.user, f.a))
+		var batch api.Batch
+		f.setUp("POST pop/queue/"+f.a+"?batch=1", &batch)
+		m := batch.Messages[0]
+		f.want(done, browse(f.a), "id-9")
+		f.want(done, operation{http: fmt.Sprintf(`POST fetch {"entries":[{"queue":%q,"partition":"0","offset":0}]}`, f.a)}, "id-9")
+		for _, op := range []operation{
+			pop(f.a, "", false), seek(defaultGroup, f.a, 9), deleteOffsets(defaultGroup, f.a),
+			{http: "POST lease/" + *batch.LeaseID + "/extend"},
+			{http: fmt.Sprintf(`POST ack {"partitionId":"%d","transactionId":"id-0","status":"completed"}`, m.PartitionID)},
+			{http: fmt.Sprintf(`POST transaction {"operations":[{"type":"ack","partitionId":"%d","transactionId":"id-0","status":"completed"}]}`, m.PartitionID)},
+		} {
+			f.want(denied, op)
+		}
+		f.want(done, pop(f.b, "", false))
+		f.wantOffsets(defaultGroup, 0, 1)
+	}},
+	{"dead letters of a shared topic", notKafka, func(f *fixture) {
+		other := f.group + "-other"
+		f.acl("allow all topic", f.a)
+		f.acl("allow read group", f.group)
+		for _, remove := range []operation{replayDeadLetters(f.a), purgeDeadLetters(f.a)} {
+			f.reject(other)
+			f.reject(f.group) // the same message
+			if shown := f.want(done, listDeadLetters(f.a), "by "+f.group); strings.Contains(shown, other) {
+				f.t.Errorf("another group's dead letter is shown: %s", shown)
+			}
+			f.want(done, remove)
+		}
+		var left api.DeadLetterList
+		if f.setUp("GET dlq?queue="+f.a, &left); left.Total != 2 || left.Messages[0].Group != other || left.Messages[1].Group != other {
+			f.t.Errorf("the remaining dead letters: %+v", left)
+		}
+	}},
+	{"users and ACLs", all, func(f *fixture) {
+		name, principal := f.a+"*", "User:"+f.user+"-new"
+		f.want(denied, createUser(f.user+"-new"))
+		f.want(denied, denyRead(principal, name))
+		f.acl("allow alter cluster")
+		f.want(done, createUser(f.user+"-new"))
+		f.want(invalid, denyRead(principal, ""))
+
+		stored := f.want(done, denyRead(principal, name))
+		if warns := strings.Contains(stored, "matches only a *"); !warns && (f.entry == "http" || f.entry == "cli") {
+			f.t.Errorf("no warning in %s", stored) // the console warns before it stores, and Kafka in the log
+		}
+		f.want(done, listACLs(name), "matches only a *")
+		f.want(done, removeDeny(principal, name))
+
+		for _, principal := range []string{"Role:*", "Group:ops"} {
+			if f.entry != "kafka" {
+				f.want(invalid, denyRead(principal, name), "must be User:NAME")
+			}
+			if result, response := f.overKafka(denyRead(principal, name)); result != done {
+				f.t.Fatalf("Kafka stores any principal: %s", response)
+			}
+			f.want(done, listACLs(name), principal, "must be User:NAME")
+			f.want(done, removeDeny(principal, name))
+		}
+		var left api.ACLList
+		if f.setUp(listACLs(name).http, &left); len(left.ACLs) != 0 {
+			f.t.Errorf("not removed: %+v", left)
+		}
+	}},
+	{"delete a classic group with members", all, func(f *fixture) { deleteLiveGroup(f) }},
+	{"delete a KIP-848 group with members", all, func(f *fixture) { deleteLiveGroup(f, kgo.ServerSideBalancer()) }},
+	{"delete a share group with members", all, func(f *fixture) {
+		f.acl("allow delete group", f.group)
+		f.joinShareGroup()
+		f.want(conflict, deleteGroup(f.group)) // its topic is hidden from the user
+		f.acl("allow read topic", f.a)
+		f.want(conflict, deleteGroup(f.group))
+		f.want(conflict, operation{http: deleteOffsets(f.group, f.a).http})
+		f.wantOffsets(f.group, records, -1)
+		f.want(done, forceDeleteGroup(f.group))
+	}},
+	{"seek a classic group with members", all, func(f *fixture) { seekLiveGroup(f) }},
+	{"seek a static member's group", "http", func(f *fixture) { seekLiveGroup(f, kgo.InstanceID("one")) }},
+	{"seek a KIP-848 group with members", all, func(f *fixture) { seekLiveGroup(f, kgo.ServerSideBalancer()) }},
+	{"take the name of a group with members", "http cli", func(f *fixture) {
+		f.acl("allow read topic", f.a)
+		f.acl("allow read group", f.group)
+		member := f.join()
+		f.want(conflict, pop(f.a, f.group, true))
+		f.must(member.CommitUncommittedOffsets(f.ctx))
+		f.wantOffsets(f.group, records, -1)
+	}},
+}
+
+func deleteLiveGroup(f *fixture, protocol ...kgo.Opt) {
+	f.acl("allow delete group", f.group)
+	f.acl("allow read topic", f.b)
+	f.setUp(seek(f.group, f.b, 4).http)
+	member := f.join(protocol...)
+	f.must(member.CommitUncommittedOffsets(f.ctx))
+	f.want(conflict, deleteGroup(f.group))
+	f.wantOffsets(f.group, records, 4)
+	f.acl("allow read topic", f.a)
+	f.want(conflict, operation{http: deleteOffsets(f.group, f.a).http})
+	f.until("the offsets of a topic that no member reads are deleted", func() bool {
+		_, err := f.request(f.user, deleteOffsets(f.group, f.b).http) // refused until the group is stable
+		return err == nil
+	})
+	f.want(done, forceDeleteGroup(f.group))
+	member.wantFrom(0)
+	f.wantOffsets(f.group, -1, -1)
+}
+
+func seekLiveGroup(f *fixture, protocol ...kgo.Opt) {
+	f.acl("allow read topic", f.a)
+	f.acl("allow read group", f.group)
+	member := f.join(protocol...)
+	if f.entry == "kafka" { // Kafka's own request keeps Kafka's rule
+		f.want(conflict, seek(f.group, f.a, 3))
+		f.must(member.CommitUncommittedOffsets(f.ctx))
+		return
+	}
+	f.want(done, seek(f.group, f.a, 3))
+	_ = member.CommitUncommittedOffsets(f.ctx) // refused, or empty if the member has noticed
+	f.wantOffsets(f.group, 3, -1)
+	member.wantFrom(3)
+	f.must(member.CommitUncommittedOffsets(f.ctx))
+	f.wantOffsets(f.group, records, -1)
+}
+
+func TestEveryEntryPointFollowsTheSameRules(t *testing.T) {
+	cluster := startCluster(t)
+	for _, c := range cases {
+		for entry := range strings.FieldsSeq(c.entryPoints) {
+			t.Run(c.name+"/"+entry, func(t *testing.T) {
+				t.Parallel()
+				c.run(newFixture(t, cluster, entry))
+			})
+		}
+	}
+}

@@ -1,0 +1,42 @@
+package coordinator
+
+import "time"
+
+// A seek or a forced deletion removes a group's members by raising the epoch of its slot, which
+// makes this broker load the slot again. The other groups of the slot must not notice. Their
+// records lack two things that are carried over in memory: the members of share groups, and session
+// deadlines, without which frequent seeks would keep a dead member in its group.
+
+// keepForReload remembers a group that is being unloaded, if this broker still owns it in a later
+// epoch. The caller holds e.mu and c.mu.
+func (c *Coordinator) keepForReload(e *entry) {
+	if owner := c.ownerOf(e.name); e.slot != nil && !e.paused && owner.Mine && owner.Epoch > e.epoch {
+		e.slot.unloaded = append(e.slot.unloaded, e)
+	}
+}
+
+// carryOver adds the unstored state of an unloaded group to a slot that is being installed.
+func (c *Coordinator) carryOver(old *entry, s *slot) {
+	old.mu.Lock() // waits for the call that unloaded it; nothing changes it afterwards
+	share, classic, consumer := old.share, old.classic, old.consumer
+	old.mu.Unlock()
+	e := c.lock(old.name, s.fence, false)
+	if e == nil && share == nil {
+		return
+	}
+	if e == nil {
+		e = c.newEntry(old.name, s.fence, s)
+		e.mu.Lock()
+		e.share = share
+		c.mu.Lock()
+		c.byName[e.name] = e
+		c.mu.Unlock()
+	}
+	defer e.mu.Unlock()
+	if now := time.Now(); e.consumer != nil && consumer != nil {
+		e.consumer.ContinueSessions(now, consumer)
+	} else if e.classic != nil && classic != nil {
+		e.classic.ContinueSessions(now, classic)
+	}
+	c.refresh(e)
+}
