@@ -16,6 +16,7 @@
 // The other directories test the queen binary from outside:
 //
 //	e2e/              Queen's guarantees beyond Kafka's
+//	rules/            the same administrative requests through every entry point
 //	perf/             cost and scale
 //	manual/           the examples, tables and links of the README and docs
 //	diff/             responses compared with Apache Kafka's

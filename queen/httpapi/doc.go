@@ -7,7 +7,8 @@
 // To mount the API in another HTTP server, use [Server.Handler]. The routes are
 // described in docs/http-api.md and at GET /api/v1/openapi.json.
 //
-// The package only translates; queue semantics live in the engine. A request is
+// The package only translates; queue semantics live in the engine, and administrative
+// rules in package admin. A request is
 // matched against the route table, checked against the browser rules and authorized.
 // Its body is read under a shared memory budget. The handler then parses the body,
 // calls the engine and encodes the response. One table maps engine errors to HTTP
