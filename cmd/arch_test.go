@@ -31,7 +31,7 @@ var imports = map[string][]string{
 	"queen/broker":    {"queen", "queen/parse", "queen/access", "queen/access/token", "queen/httpapi", "queen/console", "kafkawire", "store", "store/datadir", "store/fileowner", "store/objects", "store/pgurl"},
 	"queen/httpapi":   {"queen", "queen/admin", "queen/api", "queen/parse", "queen/access", "queen/access/httpauth"},
 	"queen/console":   {"queen", "queen/admin", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/model"},
-	"queen/admin":     {"queen", "queen/access", "queen/internal/model"},
+	"queen/admin":     {"queen", "queen/parse", "queen/access", "queen/internal/model"},
 	"queen/access":    {"queen/access", "queen/access/token", "queen/internal/dbcall", "queen/internal/model", "store"},
 	"queen":           {"store", "store/objects", "dedup"},
 	"queen/parse":     {},

@@ -28,7 +28,8 @@ func (c *conn) alterClientQuotas(ctx context.Context, r *request) (kmsg.Response
 		}
 	}
 	if len(valid) > 0 && !req.ValidateOnly {
-		err = c.logUnexpected(r, c.srv.cfg.Access.AlterQuotas(ctx, r.identity, valid))
+		_, err = c.caller(ctx, r).AlterQuotas(ctx, valid)
+		err = c.logUnexpected(r, denial(access.KindCluster, err))
 	}
 	for i, e := range req.Entries {
 		err := cmp.Or(rejected[i], err)

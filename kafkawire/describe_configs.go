@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/kafkawire/internal/coordinator"
 	"queenmq/kafkawire/internal/placement"
 	"queenmq/kafkawire/internal/topicconfig"
 	"queenmq/queen"
@@ -75,16 +74,12 @@ type configResource struct {
 	name string
 }
 
-// checkConfigResource accepts a valid topic name, a group id, the id of a live broker, or the
-// empty broker name that stands for the cluster. It requires op on the topic, the group or
-// the cluster.
+// checkConfigResource accepts a valid topic name, the id of a live broker, or the empty broker
+// name that stands for the cluster. It requires op on the topic or the cluster.
 func (c *conn) checkConfigResource(r *request, op access.Operation, res configResource) error {
 	resource := access.Cluster()
-	switch res.kind {
-	case kmsg.ConfigResourceTypeTopic:
+	if res.kind == kmsg.ConfigResourceTypeTopic {
 		resource = access.Topic(res.name)
-	case kmsg.ConfigResourceTypeGroupConfig:
-		resource = access.Group(res.name)
 	}
 	if err := r.require(op, resource); err != nil {
 		return err
@@ -93,11 +88,6 @@ func (c *conn) checkConfigResource(r *request, op access.Operation, res configRe
 	case res.kind == kmsg.ConfigResourceTypeTopic:
 		if !validTopicName(res.name) {
 			return fmt.Errorf("%w: %q is not a valid topic name", queen.ErrInvalidName, res.name)
-		}
-		return nil
-	case res.kind == kmsg.ConfigResourceTypeGroupConfig:
-		if res.name == "" || !coordinator.ValidGroupID(res.name) {
-			return fmt.Errorf("%w: the group id must be 1 to %d bytes of UTF-8", queen.ErrInvalidRequest, coordinator.IDLengthMax)
 		}
 		return nil
 	case res.kind != kmsg.ConfigResourceTypeBroker:
@@ -121,6 +111,9 @@ func (c *conn) checkBrokerID(name string) error {
 }
 
 func (c *conn) describeResource(ctx context.Context, r *request, res configResource) ([]topicconfig.Entry, error) {
+	if res.kind == kmsg.ConfigResourceTypeGroupConfig {
+		return describeGroupConfigs(ctx, c.caller(ctx, r), res.name)
+	}
 	if err := c.checkConfigResource(r, access.DescribeConfigs, res); err != nil {
 		return nil, err
 	}
@@ -130,9 +123,6 @@ func (c *conn) describeResource(ctx context.Context, r *request, res configResou
 			return nil, err
 		}
 		return topicconfig.Describe(&q), nil
-	}
-	if res.kind == kmsg.ConfigResourceTypeGroupConfig {
-		return c.srv.describeGroupConfigs(ctx, res.name)
 	}
 	defaults, err := c.srv.topicDefaults(ctx)
 	if err != nil {

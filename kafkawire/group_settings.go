@@ -3,14 +3,17 @@ package kafkawire
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"queenmq/kafkawire/internal/coordinator"
 	"queenmq/kafkawire/internal/topicconfig"
 	"queenmq/queen"
+	"queenmq/queen/access"
+	"queenmq/queen/admin"
 )
 
 // GroupConfigEngine is implemented by an Engine that stores group configs. With any other
@@ -48,44 +51,57 @@ func (s *Server) completeTimeouts(session, heartbeat *time.Duration) {
 	}
 }
 
+// GroupTimeouts returns the timeouts of the members of KIP-848 and share groups without configs.
+func (s *Server) GroupTimeouts() (session, heartbeat time.Duration) {
+	return s.cfg.Groups.ConsumerSession, s.cfg.Groups.ConsumerHeartbeat
+}
+
+// adminGroupName converts the group id of a config resource.
+func adminGroupName(id string) (string, error) {
+	name, err := admin.GroupName(id)
+	if err != nil {
+		return "", fmt.Errorf("%w: the group id must be 1 to %d bytes of UTF-8", queen.ErrInvalidRequest, coordinator.IDLengthMax)
+	}
+	return name, nil
+}
+
 // describeGroupConfigs returns every config of a group, which need not exist.
-func (s *Server) describeGroupConfigs(ctx context.Context, group string) (entries []topicconfig.Entry, err error) {
-	var values map[string]string
-	if engine, ok := s.engine.(GroupConfigEngine); ok {
-		if values, err = engine.GroupConfigs(ctx, group); err != nil {
+func describeGroupConfigs(ctx context.Context, caller admin.Caller, id string) (entries []topicconfig.Entry, _ error) {
+	group, err := adminGroupName(id)
+	if err != nil {
+		return nil, err
+	}
+	configs, err := caller.GroupConfigs(ctx, group)
+	if err != nil {
+		return nil, denial(access.KindGroup, err)
+	}
+	for _, c := range configs {
+		e := topicconfig.Entry{Name: c.Key.Name, Value: &c.Value, Documentation: &c.Key.Doc}
+		if e.ConfigType, err = kmsg.ParseConfigType(c.Key.Type); err != nil {
 			return nil, err
 		}
-	}
-	serverDefaults := map[string]time.Duration{
-		"consumer.heartbeat.interval.ms": s.cfg.Groups.ConsumerHeartbeat,
-		"consumer.session.timeout.ms":    s.cfg.Groups.ConsumerSession,
-		"share.heartbeat.interval.ms":    s.cfg.Groups.ConsumerHeartbeat,
-		"share.session.timeout.ms":       s.cfg.Groups.ConsumerSession,
-	}
-	for _, key := range queen.GroupConfigKeys() {
-		e := topicconfig.Entry{Name: key.Name, Value: &key.Default, Source: kmsg.ConfigSourceDefaultConfig, Documentation: &key.Doc}
-		if e.ConfigType, err = kmsg.ParseConfigType(key.Type); err != nil {
-			return nil, err
-		}
-		if d, ok := serverDefaults[key.Name]; ok {
-			if v := strconv.FormatInt(d.Milliseconds(), 10); v != key.Default {
-				e.Value, e.Source = &v, kmsg.ConfigSourceStaticBrokerConfig
-			}
-		}
-		if v, ok := values[key.Name]; ok {
-			e.Value, e.Source = &v, kmsg.ConfigSourceGroupConfig
+		switch {
+		case c.Overridden:
+			e.Source = kmsg.ConfigSourceGroupConfig
 			e.ConfigSynonyms = []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{{Name: e.Name, Value: e.Value, Source: e.Source}}
+		case c.Value != c.Key.Default:
+			e.Source = kmsg.ConfigSourceStaticBrokerConfig
+		default:
+			e.Source, e.IsDefault = kmsg.ConfigSourceDefaultConfig, true
 		}
-		e.IsDefault = e.Source == kmsg.ConfigSourceDefaultConfig
 		entries = append(entries, e)
 	}
 	return entries, nil
 }
 
-func (s *Server) alterGroupConfigs(ctx context.Context, group string, u configUpdate) error {
-	engine, ok := s.engine.(GroupConfigEngine)
-	if !ok {
-		return fmt.Errorf("%w: this server does not store group configs", queen.ErrInvalidRequest)
+func alterGroupConfigs(ctx context.Context, caller admin.Caller, id string, u configUpdate) error {
+	group, err := adminGroupName(id)
+	if err != nil {
+		return err
+	}
+	// As in Kafka, a denial takes precedence over a malformed change.
+	if err := caller.Require(admin.AlterGroupConfigs, "", group); err != nil {
+		return denial(access.KindGroup, err)
 	}
 	if err := topicconfig.CheckChanges(u.changes); err != nil {
 		return err
@@ -103,5 +119,8 @@ func (s *Server) alterGroupConfigs(ctx context.Context, group string, u configUp
 			return fmt.Errorf("%w: unknown operation %d for %.100s", queen.ErrInvalidRequest, c.Op, c.Name)
 		}
 	}
-	return engine.AlterGroupConfigs(ctx, group, change)
+	if err = caller.AlterGroupConfigs(ctx, group, change); errors.Is(err, admin.ErrNotServed) {
+		return fmt.Errorf("%w: this server does not store group configs", queen.ErrInvalidRequest)
+	}
+	return denial(access.KindGroup, err)
 }

@@ -43,6 +43,8 @@ func (c *conn) alterResource(ctx context.Context, r *request, res configResource
 	switch {
 	case u.duplicate:
 		return fmt.Errorf("%w: each resource must appear at most once", queen.ErrInvalidRequest)
+	case res.kind == kmsg.ConfigResourceTypeGroupConfig:
+		return alterGroupConfigs(ctx, c.caller(ctx, r), res.name, u)
 	case res.kind == kmsg.ConfigResourceTypeTopic && res.name == "":
 		return fmt.Errorf("%w: default topic resources are not allowed", queen.ErrInvalidRequest)
 	}
@@ -54,9 +56,6 @@ func (c *conn) alterResource(ctx context.Context, r *request, res configResource
 		// Replacing one broker's configs must not drop the cluster's other defaults.
 		u.replace = u.replace && res.name == ""
 		return c.alterTopicDefaults(ctx, u)
-	}
-	if res.kind == kmsg.ConfigResourceTypeGroupConfig {
-		return c.srv.alterGroupConfigs(ctx, res.name, u)
 	}
 	q, err := c.srv.lookupTopic(ctx, res.name)
 	if err != nil {

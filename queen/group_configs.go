@@ -43,6 +43,8 @@ type GroupConfigChange = groupconfig.Change
 //		Default string
 //		Values  string // the valid values, in words
 //		Doc     string
+//		// NoEffect marks a config that is only stored for Kafka's tools.
+//		NoEffect bool
 //	}
 type GroupConfigKey = groupconfig.Key
 

@@ -19,6 +19,9 @@ const (
 	ControllerMutationRate = "controller_mutation_rate"
 )
 
+// QuotaEnforced reports whether the quota with a key has an effect. Only the byte rates do.
+func QuotaEnforced(key string) bool { return key == ProducerByteRate || key == ConsumerByteRate }
+
 // QuotaEntitiesMax limits the entities that have quotas.
 const QuotaEntitiesMax = 20_000
 
@@ -118,7 +121,7 @@ type QuotaChange struct {
 
 // Validate reports why the change cannot be stored.
 func (c QuotaChange) Validate() error {
-	byteRate := c.Key == ProducerByteRate || c.Key == ConsumerByteRate
+	byteRate := QuotaEnforced(c.Key)
 	switch {
 	case c.Entity == QuotaEntity{}:
 		return invalid("a quota needs a user, a client id or both")

@@ -102,21 +102,3 @@ func (c Caller) Decide(ctx context.Context, client access.Identity, op access.Op
 	}
 	return image.Decide(image.Impersonate(client.User, client.Roles, client.Host), op, on), nil
 }
-
-// Quotas returns all client quotas, sorted by entity.
-func (c Caller) Quotas(ctx context.Context) ([]access.Quota, error) {
-	image, err := c.image(ctx, DescribeQuotas)
-	if err != nil {
-		return nil, err
-	}
-	return image.Quotas(), nil
-}
-
-// AlterQuotas is [access.Service.AlterQuotas].
-func (c Caller) AlterQuotas(ctx context.Context, changes []access.QuotaChange) error {
-	service, err := c.accessFor(AlterQuotas)
-	if err != nil {
-		return err
-	}
-	return service.AlterQuotas(ctx, c.id, changes)
-}

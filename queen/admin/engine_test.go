@@ -9,6 +9,7 @@ var _ interface {
 	groupEngine
 	groupQueues
 	groupDeleter
+	groupConfigEngine
 	deadLetterEngine
 	deadLetterGroups
 	scanEngine

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -38,6 +39,21 @@ func (c Caller) GroupMembership(ctx context.Context, group string) (queen.GroupM
 	for _, member := range m.Members {
 		maps.DeleteFunc(member.Assigned, func(topic string, _ []int32) bool { return !c.sees(topic) })
 	}
+	return m, err
+}
+
+// DescribeGroup is GroupMembership for a group that must exist. A group with offsets but no Kafka
+// members is Empty. For a group with neither, it returns queen.ErrUnknownGroup.
+func (c Caller) DescribeGroup(ctx context.Context, group string) (queen.GroupMembership, error) {
+	m, err := c.GroupMembership(ctx, group)
+	if err != nil || len(m.Members) > 0 {
+		return m, err
+	}
+	offsets, err := c.GroupPositions(ctx, queen.PositionsQuery{Group: group, Limit: 1})
+	if err == nil && len(offsets.Partitions) == 0 {
+		err = fmt.Errorf("%w: %q has no members and no committed offsets", queen.ErrUnknownGroup, cmp.Or(group, access.DefaultGroupName))
+	}
+	m.State = cmp.Or(m.State, "Empty")
 	return m, err
 }
 

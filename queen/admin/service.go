@@ -10,7 +10,8 @@ import (
 )
 
 // Groups provides the members of Kafka groups, wherever they are coordinated.
-// *kafkawire.Server implements it.
+// *kafkawire.Server implements it. If it also has that type's method GroupTimeouts, group configs
+// show those timeouts as their defaults.
 type Groups interface {
 	// GroupStates returns the state of each group that a user may describe, by Kafka group id.
 	GroupStates(ctx context.Context, as *access.Identity) (map[string]string, error)

@@ -17,6 +17,8 @@ type Key struct {
 	Default string
 	Values  string // the valid values, in words
 	Doc     string
+	// NoEffect marks a config that is only stored for Kafka's tools.
+	NoEffect bool
 
 	low, high       int  // the bounds of an INT
 	listenerDefault bool // the setting stays zero unless the config is set
@@ -69,7 +71,7 @@ func Keys() []Key { return slices.Clone(keys) }
 func integer(name string, standard, low, high int, doc string, set func(*Settings, int)) Key {
 	return Key{
 		Name: name, Type: "INT", Default: strconv.Itoa(standard), Values: fmt.Sprintf("%d to %d", low, high), Doc: doc,
-		low: low, high: high,
+		NoEffect: doc == noEffect, low: low, high: high,
 		parse: func(s *Settings, v string) bool {
 			n, err := strconv.ParseInt(v, 10, 32)
 			if err == nil {
@@ -89,7 +91,7 @@ func timeout(name string, low, high int, doc string, set func(*Settings, time.Du
 
 func boolean(name string, standard bool, doc string, set func(*Settings, bool)) Key {
 	return Key{
-		Name: name, Type: "BOOLEAN", Default: strconv.FormatBool(standard), Values: "true or false", Doc: doc,
+		Name: name, Type: "BOOLEAN", Default: strconv.FormatBool(standard), Values: "true or false", Doc: doc, NoEffect: doc == noEffect,
 		parse: func(s *Settings, v string) bool {
 			set(s, v == "true")
 			return v == "true" || v == "false"

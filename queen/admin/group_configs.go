@@ -1,0 +1,180 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"queenmq/queen"
+	"queenmq/queen/access"
+	"queenmq/queen/internal/model"
+	"queenmq/queen/parse"
+)
+
+type groupConfigEngine interface {
+	GroupConfigs(ctx context.Context, id string) (map[string]string, error)
+	AlterGroupConfigs(ctx context.Context, id string, c queen.GroupConfigChange) error
+}
+
+// groupTimeouts is implemented by Groups that have their own defaults for the timeouts of members.
+type groupTimeouts interface {
+	GroupTimeouts() (session, heartbeat time.Duration)
+}
+
+// GroupConfig is a group config with its value for one group.
+type GroupConfig struct {
+	Key        queen.GroupConfigKey
+	Value      string // unless Overridden, the Kafka listener's default or Key.Default
+	Overridden bool   // the config is set on the group
+}
+
+// GroupName returns the name of the group with a Kafka id. It is the inverse of [queen.KafkaGroupID].
+func GroupName(id string) (string, error) { return model.StoredGroupName(id) }
+
+// GroupConfigs returns every config of a group, sorted by name. The group need not exist. If the
+// engine stores no group configs, all groups have the defaults.
+func (c Caller) GroupConfigs(ctx context.Context, group string) ([]GroupConfig, error) {
+	id, err := c.configurableID(DescribeGroupConfigs, group)
+	if err != nil {
+		return nil, err
+	}
+	return c.groupConfigs(ctx, id)
+}
+
+// AlterGroupConfigs is [queen.Engine.AlterGroupConfigs]. Values must be in Kafka's form.
+func (c Caller) AlterGroupConfigs(ctx context.Context, group string, change queen.GroupConfigChange) error {
+	id, err := c.configurableID(AlterGroupConfigs, group)
+	if err != nil {
+		return err
+	}
+	return c.alterGroupConfigs(ctx, id, change)
+}
+
+// SetGroupConfigs is AlterGroupConfigs for values as people type them, with units and with keywords
+// in any case. A nil value restores the default. It returns the configs after the change.
+func (c Caller) SetGroupConfigs(ctx context.Context, group string, values map[string]*string) ([]GroupConfig, error) {
+	id, err := c.configurableID(AlterGroupConfigs, group)
+	if err != nil {
+		return nil, err
+	}
+	change, err := parseGroupConfigs(values)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.alterGroupConfigs(ctx, id, change); err != nil {
+		return nil, err
+	}
+	return c.groupConfigs(ctx, id)
+}
+
+// configurableID requires an action and returns the Kafka id of a group that can have configs.
+func (c Caller) configurableID(a Action, group string) (string, error) {
+	if err := c.Require(a, "", group); err != nil {
+		return "", err
+	}
+	id := queen.KafkaGroupID(group)
+	switch {
+	case group == "":
+		return "", invalid("%s has no group configs; set options on its queues instead", access.DefaultGroupName)
+	case id == "":
+		return "", invalid("the group with the empty id has no configs; name a group")
+	}
+	_, err := model.StoredHTTPGroup(group)
+	return id, err
+}
+
+func (c Caller) groupConfigs(ctx context.Context, id string) (configs []GroupConfig, err error) {
+	var stored map[string]string
+	if engine, ok := c.cfg.Engine.(groupConfigEngine); ok {
+		if stored, err = engine.GroupConfigs(ctx, id); err != nil {
+			return nil, err
+		}
+	}
+	var listenerDefaults map[string]time.Duration
+	if listener, ok := c.cfg.Groups.(groupTimeouts); ok {
+		session, heartbeat := listener.GroupTimeouts()
+		listenerDefaults = map[string]time.Duration{
+			"consumer.heartbeat.interval.ms": heartbeat, "consumer.session.timeout.ms": session,
+			"share.heartbeat.interval.ms": heartbeat, "share.session.timeout.ms": session,
+		}
+	}
+	for _, key := range queen.GroupConfigKeys() {
+		config := GroupConfig{Key: key, Value: key.Default}
+		if v, ok := stored[key.Name]; ok {
+			config.Value, config.Overridden = v, true
+		} else if d, ok := listenerDefaults[key.Name]; ok {
+			config.Value = strconv.FormatInt(d.Milliseconds(), 10)
+		}
+		configs = append(configs, config)
+	}
+	return configs, nil
+}
+
+func (c Caller) alterGroupConfigs(ctx context.Context, id string, change queen.GroupConfigChange) error {
+	engine, err := engineAs[groupConfigEngine](c)
+	if err != nil {
+		return err
+	}
+	return engine.AlterGroupConfigs(ctx, id, change)
+}
+
+// parseGroupConfigs converts values to Kafka's form. Unlike Kafka, it refuses to delete an unknown name.
+func parseGroupConfigs(values map[string]*string) (change queen.GroupConfigChange, err error) {
+	keys := queen.GroupConfigKeys()
+	change.Set = map[string]string{}
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		switch i := slices.IndexFunc(keys, func(k queen.GroupConfigKey) bool { return k.Name == name }); {
+		case i < 0:
+			return change, unknownGroupConfig(name, keys)
+		case values[name] == nil:
+			change.Delete = append(change.Delete, name)
+		default:
+			if change.Set[name], err = groupConfigValue(keys[i], *values[name]); err != nil {
+				return change, fmt.Errorf("%w: %s %w", queen.ErrInvalidConfig, name, err)
+			}
+		}
+	}
+	return change, nil
+}
+
+// groupConfigValue converts one value. The engine checks the result.
+func groupConfigValue(key queen.GroupConfigKey, text string) (string, error) {
+	switch {
+	case strings.HasSuffix(key.Name, ".ms"):
+		n, err := parse.DurationIn(text, time.Millisecond)
+		return strconv.FormatInt(n, 10), err
+	case key.Type == "BOOLEAN":
+		b, err := parse.Bool(text)
+		return strconv.FormatBool(b), err
+	}
+	text = parse.LowerPrefix(text)
+	if age, ok := strings.CutPrefix(text, "by_duration:"); ok {
+		if d, err := parse.Duration(age); err == nil && d >= 0 {
+			return "by_duration:PT" + strconv.FormatFloat(d.Seconds(), 'f', -1, 64) + "S", nil
+		}
+	}
+	return text, nil
+}
+
+// unknownGroupConfig suggests the names that contain the given one, or else lists all that have an effect.
+func unknownGroupConfig(name string, keys []queen.GroupConfigKey) error {
+	part := strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(strings.TrimSpace(name)))
+	var all, similar []string
+	for _, k := range keys {
+		if !k.NoEffect {
+			all = append(all, k.Name)
+		}
+		if part != "" && strings.Contains(k.Name, part) {
+			similar = append(similar, k.Name)
+		}
+	}
+	fix := "use one of " + strings.Join(all, ", ")
+	if similar != nil {
+		fix = "did you mean " + strings.Join(similar, " or ") + "?"
+	}
+	return fmt.Errorf("%w: %.100q is not a group config; %s", queen.ErrInvalidConfig, name, fix)
+}
