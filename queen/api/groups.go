@@ -53,6 +53,38 @@ type GroupPartition struct {
 	LeaseExpiresAt     *Time  `json:"leaseExpiresAt"`
 }
 
+// GroupMembers is the response of GET /consumer-groups/{group}/members.
+type GroupMembers struct {
+	Name     string        `json:"name"`
+	State    string        `json:"state"`    // Kafka's name, such as Stable or Empty
+	Protocol *string       `json:"protocol"` // classic, consumer or share
+	Assignor *string       `json:"assignor"`
+	Members  []GroupMember `json:"members"`
+}
+
+// GroupMember is a Kafka consumer. Clients choose their ids, so escape them for display.
+type GroupMember struct {
+	ID          string       `json:"id"`
+	InstanceID  *string      `json:"instanceId"` // nil unless the member is static
+	ClientID    string       `json:"clientId"`
+	Host        string       `json:"host"`
+	Assignments []Assignment `json:"assignments"`
+}
+
+// Assignment lists the numbers of a member's partitions in one queue.
+type Assignment struct {
+	Queue      string  `json:"queueName"`
+	Partitions []int32 `json:"partitions"`
+}
+
+// GroupConfigs is the response of GET and POST /consumer-groups/{group}/configs.
+type GroupConfigs struct {
+	Group      string            `json:"consumerGroup"`
+	Configs    map[string]string `json:"configs"`
+	Overridden []string          `json:"overridden"` // the configs that are set on this group
+	NoEffect   []string          `json:"noEffect"`   // the configs that are stored but not used
+}
+
 // LaggingPartition is an element of the response of GET /consumer-groups/lagging. Its JSON names
 // follow Queen MQ.
 type LaggingPartition struct {

@@ -50,3 +50,13 @@ func (c *Client) DeleteACLs(ctx context.Context, acls ...api.ACL) (api.ACLList, 
 func (c *Client) CheckACL(ctx context.Context, query url.Values) (api.Decision, error) {
 	return call[api.Decision](ctx, c, "GET", Path(query, "acls", "check"), nil)
 }
+
+// Quotas lists the quotas of Kafka clients.
+func (c *Client) Quotas(ctx context.Context) (api.QuotaList, error) {
+	return call[api.QuotaList](ctx, c, "GET", Path(nil, "quotas"), nil)
+}
+
+// AlterQuotas applies all of the changes or none, and returns the quotas that their entities have afterward.
+func (c *Client) AlterQuotas(ctx context.Context, changes ...api.QuotaChange) (api.QuotaList, error) {
+	return call[api.QuotaList](ctx, c, "POST", Path(nil, "quotas"), map[string]any{"quotas": changes})
+}

@@ -17,6 +17,21 @@ func (c *Client) Group(ctx context.Context, group string, query url.Values) (api
 	return call[api.Group](ctx, c, "GET", Path(query, "consumer-groups", group), nil)
 }
 
+// GroupMembers returns a group's state and its Kafka members.
+func (c *Client) GroupMembers(ctx context.Context, group string) (api.GroupMembers, error) {
+	return call[api.GroupMembers](ctx, c, "GET", Path(nil, "consumer-groups", group, "members"), nil)
+}
+
+// GroupConfigs returns a group's configs. The group need not exist.
+func (c *Client) GroupConfigs(ctx context.Context, group string) (api.GroupConfigs, error) {
+	return call[api.GroupConfigs](ctx, c, "GET", Path(nil, "consumer-groups", group, "configs"), nil)
+}
+
+// AlterGroupConfigs changes the given configs. A nil value restores the default.
+func (c *Client) AlterGroupConfigs(ctx context.Context, group string, configs map[string]*string) (api.GroupConfigs, error) {
+	return call[api.GroupConfigs](ctx, c, "POST", Path(nil, "consumer-groups", group, "configs"), map[string]any{"configs": configs})
+}
+
 // Seek moves a group's committed offsets in a queue.
 func (c *Client) Seek(ctx context.Context, group, queue string, r api.SeekRequest) (api.SeekResult, error) {
 	return call[api.SeekResult](ctx, c, "POST", Path(nil, "consumer-groups", group, "queues", queue, "seek"), r)

@@ -46,21 +46,21 @@ func openEngine(t testing.TB) *testEngine {
 	return &testEngine{Engine: e, db: db, pops: make(chan struct{}, 100)}
 }
 
-// topicAdmin returns the Kafka server's topic rules for an engine.
-func topicAdmin(t testing.TB, e *queen.Engine) TopicAdmin {
+// withKafka completes cfg with the topics and groups of a Kafka server on an engine.
+func withKafka(t testing.TB, e *queen.Engine, cfg Config) Config {
 	t.Helper()
 	kafka, err := kafkawire.New(context.Background(), kafkawire.Config{Engine: e, Logger: slog.New(slog.DiscardHandler)})
 	must(t, err)
 	t.Cleanup(func() { must(t, kafka.Shutdown(context.Background())) })
-	return kafka.Topics()
+	cfg.Topics, cfg.Groups = kafka.Topics(), kafka
+	return cfg
 }
 
 // newTestServer returns a server on a new database.
 func newTestServer(t testing.TB, cfg Config) (*Server, *testEngine) {
 	t.Helper()
 	e := openEngine(t)
-	cfg.Topics = topicAdmin(t, e.Engine)
-	return serverOn(e, cfg), e
+	return serverOn(e, withKafka(t, e.Engine, cfg)), e
 }
 
 // serverOn returns a server without log output. e is nil if no request may reach the engine.

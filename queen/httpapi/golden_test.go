@@ -63,8 +63,8 @@ func replay(t *testing.T, file string, wrap func(*testEngine) Engine, skip func(
 	text, err := os.ReadFile(file)
 	must(t, err)
 	e := openEngine(t)
-	cfg := Config{Topics: topicAdmin(t, e.Engine)}
-	if filepath.Base(file) == "access.http" {
+	cfg := withKafka(t, e.Engine, Config{})
+	if name := filepath.Base(file); name == "access.http" || name == "quotas.http" {
 		cfg.Access = accesstest.Open(t, access.Config{DB: e.db})
 	}
 	n := newNormalizer(e.Cluster().ID)

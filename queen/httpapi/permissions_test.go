@@ -44,7 +44,7 @@ func newSecured(t *testing.T) *secured {
 	e := openEngine(t)
 	s := &secured{t: t, db: e.db, issuer: accesstest.NewIssuer(t)}
 	service := accesstest.Open(t, access.Config{DB: s.db, VerifyToken: s.issuer.Verifier(t).Verify})
-	s.Server = serverOn(e.Engine, Config{Access: service, Topics: topicAdmin(t, e.Engine)})
+	s.Server = serverOn(e.Engine, withKafka(t, e.Engine, Config{Access: service}))
 	return s
 }
 

@@ -104,6 +104,9 @@ var routes = []route{
 	// This must precede {group}. A group named "lagging" is listed, but cannot be described.
 	{method: "GET", path: "/api/v1/consumer-groups/lagging", query: ownQuery, safe: true, needs: listingGroups, handle: (*Server).lagging},
 	{method: "GET", path: "/api/v1/consumer-groups/{group}", query: ownQuery, safe: true, needs: allowedTo(admin.DescribeGroup), handle: (*Server).describeGroup},
+	{method: "GET", path: "/api/v1/consumer-groups/{group}/members", safe: true, needs: allowedTo(admin.DescribeGroup), handle: (*Server).groupMembers},
+	{method: "GET", path: "/api/v1/consumer-groups/{group}/configs", safe: true, needs: allowedTo(admin.DescribeGroupConfigs), handle: (*Server).groupConfigs},
+	{method: "POST", path: "/api/v1/consumer-groups/{group}/configs", body: smallBody, needs: allowedTo(admin.AlterGroupConfigs), handle: (*Server).alterGroupConfigs},
 	{method: "DELETE", path: "/api/v1/consumer-groups/{group}", query: ownQuery, needs: allowedTo(admin.DeleteGroup), handle: (*Server).deleteGroup},
 	{method: "DELETE", path: "/api/v1/consumer-groups/{group}/queues/{queue}", query: ownQuery, needs: allowedTo(admin.DeleteOffsets), handle: (*Server).deleteGroup},
 	{method: "POST", path: "/api/v1/consumer-groups/{group}/subscription", body: smallBody, needs: requirement{action: admin.SetSubscription, inHandler: "read each of its queues"}, handle: (*Server).setSubscription},
@@ -116,6 +119,8 @@ var routes = []route{
 	{method: "POST", path: "/api/v1/acls", body: smallBody, needs: allowedTo(admin.AlterAccess), handle: (*Server).createACLs},
 	{method: "POST", path: "/api/v1/acls/delete", body: smallBody, needs: allowedTo(admin.AlterAccess), handle: (*Server).deleteACLs},
 	{method: "GET", path: "/api/v1/acls/check", query: ownQuery, safe: true, needs: allowedTo(admin.DescribeCluster), handle: (*Server).checkACL},
+	{method: "GET", path: "/api/v1/quotas", safe: true, needs: allowedTo(admin.DescribeQuotas), handle: (*Server).listQuotas},
+	{method: "POST", path: "/api/v1/quotas", body: smallBody, needs: allowedTo(admin.AlterQuotas), handle: (*Server).alterQuotas},
 	{method: "GET", path: "/api/v1/openapi.json", safe: true, needs: requirement{public: true}, handle: (*Server).openapi},
 	{method: "GET", path: "/health", query: anyQuery, safe: true, probe: true, needs: healthCheck, handle: (*Server).health},
 	{method: "GET", path: "/livez", query: anyQuery, safe: true, probe: true, needs: healthCheck, handle: (*Server).livez},
