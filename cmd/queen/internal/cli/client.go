@@ -112,6 +112,7 @@ var fixes = map[string]string{
 	"unknown_partition": "list the partitions with queen queue partitions",
 	"unknown_group":     "list the groups with queen group list",
 	"group_not_empty":   "wait for its leases to expire, or acknowledge the leased messages",
+	"not_coordinator":   "retry the command; queen group get shows the offsets without the coordinator",
 	"no_such_route":     "check that --url has no extra path and that the broker is not older than this client (GET /health shows its version)",
 	"outcome_unknown":   "the request may have taken effect: retry the command, with the same --id for a push",
 	"unavailable":       "nothing was changed: retry the command",

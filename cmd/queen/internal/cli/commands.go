@@ -20,9 +20,10 @@ type Commands struct {
 	Ack   ackCommand    `cmd:"" help:"Acknowledge, retry or dead-letter popped messages."`
 	Find  findCommand   `cmd:"" help:"Show where a transaction ID is stored and until when it is deduplicated. Exits 3 if it is not found."`
 	Queue queueCommands `cmd:"" help:"List, inspect, configure and delete queues."`
-	Group groupCommands `cmd:"" help:"List, inspect, seek and delete consumer groups."`
+	Group groupCommands `cmd:"" help:"List, inspect, configure, seek and delete consumer groups."`
 	DLQ   dlqCommands   `cmd:"" name:"dlq" help:"List, replay and purge dead letters."`
 	KV    kvCommands    `cmd:"" name:"kv" help:"Read and write the key-value store."`
 	User  userCommands  `cmd:"" help:"Create, list, change and delete users."`
 	ACL   aclCommands   `cmd:"" name:"acl" help:"Grant, deny, list and test permissions."`
+	Quota quotaCommands `cmd:"" help:"List, set and remove the quotas of Kafka clients."`
 }

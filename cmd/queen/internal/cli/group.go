@@ -12,10 +12,13 @@ import (
 )
 
 type groupCommands struct {
-	List   groupListCommand   `cmd:"" help:"List consumer groups and their lag."`
-	Get    groupGetCommand    `cmd:"" help:"Show a group's offset and lag in each partition."`
-	Seek   groupSeekCommand   `cmd:"" help:"Move a group's committed offsets forward or backward. Running consumers continue there."`
-	Delete groupDeleteCommand `cmd:"" help:"Delete a group's committed offsets."`
+	List        groupListCommand     `cmd:"" help:"List consumer groups and their lag."`
+	Get         groupGetCommand      `cmd:"" help:"Show a group's offset and lag in each partition."`
+	Describe    groupDescribeCommand `cmd:"" help:"Show a group's state and members, and each partition's offset, lag and owner."`
+	Configs     groupConfigsCommand  `cmd:"" help:"Show the configs of a KIP-848 or share group."`
+	AlterConfig groupAlterCommand    `cmd:"" help:"Change the configs of a KIP-848 or share group."`
+	Seek        groupSeekCommand     `cmd:"" help:"Move a group's committed offsets forward or backward. Running consumers continue there."`
+	Delete      groupDeleteCommand   `cmd:"" help:"Delete a group's committed offsets."`
 }
 
 type groupListCommand struct {
