@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -53,7 +54,8 @@ func TestGroupAndQuotaCommandsAgreeWithKafka(t *testing.T) {
 	t.Parallel()
 	addresses := readyPattern.FindStringSubmatch(serve(t, openTempDir(t), "--kafka-group-session=50s").ready)
 	for name, test := range map[string]func(adminSession){
-		"members": describeLiveGroups, "pages": describeManyPartitions, "configs": shareGroupConfigs, "quotas": shareQuotas,
+		"members": describeLiveGroups, "idle": describeIdleShareGroup, "pages": describeManyPartitions,
+		"configs": exchangeGroupConfigs, "quotas": exchangeQuotas,
 	} {
 		t.Run(name, func(t *testing.T) { test(adminSession{t, addresses[1], "http://" + addresses[2]}) })
 	}
@@ -77,6 +79,22 @@ func (s adminSession) describe(group string) (d describedGroup) {
 	return d
 }
 
+// await describes a group until it meets a condition.
+func (s adminSession) await(group string, done func(describedGroup) bool) describedGroup {
+	s.Helper()
+	for deadline := time.After(2 * time.Minute); ; {
+		d := s.describe(group)
+		if done(d) {
+			return d
+		}
+		select {
+		case <-deadline:
+			s.Fatalf("group %s is still %+v", group, d)
+		case <-time.After(50 * time.Millisecond):
+		}
+	}
+}
+
 // None of the groups commits, and the client id holds an escape sequence.
 func describeLiveGroups(s adminSession) {
 	s.run(0, "", "topic create live -p 2")
@@ -87,14 +105,7 @@ func describeLiveGroups(s adminSession) {
 		"share":    {kgo.ShareGroup("share")},
 	} {
 		s.connect(append(opts, kgo.ConsumeTopics("live"), kgo.ClientID("app\x1b[2J"))...)
-		var d describedGroup
-		for deadline := time.After(2 * time.Minute); len(d.Partitions) != 2 || len(d.Partitions[1].Owners) == 0; d = s.describe(protocol) {
-			select {
-			case <-deadline:
-				s.Fatalf("%s: the partitions have no owner: %+v", protocol, d)
-			case <-time.After(50 * time.Millisecond):
-			}
-		}
+		d := s.await(protocol, func(d describedGroup) bool { return len(d.Partitions) == 2 && len(d.Partitions[1].Owners) > 0 })
 		m := d.Members[0]
 		if *d.Protocol != protocol || m.ClientID != "app\x1b[2J" || m.Host != "127.0.0.1" || (m.InstanceID != nil) != (protocol == "classic") ||
 			fmt.Sprint(m.Assignments) != "[{live [0 1]}]" || !slices.Equal(d.Partitions[0].Owners, []string{m.ID}) {
@@ -106,18 +117,35 @@ func describeLiveGroups(s adminSession) {
 	}
 }
 
+func describeIdleShareGroup(s adminSession) {
+	s.run(0, "", "topic create jobs -p 1")
+	s.run(0, "", "push jobs 1")
+	s.run(0, "", "group alter-config workers --set share.auto.offset.reset=earliest")
+	ctx, cancel := context.WithTimeout(s.Context(), 2*time.Minute)
+	defer cancel()
+	c := s.connect(kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs"))
+	if got := c.PollFetches(ctx); got.NumRecords() != 1 {
+		s.Fatalf("%d records, want 1: %v", got.NumRecords(), got.Err())
+	}
+	c.Close()
+	s.await("workers", func(d describedGroup) bool {
+		return d.State == "Empty" && len(d.Members) == 0 && len(d.Partitions) == 1
+	})
+}
+
+// The group's name is also a segment of another route.
 func describeManyPartitions(s adminSession) {
 	for _, topic := range []string{"wide-a", "wide-b"} {
 		s.run(0, "", "topic create -p 5001 "+topic)
-		s.run(0, "", "group seek --to-end idle "+topic)
+		s.run(0, "", "group seek --to-end lagging "+topic)
 	}
-	s.run(0, `"next":{`, "group get idle")
-	if d := s.describe("idle"); d.State != "Empty" || len(d.Members) != 0 || len(d.Partitions) != 10002 {
+	s.run(0, `"next":{`, "group get lagging")
+	if d := s.describe("lagging"); d.State != "Empty" || len(d.Members) != 0 || len(d.Partitions) != 10002 {
 		s.Errorf("state %q, %d members, %d partitions; want Empty, 0 and 10002", d.State, len(d.Members), len(d.Partitions))
 	}
 }
 
-func shareGroupConfigs(s adminSession) {
+func exchangeGroupConfigs(s adminSession) {
 	const id, name = "a\tb", "__kafka_group:a^Ib"
 	s.run(0, "consumer.session.timeout.ms       default  50000", "group configs -o table "+name)
 	s.run(0, "", "group alter-config --set share.record.lock.duration.ms=45s "+name)
@@ -137,7 +165,7 @@ func shareGroupConfigs(s adminSession) {
 	s.run(2, "repeat --set", "group alter-config g --set a=1,b=2")
 }
 
-func shareQuotas(s adminSession) {
+func exchangeQuotas(s adminSession) {
 	s.run(0, "use --default-user", "quota set --for-user default producer_byte_rate=10MB")
 	got := s.request(&kmsg.DescribeClientQuotasRequest{}).(*kmsg.DescribeClientQuotasResponse).Entries
 	if len(got) != 1 || got[0].Entity[0].Name == nil || *got[0].Entity[0].Name != "default" || got[0].Values[0].Value != 10e6 {

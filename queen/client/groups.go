@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"net/url"
+	"strings"
 
 	"queenmq/queen/api"
 )
@@ -14,7 +15,11 @@ func (c *Client) Groups(ctx context.Context, query url.Values) ([]api.GroupLag, 
 
 // Group returns a page of a group's offsets. Parameters: queue, fromQueue, fromPartition, limit.
 func (c *Client) Group(ctx context.Context, group string, query url.Values) (api.Group, error) {
-	return call[api.Group](ctx, c, "GET", Path(query, "consumer-groups", group), nil)
+	path := Path(query, "consumer-groups", group)
+	if group == "lagging" { // unescaped, it names another route
+		path = strings.Replace(path, "/lagging", "/%6Cagging", 1)
+	}
+	return call[api.Group](ctx, c, "GET", path, nil)
 }
 
 // GroupMembers returns a group's state and its Kafka members.

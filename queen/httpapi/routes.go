@@ -101,7 +101,7 @@ var routes = []route{
 	{method: "DELETE", path: "/api/v1/dlq", query: ownQuery, needs: purging, handle: (*Server).purgeDLQ},
 	{method: "POST", path: "/api/v1/dlq/replay", body: smallBody, needs: replaying, handle: (*Server).replayDLQ},
 	{method: "GET", path: "/api/v1/consumer-groups", query: ownQuery, safe: true, needs: listingGroups, handle: (*Server).listGroups},
-	// This must precede {group}. A group named "lagging" is listed, but cannot be described.
+	// This must precede {group}. A group named "lagging" is reached as %6Cagging.
 	{method: "GET", path: "/api/v1/consumer-groups/lagging", query: ownQuery, safe: true, needs: listingGroups, handle: (*Server).lagging},
 	{method: "GET", path: "/api/v1/consumer-groups/{group}", query: ownQuery, safe: true, needs: allowedTo(admin.DescribeGroup), handle: (*Server).describeGroup},
 	{method: "GET", path: "/api/v1/consumer-groups/{group}/members", safe: true, needs: allowedTo(admin.DescribeGroup), handle: (*Server).groupMembers},
