@@ -29,7 +29,7 @@ var imports = map[string][]string{
 	"cmd":             {"*"},
 	"kafkawire":       {"queen", "queen/admin", "queen/parse", "queen/access"},
 	"queen/broker":    {"queen", "queen/parse", "queen/access", "queen/access/token", "queen/httpapi", "queen/console", "kafkawire", "store", "store/datadir", "store/fileowner", "store/objects", "store/pgurl"},
-	"queen/httpapi":   {"queen", "queen/admin", "queen/api", "queen/parse", "queen/access", "queen/access/httpauth"},
+	"queen/httpapi":   {"queen", "queen/admin", "queen/api", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/model"},
 	"queen/console":   {"queen", "queen/admin", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/model"},
 	"queen/admin":     {"queen", "queen/parse", "queen/access", "queen/internal/model"},
 	"queen/access":    {"queen/access", "queen/access/token", "queen/internal/dbcall", "queen/internal/model", "store"},

@@ -14,4 +14,7 @@ var _ interface {
 	deadLetterGroups
 	scanEngine
 	gaplessEngine
+	queueFinder
+	queueProber
+	configurer
 } = (*queen.Engine)(nil)

@@ -58,6 +58,7 @@ func TestTopicLifecycle(t *testing.T) {
 	if q := stored(); q.Partitions != 3 || q.Options.RetentionBytes != 1e9 || q.Options.RetentionMs != 3*86_400_000 {
 		t.Errorf("after the changes: %+v", q)
 	}
+	v.post("/topic/settings", "topic", "t", "dedupSource", "Header:Id", "was.dedupSource", "none").want(200, "none → header:Id")
 	v.post("/topic/delete", "topic", "t", "confirm", "t").want(200, "Deleted t", "No topics")
 }
 

@@ -29,18 +29,14 @@ func (c *Console) settingsPage(r *request) error {
 // changedSettings returns a patch of only the fields that the user edited, so that it
 // cannot undo a change made since the form was loaded.
 func changedSettings(r *request) (patch queen.OptionsPatch, changed []setting, err error) {
-	patch = queen.OptionsPatch{Merge: true, Existing: true, Configs: map[string]*string{}}
+	patch = queen.OptionsPatch{Merge: true, Existing: true}
 	for _, section := range settingSections {
 		for _, s := range section.Settings {
 			if !r.Has(s.Name) || r.Get(s.Name) == r.Get("was."+s.Name) {
 				continue
 			}
-			value, err := s.set(&patch, strings.TrimSpace(r.Get(s.Name)))
-			if err != nil {
+			if err := s.set(&patch, strings.TrimSpace(r.Get(s.Name))); err != nil {
 				return patch, nil, badInput("%s %v", s.Label, err)
-			}
-			if strings.Contains(s.Name, ".") { // a named topic config overrides the cluster's default
-				patch.Configs[s.Name] = &value
 			}
 			changed = append(changed, s)
 		}
@@ -59,7 +55,7 @@ func (c *Console) saveSettings(r *request) error {
 		return r.done(back, "Nothing was changed.")
 	}
 	patch.Validate = true
-	preview, err := c.engine.Configure(r.ctx, name, patch)
+	preview, err := r.caller.Configure(r.ctx, name, patch)
 	if err != nil {
 		return err
 	}
@@ -75,7 +71,7 @@ func (c *Console) saveSettings(r *request) error {
 		return err
 	}
 	patch.Validate = false
-	if _, err := c.engine.Configure(r.ctx, name, patch); err != nil {
+	if _, err := r.caller.Configure(r.ctx, name, patch); err != nil {
 		return err
 	}
 	return r.done(back, "Saved %s.", plural(len(changed), "setting"))

@@ -91,14 +91,17 @@ func (c *Console) createTopic(r *request) error {
 	if err != nil {
 		return err
 	}
-	patch, _, err := changedSettings(r)
+	patch, changed, err := changedSettings(r)
 	if err != nil {
 		return err
 	}
-	if window := patch.DedupWindowSeconds; window != nil {
-		patch.Configs["queen.dedup.window.seconds"] = new(strconv.Itoa(*window))
+	options, configs := patch.Apply(queen.TopicOptions(), queen.TopicOptions()), map[string]*string{}
+	for _, s := range changed {
+		if s.Config != "" {
+			configs[s.Config] = new(s.ConfigValue(&options))
+		}
 	}
-	if _, err := c.cfg.Topics.Create(r.ctx, name, partitions, patch.Configs); err != nil {
+	if _, err := c.cfg.Topics.Create(r.ctx, name, partitions, configs); err != nil {
 		return err
 	}
 	if !r.seesTopic(name) {

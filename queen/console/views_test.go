@@ -32,12 +32,12 @@ func TestEverySettingReadsBackWhatItSets(t *testing.T) {
 		for _, s := range section.Settings {
 			accepted := 0
 			for _, text := range append([]string{"17", "90s", "36h", "3MiB"}, s.Choices...) {
-				var p patch
-				if _, err := s.set(&p, text); err != nil {
+				var p queen.OptionsPatch
+				if err := s.set(&p, text); err != nil {
 					continue
 				}
 				accepted++
-				if got := s.get(new(p.Apply(options{}, options{}))); got != text {
+				if got := s.get(new(p.Apply(queen.QueueOptions{}, queen.QueueOptions{}))); got != text {
 					t.Errorf("%s: set %q, read %q", s.Name, text, got)
 				}
 			}

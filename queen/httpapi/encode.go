@@ -54,3 +54,12 @@ func timeOrNull(t time.Time) *api.Time {
 	}
 	return &api.Time{Time: t}
 }
+
+func ptr[T any](v T) *T { return &v }
+
+func appendBool(b []byte, v bool) []byte {
+	if v {
+		return append(b, "true"...)
+	}
+	return append(b, "false"...)
+}

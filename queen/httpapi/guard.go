@@ -28,28 +28,11 @@ func (g guard) requireQueue(a admin.Action, queue string) error { return g.Requi
 // resolver is the part of queen.Engine that finds the resources of a request. With an
 // engine that lacks it, only superusers can make the requests that need it.
 type resolver interface {
-	QueueExists(ctx context.Context, name string) (bool, error)
 	QueueOfPartition(ctx context.Context, id int64) (string, error)
 	LeaseScope(ctx context.Context, lease uuid.UUID) (group string, partitions []int64, err error)
 }
 
 var errNoResolver = errors.New("the engine cannot resolve ids for authorization")
-
-// requireOrCreate is requireQueue for a call that creates the queue if it is missing.
-func (g guard) requireOrCreate(ctx context.Context, a admin.Action, queue string) error {
-	if err := g.requireQueue(a, queue); err != nil || g.Exempt() {
-		return err
-	}
-	if g.s.cfg.Access.Image().Allowed(g.client, access.Create, access.Topic(queue)) {
-		return nil // saves the lookup, which may need a query
-	}
-	if r, ok := g.s.engine.(resolver); ok {
-		if exists, err := r.QueueExists(ctx, queue); exists || err != nil {
-			return err
-		}
-	}
-	return g.Checker().RequireCreate(queue)
-}
 
 // requirePartition is Require by partition id. A denial does not reveal the queue's name.
 func (g guard) requirePartition(ctx context.Context, a admin.Action, id int64, group string) error {

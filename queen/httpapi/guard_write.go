@@ -14,20 +14,9 @@ func (g guard) Push(ctx context.Context, msgs []queen.Message) []queen.Pushed {
 	}
 	return callAllowed(msgs,
 		func(m *queen.Message) string { return m.Queue },
-		func(queue string) error { return g.requireOrCreate(ctx, admin.WriteQueue, queue) },
+		func(queue string) error { return g.RequireOrCreate(ctx, admin.WriteQueue, queue) },
 		func(allowed []queen.Message) []queen.Pushed { return g.s.engine.Push(ctx, allowed) },
 		func(err error) queen.Pushed { return queen.Pushed{Status: queen.Failed, Offset: -1, Err: err} })
-}
-
-func (g guard) Configure(ctx context.Context, queue string, patch queen.OptionsPatch) (queen.Configured, error) {
-	if err := g.requireOrCreate(ctx, admin.AlterQueueConfigs, queue); err != nil {
-		return queen.Configured{}, err
-	}
-	patch, err := g.s.keepCleanupPolicy(ctx, queue, patch)
-	if err != nil {
-		return queen.Configured{}, err
-	}
-	return g.s.engine.Configure(ctx, queue, patch)
 }
 
 func (g guard) Timers(ctx context.Context, ops []queen.TimerOp) ([]queen.TimerResult, error) {
@@ -79,7 +68,7 @@ func (g guard) requireParts(ctx context.Context, tx queen.Transaction) error {
 		}
 	}
 	for queue := range written {
-		if err := g.requireOrCreate(ctx, admin.WriteQueue, queue); err != nil {
+		if err := g.RequireOrCreate(ctx, admin.WriteQueue, queue); err != nil {
 			return err
 		}
 	}

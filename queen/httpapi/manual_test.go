@@ -7,9 +7,11 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"queenmq/queen"
 )
 
-var update = flag.Bool("update", false, "rewrite the route table in the manual")
+var update = flag.Bool("update", false, "rewrite the tables of routes and options in the manual")
 
 func readManual(t *testing.T, path string) string {
 	t.Helper()
@@ -29,28 +31,43 @@ func TestManualListsEveryRoute(t *testing.T) {
 	for _, r := range routes {
 		fmt.Fprintf(&table, "| %s | `%s` | %s | %s |\n", r.method, r.path, d.operation(r.method, r.path)["summary"], r.needs.describe())
 	}
-	page := readManual(t, path)
-	around := regexp.MustCompile(`(?s)^(.*<!-- routes:[^\n]*\n).*(<!-- end routes -->.*)$`).FindStringSubmatch(page)
-	if around == nil {
-		t.Fatalf("%s has no markers for the route table", path)
+	wantSection(t, path, "routes", table.String())
+}
+
+func TestManualListsEveryQueueOption(t *testing.T) {
+	t.Parallel()
+	var table strings.Builder
+	table.WriteString("\n| Option | Default | Values | Meaning |\n|---|---|---|---|\n")
+	for _, o := range queueOptions {
+		values := ""
+		switch o.DefaultValue().(type) {
+		case int64:
+			values = o.numbers()
+		case []string:
+			values = fmt.Sprint("Up to ", o.Max, " groups")
+		}
+		if o.Choices != nil {
+			values = "`" + strings.Join(o.Choices, "`, `") + "`"
+		}
+		fmt.Fprintf(&table, "| `%s` | `%v` | %s | %s |\n", o.Name, o.value(new(queen.DefaultOptions())), values, o.Help)
 	}
-	want := around[1] + table.String() + "\n" + around[2]
+	wantSection(t, "../../docs/http-queues.md", "options", table.String())
+}
+
+// wantSection checks or updates the text between two markers of a page.
+func wantSection(t *testing.T, path, name, text string) {
+	t.Helper()
+	page := readManual(t, path)
+	around := regexp.MustCompile(`(?s)^(.*<!-- ` + name + `:[^\n]*\n).*(<!-- end ` + name + ` -->.*)$`).FindStringSubmatch(page)
+	if around == nil {
+		t.Fatalf("%s has no markers for the table of %s", path, name)
+	}
+	want := around[1] + text + "\n" + around[2]
 	if *update {
 		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	} else if page != want {
 		t.Errorf("%s is out of date; run go test ./queen/httpapi -run TestManual -update", path)
-	}
-}
-
-func TestManualNamesEveryQueueOption(t *testing.T) {
-	t.Parallel()
-	d := readDocument(t)
-	page := readManual(t, "../../docs/http-queues.md")
-	for name := range d.at(d.root, "components", "schemas", "OptionsIn", "properties").(map[string]any) {
-		if _, unsupported := stillOptions[name]; !unsupported && !strings.Contains(page, "| `"+name+"` |") {
-			t.Errorf("docs/http-queues.md has no row for the option %s", name)
-		}
 	}
 }

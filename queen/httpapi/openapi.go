@@ -23,8 +23,8 @@ type fragment struct {
 	Components map[string]map[string]json.RawMessage `json:"components"` // kind → name → definition
 }
 
-// document merges the fragments into one OpenAPI 3.1 document. An operation or component defined
-// twice is an error, because one definition would silently replace the other.
+// document merges the fragments and the option schemas into one OpenAPI 3.1 document. An operation
+// or component defined twice is an error, because one definition would silently replace the other.
 func document(files fs.FS, version string) ([]byte, error) {
 	all := fragment{Paths: map[string]map[string]json.RawMessage{}, Components: map[string]map[string]json.RawMessage{}}
 	names, err := fs.Glob(files, "openapi/*.json")
@@ -51,6 +51,9 @@ func document(files fs.FS, version string) ([]byte, error) {
 		if err := merge(all.Components, f.Components); err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
+	}
+	if err := merge(all.Components, map[string]map[string]json.RawMessage{"schemas": optionSchemas()}); err != nil {
+		return nil, err
 	}
 	if all.Info == nil {
 		return nil, fmt.Errorf("no OpenAPI fragment has an info section")

@@ -38,7 +38,11 @@ func (x *exchange) readPurge() (p purgeRequest, err error) {
 			p.before = &at
 			return err
 		},
-		"beforeOffset": func(r *reader) error { return takeInteger(r, 0, math.MaxInt64, &p.beforeOffset) },
+		"beforeOffset": func(r *reader) error {
+			n, err := r.integer(0, math.MaxInt64)
+			p.beforeOffset = &n
+			return err
+		},
 	})
 	switch {
 	case err != nil:

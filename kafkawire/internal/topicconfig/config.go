@@ -5,7 +5,8 @@
 // [DescribeDefaults] do the same for the cluster-wide defaults, which clients address
 // by broker config name. [Markdown] renders the reference table of the manual.
 //
-// To add a config, add a row to the table in table.go.
+// To add a config that is only stored, add a row to the table in table.go. The others come
+// from the engine's option table.
 package topicconfig
 
 import (
@@ -132,14 +133,4 @@ func (c *Config) builtin(q *queen.Queue) string {
 	}
 	o := queen.DefaultOptions()
 	return c.get(&o)
-}
-
-// number parses an integer that validate has accepted.
-func number[T int | int64](v string) *T {
-	n, err := strconv.ParseInt(v, 10, 64)
-	if err != nil {
-		panic("BUG: a number was not validated: " + err.Error())
-	}
-	t := T(n)
-	return &t
 }

@@ -5,21 +5,16 @@ import (
 	"queenmq/store"
 )
 
+// Most options have the same name and value in their stored form.
+var (
+	patchToRow     = model.FieldCopier[store.QueuePatch, model.OptionsPatch]("WindowFrom")
+	optionsToRow   = model.FieldCopier[store.QueueOptions, model.QueueOptions]("WindowFrom")
+	optionsFromRow = model.FieldCopier[model.QueueOptions, store.QueueOptions]("WindowFrom", "RetentionGroups")
+)
+
 // patchRow converts a patch to its stored form.
-func patchRow(p model.OptionsPatch) store.QueuePatch {
-	r := store.QueuePatch{
-		DedupWindowSeconds: p.DedupWindowSeconds, DedupSource: p.DedupSource, DedupMaxIDs: p.DedupMaxIDs,
-		MaxMessageBytes: p.MaxMessageBytes, RetentionMs: p.RetentionMs, RetentionBytes: p.RetentionBytes,
-		CompletedRetentionSeconds: p.CompletedRetentionSeconds, LogAppendTime: p.LogAppendTime,
-		TimestampBeforeMaxMs: p.TimestampBeforeMaxMs, TimestampAfterMaxMs: p.TimestampAfterMaxMs, Configs: p.Configs,
-		LeaseSeconds: p.LeaseSeconds, RetryLimit: p.RetryLimit, RetryDelayMs: p.RetryDelayMs,
-		DelaySeconds: p.DelaySeconds,
-		Namespace:    p.Namespace, Task: p.Task,
-		MaxDeliveries: p.MaxDeliveries, CumulativeAck: p.CumulativeAck, RetentionDisabled: p.RetentionDisabled,
-		DLQDisabled: p.DLQDisabled, DLQAfterRetriesDisabled: p.DLQAfterRetriesDisabled,
-		CleanupDelete: p.CleanupDelete, CleanupCompact: p.CleanupCompact, CompactionLagMinMs: p.CompactionLagMinMs, CompactionLagMaxMs: p.CompactionLagMaxMs,
-		TombstoneRetentionMs: p.TombstoneRetentionMs, DirtyRatioMin: p.DirtyRatioMin, Compression: p.Compression,
-	}
+func patchRow(p model.OptionsPatch) (r store.QueuePatch) {
+	patchToRow(&r, &p)
 	if p.RetentionGroups != nil {
 		groups := groupRows(*p.RetentionGroups)
 		r.RetentionGroups = &groups
@@ -36,44 +31,18 @@ func patchRow(p model.OptionsPatch) store.QueuePatch {
 }
 
 // optionsRow converts options to their stored form.
-func optionsRow(o model.QueueOptions) store.QueueOptions {
-	return store.QueueOptions{
-		DedupWindowSeconds: o.DedupWindowSeconds, WindowFrom: string(o.WindowFrom),
-		DedupSource: o.DedupSource, DedupMaxIDs: maxIDsRow(o.DedupMaxIDs),
-		MaxMessageBytes: o.MaxMessageBytes, RetentionMs: o.RetentionMs, RetentionBytes: o.RetentionBytes,
-		CompletedRetentionSeconds: o.CompletedRetentionSeconds, LogAppendTime: o.LogAppendTime,
-		TimestampBeforeMaxMs: o.TimestampBeforeMaxMs, TimestampAfterMaxMs: o.TimestampAfterMaxMs, Configs: o.Configs,
-		LeaseSeconds: o.LeaseSeconds, RetryLimit: o.RetryLimit, RetryDelayMs: o.RetryDelayMs,
-		DelaySeconds: o.DelaySeconds, RetentionGroups: groupRows(o.RetentionGroups),
-		Namespace: o.Namespace, Task: o.Task,
-		MaxDeliveries: o.MaxDeliveries, CumulativeAck: o.CumulativeAck, RetentionDisabled: o.RetentionDisabled,
-		DLQDisabled: o.DLQDisabled, DLQAfterRetriesDisabled: o.DLQAfterRetriesDisabled,
-		CleanupDelete: o.CleanupDelete, CleanupCompact: o.CleanupCompact, CompactionLagMinMs: o.CompactionLagMinMs, CompactionLagMaxMs: o.CompactionLagMaxMs,
-		TombstoneRetentionMs: o.TombstoneRetentionMs, DirtyRatioMin: o.DirtyRatioMin, Compression: o.Compression,
-	}
+func optionsRow(o model.QueueOptions) (r store.QueueOptions) {
+	optionsToRow(&r, &o)
+	r.WindowFrom, r.DedupMaxIDs, r.RetentionGroups = string(o.WindowFrom), maxIDsRow(o.DedupMaxIDs), groupRows(o.RetentionGroups)
+	return r
 }
 
 // describeOptions is the inverse of optionsRow.
 func describeOptions(r store.QueueOptions) model.QueueOptions {
-	o := model.QueueOptions{
-		DedupWindowSeconds: r.DedupWindowSeconds, WindowFrom: model.WindowFrom(r.WindowFrom),
-		DedupSource: r.DedupSource, DedupMaxIDs: r.DedupMaxIDs,
-		MaxMessageBytes: r.MaxMessageBytes, RetentionMs: r.RetentionMs, RetentionBytes: r.RetentionBytes,
-		CompletedRetentionSeconds: r.CompletedRetentionSeconds, LogAppendTime: r.LogAppendTime,
-		TimestampBeforeMaxMs: r.TimestampBeforeMaxMs, TimestampAfterMaxMs: r.TimestampAfterMaxMs, Configs: r.Configs,
-		LeaseSeconds: r.LeaseSeconds, RetryLimit: r.RetryLimit, RetryDelayMs: r.RetryDelayMs,
-		DelaySeconds: r.DelaySeconds,
-		Namespace:    r.Namespace, Task: r.Task,
-		MaxDeliveries: r.MaxDeliveries, CumulativeAck: r.CumulativeAck, RetentionDisabled: r.RetentionDisabled,
-		DLQDisabled: r.DLQDisabled, DLQAfterRetriesDisabled: r.DLQAfterRetriesDisabled,
-		CleanupDelete: r.CleanupDelete, CleanupCompact: r.CleanupCompact, CompactionLagMinMs: r.CompactionLagMinMs, CompactionLagMaxMs: r.CompactionLagMaxMs,
-		TombstoneRetentionMs: r.TombstoneRetentionMs, DirtyRatioMin: r.DirtyRatioMin, Compression: r.Compression,
-	}
+	o := model.QueueOptions{WindowFrom: model.WindowFrom(r.WindowFrom)}
+	optionsFromRow(&o, &r)
 	for _, g := range r.RetentionGroups {
-		if g == model.DefaultGroup {
-			g = ""
-		}
-		o.RetentionGroups = append(o.RetentionGroups, g)
+		o.RetentionGroups = append(o.RetentionGroups, model.DisplayGroup(g))
 	}
 	if o.DedupMaxIDs == store.DedupMaxIDsNone {
 		o.DedupMaxIDs = 0

@@ -1,9 +1,5 @@
 package model
 
-import (
-	"math"
-)
-
 // CompressionProducer as QueueOptions.Compression stores batches as they were sent.
 const CompressionProducer = "producer"
 
@@ -83,6 +79,53 @@ type QueueOptions struct {
 	RetentionDisabled bool
 }
 
+// OptionsPatch changes the QueueOptions fields of the same names. Nil fields are
+// unspecified. It is applied under the queue's row lock, so concurrent merges lose no
+// update.
+type OptionsPatch struct {
+	// Merge keeps the stored values of unspecified options. Otherwise they are reset to their
+	// defaults.
+	Merge bool
+	// Existing returns ErrUnknownQueue instead of creating a missing queue. It requires Merge.
+	Existing bool
+	// Validate returns the result without storing it.
+	Validate bool
+
+	DedupWindowSeconds *int
+	// WindowFrom is the origin of DedupWindowSeconds, if that is set. The default is
+	// WindowConfigured.
+	WindowFrom                WindowFrom
+	DedupSource               *string
+	DedupMaxIDs               *int64
+	MaxMessageBytes           *int
+	RetentionMs               *int64
+	RetentionBytes            *int64
+	CompletedRetentionSeconds *int
+	LogAppendTime             *bool
+	TimestampBeforeMaxMs      *int64
+	TimestampAfterMaxMs       *int64
+	LeaseSeconds, RetryLimit  *int
+	RetryDelayMs              *int64
+	DelaySeconds              *int
+	RetentionGroups           *[]string
+	Namespace, Task           *string
+	CleanupDelete             *bool
+	CleanupCompact            *bool
+	CompactionLagMinMs        *int64
+	CompactionLagMaxMs        *int64
+	TombstoneRetentionMs      *int64
+	DirtyRatioMin             *float64
+	Compression               *string
+	// Configs sets topic configs by name. A nil value deletes the config.
+	Configs map[string]*string
+
+	MaxDeliveries           *int
+	CumulativeAck           *bool
+	DLQDisabled             *bool
+	DLQAfterRetriesDisabled *bool
+	RetentionDisabled       *bool
+}
+
 // TopicConfig returns the text of a topic config that was set for this topic or,
 // failing that, for the cluster.
 func (o QueueOptions) TopicConfig(name string) (value string, ok bool) {
@@ -109,28 +152,17 @@ const (
 )
 
 // DefaultOptions returns the defaults of a queue created through the native API.
-func DefaultOptions() QueueOptions {
-	return QueueOptions{
-		DedupWindowSeconds: DefaultDedupWindowSeconds,
-		WindowFrom:         WindowDefault,
-		DedupSource:        DedupSourceNone,
-		MaxMessageBytes:    DefaultMaxMessageBytes,
-		RetentionMs:        DefaultRetentionMs,
-		RetentionBytes:     -1,
+func DefaultOptions() QueueOptions { return defaultOptions }
 
-		TimestampBeforeMaxMs: math.MaxInt64,
-		TimestampAfterMaxMs:  DefaultTimestampAfterMaxMs,
-
-		CleanupDelete:        true,
-		CompactionLagMaxMs:   math.MaxInt64,
-		TombstoneRetentionMs: DefaultTombstoneRetentionMs,
-		DirtyRatioMin:        DefaultDirtyRatioMin,
-		Compression:          CompressionProducer,
-
-		LeaseSeconds: DefaultLeaseSeconds,
-		RetryLimit:   DefaultRetryLimit,
+var defaultOptions = func() QueueOptions {
+	p := OptionsPatch{WindowFrom: WindowDefault}
+	for _, o := range Options {
+		if o.Default != nil {
+			o.Set(&p, o.Default)
+		}
 	}
-}
+	return p.Apply(QueueOptions{}, QueueOptions{})
+}()
 
 // TopicOptions returns the defaults of a topic created by a Kafka client. Deduplication is
 // off, because records carry no id by default and generated ids never repeat.

@@ -1,7 +1,9 @@
 package model
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -27,78 +29,84 @@ const (
 
 // Validate returns an error that names the first invalid option and its allowed values.
 func (o QueueOptions) Validate() error {
-	if err := ValidateDedupSource(o.DedupSource); err != nil {
-		return err
-	}
-	if err := validateLabel("namespace", o.Namespace); err != nil {
-		return err
-	}
-	if err := validateLabel("task", o.Task); err != nil {
-		return err
-	}
-	for _, g := range o.RetentionGroups {
-		if _, err := StoredHTTPGroup(g); err != nil {
-			return err
+	// An invalid name has its own error, which comes first.
+	for _, validate := range []func(*Option, any) error{(*Option).validateNames, (*Option).validateRange} {
+		for _, option := range Options {
+			if err := validate(option, option.Get(&o)); err != nil {
+				return err
+			}
 		}
 	}
 	switch {
-	case o.DedupWindowSeconds < 0 || o.DedupWindowSeconds > DedupWindowSecondsMax:
-		return fmt.Errorf("%w: dedupWindowSeconds is %d, must be 0 (off) to %d", ErrInvalidConfig, o.DedupWindowSeconds, DedupWindowSecondsMax)
 	case o.DedupSource != DedupSourceNone && o.DedupWindowSeconds == 0:
-		return sourceNeedsWindow(o.DedupSource)
-	case !slices.Contains(StorageModes(), o.Storage()):
-		return fmt.Errorf("%w: storage (queen.storage) is %q, must be default, database, tiered or direct", ErrInvalidConfig, o.Storage())
-	case o.DedupMaxIDs < 0:
-		return fmt.Errorf("%w: dedupMaxIds is %d, must be 1 or more, or 0 (no limit)", ErrInvalidConfig, o.DedupMaxIDs)
-	case o.MaxMessageBytes < 1 || o.MaxMessageBytes > MessageBytesMax:
-		return fmt.Errorf("%w: maxMessageBytes (max.message.bytes) is %d, must be 1 to %d",
-			ErrInvalidConfig, o.MaxMessageBytes, MessageBytesMax)
-	case o.RetentionMs < -1:
-		return fmt.Errorf("%w: retention.ms is %d, must be -1 (keep everything) or more", ErrInvalidConfig, o.RetentionMs)
-	case o.RetentionBytes < -1:
-		return fmt.Errorf("%w: retentionBytes (retention.bytes) is %d, must be -1 (keep everything) or more", ErrInvalidConfig, o.RetentionBytes)
-	case o.CompletedRetentionSeconds < 0 || o.CompletedRetentionSeconds > CompletedRetentionSecondsMax:
-		return fmt.Errorf("%w: completedRetentionSeconds is %d, must be 0 to %d",
-			ErrInvalidConfig, o.CompletedRetentionSeconds, CompletedRetentionSecondsMax)
+		return fmt.Errorf("%w: dedupSource (queen.dedup.source) is %q, which needs a deduplication window above 0; set a window, or set the source to none", ErrInvalidConfig, o.DedupSource)
 	case o.CleanupCompact && o.DedupSource != DedupSourceNone:
 		return DedupSourceWithCompactionError(o.DedupSource)
-	case o.CompactionLagMinMs < 0 || o.CompactionLagMaxMs < 1 || o.CompactionLagMaxMs < o.CompactionLagMinMs:
-		return fmt.Errorf("%w: min.compaction.lag.ms is %d and max.compaction.lag.ms %d; the first must be 0 or more, the second above 0 and not below the first",
-			ErrInvalidConfig, o.CompactionLagMinMs, o.CompactionLagMaxMs)
-	case o.TombstoneRetentionMs < 0:
-		return fmt.Errorf("%w: delete.retention.ms is %d, must be 0 or more", ErrInvalidConfig, o.TombstoneRetentionMs)
-	case !(o.DirtyRatioMin >= 0 && o.DirtyRatioMin <= 1):
-		return fmt.Errorf("%w: min.cleanable.dirty.ratio is %v, must be 0 to 1", ErrInvalidConfig, o.DirtyRatioMin)
-	case !slices.Contains([]string{CompressionProducer, "uncompressed", "gzip", "snappy", "lz4", "zstd"}, o.Compression):
-		return fmt.Errorf("%w: compression.type is %q, must be producer, uncompressed, gzip, snappy, lz4 or zstd", ErrInvalidConfig, o.Compression)
-	case o.LeaseSeconds < 1 || o.LeaseSeconds > int(LeaseMax.Seconds()):
-		return fmt.Errorf("%w: leaseTime is %d seconds, must be 1 to %d", ErrInvalidConfig, o.LeaseSeconds, int(LeaseMax.Seconds()))
-	case o.RetryLimit < 0 || o.RetryLimit > retryLimitMax:
-		return fmt.Errorf("%w: retryLimit is %d, must be 0 (none) to %d", ErrInvalidConfig, o.RetryLimit, retryLimitMax)
-	case o.MaxDeliveries < 0 || o.MaxDeliveries > retryLimitMax:
-		return fmt.Errorf("%w: maxDeliveries is %d, must be 0 (unlimited) to %d", ErrInvalidConfig, o.MaxDeliveries, retryLimitMax)
-	case o.RetryDelayMs < 0 || o.RetryDelayMs > 1000*delaySecondsMax:
-		return fmt.Errorf("%w: retryDelay is %d ms, must be 0 (at once) to %d", ErrInvalidConfig, o.RetryDelayMs, 1000*delaySecondsMax)
-	case o.DelaySeconds < 0 || o.DelaySeconds > delaySecondsMax:
-		return fmt.Errorf("%w: delayedProcessing is %d seconds, must be 0 (at once) to %d", ErrInvalidConfig, o.DelaySeconds, delaySecondsMax)
-	case len(o.RetentionGroups) > RetentionGroupsMax:
-		return fmt.Errorf("%w: retentionGroups has %d groups, at most %d are allowed", ErrInvalidConfig, len(o.RetentionGroups), RetentionGroupsMax)
-	case o.TimestampBeforeMaxMs < 0 || o.TimestampAfterMaxMs < 0:
-		return fmt.Errorf("%w: message.timestamp.after.max.ms is %d and message.timestamp.before.max.ms is %d; both must be 0 or more", ErrInvalidConfig, o.TimestampAfterMaxMs, o.TimestampBeforeMaxMs)
+	case o.CompactionLagMaxMs < o.CompactionLagMinMs:
+		return fmt.Errorf("%w: max.compaction.lag.ms is %d, must not be below min.compaction.lag.ms, which is %d", ErrInvalidConfig, o.CompactionLagMaxMs, o.CompactionLagMinMs)
 	}
 	return nil
 }
 
-// validateLabel checks a label; empty is none.
-func validateLabel(what, label string) error {
-	if label == "" {
-		return nil
+func (o *Option) validateNames(value any) (err error) {
+	names, _ := value.([]string)
+	if name, ok := value.(string); ok {
+		names = []string{name}
 	}
-	return ValidateName(what, label)
+	for i := 0; i < len(names) && o.check != nil && err == nil; i++ {
+		err = o.check(names[i])
+	}
+	return err
 }
 
-func sourceNeedsWindow(source string) error {
-	return fmt.Errorf("%w: dedupSource (queen.dedup.source) is %q, which needs a deduplication window above 0; set a window, or set the source to none", ErrInvalidConfig, source)
+func (o *Option) validateRange(value any) error {
+	valid, want := true, o.DescribeRange(Range{o.Min, o.Max})
+	switch v := value.(type) {
+	case int64:
+		valid, value = v >= o.Min && v <= o.Max, strings.TrimSpace(fmt.Sprintf("%d %s", v, o.Unit))
+	case float64:
+		valid = v >= float64(o.Min) && v <= float64(o.Max)
+	case []string:
+		valid, value = int64(len(v)) <= o.Max, fmt.Sprintf("a list of %d", len(v))
+	case string:
+		valid = o.Choices == nil || o.Multiple || slices.Contains(o.Choices, v)
+		value, want = fmt.Sprintf("%q", v), "one of "+strings.Join(o.Choices, ", ")
+	}
+	if valid {
+		return nil
+	}
+	name := cmp.Or(o.Config, o.Name)
+	if o.Config != "" && o.Name != "" && o.Name != RetentionSeconds {
+		name = o.Name + " (" + o.Config + ")"
+	}
+	return fmt.Errorf("%w: %s is %v, must be %s", ErrInvalidConfig, name, value, want)
+}
+
+// DescribeRange returns a range of the option as text, such as "0 (unlimited) to 100".
+func (o *Option) DescribeRange(r Range) string {
+	text := fmt.Sprint(r.Min)
+	if o.Unlimited {
+		text += " (unlimited)"
+	}
+	if r.Max == math.MaxInt64 {
+		return text + " or more"
+	}
+	return fmt.Sprint(text, " to ", r.Max)
+}
+
+// validLabel returns the check of a label; empty is none.
+func validLabel(what string) func(string) error {
+	return func(label string) error {
+		if label == "" {
+			return nil
+		}
+		return ValidateName(what, label)
+	}
+}
+
+func validGroup(name string) error {
+	_, err := StoredHTTPGroup(name)
+	return err
 }
 
 // DedupSourceWithCompactionError reports that a dedup source and compaction are mutually

@@ -1,0 +1,122 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/model"
+)
+
+type (
+	queueFinder interface {
+		Queues(ctx context.Context, refs []queen.QueueRef) ([]queen.QueueAnswer, error)
+	}
+	configurer interface {
+		queueFinder
+		Configure(ctx context.Context, name string, p queen.OptionsPatch) (queen.Configured, error)
+	}
+)
+
+// Configure changes a queue's options, and creates the queue unless p.Existing is set.
+//
+// Without p.Merge, it resets only the omitted options that have a name in the HTTP API. Other topic
+// configs keep their values: resetting cleanup.policy could delete the only value of a key.
+//
+// On a Kafka topic, an option that is set or reset overrides the cluster-wide default, whatever its
+// value. To inherit the default again, delete the topic config in p.Configs.
+func (c Caller) Configure(ctx context.Context, name string, p queen.OptionsPatch) (queen.Configured, error) {
+	var err error
+	if p.Existing {
+		err = c.Require(AlterQueueConfigs, name, "")
+	} else {
+		err = c.RequireOrCreate(ctx, AlterQueueConfigs, name)
+	}
+	engine, unsupported := engineAs[configurer](c)
+	if err := cmp.Or(err, unsupported, queen.ValidateName("queue", name)); err != nil {
+		return queen.Configured{}, err
+	}
+	found, err := engine.Queues(ctx, []queen.QueueRef{{Name: name}})
+	if err != nil {
+		return queen.Configured{}, err
+	}
+	return engine.Configure(ctx, name, asMerge(p, found[0].Queue.Fixed))
+}
+
+// asMerge adds the resets and the topic configs that a patch implies.
+func asMerge(given queen.OptionsPatch, topic bool) queen.OptionsPatch {
+	p := given
+	p.Merge, p.Configs = true, map[string]*string{}
+	if given.DedupWindowSeconds == nil && !given.Merge {
+		p.WindowFrom = queen.WindowDefault
+	}
+	for _, o := range model.Options {
+		reset := !given.Merge && o.Name != "" && !o.In(&given)
+		if reset {
+			o.Set(&p, o.DefaultValue())
+		}
+		switch {
+		case o.Config == "" || !reset && !o.In(&given):
+		case topic && o.BrokerConfig != "":
+			p.Configs[o.Config] = new(o.ConfigValue(new(p.Apply(queen.QueueOptions{}, queen.QueueOptions{}))))
+		default: // text that a Kafka client set earlier is now out of date
+			p.Configs[o.Config] = nil
+		}
+	}
+	maps.Copy(p.Configs, given.Configs)
+	return p
+}
+
+// OptionConfig describes a Kafka topic config that sets a queue option.
+type OptionConfig struct {
+	Name       string
+	BrokerName string // the broker config that sets the cluster-wide default, if any
+	Type       string // as in Kafka: boolean, int, long, double, string or list
+	Doc        string
+	Min, Max   int64    // of a number
+	Choices    []string // of a string or a list element; nil allows any
+
+	Get func(*queen.QueueOptions) string
+	// Set adds a value that matches the type, range and choices to a patch.
+	Set func(*queen.OptionsPatch, string)
+}
+
+// OptionConfigs returns the topic configs that set a queue option.
+func OptionConfigs() (configs []OptionConfig) {
+	for _, o := range model.Options {
+		if o.Config == "" {
+			continue
+		}
+		limits := cmp.Or(o.ConfigRange, &model.Range{Min: o.Min, Max: o.Max})
+		kind, parse := configType(o)
+		configs = append(configs, OptionConfig{
+			Name: o.Config, BrokerName: o.BrokerConfig, Type: kind, Doc: o.ConfigDoc,
+			Min: limits.Min, Max: limits.Max, Choices: slices.Clone(o.Choices), Get: o.ConfigValue,
+			Set: func(p *queen.OptionsPatch, text string) { o.Set(p, parse(text)) },
+		})
+	}
+	return configs
+}
+
+// configType returns the type of an option's topic config, and the parser of its valid values.
+func configType(o *model.Option) (kind string, parse func(string) any) {
+	kind, parse = "string", func(text string) any { return text }
+	switch o.DefaultValue().(type) {
+	case bool:
+		kind, parse = "boolean", func(text string) any { return text == "true" }
+	case float64:
+		kind, parse = "double", func(text string) any { f, _ := strconv.ParseFloat(text, 64); return f }
+	case int64:
+		kind, parse = "long", func(text string) any { n, _ := strconv.ParseInt(text, 10, 64); return min(max(n, o.Min), o.Max) }
+	}
+	switch {
+	case o.Is32Bit():
+		kind = "int"
+	case o.Multiple:
+		kind = "list"
+	}
+	return kind, parse
+}

@@ -1,0 +1,73 @@
+package admin
+
+import (
+	"maps"
+	"testing"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/store/storetest"
+)
+
+// configs returns the patch that a Kafka client's topic configs become.
+func configs(values map[string]string) queen.OptionsPatch {
+	p := queen.OptionsPatch{Merge: true, Configs: map[string]*string{}}
+	for _, c := range OptionConfigs() {
+		if v, ok := values[c.Name]; ok {
+			c.Set(&p, v)
+		}
+	}
+	for name, v := range values {
+		p.Configs[name] = &v
+	}
+	return p
+}
+
+func setDefault(t *testing.T, e *enginetest.Broker, name, value, builtin string) {
+	t.Helper()
+	must(t, e.SetTopicDefaults(t.Context(), map[string]*queen.TopicDefault{name: {
+		Value: value, Options: configs(map[string]string{name: value}), Builtin: configs(map[string]string{name: builtin}),
+	}}))
+}
+
+func TestAReplacementKeepsTheConfigsThatItCannotName(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	c := New(Config{Engine: e.Engine}).As(t.Context(), nil)
+	setDefault(t, e, "cleanup.policy", "compact", "delete")
+	kept := map[string]string{"cleanup.policy": "delete", "compression.type": "zstd", "delete.retention.ms": "5", "local.retention.ms": "9"}
+	enginetest.CreateTopic(t, e, "topic", 1)
+	for _, name := range []string{"topic", "queue"} {
+		for _, values := range []map[string]string{kept, {"retention.ms": "60000", "queen.dedup.window.seconds": "5", "queen.storage": "tiered"}} {
+			must(t, enginetest.ErrorOf(c.Configure(t.Context(), name, configs(values))))
+		}
+		got, err := c.Configure(t.Context(), name, queen.OptionsPatch{})
+		must(t, err)
+		o, want := got.Queue.Options, maps.Clone(kept)
+		if name == "topic" {
+			maps.Copy(want, map[string]string{"default:cleanup.policy": "compact", "retention.ms": "-1", "retention.bytes": "-1", "max.message.bytes": "1048588"})
+		}
+		if !maps.Equal(o.Configs, want) || o.CleanupCompact || o.Compression != "zstd" || o.TombstoneRetentionMs != 5 ||
+			o.RetentionMs != -1 || o.DedupWindowSeconds != 3600 || o.WindowFrom != queen.WindowDefault {
+			t.Errorf("%s: %+v", name, o)
+		}
+	}
+}
+
+func TestAnOptionOverridesTheClusterDefaultWhateverItsValue(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	c := New(Config{Engine: e.Engine}).As(t.Context(), nil)
+	setDefault(t, e, "compression.type", "zstd", "producer")
+	enginetest.CreateTopic(t, e, "t", 1)
+	p := queen.OptionsPatch{Merge: true, Compression: new("producer")}
+	got, err := c.Configure(t.Context(), "t", p)
+	if must(t, err); got.Before.Compression != "zstd" || got.Queue.Options.Compression != "producer" {
+		t.Errorf("after setting the built-in value: %+v", got)
+	}
+	p.Configs = map[string]*string{"compression.type": nil}
+	got, err = c.Configure(t.Context(), "t", p)
+	if must(t, err); got.Queue.Options.Compression != "zstd" {
+		t.Errorf("after deleting the config: %+v", got)
+	}
+}

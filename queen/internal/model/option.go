@@ -1,0 +1,156 @@
+package model
+
+import (
+	"fmt"
+	"math"
+	"reflect"
+	"slices"
+	"strconv"
+)
+
+// Option is a row of Options. Its value is an int64, float64, bool, string or []string.
+type Option struct {
+	// Field is the name of the field in QueueOptions, OptionsPatch and their stored forms. An option
+	// without one is kept in QueueOptions.Configs. get and set replace the plain field access.
+	Field string
+	get   func(*QueueOptions) any
+	set   func(*OptionsPatch, string)
+
+	Default   any // nil: the field's zero value
+	Unit      Unit
+	Min, Max  int64    // of a number, or of the length of a list
+	Unlimited bool     // Min stands for no limit
+	Choices   []string // of a string, or the names of false and true
+	Multiple  bool     // the value lists any number of Choices, separated by commas
+	Negated   bool     // the field holds the opposite of the value
+	// Pattern marks a string of the form KEYWORD or KEYWORD:NAME, and describes it in OpenAPI.
+	Pattern string
+	check   func(string) error // of a string, or of each element of a list
+
+	Name      string // in the HTTP API; empty if it has none
+	TopLevel  bool   // it goes beside "queue" instead of in "options"
+	HTTPRange *Range // if it differs from Min and Max
+	Help      string // Markdown, without the unit and the range
+
+	Section, Label string // in the console's form; empty if it is not shown
+
+	Config       string // Kafka's topic config; empty if it has none
+	BrokerConfig string // the broker config that sets the cluster-wide default, if any
+	ConfigRange  *Range // if Kafka accepts more; such a value acts as Min or Max
+	ConfigDoc    string
+}
+
+// Range is an inclusive range.
+type Range struct{ Min, Max int64 }
+
+// Unit is what a number counts. It is empty for a plain count.
+type Unit string
+
+// The units.
+const (
+	Seconds      Unit = "seconds"
+	Milliseconds Unit = "milliseconds"
+	Bytes        Unit = "bytes"
+)
+
+// The sections of the console's form.
+const (
+	SectionDedup     = "Deduplication"
+	SectionStorage   = "Storage"
+	SectionConsumers = "HTTP consumers"
+)
+
+func (o *Option) field(of any) reflect.Value { return reflect.ValueOf(of).Elem().FieldByName(o.Field) }
+
+// Get returns the option's value.
+func (o *Option) Get(from *QueueOptions) any {
+	if o.get != nil {
+		return o.get(from)
+	}
+	switch f := o.field(from); {
+	case f.CanInt():
+		return f.Int()
+	case f.Kind() != reflect.Bool:
+		return f.Interface()
+	case o.Choices == nil:
+		return f.Bool() != o.Negated
+	case f.Bool():
+		return o.Choices[1]
+	}
+	return o.Choices[0]
+}
+
+// ConfigValue returns the option's value as the text of its topic config.
+func (o *Option) ConfigValue(from *QueueOptions) string {
+	switch v := o.Get(from).(type) {
+	case float64:
+		return strconv.FormatFloat(v, 'f', -1, 64)
+	case int64:
+		if o.Field == "DedupMaxIDs" && (v == 0 || v == math.MaxInt64) { // both are stored as no limit
+			return "-1"
+		}
+	}
+	return fmt.Sprint(o.Get(from))
+}
+
+// DefaultValue returns the option's value in DefaultOptions.
+func (o *Option) DefaultValue() any { return o.Get(&defaultOptions) }
+
+// Is32Bit reports whether the option is a number that PostgreSQL and Kafka hold in 32 bits.
+func (o *Option) Is32Bit() bool { return o.field(&defaultOptions).Kind() == reflect.Int }
+
+// Set adds a value of the type that Get returns to a patch. It does not validate the value.
+func (o *Option) Set(p *OptionsPatch, value any) {
+	text, _ := value.(string)
+	switch {
+	case o.set != nil:
+		o.set(p, text)
+		return
+	case o.Field == "":
+		if p.Configs == nil {
+			p.Configs = map[string]*string{}
+		}
+		p.Configs[o.Config] = &text
+		return
+	}
+	f := o.field(p)
+	f.Set(reflect.New(f.Type().Elem()))
+	if f = f.Elem(); f.Kind() == reflect.Bool && o.Choices != nil {
+		value = slices.Index(o.Choices, text) == 1
+	} else if enabled, ok := value.(bool); ok {
+		value = enabled != o.Negated
+	}
+	f.Set(reflect.ValueOf(value).Convert(f.Type()))
+}
+
+// In reports whether a patch sets the option.
+func (o *Option) In(p *OptionsPatch) bool {
+	if o.Field != "" {
+		return !o.field(p).IsNil()
+	}
+	_, named := p.Configs[o.Config]
+	return named
+}
+
+// FieldCopier returns a function that copies the fields that two structs have in common, by name.
+// If only the source field is a pointer, it copies the value unless the pointer is nil.
+func FieldCopier[To, From any](except ...string) func(*To, *From) {
+	var pairs [][2]int
+	for from := range reflect.TypeFor[From]().Fields() {
+		if to, ok := reflect.TypeFor[To]().FieldByName(from.Name); ok && !slices.Contains(except, from.Name) {
+			pairs = append(pairs, [2]int{to.Index[0], from.Index[0]})
+		}
+	}
+	return func(to *To, from *From) {
+		target, source := reflect.ValueOf(to).Elem(), reflect.ValueOf(from).Elem()
+		for _, pair := range pairs {
+			t, s := target.Field(pair[0]), source.Field(pair[1])
+			if t.Kind() != reflect.Pointer {
+				s = reflect.Indirect(s)
+			}
+			if s.IsValid() {
+				t.Set(s)
+			}
+		}
+	}
+}

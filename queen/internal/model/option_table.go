@@ -1,0 +1,168 @@
+package model
+
+import (
+	"math"
+	"strings"
+)
+
+// Options has a row for each queue option. Defaults, validation, the HTTP API, its OpenAPI
+// schemas, Kafka's topic configs, the console's form and the manual follow from it.
+// docs/contributing.md lists the steps to add an option.
+var Options = []*Option{
+	{
+		Field: "DedupWindowSeconds", Name: "dedupWindowSeconds", Default: DefaultDedupWindowSeconds, Unit: Seconds, Max: DedupWindowSecondsMax,
+		Section: SectionDedup, Label: "Deduplication window", Help: "How long an id is remembered. 0 disables deduplication, and is the default for a Kafka topic.",
+		Config: "queen.dedup.window.seconds", ConfigDoc: "How long an id is remembered. 0 turns deduplication off. Queues created over HTTP default to 3600.",
+	},
+	{
+		Field: "DedupSource", Name: "dedupSource", Default: DedupSourceNone, Pattern: "^(none|key|header:.+)$", check: ValidateDedupSource,
+		Section: SectionDedup, Label: "Id of Kafka records", Help: "The id of a Kafka record, or of a push without one: `none`, `key` or `header:NAME`.",
+		Config: "queen.dedup.source", ConfigDoc: "Where the id of a record comes from: none, key or header:NAME. A record whose id is stored within the window is dropped.",
+	},
+	{
+		Field: "DedupMaxIDs", Name: "dedupMaxIds", Max: math.MaxInt64, Unlimited: true,
+		Section: SectionDedup, Label: "Ids per partition", Help: "Deduplicate against only this many of a partition's latest offsets.",
+		Config: "queen.dedup.max.ids", ConfigRange: &Range{-1, math.MaxInt64},
+		ConfigDoc: "Limits deduplication to this many recent offsets of a partition. -1 and 0 mean no limit.",
+	},
+	{
+		Field: "MaxMessageBytes", Name: "maxMessageBytes", Default: DefaultMaxMessageBytes, Unit: Bytes, Min: 1, Max: MessageBytesMax,
+		HTTPRange: &Range{MessageBytesMin, MessageBytesMax},
+		Section:   SectionStorage, Label: "Largest batch", Help: "The maximum size of a record batch after compression.",
+		Config: "max.message.bytes", BrokerConfig: "message.max.bytes", ConfigRange: &Range{0, math.MaxInt32},
+		ConfigDoc: "The largest size of a batch after compression. Values above 64 MiB act as 64 MiB.",
+	},
+	{
+		// The HTTP API counts this option in seconds, and writes 0 for unlimited.
+		Field: "RetentionMs", Name: RetentionSeconds, Default: DefaultRetentionMs, Unit: Milliseconds, Min: -1, Max: math.MaxInt64, Unlimited: true,
+		HTTPRange: &Range{0, math.MaxInt32},
+		Section:   SectionStorage, Label: "Retention time", Help: "Delete older messages, consumed or not.",
+		Config: "retention.ms", BrokerConfig: "log.retention.ms",
+		ConfigDoc: "Records are deleted this long after their timestamp or storage time, whichever is later. -1 means no limit, and is the default of queues created over HTTP.",
+	},
+	{
+		Field: "RetentionBytes", Name: "retentionBytes", Default: -1, Unit: Bytes, Min: -1, Max: math.MaxInt64, Unlimited: true,
+		Section: SectionStorage, Label: "Retention size", Help: "Delete a partition's oldest messages beyond this size.",
+		Config: "retention.bytes", BrokerConfig: "log.retention.bytes", ConfigRange: &Range{math.MinInt64, math.MaxInt64},
+		ConfigDoc: "The oldest records of a partition are deleted as long as this many bytes remain. A negative value means no limit.",
+	},
+	{
+		Field: "Namespace", Name: "namespace", TopLevel: true, check: validLabel("namespace"),
+		Section: SectionConsumers, Label: "Namespace", Help: "A label that consumers can pop by.",
+	},
+	{Field: "Task", Name: "task", TopLevel: true, check: validLabel("task"), Help: "A label that consumers can pop by."},
+	{
+		Field: "LeaseSeconds", Name: "leaseTime", Default: DefaultLeaseSeconds, Unit: Seconds, Min: 1, Max: int64(LeaseMax.Seconds()),
+		Section: SectionConsumers, Label: "Lease time", Help: "How long a consumer may hold a batch, unless its pop says otherwise.",
+	},
+	{
+		Field: "RetryLimit", Name: "retryLimit", Default: DefaultRetryLimit, Max: retryLimitMax,
+		Section: SectionConsumers, Label: "Retry limit", Help: "How many times a failed message is redelivered to a group. The next failure dead-letters it.",
+	},
+	{
+		Field: "RetryDelayMs", Name: "retryDelay", Unit: Milliseconds, Max: 1000 * delaySecondsMax,
+		Section: SectionConsumers, Label: "Retry delay", Help: "How long a partition pauses for a group after a failure.",
+	},
+	{
+		Field: "DelaySeconds", Name: "delayedProcessing", Unit: Seconds, Max: delaySecondsMax,
+		Section: SectionConsumers, Label: "Delivery delay", Help: "The minimum age of a message before a pop delivers it.",
+	},
+	{
+		Field: "RetentionGroups", Name: "retentionGroups", Max: RetentionGroupsMax, check: validGroup,
+		Help: "Delete messages of any age once all these groups have completed them. If empty, consuming deletes nothing.",
+	},
+	{
+		Field: "CompletedRetentionSeconds", Name: "completedRetentionSeconds", Unit: Seconds, Max: CompletedRetentionSecondsMax,
+		Help: "Keep ids available for acks at least this long. It deletes no messages.",
+	},
+	{
+		Field: "MaxDeliveries", Name: "maxDeliveries", Max: retryLimitMax, Unlimited: true,
+		Section: SectionConsumers, Label: "Delivery limit",
+		Help: "Deliveries to one group before a message is dead-lettered, even if no failure was reported. The last permitted delivery holds only that message.",
+	},
+	{
+		Field: "CumulativeAck", Name: "ackMode", Choices: []string{"individual", "cumulative"},
+		Help: "With `cumulative`, completing a message also completes the earlier messages of its batch, except those acknowledged as `failed` or `retry`.",
+	},
+	{
+		Field: "DLQDisabled", Name: "deadLetterQueue", Negated: true,
+		Help: "If this and `dlqAfterMaxRetries` are both false, a message over `retryLimit` or `maxDeliveries` is skipped. Status `dlq` always dead-letters.",
+	},
+	{Field: "DLQAfterRetriesDisabled", Name: "dlqAfterMaxRetries", Negated: true, Help: "See `deadLetterQueue`."},
+	{
+		Field: "RetentionDisabled", Name: "retentionEnabled", Negated: true,
+		Help: "`false` suspends `retentionSeconds`, `retentionBytes` and `retentionGroups`. Compaction and id expiry continue.",
+	},
+	{
+		get: func(o *QueueOptions) any { return o.Storage() }, Name: "storage", Choices: StorageModes(),
+		Section: SectionStorage, Label: "Storage mode", Help: storageDoc,
+		Config: StorageConfig, ConfigDoc: storageDoc,
+	},
+
+	// The HTTP API reaches the remaining options only as topic configs.
+	{
+		Field: "CleanupCompact", get: cleanupPolicy, set: setCleanupPolicy, Default: "delete", Choices: []string{"compact", "delete"}, Multiple: true,
+		Section: SectionStorage, Label: "Cleanup policy", Help: "`compact` keeps the latest message of each key.",
+		Config: "cleanup.policy", BrokerConfig: "log.cleanup.policy",
+		ConfigDoc: "delete removes records past retention. compact keeps the latest record of each key. An empty list keeps everything.",
+	},
+	{
+		Field: "TombstoneRetentionMs", Default: DefaultTombstoneRetentionMs, Unit: Milliseconds, Max: math.MaxInt64,
+		Section: SectionStorage, Label: "Tombstone retention", Help: "How long compaction keeps a tombstone.",
+		Config: "delete.retention.ms", BrokerConfig: "log.cleaner.delete.retention.ms",
+		ConfigDoc: "How long a tombstone is kept after compaction has removed the records it deletes.",
+	},
+	{
+		Field: "Compression", Default: CompressionProducer, Choices: []string{"uncompressed", "zstd", "lz4", "snappy", "gzip", CompressionProducer},
+		Section: SectionStorage, Label: "Compression", Help: "`producer` stores Kafka batches as they were sent.",
+		Config: "compression.type", BrokerConfig: "compression.type", ConfigDoc: "The codec in which batches are stored. producer keeps the producer's codec.",
+	},
+	{
+		Field: "CompactionLagMinMs", Unit: Milliseconds, Max: math.MaxInt64,
+		Config: "min.compaction.lag.ms", BrokerConfig: "log.cleaner.min.compaction.lag.ms", ConfigDoc: "Records younger than this are not compacted.",
+	},
+	{
+		Field: "CompactionLagMaxMs", Default: int64(math.MaxInt64), Unit: Milliseconds, Min: 1, Max: math.MaxInt64,
+		Config: "max.compaction.lag.ms", BrokerConfig: "log.cleaner.max.compaction.lag.ms",
+		ConfigDoc: "The longest time a record waits for compaction, regardless of the dirty ratio.",
+	},
+	{
+		Field: "DirtyRatioMin", Default: DefaultDirtyRatioMin, Max: 1,
+		Config: "min.cleanable.dirty.ratio", BrokerConfig: "log.cleaner.min.cleanable.ratio",
+		ConfigDoc: "A partition is compacted once this fraction of its bytes is uncompacted.",
+	},
+	{
+		Field: "LogAppendTime", Choices: []string{"CreateTime", "LogAppendTime"},
+		Config: "message.timestamp.type", BrokerConfig: "log.message.timestamp.type", ConfigDoc: "Whether records carry the producer's timestamp or the broker's.",
+	},
+	{
+		Field: "TimestampBeforeMaxMs", Default: int64(math.MaxInt64), Unit: Milliseconds, Max: math.MaxInt64,
+		Config: "message.timestamp.before.max.ms", BrokerConfig: "log.message.timestamp.before.max.ms",
+		ConfigDoc: "How far a record's timestamp may be behind the broker's clock.",
+	},
+	{
+		Field: "TimestampAfterMaxMs", Default: DefaultTimestampAfterMaxMs, Unit: Milliseconds, Max: math.MaxInt64,
+		Config: "message.timestamp.after.max.ms", BrokerConfig: "log.message.timestamp.after.max.ms",
+		ConfigDoc: "How far a record's timestamp may be ahead of the broker's clock.",
+	},
+}
+
+// RetentionSeconds is the HTTP name of QueueOptions.RetentionMs.
+const RetentionSeconds = "retentionSeconds"
+
+const storageDoc = "database keeps records in PostgreSQL, tiered moves old records to the object store, and direct also sends large writes straight there. No effect without an object store."
+
+func cleanupPolicy(o *QueueOptions) any {
+	var policies []string
+	if o.CleanupCompact {
+		policies = append(policies, "compact")
+	}
+	if o.CleanupDelete {
+		policies = append(policies, "delete")
+	}
+	return strings.Join(policies, ",")
+}
+
+func setCleanupPolicy(p *OptionsPatch, policy string) {
+	p.CleanupCompact, p.CleanupDelete = new(strings.Contains(policy, "compact")), new(strings.Contains(policy, "delete"))
+}
