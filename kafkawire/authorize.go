@@ -69,6 +69,12 @@ func (r *request) requireCreate(topic string) error {
 	return denial(access.KindTopic, r.checker.RequireCreate(topic))
 }
 
+// topicError returns the code and message for an error of an operation of admin.Caller on a topic.
+func (c *conn) topicError(r *request, err error) (int16, *string) {
+	err = c.logUnexpected(r, denial(access.KindTopic, err))
+	return codeOf(err), message(err)
+}
+
 func denial(kind access.Kind, err error) error {
 	if errors.Is(err, access.ErrDenied) {
 		return fmt.Errorf("%w: %w", deniedErrors[kind], err)

@@ -6,10 +6,11 @@ import (
 	"sync"
 
 	"queenmq/queen"
+	"queenmq/queen/admin"
 )
 
 // autoCreate creates a topic for a Metadata request. Concurrent requests for the same
-// name share one attempt.
+// name share one attempt, so each must be authorized before.
 func (s *Server) autoCreate(ctx context.Context, name string) (queen.Queue, error) {
 	attempt, first := s.creations.join(name)
 	if !first {
@@ -27,17 +28,11 @@ func (s *Server) autoCreate(ctx context.Context, name string) (queen.Queue, erro
 }
 
 func (s *Server) createDefaultTopic(ctx context.Context, name string) (queen.Queue, error) {
-	if err := (&collisionChecker{srv: s}).check(ctx, name); err != nil {
-		return queen.Queue{}, err
-	}
-	q, err := s.engine.CreateQueue(ctx, queen.NewQueue{
+	q, err := s.trusted.CreateQueue(ctx, admin.NewTopic{NewQueue: queen.NewQueue{
 		Name: name, Partitions: s.cfg.DefaultPartitions, Options: queen.TopicOptions(), AutoCreated: true,
-	})
+	}})
 	if errors.Is(err, queen.ErrQueueExists) { // another broker created it first
-		var found []queen.QueueAnswer
-		if found, err = s.engine.Queues(ctx, []queen.QueueRef{{Name: name}}); err == nil {
-			return found[0].Queue, found[0].Err
-		}
+		return s.trusted.Queue(ctx, name)
 	}
 	return q, err
 }

@@ -7,8 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/placement"
-	"queenmq/queen"
-	"queenmq/queen/access"
+	"queenmq/queen/admin"
 )
 
 // createPartitions handles CreatePartitions (37) v0–3. An assignment must name live
@@ -18,6 +17,7 @@ func (c *conn) createPartitions(ctx context.Context, r *request) (kmsg.Response,
 	resp := req.ResponseKind().(*kmsg.CreatePartitionsResponse)
 	ctx, cancel := withRequestTimeout(ctx, req.TimeoutMillis)
 	defer cancel()
+	caller := c.caller(ctx, r)
 	counts := make(map[string]int)
 	for _, t := range req.Topics {
 		counts[t.Topic]++
@@ -28,30 +28,22 @@ func (c *conn) createPartitions(ctx context.Context, r *request) (kmsg.Response,
 		}
 		rt := kmsg.NewCreatePartitionsResponseTopic()
 		rt.Topic = t.Topic
-		err := fmt.Errorf("%w: the request lists topic %q more than once", queen.ErrInvalidRequest, t.Topic)
+		err := listedTwice(t.Topic)
 		if counts[t.Topic] == 1 {
-			err = c.addPartitions(ctx, r, t, req.ValidateOnly)
+			err = c.addPartitions(ctx, caller, t, req.ValidateOnly)
 		}
 		counts[t.Topic] = 0
-		if err != nil {
-			rt.ErrorCode, rt.ErrorMessage = codeOf(c.logUnexpected(r, err)), message(err)
-		}
+		rt.ErrorCode, rt.ErrorMessage = c.topicError(r, err)
 		resp.Topics = append(resp.Topics, rt)
 	}
 	return resp, nil
 }
 
-func (c *conn) addPartitions(ctx context.Context, r *request, t kmsg.CreatePartitionsRequestTopic, validateOnly bool) error {
-	if err := r.require(access.Alter, access.Topic(t.Topic)); err != nil {
-		return err
-	}
+func (c *conn) addPartitions(ctx context.Context, caller admin.Caller, t kmsg.CreatePartitionsRequestTopic, validateOnly bool) error {
 	if !validTopicName(t.Topic) {
-		return fmt.Errorf("%w: %q", queen.ErrUnknownQueue, t.Topic)
+		return unknownTopic(caller, admin.AddPartitions, t.Topic)
 	}
-	if int(t.Count) > c.srv.cfg.PartitionsMax {
-		return fmt.Errorf("%w: %d, the limit is %d", queen.ErrInvalidPartitions, t.Count, c.srv.cfg.PartitionsMax)
-	}
-	q, err := c.srv.engine.AddPartitions(ctx, t.Topic, int(t.Count), true)
+	q, err := caller.AddPartitions(ctx, t.Topic, int(t.Count), true)
 	if err != nil {
 		return err
 	}
@@ -63,7 +55,7 @@ func (c *conn) addPartitions(ctx context.Context, r *request, t kmsg.CreateParti
 	if validateOnly {
 		return nil
 	}
-	_, err = c.srv.engine.AddPartitions(ctx, t.Topic, int(t.Count), false)
+	_, err = caller.AddPartitions(ctx, t.Topic, int(t.Count), false)
 	return err
 }
 

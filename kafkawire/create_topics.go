@@ -1,8 +1,10 @@
 package kafkawire
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -10,7 +12,7 @@ import (
 	"queenmq/kafkawire/internal/placement"
 	"queenmq/kafkawire/internal/topicconfig"
 	"queenmq/queen"
-	"queenmq/queen/access"
+	"queenmq/queen/admin"
 )
 
 // createTopics handles CreateTopics (19) v0–7. Any replication factor is accepted and
@@ -26,7 +28,8 @@ func (c *conn) createTopics(ctx context.Context, r *request) (kmsg.Response, err
 	for _, t := range req.Topics {
 		counts[t.Topic]++
 	}
-	collisions := &collisionChecker{srv: c.srv}
+	caller, names := c.caller(ctx, r), &admin.TopicNames{}
+	defaults := sync.OnceValues(func() (map[string]string, error) { return c.srv.topicDefaults(ctx) })
 	for _, t := range req.Topics {
 		if counts[t.Topic] == 0 {
 			continue // a duplicate, already reported
@@ -35,55 +38,37 @@ func (c *conn) createTopics(ctx context.Context, r *request) (kmsg.Response, err
 		rt.Topic, rt.NumPartitions, rt.ReplicationFactor = t.Topic, -1, -1
 		rt.Configs = []kmsg.CreateTopicsResponseTopicConfig{}
 		var q queen.Queue
-		err := r.requireCreate(t.Topic)
-		if err == nil {
-			q, err = c.createTopic(ctx, req, t, counts[t.Topic] > 1, collisions)
+		var err error
+		if counts[t.Topic] > 1 {
+			err = cmp.Or(caller.Checker().RequireCreate(t.Topic), listedTwice(t.Topic))
+		} else {
+			topic := admin.NewTopic{NewQueue: queen.NewQueue{Name: t.Topic, Validate: req.ValidateOnly}, Names: names}
+			topic.Partitions, topic.PartitionsErr = c.partitionCount(t)
+			topic.Options, topic.OptionsErr = topicconfig.NewTopic(t.Configs)
+			if req.ValidateOnly { // the engine applies the defaults only to a topic that it stores
+				inherited, err := defaults()
+				topic.Options, topic.OptionsErr = topicconfig.Inherit(topic.Options, inherited), cmp.Or(topic.OptionsErr, err)
+			}
+			q, err = caller.CreateQueue(ctx, topic)
 		}
 		counts[t.Topic] = 0
 		if err == nil {
 			rt.TopicID, rt.NumPartitions, rt.ReplicationFactor = q.TopicID, int32(q.Partitions), 1
-			if r.checker.Allowed(access.DescribeConfigs, access.Topic(t.Topic)) {
+			if caller.Can(admin.DescribeQueueConfigs, t.Topic, "") {
 				rt.Configs = createdConfigs(&q)
 			} else {
 				rt.ConfigErrorCode = errcode.TopicAuth
 			}
 		} else {
-			rt.ErrorCode, rt.ErrorMessage = codeOf(c.logUnexpected(r, err)), message(err)
+			rt.ErrorCode, rt.ErrorMessage = c.topicError(r, err)
 		}
 		resp.Topics = append(resp.Topics, rt)
 	}
 	return resp, nil
 }
 
-func (c *conn) createTopic(ctx context.Context, req *kmsg.CreateTopicsRequest, t kmsg.CreateTopicsRequestTopic, duplicate bool, collisions *collisionChecker) (queen.Queue, error) {
-	none := queen.Queue{}
-	if duplicate {
-		return none, fmt.Errorf("%w: the request lists topic %q more than once", queen.ErrInvalidRequest, t.Topic)
-	}
-	if !validTopicName(t.Topic) {
-		return none, fmt.Errorf("%w: a topic name has 1 to %d letters, digits, '.', '_' and '-', and is not '.' or '..'", queen.ErrInvalidName, topicNameMax)
-	}
-	n, err := c.partitionCount(t)
-	if err != nil {
-		return none, err
-	}
-	options, err := topicconfig.NewTopic(t.Configs)
-	if err != nil {
-		return none, err
-	}
-	if err := collisions.check(ctx, t.Topic); err != nil {
-		return none, err
-	}
-	if req.ValidateOnly { // the engine applies the defaults only to a topic that it stores
-		defaults, err := c.srv.topicDefaults(ctx)
-		if err != nil {
-			return none, err
-		}
-		options = topicconfig.Inherit(options, defaults)
-	}
-	return c.srv.engine.CreateQueue(ctx, queen.NewQueue{
-		Name: t.Topic, Partitions: n, Validate: req.ValidateOnly, Options: options,
-	})
+func listedTwice(topic string) error {
+	return fmt.Errorf("%w: the request lists topic %q more than once", queen.ErrInvalidRequest, topic)
 }
 
 // createdConfigs returns the configs of a new topic for the response.
@@ -96,7 +81,7 @@ func createdConfigs(q *queen.Queue) []kmsg.CreateTopicsResponseTopicConfig {
 	return configs
 }
 
-// partitionCount validates and returns the number of partitions requested for a topic.
+// partitionCount returns the number of partitions requested for a topic.
 func (c *conn) partitionCount(t kmsg.CreateTopicsRequestTopic) (int, error) {
 	n := int(t.NumPartitions)
 	switch {
@@ -112,9 +97,6 @@ func (c *conn) partitionCount(t kmsg.CreateTopicsRequestTopic) (int, error) {
 		return 0, errReplicationFactor
 	case n == -1:
 		n = c.srv.cfg.DefaultPartitions
-	}
-	if n < 1 || n > c.srv.cfg.PartitionsMax {
-		return 0, fmt.Errorf("%w: %d, must be between 1 and %d", queen.ErrInvalidPartitions, n, c.srv.cfg.PartitionsMax)
 	}
 	return n, nil
 }

@@ -5,9 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/kafkawire/internal/errcode"
 	"queenmq/queen"
-	"queenmq/queen/access"
+	"queenmq/queen/admin"
 )
 
 // deleteRecords handles DeleteRecords (21) v0–2. Offset -1 means the high watermark. As
@@ -17,33 +16,30 @@ func (c *conn) deleteRecords(ctx context.Context, r *request) (kmsg.Response, er
 	resp := req.ResponseKind().(*kmsg.DeleteRecordsResponse)
 	ctx, cancel := withRequestTimeout(ctx, req.TimeoutMillis)
 	defer cancel()
+	caller := c.caller(ctx, r)
 	var truncations []queen.Truncation
-	denied := make([]error, len(req.Topics))
-	for i, t := range req.Topics {
-		denied[i] = r.require(access.Delete, access.Topic(t.Topic))
+	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
-			if denied[i] == nil && validTopicName(t.Topic) {
+			if validTopicName(t.Topic) {
 				truncations = append(truncations, queen.Truncation{Partition: partitionRef(t.Topic, [16]byte{}, p.Partition), Before: p.Offset})
 			}
 		}
 	}
-	results := c.srv.engine.Truncate(ctx, truncations)
-	for i, t := range req.Topics {
+	results := caller.Truncate(ctx, truncations)
+	for _, t := range req.Topics {
 		rt := kmsg.NewDeleteRecordsResponseTopic()
 		rt.Topic = t.Topic
+		result, valid := queen.Truncated{LogStart: -1}, validTopicName(t.Topic)
+		if !valid {
+			result.Err = unknownTopic(caller, admin.DeleteQueue, t.Topic)
+		}
 		for _, p := range t.Partitions {
-			rp := kmsg.NewDeleteRecordsResponseTopicPartition()
-			rp.Partition, rp.LowWatermark = p.Partition, -1
-			switch {
-			case denied[i] != nil:
-				rp.ErrorCode = codeOf(denied[i])
-			case !validTopicName(t.Topic):
-				rp.ErrorCode = errcode.UnknownTopicOrPartition
-			default:
-				a := results[0]
-				results = results[1:]
-				rp.LowWatermark, rp.ErrorCode = a.LogStart, codeOf(c.logUnexpected(r, a.Err))
+			if valid {
+				result, results = results[0], results[1:]
 			}
+			rp := kmsg.NewDeleteRecordsResponseTopicPartition()
+			rp.Partition, rp.LowWatermark = p.Partition, result.LogStart
+			rp.ErrorCode, _ = c.topicError(r, result.Err)
 			rt.Partitions = append(rt.Partitions, rp)
 		}
 		resp.Topics = append(resp.Topics, rt)

@@ -1,7 +1,6 @@
 package kafkawire
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -9,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/queen"
-	"queenmq/queen/access"
 )
 
 // deleteTopics handles DeleteTopics (20) v0–6. Topics are identified by name or, from
@@ -42,7 +40,6 @@ func (c *conn) deleteTopics(ctx context.Context, r *request) (kmsg.Response, err
 	for _, t := range topics {
 		counts[refOf(t)]++
 	}
-	denied := c.deniedTopics(ctx, r, access.Delete, len(topics), func(i int) queen.QueueRef { return refOf(topics[i]) })
 	var refs []queen.QueueRef
 	var indexes []int // the index of each ref in resp.Topics
 	for _, t := range topics {
@@ -54,17 +51,17 @@ func (c *conn) deleteTopics(ctx context.Context, r *request) (kmsg.Response, err
 		delete(counts, ref)
 		rt := kmsg.NewDeleteTopicsResponseTopic()
 		rt.Topic, rt.TopicID = t.Topic, t.TopicID
-		if err := cmp.Or(checkDeletion(ref, times), denied[ref]); err != nil {
-			rt.ErrorCode, rt.ErrorMessage = codeOf(c.logUnexpected(r, err)), message(err)
+		if err := checkDeletion(ref, times); err != nil {
+			rt.ErrorCode, rt.ErrorMessage = c.topicError(r, err)
 		} else {
 			refs, indexes = append(refs, ref), append(indexes, len(resp.Topics))
 		}
 		resp.Topics = append(resp.Topics, rt)
 	}
-	for i, a := range deleteQueues(ctx, c.srv.engine, refs) {
+	for i, a := range c.caller(ctx, r).DeleteQueues(ctx, refs) {
 		rt := &resp.Topics[indexes[i]]
 		if a.Err != nil {
-			rt.ErrorCode, rt.ErrorMessage = codeOf(c.logUnexpected(r, a.Err)), message(a.Err)
+			rt.ErrorCode, rt.ErrorMessage = c.topicError(r, a.Err)
 		} else {
 			rt.Topic, rt.TopicID = &a.Queue.Name, a.Queue.TopicID
 		}
@@ -84,22 +81,4 @@ func checkDeletion(ref queen.QueueRef, times int) error {
 		return queen.ErrUnknownQueue
 	}
 	return nil
-}
-
-// batchDeleter is an Engine that deletes many queues faster together than one by one.
-type batchDeleter interface {
-	DeleteQueues(ctx context.Context, refs []queen.QueueRef) []queen.QueueAnswer
-}
-
-var _ batchDeleter = (*queen.Engine)(nil)
-
-func deleteQueues(ctx context.Context, e Engine, refs []queen.QueueRef) []queen.QueueAnswer {
-	if b, ok := e.(batchDeleter); ok {
-		return b.DeleteQueues(ctx, refs)
-	}
-	out := make([]queen.QueueAnswer, len(refs))
-	for i, ref := range refs {
-		out[i].Queue, out[i].Err = e.DeleteQueue(ctx, ref)
-	}
-	return out
 }

@@ -118,9 +118,9 @@ func (c *conn) describeResource(ctx context.Context, r *request, res configResou
 		return nil, err
 	}
 	if res.kind == kmsg.ConfigResourceTypeTopic {
-		q, err := c.srv.lookupTopic(ctx, res.name)
+		q, err := c.caller(ctx, r).DescribeConfigs(ctx, res.name)
 		if err != nil {
-			return nil, err
+			return nil, denial(access.KindTopic, err)
 		}
 		return topicconfig.Describe(&q), nil
 	}

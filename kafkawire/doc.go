@@ -45,7 +45,8 @@
 //     error closes the connection. errorTable maps engine errors to codes.
 //  2. Add a row to apiTable with the key, versions and frame size limit. ApiVersions,
 //     [Matrix] and the fuzz tests read that table. Declare the permissions in requires,
-//     and enforce them with request.require or conn.deniedTopics.
+//     and enforce them with request.require or conn.deniedTopics. An administrative
+//     request calls admin.Caller instead.
 //  3. For a group request, set groups in the row, call conn.checkCoordinator, and extend
 //     coordinator.GroupIDs and coordinator.NotCoordinatorResponse for forwarding.
 //  4. If the handler needs a new engine method, use an optional interface or a [Config]

@@ -66,8 +66,8 @@ func (c *conn) alterResource(ctx context.Context, r *request, res configResource
 		return err
 	}
 	patch.Validate = u.validateOnly
-	_, err = c.srv.engine.Configure(ctx, res.name, patch)
-	return err
+	_, err = c.caller(ctx, r).Configure(ctx, res.name, patch)
+	return denial(access.KindTopic, err)
 }
 
 func (c *conn) alterTopicDefaults(ctx context.Context, u configUpdate) error {

@@ -24,6 +24,7 @@ type Server struct {
 	cfg            Config // immutable after New
 	engine         Engine
 	admin          *admin.Service
+	trusted        admin.Caller      // for operations that were already authorized
 	txns           TransactionEngine // nil if the engine has no transactions
 	shares         ShareEngine       // nil if the engine has no share groups
 	log            *slog.Logger
@@ -84,7 +85,8 @@ func New(ctx context.Context, cfg Config) (*Server, error) {
 		conns:          make(map[*conn]struct{}),
 		perIP:          make(map[string]int),
 	}
-	s.admin = admin.New(admin.Config{Engine: cfg.Engine, Access: cfg.Access, Groups: s})
+	s.admin = admin.New(admin.Config{Engine: cfg.Engine, Access: cfg.Access, Groups: s, PartitionsMax: cfg.PartitionsMax})
+	s.trusted = admin.New(admin.Config{Engine: cfg.Engine, PartitionsMax: cfg.PartitionsMax}).As(ctx, nil)
 	s.txns, _ = cfg.Engine.(TransactionEngine)
 	s.shares, _ = cfg.Engine.(ShareEngine)
 	for _, a := range apiTable(cfg) {

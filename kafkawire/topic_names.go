@@ -1,32 +1,16 @@
 package kafkawire
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"strings"
 	"sync"
 
 	"queenmq/queen"
+	"queenmq/queen/admin"
 )
 
-// topicNameMax is Kafka's limit on the length of a topic name.
-const topicNameMax = 249
-
-// validTopicName reports whether name is a valid Kafka topic name. Queues with other names
-// are available only over HTTP.
-func validTopicName(name string) bool {
-	if name == "" || len(name) > topicNameMax || name == "." || name == ".." {
-		return false
-	}
-	for i := range len(name) {
-		switch b := name[i]; {
-		case 'a' <= b && b <= 'z', 'A' <= b && b <= 'Z', '0' <= b && b <= '9', b == '.', b == '_', b == '-':
-		default:
-			return false
-		}
-	}
-	return true
-}
+func validTopicName(name string) bool { return admin.ValidTopicName(name) }
 
 // listTopics returns all queues that are visible to Kafka clients.
 func (s *Server) listTopics(ctx context.Context) ([]queen.QueueAnswer, error) {
@@ -73,42 +57,10 @@ func (s *Server) lookupTopic(ctx context.Context, name string) (queen.Queue, err
 	if !validTopicName(name) {
 		return queen.Queue{}, fmt.Errorf("%w: %q is not a valid topic name", queen.ErrUnknownQueue, name)
 	}
-	found, err := s.engine.Queues(ctx, []queen.QueueRef{{Name: name}})
-	if err != nil {
-		return queen.Queue{}, err
-	}
-	return found[0].Queue, found[0].Err
+	return s.trusted.Queue(ctx, name)
 }
 
-// collisionChecker rejects a topic name that differs from another only in '.' and '_',
-// as Kafka does because their metric names would collide. It loads the existing names
-// once, when first needed.
-type collisionChecker struct {
-	srv      *Server
-	existing map[string]string // topic names by metricName
+// unknownTopic returns the error of an action on a name that Kafka forbids. A denial comes first.
+func unknownTopic(caller admin.Caller, a admin.Action, name string) error {
+	return cmp.Or(caller.Require(a, name, ""), fmt.Errorf("%w: %q", queen.ErrUnknownQueue, name))
 }
-
-func (t *collisionChecker) check(ctx context.Context, name string) error {
-	if !strings.ContainsAny(name, "._") {
-		return nil
-	}
-	if t.existing == nil {
-		queues, err := t.srv.engine.AllQueues(ctx)
-		if err != nil {
-			return err
-		}
-		t.existing = make(map[string]string)
-		for _, q := range queues {
-			if validTopicName(q.Name) {
-				t.existing[metricName(q.Name)] = q.Name
-			}
-		}
-	}
-	if other, ok := t.existing[metricName(name)]; ok && other != name {
-		return fmt.Errorf("%w: topic %q collides with existing topic %q", queen.ErrInvalidName, name, other)
-	}
-	t.existing[metricName(name)] = name
-	return nil
-}
-
-func metricName(name string) string { return strings.ReplaceAll(name, ".", "_") }

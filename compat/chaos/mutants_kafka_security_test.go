@@ -14,6 +14,6 @@ func init() {
 		"found[i].Err = r.require(access.Describe, access.Topic(ref.Name))",
 		"if found[i].Err = r.require(access.Describe, access.Topic(ref.Name)); found[i].Err != nil { if _, err := c.srv.lookupTopic(ctx, ref.Name); err != nil { found[i].Err = err } }")
 	add("a waiting Fetch is not authorized again", "TestRevocationEndsWaitingRequests", "fetch.go", "return errReadRevoked", "return nil")
-	add("a handler checks the wrong operation", "TestRequestsNeedTheirDeclaredPermissions", "delete_records.go", "access.Delete", "access.Describe")
+	add("a handler checks the wrong operation", "TestRequestsNeedTheirDeclaredPermissions", "../queen/admin/topic_deletion.go", "c.Require(DeleteQueue, ref.Name", "c.Require(DescribeQueue, ref.Name")
 	add("the throttle time is only advice", "TestQuotas", "conn_read.go", "c.awaitThrottle()", "")
 }

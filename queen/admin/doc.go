@@ -8,6 +8,9 @@
 // One table gives the permissions of each [Action]. An entry point also uses it to refuse a request
 // early, to hide a control, or to authorize an operation that only it offers.
 //
+// Queue options come from the engine's option table. [Caller.Configure] is the one rule for changing
+// them, and [OptionConfigs] gives the Kafka listener the topic configs that set them.
+//
 // Groups have the names that the engine uses: an empty name is the default group, and
 // [queen.KafkaGroupID] gives the id that Kafka clients and ACLs use.
 //

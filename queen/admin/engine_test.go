@@ -17,4 +17,10 @@ var _ interface {
 	queueFinder
 	queueProber
 	configurer
+	topicEngine
+	idFinder
+	queueDeleter
+	batchDeleter
+	truncater
+	offsetEngine
 } = (*queen.Engine)(nil)

@@ -29,6 +29,10 @@ type Config struct {
 	// Groups is optional. Without it, members cannot be listed, and a share group counts as in
 	// use only while it has a locked record.
 	Groups Groups
+	// Topics is optional. Without it, topics cannot be created or altered from topic configs.
+	Topics Topics
+	// PartitionsMax limits the partitions of a topic. 0 is unlimited.
+	PartitionsMax int
 }
 
 // ErrNotServed means that the Config lacks a dependency of the operation.

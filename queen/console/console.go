@@ -91,7 +91,7 @@ func newConsole(cfg Config, files fs.FS) (c *Console, err error) {
 	cfg.Log = cmp.Or(cfg.Log, slog.Default())
 	cfg.PartitionsMax = cmp.Or(cfg.PartitionsMax, 10_000)
 	c = &Console{cfg: cfg, engine: cfg.Engine, running: semaphore.NewWeighted(runningMax)}
-	c.admin = admin.New(admin.Config{Engine: cfg.Engine, Access: cfg.Access, Groups: cfg.Groups})
+	c.admin = admin.New(admin.Config{Engine: cfg.Engine, Access: cfg.Access, Groups: cfg.Groups, Topics: cfg.Topics})
 	c.routes = c.routeTable()
 	if c.assets, err = readAssets(files); err != nil {
 		return nil, err

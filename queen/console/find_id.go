@@ -4,7 +4,6 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen"
-	"queenmq/queen/admin"
 )
 
 // suggestionsMax limits the topic names offered for completion.
@@ -28,10 +27,7 @@ func (c *Console) findID(r *request) error {
 
 // searchID adds the matches to the page, and the message if there is exactly one.
 func (c *Console) searchID(r *request, page fields) error {
-	if err := r.caller.Require(admin.ReadQueue, r.Get("topic"), ""); err != nil {
-		return err
-	}
-	found, err := c.engine.FindID(r.ctx, queen.IDQuery{Queue: r.Get("topic"), Partition: r.Get("partition"), ID: []byte(r.Get("id"))})
+	found, err := r.caller.FindID(r.ctx, queen.IDQuery{Queue: r.Get("topic"), Partition: r.Get("partition"), ID: []byte(r.Get("id"))})
 	if err != nil {
 		return err
 	}

@@ -50,7 +50,7 @@ func (c *Console) addPartitions(r *request) error {
 	if err != nil {
 		return err
 	}
-	if _, err := c.engine.AddPartitions(r.ctx, name, n, true); err != nil {
+	if _, err := r.caller.AddPartitions(r.ctx, name, n, true); err != nil {
 		return err
 	}
 	back := link("/topic/partitions", "topic", name)
@@ -60,7 +60,7 @@ func (c *Console) addPartitions(r *request) error {
 	}); !ok {
 		return err
 	}
-	if _, err := c.engine.AddPartitions(r.ctx, name, n, false); err != nil {
+	if _, err := r.caller.AddPartitions(r.ctx, name, n, false); err != nil {
 		return err
 	}
 	return r.done(back, "The topic now has %d partitions.", n)

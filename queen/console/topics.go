@@ -84,7 +84,7 @@ func (c *Console) newTopicPage(r *request) error { return r.render("topic_new", 
 
 func (c *Console) createTopic(r *request) error {
 	name := strings.TrimSpace(r.Get("topic"))
-	if err := r.caller.Checker().RequireCreate(name); err != nil {
+	if err := r.caller.Checker().RequireCreate(name); err != nil { // before the form is parsed
 		return err
 	}
 	partitions, err := c.partitionCount(r)
@@ -101,7 +101,7 @@ func (c *Console) createTopic(r *request) error {
 			configs[s.Config] = new(s.ConfigValue(&options))
 		}
 	}
-	if _, err := c.cfg.Topics.Create(r.ctx, name, partitions, configs); err != nil {
+	if _, err := r.caller.CreateTopic(r.ctx, name, partitions, configs); err != nil {
 		return err
 	}
 	if !r.seesTopic(name) {
@@ -129,7 +129,7 @@ func (c *Console) deleteTopic(r *request) error {
 	}); !ok {
 		return err
 	}
-	if _, err := c.engine.DeleteQueue(r.ctx, queen.QueueRef{Name: name}); err != nil {
+	if _, err := r.caller.DeleteQueue(r.ctx, name); err != nil {
 		return err
 	}
 	return r.done(link("/topics"), "Deleted %s.", name)

@@ -1,28 +1,20 @@
 package httpapi
 
 import (
-	"context"
 	"encoding/base64"
+	"errors"
 	"net/http"
 	"slices"
 
 	"github.com/google/uuid"
 
 	"queenmq/queen"
+	"queenmq/queen/admin"
 	"queenmq/queen/api"
 )
 
-// idFinder is the optional part of an Engine that findID needs.
-type idFinder interface {
-	FindID(context.Context, queen.IDQuery) (queen.IDSearch, error)
-}
-
 // findID serves GET /api/v1/resources/queues/{queue}/ids.
 func (s *Server) findID(x *exchange) (answer, error) {
-	finder, supported := s.engine.(idFinder)
-	if !supported {
-		return answer{}, &problem{status: http.StatusNotFound, word: "no_such_route", text: "this server's engine cannot find ids"}
-	}
 	q := queen.IDQuery{Queue: x.names.queue}
 	err := eachParam(x.req.URL.RawQuery, func(name, v string) (err error) {
 		switch name {
@@ -50,8 +42,10 @@ func (s *Server) findID(x *exchange) (answer, error) {
 	}
 	ctx, cancel := x.context()
 	defer cancel()
-	found, err := finder.FindID(ctx, q)
-	if err != nil {
+	found, err := x.caller.FindID(ctx, q)
+	if errors.Is(err, admin.ErrNotServed) {
+		return answer{}, &problem{status: http.StatusNotFound, word: "no_such_route", text: "this server's engine cannot find ids"}
+	} else if err != nil {
 		return answer{}, err
 	}
 	stored := slices.ContainsFunc(found.Matches, func(m queen.IDMatch) bool { return m.Stored })

@@ -30,14 +30,11 @@ func (s *Server) listQueues(x *exchange) (answer, error) {
 func (s *Server) getQueue(x *exchange) (answer, error) {
 	ctx, cancel := x.context()
 	defer cancel()
-	got, err := s.engine.Queues(ctx, []queen.QueueRef{{Name: x.names.queue}})
+	q, err := x.caller.Queue(ctx, x.names.queue)
 	if err != nil {
 		return answer{}, err
 	}
-	if err := got[0].Err; err != nil {
-		return answer{}, err
-	}
-	return okJSON(apiQueue(&got[0].Queue)), nil
+	return okJSON(apiQueue(&q)), nil
 }
 
 // deleteQueue serves DELETE /api/v1/resources/queues/{queue}. It deletes the queue and its
@@ -45,7 +42,7 @@ func (s *Server) getQueue(x *exchange) (answer, error) {
 func (s *Server) deleteQueue(x *exchange) (answer, error) {
 	ctx, cancel := x.context()
 	defer cancel()
-	q, err := s.engine.DeleteQueue(ctx, queen.QueueRef{Name: x.names.queue})
+	q, err := x.caller.DeleteQueue(ctx, x.names.queue)
 	if err != nil {
 		return answer{}, err
 	}
@@ -137,14 +134,8 @@ func (s *Server) queuesNamed(ctx context.Context, caller admin.Caller, name stri
 	if name == "" {
 		return caller.AllQueues(ctx)
 	}
-	if err := caller.Require(admin.DescribeQueue, name, ""); err != nil {
-		return nil, err
-	}
-	got, err := s.engine.Queues(ctx, []queen.QueueRef{{Name: name}})
-	if err != nil {
-		return nil, err
-	}
-	return []queen.Queue{got[0].Queue}, got[0].Err
+	q, err := caller.Queue(ctx, name)
+	return []queen.Queue{q}, err
 }
 
 // depth serves GET /api/v1/resources/queues/{queue}/depth?group=&fromPartition=&limit=. It returns

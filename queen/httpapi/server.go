@@ -41,7 +41,7 @@ func New(cfg Config, e Engine) *Server {
 	cfg = cfg.withDefaults()
 	s := &Server{
 		cfg: cfg, engine: e, log: cfg.Logger,
-		admin:   admin.New(admin.Config{Engine: e, Access: cfg.Access, Groups: cfg.Groups}),
+		admin:   admin.New(admin.Config{Engine: e, Access: cfg.Access, Groups: cfg.Groups, Topics: cfg.Topics}),
 		metrics: newMetrics(cfg.Registry),
 		budget:  newBudget(cfg.InFlightBytesMax),
 		origin:  http.NewCrossOriginProtection(),

@@ -66,7 +66,7 @@ func (t *topicBody) readConfigs(r *reader) error {
 
 // createTopic serves POST /api/v1/resources/queues/{queue}.
 func (s *Server) createTopic(x *exchange) (answer, error) {
-	if err := x.caller.Checker().RequireCreate(x.names.queue); err != nil {
+	if err := x.caller.Checker().RequireCreate(x.names.queue); err != nil { // before the body is parsed
 		return answer{}, err
 	}
 	var t topicBody
@@ -78,7 +78,7 @@ func (s *Server) createTopic(x *exchange) (answer, error) {
 	}
 	ctx, cancel := x.context()
 	defer cancel()
-	q, err := s.cfg.Topics.Create(ctx, x.names.queue, t.partitions, t.configs)
+	q, err := x.caller.CreateTopic(ctx, x.names.queue, t.partitions, t.configs)
 	return answer{status: http.StatusCreated, body: encode(apiQueue(&q))}, err
 }
 
@@ -96,7 +96,7 @@ func (s *Server) growTopic(x *exchange) (answer, error) {
 	}
 	ctx, cancel := x.context()
 	defer cancel()
-	q, err := s.cfg.Topics.Grow(ctx, x.names.queue, t.partitions)
+	q, err := x.caller.AddPartitions(ctx, x.names.queue, t.partitions, false)
 	return okJSON(apiQueue(&q)), err
 }
 
@@ -114,13 +114,12 @@ func (s *Server) topicConfigs(x *exchange) (answer, error) {
 	}
 	ctx, cancel := x.context()
 	defer cancel()
-	found, err := s.engine.Queues(ctx, []queen.QueueRef{{Name: x.names.queue}})
-	if err != nil {
-		return answer{}, err
-	}
-	q, err := found[0].Queue, found[0].Err
-	if err == nil && len(t.configs) > 0 {
-		q, err = s.cfg.Topics.Alter(ctx, &q, t.configs)
+	var q queen.Queue
+	var err error
+	if x.req.Method == http.MethodPost {
+		q, err = x.caller.AlterConfigs(ctx, x.names.queue, t.configs)
+	} else {
+		q, err = x.caller.DescribeConfigs(ctx, x.names.queue)
 	}
 	if err != nil {
 		return answer{}, err

@@ -2,8 +2,8 @@ package topicconfig
 
 import (
 	"math"
-	"strconv"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -1,0 +1,118 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"queenmq/queen"
+)
+
+type offsetEngine interface {
+	Partitions(ctx context.Context, queue string, from, limit int) (page []queen.Partition, next int, err error)
+	GroupPositions(ctx context.Context, q queen.PositionsQuery) (*queen.PositionsPage, error)
+	Offsets(ctx context.Context, qs []queen.OffsetQuery) ([]queen.OffsetAnswer, error)
+}
+
+// OffsetPage holds an offset for each partition of a page.
+type OffsetPage struct {
+	Partitions []queen.Partition
+	Offsets    []int64
+	Next       int // the first partition number of the next page, or 0 after the last
+}
+
+// OffsetsAt returns, for up to 1,000 partitions, the first offset whose timestamp is at or after the
+// given time, or the end of the log if there is none.
+func (c Caller) OffsetsAt(ctx context.Context, queue string, fromPartition, limit int, at time.Time) (page OffsetPage, _ error) {
+	engine, err := authorized[offsetEngine](c, DescribeQueue, queue, "")
+	if err != nil {
+		return page, err
+	}
+	return readOffsets(ctx, engine, queue, fromPartition, limit, &at)
+}
+
+// readOffsets is OffsetsAt. Without a time, it returns the ends of the logs.
+func readOffsets(ctx context.Context, engine offsetEngine, queue string, from, limit int, at *time.Time) (page OffsetPage, err error) {
+	if limit < 1 || limit > partitionsMax {
+		limit = partitionsMax
+	}
+	if page.Partitions, page.Next, err = engine.Partitions(ctx, queue, from, limit); err != nil {
+		return page, err
+	}
+	var queries []queen.OffsetQuery
+	for _, p := range page.Partitions {
+		if page.Offsets = append(page.Offsets, p.LogEnd); at != nil { // negative timestamps have special meanings
+			queries = append(queries, queen.OffsetQuery{Partition: partitionOf(queue, p), Timestamp: max(at.UnixMilli(), 0), CurrentEpoch: -1})
+		}
+	}
+	if queries == nil {
+		return page, nil
+	}
+	found, err := engine.Offsets(ctx, queries)
+	for i, f := range found {
+		if f.Err != nil {
+			return page, f.Err
+		} else if f.Offset >= 0 {
+			page.Offsets[i] = f.Offset
+		}
+	}
+	return page, err
+}
+
+func partitionOf(queue string, p queen.Partition) queen.PartitionRef {
+	return queen.PartitionRef{Queue: queen.QueueRef{Name: queue}, Number: int32(p.Number)}
+}
+
+// Purge selects the messages to delete. Without Before and BeforeOffset, it selects all.
+type Purge struct {
+	Queue         string
+	Partition     string // empty: up to 1,000 partitions, starting at FromPartition
+	FromPartition int
+	Before        *time.Time
+	BeforeOffset  *int64 // requires Partition
+}
+
+// Purge raises log start offsets. It returns the partitions as they were, and their new log starts.
+func (c Caller) Purge(ctx context.Context, p Purge) (page OffsetPage, _ error) {
+	engine, err := authorized[interface {
+		offsetEngine
+		truncater
+	}](c, DeleteQueue, p.Queue, "")
+	limit := partitionsMax
+	switch {
+	case err != nil:
+		return page, err
+	case p.BeforeOffset != nil && (p.Partition == "" || p.Before != nil):
+		return page, invalid("beforeOffset: requires partition, and cannot be combined with before")
+	case p.Partition != "" && p.FromPartition > 0:
+		return page, invalid("fromPartition: cannot be combined with partition")
+	case p.Partition != "":
+		found, err := engine.GroupPositions(ctx, queen.PositionsQuery{Queue: p.Queue, Partition: p.Partition, Limit: 1})
+		if err != nil {
+			return page, err
+		}
+		if len(found.Partitions) == 0 {
+			return page, fmt.Errorf("%w: %q of queue %q", queen.ErrUnknownPartition, p.Partition, p.Queue)
+		}
+		p.FromPartition, limit = found.Partitions[0].Number, 1
+	}
+	if page, err = readOffsets(ctx, engine, p.Queue, p.FromPartition, limit, p.Before); err != nil {
+		return page, err
+	}
+	if p.Partition != "" {
+		page.Next = 0
+	}
+	truncations := make([]queen.Truncation, len(page.Partitions))
+	for i, partition := range page.Partitions {
+		truncations[i] = queen.Truncation{Partition: partitionOf(p.Queue, partition), Before: page.Offsets[i]}
+		if p.BeforeOffset != nil {
+			truncations[i].Before = *p.BeforeOffset
+		}
+	}
+	for i, t := range engine.Truncate(ctx, truncations) {
+		if page.Offsets[i] = t.LogStart; t.Err != nil {
+			return page, t.Err
+		}
+	}
+	return page, nil
+}

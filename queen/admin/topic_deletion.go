@@ -1,0 +1,110 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+
+	"queenmq/queen"
+	"queenmq/queen/access"
+)
+
+type (
+	queueDeleter interface {
+		DeleteQueue(ctx context.Context, ref queen.QueueRef) (queen.Queue, error)
+	}
+	// batchDeleter deletes many queues faster together than one by one.
+	batchDeleter interface {
+		DeleteQueues(ctx context.Context, refs []queen.QueueRef) []queen.QueueAnswer
+	}
+	truncater interface {
+		Truncate(ctx context.Context, ts []queen.Truncation) []queen.Truncated
+	}
+)
+
+// DeleteQueue deletes a queue and its messages.
+func (c Caller) DeleteQueue(ctx context.Context, name string) (queen.Queue, error) {
+	a := c.DeleteQueues(ctx, []queen.QueueRef{{Name: name}})[0]
+	return a.Queue, a.Err
+}
+
+// DeleteQueues is [queen.Engine.DeleteQueues]. Each queue is authorized separately.
+func (c Caller) DeleteQueues(ctx context.Context, refs []queen.QueueRef) []queen.QueueAnswer {
+	engine, unsupported := engineAs[queueDeleter](c)
+	failure := func(err error) queen.QueueAnswer { return queen.QueueAnswer{Err: err} }
+	return callPermitted(refs, c.mayDelete(ctx, refs), unsupported, failure, func(refs []queen.QueueRef) []queen.QueueAnswer {
+		if batch, ok := engine.(batchDeleter); ok {
+			return batch.DeleteQueues(ctx, refs)
+		}
+		results := make([]queen.QueueAnswer, len(refs))
+		for i, ref := range refs {
+			results[i].Queue, results[i].Err = engine.DeleteQueue(ctx, ref)
+		}
+		return results
+	})
+}
+
+// Truncate is [queen.Engine.Truncate]. Each queue is authorized separately.
+func (c Caller) Truncate(ctx context.Context, ts []queen.Truncation) []queen.Truncated {
+	refs := make([]queen.QueueRef, len(ts))
+	for i, t := range ts {
+		refs[i] = t.Partition.Queue
+	}
+	engine, unsupported := engineAs[truncater](c)
+	failure := func(err error) queen.Truncated { return queen.Truncated{Err: err, LogStart: -1} }
+	return callPermitted(ts, c.mayDelete(ctx, refs), unsupported, failure, func(ts []queen.Truncation) []queen.Truncated { return engine.Truncate(ctx, ts) })
+}
+
+// mayDelete requires DeleteQueue for each queue. The denial of a topic id does not reveal the name.
+func (c Caller) mayDelete(ctx context.Context, refs []queen.QueueRef) []error {
+	errs := make([]error, len(refs))
+	if c.Exempt() {
+		return errs
+	}
+	var ids []queen.QueueRef
+	var positions []int
+	for i, ref := range refs {
+		switch {
+		case ref.Name == "":
+			ids, positions = append(ids, ref), append(positions, i)
+		case i > 0 && ref == refs[i-1]:
+			errs[i] = errs[i-1]
+		default:
+			errs[i] = c.Require(DeleteQueue, ref.Name, "")
+		}
+	}
+	var found []queen.QueueAnswer
+	engine, err := engineAs[queueFinder](c)
+	if err == nil && ids != nil {
+		found, err = engine.Queues(ctx, ids)
+	}
+	for j, i := range positions {
+		if errs[i] = err; err == nil {
+			errs[i] = found[j].Err
+		}
+		if errs[i] == nil {
+			errs[i] = access.Redact(c.Require(DeleteQueue, found[j].Queue.Name, ""), "the topic with this id")
+		}
+	}
+	return errs
+}
+
+// callPermitted passes the items without an error to call, and returns one result for each item.
+// A common error applies to every item that has none of its own.
+func callPermitted[Item, Result any](items []Item, errs []error, common error, failure func(error) Result, call func([]Item) []Result) []Result {
+	results := make([]Result, len(items))
+	var permitted []Item
+	var positions []int
+	for i, item := range items {
+		if err := cmp.Or(errs[i], common); err != nil {
+			results[i] = failure(err)
+		} else {
+			permitted, positions = append(permitted, item), append(positions, i)
+		}
+	}
+	if permitted != nil {
+		for i, result := range call(permitted) {
+			results[positions[i]] = result
+		}
+	}
+	return results
+}

@@ -1,0 +1,140 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"queenmq/queen"
+)
+
+// Topics translates Kafka's topic configs and knows the Kafka listener's limits. It checks no
+// permissions. kafkawire.TopicAdmin implements it on top of [Caller.CreateQueue],
+// [Caller.AddPartitions] and [Caller.Configure]. Its methods Grow and Alter are used if it has them.
+type Topics interface {
+	// Create creates a topic. A partition count of 0 selects the broker's default.
+	Create(ctx context.Context, name string, partitions int, configs map[string]*string) (queen.Queue, error)
+}
+
+type (
+	topicGrower interface {
+		Grow(ctx context.Context, name string, total int) (queen.Queue, error)
+	}
+	topicAlterer interface {
+		Alter(ctx context.Context, q *queen.Queue, configs map[string]*string) (queen.Queue, error)
+	}
+	topicEngine interface {
+		queueLister
+		CreateQueue(ctx context.Context, n queen.NewQueue) (queen.Queue, error)
+		AddPartitions(ctx context.Context, name string, count int, validate bool) (queen.Queue, error)
+	}
+	idFinder interface {
+		FindID(ctx context.Context, q queen.IDQuery) (queen.IDSearch, error)
+	}
+)
+
+var errNoTopics = fmt.Errorf("%w: this server does not manage topics", ErrNotServed)
+
+// CreateTopic creates a topic from topic configs, through Config.Topics.
+func (c Caller) CreateTopic(ctx context.Context, name string, partitions int, configs map[string]*string) (queen.Queue, error) {
+	if err := c.check.RequireCreate(name); err != nil {
+		return queen.Queue{}, err
+	}
+	if c.cfg.Topics == nil {
+		return queen.Queue{}, errNoTopics
+	}
+	return c.cfg.Topics.Create(ctx, name, partitions, configs)
+}
+
+// NewTopic is a topic to create.
+type NewTopic struct {
+	queen.NewQueue
+	// PartitionsErr and OptionsErr are the errors of translating a request to those fields.
+	// CreateQueue returns them in Kafka's order of precedence.
+	PartitionsErr, OptionsErr error
+	// Names is optional. The topics of one request share it, so that existing names are read once.
+	Names *TopicNames
+}
+
+// CreateQueue creates a topic under Kafka's rules for names and Config.PartitionsMax.
+func (c Caller) CreateQueue(ctx context.Context, t NewTopic) (queen.Queue, error) {
+	engine, unsupported := engineAs[topicEngine](c)
+	err := cmp.Or(c.check.RequireCreate(t.Name), unsupported, checkTopicName(t.Name), t.PartitionsErr, c.checkPartitions(t.Partitions), t.OptionsErr)
+	if err == nil {
+		err = cmp.Or(t.Names, &TopicNames{}).add(ctx, engine, t.Name)
+	}
+	if err != nil {
+		return queen.Queue{}, err
+	}
+	return engine.CreateQueue(ctx, t.NewQueue)
+}
+
+func (c Caller) checkPartitions(n int) error {
+	switch limit := c.cfg.PartitionsMax; {
+	case n < 1:
+		return fmt.Errorf("%w: %d, must be at least 1", queen.ErrInvalidPartitions, n)
+	case limit > 0 && n > limit:
+		return fmt.Errorf("%w: %d exceeds the broker's limit of %d", queen.ErrInvalidPartitions, n, limit)
+	}
+	return nil
+}
+
+// AddPartitions is [queen.Engine.AddPartitions], within the limit of Config.PartitionsMax or
+// Config.Topics.
+func (c Caller) AddPartitions(ctx context.Context, name string, total int, validate bool) (queen.Queue, error) {
+	if err := cmp.Or(c.Require(AddPartitions, name, ""), queen.ValidateName("queue", name)); err != nil {
+		return queen.Queue{}, err
+	}
+	if topics, ok := c.cfg.Topics.(topicGrower); ok && !validate {
+		return topics.Grow(ctx, name, total)
+	}
+	engine, err := engineAs[topicEngine](c)
+	// For a total below 1, the engine first reports whether the topic exists.
+	if err := cmp.Or(err, c.checkPartitions(max(total, 1))); err != nil {
+		return queen.Queue{}, err
+	}
+	return engine.AddPartitions(ctx, name, total, validate)
+}
+
+// Queue describes a queue.
+func (c Caller) Queue(ctx context.Context, name string) (queen.Queue, error) {
+	return c.queueFor(ctx, DescribeQueue, name)
+}
+
+// DescribeConfigs returns a queue to a caller that may see its topic configs.
+func (c Caller) DescribeConfigs(ctx context.Context, name string) (queen.Queue, error) {
+	return c.queueFor(ctx, DescribeQueueConfigs, name)
+}
+
+// AlterConfigs changes topic configs through Config.Topics. A nil value restores the default.
+func (c Caller) AlterConfigs(ctx context.Context, name string, configs map[string]*string) (queen.Queue, error) {
+	q, err := c.queueFor(ctx, AlterQueueConfigs, name)
+	if err != nil || len(configs) == 0 {
+		return q, err
+	}
+	if topics, ok := c.cfg.Topics.(topicAlterer); ok {
+		return topics.Alter(ctx, &q, configs)
+	}
+	return queen.Queue{}, errNoTopics
+}
+
+func (c Caller) queueFor(ctx context.Context, a Action, name string) (queen.Queue, error) {
+	engine, err := authorized[queueFinder](c, a, name, "")
+	if err != nil {
+		return queen.Queue{}, err
+	}
+	found, err := engine.Queues(ctx, []queen.QueueRef{{Name: name}})
+	if err != nil {
+		return queen.Queue{}, err
+	}
+	return found[0].Queue, found[0].Err
+}
+
+// FindID is [queen.Engine.FindID].
+func (c Caller) FindID(ctx context.Context, q queen.IDQuery) (queen.IDSearch, error) {
+	engine, err := authorized[idFinder](c, ReadQueue, q.Queue, "")
+	if err != nil {
+		return queen.IDSearch{}, err
+	}
+	return engine.FindID(ctx, q)
+}
