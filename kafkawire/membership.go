@@ -130,7 +130,7 @@ func brokerError(b queen.Broker, err error) error {
 	case errors.Is(err, kerr.GroupAuthorizationFailed), errors.Is(err, kerr.TopicAuthorizationFailed):
 		return fmt.Errorf("%w: this needs the describe permission on the group and on its members' topics", access.ErrDenied)
 	}
-	return fmt.Errorf("%w, and broker %d did not provide it: %w", queen.ErrNotCoordinator, b.ID, err)
+	return fmt.Errorf("%w, and the request to broker %d failed; try again: %w", queen.ErrNotCoordinator, b.ID, err)
 }
 
 func classicMembership(g kmsg.DescribeGroupsResponseGroup) queen.GroupMembership {

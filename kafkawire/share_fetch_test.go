@@ -142,7 +142,7 @@ func (s *shareSite) storedGroupWinsARaceForItsName() {
 		pollUntil(s.t, "the broker coordinates the group", func() bool { return s.engine.Coordinator(name).Mine })
 		join(name)
 		s.admin.shareHeartbeat(shareJoin(name, "m", s.name), errcode.GroupIDNotFound)
-		s.realm.must(s.engine.InitShareGroup(s.t.Context(), name, nil))
+		s.realm.must(s.realm.db.InitShareGroup(s.t.Context(), name, 0, nil, nil))
 		s.admin.shareHeartbeat(shareJoin(name, "m", s.name), errcode.None)
 		s.admin.want("second join", s.admin.heartbeat(consumerJoin(name, "c", s.name)).ErrorCode, errcode.GroupIDNotFound)
 		pollUntil(s.t, "the consumer's records are deleted", func() bool {

@@ -171,7 +171,7 @@ func (f *fixture) wantOffsets(group string, want ...int64) {
 			got = *offset
 		}
 		if got != want[i] {
-			f.t.Errorf("%s is at offset %d in %s, want %d", group, got, topic, want[i])
+			f.t.Fatalf("%s is at offset %d in %s, want %d", group, got, topic, want[i])
 		}
 	}
 }

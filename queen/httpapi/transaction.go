@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"bytes"
-	"math/rand/v2"
 	"net/http"
 	"slices"
 	"strings"
@@ -77,17 +76,13 @@ func (s *Server) transaction(x *exchange) (answer, error) {
 	return ok(t.appendCommit(nil, &got)), nil
 }
 
-// leaseOf parses a lease id. A malformed or nil id becomes a random one, which matches no live
+// leaseOf parses a lease id. A malformed or nil id becomes uuid.Max, which matches no
 // lease. uuid.Nil would instead mean that no lease was given.
 func leaseOf(text string) uuid.UUID {
 	if id, err := uuid.Parse(text); err == nil && id != uuid.Nil {
 		return id
 	}
-	var nobody uuid.UUID
-	for i := range nobody {
-		nobody[i] = byte(rand.Uint32())
-	}
-	return nobody
+	return uuid.Max
 }
 
 // readOperation reads one operation in two passes, because "type" may follow the other fields.
