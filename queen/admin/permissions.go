@@ -135,19 +135,29 @@ func (c Caller) missing(a Action, queue, group string) (access.Operation, access
 		return 0, access.Resource{}
 	}
 	named := access.Group(queen.KafkaGroupID(cmp.Or(group, access.DefaultGroupName)))
-	if open := group == "" && r.everyday; open && c.check.Denied(r.group, named) || !open && !c.check.Allowed(r.group, named) {
+	if (group != "" || !r.everyday) && !c.check.Allowed(r.group, named) {
 		return r.group, named
 	}
-	if group == "" && queue != "" {
-		part := access.DefaultGroupOf(queue)
-		if c.check.Denied(r.group, part) {
-			return r.group, part
-		}
-		if !r.everyday && c.check.Denied(access.Read, part) { // a read-only client changes nothing
-			return access.Read, part
-		}
+	if group != "" {
+		return 0, access.Resource{}
 	}
-	return 0, access.Resource{}
+	op := c.deniedOn(r, named)
+	if op == 0 && queue != "" {
+		named = access.DefaultGroupOf(queue)
+		op = c.deniedOn(r, named)
+	}
+	return op, named
+}
+
+// deniedOn returns the operation of a rule that an ACL denies on the default group, or zero.
+func (c Caller) deniedOn(r *rule, group access.Resource) access.Operation {
+	switch {
+	case c.check.Denied(r.group, group):
+		return r.group
+	case !r.everyday && c.check.Denied(access.Read, group): // a client that may not consume changes nothing
+		return access.Read
+	}
+	return 0
 }
 
 type queueProber interface {

@@ -85,12 +85,12 @@ func Restore(l Limits, now time.Time, records grouprecord.Set) (*Group, error) {
 	return g, nil
 }
 
-// ContinueSessions makes the sessions of a restored group end when they would have in the group
-// that was stored. Sessions that would have ended already, or were suspended, start again.
-func (g *Group) ContinueSessions(now time.Time, stored *Group) {
+// ContinueSessions gives the members of a restored group the session time that they had left when
+// the stored group stopped. The session of a member that was waiting for a response starts again.
+func (g *Group) ContinueSessions(stored *Group, stoppedFor time.Duration) {
 	for id, m := range g.members {
-		if was := stored.members[id]; was != nil && was.joinTicket == 0 && was.syncTicket == 0 && was.deadline.After(now) {
-			m.deadline = was.deadline
+		if was := stored.members[id]; was != nil && was.joinTicket == 0 && was.syncTicket == 0 {
+			m.deadline = was.deadline.Add(stoppedFor)
 		}
 	}
 }

@@ -174,3 +174,6 @@ func orEmpty(s *string) string {
 	}
 	return *s
 }
+
+// RebalanceTimeout returns the longest time between two polls of the member's application.
+func (m *Member) RebalanceTimeout() time.Duration { return m.rebalanceTimeout }

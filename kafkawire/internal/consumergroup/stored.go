@@ -202,12 +202,12 @@ func (g *Group) ResponsesLost() {
 // A cached image may be older than those, and would revoke partitions.
 func (g *Group) NeedsFreshImage() bool { return g.image != nil && g.image.restored }
 
-// ContinueSessions makes the sessions of a restored group end when they would have in the group
-// that was stored. Sessions that would have ended already start again.
-func (g *Group) ContinueSessions(now time.Time, stored *Group) {
+// ContinueSessions gives the members of a restored group the session time that they had left when
+// the stored group stopped.
+func (g *Group) ContinueSessions(stored *Group, stoppedFor time.Duration) {
 	for id, m := range g.members {
-		if was := stored.members[id]; was != nil && was.deadline.After(now) {
-			m.deadline = was.deadline
+		if was := stored.members[id]; was != nil {
+			m.deadline = was.deadline.Add(stoppedFor)
 		}
 	}
 }

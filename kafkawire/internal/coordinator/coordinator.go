@@ -46,7 +46,8 @@ type Coordinator struct {
 
 	mu          sync.Mutex
 	byName      map[string]*entry
-	slots       map[int]*slot // by number
+	slots       map[int]*slot             // by number
+	fenced      map[groupMember]time.Time // until when; see fenced.go
 	timers      timerHeap
 	bytes       int // of all groups
 	emptyGroups int // groups retained without members
@@ -61,7 +62,7 @@ func Open(ctx context.Context, cfg Config, ownerOf func(string) queen.Coordinati
 	c := &Coordinator{
 		cfg: cfg, ownerOf: ownerOf,
 		wake: make(chan struct{}, 1), loading: make(chan struct{}, 1), writes: make(chan struct{}, writesMax),
-		byName: map[string]*entry{}, slots: map[int]*slot{}, active: map[string]struct{}{},
+		byName: map[string]*entry{}, slots: map[int]*slot{}, active: map[string]struct{}{}, fenced: map[groupMember]time.Time{},
 	}
 	c.ctx, c.stop = context.WithCancel(ctx)
 	c.background.Go(func() { c.runTimers(c.ctx) })

@@ -41,7 +41,7 @@ type slot struct {
 	writing       bool              // a writer is running
 	rewrite       bool              // the next write must replace all records
 	databaseEpoch int32             // of the load or the latest rewrite
-	unloaded      []*entry          // see keepForReload
+	unloaded      []unloadedGroup   // see keepForReload
 
 	// Owned by the writer:
 	version int64
@@ -110,7 +110,7 @@ func (c *Coordinator) LoadAll(ctx context.Context) error {
 
 // unloadSlot removes the groups that remain from an earlier epoch of a slot, and returns those
 // kept for the reload.
-func (c *Coordinator) unloadSlot(number int) []*entry {
+func (c *Coordinator) unloadSlot(number int) []unloadedGroup {
 	c.mu.Lock()
 	old := c.slots[number]
 	c.mu.Unlock()
@@ -130,7 +130,7 @@ func (c *Coordinator) unloadSlot(number int) []*entry {
 
 // install adds a slot's groups to the registry, and then opens the slot for requests. It
 // ignores GroupsMax and BytesMax, because the members are already consuming.
-func (c *Coordinator) install(from queen.SlotRecords, databaseEpoch int32, unloaded []*entry) {
+func (c *Coordinator) install(from queen.SlotRecords, databaseEpoch int32, unloaded []unloadedGroup) {
 	s := &slot{
 		fence: from.Fence, unstored: map[string]uint64{}, progress: make(chan struct{}),
 		writing: true, // a writer would take the groups that are not yet installed for deleted

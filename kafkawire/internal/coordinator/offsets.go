@@ -17,7 +17,11 @@ func (c *Coordinator) ValidateOffsetFetch(name string, fence queen.Fence, member
 		return c.UnlessMoved(fence, errcode.None)
 	}
 	defer e.mu.Unlock()
-	return e.consumer.ValidateOffsetFetch(memberID, epoch)
+	code := e.consumer.ValidateOffsetFetch(memberID, epoch)
+	if code == errcode.None && memberID != nil {
+		c.unfence(name, *memberID)
+	}
+	return code
 }
 
 // ValidateCommit returns the error code for an OffsetCommit. refs lists the committed
@@ -27,6 +31,9 @@ func (c *Coordinator) ValidateOffsetFetch(name string, fence queen.Fence, member
 // group is also unknown after a database restore. A member id that looks genuine
 // therefore gets UNKNOWN_MEMBER_ID, which makes the client rejoin.
 func (c *Coordinator) ValidateCommit(name string, fence queen.Fence, memberID, instanceID string, generation int32, version int16, refs func(*consumergroup.TopicImage) []consumergroup.TopicPartition) int16 {
+	if c.isFenced(name, memberID) {
+		return errcode.UnknownMemberID // clients retry after STALE_MEMBER_EPOCH
+	}
 	e := c.lock(name, fence, false)
 	switch {
 	case e != nil && e.consumer != nil:

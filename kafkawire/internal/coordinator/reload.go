@@ -7,21 +7,30 @@ import "time"
 // records lack two things that are carried over in memory: the members of share groups, and session
 // deadlines, without which frequent seeks would keep a dead member in its group.
 
+// unloadedGroup is a group that waits for the reload of its slot.
+type unloadedGroup struct {
+	*entry
+	at time.Time
+}
+
 // keepForReload remembers a group that is being unloaded, if this broker still owns it in a later
 // epoch. The caller holds e.mu and c.mu.
 func (c *Coordinator) keepForReload(e *entry) {
 	if owner := c.ownerOf(e.name); e.slot != nil && !e.paused && owner.Mine && owner.Epoch > e.epoch {
-		e.slot.unloaded = append(e.slot.unloaded, e)
+		e.slot.unloaded = append(e.slot.unloaded, unloadedGroup{e, time.Now()})
 	}
 }
 
 // carryOver adds the unstored state of an unloaded group to a slot that is being installed.
-func (c *Coordinator) carryOver(old *entry, s *slot) {
+func (c *Coordinator) carryOver(old unloadedGroup, s *slot) {
 	old.mu.Lock() // waits for the call that unloaded it; nothing changes it afterwards
 	share, classic, consumer := old.share, old.classic, old.consumer
 	old.mu.Unlock()
 	e := c.lock(old.name, s.fence, false)
 	if e == nil && share == nil {
+		if consumer != nil {
+			c.fenceMembers(time.Now(), old.name, consumer)
+		}
 		return
 	}
 	if e == nil {
@@ -33,10 +42,10 @@ func (c *Coordinator) carryOver(old *entry, s *slot) {
 		c.mu.Unlock()
 	}
 	defer e.mu.Unlock()
-	if now := time.Now(); e.consumer != nil && consumer != nil {
-		e.consumer.ContinueSessions(now, consumer)
+	if e.consumer != nil && consumer != nil {
+		e.consumer.ContinueSessions(consumer, time.Since(old.at))
 	} else if e.classic != nil && classic != nil {
-		e.classic.ContinueSessions(now, classic)
+		e.classic.ContinueSessions(classic, time.Since(old.at))
 	}
 	c.refresh(e)
 }

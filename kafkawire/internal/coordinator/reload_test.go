@@ -53,20 +53,57 @@ func (s *recordingSlot) fence(group string) {
 	s.owner.Store(&owner)
 }
 
+const session = 10 * time.Second
+
+func openRecordingSlot(t *testing.T) (*Coordinator, *recordingSlot) {
+	s := &recordingSlot{}
+	s.owner.Store(&queen.Coordination{Fence: ownFence, Mine: true, Known: true})
+	c := Open(t.Context(), Config{
+		GroupsMax: 5, BytesMax: 1 << 20, Store: s, Log: slog.New(slog.DiscardHandler),
+		Classic:  classicgroup.Limits{MembersMax: 10, BytesMax: 1 << 20},
+		Consumer: consumergroup.Limits{MembersMax: 10, BytesMax: 1 << 20, SessionTimeout: session},
+		Share:    sharegroup.Limits{MembersMax: 10, BytesMax: 1 << 20},
+	}, func(string) queen.Coordination { return *s.owner.Load() })
+	t.Cleanup(c.Close)
+	synctest.Wait()
+	return c, s
+}
+
+func TestRemovedMemberCommitsOnlyAfterReadingItsOffsets(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, s := openRecordingSlot(t)
+		join := func(id string) int32 {
+			r := &consumergroup.HeartbeatRequest{MemberID: id, HasOwned: true, RebalanceTimeout: 8 * time.Second}
+			return c.ConsumerHeartbeat("g", s.owner.Load().Fence, r, consumergroup.NewTopicImage(nil)).Epoch
+		}
+		want := func(when, id string, epoch int32, code int16) {
+			if got := c.ValidateCommit("g", s.owner.Load().Fence, id, "", epoch, 9, nil); got != code {
+				t.Errorf("%s: code %d, want %d", when, got, code)
+			}
+		}
+		join("reads")
+		join("seeks")
+		synctest.Wait()
+		s.fence("g")
+		<-time.After(2 * time.Second)
+		want("without an epoch", "reads", -1, errcode.UnknownMemberID)
+		want("manual assignment", "", -1, errcode.None)
+		reads, seeks := join("reads"), join("seeks")
+		want("after rejoining", "reads", reads, errcode.UnknownMemberID)
+		want("a new member", "new", join("new"), errcode.None)
+		c.ValidateOffsetFetch("g", s.owner.Load().Fence, new("reads"), reads)
+		want("after reading offsets", "reads", reads, errcode.None)
+		want("another member", "seeks", seeks, errcode.UnknownMemberID)
+		<-time.After(8 * time.Second)
+		want("after the rebalance timeout", "seeks", seeks, errcode.None)
+	})
+}
+
 func TestFencingAGroupNeitherEndsNorExtendsOtherSessions(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		const session = 10 * time.Second
-		s := &recordingSlot{}
-		s.owner.Store(&queen.Coordination{Fence: ownFence, Mine: true, Known: true})
-		c := Open(t.Context(), Config{
-			GroupsMax: 5, BytesMax: 1 << 20, Store: s, Log: slog.New(slog.DiscardHandler),
-			Classic:  classicgroup.Limits{MembersMax: 10, BytesMax: 1 << 20},
-			Consumer: consumergroup.Limits{MembersMax: 10, BytesMax: 1 << 20, SessionTimeout: session},
-			Share:    sharegroup.Limits{MembersMax: 10, BytesMax: 1 << 20},
-		}, func(string) queen.Coordination { return *s.owner.Load() })
-		defer c.Close()
-		synctest.Wait()
+		c, s := openRecordingSlot(t)
 		stabilize(t, c, "classic")
 		stabilize(t, c, "fenced")
 		consumer := c.ConsumerHeartbeat("consumer", ownFence, &consumergroup.HeartbeatRequest{MemberID: "m", HasOwned: true}, consumergroup.NewTopicImage(nil))
@@ -75,11 +112,12 @@ func TestFencingAGroupNeitherEndsNorExtendsOtherSessions(t *testing.T) {
 			t.Fatal(consumer, share)
 		}
 		synctest.Wait()
-		for i, want := range []string{"[classic consumer share]", "[classic consumer share]", "[classic consumer share]", "[]"} {
+		for elapsed := 3; elapsed <= 21; elapsed += 3 { // each reload may pause the sessions for a second
 			s.fence("fenced")
 			<-time.After(3 * time.Second)
-			if got := fmt.Sprint(slices.Sorted(maps.Keys(c.List()))); got != want {
-				t.Errorf("after %d s: groups %s, want %s", 3*(i+1), got, want)
+			got := fmt.Sprint(slices.Sorted(maps.Keys(c.List())))
+			if elapsed < 9 && got != "[classic consumer share]" || elapsed > 15 && got != "[]" {
+				t.Errorf("after %d s: groups %s", elapsed, got)
 			}
 		}
 	})

@@ -111,7 +111,7 @@ var fixes = map[string]string{
 	"unknown_queue":     "list the queues with queen queue list",
 	"unknown_partition": "list the partitions with queen queue partitions",
 	"unknown_group":     "list the groups with queen group list",
-	"group_not_empty":   "wait for its leases to expire, or acknowledge the leased messages",
+	"group_not_empty":   "see who is consuming with queen group describe, or add --force",
 	"not_coordinator":   "retry the command; queen group get shows the offsets without the coordinator",
 	"no_such_route":     "check that --url has no extra path and that the broker is not older than this client (GET /health shows its version)",
 	"outcome_unknown":   "the request may have taken effect: retry the command, with the same --id for a push",

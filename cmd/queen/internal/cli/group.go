@@ -137,9 +137,6 @@ func (c *groupDeleteCommand) Run(env *command.Env) error {
 	}
 	return c.report(env, func(broker *client.Client) (*table, error) {
 		_, err := broker.DeleteGroup(env.Ctx, c.Group, c.Queue, query)
-		if client.HasCode(err, "group_not_empty") && !c.Force {
-			err = fmt.Errorf("%w with --force", err)
-		}
 		return oneCell("DELETED", c.Group), err
 	})
 }

@@ -61,6 +61,9 @@ func statusTable(ready bool, got *api.BrokerStatus) *table {
 	t.add("Cluster", got.ClusterID)
 	for _, b := range got.Brokers {
 		text := net.JoinHostPort(b.Kafka.Host, itoa(b.Kafka.Port))
+		if b.Kafka.Host == "" && b.Kafka.Port == 0 {
+			text = "no Kafka address"
+		}
 		if b.ID == got.BrokerID {
 			text += fmt.Sprintf(" (this broker: version %s, up %s)", got.Version, time.Duration(got.UptimeSeconds)*time.Second)
 		}
