@@ -45,7 +45,7 @@ RACE_SKIP := ^Test(MergedMemoryMissesNothing|BlockFindsWhat|Filter(IsAsPrecise|C
 TEST_FILES := '{{.ImportPath}}:{{join .TestGoFiles ","}}:{{join .XTestGoFiles ","}}'
 NOT_RACED = $(sort queenmq/dedup $(foreach p,$(filter-out $(shell $(GO) list -race -tags long -f $(TEST_FILES) $(RACE)), \
 	$(shell $(GO) list -tags long -f $(TEST_FILES) ./...)),$(firstword $(subst :, ,$(p)))))
-RELEASE_STEPS ?= clients diff mutants postgres-majors install-test chaos-all
+RELEASE_STEPS ?= compat-kafka clients sdk diff mutants postgres-majors install-test deploy-test chaos-all
 
 .PHONY: help
 help:
@@ -88,7 +88,7 @@ gate: check
 check: ## Run all tests, including the long ones, and all other checks; use before pushing
 	@.ci/need postgresql gcc
 	@$(MAKE) --no-print-directory -j2 kgo static
-	@$(MAKE) --no-print-directory test TAGS=long PKG='$(NOT_RACED)'
+	@$(MAKE) --no-print-directory test TAGS=long PKG='$(if $(filter queenmq/cmd/queen,$(NOT_RACED)),$(NOT_RACED),$(error go list failed))'
 	@$(MAKE) --no-print-directory race test-console test-s3 upgrade-test faults
 	@$(MAKE) --no-print-directory fuzz FUZZTIME=500x
 

@@ -27,7 +27,7 @@ type (
 // configs keep their values: resetting cleanup.policy could delete the only value of a key.
 //
 // On a Kafka topic, an option that is set or reset overrides the cluster-wide default, whatever its
-// value. To inherit the default again, delete the topic config in p.Configs.
+// value. To inherit the default again, call AlterConfigs with a nil value.
 func (c Caller) Configure(ctx context.Context, name string, p queen.OptionsPatch) (queen.Configured, error) {
 	var err error
 	if p.Existing {
@@ -43,11 +43,12 @@ func (c Caller) Configure(ctx context.Context, name string, p queen.OptionsPatch
 	if err != nil {
 		return queen.Configured{}, err
 	}
-	return engine.Configure(ctx, name, asMerge(p, found[0].Queue.Fixed))
+	return engine.Configure(ctx, name, asMerge(p, &found[0].Queue))
 }
 
-// asMerge adds the resets and the topic configs that a patch implies.
-func asMerge(given queen.OptionsPatch, topic bool) queen.OptionsPatch {
+// asMerge adds the resets and the topic configs that a patch implies. seen is the queue as it was
+// before the call, or zero.
+func asMerge(given queen.OptionsPatch, seen *queen.Queue) queen.OptionsPatch {
 	p := given
 	p.Merge, p.Configs = true, map[string]*string{}
 	if given.DedupWindowSeconds == nil && !given.Merge {
@@ -60,8 +61,10 @@ func asMerge(given queen.OptionsPatch, topic bool) queen.OptionsPatch {
 		}
 		switch {
 		case o.Config == "" || !reset && !o.In(&given):
-		case topic && o.BrokerConfig != "":
+		case seen.Fixed && o.BrokerConfig != "":
 			p.Configs[o.Config] = new(o.ConfigValue(new(p.Apply(queen.QueueOptions{}, queen.QueueOptions{}))))
+		case o.BrokerConfig != "" && seen.Options.Configs[o.Config] == "":
+			// A topic may be created first. Its override is recorded in SQL, unless the config is named.
 		default: // text that a Kafka client set earlier is now out of date
 			p.Configs[o.Config] = nil
 		}

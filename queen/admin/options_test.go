@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"maps"
 	"testing"
 
@@ -69,5 +70,27 @@ func TestAnOptionOverridesTheClusterDefaultWhateverItsValue(t *testing.T) {
 	got, err = c.Configure(t.Context(), "t", p)
 	if must(t, err); got.Queue.Options.Compression != "zstd" {
 		t.Errorf("after deleting the config: %+v", got)
+	}
+}
+
+// lateTopic is an engine on which a topic is created right after each lookup.
+type lateTopic struct {
+	*enginetest.Broker
+	t *testing.T
+}
+
+func (e lateTopic) Queues(ctx context.Context, refs []queen.QueueRef) ([]queen.QueueAnswer, error) {
+	defer enginetest.CreateTopic(e.t, e.Broker, refs[0].Name, 1)
+	return e.Broker.Queues(ctx, refs)
+}
+
+func TestRetentionHoldsOnATopicThatIsCreatedMeanwhile(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	setDefault(t, e, "retention.ms", "3600000", "604800000")
+	setDefault(t, e, "retention.bytes", "1000000", "-1")
+	got, err := New(Config{Engine: lateTopic{e, t}}).As(t.Context(), nil).Configure(t.Context(), "t", queen.OptionsPatch{RetentionMs: new(queen.TopicRetentionMs)})
+	if must(t, err); got.Created || got.Queue.Options.RetentionMs != queen.TopicRetentionMs || got.Queue.Options.RetentionBytes != -1 {
+		t.Errorf("%+v", got)
 	}
 }

@@ -84,6 +84,8 @@ func (c Caller) Purge(ctx context.Context, p Purge) (page OffsetPage, _ error) {
 		return page, err
 	case p.BeforeOffset != nil && (p.Partition == "" || p.Before != nil):
 		return page, invalid("beforeOffset: requires partition, and cannot be combined with before")
+	case p.BeforeOffset != nil && *p.BeforeOffset < 0:
+		return page, invalid("beforeOffset: must not be negative")
 	case p.Partition != "" && p.FromPartition > 0:
 		return page, invalid("fromPartition: cannot be combined with partition")
 	case p.Partition != "":

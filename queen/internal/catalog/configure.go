@@ -45,7 +45,7 @@ func (adm *Admin) Configure(ctx context.Context, name string, p model.OptionsPat
 	case errors.Is(err, store.ErrSourceNeedsWindow):
 		return model.Configured{}, fmt.Errorf("%w: queue %q has a deduplication source, which requires a deduplication window above 0", model.ErrInvalidConfig, name)
 	case errors.Is(err, store.ErrSourceOrCompact):
-		return model.Configured{}, model.DedupSourceWithCompactionError("its records")
+		return model.Configured{}, fmt.Errorf("%w: a dedup source cannot be combined with compaction: on %q, use either queen.dedup.source or cleanup.policy=compact", model.ErrInvalidConfig, name)
 	case errors.Is(err, store.ErrNotFound):
 		return model.Configured{}, model.UnknownQueueError(model.QueueRef{Name: name})
 	case err != nil:
