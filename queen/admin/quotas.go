@@ -46,7 +46,7 @@ func ParseQuota(entity access.QuotaEntity, key string, value *string) (access.Qu
 	text := strings.TrimSpace(*value)
 	n, err := strconv.ParseFloat(text, 64)
 	switch {
-	case err == nil && !(access.QuotaEnforced(key) && strings.HasSuffix(text, ".000")): // 1.000 may mean a thousand
+	case err == nil:
 	case !access.QuotaEnforced(key):
 		return change, invalid("quota %s must be a number, but is %.60q", key, text)
 	default:

@@ -40,7 +40,9 @@ func TestDeletionAndSeekDropPendingOffsets(t *testing.T) {
 		{"group", "[-1 -1 -1]", topic.deleteGroup},
 		{"group over HTTP", "[-1 -1 -1]", func(q topic) error { return e.DeleteGroupFrom(ctx, q.name, "", true) }},
 		{"one queue", "[-1 -1 7]", func(q topic) error { return e.DeleteGroupFrom(ctx, q.name, q.name, false) }},
-		{"seek", "[0 7 7]", func(q topic) error { return enginetest.ErrorOf(e.Seek(ctx, q.name, q.name, "0", queen.SeekTo{Start: true})) }},
+		{"seek", "[0 7 7]", func(q topic) error {
+			return enginetest.ErrorOf(e.Seek(ctx, q.name, q.name, "0", queen.SeekTo{Start: true}))
+		}},
 		{"one partition", "[-1 7 7]", func(q topic) error {
 			return enginetest.ErrorOf(e.DeleteOffsets(ctx, q.name, e.Coordinator(q.name).Fence, []queen.PartitionRef{q.at(0)}))
 		}},

@@ -79,8 +79,12 @@ func TestSeekAndForcedDeletionFenceOnlyTheGroupsMembers(t *testing.T) {
 	t.Parallel()
 	e, ctx := openCoordinated(t), t.Context()
 	changes := map[int64]func(name string) error{
-		0:  func(name string) error { return enginetest.ErrorOf(e.Seek(ctx, name, "t", "", queen.SeekTo{Start: true})) },
-		-1: func(name string) error { return e.DeleteGroupOffsets(ctx, queen.GroupDeletion{Group: name, Force: true}) },
+		0: func(name string) error {
+			return enginetest.ErrorOf(e.Seek(ctx, name, "t", "", queen.SeekTo{Start: true}))
+		},
+		-1: func(name string) error {
+			return e.DeleteGroupOffsets(ctx, queen.GroupDeletion{Group: name, Force: true})
+		},
 	}
 	for _, id := range []string{"g", "", "a\x00b"} {
 		name, _ := model.StoredGroupName(id)
