@@ -124,9 +124,10 @@ race: ## Run the tests, including the long ones, with the race detector, except 
 	@.ci/need postgresql pgbouncer gcc
 	$(GO) test -race $(TESTFLAGS) -tags long -skip '$(RACE_SKIP)' $(RACE)
 
+# One step at a time, so that make -j2 leaves the other job to kgo, which mostly waits.
 .PHONY: static
 static: ## Run the checks that start no broker: formatting, builds, linters and go.mod
-	@nice $(MAKE) --no-print-directory fmt-check builds lint lint-scripts tidy bin/race/queen
+	@MAKEFLAGS= nice $(MAKE) --no-print-directory fmt-check builds lint lint-scripts tidy bin/race/queen
 
 .PHONY: release-check
 release-check: ## Run the checks that take too long for check, and list the failures (RELEASE_STEPS='diff mutants')
