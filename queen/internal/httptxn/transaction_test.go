@@ -20,6 +20,9 @@ import (
 	"queenmq/store/storetest"
 )
 
+// messages is the number of messages with the ids in-0, in-1, …. Transactions append others after them.
+const messages = 6
+
 // txModel is an in-memory model of the stored state.
 type txModel struct {
 	logs   map[[2]string][]string // queue, partition → ids, generated ones empty
@@ -83,7 +86,7 @@ func (m *txModel) apply(tx queen.Transaction, window map[string]bool) (reason qu
 		ack := tx.Operations[a.ack].Ack
 		var off int
 		_, err := fmt.Sscanf(string(ack.TransactionID), "in-%d", &off)
-		if err != nil || m.lease == uuid.Nil || ack.LeaseID != m.lease || off >= m.end || off < m.next {
+		if err != nil || m.lease == uuid.Nil || ack.LeaseID != m.lease || off >= min(m.end, messages) || off < m.next {
 			fail(queen.RollbackAckRejected, a.at)
 			continue
 		}
@@ -146,7 +149,6 @@ func checkTransactions(t *rapid.T, brokers []*enginetest.Broker, prefix string) 
 	if _, err := brokers[0].Configure(ctx, off, queen.OptionsPatch{DedupWindowSeconds: &zero}); err != nil {
 		t.Fatal(err)
 	}
-	const messages = 6
 	var first []queen.Message
 	for i := range messages {
 		first = append(first, enginetest.Msg(in, "", fmt.Sprint("in-", i), "1"))
