@@ -169,7 +169,7 @@ func (l *packedLog) wantRead(ctx context.Context, t *testing.T, p *broker.Proces
 	if got := kcat(ctx, t, "-C", "-q", "-b", p.Kafka, "-t", l.tp.Name, "-p", "0", "-o", "beginning", "-e", "-f", "%o|%T|%k|%h|%s\n"); !bytes.Equal(got, want.Bytes()) {
 		t.Errorf("kcat from %d: %s", from, firstDifference(got, want.Bytes()))
 	}
-	native := func(how string, offset int64, d door) {
+	native := func(how string, offset int64, d httpMessage) {
 		t.Helper()
 		r := l.records[offset]
 		key := d.Key != nil && *d.Key == string(r.Key)
@@ -181,7 +181,7 @@ func (l *packedLog) wantRead(ctx context.Context, t *testing.T, p *broker.Proces
 		var a struct {
 			Entries []struct {
 				Records []struct {
-					door
+					httpMessage
 					Payload json.RawMessage
 				}
 				LogStartOffset int64
@@ -195,12 +195,12 @@ func (l *packedLog) wantRead(ctx context.Context, t *testing.T, p *broker.Proces
 		}
 		for _, r := range a.Entries[0].Records {
 			r.Data = r.Payload
-			native("fetch", offset, r.door)
+			native("fetch", offset, r.httpMessage)
 			offset++
 		}
 	}
 	for offset := from; offset < int64(len(l.records)); {
-		var a struct{ Messages []door }
+		var a struct{ Messages []httpMessage }
 		harness.Call(ctx, t, p, "GET", "/api/v1/pop/queue/"+l.tp.Name+"?batch=150&autoAck=true&consumerGroup="+group, nil, &a, http.StatusOK)
 		for _, d := range a.Messages {
 			native("pop", offset, d)

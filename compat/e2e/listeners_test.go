@@ -19,8 +19,8 @@ import (
 	"queenmq/compat/internal/harness"
 )
 
-// door is a message in an HTTP pop response, with its key, value and headers.
-type door struct {
+// httpMessage is a message in an HTTP pop response, with its key, value and headers.
+type httpMessage struct {
 	TransactionID *string `json:"transactionId"`
 	Data          json.RawMessage
 	DataBase64    *string
@@ -38,7 +38,7 @@ type door struct {
 }
 
 // value returns the message's value as bytes, or nil for a tombstone.
-func (d *door) value(t *testing.T) []byte {
+func (d *httpMessage) value(t *testing.T) []byte {
 	t.Helper()
 	switch {
 	case d.Tombstone:
@@ -59,7 +59,7 @@ func unBase64(t *testing.T, s string) []byte {
 }
 
 // headers returns the headers as "name=value", or "name null" for a null value.
-func (d *door) headers(t *testing.T) []string {
+func (d *httpMessage) headers(t *testing.T) []string {
 	t.Helper()
 	var all []string
 	for _, h := range d.Headers {
@@ -87,15 +87,15 @@ func kafkaHeaders(r *kgo.Record) []string {
 	return all
 }
 
-// TestBothDoorsSeeOneQueue checks that the HTTP and Kafka listeners each read what the other
+// TestBothListenersSeeOneQueue checks that the HTTP and Kafka listeners each read what the other
 // writes, with the same values, keys, headers, nulls, offsets and order.
-func TestBothDoorsSeeOneQueue(t *testing.T) {
+func TestBothListenersSeeOneQueue(t *testing.T) {
 	t.Parallel()
 	p := harness.Shared(t)
 	run := "-" + uuid.NewString()[:8]
-	popAll := func(ctx context.Context, t *testing.T, path string) []door {
+	popAll := func(ctx context.Context, t *testing.T, path string) []httpMessage {
 		t.Helper()
-		var a struct{ Messages []door }
+		var a struct{ Messages []httpMessage }
 		harness.Call(ctx, t, p, "GET", path, nil, &a, http.StatusOK, http.StatusNoContent)
 		return a.Messages
 	}
@@ -175,8 +175,8 @@ func TestBothDoorsSeeOneQueue(t *testing.T) {
 		t.Parallel()
 		ctx := harness.Within(t, 2*time.Minute)
 		const each = 500
-		cl := harness.Kafka(t, p, kgo.DefaultProduceTopic("both-doors"+run))
-		if _, err := kadm.NewClient(cl).CreateTopic(ctx, 1, 1, nil, "both-doors"+run); err != nil {
+		cl := harness.Kafka(t, p, kgo.DefaultProduceTopic("both-listeners"+run))
+		if _, err := kadm.NewClient(cl).CreateTopic(ctx, 1, 1, nil, "both-listeners"+run); err != nil {
 			t.Fatal(err)
 		}
 		done := make(chan error, 1)
@@ -192,7 +192,7 @@ func TestBothDoorsSeeOneQueue(t *testing.T) {
 		for i := range each / 5 {
 			var items []harness.Item
 			for n := range 5 {
-				items = append(items, harness.Item{Queue: "both-doors" + run, Partition: "0", Payload: fmt.Sprint("h", i*5+n)})
+				items = append(items, harness.Item{Queue: "both-listeners" + run, Partition: "0", Payload: fmt.Sprint("h", i*5+n)})
 			}
 			harness.Push(ctx, t, p, items...)
 		}
@@ -201,15 +201,15 @@ func TestBothDoorsSeeOneQueue(t *testing.T) {
 		}
 		var byKafka, byHTTP []string
 		next := map[byte]int{}
-		for i, r := range harness.ReadAll(ctx, t, p, "both-doors"+run, 2*each) {
+		for i, r := range harness.ReadAll(ctx, t, p, "both-listeners"+run, 2*each) {
 			byKafka = append(byKafka, fmt.Sprint(r.Offset, r.Value))
 			if want := fmt.Sprintf(`"%c%d"`, r.Value[1], next[r.Value[1]]); r.Offset != int64(i) || string(r.Value) != want {
-				t.Fatalf("record %d: offset %d, %s; want the next of its door, %s", i, r.Offset, r.Value, want)
+				t.Fatalf("record %d: offset %d, %s; want the next of its listener, %s", i, r.Offset, r.Value, want)
 			}
 			next[r.Value[1]]++
 		}
 		for len(byHTTP) < 2*each {
-			got := popAll(ctx, t, "/api/v1/pop/queue/both-doors"+run+"?batch=300&autoAck=true")
+			got := popAll(ctx, t, "/api/v1/pop/queue/both-listeners"+run+"?batch=300&autoAck=true")
 			if len(got) == 0 {
 				break
 			}
@@ -245,24 +245,24 @@ func TestBothDoorsSeeOneQueue(t *testing.T) {
 		}
 		var other kadm.Offsets
 		other.AddOffset("one-group"+run, 0, 2, -1)
-		if err := admin.CommitAllOffsets(ctx, "doors-other"+run, other); err != nil {
+		if err := admin.CommitAllOffsets(ctx, "listeners-other"+run, other); err != nil {
 			t.Fatal(err)
 		}
-		got := popAll(ctx, t, "/api/v1/pop/queue/one-group"+run+"?batch=4&consumerGroup=doors-same"+run)
+		got := popAll(ctx, t, "/api/v1/pop/queue/one-group"+run+"?batch=4&consumerGroup=listeners-same"+run)
 		var acks []map[string]any
 		for _, d := range got {
 			acks = append(acks, map[string]any{"transactionId": d.TransactionID, "partitionId": d.PartitionID, "leaseId": d.LeaseID, "status": "completed"})
 		}
-		harness.Call(ctx, t, p, "POST", "/api/v1/ack/batch", map[string]any{"acknowledgments": acks, "consumerGroup": "doors-same" + run}, nil, http.StatusOK)
-		if same, other := position("doors-same"+run), position("doors-other"+run); same != 4 || other != 2 {
+		harness.Call(ctx, t, p, "POST", "/api/v1/ack/batch", map[string]any{"acknowledgments": acks, "consumerGroup": "listeners-same" + run}, nil, http.StatusOK)
+		if same, other := position("listeners-same"+run), position("listeners-other"+run); same != 4 || other != 2 {
 			t.Errorf("after acks of 4 messages the group is at %d, another at %d; want 4 and 2", same, other)
 		}
 		var forward kadm.Offsets
 		forward.AddOffset("one-group"+run, 0, 8, -1)
-		if err := admin.CommitAllOffsets(ctx, "doors-same"+run, forward); err != nil {
+		if err := admin.CommitAllOffsets(ctx, "listeners-same"+run, forward); err != nil {
 			t.Fatal(err)
 		}
-		if got := popAll(ctx, t, "/api/v1/pop/queue/one-group"+run+"?batch=100&consumerGroup=doors-same"+run); len(got) != 2 || got[0].Offset != 8 {
+		if got := popAll(ctx, t, "/api/v1/pop/queue/one-group"+run+"?batch=100&consumerGroup=listeners-same"+run); len(got) != 2 || got[0].Offset != 8 {
 			t.Errorf("after a Kafka commit of 8: %d messages, want offsets 8 and 9", len(got))
 		}
 	})

@@ -134,7 +134,7 @@ func TestHTTPQueuesKeepTheirWindow(t *testing.T) {
 }
 
 // Concurrent HTTP and Kafka writes go to one log, and readers of both protocols see the same order.
-func TestBothDoorsShareOneLog(t *testing.T) {
+func TestBothListenersShareOneLog(t *testing.T) {
 	t.Parallel()
 	p, ctx := harness.Shared(t), harness.Within(t, time.Minute)
 	const name, n = "mixed", 500
@@ -162,15 +162,15 @@ func TestBothDoorsShareOneLog(t *testing.T) {
 		if r.Offset != int64(i) {
 			t.Fatalf("offset %d where %d is due", r.Offset, i)
 		}
-		var door string
+		var listener string
 		var k int
-		if _, err := fmt.Sscanf(string(r.Value), `"%5s%d"`, &door, &k); err != nil {
+		if _, err := fmt.Sscanf(string(r.Value), `"%5s%d"`, &listener, &k); err != nil {
 			continue // the initial message
 		}
-		if k != next[door] {
-			t.Fatalf("%s at %d, where %d of its door is due", r.Value, i, next[door])
+		if k != next[listener] {
+			t.Fatalf("%s at %d, where %d of its listener is due", r.Value, i, next[listener])
 		}
-		next[door]++
+		next[listener]++
 	}
 	var overHTTP []harness.Popped
 	for len(overHTTP) < 2*n+1 {
