@@ -32,7 +32,7 @@ var imports = map[string][]string{
 	"queen/httpapi":   {"queen", "queen/admin", "queen/api", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/model"},
 	"queen/console":   {"queen", "queen/admin", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/model"},
 	"queen/admin":     {"queen", "queen/parse", "queen/access", "queen/internal/model"},
-	"queen/access":    {"queen/access", "queen/access/token", "queen/internal/dbcall", "queen/internal/model", "store"},
+	"queen/access":    {"queen/access", "queen/access/token", "queen/internal/dbcall", "queen/internal/model", "queen/internal/throttle", "store"},
 	"queen":           {"store", "store/objects", "dedup"},
 	"queen/parse":     {},
 	"queen/api":       {},
@@ -75,7 +75,7 @@ var layers = map[string][][]string{
 		{"segment"},
 		{"record"},
 		{"dbcall"},
-		{"model"},
+		{"model", "throttle"},
 	},
 	"queen/broker": {
 		{"listenaddr", "tlsreload"},
@@ -93,8 +93,8 @@ var layers = map[string][][]string{
 		{"coordinator"},
 		{"groupmigration"},
 		{"classicgroup", "consumergroup", "sharegroup"},
-		{"fetchsession", "sharesession", "topicconfig", "placement", "sasl", "peer", "throttle"},
-		{"budget", "frame", "errcode", "grouprecord", "transcript"},
+		{"fetchsession", "sharesession", "topicconfig", "placement", "sasl", "peer"},
+		{"budget", "fairshare", "frame", "errcode", "grouprecord", "transcript"},
 	},
 }
 

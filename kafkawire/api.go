@@ -210,5 +210,5 @@ func (a *api) decode(p frame.Prefix, buf []byte, cfg *Config) (*request, error) 
 	if err := r.body.ReadFrom(body); err != nil {
 		return nil, frame.Errorf("%s version %d cannot be decoded: %v", a.name, p.Version, err)
 	}
-	return r, nil
+	return r, a.checkElements(r.body, r.size)
 }

@@ -79,6 +79,9 @@ type Config struct {
 	SessionPartitionsMax int
 	// ShareSessionsMax limits the share sessions. Further ones get
 	// SHARE_SESSION_LIMIT_REACHED. Default: 10,000.
+	//
+	// In the limits on share sessions and on groups, the usage of other users counts half. So
+	// no user can exhaust them for the others, and all together can reach twice a limit.
 	ShareSessionsMax int
 
 	// Groups configures consumer groups.

@@ -49,6 +49,14 @@ type request struct {
 	closeAfter error
 }
 
+// user returns the user whom the request counts against in broker-wide limits.
+func (r *request) user() string {
+	if r.identity == nil {
+		return ""
+	}
+	return r.identity.User
+}
+
 // awaitResponse waits for the response to a started request. A nil response writes nothing.
 // An error closes the connection.
 type awaitResponse func() (kmsg.Response, error)
@@ -93,6 +101,8 @@ type conn struct {
 	in    *bufio.Reader // owned by the read loop
 	queue chan *queuedRequest
 
+	produced bool // owned by the read loop; see awaitFirstProduce
+
 	// serial counts the requests that a Produce must not overtake: all unfinished requests
 	// except Produce requests that have started.
 	serial atomic.Int64
@@ -107,6 +117,7 @@ type conn struct {
 
 	// Owned by the write loop:
 	lastTxn        lastTxn
+	fetched        bool // see fetchThrottle
 	shareSessions  sharesession.Set
 	refusedClaims  bool // see refuseStaleClaims
 	forwarder      coordinator.Forwarder

@@ -88,6 +88,11 @@ func (c *conn) readRequest() (*request, error) {
 	if err := c.checkSession(p, a); err != nil {
 		return nil, err
 	}
+	if a.key == kmsg.Produce.Int16() && !c.produced {
+		if err := c.awaitFirstProduce(p); err != nil {
+			return nil, err
+		}
+	}
 	var held reservation
 	req, err := c.readRest(p, a, &held)
 	if err != nil {

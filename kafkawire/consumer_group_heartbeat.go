@@ -93,6 +93,7 @@ func (c *conn) consumerGroupHeartbeat(ctx context.Context, r *request) (kmsg.Res
 func (c *conn) submitHeartbeat(ctx context.Context, r *request, group string, fence queen.Fence, heartbeat *consumergroup.HeartbeatRequest,
 	image *consumergroup.TopicImage,
 ) consumergroup.Response {
+	heartbeat.User = r.user()
 	for {
 		result := c.srv.groups.ConsumerHeartbeat(group, fence, heartbeat, image)
 		if result.Wait == 0 {

@@ -28,7 +28,7 @@ func (c *conn) describeUserSCRAMCredentials(ctx context.Context, r *request) (km
 	}
 	byName := make(map[string]access.User, len(users))
 	for _, u := range users {
-		if byName[u.Name] = u; len(req.Users) == 0 && len(u.Credentials) > 0 {
+		if byName[u.Name] = u.User; len(req.Users) == 0 && len(u.Credentials) > 0 {
 			names = append(names, u.Name)
 		}
 	}

@@ -33,7 +33,7 @@
 //	internal/topicconfig     topic configs
 //	internal/sasl            SASL mechanisms
 //	internal/peer            TLS between brokers
-//	internal/throttle        byte rates for quotas
+//	internal/fairshare       each user's part of a broker-wide limit
 //	internal/budget          the byte semaphore behind the memory limits
 //	internal/frame           framing, headers, buffer pool
 //	internal/errcode         Kafka error codes

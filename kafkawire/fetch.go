@@ -35,7 +35,11 @@ func (c *conn) fetch(ctx context.Context, r *request) (kmsg.Response, error) {
 	// The wait can be long. Shrink the reservation from the worst case of decoding to the
 	// memory still in use.
 	req.Topics, req.ForgottenTopics = nil, nil
-	c.park(r, fetchBytes+partitionBytes*int64(len(plan.Partitions)))
+	req.MaxWaitMillis = c.parkFetch(r, fetchBytes+partitionBytes*int64(len(plan.Partitions)), req.MaxWaitMillis)
+	throttled := c.fetchThrottle(r)
+	if throttled > 0 {
+		req.MaxWaitMillis, req.MaxBytes = 0, 1 // reads the watermarks, which the response needs
+	}
 	results, err := c.readPartitions(reading, r, req, plan.Partitions)
 	for errors.Is(err, errReadRevoked) {
 		req.MaxWaitMillis = 0
@@ -48,8 +52,11 @@ func (c *conn) fetch(ctx context.Context, r *request) (kmsg.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+	for i := 0; throttled > 0 && i < len(results); i++ {
+		results[i].Batches = nil
+	}
 	sessionID, include := plan.Finish(results, time.Now())
-	resp.SessionID, resp.ThrottleMillis = sessionID, c.charge(r, access.ConsumerByteRate, recordBytes(results))
+	resp.SessionID, resp.ThrottleMillis = sessionID, max(throttled, c.charge(r, access.ConsumerByteRate, recordBytes(results)))
 	response := &fetchResponse{FetchResponse: resp, results: results}
 	if err := c.reserveResponse(r, response.memoryEstimate(include)); err != nil {
 		response.release()
@@ -161,11 +168,19 @@ func (c *conn) readPartitions(ctx context.Context, r *request, req *kmsg.FetchRe
 
 // fetchBytesMax applies the server's limit and the client's quota to a requested response size.
 func (c *conn) fetchBytesMax(r *request, requested int32) int {
-	bytesMax := min(int(max(0, requested)), c.srv.cfg.FetchBytesMax)
-	if rate, _, ok := c.quota(r, access.ConsumerByteRate); ok {
-		bytesMax = int(min(float64(bytesMax), rate)) // keeps the throttle time near one second
+	return c.meter(r, access.ConsumerByteRate).Allowance(min(int(max(0, requested)), c.srv.cfg.FetchBytesMax))
+}
+
+// unparkedWaitMillis limits the wait of a fetch that does not fit poolWaiting, and so holds memory
+// that other requests need. It is the default wait of Java's consumer.
+const unparkedWaitMillis = 500
+
+// parkFetch shrinks the reservation of a fetch to n bytes, and returns how long it may wait.
+func (c *conn) parkFetch(r *request, n int64, waitMillis int32) int32 {
+	if c.park(r, n); r.memory.bytes() > r.memory[poolWaiting] {
+		return min(waitMillis, unparkedWaitMillis)
 	}
-	return bytesMax
+	return waitMillis
 }
 
 var errReadRevoked = errors.New("the client may no longer read one of the topics")

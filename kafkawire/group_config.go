@@ -16,6 +16,7 @@ import (
 type GroupConfig struct {
 	// GroupsMax limits the groups held in memory. A join that would create another gets the
 	// retriable COORDINATOR_NOT_AVAILABLE. Default: 10,000.
+	// Users share this limit and BytesMax; see Config.ShareSessionsMax.
 	GroupsMax int
 	// MembersMax limits the members of a group (Kafka: group.max.size). Further members get
 	// GROUP_MAX_SIZE_REACHED. Default: 1,000.

@@ -51,7 +51,7 @@ func (c *conn) joinGroup(ctx context.Context, r *request) (kmsg.Response, error)
 		resp.ErrorCode = errcode.RebalanceInProgress
 		return resp, nil
 	}
-	join.ClientHost, join.SessionTimeout = c.clientHost(), session
+	join.User, join.ClientHost, join.SessionTimeout = r.user(), c.clientHost(), session
 	group := req.Group
 	c.releaseFrame(r)
 	ctx, stop := c.watchPermission(ctx, r, access.Read, access.Group(group))

@@ -3,6 +3,7 @@ package kafkawire
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -19,8 +20,8 @@ import (
 // topic is unknown. A failure must never look like that, or the client would apply
 // auto.offset.reset.
 //
-// Unlike in Kafka, a repeated group gets INVALID_REQUEST. Otherwise a small request could
-// cause a response of unlimited size.
+// Unlike in Kafka, a repeated group gets INVALID_REQUEST, and a repeated partition is listed
+// once. Otherwise a small request could cause a response of unlimited size.
 func (c *conn) offsetFetch(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.OffsetFetchRequest)
 	resp := req.ResponseKind().(*kmsg.OffsetFetchResponse)
@@ -86,6 +87,7 @@ func (c *conn) fetchGroupOffsets(ctx context.Context, r *request, g kmsg.OffsetF
 	if code == errcode.None && r.version >= 9 {
 		code = c.srv.groups.ValidateOffsetFetch(g.Group, fence, g.MemberID, g.MemberEpoch)
 	}
+	dropRepeatedPartitions(g.Topics)
 	var cursors []queen.Cursor
 	if code == errcode.None && (g.Topics == nil || len(g.Topics) > 0) {
 		fetch := c.srv.engine.FetchOffsets
@@ -111,6 +113,18 @@ func (c *conn) fetchGroupOffsets(ctx context.Context, r *request, g kmsg.OffsetF
 		c.addRequestedOffsets(r, g.Topics, denied, cursors, rg)
 	case code == errcode.None:
 		addAllOffsets(r, cursors, rg)
+	}
+}
+
+func dropRepeatedPartitions(topics []kmsg.OffsetFetchRequestGroupTopic) {
+	seen := map[queen.PartitionRef]bool{}
+	for i, t := range topics {
+		topics[i].Partitions = slices.DeleteFunc(t.Partitions, func(number int32) bool {
+			ref := partitionRef(t.Topic, t.TopicID, number)
+			repeated := seen[ref]
+			seen[ref] = true
+			return repeated
+		})
 	}
 }
 

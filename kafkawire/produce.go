@@ -163,7 +163,7 @@ func recordErrors(err error) (out []kmsg.ProduceResponseTopicPartitionErrorRecor
 func checkRecords(version int16, topic string, records []byte) error {
 	switch {
 	case version < 13 && !validTopicName(topic):
-		return fmt.Errorf("%w: %q is not a valid topic name", queen.ErrInvalidName, topic)
+		return fmt.Errorf("%w: %.250q is not a valid topic name", queen.ErrInvalidName, topic)
 	case len(records) == 0:
 		return fmt.Errorf("%w: no record batch", queen.ErrInvalidRecord)
 	case version < 7 && compression(records) == zstd:

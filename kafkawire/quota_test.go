@@ -60,3 +60,53 @@ func TestQuotas(t *testing.T) {
 		}
 	}
 }
+
+// limitUser gives the user u a quota of one byte per second, which a single record uses up for minutes.
+func limitUser(t *testing.T, quota string) *securedServer {
+	t.Helper()
+	realm := newRealm(t)
+	realm.grant("*", access.All, access.Topic("t"), access.Group("g"))
+	entity := access.QuotaEntity{User: access.QuotaName{Scope: access.ScopeNamed, Name: "u"}}
+	realm.must(realm.AlterQuotas(t.Context(), nil, []access.QuotaChange{{Entity: entity, Key: quota, Value: 1}}))
+	return realm.open(t)
+}
+
+func TestAFetchQuotaHoldsAcrossConnections(t *testing.T) {
+	t.Parallel()
+	d := limitUser(t, access.ConsumerByteRate)
+	ask[kmsg.Response](d.dial(), produceRequest(9, -1, "t", batch(nil, record{value: strings.Repeat("x", 500)})))
+	for i, step := range []struct {
+		user               string
+		records, throttled bool
+	}{{"u", true, true}, {"u", false, true}, {"u", false, true}, {"other", true, false}} {
+		resp := ask[*kmsg.FetchResponse](d.as(step.user), fetchRequest(12, "t", 0, time.Minute))
+		if p := fetched(resp); len(p.RecordBatches) > 0 != step.records || resp.ThrottleMillis > 0 != step.throttled || p.HighWatermark != 1 || p.ErrorCode != 0 {
+			t.Errorf("fetch %d: %d bytes, throttled for %d ms, high watermark %d, code %d; want %+v", i, len(p.RecordBatches), resp.ThrottleMillis, p.HighWatermark, p.ErrorCode, step)
+		}
+	}
+	if resp := ask[*kmsg.ShareFetchResponse](d.as("u"), shareFetchRequest("g", [16]byte{1}, 0)); resp.ErrorCode != 0 || resp.ThrottleMillis == 0 {
+		t.Errorf("a share fetch was not throttled: %+v", resp)
+	}
+}
+
+func TestAProduceQuotaHoldsAcrossConnections(t *testing.T) {
+	t.Parallel()
+	d := limitUser(t, access.ProducerByteRate)
+	first := d.as("u")
+	first.want("Produce", first.produceCode(), errcode.None)
+	d.as("u").send(oneRecord())
+	pollUntil(t, "the second connection is paused", func() bool {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		paused := 0
+		for c := range d.conns {
+			if c.throttleLeft() > 0 {
+				paused++
+			}
+		}
+		return paused == 2
+	})
+	if end := d.end("t", 0); end != 1 {
+		t.Errorf("%d records were stored, want only the first", end)
+	}
+}

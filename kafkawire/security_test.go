@@ -65,10 +65,11 @@ type securedServer struct {
 	saslAddr string
 }
 
-func (r *realm) open(t testing.TB) *securedServer {
+func (r *realm) open(t testing.TB, change ...func(*Config)) *securedServer {
 	key, err := NewPeerIdentity()
 	r.must(err)
-	d := &securedServer{realm: r, testServer: open(t, new(fakeTxns).install, func(c *Config) { c.Access, c.Peer = r.Service, key })}
+	change = append(change, new(fakeTxns).install, func(c *Config) { c.Access, c.Peer = r.Service, key })
+	d := &securedServer{realm: r, testServer: open(t, change...)}
 	d.fake.topic("t", 1)
 	d.saslAddr = d.listen(Listener{Name: "SASL", SASL: true})
 	return d

@@ -13,7 +13,6 @@ import (
 	"queenmq/kafkawire/internal/fetchsession"
 	"queenmq/kafkawire/internal/frame"
 	"queenmq/kafkawire/internal/sharesession"
-	"queenmq/kafkawire/internal/throttle"
 	"queenmq/queen"
 	"queenmq/queen/admin"
 )
@@ -44,7 +43,6 @@ type Server struct {
 	groups      *coordinator.Coordinator
 	topicCache  *coordinator.TopicCache
 	topicIDs    topicIDCache
-	usage       *throttle.Meter[quotaKey]
 
 	offsetsTopicState offsetsTopicState
 
@@ -80,7 +78,6 @@ func New(ctx context.Context, cfg Config) (*Server, error) {
 		topicCache:     coordinator.NewTopicCache(cfg.Engine, visible),
 		sessions:       fetchsession.NewCache(cfg.SessionsMax, cfg.SessionPartitionsMax),
 		shareBudget:    sharesession.NewBudget(cfg.ShareSessionsMax, cfg.SessionPartitionsMax),
-		usage:          throttle.New[quotaKey](),
 		listeners:      make(map[net.Listener]struct{}),
 		conns:          make(map[*conn]struct{}),
 		perIP:          make(map[string]int),

@@ -41,14 +41,18 @@ func (c *conn) shareFetch(ctx context.Context, r *request) (kmsg.Response, error
 		Consumer: session.Consumer, Acks: acks, Room: &resp.memory,
 		MaxRecords: int(req.MaxRecords), RecordLimit: req.ShareAcquireMode == acquireRecordLimit,
 		MaxBytes: c.fetchBytesMax(r, req.MaxBytes),
-		MaxWait:  min(max(0, time.Duration(req.MaxWaitMillis)*time.Millisecond), c.srv.cfg.FetchWaitMax),
 	}
 	if req.ShareSessionEpoch != sharesession.EpochClose && req.MaxRecords > 0 && req.MaxBytes > 0 {
-		fetch.Partitions = slices.Clone(session.Fetching)
+		if resp.ThrottleMillis = c.fetchThrottle(r); resp.ThrottleMillis == 0 {
+			fetch.Partitions = slices.Clone(session.Fetching)
+		} else {
+			req.MaxWaitMillis = 0
+		}
 	}
 	// The wait can be long. Shrink the reservation to the memory still in use.
 	req.Topics, req.ForgottenTopicsData = nil, nil
-	c.park(r, fetchBytes+partitionBytes*int64(len(fetch.Partitions)+len(acks))+ackBytesFactor*int64(r.size))
+	wait := c.parkFetch(r, fetchBytes+partitionBytes*int64(len(fetch.Partitions)+len(acks))+ackBytesFactor*int64(r.size), req.MaxWaitMillis)
+	fetch.MaxWait = min(max(0, time.Duration(wait)*time.Millisecond), c.srv.cfg.FetchWaitMax)
 	results := c.runShareFetch(ctx, r, fetch, req.IsRenewAck)
 	resp.unsent = results.unsent
 	switch req.ShareSessionEpoch {
@@ -66,7 +70,7 @@ func (c *conn) shareFetch(ctx context.Context, r *request) (kmsg.Response, error
 		}
 		size += batchBytes(result.Batches)
 	}
-	resp.ThrottleMillis = c.charge(r, access.ConsumerByteRate, size)
+	resp.ThrottleMillis = max(resp.ThrottleMillis, c.charge(r, access.ConsumerByteRate, size))
 	if err := c.reserveResponse(r, results.memoryEstimate()); err != nil {
 		resp.release()
 		resp.undo()

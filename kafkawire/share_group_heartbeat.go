@@ -33,7 +33,7 @@ func (c *conn) shareGroupHeartbeat(ctx context.Context, r *request) (kmsg.Respon
 	if fence, resp.ErrorCode = c.checkCoordinator(r, access.Read, req.GroupID); resp.ErrorCode != errcode.None {
 		return resp, nil
 	}
-	member := sharegroup.Profile{ID: req.MemberID, Rack: req.RackID, ClientID: r.clientID, ClientHost: c.clientHost()}
+	member := sharegroup.Profile{ID: req.MemberID, Rack: req.RackID, User: r.user(), ClientID: r.clientID, ClientHost: c.clientHost()}
 	var settings queen.GroupSettings
 	stays := req.MemberEpoch != sharegroup.EpochLeave
 	if stays {

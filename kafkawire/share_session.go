@@ -30,6 +30,7 @@ func (c *conn) advanceShareSession(r *request, req sharesession.Request) (*share
 	if err := r.require(access.Read, access.Group(req.Group)); err != nil {
 		return nil, err
 	}
+	req.User = r.user()
 	return c.shareSessions.Advance(req)
 }
 

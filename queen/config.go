@@ -56,7 +56,7 @@ type Config struct {
 	// AnswerBytesMax limits the memory of all responses that are not yet sent; default
 	// 256 MiB. Responses get smaller as it fills.
 	AnswerBytesMax       int
-	WaitersMax           int           // waiting reads, counted per partition, before reads are refused; default 1,000,000
+	WaitersMax           int           // waiting reads, counted per partition, before further reads poll; default 1,000,000
 	CatalogPartitionsMax int           // partitions in the catalog cache; default 200,000
 	CatalogEvery         time.Duration // interval of the poll for catalog changes; default 500 ms
 	PollMin, PollMax     time.Duration // interval of the poll for other brokers' writes; defaults 3 ms and 100 ms

@@ -18,11 +18,12 @@ var (
 
 // AccessRows is one version of all users, ACLs and client quotas.
 type AccessRows struct {
-	Version uuid.UUID
-	Secret  []byte
-	Users   []UserRow
-	ACLs    []ACLRow
-	Quotas  []QuotaRow
+	Version  uuid.UUID
+	Secret   []byte
+	Users    []UserRow
+	ACLs     []ACLRow
+	Quotas   []QuotaRow
+	Disabled []string // user names
 }
 
 // UserRow is a user with its SCRAM verifiers.
@@ -39,6 +40,7 @@ type CredentialRow struct {
 	Iterations int    `json:"iterations"`
 	StoredKey  []byte `json:"stored_key"`
 	ServerKey  []byte `json:"server_key"`
+	FromClient bool   `json:"from_client"`
 }
 
 // ACLRow is a row of acls.
@@ -70,11 +72,14 @@ type AccessChange struct {
 	InsertACLs   []ACLRow   `json:"insert_acls,omitempty"`
 	DeleteQuotas []QuotaRow `json:"delete_quotas,omitempty"`
 	InsertQuotas []QuotaRow `json:"insert_quotas,omitempty"`
+	EnableUsers  []string   `json:"enable_users,omitempty"`
+	DisableUsers []string   `json:"disable_users,omitempty"`
 }
 
 // Empty reports whether the change lists no row.
 func (c AccessChange) Empty() bool {
-	return len(c.DeleteUsers)+len(c.InsertUsers)+len(c.DeleteACLs)+len(c.InsertACLs)+len(c.DeleteQuotas)+len(c.InsertQuotas) == 0
+	return len(c.DeleteUsers)+len(c.InsertUsers)+len(c.DeleteACLs)+len(c.InsertACLs)+len(c.DeleteQuotas)+len(c.InsertQuotas)+
+		len(c.EnableUsers)+len(c.DisableUsers) == 0
 }
 
 // ReadAccess returns all users, ACLs and quotas, unless they are still at the known version.
@@ -94,3 +99,8 @@ func (db *DB) ChangeAccess(ctx context.Context, call, version uuid.UUID, change 
 
 // EnforcesAccess reports whether the broker's version knows about users and ACLs.
 func (b BrokerRow) EnforcesAccess() bool { return slices.Contains(b.Functions, "access_change_1") }
+
+// EnforcesDisabledUsers reports whether the broker's version refuses disabled users.
+func (b BrokerRow) EnforcesDisabledUsers() bool {
+	return slices.Contains(b.Functions, "access_change_2")
+}

@@ -30,7 +30,8 @@ type serveCommand struct {
 
 	securityFlags
 
-	Console bool `env:"QUEEN_CONSOLE" default:"true" negatable:"" help:"Serve the web console at /console/ on the HTTP addresses."`
+	Console    bool `env:"QUEEN_CONSOLE" default:"true" negatable:"" help:"Serve the web console at /console/ on the HTTP addresses."`
+	HTTPQuotas bool `env:"QUEEN_HTTP_QUOTAS" name:"http-quotas" help:"Apply the byte rate quotas to HTTP clients too. Above its quota, a client gets status 429 with Retry-After."`
 
 	MetricsAddr string `env:"QUEEN_METRICS_ADDR" address:"http" placeholder:"HOST:PORT" help:"Address on which to serve only metrics and health checks, without TLS or login (default: disabled)."`
 	DebugAddr   string `env:"QUEEN_DEBUG_ADDR" address:"http" placeholder:"HOST:PORT" help:"Loopback address on which to serve Go pprof profiles (default: disabled)."`
@@ -101,6 +102,7 @@ func (c *serveCommand) config() broker.Config {
 			DatabaseWait:               c.DatabaseWait,
 			ShutdownTimeout:            c.ShutdownTimeout,
 			Console:                    c.Console,
+			HTTPQuotas:                 c.HTTPQuotas,
 			DefaultStorage:             c.DefaultStorage,
 			DirectMinBytes:             c.DirectMinBytes,
 			LocalRetention:             c.LocalRetention,

@@ -76,6 +76,12 @@ func (a *auditLog) changed(by *Identity, before *Image, change store.AccessChang
 			log.Info("user deleted", "user", name)
 		}
 	}
+	for _, name := range change.DisableUsers {
+		log.Info("user disabled", "user", name)
+	}
+	for _, name := range change.EnableUsers {
+		log.Info("user enabled", "user", name)
+	}
 	for _, row := range change.DeleteACLs {
 		log.Info("ACL deleted", "acl", aclFromRow(row).String())
 	}
@@ -84,6 +90,9 @@ func (a *auditLog) changed(by *Identity, before *Image, change store.AccessChang
 		log.Info("ACL created", "acl", acl.String())
 		if warning := acl.Warning(); warning != "" {
 			log.Warn("an ACL does not match what it appears to", "acl", acl.String(), "reason", warning)
+		}
+		if warning := before.Lockout(acl); warning != "" {
+			log.Warn("an ACL closes resources that were open to all users", "acl", acl.String(), "reason", warning)
 		}
 	}
 	for _, row := range change.DeleteQuotas {

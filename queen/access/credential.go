@@ -48,6 +48,14 @@ type Credential struct {
 
 	salt, storedKey, serverKey []byte
 	id                         string // see Identity.Credential; set once it is stored
+	fromClient                 bool   // set with AlterCredentials
+}
+
+// derivedByBroker reports whether credentialsFor made the credential, together with those of the
+// other mechanisms. Release c8842a8 did not store the origin, so its credentials are recognized by
+// their form: the Java, Go and librdkafka admin clients choose salts of other lengths.
+func (c Credential) derivedByBroker() bool {
+	return !c.fromClient && len(c.salt) == sha256.Size && c.Iterations == IterationsMin
 }
 
 // NewCredential derives a verifier from the fields of Kafka's AlterUserScramCredentials.

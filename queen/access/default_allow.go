@@ -1,5 +1,10 @@
 package access
 
+import (
+	"fmt"
+	"strings"
+)
+
 // protectedResources holds the ACLs of all principals by resource type. It implements
 // Config.AllowIfNoACL, and is nil when that is off.
 type protectedResources map[Kind]*ruleSet
@@ -22,4 +27,27 @@ func (p protectedResources) open(resource Resource) bool {
 		set.eachMatch(resource.Name, func(rules []rule) { open = open && len(rules) == 0 })
 	}
 	return open
+}
+
+// Lockout returns a warning if creating a would take access from other users. That happens under
+// Config.AllowIfNoACL, where the first ACL of a resource closes it.
+func (m *Image) Lockout(a ACL) string {
+	resource, what := Resource{a.Kind, a.Name}, fmt.Sprintf("%s %.80q", a.Kind, a.Name)
+	switch {
+	case a.Kind == KindCluster:
+		resource, what = Cluster(), "the cluster"
+	case a.Pattern == Prefixed:
+		resource.Name += "\x00" // no literal ACL matches this name
+		what = fmt.Sprintf("each %s that starts with %.80q", a.Kind, a.Name)
+	case a.Name == Wildcard:
+		what = fmt.Sprintf("every %s", a.Kind)
+	}
+	if !m.protected.open(resource) || a.Permission == Allow && a.Principal == "User:"+Wildcard && a.Operation == All && a.Host == Wildcard {
+		return ""
+	}
+	warning := "the broker runs with --allow-if-no-acl, so this ACL closes " + what + " to all users who have no allow ACL for it"
+	if a.Permission == Deny && strings.HasPrefix(a.Principal, "User:") && a.Principal != "User:"+Wildcard {
+		warning += "; to revoke only one user, use queen user disable instead"
+	}
+	return warning
 }

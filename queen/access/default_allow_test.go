@@ -1,6 +1,7 @@
 package access
 
 import (
+	"strings"
 	"testing"
 
 	"queenmq/store"
@@ -26,6 +27,29 @@ func TestAllowIfNoACLOpensOnlyResourcesWithoutACLs(t *testing.T) {
 		}
 		if image.Allowed(Anonymous("::1"), Describe, Topic("logs")) {
 			t.Errorf("AllowIfNoACL %v: a removed user is allowed", on)
+		}
+	}
+}
+
+func TestAnACLThatClosesAResourceHasAWarning(t *testing.T) {
+	t.Parallel()
+	acl := func(principal string, permission Permission, pattern Pattern, name string) ACL {
+		return ACL{Kind: KindTopic, Pattern: pattern, Name: name, Principal: principal, Host: Wildcard, Operation: All, Permission: permission}
+	}
+	rows := store.AccessRows{ACLs: []store.ACLRow{acl("User:bob", Allow, Literal, "orders").row(), acl("User:bob", Allow, Prefixed, "pay").row()}}
+	for a, want := range map[ACL]string{
+		acl("User:leaver", Deny, Literal, "*"):        "every topic to all users who have no allow ACL for it; to revoke only one user, use queen user disable",
+		acl("User:ann", Allow, Literal, "logs"):       `closes topic "logs"`,
+		acl("User:ann", Allow, Prefixed, "orders"):    `each topic that starts with "orders"`,
+		acl("User:leaver", Deny, Literal, "orders"):   "",
+		acl("User:leaver", Deny, Prefixed, "payment"): "",
+		acl("User:*", Allow, Literal, "logs"):         "",
+	} {
+		if got := (&Service{cfg: Config{AllowIfNoACL: true}}).imageOf(rows).Lockout(a); !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%s: warning %q, want %q", a, got, want)
+		}
+		if got := (&Service{}).imageOf(rows).Lockout(a); got != "" {
+			t.Errorf("%s without AllowIfNoACL: warning %q", a, got)
 		}
 	}
 }

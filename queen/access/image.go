@@ -17,6 +17,7 @@ type Image struct {
 	version  uuid.UUID
 	secret   []byte
 	users    map[string]User
+	disabled map[string]bool
 	acls     []ACL
 	index    aclIndex
 	quotas   map[QuotaEntity]map[string]float64
@@ -30,11 +31,14 @@ type Image struct {
 
 func newImage(rows store.AccessRows) *Image {
 	m := &Image{
-		version: rows.Version, secret: rows.Secret, users: map[string]User{},
+		version: rows.Version, secret: rows.Secret, users: map[string]User{}, disabled: map[string]bool{},
 		quotas: quotasFromRows(rows.Quotas), replaced: make(chan struct{}),
 	}
 	for _, row := range rows.Users {
 		m.users[row.Name] = userFromRow(row, rows.Secret)
+	}
+	for _, name := range rows.Disabled {
+		m.disabled[name] = true
 	}
 	for _, row := range rows.ACLs {
 		m.acls = append(m.acls, aclFromRow(row))
@@ -80,7 +84,7 @@ func (m *Image) ACLs(f Filter) []ACL {
 // standing reports whether id still holds, and whether it is a superuser. A token or
 // certificate never is, or else its issuer could appoint superusers.
 func (m *Image) standing(id *Identity) (valid, superuser bool) {
-	if id == nil {
+	if id == nil || m.disables(id) {
 		return false, false
 	}
 	user, exists := m.users[id.User]
@@ -95,7 +99,7 @@ func (m *Image) standing(id *Identity) (valid, superuser bool) {
 	return valid, valid && user.Superuser
 }
 
-// Valid reports false if id's password was changed or its user removed, including
+// Valid reports false if id's password was changed or its user disabled or removed, including
 // ANONYMOUS. Such an identity is allowed nothing. Token expiry is [Identity.Expired].
 func (m *Image) Valid(id *Identity) bool {
 	valid, _ := m.standing(id)

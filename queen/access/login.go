@@ -26,7 +26,7 @@ func (s *Service) LoginConfigured() bool {
 // ErrLoginFailed. The login methods call it themselves; a listener calls it for input that
 // it cannot parse. reason must not contain anything the client sent.
 func (s *Service) FailLogin(ctx context.Context, host, user, reason string) error {
-	if _, exists := s.Image().users[user]; !exists {
+	if _, exists := s.Image().users[user]; !exists && !s.Image().disabled[user] {
 		user = "" // often a password typed into the wrong field
 	}
 	now := time.Now()
@@ -41,6 +41,14 @@ const wrongPassword = "unknown user or wrong password"
 // method, an error other than ErrLoginFailed means that the credentials could not be
 // checked, and that the client should retry.
 func (s *Service) LoginPassword(ctx context.Context, host, name, password string) (*Identity, error) {
+	id, err := s.checkPassword(ctx, host, name, password)
+	if err != nil {
+		return nil, err
+	}
+	return s.admit(ctx, id)
+}
+
+func (s *Service) checkPassword(ctx context.Context, host, name, password string) (*Identity, error) {
 	if !validName(name) || !validPassword(password) {
 		return nil, s.FailLogin(ctx, host, name, "malformed user name or password")
 	}
@@ -76,7 +84,7 @@ func (s *Service) LoginToken(ctx context.Context, host, raw string) (*Identity, 
 	case !validUserName(claims.User) || claims.User == AnonymousUser:
 		return nil, s.FailLogin(ctx, host, "", "the token has no usable user name")
 	}
-	return &Identity{User: claims.User, Roles: claims.Roles, Proof: ProofToken, Host: host, Expires: claims.Expires}, nil
+	return s.admit(ctx, &Identity{User: claims.User, Roles: claims.Roles, Proof: ProofToken, Host: host, Expires: claims.Expires})
 }
 
 // LoginCertificate names the client of a TLS connection. verifiedChains is the field of
@@ -89,7 +97,7 @@ func (s *Service) LoginCertificate(ctx context.Context, host string, verifiedCha
 	if !validUserName(name) || name == AnonymousUser {
 		return nil, s.FailLogin(ctx, host, "", "the client certificate has no usable "+s.cfg.CertificateUser)
 	}
-	return &Identity{User: name, Proof: ProofCertificate, Host: host}, nil
+	return s.admit(ctx, &Identity{User: name, Proof: ProofCertificate, Host: host})
 }
 
 var certificateNames = map[string]func(*x509.Certificate) string{

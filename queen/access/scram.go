@@ -64,7 +64,9 @@ func (x *SCRAM) Step(ctx context.Context, message []byte) (reply []byte, id *Ide
 		x.clientFirst, x.serverFirst = string(message), text
 		return []byte(text), nil, nil
 	}
-	id = passwordIdentity(name, x.host, x.credential.id)
+	if id, err = x.service.admit(ctx, passwordIdentity(name, x.host, x.credential.id)); err != nil {
+		return nil, nil, err
+	}
 	if !x.service.Image().Valid(id) {
 		return nil, nil, x.service.FailLogin(ctx, x.host, name, "the password changed during the login")
 	}

@@ -17,6 +17,7 @@ import (
 	"queenmq/queen/access/token"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/throttle"
 	"queenmq/store"
 )
 
@@ -59,6 +60,7 @@ type Service struct {
 	hasher   *hasher
 	failures failureCounts
 	pending  pendingLogins
+	usage    *throttle.Meter[usageKey]
 
 	// Only run reads from PostgreSQL, so an older image never replaces a newer one.
 	image       atomic.Pointer[Image]
@@ -99,7 +101,7 @@ func Open(ctx context.Context, cfg Config) (*Service, error) {
 		return nil, err
 	}
 	s := &Service{
-		cfg: cfg, audit: newAuditLog(cfg.Log, cfg.Registry), hasher: newHasher(),
+		cfg: cfg, audit: newAuditLog(cfg.Log, cfg.Registry), hasher: newHasher(), usage: throttle.New[usageKey](),
 		retrier: dbcall.Retrier{
 			DB: cfg.DB, Log: cfg.Log, WriteTimeout: writeTimeout, CallTimeout: callTimeout,
 			RetryMin: 20 * time.Millisecond, RetryMax: time.Second,

@@ -40,6 +40,9 @@ func (s *Service) CreateUser(ctx context.Context, by *Identity, name, password s
 		if exists {
 			return false, fmt.Errorf("%w: %q", ErrUserExists, name)
 		}
+		if s.Image().Disabled(name) {
+			return false, invalid("the name %q is disabled: enable it first, or choose another", name)
+		}
 		u.Superuser = superuser
 		if name != AnonymousUser || password != "" {
 			u.Credentials, err = credentialsFor(password)
@@ -74,9 +77,14 @@ func (s *Service) DeleteUser(ctx context.Context, by *Identity, name string) err
 	})
 }
 
-// EnsureSuperuser makes name a superuser with that password. If it already has the
+// EnsureSuperuser makes name an enabled superuser with that password. If it already has the
 // password, its sessions stay valid, so every broker can call this when it starts.
 func (s *Service) EnsureSuperuser(ctx context.Context, name, password string) error {
+	if s.Image().Disabled(name) {
+		if err := s.SetDisabled(ctx, nil, name, false); err != nil {
+			return err
+		}
+	}
 	return s.changeUser(ctx, nil, name, func(u *User, _ bool) (keep bool, err error) {
 		u.Superuser = true
 		differs := func(c Credential) bool { return !c.matches(password) }
@@ -89,6 +97,9 @@ func (s *Service) EnsureSuperuser(ctx context.Context, name, password string) er
 
 // AlterCredentials changes the verifiers of one user atomically. As in Kafka, the first
 // credential creates the user, and removing the last one deletes it.
+//
+// A password from CreateUser or UpdateUser is one password for all mechanisms, so setting any
+// credential replaces all of it. Credentials that were set here stay separate.
 func (s *Service) AlterCredentials(ctx context.Context, by *Identity, name string, set []Credential, remove []Mechanism) error {
 	return s.changeUser(ctx, by, name, func(u *User, _ bool) (keep bool, err error) {
 		for _, m := range remove {
@@ -101,7 +112,9 @@ func (s *Service) AlterCredentials(ctx context.Context, by *Identity, name strin
 			return false, errAnonymousPassword
 		}
 		for _, c := range set {
+			c.fromClient = true
 			u.dropCredential(c.Mechanism)
+			u.Credentials = slices.DeleteFunc(u.Credentials, Credential.derivedByBroker)
 			u.Credentials = append(u.Credentials, c)
 		}
 		return len(u.Credentials) > 0, nil
@@ -110,10 +123,12 @@ func (s *Service) AlterCredentials(ctx context.Context, by *Identity, name strin
 
 var errAnonymousPassword = fmt.Errorf("%w: %s stands for clients that do not log in, and cannot have a password", ErrBadCredential, AnonymousUser)
 
+var errUserName = fmt.Errorf("%w: a user name must be %s, and not *", ErrBadCredential, nameRule)
+
 // changeUser lets edit modify a copy of the user, and then stores or deletes it.
 func (s *Service) changeUser(ctx context.Context, by *Identity, name string, edit func(u *User, exists bool) (keep bool, err error)) error {
 	if !validUserName(name) {
-		return fmt.Errorf("%w: a user name must be %s, and not *", ErrBadCredential, nameRule)
+		return errUserName
 	}
 	return s.change(ctx, by, func(m *Image) (change store.AccessChange, err error) {
 		before, exists := m.users[name]
@@ -149,7 +164,7 @@ func sameCredentials(a, b User) bool {
 func (s *Service) checkDemotion(ctx context.Context, m *Image, by *Identity, name string) error {
 	// ANONYMOUS counts only if it is the caller, which proves that an open listener exists.
 	remains := func(u User) bool {
-		return u.Superuser && u.Name != name && (len(u.Credentials) > 0 || by != nil && by.Proof == ProofNone)
+		return u.Superuser && u.Name != name && !m.disabled[u.Name] && (len(u.Credentials) > 0 || by != nil && by.Proof == ProofNone)
 	}
 	if !slices.ContainsFunc(m.Users(), remains) {
 		return fmt.Errorf("%w: %q is the last superuser: first add another with `queen user add NAME --superuser`", ErrUnsafeChange, name)
@@ -171,6 +186,7 @@ func (u User) row() store.UserRow {
 	for _, c := range u.Credentials {
 		row.Credentials = append(row.Credentials, store.CredentialRow{
 			Mechanism: int8(c.Mechanism), Salt: c.salt, Iterations: c.Iterations, StoredKey: c.storedKey, ServerKey: c.serverKey,
+			FromClient: c.fromClient,
 		})
 	}
 	return row
@@ -181,7 +197,8 @@ func userFromRow(row store.UserRow, secret []byte) User {
 	for _, c := range row.Credentials {
 		u.Credentials = append(u.Credentials, Credential{
 			Mechanism: Mechanism(c.Mechanism), Iterations: c.Iterations, salt: c.Salt, storedKey: c.StoredKey, serverKey: c.ServerKey,
-			id: hex.EncodeToString(mac(sha256.New, secret, "credential"+string(c.StoredKey))[:16]),
+			fromClient: c.FromClient,
+			id:         hex.EncodeToString(mac(sha256.New, secret, "credential"+string(c.StoredKey))[:16]),
 		})
 	}
 	return u

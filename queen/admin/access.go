@@ -3,6 +3,8 @@ package admin
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 
 	"queenmq/queen/access"
 )
@@ -25,13 +27,38 @@ func (c Caller) image(ctx context.Context, a Action) (*access.Image, error) {
 	return service.Image(), err
 }
 
+// User is a stored user, or a disabled name for which no user is stored.
+type User struct {
+	access.User
+	Stored, Disabled bool
+}
+
 // Users returns all users, sorted by name.
-func (c Caller) Users(ctx context.Context) ([]access.User, error) {
+func (c Caller) Users(ctx context.Context) ([]User, error) {
 	image, err := c.image(ctx, DescribeCluster)
 	if err != nil {
 		return nil, err
 	}
-	return image.Users(), nil
+	var users []User
+	for _, u := range image.Users() {
+		users = append(users, User{User: u, Stored: true, Disabled: image.Disabled(u.Name)})
+	}
+	for _, name := range image.DisabledUsers() {
+		if _, stored := image.User(name); !stored {
+			users = append(users, User{User: access.User{Name: name}, Disabled: true})
+		}
+	}
+	slices.SortFunc(users, func(a, b User) int { return strings.Compare(a.Name, b.Name) })
+	return users, nil
+}
+
+// SetUserDisabled is [access.Service.SetDisabled].
+func (c Caller) SetUserDisabled(ctx context.Context, name string, disabled bool) error {
+	service, err := c.accessFor(AlterAccess)
+	if err != nil {
+		return err
+	}
+	return service.SetDisabled(ctx, c.id, name, disabled)
 }
 
 // CreateUser is [access.Service.CreateUser].
@@ -70,8 +97,24 @@ func (c Caller) ACLs(ctx context.Context, f access.Filter) ([]access.ACL, error)
 	return image.ACLs(f), f.Validate()
 }
 
+// Lockouts returns the distinct [access.Image.Lockout] warnings of ACLs that are about to be created.
+func (c Caller) Lockouts(ctx context.Context, acls []access.ACL) (warnings []string, _ error) {
+	image, err := c.image(ctx, AlterAccess)
+	if err != nil {
+		return nil, err
+	}
+	for _, a := range acls {
+		if w := image.Lockout(a); w != "" && len(warnings) < lockoutsMax && !slices.Contains(warnings, w) {
+			warnings = append(warnings, w)
+		}
+	}
+	return warnings, nil
+}
+
+const lockoutsMax = 10
+
 // CreateACLs stores all of the ACLs, or none if one fails [access.ACL.Check]. Show the user the
-// [access.ACL.Warning] of each.
+// [access.ACL.Warning] of each, and their Lockouts.
 func (c Caller) CreateACLs(ctx context.Context, acls []access.ACL) error {
 	service, err := c.accessFor(AlterAccess)
 	if err != nil {

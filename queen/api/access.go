@@ -5,6 +5,8 @@ type User struct {
 	Name       string   `json:"name"`
 	Superuser  bool     `json:"superuser"`
 	Mechanisms []string `json:"mechanisms"` // the SCRAM mechanisms for which it has a credential
+	// Disabled means that the name cannot log in. A disabled name is listed even if no user is stored.
+	Disabled bool `json:"disabled,omitempty"`
 }
 
 // UserList is the response of GET /users.
@@ -28,7 +30,7 @@ type ACL struct {
 // ACLsCreated is the response of POST /acls.
 type ACLsCreated struct {
 	Success  bool     `json:"success"`
-	Warnings []string `json:"warnings,omitempty"` // the distinct warnings of the ACLs
+	Warnings []string `json:"warnings,omitempty"` // the distinct warnings of the ACLs, and whom they lock out
 }
 
 // ACLList is the body of the requests and responses of /acls and /acls/delete.

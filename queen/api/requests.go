@@ -55,4 +55,5 @@ type UserRequest struct {
 	Name      string `json:"name,omitempty"`
 	Password  string `json:"password,omitempty"`
 	Superuser *bool  `json:"superuser,omitempty"`
+	Disabled  *bool  `json:"disabled,omitempty"` // only in an update, and not with other fields
 }

@@ -8,7 +8,8 @@ import (
 // Settings holds the limits, timeouts and switches of a broker. Start from [DefaultSettings]:
 // a zero field means zero or off, as it does for the flag of the same name.
 type Settings struct {
-	Console bool // serve the web console at /console/ on the HTTP listeners
+	Console    bool // serve the web console at /console/ on the HTTP listeners
+	HTTPQuotas bool // apply the byte rate quotas to HTTP clients too
 
 	KafkaAutoCreate            bool          // create a topic when a Kafka client asks for one that does not exist
 	KafkaDefaultPartitions     int           // of topics created without a partition count

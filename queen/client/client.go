@@ -118,7 +118,7 @@ func (c *Client) Do(ctx context.Context, method, path string, body []byte) ([]by
 	case res.StatusCode == http.StatusNoContent:
 		return nil, nil
 	case res.StatusCode >= http.StatusMultipleChoices:
-		return nil, newError(res.StatusCode, buffer.Bytes())
+		return nil, newError(res, buffer.Bytes())
 	}
 	return buffer.Bytes(), nil
 }

@@ -6,7 +6,7 @@
 //
 // # Errors
 //
-//   - [*Error]: the broker refused the request. With status 503, repeat the same request.
+//   - [*Error]: the broker refused the request. With status 429 or 503, repeat the same request.
 //   - [*net/url.Error]: no complete response arrived. The request may have taken effect.
 //   - [ErrBadResponse]: the response is not what the route returns.
 //

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
+	"time"
 
 	"queenmq/queen/api"
 )
@@ -19,6 +21,8 @@ type Error struct {
 	Code      string // such as unknown_queue; stable, unlike Message
 	Message   string
 	RequestID string
+	// RetryAfter is how long to wait before repeating a request that got status 429 or 503.
+	RetryAfter time.Duration
 	// Items is the array of results of a push or a batch ack in which every item failed.
 	Items json.RawMessage
 }
@@ -37,10 +41,14 @@ func HasCode(err error, code string) bool {
 	return ok && e.Code == code
 }
 
-func newError(status int, body []byte) *Error {
+func newError(res *http.Response, body []byte) *Error {
 	var e api.Error
 	if json.Unmarshal(body, &e) != nil || e.Message == "" {
-		return &Error{Status: status}
+		return &Error{Status: res.StatusCode}
 	}
-	return &Error{Status: status, Code: e.Code, Message: e.Message, RequestID: e.RequestID, Items: e.Items}
+	seconds, _ := strconv.ParseUint(res.Header.Get("Retry-After"), 10, 16) // 0 if absent
+	return &Error{
+		Status: res.StatusCode, Code: e.Code, Message: e.Message, RequestID: e.RequestID, Items: e.Items,
+		RetryAfter: time.Duration(seconds) * time.Second,
+	}
 }

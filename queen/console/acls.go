@@ -55,7 +55,13 @@ func (c *Console) createACL(r *request) error {
 		rules = append(rules, a.String())
 	}
 	question := confirmation{Details: rules, Button: "Add ACL", Back: link("/acls")}
+	lockouts, err := r.caller.Lockouts(r.ctx, acls)
+	if err != nil {
+		return err
+	}
 	switch a := acls[len(acls)-1]; {
+	case len(lockouts) > 0:
+		question.Title, question.Text = "Add a rule that locks out other users?", "Warning: "+strings.Join(lockouts, ". Also, ")+"."
 	case a.Warning() != "":
 		question.Title, question.Text = "Add a rule that may match nothing?", "Warning: "+a.Warning()+"."
 	case a.Permission == access.Deny:

@@ -60,6 +60,8 @@ func (c *Console) routeTable() map[string]route {
 		"GET /users":           {c.listUsers, admin.DescribeCluster, ""},
 		"POST /users":          {c.createUser, admin.AlterAccess, "/users"},
 		"POST /users/password": {c.resetPassword, admin.AlterAccess, "/users"},
+		"POST /users/disable":  {c.disableUser, admin.AlterAccess, "/users"},
+		"POST /users/enable":   {c.enableUser, admin.AlterAccess, "/users"},
 		"POST /users/delete":   {c.deleteUser, admin.AlterAccess, "/users"},
 		"GET /acls":            {c.listACLs, admin.DescribeCluster, ""},
 		"POST /acls":           {c.createACL, admin.AlterAccess, "/acls"},

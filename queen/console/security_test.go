@@ -41,6 +41,8 @@ var routePermissions = map[string]string{
 	"GET /users":               "describe:cluster",
 	"POST /users":              "alter:cluster",
 	"POST /users/password":     "alter:cluster",
+	"POST /users/disable":      "alter:cluster",
+	"POST /users/enable":       "alter:cluster",
 	"POST /users/delete":       "alter:cluster",
 	"GET /acls":                "describe:cluster",
 	"POST /acls":               "alter:cluster",
@@ -180,6 +182,11 @@ func TestLoginUsersAndACLs(t *testing.T) {
 	v.post("/login", "user", "ann", "password", password).want(200, "Log out")
 	password = admin.post("/users/password", "user", "ann", "confirm", "yes").all(`id="password">(\w+)`)[0]
 	v.get("/topics").want(200, loginForm)
+	v.post("/login", "user", "ann", "password", password).want(200, "Log out")
+	admin.post("/users/disable", "user", "ann", "confirm", "yes").want(200, "Disabled ann", "Enable")
+	v.get("/topics").want(200, loginForm)
+	v.post("/login", "user", "ann", "password", password).want(403, "invalid credentials")
+	admin.post("/users/enable", "user", "ann").want(200, "Enabled ann")
 	v.post("/login", "user", "ann", "password", password).want(200, "Log out")
 	admin.post("/users/delete", "user", "ann", "confirm", "yes").want(200, "Deleted ann")
 	v.get("/topics").want(200, loginForm)

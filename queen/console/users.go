@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"queenmq/queen/access"
+	"queenmq/queen/admin"
 )
 
 func (c *Console) listUsers(r *request) error {
@@ -13,7 +14,7 @@ func (c *Console) listUsers(r *request) error {
 	if err != nil {
 		return err
 	}
-	users = slices.DeleteFunc(users, func(u access.User) bool { return !r.searched(u.Name) })
+	users = slices.DeleteFunc(users, func(u admin.User) bool { return !r.searched(u.Name) })
 	return r.render("users", fields{"Users": paginate(r, "page", users)})
 }
 
@@ -45,6 +46,28 @@ func (c *Console) resetPassword(r *request) error {
 		return err
 	}
 	return r.render("password", fields{"Name": name, "Password": password})
+}
+
+func (c *Console) disableUser(r *request) error {
+	name := r.Get("user")
+	if ok, err := r.confirmed(confirmation{
+		Title: "Disable " + name + "?", Button: "Disable user", Back: link("/users"),
+		Text: "Its clients are disconnected, and its password, tokens and certificates are refused until you enable it again.",
+	}); !ok {
+		return err
+	}
+	if err := r.caller.SetUserDisabled(r.ctx, name, true); err != nil {
+		return err
+	}
+	return r.done(link("/users"), "Disabled %s.", name)
+}
+
+func (c *Console) enableUser(r *request) error {
+	name := r.Get("user")
+	if err := r.caller.SetUserDisabled(r.ctx, name, false); err != nil {
+		return err
+	}
+	return r.done(link("/users"), "Enabled %s.", name)
 }
 
 func (c *Console) deleteUser(r *request) error {

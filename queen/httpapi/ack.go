@@ -56,7 +56,7 @@ func (s *Server) ackBatch(x *exchange) (answer, error) {
 			saw = true
 			return r.array(func(i int) error {
 				if i == s.cfg.PushItemsMax {
-					return &problem{status: http.StatusRequestEntityTooLarge, word: "too_many_items", text: "more than " + strconv.Itoa(i) + " acknowledgments; split the request"}
+					return tooManyItems(i, "acknowledgments")
 				}
 				if i%itemsPerTake == 0 {
 					if err := x.take(itemsPerTake * itemBytes); err != nil {

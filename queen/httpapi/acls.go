@@ -50,7 +50,11 @@ func (s *Server) createACLs(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	created := api.ACLsCreated{Success: true}
+	lockouts, err := x.caller.Lockouts(x.req.Context(), acls)
+	if err != nil {
+		return answer{}, err
+	}
+	created := api.ACLsCreated{Success: true, Warnings: lockouts}
 	for _, a := range acls {
 		if warning := a.Warning(); warning != "" && !slices.Contains(created.Warnings, warning) && len(created.Warnings) < warningsMax {
 			created.Warnings = append(created.Warnings, warning)

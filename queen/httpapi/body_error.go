@@ -22,7 +22,7 @@ func (e *bodyError) Error() string {
 	if path == "" {
 		path = "body"
 	}
-	if e.fatal {
+	if e.fatal && e.code == "" {
 		return fmt.Sprintf("%s: %s at byte %d", path, e.what, e.at)
 	}
 	return path + ": " + e.what

@@ -19,6 +19,8 @@ type Config struct {
 
 	// Access authenticates and authorizes requests. If it is nil, everything is allowed.
 	Access *access.Service
+	// Quotas applies the byte rates of Access to the routes that produce and consume (429).
+	Quotas bool
 
 	// Console, if set, serves the paths below /console. The server checks AllowedHosts for
 	// it. Login, permissions and CSRF protection are the handler's job.

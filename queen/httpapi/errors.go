@@ -139,7 +139,10 @@ func problemOf(err error) *problem {
 		return p
 	}
 	var b *bodyError
-	if errors.As(err, &b) {
+	if errors.As(err, &b) && b.code == codeTooManyItems {
+		return &problem{status: http.StatusRequestEntityTooLarge, word: b.code, text: b.Error()}
+	}
+	if b != nil {
 		return badRequest(b.word(), b.Error())
 	}
 	row, _ := rowOf(err)

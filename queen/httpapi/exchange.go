@@ -27,6 +27,8 @@ type exchange struct {
 	names   names
 	client  *access.Identity // nil for public routes, and without Config.Access
 	caller  admin.Caller
+	meter   access.Meter // of the route's quota
+	lists   listLimits
 	body    []byte           // the complete request body, if the route takes one
 	room    queen.AnswerRoom // response memory reserved in the engine, held until the write ends
 	taken   int64            // bytes reserved from the body budget, released when the request ends
@@ -106,6 +108,9 @@ func (x *exchange) run() (answer, error) {
 	if err := x.authorize(&row.needs); err != nil {
 		return answer{}, err
 	}
+	if err := x.checkQuota(row.quota); err != nil {
+		return answer{}, err
+	}
 	if row.query == noQuery {
 		if err := refuseQuery(x.req.URL.RawQuery); err != nil {
 			return answer{}, err
@@ -140,11 +145,13 @@ func (x *exchange) run() (answer, error) {
 			return answer{}, err
 		}
 	}
-	return row.handle(x.s, x)
+	return x.handleMetered(row)
 }
 
-// take reserves n bytes of the body budget until the request ends. It waits up to InFlightWait.
+// take reserves n bytes of the body budget until the request ends. It waits up to InFlightWait. A
+// request that needs more than the whole budget takes the whole budget.
 func (x *exchange) take(n int64) error {
+	n = min(n, x.s.cfg.InFlightBytesMax-x.taken)
 	if x.s.budget.try(n) {
 		x.taken += n
 		return nil
@@ -164,7 +171,14 @@ func (x *exchange) context() (context.Context, context.CancelFunc) {
 }
 
 // jsonBody returns a JSON reader for the request body.
-func (x *exchange) jsonBody() (*reader, error) { return newReader(x.body, x.s.cfg.JSONDepthMax) }
+func (x *exchange) jsonBody() (*reader, error) {
+	r, err := newReader(x.body, x.s.cfg.JSONDepthMax)
+	if err == nil {
+		x.lists = listLimits{x: x}
+		r.limits = &x.lists
+	}
+	return r, err
+}
 
 // noMembers returns an error unless the body is absent or an empty object.
 func (x *exchange) noMembers() error {

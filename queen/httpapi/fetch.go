@@ -19,7 +19,7 @@ func (s *Server) fetch(x *exchange) (answer, error) {
 	}
 	var got []queen.Fetched
 	if len(q.Items) > 0 {
-		q.Room = &x.room
+		q.Room, q.MaxBytes = &x.room, x.meter.Allowance(q.MaxBytes)
 		ctx, cancel := s.waiting(x.req.Context(), q.MaxWait)
 		defer cancel()
 		if got, err = x.guard().Fetch(ctx, q.FetchRequest); err != nil {

@@ -16,7 +16,7 @@ func (r *reader) headers() ([]queen.Header, error) {
 		return nil, err
 	}
 	// Use a separate reader, so that the outer one is past the whole value even after an error.
-	in := &reader{src: text, depthMax: r.depthMax}
+	in := r.nested(text)
 	var hs []queen.Header
 	switch in.next() {
 	case '{':

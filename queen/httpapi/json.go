@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"strconv"
 	"unicode/utf8"
@@ -19,6 +20,7 @@ type reader struct {
 	pos      int
 	depth    int
 	depthMax int
+	limits   *listLimits
 	// plain is set if src has no backslash and no control character, not even as white space. Every
 	// string then ends at the next quote, which allows a fast path.
 	plain bool
@@ -39,6 +41,11 @@ func newReader(src []byte, depthMax int) (*reader, error) {
 		return nil, &bodyError{fatal: true, at: at, what: "invalid UTF-8"}
 	}
 	return &reader{src: src, depthMax: depthMax, plain: !controls && bytes.IndexByte(src, '\\') < 0}, nil
+}
+
+// nested returns a reader for a raw value of r.
+func (r *reader) nested(text []byte) *reader {
+	return &reader{src: text, depthMax: r.depthMax, limits: r.limits}
 }
 
 // survey reports whether b is all ASCII, and whether it contains a byte below 0x20.
@@ -110,8 +117,11 @@ func (r *reader) members(exactNames bool, each func(name []byte) error) error {
 		r.depth--
 		return nil
 	}
-	for {
+	for i := 0; ; i++ {
 		name, escaped, err := r.rawName()
+		if err == nil && exactNames {
+			err = r.limits.count()
+		}
 		if err != nil {
 			return err
 		}
@@ -123,6 +133,9 @@ func (r *reader) members(exactNames bool, each func(name []byte) error) error {
 		}
 		if err := each(name); err != nil {
 			return under(show(name), err)
+		}
+		if err := r.limits.checkLength(i); err != nil {
+			return err
 		}
 		switch r.next() {
 		case ',':
@@ -153,6 +166,9 @@ func (r *reader) array(each func(i int) error) error {
 	for i := 0; ; i++ {
 		if err := each(i); err != nil {
 			return under("["+strconv.Itoa(i)+"]", err)
+		}
+		if err := cmp.Or(r.limits.checkLength(i), r.limits.count()); err != nil {
+			return err
 		}
 		switch r.next() {
 		case ',':

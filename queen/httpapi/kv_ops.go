@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"math"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -33,7 +32,7 @@ var kvMembersAll = []string{
 func (r *reader) kvOps(ops *[]kvOp, alone bool) error {
 	return r.array(func(i int) error {
 		if i == queen.KVOpsMax {
-			return &problem{status: http.StatusRequestEntityTooLarge, word: "too_many_items", text: "more than " + string(appendInt(nil, int64(i))) + " key-value operations; split the request"}
+			return tooManyItems(i, "key-value operations")
 		}
 		var o kvOp
 		if err := r.kvOp(&o, kvMembersAll, true); err != nil {

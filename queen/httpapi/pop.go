@@ -57,7 +57,7 @@ func (s *Server) pop(x *exchange) (answer, error) {
 	p.partitions = max(p.partitions, 1)
 	r := queen.PopRequest{
 		Queue: x.names.queue, Partition: x.names.partition, Namespace: p.namespace, Task: p.task, Group: groupOf(p.group),
-		Batch: p.batch, Partitions: p.partitions, MaxBytes: s.cfg.PopBytesMax,
+		Batch: p.batch, Partitions: p.partitions, MaxBytes: x.meter.Allowance(s.cfg.PopBytesMax),
 		Lease: p.lease, AutoAck: p.autoAck, FromEnd: p.fromEnd, From: p.from, Room: &x.room, Ordered: p.ordered,
 	}
 	if p.wait {

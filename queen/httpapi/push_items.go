@@ -61,7 +61,7 @@ func (x *exchange) readPush() (*pushItems, error) {
 
 func (x *exchange) readItem(r *reader, items *pushItems, i int) error {
 	if i == x.s.cfg.PushItemsMax {
-		return &problem{status: 413, word: "too_many_items", text: "more than " + string(appendInt(nil, int64(i))) + " items; split the request"}
+		return tooManyItems(i, "items")
 	}
 	if i%itemsPerTake == 0 {
 		if err := x.take(itemsPerTake * itemBytes); err != nil {

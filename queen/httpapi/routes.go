@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"queenmq/queen/access"
 	"queenmq/queen/admin"
 )
 
@@ -24,8 +25,10 @@ type route struct {
 	// safe marks a read-only route. It also serves HEAD, and accepts cross-origin requests.
 	safe bool
 	// probe marks a health check. It reveals no data, so the browser rules do not apply.
-	probe  bool
-	needs  requirement
+	probe bool
+	needs requirement
+	// quota names the quota that the route counts against, if Config.Quotas is set.
+	quota  string
 	handle func(*Server, *exchange) (answer, error)
 }
 
@@ -50,19 +53,19 @@ const (
 
 // routes is the route table. The first match wins. Each route is also described in openapi/*.json.
 var routes = []route{
-	{method: "POST", path: "/api/v1/push", body: pushedBody, needs: producing, handle: (*Server).push},
-	{method: "GET", path: "/api/v1/pop/queue/{queue}", query: ownQuery, needs: consuming, handle: (*Server).pop},
-	{method: "POST", path: "/api/v1/pop/queue/{queue}", body: emptyBody, query: ownQuery, needs: consuming, handle: (*Server).pop},
-	{method: "GET", path: "/api/v1/pop/queue/{queue}/partition/{partition}", query: ownQuery, needs: consuming, handle: (*Server).pop},
-	{method: "POST", path: "/api/v1/pop/queue/{queue}/partition/{partition}", body: emptyBody, query: ownQuery, needs: consuming, handle: (*Server).pop},
-	{method: "GET", path: "/api/v1/pop", query: ownQuery, needs: consuming, handle: (*Server).pop},
-	{method: "POST", path: "/api/v1/pop", body: emptyBody, query: ownQuery, needs: consuming, handle: (*Server).pop},
+	{method: "POST", path: "/api/v1/push", body: pushedBody, needs: producing, quota: access.ProducerByteRate, handle: (*Server).push},
+	{method: "GET", path: "/api/v1/pop/queue/{queue}", query: ownQuery, needs: consuming, quota: access.ConsumerByteRate, handle: (*Server).pop},
+	{method: "POST", path: "/api/v1/pop/queue/{queue}", body: emptyBody, query: ownQuery, needs: consuming, quota: access.ConsumerByteRate, handle: (*Server).pop},
+	{method: "GET", path: "/api/v1/pop/queue/{queue}/partition/{partition}", query: ownQuery, needs: consuming, quota: access.ConsumerByteRate, handle: (*Server).pop},
+	{method: "POST", path: "/api/v1/pop/queue/{queue}/partition/{partition}", body: emptyBody, query: ownQuery, needs: consuming, quota: access.ConsumerByteRate, handle: (*Server).pop},
+	{method: "GET", path: "/api/v1/pop", query: ownQuery, needs: consuming, quota: access.ConsumerByteRate, handle: (*Server).pop},
+	{method: "POST", path: "/api/v1/pop", body: emptyBody, query: ownQuery, needs: consuming, quota: access.ConsumerByteRate, handle: (*Server).pop},
 	{method: "POST", path: "/api/v1/lease/{lease}/extend", body: optionalBody, needs: consuming, handle: (*Server).extendLease},
 	{method: "POST", path: "/api/v1/ack", body: smallBody, needs: consuming, handle: (*Server).ack},
 	{method: "POST", path: "/api/v1/ack/batch", body: largeBody, needs: consuming, handle: (*Server).ackBatch},
-	{method: "POST", path: "/api/v1/fetch", body: smallBody, needs: inHandler("read queue"), handle: (*Server).fetch},
-	{method: "POST", path: "/api/v1/transaction", body: largeBody, needs: inHandler("as for each of its parts"), handle: (*Server).transaction},
-	{method: "POST", path: "/api/v1/timers", body: largeBody, needs: producing, handle: (*Server).timers},
+	{method: "POST", path: "/api/v1/fetch", body: smallBody, needs: inHandler("read queue"), quota: access.ConsumerByteRate, handle: (*Server).fetch},
+	{method: "POST", path: "/api/v1/transaction", body: largeBody, needs: inHandler("as for each of its parts"), quota: access.ProducerByteRate, handle: (*Server).transaction},
+	{method: "POST", path: "/api/v1/timers", body: largeBody, needs: producing, quota: access.ProducerByteRate, handle: (*Server).timers},
 	{method: "GET", path: "/api/v1/timers/{queue}", query: ownQuery, safe: true, needs: allowedTo(admin.ReadQueue), handle: (*Server).listTimers},
 	{method: "GET", path: "/api/v1/timers/{queue}/{timerKey}", tail: true, safe: true, needs: allowedTo(admin.ReadQueue), handle: (*Server).getTimer},
 	{method: "DELETE", path: "/api/v1/timers/{queue}/{timerKey}", tail: true, query: ownQuery, needs: allowedTo(admin.WriteQueue), handle: (*Server).deleteTimer},
@@ -93,11 +96,11 @@ var routes = []route{
 	{method: "GET", path: "/api/v1/status/queues", query: ownQuery, safe: true, needs: allowedTo(admin.DescribeCluster), handle: (*Server).queueTotals},
 	{method: "GET", path: "/api/v1/status/queues/{queue}", query: ownQuery, safe: true, needs: allowedTo(admin.DescribeQueue), handle: (*Server).queueStatus},
 	{method: "POST", path: "/api/v1/stats/refresh", body: optionalBody, needs: allowedTo(admin.DescribeCluster), handle: (*Server).refresh},
-	{method: "GET", path: "/api/v1/messages", query: ownQuery, safe: true, needs: consuming, handle: (*Server).browse},
-	{method: "GET", path: "/api/v1/messages/{partition}/{message}", tail: true, safe: true, needs: inHandler("read queue"), handle: (*Server).getMessage},
+	{method: "GET", path: "/api/v1/messages", query: ownQuery, safe: true, needs: consuming, quota: access.ConsumerByteRate, handle: (*Server).browse},
+	{method: "GET", path: "/api/v1/messages/{partition}/{message}", tail: true, safe: true, needs: inHandler("read queue"), quota: access.ConsumerByteRate, handle: (*Server).getMessage},
 	{method: "DELETE", path: "/api/v1/messages/{partition}/{message}", tail: true, needs: purging, handle: (*Server).deleteMessage},
 	{method: "POST", path: "/api/v1/messages/{partition}/{message}/retry", body: optionalBody, needs: replaying, handle: (*Server).retryMessage},
-	{method: "GET", path: "/api/v1/dlq", query: ownQuery, safe: true, needs: inHandler("read queue; read group of each dead letter"), handle: (*Server).listDLQ},
+	{method: "GET", path: "/api/v1/dlq", query: ownQuery, safe: true, needs: inHandler("read queue; read group of each dead letter"), quota: access.ConsumerByteRate, handle: (*Server).listDLQ},
 	{method: "DELETE", path: "/api/v1/dlq", query: ownQuery, needs: purging, handle: (*Server).purgeDLQ},
 	{method: "POST", path: "/api/v1/dlq/replay", body: smallBody, needs: replaying, handle: (*Server).replayDLQ},
 	{method: "GET", path: "/api/v1/consumer-groups", query: ownQuery, safe: true, needs: listingGroups, handle: (*Server).listGroups},

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"net/http"
 	"net/url"
 	"slices"
 	"time"
@@ -65,7 +64,7 @@ func (s *Server) timers(x *exchange) (answer, error) {
 func (r *reader) timerOps(ops *[]queen.TimerOp) error {
 	return r.array(func(i int) error {
 		if i == queen.TimerOpsMax {
-			return &problem{status: http.StatusRequestEntityTooLarge, word: "too_many_items", text: "more than " + string(appendInt(nil, int64(i))) + " timers; split the request"}
+			return tooManyItems(i, "timers")
 		}
 		o, err := r.timerOp()
 		*ops = append(*ops, o)

@@ -1,8 +1,6 @@
 package httpapi
 
 import (
-	"bytes"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -92,7 +90,7 @@ func (x *exchange) readOperation(r *reader, t *txBody) error {
 		return err
 	}
 	kind := ""
-	look := &reader{src: text, depthMax: r.depthMax}
+	look := r.nested(text)
 	if err := look.object(func(name []byte) error {
 		if string(name) != "type" {
 			_, err := look.raw()
@@ -107,7 +105,7 @@ func (x *exchange) readOperation(r *reader, t *txBody) error {
 	}); err != nil {
 		return err
 	}
-	in := &reader{src: text, depthMax: r.depthMax}
+	in := r.nested(text)
 	switch kind {
 	case "push":
 		return x.readPushOperation(in, t)
@@ -123,7 +121,7 @@ func (x *exchange) readOperation(r *reader, t *txBody) error {
 // budget.
 func (x *exchange) counted(t *txBody) error {
 	if t.count == queen.TransactionPushesMax {
-		return &problem{status: http.StatusRequestEntityTooLarge, word: "too_many_items", text: "more than " + string(appendInt(nil, int64(t.count))) + " messages and acks; split the request"}
+		return tooManyItems(t.count, "messages and acks")
 	}
 	if t.count%itemsPerTake == 0 {
 		if err := x.take(itemsPerTake * itemBytes); err != nil {
@@ -212,20 +210,19 @@ func (x *exchange) readAckOperation(r *reader, t *txBody) error {
 // lend assigns the required lease, if there is exactly one, to the acks without a lease. It rejects
 // a required lease that no ack uses.
 func (t *txBody) lend() error {
-	slices.SortFunc(t.leases, func(a, b uuid.UUID) int { return bytes.Compare(a[:], b[:]) })
-	t.leases = slices.Compact(t.leases)
-	var used []uuid.UUID
+	single := len(t.leases) > 0 && !slices.ContainsFunc(t.leases, func(l uuid.UUID) bool { return l != t.leases[0] })
+	used := map[uuid.UUID]bool{}
 	for _, o := range t.tx.Operations {
 		if o.Ack == nil {
 			continue
 		}
-		if o.Ack.LeaseID == uuid.Nil && len(t.leases) == 1 {
+		if o.Ack.LeaseID == uuid.Nil && single {
 			o.Ack.LeaseID = t.leases[0]
 		}
-		used = append(used, o.Ack.LeaseID)
+		used[o.Ack.LeaseID] = true
 	}
 	for i, l := range t.leases {
-		if !slices.Contains(used, l) {
+		if !used[l] {
 			return under("requiredLeases", refuse("", "lease %d in the list is not used by any ack of the transaction", i+1))
 		}
 	}

@@ -23,7 +23,7 @@ func (s *Server) listUsers(x *exchange) (answer, error) {
 		for _, c := range u.Credentials {
 			mechanisms = append(mechanisms, c.Mechanism.String())
 		}
-		users = append(users, api.User{Name: u.Name, Superuser: u.Superuser, Mechanisms: mechanisms})
+		users = append(users, api.User{Name: u.Name, Superuser: u.Superuser, Mechanisms: mechanisms, Disabled: u.Disabled})
 	}
 	return okJSON(api.UserList{Users: users}), nil
 }
@@ -38,15 +38,20 @@ func (s *Server) createUser(x *exchange) (answer, error) {
 	return succeeded(http.StatusCreated, x.caller.CreateUser(x.req.Context(), name, password, superuser))
 }
 
-// updateUser serves PATCH /api/v1/users/{user} {"password"?, "superuser"?}.
+// updateUser serves PATCH /api/v1/users/{user} {"password"?, "superuser"?} or {"disabled"}.
 func (s *Server) updateUser(x *exchange) (answer, error) {
 	var password *string
-	var superuser *bool
-	if err := x.readBodyFields(fieldReaders{"password": ifPresent(&password, stringInto), "superuser": ifPresent(&superuser, boolInto)}); err != nil {
+	var superuser, disabled *bool
+	if err := x.readBodyFields(fieldReaders{
+		"password": ifPresent(&password, stringInto), "superuser": ifPresent(&superuser, boolInto), "disabled": ifPresent(&disabled, boolInto),
+	}); err != nil {
 		return answer{}, err
 	}
-	if password == nil && superuser == nil {
-		return answer{}, badRequest("invalid_request", "set password, superuser or both")
+	if (password == nil && superuser == nil) == (disabled == nil) {
+		return answer{}, badRequest("invalid_request", "set password, superuser or both, or else only disabled")
+	}
+	if disabled != nil {
+		return succeeded(http.StatusOK, x.caller.SetUserDisabled(x.req.Context(), x.names.user, *disabled))
 	}
 	return succeeded(http.StatusOK, x.caller.UpdateUser(x.req.Context(), x.names.user, password, superuser))
 }

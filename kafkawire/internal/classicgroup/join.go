@@ -12,6 +12,7 @@ type JoinRequest struct {
 	MemberID               string // "" for a new member
 	NewMemberID            string // assigned if MemberID is ""
 	InstanceID             string // "" unless the member is static (KIP-345)
+	User                   string // for the limits of the coordinator
 	ClientID               string
 	ClientHost             string
 	ProtocolType           string

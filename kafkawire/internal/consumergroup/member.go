@@ -116,6 +116,7 @@ type HeartbeatRequest struct {
 	Assignor         *string       // must be one of AssignorNames
 	Owned            PartitionSet  // valid if HasOwned is set
 	HasOwned         bool
+	User             string // for the limits of the coordinator
 	ClientID         string
 	ClientHost       string
 	SessionTimeout   time.Duration     // 0 for Limits.SessionTimeout

@@ -18,8 +18,8 @@ type submission func(e *entry, now time.Time, t classicgroup.Ticket) []classicgr
 // submitAndWait runs f on the named group with a new ticket and waits for the response, and
 // for the write of a successful one. If ctx ends first, the member stays in the group, as in
 // Kafka. create allows it to create the group.
-func (c *Coordinator) submitAndWait(ctx context.Context, name string, fence queen.Fence, create bool, f submission) (classicgroup.Response, error) {
-	e := c.lock(name, fence, create)
+func (c *Coordinator) submitAndWait(ctx context.Context, user, name string, fence queen.Fence, create bool, f submission) (classicgroup.Response, error) {
+	e := c.lockFor(user, name, fence, create)
 	if e == nil {
 		code := errcode.UnknownMemberID
 		if create {
@@ -54,14 +54,11 @@ func (c *Coordinator) submit(e *entry, f submission) <-chan classicgroup.Respons
 
 // Join handles JoinGroup. It waits for the end of the join phase.
 func (c *Coordinator) Join(ctx context.Context, name string, fence queen.Fence, r classicgroup.JoinRequest) (classicgroup.Response, error) {
-	c.mu.Lock()
-	full := c.bytes+r.Size() > c.cfg.BytesMax
-	c.mu.Unlock()
-	if full {
+	if !c.hasMemoryFor(name, r.User, r.Size()) {
 		return classicgroup.Response{Code: errcode.CoordinatorNotAvailable, MemberID: r.MemberID}, nil
 	}
 	image := c.imageForJoin(ctx, name, fence)
-	a, err := c.submitAndWait(ctx, name, fence, r.MemberID == "", func(e *entry, now time.Time, t classicgroup.Ticket) []classicgroup.Response {
+	a, err := c.submitAndWait(ctx, r.User, name, fence, r.MemberID == "", func(e *entry, now time.Time, t classicgroup.Ticket) []classicgroup.Response {
 		if e.share != nil {
 			return respondNow(t, classicgroup.Response{Code: errcode.InconsistentProtocol})
 		}
@@ -81,13 +78,10 @@ func (c *Coordinator) Join(ctx context.Context, name string, fence queen.Fence, 
 
 // Sync handles SyncGroup. It waits for the leader's assignments.
 func (c *Coordinator) Sync(ctx context.Context, name string, fence queen.Fence, r classicgroup.SyncRequest) (classicgroup.Response, error) {
-	c.mu.Lock()
-	full := len(r.Assignments) > 0 && c.bytes+r.Size() > c.cfg.BytesMax
-	c.mu.Unlock()
-	if full {
+	if len(r.Assignments) > 0 && !c.hasMemoryFor(name, "", r.Size()) {
 		return classicgroup.Response{Code: errcode.CoordinatorNotAvailable, Assignment: []byte{}}, nil
 	}
-	return c.submitAndWait(ctx, name, fence, false, func(e *entry, now time.Time, t classicgroup.Ticket) []classicgroup.Response {
+	return c.submitAndWait(ctx, "", name, fence, false, func(e *entry, now time.Time, t classicgroup.Ticket) []classicgroup.Response {
 		if e.consumer != nil {
 			return respondNow(t, groupmigration.Sync(now, e.consumer, r))
 		}

@@ -13,13 +13,11 @@ import (
 // converts a classic group.
 func (c *Coordinator) ConsumerHeartbeat(name string, fence queen.Fence, r *consumergroup.HeartbeatRequest, image *consumergroup.TopicImage) consumergroup.Response {
 	joins := r.Epoch == 0
-	c.mu.Lock()
-	full := c.bytes+r.Size() > c.cfg.BytesMax
-	c.mu.Unlock()
+	full := !c.hasMemoryFor(name, r.User, r.Size())
 	if full && (joins || r.TopicNames != nil || r.Regex != nil) { // only these requests add to the stored state
 		return consumergroup.Failure(errcode.CoordinatorNotAvailable, "the coordinator has reached its memory limit for groups; retry later")
 	}
-	e := c.lock(name, fence, joins)
+	e := c.lockFor(r.User, name, fence, joins)
 	if e == nil && joins {
 		return consumergroup.Failure(errcode.CoordinatorNotAvailable, "the coordinator has reached its limit on the number of groups; retry later")
 	}

@@ -10,6 +10,7 @@ import (
 	"queenmq/kafkawire/internal/classicgroup"
 	"queenmq/kafkawire/internal/consumergroup"
 	"queenmq/kafkawire/internal/errcode"
+	"queenmq/kafkawire/internal/fairshare"
 	"queenmq/kafkawire/internal/sharegroup"
 	"queenmq/queen"
 )
@@ -44,13 +45,13 @@ type Coordinator struct {
 	stop       context.CancelFunc
 	background sync.WaitGroup
 
-	mu          sync.Mutex
-	byName      map[string]*entry
-	slots       map[int]*slot             // by number
-	fenced      map[groupMember]time.Time // until when; see fenced.go
-	timers      timerHeap
-	bytes       int // of all groups
-	emptyGroups int // groups retained without members
+	mu            sync.Mutex
+	byName        map[string]*entry
+	slots         map[int]*slot             // by number
+	fenced        map[groupMember]time.Time // until when; see fenced.go
+	timers        timerHeap
+	groups, bytes *fairshare.Counter // see usage.go
+	emptyGroups   int                // groups retained without members
 	// active holds the groups that had members since the last TakeActive, up to 4 ×
 	// GroupsMax.
 	active map[string]struct{}
@@ -60,7 +61,7 @@ type Coordinator struct {
 // coordinates a group and must not block.
 func Open(ctx context.Context, cfg Config, ownerOf func(string) queen.Coordination) *Coordinator {
 	c := &Coordinator{
-		cfg: cfg, ownerOf: ownerOf,
+		cfg: cfg, ownerOf: ownerOf, groups: fairshare.New(cfg.GroupsMax), bytes: fairshare.New(cfg.BytesMax),
 		wake: make(chan struct{}, 1), loading: make(chan struct{}, 1), writes: make(chan struct{}, writesMax),
 		byName: map[string]*entry{}, slots: map[int]*slot{}, active: map[string]struct{}{}, fenced: map[groupMember]time.Time{},
 	}
@@ -145,7 +146,7 @@ func (c *Coordinator) unloadLocked(e *entry) {
 // remove deletes e from the registry. The caller holds c.mu.
 func (c *Coordinator) remove(e *entry) {
 	delete(c.byName, e.name)
-	c.bytes -= e.bytes
+	c.count(e, -1)
 	e.bytes = 0
 	if e.empty {
 		c.emptyGroups--
@@ -159,13 +160,19 @@ func (c *Coordinator) remove(e *entry) {
 // lock returns the named group of the fence's epoch with its mutex held, or nil. If create
 // is set, it creates a missing group unless GroupsMax is reached or the slot was unloaded.
 func (c *Coordinator) lock(name string, fence queen.Fence, create bool) *entry {
+	return c.lockFor("", name, fence, create)
+}
+
+// lockFor is lock for a request that can create a group, which then counts against user.
+func (c *Coordinator) lockFor(user, name string, fence queen.Fence, create bool) *entry {
 	for {
 		c.mu.Lock()
 		e := c.byName[name]
-		if e == nil && create && len(c.byName) < c.cfg.GroupsMax {
+		if e == nil && create && c.groups.Fits(user, 1) {
 			if s := c.loaded(fence); s != nil || c.cfg.Store == nil {
 				e = c.newEntry(name, fence, s)
-				c.byName[name] = e
+				e.user = user
+				c.add(e)
 			}
 		}
 		c.mu.Unlock()
@@ -209,7 +216,7 @@ func (c *Coordinator) refresh(e *entry) {
 		c.active[e.name] = struct{}{}
 	}
 	size := e.size()
-	c.bytes += size - e.bytes
+	c.bytes.Add(e.user, size-e.bytes)
 	e.bytes = size
 	if e.empty {
 		c.emptyGroups--
@@ -254,5 +261,5 @@ type Stats struct {
 func (c *Coordinator) Stats() Stats {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return Stats{Groups: len(c.byName), Empty: c.emptyGroups, Timers: len(c.timers), Bytes: c.bytes}
+	return Stats{Groups: len(c.byName), Empty: c.emptyGroups, Timers: len(c.timers), Bytes: c.bytes.Total()}
 }

@@ -26,6 +26,7 @@ type entry struct {
 	waiting    map[classicgroup.Ticket]chan<- classicgroup.Response // each has capacity 1, so sends never block
 
 	// Guarded by Coordinator.mu:
+	user      string    // whose limits the group counts against; empty until known
 	bytes     int       // counted in Coordinator.bytes
 	empty     bool      // counted in Coordinator.emptyGroups
 	deadline  time.Time // when tick is due

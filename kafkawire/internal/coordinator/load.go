@@ -178,7 +178,7 @@ func (c *Coordinator) restore(e *entry, records grouprecord.Set) (err error) {
 		return err
 	}
 	c.mu.Lock()
-	c.byName[e.name] = e
+	c.add(e)
 	c.mu.Unlock()
 	c.refresh(e)
 	return nil

@@ -38,7 +38,8 @@ func (c *Coordinator) carryOver(old unloadedGroup, s *slot) {
 		e.mu.Lock()
 		e.share = share
 		c.mu.Lock()
-		c.byName[e.name] = e
+		e.user = old.user
+		c.add(e)
 		c.mu.Unlock()
 	}
 	defer e.mu.Unlock()

@@ -19,7 +19,7 @@ const TypeShare = "share"
 // under that name meanwhile could never commit, so the join removes them.
 func (c *Coordinator) ShareHeartbeat(name string, fence queen.Fence, p sharegroup.Profile, epoch int32) sharegroup.Response {
 	joins := epoch == sharegroup.EpochJoin
-	e := c.lock(name, fence, joins)
+	e := c.lockFor(p.User, name, fence, joins)
 	if e == nil && joins {
 		return sharegroup.Failure(errcode.CoordinatorNotAvailable, "the coordinator has reached its limit on the number of groups; retry later")
 	}
@@ -41,7 +41,7 @@ func (c *Coordinator) ShareHeartbeat(name string, fence queen.Fence, p sharegrou
 	if m := e.share.Member(p.ID); m != nil {
 		growth -= m.Size()
 	}
-	if growth > 0 && epoch != sharegroup.EpochLeave && c.Stats().Bytes+growth > c.cfg.BytesMax {
+	if growth > 0 && epoch != sharegroup.EpochLeave && !c.hasMemoryFor(name, p.User, growth) {
 		return sharegroup.Failure(errcode.CoordinatorNotAvailable, "the coordinator has reached its memory limit for groups; retry later")
 	}
 	return e.share.Heartbeat(time.Now(), p, epoch)

@@ -56,6 +56,7 @@ type Assignment map[uuid.UUID][]int32
 type Profile struct {
 	ID                   string
 	Rack                 *string // nil in a heartbeat keeps the previous value
+	User                 string  // for the limits of the coordinator
 	ClientID, ClientHost string
 	Subscription         Subscription
 	SessionTimeout       time.Duration

@@ -16,6 +16,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"queenmq/kafkawire/internal/fairshare"
 	"queenmq/queen"
 )
 
@@ -38,25 +39,26 @@ const (
 	connectionPartitionsMax = 50_000
 )
 
-// Budget limits the sessions of a broker and their partitions.
+// Budget limits the sessions of a broker and their partitions, and shares both fairly among users.
 type Budget struct {
 	mu                   sync.Mutex
-	sessions, partitions int // still free
+	sessions, partitions *fairshare.Counter
 }
 
 // NewBudget returns a budget with the given limits.
 func NewBudget(sessions, partitions int) *Budget {
-	return &Budget{sessions: sessions, partitions: partitions}
+	return &Budget{sessions: fairshare.New(sessions), partitions: fairshare.New(partitions)}
 }
 
 // take reserves both amounts or neither. Negative amounts are returned to the budget.
-func (b *Budget) take(sessions, partitions int) bool {
+func (b *Budget) take(user string, sessions, partitions int) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if sessions > b.sessions || partitions > b.partitions {
+	if !b.sessions.Fits(user, sessions) || !b.partitions.Fits(user, partitions) {
 		return false
 	}
-	b.sessions, b.partitions = b.sessions-sessions, b.partitions-partitions
+	b.sessions.Add(user, sessions)
+	b.partitions.Add(user, partitions)
 	return true
 }
 
@@ -66,6 +68,7 @@ type Session struct {
 	// Fetching lists the partitions to acquire records from.
 	Fetching []queen.PartitionRef
 
+	user       string
 	nextEpoch  int32
 	partitions map[queen.PartitionRef]usage
 }
@@ -87,6 +90,7 @@ type Set struct {
 
 // Request is the part of ShareFetch or ShareAcknowledge that concerns the session.
 type Request struct {
+	User          string
 	Group, Member string
 	Epoch         int32
 	Add, Forget   []queen.PartitionRef
@@ -102,7 +106,7 @@ func (set *Set) Advance(r Request) (*Session, error) {
 	case i >= 0:
 		s = set.sessions[i]
 	case r.Epoch == EpochOpen:
-		s = &Session{Consumer: queen.ShareConsumer{Group: r.Group, Member: r.Member, Session: uuid.New()}}
+		s = &Session{user: r.User, Consumer: queen.ShareConsumer{Group: r.Group, Member: r.Member, Session: uuid.New()}}
 	default:
 		return nil, ErrNotFound
 	}
@@ -150,8 +154,8 @@ func (set *Set) store(s *Session, isNew bool, partitions map[queen.PartitionRef]
 	if len(sessions) > connectionSessionsMax || set.partitions+growth > connectionPartitionsMax {
 		return fmt.Errorf("%w: a connection may have %d sessions and %d partitions; use more consumers", ErrLimit, connectionSessionsMax, connectionPartitionsMax)
 	}
-	if !set.Budget.take(len(sessions)-len(set.sessions), growth) {
-		return fmt.Errorf("%w on this broker; close other consumers or add a broker", ErrLimit)
+	if !set.Budget.take(s.user, len(sessions)-len(set.sessions), growth) {
+		return fmt.Errorf("%w for this user on this broker; close other consumers or add a broker", ErrLimit)
 	}
 	set.sessions, set.partitions = sessions, set.partitions+growth
 	s.partitions, s.Fetching = partitions, nil
@@ -170,6 +174,6 @@ func (set *Set) Sessions() []*Session { return slices.Clone(set.sessions) }
 func (set *Set) Close(s *Session) []queen.PartitionRef {
 	set.sessions = slices.DeleteFunc(set.sessions, func(other *Session) bool { return other == s })
 	set.partitions -= len(s.partitions)
-	set.Budget.take(-1, -len(s.partitions))
+	set.Budget.take(s.user, -1, -len(s.partitions))
 	return slices.Collect(maps.Keys(s.partitions))
 }

@@ -125,10 +125,11 @@ func (rd *Reader) readOrWait(ctx context.Context, items []readState, r ReadReque
 		}
 		if waiter == nil {
 			// Read again after registering, so a write in between is not missed.
-			if waiter, err = rd.registerWaiter(items); err != nil {
+			if waiter, err = rd.registerWaiter(items); err == nil {
+				defer waiter.Close()
+			} else if more, err := rd.awaitWithoutSlot(ctx, loading); err != nil || !more {
 				return err
 			}
-			defer waiter.Close()
 			continue
 		}
 		if polling {

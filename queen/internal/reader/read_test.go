@@ -36,6 +36,33 @@ func TestReadWaitsForLocalAndRemoteWrites(t *testing.T) {
 	}
 }
 
+func TestAReadWithoutAWaiterSlotStillGetsRecords(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.WaitersMax = 1 })
+	enginetest.CreateTopic(t, e, "t", 2)
+	read := func(wait time.Duration) int {
+		r := queen.ReadRequest{MinBytes: 1, MaxBytes: 1 << 20, MaxWait: wait}
+		for n := range int32(2) {
+			r.Items = append(r.Items, queen.ReadItem{Partition: enginetest.At("t", n), MaxBytes: 1 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1})
+		}
+		a, err := e.Read(t.Context(), r)
+		if err != nil {
+			t.Error(err)
+			return -1
+		}
+		return len(a[1].Batches)
+	}
+	got := make(chan int, 1)
+	go func() { got <- read(time.Minute) }()
+	if n := read(300 * time.Millisecond); n != 0 {
+		t.Errorf("%d batches in an empty topic", n)
+	}
+	enginetest.AppendBatch(t, e, enginetest.At("t", 1), enginetest.KafkaBatch(t, 1))
+	if n := <-got; n != 1 {
+		t.Errorf("%d batches, want 1", n)
+	}
+}
+
 func TestOffsetsByTime(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))

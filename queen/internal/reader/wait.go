@@ -11,6 +11,16 @@ import (
 
 const loadPollEvery = 100 * time.Millisecond
 
+// awaitWithoutSlot pauses a read that polls, because other reads hold all waiter slots. Refusing it
+// would let one client stop all consumers. It reports whether to read again.
+func (rd *Reader) awaitWithoutSlot(ctx context.Context, loading bool) (bool, error) {
+	if loading && rd.Stopping() {
+		return false, model.ErrClosing
+	}
+	_, err := rd.Await(ctx, nil, loadPollEvery)
+	return loading || !rd.Stopping(), err
+}
+
 // awaitLoading waits for a write, or until it is time to check a slow object again.
 func (rd *Reader) awaitLoading(ctx context.Context, w *logcache.Waiter) error {
 	if rd.Stopping() {

@@ -1,2 +1,2 @@
 -- Changes users, ACLs and client quotas.
-SELECT access_change_1($1, $2, $3)
+SELECT access_change_2($1, $2, $3)

@@ -76,8 +76,9 @@ func (c *aclChange) create(env *command.Env, permission access.Permission) error
 	}
 	acls = c.useful(acls)
 	list := apiACLs(acls)
-	if _, err := c.call(env, func(broker *client.Client) error {
-		_, err := broker.CreateACLs(env.Ctx, list...)
+	var stored api.ACLsCreated
+	if _, err := c.call(env, func(broker *client.Client) (err error) {
+		stored, err = broker.CreateACLs(env.Ctx, list...)
 		return err
 	}); err != nil {
 		return err
@@ -85,6 +86,11 @@ func (c *aclChange) create(env *command.Env, permission access.Permission) error
 	c.warnOfUnknownUser(env)
 	for i, a := range acls {
 		list[i].Warning = a.Warning()
+	}
+	for _, warning := range stored.Warnings {
+		if !slices.ContainsFunc(list, func(a api.ACL) bool { return a.Warning == warning }) { // aclTable prints those
+			notice(env, "warning: %s; queen acl remove undoes it", warning)
+		}
 	}
 	t, err := aclTable(env, list)
 	if err != nil {

@@ -73,18 +73,36 @@ func (c *clientFlags) report(env *command.Env, requests func(*client.Client) (*t
 }
 
 // post sends JSON to a route that has no method in package client, and decodes the response into
-// v. wait is the long-poll time.
+// v. wait is the long-poll time. Above a quota, it pauses and sends the request again.
 func (c *clientFlags) post(env *command.Env, route string, body []byte, wait time.Duration, v any) error {
-	ctx, cancel := context.WithTimeout(env.Ctx, wait+requestTimeout)
-	defer cancel()
 	_, err := c.call(env, func(broker *client.Client) error {
-		response, err := broker.Do(ctx, "POST", client.Path(nil, route), body)
+		response, err := withinQuota(env.Ctx, func() ([]byte, error) {
+			ctx, cancel := context.WithTimeout(env.Ctx, wait+requestTimeout)
+			defer cancel()
+			return broker.Do(ctx, "POST", client.Path(nil, route), body)
+		})
 		if err != nil {
 			return err
 		}
 		return decodeResponse(response, v)
 	})
 	return err
+}
+
+// withinQuota repeats a request until it is not refused for a quota, or ctx ends.
+func withinQuota[T any](ctx context.Context, request func() (T, error)) (T, error) {
+	for {
+		response, err := request()
+		refusal, ok := errors.AsType[*client.Error](err)
+		if !ok || refusal.Code != "quota_exceeded" {
+			return response, err
+		}
+		select {
+		case <-time.After(max(time.Second, refusal.RetryAfter)):
+		case <-ctx.Done():
+			return response, err
+		}
+	}
 }
 
 // unreachable returns the error for a request that got no response.
@@ -106,6 +124,7 @@ func (c *clientFlags) unreachable(ctx context.Context, err error) error {
 var fixes = map[string]string{
 	"unauthorized":      "set QUEEN_USER and QUEEN_PASSWORD, or --token-file",
 	"forbidden":         "an administrator can grant it with queen acl allow",
+	"quota_exceeded":    "see the quotas with queen quota list",
 	"unknown_user":      "list the users with queen user list",
 	"user_exists":       "change its password with queen user password",
 	"unknown_queue":     "list the queues with queen queue list",
@@ -135,7 +154,7 @@ func explainRefusal(refusal *client.Error, response []byte) error {
 	if fix := fixes[refusal.Code]; fix != "" {
 		err = fmt.Errorf("%w; %s", refusal, fix)
 	}
-	if refusal.Status == http.StatusServiceUnavailable {
+	if refusal.Status == http.StatusServiceUnavailable || refusal.Status == http.StatusTooManyRequests {
 		return command.Exit(command.ExitRetry, err)
 	}
 	return err

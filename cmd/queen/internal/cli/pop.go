@@ -82,10 +82,12 @@ func (c *popCommand) Run(env *command.Env) error {
 	if c.New {
 		q.Set("subscriptionMode", "new")
 	}
-	ctx, cancel := context.WithTimeout(env.Ctx, c.Wait+requestTimeout)
-	defer cancel()
 	return c.report(env, func(broker *client.Client) (*table, error) {
-		got, err := broker.Pop(ctx, c.Queue, c.Partition, q)
+		got, err := withinQuota(env.Ctx, func() (api.Batch, error) {
+			ctx, cancel := context.WithTimeout(env.Ctx, c.Wait+requestTimeout)
+			defer cancel()
+			return broker.Pop(ctx, c.Queue, c.Partition, q)
+		})
 		switch {
 		case err != nil:
 			return nil, err

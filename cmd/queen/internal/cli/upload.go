@@ -208,7 +208,7 @@ func (u *upload) send(batch []inputItem) error {
 	}
 	var results []api.PushResult
 	response, err := u.flags.call(u.env, func(broker *client.Client) (err error) {
-		results, err = broker.Push(u.env.Ctx, items...)
+		results, err = withinQuota(u.env.Ctx, func() ([]api.PushResult, error) { return broker.Push(u.env.Ctx, items...) })
 		return err
 	})
 	if u.afterRequest != nil {

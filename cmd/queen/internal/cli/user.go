@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -20,6 +21,8 @@ type userCommands struct {
 	List     userListCommand     `cmd:"" help:"List users."`
 	Password userPasswordCommand `cmd:"" help:"Replace a user's password, which ends its sessions."`
 	Set      userSetCommand      `cmd:"" help:"Make a user a superuser, or an ordinary user."`
+	Disable  userDisableCommand  `cmd:"" help:"Refuse a user's password, tokens and certificates, and end its sessions. Other users are not affected."`
+	Enable   userEnableCommand   `cmd:"" help:"Let a disabled user log in again."`
 	Remove   userRemoveCommand   `cmd:"" help:"Delete a user, keeping its ACLs. Removing ANONYMOUS ends access without login."`
 }
 
@@ -106,6 +109,38 @@ func (c *userSetCommand) Run(env *command.Env) error {
 	})
 }
 
+type userDisableCommand struct {
+	clientFlags
+	Name string `arg:"" help:"User to disable. It need not be stored."`
+}
+
+// Run disables a user.
+func (c *userDisableCommand) Run(env *command.Env) error {
+	err := c.report(env, func(broker *client.Client) (*table, error) {
+		return oneCell("DISABLED", c.Name), broker.UpdateUser(env.Ctx, c.Name, api.UserRequest{Disabled: new(true)})
+	})
+	if err != nil {
+		return err
+	}
+	got, err := c.broker.Users(env.Ctx)
+	if err == nil && slices.ContainsFunc(got.Users, func(u api.User) bool { return u.Name == c.Name && len(u.Mechanisms) == 0 }) {
+		notice(env, "warning: %q is disabled, but has no password; unless it logs in with a token or a certificate, check the name with queen user list", c.Name)
+	}
+	return nil
+}
+
+type userEnableCommand struct {
+	clientFlags
+	Name string `arg:"" help:"User to enable."`
+}
+
+// Run enables a user.
+func (c *userEnableCommand) Run(env *command.Env) error {
+	return c.report(env, func(broker *client.Client) (*table, error) {
+		return oneCell("ENABLED", c.Name), broker.UpdateUser(env.Ctx, c.Name, api.UserRequest{Disabled: new(false)})
+	})
+}
+
 type userRemoveCommand struct {
 	clientFlags
 	Name string `arg:"" help:"User to delete."`
@@ -124,9 +159,9 @@ type userListCommand struct{ clientFlags }
 func (c *userListCommand) Run(env *command.Env) error {
 	return c.report(env, func(broker *client.Client) (*table, error) {
 		got, err := broker.Users(env.Ctx)
-		t := &table{header: []string{"USER", "SUPERUSER", "MECHANISMS"}}
+		t := &table{header: []string{"USER", "SUPERUSER", "MECHANISMS", "DISABLED"}}
 		for _, u := range got.Users {
-			t.add(u.Name, strconv.FormatBool(u.Superuser), orDash(new(strings.Join(u.Mechanisms, ","))))
+			t.add(u.Name, strconv.FormatBool(u.Superuser), orDash(new(strings.Join(u.Mechanisms, ","))), strconv.FormatBool(u.Disabled))
 		}
 		return t, err
 	})

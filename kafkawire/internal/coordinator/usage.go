@@ -1,0 +1,35 @@
+package coordinator
+
+// The limits on groups and their memory are shared fairly among users. A group counts against the
+// user who created it. Users are not stored, so a loaded group counts against the next user who
+// joins it or sends a KIP-848 heartbeat.
+
+// hasMemoryFor reports whether a user's request may add n bytes to a group.
+func (c *Coordinator) hasMemoryFor(name, user string, n int) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if e := c.byName[name]; e != nil {
+		if e.user == "" && user != "" {
+			c.count(e, -1)
+			e.user = user
+			c.count(e, 1)
+		}
+		user = e.user
+	}
+	return c.bytes.Fits(user, n)
+}
+
+// add puts e into the registry. The caller holds c.mu.
+func (c *Coordinator) add(e *entry) {
+	if old := c.byName[e.name]; old != nil {
+		c.count(old, -1)
+	}
+	c.byName[e.name] = e
+	c.count(e, 1)
+}
+
+// count adds a group to its user's usage, or subtracts it if sign is -1. The caller holds c.mu.
+func (c *Coordinator) count(e *entry, sign int) {
+	c.groups.Add(e.user, sign)
+	c.bytes.Add(e.user, sign*e.bytes)
+}
