@@ -255,23 +255,37 @@ func TestJoinGroupErrors(t *testing.T) {
 	})
 }
 
-func TestNewMemberThatClaimsPartitionsIsRefusedOnce(t *testing.T) {
+func TestRemovedMemberThatClaimsPartitionsIsRefusedOnce(t *testing.T) {
 	t.Parallel()
-	c, req := open(t).dial(), joinGroup(9, "g", "")
-	metadata := kmsg.ConsumerMemberMetadata{Version: 3, Topics: []string{"t"}}
-	join := func(what string, want int16) string {
+	d := open(t)
+	c := d.dial()
+	owned := []kmsg.ConsumerMemberMetadataOwnedPartition{{Topic: "t", Partitions: []int32{0, 1}}, {Topic: "u", Partitions: []int32{2}}}
+	var metadata kmsg.ConsumerMemberMetadata
+	join := func(what, group, member string, want int16) string {
 		t.Helper()
+		req := joinGroup(9, group, member)
 		req.Protocols[0].Metadata = metadata.AppendTo(nil)
 		got := ask[*kmsg.JoinGroupResponse](c, req)
 		c.want(what, got.ErrorCode, want)
 		return got.MemberID
 	}
-	join("without claims", errcode.MemberIDRequired)
-	metadata.OwnedPartitions = []kmsg.ConsumerMemberMetadataOwnedPartition{{Topic: "t", Partitions: []int32{0}}}
-	req.Group = "other"
-	join("with claims", errcode.RebalanceInProgress)
-	req.MemberID = join("the retry", errcode.MemberIDRequired)
-	join("as a member", errcode.None)
+	metadata = kmsg.ConsumerMemberMetadata{Version: 3, Topics: []string{"t"}, Generation: 4}
+	join("without claims", "a", "", errcode.MemberIDRequired)
+	metadata.OwnedPartitions, metadata.Generation = owned, -1
+	join("a first join with claims", "b", "", errcode.MemberIDRequired)
+
+	metadata.Generation = 4
+	c = d.dial() // as after a coordinator move
+	join("with claims from a generation", "c", "", errcode.RebalanceInProgress)
+	join("as a member", "c", join("the retry", "c", "", errcode.MemberIDRequired), errcode.None)
+
+	metadata.Version = 1 // has no generation
+	join("as a member", "d", join("a first join with claims", "d", "", errcode.MemberIDRequired), errcode.None)
+	join("as a removed member", "e", "removed", errcode.UnknownMemberID)
+	join("a first join of another group", "f", "", errcode.MemberIDRequired)
+	join("as a removed member", "e", "removed", errcode.UnknownMemberID)
+	join("after the removal", "e", "", errcode.RebalanceInProgress)
+	join("the retry", "e", "", errcode.MemberIDRequired)
 }
 
 func TestSyncGroupErrors(t *testing.T) {

@@ -119,7 +119,7 @@ type conn struct {
 	lastTxn        lastTxn
 	fetched        bool // see fetchThrottle
 	shareSessions  sharesession.Set
-	refusedClaims  bool // see refuseStaleClaims
+	staleClaims    staleClaims
 	forwarder      coordinator.Forwarder
 	peer           bool   // the other end is a forwarding broker
 	peerClientHost string // address of the client that the peer forwards for

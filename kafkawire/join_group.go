@@ -47,7 +47,7 @@ func (c *conn) joinGroup(ctx context.Context, r *request) (kmsg.Response, error)
 		c.log.Debug("member is joining", "group", req.Group, "member", req.MemberID, "reason", *req.Reason)
 	}
 	join := newJoinRequest(req, r.clientID)
-	if c.refuseStaleClaims(join) {
+	if c.staleClaims.refuse(req.Group, join) {
 		resp.ErrorCode = errcode.RebalanceInProgress
 		return resp, nil
 	}
@@ -62,6 +62,9 @@ func (c *conn) joinGroup(ctx context.Context, r *request) (kmsg.Response, error)
 		return resp, err
 	}
 	resp.ErrorCode, resp.MemberID = result.Code, result.MemberID
+	if result.Code == errcode.UnknownMemberID {
+		c.staleClaims.removedFrom = new(strings.Clone(group))
+	}
 	if result.Code != errcode.None {
 		return resp, nil
 	}
@@ -75,14 +78,24 @@ func (c *conn) joinGroup(ctx context.Context, r *request) (kmsg.Response, error)
 	return resp, nil
 }
 
-// refuseStaleClaims reports whether to fail the join of a new member that claims to own
-// partitions. After UNKNOWN_MEMBER_ID from JoinGroup, a cooperative franz-go consumer rejoins
-// with its old partitions and positions, although other members may have consumed them since.
-// Its transactions would then commit duplicates. Any other error makes it drop them. Only the
-// first attempt fails, so a client that keeps its claims can still join.
-func (c *conn) refuseStaleClaims(join classicgroup.JoinRequest) bool {
-	c.refusedClaims = !c.refusedClaims && join.MemberID == "" && join.ClaimsPartitions()
-	return c.refusedClaims
+// staleClaims makes a removed member drop its partitions. After UNKNOWN_MEMBER_ID from
+// JoinGroup, a cooperative franz-go consumer rejoins with its old partitions and positions,
+// although other members may have consumed them since. Its transactions would then commit
+// duplicates. Any other error makes it drop them.
+type staleClaims struct {
+	removedFrom *string // the group, if the connection's last join got UNKNOWN_MEMBER_ID
+	refused     bool    // the connection's last join was refused
+}
+
+// refuse reports whether to fail a join without a member id that claims partitions from an
+// earlier membership. The evidence is the previous response on this connection, or a generation
+// in the subscription, which also reaches a new coordinator. Only the first attempt fails, so a
+// client that keeps its claims can still join.
+func (s *staleClaims) refuse(group string, join classicgroup.JoinRequest) bool {
+	owns, generation := join.Claims()
+	removed := generation > 0 || s.removedFrom != nil && *s.removedFrom == group
+	*s = staleClaims{refused: !s.refused && join.MemberID == "" && owns && removed}
+	return s.refused
 }
 
 // newJoinRequest converts req. The result shares no memory with the frame.

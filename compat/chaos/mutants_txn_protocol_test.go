@@ -13,8 +13,8 @@ func init() {
 		mutant{name: "the connection forgets its transaction", pkg: "./kafkawire", test: "TestDelayedEndTxnDoesNotEndTheNextTransaction", changes: []change{
 			{"kafkawire/end_txn.go", "c.lastTxn.serialOf(req.ProducerID)", "0"},
 		}},
-		mutant{name: "a removed member keeps its partitions", pkg: "./kafkawire", test: "TestNewMemberThatClaimsPartitionsIsRefusedOnce", changes: []change{
-			{"kafkawire/join_group.go", "return c.refusedClaims", "return false"},
+		mutant{name: "a removed member keeps its partitions", pkg: "./kafkawire", test: "TestRemovedMemberThatClaimsPartitionsIsRefusedOnce", changes: []change{
+			{"kafkawire/join_group.go", "return s.refused", "return false"},
 		}},
 		mutant{
 			name: "Fetch ignores read_committed", pkg: "./compat/chaos", test: underFaults,

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"net/http"
 	"testing"
 	"time"
 
@@ -25,7 +26,15 @@ func (h heartbeatHook) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, _ kgo.Broker
 // position. It would process records again that another member has committed.
 func TestRemovedMemberResumesAtTheCommittedOffset(t *testing.T) {
 	t.Parallel()
-	harness.On(t, harness.Shared(t), func(ctx context.Context, k *suite.T) {
+	for _, removal := range []string{"leave", "seek", "forced deletion"} {
+		t.Run(removal, func(t *testing.T) { removedMemberResumes(t, removal) })
+	}
+}
+
+func removedMemberResumes(t *testing.T, removal string) {
+	t.Parallel()
+	p := harness.Shared(t)
+	harness.On(t, p, func(ctx context.Context, k *suite.T) {
 		tp, group := k.Topic(1), k.Group()
 		w := k.DialTo(k.Coordinator(group))
 		w.Produce(tp, 9, -1, suite.Part{Partition: 0, Records: suite.Values("0", "1", "2").Encode()})
@@ -44,9 +53,16 @@ func TestRemovedMemberResumesAtTheCommittedOffset(t *testing.T) {
 			return -1
 		}
 		first := offsetAfterJoin(1)
-		member, _ := cl.GroupMetadata()
-		k.MustSucceed("LeaveGroup", suite.Ask[*kmsg.LeaveGroupResponse](w, &kmsg.LeaveGroupRequest{Group: group, MemberID: member}, 2).ErrorCode)
-		k.MustSucceed("OffsetCommit", w.Commit(group, tp, 8, suite.Commit{Offset: 2, LeaderEpoch: -1}))
+		switch path := "/api/v1/consumer-groups/" + group; removal {
+		case "leave":
+			member, _ := cl.GroupMetadata()
+			k.MustSucceed("LeaveGroup", suite.Ask[*kmsg.LeaveGroupResponse](w, &kmsg.LeaveGroupRequest{Group: group, MemberID: member}, 2).ErrorCode)
+		case "seek":
+			harness.Call(ctx, t, p, http.MethodPost, path+"/queues/"+tp.Name+"/seek", map[string]bool{"toStart": true}, nil, http.StatusOK)
+		default:
+			harness.Call(ctx, t, p, http.MethodDelete, path+"?force=true", nil, nil, http.StatusOK)
+		}
+		k.Until("a commit without a member is accepted", func() bool { return w.Commit(group, tp, 8, suite.Commit{Offset: 2, LeaderEpoch: -1}) == 0 })
 		cl.ForceRebalance()
 		if second := offsetAfterJoin(2); first != 0 || second != 2 {
 			k.Errorf("read offsets %d and %d, want 0 and 2", first, second)

@@ -1,7 +1,7 @@
 package classicgroup
 
 import (
-	"slices"
+	"encoding/binary"
 
 	"queenmq/kafkawire/internal/frame"
 )
@@ -31,20 +31,34 @@ func (g *Group) SubscribedTopics() (topics map[string]bool, known bool) {
 // known.
 const ConsumerProtocolType = "consumer"
 
-// ClaimsPartitions reports whether a consumer says that it still owns partitions (KIP-429).
-func (r JoinRequest) ClaimsPartitions() bool {
+// Claims reports whether a consumer says that it still owns partitions (KIP-429), and the
+// generation in which it got them (KIP-792). The generation is -1 if it names none.
+func (r JoinRequest) Claims() (owns bool, generation int32) {
 	if r.ProtocolType != ConsumerProtocolType {
-		return false
+		return false, -1
 	}
-	return slices.ContainsFunc(r.Protocols, func(p Protocol) bool {
+	generation = -1
+	for _, p := range r.Protocols {
 		w := frame.Walker{Rest: p.Metadata}
 		w.Skip(2)
 		for n := w.ArrayLen(); n > 0 && w.Err == nil; n-- {
 			w.SkipString()
 		}
 		w.SkipBytes() // user data; version 0 ends here
-		return w.ArrayLen() > 0 && w.Err == nil
-	})
+		topics := w.ArrayLen()
+		if topics <= 0 || w.Err != nil {
+			continue
+		}
+		owns = true
+		for ; topics > 0 && w.Err == nil; topics-- {
+			w.SkipString()
+			w.Skip(4 * max(w.ArrayLen(), 0))
+		}
+		if w.Err == nil && len(w.Rest) >= 4 { // version 1 ends before the generation
+			generation = max(generation, int32(binary.BigEndian.Uint32(w.Rest)))
+		}
+	}
+	return owns, generation
 }
 
 // parseSubscription reads the topics from consumer metadata, which starts with an int16
