@@ -70,8 +70,8 @@ func (r *request) requireCreate(topic string) error {
 }
 
 // topicError returns the code and message for an error of an operation of admin.Caller on a topic.
-func (c *conn) topicError(r *request, err error) (int16, *string) {
-	err = c.logUnexpected(r, denial(access.KindTopic, err))
+func (c *conn) topicError(ctx context.Context, r *request, err error) (int16, *string) {
+	err = c.logUnexpected(r, denial(access.KindTopic, orClientTimeout(ctx, err)))
 	return codeOf(err), message(err)
 }
 

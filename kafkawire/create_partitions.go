@@ -33,7 +33,7 @@ func (c *conn) createPartitions(ctx context.Context, r *request) (kmsg.Response,
 			err = c.addPartitions(ctx, caller, t, req.ValidateOnly)
 		}
 		counts[t.Topic] = 0
-		rt.ErrorCode, rt.ErrorMessage = c.topicError(r, err)
+		rt.ErrorCode, rt.ErrorMessage = c.topicError(ctx, r, err)
 		resp.Topics = append(resp.Topics, rt)
 	}
 	return resp, nil

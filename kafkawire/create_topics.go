@@ -60,7 +60,7 @@ func (c *conn) createTopics(ctx context.Context, r *request) (kmsg.Response, err
 				rt.ConfigErrorCode = errcode.TopicAuth
 			}
 		} else {
-			rt.ErrorCode, rt.ErrorMessage = c.topicError(r, err)
+			rt.ErrorCode, rt.ErrorMessage = c.topicError(ctx, r, err)
 		}
 		resp.Topics = append(resp.Topics, rt)
 	}

@@ -39,7 +39,7 @@ func (c *conn) deleteRecords(ctx context.Context, r *request) (kmsg.Response, er
 			}
 			rp := kmsg.NewDeleteRecordsResponseTopicPartition()
 			rp.Partition, rp.LowWatermark = p.Partition, result.LogStart
-			rp.ErrorCode, _ = c.topicError(r, result.Err)
+			rp.ErrorCode, _ = c.topicError(ctx, r, result.Err)
 			rt.Partitions = append(rt.Partitions, rp)
 		}
 		resp.Topics = append(resp.Topics, rt)

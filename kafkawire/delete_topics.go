@@ -52,7 +52,7 @@ func (c *conn) deleteTopics(ctx context.Context, r *request) (kmsg.Response, err
 		rt := kmsg.NewDeleteTopicsResponseTopic()
 		rt.Topic, rt.TopicID = t.Topic, t.TopicID
 		if err := checkDeletion(ref, times); err != nil {
-			rt.ErrorCode, rt.ErrorMessage = c.topicError(r, err)
+			rt.ErrorCode, rt.ErrorMessage = c.topicError(ctx, r, err)
 		} else {
 			refs, indexes = append(refs, ref), append(indexes, len(resp.Topics))
 		}
@@ -61,7 +61,7 @@ func (c *conn) deleteTopics(ctx context.Context, r *request) (kmsg.Response, err
 	for i, a := range c.caller(ctx, r).DeleteQueues(ctx, refs) {
 		rt := &resp.Topics[indexes[i]]
 		if a.Err != nil {
-			rt.ErrorCode, rt.ErrorMessage = c.topicError(r, a.Err)
+			rt.ErrorCode, rt.ErrorMessage = c.topicError(ctx, r, a.Err)
 		} else {
 			rt.Topic, rt.TopicID = &a.Queue.Name, a.Queue.TopicID
 		}

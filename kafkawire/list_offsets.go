@@ -94,7 +94,7 @@ func (c *conn) listOffsets(ctx context.Context, r *request) (kmsg.Response, erro
 			a = results[k]
 		}
 		if a.Err != nil {
-			rp.ErrorCode = codeOf(c.logUnexpected(r, a.Err))
+			rp.ErrorCode = codeOf(c.logUnexpected(r, orClientTimeout(ctx, a.Err)))
 			continue
 		}
 		switch target.time {
