@@ -128,7 +128,11 @@ func (c *conn) describeResource(ctx context.Context, r *request, res configResou
 	if err != nil {
 		return nil, err
 	}
-	entries := topicconfig.DescribeDefaults(defaults)
+	bounds, err := c.srv.describeGroupBounds(ctx)
+	if err != nil {
+		return nil, err
+	}
+	entries := append(topicconfig.DescribeDefaults(defaults), bounds...)
 	if res.name == "" { // the cluster lists only the defaults that were set
 		entries = slices.DeleteFunc(entries, func(e topicconfig.Entry) bool { return e.IsDefault })
 	} else {

@@ -103,8 +103,20 @@ func alterGroupConfigs(ctx context.Context, caller admin.Caller, id string, u co
 	if err := caller.Require(admin.AlterGroupConfigs, "", group); err != nil {
 		return denial(access.KindGroup, err)
 	}
-	if err := topicconfig.CheckChanges(u.changes); err != nil {
+	change, err := groupConfigChange(u)
+	if err != nil {
 		return err
+	}
+	if err = caller.AlterGroupConfigs(ctx, group, change); errors.Is(err, admin.ErrNotServed) {
+		return fmt.Errorf("%w: this server does not store group configs", queen.ErrInvalidRequest)
+	}
+	return denial(access.KindGroup, err)
+}
+
+// groupConfigChange converts an update of group configs or of their bounds.
+func groupConfigChange(u configUpdate) (queen.GroupConfigChange, error) {
+	if err := topicconfig.CheckChanges(u.changes); err != nil {
+		return queen.GroupConfigChange{}, err
 	}
 	change := queen.GroupConfigChange{Set: map[string]string{}, Replace: u.replace, ValidateOnly: u.validateOnly}
 	for _, c := range u.changes {
@@ -114,13 +126,10 @@ func alterGroupConfigs(ctx context.Context, caller admin.Caller, id string, u co
 		case kmsg.IncrementalAlterConfigOpDelete:
 			change.Delete = append(change.Delete, c.Name)
 		case kmsg.IncrementalAlterConfigOpAppend, kmsg.IncrementalAlterConfigOpSubtract:
-			return fmt.Errorf("%w: cannot %s to %.100s, because no group config is a list", queen.ErrInvalidConfig, c.Op, c.Name)
+			return change, fmt.Errorf("%w: cannot %s to %.100s, because it is not a list", queen.ErrInvalidConfig, c.Op, c.Name)
 		default:
-			return fmt.Errorf("%w: unknown operation %d for %.100s", queen.ErrInvalidRequest, c.Op, c.Name)
+			return change, fmt.Errorf("%w: unknown operation %d for %.100s", queen.ErrInvalidRequest, c.Op, c.Name)
 		}
 	}
-	if err = caller.AlterGroupConfigs(ctx, group, change); errors.Is(err, admin.ErrNotServed) {
-		return fmt.Errorf("%w: this server does not store group configs", queen.ErrInvalidRequest)
-	}
-	return denial(access.KindGroup, err)
+	return change, nil
 }

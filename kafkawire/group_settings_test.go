@@ -124,3 +124,13 @@ func groupConfigTable() string {
 	}
 	return b.String()
 }
+
+// groupBoundTable is the manual's table of the bounds of group configs.
+func groupBoundTable() string {
+	var b strings.Builder
+	b.WriteString("| Broker config | Default | Values |\n|---|---|---|\n")
+	for _, k := range queen.GroupConfigBoundKeys() {
+		fmt.Fprintf(&b, "| `%s` | `%s` | %s |\n", k.Name, k.Default, k.Values)
+	}
+	return b.String()
+}

@@ -12,7 +12,7 @@ import (
 )
 
 // incrementalAlterConfigs handles IncrementalAlterConfigs (44) v0–1 for topics, groups and
-// the cluster-wide topic defaults.
+// the cluster-wide broker configs.
 func (c *conn) incrementalAlterConfigs(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.IncrementalAlterConfigsRequest)
 	resp := req.ResponseKind().(*kmsg.IncrementalAlterConfigsResponse)
@@ -55,7 +55,7 @@ func (c *conn) alterResource(ctx context.Context, r *request, res configResource
 		// All brokers share one log, so a change addressed to one broker applies to all.
 		// Replacing one broker's configs must not drop the cluster's other defaults.
 		u.replace = u.replace && res.name == ""
-		return c.alterTopicDefaults(ctx, u)
+		return c.alterBrokerConfigs(ctx, u)
 	}
 	q, err := c.srv.lookupTopic(ctx, res.name)
 	if err != nil {

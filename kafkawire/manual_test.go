@@ -10,9 +10,11 @@ import (
 
 func TestManualListsRequestsAndTopicConfigs(t *testing.T) {
 	t.Parallel()
-	for name, want := range map[string]string{"requests": Matrix(), "topic-configs": topicconfig.Markdown(), "group-configs": groupConfigTable()} {
+	for name, want := range map[string]string{
+		"requests": Matrix(), "topic-configs": topicconfig.Markdown(), "group-configs": groupConfigTable(), "group-bounds": groupBoundTable(),
+	} {
 		page := "../docs/kafka-compatibility.md"
-		if name == "group-configs" {
+		if strings.HasPrefix(name, "group-") {
 			page = "../docs/group-configs.md"
 		}
 		text, err := os.ReadFile(page)

@@ -24,7 +24,7 @@ import (
 //	}
 type GroupSettings = groupconfig.Settings
 
-// GroupConfigChange is an atomic change of one group's configs.
+// GroupConfigChange is an atomic change of one group's configs, or of the cluster's bounds.
 //
 //	type GroupConfigChange struct {
 //		Set    map[string]string
@@ -35,7 +35,7 @@ type GroupSettings = groupconfig.Settings
 //	}
 type GroupConfigChange = groupconfig.Change
 
-// GroupConfigKey describes one group config.
+// GroupConfigKey describes one group config, or one bound.
 //
 //	type GroupConfigKey struct {
 //		Name    string
@@ -60,7 +60,8 @@ func (e *Engine) GroupSettings(ctx context.Context, group string) (GroupSettings
 	return e.groupConfigs.Settings(ctx, group)
 }
 
-// GroupConfigs reads the configs that are set on a group, by name.
+// GroupConfigs reads the configs that are set on a group, by name. A value outside the cluster's
+// current range is returned, and takes effect, as the nearest bound.
 func (e *Engine) GroupConfigs(ctx context.Context, group string) (map[string]string, error) {
 	return e.groupConfigs.Values(ctx, group)
 }
@@ -74,4 +75,18 @@ func (e *Engine) AlterGroupConfigs(ctx context.Context, group string, c GroupCon
 // ConfiguredGroups lists the groups that have configs.
 func (e *Engine) ConfiguredGroups(ctx context.Context) ([]string, error) {
 	return e.groupConfigs.Groups(ctx)
+}
+
+// GroupConfigBoundKeys returns the cluster settings that bound the numeric group configs, such as
+// group.share.min.record.lock.duration.ms, sorted by name.
+func GroupConfigBoundKeys() []GroupConfigKey { return groupconfig.BoundKeys() }
+
+// GroupConfigBounds reads the bounds that are set, by name.
+func (e *Engine) GroupConfigBounds(ctx context.Context) (map[string]string, error) {
+	return e.groupConfigs.Bounds(ctx)
+}
+
+// AlterGroupConfigBounds changes bounds for all brokers and groups, or returns ErrInvalidConfig.
+func (e *Engine) AlterGroupConfigBounds(ctx context.Context, c GroupConfigChange) error {
+	return e.groupConfigs.AlterBounds(ctx, c)
 }

@@ -54,6 +54,7 @@
 //	brokers          ID, process, address and last heartbeat
 //	group_activity   group → when it last had members
 //	group_configs    group → the configs set on it; guarded by the row of cluster
+//	group_config_bounds  the cluster-wide bounds of those configs; guarded likewise
 //	group_slots      coordinator slot → the owning process and its epoch
 //	group_records    (slot, group, key) → the state of a Kafka group or of one of its members
 //	group_record_writes  slot → the version and the latest writer of its records
@@ -157,7 +158,7 @@
 //
 //	claim.go ack.go leases.go  leases and acknowledgments
 //	cursors.go expiry.go       committed offsets and their expiry
-//	group_configs.go           group configs
+//	group_configs.go           group configs and their bounds
 //	gapless.go                 the offsets that hold one message each, for paging
 //	lag.go                     consumer lag and queue depth
 //	usage.go                   queue sizes and totals for metrics

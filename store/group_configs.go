@@ -15,6 +15,10 @@ var (
 	groupConfigsAlterSQL string
 	//go:embed query/catalog/group_configs_list.sql
 	groupConfigsListSQL string
+	//go:embed query/catalog/group_config_bounds.sql
+	groupConfigBoundsSQL string
+	//go:embed query/catalog/group_config_bounds_alter.sql
+	groupConfigBoundsAlterSQL string
 )
 
 // GroupConfigs returns the configs that are set on a group, by name.
@@ -31,5 +35,16 @@ func (db *DB) ConfiguredGroups(ctx context.Context) ([]string, error) {
 // version. Retries with the same call id take effect once.
 func (db *DB) AlterGroupConfigs(ctx context.Context, call uuid.UUID, group string, set map[string]string, remove []string) error {
 	_, err := writeRows(ctx, db, db.admin, "alter group configs", noColumns, groupConfigsAlterSQL, call, group, set, remove)
+	return err
+}
+
+// GroupConfigBounds returns the cluster-wide bounds of group configs that are set, by name.
+func (db *DB) GroupConfigBounds(ctx context.Context) (map[string]string, error) {
+	return only(readRows(ctx, db, db.read, "read group config bounds", pgx.RowTo[map[string]string], groupConfigBoundsSQL))
+}
+
+// AlterGroupConfigBounds is AlterGroupConfigs for the cluster-wide bounds.
+func (db *DB) AlterGroupConfigBounds(ctx context.Context, call uuid.UUID, set map[string]string, remove []string) error {
+	_, err := writeRows(ctx, db, db.admin, "alter group config bounds", noColumns, groupConfigBoundsAlterSQL, call, set, remove)
 	return err
 }

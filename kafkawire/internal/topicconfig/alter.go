@@ -105,7 +105,8 @@ func AlterDefaults(current map[string]string, changes []Change, replace bool) (m
 		switch c := byBrokerName(change.Name); {
 		case c == nil && change.Op == opDelete:
 		case c == nil:
-			return nil, fmt.Errorf("%w: cannot update broker config %s dynamically; only defaults of topic configs can be set, such as log.retention.ms and message.max.bytes",
+			return nil, fmt.Errorf("%w: cannot update broker config %s dynamically; only defaults of topic configs and bounds of group configs can be set, "+
+				"such as log.retention.ms and group.share.min.record.lock.duration.ms",
 				queen.ErrInvalidRequest, change.Name)
 		case change.Op == opDelete:
 			updates[c.Name] = nil

@@ -45,15 +45,21 @@ func DescribeDefaults(defaults map[string]string) []Entry {
 		if c.brokerName == "" {
 			continue
 		}
-		e := c.entry(c.brokerName, c.Default, sourceBuiltin)
-		if v, ok := defaults[c.Name]; ok {
-			e = c.entry(c.brokerName, v, sourceCluster)
-			addSynonym(&e, c.brokerName, v, sourceCluster)
-		}
-		addSynonym(&e, c.brokerName, c.Default, sourceBuiltin)
-		entries = append(entries, e)
+		v, set := defaults[c.Name]
+		entries = append(entries, c.DescribeClusterWide(c.brokerName, v, set))
 	}
 	return entries
+}
+
+// DescribeClusterWide returns c as the named broker config. It has the value v if set is true.
+func (c *Config) DescribeClusterWide(name, v string, set bool) Entry {
+	e := c.entry(name, c.Default, sourceBuiltin)
+	if set {
+		e = c.entry(name, v, sourceCluster)
+		addSynonym(&e, name, v, sourceCluster)
+	}
+	addSynonym(&e, name, c.Default, sourceBuiltin)
+	return e
 }
 
 // ReadOnly returns the entry of a broker config that clients cannot change.

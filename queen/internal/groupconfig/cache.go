@@ -76,3 +76,10 @@ func (s *Service) invalidate(group string) {
 	s.writes++
 	delete(s.cache, group)
 }
+
+func (s *Service) invalidateAll() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.writes++
+	clear(s.cache)
+}

@@ -2,6 +2,7 @@ package groupconfig
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,7 +21,8 @@ type Key struct {
 	// NoEffect marks a config that is only stored for Kafka's tools.
 	NoEffect bool
 
-	low, high       int  // the bounds of an INT
+	low, high       int  // the default bounds of an INT
+	floor, ceiling  int  // how far the cluster may move them
 	listenerDefault bool // the setting stays zero unless the config is set
 	// parse stores a value in s and reports whether it is well formed.
 	parse func(s *Settings, v string) bool
@@ -31,7 +33,7 @@ const valueBytesMax = 128
 
 const noEffect = "Has no effect."
 
-// keys is sorted by name. The bounds are those of Apache Kafka 4.4 as shipped.
+// keys is sorted by name. The bounds, and how far they can move, are those of Apache Kafka 4.4.
 var keys = []Key{
 	integer("consumer.assignment.interval.ms", 0, 0, 15_000, noEffect, func(*Settings, int) {}),
 	boolean("consumer.assignor.offload.enable", false, noEffect, func(*Settings, bool) {}),
@@ -48,7 +50,7 @@ var keys = []Key{
 		Doc: "Where a share group starts in a topic that it has not read before.", parse: parseOffsetReset,
 	},
 	integer("share.delivery.count.limit", 5, 2, 10, "How often a record is delivered before it is rejected.",
-		func(s *Settings, n int) { s.ShareDeliveryLimit = n }),
+		func(s *Settings, n int) { s.ShareDeliveryLimit = n }).movable(2, 25),
 	timeout("share.heartbeat.interval.ms", 5_000, 15_000, "How often share group members send heartbeats.",
 		func(s *Settings, d time.Duration) { s.ShareHeartbeat = d }),
 	{
@@ -56,9 +58,9 @@ var keys = []Key{
 		Doc: "Whether a share group gets the records of open and aborted transactions.", parse: parseIsolationLevel,
 	},
 	integer("share.partition.max.record.locks", 2_000, 100, 4_000, "How many records of a partition may be delivered but unfinished.",
-		func(s *Settings, n int) { s.ShareLocksMax = n }),
+		func(s *Settings, n int) { s.ShareLocksMax = n }).movable(100, 10_000),
 	integer("share.record.lock.duration.ms", 30_000, 15_000, 60_000, "How long a member holds a record before it is delivered again.",
-		func(s *Settings, n int) { s.ShareLockDuration = time.Duration(n) * time.Millisecond }),
+		func(s *Settings, n int) { s.ShareLockDuration = time.Duration(n) * time.Millisecond }).movable(1_000, 3_600_000),
 	boolean("share.renew.acknowledge.enable", true, "Whether members may renew their record locks.",
 		func(s *Settings, b bool) { s.ShareRenew = b }),
 	timeout("share.session.timeout.ms", 45_000, 60_000, "How long a silent member stays in a share group.",
@@ -71,7 +73,7 @@ func Keys() []Key { return slices.Clone(keys) }
 func integer(name string, standard, low, high int, doc string, set func(*Settings, int)) Key {
 	return Key{
 		Name: name, Type: "INT", Default: strconv.Itoa(standard), Values: fmt.Sprintf("%d to %d", low, high), Doc: doc,
-		NoEffect: doc == noEffect, low: low, high: high,
+		NoEffect: doc == noEffect, low: low, high: high, ceiling: math.MaxInt32,
 		parse: func(s *Settings, v string) bool {
 			n, err := strconv.ParseInt(v, 10, 32)
 			if err == nil {
@@ -82,10 +84,15 @@ func integer(name string, standard, low, high int, doc string, set func(*Setting
 	}
 }
 
+func (k Key) movable(floor, ceiling int) Key {
+	k.floor, k.ceiling = floor, ceiling
+	return k
+}
+
 // timeout describes a member timeout. In Kafka, their defaults are also their lower bounds.
 func timeout(name string, low, high int, doc string, set func(*Settings, time.Duration)) Key {
 	k := integer(name, low, low, high, doc, func(s *Settings, n int) { set(s, time.Duration(n)*time.Millisecond) })
-	k.listenerDefault = true
+	k.listenerDefault, k.floor = true, 1
 	return k
 }
 
@@ -105,7 +112,7 @@ func parseIsolationLevel(s *Settings, v string) bool {
 }
 
 // normalize validates the value of the named config and returns the form to store.
-func normalize(name, value string) (string, error) {
+func (b bounds) normalize(name, value string) (string, error) {
 	i := slices.IndexFunc(keys, func(k Key) bool { return k.Name == name })
 	switch {
 	case strings.HasPrefix(name, "errors.deadletterqueue."):
@@ -114,7 +121,11 @@ func normalize(name, value string) (string, error) {
 	case i < 0:
 		return "", fmt.Errorf("%w: unknown group config name: %.100s", model.ErrInvalidConfig, name)
 	}
-	k, v := keys[i], strings.TrimSpace(value)
+	return b.apply(keys[i]).normalize(value)
+}
+
+func (k Key) normalize(value string) (string, error) {
+	v := strings.TrimSpace(value)
 	valid := len(v) <= valueBytesMax
 	switch k.Type {
 	case "BOOLEAN":
@@ -124,7 +135,7 @@ func normalize(name, value string) (string, error) {
 		v, valid = strconv.Itoa(n), err == nil && k.low <= n && n <= k.high
 	}
 	if !valid || !k.parse(&Settings{}, v) {
-		return "", fmt.Errorf("%w: %s is %.100q, but must be %s", model.ErrInvalidConfig, name, value, k.Values)
+		return "", fmt.Errorf("%w: %s is %.100q, but must be %s", model.ErrInvalidConfig, k.Name, value, k.Values)
 	}
 	return v, nil
 }

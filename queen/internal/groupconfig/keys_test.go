@@ -27,12 +27,12 @@ func TestValuesAreChecked(t *testing.T) {
 		},
 	} {
 		for v := range strings.SplitSeq(values.good, "|") {
-			if _, err := normalize(name, v); err != nil {
+			if _, err := (bounds{}).normalize(name, v); err != nil {
 				t.Errorf("%s=%q: %v", name, v, err)
 			}
 		}
 		for v := range strings.SplitSeq(values.bad, "|") {
-			if _, err := normalize(name, v); !errors.Is(err, model.ErrInvalidConfig) || !strings.Contains(err.Error(), name) {
+			if _, err := (bounds{}).normalize(name, v); !errors.Is(err, model.ErrInvalidConfig) || !strings.Contains(err.Error(), name) {
 				t.Errorf("%s=%q: %v, want an error that names the config", name, v, err)
 			}
 		}

@@ -1,7 +1,8 @@
 // Package groupconfig stores the configs of consumer groups and share groups.
 //
 // Create a [Service] with [New], change configs with [Service.Alter], and look up their
-// effect with [Service.Settings]. Groups are named by their Kafka group id.
+// effect with [Service.Settings]. Groups are named by their Kafka group id. The range of each
+// numeric config is a cluster setting; see [Service.AlterBounds].
 //
 // A change raises the catalog version, which every broker already polls. The cache
 // therefore needs no background task of its own.
@@ -41,13 +42,23 @@ type Service struct {
 // New returns a Service with an empty cache.
 func New(cfg Config) *Service { return &Service{cfg: cfg, cache: map[string]*cached{}} }
 
-// Change is an atomic change of one group's configs.
+// Change is an atomic change of one group's configs, or of the cluster's bounds.
 type Change struct {
 	Set    map[string]string
 	Delete []string // unknown names are ignored
 	// Replace also deletes the configs that Set omits.
 	Replace      bool
 	ValidateOnly bool
+}
+
+// removed returns the names of the keys that c deletes.
+func (c Change) removed(keys []Key) (names []string) {
+	for _, k := range keys {
+		if c.Replace || slices.Contains(c.Delete, k.Name) {
+			names = append(names, k.Name)
+		}
+	}
+	return names
 }
 
 // Alter applies a change. It returns ErrInvalidConfig, and changes nothing, if a name or
@@ -57,18 +68,17 @@ func (s *Service) Alter(ctx context.Context, group string, c Change) error {
 	if err != nil {
 		return err
 	}
+	limits, err := s.boundsFor(ctx, c.Set)
+	if err != nil {
+		return err
+	}
 	set := map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(c.Set)) {
-		if set[name], err = normalize(name, c.Set[name]); err != nil {
+		if set[name], err = limits.normalize(name, c.Set[name]); err != nil {
 			return err
 		}
 	}
-	var remove []string
-	for _, k := range keys {
-		if c.Replace || slices.Contains(c.Delete, k.Name) {
-			remove = append(remove, k.Name)
-		}
-	}
+	remove := c.removed(keys)
 	if c.ValidateOnly || len(set)+len(remove) == 0 {
 		return nil
 	}
@@ -79,14 +89,23 @@ func (s *Service) Alter(ctx context.Context, group string, c Change) error {
 	}))
 }
 
-// Values reads the configs that are set on a group, by name.
+// Values reads the configs that are set on a group, by name. A value outside the cluster's
+// current range is returned as the nearest bound.
 func (s *Service) Values(ctx context.Context, group string) (map[string]string, error) {
 	stored, err := model.StoredGroupName(group)
 	if err != nil {
 		return nil, err
 	}
 	values, err := s.cfg.DB.GroupConfigs(ctx, stored)
-	return values, dbcall.Wrap("read group configs", err)
+	if err != nil {
+		return nil, dbcall.Wrap("read group configs", err)
+	}
+	limits, err := s.boundsFor(ctx, values)
+	if err != nil {
+		return nil, err
+	}
+	limits.clamp(values)
+	return values, nil
 }
 
 // Groups lists the groups that have configs.

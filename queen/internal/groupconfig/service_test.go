@@ -102,3 +102,47 @@ func TestCacheFollowsOtherBrokers(t *testing.T) {
 		t.Errorf("after a failed reload: %d, want the cached 3", got)
 	}
 }
+
+func TestBoundsLimitNewAndStoredValues(t *testing.T) {
+	t.Parallel()
+	const limitMax = "group.share.max.delivery.count.limit"
+	db := storetest.Isolated(t)
+	e, other := enginetest.Open(t, db), enginetest.Open(t, db)
+	wantLimit := func(want int) {
+		t.Helper()
+		if got, err := e.GroupSettings(t.Context(), "g"); err != nil || got.ShareDeliveryLimit != want {
+			t.Fatalf("settings %+v, %v; want limit %d", got, err, want)
+		}
+		for deadline := time.Now().Add(30 * time.Second); ; <-time.After(10 * time.Millisecond) {
+			got, err := other.GroupSettings(t.Context(), "g")
+			if err == nil && got.ShareDeliveryLimit == want {
+				return
+			}
+			if time.Now().After(deadline) {
+				t.Fatalf("the other broker has %+v, %v; want limit %d", got, err, want)
+			}
+		}
+	}
+	for i, step := range []struct {
+		bounds         groupconfig.Change
+		boundsErr      error
+		value          string
+		valueErr       error
+		effectiveLimit int
+	}{
+		{groupconfig.Change{Set: values{limitMax: "26"}}, queen.ErrInvalidConfig, "11", queen.ErrInvalidConfig, 5},
+		{groupconfig.Change{Set: values{limitMax: "4"}}, queen.ErrInvalidConfig, "10", nil, 10},
+		{groupconfig.Change{Set: values{limitMax: "25", limit: "5"}}, queen.ErrInvalidConfig, "25", queen.ErrInvalidConfig, 10},
+		{groupconfig.Change{Set: values{limitMax: " 25"}}, nil, "25", nil, 25},
+		{groupconfig.Change{Set: values{limitMax: "7"}}, nil, "8", queen.ErrInvalidConfig, 7},
+		{groupconfig.Change{Replace: true}, nil, "11", queen.ErrInvalidConfig, 10}, // 25 is still stored
+	} {
+		if err := e.AlterGroupConfigBounds(t.Context(), step.bounds); !errors.Is(err, step.boundsErr) {
+			t.Fatalf("step %d: bounds: %v, want %v", i, err, step.boundsErr)
+		}
+		if err := e.AlterGroupConfigs(t.Context(), "g", groupconfig.Change{Set: values{limit: step.value}}); !errors.Is(err, step.valueErr) {
+			t.Fatalf("step %d: value: %v, want %v", i, err, step.valueErr)
+		}
+		wantLimit(step.effectiveLimit)
+	}
+}

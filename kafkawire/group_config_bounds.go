@@ -1,0 +1,70 @@
+package kafkawire
+
+import (
+	"context"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"queenmq/kafkawire/internal/topicconfig"
+	"queenmq/queen"
+)
+
+// groupBoundsEngine is implemented by an Engine that stores the bounds of group configs. With
+// any other Engine, they are not broker configs.
+type groupBoundsEngine interface {
+	GroupConfigBounds(ctx context.Context) (map[string]string, error)
+	AlterGroupConfigBounds(ctx context.Context, c queen.GroupConfigChange) error
+}
+
+var _ groupBoundsEngine = (*queen.Engine)(nil)
+
+// describeGroupBounds returns the broker configs that bound group configs.
+func (s *Server) describeGroupBounds(ctx context.Context) (entries []topicconfig.Entry, _ error) {
+	engine, ok := s.engine.(groupBoundsEngine)
+	if !ok {
+		return nil, nil
+	}
+	set, err := engine.GroupConfigBounds(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, k := range queen.GroupConfigBoundKeys() {
+		c := topicconfig.Config{Type: kmsg.ConfigTypeInt, Default: k.Default, Doc: k.Doc}
+		value, isSet := set[k.Name]
+		entries = append(entries, c.DescribeClusterWide(k.Name, value, isSet))
+	}
+	return entries, nil
+}
+
+// alterBrokerConfigs changes topic defaults and the bounds of group configs. They are stored in
+// two calls, so it validates the second before it makes the first.
+func (c *conn) alterBrokerConfigs(ctx context.Context, u configUpdate) error {
+	engine, ok := c.srv.engine.(groupBoundsEngine)
+	if !ok {
+		return c.alterTopicDefaults(ctx, u)
+	}
+	keys := queen.GroupConfigBoundKeys()
+	bounds, defaults := u, u
+	bounds.changes, defaults.changes = nil, nil
+	for _, change := range u.changes {
+		if slices.ContainsFunc(keys, func(k queen.GroupConfigKey) bool { return k.Name == change.Name }) {
+			bounds.changes = append(bounds.changes, change)
+		} else {
+			defaults.changes = append(defaults.changes, change)
+		}
+	}
+	change, err := groupConfigChange(bounds)
+	if err != nil {
+		return err
+	}
+	change.ValidateOnly = true
+	if err := engine.AlterGroupConfigBounds(ctx, change); err != nil {
+		return err
+	}
+	if err := c.alterTopicDefaults(ctx, defaults); err != nil {
+		return err
+	}
+	change.ValidateOnly = u.validateOnly
+	return engine.AlterGroupConfigBounds(ctx, change)
+}
