@@ -93,7 +93,7 @@ var layers = map[string][][]string{
 		{"coordinator"},
 		{"groupmigration"},
 		{"classicgroup", "consumergroup", "sharegroup"},
-		{"fetchsession", "sharesession", "topicconfig", "placement", "sasl", "peer"},
+		{"fetchsession", "sharesession", "topicconfig", "placement", "sasl", "peer", "peerwatch"},
 		{"budget", "fairshare", "frame", "errcode", "grouprecord", "transcript"},
 	},
 }

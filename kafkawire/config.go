@@ -86,7 +86,8 @@ type Config struct {
 
 	// Groups configures consumer groups.
 	Groups GroupConfig
-	// PeerDial connects to another broker behind the same advertised address. Default: TCP.
+	// PeerDial connects to another broker, to forward group requests and to notice when it
+	// dies. Default: TCP.
 	PeerDial func(ctx context.Context, addr string) (net.Conn, error)
 
 	// ConnectionsMax limits open connections. Further ones are closed immediately. Default:

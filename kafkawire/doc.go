@@ -34,6 +34,7 @@
 //	internal/sasl            SASL mechanisms
 //	internal/peer            TLS between brokers
 //	internal/fairshare       each user's part of a broker-wide limit
+//	internal/peerwatch       notices that another broker's process has ended
 //	internal/budget          the byte semaphore behind the memory limits
 //	internal/frame           framing, headers, buffer pool
 //	internal/errcode         Kafka error codes

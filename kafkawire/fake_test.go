@@ -76,6 +76,13 @@ func (f *fake) Cluster() queen.Cluster {
 	return f.cluster
 }
 
+// setSelf changes this broker's id.
+func (f *fake) setSelf(id int32) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.cluster.Self = id
+}
+
 // setBrokers replaces the list of live brokers.
 func (f *fake) setBrokers(bs ...queen.Broker) {
 	f.mu.Lock()

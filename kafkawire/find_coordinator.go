@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
+	"queenmq/kafkawire/internal/peerwatch"
 	"queenmq/queen"
 	"queenmq/queen/access"
 )
@@ -32,7 +33,7 @@ func (c *conn) findCoordinator(ctx context.Context, r *request) (kmsg.Response, 
 	}
 	ensureOffsetsTopic := sync.OnceFunc(func() { c.srv.ensureOffsetsTopic(ctx) })
 	checkTransactions := sync.OnceValue(func() error { return c.srv.checkTransactions(ctx) })
-	deadline := time.Now().Add(handoverWaitMax)
+	began := time.Now()
 	for _, key := range keys {
 		a := kmsg.NewFindCoordinatorResponseCoordinator()
 		a.Key, a.NodeID, a.Port = key, -1, -1
@@ -43,13 +44,17 @@ func (c *conn) findCoordinator(ctx context.Context, r *request) (kmsg.Response, 
 				break
 			}
 			ensureOffsetsTopic()
-			c.setCoordinator(c.srv.awaitHandover(ctx, key, deadline), &a)
+			c.setCoordinator(c.srv.awaitHandover(ctx, key, began), &a)
 		case coordinatorOfTransaction:
 			if err := cmp.Or(r.require(access.Describe, access.TransactionalID(key)), checkTransactions()); err != nil {
 				a.ErrorCode, a.ErrorMessage = coordinatorCode(err), message(err)
 				break
 			}
-			c.setCoordinator(c.srv.engine.Coordinator(key), &a)
+			at := c.srv.engine.Coordinator(key)
+			if c.srv.peers.Down(at.Broker) {
+				at.Broker, at.Mine = c.self(), true
+			}
+			c.setCoordinator(at, &a)
 		default:
 			a.ErrorCode = errcode.InvalidRequest
 		}
@@ -69,13 +74,18 @@ const (
 	handoverPollInterval = 10 * time.Millisecond
 )
 
-// awaitHandover returns a group's coordinator, waiting until deadline for the group to have
-// one. A classic franz-go consumer gives up its partitions if it asks a stopped broker and then
-// gets any error from the next.
-func (s *Server) awaitHandover(ctx context.Context, group string, deadline time.Time) queen.Coordination {
+// awaitHandover returns a group's coordinator. It waits for the group to have one, and for the
+// successor of one that has died. A classic franz-go consumer gives up its partitions if it asks a
+// stopped broker and then gets any error from the next, so each further lookup is a risk.
+func (s *Server) awaitHandover(ctx context.Context, group string, began time.Time) queen.Coordination {
+	limit := handoverWaitMax
 	for {
 		at := s.engine.Coordinator(group)
-		if at.Known || at.InDoubt || !time.Now().Before(deadline) {
+		down := s.peers.Down(at.Broker)
+		if down {
+			limit = peerwatch.DownMax
+		}
+		if at.Known && !down || at.InDoubt || time.Since(began) >= limit {
 			return at
 		}
 		select {

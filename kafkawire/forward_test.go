@@ -32,7 +32,7 @@ func openSharedAddress(t *testing.T, change ...func(*Config)) (front, owner *tes
 		}
 	})...)
 	owner.fake.setBrokers(both...)
-	owner.fake.cluster.Self = 2
+	owner.fake.setSelf(2)
 	owner.fake.setCoordinator(2)
 	front = open(t, append(change, func(c *Config) {
 		c.PeerDial = func(_ context.Context, addr string) (net.Conn, error) {

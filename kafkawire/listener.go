@@ -57,7 +57,7 @@ func (c *conn) cluster() queen.Cluster {
 	cl := c.srv.engine.Cluster()
 	reachable := make([]queen.Broker, 0, len(cl.Brokers))
 	for _, b := range cl.Brokers {
-		if b, ok := c.listener.address(b); ok || b.ID == cl.Self {
+		if b, ok := c.listener.address(b); ok && !c.srv.peers.Down(b) || b.ID == cl.Self {
 			reachable = append(reachable, b)
 		}
 	}
@@ -71,6 +71,11 @@ func (c *conn) contactFor(b queen.Broker) queen.Broker {
 	if b, ok := c.listener.address(b); ok {
 		return b
 	}
+	return c.self()
+}
+
+// self returns this broker as the client sees it.
+func (c *conn) self() queen.Broker {
 	cl := c.cluster()
 	live := placement.WithSelf(cl)
 	return live[slices.IndexFunc(live, func(b queen.Broker) bool { return b.ID == cl.Self })]

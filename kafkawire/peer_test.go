@@ -26,7 +26,7 @@ func openPeers(t *testing.T) (front, owner *securedServer, both []queen.Broker) 
 		}},
 		{ID: 2, Host: "two", PeerAddr: owner.listen(Listener{}), Endpoints: &queen.Endpoints{PeerKey: owner.cfg.Peer.Fingerprint()}},
 	}
-	owner.fake.cluster.Self = 2
+	owner.fake.setSelf(2)
 	for _, d := range []*securedServer{front, owner} {
 		d.fake.setBrokers(both...)
 		d.fake.setCoordinator(2)

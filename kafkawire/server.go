@@ -12,6 +12,7 @@ import (
 	"queenmq/kafkawire/internal/coordinator"
 	"queenmq/kafkawire/internal/fetchsession"
 	"queenmq/kafkawire/internal/frame"
+	"queenmq/kafkawire/internal/peerwatch"
 	"queenmq/kafkawire/internal/sharesession"
 	"queenmq/queen"
 	"queenmq/queen/admin"
@@ -41,6 +42,7 @@ type Server struct {
 	sessions    *fetchsession.Cache
 	shareBudget *sharesession.Budget
 	groups      *coordinator.Coordinator
+	peers       *peerwatch.Watch
 	topicCache  *coordinator.TopicCache
 	topicIDs    topicIDCache
 
@@ -97,6 +99,8 @@ func New(ctx context.Context, cfg Config) (*Server, error) {
 	groups.Log = s.log
 	s.groups = coordinator.Open(s.ctx, groups, cfg.Engine.Coordinator)
 	s.metrics = newMetrics(s)
+	s.peers = peerwatch.New(cfg.Engine.Cluster, cfg.PeerDial)
+	s.background.Go(func() { s.peers.Run(s.ctx) })
 	s.background.Go(func() { s.expireOffsets(s.ctx) })
 	if cfg.Access != nil {
 		s.background.Go(func() { s.closeRevoked(s.ctx) })
