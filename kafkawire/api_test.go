@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"queenmq/kafkawire/internal/errcode"
 )
@@ -208,5 +209,20 @@ func TestUnsupportedRequestsCloseTheConnection(t *testing.T) {
 	f(1, 3, "Fetch that would need conversion")
 	if log := d.wholeLog(); !strings.Contains(log, "request key 9999 is not supported") || !strings.Contains(log, "Metadata version 14 is not supported, only 0–13") {
 		t.Errorf("the log does not say why: %s", log)
+	}
+}
+
+// The manual names the missing requests that hold franz-go's guess below 1.0.
+func TestVersionGuessIsRecentWithoutLogDirMovesAndTokens(t *testing.T) {
+	t.Parallel()
+	var resp kmsg.ApiVersionsResponse
+	for _, a := range apiTable(Config{}.withDefaults()) {
+		resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: a.key, MinVersion: a.advertised, MaxVersion: a.max})
+	}
+	versions := kversion.FromApiVersionsResponse(&resp)
+	plain := versions.VersionGuess()
+	skipping := versions.VersionGuess(kversion.SkipKeys(4, 5, 6, 7, 27, 56, 57, 58, 67, 71, 72, 34, 38, 39, 40, 41))
+	if plain != "between v0.11.0 and v1.0" || skipping != "between v3.5 and v3.6" {
+		t.Errorf("the guesses are %q and %q; update docs/kafka-compatibility.md", plain, skipping)
 	}
 }

@@ -58,6 +58,10 @@ func diffMetadata(s *side) {
 		}
 		return ask(noTopic, nil)()
 	})
+	const created = "diff-auto-created"
+	s.Cleanup(func() { s.DeleteTopic(created) })
+	s.ask("auto-create", 9, ask(suite.Topic{Name: created}, func(r *kmsg.MetadataRequest) { r.AllowAutoTopicCreation = true })())
+	s.Await(created, 1)
 	s.ends("bad-name", ask(suite.Topic{Name: "a b"}, nil))
 	s.ends("empty-name", ask(suite.Topic{Name: ""}, nil))
 	s.last("by-id", ask(tp, func(r *kmsg.MetadataRequest) { r.Topics[0].Topic, r.Topics[0].TopicID = nil, tp.ID })())
