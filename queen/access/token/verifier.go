@@ -8,7 +8,6 @@ package token
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -53,8 +52,8 @@ func (v *Verifier) Verify(ctx context.Context, raw string) (Claims, error) {
 	if claims, ok := keys.cached(raw); ok && time.Now().Before(claims.Expires) {
 		return claims, nil
 	}
-	payload := jwt.MapClaims{}
-	_, err := jwt.ParseWithClaims(raw, payload, func(t *jwt.Token) (any, error) { return v.keysFor(ctx, t) },
+	var payload payload
+	_, err := jwt.ParseWithClaims(raw, &payload, func(t *jwt.Token) (any, error) { return v.keysFor(ctx, t) },
 		jwt.WithIssuer(v.cfg.Issuer), jwt.WithAudience(v.cfg.Audience), jwt.WithExpirationRequired(), jwt.WithLeeway(clockSkew))
 	if err != nil {
 		return Claims{}, reasonOf(err)
@@ -63,8 +62,8 @@ func (v *Verifier) Verify(ctx context.Context, raw string) (Claims, error) {
 	if err != nil {
 		return Claims{}, reasonOf(err)
 	}
-	claims := Claims{Roles: roles(claim(payload, v.cfg.RolesClaim)), Expires: expires.Time}
-	claims.User, _ = claim(payload, v.cfg.UserClaim).(string)
+	claims := Claims{Roles: roles(claim(payload.MapClaims, v.cfg.RolesClaim)), Expires: expires.Time}
+	claims.User, _ = claim(payload.MapClaims, v.cfg.UserClaim).(string)
 	if !time.Now().Before(claims.Expires) {
 		claims.Expires = claims.Expires.Add(clockSkew)
 	}
@@ -98,30 +97,4 @@ func (v *Verifier) keysFor(ctx context.Context, t *jwt.Token) (any, error) {
 	default:
 		return nil, errUnknownKey
 	}
-}
-
-// claim returns the claim of that name, or else follows a path such as realm_access.roles.
-func claim(object map[string]any, name string) any {
-	if value, ok := object[name]; ok {
-		return value
-	}
-	head, rest, _ := strings.Cut(name, ".")
-	if inner, ok := object[head].(map[string]any); ok {
-		return claim(inner, rest)
-	}
-	return nil
-}
-
-// roles accepts an array of strings, or a space-separated string like OAuth's scope.
-func roles(value any) (names []string) {
-	if text, ok := value.(string); ok {
-		return strings.Fields(text)
-	}
-	list, _ := value.([]any)
-	for _, item := range list {
-		if name, ok := item.(string); ok {
-			names = append(names, name)
-		}
-	}
-	return names
 }
