@@ -80,6 +80,9 @@ var layers = map[string][][]string{
 	"queen/broker": {
 		{"listenaddr", "tlsreload"},
 	},
+	"queen/access": {
+		{"dn"},
+	},
 	"store": {
 		{"connpool", "lineage", "pgbinary"},
 	},

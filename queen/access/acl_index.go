@@ -80,6 +80,11 @@ func (x aclIndex) eachSet(id *Identity, kind Kind, visit func(*ruleSet)) {
 			visit(set)
 		}
 	}
+	if id.formerUser != "" {
+		if set := x[subject{"User", id.formerUser, kind}]; set != nil {
+			visit(set)
+		}
+	}
 	for _, role := range id.Roles {
 		if set := x[subject{"Role", role, kind}]; set != nil {
 			visit(set)

@@ -30,6 +30,8 @@ type Identity struct {
 	// Credential identifies the verifier that a password matched. The identity is revoked
 	// when that verifier is replaced or deleted.
 	Credential string `json:"credential,omitempty"`
+
+	formerUser string // another spelling of a certificate's subject, which ACLs also match
 }
 
 // Anonymous returns the identity of a client that has not logged in.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"queenmq/queen/access/internal/dn"
 	"queenmq/store"
 )
 
@@ -155,5 +156,5 @@ func (m *Image) Impersonate(name string, roles []string, host string) *Identity 
 	if credentials := m.users[name].Credentials; len(credentials) > 0 && len(roles) == 0 {
 		return passwordIdentity(name, host, credentials[0].id)
 	}
-	return &Identity{User: name, Roles: roles, Proof: ProofToken, Host: host}
+	return &Identity{User: name, Roles: roles, Proof: ProofToken, Host: host, formerUser: dn.FormerName(name)}
 }

@@ -3,9 +3,6 @@ package access
 import (
 	"cmp"
 	"context"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/asn1"
 	"errors"
 	"fmt"
 	"time"
@@ -85,34 +82,4 @@ func (s *Service) LoginToken(ctx context.Context, host, raw string) (*Identity, 
 		return nil, s.FailLogin(ctx, host, "", "the token has no usable user name")
 	}
 	return s.admit(ctx, &Identity{User: claims.User, Roles: claims.Roles, Proof: ProofToken, Host: host, Expires: claims.Expires})
-}
-
-// LoginCertificate names the client of a TLS connection. verifiedChains is the field of
-// tls.ConnectionState.
-func (s *Service) LoginCertificate(ctx context.Context, host string, verifiedChains [][]*x509.Certificate) (*Identity, error) {
-	if len(verifiedChains) == 0 {
-		return nil, s.FailLogin(ctx, host, "", "no verified client certificate")
-	}
-	name := certificateNames[s.cfg.CertificateUser](verifiedChains[0][0])
-	if !validUserName(name) || name == AnonymousUser {
-		return nil, s.FailLogin(ctx, host, "", "the client certificate has no usable "+s.cfg.CertificateUser)
-	}
-	return s.admit(ctx, &Identity{User: name, Proof: ProofCertificate, Host: host})
-}
-
-var certificateNames = map[string]func(*x509.Certificate) string{
-	"cn": func(c *x509.Certificate) string { return c.Subject.CommonName },
-	"dn": func(c *x509.Certificate) string {
-		var subject pkix.RDNSequence // keeps the order of the attributes, unlike c.Subject
-		if _, err := asn1.Unmarshal(c.RawSubject, &subject); err != nil {
-			return ""
-		}
-		return subject.String()
-	},
-	"uri": func(c *x509.Certificate) string {
-		if len(c.URIs) != 1 {
-			return ""
-		}
-		return c.URIs[0].String()
-	},
 }

@@ -24,7 +24,8 @@ func (s *Service) Meter(id *Identity, clientID, quota string) Meter {
 	if s == nil || id == nil {
 		return Meter{}
 	}
-	rate, entity, ok := s.Image().Quota(id.User, clientID, quota)
+	image := s.Image()
+	rate, entity, ok := image.Quota(image.QuotaUser(id, clientID, quota), clientID, quota)
 	if !ok {
 		return Meter{}
 	}

@@ -1,0 +1,35 @@
+package access
+
+import "encoding/json"
+
+// identityJSON is an Identity between brokers. A c8842a8 broker reads only the embedded fields,
+// so they hold values with which it applies the right ACLs.
+type identityJSON struct {
+	identityFields
+	CurrentUser string `json:"currentUser,omitempty"` // set if User holds the former spelling
+}
+
+// identityFields is Identity without its methods.
+type identityFields Identity
+
+// MarshalJSON implements json.Marshaler.
+func (id Identity) MarshalJSON() ([]byte, error) {
+	encoded := identityJSON{identityFields: identityFields(id)}
+	if id.formerUser != "" {
+		encoded.User, encoded.CurrentUser = id.formerUser, id.User
+	}
+	return json.Marshal(encoded)
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (id *Identity) UnmarshalJSON(data []byte) error {
+	var encoded identityJSON
+	if err := json.Unmarshal(data, &encoded); err != nil {
+		return err
+	}
+	*id = Identity(encoded.identityFields)
+	if encoded.CurrentUser != "" {
+		id.User, id.formerUser = encoded.CurrentUser, encoded.User
+	}
+	return nil
+}
