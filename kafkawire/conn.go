@@ -89,6 +89,7 @@ type conn struct {
 
 	identity       atomic.Pointer[access.Identity] // nil before login
 	login          loginState
+	unwatch        func() // ends the watch for the withdrawal of identity; used like login
 	verifiedPeer   bool // the other end proved in the TLS handshake that it is a live broker
 	throttledUntil atomic.Pointer[time.Time]
 
@@ -154,6 +155,7 @@ func (c *conn) serve() {
 	defer kill()
 	defer c.logClose()
 	defer c.endLogin()
+	defer c.endWatch()
 	if err := c.negotiate(); err != nil {
 		c.cancel(err)
 		_ = c.nc.Close()

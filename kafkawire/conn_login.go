@@ -27,7 +27,8 @@ var (
 	errLoginTimeout   = frame.Errorf("the client did not log in within %v, or too many clients are logging in", access.LoginTimeout)
 	errLoginTooLarge  = frame.Errorf("a request during login is above the limit of %d bytes", access.LoginBytesMax)
 	errSessionExpired = frame.Errorf("the client's token expired before it re-authenticated")
-	errRevoked        = frame.Errorf("the user was removed or its password changed; without the user ANONYMOUS, clients must use a listener with login")
+	errWithdrawn      = frame.Errorf("the client's certificate has expired, or its CA or the key of its token was withdrawn")
+	errRevoked        = frame.Errorf("the user was removed or its credentials were revoked; without the user ANONYMOUS, clients must use a listener with login")
 )
 
 func (c *conn) beginLogin() {
@@ -50,6 +51,14 @@ func (c *conn) finishLogin(id *access.Identity) {
 	c.identity.Store(id)
 	c.endLogin()
 	c.forwarder.Close() // its links carry the previous identity
+	c.endWatch()
+	c.unwatch = c.srv.cfg.Access.WatchIdentity(id, func() { c.stop(errWithdrawn) })
+}
+
+func (c *conn) endWatch() {
+	if c.unwatch != nil {
+		c.unwatch()
+	}
 }
 
 // loggingIn reports whether the client has yet to authenticate or to finish re-authenticating.

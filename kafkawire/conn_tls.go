@@ -75,6 +75,7 @@ func (c *conn) startTLS(transport net.Conn) error {
 	case err != nil && c.listener.TLS == nil:
 		return frame.Errorf("received a TLS handshake on the plaintext Kafka port: %v", err)
 	case err != nil:
+		c.srv.cfg.Access.AuditHandshake(access.HostOf(c.host), err)
 		return frame.Errorf("TLS handshake failed: %v", err)
 	}
 	c.nc, c.in = tc, bufio.NewReaderSize(tc, readBufferBytes)

@@ -18,9 +18,9 @@ func init() {
 	add("last superuser removed", "TestLastSuperuserStays", "queen/access/users.go", " && u.Name != name", "")
 	add("no refresh before a denial", "TestChangesReachOtherBrokers", "queen/access/checker.go", "_ = c.service.Refresh(c.ctx)", "")
 	add("alg none", "TestKeyDecidesTheAlgorithm", "queen/access/token/keyset.go", keyMatch,
-		"found = append(found, jwt.UnsafeAllowNoneSignatureType)\n"+keyMatch)
+		"found = append(found, key{value: jwt.UnsafeAllowNoneSignatureType})\n"+keyMatch)
 	add("HS with an RSA key", "TestKeyDecidesTheAlgorithm", "queen/access/token/keyset.go", keyMatch,
-		"if public, ok := k.value.(*rsa.PublicKey); ok { found = append(found, public.N.Bytes()) }\n"+keyMatch)
+		"if public, ok := k.value.(*rsa.PublicKey); ok { found = append(found, key{value: public.N.Bytes()}) }\n"+keyMatch)
 	add("exp ignored", "TestClaimsAreChecked", "queen/access/token/verifier.go", "ok && time.Now().Before(claims.Expires)", "ok")
 	add("pop unchecked after a wait", "TestRevocationEndsWaitingRequests", "queen/httpapi/guard_consume.go", "revoked != nil", "revoked != nil && err != nil")
 	add("pop by label unfiltered", "TestPartialPermissions", "queen/httpapi/guard_consume.go", "r.Among = &queues", "")

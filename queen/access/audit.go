@@ -38,10 +38,10 @@ func newAuditLog(log *slog.Logger, registry prometheus.Registerer) *auditLog {
 	return a
 }
 
-func (a *auditLog) loginFailed(now time.Time, host, user, reason string) {
+func (a *auditLog) loginFailed(now time.Time, host, user, reason string, details ...any) {
 	a.loginFailures.Inc()
 	if a.loggedLogins.first(now, auditEvent{networkOf(host), user, reason}) {
-		a.log.Warn("login failed", "host", host, "user", user, "reason", reason)
+		a.log.Warn("login failed", append([]any{"host", host, "user", user, "reason", reason}, details...)...)
 	}
 }
 

@@ -13,11 +13,15 @@ func (s *Service) LoginCertificate(ctx context.Context, host string, verifiedCha
 	if len(verifiedChains) == 0 {
 		return nil, s.FailLogin(ctx, host, "", "no verified client certificate")
 	}
+	withdrawn := func() bool { return !s.trusts(verifiedChains) }
+	if withdrawn() {
+		return nil, s.FailLogin(ctx, host, "", "the client certificate has expired, or its CA is no longer trusted")
+	}
 	name := certificateNames[s.cfg.CertificateUser](verifiedChains[0][0])
 	if !validUserName(name) || name == AnonymousUser {
 		return nil, s.FailLogin(ctx, host, "", "the client certificate has no usable "+s.cfg.CertificateUser)
 	}
-	id := &Identity{User: name, Proof: ProofCertificate, Host: host}
+	id := &Identity{User: name, Proof: ProofCertificate, Host: host, withdrawn: withdrawn}
 	if s.cfg.CertificateUser == "dn" {
 		id.formerUser = dn.FormerName(name)
 	}

@@ -2,6 +2,7 @@ package access_test
 
 import (
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"encoding/hex"
 	"encoding/json"
 	"testing"
@@ -51,4 +52,39 @@ func TestBothSpellingsOfASubjectMatch(t *testing.T) {
 		must(t, service.AlterQuotas(ctx, nil, []access.QuotaChange{{Entity: entity, Key: access.ProducerByteRate, Value: 1000}}))
 		wantEqual(t, service.Image().QuotaUser(id, "app", access.ProducerByteRate), user)
 	}
+}
+
+func TestCertificateHoldsWhileItsChainDoes(t *testing.T) {
+	t.Parallel()
+	valid := func() *x509.Certificate {
+		return &x509.Certificate{Subject: pkix.Name{CommonName: "ann"}, NotAfter: time.Now().Add(time.Hour)}
+	}
+	leaf, intermediate, root, otherRoot := valid(), valid(), valid(), valid()
+	trusted := root
+	db, chains := storetest.Isolated(t), [][]*x509.Certificate{{leaf, intermediate, root}, {leaf, otherRoot}}
+	service := accesstest.Open(t, access.Config{DB: db, TrustsCA: func(c *x509.Certificate) bool { return c == trusted }})
+	id, err := service.LoginCertificate(t.Context(), host, chains)
+	must(t, err)
+	onPeer, _ := forwarded(t, id)
+	for i, step := range []struct {
+		expire, trust *x509.Certificate
+		valid         bool
+	}{
+		{valid(), root, true},
+		{valid(), nil, false},
+		{root, root, true}, // renewed
+		{intermediate, root, false},
+		{valid(), intermediate, true},
+		{valid(), otherRoot, true},
+		{leaf, otherRoot, false},
+		{leaf, leaf, false},
+	} {
+		step.expire.NotAfter, trusted = time.Now().Add(-time.Second), step.trust
+		_, err := service.LoginCertificate(t.Context(), host, chains)
+		if image := service.Image(); image.Valid(id) != step.valid || (err == nil) != step.valid || !image.Valid(onPeer) {
+			t.Errorf("step %d: valid %t, on a peer %t; new login: %v", i, image.Valid(id), image.Valid(onPeer), err)
+		}
+	}
+	_, err = accesstest.Open(t, access.Config{DB: db}).LoginCertificate(t.Context(), host, chains)
+	wantError(t, err, access.ErrLoginFailed)
 }

@@ -32,6 +32,9 @@ type Identity struct {
 	Credential string `json:"credential,omitempty"`
 
 	formerUser string // another spelling of a certificate's subject, which ACLs also match
+	// withdrawn reports whether a token's key or a certificate is no longer trusted. It is nil
+	// for other proofs, and on the brokers that requests are forwarded to.
+	withdrawn func() bool
 }
 
 // Anonymous returns the identity of a client that has not logged in.

@@ -85,7 +85,7 @@ func (m *Image) ACLs(f Filter) []ACL {
 // standing reports whether id still holds, and whether it is a superuser. A token or
 // certificate never is, or else its issuer could appoint superusers.
 func (m *Image) standing(id *Identity) (valid, superuser bool) {
-	if id == nil || m.disables(id) {
+	if id == nil || m.disables(id) || id.withdrawn != nil && id.withdrawn() {
 		return false, false
 	}
 	user, exists := m.users[id.User]
@@ -101,7 +101,8 @@ func (m *Image) standing(id *Identity) (valid, superuser bool) {
 }
 
 // Valid reports false if id's password was changed or its user disabled or removed, including
-// ANONYMOUS. Such an identity is allowed nothing. Token expiry is [Identity.Expired].
+// ANONYMOUS, or if its token's key or its certificate is no longer trusted.
+// Such an identity is allowed nothing. Token expiry is [Identity.Expired].
 func (m *Image) Valid(id *Identity) bool {
 	valid, _ := m.standing(id)
 	return valid

@@ -81,5 +81,5 @@ func (s *Service) LoginToken(ctx context.Context, host, raw string) (*Identity, 
 	case !validUserName(claims.User) || claims.User == AnonymousUser:
 		return nil, s.FailLogin(ctx, host, "", "the token has no usable user name")
 	}
-	return s.admit(ctx, &Identity{User: claims.User, Roles: claims.Roles, Proof: ProofToken, Host: host, Expires: claims.Expires})
+	return s.admit(ctx, &Identity{User: claims.User, Roles: claims.Roles, Proof: ProofToken, Host: host, Expires: claims.Expires, withdrawn: claims.Withdrawn})
 }

@@ -3,6 +3,7 @@ package access
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -42,6 +43,9 @@ type Config struct {
 	VerifyToken func(ctx context.Context, raw string) (token.Claims, error)
 	// CertificateUser selects the user name of a client certificate: cn (default), dn or uri.
 	CertificateUser string
+	// TrustsCA reports whether a certificate is that of a CA whose clients may connect now. It is
+	// called for every authorization. If it is nil, a CA is trusted until it expires.
+	TrustsCA func(*x509.Certificate) bool
 	// AllowIfNoACL lets every authenticated client use a resource that no ACL matches,
 	// like Kafka's allow.everyone.if.no.acl.found.
 	AllowIfNoACL bool

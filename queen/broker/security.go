@@ -62,6 +62,9 @@ func (b *Broker) openAccess(ctx context.Context, db *store.DB, deadline time.Tim
 	if b.credentials.tokens != nil {
 		cfg.VerifyToken = b.credentials.tokens.Verify
 	}
+	if b.credentials.tls != nil {
+		cfg.TrustsCA = b.credentials.tls.TrustsCA
+	}
 	if err := b.retryUnavailable(ctx, deadline, func() (err error) {
 		b.access, err = access.Open(ctx, cfg)
 		return err

@@ -47,6 +47,7 @@ type boundedConn struct {
 	net.Conn
 	release  func()
 	endLogin func() // set on listeners with login
+	unwatch  func() // set by trackCertificate, in the connection's goroutine
 	// Owned by the goroutine that writes the response:
 	joins bool   // buffer the next write instead of sending it
 	held  []byte // the buffered write, sent together with the following one

@@ -32,7 +32,7 @@ func (g guard) whileAllowed(ctx context.Context, a admin.Action, queues []string
 	if err := check(nil); err != nil {
 		return err
 	}
-	ctx, stop := g.s.cfg.Access.Watch(ctx, check)
+	ctx, stop := g.Checker().Watch(ctx, check)
 	defer stop()
 	err := read(ctx)
 	if revoked := check(nil); revoked != nil {

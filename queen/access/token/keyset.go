@@ -6,10 +6,12 @@ import (
 	"crypto/ed25519"
 	"crypto/rsa"
 	"crypto/sha256"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/MicahParks/jwkset"
@@ -21,6 +23,8 @@ const (
 	rsaBitsMin      = 2048
 	secretBytesMin  = 32
 )
+
+var errNotJWKS = errors.New(`not a JWKS: expected JSON of the form {"keys": [...]}, with at least one key`)
 
 // keySet is one version of the JWKS, with the tokens that it has verified.
 type keySet struct {
@@ -35,13 +39,14 @@ type key struct {
 	id         string
 	algorithms []string
 	value      any
+	material   [sha256.Size]byte // identifies the key, whatever its id
 }
 
 // parseKeySet skips keys that cannot verify signatures, as RFC 7517 asks.
 func parseKeySet(data []byte, allowSecrets bool) (*keySet, error) {
 	var document struct{ Keys []json.RawMessage }
-	if json.Unmarshal(bytes.TrimPrefix(data, []byte("\ufeff")), &document) != nil || len(document.Keys) == 0 {
-		return nil, errors.New(`not a JWKS: expected JSON in UTF-8 of the form {"keys": [...]}, with at least one key`)
+	if json.Unmarshal(bytes.TrimPrefix(data, []byte("\ufeff")), &document) != nil || document.Keys == nil {
+		return nil, errNotJWKS
 	}
 	set := &keySet{source: data}
 	var skipped error
@@ -52,7 +57,7 @@ func parseKeySet(data []byte, allowSecrets bool) (*keySet, error) {
 			set.keys = append(set.keys, k)
 		}
 	}
-	if len(set.keys) == 0 {
+	if len(set.keys) == 0 && skipped != nil {
 		return nil, fmt.Errorf("no usable key: %w", skipped)
 	}
 	return set, nil
@@ -79,7 +84,13 @@ func parseKey(raw []byte, allowSecrets bool) (key, error) {
 		return key{}, fmt.Errorf("key %q must be RSA of at least %d bits, EC, Ed25519 or a secret of at least %d bytes, with a matching alg",
 			fields.KID, rsaBitsMin, secretBytesMin)
 	}
-	return key{fields.KID, algorithms, parsed.Key()}, nil
+	material, isSecret := parsed.Key().([]byte)
+	if !isSecret {
+		if material, err = x509.MarshalPKIXPublicKey(parsed.Key()); err != nil {
+			return key{}, err
+		}
+	}
+	return key{fields.KID, algorithms, parsed.Key(), sha256.Sum256(material)}, nil
 }
 
 // algorithmsOf lets the key decide how it is used, so that a token cannot choose "none"
@@ -102,14 +113,25 @@ func algorithmsOf(value any) []string {
 	return nil
 }
 
-func (s *keySet) matching(t *jwt.Token) (found []jwt.VerificationKey) {
+func (s *keySet) matching(t *jwt.Token) (found []key) {
 	id, _ := t.Header["kid"].(string)
 	for _, k := range s.keys {
 		if (id == "" || k.id == "" || k.id == id) && slices.Contains(k.algorithms, t.Method.Alg()) {
-			found = append(found, k.value)
+			found = append(found, k)
 		}
 	}
 	return found
+}
+
+// signer returns a test for the key that signed a token which s has verified.
+func (s *keySet) signer(t *jwt.Token) func(key) bool {
+	candidates := s.matching(t)
+	if len(candidates) > 1 {
+		signed := t.Raw[:strings.LastIndexByte(t.Raw, '.')]
+		candidates = slices.DeleteFunc(candidates, func(k key) bool { return t.Method.Verify(signed, t.Signature, k.value) != nil })
+	}
+	material, algorithm := candidates[0].material, t.Method.Alg()
+	return func(k key) bool { return k.material == material && slices.Contains(k.algorithms, algorithm) }
 }
 
 func (s *keySet) cached(raw string) (Claims, bool) {

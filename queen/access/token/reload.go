@@ -19,7 +19,7 @@ import (
 const (
 	keySetBytesMax = 1 << 20
 	fetchTimeout   = 5 * time.Second
-	fetchEvery     = time.Hour
+	fetchEvery     = 5 * time.Minute  // limits how long a withdrawn key is accepted
 	reloadPause    = 10 * time.Second // also how often a file is read and a failure retried
 )
 
@@ -136,6 +136,9 @@ func (v *Verifier) reload(ctx context.Context) error {
 		return errors.New("the JWKS is larger than 1 MiB")
 	}
 	keys, err := parseKeySet(data, !v.remote)
+	if err == nil && len(keys.keys) == 0 && v.keys.Load().source == nil {
+		return errNotJWKS // later, an empty list withdraws all keys
+	}
 	if err == nil && !bytes.Equal(data, v.keys.Load().source) {
 		v.keys.Store(keys)
 		v.cfg.Log.Info("JWKS loaded", "keys", len(keys.keys))

@@ -8,6 +8,7 @@ package token
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -40,7 +41,12 @@ type Claims struct {
 	User    string
 	Roles   []string
 	Expires time.Time // in the future
+
+	withdrawn func() bool
 }
+
+// Withdrawn reports whether the key that signed the token has left the JWKS since.
+func (c Claims) Withdrawn() bool { return c.withdrawn != nil && c.withdrawn() }
 
 // Verify checks a token's signature, issuer, audience and lifetime. Its errors contain no
 // part of the token.
@@ -52,8 +58,20 @@ func (v *Verifier) Verify(ctx context.Context, raw string) (Claims, error) {
 	if claims, ok := keys.cached(raw); ok && time.Now().Before(claims.Expires) {
 		return claims, nil
 	}
+	claims, err := v.verifyWith(keys, raw)
+	// A bad signature may come from a new key that has the kid of an old one.
+	if errors.Is(err, errUnknownKey) || errors.Is(err, ErrKeysUnavailable) || errors.Is(err, jwt.ErrTokenSignatureInvalid) {
+		v.awaitReload(ctx)
+		if newer := v.keys.Load(); newer != keys {
+			return v.verifyWith(newer, raw)
+		}
+	}
+	return claims, err
+}
+
+func (v *Verifier) verifyWith(keys *keySet, raw string) (Claims, error) {
 	var payload payload
-	_, err := jwt.ParseWithClaims(raw, &payload, func(t *jwt.Token) (any, error) { return v.keysFor(ctx, t) },
+	parsed, err := jwt.ParseWithClaims(raw, &payload, keys.keysFor,
 		jwt.WithIssuer(v.cfg.Issuer), jwt.WithAudience(v.cfg.Audience), jwt.WithExpirationRequired(), jwt.WithLeeway(clockSkew))
 	if err != nil {
 		return Claims{}, reasonOf(err)
@@ -67,6 +85,8 @@ func (v *Verifier) Verify(ctx context.Context, raw string) (Claims, error) {
 	if !time.Now().Before(claims.Expires) {
 		claims.Expires = claims.Expires.Add(clockSkew)
 	}
+	isSigner := keys.signer(parsed)
+	claims.withdrawn = func() bool { return !slices.ContainsFunc(v.keys.Load().keys, isSigner) }
 	keys.remember(raw, claims)
 	return claims, nil
 }
@@ -80,19 +100,18 @@ func reasonOf(err error) error {
 	return jwt.ErrTokenMalformed
 }
 
-func (v *Verifier) keysFor(ctx context.Context, t *jwt.Token) (any, error) {
+func (s *keySet) keysFor(t *jwt.Token) (any, error) {
 	if t.Header["crit"] != nil {
 		return nil, errCritical
 	}
-	found := v.keys.Load().matching(t)
-	if len(found) == 0 {
-		v.awaitReload(ctx)
-		found = v.keys.Load().matching(t)
-	}
-	switch {
+	switch found := s.matching(t); {
 	case len(found) > 0:
-		return jwt.VerificationKeySet{Keys: found}, nil
-	case len(v.keys.Load().keys) == 0:
+		var set jwt.VerificationKeySet
+		for _, k := range found {
+			set.Keys = append(set.Keys, k.value)
+		}
+		return set, nil
+	case s.source == nil:
 		return nil, ErrKeysUnavailable
 	default:
 		return nil, errUnknownKey

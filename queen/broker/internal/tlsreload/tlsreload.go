@@ -3,11 +3,15 @@
 package tlsreload
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"fmt"
 	"log/slog"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -29,15 +33,16 @@ type Reloader struct {
 	log     *slog.Logger
 	current atomic.Pointer[material]
 
-	// Used by Run only.
-	lastError string
-	warnedAt  time.Time
+	mu        sync.Mutex
+	lastError string    // guarded by mu
+	warnedAt  time.Time // used by Run only
 }
 
 type material struct {
 	source      [3]string
 	certificate tls.Certificate
 	clientCAs   *x509.CertPool
+	casByKey    map[string][]*x509.Certificate // clientCAs by RawSubjectPublicKeyInfo
 }
 
 // Open reads the files.
@@ -70,6 +75,13 @@ func (f Files) read() (*material, error) {
 	if m.source[2], err = parse.File("--tls-client-ca", f.ClientCA); err != nil {
 		return nil, err
 	}
+	m.casByKey = map[string][]*x509.Certificate{}
+	for block, rest := pem.Decode([]byte(m.source[2])); block != nil; block, rest = pem.Decode(rest) {
+		if ca, err := x509.ParseCertificate(block.Bytes); err == nil {
+			key := string(ca.RawSubjectPublicKeyInfo)
+			m.casByKey[key] = append(m.casByKey[key], ca)
+		}
+	}
 	if !m.clientCAs.AppendCertsFromPEM([]byte(m.source[2])) {
 		return nil, fmt.Errorf("--tls-client-ca: %s holds no PEM certificate", f.ClientCA)
 	}
@@ -91,6 +103,14 @@ func (r *Reloader) Config(clientAuth tls.ClientAuthType, protocols ...string) *t
 	return config
 }
 
+// TrustsCA reports whether the current client CAs have an unexpired certificate with the subject
+// and key of c. So renewing a CA's certificate does not withdraw it.
+func (r *Reloader) TrustsCA(c *x509.Certificate) bool {
+	return slices.ContainsFunc(r.current.Load().casByKey[string(c.RawSubjectPublicKeyInfo)], func(ca *x509.Certificate) bool {
+		return bytes.Equal(ca.RawSubject, c.RawSubject) && !time.Now().After(ca.NotAfter)
+	})
+}
+
 // Expires returns when the current certificate expires.
 func (r *Reloader) Expires() time.Time { return r.current.Load().certificate.Leaf.NotAfter }
 
@@ -105,14 +125,17 @@ func (r *Reloader) Run(ctx context.Context) {
 		}
 		select {
 		case <-tick.C:
-			r.reload()
+			r.Reload()
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-func (r *Reloader) reload() {
+// Reload rereads the files. If they are invalid, it logs that and keeps the previous content.
+func (r *Reloader) Reload() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	m, err := r.files.read()
 	if err != nil {
 		if err.Error() != r.lastError {
