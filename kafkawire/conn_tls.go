@@ -83,6 +83,10 @@ func (c *conn) startTLS(transport net.Conn) error {
 	if c.verifiedPeer = state.NegotiatedProtocol == peer.Protocol; c.verifiedPeer || c.listener.SASL {
 		return nil
 	}
+	if c.listener.Restricted {
+		c.finishLogin(access.AnonymousTLS(access.HostOf(c.host)))
+		return nil
+	}
 	id, err := c.srv.cfg.Access.LoginCertificate(c.ctx, access.HostOf(c.host), state.VerifiedChains)
 	if err == nil {
 		c.finishLogin(id)
@@ -109,7 +113,7 @@ func (c *conn) tlsConfig(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	cfg = cfg.Clone()
 	cfg.NextProtos = nil              // so only a verified broker can negotiate peer.Protocol
 	cfg.SessionTicketsDisabled = true // every connection is checked against the current CAs
-	if !c.listener.SASL {
+	if !c.listener.SASL && !c.listener.Restricted {
 		if cfg.ClientCAs == nil { // crypto/tls would trust every public CA
 			return nil, errors.New("a TLS listener without SASL needs client CAs")
 		}

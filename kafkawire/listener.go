@@ -15,13 +15,16 @@ import (
 type Listener struct {
 	// Name selects the advertised addresses in queen.Endpoints. Default: PLAINTEXT.
 	Name string
-	// TLS enables encryption. Without SASL, clients must present a certificate signed by
-	// one of its ClientCAs.
+	// TLS enables encryption. Without SASL or Restricted, clients must present a certificate
+	// signed by one of its ClientCAs.
 	TLS *tls.Config
 	// SASL requires clients to log in.
 	SASL bool
 	// SCRAMOnly disables PLAIN and OAUTHBEARER, which send a secret over the connection.
 	SCRAMOnly bool
+	// Restricted admits clients to a TLS listener without SASL and without a certificate. They
+	// are access.AnonymousTLS, which is never a superuser.
+	Restricted bool
 }
 
 // defaultListener is the name of the only listener of a broker that registers no endpoints.

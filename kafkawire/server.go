@@ -118,6 +118,9 @@ func (s *Server) ServeListener(l net.Listener, listener Listener) error {
 	if !listener.open() && s.cfg.Access == nil {
 		return errors.New("kafkawire: a listener with TLS or SASL needs Config.Access")
 	}
+	if listener.Restricted && (listener.TLS == nil || listener.SASL) {
+		return errors.New("kafkawire: Listener.Restricted needs TLS and no SASL")
+	}
 	s.mu.Lock()
 	if s.stopping {
 		s.mu.Unlock()

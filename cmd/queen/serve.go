@@ -20,8 +20,8 @@ type serveCommand struct {
 	database.Flags
 	storage.ServeFlags
 
-	KafkaAddr      string `env:"QUEEN_KAFKA_ADDR" default:"127.0.0.1:9092" placeholder:"ADDRESSES" help:"Kafka listeners, as [SCHEME://]HOST:PORT[=ADVERTISED], separated by commas. Schemes: plaintext, sasl_plaintext, sasl_ssl, ssl. Port 0 picks a free port (default: ${default})."`
-	HTTPAddr       string `env:"QUEEN_HTTP_ADDR" name:"http-addr" default:"127.0.0.1:6632" placeholder:"ADDRESSES" help:"HTTP listeners, as [SCHEME://]HOST:PORT, separated by commas. Schemes: plaintext, http (with login), https, ssl. Port 0 picks a free port (default: ${default})."`
+	KafkaAddr      string `env:"QUEEN_KAFKA_ADDR" default:"127.0.0.1:9092" placeholder:"ADDRESSES" help:"Kafka listeners, as [SCHEME://]HOST:PORT[=ADVERTISED], separated by commas. Schemes: plaintext, sasl_plaintext, sasl_ssl, ssl, anonymous_ssl. Port 0 picks a free port (default: ${default})."`
+	HTTPAddr       string `env:"QUEEN_HTTP_ADDR" name:"http-addr" default:"127.0.0.1:6632" placeholder:"ADDRESSES" help:"HTTP listeners, as [SCHEME://]HOST:PORT, separated by commas. Schemes: plaintext, http (with login), https, ssl, anonymous_ssl. Port 0 picks a free port (default: ${default})."`
 	AdvertisedAddr string `env:"QUEEN_ADVERTISED_ADDR" placeholder:"HOST[:PORT]" help:"Address advertised to Kafka clients (default: the bound --kafka-addr)."`
 	PeerAddr       string `env:"QUEEN_PEER_ADDR" address:"kafka,plaintext" placeholder:"HOST:PORT" help:"Address at which other brokers reach this broker's Kafka listener, to forward requests and to notice a crash (default: the bound --kafka-addr)."`
 	Insecure       bool   `env:"QUEEN_INSECURE" help:"Serve non-loopback addresses that have no scheme without TLS or login."`

@@ -59,7 +59,13 @@ func (c *Checker) Require(op Operation, resource Resource) error {
 		return ErrRevoked
 	}
 	c.service.audit.denied(time.Now(), c.id, op, resource)
-	return &denial{c.id.Principal(), op, resource.String(), c.service.Image().Denied(c.id, op, resource)}
+	refused := &denial{principal: c.id.Principal(), op: op, resource: resource.String()}
+	if c.id.needsLogin(op, resource.Kind) {
+		refused.obstacle = ", which requires a login"
+	} else if c.service.Image().Denied(c.id, op, resource) {
+		refused.obstacle = ", which an ACL denies"
+	}
+	return refused
 }
 
 // denial is the ErrDenied of one operation.
@@ -67,24 +73,20 @@ type denial struct {
 	principal string
 	op        Operation
 	resource  string
-	byACL     bool // granting the permission would not help
+	obstacle  string // set if granting the permission would not help
 }
 
 func (d *denial) Unwrap() error { return ErrDenied }
 
 func (d *denial) Error() string {
-	text := fmt.Sprintf("%v: %s needs the %s permission on %s", ErrDenied, d.principal, d.op, d.resource)
-	if d.byACL {
-		text += ", which an ACL denies"
-	}
-	return text
+	return fmt.Sprintf("%v: %s needs the %s permission on %s%s", ErrDenied, d.principal, d.op, d.resource, d.obstacle)
 }
 
 // Redact replaces the resource in an error of Require, for a client that did not name it. It
 // returns any other error unchanged.
 func Redact(err error, resource string) error {
 	if d, ok := errors.AsType[*denial](err); ok {
-		return &denial{d.principal, d.op, resource, d.byACL}
+		return &denial{d.principal, d.op, resource, d.obstacle}
 	}
 	return err
 }

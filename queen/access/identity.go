@@ -17,6 +17,7 @@ const (
 	ProofPassword    Proof = "password" // SCRAM, PLAIN or HTTP
 	ProofToken       Proof = "token"
 	ProofCertificate Proof = "certificate"
+	ProofNoneTLS     Proof = "none-tls" // see AnonymousTLS
 )
 
 // Identity is an authenticated client. It is immutable and holds no secret, and it can be
@@ -40,6 +41,18 @@ type Identity struct {
 // Anonymous returns the identity of a client that has not logged in.
 func Anonymous(host string) *Identity {
 	return &Identity{User: AnonymousUser, Proof: ProofNone, Host: host}
+}
+
+// AnonymousTLS returns the identity of a client on a TLS listener that asks for no login. Such
+// a listener is meant for other hosts, so the client is never a superuser and never has Alter
+// on the cluster, with which it could become one.
+func AnonymousTLS(host string) *Identity {
+	return &Identity{User: AnonymousUser, Proof: ProofNoneTLS, Host: host}
+}
+
+// needsLogin reports whether no ACL can allow the operation to id. See AnonymousTLS.
+func (id *Identity) needsLogin(op Operation, kind Kind) bool {
+	return id.Proof == ProofNoneTLS && op == Alter && kind == KindCluster
 }
 
 // Principal returns the name that ACLs use for the user.

@@ -18,6 +18,9 @@ func (id Identity) MarshalJSON() ([]byte, error) {
 	if id.formerUser != "" {
 		encoded.User, encoded.CurrentUser = id.formerUser, id.User
 	}
+	if id.Proof == ProofNoneTLS {
+		encoded.Proof = ProofCertificate // never a superuser, and no certificate can name ANONYMOUS
+	}
 	return json.Marshal(encoded)
 }
 
@@ -30,6 +33,9 @@ func (id *Identity) UnmarshalJSON(data []byte) error {
 	*id = Identity(encoded.identityFields)
 	if encoded.CurrentUser != "" {
 		id.User, id.formerUser = encoded.CurrentUser, encoded.User
+	}
+	if id.Proof == ProofCertificate && id.User == AnonymousUser {
+		id.Proof = ProofNoneTLS
 	}
 	return nil
 }

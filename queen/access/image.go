@@ -92,6 +92,9 @@ func (m *Image) standing(id *Identity) (valid, superuser bool) {
 	switch id.Proof {
 	case ProofToken, ProofCertificate:
 		return true, false
+	case ProofNoneTLS:
+		valid = exists && id.User == AnonymousUser
+		return valid, false
 	case ProofNone:
 		valid = exists && id.User == AnonymousUser
 	case ProofPassword:
@@ -124,7 +127,7 @@ type Decision struct {
 // Decide applies Kafka's rules: a deny wins over an allow, and without either the
 // operation is refused, unless Config.AllowIfNoACL applies.
 func (m *Image) Decide(id *Identity, op Operation, resource Resource) Decision {
-	if valid, superuser := m.standing(id); !valid || superuser {
+	if valid, superuser := m.standing(id); !valid || superuser || id.needsLogin(op, resource.Kind) {
 		return Decision{Allowed: superuser, Superuser: superuser}
 	}
 	acl := m.index.decide(id, op, resource)

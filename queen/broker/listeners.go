@@ -12,6 +12,7 @@ import (
 
 	"queenmq/kafkawire"
 	"queenmq/queen"
+	"queenmq/queen/access"
 	"queenmq/queen/broker/internal/listenaddr"
 	"queenmq/queen/httpapi"
 )
@@ -42,14 +43,16 @@ func (c *Config) parseListeners(flag, list string, protocol listenaddr.Protocol)
 		case l.TLS && c.TLSCert == "":
 			return nil, fmt.Errorf("%s %s uses TLS and needs --tls-cert and --tls-key", flag, l.Address)
 		case needsCertificate(l) && c.TLSClientCA == "":
-			return nil, fmt.Errorf("%s ssl://%s identifies clients by certificate and needs --tls-client-ca; for passwords use %s://", flag, l.Address, protocol.Secure)
+			return nil, fmt.Errorf("%s ssl://%s identifies clients by certificate and needs --tls-client-ca; "+
+				"for passwords use %s://, and for clients without an identity anonymous_ssl://", flag, l.Address, protocol.Secure)
 		}
 	}
 	return parsed, nil
 }
 
-func usesTLS(l listenaddr.Listener) bool          { return l.TLS }
-func needsCertificate(l listenaddr.Listener) bool { return l.TLS && !l.Login }
+func usesTLS(l listenaddr.Listener) bool           { return l.TLS }
+func identifiesOverTLS(l listenaddr.Listener) bool { return l.TLS && !l.Anonymous }
+func needsCertificate(l listenaddr.Listener) bool  { return identifiesOverTLS(l) && !l.Login }
 
 // bindListeners checks all addresses and then binds them.
 func (b *Broker) bindListeners(ctx context.Context) error {
@@ -60,7 +63,7 @@ func (b *Broker) bindListeners(ctx context.Context) error {
 		return err
 	case b.cfg.TLSCert != "" && !slices.ContainsFunc(slices.Concat(kafka, http), usesTLS):
 		return errors.New("--tls-cert has no effect, because no listener uses TLS: put sasl_ssl:// before a --kafka-addr, or https:// before an --http-addr")
-	case b.cfg.TLSClientCA != "" && !slices.ContainsFunc(kafka, needsCertificate) && !slices.ContainsFunc(http, usesTLS):
+	case b.cfg.TLSClientCA != "" && !slices.ContainsFunc(kafka, needsCertificate) && !slices.ContainsFunc(http, identifiesOverTLS):
 		return errors.New("--tls-client-ca has no effect without an ssl:// or https:// listener")
 	}
 	if err := listenaddr.SetDefaultAdvertised(kafka, b.cfg.AdvertisedAddr); err != nil {
@@ -136,7 +139,7 @@ func (b *Broker) registration() (cfg queen.BrokerConfig, err error) {
 // serveListeners starts accepting connections on every bound port.
 func (b *Broker) serveListeners(kafka *kafkawire.Server, api *httpapi.Server) {
 	for _, l := range b.listeners.kafka {
-		options := kafkawire.Listener{Name: l.Name, TLS: b.tlsConfig(l, tls.NoClientCert), SASL: l.Login, SCRAMOnly: l.unencryptedLogin()}
+		options := kafkawire.Listener{Name: l.Name, TLS: b.tlsConfig(l, tls.NoClientCert), SASL: l.Login, SCRAMOnly: l.unencryptedLogin(), Restricted: l.Anonymous}
 		b.logListener("kafka", l)
 		b.running.Go(func() { b.serverStopped("kafka server", kafka.ServeListener(l.socket, options)) })
 	}
@@ -145,7 +148,7 @@ func (b *Broker) serveListeners(kafka *kafkawire.Server, api *httpapi.Server) {
 		optionalCertificate = tls.VerifyClientCertIfGiven
 	}
 	for _, l := range b.listeners.http {
-		options := httpapi.Listener{TLS: b.tlsConfig(l, optionalCertificate, "http/1.1"), Login: !l.Open()}
+		options := httpapi.Listener{TLS: b.tlsConfig(l, optionalCertificate, "http/1.1"), Login: !l.Open() && !l.Anonymous, Restricted: l.Anonymous}
 		b.logListener("http", l)
 		b.running.Go(func() { b.serverStopped("http server", api.ServeListener(l.socket, options)) })
 	}
@@ -177,6 +180,9 @@ func (b *Broker) logListener(protocol string, l listener) {
 	if l.unencryptedLogin() {
 		log.Warn("this listener is reachable from other hosts, and its traffic is not encrypted")
 	}
+	if _, exists := b.access.Image().User(access.AnonymousUser); l.Anonymous && !exists {
+		log.Warn("this listener refuses anonymous clients until you run `queen user add ANONYMOUS`")
+	}
 }
 
 // tlsConfig returns nil for a listener without TLS. clientAuth applies to listeners with login.
@@ -186,6 +192,8 @@ func (b *Broker) tlsConfig(l listener, clientAuth tls.ClientAuthType, protocols 
 	}
 	if needsCertificate(l.Listener) {
 		clientAuth = tls.RequireAndVerifyClientCert
+	} else if l.Anonymous {
+		clientAuth = tls.NoClientCert
 	}
 	return b.credentials.tls.Config(clientAuth, protocols...)
 }

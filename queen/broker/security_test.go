@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -16,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
@@ -40,6 +42,9 @@ func startSecured(t *testing.T, kafkaScheme, httpScheme string) *securedBroker {
 	cfg.KafkaAddr, cfg.HTTPAddr, cfg.MetricsAddr = kafkaScheme+"://"+anyPort, httpScheme+"://"+anyPort, anyPort
 	cfg.TLSCert, cfg.TLSKey, cfg.TLSClientCA, cfg.AdminPassword = cert.CertFile, cert.KeyFile, s.ca.CertFile, "secret"
 	cfg.JWTKeys, cfg.JWTIssuer, cfg.JWTAudience = s.issuer.Config.Keys, s.issuer.Config.Issuer, s.issuer.Config.Audience
+	if kafkaScheme == "anonymous_ssl" {
+		cfg.TLSClientCA = ""
+	}
 	s.log = captureLog(&cfg)
 	s.Broker = start(t, cfg)
 	push(t, s.Broker, "first")
@@ -195,4 +200,30 @@ func TestRefusedCertificatesAreAuditedAndCounted(t *testing.T) {
 			t.Errorf("%d audit lines and a count of %v, want %d:\n%s", lines, count, len(refused), s.log)
 		}
 	}
+}
+
+func TestAnonymousTLSListenersApplyACLs(t *testing.T) {
+	t.Parallel()
+	s := startSecured(t, "anonymous_ssl", "anonymous_ssl")
+	config := s.clientTLS(tls.Certificate{})
+	kafka, client := consume(t, s.Broker, `"first"`, kgo.DialTLSConfig(config), kgo.DisableIdempotentWrite()), s.httpClient(config)
+	defer kafka.Close()
+	if err := kafka.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr(); !errors.Is(err, kerr.TopicAuthorizationFailed) {
+		t.Errorf("produce: %v", err)
+	}
+	for _, c := range []struct{ method, path, authorization, want string }{
+		{"POST", "/api/v1/pop/queue/orders", "", "200"},
+		{"GET", "/api/v1/users", "", "User:ANONYMOUS needs"},
+		{"GET", "/api/v1/users", adminLogin, "200"},
+		{"GET", "/console/topics", "", ">Log in</a>"},
+		{"GET", "/console/users", "", "403"},
+	} {
+		if got := s.request(client, c.method, c.path, c.authorization); !strings.Contains(got, c.want) {
+			t.Errorf("%+v: %.300s", c, got)
+		}
+	}
+
+	cfg, db := s.cfg, testConfig(t)
+	cfg.DatabaseURL, cfg.DatabaseSchema, cfg.AdminPassword = db.DatabaseURL, db.DatabaseSchema, ""
+	wantStartError(t, cfg, "no superuser could log in")
 }

@@ -62,5 +62,5 @@ func (c *Console) logout(r *request) error {
 
 // LoginOffered reports whether an anonymous user could log in.
 func (r *request) LoginOffered() bool {
-	return r.User.Proof == access.ProofNone && r.console.cfg.Access.LoginConfigured()
+	return r.User.User == access.AnonymousUser && r.console.cfg.Access.LoginConfigured()
 }

@@ -16,12 +16,15 @@ type Listener struct {
 	TLS        *tls.Config // its ClientAuth decides about client certificates
 	Login      bool        // refuse anonymous clients; requires Config.Access
 	Monitoring bool        // serve only metrics and health checks, without login
+	// Restricted makes clients without credentials access.AnonymousTLS, which is never a
+	// superuser. It requires Config.Access.
+	Restricted bool
 }
 
 // ServeListener is Serve with TLS or login. l must not be a TLS listener itself.
 func (s *Server) ServeListener(l net.Listener, options Listener) error {
-	if options.Login && s.cfg.Access == nil {
-		return errors.Join(errors.New("httpapi: Listener.Login requires Config.Access"), l.Close())
+	if (options.Login || options.Restricted) && s.cfg.Access == nil {
+		return errors.Join(errors.New("httpapi: Listener.Login or Listener.Restricted requires Config.Access"), l.Close())
 	}
 	return s.http.Serve(&securedListener{newBoundedListener(l, s.cfg.ConnectionsMax), options, s.cfg.Access})
 }
@@ -38,7 +41,7 @@ func (l *securedListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	if l.options.Login {
+	if l.options.Login || l.options.Restricted {
 		conn.(*boundedConn).endLogin = l.access.BeginLogin(access.HostOf(conn.RemoteAddr().String()), func() { conn.Close() })
 	}
 	if l.options.TLS != nil {
@@ -67,6 +70,9 @@ func listenerContext(l net.Listener) context.Context {
 	}
 	if options.Login || options.Monitoring {
 		ctx = httpauth.RequireLogin(ctx)
+	}
+	if options.Restricted {
+		ctx = httpauth.RestrictAnonymous(ctx)
 	}
 	return ctx
 }

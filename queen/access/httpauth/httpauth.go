@@ -23,6 +23,7 @@ var ErrNoCredentials = errors.New("login required: send an Authorization header 
 type (
 	loginKey    struct{}
 	identityKey struct{}
+	restrictKey struct{}
 )
 
 // RequireLogin returns a context whose requests are never anonymous.
@@ -32,6 +33,11 @@ func RequireLogin(ctx context.Context) context.Context {
 
 // LoginRequired reports whether ctx derives from RequireLogin.
 func LoginRequired(ctx context.Context) bool { return ctx.Value(loginKey{}) != nil }
+
+// RestrictAnonymous returns a context whose anonymous clients are [access.AnonymousTLS].
+func RestrictAnonymous(ctx context.Context) context.Context {
+	return context.WithValue(ctx, restrictKey{}, true)
+}
 
 // WithIdentity returns a context whose requests act as id while it is valid. It is for
 // handlers that have identified the client themselves, for example by a session cookie.
@@ -61,7 +67,11 @@ func Authenticate(service *access.Service, r *http.Request) (*access.Identity, e
 	if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
 		return service.LoginCertificate(ctx, host, r.TLS.VerifiedChains)
 	}
-	if id := access.Anonymous(host); !LoginRequired(ctx) && service.Checker(ctx, id).Valid() {
+	anonymous := access.Anonymous
+	if ctx.Value(restrictKey{}) != nil {
+		anonymous = access.AnonymousTLS
+	}
+	if id := anonymous(host); !LoginRequired(ctx) && service.Checker(ctx, id).Valid() {
 		return id, nil
 	}
 	return nil, ErrNoCredentials

@@ -12,10 +12,11 @@ import (
 	"strings"
 )
 
-// Security says how clients connect. With TLS but no Login, they need a client certificate.
-type Security struct{ TLS, Login bool }
+// Security says how clients connect. With TLS, but neither Login nor Anonymous, they need a
+// client certificate.
+type Security struct{ TLS, Login, Anonymous bool }
 
-// Open reports whether clients are anonymous.
+// Open reports whether clients are anonymous and may be superusers.
 func (s Security) Open() bool { return s == Security{} }
 
 // Protocol holds the schemes of one protocol.
@@ -32,7 +33,10 @@ var (
 )
 
 func (p Protocol) schemes() map[string]Security {
-	return map[string]Security{"plaintext": {}, "ssl": {TLS: true}, p.Unencrypted: {Login: true}, p.Secure: {TLS: true, Login: true}}
+	return map[string]Security{
+		"plaintext": {}, "ssl": {TLS: true}, "anonymous_ssl": {TLS: true, Anonymous: true},
+		p.Unencrypted: {Login: true}, p.Secure: {TLS: true, Login: true},
+	}
 }
 
 // Listener is one entry of a list.

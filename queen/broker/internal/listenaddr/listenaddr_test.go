@@ -13,14 +13,15 @@ func TestParse(t *testing.T) {
 		protocol Protocol
 		list     string
 		insecure bool
-		want     string // {{TLS Login} Name Address Advertised Loopback}, or part of the error
+		want     string // {{TLS Login Anonymous} Name Address Advertised Loopback}, or part of the error
 	}{
-		{Kafka, "127.0.0.1:1", false, "[{{false false} PLAINTEXT 127.0.0.1:1  true}]"},
-		{Kafka, ":1", false, "[{{true true} SASL_SSL :1  false}]"},
-		{Kafka, "kafka://h:1", true, "[{{false false} PLAINTEXT h:1  false}]"},
-		{Kafka, "SASL_PLAINTEXT://[::1]:1=h:2", true, "[{{false true} SASL_PLAINTEXT [::1]:1 h:2 true}]"},
-		{Kafka, "ssl://:1, ssl://:2,", false, "[{{true false} SSL :1  false} {{true false} SSL2 :2  false}]"},
-		{HTTP, "h:1,http://localhost:2/", false, "[{{true true} HTTPS h:1  false} {{false true} HTTP localhost:2  true}]"},
+		{Kafka, "127.0.0.1:1", false, "[{{false false false} PLAINTEXT 127.0.0.1:1  true}]"},
+		{Kafka, ":1", false, "[{{true true false} SASL_SSL :1  false}]"},
+		{Kafka, "kafka://h:1", true, "[{{false false false} PLAINTEXT h:1  false}]"},
+		{Kafka, "SASL_PLAINTEXT://[::1]:1=h:2", true, "[{{false true false} SASL_PLAINTEXT [::1]:1 h:2 true}]"},
+		{Kafka, "ssl://:1, ssl://:2,", false, "[{{true false false} SSL :1  false} {{true false false} SSL2 :2  false}]"},
+		{HTTP, "h:1,http://localhost:2/", false, "[{{true true false} HTTPS h:1  false} {{false true false} HTTP localhost:2  true}]"},
+		{HTTP, "anonymous_ssl://:1", false, "[{{true false true} ANONYMOUS_SSL :1  false}]"},
 		{Kafka, "plaintext://:1", false, "--insecure"},
 		{Kafka, "https://h:1", false, "sasl_plaintext, sasl_ssl"},
 		{Kafka, "h", false, "HOST:PORT"},
