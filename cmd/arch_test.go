@@ -28,11 +28,11 @@ type goPackage struct {
 var imports = map[string][]string{
 	"cmd":             {"*"},
 	"kafkawire":       {"queen", "queen/admin", "queen/parse", "queen/access"},
-	"queen/broker":    {"queen", "queen/parse", "queen/access", "queen/access/token", "queen/httpapi", "queen/console", "kafkawire", "store", "store/datadir", "store/fileowner", "store/objects", "store/pgurl"},
+	"queen/broker":    {"queen", "queen/parse", "queen/parse/tlsfile", "queen/access", "queen/access/token", "queen/httpapi", "queen/console", "kafkawire", "store", "store/datadir", "store/fileowner", "store/objects", "store/pgurl"},
 	"queen/httpapi":   {"queen", "queen/admin", "queen/api", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/model"},
 	"queen/console":   {"queen", "queen/admin", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/model"},
 	"queen/admin":     {"queen", "queen/parse", "queen/access", "queen/internal/model"},
-	"queen/access":    {"queen/access", "queen/access/token", "queen/internal/dbcall", "queen/internal/model", "queen/internal/throttle", "store"},
+	"queen/access":    {"queen/access", "queen/access/token", "queen/parse", "queen/internal/dbcall", "queen/internal/model", "queen/internal/throttle", "store"},
 	"queen":           {"store", "store/objects", "dedup"},
 	"queen/parse":     {},
 	"queen/api":       {},
@@ -48,6 +48,9 @@ var imports = map[string][]string{
 
 	// Only cmd imports it, so that the engine does not link the S3 client.
 	"store/objects/s3": {"store/objects"},
+
+	// A row of its own, so that the other users of queen/parse do not link PKCS#12.
+	"queen/parse/tlsfile": {"queen/parse"},
 
 	// Test support.
 	"compat/internal/harness":   {"compat/broker", "compat/internal/suite"},

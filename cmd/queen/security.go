@@ -5,20 +5,22 @@ import (
 	"os"
 
 	"queenmq/cmd/queen/internal/command"
+	"queenmq/cmd/queen/internal/loginflags"
 	"queenmq/queen/parse"
 )
 
 const adminPasswordVar = "QUEEN_ADMIN_PASSWORD" // not a flag, because other users can read command lines
 
 type securityFlags struct {
-	TLSCert     string `env:"QUEEN_TLS_CERT" name:"tls-cert" placeholder:"FILE" help:"PEM certificate chain of the TLS listeners. Reloaded when it changes."`
-	TLSKey      string `env:"QUEEN_TLS_KEY" name:"tls-key" placeholder:"FILE" help:"PEM private key of --tls-cert."`
-	TLSClientCA string `env:"QUEEN_TLS_CLIENT_CA" name:"tls-client-ca" placeholder:"FILE" help:"PEM certificates of the authorities that sign client certificates."`
+	TLSCert     string `env:"QUEEN_TLS_CERT" name:"tls-cert" placeholder:"FILE" help:"Certificate chain of the TLS listeners, in PEM, DER or PKCS#12. Reloaded when it changes."`
+	TLSKey      string `env:"QUEEN_TLS_KEY" name:"tls-key" placeholder:"FILE" help:"Private key of --tls-cert, unless that file holds it."`
+	TLSClientCA string `env:"QUEEN_TLS_CLIENT_CA" name:"tls-client-ca" placeholder:"FILE" help:"Certificates of the authorities that sign client certificates, in PEM, DER or PKCS#12."`
 	TLSUser     string `env:"QUEEN_TLS_USER" name:"tls-user" default:"cn" enum:"cn,dn,uri" help:"Part of a client certificate that names the user: ${enum}."`
+	loginflags.StoreFlags
 
 	JWTKeys     string `env:"QUEEN_JWT_KEYS" name:"jwt-keys" placeholder:"SOURCE" help:"File or https URL of the JWKS that verifies bearer tokens. Requires --jwt-issuer and --jwt-audience."`
 	JWTIssuer   string `env:"QUEEN_JWT_ISSUER" name:"jwt-issuer" placeholder:"TEXT" help:"Required iss claim of a token."`
-	JWTAudience string `env:"QUEEN_JWT_AUDIENCE" name:"jwt-audience" placeholder:"TEXT" help:"Required aud claim of a token."`
+	JWTAudience string `env:"QUEEN_JWT_AUDIENCE" name:"jwt-audience" placeholder:"TEXT" help:"Required aud claim of a token, or client_id of a Cognito access token."`
 	JWTUser     string `env:"QUEEN_JWT_USER" name:"jwt-user" default:"sub" placeholder:"CLAIM" help:"Claim that names the user (default: ${default})."`
 	JWTRoles    string `env:"QUEEN_JWT_ROLES" name:"jwt-roles" default:"roles" placeholder:"CLAIM" help:"Claim that lists the user's roles; dots select a nested claim (default: ${default})."`
 
@@ -31,7 +33,11 @@ func (f *securityFlags) checkCombinations(set command.SetFlags) error {
 	if f.AdminPasswordFile != "" && os.Getenv(adminPasswordVar) != "" {
 		return errors.New("--admin-password-file and " + adminPasswordVar + " are both set; remove one")
 	}
-	unused := []command.Unused{{Flag: "tls-user", When: f.TLSClientCA == "", Reason: "without --tls-client-ca"}}
+	unused := []command.Unused{
+		{Flag: "tls-user", When: f.TLSClientCA == "", Reason: "without --tls-client-ca"},
+		{Flag: "keystore-password-file", When: f.TLSCert == "", Reason: "without --tls-cert"},
+		{Flag: "truststore-password-file", When: f.TLSClientCA == "", Reason: "without --tls-client-ca"},
+	}
 	for _, flag := range []string{"jwt-issuer", "jwt-audience", "jwt-user", "jwt-roles"} {
 		unused = append(unused, command.Unused{Flag: flag, When: f.JWTKeys == "", Reason: "without --jwt-keys"})
 	}

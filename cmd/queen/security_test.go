@@ -124,3 +124,27 @@ func TestSecuredBrokerIsManagedFromTheCommandLine(t *testing.T) {
 		}
 	}
 }
+
+func TestSecretsGivenAsPathsAreNotPrinted(t *testing.T) {
+	t.Parallel()
+	cert := accesstest.NewCA(t).Issue(t, "broker")
+	serve := "serve --database-url=postgres://127.0.0.1:1/none --kafka-addr=127.0.0.1:0 --http-addr=https://127.0.0.1:0 --tls-cert=" + cert.CertFile
+	withKey, client := serve+" --tls-key="+cert.KeyFile, "user list --url=127.0.0.1:1"
+	for _, command := range []string{
+		serve + " --tls-key", withKey + " --tls-client-ca", withKey + " --admin-password-file", withKey + " --jwt-issuer=i --jwt-audience=a --jwt-keys",
+		serve + " --config", client + " --token-file", client + " --user=u --password-file", client + " --ca", client + " --client-cert",
+		client + " --client-cert=" + cert.CertFile + " --client-key", "user add u --url=127.0.0.1:1 --new-password-file",
+		client + " --ca=../../queen/parse/tlsfile/testdata/truststore-keytool.p12 --truststore-password-file",
+	} {
+		for _, secret := range []string{"s3cret", "-----BEGIN PRIVATE KEY-----\ns3cret", `{"keys":[{"k":"s3cret"}]}`} {
+			joined := strings.Fields(command)
+			joined[len(joined)-1] += "=" + secret
+			for _, args := range [][]string{joined, append(strings.Fields(command), secret)} {
+				var out strings.Builder
+				if code := run(t.Context(), args, nil, &out, &out); code == 0 || strings.Contains(out.String(), "s3cret") || !strings.Contains(out.String(), "rather than a path") {
+					t.Errorf("%q: exit code %d, %s", args, code, &out)
+				}
+			}
+		}
+	}
+}

@@ -12,6 +12,7 @@ import (
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/cmd/queen/internal/database"
+	"queenmq/cmd/queen/internal/loginflags"
 	"queenmq/cmd/queen/internal/storage"
 	"queenmq/queen/broker"
 )
@@ -117,6 +118,8 @@ func (c *serveCommand) config() broker.Config {
 func (c *serveCommand) start(env *command.Env) (_ *broker.Broker, err error) {
 	cfg := c.config()
 	cfg.Log = env.Log
+	cfg.KeystorePassword, cfg.KeystorePasswordFile = os.Getenv(loginflags.KeystorePasswordVar), c.KeystorePasswordFile
+	cfg.TruststorePassword, cfg.TruststorePasswordFile = os.Getenv(loginflags.TruststorePasswordVar), c.TruststorePasswordFile
 	if cfg.AdminPassword, err = c.adminPassword(); err != nil {
 		return nil, err
 	}

@@ -25,7 +25,7 @@ func (s *Service) LoginCertificate(ctx context.Context, host string, verifiedCha
 	if s.cfg.CertificateUser == "dn" {
 		id.formerUser = dn.FormerName(name)
 	}
-	return id, nil
+	return s.admit(ctx, id)
 }
 
 var certificateNames = map[string]func(*x509.Certificate) string{

@@ -61,4 +61,4 @@ func (s *Service) admit(ctx context.Context, id *Identity) (*Identity, error) {
 	return nil, s.FailLogin(ctx, id.Host, id.User, "the user is disabled")
 }
 
-func (m *Image) disables(id *Identity) bool { return m.disabled[id.User] }
+func (m *Image) disables(id *Identity) bool { return m.disabled[id.User] || m.disabled[id.formerUser] }

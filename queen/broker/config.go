@@ -55,9 +55,12 @@ type Config struct {
 	DebugAddr    string
 	DebugHandler http.Handler
 
-	TLSCert, TLSKey string // PEM files of the TLS listeners, reloaded when they change
-	TLSClientCA     string // PEM file of the authorities that sign client certificates
+	TLSCert, TLSKey string // PEM, DER or PKCS#12 files of the TLS listeners, reloaded when they change
+	TLSClientCA     string // file of the authorities that sign client certificates
 	TLSUser         string // part of a client certificate that names the user: cn (default), dn or uri
+
+	KeystorePassword, KeystorePasswordFile     string // for PKCS#12 in TLSCert and TLSKey; the file has precedence
+	TruststorePassword, TruststorePasswordFile string // for PKCS#12 in TLSClientCA
 
 	JWTKeys                string // file or https URL of the JWKS that verifies bearer tokens
 	JWTIssuer, JWTAudience string // iss and aud claims of a token; required with JWTKeys
@@ -98,7 +101,7 @@ func (c Config) Validate() error {
 	switch {
 	case c.BrokerID < 0:
 		return fmt.Errorf("--broker-id is %d, must not be negative", c.BrokerID)
-	case (c.TLSCert == "") != (c.TLSKey == ""):
+	case c.TLSCert == "" && c.TLSKey != "":
 		return errors.New("--tls-cert and --tls-key must be set together")
 	case c.JWTKeys != "" && (c.JWTIssuer == "" || c.JWTAudience == ""):
 		return errors.New("--jwt-keys requires --jwt-issuer and --jwt-audience")

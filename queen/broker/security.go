@@ -12,6 +12,7 @@ import (
 	"queenmq/queen/access"
 	"queenmq/queen/access/token"
 	"queenmq/queen/broker/internal/tlsreload"
+	"queenmq/queen/parse/tlsfile"
 	"queenmq/store"
 )
 
@@ -38,7 +39,11 @@ func (b *Broker) loadCredentials(ctx context.Context) (err error) {
 	if f.TLSCert == "" {
 		return nil
 	}
-	return b.loadCertificate(ctx, tlsreload.Files{Cert: f.TLSCert, Key: f.TLSKey, ClientCA: f.TLSClientCA})
+	return b.loadCertificate(ctx, tlsreload.Files{
+		Cert:     tlsfile.File{Flag: "--tls-cert", Path: f.TLSCert, Password: f.KeystorePassword, PasswordFile: f.KeystorePasswordFile},
+		Key:      tlsfile.File{Flag: "--tls-key", Path: f.TLSKey, Password: f.KeystorePassword, PasswordFile: f.KeystorePasswordFile},
+		ClientCA: tlsfile.File{Flag: "--tls-client-ca", Path: f.TLSClientCA, Password: f.TruststorePassword, PasswordFile: f.TruststorePasswordFile},
+	})
 }
 
 func (b *Broker) loadCertificate(ctx context.Context, files tlsreload.Files) error {

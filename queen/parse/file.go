@@ -1,29 +1,87 @@
 package parse
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"strings"
 )
 
 const fileBytesMax = 1 << 20
 
-// File returns the text of a small file, such as a password or a certificate, without a byte
-// order mark and final line breaks. Errors start with flag, the setting that names the file.
+// File returns the text of a small file, such as a password, without final line breaks.
+// See [FileBytes].
 func File(flag, path string) (string, error) {
+	b, err := FileBytes(flag, path)
+	if err != nil {
+		return "", err
+	}
+	text := strings.TrimRight(string(b), "\r\n")
+	if text == "" || strings.Contains(text, "\x00") {
+		return "", fmt.Errorf("%s: %s must hold 1 byte to 1 MiB of text in UTF-8 or UTF-16", flag, path)
+	}
+	return text, nil
+}
+
+// FileBytes returns the content of a small file. Text is converted to UTF-8 without a byte order
+// mark. Errors start with flag, the setting that names the file. They leave out a path that may
+// be the secret itself.
+func FileBytes(flag, path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return "", fmt.Errorf("%s: %w", flag, err)
+		return nil, fmt.Errorf("%s: %w", flag, openError(path, err))
 	}
 	defer func() { _ = f.Close() }()
 	b, err := io.ReadAll(io.LimitReader(f, fileBytesMax+1))
-	if err != nil {
-		return "", fmt.Errorf("%s: %w", flag, err)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("%s: %w", flag, err)
+	case len(b) > fileBytesMax:
+		return nil, fmt.Errorf("%s: %s is larger than 1 MiB", flag, path)
 	}
-	text := strings.TrimRight(strings.TrimPrefix(string(b), "\ufeff"), "\r\n")
-	if text == "" || len(b) > fileBytesMax || strings.Contains(text, "\x00") {
-		return "", fmt.Errorf("%s: %s must hold 1 byte to 1 MiB of UTF-8 text", flag, path)
+	if b, err = io.ReadAll(Text(strings.NewReader(missingBOM(b) + string(b)))); err != nil {
+		return nil, fmt.Errorf("%s: %s: %w", flag, path, err)
 	}
-	return text, nil
+	return b, nil
+}
+
+// missingBOM recognizes UTF-16 without a byte order mark by the zero in its first character.
+func missingBOM(b []byte) string {
+	if len(b) < 2 || len(b)%2 != 0 {
+		return ""
+	}
+	return map[int]string{0: "\xfe\xff", 1: "\xff\xfe"}[bytes.IndexByte(b[:2], 0)]
+}
+
+var (
+	// Several lines, PEM, JSON, a JWT, or PEM or DER in base64.
+	contentPattern = regexp.MustCompile(`\S\s*[\r\n]\s*\S|-----BEGIN|^\W*\{|\beyJ[\w-]{8}|^\W*(LS0tLS1|MI[G-I])[\w+/]{20}`)
+	// Explicitly relative, absolute in lower case, or with a known extension.
+	pathPattern = regexp.MustCompile(`^(\.\.?|~)/|^(/[a-z0-9._-]+){2,}$|^[\w ./-]+\.(?i:pem|crt|cer|der|key|p12|pfx|jks|txt|json|jwks|jwt|ya?ml)\s*$`)
+)
+
+// openError hides a path unless it clearly is one. A password can look like any file name.
+func openError(path string, err error) error {
+	top, _, nested := strings.Cut(strings.TrimPrefix(path, "/"), "/")
+	if strings.HasPrefix(path, "/") {
+		top = "/" + top
+	}
+	const fix = "write the content to a file, and give the path of that file"
+	switch {
+	case exists(path):
+		return err
+	case contentPattern.MatchString(path):
+		return errors.New("the value looks like the content of a file rather than a path, so it is not shown; " + fix)
+	case pathPattern.MatchString(path), nested && len(top) > 2 && exists(top):
+		return err
+	}
+	return fmt.Errorf("%w; the value is not shown, because it may be content rather than a path: correct the path, or %s", errors.Unwrap(err), fix)
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
 }

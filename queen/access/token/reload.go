@@ -9,11 +9,12 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"queenmq/queen/parse"
 )
 
 const (
@@ -121,19 +122,9 @@ func (v *Verifier) awaitReload(ctx context.Context) {
 }
 
 func (v *Verifier) reload(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
-	defer cancel()
-	source, err := v.openSource(ctx)
+	data, err := v.read(ctx)
 	if err != nil {
 		return err
-	}
-	defer source.Close()
-	data, err := io.ReadAll(io.LimitReader(source, keySetBytesMax+1))
-	if err != nil {
-		return err
-	}
-	if len(data) > keySetBytesMax {
-		return errors.New("the JWKS is larger than 1 MiB")
 	}
 	keys, err := parseKeySet(data, !v.remote)
 	if err == nil && len(keys.keys) == 0 && v.keys.Load().source == nil {
@@ -146,10 +137,12 @@ func (v *Verifier) reload(ctx context.Context) error {
 	return err
 }
 
-func (v *Verifier) openSource(ctx context.Context) (io.ReadCloser, error) {
+func (v *Verifier) read(ctx context.Context) ([]byte, error) {
 	if !v.remote {
-		return os.Open(v.cfg.Keys)
+		return parse.FileBytes("read the JWKS", v.cfg.Keys)
 	}
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, v.cfg.Keys, nil)
 	if err != nil {
 		return nil, err
@@ -163,9 +156,13 @@ func (v *Verifier) openSource(ctx context.Context) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, err
 	}
+	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		response.Body.Close()
 		return nil, fmt.Errorf("%s returned status %d, not 200 (redirects are not followed)", request.URL.Redacted(), response.StatusCode)
 	}
-	return response.Body, nil
+	data, err := io.ReadAll(io.LimitReader(response.Body, keySetBytesMax+1))
+	if len(data) > keySetBytesMax {
+		return nil, errors.New("the JWKS is larger than 1 MiB")
+	}
+	return data, err
 }

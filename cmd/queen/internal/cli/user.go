@@ -14,6 +14,7 @@ import (
 	"queenmq/queen/access"
 	"queenmq/queen/api"
 	"queenmq/queen/client"
+	"queenmq/queen/parse"
 )
 
 type userCommands struct {
@@ -41,8 +42,8 @@ func (c *passwordFlags) newPassword(env *command.Env, user string) (password str
 		return rand.Text(), nil
 	case c.NewPasswordFile == "-":
 		var text []byte
-		text, err = io.ReadAll(io.LimitReader(env.Stdin, 2*access.PasswordBytesMax))
-		password = strings.TrimRight(strings.TrimPrefix(string(text), "\ufeff"), "\r\n")
+		text, err = io.ReadAll(io.LimitReader(parse.Text(env.Stdin), 2*access.PasswordBytesMax))
+		password = strings.TrimRight(string(text), "\r\n")
 	default:
 		password, err = loginflags.ReadText("--new-password-file", c.NewPasswordFile)
 	}

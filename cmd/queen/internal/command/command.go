@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"os"
 	"reflect"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -54,7 +55,7 @@ func Run(env *Env, grammar any, args []string) int {
 		return exited
 	}
 	if err != nil {
-		fmt.Fprintln(env.Stderr, "queen:", terminal.EscapeLines(err.Error())+usageHint(err))
+		fmt.Fprintln(env.Stderr, "queen:", terminal.EscapeLines(withoutContent(err, args))+usageHint(err))
 		return ExitUsage
 	}
 	if err := errors.Join(checkEmpty(parsed), checkUnused(parsed)); err != nil {
@@ -70,6 +71,24 @@ func Run(env *Env, grammar any, args []string) int {
 		return ExitFailed
 	}
 	return 0
+}
+
+const pemStart = "-----BEGIN"
+
+// secretFileFlag matches the flags that name a file with a secret.
+var secretFileFlag = regexp.MustCompile(`^--[a-z-]+-(file|keys?)$`)
+
+// withoutContent returns the text of a parse error, unless that quotes a key or a password. The
+// parser takes a value that starts with a dash, as PEM does, for a flag.
+func withoutContent(err error, args []string) string {
+	for i, arg := range args {
+		misplaced := i > 0 && secretFileFlag.MatchString(args[i-1]) && len(arg) > 2 && arg[0] == '-' && arg[1] != '-'
+		if misplaced && strings.Contains(err.Error(), arg) || strings.Contains(arg, pemStart) && strings.Contains(err.Error(), pemStart) {
+			return fmt.Sprintf("argument %d looks like the content of a file rather than a path, so it is not shown; "+
+				"write the content to a file, and give the path of that file", i+1)
+		}
+	}
+	return err.Error()
 }
 
 // usageHint returns a suffix for a parse error that points to the cause or to --help.

@@ -38,6 +38,11 @@ func UseConfig(parsed *kong.Context) error {
 			return nil // under sudo or su, HOME may belong to another user
 		}
 	}
+	if _, err := os.Stat(c.path); err != nil {
+		if _, err := parse.FileBytes("configuration file", c.path); err != nil {
+			return err // hides content that was given as the path
+		}
+	}
 	var err error
 	if c.settings, err = readSettings(c.path); err == nil {
 		err = c.checkNames(parsed.Model)

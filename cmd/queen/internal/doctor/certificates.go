@@ -2,15 +2,12 @@ package doctor
 
 import (
 	"context"
-	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
-	"queenmq/cmd/queen/internal/loginflags"
+	"queenmq/queen/parse/tlsfile"
 	"queenmq/store"
 )
 
@@ -20,18 +17,21 @@ const expiryWarn = 21 * 24 * time.Hour
 func checkCertificates(_ context.Context, f *facts, r *report) {
 	c := f.flags
 	if c.TLSClientCA != "" {
-		checkValidity(c.TLSClientCA, f.now, r)
+		checkValidity(c.Truststore("--tls-client-ca", c.TLSClientCA), tlsfile.Authorities, f.now, r)
 	}
 	if c.TLSCert == "" {
 		r.skip("--tls-cert is not set")
 		return
 	}
-	leaf := checkValidity(c.TLSCert, f.now, r)
+	cert := c.Keystore("--tls-cert", c.TLSCert)
+	leaf := checkValidity(cert, tlsfile.Chain, f.now, r)
 	if leaf == nil {
 		return
 	}
 	if c.TLSKey != "" {
-		checkKey(c.TLSCert, c.TLSKey, r)
+		if _, err := tlsfile.KeyPair(cert, c.Keystore("--tls-key", c.TLSKey)); err != nil {
+			r.fail(err.Error(), "set --tls-key to the file of the certificate's key")
+		}
 	}
 	// Each broker may have its own certificate, so one match is enough.
 	var addresses []store.Address
@@ -49,15 +49,15 @@ func checkCertificates(_ context.Context, f *facts, r *report) {
 
 // checkValidity checks the dates of all certificates in a file. It returns the first one, or
 // nil if the file is unusable.
-func checkValidity(path string, now time.Time, r *report) *x509.Certificate {
-	certs, err := readCertificates(path)
+func checkValidity(file tlsfile.File, read func(tlsfile.File) ([]*x509.Certificate, error), now time.Time, r *report) *x509.Certificate {
+	certs, err := read(file)
 	if err != nil {
-		r.fail(fmt.Sprintf("%s: %v", path, err), "name a readable PEM file of certificates")
+		r.fail(err.Error(), "name a readable file of certificates")
 		return nil
 	}
 	const renew = "renew the certificate and replace the file"
 	for _, c := range certs {
-		name := fmt.Sprintf("%q in %s", c.Subject, path)
+		name := fmt.Sprintf("%q in %s", c.Subject, file.Path)
 		switch left := c.NotAfter.Sub(now); {
 		case now.Before(c.NotBefore):
 			r.fail(name+" is not valid before "+c.NotBefore.Format(time.RFC3339), "check this host's clock, or use the previous certificate until then")
@@ -68,36 +68,4 @@ func checkValidity(path string, now time.Time, r *report) *x509.Certificate {
 		}
 	}
 	return certs[0]
-}
-
-func checkKey(certPath, keyPath string, r *report) {
-	cert, certErr := loginflags.ReadText("--tls-cert", certPath)
-	key, err := loginflags.ReadText("--tls-key", keyPath)
-	if err = errors.Join(certErr, err); err == nil {
-		_, err = tls.X509KeyPair([]byte(cert), []byte(key))
-	}
-	if err != nil {
-		r.fail(fmt.Sprintf("%s: %v", keyPath, err), "set --tls-key to the certificate's unencrypted key")
-	}
-}
-
-func readCertificates(path string) (certs []*x509.Certificate, err error) {
-	text, err := loginflags.ReadText("read certificates", path)
-	if err != nil {
-		return nil, err
-	}
-	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type != "CERTIFICATE" {
-			continue
-		}
-		c, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			return nil, err
-		}
-		certs = append(certs, c)
-	}
-	if certs == nil {
-		return nil, errors.New("no PEM certificate found")
-	}
-	return certs, nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/cmd/queen/internal/database"
+	"queenmq/cmd/queen/internal/loginflags"
 	"queenmq/cmd/queen/internal/storage"
 	"queenmq/cmd/queen/internal/terminal"
 	"queenmq/store"
@@ -21,9 +22,10 @@ type Command struct {
 	database.Flags
 	storage.StoreFlag
 
-	TLSCert     string `env:"QUEEN_TLS_CERT" name:"tls-cert" placeholder:"FILE" help:"The broker's PEM certificate chain."`
-	TLSKey      string `env:"QUEEN_TLS_KEY" name:"tls-key" placeholder:"FILE" help:"PEM private key of --tls-cert."`
-	TLSClientCA string `env:"QUEEN_TLS_CLIENT_CA" name:"tls-client-ca" placeholder:"FILE" help:"PEM certificates with which the broker verifies clients."`
+	TLSCert     string `env:"QUEEN_TLS_CERT" name:"tls-cert" placeholder:"FILE" help:"The broker's certificate chain."`
+	TLSKey      string `env:"QUEEN_TLS_KEY" name:"tls-key" placeholder:"FILE" help:"Private key of --tls-cert."`
+	TLSClientCA string `env:"QUEEN_TLS_CLIENT_CA" name:"tls-client-ca" placeholder:"FILE" help:"Certificates with which the broker verifies clients."`
+	loginflags.StoreFlags
 
 	Strict bool   `env:"QUEEN_STRICT" help:"Exit 1 for warnings too."`
 	Output string `env:"QUEEN_OUTPUT" short:"o" default:"auto" enum:"auto,table,json" help:"Output format: ${enum}. auto prints a table on a terminal and JSON otherwise."`

@@ -12,18 +12,20 @@ import (
 
 	"queenmq/compat/login"
 	"queenmq/queen/parse"
+	"queenmq/queen/parse/tlsfile"
 )
 
 // Flags holds the flags for both protocols. Secrets come from files or the environment,
 // because other users of a machine can read command lines.
 type Flags struct {
 	TLS          bool   `env:"QUEEN_TLS" name:"tls" help:"Connect with TLS. Implied by --ca and --client-cert."`
-	CA           string `env:"QUEEN_CA" name:"ca" placeholder:"FILE" help:"PEM certificates that verify the broker (default: the system's)."`
-	ClientCert   string `env:"QUEEN_CLIENT_CERT" placeholder:"FILE" help:"PEM client certificate."`
-	ClientKey    string `env:"QUEEN_CLIENT_KEY" placeholder:"FILE" help:"PEM private key of --client-cert."`
+	CA           string `env:"QUEEN_CA" name:"ca" placeholder:"FILE" help:"Certificates that verify the broker, in PEM, DER or PKCS#12 (default: the system's)."`
+	ClientCert   string `env:"QUEEN_CLIENT_CERT" placeholder:"FILE" help:"Client certificate, in PEM, DER or PKCS#12."`
+	ClientKey    string `env:"QUEEN_CLIENT_KEY" placeholder:"FILE" help:"Private key of --client-cert, unless that file holds it."`
 	User         string `env:"QUEEN_USER" placeholder:"NAME" help:"User to log in as, with the password in QUEEN_PASSWORD or --password-file."`
 	PasswordFile string `env:"QUEEN_PASSWORD_FILE" placeholder:"FILE" help:"File that holds the password of --user."`
 	TokenFile    string `env:"QUEEN_TOKEN_FILE" placeholder:"FILE" help:"File that holds a bearer token to log in with, instead of --user."`
+	StoreFlags
 }
 
 // KafkaFlags adds the choice of SASL mechanism.
@@ -71,21 +73,22 @@ func (f *Flags) Load() (cfg *login.Config, err error) {
 func (f *Flags) tlsConfig() (*tls.Config, error) {
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12}
 	if f.CA != "" {
-		pem, err := ReadText("--ca", f.CA)
+		cas, err := tlsfile.Authorities(f.Truststore("--ca", f.CA))
 		if err != nil {
 			return nil, err
 		}
-		if cfg.RootCAs = x509.NewCertPool(); !cfg.RootCAs.AppendCertsFromPEM([]byte(pem)) {
-			return nil, fmt.Errorf("--ca: %s holds no PEM certificate", f.CA)
+		cfg.RootCAs = x509.NewCertPool()
+		for _, ca := range cas {
+			cfg.RootCAs.AddCert(ca)
 		}
 	}
-	if (f.ClientCert == "") != (f.ClientKey == "") {
+	if f.ClientCert == "" && f.ClientKey != "" {
 		return nil, errors.New("--client-cert and --client-key must be set together")
 	}
 	if f.ClientCert != "" {
-		pair, err := tls.LoadX509KeyPair(f.ClientCert, f.ClientKey)
+		pair, err := tlsfile.KeyPair(f.Keystore("--client-cert", f.ClientCert), f.Keystore("--client-key", f.ClientKey))
 		if err != nil {
-			return nil, fmt.Errorf("--client-cert and --client-key: %w", err)
+			return nil, err
 		}
 		cfg.Certificates = []tls.Certificate{pair}
 	}

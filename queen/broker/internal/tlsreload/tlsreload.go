@@ -7,15 +7,13 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
-	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"queenmq/queen/parse"
+	"queenmq/queen/parse/tlsfile"
 )
 
 const (
@@ -24,8 +22,8 @@ const (
 	warnEvery   = 24 * time.Hour
 )
 
-// Files names PEM files. ClientCA is optional.
-type Files struct{ Cert, Key, ClientCA string }
+// Files names the files. The paths of Key and ClientCA may be empty.
+type Files struct{ Cert, Key, ClientCA tlsfile.File }
 
 // Reloader holds the last valid content of the files.
 type Reloader struct {
@@ -39,9 +37,8 @@ type Reloader struct {
 }
 
 type material struct {
-	source      [3]string
 	certificate tls.Certificate
-	clientCAs   *x509.CertPool
+	clientCAs   *x509.CertPool                 // never nil, which would trust the system's CAs
 	casByKey    map[string][]*x509.Certificate // clientCAs by RawSubjectPublicKeyInfo
 }
 
@@ -57,35 +54,25 @@ func Open(files Files, log *slog.Logger) (*Reloader, error) {
 }
 
 func (f Files) read() (*material, error) {
-	cert, err := parse.File("--tls-cert", f.Cert)
+	pair, err := tlsfile.KeyPair(f.Cert, f.Key)
+	var cas []*x509.Certificate
+	if err == nil && f.ClientCA.Path != "" {
+		cas, err = tlsfile.Authorities(f.ClientCA)
+	}
 	if err != nil {
 		return nil, err
 	}
-	key, err := parse.File("--tls-key", f.Key)
-	if err != nil {
-		return nil, err
-	}
-	m := &material{source: [3]string{cert, key}, clientCAs: x509.NewCertPool()} // a nil pool would trust the system's CAs
-	if m.certificate, err = tls.X509KeyPair([]byte(cert), []byte(key)); err != nil {
-		return nil, fmt.Errorf("--tls-cert %s and --tls-key %s must be a certificate and its key in PEM, without a passphrase: %w", f.Cert, f.Key, err)
-	}
-	if f.ClientCA == "" {
-		return m, nil
-	}
-	if m.source[2], err = parse.File("--tls-client-ca", f.ClientCA); err != nil {
-		return nil, err
-	}
-	m.casByKey = map[string][]*x509.Certificate{}
-	for block, rest := pem.Decode([]byte(m.source[2])); block != nil; block, rest = pem.Decode(rest) {
-		if ca, err := x509.ParseCertificate(block.Bytes); err == nil {
-			key := string(ca.RawSubjectPublicKeyInfo)
-			m.casByKey[key] = append(m.casByKey[key], ca)
-		}
-	}
-	if !m.clientCAs.AppendCertsFromPEM([]byte(m.source[2])) {
-		return nil, fmt.Errorf("--tls-client-ca: %s holds no PEM certificate", f.ClientCA)
+	m := &material{certificate: pair, clientCAs: x509.NewCertPool(), casByKey: map[string][]*x509.Certificate{}}
+	for _, ca := range cas {
+		m.clientCAs.AddCert(ca)
+		key := string(ca.RawSubjectPublicKeyInfo)
+		m.casByKey[key] = append(m.casByKey[key], ca)
 	}
 	return m, nil
+}
+
+func (m *material) equal(other *material) bool {
+	return slices.EqualFunc(m.certificate.Certificate, other.certificate.Certificate, bytes.Equal) && m.clientCAs.Equal(other.clientCAs)
 }
 
 // Config returns a server configuration whose handshakes use the current files.
@@ -121,7 +108,7 @@ func (r *Reloader) Run(ctx context.Context) {
 	for {
 		if time.Until(r.Expires()) < warnBefore && time.Since(r.warnedAt) >= warnEvery {
 			r.warnedAt = time.Now()
-			r.log.Warn("the TLS certificate expires soon or has expired; replace it", "file", r.files.Cert, "expires", r.Expires())
+			r.log.Warn("the TLS certificate expires soon or has expired; replace it", "file", r.files.Cert.Path, "expires", r.Expires())
 		}
 		select {
 		case <-tick.C:
@@ -145,7 +132,7 @@ func (r *Reloader) Reload() {
 		return
 	}
 	r.lastError = ""
-	if m.source != r.current.Load().source {
+	if !m.equal(r.current.Load()) {
 		r.current.Store(m)
 		r.log.Info("TLS files reloaded", "expires", r.Expires())
 	}

@@ -2,7 +2,10 @@ package tlsreload
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"io"
 	"log/slog"
@@ -15,6 +18,7 @@ import (
 	"time"
 
 	"queenmq/queen/access/accesstest"
+	"queenmq/queen/parse/tlsfile"
 )
 
 // handshake returns the common name of the server's certificate.
@@ -40,7 +44,7 @@ func TestFilesAreReplacedDuringHandshakes(t *testing.T) {
 		ca := accesstest.NewCA(t)
 		first, second := ca.Issue(t, "first"), ca.Issue(t, "second")
 		var log strings.Builder
-		r, err := Open(Files{first.CertFile, first.KeyFile, ca.CertFile}, slog.New(slog.NewTextHandler(&log, nil)))
+		r, err := Open(Files{tlsfile.File{Path: first.CertFile}, tlsfile.File{Path: first.KeyFile}, tlsfile.File{Path: ca.CertFile}}, slog.New(slog.NewTextHandler(&log, nil)))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -79,4 +83,39 @@ func TestFilesAreReplacedDuringHandshakes(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestOnlyRemovalOrExpiryWithdrawsACA(t *testing.T) {
+	t.Parallel()
+	ca, other := accesstest.NewCA(t), accesstest.NewCA(t) // with the same subject
+	reissue := func(ca *accesstest.CA, lifetime time.Duration) string {
+		template := *ca.TLS.Leaf
+		template.NotAfter = time.Now().Add(lifetime)
+		der, err := x509.CreateCertificate(rand.Reader, &template, &template, template.PublicKey, ca.TLS.PrivateKey)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
+	}
+	server := ca.Issue(t, "broker")
+	r, err := Open(Files{tlsfile.File{Path: server.CertFile}, tlsfile.File{Path: server.KeyFile}, tlsfile.File{Path: ca.CertFile}}, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	renewed, added := reissue(ca, 48*time.Hour), reissue(other, time.Hour)
+	for _, step := range []struct {
+		name, content string
+		trusted       bool
+	}{
+		{"renewed beside another CA", added + renewed, true},
+		{"half written", added + renewed[:100], true},
+		{"empty", "", true},
+		{"removed", added, false},
+		{"expired", reissue(ca, -time.Minute), false},
+	} {
+		err := os.WriteFile(ca.CertFile, []byte(step.content), 0o600)
+		if r.Reload(); err != nil || r.TrustsCA(ca.TLS.Leaf) != step.trusted {
+			t.Errorf("%s: want trusted=%t (%v)", step.name, step.trusted, err)
+		}
+	}
 }
