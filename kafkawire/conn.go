@@ -90,7 +90,7 @@ type conn struct {
 	identity       atomic.Pointer[access.Identity] // nil before login
 	login          loginState
 	unwatch        func() // ends the watch for the withdrawal of identity; used like login
-	verifiedPeer   bool // the other end proved in the TLS handshake that it is a live broker
+	verifiedPeer   bool   // the other end proved in the TLS handshake that it is a live broker
 	throttledUntil atomic.Pointer[time.Time]
 
 	// ctx ends when the client disconnects or the server stops. It cancels waits, but not

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"queenmq/queen/access/internal/dn"
 )
 
 // AuditHandshake records a failed login if a TLS handshake failed because of the client's
@@ -40,5 +42,5 @@ func verificationFailure(err error) string {
 
 func (s *Service) auditCertificate(host, reason string, c *x509.Certificate) {
 	s.audit.loginFailed(time.Now(), host, "", reason,
-		"subject", fmt.Sprintf("%.200s", c.Subject), "issuer", fmt.Sprintf("%.200s", c.Issuer), "expires", c.NotAfter)
+		"subject", fmt.Sprintf("%.200s", dn.Name(c.RawSubject)), "issuer", fmt.Sprintf("%.200s", dn.Name(c.RawIssuer)), "expires", c.NotAfter)
 }

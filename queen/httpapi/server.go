@@ -56,8 +56,12 @@ func New(cfg Config, e Engine) *Server {
 		MaxHeaderBytes:    cfg.HeaderBytesMax,
 		ErrorLog:          slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelDebug),
 		BaseContext:       listenerContext,
-		ConnState:         func(c net.Conn, state http.ConnState) { trackLogin(c, state); s.trackCertificate(c, state); s.metrics.connState(state) },
-		ConnContext:       func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) },
+		ConnState: func(c net.Conn, state http.ConnState) {
+			trackLogin(c, state)
+			s.trackCertificate(c, state)
+			s.metrics.connState(state)
+		},
+		ConnContext: func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) },
 	}
 	return s
 }
