@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"queenmq/cmd/queen/internal/command"
@@ -151,7 +152,11 @@ func explainRefusal(refusal *client.Error, response []byte) error {
 		return fmt.Errorf("%w; check that --url points to a broker's HTTP API", refusal)
 	}
 	var err error = refusal
-	if fix := fixes[refusal.Code]; fix != "" {
+	fix := fixes[refusal.Code]
+	if strings.HasSuffix(refusal.Message, "which requires a login") { // no ACL would help
+		fix = fixes["unauthorized"]
+	}
+	if fix != "" {
 		err = fmt.Errorf("%w; %s", refusal, fix)
 	}
 	if refusal.Status == http.StatusServiceUnavailable || refusal.Status == http.StatusTooManyRequests {
