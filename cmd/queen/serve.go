@@ -126,20 +126,28 @@ func (c *serveCommand) start(env *command.Env) (_ *broker.Broker, err error) {
 	if cfg.ObjectStore, err = c.OpenStore(); err != nil {
 		return nil, err
 	}
+	var postgres *database.Server
 	if c.DatabaseURL == "" {
 		if cfg.DataDir, err = database.DataDir(c.DataDir); err != nil {
 			return nil, err
 		}
-		cfg.StartDatabase = func(ctx context.Context, metrics prometheus.Registerer) (broker.Database, error) {
-			postgres, err := database.Open(ctx, c.Flags, version, env.Log)
-			if err != nil {
+		cfg.StartDatabase = func(ctx context.Context, metrics prometheus.Registerer) (_ broker.Database, err error) {
+			if postgres, err = database.Open(ctx, c.Flags, version, env.Log); err != nil {
 				return nil, err
 			}
 			postgres.RegisterMetrics(metrics)
 			return postgres.Embedded, nil
 		}
 	}
-	return broker.Start(env.Ctx, cfg)
+	b, err := broker.Start(env.Ctx, cfg)
+	if err == nil && postgres != nil {
+		if url, err := postgres.AdmitApplications(env.Ctx); err != nil {
+			env.Log.Warn("the database has no URL for applications until the next start", "error", err)
+		} else {
+			env.Log.Info("applications and ORMs use this database URL; its role can publish, but cannot change Queen's tables", "application", url)
+		}
+	}
+	return b, err
 }
 
 // Run serves until the process receives a signal or a component fails.

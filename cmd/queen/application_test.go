@@ -1,0 +1,63 @@
+package main
+
+import (
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// applicationSQL returns a function that runs SQL with the application URL in a broker's log.
+// refusal is a part of the expected error, or "".
+func applicationSQL(t *testing.T, b *serving) func(sql, refusal string) {
+	t.Helper()
+	field := regexp.MustCompile(`application="(.+?)"|no URL for applications.*`)
+	for !field.MatchString(b.stderr.String()) { // stderr can arrive after the ready line
+		<-time.After(5 * time.Millisecond)
+	}
+	url := field.FindStringSubmatch(b.stderr.String())[1]
+	if url == "" {
+		t.Fatalf("no application URL:\n%s", b.stderr)
+	}
+	conn, err := pgx.Connect(t.Context(), url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = conn.Close(t.Context()) })
+	return func(sql, refusal string) {
+		t.Helper()
+		if _, err := conn.Exec(t.Context(), sql); (err == nil) != (refusal == "") || err != nil && !strings.Contains(err.Error(), refusal) {
+			t.Errorf("%s: got %v, want %q", sql, err, refusal)
+		}
+	}
+}
+
+func TestApplicationURLCanPushAndOwnsNothingOfQueen(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(openTempDir(t), "q")
+	b := serve(t, dir)
+	app := applicationSQL(t, b)
+	app(`DROP TABLE IF EXISTS subscriptions CASCADE; CREATE TABLE subscriptions (plan text); CREATE TABLE invoices (); CREATE SCHEMA billing`, "")
+	app(`INSERT INTO public.subscriptions VALUES ('gold'); SELECT queen.push('plans', to_jsonb(s)) FROM subscriptions s`, "")
+	for _, sql := range []string{`DROP TABLE queen.subscriptions`, `DROP SCHEMA queen CASCADE`, `DROP DATABASE queen`, `DROP FUNCTION queen.push_bytes`} {
+		app(sql, "must be owner")
+	}
+	for _, sql := range []string{`SELECT FROM queen.scram_credentials`, `TRUNCATE queen.cursors`, `CREATE TABLE queen.mine ()`} {
+		app(sql, "permission denied")
+	}
+	if _, out, log := runQueen("pop", "plans", "--wait=1m", "--url="+readyPattern.FindStringSubmatch(b.ready)[2]); !strings.Contains(out, "gold") {
+		t.Errorf("queen pop: %s%s", out, log)
+	}
+	app(`DROP TABLE subscriptions`, "")
+	b.end(t, syscall.SIGTERM)
+
+	b = serve(t, dir, "--database-schema=public")
+	app = applicationSQL(t, b)
+	app(`CREATE TABLE subscriptions (plan text); SELECT FROM queen_app.subscriptions, invoices; SELECT public.push('plans', '1'), queen.push('plans', '1')`, "")
+	app(`DROP TABLE public.subscriptions`, "must be owner")
+	b.end(t, syscall.SIGTERM)
+}

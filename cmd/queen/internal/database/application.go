@@ -1,0 +1,42 @@
+package database
+
+import (
+	"context"
+	_ "embed"
+	"fmt"
+	"net/url"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+)
+
+//go:embed application.sql
+var applicationSQL string
+
+const (
+	applicationRole = "queen_app" // as in application.sql
+	// applicationTimeout keeps a lock or an absent standby from holding up the broker's start.
+	applicationTimeout = 30 * time.Second
+)
+
+// AdmitApplications returns a URL of the embedded server for applications. Its role can create
+// tables and publish from SQL, and owns none of Queen's objects. The schema must be migrated.
+func (db *Server) AdmitApplications(ctx context.Context) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, applicationTimeout)
+	defer cancel()
+	u, err := url.Parse(db.Embedded.URL())
+	if err != nil {
+		return "", err
+	}
+	conn, err := pgx.Connect(ctx, db.Embedded.URL())
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close(ctx)
+	grant := fmt.Sprintf("SELECT %s('%s')", pgx.Identifier{db.config.Schema, "grant_push"}.Sanitize(), applicationRole)
+	if _, err := conn.Exec(ctx, applicationSQL+";"+grant); err != nil {
+		return "", fmt.Errorf("set up role %s: %w", applicationRole, err)
+	}
+	u.User = url.User(applicationRole)
+	return u.String(), nil
+}
