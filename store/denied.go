@@ -22,6 +22,8 @@ const (
 	SourceStandbys  = "pg_stat_replication"
 	SourceSlots     = "pg_replication_slots"
 	SourceTables    = "pg_stat_user_tables" // only in a Diagnosis
+
+	SourcePublications = "pg_publication_tables" // only in a Diagnosis
 )
 
 // deniedRetry is the pause before a denied query is sent again. Each attempt puts an error

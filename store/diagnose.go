@@ -25,7 +25,8 @@ type Diagnosis struct {
 	Settings map[string]string // those of diagnosis_settings.sql, as a broker's session sees them
 	Tables   []TableStats      // most dead rows first
 
-	Installations []string // the schemas of the database in which Queen is installed
+	Installations []string      // the schemas of the database in which Queen is installed
+	Publications  []Publication // those that cover tables of Queen
 
 	Pooled        bool            // the connection goes through a pooler in session mode
 	TightestLimit ConnectionLimit // the limit with the fewest connections left; zero if unknown
@@ -73,6 +74,9 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 	} else if err := checkNames(ctx, conn, cfg.Schema, migrationFiles, functionFiles); errors.Is(err, ErrNameConflict) {
 		d.SchemaErr = err
 	}
+	if err := checkObjects(ctx, conn, cfg.Schema); errors.Is(err, ErrSchemaDamaged) || d.SchemaErr == nil && err != nil {
+		d.SchemaErr, d.Brokers = err, nil
+	}
 	if d.SchemaErr == nil {
 		d.SchemaErr = conn.QueryRow(ctx, objectStoreReadSQL, BrokerDeadAfter.Milliseconds()).Scan(&d.ObjectStore)
 	}
@@ -103,6 +107,11 @@ func (d *Diagnosis) readServer(ctx context.Context, conn *pgx.Conn, schema strin
 		return fmt.Errorf("read table statistics: %w", err)
 	}
 	d.Tables = stats.Tables
+	if err := conn.QueryRow(ctx, publicationsSQL, schema, tableNames()).Scan(&d.Publications); isDenied(err) {
+		d.Denied = append(d.Denied, SourcePublications)
+	} else if err != nil {
+		return fmt.Errorf("list publications: %w", err)
+	}
 	d.Installations, err = installations(ctx, conn)
 	return err
 }

@@ -112,6 +112,8 @@
 //	migration_locks.go  the migration lock and retries after lock conflicts
 //	versions.go         schema compatibility and feature levels
 //	shared_schema.go    finding installations, and name conflicts with an application
+//	schema_objects.go   finding tables and other objects that were dropped
+//	publications.go     publications that cover Queen's tables
 //	schema_name.go      the schema names that a user may choose
 //	rights.go           privilege checks
 //	sql_files.go        the embedded migrations and functions, and their checksums

@@ -30,6 +30,9 @@ var (
 
 	// ErrNotMigrated means that the schema lacks a migration or function that this binary needs.
 	ErrNotMigrated = errors.New("database schema not migrated")
+	// ErrSchemaDamaged means that a table or another object of the schema was dropped or replaced.
+	// Nothing was written, and a retry fails until the object is restored.
+	ErrSchemaDamaged = errors.New("database schema damaged")
 	// ErrNewerSchema means that the schema or its feature level needs a newer binary.
 	ErrNewerSchema = errors.New("database schema is newer than this version")
 	// ErrChangedText means that an applied migration or function differs from this binary's copy.
@@ -163,8 +166,8 @@ func (db *DB) readError(verb string, conn *pgx.Conn, err error) error {
 	}
 }
 
-// refusedError wraps a permanent error. It recognizes a group kind conflict (ErrGroupType) and a
-// damaged page, row or index (ErrCorrupted).
+// refusedError wraps a permanent error. It recognizes a group kind conflict (ErrGroupType), a
+// damaged page, row or index (ErrCorrupted), and a missing object (ErrSchemaDamaged).
 func refusedError(verb string, err error) error {
 	var pe *pgconn.PgError
 	if isGroupTypeError(err) {
@@ -173,7 +176,19 @@ func refusedError(verb string, err error) error {
 	if errors.As(err, &pe) && (pe.Code == "XX001" || pe.Code == "XX002") {
 		return fmt.Errorf("%s: %w: %w", verb, ErrCorrupted, err)
 	}
+	if MissingObject(err) != "" {
+		return fmt.Errorf("%s: %w: %w", verb, ErrSchemaDamaged, err)
+	}
 	return fmt.Errorf("%s: %w", verb, err)
+}
+
+// MissingObject returns PostgreSQL's message if a call failed for lack of a table, column or
+// function, and otherwise "". The message holds only names from Queen's SQL, so clients may see it.
+func MissingObject(err error) string {
+	if pe, ok := errors.AsType[*pgconn.PgError](err); ok && (pe.Code == "42P01" || pe.Code == "42703" || pe.Code == "42883") {
+		return pe.Message
+	}
+	return ""
 }
 
 // acquireError translates a failure to get a connection from the pool. Nothing was sent, so the

@@ -33,6 +33,18 @@ func (db *DB) Pools() (write, read, admin Lane) { return Lane{db.write}, Lane{db
 // Reconnect drops all connections.
 func (db *DB) Reconnect() { db.reset() }
 
+// SchemaObjects returns the objects that checkObjects expects of the migrations.
+func SchemaObjects() (labels []string) {
+	migrations, _ := readFiles(migrationFiles, migrationPattern)
+	for _, o := range schemaObjects(migrations) {
+		labels = append(labels, o.label)
+	}
+	return labels
+}
+
+// ObjectsListSQL lists the objects of a schema by name.
+var ObjectsListSQL = objectsListSQL
+
 type rowFunc func(...any) error
 
 func (f rowFunc) Scan(dst ...any) error { return f(dst...) }

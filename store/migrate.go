@@ -67,7 +67,14 @@ func Migrate(ctx context.Context, cfg Config) error {
 		return fmt.Errorf("migrate: %w", lostError(err, conn.IsClosed()))
 	}
 	before, _ := installations(ctx, conn) // migrateOn repeats the query, and explains its error
-	if err := migrateOn(ctx, conn, cfg, migrationFiles, functionFiles); err != nil {
+	err = migrateOn(ctx, conn, cfg, migrationFiles, functionFiles)
+	if slices.Contains(before, cfg.Schema) {
+		// This is no error, because the features that do not need the missing objects still work.
+		if damage := checkObjects(ctx, conn, cfg.Schema); errors.Is(damage, ErrSchemaDamaged) && !errors.Is(damage, ErrNotMigrated) {
+			cfg.Log.ErrorContext(ctx, "objects of Queen were dropped or replaced; run queen doctor", "error", damage)
+		}
+	}
+	if err != nil {
 		// A retry is safe: each step commits atomically, and the next run skips it.
 		return fmt.Errorf("migrate: %w", lostError(err, conn.IsClosed()))
 	}

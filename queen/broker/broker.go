@@ -130,6 +130,7 @@ func (b *Broker) open(ctx context.Context) error {
 	if err := b.startServers(ctx, b.engine); err != nil {
 		return err
 	}
+	b.watchWarnings(ctx, db)
 	b.log.Info("ready", "kafka", b.listeners.kafka[0].socket.Addr(), "http", b.listeners.http[0].socket.Addr(), "broker", b.engine.Cluster().Self, "database", kind)
 	return nil
 }

@@ -23,6 +23,7 @@
 //	address.go      advertised and peer addresses
 //	security.go     certificates, tokens and the access service
 //	console.go      opens the web console
+//	warnings.go     logs risks in the setup, at startup and when they appear
 //	identity.go     the broker ID saved in the data directory
 //	shared_disk.go  a file store on the disk of embedded PostgreSQL
 //	debug.go        the debug listener

@@ -9,6 +9,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/internal/model"
 )
 
 // statusError is an error that the console itself found.
@@ -28,6 +29,7 @@ var errorStatuses = []struct {
 	status int
 	errs   []error
 }{
+	{http.StatusInternalServerError, []error{model.ErrSchemaDamaged}},
 	{http.StatusServiceUnavailable, []error{
 		queen.ErrOutcomeUnknown, queen.ErrUnavailable, queen.ErrStorageFull, queen.ErrTimedOut, queen.ErrOverloaded,
 		queen.ErrClosing, queen.ErrNotCoordinator, context.DeadlineExceeded, context.Canceled,

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"queenmq/queen"
+	"queenmq/queen/internal/model"
 )
 
 // errorRow maps an engine error to an HTTP status and an error code, called word here. Codes are
@@ -73,6 +74,7 @@ var refinedErrors = []errorRow{
 	{err: queen.ErrSuperseded, status: http.StatusConflict, word: "superseded"},
 	{err: queen.ErrObjectStore, status: http.StatusServiceUnavailable, word: "unavailable"},
 	{err: queen.ErrNewerSegment, status: http.StatusServiceUnavailable, word: "unavailable"},
+	{err: model.ErrSchemaDamaged, status: http.StatusInternalServerError, word: "schema_damaged"},
 }
 
 var allErrors = slices.Concat(refinedErrors, errorTable, accessErrors)

@@ -39,6 +39,11 @@ func Wrap(verb string, err error) error {
 		return &Error{verb + ": the database's disk is full; retry once space is freed or topics are deleted", model.ErrStorageFull, err}
 	case errors.Is(err, store.ErrNewerSchema):
 		return &Error{verb + ": the schema is too new: upgrade this broker", model.ErrUnavailable, err}
+	case errors.Is(err, store.ErrNotMigrated):
+		return &Error{verb + ": the schema is incomplete: run queen doctor", model.ErrUnavailable, err}
+	case errors.Is(err, store.ErrSchemaDamaged):
+		op := verb + ": " + store.MissingObject(err) + "; run queen doctor to list what is missing"
+		return &Error{op, model.ErrSchemaDamaged, fmt.Errorf("%w: %w", model.ErrUnavailable, err)}
 	case errors.Is(err, store.ErrGroupType):
 		return &Error{"cannot " + verb + "; use another name, or delete that group", model.ErrGroupType, err}
 	case errors.Is(err, store.ErrCorrupted):
@@ -51,7 +56,7 @@ func Wrap(verb string, err error) error {
 	}
 }
 
-// Error is a failed operation. Kind is one of model.Errors. Cause is kept out of the text.
+// Error is a failed operation. Kind is an error of package model. Cause is kept out of the text.
 type Error struct {
 	Op          string
 	Kind, Cause error

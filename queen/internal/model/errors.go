@@ -113,6 +113,10 @@ var ErrNewerSegment = errors.New("a newer broker wrote it: upgrade this broker, 
 // ErrObjectStore means that a segment is in an object store that this broker cannot read now.
 var ErrObjectStore = errors.New("the object store cannot be read; retry")
 
+// ErrSchemaDamaged means that a call needs a table or another object that was dropped or replaced.
+// It comes together with ErrUnavailable, so that Kafka producers keep their records.
+var ErrSchemaDamaged = errors.New("database schema damaged")
+
 // IsUnreadable reports an error that affects one segment, so that a request can go on
 // with its other partitions.
 func IsUnreadable(err error) bool {

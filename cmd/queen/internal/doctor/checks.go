@@ -25,6 +25,7 @@ var checks = []check{
 	{"durability", true, checkDurability},
 	{"standby", true, checkStandby},
 	{"replication slots", true, checkSlots},
+	{"publications", true, checkPublications},
 	{"connections", true, checkConnections},
 	{"long transactions", true, checkTransactions},
 	{"bloat", true, checkBloat},

@@ -35,6 +35,11 @@ func checkDatabase(_ context.Context, f *facts, r *report) {
 func checkSchema(_ context.Context, f *facts, r *report) {
 	schema := f.flags.DatabaseSchema.Name()
 	switch err := f.db.SchemaErr; {
+	case errors.Is(err, store.ErrSchemaDamaged) && errors.Is(err, store.ErrNotMigrated):
+		r.fail(err.Error(), "run queen migrate, or restart a broker, to install the functions again")
+	case errors.Is(err, store.ErrSchemaDamaged):
+		r.fail(err.Error(), "restore a backup, or copy the definitions from pg_dump --schema-only of a new installation; "+
+			"give applications their own role and schema, such as the application URL that the broker logs for embedded PostgreSQL")
 	case errors.Is(err, store.ErrNameConflict):
 		r.fail(err.Error(), "give Queen a schema of its own")
 	case errors.Is(err, store.ErrNotMigrated) && len(f.db.Installations) > 0 && !slices.Contains(f.db.Installations, schema):

@@ -1,0 +1,124 @@
+package store
+
+import (
+	"context"
+	_ "embed"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+)
+
+//go:embed query/migrate/objects_list.sql
+var objectsListSQL string
+
+// schemaObject is something that a migration creates.
+type schemaObject struct {
+	label string // such as "table queues" or "column queues.name"
+	name  string // of the function or relation; for a part of a table, of that table
+}
+
+// These patterns rely on the layout of the migrations. A test compares their result with the catalog.
+var (
+	sqlComment     = regexp.MustCompile(`--.*`)
+	tableStatement = regexp.MustCompile(`(?ms)(?:^|')(?:CREATE|ALTER) TABLE (\w+)(.*?);`)
+	columnName     = regexp.MustCompile(`(?m)(?:^    |ADD COLUMN )([a-z]\w*) `)
+	// The disk guard creates its triggers from a list of names and events.
+	triggerName = regexp.MustCompile(`(?ms)(?:^CREATE (?:OR REPLACE )?TRIGGER |\(')(\w+)(?: |', ')(?:BEFORE|AFTER) .*?\bON (\w+)`)
+)
+
+// schemaObjects returns the objects that the migrations create. A table precedes its parts.
+func schemaObjects(migrations []sqlFile) (objects []schemaObject) {
+	seen := map[string]bool{}
+	add := func(label, name string) {
+		if !seen[label] {
+			seen[label], objects = true, append(objects, schemaObject{label, name})
+		}
+	}
+	for _, f := range migrations {
+		text := sqlComment.ReplaceAllString(f.text, "")
+		for _, m := range createdName.FindAllStringSubmatch(text, -1) {
+			if kind, name := m[1], m[2]; kind != "" {
+				add(strings.ToLower(kind)+" "+name, name)
+			}
+		}
+		for _, m := range tableStatement.FindAllStringSubmatch(text, -1) {
+			table, definition := m[1], m[2]
+			for _, column := range columnName.FindAllStringSubmatch(definition, -1) {
+				add("column "+table+"."+column[1], table)
+			}
+			if strings.Contains(definition, "PRIMARY KEY") {
+				add("primary key of "+table, table)
+			}
+		}
+		for _, m := range triggerName.FindAllStringSubmatch(text, -1) {
+			add("trigger "+m[1]+" on "+m[2], m[2])
+		}
+	}
+	return objects
+}
+
+// checkObjects returns ErrSchemaDamaged if the schema lacks an object of a file that was applied
+// to it. The error also matches ErrNotMigrated if Migrate can create all that is missing.
+func checkObjects(ctx context.Context, conn *pgx.Conn, schema string) error {
+	shipped, applied, err := filesAndApplied(ctx, conn, migrationFiles, functionFiles)
+	if err != nil {
+		return err
+	}
+	var migrations []sqlFile
+	var functions []schemaObject
+	for _, f := range shipped {
+		if _, ok := applied[f.name]; ok && functionName.MatchString(f.name) {
+			functions = append(functions, schemaObject{"function " + f.name, f.name})
+		} else if ok {
+			migrations = append(migrations, f)
+		}
+		delete(applied, f.name)
+	}
+	for name := range applied {
+		if !functionName.MatchString(name) {
+			return nil // the migration of a newer release may have dropped objects
+		}
+	}
+	if len(migrations) == 0 {
+		return nil
+	}
+	objects := append(schemaObjects(migrations), schemaObject{"table " + versionTable, versionTable}, schemaObject{"column " + versionTable + ".version", versionTable})
+	if missing, err := missingObjects(ctx, conn, objects); err != nil {
+		return err
+	} else if missing != "" {
+		return fmt.Errorf("%w: schema %q lacks %s", ErrSchemaDamaged, schema, missing)
+	}
+	missing, err := missingObjects(ctx, conn, functions)
+	if missing != "" {
+		return fmt.Errorf("%w: %w: schema %q lacks %s", ErrSchemaDamaged, ErrNotMigrated, schema, missing)
+	}
+	return err
+}
+
+// missingShown limits the objects that an error names.
+const missingShown = 20
+
+// missingObjects lists the objects that the current schema lacks, without the parts of missing tables.
+func missingObjects(ctx context.Context, conn *pgx.Conn, objects []schemaObject) (string, error) {
+	var names, missing []string
+	for _, o := range objects {
+		names = append(names, o.name)
+	}
+	rows, _ := conn.Query(ctx, objectsListSQL, slices.Compact(names)) // CollectRows returns the error
+	found, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	if err != nil {
+		return "", fmt.Errorf("list the objects of the schema: %w", err)
+	}
+	for _, o := range objects {
+		if !slices.Contains(found, o.label) && !slices.Contains(missing, "table "+o.name) {
+			missing = append(missing, o.label)
+		}
+	}
+	if more := len(missing) - missingShown; more > 0 {
+		missing = append(missing[:missingShown], fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(missing, ", "), nil
+}
