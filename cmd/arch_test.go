@@ -28,9 +28,9 @@ type goPackage struct {
 var imports = map[string][]string{
 	"cmd":             {"*"},
 	"kafkawire":       {"queen", "queen/admin", "queen/parse", "queen/access"},
-	"queen/broker":    {"queen", "queen/parse", "queen/parse/tlsfile", "queen/access", "queen/access/token", "queen/httpapi", "queen/console", "kafkawire", "store", "store/datadir", "store/fileowner", "store/objects", "store/pgurl"},
-	"queen/httpapi":   {"queen", "queen/admin", "queen/api", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/model"},
-	"queen/console":   {"queen", "queen/admin", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/model"},
+	"queen/broker":    {"queen", "queen/parse", "queen/parse/tlsfile", "queen/access", "queen/access/token", "queen/httpapi", "queen/console", "queen/internal/proxy", "kafkawire", "store", "store/datadir", "store/fileowner", "store/objects", "store/pgurl"},
+	"queen/httpapi":   {"queen", "queen/admin", "queen/api", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/model", "queen/internal/proxy"},
+	"queen/console":   {"queen", "queen/admin", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/model", "queen/internal/proxy"},
 	"queen/admin":     {"queen", "queen/parse", "queen/access", "queen/internal/model"},
 	"queen/access":    {"queen/access", "queen/access/token", "queen/parse", "queen/internal/dbcall", "queen/internal/model", "queen/internal/throttle", "store"},
 	"queen":           {"store", "store/objects", "dedup"},
@@ -78,7 +78,7 @@ var layers = map[string][][]string{
 		{"segment"},
 		{"record"},
 		{"dbcall"},
-		{"model", "throttle"},
+		{"model", "proxy", "throttle"},
 	},
 	"queen/broker": {
 		{"listenaddr", "tlsreload"},

@@ -89,6 +89,8 @@ type Cluster = model.Cluster
 //		Listeners map[string]Address
 //		// PeerKey is the fingerprint of the key with which the broker authenticates to other brokers.
 //		PeerKey string
+//		// HTTPNeedsLogin means that the broker has no HTTP listener without login.
+//		HTTPNeedsLogin bool
 //	}
 type Endpoints = store.Endpoints
 

@@ -14,6 +14,8 @@ type Endpoints struct {
 	Listeners map[string]Address
 	// PeerKey is the fingerprint of the key with which the broker authenticates to other brokers.
 	PeerKey string
+	// HTTPNeedsLogin means that the broker has no HTTP listener without login.
+	HTTPNeedsLogin bool
 }
 
 // Address is an advertised address.
@@ -26,8 +28,9 @@ type Address struct {
 // on the row type of that table. Every release replaces the whole array when it
 // registers, so a broker never inherits the key of an earlier holder of its id.
 const (
-	peerKeyEntry  = "peer_key=" // followed by the fingerprint
-	listenerEntry = "listener=" // followed by NAME=HOST:PORT
+	peerKeyEntry   = "peer_key=" // followed by the fingerprint
+	listenerEntry  = "listener=" // followed by NAME=HOST:PORT
+	httpLoginEntry = "http_login=required"
 	// noListenerEntry keeps an engine without an address out of the Kafka metadata of release
 	// c8842a8, which omits a broker that has listeners, but not the client's.
 	noListenerEntry = listenerEntry + "NONE=:0"
@@ -50,6 +53,9 @@ func (b BrokerRow) endpointEntries() (entries []string) {
 	if e.PeerKey != "" {
 		entries = append(entries, peerKeyEntry+e.PeerKey)
 	}
+	if e.HTTPNeedsLogin {
+		entries = append(entries, httpLoginEntry)
+	}
 	for _, name := range slices.Sorted(maps.Keys(e.Listeners)) {
 		a := e.Listeners[name]
 		entries = append(entries, listenerEntry+name+"="+net.JoinHostPort(a.Host, strconv.Itoa(int(a.Port))))
@@ -59,7 +65,7 @@ func (b BrokerRow) endpointEntries() (entries []string) {
 
 // parseEndpoints is the inverse of endpointEntries. It skips all other entries.
 func parseEndpoints(entries []string) *Endpoints {
-	e := &Endpoints{Listeners: map[string]Address{}}
+	e := &Endpoints{Listeners: map[string]Address{}, HTTPNeedsLogin: slices.Contains(entries, httpLoginEntry)}
 	for _, entry := range entries {
 		if key, ok := strings.CutPrefix(entry, peerKeyEntry); ok {
 			e.PeerKey = key

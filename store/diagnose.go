@@ -17,6 +17,8 @@ var (
 	diagnosisSettingsSQL string
 	//go:embed query/cluster/brokers_clear.sql
 	brokersClearSQL string
+	//go:embed query/cluster/anonymous_bypass.sql
+	anonymousBypassSQL string
 )
 
 // Diagnosis holds the facts needed to find problems in a database.
@@ -41,6 +43,8 @@ type Diagnosis struct {
 
 	Outbox    OutboxBacklog // zero if SchemaErr or OutboxErr is set
 	OutboxErr error         // why the outbox could not be counted
+
+	AnonymousBypassesLogin bool // ANONYMOUS is a superuser although other users exist
 }
 
 // TableStats holds PostgreSQL's estimates for one table.
@@ -82,6 +86,9 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 	}
 	if d.ObjectStore.Recorded {
 		d.SchemaErr = conn.QueryRow(ctx, objectsHeldSQL).Scan(&d.ObjectDeletion)
+	}
+	if d.SchemaErr == nil {
+		d.SchemaErr = conn.QueryRow(ctx, anonymousBypassSQL).Scan(&d.AnonymousBypassesLogin)
 	}
 	if d.SchemaErr == nil {
 		d.OutboxErr = conn.QueryRow(ctx, outboxBacklogSQL).Scan(&d.Outbox)

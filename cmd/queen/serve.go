@@ -29,6 +29,9 @@ type serveCommand struct {
 
 	HTTPAllowedHosts []string `env:"QUEEN_HTTP_ALLOWED_HOSTS" name:"http-allowed-hosts" placeholder:"NAME" help:"Host names under which browsers may reach the HTTP API, besides localhost and IP addresses; * allows all. Other clients may use any name."`
 
+	HTTPTrustedProxies []string `env:"QUEEN_HTTP_TRUSTED_PROXIES" name:"http-trusted-proxies" placeholder:"CIDR" help:"Addresses or networks of reverse proxies. Their X-Forwarded-For header gives the client's address for the audit log, ACLs and login delays (default: none)."`
+	HTTPPathPrefix     string   `env:"QUEEN_HTTP_PATH_PREFIX" name:"http-path-prefix" placeholder:"PREFIX" help:"Path below which a reverse proxy publishes the API and the console, such as /queen (default: none)."`
+
 	securityFlags
 
 	Console    bool `env:"QUEEN_CONSOLE" default:"true" negatable:"" help:"Serve the web console at /console/ on the HTTP addresses."`
@@ -82,6 +85,7 @@ func (c *serveCommand) config() broker.Config {
 		// A variable that is set but empty must be an error, so the space keeps the default away.
 		KafkaAddr: cmp.Or(c.KafkaAddr, " "), HTTPAddr: cmp.Or(c.HTTPAddr, " "),
 		AdvertisedAddr: c.AdvertisedAddr, PeerAddr: c.PeerAddr, Insecure: c.Insecure, HTTPAllowedHosts: c.HTTPAllowedHosts,
+		HTTPTrustedProxies: c.HTTPTrustedProxies, HTTPPathPrefix: c.HTTPPathPrefix,
 		MetricsAddr: c.MetricsAddr, DebugAddr: c.DebugAddr, DebugHandler: profiles(),
 		TLSCert: c.TLSCert, TLSKey: c.TLSKey, TLSClientCA: c.TLSClientCA, TLSUser: c.TLSUser,
 		JWTKeys: c.JWTKeys, JWTIssuer: c.JWTIssuer, JWTAudience: c.JWTAudience, JWTUser: c.JWTUser, JWTRoles: c.JWTRoles,

@@ -8,9 +8,11 @@ import (
 	"log/slog"
 	"net/http"
 	"regexp"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"queenmq/queen/internal/proxy"
 	"queenmq/store"
 	"queenmq/store/objects"
 )
@@ -49,6 +51,9 @@ type Config struct {
 	PeerAddr         string   // HOST:PORT for brokers that share one AdvertisedAddr; default the bound KafkaAddr
 	HTTPAllowedHosts []string // host names that browsers may use besides localhost and IP addresses; * allows all
 	MetricsAddr      string   // HOST:PORT that serves only metrics and health checks, without TLS or login
+
+	HTTPTrustedProxies []string // addresses and networks of the proxies whose X-Forwarded-For names the client
+	HTTPPathPrefix     string   // path below which a proxy publishes the HTTP listeners, such as /queen
 
 	// DebugAddr is a loopback HOST:PORT that serves DebugHandler, such as the handlers of
 	// net/http/pprof. Importing them here would add them to the program's http.DefaultServeMux.
@@ -94,6 +99,12 @@ func (c Config) Validate() error {
 		if !allowedHost.MatchString(host) {
 			return fmt.Errorf("--http-allowed-hosts has %q, must be * or host names such as queen.example.com, without scheme, port or spaces", host)
 		}
+	}
+	if _, err := proxy.ParseTrusted(strings.Join(c.HTTPTrustedProxies, ",")); err != nil {
+		return fmt.Errorf("--http-trusted-proxies %w", err)
+	}
+	if _, err := proxy.ParsePrefix(c.HTTPPathPrefix); err != nil {
+		return fmt.Errorf("--http-path-prefix %w", err)
 	}
 	if err := store.CheckSchemaName(c.DatabaseSchema); err != nil {
 		return fmt.Errorf("--database-schema %w", err)

@@ -16,7 +16,7 @@ func (b *Broker) openConsole(ctx context.Context, e *queen.Engine, kafka *kafkaw
 	}
 	ui, err := console.Open(ctx, console.Config{
 		Engine: e, Access: b.access, Groups: kafka, Topics: kafka.Topics(),
-		Log: b.log, Version: b.cfg.Version, PartitionsMax: b.settings.KafkaMaxPartitions,
+		Log: b.log, Version: b.cfg.Version, PartitionsMax: b.settings.KafkaMaxPartitions, PathPrefix: b.cfg.HTTPPathPrefix,
 	})
 	if err != nil {
 		return nil, err

@@ -117,6 +117,7 @@ func (b *Broker) registration() (cfg queen.BrokerConfig, err error) {
 		return cfg, err
 	}
 	cfg.Endpoints = &queen.Endpoints{PeerKey: b.peer.Fingerprint(), Listeners: map[string]queen.Address{}}
+	cfg.Endpoints.HTTPNeedsLogin = !slices.ContainsFunc(b.listeners.http, listener.Open)
 	forPeers := b.listeners.kafka[0]
 	for i, l := range b.listeners.kafka {
 		host, port, err := advertise(listenaddr.Kafka.TrimScheme(l.Advertised), l.socket.Addr())

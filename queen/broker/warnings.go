@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"queenmq/queen/access"
 	"queenmq/store"
 )
 
@@ -39,6 +40,7 @@ func (b *Broker) logWarnings(ctx context.Context, db *store.DB, logged []warning
 	if err != nil {
 		return logged // the store has logged the error
 	}
+	current = b.openListenerWarnings()
 	for _, p := range publications {
 		problem, fix := p.Warning(b.cfg.DatabaseSchema)
 		current = append(current, warning{problem, fix})
@@ -49,4 +51,21 @@ func (b *Broker) logWarnings(ctx context.Context, db *store.DB, logged []warning
 		}
 	}
 	return current
+}
+
+// openListenerWarnings names the HTTP listeners that make a superuser of every client, although
+// the operator has set up login or a proxy. Requests do not reveal a proxy: nginx adds no header
+// by default.
+func (b *Broker) openListenerWarnings() (warnings []warning) {
+	proxied := len(b.cfg.HTTPTrustedProxies) > 0 || b.cfg.HTTPPathPrefix != ""
+	exposed := b.access.AnonymousBypassesLogin() || proxied && b.access.Image().Superuser(access.Anonymous(""))
+	for _, l := range b.listeners.http {
+		if address := l.socket.Addr().String(); exposed && l.Open() {
+			warnings = append(warnings, warning{
+				"every client of " + address + " is the superuser ANONYMOUS without login, including every visitor of a proxy in front of it",
+				"require login with --http-addr http://" + address + ", or create a superuser and run queen user remove ANONYMOUS",
+			})
+		}
+	}
+	return warnings
 }

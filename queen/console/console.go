@@ -27,6 +27,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/admin"
+	"queenmq/queen/internal/proxy"
 )
 
 //go:embed templates static
@@ -54,6 +55,10 @@ type Config struct {
 	Log           *slog.Logger // default: slog.Default()
 	Version       string
 	PartitionsMax int // per topic; default 10,000
+
+	// PathPrefix is the path below which a proxy publishes the HTTP server, such as /queen. Links,
+	// redirects and cookies get it. The server must remove it from requests.
+	PathPrefix string
 }
 
 // Console is the web console of one broker. It is safe for concurrent use.
@@ -62,6 +67,7 @@ type Console struct {
 	engine    *queen.Engine
 	admin     *admin.Service
 	routes    map[string]route
+	prefix    proxy.Prefix
 	templates map[string]*template.Template
 	assets    map[string]asset
 	origin    http.CrossOriginProtection
@@ -92,11 +98,14 @@ func newConsole(cfg Config, files fs.FS) (c *Console, err error) {
 	cfg.PartitionsMax = cmp.Or(cfg.PartitionsMax, 10_000)
 	c = &Console{cfg: cfg, engine: cfg.Engine, running: semaphore.NewWeighted(runningMax)}
 	c.admin = admin.New(admin.Config{Engine: cfg.Engine, Access: cfg.Access, Groups: cfg.Groups, Topics: cfg.Topics})
+	if c.prefix, err = proxy.ParsePrefix(cfg.PathPrefix); err != nil {
+		return nil, fmt.Errorf("Config.PathPrefix %w", err)
+	}
 	c.routes = c.routeTable()
 	if c.assets, err = readAssets(files); err != nil {
 		return nil, err
 	}
-	c.templates, err = parseTemplates(files)
+	c.templates, err = parseTemplates(files, c.prefix)
 	return c, err
 }
 

@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"queenmq/queen/internal/proxy"
 )
 
 const (
@@ -31,10 +33,10 @@ func (r *request) cookie(name string) string {
 // setCookie sets a cookie. A lifetime of 0 lasts until the browser closes.
 func (r *request) setCookie(name, value string, lifetime time.Duration) {
 	http.SetCookie(r.w, &http.Cookie{
-		Name: r.cookieName(name), Value: url.QueryEscape(value), Path: root + "/", MaxAge: int(lifetime.Seconds()),
+		Name: r.cookieName(name), Value: url.QueryEscape(value), Path: r.console.prefix.Add(root + "/"), MaxAge: int(lifetime.Seconds()),
 		HttpOnly: true, SameSite: http.SameSiteLaxMode,
 		// Origin reveals TLS that a proxy has terminated.
-		Secure: r.http.TLS != nil || strings.HasPrefix(r.http.Header.Get("Origin"), "https://"),
+		Secure: proxy.UsesHTTPS(r.http) || strings.HasPrefix(r.http.Header.Get("Origin"), "https://"),
 	})
 }
 

@@ -42,7 +42,7 @@ func (c *Console) listDeadLetters(r *request) error {
 		return err
 	}
 	if len(letters) == 0 && skip > 0 {
-		return r.redirect(r.Here("skip", ""))
+		return r.redirect(r.here("skip", ""))
 	}
 	shown := list[deadLetterRow]{Pager: pager{From: skip, To: skip + len(letters), Total: total}}
 	if skip > 0 {

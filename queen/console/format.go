@@ -9,7 +9,6 @@ import (
 )
 
 var templateFuncs = template.FuncMap{
-	"link":      link,
 	"number":    formatNumber,
 	"bytes":     formatBytes,
 	"time":      formatTime,

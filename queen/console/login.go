@@ -64,3 +64,8 @@ func (c *Console) logout(r *request) error {
 func (r *request) LoginOffered() bool {
 	return r.User.User == access.AnonymousUser && r.console.cfg.Access.LoginConfigured()
 }
+
+// OpenToAll reports whether to warn that this listener makes a superuser of every visitor.
+func (r *request) OpenToAll() bool {
+	return !httpauth.LoginRequired(r.ctx) && r.console.cfg.Access.AnonymousBypassesLogin()
+}

@@ -12,14 +12,20 @@ import (
 	"path"
 	"strings"
 	"time"
+
+	"queenmq/queen/internal/proxy"
 )
 
 // fields is the data of one page. A template that names a missing field fails.
 type fields map[string]any
 
 // parseTemplates returns each page by name, combined with the shared templates.
-func parseTemplates(files fs.FS) (map[string]*template.Template, error) {
-	shared, err := template.New("").Funcs(templateFuncs).ParseFS(files, "templates/shared/*.html")
+func parseTemplates(files fs.FS, prefix proxy.Prefix) (map[string]*template.Template, error) {
+	links := template.FuncMap{
+		"link":     func(page string, pairs ...any) string { return prefix.Add(link(page, pairs...)) },
+		"prefixed": prefix.Add, // for a link that a handler made
+	}
+	shared, err := template.New("").Funcs(templateFuncs).Funcs(links).ParseFS(files, "templates/shared/*.html")
 	if err != nil {
 		return nil, err
 	}
@@ -55,8 +61,9 @@ func (r *request) render(name string, page fields) error {
 	return nil
 }
 
+// redirect sends the browser to a result of link.
 func (r *request) redirect(to string) error {
-	r.w.Header().Set("Location", to)
+	r.w.Header().Set("Location", r.console.prefix.Add(to))
 	r.status = http.StatusSeeOther
 	return nil
 }
@@ -90,12 +97,15 @@ func (r *request) confirmed(q confirmation) (bool, error) {
 	return false, r.render("confirm", fields{"Question": q, "Form": form})
 }
 
-// link returns the URL of a page. pairs are parameter names and values; empty values are
-// left out.
+// link returns the URL of a page, without the proxy's prefix. pairs are parameter names and
+// values; empty values are left out.
 func link(page string, pairs ...any) string { return linkWith(page, url.Values{}, pairs) }
 
-// Here returns the URL of the current page with some parameters replaced.
-func (r *request) Here(pairs ...any) string { return linkWith(r.Path, r.http.URL.Query(), pairs) }
+// Here returns the browser's URL of the current page with some parameters replaced.
+func (r *request) Here(pairs ...any) string { return r.console.prefix.Add(r.here(pairs...)) }
+
+// here is Here without the proxy's prefix.
+func (r *request) here(pairs ...any) string { return linkWith(r.Path, r.http.URL.Query(), pairs) }
 
 func linkWith(page string, query url.Values, pairs []any) string {
 	for i := 0; i < len(pairs); i += 2 {
@@ -114,7 +124,7 @@ func (r *request) Version() string { return r.console.cfg.Version }
 // Asset returns the URL of a static file. It changes with the content, so browsers can
 // cache the file.
 func (r *request) Asset(name string) string {
-	return link("/static/"+name, "v", r.console.assets["/static/"+name].hash)
+	return r.console.prefix.Add(link("/static/"+name, "v", r.console.assets["/static/"+name].hash))
 }
 
 // asset is a static file.

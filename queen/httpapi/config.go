@@ -32,6 +32,14 @@ type Config struct {
 	// Names are separated by commas, which keeps Config comparable.
 	AllowedHosts string
 
+	// TrustedProxies lists IP addresses and CIDR networks, separated by commas. For a request
+	// from one of them, X-Forwarded-For gives the client's address.
+	TrustedProxies string
+
+	// PathPrefix is the path below which a proxy publishes the server, such as /queen. Requests
+	// are served with and without it. Give the console the same value.
+	PathPrefix string
+
 	// Topics serves the routes that create, grow and configure Kafka topics. If it is nil,
 	// they fail with not_served.
 	Topics TopicAdmin

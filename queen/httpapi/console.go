@@ -15,7 +15,7 @@ func (s *Server) consoleHandler(r *http.Request) http.Handler {
 	case strings.HasPrefix(r.URL.Path+"/", consolePath):
 		return s.cfg.Console
 	case r.URL.Path == "/" && r.Method == http.MethodGet && strings.Contains(r.Header.Get("Accept"), "text/html"):
-		return http.RedirectHandler(consolePath, http.StatusFound)
+		return http.RedirectHandler(s.proxies.prefix.Add(consolePath), http.StatusFound)
 	}
 	return nil
 }

@@ -55,6 +55,7 @@ func ok(body []byte) answer { return answer{status: http.StatusOK, body: body} }
 // serve handles one request.
 func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	began := time.Now()
+	r = s.proxies.original(r)
 	s.metrics.inFlight.Inc()
 	x := &exchange{s: s, req: r, control: http.NewResponseController(w), id: requestID(r), route: "none"}
 	x.w = &statusWriter{ResponseWriter: w, status: &x.status}

@@ -26,6 +26,7 @@ type Server struct {
 	budget  *budget
 	http    *http.Server
 	origin  *http.CrossOriginProtection
+	proxies proxies
 	started time.Time
 	// document returns the OpenAPI document, which is merged on first use.
 	document func() ([]byte, error)
@@ -45,6 +46,7 @@ func New(cfg Config, e Engine) *Server {
 		metrics: newMetrics(cfg.Registry),
 		budget:  newBudget(cfg.InFlightBytesMax),
 		origin:  http.NewCrossOriginProtection(),
+		proxies: newProxies(cfg),
 		started: time.Now(),
 
 		document: sync.OnceValues(func() ([]byte, error) { return document(fragments, cfg.Version) }),

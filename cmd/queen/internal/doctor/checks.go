@@ -33,6 +33,7 @@ var checks = []check{
 	{"disk", false, checkDisk},
 	{"object store", true, checkObjectStore},
 	{"advertised address", true, checkAddresses},
+	{"login", true, checkLogin},
 	{"certificates", false, checkCertificates},
 }
 

@@ -1,0 +1,26 @@
+package doctor
+
+import (
+	"context"
+	"slices"
+
+	"queenmq/store"
+)
+
+// checkLogin assumes an open HTTP listener unless every running broker says that it has none.
+func checkLogin(_ context.Context, f *facts, r *report) {
+	mayBeOpen := func(b store.BrokerRow) bool {
+		return b.HasAddress() && (b.Endpoints == nil || !b.Endpoints.HTTPNeedsLogin)
+	}
+	switch {
+	case f.db.SchemaErr != nil:
+		r.skip("needs the schema")
+	case !f.db.AnonymousBypassesLogin:
+		r.otherwiseOK("no user exists, or ANONYMOUS is not a superuser")
+	case len(f.db.Brokers) > 0 && !slices.ContainsFunc(f.db.Brokers, mayBeOpen):
+		r.otherwiseOK("every HTTP listener requires login")
+	default:
+		r.warn("users exist, but every client of an HTTP listener without login is the superuser ANONYMOUS, including every visitor of a proxy in front of it",
+			"require login with --http-addr http://HOST:PORT, or create a superuser and run queen user remove ANONYMOUS")
+	}
+}
