@@ -23,5 +23,6 @@
 //	internal/command   parsing, the configuration file, usage errors and exit codes
 //	internal/completion  shell completion
 //	internal/msgfile   splits files and stdin into messages
+//	internal/secret    hides the passwords of URLs in errors and the log
 //	internal/terminal  escaping of untrusted text
 package main

@@ -50,7 +50,7 @@ func (*commandLine) BeforeResolve(parsed *kong.Context) error { return command.U
 
 // AfterApply is the kong hook that creates the logger once the flags are validated.
 func (c *commandLine) AfterApply(env *command.Env) error {
-	env.Log = newLog(env.Stderr, c.LogLevel, c.LogFormat)
+	env.Log = newLog(env.Messages, c.LogLevel, c.LogFormat)
 	return nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -49,7 +50,8 @@ type Client struct {
 func New(cfg Config) (*Client, error) {
 	u, err := url.Parse(cfg.URL)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return nil, fmt.Errorf("client: Config.URL is %q, must be a URL such as http://127.0.0.1:6632", cfg.URL)
+		// The URL is not quoted, because it may hold a password.
+		return nil, errors.New("client: Config.URL must be a URL such as http://127.0.0.1:6632, with special characters in a password percent-encoded")
 	}
 	if cfg.Transport == nil {
 		cfg.Transport = &http.Transport{

@@ -59,6 +59,9 @@ func Open(ctx context.Context, cfg Config) (*Verifier, error) {
 	if !v.remote && strings.Contains(cfg.Keys, "://") {
 		return nil, errors.New("the JWKS must be a file or an https URL")
 	}
+	if v.remote && misreadURL(cfg.Keys) {
+		return nil, errMalformedURL
+	}
 	v.keys.Store(&keySet{})
 	err := v.reload(ctx)
 	if err != nil && !v.remote {
@@ -154,11 +157,11 @@ func (v *Verifier) read(ctx context.Context) ([]byte, error) {
 	}
 	response, err := client.Do(request)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("fetch %s: %w", withoutCredentials(request.URL), errors.Unwrap(err)) // err has the query
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s returned status %d, not 200 (redirects are not followed)", request.URL.Redacted(), response.StatusCode)
+		return nil, fmt.Errorf("%s returned status %d, not 200 (redirects are not followed)", withoutCredentials(request.URL), response.StatusCode)
 	}
 	data, err := io.ReadAll(io.LimitReader(response.Body, keySetBytesMax+1))
 	if len(data) > keySetBytesMax {

@@ -14,6 +14,7 @@ import (
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/cmd/queen/internal/loginflags"
+	"queenmq/cmd/queen/internal/secret"
 	"queenmq/queen/client"
 )
 
@@ -33,10 +34,22 @@ const requestTimeout = time.Minute
 // Validate checks that --url is an HTTP or HTTPS URL.
 func (c *clientFlags) Validate() error {
 	u, err := url.Parse(c.URL)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return fmt.Errorf("--url is %q, must be HOST:PORT or a URL such as http://127.0.0.1:6632", c.URL)
+	const form = "must be HOST:PORT or a URL such as http://127.0.0.1:6632"
+	malformed := err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == ""
+	switch {
+	// After an unencoded /, ? or #, the rest of a password would be sent to a wrong host as the path.
+	case malformed && (strings.Contains(c.URL, "@") || secret.In(c.URL)), secret.In(c.URL) && strings.Contains(u.EscapedPath()+u.RawQuery+u.EscapedFragment(), "@"):
+		return errors.New("--url " + form + "; percent-encode special characters in its password (@ as %40, / as %2F, % as %25), or use QUEEN_USER and QUEEN_PASSWORD")
+	case malformed:
+		return fmt.Errorf("--url is %q, %s", c.URL, form)
 	}
 	return nil
+}
+
+// shownURL returns the validated --url without its credentials.
+func (c *clientFlags) shownURL() string {
+	u, _ := url.Parse(c.URL)
+	return (&url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path}).String()
 }
 
 // call runs requests and returns the body of the last response. It adds advice and an exit code
@@ -54,7 +67,7 @@ func (c *clientFlags) call(env *command.Env, requests func(*client.Client) error
 		return nil, c.unreachable(env.Ctx, failure.Err)
 	}
 	if errors.Is(err, client.ErrBadResponse) && !json.Valid(last.Bytes()) {
-		return nil, fmt.Errorf("the response from %s is not JSON; check that --url points to a broker's HTTP API", c.URL)
+		return nil, fmt.Errorf("the response from %s is not JSON; check that --url points to a broker's HTTP API", c.shownURL())
 	}
 	return last.Bytes(), err
 }
@@ -118,7 +131,7 @@ func (c *clientFlags) unreachable(ctx context.Context, err error) error {
 	if network, ok := errors.AsType[*net.OpError](err); ok && network.Op == "dial" {
 		fix = "start a broker with queen serve, or set --url or QUEEN_URL"
 	}
-	return command.Exit(command.ExitRetry, fmt.Errorf("no response from %s: %w; %s", c.URL, err, fix))
+	return command.Exit(command.ExitRetry, fmt.Errorf("no response from %s: %w; %s", c.shownURL(), err, fix))
 }
 
 // fixes maps API error codes to advice for the user.

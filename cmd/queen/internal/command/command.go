@@ -12,11 +12,13 @@ import (
 	"os"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/alecthomas/kong"
 
+	"queenmq/cmd/queen/internal/secret"
 	"queenmq/cmd/queen/internal/terminal"
 )
 
@@ -29,14 +31,18 @@ type Env struct {
 	Terminal bool // whether Stdout is a terminal
 	Log      *slog.Logger
 	Version  string // the version of this binary
+
+	// Messages writes to Stderr without the passwords in arguments and variables. Run sets it.
+	Messages *secret.Writer
 }
 
 // Run parses args into grammar, runs the selected command and returns the exit code.
 func Run(env *Env, grammar any, args []string) int {
+	env.Messages = secret.NewWriter(env.Stderr, slices.Concat(args, os.Environ()))
 	exited := -1
 	parser, err := NewParser(grammar, env, func(code int) { exited = code })
 	if err != nil {
-		fmt.Fprintln(env.Stderr, "queen:", err)
+		env.report(err.Error())
 		return ExitFailed
 	}
 	if len(args) == 0 {
@@ -46,7 +52,7 @@ func Run(env *Env, grammar any, args []string) int {
 	}
 	for i, arg := range args {
 		if !utf8.ValidString(arg) { // the parser would replace its bytes silently
-			fmt.Fprintf(env.Stderr, "queen: argument %d is not UTF-8: %s; to push binary data, pipe it to queen push --bytes\n", i+1, terminal.Escape(arg))
+			env.report(fmt.Sprintf("argument %d is not UTF-8: %s; to push binary data, pipe it to queen push --bytes", i+1, terminal.Escape(env.Messages.Hide(arg))))
 			return ExitUsage
 		}
 	}
@@ -55,15 +61,15 @@ func Run(env *Env, grammar any, args []string) int {
 		return exited
 	}
 	if err != nil {
-		fmt.Fprintln(env.Stderr, "queen:", terminal.EscapeLines(withoutContent(err, args))+usageHint(err))
+		env.report(withoutContent(err, args) + usageHint(err))
 		return ExitUsage
 	}
 	if err := errors.Join(checkEmpty(parsed), checkUnused(parsed)); err != nil {
-		fmt.Fprintln(env.Stderr, "queen:", err)
+		env.report(err.Error())
 		return ExitUsage
 	}
 	if err := parsed.Run(env); err != nil {
-		fmt.Fprintln(env.Stderr, "queen:", terminal.EscapeLines(err.Error())) // the error may quote untrusted text
+		env.report(err.Error())
 		var exit *ExitError
 		if errors.As(err, &exit) {
 			return exit.Code
@@ -91,6 +97,11 @@ func withoutContent(err error, args []string) string {
 	return err.Error()
 }
 
+// report prints an error, which may quote untrusted text.
+func (env *Env) report(text string) {
+	fmt.Fprintln(env.Stderr, "queen:", terminal.EscapeLines(env.Messages.Hide(text)))
+}
+
 // usageHint returns a suffix for a parse error that points to the cause or to --help.
 func usageHint(err error) string {
 	var parse *kong.ParseError
@@ -103,6 +114,9 @@ func usageHint(err error) string {
 				return fmt.Sprintf("; note that %s is set to %q", env, value)
 			}
 		}
+	}
+	if strings.HasPrefix(err.Error(), "unexpected argument ") && secret.In(err.Error()) {
+		return "; a URL needs its flag, such as --database-url or --url"
 	}
 	if node := parse.Context.Selected(); node != nil {
 		return "; see queen " + node.Path() + " --help"

@@ -12,6 +12,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"queenmq/cmd/queen/internal/secret"
 	"queenmq/queen/parse"
 )
 
@@ -90,6 +91,8 @@ func (c *configFile) checkNames(app *kong.Application) error {
 	}
 	for _, s := range c.settings {
 		switch ok, known := usable[s.name]; {
+		case secret.In(s.name):
+			return fmt.Errorf(`line %d: a URL needs the name of its setting, as in "database-url: URL"`, s.line)
 		case !known:
 			return fmt.Errorf("line %d: unknown setting %q; use the name of a flag that has a QUEEN_ variable, such as url or data-dir", s.line, s.name)
 		case !ok:

@@ -10,6 +10,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"queenmq/cmd/queen/internal/secret"
 	"queenmq/queen/parse"
 )
 
@@ -112,6 +113,9 @@ func (m valueMapper) Decode(ctx *kong.DecodeContext, target reflect.Value) error
 		next.Type = kong.FlagValueToken
 	}
 	if isText && (next.Type == kong.FlagValueToken || !m.isBool && next.IsValue()) {
+		if secret.In(text) && !takesPassword(ctx.Value) {
+			return errMisplacedURL
+		}
 		normal, err := m.normalize(text)
 		if err != nil {
 			return err
