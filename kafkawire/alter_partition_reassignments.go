@@ -44,7 +44,7 @@ func (c *conn) alterPartitionReassignments(ctx context.Context, r *request) (kms
 				perr = checkReassignment(p.Replicas, leadersOf[q.TopicID][p.Partition], live)
 			}
 			if perr != nil {
-				rp.ErrorCode, rp.ErrorMessage = codeOf(perr), message(perr)
+				rp.ErrorCode, rp.ErrorMessage = codeOf(perr), r.partitionMessage(perr)
 			}
 			rt.Partitions = append(rt.Partitions, rp)
 		}

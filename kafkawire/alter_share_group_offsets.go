@@ -47,7 +47,7 @@ func (c *conn) alterShareGroupOffsets(ctx context.Context, r *request) (kmsg.Res
 				err, errs = errs[0], errs[1:]
 			}
 			rt.Partitions = append(rt.Partitions, kmsg.AlterShareGroupOffsetsResponseTopicPartition{
-				Partition: p.Partition, ErrorCode: coordinatorCode(c.logUnexpected(r, err)), ErrorMessage: message(err),
+				Partition: p.Partition, ErrorCode: coordinatorCode(c.logUnexpected(r, err)), ErrorMessage: r.partitionMessage(err),
 			})
 		}
 		resp.Topics = append(resp.Topics, rt)

@@ -32,6 +32,7 @@ type request struct {
 	body          kmsg.Request // its byte slices point into the frame
 	memory        reservation  // held until the handler returns; for Produce, until its appends are done
 	responseBytes int64        // reserved in responseMemory until the response is written
+	messageBytes  int          // see partitionMessage
 	// frame is the buffer behind body, if it must be returned to the pool.
 	frame []byte
 	// cancelWait, if set, is called once the response is written or abandoned.

@@ -46,7 +46,7 @@ func (c *conn) describeProducers(ctx context.Context, r *request) (kmsg.Response
 			}
 			producers, err := c.srv.engine.Producers(ctx, partitionRef(t.Topic, [16]byte{}, number))
 			if err != nil {
-				rp.ErrorCode, rp.ErrorMessage = codeOf(c.logUnexpected(r, err)), message(err)
+				rp.ErrorCode, rp.ErrorMessage = codeOf(c.logUnexpected(r, err)), r.partitionMessage(err)
 			}
 			for _, p := range producers {
 				ap := kmsg.NewDescribeProducersResponseTopicPartitionActiveProducer()

@@ -13,8 +13,8 @@ import (
 
 // describeShareGroupOffsets handles DescribeShareGroupOffsets (90) v0–1. v1 adds the lag. A
 // partition without a position has offset -1 and no error, even if the group or topic is
-// unknown. The leader epoch is always 0. A repeated group gets INVALID_REQUEST, which limits
-// the response size.
+// unknown. The leader epoch is always 0. A repeated group gets INVALID_REQUEST and a repeated
+// partition is listed once, which limits the work and the response size.
 func (c *conn) describeShareGroupOffsets(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.DescribeShareGroupOffsetsRequest)
 	resp := req.ResponseKind().(*kmsg.DescribeShareGroupOffsetsResponse)
@@ -38,10 +38,15 @@ func (c *conn) describeShareGroupOffsets(ctx context.Context, r *request) (kmsg.
 // shareOffsets returns the requested positions of a group, or all that the client may see.
 func (c *conn) shareOffsets(ctx context.Context, r *request, g kmsg.DescribeShareGroupOffsetsRequestGroup) (offsets []queen.ShareOffset, _ error) {
 	var refs []queen.PartitionRef
+	seen := map[queen.PartitionRef]bool{}
 	for _, t := range g.Topics {
 		err := r.requireTopic(access.Describe, t.Topic)
 		for _, number := range t.Partitions {
-			if ref := partitionRef(t.Topic, [16]byte{}, number); err == nil {
+			ref := partitionRef(t.Topic, [16]byte{}, number)
+			if seen[ref] {
+				continue
+			}
+			if seen[ref] = true; err == nil {
 				refs = append(refs, ref)
 			} else {
 				offsets = append(offsets, queen.ShareOffset{Partition: ref, Err: err})

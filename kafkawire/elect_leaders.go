@@ -40,7 +40,7 @@ func (c *conn) electLeaders(ctx context.Context, r *request) (kmsg.Response, err
 					perr = errNoElection
 				}
 			}
-			rp.ErrorCode, rp.ErrorMessage = codeOf(perr), message(perr)
+			rp.ErrorCode, rp.ErrorMessage = codeOf(perr), r.partitionMessage(perr)
 			rt.Partitions = append(rt.Partitions, rp)
 		}
 		resp.Topics = append(resp.Topics, rt)

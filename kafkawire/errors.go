@@ -191,3 +191,17 @@ func message(err error) *string {
 	}
 	return &s
 }
+
+// partitionMessagesBytesMax limits the messages of the partitions in one response. Each can quote
+// the topic's name again.
+const partitionMessagesBytesMax = 1 << 20
+
+// partitionMessage is message for one of many partitions. Above the limit, they get only their code.
+func (r *request) partitionMessage(err error) *string {
+	if r.messageBytes > partitionMessagesBytesMax {
+		return nil
+	}
+	m := message(err)
+	r.messageBytes += len(text(m))
+	return m
+}

@@ -123,7 +123,7 @@ func (p *pendingProduce) wait() (kmsg.Response, error) {
 				appends = appends[1:]
 			}
 			if err != nil {
-				part.ErrorCode, part.ErrorMessage = abortable(produceCode(p.c.logUnexpected(p.req, err)), p.canAbort), message(err)
+				part.ErrorCode, part.ErrorMessage = abortable(produceCode(p.c.logUnexpected(p.req, err)), p.canAbort), p.req.partitionMessage(err)
 				part.ErrorRecords = recordErrors(err)
 				if firstErr == nil {
 					firstErr = fmt.Errorf("produce to %s/%d with acks=0: %w", t.Topic, part.Partition, err)

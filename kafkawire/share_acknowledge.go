@@ -43,7 +43,7 @@ func (c *conn) shareAcknowledge(ctx context.Context, r *request) (kmsg.Response,
 		for _, p := range topic {
 			err := results.of(p).ackErr
 			rt.Partitions = append(rt.Partitions,
-				kmsg.ShareAcknowledgeResponseTopicPartition{Partition: p.Number, ErrorCode: c.shareCode(r, err), ErrorMessage: message(err)})
+				kmsg.ShareAcknowledgeResponseTopicPartition{Partition: p.Number, ErrorCode: c.shareCode(r, err), ErrorMessage: r.partitionMessage(err)})
 		}
 		resp.Topics = append(resp.Topics, rt)
 	}

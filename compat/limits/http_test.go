@@ -147,6 +147,9 @@ func TestOversizedHTTPListsAreRefused(t *testing.T) {
 				for _, l := range doc.lists(doc.at(operation, "requestBody", "content", "application/json", "schema")) {
 					covered = append(covered, path+" "+l.where)
 					for _, mib := range []int{1, 64} { // the two body limits; the smaller may be within all limits
+						if mib > 1 && user == superuser {
+							continue // it is refused before authorization, so one user is enough
+						}
 						status, text, err := send(ctx, strings.ToUpper(method), url, l.gzipped(mib))
 						if err != nil {
 							t.Fatalf("%s %s of %d MiB from %s: %v", path, l.where, mib, user, err)

@@ -4,6 +4,7 @@ package limits
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"io"
@@ -61,6 +62,8 @@ func (s shape) fill(v reflect.Value, name string, path []string, n int) {
 		*p = s.id
 	case *kmsg.ConfigResourceType:
 		*p = kmsg.ConfigResourceTypeTopic
+	case *kmsg.OffsetForLeaderEpochRequestTopicPartition:
+		p.CurrentLeaderEpoch, p.LeaderEpoch = -1, -1 // needs no query
 	case interface{ Default() }:
 		p.Default()
 		for f, field := range v.Fields() {
@@ -83,8 +86,11 @@ func (s shape) fill(v reflect.Value, name string, path []string, n int) {
 func (s shape) encode(n int) (frame []byte, flexible bool) {
 	req := kmsg.RequestForKey(s.key)
 	s.fill(reflect.ValueOf(req).Elem(), topic, s.path, n)
-	if produce, ok := req.(*kmsg.ProduceRequest); ok {
-		produce.Acks = -1 // so that there is a response
+	switch req := req.(type) {
+	case *kmsg.ProduceRequest:
+		req.Acks = -1 // so that there is a response
+	case *kmsg.DeleteRecordsRequest:
+		req.TimeoutMillis = 1000 // each element is a query
 	}
 	req.SetVersion(s.version)
 	return kmsg.NewRequestFormatter().AppendRequest(nil, req, 1)[4:], req.IsFlexible()
@@ -145,19 +151,19 @@ func TestOversizedKafkaArraysLeaveTheBrokerRunning(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var id [16]byte
+	id, deleted := kadm.TopicID{}, true
 	var covered []string
 	try := func(user string, s shape) {
-		if created, err := admin.CreateTopic(ctx, partitions, 1, nil, topic); err == nil { // at first, and after DeleteTopics
-			id = created.ID
+		if deleted {
+			created, _ := admin.CreateTopic(ctx, partitions, 1, nil, topic) // fails if it was not deleted after all
+			id = cmp.Or(created.ID, id)
 		}
-		s.id = id
+		s.id, deleted = id, s.key == kmsg.DeleteTopics.Int16()
 		frames, what := s.frames(), kmsg.NameForKey(s.key)+"."+strings.Join(s.path, ".")
 		if len(frames) == 0 {
 			return
 		}
 		covered = append(covered, what)
-		began := time.Now()
 		// The largest request that is served costs the most.
 		served := slices.ContainsFunc(frames, func(frame func() []byte) bool {
 			ok := responds(ctx, t, p.Kafka, frame())
@@ -166,8 +172,6 @@ func TestOversizedKafkaArraysLeaveTheBrokerRunning(t *testing.T) {
 			}
 			return ok
 		})
-		now, peak := harness.ResidentMB(t, p.PID())
-		t.Log(what, time.Since(began), now, peak, s.version)
 		if !served {
 			t.Errorf("%s v%d from %s got no response at any size", what, s.version, user)
 		}
