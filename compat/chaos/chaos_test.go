@@ -70,6 +70,7 @@ var workloads = []struct {
 	{"timers", startTimers},
 	{"compaction", startCompaction},
 	{"administration", startAdministration},
+	{"revocation", startRevocation},
 	{"replay", startReplay},
 	{"live-seek", startLiveSeek},
 	{"one-delivery", func(s *scenario) workload { return startDeliveryLimit(s, 1) }},

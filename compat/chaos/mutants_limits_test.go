@@ -1,0 +1,17 @@
+//go:build mutant
+
+package chaos
+
+func init() {
+	add := func(name, pkg, test, file, old, replacement string) {
+		mutants = append(mutants, mutant{name: "limits: " + name, pkg: pkg, test: test, changes: []change{{file, old, replacement}}})
+	}
+	add("all users count as one", "./kafkawire", "TestOneUserCannotFillABrokerWideTable", "kafkawire/conn.go", "return r.identity.User", `return "all"`)
+	add("a new connection fetches above its quota", "./kafkawire", "TestAFetchQuotaHoldsAcrossConnections", "kafkawire/quota.go", "if c.fetched {", "if true {")
+	add("a new connection produces above its quota", "./kafkawire", "TestAProduceQuotaHoldsAcrossConnections", "kafkawire/quota.go", "if delay == 0 {", "if true {")
+	add("a long poll keeps decoding memory", "./kafkawire", "TestTooManyLongPollsDoNotBlockOtherRequests", "kafkawire/fetch.go", "min(waitMillis, unparkedWaitMillis)", "waitMillis")
+	add("Kafka elements are not counted", "./kafkawire", "TestARequestWithTooManyElementsClosesTheConnection", "kafkawire/request_elements.go", "n += field.Len()", "n++")
+	add("HTTP lists are unlimited", "./queen/httpapi", "TestListsWithoutTheirOwnLimitHaveOne", "queen/httpapi/exchange.go", "r.limits = &x.lists", "")
+	add("HTTP responses are not charged", "./queen/httpapi", "TestQuotasApplyOnlyIfConfigured", "queen/httpapi/throttle.go", "x.meter.Charge(len(a.body))", "")
+	add("a read without a waiter slot fails", "./queen/internal/reader", "TestAReadWithoutAWaiterSlotStillGetsRecords", "queen/internal/reader/wait.go", "loading && rd.Stopping()", "true")
+}
