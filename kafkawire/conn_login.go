@@ -27,8 +27,8 @@ var (
 	errLoginTimeout   = frame.Errorf("the client did not log in within %v, or too many clients are logging in", access.LoginTimeout)
 	errLoginTooLarge  = frame.Errorf("a request during login is above the limit of %d bytes", access.LoginBytesMax)
 	errSessionExpired = frame.Errorf("the client's token expired before it re-authenticated")
-	errWithdrawn      = frame.Errorf("the client's certificate has expired, or its CA or the key of its token was withdrawn")
-	errRevoked        = frame.Errorf("the user was removed or its credentials were revoked; without the user ANONYMOUS, clients must use a listener with login")
+	errWithdrawn      = frame.Errorf("the user was disabled, its certificate has expired, or its CA or the key of its token was withdrawn")
+	errRevoked        = frame.Errorf("the user was removed or disabled, or its credentials were revoked; without the user ANONYMOUS, clients must use a listener with login")
 )
 
 func (c *conn) beginLogin() {
@@ -78,9 +78,17 @@ func (c *conn) checkSession(p frame.Prefix, a *api) error {
 	case id.Expired(time.Now()) && a.key != kmsg.SASLHandshake.Int16():
 		return errSessionExpired
 	case !c.srv.cfg.Access.Checker(c.ctx, id).Valid():
-		return errRevoked
+		return revocation(id)
 	}
 	return nil
+}
+
+// revocation returns the reason to log for an identity that is no longer valid.
+func revocation(id *access.Identity) error {
+	if id != nil && (id.Proof == access.ProofToken || id.Proof == access.ProofCertificate) {
+		return errWithdrawn
+	}
+	return errRevoked
 }
 
 // awaitLoginStep pauses the read loop until the response to a login request is written.
@@ -139,7 +147,7 @@ func (s *Server) closeRevoked(ctx context.Context) {
 		for c := range s.conns {
 			// The image is loaded after the identity, so it is at least as new as the login.
 			if id := c.identity.Load(); id != nil && !s.cfg.Access.Image().Valid(id) {
-				c.stop(errRevoked)
+				c.stop(revocation(id))
 			}
 		}
 		s.mu.Unlock()

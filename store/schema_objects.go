@@ -83,7 +83,7 @@ func checkObjects(ctx context.Context, conn *pgx.Conn, schema string) error {
 		}
 	}
 	if len(migrations) == 0 {
-		return nil
+		return checkFilesTable(ctx, conn, schema)
 	}
 	objects := append(schemaObjects(migrations), schemaObject{"table " + versionTable, versionTable}, schemaObject{"column " + versionTable + ".version", versionTable})
 	if missing, err := missingObjects(ctx, conn, objects); err != nil {
@@ -94,6 +94,19 @@ func checkObjects(ctx context.Context, conn *pgx.Conn, schema string) error {
 	missing, err := missingObjects(ctx, conn, functions)
 	if missing != "" {
 		return fmt.Errorf("%w: %w: schema %q lacks %s", ErrSchemaDamaged, ErrNotMigrated, schema, missing)
+	}
+	return err
+}
+
+// checkFilesTable returns ErrSchemaDamaged if the schema has the log, but not the record of the
+// applied files. Without this check, Queen's tables would pass for those of another program.
+func checkFilesTable(ctx context.Context, conn *pgx.Conn, schema string) error {
+	const files = "table schema_files"
+	missing, err := missingObjects(ctx, conn, []schemaObject{
+		{files, "schema_files"}, {"table log_segments", "log_segments"}, {"table log_partitions", "log_partitions"}, {"table " + versionTable, versionTable},
+	})
+	if missing == files {
+		return fmt.Errorf("%w: schema %q lacks %s; restore that table with its rows from a backup", ErrSchemaDamaged, schema, files)
 	}
 	return err
 }

@@ -40,6 +40,7 @@ func TestDroppedObjectsAreNamed(t *testing.T) {
 		`DROP TABLE kv CASCADE`: "lacks table kv, index kv_expires",
 		`DROP TABLE subscriptions; CREATE TABLE subscriptions (id serial PRIMARY KEY)`: "column subscriptions.queue_id",
 		`DROP TABLE cluster CASCADE`: "lacks table cluster",
+		`DROP TABLE schema_files`:    "lacks table schema_files",
 		`DROP TABLE schema_version`:  "schema_version",
 		`DROP VIEW queue_info; DROP TRIGGER refuse_outdated_broker ON brokers`: "lacks trigger refuse_outdated_broker on brokers, view queue_info",
 		`DROP FUNCTION kv_purge_1`: "lacks function kv_purge_1",
@@ -58,6 +59,8 @@ func TestDroppedObjectsAreNamed(t *testing.T) {
 		cfg.Log = slog.New(slog.NewTextHandler(&log, nil))
 		if err := store.Migrate(t.Context(), cfg); strings.Contains(log.String(), want) == repairable && err == nil {
 			t.Errorf("%s: Migrate logged %q", damage, &log)
+		} else if errors.Is(err, store.ErrNameConflict) && strings.Contains(damage, "schema_files") {
+			t.Errorf("%s: Migrate takes Queen's tables for those of another program: %v", damage, err)
 		}
 	}
 }

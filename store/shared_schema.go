@@ -113,6 +113,9 @@ func checkNames(ctx context.Context, conn *pgx.Conn, schema string, migrations, 
 		return fmt.Errorf("check for name conflicts: %w", err)
 	}
 	if len(taken) > 0 {
+		if err := checkFilesTable(ctx, conn, schema); err != nil {
+			return err
+		}
 		return fmt.Errorf("%w: schema %q already uses names that Queen needs (%s); nothing was changed: "+
 			"rename them, or install Queen in another schema with --database-schema", ErrNameConflict, schema, strings.Join(slices.Compact(taken), ", "))
 	}

@@ -24,13 +24,13 @@ func TestBadSecurityFlagsNameTheFix(t *testing.T) {
 		"--http-addr=https://127.0.0.1:0":     "needs --tls-cert",
 		"--kafka-addr=ssl://127.0.0.1:0 PAIR": "needs --tls-client-ca",
 		"PAIR":                                "no listener uses TLS",
+		"--tls-cert=CERT":                     "must be set together",
 		"--tls-key=KEY":                       "must be set together",
 		"--tls-user=dn":                       "without --tls-client-ca",
 		"--jwt-keys=CERT":                     "requires --jwt-issuer",
 		"--jwt-issuer=i":                      "without --jwt-keys",
 		"--admin-password-file=KEY.absent":    "--admin-password-file",
 
-		"--http-addr=https://127.0.0.1:0 --tls-cert=CERT":                          "must be set together",
 		"--jwt-keys=CERT --jwt-issuer=i --jwt-audience=a":                          "not a JWKS",
 		"--http-addr=https://127.0.0.1:0 --tls-cert=KEY --tls-key=CERT":            "a certificate and its key in PEM",
 		"--http-addr=https://127.0.0.1:0 PAIR --tls-client-ca=KEY":                 "no PEM certificate",
@@ -42,6 +42,9 @@ func TestBadSecurityFlagsNameTheFix(t *testing.T) {
 		}
 		if err := s.cmd.Wait(); err == nil || !strings.Contains(s.stderr.String(), want) {
 			t.Errorf("%s: %v, stderr %q; want %q", flags, err, s.stderr, want)
+		}
+		if code := s.cmd.ProcessState.ExitCode(); want == "must be set together" && code != 2 {
+			t.Errorf("%s: exit code %d, want 2", flags, code)
 		}
 	}
 }

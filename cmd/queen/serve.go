@@ -15,6 +15,7 @@ import (
 	"queenmq/cmd/queen/internal/loginflags"
 	"queenmq/cmd/queen/internal/storage"
 	"queenmq/queen/broker"
+	"queenmq/queen/parse/tlsfile"
 )
 
 type serveCommand struct {
@@ -67,7 +68,16 @@ type serveCommand struct {
 }
 
 // Validate checks flag values before anything is started.
-func (c *serveCommand) Validate() error { return c.config().Validate() }
+func (c *serveCommand) Validate() error {
+	cfg := c.config()
+	if err := cfg.Validate(); err != nil || cfg.TLSCert == "" || cfg.TLSKey != "" {
+		return err
+	}
+	// Omitting --tls-key is a usage error, unless the certificate's file holds the key.
+	cert := tlsfile.File{Flag: "--tls-cert", Path: cfg.TLSCert, Password: os.Getenv(loginflags.KeystorePasswordVar), PasswordFile: c.KeystorePasswordFile}
+	_, err := tlsfile.KeyPair(cert, tlsfile.File{Flag: "--tls-key"})
+	return err
+}
 
 // RejectUnused implements command.UnusedChecker.
 func (c *serveCommand) RejectUnused(set command.SetFlags) error {

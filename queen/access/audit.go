@@ -1,6 +1,7 @@
 package access
 
 import (
+	"fmt"
 	"log/slog"
 	"sync"
 	"time"
@@ -40,7 +41,7 @@ func newAuditLog(log *slog.Logger, registry prometheus.Registerer) *auditLog {
 
 func (a *auditLog) loginFailed(now time.Time, host, user, reason string, details ...any) {
 	a.loginFailures.Inc()
-	if a.loggedLogins.first(now, auditEvent{networkOf(host), user, reason}) {
+	if a.loggedLogins.first(now, auditEvent{networkOf(host), user, reason + fmt.Sprint(details...)}) {
 		a.log.Warn("login failed", append([]any{"host", host, "user", user, "reason", reason}, details...)...)
 	}
 }

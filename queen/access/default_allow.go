@@ -34,6 +34,8 @@ func (p protectedResources) open(resource Resource) bool {
 func (m *Image) Lockout(a ACL) string {
 	resource, what := Resource{a.Kind, a.Name}, fmt.Sprintf("%s %.80q", a.Kind, a.Name)
 	switch {
+	case a.Kind == KindGroup && strings.HasPrefix(a.Name, DefaultGroupName+":"):
+		return "" // only a deny counts there
 	case a.Kind == KindCluster:
 		resource, what = Cluster(), "the cluster"
 	case a.Pattern == Prefixed:

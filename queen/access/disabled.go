@@ -5,13 +5,17 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
+	"queenmq/queen/access/internal/dn"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/store"
 )
 
 // Disabled reports whether a user name is disabled. See [Service.SetDisabled].
-func (m *Image) Disabled(name string) bool { return m.disabled[name] }
+func (m *Image) Disabled(name string) bool {
+	return m.disabled[name] || m.disabled[dn.FormerName(name)]
+}
 
 // DisabledUsers returns the disabled names, sorted. They need not be among [Image.Users].
 func (m *Image) DisabledUsers() []string { return slices.Sorted(maps.Keys(m.disabled)) }
@@ -26,12 +30,15 @@ func (s *Service) SetDisabled(ctx context.Context, by *Identity, name string, di
 	case name == AnonymousUser:
 		return invalid("%s cannot be disabled: remove it to end access without login", AnonymousUser)
 	}
+	isPrincipal := strings.HasPrefix(name, "User:") || strings.HasPrefix(name, "Role:")
 	return s.change(ctx, by, func(m *Image) (change store.AccessChange, err error) {
 		switch {
-		case m.disabled[name] == disabled:
+		case !disabled: // under both spellings of a certificate's subject
+			return store.AccessChange{EnableUsers: slices.DeleteFunc([]string{name, dn.FormerName(name)}, func(n string) bool { return !m.disabled[n] })}, nil
+		case m.disabled[name]:
 			return change, nil
-		case !disabled:
-			return store.AccessChange{EnableUsers: []string{name}}, nil
+		case isPrincipal && m.users[name].Name == "":
+			return change, invalid("%.80q is a principal: give the user's name without User:; a role cannot be disabled", name)
 		case len(m.disabled) >= UsersMax:
 			return change, invalid("a cluster holds at most %d disabled users: enable those whose tokens and certificates have expired", UsersMax)
 		case m.users[name].Superuser:

@@ -121,6 +121,7 @@ func (m *Image) Superuser(id *Identity) bool {
 type Decision struct {
 	Allowed   bool `json:"allowed"`
 	Superuser bool `json:"superuser"`
+	Disabled  bool `json:"disabled,omitempty"`
 	ACL       *ACL `json:"acl,omitempty"` // the ACL that decided, if any
 }
 
@@ -128,7 +129,7 @@ type Decision struct {
 // operation is refused, unless Config.AllowIfNoACL applies.
 func (m *Image) Decide(id *Identity, op Operation, resource Resource) Decision {
 	if valid, superuser := m.standing(id); !valid || superuser || id.needsLogin(op, resource.Kind) {
-		return Decision{Allowed: superuser, Superuser: superuser}
+		return Decision{Allowed: superuser, Superuser: superuser, Disabled: !valid && id != nil && m.disables(id)}
 	}
 	acl := m.index.decide(id, op, resource)
 	return Decision{Allowed: acl != nil && acl.Permission == Allow || m.protected.open(resource), ACL: acl}

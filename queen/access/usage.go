@@ -43,6 +43,15 @@ func (m Meter) Charge(bytes int) time.Duration {
 // Delay returns how long the client must pause for earlier transfers.
 func (m Meter) Delay() time.Duration { return m.Charge(0) }
 
+// Admit is for a listener that refuses requests instead of pausing its clients. It returns 0 if a
+// request may proceed, or else the time until one may.
+func (m Meter) Admit() time.Duration {
+	if m.service == nil {
+		return 0
+	}
+	return m.service.usage.Admit(time.Now(), m.key, m.rate)
+}
+
 // Allowance lowers the size of a read to one second of the quota. It is smaller while the quota is
 // exceeded, so that many readers do not build up a long pause.
 func (m Meter) Allowance(bytes int) int {

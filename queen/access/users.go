@@ -30,6 +30,12 @@ func (u User) credential(m Mechanism) (Credential, bool) {
 	return Credential{}, false
 }
 
+// KeepsReplacedPassword reports whether a password from CreateUser or UpdateUser still works although
+// a Kafka client has set a new one. Release c8842a8 left users in that state.
+func (u User) KeepsReplacedPassword() bool {
+	return len(u.Credentials) == len(mechanisms) && u.Credentials[0].derivedByBroker() != u.Credentials[1].derivedByBroker()
+}
+
 func (u *User) dropCredential(m Mechanism) {
 	u.Credentials = slices.DeleteFunc(slices.Clone(u.Credentials), func(c Credential) bool { return c.Mechanism == m })
 }

@@ -135,3 +135,18 @@ func TestARetriedDisableDoesNotUndoALaterEnable(t *testing.T) {
 		must(t, s.SetDisabled(ctx, nil, "ann", false))
 	}
 }
+
+func TestADisabledNameIsGivenWithoutMistakes(t *testing.T) {
+	t.Parallel()
+	ctx, s := t.Context(), accesstest.Open(t, access.Config{DB: storetest.Isolated(t)})
+	for _, name := range []string{"User:ann", "Role:support", access.AnonymousUser} {
+		if s.SetDisabled(ctx, nil, name, true) == nil {
+			t.Errorf("%s was disabled", name)
+		}
+	}
+	const name, formerName = "UID=ann", "0.9.2342.19200300.100.1.1=#1303616e6e"
+	must(t, s.SetDisabled(ctx, nil, formerName, true))
+	wantEqual(t, s.Image().Decide(s.Image().Impersonate(name, nil, host), access.Read, orders), access.Decision{Disabled: true})
+	must(t, s.SetDisabled(ctx, nil, name, false))
+	wantEqual(t, len(s.Image().DisabledUsers()), 0)
+}

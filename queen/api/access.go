@@ -42,5 +42,6 @@ type ACLList struct {
 type Decision struct {
 	Allowed   bool `json:"allowed"`
 	Superuser bool `json:"superuser"`
-	ACL       *ACL `json:"acl,omitempty"` // the ACL that decided, if any
+	Disabled  bool `json:"disabled,omitempty"` // the user is disabled, so no ACL applies
+	ACL       *ACL `json:"acl,omitempty"`      // the ACL that decided, if any
 }

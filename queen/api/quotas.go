@@ -1,6 +1,6 @@
 package api
 
-// QuotaEntity selects the Kafka clients that a quota is for: a user, a client id or both. Each part
+// QuotaEntity selects the clients that a quota is for: a user, a client id or both. Each part
 // is either a name or the default, which applies to every name without a quota of its own.
 type QuotaEntity struct {
 	User            string `json:"user,omitempty"`

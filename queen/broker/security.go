@@ -84,7 +84,10 @@ func (b *Broker) openAccess(ctx context.Context, db *store.DB, deadline time.Tim
 		return nil
 	}
 	open := slices.ContainsFunc(slices.Concat(b.listeners.kafka, b.listeners.http), listener.Open)
-	if !slices.ContainsFunc(b.access.Image().Users(), func(u access.User) bool { return u.Superuser && (open || len(u.Credentials) > 0) }) {
+	image := b.access.Image()
+	if !slices.ContainsFunc(image.Users(), func(u access.User) bool {
+		return u.Superuser && !image.Disabled(u.Name) && (open || len(u.Credentials) > 0)
+	}) {
 		return fmt.Errorf("no superuser could log in to this broker: set QUEEN_ADMIN_PASSWORD or --admin-password-file to create the user %s", adminUser)
 	}
 	return nil

@@ -222,6 +222,9 @@ func TestAnonymousTLSListenersApplyACLs(t *testing.T) {
 			t.Errorf("%+v: %.300s", c, got)
 		}
 	}
+	if strings.Contains(s.request(client, "GET", "/console/topics", ""), "is the superuser") {
+		t.Error("the console calls these visitors superusers")
+	}
 
 	cfg, db := s.cfg, testConfig(t)
 	cfg.DatabaseURL, cfg.DatabaseSchema, cfg.AdminPassword = db.DatabaseURL, db.DatabaseSchema, ""

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -40,7 +41,11 @@ func (b *Broker) logWarnings(ctx context.Context, db *store.DB, logged []warning
 	if err != nil {
 		return logged // the store has logged the error
 	}
-	current = b.openListenerWarnings()
+	brokers, err := db.LiveBrokers(ctx)
+	if err != nil {
+		return logged
+	}
+	current = append(b.openListenerWarnings(), userWarnings(b.access.Image(), brokers)...)
 	for _, p := range publications {
 		problem, fix := p.Warning(b.cfg.DatabaseSchema)
 		current = append(current, warning{problem, fix})
@@ -53,6 +58,29 @@ func (b *Broker) logWarnings(ctx context.Context, db *store.DB, logged []warning
 	return current
 }
 
+// userWarnings names the ways in which an older release keeps a revoked login working.
+func userWarnings(image *access.Image, brokers []store.BrokerRow) (warnings []warning) {
+	const usersShown = 20
+	var names []string
+	for _, u := range image.Users() {
+		if u.KeepsReplacedPassword() {
+			names = append(names, u.Name)
+		}
+	}
+	if len(names) > 0 {
+		warnings = append(warnings, warning{
+			fmt.Sprintf("%d users still have the password that a Kafka client replaced for one mechanism only: %q", len(names), names[:min(len(names), usersShown)]),
+			"set the new password again, with queen user password or kafka-configs",
+		})
+	}
+	for _, old := range brokers {
+		if !old.EnforcesDisabledUsers() && len(image.DisabledUsers()) > 0 {
+			warnings = append(warnings, warning{fmt.Sprintf("broker %d runs an older version and serves disabled users", old.ID), "upgrade or stop it"})
+		}
+	}
+	return warnings
+}
+
 // openListenerWarnings names the HTTP listeners that make a superuser of every client, although
 // the operator has set up login or a proxy. Requests do not reveal a proxy: nginx adds no header
 // by default.
@@ -63,7 +91,7 @@ func (b *Broker) openListenerWarnings() (warnings []warning) {
 		if address := l.socket.Addr().String(); exposed && l.Open() {
 			warnings = append(warnings, warning{
 				"every client of " + address + " is the superuser ANONYMOUS without login, including every visitor of a proxy in front of it",
-				"require login with --http-addr http://" + address + ", or create a superuser and run queen user remove ANONYMOUS",
+				"require login with --http-addr http://" + address + ", or create a superuser and run queen user set ANONYMOUS --no-superuser",
 			})
 		}
 	}

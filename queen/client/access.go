@@ -51,7 +51,7 @@ func (c *Client) CheckACL(ctx context.Context, query url.Values) (api.Decision, 
 	return call[api.Decision](ctx, c, "GET", Path(query, "acls", "check"), nil)
 }
 
-// Quotas lists the quotas of Kafka clients.
+// Quotas lists the client quotas.
 func (c *Client) Quotas(ctx context.Context) (api.QuotaList, error) {
 	return call[api.QuotaList](ctx, c, "GET", Path(nil, "quotas"), nil)
 }

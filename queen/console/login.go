@@ -67,5 +67,5 @@ func (r *request) LoginOffered() bool {
 
 // OpenToAll reports whether to warn that this listener makes a superuser of every visitor.
 func (r *request) OpenToAll() bool {
-	return !httpauth.LoginRequired(r.ctx) && r.console.cfg.Access.AnonymousBypassesLogin()
+	return !httpauth.LoginRequired(r.ctx) && !httpauth.Restricted(r.ctx) && r.console.cfg.Access.AnonymousBypassesLogin()
 }

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"crypto/rand"
 	"slices"
 	"strings"
@@ -49,7 +50,7 @@ func (c *Console) resetPassword(r *request) error {
 }
 
 func (c *Console) disableUser(r *request) error {
-	name := r.Get("user")
+	name := cmp.Or(r.Get("user"), strings.TrimSpace(r.Get("typed")))
 	if ok, err := r.confirmed(confirmation{
 		Title: "Disable " + name + "?", Button: "Disable user", Back: link("/users"),
 		Text: "Its clients are disconnected, and its password, tokens and certificates are refused until you enable it again.",

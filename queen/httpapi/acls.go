@@ -154,7 +154,7 @@ func (s *Server) checkACL(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	decision := api.Decision{Allowed: d.Allowed, Superuser: d.Superuser}
+	decision := api.Decision{Allowed: d.Allowed, Superuser: d.Superuser, Disabled: d.Disabled}
 	if d.ACL != nil {
 		decision.ACL = ptr(apiACL(d.ACL))
 	}

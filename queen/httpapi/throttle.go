@@ -17,7 +17,7 @@ func (x *exchange) checkQuota(quota string) error {
 		return nil
 	}
 	x.meter = x.s.cfg.Access.Meter(x.client, "", quota)
-	delay := x.meter.Delay()
+	delay := x.meter.Admit()
 	if delay == 0 {
 		return nil
 	}

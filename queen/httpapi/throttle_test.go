@@ -24,7 +24,7 @@ func TestQuotasApplyOnlyIfConfigured(t *testing.T) {
 	s.send(ann, push, 200)
 	s.send(ann, pop, 200)
 	for _, request := range []string{
-		push, `POST transaction {}`, `POST timers []`,
+		push, `POST transaction {"operations":[{"type":"push","queue":"q","payload":1}]}`, `POST timers []`,
 		pop, `POST fetch {}`, "GET messages?queue=q", "GET messages/1/1", "GET dlq?queue=q",
 	} {
 		method, target, body := splitRequest(request)
@@ -34,6 +34,7 @@ func TestQuotasApplyOnlyIfConfigured(t *testing.T) {
 		}
 	}
 	s.send(ann, "GET resources/queues/q", 200)
+	s.send(ann, `POST transaction {"kv":[{"op":"get","ns":"q","key":"k"}]}`, 200)
 	if got := s.send("", "POST pop/queue/q?batch=100", 200); strings.Count(got, `"offset"`) != 3 {
 		t.Errorf("another user did not get exactly the three remaining messages: %s", got)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen"
+	"queenmq/queen/access"
 )
 
 // txBody is a parsed transaction request.
@@ -60,6 +61,13 @@ func (s *Server) transaction(x *exchange) (answer, error) {
 	}
 	if err != nil {
 		return answer{}, err
+	}
+	// A refused ack could outlast its lease, so only a transaction with messages counts.
+	if len(t.tx.Timers) > 0 || slices.ContainsFunc(t.tx.Operations, func(o queen.Operation) bool { return len(o.Push) > 0 }) {
+		if err := x.checkQuota(access.ProducerByteRate); err != nil {
+			return answer{}, err
+		}
+		x.meter.Charge(len(x.body))
 	}
 	t.tx.KV = engineOps(t.kv)
 	ctx, cancel := x.context()

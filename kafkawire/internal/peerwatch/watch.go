@@ -82,11 +82,16 @@ func (w *Watch) Run(ctx context.Context) {
 	}
 }
 
-// peerAddrs returns the peer addresses of the brokers that clients can tell apart from this one.
+// peerAddrs returns the peer addresses of the brokers that clients can tell apart from this one. It
+// skips an address that several brokers have, as containers on different hosts can.
 func peerAddrs(cl queen.Cluster) (addrs []string) {
 	self := slices.IndexFunc(cl.Brokers, func(b queen.Broker) bool { return b.ID == cl.Self })
+	owners := map[string]int{}
 	for _, b := range cl.Brokers {
-		if self >= 0 && b.PeerAddr != "" && !advertiseAlike(b, cl.Brokers[self]) {
+		owners[b.PeerAddr]++
+	}
+	for _, b := range cl.Brokers {
+		if self >= 0 && b.PeerAddr != "" && owners[b.PeerAddr] == 1 && !advertiseAlike(b, cl.Brokers[self]) {
 			addrs = append(addrs, b.PeerAddr)
 		}
 	}

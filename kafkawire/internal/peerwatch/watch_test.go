@@ -97,3 +97,14 @@ func TestBrokerBehindTheSameAddressIsNotWatched(t *testing.T) {
 		}
 	})
 }
+
+func TestAPeerAddressOfSeveralBrokersIsNotWatched(t *testing.T) {
+	t.Parallel()
+	cl := queen.Cluster{Self: 1}
+	for i, addr := range []string{"mine", "mine", "shared", "shared", "unique"} {
+		cl.Brokers = append(cl.Brokers, queen.Broker{ID: int32(i + 1), Port: int32(i + 1), PeerAddr: addr})
+	}
+	if got := peerAddrs(cl); len(got) != 1 || got[0] != "unique" {
+		t.Errorf("watching %q", got)
+	}
+}

@@ -39,6 +39,9 @@ func RestrictAnonymous(ctx context.Context) context.Context {
 	return context.WithValue(ctx, restrictKey{}, true)
 }
 
+// Restricted reports whether ctx derives from RestrictAnonymous.
+func Restricted(ctx context.Context) bool { return ctx.Value(restrictKey{}) != nil }
+
 // WithIdentity returns a context whose requests act as id while it is valid. It is for
 // handlers that have identified the client themselves, for example by a session cookie.
 func WithIdentity(ctx context.Context, id *access.Identity) context.Context {
@@ -68,7 +71,7 @@ func Authenticate(service *access.Service, r *http.Request) (*access.Identity, e
 		return service.LoginCertificate(ctx, host, r.TLS.VerifiedChains)
 	}
 	anonymous := access.Anonymous
-	if ctx.Value(restrictKey{}) != nil {
+	if Restricted(ctx) {
 		anonymous = access.AnonymousTLS
 	}
 	if id := anonymous(host); !LoginRequired(ctx) && service.Checker(ctx, id).Valid() {

@@ -128,11 +128,11 @@ func (f *fetch) acquireOrWait(ctx context.Context) error {
 	for _, p := range f.parts {
 		signals = append(signals, p.Partition, releaseSignal(p.Partition))
 	}
-	waiter, err := f.svc.cfg.Waiters.Register(signals)
-	if err != nil {
-		return err
+	var wake <-chan struct{} // stays nil while other reads hold all waiter slots; the loop polls anyway
+	if waiter, err := f.svc.cfg.Waiters.Register(signals); err == nil {
+		defer waiter.Close()
+		wake = waiter.C
 	}
-	defer waiter.Close()
 	if err := f.subscribe(ctx); err != nil {
 		return err
 	}
@@ -156,7 +156,7 @@ func (f *fetch) acquireOrWait(ctx context.Context) error {
 			f.svc.cfg.Reader.Watches.Add(log, time.Now())
 		}
 		select {
-		case <-waiter.C:
+		case <-wake:
 		case <-time.After(min(left, pollEvery)):
 		case <-f.svc.cfg.Stopping:
 			return nil

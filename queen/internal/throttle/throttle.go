@@ -22,35 +22,66 @@ const (
 type Meter[K comparable] struct {
 	seed    maphash.Seed
 	mu      sync.Mutex
-	buckets map[uint64]bucket // by hash, so that long keys take no space
+	buckets map[uint64]*bucket // by hash, so that long keys take no space
 }
 
 type bucket struct {
 	used float64 // bytes not yet paid for at the time below
 	at   time.Time
+	turn time.Time // when Admit passes a request despite the debt; zero if none was refused
 }
 
 // New returns an empty meter.
 func New[K comparable]() *Meter[K] {
-	return &Meter[K]{seed: maphash.MakeSeed(), buckets: map[uint64]bucket{}}
+	return &Meter[K]{seed: maphash.MakeSeed(), buckets: map[uint64]*bucket{}}
 }
 
 // Charge records a transfer and returns the pause that keeps key at rate bytes per second.
 func (m *Meter[K]) Charge(now time.Time, key K, bytes int, rate float64) time.Duration {
+	return m.update(now, key, rate, func(b *bucket) time.Duration {
+		b.used += float64(bytes)
+		return b.pause(rate)
+	})
+}
+
+// Admit is for clients that are refused instead of paused. It returns 0 if a request may proceed,
+// or else the time until one may. That time does not move with later charges, or paused clients
+// could keep the bucket in debt and starve the refused ones.
+func (m *Meter[K]) Admit(now time.Time, key K, rate float64) time.Duration {
+	return m.update(now, key, rate, func(b *bucket) time.Duration {
+		if due := now.Add(b.pause(rate)); b.turn.IsZero() || due.Before(b.turn) {
+			b.turn = due
+		}
+		wait := max(0, b.turn.Sub(now))
+		if wait == 0 {
+			b.turn = time.Time{}
+		}
+		return wait
+	})
+}
+
+func (b *bucket) pause(rate float64) time.Duration {
+	return time.Duration(min(max(0, b.used/rate-1), DelayMax.Seconds()) * float64(time.Second))
+}
+
+// update brings a key's bucket up to now, and calls change on it.
+func (m *Meter[K]) update(now time.Time, key K, rate float64, change func(*bucket) time.Duration) time.Duration {
 	hash := maphash.Comparable(m.seed, key)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	b, known := m.buckets[hash]
-	if !known && len(m.buckets) >= bucketsMax {
-		for other := range m.buckets { // evicts at random
-			delete(m.buckets, other)
-			break
+	b := m.buckets[hash]
+	if b == nil {
+		if len(m.buckets) >= bucketsMax {
+			for other := range m.buckets { // evicts at random
+				delete(m.buckets, other)
+				break
+			}
 		}
+		b = &bucket{}
+		m.buckets[hash] = b
 	}
 	if now.After(b.at) {
-		b = bucket{max(0, b.used-now.Sub(b.at).Seconds()*rate), now}
+		b.used, b.at = max(0, b.used-now.Sub(b.at).Seconds()*rate), now
 	}
-	b.used += float64(bytes)
-	m.buckets[hash] = b
-	return time.Duration(min(max(0, b.used/rate-1), DelayMax.Seconds()) * float64(time.Second))
+	return change(b)
 }

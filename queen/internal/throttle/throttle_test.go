@@ -31,3 +31,24 @@ func TestCharge(t *testing.T) {
 		t.Errorf("%d buckets, the limit is %d", len(m.buckets), bucketsMax)
 	}
 }
+
+func TestRefusedClientsGetATurnBesidePausedOnes(t *testing.T) {
+	m, now := New[int](), time.Unix(1, 0)
+	for i, step := range []struct {
+		after time.Duration
+		bytes int // charged by a paused client first
+		want  time.Duration
+	}{
+		{0, 1000, 0},
+		{0, 2000, 2 * time.Second},
+		{time.Second, 3000, time.Second},
+		{time.Second, 0, 0},
+		{0, 0, 3 * time.Second}, // one request per turn
+	} {
+		now = now.Add(step.after)
+		m.Charge(now, 1, step.bytes, 1000)
+		if got := m.Admit(now, 1, 1000); got != step.want {
+			t.Errorf("step %d: wait %v, want %v", i, got, step.want)
+		}
+	}
+}

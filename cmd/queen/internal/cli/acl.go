@@ -223,9 +223,12 @@ func (c *aclCheckCommand) Run(env *command.Env) error {
 	if !decision.Allowed {
 		result, err = "denied", errors.New("the operation is denied")
 	}
-	if decision.Superuser {
+	switch {
+	case decision.Superuser:
 		reason = "superuser"
-	} else if decision.ACL != nil {
+	case decision.Disabled:
+		reason = "the user is disabled"
+	case decision.ACL != nil:
 		reason = decisive.String()
 	}
 	return cmp.Or(c.show(env, response, &table{header: []string{"RESULT", "REASON"}, rows: [][]string{{result, reason}}}), err)

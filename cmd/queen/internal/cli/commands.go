@@ -25,5 +25,5 @@ type Commands struct {
 	KV    kvCommands    `cmd:"" name:"kv" help:"Read and write the key-value store."`
 	User  userCommands  `cmd:"" help:"Create, list, change and delete users."`
 	ACL   aclCommands   `cmd:"" name:"acl" help:"Grant, deny, list and test permissions."`
-	Quota quotaCommands `cmd:"" help:"List, set and remove the quotas of Kafka clients."`
+	Quota quotaCommands `cmd:"" help:"List, set and remove the client quotas."`
 }

@@ -16,7 +16,7 @@ import (
 )
 
 type quotaCommands struct {
-	List   quotaListCommand   `cmd:"" help:"List the quotas of Kafka clients."`
+	List   quotaListCommand   `cmd:"" help:"List the client quotas."`
 	Set    quotaSetCommand    `cmd:"" help:"Limit the bytes per second of a user, a client ID or both."`
 	Remove quotaRemoveCommand `cmd:"" help:"Remove limits of a user, a client ID or both. Exits 3 if none of them is set."`
 }

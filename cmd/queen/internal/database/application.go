@@ -37,6 +37,6 @@ func (db *Server) AdmitApplications(ctx context.Context) (string, error) {
 	if _, err := conn.Exec(ctx, applicationSQL+";"+grant); err != nil {
 		return "", fmt.Errorf("set up role %s: %w", applicationRole, err)
 	}
-	u.User = url.User(applicationRole)
+	u.Scheme, u.User = "postgresql", url.User(applicationRole) // SQLAlchemy refuses the short scheme
 	return u.String(), nil
 }

@@ -11,7 +11,7 @@ func TestLoginWarnsWhileAnonymousIsASuperuserBesideUsers(t *testing.T) {
 	after := diagnoseAfter(t)
 	want(t, checkLogin, after(`SELECT`), statusOK, "no user")
 	f := after(`INSERT INTO access_users VALUES ('admin', true)`)
-	want(t, checkLogin, f, statusWarn, "queen user remove ANONYMOUS")
+	want(t, checkLogin, f, statusWarn, "queen user set ANONYMOUS --no-superuser")
 	f.db.Brokers = []store.BrokerRow{{Port: 9092, Endpoints: &store.Endpoints{HTTPNeedsLogin: true}}, {}}
 	want(t, checkLogin, f, statusOK, "requires login")
 	f.db.Brokers = append(f.db.Brokers, store.BrokerRow{Port: 9093})
