@@ -7,6 +7,7 @@ import (
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/cmd/queen/internal/loginflags"
 	"queenmq/queen/parse"
+	"queenmq/queen/parse/tlsfile"
 )
 
 const adminPasswordVar = "QUEEN_ADMIN_PASSWORD" // not a flag, because other users can read command lines
@@ -42,6 +43,16 @@ func (f *securityFlags) checkCombinations(set command.SetFlags) error {
 		unused = append(unused, command.Unused{Flag: flag, When: f.JWTKeys == "", Reason: "without --jwt-keys"})
 	}
 	return set.Reject(unused...)
+}
+
+// checkKeystore makes a missing --tls-key a usage error, unless the certificate's file holds the key.
+func (f *securityFlags) checkKeystore() error {
+	if f.TLSCert == "" || f.TLSKey != "" {
+		return nil
+	}
+	cert := tlsfile.File{Flag: "--tls-cert", Path: f.TLSCert, Password: os.Getenv(loginflags.KeystorePasswordVar), PasswordFile: f.KeystorePasswordFile}
+	_, err := tlsfile.KeyPair(cert, tlsfile.File{Flag: "--tls-key"})
+	return err
 }
 
 func (f *securityFlags) adminPassword() (string, error) {

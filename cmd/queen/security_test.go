@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -46,6 +47,24 @@ func TestBadSecurityFlagsNameTheFix(t *testing.T) {
 		if code := s.cmd.ProcessState.ExitCode(); want == "must be set together" && code != 2 {
 			t.Errorf("%s: exit code %d, want 2", flags, code)
 		}
+	}
+}
+
+func TestAKeystoreNeedsNoKeyFlag(t *testing.T) {
+	t.Parallel()
+	password := filepath.Join(t.TempDir(), "password")
+	keystore, err := filepath.Abs("../../queen/parse/tlsfile/testdata/keystore-openssl.p12")
+	if err := errors.Join(err, os.WriteFile(password, []byte("secret\n"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	c := &serveCommand{}
+	c.TLSCert = keystore
+	if c.checkKeystore() == nil {
+		t.Error("the keystore opened without its password")
+	}
+	c.KeystorePasswordFile = password
+	if err := c.checkKeystore(); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -15,7 +15,6 @@ import (
 	"queenmq/cmd/queen/internal/loginflags"
 	"queenmq/cmd/queen/internal/storage"
 	"queenmq/queen/broker"
-	"queenmq/queen/parse/tlsfile"
 )
 
 type serveCommand struct {
@@ -69,14 +68,10 @@ type serveCommand struct {
 
 // Validate checks flag values before anything is started.
 func (c *serveCommand) Validate() error {
-	cfg := c.config()
-	if err := cfg.Validate(); err != nil || cfg.TLSCert == "" || cfg.TLSKey != "" {
+	if err := c.config().Validate(); err != nil {
 		return err
 	}
-	// Omitting --tls-key is a usage error, unless the certificate's file holds the key.
-	cert := tlsfile.File{Flag: "--tls-cert", Path: cfg.TLSCert, Password: os.Getenv(loginflags.KeystorePasswordVar), PasswordFile: c.KeystorePasswordFile}
-	_, err := tlsfile.KeyPair(cert, tlsfile.File{Flag: "--tls-key"})
-	return err
+	return c.checkKeystore()
 }
 
 // RejectUnused implements command.UnusedChecker.
