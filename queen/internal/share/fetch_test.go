@@ -13,6 +13,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/store/storetest"
 )
 
 const accept, release, reject, renew = queen.ShareAccept, queen.ShareRelease, queen.ShareReject, queen.ShareRenew
@@ -25,6 +26,14 @@ func TestShareGroup(t *testing.T) {
 		"compaction": compaction, "log start": logStart, "first position": firstPosition, "offsets": alterOffsets,
 		"names": nameConflicts, "deleted topic": deletedTopic, "competition": competingMembers,
 	})
+}
+
+// A share fetch needs two waiter slots per partition.
+func TestAShareFetchWithoutWaiterSlotsPolls(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	log := enginetest.OpenStoredLog(t, db, func(c *queen.Config) { c.WaitersMax = 1 })
+	waitingFetch(newTopic(log, enginetest.Open(t, storetest.Open(t, db), enginetest.ManualMaintenance), "t"))
 }
 
 func fetchLimits(q topic) {
