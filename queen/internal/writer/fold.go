@@ -124,10 +124,10 @@ func (w *Writer) settleFollowers(f *flush) {
 			if status == model.Queued {
 				status = model.Duplicate
 			}
-			it.settle(status, l.MessageID, l.Offset, l.Err)
 			if status == model.Duplicate {
 				w.metrics.duplicates(layerFlush, 1)
 			}
+			it.settle(status, l.MessageID, l.Offset, l.Err)
 		}
 	}
 }

@@ -31,7 +31,8 @@ const (
 	LayerStore   DedupLayer = "ledger"
 )
 
-// duplicates counts the duplicates that a layer found.
+// duplicates counts the duplicates that a layer found. Call it before settling them, so that a
+// client that has its response also finds it in the metrics.
 func (m *metrics) duplicates(by DedupLayer, n int) { m.verdicts[by][1].Add(float64(n)) }
 
 // CountDuplicates records duplicates that a caller of Stage or its SQL call found.

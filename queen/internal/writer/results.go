@@ -34,10 +34,10 @@ func (w *Writer) settle(f *flush, r *store.SegmentResult) bool {
 	case store.SegmentDuplicates:
 		f.sendAll = len(f.withheld) > 0
 		w.settleWithheld(f, r.Withheld)
+		w.metrics.duplicates(LayerStore, len(r.Dups))
 		f.dropDuplicates(r.Dups)
 		w.settleDropped(f)
 		w.settleFollowers(f) // before encode resets the leaders
-		w.metrics.duplicates(LayerStore, len(r.Dups))
 		f.call.Parts = nil
 		return false
 	case store.SegmentWindowChanged:
@@ -219,10 +219,10 @@ func (f *flush) dropDuplicates(dups []store.Dup) {
 
 // settleWithheld settles the withheld messages that SQL confirmed as duplicates.
 func (w *Writer) settleWithheld(f *flush, dups []store.Dup) {
+	w.metrics.duplicates(LayerStore, len(dups))
 	for _, d := range dups {
 		f.withheld[d.Index].settle(model.Duplicate, segment.IDBase{Hi: d.IDHi, Lo: d.IDLo}.ID(0), d.Offset, nil)
 	}
-	w.metrics.duplicates(LayerStore, len(dups))
 }
 
 // record returns the Kafka entry and offset delta at an index of the segment.
