@@ -186,10 +186,7 @@ func (c *appendColumns) addSegment(s *Segment, number int32, here bool) {
 }
 
 func (c *appendColumns) addPart(p *Part) {
-	sequences, answer := p.Sequences, int64(-1)
-	if sequences == 0 {
-		sequences = p.Span
-	}
+	answer := int64(-1)
 	if p.Answered {
 		answer = p.Answer
 	}
@@ -202,7 +199,7 @@ func (c *appendColumns) addPart(p *Part) {
 	c.producer = append(c.producer, p.Producer)
 	c.producerEpoch = append(c.producerEpoch, p.ProducerEpoch)
 	c.sequence = append(c.sequence, p.BaseSequence)
-	c.sequences = append(c.sequences, sequences)
+	c.sequences = append(c.sequences, p.sequences())
 	c.answer = append(c.answer, answer)
 }
 

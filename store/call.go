@@ -100,6 +100,15 @@ func orMinus1(p *int64) int64 {
 	return *p
 }
 
+// column makes an array parameter of one value per row.
+func column[Row, T any](rows []Row, value func(*Row) T) []T {
+	out := make([]T, len(rows))
+	for i := range rows {
+		out[i] = value(&rows[i])
+	}
+	return out
+}
+
 // orNull converts v to a parameter, with NULL for the zero value.
 func orNull[T comparable](v T) *T {
 	var zero T

@@ -11,6 +11,10 @@
 // [ErrOutcomeUnknown], the write may have committed, and the caller must retry the same
 // call.
 //
+// The methods named Fast serve the common cases of a general call for many requests at once. They
+// check their assumptions under the same locks, leave the same rows, and wait for no lock. They
+// skip any other request, and the caller then makes the general call.
+//
 // The database epoch (see [Incarnation]) changes when PostgreSQL may have lost committed
 // data: after a restart, failover or restore. Caches from another epoch are invalid.
 //
@@ -69,7 +73,7 @@
 //
 //  1. kv
 //  2. timers or outbox_pending
-//  3. queues (the whole table when topic defaults change), then one row of transactional_ids
+//  3. queues (the whole table when topic defaults change), then transactional_ids by ID
 //  4. log_partitions, by ascending ID
 //  5. group_slots, ascending, then one row of group_record_writes
 //  6. transaction_offsets by primary key; then subscriptions;
@@ -136,6 +140,7 @@
 // The log:
 //
 //	append.go segment.go append_columns.go  the write path
+//	append_fast*.go              its fast path
 //	repeats.go                   detecting repeated IDs within a segment
 //	internal/pgbinary            PostgreSQL's binary array and row formats
 //	data_param.go row_buffer.go  sending and receiving segment data
@@ -159,7 +164,8 @@
 // Consumers and other state:
 //
 //	claim.go ack.go leases.go  leases and acknowledgments
-//	cursors.go expiry.go       committed offsets and their expiry
+//	deliver_fast.go            their fast path, shared by many consumers
+//	cursors*.go expiry.go      committed offsets, their fast path and their expiry
 //	group_configs.go           group configs and their bounds
 //	gapless.go                 the offsets that hold one message each, for paging
 //	lag.go                     consumer lag and queue depth

@@ -103,6 +103,40 @@ func testPlans(t *testing.T, full bool) {
 			sql, args := store.AppendCall([]store.Segment{s}, true)
 			return w.exec(sql, args...)
 		}},
+		{"append_fast", func() error {
+			exec(t, pool, `INSERT INTO transactional_ids (id, producer_id, timeout_ms) VALUES ('fast', 1001, 1000)`)
+			s := explainedAppend(p[4], 0)[0]
+			s.Parts[0].Producer, s.Parts[0].TransactionalID = 1001, "fast"
+			return w.query("query/log/append_fast.sql", store.FastAppendArgs([]store.Segment{s}, false)...)
+		}},
+		{"append_one", func() error {
+			exec(t, pool, `INSERT INTO log_txns VALUES ($1, 199, 199, now(), 0, 0, 0, '{}')`, p[5])
+			exec(t, pool, `INSERT INTO producers VALUES ($1, 1, 199, 0, '{0}', '{0}', '{0}', now())`, p[5])
+			s := explainedAppend(p[5], 210)[0]
+			s.UIDs[0].Hi = -1
+			return w.query("query/log/append_one.sql", store.FastAppendArgs([]store.Segment{s}, true)...)
+		}},
+		{"deliver_fast", func() error {
+			return w.query("query/delivery/deliver_fast.sql", uuid.New(), []string{"g1"}, p[6:7], []uuid.UUID{{1}}, []int64{0}, []int64{0},
+				[]string{"g1"}, p[6:7], []uuid.UUID{uuid.New()}, []int64{0}, []int32{5}, []int64{1 << 20}, []int64{-1}, []int32{0})
+		}},
+		{"cursors_commit_fast", func() error {
+			return w.query("query/delivery/cursors_commit_fast.sql", []string{"g2"}, []int32{5}, []int64{1}, []int64{1},
+				[]int32{1}, p[6:7], []int64{0}, []int32{-1}, [][]byte{{}})
+		}},
+		{"share_fast", func() error {
+			exec(t, pool, `INSERT INTO subscriptions VALUES ($1, 'u', '-infinity', 'unordered')`, queue)
+			return w.query("query/share/share_apply.sql", uuid.New(), p[6], "u", "unordered", nil, 1, nil, []uuid.UUID{},
+				[]store.ShareWant{{Member: uuid.NewString(), Records: 1, Exact: true, Bytes: 9, LockMs: 3_600_000, LocksMax: 100}},
+				[]int64{0}, []int64{0}, []int64{-1}, []int64{0}, []int64{1}, []uuid.UUID{{1}}, []int64{0}, []int64{0})
+		}},
+		{"txn_ends", func() error {
+			one, zero, id := []int64{1}, []int32{0}, [][]byte{[]byte("fast")}
+			exec(t, pool, `UPDATE transactional_ids SET groups = '{g1}' WHERE id = 'fast'`)
+			return errors.Join(w.query("query/txn/txns_add.sql", id, []int64{1001}, zero, p[4:5], []int32{0, 1}, 100),
+				w.query("query/txn/txn_ends.sql", []uuid.UUID{uuid.New()}, id, []int64{1001}, zero, one, []string{"Ongoing"},
+					[]int64{1001}, zero, []int64{1001}, zero, []string{"CompleteAbort"}, one, one, one, one, [][]byte{{2}}, [][]byte{[]byte("marker")}, 1))
+		}},
 		{"txn_add", func() error {
 			exec(t, pool, `INSERT INTO transactional_ids (id, producer_id, timeout_ms) VALUES ('t', 1000, 1000)`)
 			return errors.Join(w.query("query/txn/txn_add.sql", []byte("t"), 1000, 0, nil, p[2:3], nil, 100, true),
@@ -132,7 +166,7 @@ func testPlans(t *testing.T, full bool) {
 			apply := func(acks []store.ShareAck) error {
 				return w.query("query/share/share_apply.sql", uuid.New(), first, "s", "share", nil, 1, acks, []uuid.UUID{{1}},
 					[]store.ShareWant{{Member: "m", Records: 4, Exact: true, First: true, LockMs: 3_600_000, LocksMax: 100, DeadLetter: true}},
-					[]int64{0}, []int64{19}, []int64{-1}, []int64{19}, []int64{1})
+					[]int64{0}, []int64{19}, []int64{-1}, []int64{19}, []int64{1}, []uuid.UUID{}, []int64{}, []int64{})
 			}
 			return errors.Join(apply(nil), apply([]store.ShareAck{{Member: "m", Ranges: [][3]int64{{0, 0, 3}, {1, 1, 2}}}}), apply(nil))
 		}},

@@ -96,6 +96,15 @@ func AppendCall(segs []Segment, wait bool) (sql string, args []any) {
 	return appendSQL, append(appendArgs(segs, 1, wait, join(dataOf(segs)).b), follows(segs), transactionalIDs(segs), partitionCounts(segs))
 }
 
+// FastAppendArgs returns the arguments of append_fast.sql, or with one those of append_one.sql.
+func FastAppendArgs(segs []Segment, one bool) []any {
+	c, data := newFastColumns(segs), join(dataOf(segs)).b
+	if one {
+		return c.argsOfOne(1, data)
+	}
+	return c.args(1, data)
+}
+
 // OutboxReadSQL is the statement of ReadOutbox.
 var OutboxReadSQL = outboxReadSQL
 

@@ -134,8 +134,16 @@ func (db *DB) EndTxn(ctx context.Context, call uuid.UUID, was, next TxnRow, m Ma
 	err = conn.QueryRow(ctx, txnEndSQL, call, []byte(was.ID), was.Producer.ID, was.Producer.Epoch, was.Serial, string(was.State),
 		next.Producer.ID, next.Producer.Epoch, next.Previous.ID, next.Previous.Epoch, string(next.State), next.Timeout.Milliseconds(),
 		m.IDHi, m.IDLo, m.Timestamp, m.Header, m.Data, epoch).Scan(&result)
-	if err := db.writeError(verb, conn.Conn(), err); err != nil || result == nil {
+	if err := db.writeError(verb, conn.Conn(), err); err != nil {
 		return TxnEnded{}, err
+	}
+	return result.decode(epoch), nil
+}
+
+// decode converts the result of a connection in a database epoch. It accepts nil.
+func (result *txnEndedJSON) decode(epoch int32) TxnEnded {
+	if result == nil {
+		return TxnEnded{}
 	}
 	out := TxnEnded{Applied: true, Offsets: result.Offsets}
 	for _, r := range result.Markers {
@@ -144,7 +152,7 @@ func (db *DB) EndTxn(ctx context.Context, call uuid.UUID, was, next TxnRow, m Ma
 			CreatedAt: time.UnixMicro(r.Created), Txn: txnMarks(orMinus1(r.Open), orMinus1(r.Abort)),
 		}})
 	}
-	return out, nil
+	return out
 }
 
 // ExpireTxnIDs examines up to rowsMax transactional ids above after, and deletes those that

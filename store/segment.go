@@ -1,6 +1,8 @@
 package store
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"time"
 )
@@ -77,6 +79,12 @@ func (p *Part) served() int32 {
 	return p.Size
 }
 
+// sequences returns how many sequence numbers the part consumes.
+func (p *Part) sequences() int32 { return cmp.Or(p.Sequences, p.Span) }
+
+// lastSequence returns the part's last sequence number. Sequences wrap around to 0.
+func (p *Part) lastSequence() int32 { return (p.BaseSequence + p.sequences() - 1) & math.MaxInt32 }
+
 // UID is an id from a client that has the form of a generated message id. Generated ids have no
 // hash, so SQL also compares it with the id bases of stored segments.
 type UID struct {
@@ -103,6 +111,7 @@ const (
 	SegmentGone          SegmentStatus = 4 // the queue was deleted
 	SegmentBusy          SegmentStatus = 5 // the partition is locked, and the call did not wait for it
 	SegmentEmpty         SegmentStatus = 6 // every part was left out
+	SegmentSkipped       SegmentStatus = 7 // AppendFast wrote nothing and knows nothing; use Append
 )
 
 // PartVerdict is the result for one Part of a segment that was not rejected as a whole.

@@ -7,6 +7,8 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+
+	"queenmq/store/internal/pgbinary"
 )
 
 var (
@@ -104,6 +106,7 @@ type ShareCall struct {
 	ShareKey
 	Kind     GroupKind
 	Acks     []ShareAck
+	Done     []RangeAck  // of an unordered group; their Group and Partition are ignored
 	Closed   []uuid.UUID // sessions whose locks end
 	Wants    []ShareWant // served in order
 	Proposal ShareProposal
@@ -121,6 +124,7 @@ type ShareGrant struct {
 // ShareResult is the result of a ShareCall.
 type ShareResult struct {
 	Acked    []bool         // per ack; false unless the member held every lock
+	Done     []bool         // per element of ShareCall.Done; if false, send it to Ack
 	Grants   [][]ShareGrant // per want
 	Expired  int64          // records whose lock had expired
 	Rejected bool           // records were rejected, and wait for SweepShare
@@ -133,6 +137,7 @@ func (db *DB) ApplyShare(ctx context.Context, call uuid.UUID, c *ShareCall) (Sha
 	scan := func(row pgx.CollectableRow) (r ShareResult, err error) {
 		var raw struct {
 			Acked    []bool
+			Finished []int
 			Grants   [][][4]int64
 			Expired  int64
 			Rejected bool
@@ -141,6 +146,10 @@ func (db *DB) ApplyShare(ctx context.Context, call uuid.UUID, c *ShareCall) (Sha
 		r.Acked, r.Grants = make([]bool, len(c.Acks)), make([][]ShareGrant, len(c.Wants))
 		r.Expired, r.Rejected = raw.Expired, raw.Rejected
 		copy(r.Acked, raw.Acked)
+		r.Done = make([]bool, len(c.Done))
+		for _, number := range raw.Finished {
+			r.Done[number-1] = true
+		}
 		for i, grants := range raw.Grants {
 			for _, g := range grants {
 				r.Grants[i] = append(r.Grants[i], ShareGrant{g[0], g[1], int(g[2]), g[3] == 1})
@@ -148,10 +157,14 @@ func (db *DB) ApplyShare(ctx context.Context, call uuid.UUID, c *ShareCall) (Sha
 		}
 		return r, err
 	}
-	p := &c.Proposal
+	p, n := &c.Proposal, len(c.Done)
+	leases, firsts, lasts := make(pgbinary.UUIDArray, n), make([]int64, n), make([]int64, n)
+	for i, a := range c.Done {
+		leases[i], firsts[i], lasts[i] = a.Lease, a.First, a.Last
+	}
 	rows, epoch, err := collect(ctx, db, db.write, "acquire or acknowledge records", db.writeError, scan, replicated(shareApplySQL), []any{
 		call, c.Partition, c.Group, c.Kind, orNull(c.Reset), c.Epoch, c.Acks, uuidArrayOf(c.Closed), c.Wants,
-		p.Firsts, p.Lasts, p.Producers, p.BatchEnds, p.BatchTotals,
+		p.Firsts, p.Lasts, p.Producers, p.BatchEnds, p.BatchTotals, leases, firsts, lasts,
 	})
 	result, err := only(rows, err)
 	result.State.Epoch = epoch

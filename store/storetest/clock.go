@@ -10,7 +10,7 @@ import (
 	"queenmq/store"
 )
 
-// Clock lets a test control the clock by which append_3 evaluates dedup windows. All other SQL
+// Clock lets a test control the clock by which appends evaluate dedup windows. All other SQL
 // functions keep the server's clock.
 type Clock struct {
 	t    testing.TB
@@ -26,8 +26,8 @@ func NewClock(t testing.TB, db *store.DB) *Clock {
 	c.exec(`CREATE FUNCTION clock_timestamp() RETURNS timestamptz LANGUAGE sql VOLATILE AS
 	        'SELECT COALESCE(stopped, pg_catalog.clock_timestamp() + ahead) FROM the_clock'`)
 	c.exec(`DO $$ BEGIN EXECUTE (
-	          SELECT format('ALTER FUNCTION %s SET search_path = %I, pg_catalog, pg_temp', p.oid::regprocedure, current_schema())
-	            FROM pg_proc p WHERE p.pronamespace = current_schema()::regnamespace AND p.proname = 'append_3'); END $$`)
+	          SELECT string_agg(format('ALTER FUNCTION %s SET search_path = %I, pg_catalog, pg_temp', p.oid::regprocedure, current_schema()), ';')
+	            FROM pg_proc p WHERE p.pronamespace = current_schema()::regnamespace AND p.proname IN ('append_3', 'append_fast_1', 'append_one_1')); END $$`)
 	return c
 }
 

@@ -1,6 +1,7 @@
 package pgbinary
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"time"
@@ -85,6 +86,19 @@ func (r *Row) Integers(oid uint32, size int) []int64 {
 	for ; len(elements) > 0; elements = elements[4+size:] {
 		n, _ := number(elements[4 : 4+size])
 		out = append(out, n)
+	}
+	return out
+}
+
+// Bytes returns a copy of a bytea. It returns nil for NULL.
+func (r *Row) Bytes() []byte { return bytes.Clone(r.next()) }
+
+// Times reads a timestamptz[] without nulls.
+func (r *Row) Times() []time.Time {
+	micros := r.Integers(pgtype.TimestamptzOID, 8)
+	out := make([]time.Time, len(micros))
+	for i, n := range micros {
+		out[i] = time.UnixMicro(n + epochMicros)
 	}
 	return out
 }

@@ -10,7 +10,8 @@
 CREATE FUNCTION share_apply_2(
     p_call uuid, p_partition bigint, p_group text, p_kind text, p_reset uuid, p_epoch integer,
     p_acks jsonb, p_closed uuid[], p_wants jsonb,
-    p_firsts bigint[], p_lasts bigint[], p_producers bigint[], p_batch_ends bigint[], p_batch_totals bigint[]
+    p_firsts bigint[], p_lasts bigint[], p_producers bigint[], p_batch_ends bigint[], p_batch_totals bigint[],
+    p_done_leases uuid[] DEFAULT '{}', p_done_firsts bigint[] DEFAULT '{}', p_done_lasts bigint[] DEFAULT '{}'
 ) RETURNS jsonb
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -18,6 +19,9 @@ AS $$
 DECLARE
     v_result   jsonb := call_begin_1(p_call);
     v_acked    boolean[] := '{}';
+    v_finished integer[];
+    v_done     record;
+    v_fast     record;
     v_grants   jsonb := '[]';
     v_expired  bigint;
     v_n        bigint;
@@ -40,8 +44,9 @@ BEGIN
                         ORDER BY r.last_offset))
               FROM jsonb_array_elements(v_result -> 'grants') WITH ORDINALITY w(grants, i) ORDER BY w.i));
     END IF;
-    SELECT p.queue_id, p.start_offset, (SELECT c.epoch FROM cluster c) AS epoch INTO k FROM log_partitions p
-     WHERE p.id = p_partition AND (SELECT q.deleted_at IS NULL FROM queues q WHERE q.id = p.queue_id)
+    SELECT p.queue_id, p.start_offset, q.cumulative_ack, (SELECT c.epoch FROM cluster c) AS epoch INTO k FROM log_partitions p
+     CROSS JOIN LATERAL (SELECT x.deleted_at, x.cumulative_ack FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
+     WHERE p.id = p_partition AND q.deleted_at IS NULL
        AND p_kind = (SELECT b.kind FROM subscriptions b WHERE b.queue_id = p.queue_id AND b.group_name = p_group);
     IF s.version IS NULL AND p_wants IS NOT NULL THEN
         PERFORM FROM subscriptions b WHERE b.queue_id = k.queue_id AND b.group_name = p_group AND b.kind = p_kind FOR KEY SHARE;
@@ -54,6 +59,12 @@ BEGIN
         RETURN '{}';
     END IF;
 
+    IF p_done_leases <> '{}' AND p_kind = 'unordered' AND NOT k.cumulative_ack THEN
+        v_done := share_finish_1(s, p_done_leases, p_done_firsts, p_done_lasts);
+        v_finished := v_done.applied;
+        s.unfinished := s.unfinished - v_done.records;
+        s.acked_at := CASE WHEN v_finished IS NULL THEN s.acked_at ELSE clock_timestamp() END;
+    END IF;
     FOR i IN 0 .. COALESCE(jsonb_array_length(p_acks), 0) - 1 LOOP
         v_n := share_ack_1(s, p_acks -> i ->> 'member', p_acks -> i -> 'ranges', (p_acks -> i -> 'lockMs')::bigint, NULL, NULL);
         v_acked := array_append(v_acked, v_n IS NOT NULL);
@@ -69,7 +80,13 @@ BEGIN
     s.next_offset := GREATEST(s.next_offset, k.start_offset);
 
     IF p_wants IS NOT NULL AND k.epoch = p_epoch AND (p_reset IS NULL OR p_reset = s.reset_id) THEN
-        FOR i IN 0 .. jsonb_array_length(p_wants) - 1 LOOP
+        IF p_kind = 'unordered' AND p_producers = '{-1}' AND s.next_offset BETWEEN p_firsts[1] AND p_lasts[1]
+           AND (s.due_at <= clock_timestamp()) IS NOT TRUE THEN
+            v_fast := share_grant_fast_1(s, p_call, p_wants, p_lasts[1], p_batch_ends, p_batch_totals);
+            s.next_offset := COALESCE(v_fast.next_offset, s.next_offset);
+            v_grants := COALESCE(v_fast.grants, v_grants);
+        END IF;
+        FOR i IN jsonb_array_length(v_grants) .. jsonb_array_length(p_wants) - 1 LOOP
             v_want := p_wants -> i;
             g := share_grant_2(s, p_kind, v_want, p_firsts, p_lasts, p_producers, p_batch_ends, p_batch_totals);
             s.next_offset := g.next_offset;
@@ -89,7 +106,8 @@ BEGIN
 
     v_n := s.rejected;
     s := share_save_1(s);
-    v_result := jsonb_build_object('reset', s.reset_id, 'acked', v_acked, 'grants', v_grants, 'expired', v_expired, 'rejected', s.rejected > v_n);
+    v_result := jsonb_build_object('reset', s.reset_id, 'acked', v_acked, 'finished', v_finished, 'grants', v_grants,
+                                   'expired', v_expired, 'rejected', s.rejected > v_n);
     PERFORM call_end_1(p_call, v_result);
     RETURN v_result;
 END

@@ -1,0 +1,117 @@
+package store
+
+import (
+	"context"
+	_ "embed"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"queenmq/store/internal/pgbinary"
+)
+
+var (
+	//go:embed query/log/append_fast.sql
+	appendFastSQL string
+	//go:embed query/log/append_one.sql
+	appendOneSQL string
+)
+
+// FitsFastPath reports whether AppendFast can store the segment, if its partition still ends at
+// Known. It must need no search for duplicates, and each producer's batches must be consecutive.
+func (s *Segment) FitsFastPath() bool {
+	if len(s.Parts) == 0 || len(s.Withheld)+len(s.Suspects)+len(s.TTLs) > 0 {
+		return false
+	}
+	for i := range s.Parts {
+		p := &s.Parts[i]
+		if p.Answered || p.Records == 0 || p.TransactionalID != "" && (s.Source != "none" || p.Producer < 0) {
+			return false
+		}
+		if p.Producer >= 0 && (p.Follows || !s.continuesSequence(i)) {
+			return false
+		}
+	}
+	return s.Window == 0 || len(s.Hashes) == 0 || s.Verified >= s.Known-1 && !s.mayRepeat()
+}
+
+// continuesSequence reports whether a part follows its producer's previous part, if there is one.
+func (s *Segment) continuesSequence(part int) bool {
+	p := &s.Parts[part]
+	for i := part - 1; i >= 0; i-- {
+		if before := &s.Parts[i]; before.Producer == p.Producer {
+			return before.ProducerEpoch == p.ProducerEpoch && before.TransactionalID == p.TransactionalID &&
+				(before.lastSequence()+1)&math.MaxInt32 == p.BaseSequence
+		}
+	}
+	return true
+}
+
+// AppendFast is a cheaper Append for segments that fit the fast path. Each result is SegmentStored
+// or SegmentSkipped. It waits for no partition. After ErrOutcomeUnknown, retry with Append, which
+// finds the segments that were stored.
+func (db *DB) AppendFast(ctx context.Context, segs []Segment) ([]SegmentResult, error) {
+	conn, err := db.appends.Acquire(ctx)
+	if err != nil {
+		return nil, db.acquireError("append", err)
+	}
+	defer conn.Release()
+	epoch := incarnationOf(conn.Conn()).Epoch
+	res := make([]SegmentResult, len(segs))
+	for i := range res {
+		res[i] = SegmentResult{Status: SegmentSkipped, Epoch: epoch, Base: -1, End: -1, Next: -1}
+	}
+	if slices.ContainsFunc(segs, func(s Segment) bool { return s.Epoch != epoch || !s.FitsFastPath() }) {
+		return res, nil
+	}
+	c := newFastColumns(segs)
+	name, sql, args, read := "append_fast", appendFastSQL, c.args, readFastRow
+	if c.fitsOne() {
+		name, sql, args, read = "append_one", appendOneSQL, c.argsOfOne, readOneRow
+	}
+	rows, err := queryWithData(ctx, conn.Conn(), name, sql, args(epoch, thePlaceOfData{}), dataOf(segs))
+	if err == nil {
+		_, err = pgx.CollectRows(rows, func(r pgx.CollectableRow) (struct{}, error) {
+			row := pgbinary.Row{Values: r.RawValues()}
+			read(&row, segs, res)
+			return struct{}{}, row.Err
+		})
+		prepareAnew(ctx, conn.Conn(), name, err)
+	}
+	if err := db.writeError("append", conn.Conn(), err); err != nil {
+		return nil, err
+	}
+	return res, nil
+}
+
+// readFastRow reads the row of append_fast.sql into the results of the stored segments.
+func readFastRow(row *pgbinary.Row, segs []Segment, res []SegmentResult) {
+	stored, logStarts, createdAts := row.Integers(pgtype.Int4OID, 4), row.Integers(pgtype.Int8OID, 8), row.Times()
+	openFroms, lastAborts := row.Integers(pgtype.Int8OID, 8), row.Integers(pgtype.Int8OID, 8)
+	for k := 0; k < len(stored) && row.Err == nil; k++ {
+		i := stored[k] - 1
+		res[i].setStored(&segs[i], logStarts[k], createdAts[k], txnMarks(openFroms[k], lastAborts[k]))
+	}
+}
+
+// readOneRow is readFastRow for append_one.sql.
+func readOneRow(row *pgbinary.Row, segs []Segment, res []SegmentResult) {
+	if logStart, createdAt := row.Integer(-1), row.Time(); !createdAt.IsZero() {
+		res[0].setStored(&segs[0], logStart, createdAt, txnMarks(row.Integer(-1), row.Integer(-1)))
+	}
+}
+
+// setStored makes r the result of a segment that was stored whole at s.Known.
+func (r *SegmentResult) setStored(s *Segment, logStart int64, createdAt time.Time, txn TxnMarks) {
+	r.Status, r.Base, r.Next, r.WindowSeconds = SegmentStored, s.Known, s.Known, s.Window
+	r.LogStart, r.CreatedAt, r.Txn = logStart, createdAt, txn
+	r.Verdicts, r.Offsets = make([]PartVerdict, len(s.Parts)), make([]int64, len(s.Parts))
+	for j := range s.Parts {
+		r.Offsets[j] = r.Next
+		r.Next += int64(s.Parts[j].Span)
+	}
+	r.End = r.Next - 1
+}

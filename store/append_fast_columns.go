@@ -1,0 +1,131 @@
+package store
+
+import (
+	"slices"
+	"time"
+
+	"queenmq/store/internal/pgbinary"
+)
+
+// fastColumns holds the array parameters of append_fast_1. Its SQL file documents each of them.
+type fastColumns struct {
+	asOf                                           int64
+	partition, base, end, idHi, idLo, maxTS, uidHi []int64
+	window, count, records, size                   []int32
+	dataAt, hashesAt, uidSegment                   []int32
+	source                                         []string
+	header                                         [][]byte
+	hashes                                         pgbinary.UUIDArray
+	producers                                      producerColumns
+}
+
+func newFastColumns(segs []Segment) *fastColumns {
+	n := len(segs)
+	int4s, int8s := func() []int32 { return make([]int32, n) }, func() []int64 { return make([]int64, n) }
+	c := &fastColumns{
+		partition: int8s(), base: int8s(), end: int8s(), idHi: int8s(), idLo: int8s(), maxTS: int8s(),
+		window: int4s(), count: int4s(), records: int4s(), size: int4s(), source: make([]string, n), header: make([][]byte, n),
+		dataAt: make([]int32, n+1), hashesAt: make([]int32, n+1), hashes: pgbinary.UUIDArray{},
+	}
+	for i := range segs {
+		s := &segs[i]
+		c.partition[i], c.base[i], c.end[i], c.idHi[i], c.idLo[i], c.maxTS[i] = s.Partition, s.Known, s.Known-1, s.IDHi, s.IDLo, -1
+		c.window[i], c.count[i], c.source[i], c.header[i] = s.Window, s.PartitionCount, s.Source, s.Header
+		for j := range s.Parts {
+			p := &s.Parts[j]
+			c.end[i] += int64(p.Span)
+			c.records[i] += p.Records
+			c.size[i] += p.served()
+			c.maxTS[i] = max(c.maxTS[i], p.MaxTimestamp)
+		}
+		c.hashes, c.asOf = append(c.hashes, s.Hashes...), max(c.asOf, s.AsOf)
+		c.dataAt[i+1], c.hashesAt[i+1] = c.dataAt[i]+int32(len(s.Data)), int32(len(c.hashes))
+		for _, u := range s.UIDs {
+			c.uidSegment, c.uidHi = append(c.uidSegment, int32(i+1)), append(c.uidHi, u.Hi)
+		}
+		c.producers.addSegment(s, int32(i+1))
+	}
+	return c
+}
+
+// args returns the arguments of append_fast_1. data stands for the segments' bytes.
+func (c *fastColumns) args(epoch int32, data any) []any {
+	p := &c.producers
+	var txns, opens any
+	if p.transactional {
+		txns, opens = p.txn, p.opens
+	}
+	return []any{
+		epoch, time.UnixMicro(c.asOf), c.partition, c.base, c.end, c.idHi, c.idLo, c.window, c.source, c.count, c.records, c.size, c.maxTS,
+		c.header, data, c.dataAt, c.hashes, c.hashesAt, nilAsNull(c.uidSegment), nilAsNull(c.uidHi),
+		nilAsNull(p.id), p.segment, p.epoch, append(p.batchesAt, int32(len(p.firstSeqs))), p.firstSeqs, p.lastSeqs, p.baseOffsets,
+		p.idempotent, txns, opens,
+	}
+}
+
+// fitsOne reports whether append_one_1 can serve the call.
+func (c *fastColumns) fitsOne() bool {
+	p := &c.producers
+	return len(c.base) == 1 && c.base[0] > 0 && (p.id == nil || len(p.id) == 1 && !p.transactional && p.firstSeqs[0] != 0)
+}
+
+// argsOfOne returns the arguments of append_one_1.
+func (c *fastColumns) argsOfOne(epoch int32, data any) []any {
+	args := []any{
+		epoch, time.UnixMicro(c.asOf), c.partition[0], c.base[0], c.end[0], c.idHi[0], c.idLo[0], c.window[0], c.source[0], c.count[0],
+		c.records[0], c.size[0], c.maxTS[0], c.header[0], data, c.hashes, nilAsNull(c.uidHi),
+	}
+	if p := &c.producers; p.id != nil {
+		return append(args, p.id[0], p.epoch[0], p.firstSeqs, p.lastSeqs, p.baseOffsets)
+	}
+	return append(args, nil, nil, nil, nil, nil)
+}
+
+// nilAsNull makes a nil slice a NULL parameter of queryWithData.
+func nilAsNull[T any](s []T) any {
+	if s == nil {
+		return nil
+	}
+	return s
+}
+
+// producerColumns holds the parameters of append_fast_1 that describe idempotent producers.
+type producerColumns struct {
+	id, baseOffsets, opens                         []int64
+	idempotent                                     []int32
+	txn                                            [][]byte
+	transactional                                  bool // some producer is
+	segment, epoch, batchesAt, firstSeqs, lastSeqs []int32
+}
+
+// addSegment adds each producer of a segment, numbered from 1, with all its batches.
+func (c *producerColumns) addSegment(s *Segment, number int32) {
+	added, offset, opens, idempotent := len(c.id), s.Known, int64(-1), false
+	for i := range s.Parts {
+		if first := &s.Parts[i]; first.Producer >= 0 && !slices.Contains(c.id[added:], first.Producer) {
+			c.id, c.segment, c.epoch = append(c.id, first.Producer), append(c.segment, number), append(c.epoch, first.ProducerEpoch)
+			c.batchesAt = append(c.batchesAt, int32(len(c.firstSeqs)))
+			c.addBatches(s.Parts[i:], offset)
+			if c.txn = append(c.txn, append([]byte{}, first.TransactionalID...)); first.TransactionalID == "" {
+				idempotent = true
+			} else if opens < 0 {
+				opens, c.transactional = offset, true
+			}
+		}
+		offset += int64(s.Parts[i].Span)
+	}
+	if c.opens = append(c.opens, opens); idempotent {
+		c.idempotent = append(c.idempotent, number)
+	}
+}
+
+// addBatches adds the parts of the first part's producer. offset is that of the first part.
+func (c *producerColumns) addBatches(parts []Part, offset int64) {
+	for i := range parts {
+		if p := &parts[i]; p.Producer == parts[0].Producer {
+			c.firstSeqs, c.lastSeqs = append(c.firstSeqs, p.BaseSequence), append(c.lastSeqs, p.lastSequence())
+			c.baseOffsets = append(c.baseOffsets, offset)
+		}
+		offset += int64(parts[i].Span)
+	}
+}

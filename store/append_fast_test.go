@@ -1,0 +1,278 @@
+package store_test
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"queenmq/store"
+)
+
+// appendModel draws segments that are mostly regular, and wrong in one respect otherwise.
+type appendModel struct {
+	*twins
+	ids       int64
+	next      map[int64]int64    // by partition
+	producers map[int64]int32    // the epoch, by producer id
+	sequences map[[3]int64]int32 // the next one, by partition, producer and epoch
+	sent      [][]store.Segment
+}
+
+// Producers from firstTxnProducer on have a transactional id.
+const firstTxnProducer = 3
+
+func txnID(producer int64) string { return fmt.Sprint("t", producer) }
+
+func TestFastAppendEqualsTheGeneralOne(t *testing.T) {
+	t.Parallel()
+	const newest = ` x WHERE x.partition_id = p.id ORDER BY end_offset DESC LIMIT 2) x ORDER BY 1, 2`
+	m := &appendModel{
+		twins: newTwins(t, 3, `SELECT x.* FROM log_partitions p, LATERAL (SELECT * FROM log_segments`+newest,
+			`SELECT x.* FROM log_partitions p, LATERAL (SELECT * FROM log_txns`+newest,
+			`SELECT * FROM producers ORDER BY 1, 2`, `SELECT * FROM transaction_partitions ORDER BY 1, 2, 3`),
+		next: map[int64]int64{}, producers: map[int64]int32{}, sequences: map[[3]int64]int32{},
+	}
+	m.exec(`UPDATE queues SET dedup_window_seconds = 3600`)
+	m.exec(`INSERT INTO transactional_ids (id, producer_id, timeout_ms) VALUES ('t3', 3, 60000), ('t4', 4, 60000)`)
+	m.sequences[[3]int64{m.partitions[0], 0, 0}] = math.MaxInt32 - 8
+	m.until(30, []string{"one", "one with a producer", "several", "transactional", "skipped"}, m.step)
+	m.exec(`UPDATE queues SET deleted_at = now()`)
+	for range 30 {
+		m.append(m.draw())
+	}
+	m.compareTables()
+}
+
+func (m *appendModel) step() {
+	switch n := m.IntN(30); {
+	case n < 3:
+		m.endTransaction(firstTxnProducer + m.Int64N(2))
+	case n == 3:
+		m.producers[1+m.Int64N(2)]++
+	case n == 4 && len(m.sent) > 0:
+		m.append(m.sent[len(m.sent)-1]) // an attempt that arrives late
+	case n == 5:
+		m.exec(`UPDATE log_partitions SET start_offset = start_offset + 1 WHERE id = $1`, pick(m.twins, m.partitions...))
+	default:
+		m.append(m.draw())
+	}
+}
+
+func (m *appendModel) endTransaction(producer int64) {
+	state := pick(m.twins, store.TxnCompleteCommit, store.TxnCompleteAbort)
+	m.ids++
+	end := store.TxnEnd{Call: uuid.New(), Marker: store.MarkerSegment{IDHi: m.ids, Header: make([]byte, 36), Data: []byte("marker")}}
+	end.Was, _ = m.fast.db.FindTxn(m.t.Context(), txnID(producer))
+	end.Next = end.Was
+	end.Next.State = state
+	end.Next.Producer.Epoch++
+	shared, err := m.fast.db.EndTxns(m.t.Context(), []store.TxnEnd{end})
+	m.must(err)
+	alone, err := m.general.db.EndTxn(m.t.Context(), end.Call, end.Was, end.Next, end.Marker)
+	m.must(err)
+	m.same("the number of markers", len(shared[0].Markers), len(alone.Markers))
+	for _, marker := range alone.Markers {
+		m.next[marker.Partition] = marker.Next
+	}
+	m.producers[producer]++
+}
+
+func (m *appendModel) draw() (segs []store.Segment) {
+	alone := m.oneIn(2)
+	for _, p := range m.partitions {
+		if alone && len(segs) > 0 || m.oneIn(3) {
+			continue
+		}
+		m.ids++
+		s := store.Segment{Partition: p, Known: m.next[p], Verified: m.next[p] - 1, IDHi: m.ids, Window: 3600, Source: "none", PartitionCount: 3}
+		producer := m.drawProducer(p)
+		for range pick(m.twins, 1, 1, 1, 2, 3, 7) {
+			if m.oneIn(4) {
+				producer = m.drawProducer(p)
+			}
+			m.addPart(&s, producer)
+		}
+		if m.oneIn(2) {
+			s.Hashes = nil
+		}
+		m.disturb(&s)
+		segs = append(segs, s)
+	}
+	return segs
+}
+
+// drawProducer keeps transactions out of the first partition, where they would leave few segments
+// of other producers to the fast path.
+func (m *appendModel) drawProducer(partition int64) int64 {
+	if partition != m.partitions[0] && m.oneIn(2) {
+		return firstTxnProducer + m.Int64N(2)
+	}
+	return m.Int64N(firstTxnProducer+1) - 1
+}
+
+func (m *appendModel) addPart(s *store.Segment, producer int64) {
+	n := 1 + m.Int32N(3)
+	p := store.Part{Bytes: n, Size: pick[int32](m.twins, 0, 50), Batches: 1, Span: n, Records: n, MaxTimestamp: m.Int64N(1000) - 1, Producer: producer}
+	if producer >= 0 {
+		p.ProducerEpoch = m.producers[producer]
+		key := [3]int64{s.Partition, producer, int64(p.ProducerEpoch)}
+		p.BaseSequence, p.Sequences = m.sequences[key], n+pick[int32](m.twins, 0, 0, 0, 1)
+		m.sequences[key] = (p.BaseSequence + p.Sequences) & math.MaxInt32
+	}
+	if producer >= firstTxnProducer {
+		if p.TransactionalID = txnID(producer); !m.oneIn(8) {
+			add := store.TxnAddition{TxnRef: store.TxnRef{ID: p.TransactionalID, Producer: store.ProducerEpoch{ID: producer, Epoch: int16(p.ProducerEpoch)}}, Partitions: []int64{s.Partition}}
+			shared, err := m.fast.db.AddToTxnsBeforeAppend(m.t.Context(), []store.TxnAddition{add})
+			m.must(err)
+			alone, err := m.general.db.AddToTxnBeforeAppend(m.t.Context(), add.TxnRef, add.Partitions)
+			m.must(err)
+			m.same("addition", shared[0], alone)
+		}
+	}
+	s.Parts, s.Header = append(s.Parts, p), append(s.Header, make([]byte, 32)...)
+	for range n {
+		s.Data, s.Hashes = append(s.Data, byte(m.Uint32())), append(s.Hashes, hash(m.IntN(1<<30)))
+	}
+}
+
+// disturb sometimes breaks one assumption of the fast path.
+func (m *appendModel) disturb(s *store.Segment) {
+	p := &s.Parts[m.IntN(len(s.Parts))]
+	switch m.IntN(45) {
+	case 0:
+		s.Known, s.Verified = max(s.Known-3, 0), s.Known-4
+	case 1:
+		s.Window = 60
+	case 2:
+		s.PartitionCount = 2
+	case 3:
+		s.Source = "key"
+	case 4:
+		p.BaseSequence = max(p.BaseSequence-1, 0)
+	case 5:
+		p.ProducerEpoch += pick[int32](m.twins, -1, 1)
+	case 6:
+		p.Follows = true
+	case 7, 8:
+		p.TransactionalID = pick(m.twins, "", "", "t3", "unknown")
+	case 9, 10, 11, 12: // an id is stored already, but the dedup cache cannot know
+		for _, segs := range slices.Backward(m.sent) {
+			i := slices.IndexFunc(segs, func(old store.Segment) bool { return old.Partition == s.Partition })
+			if i < 0 || s.Hashes == nil {
+				continue
+			}
+			if segs[i].Hashes == nil {
+				s.UIDs = []store.UID{{Hi: segs[i].IDHi}}
+			} else if s.Hashes[0] = segs[i].Hashes[0]; m.oneIn(2) {
+				s.AsOf = time.Now().Add(time.Hour).UnixMicro()
+			} else {
+				s.Verified = -1
+			}
+			return
+		}
+	case 13:
+		if n := len(s.Hashes); n > 1 {
+			s.Hashes[n-1] = s.Hashes[0]
+		}
+	}
+}
+
+func (m *appendModel) append(segs []store.Segment) {
+	if len(segs) == 0 {
+		return
+	}
+	m.sent = append(m.sent, segs)
+	run := func(c consumer, fast bool, segs []store.Segment) ([]store.SegmentResult, error) {
+		segs = slices.Clone(segs)
+		for i := range segs {
+			segs[i].Epoch = c.db.Incarnation().Epoch
+		}
+		var res []store.SegmentResult
+		var err error
+		if fast {
+			res, err = c.db.AppendFast(m.t.Context(), segs)
+		} else {
+			res, err = c.db.Append(m.t.Context(), segs, true)
+		}
+		m.must(err)
+		for i := range res {
+			res[i].Epoch, res[i].CreatedAt = 0, res[i].CreatedAt.Truncate(100*365*24*time.Hour)
+		}
+		return res, nil
+	}
+	results, _ := run(m.fast, true, segs)
+	for i, r := range results {
+		if r.Status == store.SegmentSkipped {
+			m.counts["skipped"]++
+			r = both(m.twins, func(c consumer) ([]store.SegmentResult, error) { return run(c, false, segs[i:i+1]) })[0]
+			m.resume(&segs[i])
+		} else {
+			general, _ := run(m.general, false, segs[i:i+1])
+			m.same("result", r, general[0])
+			m.counts[caseOf(segs, &segs[i])]++
+		}
+		m.next[segs[i].Partition] = r.Next
+	}
+}
+
+// resume continues each producer after its stored sequence, as a client does after an error.
+func (m *appendModel) resume(s *store.Segment) {
+	for _, part := range s.Parts {
+		partition, producer, epoch := s.Partition, part.Producer, m.producers[part.Producer]
+		m.sequences[[3]int64{partition, producer, int64(epoch)}] = query[int32](m.t, m.general.pool, `
+			SELECT COALESCE((SELECT (last_seqs[cardinality(last_seqs)]::bigint + 1) & 2147483647 FROM producers
+			                  WHERE (partition_id, producer_id, epoch) = ($1, $2, $3)), 0)`, partition, producer, epoch)
+	}
+}
+
+func caseOf(call []store.Segment, s *store.Segment) string {
+	switch {
+	case slices.ContainsFunc(s.Parts, func(p store.Part) bool { return p.TransactionalID != "" }):
+		return "transactional"
+	case len(call) > 1:
+		return "several"
+	case s.Parts[0].Producer >= 0:
+		return "one with a producer"
+	}
+	return "one"
+}
+
+func TestFastAppendSkipsALockedPartition(t *testing.T) {
+	t.Parallel()
+	l := newLedger(t, 0, 2)
+	l.append(l.db, l.segment(0, 0, 1), l.segment(1, 0, 1))
+	tx, err := l.pool.Begin(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = tx.Rollback(t.Context()) }()
+	if _, err := tx.Exec(t.Context(), `SELECT FROM log_partitions WHERE id = $1 FOR NO KEY UPDATE`, l.parts[0]); err != nil {
+		t.Fatal(err)
+	}
+	segs := []store.Segment{l.segment(0, 0, 2), l.segment(1, 0, 2)}
+	segs[0].Known, segs[1].Known = 1, 1
+	for n := 1; n <= 2; n++ {
+		res, err := l.db.AppendFast(t.Context(), segs[:n])
+		if err != nil {
+			t.Fatal(err)
+		}
+		if l.want(res[0], store.SegmentSkipped, -1, -1, -1); n == 2 {
+			l.want(res[1], store.SegmentStored, 1, 1, 2)
+		}
+	}
+}
+
+// The dedup cache and the end offset may describe commits that a failover has lost.
+func TestFastAppendSkipsSegmentsOfAnotherDatabaseEpoch(t *testing.T) {
+	t.Parallel()
+	l := newLedger(t, 3600, 1)
+	s := l.segment(0, 3600, 1)
+	s.Epoch--
+	if res, err := l.db.AppendFast(t.Context(), []store.Segment{s}); err != nil || res[0].Status != store.SegmentSkipped {
+		t.Errorf("%+v, %v; want it skipped", res, err)
+	}
+}

@@ -1,0 +1,60 @@
+package store
+
+import (
+	"context"
+	_ "embed"
+
+	"github.com/jackc/pgx/v5"
+)
+
+//go:embed query/delivery/cursors_commit_fast.sql
+var cursorsCommitFastSQL string
+
+// OffsetCommit is the commit of one Kafka request.
+type OffsetCommit struct {
+	Group   string
+	Fence   Fence
+	Cursors []CursorRow
+}
+
+// CommitFast is CommitCursors for the Kafka commits of several groups in one call. It serves only
+// the common case, and waits for no lock. A commit that is not reported as stored has changed
+// nothing, and must be sent to CommitCursors.
+func (db *DB) CommitFast(ctx context.Context, commits []OffsetCommit) (stored []bool, err error) {
+	numbers, err := only(pollRows(ctx, db, db.write, "commit offsets", pgx.RowTo[[]int32], cursorsCommitFastSQL, commitFastArgs(commits)...))
+	stored = make([]bool, len(commits))
+	for _, n := range numbers {
+		stored[n-1] = true
+	}
+	return stored, err
+}
+
+// commitFastArgs returns the arguments of offsets_commit_fast_1. It leaves out the offsets of each
+// commit that names a cursor a second time.
+func commitFastArgs(commits []OffsetCommit) []any {
+	type cursor struct {
+		group     string
+		partition int64
+	}
+	named, numbers := map[cursor]bool{}, []int32{}
+	var rows []CursorRow
+	for i, c := range commits {
+		before := len(named)
+		for _, row := range c.Cursors {
+			named[cursor{c.Group, row.Partition}] = true
+		}
+		if len(named) == before+len(c.Cursors) {
+			for _, row := range c.Cursors {
+				rows, numbers = append(rows, row), append(numbers, int32(i+1))
+			}
+		}
+	}
+	partitions, offsets, epochs, metadata := cursorColumns(rows)
+	return []any{
+		column(commits, func(c *OffsetCommit) string { return c.Group }),
+		column(commits, func(c *OffsetCommit) int32 { return int32(c.Fence.Slot) }),
+		column(commits, func(c *OffsetCommit) int64 { return c.Fence.Epoch }),
+		column(commits, func(c *OffsetCommit) int64 { return c.Fence.Serial }),
+		numbers, partitions, offsets, epochs, metadata,
+	}
+}

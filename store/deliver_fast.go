@@ -1,0 +1,151 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	_ "embed"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+
+	"queenmq/store/internal/pgbinary"
+)
+
+//go:embed query/delivery/deliver_fast.sql
+var deliverFastSQL string
+
+// RangeAck completes consecutive offsets under a lease. It is the form of ack that the fast paths take.
+type RangeAck struct {
+	Group       string
+	Partition   int64
+	Lease       uuid.UUID
+	First, Last int64
+}
+
+// Range returns the ack as a RangeAck, or nil if it has another form.
+func (a *CursorAck) Range() *RangeAck {
+	if a.Lease == uuid.Nil || a.Copies != nil || len(a.Offsets) == 0 || slices.ContainsFunc(a.Outcomes, func(o Outcome) bool { return o != Completed }) {
+		return nil
+	}
+	offsets := a.Offsets
+	if !slices.IsSorted(offsets) {
+		offsets = slices.Sorted(slices.Values(offsets))
+	}
+	for i, offset := range offsets {
+		if offset < 0 || offset != offsets[0]+int64(i) {
+			return nil
+		}
+	}
+	return &RangeAck{a.Group, a.Partition, a.Lease, offsets[0], offsets[len(offsets)-1]}
+}
+
+// FastClaim is a ClaimRequest with one candidate partition.
+type FastClaim struct {
+	ClaimRequest
+	// Held, if set, is a segment that the caller kept from an earlier claim. If it is still in the
+	// log, it is returned without Header and Data.
+	Held *SegmentVersion
+}
+
+// SegmentVersion identifies the records of a segment of a partition. Compaction changes the size.
+type SegmentVersion struct {
+	Epoch int32 // the database epoch
+	End   int64
+	Size  int
+}
+
+// Delivered is the result of DeliverFast. A nil element was not applied: send it to Ack or Claim.
+type Delivered struct {
+	Epoch  int32    // the database epoch
+	Acks   []*Acked // one per ack
+	Claims []*Claim // one per claim; pass each to LoadClaim
+}
+
+// DeliverFast applies the acks and then the claims of many ordered consumers in one commit. It
+// serves only the common cases, and waits for no cursor. A retry with the same call id returns the
+// results of the acks again, but not those of the claims, which a retry with Claim returns.
+func (db *DB) DeliverFast(ctx context.Context, call uuid.UUID, acks []RangeAck, claims []FastClaim) (Delivered, error) {
+	const verb = "claim or ack"
+	conn, err := db.write.Acquire(ctx)
+	if err != nil {
+		return Delivered{}, db.acquireError(verb, err)
+	}
+	defer conn.Release()
+	ctx, cancel := db.whileAnswered(ctx)
+	defer cancel()
+	out := Delivered{Epoch: incarnationOf(conn.Conn()).Epoch, Acks: make([]*Acked, len(acks)), Claims: make([]*Claim, len(claims))}
+	rows, err := conn.Query(ctx, deliverFastSQL, deliverFastArgs(call, acks, claims, out.Epoch)...)
+	if err == nil {
+		_, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (struct{}, error) {
+			values := row.RawValues()
+			if values[0] != nil {
+				return struct{}{}, out.readAcks(values[0], acks)
+			}
+			return struct{}{}, out.readClaim(&pgbinary.Row{Values: values[1:]}, claims)
+		})
+	}
+	if err := db.writeError(verb, conn.Conn(), err); err != nil {
+		return Delivered{}, err
+	}
+	for _, c := range out.Claims {
+		if c != nil {
+			slices.SortFunc(c.Segments, func(a, b SegmentRow) int { return cmp.Compare(a.End, b.End) })
+		}
+	}
+	return out, nil
+}
+
+// LoadClaim reads the segments of a fast claim that are in the object store, as Claim does.
+func (db *DB) LoadClaim(ctx context.Context, c *Claim) { db.loadObjects(ctx, c.Segments) }
+
+func deliverFastArgs(call uuid.UUID, acks []RangeAck, claims []FastClaim, epoch int32) []any {
+	n := len(acks)
+	ackGroups, ackPartitions, ackLeases := make([]string, n), make([]int64, n), make(pgbinary.UUIDArray, n)
+	firsts, lasts := make([]int64, n), make([]int64, n)
+	for i, a := range acks {
+		ackGroups[i], ackPartitions[i], ackLeases[i], firsts[i], lasts[i] = a.Group, a.Partition, a.Lease, a.First, a.Last
+	}
+	n = len(claims)
+	groups, partitions, leases, leaseMs := make([]string, n), make([]int64, n), make(pgbinary.UUIDArray, n), make([]int64, n)
+	batches, bytes, heldEnds, heldSizes := make([]int32, n), make([]int64, n), make([]int64, n), make([]int32, n)
+	for i, c := range claims {
+		groups[i], partitions[i], leases[i], leaseMs[i] = c.Group, c.Partitions[0], c.Lease, c.LeaseFor.Milliseconds()
+		batches[i], bytes[i], heldEnds[i] = int32(c.Batch), int64(c.MaxBytes), -1
+		if c.Held != nil && c.Held.Epoch == epoch {
+			heldEnds[i], heldSizes[i] = c.Held.End, int32(c.Held.Size)
+		}
+	}
+	return []any{call, ackGroups, ackPartitions, ackLeases, firsts, lasts, groups, partitions, leases, leaseMs, batches, bytes, heldEnds, heldSizes}
+}
+
+// readAcks reads the result of acks_fast_1.
+func (d *Delivered) readAcks(result []byte, acks []RangeAck) error {
+	var applied [][2]int
+	err := json.Unmarshal(result, &applied)
+	for _, a := range applied {
+		d.Acks[a[0]-1] = &Acked{Next: acks[a[0]-1].Last + 1, Live: a[1] == 1}
+	}
+	return err
+}
+
+// readClaim reads a row of claims_fast_1.
+func (d *Delivered) readClaim(row *pgbinary.Row, claims []FastClaim) error {
+	i := row.Integer(0) - 1
+	c := &Claim{Left: time.Duration(row.Integer(0)) * time.Millisecond, Next: row.Integer(0), End: row.Integer(0), LastStable: row.Integer(0)}
+	s := SegmentRow{
+		End: row.Integer(0), Base: row.Integer(0), CreatedAt: row.Time(), MaxTimestamp: row.Integer(0), Epoch: int32(row.Integer(0)),
+		Records: int(row.Integer(0)), Size: int(row.Integer(0)), Header: row.Bytes(), Data: row.Bytes(),
+	}
+	if row.Err != nil {
+		return row.Err
+	}
+	if s.Partition = claims[i].Partitions[0]; d.Claims[i] == nil {
+		c.Partition, c.deliveredTo, c.deliveredTimes = s.Partition, []int64{c.End}, []int32{1}
+		d.Claims[i] = c
+	}
+	d.Claims[i].Segments = append(d.Claims[i].Segments, s)
+	return nil
+}

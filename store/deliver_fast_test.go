@@ -1,0 +1,304 @@
+package store_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"queenmq/store"
+)
+
+// deliveryModel runs the consumers of two ordered groups, and Kafka commits to the same cursors.
+type deliveryModel struct {
+	*twins
+	batches []store.RangeAck // that are not acknowledged yet
+	serial  int64
+}
+
+func TestFastAcksClaimsAndCommitsEqualTheGeneralOnes(t *testing.T) {
+	t.Parallel()
+	m := &deliveryModel{twins: newTwins(t, 4,
+		`SELECT *, delivery_as_of = committed_at AS current FROM cursors ORDER BY 1, 2`,
+		`SELECT * FROM leases ORDER BY id DESC LIMIT 20`, `SELECT * FROM retries ORDER BY 1, 2, 3`)}
+	m.exec(`UPDATE queues SET lease_seconds = 7200, retry_limit = 1`)
+	m.exec(`INSERT INTO subscriptions SELECT id, g, '-infinity' FROM queues, unnest('{g,h}'::text[]) g`)
+	m.exec(`UPDATE group_slots SET epoch = 2`)
+	m.until(60, []string{"ack", "ack skipped", "claim", "claim of several segments", "claim skipped", "commit", "commit skipped"}, m.step)
+	m.exec(`UPDATE queues SET deleted_at = now(), delay_seconds = 0, max_deliveries = 0`)
+	for range 10 {
+		m.deliver()
+		m.commit()
+	}
+	m.compareTables()
+}
+
+func (m *deliveryModel) step() {
+	p := pick(m.twins, m.partitions...)
+	const cursor = `(SELECT min(next_offset) FROM cursors WHERE partition_id = $1)`
+	switch n := m.IntN(60); {
+	case n < 14:
+		segs := make([]stored, 4)
+		for i := range segs {
+			segs[i] = stored{records: 1 + m.IntN(4), size: 10, epoch: int32(1 + m.IntN(3))}
+		}
+		both(m.twins, func(c consumer) ([]int64, error) { return fill(m.t, c.pool, p, segs...), nil })
+	case n < 16:
+		m.exec(`UPDATE cursors SET lease_until = clock_timestamp() WHERE partition_id = $1 AND lease_id IS NOT NULL`, p)
+	case n < 19:
+		m.exec(`UPDATE queues SET ` + pick(m.twins, "max_deliveries = 1", "max_deliveries = 2", "cumulative_ack = true", "delay_seconds = 3600",
+			"max_deliveries = 0, delay_seconds = 0", "max_deliveries = 0, delay_seconds = 0, cumulative_ack = false", "max_deliveries = 3, delay_seconds = 0"))
+	case n == 19:
+		m.exec(`UPDATE log_partitions SET start_offset = GREATEST(start_offset, `+cursor+` + 1) WHERE id = $1`, p)
+	case n == 20: // compaction
+		m.exec(`DELETE FROM log_segments WHERE partition_id = $1 AND end_offset = `+cursor+` + $2`, p, m.IntN(4))
+	case n == 21: // until the next segment
+		m.exec(`UPDATE log_txns SET open_from = `+cursor+` + $2 WHERE partition_id = $1`, p, m.IntN(3))
+	case n == 22:
+		m.exec(`WITH a AS (INSERT INTO log_aborts SELECT $1, at + 1, 7, at, at + 2 FROM `+cursor+` c(at) WHERE at IS NOT NULL ON CONFLICT DO NOTHING RETURNING marker_offset)
+		        UPDATE log_txns SET last_abort = (SELECT marker_offset FROM a) WHERE partition_id = $1`, p)
+	case n == 23:
+		m.exec(`UPDATE cursors SET not_before = CASE WHEN not_before IS NULL AND partition_id = $1 THEN now() + interval '1 hour' END`, p)
+	case n < 31:
+		m.commit()
+	default:
+		m.deliver()
+	}
+}
+
+// drawAcks acknowledges most open batches, usually in full or from their start.
+func (m *deliveryModel) drawAcks() (acks []store.RangeAck) {
+	open := m.batches
+	m.batches = nil
+	for _, b := range open {
+		rest := b
+		switch rest.First += 1 + m.Int64N(2); m.IntN(14) {
+		case 0:
+			m.batches = append(m.batches, b)
+		case 1, 2:
+			if rest.First <= b.Last { // in two parts, in either order
+				b.Last = rest.First - 1
+				if m.oneIn(3) {
+					b, rest = rest, b
+				}
+				m.batches = append(m.batches, rest)
+			}
+			acks = append(acks, b)
+		case 3:
+			m.ack(store.CursorAck{Group: b.Group, Partition: b.Partition, Lease: b.Lease, Offsets: []int64{b.Last}, Outcomes: []store.Outcome{store.Failed}})
+			if b.Last--; b.First <= b.Last {
+				m.batches = append(m.batches, b)
+			}
+		case 4:
+			acks = append(acks, b, b)
+		case 5:
+			other := b
+			other.Lease = uuid.New()
+			acks, m.batches = append(acks, other), append(m.batches, b)
+		default:
+			acks = append(acks, b)
+		}
+	}
+	return acks
+}
+
+func (m *deliveryModel) drawClaims() (claims []store.FastClaim) {
+	for range m.IntN(6) {
+		r := store.ClaimRequest{
+			Group: pick(m.twins, "g", "h"), Partitions: []int64{pick(m.twins, m.partitions...)}, Most: 1, Batch: pick(m.twins, 1, 2, 5),
+			MaxBytes: pick(m.twins, 5, 25, 1000, 1000), Lease: uuid.Must(uuid.NewV7()), LeaseFor: pick(m.twins, 0, time.Hour), Confirm: m.oneIn(2),
+		}
+		if m.oneIn(20) { // the claim arrives after its undo
+			both(m.twins, func(c consumer) (string, error) {
+				group, _, err := c.db.UndoLease(m.t.Context(), r.Lease, nil)
+				return group, err
+			})
+		}
+		claims = append(claims, store.FastClaim{ClaimRequest: r})
+	}
+	return claims
+}
+
+func cursorAck(r store.RangeAck) store.CursorAck {
+	a := store.CursorAck{Group: r.Group, Partition: r.Partition, Lease: r.Lease, FromConsumer: true}
+	for offset := r.First; offset <= r.Last; offset++ {
+		a.Offsets, a.Outcomes = append(a.Offsets, offset), append(a.Outcomes, store.Completed)
+	}
+	return a
+}
+
+func sendAck(c consumer, a store.CursorAck) (string, error) {
+	res, err := c.db.Ack(c.t.Context(), uuid.New(), []store.CursorAck{a})
+	return fmt.Sprintf("%+v", res), err
+}
+
+func (m *deliveryModel) ack(a store.CursorAck) {
+	both(m.twins, func(c consumer) (string, error) { return sendAck(c, a) })
+}
+
+// timeless removes what differs between the databases.
+func timeless(claims ...store.Claim) []store.Claim {
+	for i := range claims {
+		claims[i].Left = claims[i].Left.Round(time.Hour)
+		for j := range claims[i].Segments {
+			claims[i].Segments[j].CreatedAt = time.Time{}
+		}
+	}
+	return claims
+}
+
+func (m *deliveryModel) deliver() {
+	ctx, call, acks, claims := m.t.Context(), uuid.New(), m.drawAcks(), m.drawClaims()
+	got, err := m.fast.db.DeliverFast(ctx, call, acks, claims)
+	m.must(err)
+	if m.oneIn(4) {
+		again, err := m.fast.db.DeliverFast(ctx, call, acks, nil)
+		m.must(err)
+		m.same("a retry", slices.EqualFunc(got.Acks, again.Acks, func(a, b *store.Acked) bool { return fmt.Sprint(a) == fmt.Sprint(b) }), true)
+	}
+	claim := func(c consumer, r store.ClaimRequest) ([]store.Claim, error) {
+		given, _, err := c.db.Claim(ctx, r)
+		return timeless(given...), err
+	}
+	// The general functions first get the requests that the fast path served, in its order.
+	for i, a := range got.Acks {
+		if a != nil {
+			m.counts["ack"]++
+			general, err := sendAck(m.general, cursorAck(acks[i]))
+			m.must(err)
+			m.same("ack", []store.Acked{*a}, general)
+		}
+	}
+	for i, c := range got.Claims {
+		if c != nil {
+			m.counts[pickCase(len(c.Segments) > 1, "claim of several segments", "claim")]++
+			general, err := claim(m.general, claims[i].ClaimRequest)
+			m.must(err)
+			m.same("claim", timeless(*c), general)
+			m.leased(claims[i].ClaimRequest, general)
+		}
+	}
+	m.compareTables()
+	for i, a := range got.Acks {
+		if a == nil {
+			m.counts["ack skipped"]++
+			m.ack(cursorAck(acks[i]))
+		}
+	}
+	for i, c := range got.Claims {
+		if r := claims[i].ClaimRequest; c == nil {
+			m.counts["claim skipped"]++
+			m.leased(r, both(m.twins, func(c consumer) ([]store.Claim, error) { return claim(c, r) }))
+		}
+	}
+}
+
+func pickCase(is bool, yes, no string) string {
+	if is {
+		return yes
+	}
+	return no
+}
+
+func (m *deliveryModel) leased(r store.ClaimRequest, given []store.Claim) {
+	for _, c := range given {
+		m.batches = append(m.batches, store.RangeAck{Group: r.Group, Partition: c.Partition, Lease: r.Lease, First: c.Next, Last: c.End})
+	}
+}
+
+// commit sends Kafka commits. Most go to groups of their own, so that the others make progress.
+func (m *deliveryModel) commit() {
+	ctx := m.t.Context()
+	commits := make([]store.OffsetCommit, 1+m.IntN(4))
+	for i := range commits {
+		m.serial++
+		c := store.OffsetCommit{
+			Group: pick(m.twins, "g", "k", "k", "l", "l", "m", "m", "reset"),
+			Fence: store.Fence{Slot: 1, Epoch: pick[int64](m.twins, 2, 2, 2, 2, 2, 2, 0, 1), Serial: m.serial - pick[int64](m.twins, 0, 0, 0, 0, 0, 20)},
+		}
+		for range 1 + m.IntN(2) {
+			p := pick(m.twins, m.partitions...)
+			end := query[int64](m.t, m.general.pool, `SELECT COALESCE(max(end_offset) + 1, 0) FROM log_txns WHERE partition_id = $1`, p)
+			c.Cursors = append(c.Cursors, store.CursorRow{Partition: p, Offset: end + 1 - m.Int64N(12), Epoch: pick[int32](m.twins, -1, -1, 1, 2, 3), Metadata: []byte{byte(m.serial)}})
+		}
+		commits[i] = c
+	}
+	// Offsets of epochs 1 and 2 now precede a failover.
+	m.exec(`UPDATE cluster SET epoch = 3 WHERE epoch < 3`)
+	m.exec(`SELECT group_lock_1('reset', true)`)
+	stored, err := m.fast.db.CommitFast(ctx, commits)
+	m.must(err)
+	general := func(db consumer, c store.OffsetCommit) ([]bool, error) {
+		return db.db.CommitCursors(ctx, c.Group, c.Fence, c.Cursors, true)
+	}
+	for i, c := range commits {
+		if stored[i] {
+			m.counts["commit"]++
+			m.same("a commit without the token of a reset", c.Group == "reset", false)
+			gone, err := general(m.general, c)
+			m.must(err)
+			m.same("deleted partitions", make([]bool, len(gone)), gone)
+		}
+	}
+	m.compareTables()
+	for i, c := range commits {
+		if !stored[i] {
+			m.counts["commit skipped"]++
+			both(m.twins, func(db consumer) ([]bool, error) { return general(db, c) })
+		}
+	}
+}
+
+func TestFastClaimOmitsOnlyTheSegmentThatTheBrokerHolds(t *testing.T) {
+	t.Parallel()
+	c := newConsumer(t)
+	p := partitions(t, c.db, "q", 1)
+	fill(t, c.pool, p[0], stored{records: 100, size: 3})
+	_, lease, _ := c.claim(store.ClaimRequest{Partitions: p, Batch: 1})
+	epoch := c.db.Incarnation().Epoch
+	for i, want := range []struct {
+		held store.SegmentVersion
+		data string
+	}{
+		{store.SegmentVersion{Epoch: epoch, End: 99, Size: 3}, ""},
+		{store.SegmentVersion{Epoch: epoch, End: 99, Size: 4}, "999"}, // before compaction
+		{store.SegmentVersion{Epoch: epoch, End: 98, Size: 3}, "999"},
+		{store.SegmentVersion{Epoch: epoch - 1, End: 99, Size: 3}, "999"},
+	} {
+		ack := store.RangeAck{Group: "g", Partition: p[0], Lease: lease, First: int64(i), Last: int64(i)}
+		lease = uuid.New()
+		claim := store.FastClaim{ClaimRequest: store.ClaimRequest{Group: "g", Partitions: p, Batch: 1, Lease: lease}, Held: &want.held}
+		got, err := c.db.DeliverFast(t.Context(), uuid.New(), []store.RangeAck{ack}, []store.FastClaim{claim})
+		if err != nil || got.Claims[0] == nil || string(got.Claims[0].Segments[0].Data) != want.data {
+			t.Fatalf("holding %+v: %+v, %v; want data %q", want.held, got.Claims[0], err, want.data)
+		}
+	}
+}
+
+func TestRangeOfAnAck(t *testing.T) {
+	t.Parallel()
+	for want, changes := range map[string][]func(*store.CursorAck){
+		"4-6": {func(*store.CursorAck) {}, func(a *store.CursorAck) { a.Offsets = []int64{6, 4, 5} }},
+		"none": {
+			func(a *store.CursorAck) { a.Offsets[2] = 7 },
+			func(a *store.CursorAck) { a.Offsets[1] = 4 },
+			func(a *store.CursorAck) { a.Offsets = []int64{-2, -1, 0} },
+			func(a *store.CursorAck) { a.Outcomes[1] = store.GivenBack },
+			func(a *store.CursorAck) { a.Lease = uuid.Nil },
+			func(a *store.CursorAck) { a.Copies = [][]int64{{4, 9}} },
+		},
+	} {
+		for _, change := range changes {
+			a, got := cursorAck(store.RangeAck{Lease: uuid.New(), First: 4, Last: 6}), "none"
+			change(&a)
+			if r := a.Range(); r != nil {
+				got = fmt.Sprint(r.First, "-", r.Last)
+			}
+			if got != want {
+				t.Errorf("%+v has the range %s, want %s", a, got, want)
+			}
+		}
+	}
+}

@@ -1,0 +1,102 @@
+package store
+
+import (
+	"context"
+	_ "embed"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+
+	"queenmq/store/internal/pgbinary"
+)
+
+var (
+	//go:embed query/txn/txns_add.sql
+	txnsAddSQL string
+	//go:embed query/txn/txn_ends.sql
+	txnEndsSQL string
+)
+
+// TxnAddition adds partitions to a transaction of version 2.
+type TxnAddition struct {
+	TxnRef
+	Partitions []int64
+}
+
+// AddToTxnsBeforeAppend is AddToTxnBeforeAppend for several transactions in one call. It waits for
+// no lock. An empty status means that the addition was skipped and must be made alone.
+func (db *DB) AddToTxnsBeforeAppend(ctx context.Context, additions []TxnAddition) ([]TxnStatus, error) {
+	n := len(additions)
+	ids, producers, epochs := make([][]byte, n), make([]int64, n), make([]int32, n)
+	partitions, partitionsAt := []int64{}, make([]int32, n+1)
+	for i, a := range additions {
+		ids[i], producers[i], epochs[i] = []byte(a.ID), a.Producer.ID, int32(a.Producer.Epoch)
+		partitions = append(partitions, a.Partitions...)
+		partitionsAt[i+1] = int32(len(partitions))
+	}
+	statuses := make([]TxnStatus, n)
+	_, err := pollRows(ctx, db, db.write, "add to transaction", func(row pgx.CollectableRow) (_ struct{}, err error) {
+		var number int
+		var status TxnStatus
+		if err = row.Scan(&number, &status); err == nil {
+			statuses[number-1] = status
+		}
+		return struct{}{}, err
+	}, txnsAddSQL, ids, producers, epochs, partitions, partitionsAt, TxnSizeMax)
+	return statuses, err
+}
+
+// TxnEnd holds the arguments of EndTxn.
+type TxnEnd struct {
+	Call      uuid.UUID
+	Was, Next TxnRow
+	Marker    MarkerSegment
+}
+
+// EndTxns is EndTxn for several transactions in one commit. Their markers are stored in order. It
+// does nothing, and returns no results, if it meets a lock that is held for long. In that case, and
+// after an error, pass each to EndTxn.
+func (db *DB) EndTxns(ctx context.Context, ends []TxnEnd) ([]TxnEnded, error) {
+	const verb = "end transaction"
+	conn, err := db.write.Acquire(ctx)
+	if err != nil {
+		return nil, db.acquireError(verb, err)
+	}
+	defer conn.Release()
+	ctx, cancel := db.whileAnswered(ctx)
+	defer cancel()
+	epoch := incarnationOf(conn.Conn()).Epoch
+	var results []*txnEndedJSON
+	err = conn.QueryRow(ctx, txnEndsSQL, txnEndsArgs(ends, epoch)...).Scan(&results)
+	if err := db.writeError(verb, conn.Conn(), err); err != nil {
+		return nil, err
+	}
+	var out []TxnEnded
+	for _, r := range results {
+		out = append(out, r.decode(epoch))
+	}
+	return out, nil
+}
+
+func txnEndsArgs(ends []TxnEnd, epoch int32) []any {
+	return []any{
+		pgbinary.UUIDArray(column(ends, func(e *TxnEnd) [16]byte { return e.Call })),
+		column(ends, func(e *TxnEnd) []byte { return []byte(e.Was.ID) }),
+		column(ends, func(e *TxnEnd) int64 { return e.Was.Producer.ID }),
+		column(ends, func(e *TxnEnd) int32 { return int32(e.Was.Producer.Epoch) }),
+		column(ends, func(e *TxnEnd) int64 { return e.Was.Serial }),
+		column(ends, func(e *TxnEnd) string { return string(e.Was.State) }),
+		column(ends, func(e *TxnEnd) int64 { return e.Next.Producer.ID }),
+		column(ends, func(e *TxnEnd) int32 { return int32(e.Next.Producer.Epoch) }),
+		column(ends, func(e *TxnEnd) int64 { return e.Next.Previous.ID }),
+		column(ends, func(e *TxnEnd) int32 { return int32(e.Next.Previous.Epoch) }),
+		column(ends, func(e *TxnEnd) string { return string(e.Next.State) }),
+		column(ends, func(e *TxnEnd) int64 { return e.Next.Timeout.Milliseconds() }),
+		column(ends, func(e *TxnEnd) int64 { return e.Marker.IDHi }),
+		column(ends, func(e *TxnEnd) int64 { return e.Marker.IDLo }),
+		column(ends, func(e *TxnEnd) int64 { return e.Marker.Timestamp }),
+		column(ends, func(e *TxnEnd) []byte { return e.Marker.Header }),
+		column(ends, func(e *TxnEnd) []byte { return e.Marker.Data }),
+		epoch,
+	}
+}

@@ -1,0 +1,147 @@
+package store_test
+
+import (
+	"testing"
+
+	"github.com/google/uuid"
+
+	"queenmq/store"
+)
+
+// unorderedModel runs the workers of an unordered group. The general twin grants in a loop, and
+// gets each ack through Ack.
+type unorderedModel struct {
+	*twins
+	batches []store.RangeAck // that are not acknowledged yet
+}
+
+func TestFastUnorderedAcksAndGrantsEqualTheGeneralOnes(t *testing.T) {
+	t.Parallel()
+	m := &unorderedModel{twins: newTwins(t, 1, `SELECT * FROM share_ranges ORDER BY last_offset`, `SELECT * FROM leases ORDER BY id`,
+		`SELECT next_offset, start_offset, unfinished, rejected, due_at FROM share_progress`)}
+	m.exec(`INSERT INTO subscriptions SELECT id, 'g', '-infinity', 'unordered' FROM queues`)
+	m.exec(`ALTER FUNCTION share_grant_fast_1 RENAME TO wrapped; CREATE SEQUENCE fast_grants MINVALUE 0`)
+	wrap := func(c consumer, body string) {
+		c.exec(`CREATE FUNCTION share_grant_fast_1(share_progress, uuid, jsonb, bigint, bigint[], bigint[], OUT next_offset bigint, OUT grants jsonb)
+		        LANGUAGE sql AS $$ ` + body + ` $$`)
+	}
+	wrap(m.fast, `SELECT w.next_offset, CASE WHEN w.grants IS NULL THEN NULL WHEN nextval('fast_grants') >= 0 THEN w.grants END FROM wrapped($1, $2, $3, $4, $5, $6) w`)
+	wrap(m.general, `SELECT NULL::bigint, NULL::jsonb`)
+	m.until(60, []string{"ack", "ack skipped", "fast grant", "other grant"}, m.step)
+}
+
+func (m *unorderedModel) step() {
+	switch m.IntN(40) {
+	case 0:
+		m.exec(`UPDATE share_ranges SET due_at = now() WHERE state = 'acquired'; UPDATE share_progress SET due_at = now() WHERE unfinished > 0`)
+	case 1, 2:
+		m.exec(`UPDATE queues SET cumulative_ack = $1`, m.oneIn(3))
+	case 3:
+		m.exec(`DELETE FROM leases`) // keeps the comparison short
+	default:
+		m.apply()
+	}
+}
+
+func (m *unorderedModel) apply() {
+	ctx, id := m.t.Context(), uuid.New()
+	call := store.ShareCall{ShareKey: store.ShareKey{Partition: m.partitions[0], Group: "g"}, Kind: store.GroupUnordered}
+	states, err := m.general.db.ShareStates(ctx, "g", m.partitions)
+	m.must(err)
+	m.propose(&call, &states[0])
+	m.drawAcks(&call)
+	apply := func(c consumer, call store.ShareCall) store.ShareResult {
+		call.Epoch = c.db.Incarnation().Epoch
+		result, err := c.db.ApplyShare(ctx, id, &call)
+		m.must(err)
+		return result
+	}
+	fast := apply(m.fast, call)
+	if m.oneIn(4) {
+		m.same("a retry", apply(m.fast, call).Done, fast.Done)
+	}
+	acks := call.Done
+	for i, a := range acks {
+		if fast.Done[i] {
+			m.counts["ack"]++
+			general, err := m.general.db.Ack(ctx, uuid.New(), []store.CursorAck{cursorAck(a)})
+			m.must(err)
+			m.must(general[0].Err)
+		}
+	}
+	call.Done = nil
+	m.same("grants", fast.Grants, apply(m.general, call).Grants)
+	m.compareTables()
+	for i, a := range acks {
+		if !fast.Done[i] {
+			m.counts["ack skipped"]++
+			both(m.twins, func(c consumer) (string, error) { return sendAck(c, cursorAck(a)) })
+		}
+	}
+	for i, grants := range fast.Grants {
+		for _, g := range grants {
+			m.batches = append(m.batches, store.RangeAck{Group: "g", Partition: m.partitions[0], Lease: uuid.MustParse(call.Wants[i].Member), First: g.First, Last: g.Last})
+		}
+	}
+	if n := query[int](m.t, m.fast.pool, `SELECT last_value FROM fast_grants`); n > m.counts["fast grant"] {
+		m.counts["fast grant"] = n
+	} else if len(call.Wants) > 0 {
+		m.counts["other grant"]++
+	}
+}
+
+// propose offers the available messages and some new ones, sometimes from a stale state.
+func (m *unorderedModel) propose(call *store.ShareCall, state *store.ShareState) {
+	first := max(state.Next+pick[int64](m.twins, 0, 0, 0, 0, -2, 1), 0)
+	if len(state.Available) > 0 && !m.oneIn(4) {
+		first = state.Available[0][0]
+	}
+	p := &call.Proposal
+	p.Firsts, p.Lasts, p.Producers = []int64{first}, []int64{max(first, state.Next) + m.Int64N(10)}, []int64{store.ShareCommitted}
+	for offset := first; offset <= p.Lasts[0]; offset++ {
+		p.BatchEnds, p.BatchTotals = append(p.BatchEnds, offset), append(p.BatchTotals, 10*(offset-first+1))
+	}
+	for range m.IntN(5) {
+		w := store.ShareWant{
+			Member: store.NewUnorderedLease().String(), Records: 1 + m.IntN(3), Exact: true, Bytes: 30, First: !m.oneIn(5),
+			LockMs: 3_600_000 * (1 + m.Int64N(2)), LocksMax: 10_000, DeliveriesMax: pick(m.twins, 0, 3), DeadLetter: m.oneIn(2), Confirm: m.oneIn(2),
+		}
+		switch m.IntN(30) {
+		case 0:
+			w.Bytes = pick(m.twins, 5, 19, 20)
+		case 1:
+			w.DeliveriesMax = 1
+		case 2, 3:
+			w.LocksMax = m.IntN(8)
+		case 4, 5: // a lease's second grant
+			if len(m.batches) > 0 {
+				w.Member = pick(m.twins, m.batches...).Lease.String()
+			}
+		}
+		call.Wants = append(call.Wants, w)
+	}
+}
+
+func (m *unorderedModel) drawAcks(call *store.ShareCall) {
+	open := m.batches
+	m.batches = nil
+	for _, b := range open {
+		switch wrong := b; m.IntN(12) {
+		case 0, 1:
+			m.batches = append(m.batches, b)
+		case 2:
+			wrong.First = b.Last
+			if b.Last--; b.First <= b.Last {
+				m.batches = append(m.batches, b)
+			}
+			call.Done = append(call.Done, wrong)
+		case 3:
+			wrong.Lease = store.NewUnorderedLease()
+			call.Done, m.batches = append(call.Done, wrong), append(m.batches, b)
+		case 4:
+			call.Done = append(call.Done, b, b)
+		default:
+			call.Done = append(call.Done, b)
+		}
+	}
+}
