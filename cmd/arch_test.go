@@ -78,7 +78,7 @@ var layers = map[string][][]string{
 		{"segment"},
 		{"record"},
 		{"dbcall"},
-		{"model", "proxy", "throttle"},
+		{"groupcommit", "model", "proxy", "throttle"},
 	},
 	"queen/broker": {
 		{"listenaddr", "tlsreload"},

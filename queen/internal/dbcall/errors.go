@@ -14,6 +14,16 @@ func AlreadyLogged(err error) bool {
 	return errors.Is(err, store.ErrUnavailable) || errors.Is(err, store.ErrOutcomeUnknown) || errors.Is(err, store.ErrStorageFull)
 }
 
+// SharedError returns the error of a call that several requests shared, if it applies to each of
+// them. It returns nil if the call was rolled back for a reason that one request may have caused.
+// Each request must then be made alone.
+func SharedError(err error) error {
+	if errors.Is(err, store.ErrOutcomeUnknown) || errors.Is(err, store.ErrUnavailable) {
+		return err
+	}
+	return nil
+}
+
 // isDefinitive reports whether err is a rejection that a retry would get again.
 func isDefinitive(err error) bool {
 	for _, target := range []error{

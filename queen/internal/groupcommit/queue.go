@@ -1,0 +1,140 @@
+// Package groupcommit lets concurrent requests share one SQL call. Create a [Queue] with [New] and
+// call [Queue.Do] for each request.
+//
+// A request that finds no call in flight runs at once, on its own goroutine. Requests that arrive
+// during a call share the next one, so batches grow with the load and an idle broker adds no delay.
+package groupcommit
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// BatchMax limits the requests of one call.
+	BatchMax = 64
+	// WaitMax limits the wait for the calls in flight, whose connections may hang.
+	WaitMax = 10 * time.Millisecond
+)
+
+// Queue batches requests of type T. It is safe for concurrent use.
+type Queue[T any] struct {
+	run    func(context.Context, []T)
+	serial bool
+
+	mu       sync.Mutex
+	waiting  []*batch[T] // guarded by mu: oldest first; only the last one can take more requests
+	inFlight int         // guarded by mu
+}
+
+// batch is the requests of one call.
+type batch[T any] struct {
+	requests []T
+	contexts []context.Context
+	done     chan struct{}
+}
+
+// New returns a Queue whose calls are made by run, which stores each result in its request. The
+// context of run ends once those of all its requests have ended. A batch that is full, or has
+// waited for WaitMax, runs beside the calls in flight.
+func New[T any](run func(context.Context, []T)) *Queue[T] { return &Queue[T]{run: run} }
+
+// NewSerial is New for calls that never overlap, and start in the order of their requests.
+func NewSerial[T any](run func(context.Context, []T)) *Queue[T] {
+	return &Queue[T]{run: run, serial: true}
+}
+
+// Do returns when run has served the request.
+func (q *Queue[T]) Do(ctx context.Context, request T) {
+	q.mu.Lock()
+	if n := len(q.waiting); n == 0 || len(q.waiting[n-1].requests) == BatchMax {
+		q.waiting = append(q.waiting, &batch[T]{done: make(chan struct{})})
+	}
+	b := q.waiting[len(q.waiting)-1]
+	b.requests, b.contexts = append(b.requests, request), append(b.contexts, ctx)
+	first := len(b.requests) == 1
+	starts := (q.inFlight == 0 || !q.serial && len(b.requests) == BatchMax) && q.start(b)
+	q.mu.Unlock()
+	if !starts && first && !q.serial {
+		starts = q.startLate(b)
+	}
+	if !starts {
+		<-b.done
+	} else if next := q.call(b); next != nil {
+		go q.drain(next) // its requests wait for it
+	}
+}
+
+// start marks b as in flight, if it is the oldest waiting batch. The caller holds mu.
+func (q *Queue[T]) start(b *batch[T]) bool {
+	if len(q.waiting) == 0 || q.waiting[0] != b {
+		return false
+	}
+	q.waiting = slices.Delete(q.waiting, 0, 1)
+	q.inFlight++
+	return true
+}
+
+// startLate starts b if it still waits after WaitMax.
+func (q *Queue[T]) startLate(b *batch[T]) bool {
+	timer := time.NewTimer(WaitMax)
+	defer timer.Stop()
+	select {
+	case <-b.done:
+		return false
+	case <-timer.C:
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.start(b)
+}
+
+// drain makes calls until no request waits. Handing each call to one of its requests would leave
+// the database idle while the scheduler runs the requests that were just served.
+func (q *Queue[T]) drain(b *batch[T]) {
+	for b != nil {
+		b = q.call(b)
+	}
+}
+
+// call runs a started batch. If it was the last one in flight, it starts and returns the next.
+func (q *Queue[T]) call(b *batch[T]) (next *batch[T]) {
+	ctx, cancel := untilAllEnd(b.contexts)
+	q.run(ctx, b.requests)
+	cancel()
+	q.mu.Lock()
+	if q.inFlight--; q.inFlight == 0 && len(q.waiting) > 0 {
+		next = q.waiting[0]
+		q.start(next)
+	}
+	q.mu.Unlock()
+	close(b.done)
+	return next
+}
+
+// untilAllEnd returns a context that ends with the last of the given ones, and with its cause.
+func untilAllEnd(contexts []context.Context) (context.Context, func()) {
+	if len(contexts) == 1 {
+		return contexts[0], func() {}
+	}
+	ctx, cancel := context.WithCancelCause(context.WithoutCancel(contexts[0]))
+	var left atomic.Int64
+	left.Store(int64(len(contexts)))
+	stops := make([]func() bool, len(contexts))
+	for i, c := range contexts {
+		stops[i] = context.AfterFunc(c, func() {
+			if left.Add(-1) == 0 {
+				cancel(context.Cause(c))
+			}
+		})
+	}
+	return ctx, func() {
+		for _, stop := range stops {
+			stop()
+		}
+		cancel(nil)
+	}
+}
