@@ -84,17 +84,47 @@ func CompletedPending(res Appended, err error) *Pending {
 }
 
 // Append starts the appends in order and returns one Pending per item. It does not wait
-// for the commit, but blocks while the memory budget is exhausted, until ctx ends.
+// for the commit, but blocks while the memory budget is exhausted or a transaction is being
+// extended, until ctx ends.
 func (w *Writer) Append(ctx context.Context, items []AppendItem) []*Pending {
 	out := make([]*Pending, len(items))
 	resolver := w.catalog.WriteResolver(len(items), func(i int) model.QueueRef { return items[i].Partition.Queue })
+	var group entryGroup
 	for i, it := range items {
-		out[i] = w.appendOne(ctx, resolver, it)
+		if out[i] = w.appendOne(ctx, resolver, &group, it); group.bytes >= groupBytesMax {
+			w.enqueueGroup(ctx, &group)
+		}
 	}
+	w.enqueueGroup(ctx, &group)
 	return out
 }
 
-func (w *Writer) appendOne(ctx context.Context, resolver *catalog.Resolver, it AppendItem) *Pending {
+// groupBytesMax is the size at which a request's batches start to be written while the rest is
+// validated.
+const groupBytesMax = 256 << 10
+
+// entryGroup holds accepted batches of one request. They are enqueued together, so that they share
+// a bundle and one addition to their transaction.
+type entryGroup struct {
+	partitions []*catalog.Partition // one per entry
+	entries    []*entry
+	bytes      int
+}
+
+// enqueueGroup enqueues the entries and empties the group.
+func (w *Writer) enqueueGroup(ctx context.Context, g *entryGroup) {
+	w.addFirstBatches(ctx, g)
+	var idle []*catalog.Partition
+	for i, e := range g.entries {
+		if !e.done() {
+			idle = w.add(idle, g.partitions[i], e)
+		}
+	}
+	w.markReady(idle...)
+	*g = entryGroup{}
+}
+
+func (w *Writer) appendOne(ctx context.Context, resolver *catalog.Resolver, group *entryGroup, it AppendItem) *Pending {
 	refuse := func(err error) *Pending {
 		if info, parseErr := record.ParseHeader(it.Batch); parseErr == nil {
 			w.failedBatches.failed(producerKey{ref: it.Partition.Queue, number: it.Partition.Number}, &info, err, time.Now())
@@ -119,8 +149,11 @@ func (w *Writer) appendOne(ctx context.Context, resolver *catalog.Resolver, it A
 	if !record.RecompressionOf(&o).Keeps(&info) {
 		held = max(held, o.MaxMessageBytes) // recompression can grow a tiny batch to the limit
 	}
-	if err := w.budget.acquire(ctx, held); err != nil {
-		return refuse(err)
+	if !w.budget.tryAcquire(held) {
+		w.enqueueGroup(ctx, group) // the wait may be for its bytes
+		if err := w.budget.acquire(ctx, held); err != nil {
+			return refuse(err)
+		}
 	}
 	batch, err := w.recompress(ctx, it.Batch, &info, &o)
 	if err != nil {
@@ -133,7 +166,8 @@ func (w *Writer) appendOne(ctx context.Context, resolver *catalog.Resolver, it A
 		record.StampBatch(batch, &info, now)
 	}
 	pending := &Pending{done: make(chan struct{})}
-	w.enqueue(p, &entry{
+	group.partitions, group.bytes = append(group.partitions, p), group.bytes+len(batch)
+	group.entries = append(group.entries, &entry{
 		batch: batch, held: len(batch), info: info, source: o.DedupSource, ids: ids, pending: pending,
 		ref: it.Partition.Queue, number: it.Partition.Number, txn: txn,
 	})

@@ -1,10 +1,8 @@
 package writer
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"queenmq/queen/internal/catalog"
@@ -14,35 +12,45 @@ import (
 
 // AcquireBarriers takes the write barrier of each partition: earlier flushes finish first,
 // and later flushes wait for release. The dedup cache therefore sees this broker's writes
-// in offset order, without gaps. Barriers are taken by ascending partition id to avoid
-// deadlocks. parts must not repeat a partition.
+// in offset order, without gaps. parts must not repeat a partition. release is idempotent.
 func (w *Writer) AcquireBarriers(ctx context.Context, parts []*catalog.Partition) (release func(), err error) {
-	parts = slices.Clone(parts)
-	slices.SortFunc(parts, func(a, b *catalog.Partition) int { return cmp.Compare(a.ID, b.ID) })
-	held := 0
-	release = func() {
-		for _, p := range parts[:held] {
-			w.finish(&flush{p: p})
-		}
-		held = 0
+	barriers, err := w.requestBarriers(parts)
+	if err != nil {
+		return nil, err
 	}
-	for _, p := range parts {
-		barrier, err := w.requestBarrier(p)
-		if err == nil && barrier != nil {
-			select {
-			case <-barrier:
-			case <-ctx.Done():
-				err = fmt.Errorf("%w: earlier writes to partition %q are still in flight; retry", model.ErrTimedOut, p.Name)
-				go func() { <-barrier; w.finish(&flush{p: p}) }() // a queued barrier is always granted
-			}
+	held := make([]*flush, 0, len(parts))
+	release = func() {
+		w.finish(held...)
+		held = nil
+	}
+	for i, p := range parts {
+		if granted(ctx, barriers[i]) {
+			held = append(held, &flush{p: p})
+			continue
 		}
-		if err != nil {
-			release()
-			return nil, err
+		if err == nil {
+			err = fmt.Errorf("%w: earlier writes to partition %q are still in flight; retry", model.ErrTimedOut, p.Name)
 		}
-		held++
+		go func() { <-barriers[i]; w.finish(&flush{p: p}) }() // a queued barrier is always granted
+	}
+	if err != nil {
+		release()
+		return nil, err
 	}
 	return release, nil
+}
+
+// granted waits for a barrier until ctx ends.
+func granted(ctx context.Context, barrier chan struct{}) bool {
+	if barrier == nil {
+		return true
+	}
+	select {
+	case <-barrier:
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }
 
 // AcquireBarrierUnlessStalled is AcquireBarriers for one partition. It also gives up once the
@@ -62,21 +70,27 @@ func (w *Writer) AcquireBarrierUnlessStalled(ctx context.Context, p *catalog.Par
 
 const stallTimeout = 2 * time.Second
 
-// requestBarrier queues a write barrier. It is granted when the channel closes, or
-// immediately if the channel is nil, and is held until finish.
-func (w *Writer) requestBarrier(p *catalog.Partition) (barrier chan struct{}, err error) {
-	w.addOpen(1) // before the check, as in enqueue; undone by finish
-	if w.closing.Load() {
-		w.addOpen(-1)
+// requestBarriers queues a write barrier in each partition. It is granted when its channel closes,
+// or immediately if that is nil, and is held until finish. Two callers queue in the same order in
+// all partitions, so they cannot deadlock.
+func (w *Writer) requestBarriers(parts []*catalog.Partition) ([]chan struct{}, error) {
+	w.addOpen(int64(len(parts))) // before the check, as in enqueue; undone by finish
+	if len(parts) > 0 && w.closing.Load() {
+		w.addOpen(-int64(len(parts)))
 		return nil, model.ErrClosing
 	}
-	stateOf(p).mu.Lock()
-	defer stateOf(p).mu.Unlock()
-	if !stateOf(p).busy {
-		stateOf(p).busy = true
-		return nil, nil
+	w.barrierMu.Lock()
+	defer w.barrierMu.Unlock()
+	barriers := make([]chan struct{}, len(parts))
+	for i, p := range parts {
+		state := stateOf(p)
+		state.mu.Lock()
+		if state.busy {
+			barriers[i] = make(chan struct{})
+			state.pending = append(state.pending, &openSegment{barrier: barriers[i]})
+		}
+		state.busy = true
+		state.mu.Unlock()
 	}
-	barrier = make(chan struct{})
-	stateOf(p).pending = append(stateOf(p).pending, &openSegment{barrier: barrier})
-	return barrier, nil
+	return barriers, nil
 }

@@ -24,10 +24,22 @@ func newBudget(limit int) *budget {
 
 func (b *budget) weight(n int) int64 { return int64(min(n, b.limit)) }
 
+// tryAcquire reserves n bytes if that needs no wait. A request for zero bytes never waits.
+func (b *budget) tryAcquire(n int) bool {
+	if n > 0 && !b.sem.TryAcquire(b.weight(n)) {
+		return false
+	}
+	b.used.Add(int64(n))
+	return true
+}
+
 // acquire reserves n bytes. ctx limits only the wait: a request that fits succeeds even
-// if ctx has ended. A request for zero bytes never waits.
+// if ctx has ended.
 func (b *budget) acquire(ctx context.Context, n int) error {
-	if n > 0 && !b.sem.TryAcquire(b.weight(n)) && b.sem.Acquire(ctx, b.weight(n)) != nil {
+	if b.tryAcquire(n) {
+		return nil
+	}
+	if b.sem.Acquire(ctx, b.weight(n)) != nil {
 		return fmt.Errorf("%w: %d bytes are waiting to be stored and the limit is %d; retry later", model.ErrOverloaded, b.used.Load(), b.limit)
 	}
 	b.used.Add(int64(n))

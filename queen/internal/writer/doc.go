@@ -21,6 +21,8 @@
 // is the flushes that share one SQL call. Each partition has one flush in flight, so a
 // busy partition's next segment grows while the previous segment commits.
 //
+// A bundle without suspected duplicates takes a cheaper SQL function. See fast_path.go.
+//
 // Segments of direct topics are uploaded to the object store first. See direct.go.
 //
 // # Guarantees

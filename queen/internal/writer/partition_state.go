@@ -11,6 +11,9 @@ import (
 type writeState struct {
 	// unsorted counts ids stored here that no sorted run covers yet.
 	unsorted atomic.Int64
+	// fastPathPause counts the flushes that must still avoid the fast path. It belongs to the
+	// flush in flight.
+	fastPathPause int
 
 	mu      sync.Mutex
 	pending []*openSegment // guarded by mu: oldest first; the last one may still take more

@@ -82,9 +82,11 @@ func (w *Writer) pushOnce(ctx context.Context, msgs []model.Message) []model.Pus
 	for _, s := range plan.shares {
 		pu.open.Add(int64(len(s.items)))
 	}
+	var idle []*catalog.Partition
 	for _, s := range plan.shares {
-		w.enqueuePush(s.p, s.items, plan.distinct)
+		idle = w.addPush(idle, s.p, s.items, plan.distinct)
 	}
+	w.markReady(idle...)
 	pu.finish()
 	select {
 	case <-pu.done:
@@ -171,8 +173,8 @@ func unknownPushes(msgs []model.Message) []model.Pushed {
 // requestFirsts pools hash tables, like segmentFirsts.
 var requestFirsts = sync.Pool{New: func() any { return new(dedup.Firsts) }}
 
-// enqueuePush cuts one push's messages for a partition into entries of at most a segment.
-func (w *Writer) enqueuePush(p *catalog.Partition, items []*pushItem, distinct bool) {
+// addPush cuts one push's messages for a partition into entries of at most a segment.
+func (w *Writer) addPush(idle []*catalog.Partition, p *catalog.Partition, items []*pushItem, distinct bool) []*catalog.Partition {
 	for len(items) > 0 {
 		n, size := 0, 0
 		for n < len(items) {
@@ -183,7 +185,8 @@ func (w *Writer) enqueuePush(p *catalog.Partition, items []*pushItem, distinct b
 			size += s
 			n++
 		}
-		w.enqueue(p, &entry{items: items[:n:n], distinct: distinct, ref: model.QueueRef{Name: items[0].msg.Queue}})
+		idle = w.add(idle, p, &entry{items: items[:n:n], distinct: distinct, ref: model.QueueRef{Name: items[0].msg.Queue}})
 		items = items[n:]
 	}
+	return idle
 }

@@ -48,6 +48,9 @@ func (w *Writer) settle(f *flush, r *store.SegmentResult) bool {
 	case store.SegmentBusy:
 		f.isolated = true
 		return false
+	case store.SegmentSkipped:
+		stateOf(f.p).fastPathPause = fastPathPause
+		return false
 	case store.SegmentGone:
 		w.partitionDeleted(f)
 		return true

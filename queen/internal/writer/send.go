@@ -16,7 +16,7 @@ import (
 
 // flushBundle retries the flushes until each has a result or has been isolated.
 func (w *Writer) flushBundle(ctx context.Context, flushes []*flush) {
-	w.addToTransactions(ctx, flushes)
+	w.addRefusedBatches(ctx, flushes)
 	left := flushes[:0:0]
 	for _, f := range flushes {
 		if w.prepare(ctx, f) {
@@ -54,18 +54,12 @@ func (w *Writer) attempt(ctx context.Context, flushes []*flush, backoff *time.Du
 	return again
 }
 
-// send calls store.Append once, applies the results and returns the flushes to retry.
+// send makes one SQL call, applies the results and returns the flushes to retry.
 func (w *Writer) send(ctx context.Context, bundle []*flush) (again []*flush, err error) {
-	segs := make([]store.Segment, len(bundle))
-	wait := len(bundle) == 1
-	for i, f := range bundle {
-		segs[i] = f.call
-		wait = wait || f.unknown // the row may be held by our own lost attempt
-	}
 	ctx, cancel := context.WithTimeout(ctx, w.cfg.CallTimeout)
 	defer cancel()
 	start, bundles := time.Now(), w.bundles.Load()
-	res, err := w.db.Append(ctx, segs, wait)
+	res, err := w.appendBundle(ctx, bundle)
 	if err != nil {
 		return nil, err
 	}
@@ -76,13 +70,15 @@ func (w *Writer) send(ctx context.Context, bundle []*flush) (again []*flush, err
 	// Wake readers after the whole bundle is cached, so that a fetch of many partitions gets
 	// them in one response.
 	defer w.wakeReaders(bundle...)
+	finished := make([]*flush, 0, len(bundle))
+	defer func() { w.finish(finished...) }()
 	for i, f := range bundle {
 		if res[i].Compacted && !(w.checkOriginals(ctx, f.p, res[i].Dups) && w.checkOriginals(ctx, f.p, res[i].Withheld)) {
 			again = append(again, f) // the retry reports the duplicates again
 			continue
 		}
 		if w.settle(f, &res[i]) {
-			w.finish(f)
+			finished = append(finished, f)
 			continue
 		}
 		if f.call.Parts == nil && !w.prepare(ctx, f) { // must be encoded again

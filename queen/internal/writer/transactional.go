@@ -39,49 +39,8 @@ func (t *entryTxn) retryAdd() bool {
 	return t.v2 && t.refusals <= addRetriesMax
 }
 
-// needsAdd reports whether the batch's partition is probably not in its transaction yet.
-// Under version 2 each transaction has a new epoch, so its first batch has sequence 0 and
-// the writer need not remember transactions.
-func (e *entry) needsAdd() bool {
-	return e.txn != nil && e.txn.v2 && (e.info.BaseSequence == 0 || e.txn.refusals > 0) && !e.done()
-}
-
 func (e *entry) txnRef() store.TxnRef {
 	return store.TxnRef{ID: e.txn.id, Producer: store.ProducerEpoch{ID: e.info.ProducerID, Epoch: e.info.ProducerEpoch}}
-}
-
-// addToTransactions adds a bundle's partitions to their version 2 transactions, with one
-// call per transaction. It runs inside the flush to keep batches in order. A failed call is
-// not retried here: the append then reports PartNotAdded, and the batch is flushed again.
-func (w *Writer) addToTransactions(ctx context.Context, flushes []*flush) {
-	type addition struct {
-		partitions []int64
-		entries    []*entry
-	}
-	additions := map[store.TxnRef]addition{}
-	for _, f := range flushes {
-		for _, e := range f.seg.entries {
-			if e.needsAdd() {
-				a := additions[e.txnRef()]
-				additions[e.txnRef()] = addition{append(a.partitions, f.p.ID), append(a.entries, e)}
-			}
-		}
-	}
-	if len(additions) == 0 {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, w.cfg.CallTimeout)
-	defer cancel()
-	for ref, a := range additions {
-		status, err := w.db.AddToTxnBeforeAppend(ctx, ref, a.partitions)
-		if err != nil {
-			w.log.Debug("cannot add partitions to a transaction", "error", err)
-		} else if status != store.TxnOK {
-			for _, e := range a.entries {
-				w.failEntry(e, dbcall.TxnError(status, ref))
-			}
-		}
-	}
 }
 
 // txnError translates a verdict about the batch's transaction.

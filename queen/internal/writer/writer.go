@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/groupcommit"
 	"queenmq/queen/internal/logcache"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/objectstore"
@@ -67,6 +69,7 @@ type Writer struct {
 	decompression decompressionSlots
 	failedBatches failedBatches
 	uploads       uploadQueue
+	additions     *groupcommit.Queue[*txnAddition]
 
 	wake chan struct{} // buffered, one token per flusher
 
@@ -78,6 +81,8 @@ type Writer struct {
 	idle     chan struct{}  // closed when closing and nothing is open
 	idled    sync.Once
 
+	barrierMu sync.Mutex // held while one caller queues its barriers; locked before any writeState.mu
+
 	mu       sync.Mutex           // locked before any writeState.mu
 	ready    []*catalog.Partition // guarded by mu: partitions with a pending segment, oldest first
 	inFlight int                  // guarded by mu: flushers with a bundle
@@ -85,7 +90,7 @@ type Writer struct {
 
 // New returns a Writer. Nothing is flushed until Run is called.
 func New(cfg Config) *Writer {
-	return &Writer{
+	w := &Writer{
 		cfg:           cfg,
 		ctx:           cfg.Context,
 		db:            cfg.DB,
@@ -104,17 +109,23 @@ func New(cfg Config) *Writer {
 		idle:          make(chan struct{}),
 		isolated:      make(chan struct{}, max(1, cfg.Flushers/2)),
 	}
+	w.additions = groupcommit.New(w.addShared)
+	return w
 }
 
 // enqueue adds an entry to the partition's open segment, or starts a new segment. An idle
 // partition goes on the ready list immediately.
-func (w *Writer) enqueue(p *catalog.Partition, e *entry) {
+func (w *Writer) enqueue(p *catalog.Partition, e *entry) { w.markReady(w.add(nil, p, e)...) }
+
+// add is enqueue for one of several entries. It appends an idle partition to idle, and the caller
+// must then pass that list to markReady without waiting for anything.
+func (w *Writer) add(idle []*catalog.Partition, p *catalog.Partition, e *entry) []*catalog.Partition {
 	size := e.size()
 	w.addOpen(1) // before the check, so that Close waits for every entry that passes it
 	defer w.addOpen(-1)
 	if w.closing.Load() {
 		w.failEntry(e, model.ErrClosing)
-		return
+		return idle
 	}
 	state := stateOf(p)
 	state.mu.Lock()
@@ -130,12 +141,11 @@ func (w *Writer) enqueue(p *catalog.Partition, e *entry) {
 	last.entries = append(last.entries, e)
 	last.bytes += size
 	w.uploadAhead(p, state)
-	start := !state.busy
-	state.busy = true
-	state.mu.Unlock()
-	if start {
-		w.markReady(p)
+	if !state.busy {
+		state.busy, idle = true, append(idle, p)
 	}
+	state.mu.Unlock()
+	return idle
 }
 
 // addOpen adjusts the number of open segments, which Close waits to reach zero.
@@ -145,14 +155,14 @@ func (w *Writer) addOpen(n int64) {
 	}
 }
 
-// markReady puts a partition on the ready list and wakes a flusher. If its next segment is
-// being uploaded, that happens after the upload.
-func (w *Writer) markReady(p *catalog.Partition) {
-	if w.awaitsUpload(p) {
+// markReady puts partitions on the ready list together, so that they share a bundle, and wakes a
+// flusher. A partition whose next segment is being uploaded follows after the upload.
+func (w *Writer) markReady(parts ...*catalog.Partition) {
+	if parts = slices.DeleteFunc(parts, w.awaitsUpload); len(parts) == 0 {
 		return
 	}
 	w.mu.Lock()
-	w.ready = append(w.ready, p)
+	w.ready = append(w.ready, parts...)
 	w.mu.Unlock()
 	select {
 	case w.wake <- struct{}{}:
@@ -172,27 +182,30 @@ func (w *Writer) Run(ctx context.Context) {
 	w.wg.Wait()
 }
 
-// finish releases the buffers and the partition of a completed flush.
-func (w *Writer) finish(f *flush) {
-	f.encoder.Release()
-	if f.cooldown > 0 {
-		time.AfterFunc(f.cooldown, func() { w.releasePartition(f.p) })
-	} else {
-		w.releasePartition(f.p)
+// finish releases the buffers and the partitions of completed flushes.
+func (w *Writer) finish(flushes ...*flush) {
+	var ready []*catalog.Partition
+	for _, f := range flushes {
+		f.encoder.Release()
+		if f.cooldown > 0 {
+			time.AfterFunc(f.cooldown, func() { w.markReady(releasePartition(nil, f.p)...) })
+		} else {
+			ready = releasePartition(ready, f.p)
+		}
 	}
-	w.addOpen(-1)
+	w.markReady(ready...)
+	w.addOpen(-int64(len(flushes)))
 }
 
-// releasePartition lets the partition's next segment or barrier proceed.
-func (w *Writer) releasePartition(p *catalog.Partition) {
+// releasePartition ends a partition's flush or barrier. If another waits, it appends the partition to ready.
+func releasePartition(ready []*catalog.Partition, p *catalog.Partition) []*catalog.Partition {
 	state := stateOf(p)
 	state.mu.Lock()
-	more := len(state.pending) > 0
-	state.busy = more
-	state.mu.Unlock()
-	if more {
-		w.markReady(p)
+	defer state.mu.Unlock()
+	if state.busy = len(state.pending) > 0; state.busy {
+		return append(ready, p)
 	}
+	return ready
 }
 
 // Close rejects new writes and waits until all accepted writes have a result or ctx ends.
