@@ -11,6 +11,7 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/groupcommit"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/offsets"
 	"queenmq/queen/internal/writer"
@@ -37,11 +38,14 @@ type Service struct {
 	cfg     Config
 	db      *store.DB
 	metrics *metrics
+	endings *groupcommit.Queue[*ending]
 }
 
 // New returns a Service. It starts no goroutines.
 func New(cfg Config) *Service {
-	return &Service{cfg: cfg, db: cfg.DB, metrics: newMetrics(cfg.Registry)}
+	svc := &Service{cfg: cfg, db: cfg.DB, metrics: newMetrics(cfg.Registry)}
+	svc.endings = groupcommit.New(svc.commitShared)
+	return svc
 }
 
 // TxnProducer is the sender of a transactional request.

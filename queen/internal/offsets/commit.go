@@ -49,7 +49,7 @@ func (svc *Service) CommitOffsets(ctx context.Context, group string, fence clust
 	fence = svc.brokers.AssignSerial(fence)
 	out, moves := svc.resolveCommit(ctx, cs)
 	stored, err := svc.commit(group, moves, func(rows []store.CursorRow) ([]bool, error) {
-		return svc.db.CommitCursors(ctx, group, fence, rows, true)
+		return svc.storeCommit(ctx, store.OffsetCommit{Group: group, Fence: fence, Cursors: rows})
 	}, func(m move, deleted bool) {
 		if deleted {
 			out[m.i].Err = model.UnknownQueueError(cs[m.i].Partition.Queue)

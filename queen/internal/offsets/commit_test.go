@@ -2,6 +2,7 @@ package offsets_test
 
 import (
 	"errors"
+	"slices"
 	"testing"
 
 	"queenmq/queen"
@@ -141,15 +142,29 @@ func TestLargeGroupIsDeletedInChunks(t *testing.T) {
 }
 
 // A commit with an unknown outcome reaches the database after the client's next commit.
-func TestLateCommitDoesNotOverwriteANewerOne(t *testing.T) {
+func TestLateCommitDoesNotOverwriteANewerOne(t *testing.T) { onBothPaths(t, testLateCommit) }
+
+// onBothPaths runs a test whose commits repeat their offset so often that they take the fast path,
+// and then the general one.
+func onBothPaths(t *testing.T, test func(t *testing.T, repeats int)) {
 	t.Parallel()
+	for name, repeats := range map[string]int{"fast": 1, "general": offsets.FastRowsMax + 1} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, repeats)
+		})
+	}
+}
+
+func testLateCommit(t *testing.T, repeats int) {
 	const group = "group whose commit is late"
 	l, db := enginetest.OpenThroughProxy(t)
 	e := enginetest.Open(t, db)
 	enginetest.CreateTopic(t, e, "t", 2)
 	commit := func(partition int32, offset int64) error {
 		t.Helper()
-		got, err := e.CommitOffsets(t.Context(), group, e.Coordinator(group).Fence, []queen.Cursor{{Partition: enginetest.At("t", partition), Offset: offset, Epoch: -1}})
+		got, err := e.CommitOffsets(t.Context(), group, e.Coordinator(group).Fence,
+			slices.Repeat([]queen.Cursor{{Partition: enginetest.At("t", partition), Offset: offset, Epoch: -1}}, repeats))
 		if err != nil {
 			return err
 		}
@@ -162,6 +177,10 @@ func TestLateCommitDoesNotOverwriteANewerOne(t *testing.T) {
 		}
 	}
 	for partition := range int32(2) {
+		enginetest.AppendBatch(t, e, enginetest.At("t", partition), enginetest.KafkaBatch(t, 10))
+		if err := commit(partition, 1); err != nil {
+			t.Fatal(err)
+		}
 		deliver := l.Delay(t, group)
 		if err := commit(partition, 5); !errors.Is(err, queen.ErrOutcomeUnknown) {
 			t.Fatalf("a commit whose connection is lost: %v, want ErrOutcomeUnknown", err)

@@ -4,3 +4,5 @@ const (
 	CommitRowsMax   = commitRowsMax
 	ExpiryGroupsMax = expiryGroupsMax
 )
+
+const FastRowsMax = fastRowsMax

@@ -2,6 +2,7 @@ package offsets_test
 
 import (
 	"errors"
+	"slices"
 	"testing"
 
 	"queenmq/queen"
@@ -10,10 +11,14 @@ import (
 )
 
 func TestLateCommitDoesNotUndoASeekOrADeletion(t *testing.T) {
-	t.Parallel()
+	onBothPaths(t, testLateCommitAfterReset)
+}
+
+func testLateCommitAfterReset(t *testing.T, repeats int) {
 	proxy, db := enginetest.OpenThroughProxy(t)
 	e, other := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
 	enginetest.CreateTopic(t, e, "t", 1)
+	enginetest.AppendBatch(t, e, enginetest.At("t", 0), enginetest.KafkaBatch(t, 10))
 	ctx, refs := t.Context(), []queen.PartitionRef{enginetest.At("t", 0)}
 	for _, c := range []struct {
 		group string
@@ -28,7 +33,7 @@ func TestLateCommitDoesNotUndoASeekOrADeletion(t *testing.T) {
 		{"group whose offsets are deleted", func(g string) error { return enginetest.ErrorOf(e.DeleteOffsets(ctx, g, queen.Fence{}, refs)) }, -1},
 	} {
 		commit := func(offset int64) error {
-			return enginetest.ErrorOf(e.CommitOffsets(ctx, c.group, queen.Fence{}, []queen.Cursor{{Partition: refs[0], Offset: offset, Epoch: -1}}))
+			return enginetest.ErrorOf(e.CommitOffsets(ctx, c.group, queen.Fence{}, slices.Repeat([]queen.Cursor{{Partition: refs[0], Offset: offset, Epoch: -1}}, repeats)))
 		}
 		expect := func(when string, err error, want int64) {
 			t.Helper()

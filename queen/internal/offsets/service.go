@@ -4,6 +4,7 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/groupcommit"
 	"queenmq/queen/internal/reader"
 	"queenmq/store"
 )
@@ -28,11 +29,12 @@ type Service struct {
 	reader   *reader.Reader
 	onMove   func(group string, p *catalog.Partition)
 	onDelete func(group string)
+	fast     *groupcommit.Queue[*fastCommit]
 }
 
 // New returns a Service. It starts no goroutines.
 func New(cfg Config) *Service {
-	return &Service{
+	svc := &Service{
 		db:       cfg.DB,
 		retrier:  cfg.Retrier,
 		brokers:  cfg.Brokers,
@@ -41,4 +43,6 @@ func New(cfg Config) *Service {
 		onMove:   cfg.OnMove,
 		onDelete: cfg.OnDelete,
 	}
+	svc.fast = groupcommit.New(svc.commitFast)
+	return svc
 }
