@@ -36,8 +36,20 @@ import (
 //		// Ordered, if set, chooses the group's kind on its first pop from a queue, and must match it
 //		// later. The workers of an unordered group share a partition. The default is ordered.
 //		Ordered *bool
+//		// Acks, if set, are applied before the pop waits, where possible in one commit with its lease.
+//		Acks *PopAcks
 //	}
 type PopRequest = delivery.PopRequest
+
+// PopAcks holds the acks that a pop carries.
+//
+//	type PopAcks struct {
+//		Acks []Ack
+//		// Results is set by Pop, also if it fails, with one result per ack. It stays nil, and nothing is
+//		// acknowledged, if the request is invalid.
+//		Results []Acked
+//	}
+type PopAcks = delivery.PopAcks
 
 // Popped is a leased batch from one partition.
 //

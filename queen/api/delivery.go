@@ -24,6 +24,8 @@ type Batch struct {
 	LeaseID     *string         `json:"leaseId"` // nil with autoAck
 	Group       string          `json:"consumerGroup"`
 	Messages    []LeasedMessage `json:"messages"`
+	// Acknowledgments has the results of the acks that the pop carried.
+	Acknowledgments []AckResult `json:"acknowledgments,omitempty"`
 }
 
 // LeasedMessage is a popped message.

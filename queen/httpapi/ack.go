@@ -40,31 +40,55 @@ func (s *Server) ack(x *exchange) (answer, error) {
 // ackBatch serves POST /api/v1/ack/batch {"acknowledgments":[…], "consumerGroup"?}. A malformed
 // body acknowledges nothing. Otherwise each item succeeds or fails independently.
 func (s *Server) ackBatch(x *exchange) (answer, error) {
-	r, err := x.jsonBody()
+	batch, err := s.readAckBatch(x)
 	if err != nil {
 		return answer{}, err
 	}
-	var items []ackItem
-	var group string
-	var saw, sawGroup bool
+	if !batch.listed {
+		return answer{}, badRequest("invalid_request", `body: "acknowledgments" is missing`)
+	}
+	return s.ackAll(x, batch.itemsOf(batch.group))
+}
+
+// ackList is the body of ackBatch, which a pop may have too.
+type ackList struct {
+	items  []ackItem
+	listed bool // the body has "acknowledgments"
+	group  string
+}
+
+// itemsOf returns the items, and assigns those without a group of their own to group.
+func (l *ackList) itemsOf(group string) []ackItem {
+	for i := range l.items {
+		if !l.items[i].grouped {
+			l.items[i].ack.Group = groupOf(group)
+		}
+	}
+	return l.items
+}
+
+func (s *Server) readAckBatch(x *exchange) (l ackList, err error) {
+	r, err := x.jsonBody()
+	if err != nil {
+		return l, err
+	}
+	var sawGroup bool
 	err = r.object(func(name []byte) error {
 		switch string(name) {
 		case "acknowledgments":
-			if saw {
+			if l.listed {
 				return repeated()
 			}
-			saw = true
+			l.listed = true
 			return r.array(func(i int) error {
 				if i == s.cfg.PushItemsMax {
 					return tooManyItems(i, "acknowledgments")
 				}
-				if i%itemsPerTake == 0 {
-					if err := x.take(itemsPerTake * itemBytes); err != nil {
-						return err
-					}
+				if err := x.take(itemBytes); err != nil { // no reserve, which a waiting pop would keep
+					return err
 				}
 				item, err := readAck(r)
-				items = append(items, item)
+				l.items = append(l.items, item)
 				return err
 			})
 		case "consumerGroup":
@@ -73,26 +97,15 @@ func (s *Server) ackBatch(x *exchange) (answer, error) {
 			}
 			sawGroup = true
 			var err error
-			group, err = r.optional()
+			l.group, err = r.optional()
 			return err
 		}
 		return unknownName(r)
 	})
-	if err != nil {
-		return answer{}, err
+	if err == nil {
+		err = r.end()
 	}
-	if err := r.end(); err != nil {
-		return answer{}, err
-	}
-	if !saw {
-		return answer{}, badRequest("invalid_request", `body: "acknowledgments" is missing`)
-	}
-	for i := range items {
-		if !items[i].grouped {
-			items[i].ack.Group = groupOf(group)
-		}
-	}
-	return s.ackAll(x, items)
+	return l, err
 }
 
 // optional reads a string, treating null as "".
@@ -189,26 +202,12 @@ func statusOf(word string) (queen.AckStatus, error) {
 func (s *Server) ackAll(x *exchange, items []ackItem) (answer, error) {
 	ctx, cancel := x.context()
 	defer cancel()
-	acks := make([]queen.Ack, 0, len(items))
-	for i := range items {
-		if items[i].outcome == nil {
-			acks = append(acks, items[i].ack)
-		}
-	}
 	var acked []queen.Acked
-	if len(acks) > 0 {
+	if acks := wellFormed(items); len(acks) > 0 {
 		acked = x.guard().Ack(ctx, acks)
 	}
-	b := append(make([]byte, 0, 16+len(items)*128), '[')
-	undecided, denied, k := 0, 0, 0
-	for i := range items {
-		got := queen.Acked{Err: items[i].outcome}
-		if got.Err == nil {
-			got = acked[k]
-			k++
-		}
-		b = appendComma(b, i)
-		b = appendAcked(b, i, &items[i].ack, got)
+	undecided, denied := 0, 0
+	for _, got := range acked {
 		if got.Err != nil && problemOf(got.Err).status >= http.StatusInternalServerError {
 			undecided++
 		}
@@ -216,13 +215,37 @@ func (s *Server) ackAll(x *exchange, items []ackItem) (answer, error) {
 			denied++
 		}
 	}
-	b = append(b, ']')
+	b := appendAckResults(make([]byte, 0, 16+len(items)*128), items, acked)
 	if len(items) > 0 && (undecided == len(items) || denied == len(items)) {
 		p := problemOf(acked[0].Err)
 		p.items = b
 		return answer{}, p
 	}
 	return ok(b), nil
+}
+
+// wellFormed returns the acks of the items that need an engine call.
+func wellFormed(items []ackItem) []queen.Ack {
+	acks := make([]queen.Ack, 0, len(items))
+	for i := range items {
+		if items[i].outcome == nil {
+			acks = append(acks, items[i].ack)
+		}
+	}
+	return acks
+}
+
+// appendAckResults appends a JSON array with one result per item. acked has those of wellFormed.
+func appendAckResults(b []byte, items []ackItem, acked []queen.Acked) []byte {
+	b = append(b, '[')
+	for i := range items {
+		got := queen.Acked{Err: items[i].outcome}
+		if got.Err == nil {
+			got, acked = acked[0], acked[1:]
+		}
+		b = appendAcked(appendComma(b, i), i, &items[i].ack, got)
+	}
+	return append(b, ']')
 }
 
 func appendAcked(b []byte, index int, a *queen.Ack, got queen.Acked) []byte {

@@ -123,7 +123,7 @@ type problem struct {
 	word   string
 	text   string
 	allow  string // the Allow header, with 405
-	items  []byte // JSON array of per-item results, if every item failed
+	items  []byte // JSON array of per-item results, if every item failed or a pop failed after its acks
 }
 
 // Error implements error.

@@ -122,7 +122,7 @@ func (x *exchange) run() (answer, error) {
 		if x.req.ContentLength != 0 {
 			return answer{}, badRequest("invalid_request", "this request takes no body")
 		}
-	case optionalBody, emptyBody:
+	case optionalBody, optionalLargeBody:
 		if x.req.ContentLength == 0 {
 			break
 		}
@@ -130,7 +130,7 @@ func (x *exchange) run() (answer, error) {
 	case smallBody, largeBody, pushedBody:
 		max := x.s.cfg.PushBytesMax
 		switch row.body {
-		case smallBody, optionalBody, emptyBody:
+		case smallBody, optionalBody:
 			max = x.s.cfg.BodyBytesMax
 		case pushedBody:
 			x.memory() // makes readBody use the pooled buffer
@@ -140,11 +140,6 @@ func (x *exchange) run() (answer, error) {
 			return answer{}, err
 		}
 		x.body = body
-	}
-	if row.body == emptyBody {
-		if err := x.noMembers(); err != nil {
-			return answer{}, err
-		}
 	}
 	return x.handleMetered(row)
 }

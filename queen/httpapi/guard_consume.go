@@ -69,6 +69,34 @@ func (g guard) Pop(ctx context.Context, r queen.PopRequest) (batches []queen.Pop
 	return g.withholdOnError(ctx, r, batches, err)
 }
 
+// AckAndPop is Pop with acks. If it fails with nil results, nothing was acknowledged.
+func (g guard) AckAndPop(ctx context.Context, acks []queen.Ack, r queen.PopRequest) (results []queen.Acked, batches []queen.Popped, err error) {
+	popped, attempted := false, true
+	results = callAllowed(acks, cursorOf,
+		func(c groupPartition) error { return g.requireCursor(ctx, c) },
+		func(allowed []queen.Ack) []queen.Acked {
+			if len(allowed) == 0 {
+				return nil
+			}
+			r.Acks, popped = &queen.PopAcks{Acks: allowed}, true
+			if batches, err = g.Pop(ctx, r); r.Acks.Results != nil {
+				return r.Acks.Results
+			}
+			if attempted = err == nil; attempted { // the engine is a program's own, and ignores r.Acks
+				return g.s.engine.Ack(ctx, allowed)
+			}
+			return make([]queen.Acked, len(allowed))
+		},
+		func(err error) queen.Acked { return queen.Acked{Err: err} })
+	if !popped {
+		batches, err = g.Pop(ctx, r)
+	}
+	if !attempted {
+		results = nil
+	}
+	return results, batches, err
+}
+
 // withholdOnError releases the batches of a pop whose client has lost its permission.
 func (g guard) withholdOnError(ctx context.Context, r queen.PopRequest, batches []queen.Popped, err error) ([]queen.Popped, error) {
 	switch {

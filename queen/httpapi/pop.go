@@ -38,14 +38,25 @@ func groupOf(name string) string {
 // partitionsAuto is the partition limit of a pop that sets autopilot=true and no limit of its own.
 const partitionsAuto = 16
 
+// waitingBodyMax is the largest body with which a pop waits. A body counts against the budget of
+// all requests until the response.
+const waitingBodyMax = 16 << 10
+
 // pop serves GET and POST /api/v1/pop/queue/{queue}[/partition/{partition}]. It also serves
 // /api/v1/pop?namespace=&task=, which selects queues by label.
 //
 // It responds 200 with batches from up to "partitions" partitions under one lease, or 204 if no
 // message arrived in time. If the response cannot be delivered, the lease is released.
+//
+// A POST may have the body of ackBatch. The response then has the results in "acknowledgments",
+// and is 200 even without messages. An error has them in "items", if the acks were attempted.
 func (s *Server) pop(x *exchange) (answer, error) {
 	p := popParams{s: s, batch: s.cfg.PopBatchDefault}
 	if err := p.read(x.req.URL.RawQuery); err != nil {
+		return answer{}, err
+	}
+	items, acking, err := s.readPopBody(x, p.group)
+	if err != nil {
 		return answer{}, err
 	}
 	if x.names.queue == "" && p.namespace == "" && p.task == "" {
@@ -60,23 +71,44 @@ func (s *Server) pop(x *exchange) (answer, error) {
 		Batch: p.batch, Partitions: p.partitions, MaxBytes: x.meter.Allowance(s.cfg.PopBytesMax),
 		Lease: p.lease, AutoAck: p.autoAck, FromEnd: p.fromEnd, From: p.from, Room: &x.room, Ordered: p.ordered,
 	}
-	if p.wait {
+	if p.wait && len(x.body) <= waitingBodyMax {
 		r.Wait = p.timeout
 	}
 	ctx, cancel := s.waiting(x.req.Context(), r.Wait)
 	defer cancel()
-	got, err := x.guard().Pop(ctx, r)
-	if err != nil {
+	acked, got, err := x.guard().AckAndPop(ctx, wellFormed(items), r)
+	switch {
+	case err != nil && acked != nil:
+		failed := *problemOf(err)
+		failed.items = appendAckResults(nil, items, acked)
+		return answer{}, &failed
+	case err != nil:
 		return answer{}, err
-	}
-	if len(got) == 0 {
+	case len(got) == 0 && !acking:
 		return answer{status: http.StatusNoContent}, nil
 	}
-	a := ok(s.appendPopped(nil, &p, got))
-	if lease := got[0].LeaseID; lease != uuid.Nil {
+	b := s.appendPopped(nil, &p, got)
+	if acking {
+		b = appendAckResults(append(b, `,"acknowledgments":`...), items, acked)
+	}
+	a := ok(append(b, '}'))
+	if len(got) > 0 && got[0].LeaseID != uuid.Nil {
+		lease := got[0].LeaseID
 		a.undelivered = func() { s.engine.Release(x.req.Context(), lease) }
 	}
 	return a, nil
+}
+
+// readPopBody parses the acks that a pop of a group carries. acking is false if it has no such list.
+func (s *Server) readPopBody(x *exchange, group string) (items []ackItem, acking bool, err error) {
+	if len(x.body) == 0 {
+		return nil, false, nil
+	}
+	batch, err := s.readAckBatch(x)
+	if err == nil && batch.group != "" && groupOf(batch.group) != groupOf(group) {
+		err = badRequest("invalid_request", "body.consumerGroup: differs from the pop's group, which the query parameter consumerGroup sets")
+	}
+	return batch.itemsOf(group), batch.listed, err
 }
 
 // popParams holds the query parameters of a pop. Unknown parameters are rejected by name.
@@ -184,7 +216,11 @@ func number(v string, lo, hi int) (int, error) {
 	return n, nil
 }
 
+// appendPopped appends the response to a pop, without its closing brace.
 func (s *Server) appendPopped(b []byte, p *popParams, got []queen.Popped) []byte {
+	if len(got) == 0 {
+		return append(b, `{"success":true,"messages":[]`...)
+	}
 	size := 256
 	for i := range got {
 		for j := range got[i].Messages {
@@ -213,7 +249,7 @@ func (s *Server) appendPopped(b []byte, p *popParams, got []queen.Popped) []byte
 		b = appendInt(b, int64(p.batch))
 		b = append(b, '}')
 	}
-	return append(b, '}')
+	return b
 }
 
 // batchMembers encodes, once per batch, the fields that all its messages share.

@@ -35,12 +35,12 @@ type route struct {
 type bodyKind int
 
 const (
-	noBody       bodyKind = iota
-	smallBody             // up to Config.BodyBytesMax
-	largeBody             // up to Config.PushBytesMax
-	pushedBody            // like largeBody, but read into a pooled buffer (scratch.go)
-	optionalBody          // like smallBody, but may be absent
-	emptyBody             // absent, or {}
+	noBody            bodyKind = iota
+	smallBody                  // up to Config.BodyBytesMax
+	largeBody                  // up to Config.PushBytesMax
+	pushedBody                 // like largeBody, but read into a pooled buffer (scratch.go)
+	optionalBody               // like smallBody, but may be absent
+	optionalLargeBody          // like largeBody, but may be absent
 )
 
 type queryKind int
@@ -55,11 +55,11 @@ const (
 var routes = []route{
 	{method: "POST", path: "/api/v1/push", body: pushedBody, needs: producing, quota: access.ProducerByteRate, handle: (*Server).push},
 	{method: "GET", path: "/api/v1/pop/queue/{queue}", query: ownQuery, needs: consuming, quota: access.ConsumerByteRate, handle: (*Server).pop},
-	{method: "POST", path: "/api/v1/pop/queue/{queue}", body: emptyBody, query: ownQuery, needs: consuming, quota: access.ConsumerByteRate, handle: (*Server).pop},
+	{method: "POST", path: "/api/v1/pop/queue/{queue}", body: optionalLargeBody, query: ownQuery, needs: consuming, quota: access.ConsumerByteRate, handle: (*Server).pop},
 	{method: "GET", path: "/api/v1/pop/queue/{queue}/partition/{partition}", query: ownQuery, needs: consuming, quota: access.ConsumerByteRate, handle: (*Server).pop},
-	{method: "POST", path: "/api/v1/pop/queue/{queue}/partition/{partition}", body: emptyBody, query: ownQuery, needs: consuming, quota: access.ConsumerByteRate, handle: (*Server).pop},
+	{method: "POST", path: "/api/v1/pop/queue/{queue}/partition/{partition}", body: optionalLargeBody, query: ownQuery, needs: consuming, quota: access.ConsumerByteRate, handle: (*Server).pop},
 	{method: "GET", path: "/api/v1/pop", query: ownQuery, needs: consuming, quota: access.ConsumerByteRate, handle: (*Server).pop},
-	{method: "POST", path: "/api/v1/pop", body: emptyBody, query: ownQuery, needs: consuming, quota: access.ConsumerByteRate, handle: (*Server).pop},
+	{method: "POST", path: "/api/v1/pop", body: optionalLargeBody, query: ownQuery, needs: consuming, quota: access.ConsumerByteRate, handle: (*Server).pop},
 	{method: "POST", path: "/api/v1/lease/{lease}/extend", body: optionalBody, needs: consuming, handle: (*Server).extendLease},
 	{method: "POST", path: "/api/v1/ack", body: smallBody, needs: consuming, handle: (*Server).ack},
 	{method: "POST", path: "/api/v1/ack/batch", body: largeBody, needs: consuming, handle: (*Server).ackBatch},

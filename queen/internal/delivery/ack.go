@@ -20,10 +20,15 @@ func (svc *Service) Ack(ctx context.Context, acks []Ack) []Acked {
 	out := make([]Acked, len(acks))
 	cursors := svc.resolveAcks(ctx, acks, out, true)
 	svc.confirmUnresolvable(ctx, out)
+	svc.applyAll(ctx, cursors, out)
+	return out
+}
+
+// applyAll stores resolved acks and writes their results to out.
+func (svc *Service) applyAll(ctx context.Context, cursors []CursorAcks, out []Acked) {
 	for len(cursors) > 0 {
 		cursors = svc.applyAcks(ctx, cursors, out)
 	}
-	return out
 }
 
 // applyAcks stores acks and writes their results to out. It returns the acks of unordered
@@ -109,6 +114,11 @@ func (svc *Service) ackUntilKnown(ctx context.Context, acks []store.CursorAck) (
 
 // storeAcks runs the SQL call for sorted acks until its outcome is known.
 func (svc *Service) storeAcks(ctx context.Context, acks []store.CursorAck) (results []store.Acked, err error) {
+	if fast := svc.fastAckOf(&acks[0]); len(acks) == 1 && fast != nil {
+		if svc.sendFast(ctx, fast); svc.decided(fast) {
+			return []store.Acked{*cmp.Or(fast.Result, &store.Acked{})}, fast.Err
+		}
+	}
 	if len(acks) == 1 && store.IsUnorderedLease(acks[0].Lease) {
 		if result, done, err := svc.cfg.Shares.AckLease(ctx, &acks[0]); done {
 			return []store.Acked{result}, err

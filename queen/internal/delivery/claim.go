@@ -44,14 +44,9 @@ func (svc *Service) claim(ctx context.Context, r *pop, s *popSet, parts []*catal
 	}
 	defer func() { svc.responseBudget.Adjust(reservation, n, 0) }()
 	req.MaxBytes = min(r.MaxBytes, n/reader.DecodedSizeFactor)
-	var claims []store.Claim
-	var refused []store.Refused
-	requested, attempts := time.Now(), 0
-	err = svc.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
-		attempts++
-		claims, refused, err = svc.db.Claim(ctx, req)
-		return err
-	})
+	requested := time.Now()
+	result, err := svc.storeClaim(ctx, r, req, parts)
+	claims := result.claims
 	if errors.Is(err, store.ErrCorrupted) {
 		svc.responseBudget.Adjust(reservation, n, 0)
 		n = 0
@@ -64,19 +59,19 @@ func (svc *Service) claim(ctx context.Context, r *pop, s *popSet, parts []*catal
 		}
 		return nil, dbcall.Wrap("claim", err)
 	}
-	unknown := svc.recordClaims(s, parts, claims, refused)
+	unknown := svc.recordClaims(s, parts, claims, result.refused)
 	if len(unknown) > 0 {
 		// The group was deleted after it subscribed, or has another kind.
 		err = svc.subscribeTo(ctx, s, unknown, r.subscription())
 	}
-	if len(claims) == 0 && attempts == 1 {
+	if len(claims) == 0 && !result.retried {
 		return nil, err
 	}
 	var got []Popped
 	var holes map[int64][]int64
 	budget := reader.NewDecodeBudget(n)
 	if err == nil {
-		got, holes, err = svc.decodeClaims(ctx, r, s.key.group, req.Lease, parts, claims, budget)
+		got, holes, err = svc.decodeClaims(ctx, r, s.key.group, req.Lease, parts, &result, budget)
 	}
 	if shrink := (*shrinkError)(nil); errors.As(err, &shrink) {
 		// The claim cannot be delivered whole. Release it and claim fewer messages.
@@ -103,7 +98,7 @@ func (svc *Service) claim(ctx context.Context, r *pop, s *popSet, parts []*catal
 		svc.release(ctx, req.Group, req.Lease, nil)
 		return nil, err
 	}
-	if attempts > 1 || len(got) < len(claims) { // a retry omits the partitions that it has lost
+	if result.retried || len(got) < len(claims) { // a retry omits the partitions that it has lost
 		svc.release(ctx, req.Group, req.Lease, got)
 	}
 	if r.AutoAck {

@@ -19,15 +19,15 @@ import (
 // decodeClaims decodes claims and completes offsets that hold no message, since no consumer can
 // ack them. With AutoAck it returns the holes of each batch instead, by partition. It skips
 // unreadable partitions, which the caller must release.
-func (svc *Service) decodeClaims(ctx context.Context, r *pop, group string, lease uuid.UUID, parts []*catalog.Partition, claims []store.Claim,
+func (svc *Service) decodeClaims(ctx context.Context, r *pop, group string, lease uuid.UUID, parts []*catalog.Partition, result *claimResult,
 	budget *reader.DecodeBudget,
 ) (got []Popped, batchHoles map[int64][]int64, err error) {
 	var empty []store.CursorAck
 	batchHoles = map[int64][]int64{}
 	var decoded []*catalog.Partition
-	for _, c := range claims {
+	for _, c := range result.claims {
 		p := parts[slices.IndexFunc(parts, func(p *catalog.Partition) bool { return p.ID == c.Partition })]
-		msgs, holes, err := DecodeClaim(p, c, budget)
+		msgs, holes, err := decodeClaim(p, c, result.load, budget)
 		if err == nil && !r.AutoAck && p.Queue.Describe().Options.CumulativeAck {
 			err = cutAtRepeatedID(p, c, msgs)
 		}
@@ -64,16 +64,20 @@ func (svc *Service) decodeClaims(ctx context.Context, r *pop, group string, leas
 // If the whole claim is empty, holes extends to the next message, so that a large gap is
 // skipped at once.
 func DecodeClaim(p *catalog.Partition, c store.Claim, budget *reader.DecodeBudget) (msgs []model.StoredMessage, holes []int64, err error) {
+	return decodeClaim(p, c, segment.LoadRow, budget)
+}
+
+func decodeClaim(p *catalog.Partition, c store.Claim, load rowLoader, budget *reader.DecodeBudget) (msgs []model.StoredMessage, holes []int64, err error) {
 	segs := make([]*segment.Segment, 0, len(c.Segments))
 	var readErr error
 	filter := segment.NewFilter(c.LastStable, c.Aborted)
 	for _, row := range c.Segments {
-		seg, err := filter.Load(row)
+		seg, err := load(row)
 		if err != nil {
 			readErr = err
 			break
 		}
-		segs = append(segs, seg)
+		segs = append(segs, filter.Apply(seg))
 	}
 	all, shrink, err := reader.DecodeMessages(p, segs, c.Next, c.End, budget)
 	if err == nil && len(all) == 0 {

@@ -8,4 +8,6 @@
 // messages through package share. PostgreSQL decides every claim and ack;
 // the ready set only suggests which partitions to try. A waiting pop holds no database
 // connection. An ack that is retried after a lost database response takes effect once.
+//
+// Consumers share commits on a fast path; see fast_path.go. A pop may carry the previous acks.
 package delivery

@@ -21,7 +21,7 @@ var (
 )
 
 func Claim(ctx context.Context, svc *Service, r *PopRequest, s *PopSet, parts []*catalog.Partition) ([]Popped, error) {
-	return svc.claim(ctx, &pop{*r, &unreadable{}}, s, parts)
+	return svc.claim(ctx, &pop{*r, &unreadable{}, nil}, s, parts)
 }
 
 // Enter pins the set that a request selects.

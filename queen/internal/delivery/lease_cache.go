@@ -35,6 +35,8 @@ type leasedBatch struct {
 	offsets map[string]int64  // the first offset of each id
 	copies  map[int64][]int64 // all offsets of a repeated id, by its first offset
 	bytes   int
+	// irregular is set once the fast path has skipped an ack of the batch, such as one out of order.
+	irregular bool
 }
 
 func (l *leasedBatch) addCopy(first, offset int64) {
@@ -97,4 +99,18 @@ func (l *leaseCache) get(lease leaseKey) (batch leasedBatch, known bool) {
 	defer l.mu.Unlock()
 	batch, known = l.ids[lease]
 	return batch, known
+}
+
+func (l *leaseCache) isIrregular(lease leaseKey) bool {
+	batch, _ := l.get(lease)
+	return batch.irregular
+}
+
+func (l *leaseCache) setIrregular(lease leaseKey) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if batch, known := l.ids[lease]; known {
+		batch.irregular = true
+		l.ids[lease] = batch
+	}
 }

@@ -75,13 +75,15 @@ func (svc *Service) Pop(ctx context.Context, r PopRequest) ([]Popped, error) {
 		r.MaxBytes = popBytesMax
 	}
 	arrived := time.Now()
+	carried := svc.carry(ctx, r.Acks)
+	defer svc.applyCarried(ctx, carried)
 	s, err := svc.readySet.enter(key, r.subscription())
 	if err != nil {
 		return nil, err
 	}
 	defer svc.readySet.leave(s)
 	svc.undos.Await(ctx, key.group)
-	p := &pop{r, &unreadable{}}
+	p := &pop{r, &unreadable{}, carried}
 	got, err := svc.leaseOrWait(ctx, p, s, arrived)
 	if err != nil {
 		p.unreadable.restore(svc.readySet, s)
@@ -93,6 +95,7 @@ func (svc *Service) Pop(ctx context.Context, r PopRequest) ([]Popped, error) {
 type pop struct {
 	PopRequest
 	unreadable *unreadable
+	carried    *carriedAcks
 }
 
 // leaseOrWait is the long-poll loop. An unreadable partition fails the pop only if no other
@@ -107,11 +110,19 @@ func (svc *Service) leaseOrWait(ctx context.Context, r *pop, s *popSet, arrived 
 		if err := svc.checkKind(ctx, s, arrived); err != nil {
 			return nil, err
 		}
-		if parts := skipped.take(svc.readySet, s, r.Partitions); len(parts) > 0 {
+		parts := skipped.take(svc.readySet, s, r.Partitions)
+		if len(parts) == 0 {
+			parts = svc.readySet.freedBy(s, r.carried.pending())
+		}
+		if len(parts) > 0 {
 			got, err := svc.lease(leasing, r, s, parts)
 			if skipped.backOff(svc.readySet, s); err != nil || len(got) > 0 {
 				return got, err
 			}
+			continue
+		}
+		if r.carried.pending() != nil {
+			svc.applyCarried(ctx, r.carried)
 			continue
 		}
 		left := r.Wait - time.Since(arrived)

@@ -7,6 +7,7 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/groupcommit"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/share"
 	"queenmq/store"
@@ -39,13 +40,15 @@ type Service struct {
 	readySet       *ReadySet
 	reader         *reader.Reader
 
-	leases *leaseCache
-	undos  *dbcall.UndoQueue
+	leases       *leaseCache
+	heldSegments heldSegments
+	undos        *dbcall.UndoQueue
+	fast         *groupcommit.Queue[*fastRequest]
 }
 
 // New returns a Service. It starts no goroutines.
 func New(cfg Config) *Service {
-	return &Service{
+	svc := &Service{
 		cfg:            cfg,
 		db:             cfg.DB,
 		log:            cfg.Log,
@@ -58,4 +61,6 @@ func New(cfg Config) *Service {
 		leases:         newLeaseCache(),
 		undos:          cfg.Shares.Undos,
 	}
+	svc.fast = groupcommit.New(svc.commitFast)
+	return svc
 }

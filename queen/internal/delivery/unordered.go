@@ -58,7 +58,13 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *pop, s *popSet, parts
 		req.Room = &reader.Reservation{}
 		defer req.Room.Release()
 	}
+	if ack := r.carried.pending(); ack != nil && store.IsUnorderedLease(ack.Lease) && ack.Group == req.Group && ack.Partition == parts[0].ID {
+		req.Ack = ack
+	} else {
+		svc.applyCarried(ctx, r.carried)
+	}
 	results, err := svc.cfg.Shares.Lease(ctx, req)
+	svc.applyCarried(ctx, r.carried)
 	counted := slices.ContainsFunc(results, func(l share.Leased) bool { return l.Counted })
 	for i, l := range results {
 		switch p := parts[i]; {

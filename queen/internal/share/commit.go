@@ -15,7 +15,6 @@ import (
 )
 
 const (
-	operationsPerCommit = 64
 	// Other brokers may take the proposed records first, so a proposal has spare ones. Their
 	// number doubles with each lost race.
 	spareRecordsMin = 32
@@ -23,16 +22,17 @@ const (
 	spareDoublings  = 6
 )
 
-// operation is one request's part of a commit. It has an ack, a want, both, or a leaseAck.
+// operation is one request's part of a commit. It has a leaseAck, or any of an ack, a fastAck and a want.
 type operation struct {
 	ack       *store.ShareAck
 	want      *store.ShareWant
 	committed bool // acquire only committed records
 	attempt   int
 	leaseAck  *store.CursorAck
+	fastAck   *FastAck
 
-	done       chan struct{} // closed when the fields below are set
-	ackErr     error         // of ack or leaseAck
+	// The results:
+	ackErr     error // of ack or leaseAck
 	leaseAcked store.Acked
 	err        error     // of want
 	proposed   bool      // records were read for want
@@ -50,47 +50,23 @@ func (svc *Service) acquire(ctx context.Context, p *partition, op *operation) {
 	}
 }
 
-// run queues op and returns when it is done, even if ctx is canceled. One of the waiting
-// callers commits for all of them.
+// run commits op with the partition's other waiting operations. It returns when that is done, even
+// if ctx is canceled.
 func (svc *Service) run(ctx context.Context, p *partition, op *operation) {
-	op.done = make(chan struct{})
-	p.mu.Lock()
-	p.waiting = append(p.waiting, op)
-	p.mu.Unlock()
-	for {
-		select {
-		case <-op.done:
-			return
-		case p.committing <- struct{}{}:
-		}
-		if ops := svc.commitLeaseAcks(ctx, p.take(op)); len(ops) > 0 {
-			svc.commit(context.WithoutCancel(ctx), p, ops)
-			for _, o := range ops {
-				close(o.done)
-			}
-		}
-		<-p.committing
-	}
-}
-
-// take removes the oldest operations, or none if own is already done.
-func (p *partition) take(own *operation) []*operation {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if !slices.Contains(p.waiting, own) {
-		return nil
-	}
-	ops := slices.Clone(p.waiting[:min(len(p.waiting), operationsPerCommit)])
-	p.waiting = slices.Delete(p.waiting, 0, len(ops))
-	return ops
+	p.commits.Do(context.WithoutCancel(ctx), op)
 }
 
 // commit serves operations with one SQL call, or with none if there is nothing to write.
 func (svc *Service) commit(ctx context.Context, p *partition, ops []*operation) {
+	svc.commitLeaseAcks(ctx, ops)
 	_, before := p.view()
 	call := &store.ShareCall{ShareKey: p.ShareKey, Kind: p.kind, Reset: before.Reset, Epoch: before.StoredEpoch}
 	var acking, wanting []*operation
+	var fastAcks []*FastAck
 	for _, op := range ops {
+		if op.fastAck != nil {
+			fastAcks, call.Done = append(fastAcks, op.fastAck), append(call.Done, op.fastAck.RangeAck)
+		}
 		if op.ack != nil {
 			acking, call.Acks = append(acking, op), append(call.Acks, *op.ack)
 		}
@@ -100,13 +76,14 @@ func (svc *Service) commit(ctx context.Context, p *partition, ops []*operation) 
 	}
 	defer svc.trimReadAhead(p)
 	offer := svc.propose(ctx, p, &before, wanting, call)
-	if call.Acks == nil && call.Wants == nil {
+	if call.Acks == nil && call.Done == nil && call.Wants == nil {
 		return
 	}
 	id, requested := uuid.Must(uuid.NewV7()), time.Now()
 	result, err := svc.apply(ctx, p, id, call)
+	settleFastAcks(fastAcks, &result, err)
 	if err != nil {
-		for _, op := range ops {
+		for _, op := range slices.Concat(acking, wanting) {
 			if op.err = err; op.ack != nil {
 				op.ackErr = err
 			}
@@ -148,7 +125,7 @@ func (svc *Service) propose(ctx context.Context, p *partition, state *snapshot, 
 		}
 	}
 	ranges := slices.Clip(state.Available)
-	if call.Acks != nil || state.Unfinished < int64(wanting[0].want.LocksMax) {
+	if call.Acks != nil || call.Done != nil || state.Unfinished < int64(wanting[0].want.LocksMax) {
 		ranges = append(ranges, [2]int64{state.Next, readableEnd(log, committed) - 1})
 	}
 	var err error

@@ -24,6 +24,7 @@ type LeaseRequest struct {
 	Partitions      []*catalog.Partition
 	Batch, MaxBytes int // over all partitions
 	Room            *reader.Reservation
+	Ack             *FastAck // of the group in the first partition, or nil; sent only if there is a commit to share
 }
 
 // Leased is the result for one partition.
@@ -52,7 +53,8 @@ func (svc *Service) Lease(ctx context.Context, r LeaseRequest) (out []Leased, er
 		options := log.Queue.Describe().Options
 		want.LockMs = cmp.Or(r.Duration, time.Duration(options.LeaseSeconds)*time.Second).Milliseconds()
 		want.DeliveriesMax, want.DeadLetter = options.MaxDeliveries, !options.DLQDisabled || !options.DLQAfterRetriesDisabled
-		leased, got := svc.leaseFrom(ctx, log, r.Group, &want)
+		leased, got := svc.leaseFrom(ctx, log, r.Group, &want, r.Ack)
+		r.Ack = nil
 		if databaseFailed(leased.Err) {
 			return nil, leased.Err
 		}
@@ -80,12 +82,15 @@ func (svc *Service) Lease(ctx context.Context, r LeaseRequest) (out []Leased, er
 }
 
 // leaseFrom tries a partition with the cached state, and then with the current one.
-func (svc *Service) leaseFrom(ctx context.Context, log *catalog.Partition, group string, want *store.ShareWant) (Leased, granted) {
+func (svc *Service) leaseFrom(ctx context.Context, log *catalog.Partition, group string, want *store.ShareWant, ack *FastAck) (Leased, granted) {
 	p := svc.enter(log, group, store.GroupUnordered)
 	defer svc.leave(p)
 	var op operation
 	for _, since := range [...]time.Time{{}, time.Now()} {
 		op = operation{want: want, committed: true}
+		if ack != nil && !ack.Sent {
+			op.fastAck = ack
+		}
 		if op.err = svc.refresh(ctx, since, p); op.err == nil && p.hasRecords(want.LocksMax, true) {
 			svc.acquire(ctx, p, &op)
 		}

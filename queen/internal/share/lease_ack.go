@@ -2,47 +2,79 @@ package share
 
 import (
 	"context"
-	"slices"
 
 	"github.com/google/uuid"
 
+	"queenmq/queen/internal/dbcall"
 	"queenmq/store"
 )
 
 // combinedAcksMax limits the messages of an ack that shares its commit.
 const combinedAcksMax = 1000
 
+// FastAck is an ack that takes the fast path, in a commit that it shares with other acks and pops.
+type FastAck struct {
+	store.RangeAck
+	Sent   bool         // it was part of a commit, and the fields below are set
+	Result *store.Acked // nil without Err: it was not applied, and needs the general path
+	Err    error
+}
+
+// AckFast sends an unordered group's ack on the fast path. It does nothing if the group has not
+// recently popped the partition on this broker.
+func (svc *Service) AckFast(ctx context.Context, ack *FastAck) {
+	svc.runIfCached(ctx, ack.Partition, ack.Group, &operation{fastAck: ack})
+}
+
 // AckLease applies an unordered group's acks in one commit with those of other workers, so that
 // they do not each hold a connection while waiting for the same row. It does nothing, and done is
 // false, if the ack is large or the group has not recently popped the partition on this broker.
 func (svc *Service) AckLease(ctx context.Context, ack *store.CursorAck) (result store.Acked, done bool, err error) {
+	op := &operation{leaseAck: ack}
+	done = len(ack.Offsets) <= combinedAcksMax && svc.runIfCached(ctx, ack.Partition, ack.Group, op)
+	return op.leaseAcked, done, op.ackErr
+}
+
+// runIfCached runs op if the partition is in memory for the unordered group.
+func (svc *Service) runIfCached(ctx context.Context, partition int64, group string, op *operation) bool {
 	svc.mu.Lock()
-	p := svc.partitions[partitionKey{store.ShareKey{Partition: ack.Partition, Group: ack.Group}, store.GroupUnordered}]
-	if done = p != nil && len(ack.Offsets) <= combinedAcksMax; done {
+	p := svc.partitions[partitionKey{store.ShareKey{Partition: partition, Group: group}, store.GroupUnordered}]
+	if p != nil {
 		p.users++
 	}
 	svc.mu.Unlock()
-	if !done {
-		return result, false, nil
+	if p == nil {
+		return false
 	}
 	defer svc.leave(p)
-	op := &operation{leaseAck: ack}
 	svc.run(ctx, p, op)
-	return op.leaseAcked, true, op.ackErr
+	return true
 }
 
-// commitLeaseAcks completes the operations that have a leaseAck, and returns the others.
-func (svc *Service) commitLeaseAcks(ctx context.Context, ops []*operation) []*operation {
+// settleFastAcks stores the results of a commit's fast acks.
+func settleFastAcks(acks []*FastAck, result *store.ShareResult, err error) {
+	unfinished := result.State.Unfinished // at least as many as before the commit
+	for _, a := range acks {
+		unfinished += a.Last - a.First + 1
+	}
+	for i, a := range acks {
+		if a.Sent, a.Err = true, err; err == nil && result.Done[i] {
+			a.Result = &store.Acked{Unordered: true, Next: -1, Live: unfinished < store.AckedMax}
+		}
+	}
+}
+
+// commitLeaseAcks serves the operations that have a leaseAck, in a commit of their own.
+func (svc *Service) commitLeaseAcks(ctx context.Context, ops []*operation) {
 	var acking []*operation
 	var acks []store.CursorAck
-	ops = slices.DeleteFunc(ops, func(op *operation) bool {
+	for _, op := range ops {
 		if op.leaseAck != nil {
 			acking, acks = append(acking, op), append(acks, *op.leaseAck)
 		}
-		return op.leaseAck != nil
-	})
+	}
 	if acks == nil {
-		return ops
+		return
 	}
 	call := uuid.Must(uuid.NewV7())
 	var results []store.Acked
@@ -50,11 +82,15 @@ func (svc *Service) commitLeaseAcks(ctx context.Context, ops []*operation) []*op
 		results, err = svc.db.Ack(ctx, call, acks)
 		return err
 	})
+	if err != nil && len(acking) > 1 && dbcall.SharedError(err) == nil {
+		for i := range acking {
+			svc.commitLeaseAcks(ctx, acking[i:i+1])
+		}
+		return
+	}
 	for i, op := range acking {
 		if op.ackErr = err; err == nil {
 			op.leaseAcked = results[i]
 		}
-		close(op.done)
 	}
-	return ops
 }

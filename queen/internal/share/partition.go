@@ -8,6 +8,7 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/groupcommit"
 	"queenmq/store"
 )
 
@@ -34,15 +35,14 @@ type partition struct {
 	users  int       // guarded by Service.mu
 	usedAt time.Time // guarded by Service.mu
 
-	committing chan struct{} // capacity 1; held by the request that commits for all
-	readAhead  readAhead     // guarded by committing
-	turns      turns
+	commits   *groupcommit.Queue[*operation] // serial
+	readAhead readAhead                      // used only by the commit in flight
+	turns     turns
 
 	mu      sync.Mutex
 	log     *catalog.Partition
 	state   snapshot
 	staleAt time.Time // a state requested before this time is out of date
-	waiting []*operation
 }
 
 // snapshot is a state, with the local times at which its query was sent and returned.
@@ -61,7 +61,8 @@ func (svc *Service) enter(log *catalog.Partition, group string, kind store.Group
 	defer svc.mu.Unlock()
 	p := svc.partitions[key]
 	if p == nil {
-		p = &partition{partitionKey: key, committing: make(chan struct{}, 1)}
+		p = &partition{partitionKey: key}
+		p.commits = groupcommit.NewSerial(func(ctx context.Context, ops []*operation) { svc.commit(ctx, p, ops) })
 		svc.partitions[key] = p
 	}
 	p.users++

@@ -1,0 +1,86 @@
+package delivery
+
+import (
+	"context"
+
+	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/share"
+)
+
+// carriedAcks holds the acks of a pop that wait to share the commit of its first claim. Its
+// methods accept nil, which stands for no acks.
+type carriedAcks struct {
+	cursor CursorAcks
+	fast   *share.FastAck
+	out    []Acked
+
+	settled   bool // out is final
+	reclaimed bool // the same commit leased the partition again
+}
+
+// carry resolves the acks of a pop. It applies them at once, and returns nil, unless they are one
+// ack for the fast path.
+func (svc *Service) carry(ctx context.Context, acks *PopAcks) *carriedAcks {
+	if acks == nil {
+		return nil
+	}
+	acks.Results = make([]Acked, len(acks.Acks))
+	cursors := svc.resolveAcks(ctx, acks.Acks, acks.Results, true)
+	svc.confirmUnresolvable(ctx, acks.Results)
+	if len(cursors) == 1 {
+		if fast := svc.fastAckOf(&cursors[0].CursorAck); fast != nil {
+			return &carriedAcks{cursor: cursors[0], fast: fast, out: acks.Results}
+		}
+	}
+	svc.applyAll(ctx, cursors, acks.Results)
+	return nil
+}
+
+// pending returns the ack if it has not been sent yet, and nil otherwise.
+func (c *carriedAcks) pending() *share.FastAck {
+	if c == nil || c.settled || c.fast.Sent {
+		return nil
+	}
+	return c.fast
+}
+
+// leasedAgain reports the cursor that the commit of the acks has leased.
+func (c *carriedAcks) leasedAgain(cursor heldKey) {
+	if c != nil && cursor == (heldKey{c.fast.Group, c.fast.Partition}) {
+		c.reclaimed = true
+	}
+}
+
+// applyCarried gives the acks their results. It sends them alone unless a shared commit has
+// decided them. It is idempotent.
+func (svc *Service) applyCarried(ctx context.Context, c *carriedAcks) {
+	if c == nil || c.settled {
+		return
+	}
+	c.settled = true
+	if !svc.decided(c.fast) {
+		svc.applyAll(ctx, []CursorAcks{c.cursor}, c.out)
+		return
+	}
+	for _, at := range c.cursor.Index {
+		c.out[at].Err = dbcall.Wrap("ack", c.fast.Err)
+	}
+	if v := c.fast.Result; v != nil && !v.Live && !c.reclaimed {
+		svc.LeaseEnded(c.fast.Group, c.fast.Partition, *v)
+	}
+}
+
+// freedBy returns the partition that a pending ack will probably free for the selection, if it has
+// more messages. It is the candidate of a pop that finds no other.
+func (rs *ReadySet) freedBy(s *popSet, ack *share.FastAck) []*catalog.Partition {
+	if ack == nil || ack.Group != s.key.group {
+		return nil
+	}
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	if p := s.deferred[ack.Partition].p; p != nil && !s.unordered(p) && ack.Last+1 < p.Watermarks().LastStable() {
+		return []*catalog.Partition{p}
+	}
+	return nil
+}

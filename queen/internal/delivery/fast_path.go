@@ -1,0 +1,146 @@
+package delivery
+
+import (
+	"context"
+
+	"github.com/google/uuid"
+
+	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/segment"
+	"queenmq/queen/internal/share"
+	"queenmq/store"
+)
+
+// The common acks and claims take a fast path, on which all consumers share commits. That call
+// waits for no lock and skips what it cannot serve, so no request delays or fails another. A
+// skipped request then makes the general call alone.
+
+// fastBatchMax keeps large claims, which gain nothing there, out of the shared commits.
+const fastBatchMax = 100
+
+// fastRequest is an ordered consumer's part of a shared commit: an ack, a claim or both.
+type fastRequest struct {
+	ack   *share.FastAck
+	claim *store.FastClaim
+
+	claimed  *store.Claim // nil without claimErr: the claim was skipped
+	epoch    int32        // of claimed
+	claimErr error
+}
+
+// commitFast is the call of Service.fast. After a lost response it retries only the acks, because
+// each claim is retried alone under its lease id.
+func (svc *Service) commitFast(ctx context.Context, requests []*fastRequest) {
+	var acks []store.RangeAck
+	var claims []store.FastClaim
+	for _, r := range requests {
+		if r.ack != nil {
+			acks = append(acks, r.ack.RangeAck)
+		}
+		if r.claim != nil {
+			claims = append(claims, *r.claim)
+		}
+	}
+	var result store.Delivered
+	var claimErr error
+	call := uuid.Must(uuid.NewV7())
+	ackErr := svc.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
+		if acks != nil || claims != nil {
+			result, err = svc.db.DeliverFast(ctx, call, acks, claims)
+		}
+		if claims != nil {
+			claims, claimErr = nil, err
+		}
+		return err
+	})
+	for _, r := range requests {
+		if r.ack != nil {
+			r.ack.Sent, r.ack.Result, r.ack.Err = true, shift(&result.Acks), dbcall.SharedError(ackErr)
+		}
+		if r.claim != nil {
+			r.claimed, r.epoch, r.claimErr = shift(&result.Claims), result.Epoch, dbcall.SharedError(claimErr)
+		}
+	}
+}
+
+// shift removes and returns the first result, or nil if the call returned none.
+func shift[T any](results *[]*T) (first *T) {
+	if len(*results) > 0 {
+		first, *results = (*results)[0], (*results)[1:]
+	}
+	return first
+}
+
+// fastAckOf returns the ack in its form for the fast path, or nil if it would be skipped there.
+func (svc *Service) fastAckOf(ack *store.CursorAck) *share.FastAck {
+	if r := ack.Range(); r != nil && !svc.leases.isIrregular(leaseKey{ack.Lease, ack.Partition}) {
+		return &share.FastAck{RangeAck: *r}
+	}
+	return nil
+}
+
+// sendFast sends an ack on the fast path of its kind of group.
+func (svc *Service) sendFast(ctx context.Context, ack *share.FastAck) {
+	if store.IsUnorderedLease(ack.Lease) {
+		svc.cfg.Shares.AckFast(ctx, ack)
+	} else {
+		svc.fast.Do(ctx, &fastRequest{ack: ack})
+	}
+}
+
+// decided reports whether the fast path gave an ack its outcome. If it skipped the ack, the
+// lease's later acks do not try it.
+func (svc *Service) decided(ack *share.FastAck) bool {
+	skipped := ack.Sent && ack.Result == nil && ack.Err == nil
+	if skipped {
+		svc.leases.setIrregular(leaseKey{ack.Lease, ack.Partition})
+	}
+	return ack.Sent && !skipped
+}
+
+// claimResult is the outcome of a claim's SQL calls.
+type claimResult struct {
+	claims  []store.Claim
+	refused []store.Refused
+	retried bool // the response of an attempt was lost
+	load    rowLoader
+}
+
+// storeClaim runs a claim until its outcome is known. The acks that the pop carries are applied
+// in the same commit or before it.
+func (svc *Service) storeClaim(ctx context.Context, r *pop, req store.ClaimRequest, parts []*catalog.Partition) (out claimResult, err error) {
+	options := &parts[0].Queue.Desc.Load().Options
+	fast := len(parts) == 1 && req.Batch <= fastBatchMax && options.DelaySeconds == 0 && options.MaxDeliveries != 1
+	if ack := r.carried.pending(); !fast || ack != nil && store.IsUnorderedLease(ack.Lease) {
+		svc.applyCarried(ctx, r.carried)
+	}
+	out.load = segment.LoadRow
+	attempts := 0
+	err = svc.retrier.UntilKnown(ctx, func(attempt context.Context) (err error) {
+		if attempts++; attempts == 1 && fast {
+			if err := svc.claimFast(ctx, r.carried, req, &out); err != nil || out.claims != nil {
+				return err
+			}
+		}
+		out.claims, out.refused, err = svc.db.Claim(attempt, req)
+		return err
+	})
+	out.retried = attempts > 1
+	return out, err
+}
+
+// claimFast sets out if the fast path grants the claim.
+func (svc *Service) claimFast(ctx context.Context, carried *carriedAcks, req store.ClaimRequest, out *claimResult) error {
+	cursor := heldKey{req.Group, req.Partitions[0]}
+	held := svc.heldSegments.get(cursor)
+	r := &fastRequest{ack: carried.pending(), claim: &store.FastClaim{ClaimRequest: req, Held: held.version()}}
+	svc.fast.Do(ctx, r)
+	if r.claimed != nil {
+		carried.leasedAgain(cursor)
+		svc.db.LoadClaim(ctx, r.claimed)
+		out.claims, out.load = []store.Claim{*r.claimed}, svc.heldSegments.loader(cursor, held, r.epoch, r.claimed.End)
+	}
+	svc.applyCarried(ctx, carried)
+	return r.claimErr
+}
