@@ -66,6 +66,7 @@ var workloads = []struct {
 	{"kafka-transactions", startPipeline},
 	{"http-transactions", startSteppers},
 	{"share", startWorkQueue},
+	{"workers", startWorkers},
 	{"outbox", startOutbox},
 	{"timers", startTimers},
 	{"compaction", startCompaction},

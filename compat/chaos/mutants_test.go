@@ -123,7 +123,11 @@ var mutants = []mutant{
 	{
 		name: "acknowledged before the commit", pkg: "./compat/chaos", test: underFaults,
 		says: []string{"lost:", "elsewhere:", "stored twice:"}, changes: []change{
-			{"queen/internal/writer/send.go", "res, err := w.db.Append(ctx, segs, wait)\n", `go func() { _, _ = w.db.Append(context.WithoutCancel(ctx), segs, wait) }()
+			{"queen/internal/writer/send.go", "res, err := w.appendBundle(ctx, bundle)\n", `var segs []store.Segment
+	for _, f := range bundle {
+		segs = append(segs, f.call)
+	}
+	go func() { _, _ = w.db.Append(context.WithoutCancel(ctx), segs, true) }()
 	res, err := make([]store.SegmentResult, len(segs)), error(nil)
 	for i, s := range segs {
 		at := s.Known
@@ -140,7 +144,7 @@ var mutants = []mutant{
 	{
 		name: "the end is told before the commit", pkg: "./compat/chaos", test: underFaults,
 		says: []string{"end went back:", "end beyond the log:"}, changes: []change{
-			{"queen/internal/writer/send.go", "	res, err := w.db.Append(ctx, segs, wait)\n", `	for _, f := range bundle {
+			{"queen/internal/writer/send.go", "	res, err := w.appendBundle(ctx, bundle)\n", `	for _, f := range bundle {
 		next := f.call.Known
 		for _, p := range f.call.Parts {
 			next += int64(p.Span)
@@ -148,7 +152,7 @@ var mutants = []mutant{
 		f.p.Observe(f.call.Epoch, 0, next, store.TxnMarks{})
 		w.waiters.Wake(f.p.ID)
 	}
-	res, err := w.db.Append(ctx, segs, wait)
+	res, err := w.appendBundle(ctx, bundle)
 `},
 		},
 	},

@@ -13,7 +13,7 @@ import (
 )
 
 // endCallText is part of the text of the SQL call that ends a Kafka transaction.
-const endCallText = "txn_end_"
+const endCallText = "txn_end"
 
 // startPipeline has transactional clients of both protocol versions copy records through three
 // topics. Set CHAOS_TRACE=1 for the debug logs of the clients.

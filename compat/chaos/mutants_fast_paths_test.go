@@ -1,0 +1,50 @@
+//go:build mutant
+
+package chaos
+
+func init() {
+	add := func(name, pkg, test, file, old, replacement string) {
+		mutants = append(mutants, mutant{name: "fast paths: " + name, pkg: pkg, test: test, changes: []change{{file, old, replacement}}})
+	}
+	// sql returns a function that adds a mutant of a SQL function, for a test of package store.
+	sql := func(function, test string) func(name, old, replacement string) {
+		return func(name, old, replacement string) {
+			add(function+" "+name, "./store", test, "store/schema/functions/"+function+".sql", old, replacement)
+		}
+	}
+	many := sql("append_fast_1", "TestFastAppend")
+	many("ignores a skipped lock", "p_partition[i] = ANY (v_locked) AND ", "")
+	many("trusts the end offset", "COALESCE(t.end_offset + 1, 0) = p_base[i]", "true")
+	many("ignores the dedup window", "q.dedup_window_seconds = p_window[i]", "true")
+	many("ignores the sequence", "IS DISTINCT FROM p_first_seqs[p_batches_at[k] + 1]", "IS NULL")
+	many("ignores the transaction", "a.ctid IS NULL AND p_pid_txn[k] <> ''", "false")
+	many("opens no transaction", "NULLIF(p_opens[i], -1)", "NULL")
+	one := sql("append_one_1", "TestFastAppend")
+	one("trusts the end offset", "t.end_offset + 1 = p_base", "true")
+	one("keeps six batches", "cardinality(p_first_seqs) - 4", "cardinality(p_first_seqs) - 5")
+
+	const delivery = "TestFastAcksClaimsAndCommits"
+	acks := sql("acks_fast_1", delivery)
+	acks("ignores the lease", "x.lease_id = p_lease[i] AND ", "")
+	acks("skips messages", " AND x.next_offset = p_first[i]", "")
+	claims := sql("claims_fast_1", delivery)
+	claims("forgets earlier deliveries", " AND x.next_offset > ALL (x.delivered_to)", "")
+	claims("passes the last stable offset", "COALESCE(x.open_from, x.end_offset + 1)", "x.end_offset + 1")
+	claims("ignores an undo", "(SELECT true FROM leases l WHERE l.id = p_lease[i]) IS NULL", "true")
+	commits := sql("offsets_commit_fast_1", delivery)
+	commits("ignores the slot's epoch", " AND s.epoch = p_slot_epoch[n]", "")
+	commits("ignores a reset", "k.id = left(", "false AND k.id = left(")
+
+	const unordered = "TestFastUnordered"
+	sql("share_finish_1", unordered)("ignores the lease", " AND r.member = p_lease[i]::text", "")
+	sql("share_grant_fast_1", unordered)("ignores the lock limit", `w.last - s.next_offset < w."locksMax"`, "w.last >= 0")
+
+	add("one request fails the shared call", "./queen/internal/delivery", "TestOneWorkersFault", "queen/internal/dbcall/errors.go",
+		"store.ErrUnavailable) {\n\t\treturn err", "store.ErrUnavailable) || true {\n\t\treturn err")
+	add("a pop waits with its acks", "./queen/internal/delivery", "TestAPopCommitsItsAcks", "queen/internal/delivery/pop.go", "if r.carried.pending() != nil {", "if false {")
+	add("acks are not retried", "./queen/internal/delivery", "TestAPopWithAcksSurvives", "queen/internal/delivery/fast_path.go", "claims, claimErr = nil, err", "claims, acks, claimErr = nil, nil, err")
+	add("a pop's acks are not authorized", "./queen/httpapi", "TestAPopsAcksNeed", "queen/httpapi/guard_consume.go",
+		"true\n\tresults = callAllowed(acks, cursorOf,\n\t\tfunc(c groupPartition) error { return g.requireCursor(ctx, c) },",
+		"true\n\tresults = callAllowed(acks, cursorOf,\n\t\tfunc(c groupPartition) error { return nil },")
+	add("requests wait for a hung call", "./queen/internal/groupcommit", "TestAHungCall", "queen/internal/groupcommit/queue.go", "time.NewTimer(WaitMax)", "time.NewTimer(time.Hour)")
+}
