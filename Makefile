@@ -144,16 +144,18 @@ vet: builds ## Run go vet, which lint includes, and the builds target
 	$(GO) vet ./...
 
 .PHONY: builds
-builds: ## Compile for macOS, the tests without build tags and the nested modules; check that the mutants apply
+builds: ## Compile for macOS, the tests without build tags and the nested modules; test the report; check that the mutants apply
 	GOOS=darwin $(GO) build ./...
 	$(GO) list -export -test ./... >/dev/null
 	@set -e; for mod in $$(git ls-files --cached --others --exclude-standard '*/go.mod'); do \
 		echo "$(GO) vet -C $${mod%/*} ./..."; $(GO) vet -C $${mod%/*} ./...; done
+	$(GO) test -C compat/report -vet=off .
 	$(GO) test -vet=off -tags mutant -run '^TestMutantsFit$$' ./compat/chaos
 
 .PHONY: lint
 lint: $(GOBIN)/golangci-lint ## Run golangci-lint, which includes go vet, with all build tags
 	$(GOBIN)/golangci-lint run
+	cd compat/report && $(GOBIN)/golangci-lint run
 
 .PHONY: lint-scripts
 lint-scripts: ## Lint the shell, Python and JavaScript files
@@ -183,6 +185,7 @@ test-s3: bin/test/queen ## Test S3 storage against a local SeaweedFS (ARGS='-run
 .PHONY: tidy
 tidy: ## Check that go.mod and go.sum are tidy
 	$(GO) mod tidy -diff
+	$(GO) mod tidy -C compat/report -diff
 
 .PHONY: fuzz
 fuzz: ## Run each fuzz target (FUZZTIME=30s)
@@ -293,6 +296,22 @@ bench-kafka: build ## Compare Queen with Apache Kafka (ARGS='--rounds 10 --loads
 	@.ci/need postgresql java maven
 	@$(GO) build -o bin/kafkanode ./compat/kafkanode/run
 	bin/kafkanode -as-shipped exec sh -c 'exec bin/queen bench kafka --serve --vs "$$COMPAT_SEEDS" --rounds 4 --duration 4s $(ARGS)'
+
+.PHONY: bench-river
+bench-river: build bin/report ## Compare single pushes, pops and commits with River and Kafka (AGAINST=COMMIT compares with that instead; ARGS='-rows workers')
+	@.ci/need postgresql java maven
+	@set -e; d=$$(mktemp -d); trap 'rm -rf $$d' EXIT; \
+	if [ -n '$(AGAINST)' ]; then git archive '$(AGAINST)' | tar -x -C $$d; $(GO) build -C $$d -buildvcs=false -o queen.bin ./cmd/queen; fi; \
+	bin/report -tables '^small$$' $(if $(AGAINST),-base $$d/queen.bin) $(ARGS)
+
+.PHONY: bench-report
+bench-report: build bin/report ## Measure all figures of docs/performance.md, and write its tables and chart (ARGS='-tables small')
+	@.ci/need postgresql java maven kcat openssl
+	bin/report -write $(ARGS)
+
+.PHONY: bin/report
+bin/report:
+	@$(GO) build -C compat/report -buildvcs=false -o $(CURDIR)/$@ .
 
 .PHONY: bench-singles
 bench-singles: build ## Compare Queen with Apache Kafka on records written one at a time (RECORDS=60000)

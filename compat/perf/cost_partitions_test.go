@@ -28,25 +28,47 @@ func (s *site) costOfPartitions(size costSizes) {
 	}
 }
 
-// costOfScattering measures only the loads that send one message to each of 100 partitions.
-// It is short enough to alternate between two binaries with QUEEN_BINARY.
-func (s *site) costOfScattering(size costSizes) {
-	n := 10 // small runs share a broker, so this must differ from the other parts' topics
-	if size.sized {
-		n = 100
+// costOfHeadline measures the figures of docs/performance.md.
+func (s *site) costOfHeadline(size costSizes) {
+	if !size.sized {
+		size.partitions = []int{10} // small runs share a broker, so this must differ from the other parts' topics
 	}
-	s.makeTopics(n)
-	push := s.pushes("cost-scattered", n, func(r *rand.Rand, _ int) int { return r.IntN(n) })(costHTTP)
-	s.note(strconv.Itoa(n), "push, 100 to 100 partitions", s.load(size.clients, size.span, 0, push), "")
-	s.note(strconv.Itoa(n), "produce, 1 to each of 100", s.load(size.clients, size.span, 0, s.produces(n, 1, n)), "")
+	for _, n := range size.partitions {
+		queue := fmt.Sprintf("cost-native-%d", n)
+		before, _ := harness.ResidentMB(s.t, s.p.PID())
+		s.createPartitions(size, queue, n)
+		after, _ := harness.ResidentMB(s.t, s.p.PID())
+		for _, load := range []struct {
+			name   string
+			client func(int) (turn, error)
+		}{{"Push", s.pushesToOne(queue, n)}, {"Produce", s.produces(n, 100, 1)}} {
+			c := s.load(size.clients, size.span, 0, load.client)
+			per := func(d time.Duration) float64 { return float64(d.Microseconds()) / float64(max(1, c.messages)) }
+			harness.Figure(s.t, fmt.Sprintf("%s 100 messages to one of %d partitions", load.name, n), "%.1f + %.1f µs per message", per(c.broker), per(c.db))
+		}
+		if n >= 10_000 { // fewer are lost in the other memory
+			harness.Figure(s.t, "Broker memory", "%.1f KB per partition", float64(after-before)*1024/float64(2*n))
+		}
+	}
 }
 
-func (s *site) costOf(size costSizes, n int) {
-	step, queue := strconv.Itoa(n), fmt.Sprintf("cost-native-%d", n)
-	anyOf := func(r *rand.Rand, _ int) int { return r.IntN(n) }
-	before, _ := harness.ResidentMB(s.t, s.p.PID())
+// pushesToOne returns clients that push 100 messages to one random partition.
+func (s *site) pushesToOne(queue string, n int) func(int) (turn, error) {
+	return func(int) (turn, error) {
+		var to int
+		return s.pusher(costHTTP, queue, 100, func(r *rand.Rand, i int) int {
+			if i == 0 {
+				to = r.IntN(n)
+			}
+			return to
+		}), nil
+	}
+}
 
-	// HTTP partitions are created by their first push, and Kafka topics before their first produce.
+// createPartitions writes to n partitions of a queue, and to as many of topics. HTTP partitions are
+// created by their first push, and Kafka topics before their first produce.
+func (s *site) createPartitions(size costSizes, queue string, n int) {
+	step := strconv.Itoa(n)
 	began := time.Now()
 	per := min(500, n)
 	c := s.load(min(size.clients, n), 0, 0, s.eachOnce(n, per, func(next func() int) (turn, error) {
@@ -65,21 +87,21 @@ func (s *site) costOf(size costSizes, n int) {
 	s.note(step, "produce, first records", s.load(min(size.clients, n), 0, 0, s.eachOnce(n, 100, func(next func() int) (turn, error) {
 		return s.producesFrom(n, 1, 100, func(*rand.Rand) int { return next() % n })(0)
 	})), "")
+}
+
+func (s *site) costOf(size costSizes, n int) {
+	step, queue := strconv.Itoa(n), fmt.Sprintf("cost-native-%d", n)
+	anyOf := func(r *rand.Rand, _ int) int { return r.IntN(n) }
+	before, _ := harness.ResidentMB(s.t, s.p.PID())
+
+	s.createPartitions(size, queue, n)
 	made, _ := harness.ResidentMB(s.t, s.p.PID())
 
 	to1 := s.flat
 	if n == 1 {
 		to1 = s.note // not comparable: all clients' writes share one partition's flushes
 	}
-	to1(step, "push, 100 to a partition", s.load(size.clients, size.span, 0, func(int) (turn, error) {
-		var to int
-		return s.pusher(costHTTP, queue, 100, func(r *rand.Rand, i int) int {
-			if i == 0 {
-				to = r.IntN(n)
-			}
-			return to
-		}), nil
-	}), "")
+	to1(step, "push, 100 to a partition", s.load(size.clients, size.span, 0, s.pushesToOne(queue, n)), "")
 	s.note(step, "push, 100 to 100 partitions", s.load(size.clients, size.span, 0, s.pushes(queue, 100, anyOf)(costHTTP)), "")
 	to1(step, "produce, 100 to a partition", s.load(size.clients, size.span, 0, s.produces(n, 100, 1)), "")
 	s.note(step, "produce, 1 to each of 100", s.load(size.clients, size.span, 0, s.produces(n, 1, 100)), "")

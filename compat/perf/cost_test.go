@@ -86,7 +86,7 @@ func TestCost(t *testing.T) {
 		run         func(s *site, size costSizes)
 	}{
 		{"partitions", "Cost as partitions grow", (*site).costOfPartitions},
-		{"scattered", "Cost of scattered writes", (*site).costOfScattering},
+		{"headline", "Cost of the loads in the manual", (*site).costOfHeadline},
 		{"connections", "Cost as connections grow", (*site).costOfConnections},
 		{"log", "Cost as the log grows", (*site).costOfTheLog}, // last, because it restarts the broker
 	} {

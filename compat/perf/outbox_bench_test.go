@@ -60,7 +60,7 @@ func TestOutboxBench(t *testing.T) {
 		})
 	}
 	run("throughput", (*outboxBench).throughput)
-	run("latency", (*outboxBench).latency)
+	run("latency", func(b *outboxBench) { b.latency("") })
 	run("backlog", (*outboxBench).backlog)
 	run("snapshot", (*outboxBench).snapshot)
 }
@@ -126,11 +126,11 @@ func (b *outboxBench) throughput() {
 		ratios = append(ratios, pushed/plain)
 	}
 	slices.Sort(ratios)
-	b.Logf("push/INSERT with %d writers, including the broker's work: median %.2f (%.2f to %.2f)", outboxWriters, ratios[2], ratios[0], ratios[4])
+	harness.Figure(b.T, "Transactions with `push` against a plain `INSERT`, 8 writers", "%.2f (%.2f–%.2f)", ratios[2], ratios[0], ratios[4])
 }
 
 // latency measures from just before COMMIT is sent until a Kafka consumer has the record.
-func (b *outboxBench) latency() {
+func (b *outboxBench) latency(when string) {
 	const rate = 1000
 	sent := make([]atomic.Int64, int(rate*b.span.Seconds()))
 	b.exec(b.admin, `SELECT queen.push('timed', '0')`)
@@ -164,25 +164,28 @@ func (b *outboxBench) latency() {
 		}
 	}
 	slices.Sort(ms)
-	b.Logf("commit to consumer at %.0f/s: p50 %.1f ms, p99 %.1f ms", float64(len(ms))/time.Since(began).Seconds(), ms[len(ms)/2], ms[len(ms)*99/100])
+	harness.Figure(b.T, "Commit to consumer"+when, "p50 %.1f ms, p99 %.1f ms, at %.0f transactions/s", ms[len(ms)/2], ms[len(ms)*99/100], float64(len(ms))/time.Since(began).Seconds())
 }
 
 func (b *outboxBench) backlog() {
 	rows := cmp.Or(os.Getenv("OUTBOX_ROWS"), "1000000")
-	before, _ := harness.ResidentMB(b.T, b.broker.PID())
 	b.exec(b.admin, `SELECT count(queen.push('events', $1::jsonb, n::text)) FROM generate_series(1, $2::text::integer) n`, outboxPayload, rows)
 	began := time.Now()
 	b.drain()
 	_, peak := harness.ResidentMB(b.T, b.broker.PID())
-	b.Logf("%s rows drained in %.1f s; broker RSS %d MB before, %d MB at the peak, including its caches", rows, time.Since(began).Seconds(), before, peak)
+	harness.Figure(b.T, "Draining "+rows+" rows", "%.0f s, with a peak RSS of %d MB", time.Since(began).Seconds(), peak)
 }
 
 func (b *outboxBench) snapshot() {
 	span, began := b.duration("SNAPSHOT_TIME", "5m"), time.Now()
 	b.exec(harness.Database(b.Context(), b.T, b.dir), `BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT pg_current_xact_id()`)
+	var rates []float64
+	var backlog int64
 	for range 5 {
-		rate := b.saturate(outboxPush, span/5)
-		b.Logf("snapshot %.0f s old: push %.0f/s, backlog at the end %d", time.Since(began).Seconds(), rate, b.drain())
+		rates = append(rates, b.saturate(outboxPush, span/5))
+		backlog = max(backlog, b.drain())
 	}
-	b.latency()
+	harness.Figure(b.T, fmt.Sprintf("8 writers beside a snapshot held for %.0f s", time.Since(began).Seconds()),
+		"%.0f transactions/s in the first fifth and %.0f in the last; a backlog of at most %d rows", rates[0], rates[4], backlog)
+	b.latency(", beside that snapshot")
 }

@@ -139,8 +139,9 @@ func TestTenMillionIDs(t *testing.T) {
 	p := harness.Start(t, broker.Config{DataDir: dir})
 	began := time.Now()
 	fillIDs(ctx, t, p, "big", "p", sizedIDs)
-	t.Logf("%d ids stored in %s; cache %.1f MB, %.2f bytes per id", sizedIDs, time.Since(began).Round(time.Second),
-		metric(ctx, t, p, "queen_dedup_cache_bytes")/(1<<20), metric(ctx, t, p, "queen_dedup_cache_bytes")/metric(ctx, t, p, "queen_dedup_cache_hashes"))
+	t.Logf("%d ids stored in %s", sizedIDs, time.Since(began).Round(time.Second))
+	harness.Figure(t, "Cache memory with ten million ids in one partition", "%.1f bytes per id",
+		metric(ctx, t, p, "queen_dedup_cache_bytes")/metric(ctx, t, p, "queen_dedup_cache_hashes"))
 	next := int64(sizedIDs)
 	one := func() time.Duration {
 		took := pushIDs(ctx, t, p, "big", repeat("p", 100), next)
@@ -151,13 +152,12 @@ func TestTenMillionIDs(t *testing.T) {
 	p = harness.Restarted(t, p, dir)
 	began = time.Now()
 	first := one()
-	slowest, pushes := first, 1
+	slowest := first
 	for metric(ctx, t, p, "queen_dedup_cache_answers_total", `mode="vouched"`) == 0 {
 		slowest = max(slowest, one())
-		pushes++
 	}
-	t.Logf("after a restart: first push of 100 in %s, cache warm after %s; %d pushes until then, the slowest %s",
-		first, time.Since(began).Round(10*time.Millisecond), pushes, slowest)
+	harness.Figure(t, "Pushes of 100 to it after a restart", "The first takes %d ms and the slowest %d ms. The cache is warm after %.1f s",
+		first.Milliseconds(), slowest.Milliseconds(), time.Since(began).Seconds())
 	if first >= time.Second {
 		t.Errorf("the first push took %s, want less than 1 s", first)
 	}
@@ -174,7 +174,7 @@ func TestTenMillionIDs(t *testing.T) {
 	for range 500 {
 		took = append(took, one())
 	}
-	t.Logf("without the cache: pushes of 100 in p50 %s, p99 %s, max %s", quantile(t, took, 0.5), quantile(t, took, 0.99), took[len(took)-1])
+	harness.Figure(t, "The same without the cache", "p50 %d ms, p99 %d ms", quantile(t, took, 0.5).Milliseconds(), quantile(t, took, 0.99).Milliseconds())
 	if p99 := quantile(t, took, 0.99); p99 >= 50*time.Millisecond {
 		t.Errorf("p99 without the cache is %s, want less than 50 ms", p99)
 	}

@@ -92,6 +92,8 @@ type Outcome struct {
 	A     SideReport  `json:"a"`
 	B     *SideReport `json:"b,omitempty"`
 	Ratio *Ratio      `json:"ratio,omitempty"`
+	// Stalled counts the pairs that were repeated because a side completed no request.
+	Stalled int `json:"stalled,omitempty"`
 }
 
 // Run prepares the sides, lets them take turns and closes them again, also when
@@ -124,6 +126,10 @@ func Run(ctx context.Context, plan Plan, a, b Side) (out Outcome, err error) {
 	}
 	for i := -plan.Discard; i < plan.Rounds; i++ {
 		pair, err := plan.pair(ctx, i, sides)
+		for n := 0; errors.Is(err, errNothingAnswered) && n < stallsMax; n++ {
+			out.Stalled++
+			pair, err = plan.pair(ctx, i, sides)
+		}
 		if err != nil {
 			return out, err
 		}
@@ -153,6 +159,9 @@ func Run(ctx context.Context, plan Plan, a, b Side) (out Outcome, err error) {
 	}
 	return out, nil
 }
+
+// stallsMax is how often in a row a pair is repeated after a stall, such as a slow fsync.
+const stallsMax = 3
 
 var errNothingAnswered = errors.New("no request completed during the measurement; increase --duration, or check that the target is working")
 

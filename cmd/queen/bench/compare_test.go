@@ -244,3 +244,35 @@ func TestReadingBackCountsEveryKindOfDamage(t *testing.T) {
 		t.Errorf("nothing wrong, and yet: %v", err)
 	}
 }
+
+// stalling is a side that completes no request in some of its rounds, counted from 1.
+type stalling struct {
+	Side
+	stalls []int
+	round  int
+}
+
+func (*stalling) Name() string                  { return "stalling" }
+func (*stalling) Clients() int                  { return 1 }
+func (*stalling) Prepare(context.Context) error { return nil }
+func (*stalling) Close(context.Context) error   { return nil }
+
+func (s *stalling) Round(_ context.Context, t Times, m *Meter) error {
+	to := m.Begin(time.Now().Add(-time.Hour), t)
+	if s.round++; !slices.Contains(s.stalls, s.round) {
+		m.Shard(0).Answered(time.Time{}, to.Add(-1), 1, 1)
+	}
+	return nil
+}
+
+func TestAStalledRoundIsRepeated(t *testing.T) {
+	t.Parallel()
+	plan := Plan{Rounds: 3, Duration: time.Second}
+	out, err := Run(t.Context(), plan, &stalling{stalls: []int{2, 3, 4}}, &stalling{stalls: []int{6}})
+	if err != nil || out.Stalled != 4 || !slices.Equal(out.Ratio.ThroughputPairs, []float64{1, 1, 1}) {
+		t.Errorf("%+v, %v; want 3 pairs and 4 stalls", out, err)
+	}
+	if _, err := Run(t.Context(), plan, &stalling{stalls: []int{2, 3, 4, 5}}, nil); !errors.Is(err, errNothingAnswered) {
+		t.Errorf("a side that stays stalled: %v", err)
+	}
+}

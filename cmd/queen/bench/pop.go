@@ -24,6 +24,8 @@ type Pop struct {
 	// Unordered lets the clients share a partition.
 	Unordered bool
 	Work      time.Duration // pause per message in a round
+	// CarryAcks sends a batch's acks with the next pop, instead of in a request of their own.
+	CarryAcks bool
 
 	group atomic.Int64 // the one that reads now
 }
@@ -43,11 +45,14 @@ func (p *Pop) Prepare(ctx context.Context) error {
 func (p *Pop) Round(ctx context.Context, t Times, m *Meter) error {
 	to := m.Begin(time.Now(), t)
 	return each(ctx, p.Connections, func(ctx context.Context, i int) error {
-		c := popper{side: p, work: p.Work}
+		c := popper{side: p, work: p.Work, carry: p.CarryAcks}
 		for shard, empty := m.Shard(i), 0; ; {
 			asked := time.Now()
-			if !asked.Before(to) || ctx.Err() != nil {
+			if ctx.Err() != nil {
 				return ctx.Err()
+			}
+			if !asked.Before(to) {
+				return c.sendAcks(ctx)
 			}
 			group := p.group.Load()
 			n, err := c.take(ctx, groupName(group), nil)
@@ -75,10 +80,13 @@ func groupName(n int64) string { return "g" + strconv.FormatInt(n, 10) }
 
 // popper is one client: its buffers.
 type popper struct {
-	side   *Pop
-	work   time.Duration
-	answer bytes.Buffer
-	ack    []byte
+	side    *Pop
+	work    time.Duration
+	carry   bool
+	answer  bytes.Buffer
+	ack     []byte
+	unacked int    // messages in ack
+	group   string // of the latest pop
 }
 
 // take pops one batch, hands it to look, and acknowledges it; it answers how
@@ -89,11 +97,26 @@ func (c *popper) take(ctx context.Context, group string, look func(answer []byte
 	if p.Unordered {
 		path += "&ordered=false"
 	}
-	got, err := p.send(ctx, http.MethodGet, path, nil, &c.answer)
+	if group != c.group {
+		if err := c.sendAcks(ctx); err != nil {
+			return 0, err
+		}
+		c.group = group
+	}
+	method, body := http.MethodGet, []byte(nil)
+	if c.unacked > 0 {
+		method, body = http.MethodPost, c.ack
+	}
+	got, err := p.send(ctx, method, path, body, &c.answer)
+	if err == nil && body != nil {
+		_, results, _ := bytes.Cut(got, []byte(`"acknowledgments":`))
+		err = c.checkAcked(results)
+	}
 	if err != nil {
 		return 0, fmt.Errorf("pop: %w", err)
 	}
-	if got == nil {
+	got, _, _ = bytes.Cut(got, []byte(`"acknowledgments":`))
+	if got == nil || bytes.Contains(got, []byte(`"messages":[]`)) {
 		return 0, nil
 	}
 	if look != nil {
@@ -106,14 +129,31 @@ func (c *popper) take(ctx context.Context, group string, look func(answer []byte
 		return 0, fmt.Errorf("pop: response has no messages: %.300s", got)
 	}
 	idle(ctx, time.Duration(n)*c.work)
-	got, err = p.send(ctx, http.MethodPost, "/api/v1/ack/batch", c.ack, &c.answer)
+	if c.unacked = n; c.carry {
+		return n, nil
+	}
+	return n, c.sendAcks(ctx)
+}
+
+// sendAcks sends the pending acks, if there are any, in a request of their own.
+func (c *popper) sendAcks(ctx context.Context) error {
+	if c.unacked == 0 {
+		return nil
+	}
+	got, err := c.side.send(ctx, http.MethodPost, "/api/v1/ack/batch", c.ack, &c.answer)
 	if err != nil {
-		return n, fmt.Errorf("ack: %w", err)
+		return fmt.Errorf("ack: %w", err)
 	}
-	if done := bytes.Count(got, []byte(`"success":true`)); done != n {
-		return n, fmt.Errorf("ack: %d of %d acknowledged: %.300s", done, n, got)
+	return c.checkAcked(got)
+}
+
+// checkAcked checks that all pending acks succeeded.
+func (c *popper) checkAcked(results []byte) error {
+	if done := bytes.Count(results, []byte(`"success":true`)); done != c.unacked {
+		return fmt.Errorf("ack: %d of %d acknowledged: %.300s", done, c.unacked, results)
 	}
-	return n, nil
+	c.unacked = 0
+	return nil
 }
 
 // acknowledge makes the body that completes every message of a pop's answer. Our

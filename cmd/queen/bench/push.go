@@ -34,6 +34,8 @@ type Push struct {
 	// Duplicates is how many of a batch's messages repeat an id that was
 	// acknowledged before; at most half of Batch. Each must be answered duplicate.
 	Duplicates int
+	// Scatter sends each message of a request to another partition.
+	Scatter bool
 	// Fill is how many ids are stored before the first round.
 	Fill int64
 	// Label says in the report what is particular about this side.
@@ -196,6 +198,9 @@ func (p *Push) appendBatch(b, value []byte, client int) (body []byte, repeated i
 		}
 		p.Payload.Fill(value, id)
 		b = p.appendItem(b, k, partition, id, value)
+		if p.Scatter {
+			partition = (partition + 1) % p.Partitions
+		}
 	}
 	return append(b, "]}"...), repeated
 }

@@ -51,6 +51,9 @@ func (r *Report) WriteText(w io.Writer) error {
 			writeRatio(w, "p99 A/B       ", *q.P99, *q.P99Spread)
 		}
 	}
+	if r.Stalled > 0 {
+		fmt.Fprintf(w, "stalled        %d rounds completed no request and were repeated\n", r.Stalled)
+	}
 	for _, s := range []*SideReport{&r.A, r.B} {
 		if s != nil && s.Verified != nil {
 			fmt.Fprintf(w, "verified       %d records of %s, count and checksum\n", s.Verified.Read, s.Name)

@@ -32,7 +32,8 @@ consume() {
 	[ "$(timeout 60 kcat -C -q -b "$1" -t singles -p 0 -o beginning -c "$2" -X fetch.wait.max.ms=5 | wc -l)" -eq "$2" ]
 }
 
-# compare LOAD RECORDS prints the pair with the median ratio, and the range.
+# compare LOAD RECORDS NAME prints the pair with the median ratio, and the range. `make bench-report`
+# copies that line to docs/performance.md.
 compare() {
 	for _ in $(seq "$pairs"); do
 		local t0=$EPOCHREALTIME
@@ -40,17 +41,17 @@ compare() {
 		local t1=$EPOCHREALTIME
 		"$1" "$kafka" "$2"
 		echo "$t0 $t1 $EPOCHREALTIME"
-	done | awk -v n="$2" '{ printf "%.2f %d %d\n", ($3-$2)/($2-$1), n/($2-$1), n/($3-$2) }' | sort -n |
-		awk -v name="$1" '{ r[NR]=$1; q[NR]=$2; k[NR]=$3 }
-			END { m=(NR+1)/2; printf "%s: %s (%s to %s), %d against %d records/s\n", name, r[m], r[1], r[NR], q[m], k[m] }'
+	done | awk -v n="$2" '{ printf "%.2f %d\n", ($3-$2)/($2-$1), n/($2-$1) }' | sort -n |
+		awk -v name="$3" '{ r[NR]=$1; q[NR]=$2 }
+			END { m=(NR+1)/2; printf "figure: %s | %d records/s, or %s (%s–%s) of Kafka\n", name, q[m], r[m], r[1], r[NR] }'
 }
 
 export LC_ALL=C
 trap 'stop || true; rm -rf "$dir"' EXIT
 batch=$((records / pairs))
 start --merge-after 2s
-compare produce "$batch"
+compare produce "$batch" 'Produce with kcat'
 sleep 5 # until the last records are merged
 stop
 start
-compare consume $((batch * pairs))
+compare consume $((batch * pairs)) 'Consume with kcat, after merging and a restart'

@@ -75,14 +75,7 @@ func (x *Txn) transact(ctx context.Context, client int, shard *Shard) error {
 	if err := p.client.BeginTransaction(); err != nil {
 		return fmt.Errorf("begin a transaction: %w", err)
 	}
-	for i := 0; i < x.Records && p.failed.Load() == nil; i++ {
-		s := p.spare.Get().(*sent)
-		s.record = kgo.Record{Value: s.record.Value, Partition: int32(p.next % uint64(x.Partitions))}
-		x.Payload.Fill(s.record.Value, idOf(client, p.next))
-		p.next++
-		p.client.Produce(ctx, &s.record, func(_ *kgo.Record, err error) { p.answered(s, err) })
-	}
-	if err := p.flush(ctx); err != nil {
+	if err := x.produceInTurn(ctx, client, x.Records); err != nil {
 		return err
 	}
 	if x.Visibility {

@@ -148,3 +148,9 @@ func ps(t *testing.T, args ...string) string {
 	}
 	return string(out)
 }
+
+// Figure logs a measurement in the form that `make bench-report` copies to docs/performance.md.
+func Figure(t *testing.T, measure, format string, args ...any) {
+	t.Helper()
+	t.Logf("figure: %s | %s", measure, fmt.Sprintf(format, args...))
+}

@@ -1,0 +1,20 @@
+// Command report measures the figures of docs/performance.md. Run it with `make bench-report`, or
+// print only the small operations with `make bench-river`. It is a module of its own, so that
+// Queen does not depend on River.
+//
+// A table lists comparisons, each of a load on Queen and on a peer in alternating rounds. The loads
+// and the statistics are those of `queen bench`.
+//
+//	tables.go      the tables of the page
+//	small.go       the loads of single messages, jobs and commits
+//	streams.go     Kafka loads
+//	river.go       River's loads
+//	secured.go     a broker with login, TLS and ACLs
+//	programs.go    figures that tests and scripts measure
+//	comparison.go  running one comparison
+//	lab.go         starting and stopping the servers
+//	delay.go       a proxy that lengthens the database's round trip
+//	memory.go      a process's peak memory
+//	markdown.go    formatting the tables and updating the page
+//	chart.go       the chart
+package main

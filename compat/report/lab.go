@@ -1,0 +1,165 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"queenmq/cmd/queen/bench"
+	"queenmq/compat/broker"
+	"queenmq/compat/kafkanode"
+	"queenmq/compat/login"
+	"queenmq/store/localpg"
+)
+
+// addedRoundTrip is the delay of a database on a managed service.
+const addedRoundTrip = time.Millisecond
+
+// lab runs the servers that are measured. All but Kafka use one embedded PostgreSQL, each with a
+// database of its own.
+type lab struct {
+	options
+	dataDir string
+	pg      broker.PG
+	db      *bench.Database
+	delay   *delayProxy
+	kafka   *kafkanode.Node // started on first use, and then kept so that it stays warm
+	warm    map[string]bool // the kinds of load that Kafka has had
+	serial  int
+	cleanup []func() error // run in reverse order
+}
+
+func startLab(ctx context.Context, o options) (l *lab, err error) {
+	l = &lab{options: o, warm: map[string]bool{}}
+	if l.dataDir, err = l.tempDir(); err != nil {
+		return l, err
+	}
+	server, err := localpg.Start(ctx, localpg.Config{DataDir: l.dataDir})
+	if err != nil {
+		return l, err
+	}
+	l.onClose(func() error { return server.Stop(context.WithoutCancel(ctx)) })
+	if l.pg, err = broker.Postgres(l.dataDir); err != nil {
+		return l, err
+	}
+	if l.db, err = bench.OpenDatabase(ctx, l.pg.URL(), "report"); err != nil {
+		return l, err
+	}
+	l.onClose(func() error { return l.db.Close(context.WithoutCancel(ctx)) })
+	if l.delay, err = startDelayProxy(ctx, l.pg.Socket(), addedRoundTrip); err != nil {
+		return l, err
+	}
+	l.onClose(l.delay.close)
+	return l, nil
+}
+
+func (l *lab) onClose(f func() error) { l.cleanup = append(l.cleanup, f) }
+
+// scope returns a function that stops everything started after this call, except Kafka.
+func (l *lab) scope() func() error {
+	n := len(l.cleanup)
+	return func() (err error) {
+		for _, f := range slices.Backward(l.cleanup[n:]) {
+			err = errors.Join(err, f())
+		}
+		l.cleanup = l.cleanup[:n]
+		return err
+	}
+}
+
+func (l *lab) close() (err error) {
+	if l.kafka != nil {
+		err = l.kafka.Stop()
+	}
+	for _, f := range slices.Backward(l.cleanup) {
+		err = errors.Join(err, f())
+	}
+	return err
+}
+
+func (l *lab) tempDir() (string, error) {
+	dir, err := broker.NewDataDir()
+	if err == nil {
+		l.onClose(func() error { return broker.Discard(dir) })
+	}
+	return dir, err
+}
+
+// name returns a new name for a topic, queue or database.
+func (l *lab) name() string {
+	l.serial++
+	return fmt.Sprintf("bench%d", l.serial)
+}
+
+func (l *lab) exec(ctx context.Context, databaseURL, sql string) error {
+	conn, err := pgx.Connect(ctx, databaseURL)
+	if err != nil {
+		return err
+	}
+	defer conn.Close(ctx)
+	_, err = conn.Exec(ctx, sql)
+	return err
+}
+
+// newDatabase creates a database and returns its URL. With delayed, the URL is the proxy's.
+func (l *lab) newDatabase(ctx context.Context, delayed bool) (string, error) {
+	name := l.name()
+	if err := l.exec(ctx, l.pg.URL(), "CREATE DATABASE "+name); err != nil {
+		return "", err
+	}
+	l.onClose(func() error {
+		return l.exec(context.WithoutCancel(ctx), l.pg.URL(), "DROP DATABASE "+name+" WITH (FORCE)")
+	})
+	location := l.pg.URL()
+	if delayed {
+		location = l.pg.URLAt(l.delay.addr())
+	}
+	u, err := url.Parse(location)
+	if err != nil {
+		return "", err
+	}
+	u.Path = "/" + name
+	return u.String(), nil
+}
+
+// target is a running server. Fields that it has no use for are empty.
+type target struct {
+	kafka, http string // host:port
+	database    string // URL
+	process     *broker.Process
+	login       *login.Config // nil for open listeners
+	older       bool          // it is the -base binary
+}
+
+// startBroker runs a Queen binary on a new database.
+func (l *lab) startBroker(ctx context.Context, binary string, delayed bool, args ...string) (t target, err error) {
+	if t.database, err = l.newDatabase(ctx, delayed); err != nil {
+		return t, err
+	}
+	t.older = binary != l.queen
+	dir, err := l.tempDir()
+	if err != nil {
+		return t, err
+	}
+	p, err := broker.Start(ctx, broker.Config{Binary: binary, DataDir: dir, DatabaseURL: t.database, Args: args})
+	if err != nil {
+		return t, err
+	}
+	l.onClose(p.Kill)
+	t.kafka, t.http, t.process = p.Kafka, p.HTTP, p
+	return t, nil
+}
+
+func (l *lab) startKafka(ctx context.Context) (t target, err error) {
+	if l.kafka == nil {
+		if l.kafka, err = kafkanode.Start(ctx, kafkanode.AsShipped()); err != nil {
+			return t, err
+		}
+	}
+	return target{kafka: l.kafka.Addr}, nil
+}

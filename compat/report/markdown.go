@@ -1,0 +1,130 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"queenmq/cmd/queen/bench"
+)
+
+// conditions describes the commit, the machine and the rounds.
+func (l *lab) conditions(ctx context.Context) (string, error) {
+	c := bench.Machine()
+	if err := c.AskDatabase(ctx, l.db, l.dataDir); err != nil {
+		return "", err
+	}
+	commit, err := exec.CommandContext(ctx, "git", "-C", l.root, "describe", "--always", "--dirty").Output()
+	if err != nil {
+		return "", fmt.Errorf("find the commit: %w", err)
+	}
+	version, _, _ := strings.Cut(c.PostgreSQL["server_version"], " ")
+	text := fmt.Sprintf("Commit %s on %d cores (%s), with PostgreSQL %s", strings.TrimSpace(string(commit)), c.Cores, c.Processor, version)
+	if c.Disk != nil {
+		text += fmt.Sprintf(" and a median fsync of %.2f ms", c.Disk.FsyncP50MS)
+	}
+	return text + fmt.Sprintf(". Each ratio is from %d pairs of %s.\n", l.rounds, l.duration), nil
+}
+
+// formatTable returns a table's Markdown.
+func formatTable(t table, rows []row, figures []figure) string {
+	var b strings.Builder
+	if len(rows) > 0 && t.delayed {
+		b.WriteString("| Load | Queen | Against | Ratio | With 1 ms more | Peak RSS |\n|---|---:|---|---:|---:|---:|\n")
+	} else if len(rows) > 0 {
+		b.WriteString("| Load | Queen | Against | Ratio | Peak RSS |\n|---|---:|---|---:|---:|\n")
+	}
+	for _, r := range rows {
+		for _, m := range measuresOf(r.comparison) {
+			cells := []string{r.name + m.suffix, m.value(r.result.A.Median), r.against.name, m.format(&r.result)}
+			if r.delayed != nil {
+				cells = append(cells, m.format(r.delayed))
+			}
+			fmt.Fprintf(&b, "| %s | %d MB |\n", strings.Join(cells, " | "), r.result.peakRSS/1e6)
+		}
+	}
+	if len(figures) > 0 {
+		if len(rows) > 0 {
+			b.WriteString("\n")
+		}
+		b.WriteString("| Measure | Result |\n|---|---|\n")
+	}
+	for _, f := range figures {
+		fmt.Fprintf(&b, "| %s | %s |\n", f.measure, f.result)
+	}
+	return b.String()
+}
+
+// measure is one line of a comparison.
+type measure struct {
+	suffix string
+	value  func(bench.Round) string
+	ratio  func(*bench.Ratio) (float64, bench.Spread)
+}
+
+func measuresOf(c comparison) []measure {
+	if !c.latency {
+		return []measure{{
+			value: func(r bench.Round) string { return rounded(r.RecordsPerSecond/float64(max(c.records, 1))) + "/s" },
+			ratio: func(r *bench.Ratio) (float64, bench.Spread) { return r.Throughput, r.ThroughputSpread },
+		}}
+	}
+	return []measure{
+		{", p50", func(r bench.Round) string { return fmt.Sprintf("%.1f ms", r.LatencyMS.P50) }, func(r *bench.Ratio) (float64, bench.Spread) { return *r.P50, *r.P50Spread }},
+		{", p99", func(r bench.Round) string { return fmt.Sprintf("%.1f ms", r.LatencyMS.P99) }, func(r *bench.Ratio) (float64, bench.Spread) { return *r.P99, *r.P99Spread }},
+	}
+}
+
+// format returns the median ratio and its range.
+func (m measure) format(r *result) string {
+	median, spread := m.ratio(r.Ratio)
+	text := fmt.Sprintf("%.2f (%.2f–%.2f)", median, spread.Min, spread.Max)
+	if r.Stalled > 0 {
+		text += fmt.Sprintf(", %d stalled", r.Stalled)
+	}
+	return text
+}
+
+// rounded returns a rate with two significant digits and separated thousands.
+func rounded(rate float64) string {
+	rate, _ = strconv.ParseFloat(fmt.Sprintf("%.1e", rate), 64)
+	text := fmt.Sprintf("%.0f", rate)
+	for i := len(text) - 3; i > 0; i -= 3 {
+		text = text[:i] + "," + text[i:]
+	}
+	return text
+}
+
+// writeTable puts a table and its conditions into the page, and writes the chart if it shows any row.
+func writeTable(root string, t table, text, conditions string, rows []row) error {
+	path := filepath.Join(root, "docs", "performance.md")
+	old, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	page, err := replaceGenerated(string(old), t.name, text)
+	if err == nil {
+		page, err = replaceGenerated(page, "conditions", conditions)
+	}
+	if err == nil {
+		err = os.WriteFile(path, []byte(page), 0o644)
+	}
+	if svg := chart(rows); err == nil && svg != "" {
+		err = os.WriteFile(filepath.Join(root, "docs", "images", "performance.svg"), []byte(svg), 0o644)
+	}
+	return err
+}
+
+// replaceGenerated replaces the text between the markers of a name.
+func replaceGenerated(page, name, text string) (string, error) {
+	at := regexp.MustCompile(`(?s)<!-- generated: ` + regexp.QuoteMeta(name) + ` -->\n(.*?)<!-- /generated -->`).FindStringSubmatchIndex(page)
+	if at == nil {
+		return "", fmt.Errorf("docs/performance.md has no place for %q; add the lines <!-- generated: %s --> and <!-- /generated -->", name, name)
+	}
+	return page[:at[2]] + text + page[at[3]:], nil
+}

@@ -1,0 +1,56 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"syscall"
+)
+
+// figure is a measurement that is not a comparison of this package.
+type figure struct{ measure, result string }
+
+// figureLine matches a line by which a program reports a figure. See harness.Figure.
+var figureLine = regexp.MustCompile(`(?m)figure: (.+) \| (.+)$`)
+
+// figuresOf runs a command in the repository and returns the figures that it prints.
+func (l *lab) figuresOf(ctx context.Context, env []string, name string, args ...string) (figures []figure, _ error) {
+	cmd := exec.CommandContext(ctx, name, args...)
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // so that it stops its servers
+	cmd.Dir, cmd.Env = l.root, append(append(os.Environ(), env...), "QUEEN_BINARY="+l.queen)
+	out, err := cmd.CombinedOutput()
+	for _, m := range figureLine.FindAllStringSubmatch(string(out), -1) {
+		figures = append(figures, figure{m[1], m[2]})
+	}
+	if err != nil || figures == nil {
+		return figures, fmt.Errorf("%s failed or printed no figure (%v):\n%s", cmd, err, out) //nolint:errorlint // err may be nil
+	}
+	return figures, nil
+}
+
+// perfTest runs a test of package compat/perf.
+func (l *lab) perfTest(ctx context.Context, tag, test string, env ...string) ([]figure, error) {
+	return l.figuresOf(ctx, env, "go", "test", "-count=1", "-v", "-vet=off", "-timeout=1h", "-tags", tag, "-run", "^"+test+"$", "./compat/perf")
+}
+
+func tenMillionIDs(ctx context.Context, l *lab) ([]figure, error) {
+	return l.perfTest(ctx, "size", "TestTenMillionIDs")
+}
+
+func outbox(ctx context.Context, l *lab) ([]figure, error) {
+	return l.perfTest(ctx, "outboxbench", "TestOutboxBench", "OUTBOX_TIME="+l.duration.String(), "SNAPSHOT_TIME=1m")
+}
+
+func scaling(ctx context.Context, l *lab) ([]figure, error) {
+	return l.perfTest(ctx, "cost", "TestCost", "SCALE=headline:100,100000")
+}
+
+func mergedReads(ctx context.Context, l *lab) ([]figure, error) {
+	kafka, err := l.startKafka(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return l.figuresOf(ctx, []string{"COMPAT_SEEDS=" + kafka.kafka, "RECORDS=30000"}, "cmd/queen/bench/singles.sh")
+}

@@ -1,0 +1,105 @@
+package main
+
+import (
+	"bufio"
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"queenmq/cmd/queen/bench"
+)
+
+func TestThePageHasAPlaceForEachTableAndNoOther(t *testing.T) {
+	page, err := os.ReadFile("../../docs/performance.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := "conditions"
+	for _, table := range tables() {
+		want += " " + table.name
+	}
+	var got []string
+	for _, m := range regexp.MustCompile(`<!-- generated: (\w+) -->`).FindAllSubmatch(page, -1) {
+		got = append(got, string(m[1]))
+	}
+	if strings.Join(got, " ") != want {
+		t.Errorf("the page has %v, want %s", got, want)
+	}
+}
+
+func TestATableIsWrittenBetweenItsMarkers(t *testing.T) {
+	root := t.TempDir()
+	path := filepath.Join(root, "docs", "performance.md")
+	const page = "<!-- generated: conditions -->\n<!-- /generated -->\ntext\n<!-- generated: small -->\nold\n<!-- /generated -->\n"
+	if err := os.MkdirAll(filepath.Join(root, "docs", "images"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(path, []byte(page), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	measured := result{peakRSS: 70e6, Outcome: bench.Outcome{
+		A: bench.SideReport{Median: bench.Round{RecordsPerSecond: 12_345_678}}, Stalled: 1,
+		Ratio: &bench.Ratio{Throughput: 0.5, ThroughputSpread: bench.Spread{Min: 0.25, Max: 2}},
+	}}
+	small := table{name: "small"}
+	rows := []row{{comparison: comparison{name: "a < b", against: riverPeer, records: 10, chart: true}, result: measured}}
+	if err := writeTable(root, small, formatTable(small, rows, nil), "machine\n", rows); err != nil {
+		t.Fatal(err)
+	}
+	got, _ := os.ReadFile(path)
+	if want := `<!-- generated: conditions -->
+machine
+<!-- /generated -->
+text
+<!-- generated: small -->
+| Load | Queen | Against | Ratio | Peak RSS |
+|---|---:|---|---:|---:|
+| a < b | 1,200,000/s | River | 0.50 (0.25–2.00), 1 stalled | 70 MB |
+<!-- /generated -->
+`; string(got) != want {
+		t.Errorf("the page is\n%s\nwant\n%s", got, want)
+	}
+	// Half is one doubling to the left of the axis.
+	if svg, _ := os.ReadFile(filepath.Join(root, "docs", "images", "performance.svg")); !strings.Contains(string(svg), `a &lt; b (River)</text><rect x="560" y="60" width="50"`) {
+		t.Errorf("the chart is\n%s", svg)
+	}
+	if err := writeTable(root, table{name: "other"}, "", "", nil); err == nil {
+		t.Error("a table without markers was accepted")
+	}
+}
+
+func TestTheProxyDelaysResponses(t *testing.T) {
+	const delay = 50 * time.Millisecond
+	socket := filepath.Join(t.TempDir(), "s")
+	server, err := new(net.ListenConfig).Listen(t.Context(), "unix", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.Close()
+	go func() {
+		if c, err := server.Accept(); err == nil {
+			defer c.Close()
+			line, _ := bufio.NewReader(c).ReadString('\n')
+			_, _ = c.Write([]byte("re " + line))
+		}
+	}()
+	proxy, err := startDelayProxy(t.Context(), socket, delay)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = proxy.close() }()
+	c, err := new(net.Dialer).DialContext(t.Context(), "tcp", proxy.addr())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	began := time.Now()
+	_, _ = c.Write([]byte("a\n"))
+	if line, err := bufio.NewReader(c).ReadString('\n'); line != "re a\n" || time.Since(began) < delay {
+		t.Errorf("%q, %v after %v", line, err, time.Since(began))
+	}
+}

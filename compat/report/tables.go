@@ -1,0 +1,141 @@
+package main
+
+import (
+	"context"
+	"fmt"
+
+	"queenmq/cmd/queen/bench"
+)
+
+// table is a generated part of the page: comparisons, then the figures of a program.
+type table struct {
+	name        string // as in the page's marker
+	comparisons []comparison
+	delayed     bool // also measure each comparison with the longer round trip
+	program     func(context.Context, *lab) ([]figure, error)
+}
+
+func tables() []table {
+	return []table{
+		{name: "small", comparisons: smallOperations(), delayed: true},
+		{name: "clients", comparisons: moreClients()},
+		{name: "kafka", comparisons: againstKafka()},
+		{name: "objects", comparisons: objectStorage()},
+		{name: "transactions", comparisons: kafkaTransactions()},
+		{name: "share", comparisons: shareGroups()},
+		{name: "dedup", comparisons: deduplication(), program: tenMillionIDs},
+		{name: "postgresql", comparisons: againstPostgreSQL()},
+		{name: "security", comparisons: security()},
+		{name: "merging", program: mergedReads},
+		{name: "outbox", program: outbox},
+		{name: "scaling", program: scaling},
+	}
+}
+
+func againstKafka() (all []comparison) {
+	for _, s := range []stream{
+		{kind: bench.JSON, size: 1024, partitions: 1},
+		{kind: bench.JSON, size: 1024, partitions: 100},
+		{kind: bench.JSON, size: 100, partitions: 100, compression: "lz4"},
+		{kind: bench.Random, size: 1024, partitions: 12},
+	} {
+		name := "Produce " + s.String()
+		all = append(all,
+			comparison{name: name, load: produce(s), against: syncingPeer, other: produce(s.syncing())},
+			comparison{name: name, load: produce(s), against: kafkaPeer})
+	}
+	json, random := stream{kind: bench.JSON, size: 1024, partitions: 100}, stream{kind: bench.Random, size: 1024, partitions: 12}
+	return append(all,
+		comparison{name: "Consume 128 MB of " + json.String(), load: consume(json, 128), against: kafkaPeer},
+		comparison{name: "Consume 512 MB of " + random.String() + ", from PostgreSQL", load: consume(random, 512), against: kafkaPeer, start: withFlags("--read-cache-mb=0")},
+		comparison{name: "Latency at 5,000 records/s, 100 partitions", load: endToEnd(json), against: syncingPeer, other: endToEnd(json.syncing()), latency: true},
+		comparison{name: "Latency at 5,000 records/s, 100 partitions", load: endToEnd(json), against: kafkaPeer, latency: true})
+}
+
+func objectStorage() []comparison {
+	plain := stream{kind: bench.Random, size: 1024, partitions: 12}
+	direct, inDatabase := plain.with("queen.storage", "direct"), plain.with("queen.storage", "database")
+	all := []comparison{
+		{name: "Produce", load: produce(direct), against: peer{name: "A `database` topic"}, other: produce(inDatabase)},
+		{name: "Produce", load: produce(direct), against: syncingPeer, other: produce(plain.syncing())},
+		{name: "Produce", load: produce(direct), against: kafkaPeer, other: produce(plain)},
+		{name: "Consume 1 GB", load: consume(direct, 1000), against: kafkaPeer, other: consume(plain, 1000)},
+		{name: "Latency at 5,000 records/s", load: endToEnd(direct), against: peer{name: "A `database` topic"}, other: endToEnd(inDatabase), latency: true},
+	}
+	for i := range all {
+		all[i].start = func(ctx context.Context, l *lab) (target, error) {
+			dir, err := l.tempDir()
+			if err != nil {
+				return target{}, err
+			}
+			return l.startBroker(ctx, l.queen, false, "--object-store=file://"+dir)
+		}
+	}
+	return all
+}
+
+func kafkaTransactions() []comparison {
+	return []comparison{
+		{name: "1 partition, 1 producer", load: transactions(1, 1, false), against: kafkaPeer, records: txnRecords},
+		{name: "1 partition, 8 producers", load: transactions(8, 1, false), against: kafkaPeer, records: txnRecords},
+		{name: "10 partitions, 1 producer", load: transactions(1, 10, false), against: kafkaPeer, records: txnRecords},
+		{name: "Commit to visibility, 10 partitions", load: transactions(1, 10, true), against: kafkaPeer, latency: true},
+	}
+}
+
+func shareGroups() []comparison {
+	slowJobs := func(n int) load {
+		return func(l *lab, t target) bench.Side {
+			return &bench.Pop{Push: newPush(l, t, n, 100, 1), Messages: 10_000, Take: 1, Unordered: true, Work: slowJob}
+		}
+	}
+	return []comparison{
+		{name: "8 share consumers, 100 records per fetch", load: shareConsume, against: kafkaPeer},
+		{name: fmt.Sprint("8 unordered workers, jobs of ", slowJob.Milliseconds(), " ms"), load: slowJobs(8), against: peer{name: "1 worker"}, other: slowJobs(1)},
+	}
+}
+
+// batches is a load of 8 clients that push batches of 100 messages of 256 B.
+func batches(change func(*bench.Push)) load {
+	return func(l *lab, t target) bench.Side {
+		p := newPush(l, t, 8, 100, 12)
+		p.Payload = payload(bench.Text, 256)
+		change(p)
+		return p
+	}
+}
+
+func deduplication() []comparison {
+	filled, noWindow := batches(func(p *bench.Push) { p.Fill = 1e6 }), batches(func(p *bench.Push) { p.Window = 0 })
+	return []comparison{
+		{name: "A window with a million ids", load: filled, against: peer{name: "No window"}, other: noWindow, light: true},
+		{name: "The same, and half are duplicates", load: batches(func(p *bench.Push) { p.Fill, p.Duplicates = 1e6, 50 }), against: peer{name: "No duplicates"}, other: filled, light: true},
+		{name: "A million ids, without the cache", load: filled, against: peer{name: "No window"}, other: noWindow, start: withFlags("--no-dedup-cache")},
+	}
+}
+
+func againstPostgreSQL() []comparison {
+	random := stream{kind: bench.Random, size: 1024, partitions: 12}
+	return []comparison{
+		{name: "Produce " + random.String(), load: produce(random), against: peer{name: "`baseline`"}, other: func(l *lab, _ target) bench.Side {
+			return &bench.Baseline{DB: l.db, Payload: payload(bench.Random, 1024), Connections: 8, Duration: l.duration / 2}
+		}},
+		{name: "Push batches of 100", load: batches(func(*bench.Push) {}), against: peer{name: "`rows`"}, other: func(l *lab, _ target) bench.Side {
+			return &bench.Rows{DB: l.db, Partitions: 12, Batch: 100, Connections: 8, Payload: payload(bench.Text, 256), IDs: bench.UUIDs}
+		}},
+	}
+}
+
+func security() []comparison {
+	open := otherQueen("An open broker", "")
+	random := stream{kind: bench.Random, size: 1024, partitions: 12}
+	return []comparison{
+		{name: "Produce " + random.String(), load: produce(random), against: open, start: startSecured},
+		{name: "Push batches of 100", load: batches(func(*bench.Push) {}), against: open, start: startSecured, light: true},
+	}
+}
+
+// withFlags starts the measured broker with further flags.
+func withFlags(args ...string) func(context.Context, *lab) (target, error) {
+	return func(ctx context.Context, l *lab) (target, error) { return l.startBroker(ctx, l.queen, false, args...) }
+}
