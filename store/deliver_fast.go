@@ -50,11 +50,12 @@ type FastClaim struct {
 	Held *SegmentVersion
 }
 
-// SegmentVersion identifies the records of a segment of a partition. Compaction changes the size.
+// SegmentVersion identifies the records of a segment of a partition. Merging changes its offsets, and
+// compaction its size.
 type SegmentVersion struct {
-	Epoch int32 // the database epoch
-	End   int64
-	Size  int
+	Epoch     int32 // the database epoch
+	Base, End int64
+	Size      int
 }
 
 // Delivered is the result of DeliverFast. A nil element was not applied: send it to Ack or Claim.
@@ -102,23 +103,29 @@ func (db *DB) DeliverFast(ctx context.Context, call uuid.UUID, acks []RangeAck, 
 func (db *DB) LoadClaim(ctx context.Context, c *Claim) { db.loadObjects(ctx, c.Segments) }
 
 func deliverFastArgs(call uuid.UUID, acks []RangeAck, claims []FastClaim, epoch int32) []any {
-	n := len(acks)
-	ackGroups, ackPartitions, ackLeases := make([]string, n), make([]int64, n), make(pgbinary.UUIDArray, n)
-	firsts, lasts := make([]int64, n), make([]int64, n)
-	for i, a := range acks {
-		ackGroups[i], ackPartitions[i], ackLeases[i], firsts[i], lasts[i] = a.Group, a.Partition, a.Lease, a.First, a.Last
-	}
-	n = len(claims)
-	groups, partitions, leases, leaseMs := make([]string, n), make([]int64, n), make(pgbinary.UUIDArray, n), make([]int64, n)
-	batches, bytes, heldEnds, heldSizes := make([]int32, n), make([]int64, n), make([]int64, n), make([]int32, n)
-	for i, c := range claims {
-		groups[i], partitions[i], leases[i], leaseMs[i] = c.Group, c.Partitions[0], c.Lease, c.LeaseFor.Milliseconds()
-		batches[i], bytes[i], heldEnds[i] = int32(c.Batch), int64(c.MaxBytes), -1
-		if c.Held != nil && c.Held.Epoch == epoch {
-			heldEnds[i], heldSizes[i] = c.Held.End, int32(c.Held.Size)
+	held := column(claims, func(c *FastClaim) SegmentVersion {
+		if c.Held == nil || c.Held.Epoch != epoch {
+			return SegmentVersion{Base: -1, End: -1, Size: -1}
 		}
+		return *c.Held
+	})
+	return []any{
+		call,
+		column(acks, func(a *RangeAck) string { return a.Group }),
+		column(acks, func(a *RangeAck) int64 { return a.Partition }),
+		pgbinary.UUIDArray(column(acks, func(a *RangeAck) [16]byte { return a.Lease })),
+		column(acks, func(a *RangeAck) int64 { return a.First }),
+		column(acks, func(a *RangeAck) int64 { return a.Last }),
+		column(claims, func(c *FastClaim) string { return c.Group }),
+		column(claims, func(c *FastClaim) int64 { return c.Partitions[0] }),
+		pgbinary.UUIDArray(column(claims, func(c *FastClaim) [16]byte { return c.Lease })),
+		column(claims, func(c *FastClaim) int64 { return c.LeaseFor.Milliseconds() }),
+		column(claims, func(c *FastClaim) int32 { return int32(c.Batch) }),
+		column(claims, func(c *FastClaim) int64 { return int64(c.MaxBytes) }),
+		column(held, func(v *SegmentVersion) int64 { return v.Base }),
+		column(held, func(v *SegmentVersion) int64 { return v.End }),
+		column(held, func(v *SegmentVersion) int32 { return int32(v.Size) }),
 	}
-	return []any{call, ackGroups, ackPartitions, ackLeases, firsts, lasts, groups, partitions, leases, leaseMs, batches, bytes, heldEnds, heldSizes}
 }
 
 // readAcks reads the result of acks_fast_1.

@@ -263,7 +263,8 @@ func TestFastClaimOmitsOnlyTheSegmentThatTheBrokerHolds(t *testing.T) {
 		data string
 	}{
 		{store.SegmentVersion{Epoch: epoch, End: 99, Size: 3}, ""},
-		{store.SegmentVersion{Epoch: epoch, End: 99, Size: 4}, "999"}, // before compaction
+		{store.SegmentVersion{Epoch: epoch, End: 99, Size: 4}, "999"},           // before compaction
+		{store.SegmentVersion{Epoch: epoch, Base: 50, End: 99, Size: 3}, "999"}, // before merging and compaction
 		{store.SegmentVersion{Epoch: epoch, End: 98, Size: 3}, "999"},
 		{store.SegmentVersion{Epoch: epoch - 1, End: 99, Size: 3}, "999"},
 	} {

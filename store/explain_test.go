@@ -118,7 +118,7 @@ func testPlans(t *testing.T, full bool) {
 		}},
 		{"deliver_fast", func() error {
 			return w.query("query/delivery/deliver_fast.sql", uuid.New(), []string{"g1"}, p[6:7], []uuid.UUID{{1}}, []int64{0}, []int64{0},
-				[]string{"g1"}, p[6:7], []uuid.UUID{uuid.New()}, []int64{0}, []int32{5}, []int64{1 << 20}, []int64{-1}, []int32{0})
+				[]string{"g1"}, p[6:7], []uuid.UUID{uuid.New()}, []int64{0}, []int32{5}, []int64{1 << 20}, []int64{-1}, []int64{-1}, []int32{0})
 		}},
 		{"cursors_commit_fast", func() error {
 			return w.query("query/delivery/cursors_commit_fast.sql", []string{"g2"}, []int32{5}, []int64{1}, []int64{1},

@@ -38,10 +38,6 @@ func groupOf(name string) string {
 // partitionsAuto is the partition limit of a pop that sets autopilot=true and no limit of its own.
 const partitionsAuto = 16
 
-// waitingBodyMax is the largest body with which a pop waits. A body counts against the budget of
-// all requests until the response.
-const waitingBodyMax = 16 << 10
-
 // pop serves GET and POST /api/v1/pop/queue/{queue}[/partition/{partition}]. It also serves
 // /api/v1/pop?namespace=&task=, which selects queues by label.
 //
@@ -71,8 +67,12 @@ func (s *Server) pop(x *exchange) (answer, error) {
 		Batch: p.batch, Partitions: p.partitions, MaxBytes: x.meter.Allowance(s.cfg.PopBytesMax),
 		Lease: p.lease, AutoAck: p.autoAck, FromEnd: p.fromEnd, From: p.from, Room: &x.room, Ordered: p.ordered,
 	}
-	if p.wait && len(x.body) <= waitingBodyMax {
-		r.Wait = p.timeout
+	if p.wait {
+		mayWait, done := x.holdWhileWaiting(len(items) > 0)
+		defer done()
+		if mayWait {
+			r.Wait = p.timeout
+		}
 	}
 	ctx, cancel := s.waiting(x.req.Context(), r.Wait)
 	defer cancel()
@@ -97,6 +97,26 @@ func (s *Server) pop(x *exchange) (answer, error) {
 		a.undelivered = func() { s.engine.Release(x.req.Context(), lease) }
 	}
 	return a, nil
+}
+
+// waitingShare limits the acks of waiting pops to this fraction of the body budget. The pushes
+// that would end their wait need the rest.
+const waitingShare = 4
+
+// holdWhileWaiting reports whether a pop may wait with what it holds of the body budget. A pop
+// without acks holds nothing, and always may. The caller must call done after the pop.
+func (x *exchange) holdWhileWaiting(acks bool) (mayWait bool, done func()) {
+	if !acks {
+		x.s.budget.give(x.taken)
+		x.body, x.taken = nil, 0
+	}
+	held := x.taken
+	done = func() { x.s.heldByWaits.Add(-held) }
+	if x.s.heldByWaits.Add(held) <= x.s.cfg.InFlightBytesMax/waitingShare || !acks {
+		return true, done
+	}
+	done()
+	return false, func() {}
 }
 
 // readPopBody parses the acks that a pop of a group carries. acking is false if it has no such list.

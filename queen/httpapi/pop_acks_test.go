@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 
 	"queenmq/queen"
@@ -19,10 +20,10 @@ func (s *secured) leaseOne(queue string) string {
 }
 
 // ackCodes pops with acks, and returns their error codes.
-func (s *secured) ackCodes(authorization, queue, query string, status int, acks ...string) string {
+func (s *secured) ackCodes(authorization, queue string, status int, acks ...string) string {
 	s.t.Helper()
 	var got struct{ Acknowledgments, Items []struct{ Code string } }
-	request := fmt.Sprintf(`POST pop/queue/%s?consumerGroup=g%s {"acknowledgments":[%s]}`, queue, query, strings.Join(acks, ","))
+	request := fmt.Sprintf(`POST pop/queue/%s?consumerGroup=g {"acknowledgments":[%s]}`, queue, strings.Join(acks, ","))
 	s.must(json.Unmarshal([]byte(s.send(authorization, request, status)), &got))
 	return fmt.Sprint(append(got.Acknowledgments, got.Items...))
 }
@@ -44,21 +45,17 @@ func TestAPopsAcksNeedTheirOwnPermissions(t *testing.T) {
 		{client, "common", 200, []string{hidden, common}, "[{forbidden} {}]"}, // so the denied pop has not applied it
 		{"", "common", 200, []string{hidden}, "[{}]"},
 	} {
-		if got := s.ackCodes(c.who, c.queue, "", c.status, c.acks...); got != c.want {
+		if got := s.ackCodes(c.who, c.queue, c.status, c.acks...); got != c.want {
 			t.Errorf("pop from %s with %s: %s, want %s", c.queue, c.acks, got, c.want)
 		}
 	}
 }
 
 // ackless is a program's engine that was written before pops carried acks.
-type ackless struct {
-	*queen.Engine
-	waits chan bool
-}
+type ackless struct{ *queen.Engine }
 
 func (e ackless) Pop(ctx context.Context, r queen.PopRequest) ([]queen.Popped, error) {
-	e.waits <- r.Wait > 0
-	r.Acks, r.Wait = nil, 0
+	r.Acks = nil
 	return e.Engine.Pop(ctx, r)
 }
 
@@ -67,22 +64,53 @@ func TestAPopsAcksReachAnEngineThatIgnoresThem(t *testing.T) {
 	s := newSecured(t)
 	s.seed()
 	ack := s.leaseOne("common")
-	s.engine = ackless{s.engine.(*queen.Engine), make(chan bool, 2)}
+	s.engine = ackless{s.engine.(*queen.Engine)}
 	for _, want := range []string{"[{}]", "[{lease_lost}]"} {
-		if got := s.ackCodes("", "common", "", 200, ack); got != want {
+		if got := s.ackCodes("", "common", 200, ack); got != want {
 			t.Errorf("%s, want %s", got, want)
 		}
 	}
 }
 
-func TestAPopWithALargeBodyDoesNotWait(t *testing.T) {
+// parking is an engine whose pops report whether they may wait, and then do until they are ended.
+type parking struct {
+	Engine
+	waits chan bool
+	end   chan struct{}
+}
+
+func (e parking) Pop(_ context.Context, r queen.PopRequest) ([]queen.Popped, error) {
+	if e.waits <- r.Wait > 0; r.Wait > 0 {
+		<-e.end
+	}
+	return nil, nil
+}
+
+func TestWaitingPopsLeaveTheBodyBudgetToPushes(t *testing.T) {
 	t.Parallel()
-	s := newSecured(t)
-	e := ackless{s.engine.(*queen.Engine), make(chan bool, 1)}
-	s.engine = e
-	for padding, want := range map[int]bool{16_000: true, 17_000: false} {
-		if s.ackCodes("", "q", "&wait=true", 200, strings.Repeat(" ", padding)); <-e.waits != want {
-			t.Errorf("with %d bytes, waiting is not %t", padding, want)
+	e := parking{waits: make(chan bool), end: make(chan struct{})}
+	s := serverOn(e, Config{InFlightBytesMax: 1 << 20, PushBytesMax: 1 << 20})
+	var wg sync.WaitGroup
+	pop := func(acks string, want bool) {
+		t.Helper()
+		wg.Go(func() {
+			do(s, "POST", "/api/v1/pop/queue/q?wait=true", `{"acknowledgments":[`+acks+strings.Repeat(" ", 100_000)+`]}`)
+		})
+		if <-e.waits != want {
+			t.Errorf("a pop with the acks [%s] waits: %t", acks, !want)
 		}
+	}
+	const ack = `{"transactionId":"a","partitionId":"none","status":"completed"}`
+	for range 2 { // the second time, after the waits have ended
+		for _, want := range []bool{true, true, false} {
+			pop(ack, want)
+		}
+		for range 12 {
+			pop("", true)
+		}
+		for range 14 {
+			e.end <- struct{}{}
+		}
+		wg.Wait()
 	}
 }

@@ -33,6 +33,8 @@ type Server struct {
 
 	partitionQueues partitionQueues
 
+	heldByWaits atomic.Int64 // bytes of budget; see holdWhileWaiting
+
 	closing atomic.Bool
 	parked  parked // long polls in progress, which Shutdown interrupts
 }

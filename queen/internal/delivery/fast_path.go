@@ -138,9 +138,10 @@ func (svc *Service) claimFast(ctx context.Context, carried *carriedAcks, req sto
 	svc.fast.Do(ctx, r)
 	if r.claimed != nil {
 		carried.leasedAgain(cursor)
+	}
+	if svc.applyCarried(ctx, carried); r.claimed != nil {
 		svc.db.LoadClaim(ctx, r.claimed)
 		out.claims, out.load = []store.Claim{*r.claimed}, svc.heldSegments.loader(cursor, held, r.epoch, r.claimed.End)
 	}
-	svc.applyCarried(ctx, carried)
 	return r.claimErr
 }

@@ -51,7 +51,7 @@ func (c *heldSegments) loader(cursor heldKey, held *heldSegment, epoch int32, le
 			if err != nil {
 				return nil, err
 			}
-			loaded = &heldSegment{store.SegmentVersion{Epoch: epoch, End: row.End, Size: row.Size}, s}
+			loaded = &heldSegment{store.SegmentVersion{Epoch: epoch, Base: row.Base, End: row.End, Size: row.Size}, s}
 		}
 		if row.End > leaseEnd {
 			c.set(cursor, loaded)

@@ -94,9 +94,7 @@ func (svc *Service) acquireBarriers(ctx context.Context, partitions []store.TxnP
 			held[p], parts = true, append(parts, p)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, barrierWait)
-	defer cancel()
-	release, err := svc.cfg.Writer.AcquireBarriers(ctx, parts)
+	release, err := svc.cfg.Writer.TryBarriers(ctx, parts, barrierWait)
 	if err != nil {
 		return nil, func() {}
 	}

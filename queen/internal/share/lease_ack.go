@@ -58,7 +58,7 @@ func settleFastAcks(acks []*FastAck, result *store.ShareResult, err error) {
 		unfinished += a.Last - a.First + 1
 	}
 	for i, a := range acks {
-		if a.Sent, a.Err = true, err; err == nil && result.Done[i] {
+		if a.Sent, a.Err = true, dbcall.SharedError(err); err == nil && result.Done[i] {
 			a.Result = &store.Acked{Unordered: true, Next: -1, Live: unfinished < store.AckedMax}
 		}
 	}

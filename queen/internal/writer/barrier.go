@@ -1,8 +1,10 @@
 package writer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"queenmq/queen/internal/catalog"
@@ -12,16 +14,44 @@ import (
 
 // AcquireBarriers takes the write barrier of each partition: earlier flushes finish first,
 // and later flushes wait for release. The dedup cache therefore sees this broker's writes
-// in offset order, without gaps. parts must not repeat a partition. release is idempotent.
+// in offset order, without gaps. Barriers are taken by ascending partition id to avoid
+// deadlocks. parts must not repeat a partition. release is idempotent.
 func (w *Writer) AcquireBarriers(ctx context.Context, parts []*catalog.Partition) (release func(), err error) {
-	barriers, err := w.requestBarriers(parts)
+	parts = slices.Clone(parts)
+	slices.SortFunc(parts, func(a, b *catalog.Partition) int { return cmp.Compare(a.ID, b.ID) })
+	var held []*flush
+	for i := 0; i < len(parts) && err == nil; i++ {
+		held, err = w.takeBarriers(ctx, held, parts[i:i+1])
+	}
+	return w.releaser(held, err)
+}
+
+// TryBarriers is AcquireBarriers for a caller that can do without them. It queues in all partitions
+// at once, and so waits for one round of flushes instead of one per partition. It holds up each of
+// them meanwhile, and may be in the way of AcquireBarriers, so wait must be short.
+func (w *Writer) TryBarriers(ctx context.Context, parts []*catalog.Partition, wait time.Duration) (release func(), err error) {
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	return w.releaser(w.takeBarriers(ctx, nil, parts))
+}
+
+// releaser returns the function that releases barriers. After an error it releases them at once.
+func (w *Writer) releaser(held []*flush, err error) (func(), error) {
 	if err != nil {
+		w.finish(held...)
 		return nil, err
 	}
-	held := make([]*flush, 0, len(parts))
-	release = func() {
+	return func() {
 		w.finish(held...)
 		held = nil
+	}, nil
+}
+
+// takeBarriers appends the barriers that it is granted to held, also if it fails.
+func (w *Writer) takeBarriers(ctx context.Context, held []*flush, parts []*catalog.Partition) ([]*flush, error) {
+	barriers, err := w.requestBarriers(parts)
+	if err != nil {
+		return held, err
 	}
 	for i, p := range parts {
 		if granted(ctx, barriers[i]) {
@@ -33,11 +63,7 @@ func (w *Writer) AcquireBarriers(ctx context.Context, parts []*catalog.Partition
 		}
 		go func() { <-barriers[i]; w.finish(&flush{p: p}) }() // a queued barrier is always granted
 	}
-	if err != nil {
-		release()
-		return nil, err
-	}
-	return release, nil
+	return held, err
 }
 
 // granted waits for a barrier until ctx ends.

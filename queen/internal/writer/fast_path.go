@@ -13,7 +13,8 @@ const fastPathPause = 16
 // appendBundle makes the SQL call of a bundle, on the fast path if all its flushes fit.
 func (w *Writer) appendBundle(ctx context.Context, bundle []*flush) ([]store.SegmentResult, error) {
 	segs := make([]store.Segment, len(bundle))
-	wait, fast := len(bundle) == 1, true
+	// A skipped flush may be alone because its partition is locked, and must not hold a flusher then.
+	wait, fast := len(bundle) == 1 && (bundle[0].isolated || !bundle[0].skipped), true
 	for i, f := range bundle {
 		segs[i] = f.call
 		wait = wait || f.unknown // the row may be held by our own lost attempt

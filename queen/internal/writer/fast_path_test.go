@@ -1,10 +1,14 @@
 package writer_test
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"queenmq/queen"
+	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/store/storetest"
 )
@@ -43,5 +47,73 @@ func TestAppendsTakeTheFastPathUnlessAnotherBrokerWrites(t *testing.T) {
 		if enginetest.PushOne(t, e, "q", fmt.Sprint(i)); i == 1000 {
 			t.Fatal("pushes never return to the fast path")
 		}
+	}
+}
+
+func TestLockedPartitionsDoNotOccupyTheFlushers(t *testing.T) {
+	t.Parallel()
+	e := enginetest.OpenStoredLog(t, enginetest.OpenNamed(t), func(c *queen.Config) { c.Flushers = 1 })
+	push := func(ctx context.Context, partitions ...string) (err error) {
+		var msgs []queen.Message
+		for _, p := range partitions {
+			msgs = append(msgs, enginetest.Msg("q", p, "", "1"))
+		}
+		for _, p := range e.Push(ctx, msgs) {
+			err = errors.Join(err, p.Err)
+		}
+		return err
+	}
+	if err := push(t.Context(), "locked", "beside", "free"); err != nil {
+		t.Fatal(err)
+	}
+	unlock := enginetest.PartitionFaults["locked"](e, "q", "locked")
+	blocked := make(chan error, 1)
+	go func() { blocked <- push(t.Context(), "locked", "beside") }()
+	e.UntilBlocked(t)
+	if err := push(t.Context(), "free"); err != nil || len(blocked) > 0 {
+		t.Errorf("a push to another partition waited for the lock: %v", err)
+	}
+	unlock()
+	if err := <-blocked; err != nil {
+		t.Error(err)
+	}
+}
+
+func TestWaitingForABarrierHoldsUpNoLaterPartition(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	var parts []*catalog.Partition
+	for _, name := range []string{"a", "b"} {
+		p, err := e.Catalog.EnsurePartition(t.Context(), "q", name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		parts = append(parts, p)
+	}
+	release, err := e.Writer.AcquireBarriers(t.Context(), parts[:1])
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := e.Writer.TryBarriers(t.Context(), parts, time.Millisecond); !errors.Is(err, queen.ErrTimedOut) {
+		t.Errorf("trying a barrier that is held: %v", err)
+	}
+	acquired := make(chan error)
+	go func() {
+		release, err := e.Writer.AcquireBarriers(t.Context(), parts)
+		if err == nil {
+			release()
+		}
+		acquired <- err
+	}()
+	ctx, cancel := enginetest.ContextWithTimeout()
+	defer cancel()
+	for range 20 {
+		if err := e.Push(ctx, []queen.Message{enginetest.Msg("q", "b", "", "1")})[0].Err; err != nil {
+			t.Error(err)
+			break
+		}
+	}
+	if release(); <-acquired != nil {
+		t.Error("the barriers were not granted")
 	}
 }

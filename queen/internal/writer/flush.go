@@ -141,6 +141,7 @@ type flush struct {
 	cooldown time.Duration // delay before the partition's next flush
 	sendAll  bool          // withhold no message
 	isolated bool          // must not share a call
+	skipped  bool          // by the fast path
 	unplaced bool          // uploadAgain must run before the call
 	probes   bool          // the duplicate search covers many offsets
 	asked    bool          // the dedup cache was consulted, so mode and span are set

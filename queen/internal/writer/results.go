@@ -49,7 +49,7 @@ func (w *Writer) settle(f *flush, r *store.SegmentResult) bool {
 		f.isolated = true
 		return false
 	case store.SegmentSkipped:
-		stateOf(f.p).fastPathPause = fastPathPause
+		f.skipped, stateOf(f.p).fastPathPause = true, fastPathPause
 		return false
 	case store.SegmentGone:
 		w.partitionDeleted(f)

@@ -13,8 +13,7 @@ CREATE FUNCTION claims_fast_1(
     p_lease_ms  bigint[],   -- 0: the queue's lease_seconds
     p_batch     integer[],
     p_bytes     bigint[],
-    p_held_end  bigint[],   -- the end_offset and size of the segment that the broker holds, or -1
-    p_held_size integer[]
+    p_held_base bigint[], p_held_end bigint[], p_held_size integer[]  -- of the segment that the broker holds, or -1
 ) RETURNS TABLE (
     claim integer,  -- from 1
     lease_ms bigint, next_offset bigint, lease_end bigint, last_stable bigint,
@@ -66,7 +65,8 @@ BEGIN
            x.end_offset, x.base_offset, x.created_at, x.max_timestamp, x.leader_epoch, x.records, x.size,
            CASE WHEN NOT x.held THEN x.header END, CASE WHEN NOT x.held THEN x.data END
       FROM granted g
-     CROSS JOIN LATERAL (SELECT y.*, y.end_offset = p_held_end[i] AND y.size = p_held_size[i] AS held FROM log_segments y
+     CROSS JOIN LATERAL (SELECT y.*, (y.base_offset, y.end_offset, y.size) = (p_held_base[i], p_held_end[i], p_held_size[i]) AS held
+                           FROM log_segments y
                           WHERE y.partition_id = p_partition[i] AND y.end_offset BETWEEN g.next_offset AND g.end_offset OFFSET 0) x;
 END
 $$;
