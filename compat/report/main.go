@@ -45,7 +45,7 @@ func parseOptions(args []string) (o options, err error) {
 	flags.StringVar(&o.base, "base", "", "compare each load with this other queen `binary` instead of its peer")
 	tables := flags.String("tables", "", "measure only the tables whose name matches this `regexp`")
 	rows := flags.String("rows", "", "measure only the rows whose load matches this `regexp`")
-	flags.IntVar(&o.rounds, "rounds", 5, "pairs of rounds per figure")
+	flags.IntVar(&o.rounds, "rounds", 4, "pairs of rounds per figure")
 	flags.DurationVar(&o.duration, "duration", time.Second, "measured time of a round")
 	flags.DurationVar(&o.warmUp, "warm-up", 15*time.Second, "load on Kafka before its first comparison of each kind")
 	flags.BoolVar(&o.write, "write", false, "also write the tables and the chart to docs")
