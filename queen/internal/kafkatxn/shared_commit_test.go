@@ -92,9 +92,15 @@ func TestAnAdditionWaitsForItsOwnTransactionOnly(t *testing.T) {
 	defer func() { _ = tx.Rollback(t.Context()) }()
 	wantErr(t, enginetest.ErrorOf(tx.Exec(t.Context(), `SELECT FROM transactional_ids WHERE id = $1 FOR UPDATE`, []byte(blocked.TransactionalID))), nil)
 	item, appended := blocked.item(0, "later"), make(chan error, 1)
-	go func() { appended <- q.append(item) }()
+	go func() {
+		appended <- enginetest.ErrorOf(q.e.Append(t.Context(), []queen.AppendItem{item})[0].Result(t.Context()))
+	}()
 	q.awaitBlocked(pool, 1)
 	free.send(0, "first").end(commit)
+	// A call that had timed out and been repeated would be younger than the other producer's record.
+	equal(t, "calls that have waited throughout", enginetest.Query[int](t, q.e.DB, `
+		SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'
+		   AND query_start < (SELECT min(created_at) FROM log_txns)`), "1")
 	wantErr(t, errors.Join(tx.Rollback(t.Context()), <-appended), nil)
 	blocked.end(commit)
 	q.wantVisible("[first later]")
