@@ -3,11 +3,14 @@ package queen_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
 	"queenmq/queen"
+	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/store/objects"
 	"queenmq/store/storetest"
 )
 
@@ -38,9 +41,49 @@ func TestCloseEndsWithItsContext(t *testing.T) {
 	if err := e.Close(ctx); !errors.Is(err, context.Canceled) {
 		t.Errorf("close: %v, want canceled: not all could be flushed", err)
 	}
+	ctx, cancel = enginetest.ContextWithTimeout()
+	defer cancel()
 	for i, want := range []error{queen.ErrOutcomeUnknown, queen.ErrUnavailable, queen.ErrUnavailable} {
-		if _, err := pending[i].Result(t.Context()); !errors.Is(err, want) {
+		if _, err := pending[i].Result(ctx); !errors.Is(err, want) {
 			t.Errorf("append %d: %v, want %v", i, err, want)
+		}
+	}
+}
+
+func TestAppendsFailIfTheirPartitionIsReleasedAfterClose(t *testing.T) {
+	t.Parallel()
+	for _, storage := range []string{queen.StorageDatabase, queen.StorageDirect} {
+		files, err := objects.Open("file://" + t.TempDir())
+		if err != nil {
+			t.Fatal(err)
+		}
+		e, err := enginetest.Start(t.Context(), queen.Config{
+			DB: enginetest.OpenNamed(t), Broker: queen.BrokerConfig{ID: -1}, ObjectStore: files, DefaultStorage: storage, DirectBytesMin: 1, SegmentBytesMax: 1024,
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		enginetest.CreateTopic(t, e, "t", 1)
+		p, err := e.Catalog.Partition(t.Context(), enginetest.At("t", 0))
+		if err != nil {
+			t.Fatal(err)
+		}
+		release, err := e.Writer.AcquireBarriers(t.Context(), []*catalog.Partition{p})
+		if err != nil {
+			t.Fatal(err)
+		}
+		item := queen.AppendItem{Partition: enginetest.At("t", 0), Batch: enginetest.KafkaBatch(t, 1)}
+		pending := e.Append(t.Context(), slices.Repeat([]queen.AppendItem{item}, 100))
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		if err := e.Close(ctx); !errors.Is(err, context.Canceled) {
+			t.Errorf("close: %v, want canceled", err)
+		}
+		release()
+		for i, p := range pending {
+			if _, err := p.Result(ctx); !errors.Is(err, queen.ErrUnavailable) {
+				t.Errorf("%s, append %d: %v, want %v", storage, i, err, queen.ErrUnavailable)
+			}
 		}
 	}
 }

@@ -74,6 +74,7 @@ type Writer struct {
 	wake chan struct{} // buffered, one token per flusher
 
 	closing  atomic.Bool
+	stopped  atomic.Bool    // the flushers have ended
 	bundles  atomic.Int64   // shared SQL calls made so far
 	isolated chan struct{}  // semaphore for isolated flushes
 	wg       sync.WaitGroup // flushers and isolated flushes
@@ -158,6 +159,7 @@ func (w *Writer) addOpen(n int64) {
 // markReady puts partitions on the ready list together, so that they share a bundle, and wakes a
 // flusher. A partition whose next segment is being uploaded follows after the upload.
 func (w *Writer) markReady(parts ...*catalog.Partition) {
+	defer w.failIfStopped()
 	if parts = slices.DeleteFunc(parts, w.awaitsUpload); len(parts) == 0 {
 		return
 	}
@@ -180,6 +182,27 @@ func (w *Writer) Run(ctx context.Context) {
 	}
 	w.runs.run(ctx)
 	w.wg.Wait()
+	w.stopped.Store(true)
+	w.failIfStopped()
+}
+
+// failIfStopped fails the segments that no flusher will take any more. A partition can become ready
+// after the flushers have ended, when its isolated flush, upload, cooldown or barrier ends.
+func (w *Writer) failIfStopped() {
+	if !w.stopped.Load() {
+		return
+	}
+	uploads, _ := w.uploads.take(nil, 0)
+	for _, u := range uploads {
+		w.endUpload(u)
+	}
+	flushes, _ := w.take(true)
+	for _, f := range flushes {
+		w.fail(f, w.clientError(f, fmt.Errorf("%w: the broker stopped before the write was sent", store.ErrUnavailable)))
+	}
+	if len(uploads)+len(flushes) > 0 {
+		w.finish(flushes...) // continues with the remaining segments
+	}
 }
 
 // finish releases the buffers and the partitions of completed flushes.
