@@ -309,6 +309,10 @@ bench-report: build bin/report ## Measure all figures of docs/performance.md, an
 	@.ci/need postgresql java maven kcat openssl
 	bin/report -write $(ARGS)
 
+.PHONY: nisshi
+nisshi: ## Build nisshi, an optional peer of bench-report (needs cargo with Rust 1.96 or newer)
+	cargo install nisshi --version 0.8.1 --locked --no-default-features --features postgres --root bin/nisshi
+
 .PHONY: bin/report
 bin/report:
 	@$(GO) build -C compat/report -buildvcs=false -o $(CURDIR)/$@ .

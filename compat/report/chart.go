@@ -10,8 +10,8 @@ import (
 
 // The chart's geometry, in pixels. Its axis is logarithmic, so that half and double look alike.
 const (
-	chartWidth, chartTop, chartRow = 820, 56, 26
-	chartLabelEnd, chartOne        = 400, 610
+	chartWidth, chartTop, chartRow = 880, 56, 26
+	chartLabelEnd, chartOne        = 460, 670
 	chartDoubling, chartDoublings  = 50, 3
 )
 

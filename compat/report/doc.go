@@ -5,10 +5,12 @@
 // A table lists comparisons, each of a load on Queen and on a peer in alternating rounds. The loads
 // and the statistics are those of `queen bench`.
 //
+//	main.go        the flags, and the loop over the tables
 //	tables.go      the tables of the page
 //	small.go       the loads of single messages, jobs and commits
 //	streams.go     Kafka loads
 //	river.go       River's loads
+//	nisshi.go      the optional comparison with nisshi
 //	secured.go     a broker with login, TLS and ACLs
 //	programs.go    figures that tests and scripts measure
 //	comparison.go  running one comparison

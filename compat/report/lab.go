@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -133,7 +135,7 @@ type target struct {
 	database    string // URL
 	process     *broker.Process
 	login       *login.Config // nil for open listeners
-	older       bool          // it is the -base binary
+	carriesAcks bool          // its pops accept acks
 }
 
 // startBroker runs a Queen binary on a new database.
@@ -141,7 +143,6 @@ func (l *lab) startBroker(ctx context.Context, binary string, delayed bool, args
 	if t.database, err = l.newDatabase(ctx, delayed); err != nil {
 		return t, err
 	}
-	t.older = binary != l.queen
 	dir, err := l.tempDir()
 	if err != nil {
 		return t, err
@@ -152,7 +153,23 @@ func (l *lab) startBroker(ctx context.Context, binary string, delayed bool, args
 	}
 	l.onClose(p.Kill)
 	t.kafka, t.http, t.process = p.Kafka, p.HTTP, p
-	return t, nil
+	if t.carriesAcks = true; binary == l.base {
+		t.carriesAcks, err = carriesAcks(ctx, t.http)
+	}
+	return t, err
+}
+
+// carriesAcks asks a broker of any version whether a pop may have acks in its body.
+func carriesAcks(ctx context.Context, addr string) (bool, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+addr+"/api/v1/pop/queue/probe", strings.NewReader(`{"acknowledgments":[]}`))
+	if err != nil {
+		return false, err
+	}
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return false, err
+	}
+	return resp.StatusCode == http.StatusOK, resp.Body.Close()
 }
 
 func (l *lab) startKafka(ctx context.Context) (t target, err error) {

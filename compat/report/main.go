@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"regexp"
@@ -52,11 +53,15 @@ func parseOptions(args []string) (o options, err error) {
 	if err := flags.Parse(args); err != nil {
 		return o, err
 	}
-	var errs [3]error
+	var errs [5]error
 	o.tables, errs[0] = regexp.Compile(*tables)
 	o.rows, errs[1] = regexp.Compile(*rows)
 	o.root, errs[2] = filepath.Abs(o.root)
 	o.queen = filepath.Join(o.root, "bin", "queen")
+	_, errs[3] = exec.LookPath(o.queen)
+	if o.base != "" {
+		_, errs[4] = exec.LookPath(o.base)
+	}
 	switch {
 	case flags.NArg() > 0:
 		return o, fmt.Errorf("unexpected argument %q; select with -tables and -rows", flags.Arg(0))
@@ -82,11 +87,15 @@ func run(ctx context.Context, o options) (err error) {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(os.Stdout, "%s\n", conditions)
+	fmt.Fprintf(os.Stdout, "%s%s\n", conditions.machine, conditions.table)
 	var failures error
 	measured := 0
 	for _, t := range tables() {
 		if !o.tables.MatchString(t.name) || ctx.Err() != nil {
+			continue
+		}
+		if _, err := os.Stat(filepath.Join(o.root, t.needs)); err != nil {
+			slog.Warn("skipping an optional table; build its peer with make "+t.name, "missing", t.needs)
 			continue
 		}
 		rows, figures, err := l.measure(ctx, t)
@@ -97,7 +106,7 @@ func run(ctx context.Context, o options) (err error) {
 		text := formatTable(t, rows, figures)
 		fmt.Fprintf(os.Stdout, "%s:\n\n%s\n", t.name, text)
 		if o.write && err == nil {
-			failures = errors.Join(failures, writeTable(o.root, t, text, conditions, rows))
+			failures = errors.Join(failures, writeTable(o.root, t, text+"\n"+conditions.table, conditions.machine, rows))
 		}
 	}
 	if measured == 0 && failures == nil {

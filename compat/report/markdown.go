@@ -13,22 +13,25 @@ import (
 	"queenmq/cmd/queen/bench"
 )
 
-// conditions describes the commit, the machine and the rounds.
-func (l *lab) conditions(ctx context.Context) (string, error) {
+// conditions describes a run. Each table states its own commit and rounds, because a run may
+// measure only some tables.
+type conditions struct{ machine, table string }
+
+func (l *lab) conditions(ctx context.Context) (conditions, error) {
 	c := bench.Machine()
 	if err := c.AskDatabase(ctx, l.db, l.dataDir); err != nil {
-		return "", err
+		return conditions{}, err
 	}
 	commit, err := exec.CommandContext(ctx, "git", "-C", l.root, "describe", "--always", "--dirty").Output()
 	if err != nil {
-		return "", fmt.Errorf("find the commit: %w", err)
+		return conditions{}, fmt.Errorf("find the commit: %w", err)
 	}
 	version, _, _ := strings.Cut(c.PostgreSQL["server_version"], " ")
-	text := fmt.Sprintf("Commit %s on %d cores (%s), with PostgreSQL %s", strings.TrimSpace(string(commit)), c.Cores, c.Processor, version)
+	machine := fmt.Sprintf("The machine has %d cores (%s) and PostgreSQL %s.", c.Cores, c.Processor, version)
 	if c.Disk != nil {
-		text += fmt.Sprintf(" and a median fsync of %.2f ms", c.Disk.FsyncP50MS)
+		machine += fmt.Sprintf(" Its median fsync takes %.2f ms.", c.Disk.FsyncP50MS)
 	}
-	return text + fmt.Sprintf(". Each ratio is from %d pairs of %s.\n", l.rounds, l.duration), nil
+	return conditions{machine + "\n", fmt.Sprintf("<sub>Commit %s, %d pairs of %s.</sub>\n", strings.TrimSpace(string(commit)), l.rounds, l.duration)}, nil
 }
 
 // formatTable returns a table's Markdown.
@@ -41,7 +44,7 @@ func formatTable(t table, rows []row, figures []figure) string {
 	}
 	for _, r := range rows {
 		for _, m := range measuresOf(r.comparison) {
-			cells := []string{r.name + m.suffix, m.value(r.result.A.Median), r.against.name, m.format(&r.result)}
+			cells := []string{r.name + m.suffix, m.value(r.result.A.Median), r.against.name + ": " + m.value(r.result.B.Median), m.format(&r.result)}
 			if r.delayed != nil {
 				cells = append(cells, m.format(r.delayed))
 			}
@@ -100,8 +103,8 @@ func rounded(rate float64) string {
 	return text
 }
 
-// writeTable puts a table and its conditions into the page, and writes the chart if it shows any row.
-func writeTable(root string, t table, text, conditions string, rows []row) error {
+// writeTable puts a table and the machine into the page, and writes the chart if it shows any row.
+func writeTable(root string, t table, text, machine string, rows []row) error {
 	path := filepath.Join(root, "docs", "performance.md")
 	old, err := os.ReadFile(path)
 	if err != nil {
@@ -109,7 +112,7 @@ func writeTable(root string, t table, text, conditions string, rows []row) error
 	}
 	page, err := replaceGenerated(string(old), t.name, text)
 	if err == nil {
-		page, err = replaceGenerated(page, "conditions", conditions)
+		page, err = replaceGenerated(page, "conditions", machine)
 	}
 	if err == nil {
 		err = os.WriteFile(path, []byte(page), 0o644)

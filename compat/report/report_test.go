@@ -42,7 +42,8 @@ func TestATableIsWrittenBetweenItsMarkers(t *testing.T) {
 		t.Fatal(err)
 	}
 	measured := result{peakRSS: 70e6, Outcome: bench.Outcome{
-		A: bench.SideReport{Median: bench.Round{RecordsPerSecond: 12_345_678}}, Stalled: 1,
+		A: bench.SideReport{Median: bench.Round{RecordsPerSecond: 12_345_678}},
+		B: &bench.SideReport{Median: bench.Round{RecordsPerSecond: 24_000_000}}, Stalled: 1,
 		Ratio: &bench.Ratio{Throughput: 0.5, ThroughputSpread: bench.Spread{Min: 0.25, Max: 2}},
 	}}
 	small := table{name: "small"}
@@ -58,13 +59,13 @@ text
 <!-- generated: small -->
 | Load | Queen | Against | Ratio | Peak RSS |
 |---|---:|---|---:|---:|
-| a < b | 1,200,000/s | River | 0.50 (0.25–2.00), 1 stalled | 70 MB |
+| a < b | 1,200,000/s | River: 2,400,000/s | 0.50 (0.25–2.00), 1 stalled | 70 MB |
 <!-- /generated -->
 `; string(got) != want {
 		t.Errorf("the page is\n%s\nwant\n%s", got, want)
 	}
 	// Half is one doubling to the left of the axis.
-	if svg, _ := os.ReadFile(filepath.Join(root, "docs", "images", "performance.svg")); !strings.Contains(string(svg), `a &lt; b (River)</text><rect x="560" y="60" width="50"`) {
+	if svg, _ := os.ReadFile(filepath.Join(root, "docs", "images", "performance.svg")); !strings.Contains(string(svg), `a &lt; b (River)</text><rect x="620" y="60" width="50"`) {
 		t.Errorf("the chart is\n%s", svg)
 	}
 	if err := writeTable(root, table{name: "other"}, "", "", nil); err == nil {

@@ -91,6 +91,6 @@ func (w workers) load(l *lab, t target) bench.Side {
 		}
 	}
 	return &bench.Pop{
-		Push: newPush(l, t, w.n, 100, w.partitions), Messages: backlog, Take: max(w.batch, 1), Unordered: w.unordered, CarryAcks: w.carry && !t.older,
+		Push: newPush(l, t, w.n, 100, w.partitions), Messages: backlog, Take: max(w.batch, 1), Unordered: w.unordered, CarryAcks: w.carry && t.carriesAcks,
 	}
 }

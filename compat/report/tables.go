@@ -11,7 +11,8 @@ import (
 type table struct {
 	name        string // as in the page's marker
 	comparisons []comparison
-	delayed     bool // also measure each comparison with the longer round trip
+	delayed     bool   // also measure each comparison with the longer round trip
+	needs       string // a file of the repository, without which the table is skipped
 	program     func(context.Context, *lab) ([]figure, error)
 }
 
@@ -20,6 +21,7 @@ func tables() []table {
 		{name: "small", comparisons: smallOperations(), delayed: true},
 		{name: "clients", comparisons: moreClients()},
 		{name: "kafka", comparisons: againstKafka()},
+		{name: "nisshi", comparisons: againstNisshi(), needs: nisshiBinary},
 		{name: "objects", comparisons: objectStorage()},
 		{name: "transactions", comparisons: kafkaTransactions()},
 		{name: "share", comparisons: shareGroups()},

@@ -1,0 +1,88 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"time"
+
+	"queenmq/cmd/queen/bench"
+)
+
+// nisshiBinary is where `make nisshi` installs the other Kafka broker on PostgreSQL.
+const nisshiBinary = "bin/nisshi/bin/nisshi"
+
+func againstNisshi() []comparison {
+	nisshi := peer{name: "nisshi", start: startNisshi}
+	json := stream{kind: bench.JSON, size: 1024, partitions: 12}
+	return []comparison{
+		{name: "Produce one record at a time", load: syncProduce(1, 1, 1), against: nisshi, light: true},
+		{name: "Produce one record at a time, 32 clients", load: syncProduce(32, 1, 1), against: nisshi, light: true},
+		{name: "Offset commits of 32 groups", load: commits(32), against: nisshi, light: true},
+		{name: "Produce " + json.String(), load: produce(json), against: nisshi},
+		{name: "Consume 64 MB of " + json.String(), load: consume(json, 64), against: nisshi},
+	}
+}
+
+// startNisshi runs nisshi with its default settings on a new database, and waits until it listens.
+func startNisshi(ctx context.Context, l *lab, delayed bool) (t target, err error) {
+	if t.database, err = l.newDatabase(ctx, delayed); err != nil {
+		return t, err
+	}
+	// nisshi refuses a URL that has a user but no host.
+	storage, err := url.Parse(t.database)
+	if err != nil {
+		return t, err
+	}
+	storage.RawQuery, storage.User = storage.RawQuery+"&user="+storage.User.Username(), nil
+	if t.kafka, err = freeAddress(ctx); err != nil {
+		return t, err
+	}
+	cmd := exec.CommandContext(ctx, filepath.Join(l.root, nisshiBinary), "broker", "--silent", "--storage-engine", storage.String(),
+		"--listener-url", "tcp://"+t.kafka, "--advertised-listener-url", "tcp://"+t.kafka)
+	// Variables and a .env file would change its settings.
+	cmd.Env, cmd.Dir, cmd.Stderr = []string{}, l.dataDir, os.Stderr
+	if err := cmd.Start(); err != nil {
+		return t, err
+	}
+	running, exited := context.WithCancelCause(ctx)
+	waited := make(chan struct{})
+	go func() {
+		defer close(waited)
+		_ = cmd.Wait() // the process state tells more
+		exited(fmt.Errorf("nisshi ended with %s", cmd.ProcessState))
+	}()
+	l.onClose(func() error {
+		_ = cmd.Process.Kill() // it may have ended
+		<-waited
+		return nil
+	})
+	return t, awaitListener(running, t.kafka)
+}
+
+func freeAddress(ctx context.Context) (string, error) {
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
+	if err != nil {
+		return "", err
+	}
+	return listener.Addr().String(), listener.Close()
+}
+
+func awaitListener(ctx context.Context, addr string) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	for {
+		if conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr); err == nil {
+			return conn.Close()
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("wait for %s: %w", addr, context.Cause(ctx))
+		case <-time.After(50 * time.Millisecond):
+		}
+	}
+}
