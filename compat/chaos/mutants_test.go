@@ -30,6 +30,9 @@ type mutant struct {
 	changes []change
 	pkg     string
 	test    string
+	// workload is the only one of a chaos run. Others could get stuck on the mutant's damage, which
+	// ends the run before its checks.
+	workload string
 	// says lists the violations that a chaos run may report. Any other failure is a
 	// fault of the test harness.
 	says []string
@@ -115,13 +118,13 @@ var mutants = []mutant{
 		{"kafkawire/internal/consumergroup/offsets.go", "if o, ok := g.owners[p]; !ok || o.member != m || o.since > epoch {", "if o, ok := g.owners[p]; false && (!ok || o.member != m || o.since > epoch) {"},
 	}},
 	{
-		name: "acknowledged before the commit is on disk", pkg: "./compat/chaos", test: underFaults,
+		name: "acknowledged before the commit is on disk", pkg: "./compat/chaos", test: underFaults, workload: "log",
 		says: []string{"lost:", "end went back:", "skipped:", "changed:", "elsewhere:", "twice:", "two names:"}, changes: []change{
 			{"store/connect.go", `"synchronous_commit":                  "on"`, `"synchronous_commit":                  "off"`},
 		},
 	},
 	{
-		name: "acknowledged before the commit", pkg: "./compat/chaos", test: underFaults,
+		name: "acknowledged before the commit", pkg: "./compat/chaos", test: underFaults, workload: "log",
 		says: []string{"lost:", "elsewhere:", "stored twice:"}, changes: []change{
 			{"queen/internal/writer/send.go", "res, err := w.appendBundle(ctx, bundle)\n", `var segs []store.Segment
 	for _, f := range bundle {
@@ -142,7 +145,7 @@ var mutants = []mutant{
 		},
 	},
 	{
-		name: "the end is told before the commit", pkg: "./compat/chaos", test: underFaults,
+		name: "the end is told before the commit", pkg: "./compat/chaos", test: underFaults, workload: "log",
 		says: []string{"end went back:", "end beyond the log:"}, changes: []change{
 			{"queen/internal/writer/send.go", "	res, err := w.appendBundle(ctx, bundle)\n", `	for _, f := range bundle {
 		next := f.call.Known
@@ -213,7 +216,7 @@ func TestMutantsAreCaught(t *testing.T) {
 		}
 		t.Run(m.name, func(t *testing.T) {
 			overlay := overlay(t, root, m.changes)
-			env := os.Environ()
+			env := append(os.Environ(), "CHAOS_ONLY="+m.workload)
 			if strings.HasPrefix(m.pkg, "./compat/") {
 				bin := filepath.Join(t.TempDir(), "queen")
 				run(t, root, env, true, "build", "-overlay", overlay, "-o", bin, "./cmd/queen")

@@ -17,7 +17,7 @@ func init() {
 			{"kafkawire/join_group.go", "return s.refused", "return false"},
 		}},
 		mutant{
-			name: "Fetch ignores read_committed", pkg: "./compat/chaos", test: underFaults,
+			name: "Fetch ignores read_committed", pkg: "./compat/chaos", test: underFaults, workload: "kafka-transactions",
 			says:    []string{"aborted read (G1a)"},
 			changes: []change{{"kafkawire/fetch.go", "req.IsolationLevel == readCommitted", "false"}},
 		},
