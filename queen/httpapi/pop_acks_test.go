@@ -89,6 +89,7 @@ func (e parking) Pop(_ context.Context, r queen.PopRequest) ([]queen.Popped, err
 func TestWaitingPopsLeaveTheBodyBudgetToPushes(t *testing.T) {
 	t.Parallel()
 	e := parking{waits: make(chan bool), end: make(chan struct{})}
+	defer close(e.end)
 	s := serverOn(e, Config{InFlightBytesMax: 1 << 20, PushBytesMax: 1 << 20})
 	var wg sync.WaitGroup
 	pop := func(acks string, want bool) {
@@ -97,7 +98,7 @@ func TestWaitingPopsLeaveTheBodyBudgetToPushes(t *testing.T) {
 			do(s, "POST", "/api/v1/pop/queue/q?wait=true", `{"acknowledgments":[`+acks+strings.Repeat(" ", 100_000)+`]}`)
 		})
 		if <-e.waits != want {
-			t.Errorf("a pop with the acks [%s] waits: %t", acks, !want)
+			t.Fatalf("a pop with the acks [%s] waits: %t", acks, !want)
 		}
 	}
 	const ack = `{"transactionId":"a","partitionId":"none","status":"completed"}`

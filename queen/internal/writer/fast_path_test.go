@@ -70,7 +70,9 @@ func TestLockedPartitionsDoNotOccupyTheFlushers(t *testing.T) {
 	blocked := make(chan error, 1)
 	go func() { blocked <- push(t.Context(), "locked", "beside") }()
 	e.UntilBlocked(t)
-	if err := push(t.Context(), "free"); err != nil || len(blocked) > 0 {
+	ctx, cancel := enginetest.ContextWithTimeout()
+	defer cancel()
+	if err := push(ctx, "free"); err != nil || len(blocked) > 0 {
 		t.Errorf("a push to another partition waited for the lock: %v", err)
 	}
 	unlock()
