@@ -147,6 +147,6 @@ func (s *site) flat(step, what string, c cost, more string) {
 	if !seen {
 		s.first[what] = c.each()
 	} else if c.each() > costGrows*was {
-		s.t.Errorf("%s: a message of %q takes %.1f µs, at first it was %.1f", step, what, c.each(), was)
+		harness.OverLimit(s.t, "%s: a message of %q takes %.1f µs, at first it was %.1f", step, what, c.each(), was)
 	}
 }

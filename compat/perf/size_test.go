@@ -159,7 +159,7 @@ func TestTenMillionIDs(t *testing.T) {
 	harness.Figure(t, "Pushes of 100 to it after a restart", "The first takes %d ms and the slowest %d ms. The cache is warm after %.1f s",
 		first.Milliseconds(), slowest.Milliseconds(), time.Since(began).Seconds())
 	if first >= time.Second {
-		t.Errorf("the first push took %s, want less than 1 s", first)
+		harness.OverLimit(t, "the first push took %s, want less than 1 s", first)
 	}
 
 	p = harness.Restarted(t, p, dir, "QUEEN_DEDUP_CACHE=0")
@@ -176,7 +176,7 @@ func TestTenMillionIDs(t *testing.T) {
 	}
 	harness.Figure(t, "The same without the cache", "p50 %d ms, p99 %d ms", quantile(t, took, 0.5).Milliseconds(), quantile(t, took, 0.99).Milliseconds())
 	if p99 := quantile(t, took, 0.99); p99 >= 50*time.Millisecond {
-		t.Errorf("p99 without the cache is %s, want less than 50 ms", p99)
+		harness.OverLimit(t, "p99 without the cache is %s, want less than 50 ms", p99)
 	}
 
 	neighbours(ctx, t, p, func() { one() })
@@ -250,7 +250,7 @@ func neighbours(ctx context.Context, t *testing.T, p *broker.Process, probe func
 	}
 	t.Logf("meanwhile a push that probes took %s", probing/time.Duration(max(probes, 1)))
 	if r := float64(quantile(t, beside[1].took, 0.99)) / float64(alone); r > 1.5 {
-		t.Errorf("ratio %.2f, want at most 1.5", r)
+		harness.OverLimit(t, "ratio %.2f, want at most 1.5", r)
 	}
 }
 

@@ -43,8 +43,11 @@ func formatTable(t table, rows []row, figures []figure) string {
 		b.WriteString("| Load | Queen | Against | Ratio | Peak RSS |\n|---|---:|---|---:|---:|\n")
 	}
 	for _, r := range rows {
+		// Ratios compare bytes, and a peer may write larger rows, so count its rate in Queen's records.
+		queen, other := r.result.A.Median, r.result.B.Median
+		other.RecordsPerSecond = queen.RecordsPerSecond * other.BytesPerSecond / queen.BytesPerSecond
 		for _, m := range measuresOf(r.comparison) {
-			cells := []string{r.name + m.suffix, m.value(r.result.A.Median), r.against.name + ": " + m.value(r.result.B.Median), m.format(&r.result)}
+			cells := []string{r.name + m.suffix, m.value(queen), r.against.name + ": " + m.value(other), m.format(&r.result)}
 			if r.delayed != nil {
 				cells = append(cells, m.format(r.delayed))
 			}

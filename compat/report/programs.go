@@ -19,7 +19,7 @@ var figureLine = regexp.MustCompile(`(?m)figure: (.+) \| (.+)$`)
 func (l *lab) figuresOf(ctx context.Context, env []string, name string, args ...string) (figures []figure, _ error) {
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // so that it stops its servers
-	cmd.Dir, cmd.Env = l.root, append(append(os.Environ(), env...), "QUEEN_BINARY="+l.queen)
+	cmd.Dir, cmd.Env = l.root, append(append(os.Environ(), env...), "QUEEN_BINARY="+l.queen, "FIGURES_ONLY=1")
 	out, err := cmd.CombinedOutput()
 	for _, m := range figureLine.FindAllStringSubmatch(string(out), -1) {
 		figures = append(figures, figure{m[1], m[2]})

@@ -42,8 +42,8 @@ func TestATableIsWrittenBetweenItsMarkers(t *testing.T) {
 		t.Fatal(err)
 	}
 	measured := result{peakRSS: 70e6, Outcome: bench.Outcome{
-		A: bench.SideReport{Median: bench.Round{RecordsPerSecond: 12_345_678}},
-		B: &bench.SideReport{Median: bench.Round{RecordsPerSecond: 24_000_000}}, Stalled: 1,
+		A: bench.SideReport{Median: bench.Round{RecordsPerSecond: 12_345_678, BytesPerSecond: 123_456_780}},
+		B: &bench.SideReport{Median: bench.Round{RecordsPerSecond: 240, BytesPerSecond: 240_000_000}}, Stalled: 1,
 		Ratio: &bench.Ratio{Throughput: 0.5, ThroughputSpread: bench.Spread{Min: 0.25, Max: 2}},
 	}}
 	small := table{name: "small"}

@@ -154,3 +154,12 @@ func Figure(t *testing.T, measure, format string, args ...any) {
 	t.Helper()
 	t.Logf("figure: %s | %s", measure, fmt.Sprintf(format, args...))
 }
+
+// OverLimit fails a benchmark whose timing exceeds its limit. With FIGURES_ONLY set, as by
+// `make bench-report`, it only logs, because a slow machine's figures are still valid.
+func OverLimit(t *testing.T, format string, args ...any) {
+	t.Helper()
+	if t.Logf(format, args...); os.Getenv("FIGURES_ONLY") == "" {
+		t.Fail()
+	}
+}
