@@ -99,3 +99,22 @@ func TestAnAckThatFailsEndsTheRun(t *testing.T) {
 		t.Errorf("take: %v, want one of two acknowledged", err)
 	}
 }
+
+func TestABacklogReachesAllPartitions(t *testing.T) {
+	const clients, partitions = 10, 40
+	payload, err := NewPayload(Text, 100, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := &Push{Partitions: partitions, Batch: 1, Connections: clients, Payload: payload, IDs: UUIDs, next: make([]uint64, clients)}
+	reached := map[string]bool{}
+	for i := range partitions {
+		body, _ := p.appendBatch(nil, make([]byte, payload.Size()), i%clients)
+		partition, _ := textAfter(body, `"partition":"`)
+		reached[string(partition)] = true
+		p.next[i%clients]++
+	}
+	if len(reached) != partitions {
+		t.Errorf("%d batches reached %d partitions", partitions, len(reached))
+	}
+}

@@ -183,7 +183,8 @@ func (c *pusher) push(ctx context.Context) error {
 // of its ids were acknowledged before.
 func (p *Push) appendBatch(b, value []byte, client int) (body []byte, repeated int) {
 	batch := int(p.next[client]) / p.Batch
-	partition := (batch + client) % p.Partitions
+	// Clients start evenly spaced, so that a few batches of each reach all partitions.
+	partition := (batch + max(client, client*p.Partitions/p.Connections)) % p.Partitions
 	// An earlier batch of the same client and partition, whose second half was new.
 	earlier := 0
 	if p.Duplicates > 0 && batch >= p.Partitions {
