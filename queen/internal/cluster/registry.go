@@ -99,13 +99,14 @@ func (b *Registry) register(ctx context.Context, wanted int32) error {
 	return nil
 }
 
-// loadMembership reads the live brokers and the slot owners.
+// loadMembership reads the slot owners and then the live brokers. In the other order, it could see
+// the slots that a broker handed over and still list that broker, which would get them back.
 func (b *Registry) loadMembership(ctx context.Context) error {
-	live, err := b.db.LiveBrokers(ctx)
+	slots, err := b.db.Slots(ctx)
 	if err != nil {
 		return err
 	}
-	slots, err := b.db.Slots(ctx)
+	live, err := b.db.LiveBrokers(ctx)
 	if err != nil {
 		return err
 	}

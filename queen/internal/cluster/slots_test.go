@@ -137,3 +137,29 @@ func TestDrainingBrokerRedirectsAndRemainsAWriter(t *testing.T) {
 		t.Errorf("the remaining broker takes itself for the only writer: %+v, %v", sole, err)
 	}
 }
+
+func TestSlotsDoNotReturnToABrokerThatLeftDuringARound(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	a := enginetest.Open(t, db)
+	b := enginetest.Open(t, storetest.Open(t, db))
+	groupOf(t, b)
+	defer b.Brokers.ExpireLease()()
+	tx, err := storetest.Pool(t, db).Begin(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer tx.Rollback(t.Context()) //nolint:errcheck // it is committed unless the test fails
+	if _, err := tx.Exec(t.Context(), `LOCK TABLE group_slots`); err != nil {
+		t.Fatal(err)
+	}
+	a.UntilBlocked(t) // its round reads the slots
+	_, err = tx.Exec(t.Context(), `WITH resigned AS (DELETE FROM brokers WHERE id <> $1)
+		UPDATE group_slots SET owner = (SELECT instance FROM brokers WHERE id = $1), epoch = 100`, a.Cluster().Self)
+	if err := errors.Join(err, tx.Commit(t.Context()), a.Brokers.Round(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	if n := enginetest.Query[int](t, db, `SELECT count(*) FROM group_slots WHERE epoch <> 100`); n != 0 {
+		t.Errorf("%d slots moved again", n)
+	}
+}
