@@ -30,8 +30,8 @@ type mutant struct {
 	changes []change
 	pkg     string
 	test    string
-	// workload is the only one of a chaos run. Others could get stuck on the mutant's damage, which
-	// ends the run before its checks.
+	// workload restricts a chaos run to one workload; empty runs all. The bug could stall the other
+	// workloads, which would end the run before its checks.
 	workload string
 	// says lists the violations that a chaos run may report. Any other failure is a
 	// fault of the test harness.

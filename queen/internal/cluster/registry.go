@@ -99,8 +99,8 @@ func (b *Registry) register(ctx context.Context, wanted int32) error {
 	return nil
 }
 
-// loadMembership reads the slot owners and then the live brokers. In the other order, it could see
-// the slots that a broker handed over and still list that broker, which would get them back.
+// loadMembership reads the slot owners and then the live brokers. In the other order, a broker that
+// resigns between the reads would still be listed, and rebalance would assign its slots back to it.
 func (b *Registry) loadMembership(ctx context.Context) error {
 	slots, err := b.db.Slots(ctx)
 	if err != nil {
