@@ -29,11 +29,21 @@ func StopBackends(t *testing.T, e *Broker) {
 	}
 	for _, pid := range pids {
 		t.Cleanup(func() { _ = syscall.Kill(pid, syscall.SIGCONT) })
-		for syscall.Kill(pid, syscall.SIGSTOP) == nil && mayHoldLocks(t, pool, pid) { // it may have exited
+		for suspend(t, pid) && mayHoldLocks(t, pool, pid) {
 			_ = syscall.Kill(pid, syscall.SIGCONT)
 			<-time.After(10 * time.Millisecond)
 		}
 	}
+}
+
+// suspend stops a process. It returns false if the process has exited.
+func suspend(t *testing.T, pid int) bool {
+	t.Helper()
+	err := syscall.Kill(pid, syscall.SIGSTOP)
+	if err != nil && !errors.Is(err, syscall.ESRCH) {
+		t.Fatalf("suspend backend %d: %v", pid, err)
+	}
+	return err == nil
 }
 
 // mayHoldLocks reports whether a backend was suspended in the middle of a call. Its locks could then
