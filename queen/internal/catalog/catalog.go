@@ -29,7 +29,6 @@ type Catalog struct {
 	OnDeleted func(*Queue)
 
 	deletions deletionCheck
-	removals  atomic.Int64 // incremented under loading; a row read earlier may describe a deleted queue
 
 	mu         sync.RWMutex
 	byName     map[string]*Queue

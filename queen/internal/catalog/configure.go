@@ -62,13 +62,18 @@ func (adm *Admin) Configure(ctx context.Context, name string, p model.OptionsPat
 	case err != nil:
 		return model.Configured{}, dbcall.Wrap("configure", err)
 	}
-	after := describeRow(row)
-	if q := adm.catalog.Cached(model.QueueRef{Name: name}); q != nil && q.Topic == after.TopicID {
-		var was model.QueueOptions
-		q.change(func(d *model.Queue) { was, d.Options = d.Options, after.Options })
-		adm.catalog.reconfigured(q, &was, &after.Options)
+	adm.catalog.update(ctx, row)
+	return model.Configured{Queue: describeRow(row), Before: describeRow(before).Options, Created: created}, nil
+}
+
+// update applies the row that a change returned, if the queue is cached. It waits for a load in
+// flight, which may have read the queue before the change.
+func (c *Catalog) update(ctx context.Context, row store.QueueRow) {
+	c.loading.Lock()
+	defer c.loading.Unlock()
+	if c.Cached(model.QueueRef{TopicID: row.TopicID}) != nil {
+		_, _ = c.load(ctx, row) // only reading new partitions can fail, and the next refresh repeats that
 	}
-	return model.Configured{Queue: after, Before: describeRow(before).Options, Created: created}, nil
 }
 
 // requireFeatures makes sure that every broker enforces the options.

@@ -130,7 +130,6 @@ func (c *Catalog) remove(ids ...uuid.UUID) {
 
 // removeLocked is remove for a caller that holds loading.
 func (c *Catalog) removeLocked(ids ...uuid.UUID) {
-	c.removals.Add(1)
 	for _, id := range ids {
 		if q := c.Cached(model.QueueRef{TopicID: id}); q != nil {
 			c.Invalidate(q)

@@ -1,0 +1,98 @@
+package catalog_test
+
+import (
+	"bytes"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/store"
+	"queenmq/store/storetest"
+)
+
+// slowBroker is a broker that can hold back one response from PostgreSQL.
+type slowBroker struct {
+	*enginetest.Broker
+	next atomic.Pointer[delay]
+}
+
+// delay runs meanwhile before the broker gets the response to a request that contains marker.
+type delay struct {
+	marker    []byte
+	meanwhile func()
+}
+
+func openSlow(t *testing.T, db *store.DB) *slowBroker {
+	e := &slowBroker{}
+	e.Broker = enginetest.Open(t, storetest.Intercept(t, db, func(request []byte) bool {
+		if d := e.next.Load(); d != nil && bytes.Contains(request, d.marker) && e.next.CompareAndSwap(d, nil) {
+			d.meanwhile()
+		}
+		return true
+	}), noRefresh)
+	return e
+}
+
+func setNamespace(t *testing.T, e *enginetest.Broker, namespace string) {
+	if _, err := e.Configure(t.Context(), "q", queen.OptionsPatch{Merge: true, Namespace: &namespace}); err != nil {
+		t.Error(err)
+	}
+}
+
+func wantNamespace(t *testing.T, e *enginetest.Broker, want string) {
+	t.Helper()
+	if got := enginetest.LookUpQueue(t, e, "q").Queue.Options.Namespace; got != want {
+		t.Errorf("namespace %q, want %q", got, want)
+	}
+}
+
+// The catalog follows another broker's change while an older row is in transit. No later refresh
+// returns to that change.
+func TestASlowWriteDoesNotBringOldOptionsBack(t *testing.T) {
+	t.Parallel()
+	const marker = "slow-call"
+	for name, write := range map[string]func(*testing.T, *enginetest.Broker){
+		"configure": func(t *testing.T, e *enginetest.Broker) {
+			enginetest.PushOne(t, e, "q", "a")
+			setNamespace(t, e, marker)
+		},
+		"first-push": func(t *testing.T, e *enginetest.Broker) { enginetest.PushTo(t, e, "q", marker, 1) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			db := storetest.Isolated(t)
+			e, other := openSlow(t, db), enginetest.Open(t, db, noRefresh)
+			refresh := func() {
+				if err := e.Catalog.Refresh(t.Context()); err != nil {
+					t.Error(err)
+				}
+			}
+			e.next.Store(&delay{[]byte(marker), func() { setNamespace(t, other, "newer"); refresh() }})
+			write(t, e.Broker)
+			refresh()
+			wantNamespace(t, e.Broker, "newer")
+		})
+	}
+}
+
+func TestASlowReadDoesNotHideTheBrokersOwnChange(t *testing.T) {
+	t.Parallel()
+	e := openSlow(t, storetest.Isolated(t))
+	enginetest.PushOne(t, e.Broker, "q", "a")
+	q := e.Catalog.Cached(queen.QueueRef{Name: "q"})
+	configured := make(chan struct{})
+	e.next.Store(&delay{q.Topic[:], func() {
+		go func() { defer close(configured); setNamespace(t, e.Broker, "newer") }()
+		select {
+		case <-configured:
+		case <-time.After(500 * time.Millisecond): // the change may wait for the read
+		}
+	}})
+	if err := e.Catalog.Reload(t.Context(), q); err != nil || e.next.Load() != nil {
+		t.Fatalf("the read was not delayed, or failed: %v", err)
+	}
+	<-configured
+	wantNamespace(t, e.Broker, "newer")
+}
