@@ -77,15 +77,16 @@ func (c *Catalog) EnsurePartition(ctx context.Context, queueName, name string, a
 func (c *Catalog) loadNamed(ctx context.Context, row store.QueueRow, name string, parts ...store.PartitionRow) (*Partition, error) {
 	c.loading.Lock()
 	defer c.loading.Unlock()
+	q := c.Cached(model.QueueRef{TopicID: row.TopicID})
 	// The catalog skips the changes and the deletion of a queue that is not cached, so row may be stale.
-	if c.Cached(model.QueueRef{TopicID: row.TopicID}) == nil {
+	if q == nil {
 		rows, err := c.db.Queues(ctx, nil, []uuid.UUID{row.TopicID})
 		if err != nil || len(rows) == 0 {
 			return nil, dbcall.Wrap("look up queue", err)
 		}
 		row = rows[0]
 	}
-	q, err := c.load(ctx, row, parts...)
+	q, err := c.loadInto(ctx, q, row, parts...)
 	if err == nil && q.PartitionByName(name) == nil { // the row is older than the partition
 		err = c.loadNewPartitions(ctx, q)
 	}

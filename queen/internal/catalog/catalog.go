@@ -147,10 +147,13 @@ func (c *Catalog) Partition(ctx context.Context, ref model.PartitionRef) (*Parti
 // load caches a queue row and any new partitions. It uses parts if possible and queries
 // the rest. The caller holds loading.
 func (c *Catalog) load(ctx context.Context, row store.QueueRow, parts ...store.PartitionRow) (*Queue, error) {
+	return c.loadInto(ctx, c.Cached(model.QueueRef{TopicID: row.TopicID}), row, parts...)
+}
+
+// loadInto is load for a caller that has looked the queue up. q is nil if it was not cached. A
+// second lookup could miss q, and its newer version, because Invalidate does not take loading.
+func (c *Catalog) loadInto(ctx context.Context, q *Queue, row store.QueueRow, parts ...store.PartitionRow) (*Queue, error) {
 	d := describeRow(row)
-	c.mu.RLock()
-	q := c.byTopic[d.TopicID]
-	c.mu.RUnlock()
 	if q == nil {
 		q = &Queue{ID: row.ID, Topic: d.TopicID}
 	}

@@ -3,6 +3,7 @@ package catalog
 import (
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"github.com/google/uuid"
@@ -157,4 +158,31 @@ func TestRefreshReadsOnlyChangedQueues(t *testing.T) {
 	change("b")
 	refresh()
 	read("more changed than is cached", "a", "b", "c")
+}
+
+// Invalidate does not take loading, so it can evict a queue, and its version, while update runs.
+func TestEvictionDuringAnUpdateDoesNotCacheTheOlderRow(t *testing.T) {
+	t.Parallel()
+	db, ctx := storetest.Isolated(t), t.Context()
+	c := New(db, 10)
+	older, part, err := db.EnsurePartition(ctx, "q", "p")
+	if err != nil {
+		t.Fatal(err)
+	}
+	newer := older
+	newer.Version++
+	for range 500 {
+		q, err := c.load(ctx, newer, part)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var evicted atomic.Bool
+		go func() { c.Invalidate(q); evicted.Store(true) }()
+		for !evicted.Load() {
+			c.update(ctx, older)
+		}
+		if q = c.Cached(model.QueueRef{Name: "q"}); q != nil && q.version != newer.Version {
+			t.Fatalf("version %d is cached, want %d", q.version, newer.Version)
+		}
+	}
 }

@@ -71,8 +71,8 @@ func (adm *Admin) Configure(ctx context.Context, name string, p model.OptionsPat
 func (c *Catalog) update(ctx context.Context, row store.QueueRow) {
 	c.loading.Lock()
 	defer c.loading.Unlock()
-	if c.Cached(model.QueueRef{TopicID: row.TopicID}) != nil {
-		_, _ = c.load(ctx, row) // only reading new partitions can fail, and the next refresh repeats that
+	if q := c.Cached(model.QueueRef{TopicID: row.TopicID}); q != nil {
+		_, _ = c.loadInto(ctx, q, row) // only reading new partitions can fail, and the next refresh repeats that
 	}
 }
 
