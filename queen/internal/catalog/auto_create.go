@@ -46,6 +46,7 @@ func (c *Catalog) EnsurePartition(ctx context.Context, queueName, name string, a
 			"omit the partition, use %s, or push to a new queue, which accepts any partition name",
 			model.ErrUnknownPartition, queueName, name, valid)
 	}
+	epoch := c.db.Incarnation().Epoch
 	if more := q.missingPartitions(queueName, name, after); len(more) > 0 {
 		var row store.QueueRow
 		if err := c.Retry(ctx, func(ctx context.Context) (err error) {
@@ -54,7 +55,7 @@ func (c *Catalog) EnsurePartition(ctx context.Context, queueName, name string, a
 		}); err != nil {
 			return nil, dbcall.Wrap("create partitions", err)
 		}
-		if p, err := c.loadNamed(ctx, row, name); p != nil || err != nil {
+		if p, err := c.loadNamed(ctx, epoch, row, name); p != nil || err != nil {
 			return p, err
 		}
 	}
@@ -66,20 +67,25 @@ func (c *Catalog) EnsurePartition(ctx context.Context, queueName, name string, a
 	}); err != nil {
 		return nil, dbcall.Wrap("create partition", err)
 	}
-	if p, err := c.loadNamed(ctx, row, part.Name, part); p != nil || err != nil {
+	if p, err := c.loadNamed(ctx, epoch, row, part.Name, part); p != nil || err != nil {
 		return p, err
 	}
 	return c.EnsurePartition(ctx, queueName, name, after...) // deleted in the meantime: create it again
 }
 
 // loadNamed loads a row that was read without holding loading, and returns one of its
-// partitions. The result is nil if there is no such partition or the queue has been deleted since.
-func (c *Catalog) loadNamed(ctx context.Context, row store.QueueRow, name string, parts ...store.PartitionRow) (*Partition, error) {
+// partitions. epoch is the database epoch from before that read. The result is nil if there is no
+// such partition or the queue has been deleted since.
+func (c *Catalog) loadNamed(ctx context.Context, epoch int32, row store.QueueRow, name string, parts ...store.PartitionRow) (*Partition, error) {
 	c.loading.Lock()
 	defer c.loading.Unlock()
 	q := c.Cached(model.QueueRef{TopicID: row.TopicID})
+	mayBeLost := epoch != c.db.Incarnation().Epoch // in a failover or restore
+	if mayBeLost {
+		parts = nil
+	}
 	// The catalog skips the changes and the deletion of a queue that is not cached, so row may be stale.
-	if q == nil {
+	if q == nil || mayBeLost {
 		rows, err := c.db.Queues(ctx, nil, []uuid.UUID{row.TopicID})
 		if err != nil || len(rows) == 0 {
 			return nil, dbcall.Wrap("look up queue", err)

@@ -38,7 +38,7 @@ type Catalog struct {
 
 	loading     sync.Mutex   // serializes loads, so concurrent misses of one queue share a query
 	version     int64        // catalog version last seen; owned by refresh
-	epoch       int32        // database epoch of version; owned by refresh
+	epoch       int32        // database epoch of version; written by refresh, under loading
 	SeenVersion atomic.Int64 // epoch and version combined; see CatalogVersion
 }
 

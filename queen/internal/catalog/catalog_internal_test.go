@@ -179,7 +179,7 @@ func TestEvictionDuringAnUpdateDoesNotCacheTheOlderRow(t *testing.T) {
 		var evicted atomic.Bool
 		go func() { c.Invalidate(q); evicted.Store(true) }()
 		for !evicted.Load() {
-			c.update(ctx, older)
+			c.update(ctx, c.epoch, older)
 		}
 		if q = c.Cached(model.QueueRef{Name: "q"}); q != nil && q.version != newer.Version {
 			t.Fatalf("version %d is cached, want %d", q.version, newer.Version)

@@ -41,6 +41,7 @@ func (adm *Admin) Configure(ctx context.Context, name string, p model.OptionsPat
 	call := uuid.Must(uuid.NewV7())
 	var row, before store.QueueRow
 	var created bool
+	epoch := adm.db.Incarnation().Epoch
 	err := adm.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
 		if p.New {
 			row, err = adm.db.CreateQueue(ctx, call, store.NewQueue{Name: name, QueueOptions: optionsRow(options)})
@@ -62,16 +63,21 @@ func (adm *Admin) Configure(ctx context.Context, name string, p model.OptionsPat
 	case err != nil:
 		return model.Configured{}, dbcall.Wrap("configure", err)
 	}
-	adm.catalog.update(ctx, row)
+	adm.catalog.update(ctx, epoch, row)
 	return model.Configured{Queue: describeRow(row), Before: describeRow(before).Options, Created: created}, nil
 }
 
 // update applies the row that a change returned, if the queue is cached. It waits for a load in
-// flight, which may have read the queue before the change.
-func (c *Catalog) update(ctx context.Context, row store.QueueRow) {
+// flight, which may have read the queue before the change. epoch is the database epoch in which the
+// change began.
+func (c *Catalog) update(ctx context.Context, epoch int32, row store.QueueRow) {
 	c.loading.Lock()
 	defer c.loading.Unlock()
-	if q := c.Cached(model.QueueRef{TopicID: row.TopicID}); q != nil {
+	switch q := c.Cached(model.QueueRef{TopicID: row.TopicID}); {
+	case q == nil:
+	case epoch != c.epoch || epoch != c.db.Incarnation().Epoch:
+		c.Invalidate(q) // versions of different epochs do not tell which row is newer
+	default:
 		_, _ = c.loadInto(ctx, q, row) // only reading new partitions can fail, and the next refresh repeats that
 	}
 }

@@ -96,3 +96,69 @@ func TestASlowReadDoesNotHideTheBrokersOwnChange(t *testing.T) {
 	<-configured
 	wantNamespace(t, e.Broker, "newer")
 }
+
+// loseCommits runs sql, which undoes commits as a failover would, and waits until the broker has
+// seen the new database epoch.
+func loseCommits(t *testing.T, db *store.DB, e *enginetest.Broker, sql string) {
+	if _, err := storetest.Pool(t, db).Exec(t.Context(), sql+`; UPDATE cluster SET timeline = 0`); err != nil {
+		t.Error(err)
+		return
+	}
+	for before := e.DB.Incarnation().Epoch; e.DB.Incarnation().Epoch == before; {
+		// Only a new connection reads the epoch. The catalog's queries replace the closed ones.
+		enginetest.Query[int](t, db, `SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity
+			WHERE datname = current_database() AND query LIKE '%catalog_version%' AND pid <> pg_backend_pid()`)
+		_, _ = e.DB.CatalogVersion(t.Context())
+	}
+}
+
+// After lost commits, a new change has a lower version than the cached row.
+func TestTheBrokersOwnChangeAppliesRightAfterAFailover(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	e := enginetest.Open(t, storetest.Open(t, db), noRefresh)
+	enginetest.PushOne(t, e, "q", "a")
+	for range 3 {
+		setNamespace(t, e, "lost")
+	}
+	loseCommits(t, db, e, `UPDATE queues SET namespace = '', version = version - 3; UPDATE cluster SET catalog_version = catalog_version - 3`)
+	setNamespace(t, e, "newer")
+	wantNamespace(t, e, "newer")
+}
+
+// The version of a lost row is higher than the versions of the changes that follow the failover.
+func TestASlowResponseFromBeforeAFailoverDoesNotHideLaterChanges(t *testing.T) {
+	t.Parallel()
+	const marker = "slow-call"
+	for name, write := range map[string]func(*testing.T, *enginetest.Broker){
+		"configure": func(t *testing.T, e *enginetest.Broker) { setNamespace(t, e, marker) },
+		"new-partition": func(t *testing.T, e *enginetest.Broker) {
+			if _, err := e.Catalog.EnsurePartition(t.Context(), "q", marker); err != nil {
+				t.Error(err)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			db := storetest.Isolated(t)
+			e, other := openSlow(t, db), enginetest.Open(t, storetest.Open(t, db), noRefresh)
+			refresh := func() {
+				if err := e.Catalog.Refresh(t.Context()); err != nil {
+					t.Error(err)
+				}
+			}
+			enginetest.PushOne(t, e.Broker, "q", "a")
+			for range 3 {
+				setNamespace(t, other, "lost")
+			}
+			e.next.Store(&delay{[]byte(marker), func() {
+				loseCommits(t, db, e.Broker, `UPDATE queues SET namespace = '', version = version - 4; UPDATE cluster SET catalog_version = catalog_version - 4`)
+				refresh()
+			}})
+			write(t, e.Broker)
+			setNamespace(t, other, "newer")
+			refresh()
+			wantNamespace(t, e.Broker, "newer")
+		})
+	}
+}
