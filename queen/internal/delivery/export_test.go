@@ -16,6 +16,7 @@ const (
 type PopSet = popSet
 
 var (
+	CheckKind  = (*Service).checkKind
 	Scan       = (*Service).scan
 	ScanShared = (*Service).scanShared
 )

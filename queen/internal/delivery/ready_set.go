@@ -97,6 +97,7 @@ type popSet struct {
 	usedAt  time.Time
 
 	scannedAt      time.Time           // start of the last scan
+	groupDeletedAt time.Time           // responses to earlier queries may describe the deleted group
 	scanCost       time.Duration       // estimated cost of the last scan
 	catalogVersion int64               // catalog version at the last scan
 	sole           store.Registrations // nonzero if this was the only broker before the last scan
@@ -383,7 +384,7 @@ func (rs *ReadySet) OnGroupDeleted(group string) {
 	defer rs.mu.Unlock()
 	for k, s := range rs.sets {
 		if k.group == group {
-			s.scannedAt = time.Time{}
+			s.scannedAt, s.groupDeletedAt = time.Time{}, time.Now()
 			if k.kind != "" { // its next pop chooses the kind again
 				clear(s.subscribed)
 				s.began = time.Now()

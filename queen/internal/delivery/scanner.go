@@ -212,6 +212,9 @@ func (svc *Service) scan(ctx context.Context, sets []*popSet) error {
 	defer svc.readySet.mu.Unlock()
 	took := dbcall.EstimateWork(time.Since(now), b.scanned+len(sets))
 	for _, s := range sets {
+		if s.groupDeletedAt.After(now) {
+			continue // it needs another scan
+		}
 		s.scannedAt, s.scanCost, s.catalogVersion = now, took, catalogVersion
 		s.sole, s.partial = sole, b.partial
 	}

@@ -39,12 +39,16 @@ func (svc *Service) subscribe(ctx context.Context, s *popSet) error {
 // in the set for checkKind, so that it does not fail the scan of other sets.
 func (svc *Service) subscribeTo(ctx context.Context, s *popSet, queues []int64, start store.Subscription) error {
 	start.Kafka = cluster.KafkaGroup(s.key.group)
+	requested := time.Now()
 	kinds, err := svc.db.SubscribeAs(ctx, queues, s.key.group, start, s.key.kind)
 	if err != nil {
 		return dbcall.Wrap("subscribe", err)
 	}
 	svc.readySet.mu.Lock()
 	defer svc.readySet.mu.Unlock()
+	if s.groupDeletedAt.After(requested) {
+		return nil // the next scan or claim subscribes again
+	}
 	for i, kind := range kinds {
 		if s.subscribed[queues[i]] = kind; kind != "" && !s.key.accepts(kind) {
 			delete(s.subscribed, queues[i])
