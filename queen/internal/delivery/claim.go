@@ -59,7 +59,7 @@ func (svc *Service) claim(ctx context.Context, r *pop, s *popSet, parts []*catal
 		}
 		return nil, dbcall.Wrap("claim", err)
 	}
-	unknown := svc.recordClaims(s, parts, claims, result.refused)
+	unknown := svc.recordClaims(s, parts, claims, result.refused, requested)
 	if len(unknown) > 0 {
 		// The group was deleted after it subscribed, or has another kind.
 		err = svc.subscribeTo(ctx, s, unknown, r.subscription())
@@ -133,7 +133,7 @@ func (svc *Service) claimSeparately(ctx context.Context, r *pop, s *popSet, part
 
 // recordClaims updates the ready set with a claim's results. It returns the sorted ids of
 // queues where the group has neither an offset nor a subscription.
-func (svc *Service) recordClaims(s *popSet, parts []*catalog.Partition, claims []store.Claim, refused []store.Refused) (unknown []int64) {
+func (svc *Service) recordClaims(s *popSet, parts []*catalog.Partition, claims []store.Claim, refused []store.Refused, requested time.Time) (unknown []int64) {
 	candidates := make(map[int64]*catalog.Partition, len(parts))
 	for _, p := range parts {
 		candidates[p.ID] = p
@@ -147,9 +147,9 @@ func (svc *Service) recordClaims(s *popSet, parts []*catalog.Partition, claims [
 		delete(candidates, f.Partition)
 		switch f.Why {
 		case store.ClaimLater:
-			svc.readySet.later(s, p, f.In)
+			svc.readySet.later(s, p, f.In, requested)
 		case store.ClaimBusy:
-			svc.readySet.later(s, p, popBusyFor)
+			svc.readySet.later(s, p, popBusyFor, requested)
 		case store.ClaimGone:
 			svc.catalog.Invalidate(p.Queue)
 		case store.ClaimUnknown:

@@ -18,6 +18,7 @@ import (
 // Limits and intervals of the ready set.
 const (
 	popSetsMax          = 20_000
+	leaseEndsMax        = 1024
 	popSetIdle          = time.Minute           // an unused selection is dropped after this long
 	popTick             = 20 * time.Millisecond // resolution of lease and delay expiry
 	scanTick            = 5 * popTick           // resolution of scan scheduling
@@ -67,6 +68,13 @@ type ReadySet struct {
 	held          map[heldKey]map[*popSet]struct{} // sets in which each partition is deferred
 	deferredCount int                              // deferred partitions in all sets
 	deadlines     deadlineHeap                     // their deadlines
+	leaseEnds     [leaseEndsMax]leaseEnd           // by partition id; a collision leaves the repair to the next scan
+}
+
+// leaseEnd records when a group's lease on a partition last ended through this broker.
+type leaseEnd struct {
+	heldKey
+	at time.Time
 }
 
 // heldKey identifies a group's cursor in a partition.
@@ -257,13 +265,23 @@ func (rs *ReadySet) leased(s *popSet, p *catalog.Partition, d time.Duration) {
 	rs.deferFor(s, p, d)
 }
 
-// later defers a partition for d, unless it has become ready again.
-func (rs *ReadySet) later(s *popSet, p *catalog.Partition, d time.Duration) {
+// later defers a partition for d, unless it has become ready again. requested is when the query
+// that returned d began. If a lease has ended since, d may be stale, and the next claim decides.
+func (rs *ReadySet) later(s *popSet, p *catalog.Partition, d time.Duration, requested time.Time) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	if !s.isReady[p.ID] {
+	switch end := &rs.leaseEnds[uint64(p.ID)%leaseEndsMax]; {
+	case s.isReady[p.ID]:
+	case end.heldKey == heldKey{s.key.group, p.ID} && end.at.After(requested):
+		rs.markReady(s, p)
+	default:
 		rs.deferFor(s, p, d)
 	}
+}
+
+// recordLeaseEnd notes the end of a lease for the queries in flight. The caller holds the lock.
+func (rs *ReadySet) recordLeaseEnd(group string, id int64) {
+	rs.leaseEnds[uint64(id)%leaseEndsMax] = leaseEnd{heldKey{group, id}, time.Now()}
 }
 
 // deferFor defers a partition for d. The caller holds the lock.
@@ -360,6 +378,7 @@ func (rs *ReadySet) OnOffsetMoved(group string, p *catalog.Partition) {
 	}
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
+	rs.recordLeaseEnd(group, p.ID)
 	for s := range rs.held[heldKey{group, p.ID}] {
 		rs.markReady(s, p)
 	}
@@ -401,6 +420,7 @@ func (rs *ReadySet) ended(group string, id int64, more bool, delay time.Duration
 	}
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
+	rs.recordLeaseEnd(group, id)
 	for s := range rs.held[heldKey{group, id}] {
 		switch k := s.deferred[id]; {
 		case !more && !k.written:
@@ -472,6 +492,7 @@ func (s *popSet) wakeOne() {
 func (rs *ReadySet) freed(group string, id int64) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
+	rs.recordLeaseEnd(group, id)
 	for s := range rs.held[heldKey{group, id}] {
 		rs.markReady(s, s.deferred[id].p)
 	}

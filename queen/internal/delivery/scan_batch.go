@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"context"
+	"time"
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
@@ -44,6 +45,7 @@ func (b *scanBatch) flush(ctx context.Context) error {
 	}
 	call, cancel := context.WithTimeout(ctx, b.svc.cfg.CallTimeout)
 	defer cancel()
+	requested := time.Now()
 	found, err := b.svc.db.ReadyIn(call, b.pairs, scanRowsMax)
 	if err != nil {
 		return dbcall.Wrap("scan for messages", err)
@@ -60,7 +62,7 @@ func (b *scanBatch) flush(ctx context.Context) error {
 			}
 		}
 		if f.In > 0 {
-			b.svc.readySet.later(b.sets[f.Pair], p, f.In)
+			b.svc.readySet.later(b.sets[f.Pair], p, f.In, requested)
 		} else {
 			b.svc.readySet.add(b.sets[f.Pair], p)
 		}

@@ -121,3 +121,31 @@ func TestASlowResponseDoesNotHideTheDeletionOfAGroup(t *testing.T) {
 		}
 	})
 }
+
+// A query finds a partition leased, and the lease ends while the response is in transit.
+func TestASlowResponseDoesNotBringAnEndedLeaseBack(t *testing.T) {
+	t.Parallel()
+	r := queen.PopRequest{Queue: "q", Group: slowGroup, Lease: time.Hour}
+	queries := map[string]func(*testing.T, *slowBroker) func() error{
+		"scan": func(t *testing.T, e *slowBroker) func() error { return e.scanner(t, r) },
+		"claim": func(t *testing.T, e *slowBroker) func() error {
+			s, large := e.enter(t, r), r
+			large.Batch, large.Partitions, large.MaxBytes = 1000, 1, 1<<20 // too large for the fast path
+			return func() error {
+				_, err := delivery.Claim(t.Context(), e.Delivery, &large, s, e.ReadySet.QueuesOf(s)[0].Partitions())
+				return err
+			}
+		},
+	}
+	for name, query := range queries {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			e := openSlow(t)
+			enginetest.PushOne(t, e.Broker, "q", "a")
+			leased := e.wantPop(t, r, "a")
+			e.overtake(t, query(t, e), func() { enginetest.AckAll(t, e.Broker, leased, queen.AckCompleted) })
+			enginetest.PushOne(t, e.Broker, "q", "b")
+			e.wantPop(t, r, "b")
+		})
+	}
+}
