@@ -3,6 +3,7 @@ package logcache
 import (
 	"sort"
 	"sync"
+	"time"
 
 	"queenmq/queen/internal/segment"
 )
@@ -25,6 +26,8 @@ const tailShards = 32 // a power of two
 type tailShard struct {
 	mu   sync.RWMutex
 	runs map[int64][]*tailNode // by partition; never an empty run
+
+	compactedAt time.Time // the last call of Compacted
 }
 
 // tailNode is a cached segment. Only its list fields change.
@@ -62,8 +65,18 @@ func (t *Cache) shard(partition int64) *tailShard { return &t.shards[uint64(part
 // known log end does not move back. That check is impossible once a partition is fully
 // evicted, so callers add in ascending order.
 func (t *Cache) Add(partition int64, dbEpoch int32, s *segment.Segment) {
+	t.AddAsOf(partition, dbEpoch, s, time.Now())
+}
+
+// AddAsOf is Add for a segment that a query read or wrote no earlier than requested. It ignores
+// the segment if compaction may have changed it since.
+func (t *Cache) AddAsOf(partition int64, dbEpoch int32, s *segment.Segment, requested time.Time) {
 	sh := t.shard(partition)
 	sh.mu.Lock()
+	if sh.compactedAt.After(requested) {
+		sh.mu.Unlock()
+		return
+	}
 	run := sh.runs[partition]
 	var dropped []*tailNode
 	if len(run) > 0 {
@@ -145,6 +158,16 @@ func (t *Cache) Invalidate(partition int64) {
 	t.order.remove(sh.runs[partition])
 	delete(sh.runs, partition)
 	t.Disk.invalidate(partition)
+}
+
+// Compacted is Invalidate after a compaction. It also keeps the queries in flight from adding
+// their segments through AddAsOf.
+func (t *Cache) Compacted(partition int64) {
+	sh := t.shard(partition)
+	sh.mu.Lock()
+	sh.compactedAt = time.Now()
+	sh.mu.Unlock()
+	t.Invalidate(partition)
 }
 
 // InvalidateBelow drops every segment that begins below a new log start, including a

@@ -126,7 +126,7 @@ func (svc *Compactor) invalidateIfCompacted(seen map[int64]compactedTo, r *store
 	now := compactedTo{r.CleanTo, r.CleanBytes}
 	seen[r.Partition] = now
 	if last := svc.compactions.Load(); last == nil || (*last)[r.Partition] != now {
-		svc.logCache.Invalidate(r.Partition)
+		svc.logCache.Compacted(r.Partition)
 	}
 }
 
@@ -233,7 +233,7 @@ func (svc *Compactor) rewrite(ctx context.Context, r *store.CompactionRow, c *co
 			return errCompactedElsewhere
 		}
 		svc.metrics.compacted.Add(float64(removed))
-		svc.logCache.Invalidate(r.Partition)
+		svc.logCache.Compacted(r.Partition)
 		edits, size, removed = edits[:0], 0, 0
 		dbcall.Sleep(ctx, compactPause)
 		return nil

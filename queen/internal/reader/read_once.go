@@ -152,7 +152,7 @@ func (rd *Reader) readMisses(ctx context.Context, misses []*readState, spans []s
 			continue
 		}
 		pollStateOf(s.p).queriedAt.Store(now.UnixNano())
-		n += rd.applySpan(s, rows[k], min(s.item.MaxBytes, bytesMax-n), n == 0)
+		n += rd.applySpan(s, rows[k], min(s.item.MaxBytes, bytesMax-n), n == 0, now)
 		switch {
 		case s.loading != nil || s.result.Err != nil:
 			wasted = wasted || len(rows[k].Segments) > 0
@@ -240,7 +240,7 @@ func resultAt(m catalog.Watermarks) ReadResult {
 
 // applySpan builds an item's result from a database read and returns its size. An
 // unreadable segment is an error only if no readable segment precedes it.
-func (rd *Reader) applySpan(s *readState, r store.SpanRead, limit int, first bool) int {
+func (rd *Reader) applySpan(s *readState, r store.SpanRead, limit int, first bool, requested time.Time) int {
 	if !r.Found {
 		rd.catalog.Invalidate(s.p.Queue)
 		s.result = errorResult(model.UnknownQueueError(s.item.Partition.Queue))
@@ -267,7 +267,7 @@ func (rd *Reader) applySpan(s *readState, r store.SpanRead, limit int, first boo
 		}
 		segs = append(segs, seg)
 		if seg.End == r.NextOffset-1 {
-			rd.logCache.Add(s.p.ID, r.Incarnation, seg) // cache the newest segment for other caught-up readers
+			rd.logCache.AddAsOf(s.p.ID, r.Incarnation, seg, requested) // cache the newest segment for other caught-up readers
 		} else {
 			buffers.rows = append(buffers.rows, seg.Data)
 		}

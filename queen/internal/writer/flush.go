@@ -126,6 +126,7 @@ func (f *flush) compress() {
 type flush struct {
 	p       *catalog.Partition
 	seg     *openSegment
+	began   time.Time // before the first SQL call
 	call    store.Segment
 	header  segment.Header  // describes data; call.Header describes the stored form
 	batches [][]byte        // as readers receive them

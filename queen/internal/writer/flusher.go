@@ -102,7 +102,7 @@ func (w *Writer) take(late bool) (flushes []*flush, wait bool) {
 			continue
 		}
 		bytes += s.callBytes()
-		flushes = append(flushes, &flush{p: p, seg: s})
+		flushes = append(flushes, &flush{p: p, seg: s, began: time.Now()})
 	}
 	w.ready = slices.Delete(w.ready, 0, n)
 	more := len(w.ready) > 0

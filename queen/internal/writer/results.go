@@ -112,7 +112,7 @@ func (w *Writer) cache(f *flush, r *store.SegmentResult) {
 		panic("BUG: a stored segment does not load: " + err.Error())
 	}
 	s.OnDisk = onDisk
-	w.logCache.Add(f.p.ID, r.Epoch, s)
+	w.logCache.AddAsOf(f.p.ID, r.Epoch, s, f.began)
 }
 
 // settleParts delivers the result of each part to its caller.

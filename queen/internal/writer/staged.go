@@ -3,6 +3,7 @@ package writer
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
@@ -31,7 +32,7 @@ type Staged struct {
 // placeholder with ID 0.
 func (w *Writer) Stage(p *catalog.Partition) *Staged {
 	s := &Staged{w: w}
-	s.flush = flush{p: p, sendAll: true, seg: &openSegment{entries: []*entry{&s.entry}}}
+	s.flush = flush{p: p, began: time.Now(), sendAll: true, seg: &openSegment{entries: []*entry{&s.entry}}}
 	s.push.open.Store(1) // never reaches zero, because nothing waits for this push
 	return s
 }
