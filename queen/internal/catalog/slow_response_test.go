@@ -155,10 +155,30 @@ func TestASlowResponseFromBeforeAFailoverDoesNotHideLaterChanges(t *testing.T) {
 				loseCommits(t, db, e.Broker, `UPDATE queues SET namespace = '', version = version - 4; UPDATE cluster SET catalog_version = catalog_version - 4`)
 				refresh()
 			}})
-			write(t, e.Broker)
+			if write(t, e.Broker); e.next.Load() != nil {
+				t.Fatal("no response was delayed")
+			}
 			setNamespace(t, other, "newer")
 			refresh()
 			wantNamespace(t, e.Broker, "newer")
 		})
+	}
+}
+
+func TestAPartitionThatAFailoverLostIsCreatedAgain(t *testing.T) {
+	t.Parallel()
+	const name = "slow-call"
+	db := storetest.Isolated(t)
+	e := openSlow(t, db)
+	enginetest.PushOne(t, e.Broker, "q", "a")
+	e.next.Store(&delay{[]byte(name), func() {
+		loseCommits(t, db, e.Broker, `DELETE FROM log_partitions WHERE name = '`+name+`'; UPDATE queues SET partitions = 1`)
+	}})
+	p, err := e.Catalog.EnsurePartition(t.Context(), "q", name)
+	if err != nil || e.next.Load() != nil {
+		t.Fatalf("the response was not delayed, or the call failed: %v", err)
+	}
+	if stored := enginetest.Query[int64](t, db, `SELECT COALESCE(max(id), 0) FROM log_partitions WHERE name = $1`, name); p.ID != stored {
+		t.Errorf("partition %d is cached, but %d is stored", p.ID, stored)
 	}
 }

@@ -137,15 +137,44 @@ func TestASlowResponseDoesNotBringAnEndedLeaseBack(t *testing.T) {
 			}
 		},
 	}
+	// Each ends the lease on "a", and returns the id of the next message.
+	endings := map[string]func(*testing.T, *slowBroker, queen.Popped) string{
+		"ack": func(t *testing.T, e *slowBroker, leased queen.Popped) string {
+			enginetest.AckAll(t, e.Broker, leased, queen.AckCompleted)
+			return "b"
+		},
+		"release": func(t *testing.T, e *slowBroker, leased queen.Popped) string {
+			e.Release(t.Context(), leased.LeaseID)
+			return "a"
+		},
+		"seek": func(t *testing.T, e *slowBroker, _ queen.Popped) string {
+			if _, err := e.Seek(t.Context(), slowGroup, "q", "", queen.SeekTo{End: true}); err != nil {
+				t.Fatal(err)
+			}
+			enginetest.PopBatch(t, e.Broker, r) // finds nothing, so the partition is no longer ready
+			return "b"
+		},
+	}
 	for name, query := range queries {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			e := openSlow(t)
-			enginetest.PushOne(t, e.Broker, "q", "a")
-			leased := e.wantPop(t, r, "a")
-			e.overtake(t, query(t, e), func() { enginetest.AckAll(t, e.Broker, leased, queen.AckCompleted) })
-			enginetest.PushOne(t, e.Broker, "q", "b")
-			e.wantPop(t, r, "b")
-		})
+		for ending, end := range endings {
+			t.Run(name+"/"+ending, func(t *testing.T) {
+				t.Parallel()
+				e := openSlow(t)
+				enginetest.PushOne(t, e.Broker, "q", "a")
+				if err := e.scanner(t, r)(); err != nil {
+					t.Fatal(err)
+				}
+				e.ReadySet.Take(e.enter(t, r), 1)
+				named := r
+				named.Partition = queen.DefaultPartition // so that only the slow response tells r's set of the lease
+				leased := e.wantPop(t, named, "a")
+				var next string
+				e.overtake(t, query(t, e), func() { next = end(t, e, leased) })
+				if next == "b" {
+					enginetest.PushOne(t, e.Broker, "q", next)
+				}
+				e.wantPop(t, r, next)
+			})
+		}
 	}
 }
