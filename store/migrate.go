@@ -145,7 +145,7 @@ func checkMigrated(ctx context.Context, conn *pgx.Conn, cfg Config, rights schem
 				ErrNotMigrated, cfg.Schema, f.name, rights.role, rights.owner)
 		}
 		if was != f.checksum() {
-			return fmt.Errorf("%w: %s was applied to schema %q with different contents", ErrChangedText, f.name, cfg.Schema)
+			return fmt.Errorf("%w: %s was applied to schema %q with different contents; %s", ErrChangedText, f.name, cfg.Schema, changedTextFix)
 		}
 	}
 	for _, f := range files { // mark them as in use, so that dropUnused keeps them
@@ -167,6 +167,10 @@ func filesAndApplied(ctx context.Context, conn *pgx.Conn, migrations, functions 
 	}
 	return shipped, applied, err
 }
+
+// changedTextFix is the advice for ErrChangedText.
+const changedTextFix = "keep the schema and its data, and run the build that last migrated it; " +
+	"if you edited the SQL, undo the edit and put the change in a file with the next number"
 
 // migrateTables applies the missing migrations, each in a transaction of its own.
 func migrateTables(ctx context.Context, conn *pgx.Conn, cfg Config, files fs.FS) error {
@@ -203,8 +207,7 @@ func migrateTables(ctx context.Context, conn *pgx.Conn, cfg Config, files fs.FS)
 	}
 	for _, f := range shipped[:from] {
 		if was, ok := applied[f.name]; ok && was != f.checksum() {
-			return fmt.Errorf("%w: migration %s was applied to schema %q with different contents; write a new migration "+
-				"(before the first release: drop the schema)", ErrChangedText, f.name, cfg.Schema)
+			return fmt.Errorf("%w: migration %s was applied to schema %q with different contents; %s", ErrChangedText, f.name, cfg.Schema, changedTextFix)
 		}
 	}
 	m.OnStart = func(seq int32, name, _, _ string) {
@@ -261,7 +264,7 @@ func installFunctions(ctx context.Context, conn *pgx.Conn, files fs.FS, newerSch
 			was, known := applied[f.name]
 			if known && was != f.checksum() {
 				if !scratch {
-					return fmt.Errorf("%w: function %s was changed without a new number", ErrChangedText, f.name)
+					return fmt.Errorf("%w: function %s was changed without a new number; %s", ErrChangedText, f.name, changedTextFix)
 				}
 				if err := dropFunction(ctx, tx, f.name); err != nil {
 					return err

@@ -95,8 +95,8 @@ func TestMigrateReplacesNothingReleased(t *testing.T) {
 			t.Errorf("elsewhere: %v, function %d is now %d; want ErrChangedText", err, before, after)
 		}
 		exec(t, pool, `UPDATE schema_files SET checksum = 'another' WHERE name = '0001_log'`)
-		if err := store.Migrate(t.Context(), cfg); !errors.Is(err, store.ErrChangedText) {
-			t.Errorf("an applied migration with different contents: %v, want ErrChangedText", err)
+		if err := store.Migrate(t.Context(), cfg); !errors.Is(err, store.ErrChangedText) || !strings.Contains(err.Error(), "keep the schema") {
+			t.Errorf("an applied migration with different contents: %v, want ErrChangedText with advice that keeps the data", err)
 		}
 	}
 }
