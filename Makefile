@@ -5,8 +5,9 @@ BENCHSTAT_VERSION     = v0.0.0-20260908200009-22c9c6c9d4da
 
 GO       ?= go
 GOBIN    := $(or $(shell $(GO) env GOBIN),$(shell $(GO) env GOPATH)/bin)
-VERSION  := $(or $(shell git describe --tags --always --dirty 2>/dev/null),devel)
-BUILD    := $(GO) build -buildvcs=false -ldflags '-X main.version=$(VERSION)'
+VERSION  := $(shell sed -n 's/^const Version = "\(.*\)"$$/\1/p' queen/version.go)
+COMMIT   := $(shell git describe --always --dirty --exclude='*' 2>/dev/null)
+BUILD    := $(GO) build -buildvcs=false -ldflags '-X main.version=$(VERSION) -X main.commit=$(COMMIT)'
 PREFIX   ?= /usr/local
 # Some shells do not expand the tilde in PREFIX=~/.local.
 INSTALL_DIR = $(DESTDIR)$(patsubst ~/%,$(HOME)/%,$(PREFIX))
@@ -97,7 +98,7 @@ check: ## Run all tests, including the long ones, and all other checks; use befo
 
 .PHONY: install
 install: ## Install the binary, shell completions and the manual (PREFIX=/usr/local)
-	GO='$(GO)' VERSION='$(VERSION)' cmd/queen/packaging/stage.sh '$(INSTALL_DIR)'
+	GO='$(GO)' VERSION='$(VERSION)' COMMIT='$(COMMIT)' cmd/queen/packaging/stage.sh '$(INSTALL_DIR)'
 
 .PHONY: uninstall
 uninstall: ## Remove the installed files, but no data (PREFIX=/usr/local)
@@ -106,7 +107,7 @@ uninstall: ## Remove the installed files, but no data (PREFIX=/usr/local)
 
 .PHONY: dist
 dist: ## Build archives and Debian packages in dist (PLATFORMS='linux/amd64 darwin/arm64')
-	GO='$(GO)' VERSION='$(VERSION)' NFPM='$(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@$(NFPM_VERSION)' \
+	GO='$(GO)' VERSION='$(VERSION)' COMMIT='$(COMMIT)' NFPM='$(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@$(NFPM_VERSION)' \
 		cmd/queen/packaging/dist.sh '$(DIST)' $(PLATFORMS)
 
 .PHONY: install-test

@@ -94,6 +94,9 @@ func (c Config) withDefaults() Config {
 			*p = v
 		}
 	}
+	if c.Broker.Version == "" {
+		c.Broker.Version = Version
+	}
 	def(&c.MetricSeriesMax, 20_000)
 	def(&c.Flushers, 8)
 	def(&c.BundlePartitionsMax, 64)

@@ -32,7 +32,7 @@ const (
 	listenerEntry  = "listener=" // followed by NAME=HOST:PORT
 	httpLoginEntry = "http_login=required"
 	// noListenerEntry keeps an engine without an address out of the Kafka metadata of release
-	// c8842a8, which omits a broker that has listeners, but not the client's.
+	// 0.2.0, which omits a broker that has listeners, but not the client's.
 	noListenerEntry = listenerEntry + "NONE=:0"
 )
 

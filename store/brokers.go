@@ -75,7 +75,7 @@ func (db *DB) Register(ctx context.Context, b BrokerRow, wanted int32, previous 
 	if a.status != 0 {
 		return 0, fmt.Errorf("broker id %d: %w: a broker at %s:%d (version %s, last heartbeat %s) is using it; "+
 			"choose another id, or wait %v after that broker stops",
-			wanted, ErrExists, a.row.Host, a.row.Port, a.row.Version, a.row.HeartbeatAt.Format(time.RFC3339), BrokerDeadAfter)
+			wanted, ErrExists, a.row.Host, a.row.Port, a.row.Release(), a.row.HeartbeatAt.Format(time.RFC3339), BrokerDeadAfter)
 	}
 	return a.row.ID, nil
 }

@@ -120,6 +120,7 @@
 //
 //	migrate.go          applying migrations and functions
 //	migration_locks.go  the migration lock and retries after lock conflicts
+//	release.go          the numbers of releases that report a commit as their version
 //	versions.go         schema compatibility and feature levels
 //	shared_schema.go    finding installations, and name conflicts with an application
 //	schema_objects.go   finding tables and other objects that were dropped

@@ -16,6 +16,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"queenmq/cmd/queen/internal/command"
+	"queenmq/queen"
 )
 
 // mainVar makes the test binary run main, for tests that need a separate process.
@@ -134,7 +135,7 @@ func TestUsageErrorsNameTheCause(t *testing.T) {
 func TestVersionIsACommandAndAFlag(t *testing.T) {
 	t.Parallel()
 	code, want, log := runQueen("version")
-	if code != 0 || log != "" || !strings.HasPrefix(want, "queen "+version+" ") {
+	if code != 0 || log != "" || !strings.HasPrefix(want, "queen "+queen.Version+" ") {
 		t.Fatalf("queen version: code %d, stdout %q, stderr %q", code, want, log)
 	}
 	for _, args := range [][]string{{"--version"}, {"serve", "--version"}} {

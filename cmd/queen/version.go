@@ -1,17 +1,23 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"runtime"
+	"runtime/debug"
 
 	"github.com/alecthomas/kong"
 
 	"queenmq/cmd/queen/internal/command"
+	"queenmq/queen"
 )
 
-// version is set at link time; see the Makefile.
-var version = "devel"
+// The linker can set both; see the Makefile.
+var (
+	version = queen.Version
+	commit  string
+)
 
 type versionCommand struct{}
 
@@ -29,6 +35,31 @@ func (versionFlag) BeforeReset(parser *kong.Kong) error {
 }
 
 func printVersion(w io.Writer) error {
-	_, err := fmt.Fprintf(w, "queen %s %s/%s %s\n", version, runtime.GOOS, runtime.GOARCH, runtime.Version())
+	line := fmt.Sprintf("queen %s %s/%s %s", version, runtime.GOOS, runtime.GOARCH, runtime.Version())
+	if c := cmp.Or(commit, stampedCommit()); c != "" {
+		line += " commit " + c
+	}
+	_, err := fmt.Fprintln(w, line)
 	return err
+}
+
+// stampedCommit returns the commit that go build recorded, in the form of git describe, or "".
+func stampedCommit() string {
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return ""
+	}
+	var revision, dirty string
+	for _, s := range info.Settings {
+		switch {
+		case s.Key == "vcs.revision":
+			revision = fmt.Sprintf("%.7s", s.Value)
+		case s.Key == "vcs.modified" && s.Value == "true":
+			dirty = "-dirty"
+		}
+	}
+	if revision == "" {
+		return ""
+	}
+	return revision + dirty
 }

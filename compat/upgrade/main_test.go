@@ -46,12 +46,12 @@ type release struct {
 }
 
 var (
-	firstRelease = newRelease("1bac6cae0a837a063621619f6c26297965656209", 0)
-	releases     = []release{firstRelease, newRelease("c8842a8f867d36c8632b36db80956e84198dd1f9", 3)}
+	firstRelease = newRelease("0.1.0", "1bac6cae0a837a063621619f6c26297965656209", 0)
+	releases     = []release{firstRelease, newRelease("0.2.0", "c8842a8f867d36c8632b36db80956e84198dd1f9", 3)}
 )
 
-func newRelease(commit string, featureLevel int) release {
-	r, ctx := release{name: commit[:7], featureLevel: featureLevel}, context.Background()
+func newRelease(name, commit string, featureLevel int) release {
+	r, ctx := release{name: name, featureLevel: featureLevel}, context.Background()
 	r.source = sync.OnceValues(func() (string, error) {
 		archive := filepath.Join(workDir, r.name+".tar")
 		if _, err := run(ctx, currentSource, "git", "archive", "--prefix="+r.name+"/", "-o", archive, commit); err != nil {

@@ -12,7 +12,7 @@ import (
 	"queenmq/compat/broker"
 )
 
-// An idle broker of release c8842a8 writes nothing to the object store. Only the copied database
+// An idle broker of release 0.2.0 writes nothing to the object store. Only the copied database
 // can show that the source is still running.
 func TestUpgradeOfACopySparesTheSourcesObjects(t *testing.T) {
 	t.Parallel()

@@ -13,7 +13,7 @@ import (
 	"queenmq/store/storetest"
 )
 
-// forwarded returns id as another broker reads it, and as a c8842a8 broker does.
+// forwarded returns id as another broker reads it, and as a 0.2.0 broker does.
 func forwarded(t *testing.T, id *access.Identity) (current, released *access.Identity) {
 	t.Helper()
 	encoded, err := json.Marshal(id)

@@ -52,7 +52,7 @@ type Credential struct {
 }
 
 // derivedByBroker reports whether credentialsFor made the credential, together with those of the
-// other mechanisms. Release c8842a8 did not store the origin, so its credentials are recognized by
+// other mechanisms. Release 0.2.0 did not store the origin, so its credentials are recognized by
 // their form: the Java, Go and librdkafka admin clients choose salts of other lengths.
 func (c Credential) derivedByBroker() bool {
 	return !c.fromClient && len(c.salt) == sha256.Size && c.Iterations == IterationsMin

@@ -2,7 +2,7 @@ package access
 
 import "encoding/json"
 
-// identityJSON is an Identity between brokers. A c8842a8 broker reads only the embedded fields,
+// identityJSON is an Identity between brokers. A 0.2.0 broker reads only the embedded fields,
 // so they hold values with which it applies the right ACLs.
 type identityJSON struct {
 	identityFields

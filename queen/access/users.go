@@ -31,7 +31,7 @@ func (u User) credential(m Mechanism) (Credential, bool) {
 }
 
 // KeepsReplacedPassword reports whether a password from CreateUser or UpdateUser still works although
-// a Kafka client has set a new one. Release c8842a8 left users in that state.
+// a Kafka client has set a new one. Release 0.2.0 left users in that state.
 func (u User) KeepsReplacedPassword() bool {
 	return len(u.Credentials) == len(mechanisms) && u.Credentials[0].derivedByBroker() != u.Credentials[1].derivedByBroker()
 }

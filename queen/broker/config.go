@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"queenmq/queen"
 	"queenmq/queen/internal/proxy"
 	"queenmq/queen/schemaregistry"
 	"queenmq/store"
@@ -80,7 +81,7 @@ type Config struct {
 
 	Settings *Settings    // default DefaultSettings()
 	Log      *slog.Logger // default: discard
-	Version  string       // reported by /status and to other brokers; default "devel"
+	Version  string       // reported by /status and to other brokers; default queen.Version
 }
 
 func (c Config) withDefaults() Config {
@@ -89,7 +90,7 @@ func (c Config) withDefaults() Config {
 	c.HTTPAddr = cmp.Or(c.HTTPAddr, "127.0.0.1:6632")
 	c.Settings = cmp.Or(c.Settings, DefaultSettings())
 	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
-	c.Version = cmp.Or(c.Version, "devel")
+	c.Version = cmp.Or(c.Version, queen.Version)
 	return c
 }
 

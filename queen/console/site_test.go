@@ -65,7 +65,7 @@ func newSite(t *testing.T, db *store.DB) *site {
 	}).Engine
 	service := accesstest.Open(t, access.Config{DB: db, VerifyToken: s.issuer.Verifier(t).Verify})
 	kafka := must(kafkawire.New(t.Context(), kafkawire.Config{Engine: engine, Access: service, Peer: peer, Logger: log}))
-	s.Console = must(newConsole(Config{Engine: engine, Access: service, Groups: kafka, Topics: kafka.Topics(), Log: log, Version: "devel"}, os.DirFS(".")))
+	s.Console = must(newConsole(Config{Engine: engine, Access: service, Groups: kafka, Topics: kafka.Topics(), Log: log, Version: queen.Version}, os.DirFS(".")))
 	s.searchTime = time.Minute
 	s.api = httpapi.New(httpapi.Config{Access: service, Console: s.Console, Logger: log}, engine)
 	go func() { _ = kafka.Serve(s.kafka) }()

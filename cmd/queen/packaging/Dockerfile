@@ -6,7 +6,9 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 ARG TARGETARCH
-ARG VERSION=devel
+# Both are optional. The default version is the one in the source.
+ARG VERSION
+ARG COMMIT
 RUN GOARCH=$TARGETARCH cmd/queen/packaging/stage.sh /out
 
 FROM debian:trixie-slim

@@ -18,6 +18,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"queenmq/queen"
 )
 
 // These tests build the last commit and install it below a temporary directory. They do not
@@ -28,6 +30,7 @@ func TestInstallFromAClone(t *testing.T) {
 	prefix := filepath.Join(dir, "my apps")
 	makeInClone(t, "install", "PREFIX="+prefix)
 	wantFiles(t, prefix, "share/bash-completion/completions/queen", "share/zsh/site-functions/_queen", "share/doc/queen/docs/install.md")
+	shell(t, ".", `"$1" version | grep "^queen $2 .* commit $(git rev-parse --short=7 HEAD)"`, filepath.Join(prefix, "bin", "queen"), queen.Version)
 	serveAndUse(t, newAccount(t, dir), filepath.Join(prefix, "bin", "queen"), "serve")
 
 	makeInClone(t, "uninstall", "PREFIX="+prefix)
@@ -37,6 +40,17 @@ func TestInstallFromAClone(t *testing.T) {
 		}
 		return err
 	}))
+}
+
+// The package of 0.2.0 was named after its build time and commit, so it can be built at any later time.
+func TestDebianPackageUpgradesTheOneOf020(t *testing.T) {
+	if _, err := exec.LookPath("dpkg-deb"); err != nil || runtime.GOOS != "linux" {
+		t.Skip("needs Linux and dpkg-deb")
+	}
+	dir := t.TempDir()
+	makeInClone(t, "dist", "PLATFORMS=linux/"+runtime.GOARCH, "DIST="+dir)
+	shell(t, dir, `test "$(dpkg-deb --field queen_*.deb Version)" = "$1"; test -f queen_"$1"_linux_*.tar.gz
+		dpkg --compare-versions "$1" gt 0~99991231235959.c8842a8`, queen.Version)
 }
 
 func TestDebianPackage(t *testing.T) {

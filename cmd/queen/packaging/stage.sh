@@ -1,5 +1,5 @@
 #!/bin/sh
-# Usage, from the repository root: VERSION=... stage.sh PREFIX
+# Usage, from the repository root: [VERSION=...] [COMMIT=...] stage.sh PREFIX
 # Builds the binary for GOOS and GOARCH, and lays out an installation under PREFIX.
 set -eu
 umask 022
@@ -17,7 +17,8 @@ if ! mkdir -p "$prefix/bin" || [ ! -w "$prefix/bin" ]; then
 	echo "cannot write to $prefix/bin; run as root, or use PREFIX=\$HOME/.local" >&2
 	exit 1
 fi
-CGO_ENABLED=0 "${GO:-go}" build -trimpath -buildvcs=false -ldflags "-s -w -X main.version=$VERSION" -o "$work/queen" ./cmd/queen
+CGO_ENABLED=0 "${GO:-go}" build -trimpath -buildvcs=false \
+	-ldflags "-s -w ${VERSION:+-X main.version=$VERSION} -X main.commit=${COMMIT:-}" -o "$work/queen" ./cmd/queen
 put 755 "$work/queen" bin/queen
 put 644 cmd/queen/internal/completion/queen.bash share/bash-completion/completions/queen
 put 644 cmd/queen/internal/completion/queen.zsh share/zsh/site-functions/_queen

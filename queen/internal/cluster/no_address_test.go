@@ -46,7 +46,7 @@ func TestEngineWithoutAnAddressCoordinatesOnlyWithoutBrokers(t *testing.T) {
 	awaitAllSlots(t, e, func() {})
 }
 
-// Release c8842a8 shares the slots among all live rows. The test makes its calls.
+// Release 0.2.0 shares the slots among all live rows. The test makes its calls.
 func TestOlderReleasesLeaveNoSlotWithoutAnAddress(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

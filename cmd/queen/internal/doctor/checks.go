@@ -40,10 +40,11 @@ var checks = []check{
 
 // facts is the input of the checks.
 type facts struct {
-	flags *Command
-	now   time.Time
-	db    *store.Diagnosis // nil if it could not be read
-	dbErr error
+	version string // of this command
+	flags   *Command
+	now     time.Time
+	db      *store.Diagnosis // nil if it could not be read
+	dbErr   error
 }
 
 // The values of finding.Status.

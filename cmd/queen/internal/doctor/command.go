@@ -36,7 +36,7 @@ const diagnoseTimeout = time.Minute
 
 // Run prints the findings of all checks.
 func (c *Command) Run(env *command.Env) error {
-	f := &facts{flags: c, now: time.Now()}
+	f := &facts{flags: c, now: time.Now(), version: env.Version}
 	f.dbErr = database.Attach(env.Ctx, c.Flags, env.Version, env.Log, func(cfg store.Config) (err error) {
 		ctx, cancel := context.WithTimeout(env.Ctx, diagnoseTimeout)
 		defer cancel()

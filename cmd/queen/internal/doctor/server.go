@@ -52,7 +52,17 @@ func checkSchema(_ context.Context, f *facts, r *report) {
 	case err != nil:
 		r.fail(err.Error(), "give the role access to the tables of the schema "+schema)
 	}
-	r.otherwiseOK("up to date")
+	r.otherwiseOK("up to date%s", otherReleases(f))
+}
+
+// otherReleases lists the brokers that run another version than this command, as during an upgrade.
+func otherReleases(f *facts) (list string) {
+	for _, b := range f.db.Brokers {
+		if b.Release() != f.version {
+			list += fmt.Sprintf("; broker %d runs %s", b.ID, b.Release())
+		}
+	}
+	return list
 }
 
 func checkDurability(_ context.Context, f *facts, r *report) {

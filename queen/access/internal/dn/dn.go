@@ -1,5 +1,5 @@
 // Package dn writes the distinguished name of a certificate as a user name. [Name] is the name that
-// Kafka gives it, and [FormerName] the spelling of release c8842a8, which ACLs may still use.
+// Kafka gives it, and [FormerName] the spelling of release 0.2.0, which ACLs may still use.
 package dn
 
 import (

@@ -6,7 +6,7 @@ import (
 )
 
 // The names are the output of X500Principal.getName in Java 25, and the former names that of
-// release c8842a8. If a Go release changes a former name, deny ACLs would stop matching.
+// release 0.2.0. If a Go release changes a former name, deny ACLs would stop matching.
 func TestNamesAreThoseOfJava(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ der, name, former string }{
