@@ -1,8 +1,6 @@
 package main
 
 import (
-	"os"
-	"os/exec"
 	"strings"
 	"testing"
 )
@@ -102,24 +100,4 @@ func TestCommandLineAgainstABroker(t *testing.T) {
 
 	f(0, `"deleted":true`, "", "queue", "delete", "orders", "--yes")
 	f(1, "queen queue list", "", "queue", "get", "orders")
-}
-
-func TestManualExampleRuns(t *testing.T) {
-	t.Parallel()
-	page, err := os.ReadFile("../../docs/cli.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, script, _ := strings.Cut(string(page), "```sh\n")
-	script, _, _ = strings.Cut(script, "```")
-	b := serve(t, openTempDir(t))
-	defer b.end(t, os.Interrupt)
-	cmd := exec.CommandContext(t.Context(), "sh", "-ec", `queen() { "$0" "$@"; }; `+script, os.Args[0])
-	cmd.Env = append(os.Environ(), mainVar+"=1", "QUEEN_URL=http://"+readyPattern.FindStringSubmatch(b.ready)[2])
-	out, err := cmd.CombinedOutput()
-	for _, want := range []string{`"status":"queued"`, `"success":true`, "\n0 in all\n"} {
-		if err != nil || !strings.Contains(string(out), want) {
-			t.Fatalf("example: error %v, want none and %q in the output:\n%s", err, want, out)
-		}
-	}
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -29,22 +30,29 @@ func TestReferenceDocsAreGolden(t *testing.T) {
 	index := "| Command | Description |\n|---|---|\n"
 	for _, node := range commands {
 		families[family(node)] = append(families[family(node)], node)
-		link := "#" + strings.ReplaceAll(node.FullPath(), " ", "-")
-		if family(node) == "serve" {
-			link = "configuration.md#broker-flags"
-		}
-		index += tableRow(fmt.Sprintf("[`%s`](%s)", node.FullPath(), link), markdown(node.Help))
+		index += tableRow(commandLink(node), markdown(node.Help))
 	}
-	checkGenerated(t, "../../docs/cli.md", map[string]string{
+	listed := listedFlags{}
+	listed.add(families["serve"][0].Flags, commandLink(families["serve"][0]))
+	checkGenerated(t, "../../docs/cli.md", map[string]string{ // in the page's order, because later sections link to earlier ones
 		"commands": index,
-		"client":   familyReference(families["client"]),
-		"bench":    familyReference(families["bench"]),
-		"other":    familyReference(families["other"]),
+		"client":   familyReference(families["client"], "[client commands](#client-commands)", listed),
+		"bench":    familyReference(families["bench"], "[benchmarks](#benchmarks)", listed),
+		"other":    familyReference(families["other"], "[other commands](#other-commands)", listed),
 	})
 	checkGenerated(t, "../../docs/configuration.md", map[string]string{
 		"global": flagTable(root.Flags),
 		"serve":  flagTable(families["serve"][0].Flags),
 	})
+}
+
+// commandLink returns a link to the section of a command.
+func commandLink(node *kong.Node) string {
+	target := "#" + strings.ReplaceAll(node.FullPath(), " ", "-")
+	if family(node) == "serve" {
+		target = "configuration.md#broker-flags"
+	}
+	return fmt.Sprintf("[`%s`](%s)", node.FullPath(), target)
 }
 
 // family returns the section of the manual that documents a command.
@@ -60,8 +68,41 @@ func family(node *kong.Node) string {
 	return "other"
 }
 
+// listedFlags maps the table row of a flag to a link to the section that first has it.
+type listedFlags map[string]string
+
+func (l listedFlags) add(flags []*kong.Flag, link string) {
+	for _, f := range flags {
+		if row := flagTable([]*kong.Flag{f}); l[row] == "" {
+			l[row] = link
+		}
+	}
+}
+
+// render is flagTable for the section with the given link. If an earlier section has several of
+// the flags, it only names those and links there.
+func (l listedFlags) render(flags []*kong.Flag, link string) []string {
+	const several = 4
+	from := func(f *kong.Flag) string { return l[flagTable([]*kong.Flag{f})] }
+	names := map[string][]string{}
+	for _, f := range flags {
+		if from(f) != "" {
+			names[from(f)] = append(names[from(f)], codeSpan("--"+f.Name))
+		}
+	}
+	own := slices.DeleteFunc(slices.Clone(flags), func(f *kong.Flag) bool { return len(names[from(f)]) >= several })
+	blocks := []string{flagTable(own)}
+	for _, section := range slices.Sorted(maps.Keys(names)) {
+		if len(names[section]) >= several {
+			blocks = append(blocks, "Flags as for "+section+": "+strings.Join(names[section], ", ")+".\n")
+		}
+	}
+	l.add(own, link)
+	return blocks
+}
+
 // familyReference renders the flags common to all nodes, then a section for each node.
-func familyReference(nodes []*kong.Node) string {
+func familyReference(nodes []*kong.Node, link string, listed listedFlags) string {
 	shared := func(f *kong.Flag) bool {
 		for _, node := range nodes {
 			if !slices.ContainsFunc(node.Flags, func(g *kong.Flag) bool { return g.Name == f.Name && g.Help == f.Help }) {
@@ -70,10 +111,10 @@ func familyReference(nodes []*kong.Node) string {
 		}
 		return true
 	}
-	blocks := []string{flagTable(slices.DeleteFunc(slices.Clone(nodes[0].Flags), func(f *kong.Flag) bool { return !shared(f) }))}
+	blocks := listed.render(slices.DeleteFunc(slices.Clone(nodes[0].Flags), func(f *kong.Flag) bool { return !shared(f) }), link)
 	for _, node := range nodes {
-		blocks = append(blocks, "### "+node.FullPath()+"\n", markdown(node.Help)+"\n",
-			argumentTable(node.Positional), flagTable(slices.DeleteFunc(slices.Clone(node.Flags), shared)))
+		blocks = append(blocks, "### "+node.FullPath()+"\n", markdown(node.Help)+"\n", argumentTable(node.Positional))
+		blocks = append(blocks, listed.render(slices.DeleteFunc(slices.Clone(node.Flags), shared), commandLink(node))...)
 	}
 	return strings.Join(slices.DeleteFunc(blocks, func(s string) bool { return s == "" }), "\n")
 }

@@ -107,24 +107,45 @@ func runExamplesIn(t *testing.T, dir string, p *broker.Process, examples []conso
 	}
 }
 
+// runPage runs the examples of a page against the broker with the given data directory.
+func runPage(t *testing.T, p *broker.Process, dataDir, page string) {
+	t.Helper()
+	if page == "docs/outbox.md" || page == "docs/timers.md" {
+		runSQLExamples(t, dataDir, page)
+	}
+	pg, err := broker.Postgres(dataDir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := readRepoFile(t, page)
+	runExamplesIn(t, exampleDir(t, text), p, consoleExamples(t, text), "DATABASE_URL="+pg.URL())
+}
+
 func TestManualExamplesPrintWhatTheyShow(t *testing.T) {
 	t.Parallel()
 	for _, page := range manualPages(t) {
 		t.Run(filepath.Base(page), func(t *testing.T) {
 			t.Parallel()
-			if examples := consoleExamples(t, readRepoFile(t, page)); len(examples) > 0 {
+			if len(consoleExamples(t, readRepoFile(t, page))) > 0 {
 				dir := broker.TempDataDir(t)
-				p := harness.Start(t, broker.Config{DataDir: dir})
-				if page == "docs/outbox.md" || page == "docs/timers.md" {
-					runSQLExamples(t, dir, page)
-				}
-				pg, err := broker.Postgres(dir)
-				if err != nil {
-					t.Fatal(err)
-				}
-				runExamplesIn(t, exampleDir(t, readRepoFile(t, page)), p, examples, "DATABASE_URL="+pg.URL())
+				runPage(t, harness.Start(t, broker.Config{DataDir: dir}), dir, page)
 			}
 		})
+	}
+}
+
+// A reader tries the pages on one broker, in the order of the README's tables.
+func TestManualExamplesShareOneBroker(t *testing.T) {
+	t.Parallel()
+	dir := broker.TempDataDir(t)
+	p := harness.Start(t, broker.Config{DataDir: dir})
+	runPage(t, p, dir, "README.md")
+	rows := regexp.MustCompile(`(?m)^\| \[.+?\]\((docs/.+?)\)`).FindAllStringSubmatch(readRepoFile(t, "README.md"), -1)
+	if pages := manualPages(t)[1:]; len(rows) != len(pages) {
+		t.Fatalf("the README's tables have %d rows for %d pages", len(rows), len(pages))
+	}
+	for _, row := range rows {
+		runPage(t, p, dir, row[1])
 	}
 }
 

@@ -40,9 +40,11 @@ func TestManualListsTheMetrics(t *testing.T) {
 	const page = "docs/metrics.md"
 	text := readRepoFile(t, page)
 	p := harness.Start(t, broker.Config{DataDir: broker.TempDataDir(t), Args: []string{"--object-store=file://" + t.TempDir()}})
-	// A metric with labels appears only after its first use, which a mirror and the page's examples provide.
+	// A metric with labels appears only after its first use, which these requests and the page's examples provide.
 	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/mirror/topics/copied", map[string]int{"partitions": 1}, nil, http.StatusOK)
 	runExamples(t, p, consoleExamples(t, text))
+	duplicate := map[string]any{"type": "push", "queue": "sensors", "transactionId": "reading-1", "payload": 1}
+	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/transaction", map[string]any{"operations": []any{duplicate}}, nil, http.StatusOK)
 	status, body, err := harness.Try(t.Context(), p, http.MethodGet, "/metrics", nil)
 	if err != nil || status != http.StatusOK {
 		t.Fatalf("GET /metrics: status %d, %v", status, err)
