@@ -2,6 +2,7 @@ package manual
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -25,22 +26,48 @@ func hasAnchor(text, anchor string) bool {
 	return false
 }
 
-func TestManualLinksPathsAndTargetsExist(t *testing.T) {
-	t.Parallel()
-	makefile := readRepoFile(t, "Makefile")
-	for _, page := range manualPages(t) {
-		text := readRepoFile(t, page)
-		for _, m := range relativeLink.FindAllStringSubmatch(fencedBlock.ReplaceAllString(text, ""), -1) {
+// checkLinks checks the relative links of the manual's copy below root.
+func checkLinks(t *testing.T, root string) {
+	t.Helper()
+	read := func(path string) string {
+		b, err := os.ReadFile(filepath.Join(root, path))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(b)
+	}
+	for _, page := range append(manualPages(t), "CHANGELOG.md") {
+		for _, m := range relativeLink.FindAllStringSubmatch(fencedBlock.ReplaceAllString(read(page), ""), -1) {
 			target, anchor := page, m[2]
 			if m[1] != "" {
 				target = filepath.Join(filepath.Dir(page), m[1])
 			}
-			if _, err := os.Stat(filepath.Join(repoRoot, target)); err != nil {
+			if _, err := os.Stat(filepath.Join(root, target)); err != nil {
 				t.Errorf("%s: broken link: %v", page, err)
-			} else if anchor != "" && !hasAnchor(readRepoFile(t, target), anchor) {
+			} else if anchor != "" && !hasAnchor(read(target), anchor) {
 				t.Errorf("%s: %s has no heading #%s", page, target, anchor)
 			}
 		}
+	}
+}
+
+func TestManualLinksWorkInTheInstalledCopy(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	install := exec.CommandContext(t.Context(), "cmd/queen/packaging/manual.sh", dir)
+	install.Dir = repoRoot
+	if out, err := install.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	checkLinks(t, dir)
+}
+
+func TestManualLinksPathsAndTargetsExist(t *testing.T) {
+	t.Parallel()
+	checkLinks(t, repoRoot)
+	makefile := readRepoFile(t, "Makefile")
+	for _, page := range manualPages(t) {
+		text := readRepoFile(t, page)
 		for _, m := range repoPath.FindAllStringSubmatch(text, -1) {
 			if _, err := os.Stat(filepath.Join(repoRoot, strings.TrimSuffix(m[1], "..."))); err != nil {
 				t.Errorf("%s: %v", page, err)

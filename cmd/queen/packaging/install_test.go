@@ -29,7 +29,8 @@ func TestInstallFromAClone(t *testing.T) {
 	dir := sharedTempDir(t)
 	prefix := filepath.Join(dir, "my apps")
 	makeInClone(t, "install", "PREFIX="+prefix)
-	wantFiles(t, prefix, "share/bash-completion/completions/queen", "share/zsh/site-functions/_queen", "share/doc/queen/docs/install.md")
+	wantFiles(t, prefix, "share/bash-completion/completions/queen", "share/zsh/site-functions/_queen", "share/doc/queen/docs/install.md",
+		"share/doc/queen/cmd/queen/packaging/monitoring/dashboard.json")
 	shell(t, ".", `"$1" version | grep "^queen $2 .* commit $(git rev-parse --short=7 HEAD)"`, filepath.Join(prefix, "bin", "queen"), queen.Version)
 	serveAndUse(t, newAccount(t, dir), filepath.Join(prefix, "bin", "queen"), "serve")
 
