@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"time"
 
 	"queenmq/cmd/queen/internal/command"
@@ -37,6 +38,10 @@ func (c *statusCommand) Run(env *command.Env) error {
 		}
 		return err
 	})
+	// The usual advice for these errors is to retry a write, which status does not make.
+	if refusal, ok := errors.AsType[*client.Error](problem); ok && !ready && refusal.Status == http.StatusServiceUnavailable {
+		problem = command.Exit(command.ExitRetry, fmt.Errorf("the broker is not ready: %w; run queen doctor on its host", refusal))
+	}
 	t := statusTable(ready, &got)
 	if problem == nil {
 		t.add("Topics", itoa(overview.Queues))

@@ -23,7 +23,7 @@ func TestStatusOfABrokerThatIsNotReady(t *testing.T) {
 	defer server.Close()
 	for format, want := range map[string]string{"table": "[::1]:9092 (this broker: version 1.2, up 1m30s)", "json": `"ready":false,"totals":null`} {
 		code, out, log := runQueen("status", "--url", server.URL, "-o", format)
-		if code != command.ExitRetry || !strings.Contains(out, want) || !strings.Contains(log, "database unavailable") {
+		if code != command.ExitRetry || !strings.Contains(out, want) || !strings.Contains(log, "not ready: database unavailable; run queen doctor") {
 			t.Errorf("%s: code %d, stdout %s, stderr %s", format, code, out, log)
 		}
 	}
