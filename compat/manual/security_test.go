@@ -52,5 +52,6 @@ func TestManualSecurityWalkthrough(t *testing.T) {
 		{lock, "{\"success\":true}\n"},
 		{"curl -s $QUEEN_URL/status | jq -r .code\n", "unauthorized\n"},
 		{"queen user list | jq -r '.users[].name'\n", "admin\nbilling\n"},
+		{"queen user add ANONYMOUS --superuser >/dev/null 2>&1; curl -s $QUEEN_URL/status | jq .brokerId\n", "1\n"},
 	})
 }
