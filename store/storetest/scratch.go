@@ -5,6 +5,9 @@ import (
 	"syscall"
 )
 
+// diskDir is short enough for the path of a socket, which TMPDIR may not be.
+const diskDir = "/tmp"
+
 // scratchDir returns the parent directory of test servers. It prefers a memory file
 // system with enough space: creating a schema syncs every index file, which
 // dominates the time of most tests, and no test cuts the power.
@@ -14,7 +17,7 @@ func scratchDir() string {
 	if syscall.Statfs(memory, &fs) == nil && fs.Bavail*uint64(fs.Bsize) >= freeBytesMin && !benchmarking() {
 		return memory
 	}
-	return "/tmp"
+	return diskDir
 }
 
 // benchmarking reports whether benchmarks were requested. They need a real disk.

@@ -47,6 +47,16 @@ func NewServer(t testing.TB, settings ...string) *Server {
 	return s
 }
 
+// NewServerOnDisk is NewServer without the memory file system, so that commits wait for a disk.
+func NewServerOnDisk(t testing.TB, settings ...string) *Server {
+	t.Helper()
+	s, err := startServerIn(t, diskDir, settings...)
+	if err != nil {
+		t.Fatalf("start PostgreSQL: %v", err)
+	}
+	return s
+}
+
 // guard is a shell script that creates the cluster, runs the server and waits on a pipe from the
 // test process. The pipe closes however that process ends. The script then stops everything it
 // started, and a server that was restarted meanwhile, and removes the directory.
@@ -71,6 +81,10 @@ until rm -rf "$dir"; do sleep 0.1; done`
 // startServer creates a data directory and starts a server in it. If t is nil, the server lives as
 // long as the process.
 func startServer(t testing.TB, settings ...string) (*Server, error) {
+	return startServerIn(t, scratchDir(), settings...)
+}
+
+func startServerIn(t testing.TB, parent string, settings ...string) (*Server, error) {
 	bin, err := findBin()
 	if err != nil {
 		return nil, err
@@ -79,7 +93,7 @@ func startServer(t testing.TB, settings ...string) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	dir := scratchDir() + "/queen-pg-" + random() // short: a socket's path has at most 107 bytes
+	dir := parent + "/queen-pg-" + random() // short: a socket's path has at most 107 bytes
 	s := &Server{Dir: dir, bin: bin, cred: cred, URL: fmt.Sprintf("host=%s user=postgres dbname=postgres", dir)}
 	conf := append([]string{
 		"listen_addresses=''", "max_connections=200", "shared_buffers=64MB", "max_wal_size=2GB",

@@ -20,7 +20,7 @@ import (
 	"queenmq/compat/pgmajors"
 )
 
-// needClients are the tests that call pg_dump, psql or pg_basebackup, which the archives lack.
+// needClients are the tests that call pg_dump, psql, pg_basebackup or pg_resetwal, which the archives lack.
 const needClients = `^TestRestoreStartsANewDatabaseEpoch$/^(database|schema|standby)` +
 	`|^TestFailoverLosesNothingThatWasAcknowledged$` +
 	`|^TestNoWriteIsAcknowledgedWithoutTheStandby$` +
@@ -28,6 +28,7 @@ const needClients = `^TestRestoreStartsANewDatabaseEpoch$/^(database|schema|stan
 	`|^TestBrokersFitASmallDatabase$` +
 	`|^TestDeniedSystemFunctions$` +
 	`|^TestChecksFindTheProblemsOfAServer$` +
+	`|^TestOldIDs|^TestStandbyThatHoldsVacuumBackIsNamed$|^TestWraparound` +
 	`|^TestRestoredDumpChangesNothingUntilAdopted$` +
 	`|^TestBackupAndRestoreRoundTrip$`
 
