@@ -28,6 +28,7 @@ import (
 //		OldestTransactionPID     int
 //		OldestTransactionName    string
 //		TransactionIDAge         int64 // PostgreSQL refuses writes at about 2.1 billion
+//		MultiXactAge             int64 // has the same limit
 //
 //		SyncStandbyNames string // the setting synchronous_standby_names
 //		Standbys         []Standby

@@ -26,6 +26,7 @@ type Diagnosis struct {
 	Health
 	Settings map[string]string // those of diagnosis_settings.sql, as a broker's session sees them
 	Tables   []TableStats      // most dead rows first
+	Freezing Freezing
 
 	Installations []string      // the schemas of the database in which Queen is installed
 	Publications  []Publication // those that cover tables of Queen
@@ -118,6 +119,9 @@ func (d *Diagnosis) readServer(ctx context.Context, conn *pgx.Conn, schema strin
 		return fmt.Errorf("read table statistics: %w", err)
 	}
 	d.Tables = stats.Tables
+	if d.Freezing, err = readFreezing(ctx, conn); err != nil {
+		return err
+	}
 	if err := conn.QueryRow(ctx, publicationsSQL, schema, tableNames()).Scan(&d.Publications); isDenied(err) {
 		d.Denied = append(d.Denied, SourcePublications)
 	} else if err != nil {

@@ -113,6 +113,7 @@
 //	errors.go           error classification
 //	outage.go           rate-limited logging of failed calls
 //	health.go           server health
+//	freezing.go         the oldest unfrozen IDs, and what keeps vacuum from freezing them
 //	denied.go           reads that a managed service may deny
 //	diagnose.go         inspecting or resetting a database without opening it
 //

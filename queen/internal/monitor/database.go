@@ -66,6 +66,8 @@ func (svc *Service) collectHealth(ctx context.Context, ch chan<- prometheus.Metr
 	send(databaseSize.with(float64(h.SizeBytes)), store.SourceSize)
 	send(connections.with(float64(h.Connections)), store.SourceSessions)
 	send(oldestTransaction.with(h.OldestTransactionSeconds), store.SourceSessions)
+	send(transactionIDAge.with(float64(h.TransactionIDAge)), store.SourceDatabases)
+	send(multiXactAge.with(float64(h.MultiXactAge)), store.SourceDatabases)
 	send(standbys.with(float64(len(h.Standbys))), store.SourceStandbys)
 	send(missingStandbys.with(float64(h.MissingStandbys())), store.SourceStandbys)
 	send(slotRetained.with(float64(retained)), store.SourceSlots, store.SourceWAL)

@@ -65,6 +65,8 @@ var (
 	connections       = gauge("queen_database_connections", "Connections to the PostgreSQL server from all clients.")
 	connectionsMax    = gauge("queen_database_connections_max", "Connection limit of the PostgreSQL server, without reserved connections.")
 	oldestTransaction = gauge("queen_database_oldest_transaction_seconds", "Age of the oldest PostgreSQL transaction that delays vacuum.")
+	transactionIDAge  = gauge("queen_database_transaction_id_age", "Age of the server's oldest unfrozen transaction ID. Writes stop at about 2.1 billion.")
+	multiXactAge      = gauge("queen_database_multixact_age", "Age of the server's oldest unfrozen multixact ID. Writes stop at about 2.1 billion.")
 	standbys          = gauge("queen_database_standbys", "Connected standbys.")
 	missingStandbys   = gauge("queen_database_missing_standbys", "Synchronous standbys that must connect before writes can be acknowledged.")
 	standbyLag        = gauge("queen_database_standby_lag_bytes", "WAL that the slowest connected standby has not flushed.")
@@ -86,7 +88,7 @@ var families = []family{
 	allTopics, allPartitions, allDeadLetters, omittedSeries, refreshedAt,
 	outboxPending, outboxAge, outboxFailed, timersPending, timersFailing, timersOverdue,
 	mirroredTopics, stoppedMirrors, oldestReport, mirrorLag, mirrorReportAge, mirrorStopped,
-	databaseUp, databaseSize, connections, connectionsMax, oldestTransaction, standbys, missingStandbys,
+	databaseUp, databaseSize, connections, connectionsMax, oldestTransaction, transactionIDAge, multiXactAge, standbys, missingStandbys,
 	standbyLag, slotRetained, poolConnections, poolMax, poolSizeMax, poolSizeAllowed, poolRefusals, poolWaits, poolWaitTime,
 }
 

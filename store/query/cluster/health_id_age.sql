@@ -1,2 +1,2 @@
--- The age of the oldest unfrozen transaction id. See health.sql.
-SELECT json_build_object('TransactionIDAge', max(age(d.datfrozenxid))) FROM pg_database d
+-- The ages of the oldest unfrozen transaction id and multixact id. See health.sql.
+SELECT json_build_object('TransactionIDAge', max(age(d.datfrozenxid)), 'MultiXactAge', max(mxid_age(d.datminmxid))) FROM pg_database d

@@ -9,9 +9,8 @@ import (
 )
 
 const (
-	transactionAgeWarn   = 5 * time.Minute
-	deadRowsWarn         = 100_000       // if they also outnumber the live rows
-	transactionIDAgeFail = 1_000_000_000 // about half of PostgreSQL's limit
+	transactionAgeWarn = 5 * time.Minute
+	deadRowsWarn       = 100_000 // if they also outnumber the live rows
 )
 
 func checkTransactions(_ context.Context, f *facts, r *report) {
@@ -39,10 +38,7 @@ func checkBloat(_ context.Context, f *facts, r *report) {
 			r.fail(name+" is off, so the space of deleted messages is not reused", enableSetting(name))
 		}
 	}
-	if f.db.TransactionIDAge > transactionIDAgeFail {
-		r.fail(fmt.Sprintf("the oldest unfrozen transaction ID has age %d; writes stop at about 2.1 billion", f.db.TransactionIDAge),
-			"end long transactions, then run vacuumdb --all")
-	}
+	judgeIDAges(f.db, r)
 	r.skipIfDenied(f, store.SourceDatabases)
 	r.skipIfDenied(f, store.SourceTables)
 	var dead int64
@@ -55,5 +51,5 @@ func checkBloat(_ context.Context, f *facts, r *report) {
 			r.warn(fmt.Sprintf("%s has about %d dead and %d live rows", t.Name, t.DeadRows, t.LiveRows), "end long transactions, then: VACUUM "+t.Name+";")
 		}
 	}
-	r.otherwiseOK("autovacuum is on; about %d dead rows", dead)
+	r.otherwiseOK("autovacuum is on; about %d dead rows; transaction ID age %d, multixact age %d", dead, f.db.TransactionIDAge, f.db.MultiXactAge)
 }

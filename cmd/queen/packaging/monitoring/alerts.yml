@@ -131,6 +131,15 @@ groups:
           summary: "A long PostgreSQL transaction delays vacuum"
           description: "queen doctor names the session."
 
+      - alert: QueenDatabaseWraparound
+        expr: max by (job) (queen_database_transaction_id_age) > 500000000 or max by (job) (queen_database_multixact_age) > 500000000
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Vacuum is not freezing PostgreSQL's old transaction or multixact IDs"
+          description: "Writes stop at an age of about 2.1 billion. queen doctor names the cause."
+
       - alert: QueenReplicationSlotBehind
         expr: max by (job) (queen_database_slot_retained_bytes) > 5 * 2^30
         for: 10m
