@@ -15,6 +15,9 @@ import (
 const (
 	cacheBytesMax = 48 << 20
 	entryOverhead = 320
+	// resultKept is how long a result stays in a cache that is not full. A broker that seldom reads
+	// objects would otherwise fill the cache over hours, mostly with records that were deleted long ago.
+	resultKept = 5 * time.Minute
 	// failureKept is how long a slow read keeps its error for the readers that poll it.
 	failureKept = 4 * model.LoadWait
 	// evictionsSpared is how often eviction passes over a slow read whose reader has not come back.
@@ -164,6 +167,19 @@ func (c *extentCache) await(ctx context.Context, e *cachedExtent) ([]byte, error
 		return e.data, e.err
 	}
 	return append(store.Borrow(len(e.data)), e.data...), nil
+}
+
+// expire drops the results that are older than resultKept.
+func (c *extentCache) expire(now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for c.order.Len() > 0 {
+		oldest := c.order.Front().Value.(*cachedExtent)
+		if now.Sub(oldest.finished) <= resultKept {
+			return
+		}
+		c.removeLocked(oldest)
+	}
 }
 
 // remove drops a finished entry.

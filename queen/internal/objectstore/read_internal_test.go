@@ -127,3 +127,22 @@ func TestScanDoesNotEvictASlowReadBeforeItsReaderReturns(t *testing.T) {
 	}
 	pollUntilLoaded(t, s, slow)
 }
+
+func TestOldResultsLeaveACacheThatIsNotFull(t *testing.T) {
+	t.Parallel()
+	s, _ := gatedService(t)
+	read := func(partition int64) {
+		t.Helper()
+		row := rowsAt(partition, 0, 1, 1000)[0]
+		if s.load(t.Context(), []*store.SegmentRow{&row}); row.LoadErr != nil {
+			t.Fatal(row.LoadErr)
+		}
+	}
+	read(1)
+	read(2)
+	s.cache.order.Front().Value.(*cachedExtent).finished = time.Now().Add(-resultKept - time.Second)
+	s.cache.expire(time.Now())
+	if c := &s.cache; len(c.entries) != 1 || c.bytes != 1000+entryOverhead || c.order.Front().Value.(*cachedExtent).partition.id != 2 {
+		t.Errorf("%d entries of %d bytes are left, want only the newer one", len(c.entries), c.bytes)
+	}
+}

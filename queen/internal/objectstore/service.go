@@ -121,6 +121,7 @@ func (s *Service) Run(ctx context.Context, mine func(int64) bool) {
 	for dbcall.Sleep(ctx, checkInterval); ctx.Err() == nil; dbcall.Sleep(ctx, checkInterval) {
 		_ = s.Check(ctx) // it logs the result
 		s.targets.drop(func(t *target) bool { return !s.usable(t) })
+		s.cache.expire(time.Now())
 	}
 	wg.Wait()
 	s.Retire()
