@@ -1,6 +1,6 @@
 version: "2"
 run:
-  build-tags: [browser, cost, deploy, hour, install, java, kgo, long, mutant, outboxbench, registry, s3, sdk, size, upgrade]
+  build-tags: [browser, cost, deploy, hour, install, java, kgo, long, mutant, outboxbench, registry, s3, sdk, size, soak, upgrade]
 linters:
   default: none
   enable:

@@ -23,6 +23,7 @@ BASE     ?= main
 COUNT    ?= 10
 BENCH    ?= .
 CHAOS_TIME ?= 10m
+SOAK_TIME ?= 1h
 WORKERS_TIME ?= 3m
 PARKED ?= 1000
 SNAPSHOT_TIME ?= 5m
@@ -275,6 +276,11 @@ chaos: chaos-all
 chaos-all: ## Run all features at once under faults, for CHAOS_TIME per seed (CHAOS_TIME=10m CHAOS_SEED=1,2,3)
 	@.ci/need postgresql
 	CHAOS_TIME=$(CHAOS_TIME) CHAOS_SEED=$(CHAOS_SEED) $(GO) test -count=1 -v -timeout 24h -run '$(FAULT_TEST)' ./compat/chaos
+
+.PHONY: soak
+soak: bin/test/queen ## Run all features across PostgreSQL's wraparound, and check that nothing keeps growing (SOAK_TIME=1h)
+	@.ci/need postgresql seaweedfs
+	PATH="$$PATH:$(CURDIR)/bin/seaweedfs/bin" SOAK_TIME=$(SOAK_TIME) $(TEST_BINARY) $(GO) test -count=1 -vet=off -v -timeout 0 -tags soak ./compat/soak
 
 .PHONY: workers
 workers: ## Check message order while HTTP workers and brokers fail (WORKERS_TIME=3m)

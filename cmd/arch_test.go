@@ -55,6 +55,9 @@ var imports = map[string][]string{
 	// Decodes messages for the console and for queen consume.
 	"queen/schemaregistry": {"queen/parse", "queen/parse/tlsfile"},
 
+	// A row of its own, because its tests start PostgreSQL and SeaweedFS themselves.
+	"compat/soak": {"compat/*", "queen/api", "queen/client"},
+
 	// Test support.
 	"compat/internal/harness":   {"compat/broker", "compat/internal/suite"},
 	"store/objects/objectstest": {"store/objects"},
@@ -121,6 +124,7 @@ var testImports = map[string][]string{
 	"store/localpg":    {"store", "store/localpg"},
 	"store/objects":    {"store/objects/*"},
 	"store/objects/s3": {"store/objects/objectstest", "compat/broker"},
+	"compat/soak":      {"store/storetest", "store/objects/objectstest"},
 }
 
 // libraries lists third-party packages that only some components may use.
