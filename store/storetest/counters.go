@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 )
 
@@ -37,13 +36,17 @@ func (s *Server) Counters(t testing.TB) (c Counters) {
 // between. Tables age by the difference, which must stay below 2^31.
 func (s *Server) SkipTo(t testing.TB, c Counters) {
 	t.Helper()
-	oldest := strings.TrimSpace(string(s.Run(t, nil, "psql", "-XAt", "-c",
-		"SELECT datminmxid FROM pg_database ORDER BY mxid_age(datminmxid) DESC LIMIT 1")))
+	var oldest uint32
+	out := s.Run(t, nil, "psql", "-XAt", "-c", "SELECT datminmxid FROM pg_database ORDER BY mxid_age(datminmxid) DESC LIMIT 1")
+	if _, err := fmt.Sscan(string(out), &oldest); err != nil {
+		t.Fatalf("read the oldest multixact from %q: %v", out, err)
+	}
 	s.Stop(t, "fast")
-	s.Run(t, nil, "pg_resetwal", "-x", fmt.Sprint(c.TransactionID), "-m", fmt.Sprintf("%d,%s", c.MultiXactID, oldest),
+	s.Run(t, nil, "pg_resetwal", "-x", fmt.Sprint(c.TransactionID), "-m", fmt.Sprintf("%d,%d", c.MultiXactID, oldest),
 		"-O", fmt.Sprint(c.MemberOffset), s.data())
 	s.ensureSegment(t, "pg_xact", c.TransactionID/xactsPerSegment)
 	s.ensureSegment(t, "pg_multixact/offsets", c.MultiXactID/multiXactPerSegment)
+	s.ensureSegment(t, "pg_multixact/offsets", oldest/multiXactPerSegment) // or an emergency vacuum starts
 	s.ensureSegment(t, "pg_multixact/members", c.MemberOffset/membersPerSegment)
 	s.Start(t)
 }
