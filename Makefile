@@ -48,7 +48,7 @@ RACE_SKIP := ^Test(MergedMemoryMissesNothing|BlockFindsWhat|Filter(IsAsPrecise|C
 TEST_FILES := '{{.ImportPath}}:{{join .TestGoFiles ","}}:{{join .XTestGoFiles ","}}'
 NOT_RACED = $(sort queenmq/dedup $(foreach p,$(filter-out $(shell $(GO) list -race -tags long -f $(TEST_FILES) $(RACE)), \
 	$(shell $(GO) list -tags long -f $(TEST_FILES) ./...)),$(firstword $(subst :, ,$(p)))))
-RELEASE_STEPS ?= compat-kafka migrate-test clients sdk schema-registry diff mutants postgres-majors install-test deploy-test chaos-all
+RELEASE_STEPS ?= compat-kafka migrate-test clients sdk schema-registry diff mutants postgres-majors install-test helm-test deploy-test chaos-all
 
 .PHONY: help
 help:
@@ -115,6 +115,11 @@ dist: ## Build archives and Debian packages in dist (PLATFORMS='linux/amd64 darw
 install-test: ## Test make install and the Debian package, built from the last commit
 	@.ci/need postgresql kcat
 	$(GO) test -count=1 -v -timeout 30m -tags install ./cmd/queen/packaging
+
+.PHONY: helm-test
+helm-test: ## Install the Helm chart on a local Kubernetes API server, and run brokers from its pods (Linux)
+	@.ci/need postgresql kubernetes-helm kubernetes-server etcd
+	$(GO) test -count=1 -v -timeout 30m -tags helm -run '^TestChart' ./cmd/queen/packaging
 
 ##@ Development
 

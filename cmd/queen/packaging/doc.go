@@ -1,3 +1,4 @@
-// Package packaging holds the files that "make install" and "make dist" use, and the container
-// definitions. "make install-test" runs its tests. See docs/install.md.
+// Package packaging holds the files that "make install" and "make dist" use, the container
+// definitions and the Helm chart. "make install-test" and "make helm-test" run its tests. See
+// docs/install.md and docs/kubernetes.md.
 package packaging

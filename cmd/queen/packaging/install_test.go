@@ -30,7 +30,7 @@ func TestInstallFromAClone(t *testing.T) {
 	prefix := filepath.Join(dir, "my apps")
 	makeInClone(t, "install", "PREFIX="+prefix)
 	wantFiles(t, prefix, "share/bash-completion/completions/queen", "share/zsh/site-functions/_queen", "share/doc/queen/docs/install.md",
-		"share/doc/queen/cmd/queen/packaging/monitoring/dashboard.json")
+		"share/doc/queen/cmd/queen/packaging/monitoring/dashboard.json", "share/queen/helm/queen/templates/statefulset.yaml")
 	shell(t, ".", `"$1" version | grep "^queen $2 .* commit $(git rev-parse --short=7 HEAD)"`, filepath.Join(prefix, "bin", "queen"), queen.Version)
 	serveAndUse(t, newAccount(t, dir), filepath.Join(prefix, "bin", "queen"), "serve")
 
@@ -65,7 +65,7 @@ func TestDebianPackage(t *testing.T) {
 		root/usr/bin/queen version | grep -F v1.2.0-rc1; grep -x /etc/queen/queen.yaml root/DEBIAN/conffiles`)
 	root := filepath.Join(dir, "root")
 	wantFiles(t, root, "usr/share/bash-completion/completions/queen", "usr/share/zsh/vendor-completions/_queen",
-		"usr/share/fish/vendor_completions.d/queen.fish", "usr/share/doc/queen/docs/install.md")
+		"usr/share/fish/vendor_completions.d/queen.fish", "usr/share/doc/queen/docs/install.md", "usr/share/queen/helm/queen/Chart.yaml")
 
 	// Run the unit's own command, with its paths moved below root.
 	packaged, err := os.ReadFile(filepath.Join(root, "usr/lib/systemd/system/queen.service"))
@@ -164,15 +164,6 @@ func (a account) command(ctx context.Context, name string, args ...string) *exec
 	return cmd
 }
 
-// sharedTempDir returns a temporary directory that other users can enter.
-func sharedTempDir(t *testing.T) string {
-	t.Helper()
-	dir := t.TempDir()
-	must(t, os.Chmod(filepath.Dir(dir), 0o711))
-	must(t, os.Chmod(dir, 0o755))
-	return dir
-}
-
 func wantFiles(t *testing.T, dir string, names ...string) {
 	t.Helper()
 	for _, name := range names {
@@ -187,22 +178,4 @@ func shell(t *testing.T, dir, script string, args ...string) string {
 	cmd := exec.CommandContext(t.Context(), "sh", append([]string{"-exc", script, "sh"}, args...)...)
 	cmd.Dir = dir
 	return output(t, cmd)
-}
-
-func output(t *testing.T, cmd *exec.Cmd) string {
-	t.Helper()
-	var log bytes.Buffer
-	cmd.Stderr = &log
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("%v\n%s%s", err, out, &log)
-	}
-	return string(out)
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
