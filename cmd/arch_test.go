@@ -93,7 +93,7 @@ var layers = map[string][][]string{
 		{"dn"},
 	},
 	"store": {
-		{"connpool", "lineage", "pgbinary"},
+		{"connpool", "failover", "lineage", "pgbinary"},
 	},
 	"compat": {
 		{"suite"},

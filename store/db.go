@@ -66,6 +66,7 @@ type Config struct {
 	OnIncarnation func(Incarnation)
 
 	extraLevels FeatureLevel // lets tests act as a later release
+	noSearch    bool         // lets tests count the connections to each host
 }
 
 // withDefaults returns a copy with the defaults filled in.
@@ -135,6 +136,9 @@ func (c Config) validate() error {
 type DB struct {
 	cfg  Config
 	pool *connpool.Pool
+
+	stop       context.CancelFunc // ends the background goroutines
+	background sync.WaitGroup
 
 	write, read, admin *connpool.Lane
 	appends            *connpool.Lane // part of write, so that claims and acks do not queue behind flushes
@@ -206,7 +210,11 @@ func Open(ctx context.Context, cfg Config) (*DB, error) {
 func (db *DB) Config() Config { return db.cfg }
 
 // Close closes all connections, waiting for those in use.
-func (db *DB) Close() { db.pool.Close() }
+func (db *DB) Close() {
+	db.stop()
+	db.background.Wait()
+	db.pool.Close()
+}
 
 // session is the state of a connection, kept in its CustomData.
 type session struct {

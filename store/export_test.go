@@ -91,6 +91,12 @@ func (c Config) WithExtraLevels(n FeatureLevel) Config {
 	return c
 }
 
+// WithoutSearch returns a configuration that never polls other hosts for a promotion.
+func (c Config) WithoutSearch() Config {
+	c.noSearch = true
+	return c
+}
+
 // AppendCall returns the statement of Append and its arguments.
 func AppendCall(segs []Segment, wait bool) (sql string, args []any) {
 	return appendSQL, append(appendArgs(segs, 1, wait, join(dataOf(segs)).b), follows(segs), transactionalIDs(segs), partitionCounts(segs))

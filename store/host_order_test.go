@@ -61,7 +61,7 @@ func TestNewConnectionsStartAtTheHostInUse(t *testing.T) {
 			first, second := newTCPHost(t, server), newTCPHost(t, server)
 			second.up.Store(true)
 			cfg.URL += fmt.Sprintf(" host=%s,%[1]s port=%d,%d sslmode=prefer", name, first.port, second.port)
-			db := storetest.OpenConfig(t, cfg)
+			db := storetest.OpenConfig(t, cfg.WithoutSearch())
 			reconnect := func(when string, used, unused *tcpHost) {
 				t.Helper()
 				before := used.attempts.Load()

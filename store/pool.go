@@ -60,13 +60,17 @@ func (db *DB) openPool(ctx context.Context) error {
 	db.bulkRead = db.read.Slow(max(1, cfg.ReadConns-1))
 	db.longAdmin = db.admin.Slow(max(1, cfg.AdminConns-1))
 	db.heartbeat = db.pool.UrgentLane(heartbeatConns)
+	ctx, db.stop = context.WithCancel(context.WithoutCancel(ctx))
+	if hosts.dialer != nil && !cfg.noSearch {
+		db.background.Go(func() { db.followPromotions(ctx, hosts) })
+	}
 	return nil
 }
 
 // connect opens a connection for the pool. A pooler's mode is checked whenever the pool is
 // empty, because the pooler may have restarted with other settings.
 func (db *DB) connect(ctx context.Context, hosts *hostOrder) (*pgx.Conn, error) {
-	resets, open := db.resets.Load(), db.pool.Stats().Open
+	resets, open, known := db.resets.Load(), db.pool.Stats().Open, db.Incarnation()
 	if open == 0 {
 		db.reconnects.Add(1)
 	}
@@ -90,7 +94,11 @@ func (db *DB) connect(ctx context.Context, hosts *hostOrder) (*pgx.Conn, error) 
 		disconnect(ctx, conn)
 		return nil, err
 	}
-	hosts.startAt(conn.PgConn().Conn().RemoteAddr().String())
+	if address := conn.PgConn().Conn().RemoteAddr().String(); known.Epoch > 0 && incarnationOf(conn).Timeline > known.Timeline {
+		hosts.moveTo(address)
+	} else {
+		hosts.startAt(address)
+	}
 	return conn, nil
 }
 

@@ -50,6 +50,9 @@ func (c *Conn) release(reusable bool) {
 	c.idleSince = time.Now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if reusable {
+		p.responded = c.idleSince
+	}
 	expired := c.idleSince.After(c.expires) && p.backoff == 0 // a full server might not replace it
 	if reusable && !expired && c.generation == p.generation {
 		p.idle = append(p.idle, c)

@@ -48,8 +48,9 @@ type Pool struct {
 	slots      int     // connections in any state
 	live       int     // idle or in use, and of the current generation
 	dialing    int
-	generation int    // raised by Reset
-	serial     uint64 // orders waiters, turns and connection attempts
+	responded  time.Time // when a connection was last opened, or released in working order
+	generation int       // raised by Reset
+	serial     uint64    // orders waiters, turns and connection attempts
 
 	limit      int // Max, or less while the server is short of connections
 	limitUntil time.Time
@@ -102,6 +103,13 @@ func (p *Pool) Stats() Stats {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return Stats{Open: p.live, Limit: p.capacity(), Refusals: p.refusals}
+}
+
+// Silent reports whether callers are waiting for the server, and none has been served for so long.
+func (p *Pool) Silent(d time.Duration) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.slots > len(p.idle) && !p.responded.IsZero() && time.Since(p.responded) > d
 }
 
 // dispatch hands idle connections to waiters and resizes the pool. It follows every change

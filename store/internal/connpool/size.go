@@ -90,7 +90,7 @@ func (p *Pool) dial(generation int, serial uint64) {
 		p.discard(&Conn{conn: conn, generation: generation})
 	default:
 		p.live++
-		p.backoff = 0
+		p.backoff, p.responded = 0, now
 		p.idle = append(p.idle, &Conn{
 			conn: conn, lane: p.lanes[0], generation: generation, idleSince: now, expires: now.Add(lifetime + rand.N(lifetimeJitter)),
 		})
