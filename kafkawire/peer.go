@@ -44,7 +44,11 @@ func peerKey(b queen.Broker) string {
 // after this broker last read the membership, which happens once a second.
 const newPeerWait = 2 * time.Second
 
+// isLivePeer also accepts a draining broker, if the engine remembers its key.
 func (c *conn) isLivePeer(fingerprint string) bool {
+	if e, ok := c.srv.engine.(interface{ TrustsPeerKey(string) bool }); ok && e.TrustsPeerKey(fingerprint) {
+		return true
+	}
 	ctx, cancel := context.WithTimeout(c.ctx, newPeerWait)
 	defer cancel()
 	for !slices.ContainsFunc(c.srv.engine.Cluster().Brokers, func(b queen.Broker) bool { return peerKey(b) == fingerprint }) {

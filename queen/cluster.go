@@ -112,6 +112,10 @@ func (e *Engine) Coordinator(group string) Coordination { return e.brokers.Coord
 // Coordinator stays current, so that members can be redirected. Follow it with Resign or Close.
 func (e *Engine) Drain(ctx context.Context) error { return e.brokers.Drain(ctx) }
 
+// TrustsPeerKey reports whether a fingerprint is the Endpoints.PeerKey of a broker that is live, or
+// was within the last minute. That includes a draining broker, which Cluster omits.
+func (e *Engine) TrustsPeerKey(fingerprint string) bool { return e.brokers.TrustsPeerKey(fingerprint) }
+
 // Resign unregisters this broker and hands its groups to the other brokers, so that
 // members need not wait for a timeout. The engine keeps serving. Close also resigns.
 func (e *Engine) Resign(ctx context.Context) error { return e.brokers.Resign(ctx) }

@@ -52,7 +52,7 @@ type serveCommand struct {
 	KafkaGroupSession   time.Duration `env:"QUEEN_KAFKA_GROUP_SESSION" default:"45s" placeholder:"TIME" help:"Session timeout for KIP-848 consumer groups and share groups (default: ${default})."`
 
 	KafkaGroupInitialDelay time.Duration `env:"QUEEN_KAFKA_GROUP_INITIAL_DELAY" default:"500ms" placeholder:"TIME" help:"How long the first member of an empty consumer group waits for others before partitions are assigned (default: ${default})."`
-	KafkaGroupDrain        time.Duration `env:"QUEEN_KAFKA_GROUP_DRAIN" default:"7s" placeholder:"TIME" help:"How long a stopping broker keeps serving, to redirect the members of its groups to other brokers. Capped at half of --shutdown-timeout (default: ${default})."`
+	KafkaGroupDrain        time.Duration `env:"QUEEN_KAFKA_GROUP_DRAIN" default:"7s" placeholder:"TIME" help:"How long a stopping broker keeps serving, so that the members of its groups and load balancers move to other brokers. Capped at half of --shutdown-timeout (default: ${default})."`
 
 	KafkaTransactionMaxTimeout time.Duration `env:"QUEEN_KAFKA_TRANSACTION_MAX_TIMEOUT" default:"15m" placeholder:"TIME" help:"Largest transaction.timeout.ms that a Kafka producer may set (default: ${default})."`
 

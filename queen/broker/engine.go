@@ -130,10 +130,10 @@ func (b *Broker) startServers(ctx context.Context, e *queen.Engine) error {
 	}, e)
 	b.onClose("http server", api.Shutdown)
 	// This runs first at shutdown. It completes long polls so that the servers can drain, and
-	// redirects group members to their next coordinator while they are still connected.
+	// sends group members and load balancers to other brokers while this one still serves.
 	b.onClose("waiting requests", func(ctx context.Context) error {
-		if kafka.HasGroupMembers() {
-			b.drainGroups(ctx, e)
+		if probed := api.Drain(); probed || kafka.HasGroupMembers() {
+			b.drain(ctx, e)
 		}
 		e.Interrupt()
 		return e.Resign(ctx)
@@ -142,10 +142,10 @@ func (b *Broker) startServers(ctx context.Context, e *queen.Engine) error {
 	return nil
 }
 
-// drainGroups hands over the consumer groups and keeps serving for a while, so that each
-// member's next heartbeat is redirected. A franz-go consumer that finds the port closed instead
-// may give up its partitions.
-func (b *Broker) drainGroups(ctx context.Context, e *queen.Engine) {
+// drain hands over the consumer groups and keeps serving for a while, so that each member's next
+// heartbeat is redirected and a load balancer's next check fails. A franz-go consumer that finds
+// the port closed instead may give up its partitions.
+func (b *Broker) drain(ctx context.Context, e *queen.Engine) {
 	wait := min(b.settings.KafkaGroupDrain, b.closeTimeout/2)
 	if wait <= 0 || !hasSeveralAddresses(e.Cluster()) {
 		return

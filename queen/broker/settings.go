@@ -17,7 +17,7 @@ type Settings struct {
 	KafkaGroupHeartbeat        time.Duration // of KIP-848 consumer groups and share groups
 	KafkaGroupSession          time.Duration // session timeout of the same groups
 	KafkaGroupInitialDelay     time.Duration // how long the first member of an empty group waits for others
-	KafkaGroupDrain            time.Duration // how long Close keeps serving, to redirect group members to other brokers
+	KafkaGroupDrain            time.Duration // how long Close keeps serving, so that group members and load balancers move to other brokers
 	KafkaTransactionMaxTimeout time.Duration // largest transaction.timeout.ms
 	OffsetsRetention           time.Duration // how long an empty Kafka group's offsets are kept
 

@@ -60,6 +60,9 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	x := &exchange{s: s, req: r, control: http.NewResponseController(w), id: requestID(r), route: "none"}
 	x.w = &statusWriter{ResponseWriter: w, status: &x.status}
 	w.Header().Set("X-Request-Id", x.id)
+	if s.closing.Load() {
+		w.Header().Set("Connection", "close")
+	}
 	defer func() {
 		x.recovered(recover())
 		x.giveBack()

@@ -36,6 +36,7 @@ func (s *Server) ready(ctx context.Context) error {
 	if s.closing.Load() {
 		return queen.ErrClosing
 	}
+	s.probed.Store(new(time.Now()))
 	ctx, cancel := context.WithTimeoutCause(ctx, s.cfg.ReadyTimeout, queen.ErrTimedOut)
 	defer cancel()
 	return s.engine.Ready(ctx)

@@ -36,7 +36,8 @@ type Server struct {
 	heldByWaits atomic.Int64 // bytes of budget; see holdWhileWaiting
 
 	closing atomic.Bool
-	parked  parked // long polls in progress, which Shutdown interrupts
+	probed  atomic.Pointer[time.Time] // the latest readiness check
+	parked  parked                    // long polls in progress, which Shutdown interrupts
 }
 
 // New returns a server for the engine and registers its metrics.
@@ -77,6 +78,18 @@ func (s *Server) Handler() http.Handler { return http.HandlerFunc(s.serve) }
 // Serve accepts connections on l. After Shutdown it returns http.ErrServerClosed.
 func (s *Server) Serve(l net.Listener) error {
 	return s.ServeListener(l, Listener{})
+}
+
+// probeIntervalMax is the longest interval of a load balancer's checks that Drain recognizes.
+const probeIntervalMax = 30 * time.Second
+
+// Drain makes /readyz and /health return 503, and closes each connection after its next response.
+// The server keeps serving. Drain reports whether something has checked those routes lately. If so,
+// wait before Shutdown, so that a load balancer can stop sending requests.
+func (s *Server) Drain() (probed bool) {
+	s.closing.Store(true)
+	last := s.probed.Load()
+	return last != nil && time.Since(*last) < probeIntervalMax
 }
 
 // Shutdown makes /readyz return 503, stops accepting connections, ends long polls

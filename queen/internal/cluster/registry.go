@@ -55,6 +55,8 @@ type Registry struct {
 	resigned    bool      // set by Drain and Resign
 	draining    bool      // set from Drain until Resign
 
+	peerKeys map[string]time.Time // by fingerprint: when its broker was last listed; guarded by mu
+
 	refreshMu sync.Mutex // serializes Round and Resign
 }
 
@@ -73,6 +75,7 @@ type Config struct {
 // Open registers this broker and claims its share of the unowned slots.
 func Open(ctx context.Context, cfg Config) (*Registry, error) {
 	b := &Registry{callTimeout: cfg.CallTimeout, db: cfg.DB, cfg: cfg.Broker, log: cfg.Log, interval: heartbeatInterval, stale: make(chan struct{}, 1)}
+	b.peerKeys = map[string]time.Time{}
 	if b.cfg.Instance == uuid.Nil {
 		b.cfg.Instance = uuid.New()
 	}
@@ -112,6 +115,7 @@ func (b *Registry) loadMembership(ctx context.Context) error {
 	}
 	b.mu.Lock()
 	b.live, b.slots = live, slots
+	b.notePeerKeys(live)
 	b.mu.Unlock()
 	return nil
 }
