@@ -161,6 +161,8 @@ func explainRefusal(refusal *client.Error, response []byte) error {
 	switch {
 	case refusal.Message == "" && bytes.Contains(response, []byte("HTTP request to an HTTPS server")):
 		return errors.New("the broker uses TLS on this port; start --url with https://")
+	case refusal.Message == "" && refusal.Status >= http.StatusBadGateway && refusal.Status <= http.StatusGatewayTimeout:
+		return command.Exit(command.ExitRetry, fmt.Errorf("%w from a proxy, which got no response from a broker; %s", refusal, fixes["outcome_unknown"]))
 	case refusal.Message == "":
 		return fmt.Errorf("%w; check that --url points to a broker's HTTP API", refusal)
 	}
