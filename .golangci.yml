@@ -1,6 +1,6 @@
 version: "2"
 run:
-  build-tags: [browser, cost, deploy, helm, hour, install, java, kgo, long, mutant, outboxbench, registry, s3, sdk, size, soak, upgrade]
+  build-tags: [browser, cluster, cost, deploy, helm, hour, install, java, kgo, long, mutant, outboxbench, registry, s3, sdk, size, soak, upgrade]
 linters:
   default: none
   enable:

@@ -28,6 +28,7 @@ WORKERS_TIME ?= 3m
 PARKED ?= 1000
 SNAPSHOT_TIME ?= 5m
 CHAOS_SEED ?=
+CLUSTER_ROUNDS ?= 1
 CHURN_TIME ?= 3m
 CHURN_MEMBERS ?= 50
 DEPLOY_GROUPS ?= 50
@@ -48,7 +49,7 @@ RACE_SKIP := ^Test(MergedMemoryMissesNothing|BlockFindsWhat|Filter(IsAsPrecise|C
 TEST_FILES := '{{.ImportPath}}:{{join .TestGoFiles ","}}:{{join .XTestGoFiles ","}}'
 NOT_RACED = $(sort queenmq/dedup $(foreach p,$(filter-out $(shell $(GO) list -race -tags long -f $(TEST_FILES) $(RACE)), \
 	$(shell $(GO) list -tags long -f $(TEST_FILES) ./...)),$(firstword $(subst :, ,$(p)))))
-RELEASE_STEPS ?= compat-kafka migrate-test clients sdk schema-registry diff mutants postgres-majors install-test helm-test deploy-test chaos-all
+RELEASE_STEPS ?= compat-kafka migrate-test clients sdk schema-registry diff mutants postgres-majors install-test helm-test deploy-test cluster-test chaos-all
 
 .PHONY: help
 help:
@@ -281,6 +282,21 @@ chaos: chaos-all
 chaos-all: ## Run all features at once under faults, for CHAOS_TIME per seed (CHAOS_TIME=10m CHAOS_SEED=1,2,3)
 	@.ci/need postgresql
 	CHAOS_TIME=$(CHAOS_TIME) CHAOS_SEED=$(CHAOS_SEED) $(GO) test -count=1 -v -timeout 24h -run '$(FAULT_TEST)' ./compat/chaos
+
+# Debian installs haproxy outside a user's PATH.
+CLUSTER_TOOLS := postgresql patroni pgbackrest haproxy etcd seaweedfs
+CLUSTER_PATH  := PATH="$$PATH:/usr/sbin:$(CURDIR)/bin/etcd/bin:$(CURDIR)/bin/seaweedfs/bin"
+
+.PHONY: cluster
+cluster: build ## Start the reference cluster of docs/production.md on loopback
+	@.ci/need $(CLUSTER_TOOLS)
+	@$(GO) build -buildvcs=false -o bin/cluster ./compat/internal/cluster/run
+	@$(CLUSTER_PATH) exec bin/cluster $(ARGS)
+
+.PHONY: cluster-test
+cluster-test: bin/test/queen ## Run all features on that cluster through an upgrade and failovers, and recover it to a point in time (CLUSTER_ROUNDS=1)
+	@.ci/need $(CLUSTER_TOOLS)
+	$(CLUSTER_PATH) $(TEST_BINARY) CLUSTER_ROUNDS=$(CLUSTER_ROUNDS) $(GO) test -count=1 -v -timeout 24h -tags cluster -run '^TestCluster' ./compat/chaos $(ARGS)
 
 .PHONY: soak
 soak: bin/test/queen ## Run all features across PostgreSQL's wraparound, and check that nothing keeps growing (SOAK_TIME=1h)

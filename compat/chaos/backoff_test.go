@@ -33,9 +33,10 @@ func startBackoff(s *scenario) workload {
 		"dedupWindowSeconds": 86400, "retryDelay": 100, "retryDelayMax": 1000, "retryLimit": 2,
 	}}, nil))
 	for _, n := range s.site.Nodes { // each worker prefers another broker
-		urls := []string{"http://" + n.HTTP.Addr(), "http://" + s.site.Nodes[0].HTTP.Addr(), "http://" + s.site.Nodes[1].HTTP.Addr()}
+		urls := []string{n.url(), s.site.Nodes[0].url(), s.site.Nodes[1].url()}
 		worker, err := client.NewWorker(client.WorkerConfig{
-			URLs: urls, Queue: backoffQueue, Concurrency: 2, Lease: jobsLease, ShutdownTimeout: time.Millisecond, Logger: slog.New(slog.DiscardHandler),
+			URLs: urls, Client: s.site.clientConfig(), Queue: backoffQueue,
+			Concurrency: 2, Lease: jobsLease, ShutdownTimeout: time.Millisecond, Logger: slog.New(slog.DiscardHandler),
 		}, b.handle)
 		s.must(err)
 		s.clients.Go(func() { s.report("a worker of "+backoffQueue, worker.Run(s.ctx)) })

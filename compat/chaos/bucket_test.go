@@ -57,18 +57,24 @@ func (b *bucket) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 }
 
 // openStore prepares the storage that CHAOS_STORAGE names, and returns the brokers' flags.
-// They make merging, uploads and garbage collection happen within a short run.
 func (s *scenario) openStore(home string) []string {
-	args, mode := []string{"--merge-after=2s"}, cmp.Or(os.Getenv("CHAOS_STORAGE"), "direct")
+	mode := cmp.Or(os.Getenv("CHAOS_STORAGE"), "direct")
 	switch mode {
 	case "database":
-		return args
+		return []string{quickMerge}
 	case "files":
 		mode, s.storeURL = "direct", "file://"+filepath.Join(home, "objects")
 	default:
 		s.openBucket()
 	}
-	return append(args, "--object-store="+s.storeURL, "--default-storage="+mode, "--direct-min-bytes=200", "--local-retention=4s", "--object-delete-delay=10s", "--object-erase-after=5s")
+	return append(quickObjects(), "--object-store="+s.storeURL, "--default-storage="+mode, "--object-erase-after=5s")
+}
+
+const quickMerge = "--merge-after=2s"
+
+// quickObjects returns flags that make merging, uploads and garbage collection happen within a short run.
+func quickObjects() []string {
+	return []string{quickMerge, "--direct-min-bytes=200", "--local-retention=4s", "--object-delete-delay=10s"}
 }
 
 func (s *scenario) openBucket() {
@@ -113,11 +119,10 @@ func (s *scenario) checkStorage() {
 				AND NOT EXISTS (SELECT FROM queen.object_references WHERE object_id = o.id))`, before)
 		return err
 	})))
-	flags := []string{"--data-dir", s.site.home, "--object-store", s.storeURL}
-	if out := runQueen(s.T, 0, "intact objects", flags, "storage", "verify"); strings.Contains(out, "objects: 0") {
+	if out := s.runStorage("verify", "intact objects"); strings.Contains(out, "objects: 0") {
 		s.Error("the run stored nothing in objects")
 	}
-	s.Log(runQueen(s.T, 0, "unknown objects: 0", flags, "storage", "status"))
+	s.Log(s.runStorage("status", "unknown objects: 0"))
 }
 
 // runQueen runs a command and checks its exit code and output.

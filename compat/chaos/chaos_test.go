@@ -92,19 +92,28 @@ func TestAllFeaturesUnderFaults(t *testing.T) {
 	}
 }
 
-func (s *scenario) run() {
-	var running []workload
+// startWorkloads starts the selected workloads. CHAOS_ONLY narrows the selection.
+func (s *scenario) startWorkloads(selected func(name string) bool) (running []workload) {
 	only := strings.Fields(os.Getenv("CHAOS_ONLY"))
+	known := 0
 	for _, w := range workloads {
-		if len(only) == 0 || slices.Contains(only, w.name) {
+		if slices.Contains(only, w.name) {
+			known++
+		}
+		if selected(w.name) && (len(only) == 0 || slices.Contains(only, w.name)) {
 			started := w.start(s)
 			started.name = w.name
 			running, s.faults = append(running, started), append(s.faults, started.faults...)
 		}
 	}
-	if len(running) < len(only) {
+	if known < len(only) {
 		s.Fatalf("CHAOS_ONLY=%q names an unknown workload; see the list in chaos_test.go", only)
 	}
+	return running
+}
+
+func (s *scenario) run() {
+	running := s.startWorkloads(func(string) bool { return true })
 	s.awaitProgress(running)
 	for phase, left := uint64(0), s.span; left > 0 && !s.Failed(); phase, left = phase+1, left-phaseMax {
 		made, err := Nemesis{
@@ -119,6 +128,11 @@ func (s *scenario) run() {
 			s.report("an unreadable partition", s.checkUnreadablePartition(fmt.Sprint("unreadable-", phase)))
 		}
 	}
+	s.finish(running)
+}
+
+// finish ends the input, and checks the results of the workloads and the storage.
+func (s *scenario) finish(running []workload) {
 	s.endInput()
 	for _, w := range running {
 		summary, err := w.check()

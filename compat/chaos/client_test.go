@@ -1,18 +1,20 @@
 package chaos
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
+	"os"
+	"os/exec"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"queenmq/queen/client"
 )
 
 // fields is a JSON object.
@@ -27,26 +29,6 @@ type received struct {
 
 // requestTimeout is the time after which a client gives up on a response.
 const requestTimeout = 15 * time.Second
-
-// send makes one API request. It waits for the response as long as ctx allows.
-func send(ctx context.Context, addr, method, path string, body any) (status int, text []byte, err error) {
-	if body != nil {
-		if text, err = json.Marshal(body); err != nil {
-			return 0, nil, err
-		}
-	}
-	req, err := http.NewRequestWithContext(ctx, method, "http://"+addr+"/api/v1/"+path, bytes.NewReader(text))
-	if err != nil {
-		return 0, nil, err
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return 0, nil, err
-	}
-	defer resp.Body.Close()
-	text, err = io.ReadAll(resp.Body)
-	return resp.StatusCode, text, err
-}
 
 // decode reads a successful response into a value, which may be nil.
 func decode(path string, status int, text []byte, response any) error {
@@ -63,7 +45,7 @@ func decode(path string, status int, text []byte, response any) error {
 func callJSON(ctx context.Context, method string, n *Node, path string, body, response any) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	status, text, err := send(ctx, n.HTTP.Addr(), method, path, body)
+	status, text, err := n.send(ctx, n.HTTP.Addr(), method, path, body)
 	if err != nil {
 		return err
 	}
@@ -72,14 +54,19 @@ func callJSON(ctx context.Context, method string, n *Node, path string, body, re
 
 func (s *scenario) anyNode(r *rand.Rand) *Node { return s.site.Nodes[r.IntN(len(s.site.Nodes))] }
 
-// ask retries a request at any broker while the response is lost or has status 503. again
+// isRetriable is true for a broker's 503, and for the statuses with which a load balancer reports a lost response.
+func isRetriable(status int) bool {
+	return status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout
+}
+
+// ask retries a request at any broker while the response is lost or retriable. again
 // reports that an earlier attempt may have taken effect.
 func (s *scenario) ask(method, path string, body any) (status int, text []byte, again bool, err error) {
 	for r := s.random(); ; again = true {
 		ctx, cancel := context.WithTimeout(s.ctx, requestTimeout)
-		status, text, err = send(ctx, s.anyNode(r).HTTP.Addr(), method, path, body)
+		status, text, err = s.site.send(ctx, s.anyNode(r).HTTP.Addr(), method, path, body)
 		cancel()
-		if err == nil && status != http.StatusServiceUnavailable {
+		if err == nil && !isRetriable(status) {
 			return status, text, again, nil
 		}
 		if !wait(s.ctx, r, 100*time.Millisecond) {
@@ -165,12 +152,31 @@ func (s *scenario) createTopic(name string, partitions int, configs, options fie
 	}
 }
 
+// url returns the base URL of a broker's proxy, for package client and the queen commands. Both
+// switch to HTTPS when they have a CA.
+func (n *Node) url() string { return "http://" + n.HTTP.Addr() }
+
+// clientConfig returns the TLS settings and credentials for package client.
+func (t transport) clientConfig() client.Config {
+	if t.login == nil {
+		return client.Config{}
+	}
+	return client.Config{TLS: t.login.TLS.Clone(), User: t.login.User, Password: t.login.Password}
+}
+
+// command prepares a queen command that is a client of the brokers.
+func (s *scenario) command(ctx context.Context, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, s.binary, args...)
+	cmd.Env = append(os.Environ(), s.clientEnv...)
+	return cmd
+}
+
 // kafka returns a client that is closed when the test ends.
 func (s *scenario) kafka(opts ...kgo.Opt) *kgo.Client {
-	cl, err := kgo.NewClient(append([]kgo.Opt{
-		kgo.SeedBrokers(s.site.Cluster().Kafka...), kgo.WithContext(s.ctx), kgo.MetadataMinAge(250 * time.Millisecond),
+	cl, err := kgo.NewClient(append(s.site.kafkaOptions(
+		kgo.SeedBrokers(s.bootstrap...), kgo.WithContext(s.ctx), kgo.MetadataMinAge(250*time.Millisecond),
 		kgo.AlwaysRetryEOF(), // the proxy of a stopped broker accepts connections and closes them
-	}, opts...)...)
+	), opts...)...)
 	s.must(err)
 	s.Cleanup(cl.Close)
 	return cl
@@ -180,7 +186,7 @@ func (s *scenario) kafka(opts ...kgo.Opt) *kgo.Client {
 func (s *scenario) readTopics(topics ...string) (records []*kgo.Record, _ error) {
 	ctx, cancel := context.WithTimeout(s.ctx, progressTimeout)
 	defer cancel()
-	cl, err := kgo.NewClient(append(onlyAt(s.anyNode(s.random()).Kafka.Addr()), kgo.ConsumeTopics(topics...), kgo.FetchMaxWait(200*time.Millisecond))...)
+	cl, err := kgo.NewClient(append(s.site.onlyAt(s.anyNode(s.random()).Kafka.Addr()), kgo.ConsumeTopics(topics...), kgo.FetchMaxWait(200*time.Millisecond))...)
 	if err != nil {
 		return nil, err
 	}

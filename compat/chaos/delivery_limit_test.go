@@ -76,8 +76,8 @@ func startDeliveryLimit(s *scenario, limit int) workload {
 			continue
 		}
 		member := s.newShareConsumer(limitShareGroup, "at-"+n.Name, d.topic, 1, kgo.RequestTimeoutOverhead(15*time.Minute),
-			kgo.Dialer(func(ctx context.Context, network, _ string) (net.Conn, error) {
-				return new(net.Dialer).DialContext(ctx, network, behind(n.Kafka))
+			kgo.Dialer(func(ctx context.Context, _, _ string) (net.Conn, error) {
+				return n.login.Dial(ctx, behind(n.Kafka))
 			}))
 		observe := d.stallObserver(n, limitShareGroup)
 		s.consume(pause/2, func(*rand.Rand) error {
@@ -169,8 +169,8 @@ func (d *deliveryLimit) stallObserver(n *Node, group string) func(began time.Tim
 
 func (d *deliveryLimit) work(n *Node, group, query string, observe func(time.Time, bool)) error {
 	began := time.Now()
-	status, text, err := send(d.ctx, behind(n.HTTP), http.MethodPost, popPath(d.topic, group, query), nil)
-	failed := err != nil || status == http.StatusServiceUnavailable
+	status, text, err := n.send(d.ctx, behind(n.HTTP), http.MethodPost, popPath(d.topic, group, query), nil)
+	failed := err != nil || isRetriable(status)
 	if observe(began, failed); failed {
 		return nil
 	}

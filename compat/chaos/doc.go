@@ -11,10 +11,12 @@
 //	scenario_test.go   what the workloads share
 //	isolation_test.go  the checks with one failing partition
 //	site.go, proxy.go  the brokers, and proxies that delay, cut, refuse or drop traffic
+//	transport.go       how clients connect and log in
 //	trap.go            how a proxy holds one SQL call, or drops its response
 //	nemesis.go         the fault schedule
 //	faults.go          faults of processes and connections
 //	standby_test.go, bucket_test.go, disk_test.go  the dependencies and their faults
+//	cluster*_test.go   the same workloads on the reference cluster, for `make cluster-test`
 //
 // The larger checkers are pure functions, tested with invalid histories: checker.go and
 // register.go for what workload.go records in history.go, package txncheck for Kafka transactions, and

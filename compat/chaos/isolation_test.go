@@ -125,7 +125,7 @@ func (s *scenario) readersAt(n *Node, topic string) map[string]readFunc {
 		},
 		"HTTP fetch": func() map[position]bool {
 			got := map[position]bool{}
-			reads, _ := fetchNext(s.ctx, n.HTTP.Addr(), []fetchEntry{{Queue: topic}, {Queue: topic, Partition: 1}})
+			reads, _ := fetchNext(s.ctx, n, []fetchEntry{{Queue: topic}, {Queue: topic, Partition: 1}})
 			for _, r := range reads {
 				got[position{strings.TrimPrefix(r.Partition, topic+"/"), r.Offset}] = true
 			}

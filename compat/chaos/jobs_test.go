@@ -49,7 +49,7 @@ func startJobs(s *scenario) workload {
 		{queue: "tasks-cumulative", group: "cumulative", unordered: true},
 	}}
 	for _, n := range s.site.Nodes {
-		j.urls = append(j.urls, "http://"+n.HTTP.Addr())
+		j.urls = append(j.urls, n.url())
 	}
 	for queue, mode := range map[string]string{"tasks": "individual", "tasks-cumulative": "cumulative"} {
 		s.createTopic(queue, jobsPartitions, nil, fields{"dedupWindowSeconds": 86400, "retryLimit": 3, "retryDelay": 20, "retryBackoff": 2, "ackMode": mode})
@@ -73,7 +73,9 @@ func startJobs(s *scenario) workload {
 
 // produce sends jobs without waiting for their results, so that retries must keep their order.
 func (j *jobs) produce() {
-	p, err := client.NewProducer(client.ProducerConfig{URLs: j.urls, Client: client.Config{Timeout: 3 * time.Second}, RetryFor: time.Hour})
+	cfg := j.site.clientConfig()
+	cfg.Timeout = 3 * time.Second
+	p, err := client.NewProducer(client.ProducerConfig{URLs: j.urls, Client: cfg, RetryFor: time.Hour})
 	j.must(err)
 	j.producer = p
 	j.Cleanup(func() { _ = p.Close(j.ctx) }) // check reports its errors

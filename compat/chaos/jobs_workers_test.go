@@ -13,7 +13,6 @@ import (
 	"syscall"
 	"time"
 
-	"queenmq/compat/internal/harness"
 	"queenmq/queen/client"
 )
 
@@ -61,9 +60,10 @@ func (j *jobs) startGoWorker(st *jobStage) killableWorker {
 }
 
 func (w *goWorker) start() error {
-	line := &workerLine{}
+	line, cfg := &workerLine{}, w.site.clientConfig()
+	line.TLSClientConfig, cfg.Transport = cfg.TLS, line
 	worker, err := client.NewWorker(client.WorkerConfig{
-		URLs: w.urls, Client: client.Config{Transport: line}, Queue: w.stage.queue, Group: w.stage.group, Unordered: w.stage.unordered,
+		URLs: w.urls, Client: cfg, Queue: w.stage.queue, Group: w.stage.group, Unordered: w.stage.unordered,
 		Concurrency: 4, Lease: jobsLease, ShutdownTimeout: time.Millisecond, Logger: slog.New(slog.DiscardHandler),
 	}, w.stage.handle)
 	if err != nil {
@@ -94,21 +94,20 @@ func (w *goWorker) freeze(pause func()) {
 // processWorker is queen work, which prefers the last broker.
 type processWorker struct {
 	*jobs
-	stage  *jobStage
-	binary string
+	stage *jobStage
 
 	mu  sync.Mutex // guards cmd
 	cmd *exec.Cmd
 }
 
 func (j *jobs) startProcessWorker(st *jobStage) killableWorker {
-	w := &processWorker{jobs: j, stage: st, binary: harness.Executable(j.T)}
+	w := &processWorker{jobs: j, stage: st}
 	j.must(w.start())
 	return w
 }
 
 func (w *processWorker) start() error {
-	cmd := exec.CommandContext(w.ctx, w.binary, "work", w.stage.queue, "--url", w.urls[1], "--fallback-url", w.urls[0],
+	cmd := w.command(w.ctx, "work", w.stage.queue, "--url", w.urls[1], "--fallback-url", w.urls[0],
 		"--group", w.stage.group, fmt.Sprint("--unordered=", w.stage.unordered), "--concurrency", "2", "--lease", jobsLease.String(),
 		"--result-queue", w.stage.results(), "--", "sh", "-c", jobScript, w.stage.ran)
 	var log bytes.Buffer

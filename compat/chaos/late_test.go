@@ -50,7 +50,7 @@ func TestALateFirstAttemptStoresNothing(t *testing.T) {
 	t.Parallel()
 	ctx := harness.Within(t, 2*time.Minute)
 	p, proxy := throughProxy(t)
-	cl, err := kgo.NewClient(append(onlyAt(p.Kafka), kgo.DefaultProduceTopic("kafka"),
+	cl, err := kgo.NewClient(append(transport{}.onlyAt(p.Kafka), kgo.DefaultProduceTopic("kafka"),
 		// The client must not resend, because the broker's own retry is under test.
 		kgo.DisableIdempotentWrite(), kgo.RecordRetries(0))...)
 	if err != nil {

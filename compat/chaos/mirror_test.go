@@ -28,9 +28,8 @@ const mirrorPartitions = 3
 // killed all the time. The source has no faults. It is COMPAT_SEEDS, or else a broker of its own.
 type mirroring struct {
 	*scenario
-	name    string // of the topic and the group
-	binary  string
-	seeds   []string
+	name    string   // of the topic and the group
+	from    []string // the source's seeds
 	source  *kgo.Client
 	running [2]atomic.Pointer[exec.Cmd]
 	kills   atomic.Int64
@@ -45,12 +44,16 @@ type mirroring struct {
 
 func startMirroring(s *scenario) workload {
 	m := &mirroring{
-		scenario: s, name: fmt.Sprint("mirrored-", s.seed), binary: harness.Executable(s.T), seeds: harness.Seeds(s.T),
+		scenario: s, name: fmt.Sprint("mirrored-", s.seed), from: harness.Seeds(s.T),
 		committed: map[string]string{}, read: map[string]string{},
 	}
-	m.source = s.kafka(kgo.SeedBrokers(m.seeds...), kgo.TransactionalID(m.name), kgo.TransactionTimeout(5*time.Minute),
+	var err error
+	m.source, err = kgo.NewClient(kgo.SeedBrokers(m.from...), kgo.WithContext(s.ctx), kgo.MetadataMinAge(250*time.Millisecond),
+		kgo.TransactionalID(m.name), kgo.TransactionTimeout(5*time.Minute),
 		kgo.DefaultProduceTopic(m.name), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(-1))
-	_, err := kadm.NewClient(m.source).CreateTopic(s.ctx, mirrorPartitions, 1, nil, m.name)
+	s.must(err)
+	s.Cleanup(m.source.Close)
+	_, err = kadm.NewClient(m.source).CreateTopic(s.ctx, mirrorPartitions, 1, nil, m.name)
 	s.must(err, m.transact(s.random()), m.once("run", "--once"))
 	s.write(100*time.Millisecond, m.transact)
 	s.write(200*time.Millisecond, m.intrude)
@@ -104,7 +107,7 @@ func positionOf(r *kgo.Record) string { return fmt.Sprint(r.Partition, "/", r.Of
 func (m *mirroring) intrude(r *rand.Rand) error {
 	ctx, cancel := context.WithTimeout(m.ctx, requestTimeout)
 	defer cancel()
-	_, text, _ := send(ctx, m.anyNode(r).HTTP.Addr(), http.MethodPost, "push", fields{"items": []fields{{"queue": m.name, "partition": "0", "payload": 1}}})
+	_, text, _ := m.site.send(ctx, m.anyNode(r).HTTP.Addr(), http.MethodPost, "push", fields{"items": []fields{{"queue": m.name, "partition": "0", "payload": 1}}})
 	if bytes.Contains(text, []byte("topic_mirrored")) {
 		m.refused.Add(1)
 	}
@@ -114,11 +117,11 @@ func (m *mirroring) intrude(r *rand.Rand) error {
 	return nil
 }
 
-func (m *mirroring) url(broker int) string { return "http://" + m.site.Nodes[broker].HTTP.Addr() }
+func (m *mirroring) url(broker int) string { return m.site.Nodes[broker].url() }
 
 func (m *mirroring) command(ctx context.Context, broker int, args ...string) *exec.Cmd {
-	return exec.CommandContext(ctx, m.binary, slices.Concat([]string{"mirror"}, args, []string{
-		"--from", strings.Join(m.seeds, ","), "--topics", m.name, "--url", m.url(broker),
+	return m.scenario.command(ctx, slices.Concat([]string{"mirror"}, args, []string{
+		"--from", strings.Join(m.from, ","), "--topics", m.name, "--url", m.url(broker),
 	})...)
 }
 

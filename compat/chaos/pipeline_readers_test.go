@@ -1,7 +1,6 @@
 package chaos
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/binary"
@@ -35,7 +34,7 @@ func (p *pipeline) observe(reader string, reads ...txncheck.Read) {
 func (p *pipeline) followKafka(ctx context.Context, r *rand.Rand, n *Node) error {
 	name := "Kafka reader at " + n.Name
 	p.observe(name)
-	cl, err := kgo.NewClient(p.options(append(onlyAt(n.Kafka.Addr()), kgo.ConsumeTopics(stages...))...)...)
+	cl, err := kgo.NewClient(p.options(append(n.onlyAt(n.Kafka.Addr()), kgo.ConsumeTopics(stages...))...)...)
 	if err != nil {
 		return err
 	}
@@ -65,29 +64,20 @@ func (p *pipeline) followHTTP(ctx context.Context, r *rand.Rand, n *Node) error 
 	}
 	for wait(ctx, r, 2*pipelinePause) {
 		// Errors are expected under faults. The checker reports a reader that stays behind.
-		reads, _ := fetchNext(ctx, n.HTTP.Addr(), entries)
+		reads, _ := fetchNext(ctx, n, entries)
 		p.observe(name, reads...)
 	}
 	return nil
 }
 
 // fetchNext fetches once and advances the offsets in entries.
-func fetchNext(ctx context.Context, addr string, entries []fetchEntry) (reads []txncheck.Read, err error) {
+func fetchNext(ctx context.Context, n *Node, entries []fetchEntry) (reads []txncheck.Read, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	body, err := json.Marshal(map[string]any{"entries": entries})
+	_, text, err := n.send(ctx, n.HTTP.Addr(), http.MethodPost, "fetch", fields{"entries": entries})
 	if err != nil {
 		return nil, err
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+addr+"/api/v1/fetch", bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
 	var got struct {
 		Entries []struct {
 			Records []struct {
@@ -96,7 +86,7 @@ func fetchNext(ctx context.Context, addr string, entries []fetchEntry) (reads []
 			}
 		}
 	}
-	if err := json.NewDecoder(resp.Body).Decode(&got); err != nil {
+	if err := json.Unmarshal(text, &got); err != nil {
 		return nil, err
 	}
 	for i, e := range got.Entries {

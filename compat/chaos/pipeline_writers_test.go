@@ -62,12 +62,12 @@ func newRecord(txn *txncheck.Txn, r *rand.Rand, topic string) *kgo.Record {
 }
 
 func (p *pipeline) options(more ...kgo.Opt) []kgo.Opt {
-	return append([]kgo.Opt{
+	return append(p.cluster.kafkaOptions(
 		kgo.SeedBrokers(p.cluster.Kafka...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.MetadataMinAge(250 * time.Millisecond), kgo.MetadataMaxAge(2 * time.Second),
+		kgo.MetadataMinAge(250*time.Millisecond), kgo.MetadataMaxAge(2*time.Second),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 250 * time.Millisecond }),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(500 * time.Millisecond),
-	}, more...)
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(500*time.Millisecond),
+	), more...)
 }
 
 // produceUntilKilled is ProduceSync, except that it does not wait for batches in flight once
@@ -144,8 +144,8 @@ func (c *txnClient) runOnce(ctx context.Context, r *rand.Rand, id string) error 
 	defer kill()
 	c.kill.Store(&kill)
 	opts := c.options(kgo.WithContext(ctx), kgo.TransactionalID(id), kgo.TransactionTimeout(5*time.Second),
-		kgo.Dialer(func(_ context.Context, network, addr string) (net.Conn, error) {
-			conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+		kgo.Dialer(func(_ context.Context, _, addr string) (net.Conn, error) {
+			conn, err := c.cluster.login.Dial(ctx, addr)
 			if err != nil {
 				return nil, err
 			}

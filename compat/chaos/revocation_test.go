@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"sync/atomic"
+
+	"queenmq/compat/login"
 )
 
 // revocation disables one user after another. Every acknowledged change must be stored, and every
@@ -71,7 +73,8 @@ func (v *revocation) check() (string, error) {
 		defer cancel()
 		for _, n := range v.site.Nodes {
 			for user, want := range map[string]int{"stayer": http.StatusOK, revokedUser(count - 1): http.StatusUnauthorized} {
-				if status, _, failed := send(ctx, user+":"+revocationPassword+"@"+n.HTTP.Addr(), http.MethodGet, "resources/queues", nil); status != want {
+				as := transport{&login.Config{TLS: n.login.TLSConfig(), User: user, Password: revocationPassword}, n.http}
+				if status, _, failed := as.send(ctx, n.HTTP.Addr(), http.MethodGet, "resources/queues", nil); status != want {
 					err = errors.Join(err, failed, fmt.Errorf("%s got status %d from %s, want %d", user, status, n.HTTP.Addr(), want))
 				}
 			}

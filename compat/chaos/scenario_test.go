@@ -22,16 +22,21 @@ import (
 // session timeouts of the Kafka groups.
 const progressTimeout = 90 * time.Second
 
-// scenario is one run: two brokers, everything they depend on, and the clients' goroutines.
+// scenario is one run: the brokers, everything they depend on, and the clients' goroutines.
 type scenario struct {
 	*testing.T
 	plan
-	seed     uint64
-	ctx      context.Context
-	site     *Site
-	faults   []Fault
-	storeURL string  // empty without an object store
-	bucket   *bucket // nil unless the object store is S3
+	seed      uint64
+	ctx       context.Context
+	site      *Site
+	faults    []Fault
+	binary    string
+	bootstrap []string // for Kafka clients that need no particular broker
+	clientEnv []string // the CA and credentials of queen commands
+	// runStorage runs a subcommand of queen storage, and returns its output, which must contain want.
+	runStorage func(subcommand, want string) string
+	storeURL   string  // empty without an object store
+	bucket     *bucket // nil unless the object store is S3
 
 	input     context.Context // ends when no more messages are to be written
 	stopInput context.CancelFunc
@@ -40,18 +45,28 @@ type scenario struct {
 	streams   atomic.Uint64  // number of random streams handed out
 }
 
+func newScenario(t *testing.T, p plan, seed uint64) *scenario {
+	t.Helper()
+	s := &scenario{T: t, plan: p, seed: seed, binary: harness.Executable(t), ctx: harness.Within(t, 2*p.span+12*time.Minute)}
+	s.input, s.stopInput = context.WithCancel(s.ctx)
+	return s
+}
+
+// openScenario starts two brokers with embedded PostgreSQL.
 func openScenario(t *testing.T, p plan, seed uint64) *scenario {
 	t.Helper()
-	s := &scenario{T: t, plan: p, seed: seed, ctx: harness.Within(t, 2*p.span+12*time.Minute)}
-	s.input, s.stopInput = context.WithCancel(s.ctx)
-	bin := harness.Executable(t)
+	s := newScenario(t, p, seed)
 	home := s.openDisk()
-	cfg := broker.Config{Binary: bin, Args: s.openStore(home), Env: bucketEnv}
+	cfg := broker.Config{Binary: s.binary, Args: s.openStore(home), Env: bucketEnv}
 	standby := s.newStandby(home) // must outlive the brokers, which commit during shutdown
 	var err error
 	s.site, err = openWith(context.WithoutCancel(s.ctx), cfg, []string{home, broker.TempDataDir(t)})
 	s.must(err)
 	t.Cleanup(s.close)
+	s.bootstrap = s.site.Cluster().Kafka
+	s.runStorage = func(subcommand, want string) string {
+		return runQueen(t, 0, want, []string{"--data-dir", home, "--object-store", s.storeURL}, "storage", subcommand)
+	}
 	s.faults = append(s.faults, s.site.Faults(p.longest)...)
 
 	// The broker with the lowest id publishes the outbox. Make it the one whose SQL calls pass the proxy.

@@ -95,7 +95,7 @@ func (q *workQueue) progress() int {
 
 // check returns an error unless every record in the log has finished correctly in both groups.
 func (q *workQueue) check(ctx context.Context) (summary string, _ error) {
-	admin, err := kadm.NewOptClient(onlyAt(q.site.Nodes[0].Kafka.Addr())...)
+	admin, err := kadm.NewOptClient(q.site.onlyAt(q.site.Nodes[0].Kafka.Addr())...)
 	if err != nil {
 		return "", err
 	}

@@ -22,6 +22,9 @@ import (
 type Site struct {
 	Nodes []*Node
 	home  string // the keeper's data directory
+
+	transport
+	databaseURL string // of a database that no broker runs
 }
 
 // Node is a broker whose proxies keep the same addresses across restarts.
@@ -30,6 +33,7 @@ type Node struct {
 	Kafka, HTTP *Proxy // from clients
 	Database    *Proxy // to PostgreSQL; nil for the keeper, which uses the unix socket
 
+	transport
 	cfg broker.Config
 	// process is held by a fault while it signals or restarts the broker.
 	process sync.Mutex
@@ -114,6 +118,7 @@ func (n *Node) Log() string {
 
 // Cluster returns the addresses that clients use.
 func (s *Site) Cluster() (c Cluster) {
+	c.transport = s.transport
 	for _, n := range s.Nodes {
 		c.Kafka, c.HTTP = append(c.Kafka, n.Kafka.Addr()), append(c.HTTP, n.HTTP.Addr())
 	}
@@ -122,6 +127,9 @@ func (s *Site) Cluster() (c Cluster) {
 
 // connect opens a database connection that bypasses the proxies.
 func (s *Site) connect(ctx context.Context) (*pgx.Conn, error) {
+	if s.databaseURL != "" {
+		return pgx.Connect(ctx, s.databaseURL)
+	}
 	pg, err := broker.Postgres(s.home)
 	if err != nil {
 		return nil, err

@@ -1,14 +1,11 @@
 package chaos
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
-	"net"
 	"net/http"
 	"strconv"
 	"strings"
@@ -17,13 +14,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kversion"
 )
 
 // Cluster holds the brokers' client addresses. They stay the same across restarts.
 type Cluster struct {
 	Kafka []string // host:port of each broker's Kafka listener
 	HTTP  []string // host:port of each broker's HTTP listener, in the same order
+
+	transport
 }
 
 // Workload configures the clients of a run. They write for a while, and then settle: they retry
@@ -215,7 +213,7 @@ func (p *pusher) settle(ctx context.Context, first string, batch []item) error {
 			addr = p.w.Cluster.HTTP[p.rand.IntN(len(p.w.Cluster.HTTP))]
 		}
 		start := p.h.Now()
-		answers, err := pushBatch(ctx, addr, batch)
+		answers, err := p.w.Cluster.pushBatch(ctx, addr, batch)
 		end := p.h.Now()
 		var left []item
 		for i, m := range batch {
@@ -261,7 +259,7 @@ func (a answer) outcome() Outcome {
 // pushTimeout is how long a pusher waits for a response.
 const pushTimeout = 5 * time.Second
 
-func pushBatch(ctx context.Context, addr string, batch []item) ([]answer, error) {
+func (t transport) pushBatch(ctx context.Context, addr string, batch []item) ([]answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, pushTimeout)
 	defer cancel()
 	items := make([]map[string]string, len(batch))
@@ -270,25 +268,12 @@ func pushBatch(ctx context.Context, addr string, batch []item) ([]answer, error)
 			"queue": m.queue, "partition": strconv.Itoa(int(m.partition)), "payload": m.id, "transactionId": m.id,
 		}
 	}
-	body, err := json.Marshal(map[string]any{"items": items})
+	status, text, err := t.send(ctx, addr, http.MethodPost, "push", map[string]any{"items": items})
 	if err != nil {
 		return nil, err
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+addr+"/api/v1/push", bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	if err != nil {
-		return nil, err
-	}
-	if resp.StatusCode != http.StatusCreated {
-		return nil, fmt.Errorf("answered %d: %s", resp.StatusCode, text)
+	if status != http.StatusCreated {
+		return nil, fmt.Errorf("answered %d: %s", status, text)
 	}
 	var answers []answer
 	if err := json.Unmarshal(text, &answers); err != nil {
@@ -310,10 +295,10 @@ type producer struct {
 }
 
 func (p *producer) run(ctx, writing context.Context) error {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(p.w.Cluster.Kafka...), kgo.DefaultProduceTopic(p.w.Topic),
+	cl, err := kgo.NewClient(p.w.Cluster.kafkaOptions(kgo.SeedBrokers(p.w.Cluster.Kafka...), kgo.DefaultProduceTopic(p.w.Topic),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.ProducerBatchMaxBytes(1<<10),
 		kgo.MetadataMinAge(100*time.Millisecond), kgo.MetadataMaxAge(2*time.Second),
-		kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }))
+		kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }))...)
 	if err != nil {
 		return fmt.Errorf("producer %s: %w", p.name, err)
 	}
@@ -341,7 +326,7 @@ func (p *producer) run(ctx, writing context.Context) error {
 
 // watchEnds polls one broker for the log end offsets.
 func (w *Workload) watchEnds(ctx context.Context, h *History, name, addr string) {
-	cl, err := kgo.NewClient(append(onlyAt(addr), kgo.MetadataMinAge(100*time.Millisecond))...)
+	cl, err := kgo.NewClient(append(w.Cluster.onlyAt(addr), kgo.MetadataMinAge(100*time.Millisecond))...)
 	if err != nil {
 		return
 	}
@@ -367,22 +352,9 @@ func (w *Workload) watchEnds(ctx context.Context, h *History, name, addr string)
 // partition returns a partition's name in the history.
 func partition(topic string, p int32) string { return fmt.Sprintf("%s/%d", topic, p) }
 
-// onlyAt makes a client send every request to one broker, whichever broker is the leader. Any Queen
-// broker serves any partition. The versions are capped because from ApiVersions v5 a client names
-// the broker it expects, and a different broker rejects it.
-func onlyAt(addr string) []kgo.Opt {
-	return []kgo.Opt{
-		kgo.SeedBrokers(addr), kgo.MaxVersions(kversion.V4_0_0()),
-		kgo.Dialer(func(ctx context.Context, network, _ string) (net.Conn, error) {
-			var d net.Dialer
-			return d.DialContext(ctx, network, addr)
-		}),
-	}
-}
-
 // tail follows all partitions from their start, through one broker.
 func (w *Workload) tail(ctx context.Context, h *History, name, addr string) {
-	cl, err := kgo.NewClient(append(w.reader(), onlyAt(addr)...)...)
+	cl, err := kgo.NewClient(append(w.reader(), w.Cluster.onlyAt(addr)...)...)
 	if err != nil {
 		return
 	}
@@ -422,7 +394,7 @@ func entry(r *kgo.Record) Entry {
 
 // ReadLogs reads all partitions from their start to their current end, through one broker.
 func (w *Workload) ReadLogs(ctx context.Context, addr string) (map[string][]Entry, error) {
-	cl, err := kgo.NewClient(append(w.reader(), onlyAt(addr)...)...)
+	cl, err := kgo.NewClient(append(w.reader(), w.Cluster.onlyAt(addr)...)...)
 	if err != nil {
 		return nil, err
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/released"
 )
 
 const (
@@ -46,28 +47,19 @@ type release struct {
 }
 
 var (
-	firstRelease = newRelease("0.1.0", "1bac6cae0a837a063621619f6c26297965656209", 0)
-	releases     = []release{firstRelease, newRelease("0.2.0", "c8842a8f867d36c8632b36db80956e84198dd1f9", 3)}
+	firstRelease = newRelease("0.1.0", 0)
+	releases     = []release{firstRelease, newRelease("0.2.0", 3)}
 )
 
-func newRelease(name, commit string, featureLevel int) release {
+func newRelease(name string, featureLevel int) release {
 	r, ctx := release{name: name, featureLevel: featureLevel}, context.Background()
-	r.source = sync.OnceValues(func() (string, error) {
-		archive := filepath.Join(workDir, r.name+".tar")
-		if _, err := run(ctx, currentSource, "git", "archive", "--prefix="+r.name+"/", "-o", archive, commit); err != nil {
-			return "", fmt.Errorf("the upgrade tests need the git history; in a shallow clone, run git fetch --unshallow: %w", err)
-		}
-		_, err := run(ctx, workDir, "tar", "-xf", archive)
-		return filepath.Join(workDir, r.name), err
-	})
+	r.source = sync.OnceValues(func() (string, error) { return released.Extract(ctx, name, workDir) })
 	r.binary = sync.OnceValues(func() (string, error) {
 		source, err := r.source()
 		if err != nil {
 			return "", err
 		}
-		binary := filepath.Join(workDir, "queen-"+r.name)
-		_, err = run(ctx, source, "go", "build", "-buildvcs=false", "-o", binary, "./cmd/queen")
-		return binary, err
+		return released.Build(ctx, source)
 	})
 	return r
 }

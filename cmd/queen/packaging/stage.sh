@@ -25,7 +25,7 @@ put 644 cmd/queen/internal/completion/queen.zsh share/zsh/site-functions/_queen
 put 644 cmd/queen/internal/completion/queen.fish share/fish/vendor_completions.d/queen.fish
 put 644 cmd/queen/packaging/monitoring/dashboard.json share/queen/dashboard.json
 put 644 cmd/queen/packaging/monitoring/alerts.yml share/queen/alerts.yml
-find cmd/queen/packaging/helm -type f | while read -r file; do
+find cmd/queen/packaging/helm cmd/queen/packaging/cluster -type f | while read -r file; do
 	put 644 "$file" "share/queen/${file#cmd/queen/packaging/}"
 done
 cmd/queen/packaging/manual.sh "$prefix/share/doc/queen"

@@ -1,0 +1,74 @@
+# Patroni on each database host. Put this file in a directory of its own: patroni DIRECTORY
+scope: queen
+name: ${NAME}
+
+restapi:
+  listen: ${ADDRESS}:8008
+  connect_address: ${ADDRESS}:8008
+  certfile: ${DIR}/tls.crt
+  keyfile: ${DIR}/tls.key
+  authentication: {username: patroni, password: "${PATRONI_PASSWORD}"}
+
+ctl:
+  cacert: ${DIR}/ca.crt
+
+etcd3:
+  protocol: https
+  hosts: ["${DB1}:2379", "${DB2}:2379", "${DB3}:2379"]
+  cacert: ${DIR}/ca.crt
+  cert: ${DIR}/tls.crt
+  key: ${DIR}/tls.key
+
+bootstrap:
+  initdb: [data-checksums, {encoding: UTF8}, {locale: C}]
+  post_bootstrap: ${PG_BIN}/psql --set ON_ERROR_STOP=1 --file ${DIR}/setup.sql --dbname
+
+  # Read at the first start only. Later, use patronictl edit-config.
+  dcs:
+    # A commit waits for a standby, even while there is none, and only that standby is promoted.
+    synchronous_mode: true
+    synchronous_mode_strict: true
+    # Without etcd, the primary stays writable as long as it reaches both standbys.
+    failsafe_mode: true
+    # A primary that has been silent for ttl seconds is replaced.
+    ttl: 20
+    loop_wait: 1
+    retry_timeout: 9
+    postgresql:
+      use_pg_rewind: true
+      parameters:
+        # Each broker takes up to 15.
+        max_connections: 200
+        # After a promotion, commits wait until the other standby has connected. The default is 5 s.
+        wal_retrieve_retry_interval: 200ms
+        archive_mode: "on"
+        # A recovery from the archive loses at most this much.
+        archive_timeout: 60s
+
+postgresql:
+  listen: ${ADDRESS}:5432
+  connect_address: ${ADDRESS}:5432
+  bin_dir: ${PG_BIN}
+  data_dir: ${DIR}/postgresql
+  pgpass: ${DIR}/pgpass
+  use_unix_socket: true
+  basebackup: {checkpoint: fast}
+  authentication:
+    superuser: {username: postgres, password: "${POSTGRES_PASSWORD}", sslmode: verify-full, sslrootcert: "${DIR}/ca.crt"}
+    replication: {username: replicator, password: "${REPLICATION_PASSWORD}", sslmode: verify-full, sslrootcert: "${DIR}/ca.crt"}
+  pg_hba:
+    - local all all trust
+    - local replication all trust
+    - hostssl all all ${NETWORK} scram-sha-256
+    - hostssl replication replicator ${NETWORK} scram-sha-256
+  parameters:
+    # Only the user that runs Patroni can use the socket, which needs no password.
+    unix_socket_directories: ${DIR}
+    unix_socket_permissions: "0700"
+    ssl: "on"
+    ssl_cert_file: ${DIR}/tls.crt
+    ssl_key_file: ${DIR}/tls.key
+    archive_command: pgbackrest --config=${DIR}/pgbackrest.conf --stanza=queen archive-push %p
+  recovery_conf:
+    # Lets a standby catch up after the primary has removed the WAL that it needs.
+    restore_command: pgbackrest --config=${DIR}/pgbackrest.conf --stanza=queen archive-get %f "%p"

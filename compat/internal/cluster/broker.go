@@ -1,0 +1,101 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+)
+
+// Program is a queen binary and its settings.
+type Program struct {
+	Binary string
+	// Args are flags of queen serve, which override queen.yaml.
+	Args []string
+	// Omit lists the keys of queen.yaml that an older binary does not know.
+	Omit []string
+}
+
+// Broker is a broker's host.
+type Broker struct {
+	*host
+	// Kafka and HTTP are its own addresses, as host:port.
+	Kafka, HTTP string
+
+	program Program
+	process *daemon // nil while it is stopped
+}
+
+func newBroker(h *host) *Broker {
+	return &Broker{host: h, Kafka: h.Address + ":9092", HTTP: h.Address + ":6632"}
+}
+
+// Start runs a program on the host, and waits until it is ready.
+func (b *Broker) Start(ctx context.Context, p Program) error {
+	b.program = p
+	settings, err := b.expand("queen.yaml", nil)
+	kept := slices.DeleteFunc(slices.Collect(strings.Lines(settings)), func(line string) bool {
+		key, _, _ := strings.Cut(line, ":")
+		return slices.Contains(p.Omit, key)
+	})
+	if err := errors.Join(err, b.write("queen.yaml", []byte(strings.Join(kept, ""))), b.render("queen.env")); err != nil {
+		return err
+	}
+	env, err := b.env()
+	if err != nil {
+		return err
+	}
+	if b.process, err = b.start("queen", env, append([]string{p.Binary, "serve", "--config", b.path("queen.yaml")}, p.Args...)...); err != nil {
+		return err
+	}
+	return b.process.await(ctx, func(ctx context.Context) error {
+		return b.cluster.request(ctx, http.MethodGet, "https://"+b.HTTP+"/readyz", nil, nil)
+	})
+}
+
+func (b *Broker) env() ([]string, error) {
+	text, err := os.ReadFile(b.path("queen.env"))
+	return slices.DeleteFunc(strings.Split(string(text), "\n"), func(line string) bool { return line == "" || line[0] == '#' }), err
+}
+
+// Stop sends SIGTERM, and fails unless the broker then exits with code 0.
+func (b *Broker) Stop() error {
+	defer func() { b.process = nil }()
+	return b.process.stop()
+}
+
+// Kill ends the broker with SIGKILL.
+func (b *Broker) Kill() {
+	b.process.kill()
+	b.process = nil
+}
+
+// Log returns the output of all its processes.
+func (b *Broker) Log() (string, error) {
+	log, err := os.ReadFile(b.path("queen.log"))
+	return string(log), err
+}
+
+// Run runs a command such as queen doctor on the host, with the broker's settings, and returns its output.
+func (b *Broker) Run(ctx context.Context, args ...string) (string, error) {
+	env, err := b.env()
+	if err != nil {
+		return "", err
+	}
+	return output(b.command(ctx, env, slices.Concat([]string{b.program.Binary}, args, []string{"--config", b.path("queen.yaml")})...))
+}
+
+// StartBrokers starts all brokers, and waits until HAProxy sends requests to one.
+func (c *Cluster) StartBrokers(ctx context.Context, p Program) error {
+	if err := each(c.Brokers, func(b *Broker) error { return b.Start(ctx, p) }); err != nil {
+		return err
+	}
+	return await(ctx, "the brokers behind HAProxy", func(ctx context.Context) error {
+		return c.request(ctx, http.MethodGet, "https://"+c.HTTP+"/readyz", nil, nil)
+	})
+}
+
+// StopBrokers stops all brokers.
+func (c *Cluster) StopBrokers() error { return each(c.Brokers, (*Broker).Stop) }

@@ -1,0 +1,137 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+)
+
+// Database is a host with etcd, Patroni and PostgreSQL.
+type Database struct {
+	*host
+	etcd, patroni *daemon
+}
+
+// postgresBin returns QUEEN_POSTGRES_BIN, the directory of initdb on PATH, or that of Debian's newest version.
+func postgresBin() (string, error) {
+	if dir := os.Getenv("QUEEN_POSTGRES_BIN"); dir != "" {
+		return dir, nil
+	}
+	found, _ := filepath.Glob("/usr/lib/postgresql/[1-9][0-9]/bin/initdb") // the pattern is valid
+	if initdb, err := exec.LookPath("initdb"); err == nil {
+		if initdb, err = filepath.EvalSymlinks(initdb); err == nil {
+			found = append(found, initdb)
+		}
+	}
+	if len(found) == 0 {
+		return "", errors.New("PostgreSQL is not installed; install it, or set QUEEN_POSTGRES_BIN to the directory of initdb")
+	}
+	return filepath.Dir(found[len(found)-1]), nil
+}
+
+func (d *Database) create() error {
+	if os.Geteuid() == 0 {
+		nobody, err := user.Lookup("nobody")
+		if err != nil {
+			return fmt.Errorf("PostgreSQL does not run as root: %w", err)
+		}
+		uid, uidErr := strconv.ParseUint(nobody.Uid, 10, 32)
+		gid, gidErr := strconv.ParseUint(nobody.Gid, 10, 32)
+		if err := errors.Join(uidErr, gidErr); err != nil {
+			return err
+		}
+		d.owner = &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}
+	}
+	return errors.Join(d.host.create(), d.mkdir("patroni"), d.render("etcd.yml", "patroni/patroni.yml", "setup.sql", "pgbackrest.conf"))
+}
+
+// URL returns the URL of this server, for the brokers' role.
+func (d *Database) URL() string { return d.cluster.databaseURL(d.Address) }
+
+// Start starts etcd and Patroni, as a boot does. It does not wait for them.
+func (d *Database) Start() error { return errors.Join(d.StartEtcd(), d.startPatroni()) }
+
+// StartEtcd starts the host's member of etcd.
+func (d *Database) StartEtcd() (err error) {
+	asCaller := *d.host // nobody may be unable to reach the program
+	asCaller.owner = nil
+	d.etcd, err = asCaller.start("etcd", nil, "etcd", "--config-file", d.path("etcd.yml"))
+	return err
+}
+
+// KillEtcd ends the host's member of etcd with SIGKILL.
+func (d *Database) KillEtcd() { d.etcd.kill() }
+
+func (d *Database) startPatroni() (err error) {
+	d.patroni, err = d.start("patroni", nil, "patroni", d.path("patroni"))
+	return err
+}
+
+// Kill ends all processes of the host with SIGKILL. They are frozen first, so that none can react.
+func (d *Database) Kill() error {
+	d.Freeze()
+	processes := d.postgresProcesses()
+	signalAll(processes, syscall.SIGKILL)
+	d.patroni.kill()
+	d.etcd.kill()
+	return await(context.Background(), "the end of PostgreSQL on "+d.Name, func(context.Context) error { //nolint:forbidigo // cleanup must finish
+		if left := d.postgresProcesses(); len(left) > 0 {
+			signalAll(left, syscall.SIGKILL)
+			return fmt.Errorf("processes %v are left", left)
+		}
+		return nil
+	})
+}
+
+// Freeze suspends all processes of the host. Their connections stay open.
+func (d *Database) Freeze() {
+	d.signal(syscall.SIGSTOP)
+	d.signal(syscall.SIGSTOP) // the postmaster may have started another meanwhile
+}
+
+// Thaw ends Freeze.
+func (d *Database) Thaw() { d.signal(syscall.SIGCONT) }
+
+func (d *Database) signal(s syscall.Signal) {
+	d.etcd.signal(s)
+	d.patroni.signal(s)
+	signalAll(d.postgresProcesses(), s)
+}
+
+func signalAll(pids []int, s syscall.Signal) {
+	for _, pid := range pids {
+		_ = syscall.Kill(pid, s) // it may have exited
+	}
+}
+
+// postgresProcesses finds the server's processes by their working directory, which is the data
+// directory. Patroni detaches them from itself, and each is in a process group of its own.
+func (d *Database) postgresProcesses() (pids []int) {
+	links, _ := filepath.Glob("/proc/[0-9]*/cwd") // the pattern is valid
+	for _, link := range links {
+		if dir, _ := os.Readlink(link); dir != d.path("postgresql") {
+			continue
+		}
+		parts := strings.Split(link, "/")
+		program, _ := os.Readlink(filepath.Join(filepath.Dir(link), "exe"))
+		if pid, err := strconv.Atoi(parts[2]); err == nil && filepath.Base(program) == "postgres" {
+			pids = append(pids, pid)
+		}
+	}
+	slices.Sort(pids)
+	return pids
+}
+
+// Log returns the output of Patroni and PostgreSQL.
+func (d *Database) Log() (string, error) {
+	log, err := os.ReadFile(d.path("patroni.log"))
+	return string(log), err
+}

@@ -1,0 +1,15 @@
+// Package cluster runs the reference cluster of docs/production.md on loopback, from the
+// configuration files in cmd/queen/packaging/cluster. Call [Start], and [Cluster.Close] afterwards.
+//
+// Each host is a directory and an address of its own in 127.0.0.0/8, so the cluster needs Linux.
+//
+//	cluster.go       the hosts, and the order in which they start and stop
+//	host.go          a host's directory and configuration files
+//	certificates.go  the certificate authority
+//	daemon*.go       a server process and its log
+//	database.go      one database host: etcd, Patroni and PostgreSQL
+//	patroni.go       the state of the three together, and switchovers
+//	recovery.go      base backups and point-in-time recovery
+//	broker.go        one broker
+//	store.go         SeaweedFS
+package cluster

@@ -1,0 +1,57 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"os"
+	"strings"
+	"time"
+)
+
+func (d *Database) pgbackrest(ctx context.Context, args ...string) error {
+	_, err := output(d.command(ctx, nil, append([]string{"pgbackrest", "--config=" + d.path("pgbackrest.conf"), "--stanza=queen"}, args...)...))
+	return err
+}
+
+// Backup takes a full base backup of the primary.
+func (c *Cluster) Backup(ctx context.Context) error {
+	primary, err := c.AwaitHealthy(ctx)
+	if err != nil {
+		return err
+	}
+	return primary.pgbackrest(ctx, "backup", "--type=full")
+}
+
+// Recover replaces the database with its state at a time, by the steps in docs/production.md. The
+// brokers must be stopped.
+func (c *Cluster) Recover(ctx context.Context, target time.Time) error {
+	primary, err := c.AwaitHealthy(ctx)
+	if err != nil {
+		return err
+	}
+	if err := primary.pgbackrest(ctx, "check"); err != nil { // archives the latest WAL
+		return err
+	}
+	if err := each(c.Databases, func(d *Database) error { return errors.Join(d.patroni.stop(), os.RemoveAll(d.path("postgresql"))) }); err != nil {
+		return err
+	}
+	first := c.Databases[0]
+	remove := first.command(ctx, nil, "patronictl", "--config-file", first.path("patroni/patroni.yml"), "remove", "queen")
+	remove.Stdin = strings.NewReader("queen\nYes I am aware\n")
+	if _, err := output(remove); err != nil {
+		return err
+	}
+	const file = "patroni/recovery.yml"
+	text, err := first.expand("recovery.yml", map[string]string{"TARGET_TIME": target.UTC().Format("2006-01-02 15:04:05.000000-07")})
+	if err := errors.Join(err, first.write(file, []byte(text)), first.startPatroni()); err != nil {
+		return err
+	}
+	if err := first.patroni.await(ctx, func(ctx context.Context) error { return c.request(ctx, "GET", first.api("primary"), nil, nil) }); err != nil {
+		return err
+	}
+	if err := errors.Join(os.Remove(first.path(file)), each(c.Databases[1:], (*Database).startPatroni)); err != nil {
+		return err
+	}
+	_, err = c.AwaitHealthy(ctx)
+	return err
+}

@@ -1,0 +1,48 @@
+// Package released builds earlier releases of Queen from the git history.
+package released
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"strings"
+)
+
+// commits has the commit of each release.
+var commits = map[string]string{
+	"0.1.0": "1bac6cae0a837a063621619f6c26297965656209",
+	"0.2.0": "c8842a8f867d36c8632b36db80956e84198dd1f9",
+}
+
+// Extract writes a release's source to a new directory in dir, and returns its path.
+func Extract(ctx context.Context, version, dir string) (source string, _ error) {
+	root, err := run(ctx, "", "go", "list", "-m", "-f", "{{.Dir}}")
+	if err != nil {
+		return "", err
+	}
+	archive := filepath.Join(dir, version+".tar")
+	if _, err := run(ctx, root, "git", "archive", "--prefix="+version+"/", "-o", archive, commits[version]); err != nil {
+		return "", fmt.Errorf("release %s is built from the git history; in a shallow clone, run git fetch --unshallow: %w", version, err)
+	}
+	_, err = run(ctx, dir, "tar", "-xf", archive)
+	return filepath.Join(dir, version), err
+}
+
+// Build compiles an extracted release, and returns the path of the binary.
+func Build(ctx context.Context, source string) (binary string, _ error) {
+	binary = filepath.Join(filepath.Dir(source), "queen-"+filepath.Base(source))
+	_, err := run(ctx, source, "go", "build", "-buildvcs=false", "-o", binary, "./cmd/queen")
+	return binary, err
+}
+
+func run(ctx context.Context, dir string, command ...string) (string, error) {
+	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
+	var stderr strings.Builder
+	cmd.Dir, cmd.Stderr = dir, &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s: %w\n%s", strings.Join(command, " "), err, stderr.String())
+	}
+	return strings.TrimSpace(string(out)), nil
+}
