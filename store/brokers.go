@@ -88,6 +88,7 @@ func (db *DB) Register(ctx context.Context, b BrokerRow, wanted int32, previous 
 // durable, or its pooler has left session mode, the database is not used until that is fixed.
 func (db *DB) Heartbeat(ctx context.Context, id int32, instance uuid.UUID) (ok bool, err error) {
 	before := db.lastPulse() // read before sending, because two heartbeats may be in flight
+	db.unconfirmedSince.CompareAndSwap(nil, new(time.Now()))
 	safe := true
 	var backend uint32
 	scan := func(row pgx.CollectableRow) (beats int64, err error) {
@@ -107,6 +108,7 @@ func (db *DB) Heartbeat(ctx context.Context, id int32, instance uuid.UUID) (ok b
 	if err != nil {
 		return false, err
 	}
+	db.unconfirmedSince.Store(nil)
 	known := before != nil && before.epoch == epoch && before.broker == id && before.instance == instance
 	if known && (len(rows) == 0 || rows[0] <= before.beats) {
 		db.missed(before)

@@ -156,6 +156,8 @@ type DB struct {
 	objectLoader  atomic.Pointer[ObjectLoader]  // nil without an object store
 	servedLineage atomic.Pointer[lineage.State] // after this process last renewed it
 
+	unconfirmedSince atomic.Pointer[time.Time] // the first heartbeat since the last confirmed one, or nil
+
 	featureLevel atomic.Int32 // of the cluster, as last read
 
 	// resets counts the pool resets after a lost server. Each connection records the count at which

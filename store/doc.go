@@ -102,7 +102,7 @@
 //	db.go               configuration, Open, and the checks of a new connection
 //	connect.go dial*.go opening a connection: session settings and TCP options
 //	host_order.go       which of the URL's hosts a new connection tries first
-//	promotion.go        moving from a silent primary to a promoted standby
+//	promotion.go        moving from a stalled primary to a promoted standby
 //	pool.go             the connection limit and its division between kinds of work
 //	incarnation.go      server checks and the database epoch of each connection
 //	pooler.go           connection poolers: their mode and their errors

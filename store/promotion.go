@@ -14,47 +14,56 @@ import (
 var promotedSQL string
 
 const (
-	// silenceLimit is how long calls may wait without any response before the other hosts are
+	// stallLimit is how long the primary may make no progress before the other hosts are
 	// polled. It exceeds the interval of a broker's heartbeats.
-	silenceLimit = 2 * time.Second
-	silenceCheck = 250 * time.Millisecond
+	stallLimit = 2 * time.Second
+	stallCheck = 250 * time.Millisecond
 )
 
-// followPromotions runs until ctx ends. While the primary is silent, it polls the URL's other hosts
+// followPromotions runs until ctx ends. While the primary is stalled, it polls the URL's other hosts
 // and moves to one that has been promoted. A primary that is only slow keeps its connections.
 func (db *DB) followPromotions(ctx context.Context, hosts *hostOrder) {
-	for db.awaitSilence(ctx, true) {
+	var known Incarnation
+	for db.awaitStall(ctx, true) {
+		if now := db.Incarnation(); now.Epoch != known.Epoch {
+			known = now
+		}
 		search, stop := context.WithCancel(ctx)
 		db.background.Go(func() {
-			db.awaitSilence(search, false)
+			db.awaitStall(search, false)
 			stop()
 		})
-		address, found := failover.Search(search, hosts.others(), db.isPromoted)
-		if stop(); found {
+		address, timeline := failover.Search(search, hosts.others(), func(ctx context.Context, conn *pgx.Conn) (later int64, err error) {
+			err = conn.QueryRow(ctx, promotedSQL, pgx.QueryExecModeExec, known.SystemID, known.Timeline).Scan(&later)
+			return later, err
+		})
+		if stop(); timeline > 0 {
 			db.cfg.Log.Warn("the database does not respond, and another of its hosts has been promoted; moving there", "host", address)
+			known.Timeline = timeline // so that two former primaries cannot take turns
 			hosts.moveTo(address)
 		}
 	}
 }
 
-// awaitSilence waits until the primary is silent, or until it no longer is. It returns false if ctx ends.
-func (db *DB) awaitSilence(ctx context.Context, silent bool) bool {
-	tick := time.NewTicker(silenceCheck)
+// stalled reports whether the primary is silent, or commits no heartbeat. A former primary can keep
+// serving reads while its commits wait for a standby that has left.
+func (db *DB) stalled() bool {
+	since := db.unconfirmedSince.Load()
+	return since != nil && time.Since(*since) > stallLimit || db.pool.Silent(stallLimit)
+}
+
+// awaitStall waits until the primary is stalled, or until it no longer is. It returns false if ctx ends.
+func (db *DB) awaitStall(ctx context.Context, stalled bool) bool {
+	tick := time.NewTicker(stallCheck)
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return false
 		case <-tick.C:
-			if db.pool.Silent(silenceLimit) == silent {
+			if db.stalled() == stalled {
 				return true
 			}
 		}
 	}
-}
-
-func (db *DB) isPromoted(ctx context.Context, conn *pgx.Conn) (promoted bool, err error) {
-	known := db.Incarnation()
-	err = conn.QueryRow(ctx, promotedSQL, pgx.QueryExecModeExec, known.SystemID, known.Timeline).Scan(&promoted)
-	return promoted, err
 }

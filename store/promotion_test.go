@@ -37,7 +37,7 @@ func awaitPolls(t *testing.T, s *storetest.Server) {
 	polls := map[time.Time]bool{}
 	pollUntil(t, "the other host is polled", func() bool {
 		var began time.Time
-		if conn.QueryRow(t.Context(), `SELECT query_start FROM pg_stat_activity WHERE query LIKE '-- Whether this server is a primary%'`).Scan(&began) == nil {
+		if conn.QueryRow(t.Context(), `SELECT query_start FROM pg_stat_activity WHERE query LIKE '-- The timeline of this server%'`).Scan(&began) == nil {
 			polls[began] = true
 		}
 		return len(polls) > 2
@@ -139,4 +139,24 @@ func TestASlowPrimaryIsNotLeftForAnotherWritableHost(t *testing.T) {
 			t.Errorf("beside %s: %v", name, err)
 		}
 	}
+}
+
+func TestAFormerPrimaryThatStillServesReadsIsLeft(t *testing.T) {
+	t.Parallel()
+	former := storetest.NewServer(t)
+	cfg := former.Config(t, nil)
+	standby := former.Standby(t, "standby")
+	db, ctx := openAtBoth(t, cfg, former, standby)
+	before, heartbeat := db.Incarnation(), registerForHeartbeats(t, db)
+	standby.Promote(t)
+	former.Run(t, nil, "psql", "-c", "ALTER SYSTEM SET synchronous_standby_names = 'standby'", "-c", "SELECT pg_reload_conf()")
+	go func() {
+		for ctx.Err() == nil && db.Incarnation() == before {
+			_ = heartbeat() // it waits for the standby until the connection is abandoned
+		}
+	}()
+	pollUntil(t, "reads come from the new primary", func() bool {
+		_, err := db.Marks(ctx, []int64{1})
+		return err == nil && db.Incarnation().Timeline > before.Timeline
+	})
 }

@@ -18,6 +18,7 @@ type plan struct {
 	least, most time.Duration // the length of a round of faults
 	longest     time.Duration // the approximate maximum duration of one fault
 	resume      time.Duration // the time in which plain writes must resume after the faults
+	slowdown    int           // multiplies the writers' pauses; 0 means 1
 }
 
 // phaseMax limits the time between two checks that all work resumes.

@@ -39,7 +39,7 @@ func (r *reference) startProbes() []*probe {
 	r.Cleanup(producer.Close)
 	start := func(name string, write func() error) *probe {
 		p := &probe{name: name}
-		r.write(probePause, func(*rand.Rand) error {
+		r.repeat(r.input, &r.writers, probePause, func(*rand.Rand) error {
 			if write() == nil {
 				p.mu.Lock()
 				defer p.mu.Unlock()

@@ -40,6 +40,7 @@ func TestClusterRecoversToAPointInTime(t *testing.T) {
 	r.pushRange(20, 30)
 	s.must(r.cluster.Switchover(s.ctx)) // the archive then has two timelines
 	r.primary()
+	tooEarly := time.Now()
 	r.pushRange(30, 40)
 	r.awaitRow("records in objects", `SELECT 1 FROM queen.object_references r JOIN queen.log_partitions p ON p.id = r.partition_id
 		JOIN queen.queues q ON q.id = p.queue_id HAVING array_agg(q.name::text) @> '{tiered,direct}'`)
@@ -54,7 +55,13 @@ func TestClusterRecoversToAPointInTime(t *testing.T) {
 	r.awaitRow("the release of the objects", `SELECT 1 WHERE NOT EXISTS (TABLE queen.object_references)`)
 	s.endInput()
 
-	r.recoverTo(target)
+	timeline, err := r.cluster.Timeline(s.ctx)
+	s.must(err)
+	r.recoverTo(tooEarly, timeline)
+	if got := len(r.contents()["direct"]); got != 30 {
+		t.Errorf("the first recovery has %d records, want 30", got)
+	}
+	r.recoverTo(target, timeline)
 	if got := r.contents(); !maps.EqualFunc(got, want, slices.Equal) || len(got["direct"]) != 40 {
 		t.Errorf("the recovered topics have\n%q\nwant\n%q", got, want)
 	}
@@ -76,9 +83,9 @@ func TestClusterRecoversToAPointInTime(t *testing.T) {
 }
 
 // recoverTo follows docs/production.md.
-func (r *recovery) recoverTo(target time.Time) {
+func (r *recovery) recoverTo(target time.Time, timeline int) {
 	r.must(r.cluster.StopBrokers())
-	r.must(r.cluster.Recover(r.ctx, target))
+	r.must(r.cluster.Recover(r.ctx, target, timeline))
 	r.runStorage("verify", "intact objects")
 	r.operate("adopted", "storage", "adopt", "--yes")
 	r.must(r.cluster.StartBrokers(r.ctx, r.program))

@@ -38,7 +38,8 @@ func TestClusterSurvivesAnUpgradeAndFailovers(t *testing.T) {
 	if err != nil {
 		rounds = 1
 	}
-	s := newScenario(t, plan{span: time.Duration(rounds) * 10 * time.Minute, longest: 10 * time.Second}, uint64(time.Now().Unix()))
+	// The cluster's servers leave the clients less of two cores than the other fault tests do.
+	s := newScenario(t, plan{span: time.Duration(rounds) * 15 * time.Minute, longest: 2 * time.Second, slowdown: 3}, uint64(time.Now().Unix()))
 	source, err := released.Extract(s.ctx, previousRelease, t.TempDir())
 	s.must(err)
 	previous, err := released.Build(s.ctx, source)
@@ -59,6 +60,7 @@ func TestClusterSurvivesAnUpgradeAndFailovers(t *testing.T) {
 		f.step("switchover", f.switchOver)
 		f.step("killed primary", f.killPrimary)
 		f.step("frozen primary", f.freezePrimary)
+		f.step("frozen Patroni", f.freezePatroni)
 		f.step("loss of etcd", f.loseEtcd)
 		f.step("killed synchronous standby", f.killStandby)
 		f.step("killed broker", f.killBroker)
@@ -122,6 +124,13 @@ func (f *failovers) freezePrimary() string {
 	former, figures := f.failOver(func(d *cluster.Database) error { d.Freeze(); return nil })
 	// The outbox's application has no timeout, so its transactions continue on the former primary.
 	f.awaitProgress(slices.DeleteFunc(slices.Clone(f.running), func(w workload) bool { return w.name == "outbox" }))
+	former.Thaw()
+	return figures
+}
+
+// freezePatroni leaves a former primary that serves reads, but cannot commit.
+func (f *failovers) freezePatroni() string {
+	former, figures := f.failOver(func(d *cluster.Database) error { d.FreezePatroni(); return nil })
 	former.Thaw()
 	return figures
 }

@@ -129,7 +129,11 @@ func (s *scenario) random() *rand.Rand { return rand.New(rand.NewPCG(s.seed, s.s
 
 // write repeats a step until the input ends. A step that has begun is finished.
 func (s *scenario) write(pause time.Duration, step func(*rand.Rand) error) {
-	s.repeat(s.input, &s.writers, pause, step)
+	s.repeat(s.input, &s.writers, s.slowed(pause), step)
+}
+
+func (s *scenario) slowed(pause time.Duration) time.Duration {
+	return pause * time.Duration(max(1, s.slowdown))
 }
 
 // consume repeats a step until the test ends.

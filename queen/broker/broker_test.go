@@ -301,7 +301,7 @@ func TestGroupsAreDrainedOnlyToAPeerWithAnAddress(t *testing.T) {
 	start(t, cfg)
 	waitUntil(func() bool { return len(b.Engine().Cluster().Brokers) == 3 })
 	b.closeTimeout = time.Minute
-	b.drain(t.Context(), b.Engine())
+	b.drain(t.Context(), b.Engine(), hasSeveralAddresses)
 	if !strings.Contains(log.String(), draining) {
 		t.Errorf("the broker did not drain to a peer with an address:\n%s", log)
 	}

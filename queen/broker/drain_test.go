@@ -48,15 +48,12 @@ func TestAStoppingBrokerStillForwardsGroupRequests(t *testing.T) {
 	cfg.AdvertisedAddr, cfg.Settings = "127.0.0.1:1", DefaultSettings() // shared, and never dialed
 	cfg.Settings.KafkaGroupDrain, cfg.Settings.ShutdownTimeout = time.Hour, 2*time.Hour
 	stopping, other := start(t, cfg), start(t, cfg)
-	// The drain lasts while the cluster has two addresses.
-	cfg.AdvertisedAddr = "127.0.0.1:2"
-	third := start(t, cfg)
 	listed := func(b *Broker) int { return len(b.Engine().Cluster().Brokers) }
-	waitUntil(func() bool { return listed(stopping) == 3 && listed(other) == 3 })
+	waitUntil(func() bool { return listed(stopping) == 2 && listed(other) == 2 })
 	wantBody(t, "http://"+stopping.HTTPAddr()+"/readyz", "200 OK")
 	closed := make(chan error, 1)
 	go func() { closed <- stopping.Close(t.Context()) }()
-	waitUntil(func() bool { return listed(other) == 2 })
+	waitUntil(func() bool { return listed(other) == 1 })
 
 	group := "g"
 	waitUntil(func() bool {
@@ -78,5 +75,5 @@ func TestAStoppingBrokerStillForwardsGroupRequests(t *testing.T) {
 			break
 		}
 	}
-	check(t, third.Close(t.Context()), <-closed)
+	check(t, other.Close(t.Context()), <-closed)
 }

@@ -132,8 +132,10 @@ func (b *Broker) startServers(ctx context.Context, e *queen.Engine) error {
 	// This runs first at shutdown. It completes long polls so that the servers can drain, and
 	// sends group members and load balancers to other brokers while this one still serves.
 	b.onClose("waiting requests", func(ctx context.Context) error {
-		if probed := api.Drain(); probed || kafka.HasGroupMembers() {
-			b.drain(ctx, e)
+		if api.Drain() {
+			b.drain(ctx, e, hasSeveralBrokers)
+		} else if kafka.HasGroupMembers() {
+			b.drain(ctx, e, hasSeveralAddresses)
 		}
 		e.Interrupt()
 		return e.Resign(ctx)
@@ -144,10 +146,10 @@ func (b *Broker) startServers(ctx context.Context, e *queen.Engine) error {
 
 // drain hands over the consumer groups and keeps serving for a while, so that each member's next
 // heartbeat is redirected and a load balancer's next check fails. A franz-go consumer that finds
-// the port closed instead may give up its partitions.
-func (b *Broker) drain(ctx context.Context, e *queen.Engine) {
+// the port closed instead may give up its partitions. The drain lasts only while canMove is true.
+func (b *Broker) drain(ctx context.Context, e *queen.Engine, canMove func(queen.Cluster) bool) {
 	wait := min(b.settings.KafkaGroupDrain, b.closeTimeout/2)
-	if wait <= 0 || !hasSeveralAddresses(e.Cluster()) {
+	if wait <= 0 || !canMove(e.Cluster()) {
 		return
 	}
 	b.log.Info("redirecting group members", "for", wait)
@@ -157,13 +159,18 @@ func (b *Broker) drain(ctx context.Context, e *queen.Engine) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	for hasSeveralAddresses(e.Cluster()) { // the other brokers may be stopping too
+	for canMove(e.Cluster()) { // the other brokers may be stopping too
 		select {
 		case <-time.After(100 * time.Millisecond):
 		case <-ctx.Done():
 			return
 		}
 	}
+}
+
+// hasSeveralBrokers reports whether a load balancer could send requests to another broker.
+func hasSeveralBrokers(c queen.Cluster) bool {
+	return slices.ContainsFunc(c.Brokers, func(b queen.Broker) bool { return b.HasAddress() && b.ID != c.Self })
 }
 
 // hasSeveralAddresses reports whether clients could be redirected to another address.

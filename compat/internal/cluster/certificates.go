@@ -53,7 +53,7 @@ func (a *authority) issue(name string, addresses []string) (certPEM, keyPEM []by
 	template := newTemplate(name)
 	template.KeyUsage, template.ExtKeyUsage = x509.KeyUsageDigitalSignature, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 	for _, address := range append(addresses, "127.0.0.1") {
-		// libpq before version 15 finds an address only among the DNS names.
+		// pgBackRest 2.45 and older versions of libpq find an address only among the DNS names.
 		template.IPAddresses, template.DNSNames = append(template.IPAddresses, net.ParseIP(address)), append(template.DNSNames, address)
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, key.Public(), a.key)

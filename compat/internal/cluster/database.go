@@ -97,7 +97,10 @@ func (d *Database) Freeze() {
 	d.signal(syscall.SIGSTOP) // the postmaster may have started another meanwhile
 }
 
-// Thaw ends Freeze.
+// FreezePatroni suspends only Patroni, so that PostgreSQL keeps its role.
+func (d *Database) FreezePatroni() { d.patroni.signal(syscall.SIGSTOP) }
+
+// Thaw ends Freeze and FreezePatroni.
 func (d *Database) Thaw() { d.signal(syscall.SIGCONT) }
 
 func (d *Database) signal(s syscall.Signal) {

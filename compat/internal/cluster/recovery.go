@@ -3,7 +3,9 @@ package cluster
 import (
 	"context"
 	"errors"
+	"net/http"
 	"os"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -22,9 +24,19 @@ func (c *Cluster) Backup(ctx context.Context) error {
 	return primary.pgbackrest(ctx, "backup", "--type=full")
 }
 
-// Recover replaces the database with its state at a time, by the steps in docs/production.md. The
-// brokers must be stopped.
-func (c *Cluster) Recover(ctx context.Context, target time.Time) error {
+// Timeline returns the primary's timeline.
+func (c *Cluster) Timeline(ctx context.Context) (int, error) {
+	var state struct{ Timeline int }
+	primary, err := c.AwaitHealthy(ctx)
+	if err == nil {
+		err = c.request(ctx, http.MethodGet, primary.api("patroni"), nil, &state)
+	}
+	return state.Timeline, err
+}
+
+// Recover replaces the database with its state at a time in a timeline's history, by the steps in
+// docs/production.md. The brokers must be stopped.
+func (c *Cluster) Recover(ctx context.Context, target time.Time, timeline int) error {
 	primary, err := c.AwaitHealthy(ctx)
 	if err != nil {
 		return err
@@ -42,11 +54,13 @@ func (c *Cluster) Recover(ctx context.Context, target time.Time) error {
 		return err
 	}
 	const file = "patroni/recovery.yml"
-	text, err := first.expand("recovery.yml", map[string]string{"TARGET_TIME": target.UTC().Format("2006-01-02 15:04:05.000000-07")})
+	text, err := first.expand("recovery.yml", map[string]string{
+		"TARGET_TIME": target.UTC().Format("2006-01-02 15:04:05.000000-07"), "TARGET_TIMELINE": strconv.Itoa(timeline),
+	})
 	if err := errors.Join(err, first.write(file, []byte(text)), first.startPatroni()); err != nil {
 		return err
 	}
-	if err := first.patroni.await(ctx, func(ctx context.Context) error { return c.request(ctx, "GET", first.api("primary"), nil, nil) }); err != nil {
+	if err := first.patroni.await(ctx, func(ctx context.Context) error { return c.request(ctx, http.MethodGet, first.api("primary"), nil, nil) }); err != nil {
 		return err
 	}
 	if err := errors.Join(os.Remove(first.path(file)), each(c.Databases[1:], (*Database).startPatroni)); err != nil {

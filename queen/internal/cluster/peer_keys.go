@@ -8,7 +8,8 @@ import (
 )
 
 // peerKeyTrustedFor is how long a broker's key is trusted after the broker was last listed. A
-// draining broker is no longer listed, but still forwards its clients' group requests.
+// draining broker is no longer listed, but still forwards its clients' group requests. In
+// a longer drain, those get the retriable NOT_COORDINATOR.
 const peerKeyTrustedFor = time.Minute
 
 // notePeerKeys records the keys of the live brokers. The caller holds mu.

@@ -25,7 +25,7 @@ type Dialer struct {
 
 	mu        sync.Mutex // guards the fields below, and the Conn of each link
 	links     map[*link]struct{}
-	kept      string // the argument of the latest Abandon
+	closed    map[string]bool // the dialed addresses whose connections the latest Abandon closed
 	abandoned time.Time
 }
 
@@ -46,7 +46,7 @@ func (d *Dialer) Dial(ctx context.Context, network, address string) (net.Conn, e
 	defer cancel()
 	l := &link{dialer: d, address: address, cancel: cancel}
 	d.mu.Lock()
-	if address != d.kept && time.Since(d.abandoned) < refuseFor {
+	if d.closed[address] && time.Since(d.abandoned) < refuseFor {
 		d.mu.Unlock()
 		return nil, errAbandoned
 	}
@@ -78,17 +78,18 @@ func (l *link) Close() error {
 	return l.Conn.Close()
 }
 
-// Abandon closes the connections and ends the attempts to all addresses but one.
+// Abandon closes the connections and ends the attempts to all remote addresses but one.
 func (d *Dialer) Abandon(except string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.kept, d.abandoned = except, time.Now()
+	d.closed, d.abandoned = map[string]bool{}, time.Now()
 	for l := range d.links {
-		if l.address == except {
+		if l.address == except || l.Conn != nil && l.RemoteAddr().String() == except { // the spellings can differ
 			continue
 		}
 		delete(d.links, l)
 		if l.cancel(); l.Conn != nil {
+			d.closed[l.address] = true
 			_ = l.Conn.Close() // its user gets the error
 		}
 	}

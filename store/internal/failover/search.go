@@ -13,9 +13,12 @@ const (
 	reconnectAfter = 500 * time.Millisecond
 )
 
-// Search keeps a connection to each host and polls it, until promoted is true for one or ctx ends.
-// It returns the remote address of that host.
-func Search(ctx context.Context, hosts []*pgx.ConnConfig, promoted func(context.Context, *pgx.Conn) (bool, error)) (address string, found bool) {
+// Check returns a server's timeline if it has been promoted, and otherwise 0.
+type Check func(context.Context, *pgx.Conn) (timeline int64, _ error)
+
+// Search keeps a connection to each host and polls it, until one has been promoted. It returns that
+// host's remote address and timeline, or the timeline 0 if ctx ends first.
+func Search(ctx context.Context, hosts []*pgx.ConnConfig, check Check) (address string, timeline int64) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	var first sync.Once
@@ -23,8 +26,8 @@ func Search(ctx context.Context, hosts []*pgx.ConnConfig, promoted func(context.
 	for _, host := range hosts {
 		wg.Go(func() {
 			for ctx.Err() == nil {
-				if at, ok := poll(ctx, host, promoted); ok {
-					first.Do(func() { address, found = at, true })
+				if at, found := poll(ctx, host, check); found > 0 {
+					first.Do(func() { address, timeline = at, found })
 					stop()
 				}
 				sleep(ctx, reconnectAfter)
@@ -32,24 +35,24 @@ func Search(ctx context.Context, hosts []*pgx.ConnConfig, promoted func(context.
 		})
 	}
 	wg.Wait()
-	return address, found
+	return address, timeline
 }
 
 // poll returns when the host has been promoted, or its connection fails.
-func poll(ctx context.Context, host *pgx.ConnConfig, promoted func(context.Context, *pgx.Conn) (bool, error)) (address string, found bool) {
+func poll(ctx context.Context, host *pgx.ConnConfig, check Check) (address string, timeline int64) {
 	conn, err := pgx.ConnectConfig(ctx, host)
 	if err != nil {
-		return "", false
+		return "", 0
 	}
 	defer conn.Close(ctx)
 	for ; err == nil; sleep(ctx, pollEvery) {
 		query, cancel := context.WithTimeout(ctx, host.ConnectTimeout)
-		found, err = promoted(query, conn)
-		if cancel(); found {
-			return conn.PgConn().Conn().RemoteAddr().String(), true
+		timeline, err = check(query, conn)
+		if cancel(); err == nil && timeline > 0 {
+			return conn.PgConn().Conn().RemoteAddr().String(), timeline
 		}
 	}
-	return "", false
+	return "", 0
 }
 
 func sleep(ctx context.Context, d time.Duration) {

@@ -1,4 +1,5 @@
-# Patroni on each database host. Put this file in a directory of its own: patroni DIRECTORY
+# Patroni on each database host. This file goes in DIR/patroni. Start it with that directory, as
+# patroni DIR/patroni, so that it also reads recovery.yml.
 scope: queen
 name: ${NAME}
 
