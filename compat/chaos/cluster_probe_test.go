@@ -10,12 +10,14 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"queenmq/compat/internal/cluster"
+	"queenmq/compat/internal/harness"
 )
 
 const (
@@ -50,27 +52,17 @@ func (r *reference) startProbes() []*probe {
 		return p
 	}
 	return []*probe{
-		start("HTTP", func() error {
-			_, err := r.site.pushOne(r.ctx, r.cluster.HTTP)
-			return err
-		}),
+		start("HTTP", r.pushOnce),
 		start("Kafka", func() error { return producer.ProduceSync(r.ctx, kgo.StringRecord("1")).FirstErr() }),
 	}
 }
 
-func (t transport) pushOne(ctx context.Context, addr string) (position, error) {
-	status, text, err := t.send(ctx, addr, http.MethodPost, "push", pushOf(probeTopic, "0", fmt.Sprint(rand.Uint64())))
-	var results [1]struct {
-		position
-		Status string
+func (r *reference) pushOnce() error {
+	status, text, err := r.site.send(r.ctx, r.cluster.HTTP, http.MethodPost, "push", pushOf(probeTopic, "0", fmt.Sprint(rand.Uint64())))
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		err = decode("push", status, text, &results)
-	}
-	if err == nil && results[0].Status != "queued" {
-		err = fmt.Errorf("push: %s", text)
-	}
-	return results[0].position, err
+	return decode("push", status, text, nil) // a push whose only item fails has an error status
 }
 
 // since returns the times of the writes that were acknowledged after t.
@@ -128,9 +120,8 @@ func (r *reference) watchStandbys(primary *cluster.Database) func() promotion {
 	}
 }
 
-// awaitWrites waits until each probe has written after t, and returns the delays.
-func (r *reference) awaitWrites(probes []*probe, t time.Time) string {
-	var delays []string
+// awaitWrites waits until each probe has written after t.
+func (r *reference) awaitWrites(probes []*probe, t time.Time) {
 	for _, p := range probes {
 		r.must(r.eventually(func() error {
 			if len(p.since(t)) == 0 {
@@ -138,7 +129,44 @@ func (r *reference) awaitWrites(probes []*probe, t time.Time) string {
 			}
 			return nil
 		}))
-		delays = append(delays, fmt.Sprintf("%s %.1f s", p.name, p.since(t)[0].Sub(t).Seconds()))
 	}
-	return strings.Join(delays, ", ")
+}
+
+// timings collects durations by measure and by client, both in the order of their first use.
+type timings struct {
+	measures, clients []string
+	values            map[[2]string][]time.Duration
+}
+
+func (ts *timings) add(measure, client string, d time.Duration) {
+	if ts.values == nil {
+		ts.values = map[[2]string][]time.Duration{}
+	}
+	if !slices.Contains(ts.measures, measure) {
+		ts.measures = append(ts.measures, measure)
+	}
+	if !slices.Contains(ts.clients, client) {
+		ts.clients = append(ts.clients, client)
+	}
+	ts.values[[2]string{measure, client}] = append(ts.values[[2]string{measure, client}], d)
+}
+
+// log prints each measure with its median and range.
+func (ts *timings) log(t *testing.T) {
+	t.Helper()
+	for _, measure := range ts.measures {
+		var results []string
+		for _, client := range ts.clients {
+			v := slices.Sorted(slices.Values(ts.values[[2]string{measure, client}]))
+			if len(v) == 0 {
+				continue
+			}
+			result := fmt.Sprintf("%s %.1f s", client, v[len(v)/2].Seconds())
+			if len(v) > 1 {
+				result += fmt.Sprintf(" (%.1f–%.1f)", v[0].Seconds(), v[len(v)-1].Seconds())
+			}
+			results = append(results, result)
+		}
+		harness.Figure(t, measure, "%s", strings.Join(results, ", "))
+	}
 }

@@ -3,11 +3,9 @@
 package chaos
 
 import (
-	"fmt"
 	"os"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -29,7 +27,8 @@ type failovers struct {
 	current cluster.Program
 	probes  []*probe
 	running []workload
-	figures []string
+	event   string // the name of the current step
+	timings timings
 }
 
 // The test only causes each event and restarts what it has stopped. It repairs nothing.
@@ -49,94 +48,93 @@ func TestClusterSurvivesAnUpgradeAndFailovers(t *testing.T) {
 		reference: openReference(s, cluster.Program{Binary: previous, Args: args, Omit: []string{"http-trusted-proxies"}}),
 		current:   cluster.Program{Binary: s.binary, Args: append(args, "--object-erase-after=5s")},
 	}
+	defer f.timings.log(t)
 	f.running = s.startWorkloads(func(name string) bool { return slices.Contains(previousWorkloads, name) })
 	f.probes = f.startProbes()
 	s.awaitProgress(f.running)
-	f.step("rolling upgrade from "+previousRelease, f.upgrade)
+	f.step("Rolling upgrade from "+previousRelease, f.upgrade)
 
 	f.running = append(f.running, s.startWorkloads(func(name string) bool { return !slices.Contains(previousWorkloads, name) })...)
 	s.awaitProgress(f.running)
 	for range rounds {
-		f.step("switchover", f.switchOver)
-		f.step("killed primary", f.killPrimary)
-		f.step("frozen primary", f.freezePrimary)
-		f.step("frozen Patroni", f.freezePatroni)
-		f.step("loss of etcd", f.loseEtcd)
-		f.step("killed synchronous standby", f.killStandby)
-		f.step("killed broker", f.killBroker)
+		f.step("Switchover", f.switchOver)
+		f.step("Killed primary", f.killPrimary)
+		f.step("Frozen primary", f.freezePrimary)
+		f.step("Frozen Patroni", f.freezePatroni)
+		f.step("Loss of etcd", f.loseEtcd)
+		f.step("Killed synchronous standby", f.killStandby)
+		f.step("Killed broker", f.killBroker)
 	}
 	s.finish(f.running)
-	t.Log("\n" + strings.Join(f.figures, "\n"))
 	f.operate("replication is synchronous; 2 connected", "doctor")
 }
 
 // step runs an event, and requires that the cluster and all workloads recover.
-func (f *failovers) step(name string, event func() (figures string)) {
+func (f *failovers) step(name string, event func()) {
 	f.primary()
 	f.Log(time.Now().Format(time.TimeOnly), name)
 	began := time.Now()
-	figures := event()
+	f.event = name
+	event()
 	f.primary()
 	f.awaitWrites(f.probes, time.Now())
-	var pauses []string
 	for _, p := range f.probes {
-		pauses = append(pauses, fmt.Sprintf("%s %.1f s", p.name, p.longestPause(began).Seconds()))
+		f.timings.add(name+": longest pause", p.name, p.longestPause(began))
 	}
-	f.figures = append(f.figures, fmt.Sprintf("%s: longest pause: %s%s", name, strings.Join(pauses, ", "), figures))
-	f.Log(f.figures[len(f.figures)-1])
 	if f.awaitProgress(f.running); f.Failed() {
 		f.FailNow()
 	}
 }
 
-func (f *failovers) upgrade() string {
+func (f *failovers) upgrade() {
 	for _, b := range f.cluster.Brokers {
 		f.must(b.Stop(), b.Start(f.ctx, f.current))
 		f.awaitProgress(f.running)
 	}
-	return ""
 }
 
 // failOver causes a promotion, and waits until writes have resumed.
-func (f *failovers) failOver(cause func(primary *cluster.Database) error) (former *cluster.Database, figures string) {
+func (f *failovers) failOver(cause func(primary *cluster.Database) error) (former *cluster.Database) {
 	former = f.primary()
 	awaitPromotion := f.watchStandbys(former)
 	f.must(cause(former))
 	p := awaitPromotion()
-	return former, fmt.Sprintf("; after the promotion: SQL %.1f s, %s", p.committed.Sub(p.promoted).Seconds(), f.awaitWrites(f.probes, p.promoted))
+	f.awaitWrites(f.probes, p.promoted)
+	measure := f.event + ": first write after the promotion"
+	for _, probe := range f.probes {
+		f.timings.add(measure, probe.name, probe.since(p.promoted)[0].Sub(p.promoted))
+	}
+	f.timings.add(measure, "SQL", p.committed.Sub(p.promoted))
+	return former
 }
 
-func (f *failovers) switchOver() string {
-	_, figures := f.failOver(func(*cluster.Database) error { return f.cluster.Switchover(f.ctx) })
-	return figures
+func (f *failovers) switchOver() {
+	f.failOver(func(*cluster.Database) error { return f.cluster.Switchover(f.ctx) })
 }
 
-func (f *failovers) killPrimary() string {
-	former, figures := f.failOver((*cluster.Database).Kill)
+func (f *failovers) killPrimary() {
+	former := f.failOver((*cluster.Database).Kill)
 	f.awaitProgress(f.running)
 	f.must(former.Start())
-	return figures
 }
 
 // freezePrimary lets the former primary return with its connections open. It takes itself for the
 // primary until its Patroni notices.
-func (f *failovers) freezePrimary() string {
-	former, figures := f.failOver(func(d *cluster.Database) error { d.Freeze(); return nil })
+func (f *failovers) freezePrimary() {
+	former := f.failOver(func(d *cluster.Database) error { d.Freeze(); return nil })
 	// The outbox's application has no timeout, so its transactions continue on the former primary.
 	f.awaitProgress(slices.DeleteFunc(slices.Clone(f.running), func(w workload) bool { return w.name == "outbox" }))
 	former.Thaw()
-	return figures
 }
 
 // freezePatroni leaves a former primary that serves reads, but cannot commit.
-func (f *failovers) freezePatroni() string {
-	former, figures := f.failOver(func(d *cluster.Database) error { d.FreezePatroni(); return nil })
+func (f *failovers) freezePatroni() {
+	former := f.failOver(func(d *cluster.Database) error { d.FreezePatroni(); return nil })
 	former.Thaw()
-	return figures
 }
 
 // loseEtcd requires that the primary keeps working for longer than its leader key lasts.
-func (f *failovers) loseEtcd() string {
+func (f *failovers) loseEtcd() {
 	before := f.primary()
 	for _, d := range f.cluster.Databases {
 		d.KillEtcd()
@@ -152,25 +150,22 @@ func (f *failovers) loseEtcd() string {
 	if after := f.primary(); after != before {
 		f.Errorf("the primary moved from %s to %s", before.Name, after.Name)
 	}
-	return ""
 }
 
-func (f *failovers) killStandby() string {
+func (f *failovers) killStandby() {
 	_, standby, err := f.cluster.Roles(f.ctx)
 	f.must(err)
 	f.must(standby.Kill())
 	f.awaitWrites(f.probes, time.Now())
 	f.awaitProgress(f.running)
 	f.must(standby.Start())
-	return ""
 }
 
-func (f *failovers) killBroker() string {
+func (f *failovers) killBroker() {
 	i := f.random().IntN(len(f.cluster.Brokers))
 	b, n := f.cluster.Brokers[i], f.site.Nodes[i]
 	n.killed = append(n.killed, time.Now())
 	b.Kill()
 	f.awaitProgress(f.running)
 	f.must(b.Start(f.ctx, f.current))
-	return ""
 }

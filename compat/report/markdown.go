@@ -37,7 +37,7 @@ func (l *lab) conditions(ctx context.Context) (conditions, error) {
 // caption returns the line below a table.
 func (l *lab) caption(t table, commit string) string {
 	if t.untimed {
-		return fmt.Sprintf("<sub>Commit %s, %d pairs.</sub>\n", commit, l.rounds)
+		return fmt.Sprintf("<sub>Commit %s, %d rounds.</sub>\n", commit, l.rounds)
 	}
 	return fmt.Sprintf("<sub>Commit %s, %d pairs of %s.</sub>\n", commit, l.rounds, l.duration)
 }

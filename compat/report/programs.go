@@ -51,6 +51,11 @@ func mirroring(ctx context.Context, l *lab) ([]figure, error) {
 	return l.goTest(ctx, "./compat/migrate", "java,cost", "TestMirror(Rate|Memory)", fmt.Sprint("MIRROR_ROUNDS=", l.rounds))
 }
 
+// failovers runs one workload, because all of them together leave the servers short of CPU.
+func failovers(ctx context.Context, l *lab) ([]figure, error) {
+	return l.figuresOf(ctx, []string{"CHAOS_ONLY=log"}, "make", "cluster-test", fmt.Sprint("CLUSTER_ROUNDS=", l.rounds), "ARGS=-run Failovers")
+}
+
 func scaling(ctx context.Context, l *lab) ([]figure, error) {
 	return l.perfTest(ctx, "cost", "TestCost", "SCALE=headline:100,100000")
 }

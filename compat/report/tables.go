@@ -32,6 +32,7 @@ func tables() []table {
 		{name: "merging", program: mergedReads},
 		{name: "outbox", program: outbox},
 		{name: "mirror", program: mirroring, untimed: true},
+		{name: "failover", program: failovers, untimed: true},
 		{name: "scaling", program: scaling},
 	}
 }

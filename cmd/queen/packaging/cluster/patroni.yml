@@ -15,7 +15,10 @@ ctl:
 
 etcd3:
   protocol: https
-  hosts: ["${DB1}:2379", "${DB2}:2379", "${DB3}:2379"]
+  # Only this host's member. Patroni 3.0 does not notice that a member which it watches has frozen,
+  # so a standby that used the primary's member would never be promoted.
+  host: ${ADDRESS}:2379
+  use_proxies: true
   cacert: ${DIR}/ca.crt
   cert: ${DIR}/tls.crt
   key: ${DIR}/tls.key

@@ -1,0 +1,14 @@
+//go:build mutant
+
+package chaos
+
+func init() {
+	add := func(name, pkg, test, file, from, to string) {
+		mutants = append(mutants, mutant{name: "failover: " + name, pkg: pkg, test: test, changes: []change{{file, from, to}}})
+	}
+	add("calls keep waiting for a frozen primary", "./store", "TestAPromotionEndsTheWaitForAFrozenPrimary", "store/promotion.go", "hosts.moveTo(", "hosts.startAt(")
+	add("only silence starts a search", "./store", "TestAFormerPrimaryThatStillServesReadsIsLeft", "store/promotion.go", "return since != nil &&", "return false &&")
+	add("any writable host counts as promoted", "./store", "TestASlowPrimaryIsNotLeftForAnotherWritableHost", "store/promotion.go", "known.SystemID, known.Timeline)", "known.SystemID, 0)")
+	add("a load balancer gets no drain", "./queen/broker", "TestAStoppingBrokerServesUntilItsLoadBalancerHasNoticed", "queen/broker/engine.go", "if api.Drain() {", "if api.Drain() && false {")
+	add("a draining broker is not trusted", "./queen/broker", "TestAStoppingBrokerStillForwardsGroupRequests", "kafkawire/peer.go", "ok && e.Trusts", "ok && false && e.Trusts")
+}
