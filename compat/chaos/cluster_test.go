@@ -136,17 +136,13 @@ func (f *failovers) freezePatroni() {
 // loseEtcd requires that the primary keeps working for longer than its leader key lasts.
 func (f *failovers) loseEtcd() {
 	before := f.primary()
-	for _, d := range f.cluster.Databases {
-		d.KillEtcd()
-	}
+	f.cluster.KillEtcd()
 	select {
 	case <-time.After(2 * leaderTTL):
 	case <-f.ctx.Done():
 	}
 	f.awaitProgress(f.running)
-	for _, d := range f.cluster.Databases {
-		f.must(d.StartEtcd())
-	}
+	f.must(f.cluster.StartEtcd())
 	if after := f.primary(); after != before {
 		f.Errorf("the primary moved from %s to %s", before.Name, after.Name)
 	}

@@ -153,7 +153,10 @@ func (b *Broker) drain(ctx context.Context, e *queen.Engine, canMove func(queen.
 		return
 	}
 	b.log.Info("redirecting group members", "for", wait)
-	if err := e.Drain(ctx); err != nil {
+	// Without a synchronous standby the handover hangs, and must not use up the shutdown timeout.
+	handover, done := context.WithTimeout(ctx, max(wait, 5*time.Second))
+	defer done()
+	if err := e.Drain(handover); err != nil {
 		b.log.Warn("cannot redirect group members", "error", err)
 		return
 	}

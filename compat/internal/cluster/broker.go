@@ -26,6 +26,7 @@ type Broker struct {
 
 	program Program
 	process *daemon // nil while it is stopped
+	etcd    *daemon
 }
 
 func newBroker(h *host) *Broker {

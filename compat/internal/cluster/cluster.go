@@ -101,6 +101,12 @@ func (c *Cluster) start(ctx context.Context, program Program) error {
 	if err := c.startStore(ctx); err != nil {
 		return err
 	}
+	if err := each(c.Brokers, func(b *Broker) error { return b.create(c.proxy.Address) }); err != nil {
+		return err
+	}
+	if err := c.StartEtcd(); err != nil {
+		return err
+	}
 	if err := each(c.Databases, (*Database).create); err != nil {
 		return err
 	}
@@ -112,9 +118,6 @@ func (c *Cluster) start(ctx context.Context, program Program) error {
 		return err
 	}
 	if err := primary.pgbackrest(ctx, "stanza-create"); err != nil {
-		return err
-	}
-	if err := each(c.Brokers, func(b *Broker) error { return b.create(c.proxy.Address) }); err != nil {
 		return err
 	}
 	return c.StartBrokers(ctx, program)
@@ -159,6 +162,7 @@ func (c *Cluster) ClientEnv() []string {
 // Stop ends all processes, and keeps the files. It reports a broker that does not exit cleanly.
 func (c *Cluster) Stop() error {
 	err := errors.Join(c.StopBrokers(), each(c.Databases, (*Database).Kill))
+	c.KillEtcd()
 	for _, d := range c.services {
 		d.kill()
 	}

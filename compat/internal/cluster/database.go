@@ -14,10 +14,10 @@ import (
 	"syscall"
 )
 
-// Database is a host with etcd, Patroni and PostgreSQL.
+// Database is a host with Patroni and PostgreSQL.
 type Database struct {
 	*host
-	etcd, patroni *daemon
+	patroni *daemon
 }
 
 // postgresBin returns QUEEN_POSTGRES_BIN, the directory of initdb on PATH, or that of Debian's newest version.
@@ -50,27 +50,14 @@ func (d *Database) create() error {
 		}
 		d.owner = &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}
 	}
-	return errors.Join(d.host.create(), d.mkdir("patroni"), d.render("etcd.yml", "patroni/patroni.yml", "setup.sql", "pgbackrest.conf"))
+	return errors.Join(d.host.create(), d.mkdir("patroni"), d.render("patroni/patroni.yml", "setup.sql", "pgbackrest.conf"))
 }
 
 // URL returns the URL of this server, for the brokers' role.
 func (d *Database) URL() string { return d.cluster.databaseURL(d.Address) }
 
-// Start starts etcd and Patroni, as a boot does. It does not wait for them.
-func (d *Database) Start() error { return errors.Join(d.StartEtcd(), d.startPatroni()) }
-
-// StartEtcd starts the host's member of etcd.
-func (d *Database) StartEtcd() (err error) {
-	asCaller := *d.host // nobody may be unable to reach the program
-	asCaller.owner = nil
-	d.etcd, err = asCaller.start("etcd", nil, "etcd", "--config-file", d.path("etcd.yml"))
-	return err
-}
-
-// KillEtcd ends the host's member of etcd with SIGKILL.
-func (d *Database) KillEtcd() { d.etcd.kill() }
-
-func (d *Database) startPatroni() (err error) {
+// Start starts Patroni. It does not wait for it.
+func (d *Database) Start() (err error) {
 	d.patroni, err = d.start("patroni", nil, "patroni", d.path("patroni"))
 	return err
 }
@@ -81,7 +68,6 @@ func (d *Database) Kill() error {
 	processes := d.postgresProcesses()
 	signalAll(processes, syscall.SIGKILL)
 	d.patroni.kill()
-	d.etcd.kill()
 	return await(context.Background(), "the end of PostgreSQL on "+d.Name, func(context.Context) error { //nolint:forbidigo // cleanup must finish
 		if left := d.postgresProcesses(); len(left) > 0 {
 			signalAll(left, syscall.SIGKILL)
@@ -104,7 +90,6 @@ func (d *Database) FreezePatroni() { d.patroni.signal(syscall.SIGSTOP) }
 func (d *Database) Thaw() { d.signal(syscall.SIGCONT) }
 
 func (d *Database) signal(s syscall.Signal) {
-	d.etcd.signal(s)
 	d.patroni.signal(s)
 	signalAll(d.postgresProcesses(), s)
 }

@@ -7,7 +7,8 @@
 //	host.go          a host's directory and configuration files
 //	certificates.go  the certificate authority
 //	daemon*.go       a server process and its log
-//	database.go      one database host: etcd, Patroni and PostgreSQL
+//	database.go      one database host: Patroni and PostgreSQL
+//	etcd.go          etcd, on the brokers' hosts
 //	patroni.go       the state of the three together, and switchovers
 //	recovery.go      base backups and point-in-time recovery
 //	broker.go        one broker

@@ -48,8 +48,8 @@ func (d *Database) api(path string) string { return "https://" + d.Address + ":8
 // from it, and Patroni has recorded the synchronous one.
 func (c *Cluster) AwaitHealthy(ctx context.Context) (primary *Database, _ error) {
 	var servers []*daemon
-	for _, d := range c.Databases {
-		servers = append(servers, d.etcd, d.patroni)
+	for i, d := range c.Databases {
+		servers = append(servers, c.Brokers[i].etcd, d.patroni)
 	}
 	err := await(ctx, "a primary with two standbys", func(ctx context.Context) (err error) {
 		primary, _, err = c.Roles(ctx)

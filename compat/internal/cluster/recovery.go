@@ -57,13 +57,13 @@ func (c *Cluster) Recover(ctx context.Context, target time.Time, timeline int) e
 	text, err := first.expand("recovery.yml", map[string]string{
 		"TARGET_TIME": target.UTC().Format("2006-01-02 15:04:05.000000-07"), "TARGET_TIMELINE": strconv.Itoa(timeline),
 	})
-	if err := errors.Join(err, first.write(file, []byte(text)), first.startPatroni()); err != nil {
+	if err := errors.Join(err, first.write(file, []byte(text)), first.Start()); err != nil {
 		return err
 	}
 	if err := first.patroni.await(ctx, func(ctx context.Context) error { return c.request(ctx, http.MethodGet, first.api("primary"), nil, nil) }); err != nil {
 		return err
 	}
-	if err := errors.Join(os.Remove(first.path(file)), each(c.Databases[1:], (*Database).startPatroni)); err != nil {
+	if err := errors.Join(os.Remove(first.path(file)), each(c.Databases[1:], (*Database).Start)); err != nil {
 		return err
 	}
 	_, err = c.AwaitHealthy(ctx)

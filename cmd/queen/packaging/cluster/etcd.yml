@@ -1,4 +1,5 @@
-# etcd on each database host: etcd --config-file etcd.yml
+# etcd on each broker's host: etcd --config-file etcd.yml
+# Never run it on a database host. See docs/production.md.
 name: ${NAME}
 data-dir: ${DIR}/etcd
 logger: zap
@@ -7,7 +8,7 @@ listen-client-urls: https://${ADDRESS}:2379
 advertise-client-urls: https://${ADDRESS}:2379
 listen-peer-urls: https://${ADDRESS}:2380
 initial-advertise-peer-urls: https://${ADDRESS}:2380
-initial-cluster: db1=https://${DB1}:2380,db2=https://${DB2}:2380,db3=https://${DB3}:2380
+initial-cluster: broker1=https://${BROKER1}:2380,broker2=https://${BROKER2}:2380,broker3=https://${BROKER3}:2380
 
 # Patroni uses the gateway, which is off by default when etcd reads a configuration file.
 enable-grpc-gateway: true

@@ -15,10 +15,7 @@ ctl:
 
 etcd3:
   protocol: https
-  # Only this host's member. Patroni 3.0 does not notice that a member which it watches has frozen,
-  # so a standby that used the primary's member would never be promoted.
-  host: ${ADDRESS}:2379
-  use_proxies: true
+  hosts: ["${BROKER1}:2379", "${BROKER2}:2379", "${BROKER3}:2379"]
   cacert: ${DIR}/ca.crt
   cert: ${DIR}/tls.crt
   key: ${DIR}/tls.key
