@@ -1,5 +1,4 @@
 # etcd on each broker's host: etcd --config-file etcd.yml
-# Never run it on a database host. See docs/production.md.
 name: ${NAME}
 data-dir: ${DIR}/etcd
 logger: zap
@@ -10,11 +9,8 @@ listen-peer-urls: https://${ADDRESS}:2380
 initial-advertise-peer-urls: https://${ADDRESS}:2380
 initial-cluster: broker1=https://${BROKER1}:2380,broker2=https://${BROKER2}:2380,broker3=https://${BROKER3}:2380
 
-# Patroni uses the gateway, which is off by default when etcd reads a configuration file.
-enable-grpc-gateway: true
-# Patroni writes every second. Without compaction, etcd reaches its quota and refuses writes.
-auto-compaction-mode: periodic
-auto-compaction-retention: 1h
+# Patroni uses the v2 API, which etcd has up to version 3.5.
+enable-v2: true
 pre-vote: true
 
 client-transport-security: &tls

@@ -13,7 +13,8 @@ restapi:
 ctl:
   cacert: ${DIR}/ca.crt
 
-etcd3:
+# Not etcd3, which can lose acknowledged writes with Patroni 3.0.2. See docs/production.md.
+etcd:
   protocol: https
   hosts: ["${BROKER1}:2379", "${BROKER2}:2379", "${BROKER3}:2379"]
   cacert: ${DIR}/ca.crt
