@@ -43,6 +43,9 @@ bootstrap:
         max_connections: 200
         # After a promotion, commits wait until the other standby has connected. The default is 5 s.
         wal_retrieve_retry_interval: 200ms
+        # A standby that needs older WAL takes patronictl reinit. There is no restore_command, because
+        # a former primary would read the new timeline from the archive, and not be rewound.
+        wal_keep_size: 16GB
         archive_mode: "on"
         # A recovery from the archive loses at most this much.
         archive_timeout: 60s
@@ -71,6 +74,3 @@ postgresql:
     ssl_cert_file: ${DIR}/tls.crt
     ssl_key_file: ${DIR}/tls.key
     archive_command: pgbackrest --config=${DIR}/pgbackrest.conf --stanza=queen archive-push %p
-  recovery_conf:
-    # Lets a standby catch up after the primary has removed the WAL that it needs.
-    restore_command: pgbackrest --config=${DIR}/pgbackrest.conf --stanza=queen archive-get %f "%p"
