@@ -96,7 +96,8 @@ var layers = map[string][][]string{
 		{"connpool", "failover", "lineage", "pgbinary"},
 	},
 	"compat": {
-		{"suite"},
+		{"cluster/run"},
+		{"cluster", "released", "suite"},
 	},
 	"store/localpg": {
 		{"diskguard"},

@@ -16,7 +16,7 @@
 //	nemesis.go         the fault schedule
 //	faults.go          faults of processes and connections
 //	standby_test.go, bucket_test.go, disk_test.go  the dependencies and their faults
-//	cluster*_test.go   the same workloads on the reference cluster, for `make cluster-test`
+//	cluster*.go        the same workloads on the reference cluster, for `make cluster-test`
 //
 // The larger checkers are pure functions, tested with invalid histories: checker.go and
 // register.go for what workload.go records in history.go, package txncheck for Kafka transactions, and
