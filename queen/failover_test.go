@@ -101,3 +101,34 @@ func TestFailoverLosesNothingThatWasAcknowledged(t *testing.T) {
 		}
 	}
 }
+
+// A consumer that is told that its offset is out of range resets it, and so skips or repeats records.
+func TestAFormerPrimaryCallsNoOffsetOutOfRange(t *testing.T) {
+	t.Parallel()
+	former := storetest.NewServer(t)
+	e := enginetest.Open(t, storetest.OpenConfig(t, former.Config(t, nil)), func(c *queen.Config) { c.CallTimeout = 3 * time.Second })
+	enginetest.PushOne(t, e, "q", "a")
+	readAhead := func() error {
+		return enginetest.ReadPartition(t, e, queen.ReadItem{Partition: enginetest.At("q", 0), Offset: 2, LastFetchedEpoch: -1}, 0).Err
+	}
+	setStandby := func(name string) {
+		former.Run(t, nil, "psql", "-c", "ALTER SYSTEM SET synchronous_standby_names = '"+name+"'", "-c", "SELECT pg_reload_conf()")
+	}
+	await := func(want error) {
+		t.Helper()
+		deadline := time.Now().Add(time.Minute)
+		for err := readAhead(); !errors.Is(err, want); err = readAhead() {
+			if time.Now().After(deadline) {
+				t.Fatalf("a read beyond the end: %v, want %v", err, want)
+			}
+		}
+	}
+	setStandby("promoted")
+	defer setStandby("") // so that the engine can close after a failure
+	await(queen.ErrUnavailable)
+	if got := enginetest.FetchAll(t, e, "q", queen.DefaultPartition); len(got) != 1 {
+		t.Errorf("a read within the log returned %d messages", len(got))
+	}
+	setStandby("")
+	await(queen.ErrOffsetOutOfRange)
+}

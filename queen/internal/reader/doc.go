@@ -21,7 +21,8 @@
 // # Guarantees
 //
 // Only committed records are returned. Only PostgreSQL decides that an offset is out of
-// range. A cached log end is trusted only while its partition is polled. Records deleted
-// by another broker may be served until the next poll, or for Config.WatchFor if polls
-// fail. A corrupt segment fails only its own partition.
+// range, and only a primary that can commit decides that it is beyond the end. A cached log
+// end is trusted only while its partition is polled. Records deleted by another broker may
+// be served until the next poll, or for Config.WatchFor if polls fail. A corrupt segment
+// fails only its own partition.
 package reader

@@ -160,6 +160,7 @@ func (rd *Reader) readMisses(ctx context.Context, misses []*readState, spans []s
 			rest, restSpans = append(rest, s), append(restSpans, spans[k])
 		}
 	}
+	rd.confirmEnds(ctx, misses, rows)
 	if n >= max(bytesMax, 1) || rest == nil {
 		return n, nil
 	}
