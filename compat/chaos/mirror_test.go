@@ -58,7 +58,16 @@ func startMirroring(s *scenario) workload {
 	s.write(100*time.Millisecond, m.transact)
 	s.write(200*time.Millisecond, m.intrude)
 	for i := range m.running {
-		s.write(time.Second, func(r *rand.Rand) error { return m.runUntilKilled(r, i) })
+		// On a slow machine a mirror needs longer to start, so a run that copied nothing extends the next.
+		var extra time.Duration
+		s.write(time.Second, func(r *rand.Rand) error {
+			before := m.progress()
+			err := m.runUntilKilled(i, time.Second+extra+time.Duration(r.Int64N(int64(4*m.longest))))
+			if extra = 2*extra + time.Second; m.progress() > before {
+				extra /= 4
+			}
+			return err
+		})
 	}
 	consumer := s.kafka(kgo.ConsumeTopics(m.name), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	s.consume(20*time.Millisecond, func(*rand.Rand) error { return m.poll(consumer) })
@@ -70,11 +79,13 @@ func startMirroring(s *scenario) workload {
 		}
 		return nil
 	}}
-	return workload{check: m.check, faults: []Fault{freeze}, progress: func() int {
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		return len(m.read)
-	}}
+	return workload{check: m.check, faults: []Fault{freeze}, progress: m.progress}
+}
+
+func (m *mirroring) progress() int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.read)
 }
 
 // transact commits or aborts a transaction on the source, and moves the group behind a committed one.
@@ -136,8 +147,8 @@ func (m *mirroring) once(args ...string) error {
 
 // runUntilKilled runs a mirror for some seconds. It may exit earlier only if it finds no broker at
 // its start.
-func (m *mirroring) runUntilKilled(r *rand.Rand, i int) error {
-	ctx, cancel := context.WithTimeout(m.input, time.Second+time.Duration(r.Int64N(int64(4*m.longest))))
+func (m *mirroring) runUntilKilled(i int, after time.Duration) error {
+	ctx, cancel := context.WithTimeout(m.input, after)
 	defer cancel()
 	cmd := m.command(ctx, i, "run", "--fallback-url", m.url(1-i))
 	var log bytes.Buffer
