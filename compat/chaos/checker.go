@@ -18,7 +18,7 @@ type Violation string
 //   - no offset is missing or has two values;
 //   - messages are in order;
 //   - all responses about an id agree;
-//   - no log end offset decreased.
+//   - no log end offset decreased, except where [History.AllowLag] permits it.
 func Check(h *History, logs map[string][]Entry) []Violation {
 	c := &checker{logs: logs}
 	c.dense()
@@ -27,7 +27,7 @@ func Check(h *History, logs map[string][]Entry) []Violation {
 	c.names(ms)
 	c.order(ms)
 	c.register(ms)
-	c.ends(h.Ends, h.Writes)
+	c.ends(h)
 	c.reads(h.Reads)
 	return c.found
 }
@@ -221,9 +221,9 @@ func (c *checker) order(ms []*message) {
 
 // ends checks that a log end offset never decreases, and that it covers every write acknowledged
 // before the lookup began.
-func (c *checker) ends(ends []End, writes []Write) {
+func (c *checker) ends(h *History) {
 	byPartition := make(map[string][]End)
-	for _, e := range ends {
+	for _, e := range h.Ends {
 		byPartition[e.Partition] = append(byPartition[e.Partition], e)
 	}
 	for _, p := range slices.Sorted(maps.Keys(byPartition)) {
@@ -235,7 +235,7 @@ func (c *checker) ends(ends []End, writes []Write) {
 			why    string
 		}
 		var floors []floor
-		for _, w := range writes {
+		for _, w := range h.Writes {
 			if w.Partition == p && (w.Outcome == Stored || w.Outcome == Duplicate) {
 				floors = append(floors, floor{w.End, w.Offset + 1, w.ID + " was acknowledged"})
 			}
@@ -254,7 +254,7 @@ func (c *checker) ends(ends []End, writes []Write) {
 					must = floors[next]
 				}
 			}
-			if e.Offset < must.offset {
+			if e.Offset < must.offset && !h.mayLag(e) {
 				c.violation("end went back: %s saw %s end at %d at %s, but %s at %d by %s",
 					e.Client, p, e.Offset, e.Start, must.why, must.offset, must.since)
 			}

@@ -159,3 +159,17 @@ func TestRegister(t *testing.T) {
 		}
 	}
 }
+
+func TestEndsMayLagOnlyInTheAllowedPeriod(t *testing.T) {
+	t.Parallel()
+	h := NewHistory()
+	h.Write(ack("m0", 0, 1, 2))
+	h.AllowLag(h.began.Add(4), h.began.Add(5))
+	for start := range time.Duration(4) {
+		h.End(End{Client: "b", Partition: "p", Start: 3 + start, End: 9})
+	}
+	found := Check(h, map[string][]Entry{"p": log("m0")})
+	if len(found) != 2 || !strings.Contains(string(found[0]), "at 3ns") || !strings.Contains(string(found[1]), "at 6ns") {
+		t.Errorf("found %q", found)
+	}
+}

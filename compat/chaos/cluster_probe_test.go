@@ -83,7 +83,10 @@ func (p *probe) longestPause(t time.Time) (longest time.Duration) {
 
 // promotion says when a standby became the primary, and when a commit first succeeded on it. Commits
 // wait until the other standby has followed.
-type promotion struct{ promoted, committed time.Time }
+type promotion struct {
+	primary             *cluster.Database
+	promoted, committed time.Time
+}
 
 // watchStandbys returns a function that waits for the promotion of one of the present standbys.
 func (r *reference) watchStandbys(primary *cluster.Database) func() promotion {
@@ -102,7 +105,7 @@ func (r *reference) watchStandbys(primary *cluster.Database) func() promotion {
 					promoted := time.Now()
 					_, err := conn.Exec(ctx, `SELECT pg_logical_emit_message(true, 'probe', '')`) // a write that needs no table
 					r.report("the first commit on "+d.Name, err)
-					found <- promotion{promoted, time.Now()}
+					found <- promotion{d, promoted, time.Now()}
 					return
 				}
 			}
@@ -118,6 +121,21 @@ func (r *reference) watchStandbys(primary *cluster.Database) func() promotion {
 			return promotion{}
 		}
 	}
+}
+
+// brokersReached returns an error unless the new primary has a heartbeat of every broker.
+func (r *reference) brokersReached(p promotion) error {
+	conn, err := pgx.Connect(r.ctx, p.primary.URL())
+	if err != nil {
+		return err
+	}
+	defer conn.Close(r.ctx)
+	var moved int
+	err = conn.QueryRow(r.ctx, `SELECT count(*) FROM queen.brokers WHERE heartbeat_at > $1`, p.promoted).Scan(&moved)
+	if err == nil && moved < len(r.cluster.Brokers) {
+		return fmt.Errorf("only %d brokers have moved to %s", moved, p.primary.Name)
+	}
+	return err
 }
 
 // awaitWrites waits until each probe has written after t.

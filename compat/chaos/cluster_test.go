@@ -94,18 +94,18 @@ func (f *failovers) upgrade() {
 }
 
 // failOver causes a promotion, and waits until writes have resumed.
-func (f *failovers) failOver(cause func(primary *cluster.Database) error) (former *cluster.Database) {
+func (f *failovers) failOver(cause func(primary *cluster.Database) error) (former *cluster.Database, p promotion) {
 	former = f.primary()
 	awaitPromotion := f.watchStandbys(former)
 	f.must(cause(former))
-	p := awaitPromotion()
+	p = awaitPromotion()
 	f.awaitWrites(f.probes, p.promoted)
 	measure := f.event + ": first write after the promotion"
 	for _, probe := range f.probes {
 		f.timings.add(measure, probe.name, probe.since(p.promoted)[0].Sub(p.promoted))
 	}
 	f.timings.add(measure, "SQL", p.committed.Sub(p.promoted))
-	return former
+	return former, p
 }
 
 func (f *failovers) switchOver() {
@@ -113,7 +113,7 @@ func (f *failovers) switchOver() {
 }
 
 func (f *failovers) killPrimary() {
-	former := f.failOver((*cluster.Database).Kill)
+	former, _ := f.failOver((*cluster.Database).Kill)
 	f.awaitProgress(f.running)
 	f.must(former.Start())
 }
@@ -121,16 +121,25 @@ func (f *failovers) killPrimary() {
 // freezePrimary lets the former primary return with its connections open. It takes itself for the
 // primary until its Patroni notices.
 func (f *failovers) freezePrimary() {
-	former := f.failOver(func(d *cluster.Database) error { d.Freeze(); return nil })
-	// The outbox's application has no timeout, so its transactions continue on the former primary.
-	f.awaitProgress(slices.DeleteFunc(slices.Clone(f.running), func(w workload) bool { return w.name == "outbox" }))
+	former, _ := f.failOver(func(d *cluster.Database) error { d.Freeze(); return nil })
+	f.awaitProgressBesideFormer()
 	former.Thaw()
 }
 
-// freezePatroni leaves a former primary that serves reads, but cannot commit.
+// freezePatroni leaves a former primary that serves reads, but cannot commit. A broker's reads may
+// lag from the promotion until that broker has moved.
 func (f *failovers) freezePatroni() {
-	former := f.failOver(func(d *cluster.Database) error { d.FreezePatroni(); return nil })
+	former, p := f.failOver(func(d *cluster.Database) error { d.FreezePatroni(); return nil })
+	f.must(f.eventually(func() error { return f.brokersReached(p) }))
+	f.history.AllowLag(p.promoted, time.Now())
+	f.awaitProgressBesideFormer()
 	former.Thaw()
+}
+
+// awaitProgressBesideFormer skips the outbox workload. Its application has no timeout, so its transactions
+// wait for the former primary.
+func (f *failovers) awaitProgressBesideFormer() {
+	f.awaitProgress(slices.DeleteFunc(slices.Clone(f.running), func(w workload) bool { return w.name == "outbox" }))
 }
 
 // loseEtcd requires that the primary keeps working for longer than its leader key lasts.

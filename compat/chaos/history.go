@@ -3,6 +3,7 @@ package chaos
 import (
 	"encoding/json"
 	"io"
+	"slices"
 	"sync"
 	"time"
 )
@@ -57,6 +58,8 @@ type History struct {
 	began  time.Time
 	Writes []Write
 	Ends   []End
+	// lagging holds the periods in which a broker may still read from a former primary.
+	lagging []period
 	// Reads holds the messages that each tailing reader received, by reader and partition.
 	Reads map[string]map[string][]Entry
 }
@@ -81,6 +84,20 @@ func (h *History) End(e End) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.Ends = append(h.Ends, e)
+}
+
+type period struct{ from, to time.Duration }
+
+// AllowLag lets the end offsets that were read between two times be older than acknowledged writes.
+func (h *History) AllowLag(from, to time.Time) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.lagging = append(h.lagging, period{from.Sub(h.began), to.Sub(h.began)})
+}
+
+// mayLag reports whether a lookup began in such a period.
+func (h *History) mayLag(e End) bool {
+	return slices.ContainsFunc(h.lagging, func(p period) bool { return p.from <= e.Start && e.Start <= p.to })
 }
 
 // Read records a message that a tailing reader received.

@@ -13,7 +13,7 @@ import (
 // startLog writes and reads through both protocols. Nothing acknowledged may be lost or stored
 // twice, no offset may be missing, and all responses must agree.
 func startLog(s *scenario) workload {
-	h, w := NewHistory(), &Workload{
+	h, w := s.history, &Workload{
 		Cluster: s.site.Cluster(), Queues: []string{"chaos-a", "chaos-b"}, Topic: "chaos", Partitions: 4,
 		Pushers: 6, Racers: 2, Producers: 3, Pause: s.slowed(200 * time.Millisecond), Seed: s.seed,
 	}

@@ -35,8 +35,9 @@ type scenario struct {
 	clientEnv []string // the CA and credentials of queen commands
 	// runStorage runs a subcommand of queen storage, and returns its output, which must contain want.
 	runStorage func(subcommand, want string) string
-	storeURL   string  // empty without an object store
-	bucket     *bucket // nil unless the object store is S3
+	storeURL   string   // empty without an object store
+	bucket     *bucket  // nil unless the object store is S3
+	history    *History // of the log workload
 
 	input     context.Context // ends when no more messages are to be written
 	stopInput context.CancelFunc
@@ -47,7 +48,7 @@ type scenario struct {
 
 func newScenario(t *testing.T, p plan, seed uint64) *scenario {
 	t.Helper()
-	s := &scenario{T: t, plan: p, seed: seed, binary: harness.Executable(t), ctx: harness.Within(t, 2*p.span+12*time.Minute)}
+	s := &scenario{T: t, plan: p, seed: seed, binary: harness.Executable(t), history: NewHistory(), ctx: harness.Within(t, 2*p.span+12*time.Minute)}
 	s.input, s.stopInput = context.WithCancel(s.ctx)
 	return s
 }
