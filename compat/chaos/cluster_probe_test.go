@@ -103,6 +103,7 @@ func (r *reference) watchStandbys(primary *cluster.Database) func() promotion {
 			for random, standby := r.random(), true; wait(ctx, random, 20*time.Millisecond); {
 				if conn.QueryRow(ctx, `SELECT pg_is_in_recovery()`).Scan(&standby) == nil && !standby {
 					promoted := time.Now()
+					r.promoted.Store(d)
 					_, err := conn.Exec(ctx, `SELECT pg_logical_emit_message(true, 'probe', '')`) // a write that needs no table
 					r.report("the first commit on "+d.Name, err)
 					found <- promotion{d, promoted, time.Now()}

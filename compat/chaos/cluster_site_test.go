@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"sync/atomic"
 
 	"queenmq/compat/internal/cluster"
 )
@@ -18,18 +19,19 @@ import (
 // and Kafka's bootstrap go through HAProxy.
 type reference struct {
 	*scenario
-	cluster *cluster.Cluster
+	cluster  *cluster.Cluster
+	promoted atomic.Pointer[cluster.Database] // the latest standby that was seen to become the primary
 }
 
 func openReference(s *scenario, program cluster.Program) *reference {
 	network := fmt.Sprintf("127.%d.%d", 1+rand.IntN(254), rand.IntN(256)) // differs from that of other runs
 	c, err := cluster.Start(s.ctx, cluster.Config{Network: network, Program: program})
 	s.must(err)
-	ref := &reference{s, c}
+	ref := &reference{scenario: s, cluster: c}
 	s.Cleanup(ref.close)
 
 	t := transport{c.Admin, &http.Client{Transport: &http.Transport{TLSClientConfig: c.Admin.TLS.Clone(), MaxIdleConnsPerHost: 100}}}
-	s.site = &Site{transport: t, databaseURL: c.DatabaseURL()}
+	s.site = &Site{transport: t, databaseURL: ref.databaseURL}
 	link := func(target string) *Proxy {
 		p, err := NewLink(context.WithoutCancel(s.ctx))
 		s.must(err)
@@ -42,6 +44,15 @@ func openReference(s *scenario, program cluster.Program) *reference {
 	s.bootstrap, s.clientEnv, s.storeURL = []string{c.Kafka}, c.ClientEnv(), "the reference cluster's"
 	s.runStorage = func(subcommand, want string) string { return ref.operate(want, "storage", subcommand) }
 	return ref
+}
+
+// databaseURL is for the workloads' own SQL. It follows the primary, because a list of all hosts
+// would lead to a former primary that still accepts connections.
+func (r *reference) databaseURL() string {
+	if d := r.promoted.Load(); d != nil {
+		return d.URL() + "&connect_timeout=3"
+	}
+	return r.cluster.DatabaseURL()
 }
 
 // operate runs a queen command on a broker's host, and returns its output, which must contain want.

@@ -24,7 +24,7 @@ type Site struct {
 	home  string // the keeper's data directory
 
 	transport
-	databaseURL string // of a database that no broker runs
+	databaseURL func() string // set for a database that no broker runs
 }
 
 // Node is a broker whose proxies keep the same addresses across restarts.
@@ -127,8 +127,8 @@ func (s *Site) Cluster() (c Cluster) {
 
 // connect opens a database connection that bypasses the proxies.
 func (s *Site) connect(ctx context.Context) (*pgx.Conn, error) {
-	if s.databaseURL != "" {
-		return pgx.Connect(ctx, s.databaseURL)
+	if s.databaseURL != nil {
+		return pgx.Connect(ctx, s.databaseURL())
 	}
 	pg, err := broker.Postgres(s.home)
 	if err != nil {
