@@ -20,17 +20,9 @@ import (
 	"queenmq/compat/pgmajors"
 )
 
-// needClients are the tests that call pg_dump, psql, pg_basebackup or pg_resetwal, which the archives lack.
-const needClients = `^TestRestoreStartsANewDatabaseEpoch$/^(database|schema|standby)` +
-	`|^TestFailoverLosesNothingThatWasAcknowledged$` +
-	`|^TestNoWriteIsAcknowledgedWithoutTheStandby$` +
-	`|^TestFailoverBehindPgBouncer$` +
-	`|^TestBrokersFitASmallDatabase$` +
-	`|^TestDeniedSystemFunctions$` +
-	`|^TestChecksFindTheProblemsOfAServer$` +
-	`|^TestOldIDs|^TestStandbyThatHoldsVacuumBackIsNamed$|^TestWraparound` +
-	`|^TestRestoredDumpChangesNothingUntilAdopted$` +
-	`|^TestBackupAndRestoreRoundTrip$`
+// needClients are the tests in which queen itself calls pg_basebackup, which the archives lack.
+// Package storetest skips the tests that call a client program through it.
+const needClients = `^TestBackupAndRestoreRoundTrip$`
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
