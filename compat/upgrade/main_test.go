@@ -7,9 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -76,17 +74,7 @@ func forEachRelease(t *testing.T, test func(*testing.T, release)) {
 
 var currentBinary = sync.OnceValues(func() (string, error) { return broker.Build(context.Background(), workDir) })
 
-// run returns a command's standard output.
-func run(ctx context.Context, dir string, command ...string) (string, error) {
-	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
-	var stderr strings.Builder
-	cmd.Dir, cmd.Stderr = dir, &stderr
-	out, err := cmd.Output()
-	if err != nil {
-		return "", fmt.Errorf("%s: %w\n%s", strings.Join(command, " "), err, stderr.String())
-	}
-	return string(out), nil
-}
+var run = released.Run
 
 func check(t *testing.T, errs ...error) {
 	t.Helper()

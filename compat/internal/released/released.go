@@ -17,26 +17,27 @@ var commits = map[string]string{
 
 // Extract writes a release's source to a new directory in dir, and returns its path.
 func Extract(ctx context.Context, version, dir string) (source string, _ error) {
-	root, err := run(ctx, "", "go", "list", "-m", "-f", "{{.Dir}}")
+	root, err := Run(ctx, "", "go", "list", "-m", "-f", "{{.Dir}}")
 	if err != nil {
 		return "", err
 	}
 	archive := filepath.Join(dir, version+".tar")
-	if _, err := run(ctx, root, "git", "archive", "--prefix="+version+"/", "-o", archive, commits[version]); err != nil {
+	if _, err := Run(ctx, strings.TrimSpace(root), "git", "archive", "--prefix="+version+"/", "-o", archive, commits[version]); err != nil {
 		return "", fmt.Errorf("release %s is built from the git history; in a shallow clone, run git fetch --unshallow: %w", version, err)
 	}
-	_, err = run(ctx, dir, "tar", "-xf", archive)
+	_, err = Run(ctx, dir, "tar", "-xf", archive)
 	return filepath.Join(dir, version), err
 }
 
 // Build compiles an extracted release, and returns the path of the binary.
 func Build(ctx context.Context, source string) (binary string, _ error) {
 	binary = filepath.Join(filepath.Dir(source), "queen-"+filepath.Base(source))
-	_, err := run(ctx, source, "go", "build", "-buildvcs=false", "-o", binary, "./cmd/queen")
+	_, err := Run(ctx, source, "go", "build", "-buildvcs=false", "-o", binary, "./cmd/queen")
 	return binary, err
 }
 
-func run(ctx context.Context, dir string, command ...string) (string, error) {
+// Run runs a command in dir, and returns its standard output.
+func Run(ctx context.Context, dir string, command ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	var stderr strings.Builder
 	cmd.Dir, cmd.Stderr = dir, &stderr
@@ -44,5 +45,5 @@ func run(ctx context.Context, dir string, command ...string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("%s: %w\n%s", strings.Join(command, " "), err, stderr.String())
 	}
-	return strings.TrimSpace(string(out)), nil
+	return string(out), nil
 }
