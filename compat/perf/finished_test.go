@@ -57,12 +57,10 @@ func TestFinishedPartitions(t *testing.T) {
 			s.measure(n)
 		})
 	}
-	var table strings.Builder
-	fmt.Fprintf(&table, "| Finished partitions | %s |\n|---|%s\n", strings.Join(steps, " | "), strings.Repeat("---|", len(steps)))
+	t.Log("Elapsed time, with the CPU time of the broker + PostgreSQL in parentheses, for", steps)
 	for _, m := range measures {
-		fmt.Fprintf(&table, "| %s | %s |\n", m, strings.Join(results[m], " | "))
+		harness.Figure(t, m, "%s", strings.Join(results[m], " | "))
 	}
-	t.Logf("Elapsed time, with the CPU time of the broker + PostgreSQL in parentheses\n\n%s", &table)
 }
 
 func (s *finishedSite) measure(n int) {

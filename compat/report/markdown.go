@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -36,10 +37,8 @@ func (l *lab) conditions(ctx context.Context) (conditions, error) {
 
 // caption returns the line below a table.
 func (l *lab) caption(t table, commit string) string {
-	if t.untimed {
-		return fmt.Sprintf("<sub>Commit %s, %d rounds.</sub>\n", commit, l.rounds)
-	}
-	return fmt.Sprintf("<sub>Commit %s, %d pairs of %s.</sub>\n", commit, l.rounds, l.duration)
+	method := cmp.Or(t.method, "ROUNDS pairs of "+l.duration.String())
+	return fmt.Sprintf("<sub>Commit %s, %s.</sub>\n", commit, strings.ReplaceAll(method, "ROUNDS", strconv.Itoa(l.rounds)))
 }
 
 // formatTable returns a table's Markdown.
@@ -66,7 +65,11 @@ func formatTable(t table, rows []row, figures []figure) string {
 		if len(rows) > 0 {
 			b.WriteString("\n")
 		}
-		b.WriteString("| Measure | Result |\n|---|---|\n")
+		columns := t.columns
+		if columns == nil {
+			columns = []string{"Result"}
+		}
+		fmt.Fprintf(&b, "| Measure | %s |\n|---|%s\n", strings.Join(columns, " | "), strings.Repeat("---|", len(columns)))
 	}
 	for _, f := range figures {
 		fmt.Fprintf(&b, "| %s | %s |\n", f.measure, f.result)

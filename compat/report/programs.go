@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"syscall"
 )
 
@@ -13,7 +14,7 @@ import (
 type figure struct{ measure, result string }
 
 // figureLine matches a line by which a program reports a figure. See harness.Figure.
-var figureLine = regexp.MustCompile(`(?m)figure: (.+) \| (.+)$`)
+var figureLine = regexp.MustCompile(`(?m)figure: (.+?) \| (.+)$`)
 
 // figuresOf runs a command in the repository and returns the figures that it prints.
 func (l *lab) figuresOf(ctx context.Context, env []string, name string, args ...string) (figures []figure, _ error) {
@@ -58,6 +59,14 @@ func failovers(ctx context.Context, l *lab) ([]figure, error) {
 
 func scaling(ctx context.Context, l *lab) ([]figure, error) {
 	return l.perfTest(ctx, "cost", "TestCost", "SCALE=headline:100,100000")
+}
+
+// emptyMeasures selects the rows of the table of empty partitions.
+var emptyMeasures = regexp.MustCompile(`^(Tables|Broker RSS after|Idle \||First (push \||pop)|Later|Scrapes|Console / |queen queue get|Delete|Removal)`)
+
+func emptyPartitions(ctx context.Context, l *lab) ([]figure, error) {
+	figures, err := l.perfTest(ctx, "cost", "TestFinishedPartitions", "FINISHED=10000 1000000")
+	return slices.DeleteFunc(figures, func(f figure) bool { return !emptyMeasures.MatchString(f.measure + " | ") }), err
 }
 
 func mergedReads(ctx context.Context, l *lab) ([]figure, error) {

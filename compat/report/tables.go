@@ -11,9 +11,10 @@ import (
 type table struct {
 	name        string // as in the page's marker
 	comparisons []comparison
-	delayed     bool   // also measure each comparison with the longer round trip
-	untimed     bool   // its rounds last until their work is done
-	needs       string // a file of the repository, without which the table is skipped
+	delayed     bool     // also measure each comparison with the longer round trip
+	method      string   // replaces "N pairs of 1s" in the caption; ROUNDS stands for N
+	columns     []string // the headings of a program's results, if it has several
+	needs       string   // a file of the repository, without which the table is skipped
 	program     func(context.Context, *lab) ([]figure, error)
 }
 
@@ -31,9 +32,10 @@ func tables() []table {
 		{name: "security", comparisons: security()},
 		{name: "merging", program: mergedReads},
 		{name: "outbox", program: outbox},
-		{name: "mirror", program: mirroring, untimed: true},
-		{name: "failover", program: failovers, untimed: true},
+		{name: "mirror", program: mirroring, method: "ROUNDS pairs"},
+		{name: "failover", program: failovers, method: "ROUNDS rounds"},
 		{name: "scaling", program: scaling},
+		{name: "empty", program: emptyPartitions, method: "one attempt", columns: []string{"10,000 partitions", "1,000,000 partitions"}},
 	}
 }
 
