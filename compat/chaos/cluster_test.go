@@ -13,10 +13,12 @@ import (
 	"queenmq/compat/internal/released"
 )
 
-// previousRelease is the release from which the cluster is upgraded. previousWorkloads use only its features.
+// previousRelease is the release from which the cluster is upgraded.
 const previousRelease = "0.2.0"
 
-var previousWorkloads = []string{"log", "kafka-transactions", "http-transactions", "share", "outbox", "compaction"}
+// previousWorkloads use only that release's features. It would fail the workload compaction, because
+// it applies retentionGroups to a compacted topic.
+var previousWorkloads = []string{"log", "kafka-transactions", "http-transactions", "share", "outbox"}
 
 // leaderTTL is ttl in patroni.yml.
 const leaderTTL = 20 * time.Second

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"net/http"
 	"os"
@@ -148,14 +149,22 @@ func (j *jobs) check() (summary string, _ error) {
 	return fmt.Sprintf("%d jobs in each of %d groups, %d workers killed", len(j.pushed), len(j.stages), j.kills.Load()), errors.Join(errs...)
 }
 
-func (j *jobs) awaitFinished(st *jobStage) error {
-	return j.eventually(func() error {
-		var depth struct{ Pending int }
-		if err := j.call(http.MethodGet, "resources/queues/"+st.queue+"/depth?group="+st.group, nil, &depth); err != nil || depth.Pending == 0 {
-			return err
-		}
-		return fmt.Errorf("%d jobs are unfinished", depth.Pending)
-	})
+// awaitFinished waits as long as the backlog shrinks. After a long run on a slow machine, it is large.
+func (j *jobs) awaitFinished(st *jobStage) (err error) {
+	for left, r := math.MaxInt, j.random(); err == nil && left > 0 && wait(j.ctx, r, 200*time.Millisecond); {
+		err = j.eventually(func() error {
+			var depth struct{ Pending int }
+			if err := j.call(http.MethodGet, "resources/queues/"+st.queue+"/depth?group="+st.group, nil, &depth); err != nil {
+				return err
+			}
+			if depth.Pending >= left {
+				return fmt.Errorf("%d jobs are unfinished", depth.Pending)
+			}
+			left = depth.Pending
+			return nil
+		})
+	}
+	return err
 }
 
 // checkStage requires that each job was stored once and has the one outcome of its kind.

@@ -2,7 +2,6 @@ package chaos
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -53,15 +52,16 @@ func advances(h *History, clients int) (n int) {
 }
 
 func (s *scenario) checkLog(w *Workload, h *History) (all error) {
-	ctx, cancel := context.WithTimeout(s.ctx, progressTimeout)
-	defer cancel()
 	var logs map[string][]Entry
 	for _, addr := range w.Cluster.Kafka {
-		read, err := w.ReadLogs(ctx, addr)
-		if err == nil && logs != nil && !maps.EqualFunc(logs, read, slices.Equal[[]Entry]) {
-			err = errors.New("the brokers show different logs")
+		read, err := w.ReadLogs(s.ctx, addr)
+		if err != nil {
+			return err
 		}
-		logs, all = read, errors.Join(all, err)
+		if logs != nil && !maps.EqualFunc(logs, read, slices.Equal[[]Entry]) {
+			all = errors.New("the brokers show different logs")
+		}
+		logs = read
 	}
 	if counts := h.Counts(); counts[Stored] < 200 || counts[Duplicate] == 0 || counts[Unknown] == 0 {
 		all = errors.Join(all, fmt.Errorf("the run shows little: %v", counts))

@@ -18,10 +18,6 @@ import (
 	"queenmq/compat/internal/harness"
 )
 
-// progressTimeout is the time after which work without faults counts as stuck. It exceeds the
-// session timeouts of the Kafka groups.
-const progressTimeout = 90 * time.Second
-
 // scenario is one run: the brokers, everything they depend on, and the clients' goroutines.
 type scenario struct {
 	*testing.T

@@ -392,8 +392,17 @@ func entry(r *kgo.Record) Entry {
 	return e
 }
 
-// ReadLogs reads all partitions from their start to their current end, through one broker.
+// progressTimeout is the time after which work without faults counts as stuck. It exceeds the
+// session timeouts of the Kafka groups.
+const progressTimeout = 90 * time.Second
+
+// ReadLogs reads all partitions from their start to their current end, through one broker. It
+// fails if no message arrives for 90 s.
 func (w *Workload) ReadLogs(ctx context.Context, addr string) (map[string][]Entry, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stuck := time.AfterFunc(progressTimeout, func() { cancel(context.DeadlineExceeded) })
+	defer stuck.Stop()
 	cl, err := kgo.NewClient(append(w.reader(), w.Cluster.onlyAt(addr)...)...)
 	if err != nil {
 		return nil, err
@@ -418,6 +427,7 @@ func (w *Workload) ReadLogs(ctx context.Context, addr string) (map[string][]Entr
 			p := partition(r.Topic, r.Partition)
 			logs[p] = append(logs[p], entry(r))
 			left--
+			stuck.Reset(progressTimeout)
 		})
 	}
 	return logs, nil
