@@ -4,6 +4,8 @@ import (
 	"context"
 	_ "embed"
 	"errors"
+	"math"
+	"slices"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
@@ -69,6 +71,10 @@ func (db *DB) VerifyObject(ctx context.Context, in objects.Store, id uuid.UUID, 
 		if err != nil || len(rows) == 0 {
 			return err
 		}
+		if intact(ctx, in, id, rows) {
+			after = rows[len(rows)-1]
+			continue
+		}
 		for _, after = range rows {
 			data, err := ReadReferenced(ctx, in, after.Data)
 			if errors.Is(err, ErrObjectDamaged) {
@@ -79,4 +85,32 @@ func (db *DB) VerifyObject(ctx context.Context, in objects.Store, id uuid.UUID, 
 			Recycle(data)
 		}
 	}
+}
+
+// auditReadMax limits the range that is read for several segments at once.
+const auditReadMax = 8 << 20
+
+// intact checks neighboring segments with one read. If it returns false, they must be read one by one.
+func intact(ctx context.Context, in objects.Store, id uuid.UUID, rows []ObjectSegment) bool {
+	var all References
+	extent := Extent{Object: id, From: math.MaxInt64}
+	for _, row := range rows {
+		refs, err := DecodeReferences(row.Data)
+		if err != nil || refs[0].Object != id {
+			return false
+		}
+		all = append(all, refs...)
+		extent.From, extent.To = min(extent.From, refs.Extent().From), max(extent.To, refs.Extent().To)
+	}
+	if extent.To-extent.From > auditReadMax {
+		return false
+	}
+	data, err := extent.Read(ctx, in)
+	if err != nil {
+		return false
+	}
+	defer Recycle(data)
+	return !slices.ContainsFunc(all, func(r Reference) bool {
+		return Checksum(data[r.Position-extent.From:][:r.Length]) != r.Checksum
+	})
 }

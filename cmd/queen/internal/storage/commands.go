@@ -1,9 +1,13 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/cmd/queen/internal/database"
@@ -102,11 +106,17 @@ func (c *statusCommand) Run(env *command.Env) error {
 
 type verifyCommand struct{ target }
 
+// verifiers is the number of objects that are read at a time.
+const verifiers = 8
+
 func (c *verifyCommand) Run(env *command.Env) error {
 	return c.with(env, func(s session) error {
 		var checked total
+		var mu sync.Mutex // guards damaged and the output
 		damaged := 0
 		report := func(row store.ObjectSegment, cause error) {
+			mu.Lock()
+			defer mu.Unlock()
 			damaged++
 			place := fmt.Sprintf("partition id %d", row.Partition)
 			if queue, name, _, err := s.db.PartitionPlace(env.Ctx, row.Partition); err == nil {
@@ -117,13 +127,16 @@ func (c *verifyCommand) Run(env *command.Env) error {
 			}
 			fmt.Fprintf(env.Stdout, "%s, segment ending at offset %d: %v\n", place, row.End, cause)
 		}
-		err := s.db.EachObject(env.Ctx, func(o store.ObjectRow) error {
-			if o.LiveBytes == 0 {
-				return nil
+		readers, ctx := errgroup.WithContext(env.Ctx)
+		readers.SetLimit(verifiers)
+		listErr := s.db.EachObject(ctx, func(o store.ObjectRow) error {
+			if o.LiveBytes > 0 {
+				checked.add(o.LiveBytes)
+				readers.Go(func() error { return s.db.VerifyObject(ctx, s.objects, o.ID, report) })
 			}
-			checked.add(o.LiveBytes)
-			return s.db.VerifyObject(env.Ctx, s.objects, o.ID, report)
+			return ctx.Err()
 		})
+		err := cmp.Or(readers.Wait(), listErr)
 		if err != nil {
 			return err
 		}

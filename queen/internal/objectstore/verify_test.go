@@ -1,0 +1,49 @@
+package objectstore_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+
+	"github.com/google/uuid"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/store"
+)
+
+func TestVerifyReadsAnIntactObjectOnceAndNamesTheDamagedSegment(t *testing.T) {
+	t.Parallel()
+	f := open(t, false)
+	var msgs []queen.Message
+	for partition := range 5 {
+		msgs = append(msgs, enginetest.Msg("q", fmt.Sprint(partition), "a", "value"))
+	}
+	for _, p := range f.Push(t.Context(), msgs) {
+		f.Must(p.Err)
+	}
+	var reads atomic.Int64
+	f.onRead.Store(new(hook(func(context.Context) error { reads.Add(1); return nil })))
+	files := f.files()
+	verify := func() (damaged int) {
+		for _, file := range files {
+			f.Must(f.DB.VerifyObject(t.Context(), f.remote, uuid.MustParse(filepath.Base(file)), func(store.ObjectSegment, error) { damaged++ }))
+		}
+		return damaged
+	}
+	if damaged := verify(); damaged != 0 || len(files) >= len(msgs) || reads.Load() != int64(len(files)) {
+		t.Errorf("%d reads of %d objects found %d damaged segments", reads.Load(), len(files), damaged)
+	}
+
+	data, err := os.ReadFile(files[0])
+	f.Must(err)
+	data[len(data)-1]++
+	f.Must(errors.Join(os.Chmod(files[0], 0o600), os.WriteFile(files[0], data, 0o600)))
+	if damaged := verify(); damaged != 1 {
+		t.Errorf("one changed byte damaged %d segments", damaged)
+	}
+}
