@@ -126,6 +126,10 @@ func TestAFormerPrimaryCallsNoOffsetOutOfRange(t *testing.T) {
 	setStandby("promoted")
 	defer setStandby("") // so that the engine can close after a failure
 	await(queen.ErrUnavailable)
+	later := queen.EpochQuery{Partition: enginetest.At("q", 0), CurrentEpoch: -1, Epoch: e.DB.Incarnation().Epoch + 1}
+	if got, err := e.EpochEnds(t.Context(), []queen.EpochQuery{later}); err != nil || !errors.Is(got[0].Err, queen.ErrUnavailable) {
+		t.Errorf("the end of a later epoch: %+v, %v", got, err)
+	}
 	if got := enginetest.FetchAll(t, e, "q", queen.DefaultPartition); len(got) != 1 {
 		t.Errorf("a read within the log returned %d messages", len(got))
 	}

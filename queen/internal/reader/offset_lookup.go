@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
@@ -139,7 +140,8 @@ func (rd *Reader) OffsetAt(ctx context.Context, p *catalog.Partition, at int64, 
 // query.
 func (rd *Reader) EpochEnds(ctx context.Context, qs []EpochQuery) ([]EpochResult, error) {
 	rd.syncEpoch()
-	out := make([]EpochResult, len(qs))
+	out, current := make([]EpochResult, len(qs)), rd.db.Incarnation().Epoch
+	confirm := sync.OnceValue(func() error { return rd.confirmPrimary(ctx, current) })
 	resolver := rd.catalog.Resolver(len(qs), func(i int) model.QueueRef { return qs[i].Partition.Queue })
 	for i, q := range qs {
 		out[i].End = EpochEnd{Epoch: -1, EndOffset: -1}
@@ -151,7 +153,10 @@ func (rd *Reader) EpochEnds(ctx context.Context, qs []EpochQuery) ([]EpochResult
 			out[i].Err = err
 			continue
 		}
-		if q.Epoch < 0 || q.Epoch > rd.db.Incarnation().Epoch {
+		if q.Epoch > current {
+			out[i].Err = confirm()
+		}
+		if q.Epoch < 0 || q.Epoch > current {
 			continue // an unknown epoch yields -1, as in Kafka
 		}
 		end, ok, err := rd.epochEnd(ctx, p, q.Epoch)
