@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -38,6 +39,7 @@ type Cluster struct {
 
 	templates    string            // the directory of the configuration files
 	vars         map[string]string // the placeholders that are the same on all hosts
+	lock         net.Listener      // an abstract socket, which ends with this process
 	ca           *authority
 	client       *http.Client
 	proxy, store *host
@@ -49,11 +51,16 @@ func Start(ctx context.Context, cfg Config) (*Cluster, error) {
 	if runtime.GOOS != "linux" {
 		return nil, errors.New("the reference cluster needs Linux, where every address in 127.0.0.0/8 is local")
 	}
+	// SeaweedFS names sockets in /tmp after its ports alone, so two stores would join each other.
+	lock, err := new(net.ListenConfig).Listen(ctx, "unix", "@queen-cluster")
+	if err != nil {
+		return nil, fmt.Errorf("only one reference cluster can run on a machine; stop the other make cluster or make cluster-test: %w", err)
+	}
 	dir, err := os.MkdirTemp("", "queen-cluster-")
 	if err != nil {
-		return nil, err
+		return nil, errors.Join(err, lock.Close())
 	}
-	c := &Cluster{Dir: dir}
+	c := &Cluster{Dir: dir, lock: lock}
 	if err = c.configure(ctx, cfg.Network); err == nil {
 		err = c.start(ctx, cfg.Program)
 	}
@@ -161,11 +168,12 @@ func (c *Cluster) ClientEnv() []string {
 
 // Stop ends all processes, and keeps the files. It reports a broker that does not exit cleanly.
 func (c *Cluster) Stop() error {
-	err := errors.Join(c.StopBrokers(), each(c.Databases, (*Database).Kill))
+	err := errors.Join(c.StopBrokers(), each(c.Databases, (*Database).stop))
 	c.KillEtcd()
 	for _, d := range c.services {
 		d.kill()
 	}
+	_ = c.lock.Close() // Stop may be called twice
 	return err
 }
 

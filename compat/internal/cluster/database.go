@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 )
 
 // Database is a host with Patroni and PostgreSQL.
@@ -68,13 +69,27 @@ func (d *Database) Kill() error {
 	processes := d.postgresProcesses()
 	signalAll(processes, syscall.SIGKILL)
 	d.patroni.kill()
-	return await(context.Background(), "the end of PostgreSQL on "+d.Name, func(context.Context) error { //nolint:forbidigo // cleanup must finish
-		if left := d.postgresProcesses(); len(left) > 0 {
-			signalAll(left, syscall.SIGKILL)
-			return fmt.Errorf("processes %v are left", left)
-		}
-		return nil
+	return await(context.Background(), "the end of PostgreSQL on "+d.Name, func(ctx context.Context) error { //nolint:forbidigo // cleanup must finish
+		signalAll(d.postgresProcesses(), syscall.SIGKILL)
+		return d.postgresEnded(ctx)
 	})
+}
+
+// stop ends the host with PostgreSQL's immediate shutdown, which unlike Kill frees its shared memory.
+func (d *Database) stop() error {
+	d.patroni.kill()
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second) //nolint:forbidigo // cleanup must finish
+	defer cancel()
+	signalAll(d.postgresProcesses(), syscall.SIGQUIT)
+	_ = await(ctx, "the shutdown of PostgreSQL", d.postgresEnded) // Kill ends the rest
+	return d.Kill()
+}
+
+func (d *Database) postgresEnded(context.Context) error {
+	if left := d.postgresProcesses(); len(left) > 0 {
+		return fmt.Errorf("processes %v are left", left)
+	}
+	return nil
 }
 
 // Freeze suspends all processes of the host. Their connections stay open.

@@ -14,7 +14,7 @@ func (c *Cluster) startStore(ctx context.Context) error {
 	if err := errors.Join(h.create(), h.render("seaweedfs.conf", "seaweedfs.json")); err != nil {
 		return err
 	}
-	d, err := h.start("seaweedfs", nil, "weed", "server", "-options="+h.path("seaweedfs.conf"))
+	d, err := h.start("seaweedfs", []string{"TMPDIR=" + h.dir}, "weed", "server", "-options="+h.path("seaweedfs.conf"))
 	if err != nil {
 		return err
 	}
@@ -25,7 +25,7 @@ func (c *Cluster) startStore(ctx context.Context) error {
 			return err
 		}
 		defer conn.Close()
-		shell := h.command(ctx, nil, "weed", "shell", "-master="+h.Address+":9333", "-filer="+h.Address+":8888")
+		shell := h.command(ctx, []string{"TMPDIR=" + h.dir}, "weed", "shell", "-master="+h.Address+":9333", "-filer="+h.Address+":8888")
 		shell.Stdin = strings.NewReader("s3.bucket.create -name records\ns3.bucket.create -name backups\n")
 		out, err := output(shell)
 		if err == nil && strings.Count(out, "created bucket") != 2 {
