@@ -162,7 +162,8 @@ func explainRefusal(refusal *client.Error, response []byte) error {
 	case refusal.Message == "" && bytes.Contains(response, []byte("HTTP request to an HTTPS server")):
 		return errors.New("the broker uses TLS on this port; start --url with https://")
 	case refusal.Message == "" && refusal.Status >= http.StatusBadGateway && refusal.Status <= http.StatusGatewayTimeout:
-		return command.Exit(command.ExitRetry, fmt.Errorf("%w from a proxy, which got no response from a broker; %s", refusal, fixes["outcome_unknown"]))
+		const fix = "check that a broker is running, and retry the command; a write may have taken effect, so repeat a push with the same --id"
+		return command.Exit(command.ExitRetry, fmt.Errorf("%w from a proxy, which got no response from a broker; %s", refusal, fix))
 	case refusal.Message == "":
 		return fmt.Errorf("%w; check that --url points to a broker's HTTP API", refusal)
 	}
