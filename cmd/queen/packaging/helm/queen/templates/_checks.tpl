@@ -37,7 +37,8 @@
     {{- $problems = append $problems "external.host needs encryption: set tls.enabled=true" }}
   {{- end }}
 {{- end }}
-{{- if or (hasKey $v.podLabels "app.kubernetes.io/name") (hasKey $v.podLabels "app.kubernetes.io/instance") }}
+{{- $labels := default dict $v.podLabels }}
+{{- if or (hasKey $labels "app.kubernetes.io/name") (hasKey $labels "app.kubernetes.io/instance") }}
   {{- $problems = append $problems "remove app.kubernetes.io/name and app.kubernetes.io/instance from podLabels: the Services select by them" }}
 {{- end }}
 

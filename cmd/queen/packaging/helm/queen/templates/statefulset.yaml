@@ -25,8 +25,8 @@ spec:
     matchLabels: {{- include "queen.selector" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- merge (dict) $v.podLabels (include "queen.labels" . | fromYaml) | toYaml | nindent 8 }}
-      annotations: {{- merge (dict) $v.podAnnotations (dict "prometheus.io/scrape" "true" "prometheus.io/port" "9633") | toYaml | nindent 8 }}
+      labels: {{- merge (dict) (default dict $v.podLabels) (include "queen.labels" . | fromYaml) | toYaml | nindent 8 }}
+      annotations: {{- merge (dict) (default dict $v.podAnnotations) (dict "prometheus.io/scrape" "true" "prometheus.io/port" "9633") | toYaml | nindent 8 }}
     spec:
       terminationGracePeriodSeconds: {{ add $hook $shutdown 5 }}
       automountServiceAccountToken: false
