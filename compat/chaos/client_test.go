@@ -54,9 +54,9 @@ func callJSON(ctx context.Context, method string, n *Node, path string, body, re
 
 func (s *scenario) anyNode(r *rand.Rand) *Node { return s.site.Nodes[r.IntN(len(s.site.Nodes))] }
 
-// isRetriable is true for a broker's 503, and for the statuses with which a load balancer reports a lost response.
+// isRetriable is true for a broker's 503, and for a load balancer's reports of a lost request or response.
 func isRetriable(status int) bool {
-	return status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout
+	return status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout || status == http.StatusRequestTimeout
 }
 
 // ask retries a request at any broker while the response is lost or retriable. again
