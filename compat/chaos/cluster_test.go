@@ -101,10 +101,10 @@ func (f *failovers) failOver(cause func(primary *cluster.Database) error) (forme
 	awaitPromotion := f.watchStandbys(former)
 	f.must(cause(former))
 	p = awaitPromotion()
-	f.awaitWrites(f.probes, p.promoted)
+	f.awaitWrites(f.probes, p.committed) // an earlier response may be a late one from the former primary
 	measure := f.event + ": first write after the promotion"
 	for _, probe := range f.probes {
-		f.timings.add(measure, probe.name, probe.since(p.promoted)[0].Sub(p.promoted))
+		f.timings.add(measure, probe.name, probe.since(p.committed)[0].Sub(p.promoted))
 	}
 	f.timings.add(measure, "SQL", p.committed.Sub(p.promoted))
 	return former, p
