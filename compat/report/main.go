@@ -87,7 +87,7 @@ func run(ctx context.Context, o options) (err error) {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(os.Stdout, "%s%s\n", conditions.machine, l.caption(table{}, conditions.commit))
+	fmt.Fprintln(os.Stdout, l.caption(table{}, conditions))
 	var failures error
 	measured := 0
 	for _, t := range tables() {
@@ -106,7 +106,7 @@ func run(ctx context.Context, o options) (err error) {
 		text := formatTable(t, rows, figures)
 		fmt.Fprintf(os.Stdout, "%s:\n\n%s\n", t.name, text)
 		if o.write && err == nil {
-			failures = errors.Join(failures, writeTable(o.root, t, text+"\n"+l.caption(t, conditions.commit), conditions.machine, rows))
+			failures = errors.Join(failures, writeTable(o.root, t, text+"\n"+l.caption(t, conditions), rows))
 		}
 	}
 	if measured == 0 && failures == nil {

@@ -14,8 +14,7 @@ import (
 	"queenmq/cmd/queen/bench"
 )
 
-// conditions describes a run. Each table states its own commit and rounds, because a run may
-// measure only some tables.
+// conditions describes a run. Each table states its own, because a run may measure only some tables.
 type conditions struct{ machine, commit string }
 
 func (l *lab) conditions(ctx context.Context) (conditions, error) {
@@ -28,17 +27,17 @@ func (l *lab) conditions(ctx context.Context) (conditions, error) {
 		return conditions{}, fmt.Errorf("find the commit: %w", err)
 	}
 	version, _, _ := strings.Cut(c.PostgreSQL["server_version"], " ")
-	machine := fmt.Sprintf("The machine has %d cores (%s) and PostgreSQL %s.", c.Cores, c.Processor, version)
+	machine := fmt.Sprintf("%d cores (%s), PostgreSQL %s", c.Cores, c.Processor, version)
 	if c.Disk != nil {
-		machine += fmt.Sprintf(" Its median fsync takes %.2f ms.", c.Disk.FsyncP50MS)
+		machine += fmt.Sprintf(", median fsync %.2f ms", c.Disk.FsyncP50MS)
 	}
-	return conditions{machine + "\n", strings.TrimSpace(string(commit))}, nil
+	return conditions{machine, strings.TrimSpace(string(commit))}, nil
 }
 
 // caption returns the line below a table.
-func (l *lab) caption(t table, commit string) string {
+func (l *lab) caption(t table, c conditions) string {
 	method := cmp.Or(t.method, "ROUNDS pairs of "+l.duration.String())
-	return fmt.Sprintf("<sub>Commit %s, %s.</sub>\n", commit, strings.ReplaceAll(method, "ROUNDS", strconv.Itoa(l.rounds)))
+	return fmt.Sprintf("<sub>Commit %s, %s, on %s.</sub>\n", c.commit, strings.ReplaceAll(method, "ROUNDS", strconv.Itoa(l.rounds)), c.machine)
 }
 
 // formatTable returns a table's Markdown.
@@ -117,17 +116,14 @@ func rounded(rate float64) string {
 	return text
 }
 
-// writeTable puts a table and the machine into the page, and writes the chart if it shows any row.
-func writeTable(root string, t table, text, machine string, rows []row) error {
+// writeTable puts a table into the page, and writes the chart if it shows any row.
+func writeTable(root string, t table, text string, rows []row) error {
 	path := filepath.Join(root, "docs", "performance.md")
 	old, err := os.ReadFile(path)
 	if err != nil {
 		return err
 	}
 	page, err := replaceGenerated(string(old), t.name, text)
-	if err == nil {
-		page, err = replaceGenerated(page, "conditions", machine)
-	}
 	if err == nil {
 		err = os.WriteFile(path, []byte(page), 0o644)
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,15 +19,15 @@ func TestThePageHasAPlaceForEachTableAndNoOther(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := "conditions"
+	var want []string
 	for _, table := range tables() {
-		want += " " + table.name
+		want = append(want, table.name)
 	}
 	var got []string
 	for _, m := range regexp.MustCompile(`<!-- generated: (\w+) -->`).FindAllSubmatch(page, -1) {
 		got = append(got, string(m[1]))
 	}
-	if strings.Join(got, " ") != want {
+	if !slices.Equal(got, want) {
 		t.Errorf("the page has %v, want %s", got, want)
 	}
 }
@@ -34,7 +35,7 @@ func TestThePageHasAPlaceForEachTableAndNoOther(t *testing.T) {
 func TestATableIsWrittenBetweenItsMarkers(t *testing.T) {
 	root := t.TempDir()
 	path := filepath.Join(root, "docs", "performance.md")
-	const page = "<!-- generated: conditions -->\n<!-- /generated -->\ntext\n<!-- generated: small -->\nold\n<!-- /generated -->\n"
+	const page = "text\n<!-- generated: small -->\nold\n<!-- /generated -->\n"
 	if err := os.MkdirAll(filepath.Join(root, "docs", "images"), 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -48,14 +49,11 @@ func TestATableIsWrittenBetweenItsMarkers(t *testing.T) {
 	}}
 	small := table{name: "small"}
 	rows := []row{{comparison: comparison{name: "a < b", against: riverPeer, records: 10, chart: true}, result: measured}}
-	if err := writeTable(root, small, formatTable(small, rows, nil), "machine\n", rows); err != nil {
+	if err := writeTable(root, small, formatTable(small, rows, nil), rows); err != nil {
 		t.Fatal(err)
 	}
 	got, _ := os.ReadFile(path)
-	if want := `<!-- generated: conditions -->
-machine
-<!-- /generated -->
-text
+	if want := `text
 <!-- generated: small -->
 | Load | Queen | Against | Ratio | Peak RSS |
 |---|---:|---|---:|---:|
@@ -68,7 +66,7 @@ text
 	if svg, _ := os.ReadFile(filepath.Join(root, "docs", "images", "performance.svg")); !strings.Contains(string(svg), `a &lt; b (River)</text><rect x="620" y="60" width="50"`) {
 		t.Errorf("the chart is\n%s", svg)
 	}
-	if err := writeTable(root, table{name: "other"}, "", "", nil); err == nil {
+	if err := writeTable(root, table{name: "other"}, "", nil); err == nil {
 		t.Error("a table without markers was accepted")
 	}
 }

@@ -33,7 +33,7 @@ func tables() []table {
 		{name: "merging", program: mergedReads},
 		{name: "outbox", program: outbox},
 		{name: "mirror", program: mirroring, method: "ROUNDS pairs"},
-		{name: "failover", program: failovers, method: "ROUNDS rounds"},
+		{name: "failover", program: failovers, method: "ROUNDS of each event"},
 		{name: "scaling", program: scaling},
 		{name: "empty", program: emptyPartitions, method: "one attempt", columns: []string{"10,000 partitions", "1,000,000 partitions"}},
 	}
