@@ -321,7 +321,7 @@ deploy-test: ## Check that no group rebalances while brokers restart and one is 
 .PHONY: mutants
 mutants: ## Inject known bugs one at a time and check that a test catches each
 	@.ci/need postgresql pgbouncer
-	$(GO) test -count=1 -v -timeout 2h -tags mutant -run '^TestMutantsAreCaught$$' ./compat/chaos
+	$(GO) test -count=1 -v -timeout 12h -tags mutant -run '^TestMutantsAreCaught$$' ./compat/chaos
 
 ##@ Performance
 

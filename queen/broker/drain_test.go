@@ -32,6 +32,7 @@ func TestAStoppingBrokerServesUntilItsLoadBalancerHasNoticed(t *testing.T) {
 		check(t, err)
 		return strings.HasPrefix(got, "503")
 	})
+	waitUntil(func() bool { return len(last.Engine().Cluster().Brokers) == 1 }) // without a drain, the ports close now
 	wantBody(t, url+"/livez", "200 OK")
 	res, err := http.Post(url+"/api/v1/push", "application/json", strings.NewReader(`{"items":[{"queue":"q","payload":1}]}`))
 	check(t, err)
