@@ -137,6 +137,9 @@ func (s *scenario) finish(running []workload) {
 	s.endInput()
 	for _, w := range running {
 		summary, err := w.check()
+		if err != nil && s.ctx.Err() != nil {
+			s.Fatalf("%s: the run reached its time limit before this check ended: %v", w.name, err)
+		}
 		s.report(w.name, err)
 		s.Logf("%s: %s", w.name, summary)
 	}

@@ -73,10 +73,14 @@ func (s *scenario) checkUnreadablePartition(topic string) error {
 	readers := s.readersAt(reader, topic)
 	delayed := s.eachEventually(readers, func(read readFunc) error {
 		fresh, err := s.push(topic, "1", "fresh")
-		if began := time.Now(); err == nil && (!read()[fresh] || time.Since(began) > promptly) {
-			err = errors.New("partition 1 waits for partition 0")
+		if err != nil {
+			return err
 		}
-		return err
+		began := time.Now()
+		if delivered, took := read()[fresh], time.Since(began); !delivered || took > promptly {
+			return fmt.Errorf("partition 1 waits for partition 0: the last read took %s, and delivered the new message: %t", took, delivered)
+		}
+		return nil
 	})
 	if s.bucket.unreadable.Store(nil); s.bucket.hung.Load() == 0 {
 		return errors.New("no read of the object hung")
