@@ -34,7 +34,6 @@ func TestClusterRecoversToAPointInTime(t *testing.T) {
 	for _, mode := range storageModes {
 		s.createTopic(mode, 1, fields{"queen.storage": mode, "queen.dedup.window.seconds": "86400"}, nil)
 	}
-	r.checkConsoleLogin()
 	r.startWriter()
 	r.pushRange(0, 20)
 	s.must(r.cluster.Backup(s.ctx))

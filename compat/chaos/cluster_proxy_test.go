@@ -1,0 +1,93 @@
+//go:build cluster
+
+package chaos
+
+import (
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/cookiejar"
+	"net/url"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"queenmq/compat/internal/cluster"
+)
+
+var csrfField = regexp.MustCompile(`name="csrf" value="([^"]+)"`)
+
+func TestClusterProxyServesWithAndWithoutPostgreSQL(t *testing.T) {
+	s := newScenario(t, plan{span: time.Minute}, 1)
+	r := openReference(s, cluster.Program{Binary: s.binary})
+	checkSession := r.logInToConsole()
+	checkSession()
+
+	for _, d := range r.cluster.Databases {
+		s.must(d.Kill())
+	}
+	s.must(s.eventually(r.noBrokerIsReady))
+	const longerThanHAProxyNeeds = 5 * time.Second
+	select {
+	case <-time.After(longerThanHAProxyNeeds):
+	case <-s.ctx.Done():
+	}
+	conn, err := (&tls.Dialer{Config: r.cluster.Admin.TLS.Clone()}).DialContext(s.ctx, "tcp", r.cluster.Kafka)
+	if s.report("reach a broker at the bootstrap address", err); err == nil {
+		s.must(conn.Close())
+	}
+	checkSession()
+
+	for _, d := range r.cluster.Databases {
+		s.must(d.Start())
+	}
+	r.primary()
+}
+
+// noBrokerIsReady asks each broker, past the proxy.
+func (r *reference) noBrokerIsReady() error {
+	client := &http.Client{Transport: &http.Transport{TLSClientConfig: r.cluster.Admin.TLS.Clone(), DisableKeepAlives: true}}
+	for _, b := range r.cluster.Brokers {
+		req, err := http.NewRequestWithContext(r.ctx, http.MethodGet, "https://"+b.HTTP+"/readyz", nil)
+		r.must(err)
+		resp, err := client.Do(req)
+		r.must(err)
+		if r.must(resp.Body.Close()); resp.StatusCode != http.StatusServiceUnavailable {
+			return fmt.Errorf("/readyz of %s has status %d", b.Name, resp.StatusCode)
+		}
+	}
+	return nil
+}
+
+// logInToConsole returns a check that the login lasts behind the proxy, although one broker holds the session.
+func (r *reference) logInToConsole() (check func()) {
+	jar, err := cookiejar.New(nil)
+	r.must(err)
+	browser := &http.Client{Jar: jar, Transport: &http.Transport{TLSClientConfig: r.cluster.Admin.TLS.Clone(), DisableKeepAlives: true}}
+	console := "https://" + r.cluster.HTTP + "/console/"
+	open := func(method, page string, form url.Values) (path string, body []byte) {
+		req, err := http.NewRequestWithContext(r.ctx, method, console+page, strings.NewReader(form.Encode()))
+		r.must(err)
+		req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+		resp, err := browser.Do(req)
+		r.must(err)
+		body, err = io.ReadAll(resp.Body)
+		r.must(err, resp.Body.Close())
+		return resp.Request.URL.Path, body
+	}
+	_, page := open(http.MethodGet, "login", nil)
+	token := csrfField.FindSubmatch(page)
+	if token == nil {
+		r.Fatalf("the login page has no CSRF token:\n%s", page)
+	}
+	open(http.MethodPost, "login", url.Values{"csrf": {string(token[1])}, "user": {r.cluster.Admin.User}, "password": {r.cluster.Admin.Password}})
+	return func() {
+		for i := range r.cluster.Brokers {
+			if path, _ := open(http.MethodGet, "", nil); path != "/console/" {
+				r.Errorf("request %d after the login ended at %s", i+1, path)
+			}
+		}
+	}
+}
