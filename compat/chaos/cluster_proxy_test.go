@@ -29,11 +29,7 @@ func TestClusterProxyServesWithAndWithoutPostgreSQL(t *testing.T) {
 		s.must(d.Kill())
 	}
 	s.must(s.eventually(r.noBrokerIsReady))
-	const longerThanHAProxyNeeds = 5 * time.Second
-	select {
-	case <-time.After(longerThanHAProxyNeeds):
-	case <-s.ctx.Done():
-	}
+	s.must(s.eventually(r.proxyHasNoReadyBroker))
 	conn, err := (&tls.Dialer{Config: r.cluster.Admin.TLS.Clone()}).DialContext(s.ctx, "tcp", r.cluster.Kafka)
 	if s.report("reach a broker at the bootstrap address", err); err == nil {
 		s.must(conn.Close())
@@ -56,6 +52,19 @@ func (r *reference) noBrokerIsReady() error {
 		r.must(err)
 		if r.must(resp.Body.Close()); resp.StatusCode != http.StatusServiceUnavailable {
 			return fmt.Errorf("/readyz of %s has status %d", b.Name, resp.StatusCode)
+		}
+	}
+	return nil
+}
+
+// proxyHasNoReadyBroker reads the last state of each server from HAProxy's log.
+func (r *reference) proxyHasNoReadyBroker() error {
+	log, err := r.cluster.ProxyLog()
+	r.must(err)
+	for _, b := range r.cluster.Brokers {
+		server := "Server ready/" + b.Name
+		if strings.LastIndex(log, server+" is DOWN") <= strings.LastIndex(log, server+" is UP") {
+			return fmt.Errorf("HAProxy takes %s for ready", b.Name)
 		}
 	}
 	return nil

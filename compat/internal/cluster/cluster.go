@@ -149,6 +149,12 @@ func (c *Cluster) startProxy(ctx context.Context) error {
 	})
 }
 
+// ProxyLog returns the output of HAProxy.
+func (c *Cluster) ProxyLog() (string, error) {
+	log, err := os.ReadFile(c.proxy.path("haproxy.log"))
+	return string(log), err
+}
+
 // CAFile returns the file with the certificate of the authority that signed all others.
 func (c *Cluster) CAFile() string { return filepath.Join(c.Dir, "ca.crt") }
 
