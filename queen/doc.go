@@ -38,5 +38,5 @@
 // directory internal, and the types here are aliases of theirs. The comment of each
 // alias lists its fields and methods; make golden writes these lists. Start with
 // internal/writer for the write path and internal/reader for the read path.
-// docs/architecture.md describes all of them.
+// docs/architecture.md describes how they work together.
 package queen
