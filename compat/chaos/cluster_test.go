@@ -64,7 +64,8 @@ func TestClusterSurvivesAnUpgradeAndFailovers(t *testing.T) {
 		f.step("Frozen primary", f.freezePrimary)
 		f.step("Frozen Patroni", f.freezePatroni)
 		f.step("Loss of etcd", f.loseEtcd)
-		f.step("Killed synchronous standby", f.killStandby)
+		f.step("Killed standby", f.killStandby)
+		f.step("Frozen standby", f.freezeStandby)
 		f.step("Killed broker", f.killBroker)
 	}
 	s.finish(f.running)
@@ -159,13 +160,27 @@ func (f *failovers) loseEtcd() {
 	}
 }
 
-func (f *failovers) killStandby() {
-	_, standby, err := f.cluster.Roles(f.ctx)
+func (f *failovers) anyStandby() *cluster.Database {
+	_, standbys, err := f.cluster.Roles(f.ctx)
 	f.must(err)
+	return standbys[f.random().IntN(len(standbys))]
+}
+
+func (f *failovers) killStandby() {
+	standby := f.anyStandby()
 	f.must(standby.Kill())
 	f.awaitWrites(f.probes, time.Now())
 	f.awaitProgress(f.running)
 	f.must(standby.Start())
+}
+
+// freezeStandby leaves the standby's connection open, so commits wait until Patroni has given it up.
+func (f *failovers) freezeStandby() {
+	standby := f.anyStandby()
+	standby.Freeze()
+	f.awaitWrites(f.probes, time.Now())
+	f.awaitProgress(f.running)
+	standby.Thaw()
 }
 
 func (f *failovers) killBroker() {

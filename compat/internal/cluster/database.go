@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/jackc/pgx/v5"
 )
 
 // Database is a host with Patroni and PostgreSQL.
@@ -101,7 +103,21 @@ func (d *Database) Freeze() {
 // FreezePatroni suspends only Patroni, so that PostgreSQL keeps its role.
 func (d *Database) FreezePatroni() { d.patroni.signal(syscall.SIGSTOP) }
 
-// Thaw ends Freeze and FreezePatroni.
+// FreezeReplication suspends the process that sends WAL to a standby.
+func (d *Database) FreezeReplication(ctx context.Context, to *Database) error {
+	conn, err := pgx.Connect(ctx, d.URL())
+	if err != nil {
+		return err
+	}
+	defer conn.Close(ctx)
+	var pid int
+	if err := conn.QueryRow(ctx, `SELECT pid FROM pg_stat_replication WHERE application_name = $1`, to.Name).Scan(&pid); err != nil {
+		return fmt.Errorf("find the WAL sender for %s: %w", to.Name, err)
+	}
+	return syscall.Kill(pid, syscall.SIGSTOP)
+}
+
+// Thaw resumes all suspended processes.
 func (d *Database) Thaw() { d.signal(syscall.SIGCONT) }
 
 func (d *Database) signal(s syscall.Signal) {

@@ -45,7 +45,7 @@ func (c *Cluster) request(ctx context.Context, method, url string, body, respons
 func (d *Database) api(path string) string { return "https://" + d.Address + ":8008/" + path }
 
 // AwaitHealthy returns the primary once the cluster can survive its loss: both standbys stream
-// from it, and Patroni has recorded the synchronous one.
+// from it, and Patroni has recorded them as synchronous.
 func (c *Cluster) AwaitHealthy(ctx context.Context) (primary *Database, _ error) {
 	var servers []*daemon
 	for i, d := range c.Databases {
@@ -58,8 +58,8 @@ func (c *Cluster) AwaitHealthy(ctx context.Context) (primary *Database, _ error)
 	return primary, err
 }
 
-// Roles returns the primary and the synchronous standby. It fails unless the cluster is healthy.
-func (c *Cluster) Roles(ctx context.Context) (primary, synchronous *Database, _ error) {
+// Roles returns the primary and the two standbys. It fails unless the cluster is healthy.
+func (c *Cluster) Roles(ctx context.Context) (primary *Database, standbys []*Database, _ error) {
 	type member struct{ Name, Role string }
 	var state struct{ Members []member }
 	if err := c.request(ctx, http.MethodGet, c.Databases[0].api("cluster"), nil, &state); err != nil {
@@ -70,10 +70,10 @@ func (c *Cluster) Roles(ctx context.Context) (primary, synchronous *Database, _ 
 		case slices.Contains(state.Members, member{d.Name, "leader"}):
 			primary = d
 		case slices.Contains(state.Members, member{d.Name, "sync_standby"}):
-			synchronous = d
+			standbys = append(standbys, d)
 		}
 	}
-	if primary == nil || synchronous == nil {
+	if primary == nil || len(standbys) != 2 {
 		return nil, nil, fmt.Errorf("Patroni has the members %v", state.Members)
 	}
 	conn, err := pgx.Connect(ctx, primary.URL())
@@ -81,20 +81,39 @@ func (c *Cluster) Roles(ctx context.Context) (primary, synchronous *Database, _ 
 		return nil, nil, err
 	}
 	defer conn.Close(ctx)
-	var standbys []string
+	var streaming []string
 	err = conn.QueryRow(ctx, `SELECT ARRAY(SELECT application_name FROM pg_stat_replication
-		WHERE state = 'streaming' AND NOT pg_is_in_recovery() ORDER BY sync_state = 'sync' DESC)`).Scan(&standbys)
-	if err == nil && (len(standbys) != 2 || standbys[0] != synchronous.Name) {
-		err = fmt.Errorf("the standbys %v are streaming, and Patroni has the members %v", standbys, state.Members)
+		WHERE state = 'streaming' AND sync_state = 'sync' AND NOT pg_is_in_recovery())`).Scan(&streaming)
+	if err == nil && len(streaming) != len(standbys) {
+		err = fmt.Errorf("the standbys %v are streaming synchronously, and Patroni has the members %v", streaming, state.Members)
 	}
-	return primary, synchronous, err
+	return primary, standbys, err
 }
 
-// Switchover makes the synchronous standby the primary, like patronictl switchover.
+// Lag returns by how many bytes of WAL a standby is behind the primary, as recorded in etcd.
+func (d *Database) Lag(ctx context.Context) (int64, error) {
+	var state struct {
+		Members []struct {
+			Name string
+			Lag  any // a number, or "unknown"
+		}
+	}
+	if err := d.cluster.request(ctx, http.MethodGet, d.api("cluster"), nil, &state); err != nil {
+		return 0, err
+	}
+	for _, m := range state.Members {
+		if lag, known := m.Lag.(float64); known && m.Name == d.Name {
+			return int64(lag), nil
+		}
+	}
+	return 0, fmt.Errorf("the lag of %s is unknown: Patroni has the members %v", d.Name, state.Members)
+}
+
+// Switchover makes a standby the primary, like patronictl switchover.
 func (c *Cluster) Switchover(ctx context.Context) error {
-	primary, synchronous, err := c.Roles(ctx)
+	primary, standbys, err := c.Roles(ctx)
 	if err != nil {
 		return errors.Join(errors.New("the cluster is not healthy"), err)
 	}
-	return c.request(ctx, http.MethodPost, primary.api("switchover"), map[string]string{"leader": primary.Name, "candidate": synchronous.Name}, nil)
+	return c.request(ctx, http.MethodPost, primary.api("switchover"), map[string]string{"leader": primary.Name, "candidate": standbys[0].Name}, nil)
 }
