@@ -64,8 +64,7 @@ func TestClusterSurvivesAnUpgradeAndFailovers(t *testing.T) {
 		f.step("Frozen primary", f.freezePrimary)
 		f.step("Frozen Patroni", f.freezePatroni)
 		f.step("Loss of etcd", f.loseEtcd)
-		f.step("Killed standby", f.killStandby)
-		f.step("Frozen standby", f.freezeStandby)
+		f.step("Killed synchronous standby", f.killStandby)
 		f.step("Killed broker", f.killBroker)
 	}
 	s.finish(f.running)
@@ -160,27 +159,13 @@ func (f *failovers) loseEtcd() {
 	}
 }
 
-func (f *failovers) anyStandby() *cluster.Database {
-	_, standbys, err := f.cluster.Roles(f.ctx)
-	f.must(err)
-	return standbys[f.random().IntN(len(standbys))]
-}
-
 func (f *failovers) killStandby() {
-	standby := f.anyStandby()
+	_, standby, err := f.cluster.Roles(f.ctx)
+	f.must(err)
 	f.must(standby.Kill())
 	f.awaitWrites(f.probes, time.Now())
 	f.awaitProgress(f.running)
 	f.must(standby.Start())
-}
-
-// freezeStandby leaves the standby's connection open, so commits wait until Patroni has given it up.
-func (f *failovers) freezeStandby() {
-	standby := f.anyStandby()
-	standby.Freeze()
-	f.awaitWrites(f.probes, time.Now())
-	f.awaitProgress(f.running)
-	standby.Thaw()
 }
 
 func (f *failovers) killBroker() {

@@ -45,7 +45,7 @@ func (c *Cluster) request(ctx context.Context, method, url string, body, respons
 func (d *Database) api(path string) string { return "https://" + d.Address + ":8008/" + path }
 
 // AwaitHealthy returns the primary once the cluster can survive its loss: both standbys stream
-// from it, and Patroni has recorded them as synchronous.
+// from it, and Patroni has recorded the synchronous one.
 func (c *Cluster) AwaitHealthy(ctx context.Context) (primary *Database, _ error) {
 	var servers []*daemon
 	for i, d := range c.Databases {
@@ -58,8 +58,8 @@ func (c *Cluster) AwaitHealthy(ctx context.Context) (primary *Database, _ error)
 	return primary, err
 }
 
-// Roles returns the primary and the two standbys. It fails unless the cluster is healthy.
-func (c *Cluster) Roles(ctx context.Context) (primary *Database, standbys []*Database, _ error) {
+// Roles returns the primary and the synchronous standby. It fails unless the cluster is healthy.
+func (c *Cluster) Roles(ctx context.Context) (primary, synchronous *Database, _ error) {
 	type member struct{ Name, Role string }
 	var state struct{ Members []member }
 	if err := c.request(ctx, http.MethodGet, c.Databases[0].api("cluster"), nil, &state); err != nil {
@@ -70,10 +70,10 @@ func (c *Cluster) Roles(ctx context.Context) (primary *Database, standbys []*Dat
 		case slices.Contains(state.Members, member{d.Name, "leader"}):
 			primary = d
 		case slices.Contains(state.Members, member{d.Name, "sync_standby"}):
-			standbys = append(standbys, d)
+			synchronous = d
 		}
 	}
-	if primary == nil || len(standbys) != 2 {
+	if primary == nil || synchronous == nil {
 		return nil, nil, fmt.Errorf("Patroni has the members %v", state.Members)
 	}
 	conn, err := pgx.Connect(ctx, primary.URL())
@@ -81,13 +81,13 @@ func (c *Cluster) Roles(ctx context.Context) (primary *Database, standbys []*Dat
 		return nil, nil, err
 	}
 	defer conn.Close(ctx)
-	var streaming []string
+	var standbys []string
 	err = conn.QueryRow(ctx, `SELECT ARRAY(SELECT application_name FROM pg_stat_replication
-		WHERE state = 'streaming' AND sync_state = 'sync' AND NOT pg_is_in_recovery())`).Scan(&streaming)
-	if err == nil && len(streaming) != len(standbys) {
-		err = fmt.Errorf("the standbys %v are streaming synchronously, and Patroni has the members %v", streaming, state.Members)
+		WHERE state = 'streaming' AND NOT pg_is_in_recovery() ORDER BY sync_state = 'sync' DESC)`).Scan(&standbys)
+	if err == nil && (len(standbys) != 2 || standbys[0] != synchronous.Name) {
+		err = fmt.Errorf("the standbys %v are streaming, and Patroni has the members %v", standbys, state.Members)
 	}
-	return primary, standbys, err
+	return primary, synchronous, err
 }
 
 // Lag returns by how many bytes of WAL a standby is behind the primary, as recorded in etcd.
@@ -109,11 +109,11 @@ func (d *Database) Lag(ctx context.Context) (int64, error) {
 	return 0, fmt.Errorf("the lag of %s is unknown: Patroni has the members %v", d.Name, state.Members)
 }
 
-// Switchover makes a standby the primary, like patronictl switchover.
+// Switchover makes the synchronous standby the primary, like patronictl switchover.
 func (c *Cluster) Switchover(ctx context.Context) error {
-	primary, standbys, err := c.Roles(ctx)
+	primary, synchronous, err := c.Roles(ctx)
 	if err != nil {
 		return errors.Join(errors.New("the cluster is not healthy"), err)
 	}
-	return c.request(ctx, http.MethodPost, primary.api("switchover"), map[string]string{"leader": primary.Name, "candidate": standbys[0].Name}, nil)
+	return c.request(ctx, http.MethodPost, primary.api("switchover"), map[string]string{"leader": primary.Name, "candidate": synchronous.Name}, nil)
 }

@@ -27,13 +27,12 @@ bootstrap:
 
   # Read at the first start only. Later, use patronictl edit-config.
   dcs:
-    # A commit waits for a standby, even while there is none. Only a synchronous standby is promoted.
+    # A commit waits for a standby, even while there is none, and only that standby is promoted.
     synchronous_mode: true
     synchronous_mode_strict: true
-    # Both standbys, as long as both run. The one with more WAL is then promoted, and the other
-    # follows it at once. An asynchronous standby could be ahead, and commits would wait for its rewind.
-    synchronous_node_count: 2
-    # 1 TiB, so no limit: a synchronous standby lacks no acknowledged commit, however far it lags.
+    # Keep this at 1. With 2, Patroni 3.0.2 can block writes, or promote a standby that lacks commits.
+    synchronous_node_count: 1
+    # 1 TiB, so no limit: the synchronous standby lags only by commits that are not acknowledged.
     # With the default of 1 MiB, a crash during large writes could leave the cluster without a primary.
     maximum_lag_on_failover: 1099511627776
     # Without etcd, the primary stays writable as long as it reaches both standbys.
