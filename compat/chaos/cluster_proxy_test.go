@@ -22,6 +22,7 @@ var csrfField = regexp.MustCompile(`name="csrf" value="([^"]+)"`)
 func TestClusterProxyServesWithAndWithoutPostgreSQL(t *testing.T) {
 	s := newScenario(t, plan{span: time.Minute}, 1)
 	r := openReference(s, cluster.Program{Binary: s.binary})
+	r.awaitProxyState("UP") // the console's broker changes while others join
 	checkSession := r.logInToConsole()
 	checkSession()
 
@@ -29,7 +30,7 @@ func TestClusterProxyServesWithAndWithoutPostgreSQL(t *testing.T) {
 		s.must(d.Kill())
 	}
 	s.must(s.eventually(r.noBrokerIsReady))
-	s.must(s.eventually(r.proxyHasNoReadyBroker))
+	r.awaitProxyState("DOWN")
 	conn, err := (&tls.Dialer{Config: r.cluster.Admin.TLS.Clone()}).DialContext(s.ctx, "tcp", r.cluster.Kafka)
 	if s.report("reach a broker at the bootstrap address", err); err == nil {
 		s.must(conn.Close())
@@ -40,6 +41,8 @@ func TestClusterProxyServesWithAndWithoutPostgreSQL(t *testing.T) {
 		s.must(d.Start())
 	}
 	r.primary()
+	r.awaitProxyState("UP")
+	checkSession()
 }
 
 // noBrokerIsReady asks each broker, past the proxy.
@@ -57,17 +60,19 @@ func (r *reference) noBrokerIsReady() error {
 	return nil
 }
 
-// proxyHasNoReadyBroker reads the last state of each server from HAProxy's log.
-func (r *reference) proxyHasNoReadyBroker() error {
-	log, err := r.cluster.ProxyLog()
-	r.must(err)
-	for _, b := range r.cluster.Brokers {
-		server := "Server ready/" + b.Name
-		if strings.LastIndex(log, server+" is DOWN") <= strings.LastIndex(log, server+" is UP") {
-			return fmt.Errorf("HAProxy takes %s for ready", b.Name)
+// awaitProxyState waits until HAProxy's log has this as the last state of each broker's readiness check.
+func (r *reference) awaitProxyState(want string) {
+	r.must(r.eventually(func() error {
+		log, err := r.cluster.ProxyLog()
+		r.must(err)
+		for _, b := range r.cluster.Brokers {
+			prefix := "Server ready/" + b.Name + " is "
+			if at := strings.LastIndex(log, prefix); at < 0 || !strings.HasPrefix(log[at+len(prefix):], want) {
+				return fmt.Errorf("%s is not %s in HAProxy", b.Name, want)
+			}
 		}
-	}
-	return nil
+		return nil
+	}))
 }
 
 // logInToConsole returns a check that the login lasts behind the proxy, although one broker holds the session.
@@ -84,6 +89,9 @@ func (r *reference) logInToConsole() (check func()) {
 		r.must(err)
 		body, err = io.ReadAll(resp.Body)
 		r.must(err, resp.Body.Close())
+		if resp.Header.Get("Content-Security-Policy") == "" { // HAProxy's own error pages have none
+			r.Errorf("status %d for %s is not from the console:\n%s", resp.StatusCode, resp.Request.URL.Path, body)
+		}
 		return resp.Request.URL.Path, body
 	}
 	_, page := open(http.MethodGet, "login", nil)
