@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/cookiejar"
 	"net/url"
@@ -22,7 +23,7 @@ var csrfField = regexp.MustCompile(`name="csrf" value="([^"]+)"`)
 func TestClusterProxyServesWithAndWithoutPostgreSQL(t *testing.T) {
 	s := newScenario(t, plan{span: time.Minute}, 1)
 	r := openReference(s, cluster.Program{Binary: s.binary})
-	r.awaitProxyState("UP") // the console's broker changes while others join
+	r.awaitProxyState("UP", r.cluster.Brokers...) // the console's broker changes while others join
 	checkSession := r.logInToConsole()
 	checkSession()
 
@@ -30,19 +31,38 @@ func TestClusterProxyServesWithAndWithoutPostgreSQL(t *testing.T) {
 		s.must(d.Kill())
 	}
 	s.must(s.eventually(r.noBrokerIsReady))
-	r.awaitProxyState("DOWN")
-	conn, err := (&tls.Dialer{Config: r.cluster.Admin.TLS.Clone()}).DialContext(s.ctx, "tcp", r.cluster.Kafka)
-	if s.report("reach a broker at the bootstrap address", err); err == nil {
-		s.must(conn.Close())
-	}
+	r.awaitProxyState("DOWN", r.cluster.Brokers...)
+	r.checkBootstrap()
 	checkSession()
 
 	for _, d := range r.cluster.Databases {
 		s.must(d.Start())
 	}
 	r.primary()
-	r.awaitProxyState("UP")
+	r.awaitProxyState("UP", r.cluster.Brokers...)
 	checkSession()
+}
+
+func TestClusterProxyAvoidsAFrozenBroker(t *testing.T) {
+	s := newScenario(t, plan{span: time.Minute}, 1)
+	r := openReference(s, cluster.Program{Binary: s.binary})
+	r.awaitProxyState("UP", r.cluster.Brokers...)
+	frozen := r.cluster.Brokers[0]
+	frozen.Freeze()
+	defer frozen.Thaw()
+	r.awaitProxyState("DOWN", frozen)
+	r.checkBootstrap()
+}
+
+// checkBootstrap connects often enough to reach every broker that HAProxy uses for Kafka's bootstrap address.
+func (r *reference) checkBootstrap() {
+	dialer := &tls.Dialer{Config: r.cluster.Admin.TLS.Clone(), NetDialer: &net.Dialer{Timeout: 30 * time.Second}}
+	for range r.cluster.Brokers {
+		conn, err := dialer.DialContext(r.ctx, "tcp", r.cluster.Kafka)
+		if r.report("reach a broker at the bootstrap address", err); err == nil {
+			r.must(conn.Close())
+		}
+	}
 }
 
 // noBrokerIsReady asks each broker, past the proxy.
@@ -61,11 +81,11 @@ func (r *reference) noBrokerIsReady() error {
 }
 
 // awaitProxyState waits until HAProxy's log has this as the last state of each broker's readiness check.
-func (r *reference) awaitProxyState(want string) {
+func (r *reference) awaitProxyState(want string, brokers ...*cluster.Broker) {
 	r.must(r.eventually(func() error {
 		log, err := r.cluster.ProxyLog()
 		r.must(err)
-		for _, b := range r.cluster.Brokers {
+		for _, b := range brokers {
 			prefix := "Server ready/" + b.Name + " is "
 			if at := strings.LastIndex(log, prefix); at < 0 || !strings.HasPrefix(log[at+len(prefix):], want) {
 				return fmt.Errorf("%s is not %s in HAProxy", b.Name, want)

@@ -63,6 +63,7 @@ func TestClusterSurvivesAnUpgradeAndFailovers(t *testing.T) {
 		f.step("Killed primary", f.killPrimary)
 		f.step("Frozen primary", f.freezePrimary)
 		f.step("Frozen Patroni", f.freezePatroni)
+		f.step("Restarted Patroni", f.restartPatroni)
 		f.step("Loss of etcd", f.loseEtcd)
 		f.step("Killed synchronous standby", f.killStandby)
 		f.step("Killed broker", f.killBroker)
@@ -137,6 +138,8 @@ func (f *failovers) freezePatroni() {
 	f.awaitProgressBesideFormer()
 	former.Thaw()
 }
+
+func (f *failovers) restartPatroni() { f.must(f.primary().RestartPatroni(f.ctx)) }
 
 // awaitProgressBesideFormer skips the outbox workload. Its application has no timeout, so its transactions
 // wait for the former primary.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 )
 
 // Program is a queen binary and its settings.
@@ -72,6 +73,12 @@ func (b *Broker) Kill() {
 	b.process.kill()
 	b.process = nil
 }
+
+// Freeze suspends the broker. Its ports still accept connections.
+func (b *Broker) Freeze() { b.process.signal(syscall.SIGSTOP) }
+
+// Thaw resumes it.
+func (b *Broker) Thaw() { b.process.signal(syscall.SIGCONT) }
 
 // Log returns the output of all its processes.
 func (b *Broker) Log() (string, error) {

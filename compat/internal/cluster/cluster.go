@@ -75,7 +75,11 @@ func (c *Cluster) configure(ctx context.Context, network string) error {
 	if err != nil {
 		return fmt.Errorf("find the repository: %w", err)
 	}
-	c.templates = filepath.Join(strings.TrimSpace(string(root)), "cmd/queen/packaging/cluster")
+	repository := strings.TrimSpace(string(root))
+	c.templates = filepath.Join(repository, "cmd/queen/packaging/cluster")
+	if err := c.copyPatroni(ctx, filepath.Join(repository, "bin/patroni")); err != nil {
+		return err
+	}
 	bin, err := postgresBin()
 	if err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"os/user"
@@ -40,6 +41,22 @@ func postgresBin() (string, error) {
 	return filepath.Dir(found[len(found)-1]), nil
 }
 
+// copyPatroni copies Patroni's virtual environment, because PostgreSQL's user may have no access to the repository.
+func (c *Cluster) copyPatroni(ctx context.Context, environment string) error {
+	if _, err := output(exec.CommandContext(ctx, "cp", "-aH", environment, filepath.Join(c.Dir, "patroni"))); err != nil {
+		return fmt.Errorf("copy Patroni, which .ci/need patroni installs: %w", err)
+	}
+	return nil
+}
+
+// PatroniBin returns the directory of patronictl.
+func (c *Cluster) PatroniBin() string { return filepath.Join(c.Dir, "patroni/bin") }
+
+// patroniCommand names the interpreter, because the script's first line has that of the original environment.
+func (c *Cluster) patroniCommand(script string, args ...string) []string {
+	return append([]string{filepath.Join(c.PatroniBin(), "python"), filepath.Join(c.PatroniBin(), script)}, args...)
+}
+
 func (d *Database) create() error {
 	if os.Geteuid() == 0 {
 		nobody, err := user.Lookup("nobody")
@@ -61,8 +78,20 @@ func (d *Database) URL() string { return d.cluster.databaseURL(d.Address) }
 
 // Start starts Patroni. It does not wait for it.
 func (d *Database) Start() (err error) {
-	d.patroni, err = d.start("patroni", nil, "patroni", d.path("patroni"))
+	d.patroni, err = d.start("patroni", nil, d.cluster.patroniCommand("patroni", d.path("patroni"))...)
 	return err
+}
+
+// RestartPatroni kills and starts the primary's Patroni while PostgreSQL keeps running. It waits
+// until Patroni is the leader again.
+func (d *Database) RestartPatroni(ctx context.Context) error {
+	d.patroni.kill()
+	if err := d.Start(); err != nil {
+		return err
+	}
+	return d.patroni.await(ctx, func(ctx context.Context) error {
+		return d.cluster.request(ctx, http.MethodGet, d.api("primary"), nil, nil)
+	})
 }
 
 // Kill ends all processes of the host with SIGKILL. They are frozen first, so that none can react.

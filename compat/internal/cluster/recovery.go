@@ -48,7 +48,7 @@ func (c *Cluster) Recover(ctx context.Context, target time.Time, timeline int) e
 		return err
 	}
 	first := c.Databases[0]
-	remove := first.command(ctx, nil, "patronictl", "--config-file", first.path("patroni/patroni.yml"), "remove", "queen")
+	remove := first.command(ctx, nil, c.patroniCommand("patronictl", "--config-file", first.path("patroni/patroni.yml"), "remove", "queen")...)
 	remove.Stdin = strings.NewReader("queen\nYes I am aware\n")
 	if _, err := output(remove); err != nil {
 		return err

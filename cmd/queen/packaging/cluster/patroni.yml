@@ -1,5 +1,5 @@
-# Patroni on each database host. This file goes in DIR/patroni. Start it with that directory, as
-# patroni DIR/patroni, so that it also reads recovery.yml.
+# Patroni 4 on each database host. Debian 12's Patroni 3.0.2 can lose acknowledged writes; see docs/production.md.
+# This file goes in DIR/patroni. Start it with that directory, as patroni DIR/patroni, so that it also reads recovery.yml.
 scope: queen
 name: ${NAME}
 
@@ -13,7 +13,7 @@ restapi:
 ctl:
   cacert: ${DIR}/ca.crt
 
-# Not etcd3, which can lose acknowledged writes with Patroni 3.0.2. See docs/production.md.
+# etcd's v2 API. With etcd3, Patroni 3.0.2 would also let a frozen primary that resumes take back the leader key.
 etcd:
   protocol: https
   hosts: ["${BROKER1}:2379", "${BROKER2}:2379", "${BROKER3}:2379"]
@@ -30,7 +30,6 @@ bootstrap:
     # A commit waits for a standby, even while there is none, and only that standby is promoted.
     synchronous_mode: true
     synchronous_mode_strict: true
-    # Keep this at 1. With 2, Patroni 3.0.2 can block writes, or promote a standby that lacks commits.
     synchronous_node_count: 1
     # 1 TiB, so no limit: the synchronous standby lags only by commits that are not acknowledged.
     # With the default of 1 MiB, a crash during large writes could leave the cluster without a primary.
