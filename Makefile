@@ -290,6 +290,7 @@ CLUSTER_PATH  := PATH="$$PATH:/usr/sbin:$(CURDIR)/bin/etcd/bin:$(CURDIR)/bin/sea
 .PHONY: cluster
 cluster: build ## Start the reference cluster of docs/production.md on loopback
 	@.ci/need $(CLUSTER_TOOLS)
+	@ln -sf patroni/bin/patronictl bin/patronictl
 	@$(GO) build -buildvcs=false -o bin/cluster ./compat/internal/cluster/run
 	@$(CLUSTER_PATH) exec bin/cluster $(ARGS)
 

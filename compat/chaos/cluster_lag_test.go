@@ -4,6 +4,8 @@ package chaos
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -12,8 +14,7 @@ import (
 	"queenmq/compat/internal/cluster"
 )
 
-// The synchronous standby lacks WAL that was never acknowledged. The other standby has it, and must be
-// rewound before commits resume.
+// The synchronous standby lacks WAL that was never acknowledged. The other standby has it, and must be rewound.
 func TestClusterPromotesASynchronousStandbyThatLags(t *testing.T) {
 	s := newScenario(t, plan{span: time.Minute}, 1)
 	r := openReference(s, cluster.Program{Binary: s.binary})
@@ -42,5 +43,16 @@ func TestClusterPromotesASynchronousStandbyThatLags(t *testing.T) {
 	if p := awaitPromotion(); p.primary != synchronous {
 		t.Errorf("%s was promoted, although %s was the synchronous standby", p.primary.Name, synchronous.Name)
 	}
+	other := r.cluster.Databases[slices.IndexFunc(r.cluster.Databases, func(d *cluster.Database) bool { return d != primary && d != synchronous })]
+	s.must(s.eventually(func() error {
+		log, err := other.Log()
+		if err == nil && !strings.Contains(log, "pg_rewind exit code=0") {
+			err = fmt.Errorf("%s was not rewound", other.Name)
+		}
+		return err
+	}))
+	s.must(primary.Start())
+	r.primary()
 	r.awaitWrites(probes, time.Now())
+	r.checkProbes(probes)
 }

@@ -25,12 +25,13 @@ const (
 	probePause = 50 * time.Millisecond
 )
 
-// probe is a client that makes one write at a time, and records when each succeeded.
+// probe is a client that makes one write at a time, and records which succeeded and when.
 type probe struct {
 	name string
 
 	mu           sync.Mutex
 	acknowledged []time.Time
+	values       []string // of the acknowledged writes
 }
 
 // startProbes starts an HTTP client that retries after probePause, and franz-go with its default backoff.
@@ -39,13 +40,13 @@ func (r *reference) startProbes() []*probe {
 	producer, err := kgo.NewClient(r.site.kafkaOptions(kgo.SeedBrokers(r.bootstrap...), kgo.DefaultProduceTopic(probeTopic))...)
 	r.must(err)
 	r.Cleanup(producer.Close)
-	start := func(name string, write func() error) *probe {
+	start := func(name string, write func(value string) error) *probe {
 		p := &probe{name: name}
 		r.repeat(r.input, &r.writers, probePause, func(*rand.Rand) error {
-			if write() == nil {
+			if value := fmt.Sprint(rand.Uint64()); write(value) == nil {
 				p.mu.Lock()
 				defer p.mu.Unlock()
-				p.acknowledged = append(p.acknowledged, time.Now())
+				p.acknowledged, p.values = append(p.acknowledged, time.Now()), append(p.values, value)
 			}
 			return nil
 		})
@@ -53,16 +54,36 @@ func (r *reference) startProbes() []*probe {
 	}
 	return []*probe{
 		start("HTTP", r.pushOnce),
-		start("Kafka", func() error { return producer.ProduceSync(r.ctx, kgo.StringRecord("1")).FirstErr() }),
+		start("Kafka", func(value string) error { return producer.ProduceSync(r.ctx, kgo.StringRecord(value)).FirstErr() }),
 	}
 }
 
-func (r *reference) pushOnce() error {
-	status, text, err := r.site.send(r.ctx, r.cluster.HTTP, http.MethodPost, "push", pushOf(probeTopic, "0", fmt.Sprint(rand.Uint64())))
+func (r *reference) pushOnce(value string) error {
+	status, text, err := r.site.send(r.ctx, r.cluster.HTTP, http.MethodPost, "push", pushOf(probeTopic, "0", value))
 	if err != nil {
 		return err
 	}
 	return decode("push", status, text, nil) // a push whose only item fails has an error status
+}
+
+// checkProbes ends the input, and requires each acknowledged write of the probes once.
+func (r *reference) checkProbes(probes []*probe) {
+	r.endInput()
+	records, err := r.readTopics(probeTopic)
+	r.must(err)
+	stored := map[string]int{}
+	for _, record := range records {
+		stored[strings.Trim(string(record.Value), `"`)]++
+	}
+	var found []string
+	for _, p := range probes {
+		for i, value := range p.values {
+			if n := stored[value]; n != 1 {
+				found = append(found, fmt.Sprintf("the %s write acknowledged at %s is stored %d times", p.name, p.acknowledged[i].Format(time.StampMilli), n))
+			}
+		}
+	}
+	r.report("the probes' topic", violations(found))
 }
 
 // since returns the times of the writes that were acknowledged after t.

@@ -3,6 +3,7 @@
 package chaos
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -26,9 +27,10 @@ func TestClusterWaitsForTheSynchronousStandbyAfterPatroniRestarts(t *testing.T) 
 
 	primary.FreezePatroni() // the primary fails before Patroni can choose the other standby
 	s.must(synchronous.Kill())
-	if r.pushOnce() == nil {
-		t.Errorf("a push was acknowledged without %s, the only standby that can be promoted", synchronous.Name)
+	if err := r.pushOnce("unconfirmed"); err == nil || !strings.Contains(err.Error(), `status 503: {"error"`) {
+		t.Errorf("a push without %s, the only standby that can be promoted, returned %v, want status 503 from a broker", synchronous.Name, err)
 	}
 	s.must(primary.Kill(), synchronous.Start())
 	r.awaitWrites(probes, time.Now())
+	r.checkProbes(probes)
 }

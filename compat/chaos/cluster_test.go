@@ -61,6 +61,7 @@ func TestClusterSurvivesAnUpgradeAndFailovers(t *testing.T) {
 	for range rounds {
 		f.step("Switchover", f.switchOver)
 		f.step("Killed primary", f.killPrimary)
+		f.step("Crashed PostgreSQL", f.crashPostgreSQL)
 		f.step("Frozen primary", f.freezePrimary)
 		f.step("Frozen Patroni", f.freezePatroni)
 		f.step("Restarted Patroni", f.restartPatroni)
@@ -69,6 +70,7 @@ func TestClusterSurvivesAnUpgradeAndFailovers(t *testing.T) {
 		f.step("Killed broker", f.killBroker)
 	}
 	s.finish(f.running)
+	f.checkProbes(f.probes)
 	f.operate("replication is synchronous; 2 connected", "doctor")
 }
 
@@ -119,6 +121,11 @@ func (f *failovers) killPrimary() {
 	former, _ := f.failOver((*cluster.Database).Kill)
 	f.awaitProgress(f.running)
 	f.must(former.Start())
+}
+
+// crashPostgreSQL requires a promotion, because the time that a crash recovery takes has no bound.
+func (f *failovers) crashPostgreSQL() {
+	f.failOver(func(d *cluster.Database) error { d.KillPostgreSQL(); return nil })
 }
 
 // freezePrimary lets the former primary return with its connections open. It takes itself for the

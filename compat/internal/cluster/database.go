@@ -49,12 +49,10 @@ func (c *Cluster) copyPatroni(ctx context.Context, environment string) error {
 	return nil
 }
 
-// PatroniBin returns the directory of patronictl.
-func (c *Cluster) PatroniBin() string { return filepath.Join(c.Dir, "patroni/bin") }
-
 // patroniCommand names the interpreter, because the script's first line has that of the original environment.
 func (c *Cluster) patroniCommand(script string, args ...string) []string {
-	return append([]string{filepath.Join(c.PatroniBin(), "python"), filepath.Join(c.PatroniBin(), script)}, args...)
+	bin := filepath.Join(c.Dir, "patroni/bin")
+	return append([]string{filepath.Join(bin, "python"), filepath.Join(bin, script)}, args...)
 }
 
 func (d *Database) create() error {
@@ -104,6 +102,12 @@ func (d *Database) Kill() error {
 		signalAll(d.postgresProcesses(), syscall.SIGKILL)
 		return d.postgresEnded(ctx)
 	})
+}
+
+// KillPostgreSQL ends PostgreSQL's processes with SIGKILL, and leaves Patroni running.
+func (d *Database) KillPostgreSQL() {
+	signalAll(d.postgresProcesses(), syscall.SIGSTOP)
+	signalAll(d.postgresProcesses(), syscall.SIGKILL)
 }
 
 // stop ends the host with PostgreSQL's immediate shutdown, which unlike Kill frees its shared memory.

@@ -34,6 +34,10 @@ bootstrap:
     # 1 TiB, so no limit: the synchronous standby lags only by commits that are not acknowledged.
     # With the default of 1 MiB, a crash during large writes could leave the cluster without a primary.
     maximum_lag_on_failover: 1099511627776
+    # A standby that has not followed the last promotion lacks the commits since then.
+    check_timeline: true
+    # If PostgreSQL crashes, fail over. By default, Patroni waits up to 5 minutes for the crash recovery.
+    primary_start_timeout: 0
     # Without etcd, the primary stays writable as long as it reaches both standbys.
     failsafe_mode: true
     # A primary that has been silent for ttl seconds is replaced.
@@ -50,6 +54,8 @@ bootstrap:
         # A standby that needs older WAL takes patronictl reinit. There is no restore_command, because
         # a former primary would read the new timeline from the archive, and not be rewound.
         wal_keep_size: 16GB
+        # The same limit for a standby's replication slot, which could otherwise fill the disk.
+        max_slot_wal_keep_size: 16GB
         archive_mode: "on"
         # A recovery from the archive loses at most this much.
         archive_timeout: 60s

@@ -42,7 +42,7 @@ func run(ctx context.Context, binary, network string) error {
 	if err := c.Backup(ctx); err != nil {
 		return errors.Join(err, c.Close())
 	}
-	fmt.Printf("export %s CLUSTER=%s PATH=%q:\"$PATH\":%q\n", strings.Join(c.ClientEnv(), " "), c.Dir, filepath.Dir(binary), c.PatroniBin())
+	fmt.Printf("export %s CLUSTER=%s PATH=%q:\"$PATH\"\n", strings.Join(c.ClientEnv(), " "), c.Dir, filepath.Dir(binary))
 	fmt.Fprintf(os.Stderr, "\nThe cluster is ready. Paste the line above into another shell, and try queen status.\n"+
 		"  Console:                      https://%s/console/\n  Configuration, data and logs: %s\nCtrl-C stops the cluster and deletes its data.\n", c.HTTP, c.Dir)
 	<-ctx.Done()
