@@ -51,8 +51,6 @@ func TestClusterPromotesASynchronousStandbyThatLags(t *testing.T) {
 		}
 		return err
 	}))
-	s.must(primary.Start())
-	r.primary()
 	r.awaitWrites(probes, time.Now())
 	r.checkProbes(probes)
 }
