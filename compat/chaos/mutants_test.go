@@ -106,7 +106,7 @@ var mutants = []mutant{
 	}},
 	{
 		name: "acknowledged before the commit is on disk", pkg: "./compat/chaos", test: underFaults, workload: "log",
-		says: []string{"lost:", "end went back:", "skipped:", "changed:", "elsewhere:", "twice:", "two names:"}, changes: []change{
+		says: []string{"lost:", "end went back:", "skipped:", "changed:", "elsewhere:", "twice:", "two names:", "acknowledged without the standby"}, changes: []change{
 			{"store/connect.go", `"synchronous_commit":                  "on"`, `"synchronous_commit":                  "off"`},
 		},
 	},
