@@ -114,10 +114,12 @@ func (m *sources) publicText(f *sourceFile, node ast.Node, from string) string {
 			end := n.Fields.Opening + 1
 			for _, field := range n.Fields.List {
 				start := end
-				if end = field.End(); field.Comment != nil {
+				end = field.End()
+				if field.Comment != nil {
 					end = field.Comment.End()
 				}
-				if hidden[field] = !exported(field); hidden[field] {
+				hidden[field] = !exported(field)
+				if hidden[field] {
 					edits = append(edits, edit{start, end, ""})
 				}
 			}

@@ -47,7 +47,8 @@ func parseModule(t *testing.T) *sources {
 		for _, name := range p.GoFiles {
 			f := &sourceFile{pkg: p.ImportPath, path: filepath.Join("..", strings.TrimPrefix(p.ImportPath, module), name)}
 			text, err := os.ReadFile(f.path)
-			if f.text = string(text); err == nil {
+			f.text = string(text)
+			if err == nil {
 				f.File, err = parser.ParseFile(token.NewFileSet(), f.path, text, parser.ParseComments|parser.SkipObjectResolution)
 			}
 			if err != nil {

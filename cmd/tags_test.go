@@ -25,26 +25,37 @@ func TestEveryGoFileIsCompiledByMakeCheck(t *testing.T) {
 	linted, macOS := build.Default, build.Default
 	linted.GOOS, linted.BuildTags = "linux", strings.Split(string(tags[1]), ", ")
 	macOS.GOOS = "darwin"
-	err = filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
+	for _, path := range goFiles(t) {
+		compiled, err := linted.MatchFile(filepath.Split(path))
+		if err == nil && !compiled && !strings.HasSuffix(path, "_test.go") {
+			compiled, err = macOS.MatchFile(filepath.Split(path))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !compiled {
+			t.Errorf("make check does not compile %s: add its build tag to .golangci.yml", path)
+		}
+	}
+}
+
+// goFiles lists the Go files of the repository, whatever their module and build tags.
+func goFiles(t *testing.T) (paths []string) {
+	t.Helper()
+	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || path == ".." {
 			return err
 		}
 		if d.IsDir() && (path == "../bin" || d.Name() == "testdata" || strings.HasPrefix(d.Name(), ".")) {
 			return fs.SkipDir
 		}
-		if filepath.Ext(path) != ".go" {
-			return nil
+		if filepath.Ext(path) == ".go" {
+			paths = append(paths, path)
 		}
-		compiled, err := linted.MatchFile(filepath.Split(path))
-		if err == nil && !compiled && !strings.HasSuffix(path, "_test.go") {
-			compiled, err = macOS.MatchFile(filepath.Split(path))
-		}
-		if err == nil && !compiled {
-			t.Errorf("make check does not compile %s: add its build tag to .golangci.yml", path)
-		}
-		return err
+		return nil
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
+	return paths
 }

@@ -109,7 +109,8 @@ func Run(ctx context.Context, o Options) (Report, error) {
 	var each sync.Mutex
 	turns := make(chan struct{}, o.Parallel)
 	for i, c := range cases {
-		if turns <- struct{}{}; ctx.Err() != nil {
+		turns <- struct{}{}
+		if ctx.Err() != nil {
 			break
 		}
 		wg.Go(func() {

@@ -60,7 +60,8 @@ func TestBlockFindsWhatItHoldsAndNothingElse(t *testing.T) {
 					}
 					got = append(got, at.Span)
 				}
-				if got = mergeSpans(got); !slices.Equal(got, mergeSpans(want)) {
+				got = mergeSpans(got)
+				if !slices.Equal(got, mergeSpans(want)) {
 					t.Fatalf("%s: %x is found in %v among %d keys, want %v", what, k, got, len(keys), want)
 				}
 			}
@@ -86,7 +87,8 @@ func TestBlockFindsWhatItHoldsAndNothingElse(t *testing.T) {
 		at := 0
 		for _, got := range all.findAll(ask, nil) { // a batch lookup returns hits in query order
 			for ask[at] != got.key {
-				if at++; at == len(ask) {
+				at++
+				if at == len(ask) {
 					t.Fatalf("%x is found and was not asked for", got.key)
 				}
 			}

@@ -156,7 +156,8 @@ func (c *Cache) ask(q Question) Answer {
 		e = nil
 	}
 	if e == nil {
-		if e = c.admit(q); e == nil {
+		e = c.admit(q)
+		if e == nil {
 			return c.unkept(q)
 		}
 		if q.Next > 0 { // a load has started; the result must not depend on how fast it is
@@ -182,7 +183,8 @@ func (c *Cache) ask(q Question) Answer {
 		c.charge(e)
 	}
 	a := Answer{Verified: e.mem.verified, AsOf: e.mem.asOf(), Mode: Vouched}
-	if a.Suspects, a.held = e.mem.find(keys); len(a.Suspects) > 0 {
+	a.Suspects, a.held = e.mem.find(keys)
+	if len(a.Suspects) > 0 {
 		a.Mode = Suspect
 		var wide int64
 		for _, s := range a.Suspects {
@@ -220,7 +222,8 @@ func (c *Cache) Committed(cm Commit) {
 			return
 		}
 		// This is the partition's first append, so there is nothing to load.
-		if e = c.admit(Question{Partition: cm.Partition, Epoch: cm.Epoch, WindowSeconds: cm.WindowSeconds}); e == nil {
+		e = c.admit(Question{Partition: cm.Partition, Epoch: cm.Epoch, WindowSeconds: cm.WindowSeconds})
+		if e == nil {
 			return
 		}
 	}

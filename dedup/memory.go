@@ -337,7 +337,8 @@ func mergeSpans(s []Span) []Span {
 // dropFirst removes the first element and clears its slot, so that it can be garbage collected.
 func dropFirst[T any](s []*T) []*T {
 	s[0] = nil
-	if s = s[1:]; len(s) == 0 {
+	s = s[1:]
+	if len(s) == 0 {
 		return nil
 	}
 	return s

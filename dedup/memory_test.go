@@ -311,7 +311,8 @@ func TestMergedMemoryMissesNothing(t *testing.T) {
 				if len(m.filters) > 0 && m.sieve != nil {
 					t.Fatalf("%d filters and a sieve", len(m.filters))
 				}
-				if size += m.sieve.bytes(); size != m.size || ids+int64(len(m.hot.keys)) != m.ids {
+				size += m.sieve.bytes()
+				if size != m.size || ids+int64(len(m.hot.keys)) != m.ids {
 					t.Fatalf("%d bytes and %d ids are counted as %d and %d", size, ids, m.size, m.ids)
 				}
 			},

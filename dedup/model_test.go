@@ -23,7 +23,8 @@ func history(t *rapid.T) {
 	var c *Cache
 	open := func() {
 		var err error
-		if c, err = New(cfg); err != nil {
+		c, err = New(cfg)
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -23,7 +23,8 @@ func (c *conn) alterClientQuotas(ctx context.Context, r *request) (kmsg.Response
 	var valid []access.QuotaChange
 	for i, e := range req.Entries {
 		changes, invalid := quotaChanges(e)
-		if rejected[i] = cmp.Or(err, invalid); rejected[i] == nil {
+		rejected[i] = cmp.Or(err, invalid)
+		if rejected[i] == nil {
 			valid = append(valid, changes...)
 		}
 	}

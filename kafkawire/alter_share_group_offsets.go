@@ -17,7 +17,8 @@ func (c *conn) alterShareGroupOffsets(ctx context.Context, r *request) (kmsg.Res
 	req := r.body.(*kmsg.AlterShareGroupOffsetsRequest)
 	resp := req.ResponseKind().(*kmsg.AlterShareGroupOffsetsResponse)
 	var fence queen.Fence
-	if fence, resp.ErrorCode = c.checkCoordinator(r, access.Read, req.GroupID); resp.ErrorCode != errcode.None {
+	fence, resp.ErrorCode = c.checkCoordinator(r, access.Read, req.GroupID)
+	if resp.ErrorCode != errcode.None {
 		return resp, nil
 	}
 	ctx, cancel := withRequestTimeout(ctx, 0)
@@ -32,7 +33,8 @@ func (c *conn) alterShareGroupOffsets(ctx context.Context, r *request) (kmsg.Res
 		}
 	}
 	var errs []error
-	if err = cmp.Or(err, c.srv.checkShareGroupEmpty(req.GroupID, fence)); err == nil && len(offsets) > 0 {
+	err = cmp.Or(err, c.srv.checkShareGroupEmpty(req.GroupID, fence))
+	if err == nil && len(offsets) > 0 {
 		errs, err = c.srv.shares.AlterShareOffsets(ctx, req.GroupID, fence, offsets)
 	}
 	if err != nil {
@@ -60,7 +62,8 @@ func (c *conn) readableTopics(ctx context.Context, r *request, n int, name func(
 	topics := make([]queen.QueueAnswer, n)
 	var refs []queen.QueueRef
 	for i := range topics {
-		if topics[i].Err = r.requireTopic(access.Read, name(i)); topics[i].Err == nil {
+		topics[i].Err = r.requireTopic(access.Read, name(i))
+		if topics[i].Err == nil {
 			refs = append(refs, queen.QueueRef{Name: name(i)})
 		}
 	}

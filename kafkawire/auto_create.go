@@ -52,7 +52,8 @@ type creation struct {
 func (c *creations) join(name string) (attempt *creation, first bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if attempt = c.byName[name]; attempt != nil {
+	attempt = c.byName[name]
+	if attempt != nil {
 		return attempt, false
 	}
 	attempt = &creation{done: make(chan struct{})}

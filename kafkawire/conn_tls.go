@@ -80,7 +80,8 @@ func (c *conn) startTLS(transport net.Conn) error {
 	}
 	c.nc, c.in = tc, bufio.NewReaderSize(tc, readBufferBytes)
 	state := tc.ConnectionState()
-	if c.verifiedPeer = state.NegotiatedProtocol == peer.Protocol; c.verifiedPeer || c.listener.SASL {
+	c.verifiedPeer = state.NegotiatedProtocol == peer.Protocol
+	if c.verifiedPeer || c.listener.SASL {
 		return nil
 	}
 	if c.listener.Restricted {

@@ -143,7 +143,8 @@ func (c *conn) write(w *frame.Writer, s zeroCopyResponse) error {
 		}
 		return fmt.Errorf("write response: %w", err)
 	}
-	if c.out = w.Buf; cap(c.out) > writeBufferBytes {
+	c.out = w.Buf
+	if cap(c.out) > writeBufferBytes {
 		c.out = nil
 	}
 	return nil

@@ -36,7 +36,8 @@ func (c *conn) consumerGroupDescribe(_ context.Context, r *request) (kmsg.Respon
 		g.AuthorizedOperations = r.operations(req.IncludeAuthorizedOperations, groupOperations, access.Group(name))
 		describe := func(group *consumergroup.Group) { describeConsumerGroup(group, &g) }
 		var fence queen.Fence
-		if fence, g.ErrorCode = c.checkCoordinator(r, access.Describe, name); g.ErrorCode == errcode.None && !c.srv.groups.ViewConsumer(name, fence, describe) {
+		fence, g.ErrorCode = c.checkCoordinator(r, access.Describe, name)
+		if g.ErrorCode == errcode.None && !c.srv.groups.ViewConsumer(name, fence, describe) {
 			g.ErrorCode, g.ErrorMessage = c.srv.groups.UnlessMoved(fence, errcode.GroupIDNotFound), message(fmt.Errorf("%w of the consumer protocol", errNoGroup))
 		}
 		if assignsHiddenTopic(r, g.Members) {

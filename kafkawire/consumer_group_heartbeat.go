@@ -46,7 +46,8 @@ func (c *conn) consumerGroupHeartbeat(ctx context.Context, r *request) (kmsg.Res
 	}
 	if result.Code == errcode.None && joins {
 		var err error
-		if image, err = c.srv.imageFor(ctx, req.Group, fence, heartbeat); err == nil {
+		image, err = c.srv.imageFor(ctx, req.Group, fence, heartbeat)
+		if err == nil {
 			settings, err = c.srv.groupSettings(ctx, req.Group)
 		}
 		if settings.ConsumerSession != c.srv.cfg.Groups.ConsumerSession { // the server's default is not stored with the member

@@ -24,7 +24,8 @@ func (c *conn) createACLs(ctx context.Context, r *request) (kmsg.Response, error
 			Kind: access.Kind(w.ResourceType), Pattern: access.Pattern(w.ResourcePatternType), Name: w.ResourceName,
 			Principal: w.Principal, Host: w.Host, Operation: access.Operation(w.Operation), Permission: access.Permission(w.PermissionType),
 		}
-		if rejected[i] = cmp.Or(err, a.Validate()); rejected[i] == nil {
+		rejected[i] = cmp.Or(err, a.Validate())
+		if rejected[i] == nil {
 			valid = append(valid, a)
 		}
 	}

@@ -19,7 +19,8 @@ func (c *conn) deleteACLs(ctx context.Context, r *request) (kmsg.Response, error
 	var valid []access.Filter
 	for i, w := range req.Filters {
 		f := aclFilter(w)
-		if rejected[i] = cmp.Or(err, f.Validate()); rejected[i] == nil {
+		rejected[i] = cmp.Or(err, f.Validate())
+		if rejected[i] == nil {
 			valid = append(valid, f)
 		}
 	}

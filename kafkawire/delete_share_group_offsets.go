@@ -17,7 +17,8 @@ func (c *conn) deleteShareGroupOffsets(ctx context.Context, r *request) (kmsg.Re
 	req := r.body.(*kmsg.DeleteShareGroupOffsetsRequest)
 	resp := req.ResponseKind().(*kmsg.DeleteShareGroupOffsetsResponse)
 	var fence queen.Fence
-	if fence, resp.ErrorCode = c.checkCoordinator(r, access.Delete, req.GroupID); resp.ErrorCode != errcode.None {
+	fence, resp.ErrorCode = c.checkCoordinator(r, access.Delete, req.GroupID)
+	if resp.ErrorCode != errcode.None {
 		return resp, nil
 	}
 	ctx, cancel := withRequestTimeout(ctx, 0)
@@ -30,7 +31,8 @@ func (c *conn) deleteShareGroupOffsets(ctx context.Context, r *request) (kmsg.Re
 		}
 	}
 	var errs []error
-	if err = cmp.Or(err, c.srv.checkShareGroupEmpty(req.GroupID, fence)); err == nil && len(refs) > 0 {
+	err = cmp.Or(err, c.srv.checkShareGroupEmpty(req.GroupID, fence))
+	if err == nil && len(refs) > 0 {
 		errs, err = c.srv.shares.DeleteShareOffsets(ctx, req.GroupID, fence, refs)
 	}
 	if err != nil {

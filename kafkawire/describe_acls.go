@@ -17,7 +17,8 @@ func (c *conn) describeACLs(ctx context.Context, r *request) (kmsg.Response, err
 		Principal: req.Principal, Host: req.Host, Operation: req.Operation, PermissionType: req.PermissionType,
 	})
 	acls, err := c.caller(ctx, r).ACLs(ctx, filter)
-	if err = c.logUnexpected(r, denial(access.KindCluster, err)); err != nil {
+	err = c.logUnexpected(r, denial(access.KindCluster, err))
+	if err != nil {
 		resp.ErrorCode, resp.ErrorMessage = adminCode(err), message(err)
 		return resp, nil
 	}

@@ -26,7 +26,8 @@ func (c *conn) describeClientQuotas(ctx context.Context, r *request) (kmsg.Respo
 	resp := req.ResponseKind().(*kmsg.DescribeClientQuotasResponse)
 	quotas, err := c.caller(ctx, r).Quotas(ctx)
 	err = c.logUnexpected(r, denial(access.KindCluster, err))
-	if err = cmp.Or(err, checkQuotaFilter(req.Components)); err != nil {
+	err = cmp.Or(err, checkQuotaFilter(req.Components))
+	if err != nil {
 		resp.ErrorCode, resp.ErrorMessage = adminCode(err), message(err)
 		return resp, nil
 	}

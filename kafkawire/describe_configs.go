@@ -41,7 +41,8 @@ func (c *conn) describeConfigs(ctx context.Context, r *request) (kmsg.Response, 
 		rr := kmsg.NewDescribeConfigsResponseResource()
 		rr.ResourceType, rr.ResourceName = res.ResourceType, res.ResourceName
 		if key.kind == kmsg.ConfigResourceTypeGroupConfig {
-			if groups++; groups > describedGroupsMax {
+			groups++
+			if groups > describedGroupsMax {
 				rr.ErrorCode, rr.ErrorMessage = codeOf(errTooManyGroups), message(errTooManyGroups)
 				resp.Resources = append(resp.Resources, rr)
 				continue

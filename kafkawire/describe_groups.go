@@ -45,7 +45,8 @@ func (c *conn) describeGroups(ctx context.Context, r *request) (kmsg.Response, e
 		g.Group = name
 		g.AuthorizedOperations = r.operations(req.IncludeAuthorizedOperations, groupOperations, access.Group(name))
 		var fence queen.Fence
-		if fence, g.ErrorCode = c.checkCoordinatorAllowEmpty(r, access.Describe, name); g.ErrorCode == errcode.None {
+		fence, g.ErrorCode = c.checkCoordinatorAllowEmpty(r, access.Describe, name)
+		if g.ErrorCode == errcode.None {
 			switch c.srv.groups.ViewClassic(name, fence, func(group *classicgroup.Group) { describeClassic(group, &g) }) {
 			case coordinator.NotFound:
 				c.describeEmpty(ctx, r, &g)

@@ -22,7 +22,8 @@ const logDir = "postgresql"
 func (c *conn) describeLogDirs(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.DescribeLogDirsRequest)
 	resp := req.ResponseKind().(*kmsg.DescribeLogDirsResponse)
-	if resp.ErrorCode = codeOf(r.require(access.Describe, access.Cluster())); resp.ErrorCode != errcode.None {
+	resp.ErrorCode = codeOf(r.require(access.Describe, access.Cluster()))
+	if resp.ErrorCode != errcode.None {
 		return resp, nil
 	}
 	dir := kmsg.NewDescribeLogDirsResponseDir()

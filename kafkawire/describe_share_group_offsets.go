@@ -26,7 +26,8 @@ func (c *conn) describeShareGroupOffsets(ctx context.Context, r *request) (kmsg.
 		if !seen[g.GroupID] {
 			_, rg.ErrorCode = c.checkCoordinator(r, access.Describe, g.GroupID)
 		}
-		if seen[g.GroupID] = true; rg.ErrorCode == errcode.None {
+		seen[g.GroupID] = true
+		if rg.ErrorCode == errcode.None {
 			offsets, err := c.shareOffsets(ctx, r, g)
 			rg.Topics, rg.ErrorCode, rg.ErrorMessage = shareOffsetTopics(offsets), coordinatorCode(c.logUnexpected(r, err)), message(err)
 		}
@@ -46,7 +47,8 @@ func (c *conn) shareOffsets(ctx context.Context, r *request, g kmsg.DescribeShar
 			if seen[ref] {
 				continue
 			}
-			if seen[ref] = true; err == nil {
+			seen[ref] = true
+			if err == nil {
 				refs = append(refs, ref)
 			} else {
 				offsets = append(offsets, queen.ShareOffset{Partition: ref, Err: err})

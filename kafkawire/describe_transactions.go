@@ -26,7 +26,8 @@ func (c *conn) describeTransactions(ctx context.Context, r *request) (kmsg.Respo
 			err = c.describeTransaction(ctx, r, &state)
 		}
 		seen[id] = true
-		if state.ErrorCode = c.txnCode(r, err); errors.Is(err, queen.ErrUnknownTransactionalID) {
+		state.ErrorCode = c.txnCode(r, err)
+		if errors.Is(err, queen.ErrUnknownTransactionalID) {
 			state.ErrorCode = errcode.TransactionalIDNotFound
 		}
 		resp.TransactionStates = append(resp.TransactionStates, state)

@@ -15,20 +15,23 @@ func (c *conn) describeUserSCRAMCredentials(ctx context.Context, r *request) (km
 	req := r.body.(*kmsg.DescribeUserSCRAMCredentialsRequest)
 	resp := req.ResponseKind().(*kmsg.DescribeUserSCRAMCredentialsResponse)
 	users, err := c.caller(ctx, r).Users(ctx)
-	if err = c.logUnexpected(r, denial(access.KindCluster, err)); err != nil {
+	err = c.logUnexpected(r, denial(access.KindCluster, err))
+	if err != nil {
 		resp.ErrorCode, resp.ErrorMessage = adminCode(err), message(err)
 		return resp, nil
 	}
 	var names []string
 	counts := map[string]int{}
 	for _, u := range req.Users {
-		if counts[u.Name]++; counts[u.Name] == 1 {
+		counts[u.Name]++
+		if counts[u.Name] == 1 {
 			names = append(names, u.Name)
 		}
 	}
 	byName := make(map[string]access.User, len(users))
 	for _, u := range users {
-		if byName[u.Name] = u.User; len(req.Users) == 0 && len(u.Credentials) > 0 {
+		byName[u.Name] = u.User
+		if len(req.Users) == 0 && len(u.Credentials) > 0 {
 			names = append(names, u.Name)
 		}
 	}

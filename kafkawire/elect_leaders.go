@@ -36,7 +36,8 @@ func (c *conn) electLeaders(ctx context.Context, r *request) (kmsg.Response, err
 			rp.Partition = number
 			perr := err
 			if perr == nil {
-				if perr = placement.CheckPartition(q, number); perr == nil {
+				perr = placement.CheckPartition(q, number)
+				if perr == nil {
 					perr = errNoElection
 				}
 			}

@@ -36,7 +36,8 @@ func TestElectLeadersReportsElectionNotNeeded(t *testing.T) {
 		if resp := ask[*kmsg.ElectLeadersResponse](c, req); resp.ErrorCode != 0 || len(resp.Topics) != 0 {
 			t.Errorf("version %d, all partitions: %+v, want an empty list", version, resp)
 		}
-		if req.ElectionType = 5; version >= 1 {
+		req.ElectionType = 5
+		if version >= 1 {
 			if resp := ask[*kmsg.ElectLeadersResponse](c, req); resp.ErrorCode != 42 {
 				t.Errorf("version %d, an unknown election type: %d, want 42", version, resp.ErrorCode)
 			}

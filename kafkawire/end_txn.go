@@ -26,7 +26,8 @@ func (c *conn) endTxn(ctx context.Context, r *request) (kmsg.Response, error) {
 		Commit:      req.Commit, V2: req.Version >= 5, Serial: c.lastTxn.serialOf(req.ProducerID),
 	})
 	c.lastTxn.remember(req.ProducerID, ended.Serial)
-	if resp.ErrorCode = c.fencingCode(r, err, 2); err == nil {
+	resp.ErrorCode = c.fencingCode(r, err, 2)
+	if err == nil {
 		resp.ProducerID, resp.ProducerEpoch = ended.Producer.ID, ended.Producer.Epoch
 	}
 	return resp, nil

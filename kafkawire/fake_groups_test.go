@@ -203,7 +203,8 @@ func (f *fake) DeleteOffsets(ctx context.Context, group string, fence queen.Fenc
 	}
 	out := make([]error, len(refs))
 	for i, r := range refs {
-		if _, out[i] = f.log(r); out[i] == nil {
+		_, out[i] = f.log(r)
+		if out[i] == nil {
 			q, _ := f.find(r.Queue)
 			delete(f.cursors[group], fmt.Sprint(q.ID, "/", r.Number))
 		}

@@ -331,7 +331,8 @@ func (f *fake) Sizes(_ context.Context, refs []queen.PartitionRef) ([]queen.Size
 	out := make([]queen.SizeAnswer, len(refs))
 	for i, r := range refs {
 		l, err := f.log(r)
-		if out[i].Err = err; err == nil {
+		out[i].Err = err
+		if err == nil {
 			out[i].Size = 10 * (l.end - l.start)
 		}
 	}

@@ -84,7 +84,8 @@ func walkFetch(b []byte, version int16, cfg *Config) error {
 				w.SkipString()
 			}
 			partitions := max(0, w.ArrayLen())
-			if left -= 1 + partitions; left < 0 && w.Err == nil {
+			left -= 1 + partitions
+			if left < 0 && w.Err == nil {
 				w.Err = frame.Errorf("Fetch names more than %d topics and partitions; spread them over more consumers", cfg.FetchPartitionsMax)
 			}
 			for ; partitions > 0 && w.Err == nil; partitions-- {
@@ -149,7 +150,8 @@ func (c *conn) readPartitions(ctx context.Context, r *request, req *kmsg.FetchRe
 		MinBytes: min(int(max(0, req.MinBytes)), bytesMax), MaxBytes: bytesMax,
 	})
 	if err != nil && ctx.Err() != nil {
-		if err = context.Cause(ctx); !errors.Is(err, queen.ErrClosing) {
+		err = context.Cause(ctx)
+		if !errors.Is(err, queen.ErrClosing) {
 			return nil, fmt.Errorf("fetch canceled: %w", err)
 		}
 	}
@@ -177,7 +179,8 @@ const unparkedWaitMillis = 500
 
 // parkFetch shrinks the reservation of a fetch to n bytes, and returns how long it may wait.
 func (c *conn) parkFetch(r *request, n int64, waitMillis int32) int32 {
-	if c.park(r, n); r.memory.bytes() > r.memory[poolWaiting] {
+	c.park(r, n)
+	if r.memory.bytes() > r.memory[poolWaiting] {
 		return min(waitMillis, unparkedWaitMillis)
 	}
 	return waitMillis

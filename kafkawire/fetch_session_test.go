@@ -46,7 +46,8 @@ func (s *sessionClient) fetch(t *testing.T, version int16, topic string, offsets
 	if len(forget) > 0 {
 		f := kmsg.NewFetchRequestForgottenTopic()
 		f.Partitions = forget
-		if f.Topic = topic; version >= 13 {
+		f.Topic = topic
+		if version >= 13 {
 			f.Topic, f.TopicID = "", id
 		}
 		req.ForgottenTopics = append(req.ForgottenTopics, f)
@@ -235,7 +236,8 @@ func TestSessionHasOneFetchInFlight(t *testing.T) {
 		waiting, other := d.dial(), d.dial()
 		next := func(id, epoch int32) *kmsg.FetchRequest {
 			req := fetchRequest(12, "t", 0, 30*time.Second)
-			if req.SessionID, req.SessionEpoch = id, epoch; epoch > 0 {
+			req.SessionID, req.SessionEpoch = id, epoch
+			if epoch > 0 {
 				req.Topics = nil
 			}
 			return req

@@ -56,7 +56,8 @@ func TestGroupsAreServedBehindOneAddress(t *testing.T) {
 		owner.fake.topic("t", 1)
 		a, b := front.dial(), front.dial()
 		ra := a.joinAsLeader("g")
-		if front.wantGroups(0); ra.MemberID == "" {
+		front.wantGroups(0)
+		if ra.MemberID == "" {
 			t.Fatalf("%+v", ra)
 		}
 		waits := joinGroup(3, "g", "")

@@ -80,7 +80,8 @@ func FuzzRequest(f *testing.F) {
 		}
 		buf := append([]byte{0xff, 0xff, 0}, body...) // no client id, no tags
 		if req := kmsg.RequestForKey(key); req != nil {
-			if req.SetVersion(version); !req.IsFlexible() {
+			req.SetVersion(version)
+			if !req.IsFlexible() {
 				buf = append([]byte{0xff, 0xff}, body...)
 			}
 		}

@@ -77,7 +77,8 @@ func describeGroupConfigs(ctx context.Context, caller admin.Caller, id string) (
 	}
 	for _, c := range configs {
 		e := topicconfig.Entry{Name: c.Key.Name, Value: &c.Value, Documentation: &c.Key.Doc}
-		if e.ConfigType, err = kmsg.ParseConfigType(c.Key.Type); err != nil {
+		e.ConfigType, err = kmsg.ParseConfigType(c.Key.Type)
+		if err != nil {
 			return nil, err
 		}
 		switch {
@@ -107,7 +108,8 @@ func alterGroupConfigs(ctx context.Context, caller admin.Caller, id string, u co
 	if err != nil {
 		return err
 	}
-	if err = caller.AlterGroupConfigs(ctx, group, change); errors.Is(err, admin.ErrNotServed) {
+	err = caller.AlterGroupConfigs(ctx, group, change)
+	if errors.Is(err, admin.ErrNotServed) {
 		return fmt.Errorf("%w: this server does not store group configs", queen.ErrInvalidRequest)
 	}
 	return denial(access.KindGroup, err)

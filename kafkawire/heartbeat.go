@@ -15,7 +15,8 @@ func (c *conn) heartbeat(_ context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.HeartbeatRequest)
 	resp := req.ResponseKind().(*kmsg.HeartbeatResponse)
 	var fence queen.Fence
-	if fence, resp.ErrorCode = c.checkCoordinator(r, access.Read, req.Group); resp.ErrorCode == errcode.None {
+	fence, resp.ErrorCode = c.checkCoordinator(r, access.Read, req.Group)
+	if resp.ErrorCode == errcode.None {
 		resp.ErrorCode = c.srv.groups.Heartbeat(req.Group, fence, req.MemberID, text(req.InstanceID), req.Generation)
 	}
 	return resp, nil

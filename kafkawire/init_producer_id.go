@@ -32,13 +32,15 @@ func (c *conn) initProducerID(ctx context.Context, r *request) (kmsg.Response, e
 		return resp, nil
 	default:
 		p, err := c.initTxnProducer(ctx, r, req)
-		if resp.ErrorCode = c.fencingCode(r, err, 4); err == nil {
+		resp.ErrorCode = c.fencingCode(r, err, 4)
+		if err == nil {
 			resp.ProducerID, resp.ProducerEpoch = p.ID, p.Epoch
 		}
 		return resp, nil
 	}
 	if !r.checker.AllowedAny(access.Write, access.KindTopic) {
-		if resp.ErrorCode = codeOf(r.require(access.IdempotentWrite, access.Cluster())); resp.ErrorCode != errcode.None {
+		resp.ErrorCode = codeOf(r.require(access.IdempotentWrite, access.Cluster()))
+		if resp.ErrorCode != errcode.None {
 			return resp, nil
 		}
 	}

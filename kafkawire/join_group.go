@@ -26,7 +26,8 @@ func (c *conn) joinGroup(ctx context.Context, r *request) (kmsg.Response, error)
 	session := time.Duration(req.SessionTimeoutMillis) * time.Millisecond
 	limits := c.srv.cfg.Groups
 	var fence queen.Fence
-	if fence, resp.ErrorCode = c.checkCoordinator(r, access.Read, req.Group); resp.ErrorCode != errcode.None {
+	fence, resp.ErrorCode = c.checkCoordinator(r, access.Read, req.Group)
+	if resp.ErrorCode != errcode.None {
 		return resp, nil
 	}
 	switch instanceID := text(req.InstanceID); {
@@ -38,7 +39,8 @@ func (c *conn) joinGroup(ctx context.Context, r *request) (kmsg.Response, error)
 		return resp, nil
 	}
 	if err := c.srv.checkNotShareGroup(ctx, req.Group, fence); err != nil {
-		if resp.ErrorCode = offsetFetchCode(c.logUnexpected(r, err)); errors.Is(err, queen.ErrGroupType) {
+		resp.ErrorCode = offsetFetchCode(c.logUnexpected(r, err))
+		if errors.Is(err, queen.ErrGroupType) {
 			resp.ErrorCode = errcode.InconsistentProtocol // as in Kafka
 		}
 		return resp, nil

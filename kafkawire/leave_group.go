@@ -18,7 +18,8 @@ func (c *conn) leaveGroup(ctx context.Context, r *request) (kmsg.Response, error
 	req := r.body.(*kmsg.LeaveGroupRequest)
 	resp := req.ResponseKind().(*kmsg.LeaveGroupResponse)
 	var fence queen.Fence
-	if fence, resp.ErrorCode = c.checkCoordinator(r, access.Read, req.Group); resp.ErrorCode != errcode.None {
+	fence, resp.ErrorCode = c.checkCoordinator(r, access.Read, req.Group)
+	if resp.ErrorCode != errcode.None {
 		return resp, nil
 	}
 	if req.Version < 3 {
@@ -31,7 +32,8 @@ func (c *conn) leaveGroup(ctx context.Context, r *request) (kmsg.Response, error
 		leaving[i] = classicgroup.MemberRef{MemberID: m.MemberID, InstanceID: text(m.InstanceID)}
 	}
 	codes := c.srv.groups.Leave(req.Group, fence, leaving)
-	if resp.ErrorCode = c.srv.groups.AwaitStored(ctx, req.Group, fence); resp.ErrorCode != errcode.None {
+	resp.ErrorCode = c.srv.groups.AwaitStored(ctx, req.Group, fence)
+	if resp.ErrorCode != errcode.None {
 		return resp, nil
 	}
 	for i, code := range codes {

@@ -25,7 +25,8 @@ var listableResources = []kmsg.ConfigResourceType{
 func (c *conn) listConfigResources(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.ListConfigResourcesRequest)
 	resp := req.ResponseKind().(*kmsg.ListConfigResourcesResponse)
-	if resp.ErrorCode = codeOf(r.require(access.DescribeConfigs, access.Cluster())); resp.ErrorCode != errcode.None || req.Version == 0 {
+	resp.ErrorCode = codeOf(r.require(access.DescribeConfigs, access.Cluster()))
+	if resp.ErrorCode != errcode.None || req.Version == 0 {
 		return resp, nil
 	}
 	for _, kind := range req.ResourceTypes {

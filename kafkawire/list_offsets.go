@@ -90,7 +90,8 @@ func (c *conn) listOffsets(ctx context.Context, r *request) (kmsg.Response, erro
 	for k, target := range targets {
 		rp := &resp.Topics[target.topic].Partitions[target.partition]
 		var a queen.OffsetAnswer
-		if a.Err = err; err == nil {
+		a.Err = err
+		if err == nil {
 			a = results[k]
 		}
 		if a.Err != nil {

@@ -71,7 +71,8 @@ func (s *Server) GroupMembership(ctx context.Context, as *access.Identity, group
 	if group == "" { // not a valid id in the consumer protocol
 		return none, nil
 	}
-	if resp, err = s.queryBroker(ctx, as, at.Broker, group, &kmsg.ConsumerGroupDescribeRequest{Groups: []string{group}}); err != nil {
+	resp, err = s.queryBroker(ctx, as, at.Broker, group, &kmsg.ConsumerGroupDescribeRequest{Groups: []string{group}})
+	if err != nil {
 		return none, err
 	}
 	for _, g := range resp.(*kmsg.ConsumerGroupDescribeResponse).Groups {

@@ -146,7 +146,8 @@ func (c *conn) resolveTopics(ctx context.Context, r *request, topics []kmsg.Meta
 		found[i] = results[j]
 		switch {
 		case create && refs[j].Name != "" && errors.Is(results[j].Err, queen.ErrUnknownQueue):
-			if found[i].Err = r.requireCreate(refs[j].Name); found[i].Err == nil {
+			found[i].Err = r.requireCreate(refs[j].Name)
+			if found[i].Err == nil {
 				found[i].Queue, found[i].Err = c.srv.autoCreate(ctx, refs[j].Name)
 			}
 		case results[j].Err == nil && !validTopicName(results[j].Queue.Name): // by id

@@ -16,7 +16,8 @@ func (c *conn) offsetDelete(ctx context.Context, r *request) (kmsg.Response, err
 	req := r.body.(*kmsg.OffsetDeleteRequest)
 	resp := req.ResponseKind().(*kmsg.OffsetDeleteResponse)
 	var fence queen.Fence
-	if fence, resp.ErrorCode = c.checkCoordinator(r, access.Delete, req.Group); resp.ErrorCode != errcode.None {
+	fence, resp.ErrorCode = c.checkCoordinator(r, access.Delete, req.Group)
+	if resp.ErrorCode != errcode.None {
 		return resp, nil
 	}
 	ctx, cancel := withRequestTimeout(ctx, 0)

@@ -49,7 +49,8 @@ func (c *conn) offsetForLeaderEpoch(ctx context.Context, r *request) (kmsg.Respo
 	for k, target := range targets {
 		rp := &resp.Topics[target[0]].Partitions[target[1]]
 		var a queen.EpochAnswer
-		if a.Err = err; err == nil {
+		a.Err = err
+		if err == nil {
 			a = results[k]
 		}
 		if a.Err != nil {

@@ -43,7 +43,8 @@ func TestListenersAdvertiseTheirOwnAddresses(t *testing.T) {
 		for _, b := range ask[*kmsg.MetadataResponse](c, kmsg.NewPtrMetadataRequest()).Brokers {
 			got += b.Host + " "
 		}
-		if got += "coordinator=" + ask[*kmsg.FindCoordinatorResponse](c, &kmsg.FindCoordinatorRequest{CoordinatorKey: "g"}).Host; got != want {
+		got += "coordinator=" + ask[*kmsg.FindCoordinatorResponse](c, &kmsg.FindCoordinatorRequest{CoordinatorKey: "g"}).Host
+		if got != want {
 			t.Errorf("advertised %q, want %q", got, want)
 		}
 	}

@@ -24,7 +24,8 @@ func TestGroupWithOnlyPendingOffsetsCanBeDeleted(t *testing.T) {
 	for name, remove := range map[string]func(string) int16{"DeleteGroups": b.deleteGroup, "OffsetDelete": deleteOffset} {
 		p := queen.TxnProducer{TransactionalID: name, Producer: queen.ProducerID{ID: -1, Epoch: -1}}
 		var err error
-		if p.Producer, err = b.engine.InitTxnProducer(t.Context(), p, 10*time.Minute); err != nil {
+		p.Producer, err = b.engine.InitTxnProducer(t.Context(), p, 10*time.Minute)
+		if err != nil {
 			t.Fatal(err)
 		}
 		cursors := []queen.Cursor{{Partition: refs[0], Offset: 7, Epoch: -1}}

@@ -114,7 +114,8 @@ func (p *pendingProduce) wait() (kmsg.Response, error) {
 			rejected = rejected[1:]
 			if err == nil {
 				var done queen.Appended
-				if done, err = appends[0].Result(p.ctx); err == nil {
+				done, err = appends[0].Result(p.ctx)
+				if err == nil {
 					part.BaseOffset, part.LogStartOffset = done.BaseOffset, done.LogStart
 					if !done.LogAppendTime.IsZero() {
 						part.LogAppendTime = done.LogAppendTime.UnixMilli()
@@ -211,7 +212,8 @@ func walkProduce(b []byte, version int16, cfg *Config) error {
 			w.SkipString()
 		}
 		partitions := w.ArrayLen()
-		if elements += 1 + max(0, partitions); elements > cfg.ElementsMax {
+		elements += 1 + max(0, partitions)
+		if elements > cfg.ElementsMax {
 			return frame.Errorf("Produce lists more than %d partitions; send smaller requests", cfg.ElementsMax)
 		}
 		for ; partitions > 0 && w.Err == nil; partitions-- {

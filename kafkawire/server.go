@@ -199,7 +199,8 @@ func (s *Server) admit(nc net.Conn, listener *Listener) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		delete(s.conns, c)
-		if s.perIP[host]--; s.perIP[host] == 0 {
+		s.perIP[host]--
+		if s.perIP[host] == 0 {
 			delete(s.perIP, host)
 		}
 	}()

@@ -43,7 +43,8 @@ func (c *conn) shareFetch(ctx context.Context, r *request) (kmsg.Response, error
 		MaxBytes: c.fetchBytesMax(r, req.MaxBytes),
 	}
 	if req.ShareSessionEpoch != sharesession.EpochClose && req.MaxRecords > 0 && req.MaxBytes > 0 {
-		if resp.ThrottleMillis = c.fetchThrottle(r); resp.ThrottleMillis == 0 {
+		resp.ThrottleMillis = c.fetchThrottle(r)
+		if resp.ThrottleMillis == 0 {
 			fetch.Partitions = slices.Clone(session.Fetching)
 		} else {
 			req.MaxWaitMillis = 0

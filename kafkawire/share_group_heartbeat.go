@@ -30,7 +30,8 @@ func (c *conn) shareGroupHeartbeat(ctx context.Context, r *request) (kmsg.Respon
 		return fail(err)
 	}
 	var fence queen.Fence
-	if fence, resp.ErrorCode = c.checkCoordinator(r, access.Read, req.GroupID); resp.ErrorCode != errcode.None {
+	fence, resp.ErrorCode = c.checkCoordinator(r, access.Read, req.GroupID)
+	if resp.ErrorCode != errcode.None {
 		return resp, nil
 	}
 	member := sharegroup.Profile{ID: req.MemberID, Rack: req.RackID, User: r.user(), ClientID: r.clientID, ClientHost: c.clientHost()}
@@ -40,19 +41,23 @@ func (c *conn) shareGroupHeartbeat(ctx context.Context, r *request) (kmsg.Respon
 		ctx, cancel := withRequestTimeout(ctx, 0)
 		defer cancel()
 		var err error
-		if settings, err = c.srv.groupSettings(ctx, req.GroupID); err != nil {
+		settings, err = c.srv.groupSettings(ctx, req.GroupID)
+		if err != nil {
 			return fail(err)
 		}
-		if member.Subscription, err = c.shareSubscription(ctx, r, req, fence); err != nil {
+		member.Subscription, err = c.shareSubscription(ctx, r, req, fence)
+		if err != nil {
 			return fail(err)
 		}
 		member.SessionTimeout = settings.ShareSession
 	}
 	result := c.srv.groups.ShareHeartbeat(req.GroupID, fence, member, req.MemberEpoch)
-	if resp.ErrorCode, resp.ErrorMessage = result.Code, optional(result.Message); result.Code != errcode.None {
+	resp.ErrorCode, resp.ErrorMessage = result.Code, optional(result.Message)
+	if result.Code != errcode.None {
 		return resp, nil
 	}
-	if resp.MemberID, resp.MemberEpoch = &req.MemberID, result.Epoch; !stays {
+	resp.MemberID, resp.MemberEpoch = &req.MemberID, result.Epoch
+	if !stays {
 		return resp, nil
 	}
 	resp.HeartbeatIntervalMillis = int32(settings.ShareHeartbeat.Milliseconds())
@@ -103,7 +108,8 @@ func (c *conn) shareSubscription(ctx context.Context, r *request, req *kmsg.Shar
 			return next, err
 		}
 	}
-	if next.Names = current.Names; req.SubscribedTopicNames != nil {
+	next.Names = current.Names
+	if req.SubscribedTopicNames != nil {
 		slices.Sort(req.SubscribedTopicNames)
 		next.Names = slices.Clone(slices.Compact(req.SubscribedTopicNames))
 	}

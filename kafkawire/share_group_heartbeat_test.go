@@ -17,7 +17,8 @@ import (
 func (c *client) shareHeartbeat(req *kmsg.ShareGroupHeartbeatRequest, want int16) *kmsg.ShareGroupHeartbeatResponse {
 	c.t.Helper()
 	resp := ask[*kmsg.ShareGroupHeartbeatResponse](c, req)
-	if c.want("ShareGroupHeartbeat", resp.ErrorCode, want); want == errcode.None {
+	c.want("ShareGroupHeartbeat", resp.ErrorCode, want)
+	if want == errcode.None {
 		req.MemberEpoch, req.SubscribedTopicNames = resp.MemberEpoch, nil
 	}
 	return resp

@@ -18,7 +18,8 @@ func (c *conn) syncGroup(ctx context.Context, r *request) (kmsg.Response, error)
 	resp := req.ResponseKind().(*kmsg.SyncGroupResponse)
 	resp.MemberAssignment = []byte{}
 	var fence queen.Fence
-	if fence, resp.ErrorCode = c.checkCoordinator(r, access.Read, req.Group); resp.ErrorCode != errcode.None {
+	fence, resp.ErrorCode = c.checkCoordinator(r, access.Read, req.Group)
+	if resp.ErrorCode != errcode.None {
 		return resp, nil
 	}
 	sync := classicgroup.SyncRequest{

@@ -28,7 +28,8 @@ func (a TopicAdmin) Create(ctx context.Context, name string, partitions int, con
 			given = append(given, kmsg.CreateTopicsRequestTopicConfig{Name: c.Name, Value: c.Value})
 		}
 	}
-	if t.OptionsErr = err; err == nil {
+	t.OptionsErr = err
+	if err == nil {
 		t.Options, t.OptionsErr = topicconfig.NewTopic(given)
 	}
 	return a.srv.trusted.CreateQueue(ctx, t)

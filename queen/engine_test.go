@@ -42,13 +42,16 @@ func TestAppendAndReadBack(t *testing.T) {
 			t.Fatalf("%s: last offset %d, want 49", name, got)
 		}
 		// A read returns one whole batch, even from an offset inside it or with too small a limit.
-		if a = read(25, 1); len(a.Batches) != 1 || record.LastOffset(a.Batches[0]) != 29 {
+		a = read(25, 1)
+		if len(a.Batches) != 1 || record.LastOffset(a.Batches[0]) != 29 {
 			t.Fatalf("%s: %d batches from 25, want the one up to 29", name, len(a.Batches))
 		}
-		if a = read(50, 1); a.Err != nil || len(a.Batches) != 0 {
+		a = read(50, 1)
+		if a.Err != nil || len(a.Batches) != 0 {
 			t.Fatalf("%s: %v, %d batches at the end, want none", name, a.Err, len(a.Batches))
 		}
-		if a = read(51, 1); !errors.Is(a.Err, queen.ErrOffsetOutOfRange) || a.HighWatermark != 50 {
+		a = read(51, 1)
+		if !errors.Is(a.Err, queen.ErrOffsetOutOfRange) || a.HighWatermark != 50 {
 			t.Fatalf("%s: %v past the end, want out of range", name, a.Err)
 		}
 	}

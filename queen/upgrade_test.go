@@ -101,7 +101,8 @@ func TestMaxDeliveriesSparesSegmentOfNewerVersion(t *testing.T) {
 		push("readable")
 		for deadline, popped := time.Now().Add(time.Minute), 0; popped == 0; {
 			got, err := e.Pop(t.Context(), queen.PopRequest{Queue: "q", Partitions: 2, Batch: 10, AutoAck: true})
-			if popped = len(got); time.Now().After(deadline) {
+			popped = len(got)
+			if time.Now().After(deadline) {
 				t.Fatalf("the readable partition is not served: %v", err)
 			}
 		}

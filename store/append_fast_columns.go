@@ -106,7 +106,8 @@ func (c *producerColumns) addSegment(s *Segment, number int32) {
 			c.id, c.segment, c.epoch = append(c.id, first.Producer), append(c.segment, number), append(c.epoch, first.ProducerEpoch)
 			c.batchesAt = append(c.batchesAt, int32(len(c.firstSeqs)))
 			c.addBatches(s.Parts[i:], offset)
-			if c.txn = append(c.txn, append([]byte{}, first.TransactionalID...)); first.TransactionalID == "" {
+			c.txn = append(c.txn, append([]byte{}, first.TransactionalID...))
+			if first.TransactionalID == "" {
 				idempotent = true
 			} else if opens < 0 {
 				opens, c.transactional = offset, true
@@ -114,7 +115,8 @@ func (c *producerColumns) addSegment(s *Segment, number int32) {
 		}
 		offset += int64(s.Parts[i].Span)
 	}
-	if c.opens = append(c.opens, opens); idempotent {
+	c.opens = append(c.opens, opens)
+	if idempotent {
 		c.idempotent = append(c.idempotent, number)
 	}
 }

@@ -124,7 +124,8 @@ func (m *appendModel) addPart(s *store.Segment, producer int64) {
 		m.sequences[key] = (p.BaseSequence + p.Sequences) & math.MaxInt32
 	}
 	if producer >= firstTxnProducer {
-		if p.TransactionalID = txnID(producer); !m.oneIn(8) {
+		p.TransactionalID = txnID(producer)
+		if !m.oneIn(8) {
 			add := store.TxnAddition{TxnRef: store.TxnRef{ID: p.TransactionalID, Producer: store.ProducerEpoch{ID: producer, Epoch: int16(p.ProducerEpoch)}}, Partitions: []int64{s.Partition}}
 			shared, err := m.fast.db.AddToTxnsBeforeAppend(m.t.Context(), []store.TxnAddition{add})
 			m.must(err)
@@ -167,7 +168,10 @@ func (m *appendModel) disturb(s *store.Segment) {
 			}
 			if segs[i].Hashes == nil {
 				s.UIDs = []store.UID{{Hi: segs[i].IDHi}}
-			} else if s.Hashes[0] = segs[i].Hashes[0]; m.oneIn(2) {
+				return
+			}
+			s.Hashes[0] = segs[i].Hashes[0]
+			if m.oneIn(2) {
 				s.AsOf = time.Now().Add(time.Hour).UnixMicro()
 			} else {
 				s.Verified = -1
@@ -260,7 +264,8 @@ func TestFastAppendSkipsALockedPartition(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if l.want(res[0], store.SegmentSkipped, -1, -1, -1); n == 2 {
+		l.want(res[0], store.SegmentSkipped, -1, -1, -1)
+		if n == 2 {
 			l.want(res[1], store.SegmentStored, 1, 1, 2)
 		}
 	}

@@ -104,7 +104,8 @@ func BenchmarkBuildRun(b *testing.B) {
 		}
 		b.StartTimer()
 		for more := true; more; {
-			if more, err = db.BuildRun(b.Context(), p.ID); err != nil {
+			more, err = db.BuildRun(b.Context(), p.ID)
+			if err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -143,7 +144,8 @@ func BenchmarkColdProbe(b *testing.B) {
 		push(each, next-1)
 	}
 	for more := true; more; {
-		if more, err = db.BuildRun(b.Context(), p.ID); err != nil {
+		more, err = db.BuildRun(b.Context(), p.ID)
+		if err != nil {
 			b.Fatal(err)
 		}
 	}

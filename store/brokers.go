@@ -99,7 +99,8 @@ func (db *DB) Heartbeat(ctx context.Context, id int32, instance uuid.UUID) (ok b
 		if backend != 0 && backend != sessionOf(conn).backend {
 			db.reset() // the next connection checks the pooler's mode
 		}
-		if err = db.writeError(verb, conn, err); err == nil {
+		err = db.writeError(verb, conn, err)
+		if err == nil {
 			db.refreshHeadroom(ctx, conn)
 		}
 		return err

@@ -344,7 +344,8 @@ func TestDeleteTakesNoSpace(t *testing.T) {
 		t.Fatal(err)
 	}
 	for done := false; !done; {
-		if done, err = db.SweepDeleted(t.Context(), 1000, 1<<20); err != nil {
+		done, err = db.SweepDeleted(t.Context(), 1000, 1<<20)
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -400,7 +401,8 @@ func TestDeleteFreesNameAndSweepsRows(t *testing.T) {
 		if steps >= rows/7/2 {
 			rowsMax, bytesMax = 1000, 1
 		}
-		if done, err = db.SweepDeleted(t.Context(), rowsMax, bytesMax); err != nil {
+		done, err = db.SweepDeleted(t.Context(), rowsMax, bytesMax)
+		if err != nil {
 			t.Fatal(err)
 		}
 		if steps > rows {

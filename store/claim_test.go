@@ -112,7 +112,8 @@ func TestClaimTakesFirstPartitionWithSomethingFree(t *testing.T) {
 	c.want(got, ok, p[1], 0, 4, 2, 5)
 	got, _, ok = c.claim(all)
 	c.want(got, ok, p[2], 0, 0, 0)
-	if got, _, ok = c.claim(all); ok {
+	got, _, ok = c.claim(all)
+	if ok {
 		t.Errorf("claimed %+v under a live lease", got)
 	}
 	all.Group = "other" // has its own cursor
@@ -239,14 +240,16 @@ func TestClaimOfManyPartitionsSharesOneBudgetAndLease(t *testing.T) {
 			t.Fatalf("extended in %d partitions until %v, %v", n, until, err)
 		}
 		c.ack(p[2], lease, false, 2, false, 0, 1)
-		if n, _, err = c.db.ExtendLease(t.Context(), lease, 0); err != nil || n != 1 {
+		n, _, err = c.db.ExtendLease(t.Context(), lease, 0)
+		if err != nil || n != 1 {
 			t.Fatalf("extended in %d partitions, %v; want the one that is left", n, err)
 		}
 		group, freed, err := c.db.ReleaseLease(t.Context(), lease)
 		if err != nil || group != "g" || !slices.Equal(freed, p[:1]) {
 			t.Fatalf("released %v of %q, %v", freed, group, err)
 		}
-		if n, _, err = c.db.ExtendLease(t.Context(), lease, 0); err != nil || n != 0 {
+		n, _, err = c.db.ExtendLease(t.Context(), lease, 0)
+		if err != nil || n != 0 {
 			t.Fatalf("extended in %d partitions after its end, %v", n, err)
 		}
 		f(store.ClaimRequest{Most: 9, Batch: 100}, 0, 0, 5, 2, 2, 5)

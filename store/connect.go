@@ -98,7 +98,8 @@ func (c Config) connect(ctx context.Context, cc *pgx.ConnConfig, probe bool) (*p
 	ctx, cancel := context.WithTimeout(ctx, c.StatementTimeout+answerGrace)
 	defer cancel()
 	conn.PgConn().CustomData()[sessionKey] = &session{}
-	if err = checkPooler(ctx, conn, probe); err == nil {
+	err = checkPooler(ctx, conn, probe)
+	if err == nil {
 		err = applySettings(ctx, conn, c.settings())
 	}
 	if err != nil {

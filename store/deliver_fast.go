@@ -149,7 +149,8 @@ func (d *Delivered) readClaim(row *pgbinary.Row, claims []FastClaim) error {
 	if row.Err != nil {
 		return row.Err
 	}
-	if s.Partition = claims[i].Partitions[0]; d.Claims[i] == nil {
+	s.Partition = claims[i].Partitions[0]
+	if d.Claims[i] == nil {
 		c.Partition, c.deliveredTo, c.deliveredTimes = s.Partition, []int64{c.End}, []int32{1}
 		d.Claims[i] = c
 	}

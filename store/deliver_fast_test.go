@@ -74,7 +74,8 @@ func (m *deliveryModel) drawAcks() (acks []store.RangeAck) {
 	m.batches = nil
 	for _, b := range open {
 		rest := b
-		switch rest.First += 1 + m.Int64N(2); m.IntN(14) {
+		rest.First += 1 + m.Int64N(2)
+		switch m.IntN(14) {
 		case 0:
 			m.batches = append(m.batches, b)
 		case 1, 2:
@@ -88,7 +89,8 @@ func (m *deliveryModel) drawAcks() (acks []store.RangeAck) {
 			acks = append(acks, b)
 		case 3:
 			m.ack(store.CursorAck{Group: b.Group, Partition: b.Partition, Lease: b.Lease, Offsets: []int64{b.Last}, Outcomes: []store.Outcome{store.Failed}})
-			if b.Last--; b.First <= b.Last {
+			b.Last--
+			if b.First <= b.Last {
 				m.batches = append(m.batches, b)
 			}
 		case 4:

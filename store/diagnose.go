@@ -79,7 +79,8 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 	cfg.UnsafeDatabase = true                     // the caller judges Settings
 	d.ServerErr = checkServer(ctx, conn, cfg)
 	db := &DB{cfg: cfg} // without a pool: only its version check is used
-	if d.SchemaErr = db.checkVersions(ctx, conn); d.SchemaErr == nil {
+	d.SchemaErr = db.checkVersions(ctx, conn)
+	if d.SchemaErr == nil {
 		rows, _ := conn.Query(ctx, brokerListSQL, BrokerDeadAfter.Milliseconds()) // CollectRows returns the error
 		d.Brokers, d.SchemaErr = pgx.CollectRows(rows, scanBroker)
 	} else if err := checkNames(ctx, conn, cfg.Schema, migrationFiles, functionFiles); errors.Is(err, ErrNameConflict) {
@@ -107,10 +108,11 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 
 // readServer reads the facts that need no migrated schema.
 func (d *Diagnosis) readServer(ctx context.Context, conn *pgx.Conn, schema string) (err error) {
-	if d.Health, err = readHealth(func(sql string, args ...any) (fields []byte, err error) {
+	d.Health, err = readHealth(func(sql string, args ...any) (fields []byte, err error) {
 		err = conn.QueryRow(ctx, sql, args...).Scan(&fields)
 		return fields, err
-	}); err != nil {
+	})
+	if err != nil {
 		return fmt.Errorf("read server health: %w", err)
 	}
 	if err := conn.QueryRow(ctx, diagnosisSettingsSQL).Scan(&d.Settings); err != nil {
@@ -123,7 +125,8 @@ func (d *Diagnosis) readServer(ctx context.Context, conn *pgx.Conn, schema strin
 		return fmt.Errorf("read table statistics: %w", err)
 	}
 	d.Tables = stats.Tables
-	if d.Freezing, err = readFreezing(ctx, conn); err != nil {
+	d.Freezing, err = readFreezing(ctx, conn)
+	if err != nil {
 		return err
 	}
 	if err := conn.QueryRow(ctx, publicationsSQL, schema, tableNames()).Scan(&d.Publications); isDenied(err) {

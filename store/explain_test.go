@@ -405,7 +405,8 @@ func newWatch(t *testing.T, db *store.DB) *watch {
 			w.plans.WriteString(plan)
 		}
 	}
-	if w.conn, err = pgx.ConnectConfig(t.Context(), cc); err != nil {
+	w.conn, err = pgx.ConnectConfig(t.Context(), cc)
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = w.conn.Close(context.Background()) })

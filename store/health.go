@@ -90,7 +90,8 @@ func readHealth(read func(sql string, args ...any) ([]byte, error)) (Health, err
 			return
 		}
 		var fields []byte
-		if fields, err = read(sql, args...); err == nil {
+		fields, err = read(sql, args...)
+		if err == nil {
 			err = json.Unmarshal(fields, &h)
 		} else if source != "" && isDenied(err) {
 			h.Denied, err = append(h.Denied, source), nil

@@ -80,7 +80,8 @@ func (h *hostOrder) others() (configs []*pgx.ConnConfig) {
 
 // moveTo is startAt after a failover. It also ends the calls that wait for another host.
 func (h *hostOrder) moveTo(address string) {
-	if h.startAt(address); h.dialer != nil {
+	h.startAt(address)
+	if h.dialer != nil {
 		h.dialer.Abandon(address)
 	}
 }

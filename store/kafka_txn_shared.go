@@ -38,7 +38,8 @@ func (db *DB) AddToTxnsBeforeAppend(ctx context.Context, additions []TxnAddition
 	_, err := pollRows(ctx, db, db.write, "add to transaction", func(row pgx.CollectableRow) (_ struct{}, err error) {
 		var number int
 		var status TxnStatus
-		if err = row.Scan(&number, &status); err == nil {
+		err = row.Scan(&number, &status)
+		if err == nil {
 			statuses[number-1] = status
 		}
 		return struct{}{}, err

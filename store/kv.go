@@ -130,7 +130,8 @@ func (db *DB) KVRead(ctx context.Context, keys []KVKey, pages []KVPage, bytesMax
 			var r KVRow
 			var value *string
 			var expires pgtype.Timestamptz // time.Time cannot represent infinity
-			if err = res.Scan(&r.Place, &r.Key, &value, &r.Version, &expires, &r.UpdatedAt); err != nil {
+			err = res.Scan(&r.Place, &r.Key, &value, &r.Version, &expires, &r.UpdatedAt)
+			if err != nil {
 				break
 			}
 			r.Place--

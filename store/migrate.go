@@ -124,8 +124,10 @@ func migrateLocked(ctx context.Context, conn *pgx.Conn, cfg Config, migrations, 
 		return err
 	}
 	if rights.exists && !rights.create {
-		err = checkMigrated(ctx, conn, cfg, rights, migrations, functions)
-	} else if err = migrateTables(ctx, conn, cfg, migrations); err == nil {
+		return rights.explain(cfg.Schema, checkMigrated(ctx, conn, cfg, rights, migrations, functions))
+	}
+	err = migrateTables(ctx, conn, cfg, migrations)
+	if err == nil {
 		err = installFunctions(ctx, conn, functions, stored.schema > known)
 	}
 	return rights.explain(cfg.Schema, err)
@@ -158,11 +160,13 @@ func checkMigrated(ctx context.Context, conn *pgx.Conn, cfg Config, rights schem
 
 // filesAndApplied returns this binary's SQL files, and the checksums of the applied files by name.
 func filesAndApplied(ctx context.Context, conn *pgx.Conn, migrations, functions fs.FS) (shipped []sqlFile, applied map[string]string, err error) {
-	if shipped, err = shippedFiles(migrations, functions); err != nil {
+	shipped, err = shippedFiles(migrations, functions)
+	if err != nil {
 		return nil, nil, err
 	}
 	var pe *pgconn.PgError
-	if applied, err = appliedFiles(ctx, conn); errors.As(err, &pe) && pe.Code == "42P01" { // the schema is empty
+	applied, err = appliedFiles(ctx, conn)
+	if errors.As(err, &pe) && pe.Code == "42P01" { // the schema is empty
 		return shipped, nil, nil
 	}
 	return shipped, applied, err

@@ -64,7 +64,8 @@ func (db *DB) Import(ctx context.Context, imports []Import) (results []ImportRes
 	args, data := importArgs(imports, epoch)
 	rows, err := queryWithData(ctx, conn.Conn(), "import", mirrorImportSQL, args, data)
 	if err == nil {
-		if results, err = pgx.CollectRows(rows, pgx.RowToStructByPos[ImportResult]); err != nil {
+		results, err = pgx.CollectRows(rows, pgx.RowToStructByPos[ImportResult])
+		if err != nil {
 			prepareAnew(ctx, conn.Conn(), "import", err)
 		}
 	}

@@ -27,7 +27,8 @@ func (db *DB) UnknownObjects(ctx context.Context, in objects.Store, found func(o
 		unknown, err := readRows(ctx, db, db.admin, "find unknown objects", pgx.RowTo[uuid.UUID], objectsUnknownSQL, ids)
 		for i := 0; err == nil && i < len(unknown); i++ {
 			// The garbage collector may have deleted it since the listing.
-			if _, err = in.Size(ctx, unknown[i].String()); err == nil {
+			_, err = in.Size(ctx, unknown[i].String())
+			if err == nil {
 				err = found(objects.Info{Name: unknown[i].String(), Size: sizes[unknown[i]]})
 			} else if errors.Is(err, objects.ErrNotFound) {
 				err = nil
@@ -113,7 +114,8 @@ func intact(ctx context.Context, in objects.Store, id uuid.UUID, rows []ObjectSe
 		changed := slices.ContainsFunc(all[:n], func(r Reference) bool {
 			return Checksum(data[r.Position-extent.From:][:r.Length]) != r.Checksum
 		})
-		if Recycle(data); changed {
+		Recycle(data)
+		if changed {
 			return false
 		}
 		all = all[n:]

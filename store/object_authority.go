@@ -41,11 +41,13 @@ func lineageName(owner uuid.UUID) string { return fmt.Sprintf("queen-lineage-%x"
 
 func readLineageRecord(ctx context.Context, from objects.Store, owner uuid.UUID) (r lineage.Record, err error) {
 	data := make([]byte, lineage.RecordLen)
-	switch err = from.ReadAt(ctx, lineageName(owner), data, 0); {
+	err = from.ReadAt(ctx, lineageName(owner), data, 0)
+	switch {
 	case errors.Is(err, objects.ErrNotFound):
 		_, err = readMarker(ctx, from) // the whole store may be unavailable
 	case err == nil, errors.Is(err, objects.ErrTruncated):
-		if r, err = lineage.Decode(data); err != nil {
+		r, err = lineage.Decode(data)
+		if err != nil {
 			err = fmt.Errorf("%s in %s is %w; queen storage adopt replaces it", lineageName(owner), from, err)
 		}
 	}
@@ -67,7 +69,8 @@ type lineageRow struct {
 
 func (db *DB) readLineage(ctx context.Context) (lineageRow, error) {
 	return only(readRows(ctx, db, db.admin, "read the lineage", func(row pgx.CollectableRow) (l lineageRow, err error) {
-		if err = row.Scan(&l.text, &l.round.Owner, &l.round.Epoch, &l.round.Now); err == nil && l.text != nil {
+		err = row.Scan(&l.text, &l.round.Owner, &l.round.Epoch, &l.round.Now)
+		if err == nil && l.text != nil {
 			err = json.Unmarshal([]byte(*l.text), &l.state)
 		} else {
 			l.state = lineage.Upgraded(l.round.Owner)
@@ -116,7 +119,8 @@ func (db *DB) RenewObjectAuthority(ctx context.Context, in objects.Store, delete
 		if err != nil {
 			return err
 		}
-		if l.round.Delay = deleteDelay; served != nil && served.Epoch != l.round.Epoch && !served.Lost {
+		l.round.Delay = deleteDelay
+		if served != nil && served.Epoch != l.round.Epoch && !served.Lost {
 			l.round.Served = served.Generation
 		}
 		next, record := l.state.Next(l.round)
@@ -125,7 +129,8 @@ func (db *DB) RenewObjectAuthority(ctx context.Context, in objects.Store, delete
 		} else if !replaced {
 			continue // another broker has completed a round
 		}
-		if db.servedLineage.Store(&next); record == nil {
+		db.servedLineage.Store(&next)
+		if record == nil {
 			return nil
 		}
 		data, err := record.Encode()
@@ -157,7 +162,8 @@ func (db *DB) VerifyUpgradedStore(ctx context.Context, in objects.Store) error {
 		return nil
 	})
 	for replaced := false; err == nil && !replaced; {
-		if l, err = db.readLineage(ctx); err != nil || !l.state.NeedsVerification() {
+		l, err = db.readLineage(ctx)
+		if err != nil || !l.state.NeedsVerification() {
 			break
 		}
 		replaced, err = db.replaceLineage(ctx, l, l.state.Verified(foreign, l.round.NewID))

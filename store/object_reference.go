@@ -123,7 +123,8 @@ func ReadReferenced(ctx context.Context, from objects.Store, data []byte) ([]byt
 	if err != nil {
 		return nil, err
 	}
-	if data, err = refs.Extent().Read(ctx, from); err != nil {
+	data, err = refs.Extent().Read(ctx, from)
+	if err != nil {
 		return nil, err
 	}
 	return refs.Extract(data)

@@ -175,7 +175,8 @@ func (db *DB) Configure(ctx context.Context, call uuid.UUID, name string, p Queu
 	options, err := json.Marshal(p)
 	if err == nil && mode == ConfigureReplace {
 		d := DefaultQueueOptions()
-		if err = json.Unmarshal(options, &d); err == nil {
+		err = json.Unmarshal(options, &d)
+		if err == nil {
 			options, err = json.Marshal(d)
 		}
 	}

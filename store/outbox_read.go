@@ -116,7 +116,8 @@ func (db *DB) ReadOutbox(ctx context.Context, q OutboxQuery) (OutboxBatch, error
 	case c.from > 0 && c.epoch != epoch, c.from > 0 && c.reconnects != db.reconnects.Load():
 		return OutboxBatch{}, nil
 	}
-	if next.epoch, next.reconnects = epoch, reconnects; !next.CaughtUp() {
+	next.epoch, next.reconnects = epoch, reconnects
+	if !next.CaughtUp() {
 		next.span = c.span
 	}
 	return OutboxBatch{Epoch: OutboxEpoch{database: epoch, reconnects: reconnects}, Rows: rows[1:], Next: next}, nil

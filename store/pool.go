@@ -84,7 +84,8 @@ func (db *DB) connect(ctx context.Context, hosts *hostOrder) (*pgx.Conn, error) 
 	ctx, cancel := db.whileAnswered(ctx)
 	defer cancel()
 	sessionOf(conn).resets = resets
-	if err = db.afterConnect(ctx, conn); err == nil && open >= MinConns-1 {
+	err = db.afterConnect(ctx, conn)
+	if err == nil && open >= MinConns-1 {
 		err = db.measureHeadroom(ctx, conn, 1)
 	}
 	if err != nil {

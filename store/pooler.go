@@ -41,10 +41,12 @@ func backendOf(ctx context.Context, conn *pgx.Conn) (pid uint32, err error) {
 // pooler reveals itself by announcing a process ID of its own at login.
 func checkPooler(ctx context.Context, conn *pgx.Conn, probe bool) (err error) {
 	s := sessionOf(conn)
-	if s.backend, err = backendOf(ctx, conn); err != nil {
+	s.backend, err = backendOf(ctx, conn)
+	if err != nil {
 		return err
 	}
-	if s.pooled = s.backend != conn.PgConn().PID(); !s.pooled {
+	s.pooled = s.backend != conn.PgConn().PID()
+	if !s.pooled {
 		return nil
 	}
 	if probe {

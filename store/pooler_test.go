@@ -114,7 +114,8 @@ func (p *pooler) serve(c net.Conn) {
 			return
 		}
 		if to == nil {
-			if to, err = p.take(startup); err != nil {
+			to, err = p.take(startup)
+			if err != nil {
 				return
 			}
 		}

@@ -37,7 +37,8 @@ func (db *DB) followPromotions(ctx context.Context, hosts *hostOrder) {
 			err = conn.QueryRow(ctx, promotedSQL, pgx.QueryExecModeExec, known.SystemID, known.Timeline).Scan(&later)
 			return later, err
 		})
-		if stop(); timeline > 0 {
+		stop()
+		if timeline > 0 {
 			db.cfg.Log.Warn("the database does not respond, and another of its hosts has been promoted; moving there", "host", address)
 			known.Timeline = timeline // so that two former primaries cannot take turns
 			hosts.moveTo(address)

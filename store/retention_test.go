@@ -382,7 +382,8 @@ func TestForgettingEndsAfterSoManyBytes(t *testing.T) {
 	sidecar("two more", 2, 2, true)
 	sidecar("none", 2, 0, false)
 	var left int64
-	if l.scan(`SELECT sum(producer_id) FROM producers`, nil, &left); left != 2 {
+	l.scan(`SELECT sum(producer_id) FROM producers`, nil, &left)
+	if left != 2 {
 		t.Errorf("producers that are left have a sum of %d, want the one in use", left)
 	}
 }

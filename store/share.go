@@ -199,7 +199,8 @@ type ShareScan struct {
 func (db *DB) ScanShares(ctx context.Context, after ShareKey, rowsMax int) (scan ShareScan, err error) {
 	keys, err := readRows(ctx, db, db.admin, "find expired locks", func(row pgx.CollectableRow) (k ShareKey, err error) {
 		var due, crowded bool
-		if err = row.Scan(&k.Partition, &k.Group, &due, &crowded); due {
+		err = row.Scan(&k.Partition, &k.Group, &due, &crowded)
+		if due {
 			scan.Due = append(scan.Due, k)
 		}
 		if crowded {

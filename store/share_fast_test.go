@@ -132,7 +132,8 @@ func (m *unorderedModel) drawAcks(call *store.ShareCall) {
 			m.batches = append(m.batches, b)
 		case 2:
 			wrong.First = b.Last
-			if b.Last--; b.First <= b.Last {
+			b.Last--
+			if b.First <= b.Last {
 				m.batches = append(m.batches, b)
 			}
 			call.Done = append(call.Done, wrong)

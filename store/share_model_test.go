@@ -35,7 +35,8 @@ type shareModel struct {
 }
 
 func (r *modelRecord) release() {
-	if r.state = "available"; r.lastAttempt {
+	r.state = "available"
+	if r.lastAttempt {
 		r.state = "rejected"
 	}
 }
@@ -105,7 +106,8 @@ func (m *shareModel) grant(w store.ShareWant, read []int64) (granted []string) {
 		if !sameBatch {
 			batch, w.Bytes = o/modelBatch, w.Bytes-modelBatchBytes
 		}
-		if final = final || r.deliveries+1 >= w.DeliveriesMax; !wanted || !first && (final || w.Bytes < 0 && !sameBatch) {
+		final = final || r.deliveries+1 >= w.DeliveriesMax
+		if !wanted || !first && (final || w.Bytes < 0 && !sameBatch) {
 			return granted
 		}
 		m.records[o] = &modelRecord{state: "acquired", member: w.Member, session: w.Session, deliveries: r.deliveries + 1, lastAttempt: final}

@@ -89,8 +89,11 @@ func checkNames(ctx context.Context, conn *pgx.Conn, schema string, migrations, 
 	var bookkeeping []string
 	if !slices.Contains(installed, schema) {
 		bookkeeping = []string{"schema_files", versionTable}
-	} else if version, recorded, err = migrationProgress(ctx, conn); err != nil {
-		return err
+	} else {
+		version, recorded, err = migrationProgress(ctx, conn)
+		if err != nil {
+			return err
+		}
 	}
 	count := countMigrations(migrations)
 	relations, routines := neededNames(shipped[:count], version)

@@ -195,7 +195,8 @@ func (db *DB) FireTimersWithin(ctx context.Context, timers []FiringTimer, wait t
 			var base, end, next, start, open, abort *int64
 			var window *int32
 			var created *time.Time
-			if err = row.Scan(&status, &base, &end, &next, &start, &window, &created, &open, &abort); err != nil {
+			err = row.Scan(&status, &base, &end, &next, &start, &window, &created, &open, &abort)
+			if err != nil {
 				return r, err
 			}
 			r.Txn = txnMarks(orMinus1(open), orMinus1(abort))

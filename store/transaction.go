@@ -133,7 +133,8 @@ func transactionArgs(call uuid.UUID, repeat bool, tx *Transaction, epoch int32) 
 			continue
 		}
 		var err error
-		if texts[i], err = json.Marshal(v); err != nil {
+		texts[i], err = json.Marshal(v)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -167,7 +167,8 @@ func (db *DB) refreshVersions(ctx context.Context, lane *connpool.Lane) (Feature
 // A restored database can have a lower level, but a slow response must not undo a concurrent raise.
 func (db *DB) cacheLevel(before, level FeatureLevel) {
 	for !db.featureLevel.CompareAndSwap(int32(before), int32(level)) {
-		if before = db.FeatureLevel(); before >= level {
+		before = db.FeatureLevel()
+		if before >= level {
 			return
 		}
 	}

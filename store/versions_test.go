@@ -80,7 +80,8 @@ func joinWithLevels(t *testing.T, cfg store.Config, extra store.FeatureLevel) le
 	t.Helper()
 	b := leveledBroker{storetest.OpenConfig(t, cfg.WithExtraLevels(extra)), broker()}
 	var err error
-	if b.row.ID, err = b.Register(t.Context(), b.row, int32(extra), uuid.Nil); err != nil {
+	b.row.ID, err = b.Register(t.Context(), b.row, int32(extra), uuid.Nil)
+	if err != nil {
 		t.Fatal(err)
 	}
 	return b

@@ -151,12 +151,14 @@ func TestRootKeepsTheOwnerOfAGroupWritableStore(t *testing.T) {
 	wantOwner := func(step string) {
 		t.Helper()
 		files, err := filepath.Glob(root + "/volume/*")
-		if must(err); len(files) != 3 {
+		must(err)
+		if len(files) != 3 {
 			t.Fatalf("after %s, the store has %q, want an object, the marker and the lineage record", step, files)
 		}
 		for _, file := range files {
 			var info syscall.Stat_t
-			if must(syscall.Stat(file, &info)); info.Uid != owner {
+			must(syscall.Stat(file, &info))
+			if info.Uid != owner {
 				t.Errorf("after %s, %s belongs to user %d", step, file, info.Uid)
 			}
 		}

@@ -50,7 +50,8 @@ func TestMirrorBetweenSecuredClusters(t *testing.T) {
 	mirror := func(line, properties string, wantCode int, pattern string) {
 		t.Helper()
 		code, out, log := runQueen(target.args("mirror " + line + " -o table --from-config " + writeTemp(t, properties) + admin)...)
-		if out += log; code != wantCode || !regexp.MustCompile("(?s)"+pattern).MatchString(out) || strings.Contains(out, "s3cret") || strings.Contains(out, token) {
+		out += log
+		if code != wantCode || !regexp.MustCompile("(?s)"+pattern).MatchString(out) || strings.Contains(out, "s3cret") || strings.Contains(out, token) {
 			t.Errorf("queen mirror %s with\n%s\ncode %d, %s\nwant code %d, %q and no secret", line, properties, code, out, wantCode, pattern)
 		}
 	}

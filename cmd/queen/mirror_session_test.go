@@ -218,7 +218,8 @@ func (s cliSession) place(topic string, from int64, epoch int32, records string)
 	s.must(err)
 	item := api.MirrorImport{Topic: topic, Source: state.Source, From: from, End: from, SourceEpoch: epoch}
 	for _, text := range strings.Fields(records) {
-		if item.End++; text == "-" {
+		item.End++
+		if text == "-" {
 			continue
 		}
 		key, value, hasValue := strings.Cut(text, "=")
@@ -237,7 +238,8 @@ func (s cliSession) place(topic string, from int64, epoch int32, records string)
 		item.Batches = append(item.Batches, raw...)
 	}
 	results, err := s.api().MirrorImport(s.Context(), []api.MirrorImport{item})
-	if s.must(err); results[0].Status != "stored" {
+	s.must(err)
+	if results[0].Status != "stored" {
 		s.Fatalf("import into %s: %+v", topic, results[0])
 	}
 }

@@ -311,7 +311,8 @@ func (s mirrorSession) lateTopic() {
 			case <-time.After(mirrorWait):
 			}
 		}
-		if forward.ServeHTTP(w, r); strings.HasSuffix(r.URL.Path, "/late-b") {
+		forward.ServeHTTP(w, r)
+		if strings.HasSuffix(r.URL.Path, "/late-b") {
 			find()
 		}
 	})

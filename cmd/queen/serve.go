@@ -137,19 +137,23 @@ func (c *serveCommand) start(env *command.Env) (_ *broker.Broker, err error) {
 	cfg.Log = env.Log
 	cfg.KeystorePassword, cfg.KeystorePasswordFile = os.Getenv(loginflags.KeystorePasswordVar), c.KeystorePasswordFile
 	cfg.TruststorePassword, cfg.TruststorePasswordFile = os.Getenv(loginflags.TruststorePasswordVar), c.TruststorePasswordFile
-	if cfg.AdminPassword, err = c.adminPassword(); err != nil {
+	cfg.AdminPassword, err = c.adminPassword()
+	if err != nil {
 		return nil, err
 	}
-	if cfg.ObjectStore, err = c.OpenStore(); err != nil {
+	cfg.ObjectStore, err = c.OpenStore()
+	if err != nil {
 		return nil, err
 	}
 	var postgres *database.Server
 	if c.DatabaseURL == "" {
-		if cfg.DataDir, err = database.DataDir(c.DataDir); err != nil {
+		cfg.DataDir, err = database.DataDir(c.DataDir)
+		if err != nil {
 			return nil, err
 		}
 		cfg.StartDatabase = func(ctx context.Context, metrics prometheus.Registerer) (_ broker.Database, err error) {
-			if postgres, err = database.Open(ctx, c.Flags, version, env.Log); err != nil {
+			postgres, err = database.Open(ctx, c.Flags, version, env.Log)
+			if err != nil {
 				return nil, err
 			}
 			postgres.RegisterMetrics(metrics)
@@ -182,7 +186,8 @@ func (c *serveCommand) Run(env *command.Env) error {
 	if c.DatabaseURL == "" {
 		kind = "managed"
 	}
-	if _, err = fmt.Fprintf(env.Stdout, "ready kafka=%s http=%s database=%s version=%s\n", b.KafkaAddr(), b.HTTPAddr(), kind, version); err == nil {
+	_, err = fmt.Fprintf(env.Stdout, "ready kafka=%s http=%s database=%s version=%s\n", b.KafkaAddr(), b.HTTPAddr(), kind, version)
+	if err == nil {
 		select {
 		case <-env.Ctx.Done():
 			env.Log.Info("stopping", "reason", context.Cause(env.Ctx))

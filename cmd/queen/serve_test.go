@@ -319,7 +319,8 @@ func TestServeWaitsForItsDatabase(t *testing.T) {
 		default:
 		}
 	}
-	if pg, err = localpg.Start(t.Context(), elsewhere); err != nil {
+	pg, err = localpg.Start(t.Context(), elsewhere)
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
@@ -327,7 +328,8 @@ func TestServeWaitsForItsDatabase(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	if s.ready = <-s.rest; !readyPattern.MatchString(s.ready) {
+	s.ready = <-s.rest
+	if !readyPattern.MatchString(s.ready) {
 		t.Fatalf("ready line is %q; stderr:\n%s", s.ready, s.stderr)
 	}
 	if code := s.end(t, syscall.SIGTERM); code != 0 {

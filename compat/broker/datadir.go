@@ -54,10 +54,12 @@ func Postgres(dataDir string) (PG, error) {
 		return PG{}, fmt.Errorf("postgres of %s: postmaster.pid has %d lines", dataDir, len(lines))
 	}
 	pg := PG{Dir: strings.TrimSpace(lines[1]), SocketDir: strings.TrimSpace(lines[4])}
-	if pg.PID, err = strconv.Atoi(strings.TrimSpace(lines[0])); err != nil {
+	pg.PID, err = strconv.Atoi(strings.TrimSpace(lines[0]))
+	if err != nil {
 		return PG{}, fmt.Errorf("postgres of %s: %w", dataDir, err)
 	}
-	if pg.Port, err = strconv.Atoi(strings.TrimSpace(lines[3])); err != nil {
+	pg.Port, err = strconv.Atoi(strings.TrimSpace(lines[3]))
+	if err != nil {
 		return PG{}, fmt.Errorf("postgres of %s: %w", dataDir, err)
 	}
 	return pg, nil

@@ -97,7 +97,8 @@ func (a *administration) operate(r *rand.Rand) (err error) {
 	case turn == 0 && a.partitions < adminPartitionsMax:
 		a.partitions++
 		status, text, again, askErr := a.ask(http.MethodPost, topicPath+"/partitions", fields{"total": a.partitions})
-		if err = askErr; !again || status != http.StatusBadRequest { // a retry finds that the topic has grown
+		err = askErr
+		if !again || status != http.StatusBadRequest { // a retry finds that the topic has grown
 			err = errors.Join(err, decode("add partitions", status, text, nil))
 		}
 	case turn == 1:

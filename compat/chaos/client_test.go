@@ -134,7 +134,8 @@ func deadLetters[T any](s *scenario, queue string) (all []T, _ error) {
 	for {
 		var page struct{ Messages []T }
 		err := s.call(http.MethodGet, fmt.Sprintf("dlq?queue=%s&limit=500&offset=%d", queue, len(all)), nil, &page)
-		if all = append(all, page.Messages...); err != nil || len(page.Messages) == 0 {
+		all = append(all, page.Messages...)
+		if err != nil || len(page.Messages) == 0 {
 			return all, err
 		}
 	}
@@ -207,7 +208,8 @@ func (s *scenario) readTopics(topics ...string) (records []*kgo.Record, _ error)
 			return nil, fmt.Errorf("the ends of %v were not delivered", unread)
 		}
 		for r := range cl.PollFetches(ctx).RecordsAll() {
-			if records = append(records, r); r.Offset+1 >= ends[r.Topic][r.Partition].Offset {
+			records = append(records, r)
+			if r.Offset+1 >= ends[r.Topic][r.Partition].Offset {
 				delete(unread, partition(r.Topic, r.Partition))
 			}
 		}

@@ -49,7 +49,8 @@ func TestClusterMovesFromEtcdV2ToV3(t *testing.T) {
 
 	f.step("Move to etcd's v3 API", func() { s.must(f.cluster.MoveToEtcdV3(s.ctx)) })
 	after, err := f.cluster.Timeline(s.ctx)
-	if s.must(err); f.primary() != primary || after != timeline {
+	s.must(err)
+	if f.primary() != primary || after != timeline {
 		t.Errorf("the primary went from %s in timeline %d to %s in timeline %d", primary.Name, timeline, f.primary().Name, after)
 	}
 	if got := patronictl("show-config"); got != config {

@@ -59,7 +59,8 @@ func (r *reference) checkBootstrap() {
 	dialer := &tls.Dialer{Config: r.cluster.Admin.TLS.Clone(), NetDialer: &net.Dialer{Timeout: 30 * time.Second}}
 	for range r.cluster.Brokers {
 		conn, err := dialer.DialContext(r.ctx, "tcp", r.cluster.Kafka)
-		if r.report("reach a broker at the bootstrap address", err); err == nil {
+		r.report("reach a broker at the bootstrap address", err)
+		if err == nil {
 			r.must(conn.Close())
 		}
 	}
@@ -73,7 +74,8 @@ func (r *reference) noBrokerIsReady() error {
 		r.must(err)
 		resp, err := client.Do(req)
 		r.must(err)
-		if r.must(resp.Body.Close()); resp.StatusCode != http.StatusServiceUnavailable {
+		r.must(resp.Body.Close())
+		if resp.StatusCode != http.StatusServiceUnavailable {
 			return fmt.Errorf("/readyz of %s has status %d", b.Name, resp.StatusCode)
 		}
 	}

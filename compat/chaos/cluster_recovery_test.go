@@ -102,7 +102,8 @@ func (r *recovery) pushRange(from, to int) {
 	for _, topic := range storageModes {
 		for n := from; n < to; n++ {
 			at, err := r.push(topic, "0", fmt.Sprintf("%s-%0200d", topic, n)) // large enough for an object
-			if r.must(err); at.Offset != int64(n) {
+			r.must(err)
+			if at.Offset != int64(n) {
 				r.Fatalf("message %d of %s is at offset %d", n, topic, at.Offset)
 			}
 		}

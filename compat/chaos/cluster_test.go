@@ -85,7 +85,8 @@ func (f *failovers) step(name string, event func()) {
 	for _, p := range f.probes {
 		f.timings.add(name+": longest pause", p.name, p.longestPause(began))
 	}
-	if f.awaitProgress(f.running); f.Failed() {
+	f.awaitProgress(f.running)
+	if f.Failed() {
 		f.FailNow()
 	}
 }

@@ -48,7 +48,8 @@ func startCompaction(s *scenario) workload {
 	return workload{progress: func() int { return int(batches.Load()) }, check: func() (string, error) {
 		var records []*kgo.Record
 		err := s.eventually(func() (err error) {
-			if records, err = s.readTopics(topic); err == nil && len(records) >= version {
+			records, err = s.readTopics(topic)
+			if err == nil && len(records) >= version {
 				err = errors.New("nothing was compacted")
 			}
 			return err

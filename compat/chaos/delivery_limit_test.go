@@ -171,7 +171,8 @@ func (d *deliveryLimit) work(n *Node, group, query string, observe func(time.Tim
 	began := time.Now()
 	status, text, err := n.send(d.ctx, behind(n.HTTP), http.MethodPost, popPath(d.topic, group, query), nil)
 	failed := err != nil || isRetriable(status)
-	if observe(began, failed); failed {
+	observe(began, failed)
+	if failed {
 		return nil
 	}
 	var popped struct{ Messages []received }
@@ -192,7 +193,8 @@ func (d *deliveryLimit) check() (summary string, _ error) {
 		dead := map[job]bool{}
 		for _, m := range letters {
 			j := job{m.ConsumerGroup, 0, m.Offset}
-			if dead[j] = true; d.received[j]+d.unknowable(j, m.FailedAt) < d.limit {
+			dead[j] = true
+			if d.received[j]+d.unknowable(j, m.FailedAt) < d.limit {
 				unsent = append(unsent, fmt.Sprintf("%+v was dead-lettered at %s after %d deliveries", j, m.FailedAt.Format(time.StampMilli), d.received[j]))
 			}
 		}

@@ -82,7 +82,8 @@ func (s *scenario) checkUnreadablePartition(topic string) error {
 		}
 		return nil
 	})
-	if s.bucket.unreadable.Store(nil); s.bucket.hung.Load() == 0 {
+	s.bucket.unreadable.Store(nil)
+	if s.bucket.hung.Load() == 0 {
 		return errors.New("no read of the object hung")
 	}
 	return errors.Join(delayed, s.eachEventually(readers, func(read readFunc) error {

@@ -192,7 +192,8 @@ func (j *jobs) checkStage(st *jobStage) error {
 		case "poison", "hopeless":
 			want = [3]int{1, 0, 1}
 		case "plain":
-			if want = [3]int{1, 0, 0}; !strings.Contains(string(ran), job) {
+			want = [3]int{1, 0, 0}
+			if !strings.Contains(string(ran), job) {
 				found = append(found, job+" never ran")
 			}
 		}
@@ -210,7 +211,8 @@ func (j *jobs) countInOrder(topic string) (counts map[string]int, late []string,
 	for _, r := range records {
 		job := entry(r).ID
 		_, number, _ := strings.Cut(job, "-")
-		if counts[job]++; number < last[r.Partition] {
+		counts[job]++
+		if number < last[r.Partition] {
 			late = append(late, fmt.Sprintf("%s follows job %s in %s", job, last[r.Partition], topic))
 		}
 		last[r.Partition] = number

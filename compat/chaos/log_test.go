@@ -42,7 +42,8 @@ func advances(h *History, clients int) (n int) {
 	served := map[string]bool{}
 	for i := range h.Writes {
 		if w := &h.Writes[i]; w.Outcome == Stored && (w.Client[0] == 'h' || w.Client[0] == 'k') {
-			if served[w.Client] = true; len(served) == clients {
+			served[w.Client] = true
+			if len(served) == clients {
 				clear(served)
 				n++
 			}
@@ -66,7 +67,8 @@ func (s *scenario) checkLog(w *Workload, h *History) (all error) {
 	if counts := h.Counts(); counts[Stored] < 200 || counts[Duplicate] == 0 || counts[Unknown] == 0 {
 		all = errors.Join(all, fmt.Errorf("the run shows little: %v", counts))
 	}
-	if all = errors.Join(all, violations(Check(h, logs))); all != nil {
+	all = errors.Join(all, violations(Check(h, logs)))
+	if all != nil {
 		var history bytes.Buffer
 		_, _ = h.WriteTo(&history) // a buffer does not fail
 		s.save("history.jsonl", history.Bytes())

@@ -63,7 +63,8 @@ func startMirroring(s *scenario) workload {
 		s.write(time.Second, func(r *rand.Rand) error {
 			before := m.progress()
 			err := m.runUntilKilled(i, time.Second+extra+time.Duration(r.Int64N(int64(4*m.longest))))
-			if extra = 2*extra + time.Second; m.progress() > before {
+			extra = 2*extra + time.Second
+			if m.progress() > before {
 				extra /= 4
 			}
 			return err

@@ -35,7 +35,8 @@ func schedule(t *testing.T, seed uint64) (at []string, made map[string]int, quie
 		}
 		n := Nemesis{Faults: faults, Least: 7 * time.Second, Most: 7 * time.Second, AtOnce: 3, Seed: seed, Log: slog.New(slog.DiscardHandler)}
 		var err error
-		if made, err = n.Run(t.Context(), 700*time.Second); err != nil {
+		made, err = n.Run(t.Context(), 700*time.Second)
+		if err != nil {
 			t.Error(err)
 		}
 		quiet = 100 - len(rounds)

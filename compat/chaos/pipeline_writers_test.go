@@ -46,7 +46,8 @@ func (p *pipeline) begin(client string) *txncheck.Txn {
 }
 
 func (p *pipeline) record(txn *txncheck.Txn, outcome txncheck.Outcome) {
-	if txn.Outcome = outcome; outcome == txncheck.Unknown {
+	txn.Outcome = outcome
+	if outcome == txncheck.Unknown {
 		txn.CommitAt = time.Now()
 	}
 	p.mu.Lock()

@@ -63,7 +63,8 @@ func TestProxyHoldsACallWhileItsRepeatPasses(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if who, err = pgx.CollectRows(rows, pgx.RowTo[string]); err != nil {
+		who, err = pgx.CollectRows(rows, pgx.RowTo[string])
+		if err != nil {
 			t.Fatal(err)
 		}
 		return who

@@ -62,7 +62,8 @@ func (c *shareConsumer) fetch(ctx context.Context, records int32, mode int8) (ac
 		MaxWaitMillis: 200, MaxBytes: 1 << 20, MaxRecords: records, ShareAcquireMode: mode,
 	}).RequestWith(ctx, c.broker)
 	c.failed = err != nil || resp.ErrorCode != 0
-	if c.epoch++; c.failed {
+	c.epoch++
+	if c.failed {
 		c.epoch, resp = 0, &kmsg.ShareFetchResponse{}
 	}
 	c.held, acknowledged = nil, map[int32]bool{}

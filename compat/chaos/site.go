@@ -65,10 +65,12 @@ func openWith(ctx context.Context, cfg broker.Config, dataDirs []string) (*Site,
 }
 
 func (s *Site) open(ctx context.Context, n *Node, proxied bool) (err error) {
-	if n.Kafka, err = NewLink(ctx); err != nil {
+	n.Kafka, err = NewLink(ctx)
+	if err != nil {
 		return err
 	}
-	if n.HTTP, err = NewLink(ctx); err != nil {
+	n.HTTP, err = NewLink(ctx)
+	if err != nil {
 		return err
 	}
 	if proxied {
@@ -76,7 +78,8 @@ func (s *Site) open(ctx context.Context, n *Node, proxied bool) (err error) {
 		if err != nil {
 			return err
 		}
-		if n.Database, err = NewProxy(ctx, "unix", pg.Socket()); err != nil {
+		n.Database, err = NewProxy(ctx, "unix", pg.Socket())
+		if err != nil {
 			return err
 		}
 		n.cfg.DatabaseURL = pg.URLAt(n.Database.Addr())

@@ -23,7 +23,8 @@ type transport struct {
 // send makes one API request. It waits for the response as long as ctx allows.
 func (t transport) send(ctx context.Context, addr, method, path string, body any) (status int, text []byte, err error) {
 	if body != nil {
-		if text, err = json.Marshal(body); err != nil {
+		text, err = json.Marshal(body)
+		if err != nil {
 			return 0, nil, err
 		}
 	}

@@ -71,7 +71,8 @@ func StartSecure(ctx context.Context, cfg broker.Config, dir string) (*SecureBro
 	cfg.Env = append(cfg.Env, "QUEEN_ADMIN_PASSWORD="+b.Admin.Password)
 	cfg.Args = append(cfg.Args, "--kafka-addr=sasl_ssl://127.0.0.1:0", "--tls-cert", cert, "--tls-key", key,
 		"--jwt-keys", jwks, "--jwt-issuer=test", "--jwt-audience=queen")
-	if b.Process, err = broker.Start(ctx, cfg); err != nil {
+	b.Process, err = broker.Start(ctx, cfg)
+	if err != nil {
 		return nil, err
 	}
 	if err := b.addUser(ctx, password); err != nil {

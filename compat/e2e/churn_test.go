@@ -41,11 +41,14 @@ func churnSizeFromEnv(t *testing.T) churnSize {
 	}
 	size := churnSize{members: 50, idleMax: 10 * time.Second, hard: true}
 	var err error
-	if size.lasts, err = time.ParseDuration(text); err != nil {
+	size.lasts, err = time.ParseDuration(text)
+	if err != nil {
 		t.Fatalf("CHURN_TIME: %v", err)
 	}
-	if text = os.Getenv("CHURN_MEMBERS"); text != "" {
-		if size.members, err = strconv.Atoi(text); err != nil {
+	text = os.Getenv("CHURN_MEMBERS")
+	if text != "" {
+		size.members, err = strconv.Atoi(text)
+		if err != nil {
 			t.Fatalf("CHURN_MEMBERS: %v", err)
 		}
 	}
@@ -343,7 +346,8 @@ func groupChurn(t *testing.T, coordinator, other *broker.Process, brokers int, s
 				die := x%2 == 0
 				c.leave(members[i], die)
 				members = append(members[:i], members[i+1:]...)
-				if left++; die {
+				left++
+				if die {
 					died++
 				}
 			}

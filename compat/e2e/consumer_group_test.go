@@ -48,7 +48,8 @@ func TestConsumerGroupSurvivesItsCoordinator(t *testing.T) {
 	group, at := "", ""
 	for i := 0; at != brokers[0].Kafka && at != brokers[1].Kafka; i++ {
 		group = fmt.Sprint("survivors-", i)
-		if at = coordinator(group); i%100 == 99 && !shortly(ctx, 50*time.Millisecond) {
+		at = coordinator(group)
+		if i%100 == 99 && !shortly(ctx, 50*time.Millisecond) {
 			t.Fatal("neither of two brokers coordinates any of many groups")
 		}
 	}

@@ -33,7 +33,8 @@ func coordinated(t *suite.T, by *broker.Process, brokers int) string {
 	for _, at := range []*suite.Wire{t.Dial(), w} {
 		for n := 0; n != brokers; {
 			md := suite.Ask[*kmsg.MetadataResponse](at, kmsg.NewPtrMetadataRequest(), t.Max(kmsg.Metadata, suite.Newest))
-			if n = len(md.Brokers); n != brokers && !t.Pause(50*time.Millisecond) {
+			n = len(md.Brokers)
+			if n != brokers && !t.Pause(50*time.Millisecond) {
 				t.Fatalf("%d brokers, want %d", n, brokers)
 			}
 		}

@@ -243,7 +243,8 @@ func (d *deployment) verify(after string) {
 			if err != nil {
 				return false
 			}
-			if err = kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode); err != nil && !kerr.IsRetriable(err) {
+			err = kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
+			if err != nil && !kerr.IsRetriable(err) {
 				d.t.Fatalf("after %s, a commit to %s: %v", after, m.group, err)
 			}
 			return err == nil

@@ -23,7 +23,8 @@ func TestInitialDelayFlagAppliesToBothProtocols(t *testing.T) {
 		} {
 			w, group := k.Place()
 			began := time.Now()
-			if join(w, group); time.Since(began) < delay {
+			join(w, group)
+			if time.Since(began) < delay {
 				k.Errorf("%s: the first member did not wait", protocol)
 			}
 		}

@@ -78,7 +78,8 @@ func (s *partState) beginAck(v int) {
 
 // refuseAck records that an acknowledgement of v did not take effect. Another worker's still may.
 func (s *partState) refuseAck(v int) {
-	if s.acks[v]--; s.acks[v] == 0 && s.tried == v+1 {
+	s.acks[v]--
+	if s.acks[v] == 0 && s.tried == v+1 {
 		s.tried = v
 	}
 }
@@ -88,10 +89,12 @@ func TestRefusedAckDoesNotCancelAnotherWorkersAck(t *testing.T) {
 	var s partState
 	s.beginAck(19) // of a worker that slept through its lease
 	s.beginAck(19)
-	if s.refuseAck(19); s.tried != 20 {
+	s.refuseAck(19)
+	if s.tried != 20 {
 		t.Errorf("tried is %d while an ack of 19 is in flight, want 20", s.tried)
 	}
-	if s.refuseAck(19); s.tried != 19 {
+	s.refuseAck(19)
+	if s.tried != 19 {
 		t.Errorf("tried is %d after both acks were refused, want 19", s.tried)
 	}
 }

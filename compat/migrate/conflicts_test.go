@@ -171,7 +171,8 @@ func (m *migration) wantRefusal(topic, message string) {
 	cl := m.queen.client(kgo.RecordRetries(1))
 	var refusal error
 	cl.Produce(m.t.Context(), &kgo.Record{Topic: topic}, func(_ *kgo.Record, err error) { refusal = err })
-	if check(m.t, cl.Flush(harness.Within(m.t, waitMax))); !errors.Is(refusal, kerr.PolicyViolation) {
+	check(m.t, cl.Flush(harness.Within(m.t, waitMax)))
+	if !errors.Is(refusal, kerr.PolicyViolation) {
 		m.t.Errorf("a write to %s got %v, want POLICY_VIOLATION", topic, refusal)
 	}
 }

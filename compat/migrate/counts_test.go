@@ -39,7 +39,8 @@ func (c *cluster) awaitCounts(app *process, topic string, n int) {
 		counts := make(map[string]int)
 		for _, r := range c.read(topic) {
 			word := string(r.Key)
-			if counts[word]++; string(r.Value) != strconv.Itoa(counts[word]) || counts[word] > n {
+			counts[word]++
+			if string(r.Value) != strconv.Itoa(counts[word]) || counts[word] > n {
 				c.t.Fatalf("output %d for %s is %s, and the input has it %d times", counts[word], word, r.Value, n)
 			}
 		}

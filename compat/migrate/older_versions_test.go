@@ -92,7 +92,8 @@ func createsNoOffsetsTopic(m *migration, topic string) {
 	m.mirrorTen(topic)
 	m.run(0, "promote", "--quiet-period=0s")
 	topics, err := m.kafka.admin.ListTopicsWithInternal(m.t.Context())
-	if check(m.t, err); topics.Has("__consumer_offsets") {
+	check(m.t, err)
+	if topics.Has("__consumer_offsets") {
 		m.t.Error("the mirror has created __consumer_offsets on the source")
 	}
 }
@@ -216,7 +217,8 @@ func copiesACLs(m *migration, topic string) {
 	check(m.t, created[0].Err)
 	m.run(0, "run", "--once", "--acls")
 	described, err := m.queen.admin.DescribeACLs(m.t.Context(), acl)
-	if check(m.t, err); len(described[0].Described) != 1 {
+	check(m.t, err)
+	if len(described[0].Described) != 1 {
 		m.t.Errorf("Queen has the ACLs %+v, want that of the source", described)
 	}
 }

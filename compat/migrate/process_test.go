@@ -38,7 +38,8 @@ func start(t *testing.T, name string, args ...string) *process {
 		close(p.exited)
 	}()
 	t.Cleanup(func() {
-		if <-p.exited; t.Failed() {
+		<-p.exited
+		if t.Failed() {
 			out := p.output()
 			t.Logf("%s printed:\n%s", p.cmd, out[max(0, len(out)-6000):])
 		}
@@ -80,7 +81,8 @@ func (p *process) await(pattern string) string {
 	re := regexp.MustCompile(`(?m)^` + pattern + `\n`)
 	var match []string
 	p.until(func() error {
-		if match = re.FindStringSubmatch(p.output()); match == nil {
+		match = re.FindStringSubmatch(p.output())
+		if match == nil {
 			return fmt.Errorf("no line matches %q", pattern)
 		}
 		return nil

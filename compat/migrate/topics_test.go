@@ -71,7 +71,8 @@ func TestEveryKindOfTopicReadsTheSame(t *testing.T) {
 	m.run(0, "promote", "--quiet-period=0s")
 	for _, topic := range topics {
 		next := kgo.KeyStringRecord("next", "written on Queen")
-		if m.queen.write(topic, next); next.Offset != m.kafka.extents(topic)[0].End {
+		m.queen.write(topic, next)
+		if next.Offset != m.kafka.extents(topic)[0].End {
 			t.Errorf("%s continues at offset %d after the promotion, want the end of %+v", topic, next.Offset, m.kafka.extents(topic)[0])
 		}
 	}

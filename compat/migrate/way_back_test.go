@@ -52,7 +52,8 @@ func TestTheManualsWayBackCopiesToKafka(t *testing.T) {
 	maker.until(func() error {
 		committed, err := kafka.admin.FetchOffsets(t.Context(), group)
 		var found bool
-		if translated, found = committed.Lookup(topic, 0); !found || kafka.extents(topic)[0].End < int64(len(want)) {
+		translated, found = committed.Lookup(topic, 0)
+		if !found || kafka.extents(topic)[0].End < int64(len(want)) {
 			return fmt.Errorf("Kafka lacks records or the group: %v, %w", committed, err)
 		}
 		return nil

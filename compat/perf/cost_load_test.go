@@ -43,7 +43,8 @@ func (s *site) load(clients int, span time.Duration, pace float64, client func(i
 	turns := make([]turn, clients)
 	for i := range turns {
 		var err error
-		if turns[i], err = client(i); err != nil {
+		turns[i], err = client(i)
+		if err != nil {
 			s.t.Fatal(err)
 		}
 	}

@@ -95,7 +95,8 @@ func (s *site) fills(filled *atomic.Int64, to int64) func(int) (turn, error) {
 				rt.Partitions = append(rt.Partitions, rp)
 				req.Topics = append(req.Topics, rt)
 				var resp kmsg.Response
-				if resp, err = c.ask(ctx, req, costProduce); err != nil {
+				resp, err = c.ask(ctx, req, costProduce)
+				if err != nil {
 					return n, err
 				}
 				if code := resp.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode; code != 0 {

@@ -37,7 +37,8 @@ func (s *finishedSite) finishPartitions(n int) {
 		popped += len(harness.Pop(ctx, s.t, s.p, "/api/v1/pop/queue/"+finishedQueue+"?batch=500&partitions=64&wait=true&autoAck=true&consumerGroup="+finishedGroup))
 	}
 	for s.number(`SELECT count(*) FROM log_segments`) > 0 {
-		if pause(ctx, 200*time.Millisecond); ctx.Err() != nil {
+		pause(ctx, 200*time.Millisecond)
+		if ctx.Err() != nil {
 			s.t.Fatal("retention has not deleted the completed messages")
 		}
 	}

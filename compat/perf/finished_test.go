@@ -192,7 +192,8 @@ func (s *finishedSite) timed(measure string, operation func() error) {
 	result := fmt.Sprintf("%s (%s + %s)", took, after.Broker-before.Broker, after.Database-before.Database)
 	if err != nil {
 		result = "fails after " + result
-		if s.t.Logf("%s: %v", measure, err); os.Getenv("FINISHED") == "" {
+		s.t.Logf("%s: %v", measure, err)
+		if os.Getenv("FINISHED") == "" {
 			s.t.Fail()
 		}
 	}

@@ -97,7 +97,8 @@ func (b *outboxBench) drain() (behind int64) {
 		if err != nil || n < 0 {
 			b.Fatalf("%d messages are unpublished: %v", n, err)
 		}
-		if behind = max(behind, n); n == 0 {
+		behind = max(behind, n)
+		if n == 0 {
 			return behind
 		}
 	}

@@ -24,7 +24,8 @@ func TestParkedPollsHoldNothingOfTheDatabase(t *testing.T) {
 	n, sized := 60, false
 	if s := os.Getenv("PARKED"); s != "" {
 		var err error
-		if n, err = strconv.Atoi(s); err != nil {
+		n, err = strconv.Atoi(s)
+		if err != nil {
 			t.Fatal(err)
 		}
 		sized = true
@@ -94,7 +95,8 @@ func TestParkedPollsHoldNothingOfTheDatabase(t *testing.T) {
 		if all > 20 || busy > 2 && time.Now().After(end) {
 			t.Fatalf("%d parked polls: %d connections, %d busy", n, all, busy)
 		}
-		if quiet++; busy > 2 {
+		quiet++
+		if busy > 2 {
 			quiet = 0
 		}
 	}

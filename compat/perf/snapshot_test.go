@@ -26,7 +26,8 @@ func TestAnOpenSnapshotDoesNotSlowPops(t *testing.T) {
 	span := 5 * time.Minute
 	if s := os.Getenv("SNAPSHOT_TIME"); s != "" {
 		var err error
-		if span, err = time.ParseDuration(s); err != nil {
+		span, err = time.ParseDuration(s)
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

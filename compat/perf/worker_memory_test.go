@@ -63,7 +63,8 @@ func workOff(ctx context.Context, t *testing.T, urls []string, queue string, job
 	w, err := client.NewWorker(client.WorkerConfig{URLs: urls, Queue: queue, Group: "g", Unordered: true, Concurrency: 32}, func(context.Context, *client.Job) error {
 		mu.Lock()
 		defer mu.Unlock()
-		if done++; done%(jobs/20) == 0 {
+		done++
+		if done%(jobs/20) == 0 {
 			var stats runtime.MemStats
 			runtime.GC()
 			runtime.ReadMemStats(&stats)

@@ -38,7 +38,8 @@ type lab struct {
 
 func startLab(ctx context.Context, o options) (l *lab, err error) {
 	l = &lab{options: o, warm: map[string]bool{}}
-	if l.dataDir, err = l.tempDir(); err != nil {
+	l.dataDir, err = l.tempDir()
+	if err != nil {
 		return l, err
 	}
 	server, err := localpg.Start(ctx, localpg.Config{DataDir: l.dataDir})
@@ -46,14 +47,17 @@ func startLab(ctx context.Context, o options) (l *lab, err error) {
 		return l, err
 	}
 	l.onClose(func() error { return server.Stop(context.WithoutCancel(ctx)) })
-	if l.pg, err = broker.Postgres(l.dataDir); err != nil {
+	l.pg, err = broker.Postgres(l.dataDir)
+	if err != nil {
 		return l, err
 	}
-	if l.db, err = bench.OpenDatabase(ctx, l.pg.URL(), "report"); err != nil {
+	l.db, err = bench.OpenDatabase(ctx, l.pg.URL(), "report")
+	if err != nil {
 		return l, err
 	}
 	l.onClose(func() error { return l.db.Close(context.WithoutCancel(ctx)) })
-	if l.delay, err = startDelayProxy(ctx, l.pg.Socket(), addedRoundTrip); err != nil {
+	l.delay, err = startDelayProxy(ctx, l.pg.Socket(), addedRoundTrip)
+	if err != nil {
 		return l, err
 	}
 	l.onClose(l.delay.close)
@@ -140,7 +144,8 @@ type target struct {
 
 // startBroker runs a Queen binary on a new database.
 func (l *lab) startBroker(ctx context.Context, binary string, delayed bool, args ...string) (t target, err error) {
-	if t.database, err = l.newDatabase(ctx, delayed); err != nil {
+	t.database, err = l.newDatabase(ctx, delayed)
+	if err != nil {
 		return t, err
 	}
 	dir, err := l.tempDir()
@@ -153,7 +158,8 @@ func (l *lab) startBroker(ctx context.Context, binary string, delayed bool, args
 	}
 	l.onClose(p.Kill)
 	t.kafka, t.http, t.process = p.Kafka, p.HTTP, p
-	if t.carriesAcks = true; binary == l.base {
+	t.carriesAcks = true
+	if binary == l.base {
 		t.carriesAcks, err = carriesAcks(ctx, t.http)
 	}
 	return t, err
@@ -174,7 +180,8 @@ func carriesAcks(ctx context.Context, addr string) (bool, error) {
 
 func (l *lab) startKafka(ctx context.Context) (t target, err error) {
 	if l.kafka == nil {
-		if l.kafka, err = kafkanode.Start(ctx, kafkanode.AsShipped()); err != nil {
+		l.kafka, err = kafkanode.Start(ctx, kafkanode.AsShipped())
+		if err != nil {
 			return t, err
 		}
 	}

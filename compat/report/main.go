@@ -99,7 +99,8 @@ func run(ctx context.Context, o options) (err error) {
 			continue
 		}
 		rows, figures, err := l.measure(ctx, t)
-		if failures = errors.Join(failures, err); len(rows)+len(figures) == 0 {
+		failures = errors.Join(failures, err)
+		if len(rows)+len(figures) == 0 {
 			continue
 		}
 		measured++
@@ -133,7 +134,8 @@ func (l *lab) measure(ctx context.Context, t table) (rows []row, figures []figur
 		slog.Info("measuring", "table", t.name, "load", c.name, "against", c.against.name)
 		r := row{comparison: c}
 		var err error
-		if r.result, err = l.compare(ctx, c, false); err == nil && t.delayed {
+		r.result, err = l.compare(ctx, c, false)
+		if err == nil && t.delayed {
 			r.delayed = new(result)
 			*r.delayed, err = l.compare(ctx, c, true)
 		}

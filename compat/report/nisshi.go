@@ -30,7 +30,8 @@ func againstNisshi() []comparison {
 
 // startNisshi runs nisshi with its default settings on a new database, and waits until it listens.
 func startNisshi(ctx context.Context, l *lab, delayed bool) (t target, err error) {
-	if t.database, err = l.newDatabase(ctx, delayed); err != nil {
+	t.database, err = l.newDatabase(ctx, delayed)
+	if err != nil {
 		return t, err
 	}
 	// nisshi refuses a URL that has a user but no host.
@@ -39,7 +40,8 @@ func startNisshi(ctx context.Context, l *lab, delayed bool) (t target, err error
 		return t, err
 	}
 	storage.RawQuery, storage.User = storage.RawQuery+"&user="+storage.User.Username(), nil
-	if t.kafka, err = freeAddress(ctx); err != nil {
+	t.kafka, err = freeAddress(ctx)
+	if err != nil {
 		return t, err
 	}
 	cmd := exec.CommandContext(ctx, filepath.Join(l.root, nisshiBinary), "broker", "--silent", "--storage-engine", storage.String(),

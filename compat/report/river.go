@@ -49,7 +49,8 @@ func (q *riverQueue) Prepare(ctx context.Context) error {
 		return err
 	}
 	cfg.MaxConns = store.DefaultConns
-	if q.pool, err = pgxpool.NewWithConfig(ctx, cfg); err != nil {
+	q.pool, err = pgxpool.NewWithConfig(ctx, cfg)
+	if err != nil {
 		return err
 	}
 	migrator, err := rivermigrate.New(riverpgxv5.New(q.pool), nil)

@@ -87,7 +87,8 @@ type workers struct {
 
 func (w workers) load(l *lab, t target) bench.Side {
 	if w.partitions == 0 {
-		if w.partitions = 100; w.unordered {
+		w.partitions = 100
+		if w.unordered {
 			w.partitions = 1
 		}
 	}

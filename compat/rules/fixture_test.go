@@ -76,7 +76,8 @@ func newFixture(t *testing.T, cluster []*broker.Process, entry string) *fixture 
 		user: "user" + n, group: "group" + n + "x", a: "a" + n + "x", b: "b" + n + "x",
 	}
 	found := kadm.NewClient(f.kafka(superuser)).FindGroupCoordinators(f.ctx, f.group)[f.group]
-	if f.must(found.Err); strings.HasSuffix(f.broker.Kafka, fmt.Sprint(":", found.Port)) {
+	f.must(found.Err)
+	if strings.HasSuffix(f.broker.Kafka, fmt.Sprint(":", found.Port)) {
 		f.broker = cluster[1]
 	}
 	f.setUp(createUser(f.user).http)

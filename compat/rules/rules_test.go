@@ -41,7 +41,8 @@ var cases = []struct {
 		f.want(invalid, setConfig(topic, "cleanup.policy", "shred"))
 		f.want(done, setConfig(topic, "retention.bytes", "1000"))
 		var configs api.TopicConfigs
-		if f.setUp("GET resources/queues/"+topic+"/configs", &configs); fmt.Sprint(configs.Overridden, configs.Configs["retention.bytes"]) != "[retention.bytes]1000" {
+		f.setUp("GET resources/queues/"+topic+"/configs", &configs)
+		if fmt.Sprint(configs.Overridden, configs.Configs["retention.bytes"]) != "[retention.bytes]1000" {
 			f.t.Errorf("configs: %+v", configs)
 		}
 
@@ -65,7 +66,8 @@ var cases = []struct {
 		f.want(done, purge(f.a))
 		for topic, want := range map[string]int{f.a: 0, f.b: records} {
 			var left struct{ Messages []struct{} }
-			if f.setUp(browse(topic).http, &left); len(left.Messages) != want {
+			f.setUp(browse(topic).http, &left)
+			if len(left.Messages) != want {
 				f.t.Errorf("%s has %d messages, want %d", topic, len(left.Messages), want)
 			}
 		}
@@ -176,7 +178,8 @@ var cases = []struct {
 			f.want(done, remove)
 		}
 		var left api.DeadLetterList
-		if f.setUp("GET dlq?queue="+f.a, &left); left.Total != 2 || left.Messages[0].Group != other || left.Messages[1].Group != other {
+		f.setUp("GET dlq?queue="+f.a, &left)
+		if left.Total != 2 || left.Messages[0].Group != other || left.Messages[1].Group != other {
 			f.t.Errorf("the remaining dead letters: %+v", left)
 		}
 	}},
@@ -206,7 +209,8 @@ var cases = []struct {
 			f.want(done, removeDeny(principal, name))
 		}
 		var left api.ACLList
-		if f.setUp(listACLs(name).http, &left); len(left.ACLs) != 0 {
+		f.setUp(listACLs(name).http, &left)
+		if len(left.ACLs) != 0 {
 			f.t.Errorf("not removed: %+v", left)
 		}
 	}},

@@ -72,7 +72,8 @@ func (l *load) withClients(c *crew, period time.Duration, name string, lifetime 
 	c.every(period, name, func(ctx context.Context, i int) (err error) {
 		if i%lifetime == 0 {
 			leave()
-			if cl, err = kgo.NewClient(l.kafkaOptions(opts...)...); err != nil {
+			cl, err = kgo.NewClient(l.kafkaOptions(opts...)...)
+			if err != nil {
 				return err
 			}
 		}

@@ -96,7 +96,8 @@ func (s *sampler) sampleDatabase(ctx context.Context) error {
 	read := func(k kind, subject, query string) {
 		var value float64
 		if err == nil {
-			if err = s.db.QueryRow(ctx, query).Scan(&value); err == nil {
+			err = s.db.QueryRow(ctx, query).Scan(&value)
+			if err == nil {
 				s.add(k, subject, value)
 			}
 		}
@@ -133,7 +134,8 @@ func (s *sampler) sampleBroker(ctx context.Context, i int) error {
 	metrics := map[string]float64{}
 	for line := range strings.Lines(string(text)) {
 		if at := strings.LastIndexByte(line, ' '); at > 0 && line[0] != '#' {
-			if metrics[line[:at]], err = strconv.ParseFloat(strings.TrimSpace(line[at:]), 64); err != nil {
+			metrics[line[:at]], err = strconv.ParseFloat(strings.TrimSpace(line[at:]), 64)
+			if err != nil {
 				return err
 			}
 		}

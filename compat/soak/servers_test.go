@@ -69,7 +69,8 @@ func startServers(t *testing.T, databaseURL string) servers {
 		})
 		var debug []string
 		must(t, await(t.Context(), time.Minute, func() error {
-			if debug = debugURL.FindStringSubmatch(p.Log()); debug == nil {
+			debug = debugURL.FindStringSubmatch(p.Log())
+			if debug == nil {
 				return errors.New("the broker does not log the address of its profiles")
 			}
 			return nil

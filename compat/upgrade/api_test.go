@@ -32,7 +32,8 @@ func testReleasedCommandRunsOnCurrentPackages(t *testing.T, r release) {
 	for _, root := range []string{currentSource, source} {
 		check(t, fs.WalkDir(os.DirFS(root), "cmd/queen", func(path string, entry fs.DirEntry, err error) error {
 			if err == nil && !entry.IsDir() && !strings.HasPrefix(path, "cmd/queen/bench/") {
-				if replace[path] = ""; root == source {
+				replace[path] = ""
+				if root == source {
 					replace[path] = filepath.Join(source, path)
 				}
 			}

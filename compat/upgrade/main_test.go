@@ -28,7 +28,8 @@ var workDir string
 
 func TestMain(m *testing.M) {
 	var err error
-	if workDir, err = os.MkdirTemp("", "queen-upgrade-"); err != nil {
+	workDir, err = os.MkdirTemp("", "queen-upgrade-")
+	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}

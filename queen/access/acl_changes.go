@@ -54,7 +54,8 @@ func (s *Service) DeleteACLs(ctx context.Context, by *Identity, filters []Filter
 		deleted, total := map[ACL]bool{}, 0
 		for i, f := range filters {
 			matches[i] = m.ACLs(f)
-			if total += len(matches[i]); total > ACLsMax {
+			total += len(matches[i])
+			if total > ACLsMax {
 				return change, invalid("the filters have more than %d matches: send fewer at a time", ACLsMax)
 			}
 			for _, a := range matches[i] {

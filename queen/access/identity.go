@@ -69,7 +69,8 @@ func HostOf(address string) string {
 	withPort, err := netip.ParseAddrPort(address)
 	ip := withPort.Addr()
 	if err != nil {
-		if ip, err = netip.ParseAddr(address); err != nil {
+		ip, err = netip.ParseAddr(address)
+		if err != nil {
 			return address
 		}
 	}

@@ -56,7 +56,8 @@ func (s *Service) checkPassword(ctx context.Context, host, name, password string
 	}
 	stale := s.Refresh(ctx)
 	if newer := s.Image(); newer != image {
-		if id, err = s.hasher.check(ctx, newer, host, name, password); id != nil || err != nil {
+		id, err = s.hasher.check(ctx, newer, host, name, password)
+		if id != nil || err != nil {
 			return id, err
 		}
 	}

@@ -62,7 +62,8 @@ func TestSCRAM(t *testing.T) {
 				if errors.Is(err, ErrLoginFailed) {
 					break
 				}
-				if message, err = conversation.Step(string(reply)); err != nil || s.Image().Superuser(id) != (steps == 1) {
+				message, err = conversation.Step(string(reply))
+				if err != nil || s.Image().Superuser(id) != (steps == 1) {
 					t.Fatalf("%s %+v: identity %v, %v", m, c, id, err)
 				}
 			}

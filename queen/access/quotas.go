@@ -96,7 +96,8 @@ func (m *Image) Quota(user, clientID, key string) (limit float64, bucket QuotaEn
 	clients := [...]QuotaName{{ScopeNamed, clientID}, {Scope: ScopeDefault}, {}}
 	for _, u := range users {
 		for _, c := range clients {
-			if limit, ok = m.quotas[QuotaEntity{u, c}][key]; !ok {
+			limit, ok = m.quotas[QuotaEntity{u, c}][key]
+			if !ok {
 				continue
 			}
 			if u.Scope != ScopeNone {

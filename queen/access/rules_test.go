@@ -64,7 +64,8 @@ func TestIndexAgreesWithALinearScan(t *testing.T) {
 				}
 			}
 			want := found[Allow] && !found[Deny]
-			if some = some || want; image.Allowed(ann, Write, Topic(name)) != want {
+			some = some || want
+			if image.Allowed(ann, Write, Topic(name)) != want {
 				t.Fatalf("%s: want %t", name, want)
 			}
 		}

@@ -64,7 +64,8 @@ func (x *SCRAM) Step(ctx context.Context, message []byte) (reply []byte, id *Ide
 		x.clientFirst, x.serverFirst = string(message), text
 		return []byte(text), nil, nil
 	}
-	if id, err = x.service.admit(ctx, passwordIdentity(name, x.host, x.credential.id)); err != nil {
+	id, err = x.service.admit(ctx, passwordIdentity(name, x.host, x.credential.id))
+	if err != nil {
 		return nil, nil, err
 	}
 	if !x.service.Image().Valid(id) {

@@ -140,7 +140,8 @@ func (s *scan) byPartition(ctx context.Context) error {
 				return nil
 			}
 		}
-		if first = next; first == 0 {
+		first = next
+		if first == 0 {
 			return nil
 		}
 		if s.full() || s.spent() {
@@ -186,7 +187,8 @@ func (s *scan) merge(ctx context.Context) error {
 			s.continueIn(first, parts)
 			return nil
 		}
-		if first = next; first == 0 || !s.q.AllPartitions {
+		first = next
+		if first == 0 || !s.q.AllPartitions {
 			return nil
 		}
 		if s.full() || s.spent() {

@@ -57,10 +57,12 @@ func follow(t *testing.T, engine any, q BrowseQuery) (all []string) {
 	t.Helper()
 	for range 1000 {
 		places, page := browse(t, engine, q)
-		if all = append(all, places...); page.Next == nil {
+		all = append(all, places...)
+		if page.Next == nil {
 			return all
 		}
-		switch q.Skip = page.Skip; q.Order {
+		q.Skip = page.Skip
+		switch q.Order {
 		case NewestFirst:
 			q.Before = page.Next
 		case OldestFirst:
@@ -82,7 +84,8 @@ func wantPages(t *testing.T, e *queen.Engine, queue string, want []string) {
 			if got, _ := browse(t, engine, q); !slices.Equal(got, rest[:min(2, len(rest))]) {
 				t.Errorf("the page after %d messages: %v, want the start of %v", skip, got, rest)
 			}
-			if q.BytesMax = 1; !slices.Equal(follow(t, engine, q), rest) {
+			q.BytesMax = 1
+			if !slices.Equal(follow(t, engine, q), rest) {
 				t.Errorf("small pages after %d messages: %v, want %v", skip, follow(t, engine, q), rest)
 			}
 		}

@@ -40,7 +40,8 @@ func (c Caller) SearchDeadLetters(ctx context.Context, q queen.DeadQuery, text s
 		for _, l := range letters {
 			found.Next++
 			if wanted.in([]byte(l.Reason)) || wanted.inMessage(ctx, &l.Message, decode) {
-				if found.IDs = append(found.IDs, l.ID); len(found.IDs) == q.Limit {
+				found.IDs = append(found.IDs, l.ID)
+				if len(found.IDs) == q.Limit {
 					return found, nil
 				}
 			}

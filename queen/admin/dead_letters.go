@@ -55,11 +55,13 @@ func (c Caller) ReplayDeadLetterPage(ctx context.Context, q queen.DeadQuery, cur
 	if cursor != "" {
 		return page, invalid("cursor: this server's engine cannot continue a replay")
 	}
-	if page.Results, err = engine.ReplayDeadLetters(ctx, q); err != nil {
+	page.Results, err = engine.ReplayDeadLetters(ctx, q)
+	if err != nil {
 		return page, err
 	}
 	q.Limit, q.Skip, q.SkipCount = 1, 0, false
-	if _, page.Remaining, err = engine.DeadLetters(ctx, q); err != nil {
+	_, page.Remaining, err = engine.DeadLetters(ctx, q)
+	if err != nil {
 		page.Remaining = -1
 	}
 	return page, nil

@@ -90,7 +90,8 @@ func (c Caller) configurableID(a Action, group string) (string, error) {
 func (c Caller) groupConfigs(ctx context.Context, id string) (configs []GroupConfig, err error) {
 	var stored map[string]string
 	if engine, ok := c.cfg.Engine.(groupConfigEngine); ok {
-		if stored, err = engine.GroupConfigs(ctx, id); err != nil {
+		stored, err = engine.GroupConfigs(ctx, id)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -133,7 +134,8 @@ func parseGroupConfigs(values map[string]*string) (change queen.GroupConfigChang
 		case values[name] == nil:
 			change.Delete = append(change.Delete, name)
 		default:
-			if change.Set[name], err = groupConfigValue(keys[i], *values[name]); err != nil {
+			change.Set[name], err = groupConfigValue(keys[i], *values[name])
+			if err != nil {
 				return change, fmt.Errorf("%w: %s %w", queen.ErrInvalidConfig, name, err)
 			}
 		}

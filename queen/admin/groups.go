@@ -119,8 +119,10 @@ func (c Caller) deleteOffsets(ctx context.Context, d queen.GroupDeletion) error 
 	if err != nil {
 		return err
 	}
-	if d.IgnoreMembers = false; !d.Force && d.Group != "" && c.cfg.Groups != nil {
-		if d.IgnoreMembers, err = c.checkMembers(ctx, engine, d); err != nil {
+	d.IgnoreMembers = false
+	if !d.Force && d.Group != "" && c.cfg.Groups != nil {
+		d.IgnoreMembers, err = c.checkMembers(ctx, engine, d)
+		if err != nil {
 			return err
 		}
 	}

@@ -132,7 +132,8 @@ func (s *mirrorSync) requireLevel(ctx context.Context) error {
 // check returns the refusal that a later step would, before the first step creates or changes the
 // topic. The state is empty unless the topic is or was mirrored.
 func (s *mirrorSync) check(ctx context.Context) (state queen.MirrorState, exists bool, err error) {
-	if err = s.engine.CheckMirror(ctx, s.spec); errors.Is(err, queen.ErrUnknownQueue) {
+	err = s.engine.CheckMirror(ctx, s.spec)
+	if errors.Is(err, queen.ErrUnknownQueue) {
 		q, createErr := s.create(ctx, true)
 		if createErr == nil {
 			return state, false, s.checkConfigs(&q, nil)
@@ -145,7 +146,8 @@ func (s *mirrorSync) check(ctx context.Context) (state queen.MirrorState, exists
 	if err != nil {
 		return state, true, err
 	}
-	if state, err = s.engine.Mirror(ctx, s.spec.Topic); errors.Is(err, queen.ErrUnknownQueue) {
+	state, err = s.engine.Mirror(ctx, s.spec.Topic)
+	if errors.Is(err, queen.ErrUnknownQueue) {
 		err = nil
 	}
 	if err != nil || state.PromotedAt != nil {

@@ -63,12 +63,14 @@ func TestAnOptionOverridesTheClusterDefaultWhateverItsValue(t *testing.T) {
 	enginetest.CreateTopic(t, e, "t", 1)
 	p := queen.OptionsPatch{Merge: true, Compression: new("producer")}
 	got, err := c.Configure(t.Context(), "t", p)
-	if must(t, err); got.Before.Compression != "zstd" || got.Queue.Options.Compression != "producer" {
+	must(t, err)
+	if got.Before.Compression != "zstd" || got.Queue.Options.Compression != "producer" {
 		t.Errorf("after setting the built-in value: %+v", got)
 	}
 	p.Configs = map[string]*string{"compression.type": nil}
 	got, err = c.Configure(t.Context(), "t", p)
-	if must(t, err); got.Queue.Options.Compression != "zstd" {
+	must(t, err)
+	if got.Queue.Options.Compression != "zstd" {
 		t.Errorf("after deleting the config: %+v", got)
 	}
 }
@@ -90,7 +92,8 @@ func TestRetentionHoldsOnATopicThatIsCreatedMeanwhile(t *testing.T) {
 	setDefault(t, e, "retention.ms", "3600000", "604800000")
 	setDefault(t, e, "retention.bytes", "1000000", "-1")
 	got, err := New(Config{Engine: lateTopic{e, t}}).As(t.Context(), nil).Configure(t.Context(), "t", queen.OptionsPatch{RetentionMs: new(queen.TopicRetentionMs)})
-	if must(t, err); got.Created || got.Queue.Options.RetentionMs != queen.TopicRetentionMs || got.Queue.Options.RetentionBytes != -1 {
+	must(t, err)
+	if got.Created || got.Queue.Options.RetentionMs != queen.TopicRetentionMs || got.Queue.Options.RetentionBytes != -1 {
 		t.Errorf("%+v", got)
 	}
 }

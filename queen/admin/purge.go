@@ -36,12 +36,14 @@ func readOffsets(ctx context.Context, engine offsetEngine, queue string, from, l
 	if limit < 1 || limit > partitionsMax {
 		limit = partitionsMax
 	}
-	if page.Partitions, page.Next, err = engine.Partitions(ctx, queue, from, limit); err != nil {
+	page.Partitions, page.Next, err = engine.Partitions(ctx, queue, from, limit)
+	if err != nil {
 		return page, err
 	}
 	var queries []queen.OffsetQuery
 	for _, p := range page.Partitions {
-		if page.Offsets = append(page.Offsets, p.LogEnd); at != nil { // negative timestamps have special meanings
+		page.Offsets = append(page.Offsets, p.LogEnd)
+		if at != nil { // negative timestamps have special meanings
 			queries = append(queries, queen.OffsetQuery{Partition: partitionOf(queue, p), Timestamp: max(at.UnixMilli(), 0), CurrentEpoch: -1})
 		}
 	}
@@ -99,7 +101,8 @@ func (c Caller) Purge(ctx context.Context, p Purge) (page OffsetPage, _ error) {
 		}
 		p.FromPartition, limit = found.Partitions[0].Number, 1
 	}
-	if page, err = readOffsets(ctx, engine, p.Queue, p.FromPartition, limit, p.Before); err != nil {
+	page, err = readOffsets(ctx, engine, p.Queue, p.FromPartition, limit, p.Before)
+	if err != nil {
 		return page, err
 	}
 	if p.Partition != "" {
@@ -115,7 +118,8 @@ func (c Caller) Purge(ctx context.Context, p Purge) (page OffsetPage, _ error) {
 		}
 	}
 	for i, t := range engine.Truncate(ctx, truncations) {
-		if page.Offsets[i] = t.LogStart; t.Err != nil {
+		page.Offsets[i] = t.LogStart
+		if t.Err != nil {
 			return page, t.Err
 		}
 	}

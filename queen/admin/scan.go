@@ -123,7 +123,8 @@ func (s *scan) start(ctx context.Context, p *partitionScan) error {
 	if err != nil {
 		return err
 	}
-	if p.from, p.started = max(p.from, at[0]), true; at[0] < 0 { // all messages are older
+	p.from, p.started = max(p.from, at[0]), true
+	if at[0] < 0 { // all messages are older
 		p.from = p.to
 	}
 	return nil
@@ -194,7 +195,8 @@ func (s *scan) readLast(ctx context.Context, p *partitionScan) (chunk []queen.St
 		chunk, at = append(chunk, messages...), next
 	}
 	slices.Reverse(chunk)
-	if p.to = from; len(chunk) == 0 && p.step == stepMax {
+	p.to = from
+	if len(chunk) == 0 && p.step == stepMax {
 		return nil, s.crossGap(ctx, p)
 	}
 	return chunk, nil
@@ -211,7 +213,8 @@ func (s *scan) crossGap(ctx context.Context, p *partitionScan) error {
 			return err
 		}
 		s.reads--
-		if messages, _ = below(messages, p.to); len(messages) > 0 {
+		messages, _ = below(messages, p.to)
+		if len(messages) > 0 {
 			low = messages[len(messages)-1].Offset
 		} else {
 			p.to, stride = p.to-stride, 2*stride

@@ -38,7 +38,8 @@ func TestOnePageCrossesTheGapsOfAMirroredTopic(t *testing.T) {
 		if got, page := browse(t, e, q); !slices.Equal(got, want) || page.Next != nil || e.fetches > 300 {
 			t.Fatalf("order %d: %v after %d reads, next %v; want %v", order, got, e.fetches, page.Next, want)
 		}
-		if q.Limit = 1; !slices.Equal(follow(t, e, q), want) {
+		q.Limit = 1
+		if !slices.Equal(follow(t, e, q), want) {
 			t.Errorf("order %d: small pages have %v, want %v", order, follow(t, e, q), want)
 		}
 	}

@@ -51,7 +51,8 @@ func firstEscape(data []byte) (r rune, size int) {
 	if i := strings.IndexByte(`"\/bfnrt`, data[1]); i >= 0 {
 		return rune("\"\\/\b\f\n\r\t"[i]), 2
 	}
-	if r = codeUnit(data); r < 0 {
+	r = codeUnit(data)
+	if r < 0 {
 		return '\\', 1
 	}
 	if pair := utf16.DecodeRune(r, codeUnit(data[6:])); pair != utf8.RuneError {

@@ -63,7 +63,8 @@ func TestASearchOfAllPartitionsFindsEachMatchOnce(t *testing.T) {
 				return bytes.ReplaceAll(data, []byte("encoded"), []byte("Wanted"))
 			}
 			got, pages := searchAll(t, e.Engine, q, partitions)
-			if slices.Sort(got); !slices.Equal(got, want) || pages < c.pagesMin {
+			slices.Sort(got)
+			if !slices.Equal(got, want) || pages < c.pagesMin {
 				t.Errorf("%+v: %d pages with %v, want %v", q, pages, got, want)
 			}
 		}
@@ -75,13 +76,15 @@ func searchAll(t *testing.T, engine any, q BrowseQuery, partitions float64) (all
 	t.Helper()
 	for covered := 0.0; ; {
 		places, page := browse(t, engine, q)
-		if all, pages = append(all, places...), pages+1; page.Next == nil {
+		all, pages = append(all, places...), pages+1
+		if page.Next == nil {
 			return all, pages
 		}
 		if page.Covered <= covered || page.Covered >= partitions {
 			t.Fatalf("%+v: progress went from %v to %v", q, covered, page.Covered)
 		}
-		if covered, q.FromPartition = page.Covered, page.NextPartition; q.Order == NewestFirst {
+		covered, q.FromPartition = page.Covered, page.NextPartition
+		if q.Order == NewestFirst {
 			q.Before = page.Next
 		} else {
 			q.From = page.Next

@@ -78,7 +78,8 @@ func (c Caller) mayDelete(ctx context.Context, refs []queen.QueueRef) []error {
 		found, err = engine.Queues(ctx, ids)
 	}
 	for j, i := range positions {
-		if errs[i] = err; err == nil {
+		errs[i] = err
+		if err == nil {
 			errs[i] = found[j].Err
 		}
 		if errs[i] == nil {

@@ -16,7 +16,8 @@ func advertise(configured string, bound net.Addr) (host string, port int32, err 
 	}
 	host, text := boundHost, boundPort
 	if configured != "" {
-		if host, text, err = net.SplitHostPort(configured); err != nil {
+		host, text, err = net.SplitHostPort(configured)
+		if err != nil {
 			host, text = configured, boundPort
 			if net.ParseIP(configured) == nil && !plainHost(configured) {
 				return "", 0, fmt.Errorf("--advertised-addr: %w", err)

@@ -12,7 +12,8 @@ import (
 
 // openSchemaRegistry runs before the database starts, so that a bad file is reported at once.
 func (b *Broker) openSchemaRegistry() (err error) {
-	if b.schemas, err = schemaregistry.Open(b.cfg.SchemaRegistry); b.schemas != nil {
+	b.schemas, err = schemaregistry.Open(b.cfg.SchemaRegistry)
+	if b.schemas != nil {
 		b.onClose("schema registry", func(context.Context) error { b.schemas.Close(); return nil })
 	}
 	return err

@@ -52,7 +52,8 @@ func (b *Broker) useExternalDatabase() error {
 	}
 	unlock := func() error { return nil }
 	if dir := b.cfg.DataDir; dir != "" {
-		if unlock, err = lockDataDir(dir); err != nil {
+		unlock, err = lockDataDir(dir)
+		if err != nil {
 			return datadir.Explain(dir, err)
 		}
 	}
@@ -63,8 +64,10 @@ func (b *Broker) useExternalDatabase() error {
 // lockDataDir creates and locks a data directory. Two brokers sharing it would have the same ID
 // and evict each other.
 func lockDataDir(dir string) (unlock func() error, err error) {
-	if _, err = os.Stat(dir); err != nil {
-		if err = os.MkdirAll(dir, 0o700); err == nil {
+	_, err = os.Stat(dir)
+	if err != nil {
+		err = os.MkdirAll(dir, 0o700)
+		if err == nil {
 			err = fileowner.Inherit(dir)
 		}
 	}
@@ -81,7 +84,8 @@ func (b *Broker) connect(ctx context.Context, url string, deadline time.Time) (d
 		UnsafeDatabase: b.cfg.UnsafeDatabase, Application: b.cfg.Version, Log: b.log,
 	}
 	if err := b.retryUnavailable(ctx, deadline, func() (err error) {
-		if err = store.Migrate(ctx, cfg); err == nil {
+		err = store.Migrate(ctx, cfg)
+		if err == nil {
 			db, err = store.Open(ctx, cfg)
 		}
 		if err != nil && b.cfg.DatabaseURL != "" {

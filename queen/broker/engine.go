@@ -32,7 +32,8 @@ func (b *Broker) openEngine(ctx context.Context, db *store.DB, self queen.Broker
 	var saved identity
 	if dir != "" {
 		var err error
-		if saved, err = readIdentity(dir); err != nil {
+		saved, err = readIdentity(dir)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -69,10 +69,12 @@ func (b *Broker) bindListeners(ctx context.Context) error {
 	if err := listenaddr.SetDefaultAdvertised(kafka, b.cfg.AdvertisedAddr); err != nil {
 		return fmt.Errorf("--advertised-addr %w", err)
 	}
-	if b.listeners.kafka, err = b.bindAll(ctx, "kafka", kafka); err != nil {
+	b.listeners.kafka, err = b.bindAll(ctx, "kafka", kafka)
+	if err != nil {
 		return err
 	}
-	if b.listeners.http, err = b.bindAll(ctx, "http", http); err != nil {
+	b.listeners.http, err = b.bindAll(ctx, "http", http)
+	if err != nil {
 		return err
 	}
 	if b.cfg.MetricsAddr != "" {
@@ -113,7 +115,8 @@ func closeListener(l net.Listener) func(context.Context) error {
 
 // registration returns the addresses and the key under which this broker joins the cluster.
 func (b *Broker) registration() (cfg queen.BrokerConfig, err error) {
-	if b.peer, err = kafkawire.NewPeerIdentity(); err != nil {
+	b.peer, err = kafkawire.NewPeerIdentity()
+	if err != nil {
 		return cfg, err
 	}
 	cfg.Endpoints = &queen.Endpoints{PeerKey: b.peer.Fingerprint(), Listeners: map[string]queen.Address{}}

@@ -156,7 +156,8 @@ func (c *Client) newRequest(ctx context.Context, method, path, contentType strin
 func call[T any](ctx context.Context, c *Client, method, path string, request any) (response T, err error) {
 	var body []byte
 	if request != nil {
-		if body, err = json.Marshal(request); err != nil {
+		body, err = json.Marshal(request)
+		if err != nil {
 			return response, fmt.Errorf("client: encode the request: %w", err)
 		}
 	}

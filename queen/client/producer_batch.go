@@ -73,7 +73,8 @@ func (p *Producer) attempt(ctx context.Context, batch []*Receipt) (results []api
 	}
 	err = p.brokers.try(ctx, p.brokers.timeout(), func(ctx context.Context, c *Client) error {
 		got, refusal := c.Push(ctx, items...)
-		if results, err = itemResults(got, refusal, len(batch)); err != nil || refusal != nil {
+		results, err = itemResults(got, refusal, len(batch))
+		if err != nil || refusal != nil {
 			return cmp.Or(refusal, err)
 		}
 		for i := range results { // another broker may be able to store them
@@ -121,7 +122,8 @@ func (p *Producer) record(batch []*Receipt, results []api.PushResult, requestErr
 }
 
 func (r *Receipt) fail(err error) {
-	if r.err = err; r.unknown {
+	r.err = err
+	if r.unknown {
 		r.err = fmt.Errorf("%w; %w", err, ErrOutcomeUnknown)
 	}
 	close(r.done)

@@ -100,7 +100,8 @@ func startDraining(c *cluster, kind groupKind) *drainingWorker {
 	started, postponed := make(chan struct{}), make(chan struct{})
 	notePostponed := sync.OnceFunc(func() { close(postponed) })
 	gateway := c.gateway(func(r *request) {
-		if r.pass(); strings.Contains(r.body, "postpone") {
+		r.pass()
+		if strings.Contains(r.body, "postpone") {
 			notePostponed()
 		}
 	})

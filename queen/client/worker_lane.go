@@ -104,7 +104,10 @@ func (s *session) runNext(ln *lane) {
 		}
 		if o.status != statusCompleted || len(t.job.results) == 0 {
 			s.jobEnded(t, o)
-		} else if ln.committing = t; ln.acking == 0 {
+			return
+		}
+		ln.committing = t
+		if ln.acking == 0 {
 			s.commit(ln)
 		}
 	})

@@ -57,7 +57,8 @@ func (l *lease) finish(t *task) {
 		return
 	}
 	t.finished = true
-	if l.unfinished[t.ack.PartitionID]--; l.unfinished[t.ack.PartitionID] == 0 {
+	l.unfinished[t.ack.PartitionID]--
+	if l.unfinished[t.ack.PartitionID] == 0 {
 		delete(l.unfinished, t.ack.PartitionID)
 	}
 }
@@ -127,13 +128,15 @@ func (s *session) abandonLease(l *lease, reason string) {
 func (s *session) settle(t *task) {
 	ln, l := t.lane, t.lane.lease
 	l.finish(t)
-	if l.unsettled--; l.unsettled == 0 {
+	l.unsettled--
+	if l.unsettled == 0 {
 		l.cancel(nil)
 		delete(s.leases, l)
 		s.pops.activeAt = time.Now()
 	}
 	if t.queued {
-		if ln.acking--; ln.acking == 0 && ln.committing != nil {
+		ln.acking--
+		if ln.acking == 0 && ln.committing != nil {
 			s.commit(ln)
 		}
 	}

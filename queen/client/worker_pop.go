@@ -116,7 +116,8 @@ func (s *session) pop() {
 	p.inFlight = true
 	s.spawn(func() {
 		err = s.brokers.try(ctx, timeout, func(ctx context.Context, c *Client) (err error) {
-			if batch, err = c.AckAndPop(ctx, s.cfg.Queue, partition, query, acks...); err == nil && !wellFormed(&batch) {
+			batch, err = c.AckAndPop(ctx, s.cfg.Queue, partition, query, acks...)
+			if err == nil && !wellFormed(&batch) {
 				return ErrBadResponse
 			}
 			return err

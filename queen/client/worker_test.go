@@ -33,7 +33,8 @@ func TestWorkerCompletesEveryJobAndBatchesItsAcks(t *testing.T) {
 		runs, next, active := map[string]int{}, map[string]int64{}, 0
 		c.start(client.WorkerConfig{URLs: []string{url}, Unordered: kind.unordered, Concurrency: concurrency}, func(_ context.Context, job *client.Job) error {
 			mu.Lock()
-			if active++; active > concurrency || !kind.unordered && job.Offset != next[job.Partition] {
+			active++
+			if active > concurrency || !kind.unordered && job.Offset != next[job.Partition] {
 				t.Errorf("%d handlers run; offset %d follows %d", active, job.Offset, next[job.Partition]-1)
 			}
 			mu.Unlock()
@@ -143,7 +144,8 @@ func TestUnorderedJobIsNotCompletedByAnother(t *testing.T) {
 			acked, ack := context.WithCancel(t.Context())
 			defer ack()
 			url := c.oneBatch(func(r *request) {
-				if r.pass(); r.hasAcks() {
+				r.pass()
+				if r.hasAcks() {
 					ack()
 				}
 			})

@@ -79,7 +79,8 @@ func (c *Console) readMessages(r *request, topic queen.Queue) (*messagePage, err
 	for _, m := range found.Messages {
 		page.Messages = append(page.Messages, r.viewMessage(topic.Name, m.StoredMessage))
 	}
-	if page.Hidden = found.Hidden; q.Contains != "" {
+	page.Hidden = found.Hidden
+	if q.Contains != "" {
 		page.Search = searchProgress(&q, found, topic.Partitions)
 	}
 	if found.Next != nil && found.NextPartition == q.FromPartition {
@@ -99,7 +100,8 @@ func (c *Console) readMessages(r *request, topic queen.Queue) (*messagePage, err
 // browseQuery reads the search form and the position that a link to another page holds.
 func browseQuery(r *request) (q admin.BrowseQuery, err error) {
 	q = admin.BrowseQuery{Partition: r.Get("partition"), Order: admin.OldestFirst, Partitions: pageSize, Limit: pageSize, Contains: r.Get("q")}
-	if q.From, err = parseCursor(r.Get("cursor")); err != nil {
+	q.From, err = parseCursor(r.Get("cursor"))
+	if err != nil {
 		return q, err
 	}
 	switch start := r.Get("start"); {

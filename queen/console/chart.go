@@ -54,7 +54,8 @@ func (c chart) plot(samples []sample, value func(before, s sample) float64) char
 	values := make([]float64, len(samples))
 	peak, span := 1.0, time.Minute
 	for i := 1; i < len(samples); i++ {
-		if values[i] = value(samples[i-1], samples[i]); values[i] > peak {
+		values[i] = value(samples[i-1], samples[i])
+		if values[i] > peak {
 			peak = values[i]
 		}
 		for span < samples[i].at.Sub(samples[1].at) {

@@ -105,11 +105,13 @@ func newConsole(cfg Config, files fs.FS) (c *Console, err error) {
 	cfg.PartitionsMax = cmp.Or(cfg.PartitionsMax, 10_000)
 	c = &Console{cfg: cfg, engine: cfg.Engine, running: semaphore.NewWeighted(runningMax), searchTime: searchTime}
 	c.admin = admin.New(admin.Config{Engine: cfg.Engine, Access: cfg.Access, Groups: cfg.Groups, Topics: cfg.Topics})
-	if c.prefix, err = proxy.ParsePrefix(cfg.PathPrefix); err != nil {
+	c.prefix, err = proxy.ParsePrefix(cfg.PathPrefix)
+	if err != nil {
 		return nil, fmt.Errorf("Config.PathPrefix %w", err)
 	}
 	c.routes = c.routeTable()
-	if c.assets, err = readAssets(files); err != nil {
+	c.assets, err = readAssets(files)
+	if err != nil {
 		return nil, err
 	}
 	c.templates, err = parseTemplates(files, c.prefix)

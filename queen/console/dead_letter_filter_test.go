@@ -47,7 +47,8 @@ func TestDeadLettersAreFiltered(t *testing.T) {
 			want = append(want, ids[row])
 		}
 		page := v.do("GET", link("/topic/dead-letters", "topic", "q")+"&"+filter, "").want(200)
-		if page.lacks("% <b>"); !slices.Equal(page.letters(), want) {
+		page.lacks("% <b>")
+		if !slices.Equal(page.letters(), want) {
 			t.Errorf("%s lists %v, want %v", filter, page.letters(), want)
 		}
 	}

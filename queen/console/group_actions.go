@@ -75,7 +75,8 @@ func (c *Console) deleteGroup(r *request) error {
 	if group == "" {
 		question.Text, question.Typed = "The consumers without a group lose their position in every topic that you may read. "+deletionEffect, name
 	}
-	if question.Details, err = c.affectedTopics(r, group); err != nil {
+	question.Details, err = c.affectedTopics(r, group)
+	if err != nil {
 		return err
 	}
 	if ok, err := r.deleteOffsets(question, queen.GroupDeletion{Group: group}); !ok {

@@ -74,7 +74,8 @@ func (c *Console) listGroups(r *request) error {
 	var rows []groupRow
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
 		row := groups[name]
-		if row.Name = groupName(name); r.searched(row.Name) {
+		row.Name = groupName(name)
+		if r.searched(row.Name) {
 			rows = append(rows, row)
 		}
 	}
@@ -123,7 +124,8 @@ func (c *Console) groupPage(r *request) error {
 		r.Set("topic", topics[0].Queue)
 	}
 	if r.Get("topic") != "" {
-		if page["Partitions"], err = c.groupPartitions(r, group, membership.Members); err != nil {
+		page["Partitions"], err = c.groupPartitions(r, group, membership.Members)
+		if err != nil {
 			return err
 		}
 	}
@@ -152,7 +154,8 @@ func (c *Console) groupPartitions(r *request, group string, members []queen.Grou
 	for _, m := range members {
 		for _, number := range m.Assigned[topic.Name] {
 			owners[int(number)] = cmp.Or(m.ClientID, m.ID)
-			if counts[number]++; counts[number] > 1 {
+			counts[number]++
+			if counts[number] > 1 {
 				owners[int(number)] = plural(counts[number], "member")
 			}
 		}

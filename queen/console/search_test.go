@@ -77,7 +77,8 @@ func TestSearchCoversAllPartitions(t *testing.T) {
 			keys, next = append(keys, page.all(keyPattern)...), page.all(`href="([^"]+)" rel="next"`)
 			progress = append(progress, page.all(`Searched (\d+% of [^<]*)`)...)
 		}
-		if slices.Sort(keys); len(keys) != want || len(slices.Compact(keys)) != want || progress[len(progress)-1] != "100% of 120 partitions" {
+		slices.Sort(keys)
+		if len(keys) != want || len(slices.Compact(keys)) != want || progress[len(progress)-1] != "100% of 120 partitions" {
 			t.Errorf("%s: keys %v, want %d; progress %q", query, keys, want, progress)
 		}
 		if want == partitions && !strings.Contains(strings.Join(progress, "\n"), "% of 120 partitions, now in 51–100") {

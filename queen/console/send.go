@@ -22,10 +22,12 @@ func (c *Console) send(r *request) error {
 		return err
 	}
 	m := queen.Message{Queue: topic.Name, Partition: r.Get("partition"), ID: bytesOrNil(r.Get("id")), Key: bytesOrNil(r.Get("key"))}
-	if m.Value, err = decodeValue(r.Get("format"), r.Get("value")); err != nil {
+	m.Value, err = decodeValue(r.Get("format"), r.Get("value"))
+	if err != nil {
 		return err
 	}
-	if m.Headers, err = parseHeaders(r.Get("headers")); err != nil {
+	m.Headers, err = parseHeaders(r.Get("headers"))
+	if err != nil {
 		return err
 	}
 	back := link("/topic", "topic", topic.Name)
@@ -74,7 +76,8 @@ func decodeValue(format, text string) ([]byte, error) {
 // parseHeaders reads one "name: value" per line.
 func parseHeaders(text string) (headers []queen.Header, err error) {
 	for line := range strings.Lines(text) {
-		if line = strings.TrimSpace(line); line == "" {
+		line = strings.TrimSpace(line)
+		if line == "" {
 			continue
 		}
 		name, value, ok := strings.Cut(line, ":")

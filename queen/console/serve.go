@@ -69,7 +69,8 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	ctx, cancel := context.WithTimeout(req.Context(), requestTimeout)
 	defer cancel()
 	r := &request{Values: req.URL.Query(), console: c, ctx: ctx, w: w, http: req, status: http.StatusOK, Path: path}
-	if r.CSRF = r.cookie(csrfCookie); r.CSRF == "" {
+	r.CSRF = r.cookie(csrfCookie)
+	if r.CSRF == "" {
 		r.CSRF = rand.Text()
 		r.setCookie(csrfCookie, r.CSRF, 0)
 	}

@@ -48,7 +48,8 @@ func (s *sessions) evict(limit int, matches func(session) bool) {
 		if !matches(old) {
 			continue
 		}
-		if n++; n == 1 || old.expires.Before(s.byHash[oldest].expires) {
+		n++
+		if n == 1 || old.expires.Before(s.byHash[oldest].expires) {
 			oldest = hash
 		}
 	}

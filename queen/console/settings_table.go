@@ -76,7 +76,8 @@ func (s setting) set(p *queen.OptionsPatch, text string) (err error) {
 	case int64:
 		v, err = s.parseNumber(text)
 	case float64:
-		if v, err = strconv.ParseFloat(text, 64); err != nil {
+		v, err = strconv.ParseFloat(text, 64)
+		if err != nil {
 			err = fmt.Errorf("must be a number such as 2 or 1.5, not %.40q", text)
 		}
 	case bool:

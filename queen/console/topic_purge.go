@@ -70,7 +70,8 @@ func (c *Console) purgeTopic(r *request) error {
 		for i, partition := range page.Partitions {
 			purged += int(page.Offsets[i] - partition.LogStart)
 		}
-		if p.FromPartition = page.Next; page.Next == 0 {
+		p.FromPartition = page.Next
+		if page.Next == 0 {
 			return r.done(back, "Purged %s.", plural(purged, "message"))
 		}
 	}

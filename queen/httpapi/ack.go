@@ -139,8 +139,10 @@ func readAck(r *reader, known ...string) (ackItem, error) {
 		case "partitionId":
 			err = it.partition(r)
 		case "leaseId":
-			if v, err = r.optional(); v != "" {
-				if it.ack.LeaseID, err = uuid.Parse(v); err != nil {
+			v, err = r.optional()
+			if v != "" {
+				it.ack.LeaseID, err = uuid.Parse(v)
+				if err != nil {
 					it.outcome, err = queen.ErrLeaseLost, nil
 				}
 			}
@@ -148,7 +150,8 @@ func readAck(r *reader, known ...string) (ackItem, error) {
 			v, err = r.optional()
 			it.grouped, it.ack.Group = v != "", groupOf(v)
 		case "status":
-			if v, err = r.optional(); err == nil {
+			v, err = r.optional()
+			if err == nil {
 				it.ack.Status, err = statusOf(v)
 			}
 		case "error":

@@ -22,7 +22,8 @@ func TestPushUsesTheMemoryOfOthers(t *testing.T) {
 		defer func() { s.budget.give(x.taken) }()
 		x.memory()
 		var err error
-		if x.body, err = s.readBody(x, 1<<20); err != nil {
+		x.body, err = s.readBody(x, 1<<20)
+		if err != nil {
 			t.Fatal(err)
 		}
 		if a, err := s.push(x); err != nil || a.status != 201 {

@@ -81,11 +81,13 @@ func readChange(r *reader) (queen.ChangesQuery, error) {
 			text, err = r.str()
 			q.Queue = string(text)
 		case "since":
-			if v, err = r.optionalIdentifier(); v != "" {
+			v, err = r.optionalIdentifier()
+			if v != "" {
 				q.Since, err = timeOf(v)
 			}
 		case "after":
-			if v, err = r.optional(); v != "" {
+			v, err = r.optional()
+			if v != "" {
 				q.From, err = strconv.Atoi(v)
 				if err != nil || q.From < 0 {
 					err = refuse("", "is not a page cursor; use the next value of the previous response")

@@ -69,7 +69,8 @@ type recorded struct {
 }
 
 func (c *recorded) Write(b []byte) (int, error) {
-	if c.calls++; c.fails != nil {
+	c.calls++
+	if c.fails != nil {
 		return 0, c.fails
 	}
 	return c.written.Write(b)

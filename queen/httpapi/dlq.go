@@ -120,7 +120,8 @@ func (s *Server) replayDLQ(x *exchange) (answer, error) {
 			q.Partition, err = r.optionalIdentifier()
 		case "consumerGroup":
 			var v string
-			if v, err = r.optional(); v != "" {
+			v, err = r.optional()
+			if v != "" {
 				q.Group = ptr(groupOf(v))
 			}
 		case "limit":

@@ -22,7 +22,8 @@ func (s *Server) fetch(x *exchange) (answer, error) {
 		q.Room, q.MaxBytes = &x.room, x.meter.Allowance(q.MaxBytes)
 		ctx, cancel := s.waiting(x.req.Context(), q.MaxWait)
 		defer cancel()
-		if got, err = x.guard().Fetch(ctx, q.FetchRequest); err != nil {
+		got, err = x.guard().Fetch(ctx, q.FetchRequest)
+		if err != nil {
 			return answer{}, err
 		}
 	}

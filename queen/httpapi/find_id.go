@@ -26,7 +26,8 @@ func (s *Server) findID(x *exchange) (answer, error) {
 			if q.ID != nil {
 				return refuse("", "cannot be combined with transactionId")
 			}
-			if q.ID, err = base64.StdEncoding.DecodeString(v); err != nil {
+			q.ID, err = base64.StdEncoding.DecodeString(v)
+			if err != nil {
 				return refuse("", "is not valid base64")
 			}
 		default:

@@ -56,7 +56,8 @@ func (g guard) Pop(ctx context.Context, r queen.PopRequest) (batches []queen.Pop
 			batches, err = g.popAsSuperuser(ctx, r)
 			return g.withholdOnError(ctx, r, batches, err)
 		}
-		if queues, err = g.consumableByLabel(ctx, &r); err != nil {
+		queues, err = g.consumableByLabel(ctx, &r)
+		if err != nil {
 			return nil, err
 		}
 		r.Among = &queues
@@ -79,10 +80,12 @@ func (g guard) AckAndPop(ctx context.Context, acks []queen.Ack, r queen.PopReque
 				return nil
 			}
 			r.Acks, popped = &queen.PopAcks{Acks: allowed}, true
-			if batches, err = g.Pop(ctx, r); r.Acks.Results != nil {
+			batches, err = g.Pop(ctx, r)
+			if r.Acks.Results != nil {
 				return r.Acks.Results
 			}
-			if attempted = err == nil; attempted { // the engine is a program's own, and ignores r.Acks
+			attempted = err == nil
+			if attempted { // the engine is a program's own, and ignores r.Acks
 				return g.s.engine.Ack(ctx, allowed)
 			}
 			return make([]queen.Acked, len(allowed))

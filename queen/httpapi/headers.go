@@ -23,7 +23,8 @@ func (r *reader) headers() ([]queen.Header, error) {
 		err = in.dictionary(func(name []byte) error {
 			h := queen.Header{Key: string(name)}
 			if !in.null() {
-				if h.Value, err = in.identifier(); err != nil {
+				h.Value, err = in.identifier()
+				if err != nil {
 					return err
 				}
 			}

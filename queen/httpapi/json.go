@@ -83,14 +83,16 @@ func (r *reader) next() byte {
 
 // end returns an error if anything but white space remains.
 func (r *reader) end() error {
-	if r.next(); r.pos < len(r.src) {
+	r.next()
+	if r.pos < len(r.src) {
 		return r.fail("text after the value")
 	}
 	return nil
 }
 
 func (r *reader) enter() error {
-	if r.depth++; r.depth > r.depthMax {
+	r.depth++
+	if r.depth > r.depthMax {
 		return r.fail("nested deeper than " + strconv.Itoa(r.depthMax))
 	}
 	r.pos++
@@ -127,7 +129,8 @@ func (r *reader) members(exactNames bool, each func(name []byte) error) error {
 		}
 		if escaped {
 			var ok bool
-			if name, ok = unescape(name); !ok && exactNames {
+			name, ok = unescape(name)
+			if !ok && exactNames {
 				return under(show(name), unpairedSurrogate())
 			}
 		}
@@ -260,7 +263,8 @@ func (r *reader) rawName() (raw []byte, escaped bool, err error) {
 	if r.next() != '"' {
 		return nil, false, r.fail("a quoted field name was expected")
 	}
-	if raw, escaped, err = r.rawString(); err != nil {
+	raw, escaped, err = r.rawString()
+	if err != nil {
 		return nil, false, err
 	}
 	if r.next() != ':' {

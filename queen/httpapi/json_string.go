@@ -54,7 +54,8 @@ func (r *reader) rawString() (raw []byte, escaped bool, err error) {
 		return r.src[start : start+n], false, nil
 	}
 	for r.pos < len(r.src) {
-		if r.pos += plainLen(r.src[r.pos:]); r.pos == len(r.src) {
+		r.pos += plainLen(r.src[r.pos:])
+		if r.pos == len(r.src) {
 			break
 		}
 		switch c := r.src[r.pos]; {
@@ -154,7 +155,8 @@ func unescape(raw []byte) (s []byte, ok bool) {
 				if bytes.HasPrefix(raw[i:], []byte(`\u`)) {
 					low, _ = hex4(raw[i+2:])
 				}
-				if v = utf16.DecodeRune(v, low); v == utf8.RuneError {
+				v = utf16.DecodeRune(v, low)
+				if v == utf8.RuneError {
 					ok = false
 				} else {
 					i += 6

@@ -52,7 +52,8 @@ func (s *Server) kv(x *exchange) (answer, error) {
 	if len(ops) > 0 {
 		ctx, cancel := x.context()
 		defer cancel()
-		if got, err = x.guard().KV(ctx, engineOps(ops)); err != nil {
+		got, err = x.guard().KV(ctx, engineOps(ops))
+		if err != nil {
 			return answer{}, err
 		}
 	}

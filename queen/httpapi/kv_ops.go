@@ -107,11 +107,13 @@ func (r *reader) kvMember(o *kvOp, name string) (err error) {
 		text(&o.asked)
 		if err == nil {
 			ops := []string{"get", "getMany", "getPrefix", "put", "putIfAbsent", "once", "delete", "check", "incr"}
-			if o.asked, err = keyword(o.asked, ops...); err != nil {
+			o.asked, err = keyword(o.asked, ops...)
+			if err != nil {
 				err = refuse("", "must be one of %s", strings.Join(ops, ", "))
 			}
 		}
-		if o.Op = queen.KVKind(o.asked); o.asked == "once" {
+		o.Op = queen.KVKind(o.asked)
+		if o.asked == "once" {
 			o.Op = queen.KVPutIfAbsent
 		}
 	case "ns":
@@ -142,7 +144,8 @@ func (r *reader) kvMember(o *kvOp, name string) (err error) {
 	case "ttlSeconds":
 		o.TTLSeconds, err = r.amount(inSeconds, 1, queen.KVTTLMax)
 	case "forever":
-		if o.Forever, err = r.boolean(); err == nil && !o.Forever {
+		o.Forever, err = r.boolean()
+		if err == nil && !o.Forever {
 			err = refuse("", "must be true; use ttlSeconds for a key that expires")
 		}
 	case "expect":

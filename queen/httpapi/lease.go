@@ -43,7 +43,8 @@ func (s *Server) extendLease(x *exchange) (answer, error) {
 	if lease, err := uuid.Parse(x.names.lease); err == nil {
 		ctx, cancel := x.context()
 		defer cancel()
-		if got, err = x.guard().Extend(ctx, lease, by); err != nil {
+		got, err = x.guard().Extend(ctx, lease, by)
+		if err != nil {
 			return answer{}, err
 		}
 	}

@@ -38,7 +38,8 @@ func (l *listLimits) count() error {
 	if l == nil {
 		return nil
 	}
-	switch l.elements++; {
+	l.elements++
+	switch {
 	case l.elements > max(bodyElementsMax, l.x.s.cfg.PushItemsMax):
 		return tooManyItems(bodyElementsMax, "items, headers and other list elements in all")
 	case l.elements%elementsPerTake == 0:

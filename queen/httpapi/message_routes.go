@@ -50,7 +50,8 @@ func (x *exchange) noLetter(ctx context.Context, m *foundMessage, advice string)
 	for _, l := range letters {
 		err = cmp.Or(err, access.Redact(x.caller.Require(admin.UseGroup, l.Queue, l.Group), "the group of this dead letter"))
 	}
-	switch err = cmp.Or(err, x.s.awaitStandby(ctx)); {
+	err = cmp.Or(err, x.s.awaitStandby(ctx))
+	switch {
 	case err != nil:
 		return err
 	case m.inLog:

@@ -64,7 +64,8 @@ func replaceFitting(pattern *regexp.Regexp, got, want string, fits func(got, wan
 	wanted := pattern.FindAllString(want, -1)
 	i := -1
 	return pattern.ReplaceAllStringFunc(got, func(found string) string {
-		if i++; i < len(wanted) && fits(found, wanted[i]) {
+		i++
+		if i < len(wanted) && fits(found, wanted[i]) {
 			return wanted[i]
 		}
 		return found

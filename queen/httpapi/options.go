@@ -77,7 +77,8 @@ func (o queueOption) readNumber(r *reader) (n int64, err error) {
 		return r.integer(o.limits.Min, most)
 	}
 	in := map[model.Unit]unit{model.Seconds: inSeconds, model.Milliseconds: inMillis, model.Bytes: inBytes}[o.unit]
-	if n, err = r.amount(in, o.limits.Min, most); o.Name != model.RetentionSeconds {
+	n, err = r.amount(in, o.limits.Min, most)
+	if o.Name != model.RetentionSeconds {
 		return n, err
 	} else if n == 0 {
 		return -1, err
@@ -140,7 +141,8 @@ func optionSchemas() map[string]json.RawMessage {
 	}
 	for _, o := range queueOptions {
 		request, response := o.schemas()
-		if in[o.Name], out[o.Name] = request, response; o.Config == queen.StorageConfig {
+		in[o.Name], out[o.Name] = request, response
+		if o.Config == queen.StorageConfig {
 			response["description"], response["enum"] = "Absent if the queue uses the broker's default.", o.Choices[1:]
 		} else {
 			required = append(required, o.Name)

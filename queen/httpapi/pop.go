@@ -208,7 +208,8 @@ func (p *popParams) set(name, v string) (err error) {
 		// The client offers to accept binary frames. Responding in JSON declines the offer.
 		_, err = truth(v)
 	case "subscriptionMode":
-		if v, err = keyword(v, "new", "all"); v == "new" {
+		v, err = keyword(v, "new", "all")
+		if v == "new" {
 			p.fromEnd = true
 		}
 	case "subscriptionFrom":
@@ -216,12 +217,14 @@ func (p *popParams) set(name, v string) (err error) {
 			p.fromEnd = true
 			break
 		}
-		if p.from, err = parse.Time(v, time.Now()); err != nil {
+		p.from, err = parse.Time(v, time.Now())
+		if err != nil {
 			err = refuse("", "must be now or %s", strings.TrimPrefix(err.Error(), "must be "))
 		}
 	case "conflation":
 		var on bool
-		if on, err = truth(v); err == nil && on {
+		on, err = truth(v)
+		if err == nil && on {
 			err = refuse("not_served", "is not supported; omit it or set it to false")
 		}
 	default:

@@ -80,7 +80,8 @@ type parking struct {
 }
 
 func (e parking) Pop(_ context.Context, r queen.PopRequest) ([]queen.Popped, error) {
-	if e.waits <- r.Wait > 0; r.Wait > 0 {
+	e.waits <- r.Wait > 0
+	if r.Wait > 0 {
 		<-e.end
 	}
 	return nil, nil

@@ -15,7 +15,8 @@ func (s *Server) purge(x *exchange) (answer, error) {
 	p := admin.Purge{Queue: x.names.queue}
 	err := x.readFields(fieldReaders{
 		"partition": func(r *reader) (err error) {
-			if p.Partition, err = r.optionalIdentifier(); err == nil && p.Partition == "" {
+			p.Partition, err = r.optionalIdentifier()
+			if err == nil && p.Partition == "" {
 				err = refuse("invalid_name", "is empty; omit it to purge all partitions")
 			}
 			return err

@@ -135,53 +135,65 @@ func (d *itemReader) read(name []byte) (err error) {
 	r := d.r
 	switch string(name) {
 	case "queue":
-		if err = d.once(sawQueue, "queue"); err == nil {
+		err = d.once(sawQueue, "queue")
+		if err == nil {
 			d.msg.Queue, err = d.name(r.str, func(m *queen.Message) string { return m.Queue })
 		}
 	case "partition":
-		if err = d.once(sawPartition, "partition"); err == nil && !r.null() {
+		err = d.once(sawPartition, "partition")
+		if err == nil && !r.null() {
 			d.msg.Partition, err = d.name(r.identifier, func(m *queen.Message) string { return m.Partition })
 			if err == nil && d.msg.Partition == "" {
 				err = refuse("invalid_name", "is empty; omit it to use %q", queen.DefaultPartition)
 			}
 		}
 	case "payload", "data":
-		if err = d.once(sawValue, oneValue); err == nil {
+		err = d.once(sawValue, oneValue)
+		if err == nil {
 			d.msg.Value, err = r.raw()
 		}
 	case "dataBase64", "payloadBase64":
-		if err = d.once(sawValue, oneValue); err == nil {
+		err = d.once(sawValue, oneValue)
+		if err == nil {
 			d.msg.Value, err = r.base64()
 		}
 	case "tombstone":
-		if err = d.once(sawValue, oneValue); err == nil {
+		err = d.once(sawValue, oneValue)
+		if err == nil {
 			var yes bool
-			if yes, err = r.boolean(); err == nil && !yes {
+			yes, err = r.boolean()
+			if err == nil && !yes {
 				err = refuse("", "must be true or omitted")
 			}
 		}
 	case "transactionId":
-		if err = d.once(sawID, "transactionId or transactionIdBase64"); err == nil && !r.null() {
+		err = d.once(sawID, "transactionId or transactionIdBase64")
+		if err == nil && !r.null() {
 			d.msg.ID, err = d.id(r.identifier())
 		}
 	case "transactionIdBase64":
-		if err = d.once(sawID, "transactionId or transactionIdBase64"); err == nil && !r.null() {
+		err = d.once(sawID, "transactionId or transactionIdBase64")
+		if err == nil && !r.null() {
 			d.msg.ID, err = d.id(r.base64())
 		}
 	case "key":
-		if err = d.once(sawKey, "key or keyBase64"); err == nil && !r.null() {
+		err = d.once(sawKey, "key or keyBase64")
+		if err == nil && !r.null() {
 			d.msg.Key, err = r.identifier()
 		}
 	case "keyBase64":
-		if err = d.once(sawKey, "key or keyBase64"); err == nil && !r.null() {
+		err = d.once(sawKey, "key or keyBase64")
+		if err == nil && !r.null() {
 			d.msg.Key, err = r.base64()
 		}
 	case "headers":
-		if err = d.once(sawHeaders, "headers"); err == nil && !r.null() {
+		err = d.once(sawHeaders, "headers")
+		if err == nil && !r.null() {
 			d.msg.Headers, err = r.headers()
 		}
 	case "traceId":
-		if err = d.once(sawTrace, "traceId"); err == nil && !r.null() {
+		err = d.once(sawTrace, "traceId")
+		if err == nil && !r.null() {
 			var v []byte
 			v, err = r.identifier()
 			d.msg.TraceID = string(v)

@@ -167,7 +167,8 @@ func (s *Server) depth(x *exchange) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	if err = x.caller.Require(admin.DescribeQueue, x.names.queue, ""); err == nil && group != nil {
+	err = x.caller.Require(admin.DescribeQueue, x.names.queue, "")
+	if err == nil && group != nil {
 		err = x.caller.Require(admin.DescribeLag, x.names.queue, *group)
 	}
 	if err != nil {

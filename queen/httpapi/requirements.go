@@ -49,11 +49,13 @@ func (x *exchange) authorize(needs *requirement) error {
 		return nil
 	case service != nil:
 		var err error
-		if x.client, err = httpauth.Authenticate(service, x.req); err != nil {
+		x.client, err = httpauth.Authenticate(service, x.req)
+		if err != nil {
 			return err
 		}
 	}
-	if x.caller = x.s.admin.As(x.req.Context(), x.client); needs.action == 0 {
+	x.caller = x.s.admin.As(x.req.Context(), x.client)
+	if needs.action == 0 {
 		return nil
 	}
 	return x.caller.Require(needs.action, x.names.queue, x.names.group)

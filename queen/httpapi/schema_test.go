@@ -29,7 +29,8 @@ func (s schemas) resolve(ref string) (any, error) {
 	}
 	for _, name := range strings.Split(path, "/") {
 		m, _ := at.(map[string]any)
-		if at = m[name]; at == nil {
+		at = m[name]
+		if at == nil {
 			return nil, fmt.Errorf("%s: there is no %s", ref, name)
 		}
 	}

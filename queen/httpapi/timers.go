@@ -45,7 +45,8 @@ func (s *Server) timers(x *exchange) (answer, error) {
 	if len(ops) > 0 {
 		ctx, cancel := x.context()
 		defer cancel()
-		if got, err = x.guard().Timers(ctx, ops); err != nil {
+		got, err = x.guard().Timers(ctx, ops)
+		if err != nil {
 			return answer{}, err
 		}
 	}
@@ -149,14 +150,16 @@ func (r *reader) timerMember(o *queen.TimerOp, op *string, name string) error {
 		o.Key = string(v)
 	case "txn":
 		if !r.null() {
-			if o.ID, err = r.identifier(); err == nil && (len(o.ID) == 0 || len(o.ID) > idBytesMax) {
+			o.ID, err = r.identifier()
+			if err == nil && (len(o.ID) == 0 || len(o.ID) > idBytesMax) {
 				err = refuse("invalid_transaction_id", "must be 1 to %d bytes long; omit it to have an id generated", idBytesMax)
 			}
 		}
 	case "partition":
 		if !r.null() {
 			v, err = r.identifier()
-			if o.Partition = string(v); err == nil && o.Partition == "" {
+			o.Partition = string(v)
+			if err == nil && o.Partition == "" {
 				err = refuse("invalid_name", "is empty; omit it to use %q", queen.DefaultPartition)
 			}
 		}
@@ -173,12 +176,14 @@ func (r *reader) timerMember(o *queen.TimerOp, op *string, name string) error {
 		n, err = r.amount(inMillis, -queen.TimerHorizon.Milliseconds(), queen.TimerHorizon.Milliseconds())
 		o.Delay = time.Duration(n) * time.Millisecond
 	case "deliverAt":
-		if o.DeliverAt, err = r.timestamp(); err == nil && time.Until(o.DeliverAt) > queen.TimerHorizon {
+		o.DeliverAt, err = r.timestamp()
+		if err == nil && time.Until(o.DeliverAt) > queen.TimerHorizon {
 			err = refuse("", "is more than 100 years from now")
 		}
 	case "payloadZstd":
 		var yes bool
-		if yes, err = r.boolean(); err == nil && yes {
+		yes, err = r.boolean()
+		if err == nil && yes {
 			err = refuse("not_served", "is not supported; send the payload uncompressed")
 		}
 	}

@@ -143,7 +143,8 @@ func TestGzipBodiesAreLimitedAfterDecompression(t *testing.T) {
 		w, r := httptest.NewRecorder(), httptest.NewRequest("POST", "/api/v1/push", strings.NewReader(tc.body))
 		r.Header.Set("Content-Encoding", "GZIP")
 		r.ContentLength = -1
-		if s.Handler().ServeHTTP(w, r); !strings.Contains(w.Body.String(), tc.want) {
+		s.Handler().ServeHTTP(w, r)
+		if !strings.Contains(w.Body.String(), tc.want) {
 			t.Fatalf("%s: got %s, want %s", name, w.Body, tc.want)
 		}
 	}

@@ -42,7 +42,8 @@ func FileBytes(flag, path string) ([]byte, error) {
 	case len(b) > fileBytesMax:
 		return nil, fmt.Errorf("%s: %s is larger than 1 MiB", flag, path)
 	}
-	if b, err = io.ReadAll(Text(strings.NewReader(missingBOM(b) + string(b)))); err != nil {
+	b, err = io.ReadAll(Text(strings.NewReader(missingBOM(b) + string(b))))
+	if err != nil {
 		return nil, fmt.Errorf("%s: %s: %w", flag, path, err)
 	}
 	return b, nil

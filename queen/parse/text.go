@@ -63,7 +63,8 @@ type utf16Reader struct {
 func (u *utf16Reader) Read(p []byte) (int, error) {
 	for u.err == nil && u.decoded.Len() < len(p) && (u.decoded.Len() == 0 || u.in.Buffered() > 0) {
 		var r rune
-		if r, u.err = u.readRune(); u.err == nil {
+		r, u.err = u.readRune()
+		if u.err == nil {
 			u.decoded.WriteRune(r)
 		}
 	}

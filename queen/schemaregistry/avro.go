@@ -26,7 +26,8 @@ func decodeAvro(out *output, root *avro.SchemaNode, payload []byte) error {
 		return nil
 	}
 	d := avroDecoder{out: out, rest: payload}
-	if d.value(root); d.err == nil && len(d.rest) > 0 {
+	d.value(root)
+	if d.err == nil && len(d.rest) > 0 {
 		return fmt.Errorf("%d of them are left over", len(d.rest))
 	}
 	return d.err
@@ -44,7 +45,8 @@ func (d *avroDecoder) value(n *avro.SchemaNode) {
 		d.out.raw("null")
 	case "boolean":
 		b := d.littleEndian(1)
-		if d.out.bool(b == 1); b > 1 {
+		d.out.bool(b == 1)
+		if b > 1 {
 			d.check(fmt.Errorf("%d is not a boolean", b))
 		}
 	case "int", "long":

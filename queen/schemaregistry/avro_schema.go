@@ -130,7 +130,8 @@ func (defined avroDefinitions) add(node map[string]any, namespace string) (name 
 		namespace = own
 	}
 	name, _ = node["name"].(string)
-	if name = avroFullName(namespace, name); len(name) > nameBytesMax {
+	name = avroFullName(namespace, name)
+	if len(name) > nameBytesMax {
 		return "", false, errNameTooLong
 	}
 	first, repeated := defined.types[name]

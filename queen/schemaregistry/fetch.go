@@ -58,7 +58,8 @@ func (r *Registry) fetch(ctx context.Context, id int) (*sources, error) {
 // fetchReferences adds the references of a schema to s. finished has an entry for each reference
 // seen, which is false while its own references are being fetched.
 func (r *Registry) fetchReferences(ctx context.Context, s *sources, of sr.Schema, finished map[sr.SchemaReference]bool) error {
-	if s.textBytes += len(of.Schema); s.textBytes > schemaBytesMax {
+	s.textBytes += len(of.Schema)
+	if s.textBytes > schemaBytesMax {
 		return errSchemaTooLarge
 	}
 	for _, ref := range of.References {

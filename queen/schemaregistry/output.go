@@ -35,7 +35,8 @@ func (o *output) full() bool { return len(o.text) > bytesMax }
 
 // nested writes an object or an array. brackets is "{}" or "[]".
 func (o *output) nested(brackets string, members func() error) error {
-	if o.depth++; o.depth > depthMax {
+	o.depth++
+	if o.depth > depthMax {
 		return errTooDeep
 	}
 	o.raw(brackets[:1])

@@ -128,7 +128,8 @@ func (d *protobufDecoder) message(m protoreflect.Message) error {
 // fields writes the fields that are set, and those whose default cannot be told from unset.
 func (d *protobufDecoder) fields(m protoreflect.Message) error {
 	fields := m.Descriptor().Fields()
-	if d.memory += fields.Len(); d.memory > protobufMemoryMax { // unset fields take time but write nothing
+	d.memory += fields.Len()
+	if d.memory > protobufMemoryMax { // unset fields take time but write nothing
 		return errTooLarge
 	}
 	for i := range fields.Len() {

@@ -57,7 +57,8 @@ func (d *protobufDecoder) any(m protoreflect.Message) (written bool, _ error) {
 	}
 	return true, d.out.nested("{}", func() error {
 		err := d.out.name("@type")
-		if d.out.string(url); kind.ParentFile().Package() == "google.protobuf" {
+		d.out.string(url)
+		if kind.ParentFile().Package() == "google.protobuf" {
 			return errors.Join(err, d.out.name("value"), d.message(inner))
 		}
 		return errors.Join(err, d.fields(inner))

@@ -95,7 +95,8 @@ func (r *Registry) schema(ctx context.Context, id int) (*schema, error) {
 	cached, current, err := r.cache.get(id, time.Now())
 	if !current {
 		var loaded *schema
-		if loaded, err = r.loadOnce(ctx, id); loaded != nil {
+		loaded, err = r.loadOnce(ctx, id)
+		if loaded != nil {
 			return loaded, nil
 		}
 	}

@@ -274,9 +274,13 @@ func TestLoginOverTLSWithAPrivateCA(t *testing.T) {
 		{URL: withUser("ann:SECRET"), CA: ca}:                 "status 401",
 		{URL: withUser("SECRET:SECRET")}:                      "certificate",
 	} {
-		if d := open(t, cfg).Decode(t.Context(), framed(1, "\x02")); want == "" {
+		d := open(t, cfg).Decode(t.Context(), framed(1, "\x02"))
+		if want == "" {
 			wantJSON(t, d, "1")
-		} else if wantError(t, d, want); strings.Contains(fmt.Sprint(d.Err), "SECRET") {
+			continue
+		}
+		wantError(t, d, want)
+		if strings.Contains(fmt.Sprint(d.Err), "SECRET") {
 			t.Errorf("the error has a secret: %v", d.Err)
 		}
 	}

@@ -67,7 +67,8 @@ func BackupWith(ctx context.Context, cfg Config, w io.Writer, progress Progress,
 		return err
 	}
 	m := manifest{Format: backupFormat, Arch: runtime.GOARCH}
-	if m.Postgres, err = clusterMajor(filepath.Join(cfg.DataDir, "pg")); err != nil {
+	m.Postgres, err = clusterMajor(filepath.Join(cfg.DataDir, "pg"))
+	if err != nil {
 		return err
 	}
 	bin, err := locate(ctx, cfg.withDefaults().BinDir, nil, m.Postgres)

@@ -76,12 +76,14 @@ func (s *Server) tryConnect(ctx context.Context) (answer, error) {
 	if code(err) != "3D000" { // invalid_catalog_name
 		return a, err
 	}
-	if a, err = s.tryDatabase(ctx, "postgres", "SELECT pg_is_in_recovery()"); a != ready {
+	a, err = s.tryDatabase(ctx, "postgres", "SELECT pg_is_in_recovery()")
+	if a != ready {
 		return a, err
 	}
 	// The server is ready and lacks the database, so this is the first start. An identifier cannot
 	// be a parameter, but the name is a constant.
-	if _, err = s.tryDatabase(ctx, "postgres", "CREATE DATABASE "+databaseName); err != nil && code(err) != "42P04" {
+	_, err = s.tryDatabase(ctx, "postgres", "CREATE DATABASE "+databaseName)
+	if err != nil && code(err) != "42P04" {
 		return silent, err
 	}
 	return s.tryDatabase(ctx, databaseName, "SELECT pg_is_in_recovery()")

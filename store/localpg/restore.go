@@ -55,7 +55,8 @@ func RestoreWith(ctx context.Context, cfg Config, backup io.Reader, progress Pro
 	if err := sweepUnfinished(dataDir); err != nil {
 		return err
 	}
-	if cfg.DataDir, err = os.MkdirTemp(dataDir, "pg.new-*"); err != nil {
+	cfg.DataDir, err = os.MkdirTemp(dataDir, "pg.new-*")
+	if err != nil {
 		return err
 	}
 	staged := filepath.Join(cfg.DataDir, "pg")
@@ -134,14 +135,16 @@ func restoreTarget(ctx context.Context, cfg Config, m manifest) (as *account, da
 	if _, err := os.Lstat(pgDir); err == nil {
 		return nil, "", fmt.Errorf("%s already exists: choose another --data-dir, or stop the broker and move that directory away", pgDir)
 	}
-	if as, err = chooseAccount(pgDir, false); err != nil {
+	as, err = chooseAccount(pgDir, false)
+	if err != nil {
 		return nil, "", err
 	}
 	bin, err := locate(ctx, cfg.BinDir, as, m.Postgres)
 	if err != nil {
 		return nil, "", fmt.Errorf("the backup needs PostgreSQL %d: %w", m.Postgres, err)
 	}
-	if dataDir, err = makeDataDir(cfg.DataDir, as); err != nil {
+	dataDir, err = makeDataDir(cfg.DataDir, as)
+	if err != nil {
 		return nil, "", err
 	}
 	return as, dataDir, checkReach(ctx, dataDir, as, bin)

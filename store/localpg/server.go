@@ -105,7 +105,8 @@ func prepare(ctx context.Context, cfg Config) (_ *Server, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.bin, err = locate(ctx, cfg.BinDir, as, major); err != nil {
+	s.bin, err = locate(ctx, cfg.BinDir, as, major)
+	if err != nil {
 		return nil, err
 	}
 	if err := checkReach(ctx, dataDir, as, s.bin); err != nil {
@@ -119,13 +120,15 @@ func prepare(ctx context.Context, cfg Config) (_ *Server, err error) {
 		cfg.Log.InfoContext(ctx, "database cluster created", "dir", s.pgDir, "postgres", s.bin.major,
 			"user", as.String(), "took", time.Since(began).Round(time.Millisecond))
 	}
-	if s.pgDir, err = filepath.EvalSymlinks(s.pgDir); err != nil {
+	s.pgDir, err = filepath.EvalSymlinks(s.pgDir)
+	if err != nil {
 		return nil, err
 	}
 	if err := includeSettings(s.pgDir); err != nil {
 		return nil, err
 	}
-	if s.socketDir, err = makeSocketDir(dataDir, cfg.Port, as); err != nil {
+	s.socketDir, err = makeSocketDir(dataDir, cfg.Port, as)
+	if err != nil {
 		return nil, err
 	}
 	tuned := tunedSettings(MemoryBytes(), walCompression(ctx, s.bin, as, s.pgDir))
@@ -154,7 +157,8 @@ func (s *Server) supervise(ctx context.Context, first chan<- error) {
 		p, err := s.adoptOrLaunch(ctx)
 		if err == nil {
 			s.setPID(p.pid)
-			if err = s.waitReady(ctx, p); err == nil {
+			err = s.waitReady(ctx, p)
+			if err == nil {
 				s.cfg.Log.InfoContext(ctx, "database ready", "pid", p.pid, "postgres", s.bin.major,
 					"adopted", p.adopted, "took", time.Since(began).Round(time.Millisecond), "url", s.URL())
 				stopGuard := s.startGuard(ctx)

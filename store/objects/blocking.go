@@ -88,11 +88,13 @@ func (l *callLimiter) enter(ctx context.Context, path string) (leave func()) {
 			p.probedAt = time.Now()
 		}
 		if probe {
-			if p.probes--; ran {
+			p.probes--
+			if ran {
 				p.slots = make(chan struct{}, callsPerPath)
 			}
 		}
-		if p.users--; p.users == 0 {
+		p.users--
+		if p.users == 0 {
 			delete(l.paths, path)
 		}
 	}
@@ -112,7 +114,8 @@ func (l *callLimiter) awaitSlot(ctx context.Context, p *pathCalls) (slots chan s
 	for ctx.Err() == nil {
 		l.mu.Lock()
 		slots = p.slots
-		if probe = len(slots) == callsPerPath && p.probes < probesMax && time.Since(p.probedAt) >= probeEvery; probe {
+		probe = len(slots) == callsPerPath && p.probes < probesMax && time.Since(p.probedAt) >= probeEvery
+		if probe {
 			p.probes, p.probedAt = p.probes+1, time.Now()
 		}
 		l.mu.Unlock()

@@ -45,7 +45,8 @@ func (d Directory) put(ctx context.Context, path string, data []byte) error {
 		return err
 	}
 	_, err = (&appendFile{f: f}).Append(data)
-	if err = errors.Join(err, d.handOver(f.Name()), f.Close(), ctx.Err()); err == nil {
+	err = errors.Join(err, d.handOver(f.Name()), f.Close(), ctx.Err())
+	if err == nil {
 		err = os.Rename(f.Name(), path)
 	}
 	if err != nil {
@@ -68,7 +69,8 @@ func (d Directory) create(path string, reserve int64) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err = errors.Join(d.handOver(path), preallocate(f, reserve)); err == nil {
+	err = errors.Join(d.handOver(path), preallocate(f, reserve))
+	if err == nil {
 		err = syncDirectory(string(d))
 	}
 	if err != nil {

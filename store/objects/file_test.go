@@ -13,7 +13,8 @@ func TestFileStaysFailed(t *testing.T) {
 	if err == nil {
 		t.Fatal("the append succeeded")
 	}
-	if a.f, err = os.Create(filepath.Join(t.TempDir(), "a")); err != nil {
+	a.f, err = os.Create(filepath.Join(t.TempDir(), "a"))
+	if err != nil {
 		t.Fatal(err)
 	}
 	defer a.f.Close()

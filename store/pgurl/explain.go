@@ -47,7 +47,8 @@ func describe(failure *pgconn.ConnectError) string {
 		cause := line
 		if m := attemptLine.FindStringSubmatch(line); m != nil {
 			address := m[1]
-			if cause = m[2]; strings.HasSuffix(cause, noTLS) {
+			cause = m[2]
+			if strings.HasSuffix(cause, noTLS) {
 				if slices.ContainsFunc(lines, func(other string) bool { return other != line && strings.HasPrefix(other, address+" ") }) {
 					continue // the attempt without TLS has the cause
 				}

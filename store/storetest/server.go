@@ -305,7 +305,8 @@ func findBin() (string, error) {
 		return dir, nil
 	}
 	if p, err := exec.LookPath("initdb"); err == nil {
-		if p, err = filepath.EvalSymlinks(p); err != nil { // the other programs may have no symlink in PATH
+		p, err = filepath.EvalSymlinks(p)
+		if err != nil { // the other programs may have no symlink in PATH
 			return "", err
 		}
 		return filepath.Dir(p), nil

@@ -114,7 +114,8 @@ func (f *fakeSide) Close(ctx context.Context) error {
 
 func (f *fakeSide) Round(_ context.Context, _ Times, m *Meter) error {
 	f.call("round")
-	if f.rounds++; f.rounds == 2 {
+	f.rounds++
+	if f.rounds == 2 {
 		if f.cancel != nil {
 			f.cancel()
 		}
@@ -259,7 +260,8 @@ func (*stalling) Close(context.Context) error   { return nil }
 
 func (s *stalling) Round(_ context.Context, t Times, m *Meter) error {
 	to := m.Begin(time.Now().Add(-time.Hour), t)
-	if s.round++; !slices.Contains(s.stalls, s.round) {
+	s.round++
+	if !slices.Contains(s.stalls, s.round) {
 		m.Shard(0).Answered(time.Time{}, to.Add(-1), 1, 1)
 	}
 	return nil

@@ -116,7 +116,8 @@ func processor() string {
 // on this machine; folder is where it is, "" asks the server.
 func (c *Conditions) AskDatabase(ctx context.Context, db *Database, folder string) error {
 	var err error
-	if c.PostgreSQL, err = db.settings(ctx); err != nil {
+	c.PostgreSQL, err = db.settings(ctx)
+	if err != nil {
 		return err
 	}
 	if err := db.Settle(ctx); err != nil {

@@ -43,7 +43,8 @@ type Database struct {
 func OpenDatabase(ctx context.Context, url, name string) (*Database, error) {
 	db := &Database{url: url, schema: schemaPrefix + name}
 	var err error
-	if db.conn, err = db.connect(ctx); err != nil {
+	db.conn, err = db.connect(ctx)
+	if err != nil {
 		return nil, fmt.Errorf("cannot reach the database: %w; set --database-url, "+
 			"or set --data-dir to the data directory of a running `queen serve`", err)
 	}

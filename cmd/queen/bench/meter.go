@@ -172,7 +172,8 @@ func (m *Meter) Read(now time.Time) Round {
 	if now.Before(to) {
 		to = now
 	}
-	if r.Seconds = (before + max(to.Sub(from), 0)).Seconds(); r.Seconds > 0 {
+	r.Seconds = (before + max(to.Sub(from), 0)).Seconds()
+	if r.Seconds > 0 {
 		r.RecordsPerSecond = float64(r.Records) / r.Seconds
 		r.BytesPerSecond = float64(r.Bytes) / r.Seconds
 	}

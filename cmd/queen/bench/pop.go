@@ -61,7 +61,8 @@ func (p *Pop) Round(ctx context.Context, t Times, m *Meter) error {
 			}
 			if n == 0 {
 				// This group has it all, or the others hold the rest.
-				if empty++; empty > emptyMax {
+				empty++
+				if empty > emptyMax {
 					return errors.New("pop: several new groups received no messages from a non-empty queue")
 				}
 				p.group.CompareAndSwap(group, group+1)
@@ -129,7 +130,8 @@ func (c *popper) take(ctx context.Context, group string, look func(answer []byte
 		return 0, fmt.Errorf("pop: response has no messages: %.300s", got)
 	}
 	idle(ctx, time.Duration(n)*c.work)
-	if c.unacked = n; c.carry {
+	c.unacked = n
+	if c.carry {
 		return n, nil
 	}
 	return n, c.sendAcks(ctx)
@@ -165,10 +167,12 @@ func (c *popper) acknowledge(answer []byte, group string) (n int) {
 	partition, _ := textAfter(answer, `"partitionId":"`)
 	for {
 		var id []byte
-		if id, answer = textAfter(answer, `"transactionId":"`); answer == nil {
+		id, answer = textAfter(answer, `"transactionId":"`)
+		if answer == nil {
 			break
 		}
-		if n++; n > 1 {
+		n++
+		if n > 1 {
 			b = append(b, ',')
 		}
 		b = append(append(b, `{"transactionId":"`...), id...)

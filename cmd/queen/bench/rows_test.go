@@ -34,7 +34,8 @@ func TestRowsRefuseAnIDTwiceAndNoticeDamage(t *testing.T) {
 	if _, err := db.conn.Exec(t.Context(), `DELETE FROM rows WHERE seq = (SELECT max(seq) FROM rows)`); err != nil {
 		t.Fatal(err)
 	}
-	if v, err = r.Verify(t.Context()); err != nil {
+	v, err = r.Verify(t.Context())
+	if err != nil {
 		t.Fatal(err)
 	}
 	if v.Damaged != 1 || v.Missing != 2 || v.err() == nil {

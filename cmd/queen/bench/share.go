@@ -164,7 +164,8 @@ func (s *Share) Close(ctx context.Context) (err error) {
 		cl.Close()
 	}
 	if len(s.members) > 0 {
-		if _, err = s.admin.DeleteGroup(ctx, s.Topic); err != nil {
+		_, err = s.admin.DeleteGroup(ctx, s.Topic)
+		if err != nil {
 			err = fmt.Errorf("delete group %s: %w", s.Topic, err)
 		}
 		err = errors.Join(err, s.configure(ctx, kmsg.IncrementalAlterConfigOpDelete))

@@ -40,7 +40,8 @@ func (x *Txn) Prepare(ctx context.Context) error {
 			return fmt.Errorf("initialize a transactional id: %w", err)
 		}
 		if x.Visibility {
-			if cl, err = x.consumer(); err != nil {
+			cl, err = x.consumer()
+			if err != nil {
 				return err
 			}
 			x.consumers = append(x.consumers, cl)
@@ -112,7 +113,8 @@ func (x *Txn) Verify(ctx context.Context) (v Verified, err error) {
 	}
 	// Each partition ends with a marker, which the reader must see to detect the end.
 	r.close()
-	if r.client, err = x.consumer(kgo.KeepControlRecords()); err != nil {
+	r.client, err = x.consumer(kgo.KeepControlRecords())
+	if err != nil {
 		return v, err
 	}
 	defer r.close()

@@ -62,7 +62,8 @@ func TestChartRunsBrokers(t *testing.T) {
 		{"clients still log in without TLS", r.checkWithoutTLS},
 	} {
 		t.Log(step.name)
-		if step.run(); t.Failed() {
+		step.run()
+		if t.Failed() {
 			return
 		}
 	}
@@ -174,7 +175,8 @@ func (r *release) checkBrokers() {
 			for _, b := range metadata.Brokers {
 				got = append(got, fmt.Sprintf("%d %s:%d", b.NodeID, b.Host, b.Port))
 			}
-			if slices.Sort(got); !slices.Equal(got, want) {
+			slices.Sort(got)
+			if !slices.Equal(got, want) {
 				return fmt.Errorf("brokers %q, want %q", got, want)
 			}
 			return nil

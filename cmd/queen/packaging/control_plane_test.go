@@ -115,7 +115,8 @@ func (c *cluster) serve(program string, args ...string) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	must(c.t, cmd.Start())
 	c.t.Cleanup(func() {
-		if _ = cmd.Wait(); c.t.Failed() {
+		_ = cmd.Wait()
+		if c.t.Failed() {
 			c.t.Logf("the log of %s ends with:\n%s", filepath.Base(program), log.Bytes()[max(0, log.Len()-1000):])
 		}
 	})

@@ -36,7 +36,8 @@ func main() {
 		p.broker = os.Args[1]
 	}
 	var err error
-	if p.dir, err = os.MkdirTemp("", "queen-connect-"); err != nil {
+	p.dir, err = os.MkdirTemp("", "queen-connect-")
+	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
@@ -142,7 +143,8 @@ func (w *worker) call(ctx context.Context, method, path string, body any) ([]byt
 	var b []byte
 	if body != nil {
 		var err error
-		if b, err = json.Marshal(body); err != nil {
+		b, err = json.Marshal(body)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -142,7 +142,8 @@ func (s *scramClient) Begin(user, password, authzID string) error {
 func (p *program) kafkaGo(ctx context.Context, mechanism, topic string) (_ []byte, err error) {
 	d := &kafka.Dialer{TLS: p.tls, SASLMechanism: kafkaplain.Mechanism{Username: user, Password: p.password}}
 	if hash, ok := map[string]kafkascram.Algorithm{sha256: kafkascram.SHA256, sha512: kafkascram.SHA512}[mechanism]; ok {
-		if d.SASLMechanism, err = kafkascram.Mechanism(hash, user, p.password); err != nil {
+		d.SASLMechanism, err = kafkascram.Mechanism(hash, user, p.password)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -96,10 +96,12 @@ func runSecure(ctx context.Context, selected []clients.Client) (results []client
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(tmp)) }()
 	var cfg broker.Config
-	if cfg.Binary, err = broker.Build(ctx, tmp); err != nil {
+	cfg.Binary, err = broker.Build(ctx, tmp)
+	if err != nil {
 		return nil, err
 	}
-	if cfg.DataDir, err = broker.NewDataDir(); err != nil {
+	cfg.DataDir, err = broker.NewDataDir()
+	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, broker.Discard(cfg.DataDir)) }()

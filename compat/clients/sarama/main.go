@@ -62,7 +62,8 @@ func config() *sarama.Config {
 }
 
 func (p *program) createTopic(ctx context.Context) (err error) {
-	if p.admin, err = sarama.NewClusterAdmin(p.brokers, config()); err != nil {
+	p.admin, err = sarama.NewClusterAdmin(p.brokers, config())
+	if err != nil {
 		return err
 	}
 	hour := "3600000"

@@ -41,7 +41,8 @@ func (b *Broker) Start(ctx context.Context, p Program) error {
 	if err != nil {
 		return err
 	}
-	if b.process, err = b.start("queen", env, append([]string{p.Binary, "serve", "--config", b.path("queen.yaml")}, p.Args...)...); err != nil {
+	b.process, err = b.start("queen", env, append([]string{p.Binary, "serve", "--config", b.path("queen.yaml")}, p.Args...)...)
+	if err != nil {
 		return err
 	}
 	return b.process.await(ctx, func(ctx context.Context) error {

@@ -68,7 +68,8 @@ func Start(ctx context.Context, cfg Config) (*Cluster, error) {
 		return nil, errors.Join(err, lock.Close())
 	}
 	c := &Cluster{Dir: dir, lock: lock}
-	if err = c.configure(ctx, cfg); err == nil {
+	err = c.configure(ctx, cfg)
+	if err == nil {
 		err = c.start(ctx, cfg.Program)
 	}
 	if err != nil {
@@ -91,7 +92,8 @@ func (c *Cluster) configure(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
-	if c.ca, err = newAuthority(); err != nil {
+	c.ca, err = newAuthority()
+	if err != nil {
 		return err
 	}
 	c.vars = map[string]string{"NETWORK": "127.0.0.0/8", "PG_BIN": bin}

@@ -33,7 +33,8 @@ func (h *host) start(name string, env []string, argv ...string) (*daemon, error)
 		runtime.LockOSThread() // the parent-death signal follows the thread that started the process
 		defer close(d.exited)
 		err := d.cmd.Start()
-		if started <- err; err == nil {
+		started <- err
+		if err == nil {
 			_ = d.cmd.Wait() // the result is in ProcessState
 		}
 	}()

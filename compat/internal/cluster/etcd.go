@@ -3,7 +3,8 @@ package cluster
 // StartEtcd starts the members of etcd, one on each broker's host. It does not wait for them.
 func (c *Cluster) StartEtcd() error {
 	return each(c.Brokers, func(b *Broker) (err error) {
-		if err = b.render("etcd.yml"); err == nil {
+		err = b.render("etcd.yml")
+		if err == nil {
 			b.etcd, err = b.start("etcd", nil, "etcd", "--config-file", b.path("etcd.yml"))
 		}
 		return err

@@ -17,7 +17,8 @@ import (
 func (c *Cluster) request(ctx context.Context, method, url string, body, response any) (err error) {
 	var text []byte
 	if body != nil {
-		if text, err = json.Marshal(body); err != nil {
+		text, err = json.Marshal(body)
+		if err != nil {
 			return err
 		}
 	}
@@ -33,7 +34,8 @@ func (c *Cluster) request(ctx context.Context, method, url string, body, respons
 		return err
 	}
 	defer resp.Body.Close()
-	if text, err = io.ReadAll(resp.Body); resp.StatusCode != http.StatusOK {
+	text, err = io.ReadAll(resp.Body)
+	if resp.StatusCode != http.StatusOK {
 		return fmt.Errorf("%s %s: status %d: %s", method, url, resp.StatusCode, text)
 	}
 	if err != nil || response == nil {

@@ -177,7 +177,8 @@ func Figure(t *testing.T, measure, format string, args ...any) {
 // `make bench-report`, it only logs, because a slow machine's figures are still valid.
 func OverLimit(t *testing.T, format string, args ...any) {
 	t.Helper()
-	if t.Logf(format, args...); os.Getenv("FIGURES_ONLY") == "" {
+	t.Logf(format, args...)
+	if os.Getenv("FIGURES_ONLY") == "" {
 		t.Fail()
 	}
 }

@@ -72,7 +72,8 @@ func compactsKeys(ctx context.Context, t *T) {
 				continue
 			}
 			kept = append(kept, fmt.Sprintf("%d %s=%s", r.Offset, r.Key, r.Value))
-			if latest[string(r.Key)] = string(r.Value); r.Value == nil {
+			latest[string(r.Key)] = string(r.Value)
+			if r.Value == nil {
 				delete(latest, string(r.Key))
 			}
 		}

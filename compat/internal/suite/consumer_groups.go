@@ -421,7 +421,8 @@ func regexSubscription(_ context.Context, t *T) {
 	m.regex = prefix + "-a[0-9]"
 	m.Until(1)
 	for range 3 {
-		if m.owns = m.Beat(); len(m.owns) != 1 {
+		m.owns = m.Beat()
+		if len(m.owns) != 1 {
 			t.Fatalf("assigned %v", m.owns)
 		}
 	}

@@ -178,7 +178,8 @@ func (t *T) migrateUnderClient(balancer kgo.GroupBalancer) {
 			defer mu.Unlock()
 			for _, p := range partitions[tp.Name] {
 				name := fmt.Sprintf("%s/%d", tp.Name, p)
-				if owned = slices.DeleteFunc(owned, func(o string) bool { return o == name }); owns {
+				owned = slices.DeleteFunc(owned, func(o string) bool { return o == name })
+				if owns {
 					owned = append(owned, name)
 				}
 			}

@@ -59,7 +59,8 @@ func describesPartitions(_ context.Context, t *T) {
 	var cursor *kmsg.DescribeTopicPartitionsRequestCursor
 	for pages := 0; ; pages++ {
 		r, got := page(2, cursor, second.Name, first.Name)
-		if all = append(all, got...); len(got) > 2 || pages > 5 {
+		all = append(all, got...)
+		if len(got) > 2 || pages > 5 {
 			t.Fatalf("page %d of two partitions: %v", pages, got)
 		}
 		if r.NextCursor == nil {

@@ -263,11 +263,15 @@ func (t *T) promptly(what string, limit time.Duration, attempt func() time.Durat
 	for needed := 1; ; {
 		took := attempt()
 		if took > limit {
-			if late = append(late, took); took > stallMax || len(late) > lateMax {
+			late = append(late, took)
+			if took > stallMax || len(late) > lateMax {
 				t.Fatalf("%s took %v, want at most %s", what, late, limit)
 			}
 			needed = promptAfterLate
-		} else if needed--; needed == 0 {
+			continue
+		}
+		needed--
+		if needed == 0 {
 			return took
 		}
 	}

@@ -133,7 +133,8 @@ func Decode(body []byte, req kmsg.Request) (kmsg.Response, error) {
 	resp.SetVersion(req.GetVersion())
 	if resp.IsFlexible() && resp.Key() != kmsg.ApiVersions.Int16() {
 		var err error
-		if body, err = skipTags(body); err != nil {
+		body, err = skipTags(body)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -186,7 +186,8 @@ func (g *Group) Leave(now time.Time, leaving []MemberRef) ([]int16, []Response) 
 			removed = true
 			continue
 		}
-		if codes[i] = g.validateMember(id, l.InstanceID); codes[i] == 0 {
+		codes[i] = g.validateMember(id, l.InstanceID)
+		if codes[i] == 0 {
 			g.remove(g.members[id])
 			removed = true
 		}

@@ -246,7 +246,8 @@ func TestPendingIDsCountAgainstTheByteLimit(t *testing.T) {
 		if a.Code != errcode.MemberIDRequired {
 			t.Fatalf("join %d is answered %d", given, a.Code)
 		}
-		if given++; given*200 > bytesMax {
+		given++
+		if given*200 > bytesMax {
 			t.Fatalf("%d ids of 200 bytes were issued, the limit is %d bytes", given, bytesMax)
 		}
 	}

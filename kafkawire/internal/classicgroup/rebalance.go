@@ -77,7 +77,8 @@ func (g *Group) completeJoin(now time.Time) {
 		g.joinDeadline = now.Add(g.rebalanceTimeout())
 		return
 	}
-	if g.generation++; g.generation < 0 || g.generation == math.MaxInt32 {
+	g.generation++
+	if g.generation < 0 || g.generation == math.MaxInt32 {
 		g.generation = 1
 	}
 	g.initialRebalance, g.newMemberAdded, g.joinDeadline = false, false, time.Time{}

@@ -42,7 +42,8 @@ func TestDamagedRecords(t *testing.T) {
 			records, now := storedV1(), time.Unix(1000, 0)
 			records[key][i/256] = byte(i)
 			if g, err := Restore(storedLimits, now, records); err == nil {
-				if g.Tick(now.Add(time.Hour)); !g.Removable() {
+				g.Tick(now.Add(time.Hour))
+				if !g.Removable() {
 					t.Fatalf("%x is still %s", records, g.State())
 				}
 			}
@@ -55,7 +56,8 @@ func (w *simulation) takeOver() {
 	g := New(w.g.limits)
 	if records := w.g.Records(); records != nil {
 		var err error
-		if g, err = Restore(w.g.limits, w.now, records); err != nil || !reflect.DeepEqual(g.Records(), records) {
+		g, err = Restore(w.g.limits, w.now, records)
+		if err != nil || !reflect.DeepEqual(g.Records(), records) {
 			w.t.Fatalf("%x was not restored: %v", records, err)
 		}
 	}

@@ -248,7 +248,8 @@ func (g *Group) inconsistency() string {
 		s := g.regexes[regex]
 		size += s.bytes
 		all := regexSubscription{re: s.re}
-		if all.resolve(nil, g.image); !slices.Equal(s.topics, all.topics) {
+		all.resolve(nil, g.image)
+		if !slices.Equal(s.topics, all.topics) {
 			return fmt.Sprintf("%q is known to match %v, and matches %v", regex, s.topics, all.topics)
 		}
 	}

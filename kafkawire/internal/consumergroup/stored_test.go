@@ -47,7 +47,8 @@ func TestStoredFormat(t *testing.T) {
 	if !restored.NeedsFreshImage() || !restored.NextDeadline().Equal(now.Add(time.Second)) {
 		t.Errorf("needs a fresh image: %v; m must revoke by %v", restored.NeedsFreshImage(), restored.NextDeadline())
 	}
-	if restored.Heartbeat(now, m, image); restored.NeedsFreshImage() || !reflect.DeepEqual(restored.Records(), storedV1()) {
+	restored.Heartbeat(now, m, image)
+	if restored.NeedsFreshImage() || !reflect.DeepEqual(restored.Records(), storedV1()) {
 		t.Errorf("after a heartbeat: %x", restored.Records())
 	}
 }
@@ -61,7 +62,8 @@ func TestDamagedRecords(t *testing.T) {
 				records, now := storedV1(), time.Unix(1000, 0)
 				records[key][i] = b
 				if g, err := Restore(modelLimits, now, records); err == nil {
-					if g.Tick(now.Add(time.Hour)); g.Len() != 0 || len(g.owners) != 0 {
+					g.Tick(now.Add(time.Hour))
+					if g.Len() != 0 || len(g.owners) != 0 {
 						t.Fatalf("%x is still %s", records, g.State())
 					}
 				}

@@ -35,7 +35,8 @@ func CheckRegex(regex string) (steps int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	if steps = stepsOf(parsed); steps > regexStepsMax {
+	steps = stepsOf(parsed)
+	if steps > regexStepsMax {
 		return 0, fmt.Errorf("the regular expression is too large: it compiles to %d steps and the limit is %d; use less counted repetition", steps, regexStepsMax)
 	}
 	if _, err := syntax.Parse(anchored(regex), syntax.Perl); err != nil {
@@ -107,7 +108,8 @@ func (g *Group) index(m *Member) {
 	s := g.regexes[m.Regex]
 	if s == nil {
 		var err error
-		if s, err = compileRegex(m.Regex); err != nil {
+		s, err = compileRegex(m.Regex)
+		if err != nil {
 			panic("BUG: a regular expression that was not checked: " + err.Error())
 		}
 		s.resolve(nil, g.image)
@@ -128,12 +130,14 @@ func (g *Group) unindex(m *Member) {
 	}
 	g.bytes -= m.size()
 	for _, name := range m.TopicNames {
-		if g.names[name]--; g.names[name] == 0 {
+		g.names[name]--
+		if g.names[name] == 0 {
 			delete(g.names, name)
 		}
 	}
 	if s := g.regexes[m.Regex]; s != nil {
-		if s.members--; s.members == 0 {
+		s.members--
+		if s.members == 0 {
 			delete(g.regexes, m.Regex)
 			g.bytes -= s.bytes
 		}

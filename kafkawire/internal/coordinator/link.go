@@ -118,7 +118,8 @@ func (l *link) roundTrip(req kmsg.Request, clientID string, check func() error) 
 	}
 	resp := req.ResponseKind()
 	if resp.IsFlexible() && resp.Key() != int16(kmsg.ApiVersions) {
-		if body, err = frame.SkipTags(body); err != nil {
+		body, err = frame.SkipTags(body)
+		if err != nil {
 			return nil, err
 		}
 	}

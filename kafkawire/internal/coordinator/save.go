@@ -196,7 +196,8 @@ func (s *slot) appendChanges(changes []queen.GroupRecord, name string, records g
 			changes = append(changes, queen.GroupRecord{Group: name, Key: key})
 		}
 	}
-	if s.stored[name] = after; len(after) == 0 {
+	s.stored[name] = after
+	if len(after) == 0 {
 		delete(s.stored, name)
 	}
 	return changes

@@ -53,7 +53,8 @@ func TestImagesAreFreshAndShared(t *testing.T) {
 		go func() { seen <- must(images.Fresh(t.Context())) }()
 		synctest.Wait()
 		began := time.Now()
-		if again = must(images.Current(t.Context())); again != image || time.Since(began) != 0 {
+		again = must(images.Current(t.Context()))
+		if again != image || time.Since(began) != 0 {
 			t.Errorf("a heartbeat waited %v", time.Since(began))
 		}
 		if newer := <-seen; newer != must(images.Current(t.Context())) {

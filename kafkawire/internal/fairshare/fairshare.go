@@ -24,7 +24,8 @@ func (c *Counter) Fits(user string, n int) bool {
 // Add changes a user's usage by n, whether or not that fits.
 func (c *Counter) Add(user string, n int) {
 	c.total += n
-	if c.byUser[user] += n; c.byUser[user] == 0 {
+	c.byUser[user] += n
+	if c.byUser[user] == 0 {
 		delete(c.byUser, user)
 	}
 }

@@ -122,7 +122,8 @@ func (s *Cache) Begin(req *kmsg.FetchRequest, now time.Time, stop context.Cancel
 		s.remove(ses)
 		return s.full(req, byID, false), errcode.None
 	}
-	if ses.epoch++; ses.epoch < 0 { // wrapped
+	ses.epoch++
+	if ses.epoch < 0 { // wrapped
 		ses.epoch = 1
 	}
 	ses.lastUsed, ses.stop = now, stop

@@ -88,7 +88,8 @@ func TestClosedSessionCountsWhileItWaits(t *testing.T) {
 	if _, code := cache.Begin(req, now, nil); code != errcode.None || !errors.Is(stopped, ErrClosed) || cache.partitions != 1 {
 		t.Errorf("closed: code %d, the waiting request got %v, %d partitions count; want ErrClosed and 1", code, stopped, cache.partitions)
 	}
-	if waiting.End(); cache.partitions != 0 || len(cache.byID) != 0 {
+	waiting.End()
+	if cache.partitions != 0 || len(cache.byID) != 0 {
 		t.Errorf("%d sessions with %d partitions are left", len(cache.byID), cache.partitions)
 	}
 }

@@ -121,7 +121,8 @@ func ParseHeader(b []byte, flexible bool) (clientID *string, rest []byte, err er
 		clientID, b = &id, b[n:]
 	}
 	if flexible {
-		if b, err = SkipTags(b); err != nil {
+		b, err = SkipTags(b)
+		if err != nil {
 			return nil, nil, err
 		}
 	}
@@ -136,10 +137,12 @@ func SkipTags(b []byte) ([]byte, error) {
 	}
 	for ; count > 0; count-- {
 		var size uint32
-		if _, b, err = takeUvarint(b); err != nil {
+		_, b, err = takeUvarint(b)
+		if err != nil {
 			return nil, err
 		}
-		if size, b, err = takeUvarint(b); err != nil {
+		size, b, err = takeUvarint(b)
+		if err != nil {
 			return nil, err
 		}
 		if uint64(size) > uint64(len(b)) {

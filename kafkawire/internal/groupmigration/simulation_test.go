@@ -303,9 +303,12 @@ func (s *simulation) consumerHeartbeat(c *client) {
 	var waiting []classicgroup.Response
 	if s.consumer != nil {
 		a = s.consumer.Heartbeat(s.now, r, s.image)
-	} else if s.consumer, a, waiting = Upgrade(s.now, s.classic, consumerLimits, r, s.image); s.consumer != nil {
-		s.classic = nil
-		s.logf("upgraded\n")
+	} else {
+		s.consumer, a, waiting = Upgrade(s.now, s.classic, consumerLimits, r, s.image)
+		if s.consumer != nil {
+			s.classic = nil
+			s.logf("upgraded\n")
+		}
 	}
 	c.epoch = a.Epoch
 	c.take(a.Assignment)

@@ -111,7 +111,8 @@ func (w *Watch) follow(ctx context.Context, addr string) {
 		conn, err := w.dial(attempt, addr)
 		cancel()
 		if err != nil {
-			if closes = 0; w.down(addr) {
+			closes = 0
+			if w.down(addr) {
 				pause(ctx, pollEvery)
 			} else {
 				pause(ctx, renewEvery)
@@ -121,7 +122,10 @@ func (w *Watch) follow(ctx context.Context, addr string) {
 		w.closedAt.Delete(addr)
 		if !closedByPeer(ctx, conn) {
 			closes = 0
-		} else if closes++; closes <= closesMax {
+			continue
+		}
+		closes++
+		if closes <= closesMax {
 			w.closedAt.Store(addr, time.Now())
 		} else {
 			pause(ctx, renewEvery)

@@ -58,7 +58,8 @@ func Leaders(q queen.Queue, live []queen.Broker) []int32 {
 				best, highest = i, h
 			}
 		}
-		if load[best]++; load[best] > share {
+		load[best]++
+		if load[best] > share {
 			extras--
 		}
 		ids[number] = live[best].ID

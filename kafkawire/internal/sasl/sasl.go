@@ -84,7 +84,8 @@ func (b *bearer) Step(ctx context.Context, message []byte) ([]byte, *access.Iden
 		return nil, nil, b.service.FailLogin(ctx, b.host, "", "malformed OAUTHBEARER message")
 	}
 	id, err := b.service.LoginToken(ctx, b.host, token)
-	if b.refused = errors.Is(err, access.ErrLoginFailed); b.refused {
+	b.refused = errors.Is(err, access.ErrLoginFailed)
+	if b.refused {
 		return []byte(invalidTokenError{}.Error()), nil, nil
 	}
 	if err == nil && authzID != "" && authzID != id.User {

@@ -59,7 +59,8 @@ func balance(binOf []int, bins, first int) []int {
 		if sizes[bin] > base || sizes[bin] == base && extras == 0 {
 			return false
 		}
-		if sizes[bin]++; sizes[bin] > base {
+		sizes[bin]++
+		if sizes[bin] > base {
 			extras--
 		}
 		return true

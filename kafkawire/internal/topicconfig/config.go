@@ -85,7 +85,8 @@ func (c *Config) validate(v string) (string, error) {
 			return invalid(fmt.Sprintf("must be a number between %d and %d", c.min, c.max))
 		}
 	case kmsg.ConfigTypeBoolean:
-		if v = strings.ToLower(v); v != "true" && v != "false" {
+		v = strings.ToLower(v)
+		if v != "true" && v != "false" {
 			return invalid("must be true or false")
 		}
 	default:

@@ -86,7 +86,8 @@ func parseKey(raw []byte, allowSecrets bool) (key, error) {
 	}
 	material, isSecret := parsed.Key().([]byte)
 	if !isSecret {
-		if material, err = x509.MarshalPKIXPublicKey(parsed.Key()); err != nil {
+		material, err = x509.MarshalPKIXPublicKey(parsed.Key())
+		if err != nil {
 			return key{}, err
 		}
 	}

@@ -42,7 +42,8 @@ func TestOnlyRemovingItsKeyWithdrawsAToken(t *testing.T) {
 			p.jwks.Store(new(joinKeys(otherUnderSameID, issuer.JWKS))) // two candidates for the signature
 			verifier, raw := p.verifier(t, *issuer), issuer.Token(t, "ann", nil)
 			claims, err := verifier.Verify(t.Context(), raw)
-			if p.jwks.Store(&c.jwks); c.jwks == nil {
+			p.jwks.Store(&c.jwks)
+			if c.jwks == nil {
 				p.jwks.Store(nil)
 			}
 			<-time.After(6 * time.Minute)

@@ -24,7 +24,8 @@ func (c *Catalog) EnsurePartition(ctx context.Context, queueName, name string, a
 	}
 	if q == nil {
 		var err error
-		if q, err = c.QueueUnchecked(ctx, model.QueueRef{Name: queueName}); err != nil && !errors.Is(err, model.ErrUnknownQueue) {
+		q, err = c.QueueUnchecked(ctx, model.QueueRef{Name: queueName})
+		if err != nil && !errors.Is(err, model.ErrUnknownQueue) {
 			return nil, err
 		}
 	}

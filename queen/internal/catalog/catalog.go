@@ -85,7 +85,8 @@ func (c *Catalog) Queues(ctx context.Context, refs []model.QueueRef) ([]*Queue, 
 		if out[i] != nil {
 			continue
 		}
-		if out[i] = c.Cached(r); out[i] != nil {
+		out[i] = c.Cached(r)
+		if out[i] != nil {
 			continue
 		}
 		switch {
@@ -246,7 +247,8 @@ func (c *Catalog) Reload(ctx context.Context, q *Queue) error {
 	cached, err := c.load(ctx, rows[0])
 	if err == nil && cached != q { // q was evicted, but writes in flight still refer to it
 		q.Desc.Store(cached.Desc.Load())
-		if err = c.loadNewPartitions(ctx, q); err == nil {
+		err = c.loadNewPartitions(ctx, q)
+		if err == nil {
 			q.Routing.Store(cached.Routing.Load())
 		}
 	}
@@ -292,7 +294,8 @@ func (c *Catalog) PartitionByName(ctx context.Context, queueName, name string) (
 	if err := c.Reload(ctx, q); err != nil {
 		return nil, err
 	}
-	if q = c.Cached(model.QueueRef{Name: queueName}); q != nil {
+	q = c.Cached(model.QueueRef{Name: queueName})
+	if q != nil {
 		if p := q.PartitionByName(name); p != nil {
 			return p, nil
 		}

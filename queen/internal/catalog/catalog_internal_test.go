@@ -141,7 +141,8 @@ func TestRefreshReadsOnlyChangedQueues(t *testing.T) {
 	}
 	remove("d")
 	for done, err := false, error(nil); !done; {
-		if done, err = db.SweepDeleted(t.Context(), 100, 1<<20); err != nil {
+		done, err = db.SweepDeleted(t.Context(), 100, 1<<20)
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -181,7 +182,8 @@ func TestEvictionDuringAnUpdateDoesNotCacheTheOlderRow(t *testing.T) {
 		for !evicted.Load() {
 			c.update(ctx, c.epoch, older)
 		}
-		if q = c.Cached(model.QueueRef{Name: "q"}); q != nil && q.version != newer.Version {
+		q = c.Cached(model.QueueRef{Name: "q"})
+		if q != nil && q.version != newer.Version {
 			t.Fatalf("version %d is cached, want %d", q.version, newer.Version)
 		}
 	}

@@ -61,7 +61,8 @@ func maxIDsRow(n int64) int64 {
 func groupRows(groups []string) []string {
 	rows := make([]string, len(groups))
 	for i, g := range groups {
-		if rows[i] = g; g == "" {
+		rows[i] = g
+		if g == "" {
 			rows[i] = model.DefaultGroup
 		}
 	}

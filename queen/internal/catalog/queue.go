@@ -50,7 +50,8 @@ func (q *Queue) missingPartitions(queueName, name string, msgs []model.Message) 
 			continue
 		}
 		seen[p] = true
-		if names = append(names, p); len(names) == createBatchMax {
+		names = append(names, p)
+		if len(names) == createBatchMax {
 			break
 		}
 	}

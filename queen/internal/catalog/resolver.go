@@ -51,7 +51,8 @@ func (r *Resolver) Partition(ctx context.Context, ref model.PartitionRef) (*Part
 			return nil, err
 		}
 		var err error
-		if q, err = r.c.QueueUnchecked(ctx, ref.Queue); err != nil {
+		q, err = r.c.QueueUnchecked(ctx, ref.Queue)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -68,7 +69,8 @@ func (r *Resolver) Partition(ctx context.Context, ref model.PartitionRef) (*Part
 		if r.reloaded == nil {
 			r.reloaded = map[*Queue]error{}
 		}
-		if err = r.c.ensureFirstPartition(ctx, q); err == nil {
+		err = r.c.ensureFirstPartition(ctx, q)
+		if err == nil {
 			err = r.c.Reload(ctx, q)
 		}
 		r.reloaded[q] = err
@@ -117,7 +119,8 @@ func (r *Resolver) prefetch(ctx context.Context) {
 			continue
 		}
 		r.absent[ref] = nil // pending
-		if batch = append(batch, ref); len(batch) == lookupBatchSize {
+		batch = append(batch, ref)
+		if len(batch) == lookupBatchSize {
 			flush()
 		}
 	}

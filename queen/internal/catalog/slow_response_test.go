@@ -155,7 +155,8 @@ func TestASlowResponseFromBeforeAFailoverDoesNotHideLaterChanges(t *testing.T) {
 				loseCommits(t, db, e.Broker, `UPDATE queues SET namespace = '', version = version - 4; UPDATE cluster SET catalog_version = catalog_version - 4`)
 				refresh()
 			}})
-			if write(t, e.Broker); e.next.Load() != nil {
+			write(t, e.Broker)
+			if e.next.Load() != nil {
 				t.Fatal("no response was delayed")
 			}
 			setNamespace(t, other, "newer")

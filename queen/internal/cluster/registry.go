@@ -222,10 +222,12 @@ func (b *Registry) Coordinator(group string) Coordination {
 	defer b.mu.RUnlock()
 	s := b.slots[slot]
 	c := Coordination{Fence: Fence{Slot: slot, Epoch: s.Epoch}, Broker: model.Broker{ID: -1, Port: -1}}
-	if c.InDoubt = !time.Now().Before(b.leaseExpiry); c.InDoubt || s.Owner == uuid.Nil {
+	c.InDoubt = !time.Now().Before(b.leaseExpiry)
+	if c.InDoubt || s.Owner == uuid.Nil {
 		return c
 	}
-	if c.Mine = s.Owner == b.cfg.Instance && !b.resigned; c.Mine {
+	c.Mine = s.Owner == b.cfg.Instance && !b.resigned
+	if c.Mine {
 		c.Broker, c.Known = model.Broker{ID: b.self, Host: b.cfg.Host, Port: b.cfg.Port, Endpoints: b.cfg.Endpoints}, true
 		return c
 	}

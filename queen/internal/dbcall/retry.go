@@ -70,7 +70,8 @@ func (r *Retrier) UntilKnown(ctx context.Context, call func(context.Context) err
 		if err == nil || unknown == nil || isDefinitive(err) {
 			return err
 		}
-		if Sleep(ctx, pause); ctx.Err() != nil {
+		Sleep(ctx, pause)
+		if ctx.Err() != nil {
 			return unknown
 		}
 	}

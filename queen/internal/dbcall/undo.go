@@ -103,7 +103,8 @@ func (q *UndoQueue) drain(ctx context.Context) error {
 	for _, u := range q.snapshot() {
 		err := q.attempt(ctx, u.call)
 		q.mu.Lock()
-		if q.pending = q.pending[1:]; err != nil {
+		q.pending = q.pending[1:]
+		if err != nil {
 			q.pending = append(q.pending, u)
 		}
 		q.mu.Unlock()

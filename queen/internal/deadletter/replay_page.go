@@ -57,7 +57,8 @@ func (svc *Service) ReplayDeadLetterPage(ctx context.Context, q DeadQuery, from 
 	page := ReplayPage{Results: r.results, Remaining: r.failed}
 	if q.TransactionID == nil || r.rest != (cursor{}) { // counting by id would decode every dead letter again
 		q.Limit, q.Skip, q.SkipCount = 1, 0, false
-		if _, page.Remaining, err = svc.list(ctx, q); err != nil {
+		_, page.Remaining, err = svc.list(ctx, q)
+		if err != nil {
 			page.Remaining = -1 // the caller must still learn the results
 		}
 	}

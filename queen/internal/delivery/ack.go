@@ -54,7 +54,8 @@ func (svc *Service) applyAcks(ctx context.Context, cursors []CursorAcks, out []A
 		}
 		if v.Err != nil && v.Unordered && len(c.Offsets) > 1 {
 			held, err := svc.stillLeased(ctx, &c)
-			if failed = cmp.Or(err, failed); len(held.Index) > 0 && len(held.Index) < len(c.Index) {
+			failed = cmp.Or(err, failed)
+			if len(held.Index) > 0 && len(held.Index) < len(c.Index) {
 				again = append(again, held)
 			}
 		}
@@ -116,7 +117,8 @@ func (svc *Service) ackUntilKnown(ctx context.Context, acks []store.CursorAck) (
 // storeAcks runs the SQL call for sorted acks until its outcome is known.
 func (svc *Service) storeAcks(ctx context.Context, acks []store.CursorAck) (results []store.Acked, err error) {
 	if fast := svc.fastAckOf(&acks[0]); len(acks) == 1 && fast != nil {
-		if svc.sendFast(ctx, fast); svc.decided(fast) {
+		svc.sendFast(ctx, fast)
+		if svc.decided(fast) {
 			return []store.Acked{*cmp.Or(fast.Result, &store.Acked{})}, fast.Err
 		}
 	}

@@ -51,7 +51,8 @@ func (svc *Service) completedAmong(ctx context.Context, k ackKey, acks []Ack, in
 	for n, i := range index {
 		var found bool
 		ids[n] = acks[i].TransactionID
-		if offsets[n], found = batch.offsets[string(ids[n])]; !found {
+		offsets[n], found = batch.offsets[string(ids[n])]
+		if !found {
 			missing = append(missing, n)
 		}
 	}

@@ -52,7 +52,8 @@ func (svc *Service) resolveAcks(ctx context.Context, acks []Ack, out []Acked, su
 	var order []ackKey
 	for i, a := range acks {
 		group, err := model.StoredHTTPGroup(a.Group)
-		if err = cmp.Or(err, a.validate()); err != nil {
+		err = cmp.Or(err, a.validate())
+		if err != nil {
 			out[i].Err = err
 			continue
 		}
@@ -133,7 +134,8 @@ const (
 func (svc *Service) resolve(ctx context.Context, k ackKey, acks []Ack, index []int, substitute bool) (offsets []int64, copies [][]int64, err error) {
 	batch, cached := svc.leases.get(leaseKey{k.lease, k.partition})
 	if !cached {
-		if batch, err = svc.readLease(ctx, k); err != nil {
+		batch, err = svc.readLease(ctx, k)
+		if err != nil {
 			return nil, nil, err
 		}
 		if k.lease != uuid.Nil && batch.offsets == nil {
@@ -144,7 +146,8 @@ func (svc *Service) resolve(ctx context.Context, k ackKey, acks []Ack, index []i
 	var missing []int
 	for n, i := range index {
 		var found bool
-		if offsets[n], found = batch.offsets[string(acks[i].TransactionID)]; !found {
+		offsets[n], found = batch.offsets[string(acks[i].TransactionID)]
+		if !found {
 			offsets[n] = unknownID
 			missing = append(missing, n)
 		}
@@ -234,7 +237,8 @@ func (svc *Service) readIDs(ctx context.Context, partition int64, ranges [][2]in
 	// seek moves at to the first wanted offset from an offset on, and reports whether there is one.
 	seek := func(offset int64) bool {
 		for ; len(ranges) > 0; ranges = ranges[1:] {
-			if at = max(offset, ranges[0][0]); at <= ranges[0][1] {
+			at = max(offset, ranges[0][0])
+			if at <= ranges[0][1] {
 				return true
 			}
 		}

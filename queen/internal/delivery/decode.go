@@ -102,7 +102,8 @@ func decodeClaim(p *catalog.Partition, c store.Claim, load rowLoader, budget *re
 	}
 	end := c.End
 	if len(all) == 0 {
-		if end, err = nextMessage(segs, c.End); err != nil {
+		end, err = nextMessage(segs, c.End)
+		if err != nil {
 			return nil, nil, fmt.Errorf("pop: %w", err)
 		}
 		end--

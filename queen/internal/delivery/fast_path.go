@@ -118,7 +118,8 @@ func (svc *Service) storeClaim(ctx context.Context, r *pop, req store.ClaimReque
 	out.load = segment.LoadRow
 	attempts := 0
 	err = svc.retrier.UntilKnown(ctx, func(attempt context.Context) (err error) {
-		if attempts++; attempts == 1 && fast {
+		attempts++
+		if attempts == 1 && fast {
 			if err := svc.claimFast(ctx, r.carried, req, &out); err != nil || out.claims != nil {
 				return err
 			}
@@ -139,7 +140,8 @@ func (svc *Service) claimFast(ctx context.Context, carried *carriedAcks, req sto
 	if r.claimed != nil {
 		carried.leasedAgain(cursor)
 	}
-	if svc.applyCarried(ctx, carried); r.claimed != nil {
+	svc.applyCarried(ctx, carried)
+	if r.claimed != nil {
 		svc.db.LoadClaim(ctx, r.claimed)
 		out.claims, out.load = []store.Claim{*r.claimed}, svc.heldSegments.loader(cursor, held, r.epoch, r.claimed.End)
 	}

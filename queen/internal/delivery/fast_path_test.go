@@ -149,7 +149,8 @@ func TestAPopWithAcksSurvivesALostOrLateCall(t *testing.T) {
 		enginetest.AckAll(t, e, c.last, queen.AckCompleted)
 		deliver() // must not lease the next message to nobody
 		c.last = queen.Popped{}
-		if c.next("", "3x1"); proxy.Count() != 2 {
+		c.next("", "3x1")
+		if proxy.Count() != 2 {
 			t.Errorf("%d calls were intercepted, want 2", proxy.Count())
 		}
 	})

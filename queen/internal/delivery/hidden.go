@@ -27,7 +27,8 @@ func (svc *Service) dropHidden(ctx context.Context, partition int64, offsets []i
 		visible := offset < marks[0].LastStable()
 		if visible && offset < marks[0].Txn.AbortEnd {
 			if offset > seg.End {
-				if seg, err = svc.visibleSegment(ctx, partition, offset); err != nil {
+				seg, err = svc.visibleSegment(ctx, partition, offset)
+				if err != nil {
 					return err
 				}
 			}

@@ -64,7 +64,8 @@ func TestPopOfManyPartitionsHasOneLease(t *testing.T) {
 	if again := popAll(t, e, queen.PopRequest{Queue: "q", Partitions: 9, Batch: 9}); formatPopped(again) != " q/b:01" {
 		t.Fatalf("popped%s after the release", formatPopped(again))
 	}
-	if x, err = e.Extend(t.Context(), lease, 0); err != nil || x.Partitions != 0 {
+	x, err = e.Extend(t.Context(), lease, 0)
+	if err != nil || x.Partitions != 0 {
 		t.Fatalf("an ended lease was extended: %+v, %v", x, err)
 	}
 }
@@ -301,14 +302,16 @@ func TestParkedPopsSeeOtherBrokers(t *testing.T) {
 	go pop()
 	enginetest.PushOne(t, other, "q", "b")
 	enginetest.AckAll(t, other, p[0], queen.AckRetry) // ends the lease on the other broker
-	if p = <-got; formatPopped(p) != " q/Default:0" {
+	p = <-got
+	if formatPopped(p) != " q/Default:0" {
 		t.Fatalf("popped%s after the retry ack", formatPopped(p))
 	}
 	go pop()
 	if _, err := storetest.Pool(t, db).Exec(t.Context(), `UPDATE cursors SET lease_until = clock_timestamp() + interval '50 ms'`); err != nil {
 		t.Fatal(err)
 	}
-	if p = <-got; formatPopped(p) != " q/Default:0" {
+	p = <-got
+	if formatPopped(p) != " q/Default:0" {
 		t.Fatalf("popped%s after the lease expired", formatPopped(p))
 	}
 }
@@ -383,7 +386,8 @@ func TestEveryParkedPopIsServed(t *testing.T) {
 		}
 	}
 	slices.Sort(names)
-	if names = slices.Compact(names); len(names) != n {
+	names = slices.Compact(names)
+	if len(names) != n {
 		t.Errorf("%d of %d were served", len(names), n)
 	}
 }

@@ -75,7 +75,8 @@ func idsOf(batches []queen.Popped) string {
 // take pops and completes all messages at broker a, and compares their ids.
 func (p *pair) take(r queen.PopRequest, want string) {
 	p.Helper()
-	if r.Batch, r.Partitions, r.AutoAck = 100, 10, true; r.Namespace == "" {
+	r.Batch, r.Partitions, r.AutoAck = 100, 10, true
+	if r.Namespace == "" {
 		r.Queue = "q"
 	}
 	if r.Group == "" {

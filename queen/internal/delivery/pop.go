@@ -21,7 +21,8 @@ const (
 
 // key validates the request's names and returns its selection.
 func (r *PopRequest) key() (k popKey, err error) {
-	if k.group, err = model.StoredHTTPGroup(r.Group); err != nil {
+	k.group, err = model.StoredHTTPGroup(r.Group)
+	if err != nil {
 		return k, err
 	}
 	k.queue, k.partition, k.namespace, k.task = r.Queue, r.Partition, r.Namespace, r.Task
@@ -30,7 +31,8 @@ func (r *PopRequest) key() (k popKey, err error) {
 		k.among = "\n" + strings.Join(*r.Among, "\n") + "\n"
 	}
 	if r.Ordered != nil {
-		if k.kind = store.GroupUnordered; *r.Ordered {
+		k.kind = store.GroupUnordered
+		if *r.Ordered {
 			k.kind = store.GroupOrdered
 		}
 	}
@@ -116,7 +118,8 @@ func (svc *Service) leaseOrWait(ctx context.Context, r *pop, s *popSet, arrived 
 		}
 		if len(parts) > 0 {
 			got, err := svc.lease(leasing, r, s, parts)
-			if skipped.backOff(svc.readySet, s); err != nil || len(got) > 0 {
+			skipped.backOff(svc.readySet, s)
+			if err != nil || len(got) > 0 {
 				return got, err
 			}
 			continue

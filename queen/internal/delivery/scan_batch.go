@@ -57,7 +57,8 @@ func (b *scanBatch) flush(ctx context.Context) error {
 			if err := b.svc.catalog.Reload(ctx, q); err != nil {
 				continue // deleted meanwhile
 			}
-			if p = q.PartitionByID(f.Partition); p == nil {
+			p = q.PartitionByID(f.Partition)
+			if p == nil {
 				continue
 			}
 		}

@@ -43,11 +43,13 @@ func (svc *Service) Run(ctx context.Context) {
 		case <-svc.readySet.started:
 		}
 		for svc.readySet.count.Load() > 0 {
-			if dbcall.Sleep(ctx, popTick); ctx.Err() != nil {
+			dbcall.Sleep(ctx, popTick)
+			if ctx.Err() != nil {
 				return
 			}
 			now := time.Now()
-			if svc.readySet.tick(now); now.Sub(lastCheck) < scanTick {
+			svc.readySet.tick(now)
+			if now.Sub(lastCheck) < scanTick {
 				continue
 			}
 			lastCheck = now
@@ -94,7 +96,8 @@ func (rs *ReadySet) nextScan(due []*popSet) []*popSet {
 	slices.SortFunc(due, func(a, b *popSet) int { return a.scannedAt.Compare(b.scannedAt) })
 	n := 0
 	for i, s := range due {
-		if n += s.partitions(); i > 0 && n > rs.scanPartitionsMax || i == scanSetsMax {
+		n += s.partitions()
+		if i > 0 && n > rs.scanPartitionsMax || i == scanSetsMax {
 			return due[:i]
 		}
 	}
@@ -255,7 +258,8 @@ func (svc *Service) selectQueues(ctx context.Context, sets []*popSet) error {
 		}
 		if all == nil {
 			var err error
-			if all, err = svc.catalog.AllQueues(ctx); err != nil {
+			all, err = svc.catalog.AllQueues(ctx)
+			if err != nil {
 				return err
 			}
 		}

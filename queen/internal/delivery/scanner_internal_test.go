@@ -125,7 +125,8 @@ func TestScanIntervalGrowsWithScanCost(t *testing.T) {
 	if got := dbcall.EstimateWork(ms, 1); got != ms {
 		t.Errorf("a scan of 1ms counts as %v", got)
 	}
-	if s.scanCost = time.Hour; !rs.fresh(s, scanIntervalAlone) {
+	s.scanCost = time.Hour
+	if !rs.fresh(s, scanIntervalAlone) {
 		t.Error("a scan within its interval is not fresh, so every pop would scan")
 	}
 }

@@ -54,7 +54,8 @@ func TestPopsParkedOnNamedPartitionsShareOneQuery(t *testing.T) {
 	var counts []int64
 	for range time.Tick(2 * time.Second) {
 		n := statements.Swap(0)
-		if counts = append(counts, n); len(counts) > 1 && n < pops/3 {
+		counts = append(counts, n)
+		if len(counts) > 1 && n < pops/3 {
 			break
 		}
 		if len(counts) == 10 {

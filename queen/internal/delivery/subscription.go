@@ -105,7 +105,8 @@ func (svc *Service) subscribe(ctx context.Context, sets []*popSet, began time.Ti
 	}
 	done := subscriptionCheck{began: began}
 	if slices.ContainsFunc(checks, func(c store.SubscriptionCheck) bool { return c.Queues != nil || c.Pattern != nil }) {
-		if done.at, err = svc.db.CheckSubscriptions(ctx, checks); err != nil {
+		done.at, err = svc.db.CheckSubscriptions(ctx, checks)
+		if err != nil {
 			return dbcall.Wrap("subscribe", err)
 		}
 	}
@@ -116,7 +117,8 @@ func (svc *Service) subscribe(ctx context.Context, sets []*popSet, began time.Ti
 			if !popping {
 				continue // only a pop may create a group
 			}
-			if c.Kinds, err = svc.storeSubscriptions(ctx, s, c.Queues, start); err != nil {
+			c.Kinds, err = svc.storeSubscriptions(ctx, s, c.Queues, start)
+			if err != nil {
 				return err
 			}
 		}

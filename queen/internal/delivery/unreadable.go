@@ -61,7 +61,8 @@ func (u *unreadable) take(rs *ReadySet, s *popSet, n int) []*catalog.Partition {
 			return failed
 		})
 		done := len(parts) > 0 || u.recent == nil
-		if u.backOff(rs, s); done {
+		u.backOff(rs, s)
+		if done {
 			return parts
 		}
 	}

@@ -182,7 +182,8 @@ func (l *lease) targets(acks []ack) (offsets []int64) {
 		at := slices.IndexFunc(l.open, func(o int64) bool {
 			return l.p.log[o].id == a.id && !slices.Contains(offsets, o) && (l.g.kind != share || o == a.offset)
 		})
-		if offsets = append(offsets, noTarget); at >= 0 {
+		offsets = append(offsets, noTarget)
+		if at >= 0 {
 			offsets[len(offsets)-1] = l.open[at]
 		}
 	}

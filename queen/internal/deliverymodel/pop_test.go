@@ -91,7 +91,8 @@ func (s *sequence) join(r *queen.PopRequest, early bool, err error) (states []*p
 	}
 	since, sel := 0, selection{r.Group, r.Queue}
 	if r.FromEnd {
-		if since = s.waitingSince[sel]; since == 0 {
+		since = s.waitingSince[sel]
+		if since == 0 {
 			since = s.now
 		}
 		if remembers {

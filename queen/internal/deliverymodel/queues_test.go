@@ -150,7 +150,8 @@ func (s *sequence) purge() {
 	s.logf("purge %s/%s below %d", q.name, p.name, before)
 	got := s.broker.Truncate(s.ctx, []queen.Truncation{{Partition: enginetest.At(q.name, p.number), Before: before}})[0]
 	s.must(got.Err)
-	if p.start = max(p.start, before); got.LogStart != p.start {
+	p.start = max(p.start, before)
+	if got.LogStart != p.start {
 		s.t.Fatalf("the log starts at %d, want %d", got.LogStart, p.start)
 	}
 	for _, g := range sorted(q.groups) {

@@ -142,7 +142,8 @@ func (s *sequence) step(t *rapid.T) {
 	}
 	n := s.rand.IntN(total)
 	for _, op := range operations {
-		if n -= op.weight; n < 0 {
+		n -= op.weight
+		if n < 0 {
 			s.run(op.run)
 			return
 		}

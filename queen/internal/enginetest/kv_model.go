@@ -59,7 +59,8 @@ func (m *KVModel) Apply(o queen.KVOp) (applied bool, reason string) {
 		old := int64(0)
 		if live {
 			var err error
-			if old, err = strconv.ParseInt(row.Value, 10, 64); err != nil {
+			old, err = strconv.ParseInt(row.Value, 10, 64)
+			if err != nil {
 				return refuse("type")
 			}
 		} else {
@@ -106,7 +107,8 @@ func DrawOp(t *rapid.T, ns string, m *KVModel) queen.KVOp {
 	}
 	switch o.Op {
 	case queen.KVPut, queen.KVPutIfAbsent, queen.KVIncr:
-		if o.Forever = rapid.Bool().Draw(t, "forever"); !o.Forever {
+		o.Forever = rapid.Bool().Draw(t, "forever")
+		if !o.Forever {
 			o.TTLSeconds = rapid.SampledFrom([]int64{1800, 5400}).Draw(t, "ttl")
 		}
 	}

@@ -23,7 +23,8 @@ func OpenTwo(t *testing.T, cfg store.Config) (b twoBrokers) {
 	for i := range b {
 		b[i].DB = storetest.OpenConfig(t, cfg)
 		var err error
-		if b[i].Broker, err = Start(t.Context(), queen.Config{DB: b[i].DB, Broker: queen.BrokerConfig{ID: -1, Host: "127.0.0.1", Port: 9092, Version: "test"}}); err != nil {
+		b[i].Broker, err = Start(t.Context(), queen.Config{DB: b[i].DB, Broker: queen.BrokerConfig{ID: -1, Host: "127.0.0.1", Port: 9092, Version: "test"}})
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -106,7 +106,8 @@ func (q *Queue[T]) call(b *batch[T]) (next *batch[T]) {
 	q.run(ctx, b.requests)
 	cancel()
 	q.mu.Lock()
-	if q.inFlight--; q.inFlight == 0 && len(q.waiting) > 0 {
+	q.inFlight--
+	if q.inFlight == 0 && len(q.waiting) > 0 {
 		next = q.waiting[0]
 		q.start(next)
 	}

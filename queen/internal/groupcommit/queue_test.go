@@ -48,7 +48,8 @@ func (c *calls) do(ctx context.Context, first, last int) {
 // next returns the only new call, which must have the requests first to last.
 func (c *calls) next(first, last int) call {
 	c.t.Helper()
-	if synctest.Wait(); len(c.started) != 1 {
+	synctest.Wait()
+	if len(c.started) != 1 {
 		c.t.Fatalf("%d calls have started, want the one for %d to %d", len(c.started), first, last)
 	}
 	got := <-c.started
@@ -60,7 +61,8 @@ func (c *calls) next(first, last int) call {
 
 func (c *calls) want(started, served int) {
 	c.t.Helper()
-	if synctest.Wait(); len(c.started) != started || len(c.served) != served {
+	synctest.Wait()
+	if len(c.started) != started || len(c.served) != served {
 		c.t.Fatalf("%d new calls and %d served requests, want %d and %d", len(c.started), len(c.served), started, served)
 	}
 }
@@ -78,7 +80,8 @@ func TestRequestsShareTheCallAfterTheOneInFlight(t *testing.T) {
 		c.want(0, 5)
 		c.do(t.Context(), 6, 6)
 		close(c.next(6, 6).end)
-		if c.want(0, 6); time.Since(began) != 0 {
+		c.want(0, 6)
+		if time.Since(began) != 0 {
 			t.Errorf("requests waited for %v", time.Since(began))
 		}
 	})
@@ -125,7 +128,8 @@ func TestACallIsCanceledOnlyWithItsLastRequest(t *testing.T) {
 		defer close(shared.end)
 		for i, want := range []string{"<nil>", "gone"} {
 			cancels[i](errors.New("gone"))
-			if synctest.Wait(); fmt.Sprint(context.Cause(shared.ctx)) != want {
+			synctest.Wait()
+			if fmt.Sprint(context.Cause(shared.ctx)) != want {
 				t.Errorf("after %d cancellations: %v, want %s", i+1, context.Cause(shared.ctx), want)
 			}
 		}

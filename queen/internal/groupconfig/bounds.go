@@ -98,7 +98,8 @@ func (s *Service) AlterBounds(ctx context.Context, c Change) (err error) {
 		if i < 0 {
 			return fmt.Errorf("%w: %.100s is not a bound of a group config", model.ErrInvalidConfig, name)
 		}
-		if set[name], err = boundKeys[i].normalize(c.Set[name]); err != nil {
+		set[name], err = boundKeys[i].normalize(c.Set[name])
+		if err != nil {
 			return err
 		}
 	}

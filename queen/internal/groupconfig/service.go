@@ -74,7 +74,8 @@ func (s *Service) Alter(ctx context.Context, group string, c Change) error {
 	}
 	set := map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(c.Set)) {
-		if set[name], err = limits.normalize(name, c.Set[name]); err != nil {
+		set[name], err = limits.normalize(name, c.Set[name])
+		if err != nil {
 			return err
 		}
 	}

@@ -63,7 +63,8 @@ func TestCacheFollowsOtherBrokers(t *testing.T) {
 	s := groupconfig.New(groupconfig.Config{DB: db, CatalogVersion: func() int64 { return version }})
 	poll := func() {
 		var err error
-		if version, err = db.CatalogVersion(t.Context()); err != nil {
+		version, err = db.CatalogVersion(t.Context())
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

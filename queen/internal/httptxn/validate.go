@@ -46,12 +46,14 @@ func (t *transaction) validate(tx Transaction) *Transacted {
 		return t.refuse(at, err)
 	}
 	var err error
-	if t.kv, t.kvSpans, err = kv.ToStore(tx.KV); err != nil {
+	t.kv, t.kvSpans, err = kv.ToStore(tx.KV)
+	if err != nil {
 		return t.refuse(at, err)
 	}
 	t.ops = tx.KV
 	t.timerOps = tx.Timers
-	if t.timers, err = timer.ToStore(tx.Timers); err != nil {
+	t.timers, err = timer.ToStore(tx.Timers)
+	if err != nil {
 		return t.refuse(at+len(tx.KV), err)
 	}
 	return nil

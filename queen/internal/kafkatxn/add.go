@@ -50,7 +50,8 @@ func (svc *Service) AddGroup(ctx context.Context, p TxnProducer, group string) (
 	if err != nil {
 		return 0, err
 	}
-	if group, err = model.StoredGroupName(group); err != nil {
+	group, err = model.StoredGroupName(group)
+	if err != nil {
 		return 0, err
 	}
 	return svc.add(ctx, ref, nil, group)

@@ -33,9 +33,11 @@ func (svc *Service) store(ctx context.Context, e *ending) error {
 	attempts := 0
 	return svc.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) error {
 		var held map[*catalog.Partition]bool
-		if attempts++; attempts == 1 { // a retry's result may be from another database epoch, and is not cached
+		attempts++
+		if attempts == 1 { // a retry's result may be from another database epoch, and is not cached
 			if len(e.Was.Partitions) <= sharedPartitionsMax {
-				if svc.endings.Do(ctx, e); e.decided || e.sharedErr != nil {
+				svc.endings.Do(ctx, e)
+				if e.decided || e.sharedErr != nil {
 					return e.sharedErr
 				}
 			}
@@ -62,7 +64,8 @@ func (svc *Service) commitShared(ctx context.Context, endings []*ending) {
 	defer release()
 	results, err := svc.db.EndTxns(ctx, ends)
 	for i, e := range endings {
-		if e.sharedErr = dbcall.SharedError(err); results != nil {
+		e.sharedErr = dbcall.SharedError(err)
+		if results != nil {
 			svc.report(e, &results[i], held)
 		}
 	}

@@ -52,7 +52,8 @@ func (svc *Service) List(ctx context.Context, f func(Info) bool) error {
 	for after := ""; ; {
 		rows, err := svc.db.ListTxns(ctx, after, pageRows)
 		for _, row := range rows {
-			if after = row.ID; !f(infoOf(row)) {
+			after = row.ID
+			if !f(infoOf(row)) {
 				return nil
 			}
 		}

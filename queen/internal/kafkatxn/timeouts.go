@@ -20,7 +20,8 @@ const (
 func (svc *Service) Run(ctx context.Context) {
 	logError := dbcall.ErrorLogger(svc.cfg.Log, "expire Kafka transactions")
 	for expired := time.Now(); ; {
-		if dbcall.Sleep(ctx, timeoutCheckEvery); ctx.Err() != nil {
+		dbcall.Sleep(ctx, timeoutCheckEvery)
+		if ctx.Err() != nil {
 			return
 		}
 		err := svc.abortOverdue(ctx)

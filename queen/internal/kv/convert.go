@@ -56,7 +56,8 @@ func FromStore(ops []Op, spans [][2]int, a store.KVAnswer) Response {
 			}
 			if o.Op != GetMany {
 				r.Applied, r.Reason, r.KVRow = s.Applied, s.Reason, row
-				if left -= len(row.Value); left < 0 {
+				left -= len(row.Value)
+				if left < 0 {
 					r.Value, r.Truncated = nil, row.Value != nil
 				}
 				continue

@@ -113,7 +113,8 @@ func (k *rowCollector) response(ops []Op) Response {
 				}
 			}
 		default:
-			if r.Rows, r.Truncated = k.listed[page], k.full[page]; r.Truncated {
+			r.Rows, r.Truncated = k.listed[page], k.full[page]
+			if r.Truncated {
 				r.NextAfter = r.Rows[len(r.Rows)-1].Key
 			}
 			page++

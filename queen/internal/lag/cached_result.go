@@ -85,7 +85,8 @@ func (c *cachedResult[T]) finish(result T, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()
-	if c.failure = err; err == nil {
+	c.failure = err
+	if err == nil {
 		c.last = &snapshot[T]{result, c.began, now.Sub(c.began), now}
 	}
 	close(c.refreshing)

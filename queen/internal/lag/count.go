@@ -149,7 +149,8 @@ func (svc *Service) inSteps(ctx context.Context, queues []model.Queue, step func
 			to := min(from+remaining, queues[i].Partitions)
 			remaining -= to - from
 			s := store.Span{Queue: queues[i].ID, From: from, To: to}
-			if from = to; to == queues[i].Partitions {
+			from = to
+			if to == queues[i].Partitions {
 				s.To = math.MaxInt32 // include newly created partitions
 			}
 			spans, queueIndex = append(spans, s), append(queueIndex, i)

@@ -97,9 +97,10 @@ func TestReportsDoNotDependOnStepOrPageSize(t *testing.T) {
 		var paged []queen.PartitionLag
 		pages := 0
 		for page := (&queen.PositionsPage{More: true}); page.More; pages++ {
-			if page, err = whole.GroupPositions(t.Context(), queen.PositionsQuery{
+			page, err = whole.GroupPositions(t.Context(), queen.PositionsQuery{
 				Group: "all", Queue: queue, Limit: 3, FromQueue: page.NextQueue, From: page.Next,
-			}); err != nil || len(page.Partitions) == 0 {
+			})
+			if err != nil || len(page.Partitions) == 0 {
 				t.Fatal(page, err)
 			}
 			paged = append(paged, page.Partitions...)
@@ -116,7 +117,8 @@ func TestReportsDoNotDependOnStepOrPageSize(t *testing.T) {
 		var paged []queen.Depth
 		for more := true; more; more = next > 0 {
 			var page []queen.Depth
-			if page, next, err = whole.Depth(t.Context(), "q", group, next, 1); err != nil {
+			page, next, err = whole.Depth(t.Context(), "q", group, next, 1)
+			if err != nil {
 				t.Fatal(err)
 			}
 			paged = append(paged, page...)

@@ -135,7 +135,8 @@ func (svc *Service) positions(ctx context.Context, q PositionsQuery, read lagRea
 	}
 	queues := []string{q.Queue}
 	if q.Queue == "" {
-		if queues, err = svc.db.GroupQueues(ctx, name); err != nil {
+		queues, err = svc.db.GroupQueues(ctx, name)
+		if err != nil {
 			return nil, dbcall.Wrap("list lag", err)
 		}
 	}
@@ -180,7 +181,8 @@ func (svc *Service) positions(ctx context.Context, q PositionsQuery, read lagRea
 		}
 		end := min(to, from+left)
 		spans, names = append(spans, store.Span{Queue: known.ID, From: from, To: end}), append(names, queue)
-		if left -= end - from; end < to {
+		left -= end - from
+		if end < to {
 			page.More, page.NextQueue, page.Next = true, queue, end
 			break
 		}

@@ -310,7 +310,8 @@ func (s *disk) find(partition int64, dbEpoch int32, offset int64, maxBytes int) 
 	}
 	n, j := int64(0), i
 	for ; j < len(run) && run[j].dbEpoch == dbEpoch && (j == i || run[j].base == run[j-1].end+1); j++ {
-		if n += int64(run[j].data); n > int64(maxBytes) && j > i {
+		n += int64(run[j].data)
+		if n > int64(maxBytes) && j > i {
 			break
 		}
 	}

@@ -247,7 +247,8 @@ func TestInvalidateBelow(t *testing.T) {
 			segs, _, ok := tl.Segments(1, 1, offset, 1)
 			if !ok {
 				var err error
-				if segs, _, err = tl.Disk.Segments(1, 1, offset, 1); err != nil {
+				segs, _, err = tl.Disk.Segments(1, 1, offset, 1)
+				if err != nil {
 					t.Fatal(err)
 				}
 			}

@@ -128,7 +128,8 @@ func (t *Cache) Segments(partition int64, dbEpoch int32, offset int64, maxBytes 
 	run, end, ok := sh.from(partition, dbEpoch, offset)
 	n := 0
 	for _, node := range run {
-		if n += len(node.segment.Data); n > maxBytes && len(segments) > 0 {
+		n += len(node.segment.Data)
+		if n > maxBytes && len(segments) > 0 {
 			break
 		}
 		segments = append(segments, node.segment)

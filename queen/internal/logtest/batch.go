@@ -55,7 +55,8 @@ func CompressRecords(tb testing.TB, codec int8, b []byte) []byte {
 		err = w.Close()
 	case CodecZstd:
 		var w *zstd.Encoder
-		if w, err = zstd.NewWriter(&buf); err == nil {
+		w, err = zstd.NewWriter(&buf)
+		if err == nil {
 			_, _ = w.Write(b[:len(b)/2])
 			_ = w.Flush() // a streamed frame has no content size
 			_, _ = w.Write(b[len(b)/2:])

@@ -53,7 +53,8 @@ func TestCompactionSparesTheNewestRecords(t *testing.T) {
 	}
 	for i, c := range cases {
 		enginetest.CompactedTopic(t, l.Broker, strconv.Itoa(i), func(o *queen.QueueOptions) {
-			if o.Configs = c.configs; c.lagMs > 0 {
+			o.Configs = c.configs
+			if c.lagMs > 0 {
 				o.CompactionLagMaxMs = c.lagMs
 			}
 		})

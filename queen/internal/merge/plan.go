@@ -55,7 +55,8 @@ func (m *Merger) planFor(s *store.MergeState) (p plan, due bool) {
 		age *= oldFactor
 	}
 	// Retention deletes a segment when its newest batch expires.
-	if p.span = age / 2; s.RetentionMs >= 0 && s.RetentionMs/10 < p.span.Milliseconds() {
+	p.span = age / 2
+	if s.RetentionMs >= 0 && s.RetentionMs/10 < p.span.Milliseconds() {
 		p.span = time.Duration(s.RetentionMs/10) * time.Millisecond
 	}
 	due = m.cfg.After > 0 && s.Segments > 1

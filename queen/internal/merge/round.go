@@ -40,11 +40,13 @@ func (r *round) runPass(ctx context.Context, s *store.MergeState, p plan) error 
 	reached, truncated := progress{MergeProgress: s.MergeProgress}, len(segments) == candidatesMax
 	for bytes := 0; len(segments) > 0 && !segments[0].Oldest.After(p.due) && !r.conflicts[s.Partition]; {
 		n, size := p.group(segments)
-		if reached.more = bytes >= passBytesMax || truncated && n == len(segments); reached.more {
+		reached.more = bytes >= passBytesMax || truncated && n == len(segments)
+		if reached.more {
 			break
 		}
 		if n > 1 || p.offload && !segments[0].Fixed {
-			if n, err = r.rewrite(ctx, s.Partition, segments[:n], size, p.offload); err != nil {
+			n, err = r.rewrite(ctx, s.Partition, segments[:n], size, p.offload)
+			if err != nil {
 				return err
 			}
 			bytes += size
@@ -98,7 +100,8 @@ func (r *round) replace(ctx context.Context, m *store.MergedSegment) (bool, erro
 // offload writes the pending segments to one object, and then replaces their rows.
 func (r *round) offload(ctx context.Context) error {
 	pending := r.pending
-	if r.pending, r.pendingBytes = nil, 0; len(pending) == 0 {
+	r.pending, r.pendingBytes = nil, 0
+	if len(pending) == 0 {
 		return nil
 	}
 	pieces := make([][]byte, len(pending))

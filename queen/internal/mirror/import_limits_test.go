@@ -87,7 +87,8 @@ type leavingClient struct {
 }
 
 func (c leavingClient) Err() error {
-	if *c.polls--; *c.polls == 0 {
+	*c.polls--
+	if *c.polls == 0 {
 		c.leave()
 	}
 	return c.Context.Err()

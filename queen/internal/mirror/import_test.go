@@ -131,7 +131,8 @@ func TestTwoMirrorsStoreEachRecordOnce(t *testing.T) {
 					t.Error(got, err)
 					return
 				}
-				if next = got[0].End; got[0].Status == queen.ImportStored {
+				next = got[0].End
+				if got[0].Status == queen.ImportStored {
 					stored.Add(2)
 				}
 			}

@@ -78,7 +78,8 @@ func (svc *Service) Begin(ctx context.Context, s Spec) error {
 	if err != nil || !q.Describe().Mirrored || q.PartitionCount() >= s.Partitions {
 		return err
 	}
-	if _, err = svc.cfg.Admin.GrowMirror(ctx, s.Topic, s.Partitions); errors.Is(err, model.ErrInvalidPartitions) {
+	_, err = svc.cfg.Admin.GrowMirror(ctx, s.Topic, s.Partitions)
+	if errors.Is(err, model.ErrInvalidPartitions) {
 		return nil // a second mirror has added them
 	}
 	return err
@@ -148,7 +149,8 @@ func (svc *Service) Promote(ctx context.Context, topic string, p store.Promotion
 // decide makes an idempotent call for a topic.
 func (svc *Service) decide(ctx context.Context, topic, verb string, call func(context.Context, int64) (store.MirrorVerdict, error),
 ) (q *catalog.Queue, verdict store.MirrorVerdict, err error) {
-	if q, err = svc.cfg.Catalog.Queue(ctx, model.QueueRef{Name: topic}); err != nil {
+	q, err = svc.cfg.Catalog.Queue(ctx, model.QueueRef{Name: topic})
+	if err != nil {
 		return nil, "", err
 	}
 	err = svc.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
@@ -164,10 +166,12 @@ func (svc *Service) State(ctx context.Context, topic string) (s State, err error
 	if err != nil {
 		return s, err
 	}
-	if s.Mirror, err = svc.find(ctx, q); err != nil {
+	s.Mirror, err = svc.find(ctx, q)
+	if err != nil {
 		return State{}, err
 	}
-	if s.Logs, err = svc.cfg.DB.MirrorPartitions(ctx, q.ID); err != nil {
+	s.Logs, err = svc.cfg.DB.MirrorPartitions(ctx, q.ID)
+	if err != nil {
 		return State{}, dbcall.Wrap("find mirror", err)
 	}
 	// A mirror does not send again what this reports as stored.

@@ -38,7 +38,8 @@ func TestOtherWritesAreRefusedUntilThePromotion(t *testing.T) {
 	m.Must(err)
 	errs["add to a transaction"] = added[0]
 	for kind, err := range errs {
-		if m.is(err, queen.ErrMirrored); !strings.Contains(err.Error(), "queen mirror promote") {
+		m.is(err, queen.ErrMirrored)
+		if !strings.Contains(err.Error(), "queen mirror promote") {
 			t.Errorf("%s: %v", kind, err)
 		}
 	}
@@ -116,7 +117,8 @@ func TestAPromotionDoesNotDeleteUnreadRecords(t *testing.T) {
 	refused := func(why string) {
 		t.Helper()
 		err := m.PromoteMirror(t.Context(), "t", queen.Promotion{})
-		if m.is(err, queen.ErrMirrorConflict); !strings.Contains(err.Error(), why) {
+		m.is(err, queen.ErrMirrorConflict)
+		if !strings.Contains(err.Error(), why) {
 			t.Fatal(err)
 		}
 	}
@@ -183,7 +185,8 @@ func TestConflictsChangeNothing(t *testing.T) {
 	} {
 		spec := queen.MirrorSpec{Topic: c.topic, Source: c.source, Partitions: 1}
 		for _, err := range []error{m.CheckMirror(ctx, spec), m.BeginMirror(ctx, spec)} {
-			if m.is(err, queen.ErrMirrorConflict); !strings.Contains(err.Error(), c.why) {
+			m.is(err, queen.ErrMirrorConflict)
+			if !strings.Contains(err.Error(), c.why) {
 				t.Errorf("%s: %v", c.topic, err)
 			}
 		}

@@ -51,7 +51,8 @@ func KafkaGroupID(name string) string {
 	for i := 0; i < len(escaped); i++ {
 		b := escaped[i]
 		if b == '^' && i+1 < len(escaped) {
-			if i++; escaped[i] != '!' {
+			i++
+			if escaped[i] != '!' {
 				b = escaped[i] - '@'
 			}
 		}

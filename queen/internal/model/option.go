@@ -116,7 +116,8 @@ func (o *Option) Set(p *OptionsPatch, value any) {
 	}
 	f := o.field(p)
 	f.Set(reflect.New(f.Type().Elem()))
-	if f = f.Elem(); f.Kind() == reflect.Bool && o.Choices != nil {
+	f = f.Elem()
+	if f.Kind() == reflect.Bool && o.Choices != nil {
 		value = slices.Index(o.Choices, text) == 1
 	} else if enabled, ok := value.(bool); ok {
 		value = enabled != o.Negated

@@ -80,7 +80,8 @@ func TestEveryOptionReadsBackAndKeepsItsRange(t *testing.T) {
 		case int64:
 			check(o.Min, nil)
 			check(o.Max, nil)
-			if check(o.Min-1, ErrInvalidConfig); o.Max < math.MaxInt64 {
+			check(o.Min-1, ErrInvalidConfig)
+			if o.Max < math.MaxInt64 {
 				check(o.Max+1, ErrInvalidConfig)
 			}
 		}

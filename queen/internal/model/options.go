@@ -150,7 +150,8 @@ type OptionsPatch struct {
 // TopicConfig returns the text of a topic config that was set for this topic or,
 // failing that, for the cluster.
 func (o QueueOptions) TopicConfig(name string) (value string, ok bool) {
-	if value, ok = o.Configs[name]; ok || len(o.Configs) == 0 {
+	value, ok = o.Configs[name]
+	if ok || len(o.Configs) == 0 {
 		return value, ok
 	}
 	value, ok = o.Configs[ClusterDefaultPrefix+name]

@@ -24,7 +24,8 @@ func (s *topicSample) add(f family, value float64, labels ...string) {
 }
 
 func (svc *Service) readTopics(ctx context.Context) (s topicSample, err error) {
-	if s.usage, err = svc.cfg.Lag.Usage(ctx); err != nil || svc.cfg.SeriesMax < 0 {
+	s.usage, err = svc.cfg.Lag.Usage(ctx)
+	if err != nil || svc.cfg.SeriesMax < 0 {
 		return s, err
 	}
 	used, err := svc.addMirrors(ctx, &s)

@@ -99,7 +99,8 @@ func (c *extentCache) finish(e *cachedExtent, data []byte, err error, keep bool)
 	defer c.mu.Unlock()
 	defer close(e.done)
 	e.data, e.err, e.finished = data, err, time.Now()
-	if e.partition.entries--; e.partition.entries == 0 {
+	e.partition.entries--
+	if e.partition.entries == 0 {
 		delete(c.partitions, e.partition.id)
 	}
 	if e.slow {

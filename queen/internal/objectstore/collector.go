@@ -66,7 +66,8 @@ func (s *Service) sweepOnce(ctx context.Context, mine func(int64) bool) (failed 
 			return err
 		}
 		worked, err := s.collect(ctx, rows, mine)
-		if failed = cmp.Or(failed, err); !worked || err != nil {
+		failed = cmp.Or(failed, err)
+		if !worked || err != nil {
 			idle++
 		}
 		if len(rows) < collectPage {
@@ -126,7 +127,8 @@ func (s *Service) deleteDue(ctx context.Context) (more bool, err error) {
 	epoch := s.db.Incarnation().Epoch
 	ids, due, err := s.db.DueObjects(ctx, 1)
 	if err == nil && len(ids) > 0 { // the last check may be old by now
-		if err = s.checkAuthority(ctx); err == nil {
+		err = s.checkAuthority(ctx)
+		if err == nil {
 			ids, due, err = s.db.DueObjects(ctx, collectPage)
 		}
 	}

@@ -115,7 +115,8 @@ func TestDeletionResumesInANewEpoch(t *testing.T) {
 		f.push(10, "")
 		f.Exec(`DELETE FROM log_segments`)
 		before := enginetest.Query[string](t, f.DB, `SELECT lineage::text FROM object_store`)
-		if f.renew(); lostCommits {
+		f.renew()
+		if lostCommits {
 			f.Exec(`UPDATE object_store SET lineage = '` + before + `'; UPDATE cluster SET epoch = epoch + 1`)
 		} else {
 			f.newEpoch()

@@ -88,7 +88,8 @@ func (f fixture) push(size int, ids ...string) (statuses []queen.PushStatus) {
 		msgs = append(msgs, enginetest.Msg("q", "", id, string(value)))
 	}
 	for _, p := range f.Push(f.T.Context(), msgs) {
-		if statuses = append(statuses, p.Status); p.Err != nil {
+		statuses = append(statuses, p.Status)
+		if p.Err != nil {
 			f.T.Error(p.Err)
 		}
 	}

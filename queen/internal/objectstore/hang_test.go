@@ -129,7 +129,8 @@ func TestSlowObjectsAreDownloadedOnce(t *testing.T) {
 		fetched, err := f.Fetch(t.Context(), queen.FetchRequest{Items: items, MaxBytes: 1 << 20})
 		f.Must(err)
 		for i, got := range slices.Backward(fetched) {
-			if f.Must(got.Err); len(got.Messages) > 0 {
+			f.Must(got.Err)
+			if len(got.Messages) > 0 {
 				items = slices.Delete(items, i, i+1)
 			}
 		}

@@ -56,7 +56,8 @@ func (s *Service) load(ctx context.Context, all []*store.SegmentRow) {
 	var extents []partitionExtent
 	for _, row := range all {
 		var r store.References
-		if r, row.LoadErr = store.DecodeReferences(row.Data); row.LoadErr == nil {
+		r, row.LoadErr = store.DecodeReferences(row.Data)
+		if row.LoadErr == nil {
 			rows, refs, extents = append(rows, row), append(refs, r), append(extents, partitionExtent{r.Extent(), row.Partition})
 		}
 	}
@@ -66,12 +67,14 @@ func (s *Service) load(ctx context.Context, all []*store.SegmentRow) {
 	for i, e := range s.fetch(extents, polls) {
 		data, err := s.cache.await(ctx, e)
 		if err == nil {
-			if data, err = refs[i].Extract(data); err != nil {
+			data, err = refs[i].Extract(data)
+			if err != nil {
 				s.cache.remove(e)
 			}
 		}
 		setLoaded(rows[i], data, err)
-		if complete = complete && err == nil; complete && !s.Local() && !e.used.Swap(true) {
+		complete = complete && err == nil
+		if complete && !s.Local() && !e.used.Swap(true) {
 			ends[rows[i].Partition] = rows[i].End
 		}
 	}
@@ -129,7 +132,8 @@ func (s *Service) readAhead(ends map[int64]int64) {
 			for _, data := range rows {
 				if refs, err := store.DecodeReferences(data); err == nil {
 					e := refs.Extent()
-					if left -= e.To - e.From; left >= 0 {
+					left -= e.To - e.From
+					if left >= 0 {
 						extents = append(extents, partitionExtent{e, partition})
 					}
 				}

@@ -134,7 +134,8 @@ func TestOldResultsLeaveACacheThatIsNotFull(t *testing.T) {
 	read := func(partition int64) {
 		t.Helper()
 		row := rowsAt(partition, 0, 1, 1000)[0]
-		if s.load(t.Context(), []*store.SegmentRow{&row}); row.LoadErr != nil {
+		s.load(t.Context(), []*store.SegmentRow{&row})
+		if row.LoadErr != nil {
 			t.Fatal(row.LoadErr)
 		}
 	}

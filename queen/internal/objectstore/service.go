@@ -90,7 +90,8 @@ func Open(ctx context.Context, cfg Config) (*Service, error) {
 		writes: make(chan struct{}, writesMax), reads: make(chan struct{}, readsMax), readAheads: make(chan struct{}, readAheadsMax),
 		silentReads: make(chan struct{}, silentReadsMax),
 	}
-	if s.appender, _ = cfg.Store.(objects.Appender); s.Local() {
+	s.appender, _ = cfg.Store.(objects.Appender)
+	if s.Local() {
 		s.profile = localProfile
 	}
 	if cfg.DefaultMode != model.StorageDefault {

@@ -106,7 +106,8 @@ func (s *Service) writeTo(ctx context.Context, t *target, pieces [][]byte) (posi
 		if _, err := s.appender.Size(ctx, store.StoreMarker); err != nil {
 			return 0, err
 		}
-		if t.file, err = s.appender.Create(ctx, t.id.String(), fileBytes); err != nil {
+		t.file, err = s.appender.Create(ctx, t.id.String(), fileBytes)
+		if err != nil {
 			return 0, err
 		}
 	}

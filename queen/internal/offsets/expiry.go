@@ -48,7 +48,8 @@ func (svc *Service) OldOffsets(ctx context.Context, age time.Duration, f func(gr
 func (svc *Service) GroupsSeen(ctx context.Context, ids []string, retention time.Duration) (err error) {
 	groups := make([]string, len(ids))
 	for i, id := range ids {
-		if groups[i], err = model.StoredGroupName(id); err != nil {
+		groups[i], err = model.StoredGroupName(id)
+		if err != nil {
 			return err
 		}
 	}
@@ -57,7 +58,8 @@ func (svc *Service) GroupsSeen(ctx context.Context, ids []string, retention time
 		if err := svc.db.GroupsSeen(ctx, groups[:n], retention, expiryRowsMax); err != nil {
 			return dbcall.Wrap("record active groups", err)
 		}
-		if groups = groups[n:]; len(groups) == 0 {
+		groups = groups[n:]
+		if len(groups) == 0 {
 			return nil
 		}
 	}

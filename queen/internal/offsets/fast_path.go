@@ -22,7 +22,8 @@ type fastCommit struct {
 func (svc *Service) storeCommit(ctx context.Context, c store.OffsetCommit) (deleted []bool, err error) {
 	if len(c.Cursors) <= fastRowsMax {
 		fast := &fastCommit{OffsetCommit: c}
-		if svc.fast.Do(ctx, fast); fast.stored || fast.err != nil {
+		svc.fast.Do(ctx, fast)
+		if fast.stored || fast.err != nil {
 			return make([]bool, len(c.Cursors)), fast.err
 		}
 	}

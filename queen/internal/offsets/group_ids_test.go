@@ -30,7 +30,8 @@ func TestKafkaGroupIDsFollowKafkasRules(t *testing.T) {
 	}
 	var old []string
 	err := e.OldOffsets(ctx, 0, func(id string) error { old = append(old, id); return nil })
-	if slices.Sort(old); err != nil || !slices.Equal(old, ids) {
+	slices.Sort(old)
+	if err != nil || !slices.Equal(old, ids) {
 		t.Errorf("groups with old offsets: %.20q, %v", old, err)
 	}
 	if err := e.GroupsSeen(ctx, ids, 0); err != nil {

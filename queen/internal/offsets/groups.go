@@ -135,7 +135,8 @@ func (svc *Service) deleteCursors(ctx context.Context, group string, fence clust
 			return deleted, err
 		}
 		deleted += n
-		if after = next; after == 0 {
+		after = next
+		if after == 0 {
 			return deleted, nil
 		}
 		if err := ctx.Err(); err != nil {

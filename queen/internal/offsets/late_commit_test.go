@@ -38,7 +38,8 @@ func testLateCommitAfterReset(t *testing.T, repeats int) {
 		expect := func(when string, err error, want int64) {
 			t.Helper()
 			got, fetchErr := e.FetchOffsets(ctx, c.group, refs)
-			if err = errors.Join(err, fetchErr); err != nil {
+			err = errors.Join(err, fetchErr)
+			if err != nil {
 				t.Fatalf("%s, %s: %v", c.group, when, err)
 			}
 			if got[0].Offset != want {

@@ -77,7 +77,8 @@ func (svc *Service) Run(ctx context.Context) {
 		}
 		shared.After = read.Next
 		if err != nil {
-			if pause = pollUnused; ctx.Err() == nil {
+			pause = pollUnused
+			if ctx.Err() == nil {
 				logError(err)
 			}
 			continue
@@ -99,7 +100,8 @@ func (svc *Service) Run(ctx context.Context) {
 		if len(read.Rows) > 0 {
 			lastRow = time.Now()
 		}
-		if pause = 0; read.Next.CaughtUp() {
+		pause = 0
+		if read.Next.CaughtUp() {
 			pause = pollPause(len(read.Rows), time.Since(lastRow))
 		}
 	}

@@ -42,7 +42,8 @@ func (svc *Service) drainIsolated(ctx context.Context, q store.OutboxQuery) stor
 	backoff := pollMin
 	for !q.After.CaughtUp() && ctx.Err() == nil && svc.cfg.Active() {
 		p := pass{Service: svc, query: q, held: map[int64]bool{}}
-		if q.After = p.run(ctx); p.err == nil {
+		q.After = p.run(ctx)
+		if p.err == nil {
 			backoff = pollMin
 			continue
 		}
@@ -104,7 +105,8 @@ func (p *pass) batch(ctx context.Context) (read store.OutboxBatch, goOn bool) {
 	} else if p.queue != s.partition.Queue || p.count != s.count {
 		return read, false // the held rows may now belong to other partitions
 	}
-	if shares = slices.DeleteFunc(shares, func(s *share) bool { return p.held[s.partition.ID] }); len(shares) > 0 {
+	shares = slices.DeleteFunc(shares, func(s *share) bool { return p.held[s.partition.ID] })
+	if len(shares) > 0 {
 		p.batches++
 	}
 	return read, p.append(ctx, read.Epoch, shares)

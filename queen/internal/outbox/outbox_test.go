@@ -189,7 +189,8 @@ func TestCompetingBrokersPublishEachRowOnceAndInOrder(t *testing.T) {
 	var want []int
 	for n := range 400 {
 		a.Exec(`SELECT push('q', to_json($1::integer), partition_name => p) FROM unnest('{a,b}'::text[]) p`, n)
-		if want = append(want, n); n%50 == 0 {
+		want = append(want, n)
+		if n%50 == 0 {
 			a.drained("q")
 		}
 	}

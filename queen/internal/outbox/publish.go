@@ -75,7 +75,8 @@ func (svc *Service) appendBundle(ctx context.Context, epoch store.OutboxEpoch, b
 	var left []*share
 	for _, s := range bundle {
 		var release func()
-		if release, s.err = svc.cfg.Writer.AcquireBarrierUnlessStalled(waiting, s.partition); s.err == nil {
+		release, s.err = svc.cfg.Writer.AcquireBarrierUnlessStalled(waiting, s.partition)
+		if s.err == nil {
 			defer release()
 			left = append(left, s)
 		}

@@ -42,7 +42,8 @@ type ChangedPartition struct {
 // broker before safe, a time on the database clock. Pass safe as the next Since to miss no
 // write.
 func (rd *Reader) Changed(ctx context.Context, qs []ChangesQuery) (safe time.Time, out []Changes, err error) {
-	if safe, err = rd.db.SafeTime(ctx); err != nil {
+	safe, err = rd.db.SafeTime(ctx)
+	if err != nil {
 		return safe, nil, dbcall.Wrap("read the database time", err)
 	}
 	out = make([]Changes, len(qs))

@@ -38,10 +38,12 @@ func DecodeMessages(p *catalog.Partition, segs []*segment.Segment, from, to int6
 	for _, seg := range segs {
 		past := false
 		err := seg.Messages(from, math.MaxInt, func(m model.StoredMessage) bool {
-			if past = m.Offset > to; past {
+			past = m.Offset > to
+			if past {
 				return false
 			}
-			if cut = !budget.take(&m); cut {
+			cut = !budget.take(&m)
+			if cut {
 				return false
 			}
 			m.Partition, m.PartitionID = p.Name, p.ID

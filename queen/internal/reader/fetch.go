@@ -51,7 +51,8 @@ func (rd *Reader) Fetch(ctx context.Context, r FetchRequest) ([]Fetched, error) 
 				s.segs[k] = filter.Apply(seg)
 			}
 			var cut bool
-			if out[i].Messages, cut, err = DecodeMessages(s.p, s.segs, s.item.Offset, last, budget); err != nil {
+			out[i].Messages, cut, err = DecodeMessages(s.p, s.segs, s.item.Offset, last, budget)
+			if err != nil {
 				rd.LogUnreadable(s.p, err)
 				out[i].Err, found = fmt.Errorf("fetch: %w", err), true
 				continue

@@ -150,7 +150,8 @@ func (rd *Reader) scanForID(ctx context.Context, q IDQuery, rows []store.IDRow) 
 partitions:
 	for _, row := range rows {
 		for offset := row.LogStart; offset < row.IndexFrom; {
-			if budget -= idScanReadCost; budget < 0 || len(result.Matches) == idMatchesMax {
+			budget -= idScanReadCost
+			if budget < 0 || len(result.Matches) == idMatchesMax {
 				return result, nil
 			}
 			messages, err := rd.fetchRetained(ctx, FetchItem{Queue: q.Queue, Partition: row.Name, Offset: offset, MaxBytes: idScanReadBytes})

@@ -82,7 +82,8 @@ func TestProducersAreListed(t *testing.T) {
 	if _, err := storetest.Pool(t, db).Exec(t.Context(), `UPDATE producers SET updated_at = updated_at - interval '25 h' WHERE producer_id = 100`); err != nil {
 		t.Fatal(err)
 	}
-	if got, err = e.Producers(t.Context(), enginetest.At("t", 0)); err != nil || len(got) != 1 || got[0].ID != 101 {
+	got, err = e.Producers(t.Context(), enginetest.At("t", 0))
+	if err != nil || len(got) != 1 || got[0].ID != 101 {
 		t.Errorf("%+v, %v; want the one that wrote today", got, err)
 	}
 	if _, err := e.Producers(t.Context(), enginetest.At("t", 1)); !errors.Is(err, queen.ErrUnknownPartition) {

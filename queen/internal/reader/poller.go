@@ -51,7 +51,8 @@ type membership struct {
 func (rd *Reader) membershipChanged(ctx context.Context, was *membership) bool {
 	now := membership{alone: rd.brokers.Alone()}
 	var err error
-	if now.sole, err = rd.brokers.SoleBroker(ctx); err != nil || now == *was {
+	now.sole, err = rd.brokers.SoleBroker(ctx)
+	if err != nil || now == *was {
 		return false
 	}
 	*was = now

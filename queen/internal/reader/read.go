@@ -125,7 +125,8 @@ func (rd *Reader) readOrWait(ctx context.Context, items []readState, r ReadReque
 		}
 		if waiter == nil {
 			// Read again after registering, so a write in between is not missed.
-			if waiter, err = rd.registerWaiter(items); err == nil {
+			waiter, err = rd.registerWaiter(items)
+			if err == nil {
 				defer waiter.Close()
 			} else if more, err := rd.awaitWithoutSlot(ctx, loading); err != nil || !more {
 				return err

@@ -190,7 +190,8 @@ func (rd *Reader) readSpans(ctx context.Context, spans []store.ReadSpan, bytesMa
 		if err != nil {
 			return nil, nil, err
 		}
-		if reads[i] = one[0]; oneErrs != nil {
+		reads[i] = one[0]
+		if oneErrs != nil {
 			errs[i] = oneErrs[0]
 			continue
 		}

@@ -75,7 +75,8 @@ func (r *ResponseBudget) grant(ctx context.Context, want int) (int, error) {
 func (r *ResponseBudget) release(n int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.free += n; r.free > 0 && r.freed != nil {
+	r.free += n
+	if r.free > 0 && r.freed != nil {
 		close(r.freed)
 		r.freed = nil
 	}

@@ -31,11 +31,13 @@ func (rd *Reader) atTime(ctx context.Context, p *catalog.Partition, at int64, m 
 	row, err := rd.db.SegmentAtTime(ctx, p.ID, at)
 	for err == nil {
 		var seg *segment.Segment
-		if seg, err = segment.LoadRow(row); err != nil {
+		seg, err = segment.LoadRow(row)
+		if err != nil {
 			break
 		}
 		var found bool
-		if a.Offset, a.Timestamp, found, err = seg.FindTimestamp(at, m.LogStart); found || err != nil {
+		a.Offset, a.Timestamp, found, err = seg.FindTimestamp(at, m.LogStart)
+		if found || err != nil {
 			a.Epoch = seg.Epoch
 			break
 		}
@@ -103,7 +105,8 @@ func (rd *Reader) scanHeaders(ctx context.Context, partition, from int64, f func
 				newest = max(newest, m.MaxTimestamp)
 			}
 			var match bool
-			if match, last = f(newest); match {
+			match, last = f(newest)
+			if match {
 				found = rows[i].End
 			}
 			from = rows[i].End + 1

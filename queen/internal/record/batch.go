@@ -318,7 +318,8 @@ func IterateOwned(b []byte, info BatchInfo, decompressedMax int) (Iterator, erro
 	records := b[BatchHeaderLen:]
 	if info.Codec != CodecNone {
 		var err error
-		if records, err = decompress(nil, info.Codec, records, decompressedMax); err != nil {
+		records, err = decompress(nil, info.Codec, records, decompressedMax)
+		if err != nil {
 			return Iterator{}, err
 		}
 	}

@@ -125,7 +125,8 @@ func checkLZ4Block(block []byte, blockSize int) error {
 			}
 			return nil
 		}
-		if decoded += literals; decoded > blockSize-lz4LastMatchMargin {
+		decoded += literals
+		if decoded > blockSize-lz4LastMatchMargin {
 			break
 		}
 		match, at = lz4Length(block, at+2, token&15) // after the match offset

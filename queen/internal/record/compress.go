@@ -52,7 +52,8 @@ func (r Recompression) Apply(b []byte, info BatchInfo, decompressedMax int) ([]b
 		scratch := recordBuffers.Get().(*recordBuffer)
 		defer scratch.release()
 		var err error
-		if records, err = decompress(scratch.b, info.Codec, records, decompressedMax); err != nil {
+		records, err = decompress(scratch.b, info.Codec, records, decompressedMax)
+		if err != nil {
 			return nil, info, err
 		}
 		scratch.b = records

@@ -241,7 +241,8 @@ func unsnappy(dst, src []byte, limit int) ([]byte, error) {
 			return nil, snappy.ErrCorrupt
 		}
 		var err error
-		if dst, err = appendSnappyBlock(dst, src[4:4+n], limit); err != nil {
+		dst, err = appendSnappyBlock(dst, src[4:4+n], limit)
+		if err != nil {
 			return nil, err
 		}
 		src = src[4+n:]

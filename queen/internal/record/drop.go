@@ -17,7 +17,8 @@ func DropRecords(b []byte, drop func(delta int) bool, decompressedMax int) ([]by
 	}
 	records := b[BatchHeaderLen:]
 	if info.Codec != CodecNone {
-		if records, err = decompress(nil, info.Codec, records, decompressedMax); err != nil {
+		records, err = decompress(nil, info.Codec, records, decompressedMax)
+		if err != nil {
 			return nil, info, err
 		}
 	}

@@ -49,7 +49,8 @@ func Import(src []byte, decompressedMax int) (batch Imported, rest []byte, err e
 	if attributes&^uint16(attrUsedByClients|attrDeleteHorizon) != 0 {
 		return batch, nil, fmt.Errorf("record batch attributes %#04x have unknown bits set: %w", attributes, model.ErrInvalidRecord)
 	}
-	if batch.Info, err = ParseHeader(b); err != nil {
+	batch.Info, err = ParseHeader(b)
+	if err != nil {
 		return batch, nil, err
 	}
 	if batch.Info.Span > importedSpanMax {
@@ -57,7 +58,8 @@ func Import(src []byte, decompressedMax int) (batch Imported, rest []byte, err e
 	}
 	newest, size, err := scanRecords(b, batch.Info, decompressedMax)
 	if err != nil && batch.Info.Codec != CodecNone && !errors.Is(err, model.ErrTooLarge) {
-		if b, err = compressAgain(b, batch.Info.Codec, decompressedMax); err == nil {
+		b, err = compressAgain(b, batch.Info.Codec, decompressedMax)
+		if err == nil {
 			newest, size, err = scanRecords(b, batch.Info, decompressedMax)
 		}
 	}

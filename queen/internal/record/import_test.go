@@ -36,7 +36,8 @@ func TestImportChangesOnlyTheProducerAndItsFlags(t *testing.T) {
 	rest := slices.Concat(served...)
 	for i, want := range stored {
 		got, after, err := Import(rest, 1<<20)
-		if rest = after; err != nil || !bytes.Equal(got.Data, want) || want != nil && (got.Base != 1<<40 || got.Info.Span != 7 || got.Info.MaxTimestamp != 100) {
+		rest = after
+		if err != nil || !bytes.Equal(got.Data, want) || want != nil && (got.Base != 1<<40 || got.Info.Span != 7 || got.Info.MaxTimestamp != 100) {
 			t.Errorf("batch %d: %+v, %v; want %v", i, got, err, want)
 		}
 	}
@@ -48,7 +49,8 @@ func FuzzImport(f *testing.F) {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if b = bytes.Clone(b); len(b) >= BatchHeaderLen {
+		b = bytes.Clone(b)
+		if len(b) >= BatchHeaderLen {
 			logtest.Seal(b)
 		}
 		got, _, err := Import(b, 1<<20)

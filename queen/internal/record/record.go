@@ -46,19 +46,23 @@ func readRecord(b []byte, r *Record) (rest []byte, err error) {
 	}
 	rest = b[n+int(length):]
 	b = b[n+1 : n+int(length)] // past the attributes: all of their bits are unused
-	if r.Timestamp, n = varlong(b); n == 0 {
+	r.Timestamp, n = varlong(b)
+	if n == 0 {
 		return nil, errRecordVarint
 	}
 	b = b[n:]
-	if r.OffsetDelta, n = varint(b); n == 0 {
+	r.OffsetDelta, n = varint(b)
+	if n == 0 {
 		return nil, errRecordVarint
 	}
 	b = b[n:]
 	var ok bool
-	if r.Key, b, ok = readBytes(b); !ok {
+	r.Key, b, ok = readBytes(b)
+	if !ok {
 		return nil, errRecordKey
 	}
-	if r.Value, b, ok = readBytes(b); !ok {
+	r.Value, b, ok = readBytes(b)
+	if !ok {
 		return nil, errRecordValue
 	}
 	count, n := varint(b)
@@ -75,7 +79,8 @@ func readRecord(b []byte, r *Record) (rest []byte, err error) {
 		if !ok || key == nil {
 			return nil, errRecordHeaders
 		}
-		if _, b, ok = readBytes(after); !ok {
+		_, b, ok = readBytes(after)
+		if !ok {
 			return nil, errRecordHeaders
 		}
 	}

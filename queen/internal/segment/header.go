@@ -227,7 +227,8 @@ func DecodeHeader(src []byte) (h Header, err error) {
 	runs, name := int(src[1]), int(binary.BigEndian.Uint16(src[2:]))
 	prefixLen, runLen := segmentPrefixLen, idRunLen
 	if src[0] == extendedVersion {
-		if runs, err = h.decodeExtendedPrefix(src); err != nil {
+		runs, err = h.decodeExtendedPrefix(src)
+		if err != nil {
 			return h, err
 		}
 		prefixLen = extendedPrefixLen
@@ -257,7 +258,8 @@ func DecodeHeader(src []byte) (h Header, err error) {
 	}
 	h.Entries = make([]BatchEntry, entries/BatchEntryLen)
 	for i := range h.Entries {
-		if h.Entries[i], src, err = decodeBatchEntry(src); err != nil {
+		h.Entries[i], src, err = decodeBatchEntry(src)
+		if err != nil {
 			return h, fmt.Errorf("batch %d: %w", i, err)
 		}
 	}

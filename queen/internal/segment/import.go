@@ -85,7 +85,8 @@ func (r *ImportedRow) takes(base int64, entry BatchEntry, createdMs int64, bytes
 // the row holds instead.
 func (r *ImportedRow) Encode(refs []store.Reference) store.ImportSegment {
 	row, h := r.row, r.header
-	if h.InObject = refs != nil; !h.InObject {
+	h.InObject = refs != nil
+	if !h.InObject {
 		row.Header, row.Data = Encode(h, bytes.Join(r.Batches, nil))
 		return row
 	}

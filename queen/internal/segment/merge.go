@@ -80,7 +80,8 @@ func (h *Header) encodeMerged(data []byte) []byte {
 	h.dropUnusedRuns()
 	out := make([]byte, blockPrefixLen+s2.MaxEncodedLen(len(data)))
 	block := s2.Encode(out[blockPrefixLen:], data)
-	if h.block = worthCompressing(blockPrefixLen+len(block), len(data)); !h.block {
+	h.block = worthCompressing(blockPrefixLen+len(block), len(data))
+	if !h.block {
 		return data
 	}
 	binary.BigEndian.PutUint32(out, store.Checksum(block))

@@ -80,7 +80,8 @@ func TestMergeKeepsEveryMessage(t *testing.T) {
 	h.Entries = h.Entries[7:8]
 	h.Entries[0].Gap = 21
 	header, data := Encode(h, s.Batches[7].Data)
-	if s = mustLoad(t, 10, 32, header, data); !reflect.DeepEqual(collect(t, s, 0, 9), want[14:16]) || len(s.runs) != 2 {
+	s = mustLoad(t, 10, 32, header, data)
+	if !reflect.DeepEqual(collect(t, s, 0, 9), want[14:16]) || len(s.runs) != 2 {
 		t.Errorf("after compaction: %+v", s)
 	}
 	m.Data[len(m.Data)-1]++

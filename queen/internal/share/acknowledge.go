@@ -99,7 +99,8 @@ func inParallel(ctx context.Context, n int, f func(int) error) []error {
 	var next atomic.Int64
 	work := func() {
 		for i := int(next.Add(1)) - 1; i < n; i = int(next.Add(1)) - 1 {
-			if errs[i] = model.ErrTimedOut; ctx.Err() == nil {
+			errs[i] = model.ErrTimedOut
+			if ctx.Err() == nil {
 				errs[i] = f(i)
 			}
 		}

@@ -84,7 +84,8 @@ func (svc *Service) commit(ctx context.Context, p *partition, ops []*operation) 
 	settleFastAcks(fastAcks, &result, err)
 	if err != nil {
 		for _, op := range slices.Concat(acking, wanting) {
-			if op.err = err; op.ack != nil {
+			op.err = err
+			if op.ack != nil {
 				op.ackErr = err
 			}
 		}
@@ -141,7 +142,8 @@ func (svc *Service) propose(ctx context.Context, p *partition, state *snapshot, 
 	}
 	call.Proposal = offer.ShareProposal
 	for _, op := range wanting {
-		if op.ripe, op.proposed = offer.ripe, len(offer.Firsts) > 0; op.proposed {
+		op.ripe, op.proposed = offer.ripe, len(offer.Firsts) > 0
+		if op.proposed {
 			call.Wants = append(call.Wants, *op.want)
 		} else {
 			op.err = err // only once the records before the failure are delivered

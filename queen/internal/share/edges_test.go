@@ -77,12 +77,14 @@ func TestConsumersTakeTurnsAtTheLockLimit(t *testing.T) {
 				r.MaxWait, r.RecordLimit = 500*time.Millisecond, false
 				for ctx.Err() == nil {
 					got, err := q.ShareFetch(ctx, r)
-					if r.Acks = nil; err != nil {
+					r.Acks = nil
+					if err != nil {
 						return
 					}
 					for _, a := range got.Partitions[0].Acquired {
 						r.Acks = append(r.Acks, queen.ShareAcks{Partition: q.at(0), Batches: []queen.ShareAckBatch{acks(a.First, a.Last, queen.ShareAccept)}})
-						if shares[i] += a.Last - a.First + 1; received.Add(a.Last-a.First+1) == total {
+						shares[i] += a.Last - a.First + 1
+						if received.Add(a.Last-a.First+1) == total {
 							stop()
 						}
 					}
@@ -90,7 +92,8 @@ func TestConsumersTakeTurnsAtTheLockLimit(t *testing.T) {
 			})
 		}
 		wg.Wait()
-		if q.T.Log("records per consumer:", shares); slices.Min(shares[:]) < total/8 {
+		q.T.Log("records per consumer:", shares)
+		if slices.Min(shares[:]) < total/8 {
 			q.T.Fail()
 		}
 	}})

@@ -38,13 +38,15 @@ type fetch struct {
 // partition fails, for at most MaxWait. If it returns an error, nothing was done.
 func (svc *Service) Fetch(ctx context.Context, r FetchRequest) (_ FetchResult, err error) {
 	f := &fetch{FetchRequest: r, svc: svc, grants: map[int]*granted{}}
-	if f.group, err = model.StoredGroupName(r.Group); err != nil {
+	f.group, err = model.StoredGroupName(r.Group)
+	if err != nil {
 		return f.result, err
 	}
 	if err := model.ValidateKey("member id", r.Member); err != nil {
 		return f.result, fmt.Errorf("%w: %s", model.ErrInvalidRequest, err.Error())
 	}
-	if f.settings, err = svc.cfg.GroupConfigs.Settings(ctx, r.Group); err != nil {
+	f.settings, err = svc.cfg.GroupConfigs.Settings(ctx, r.Group)
+	if err != nil {
 		return f.result, err
 	}
 	if f.Room == nil {
@@ -79,7 +81,8 @@ func (f *fetch) enter(ctx context.Context) {
 	logs, errs := f.svc.resolve(ctx, f.Partitions)
 	for _, i := range rand.Perm(len(logs)) {
 		out := &f.result.Partitions[i]
-		if out.Err = errs[i]; out.Err != nil {
+		out.Err = errs[i]
+		if out.Err != nil {
 			f.MaxWait = 0
 		} else if f.MaxRecords > 0 {
 			f.parts, f.results = append(f.parts, f.svc.enter(logs[i], f.group, store.GroupShare)), append(f.results, out)
@@ -102,7 +105,8 @@ func (f *fetch) acknowledge(ctx context.Context) {
 		if errs[i] != nil || len(a.Batches) == 0 {
 			continue
 		}
-		switch acks[i], errs[i] = encodeAcks(f.Member, a.Batches, &f.settings); {
+		acks[i], errs[i] = encodeAcks(f.Member, a.Batches, &f.settings)
+		switch {
 		case errs[i] != nil:
 		case f.ack == nil && len(f.parts) > 0 && f.parts[0].Partition == logs[i].ID &&
 			!slices.ContainsFunc(acks[i].Ranges, func(r [3]int64) bool { return AckType(r[2]) > Accept }):
@@ -194,7 +198,8 @@ func (f *fetch) acquire(ctx context.Context, since time.Time) (done bool, err er
 		Member: f.Member, Session: f.Session, Records: f.MaxRecords, Exact: f.RecordLimit, First: true, Confirm: true,
 		LockMs: s.ShareLockDuration.Milliseconds(), LocksMax: s.ShareLocksMax, DeliveriesMax: s.ShareDeliveryLimit, DeadLetter: s.DeadLetters,
 	}
-	if want.Bytes, err = f.svc.responseLimit(ctx, f.Room, f.MaxBytes); err != nil {
+	want.Bytes, err = f.svc.responseLimit(ctx, f.Room, f.MaxBytes)
+	if err != nil {
 		return false, err
 	}
 	served := 0
@@ -219,7 +224,8 @@ func (f *fetch) acquire(ctx context.Context, since time.Time) (done bool, err er
 			f.grants[i] = &op.granted
 		}
 		f.svc.cfg.ResponseBudget.Adjust(f.Room, 0, op.bytes)
-		if served++; !op.deductFrom(&want) || served == fetchPartitionsMax || databaseFailed(op.err) {
+		served++
+		if !op.deductFrom(&want) || served == fetchPartitionsMax || databaseFailed(op.err) {
 			break
 		}
 	}

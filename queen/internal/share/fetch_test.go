@@ -300,7 +300,8 @@ func competingMembers(q topic) {
 		wg.Go(func() {
 			for r.MaxWait = time.Minute; ctx.Err() == nil; {
 				got, err := via.ShareFetch(ctx, r)
-				if err = errors.Join(append(got.AckErrs, err)...); err != nil {
+				err = errors.Join(append(got.AckErrs, err)...)
+				if err != nil {
 					if ctx.Err() == nil {
 						via.T.Error(err)
 					}
@@ -310,7 +311,8 @@ func competingMembers(q topic) {
 				for _, a := range got.Partitions[0].Acquired {
 					r.Acks[0].Batches = append(r.Acks[0].Batches, acks(a.First, a.Last, accept))
 					for o := a.First; o <= a.Last; o++ {
-						if seen[o].Add(1); received.Add(1) == total {
+						seen[o].Add(1)
+						if received.Add(1) == total {
 							cancel()
 						}
 					}

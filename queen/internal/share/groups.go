@@ -39,10 +39,12 @@ type storedGroup struct {
 }
 
 func (svc *Service) find(ctx context.Context, id string) (g storedGroup, err error) {
-	if g.name, err = model.StoredGroupName(id); err != nil {
+	g.name, err = model.StoredGroupName(id)
+	if err != nil {
 		return g, err
 	}
-	if g.topics, err = svc.db.ShareGroupTopics(ctx, g.name); errors.Is(err, store.ErrNotFound) {
+	g.topics, err = svc.db.ShareGroupTopics(ctx, g.name)
+	if errors.Is(err, store.ErrNotFound) {
 		return g, nil
 	}
 	g.exists = err == nil
@@ -112,7 +114,8 @@ func (svc *Service) initTopic(ctx context.Context, group string, q *catalog.Queu
 		return dbcall.Wrap("read watermarks", err)
 	}
 	for i, m := range marks {
-		if starts[i] = m.NextOffset; settings.ShareReadCommitted {
+		starts[i] = m.NextOffset
+		if settings.ShareReadCommitted {
 			starts[i] = m.LastStable()
 		}
 		switch settings.ShareReset {

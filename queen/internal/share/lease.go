@@ -60,7 +60,8 @@ func (svc *Service) Lease(ctx context.Context, r LeaseRequest) (out []Leased, er
 		}
 		svc.cfg.ResponseBudget.Adjust(r.Room, 0, responseSizeFactor*got.bytes)
 		grants = append(grants, got)
-		if out = append(out, leased); !got.deductFrom(&want) {
+		out = append(out, leased)
+		if !got.deductFrom(&want) {
 			break
 		}
 	}
@@ -91,7 +92,8 @@ func (svc *Service) leaseFrom(ctx context.Context, log *catalog.Partition, group
 		if ack != nil && !ack.Sent {
 			op.fastAck = ack
 		}
-		if op.err = svc.refresh(ctx, since, p); op.err == nil && p.hasRecords(want.LocksMax, true) {
+		op.err = svc.refresh(ctx, since, p)
+		if op.err == nil && p.hasRecords(want.LocksMax, true) {
 			svc.acquire(ctx, p, &op)
 		}
 		if op.err != nil || op.records > 0 || op.proposed && (!want.First || ctx.Err() != nil) {

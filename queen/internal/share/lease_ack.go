@@ -58,7 +58,8 @@ func settleFastAcks(acks []*FastAck, result *store.ShareResult, err error) {
 		unfinished += a.Last - a.First + 1
 	}
 	for i, a := range acks {
-		if a.Sent, a.Err = true, dbcall.SharedError(err); err == nil && result.Done[i] {
+		a.Sent, a.Err = true, dbcall.SharedError(err)
+		if err == nil && result.Done[i] {
 			a.Result = &store.Acked{Unordered: true, Next: -1, Live: unfinished < store.AckedMax}
 		}
 	}
@@ -89,7 +90,8 @@ func (svc *Service) commitLeaseAcks(ctx context.Context, ops []*operation) {
 		return
 	}
 	for i, op := range acking {
-		if op.ackErr = err; err == nil {
+		op.ackErr = err
+		if err == nil {
 			op.leaseAcked = results[i]
 		}
 	}

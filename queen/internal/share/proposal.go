@@ -186,7 +186,8 @@ func (p *proposal) addBatch(seg *segment.Segment, last int64) (whole bool, err e
 		p.addRun(last, producer)
 	} else {
 		err = seg.Messages(p.next, math.MaxInt, func(m model.StoredMessage) bool {
-			if whole = !p.full(); !whole || m.Offset > last {
+			whole = !p.full()
+			if !whole || m.Offset > last {
 				return false
 			}
 			p.addRun(m.Offset-1, store.ShareHole)
@@ -214,7 +215,8 @@ func (p *proposal) addMessages(seg *segment.Segment, last int64) (whole bool, er
 		if ripe := m.CreatedAt.Add(p.delay); p.delay > 0 && p.state.until(ripe) > 0 {
 			p.ripe = ripe
 		}
-		if whole = !p.full() && p.ripe.IsZero() && !p.ids[string(m.TransactionID)]; !whole {
+		whole = !p.full() && p.ripe.IsZero() && !p.ids[string(m.TransactionID)]
+		if !whole {
 			return false
 		}
 		if p.ids != nil {
@@ -256,7 +258,8 @@ func (p *proposal) addBatchEnd(last int64, size int) {
 // supply deducts records from the first demand.
 func (p *proposal) supply(records, bytes int) {
 	d := &p.demands[0]
-	if d.records, d.bytes = d.records-records, d.bytes-bytes; d.records <= 0 || d.bytes <= 0 {
+	d.records, d.bytes = d.records-records, d.bytes-bytes
+	if d.records <= 0 || d.bytes <= 0 {
 		p.demands = p.demands[1:]
 	}
 }

@@ -50,10 +50,12 @@ func (p *proposal) addReplay(ctx context.Context, offset, key int64) (err error)
 		if p.read >= proposalBytesMax {
 			return nil
 		}
-		if p.dead, err = deadSegment(ctx, p.db, p.log.ID, key); err != nil {
+		p.dead, err = deadSegment(ctx, p.db, p.log.ID, key)
+		if err != nil {
 			return err
 		}
-		if p.source = key; p.dead != nil {
+		p.source = key
+		if p.dead != nil {
 			p.read += p.dead.Size()
 		}
 	}

@@ -21,14 +21,16 @@ func (svc *Service) Run(ctx context.Context) {
 	wg.Go(func() { svc.Undos.Run(ctx) })
 	logError := dbcall.ErrorLogger(svc.cfg.Log, "expire record locks")
 	for after := (store.ShareKey{}); ; {
-		if dbcall.Sleep(ctx, sweepEvery); ctx.Err() != nil {
+		dbcall.Sleep(ctx, sweepEvery)
+		if ctx.Err() != nil {
 			return
 		}
 		svc.dropIdle()
 		scan, err := svc.db.ScanShares(ctx, after, partitionsPerCall)
 		if len(scan.Crowded) > 0 && err == nil {
 			var movable bool
-			if movable, err = svc.db.RaiseFeatureLevel(ctx, store.FeatureJobQueues); movable {
+			movable, err = svc.db.RaiseFeatureLevel(ctx, store.FeatureJobQueues)
+			if movable {
 				scan.Due = append(scan.Due, scan.Crowded...)
 			}
 		}
@@ -40,7 +42,8 @@ func (svc *Service) Run(ctx context.Context) {
 				}
 			}
 		}
-		if after = scan.Next; err != nil && ctx.Err() == nil {
+		after = scan.Next
+		if err != nil && ctx.Err() == nil {
 			logError(err)
 		}
 	}

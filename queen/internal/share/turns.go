@@ -76,7 +76,8 @@ func (f *fetch) acquireInTurn(ctx context.Context, p *partition, op *operation) 
 	locksMax := op.want.LocksMax
 	switch admitted := p.turns.admit(f, p.freeLocks(locksMax, op.ack)); {
 	case admitted && (op.ack != nil || ctx.Err() == nil && p.hasRecords(locksMax, op.committed)):
-		if f.svc.acquire(ctx, p, op); op.records == 0 {
+		f.svc.acquire(ctx, p, op)
+		if op.records == 0 {
 			p.turns.admit(f, p.freeLocks(locksMax, nil)) // joins the line if another fetch took the locks
 		}
 	case op.ack != nil:

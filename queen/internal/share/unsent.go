@@ -60,7 +60,8 @@ func (svc *Service) confirm(ctx context.Context, g *granted) (send bool, err err
 			send, err = true, nil // the attempt may have been counted
 		}
 	}
-	if send = send && MaySend(ctx, g.counted); !send {
+	send = send && MaySend(ctx, g.counted)
+	if !send {
 		svc.Undos.Do(ctx, g.origin.Group, svc.undoCall(g.origin))
 	}
 	return send, dbcall.Wrap("acquire records", err)

@@ -80,7 +80,8 @@ func (svc *Service) fire(ctx context.Context, shares []*share, wait bool) {
 	var ready []*share
 	for _, s := range shares {
 		var release func()
-		if release, s.err = svc.writer.AcquireBarrierUnlessStalled(waiting, s.partition); s.err == nil {
+		release, s.err = svc.writer.AcquireBarrierUnlessStalled(waiting, s.partition)
+		if s.err == nil {
 			defer release()
 			ready = append(ready, s)
 		}

@@ -119,7 +119,8 @@ func (p *pass) batch(ctx context.Context) bool {
 		p.err = err
 		return false
 	}
-	if shares = slices.DeleteFunc(shares, func(s *share) bool { return p.held[s.partition.ID] }); len(shares) > 0 {
+	shares = slices.DeleteFunc(shares, func(s *share) bool { return p.held[s.partition.ID] })
+	if len(shares) > 0 {
 		p.batches++
 	}
 	p.fire(ctx, shares, false)

@@ -24,8 +24,10 @@ type LockWait struct{ pause time.Duration }
 
 // Pause waits until the next attempt. It returns an error once the request has waited long enough.
 func (w *LockWait) Pause(ctx context.Context, o *Op) error {
-	if w.pause = max(2*w.pause, lockPauseFirst); w.pause <= lockPauseLast {
-		if dbcall.Sleep(ctx, w.pause); ctx.Err() == nil {
+	w.pause = max(2*w.pause, lockPauseFirst)
+	if w.pause <= lockPauseLast {
+		dbcall.Sleep(ctx, w.pause)
+		if ctx.Err() == nil {
 			return nil
 		}
 	}

@@ -97,7 +97,8 @@ func (svc *Service) Apply(ctx context.Context, ops []Op) ([]Result, error) {
 		var locked *store.TimerLockedError
 		err = svc.retrier.UntilAvailable(ctx, "timers", func(ctx context.Context, again bool) (err error) {
 			uncertain = uncertain || again
-			if got, err = svc.db.Timers(ctx, id, call); errors.As(err, &locked) {
+			got, err = svc.db.Timers(ctx, id, call)
+			if errors.As(err, &locked) {
 				return nil
 			}
 			return err

@@ -91,7 +91,8 @@ func (w *Writer) Append(ctx context.Context, items []AppendItem) []*Pending {
 	resolver := w.catalog.WriteResolver(len(items), func(i int) model.QueueRef { return items[i].Partition.Queue })
 	var group entryGroup
 	for i, it := range items {
-		if out[i] = w.appendOne(ctx, resolver, &group, it); group.bytes >= groupBytesMax {
+		out[i] = w.appendOne(ctx, resolver, &group, it)
+		if group.bytes >= groupBytesMax {
 			w.enqueueGroup(ctx, &group)
 		}
 	}
@@ -188,10 +189,12 @@ func (w *Writer) validateBatch(ctx context.Context, batch []byte, transactional 
 	}
 	limits := w.batchLimits(o)
 	limits.Transactional = transactional
-	if info, err = record.CheckBatch(batch, limits); err != nil {
+	info, err = record.CheckBatch(batch, limits)
+	if err != nil {
 		return info, nil, err
 	}
-	if err = record.RulesOf(o, now).Check(batch, info, w.cfg.DecompressedBytesMax); err != nil {
+	err = record.RulesOf(o, now).Check(batch, info, w.cfg.DecompressedBytesMax)
+	if err != nil {
 		return info, nil, err
 	}
 	if o.DedupSource != model.DedupSourceNone && !transactional {

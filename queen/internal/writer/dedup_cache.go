@@ -62,7 +62,8 @@ func (w *Writer) updateDedupCache(f *flush, r *store.SegmentResult) {
 	c := dedup.Commit{
 		Partition: f.p.ID, Epoch: r.Epoch, WindowSeconds: f.call.Window, Base: r.Base, End: r.End, CreatedAt: r.CreatedAt,
 	}
-	if c.Hashes = f.hashes; len(f.hashes) > 0 && slices.ContainsFunc(r.Verdicts, isLeftOut) {
+	c.Hashes = f.hashes
+	if len(f.hashes) > 0 && slices.ContainsFunc(r.Verdicts, isLeftOut) {
 		c.Hashes = nil
 		at := 0
 		for i, p := range f.call.Parts {

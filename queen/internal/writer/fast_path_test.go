@@ -44,7 +44,8 @@ func TestAppendsTakeTheFastPathUnlessAnotherBrokerWrites(t *testing.T) {
 	enginetest.PushOne(t, e, "q", "d")
 	want("a push soon after a skipped one", "append_3")
 	for i := 0; enginetest.Query[string](t, e.DB, `SELECT stored_by FROM log_txns ORDER BY created_at DESC LIMIT 1`) != "append_one_1"; i++ {
-		if enginetest.PushOne(t, e, "q", fmt.Sprint(i)); i == 1000 {
+		enginetest.PushOne(t, e, "q", fmt.Sprint(i))
+		if i == 1000 {
 			t.Fatal("pushes never return to the fast path")
 		}
 	}
@@ -115,7 +116,8 @@ func TestWaitingForABarrierHoldsUpNoLaterPartition(t *testing.T) {
 			break
 		}
 	}
-	if release(); <-acquired != nil {
+	release()
+	if <-acquired != nil {
 		t.Error("the barriers were not granted")
 	}
 }

@@ -23,7 +23,8 @@ func (f *flush) readIDs(source string, decompressedMax int, refuse func(*entry, 
 			continue
 		}
 		var err error
-		if e.ids, err = segment.ReadRecordIDs(e.batch, e.info, source, decompressedMax); err != nil {
+		e.ids, err = segment.ReadRecordIDs(e.batch, e.info, source, decompressedMax)
+		if err != nil {
 			refuse(e, err)
 		}
 	}

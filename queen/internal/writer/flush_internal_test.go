@@ -28,7 +28,8 @@ func TestFirstWriteNeedsNoWatermarkQuery(t *testing.T) {
 	if m := p.Watermarks(); m.Known {
 		t.Errorf("%+v is known, but was read when the partition was loaded", m)
 	}
-	if p.Observe(3, 2, 6, store.TxnMarks{}); p.Watermarks().Next != 6 || !p.Watermarks().Known {
+	p.Observe(3, 2, 6, store.TxnMarks{})
+	if p.Watermarks().Next != 6 || !p.Watermarks().Known {
 		t.Errorf("%+v, want the newer watermarks", p.Watermarks())
 	}
 }

@@ -63,7 +63,8 @@ func TestSegmentBufferFitsTightly(t *testing.T) {
 			t.Errorf("%s: %d bytes expected, %d written: they were copied", what, capacity, n)
 		}
 		counted := *f.seg
-		if counted.bytes = 0; counted.encodedSizeMax() != f.seg.encodedSizeMax() {
+		counted.bytes = 0
+		if counted.encodedSizeMax() != f.seg.encodedSizeMax() {
 			t.Errorf("%s: %d bytes expected without a running total, %d with it", what, counted.encodedSizeMax(), f.seg.encodedSizeMax())
 		}
 	}

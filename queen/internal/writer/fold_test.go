@@ -166,7 +166,8 @@ func TestFoldedMessagesAreStoredWhenTheWindowIsRemoved(t *testing.T) {
 	}
 	e.Writer.AddOpen(1) // as enqueue does
 	for again := []*writer.Flush{f}; len(again) > 0; {
-		if again, err = e.Writer.Send(t.Context(), again); err != nil {
+		again, err = e.Writer.Send(t.Context(), again)
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

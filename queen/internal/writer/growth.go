@@ -83,7 +83,8 @@ func (w *Writer) idSearch(p *catalog.Partition, window int, routes []*Route) sto
 	}
 	if m.Known {
 		a := w.dedupCache.Ask(dedup.Question{Partition: p.ID, Epoch: m.Epoch, WindowSeconds: int32(window), Hashes: hashes, Next: m.Next})
-		if s.Verified, s.AsOf = a.Verified, a.AsOf; len(a.Suspects) > 0 {
+		s.Verified, s.AsOf = a.Verified, a.AsOf
+		if len(a.Suspects) > 0 {
 			s.Verified = min(s.Verified, a.Suspects[0].From-1)
 		}
 	}

@@ -48,7 +48,8 @@ func (e unpolled) wantStored(queue string, want int) {
 func numbered(queue string, n int) []queen.Message {
 	msgs := make([]queen.Message, n)
 	for i := range msgs {
-		if msgs[i] = enginetest.Msg(queue, "", "id-"+strconv.Itoa(i), "1"); i%2 == 0 {
+		msgs[i] = enginetest.Msg(queue, "", "id-"+strconv.Itoa(i), "1")
+		if i%2 == 0 {
 			msgs[i].Key = []byte("key-" + strconv.Itoa(i))
 		}
 	}

@@ -81,7 +81,8 @@ func (l *layout) batch(e *entry, decompressedMax int) error {
 	data, info := e.batch, e.info
 	if left < int(e.info.Span) {
 		var err error
-		if data, info, err = record.DropRecords(e.batch, e.omits, decompressedMax); err != nil {
+		data, info, err = record.DropRecords(e.batch, e.omits, decompressedMax)
+		if err != nil {
 			return err
 		}
 	}

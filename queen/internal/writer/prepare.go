@@ -22,7 +22,8 @@ func (w *Writer) prepare(ctx context.Context, f *flush) bool {
 	m := f.p.Watermarks()
 	if !m.Known && !m.Loaded {
 		var err error
-		if m, err = w.loadWatermarks(ctx, f); err != nil {
+		m, err = w.loadWatermarks(ctx, f)
+		if err != nil {
 			w.fail(f, err)
 			return false
 		}

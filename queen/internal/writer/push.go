@@ -122,7 +122,8 @@ func (w *Writer) planPush(ctx context.Context, msgs []model.Message, out []model
 			continue
 		}
 		if p := r.Partition; s == nil || s.p != p {
-			if s = byPartition[p]; s == nil {
+			s = byPartition[p]
+			if s == nil {
 				s = &pushShare{p: p}
 				if len(plan.shares) == 0 { // most requests have one partition
 					s.items = make([]*pushItem, 0, len(msgs))
@@ -142,7 +143,8 @@ func (w *Writer) planPush(ctx context.Context, msgs []model.Message, out []model
 		plan.size += it.size
 	}
 	plan.distinct = firsts.Apart()
-	if firsts.Reset(); len(msgs) <= pooledFirstsMax {
+	firsts.Reset()
+	if len(msgs) <= pooledFirstsMax {
 		requestFirsts.Put(firsts)
 	}
 	return plan

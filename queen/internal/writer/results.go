@@ -191,7 +191,8 @@ func (w *Writer) checkOriginals(ctx context.Context, p *catalog.Partition, dups 
 		}
 		held := false
 		if len(rows) > 0 && rows[0].Base <= d.Offset {
-			if held, err = segment.MayHold(rows[0], d.Offset); err != nil {
+			held, err = segment.MayHold(rows[0], d.Offset)
+			if err != nil {
 				w.log.Error("the original of a duplicate cannot be read", "error", err)
 			}
 		}

@@ -63,7 +63,8 @@ func (w *Writer) Route(ctx context.Context, msgs []model.Message, mode RouteMode
 	var v *queueView
 	for i := range msgs {
 		if name := msgs[i].Queue; i == 0 || name != msgs[i-1].Queue {
-			if v = views[name]; v == nil {
+			v = views[name]
+			if v == nil {
 				v = w.viewQueue(ctx, name, mode)
 				views[name] = v
 			}
@@ -112,7 +113,8 @@ func (w *Writer) route(ctx context.Context, v *queueView, r *Route, msgs []model
 	}
 	if m.ID == nil && v.basis.source != model.DedupSourceNone {
 		identified := *m
-		if identified.ID, ttl, err = segment.ReadMessageID(m, v.basis.source); err != nil {
+		identified.ID, ttl, err = segment.ReadMessageID(m, v.basis.source)
+		if err != nil {
 			return err
 		}
 		m = &identified
@@ -122,7 +124,8 @@ func (w *Writer) route(ctx context.Context, v *queueView, r *Route, msgs []model
 	r.Count = v.routing.Count
 	switch n := r.Count; {
 	case m.Partition != "" || n == 0:
-		if r.Partition, err = w.namedPartition(ctx, v, msgs, mode); err != nil {
+		r.Partition, err = w.namedPartition(ctx, v, msgs, mode)
+		if err != nil {
 			return err
 		}
 	case m.Key != nil || m.ID != nil:
@@ -151,7 +154,8 @@ func (w *Writer) namedPartition(ctx context.Context, v *queueView, msgs []model.
 	if err := model.ValidateName("partition", name); err != nil {
 		return nil, err
 	}
-	switch p = v.queue.PartitionByName(name); {
+	p = v.queue.PartitionByName(name)
+	switch {
 	case p != nil:
 	case mode == RouteCreate || v.routing.Count > 0:
 		p, err = w.catalog.EnsurePartition(ctx, msgs[0].Queue, name, msgs[1:]...)

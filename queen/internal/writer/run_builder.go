@@ -42,7 +42,8 @@ func (b *runBuilder) run(ctx context.Context) {
 		case partition := <-b.due:
 			for more := true; more && ctx.Err() == nil; {
 				var err error
-				if more, err = b.db.BuildRun(ctx, partition); err != nil {
+				more, err = b.db.BuildRun(ctx, partition)
+				if err != nil {
 					if ctx.Err() == nil {
 						b.failed(err)
 					}

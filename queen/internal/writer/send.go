@@ -28,7 +28,8 @@ func (w *Writer) flushBundle(ctx context.Context, flushes []*flush) {
 	defer w.bundleDone()
 	backoff := w.cfg.RetryMin
 	for {
-		if left = w.startIsolated(ctx, left); len(left) == 0 {
+		left = w.startIsolated(ctx, left)
+		if len(left) == 0 {
 			return
 		}
 		w.bundles.Add(1)
@@ -46,7 +47,8 @@ func (w *Writer) attempt(ctx context.Context, flushes []*flush, backoff *time.Du
 		return again
 	}
 	w.metrics.flushFailures.Inc()
-	if again = w.afterError(ctx, flushes, err); len(again) > 0 {
+	again = w.afterError(ctx, flushes, err)
+	if len(again) > 0 {
 		w.log.Debug("retrying append", "error", err, "segments", len(again))
 		dbcall.Sleep(ctx, *backoff+time.Duration(rand.Int64N(int64(*backoff))))
 		*backoff = min(2**backoff, w.cfg.RetryMax)

@@ -67,7 +67,8 @@ func (w *Writer) addToTransactions(ctx context.Context, additions txnAdditions) 
 	defer cancel()
 	for ref, a := range additions {
 		var err error
-		if w.additions.Do(ctx, a); a.status == "" {
+		w.additions.Do(ctx, a)
+		if a.status == "" {
 			a.status, err = w.db.AddToTxnBeforeAppend(ctx, ref, a.Partitions)
 		}
 		if err != nil {

@@ -56,7 +56,8 @@ func (q *uploadQueue) take(group []queuedUpload, bytes int) ([]queuedUpload, int
 	for ; n < len(q.queued) && bytes < uploadBytesMax; n++ {
 		group, bytes = append(group, q.queued[n]), bytes+q.queued[n].bytes
 	}
-	if q.queued = slices.Delete(q.queued, 0, n); len(q.queued) > 0 {
+	q.queued = slices.Delete(q.queued, 0, n)
+	if len(q.queued) > 0 {
 		q.signal()
 	}
 	return group, bytes

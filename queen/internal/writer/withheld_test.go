@@ -80,7 +80,8 @@ func TestWithheldMessageIsRecheckedAfterALostResponse(t *testing.T) {
 	f.MarkUnknown()
 	again := []*writer.Flush{f}
 	for range 2 {
-		if again, err = e.Writer.Send(t.Context(), again); err != nil {
+		again, err = e.Writer.Send(t.Context(), again)
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -105,7 +106,8 @@ func TestWithheldNewMessageKeepsItsOrder(t *testing.T) {
 		if n == 2 {
 			t.Fatal("not done after two calls")
 		}
-		if again, err = e.Writer.Send(t.Context(), again); err != nil {
+		again, err = e.Writer.Send(t.Context(), again)
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -160,7 +160,8 @@ func (w *Writer) addOpen(n int64) {
 // flusher. A partition whose next segment is being uploaded follows after the upload.
 func (w *Writer) markReady(parts ...*catalog.Partition) {
 	defer w.failIfStopped()
-	if parts = slices.DeleteFunc(parts, w.awaitsUpload); len(parts) == 0 {
+	parts = slices.DeleteFunc(parts, w.awaitsUpload)
+	if len(parts) == 0 {
 		return
 	}
 	w.mu.Lock()
@@ -225,7 +226,8 @@ func releasePartition(ready []*catalog.Partition, p *catalog.Partition) []*catal
 	state := stateOf(p)
 	state.mu.Lock()
 	defer state.mu.Unlock()
-	if state.busy = len(state.pending) > 0; state.busy {
+	state.busy = len(state.pending) > 0
+	if state.busy {
 		return append(ready, p)
 	}
 	return ready

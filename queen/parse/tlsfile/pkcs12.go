@@ -34,7 +34,8 @@ func isPKCS12(data []byte) bool {
 func (f File) readPKCS12(data []byte, kind storeKind) (blocks []*pem.Block, err error) {
 	passwordFlag, password := "--"+string(kind)+"-password-file", f.Password
 	if f.PasswordFile != "" {
-		if password, err = parse.File(passwordFlag, f.PasswordFile); err != nil {
+		password, err = parse.File(passwordFlag, f.PasswordFile)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -42,7 +43,8 @@ func (f File) readPKCS12(data []byte, kind storeKind) (blocks []*pem.Block, err 
 	if kind == truststore {
 		decode, convert = decodeTruststore, "-nokeys"
 	}
-	switch blocks, err = decode(data, password); {
+	blocks, err = decode(data, password)
+	switch {
 	case errors.Is(err, pkcs12.ErrIncorrectPassword) && f.PasswordSetting != "":
 		return nil, f.errorf("is PKCS#12, and its password is missing or wrong; set %s", f.PasswordSetting)
 	case errors.Is(err, pkcs12.ErrIncorrectPassword):

@@ -92,7 +92,8 @@ func (f File) read(kind storeKind) ([]*pem.Block, error) {
 	blocks := decodeDER(data)
 	if blocks == nil {
 		var complete bool
-		if blocks, complete = decodePEM(string(data)); !complete {
+		blocks, complete = decodePEM(string(data))
+		if !complete {
 			return nil, f.errorf("has a PEM block that is cut off or damaged; copy the file again")
 		}
 	}

@@ -88,7 +88,8 @@ func (d *Dialer) Abandon(except string) {
 			continue
 		}
 		delete(d.links, l)
-		if l.cancel(); l.Conn != nil {
+		l.cancel()
+		if l.Conn != nil {
 			d.closed[l.address] = true
 			_ = l.Conn.Close() // its user gets the error
 		}

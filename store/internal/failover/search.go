@@ -48,7 +48,8 @@ func poll(ctx context.Context, host *pgx.ConnConfig, check Check) (address strin
 	for ; err == nil; sleep(ctx, pollEvery) {
 		query, cancel := context.WithTimeout(ctx, host.ConnectTimeout)
 		timeline, err = check(query, conn)
-		if cancel(); err == nil && timeline > 0 {
+		cancel()
+		if err == nil && timeline > 0 {
 			return conn.PgConn().Conn().RemoteAddr().String(), timeline
 		}
 	}

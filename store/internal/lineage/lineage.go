@@ -155,7 +155,8 @@ func (s State) NeedsVerification() bool {
 // Verified returns the state after a search of the store. foreign says whether another database
 // has written objects since the upgrade.
 func (s State) Verified(foreign bool, newID uuid.UUID) State {
-	if s.Unverified = false; foreign {
+	s.Unverified = false
+	if foreign {
 		s.lose(newID)
 	}
 	return s

@@ -111,7 +111,8 @@ func TestWhoHoldsTheStore(t *testing.T) {
 		}},
 		"restarts while the store is full": {"deletes", func(w *world, d *database) string {
 			for i := range 2 * historyMax {
-				if d = d.fork(); i < 2 {
+				d = d.fork()
+				if i < 2 {
 					w.run(time.Second, d)
 				}
 				w.commit(d, w.record)
@@ -122,7 +123,8 @@ func TestWhoHoldsTheStore(t *testing.T) {
 			w.record, d.State = Record{}, Upgraded(uuid.Max)
 			for range 3 * historyMax {
 				d = d.fork()
-				if w.run(2*Interval(delay), d); d.NeedsVerification() {
+				w.run(2*Interval(delay), d)
+				if d.NeedsVerification() {
 					d.State = d.Verified(false, uuid.New())
 				}
 			}

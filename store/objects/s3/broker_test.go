@@ -151,7 +151,8 @@ func TestBrokerKeepsRecordsInTheBucket(t *testing.T) {
 			if len(want) == 0 || !bytes.Equal(r.Value, want[0]) {
 				t.Fatalf("%s has a wrong record at offset %d", r.Topic, r.Offset)
 			}
-			if unread[r.Topic] = want[1:]; len(want) == 1 {
+			unread[r.Topic] = want[1:]
+			if len(want) == 1 {
 				delete(unread, r.Topic)
 			}
 		}

@@ -61,10 +61,12 @@ func Open(storeURL string, getenv func(string) string) (*Store, error) {
 		return client, nil
 	}
 	s := &Store{location: l, timeout: attemptTimeout}
-	if s.client.Client, err = newClient(1); err != nil {
+	s.client.Client, err = newClient(1)
+	if err != nil {
 		return nil, err
 	}
-	if s.lister, err = newClient(attemptsMax); err != nil {
+	s.lister, err = newClient(attemptsMax)
+	if err != nil {
 		return nil, err
 	}
 	return s, nil
@@ -130,7 +132,8 @@ func (s *Store) Size(ctx context.Context, name string) (size int64, err error) {
 		if response, _ := errors.AsType[minio.ErrorResponse](err); response.StatusCode == http.StatusNotFound {
 			// The response to HEAD has no body, so only GET shows whether S3 sent it.
 			var body io.ReadCloser
-			if body, info, _, err = s.client.GetObject(ctx, s.bucket, key, minio.GetObjectOptions{}); err == nil {
+			body, info, _, err = s.client.GetObject(ctx, s.bucket, key, minio.GetObjectOptions{})
+			if err == nil {
 				size, err = info.Size, body.Close()
 			}
 		}

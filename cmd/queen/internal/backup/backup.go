@@ -119,11 +119,13 @@ func createFile(path string, write func(io.Writer) error) (size int64, err error
 	if err != nil {
 		return 0, err
 	}
-	if err = write(f); err == nil {
+	err = write(f)
+	if err == nil {
 		size, err = f.Seek(0, io.SeekCurrent)
 		err = errors.Join(err, f.Sync())
 	}
-	if err = errors.Join(err, f.Close()); err == nil {
+	err = errors.Join(err, f.Close())
+	if err == nil {
 		err = os.Rename(f.Name(), path)
 	}
 	if err != nil {

@@ -41,7 +41,8 @@ type objectSource struct {
 func (b *objectBackup) prepare(c *Command, cfg store.Config) (err error) {
 	ctx := b.env.Ctx
 	b.url = cfg.URL
-	if b.index, err = c.recordedStores(ctx, cfg); err != nil {
+	b.index, err = c.recordedStores(ctx, cfg)
+	if err != nil {
 		return err
 	}
 	for i := range b.index {
@@ -153,7 +154,8 @@ func readObject(ctx context.Context, from objects.Store, name string) ([]byte, e
 			return nil, fmt.Errorf("it has %d bytes, and the limit is %d", size, objectBytesMax)
 		}
 		data := make([]byte, size)
-		if err = from.ReadAt(ctx, name, data, 0); err == nil {
+		err = from.ReadAt(ctx, name, data, 0)
+		if err == nil {
 			return data, nil
 		}
 		if again || !errors.Is(err, objects.ErrTruncated) {

@@ -59,8 +59,10 @@ func (s *recordedStore) check(ctx context.Context, in objects.Store) error {
 // openStore opens the store of one of n installations that have one. named reports whether
 // --object-store chose it. A bucket that is not named is nil, because its endpoint is not recorded.
 func (f *embeddedFlags) openStore(flag database.Location, s *recordedStore, n int) (_ objects.Store, named bool, err error) {
-	if named = flag != "" && (n == 1 || s.Schema == f.DatabaseSchema.Name()); !named {
-		if flag = ""; s.isDirectory() {
+	named = flag != "" && (n == 1 || s.Schema == f.DatabaseSchema.Name())
+	if !named {
+		flag = ""
+		if s.isDirectory() {
 			flag = database.Location(s.Location)
 		}
 	}

@@ -80,7 +80,8 @@ func (r *objectRestore) openTargets(index []byte) (err error) {
 			continue
 		}
 		t := &objectTarget{marker: s.Marker}
-		if t.Store, t.named, err = r.openStore(r.ObjectStore, &s, len(stores)); err != nil {
+		t.Store, t.named, err = r.openStore(r.ObjectStore, &s, len(stores))
+		if err != nil {
 			return err
 		}
 		if t.Store == nil {
@@ -101,11 +102,13 @@ func (r *objectRestore) openTargets(index []byte) (err error) {
 
 // prepareTarget returns an error unless the target is empty or the installation's store.
 func (r *objectRestore) prepareTarget(t *objectTarget, s *recordedStore) (err error) {
-	if t.empty, err = isEmpty(r.env.Ctx, t); err != nil {
+	t.empty, err = isEmpty(r.env.Ctx, t)
+	if err != nil {
 		return fmt.Errorf("list %s: %w; --object-store selects another store", t.Store, err)
 	}
 	if !t.empty {
-		if err = s.check(r.env.Ctx, t); errors.Is(err, store.ErrWrongStore) {
+		err = s.check(r.env.Ctx, t)
+		if errors.Is(err, store.ErrWrongStore) {
 			err = fmt.Errorf("%s is neither empty nor this cluster's store: set --object-store to an empty directory or prefix", t.Store)
 		}
 	} else if dir, ok := t.Store.(objects.Directory); ok {

@@ -44,7 +44,8 @@ func newTempDir() (string, error) {
 // ready line.
 func StartBroker(ctx context.Context) (_ *ChildBroker, err error) {
 	b := &ChildBroker{exited: make(chan error, 1)}
-	if b.dir, err = newTempDir(); err != nil {
+	b.dir, err = newTempDir()
+	if err != nil {
 		return nil, err
 	}
 	defer func() {

@@ -28,7 +28,8 @@ type localEngine struct {
 // startEngine starts PostgreSQL in a temporary directory and opens an engine on it.
 func startEngine(ctx context.Context, version string, log *slog.Logger) (_ *localEngine, err error) {
 	o := &localEngine{}
-	if o.dir, err = newTempDir(); err != nil {
+	o.dir, err = newTempDir()
+	if err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -37,13 +38,15 @@ func startEngine(ctx context.Context, version string, log *slog.Logger) (_ *loca
 		}
 	}()
 	o.dataDir = filepath.Join(o.dir, "data")
-	if o.database, err = database.Open(ctx, database.Flags{DataDir: database.Location(o.dataDir)}, version, log); err != nil {
+	o.database, err = database.Open(ctx, database.Flags{DataDir: database.Location(o.dataDir)}, version, log)
+	if err != nil {
 		return nil, err
 	}
 	if err := o.database.Migrate(ctx); err != nil {
 		return nil, err
 	}
-	if o.db, err = o.database.Connect(ctx); err != nil {
+	o.db, err = o.database.Connect(ctx)
+	if err != nil {
 		return nil, err
 	}
 	o.engine, err = queen.Open(ctx, queen.Config{

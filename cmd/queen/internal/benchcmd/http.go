@@ -33,7 +33,8 @@ func (c *httpFlags) Validate() error {
 // prepare generates the payload, records the settings for the report, and targets the
 // --serve broker, if there is one.
 func (c *httpFlags) prepare(run *runner, kind bench.PayloadKind) (_ *bench.Payload, err error) {
-	if c.login, err = c.Load(); err != nil {
+	c.login, err = c.Load()
+	if err != nil {
 		return nil, err
 	}
 	if run.child != nil {

@@ -47,7 +47,8 @@ func (c *kafkaFlags) side(brokers []string, vs bool, clients int, linger time.Du
 
 // prepare generates the payload and targets the --serve broker, if there is one.
 func (c *kafkaFlags) prepare(child *ChildBroker) (_ *bench.Payload, err error) {
-	if c.login, err = c.Load(); err != nil {
+	c.login, err = c.Load()
+	if err != nil {
 		return nil, err
 	}
 	if child != nil {

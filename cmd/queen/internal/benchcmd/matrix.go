@@ -92,7 +92,8 @@ func (c *matrixCommand) Run(env *command.Env) error {
 		for i, cell := range cells {
 			env.Log.Info("starting benchmark", "number", fmt.Sprintf("%d/%d", i+1, len(cells)), "load", cell.Load, "flush", cell.Flush,
 				"size", cell.Size, "partitions", cell.Partitions, "compression", cell.Compression)
-			if cell.Report, failed = c.measureCell(env, cell); failed != nil {
+			cell.Report, failed = c.measureCell(env, cell)
+			if failed != nil {
 				failed = fmt.Errorf("%s of %d B, %d partitions, %s: %w", cell.Load, cell.Size, cell.Partitions, cell.Compression, failed)
 				break
 			}

@@ -44,7 +44,8 @@ func (c *pushCommand) validateVs() error {
 // Run measures push throughput.
 func (c *pushCommand) Run(env *command.Env) (err error) {
 	if c.Engine {
-		if c.engine, err = startEngine(env.Ctx, env.Version, env.Log); err != nil {
+		c.engine, err = startEngine(env.Ctx, env.Version, env.Log)
+		if err != nil {
 			return err
 		}
 		defer func() { err = errors.Join(err, c.engine.stop(env.Ctx)) }()

@@ -64,7 +64,8 @@ const gcPercent = 300
 func (c *runner) withBroker(env *command.Env, load func() error) (err error) {
 	defer debug.SetGCPercent(debug.SetGCPercent(gcPercent))
 	if c.Serve {
-		if c.child, err = StartBroker(env.Ctx); err != nil {
+		c.child, err = StartBroker(env.Ctx)
+		if err != nil {
 			return err
 		}
 		defer func() { err = errors.Join(err, c.child.Stop()) }()
@@ -153,10 +154,12 @@ func (c *runner) openDatabase(ctx context.Context, needed bool) (*bench.Database
 	}
 	if url == "" {
 		var err error
-		if dir, err = database.DataDir(location); err != nil {
+		dir, err = database.DataDir(location)
+		if err != nil {
 			return nil, "", err
 		}
-		if url, err = localpg.URLOf(dir); err != nil {
+		url, err = localpg.URLOf(dir)
+		if err != nil {
 			return nil, "", fmt.Errorf("%w: start `queen serve` with this --data-dir first, "+
 				"set --database-url, or use --serve to start a temporary broker", err)
 		}

@@ -49,7 +49,8 @@ func aclTable(env *command.Env, acls []api.ACL) (*table, error) {
 			return nil, err
 		}
 		row := []string{a.Permission, formatPrincipal(a.Principal), a.Operation, quoteUnless(true, a.Host), formatResource(parsed)}
-		if t.add(row...); a.Warning != "" {
+		t.add(row...)
+		if a.Warning != "" {
 			notice(env, "warning: %s: %s", strings.Join(row, " "), a.Warning)
 		}
 	}
@@ -211,7 +212,8 @@ func (c *aclCheckCommand) Run(env *command.Env) error {
 	var decision api.Decision
 	var decisive access.ACL
 	response, err := c.call(env, func(broker *client.Client) (err error) {
-		if decision, err = broker.CheckACL(env.Ctx, query); decision.ACL != nil {
+		decision, err = broker.CheckACL(env.Ctx, query)
+		if decision.ACL != nil {
 			decisive, err = accessACL(*decision.ACL)
 		}
 		return err

@@ -164,7 +164,8 @@ func (r *consumer) drain() error {
 		for advanced := true; advanced && !r.done(); {
 			cursors = slices.DeleteFunc(cursors, func(cur *cursor) bool { return cur.Offset >= cur.end })
 			var err error
-			if advanced, err = r.fetch(cursors, 0); err != nil {
+			advanced, err = r.fetch(cursors, 0)
+			if err != nil {
 				return err
 			}
 		}
@@ -184,7 +185,8 @@ func (r *consumer) follow() error {
 				notice(r.env, "retrying: %v", err)
 			}
 		}
-		if failing = err != nil; failing || len(r.cursors) == 0 {
+		failing = err != nil
+		if failing || len(r.cursors) == 0 {
 			select {
 			case <-time.After(followInterval):
 			case <-r.env.Ctx.Done():
@@ -204,7 +206,8 @@ func (r *consumer) poll() error {
 	idle, left := true, len(r.cursors)
 	for cursors := range slices.Chunk(r.cursors, fetchPartitionsMax) {
 		var wait time.Duration
-		if left -= len(cursors); left == 0 && idle {
+		left -= len(cursors)
+		if left == 0 && idle {
 			wait = followInterval
 		}
 		advanced, err := r.fetch(cursors, wait)

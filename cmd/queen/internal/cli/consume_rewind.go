@@ -50,7 +50,8 @@ func (r *consumer) lastOffsets(cursors []*cursor, n int64) (map[*cursor][]int64,
 	scan := *r
 	scan.cursors = cursors
 	scan.emit = func(cur *cursor, record *fetchedRecord) {
-		if offsets[cur] = append(offsets[cur], record.Offset); int64(len(offsets[cur])) > n {
+		offsets[cur] = append(offsets[cur], record.Offset)
+		if int64(len(offsets[cur])) > n {
 			offsets[cur] = offsets[cur][1:]
 		}
 	}

@@ -37,7 +37,8 @@ type ownedPartition struct {
 func (c *groupDescribeCommand) Run(env *command.Env) error {
 	d := groupDescription{Partitions: []ownedPartition{}}
 	_, err := c.call(env, func(broker *client.Client) (err error) {
-		if d.GroupMembers, err = broker.GroupMembers(env.Ctx, c.Group); err != nil {
+		d.GroupMembers, err = broker.GroupMembers(env.Ctx, c.Group)
+		if err != nil {
 			return err
 		}
 		return d.readPartitions(env.Ctx, broker)

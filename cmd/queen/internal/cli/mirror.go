@@ -75,7 +75,8 @@ func (c *mirrorCopyFlags) config() mirror.Config {
 // kafkaConfig combines a flag of addresses with the flag of a properties file, which may be empty.
 func kafkaConfig(flag string, addresses []string, path string) (cfg kafkaread.Config, err error) {
 	if path != "" {
-		if cfg, err = kafkaprops.Load(flag+"-config", path); err != nil {
+		cfg, err = kafkaprops.Load(flag+"-config", path)
+		if err != nil {
 			return cfg, command.Exit(command.ExitUsage, err)
 		}
 	}
@@ -109,7 +110,8 @@ func (c *mirrorSourceFlags) with(env *command.Env, cfg mirror.Config, fallbacks 
 		defer broker.Close()
 		cfg.Queen = append(cfg.Queen, broker)
 	}
-	if cfg.Source, err = kafkaread.Open(env.Ctx, source); err != nil {
+	cfg.Source, err = kafkaread.Open(env.Ctx, source)
+	if err != nil {
 		return fmt.Errorf("source: %w", err)
 	}
 	defer cfg.Source.Close()
@@ -169,7 +171,8 @@ func (c *mirrorRunCommand) Run(env *command.Env) error {
 			return m.Follow(env.Ctx)
 		}
 		result, err := m.Once(env.Ctx)
-		if progress.clear(); err != nil {
+		progress.clear()
+		if err != nil {
 			return err
 		}
 		return c.showResult(env, result)
@@ -218,7 +221,8 @@ func (c *mirrorPromoteCommand) Run(env *command.Env) error {
 	}
 	return c.with(env, c.config(), nil, func(m *mirror.Mirror, _ client.Config, progress *mirrorProgress) error {
 		result, err := m.Promote(env.Ctx, c.QuietPeriod, c.Force)
-		if progress.clear(); err != nil {
+		progress.clear()
+		if err != nil {
 			return err
 		}
 		return c.showResult(env, result)

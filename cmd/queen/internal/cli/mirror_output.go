@@ -102,7 +102,8 @@ func checkText(env *command.Env, r mirror.Result) string {
 			noted[note] = append(noted[note], t.Topic)
 		}
 	}
-	if topics.footer = fmt.Sprintf("Offsets to copy: %d.", offsets); bytes > 0 {
+	topics.footer = fmt.Sprintf("Offsets to copy: %d.", offsets)
+	if bytes > 0 {
 		topics.footer += " Size on the source, without replicas: " + terminal.ByteSize(bytes) + "."
 	}
 	configs := namedTable("CONFIG", "VALUE", "TOPICS", "ON QUEEN")

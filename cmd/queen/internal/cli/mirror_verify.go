@@ -48,7 +48,8 @@ func (c *mirrorVerifyCommand) Run(env *command.Env) error {
 		result, err := m.Verify(env.Ctx, target, &compared)
 		close(done)
 		drawing.Wait()
-		if progress.clear(); err != nil {
+		progress.clear()
+		if err != nil {
 			return err
 		}
 		return cmp.Or(c.showValue(env, result, verificationText(env, result)), result.Err())

@@ -36,12 +36,14 @@ func (f *csvFlags) options() (o csvfile.Options, err error) {
 		o.Columns = f.Columns
 	}
 	if f.Separator != "" {
-		if o.Separator, err = csvfile.ParseSeparator(f.Separator); err != nil {
+		o.Separator, err = csvfile.ParseSeparator(f.Separator)
+		if err != nil {
 			return o, fmt.Errorf("--csv-separator: %w", err)
 		}
 	}
 	if f.Encoding != "" {
-		if o.Encoding, err = htmlindex.Get(f.Encoding); err != nil {
+		o.Encoding, err = htmlindex.Get(f.Encoding)
+		if err != nil {
 			return o, fmt.Errorf("--csv-encoding is %q, must be the name of an encoding, such as windows-1252, macintosh or shift_jis", f.Encoding)
 		}
 	}
@@ -51,7 +53,8 @@ func (f *csvFlags) options() (o csvfile.Options, err error) {
 	case none:
 		o.HeaderLine = csvfile.NoHeader
 	case f.Header != "":
-		if o.HeaderLine, err = strconv.Atoi(f.Header); err != nil || o.HeaderLine < 1 {
+		o.HeaderLine, err = strconv.Atoi(f.Header)
+		if err != nil || o.HeaderLine < 1 {
 			return o, fmt.Errorf("--csv-header is %q, must be a line number from 1, or none", f.Header)
 		}
 	case o.Columns != nil: // a guess would drop the first row, or push the header

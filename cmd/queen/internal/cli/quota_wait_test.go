@@ -16,7 +16,8 @@ type refusingTransport struct{ refusals int }
 
 func (r *refusingTransport) RoundTrip(*http.Request) (*http.Response, error) {
 	w := httptest.NewRecorder()
-	if r.refusals--; r.refusals < 0 {
+	r.refusals--
+	if r.refusals < 0 {
 		w.WriteHeader(http.StatusNoContent)
 		return w.Result(), nil
 	}

@@ -32,7 +32,8 @@ func (c *statusCommand) Run(env *command.Env) error {
 	var ready bool
 	var overview api.Overview
 	totals, problem := c.call(env, func(broker *client.Client) (err error) {
-		if err = broker.Ready(env.Ctx); err == nil {
+		err = broker.Ready(env.Ctx)
+		if err == nil {
 			ready = true
 			overview, err = broker.Overview(env.Ctx)
 		}

@@ -146,7 +146,8 @@ func (c *topicDescribeCommand) Run(env *command.Env) error {
 	var got api.TopicConfigs
 	var mirrored bool
 	_, err := c.call(env, func(broker *client.Client) (err error) {
-		if got, err = broker.TopicConfigs(env.Ctx, c.Topic); err == nil && env.Terminal {
+		got, err = broker.TopicConfigs(env.Ctx, c.Topic)
+		if err == nil && env.Terminal {
 			q, _ := broker.Queue(env.Ctx, c.Topic) // only for the footer
 			mirrored = q.Mirrored
 		}

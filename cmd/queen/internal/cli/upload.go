@@ -59,7 +59,8 @@ type inputItem struct {
 func (u *upload) sendArguments(messages []string) (err error) {
 	batch := make([]inputItem, len(messages))
 	for i, m := range messages {
-		if batch[i].json, err = u.encode([]byte(m)); err != nil {
+		batch[i].json, err = u.encode([]byte(m))
+		if err != nil {
 			return err
 		}
 	}
@@ -78,7 +79,8 @@ func (u *upload) sendInput() error {
 			return fmt.Errorf("--file: %w", err)
 		}
 		defer f.Close()
-		if total, err = u.check(f); err != nil {
+		total, err = u.check(f)
+		if err != nil {
 			return fmt.Errorf("%w; nothing was pushed", err)
 		}
 		in = f
@@ -129,11 +131,13 @@ func (u *upload) newReader(in io.Reader) messageReader {
 func (u *upload) next(r messageReader) (item inputItem) {
 	for item.json == nil && item.err == nil {
 		var message []byte
-		if message, item.err = r.Next(); item.err == nil {
+		message, item.err = r.Next()
+		if item.err == nil {
 			item.json, item.err = u.encode(message)
 		}
 	}
-	if item.line = r.Line(); item.err != nil {
+	item.line = r.Line()
+	if item.err != nil {
 		item.err = fmt.Errorf("%s: %w", u.position(item.line), item.err)
 	}
 	return item
@@ -257,7 +261,8 @@ func (u *upload) count(batch []inputItem, results []api.PushResult) error {
 	for i, r := range results {
 		switch r.Status {
 		case "error":
-			if u.summary.Failed++; first == "" && i < len(batch) && batch[i].line > 0 {
+			u.summary.Failed++
+			if first == "" && i < len(batch) && batch[i].line > 0 {
 				first = fmt.Sprintf(" (%s: %s)", u.position(batch[i].line), r.Error)
 			}
 		case "duplicate":

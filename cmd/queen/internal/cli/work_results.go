@@ -59,7 +59,8 @@ func (r *resultRouter) describe(ctx context.Context) *api.Queue {
 	for _, broker := range r.brokers {
 		ctx, cancel := context.WithTimeout(ctx, resultLookupTimeout)
 		q, err := broker.Queue(ctx, r.queue)
-		if cancel(); err == nil {
+		cancel()
+		if err == nil {
 			r.known.Store(&q)
 			break
 		}

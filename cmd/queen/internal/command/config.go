@@ -26,13 +26,16 @@ func UseConfig(parsed *kong.Context) error {
 	var c configFile
 	for _, flag := range parsed.Flags() {
 		if flag.Name == "config" && flag.Set {
-			if c.path, _ = parsed.FlagValue(flag).(string); c.path == "" {
+			c.path, _ = parsed.FlagValue(flag).(string)
+			if c.path == "" {
 				return errors.New("--config (QUEEN_CONFIG) is empty: give it a value, or omit it")
 			}
 		}
 	}
-	if c.implicit = c.path == ""; c.implicit {
-		if c.path = clientConfigPath(); c.path == "" || !isClient(parsed.Selected()) {
+	c.implicit = c.path == ""
+	if c.implicit {
+		c.path = clientConfigPath()
+		if c.path == "" || !isClient(parsed.Selected()) {
 			return nil
 		}
 		if _, err := os.Stat(c.path); errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
@@ -45,7 +48,8 @@ func UseConfig(parsed *kong.Context) error {
 		}
 	}
 	var err error
-	if c.settings, err = readSettings(c.path); err == nil {
+	c.settings, err = readSettings(c.path)
+	if err == nil {
 		err = c.checkNames(parsed.Model)
 	}
 	if err != nil {

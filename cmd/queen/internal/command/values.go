@@ -86,7 +86,8 @@ func eachItem(normalize normalizer) normalizer {
 			if item == "" {
 				continue
 			}
-			if items[i], err = normalize(item); err != nil {
+			items[i], err = normalize(item)
+			if err != nil {
 				return "", err
 			}
 		}

@@ -81,7 +81,8 @@ func candidates(root *kong.Node, typed []string, wantFlag bool) (words []string)
 		return pending.EnumSlice()
 	case wantFlag:
 		for _, flag := range slices.Concat(node.AllFlags(true)...) {
-			if words = append(words, "--"+flag.Name); flag.Tag.Negatable != "" {
+			words = append(words, "--"+flag.Name)
+			if flag.Tag.Negatable != "" {
 				words = append(words, "--no-"+flag.Name)
 			}
 		}

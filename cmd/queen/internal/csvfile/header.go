@@ -22,13 +22,16 @@ func (r *Reader) readHeader() error {
 	if err != nil {
 		return err
 	}
-	if r.separator = cmp.Or(r.options.Separator, declared); r.separator == 0 {
-		if r.separator, err = detectSeparator(r.sample); err != nil {
+	r.separator = cmp.Or(r.options.Separator, declared)
+	if r.separator == 0 {
+		r.separator, err = detectSeparator(r.sample)
+		if err != nil {
 			return err
 		}
 	}
 	if r.options.HeaderLine != NoHeader {
-		if r.header, err = r.chooseHeader(); err != nil {
+		r.header, err = r.chooseHeader()
+		if err != nil {
 			return err
 		}
 		r.sample = slices.DeleteFunc(r.sample, func(rec record) bool { return rec.line <= r.header.line })
@@ -46,7 +49,8 @@ func (r *Reader) readSample() (declared rune, err error) {
 		if err != nil {
 			return 0, err
 		}
-		if declared = declaredSeparator(first); declared == 0 && r.options.HeaderLine <= 1 {
+		declared = declaredSeparator(first)
+		if declared == 0 && r.options.HeaderLine <= 1 {
 			r.sample = append(r.sample, first)
 		}
 	}

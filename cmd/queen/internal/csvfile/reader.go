@@ -93,7 +93,8 @@ func (r *Reader) nextObject() ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		if r.line = data.line; data.filled() == 0 {
+		r.line = data.line
+		if data.filled() == 0 {
 			continue
 		}
 		if err := r.checkRow(data); err != nil {
@@ -158,7 +159,8 @@ func (r *Reader) encode(data row) (object []byte, err error) {
 		if i < len(data.cells) {
 			cell = data.cells[i]
 		}
-		if object, err = r.quoter.Append(append(object, member...), cell); err != nil {
+		object, err = r.quoter.Append(append(object, member...), cell)
+		if err != nil {
 			return nil, &lineError{err, data.line}
 		}
 	}

@@ -59,7 +59,8 @@ func newRecordReader(in io.Reader, enc encoding.Encoding) *recordReader {
 		buffered := bufio.NewReader(in)
 		start, _ := buffered.Peek(3) // the next read reports the error
 		in = buffered
-		if r.decoded = !hasByteOrderMark(start); r.decoded {
+		r.decoded = !hasByteOrderMark(start)
+		if r.decoded {
 			in = enc.NewDecoder().Reader(in)
 		}
 	}
@@ -73,7 +74,8 @@ func hasByteOrderMark(start []byte) bool {
 
 // readByte counts LF, CR and CRLF as one line each. It leaves its error in r.err.
 func (r *recordReader) readByte() (c byte) {
-	if c, r.err = r.in.ReadByte(); r.err != nil {
+	c, r.err = r.in.ReadByte()
+	if r.err != nil {
 		return 0
 	}
 	if c == '\r' || c == '\n' && !r.afterCR {
@@ -115,7 +117,8 @@ func (r *recordReader) next() (record, error) {
 	if !errors.Is(r.err, io.EOF) {
 		return rec, &lineError{r.err, r.line}
 	}
-	if rec.text = bytes.TrimSuffix(rec.text, []byte("\x1a")); len(rec.text) == 0 { // the DOS end-of-file mark
+	rec.text = bytes.TrimSuffix(rec.text, []byte("\x1a"))
+	if len(rec.text) == 0 { // the DOS end-of-file mark
 		return rec, io.EOF
 	}
 	return rec, r.checkText(rec)
@@ -151,7 +154,8 @@ func (rec record) lineOf(at int) int {
 func (rec record) width(separator rune) int {
 	n, quoted := 1, false
 	for _, c := range string(rec.text) {
-		if quoted = quoted != (c == '"'); c == separator && !quoted {
+		quoted = quoted != (c == '"')
+		if c == separator && !quoted {
 			n++
 		}
 	}

@@ -68,7 +68,8 @@ func fit(sample []record, separator rune) (score, line int) {
 	scores, lines, previous := map[int]int{}, map[int]int{}, 0
 	for _, rec := range sample {
 		width := rec.width(separator)
-		if scores[width]++; width == previous {
+		scores[width]++
+		if width == previous {
 			scores[width]++
 		}
 		lines[width], previous = cmp.Or(lines[width], rec.line), width

@@ -41,7 +41,8 @@ func Attach(ctx context.Context, f Flags, version string, log *slog.Logger, use 
 	if err != nil {
 		return err
 	}
-	if cfg.URL, err = localpg.URLOf(dir); err == nil {
+	cfg.URL, err = localpg.URLOf(dir)
+	if err == nil {
 		return use(cfg)
 	}
 	if !errors.Is(err, localpg.ErrNotRunning) {

@@ -79,7 +79,8 @@ func open(ctx context.Context, f Flags, version string, log *slog.Logger) (*Serv
 		return nil, err
 	}
 	db.dir = dir
-	if db.Embedded, err = localpg.Start(ctx, localpg.Config{DataDir: dir, BinDir: string(f.PostgresBin), Log: log, GuardDisk: true}); err != nil {
+	db.Embedded, err = localpg.Start(ctx, localpg.Config{DataDir: dir, BinDir: string(f.PostgresBin), Log: log, GuardDisk: true})
+	if err != nil {
 		return nil, datadir.Explain(dir, err)
 	}
 	db.config.URL = db.Embedded.URL()

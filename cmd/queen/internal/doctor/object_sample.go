@@ -27,7 +27,8 @@ func sampleObjects(ctx context.Context, from objects.Store) error {
 		if err != nil && !errors.Is(err, objects.ErrNotFound) && !errors.Is(err, objects.ErrTruncated) { // just deleted or created
 			return fmt.Errorf("objects cannot be read: %w", err)
 		}
-		if sampled++; sampled == sampledObjectsMax {
+		sampled++
+		if sampled == sampledObjectsMax {
 			break
 		}
 	}

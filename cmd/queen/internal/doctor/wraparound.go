@@ -32,7 +32,8 @@ func judgeIDAges(db *store.Diagnosis, r *report) {
 	} {
 		status := statusFail
 		if c.age <= idAgeFail {
-			if status = statusWarn; c.age <= max(idAgeWarn, c.AutovacuumAge+freezeAllowance) {
+			status = statusWarn
+			if c.age <= max(idAgeWarn, c.AutovacuumAge+freezeAllowance) {
 				continue
 			}
 		}

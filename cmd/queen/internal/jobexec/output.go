@@ -166,10 +166,12 @@ type lineWriter struct {
 
 func (w *lineWriter) Write(b []byte) (int, error) {
 	end := bytes.LastIndexByte(b, '\n') + 1
-	if w.partial = append(w.partial, b[:end]...); end > 0 {
+	w.partial = append(w.partial, b[:end]...)
+	if end > 0 {
 		w.flush()
 	}
-	if w.partial = append(w.partial, b[end:]...); len(w.partial) >= lineBytesMax {
+	w.partial = append(w.partial, b[end:]...)
+	if len(w.partial) >= lineBytesMax {
 		w.flush()
 	}
 	return len(b), nil
@@ -206,7 +208,8 @@ type limitedBuffer struct {
 }
 
 func (l *limitedBuffer) Write(b []byte) (int, error) {
-	if l.exceeded = l.exceeded || len(l.bytes)+len(b) > resultBytesMax; !l.exceeded {
+	l.exceeded = l.exceeded || len(l.bytes)+len(b) > resultBytesMax
+	if !l.exceeded {
 		l.bytes = append(l.bytes, b...)
 	}
 	return len(b), nil

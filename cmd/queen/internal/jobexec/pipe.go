@@ -41,7 +41,8 @@ func (p *pipe) drain(to io.Writer) (ended bool) {
 	_ = raw.Control(func(fd uintptr) { // fails only for a closed file
 		for size < len(rest) {
 			n, err := syscall.Read(int(fd), rest[size:]) // os.Pipe has made it non-blocking
-			if ended = n == 0; ended || err != nil {
+			ended = n == 0
+			if ended || err != nil {
 				return
 			}
 			size += n

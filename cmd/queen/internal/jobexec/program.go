@@ -173,7 +173,8 @@ func (p *Program) run(cmd *exec.Cmd) error {
 	}
 	group := cmd.Process.Pid
 	p.mu.Lock()
-	if p.groups[group] = true; p.killed {
+	p.groups[group] = true
+	if p.killed {
 		killGroup(group)
 	}
 	p.mu.Unlock()
@@ -222,7 +223,8 @@ func (p *Program) pushResult(ctx context.Context, job *client.Job, result *limit
 	if len(result.bytes) > 0 {
 		m := client.Message{Queue: p.cfg.ResultQueue, Key: job.Key, TraceID: job.TraceID, Payload: result.bytes}
 		if job.Partition != "Default" { // a Kafka topic has no such partition, and chooses one
-			if m.Partition = job.Partition; p.cfg.ResultPartition != nil {
+			m.Partition = job.Partition
+			if p.cfg.ResultPartition != nil {
 				m.Partition = p.cfg.ResultPartition(ctx, job.Partition)
 			}
 		}

@@ -51,7 +51,8 @@ func (r *relay) to(out *output) *lineWriter {
 		})
 		defer stopWarning()
 		err := out.write(r.writes, lines)
-		if failed = err != nil; failed {
+		failed = err != nil
+		if failed {
 			r.lose(err)
 		}
 	}}

@@ -43,7 +43,8 @@ func configure(text []byte) (cfg kafkaread.Config, err error) {
 	}
 	useTLS, useSASL := strings.HasSuffix(protocol, "SSL"), strings.HasPrefix(protocol, "SASL")
 	cfg.ClientID = p.get("client.id")
-	if cfg.Seeds, err = p.seeds(protocol); err == nil && useTLS {
+	cfg.Seeds, err = p.seeds(protocol)
+	if err == nil && useTLS {
 		cfg.TLS, err = p.tlsConfig()
 	}
 	if err == nil && useSASL {

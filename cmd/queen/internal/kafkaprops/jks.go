@@ -116,7 +116,8 @@ type jksReader struct {
 }
 
 func (r *jksReader) take(n int) (b []byte) {
-	if r.failed = r.failed || n < 0 || n > len(r.rest); !r.failed {
+	r.failed = r.failed || n < 0 || n > len(r.rest)
+	if !r.failed {
 		b, r.rest = r.rest[:n], r.rest[n:]
 	}
 	return b

@@ -102,7 +102,8 @@ func readProperties(data []byte) (*properties, error) {
 		e := entry{key: keySeparators.Replace(strings.ToLower(parts[1])), value: parts[2], line: number}
 		if escapes {
 			var ok bool
-			if e.value, ok = unescape(e.value); !ok && securityKey.MatchString(e.key) {
+			e.value, ok = unescape(e.value)
+			if !ok && securityKey.MatchString(e.key) {
 				return nil, fmt.Errorf(`line %d has \u without four hexadecimal digits; write a backslash as \\`, number)
 			}
 		}

@@ -18,7 +18,8 @@ func (p *properties) tlsConfig() (cfg *tls.Config, err error) {
 			return nil, p.errorf(key, "must be JKS, PKCS12 or PEM; convert the file with keytool -importkeystore -deststoretype PKCS12")
 		}
 	}
-	if cfg.RootCAs, err = p.authorities(); err != nil {
+	cfg.RootCAs, err = p.authorities()
+	if err != nil {
 		return nil, err
 	}
 	pair, err := p.keyPair()
@@ -42,7 +43,8 @@ func (p *properties) limitVersions(cfg *tls.Config) error {
 		cfg.MaxVersion = tls.VersionTLS12
 	}
 	if !slices.Contains(enabled, "TLSV1.2") {
-		if cfg.MinVersion = tls.VersionTLS13; cfg.MaxVersion != 0 {
+		cfg.MinVersion = tls.VersionTLS13
+		if cfg.MaxVersion != 0 {
 			return p.errorf("ssl.enabled.protocols", "must include TLSv1.2 or TLSv1.3, and fit ssl.protocol")
 		}
 	}

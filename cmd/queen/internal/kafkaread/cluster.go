@@ -92,7 +92,8 @@ func (c *Cluster) greet(ctx context.Context, cfg Config) error {
 	}
 	c.ID = orZero(resp.ClusterID)
 	for _, b := range resp.Brokers {
-		if _, err = c.client.Broker(int(b.NodeID)).Request(ctx, req); err == nil {
+		_, err = c.client.Broker(int(b.NodeID)).Request(ctx, req)
+		if err == nil {
 			return nil
 		}
 		fix := "use a listener whose advertised addresses this machine can reach"

@@ -47,7 +47,8 @@ func (c *Cluster) Groups(ctx context.Context) (list GroupList, err error) {
 	if err != nil {
 		return list, err
 	}
-	if list.Groups, err = c.listGroups(ctx); err != nil {
+	list.Groups, err = c.listGroups(ctx)
+	if err != nil {
 		return list, err
 	}
 	after, err := c.offsetsTopic(ctx)

@@ -90,7 +90,8 @@ var decompressor = kgo.DefaultDecompressor()
 // transactions, so each checks the other.
 func (f *Fetched) Records(end int64) (records []*kgo.Record, next int64, err error) {
 	raw := f.raw
-	if raw.RecordBatches, err = upgrade(batchesBelow(raw.RecordBatches, end), f.offset); err != nil {
+	raw.RecordBatches, err = upgrade(batchesBelow(raw.RecordBatches, end), f.offset)
+	if err != nil {
 		return nil, f.offset, err
 	}
 	got, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: f.offset, IsolationLevel: kgo.ReadCommitted()}, &raw, decompressor, nil)

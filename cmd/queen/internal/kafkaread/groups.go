@@ -56,7 +56,8 @@ func (c *Cluster) DeniesGroup(ctx context.Context, name string) (denied bool, er
 	req.Groups = []string{name}
 	for _, broker := range c.client.DiscoveredBrokers() {
 		var resp *kmsg.DescribeGroupsResponse
-		if resp, err = req.RequestWith(ctx, broker); err == nil {
+		resp, err = req.RequestWith(ctx, broker)
+		if err == nil {
 			return len(resp.Groups) == 1 && resp.Groups[0].ErrorCode == kerr.GroupAuthorizationFailed.Code, nil
 		}
 	}
@@ -80,7 +81,8 @@ type Commits struct {
 }
 
 func (c *Commits) add(commit Commit, err error) {
-	if c.Err = cmp.Or(c.Err, err); err == nil && commit.Offset >= 0 {
+	c.Err = cmp.Or(c.Err, err)
+	if err == nil && commit.Offset >= 0 {
 		c.List = append(c.List, commit)
 	}
 }

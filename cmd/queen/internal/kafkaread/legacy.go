@@ -93,7 +93,8 @@ func (w *batchWriter) add(r *kgo.Record, attributes int16, timestamp int64) {
 
 func (w *batchWriter) flush() {
 	b := w.open
-	if w.open = (kmsg.RecordBatch{}); b.NumRecords == 0 {
+	w.open = (kmsg.RecordBatch{})
+	if b.NumRecords == 0 {
 		return
 	}
 	codecs := []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression()}

@@ -129,7 +129,8 @@ func askLeaders(partitions []Partition, ask func(leader int, indexes []int, foun
 			}
 			for _, i := range indexes {
 				var ok bool
-				if results[i], ok = found[partitions[i].key()]; !ok {
+				results[i], ok = found[partitions[i].key()]
+				if !ok {
 					results[i].Err = missing
 				}
 			}

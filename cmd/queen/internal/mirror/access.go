@@ -84,7 +84,8 @@ func quotaEntity(parts kadm.ClientQuotaEntity) (e api.QuotaEntity, err error) {
 		if part.Type != "user" && part.Type != "client-id" || part.Name != nil && *part.Name == "" {
 			return e, errors.New("Queen has quotas only for users and client ids that are not empty")
 		}
-		if *isDefault = part.Name == nil; part.Name != nil {
+		*isDefault = part.Name == nil
+		if part.Name != nil {
 			*name = *part.Name
 		}
 	}

@@ -27,7 +27,8 @@ func TestEveryFieldIsCompared(t *testing.T) {
 		"2 on the source, 1 on Q":                  func(r *kgo.Record) { r.Headers = r.Headers[:1] },
 	} {
 		changed := record()
-		if change(changed); !strings.Contains(difference(record(), changed), want) {
+		change(changed)
+		if !strings.Contains(difference(record(), changed), want) {
 			t.Errorf("got %q, want %q", difference(record(), changed), want)
 		}
 	}

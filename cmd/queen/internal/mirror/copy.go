@@ -186,7 +186,8 @@ func (m *Mirror) enqueue(now time.Time, tasks []*task, done chan struct{}) (impo
 		m.turn++
 		p.turn = m.turn
 		var needed bool
-		if t.item, needed = p.nextImport(t.batches); needed {
+		t.item, needed = p.nextImport(t.batches)
+		if needed {
 			t.after, p.lastImport = p.lastImport, done
 			imports = append(imports, t)
 		}
@@ -213,7 +214,8 @@ func (m *Mirror) store(ctx context.Context, tasks []*task, bytesMax int) error {
 	for len(tasks) > 0 {
 		n, size := 0, 0
 		for ; n < len(tasks); n++ {
-			if size += importItemBytes + len(tasks[n].item.Batches); n > 0 && size > bytesMax {
+			size += importItemBytes + len(tasks[n].item.Batches)
+			if n > 0 && size > bytesMax {
 				break
 			}
 		}

@@ -193,7 +193,8 @@ func (m *Mirror) copyGroup(ctx context.Context, g *group, listed kafkaread.Group
 		err = m.retry(ctx, func() error {
 			// Old offsets could replace newer ones from another mirror, such as that of promote.
 			if retried || time.Since(at.readAt) > offsetsAgeMax {
-				if at = m.positions(ctx, listed)[0]; at.Err != nil {
+				at = m.positions(ctx, listed)[0]
+				if at.Err != nil {
 					return nil //nolint:nilerr // an error of the source, which is handled below
 				}
 			}

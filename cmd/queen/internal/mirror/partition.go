@@ -190,7 +190,8 @@ func (p *partition) accept(now time.Time, b kafkaread.Batches) error {
 	if b.First < p.read.Offset && p.source.Start < p.read.Offset { // the copy ended between two batches
 		return rewritten(p.at, p.read.Offset, b.First)
 	}
-	if p.attend(now); !p.holdsRecords() { // so no earlier tombstone matters
+	p.attend(now)
+	if !p.holdsRecords() { // so no earlier tombstone matters
 		p.completeAt, p.interrupted = now, false
 	}
 	if b.Missing >= 0 && p.mayLackTombstones(now) {

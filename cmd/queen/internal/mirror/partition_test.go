@@ -102,10 +102,12 @@ func TestANewLeaderIsCheckedBeforeTheNextFetch(t *testing.T) {
 	t.Parallel()
 	p := adopted(rules{}, 50, api.MirrorTopicState{})
 	wantError(t, "survey", p.survey(t0, p.read, extent(0, 80), nil), "")
-	if p.follow(p.at); !p.hasWork(t0) {
+	p.follow(p.at)
+	if !p.hasWork(t0) {
 		t.Error("it does not fetch from the same leader")
 	}
-	if p.follow(kafkaread.Partition{LeaderEpoch: 6}); p.hasWork(t0) || !p.needsEpoch() {
+	p.follow(kafkaread.Partition{LeaderEpoch: 6})
+	if p.hasWork(t0) || !p.needsEpoch() {
 		t.Error("it trusts the new leader's log")
 	}
 	// That log lacks only offsets that were not copied.
@@ -140,7 +142,8 @@ func TestTombstonesAreInDoubtOnlyAfterAPause(t *testing.T) {
 		for i := 0; i < 10 && err == nil; i++ {
 			b := fetched(p, p.read.Offset+10, p.read.Offset+10)
 			b.Missing = p.read.Offset
-			if err = p.accept(t0.Add(time.Duration(i)*c.interval), b); err == nil {
+			err = p.accept(t0.Add(time.Duration(i)*c.interval), b)
+			if err == nil {
 				p.nextImport(b)
 			}
 		}
@@ -177,7 +180,8 @@ func TestTimeLeftAllowsForProducers(t *testing.T) {
 	for i, lag := range []int64{0, 1000, 900, 800, 1200} {
 		totals := Totals{Lag: lag}
 		s.add(t0.Add(time.Duration(i)*time.Second), &totals)
-		if got = append(got, "?"); totals.SecondsLeft != nil {
+		got = append(got, "?")
+		if totals.SecondsLeft != nil {
 			got[i] = fmt.Sprint(*totals.SecondsLeft)
 		}
 	}

@@ -60,9 +60,11 @@ func (m *Mirror) Promote(ctx context.Context, quiet time.Duration, force bool) (
 		if !t.copying() {
 			continue
 		}
-		if refusals[i] = t.unsettled(before, held[t.name], groupErr); force || refusals[i] == nil {
+		refusals[i] = t.unsettled(before, held[t.name], groupErr)
+		if force || refusals[i] == nil {
 			requests.Go(func() error {
-				if refusals[i] = m.promote(ctx, t, force); fatal(refusals[i]) || ctx.Err() != nil {
+				refusals[i] = m.promote(ctx, t, force)
+				if fatal(refusals[i]) || ctx.Err() != nil {
 					return refusals[i]
 				}
 				return nil

@@ -162,7 +162,8 @@ func (t *tail) run(ctx context.Context, source *kafkaLog, queen copiedLog) (conf
 
 // list reads the extents of both sides, and an anchor.
 func (t *tail) list(ctx context.Context, source *kafkaLog, queen copiedLog) (err error) {
-	if t.source, err = source.extent(ctx); err != nil {
+	t.source, err = source.extent(ctx)
+	if err != nil {
 		return err
 	}
 	now, err := queen.extent(ctx)

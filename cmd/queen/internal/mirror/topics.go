@@ -101,7 +101,8 @@ func (m *Mirror) selected(ctx context.Context, expected []string) ([]kafkaread.T
 		listed[t.Name] = true
 	}
 	missing := slices.DeleteFunc(append(m.cfg.Topics.names(), expected...), func(name string) bool { return listed[name] })
-	if slices.Sort(missing); len(missing) > 0 {
+	slices.Sort(missing)
+	if len(missing) > 0 {
 		more, err := m.cfg.Source.Topics(ctx, slices.Compact(missing)...)
 		if err != nil {
 			return nil, fmt.Errorf("list the source's topics: %w", err)

@@ -66,7 +66,8 @@ func (m *Mirror) Verify(ctx context.Context, target *kafkaread.Cluster, compared
 	if err != nil {
 		return Verification{}, err
 	}
-	if m.warnOfUnmatched(namesOf(topics)); len(topics) == 0 {
+	m.warnOfUnmatched(namesOf(topics))
+	if len(topics) == 0 {
 		return Verification{}, errNoTopics
 	}
 	var v Verification
@@ -132,7 +133,8 @@ func (m *Mirror) pairs(ctx context.Context, target *kafkaread.Cluster, meta kafk
 		return nil, err
 	}
 	settings, err := m.topicSettings(ctx, []string{meta.Name})
-	if err = cmp.Or(err, settings[meta.Name].Err); err != nil {
+	err = cmp.Or(err, settings[meta.Name].Err)
+	if err != nil {
 		return nil, fmt.Errorf("read the configs on the source: %w", err)
 	}
 	here, err := target.Topics(ctx, meta.Name)
@@ -190,7 +192,8 @@ func (p *pair) verify(ctx context.Context) (*Difference, error) {
 		}
 		start := max(source.Start, queen.Start)
 		p.uncopied, p.expired = max(0, source.End-max(end, source.Start)), max(0, min(start, end)-min(source.Start, queen.Start))
-		if from = max(from, start); from >= end {
+		from = max(from, start)
+		if from >= end {
 			return nil, nil
 		}
 		c := newComparison(p.rules, time.Now())

@@ -79,7 +79,8 @@ func (m *Mirror) confirmMissed(ctx context.Context) error {
 				case i >= len(state.Logs) || state.Logs[i].End <= p.queued:
 					m.stop(t, p.missed)
 				default:
-					if p.moveTo(state.Logs[i]); state.CaughtUpAt != nil {
+					p.moveTo(state.Logs[i])
+					if state.CaughtUpAt != nil {
 						p.completeAt = later(p.completeAt, time.Now().Add(-state.Now.Sub(state.CaughtUpAt.Time)))
 					}
 				}
@@ -103,7 +104,8 @@ func (m *Mirror) warnOfLateWrites(ctx context.Context) error {
 			return nil //nolint:nilerr // the next survey tries again
 		}
 		m.update(func() {
-			if t.lateWrites = t.lag() > 0; t.lateWrites {
+			t.lateWrites = t.lag() > 0
+			if t.lateWrites {
 				m.notices.once("the source has %d offsets of %s that were written after its promotion, and are not copied; move the producers that still write there", t.lag(), t.name)
 			}
 		})

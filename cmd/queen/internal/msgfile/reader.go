@@ -68,7 +68,8 @@ func (r *Reader) nextLine() (line []byte, err error) {
 	for more := true; more; more = errors.Is(err, bufio.ErrBufferFull) {
 		var part []byte
 		part, err = r.in.ReadSlice('\n')
-		if line = append(line, part...); len(line) > MessageBytesMax {
+		line = append(line, part...)
+		if len(line) > MessageBytesMax {
 			return nil, ErrTooLong
 		}
 	}
@@ -76,7 +77,8 @@ func (r *Reader) nextLine() (line []byte, err error) {
 		return nil, err
 	}
 	r.line++
-	if line = bytes.TrimSuffix(line, []byte("\n")); r.format == Lines {
+	line = bytes.TrimSuffix(line, []byte("\n"))
+	if r.format == Lines {
 		line = bytes.TrimSuffix(line, []byte("\r"))
 	}
 	return line, nil

@@ -52,7 +52,8 @@ func (t *target) with(env *command.Env, use func(session) error) error {
 			return err
 		}
 		defer db.Close()
-		if _, err = db.CheckObjectStore(env.Ctx, configured); err != nil && !errors.Is(err, store.ErrStoreNotOwned) {
+		_, err = db.CheckObjectStore(env.Ctx, configured)
+		if err != nil && !errors.Is(err, store.ErrStoreNotOwned) {
 			return err
 		}
 		return use(session{db, configured, err == nil})

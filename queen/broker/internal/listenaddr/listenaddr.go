@@ -54,14 +54,16 @@ func Parse(p Protocol, list string, insecure bool) ([]Listener, error) {
 	var listeners []Listener
 	counts := map[string]int{}
 	for entry := range strings.SplitSeq(list, ",") {
-		if entry = strings.TrimSpace(entry); entry == "" {
+		entry = strings.TrimSpace(entry)
+		if entry == "" {
 			continue
 		}
 		l, err := p.parseEntry(entry, insecure)
 		if err != nil {
 			return nil, fmt.Errorf("%q %w", entry, err)
 		}
-		if counts[l.Name]++; counts[l.Name] > 1 {
+		counts[l.Name]++
+		if counts[l.Name] > 1 {
 			l.Name += strconv.Itoa(counts[l.Name])
 		}
 		listeners = append(listeners, l)
@@ -79,7 +81,8 @@ func (p Protocol) parseEntry(entry string, insecure bool) (Listener, error) {
 	l := Listener{Address: address, Advertised: advertised, Loopback: Loopback(host)}
 	mayBeOpen := l.Loopback || insecure
 	if scheme == "" {
-		if scheme = p.Secure; mayBeOpen {
+		scheme = p.Secure
+		if mayBeOpen {
 			scheme = "plaintext"
 		}
 	}
@@ -106,7 +109,8 @@ func (p Protocol) cutScheme(text string) (scheme, address string) {
 	if !found {
 		return "", text
 	}
-	if scheme = strings.ToLower(scheme); p == Kafka && scheme == "kafka" {
+	scheme = strings.ToLower(scheme)
+	if p == Kafka && scheme == "kafka" {
 		scheme = ""
 	}
 	return scheme, strings.TrimSuffix(address, "/")

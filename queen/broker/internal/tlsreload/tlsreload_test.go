@@ -114,7 +114,8 @@ func TestOnlyRemovalOrExpiryWithdrawsACA(t *testing.T) {
 		{"expired", reissue(ca, -time.Minute), false},
 	} {
 		err := os.WriteFile(ca.CertFile, []byte(step.content), 0o600)
-		if r.Reload(); err != nil || r.TrustsCA(ca.TLS.Leaf) != step.trusted {
+		r.Reload()
+		if err != nil || r.TrustsCA(ca.TLS.Leaf) != step.trusted {
 			t.Errorf("%s: want trusted=%t (%v)", step.name, step.trusted, err)
 		}
 	}

@@ -128,7 +128,8 @@ func (g *Guard) poll(ctx context.Context) (time.Duration, error) {
 	request(g.checkpoints, s.checkpointDue())
 	request(g.reclaims, g.policy.full || s.headroom() <= creditMin)
 	written := s.position - g.position
-	if g.position = s.position; written > credit/64 {
+	g.position = s.position
+	if written > credit/64 {
 		return pollBusy, err
 	}
 	return pollIdle, err

@@ -80,7 +80,8 @@ func TestWritesResumeInTheSpaceOfDeletedRows(t *testing.T) {
 			case store.IsDiskReserve(err) && rows >= n:
 				return
 			default:
-				if <-time.After(20 * time.Millisecond); ctx.Err() != nil {
+				<-time.After(20 * time.Millisecond)
+				if ctx.Err() != nil {
 					must(errors.Join(err, ctx.Err()))
 				}
 			}
