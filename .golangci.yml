@@ -1,6 +1,6 @@
 version: "2"
 run:
-  build-tags: [browser, cluster, cost, deploy, helm, hour, install, java, kgo, long, mutant, outboxbench, registry, s3, sdk, size, soak, upgrade]
+  build-tags: [browser, cluster, cost, deploy, helm, hour, install, java, kgo, long, outboxbench, registry, s3, sdk, size, soak, upgrade]
 linters:
   default: none
   enable:
@@ -69,10 +69,10 @@ linters:
     rules:
       - linters: [forbidigo]
         text: only cmd prints
-        path: ^cmd/|_test\.go$|^compat/(kafkanode|clients|pgmajors|internal/cluster)/run/
+        path: ^cmd/|_test\.go$|^compat/(kafkanode|clients|pgmajors|internal/cluster)/run/|^compat/mutants/
       - linters: [forbidigo]
         text: take the caller's context
-        path: ^cmd/|_test\.go$|^store/storetest/|/internal/(\w+test|harness)/|^compat/(kafkanode|clients|pgmajors|internal/cluster)/run/|^compat/report/main\.go$
+        path: ^cmd/|_test\.go$|^store/storetest/|/internal/(\w+test|harness)/|^compat/(kafkanode|clients|pgmajors|internal/cluster)/run/|^compat/(report|mutants)/main\.go$
       - linters: [forbidigo]
         text: a test waits
         path-except: _test\.go$

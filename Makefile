@@ -162,7 +162,6 @@ builds: ## Compile for macOS, the tests without build tags and the nested module
 	@set -e; for mod in $$(git ls-files --cached --others --exclude-standard '*/go.mod'); do \
 		echo "$(GO) vet -C $${mod%/*} ./..."; $(GO) vet -C $${mod%/*} ./...; done
 	$(GO) test -C compat/report -vet=off .
-	$(GO) test -vet=off -tags mutant -run '^TestMutantsFit$$' ./compat/chaos
 
 .PHONY: lint
 lint: $(GOBIN)/golangci-lint ## Run golangci-lint, which includes go vet, with all build tags
@@ -325,7 +324,7 @@ deploy-test: ## Check that no group rebalances while brokers restart and one is 
 .PHONY: mutants
 mutants: ## Inject known bugs one at a time and check that a test catches each
 	@.ci/need postgresql pgbouncer
-	$(GO) test -count=1 -v -timeout 12h -tags mutant -run '^TestMutantsAreCaught$$' ./compat/chaos
+	$(GO) run ./compat/mutants $(ARGS)
 
 ##@ Performance
 

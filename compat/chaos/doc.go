@@ -5,7 +5,7 @@
 // proxy on every connection. All workloads run at once, while a fault injector (the nemesis)
 // disrupts processes, connections and storage. Between phases of faults, every workload must
 // resume, and a failing partition must delay no other. At the end, each workload compares its
-// clients' history with the log. `make mutants` tests the harness with deliberately broken brokers.
+// clients' history with the log. Command compat/mutants tests the harness with deliberately broken brokers.
 //
 //	chaos_test.go      the course of a run, and the list of workloads
 //	scenario_test.go   what the workloads share

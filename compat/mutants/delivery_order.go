@@ -1,6 +1,4 @@
-//go:build mutant
-
-package chaos
+package main
 
 // Each of these bugs lost or repeated messages without any fault. The model test must find them.
 func init() {

@@ -1,6 +1,4 @@
-//go:build mutant
-
-package chaos
+package main
 
 import "path"
 

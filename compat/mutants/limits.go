@@ -1,6 +1,4 @@
-//go:build mutant
-
-package chaos
+package main
 
 func init() {
 	add := func(name, pkg, test, file, old, replacement string) {
@@ -13,5 +11,5 @@ func init() {
 	add("Kafka elements are not counted", "./kafkawire", "TestARequestWithTooManyElementsClosesTheConnection", "kafkawire/request_elements.go", "n += field.Len()", "n++")
 	add("HTTP lists are unlimited", "./queen/httpapi", "TestListsWithoutTheirOwnLimitHaveOne", "queen/httpapi/exchange.go", "r.limits = &x.lists", "")
 	add("HTTP responses are not charged", "./queen/httpapi", "TestQuotasApplyOnlyIfConfigured", "queen/httpapi/throttle.go", "x.meter.Charge(len(a.body))", "")
-	add("a read without a waiter slot fails", "./queen/internal/reader", "TestAReadWithoutAWaiterSlotStillGetsRecords", "queen/internal/reader/wait.go", "loading && rd.Stopping()", "true")
+	add("a read without a waiter slot fails", "./queen/internal/blackbox/storage", "TestAReadWithoutAWaiterSlotStillGetsRecords", "queen/internal/reader/wait.go", "loading && rd.Stopping()", "true")
 }

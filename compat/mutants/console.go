@@ -1,6 +1,4 @@
-//go:build mutant
-
-package chaos
+package main
 
 func init() {
 	const pkg, dir = "./queen/console", "queen/console/"
@@ -20,7 +18,7 @@ func init() {
 		{name: "console: paging back skips a message", pkg: pkg, test: "TestBrowsingShowsEachMessageOnce", changes: []change{
 			{"queen/admin/scan.go", "p.ready[0].Offset + 1", "p.ready[0].Offset"},
 		}},
-		{name: "finding an id overstates dedupMaxIds", pkg: "./queen/internal/reader", test: "TestFindIDAgreesWithTheNextPush", changes: []change{
+		{name: "finding an id overstates dedupMaxIds", pkg: "./queen/internal/blackbox/storage", test: "TestFindIDAgreesWithTheNextPush", changes: []change{
 			{"store/query/log/id_find.sql", "< q.dedup_max_ids", "<= q.dedup_max_ids"},
 		}},
 	}...)

@@ -1,12 +1,10 @@
-//go:build mutant
-
-package chaos
+package main
 
 func init() {
 	const (
 		schema  = "store/schema/0022_timers.sql"
 		limits  = "store/schema/0026_push_limits.sql"
-		service = "./queen/internal/timer"
+		service = "./queen/internal/blackbox/write"
 	)
 	add := func(name, pkg, test, file, from, to string) {
 		mutants = append(mutants, mutant{name: "timers: " + name, pkg: pkg, test: test, changes: []change{{file, from, to}}})

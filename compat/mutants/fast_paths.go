@@ -1,6 +1,4 @@
-//go:build mutant
-
-package chaos
+package main
 
 func init() {
 	add := func(name, pkg, test, file, old, replacement string) {
@@ -39,15 +37,15 @@ func init() {
 	sql("share_finish_1", unordered)("ignores the lease", " AND r.member = p_lease[i]::text", "")
 	sql("share_grant_fast_2", unordered)("ignores the lock limit", `w.last - s.next_offset < w."locksMax"`, "w.last >= 0")
 
-	add("one request fails the shared call", "./queen/internal/delivery", "TestOneWorkersFault", "queen/internal/dbcall/errors.go",
+	add("one request fails the shared call", "./queen/internal/blackbox/consume", "TestOneWorkersFault", "queen/internal/dbcall/errors.go",
 		"store.ErrUnavailable) {\n\t\treturn err", "store.ErrUnavailable) || true {\n\t\treturn err")
-	add("a pop waits with its acks", "./queen/internal/delivery", "TestAPopCommitsItsAcks", "queen/internal/delivery/pop.go", "if r.carried.pending() != nil {", "if false {")
-	add("acks are not retried", "./queen/internal/delivery", "TestAPopWithAcksSurvives", "queen/internal/delivery/fast_path.go", "claims, claimErr = nil, err", "claims, acks, claimErr = nil, nil, err")
+	add("a pop waits with its acks", "./queen/internal/blackbox/consume", "TestAPopCommitsItsAcks", "queen/internal/delivery/pop.go", "if r.carried.pending() != nil {", "if false {")
+	add("acks are not retried", "./queen/internal/blackbox/consume", "TestAPopWithAcksSurvives", "queen/internal/delivery/fast_path.go", "claims, claimErr = nil, err", "claims, acks, claimErr = nil, nil, err")
 	add("a pop's acks are not authorized", "./queen/httpapi", "TestAPopsAcksNeed", "queen/httpapi/guard_consume.go",
 		"true\n\tresults = callAllowed(acks, cursorOf,\n\t\tfunc(c groupPartition) error { return g.requireCursor(ctx, c) },",
 		"true\n\tresults = callAllowed(acks, cursorOf,\n\t\tfunc(c groupPartition) error { return nil },")
-	add("a skipped flush waits on its flusher", "./queen/internal/writer", "TestLockedPartitionsDoNot", "queen/internal/writer/fast_path.go", "!bundle[0].skipped", "true")
-	add("barriers are all queued at once", "./queen/internal/writer", "TestWaitingForABarrier", "queen/internal/writer/barrier.go",
+	add("a skipped flush waits on its flusher", "./queen/internal/blackbox/write", "TestLockedPartitionsDoNot", "queen/internal/writer/fast_path.go", "!bundle[0].skipped", "true")
+	add("barriers are all queued at once", "./queen/internal/blackbox/write", "TestWaitingForABarrier", "queen/internal/writer/barrier.go",
 		"i++ {\n\t\theld, err = w.takeBarriers(ctx, held, parts[i:i+1])", "i += len(parts) {\n\t\theld, err = w.takeBarriers(ctx, held, parts)")
 	add("waiting pops may hold the whole budget", "./queen/httpapi", "TestWaitingPopsLeave", "queen/httpapi/pop.go", "waitingShare = 4", "waitingShare = 1")
 	add("requests wait for a hung call", "./queen/internal/groupcommit", "TestAHungCall", "queen/internal/groupcommit/queue.go", "time.NewTimer(WaitMax)", "time.NewTimer(time.Hour)")

@@ -1,6 +1,4 @@
-//go:build mutant
-
-package chaos
+package main
 
 func init() {
 	mutants = append(mutants,

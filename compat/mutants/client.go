@@ -1,6 +1,4 @@
-//go:build mutant
-
-package chaos
+package main
 
 func init() {
 	add := func(name, test, file, old, replacement string) {

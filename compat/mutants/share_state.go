@@ -1,6 +1,4 @@
-//go:build mutant
-
-package chaos
+package main
 
 func init() {
 	sql := func(function, from, to string) change {
@@ -18,7 +16,7 @@ func init() {
 	model("closing a session releases the member",
 		sql("share_unlock_2", "r.session = p_session", "r.member IN (SELECT x.member FROM share_ranges x WHERE x.session = p_session)"))
 
-	const engine = "./queen/internal/share"
+	const engine = "./queen/internal/blackbox/consume"
 	add("an aborted record is delivered", engine, "TestShareGroup$/read_committed",
 		change{"queen/internal/reader/segments.go", "s.result.Aborted", "nil"})
 	add("an aborted record becomes a dead letter", engine, "TestShareGroup$/uncommitted_rejects", sql("share_letters_1", "r.aborted OR ", ""))

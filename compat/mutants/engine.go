@@ -1,29 +1,10 @@
-//go:build mutant
-
-package chaos
-
-// change is one text replacement in a source file.
-type change struct{ file, old, new string }
+package main
 
 const (
 	appendSQL = "store/schema/functions/append_3.sql"
-	// underFaults is this package's chaos test. By default it does a short run with a fixed seed.
+	// underFaults is the fault test. By default it does a short run with a fixed seed.
 	underFaults = "TestAllFeaturesUnderFaults"
 )
-
-// mutant is a deliberate bug, with the test that must catch it.
-type mutant struct {
-	name    string
-	changes []change
-	pkg     string
-	test    string
-	// workload restricts a chaos run to one workload; empty runs all. The bug could stall the other
-	// workloads, which would end the run before its checks.
-	workload string
-	// says lists the violations that a chaos run may report. Any other failure is a
-	// fault of the test harness.
-	says []string
-}
 
 // mutants lists the bugs of the core engine. Each feature appends its own in an init function.
 var mutants = []mutant{
@@ -55,7 +36,7 @@ var mutants = []mutant{
 	{name: "a producer's epoch is not fenced", pkg: "./queen/internal/writer", test: "TestSequenceChecksAgreeWithAModel", changes: []change{
 		{appendSQL, "IF p_part_epoch[k] < v_state.epoch THEN", "IF false THEN"},
 	}},
-	{name: "the epoch of a coordinator is not checked", pkg: "./queen/internal/cluster", test: "TestSlotsAreSharedAndReturned", changes: []change{
+	{name: "the epoch of a coordinator is not checked", pkg: "./queen/internal/blackbox/storage", test: "TestSlotsAreSharedAndReturned", changes: []change{
 		{"store/schema/functions/cursors_commit_1.sql", "IF p_slot_epoch <> 0 THEN", "IF false THEN"},
 	}},
 	{name: "a slot is looked at without its lock", pkg: "./store", test: "TestATakeoverWaitsForCommitsUnderWay", changes: []change{
@@ -70,7 +51,7 @@ var mutants = []mutant{
 	{name: "a repeated call is another call", pkg: "./compat/chaos", test: "TestALateFirstAttemptStoresNothing", changes: []change{
 		{"queen/internal/writer/send.go", "now.Before(f.seg.deadline) && ctx.Err() == nil {\n", "now.Before(f.seg.deadline) && ctx.Err() == nil {\n\t\t\tw.prepare(ctx, f)\n"},
 	}},
-	{name: "the cache decides what is new", pkg: "./queen/internal/writer", test: "TestPushTheSameIDsThroughTwoBrokersStoresEachOnce", changes: []change{
+	{name: "the cache decides what is new", pkg: "./queen/internal/blackbox/write", test: "TestPushTheSameIDsThroughTwoBrokersStoresEachOnce", changes: []change{
 		{"queen/internal/writer/prepare.go", "f.call.Window, f.call.Verified = int32(window), hint.Verified", "f.call.Window, f.call.Verified = int32(window), 1<<40"},
 	}},
 	{name: "the cache does not see a gap", pkg: "./dedup", test: ".", changes: []change{
@@ -82,13 +63,13 @@ var mutants = []mutant{
 	{name: "an id stored while the sieve was made is not in it", pkg: "./dedup", test: "TestMergedMemoryMissesNothing", changes: []change{
 		{"dedup/sieve.go", "s.addAll(m.blocks[i].keys)", "_ = m.blocks[i].keys"},
 	}},
-	{name: "a follower in a request answers queued", pkg: "./queen/internal/writer", test: "TestPushRepeatedInOneRequestFollowsItsLeader", changes: []change{
+	{name: "a follower in a request answers queued", pkg: "./queen/internal/blackbox/write", test: "TestPushRepeatedInOneRequestFollowsItsLeader", changes: []change{
 		{"queen/internal/writer/push.go", "out[f.at].Status = model.Duplicate", "out[f.at].Status = model.Queued"},
 	}},
-	{name: "a follower in a flush answers queued", pkg: "./queen/internal/writer", test: "TestPushTheSameIDInOneFlushFollowsItsLeader", changes: []change{
+	{name: "a follower in a flush answers queued", pkg: "./queen/internal/blackbox/write", test: "TestPushTheSameIDInOneFlushFollowsItsLeader", changes: []change{
 		{"queen/internal/writer/fold.go", "status = model.Duplicate", "status = model.Queued"},
 	}},
-	{name: "what is packed is counted as it lies in the row", pkg: "./queen/internal/writer", test: "TestCompressedLogRoundTrips", changes: []change{
+	{name: "what is packed is counted as it lies in the row", pkg: "./queen/internal/blackbox/write", test: "TestCompressedLogRoundTrips", changes: []change{
 		{"queen/internal/writer/flush.go", "part.Bytes += int32(f.encoder.Next())\n\t\t}", "part.Bytes += int32(f.encoder.Next())\n\t\t}\n\t\tpart.Size = part.Bytes"},
 	}},
 	{name: "a decompressed batch is not checked against its CRC", pkg: "./queen/internal/segment", test: "TestLoadRejectsCorruptCompressedBatches", changes: []change{

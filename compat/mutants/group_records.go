@@ -1,6 +1,4 @@
-//go:build mutant
-
-package chaos
+package main
 
 func init() {
 	const save, write = "kafkawire/internal/coordinator/save.go", "store/schema/functions/group_records_write_1.sql"

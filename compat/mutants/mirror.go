@@ -1,13 +1,11 @@
-//go:build mutant
-
-package chaos
+package main
 
 func init() {
 	const (
 		functions = "store/schema/functions/"
 		imports   = functions + "mirror_import_1.sql"
 		offsets   = functions + "mirror_offsets_2.sql"
-		service   = "./queen/internal/mirror"
+		service   = "./queen/internal/blackbox/write"
 	)
 	add := func(name, test, file, from, to string) {
 		mutants = append(mutants, mutant{name: "mirror: " + name, pkg: service, test: test, changes: []change{{file, from, to}}})

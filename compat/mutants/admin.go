@@ -1,9 +1,7 @@
-//go:build mutant
-
-package chaos
+package main
 
 func init() {
-	const sql, offsets, admin = "store/schema/functions/", "./queen/internal/offsets", "./queen/admin"
+	const sql, offsets, admin = "store/schema/functions/", "./queen/internal/blackbox/consume", "./queen/admin"
 	add := func(name, pkg, test, file, old, replacement string) {
 		mutants = append(mutants, mutant{name: "admin: " + name, pkg: pkg, test: test, changes: []change{{file, old, replacement}}})
 	}
@@ -11,7 +9,7 @@ func init() {
 		add(name, "./compat/rules", "TestEveryEntryPoint/"+test, file, old, replacement)
 	}
 	add("a seek keeps the slot's epoch", offsets, "TestSeekAndForcedDeletionFence", sql+"group_fence_1.sql", "s.epoch + 1", "s.epoch")
-	add("a seek keeps pending offsets", "./queen/internal/kafkatxn", "TestDeletionAndSeekDrop", sql+"group_seek_2.sql", "= ANY (p_partition)", "< 0")
+	add("a seek keeps pending offsets", "./queen/internal/blackbox/write", "TestDeletionAndSeekDrop", sql+"group_seek_2.sql", "= ANY (p_partition)", "< 0")
 	add("a deletion ignores members", offsets, "TestDeletionIsRefused", sql+"group_delete_2.sql", "v_members > 0 AND", "false AND")
 	add("force keeps leases", offsets, "TestForcedDeletionEndsLeases", sql+"group_delete_2.sql", "IF p_force THEN", "IF false THEN")
 	add("an unordered pop takes a live name", offsets, "TestOtherKindsOfGroup", sql+"subscribe_4.sql", "p_id) > 0", "p_id) < 0")

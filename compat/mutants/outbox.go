@@ -1,13 +1,11 @@
-//go:build mutant
-
-package chaos
+package main
 
 func init() {
 	const (
 		schema  = "store/schema/0013_outbox.sql"
 		read    = "store/query/log/outbox_read.sql"
 		publish = "store/query/log/outbox_publish.sql"
-		service = "./queen/internal/outbox"
+		service = "./queen/internal/blackbox/write"
 	)
 	add := func(name, pkg, test, file, from, to string) {
 		mutants = append(mutants, mutant{name: "outbox: " + name, pkg: pkg, test: test, changes: []change{{file, from, to}}})
