@@ -70,7 +70,7 @@ var imports = map[string][]string{
 // may import only packages in later rows.
 var layers = map[string][][]string{
 	"queen": {
-		{"deliverymodel"},
+		{"deliverymodel", "blackbox/write", "blackbox/storage", "blackbox/consume"},
 		{"maintenance", "merge", "monitor", "deadletter"},
 		{"httptxn", "kafkatxn"},
 		{"timer", "kv", "outbox", "mirror"},
@@ -112,7 +112,7 @@ var layers = map[string][][]string{
 	},
 }
 
-// testImports lists what tests may import in addition.
+// testImports lists what tests may import in addition to that, and to compat/testkit.
 var testImports = map[string][]string{
 	"queen/broker":     {"queen/broker", "queen/access/accesstest", "queen/internal/enginetest", "store/storetest"},
 	"queen/console":    {"queen/*", "kafkawire", "store", "store/storetest"},
@@ -170,10 +170,33 @@ func TestImportsFollowTheLayers(t *testing.T) {
 			}
 		}
 		for _, imported := range slices.Concat(p.TestImports, p.XTestImports) {
-			if imported != p.ImportPath && !allowed(name, imported, slices.Concat(permitted, testImports[row])) {
+			if imported != p.ImportPath && !allowed(name, imported, slices.Concat(permitted, testImports[row], []string{"compat/testkit/*"})) {
 				t.Errorf("tests of %s import %s", name, imported)
 			}
 		}
+	}
+}
+
+// If a package has tests inside it, go test compiles a second copy of it. Every package between it and
+// its external tests is then compiled again too. For a service of the engine, that is most of the product.
+func TestTestsDoNotRecompileTheEngine(t *testing.T) {
+	t.Parallel()
+	out, err := exec.CommandContext(t.Context(), "go", "list", "-tags", "long", "-test", "-deps", "-f", "{{.ImportPath}}", module+"...").Output()
+	if err != nil {
+		t.Fatalf("go list: %v", err)
+	}
+	copies := 0
+	for line := range strings.Lines(string(out)) {
+		name, test, copied := strings.Cut(strings.TrimSuffix(line, ".test]\n"), " [")
+		if copied {
+			copies++
+		}
+		if copied && name != test && (name == module+"queen" || name == module+"store") {
+			t.Errorf("the tests of %s recompile %s: move those that import it to a package of their own, such as queen/internal/blackbox", test, name)
+		}
+	}
+	if copies == 0 {
+		t.Error("go list shows no package that is compiled for a test")
 	}
 }
 

@@ -18,7 +18,7 @@ var fileName = regexp.MustCompile(`[a-z0-9_]+\*?\.go`)
 var fileMapLine = regexp.MustCompile(`(?m)^\t` + fileName.String())
 
 // A file map tells the truth: it names every file of its package, and no other. Files
-// for one system (_linux, _other) may go without saying, and so may tests.
+// for one system (_linux, _other) may go without saying, and so may tests and their hooks.
 func TestFileMapsNameEveryFile(t *testing.T) {
 	t.Parallel()
 	docs, err := filepath.Glob("../*/doc.go")
@@ -65,7 +65,7 @@ func TestFileMapsNameEveryFile(t *testing.T) {
 				continue
 			}
 			files = append(files, file)
-			told := file == "doc.go" || strings.HasSuffix(file, "_test.go") ||
+			told := file == "doc.go" || file == "testhooks.go" || strings.HasSuffix(file, "_test.go") ||
 				strings.HasSuffix(file, "_linux.go") || strings.HasSuffix(file, "_other.go")
 			if isMap && !told && !names(file) {
 				t.Errorf("%s does not name %s", doc, file)

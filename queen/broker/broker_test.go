@@ -19,9 +19,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/goleak"
 
+	"queenmq/compat/testkit/logs"
 	"queenmq/queen"
 	"queenmq/queen/access/accesstest"
-	"queenmq/queen/internal/enginetest"
 	"queenmq/store/datadir"
 	"queenmq/store/storetest"
 )
@@ -60,8 +60,8 @@ func wantStartError(t *testing.T, cfg Config, want string) {
 	}
 }
 
-func captureLog(cfg *Config) *enginetest.LogBuffer {
-	log := &enginetest.LogBuffer{}
+func captureLog(cfg *Config) *logs.Buffer {
+	log := &logs.Buffer{}
 	cfg.Log = slog.New(slog.NewTextHandler(log, nil))
 	return log
 }

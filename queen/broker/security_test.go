@@ -21,9 +21,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
+	"queenmq/compat/testkit/logs"
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
-	"queenmq/queen/internal/enginetest"
 )
 
 // securedBroker has one Kafka and one HTTP listener with TLS. Every user may read orders.
@@ -32,7 +32,7 @@ type securedBroker struct {
 	t      *testing.T
 	ca     *accesstest.CA
 	issuer *accesstest.Issuer
-	log    *enginetest.LogBuffer
+	log    *logs.Buffer
 	polls  float64 // started by longPoll
 }
 

@@ -1,196 +1,190 @@
-package catalog_test
+package catalog
 
 import (
-	"errors"
 	"fmt"
+	"slices"
+	"sync/atomic"
 	"testing"
 
-	"queenmq/queen"
-	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/enginetest"
+	"github.com/google/uuid"
+
+	"queenmq/queen/internal/model"
+	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
-// In a new database epoch, a partition is lost and its number is reused.
-func TestEpochChangeEvictsLostPartitions(t *testing.T) {
+// The partition count stays exact as queues grow past the limit and are evicted.
+func TestCachedPartitionCount(t *testing.T) {
 	t.Parallel()
-	db := enginetest.OpenNamed(t)
-	c := catalog.New(db, 10)
-	for _, name := range []string{"kept", "lost"} {
-		if _, err := c.EnsurePartition(t.Context(), "q", name); err != nil {
-			t.Fatal(err)
+	c := New(storetest.Isolated(t), 10)
+	held := func() (n int) {
+		for _, q := range c.byTopic {
+			n += q.PartitionCount()
 		}
+		return n
 	}
-	if err := c.Refresh(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	pool := storetest.Pool(t, db)
-	for _, sql := range []string{
-		`UPDATE log_partitions SET name = 'other' WHERE name = 'lost'`,
-		`UPDATE queues SET max_message_bytes = 2048, version = version - 1`,
-		`UPDATE cluster SET timeline = 0`,
-		`SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'queen/' || '` + db.Config().Application + `'`,
-	} {
-		if _, err := pool.Exec(t.Context(), sql); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for before := db.Incarnation().Epoch; db.Incarnation().Epoch == before; { // until the pool detects its dead connections
-		_ = c.Refresh(t.Context())
-	}
-	if err := c.Refresh(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	p, err := c.Partition(t.Context(), enginetest.At("q", 1))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if p.Name != "other" {
-		t.Errorf("partition 1 is %q, want the other one", p.Name)
-	}
-	if got := p.Queue.Describe().Options.MaxMessageBytes; got != 2048 {
-		t.Errorf("MaxMessageBytes is %d, want 2048", got)
-	}
-}
-
-// All the new partitions of a queue are created in one commit.
-func TestPushCreatesPartitionsInOneCall(t *testing.T) {
-	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t))
-	version := func() int64 {
-		t.Helper()
-		v, err := e.DB.CatalogVersion(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		return v
-	}
-	var msgs []queen.Message
-	for i := range 50 {
-		msgs = append(msgs, queen.Message{Queue: []string{"a", "b"}[i%2], Partition: fmt.Sprint(i / 4), Value: []byte("x")})
-	}
-	msgs[8].Partition = "bad\x00name"
-	msgs[9].Partition = "" // Default
-	before := version()
-	for i, r := range e.Push(t.Context(), msgs) {
-		if i == 8 && r.Err == nil || i != 8 && r.Err != nil {
-			t.Errorf("message %d: %+v", i, r)
-		}
-	}
-	if n := version() - before; n != 2 {
-		t.Errorf("the catalog changed %d times for new partitions of two queues, want twice", n)
-	}
-	for name, want := range map[string]string{"a": "0", "b": "0"} {
-		q := e.Catalog.Cached(queen.QueueRef{Name: name})
-		if got := q.Partition(0).Name; got != want {
-			t.Errorf("partition 0 of %q is %q, want that of its first message", name, got)
-		}
-	}
-	if q := e.Catalog.Cached(queen.QueueRef{Name: "b"}); q.PartitionByName(queen.DefaultPartition) == nil {
-		t.Error("a message without a partition found no Default")
-	}
-}
-
-// A name that PostgreSQL would reject is unknown and does not fail the other items.
-func TestInvalidQueueNameIsUnknown(t *testing.T) {
-	t.Parallel()
-	db := storetest.Isolated(t)
-	enginetest.CreateTopic(t, enginetest.Open(t, db), "t", 1)
-	e := enginetest.Open(t, storetest.Open(t, db)) // cold cache
-	got, err := e.Queues(t.Context(), []queen.QueueRef{{Name: "a\x00b"}, {Name: "t"}, {Name: "\xff"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i, want := range []error{queen.ErrUnknownQueue, nil, queen.ErrUnknownQueue} {
-		if !errors.Is(got[i].Err, want) {
-			t.Errorf("%d: %v, want %v", i, got[i].Err, want)
-		}
-	}
-}
-
-// A failed lookup must not count as a missing queue. A message without a partition would
-// then go to Default, which a fixed queue lacks.
-func TestFailedLookupIsNotAMissingQueue(t *testing.T) {
-	t.Parallel()
-	l, db := enginetest.OpenThroughProxy(t)
-	enginetest.CreateTopic(t, enginetest.Open(t, storetest.Open(t, db)), "lost-look-up", 3)
-	e := enginetest.Open(t, db)
-	l.Lose("lost-look-up")
-	p := e.Push(t.Context(), []queen.Message{{Queue: "lost-look-up", Value: []byte("1")}})[0]
-	if l.Count() != 1 || !errors.Is(p.Err, queen.ErrUnavailable) {
-		t.Errorf("%d responses were lost; %v, want ErrUnavailable", l.Count(), p.Err)
-	}
-	if p := e.Push(t.Context(), []queen.Message{{Queue: "lost-look-up", Value: []byte("1")}})[0]; p.Err != nil {
-		t.Error(p.Err)
-	}
-}
-
-// The deleting broker has cached an older, deleted queue of the same name.
-func TestDeleteByNameIgnoresStaleCache(t *testing.T) {
-	t.Parallel()
-	db := storetest.Isolated(t)
-	stale := enginetest.Open(t, db, func(c *queen.Config) { c.CatalogEvery = 1 << 50 })
-	other := enginetest.Open(t, storetest.Open(t, db))
-	push := func(e *enginetest.Broker) {
-		t.Helper()
-		if got := e.Push(t.Context(), []queen.Message{{Queue: "q", ID: []byte("a"), Value: []byte("1")}})[0]; got.Status != queen.Queued {
-			t.Fatalf("%+v, want queued", got)
-		}
-	}
-	push(stale)
-	if _, err := other.DeleteQueue(t.Context(), queen.QueueRef{Name: "q"}); err != nil {
-		t.Fatal(err)
-	}
-	push(other)
-	now, err := other.Queues(t.Context(), []queen.QueueRef{{Name: "q"}})
-	if err != nil || now[0].Err != nil {
-		t.Fatal(err, now[0].Err)
-	}
-	got, err := stale.DeleteQueue(t.Context(), queen.QueueRef{Name: "q"})
-	if err != nil || got.TopicID != now[0].Queue.TopicID {
-		t.Fatalf("deleted %s, %v; want %s, which has the name now", got.TopicID, err, now[0].Queue.TopicID)
-	}
-	if _, err := stale.DeleteQueue(t.Context(), queen.QueueRef{Name: "q"}); !errors.Is(err, queen.ErrUnknownQueue) {
-		t.Errorf("once more: %v, want an unknown queue", err)
-	}
-	if _, err := other.DeleteQueue(t.Context(), queen.QueueRef{TopicID: now[0].Queue.TopicID}); !errors.Is(err, queen.ErrUnknownQueueID) {
-		t.Errorf("by its id through another broker: %v, want an unknown queue", err)
-	}
-}
-
-// Otherwise each turn between a large queue and any other would read all its partitions again.
-func TestLargestQueueDoesNotCountTowardTheCacheLimit(t *testing.T) {
-	t.Parallel()
-	c := catalog.New(storetest.Isolated(t), 4)
-	grow := func(queue string, partitions int) {
-		t.Helper()
-		for i := range partitions {
+	for i := range 8 {
+		for _, queue := range []string{"a", "b"} {
 			if _, err := c.EnsurePartition(t.Context(), queue, fmt.Sprint(i)); err != nil {
 				t.Fatal(err)
 			}
 		}
+		if c.partitions != held() || held() > 10 {
+			t.Fatalf("partition count is %d, %d are cached, the limit is 10", c.partitions, held())
+		}
 	}
-	cached := func() (names string) {
-		for _, name := range []string{"a", "b", "c", "d"} {
-			if c.Cached(queen.QueueRef{Name: name}) != nil {
-				names += name
+	for _, q := range c.byTopic {
+		c.Invalidate(q)
+	}
+	if c.partitions != 0 {
+		t.Errorf("partition count is %d in an empty catalog", c.partitions)
+	}
+}
+
+func TestCatalogKeepsTheNewerRow(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	c := New(db, 10)
+	older, _, err := db.EnsurePartition(t.Context(), "q", "p")
+	if err != nil {
+		t.Fatal(err)
+	}
+	size := 2048
+	newer, _, _, err := db.Configure(t.Context(), uuid.New(), "q", store.QueuePatch{MaxMessageBytes: &size}, store.ConfigureMerge)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.loading.Lock()
+	defer c.loading.Unlock()
+	for _, row := range []store.QueueRow{newer, older} { // concurrent reads may finish out of order
+		q, err := c.load(t.Context(), row)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := q.Describe().Options.MaxMessageBytes; got != size {
+			t.Fatalf("MaxMessageBytes is %d, want %d", got, size)
+		}
+	}
+}
+
+// A refresh reads only changed queues. It detects a deletion even after the tombstone is
+// purged.
+func TestRefreshReadsOnlyChangedQueues(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	pool := storetest.Pool(t, db)
+	c := New(db, 100)
+	names := []string{"a", "b", "c", "d", "e"}
+	for _, name := range names {
+		if _, err := c.EnsurePartition(t.Context(), name, "p"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	marker := 0 // changed without a version bump, to reveal which rows are reloaded
+	refresh := func() {
+		t.Helper()
+		marker++
+		if _, err := pool.Exec(t.Context(), `UPDATE queues SET dedup_window_seconds = $1`, marker); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.refresh(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	read := func(what string, want ...string) {
+		t.Helper()
+		var got []string
+		for _, name := range names {
+			if q := c.Cached(model.QueueRef{Name: name}); q != nil && q.Describe().Options.DedupWindowSeconds == marker {
+				got = append(got, name)
 			}
 		}
-		return names
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: %q were read, want %q", what, got, want)
+		}
 	}
-	grow("b", 6)
-	grow("a", 2)
-	grow("c", 2)
-	if got := cached(); got != "abc" {
-		t.Errorf("the cache has %q, want the large queue b beside a and c", got)
+	change := func(name string) {
+		t.Helper()
+		size := 2048 + marker
+		if _, _, _, err := db.Configure(t.Context(), uuid.New(), name, store.QueuePatch{MaxMessageBytes: &size}, store.ConfigureMerge); err != nil {
+			t.Fatal(err)
+		}
 	}
-	grow("d", 4)
-	if got := cached(); got != "bd" {
-		t.Errorf("the cache has %q, want b and d: the limit applies to the others", got)
+	remove := func(name string) {
+		t.Helper()
+		if _, err := db.DeleteQueue(t.Context(), uuid.New(), c.Cached(model.QueueRef{Name: name}).ID); err != nil {
+			t.Fatal(err)
+		}
 	}
-	grow("d", 7)
-	grow("a", 1)
-	if got := cached(); got != "ad" {
-		t.Errorf("the cache has %q, want a and d: only one queue is exempt", got)
+	refresh()
+	read("the first time", names...)
+	refresh()
+	read("nothing changed")
+	change("b")
+	change("not cached")
+	refresh()
+	read("one changed", "b")
+	if _, _, err := db.EnsurePartition(t.Context(), "c", "another"); err != nil {
+		t.Fatal(err)
+	}
+	refresh()
+	read("one grew", "c")
+	if q := c.Cached(model.QueueRef{Name: "c"}); q.PartitionByName("another") == nil {
+		t.Error("the new partition is missing")
+	}
+	remove("e")
+	change("a")
+	refresh()
+	read("one was deleted", "a")
+	if c.Cached(model.QueueRef{Name: "e"}) != nil {
+		t.Error("a deleted queue is still there")
+	}
+	remove("d")
+	for done, err := false, error(nil); !done; {
+		done, err = db.SweepDeleted(t.Context(), 100, 1<<20)
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	refresh()
+	read("one was deleted and swept", "a", "b", "c")
+	if c.Cached(model.QueueRef{Name: "d"}) != nil {
+		t.Error("a queue that was deleted and swept is still there")
+	}
+	refresh()
+	read("nothing changed since")
+	for range 4 {
+		change("not cached")
+	}
+	change("b")
+	refresh()
+	read("more changed than is cached", "a", "b", "c")
+}
+
+// Invalidate does not take loading, so it can evict a queue, and its version, while update runs.
+func TestEvictionDuringAnUpdateDoesNotCacheTheOlderRow(t *testing.T) {
+	t.Parallel()
+	db, ctx := storetest.Isolated(t), t.Context()
+	c := New(db, 10)
+	older, part, err := db.EnsurePartition(ctx, "q", "p")
+	if err != nil {
+		t.Fatal(err)
+	}
+	newer := older
+	newer.Version++
+	for range 500 {
+		q, err := c.load(ctx, newer, part)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var evicted atomic.Bool
+		go func() { c.Invalidate(q); evicted.Store(true) }()
+		for !evicted.Load() {
+			c.update(ctx, c.epoch, older)
+		}
+		q = c.Cached(model.QueueRef{Name: "q"})
+		if q != nil && q.version != newer.Version {
+			t.Fatalf("version %d is cached, want %d", q.version, newer.Version)
+		}
 	}
 }

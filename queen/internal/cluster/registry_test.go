@@ -1,38 +1,49 @@
-package cluster_test
+package cluster
 
 import (
-	"fmt"
-	"log/slog"
-	"strings"
 	"testing"
 
-	"github.com/google/uuid"
-
-	"queenmq/queen"
-	"queenmq/queen/internal/enginetest"
 	"queenmq/store"
-	"queenmq/store/storetest"
 )
 
-func TestBrokerLogsNewOwnerOfItsID(t *testing.T) {
+// Each partition has one maintainer. The load is even, and a partition moves only when its
+// broker leaves.
+func TestMaintenanceIsSpreadAcrossBrokers(t *testing.T) {
 	t.Parallel()
-	db := storetest.Isolated(t)
-	var log enginetest.LogBuffer
-	first := uuid.New()
-	e := enginetest.Open(t, db, func(c *queen.Config) {
-		c.Broker.ID, c.Broker.Instance = 7, first
-		c.Log = slog.New(slog.NewTextHandler(&log, nil))
-	})
-	if _, err := db.Register(t.Context(), store.BrokerRow{Instance: uuid.New(), Host: "copy.example", Port: 99}, 7, first); err != nil {
-		t.Fatal(err)
+	maintainer := func(partition int64, ids ...int32) (maintainer int32) {
+		t.Helper()
+		var live []store.BrokerRow
+		for _, id := range ids {
+			live = append(live, store.BrokerRow{ID: id})
+		}
+		for _, id := range ids {
+			b := &Registry{self: id, live: live}
+			if b.Maintains(partition) {
+				if maintainer != 0 {
+					t.Fatalf("partition %d is taken by %d and %d", partition, maintainer, id)
+				}
+				maintainer = id
+			}
+		}
+		if maintainer == 0 {
+			t.Fatalf("no broker maintains partition %d", partition)
+		}
+		return maintainer
 	}
-	for e.Cluster().Self == 7 || !strings.Contains(log.String(), "lost its id") {
-		if err := e.Ready(t.Context()); err != nil {
-			t.Fatal(err)
+	share := map[int32]int{}
+	for partition := range int64(3000) {
+		of := maintainer(partition, 1, 2, 3)
+		share[of]++
+		if now := maintainer(partition, 1, 3); of != 2 && now != of {
+			t.Fatalf("partition %d moves from %d to %d when broker 2 leaves", partition, of, now)
 		}
 	}
-	want := fmt.Sprintf("id=%d was=7 cause=\"the broker at copy.example:99 has it", e.Cluster().Self)
-	if got := log.String(); !strings.Contains(got, want) || strings.Count(got, "lost its id") != 1 {
-		t.Errorf("want one line with %s:\n%s", want, got)
+	for id, n := range share {
+		if n < 800 || n > 1200 {
+			t.Errorf("broker %d takes %d of 3000", id, n)
+		}
+	}
+	if b := (&Registry{self: 7}); !b.Maintains(1) {
+		t.Error("a broker with a late heartbeat maintains no partition")
 	}
 }

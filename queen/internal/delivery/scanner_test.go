@@ -1,252 +1,132 @@
-package delivery_test
+package delivery
 
 import (
-	"bytes"
-	"context"
-	"fmt"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"queenmq/queen"
-	"queenmq/queen/internal/delivery"
-	"queenmq/queen/internal/enginetest"
-	"queenmq/store/storetest"
+	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/model"
+	"queenmq/store"
 )
 
-// Half of the partitions are leased through another broker, and half do not exist yet.
-func TestPopsParkedOnNamedPartitionsShareOneQuery(t *testing.T) {
+// The ack that ends a lease may have read the log end before a concurrent write.
+func TestWriteDuringALeaseMakesThePartitionReady(t *testing.T) {
 	t.Parallel()
-	const pops, group = 100, "parked-group"
-	db := storetest.Isolated(t)
-	a := enginetest.Open(t, db)
-	msgs := make([]queen.Message, pops)
-	for i := range msgs {
-		msgs[i] = queen.Message{Queue: "q", Partition: fmt.Sprint("p", i), Value: []byte("1")}
-	}
-	a.Push(t.Context(), msgs[:pops/2])
-	leased, err := a.Pop(t.Context(), queen.PopRequest{Queue: "q", Group: group, Batch: pops, Partitions: pops, Lease: time.Hour})
-	if err != nil || len(leased) != pops/2 {
-		t.Fatalf("%d partitions leased, %v", len(leased), err)
-	}
-	topic := enginetest.LookUpQueue(t, a, "q").Queue.TopicID
-	var statements atomic.Int64
-	b := enginetest.Open(t, storetest.Intercept(t, db, func(request []byte) bool {
-		if bytes.Contains(request, []byte(group)) || bytes.Contains(request, topic[:]) {
-			statements.Add(1)
-		}
-		return true
-	}))
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	var wg sync.WaitGroup
-	for _, m := range msgs {
-		wg.Go(func() {
-			got, err := b.Pop(ctx, queen.PopRequest{Queue: "q", Partition: m.Partition, Group: group, Wait: time.Hour})
-			if err != nil || len(got) != 1 || got[0].Partition != m.Partition {
-				t.Errorf("pop from %s: %+v, %v", m.Partition, got, err)
-			}
-		})
-	}
-	// Each pop is polled for about twice in an interval. The first intervals include its arrival.
-	var counts []int64
-	for range time.Tick(2 * time.Second) {
-		n := statements.Swap(0)
-		counts = append(counts, n)
-		if len(counts) > 1 && n < pops/3 {
-			break
-		}
-		if len(counts) == 10 {
-			t.Errorf("statements per interval: %v, want fewer than %d", counts, pops/3)
-			break
-		}
-	}
-	a.Release(t.Context(), leased[0].LeaseID)
-	a.Push(t.Context(), msgs[pops/2:])
-	wg.Wait()
-}
-
-// A scan covers all partitions of a queue, so concurrent empty pops need only one.
-func TestConcurrentPopsShareAScan(t *testing.T) {
-	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t))
-	enginetest.CreateTopic(t, e, "t", 1)
-	s, err := e.ReadySet.Enter(queen.PopRequest{Queue: "t", Group: "g"})
+	rs := NewReadySet()
+	s, _, err := rs.enter(popKey{queue: "t", group: "g"}, popStart{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer e.ReadySet.Leave(s)
-	lastScan := func() time.Time {
-		e.ReadySet.Lock()
-		defer e.ReadySet.Unlock()
-		return s.ScannedAt()
-	}
-	arrived := time.Now()
-	if err := delivery.ScanShared(e.Delivery, t.Context(), s, arrived); err != nil {
-		t.Fatal(err)
-	}
-	e.ReadySet.Lock()
-	s.ClearSole() // as if another broker were live
-	e.ReadySet.Unlock()
-	first := lastScan()
-	if !first.After(arrived) {
-		t.Fatalf("scanned at %v, want after %v", first, arrived)
-	}
-	if err := delivery.ScanShared(e.Delivery, t.Context(), s, arrived); err != nil || lastScan() != first {
-		t.Errorf("scanned again (%v), although a scan started after the pop arrived", err)
-	}
-	if err := delivery.ScanShared(e.Delivery, t.Context(), s, time.Now()); err != nil || !lastScan().After(first) {
-		t.Errorf("no new scan (%v) for a pop that arrived after the last scan started", err)
+	q := &catalog.Queue{}
+	q.Desc.Store(&model.Queue{Name: "t"})
+	p := &catalog.Partition{ID: 1, Queue: q}
+	for _, wrote := range []bool{false, true} {
+		rs.leased(s, p, time.Minute)
+		if wrote {
+			rs.OnWrite(p)
+		}
+		rs.ended("g", 1, false, 0)
+		if got := len(rs.take(s, 1)) == 1; got != wrote {
+			t.Errorf("written during the lease: %v, ready afterwards: %v", wrote, got)
+		}
 	}
 }
 
-// A single broker sees all writes, so an empty pop only checks that no other broker has
-// run since the last scan.
-func TestSingleBrokerSkipsNeedlessScans(t *testing.T) {
+// A queue with a delay defers every partition it writes to, so a tick must not visit all
+// deferred partitions.
+func TestTickVisitsOnlyDuePartitions(t *testing.T) {
 	t.Parallel()
-	db := storetest.Isolated(t)
-	e := enginetest.Open(t, db)
-	pop := func() int {
-		t.Helper()
-		got, err := e.Pop(t.Context(), queen.PopRequest{Queue: "q", Group: "g", Batch: 10, Partitions: 10, AutoAck: true})
-		if err != nil {
-			t.Fatal(err)
-		}
-		n := 0
-		for _, p := range got {
-			n += len(p.Messages)
-		}
-		return n
-	}
-	lastScan := func() time.Time {
-		e.ReadySet.Lock()
-		defer e.ReadySet.Unlock()
-		return e.ReadySet.Set("q", "g").ScannedAt()
-	}
-	enginetest.PushOne(t, e, "q", "1")
-	if pop() != 1 || pop() != 0 {
-		t.Fatal("want one message, and then none")
-	}
-	known := false
-	for try := 0; try < 20 && !known; try++ { // a scan is valid for five seconds
-		was := lastScan()
-		if pop() != 0 {
-			t.Fatal("want no more messages")
-		}
-		known = lastScan() == was
-	}
-	if !known {
-		t.Error("a single broker scanned on every pop")
-	}
-	enginetest.PushOne(t, e, "q", "2")
-	if pop() != 1 {
-		t.Error("a local push was not popped")
-	}
-
-	// Another broker starts, writes and stops between two heartbeats.
-	other := enginetest.Open(t, storetest.OpenConfig(t, db.Config()))
-	enginetest.PushOne(t, other, "q", "3")
-	if err := other.Close(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if pop() != 1 {
-		t.Error("the other broker's message was not popped immediately")
-	}
-}
-
-// One query for all partitions could time out and serve no pop. Large scans are split, and
-// the least recently scanned sets go first.
-func TestScanLimitsPartitionsPerQuery(t *testing.T) {
-	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t))
-	e.ReadySet.SetScanPartitionsMax(3)
-	labels := "many"
-	for _, name := range []string{"a", "b", "c"} {
-		if _, err := e.Configure(t.Context(), name, queen.OptionsPatch{Namespace: &labels}); err != nil {
-			t.Fatal(err)
-		}
-		for _, part := range []string{"0", "1"} {
-			if got := e.Push(t.Context(), []queen.Message{{Queue: name, Partition: part, Value: []byte("1")}})[0]; got.Err != nil {
-				t.Fatal(got.Err)
-			}
-		}
-	}
-	enter := func(group string) *delivery.PopSet {
-		t.Helper()
-		s, err := e.ReadySet.Enter(queen.PopRequest{Namespace: labels, Group: group})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { e.ReadySet.Leave(s) })
-		return s
-	}
-	first, second := enter("g"), enter("h")
-	if err := delivery.Scan(e.Delivery, t.Context(), []*delivery.PopSet{first}); err != nil {
-		t.Fatal(err)
-	}
-	if got := len(e.ReadySet.Take(first, 10)); got != 6 {
-		t.Errorf("%d partitions are ready, want all 6", got)
-	}
-	batch := delivery.NewScanBatch(e.Delivery)
-	for i, q := range e.ReadySet.QueuesOf(first) {
-		if queues, partitions, err := batch.Add(t.Context(), first, q); err != nil || queues != 1 || partitions != 2 {
-			t.Errorf("%d queues of 2 partitions: %d are in one statement, want 1; %v", i+1, queues, err)
-		}
-	}
-	sets := func(due ...*delivery.PopSet) []*delivery.PopSet { return e.ReadySet.NextScan(due) }
-	if got := sets(first, second); !slices.Equal(got, []*delivery.PopSet{second}) {
-		t.Errorf("%d sets chosen, want the set that was never scanned", len(got))
-	}
-	second.SetScannedAt(first.ScannedAt().Add(time.Nanosecond))
-	if got := sets(second, first); !slices.Equal(got, []*delivery.PopSet{first}) {
-		t.Errorf("%d sets chosen, want the least recently scanned", len(got))
-	}
-	e.ReadySet.SetScanPartitionsMax(6)
-	if got := sets(second, first); !slices.Equal(got, []*delivery.PopSet{first, second}) {
-		t.Errorf("%d sets chosen, want both", len(got))
-	}
-}
-
-// Time spent waiting for a lock does not count as scan cost.
-func TestBlockedScanDoesNotDelayTheNext(t *testing.T) {
-	t.Parallel()
-	db := enginetest.OpenNamed(t)
-	e := enginetest.Open(t, db)
-	enginetest.PushOne(t, e, "q", "a")
-	pool := storetest.Pool(t, db)
-	tx, err := pool.Begin(t.Context())
+	rs := NewReadySet()
+	s, _, err := rs.enter(popKey{queue: "t", group: "g"}, popStart{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = tx.Rollback(context.Background()) }()
-	if _, err := tx.Exec(t.Context(), `LOCK TABLE cursors IN ACCESS EXCLUSIVE MODE`); err != nil {
-		t.Fatal(err)
+	q := &catalog.Queue{}
+	q.Desc.Store(&model.Queue{Name: "t"})
+	parts := make([]*catalog.Partition, 1000)
+	for i := range parts {
+		parts[i] = &catalog.Partition{ID: int64(i), Queue: q}
+		rs.leased(s, parts[i], time.Hour+time.Duration(i)*time.Minute)
 	}
-	popped := make(chan error, 1)
-	go func() {
-		_, err := e.Pop(t.Context(), queen.PopRequest{Queue: "q", Lease: time.Hour})
-		popped <- err
-	}()
-	for waited := false; !waited; {
-		if err := pool.QueryRow(t.Context(), `SELECT EXISTS (SELECT FROM pg_stat_activity
-			WHERE application_name = 'queen/' || $1 AND query LIKE '-- What the groups%' AND wait_event_type = 'Lock'
-			  AND clock_timestamp() - query_start > interval '200 ms')`, db.Config().Application).Scan(&waited); err != nil {
-			t.Fatal(err)
+	begun := time.Now()
+	rs.leased(s, parts[7], 2*time.Minute) // deferred again, for a shorter time
+	rs.ended("g", 3, false, 0)            // no longer deferred
+	wantReady := func(after time.Duration, wantVisited int, want ...int64) {
+		t.Helper()
+		rs.mu.Lock()
+		visited := rs.promoteDue(begun.Add(after))
+		rs.mu.Unlock()
+		var got []int64
+		for _, p := range rs.take(s, 10) {
+			got = append(got, p.ID)
+		}
+		if !slices.Equal(got, want) || visited != wantVisited {
+			t.Errorf("after %v: ready %v with %d entries visited, want %v with %d", after, got, visited, want, wantVisited)
 		}
 	}
-	if err := tx.Rollback(t.Context()); err != nil {
+	wantReady(time.Minute, 0)
+	wantReady(3*time.Minute, 1, 7)
+	wantReady(time.Hour+2*time.Minute+time.Second, 3, 0, 1, 2)
+	wantReady(time.Hour+4*time.Minute+time.Second, 2, 4)
+	for range 5000 { // stale heap entries must not accumulate
+		rs.leased(s, parts[0], time.Hour)
+		rs.ended("g", 0, false, 0)
+	}
+	if n, deferred := len(rs.deadlines), len(s.deferred); n > 2*deferred+staleDeadlinesMin || rs.deferredCount != deferred {
+		t.Errorf("%d heap entries for %d deferred partitions, counter %d", n, deferred, rs.deferredCount)
+	}
+	rs.mu.Lock()
+	rs.drop(s)
+	rs.mu.Unlock()
+	if rs.deferredCount != 0 {
+		t.Errorf("%d partitions are still deferred after their set was dropped", rs.deferredCount)
+	}
+}
+
+// Scans for parked pops take a limited share of the database's time.
+func TestScanIntervalGrowsWithScanCost(t *testing.T) {
+	t.Parallel()
+	rs := NewReadySet()
+	s, _, err := rs.enter(popKey{queue: "t", group: "g"}, popStart{})
+	if err != nil {
 		t.Fatal(err)
 	}
-	if err := <-popped; err != nil {
-		t.Fatal(err)
+	if !rs.park(s, &popWaiter{wake: make(chan struct{}, 1)}) {
+		t.Fatal("a new set has a ready partition")
 	}
-	e.ReadySet.Lock()
-	defer e.ReadySet.Unlock()
-	for _, s := range e.ReadySet.Sets() {
-		if got := s.ScanInterval(delivery.ScanIntervalAlone); got != delivery.ScanIntervalAlone {
-			t.Errorf("scan interval %v, want %v", got, delivery.ScanIntervalAlone)
+	now := time.Now()
+	f := func(took, since time.Duration, catalogVersion int64, want int) {
+		t.Helper()
+		s.scannedAt, s.scanCost = now.Add(-since), took
+		if n := len(rs.due(now, scanIntervalAlone, catalogVersion)); n != want {
+			t.Errorf("%v after a scan of %v, catalog version %d: %d sets are due, want %d", since, took, catalogVersion, n, want)
 		}
+	}
+	const ms = time.Millisecond
+	f(ms, scanIntervalAlone, 0, 1)
+	f(ms, scanIntervalAlone-ms, 0, 0)
+	f(ms, scanPauseFactor*ms, 1, 1) // the catalog changed
+	f(ms, (scanPauseFactor-1)*ms, 1, 0)
+	f(time.Second, scanIntervalAlone, 0, 0)
+	f(time.Second, scanPauseFactor*time.Second, 0, 1)
+	s.sole = store.Registrations{Count: 1} // a single broker
+	f(time.Second, scanPauseFactor*time.Second, 0, 0)
+	f(time.Second, scanPauseFactorAlone*time.Second, 0, 1)
+	s.sole, s.partial = store.Registrations{}, true // the scan hit its row limit
+	f(ms, scanPauseFactor*ms, 0, 1)
+	s.partial = false
+	for n, want := range map[int]time.Duration{1: 5040 * time.Microsecond, 100_000: time.Second} { // waiting does not count as cost
+		if got := dbcall.EstimateWork(time.Second, n); got != want {
+			t.Errorf("a 1s scan of %d partitions counts as %v, want %v", n, got, want)
+		}
+	}
+	if got := dbcall.EstimateWork(ms, 1); got != ms {
+		t.Errorf("a scan of 1ms counts as %v", got)
+	}
+	s.scanCost = time.Hour
+	if !rs.fresh(s, scanIntervalAlone) {
+		t.Error("a scan within its interval is not fresh, so every pop would scan")
 	}
 }

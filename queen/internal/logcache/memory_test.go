@@ -16,8 +16,8 @@ import (
 	"queenmq/queen/internal/segment"
 )
 
-// SampleSegment holds the offsets base … base+n−1 in n batches.
-func SampleSegment(tb testing.TB, base int64, n int) *segment.Segment {
+// sampleSegment holds the offsets base … base+n−1 in n batches.
+func sampleSegment(tb testing.TB, base int64, n int) *segment.Segment {
 	tb.Helper()
 	msgs := make([]*model.Message, n)
 	for i := range msgs {
@@ -50,9 +50,9 @@ func TestCacheHitsOnlyInsideRun(t *testing.T) {
 		}
 	}
 	f(0, 1000, true, nil, 0, false)
-	tl.Add(p, 1, SampleSegment(t, 10, 3))
-	tl.Add(p, 1, SampleSegment(t, 13, 2))
-	one := len(SampleSegment(t, 0, 1).Batches[0].Data)
+	tl.Add(p, 1, sampleSegment(t, 10, 3))
+	tl.Add(p, 1, sampleSegment(t, 13, 2))
+	one := len(sampleSegment(t, 0, 1).Batches[0].Data)
 	f(9, 1<<20, true, nil, 15, false)
 	f(10, 1<<20, true, []int64{10, 11, 12, 13, 14}, 15, true)
 	f(12, 1<<20, true, []int64{12, 13, 14}, 15, true)
@@ -72,9 +72,9 @@ func TestCacheReturnsAtLeastOneSegment(t *testing.T) {
 	t.Parallel()
 	tl := New(1 << 20)
 	for base := int64(0); base < 6; base += 2 {
-		tl.Add(1, 1, SampleSegment(t, base, 2))
+		tl.Add(1, 1, sampleSegment(t, base, 2))
 	}
-	size := len(SampleSegment(t, 0, 2).Data)
+	size := len(sampleSegment(t, 0, 2).Data)
 	f := func(offset int64, maxBytes int, want ...int64) {
 		t.Helper()
 		got, end, ok := tl.Segments(1, 1, offset, maxBytes)
@@ -99,9 +99,9 @@ func TestCacheReturnsAtLeastOneSegment(t *testing.T) {
 
 func TestCacheEvictsOldestAcrossPartitions(t *testing.T) {
 	t.Parallel()
-	cost := int64(SampleSegment(t, 0, 1).Size() + tailNodeOverhead)
+	cost := int64(sampleSegment(t, 0, 1).Size() + tailNodeOverhead)
 	tl := New(4 * cost)
-	add := func(p, base int64) { tl.Add(p, 1, SampleSegment(t, base, 1)) }
+	add := func(p, base int64) { tl.Add(p, 1, sampleSegment(t, base, 1)) }
 	has := func(p, offset int64) bool { b, _, ok := tl.read(p, 1, offset, 1, true); return ok && len(b) == 1 }
 	add(1, 0)
 	add(2, 0)
@@ -122,7 +122,7 @@ func TestCacheEvictsOldestAcrossPartitions(t *testing.T) {
 	if _, _, ok := tl.read(1, 1, 2, 1, true); ok {
 		t.Error("an evicted partition was a cache hit")
 	}
-	tl.Add(4, 1, SampleSegment(t, 0, 10)) // larger than the limit
+	tl.Add(4, 1, sampleSegment(t, 0, 10)) // larger than the limit
 	if has(4, 0) || has(3, 2) || tl.size() != 0 {
 		t.Errorf("%d bytes are kept, limit %d", tl.size(), 4*cost)
 	}
@@ -131,20 +131,20 @@ func TestCacheEvictsOldestAcrossPartitions(t *testing.T) {
 func TestCachedRunHasNoGaps(t *testing.T) {
 	t.Parallel()
 	tl := New(1 << 20)
-	tl.Add(1, 1, SampleSegment(t, 0, 5))
-	tl.Add(1, 1, SampleSegment(t, 0, 5)) // again
-	tl.Add(1, 1, SampleSegment(t, 2, 2)) // known
+	tl.Add(1, 1, sampleSegment(t, 0, 5))
+	tl.Add(1, 1, sampleSegment(t, 0, 5)) // again
+	tl.Add(1, 1, sampleSegment(t, 2, 2)) // known
 	if got, end, ok := tl.read(1, 1, 0, 1<<20, true); len(got) != 5 || end != 5 || !ok {
 		t.Fatalf("%v, %d, %v", offsetsOf(got), end, ok)
 	}
-	tl.Add(1, 1, SampleSegment(t, 8, 2)) // a hole before it
+	tl.Add(1, 1, sampleSegment(t, 8, 2)) // a hole before it
 	if _, end, ok := tl.read(1, 1, 0, 1<<20, true); ok || end != 10 {
 		t.Fatalf("an offset before a gap was a cache hit, end %d", end)
 	}
 	if got, end, ok := tl.read(1, 1, 8, 1<<20, true); len(got) != 2 || end != 10 || !ok {
 		t.Fatalf("%v, %d, %v", offsetsOf(got), end, ok)
 	}
-	if want := int64(SampleSegment(t, 8, 2).Size() + tailNodeOverhead); tl.size() != want {
+	if want := int64(sampleSegment(t, 8, 2).Size() + tailNodeOverhead); tl.size() != want {
 		t.Fatalf("%d bytes are counted, %d kept", tl.size(), want)
 	}
 }
@@ -152,11 +152,11 @@ func TestCachedRunHasNoGaps(t *testing.T) {
 func TestLateEvictionKeepsNewerSegments(t *testing.T) {
 	t.Parallel()
 	tl := New(1 << 20)
-	tl.Add(1, 1, SampleSegment(t, 0, 1))
+	tl.Add(1, 1, sampleSegment(t, 0, 1))
 	victim := tl.order.oldest
 	tl.order.remove([]*tailNode{victim}) // Add has unlisted it but not yet removed it from its run
 	tl.Invalidate(1)
-	tl.Add(1, 1, SampleSegment(t, 0, 1))
+	tl.Add(1, 1, sampleSegment(t, 0, 1))
 	tl.evict(victim)
 	if got, _, ok := tl.read(1, 1, 0, 1, true); !ok || len(got) != 1 {
 		t.Error("the new segment was evicted in place of the old one")
@@ -168,7 +168,7 @@ func TestInvalidate(t *testing.T) {
 	t.Parallel()
 	tl := New(1 << 20)
 	for p := range int64(100) {
-		tl.Add(p, 1, SampleSegment(t, 0, 1))
+		tl.Add(p, 1, sampleSegment(t, 0, 1))
 	}
 	tl.Invalidate(3)
 	tl.Invalidate(3)
@@ -177,7 +177,7 @@ func TestInvalidate(t *testing.T) {
 	}
 	n := 0
 	tl.partitions(func(p int64) bool { n++; return true })
-	if want := 99 * int64(SampleSegment(t, 0, 1).Size()+tailNodeOverhead); tl.size() != want || n != 99 {
+	if want := 99 * int64(sampleSegment(t, 0, 1).Size()+tailNodeOverhead); tl.size() != want || n != 99 {
 		t.Errorf("%d bytes in %d partitions, want %d", tl.size(), n, want)
 	}
 	tl.InvalidateAll()
@@ -185,7 +185,7 @@ func TestInvalidate(t *testing.T) {
 	if tl.size() != 0 {
 		t.Errorf("%d bytes are left", tl.size())
 	}
-	tl.Add(3, 1, SampleSegment(t, 0, 1))
+	tl.Add(3, 1, sampleSegment(t, 0, 1))
 	if got, _, ok := tl.read(3, 1, 0, 1, true); !ok || len(got) != 1 {
 		t.Error("a segment added after invalidation is missing")
 	}
@@ -196,20 +196,20 @@ func TestInvalidate(t *testing.T) {
 func TestCacheMissesInAnotherEpoch(t *testing.T) {
 	t.Parallel()
 	tl := New(1 << 20)
-	tl.Add(1, 1, SampleSegment(t, 0, 10))
+	tl.Add(1, 1, sampleSegment(t, 0, 10))
 	if _, _, ok := tl.read(1, 2, 5, 1<<20, true); ok {
 		t.Error("the second epoch was given a segment of the first")
 	}
-	tl.Add(1, 2, SampleSegment(t, 3, 2)) // the first epoch's records from offset 5 on are lost
-	tl.Add(1, 1, SampleSegment(t, 10, 2))
+	tl.Add(1, 2, sampleSegment(t, 3, 2)) // the first epoch's records from offset 5 on are lost
+	tl.Add(1, 1, sampleSegment(t, 10, 2))
 	if _, _, ok := tl.read(1, 1, 5, 1<<20, true); ok {
 		t.Error("the first epoch is still served")
 	}
 	if got, end, ok := tl.read(1, 2, 4, 1<<20, true); len(got) != 1 || end != 5 || !ok {
 		t.Errorf("%d batches up to %d, %v; want the one of the second epoch, up to 5", len(got), end, ok)
 	}
-	tl.Add(2, 1, SampleSegment(t, 0, 1))
-	tl.Add(2, 2, SampleSegment(t, 1, 1)) // adjacent offset, different epoch
+	tl.Add(2, 1, sampleSegment(t, 0, 1))
+	tl.Add(2, 2, sampleSegment(t, 1, 1)) // adjacent offset, different epoch
 	if _, _, ok := tl.read(2, 2, 0, 1<<20, true); ok {
 		t.Error("a run spans two epochs")
 	}
@@ -253,7 +253,7 @@ func TestCacheAgreesWithAModel(t *testing.T) {
 	make1 := func(base int64, n int) *segment.Segment {
 		key := fmt.Sprint(base, n)
 		if segments[key] == nil {
-			segments[key] = SampleSegment(t, base, n)
+			segments[key] = sampleSegment(t, base, n)
 		}
 		return segments[key]
 	}
@@ -313,7 +313,7 @@ func TestCacheIsSafeForConcurrentUse(t *testing.T) {
 	t.Parallel()
 	segments := make([]*segment.Segment, 100)
 	for i := range segments {
-		segments[i] = SampleSegment(t, int64(i), 1)
+		segments[i] = sampleSegment(t, int64(i), 1)
 	}
 	tl := New(5000)
 	var writers, readers sync.WaitGroup
@@ -364,7 +364,7 @@ func TestTailNodeOverheadIsItsSize(t *testing.T) {
 func BenchmarkTailRead(b *testing.B) {
 	tl := New(64 << 20)
 	for base := range int64(10_000) {
-		tl.Add(1, 1, SampleSegment(b, base, 1))
+		tl.Add(1, 1, sampleSegment(b, base, 1))
 	}
 	b.ReportAllocs()
 	b.RunParallel(func(pb *testing.PB) {
@@ -378,7 +378,7 @@ func BenchmarkTailRead(b *testing.B) {
 
 func BenchmarkTailAdd(b *testing.B) {
 	tl := New(1 << 20) // evicting
-	s := SampleSegment(b, 0, 1)
+	s := sampleSegment(b, 0, 1)
 	b.ReportAllocs()
 	for p := int64(0); b.Loop(); p++ {
 		tl.Add(p, 1, s)

@@ -1,16 +1,14 @@
-package timer_test
+package timer
 
 import (
 	"testing"
 	"time"
-
-	"queenmq/queen/internal/timer"
 )
 
 func TestLookback(t *testing.T) {
 	t.Parallel()
 	const ms, s = time.Millisecond, time.Second
-	var back timer.Lookback
+	var back lookback
 	start := time.Now()
 	for _, poll := range []struct {
 		why      string
@@ -22,7 +20,7 @@ func TestLookback(t *testing.T) {
 		discard  bool
 	}{
 		{why: "the first poll scans everything", took: 5 * ms},
-		{why: "and so does every poll while that is cheap", at: timer.PollInterval, took: time.Minute},
+		{why: "and so does every poll while that is cheap", at: pollInterval, took: time.Minute},
 		{why: "a costly scan is not repeated", at: 1 * s, want: 30 * s},
 		{why: "a poll that skips queues continues the last", at: 2 * s, isolated: true, want: 2 * s},
 		{why: "unless a queue has returned", at: 3 * s, isolated: true, rejoined: 1, want: 30 * s},
@@ -30,12 +28,12 @@ func TestLookback(t *testing.T) {
 		{why: "so the next looks for them", at: 5 * s, isolated: true, rejoined: 1, want: 30 * s},
 		{why: "a delayed poll may have missed timers", at: 6 * s, took: 2 * s, isolated: true, rejoined: 1, want: 2 * s, discard: true},
 		{why: "and is repeated", at: 8 * s, isolated: true, rejoined: 1, want: 30 * s},
-		{why: "full scans are at most 10 s apart", at: 10*s + timer.PollInterval, isolated: true, rejoined: 1},
+		{why: "full scans are at most 10 s apart", at: 10*s + pollInterval, isolated: true, rejoined: 1},
 	} {
-		since := back.Begin(start.Add(poll.at), poll.isolated, poll.rejoined)
-		usable := back.Read(start.Add(poll.at + poll.took))
+		since := back.begin(start.Add(poll.at), poll.isolated, poll.rejoined)
+		usable := back.read(start.Add(poll.at + poll.took))
 		if usable {
-			back.End(!poll.left)
+			back.end(!poll.left)
 		}
 		if since != poll.want || usable == poll.discard {
 			t.Errorf("%s: looks back %v, usable %t", poll.why, since, usable)

@@ -1,53 +1,70 @@
-package writer_test
+package writer
 
 import (
-	"errors"
-	"math"
 	"testing"
 	"time"
 
-	"queenmq/queen"
-	"queenmq/queen/internal/enginetest"
-	"queenmq/queen/internal/writer"
-	"queenmq/store/storetest"
+	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/record"
 )
 
-// A client sends its second batch before it learns that the first failed. If the second
-// were stored, the first would be out of order forever.
-func TestABatchDoesNotOvertakeAFirstOneThatFailed(t *testing.T) {
+func TestFailedBatches(t *testing.T) {
 	t.Parallel()
-	for name, broken := range map[string]string{ // the table to remove for each failure
-		"append fails":           "producers",
-		"queue lookup fails":     "queues",
-		"partition lookup fails": "log_partitions",
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			db := storetest.Isolated(t)
-			enginetest.CreateTopic(t, enginetest.Open(t, db), "t", 1)
-			e := enginetest.Open(t, db, func(c *queen.Config) { c.WriteTimeout = time.Millisecond }) // the topic is not cached yet
-			rename := func(from, to string) {
-				if _, err := storetest.Pool(t, db).Exec(t.Context(), `ALTER TABLE `+from+` RENAME TO `+to); err != nil {
-					t.Fatal(err)
-				}
-			}
-			send := func(sequence int32) (queen.Appended, error) {
-				b := enginetest.IdempotentBatch(t, 7, 0, sequence, 2)
-				return e.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At("t", 0), Batch: b}})[0].Result(t.Context())
-			}
-			rename(broken, "gone")
-			if _, err := send(math.MaxInt32); !writer.IsRetriable(err) {
-				t.Fatalf("without a table: %v, want a retriable error", err)
-			}
-			rename("gone", broken)
-			if res, err := send(1); !errors.Is(err, queen.ErrOutOfOrderSequence) {
-				t.Errorf("the batch after the failed batch: %+v, %v, want out of order", res, err)
-			}
-			for i, sequence := range []int32{math.MaxInt32, 1, 3} {
-				if res, err := send(sequence); err != nil || res.BaseOffset != int64(2*i) {
-					t.Errorf("sequence %d, in order: %+v, %v, want offset %d", sequence, res, err, 2*i)
-				}
-			}
-		})
+	var s failedBatches
+	now := time.Unix(1000, 0)
+	here := producerKey{ref: model.QueueRef{Name: "t"}, number: 1}
+	batch := func(epoch int16, sequence int32) *record.BatchInfo {
+		return &record.BatchInfo{ProducerID: 7, ProducerEpoch: epoch, BaseSequence: sequence}
+	}
+	f := func(what string, at producerKey, b *record.BatchInfo, now time.Time, want bool) {
+		t.Helper()
+		if got := s.follows(at, b, now); got != want {
+			t.Errorf("%s: follows %v, want %v", what, got, want)
+		}
+	}
+	f("nothing failed", here, batch(1, 5), now, false)
+	s.failed(here, batch(1, 5), model.ErrTooLarge, now)
+	f("after a permanent rejection", here, batch(1, 8), now, false)
+	s.failed(here, batch(1, 5), model.ErrUnavailable, now)
+	f("the failed one itself", here, batch(1, 5), now, false)
+	f("one before it", here, batch(1, 4), now, false)
+	f("one after it", here, batch(1, 8), now, true)
+	f("half the sequence space away", here, batch(1, 5+1<<30), now, false)
+	f("another epoch", here, batch(2, 8), now, false)
+	f("another producer", here, &record.BatchInfo{ProducerID: 8, ProducerEpoch: 1, BaseSequence: 8}, now, false)
+	f("another partition", producerKey{ref: model.QueueRef{Name: "t"}}, batch(1, 8), now, false)
+	f("no producer", here, &record.BatchInfo{ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1}, now, false)
+	s.failed(here, batch(1, 8), model.ErrTimedOut, now)
+	f("only the first counts", here, batch(1, 8), now, true)
+	s.failed(here, batch(1, 2), model.ErrTimedOut, now)
+	f("an earlier batch fails later", here, batch(1, 5), now, true)
+	f("its client has given up", here, batch(1, 5), now.Add(failedBatchTTL), false)
+	s.failed(here, batch(2, 0), model.ErrOverloaded, now)
+	f("a new epoch failed", here, batch(2, 1), now, true)
+	s.failed(here, batch(1, 0), model.ErrOverloaded, now)
+	f("the new epoch takes precedence", here, batch(2, 1), now, true)
+	s.stored(here, batch(2, 0))
+	f("it is stored", here, batch(2, 1), now, false)
+}
+
+func TestFailedBatchesAreLimited(t *testing.T) {
+	t.Parallel()
+	var s failedBatches
+	now := time.Unix(1000, 0)
+	fail := func(producer int64, now time.Time) bool {
+		at := producerKey{ref: model.QueueRef{Name: "t"}}
+		s.failed(at, &record.BatchInfo{ProducerID: producer}, model.ErrUnavailable, now)
+		return s.follows(at, &record.BatchInfo{ProducerID: producer, BaseSequence: 1}, now)
+	}
+	for producer := range int64(failedBatchesMax) {
+		if !fail(producer, now) {
+			t.Fatalf("producer %d is not tracked", producer)
+		}
+	}
+	if fail(failedBatchesMax, now) || len(s.m) != failedBatchesMax {
+		t.Errorf("%d are tracked, want no more than %d", len(s.m), failedBatchesMax)
+	}
+	if !fail(failedBatchesMax, now.Add(failedBatchTTL)) || len(s.m) != 1 {
+		t.Errorf("%d are tracked after all others expired", len(s.m))
 	}
 }

@@ -1,107 +1,77 @@
-package writer_test
+package writer
 
 import (
-	"context"
-	"fmt"
+	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"queenmq/queen"
-	"queenmq/queen/internal/enginetest"
-	"queenmq/queen/internal/writer"
-	"queenmq/store"
-	"queenmq/store/storetest"
+	"queenmq/queen/internal/model"
 )
 
-// Slow calls on any number of partitions do not block other partitions.
-func TestSlowFlushesDoNotBlockOthers(t *testing.T) {
+// A flush that gets no slot by its deadline fails with ErrUnavailable, or with
+// ErrOutcomeUnknown if an earlier attempt may have committed.
+func TestIsolatedFlushWaitsUntilItsDeadline(t *testing.T) {
 	t.Parallel()
-	db := enginetest.OpenNamed(t)
-	const long = 5
-	e, push := openProbing(t, db, long)
-	release := holdLong(t, db)
-	done := make(chan error, long)
-	for p := range long {
-		go func() { done <- push(fmt.Sprint("long", p), "new") }()
-	}
-	e.UntilBlocked(t)
-	enginetest.AppendBatch(t, e, enginetest.At("short", 0), enginetest.KafkaBatch(t, 1))
-	select {
-	case err := <-done:
-		t.Errorf("a push completed while its partition row was locked: %v", err)
-	default:
-	}
-	release()
-	for range long {
-		if err := <-done; err != nil {
-			t.Error(err)
-		}
-	}
-}
-
-// openProbing opens an engine with two flushers that isolates any duplicate search over
-// more than one offset. It creates the partitions long0, long1, …, which need such a
-// search, and a topic named short.
-func openProbing(t *testing.T, db *store.DB, long int) (*enginetest.Broker, func(partition, id string) error) {
-	t.Helper()
-	e := enginetest.Open(t, db, func(c *queen.Config) {
-		c.Flushers, c.DedupCacheOff, c.ProbeAloneOffsets = 2, true, 1
-	})
-	push := func(partition, id string) error {
-		return e.Push(t.Context(), []queen.Message{{Queue: "q", Partition: partition, ID: []byte(id), Value: []byte("x")}})[0].Err
-	}
-	for p := range long {
-		for id := range 3 {
-			if err := push(fmt.Sprint("long", p), fmt.Sprint(id)); err != nil {
-				t.Fatal(err)
+	for unknown, want := range map[bool]error{false: model.ErrUnavailable, true: model.ErrOutcomeUnknown} {
+		synctest.Test(t, func(t *testing.T) {
+			w := &Writer{cfg: DefaultConfig(), isolated: make(chan struct{}), wake: make(chan struct{}, 1)}
+			w.budget = newBudget(1 << 20)
+			pending := &Pending{done: make(chan struct{})}
+			f := &flush{
+				p: busyPartition(), unknown: unknown,
+				seg: &openSegment{deadline: time.Now().Add(10 * time.Second), entries: []*entry{{batch: []byte("b"), pending: pending}}},
 			}
-		}
-	}
-	enginetest.CreateTopic(t, e, "short", 1)
-	return e, push
-}
-
-// holdLong locks the rows of the long partitions until the returned function is called or
-// the test ends.
-func holdLong(t *testing.T, db *store.DB) (release func()) {
-	t.Helper()
-	tx, err := storetest.Pool(t, db).Begin(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = tx.Rollback(context.Background()) })
-	if _, err := tx.Exec(t.Context(), `SELECT FROM log_partitions WHERE name LIKE 'long%' FOR UPDATE`); err != nil {
-		t.Fatal(err)
-	}
-	return func() {
-		t.Helper()
-		if err := tx.Rollback(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+			w.open.Store(1)
+			began := time.Now()
+			w.flushIsolated(t.Context(), f)
+			if took := time.Since(began); took != 10*time.Second {
+				t.Errorf("it waited for %v", took)
+			}
+			if _, err := pending.Result(t.Context()); !errors.Is(err, want) {
+				t.Errorf("unknown %v: %v, want %v", unknown, err, want)
+			}
+			if stateOf(f.p).busy || w.open.Load() != 0 {
+				t.Errorf("the partition is busy: %v; %d segments are open", stateOf(f.p).busy, w.open.Load())
+			}
+		})
 	}
 }
 
-// A long duplicate search delays the partition's next flush if other partitions are busy.
-func TestLongSearchIsFollowedByCooldown(t *testing.T) {
+// After a long duplicate search, a partition pauses for as long as the search took.
+func TestCooldownMatchesSearchTime(t *testing.T) {
 	t.Parallel()
-	db := enginetest.OpenNamed(t)
-	e, push := openProbing(t, db, 1)
-	release := holdLong(t, db)
-	done := make(chan error, 1)
-	go func() { done <- push("long0", "new") }()
-	e.UntilBlocked(t)
-	for began := time.Now(); time.Since(began) < writer.CooldownMax; { // its call takes longer than that
-		enginetest.AppendBatch(t, e, enginetest.At("short", 0), enginetest.KafkaBatch(t, 1))
+	var w Writer
+	for _, c := range []struct {
+		probes, busy, closing bool
+		took, want            time.Duration
+	}{
+		{probes: true, busy: true, took: 30 * time.Millisecond, want: 30 * time.Millisecond},
+		{probes: true, busy: true, took: time.Minute, want: 250 * time.Millisecond},
+		{probes: true, took: 30 * time.Millisecond},
+		{busy: true, took: 30 * time.Millisecond},
+		{probes: true, busy: true, closing: true, took: 30 * time.Millisecond},
+	} {
+		w.closing.Store(c.closing)
+		if got := w.cooldown(&flush{probes: c.probes}, c.took, c.busy); got != c.want {
+			t.Errorf("%+v: cooldown is %v", c, got)
+		}
 	}
-	began := time.Now()
-	release()
-	if err := <-done; err != nil {
-		t.Fatal(err)
-	}
-	if err := push("long0", "newer"); err != nil {
-		t.Fatal(err)
-	}
-	if took := time.Since(began); took < writer.CooldownMax {
-		t.Errorf("the next push was stored after %v", took)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := &Writer{wake: make(chan struct{}, 1)}
+		w.open.Store(2)
+		p := busyPartition(&openSegment{})
+		began := time.Now()
+		w.finish(&flush{p: p, cooldown: 30 * time.Millisecond})
+		if got := w.open.Load(); got != 1 {
+			t.Errorf("%d segments are open, want the next only", got)
+		}
+		<-w.wake
+		if got := time.Since(began); got != 30*time.Millisecond {
+			t.Errorf("the next segment was flushed after %v", got)
+		}
+		if len(w.ready) != 1 || w.ready[0] != p || !stateOf(p).busy {
+			t.Errorf("ready: %v, busy: %v", w.ready, stateOf(p).busy)
+		}
+	})
 }

@@ -1,0 +1,446 @@
+package consume_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/delivery"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/store"
+	"queenmq/store/storetest"
+)
+
+// popAll calls Pop and returns all its batches.
+func popAll(t *testing.T, e *enginetest.Broker, r queen.PopRequest) []queen.Popped {
+	t.Helper()
+	got, err := e.Pop(t.Context(), r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return got
+}
+
+// formatPopped formats batches as " queue/partition:offsets".
+func formatPopped(got []queen.Popped) string {
+	s := ""
+	for _, p := range got {
+		s += " " + p.Queue + "/" + p.Partition + ":"
+		for _, m := range p.Messages {
+			s += fmt.Sprint(m.Offset)
+		}
+	}
+	return s
+}
+
+func TestPopOfManyPartitionsHasOneLease(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	for _, p := range []string{"a", "b", "c"} {
+		enginetest.PushTo(t, e, "q", p, 2)
+	}
+	first := popAll(t, e, queen.PopRequest{Queue: "q", Partitions: 2, Batch: 9})
+	if formatPopped(first) != " q/a:01 q/b:01" || first[0].LeaseID == uuid.Nil || first[0].LeaseID != first[1].LeaseID {
+		t.Fatalf("popped%s, %+v", formatPopped(first), first)
+	}
+	rest := popAll(t, e, queen.PopRequest{Queue: "q", Partitions: 9, Batch: 1})
+	if formatPopped(rest) != " q/c:0" {
+		t.Fatalf("popped%s while the first lease is live", formatPopped(rest))
+	}
+	lease := first[0].LeaseID
+	x, err := e.Extend(t.Context(), lease, time.Hour)
+	if err != nil || x.Partitions != 2 || time.Until(x.Until) < 50*time.Minute {
+		t.Fatalf("extended: %+v, %v", x, err)
+	}
+	enginetest.AckAll(t, e, first[0], queen.AckCompleted)
+	e.Release(t.Context(), lease)
+	if again := popAll(t, e, queen.PopRequest{Queue: "q", Partitions: 9, Batch: 9}); formatPopped(again) != " q/b:01" {
+		t.Fatalf("popped%s after the release", formatPopped(again))
+	}
+	x, err = e.Extend(t.Context(), lease, 0)
+	if err != nil || x.Partitions != 0 {
+		t.Fatalf("an ended lease was extended: %+v, %v", x, err)
+	}
+}
+
+// A pop by label also covers queues that are created while it waits.
+func TestPopByLabels(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	ns, task := "n", "t"
+	f := func(queue string, p queen.OptionsPatch) {
+		t.Helper()
+		if _, err := e.Configure(t.Context(), queue, p); err != nil {
+			t.Fatal(err)
+		}
+	}
+	got := make(chan []queen.Popped, 1)
+	go func() {
+		p, err := e.Pop(t.Context(), queen.PopRequest{Namespace: ns, Task: task, Wait: time.Minute})
+		if err != nil {
+			t.Error(err)
+		}
+		got <- p
+	}()
+	f("other", queen.OptionsPatch{Namespace: &ns})
+	enginetest.PushOne(t, e, "other", "x")
+	f("q", queen.OptionsPatch{Namespace: &ns, Task: &task})
+	enginetest.PushOne(t, e, "q", "x")
+	if p := <-got; formatPopped(p) != " q/Default:0" {
+		t.Errorf("popped%s", formatPopped(p))
+	}
+	if p := popAll(t, e, queen.PopRequest{Namespace: ns, Partitions: 9, Group: "g", Batch: 9}); formatPopped(p) != " other/Default:0 q/Default:0" {
+		t.Errorf("popped%s of the namespace", formatPopped(p))
+	}
+	if p := popAll(t, e, queen.PopRequest{Queue: "other", Task: task, Group: "h"}); formatPopped(p) != "" {
+		t.Errorf("popped%s of a queue without that label", formatPopped(p))
+	}
+	if _, err := e.Pop(t.Context(), queen.PopRequest{}); !errors.Is(err, queen.ErrInvalidRequest) {
+		t.Errorf("pop without a selection: %v", err)
+	}
+}
+
+// Only AckFailed counts toward the retry limit.
+func TestFailuresEndAsDeadLetters(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	e := enginetest.Open(t, db)
+	limit, delay := 1, int64(3_600_000)
+	if _, err := e.Configure(t.Context(), "q", queen.OptionsPatch{RetryLimit: &limit}); err != nil {
+		t.Fatal(err)
+	}
+	enginetest.PushTo(t, e, "q", "a", 3)
+	f := func(status queen.AckStatus, dead bool, want string) {
+		t.Helper()
+		p := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Batch: 9})
+		if formatPopped([]queen.Popped{p}) != want {
+			t.Fatalf("popped%s, want%s", formatPopped([]queen.Popped{p}), want)
+		}
+		a := e.Ack(t.Context(), []queen.Ack{{TransactionID: p.Messages[0].TransactionID, PartitionID: p.PartitionID, LeaseID: p.LeaseID, Status: status, Reason: "a\x00b\xff"}})
+		if a[0].Err != nil || a[0].Dead != dead {
+			t.Fatalf("%s: %+v, want dead %v", status, a[0], dead)
+		}
+		e.Release(t.Context(), p.LeaseID)
+	}
+	f(queen.AckFailed, false, " q/a:012")
+	f(queen.AckRetry, false, " q/a:012")
+	f(queen.AckFailed, true, " q/a:012")
+	f(queen.AckDead, true, " q/a:12")
+	if _, err := e.Configure(t.Context(), "q", queen.OptionsPatch{RetryDelayMs: &delay}); err != nil {
+		t.Fatal(err)
+	}
+	f(queen.AckFailed, false, " q/a:2")
+	if p := popAll(t, e, queen.PopRequest{Queue: "q"}); len(p) != 0 {
+		t.Errorf("popped%s before the delay has passed", formatPopped(p))
+	}
+}
+
+// The ids of a backlog have left the id index, and the acks go to another broker.
+func TestLeasedMessagesCanBeAckedAfterTheirIDsExpire(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	e, other := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
+	for i := range 4 {
+		enginetest.PushOne(t, e, "q", fmt.Sprint("id-", i))
+	}
+	if _, err := storetest.Pool(t, db).Exec(t.Context(), `DELETE FROM log_txns WHERE end_offset < 3`); err != nil {
+		t.Fatal(err)
+	}
+	p := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Batch: 2})
+	outside := queen.Ack{TransactionID: []byte("id-2"), PartitionID: p.PartitionID, LeaseID: p.LeaseID, Status: queen.AckCompleted}
+	if a := other.Ack(t.Context(), []queen.Ack{outside}); !errors.Is(a[0].Err, queen.ErrUnresolvable) {
+		t.Errorf("aged out and outside the lease: %v", a[0].Err)
+	}
+	unleased := queen.Ack{TransactionID: []byte("id-0"), PartitionID: p.PartitionID, Status: queen.AckCompleted}
+	if a := other.Ack(t.Context(), []queen.Ack{unleased}); a[0].Err != nil {
+		t.Errorf("ack of a leased message without its lease id: %v", a[0].Err)
+	}
+	enginetest.AckAll(t, other, queen.Popped{Messages: p.Messages[1:], PartitionID: p.PartitionID, LeaseID: p.LeaseID}, queen.AckCompleted)
+	if rest := popAll(t, other, queen.PopRequest{Queue: "q", Batch: 9}); formatPopped(rest) != " q/Default:23" {
+		t.Errorf("popped%s", formatPopped(rest))
+	}
+}
+
+// Every broker reports the lost lease, even if another consumer has completed the message.
+func TestAcksUnderAnEndedLeaseFail(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	e := enginetest.Open(t, db)
+	enginetest.PushTo(t, e, "q", "p", 3)
+	late := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Batch: 2})
+	e.Release(t.Context(), late.LeaseID)
+	enginetest.AckAll(t, e, enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Batch: 1}), queen.AckCompleted)
+	ack := func(m queen.StoredMessage, lease uuid.UUID) queen.Ack {
+		return queen.Ack{TransactionID: m.TransactionID, PartitionID: late.PartitionID, LeaseID: lease, Status: queen.AckCompleted}
+	}
+	other := enginetest.Open(t, storetest.Open(t, db))
+	for name, at := range map[string]*enginetest.Broker{"that granted the lease": e, "that has not seen the lease": other} {
+		for i, m := range late.Messages {
+			a := ack(m, late.LeaseID)
+			if got := at.Ack(t.Context(), []queen.Ack{a}); !errors.Is(got[0].Err, queen.ErrLeaseLost) {
+				t.Errorf("message %d at the broker %s: %v, want ErrLeaseLost", i, name, got[0].Err)
+			}
+			if got := enginetest.Transact(t, at, queen.Transaction{Operations: []queen.Operation{{Ack: &a}}}); !errors.Is(got.Err, queen.ErrLeaseLost) {
+				t.Errorf("message %d in a transaction at the broker %s: %+v, want ErrLeaseLost", i, name, got)
+			}
+		}
+	}
+	got := other.Ack(t.Context(), []queen.Ack{ack(late.Messages[0], uuid.Nil), ack(late.Messages[1], uuid.Nil)})
+	if !errors.Is(got[0].Err, queen.ErrUnresolvable) || got[1].Err != nil {
+		t.Errorf("without a lease: %v and %v, want ErrUnresolvable and nil", got[0].Err, got[1].Err)
+	}
+}
+
+// However the cancellation and the push interleave, the next pop gets the message without
+// waiting for a lease to expire.
+func TestCanceledPopGetsNoLease(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	enginetest.PushOne(t, e, "q", "first")
+	popAll(t, e, queen.PopRequest{Queue: "q", AutoAck: true})
+	for i := range 60 {
+		auto := i%2 == 1
+		ctx, cancel := context.WithCancel(t.Context())
+		left := make(chan []queen.Popped, 1)
+		go func() {
+			p, _ := e.Pop(ctx, queen.PopRequest{Queue: "q", Wait: time.Minute, AutoAck: auto})
+			left <- p
+		}()
+		if i < 20 {
+			cancel() // before the push
+		}
+		pushed := make(chan struct{})
+		go func() {
+			defer close(pushed)
+			enginetest.PushOne(t, e, "q", fmt.Sprint("id-", i))
+		}()
+		if i >= 40 {
+			<-pushed
+		}
+		cancel()
+		<-pushed
+		canceled := <-left
+		if len(canceled) > 0 && auto {
+			continue // the pop finished before the cancellation
+		}
+		if len(canceled) > 0 {
+			e.Release(t.Context(), canceled[0].LeaseID) // as the HTTP API does after a disconnect
+		}
+		next := popAll(t, e, queen.PopRequest{Queue: "q", Wait: time.Minute, Batch: 9, AutoAck: true})
+		if len(next) != 1 || string(next[0].Messages[0].TransactionID) != fmt.Sprint("id-", i) {
+			t.Fatalf("round %d: popped%s", i, formatPopped(next))
+		}
+	}
+	e.ReadySet.Lock()
+	defer e.ReadySet.Unlock()
+	for _, s := range e.ReadySet.Sets() {
+		if s.Users() != 0 || s.Waiters() != 0 {
+			t.Errorf("%d pops and %d waiters are left", s.Users(), s.Waiters())
+		}
+	}
+}
+
+// A claim leases from one queue and finds the group unsubscribed in another. Subscribing
+// fails because the caller has canceled.
+func TestClaimReleasesItsLeaseIfSubscribingFails(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	enginetest.PushTo(t, e, "known", "a", 1)
+	enginetest.PushTo(t, e, "unknown", "a", 1)
+	var parts []*catalog.Partition
+	for _, queue := range []string{"known", "unknown"} {
+		p, err := e.Catalog.PartitionByName(t.Context(), queue, "a")
+		if err != nil {
+			t.Fatal(err)
+		}
+		parts = append(parts, p)
+	}
+	if err := e.DB.Subscribe(t.Context(), []int64{parts[0].Queue.ID}, "g", store.Subscription{}); err != nil {
+		t.Fatal(err)
+	}
+	r := queen.PopRequest{Namespace: "n", Group: "g", Partitions: 2, Batch: 10, MaxBytes: delivery.PopBytesMax, Lease: time.Hour}
+	s, err := e.ReadySet.Enter(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	canceled, cancel := context.WithCancel(t.Context())
+	cancel()
+	if got, err := delivery.Claim(canceled, e.Delivery, &r, s, parts); err == nil {
+		t.Fatalf("popped%s for a canceled caller", formatPopped(got))
+	}
+	if got := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "known", Group: "g"}); len(got.Messages) != 1 {
+		t.Fatalf("%d messages, want the released message", len(got.Messages))
+	}
+}
+
+// A parked pop sees another broker's pushes and acks, and expired leases.
+func TestParkedPopsSeeOtherBrokers(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	e, other := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
+	got := make(chan []queen.Popped, 1)
+	pop := func() {
+		p, err := e.Pop(t.Context(), queen.PopRequest{Queue: "q", Wait: time.Minute, Lease: time.Minute})
+		if err != nil {
+			t.Error(err)
+		}
+		got <- p
+	}
+	go pop()
+	enginetest.PushOne(t, other, "q", "a")
+	p := <-got
+	if formatPopped(p) != " q/Default:0" {
+		t.Fatalf("popped%s", formatPopped(p))
+	}
+	go pop()
+	enginetest.PushOne(t, other, "q", "b")
+	enginetest.AckAll(t, other, p[0], queen.AckRetry) // ends the lease on the other broker
+	p = <-got
+	if formatPopped(p) != " q/Default:0" {
+		t.Fatalf("popped%s after the retry ack", formatPopped(p))
+	}
+	go pop()
+	if _, err := storetest.Pool(t, db).Exec(t.Context(), `UPDATE cursors SET lease_until = clock_timestamp() + interval '50 ms'`); err != nil {
+		t.Fatal(err)
+	}
+	p = <-got
+	if formatPopped(p) != " q/Default:0" {
+		t.Fatalf("popped%s after the lease expired", formatPopped(p))
+	}
+}
+
+// The deleted group restarts from the log start.
+func TestParkedPopSeesItsGroupDeleted(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	enginetest.PushTo(t, e, "q", "a", 2)
+	popAll(t, e, queen.PopRequest{Queue: "q", Group: "g", Batch: 2, AutoAck: true})
+	got := make(chan []queen.Popped, 1)
+	go func() {
+		p, err := e.Pop(t.Context(), queen.PopRequest{Queue: "q", Group: "g", Batch: 9, Wait: time.Minute})
+		if err != nil {
+			t.Error(err)
+		}
+		got <- p
+	}()
+	if err := e.DeleteGroupFrom(t.Context(), "g", "q", true); err != nil {
+		t.Fatal(err)
+	}
+	if p := <-got; formatPopped(p) != " q/a:01" {
+		t.Errorf("popped%s", formatPopped(p))
+	}
+}
+
+// A group's starting point also applies to its later pops.
+func TestFirstPopSetsTheStartingPoint(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	enginetest.PushOne(t, e, "q", "old")
+	f := func(r queen.PopRequest, want string) {
+		t.Helper()
+		r.Queue, r.Batch = "q", 9
+		if p := popAll(t, e, r); formatPopped(p) != want {
+			t.Errorf("%+v: popped%s, want%s", r, formatPopped(p), want)
+		}
+	}
+	f(queen.PopRequest{Group: "new", FromEnd: true}, "")
+	f(queen.PopRequest{Group: "future", From: time.Now().Add(time.Hour)}, "")
+	enginetest.PushOne(t, e, "q", "fresh")
+	f(queen.PopRequest{Group: "new"}, " q/Default:1")
+	f(queen.PopRequest{Group: "all"}, " q/Default:01")
+	f(queen.PopRequest{Group: "since", From: time.Now().Add(-time.Hour)}, " q/Default:01")
+	f(queen.PopRequest{Group: "future"}, "")
+	enginetest.PushTo(t, e, "q", "later", 1)
+	f(queen.PopRequest{Group: "new"}, " q/later:0")
+}
+
+// Each message wakes one waiter, and no wake-up is lost.
+func TestEveryParkedPopIsServed(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	const n = 40
+	got := make(chan []queen.Popped, n)
+	for range n {
+		go func() {
+			p, err := e.Pop(t.Context(), queen.PopRequest{Queue: "q", Wait: time.Minute})
+			if err != nil {
+				t.Error(err)
+			}
+			got <- p
+		}()
+	}
+	for i := range n {
+		enginetest.PushTo(t, e, "q", fmt.Sprint(i), 1)
+	}
+	var names []string
+	for range n {
+		for _, p := range <-got {
+			names = append(names, p.Partition)
+		}
+	}
+	slices.Sort(names)
+	names = slices.Compact(names)
+	if len(names) != n {
+		t.Errorf("%d of %d were served", len(names), n)
+	}
+}
+
+// A retry returns the first attempt's result, and a failure counts once.
+func TestClaimsAndAcksSurviveLostResponses(t *testing.T) {
+	t.Parallel()
+	l, db := enginetest.OpenThroughProxy(t)
+	e := enginetest.Open(t, db)
+	const group = "group whose responses are lost"
+	enginetest.PushTo(t, e, "q", "a", 3)
+	first := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Group: group, Batch: 2})
+	e.Release(t.Context(), first.LeaseID)
+
+	l.Lose(group)
+	p := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Group: group, Batch: 2})
+	if l.Count() != 1 || formatPopped([]queen.Popped{p}) != " q/a:01" {
+		t.Fatalf("%d responses were lost; popped%s, want both messages", l.Count(), formatPopped([]queen.Popped{p}))
+	}
+	l.Lose(group)
+	a := e.Ack(t.Context(), []queen.Ack{
+		{TransactionID: p.Messages[0].TransactionID, PartitionID: p.PartitionID, LeaseID: p.LeaseID, Group: group, Status: queen.AckCompleted},
+		{TransactionID: p.Messages[1].TransactionID, PartitionID: p.PartitionID, LeaseID: p.LeaseID, Group: group, Status: queen.AckFailed},
+	})
+	if l.Count() != 2 || a[0].Err != nil || a[1].Err != nil {
+		t.Fatalf("%d responses were lost; %+v", l.Count(), a)
+	}
+	if n := enginetest.Query[int](t, db, `SELECT sum(failures) FROM retries`); n != 1 {
+		t.Errorf("the failure counts %d times", n)
+	}
+	if p := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Group: group, Batch: 9}); formatPopped([]queen.Popped{p}) != " q/a:12" {
+		t.Errorf("popped%s", formatPopped([]queen.Popped{p}))
+	}
+}
+
+// The broker retries the creation itself, so the push does not report an unknown outcome.
+func TestPartitionCreationSurvivesLostResponses(t *testing.T) {
+	t.Parallel()
+	l, db := enginetest.OpenThroughProxy(t)
+	e := enginetest.Open(t, db)
+	for lost, names := range [][]string{{"lost alone"}, {"lost with another", "another"}} {
+		l.Lose(names[0])
+		var msgs []queen.Message
+		for _, p := range names {
+			msgs = append(msgs, queen.Message{Queue: "q", Partition: p, ID: []byte("id"), Value: []byte("1")})
+		}
+		for i, p := range e.Push(t.Context(), msgs) {
+			if p.Err != nil || p.Offset != 0 || p.Status != queen.Queued {
+				t.Errorf("pushed to %q: %+v", names[i], p)
+			}
+		}
+		if got := l.Count(); got != lost+1 {
+			t.Errorf("%d responses were lost, want %d", got, lost+1)
+		}
+	}
+}

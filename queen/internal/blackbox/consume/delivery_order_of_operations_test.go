@@ -1,0 +1,368 @@
+package consume_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/store"
+	"queenmq/store/storetest"
+)
+
+// These tests keep the right results of sequences that once lost messages. Package deliverymodel
+// searches for more.
+
+// pair is two brokers with the queue "q" and the group "g".
+type pair struct {
+	*testing.T
+	a, b      enginetest.StoredLog
+	unordered bool
+}
+
+func openPair(t *testing.T) *pair {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	return &pair{T: t, a: enginetest.OpenStoredLog(t, db), b: enginetest.OpenStoredLog(t, storetest.Open(t, db))}
+}
+
+// forEachPair runs a test with each kind of HTTP group. change is at a, or at the other broker.
+func forEachPair(t *testing.T, test func(p *pair, change enginetest.StoredLog)) {
+	t.Parallel()
+	for _, kind := range []string{"ordered", "unordered"} {
+		for _, at := range []string{"same broker", "other broker"} {
+			t.Run(kind+"/"+at, func(t *testing.T) {
+				p := openPair(t)
+				p.unordered = kind == "unordered"
+				test(p, map[string]enginetest.StoredLog{"same broker": p.a, "other broker": p.b}[at])
+			})
+		}
+	}
+}
+
+func (p *pair) configure(at enginetest.StoredLog, patch queen.OptionsPatch) {
+	p.Helper()
+	patch.Merge, patch.Unordered = true, &p.unordered
+	at.Must(enginetest.ErrorOf(at.Configure(p.Context(), "q", patch)))
+}
+
+func (p *pair) push(at enginetest.StoredLog, partition string, ids ...string) {
+	p.Helper()
+	for _, id := range ids {
+		at.Must(at.Push(p.Context(), []queen.Message{enginetest.Msg("q", partition, id, "1")})[0].Err)
+	}
+}
+
+func idsOf(batches []queen.Popped) string {
+	var ids []string
+	for _, b := range batches {
+		for _, m := range b.Messages {
+			ids = append(ids, string(m.TransactionID))
+		}
+	}
+	return strings.Join(ids, " ")
+}
+
+// take pops and completes all messages at broker a, and compares their ids.
+func (p *pair) take(r queen.PopRequest, want string) {
+	p.Helper()
+	r.Batch, r.Partitions, r.AutoAck = 100, 10, true
+	if r.Namespace == "" {
+		r.Queue = "q"
+	}
+	if r.Group == "" {
+		r.Group = "g"
+	}
+	if got := idsOf(popAll(p.T, p.a.Broker, r)); got != want {
+		p.Fatalf("group %s popped %q, want %q", r.Group, got, want)
+	}
+}
+
+func (p *pair) complete(at enginetest.StoredLog, batch queen.Popped, id string) error {
+	return at.Ack(p.Context(), []queen.Ack{{
+		TransactionID: []byte(id), PartitionID: batch.PartitionID, LeaseID: batch.LeaseID, Group: "g", Status: queen.AckCompleted,
+	}})[0].Err
+}
+
+func (p *pair) seek(at enginetest.StoredLog, to queen.SeekTo) {
+	p.Helper()
+	at.Must(enginetest.ErrorOf(at.Seek(p.Context(), "g", "q", "", to)))
+}
+
+func (p *pair) deleteGroup(at enginetest.StoredLog) {
+	p.Helper()
+	at.Must(at.DeleteGroupFrom(p.Context(), "g", "q", true))
+}
+
+// waitForNew starts a pop for new messages at broker a, and returns once it waits.
+func (p *pair) waitForNew() (result func() string) {
+	got := make(chan string, 1)
+	go func() {
+		batches, err := p.a.Pop(p.Context(), queen.PopRequest{Queue: "q", Group: "g", Batch: 100, FromEnd: true, AutoAck: true, Wait: time.Minute})
+		got <- strings.TrimSuffix(fmt.Sprint(idsOf(batches), " ", err), " <nil>")
+	}()
+	for waiting := false; !waiting && len(got) == 0; runtime.Gosched() {
+		p.a.ReadySet.Lock()
+		for _, s := range p.a.ReadySet.Sets() {
+			waiting = waiting || s.Waiters() > 0
+		}
+		p.a.ReadySet.Unlock()
+	}
+	return func() string { return <-got }
+}
+
+var newOnly = queen.PopRequest{FromEnd: true}
+
+func TestAResentAckDoesNotSettleALaterCopyOfItsID(t *testing.T) {
+	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
+		p.configure(p.a, queen.OptionsPatch{DedupWindowSeconds: new(0)})
+		p.push(p.a, "p", "x", "y", "x")
+		batch := enginetest.PopBatch(p.T, p.a.Broker, queen.PopRequest{Queue: "q", Group: "g", Batch: 2})
+		p.a.Must(p.complete(p.a, batch, "x"))
+		withoutLease := queen.Popped{PartitionID: batch.PartitionID}
+		_ = p.complete(change, batch, "x") // a repeat may succeed or not
+		_ = p.complete(change, withoutLease, "x")
+		p.a.Must(p.complete(p.a, batch, "y"))
+		_ = p.complete(change, withoutLease, "x")
+		p.take(queen.PopRequest{}, "x")
+	})
+}
+
+func TestAnAckOutsideItsLeaseIsRefused(t *testing.T) {
+	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
+		p.configure(p.a, queen.OptionsPatch{})
+		p.push(p.a, "p", "a", "b", "c")
+		batch := enginetest.PopBatch(p.T, p.a.Broker, queen.PopRequest{Queue: "q", Group: "g", Batch: 1})
+		ack := func(id string) queen.Ack {
+			return queen.Ack{TransactionID: []byte(id), PartitionID: batch.PartitionID, LeaseID: batch.LeaseID, Group: "g", Status: queen.AckCompleted}
+		}
+		if got := enginetest.Transact(p, change.Broker, queen.Transaction{Operations: []queen.Operation{{Ack: new(ack("c"))}}}); got.Reason != queen.RollbackAckRejected {
+			p.Errorf("in a transaction: %+v, want a rollback", got)
+		}
+		// A broker that resolves ids wrongly must not get past SQL either.
+		beyond := store.CursorAck{
+			Group: "g", Partition: batch.PartitionID, Lease: batch.LeaseID, Offsets: []int64{0, 1}, Outcomes: make([]store.Outcome, 2), FromConsumer: true,
+		}
+		general, err := change.DB.Ack(p.Context(), uuid.New(), []store.CursorAck{beyond})
+		p.a.Must(err)
+		fast, err := change.DB.DeliverFast(p.Context(), uuid.New(), []store.RangeAck{*beyond.Range()}, nil)
+		p.a.Must(err)
+		if !errors.Is(general[0].Err, store.ErrLeaseLost) || fast.Acks[0] != nil {
+			p.Errorf("SQL took offsets beyond the lease: %+v, and on the fast path %+v", general[0], fast.Acks[0])
+		}
+		if got := change.Ack(p.Context(), []queen.Ack{ack("c"), ack("a")}); !errors.Is(got[0].Err, queen.ErrUnresolvable) || got[1].Err != nil {
+			p.Errorf("acks of c and a: %v, want only c to be unresolvable", got)
+		}
+		p.take(queen.PopRequest{}, "b c")
+	})
+}
+
+func TestAnAckWithoutALeaseSkipsAMessageWithAUniqueID(t *testing.T) {
+	p := openPair(t)
+	p.push(p.a, "p", "a", "b", "c")
+	batch := enginetest.PopBatch(t, p.a.Broker, queen.PopRequest{Queue: "q", Group: "g", Batch: 1, AutoAck: true})
+	p.a.Must(p.complete(p.b, batch, "c"))
+	p.take(queen.PopRequest{}, "b")
+}
+
+func TestADeletedGroupStartsWhereItsNextPopAsks(t *testing.T) {
+	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
+		p.configure(p.a, queen.OptionsPatch{})
+		for _, kind := range []*bool{nil, new(!p.unordered)} {
+			id := fmt.Sprint(kind != nil)
+			p.push(p.a, "p", "old-"+id)
+			popAll(p.T, p.a.Broker, queen.PopRequest{Queue: "q", Group: "g", Batch: 100, Ordered: kind, AutoAck: true})
+			p.take(queen.PopRequest{FromEnd: true, Ordered: kind}, "")
+			p.deleteGroup(change)
+			p.take(queen.PopRequest{FromEnd: true, Ordered: kind}, "")
+			p.push(p.a, "p", "1-"+id, "2-"+id)
+			p.take(queen.PopRequest{FromEnd: true, Ordered: kind}, "1-"+id+" 2-"+id)
+		}
+		p.deleteGroup(change)
+		p.take(queen.PopRequest{}, "old-false 1-false 2-false old-true 1-true 2-true")
+	})
+}
+
+func TestAWaitingPopGetsTheFirstMessageAfterADeletion(t *testing.T) {
+	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
+		p.configure(p.a, queen.OptionsPatch{})
+		p.push(p.a, "p", "old")
+		result := p.waitForNew()
+		p.deleteGroup(change)
+		p.push(change, "p", "after the group")
+		p.a.Want(result(), "after the group")
+
+		result = p.waitForNew()
+		change.Must(enginetest.ErrorOf(change.DeleteQueue(p.Context(), queen.QueueRef{Name: "q"})))
+		p.push(change, "p", "after the queue")
+		p.a.Want(result(), "after the queue")
+	})
+}
+
+func TestDeleteCompletedWaitsForAGroupFromItsFirstRequest(t *testing.T) {
+	for name, register := range map[string]func(*pair, enginetest.StoredLog){
+		"a pop after a deletion": func(p *pair, change enginetest.StoredLog) {
+			p.take(queen.PopRequest{}, "")
+			p.deleteGroup(change)
+			p.take(queen.PopRequest{}, "")
+		},
+		"a short wait after a deletion": func(p *pair, change enginetest.StoredLog) {
+			p.take(queen.PopRequest{}, "")
+			p.deleteGroup(change)
+			p.take(queen.PopRequest{Wait: 30 * time.Millisecond}, "")
+		},
+		"a seek before the first push": func(p *pair, change enginetest.StoredLog) { p.seek(change, queen.SeekTo{Start: true}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			forEachPair(t, func(p *pair, change enginetest.StoredLog) {
+				p.configure(p.a, queen.OptionsPatch{DeleteCompleted: new(true)})
+				register(p, change)
+				p.push(p.b, "p", "1")
+				p.take(queen.PopRequest{Group: "other"}, "1")
+				p.a.Must(p.a.Retention.RetainOnce(p.Context()))
+				p.take(queen.PopRequest{}, "1")
+			})
+		})
+	}
+}
+
+func TestAGroupThatASeekCreatedGetsNewPartitions(t *testing.T) {
+	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
+		p.configure(p.a, queen.OptionsPatch{})
+		p.push(p.a, "p", "old")
+		p.seek(change, queen.SeekTo{End: true})
+		p.push(p.a, "later", "1")
+		p.a.Want(enginetest.DepthOf(p.T, p.a.Broker, "q", new("g")), " p=0 later=1")
+		if !p.unordered && change == p.b {
+			p.a.Exec(`DELETE FROM subscriptions`) // as 0.3.0 left it
+		}
+		p.take(newOnly, "1")
+	})
+}
+
+func TestAGroupIsNewInARecreatedQueue(t *testing.T) {
+	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
+		p.configure(p.a, queen.OptionsPatch{})
+		p.take(newOnly, "")
+		change.Must(enginetest.ErrorOf(change.DeleteQueue(p.Context(), queen.QueueRef{Name: "q"})))
+		p.configure(change, queen.OptionsPatch{})
+		p.push(change, "p", "old")
+		p.take(newOnly, "")
+		p.push(change, "p", "1")
+		p.take(newOnly, "1")
+	})
+}
+
+func TestAPopForNewMessagesGetsTheFirstOnesOfALaterQueue(t *testing.T) {
+	t.Parallel()
+	for name, r := range map[string]queen.PopRequest{
+		"by name":  {Queue: "q", Group: "g", FromEnd: true},
+		"by label": {Namespace: "n", Group: "g", FromEnd: true},
+	} {
+		run := func(what, want string, meanwhile func(*pair)) {
+			t.Run(name+"/"+what, func(t *testing.T) {
+				p := openPair(t)
+				popAll(t, p.b.Broker, r)
+				meanwhile(p)
+				p.configure(p.a, queen.OptionsPatch{Namespace: new("n")})
+				p.push(p.a, "p", "1")
+				p.take(r, want)
+				p.deleteGroup(p.b)
+				p.take(r, "")
+			})
+		}
+		run("at any broker", "1", func(*pair) {})
+		run("renewed", "1", func(p *pair) {
+			p.a.Exec(`UPDATE pending_subscriptions SET renew_at = renew_at - interval '7 days', expires_at = expires_at - interval '7 days'`)
+			popAll(p.T, p.b.Broker, r)
+			p.a.Want(p.a.Count(`pending_subscriptions WHERE expires_at > now() + interval '7 days'`), 1)
+		})
+		run("expired", "", func(p *pair) { p.a.Exec(`UPDATE pending_subscriptions SET renew_at = now(), expires_at = now()`) })
+		run("deleted", "", func(p *pair) { p.a.Must(p.a.DeleteGroupFrom(p.Context(), "g", "", true)) })
+	}
+}
+
+func TestASeekResetsFailureCounts(t *testing.T) {
+	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
+		p.configure(p.a, queen.OptionsPatch{RetryLimit: new(1)})
+		p.push(p.a, "p", "1")
+		for range 2 {
+			enginetest.AckAll(p.T, p.a.Broker, enginetest.PopBatch(p.T, p.a.Broker, queen.PopRequest{Queue: "q", Group: "g"}), queen.AckFailed)
+			p.seek(change, queen.SeekTo{Start: true})
+		}
+		p.a.Want(p.a.Count("dead_letters"), 0)
+	})
+}
+
+func TestRetentionRespectsASeekAfterItHasChosen(t *testing.T) {
+	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
+		p.configure(p.a, queen.OptionsPatch{DeleteCompleted: new(true)})
+		p.push(p.a, "p", "1", "2")
+		p.take(queen.PopRequest{}, "1 2")
+		var sought atomic.Bool
+		sweeper := enginetest.OpenStoredLog(p.T, storetest.Intercept(p.T, p.a.DB, func(request []byte) bool {
+			if enginetest.ChoosesRetention(request) && sought.CompareAndSwap(false, true) {
+				if got, err := change.Seek(context.Background(), "g", "q", "", queen.SeekTo{Start: true}); err != nil || got[0].Offset != 0 {
+					p.Errorf("seek: %+v, %v", got, err)
+				}
+			}
+			return true
+		}))
+		sweeper.Must(sweeper.Retention.RetainOnce(p.Context()))
+		p.take(queen.PopRequest{}, "1 2")
+	})
+}
+
+func TestAWaitingPopDoesNotRepeatWhatItsDeletedGroupHasCompleted(t *testing.T) {
+	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
+		p.configure(p.a, queen.OptionsPatch{})
+		p.push(p.a, "p", "old")
+		result := p.waitForNew()
+		p.a.ReadySet.Lock() // keeps the waiting pop from taking the message itself
+		unlock := sync.OnceFunc(p.a.ReadySet.Unlock)
+		defer unlock()
+		p.push(p.b, "p", "completed")
+		p.a.Want(idsOf(popAll(p.T, p.b.Broker, queen.PopRequest{Queue: "q", Group: "g", AutoAck: true})), "completed")
+		p.deleteGroup(p.b)
+		unlock()
+		p.push(change, "p", "new")
+		p.a.Want(result(), "new")
+	})
+}
+
+func TestDeletingAGroupFromOneQueueKeepsItsStartInOthers(t *testing.T) {
+	p := openPair(t)
+	r := queen.PopRequest{Namespace: "n", Group: "g", FromEnd: true}
+	p.take(r, "")
+	p.configure(p.a, queen.OptionsPatch{Namespace: new("n")})
+	p.push(p.a, "p", "completed")
+	p.take(r, "completed")
+	p.b.Must(enginetest.ErrorOf(p.b.Configure(t.Context(), "later", queen.OptionsPatch{Namespace: new("n")})))
+	enginetest.PushOne(t, p.b.Broker, "later", "first")
+	p.deleteGroup(p.b)
+	p.take(r, "first")
+	p.take(r, "")
+}
+
+func TestBusyPopsByLabelCheckTheirOtherQueuesOnlyAtIntervals(t *testing.T) {
+	p := openPair(t)
+	r := queen.PopRequest{Namespace: "n", Group: "g", Batch: 1, AutoAck: true}
+	p.configure(p.a, queen.OptionsPatch{Namespace: new("n")})
+	p.push(p.a, "p", "1", "2", "3", "4")
+	p.a.Want(idsOf(popAll(t, p.a.Broker, r)), "1")
+	p.b.Must(enginetest.ErrorOf(p.b.Configure(t.Context(), "later", queen.OptionsPatch{Namespace: new("n")})))
+	for i, next := range []time.Duration{time.Hour, 0} {
+		p.a.ReadySet.SetNextChecks(time.Now().Add(next))
+		p.a.Want(len(popAll(t, p.a.Broker, r)), 1)
+		p.a.Want(p.a.Count("subscriptions"), i+1)
+	}
+}

@@ -1,0 +1,252 @@
+package consume_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/delivery"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/store/storetest"
+)
+
+// Half of the partitions are leased through another broker, and half do not exist yet.
+func TestPopsParkedOnNamedPartitionsShareOneQuery(t *testing.T) {
+	t.Parallel()
+	const pops, group = 100, "parked-group"
+	db := storetest.Isolated(t)
+	a := enginetest.Open(t, db)
+	msgs := make([]queen.Message, pops)
+	for i := range msgs {
+		msgs[i] = queen.Message{Queue: "q", Partition: fmt.Sprint("p", i), Value: []byte("1")}
+	}
+	a.Push(t.Context(), msgs[:pops/2])
+	leased, err := a.Pop(t.Context(), queen.PopRequest{Queue: "q", Group: group, Batch: pops, Partitions: pops, Lease: time.Hour})
+	if err != nil || len(leased) != pops/2 {
+		t.Fatalf("%d partitions leased, %v", len(leased), err)
+	}
+	topic := enginetest.LookUpQueue(t, a, "q").Queue.TopicID
+	var statements atomic.Int64
+	b := enginetest.Open(t, storetest.Intercept(t, db, func(request []byte) bool {
+		if bytes.Contains(request, []byte(group)) || bytes.Contains(request, topic[:]) {
+			statements.Add(1)
+		}
+		return true
+	}))
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	var wg sync.WaitGroup
+	for _, m := range msgs {
+		wg.Go(func() {
+			got, err := b.Pop(ctx, queen.PopRequest{Queue: "q", Partition: m.Partition, Group: group, Wait: time.Hour})
+			if err != nil || len(got) != 1 || got[0].Partition != m.Partition {
+				t.Errorf("pop from %s: %+v, %v", m.Partition, got, err)
+			}
+		})
+	}
+	// Each pop is polled for about twice in an interval. The first intervals include its arrival.
+	var counts []int64
+	for range time.Tick(2 * time.Second) {
+		n := statements.Swap(0)
+		counts = append(counts, n)
+		if len(counts) > 1 && n < pops/3 {
+			break
+		}
+		if len(counts) == 10 {
+			t.Errorf("statements per interval: %v, want fewer than %d", counts, pops/3)
+			break
+		}
+	}
+	a.Release(t.Context(), leased[0].LeaseID)
+	a.Push(t.Context(), msgs[pops/2:])
+	wg.Wait()
+}
+
+// A scan covers all partitions of a queue, so concurrent empty pops need only one.
+func TestConcurrentPopsShareAScan(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	enginetest.CreateTopic(t, e, "t", 1)
+	s, err := e.ReadySet.Enter(queen.PopRequest{Queue: "t", Group: "g"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer e.ReadySet.Leave(s)
+	lastScan := func() time.Time {
+		e.ReadySet.Lock()
+		defer e.ReadySet.Unlock()
+		return s.ScannedAt()
+	}
+	arrived := time.Now()
+	if err := delivery.ScanShared(e.Delivery, t.Context(), s, arrived); err != nil {
+		t.Fatal(err)
+	}
+	e.ReadySet.Lock()
+	s.ClearSole() // as if another broker were live
+	e.ReadySet.Unlock()
+	first := lastScan()
+	if !first.After(arrived) {
+		t.Fatalf("scanned at %v, want after %v", first, arrived)
+	}
+	if err := delivery.ScanShared(e.Delivery, t.Context(), s, arrived); err != nil || lastScan() != first {
+		t.Errorf("scanned again (%v), although a scan started after the pop arrived", err)
+	}
+	if err := delivery.ScanShared(e.Delivery, t.Context(), s, time.Now()); err != nil || !lastScan().After(first) {
+		t.Errorf("no new scan (%v) for a pop that arrived after the last scan started", err)
+	}
+}
+
+// A single broker sees all writes, so an empty pop only checks that no other broker has
+// run since the last scan.
+func TestSingleBrokerSkipsNeedlessScans(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	e := enginetest.Open(t, db)
+	pop := func() int {
+		t.Helper()
+		got, err := e.Pop(t.Context(), queen.PopRequest{Queue: "q", Group: "g", Batch: 10, Partitions: 10, AutoAck: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		n := 0
+		for _, p := range got {
+			n += len(p.Messages)
+		}
+		return n
+	}
+	lastScan := func() time.Time {
+		e.ReadySet.Lock()
+		defer e.ReadySet.Unlock()
+		return e.ReadySet.Set("q", "g").ScannedAt()
+	}
+	enginetest.PushOne(t, e, "q", "1")
+	if pop() != 1 || pop() != 0 {
+		t.Fatal("want one message, and then none")
+	}
+	known := false
+	for try := 0; try < 20 && !known; try++ { // a scan is valid for five seconds
+		was := lastScan()
+		if pop() != 0 {
+			t.Fatal("want no more messages")
+		}
+		known = lastScan() == was
+	}
+	if !known {
+		t.Error("a single broker scanned on every pop")
+	}
+	enginetest.PushOne(t, e, "q", "2")
+	if pop() != 1 {
+		t.Error("a local push was not popped")
+	}
+
+	// Another broker starts, writes and stops between two heartbeats.
+	other := enginetest.Open(t, storetest.OpenConfig(t, db.Config()))
+	enginetest.PushOne(t, other, "q", "3")
+	if err := other.Close(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if pop() != 1 {
+		t.Error("the other broker's message was not popped immediately")
+	}
+}
+
+// One query for all partitions could time out and serve no pop. Large scans are split, and
+// the least recently scanned sets go first.
+func TestScanLimitsPartitionsPerQuery(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	e.ReadySet.SetScanPartitionsMax(3)
+	labels := "many"
+	for _, name := range []string{"a", "b", "c"} {
+		if _, err := e.Configure(t.Context(), name, queen.OptionsPatch{Namespace: &labels}); err != nil {
+			t.Fatal(err)
+		}
+		for _, part := range []string{"0", "1"} {
+			if got := e.Push(t.Context(), []queen.Message{{Queue: name, Partition: part, Value: []byte("1")}})[0]; got.Err != nil {
+				t.Fatal(got.Err)
+			}
+		}
+	}
+	enter := func(group string) *delivery.PopSet {
+		t.Helper()
+		s, err := e.ReadySet.Enter(queen.PopRequest{Namespace: labels, Group: group})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { e.ReadySet.Leave(s) })
+		return s
+	}
+	first, second := enter("g"), enter("h")
+	if err := delivery.Scan(e.Delivery, t.Context(), []*delivery.PopSet{first}); err != nil {
+		t.Fatal(err)
+	}
+	if got := len(e.ReadySet.Take(first, 10)); got != 6 {
+		t.Errorf("%d partitions are ready, want all 6", got)
+	}
+	batch := delivery.NewScanBatch(e.Delivery)
+	for i, q := range e.ReadySet.QueuesOf(first) {
+		if queues, partitions, err := batch.Add(t.Context(), first, q); err != nil || queues != 1 || partitions != 2 {
+			t.Errorf("%d queues of 2 partitions: %d are in one statement, want 1; %v", i+1, queues, err)
+		}
+	}
+	sets := func(due ...*delivery.PopSet) []*delivery.PopSet { return e.ReadySet.NextScan(due) }
+	if got := sets(first, second); !slices.Equal(got, []*delivery.PopSet{second}) {
+		t.Errorf("%d sets chosen, want the set that was never scanned", len(got))
+	}
+	second.SetScannedAt(first.ScannedAt().Add(time.Nanosecond))
+	if got := sets(second, first); !slices.Equal(got, []*delivery.PopSet{first}) {
+		t.Errorf("%d sets chosen, want the least recently scanned", len(got))
+	}
+	e.ReadySet.SetScanPartitionsMax(6)
+	if got := sets(second, first); !slices.Equal(got, []*delivery.PopSet{first, second}) {
+		t.Errorf("%d sets chosen, want both", len(got))
+	}
+}
+
+// Time spent waiting for a lock does not count as scan cost.
+func TestBlockedScanDoesNotDelayTheNext(t *testing.T) {
+	t.Parallel()
+	db := enginetest.OpenNamed(t)
+	e := enginetest.Open(t, db)
+	enginetest.PushOne(t, e, "q", "a")
+	pool := storetest.Pool(t, db)
+	tx, err := pool.Begin(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = tx.Rollback(context.Background()) }()
+	if _, err := tx.Exec(t.Context(), `LOCK TABLE cursors IN ACCESS EXCLUSIVE MODE`); err != nil {
+		t.Fatal(err)
+	}
+	popped := make(chan error, 1)
+	go func() {
+		_, err := e.Pop(t.Context(), queen.PopRequest{Queue: "q", Lease: time.Hour})
+		popped <- err
+	}()
+	for waited := false; !waited; {
+		if err := pool.QueryRow(t.Context(), `SELECT EXISTS (SELECT FROM pg_stat_activity
+			WHERE application_name = 'queen/' || $1 AND query LIKE '-- What the groups%' AND wait_event_type = 'Lock'
+			  AND clock_timestamp() - query_start > interval '200 ms')`, db.Config().Application).Scan(&waited); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := tx.Rollback(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if err := <-popped; err != nil {
+		t.Fatal(err)
+	}
+	e.ReadySet.Lock()
+	defer e.ReadySet.Unlock()
+	for _, s := range e.ReadySet.Sets() {
+		if got := s.ScanInterval(delivery.ScanIntervalAlone); got != delivery.ScanIntervalAlone {
+			t.Errorf("scan interval %v, want %v", got, delivery.ScanIntervalAlone)
+		}
+	}
+}

@@ -1,0 +1,149 @@
+package consume_test
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/internal/groupconfig"
+	"queenmq/store/storetest"
+)
+
+const (
+	limit = "share.delivery.count.limit"
+	renewKey = "share.renew.acknowledge.enable"
+)
+
+type values = map[string]string
+
+func TestChangesAreAtomicAndVisibleAtOnce(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.CatalogEvery = time.Hour })
+	const group = "odd\x00id"
+	for i, step := range []struct {
+		change groupconfig.Change
+		err    error
+		want   values
+		limit  int
+	}{
+		{groupconfig.Change{Set: values{limit: "3"}, ValidateOnly: true}, nil, nil, 5},
+		{groupconfig.Change{Set: values{limit: " 03"}}, nil, values{limit: "3"}, 3},
+		{groupconfig.Change{Set: values{limit: "4", "unknown": "1"}}, queen.ErrInvalidConfig, values{limit: "3"}, 3},
+		{groupconfig.Change{Set: values{"errors.deadletterqueue.topic.name": "dlq"}}, queen.ErrInvalidConfig, values{limit: "3"}, 3},
+		{groupconfig.Change{Set: values{renewKey: "False"}}, nil, values{limit: "3", renewKey: "false"}, 3},
+		{groupconfig.Change{Set: values{limit: "4"}, Replace: true}, nil, values{limit: "4"}, 4},
+		{groupconfig.Change{Delete: []string{limit, "\x00"}}, nil, nil, 5},
+	} {
+		if err := e.AlterGroupConfigs(t.Context(), group, step.change); !errors.Is(err, step.err) {
+			t.Fatalf("step %d: %v, want %v", i, err, step.err)
+		}
+		if got, err := e.GroupConfigs(t.Context(), group); err != nil || !maps.Equal(got, step.want) {
+			t.Errorf("step %d: configs %v, %v; want %v", i, got, err, step.want)
+		}
+		if got, err := e.GroupSettings(t.Context(), group); err != nil || got.ShareDeliveryLimit != step.limit {
+			t.Errorf("step %d: settings %+v, %v; want limit %d", i, got, err, step.limit)
+		}
+		if got, err := e.ConfiguredGroups(t.Context()); err != nil || slices.Contains(got, group) != (step.want != nil) {
+			t.Errorf("step %d: groups %q, %v", i, got, err)
+		}
+	}
+}
+
+func TestCacheFollowsOtherBrokers(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	var version int64
+	s := groupconfig.New(groupconfig.Config{DB: db, CatalogVersion: func() int64 { return version }})
+	poll := func() {
+		var err error
+		version, err = db.CatalogVersion(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	set := func(call uuid.UUID, v string) {
+		if err := db.AlterGroupConfigs(t.Context(), call, "g", values{limit: v}, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	get := func(ctx context.Context) int {
+		settings, err := s.Settings(ctx, "g")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return settings.ShareDeliveryLimit
+	}
+	poll()
+	get(t.Context())
+	first := uuid.New()
+	set(first, "2")
+	set(uuid.New(), "3")
+	set(first, "2") // a late retry
+	if got := get(t.Context()); got != 5 {
+		t.Errorf("before the poll: %d, want the cached 5", got)
+	}
+	poll()
+	for deadline := time.Now().Add(30 * time.Second); get(t.Context()) != 3; <-time.After(10 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("after the poll: %d, want 3", get(t.Context()))
+		}
+	}
+	set(uuid.New(), "4")
+	poll()
+	failing, cancel := context.WithCancel(t.Context())
+	cancel()
+	if got := get(failing); got != 3 {
+		t.Errorf("after a failed reload: %d, want the cached 3", got)
+	}
+}
+
+func TestBoundsLimitNewAndStoredValues(t *testing.T) {
+	t.Parallel()
+	const limitMax = "group.share.max.delivery.count.limit"
+	db := storetest.Isolated(t)
+	e, other := enginetest.Open(t, db), enginetest.Open(t, db)
+	wantLimit := func(want int) {
+		t.Helper()
+		if got, err := e.GroupSettings(t.Context(), "g"); err != nil || got.ShareDeliveryLimit != want {
+			t.Fatalf("settings %+v, %v; want limit %d", got, err, want)
+		}
+		for deadline := time.Now().Add(30 * time.Second); ; <-time.After(10 * time.Millisecond) {
+			got, err := other.GroupSettings(t.Context(), "g")
+			if err == nil && got.ShareDeliveryLimit == want {
+				return
+			}
+			if time.Now().After(deadline) {
+				t.Fatalf("the other broker has %+v, %v; want limit %d", got, err, want)
+			}
+		}
+	}
+	for i, step := range []struct {
+		bounds         groupconfig.Change
+		boundsErr      error
+		value          string
+		valueErr       error
+		effectiveLimit int
+	}{
+		{groupconfig.Change{Set: values{limitMax: "26"}}, queen.ErrInvalidConfig, "11", queen.ErrInvalidConfig, 5},
+		{groupconfig.Change{Set: values{limitMax: "4"}}, queen.ErrInvalidConfig, "10", nil, 10},
+		{groupconfig.Change{Set: values{limitMax: "25", limit: "5"}}, queen.ErrInvalidConfig, "25", queen.ErrInvalidConfig, 10},
+		{groupconfig.Change{Set: values{limitMax: " 25"}}, nil, "25", nil, 25},
+		{groupconfig.Change{Set: values{limitMax: "7"}}, nil, "8", queen.ErrInvalidConfig, 7},
+		{groupconfig.Change{Replace: true}, nil, "11", queen.ErrInvalidConfig, 10}, // 25 is still stored
+	} {
+		if err := e.AlterGroupConfigBounds(t.Context(), step.bounds); !errors.Is(err, step.boundsErr) {
+			t.Fatalf("step %d: bounds: %v, want %v", i, err, step.boundsErr)
+		}
+		if err := e.AlterGroupConfigs(t.Context(), "g", groupconfig.Change{Set: values{limit: step.value}}); !errors.Is(err, step.valueErr) {
+			t.Fatalf("step %d: value: %v, want %v", i, err, step.valueErr)
+		}
+		wantLimit(step.effectiveLimit)
+	}
+}

@@ -1,0 +1,77 @@
+package storage_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/store"
+	"queenmq/store/storetest"
+)
+
+// awaitAllSlots runs rounds until e owns every slot. One is enough unless a heartbeat is late.
+func awaitAllSlots(t *testing.T, e *enginetest.Broker, before func()) {
+	t.Helper()
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); {
+		before()
+		if err := e.Brokers.Round(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if len(e.OwnedSlots()) == store.GroupSlots {
+			return
+		}
+	}
+	t.Fatalf("it owns %d slots, want all", len(e.OwnedSlots()))
+}
+
+func TestEngineWithoutAnAddressCoordinatesOnlyWithoutBrokers(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	e := enginetest.Open(t, db, func(c *queen.Config) { c.Broker = queen.BrokerConfig{ID: -1} })
+	awaitAllSlots(t, e, func() {})
+	b := enginetest.Open(t, storetest.Open(t, db), func(c *queen.Config) {
+		c.Broker = queen.BrokerConfig{ID: -1, Endpoints: &queen.Endpoints{Listeners: map[string]queen.Address{"SSL": {Host: "b.test", Port: 1}}}}
+	})
+	awaitAllSlots(t, b, func() {})
+	enginetest.PushOne(t, e, "q", "1")
+	if sole, err := b.Brokers.SoleBroker(t.Context()); err != nil || sole != (store.Registrations{}) {
+		t.Errorf("the broker takes itself for the only writer: %+v, %v", sole, err)
+	}
+	if err := b.Resign(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	awaitAllSlots(t, e, func() {})
+}
+
+// Release 0.2.0 shares the slots among all live rows. The test makes its calls.
+func TestOlderReleasesLeaveNoSlotWithoutAnAddress(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	old := store.BrokerRow{Instance: uuid.New()}
+	register := func() {
+		if _, err := db.Register(t.Context(), old, 70, uuid.Nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	register()
+	if n, err := db.AssignSlots(t.Context(), old.Instance, map[int]uuid.UUID{0: old.Instance}); n != 1 || err != nil {
+		t.Fatalf("an engine on its own got %d slots: %v", n, err)
+	}
+	instance := uuid.New()
+	b := enginetest.Open(t, storetest.Open(t, db), func(c *queen.Config) { c.Broker.Instance = instance })
+	awaitAllSlots(t, b, register) // the old engine stays alive and hands nothing over
+
+	// The broker's heartbeat is renewed in the same statement, so it is fresh on a slow machine too.
+	if n := enginetest.Query[int](t, db, `WITH beat AS (UPDATE brokers SET heartbeat_at = clock_timestamp() WHERE instance = $1 RETURNING 1)
+		SELECT slots_assign_1($1, '{0}', ARRAY[$2::uuid], 5000) FROM beat`, instance, old.Instance); n != 0 {
+		t.Errorf("a broker gave %d slots to the engine", n)
+	}
+
+	// That release omits a broker from Metadata if it has listeners, but not the client's.
+	if !enginetest.Query[bool](t, db, `SELECT 'listener=NONE=:0' = ANY (functions) FROM brokers WHERE id = 70`) {
+		t.Error("the engine registered no placeholder listener")
+	}
+}

@@ -1,0 +1,201 @@
+package storage_test
+
+import (
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/internal/segment"
+	"queenmq/store"
+	"queenmq/store/objects"
+	"queenmq/store/storetest"
+)
+
+func openMerging(t *testing.T, messages int, change ...func(*queen.Config)) enginetest.StoredLog {
+	t.Helper()
+	l := enginetest.OpenStoredLog(t, storetest.Isolated(t), change...)
+	for i := range messages {
+		enginetest.PushOne(t, l.Broker, "q", fmt.Sprint("id-", i))
+	}
+	return l
+}
+
+func pop(l enginetest.StoredLog, r queen.PopRequest) (p queen.Popped, offsets []int64) {
+	r.Queue = "q"
+	p = enginetest.PopBatch(l.T, l.Broker, r)
+	for _, m := range p.Messages {
+		offsets = append(offsets, m.Offset)
+	}
+	return p, offsets
+}
+
+func TestMergingIsInvisible(t *testing.T) {
+	t.Parallel()
+	l := openMerging(t, 300)
+	l.Age()
+	before := l.Messages()
+	leased, _ := pop(l, queen.PopRequest{Batch: 2})
+	l.Merge()
+	l.Want(l.Rows(), "291 299")
+	l.Want(l.Messages(), before)
+	l.Want(l.Count("log_txns"), 300)
+	l.Want(enginetest.PushOne(t, l.Broker, "q", "id-7").MessageID, before[7].ID)
+
+	enginetest.AckAll(t, enginetest.Open(t, storetest.Open(t, l.DB), enginetest.ManualMaintenance), leased, queen.AckCompleted)
+	l.Want(l.Count("cursors WHERE next_offset = 2"), 1)
+	_, offsets := pop(l, queen.PopRequest{Group: "late", Batch: 2, From: before[100].CreatedAt})
+	l.Want(offsets, "[101 102]")
+	oldest := enginetest.Query[time.Time](t, l.DB, `SELECT oldest_at FROM queues q, group_lag_3(ARRAY[q.id], '{0}', '{1}', false, '{1}', '{late}')`)
+	l.Want(oldest.UnixMicro(), before[101].CreatedAt.UnixMicro())
+}
+
+func TestDelayEndsInsideAMergedSegment(t *testing.T) {
+	t.Parallel()
+	l := openMerging(t, 4)
+	l.Exec(`UPDATE log_segments SET created_at = now() - CASE WHEN end_offset < 2 THEN interval '130 minutes' ELSE '105 minutes' END`)
+	l.Must(enginetest.ErrorOf(l.Configure(t.Context(), "q", queen.OptionsPatch{DelaySeconds: new(7200)})))
+	l.Merge()
+	l.Want(l.Rows(), "3")
+	p, offsets := pop(l, queen.PopRequest{Batch: 9})
+	l.Want(offsets, "[0 1]")
+	enginetest.AckAll(t, l.Broker, p, queen.AckCompleted)
+	_, offsets = pop(l, queen.PopRequest{Batch: 9})
+	l.Want(offsets, "[]")
+}
+
+func TestMergeBoundaries(t *testing.T) {
+	t.Parallel()
+	l := openMerging(t, 10)
+	l.Age()
+	l.Exec(`UPDATE log_segments SET leader_epoch = 0 WHERE end_offset < 2;
+		INSERT INTO log_compactions SELECT id, 4, 0, 0 FROM log_partitions;
+		UPDATE queues SET retention_ms = 10000;
+		UPDATE log_segments SET created_at = created_at + interval '2 seconds' WHERE end_offset >= 6;
+		UPDATE log_segments SET created_at = now() + interval '1 hour' WHERE end_offset >= 8`)
+	l.Merge()
+	l.Want(l.Rows(), "1 3 5 7 8 9")
+	l.Want(l.Count("log_merges WHERE next_offset = 8"), 1)
+	l.Exec(`UPDATE queues SET deleted_at = now()`)
+	l.Must(l.Retention.RetainOnce(t.Context()))
+	l.Want(l.Count("log_merges"), 0)
+}
+
+func TestStaleMergeChangesNothing(t *testing.T) {
+	t.Parallel()
+	l := openMerging(t, 3)
+	rows, err := l.DB.ScanRows(t.Context(), l.Messages()[0].PartitionID, 0, 1<<20, 3)
+	l.Must(err)
+	m, err := segment.Merge(rows, false)
+	l.Must(err)
+	wantMerged := func(want bool, after string) {
+		if done, err := l.DB.MergeSegments(t.Context(), m); err != nil || done != want {
+			t.Fatalf("after %s: %v, %v", after, done, err)
+		}
+	}
+	for _, toggle := range []string{
+		`log_segments SET header = set_byte(header, 55, get_byte(header, 55) # 1) WHERE end_offset = 1`,
+		`log_segments SET leader_epoch = leader_epoch # 1 WHERE end_offset = 1`,
+		`log_partitions SET start_offset = start_offset # 1`,
+		`log_txns SET open_from = CASE WHEN open_from IS NULL THEN 2 END`,
+		`queues SET cleanup_compact = NOT cleanup_compact`,
+	} {
+		l.Exec("UPDATE " + toggle)
+		wantMerged(false, toggle)
+		l.Exec("UPDATE " + toggle)
+	}
+	wantMerged(true, "no change")
+	wantMerged(false, "the same merge")
+	l.Want(len(l.Messages()), 3)
+}
+
+func TestUnreadableSegmentIsKept(t *testing.T) {
+	t.Parallel()
+	l := openMerging(t, 5)
+	l.Age()
+	l.Exec(`UPDATE log_segments SET header = set_byte(header, 0, 200) WHERE end_offset = 2`)
+	l.Merge()
+	l.Want(l.Rows(), "1 2 4")
+}
+
+func TestDeadLettersFromBeforeAndAfterAMerge(t *testing.T) {
+	t.Parallel()
+	l := openMerging(t, 3)
+	p, _ := pop(l, queen.PopRequest{Batch: 3})
+	p.Messages = p.Messages[2:]
+	enginetest.AckAll(t, l.Broker, p, queen.AckDead)
+	l.Age()
+	l.Merge()
+	l.Want(l.Rows(), "2")
+	p, _ = pop(l, queen.PopRequest{Group: "other", Batch: 3})
+	enginetest.AckAll(t, l.Broker, p, queen.AckDead)
+	l.DeleteBefore(3)
+	l.Want(l.DeadIDs(), "[id-2 id-0 id-1 id-2]")
+	l.Want(l.Count("dead_segments"), 2)
+}
+
+func TestNewFormatsWaitForOlderBrokers(t *testing.T) {
+	t.Parallel()
+	db, dir := storetest.Isolated(t), objects.Directory(t.TempDir())
+	enginetest.Query[int](t, db, `INSERT INTO brokers (id, instance, host, port, peer_addr, version, functions, heartbeat_at)
+		VALUES (9, gen_random_uuid(), '', 0, '', '', '{feature_level=1}', now() + interval '50 seconds') RETURNING 1`)
+	l := enginetest.OpenStoredLog(t, db, func(c *queen.Config) { c.ObjectStore, c.DirectBytesMin = dir, 1 })
+	enginetest.PushTo(t, l.Broker, "q", "", 2)
+	l.Age()
+	l.Merge()
+	l.Want(l.Rows(), "0 1")
+	l.Exec(`DELETE FROM brokers WHERE id = 9`)
+	l.Must(db.SyncVersions(t.Context()), l.Objects.Check(t.Context()))
+	l.Want(db.FeatureLevel() >= store.FeatureObjects, true)
+	l.Merge()
+	l.Want(l.Rows(), "1*")
+}
+
+// Two brokers merge and offload while the test reads, leases, compacts and truncates.
+func TestMergingRacesEverything(t *testing.T) {
+	t.Parallel()
+	dir := objects.Directory(t.TempDir())
+	eager := func(c *queen.Config) {
+		c.ObjectStore, c.MergeAfter, c.LocalRetention = dir, 60*time.Millisecond, 100*time.Millisecond
+	}
+	l := openMerging(t, 0, eager)
+	enginetest.CompactedTopic(t, l.Broker, "c")
+	var stop atomic.Bool
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer stop.Store(true)
+	for _, b := range []*enginetest.Broker{l.Broker, enginetest.Open(t, storetest.Open(t, l.DB), eager, enginetest.ManualMaintenance)} {
+		wg.Go(func() {
+			for !stop.Load() && !t.Failed() {
+				if err := b.Merger.MergeOnce(t.Context(), enginetest.AnyPartition); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+	}
+	const backlog, keys = 20, 12
+	var ids, pairs []string
+	for i := 0; !t.Failed() && (i < 60 || l.Count("object_references") == 0); i++ {
+		ids = append(ids, enginetest.PushOne(t, l.Broker, "q", "").MessageID.String())
+		enginetest.AppendPairs(t, l.Broker, "c", enginetest.KeyValue(fmt.Sprint(i%keys), "v"))
+		pairs = append(pairs, fmt.Sprintf("%d %d=v", i, i%keys))
+		if i < backlog {
+			continue
+		}
+		enginetest.CompactNow(t, l.Broker)
+		contents := enginetest.Contents(t, l.Broker, "c")
+		l.Want(contents[max(0, len(contents)-keys):], pairs[len(pairs)-keys:])
+		var got []string
+		for _, m := range enginetest.FetchFrom(t, l.Broker, "q", "", int64(i-backlog)) {
+			got = append(got, m.ID.String())
+		}
+		l.Want(got, ids[i-backlog:])
+		p, _ := pop(l, queen.PopRequest{Wait: time.Minute})
+		enginetest.AckAll(t, l.Broker, p, queen.AckDead)
+		l.DeleteBefore(int64(i - backlog))
+	}
+	l.Want(l.DeadIDs(), ids[:len(ids)-backlog])
+}

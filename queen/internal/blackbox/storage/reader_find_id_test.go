@@ -1,0 +1,104 @@
+package storage_test
+
+import (
+	"errors"
+	"strconv"
+	"testing"
+	"time"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/store/storetest"
+)
+
+// Each case stores an id, changes something, and checks FindID against the next push.
+func TestFindIDAgreesWithTheNextPush(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	e, pool := enginetest.Open(t, db, func(c *queen.Config) { c.DedupCacheOff = true }), storetest.Pool(t, db)
+	const age = `UPDATE log_txns SET created_at = created_at - interval '2 hours' WHERE partition_id = $1`
+	for _, c := range []struct {
+		name      string
+		options   queen.OptionsPatch
+		generated bool
+		truncated bool
+		sql       []string
+		window    time.Duration // 0: not deduplicated
+	}{
+		{name: "in the window", window: time.Hour},
+		{name: "generated id", generated: true, window: time.Hour},
+		{name: "message deleted", truncated: true, window: time.Hour},
+		{name: "window off", options: queen.OptionsPatch{DedupWindowSeconds: new(0)}},
+		{name: "last of dedupMaxIds", options: queen.OptionsPatch{DedupMaxIDs: new(int64(2))}, window: time.Hour},
+		{name: "past dedupMaxIds", options: queen.OptionsPatch{DedupMaxIDs: new(int64(1))}},
+		{name: "own time to live", sql: []string{`UPDATE log_txns SET ttls = '{0,1800000}' WHERE partition_id = $1`}, window: 30 * time.Minute},
+		{name: "window over", sql: []string{age}},
+		{name: "id purged", sql: []string{age, `SELECT txns_purge_1($1, 100, 1000000, 900, 86400)`}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			if _, err := e.Configure(t.Context(), c.name, c.options); err != nil {
+				t.Fatal(err)
+			}
+			m := queen.Message{Queue: c.name, ID: []byte("wanted")}
+			if c.generated {
+				m.ID = nil
+			}
+			first := e.Push(t.Context(), []queen.Message{{Queue: c.name, ID: []byte("before")}, m})[1]
+			e.Push(t.Context(), []queen.Message{{Queue: c.name, ID: []byte("after")}})
+			m.ID = first.TransactionID
+			parts, _, err := e.Partitions(t.Context(), c.name, 0, 1)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, sql := range c.sql {
+				if _, err := pool.Exec(t.Context(), sql, parts[0].ID); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if c.truncated {
+				e.Truncate(t.Context(), []queen.Truncation{{Partition: queen.PartitionRef{Queue: queen.QueueRef{Name: c.name}}, Before: 2}})
+			}
+
+			got, err := e.FindID(t.Context(), queen.IDQuery{Queue: c.name, ID: m.ID})
+			if err != nil || len(got.Matches) != 1 || !got.Complete {
+				t.Fatalf("FindID = %+v, %v", got, err)
+			}
+			match := got.Matches[0]
+			if match.Offset != 1 || match.Stored == c.truncated || match.Stored && match.MessageID != first.MessageID {
+				t.Errorf("found %+v, pushed %+v", match, first)
+			}
+			if window := max(match.DeduplicatedUntil.Sub(match.StoredAt), 0); window != c.window {
+				t.Errorf("deduplicated for %s, want %s", window, c.window)
+			}
+			if again := e.Push(t.Context(), []queen.Message{m})[0]; (again.Status == queen.Duplicate) != (c.window > 0) {
+				t.Errorf("the next push: %+v", again)
+			}
+			if got, err := e.FindID(t.Context(), queen.IDQuery{Queue: c.name, ID: []byte("absent")}); err != nil || len(got.Matches) != 0 || !got.Complete {
+				t.Errorf("FindID of an absent id = %+v, %v", got, err)
+			}
+		})
+	}
+
+	t.Run("many partitions", func(t *testing.T) {
+		if _, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: "wide", Partitions: 600, Options: queen.DefaultOptions()}); err != nil {
+			t.Fatal(err)
+		}
+		for _, n := range []int{0, 249, 250, 599} {
+			e.Push(t.Context(), []queen.Message{{Queue: "wide", Partition: strconv.Itoa(n), ID: []byte("x")}})
+		}
+		for partition, want := range map[string]int{"": 4, "250": 1, "1": 0} {
+			if got, err := e.FindID(t.Context(), queen.IDQuery{Queue: "wide", Partition: partition, ID: []byte("x")}); err != nil || len(got.Matches) != want {
+				t.Errorf("partition %q: %+v, %v; want %d matches", partition, got, err, want)
+			}
+		}
+		for want, q := range map[error]queen.IDQuery{
+			queen.ErrUnknownQueue:     {Queue: "absent", ID: []byte("x")},
+			queen.ErrUnknownPartition: {Queue: "wide", Partition: "600", ID: []byte("x")},
+			queen.ErrInvalidRequest:   {Queue: "wide"},
+		} {
+			if _, err := e.FindID(t.Context(), q); !errors.Is(err, want) {
+				t.Errorf("FindID(%+v): %v, want %v", q, err, want)
+			}
+		}
+	})
+}

@@ -1,0 +1,103 @@
+package storage_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/internal/reader"
+	"queenmq/store/storetest"
+)
+
+// A single broker postpones an expensive poll until another broker joins.
+func TestPollIsDueWhenBrokerJoins(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	e := enginetest.Open(t, db)
+	var was reader.Membership
+	f := func(what string, want bool) {
+		t.Helper()
+		if changed := e.Reader.MembershipChanged(t.Context(), &was); changed != want {
+			t.Errorf("%s: due %v, want %v", what, changed, want)
+		}
+	}
+	f("the first time", true)
+	f("no broker joined", false)
+	refresh := func() { // refresh the membership, as a heartbeat does
+		t.Helper()
+		if err := e.Brokers.Round(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	other := enginetest.Open(t, storetest.OpenConfig(t, db.Config()))
+	f("another came", true)
+	f("peer not discovered yet", false) // still the single-broker pause
+	refresh()
+	f("peer discovered", true)
+	f("peer unchanged", false)
+	if err := other.Close(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	refresh()
+	f("it went", true)
+	f("peer has left", false)
+}
+
+// Records deleted by another broker are served from the cache until the next poll, or for
+// WatchFor if polls fail.
+func TestCacheSeesRemoteRecordDeletion(t *testing.T) {
+	t.Parallel()
+	f := func(name string, wantReads float64, change func(*queen.Config)) {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			db := storetest.Isolated(t)
+			e := enginetest.Open(t, db, change, func(c *queen.Config) { c.RetentionEvery = time.Hour }) // retention must not reveal the deletion
+			enginetest.CreateTopic(t, e, "t", 1)
+			for range 4 {
+				enginetest.AppendBatch(t, e, enginetest.At("t", 0), enginetest.KafkaBatch(t, 1))
+			}
+			read := func() error { // never waits
+				t.Helper()
+				results, err := e.Read(t.Context(), queen.ReadRequest{
+					Items:    []queen.ReadItem{{Partition: enginetest.At("t", 0), Offset: 1, MaxBytes: 1, CurrentEpoch: -1, LastFetchedEpoch: -1}},
+					MaxBytes: 1,
+				})
+				if err != nil {
+					t.Fatal(err)
+				}
+				if results[0].Err == nil && len(results[0].Batches) != 1 {
+					t.Fatalf("%d batches, want one", len(results[0].Batches))
+				}
+				return results[0].Err
+			}
+			if err := read(); err != nil || e.StoreReads(t) != 0 {
+				t.Fatalf("%v; the database was queried %v times by a single broker", err, e.StoreReads(t))
+			}
+			other := enginetest.Open(t, storetest.OpenConfig(t, db.Config()))
+			if err := e.Brokers.Round(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			for range 20 {
+				if err := read(); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if n := e.StoreReads(t); wantReads > 0 && n != wantReads {
+				t.Errorf("20 reads asked the database %v times, want %v", n, wantReads)
+			}
+			if got := other.Truncate(t.Context(), []queen.Truncation{{Partition: enginetest.At("t", 0), Before: 3}})[0]; got.Err != nil {
+				t.Fatal(got.Err)
+			}
+			deadline := time.Now().Add(time.Minute)
+			for err := read(); !errors.Is(err, queen.ErrOffsetOutOfRange); err = read() {
+				if err != nil || time.Now().After(deadline) {
+					t.Fatalf("a deleted record is read: %v", err)
+				}
+			}
+		})
+	}
+	f("by the poll", 1, func(c *queen.Config) { c.WatchFor = time.Hour })
+	f("without a poll", 0, func(c *queen.Config) { c.PollMax, c.WatchFor = time.Hour, 2*time.Second })
+}

@@ -1,0 +1,100 @@
+package storage_test
+
+import (
+	"testing"
+	"time"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/internal/segment"
+	"queenmq/store/storetest"
+)
+
+func TestReadWaitsForLocalAndRemoteWrites(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	reader := enginetest.Open(t, db)
+	enginetest.CreateTopic(t, reader, "t", 1)
+	for name, writer := range map[string]*enginetest.Broker{"here": reader, "elsewhere": enginetest.Open(t, storetest.Open(t, db))} {
+		got := make(chan queen.ReadAnswer, 1)
+		begin := reader.CatalogEnd(t, "t")
+		go func() {
+			a, err := reader.Read(t.Context(), queen.ReadRequest{
+				Items:    []queen.ReadItem{{Partition: enginetest.At("t", 0), Offset: begin, MaxBytes: 1 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1}},
+				MinBytes: 1, MaxBytes: 1 << 20, MaxWait: time.Minute,
+			})
+			if err != nil {
+				t.Error(err)
+			}
+			got <- a[0]
+		}()
+		reader.UntilWaiting(t)
+		enginetest.AppendBatch(t, writer, enginetest.At("t", 0), enginetest.KafkaBatch(t, 1))
+		if a := <-got; len(a.Batches) != 1 {
+			t.Fatalf("written %s: %d batches, %v; want 1", name, len(a.Batches), a.Err)
+		}
+	}
+}
+
+func TestAReadWithoutAWaiterSlotStillGetsRecords(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.WaitersMax = 1 })
+	enginetest.CreateTopic(t, e, "t", 2)
+	read := func(wait time.Duration) int {
+		r := queen.ReadRequest{MinBytes: 1, MaxBytes: 1 << 20, MaxWait: wait}
+		for n := range int32(2) {
+			r.Items = append(r.Items, queen.ReadItem{Partition: enginetest.At("t", n), MaxBytes: 1 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1})
+		}
+		a, err := e.Read(t.Context(), r)
+		if err != nil {
+			t.Error(err)
+			return -1
+		}
+		return len(a[1].Batches)
+	}
+	got := make(chan int, 1)
+	go func() { got <- read(time.Minute) }()
+	if n := read(300 * time.Millisecond); n != 0 {
+		t.Errorf("%d batches in an empty topic", n)
+	}
+	enginetest.AppendBatch(t, e, enginetest.At("t", 1), enginetest.KafkaBatch(t, 1))
+	if n := <-got; n != 1 {
+		t.Errorf("%d batches, want 1", n)
+	}
+}
+
+func TestOffsetsByTime(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	enginetest.CreateTopic(t, e, "t", 1)
+	for _, ms := range []int64{2, 4, 6, 8} {
+		data, _ := segment.AppendNative(nil, []*queen.Message{{Value: []byte("x")}}, time.UnixMilli(ms), 1<<20)
+		enginetest.AppendBatch(t, e, enginetest.At("t", 0), data)
+	}
+	for _, q := range [][3]int64{
+		{0, 0, 2},
+		{1, 0, 2},
+		{2, 0, 2},
+		{3, 1, 4},
+		{4, 1, 4},
+		{5, 2, 6},
+		{7, 3, 8},
+		{8, 3, 8},
+		{9, -1, -1},
+		{queen.AtEnd, 4, -1},
+		{queen.AtStart, 0, -1},
+		{queen.AtMaxTimestamp, 3, 8},
+	} {
+		a, err := e.Offsets(t.Context(), []queen.OffsetQuery{{Partition: enginetest.At("t", 0), Timestamp: q[0], CurrentEpoch: -1}})
+		if err != nil || a[0].Err != nil || a[0].Offset != q[1] || a[0].Timestamp != q[2] {
+			t.Fatalf("time %d: %+v, %v; want offset %d, timestamp %d", q[0], a[0], err, q[1], q[2])
+		}
+	}
+	ends, err := e.EpochEnds(t.Context(), []queen.EpochQuery{
+		{Partition: enginetest.At("t", 0), CurrentEpoch: -1, Epoch: e.Cluster().Epoch},
+		{Partition: enginetest.At("t", 0), CurrentEpoch: -1, Epoch: e.Cluster().Epoch + 1},
+	})
+	if err != nil || ends[0].End != (queen.EpochEnd{Epoch: e.Cluster().Epoch, EndOffset: 4}) || ends[1].End != (queen.EpochEnd{Epoch: -1, EndOffset: -1}) {
+		t.Fatalf("%+v, %v; want the current epoch to end at 4 and the next unknown", ends, err)
+	}
+}

@@ -1,0 +1,74 @@
+package write_test
+
+import (
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/store/storetest"
+)
+
+func until(t *testing.T, done func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(time.Minute); !done(); <-time.After(5 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal("timed out")
+		}
+	}
+}
+
+func TestFailingPartitionDelaysNoOtherTimer(t *testing.T) {
+	t.Parallel()
+	for name, fault := range enginetest.PartitionFaults {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+			enginetest.CreateTopic(t, e.Broker, "t", 2)
+			end := fault(e, "t", "0")
+			var ops []queen.TimerOp
+			for i := range 80 {
+				key := strconv.Itoa(100 + i)
+				ops = append(ops, queen.TimerOp{Queue: "t", Partition: "0", Key: key, Payload: []byte(key)})
+			}
+			ops[5].Partition, ops[78].Partition, ops[79].Queue = "1", "1", "u"
+			enginetest.Schedule(t, e.Broker, ops...)
+			until(t, func() bool { return e.Count("timers") == 77 && pending(t, e.Broker, "t")[0].LastError != "" })
+			end()
+			got := enginetest.UntilStored(t, e.Broker, "t", "0", 77)
+			e.Want(slices.IsSortedFunc(got, func(a, b queen.StoredMessage) int { return slices.Compare(a.Value, b.Value) }), true)
+		})
+	}
+}
+
+// Timers that came due during an outage are older than a normal poll looks back.
+func TestLongOverdueTimersAllFire(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	enginetest.Query[int](t, db, `INSERT INTO timers SELECT 'q' || n % 20, n, NULL, n::text::bytea, '1', n, n, now(), clock_timestamp() - interval '1 hour'
+		FROM generate_series(1, 300) n RETURNING 1`)
+	e := enginetest.OpenStoredLog(t, db)
+	until(t, func() bool { return e.Count("timers") == 0 })
+}
+
+// With an absolute due time, any number of timers can be due in the same microsecond.
+func TestFailingPartitionDelaysNoTimerWithTheSameDueTime(t *testing.T) {
+	t.Parallel()
+	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	enginetest.CreateTopic(t, e.Broker, "t", 2)
+	// Recording a failure moves the rows, and so would slowly let the others pass.
+	e.Exec(`CREATE FUNCTION skip_row() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+		CREATE TRIGGER keep_rows BEFORE UPDATE OF last_error ON timers FOR EACH ROW EXECUTE FUNCTION skip_row()`)
+	tx := begin(t, e, `SELECT FROM log_partitions WHERE name = '0' FOR UPDATE`)
+	e.Exec(`SELECT schedule('t', n, n::text, now() + interval '1 day', partition_name => CASE WHEN n % 50 = 0 THEN '1' ELSE '0' END)
+		  FROM generate_series(101, 301) n;
+		UPDATE timers SET due_at = now() - interval '1 second' WHERE timer_key::int <= 250;
+		UPDATE timers SET due_at = '-infinity', keyed_due_at = now() - interval '1 second', record_key = 'k' WHERE timer_key::int BETWEEN 170 AND 230;
+		UPDATE timers SET due_at = now() WHERE timer_key::int > 250`)
+	until(t, func() bool { return e.Count("timers WHERE partition = '1'") == 0 })
+	e.Want(string(enginetest.UntilStored(t, e.Broker, "t", "1", 4)[3].Value), "300")
+	e.Must(tx.Rollback(t.Context()))
+	enginetest.UntilStored(t, e.Broker, "t", "0", 197)
+}

@@ -1,0 +1,100 @@
+package write_test
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/internal/logtest"
+	"queenmq/queen/internal/model"
+	"queenmq/store/storetest"
+)
+
+// messagePaths returns each way to submit a native message, as a function of its queue and number of headers.
+func messagePaths(e enginetest.StoredLog) map[string]func(queue string, headers int) error {
+	ctx := e.T.Context()
+	message := func(queue string, n int) queen.Message {
+		return queen.Message{Queue: queue, Value: []byte("1"), Headers: make([]queen.Header, n)}
+	}
+	timers := func(queue string, n int) []queen.TimerOp {
+		return []queen.TimerOp{{Queue: queue, Key: "k", Payload: []byte("1"), Headers: make([]queen.Header, n), Delay: time.Hour}}
+	}
+	transact := func(tx queen.Transaction) error {
+		out, err := e.Transact(ctx, tx)
+		return cmp.Or(err, out.Err)
+	}
+	sql := func(call string) func(string, int) error {
+		return func(queue string, n int) error {
+			return enginetest.ErrorOf(e.Pool.Exec(ctx, "SELECT "+call+", headers => jsonb_object_agg(n, '')) FROM generate_series(1, $2::int) n", queue, n))
+		}
+	}
+	return map[string]func(string, int) error{
+		"push":  func(q string, n int) error { return e.Push(ctx, []queen.Message{message(q, n)})[0].Err },
+		"timer": func(q string, n int) error { return enginetest.ErrorOf(e.Timers(ctx, timers(q, n))) },
+		"push in a transaction": func(q string, n int) error {
+			return transact(queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(message(q, n))}})
+		},
+		"timer in a transaction": func(q string, n int) error { return transact(queen.Transaction{Timers: timers(q, n)}) },
+		"SQL push":               sql("push($1, '1'"),
+		"SQL push_bytes":         sql("push_bytes($1, '1'"),
+		"SQL schedule":           sql("schedule($1, 'k', '1', '2099-01-01'"),
+		"SQL schedule_bytes":     sql("schedule_bytes($1, 'k', '1', '2099-01-01'"),
+	}
+}
+
+func TestEveryPathLimitsHeaders(t *testing.T) {
+	t.Parallel()
+	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	enginetest.CreateTopic(t, e.Broker, "q", 1)
+	paths := messagePaths(e)
+	paths["Kafka"] = func(queue string, n int) error {
+		batch := logtest.EncodeBatch(t, logtest.CodecNone, []kmsg.Record{{Headers: make([]kmsg.Header, n)}}, nil)
+		return enginetest.ErrorOf(e.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At(queue, 0), Batch: batch}})[0].Result(t.Context()))
+	}
+	_, want, _ := strings.Cut(model.ErrTooManyHeaders.Error(), ": ")
+	for name, send := range paths {
+		if err := send("q", model.HeadersMax); err != nil {
+			t.Errorf("%s at the limit: %v", name, err)
+		}
+		if err := send("q", model.HeadersMax+1); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s above the limit: %v, want %q", name, err, want)
+		}
+	}
+	enginetest.UntilStored(t, e.Broker, "q", "0", 5)
+}
+
+func TestEmptyHeadersAreCharged(t *testing.T) {
+	t.Parallel()
+	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	const size = queen.TimerPayloadBytesMax + 1
+	payload := make([]byte, size-model.HeaderOverhead)
+	_, fromGo := e.Timers(t.Context(), []queen.TimerOp{{Queue: "q", Key: "k", Payload: payload, Headers: []queen.Header{{}}}})
+	_, fromSQL := e.Pool.Exec(t.Context(), `SELECT schedule_bytes('q', 'k', $1, now(), headers => '{"": ""}')`, payload)
+	for _, err := range []error{fromGo, fromSQL} {
+		if !strings.Contains(fmt.Sprint(err), strconv.Itoa(size)+" bytes") {
+			t.Errorf("%v, want a timer of %d bytes", err, size)
+		}
+	}
+	e.Want(model.MessageSize(&queen.StoredMessage{Headers: make([]queen.Header, 2)}), 2*model.HeaderOverhead)
+}
+
+func TestEveryPathRefusesKafkasInternalTopics(t *testing.T) {
+	t.Parallel()
+	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	for name, send := range messagePaths(e) {
+		for _, topic := range []string{"__consumer_offsets", "__transaction_state", "__share_group_state"} {
+			if err := send(topic, 0); !strings.Contains(fmt.Sprint(err), "is an internal topic of Kafka") {
+				t.Errorf("%s to %s: %v", name, topic, err)
+			}
+		}
+		e.Must(send("__mine", 0))
+	}
+	e.Want(e.Count("queue_info WHERE queue <> '__mine'"), 0)
+}

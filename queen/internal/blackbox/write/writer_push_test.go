@@ -1,0 +1,208 @@
+package write_test
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/store/storetest"
+)
+
+// A retry is a duplicate that identifies its original, even with an empty cache or on
+// another broker.
+func TestPushRetryIsADuplicateThatNamesTheOriginal(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	e := enginetest.Open(t, db)
+	first := enginetest.PushOne(t, e, "payments", "order-1")
+	if first.Status != queen.Queued || first.Offset != 0 || first.MessageID == uuid.Nil {
+		t.Fatalf("first push: %+v, want queued at offset 0", first)
+	}
+	for name, other := range map[string]*enginetest.Broker{"same broker": e, "another broker": enginetest.Open(t, storetest.Open(t, db))} {
+		again := enginetest.PushOne(t, other, "payments", "order-1")
+		if again.Status != queen.Duplicate || again.Offset != 0 || again.MessageID != first.MessageID {
+			t.Fatalf("%s: %+v, want a duplicate of %+v", name, again, first)
+		}
+	}
+	if got := enginetest.FetchAll(t, e, "payments", ""); len(got) != 1 || got[0].ID != first.MessageID || string(got[0].TransactionID) != "order-1" {
+		t.Fatalf("stored %+v, want the one message", got)
+	}
+}
+
+func TestPushWithoutIDIsNamedByItsMessageID(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	a, b := enginetest.PushOne(t, e, "q", ""), enginetest.PushOne(t, e, "q", "")
+	if a.Status != queen.Queued || b.Status != queen.Queued || a.MessageID == b.MessageID || string(a.TransactionID) != a.MessageID.String() {
+		t.Fatalf("%+v and %+v, want two messages named by their ids", a, b)
+	}
+	// A generated id sent back as a client id is a duplicate.
+	again := enginetest.PushOne(t, e, "q", a.MessageID.String())
+	if again.Status != queen.Duplicate || again.MessageID != a.MessageID || again.Offset != 0 {
+		t.Fatalf("%+v, want a duplicate of the first", again)
+	}
+}
+
+func TestPushRepeatedInOneRequestFollowsItsLeader(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	zero := 0
+	if _, err := e.Configure(t.Context(), "off", queen.OptionsPatch{DedupWindowSeconds: &zero}); err != nil {
+		t.Fatal(err)
+	}
+	for _, queue := range []string{"on", "off"} { // folding within a request ignores the window
+		msgs := []queen.Message{
+			{Queue: queue, ID: []byte("a"), Value: []byte("1")},
+			{Queue: queue, Partition: queen.DefaultPartition, ID: []byte("a"), Value: []byte("2")},
+			{Queue: queue, Partition: "other", ID: []byte("a"), Value: []byte("3")},
+			{Queue: queue, ID: []byte(""), Value: []byte("4")},
+			{Queue: queue, ID: []byte("b"), Value: []byte("5")},
+		}
+		got := e.Push(t.Context(), msgs)
+		var statuses []queen.PushStatus
+		for _, p := range got {
+			statuses = append(statuses, p.Status)
+		}
+		if want := []queen.PushStatus{queen.Queued, queen.Duplicate, queen.Queued, queen.Failed, queen.Queued}; !slices.Equal(statuses, want) {
+			t.Fatalf("%s: %v, want %v", queue, statuses, want)
+		}
+		if got[1].MessageID != got[0].MessageID || got[1].Offset != got[0].Offset {
+			t.Fatalf("%s: follower %+v, leader %+v", queue, got[1], got[0])
+		}
+		if n := len(enginetest.FetchAll(t, e, queue, "")); n != 2 {
+			t.Fatalf("%s: %d messages in Default, want 2", queue, n)
+		}
+	}
+	// With window 0 the next request stores the id again.
+	if p := enginetest.PushOne(t, e, "off", "a"); p.Status != queen.Queued {
+		t.Fatalf("%+v, want queued: the queue has no window", p)
+	}
+}
+
+// Requests with the same new id share a flush. The first is stored, and the others are
+// duplicates of it.
+func TestPushTheSameIDInOneFlushFollowsItsLeader(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, enginetest.OpenNamed(t))
+	enginetest.PushOne(t, e, "q", "before")
+	const requests = 20
+	type place struct {
+		id     uuid.UUID
+		offset int64
+	}
+	queued, of := 0, map[place]int{}
+	for _, a := range inOneFlush(t, e, requests) {
+		if a.Err != nil {
+			t.Fatal(a.Err)
+		}
+		if a.Status == queen.Queued {
+			queued++
+		}
+		of[place{a.MessageID, a.Offset}]++
+	}
+	if queued != 1 || len(of) != 1 {
+		t.Errorf("%d of %d pushes of one id are queued, at %v; want one, and the same offset for all", queued, requests, of)
+	}
+	if n := len(enginetest.FetchAll(t, e, "q", queen.DefaultPartition)); n != 3 {
+		t.Errorf("%d messages stored, want 3", n)
+	}
+}
+
+func TestPushOfOldAndNewIDsKeepsOrderWithoutGaps(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	old := enginetest.PushOne(t, e, "q", "id-3")
+	var msgs []queen.Message
+	for i := range 6 {
+		msgs = append(msgs, queen.Message{Queue: "q", ID: fmt.Appendf(nil, "id-%d", i), Value: []byte("x")})
+	}
+	got := e.Push(t.Context(), msgs)
+	next := int64(1)
+	for i, p := range got {
+		if i == 3 {
+			if p.Status != queen.Duplicate || p.MessageID != old.MessageID || p.Offset != 0 {
+				t.Fatalf("id-3: %+v, want a duplicate of %+v", p, old)
+			}
+			continue
+		}
+		if p.Status != queen.Queued || p.Offset != next {
+			t.Fatalf("id-%d: %+v, want queued at %d", i, p, next)
+		}
+		next++
+	}
+	for i, m := range enginetest.FetchAll(t, e, "q", "") {
+		if m.Offset != int64(i) {
+			t.Fatalf("message %d has offset %d", i, m.Offset)
+		}
+	}
+}
+
+func TestPushTheSameIDsThroughTwoBrokersStoresEachOnce(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	engines := []*enginetest.Broker{enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))}
+	const ids, copies = 200, 4
+	results := make([][]queen.Pushed, copies)
+	var wg sync.WaitGroup
+	for c := range copies {
+		wg.Go(func() {
+			for from := 0; from < ids; from += 20 {
+				var msgs []queen.Message
+				for i := from; i < from+20; i++ {
+					msgs = append(msgs, queen.Message{Queue: "q", ID: fmt.Appendf(nil, "id-%d", i), Value: []byte("x")})
+				}
+				results[c] = append(results[c], engines[c%2].Push(t.Context(), msgs)...)
+			}
+		})
+	}
+	wg.Wait()
+	queued := 0
+	for i := range ids {
+		for c := range copies {
+			p := results[c][i]
+			if p.Err != nil || p.Offset != results[0][i].Offset || p.MessageID != results[0][i].MessageID {
+				t.Fatalf("id-%d: %+v and %+v disagree", i, p, results[0][i])
+			}
+			if p.Status == queen.Queued {
+				queued++
+			}
+		}
+	}
+	if queued != ids {
+		t.Fatalf("%d queued, want %d", queued, ids)
+	}
+	got := enginetest.FetchAll(t, engines[0], "q", "")
+	if len(got) != ids || got[ids-1].Offset != ids-1 {
+		t.Fatalf("%d messages, want %d with dense offsets", len(got), ids)
+	}
+}
+
+func TestWindowRaisedIsHonouredAtOnce(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	// A broker that learns of changes only by its own calls.
+	e := enginetest.Open(t, db, func(c *queen.Config) { c.CatalogEvery = time.Hour })
+	pool := storetest.Pool(t, db)
+	window := func(s int) {
+		t.Helper()
+		if _, err := pool.Exec(t.Context(), `UPDATE queues SET dedup_window_seconds = $1`, s); err != nil {
+			t.Fatal(err)
+		}
+	}
+	first := enginetest.PushOne(t, e, "q", "a")
+	window(60)
+	if _, err := pool.Exec(t.Context(), `UPDATE log_txns SET created_at = created_at - interval '5 minutes'`); err != nil {
+		t.Fatal(err)
+	}
+	enginetest.PushOne(t, e, "q", "unrelated") // the broker caches a window of 60 s
+	window(3600)
+	if p := enginetest.PushOne(t, e, "q", "a"); p.Status != queen.Duplicate || p.MessageID != first.MessageID {
+		t.Fatalf("%+v, want a duplicate of %+v: the window reaches back an hour", p, first)
+	}
+}

@@ -1,0 +1,463 @@
+package write_test
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/internal/logtest"
+	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/segment"
+	"queenmq/store/storetest"
+)
+
+// keyed returns a batch with one record per key ("" is null). Each value identifies its
+// record.
+func keyed(t *testing.T, codec int8, keys ...string) []byte {
+	t.Helper()
+	return logtest.EncodeBatch(t, codec, keyedRecords(keys), nil)
+}
+
+func keyedRecords(keys []string) []kmsg.Record {
+	var records []kmsg.Record
+	for i, k := range keys {
+		r := kmsg.Record{OffsetDelta: int32(i), Value: fmt.Appendf(nil, "%s@%d", k, i), TimestampDelta64: int64(10 * i)}
+		if k != "" {
+			r.Key = []byte(k)
+		}
+		records = append(records, r)
+	}
+	return records
+}
+
+// sequenced is keyed as an idempotent producer sends it.
+func sequenced(t *testing.T, sequence int32, keys ...string) []byte {
+	t.Helper()
+	return logtest.EncodeBatch(t, logtest.CodecNone, keyedRecords(keys), func(b *kmsg.RecordBatch) {
+		b.ProducerID, b.ProducerEpoch, b.FirstSequence = 7, 0, sequence
+	})
+}
+
+// createDedupTopic creates a topic with one partition and a dedup source.
+func createDedupTopic(t *testing.T, e *enginetest.Broker, name, source string, change ...func(*queen.QueueOptions)) {
+	t.Helper()
+	o := queen.TopicOptions()
+	o.DedupSource, o.DedupWindowSeconds = source, 3600
+	for _, f := range change {
+		f(&o)
+	}
+	if _, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: name, Partitions: 1, Options: o}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// storedRecords lists the stored records as "offset value".
+func storedRecords(t *testing.T, e *enginetest.Broker, queue string) []string {
+	t.Helper()
+	var out []string
+	for _, m := range enginetest.FetchAll(t, e, queue, "0") {
+		out = append(out, fmt.Sprintf("%d %s", m.Offset, m.Value))
+	}
+	return out
+}
+
+func wantPlaces(t *testing.T, e *enginetest.Broker, queue string, want ...string) {
+	t.Helper()
+	if got := storedRecords(t, e, queue); !slices.Equal(got, want) {
+		t.Fatalf("stored %q, want %q", got, want)
+	}
+}
+
+func wantBase(t *testing.T, e *enginetest.Broker, queue string, batch []byte, want int64) {
+	t.Helper()
+	if got := enginetest.AppendBatch(t, e, enginetest.At(queue, 0), batch); got.BaseOffset != want {
+		t.Fatalf("base offset %d, want %d", got.BaseOffset, want)
+	}
+}
+
+// inEachMode runs f with the dedup cache on and off.
+func inEachMode(t *testing.T, f func(t *testing.T, r *fixture)) {
+	for name, mode := range map[string]func(*queen.Config){
+		"cache on":  func(*queen.Config) {},
+		"cache off": func(c *queen.Config) { c.DedupCacheOff = true },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			db := storetest.Isolated(t)
+			f(t, &fixture{Broker: enginetest.Open(t, db, mode), t: t, db: db, pool: storetest.Pool(t, db), mode: mode})
+		})
+	}
+}
+
+func TestRecordWhoseKeyIsStoredIsDropped(t *testing.T) {
+	t.Parallel()
+	inEachMode(t, func(t *testing.T, r *fixture) {
+		createDedupTopic(t, r.Broker, "t", queen.DedupSourceKey)
+		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "a", "b"), 0)
+		// Dropped records leave gaps, so stored record i is still at base + i.
+		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "b", "c", "a", "d"), 2)
+		wantPlaces(t, r.Broker, "t", "0 a@0", "1 b@1", "3 c@1", "5 d@3")
+		r.reopen()
+		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "x", "d"), 6)
+		wantPlaces(t, r.Broker, "t", "0 a@0", "1 b@1", "3 c@1", "5 d@3", "6 x@0")
+		if m := enginetest.FetchAll(t, r.Broker, "t", "0")[2]; string(m.TransactionID) != "c" {
+			t.Fatalf("transactionId %q, want the key", m.TransactionID)
+		}
+	})
+}
+
+func TestRecordsWithoutKeyAreAllStored(t *testing.T) {
+	t.Parallel()
+	inEachMode(t, func(t *testing.T, r *fixture) {
+		createDedupTopic(t, r.Broker, "t", queen.DedupSourceKey)
+		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "", "", "a"), 0)
+		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "", "a", ""), 3)
+		wantPlaces(t, r.Broker, "t", "0 @0", "1 @1", "2 a@2", "3 @0", "5 @2")
+		if m := enginetest.FetchAll(t, r.Broker, "t", "0")[0]; string(m.TransactionID) != m.ID.String() {
+			t.Fatalf("transactionId %q, want the message id %s", m.TransactionID, m.ID)
+		}
+	})
+}
+
+func TestRepeatedKeyInABatchIsStoredOnce(t *testing.T) {
+	t.Parallel()
+	inEachMode(t, func(t *testing.T, r *fixture) {
+		createDedupTopic(t, r.Broker, "t", queen.DedupSourceKey)
+		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "a", "a", "b", "a"), 0)
+		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "b", "c", "c"), 4)
+		wantPlaces(t, r.Broker, "t", "0 a@0", "2 b@2", "5 c@1")
+		if got, err := r.Read(t.Context(), queen.ReadRequest{Items: []queen.ReadItem{{Partition: enginetest.At("t", 0), CurrentEpoch: -1, LastFetchedEpoch: -1}}, MaxBytes: 1}); err != nil || got[0].HighWatermark != 7 {
+			t.Fatalf("high watermark %d, %v; want 7", got[0].HighWatermark, err)
+		}
+	})
+}
+
+// The fetch starts in the dropped duplicates at the end of the last cached batch.
+func TestFetchContinuesAfterGaps(t *testing.T) {
+	t.Parallel()
+	inEachMode(t, func(t *testing.T, r *fixture) {
+		createDedupTopic(t, r.Broker, "t", queen.DedupSourceKey)
+		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "a", "b", "a"), 0)
+		fetch := func(wait time.Duration) queen.Fetched {
+			t.Helper()
+			f, err := r.Fetch(t.Context(), queen.FetchRequest{
+				Items:    []queen.FetchItem{{Queue: "t", Partition: "0", Offset: 2, MaxBytes: 1}},
+				MinBytes: 1, MaxBytes: 1, MaxWait: wait,
+			})
+			if err != nil || f[0].Err != nil {
+				t.Fatal(err, f[0].Err)
+			}
+			return f[0]
+		}
+		if f := fetch(time.Millisecond); len(f.Messages) != 0 || f.HighWatermark != 3 {
+			t.Fatalf("%+v, want nothing, and the end at 3", f)
+		}
+		got := make(chan queen.Fetched)
+		go func() { got <- fetch(time.Minute) }()
+		r.UntilWaiting(t)
+		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "c"), 3)
+		if f := <-got; len(f.Messages) != 1 || f.Messages[0].Offset != 3 {
+			t.Fatalf("%+v, want the message after the gap", f)
+		}
+		if f := fetch(0); len(f.Messages) != 1 || f.Messages[0].Offset != 3 {
+			t.Fatalf("%+v, want the message after the gap at once", f)
+		}
+	})
+}
+
+func TestFirstMatchingHeaderIsTheID(t *testing.T) {
+	t.Parallel()
+	inEachMode(t, func(t *testing.T, r *fixture) {
+		createDedupTopic(t, r.Broker, "t", "header:order")
+		batch := func(headers ...kmsg.Header) []byte {
+			return logtest.EncodeBatch(t, logtest.CodecNone, []kmsg.Record{{Key: []byte("same"), Value: []byte("v"), Headers: headers}}, nil)
+		}
+		h := func(name, value string) kmsg.Header { return kmsg.Header{Key: name, Value: []byte(value)} }
+		wantBase(t, r.Broker, "t", batch(h("other", "1"), h("order", "1"), h("order", "2")), 0)
+		wantBase(t, r.Broker, "t", batch(h("order", "2")), 1)
+		wantBase(t, r.Broker, "t", batch(h("order", "1")), 0)
+		wantBase(t, r.Broker, "t", batch(h("Order", "1")), 2) // names are exact; without one the id is generated
+		wantBase(t, r.Broker, "t", batch(h("Order", "1")), 3)
+		wantBase(t, r.Broker, "t", batch(kmsg.Header{Key: "order"}), 4) // null is no id …
+		wantBase(t, r.Broker, "t", batch(kmsg.Header{Key: "order"}), 5)
+		if n := len(enginetest.FetchAll(t, r.Broker, "t", "0")); n != 6 {
+			t.Fatalf("%d records, want 6", n)
+		}
+	})
+}
+
+func TestBatchOfDuplicatesReturnsTheFirstOriginal(t *testing.T) {
+	t.Parallel()
+	inEachMode(t, func(t *testing.T, r *fixture) {
+		createDedupTopic(t, r.Broker, "t", queen.DedupSourceKey)
+		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "x", "a", "b"), 0)
+		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "b", "a", "b"), 2)
+		// An idempotent producer's sequence advances, and its retries are recognized.
+		wantBase(t, r.Broker, "t", sequenced(t, 0, "c"), 3)
+		wantBase(t, r.Broker, "t", sequenced(t, 1, "a", "b"), 1)
+		wantBase(t, r.Broker, "t", sequenced(t, 3, "d", "a"), 4)
+		wantBase(t, r.Broker, "t", sequenced(t, 5, "e"), 6)
+		r.reopen()
+		wantBase(t, r.Broker, "t", sequenced(t, 1, "a", "b"), 1)
+		wantBase(t, r.Broker, "t", sequenced(t, 3, "d", "a"), 4)
+		wantPlaces(t, r.Broker, "t", "0 x@0", "1 a@1", "2 b@2", "3 c@0", "4 d@0", "6 e@0")
+		_, err := r.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At("t", 0), Batch: sequenced(t, 9, "a")}})[0].Result(t.Context())
+		if !errors.Is(err, queen.ErrOutOfOrderSequence) {
+			t.Fatalf("a gap in the sequence, with a known key: %v", err)
+		}
+	})
+}
+
+func TestDuplicatesAreDroppedFromEveryCodec(t *testing.T) {
+	t.Parallel()
+	for _, codec := range logtest.AllCodecs {
+		t.Run(fmt.Sprintf("codec=%d", codec), func(t *testing.T) {
+			t.Parallel()
+			e := enginetest.Open(t, storetest.Isolated(t))
+			createDedupTopic(t, e, "t", queen.DedupSourceKey)
+			wantBase(t, e, "t", keyed(t, codec, "a", "b", "c"), 0)
+			wantBase(t, e, "t", keyed(t, codec, "d", "a", "e", "d", "f"), 3)
+			wantPlaces(t, e, "t", "0 a@0", "1 b@1", "2 c@2", "3 d@0", "5 e@2", "7 f@4")
+			got, err := e.Read(t.Context(), queen.ReadRequest{Items: []queen.ReadItem{{Partition: enginetest.At("t", 0), Offset: 3, CurrentEpoch: -1, LastFetchedEpoch: -1, MaxBytes: 1 << 20}}, MaxBytes: 1 << 20})
+			if err != nil || len(got[0].Batches) != 1 {
+				t.Fatalf("%d batches, %v", len(got[0].Batches), err)
+			}
+			// Decode the remaining records with an independent implementation.
+			var b kmsg.RecordBatch
+			if err := b.ReadFrom(got[0].Batches[0]); err != nil {
+				t.Fatal(err)
+			}
+			if b.NumRecords != 3 || b.LastOffsetDelta != 4 || b.FirstOffset != 3 || b.MaxTimestamp != 1040 || b.FirstTimestamp != 1000 {
+				t.Fatalf("%d records to delta %d at %d, newest %d", b.NumRecords, b.LastOffsetDelta, b.FirstOffset, b.MaxTimestamp)
+			}
+			if string(logtest.Seal(slices.Clone(got[0].Batches[0]))) != string(got[0].Batches[0]) {
+				t.Fatal("wrong length or CRC")
+			}
+		})
+	}
+}
+
+func TestBatchesInOneFlushDropEachOthersKeys(t *testing.T) {
+	t.Parallel()
+	inEachMode(t, func(t *testing.T, r *fixture) {
+		createDedupTopic(t, r.Broker, "t", queen.DedupSourceKey)
+		enginetest.AppendBatch(t, r.Broker, enginetest.At("t", 0), keyed(t, logtest.CodecNone, "k0"))
+		// While one flush is in flight, the other batches join the next.
+		var items []queen.AppendItem
+		for i := range 200 {
+			items = append(items, queen.AppendItem{Partition: enginetest.At("t", 0), Batch: keyed(t, logtest.CodecNone, fmt.Sprintf("k%d", i/2), fmt.Sprintf("k%d", i))})
+		}
+		pending := r.Append(t.Context(), items)
+		base := make([]int64, len(pending))
+		for i, p := range pending {
+			res, err := p.Result(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			base[i] = res.BaseOffset
+		}
+		at := map[string]int64{} // the offset of each key
+		for _, m := range enginetest.FetchAll(t, r.Broker, "t", "0") {
+			if o, twice := at[string(m.Key)]; twice {
+				t.Fatalf("%s is stored at %d and %d", m.Key, o, m.Offset)
+			}
+			at[string(m.Key)] = m.Offset
+		}
+		if len(at) != 200 {
+			t.Fatalf("%d keys stored, want 200", len(at))
+		}
+		for i, b := range base {
+			second := fmt.Sprintf("k%d", i)
+			if b+1 == at[second] {
+				continue // stored by this very batch
+			}
+			if first := at[fmt.Sprintf("k%d", i/2)]; b != first && at[second] >= b {
+				t.Fatalf("batch %d returned %d; its keys are at %d and %d", i, b, first, at[second])
+			}
+		}
+	})
+}
+
+func TestKafkaAndHTTPShareIDs(t *testing.T) {
+	t.Parallel()
+	inEachMode(t, func(t *testing.T, r *fixture) {
+		createDedupTopic(t, r.Broker, "t", queen.DedupSourceKey)
+		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "x", "a"), 0)
+		push := func(id string) queen.Pushed {
+			t.Helper()
+			p := r.Push(t.Context(), []queen.Message{{Queue: "t", Partition: "0", ID: []byte(id), Value: []byte("1")}})[0]
+			if p.Err != nil {
+				t.Fatal(p.Err)
+			}
+			return p
+		}
+		first := enginetest.FetchAll(t, r.Broker, "t", "0")[1]
+		r.want(push("a"), queen.Duplicate, queen.Pushed{MessageID: first.ID, Offset: 1})
+		r.want(push("b"), queen.Queued, queen.Pushed{})
+		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "b"), 2)
+		// A generated id sent back as a key.
+		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, ""), 3)
+		minted := enginetest.FetchAll(t, r.Broker, "t", "0")[3]
+		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "c", minted.ID.String()), 4)
+		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, minted.ID.String()), 3)
+		r.want(push(minted.ID.String()), queen.Duplicate, queen.Pushed{MessageID: minted.ID, Offset: 3})
+		if n := len(enginetest.FetchAll(t, r.Broker, "t", "0")); n != 5 {
+			t.Fatalf("%d messages, want 5", n)
+		}
+	})
+}
+
+func TestTimeToLiveOfARecordOnlyShortens(t *testing.T) {
+	t.Parallel()
+	inEachMode(t, func(t *testing.T, r *fixture) {
+		createDedupTopic(t, r.Broker, "t", queen.DedupSourceKey)
+		createDedupTopic(t, r.Broker, "u", queen.DedupSourceKey)
+		live := func(key, ms string) []byte {
+			return logtest.EncodeBatch(t, logtest.CodecNone, []kmsg.Record{{Key: []byte(key), Value: []byte("v"), Headers: []kmsg.Header{{Key: segment.HeaderTTL, Value: []byte(ms)}}}}, nil)
+		}
+		wantBase(t, r.Broker, "t", live("short", "60000"), 0)
+		wantBase(t, r.Broker, "t", live("long", "864000000"), 1)
+		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "none"), 2)
+		wantBase(t, r.Broker, "t", live("short", "1"), 0) // known, and a duplicate renews nothing
+		wantBase(t, r.Broker, "u", live("ever", "9223372036854775807"), 0)
+		wantBase(t, r.Broker, "u", live("ever", "9223372036854775807"), 0)
+		r.age(61)
+		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "short"), 3)
+		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "long", "none"), 1)
+		r.age(3600)
+		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "long", "none"), 4)
+		for _, bad := range []string{"", "0", "-1", "+5", "1.5", "1e3", " 1", "99999999999999999999", "x"} {
+			_, err := r.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At("t", 0), Batch: live("bad", bad)}})[0].Result(t.Context())
+			if !errors.Is(err, queen.ErrInvalidRecord) {
+				t.Errorf("time to live %q: %v, want ErrInvalidRecord", bad, err)
+			}
+		}
+		if n := len(enginetest.FetchAll(t, r.Broker, "t", "0")); n != 6 {
+			t.Fatalf("%d records, want 6: a bad one stores nothing", n)
+		}
+	})
+}
+
+func TestIDExpiresBeyondTheOffsetLimit(t *testing.T) {
+	t.Parallel()
+	inEachMode(t, func(t *testing.T, r *fixture) {
+		createDedupTopic(t, r.Broker, "t", queen.DedupSourceKey, func(o *queen.QueueOptions) { o.DedupMaxIDs = 3 })
+		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "a", "b", "c"), 0)
+		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "a"), 0) // three back
+		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "d"), 3)
+		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "a"), 4) // four
+		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "c", "d"), 2)
+	})
+}
+
+func TestTwoBrokersStoreOneKeyOnce(t *testing.T) {
+	t.Parallel()
+	inEachMode(t, func(t *testing.T, r *fixture) {
+		createDedupTopic(t, r.Broker, "t", queen.DedupSourceKey)
+		brokers := []*enginetest.Broker{r.Broker, enginetest.Open(t, storetest.Open(t, r.db), r.mode)}
+		var pending []*queen.Pending
+		for i := range 200 {
+			pending = append(pending, brokers[i%2].Append(t.Context(), []queen.AppendItem{{
+				Partition: enginetest.At("t", 0), Batch: keyed(t, logtest.CodecNone, fmt.Sprintf("k%d", i/4), fmt.Sprintf("k%d", i/2)),
+			}})...)
+		}
+		for _, p := range pending {
+			if _, err := p.Result(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		var keys []string
+		for _, m := range enginetest.FetchAll(t, r.Broker, "t", "0") {
+			keys = append(keys, string(m.Key))
+		}
+		slices.Sort(keys)
+		if len(keys) != 100 || len(slices.Compact(keys)) != 100 {
+			t.Fatalf("%d records stored, want each of the 100 keys once", len(keys))
+		}
+	})
+}
+
+// A broker with stale queue options rereads the record ids under the new dedup source.
+func TestSourceSetOnAnotherBrokerHoldsAtOnce(t *testing.T) {
+	t.Parallel()
+	inEachMode(t, func(t *testing.T, r *fixture) {
+		stale := enginetest.Open(t, storetest.Open(t, r.db), r.mode, func(c *queen.Config) { c.CatalogEvery = 1 << 50 })
+		enginetest.CreateTopic(t, r.Broker, "t", 1)
+		wantBase(t, stale, "t", keyed(t, logtest.CodecNone, "a"), 0)
+		configure := func(p queen.OptionsPatch) {
+			t.Helper()
+			p.Merge = true
+			if _, err := r.Configure(t.Context(), "t", p); err != nil {
+				t.Fatal(err)
+			}
+		}
+		window, zero, key, header, none := 3600, 0, queen.DedupSourceKey, "header:h", queen.DedupSourceNone
+		configure(queen.OptionsPatch{DedupWindowSeconds: &window, DedupSource: &key})
+		wantBase(t, stale, "t", keyed(t, logtest.CodecNone, "b", "b"), 1) // the first as a key: it had none before
+		wantBase(t, stale, "t", keyed(t, logtest.CodecNone, "b"), 1)
+		configure(queen.OptionsPatch{DedupSource: &header}) // the window stays
+		wantBase(t, stale, "t", logtest.EncodeBatch(t, logtest.CodecNone, []kmsg.Record{{Key: []byte("b"), Headers: []kmsg.Header{{Key: "h", Value: []byte("c")}}}}, nil), 3)
+		wantBase(t, stale, "t", logtest.EncodeBatch(t, logtest.CodecNone, []kmsg.Record{{Key: []byte("d"), Headers: []kmsg.Header{{Key: "h", Value: []byte("c")}}}}, nil), 3)
+		configure(queen.OptionsPatch{DedupWindowSeconds: &zero, DedupSource: &none})
+		wantBase(t, stale, "t", keyed(t, logtest.CodecNone, "b", "b"), 4)
+		wantBase(t, stale, "t", keyed(t, logtest.CodecNone, "e", "e"), 6)
+		wantPlaces(t, stale, "t", "0 a@0", "1 b@0", "3 ", "4 b@0", "5 b@1", "6 e@0", "7 e@1")
+	})
+}
+
+func TestDedupSourceRequirements(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	o := queen.TopicOptions()
+	o.DedupSource = queen.DedupSourceKey
+	if _, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: "t", Partitions: 1, Options: o}); !errors.Is(err, queen.ErrInvalidConfig) {
+		t.Errorf("a source and window 0 at creation: %v", err)
+	}
+	for _, bad := range []string{"", "Key", "header:", "header", "headers:a", "header:" + strings.Repeat("x", 250), "header:a\x00", "header:\xff"} {
+		if _, err := e.Configure(t.Context(), "q", queen.OptionsPatch{DedupSource: &bad}); !errors.Is(err, queen.ErrInvalidConfig) {
+			t.Errorf("source %q: %v", bad, err)
+		}
+	}
+	key, zero, minute, negative := queen.DedupSourceKey, 0, 60, int64(-1)
+	low := int64(-2)
+	for name, p := range map[string]queen.OptionsPatch{
+		"replace, both":      {DedupSource: &key, DedupWindowSeconds: &zero},
+		"merge, both":        {Merge: true, DedupSource: &key, DedupWindowSeconds: &zero},
+		"ids below 0":        {DedupMaxIDs: &negative},
+		"bytes below -1":     {RetentionBytes: &low},
+		"completed too long": {CompletedRetentionSeconds: ptrTo(model.CompletedRetentionSecondsMax + 1)},
+		"completed below 0":  {CompletedRetentionSeconds: ptrTo(-1)},
+	} {
+		if _, err := e.Configure(t.Context(), "q", p); !errors.Is(err, queen.ErrInvalidConfig) {
+			t.Errorf("%s: %v, want ErrInvalidConfig", name, err)
+		}
+	}
+	if qs, err := e.AllQueues(t.Context()); err != nil || len(qs) != 0 {
+		t.Fatalf("%d queues, %v: a rejected request must create nothing", len(qs), err)
+	}
+	// Changing one option is validated against the stored value of the other.
+	if _, err := e.Configure(t.Context(), "q", queen.OptionsPatch{DedupSource: &key, DedupWindowSeconds: &minute}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := e.Configure(t.Context(), "q", queen.OptionsPatch{Merge: true, DedupWindowSeconds: &zero}); !errors.Is(err, queen.ErrInvalidConfig) {
+		t.Errorf("window 0 under a source: %v", err)
+	}
+	if _, err := e.Configure(t.Context(), "off", queen.OptionsPatch{DedupWindowSeconds: &zero}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := e.Configure(t.Context(), "off", queen.OptionsPatch{Merge: true, DedupSource: &key}); !errors.Is(err, queen.ErrInvalidConfig) {
+		t.Errorf("a source over window 0: %v", err)
+	}
+	if _, err := e.Configure(t.Context(), "off", queen.OptionsPatch{Merge: true, DedupSource: &key, DedupWindowSeconds: &minute}); err != nil {
+		t.Errorf("both at once: %v", err)
+	}
+}
+
+func ptrTo[T any](v T) *T { return &v }

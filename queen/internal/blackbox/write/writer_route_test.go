@@ -1,0 +1,75 @@
+package write_test
+
+import (
+	"errors"
+	"testing"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+)
+
+func TestDedupSourceAppliesToEveryWriteWithoutAnID(t *testing.T) {
+	t.Parallel()
+	a, b := openUnpolled(t)
+	setSource := func(queue, source string) {
+		a.Must(enginetest.ErrorOf(a.Configure(t.Context(), queue, queen.OptionsPatch{Merge: true, DedupSource: &source})))
+	}
+	for _, name := range []string{"push", "transaction", "outbox"} {
+		keyed := func(key, id string) queen.Message {
+			m := enginetest.Msg(name, "", id, "1")
+			m.Key = []byte(key)
+			return m
+		}
+		writePaths[name](b, []queen.Message{keyed("before", "")}) // b caches the queue without a source
+		setSource(name, "key")
+		enginetest.AppendPairs(t, a.Broker, name, enginetest.KeyValue("kafka", "1"))
+		for range 2 {
+			writePaths[name](b, []queen.Message{keyed("k", ""), keyed("k", ""), keyed("kafka", ""), keyed("k", "explicit")})
+		}
+		enginetest.AppendPairs(t, a.Broker, name, enginetest.KeyValue("k", "1"))
+		a.wantStored(name, 4)
+	}
+
+	a.topic("header")
+	setSource("header", "header:id")
+	push := func(ttl string) queen.Pushed {
+		headers := []queen.Header{{Key: "id", Value: []byte("x")}, {Key: "queen-dedup-ttl-ms", Value: []byte(ttl)}}
+		return a.Push(t.Context(), []queen.Message{{Queue: "header", Headers: headers}})[0]
+	}
+	a.Want(string(push("600000").TransactionID), "x")
+	a.Want(push("600000").Status, queen.Duplicate)
+	a.Exec(`UPDATE log_txns SET created_at = created_at - interval '11 minutes'`)
+	a.Want(push("600000").Status, queen.Queued)
+	a.Want(errors.Is(push("soon").Err, queen.ErrInvalidRecord), true)
+}
+
+func TestFirstPushWithAnIDGivesAnAutoCreatedTopicTheDefaultWindow(t *testing.T) {
+	t.Parallel()
+	a, b := openUnpolled(t)
+	create := func(name string, auto bool) {
+		a.Must(enginetest.ErrorOf(a.CreateQueue(t.Context(), queen.NewQueue{Name: name, Partitions: 2, Options: queen.TopicOptions(), AutoCreated: auto})))
+		enginetest.LookUpQueue(t, b.Broker, name)
+	}
+	for name, write := range writePaths {
+		create(name, true)
+		write(a, numbered(name, 2))
+		write(b, numbered(name, 2))
+		a.wantStored(name, 2)
+	}
+	a.Want(enginetest.PushOne(t, a.Broker, "push", "new").Unchecked, false)
+
+	create("explicit", false)
+	create("produced", true)
+	enginetest.AppendPairs(t, a.Broker, "produced", enginetest.KeyValue("k", "v"))
+	create("anonymous", true)
+	a.Want(enginetest.PushOne(t, a.Broker, "anonymous", "").Unchecked, false)
+	create("configured", true)
+	a.Must(enginetest.ErrorOf(a.Configure(t.Context(), "configured", queen.OptionsPatch{Merge: true, DedupWindowSeconds: new(int)})))
+	for _, name := range []string{"explicit", "produced", "anonymous", "configured"} {
+		for range 2 {
+			if got := enginetest.PushOne(t, b.Broker, name, "id"); got.Status != queen.Queued || !got.Unchecked {
+				t.Errorf("%s: %+v, want queued and unchecked", name, got)
+			}
+		}
+	}
+}

@@ -1,0 +1,116 @@
+package write_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/google/uuid"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/internal/writer"
+	"queenmq/store"
+	"queenmq/store/storetest"
+)
+
+// manualFlush prepares a flush of new-1, old and new-2 for the test to send. The id old is
+// already stored at offset 0.
+func manualFlush(t *testing.T, e *enginetest.Broker) (f *writer.Flush, out []queen.Pushed) {
+	t.Helper()
+	enginetest.PushOne(t, e, "q", "old")
+	p, err := e.Catalog.EnsurePartition(t.Context(), "q", queen.DefaultPartition)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ids := []string{"new-1", "old", "new-2"}
+	out = make([]queen.Pushed, len(ids))
+	var msgs []*queen.Message
+	for _, id := range ids {
+		msgs = append(msgs, &queen.Message{Queue: "q", ID: []byte(id), Value: []byte("x")})
+	}
+	f = writer.NewFlush(p, out, msgs)
+	if !e.Writer.Prepare(t.Context(), f) {
+		t.Fatal("nothing to send")
+	}
+	if len(f.Call().Withheld) != 1 || f.Call().Parts[0].Records != 2 {
+		t.Fatalf("%d withheld, %+v; want the stored id withheld and two records", len(f.Call().Withheld), f.Call().Parts)
+	}
+	return f, out
+}
+
+func wantPushed(t *testing.T, out []queen.Pushed, original uuid.UUID, status []queen.PushStatus, offsets []int64) {
+	t.Helper()
+	for i, p := range out {
+		if p.Status != status[i] || p.Offset != offsets[i] || p.Err != nil {
+			t.Errorf("message %d: %+v, want status %v at %d", i, p, status[i], offsets[i])
+		}
+		if p.Status == queen.Duplicate && p.MessageID != original {
+			t.Errorf("message %d: original %s, want %s", i, p.MessageID, original)
+		}
+	}
+}
+
+func TestMixOfOldAndNewIDsTakesOneCall(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	old := enginetest.PushOne(t, e, "q", "old")
+	before := e.Calls(t)
+	var msgs []queen.Message
+	for i := range 3 {
+		msgs = append(msgs, queen.Message{Queue: "q", ID: fmt.Appendf(nil, "new-%d", i), Value: []byte("x")})
+	}
+	msgs[1].ID = []byte("old")
+	wantPushed(t, e.Push(t.Context(), msgs), old.MessageID, []queen.PushStatus{queen.Queued, queen.Duplicate, queen.Queued}, []int64{1, 0, 2})
+	if n := e.Calls(t) - before; n != 1 {
+		t.Errorf("%d calls, want 1", n)
+	}
+}
+
+// The first attempt stores the new messages, but its response is lost along with the
+// result of the withheld message.
+func TestWithheldMessageIsRecheckedAfterALostResponse(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	f, out := manualFlush(t, e)
+	res, err := e.DB.Append(t.Context(), []store.Segment{*f.Call()}, true)
+	if err != nil || res[0].Status != store.SegmentStored || len(res[0].Withheld) != 1 {
+		t.Fatalf("%+v, %v; want it stored, and the withheld id found", res, err)
+	}
+	original := queen.IDBase{Hi: res[0].Withheld[0].IDHi, Lo: res[0].Withheld[0].IDLo}.ID(0)
+	f.MarkUnknown()
+	again := []*writer.Flush{f}
+	for range 2 {
+		again, err = e.Writer.Send(t.Context(), again)
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if len(again) != 0 {
+		t.Fatal("not done after two calls")
+	}
+	wantPushed(t, out, original, []queen.PushStatus{queen.Queued, queen.Duplicate, queen.Queued}, []int64{1, 0, 2})
+	e.Writer.AddOpen(1) // balances the decrement in finish
+}
+
+// A withheld id that turns out to be new is stored in request order.
+func TestWithheldNewMessageKeepsItsOrder(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	f, out := manualFlush(t, e)
+	if _, err := storetest.Pool(t, e.DB).Exec(t.Context(), `UPDATE log_txns SET created_at = created_at - interval '2 hours'`); err != nil {
+		t.Fatal(err)
+	}
+	again := []*writer.Flush{f}
+	var err error
+	for n := 0; len(again) > 0; n++ {
+		if n == 2 {
+			t.Fatal("not done after two calls")
+		}
+		again, err = e.Writer.Send(t.Context(), again)
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	wantPushed(t, out, uuid.UUID{}, []queen.PushStatus{queen.Queued, queen.Queued, queen.Queued}, []int64{1, 2, 3})
+	e.Writer.AddOpen(1)
+}

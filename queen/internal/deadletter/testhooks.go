@@ -1,0 +1,16 @@
+// This file exposes internals to the tests in queen/internal/blackbox. Only tests may use it.
+
+package deadletter
+
+import (
+	"context"
+
+	"queenmq/queen/internal/httptxn"
+	"queenmq/queen/internal/model"
+)
+
+func (svc *Service) Replay(ctx context.Context, l DeadLetter) (model.Pushed, error) {
+	return (&replay{Service: svc, copies: map[int64]model.Pushed{}}).letter(ctx, &l)
+}
+
+func (svc *Service) Transactions() *httptxn.Service { return svc.transactions }

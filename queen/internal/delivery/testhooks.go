@@ -1,0 +1,78 @@
+// This file exposes internals to the tests in queen/internal/blackbox. Only tests may use it.
+
+package delivery
+
+import (
+	"context"
+	"time"
+
+	"queenmq/queen/internal/catalog"
+	"queenmq/store"
+)
+
+const (
+	PopBytesMax       = popBytesMax
+	ScanIntervalAlone = scanIntervalAlone
+)
+
+type PopSet = popSet
+
+var (
+	CheckKind  = (*Service).checkKind
+	Scan       = (*Service).scan
+	ScanShared = (*Service).scanShared
+)
+
+func Claim(ctx context.Context, svc *Service, r *PopRequest, s *PopSet, parts []*catalog.Partition) ([]Popped, error) {
+	return svc.claim(ctx, &pop{*r, &unreadable{}, nil}, s, parts)
+}
+
+// Enter pins the set that a request selects.
+func (rs *ReadySet) Enter(r PopRequest) (*PopSet, error) {
+	key, err := r.key()
+	if err != nil {
+		return nil, err
+	}
+	s, _, err := rs.enter(key, popStart{time.Now(), r.From})
+	return s, err
+}
+
+func (rs *ReadySet) Leave(s *PopSet)                            { rs.leave(s, s.pops.Front()) }
+func (rs *ReadySet) Take(s *PopSet, n int) []*catalog.Partition { return rs.take(s, n) }
+func (rs *ReadySet) QueuesOf(s *PopSet) []*catalog.Queue        { return rs.queuesOf(s) }
+func (rs *ReadySet) NextScan(due []*PopSet) []*PopSet           { return rs.nextScan(due) }
+func (rs *ReadySet) SetScanPartitionsMax(n int)                 { rs.scanPartitionsMax = n }
+func (rs *ReadySet) Lock()                                      { rs.mu.Lock() }
+func (rs *ReadySet) Unlock()                                    { rs.mu.Unlock() }
+
+// SetNextChecks sets when the pops by label next check their subscriptions.
+func (rs *ReadySet) SetNextChecks(at time.Time) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	for s := range rs.labelled {
+		s.nextCheck = at
+	}
+}
+
+// The following accessors need the lock while pops are running.
+
+func (rs *ReadySet) Sets() map[popKey]*PopSet { return rs.sets }
+
+func (rs *ReadySet) Set(queue, group string) *PopSet {
+	return rs.sets[popKey{queue: queue, group: group}]
+}
+
+func (s *popSet) Users() int                                     { return s.pops.Len() }
+func (s *popSet) Waiters() int                                   { return s.waiting.Len() }
+func (s *popSet) ScannedAt() time.Time                           { return s.scannedAt }
+func (s *popSet) SetScannedAt(t time.Time)                       { s.scannedAt = t }
+func (s *popSet) ClearSole()                                     { s.sole = store.Registrations{} }
+func (s *popSet) ScanInterval(every time.Duration) time.Duration { return s.scanInterval(every) }
+
+func NewScanBatch(svc *Service) *scanBatch { return &scanBatch{svc: svc} }
+
+// Add adds a queue and returns the size of the pending query.
+func (b *scanBatch) Add(ctx context.Context, s *PopSet, q *catalog.Queue) (queues, partitions int, err error) {
+	err = b.add(ctx, s, q)
+	return len(b.pairs), b.partitions, err
+}

@@ -1,3 +1,0 @@
-package kv
-
-func (o *Op) Reads() bool { return o.isRead() }

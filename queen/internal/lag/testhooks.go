@@ -1,0 +1,6 @@
+// This file exposes internals to the tests in queen/internal/blackbox. Only tests may use it.
+
+package lag
+
+// SetStepSize fixes the number of partitions per query.
+func (svc *Service) SetStepSize(n int) { svc.steps = stepSizes{n, n, n} }

@@ -1,0 +1,27 @@
+// This file exposes internals to the tests in queen/internal/blackbox. Only tests may use it.
+
+package maintenance
+
+import (
+	"queenmq/queen/internal/segment"
+	"queenmq/store"
+)
+
+const (
+	RetentionRoundMax = retentionRoundMax
+	RetentionRowsMax  = retentionRowsMax
+	SweepRoundRowsMax = sweepCallsMax * sweepRowsMax
+)
+
+var (
+	NewCompaction = newCompaction
+	NewLatestKeys = newLatestKeys
+)
+
+func (svc *Retention) LastChecked() int64 { return svc.lastChecked }
+
+func (l *latestKeys) Add(key []byte, offset int64) { l.add(key, offset) }
+
+func (c *compaction) Segment(row store.SegmentRow, last bool) (compacted, error) {
+	return c.segment(row, segment.Filter{}, last)
+}

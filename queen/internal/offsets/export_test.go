@@ -1,8 +1,0 @@
-package offsets
-
-const (
-	CommitRowsMax   = commitRowsMax
-	ExpiryGroupsMax = expiryGroupsMax
-)
-
-const FastRowsMax = fastRowsMax

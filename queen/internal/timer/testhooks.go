@@ -1,0 +1,22 @@
+// This file exposes internals to the tests in queen/internal/blackbox. Only tests may use it.
+
+package timer
+
+import (
+	"context"
+	"time"
+
+	dto "github.com/prometheus/client_model/go"
+)
+
+const PollInterval = pollInterval
+
+func FireDue(ctx context.Context, svc *Service) (time.Duration, error) {
+	return svc.fireDue(ctx, &lookback{})
+}
+
+func Dropped(svc *Service) float64 {
+	var m dto.Metric
+	_ = svc.metrics.timersDropped.Write(&m)
+	return m.GetCounter().GetValue()
+}

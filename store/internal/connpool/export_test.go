@@ -1,6 +1,0 @@
-package connpool
-
-import "time"
-
-// ExpireIdle runs the periodic cleanup as if the idle timeout had passed.
-func (p *Pool) ExpireIdle() { p.expire(time.Now().Add(idleTimeout)) }

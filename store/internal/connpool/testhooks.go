@@ -1,0 +1,6 @@
+package connpool
+
+import "time"
+
+// ExpireIdle runs the periodic cleanup as if the idle timeout had passed. Only tests may use it.
+func (p *Pool) ExpireIdle() { p.expire(time.Now().Add(idleTimeout)) }
