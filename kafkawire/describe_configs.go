@@ -145,8 +145,8 @@ func (c *conn) describeResource(ctx context.Context, r *request, res configResou
 
 // topicDefaults returns the cluster-wide topic defaults, if the engine stores any.
 func (s *Server) topicDefaults(ctx context.Context) (map[string]string, error) {
-	if engine, ok := s.engine.(TopicDefaultsEngine); ok {
-		return engine.TopicDefaults(ctx)
+	if s.engine.defaults != nil {
+		return s.engine.defaults.TopicDefaults(ctx)
 	}
 	return map[string]string{}, nil
 }

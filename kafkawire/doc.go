@@ -50,8 +50,8 @@
 //     request calls admin.Caller instead.
 //  3. For a group request, set groups in the row, call conn.checkCoordinator, and extend
 //     coordinator.GroupIDs and coordinator.NotCoordinatorResponse for forwarding.
-//  4. If the handler needs a new engine method, use an optional interface or a [Config]
-//     field. Adding a method to [Engine] would break its other implementations.
+//  4. If the handler needs a new engine method, declare it in an unexported interface, and
+//     resolve that in adapt. Adding a method to [Engine] would break its other implementations.
 //  5. Add a test, run "go test ./kafkawire -update", and review the changed golden files.
 //
 // # Unsupported requests

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"queenmq/kafkawire/internal/coordinator"
 	"queenmq/queen"
 )
 
@@ -74,4 +75,76 @@ type TopicDefaultsEngine interface {
 	SetTopicDefaults(ctx context.Context, changes map[string]*queen.TopicDefault) error
 }
 
-var _ TopicDefaultsEngine = (*queen.Engine)(nil)
+// adaptedEngine is an Engine with the optional methods that the server calls. Those that the
+// Engine lacks come from fallback.
+type adaptedEngine struct {
+	Engine
+	groupSettingsReader
+	peerKeyChecker
+	standbyWaiter
+
+	// Each is nil if the Engine does not implement it.
+	defaults   TopicDefaultsEngine
+	bounds     groupBoundsEngine
+	groupStore coordinator.Store
+}
+
+type (
+	// groupSettingsReader is the part of GroupConfigEngine that package admin does not call.
+	groupSettingsReader interface {
+		GroupSettings(ctx context.Context, group string) (queen.GroupSettings, error)
+		ConfiguredGroups(ctx context.Context) ([]string, error)
+	}
+	// peerKeyChecker also knows the keys of draining brokers.
+	peerKeyChecker interface {
+		TrustsPeerKey(fingerprint string) bool
+	}
+	// standbyWaiter waits until earlier reads are replicated.
+	standbyWaiter interface {
+		AwaitStandby(ctx context.Context) error
+	}
+)
+
+var _ interface {
+	Engine
+	TransactionEngine
+	ShareEngine
+	TopicDefaultsEngine
+	GroupConfigEngine
+	groupBoundsEngine
+	peerKeyChecker
+	standbyWaiter
+	coordinator.Store
+} = (*queen.Engine)(nil)
+
+// adapt resolves the optional methods of an engine, so that no handler needs a type assertion.
+// Transactions and share groups are nil if the engine lacks them, and are then not advertised.
+func adapt(given Engine) (e adaptedEngine, txns TransactionEngine, shares ShareEngine) {
+	e = adaptedEngine{Engine: given, groupSettingsReader: fallback{}, peerKeyChecker: fallback{}, standbyWaiter: fallback{}}
+	if part, ok := given.(GroupConfigEngine); ok {
+		e.groupSettingsReader = part
+	}
+	if part, ok := given.(peerKeyChecker); ok {
+		e.peerKeyChecker = part
+	}
+	if part, ok := given.(standbyWaiter); ok {
+		e.standbyWaiter = part
+	}
+	e.defaults, _ = given.(TopicDefaultsEngine)
+	e.bounds, _ = given.(groupBoundsEngine)
+	e.groupStore, _ = given.(coordinator.Store)
+	txns, _ = given.(TransactionEngine)
+	shares, _ = given.(ShareEngine)
+	return e, txns, shares
+}
+
+// fallback has no group configs, no keys of draining brokers and no standby.
+type fallback struct{}
+
+func (fallback) GroupSettings(context.Context, string) (queen.GroupSettings, error) {
+	return queen.DefaultGroupSettings(), nil
+}
+
+func (fallback) ConfiguredGroups(context.Context) ([]string, error) { return nil, nil }
+func (fallback) TrustsPeerKey(string) bool                          { return false }
+func (fallback) AwaitStandby(context.Context) error                 { return nil }

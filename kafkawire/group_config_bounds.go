@@ -17,12 +17,10 @@ type groupBoundsEngine interface {
 	AlterGroupConfigBounds(ctx context.Context, c queen.GroupConfigChange) error
 }
 
-var _ groupBoundsEngine = (*queen.Engine)(nil)
-
 // describeGroupBounds returns the broker configs that bound group configs.
 func (s *Server) describeGroupBounds(ctx context.Context) (entries []topicconfig.Entry, _ error) {
-	engine, ok := s.engine.(groupBoundsEngine)
-	if !ok {
+	engine := s.engine.bounds
+	if engine == nil {
 		return nil, nil
 	}
 	set, err := engine.GroupConfigBounds(ctx)
@@ -40,8 +38,8 @@ func (s *Server) describeGroupBounds(ctx context.Context) (entries []topicconfig
 // alterBrokerConfigs changes topic defaults and the bounds of group configs. They are stored in
 // two calls, so it validates the second before it makes the first.
 func (c *conn) alterBrokerConfigs(ctx context.Context, u configUpdate) error {
-	engine, ok := c.srv.engine.(groupBoundsEngine)
-	if !ok {
+	engine := c.srv.engine.bounds
+	if engine == nil {
 		return c.alterTopicDefaults(ctx, u)
 	}
 	keys := queen.GroupConfigBoundKeys()

@@ -29,16 +29,10 @@ type GroupConfigEngine interface {
 	ConfiguredGroups(ctx context.Context) ([]string, error)
 }
 
-var _ GroupConfigEngine = (*queen.Engine)(nil)
-
 // groupSettings returns a group's settings, with this server's defaults for the timeouts of
 // members.
-func (s *Server) groupSettings(ctx context.Context, group string) (settings queen.GroupSettings, err error) {
-	if engine, ok := s.engine.(GroupConfigEngine); ok {
-		settings, err = engine.GroupSettings(ctx, group)
-	} else {
-		settings = queen.DefaultGroupSettings()
-	}
+func (s *Server) groupSettings(ctx context.Context, group string) (queen.GroupSettings, error) {
+	settings, err := s.engine.GroupSettings(ctx, group)
 	s.completeTimeouts(&settings.ConsumerSession, &settings.ConsumerHeartbeat)
 	s.completeTimeouts(&settings.ShareSession, &settings.ShareHeartbeat)
 	return settings, err

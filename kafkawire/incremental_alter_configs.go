@@ -71,8 +71,8 @@ func (c *conn) alterResource(ctx context.Context, r *request, res configResource
 }
 
 func (c *conn) alterTopicDefaults(ctx context.Context, u configUpdate) error {
-	engine, ok := c.srv.engine.(TopicDefaultsEngine)
-	if !ok {
+	engine := c.srv.engine.defaults
+	if engine == nil {
 		return fmt.Errorf("%w: this server does not store cluster-wide defaults; set the config on each topic", queen.ErrInvalidRequest)
 	}
 	current, err := engine.TopicDefaults(ctx)

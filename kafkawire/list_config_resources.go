@@ -56,9 +56,7 @@ func (c *conn) listConfigResources(ctx context.Context, r *request) (kmsg.Respon
 func (c *conn) configResourceNames(ctx context.Context, kind kmsg.ConfigResourceType) (names []string, err error) {
 	switch kind {
 	case kmsg.ConfigResourceTypeGroupConfig:
-		if engine, ok := c.srv.engine.(GroupConfigEngine); ok {
-			return engine.ConfiguredGroups(ctx)
-		}
+		return c.srv.engine.ConfiguredGroups(ctx)
 	case kmsg.ConfigResourceTypeBroker:
 		for _, b := range placement.Brokers(c.cluster()) {
 			names = append(names, strconv.Itoa(int(b.ID)))

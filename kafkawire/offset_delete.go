@@ -31,7 +31,7 @@ func (c *conn) offsetDelete(ctx context.Context, r *request) (kmsg.Response, err
 		if has, err := c.srv.hasOffsets(ctx, req.Group); err != nil || !has {
 			resp.ErrorCode = errcode.GroupIDNotFound
 			if err == nil {
-				err = c.srv.awaitStandby(ctx) // an earlier attempt may have deleted the last offsets
+				err = c.srv.engine.AwaitStandby(ctx) // an earlier attempt may have deleted the last offsets
 			}
 			if err != nil {
 				resp.ErrorCode = coordinatorCode(c.logUnexpected(r, err))
@@ -85,12 +85,4 @@ func (s *Server) hasOffsets(ctx context.Context, group string) (bool, error) {
 	}
 	offsets, err := s.txns.FetchStableOffsets(ctx, group, nil)
 	return len(offsets) > 0, err
-}
-
-// awaitStandby waits until earlier reads are replicated, if the engine supports that.
-func (s *Server) awaitStandby(ctx context.Context) error {
-	if e, ok := s.engine.(interface{ AwaitStandby(context.Context) error }); ok {
-		return e.AwaitStandby(ctx)
-	}
-	return nil
 }

@@ -46,7 +46,7 @@ const newPeerWait = 2 * time.Second
 
 // isLivePeer also accepts a draining broker, if the engine remembers its key.
 func (c *conn) isLivePeer(fingerprint string) bool {
-	if e, ok := c.srv.engine.(interface{ TrustsPeerKey(string) bool }); ok && e.TrustsPeerKey(fingerprint) {
+	if c.srv.engine.TrustsPeerKey(fingerprint) {
 		return true
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, newPeerWait)

@@ -22,7 +22,7 @@ import (
 // goroutines.
 type Server struct {
 	cfg            Config // immutable after New
-	engine         Engine
+	engine         adaptedEngine
 	admin          *admin.Service
 	trusted        admin.Caller      // for operations that were already authorized
 	txns           TransactionEngine // nil if the engine has no transactions
@@ -70,7 +70,6 @@ func New(ctx context.Context, cfg Config) (*Server, error) {
 	visible := func(q queen.Queue) bool { return validTopicName(q.Name) && q.Partitions <= cfg.PartitionsMax }
 	s := &Server{
 		cfg:            cfg,
-		engine:         cfg.Engine,
 		log:            cfg.Logger,
 		apis:           make(map[int16]*api),
 		requestMemory:  newRequestMemory(cfg.InFlightBytesMax),
@@ -86,8 +85,7 @@ func New(ctx context.Context, cfg Config) (*Server, error) {
 	}
 	s.admin = admin.New(admin.Config{Engine: cfg.Engine, Access: cfg.Access, Groups: s, PartitionsMax: cfg.PartitionsMax})
 	s.trusted = admin.New(admin.Config{Engine: cfg.Engine, PartitionsMax: cfg.PartitionsMax}).As(ctx, nil)
-	s.txns, _ = cfg.Engine.(TransactionEngine)
-	s.shares, _ = cfg.Engine.(ShareEngine)
+	s.engine, s.txns, s.shares = adapt(cfg.Engine)
 	for _, a := range apiTable(cfg) {
 		if (!a.security || cfg.Access != nil) && (!a.transactions || s.txns != nil) && (!a.shares || s.shares != nil) {
 			s.apis[a.key] = &a
@@ -95,7 +93,7 @@ func New(ctx context.Context, cfg Config) (*Server, error) {
 	}
 	s.ctx, s.kill = context.WithCancel(ctx)
 	groups := cfg.Groups.coordinatorConfig(s.topicCache)
-	groups.Store, _ = cfg.Engine.(coordinator.Store)
+	groups.Store = s.engine.groupStore
 	groups.Log = s.log
 	s.groups = coordinator.Open(s.ctx, groups, cfg.Engine.Coordinator)
 	s.metrics = newMetrics(s)

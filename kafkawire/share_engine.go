@@ -22,8 +22,6 @@ type ShareEngine interface {
 	DeleteShareOffsets(ctx context.Context, group string, fence queen.Fence, topics []queen.QueueRef) ([]error, error)
 }
 
-var _ ShareEngine = (*queen.Engine)(nil)
-
 // sharesEnabled reports whether the engine and all brokers support share groups.
 func (s *Server) sharesEnabled() bool { return s.shares != nil && s.shares.ShareGroupsEnabled() }
 

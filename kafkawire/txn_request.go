@@ -25,8 +25,6 @@ type TransactionEngine interface {
 	ListTxns(ctx context.Context, f func(queen.TxnInfo) bool) error
 }
 
-var _ TransactionEngine = (*queen.Engine)(nil)
-
 // readCommitted is the isolation level of Fetch and ListOffsets that hides open transactions.
 const readCommitted = 1
 

@@ -11,10 +11,10 @@ import (
 
 // accessFor requires an action and returns the service that holds users, ACLs and quotas.
 func (c Caller) accessFor(a Action) (*access.Service, error) {
-	if c.cfg.Access == nil {
+	if c.service.cfg.Access == nil {
 		return nil, fmt.Errorf("%w: this server runs without users and ACLs", ErrNotServed)
 	}
-	return c.cfg.Access, c.Require(a, "", "")
+	return c.service.cfg.Access, c.Require(a, "", "")
 }
 
 // image returns users, ACLs and quotas, including the latest changes made through other brokers.

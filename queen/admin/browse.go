@@ -94,7 +94,7 @@ func (c Caller) Browse(ctx context.Context, q BrowseQuery) (*BrowsePage, error) 
 	if q.Group == "" { // a read-only client may not use the default group
 		action = ReadQueue
 	}
-	engine, err := authorized[scanEngine](c, action, q.Queue, q.Group)
+	err := cmp.Or(c.Require(action, q.Queue, q.Group), unsupported(c.engine.scans))
 	switch {
 	case err != nil:
 		return nil, err
@@ -105,7 +105,7 @@ func (c Caller) Browse(ctx context.Context, q BrowseQuery) (*BrowsePage, error) 
 	}
 	q.Limit, q.Partitions = cmp.Or(q.Limit, 50), min(cmp.Or(q.Partitions, partitionsMax), partitionsMax)
 	s := &scan{
-		engine: engine, q: &q, text: newSearchText(q.Contains), bytes: cmp.Or(q.BytesMax, 32<<20),
+		engine: c.engine, q: &q, text: newSearchText(q.Contains), bytes: cmp.Or(q.BytesMax, 32<<20),
 		began: time.Now(), page: &BrowsePage{Skip: q.Skip, Ends: map[int]int64{}},
 	}
 	if q.Order == ByPartition {
@@ -262,11 +262,10 @@ func (s *scan) fill(ctx context.Context, parts []*partitionScan) error {
 
 // Message returns the message at an offset, or queen.ErrUnresolvable.
 func (c Caller) Message(ctx context.Context, queue, partition string, offset int64) (none queen.StoredMessage, _ error) {
-	engine, err := authorized[scanEngine](c, ReadQueue, queue, "")
-	if err != nil {
+	if err := c.Require(ReadQueue, queue, ""); err != nil {
 		return none, err
 	}
-	got, err := fetch(ctx, engine, queen.FetchItem{Queue: queue, Partition: partition, Offset: offset, MaxBytes: 1}, nil)
+	got, err := fetch(ctx, c.engine.scans, queen.FetchItem{Queue: queue, Partition: partition, Offset: offset, MaxBytes: 1}, nil)
 	if err != nil || len(got) == 0 || got[0].Offset != offset {
 		return none, cmp.Or(err, fmt.Errorf("%w: the message at offset %d no longer exists", queen.ErrUnresolvable, offset))
 	}

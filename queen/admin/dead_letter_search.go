@@ -22,15 +22,14 @@ type DeadLetterMatches struct {
 // because each message must be decoded. decode may be nil.
 func (c Caller) SearchDeadLetters(ctx context.Context, q queen.DeadQuery, text string, decode Decoder, timeLimit time.Duration) (DeadLetterMatches, error) {
 	found := DeadLetterMatches{Next: q.Skip}
-	engine, err := c.restrict(ctx, ReadQueue, &q)
-	if err != nil {
+	if err := c.restrict(ctx, ReadQueue, &q); err != nil {
 		return found, err
 	}
 	wanted := newSearchText(text)
 	page := q
 	page.Limit, page.SkipCount = searchedAtOnce, false
 	for deadline := time.Now().Add(timeLimit); ; {
-		letters, total, err := engine.DeadLetters(ctx, page)
+		letters, total, err := c.engine.DeadLetters(ctx, page)
 		if err != nil {
 			return found, err
 		}

@@ -15,11 +15,6 @@ import (
 	"queenmq/queen/parse"
 )
 
-type groupConfigEngine interface {
-	GroupConfigs(ctx context.Context, id string) (map[string]string, error)
-	AlterGroupConfigs(ctx context.Context, id string, c queen.GroupConfigChange) error
-}
-
 // groupTimeouts is implemented by Groups that have their own defaults for the timeouts of members.
 type groupTimeouts interface {
 	GroupTimeouts() (session, heartbeat time.Duration)
@@ -51,7 +46,7 @@ func (c Caller) AlterGroupConfigs(ctx context.Context, group string, change quee
 	if err != nil {
 		return err
 	}
-	return c.alterGroupConfigs(ctx, id, change)
+	return c.engine.AlterGroupConfigs(ctx, id, change)
 }
 
 // SetGroupConfigs is AlterGroupConfigs for values as people type them, with units and with keywords
@@ -65,7 +60,7 @@ func (c Caller) SetGroupConfigs(ctx context.Context, group string, values map[st
 	if err != nil {
 		return nil, err
 	}
-	if err := c.alterGroupConfigs(ctx, id, change); err != nil {
+	if err := c.engine.AlterGroupConfigs(ctx, id, change); err != nil {
 		return nil, err
 	}
 	return c.groupConfigs(ctx, id)
@@ -88,15 +83,12 @@ func (c Caller) configurableID(a Action, group string) (string, error) {
 }
 
 func (c Caller) groupConfigs(ctx context.Context, id string) (configs []GroupConfig, err error) {
-	var stored map[string]string
-	if engine, ok := c.cfg.Engine.(groupConfigEngine); ok {
-		stored, err = engine.GroupConfigs(ctx, id)
-		if err != nil {
-			return nil, err
-		}
+	stored, err := c.engine.GroupConfigs(ctx, id)
+	if err != nil {
+		return nil, err
 	}
 	var listenerDefaults map[string]time.Duration
-	if listener, ok := c.cfg.Groups.(groupTimeouts); ok {
+	if listener := c.service.timeouts; listener != nil {
 		session, heartbeat := listener.GroupTimeouts()
 		listenerDefaults = map[string]time.Duration{
 			"consumer.heartbeat.interval.ms": heartbeat, "consumer.session.timeout.ms": session,
@@ -113,14 +105,6 @@ func (c Caller) groupConfigs(ctx context.Context, id string) (configs []GroupCon
 		configs = append(configs, config)
 	}
 	return configs, nil
-}
-
-func (c Caller) alterGroupConfigs(ctx context.Context, id string, change queen.GroupConfigChange) error {
-	engine, err := engineAs[groupConfigEngine](c)
-	if err != nil {
-		return err
-	}
-	return engine.AlterGroupConfigs(ctx, id, change)
 }
 
 // parseGroupConfigs converts values to Kafka's form. Unlike Kafka, it refuses to delete an unknown name.

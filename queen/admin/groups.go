@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,39 +12,22 @@ import (
 	"queenmq/queen/access"
 )
 
-type (
-	groupEngine interface {
-		Seek(ctx context.Context, group, queue, partition string, to queen.SeekTo) ([]queen.Sought, error)
-		SetSubscription(ctx context.Context, group string, at time.Time) error
-		DeleteGroupFrom(ctx context.Context, group, queue string, subscriptions bool) error
-	}
-	groupQueues interface {
-		QueuesOfGroup(ctx context.Context, group string) ([]string, error)
-	}
-	groupDeleter interface {
-		IsShareGroup(ctx context.Context, id string) (bool, error)
-		DeleteGroupOffsets(ctx context.Context, d queen.GroupDeletion) error
-	}
-)
-
 // Seek is [queen.Engine.Seek].
 func (c Caller) Seek(ctx context.Context, group, queue, partition string, to queen.SeekTo) ([]queen.Sought, error) {
-	engine, err := authorized[groupEngine](c, SeekGroup, queue, group)
-	if err != nil {
+	if err := c.Require(SeekGroup, queue, group); err != nil {
 		return nil, err
 	}
-	return engine.Seek(ctx, group, queue, partition, to)
+	return c.engine.Seek(ctx, group, queue, partition, to)
 }
 
 // SetSubscription is [queen.Engine.SetSubscription]. It can make consumers skip messages, so it
 // needs the permissions for a seek in every queue of the group.
 func (c Caller) SetSubscription(ctx context.Context, group string, at time.Time) error {
-	engine, err := authorized[groupEngine](c, SetSubscription, "", group)
-	if err != nil {
+	if err := cmp.Or(c.Require(SetSubscription, "", group), unsupported(c.engine.groupEngine)); err != nil {
 		return err
 	}
 	if !c.Exempt() {
-		queues, err := c.queuesOf(ctx, group)
+		queues, err := c.engine.QueuesOfGroup(ctx, group)
 		if err != nil {
 			return err
 		}
@@ -53,15 +37,7 @@ func (c Caller) SetSubscription(ctx context.Context, group string, at time.Time)
 			}
 		}
 	}
-	return engine.SetSubscription(ctx, group, at)
-}
-
-func (c Caller) queuesOf(ctx context.Context, group string) ([]string, error) {
-	engine, err := engineAs[groupQueues](c)
-	if err != nil {
-		return nil, err
-	}
-	return engine.QueuesOfGroup(ctx, group)
+	return c.engine.SetSubscription(ctx, group, at)
 }
 
 // DeleteGroup deletes a group's offsets. Unless forced, it returns queen.ErrGroupNotEmpty while the
@@ -89,7 +65,7 @@ func (c Caller) DeleteGroup(ctx context.Context, d queen.GroupDeletion) error {
 }
 
 func (c Caller) deleteDefaultGroup(ctx context.Context, d queen.GroupDeletion) error {
-	queues, err := c.queuesOf(ctx, "")
+	queues, err := c.engine.QueuesOfGroup(ctx, "")
 	if err != nil {
 		return err
 	}
@@ -111,29 +87,25 @@ func (c Caller) deleteDefaultGroup(ctx context.Context, d queen.GroupDeletion) e
 	return nil
 }
 
-func (c Caller) deleteOffsets(ctx context.Context, d queen.GroupDeletion) error {
-	engine, err := engineAs[groupDeleter](c)
-	if basic, ok := c.cfg.Engine.(groupEngine); err != nil && ok && !d.Force {
-		return basic.DeleteGroupFrom(ctx, d.Group, d.Queue, !d.KeepSubscriptions)
-	}
-	if err != nil {
-		return err
+func (c Caller) deleteOffsets(ctx context.Context, d queen.GroupDeletion) (err error) {
+	if c.engine.groupDeleter == (absent{}) && !d.Force {
+		return c.engine.DeleteGroupFrom(ctx, d.Group, d.Queue, !d.KeepSubscriptions)
 	}
 	d.IgnoreMembers = false
-	if !d.Force && d.Group != "" && c.cfg.Groups != nil {
-		d.IgnoreMembers, err = c.checkMembers(ctx, engine, d)
+	if !d.Force && d.Group != "" && c.service.cfg.Groups != nil {
+		d.IgnoreMembers, err = c.checkMembers(ctx, d)
 		if err != nil {
 			return err
 		}
 	}
-	return engine.DeleteGroupOffsets(ctx, d)
+	return c.engine.DeleteGroupOffsets(ctx, d)
 }
 
 // checkMembers asks the coordinator for what the engine cannot check: the members of a share
 // group, and the topics that members read. It reports whether there are members that read only
 // other queues than d.Queue.
-func (c Caller) checkMembers(ctx context.Context, engine groupDeleter, d queen.GroupDeletion) (elsewhere bool, _ error) {
-	share, err := engine.IsShareGroup(ctx, queen.KafkaGroupID(d.Group))
+func (c Caller) checkMembers(ctx context.Context, d queen.GroupDeletion) (elsewhere bool, _ error) {
+	share, err := c.engine.IsShareGroup(ctx, queen.KafkaGroupID(d.Group))
 	if err != nil || !share && d.Queue == "" {
 		return false, err
 	}

@@ -11,57 +11,37 @@ import (
 
 // The lists in this file leave out the queues and groups that the caller may not describe.
 
-type lagEngine interface {
-	Count(ctx context.Context) (*queen.Count, error)
-	CountQueue(ctx context.Context, queue string) (*queen.Count, error)
-	Lagging(ctx context.Context, age time.Duration) ([]queen.PartitionLag, time.Time, error)
-	GroupPositions(ctx context.Context, q queen.PositionsQuery) (*queen.PositionsPage, error)
-}
-
-type laggingFilter interface {
-	LaggingWhere(ctx context.Context, age time.Duration, keep func(queue, group string) bool) ([]queen.PartitionLag, time.Time, error)
-}
-
-type queueLister interface {
-	AllQueues(ctx context.Context) ([]queen.Queue, error)
-}
-
-// visible filters a list without modifying it, because the engine caches its results.
 func visible[T any](c Caller, all []T, sees func(T) bool) []T {
 	if c.Exempt() {
 		return all
 	}
-	return slices.DeleteFunc(slices.Clone(all), func(item T) bool { return !sees(item) })
+	return filtered(all, sees)
+}
+
+// filtered does not modify the list, because the engine caches its results.
+func filtered[T any](all []T, keep func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(all), func(item T) bool { return !keep(item) })
 }
 
 func (c Caller) sees(queue string) bool { return c.Can(DescribeQueue, queue, "") }
 
 // AllQueues lists queues by name. The slice must not be modified.
 func (c Caller) AllQueues(ctx context.Context) ([]queen.Queue, error) {
-	engine, err := engineAs[queueLister](c)
-	if err != nil {
-		return nil, err
-	}
-	all, err := engine.AllQueues(ctx)
+	all, err := c.engine.AllQueues(ctx)
 	return visible(c, all, func(q queen.Queue) bool { return c.sees(q.Name) }), err
 }
 
 // Count returns queue sizes and group lag. Its slices must not be modified.
 func (c Caller) Count(ctx context.Context) (*queen.Count, error) {
-	engine, err := engineAs[lagEngine](c)
-	if err != nil {
-		return nil, err
-	}
-	return c.visibleCount(engine.Count(ctx))
+	return c.visibleCount(c.engine.Count(ctx))
 }
 
 // CountQueue is Count for one queue.
 func (c Caller) CountQueue(ctx context.Context, queue string) (*queen.Count, error) {
-	engine, err := authorized[lagEngine](c, DescribeQueue, queue, "")
-	if err != nil {
+	if err := c.Require(DescribeQueue, queue, ""); err != nil {
 		return nil, err
 	}
-	return c.visibleCount(engine.CountQueue(ctx, queue))
+	return c.visibleCount(c.engine.CountQueue(ctx, queue))
 }
 
 func (c Caller) visibleCount(all *queen.Count, err error) (*queen.Count, error) {
@@ -76,15 +56,10 @@ func (c Caller) visibleCount(all *queen.Count, err error) (*queen.Count, error) 
 
 // Lagging returns the partitions that lag by at least age, and when that was measured.
 func (c Caller) Lagging(ctx context.Context, age time.Duration) ([]queen.PartitionLag, time.Time, error) {
-	engine, err := engineAs[lagEngine](c)
-	if err != nil {
-		return nil, time.Time{}, err
+	if c.Exempt() {
+		return c.engine.Lagging(ctx, age)
 	}
-	if filter, ok := engine.(laggingFilter); ok && !c.Exempt() {
-		return filter.LaggingWhere(ctx, age, func(queue, group string) bool { return c.Can(DescribeLag, queue, group) })
-	}
-	all, at, err := engine.Lagging(ctx, age)
-	return visible(c, all, func(l queen.PartitionLag) bool { return c.Can(DescribeLag, l.Queue, l.Group) }), at, err
+	return c.engine.LaggingWhere(ctx, age, func(queue, group string) bool { return c.Can(DescribeLag, queue, group) })
 }
 
 // GroupPositions returns a page of a group's offsets. Not even its cursor names a hidden queue.
@@ -93,17 +68,16 @@ func (c Caller) GroupPositions(ctx context.Context, q queen.PositionsQuery) (*qu
 	if q.Queue == "" {
 		action = DescribeGroup
 	}
-	engine, err := authorized[lagEngine](c, action, q.Queue, q.Group)
-	if err != nil {
+	if err := c.Require(action, q.Queue, q.Group); err != nil {
 		return nil, err
 	}
 	if q.Queue != "" || c.Exempt() {
-		return engine.GroupPositions(ctx, q)
+		return c.engine.GroupPositions(ctx, q)
 	}
 	sees := func(queue string) bool { return c.Can(DescribeLag, queue, q.Group) }
 	var found []queen.PartitionLag
 	for {
-		page, err := engine.GroupPositions(ctx, q)
+		page, err := c.engine.GroupPositions(ctx, q)
 		if err != nil {
 			return nil, err
 		}

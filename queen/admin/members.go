@@ -16,10 +16,10 @@ var errNoGroups = fmt.Errorf("%w: this server has no Kafka listener to ask for t
 // GroupStates returns the state of each Kafka group that the caller may describe, by name. If a
 // broker does not respond, it returns the other brokers' groups and an error.
 func (c Caller) GroupStates(ctx context.Context) (map[string]string, error) {
-	if c.cfg.Groups == nil {
+	if c.service.cfg.Groups == nil {
 		return nil, errNoGroups
 	}
-	byID, err := c.cfg.Groups.GroupStates(ctx, c.identity())
+	byID, err := c.service.cfg.Groups.GroupStates(ctx, c.identity())
 	states := make(map[string]string, len(byID))
 	for id, state := range byID {
 		if name, err := model.StoredGroupName(id); err == nil && c.Can(DescribeGroup, "", name) {
@@ -61,10 +61,10 @@ func (c Caller) membership(ctx context.Context, group string) (none queen.GroupM
 	switch _, err := model.StoredHTTPGroup(group); {
 	case err != nil || group == "":
 		return none, err
-	case c.cfg.Groups == nil:
+	case c.service.cfg.Groups == nil:
 		return none, errNoGroups
 	}
-	return c.cfg.Groups.GroupMembership(ctx, c.identity(), queen.KafkaGroupID(group))
+	return c.service.cfg.Groups.GroupMembership(ctx, c.identity(), queen.KafkaGroupID(group))
 }
 
 // identity is never nil, because other brokers need one even if this broker has no users.

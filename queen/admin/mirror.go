@@ -1,41 +1,14 @@
 package admin
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"queenmq/queen"
 )
-
-// mirrorEngine has the methods of 0.3.0. A program's own engine may lack those that came later.
-type mirrorEngine interface {
-	queueFinder
-	EnableMirrors(ctx context.Context) error
-	CheckMirror(ctx context.Context, s queen.MirrorSpec) error
-	BeginMirror(ctx context.Context, s queen.MirrorSpec) error
-	Import(ctx context.Context, items []queen.ImportItem) ([]queen.Imported, error)
-	MirrorOffsets(ctx context.Context, id string, share bool, offsets []queen.Cursor) (queen.MirrorGroup, error)
-	MirrorTransactions(ctx context.Context, list []queen.MirrorTransaction) error
-	ReportMirrors(ctx context.Context, reports []queen.MirrorReport) error
-	PromoteMirror(ctx context.Context, topic string, p queen.Promotion) error
-	Mirror(ctx context.Context, topic string) (queen.MirrorState, error)
-	Mirrors(ctx context.Context) ([]queen.Mirror, []queen.MirrorGroup, error)
-}
-
-type mirrorReader interface {
-	MirrorBatches(ctx context.Context, at queen.PartitionRef, offset int64) (queen.MirrorBatches, error)
-}
-
-type mirrorGroupCopier interface {
-	CopyMirrorGroup(ctx context.Context, p queen.MirrorPosition) (queen.MirrorGroupCopy, error)
-}
-
-type mirrorLevelChecker interface {
-	MirrorsAvailable(ctx context.Context) error
-}
 
 // mirrorTextMax limits the texts that a mirror stores: an id or an error.
 const mirrorTextMax = 4096
@@ -61,14 +34,14 @@ func checkMirrorSource(s queen.MirrorSource) error {
 
 // Import is [queen.Engine.Import].
 func (c Caller) Import(ctx context.Context, items []queen.ImportItem) ([]queen.Imported, error) {
-	engine, err := authorized[mirrorEngine](c, Mirror, "", "")
+	err := cmp.Or(c.Require(Mirror, "", ""), unsupported(c.engine.mirrorEngine))
 	for i := 0; i < len(items) && err == nil; i++ {
 		err = checkMirrorSource(items[i].Source)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return engine.Import(ctx, items)
+	return c.engine.Import(ctx, items)
 }
 
 // MirrorOffsets is [queen.Engine.MirrorOffsets].
@@ -79,54 +52,31 @@ func (c Caller) MirrorOffsets(ctx context.Context, id string, share bool, offset
 
 // CopyMirrorGroup is [queen.Engine.CopyMirrorGroup].
 func (c Caller) CopyMirrorGroup(ctx context.Context, p queen.MirrorPosition) (queen.MirrorGroupCopy, error) {
-	engine, err := authorized[mirrorGroupCopier](c, Mirror, "", "")
-	if errors.Is(err, ErrNotServed) && !p.Validate {
-		return c.copyWholeGroup(ctx, p)
-	}
-	if err != nil {
+	if err := c.Require(Mirror, "", ""); err != nil {
 		return queen.MirrorGroupCopy{}, err
 	}
-	return engine.CopyMirrorGroup(ctx, p)
-}
-
-// copyWholeGroup serves an engine that copies a group either in all topics or in none.
-func (c Caller) copyWholeGroup(ctx context.Context, p queen.MirrorPosition) (copied queen.MirrorGroupCopy, _ error) {
-	engine, err := engineAs[mirrorEngine](c)
-	if err != nil {
-		return copied, err
-	}
-	copied.MirrorGroup, err = engine.MirrorOffsets(ctx, p.GroupID, p.Share, p.Offsets)
-	if copied.Active {
-		for _, o := range p.Offsets {
-			copied.UsedTopics = append(copied.UsedTopics, o.Partition.Queue.Name)
-		}
-		slices.Sort(copied.UsedTopics)
-		copied.UsedTopics = slices.Compact(copied.UsedTopics)
-	}
-	return copied, err
+	return c.engine.CopyMirrorGroup(ctx, p)
 }
 
 // MirrorBatches is [queen.Engine.MirrorBatches].
 func (c Caller) MirrorBatches(ctx context.Context, at queen.PartitionRef, offset int64) (queen.MirrorBatches, error) {
-	engine, err := authorized[mirrorReader](c, Mirror, "", "")
-	if err != nil {
+	if err := c.Require(Mirror, "", ""); err != nil {
 		return queen.MirrorBatches{}, err
 	}
-	return engine.MirrorBatches(ctx, at, offset)
+	return c.engine.MirrorBatches(ctx, at, offset)
 }
 
 // MirrorTransactions is [queen.Engine.MirrorTransactions].
 func (c Caller) MirrorTransactions(ctx context.Context, list []queen.MirrorTransaction) error {
-	engine, err := authorized[mirrorEngine](c, Mirror, "", "")
-	if err != nil {
+	if err := c.Require(Mirror, "", ""); err != nil {
 		return err
 	}
-	return engine.MirrorTransactions(ctx, list)
+	return c.engine.MirrorTransactions(ctx, list)
 }
 
 // ReportMirrors is [queen.Engine.ReportMirrors]. It shortens long errors.
 func (c Caller) ReportMirrors(ctx context.Context, reports []queen.MirrorReport) error {
-	engine, err := authorized[mirrorEngine](c, Mirror, "", "")
+	err := cmp.Or(c.Require(Mirror, "", ""), unsupported(c.engine.mirrorEngine))
 	for i := 0; i < len(reports) && err == nil; i++ {
 		r := &reports[i]
 		r.Error, r.Stalled = storableText(r.Error), storableText(r.Stalled)
@@ -135,19 +85,19 @@ func (c Caller) ReportMirrors(ctx context.Context, reports []queen.MirrorReport)
 	if err != nil {
 		return err
 	}
-	return engine.ReportMirrors(ctx, reports)
+	return c.engine.ReportMirrors(ctx, reports)
 }
 
 // PromoteMirror is [queen.Engine.PromoteMirror]. It returns the promoted topic.
 func (c Caller) PromoteMirror(ctx context.Context, topic string, p queen.Promotion) (queen.MirrorState, error) {
-	engine, err := authorized[mirrorEngine](c, Mirror, "", "")
+	err := c.Require(Mirror, "", "")
 	if err == nil {
-		err = engine.PromoteMirror(ctx, topic, p)
+		err = c.engine.PromoteMirror(ctx, topic, p)
 	}
 	if err != nil {
 		return queen.MirrorState{}, err
 	}
-	return engine.Mirror(ctx, topic)
+	return c.engine.Mirror(ctx, topic)
 }
 
 // Mirror is [queen.Engine.Mirror].
@@ -156,21 +106,16 @@ func (c Caller) Mirror(ctx context.Context, topic string) (queen.MirrorState, er
 	if c.Can(Mirror, "", "") {
 		action = Mirror
 	}
-	engine, err := authorized[mirrorEngine](c, action, topic, "")
-	if err != nil {
+	if err := c.Require(action, topic, ""); err != nil {
 		return queen.MirrorState{}, err
 	}
-	return engine.Mirror(ctx, topic)
+	return c.engine.Mirror(ctx, topic)
 }
 
 // Mirrors is [queen.Engine.Mirrors]. A caller that may not mirror gets the topics and groups that it
 // may describe.
 func (c Caller) Mirrors(ctx context.Context) ([]queen.Mirror, []queen.MirrorGroup, error) {
-	engine, err := engineAs[mirrorEngine](c)
-	if err != nil {
-		return nil, nil, err
-	}
-	topics, groups, err := engine.Mirrors(ctx)
+	topics, groups, err := c.engine.Mirrors(ctx)
 	if !c.Can(Mirror, "", "") {
 		topics = slices.DeleteFunc(topics, func(m queen.Mirror) bool { return !c.Can(DescribeQueue, m.Topic, "") })
 		for i := range topics {

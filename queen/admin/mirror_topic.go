@@ -48,16 +48,17 @@ type ConfigNote struct {
 //
 // A config is applied when it first appears or changes at the source. So a change made here lasts.
 func (c Caller) SyncMirror(ctx context.Context, t SourceTopic, validate bool) (queen.MirrorState, []ConfigNote, error) {
-	engine, err := authorized[mirrorEngine](c, Mirror, "", "")
-	topics, ok := c.cfg.Topics.(mirrorTopics)
-	if err == nil && !ok {
+	err := cmp.Or(c.Require(Mirror, "", ""), unsupported(c.engine.mirrorEngine))
+	topics := c.service.mirrorTopics
+	if err == nil && topics == nil {
 		err = errNoTopics
 	}
 	if err != nil {
 		return queen.MirrorState{}, nil, err
 	}
+	trusted := &Service{cfg: Config{PartitionsMax: topics.PartitionsMax()}, engine: c.engine}
 	s := mirrorSync{
-		engine: engine, topics: topics, trusted: Caller{cfg: &Config{Engine: c.cfg.Engine, PartitionsMax: topics.PartitionsMax()}},
+		engine: c.engine, topics: topics, checker: c.service.alterChecker, trusted: trusted.As(ctx, nil),
 		spec: queen.MirrorSpec{Topic: t.Name, Source: t.Source, Partitions: t.Partitions, Configs: map[string]string{}},
 	}
 	if err := cmp.Or(checkTopicName(t.Name), checkMirrorSource(t.Source), s.trusted.checkPartitions(t.Partitions), s.review(t.Configs)); err != nil {
@@ -70,8 +71,9 @@ func (c Caller) SyncMirror(ctx context.Context, t SourceTopic, validate bool) (q
 // mirrorSync is one call of SyncMirror. Each step is idempotent, so a later call completes one that
 // was interrupted.
 type mirrorSync struct {
-	engine  mirrorEngine
+	engine  *engine
 	topics  mirrorTopics
+	checker alterChecker // may be nil
 	trusted Caller
 	spec    queen.MirrorSpec
 	configs []SourceConfig // those to copy
@@ -99,7 +101,8 @@ func (s *mirrorSync) run(ctx context.Context, validate bool) (queen.MirrorState,
 	if err != nil || validate || state.PromotedAt != nil {
 		return state, err
 	}
-	if err := s.requireLevel(ctx); err != nil {
+	// This fails while an older broker is running. BeginMirror raises the feature level, and may still refuse.
+	if err := s.engine.MirrorsAvailable(ctx); err != nil {
 		return state, err
 	}
 	if !exists {
@@ -118,15 +121,6 @@ func (s *mirrorSync) run(ctx context.Context, validate bool) (queen.MirrorState,
 		return state, err
 	}
 	return s.engine.Mirror(ctx, s.spec.Topic)
-}
-
-// requireLevel fails while an older broker is running. Where it can, it leaves the raise of the
-// feature level to BeginMirror, which may still refuse.
-func (s *mirrorSync) requireLevel(ctx context.Context) error {
-	if checker, ok := s.engine.(mirrorLevelChecker); ok {
-		return checker.MirrorsAvailable(ctx)
-	}
-	return s.engine.EnableMirrors(ctx)
 }
 
 // check returns the refusal that a later step would, before the first step creates or changes the
@@ -179,12 +173,11 @@ func (s *mirrorSync) changes(q *queen.Queue, applied map[string]string) map[stri
 }
 
 func (s *mirrorSync) checkConfigs(q *queen.Queue, applied map[string]string) error {
-	checker, ok := s.topics.(alterChecker)
 	changes := s.changes(q, applied)
-	if !ok || len(changes) == 0 {
+	if s.checker == nil || len(changes) == 0 {
 		return nil
 	}
-	return s.configConflict(checker.CheckAlter(q, changes))
+	return s.configConflict(s.checker.CheckAlter(q, changes))
 }
 
 func (s *mirrorSync) applyConfigs(ctx context.Context, applied map[string]string) error {

@@ -11,16 +11,6 @@ import (
 	"queenmq/queen/internal/model"
 )
 
-type (
-	queueFinder interface {
-		Queues(ctx context.Context, refs []queen.QueueRef) ([]queen.QueueAnswer, error)
-	}
-	configurer interface {
-		queueFinder
-		Configure(ctx context.Context, name string, p queen.OptionsPatch) (queen.Configured, error)
-	}
-)
-
 // Configure changes a queue's options, and creates the queue unless p.Existing is set.
 //
 // Without p.Merge, it resets only the omitted options that have a name in the HTTP API. Other topic
@@ -38,15 +28,14 @@ func (c Caller) Configure(ctx context.Context, name string, p queen.OptionsPatch
 	default:
 		err = c.RequireOrCreate(ctx, AlterQueueConfigs, name)
 	}
-	engine, unsupported := engineAs[configurer](c)
-	if err := cmp.Or(err, unsupported, queen.ValidateName("queue", name)); err != nil {
+	if err := cmp.Or(err, unsupported(c.engine.configurer), queen.ValidateName("queue", name)); err != nil {
 		return queen.Configured{}, err
 	}
-	found, err := engine.Queues(ctx, []queen.QueueRef{{Name: name}})
+	found, err := c.engine.Queues(ctx, []queen.QueueRef{{Name: name}})
 	if err != nil {
 		return queen.Configured{}, err
 	}
-	return engine.Configure(ctx, name, asMerge(p, &found[0].Queue))
+	return c.engine.Configure(ctx, name, asMerge(p, &found[0].Queue))
 }
 
 // asMerge adds the resets and the topic configs that a patch implies. seen is the queue as it was

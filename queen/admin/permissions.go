@@ -162,22 +162,16 @@ func (c Caller) deniedOn(r *rule, group access.Resource) access.Operation {
 	return 0
 }
 
-type queueProber interface {
-	QueueExists(ctx context.Context, name string) (bool, error)
-}
-
 // RequireOrCreate is Require for a call that creates the queue if it is missing.
 func (c Caller) RequireOrCreate(ctx context.Context, a Action, queue string) error {
 	if err := c.Require(a, queue, ""); err != nil || c.Exempt() {
 		return err
 	}
-	if c.cfg.Access.Image().Allowed(c.id, access.Create, access.Topic(queue)) {
+	if c.service.cfg.Access.Image().Allowed(c.id, access.Create, access.Topic(queue)) {
 		return nil // saves the lookup, which may need a query
 	}
-	if engine, ok := c.cfg.Engine.(queueProber); ok {
-		if exists, err := engine.QueueExists(ctx, queue); exists || err != nil {
-			return err
-		}
+	if exists, err := c.engine.QueueExists(ctx, queue); exists || err != nil {
+		return err
 	}
 	return c.check.RequireCreate(queue)
 }

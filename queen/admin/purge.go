@@ -1,18 +1,13 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
 
 	"queenmq/queen"
 )
-
-type offsetEngine interface {
-	Partitions(ctx context.Context, queue string, from, limit int) (page []queen.Partition, next int, err error)
-	GroupPositions(ctx context.Context, q queen.PositionsQuery) (*queen.PositionsPage, error)
-	Offsets(ctx context.Context, qs []queen.OffsetQuery) ([]queen.OffsetAnswer, error)
-}
 
 // OffsetPage holds an offset for each partition of a page.
 type OffsetPage struct {
@@ -24,11 +19,10 @@ type OffsetPage struct {
 // OffsetsAt returns, for up to 1,000 partitions, the first offset whose timestamp is at or after the
 // given time, or the end of the log if there is none.
 func (c Caller) OffsetsAt(ctx context.Context, queue string, fromPartition, limit int, at time.Time) (page OffsetPage, _ error) {
-	engine, err := authorized[offsetEngine](c, DescribeQueue, queue, "")
-	if err != nil {
+	if err := c.Require(DescribeQueue, queue, ""); err != nil {
 		return page, err
 	}
-	return readOffsets(ctx, engine, queue, fromPartition, limit, &at)
+	return readOffsets(ctx, c.engine.offsets, queue, fromPartition, limit, &at)
 }
 
 // readOffsets is OffsetsAt. Without a time, it returns the ends of the logs.
@@ -77,10 +71,8 @@ type Purge struct {
 // Purge deletes messages with [queen.Engine.Truncate]. It returns the partitions as they were, and
 // their new log starts.
 func (c Caller) Purge(ctx context.Context, p Purge) (page OffsetPage, _ error) {
-	engine, err := authorized[interface {
-		offsetEngine
-		truncater
-	}](c, DeleteQueue, p.Queue, "")
+	purges := c.engine.purges
+	err := cmp.Or(c.Require(DeleteQueue, p.Queue, ""), unsupported(purges))
 	limit := partitionsMax
 	switch {
 	case err != nil:
@@ -92,7 +84,7 @@ func (c Caller) Purge(ctx context.Context, p Purge) (page OffsetPage, _ error) {
 	case p.Partition != "" && p.FromPartition > 0:
 		return page, invalid("fromPartition: cannot be combined with partition")
 	case p.Partition != "":
-		found, err := engine.GroupPositions(ctx, queen.PositionsQuery{Queue: p.Queue, Partition: p.Partition, Limit: 1})
+		found, err := purges.GroupPositions(ctx, queen.PositionsQuery{Queue: p.Queue, Partition: p.Partition, Limit: 1})
 		if err != nil {
 			return page, err
 		}
@@ -101,7 +93,7 @@ func (c Caller) Purge(ctx context.Context, p Purge) (page OffsetPage, _ error) {
 		}
 		p.FromPartition, limit = found.Partitions[0].Number, 1
 	}
-	page, err = readOffsets(ctx, engine, p.Queue, p.FromPartition, limit, p.Before)
+	page, err = readOffsets(ctx, purges, p.Queue, p.FromPartition, limit, p.Before)
 	if err != nil {
 		return page, err
 	}
@@ -117,7 +109,7 @@ func (c Caller) Purge(ctx context.Context, p Purge) (page OffsetPage, _ error) {
 			truncations[i].Time = time.UnixMilli(max(p.Before.UnixMilli(), 0))
 		}
 	}
-	for i, t := range engine.Truncate(ctx, truncations) {
+	for i, t := range purges.Truncate(ctx, truncations) {
 		page.Offsets[i] = t.LogStart
 		if t.Err != nil {
 			return page, t.Err

@@ -11,12 +11,6 @@ import (
 	"queenmq/queen/internal/model"
 )
 
-type scanEngine interface {
-	GroupPositions(ctx context.Context, q queen.PositionsQuery) (*queen.PositionsPage, error)
-	Offsets(ctx context.Context, qs []queen.OffsetQuery) ([]queen.OffsetAnswer, error)
-	Fetch(ctx context.Context, r queen.FetchRequest) ([]queen.Fetched, error)
-}
-
 // A partition is read in chunks that grow, so that a merge reads little from each of many.
 const (
 	stepMin       = 16 // offsets per chunk
@@ -28,7 +22,7 @@ const (
 
 // scan is the state of one call of Browse.
 type scan struct {
-	engine       scanEngine
+	engine       *engine
 	q            *BrowseQuery
 	text         searchText
 	bytes, reads int // the remaining budget
@@ -79,7 +73,7 @@ func (s *scan) position(p *partitionScan) int64 {
 func (s *scan) open(ctx context.Context, first int, step int64) (parts []*partitionScan, next int, _ error) {
 	q := s.q
 	s.reads--
-	listed, err := s.engine.GroupPositions(ctx, queen.PositionsQuery{Group: q.Group, Queue: q.Queue, Partition: q.Partition, From: first, Limit: q.Partitions})
+	listed, err := s.engine.scans.GroupPositions(ctx, queen.PositionsQuery{Group: q.Group, Queue: q.Queue, Partition: q.Partition, From: first, Limit: q.Partitions})
 	if err != nil {
 		return nil, 0, err
 	}
@@ -136,7 +130,7 @@ func (s *scan) offsetsAt(ctx context.Context, timestamp int64, parts ...*partiti
 		ref := queen.PartitionRef{Queue: queen.QueueRef{Name: s.q.Queue}, Number: int32(p.Number)}
 		queries[i] = queen.OffsetQuery{Partition: ref, Timestamp: timestamp, CurrentEpoch: -1, ReadCommitted: true}
 	}
-	results, err := s.engine.Offsets(ctx, queries)
+	results, err := s.engine.scans.Offsets(ctx, queries)
 	offsets := make([]int64, len(results))
 	for i, r := range results {
 		offsets[i], err = r.Offset, cmp.Or(err, r.Err)
@@ -208,7 +202,7 @@ func (s *scan) readLast(ctx context.Context, p *partitionScan) (chunk []queen.St
 func (s *scan) crossGap(ctx context.Context, p *partitionScan) error {
 	for low, stride := p.from, int64(stepMax); p.to-low > stepMax; {
 		stride = min(stride, (p.to-low)/2)
-		messages, err := fetch(ctx, s.engine, queen.FetchItem{Queue: s.q.Queue, Partition: p.Partition, Offset: p.to - stride, MaxBytes: 1}, nil)
+		messages, err := fetch(ctx, s.engine.scans, queen.FetchItem{Queue: s.q.Queue, Partition: p.Partition, Offset: p.to - stride, MaxBytes: 1}, nil)
 		if err != nil {
 			return err
 		}
@@ -226,7 +220,7 @@ func (s *scan) crossGap(ctx context.Context, p *partitionScan) error {
 // readRange makes one read, charges it to the budget, and returns the offset to continue from.
 func (s *scan) readRange(ctx context.Context, p *partitionScan, from, to, size int64) (messages []queen.StoredMessage, next int64, err error) {
 	item := queen.FetchItem{Queue: s.q.Queue, Partition: p.Partition, Offset: from, MaxBytes: int(min(size, readBytesMax))}
-	messages, err = fetch(ctx, s.engine, item, s.q.Room)
+	messages, err = fetch(ctx, s.engine.scans, item, s.q.Room)
 	messages, next = below(messages, to)
 	s.reads--
 	for i := range messages {

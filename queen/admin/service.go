@@ -39,45 +39,47 @@ type Config struct {
 var ErrNotServed = errors.New("not served")
 
 // Service runs administrative operations. It has no state of its own.
-type Service struct{ cfg Config }
+type Service struct {
+	cfg    Config
+	engine *engine
+
+	// Each is nil unless Config.Topics or Config.Groups implements it.
+	grower       topicGrower
+	alterer      topicAlterer
+	alterChecker alterChecker
+	mirrorTopics mirrorTopics
+	timeouts     groupTimeouts
+}
 
 // New returns a Service.
-func New(cfg Config) *Service { return &Service{cfg} }
+func New(cfg Config) *Service {
+	s := &Service{cfg: cfg, engine: adapt(cfg.Engine)}
+	s.grower, _ = cfg.Topics.(topicGrower)
+	s.alterer, _ = cfg.Topics.(topicAlterer)
+	s.alterChecker, _ = cfg.Topics.(alterChecker)
+	s.mirrorTopics, _ = cfg.Topics.(mirrorTopics)
+	s.timeouts, _ = cfg.Groups.(groupTimeouts)
+	return s
+}
 
 // Caller runs the operations of one request on behalf of a client.
 type Caller struct {
-	cfg   *Config
-	id    *access.Identity
-	check *access.Checker // nil without Config.Access
+	service *Service
+	engine  *engine
+	id      *access.Identity
+	check   *access.Checker // nil without Config.Access
 }
 
 // As returns the Caller for a request that lasts as long as ctx. id may be nil without Config.Access.
 func (s *Service) As(ctx context.Context, id *access.Identity) Caller {
-	return Caller{&s.cfg, id, s.cfg.Access.Checker(ctx, id)}
+	return Caller{s, s.engine, id, s.cfg.Access.Checker(ctx, id)}
 }
 
 // Checker returns the checker of the caller's request.
 func (c Caller) Checker() *access.Checker { return c.check }
 
 // Exempt reports whether the caller may do everything, so that lookups can be skipped.
-func (c Caller) Exempt() bool { return c.check == nil || c.cfg.Access.Image().Superuser(c.id) }
-
-// engineAs returns the engine as the interface T.
-func engineAs[T any](c Caller) (T, error) {
-	engine, ok := c.cfg.Engine.(T)
-	if !ok {
-		return engine, fmt.Errorf("%w: this server's engine does not support the operation", ErrNotServed)
-	}
-	return engine, nil
-}
-
-// authorized requires an action and returns the engine as the interface T.
-func authorized[T any](c Caller, a Action, queue, group string) (none T, _ error) {
-	if err := c.Require(a, queue, group); err != nil {
-		return none, err
-	}
-	return engineAs[T](c)
-}
+func (c Caller) Exempt() bool { return c.check == nil || c.service.cfg.Access.Image().Superuser(c.id) }
 
 func invalid(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", queen.ErrInvalidRequest, fmt.Sprintf(format, args...))

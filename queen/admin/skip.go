@@ -12,17 +12,12 @@ import (
 // the engine knows to have no such gap, and reads and counts the rest. Neither is charged to the
 // page's budget, because a client that pages only by Skip takes an empty page for the end.
 
-type gaplessEngine interface {
-	GaplessEnds(ctx context.Context, ranges []queen.OffsetRange) ([]int64, error)
-}
-
 // skipsAll reports whether the next message is skipped, whatever it holds.
 func (s *scan) skipsAll() bool { return s.page.Skip > 0 && s.q.Status == "" && len(s.text) == 0 }
 
 // findGapless sets gaplessTo in the partitions that the skip is sure to reach, with one call.
 func (s *scan) findGapless(ctx context.Context, parts []*partitionScan) error {
-	engine, ok := s.engine.(gaplessEngine)
-	if !ok || !s.skipsAll() {
+	if !s.skipsAll() {
 		return nil
 	}
 	var ranges []queen.OffsetRange
@@ -34,7 +29,7 @@ func (s *scan) findGapless(ctx context.Context, parts []*partitionScan) error {
 	if ranges == nil {
 		return nil
 	}
-	ends, err := engine.GaplessEnds(ctx, ranges)
+	ends, err := s.engine.GaplessEnds(ctx, ranges)
 	for i, end := range ends {
 		parts[i].gaplessTo = end
 	}
@@ -54,7 +49,7 @@ func (s *scan) skip(ctx context.Context, p *partitionScan) error {
 	}
 	var room queen.AnswerRoom
 	defer room.Release()
-	messages, err := fetch(ctx, s.engine, queen.FetchItem{Queue: s.q.Queue, Partition: p.Partition, Offset: p.from, MaxBytes: readBytesMax}, &room)
+	messages, err := fetch(ctx, s.engine.scans, queen.FetchItem{Queue: s.q.Queue, Partition: p.Partition, Offset: p.from, MaxBytes: readBytesMax}, &room)
 	if err != nil {
 		return fmt.Errorf("%w, with %d messages still to skip; start from an offset instead", err, s.page.Skip)
 	}

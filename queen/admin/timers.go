@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,54 +14,31 @@ import (
 // Timers do not create their queue until one fires, so a name can have timers and no queue. Their
 // number needs the permission to describe the queue, and their keys and messages that to read it.
 
-type (
-	timerEngine interface {
-		Timers(ctx context.Context, ops []queen.TimerOp) ([]queen.TimerResult, error)
-		Timer(ctx context.Context, queue, key string) (queen.PendingTimer, bool, error)
-		ListTimers(ctx context.Context, queue, after string, limit int) ([]queen.PendingTimer, bool, error)
-	}
-	timerInspector interface {
-		ListFailingTimers(ctx context.Context, queue, after string, limit int) ([]queen.PendingTimer, bool, error)
-		TimerQueues(ctx context.Context) ([]string, error)
-		CountTimers(ctx context.Context, queues []string) ([]queen.TimerCount, error)
-	}
-	timerQueueFilter interface {
-		TimerQueuesWhere(ctx context.Context, keep func(queue string) bool) ([]string, error)
-	}
-)
-
 // Timer is [queen.Engine.Timer].
 func (c Caller) Timer(ctx context.Context, queue, key string) (t queen.PendingTimer, found bool, err error) {
-	engine, err := authorized[timerEngine](c, ReadQueue, queue, "")
-	if err != nil {
+	if err := c.Require(ReadQueue, queue, ""); err != nil {
 		return t, false, err
 	}
-	return engine.Timer(ctx, queue, key)
+	return c.engine.Timer(ctx, queue, key)
 }
 
 // ListTimers is [queen.Engine.ListTimers], or with failing, [queen.Engine.ListFailingTimers].
 func (c Caller) ListTimers(ctx context.Context, queue, after string, limit int, failing bool) (page []queen.PendingTimer, more bool, err error) {
-	engine, err := authorized[timerEngine](c, ReadQueue, queue, "")
-	if err != nil {
+	if err := cmp.Or(c.Require(ReadQueue, queue, ""), unsupported(c.engine.timerEngine)); err != nil {
 		return nil, false, err
 	}
 	if !failing {
-		return engine.ListTimers(ctx, queue, after, limit)
+		return c.engine.ListTimers(ctx, queue, after, limit)
 	}
-	inspector, err := engineAs[timerInspector](c)
-	if err != nil {
-		return nil, false, err
-	}
-	return inspector.ListFailingTimers(ctx, queue, after, limit)
+	return c.engine.ListFailingTimers(ctx, queue, after, limit)
 }
 
 // CancelTimer cancels one timer. The status is queen.TimerAbsent if it was not pending.
 func (c Caller) CancelTimer(ctx context.Context, queue, key string) (queen.TimerResult, error) {
-	engine, err := authorized[timerEngine](c, WriteQueue, queue, "")
-	if err != nil {
+	if err := c.Require(WriteQueue, queue, ""); err != nil {
 		return queen.TimerResult{}, err
 	}
-	results, err := engine.Timers(ctx, []queen.TimerOp{{Cancel: true, Queue: queue, Key: key}})
+	results, err := c.engine.Timers(ctx, []queen.TimerOp{{Cancel: true, Queue: queue, Key: key}})
 	if err != nil {
 		return queen.TimerResult{}, err
 	}
@@ -69,24 +47,12 @@ func (c Caller) CancelTimer(ctx context.Context, queue, key string) (queen.Timer
 
 // TimerQueues returns the visible names that have pending timers, in order.
 func (c Caller) TimerQueues(ctx context.Context) ([]string, error) {
-	engine, err := engineAs[timerInspector](c)
-	if err != nil {
-		return nil, err
-	}
-	if filter, ok := engine.(timerQueueFilter); ok {
-		return filter.TimerQueuesWhere(ctx, c.sees)
-	}
-	names, err := engine.TimerQueues(ctx)
-	return visible(c, names, c.sees), err
+	return c.engine.TimerQueuesWhere(ctx, c.sees)
 }
 
 // CountTimers is [queen.Engine.CountTimers], for the queues that the caller may describe.
 func (c Caller) CountTimers(ctx context.Context, queues ...string) ([]queen.TimerCount, error) {
-	engine, err := engineAs[timerInspector](c)
-	if err != nil {
-		return nil, err
-	}
-	return engine.CountTimers(ctx, visible(c, queues, c.sees))
+	return c.engine.CountTimers(ctx, visible(c, queues, c.sees))
 }
 
 // TimerOnlyQueues returns the visible names that have timers and are not among the existing

@@ -1,24 +1,10 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 
 	"queenmq/queen"
 	"queenmq/queen/access"
-)
-
-type (
-	queueDeleter interface {
-		DeleteQueue(ctx context.Context, ref queen.QueueRef) (queen.Queue, error)
-	}
-	// batchDeleter deletes many queues faster together than one by one.
-	batchDeleter interface {
-		DeleteQueues(ctx context.Context, refs []queen.QueueRef) []queen.QueueAnswer
-	}
-	truncater interface {
-		Truncate(ctx context.Context, ts []queen.Truncation) []queen.Truncated
-	}
 )
 
 // DeleteQueue deletes a queue and its messages.
@@ -29,18 +15,8 @@ func (c Caller) DeleteQueue(ctx context.Context, name string) (queen.Queue, erro
 
 // DeleteQueues is [queen.Engine.DeleteQueues]. Each queue is authorized separately.
 func (c Caller) DeleteQueues(ctx context.Context, refs []queen.QueueRef) []queen.QueueAnswer {
-	engine, unsupported := engineAs[queueDeleter](c)
 	failure := func(err error) queen.QueueAnswer { return queen.QueueAnswer{Err: err} }
-	return callPermitted(refs, c.mayDelete(ctx, refs), unsupported, failure, func(refs []queen.QueueRef) []queen.QueueAnswer {
-		if batch, ok := engine.(batchDeleter); ok {
-			return batch.DeleteQueues(ctx, refs)
-		}
-		results := make([]queen.QueueAnswer, len(refs))
-		for i, ref := range refs {
-			results[i].Queue, results[i].Err = engine.DeleteQueue(ctx, ref)
-		}
-		return results
-	})
+	return callPermitted(refs, c.mayDelete(ctx, refs), failure, func(refs []queen.QueueRef) []queen.QueueAnswer { return c.engine.DeleteQueues(ctx, refs) })
 }
 
 // Truncate is [queen.Engine.Truncate]. Each queue is authorized separately.
@@ -49,10 +25,10 @@ func (c Caller) Truncate(ctx context.Context, ts []queen.Truncation) []queen.Tru
 	for i, t := range ts {
 		refs[i] = t.Partition.Queue
 	}
-	engine, unsupported := engineAs[truncater](c)
-	failure := func(err error) queen.Truncated { return queen.Truncated{Err: err, LogStart: -1} }
-	return callPermitted(ts, c.mayDelete(ctx, refs), unsupported, failure, func(ts []queen.Truncation) []queen.Truncated { return engine.Truncate(ctx, ts) })
+	return callPermitted(ts, c.mayDelete(ctx, refs), failedTruncation, func(ts []queen.Truncation) []queen.Truncated { return c.engine.Truncate(ctx, ts) })
 }
+
+func failedTruncation(err error) queen.Truncated { return queen.Truncated{Err: err, LogStart: -1} }
 
 // mayDelete requires DeleteQueue for each queue. The denial of a topic id does not reveal the name.
 func (c Caller) mayDelete(ctx context.Context, refs []queen.QueueRef) []error {
@@ -73,9 +49,9 @@ func (c Caller) mayDelete(ctx context.Context, refs []queen.QueueRef) []error {
 		}
 	}
 	var found []queen.QueueAnswer
-	engine, err := engineAs[queueFinder](c)
-	if err == nil && ids != nil {
-		found, err = engine.Queues(ctx, ids)
+	var err error
+	if ids != nil {
+		found, err = c.engine.Queues(ctx, ids)
 	}
 	for j, i := range positions {
 		errs[i] = err
@@ -90,13 +66,12 @@ func (c Caller) mayDelete(ctx context.Context, refs []queen.QueueRef) []error {
 }
 
 // callPermitted passes the items without an error to call, and returns one result for each item.
-// A common error applies to every item that has none of its own.
-func callPermitted[Item, Result any](items []Item, errs []error, common error, failure func(error) Result, call func([]Item) []Result) []Result {
+func callPermitted[Item, Result any](items []Item, errs []error, failure func(error) Result, call func([]Item) []Result) []Result {
 	results := make([]Result, len(items))
 	var permitted []Item
 	var positions []int
 	for i, item := range items {
-		if err := cmp.Or(errs[i], common); err != nil {
+		if err := errs[i]; err != nil {
 			results[i] = failure(err)
 		} else {
 			permitted, positions = append(permitted, item), append(positions, i)

@@ -25,14 +25,6 @@ type (
 	topicAlterer interface {
 		Alter(ctx context.Context, q *queen.Queue, configs map[string]*string) (queen.Queue, error)
 	}
-	topicEngine interface {
-		queueLister
-		CreateQueue(ctx context.Context, n queen.NewQueue) (queen.Queue, error)
-		AddPartitions(ctx context.Context, name string, count int, validate bool) (queen.Queue, error)
-	}
-	idFinder interface {
-		FindID(ctx context.Context, q queen.IDQuery) (queen.IDSearch, error)
-	}
 )
 
 var errNoTopics = fmt.Errorf("%w: this server does not manage topics", ErrNotServed)
@@ -42,10 +34,10 @@ func (c Caller) CreateTopic(ctx context.Context, name string, partitions int, co
 	if err := c.check.RequireCreate(name); err != nil {
 		return queen.Queue{}, err
 	}
-	if c.cfg.Topics == nil {
+	if c.service.cfg.Topics == nil {
 		return queen.Queue{}, errNoTopics
 	}
-	return c.cfg.Topics.Create(ctx, name, partitions, configs)
+	return c.service.cfg.Topics.Create(ctx, name, partitions, configs)
 }
 
 // NewTopic is a topic to create.
@@ -60,14 +52,13 @@ type NewTopic struct {
 
 // CreateQueue creates a topic under Kafka's rules for names and Config.PartitionsMax.
 func (c Caller) CreateQueue(ctx context.Context, t NewTopic) (queen.Queue, error) {
-	engine, unsupported := engineAs[topicEngine](c)
-	err := cmp.Or(c.check.RequireCreate(t.Name), unsupported, checkTopicName(t.Name), t.PartitionsErr, c.checkPartitions(t.Partitions), t.OptionsErr)
+	err := cmp.Or(c.check.RequireCreate(t.Name), unsupported(c.engine.topicEngine), checkTopicName(t.Name), t.PartitionsErr, c.checkPartitions(t.Partitions), t.OptionsErr)
 	if err == nil {
-		err = cmp.Or(t.Names, &TopicNames{}).add(ctx, engine, t.Name)
+		err = cmp.Or(t.Names, &TopicNames{}).add(ctx, c.engine, t.Name)
 	}
 	var q queen.Queue
 	if err == nil {
-		q, err = engine.CreateQueue(ctx, t.NewQueue)
+		q, err = c.engine.CreateQueue(ctx, t.NewQueue)
 	}
 	if errors.Is(err, queen.ErrQueueExists) {
 		err = &model.TopicExistsError{Err: err, Wanted: t.Options}
@@ -76,7 +67,7 @@ func (c Caller) CreateQueue(ctx context.Context, t NewTopic) (queen.Queue, error
 }
 
 func (c Caller) checkPartitions(n int) error {
-	switch limit := c.cfg.PartitionsMax; {
+	switch limit := c.service.cfg.PartitionsMax; {
 	case n < 1:
 		return fmt.Errorf("%w: %d, must be at least 1", queen.ErrInvalidPartitions, n)
 	case limit > 0 && n > limit:
@@ -91,15 +82,14 @@ func (c Caller) AddPartitions(ctx context.Context, name string, total int, valid
 	if err := cmp.Or(c.Require(AddPartitions, name, ""), queen.ValidateName("queue", name)); err != nil {
 		return queen.Queue{}, err
 	}
-	if topics, ok := c.cfg.Topics.(topicGrower); ok && !validate {
+	if topics := c.service.grower; topics != nil && !validate {
 		return topics.Grow(ctx, name, total)
 	}
-	engine, err := engineAs[topicEngine](c)
 	// For a total below 1, the engine first reports whether the topic exists.
-	if err := cmp.Or(err, c.checkPartitions(max(total, 1))); err != nil {
+	if err := cmp.Or(unsupported(c.engine.topicEngine), c.checkPartitions(max(total, 1))); err != nil {
 		return queen.Queue{}, err
 	}
-	return engine.AddPartitions(ctx, name, total, validate)
+	return c.engine.AddPartitions(ctx, name, total, validate)
 }
 
 // Queue describes a queue.
@@ -118,18 +108,17 @@ func (c Caller) AlterConfigs(ctx context.Context, name string, configs map[strin
 	if err != nil || len(configs) == 0 {
 		return q, err
 	}
-	if topics, ok := c.cfg.Topics.(topicAlterer); ok {
+	if topics := c.service.alterer; topics != nil {
 		return topics.Alter(ctx, &q, configs)
 	}
 	return queen.Queue{}, errNoTopics
 }
 
 func (c Caller) queueFor(ctx context.Context, a Action, name string) (queen.Queue, error) {
-	engine, err := authorized[queueFinder](c, a, name, "")
-	if err != nil {
+	if err := c.Require(a, name, ""); err != nil {
 		return queen.Queue{}, err
 	}
-	found, err := engine.Queues(ctx, []queen.QueueRef{{Name: name}})
+	found, err := c.engine.Queues(ctx, []queen.QueueRef{{Name: name}})
 	if err != nil {
 		return queen.Queue{}, err
 	}
@@ -138,9 +127,8 @@ func (c Caller) queueFor(ctx context.Context, a Action, name string) (queen.Queu
 
 // FindID is [queen.Engine.FindID].
 func (c Caller) FindID(ctx context.Context, q queen.IDQuery) (queen.IDSearch, error) {
-	engine, err := authorized[idFinder](c, ReadQueue, q.Queue, "")
-	if err != nil {
+	if err := c.Require(ReadQueue, q.Queue, ""); err != nil {
 		return queen.IDSearch{}, err
 	}
-	return engine.FindID(ctx, q)
+	return c.engine.FindID(ctx, q)
 }

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/google/uuid"
@@ -80,4 +81,53 @@ type Engine interface {
 	Ready(ctx context.Context) error
 	// Cluster describes the cluster and its live brokers.
 	Cluster() queen.Cluster
+}
+
+// optionalEngine has the methods of queen.Engine that the server calls and that Engine cannot gain.
+type optionalEngine struct {
+	resolver
+	standbyWaiter
+}
+
+// resolver finds the resources of a request.
+type resolver interface {
+	QueueOfPartition(ctx context.Context, id int64) (string, error)
+	LeaseScope(ctx context.Context, lease uuid.UUID) (group string, partitions []int64, err error)
+}
+
+// standbyWaiter waits until earlier reads are replicated.
+type standbyWaiter interface {
+	AwaitStandby(ctx context.Context) error
+}
+
+var _ interface {
+	Engine
+	resolver
+	standbyWaiter
+} = (*queen.Engine)(nil)
+
+// adapt returns the optional methods of an engine, with a fallback for those that it lacks.
+func adapt(e Engine) optionalEngine {
+	o := optionalEngine{fallback{}, fallback{}}
+	if r, ok := e.(resolver); ok {
+		o.resolver = r
+	}
+	if w, ok := e.(standbyWaiter); ok {
+		o.standbyWaiter = w
+	}
+	return o
+}
+
+// fallback waits for no standby and resolves no id. So only superusers can make the requests that
+// name a partition or a lease by its id.
+type fallback struct{}
+
+var errNoResolver = errors.New("the engine cannot resolve ids for authorization")
+
+func (fallback) AwaitStandby(context.Context) error { return nil }
+
+func (fallback) QueueOfPartition(context.Context, int64) (string, error) { return "", errNoResolver }
+
+func (fallback) LeaseScope(context.Context, uuid.UUID) (string, []int64, error) {
+	return "", nil, errNoResolver
 }

@@ -2,13 +2,9 @@ package httpapi
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 
-	"github.com/google/uuid"
-
-	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/admin"
 )
@@ -25,25 +21,12 @@ func (x *exchange) guard() guard { return guard{x.s, x.client, x.caller} }
 
 func (g guard) requireQueue(a admin.Action, queue string) error { return g.Require(a, queue, "") }
 
-// resolver is the part of queen.Engine that finds the resources of a request. With an
-// engine that lacks it, only superusers can make the requests that need it.
-type resolver interface {
-	QueueOfPartition(ctx context.Context, id int64) (string, error)
-	LeaseScope(ctx context.Context, lease uuid.UUID) (group string, partitions []int64, err error)
-}
-
-var errNoResolver = errors.New("the engine cannot resolve ids for authorization")
-
 // requirePartition is Require by partition id. A denial does not reveal the queue's name.
 func (g guard) requirePartition(ctx context.Context, a admin.Action, id int64, group string) error {
 	if g.Exempt() {
 		return nil
 	}
-	r, ok := g.s.engine.(resolver)
-	if !ok {
-		return errNoResolver
-	}
-	queue, err := g.s.partitionQueues.lookup(ctx, r, id)
+	queue, err := g.s.partitionQueues.lookup(ctx, g.s.optional, id)
 	if err == nil {
 		err = g.Require(a, queue, group)
 	}
@@ -120,5 +103,3 @@ func callAllowed[Item, Result any, Key comparable](items []Item, key func(*Item)
 	}
 	return results
 }
-
-var _ resolver = (*queen.Engine)(nil)

@@ -181,11 +181,7 @@ func (g guard) Extend(ctx context.Context, lease uuid.UUID, by time.Duration) (q
 	if g.Exempt() {
 		return g.s.engine.Extend(ctx, lease, by)
 	}
-	r, ok := g.s.engine.(resolver)
-	if !ok {
-		return queen.Extended{}, errNoResolver
-	}
-	group, partitions, err := r.LeaseScope(ctx, lease)
+	group, partitions, err := g.s.optional.LeaseScope(ctx, lease)
 	if err != nil {
 		return queen.Extended{}, err
 	}

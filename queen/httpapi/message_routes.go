@@ -33,7 +33,7 @@ func (x *exchange) findMessage(ctx context.Context, a admin.Action) (foundMessag
 	id := []byte(x.names.message)
 	queue, m, dead, err := x.s.engine.FindMessage(ctx, partition, id)
 	if errors.Is(err, queen.ErrUnresolvable) && a != admin.ReadQueue {
-		err = cmp.Or(x.s.awaitStandby(ctx), err) // an earlier attempt may have removed the dead letter
+		err = cmp.Or(x.s.optional.AwaitStandby(ctx), err) // an earlier attempt may have removed the dead letter
 	}
 	return foundMessage{m, queen.DeadQuery{Queue: queue, Partition: m.Partition, TransactionID: id}, dead == nil}, err
 }
@@ -50,7 +50,7 @@ func (x *exchange) noLetter(ctx context.Context, m *foundMessage, advice string)
 	for _, l := range letters {
 		err = cmp.Or(err, access.Redact(x.caller.Require(admin.UseGroup, l.Queue, l.Group), "the group of this dead letter"))
 	}
-	err = cmp.Or(err, x.s.awaitStandby(ctx))
+	err = cmp.Or(err, x.s.optional.AwaitStandby(ctx))
 	switch {
 	case err != nil:
 		return err
@@ -118,12 +118,4 @@ func (s *Server) retryMessage(x *exchange) (answer, error) {
 		err = x.noLetter(ctx, &m, "the message is not a dead letter; to redeliver it, ack it with status retry or seek the group")
 	}
 	return okJSON(apiReplay(got)), err
-}
-
-// awaitStandby waits until earlier reads are replicated, if the engine supports that.
-func (s *Server) awaitStandby(ctx context.Context) error {
-	if e, ok := s.engine.(interface{ AwaitStandby(context.Context) error }); ok {
-		return e.AwaitStandby(ctx)
-	}
-	return nil
 }

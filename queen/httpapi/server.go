@@ -18,16 +18,17 @@ import (
 // http.Server.
 type Server struct {
 	// Immutable after New.
-	cfg     Config
-	engine  Engine
-	admin   *admin.Service
-	log     *slog.Logger
-	metrics *metrics
-	budget  *budget
-	http    *http.Server
-	origin  *http.CrossOriginProtection
-	proxies proxies
-	started time.Time
+	cfg      Config
+	engine   Engine
+	optional optionalEngine
+	admin    *admin.Service
+	log      *slog.Logger
+	metrics  *metrics
+	budget   *budget
+	http     *http.Server
+	origin   *http.CrossOriginProtection
+	proxies  proxies
+	started  time.Time
 	// document returns the OpenAPI document, which is merged on first use.
 	document func() ([]byte, error)
 
@@ -44,7 +45,7 @@ type Server struct {
 func New(cfg Config, e Engine) *Server {
 	cfg = cfg.withDefaults()
 	s := &Server{
-		cfg: cfg, engine: e, log: cfg.Logger,
+		cfg: cfg, engine: e, optional: adapt(e), log: cfg.Logger,
 		admin:   admin.New(admin.Config{Engine: e, Access: cfg.Access, Groups: cfg.Groups, Topics: cfg.Topics}),
 		metrics: newMetrics(cfg.Registry),
 		budget:  newBudget(cfg.InFlightBytesMax),
