@@ -16,6 +16,7 @@ func TestTimerCommands(t *testing.T) {
 	s.run(0, "only timers so far: later", "queue list -o table")
 	for _, line := range []string{"queue get later", "queue depth later", "queue browse later", "topic describe later", "consume later", "dlq list later", "find later 7"} {
 		s.run(1, "has pending timers but no messages yet", line)
+		s.run(1, "see them with queen timer list QUEUE", line)
 	}
 	s.run(1, "queen queue list", "queue get other")
 

@@ -61,9 +61,9 @@ func (c *Checker) Require(op Operation, resource Resource) error {
 	c.service.audit.denied(time.Now(), c.id, op, resource)
 	refused := &denial{principal: c.id.Principal(), op: op, resource: resource.String()}
 	if c.id.needsLogin(op, resource.Kind) {
-		refused.obstacle = ", which requires a login"
+		refused.obstacle = obstacleLogin
 	} else if c.service.Image().Denied(c.id, op, resource) {
-		refused.obstacle = ", which an ACL denies"
+		refused.obstacle = obstacleACL
 	}
 	return refused
 }
@@ -76,7 +76,15 @@ type denial struct {
 	obstacle  string // set if granting the permission would not help
 }
 
+const (
+	obstacleLogin = ", which requires a login"
+	obstacleACL   = ", which an ACL denies"
+)
+
 func (d *denial) Unwrap() error { return ErrDenied }
+
+// RequiresLogin reports whether no ACL could allow the operation. The HTTP API passes that on.
+func (d *denial) RequiresLogin() bool { return d.obstacle == obstacleLogin }
 
 func (d *denial) Error() string {
 	return fmt.Sprintf("%v: %s needs the %s permission on %s%s", ErrDenied, d.principal, d.op, d.resource, d.obstacle)

@@ -27,6 +27,8 @@ type Error struct {
 	Items json.RawMessage
 	// Warning says, with the code queue_exists, how the existing queue differs from the request.
 	Warning string
+	// Cause refines some codes; see [api.Error]. Brokers of 0.3.0 and earlier do not send it.
+	Cause string
 }
 
 // Error implements error.
@@ -51,6 +53,6 @@ func newError(res *http.Response, body []byte) *Error {
 	seconds, _ := strconv.ParseUint(res.Header.Get("Retry-After"), 10, 16) // 0 if absent
 	return &Error{
 		Status: res.StatusCode, Code: e.Code, Message: e.Message, RequestID: e.RequestID, Items: e.Items, Warning: e.Warning,
-		RetryAfter: time.Duration(seconds) * time.Second,
+		Cause: e.Cause, RetryAfter: time.Duration(seconds) * time.Second,
 	}
 }

@@ -123,7 +123,8 @@ func (s *session) acksAnswered(tasks []*task, results []api.AckResult, requestEr
 }
 
 // refusesPostpone reports whether err comes from a broker of release 0.3.0, which does not know
-// the status postpone. It has then applied nothing of the request.
+// the status postpone. It has then applied nothing of the request. That release names the field only
+// in its message, whose text can no longer change.
 func refusesPostpone(err error, tasks []*task) bool {
 	return HasCode(err, "invalid_request") && strings.Contains(err.Error(), ".status: ") &&
 		slices.ContainsFunc(tasks, func(t *task) bool { return t.ack.Status == statusPostpone })

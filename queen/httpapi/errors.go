@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"queenmq/queen"
+	"queenmq/queen/admin"
 	"queenmq/queen/internal/model"
 )
 
@@ -123,6 +124,7 @@ func fetchName(err error) string {
 type problem struct {
 	status int
 	word   string
+	cause  string // refines word
 	text   string
 	allow  string // the Allow header, with 405
 	items  []byte // JSON array of per-item results, if every item failed or a pop failed after its acks
@@ -152,5 +154,22 @@ func problemOf(err error) *problem {
 		return badRequest(b.word(), b.Error())
 	}
 	row, _ := rowOf(err)
-	return &problem{status: row.status, word: row.word, text: textOf(err)}
+	return &problem{status: row.status, word: row.word, cause: causeOf(err), text: textOf(err)}
+}
+
+// loginRequirer is a denial of package access.
+type loginRequirer interface {
+	error
+	RequiresLogin() bool
+}
+
+// causeOf tells apart the errors that share a code but need different advice.
+func causeOf(err error) string {
+	switch denial, ok := errors.AsType[loginRequirer](err); {
+	case ok && denial.RequiresLogin():
+		return "login_required"
+	case errors.Is(err, admin.ErrOnlyTimers):
+		return "only_timers"
+	}
+	return ""
 }

@@ -248,7 +248,7 @@ func (x *exchange) writeProblem(p *problem) {
 	if p.status == http.StatusServiceUnavailable {
 		x.w.Header().Set("Retry-After", "1")
 	}
-	x.write(answer{status: p.status, body: encode(api.Error{Message: p.text, Code: p.word, RequestID: x.id, Items: p.items, Warning: p.warning})})
+	x.write(answer{status: p.status, body: encode(api.Error{Message: p.text, Code: p.word, Cause: p.cause, RequestID: x.id, Items: p.items, Warning: p.warning})})
 }
 
 // recovered logs a handler's panic and responds with 500, if the response has not started.

@@ -90,7 +90,7 @@ func decodeTruststore(data []byte, password string) ([]*pem.Block, error) {
 	}
 	if _, _, _, chainErr := pkcs12.DecodeChain(data, password); chainErr == nil {
 		return nil, errors.New("it holds a private key")
-	} else if !strings.Contains(chainErr.Error(), "private key missing") {
+	} else if !strings.Contains(chainErr.Error(), "private key missing") { // the library has no sentinel for this
 		return nil, chainErr
 	}
 	return decodeUnmarked(data, password)

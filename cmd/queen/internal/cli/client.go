@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -32,16 +33,18 @@ type clientFlags struct {
 const requestTimeout = time.Minute
 
 // Validate checks that --url is an HTTP or HTTPS URL.
-func (c *clientFlags) Validate() error {
-	u, err := url.Parse(c.URL)
+func (c *clientFlags) Validate() error { return validateURL("--url", c.URL) }
+
+func validateURL(flag, value string) error {
+	u, err := url.Parse(value)
 	const form = "must be HOST:PORT or a URL such as http://127.0.0.1:6632"
 	malformed := err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == ""
 	switch {
 	// After an unencoded /, ? or #, the rest of a password would be sent to a wrong host as the path.
-	case malformed && (strings.Contains(c.URL, "@") || secret.In(c.URL)), secret.In(c.URL) && strings.Contains(u.EscapedPath()+u.RawQuery+u.EscapedFragment(), "@"):
-		return errors.New("--url " + form + "; percent-encode special characters in its password (@ as %40, / as %2F, % as %25), or use QUEEN_USER and QUEEN_PASSWORD")
+	case malformed && (strings.Contains(value, "@") || secret.In(value)), secret.In(value) && strings.Contains(u.EscapedPath()+u.RawQuery+u.EscapedFragment(), "@"):
+		return errors.New(flag + " " + form + "; percent-encode special characters in its password (@ as %40, / as %2F, % as %25), or use QUEEN_USER and QUEEN_PASSWORD")
 	case malformed:
-		return fmt.Errorf("--url is %q, %s", c.URL, form)
+		return fmt.Errorf("%s is %q, %s", flag, value, form)
 	}
 	return nil
 }
@@ -134,9 +137,13 @@ func (c *clientFlags) unreachable(ctx context.Context, err error) error {
 	return command.Exit(command.ExitRetry, fmt.Errorf("no response from %s: %w; %s", c.shownURL(), err, fix))
 }
 
-// fixes maps API error codes to advice for the user.
+const loginFix = "set QUEEN_USER and QUEEN_PASSWORD, or --token-file"
+
+// fixes maps API error codes, and the causes that refine them, to advice for the user.
 var fixes = map[string]string{
-	"unauthorized":      "set QUEEN_USER and QUEEN_PASSWORD, or --token-file",
+	"unauthorized":      loginFix,
+	"login_required":    loginFix,
+	"only_timers":       "see them with queen timer list QUEUE, or create it now with queen queue set or queen topic create",
 	"forbidden":         "an administrator can grant it with queen acl allow",
 	"quota_exceeded":    "see the quotas with queen quota list",
 	"unknown_user":      "list the users with queen user list",
@@ -159,7 +166,7 @@ var fixes = map[string]string{
 // explainRefusal adds advice and an exit code to an error response.
 func explainRefusal(refusal *client.Error, response []byte) error {
 	switch {
-	case refusal.Message == "" && bytes.Contains(response, []byte("HTTP request to an HTTPS server")):
+	case refusal.Message == "" && bytes.Contains(response, []byte("HTTP request to an HTTPS server")): // from net/http, without a code
 		return errors.New("the broker uses TLS on this port; start --url with https://")
 	case refusal.Message == "" && refusal.Status >= http.StatusBadGateway && refusal.Status <= http.StatusGatewayTimeout:
 		const fix = "check that a broker is running, and retry the command; a write may have taken effect, so repeat a push with the same --id"
@@ -168,14 +175,7 @@ func explainRefusal(refusal *client.Error, response []byte) error {
 		return fmt.Errorf("%w; check that --url points to a broker's HTTP API", refusal)
 	}
 	var err error = refusal
-	fix := fixes[refusal.Code]
-	if strings.HasSuffix(refusal.Message, "which requires a login") { // no ACL would help
-		fix = fixes["unauthorized"]
-	}
-	if refusal.Code == "unknown_queue" && strings.Contains(refusal.Message, "has pending timers") {
-		fix = "see them with queen timer list QUEUE, or create it now with queen queue set or queen topic create"
-	}
-	if fix != "" {
+	if fix := cmp.Or(fixes[refusal.Cause], fixes[refusal.Code]); fix != "" {
 		err = fmt.Errorf("%w; %s", refusal, fix)
 	}
 	if refusal.Status == http.StatusServiceUnavailable || refusal.Status == http.StatusTooManyRequests {

@@ -64,8 +64,8 @@ func (c *workCommand) Validate() error {
 
 func validateFallbacks(urls []string) error {
 	for _, fallback := range urls {
-		if err := (&clientFlags{URL: fallback}).Validate(); err != nil {
-			return errors.New(strings.Replace(err.Error(), "--url", "--fallback-url", 1))
+		if err := validateURL("--fallback-url", fallback); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -102,7 +102,8 @@ func (env *Env) report(text string) {
 	fmt.Fprintln(env.Stderr, "queen:", terminal.EscapeLines(env.Messages.Hide(text)))
 }
 
-// usageHint returns a suffix for a parse error that points to the cause or to --help.
+// usageHint returns a suffix for a parse error that points to the cause or to --help. It matches
+// the text, because kong has one type for all of its errors.
 func usageHint(err error) string {
 	var parse *kong.ParseError
 	if !errors.As(err, &parse) {
