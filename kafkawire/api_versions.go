@@ -25,9 +25,12 @@ func (c *conn) apiVersions(_ context.Context, r *request) (kmsg.Response, error)
 	}
 	resp := req.ResponseKind().(*kmsg.ApiVersionsResponse)
 	resp.FinalizedFeaturesEpoch = -1
-	if req.Version >= 3 && !c.acceptPeer(r, req) && !(softwareName.MatchString(req.ClientSoftwareName) && softwareName.MatchString(req.ClientSoftwareVersion)) {
-		resp.ErrorCode = errcode.InvalidRequest
-		return resp, nil
+	if req.Version >= 3 {
+		accepted := c.acceptPeer(r, req)
+		if !accepted && !(softwareName.MatchString(req.ClientSoftwareName) && softwareName.MatchString(req.ClientSoftwareVersion)) {
+			resp.ErrorCode = errcode.InvalidRequest
+			return resp, nil
+		}
 	}
 	if (req.ClusterID == nil) != (req.NodeID < 0) {
 		resp.ErrorCode = errcode.InvalidRequest

@@ -98,7 +98,7 @@ func (c *conn) startTLS(transport net.Conn) error {
 // tlsConfig chooses between the configuration for brokers and the listener's.
 func (c *conn) tlsConfig(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	if key := c.srv.cfg.Peer; key != nil && slices.Contains(hello.SupportedProtos, peer.Protocol) {
-		return key.TLSConfig(c.isLivePeer), c.readDeadline(access.LoginTimeout)
+		return key.TLSConfig(c.awaitLivePeer), c.readDeadline(access.LoginTimeout)
 	}
 	cfg := c.listener.TLS
 	if cfg == nil {

@@ -50,7 +50,8 @@ func (c *conn) deleteGroup(ctx context.Context, name string, fence queen.Fence) 
 	if err != nil && !errors.Is(err, queen.ErrUnknownGroup) {
 		return err
 	}
-	if c.srv.groups.DeleteEmpty(name, fence) {
+	deleted := c.srv.groups.DeleteEmpty(name, fence)
+	if deleted {
 		return nil
 	}
 	return err

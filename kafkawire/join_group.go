@@ -49,7 +49,8 @@ func (c *conn) joinGroup(ctx context.Context, r *request) (kmsg.Response, error)
 		c.log.Debug("member is joining", "group", req.Group, "member", req.MemberID, "reason", *req.Reason)
 	}
 	join := newJoinRequest(req, r.clientID)
-	if c.staleClaims.refuse(req.Group, join) {
+	refused := c.staleClaims.refuse(req.Group, join)
+	if refused {
 		resp.ErrorCode = errcode.RebalanceInProgress
 		return resp, nil
 	}

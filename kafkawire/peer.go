@@ -44,8 +44,9 @@ func peerKey(b queen.Broker) string {
 // after this broker last read the membership, which happens once a second.
 const newPeerWait = 2 * time.Second
 
-// isLivePeer also accepts a draining broker, if the engine remembers its key.
-func (c *conn) isLivePeer(fingerprint string) bool {
+// awaitLivePeer reports whether a live broker has the key. It also accepts a draining broker,
+// if the engine remembers its key.
+func (c *conn) awaitLivePeer(fingerprint string) bool {
 	if c.srv.engine.TrustsPeerKey(fingerprint) {
 		return true
 	}

@@ -22,7 +22,10 @@ func (s *Server) listTopics(ctx context.Context) ([]queen.QueueAnswer, error) {
 	for _, q := range all {
 		if validTopicName(q.Name) {
 			visible = append(visible, queen.QueueAnswer{Queue: q})
-		} else if s.hidden.add(q.Name) {
+			continue
+		}
+		added := s.hidden.add(q.Name)
+		if added {
 			s.log.Info("a queue is hidden from Kafka clients: its name is not a valid topic name", "queue", q.Name)
 		}
 	}

@@ -41,14 +41,16 @@ func newAuditLog(log *slog.Logger, registry prometheus.Registerer) *auditLog {
 
 func (a *auditLog) loginFailed(now time.Time, host, user, reason string, details ...any) {
 	a.loginFailures.Inc()
-	if a.loggedLogins.first(now, auditEvent{networkOf(host), user, reason + fmt.Sprint(details...)}) {
+	first := a.loggedLogins.record(now, auditEvent{networkOf(host), user, reason + fmt.Sprint(details...)})
+	if first {
 		a.log.Warn("login failed", append([]any{"host", host, "user", user, "reason", reason}, details...)...)
 	}
 }
 
 func (a *auditLog) denied(now time.Time, id *Identity, op Operation, resource Resource) {
 	a.denials.Inc()
-	if a.loggedDenied.first(now, auditEvent{id.Host, id.User, op.String() + resource.String()}) {
+	first := a.loggedDenied.record(now, auditEvent{id.Host, id.User, op.String() + resource.String()})
+	if first {
 		a.log.Warn("access denied", "host", id.Host, "user", id.User, "operation", op.String(), "resource", resource.String())
 	}
 }
@@ -113,7 +115,8 @@ type repeatFilter struct {
 	seen  map[auditEvent]bool
 }
 
-func (f *repeatFilter) first(now time.Time, event auditEvent) bool {
+// record notes an event, and reports whether it is the first of its kind in the window.
+func (f *repeatFilter) record(now time.Time, event auditEvent) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if now.Sub(f.since) >= auditWindow {

@@ -55,7 +55,8 @@ func (s *Service) BeginLogin(host string, abort func()) (done func()) {
 		evicted.abort()
 	}
 	timeout := time.AfterFunc(LoginTimeout, func() {
-		if s.pending.remove(login) {
+		removed := s.pending.remove(login)
+		if removed {
 			abort()
 		}
 	})

@@ -133,7 +133,8 @@ func (b *Broker) startServers(ctx context.Context, e *queen.Engine) error {
 	// This runs first at shutdown. It completes long polls so that the servers can drain, and
 	// sends group members and load balancers to other brokers while this one still serves.
 	b.onClose("waiting requests", func(ctx context.Context) error {
-		if api.Drain() {
+		probed := api.Drain()
+		if probed {
 			b.drain(ctx, e, hasSeveralBrokers)
 		} else if kafka.HasGroupMembers() {
 			b.drain(ctx, e, hasSeveralAddresses)

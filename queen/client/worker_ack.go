@@ -34,7 +34,7 @@ func (s *session) queueAck(t *task, o outcome) {
 	s.acks.pending = append(s.acks.pending, t)
 }
 
-// takeAcks returns the acks for a request, whose response must be passed to acksAnswered. It
+// takeAcks returns the acks for a request, whose response must be passed to handleAckResults. It
 // returns none while another request has acks.
 func (s *session) takeAcks() (taken []*task) {
 	a := &s.acks
@@ -84,12 +84,12 @@ func (s *session) sendAcks() {
 			results, err = c.Ack(ctx, acks...)
 			return err
 		})
-	}, func() { s.acksAnswered(tasks, results, err) })
+	}, func() { s.handleAckResults(tasks, results, err) })
 }
 
-// acksAnswered settles the acks whose outcome is known, and queues the others again. An ack is
+// handleAckResults settles the acks whose outcome is known, and queues the others again. An ack is
 // retried for as long as its lease lasts.
-func (s *session) acksAnswered(tasks []*task, results []api.AckResult, requestErr error) {
+func (s *session) handleAckResults(tasks []*task, results []api.AckResult, requestErr error) {
 	if refusesPostpone(requestErr, tasks) {
 		s.resendAsRetry(tasks)
 		return
@@ -102,7 +102,11 @@ func (s *session) acksAnswered(tasks []*task, results []api.AckResult, requestEr
 		if results != nil && !results[i].Success {
 			err = itemError(results[i].Code, results[i].Error)
 		}
-		if err != nil && s.ackFailed(t, err) {
+		resend := false
+		if err != nil {
+			resend = s.handleAckError(t, err)
+		}
+		if resend {
 			again, cause = append(again, t), cmp.Or(cause, err)
 		} else {
 			s.settle(t)
@@ -146,8 +150,8 @@ func (s *session) resendAsRetry(tasks []*task) {
 	}
 }
 
-// ackFailed handles the error of an ack, and reports whether to send it again.
-func (s *session) ackFailed(t *task, err error) (again bool) {
+// handleAckError handles the error of an ack, and reports whether to send it again.
+func (s *session) handleAckError(t *task, err error) (again bool) {
 	l := t.lane.lease
 	if HasCode(err, "lease_lost") || HasCode(err, "unresolvable") {
 		// A repeated ack is also rejected if the first one took effect, and an ordered lease may

@@ -93,7 +93,11 @@ func (s *session) transact(l *lease, ack api.Ack, items [][]byte, repeatable boo
 			return commitRefused, fmt.Errorf("push the job's results: %w", err)
 		}
 		failures++
-		if unknown && !repeatable || !sleep(l.ctx, min(s.brokers.pause(failures, err), s.cfg.Lease/4)) {
+		retry := !unknown || repeatable
+		if retry {
+			retry = sleep(l.ctx, min(s.brokers.pause(failures, err), s.cfg.Lease/4))
+		}
+		if !retry {
 			if unknown {
 				return commitUnknown, nil
 			}

@@ -128,7 +128,7 @@ func (s *session) pop() {
 		p.inFlight, p.cancel = false, nil
 		refusedPostpone := refusesPostpone(err, carried)
 		if len(carried) > 0 {
-			s.acksAnswered(carried, batch.Acknowledgments, err)
+			s.handleAckResults(carried, batch.Acknowledgments, err)
 		}
 		p.backlog = err == nil && len(batch.Messages) >= jobs
 		switch {

@@ -112,7 +112,8 @@ func (s *Server) readAckBatch(x *exchange) (l ackList, err error) {
 
 // optional reads a string, treating null as "".
 func (r *reader) optional() (string, error) {
-	if r.null() {
+	null := r.skipNull()
+	if null {
 		return "", nil
 	}
 	v, err := r.str()
@@ -157,7 +158,8 @@ func readAck(r *reader, known ...string) (ackItem, error) {
 		case "error":
 			it.ack.Reason, err = r.optional()
 		case "delayMs":
-			if !r.null() {
+			null := r.skipNull()
+			if !null {
 				var ms int64
 				ms, err = r.amount(inMillis, 0, model.RetryDelayMax.Milliseconds())
 				it.ack.Delay = new(time.Duration(ms) * time.Millisecond)

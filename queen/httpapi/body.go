@@ -24,8 +24,8 @@ type budget struct {
 
 func newBudget(n int64) *budget { return &budget{free: n} }
 
-// try reserves n bytes without waiting, and reports whether it succeeded.
-func (b *budget) try(n int64) bool {
+// tryAcquire reserves n bytes without waiting, and reports whether it succeeded.
+func (b *budget) tryAcquire(n int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.free < n {

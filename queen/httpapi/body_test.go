@@ -191,7 +191,7 @@ func TestASmallBodyPassesALargeOneThatWaitsForMemory(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := serverOn(&instant{}, Config{InFlightBytesMax: 1 << 20})
-		if !s.budget.try(1 << 19) {
+		if !s.budget.tryAcquire(1 << 19) {
 			t.Fatal("the budget is not free")
 		}
 		go func() { _ = s.budget.take(t.Context(), 1<<20) }()

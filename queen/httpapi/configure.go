@@ -106,7 +106,8 @@ func (c *configureBody) member(r *reader, name string) error {
 		c.preset = strings.ToLower(v)
 		return err
 	case "options":
-		if r.null() {
+		null := r.skipNull()
+		if null {
 			return nil
 		}
 		return r.object(func(option []byte) error { return c.option(r, string(option)) })
@@ -129,7 +130,7 @@ func (c *configureBody) option(r *reader, name string) error {
 		return repeated()
 	}
 	c.seen["options."+name] = true
-	null := r.null()
+	null := r.skipNull()
 	for _, o := range queueOptions {
 		if o.Name == name && null {
 			return nil

@@ -152,7 +152,7 @@ func (x *exchange) run() (answer, error) {
 // request that needs more than the whole budget takes the whole budget.
 func (x *exchange) take(n int64) error {
 	n = min(n, x.s.cfg.InFlightBytesMax-x.taken)
-	if x.s.budget.try(n) {
+	if x.s.budget.tryAcquire(n) {
 		x.taken += n
 		return nil
 	}

@@ -194,7 +194,8 @@ func (s *Server) seekGroup(x *exchange) (answer, error) {
 			partition, err = r.optionalIdentifier()
 			return err
 		}
-		if r.null() { // same as omitting the field
+		null := r.skipNull()
+		if null { // same as omitting the field
 			if name == "toEnd" || name == "toStart" || name == "timestamp" || name == "offset" {
 				return nil
 			}

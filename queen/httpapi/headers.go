@@ -22,7 +22,8 @@ func (r *reader) headers() ([]queen.Header, error) {
 	case '{':
 		err = in.dictionary(func(name []byte) error {
 			h := queen.Header{Key: string(name)}
-			if !in.null() {
+			null := in.skipNull()
+			if !null {
 				h.Value, err = in.identifier()
 				if err != nil {
 					return err
@@ -64,8 +65,9 @@ func (r *reader) header() (h queen.Header, err error) {
 				return refuse("", "conflicts with an earlier field; set either the text or the base64 form, once")
 			}
 			sawValue = true
+			null := r.skipNull()
 			switch {
-			case r.null():
+			case null:
 			case string(name) == "value":
 				h.Value, err = r.identifier()
 			default:

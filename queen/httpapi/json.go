@@ -321,13 +321,8 @@ func (r *reader) digits() int {
 	return r.pos - start
 }
 
-// null consumes the next value if it is null, and reports whether it was.
-func (r *reader) null() bool {
-	if r.next() == 'n' && r.word("null") == nil {
-		return true
-	}
-	return false
-}
+// skipNull consumes the next value if it is null, and reports whether it was.
+func (r *reader) skipNull() bool { return r.next() == 'n' && r.word("null") == nil }
 
 // boolean reads true or false.
 func (r *reader) boolean() (bool, error) {

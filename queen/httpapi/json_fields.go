@@ -60,7 +60,8 @@ func integerInto[T int | int32 | int64](target *T, lo, hi int64) fieldReader {
 // listInto reads an array of at most limit elements.
 func listInto[T any](target *[]T, limit int, into func(*T) fieldReader) fieldReader {
 	return func(r *reader) error {
-		if r.null() {
+		null := r.skipNull()
+		if null {
 			return nil
 		}
 		return r.array(func(i int) error {

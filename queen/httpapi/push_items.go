@@ -133,6 +133,7 @@ func (d *itemReader) member(name []byte) error {
 
 func (d *itemReader) read(name []byte) (err error) {
 	r := d.r
+	var present bool
 	switch string(name) {
 	case "queue":
 		err = d.once(sawQueue, "queue")
@@ -140,8 +141,8 @@ func (d *itemReader) read(name []byte) (err error) {
 			d.msg.Queue, err = d.name(r.str, func(m *queen.Message) string { return m.Queue })
 		}
 	case "partition":
-		err = d.once(sawPartition, "partition")
-		if err == nil && !r.null() {
+		present, err = d.optional(sawPartition, "partition")
+		if present {
 			d.msg.Partition, err = d.name(r.identifier, func(m *queen.Message) string { return m.Partition })
 			if err == nil && d.msg.Partition == "" {
 				err = refuse("invalid_name", "is empty; omit it to use %q", queen.DefaultPartition)
@@ -167,33 +168,33 @@ func (d *itemReader) read(name []byte) (err error) {
 			}
 		}
 	case "transactionId":
-		err = d.once(sawID, "transactionId or transactionIdBase64")
-		if err == nil && !r.null() {
+		present, err = d.optional(sawID, "transactionId or transactionIdBase64")
+		if present {
 			d.msg.ID, err = d.id(r.identifier())
 		}
 	case "transactionIdBase64":
-		err = d.once(sawID, "transactionId or transactionIdBase64")
-		if err == nil && !r.null() {
+		present, err = d.optional(sawID, "transactionId or transactionIdBase64")
+		if present {
 			d.msg.ID, err = d.id(r.base64())
 		}
 	case "key":
-		err = d.once(sawKey, "key or keyBase64")
-		if err == nil && !r.null() {
+		present, err = d.optional(sawKey, "key or keyBase64")
+		if present {
 			d.msg.Key, err = r.identifier()
 		}
 	case "keyBase64":
-		err = d.once(sawKey, "key or keyBase64")
-		if err == nil && !r.null() {
+		present, err = d.optional(sawKey, "key or keyBase64")
+		if present {
 			d.msg.Key, err = r.base64()
 		}
 	case "headers":
-		err = d.once(sawHeaders, "headers")
-		if err == nil && !r.null() {
+		present, err = d.optional(sawHeaders, "headers")
+		if present {
 			d.msg.Headers, err = r.headers()
 		}
 	case "traceId":
-		err = d.once(sawTrace, "traceId")
-		if err == nil && !r.null() {
+		present, err = d.optional(sawTrace, "traceId")
+		if present {
 			var v []byte
 			v, err = r.identifier()
 			d.msg.TraceID = string(v)
@@ -205,6 +206,16 @@ func (d *itemReader) read(name []byte) (err error) {
 }
 
 const oneValue = "payload, data, dataBase64 or tombstone"
+
+// optional is once for a field that may be null. It consumes a null, and reports whether another
+// value follows.
+func (d *itemReader) optional(bit uint32, what string) (present bool, _ error) {
+	if err := d.once(bit, what); err != nil {
+		return false, err
+	}
+	null := d.r.skipNull()
+	return !null, nil
+}
 
 // once marks a field as seen. If its bit is already set, once consumes the value and returns an
 // error.

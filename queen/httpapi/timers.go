@@ -149,14 +149,16 @@ func (r *reader) timerMember(o *queen.TimerOp, op *string, name string) error {
 		v, err = r.identifier()
 		o.Key = string(v)
 	case "txn":
-		if !r.null() {
+		null := r.skipNull()
+		if !null {
 			o.ID, err = r.identifier()
 			if err == nil && (len(o.ID) == 0 || len(o.ID) > idBytesMax) {
 				err = refuse("invalid_transaction_id", "must be 1 to %d bytes long; omit it to have an id generated", idBytesMax)
 			}
 		}
 	case "partition":
-		if !r.null() {
+		null := r.skipNull()
+		if !null {
 			v, err = r.identifier()
 			o.Partition = string(v)
 			if err == nil && o.Partition == "" {

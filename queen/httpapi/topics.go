@@ -52,8 +52,10 @@ func (t *topicBody) readConfigs(r *reader) error {
 			return repeated()
 		}
 		read := r.raw
-		switch c := r.next(); {
-		case r.null():
+		c := r.next()
+		null := r.skipNull()
+		switch {
+		case null:
 			t.configs[string(name)] = nil
 			return nil
 		case c == '"' || c == '{' || c == '[':

@@ -111,7 +111,8 @@ func (r *reader) identifier() ([]byte, error) {
 
 // optionalIdentifier is like identifier, but reads null as "".
 func (r *reader) optionalIdentifier() (string, error) {
-	if r.null() {
+	null := r.skipNull()
+	if null {
 		return "", nil
 	}
 	v, err := r.identifier()

@@ -33,11 +33,8 @@ func decodeAvro(out *output, root *avro.SchemaNode, payload []byte) error {
 	return d.err
 }
 
-// check keeps an error, and reports whether decoding can go on.
-func (d *avroDecoder) check(err error) bool {
-	d.err = cmp.Or(d.err, err)
-	return d.err == nil
-}
+// check keeps the first error.
+func (d *avroDecoder) check(err error) { d.err = cmp.Or(d.err, err) }
 
 func (d *avroDecoder) value(n *avro.SchemaNode) {
 	switch n.Type {
@@ -82,8 +79,11 @@ func (d *avroDecoder) value(n *avro.SchemaNode) {
 
 func (d *avroDecoder) record(fields []avro.SchemaField) {
 	d.check(d.out.nested("{}", func() error {
-		for i := 0; i < len(fields) && d.check(d.out.name(fields[i].Name)); i++ {
-			d.value(&fields[i].Type)
+		for i := 0; i < len(fields) && d.err == nil; i++ {
+			d.check(d.out.name(fields[i].Name))
+			if d.err == nil {
+				d.value(&fields[i].Type)
+			}
 		}
 		return nil
 	}))
@@ -100,7 +100,11 @@ func (d *avroDecoder) blocks(brackets string, member *avro.SchemaNode, start fun
 				count = -count
 				d.long() // the size of the block
 			}
-			for ; count > 0 && d.check(start()); count-- {
+			for range count {
+				d.check(start())
+				if d.err != nil {
+					break
+				}
 				d.value(member)
 			}
 		}

@@ -127,7 +127,8 @@ func writeAvroInteger(out *output, logicalType string, n int64) {
 // writeAvroBytes writes a value of type bytes or fixed.
 func writeAvroBytes(out *output, n *avro.SchemaNode, b []byte) {
 	switch {
-	case n.LogicalType == "decimal" && out.decimal(b, n.Scale):
+	case n.LogicalType == "decimal" && decimalFits(b, n.Scale):
+		out.decimal(b, n.Scale)
 	case n.LogicalType == "uuid" && len(b) == len(uuid.UUID{}):
 		out.string(uuid.UUID(b).String())
 	case n.LogicalType == "duration":

@@ -108,12 +108,13 @@ func (o *output) float(f float64, bits int) {
 	}
 }
 
+// decimalFits reports whether a number is within the limits of output.decimal.
+func decimalFits(unscaled []byte, scale int) bool {
+	return len(unscaled) <= decimalBytesMax && scale >= 0 && scale <= decimalScaleMax
+}
+
 // decimal writes a big-endian two's complement number as a string, which no reader rounds.
-// It reports false if the number is beyond the limits.
-func (o *output) decimal(unscaled []byte, scale int) bool {
-	if len(unscaled) > decimalBytesMax || scale < 0 || scale > decimalScaleMax {
-		return false
-	}
+func (o *output) decimal(unscaled []byte, scale int) {
 	n, sign := new(big.Int).SetBytes(unscaled), ""
 	if len(unscaled) > 0 && unscaled[0] >= 0x80 {
 		n, sign = n.Sub(new(big.Int).Lsh(big.NewInt(1), uint(8*len(unscaled))), n), "-"
@@ -121,5 +122,4 @@ func (o *output) decimal(unscaled []byte, scale int) bool {
 	digits := fmt.Sprintf("%0*d", scale+1, n)
 	point := len(digits) - scale
 	o.string(sign + strings.TrimSuffix(digits[:point]+"."+digits[point:], "."))
-	return true
 }

@@ -33,7 +33,11 @@ func (d *protobufDecoder) wellKnown(m protoreflect.Message) (written bool, _ err
 	}
 	unscaled, isBytes := fieldOf(m, "value").([]byte)
 	scale, isInt := fieldOf(m, "scale").(int32)
-	return isBytes && isInt && d.out.decimal(unscaled, int(scale)), nil
+	if !isBytes || !isInt || !decimalFits(unscaled, int(scale)) {
+		return false, nil
+	}
+	d.out.decimal(unscaled, int(scale))
+	return true, nil
 }
 
 func fieldOf(m protoreflect.Message, name protoreflect.Name) any {

@@ -182,7 +182,8 @@ func (g *Group) Leave(now time.Time, leaving []MemberRef) ([]int16, []Response) 
 		if id == "" && l.InstanceID != "" { // an operator removes a static member
 			id = g.static[l.InstanceID]
 		}
-		if g.removePending(id) {
+		if g.isPending(id) {
+			g.removePending(id)
 			removed = true
 			continue
 		}

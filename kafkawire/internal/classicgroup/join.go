@@ -84,14 +84,12 @@ func (g *Group) addPending(id string, by time.Time) {
 	g.bytes += pendingSize(id)
 }
 
-// removePending deletes a pending member id and reports whether it existed.
-func (g *Group) removePending(id string) bool {
-	if !g.isPending(id) {
-		return false
+// removePending deletes a member id if it is pending.
+func (g *Group) removePending(id string) {
+	if g.isPending(id) {
+		delete(g.pending, id)
+		g.bytes -= pendingSize(id)
 	}
-	delete(g.pending, id)
-	g.bytes -= pendingSize(id)
-	return true
 }
 
 // hasCapacity reports whether m, which is nil for a new member, may join. During a rebalance

@@ -71,7 +71,8 @@ func (g *Group) completeJoin(now time.Time) {
 			g.remove(m)
 		}
 	}
-	if len(g.members) > 0 && !g.electLeader() {
+	elected := g.electLeader()
+	if len(g.members) > 0 && !elected {
 		// Only absent static members remain. Wait until they return or expire.
 		g.initialRebalance = false
 		g.joinDeadline = now.Add(g.rebalanceTimeout())

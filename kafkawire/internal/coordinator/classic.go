@@ -54,7 +54,8 @@ func (c *Coordinator) submit(e *entry, f submission) <-chan classicgroup.Respons
 
 // Join handles JoinGroup. It waits for the end of the join phase.
 func (c *Coordinator) Join(ctx context.Context, name string, fence queen.Fence, r classicgroup.JoinRequest) (classicgroup.Response, error) {
-	if !c.hasMemoryFor(name, r.User, r.Size()) {
+	admitted := c.admit(name, r.User, r.Size())
+	if !admitted {
 		return classicgroup.Response{Code: errcode.CoordinatorNotAvailable, MemberID: r.MemberID}, nil
 	}
 	image := c.imageForJoin(ctx, name, fence)
@@ -78,8 +79,11 @@ func (c *Coordinator) Join(ctx context.Context, name string, fence queen.Fence, 
 
 // Sync handles SyncGroup. It waits for the leader's assignments.
 func (c *Coordinator) Sync(ctx context.Context, name string, fence queen.Fence, r classicgroup.SyncRequest) (classicgroup.Response, error) {
-	if len(r.Assignments) > 0 && !c.hasMemoryFor(name, "", r.Size()) {
-		return classicgroup.Response{Code: errcode.CoordinatorNotAvailable, Assignment: []byte{}}, nil
+	if len(r.Assignments) > 0 {
+		admitted := c.admit(name, "", r.Size())
+		if !admitted {
+			return classicgroup.Response{Code: errcode.CoordinatorNotAvailable, Assignment: []byte{}}, nil
+		}
 	}
 	return c.submitAndWait(ctx, "", name, fence, false, func(e *entry, now time.Time, t classicgroup.Ticket) []classicgroup.Response {
 		if e.consumer != nil {

@@ -13,7 +13,7 @@ import (
 // converts a classic group.
 func (c *Coordinator) ConsumerHeartbeat(name string, fence queen.Fence, r *consumergroup.HeartbeatRequest, image *consumergroup.TopicImage) consumergroup.Response {
 	joins := r.Epoch == 0
-	full := !c.hasMemoryFor(name, r.User, r.Size())
+	full := !c.admit(name, r.User, r.Size())
 	if full && (joins || r.TopicNames != nil || r.Regex != nil) { // only these requests add to the stored state
 		return consumergroup.Failure(errcode.CoordinatorNotAvailable, "the coordinator has reached its memory limit for groups; retry later")
 	}

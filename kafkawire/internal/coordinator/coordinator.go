@@ -91,10 +91,10 @@ func (c *Coordinator) all() []*entry {
 	return all
 }
 
-// checkOwnership unloads the group and reports false if this broker has lost it. While
+// syncOwnership unloads the group and reports false if this broker has lost it. While
 // ownership is in doubt, the group is paused. Its members get a full session timeout
 // afterwards. The caller holds e.mu.
-func (c *Coordinator) checkOwnership(e *entry, now time.Time) bool {
+func (c *Coordinator) syncOwnership(e *entry, now time.Time) bool {
 	if e.removed {
 		return false
 	}

@@ -41,8 +41,11 @@ func (c *Coordinator) ShareHeartbeat(name string, fence queen.Fence, p sharegrou
 	if m := e.share.Member(p.ID); m != nil {
 		growth -= m.Size()
 	}
-	if growth > 0 && epoch != sharegroup.EpochLeave && !c.hasMemoryFor(name, p.User, growth) {
-		return sharegroup.Failure(errcode.CoordinatorNotAvailable, "the coordinator has reached its memory limit for groups; retry later")
+	if growth > 0 && epoch != sharegroup.EpochLeave {
+		admitted := c.admit(name, p.User, growth)
+		if !admitted {
+			return sharegroup.Failure(errcode.CoordinatorNotAvailable, "the coordinator has reached its memory limit for groups; retry later")
+		}
 	}
 	return e.share.Heartbeat(time.Now(), p, epoch)
 }

@@ -64,7 +64,7 @@ func (c *Coordinator) fireTimers(now time.Time) time.Duration {
 		c.lastOwnershipCheck = now
 		for _, e := range c.all() {
 			if e.mu.TryLock() {
-				c.checkOwnership(e, now)
+				c.syncOwnership(e, now)
 				e.mu.Unlock()
 			}
 		}
@@ -85,8 +85,9 @@ func (c *Coordinator) fireTimers(now time.Time) time.Duration {
 			c.postpone(e, now.Add(busyRetryDelay))
 			continue
 		}
+		kept := c.syncOwnership(e, now)
 		switch {
-		case !c.checkOwnership(e, now):
+		case !kept:
 		case e.paused:
 			c.postpone(e, now.Add(OwnershipPollInterval))
 		default:

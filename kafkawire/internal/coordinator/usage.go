@@ -4,8 +4,9 @@ package coordinator
 // user who created it. Users are not stored, so a loaded group counts against the next user who
 // joins it or sends a KIP-848 heartbeat.
 
-// hasMemoryFor reports whether a user's request may add n bytes to a group.
-func (c *Coordinator) hasMemoryFor(name, user string, n int) bool {
+// admit charges a group that has no user yet to the user of a request. It reports whether the
+// request may add n bytes to the group.
+func (c *Coordinator) admit(name, user string, n int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if e := c.byName[name]; e != nil {

@@ -267,7 +267,8 @@ func (s *Cache) create(parts []Partition, results []Result, byID bool, now time.
 		return sessionNone
 	}
 	for len(s.byID) >= s.sessionsMax || s.partitions+len(parts) > s.partitionsMax {
-		if !s.evict(now) {
+		evicted := s.evict(now)
+		if !evicted {
 			return sessionNone
 		}
 	}

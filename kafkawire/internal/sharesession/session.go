@@ -154,7 +154,8 @@ func (set *Set) store(s *Session, isNew bool, partitions map[queen.PartitionRef]
 	if len(sessions) > connectionSessionsMax || set.partitions+growth > connectionPartitionsMax {
 		return fmt.Errorf("%w: a connection may have %d sessions and %d partitions; use more consumers", ErrLimit, connectionSessionsMax, connectionPartitionsMax)
 	}
-	if !set.Budget.take(s.user, len(sessions)-len(set.sessions), growth) {
+	taken := set.Budget.take(s.user, len(sessions)-len(set.sessions), growth)
+	if !taken {
 		return fmt.Errorf("%w for this user on this broker; close other consumers or add a broker", ErrLimit)
 	}
 	set.sessions, set.partitions = sessions, set.partitions+growth

@@ -65,7 +65,11 @@ func (f *csvFlags) options() (o csvfile.Options, err error) {
 
 // csvOptions returns the options for reading the input as CSV, or nil if it is not CSV.
 func (c *pushCommand) csvOptions(u *upload) *csvfile.Options {
-	if !c.CSV.given() && (u.format != msgfile.JSON || !isCSVFile(u)) {
+	isCSV := c.CSV.given()
+	if !isCSV && u.format == msgfile.JSON {
+		isCSV = detectCSV(u)
+	}
+	if !isCSV {
 		return nil
 	}
 	o, _ := c.CSV.options() // Validate has checked them
@@ -80,9 +84,9 @@ func (c *pushCommand) csvOptions(u *upload) *csvfile.Options {
 	return &o
 }
 
-// isCSVFile reports whether --file is a regular file that is named like CSV and does not hold
+// detectCSV reports whether --file is a regular file that is named like CSV and does not hold
 // JSON. A file that can be pushed as JSON is JSON under any name, because scripts rely on that.
-func isCSVFile(u *upload) bool {
+func detectCSV(u *upload) bool {
 	if extension := strings.ToLower(filepath.Ext(u.file)); extension != ".csv" && extension != ".tsv" {
 		return false
 	}

@@ -16,7 +16,8 @@ var raiseLimit = map[string]string{
 }
 
 func checkConnections(_ context.Context, f *facts, r *report) {
-	if r.skipIfDenied(f, store.SourceSessions) {
+	skipped := r.skipIfDenied(f, store.SourceSessions)
+	if skipped {
 		return
 	}
 	limit := cmp.Or(f.db.TightestLimit, store.ConnectionLimit{Scope: "server", Max: f.db.ConnectionsMax, Used: f.db.Connections})

@@ -8,7 +8,8 @@ import (
 
 // checkPublications only warns, because a publication may serve a move to another server.
 func checkPublications(_ context.Context, f *facts, r *report) {
-	if r.skipIfDenied(f, store.SourcePublications) {
+	skipped := r.skipIfDenied(f, store.SourcePublications)
+	if skipped {
 		return
 	}
 	for _, p := range f.db.Publications {

@@ -12,7 +12,8 @@ import (
 const walBacklogWarn = 1 << 30
 
 func checkStandby(_ context.Context, f *facts, r *report) {
-	if r.skipIfDenied(f, store.SourceStandbys) {
+	skipped := r.skipIfDenied(f, store.SourceStandbys)
+	if skipped {
 		return
 	}
 	const addSynchronous = "name a standby in synchronous_standby_names"
@@ -40,7 +41,8 @@ func checkStandby(_ context.Context, f *facts, r *report) {
 }
 
 func checkSlots(_ context.Context, f *facts, r *report) {
-	if r.skipIfDenied(f, store.SourceSlots) {
+	skipped := r.skipIfDenied(f, store.SourceSlots)
+	if skipped {
 		return
 	}
 	for _, s := range f.db.Slots {

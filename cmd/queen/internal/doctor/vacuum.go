@@ -14,7 +14,8 @@ const (
 )
 
 func checkTransactions(_ context.Context, f *facts, r *report) {
-	if r.skipIfDenied(f, store.SourceSessions) {
+	skipped := r.skipIfDenied(f, store.SourceSessions)
+	if skipped {
 		return
 	}
 	db := f.db

@@ -55,7 +55,8 @@ func (f *Fetched) Batches() (Batches, error) {
 			return Batches{}, fmt.Errorf("the batch after offset %d is damaged", out.Read.Offset)
 		}
 		end := b.FirstOffset + int64(b.LastOffsetDelta) + 1
-		aborted, control := aborts.covers(&b), b.Attributes&controlBit != 0
+		aborted := aborts.advance(&b)
+		control := b.Attributes&controlBit != 0
 		if end <= out.Read.Offset {
 			continue
 		}
@@ -119,8 +120,8 @@ func newAborts(list []abortedTransaction) *aborts {
 	return &aborts{ahead: list, open: make(map[int64]bool)}
 }
 
-// covers reports whether the next batch belongs to an aborted transaction.
-func (a *aborts) covers(b *kmsg.RecordBatch) bool {
+// advance passes the next batch, and reports whether it belongs to an aborted transaction.
+func (a *aborts) advance(b *kmsg.RecordBatch) bool {
 	for len(a.ahead) > 0 && a.ahead[0].FirstOffset <= b.FirstOffset+int64(b.LastOffsetDelta) {
 		a.open[a.ahead[0].ProducerID], a.ahead = true, a.ahead[1:]
 	}

@@ -29,7 +29,10 @@ func (m *Mirror) Promote(ctx context.Context, quiet time.Duration, force bool) (
 		if err := m.catchUp(ctx); err != nil {
 			return err
 		}
-		if !force && m.noteEnds(before) {
+		if !force {
+			m.noteEnds(before)
+		}
+		if len(before) > 0 {
 			if quiet > 0 {
 				m.cfg.Notice(fmt.Sprintf("waiting %s to see whether the source still grows", quiet))
 			}
@@ -102,8 +105,8 @@ func (m *Mirror) checkSelection(ctx context.Context) error {
 		"repeat the --topics or --exclude-topics of the run, or add --topics '*' to copy and promote them too", len(topics), topics[0].Name)
 }
 
-// noteEnds records the source's end offsets, and reports whether any topic is left to promote.
-func (m *Mirror) noteEnds(ends map[*partition]int64) bool {
+// noteEnds records the source's end offsets of the topics that are left to promote.
+func (m *Mirror) noteEnds(ends map[*partition]int64) {
 	m.view(func() {
 		for _, t := range m.ordered {
 			for _, p := range t.partitions {
@@ -113,7 +116,6 @@ func (m *Mirror) noteEnds(ends map[*partition]int64) bool {
 			}
 		}
 	})
-	return len(ends) > 0
 }
 
 var errAppeared = errors.New("the topic or one of its partitions appeared on the source during the promotion; stop the application that created it, and promote again")
