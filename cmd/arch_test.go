@@ -108,7 +108,7 @@ var layers = map[string][][]string{
 		{"groupmigration"},
 		{"classicgroup", "consumergroup", "sharegroup"},
 		{"fetchsession", "sharesession", "topicconfig", "placement", "sasl", "peer", "peerwatch"},
-		{"budget", "fairshare", "frame", "errcode", "grouprecord", "transcript"},
+		{"budget", "fairshare", "frame", "errcode", "grouprecord", "transcript", "wait"},
 	},
 }
 

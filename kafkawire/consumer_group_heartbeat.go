@@ -11,6 +11,7 @@ import (
 
 	"queenmq/kafkawire/internal/consumergroup"
 	"queenmq/kafkawire/internal/errcode"
+	"queenmq/kafkawire/internal/wait"
 	"queenmq/queen"
 	"queenmq/queen/access"
 )
@@ -102,9 +103,8 @@ func (c *conn) submitHeartbeat(ctx context.Context, r *request, group string, fe
 		}
 		heartbeat.Repeated = true
 		c.releaseFrame(r)
-		select {
-		case <-time.After(result.Wait):
-		case <-ctx.Done():
+		wait.Sleep(ctx, result.Wait)
+		if ctx.Err() != nil {
 			return consumergroup.Failure(errcode.NotCoordinator, "the broker is shutting down")
 		}
 		if at := c.srv.engine.Coordinator(group); !at.Mine || at.Fence != fence {

@@ -37,6 +37,7 @@
 //	internal/peerwatch       notices that another broker's process has ended
 //	internal/budget          the byte semaphore behind the memory limits
 //	internal/frame           framing, headers, buffer pool
+//	internal/wait            the sleep that a context ends
 //	internal/errcode         Kafka error codes
 //
 // # Adding a request

@@ -10,6 +10,7 @@ import (
 
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/peerwatch"
+	"queenmq/kafkawire/internal/wait"
 	"queenmq/queen"
 	"queenmq/queen/access"
 )
@@ -88,9 +89,8 @@ func (s *Server) awaitHandover(ctx context.Context, group string, began time.Tim
 		if at.Known && !down || at.InDoubt || time.Since(began) >= limit {
 			return at
 		}
-		select {
-		case <-time.After(handoverPollInterval):
-		case <-ctx.Done():
+		wait.Sleep(ctx, handoverPollInterval)
+		if ctx.Err() != nil {
 			return at
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"queenmq/kafkawire/internal/coordinator"
 	"queenmq/kafkawire/internal/peer"
+	"queenmq/kafkawire/internal/wait"
 	"queenmq/queen"
 	"queenmq/queen/access"
 )
@@ -53,9 +54,8 @@ func (c *conn) awaitLivePeer(fingerprint string) bool {
 	ctx, cancel := context.WithTimeout(c.ctx, newPeerWait)
 	defer cancel()
 	for !slices.ContainsFunc(c.srv.engine.Cluster().Brokers, func(b queen.Broker) bool { return peerKey(b) == fingerprint }) {
-		select {
-		case <-time.After(newPeerWait / 20):
-		case <-ctx.Done():
+		wait.Sleep(ctx, newPeerWait/20)
+		if ctx.Err() != nil {
 			return false
 		}
 	}

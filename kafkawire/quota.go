@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"queenmq/kafkawire/internal/frame"
+	"queenmq/kafkawire/internal/wait"
 	"queenmq/queen/access"
 )
 
@@ -48,12 +49,7 @@ func (c *conn) throttleLeft() time.Duration {
 
 // awaitThrottle waits until the throttle time is over or the connection stops.
 func (c *conn) awaitThrottle() {
-	if left := c.throttleLeft(); left > 0 {
-		select {
-		case <-time.After(left):
-		case <-c.ctx.Done():
-		}
-	}
+	wait.Sleep(c.ctx, c.throttleLeft())
 }
 
 // fetchThrottle returns a throttle time if a fetch must return no records, as on Kafka. That is the

@@ -14,6 +14,7 @@ import (
 	"queenmq/kafkawire/internal/frame"
 	"queenmq/kafkawire/internal/peerwatch"
 	"queenmq/kafkawire/internal/sharesession"
+	"queenmq/kafkawire/internal/wait"
 	"queenmq/queen"
 	"queenmq/queen/admin"
 )
@@ -155,9 +156,8 @@ func (s *Server) ServeListener(l net.Listener, listener Listener) error {
 		}
 		// The error may be temporary, such as running out of file descriptors.
 		s.log.Warn("accepting a connection failed, trying again", "err", err, "pause", pause)
-		select {
-		case <-time.After(pause):
-		case <-s.ctx.Done():
+		wait.Sleep(s.ctx, pause)
+		if s.ctx.Err() != nil {
 			return nil
 		}
 		pause = min(2*pause, time.Second)

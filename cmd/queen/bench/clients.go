@@ -3,18 +3,7 @@ package bench
 import (
 	"context"
 	"sync"
-	"time"
 )
-
-// idle waits for d, or until ctx ends.
-func idle(ctx context.Context, d time.Duration) {
-	if d > 0 {
-		select {
-		case <-time.After(d):
-		case <-ctx.Done():
-		}
-	}
-}
 
 // each runs n clients at once; the first that fails stops the others.
 func each(ctx context.Context, n int, client func(ctx context.Context, i int) error) error {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"queenmq/cmd/queen/internal/wait"
 	"queenmq/queen/api"
 )
 
@@ -129,7 +130,7 @@ func (c *popper) take(ctx context.Context, group string, look func(answer []byte
 	if n == 0 {
 		return 0, fmt.Errorf("pop: response has no messages: %.300s", got)
 	}
-	idle(ctx, time.Duration(n)*c.work)
+	wait.Sleep(ctx, time.Duration(n)*c.work)
 	c.unacked = n
 	if c.carry {
 		return n, nil

@@ -9,6 +9,7 @@ import (
 
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/grouprecord"
+	"queenmq/kafkawire/internal/wait"
 	"queenmq/queen"
 )
 
@@ -124,10 +125,7 @@ func (c *Coordinator) runWriter(s *slot) {
 			s.close()
 		default:
 			c.cfg.Log.Debug("storing consumer groups failed; will retry", "slot", s.fence.Slot, "error", err)
-			select {
-			case <-time.After(pause):
-			case <-s.ctx.Done():
-			}
+			wait.Sleep(s.ctx, pause)
 			pause = min(2*pause, retryMax)
 		}
 		c.mu.Lock()

@@ -19,6 +19,7 @@ import (
 	"sync"
 	"time"
 
+	"queenmq/kafkawire/internal/wait"
 	"queenmq/queen"
 )
 
@@ -78,7 +79,7 @@ func (w *Watch) Run(ctx context.Context) {
 				running.Go(func() { w.follow(ctx, addr) })
 			}
 		}
-		pause(ctx, pollEvery)
+		wait.Sleep(ctx, pollEvery)
 	}
 }
 
@@ -113,9 +114,9 @@ func (w *Watch) follow(ctx context.Context, addr string) {
 		if err != nil {
 			closes = 0
 			if w.down(addr) {
-				pause(ctx, pollEvery)
+				wait.Sleep(ctx, pollEvery)
 			} else {
-				pause(ctx, renewEvery)
+				wait.Sleep(ctx, renewEvery)
 			}
 			continue
 		}
@@ -128,7 +129,7 @@ func (w *Watch) follow(ctx context.Context, addr string) {
 		if closes <= closesMax {
 			w.closedAt.Store(addr, time.Now())
 		} else {
-			pause(ctx, renewEvery)
+			wait.Sleep(ctx, renewEvery)
 		}
 	}
 }
@@ -140,11 +141,4 @@ func closedByPeer(ctx context.Context, conn net.Conn) bool {
 	_ = conn.SetReadDeadline(time.Now().Add(renewEvery)) // fails only on a closed connection, as the read will
 	_, err := io.Copy(io.Discard, conn)
 	return ctx.Err() == nil && !errors.Is(err, os.ErrDeadlineExceeded)
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }

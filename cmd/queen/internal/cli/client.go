@@ -16,6 +16,7 @@ import (
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/cmd/queen/internal/loginflags"
 	"queenmq/cmd/queen/internal/secret"
+	"queenmq/cmd/queen/internal/wait"
 	"queenmq/queen/client"
 )
 
@@ -114,9 +115,8 @@ func withinQuota[T any](ctx context.Context, request func() (T, error)) (T, erro
 		if !ok || refusal.Code != "quota_exceeded" {
 			return response, err
 		}
-		select {
-		case <-time.After(max(time.Second, refusal.RetryAfter)):
-		case <-ctx.Done():
+		wait.Sleep(ctx, max(time.Second, refusal.RetryAfter))
+		if ctx.Err() != nil {
 			return response, err
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/cmd/queen/internal/loginflags"
+	"queenmq/cmd/queen/internal/wait"
 	"queenmq/queen/api"
 	"queenmq/queen/client"
 	"queenmq/queen/parse"
@@ -187,10 +188,7 @@ func (r *consumer) follow() error {
 		}
 		failing = err != nil
 		if failing || len(r.cursors) == 0 {
-			select {
-			case <-time.After(followInterval):
-			case <-r.env.Ctx.Done():
-			}
+			wait.Sleep(r.env.Ctx, followInterval)
 		}
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"queenmq/cmd/queen/internal/kafkaread"
+	"queenmq/cmd/queen/internal/wait"
 	"queenmq/queen/api"
 )
 
@@ -77,7 +78,7 @@ func (m *Mirror) Check(ctx context.Context) (Result, error) {
 func insist(ctx context.Context, step func() error) error {
 	err := step()
 	for attempt := 1; err != nil && !fatal(err) && ctx.Err() == nil && attempt < checkAttempts; attempt++ {
-		sleep(ctx, backoffMin<<attempt)
+		wait.Sleep(ctx, backoffMin<<attempt)
 		err = step()
 	}
 	return err

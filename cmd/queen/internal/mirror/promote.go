@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"queenmq/cmd/queen/internal/kafkaread"
+	"queenmq/cmd/queen/internal/wait"
 	"queenmq/queen/api"
 	"queenmq/queen/client"
 )
@@ -36,7 +37,7 @@ func (m *Mirror) Promote(ctx context.Context, quiet time.Duration, force bool) (
 			if quiet > 0 {
 				m.cfg.Notice(fmt.Sprintf("waiting %s to see whether the source still grows", quiet))
 			}
-			sleep(ctx, quiet)
+			wait.Sleep(ctx, quiet)
 			m.update(func() {
 				for _, t := range m.ordered { // equal offsets do not rule out a topic that was created again
 					t.doubt()

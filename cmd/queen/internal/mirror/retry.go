@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"queenmq/cmd/queen/internal/wait"
 	"queenmq/queen/client"
 )
 
@@ -161,7 +162,7 @@ func (m *Mirror) retry(ctx context.Context, request func() error) error {
 		if e, ok := errors.AsType[*client.Error](err); ok {
 			pause = max(pause, e.RetryAfter)
 		}
-		sleep(ctx, pause)
+		wait.Sleep(ctx, pause)
 	}
 }
 
@@ -170,7 +171,7 @@ func (m *Mirror) tolerate(ctx context.Context, activity string, err error) error
 	if fatal(err) || ctx.Err() != nil {
 		return err
 	}
-	sleep(ctx, m.notices.outcome(time.Now(), activity, err))
+	wait.Sleep(ctx, m.notices.outcome(time.Now(), activity, err))
 	return nil
 }
 
@@ -182,14 +183,7 @@ func every(ctx context.Context, interval time.Duration, step func() error) error
 		if err := step(); err != nil {
 			return err
 		}
-		sleep(ctx, min(max(interval, 4*time.Since(start)), interval+2*time.Second))
+		wait.Sleep(ctx, min(max(interval, 4*time.Since(start)), interval+2*time.Second))
 	}
 	return context.Cause(ctx)
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }

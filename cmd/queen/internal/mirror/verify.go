@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"queenmq/cmd/queen/internal/kafkaread"
+	"queenmq/cmd/queen/internal/wait"
 	"queenmq/queen/api"
 )
 
@@ -202,7 +203,7 @@ func (p *pair) verify(ctx context.Context) (*Difference, error) {
 		switch {
 		case errors.Is(err, errLogMoved): // so all that was compared so far has expired
 			from = reached
-			sleep(ctx, backoffMin)
+			wait.Sleep(ctx, backoffMin)
 		case err != nil || d != nil || c.resume < 0:
 			return d, err
 		default:
