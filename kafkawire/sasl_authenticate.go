@@ -18,7 +18,7 @@ func (c *conn) saslAuthenticate(ctx context.Context, r *request) (kmsg.Response,
 	req := r.body.(*kmsg.SASLAuthenticateRequest)
 	resp := req.ResponseKind().(*kmsg.SASLAuthenticateResponse)
 	if c.login.exchange == nil {
-		resp.ErrorCode, resp.ErrorMessage = c.outOfTurn(r), message(errSASLState)
+		resp.ErrorCode, resp.ErrorMessage = c.refuseOutOfOrder(r), message(errSASLState)
 		return resp, nil
 	}
 	c.releaseFrame(r) // a failure is delayed

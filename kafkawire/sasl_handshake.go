@@ -26,7 +26,7 @@ func (c *conn) saslHandshake(_ context.Context, r *request) (kmsg.Response, erro
 	resp.SupportedMechanisms = c.listener.mechanisms()
 	switch {
 	case !c.listener.SASL || c.login.exchange != nil || r.identity != nil && !c.mayReauthenticate(r.identity, req):
-		resp.ErrorCode = c.outOfTurn(r)
+		resp.ErrorCode = c.refuseOutOfOrder(r)
 	case !slices.Contains(resp.SupportedMechanisms, req.Mechanism):
 		resp.ErrorCode = errcode.UnsupportedSASLMechanism
 		r.closeAfter = frame.Errorf("unsupported SASL mechanism; this listener offers %v", resp.SupportedMechanisms)
@@ -45,8 +45,8 @@ func (c *conn) mayReauthenticate(id *access.Identity, req *kmsg.SASLHandshakeReq
 	return !id.Expires.IsZero() && req.Version >= 1 && req.Mechanism == sasl.OAuthBearer && time.Since(c.login.lastReauth) >= reauthInterval
 }
 
-// outOfTurn refuses a SASL request. That ends a login in progress, but not a session.
-func (c *conn) outOfTurn(r *request) int16 {
+// refuseOutOfOrder refuses a SASL request. That ends a login in progress, but not a session.
+func (c *conn) refuseOutOfOrder(r *request) int16 {
 	if c.loggingIn() {
 		r.closeAfter = errSASLState
 	}

@@ -14,7 +14,7 @@ const hasherQueues = 256
 
 // hasher checks passwords on at most half of the CPUs. A check queues first behind those
 // for the same user and address, then behind those from the same address, and then for a
-// CPU. So a flood of wrong passwords takes only one place ahead of other clients.
+// CPU. So a flood of wrong passwords takes only one queue slot ahead of other clients.
 type hasher struct {
 	cacheKey          []byte
 	seed              maphash.Seed

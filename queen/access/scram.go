@@ -11,7 +11,7 @@ import (
 	"github.com/xdg-go/scram"
 )
 
-// scramMessageBytesMax has room for the longest user name twice, fully escaped.
+// scramMessageBytesMax fits the longest user name twice, fully escaped.
 const scramMessageBytesMax = 8 << 10
 
 // SCRAM is the server side of one SCRAM exchange.

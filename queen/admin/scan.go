@@ -239,14 +239,14 @@ func below(messages []queen.StoredMessage, to int64) ([]queen.StoredMessage, int
 }
 
 // fetch reads from one partition. It skips offsets that retention has just deleted.
-func fetch(ctx context.Context, engine scanEngine, item queen.FetchItem, room *queen.AnswerRoom) ([]queen.StoredMessage, error) {
-	got, err := engine.Fetch(ctx, queen.FetchRequest{Items: []queen.FetchItem{item}, MaxBytes: item.MaxBytes, Room: room})
+func fetch(ctx context.Context, engine scanEngine, item queen.FetchItem, memory *queen.AnswerRoom) ([]queen.StoredMessage, error) {
+	got, err := engine.Fetch(ctx, queen.FetchRequest{Items: []queen.FetchItem{item}, MaxBytes: item.MaxBytes, Room: memory})
 	if err != nil {
 		return nil, err
 	}
 	if errors.Is(got[0].Err, queen.ErrOffsetOutOfRange) && got[0].LogStart > item.Offset {
 		item.Offset = got[0].LogStart
-		return fetch(ctx, engine, item, room)
+		return fetch(ctx, engine, item, memory)
 	}
 	return got[0].Messages, got[0].Err
 }

@@ -47,9 +47,9 @@ func (s *scan) skip(ctx context.Context, p *partitionScan) error {
 		p.from, s.page.Skip = p.from+n, s.page.Skip-n
 		return nil
 	}
-	var room queen.AnswerRoom
-	defer room.Release()
-	messages, err := fetch(ctx, s.engine.scans, queen.FetchItem{Queue: s.q.Queue, Partition: p.Partition, Offset: p.from, MaxBytes: readBytesMax}, &room)
+	var memory queen.AnswerRoom
+	defer memory.Release()
+	messages, err := fetch(ctx, s.engine.scans, queen.FetchItem{Queue: s.q.Queue, Partition: p.Partition, Offset: p.from, MaxBytes: readBytesMax}, &memory)
 	if err != nil {
 		return fmt.Errorf("%w, with %d messages still to skip; start from an offset instead", err, s.page.Skip)
 	}

@@ -53,7 +53,7 @@ func (p *pops) observe(took time.Duration) {
 	p.jobTime += (min(took, 8*prefetchTime) - p.jobTime) / 8
 }
 
-// popSize returns how many jobs and partitions the worker has room for. jobs is 0 or less if none.
+// popSize returns how many jobs and partitions the worker can take. jobs is 0 or less if none.
 func (s *session) popSize() (jobs, partitions int) {
 	p := &s.pops
 	perHandler := int(min(max(prefetchTime/max(p.jobTime, 1), 1), prefetchPerHandlerMax))
@@ -84,7 +84,7 @@ func (s *session) popSize() (jobs, partitions int) {
 	return min(partitions*perHandler, max(partitions, prefetchJobsMax)), partitions
 }
 
-// pop starts a pop if the worker has room. The pop carries the pending acks only if it does not wait.
+// pop starts a pop if the worker can take more jobs. The pop carries the pending acks only if it does not wait.
 func (s *session) pop() {
 	p := &s.pops
 	if p.inFlight || s.stopping || len(s.acks.pending) >= acksPendingMax {

@@ -101,7 +101,7 @@ func (c *Console) cancelTimer(r *request) error {
 	return r.done(back, "Cancelled the timer %s.", excerpt([]byte(key), previewBytes))
 }
 
-// showTimersInstead answers a request for an unknown topic that has pending timers with their page.
+// showTimersInstead responds to a request for an unknown topic that has pending timers with their page.
 func (r *request) showTimersInstead(err error) error {
 	topic := r.Get("topic")
 	err = r.caller.ExplainUnknown(r.ctx, err, topic)

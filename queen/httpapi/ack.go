@@ -24,30 +24,30 @@ type ackItem struct {
 
 // ack serves POST /api/v1/ack, which takes one acknowledgment. The response is an array with one
 // result.
-func (s *Server) ack(x *exchange) (answer, error) {
+func (s *Server) ack(x *exchange) (response, error) {
 	r, err := x.jsonBody()
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	item, err := readAck(r)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	if err := r.end(); err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	return s.ackAll(x, []ackItem{item})
 }
 
 // ackBatch serves POST /api/v1/ack/batch {"acknowledgments":[…], "consumerGroup"?}. A malformed
 // body acknowledges nothing. Otherwise each item succeeds or fails independently.
-func (s *Server) ackBatch(x *exchange) (answer, error) {
+func (s *Server) ackBatch(x *exchange) (response, error) {
 	batch, err := s.readAckBatch(x)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	if !batch.listed {
-		return answer{}, badRequest("invalid_request", `body: "acknowledgments" is missing`)
+		return response{}, badRequest("invalid_request", `body: "acknowledgments" is missing`)
 	}
 	return s.ackAll(x, batch.itemsOf(batch.group))
 }
@@ -212,7 +212,7 @@ func statusOf(word string) (queen.AckStatus, error) {
 // ackAll sends the acks to the engine and responds 200 with one result per item, in order. If every
 // item has a server error, or every item is denied, the response is the first item's error instead
 // (usually 503 or 403).
-func (s *Server) ackAll(x *exchange, items []ackItem) (answer, error) {
+func (s *Server) ackAll(x *exchange, items []ackItem) (response, error) {
 	ctx, cancel := x.context()
 	defer cancel()
 	var acked []queen.Acked
@@ -232,7 +232,7 @@ func (s *Server) ackAll(x *exchange, items []ackItem) (answer, error) {
 	if len(items) > 0 && (undecided == len(items) || denied == len(items)) {
 		p := problemOf(acked[0].Err)
 		p.items = b
-		return answer{}, p
+		return response{}, p
 	}
 	return ok(b), nil
 }

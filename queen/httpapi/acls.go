@@ -12,7 +12,7 @@ import (
 
 // listACLs serves GET /api/v1/acls?principal=&resourceType=&resourceName=. A name selects
 // every ACL that applies to it, including prefixes and wildcards.
-func (s *Server) listACLs(x *exchange) (answer, error) {
+func (s *Server) listACLs(x *exchange) (response, error) {
 	filter := access.AnyACL()
 	err := eachParam(x.req.URL.RawQuery, func(name, v string) error {
 		switch name {
@@ -28,11 +28,11 @@ func (s *Server) listACLs(x *exchange) (answer, error) {
 		return nil
 	})
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	acls, err := x.caller.ACLs(x.req.Context(), filter)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	return okJSON(api.ACLList{ACLs: convert(acls, apiACL)}), nil
 }
@@ -45,14 +45,14 @@ func apiACL(a *access.ACL) api.ACL {
 }
 
 // createACLs serves POST /api/v1/acls {"acls":[…]}.
-func (s *Server) createACLs(x *exchange) (answer, error) {
+func (s *Server) createACLs(x *exchange) (response, error) {
 	acls, err := x.readACLs(access.ACL.Check) // as the Caller does, but the error names the element
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	lockouts, err := x.caller.Lockouts(x.req.Context(), acls)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	created := api.ACLsCreated{Success: true, Warnings: lockouts}
 	for _, a := range acls {
@@ -60,17 +60,17 @@ func (s *Server) createACLs(x *exchange) (answer, error) {
 			created.Warnings = append(created.Warnings, warning)
 		}
 	}
-	return answer{status: http.StatusCreated, body: encode(created)}, x.caller.CreateACLs(x.req.Context(), acls)
+	return response{status: http.StatusCreated, body: encode(created)}, x.caller.CreateACLs(x.req.Context(), acls)
 }
 
 // warningsMax limits the warnings of a response. The list of ACLs has them all.
 const warningsMax = 100
 
 // deleteACLs serves POST /api/v1/acls/delete {"acls":[…]} and returns those that existed.
-func (s *Server) deleteACLs(x *exchange) (answer, error) {
+func (s *Server) deleteACLs(x *exchange) (response, error) {
 	acls, err := x.readACLs(access.ACL.Validate)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	var filters []access.Filter
 	for _, a := range acls {
@@ -78,7 +78,7 @@ func (s *Server) deleteACLs(x *exchange) (answer, error) {
 	}
 	matches, err := x.caller.DeleteACLs(x.req.Context(), filters)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	return okJSON(api.ACLList{ACLs: convert(slices.Concat(matches...), apiACL)}), nil
 }
@@ -118,7 +118,7 @@ func readACL(r *reader) (access.ACL, error) {
 }
 
 // checkACL serves GET /api/v1/acls/check?user=&roles=&host=&operation=&resourceType=&resourceName=.
-func (s *Server) checkACL(x *exchange) (answer, error) {
+func (s *Server) checkACL(x *exchange) (response, error) {
 	var client access.Identity
 	var op access.Operation
 	var resource access.Resource
@@ -146,13 +146,13 @@ func (s *Server) checkACL(x *exchange) (answer, error) {
 	}
 	switch {
 	case err != nil:
-		return answer{}, err
+		return response{}, err
 	case client.User == "" && len(client.Roles) == 0, op == 0, resource.Kind == 0, resource.Name == "":
-		return answer{}, badRequest("invalid_request", "user or roles, operation, resourceType and resourceName are required")
+		return response{}, badRequest("invalid_request", "user or roles, operation, resourceType and resourceName are required")
 	}
 	d, err := x.caller.Decide(x.req.Context(), client, op, resource)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	decision := api.Decision{Allowed: d.Allowed, Superuser: d.Superuser, Disabled: d.Disabled}
 	if d.ACL != nil {

@@ -96,25 +96,25 @@ func (s *Server) readBody(x *exchange, max int64) ([]byte, error) {
 	if x.scratch != nil {
 		buf = x.scratch.body[:0]
 	}
-	room := int64(0) // bytes reserved so far; buf is filled only up to this
+	reserved := int64(0) // bytes reserved so far; buf is filled only up to this
 	for {
-		more := min(whole, 2*room+firstRead)
+		more := min(whole, 2*reserved+firstRead)
 		if shown := int64(len(buf)); whole <= min(firstRead+shownTimes*shown, scratchBytesMax) {
 			more = whole
 		}
-		if int64(len(buf)) == room || more == whole && more > room {
-			if err := x.take(more - room); err != nil {
+		if int64(len(buf)) == reserved || more == whole && more > reserved {
+			if err := x.take(more - reserved); err != nil {
 				return nil, err
 			}
-			room = more
-			if room > int64(cap(buf)) {
-				buf = append(make([]byte, 0, room), buf...)
+			reserved = more
+			if reserved > int64(cap(buf)) {
+				buf = append(make([]byte, 0, reserved), buf...)
 				if x.scratch != nil {
 					x.scratch.body = buf
 				}
 			}
 		}
-		n, err := body.Read(buf[len(buf):room])
+		n, err := body.Read(buf[len(buf):reserved])
 		buf = buf[:len(buf)+n]
 		switch {
 		case int64(len(buf)) > max:

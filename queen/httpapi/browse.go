@@ -14,17 +14,17 @@ const browseMax = 1000
 // &fromPartition=&fromOffset=&offset=&limit=. It lists stored messages by partition and offset,
 // without leasing them. A page may hold fewer than limit messages. "next" holds the parameters to
 // override in the request for the next page.
-func (s *Server) browse(x *exchange) (answer, error) {
+func (s *Server) browse(x *exchange) (response, error) {
 	q, err := readBrowseQuery(x.req.URL.RawQuery)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
-	q.BytesMax, q.Room = s.cfg.FetchBytesMax, &x.room
+	q.BytesMax, q.Room = s.cfg.FetchBytesMax, &x.responseMemory
 	ctx, cancel := x.context()
 	defer cancel()
 	page, err := x.caller.Browse(ctx, q)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	b := []byte(`{"messages":[`)
 	for i := range page.Messages {

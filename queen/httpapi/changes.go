@@ -14,10 +14,10 @@ import (
 // The response covers every write up to "safeTime", which the client uses as its next "since". To
 // get the next page, the client passes the response's "next" as "after". Errors have Kafka-style
 // names.
-func (s *Server) changed(x *exchange) (answer, error) {
+func (s *Server) changed(x *exchange) (response, error) {
 	r, err := x.jsonBody()
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	var qs []queen.ChangesQuery
 	seen := false
@@ -45,13 +45,13 @@ func (s *Server) changed(x *exchange) (answer, error) {
 		err = badRequest("invalid_request", "entries is missing")
 	}
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	ctx, cancel := x.context()
 	defer cancel()
 	safe, got, err := x.guard().Changed(ctx, qs)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	b := []byte(`{"safeTime":`)
 	b = appendMicros(b, safe)

@@ -31,32 +31,32 @@ type configureBody struct {
 // replaces all options: an omitted or null option returns to its default, and is listed under "reset" in the
 // response if that changed it. With "mode":"merge", such options keep their values.
 // With "mode":"create", the queue must be new.
-func (s *Server) configure(x *exchange) (answer, error) {
+func (s *Server) configure(x *exchange) (response, error) {
 	r, err := x.jsonBody()
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	c := configureBody{seen: make(map[string]bool)}
 	if err := r.object(func(name []byte) error { return c.member(r, string(name)) }); err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	if err := r.end(); err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	if !c.seen["queue"] {
-		return answer{}, badRequest("invalid_request", "queue is missing")
+		return response{}, badRequest("invalid_request", "queue is missing")
 	}
 	given := c.patch
 	if c.preset != "" {
 		if err := model.ApplyPreset(&c.patch, c.preset); err != nil {
-			return answer{}, err
+			return response{}, err
 		}
 	}
 	ctx, cancel := x.context()
 	defer cancel()
 	got, err := x.caller.Configure(ctx, c.queue, c.patch)
 	if err != nil {
-		return answer{}, x.withDifferences(ctx, err, c.queue, func(q *queen.Queue) []string { return model.OptionDifferences(q, given, c.preset) })
+		return response{}, x.withDifferences(ctx, err, c.queue, func(q *queen.Queue) []string { return model.OptionDifferences(q, given, c.preset) })
 	}
 	request := model.PatchRequest(&given)
 	request.Set = model.PatchRequest(&c.patch).Set

@@ -58,16 +58,16 @@ func (p *dlqParams) read(x *exchange) error {
 
 // listDLQ serves GET /api/v1/dlq?queue=&partition=&consumerGroup=&from=&to=&limit=&offset=. It
 // returns a page of a queue's dead letters, oldest first, and the total count.
-func (s *Server) listDLQ(x *exchange) (answer, error) {
+func (s *Server) listDLQ(x *exchange) (response, error) {
 	p := dlqParams{paged: true, q: queen.DeadQuery{Limit: dlqPage}}
 	if err := p.read(x); err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	ctx, cancel := x.context()
 	defer cancel()
 	letters, total, err := x.caller.DeadLetters(ctx, p.q)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	b := []byte(`{"messages":[`)
 	for i := range letters {
@@ -81,16 +81,16 @@ func (s *Server) listDLQ(x *exchange) (answer, error) {
 
 // purgeDLQ serves DELETE /api/v1/dlq?queue=&partition=&consumerGroup=&from=&to=&id=. It deletes all
 // matching dead letters.
-func (s *Server) purgeDLQ(x *exchange) (answer, error) {
+func (s *Server) purgeDLQ(x *exchange) (response, error) {
 	var p dlqParams
 	if err := p.read(x); err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	ctx, cancel := x.context()
 	defer cancel()
 	n, err := x.caller.PurgeDeadLetters(ctx, p.q)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	return okJSON(api.DeadLettersDeleted{Success: true, Deleted: n}), nil
 }
@@ -98,10 +98,10 @@ func (s *Server) purgeDLQ(x *exchange) (answer, error) {
 // replayDLQ serves POST /api/v1/dlq/replay {"queue", "partition"?, "consumerGroup"?, "ids"?,
 // "limit"?, "force"?, "toGroup"?, "cursor"?}. It replays the matching dead letters, oldest first,
 // and says how many remain.
-func (s *Server) replayDLQ(x *exchange) (answer, error) {
+func (s *Server) replayDLQ(x *exchange) (response, error) {
 	r, err := x.jsonBody()
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	q := queen.DeadQuery{Limit: dlqPage}
 	var cursor string
@@ -163,7 +163,7 @@ func (s *Server) replayDLQ(x *exchange) (answer, error) {
 		err = badRequest("invalid_request", "queue is missing")
 	}
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	ctx, cancel := x.context()
 	defer cancel()
@@ -215,16 +215,16 @@ func (s *Server) appendLetter(b []byte, l *queen.DeadLetter) []byte {
 	more = append(more, `,"failedAt":`...)
 	more = appendTime(more, l.DiedAt)
 	m := &l.Message
-	place := append([]byte(nil), `,"partition":`...)
-	place = appendString(place, m.Partition)
-	place = append(place, `,"partitionId":`...)
-	place = append(appendPartitionID(place, m.PartitionID), more...)
+	location := append([]byte(nil), `,"partition":`...)
+	location = appendString(location, m.Partition)
+	location = append(location, `,"partitionId":`...)
+	location = append(appendPartitionID(location, m.PartitionID), more...)
 	if l.Lost {
 		b = append(b, `{"lost":true,"offset":`...)
 		b = appendInt(b, m.Offset)
 		b = append(b, `,"queue":`...)
-		b = append(appendString(b, l.Queue), place...)
+		b = append(appendString(b, l.Queue), location...)
 		return append(b, '}')
 	}
-	return s.appendMessage(b, l.Queue, place, m)
+	return s.appendMessage(b, l.Queue, location, m)
 }

@@ -23,11 +23,11 @@ func encode(v any) []byte {
 }
 
 // okJSON returns a 200 with v as its body.
-func okJSON(v any) answer { return ok(encode(v)) }
+func okJSON(v any) response { return ok(encode(v)) }
 
 // okJSONAt is okJSON for data that was computed at the given time, which sets the Age header.
-func okJSONAt(at time.Time, v any) answer {
-	return answer{status: http.StatusOK, body: encode(v), at: at}
+func okJSONAt(at time.Time, v any) response {
+	return response{status: http.StatusOK, body: encode(v), at: at}
 }
 
 // convert applies f to each element. The result is never nil, so it is encoded as an array.

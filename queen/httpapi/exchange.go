@@ -19,28 +19,28 @@ import (
 
 // exchange holds the state of one request and its response.
 type exchange struct {
-	s       *Server
-	w       http.ResponseWriter
-	req     *http.Request
-	control *http.ResponseController
-	id      string
-	names   names
-	client  *access.Identity // nil for public routes, and without Config.Access
-	caller  admin.Caller
-	meter   access.Meter // of the route's quota
-	lists   listLimits
-	body    []byte           // the complete request body, if the route takes one
-	room    queen.AnswerRoom // response memory reserved in the engine, held until the write ends
-	taken   int64            // bytes reserved from the body budget, released when the request ends
-	scratch *scratch         // pooled buffers; only for a push
-	unread  bool             // the engine no longer reads scratch, so it can be reused
-	route   string           // the route's path pattern, or "none" if no route matched
-	status  int              // 0 until the header is written
+	s              *Server
+	w              http.ResponseWriter
+	req            *http.Request
+	control        *http.ResponseController
+	id             string
+	names          names
+	client         *access.Identity // nil for public routes, and without Config.Access
+	caller         admin.Caller
+	meter          access.Meter // of the route's quota
+	lists          listLimits
+	body           []byte           // the complete request body, if the route takes one
+	responseMemory queen.AnswerRoom // response memory reserved in the engine, held until the write ends
+	taken          int64            // bytes reserved from the body budget, released when the request ends
+	scratch        *scratch         // pooled buffers; only for a push
+	unread         bool             // the engine no longer reads scratch, so it can be reused
+	route          string           // the route's path pattern, or "none" if no route matched
+	status         int              // 0 until the header is written
 }
 
-// answer is a handler's response: either a status and a JSON body, or an http.Handler that writes
+// response is a handler's response: either a status and a JSON body, or an http.Handler that writes
 // the response itself.
-type answer struct {
+type response struct {
 	status  int
 	body    []byte
 	handler http.Handler
@@ -50,7 +50,7 @@ type answer struct {
 	undelivered func()
 }
 
-func ok(body []byte) answer { return answer{status: http.StatusOK, body: body} }
+func ok(body []byte) response { return response{status: http.StatusOK, body: body} }
 
 // serve handles one request.
 func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
@@ -67,10 +67,10 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		x.recovered(recover())
 		x.giveBack()
 		s.budget.give(x.taken)
-		x.room.Release()
+		x.responseMemory.Release()
 		s.metrics.inFlight.Dec()
 		took := time.Since(began)
-		s.metrics.answered(x.route, x.status, took)
+		s.metrics.observe(x.route, x.status, took)
 		if s.log.Enabled(r.Context(), slog.LevelDebug) {
 			s.log.Debug("http request", "method", r.Method, "path", r.URL.EscapedPath(), "status", x.status,
 				"took", took, "request_id", x.id, "remote", r.RemoteAddr)
@@ -91,7 +91,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 }
 
 // run routes and authorizes the request, reads its body and calls the handler.
-func (x *exchange) run() (answer, error) {
+func (x *exchange) run() (response, error) {
 	if x.req.ContentLength != 0 {
 		// Set the deadline even if no handler reads the body, because net/http drains it before
 		// reusing the connection. net/http clears the deadline at the end of the body.
@@ -99,31 +99,31 @@ func (x *exchange) run() (answer, error) {
 	}
 	if console := x.s.consoleHandler(x.req); console != nil {
 		x.route = consolePath
-		return answer{handler: console}, x.s.checkBrowser(x.req, &route{safe: true})
+		return response{handler: console}, x.s.checkBrowser(x.req, &route{safe: true})
 	}
 	row, n, p := match(x.req.Method, x.req.URL.EscapedPath())
 	if p != nil {
-		return answer{}, x.s.explainNoConsole(x.req, p)
+		return response{}, x.s.explainNoConsole(x.req, p)
 	}
 	x.route, x.names = row.path, n
 	if err := x.s.checkBrowser(x.req, row); err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	if err := x.authorize(&row.needs); err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	if err := x.checkQuota(row.quota); err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	if row.query == noQuery {
 		if err := refuseQuery(x.req.URL.RawQuery); err != nil {
-			return answer{}, err
+			return response{}, err
 		}
 	}
 	switch row.body {
 	case noBody:
 		if x.req.ContentLength != 0 {
-			return answer{}, badRequest("invalid_request", "this request takes no body")
+			return response{}, badRequest("invalid_request", "this request takes no body")
 		}
 	case optionalBody, optionalLargeBody:
 		if x.req.ContentLength == 0 {
@@ -140,7 +140,7 @@ func (x *exchange) run() (answer, error) {
 		}
 		body, err := x.s.readBody(x, max)
 		if err != nil {
-			return answer{}, err
+			return response{}, err
 		}
 		x.body = body
 	}
@@ -195,9 +195,9 @@ func (x *exchange) noMembers() error {
 	return err
 }
 
-func (x *exchange) write(a answer) {
+func (x *exchange) write(a response) {
 	_ = x.control.SetWriteDeadline(time.Now().Add(x.s.cfg.AnswerTimeout)) // httptest recorders have no deadlines
-	defer x.room.CutWhenWanted(func() { _ = x.control.SetWriteDeadline(time.Unix(1, 0)) })()
+	defer x.responseMemory.CutWhenWanted(func() { _ = x.control.SetWriteDeadline(time.Unix(1, 0)) })()
 	if a.handler != nil {
 		a.handler.ServeHTTP(x.w, x.req)
 		if x.status == 0 {
@@ -248,7 +248,7 @@ func (x *exchange) writeProblem(p *problem) {
 	if p.status == http.StatusServiceUnavailable {
 		x.w.Header().Set("Retry-After", "1")
 	}
-	x.write(answer{status: p.status, body: encode(api.Error{Message: p.text, Code: p.word, Cause: p.cause, RequestID: x.id, Items: p.items, Warning: p.warning})})
+	x.write(response{status: p.status, body: encode(api.Error{Message: p.text, Code: p.word, Cause: p.cause, RequestID: x.id, Items: p.items, Warning: p.warning})})
 }
 
 // recovered logs a handler's panic and responds with 500, if the response has not started.

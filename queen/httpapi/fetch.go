@@ -12,19 +12,19 @@ import (
 // fetch serves POST /api/v1/fetch {"entries":[{"queue", "partition"?, "offset", "maxBytes"?}],
 // "maxWaitMs"?, "minBytes"?, "maxBytes"?, "base64"?}. It reads messages by offset, without a lease
 // or a group. Each entry succeeds or fails independently, with Kafka-style error names.
-func (s *Server) fetch(x *exchange) (answer, error) {
+func (s *Server) fetch(x *exchange) (response, error) {
 	q, err := x.readFetch()
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	var got []queen.Fetched
 	if len(q.Items) > 0 {
-		q.Room, q.MaxBytes = &x.room, x.meter.Allowance(q.MaxBytes)
+		q.Room, q.MaxBytes = &x.responseMemory, x.meter.Allowance(q.MaxBytes)
 		ctx, cancel := s.waiting(x.req.Context(), q.MaxWait)
 		defer cancel()
 		got, err = x.guard().Fetch(ctx, q.FetchRequest)
 		if err != nil {
-			return answer{}, err
+			return response{}, err
 		}
 	}
 	size := 64

@@ -14,7 +14,7 @@ import (
 )
 
 // findID serves GET /api/v1/resources/queues/{queue}/ids.
-func (s *Server) findID(x *exchange) (answer, error) {
+func (s *Server) findID(x *exchange) (response, error) {
 	q := queen.IDQuery{Queue: x.names.queue}
 	err := eachParam(x.req.URL.RawQuery, func(name, v string) (err error) {
 		switch name {
@@ -36,18 +36,18 @@ func (s *Server) findID(x *exchange) (answer, error) {
 		return nil
 	})
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	if len(q.ID) == 0 {
-		return answer{}, badRequest("invalid_request", "transactionId is missing")
+		return response{}, badRequest("invalid_request", "transactionId is missing")
 	}
 	ctx, cancel := x.context()
 	defer cancel()
 	found, err := x.caller.FindID(ctx, q)
 	if errors.Is(err, admin.ErrNotServed) {
-		return answer{}, &problem{status: http.StatusNotFound, word: "no_such_route", text: "this server's engine cannot find ids"}
+		return response{}, &problem{status: http.StatusNotFound, word: "no_such_route", text: "this server's engine cannot find ids"}
 	} else if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	stored := slices.ContainsFunc(found.Matches, func(m queen.IDMatch) bool { return m.Stored })
 	return okJSON(api.IDSearch{Stored: stored, Complete: found.Complete, Matches: convert(found.Matches, apiIDMatch)}), nil

@@ -6,7 +6,7 @@ import (
 )
 
 // groupConfigs serves GET /api/v1/consumer-groups/{group}/configs.
-func (s *Server) groupConfigs(x *exchange) (answer, error) {
+func (s *Server) groupConfigs(x *exchange) (response, error) {
 	ctx, cancel := x.context()
 	defer cancel()
 	configs, err := x.caller.GroupConfigs(ctx, x.names.group)
@@ -14,13 +14,13 @@ func (s *Server) groupConfigs(x *exchange) (answer, error) {
 }
 
 // alterGroupConfigs serves POST /api/v1/consumer-groups/{group}/configs {"configs":{…}}.
-func (s *Server) alterGroupConfigs(x *exchange) (answer, error) {
+func (s *Server) alterGroupConfigs(x *exchange) (response, error) {
 	var body topicBody
 	switch err := x.readBodyFields(fieldReaders{"configs": body.readConfigs}); {
 	case err != nil:
-		return answer{}, err
+		return response{}, err
 	case body.configs == nil:
-		return answer{}, badRequest("invalid_request", "configs is missing")
+		return response{}, badRequest("invalid_request", "configs is missing")
 	}
 	ctx, cancel := x.context()
 	defer cancel()

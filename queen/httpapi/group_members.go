@@ -9,12 +9,12 @@ import (
 )
 
 // groupMembers serves GET /api/v1/consumer-groups/{group}/members.
-func (s *Server) groupMembers(x *exchange) (answer, error) {
+func (s *Server) groupMembers(x *exchange) (response, error) {
 	ctx, cancel := x.context()
 	defer cancel()
 	m, err := x.caller.DescribeGroup(ctx, x.names.group)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	return okJSON(api.GroupMembers{
 		Name: groupName(x.names.group), State: m.State, Protocol: orNull(m.Protocol), Assignor: orNull(m.Assignor),

@@ -11,16 +11,16 @@ import (
 
 // listGroups serves GET /api/v1/consumer-groups?search=&limit=&offset=. It returns an array with
 // one element per group and queue, for the groups whose name contains search.
-func (s *Server) listGroups(x *exchange) (answer, error) {
+func (s *Server) listGroups(x *exchange) (response, error) {
 	page, err := readPage(x.req.URL.RawQuery, "search")
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	ctx, cancel := x.context()
 	defer cancel()
 	c, err := x.caller.Count(ctx)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	return okJSONAt(c.At, page.groups(c.Groups)), nil
 }
@@ -45,7 +45,7 @@ func seconds(d time.Duration) int64 { return max(int64(d/time.Second), 0) }
 // describeGroup serves GET /api/v1/consumer-groups/{group}?queue=&fromQueue=
 // &fromPartition=&limit=. It returns the group's lag per partition, in one queue or in all of its
 // queues. "next" gives the start of the next page.
-func (s *Server) describeGroup(x *exchange) (answer, error) {
+func (s *Server) describeGroup(x *exchange) (response, error) {
 	q := queen.PositionsQuery{Group: x.names.group}
 	err := eachParam(x.req.URL.RawQuery, func(name, v string) (err error) {
 		switch name {
@@ -66,16 +66,16 @@ func (s *Server) describeGroup(x *exchange) (answer, error) {
 		err = badRequest("invalid_request", "fromPartition: requires queue or fromQueue")
 	}
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	ctx, cancel := x.context()
 	defer cancel()
 	page, err := x.caller.GroupPositions(ctx, q)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	if len(page.Partitions) == 0 && q.FromQueue == "" && q.From == 0 {
-		return answer{}, unknownGroup(x.names.group)
+		return response{}, unknownGroup(x.names.group)
 	}
 	group := api.Group{Name: groupName(x.names.group), Queues: apiGroupQueues(page.Partitions)}
 	if page.More {
@@ -115,7 +115,7 @@ func apiGroupQueues(parts []queen.PartitionLag) []api.GroupQueue {
 // lagging serves GET /api/v1/consumer-groups/lagging?minLagSeconds=. It returns an array of the
 // partitions in which a group's oldest unconsumed message is at least that old, oldest first. The
 // field names follow Queen MQ.
-func (s *Server) lagging(x *exchange) (answer, error) {
+func (s *Server) lagging(x *exchange) (response, error) {
 	least := 60
 	err := eachParam(x.req.URL.RawQuery, func(name, v string) (err error) {
 		if name != "minLagSeconds" {
@@ -125,13 +125,13 @@ func (s *Server) lagging(x *exchange) (answer, error) {
 		return err
 	})
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	ctx, cancel := x.context()
 	defer cancel()
 	all, at, err := x.caller.Lagging(ctx, time.Duration(least)*time.Second)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	return okJSONAt(at, convert(all, func(p *queen.PartitionLag) api.LaggingPartition {
 		return api.LaggingPartition{
@@ -144,7 +144,7 @@ func (s *Server) lagging(x *exchange) (answer, error) {
 
 // deleteGroup serves DELETE /api/v1/consumer-groups/{group}[/queues/{queue}]?deleteMetadata=&force=.
 // It deletes the group's committed offsets, and also its subscriptions unless deleteMetadata is false.
-func (s *Server) deleteGroup(x *exchange) (answer, error) {
+func (s *Server) deleteGroup(x *exchange) (response, error) {
 	d, subscriptions := queen.GroupDeletion{Group: x.names.group, Queue: x.names.queue}, true
 	err := eachParam(x.req.URL.RawQuery, func(name, v string) (err error) {
 		switch name {
@@ -158,13 +158,13 @@ func (s *Server) deleteGroup(x *exchange) (answer, error) {
 		return err
 	})
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	ctx, cancel := x.context()
 	defer cancel()
 	d.KeepSubscriptions = !subscriptions
 	if err := x.caller.DeleteGroup(ctx, d); err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	return okJSON(api.GroupDeleted{Success: true, Deleted: true, Group: groupName(x.names.group), Queue: x.names.queue}), nil
 }
@@ -175,10 +175,10 @@ const oneTarget = "toEnd, toStart, timestamp or offset"
 // seekGroup serves POST /api/v1/consumer-groups/{group}/queues/{queue}/seek {"toEnd":true |
 // "toStart":true | "timestamp":"…" | "offset":N, "partition"?}. It moves the group's committed
 // offset in the named partition, or in all partitions. "offset" requires "partition".
-func (s *Server) seekGroup(x *exchange) (answer, error) {
+func (s *Server) seekGroup(x *exchange) (response, error) {
 	r, err := x.jsonBody()
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	var to queen.SeekTo
 	var partition string
@@ -209,17 +209,17 @@ func (s *Server) seekGroup(x *exchange) (answer, error) {
 	}
 	switch {
 	case err != nil:
-		return answer{}, err
+		return response{}, err
 	case targets != 1:
-		return answer{}, badRequest("invalid_request", "a seek requires exactly one of "+oneTarget)
+		return response{}, badRequest("invalid_request", "a seek requires exactly one of "+oneTarget)
 	case to.Offset != nil && partition == "":
-		return answer{}, badRequest("invalid_request", "offset: requires partition")
+		return response{}, badRequest("invalid_request", "offset: requires partition")
 	}
 	ctx, cancel := x.context()
 	defer cancel()
 	got, err := x.caller.Seek(ctx, x.names.group, x.names.queue, partition, to)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	offsets := convert(got, func(p *queen.Sought) api.PartitionOffset {
 		return api.PartitionOffset{Partition: p.Partition, PartitionID: p.PartitionID, Number: p.Number, Offset: p.Offset}
@@ -255,10 +255,10 @@ func seekMember(r *reader, name string, to *queen.SeekTo) error {
 // setSubscription serves POST /api/v1/consumer-groups/{group}/subscription
 // {"subscriptionTimestamp":"…"}. It sets where the group starts in partitions without a committed
 // offset.
-func (s *Server) setSubscription(x *exchange) (answer, error) {
+func (s *Server) setSubscription(x *exchange) (response, error) {
 	r, err := x.jsonBody()
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	var at time.Time
 	seen := false
@@ -278,14 +278,14 @@ func (s *Server) setSubscription(x *exchange) (answer, error) {
 	}
 	switch {
 	case err != nil:
-		return answer{}, err
+		return response{}, err
 	case !seen:
-		return answer{}, badRequest("invalid_request", "subscriptionTimestamp is missing")
+		return response{}, badRequest("invalid_request", "subscriptionTimestamp is missing")
 	}
 	ctx, cancel := x.context()
 	defer cancel()
 	if err := x.caller.SetSubscription(ctx, x.names.group, at); err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	return okJSON(api.Subscription{Success: true, Group: groupName(x.names.group), Timestamp: api.Time{Time: at}}), nil
 }

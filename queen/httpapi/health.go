@@ -11,23 +11,23 @@ import (
 
 // livez serves GET /livez, the liveness check. It never queries the database, so that a database
 // outage does not get every broker restarted.
-func (s *Server) livez(*exchange) (answer, error) {
+func (s *Server) livez(*exchange) (response, error) {
 	return okJSON(api.Health{Status: "alive"}), nil
 }
 
 // readyz serves GET /readyz. It responds 200 if this broker accepts writes, and otherwise 503.
-func (s *Server) readyz(x *exchange) (answer, error) {
+func (s *Server) readyz(x *exchange) (response, error) {
 	if err := s.ready(x.req.Context()); err != nil {
-		return answer{}, notReady(err)
+		return response{}, notReady(err)
 	}
 	return okJSON(api.Health{Status: "ready"}), nil
 }
 
 // health serves GET /health, for people and for the published clients. It is readyz with the
 // version added.
-func (s *Server) health(x *exchange) (answer, error) {
+func (s *Server) health(x *exchange) (response, error) {
 	if err := s.ready(x.req.Context()); err != nil {
-		return answer{}, notReady(err)
+		return response{}, notReady(err)
 	}
 	return okJSON(api.Health{Status: "healthy", Database: "connected", Version: &s.cfg.Version}), nil
 }
@@ -50,7 +50,7 @@ func notReady(err error) *problem {
 }
 
 // status serves GET /status. It describes this broker and its peers without a database query.
-func (s *Server) status(*exchange) (answer, error) {
+func (s *Server) status(*exchange) (response, error) {
 	c := s.engine.Cluster()
 	brokers := convert(c.Brokers, func(b *queen.Broker) api.Broker {
 		return api.Broker{ID: b.ID, Kafka: api.Address{Host: b.Host, Port: int(b.Port)}, GroupSlots: b.Slots}
@@ -62,6 +62,6 @@ func (s *Server) status(*exchange) (answer, error) {
 }
 
 // prometheus serves GET /metrics and /metrics/prometheus.
-func (s *Server) prometheus(*exchange) (answer, error) {
-	return answer{handler: s.metrics.exposed}, nil
+func (s *Server) prometheus(*exchange) (response, error) {
+	return response{handler: s.metrics.exposed}, nil
 }

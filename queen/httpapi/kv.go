@@ -16,10 +16,10 @@ type kvOp struct {
 // kv serves POST /api/v1/kv {"operations":[…]}, or the bare array. The operations are applied
 // atomically and in order. An operation whose condition fails reports that in its own result. If it
 // was marked required, nothing is applied, and the response is 200 with success false.
-func (s *Server) kv(x *exchange) (answer, error) {
+func (s *Server) kv(x *exchange) (response, error) {
 	r, err := x.jsonBody()
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	var ops []kvOp
 	read := func() error {
@@ -43,10 +43,10 @@ func (s *Server) kv(x *exchange) (answer, error) {
 		err = r.end()
 	}
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	if ops == nil {
-		return answer{}, badRequest("invalid_request", `body: "operations" is missing`)
+		return response{}, badRequest("invalid_request", `body: "operations" is missing`)
 	}
 	got := queen.KVAnswer{Lost: -1}
 	if len(ops) > 0 {
@@ -54,7 +54,7 @@ func (s *Server) kv(x *exchange) (answer, error) {
 		defer cancel()
 		got, err = x.guard().KV(ctx, engineOps(ops))
 		if err != nil {
-			return answer{}, err
+			return response{}, err
 		}
 	}
 	var b []byte
@@ -89,32 +89,32 @@ func engineOps(ops []kvOp) []queen.KVOp {
 
 // getKV serves GET /api/v1/kv/{ns}/{key}. The key is the rest of the path, including slashes. A
 // missing key is a 200 with found false.
-func (s *Server) getKV(x *exchange) (answer, error) {
+func (s *Server) getKV(x *exchange) (response, error) {
 	return s.oneKV(x, &kvOp{KVOp: queen.KVOp{Op: queen.KVGet}, asked: "get"})
 }
 
 // putKV serves PUT /api/v1/kv/{ns}/{key} {"value", "ttlSeconds" | "forever", "expect"?}.
-func (s *Server) putKV(x *exchange) (answer, error) {
+func (s *Server) putKV(x *exchange) (response, error) {
 	o := &kvOp{KVOp: queen.KVOp{Op: queen.KVPut}, asked: "put"}
 	if err := x.kvMembers(o, "value", "ttlSeconds", "forever", "expect"); err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	return s.oneKV(x, o)
 }
 
 // deleteKV serves DELETE /api/v1/kv/{ns}/{key}?expect=.
-func (s *Server) deleteKV(x *exchange) (answer, error) {
+func (s *Server) deleteKV(x *exchange) (response, error) {
 	o := &kvOp{KVOp: queen.KVOp{Op: queen.KVDelete}, asked: "delete"}
 	values, err := url.ParseQuery(x.req.URL.RawQuery)
 	if err != nil {
-		return answer{}, badRequest("bad_query", "the query string has invalid percent-encoding or an unescaped semicolon")
+		return response{}, badRequest("bad_query", "the query string has invalid percent-encoding or an unescaped semicolon")
 	}
 	for name, v := range values {
 		switch {
 		case name != "expect":
-			return answer{}, under(show([]byte(name)), refuse("unknown_parameter", notKnown))
+			return response{}, under(show([]byte(name)), refuse("unknown_parameter", notKnown))
 		case len(v) > 1:
-			return answer{}, under(name, repeated())
+			return response{}, under(name, repeated())
 		}
 		r := &reader{src: []byte(v[0]), depthMax: 1}
 		n, err := r.integer(0, math.MaxInt64)
@@ -122,7 +122,7 @@ func (s *Server) deleteKV(x *exchange) (answer, error) {
 			err = r.end()
 		}
 		if err != nil {
-			return answer{}, under(name, refuse("", "must be a whole number, 0 or greater"))
+			return response{}, under(name, refuse("", "must be a whole number, 0 or greater"))
 		}
 		o.Expect = &n
 	}
@@ -130,13 +130,13 @@ func (s *Server) deleteKV(x *exchange) (answer, error) {
 }
 
 // postKV serves POST /api/v1/kv/{ns}/{key} {"op", …}: one operation on the key.
-func (s *Server) postKV(x *exchange) (answer, error) {
+func (s *Server) postKV(x *exchange) (response, error) {
 	o := &kvOp{}
 	if err := x.kvMembers(o, "op", "value", "ttlSeconds", "forever", "expect", "delta", "min", "max"); err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	if o.Op == queen.KVGetMany || o.Op == queen.KVGetPrefix {
-		return answer{}, under("op", refuse("", "%s is not a single-key operation; POST it to /api/v1/kv", o.Op))
+		return response{}, under("op", refuse("", "%s is not a single-key operation; POST it to /api/v1/kv", o.Op))
 	}
 	return s.oneKV(x, o)
 }
@@ -152,13 +152,13 @@ func (x *exchange) kvMembers(o *kvOp, known ...string) error {
 	return r.end()
 }
 
-func (s *Server) oneKV(x *exchange, o *kvOp) (answer, error) {
+func (s *Server) oneKV(x *exchange, o *kvOp) (response, error) {
 	o.NS, o.Key = x.names.ns, x.names.key
 	ctx, cancel := x.context()
 	defer cancel()
 	got, err := x.guard().KV(ctx, []queen.KVOp{o.KVOp})
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	return ok(append(appendKV([]byte{'{'}, o, &got.Results[0]), '}')), nil
 }

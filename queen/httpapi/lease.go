@@ -12,12 +12,12 @@ import (
 // the lease is still live, it now expires after leaseSeconds, or by default after its original
 // duration. As with an ack, an ended lease is not an HTTP error: the response is 200 with success
 // false. "seconds" is accepted as Queen MQ's name for "leaseSeconds".
-func (s *Server) extendLease(x *exchange) (answer, error) {
+func (s *Server) extendLease(x *exchange) (response, error) {
 	var by time.Duration
 	if len(x.body) > 0 {
 		r, err := x.jsonBody()
 		if err != nil {
-			return answer{}, err
+			return response{}, err
 		}
 		seen := false
 		err = r.object(func(name []byte) error {
@@ -36,7 +36,7 @@ func (s *Server) extendLease(x *exchange) (answer, error) {
 			err = r.end()
 		}
 		if err != nil {
-			return answer{}, err
+			return response{}, err
 		}
 	}
 	var got queen.Extended
@@ -45,7 +45,7 @@ func (s *Server) extendLease(x *exchange) (answer, error) {
 		defer cancel()
 		got, err = x.guard().Extend(ctx, lease, by)
 		if err != nil {
-			return answer{}, err
+			return response{}, err
 		}
 	}
 	b := []byte(`{"leaseId":`)

@@ -62,34 +62,34 @@ func (x *exchange) noLetter(ctx context.Context, m *foundMessage, advice string)
 
 // getMessage serves GET /api/v1/messages/{partition}/{message}. It finds a message for as long as
 // its id is stored. If only a dead letter holds it, the response includes the failure details.
-func (s *Server) getMessage(x *exchange) (answer, error) {
+func (s *Server) getMessage(x *exchange) (response, error) {
 	ctx, cancel := x.context()
 	defer cancel()
 	m, err := x.findMessage(ctx, admin.ReadQueue)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	if !m.inLog {
 		m.letters.Limit, m.letters.SkipCount = 1, true
 		letters, _, err := x.caller.DeadLetters(ctx, m.letters)
 		if err != nil || len(letters) == 0 {
-			return answer{}, cmp.Or(err, m.notFound())
+			return response{}, cmp.Or(err, m.notFound())
 		}
 		return ok(s.appendLetter(nil, &letters[0])), nil
 	}
-	place := appendString([]byte(`,"partition":`), m.Partition)
-	place = appendPartitionID(append(place, `,"partitionId":`...), m.PartitionID)
-	return ok(s.appendMessage(nil, m.letters.Queue, place, &m.StoredMessage)), nil
+	location := appendString([]byte(`,"partition":`), m.Partition)
+	location = appendPartitionID(append(location, `,"partitionId":`...), m.PartitionID)
+	return ok(s.appendMessage(nil, m.letters.Queue, location, &m.StoredMessage)), nil
 }
 
 // deleteMessage serves DELETE /api/v1/messages/{partition}/{message}. It deletes the message's dead
 // letters. A single message cannot be deleted from the log.
-func (s *Server) deleteMessage(x *exchange) (answer, error) {
+func (s *Server) deleteMessage(x *exchange) (response, error) {
 	ctx, cancel := x.context()
 	defer cancel()
 	m, err := x.findMessage(ctx, admin.DeleteQueue)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	n, err := x.caller.PurgeDeadLetters(ctx, m.letters)
 	if err == nil && n == 0 {
@@ -100,16 +100,16 @@ func (s *Server) deleteMessage(x *exchange) (answer, error) {
 
 // retryMessage serves POST /api/v1/messages/{partition}/{message}/retry {"force"?}. It replays the
 // message's dead letters.
-func (s *Server) retryMessage(x *exchange) (answer, error) {
+func (s *Server) retryMessage(x *exchange) (response, error) {
 	var force, toGroup bool
 	if err := x.readFields(fieldReaders{"force": boolInto(&force), "toGroup": boolInto(&toGroup)}); err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	ctx, cancel := x.context()
 	defer cancel()
 	m, err := x.findMessage(ctx, admin.ReplayDeadLetters)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	m.letters.Force, m.letters.ToGroup = force, toGroup
 	got, err := x.caller.ReplayDeadLetterPage(ctx, m.letters, "")

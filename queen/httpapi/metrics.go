@@ -56,7 +56,7 @@ func (m *metrics) connState(state http.ConnState) {
 	}
 }
 
-func (m *metrics) answered(route string, status int, took time.Duration) {
+func (m *metrics) observe(route string, status int, took time.Duration) {
 	m.requests.WithLabelValues(route, strconv.Itoa(status)).Inc()
 	m.seconds.WithLabelValues(route).Observe(took.Seconds())
 }

@@ -18,7 +18,7 @@ const (
 )
 
 // mirrorStatus serves GET /api/v1/mirror.
-func (s *Server) mirrorStatus(x *exchange) (answer, error) {
+func (s *Server) mirrorStatus(x *exchange) (response, error) {
 	ctx, cancel := x.context()
 	defer cancel()
 	topics, groups, err := x.caller.Mirrors(ctx)
@@ -38,7 +38,7 @@ func (s *Server) mirrorStatus(x *exchange) (answer, error) {
 }
 
 // getMirror serves GET /api/v1/mirror/topics/{queue}.
-func (s *Server) getMirror(x *exchange) (answer, error) {
+func (s *Server) getMirror(x *exchange) (response, error) {
 	ctx, cancel := x.context()
 	defer cancel()
 	state, err := x.caller.Mirror(ctx, x.names.queue)
@@ -46,7 +46,7 @@ func (s *Server) getMirror(x *exchange) (answer, error) {
 }
 
 // mirrorBatches serves GET /api/v1/mirror/topics/{queue}/batches.
-func (s *Server) mirrorBatches(x *exchange) (answer, error) {
+func (s *Server) mirrorBatches(x *exchange) (response, error) {
 	var partition, offset int
 	err := eachParam(x.req.URL.RawQuery, func(name, v string) (err error) {
 		switch name {
@@ -60,7 +60,7 @@ func (s *Server) mirrorBatches(x *exchange) (answer, error) {
 		return err
 	})
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	ctx, cancel := x.context()
 	defer cancel()
@@ -69,7 +69,7 @@ func (s *Server) mirrorBatches(x *exchange) (answer, error) {
 }
 
 // syncMirror serves POST /api/v1/mirror/topics/{queue}.
-func (s *Server) syncMirror(x *exchange) (answer, error) {
+func (s *Server) syncMirror(x *exchange) (response, error) {
 	t, validate := admin.SourceTopic{Name: x.names.queue}, false
 	err := x.readBodyFields(fieldReaders{
 		"source": mirrorSourceInto(&t.Source), "partitions": integerInto(&t.Partitions, 1, math.MaxInt32), "validate": boolInto(&validate),
@@ -78,7 +78,7 @@ func (s *Server) syncMirror(x *exchange) (answer, error) {
 		}),
 	})
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	ctx, cancel := x.context()
 	defer cancel()
@@ -92,10 +92,10 @@ func (s *Server) syncMirror(x *exchange) (answer, error) {
 }
 
 // promoteMirror serves POST /api/v1/mirror/topics/{queue}/promote.
-func (s *Server) promoteMirror(x *exchange) (answer, error) {
+func (s *Server) promoteMirror(x *exchange) (response, error) {
 	var p queen.Promotion
 	if err := x.readFields(fieldReaders{"ends": listInto(&p.Ends, listLengthMax, offsetInto), "force": boolInto(&p.Force)}); err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	ctx, cancel := x.context()
 	defer cancel()
@@ -104,7 +104,7 @@ func (s *Server) promoteMirror(x *exchange) (answer, error) {
 }
 
 // mirrorOffsets serves POST /api/v1/mirror/groups.
-func (s *Server) mirrorOffsets(x *exchange) (answer, error) {
+func (s *Server) mirrorOffsets(x *exchange) (response, error) {
 	var group *string
 	var p queen.MirrorPosition
 	err := x.readBodyFields(fieldReaders{
@@ -124,9 +124,9 @@ func (s *Server) mirrorOffsets(x *exchange) (answer, error) {
 	})
 	switch {
 	case err != nil:
-		return answer{}, err
+		return response{}, err
 	case group == nil:
-		return answer{}, badRequest("invalid_request", "group is missing")
+		return response{}, badRequest("invalid_request", "group is missing")
 	}
 	ctx, cancel := x.context()
 	defer cancel()
@@ -136,7 +136,7 @@ func (s *Server) mirrorOffsets(x *exchange) (answer, error) {
 }
 
 // mirrorTransactions serves POST /api/v1/mirror/transactions.
-func (s *Server) mirrorTransactions(x *exchange) (answer, error) {
+func (s *Server) mirrorTransactions(x *exchange) (response, error) {
 	var list []queen.MirrorTransaction
 	err := x.readBodyFields(fieldReaders{"transactions": listInto(&list, mirrorTxnsMax, func(t *queen.MirrorTransaction) fieldReader {
 		t.CommittedEpoch = -1
@@ -145,7 +145,7 @@ func (s *Server) mirrorTransactions(x *exchange) (answer, error) {
 		}.read
 	})})
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	ctx, cancel := x.context()
 	defer cancel()
@@ -153,7 +153,7 @@ func (s *Server) mirrorTransactions(x *exchange) (answer, error) {
 }
 
 // reportMirrors serves POST /api/v1/mirror/report.
-func (s *Server) reportMirrors(x *exchange) (answer, error) {
+func (s *Server) reportMirrors(x *exchange) (response, error) {
 	var reports []queen.MirrorReport
 	err := x.readBodyFields(fieldReaders{"topics": listInto(&reports, mirrorReportsMax, func(m *queen.MirrorReport) fieldReader {
 		return fieldReaders{
@@ -163,7 +163,7 @@ func (s *Server) reportMirrors(x *exchange) (answer, error) {
 		}.read
 	})})
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	ctx, cancel := x.context()
 	defer cancel()

@@ -16,10 +16,10 @@ var importStatuses = map[queen.ImportStatus]string{
 }
 
 // importBatches serves POST /api/v1/mirror/import.
-func (s *Server) importBatches(x *exchange) (answer, error) {
+func (s *Server) importBatches(x *exchange) (response, error) {
 	items, err := x.readImports()
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	ctx, cancel := x.context()
 	defer cancel()

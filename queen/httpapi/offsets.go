@@ -9,7 +9,7 @@ import (
 const offsetsPageMax = 1000
 
 // offsetsByTime serves GET /api/v1/resources/queues/{queue}/offsets.
-func (s *Server) offsetsByTime(x *exchange) (answer, error) {
+func (s *Server) offsetsByTime(x *exchange) (response, error) {
 	var at *time.Time
 	from, limit := 0, offsetsPageMax
 	err := eachParam(x.req.URL.RawQuery, func(name, v string) (err error) {
@@ -28,15 +28,15 @@ func (s *Server) offsetsByTime(x *exchange) (answer, error) {
 	})
 	switch {
 	case err != nil:
-		return answer{}, err
+		return response{}, err
 	case at == nil:
-		return answer{}, badRequest("invalid_request", "at is missing")
+		return response{}, badRequest("invalid_request", "at is missing")
 	}
 	ctx, cancel := x.context()
 	defer cancel()
 	found, err := x.caller.OffsetsAt(ctx, x.names.queue, from, limit, *at)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	page := partitionPage(x.names.queue, found.Partitions, found.Next)
 	for i := range found.Offsets {

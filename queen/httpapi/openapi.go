@@ -78,7 +78,7 @@ func merge(into, from map[string]map[string]json.RawMessage) error {
 }
 
 // openapi serves GET /api/v1/openapi.json.
-func (s *Server) openapi(*exchange) (answer, error) {
+func (s *Server) openapi(*exchange) (response, error) {
 	text, err := s.document()
 	return ok(text), err
 }

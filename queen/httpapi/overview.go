@@ -13,16 +13,16 @@ import (
 // overview serves GET /api/v1/resources/overview and /api/v1/status. It returns cluster-wide totals
 // from the database. If counting is slow, it returns the previous count, and the Age header says
 // how old that is.
-func (s *Server) overview(x *exchange) (answer, error) {
+func (s *Server) overview(x *exchange) (response, error) {
 	ctx, cancel := x.context()
 	defer cancel()
 	all, err := s.engine.AllQueues(ctx)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	c, err := s.engine.Count(ctx)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	groups := make(map[string]bool)
 	for i := range c.Groups {
@@ -60,13 +60,13 @@ func labels(all []queen.Queue, of func(*queen.QueueOptions) api.Label) []api.Lab
 }
 
 // namespaces serves GET /api/v1/resources/namespaces?search=&limit=&offset=, in name order.
-func (s *Server) namespaces(x *exchange) (answer, error) {
+func (s *Server) namespaces(x *exchange) (response, error) {
 	found, total, err := x.labelPage(namespaceOf)
 	return okJSON(api.LabelList{Namespaces: found, Total: total}), err
 }
 
 // tasks serves GET /api/v1/resources/tasks?search=&limit=&offset=, in name order.
-func (s *Server) tasks(x *exchange) (answer, error) {
+func (s *Server) tasks(x *exchange) (response, error) {
 	found, total, err := x.labelPage(taskOf)
 	return okJSON(api.LabelList{Tasks: found, Total: total}), err
 }
@@ -87,16 +87,16 @@ func (x *exchange) labelPage(of func(*queen.QueueOptions) api.Label) (found []ap
 }
 
 // queueTotals serves GET /api/v1/status/queues?search=&limit=&offset=, in name order.
-func (s *Server) queueTotals(x *exchange) (answer, error) {
+func (s *Server) queueTotals(x *exchange) (response, error) {
 	page, err := readPage(x.req.URL.RawQuery, "search")
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	ctx, cancel := x.context()
 	defer cancel()
 	c, err := x.caller.Count(ctx)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	totals := pageOf(&page, c.Queues, func(t *queen.QueueTotals) string { return t.Queue })
 	return okJSONAt(c.At, api.QueueTotalsList{Queues: convert(totals, apiTotals), Total: page.total}), nil
@@ -108,16 +108,16 @@ func apiTotals(t *queen.QueueTotals) api.QueueTotals {
 
 // queueStatus serves GET /api/v1/status/queues/{queue}?search=&limit=&offset=. It returns the
 // queue's totals and a page of its groups. "consumerGroups" is the total number of groups.
-func (s *Server) queueStatus(x *exchange) (answer, error) {
+func (s *Server) queueStatus(x *exchange) (response, error) {
 	page, err := readPage(x.req.URL.RawQuery, "search")
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	ctx, cancel := x.context()
 	defer cancel()
 	c, err := x.caller.CountQueue(ctx, x.names.queue)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	groups := page.groups(c.Groups)
 	return okJSONAt(c.At, api.QueueStatus{QueueTotals: apiTotals(&c.Queues[0]), Groups: groups}), nil
@@ -125,9 +125,9 @@ func (s *Server) queueStatus(x *exchange) (answer, error) {
 
 // refresh serves POST /api/v1/stats/refresh. It does nothing, because statistics are computed on
 // demand.
-func (s *Server) refresh(x *exchange) (answer, error) {
+func (s *Server) refresh(x *exchange) (response, error) {
 	if err := x.noMembers(); err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	return okJSON(api.Success{Success: true}), nil
 }

@@ -47,17 +47,17 @@ const partitionsAuto = 16
 //
 // A POST may have the body of ackBatch. The response then has the results in "acknowledgments",
 // and is 200 even without messages. An error has them in "items", if the acks were attempted.
-func (s *Server) pop(x *exchange) (answer, error) {
+func (s *Server) pop(x *exchange) (response, error) {
 	p := popParams{s: s, batch: s.cfg.PopBatchDefault}
 	if err := p.read(x.req.URL.RawQuery); err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	items, acking, err := s.readPopBody(x, p.group)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	if x.names.queue == "" && p.namespace == "" && p.task == "" {
-		return answer{}, badRequest("invalid_request", "namespace or task is missing; to pop from one queue, use /api/v1/pop/queue/{queue}")
+		return response{}, badRequest("invalid_request", "namespace or task is missing; to pop from one queue, use /api/v1/pop/queue/{queue}")
 	}
 	if p.autopilot && p.partitions == 0 {
 		p.partitions = partitionsAuto
@@ -66,7 +66,7 @@ func (s *Server) pop(x *exchange) (answer, error) {
 	r := queen.PopRequest{
 		Queue: x.names.queue, Partition: x.names.partition, Namespace: p.namespace, Task: p.task, Group: groupOf(p.group),
 		Batch: p.batch, Partitions: p.partitions, MaxBytes: x.meter.Allowance(s.cfg.PopBytesMax),
-		Lease: p.lease, AutoAck: p.autoAck, FromEnd: p.fromEnd, From: p.from, Room: &x.room, Ordered: p.ordered,
+		Lease: p.lease, AutoAck: p.autoAck, FromEnd: p.fromEnd, From: p.from, Room: &x.responseMemory, Ordered: p.ordered,
 	}
 	if p.wait {
 		mayWait, done := x.holdWhileWaiting(len(items) > 0)
@@ -82,11 +82,11 @@ func (s *Server) pop(x *exchange) (answer, error) {
 	case err != nil && acked != nil:
 		failed := *problemOf(err)
 		failed.items = appendAckResults(nil, items, acked)
-		return answer{}, &failed
+		return response{}, &failed
 	case err != nil:
-		return answer{}, err
+		return response{}, err
 	case len(got) == 0 && !acking:
-		return answer{status: http.StatusNoContent}, nil
+		return response{status: http.StatusNoContent}, nil
 	}
 	b := s.appendPopped(nil, &p, got)
 	b = appendLeaseKind(b, got)

@@ -11,7 +11,7 @@ import (
 
 // purge serves POST /api/v1/resources/queues/{queue}/purge. It raises log start offsets, like
 // Kafka's DeleteRecords.
-func (s *Server) purge(x *exchange) (answer, error) {
+func (s *Server) purge(x *exchange) (response, error) {
 	p := admin.Purge{Queue: x.names.queue}
 	err := x.readFields(fieldReaders{
 		"partition": func(r *reader) (err error) {
@@ -38,18 +38,18 @@ func (s *Server) purge(x *exchange) (answer, error) {
 		},
 	})
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	ctx, cancel := x.context()
 	defer cancel()
 	purged, err := x.caller.Purge(ctx, p)
 	switch {
 	case errors.Is(err, admin.ErrNotServed):
-		return answer{}, badRequest("not_served", "this server's engine cannot purge queues")
+		return response{}, badRequest("not_served", "this server's engine cannot purge queues")
 	case errors.Is(err, queen.ErrInvalidRequest): // like every error about a field, it starts with the field
-		return answer{}, badRequest("invalid_request", strings.TrimPrefix(err.Error(), queen.ErrInvalidRequest.Error()+": "))
+		return response{}, badRequest("invalid_request", strings.TrimPrefix(err.Error(), queen.ErrInvalidRequest.Error()+": "))
 	case err != nil:
-		return answer{}, err
+		return response{}, err
 	}
 	page := partitionPage(p.Queue, purged.Partitions, purged.Next)
 	for i, start := range purged.Offsets {

@@ -15,13 +15,13 @@ import (
 // If every item fails, the response is an error with the results under "items". Its status is 4xx
 // if all failures are client errors, and 5xx (usually 503) if all are server errors. A mix of the
 // two is still a 201.
-func (s *Server) push(x *exchange) (answer, error) {
+func (s *Server) push(x *exchange) (response, error) {
 	items, err := x.readPush()
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	outcomes := s.pushAll(x, items)
-	b := slices.Grow(x.memory().answer[:0], 16+len(outcomes)*224)
+	b := slices.Grow(x.memory().response[:0], 16+len(outcomes)*224)
 	b = append(b, '[')
 	counts := [...]struct {
 		status queen.PushStatus
@@ -38,7 +38,7 @@ func (s *Server) push(x *exchange) (answer, error) {
 		b = same.appendPushed(b, i, &items.msgs[i], &outcomes[i])
 	}
 	b = append(b, ']')
-	x.memory().answer = b
+	x.memory().response = b
 	for _, c := range counts {
 		if c.n > 0 {
 			s.metrics.items.WithLabelValues(string(c.status)).Add(float64(c.n))
@@ -46,9 +46,9 @@ func (s *Server) push(x *exchange) (answer, error) {
 	}
 	if p := noneTaken(outcomes); p != nil {
 		p.items = b
-		return answer{}, p
+		return response{}, p
 	}
-	return answer{status: http.StatusCreated, body: b}, nil
+	return response{status: http.StatusCreated, body: b}, nil
 }
 
 // pushAll sends the valid items to the engine and returns a result for every item, in request

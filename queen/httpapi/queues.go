@@ -11,20 +11,20 @@ import (
 )
 
 // listQueues serves GET /api/v1/resources/queues?search=&limit=&offset=, in name order.
-func (s *Server) listQueues(x *exchange) (answer, error) {
+func (s *Server) listQueues(x *exchange) (response, error) {
 	page, err := readPage(x.req.URL.RawQuery, "search")
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	ctx, cancel := x.context()
 	defer cancel()
 	all, err := x.caller.AllQueues(ctx)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	timerOnly, err := x.caller.TimerOnlyQueues(ctx, all)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	queues := pageOf(&page, all, func(q *queen.Queue) string { return q.Name })
 	timerOnly = pageOf(&listPage{filter: page.filter, limit: timerQueuesMax}, timerOnly, itself)
@@ -32,31 +32,31 @@ func (s *Server) listQueues(x *exchange) (answer, error) {
 }
 
 // getQueue serves GET /api/v1/resources/queues/{queue}.
-func (s *Server) getQueue(x *exchange) (answer, error) {
+func (s *Server) getQueue(x *exchange) (response, error) {
 	ctx, cancel := x.context()
 	defer cancel()
 	q, err := x.caller.Queue(ctx, x.names.queue)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	return okJSON(apiQueue(&q)), nil
 }
 
 // deleteQueue serves DELETE /api/v1/resources/queues/{queue}. It deletes the queue and its
 // messages. The name can be reused immediately.
-func (s *Server) deleteQueue(x *exchange) (answer, error) {
+func (s *Server) deleteQueue(x *exchange) (response, error) {
 	ctx, cancel := x.context()
 	defer cancel()
 	q, err := x.caller.DeleteQueue(ctx, x.names.queue)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	return okJSON(api.QueueDeleted{Success: true, Deleted: true, Queue: q.Name, TopicID: q.TopicID.String()}), nil
 }
 
 // listPartitions serves GET /api/v1/resources/queues/{queue}/partitions?fromPartition=&limit=.
 // Partitions are ordered by number, and "next" is the first number of the next page.
-func (s *Server) listPartitions(x *exchange) (answer, error) {
+func (s *Server) listPartitions(x *exchange) (response, error) {
 	var from, limit int
 	err := eachParam(x.req.URL.RawQuery, func(name, v string) (err error) {
 		switch name {
@@ -70,13 +70,13 @@ func (s *Server) listPartitions(x *exchange) (answer, error) {
 		return err
 	})
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	ctx, cancel := x.context()
 	defer cancel()
 	parts, next, err := s.engine.Partitions(ctx, x.names.queue, from, limit)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	return okJSON(partitionPage(x.names.queue, parts, next)), nil
 }
@@ -101,16 +101,16 @@ func apiPartition(p *queen.Partition) api.Partition {
 
 // allPartitions serves GET /api/v1/resources/partitions?queue=&limit=&offset=. It lists the
 // partitions of one queue or of all queues, ordered by queue and number.
-func (s *Server) allPartitions(x *exchange) (answer, error) {
+func (s *Server) allPartitions(x *exchange) (response, error) {
 	page, err := readPage(x.req.URL.RawQuery, "queue")
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	ctx, cancel := x.context()
 	defer cancel()
 	of, err := s.queuesNamed(ctx, x.caller, page.filter)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	listed := []api.Partition{}
 	for i := range of {
@@ -124,7 +124,7 @@ func (s *Server) allPartitions(x *exchange) (answer, error) {
 			continue // deleted since it was listed
 		}
 		if err != nil {
-			return answer{}, err
+			return response{}, err
 		}
 		for _, p := range convert(parts, apiPartition) {
 			p.Queue = name
@@ -147,7 +147,7 @@ func (s *Server) queuesNamed(ctx context.Context, caller admin.Caller, name stri
 // the group's lag per partition. Without a group, it returns the lag of each partition's slowest
 // group. The totals cover only this page, and "next" is the first partition number of the next
 // page. Conflation is not supported, so effectivePending always equals pending.
-func (s *Server) depth(x *exchange) (answer, error) {
+func (s *Server) depth(x *exchange) (response, error) {
 	var group *string
 	var from, limit int
 	err := eachParam(x.req.URL.RawQuery, func(name, v string) (err error) {
@@ -165,20 +165,20 @@ func (s *Server) depth(x *exchange) (answer, error) {
 		return err
 	})
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	err = x.caller.Require(admin.DescribeQueue, x.names.queue, "")
 	if err == nil && group != nil {
 		err = x.caller.Require(admin.DescribeLag, x.names.queue, *group)
 	}
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	ctx, cancel := x.context()
 	defer cancel()
 	got, next, err := s.engine.Depth(ctx, x.names.queue, group, from, limit)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	depth := api.Depth{Queue: x.names.queue, Partitions: make([]api.PartitionDepth, len(got)), Next: orNull(next)}
 	if group != nil {

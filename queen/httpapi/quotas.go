@@ -10,7 +10,7 @@ import (
 )
 
 // listQuotas serves GET /api/v1/quotas.
-func (s *Server) listQuotas(x *exchange) (answer, error) {
+func (s *Server) listQuotas(x *exchange) (response, error) {
 	ctx, cancel := x.context()
 	defer cancel()
 	quotas, err := x.caller.Quotas(ctx)
@@ -19,7 +19,7 @@ func (s *Server) listQuotas(x *exchange) (answer, error) {
 
 // alterQuotas serves POST /api/v1/quotas {"quotas":[…]}. It applies all changes or none, and returns
 // the quotas of the entities in the request.
-func (s *Server) alterQuotas(x *exchange) (answer, error) {
+func (s *Server) alterQuotas(x *exchange) (response, error) {
 	var changes []access.QuotaChange
 	err := x.readBodyFields(fieldReaders{"quotas": func(r *reader) error {
 		return r.array(func(int) error {
@@ -30,9 +30,9 @@ func (s *Server) alterQuotas(x *exchange) (answer, error) {
 	}})
 	switch {
 	case err != nil:
-		return answer{}, err
+		return response{}, err
 	case changes == nil:
-		return answer{}, badRequest("invalid_request", "quotas is missing or empty")
+		return response{}, badRequest("invalid_request", "quotas is missing or empty")
 	}
 	ctx, cancel := x.context()
 	defer cancel()

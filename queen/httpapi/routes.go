@@ -29,7 +29,7 @@ type route struct {
 	needs requirement
 	// quota names the quota that the route counts against, if Config.Quotas is set.
 	quota  string
-	handle func(*Server, *exchange) (answer, error)
+	handle func(*Server, *exchange) (response, error)
 }
 
 type bodyKind int

@@ -10,8 +10,8 @@ import (
 // response. A push of 100 small messages needs about 90 KB, which would otherwise be most of this
 // package's allocations.
 type scratch struct {
-	body, answer []byte
-	msgs         []queen.Message // these point into body
+	body, response []byte
+	msgs           []queen.Message // these point into body
 }
 
 // Larger buffers are not pooled, so that one large push does not pin its memory.
@@ -34,7 +34,7 @@ func (x *exchange) memory() *scratch {
 // may still be reading the messages, which happens when the request ends before the push does.
 func (x *exchange) giveBack() {
 	m := x.scratch
-	if m == nil || !x.unread || cap(m.body) > scratchBytesMax || cap(m.answer) > scratchBytesMax || cap(m.msgs) > scratchItemsMax {
+	if m == nil || !x.unread || cap(m.body) > scratchBytesMax || cap(m.response) > scratchBytesMax || cap(m.msgs) > scratchItemsMax {
 		return
 	}
 	x.scratch = nil

@@ -34,7 +34,7 @@ func (x *exchange) checkQuota(quota string) error {
 
 // handleMetered calls the route's handler. It charges the request body of a producer and the
 // response body of a consumer.
-func (x *exchange) handleMetered(row *route) (answer, error) {
+func (x *exchange) handleMetered(row *route) (response, error) {
 	if row.quota == access.ProducerByteRate {
 		x.meter.Charge(len(x.body))
 	}

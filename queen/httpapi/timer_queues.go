@@ -12,21 +12,21 @@ import (
 const timerQueuesMax = 100
 
 // listTimerQueues serves GET /api/v1/timers?search=&limit=&offset=, in name order.
-func (s *Server) listTimerQueues(x *exchange) (answer, error) {
+func (s *Server) listTimerQueues(x *exchange) (response, error) {
 	page, err := readPage(x.req.URL.RawQuery, "search")
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	page.limit = min(page.limit, timerQueuesMax)
 	ctx, cancel := x.context()
 	defer cancel()
 	names, err := x.caller.TimerQueues(ctx)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	counts, err := x.caller.CountTimers(ctx, pageOf(&page, names, itself)...)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	queues := convert(counts, func(c *queen.TimerCount) api.TimerQueue { return api.TimerQueue(*c) })
 	return okJSON(api.TimerQueueList{Queues: queues, Total: page.total, CountMax: queen.TimerCountMax}), nil

@@ -10,10 +10,10 @@ import (
 
 // timers serves POST /api/v1/timers {"operations":[…]}, or the bare array. It schedules and cancels
 // the timers atomically.
-func (s *Server) timers(x *exchange) (answer, error) {
+func (s *Server) timers(x *exchange) (response, error) {
 	r, err := x.jsonBody()
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	var ops []queen.TimerOp
 	saw := false
@@ -36,10 +36,10 @@ func (s *Server) timers(x *exchange) (answer, error) {
 		err = r.end()
 	}
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	if !saw {
-		return answer{}, badRequest("invalid_request", `body: "operations" is missing`)
+		return response{}, badRequest("invalid_request", `body: "operations" is missing`)
 	}
 	var got []queen.TimerResult
 	if len(ops) > 0 {
@@ -47,7 +47,7 @@ func (s *Server) timers(x *exchange) (answer, error) {
 		defer cancel()
 		got, err = x.guard().Timers(ctx, ops)
 		if err != nil {
-			return answer{}, err
+			return response{}, err
 		}
 	}
 	b := []byte(`{"success":true,"results":[`)
@@ -217,18 +217,18 @@ func appendTimer(b []byte, o *queen.TimerOp, r *queen.TimerResult) []byte {
 
 // deleteTimer serves DELETE /api/v1/timers/{queue}/{timerKey}?txn=. It responds 200 even if no such
 // timer is pending. The key is the rest of the path. txn is only echoed in the response.
-func (s *Server) deleteTimer(x *exchange) (answer, error) {
+func (s *Server) deleteTimer(x *exchange) (response, error) {
 	o := queen.TimerOp{Cancel: true, Queue: x.names.queue, Key: x.names.key}
 	values, err := url.ParseQuery(x.req.URL.RawQuery)
 	if err != nil {
-		return answer{}, badRequest("bad_query", "the query string has invalid percent-encoding or an unescaped semicolon")
+		return response{}, badRequest("bad_query", "the query string has invalid percent-encoding or an unescaped semicolon")
 	}
 	for name, v := range values {
 		switch {
 		case name != "txn":
-			return answer{}, under(show([]byte(name)), refuse("unknown_parameter", notKnown))
+			return response{}, under(show([]byte(name)), refuse("unknown_parameter", notKnown))
 		case len(v) > 1:
-			return answer{}, under(name, repeated())
+			return response{}, under(name, repeated())
 		}
 		o.ID = []byte(v[0])
 	}
@@ -236,7 +236,7 @@ func (s *Server) deleteTimer(x *exchange) (answer, error) {
 	defer cancel()
 	got, err := x.caller.CancelTimer(ctx, o.Queue, o.Key)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	got.ID = o.ID
 	return ok(append(appendTimer([]byte{'{'}, &o, &got), '}')), nil
@@ -244,12 +244,12 @@ func (s *Server) deleteTimer(x *exchange) (answer, error) {
 
 // getTimer serves GET /api/v1/timers/{queue}/{timerKey}. If no such timer is pending, it responds
 // 200 with found false.
-func (s *Server) getTimer(x *exchange) (answer, error) {
+func (s *Server) getTimer(x *exchange) (response, error) {
 	ctx, cancel := x.context()
 	defer cancel()
 	t, found, err := x.caller.Timer(ctx, x.names.queue, x.names.key)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	if !found {
 		return ok([]byte(`{"found":false}`)), nil
@@ -296,7 +296,7 @@ func appendPending(b []byte, t *queen.PendingTimer) []byte {
 }
 
 // listTimers serves GET /api/v1/timers/{queue}?after=&limit=&failing=, in key order.
-func (s *Server) listTimers(x *exchange) (answer, error) {
+func (s *Server) listTimers(x *exchange) (response, error) {
 	after, limit, failing := "", 0, false
 	err := eachParam(x.req.URL.RawQuery, func(name, v string) (err error) {
 		switch name {
@@ -312,13 +312,13 @@ func (s *Server) listTimers(x *exchange) (answer, error) {
 		return err
 	})
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	ctx, cancel := x.context()
 	defer cancel()
 	page, more, err := x.caller.ListTimers(ctx, x.names.queue, after, limit, failing)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	b := []byte(`{"queue":`)
 	b = appendString(b, x.names.queue)

@@ -68,39 +68,39 @@ func (t *topicBody) readConfigs(r *reader) error {
 }
 
 // createTopic serves POST /api/v1/resources/queues/{queue}.
-func (s *Server) createTopic(x *exchange) (answer, error) {
+func (s *Server) createTopic(x *exchange) (response, error) {
 	if err := x.caller.Checker().RequireCreate(x.names.queue); err != nil { // before the body is parsed
-		return answer{}, err
+		return response{}, err
 	}
 	var t topicBody
 	switch err := x.readFields(fieldReaders{"partitions": t.readPartitions, "configs": t.readConfigs}); {
 	case err != nil:
-		return answer{}, err
+		return response{}, err
 	case s.cfg.Topics == nil:
-		return answer{}, errNoTopicAdmin
+		return response{}, errNoTopicAdmin
 	}
 	ctx, cancel := x.context()
 	defer cancel()
 	q, err := x.caller.CreateTopic(ctx, x.names.queue, t.partitions, t.configs)
 	if err != nil {
-		return answer{}, x.withDifferences(ctx, err, x.names.queue, func(q *queen.Queue) []string { return s.topicDifferences(x, &t, err, q) })
+		return response{}, x.withDifferences(ctx, err, x.names.queue, func(q *queen.Queue) []string { return s.topicDifferences(x, &t, err, q) })
 	}
 	created := apiQueue(&q)
 	created.Warning = warningOf(model.ConfigsRequest(t.configs).Warnings(&q)...)
-	return answer{status: http.StatusCreated, body: encode(created)}, nil
+	return response{status: http.StatusCreated, body: encode(created)}, nil
 }
 
 // growTopic serves POST /api/v1/resources/queues/{queue}/partitions. It takes the new total
 // rather than an increment, so that a retry cannot add partitions twice.
-func (s *Server) growTopic(x *exchange) (answer, error) {
+func (s *Server) growTopic(x *exchange) (response, error) {
 	var t topicBody
 	switch err := x.readFields(fieldReaders{"total": t.readPartitions}); {
 	case err != nil:
-		return answer{}, err
+		return response{}, err
 	case t.partitions == 0:
-		return answer{}, badRequest("invalid_request", "total is missing")
+		return response{}, badRequest("invalid_request", "total is missing")
 	case s.cfg.Topics == nil:
-		return answer{}, errNoTopicAdmin
+		return response{}, errNoTopicAdmin
 	}
 	ctx, cancel := x.context()
 	defer cancel()
@@ -110,15 +110,15 @@ func (s *Server) growTopic(x *exchange) (answer, error) {
 
 // topicConfigs serves GET and POST /api/v1/resources/queues/{queue}/configs. Only POST has
 // a body with changes.
-func (s *Server) topicConfigs(x *exchange) (answer, error) {
+func (s *Server) topicConfigs(x *exchange) (response, error) {
 	var t topicBody
 	switch err := x.readFields(fieldReaders{"configs": t.readConfigs}); {
 	case err != nil:
-		return answer{}, err
+		return response{}, err
 	case x.req.Method == http.MethodPost && t.configs == nil:
-		return answer{}, badRequest("invalid_request", "configs is missing")
+		return response{}, badRequest("invalid_request", "configs is missing")
 	case s.cfg.Topics == nil:
-		return answer{}, errNoTopicAdmin
+		return response{}, errNoTopicAdmin
 	}
 	ctx, cancel := x.context()
 	defer cancel()
@@ -130,7 +130,7 @@ func (s *Server) topicConfigs(x *exchange) (answer, error) {
 		q, err = x.caller.DescribeConfigs(ctx, x.names.queue)
 	}
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	values, overridden := s.cfg.Topics.Configs(&q)
 	return okJSON(api.TopicConfigs{

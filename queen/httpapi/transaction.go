@@ -23,10 +23,10 @@ type txBody struct {
 // "timers":[…], "requiredLeases":[…]}. It applies all parts atomically. If a well-formed
 // transaction rolls back, the response is 200 with success false and the reason. If requiredLeases
 // has exactly one lease, acks without a leaseId use it.
-func (s *Server) transaction(x *exchange) (answer, error) {
+func (s *Server) transaction(x *exchange) (response, error) {
 	r, err := x.jsonBody()
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	var t txBody
 	err = r.object(func(name []byte) error {
@@ -60,12 +60,12 @@ func (s *Server) transaction(x *exchange) (answer, error) {
 		err = t.lend()
 	}
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	// A refused ack could outlast its lease, so only a transaction with messages counts.
 	if len(t.tx.Timers) > 0 || slices.ContainsFunc(t.tx.Operations, func(o queen.Operation) bool { return len(o.Push) > 0 }) {
 		if err := x.checkQuota(access.ProducerByteRate); err != nil {
-			return answer{}, err
+			return response{}, err
 		}
 		x.meter.Charge(len(x.body))
 	}
@@ -74,7 +74,7 @@ func (s *Server) transaction(x *exchange) (answer, error) {
 	defer cancel()
 	got, err := x.guard().Transact(ctx, t.tx)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	if got.Reason != "" {
 		return ok(t.appendRollback(nil, &got)), nil
@@ -98,16 +98,16 @@ func (x *exchange) readOperation(r *reader, t *txBody) error {
 		return err
 	}
 	kind := ""
-	look := r.nested(text)
-	if err := look.object(func(name []byte) error {
+	peek := r.nested(text)
+	if err := peek.object(func(name []byte) error {
 		if string(name) != "type" {
-			_, err := look.raw()
+			_, err := peek.raw()
 			return err
 		}
 		if kind != "" {
 			return repeated()
 		}
-		v, err := look.str()
+		v, err := peek.str()
 		kind = strings.ToLower(string(v))
 		return err
 	}); err != nil {

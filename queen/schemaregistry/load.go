@@ -18,12 +18,12 @@ const (
 
 // These errors say nothing about the schema or the registry, so they are not cached.
 var (
-	errNoTime    = errors.New("there was no time left to ask the registry; try again")
-	errNoTurn    = errors.New("there was no time left, because other schemas are being compiled; try again")
-	errCompiling = errors.New("the schema is still being compiled; try again")
+	errNoTime       = errors.New("there was no time left to ask the registry; try again")
+	errCompilerBusy = errors.New("there was no time left, because other schemas are being compiled; try again")
+	errCompiling    = errors.New("the schema is still being compiled; try again")
 )
 
-// loadOnce loads and caches a schema. Calls for one id take turns, so later ones find the result of
+// loadOnce loads and caches a schema. Calls for one id are serialized, so later ones find the result of
 // the first. If its context ends before the compilation begins, the next call takes over. A
 // compilation cannot be cancelled, so it continues in the background.
 func (r *Registry) loadOnce(ctx context.Context, id int) (*schema, error) {
@@ -58,7 +58,7 @@ func (r *Registry) loadOnce(ctx context.Context, id int) (*schema, error) {
 	}
 }
 
-// prepare fetches a schema and waits for its turn to be compiled, which lasts until release.
+// prepare fetches a schema and waits for a compilation slot, which it holds until release.
 func (r *Registry) prepare(ctx context.Context, id int) (_ *sources, release func(), _ error) {
 	sources, err := r.fetch(ctx, id)
 	switch {
@@ -76,7 +76,7 @@ func (r *Registry) prepare(ctx context.Context, id int) (_ *sources, release fun
 	case slots <- struct{}{}:
 		return sources, func() { <-slots }, nil
 	case <-ctx.Done():
-		return nil, nil, errNoTurn
+		return nil, nil, errCompilerBusy
 	}
 }
 

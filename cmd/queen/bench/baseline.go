@@ -27,14 +27,14 @@ const (
 	calibrationMax    = 2 * time.Second // of each size in each pass
 )
 
-// Baseline is the bare writer: what this PostgreSQL takes when nothing but rows
-// of bytes is asked of it. Each connection commits one row at a time.
+// Baseline is the bare writer: the throughput of this PostgreSQL when it only inserts
+// rows of bytes. Each connection commits one row at a time.
 type Baseline struct {
 	DB          *Database
 	Payload     *Payload
 	Connections int
 	Row         int           // bytes; 0 tries BaselineRows
-	Duration    time.Duration // of a round, which bounds the trials
+	Duration    time.Duration // of a round, which limits the trials
 
 	conns []*pgx.Conn
 	next  []uint64 // per connection: the number of its next row

@@ -42,7 +42,7 @@ func runLongEnough(t *testing.T, plan Plan, side func(time.Duration) Side) Outco
 	for d := 50 * time.Millisecond; ; d *= 8 {
 		plan.Duration = d
 		out, err := Run(t.Context(), plan, side(d), nil)
-		if errors.Is(err, errNothingAnswered) && d < time.Minute {
+		if errors.Is(err, errNothingCompleted) && d < time.Minute {
 			continue
 		}
 		if err != nil {

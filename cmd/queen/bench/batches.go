@@ -15,14 +15,14 @@ func (b *batches) partition(client int) int {
 	return (int(b.next[client])/b.batch + client) % b.partitions
 }
 
-// room is what one client's batch is made in, again and again.
-type room struct {
+// batchBuffers holds one client's batch. Each batch reuses it.
+type batchBuffers struct {
 	ids    []string
 	values [][]byte
 }
 
-func (b *batches) room() room {
-	r := room{ids: make([]string, b.batch), values: make([][]byte, b.batch)}
+func (b *batches) newBuffers() batchBuffers {
+	r := batchBuffers{ids: make([]string, b.batch), values: make([][]byte, b.batch)}
 	all := make([]byte, b.batch*b.payload.Size())
 	for i := range r.values {
 		r.values[i], all = all[:b.payload.Size():b.payload.Size()], all[b.payload.Size():]
@@ -31,7 +31,7 @@ func (b *batches) room() room {
 }
 
 // fill makes a client's next batch, which counts once the caller has advanced next.
-func (b *batches) fill(r *room, client int) {
+func (b *batches) fill(r *batchBuffers, client int) {
 	for k := range b.batch {
 		id := idOf(client, b.next[client]+uint64(k))
 		r.ids[k] = string(b.ids.appendID(nil, id))

@@ -18,7 +18,7 @@ type Side interface {
 	// Prepare makes what must be there before the first round.
 	Prepare(ctx context.Context) error
 	// Round puts load on until the time is over, and returns when everything
-	// under way has been answered. A meter may go through several of them.
+	// in flight has completed. A meter may go through several of them.
 	Round(ctx context.Context, t Times, m *Meter) error
 	// Verify reads back what was acknowledged, every record.
 	Verify(ctx context.Context) (Verified, error)
@@ -47,7 +47,7 @@ func (v Verified) err() error {
 		v.Read, v.Acknowledged, v.Missing, v.Repeated, v.Damaged)
 }
 
-// Plan says how often and how long.
+// Plan sets the number and the length of rounds.
 type Plan struct {
 	Rounds   int
 	Discard  int // rounds of each side before the first that counts, for one that must warm up
@@ -57,7 +57,7 @@ type Plan struct {
 	// for some seconds meets both. 0: a round is one turn.
 	Turn   time.Duration
 	Verify bool
-	// CompareLatency is set where one answer means the same on both sides.
+	// CompareLatency is set where one response means the same on both sides.
 	CompareLatency bool
 	// Settle is run before every turn, so that no side pays for what the other left.
 	Settle func(context.Context) error
@@ -65,7 +65,7 @@ type Plan struct {
 	Watch Watch
 }
 
-// The bounds of a load: it stops by itself.
+// The limits of a load: it stops by itself.
 const (
 	RoundsMax   = 100
 	DurationMax = 10 * time.Minute
@@ -126,7 +126,7 @@ func Run(ctx context.Context, plan Plan, a, b Side) (out Outcome, err error) {
 	}
 	for i := -plan.Discard; i < plan.Rounds; i++ {
 		pair, err := plan.pair(ctx, i, sides)
-		for n := 0; errors.Is(err, errNothingAnswered) && n < stallsMax; n++ {
+		for n := 0; errors.Is(err, errNothingCompleted) && n < stallsMax; n++ {
 			out.Stalled++
 			pair, err = plan.pair(ctx, i, sides)
 		}
@@ -163,7 +163,7 @@ func Run(ctx context.Context, plan Plan, a, b Side) (out Outcome, err error) {
 // stallsMax is how often in a row a pair is repeated after a stall, such as a slow fsync.
 const stallsMax = 3
 
-var errNothingAnswered = errors.New("no request completed during the measurement; increase --duration, or check that the target is working")
+var errNothingCompleted = errors.New("no request completed during the measurement; increase --duration, or check that the target is working")
 
 // order lets the side that went second go first next time.
 func order(round, sides int) []int {
@@ -211,7 +211,7 @@ func (p *Plan) pair(ctx context.Context, i int, sides []Side) ([]Round, error) {
 		rounds[at] = meters[at].Read(time.Now())
 		rounds[at].ClientCores = cpu[at].Seconds() / busy[at].Seconds()
 		if rounds[at].Records == 0 && i >= 0 { // else that is what warming up is for
-			return nil, fmt.Errorf("%s, round %d: %w", sides[at].Name(), i+1, errNothingAnswered)
+			return nil, fmt.Errorf("%s, round %d: %w", sides[at].Name(), i+1, errNothingCompleted)
 		}
 	}
 	return rounds, nil

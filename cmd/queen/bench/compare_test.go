@@ -274,7 +274,7 @@ func TestAStalledRoundIsRepeated(t *testing.T) {
 	if err != nil || out.Stalled != 4 || !slices.Equal(out.Ratio.ThroughputPairs, []float64{1, 1, 1}) {
 		t.Errorf("%+v, %v; want 3 pairs and 4 stalls", out, err)
 	}
-	if _, err := Run(t.Context(), plan, &stalling{stalls: []int{2, 3, 4, 5}}, nil); !errors.Is(err, errNothingAnswered) {
+	if _, err := Run(t.Context(), plan, &stalling{stalls: []int{2, 3, 4, 5}}, nil); !errors.Is(err, errNothingCompleted) {
 		t.Errorf("a side that stays stalled: %v", err)
 	}
 }

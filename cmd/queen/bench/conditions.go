@@ -59,7 +59,7 @@ type Conditions struct {
 	PeakClientRSS int64             `json:"peakClientRssBytes,omitempty"`
 }
 
-// Disk is what the disk under the data folder does.
+// Disk is the measured speed of the disk that holds the data directory.
 type Disk struct {
 	Folder      string  `json:"folder"`
 	FsyncP50MS  float64 `json:"fsyncP50Ms"` // of a page appended to a file
@@ -77,7 +77,7 @@ const (
 // Machine describes where the run takes place.
 func Machine() Conditions {
 	c := Conditions{
-		Cores: runtime.GOMAXPROCS(0), Processor: processor(),
+		Cores: runtime.GOMAXPROCS(0), Processor: cpuModel(),
 		System: runtime.GOOS + "/" + runtime.GOARCH, Go: runtime.Version(),
 	}
 	if b, err := os.ReadFile("/proc/loadavg"); err == nil {
@@ -99,7 +99,7 @@ func ClientVersion() string {
 	return "franz-go"
 }
 
-func processor() string {
+func cpuModel() string {
 	b, err := os.ReadFile("/proc/cpuinfo")
 	if err != nil {
 		return ""
@@ -113,8 +113,8 @@ func processor() string {
 }
 
 // AskDatabase adds the server's settings, and the disk's speed where the data is
-// on this machine; folder is where it is, "" asks the server.
-func (c *Conditions) AskDatabase(ctx context.Context, db *Database, folder string) error {
+// on this machine; dir is the data directory, or "" to ask the server.
+func (c *Conditions) AskDatabase(ctx context.Context, db *Database, dir string) error {
 	var err error
 	c.PostgreSQL, err = db.settings(ctx)
 	if err != nil {
@@ -124,22 +124,22 @@ func (c *Conditions) AskDatabase(ctx context.Context, db *Database, folder strin
 		return fmt.Errorf("checkpoint: %w", err)
 	}
 	c.Settle = db.settles()
-	if folder == "" {
-		folder = db.dataFolder(ctx)
+	if dir == "" {
+		dir = db.dataDirectory(ctx)
 	}
-	if folder == "" {
+	if dir == "" {
 		return nil
 	}
-	// A folder we may not write to leaves this condition out.
-	if disk, err := measureDisk(folder); err == nil {
+	// A read-only directory leaves this condition out.
+	if disk, err := measureDisk(dir); err == nil {
 		c.Disk = &disk
 	}
 	return nil
 }
 
 // measureDisk writes a little and syncs a lot, in a file that has no name.
-func measureDisk(folder string) (Disk, error) {
-	f, err := os.CreateTemp(folder, "queen-bench-*")
+func measureDisk(dir string) (Disk, error) {
+	f, err := os.CreateTemp(dir, "queen-bench-*")
 	if err != nil {
 		return Disk{}, err
 	}
@@ -147,7 +147,7 @@ func measureDisk(folder string) (Disk, error) {
 	if err := os.Remove(f.Name()); err != nil {
 		return Disk{}, err
 	}
-	d := Disk{Folder: filepath.Clean(folder)}
+	d := Disk{Folder: filepath.Clean(dir)}
 	pool, err := NewPayload(Random, syncChunk, 1)
 	if err != nil {
 		return d, err

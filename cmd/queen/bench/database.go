@@ -18,7 +18,7 @@ import (
 
 const (
 	schemaPrefix   = "queen_bench_"
-	lockClass      = 0x6265 // of our advisory locks; any number nobody else uses
+	lockClass      = 0x6265 // of the advisory locks of a run; any number nobody else uses
 	connectTimeout = 10 * time.Second
 )
 
@@ -173,8 +173,8 @@ func (db *Database) settings(ctx context.Context) (map[string]string, error) {
 	return all, nil
 }
 
-// dataFolder is the server's own folder, where it says so and runs here.
-func (db *Database) dataFolder(ctx context.Context) string {
+// dataDirectory returns the server's data directory, if the server reveals it and runs on this machine.
+func (db *Database) dataDirectory(ctx context.Context) string {
 	var dir string
 	if !strings.HasPrefix(db.conn.Config().Host, "/") {
 		return "" // perhaps on another machine

@@ -27,14 +27,14 @@ type E2E struct {
 	Rate int // records per second, all clients together
 
 	tails []*tail
-	// due is the schedule of the round under way, and first the number of each
+	// due is the schedule of the current round, and first the number of each
 	// client's first record in it; the tails read both.
 	mu    sync.Mutex
 	due   schedule
 	first []uint64
 	meter *Meter
 
-	came chan struct{} // says that tails have got something
+	came chan struct{} // signals that a tail has received records
 }
 
 // tail is one consumer of a share of the partitions.
@@ -161,8 +161,8 @@ func (e *E2E) send(ctx context.Context, client int, s schedule, to time.Time, sh
 		e.Payload.Fill(one.record.Value, idOf(client, p.next))
 		p.next++
 		shard.Sent(due, time.Now())
-		// Waits where too much is under way, which makes the next ones late.
-		p.client.Produce(ctx, &one.record, func(_ *kgo.Record, err error) { p.answered(one, err) })
+		// Waits if too much is in flight, which makes the next ones late.
+		p.client.Produce(ctx, &one.record, func(_ *kgo.Record, err error) { p.complete(one, err) })
 		return p.failed.Load() == nil && ctx.Err() == nil
 	})
 	return p.flush(ctx)

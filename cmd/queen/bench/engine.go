@@ -45,12 +45,12 @@ func (e *Engine) Prepare(ctx context.Context) error {
 func (e *Engine) Round(ctx context.Context, t Times, m *Meter) error {
 	to := m.Begin(time.Now(), t)
 	return each(ctx, e.Connections, func(ctx context.Context, i int) error {
-		room, shard, messages := e.batches.room(), m.Shard(i), make([]queen.Message, e.Batch)
+		buffers, shard, messages := e.batches.newBuffers(), m.Shard(i), make([]queen.Message, e.Batch)
 		for asked := time.Now(); asked.Before(to) && ctx.Err() == nil; {
-			e.batches.fill(&room, i)
+			e.batches.fill(&buffers, i)
 			partition := partitionName(e.batches.partition(i))
 			for k := range messages {
-				messages[k] = queen.Message{Queue: e.Queue, Partition: partition, ID: []byte(room.ids[k]), Value: room.values[k]}
+				messages[k] = queen.Message{Queue: e.Queue, Partition: partition, ID: []byte(buffers.ids[k]), Value: buffers.values[k]}
 			}
 			for _, p := range e.Engine.Push(ctx, messages) {
 				if p.Status != queen.Queued {

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// BufferedBytes is how much all clients of one side may have under way.
+	// BufferedBytes is how much all clients of one side may have in flight.
 	BufferedBytes   = 32 << 20
 	bufferedRecords = 200_000
 	deliveryTimeout = 30 * time.Second
@@ -54,11 +54,11 @@ type producer struct {
 	failed atomic.Pointer[error]
 }
 
-// sent is a record under way, used again once it is answered.
+// sent is a record in flight. It is reused after its response.
 type sent struct {
 	record kgo.Record
 	asked  time.Time
-	shard  *Shard // nil: its answer is not what is measured
+	shard  *Shard // nil: its response is not measured
 }
 
 // Name is how the report calls it.
@@ -131,7 +131,7 @@ func (k *Kafka) producing() []kgo.Opt {
 	}
 }
 
-// Round produces until the time is over and waits for what is under way.
+// Round produces until the time is over and waits for the records in flight.
 func (k *Kafka) Round(ctx context.Context, t Times, m *Meter) error {
 	to := m.Begin(time.Now(), t)
 	return each(ctx, k.Connections, func(ctx context.Context, i int) error {
@@ -162,13 +162,13 @@ func (p *producer) produce(ctx context.Context, client int, payload *Payload, sh
 		s.record = kgo.Record{Value: s.record.Value}
 		payload.Fill(s.record.Value, idOf(client, p.next))
 		p.next++
-		// Waits where enough is under way.
-		p.client.Produce(ctx, &s.record, func(_ *kgo.Record, err error) { p.answered(s, err) })
+		// Waits if enough is in flight.
+		p.client.Produce(ctx, &s.record, func(_ *kgo.Record, err error) { p.complete(s, err) })
 	}
 	return p.flush(ctx)
 }
 
-// flush waits until everything is answered.
+// flush waits until every record has its response.
 func (p *producer) flush(ctx context.Context) error {
 	err := p.client.Flush(ctx)
 	if failed := p.failed.Load(); failed != nil {
@@ -177,7 +177,7 @@ func (p *producer) flush(ctx context.Context) error {
 	return err
 }
 
-func (p *producer) answered(s *sent, err error) {
+func (p *producer) complete(s *sent, err error) {
 	if err != nil {
 		err = fmt.Errorf("record not acknowledged: %w", err)
 		p.failed.CompareAndSwap(nil, &err)

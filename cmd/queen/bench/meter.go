@@ -10,7 +10,7 @@ import (
 // Latencies are kept in microseconds, from one to this.
 const latencyMax = 2 * time.Minute
 
-// Meter counts what is answered inside the measured parts of a round. Each client
+// Meter counts the responses inside the measured parts of a round. Each client
 // has a shard of its own.
 type Meter struct {
 	mu       sync.Mutex
@@ -21,7 +21,7 @@ type Meter struct {
 
 // Shard is one client's part of a meter.
 type Shard struct {
-	mu       sync.Mutex // the progress line looks in while a client counts
+	mu       sync.Mutex // the progress line reads while a client counts
 	from, to time.Time
 	records  int64
 	bytes    int64
@@ -72,17 +72,17 @@ func (m *Meter) endEarly(now time.Time) {
 // Shard is the part of one client.
 func (m *Meter) Shard(client int) *Shard { return m.shards[client] }
 
-// Answered counts records that were asked for at one time and answered at another.
-func (s *Shard) Answered(asked, answered time.Time, records, bytes int) {
+// Answered counts records that were requested and completed at the given times.
+func (s *Shard) Answered(asked, completed time.Time, records, bytes int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if answered.Before(s.from) || !answered.Before(s.to) {
+	if completed.Before(s.from) || !completed.Before(s.to) {
 		return
 	}
 	s.records += int64(records)
 	s.bytes += int64(bytes)
 	if !asked.IsZero() {
-		record(s.latency, answered.Sub(asked))
+		record(s.latency, completed.Sub(asked))
 	}
 }
 
@@ -117,7 +117,7 @@ func newHistogram() *hdrhistogram.Histogram {
 }
 
 func record(h *hdrhistogram.Histogram, d time.Duration) {
-	_ = h.RecordValue(min(max(d, time.Microsecond), latencyMax).Microseconds()) // within its bounds
+	_ = h.RecordValue(min(max(d, time.Microsecond), latencyMax).Microseconds()) // within its limits
 }
 
 // Latency is the distribution of a round, in milliseconds.

@@ -39,5 +39,5 @@ func (s schedule) pace(ctx context.Context, client int, end time.Time, sleep fun
 	}
 }
 
-// sleepMax bounds how long a pace takes to notice that it was told to stop.
+// sleepMax limits how long a pace takes to notice that it was told to stop.
 const sleepMax = 100 * time.Millisecond

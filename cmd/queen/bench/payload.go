@@ -27,7 +27,7 @@ const (
 	// poolBytes is how much of a load is different before it repeats: more than
 	// any codec's window, little enough to stay out of the way.
 	poolBytes = 8 << 20
-	// ValueBytesMin and ValueBytesMax bound the size of one value.
+	// ValueBytesMin and ValueBytesMax limit the size of one value.
 	ValueBytesMin = 64
 	ValueBytesMax = 1 << 20
 )
@@ -113,7 +113,7 @@ func (p *Payload) stamp(dst []byte, id uint64) {
 		stampBinary(dst, id)
 		return
 	}
-	idAt, sumAt, rest := p.places()
+	idAt, sumAt, rest := p.offsets()
 	var b [8]byte
 	binary.BigEndian.PutUint64(b[:], id)
 	hex.Encode(dst[idAt:], b[:])
@@ -122,14 +122,14 @@ func (p *Payload) stamp(dst []byte, id uint64) {
 	hex.Encode(dst[sumAt:], b[:4])
 }
 
-func (p *Payload) places() (idAt, sumAt, rest int) {
+func (p *Payload) offsets() (idAt, sumAt, rest int) {
 	if p.kind == Text {
 		return 1, 17, 25
 	}
 	return jsonIDAt, jsonSumAt, jsonRest
 }
 
-// Check returns the id of a value, or why it is none of ours or damaged.
+// Check returns the id of a value, or why it is foreign or damaged.
 func (p *Payload) Check(v []byte) (id uint64, err error) {
 	if len(v) != p.size {
 		return 0, fmt.Errorf("%w: it has %d bytes, not %d", errForeign, len(v), p.size)
@@ -137,7 +137,7 @@ func (p *Payload) Check(v []byte) (id uint64, err error) {
 	if p.kind == Random {
 		return checkBinary(v)
 	}
-	idAt, sumAt, rest := p.places()
+	idAt, sumAt, rest := p.offsets()
 	var b [12]byte
 	if _, err := hex.Decode(b[:8], v[idAt:idAt+16]); err != nil {
 		return 0, fmt.Errorf("%w: %w", errForeign, err)

@@ -17,7 +17,7 @@ import (
 
 // Pop is the side that takes leased batches over HTTP and acknowledges each. The
 // queue is filled first and read over and over, each time by a new group; an
-// answer is a pop and its ack.
+// response is a pop and its ack.
 type Pop struct {
 	*Push
 	Messages int64 // in the queue before the first round
@@ -82,18 +82,18 @@ func groupName(n int64) string { return "g" + strconv.FormatInt(n, 10) }
 
 // popper is one client: its buffers.
 type popper struct {
-	side    *Pop
-	work    time.Duration
-	carry   bool
-	answer  bytes.Buffer
-	ack     []byte
-	unacked int    // messages in ack
-	group   string // of the latest pop
+	side     *Pop
+	work     time.Duration
+	carry    bool
+	response bytes.Buffer
+	ack      []byte
+	unacked  int    // messages in ack
+	group    string // of the latest pop
 }
 
-// take pops one batch, hands it to look, and acknowledges it; it answers how
+// take pops one batch, passes it to inspect, and acknowledges it. It returns how
 // many messages there were.
-func (c *popper) take(ctx context.Context, group string, look func(answer []byte) error) (int, error) {
+func (c *popper) take(ctx context.Context, group string, inspect func(response []byte) error) (int, error) {
 	p := c.side
 	path := "/api/v1/pop/queue/" + p.Queue + "?batch=" + strconv.Itoa(p.Take) + "&consumerGroup=" + group
 	if p.Unordered {
@@ -109,7 +109,7 @@ func (c *popper) take(ctx context.Context, group string, look func(answer []byte
 	if c.unacked > 0 {
 		method, body = http.MethodPost, c.ack
 	}
-	got, err := p.send(ctx, method, path, body, &c.answer)
+	got, err := p.send(ctx, method, path, body, &c.response)
 	if err == nil && body != nil {
 		_, results, _ := bytes.Cut(got, []byte(`"acknowledgments":`))
 		err = c.checkAcked(results)
@@ -121,8 +121,8 @@ func (c *popper) take(ctx context.Context, group string, look func(answer []byte
 	if got == nil || bytes.Contains(got, []byte(`"messages":[]`)) {
 		return 0, nil
 	}
-	if look != nil {
-		if err := look(got); err != nil {
+	if inspect != nil {
+		if err := inspect(got); err != nil {
 			return 0, err
 		}
 	}
@@ -143,7 +143,7 @@ func (c *popper) sendAcks(ctx context.Context) error {
 	if c.unacked == 0 {
 		return nil
 	}
-	got, err := c.side.send(ctx, http.MethodPost, "/api/v1/ack/batch", c.ack, &c.answer)
+	got, err := c.side.send(ctx, http.MethodPost, "/api/v1/ack/batch", c.ack, &c.response)
 	if err != nil {
 		return fmt.Errorf("ack: %w", err)
 	}
@@ -159,17 +159,17 @@ func (c *popper) checkAcked(results []byte) error {
 	return nil
 }
 
-// acknowledge makes the body that completes every message of a pop's answer. Our
-// ids and the broker's need no escapes, and no value of ours has these names in it.
-func (c *popper) acknowledge(answer []byte, group string) (n int) {
+// acknowledge makes the body that completes every message of a pop's response. The
+// ids need no escapes, and no generated value has these names in it.
+func (c *popper) acknowledge(response []byte, group string) (n int) {
 	b := append(c.ack[:0], `{"consumerGroup":"`...)
 	b = append(append(b, group...), `","acknowledgments":[`...)
-	lease, _ := textAfter(answer, `"leaseId":"`)
-	partition, _ := textAfter(answer, `"partitionId":"`)
+	lease, _ := textAfter(response, `"leaseId":"`)
+	partition, _ := textAfter(response, `"partitionId":"`)
 	for {
 		var id []byte
-		id, answer = textAfter(answer, `"transactionId":"`)
-		if answer == nil {
+		id, response = textAfter(response, `"transactionId":"`)
+		if response == nil {
 			break
 		}
 		n++
@@ -207,9 +207,9 @@ func (p *Pop) Verify(ctx context.Context) (Verified, error) {
 	back := newSeen(p.next)
 	c := popper{side: p}
 	for {
-		n, err := c.take(ctx, "verify", func(answer []byte) error {
+		n, err := c.take(ctx, "verify", func(response []byte) error {
 			var got api.Batch
-			if err := json.Unmarshal(answer, &got); err != nil {
+			if err := json.Unmarshal(response, &got); err != nil {
 				return fmt.Errorf("pop: %w", err)
 			}
 			for _, m := range got.Messages {

@@ -23,7 +23,7 @@ const fetchRecordsMax = 4 << 20 // bytes of one fetch when verifying
 // Push is the side that pushes batches over HTTP, each into one partition, every
 // message with an explicit id of its own.
 type Push struct {
-	Addr        string // host:port of the HTTP door
+	Addr        string // host:port of the HTTP API
 	Queue       string
 	Partitions  int
 	Batch       int // messages of one request
@@ -32,7 +32,7 @@ type Push struct {
 	Payload     *Payload
 	IDs         IDKind
 	// Duplicates is how many of a batch's messages repeat an id that was
-	// acknowledged before; at most half of Batch. Each must be answered duplicate.
+	// acknowledged before; at most half of Batch. Each must get the status duplicate.
 	Duplicates int
 	// Scatter sends each message of a request to another partition.
 	Scatter bool
@@ -79,7 +79,7 @@ func (p *Push) fill(ctx context.Context) error {
 	value := []byte("null")
 	return each(ctx, p.Connections, func(ctx context.Context, i int) error {
 		var body []byte
-		var answer bytes.Buffer
+		var response bytes.Buffer
 		for ctx.Err() == nil {
 			from := taken.Add(fillBatch) - fillBatch
 			if from >= p.Fill {
@@ -91,7 +91,7 @@ func (p *Push) fill(ctx context.Context) error {
 				// Of a client that does not exist: no round has these ids.
 				body = p.appendItem(body, k, int(from/fillBatch)%p.Partitions, idOf(p.Connections, uint64(from)+uint64(k)), value)
 			}
-			got, err := p.send(ctx, http.MethodPost, "/api/v1/push", append(body, "]}"...), &answer)
+			got, err := p.send(ctx, http.MethodPost, "/api/v1/push", append(body, "]}"...), &response)
 			if err != nil {
 				return fmt.Errorf("preload IDs: %w", err)
 			}
@@ -154,19 +154,19 @@ func (p *Push) store(ctx context.Context, n int64) error {
 
 // pusher is one client: its buffers.
 type pusher struct {
-	side   *Push
-	client int
-	body   []byte
-	value  []byte
-	answer bytes.Buffer
+	side     *Push
+	client   int
+	body     []byte
+	value    []byte
+	response bytes.Buffer
 }
 
-// push pushes the client's next batch, and wants every message answered as it must be.
+// push pushes the client's next batch, and checks the status of every message.
 func (c *pusher) push(ctx context.Context) error {
 	p := c.side
 	var repeated int
 	c.body, repeated = p.appendBatch(c.body[:0], c.value, c.client)
-	got, err := p.send(ctx, http.MethodPost, "/api/v1/push", c.body, &c.answer)
+	got, err := p.send(ctx, http.MethodPost, "/api/v1/push", c.body, &c.response)
 	if err != nil {
 		return fmt.Errorf("push: %w", err)
 	}
@@ -255,7 +255,7 @@ func (p *Push) fetch(ctx context.Context, partition string, offset int64) ([]fet
 	if err != nil {
 		return nil, err
 	}
-	answer, err := p.broker.Do(ctx, http.MethodPost, "/api/v1/fetch", body)
+	response, err := p.broker.Do(ctx, http.MethodPost, "/api/v1/fetch", body)
 	if err != nil {
 		return nil, fmt.Errorf("fetch: %w", err)
 	}
@@ -265,8 +265,8 @@ func (p *Push) fetch(ctx context.Context, partition string, offset int64) ([]fet
 			Error   *string         `json:"error"`
 		} `json:"entries"`
 	}
-	if err := json.Unmarshal(answer, &got); err != nil || len(got.Entries) != 1 {
-		return nil, fmt.Errorf("fetch: %.300s: %w", answer, errors.Join(err, errors.New("unexpected response")))
+	if err := json.Unmarshal(response, &got); err != nil || len(got.Entries) != 1 {
+		return nil, fmt.Errorf("fetch: %.300s: %w", response, errors.Join(err, errors.New("unexpected response")))
 	}
 	if e := got.Entries[0].Error; e != nil {
 		if *e == "UNKNOWN_TOPIC_OR_PARTITION" {

@@ -103,15 +103,15 @@ func latencyColumn(head string, of func(Round) *Latency, get func(*Latency) floa
 	}}
 }
 
-func answered(r Round) *Latency { return r.LatencyMS }
+func responseLatency(r Round) *Latency { return r.LatencyMS }
 
 var (
 	speedColumn   = column{"MB/s", func(r Round) string { return fmt.Sprintf("%.1f", r.BytesPerSecond/1e6) }}
 	recordsColumn = column{"rec/s", func(r Round) string { return fmt.Sprintf("%.0f", r.RecordsPerSecond) }}
-	p50Column     = latencyColumn("p50 ms", answered, func(l *Latency) float64 { return l.P50 })
-	p99Column     = latencyColumn("p99 ms", answered, func(l *Latency) float64 { return l.P99 })
-	p999Column    = latencyColumn("p99.9 ms", answered, func(l *Latency) float64 { return l.P999 })
-	maxColumn     = latencyColumn("max ms", answered, func(l *Latency) float64 { return l.Max })
+	p50Column     = latencyColumn("p50 ms", responseLatency, func(l *Latency) float64 { return l.P50 })
+	p99Column     = latencyColumn("p99 ms", responseLatency, func(l *Latency) float64 { return l.P99 })
+	p999Column    = latencyColumn("p99.9 ms", responseLatency, func(l *Latency) float64 { return l.P999 })
+	maxColumn     = latencyColumn("max ms", responseLatency, func(l *Latency) float64 { return l.Max })
 	lateColumn    = latencyColumn("sent late p99 ms", func(r Round) *Latency { return r.SentLateMS }, func(l *Latency) float64 { return l.P99 })
 	coresColumn   = column{"client cores", func(r Round) string { return fmt.Sprintf("%.2f", r.ClientCores) }}
 

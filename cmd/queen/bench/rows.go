@@ -19,7 +19,7 @@ var (
 )
 
 // Rows is the side that does without a broker: the same messages straight into
-// the same PostgreSQL, a row each with its place in the order and its time, with a
+// the same PostgreSQL, a row each with its sequence number and its time, with a
 // unique index for deduplication and one INSERT … ON CONFLICT DO NOTHING per batch,
 // prepared and committed by itself.
 type Rows struct {
@@ -66,10 +66,10 @@ func (r *Rows) Round(ctx context.Context, t Times, m *Meter) error {
 	insert := r.DB.statement(rowsInsertSQL)
 	to := m.Begin(time.Now(), t)
 	return each(ctx, r.Connections, func(ctx context.Context, i int) error {
-		room, shard := r.batches.room(), m.Shard(i)
+		buffers, shard := r.batches.newBuffers(), m.Shard(i)
 		for asked := time.Now(); asked.Before(to); {
-			r.batches.fill(&room, i)
-			tag, err := r.conns[i].Exec(ctx, insert, r.batches.partition(i), room.ids, room.values)
+			r.batches.fill(&buffers, i)
+			tag, err := r.conns[i].Exec(ctx, insert, r.batches.partition(i), buffers.ids, buffers.values)
 			if err != nil {
 				return fmt.Errorf("insert rows: %w", err)
 			}

@@ -35,7 +35,7 @@ func (s *SyncProduce) Round(ctx context.Context, t Times, m *Meter) error {
 	to := m.Begin(time.Now(), t)
 	return each(ctx, s.Connections, func(ctx context.Context, client int) error {
 		for start := time.Now(); start.Before(to); start = time.Now() {
-			if err := s.produceInTurn(ctx, client, s.Records); err != nil {
+			if err := s.produceRoundRobin(ctx, client, s.Records); err != nil {
 				return err
 			}
 			m.Shard(client).Answered(start, time.Now(), s.Records, s.Records*s.Payload.Size())
@@ -44,15 +44,15 @@ func (s *SyncProduce) Round(ctx context.Context, t Times, m *Meter) error {
 	})
 }
 
-// produceInTurn sends n records to the partitions in turn and waits for their acknowledgements.
-func (k *Kafka) produceInTurn(ctx context.Context, client, n int) error {
+// produceRoundRobin sends n records to the partitions in turn and waits for their acknowledgements.
+func (k *Kafka) produceRoundRobin(ctx context.Context, client, n int) error {
 	p := k.producers[client]
 	for i := 0; i < n && p.failed.Load() == nil; i++ {
 		s := p.spare.Get().(*sent)
 		s.record = kgo.Record{Value: s.record.Value, Partition: int32(p.next % uint64(k.Partitions))}
 		k.Payload.Fill(s.record.Value, idOf(client, p.next))
 		p.next++
-		p.client.Produce(ctx, &s.record, func(_ *kgo.Record, err error) { p.answered(s, err) })
+		p.client.Produce(ctx, &s.record, func(_ *kgo.Record, err error) { p.complete(s, err) })
 	}
 	return p.flush(ctx)
 }

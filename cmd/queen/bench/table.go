@@ -61,7 +61,7 @@ func (t *Table) WriteMarkdown(w io.Writer) error {
 	return err
 }
 
-// disks says how the disk, looked at before each load, changed during the run.
+// disks says how the disk, measured before each load, changed during the run.
 func (t *Table) disks() string {
 	var fsync, write []float64
 	for _, c := range t.Cells {

@@ -76,7 +76,7 @@ func (x *Txn) transact(ctx context.Context, client int, shard *Shard) error {
 	if err := p.client.BeginTransaction(); err != nil {
 		return fmt.Errorf("begin a transaction: %w", err)
 	}
-	if err := x.produceInTurn(ctx, client, x.Records); err != nil {
+	if err := x.produceRoundRobin(ctx, client, x.Records); err != nil {
 		return err
 	}
 	if x.Visibility {

@@ -1,5 +1,5 @@
 // Package completion provides shell completion. Embed Commands in a kong grammar. The shell
-// scripts in this directory pass the words typed so far to a hidden command, which answers
+// scripts in this directory pass the words typed so far to a hidden command, which responds
 // from the grammar, so the scripts never change with the commands.
 package completion
 

@@ -38,9 +38,9 @@ func judgeIDAges(db *store.Diagnosis, r *report) {
 			}
 		}
 		old = true
-		place := fmt.Sprintf("database %q", c.Database)
+		location := fmt.Sprintf("database %q", c.Database)
 		if c.Table != "" {
-			place = "table " + c.Table + " of " + place
+			location = "table " + c.Table + " of " + location
 		}
 		fix := fmt.Sprintf("once nothing holds vacuum back, run as a superuser: vacuumdb --all %s %d", c.vacuumFlag, idAgeWarn/2)
 		switch {
@@ -52,7 +52,7 @@ func judgeIDAges(db *store.Diagnosis, r *report) {
 		if c.AutovacuumAge >= c.age {
 			fix += "; also lower " + c.setting
 		}
-		r.add(status, fmt.Sprintf("the oldest unfrozen %s has age %d, in %s; writes stop at about 2.1 billion", c.name, c.age, place), fix)
+		r.add(status, fmt.Sprintf("the oldest unfrozen %s has age %d, in %s; writes stop at about 2.1 billion", c.name, c.age, location), fix)
 	}
 	if old {
 		reportHolders(db.Freezing.Holders, holderAgeMin, r)

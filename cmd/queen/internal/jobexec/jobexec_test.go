@@ -191,7 +191,7 @@ func TestASteadyReaderIsNotTakenForABlockedOne(t *testing.T) {
 			})
 		}
 		jobs.Wait()
-		out.turn <- struct{}{}
+		out.slot <- struct{}{}
 		if got.String() != lines+lines || logged.Len() > 0 {
 			t.Errorf("got %d bytes, want %d in order; logged %q", got.Len(), 2*len(lines), &logged)
 		}

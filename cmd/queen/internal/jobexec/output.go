@@ -33,7 +33,7 @@ type output struct {
 	file     bool          // w is a regular file, so no reader can hold it up
 	timeout  time.Duration // of one write to w
 	stop     func(error)   // is called when nobody reads w any more
-	turn     chan struct{} // holds a value while one text is written to w
+	slot     chan struct{} // holds a value while one text is written to w
 
 	// blocked ends, for good, when a write has exceeded the timeout.
 	blocked    context.Context
@@ -44,7 +44,7 @@ type output struct {
 }
 
 func newOutput(name string, w io.Writer, timeout time.Duration, stop func(error)) *output {
-	o := &output{name: name, w: w, terminal: terminal.Is(w), timeout: timeout, stop: stop, turn: make(chan struct{}, 1)}
+	o := &output{name: name, w: w, terminal: terminal.Is(w), timeout: timeout, stop: stop, slot: make(chan struct{}, 1)}
 	o.file, o.stalls = isRegularFile(w), map[*time.Timer]time.Duration{}
 	o.blocked, o.setBlocked = context.WithCancelCause(context.Background())
 	return o
@@ -93,14 +93,14 @@ func (o *output) write(ctx context.Context, b []byte) error {
 		}
 		text = strings.Join(columns, "\t")
 	}
-	turn, written := o.turn, make(chan struct{})
+	slot, written := o.slot, make(chan struct{})
 	for {
 		select {
-		case turn <- struct{}{}:
-			turn = nil
+		case slot <- struct{}{}:
+			slot = nil
 			go func() {
 				o.writeOrStop(text)
-				<-o.turn
+				<-o.slot
 				close(written)
 			}()
 		case <-written:

@@ -128,7 +128,7 @@ func (c *clientCredentials) token(ctx context.Context) (string, error) {
 	if time.Now().Before(renewAt) {
 		return cached, nil
 	}
-	token, life, err := c.request(ctx)
+	token, lifetime, err := c.request(ctx)
 	if err != nil {
 		return "", &kafkaread.LoginError{
 			Problem: fmt.Sprintf("get a token from %s: %v", c.endpoint.Host, err),
@@ -137,14 +137,14 @@ func (c *clientCredentials) token(ctx context.Context) (string, error) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.cached, c.renewAt = token, time.Now().Add(life/2)
+	c.cached, c.renewAt = token, time.Now().Add(lifetime/2)
 	return token, nil
 }
 
 // errorCode matches the codes of RFC 6749. An endpoint's other text might repeat the secret.
 var errorCode = regexp.MustCompile(`^(invalid|unauthorized|unsupported|access)_[a-z_]{1,20}$`)
 
-func (c *clientCredentials) request(ctx context.Context) (token string, life time.Duration, err error) {
+func (c *clientCredentials) request(ctx context.Context) (token string, lifetime time.Duration, err error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.endpoint.String(), strings.NewReader(c.form.Encode()))
 	if err != nil {
 		return "", 0, errors.Unwrap(err) // without the URL, which may hold a secret

@@ -88,7 +88,7 @@ func (c *comparison) add(source, queen *kgo.Record) string {
 		c.missing = cmp.Or(c.missing, &Difference{Offset: r.Offset, Problem: "the record is missing on " + lacks.String()})
 	case !c.rules.compacted:
 		return "the record is missing on " + lacks.String()
-	case r.Key == nil, r.Value == nil && c.now.Sub(r.Timestamp) >= c.rules.tombstoneLife, c.rules.acceptMissing && lacks == onSource:
+	case r.Key == nil, r.Value == nil && c.now.Sub(r.Timestamp) >= c.rules.tombstoneRetention, c.rules.acceptMissing && lacks == onSource:
 		c.compacted++
 	case len(c.waiting) == unexplainedMax:
 		c.resume = r.Offset

@@ -37,7 +37,7 @@ func TestEveryFieldIsCompared(t *testing.T) {
 func TestOnlyAnExpiredTombstoneMayBeMissing(t *testing.T) {
 	t.Parallel()
 	for age, wantMissing := range map[time.Duration]bool{time.Minute: true, 2 * time.Hour: false} {
-		c := newComparison(rules{compacted: true, tombstoneLife: time.Hour}, t0)
+		c := newComparison(rules{compacted: true, tombstoneRetention: time.Hour}, t0)
 		c.add(&kgo.Record{Offset: 3, Key: []byte("k"), Timestamp: t0.Add(-age)}, nil)
 		// A record that Queen never got cannot have replaced the tombstone there.
 		c.explainBeyond(&kgo.Record{Offset: 9, Key: []byte("k")}, onSource)

@@ -44,9 +44,9 @@ func overtaken(p kafkaread.Partition, copied, sourceStart int64) error {
 		"continue without them with --accept-missing %s, or %s", copied, sourceStart-1, p.Number, p.Topic, copyAgain(p.Topic))}
 }
 
-func tombstonesExpired(p kafkaread.Partition, missing int64, behind, life time.Duration) error {
+func tombstonesExpired(p kafkaread.Partition, missing int64, behind, retention time.Duration) error {
 	return missedError{fmt.Errorf("tombstones may be missing: the copy was last complete %s ago, delete.retention.ms is %d, and the source has compacted partition %d from offset %d on; "+
-		"%s, or continue with --accept-missing %s, which may keep deleted keys", behind.Round(time.Second), life.Milliseconds(), p.Number, missing, copyAgain(p.Topic), p.Topic)}
+		"%s, or continue with --accept-missing %s, which may keep deleted keys", behind.Round(time.Second), retention.Milliseconds(), p.Number, missing, copyAgain(p.Topic), p.Topic)}
 }
 
 // checkSource returns an error unless a topic of the source is the one that was copied.

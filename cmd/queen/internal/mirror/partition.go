@@ -17,9 +17,9 @@ const (
 
 // rules holds what a partition must know of its topic's configs and of the flags.
 type rules struct {
-	compacted     bool
-	tombstoneLife time.Duration // delete.retention.ms
-	acceptMissing bool
+	compacted          bool
+	tombstoneRetention time.Duration // delete.retention.ms
+	acceptMissing      bool
 }
 
 // partition is the state of one partition's copy. Its methods do no I/O.
@@ -195,7 +195,7 @@ func (p *partition) accept(now time.Time, b kafkaread.Batches) error {
 		p.completeAt, p.interrupted = now, false
 	}
 	if b.Missing >= 0 && p.mayLackTombstones(now) {
-		return tombstonesExpired(p.at, b.Missing, now.Sub(p.completeAt), p.topic.rules.tombstoneLife)
+		return tombstonesExpired(p.at, b.Missing, now.Sub(p.completeAt), p.topic.rules.tombstoneRetention)
 	}
 	p.bytesPerOffset = int64(len(b.Bytes))/(b.Read.Offset-p.read.Offset) + 1
 	p.read, p.started = b.Read, true
@@ -213,7 +213,7 @@ func (p *partition) holdsRecords() bool { return p.queued > max(p.queuedStart, p
 // holds. A mirror that works without a pause is trusted even if delete.retention.ms is tiny.
 func (p *partition) mayLackTombstones(now time.Time) bool {
 	r, behind := p.topic.rules, now.Sub(p.completeAt)
-	return r.compacted && !r.acceptMissing && p.holdsRecords() && behind > r.tombstoneLife && (p.interrupted || behind > steadyCopyMax)
+	return r.compacted && !r.acceptMissing && p.holdsRecords() && behind > r.tombstoneRetention && (p.interrupted || behind > steadyCopyMax)
 }
 
 // nextImport returns the import for the batches that were just accepted, if any. It reports false

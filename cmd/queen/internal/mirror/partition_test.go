@@ -137,7 +137,7 @@ func TestTombstonesAreInDoubtOnlyAfterAPause(t *testing.T) {
 		"a second mirror in it":         {time.Second, 50, api.MirrorTopic{StartedAt: *ago(time.Hour), ReportedAt: ago(time.Second)}, time.Second, ""},
 		"a first copy that takes a day": {24 * time.Hour, 50, api.MirrorTopic{StartedAt: *ago(25 * time.Hour), ReportedAt: ago(time.Second)}, time.Second, missing},
 	} {
-		p := adopted(rules{compacted: true, tombstoneLife: c.life}, c.end, api.MirrorTopicState{MirrorTopic: c.mirror})
+		p := adopted(rules{compacted: true, tombstoneRetention: c.life}, c.end, api.MirrorTopicState{MirrorTopic: c.mirror})
 		err := p.survey(t0, p.read, extent(0, 1000), nil)
 		for i := 0; i < 10 && err == nil; i++ {
 			b := fetched(p, p.read.Offset+10, p.read.Offset+10)

@@ -310,9 +310,9 @@ func (m *Mirror) syncTopic(ctx context.Context, meta kafkaread.Topic, settings k
 var repartitionSuffixes = []string{"-repartition", "-subscription-registration-topic", "-subscription-response-topic"}
 
 func rulesOf(name string, settings kafkaread.Settings, acceptMissing Patterns) rules {
-	r := rules{compacted: strings.Contains(settings.Value("cleanup.policy"), "compact"), tombstoneLife: steadyCopyMax}
+	r := rules{compacted: strings.Contains(settings.Value("cleanup.policy"), "compact"), tombstoneRetention: steadyCopyMax}
 	if ms, err := strconv.ParseInt(settings.Value("delete.retention.ms"), 10, 64); err == nil {
-		r.tombstoneLife = time.Duration(min(ms, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond
+		r.tombstoneRetention = time.Duration(min(ms, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond
 	}
 	// Without retention, only the application deletes records there, after it has processed them.
 	purged := !r.compacted && settings.Value("retention.ms") == "-1" && strings.HasPrefix(settings.Value("retention.bytes"), "-") &&

@@ -119,14 +119,14 @@ func (c *verifyCommand) Run(env *command.Env) error {
 			mu.Lock()
 			defer mu.Unlock()
 			damaged++
-			place := fmt.Sprintf("partition id %d", row.Partition)
+			location := fmt.Sprintf("partition id %d", row.Partition)
 			if queue, name, _, err := s.db.PartitionPlace(env.Ctx, row.Partition); err == nil {
-				place = fmt.Sprintf("topic %q, partition %q", queue, name)
+				location = fmt.Sprintf("topic %q, partition %q", queue, name)
 			}
 			if row.Dead {
-				place = "dead letters of " + place
+				location = "dead letters of " + location
 			}
-			fmt.Fprintf(env.Stdout, "%s, segment ending at offset %d: %v\n", place, row.End, cause)
+			fmt.Fprintf(env.Stdout, "%s, segment ending at offset %d: %v\n", location, row.End, cause)
 		}
 		readers, ctx := errgroup.WithContext(env.Ctx)
 		readers.SetLimit(verifiers)
