@@ -62,3 +62,13 @@ func TestTheEngineInterfaceIsEnoughForItsRoutes(t *testing.T) {
 		})
 	}
 }
+
+func TestAnEngineThatResolvesNoIDsLetsOnlySuperusersAck(t *testing.T) {
+	t.Parallel()
+	s := newSecured(t)
+	s.seed()
+	client, ack := s.bearer("read:topic:common", "read:group:g"), s.leaseOne("common")
+	s.Server = serverOn(struct{ releasedEngine }{s.engine}, Config{Access: s.cfg.Access})
+	s.send(client, "POST ack "+ack, 500)
+	s.send("", "POST ack "+ack, 200)
+}
