@@ -9,6 +9,6 @@ func init() {
 	add("any writable host counts as promoted", "./store", "TestASlowPrimaryIsNotLeftForAnotherWritableHost", "store/promotion.go", "known.SystemID, known.Timeline)", "known.SystemID, 0)")
 	add("a former primary resets consumers", "./queen", "TestAFormerPrimaryCallsNoOffsetOutOfRange", "queen/internal/reader/log_end.go", "if first < 0 {", "if true {")
 	add("a former primary denies a later epoch", "./queen", "TestAFormerPrimaryCallsNoOffsetOutOfRange", "queen/internal/reader/offset_lookup.go", "out[i].Err = confirm()", "_ = confirm")
-	add("a load balancer gets no drain", "./queen/broker", "TestAStoppingBrokerServesUntilItsLoadBalancerHasNoticed", "queen/broker/engine.go", "if api.Drain() {", "if api.Drain() && false {")
-	add("a draining broker is not trusted", "./queen/broker", "TestAStoppingBrokerStillForwardsGroupRequests", "kafkawire/peer.go", "ok && e.Trusts", "ok && false && e.Trusts")
+	add("a load balancer gets no drain", "./queen/broker", "TestAStoppingBrokerServesUntilItsLoadBalancerHasNoticed", "queen/broker/engine.go", "probed := api.Drain()", "probed := api.Drain() && false")
+	add("a draining broker is not trusted", "./queen/broker", "TestAStoppingBrokerStillForwardsGroupRequests", "kafkawire/peer.go", "if c.srv.engine.Trusts", "if false && c.srv.engine.Trusts")
 }
