@@ -11,6 +11,11 @@ import (
 	"queenmq/store"
 )
 
+var (
+	randomValue = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|\\x[0-9a-f]{64}`)
+	restrictKey = regexp.MustCompile(`(?m)^\\(un)?restrict .*$`)
+)
+
 // A copy of the template must not differ from a migrated schema, except for its random values.
 func TestIsolatedSchemaEqualsAMigratedOne(t *testing.T) {
 	t.Parallel()
@@ -18,13 +23,11 @@ func TestIsolatedSchemaEqualsAMigratedOne(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	random := regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|\\x[0-9a-f]{64}`)
 	dump := func(cfg store.Config, section string) string {
 		out, err := exec.Command(filepath.Join(bin, "pg_dump"), "-d", cfg.URL, "-n", cfg.Schema, section).CombinedOutput()
 		if err != nil {
 			t.Fatalf("pg_dump: %v: %s", err, out)
 		}
-		restrictKey := regexp.MustCompile(`(?m)^\\(un)?restrict .*$`)
 		return restrictKey.ReplaceAllString(strings.ReplaceAll(string(out), cfg.Schema, "s"), "")
 	}
 	a, b := IsolatedConfig(t), IsolatedConfig(t)
@@ -39,7 +42,7 @@ func TestIsolatedSchemaEqualsAMigratedOne(t *testing.T) {
 		if err := Pool(t, OpenConfig(t, cfg)).QueryRow(t.Context(), "SELECT id::text FROM object_store_copy").Scan(&id); err != nil {
 			t.Fatal(err)
 		}
-		return random.FindAllString(dump(cfg, "--data-only")+id, -1)
+		return randomValue.FindAllString(dump(cfg, "--data-only")+id, -1)
 	}
 	ours, theirs := values(a), values(b)
 	if len(ours) < 4 {
@@ -47,7 +50,56 @@ func TestIsolatedSchemaEqualsAMigratedOne(t *testing.T) {
 	}
 	for _, v := range ours {
 		if slices.Contains(theirs, v) {
-			t.Errorf("two copies share the random value %s: renew it in isolate.sql", v)
+			t.Errorf("two copies share the random value %s: renew it in renew.sql", v)
+		}
+	}
+}
+
+func TestADatabaseIsReusedOnlyIfEmptyingRestoresIt(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	server := NewServer(t, "autovacuum=off") // its own, so that no other test takes the database
+	pool, err := newDatabasePool(ctx, server)
+	if err != nil {
+		t.Fatal(err)
+	}
+	use := func(sql string) (db database, rows string) {
+		t.Helper()
+		db, err := pool.acquire(ctx)
+		if err != nil {
+			t.Fatal(err)
+		}
+		rows = string(server.Run(t, nil, "pg_dump", "-d", db.name, "--data-only"))
+		rows = randomValue.ReplaceAllString(restrictKey.ReplaceAllString(rows, ""), "")
+		if err := execute(server.databaseURL(db.name), "SET search_path = "+db.schema+";"+strings.ReplaceAll(sql, "$db", db.name)); err != nil {
+			t.Fatal(err)
+		}
+		if err := pool.release(ctx, db); err != nil {
+			t.Fatal(err)
+		}
+		return db, rows
+	}
+
+	first, fresh := use(`INSERT INTO access_users VALUES ('u', true); DELETE FROM group_slots; SELECT nextval('producer_ids')`)
+	second, emptied := use("")
+	if second.schema != first.schema || second.name == first.name {
+		t.Errorf("got %+v after %+v, want the same schema under a new database name", second, first)
+	}
+	if emptied != fresh {
+		t.Errorf("the emptied database has\n%s\nand a new one\n%s", emptied, fresh)
+	}
+
+	for _, change := range []string{
+		`ALTER TABLE queues DISABLE TRIGGER ALL`,
+		`CREATE FUNCTION f() RETURNS int LANGUAGE sql AS 'SELECT 1'`,
+		`GRANT SELECT ON queues TO PUBLIC`,
+		`ALTER DATABASE $db SET work_mem = '1MB'`,
+		`ANALYZE queues`,
+		`INSERT INTO access_users SELECT n::text, true FROM generate_series(1, 20000) n`,
+	} {
+		changed, _ := use(change)
+		if next, _ := use(""); next.schema == changed.schema {
+			t.Errorf("the database was reused after %s", change)
 		}
 	}
 }

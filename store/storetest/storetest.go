@@ -1,7 +1,7 @@
 // Package storetest gives each test a schema of its own on a real PostgreSQL.
 //
 // The tests of one binary share a server. It starts on first use, and stops when the process exits
-// for any reason.
+// for any reason. Under make test, all binaries share one server.
 package storetest
 
 import (
@@ -9,6 +9,7 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -18,8 +19,17 @@ import (
 	"queenmq/store"
 )
 
-// shared is the server of this test binary.
-var shared = sync.OnceValues(func() (*Server, error) { return startServer(nil) })
+// shared is the server of this run, or else of this test binary.
+var shared = sync.OnceValues(func() (*Server, error) {
+	// go test would count a variable that os.Getenv reads as an input, and never reuse a cached result.
+	dir, ok := syscall.Getenv("QUEEN_TEST_SERVER")
+	if !ok {
+		return startServer(nil, "max_connections=1000", "shared_buffers=256MB")
+	}
+	s := &Server{Dir: dir}
+	s.URL = s.databaseURL("postgres")
+	return s, nil
+})
 
 // URL returns the connection string of the shared server.
 func URL(t testing.TB) string {
