@@ -1,6 +1,6 @@
 version: "2"
 run:
-  build-tags: [browser, cluster, cost, deploy, helm, hour, install, java, kgo, long, outboxbench, registry, s3, sdk, size, soak, upgrade]
+  build-tags: [bench, clients, cluster, install, long, soak, tools]
 linters:
   default: none
   enable:

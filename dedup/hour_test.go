@@ -1,4 +1,4 @@
-//go:build hour
+//go:build bench
 
 package dedup
 
@@ -13,7 +13,7 @@ import (
 // BenchmarkHour writes 50,000 IDs a second for 75 simulated minutes under the default budget, so
 // that the one-hour window starts to expire. It takes minutes and 2 GiB, so it has a build tag:
 //
-//	go test -tags hour -run '^$' -bench Hour -benchtime 500x ./dedup
+//	go test -tags bench -run '^$' -bench Hour -benchtime 500x ./dedup
 func BenchmarkHour(b *testing.B) {
 	for _, partitions := range []int{1, 100} {
 		b.Run(fmt.Sprintf("parts=%d", partitions), func(b *testing.B) {

@@ -32,7 +32,7 @@ func TestManualListsRequestsAndTopicConfigs(t *testing.T) {
 				t.Fatal(err)
 			}
 		case got != want:
-			t.Errorf("section %q of %s is out of date: run make readme", name, page)
+			t.Errorf("section %q of %s is out of date: run make golden", name, page)
 		}
 	}
 }

@@ -1,5 +1,5 @@
 // Package chaos checks that no message is lost or duplicated under faults. Run it with
-// `make chaos-all`.
+// `make chaos`.
 //
 // A run starts two brokers on one database, with a synchronous standby, an object store and a
 // proxy on every connection. All workloads run at once, while a fault injector (the nemesis)

@@ -1,5 +1,5 @@
 // Package clients tests third-party clients against a running broker. `make clients` runs
-// them against Queen on a new database. `make clients-kafka` runs them against Apache
+// them against Queen on a new database. `make clients ARGS=-kafka` runs them against Apache
 // Kafka, to validate the test programs themselves.
 //
 // Each subdirectory holds a small program with its own manifest (go.mod, pom.xml,
@@ -24,7 +24,7 @@
 // queen-python tests the Queen MQ Python SDK against the HTTP API, so it is not run against
 // Apache Kafka.
 //
-// confluent-serializers is not in the matrix. `make schema-registry` runs it with Apicurio
+// confluent-serializers is not in the matrix. `make clients` runs it with Apicurio
 // Registry, and checks how the console and queen consume decode its messages.
 //
 //	clients.go   the list of clients and their build steps

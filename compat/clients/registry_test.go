@@ -1,4 +1,4 @@
-//go:build registry
+//go:build clients
 
 package clients
 

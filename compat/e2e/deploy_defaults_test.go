@@ -1,4 +1,4 @@
-//go:build deploy && long
+//go:build soak && long
 
 package e2e
 

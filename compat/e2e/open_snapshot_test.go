@@ -11,7 +11,7 @@ import (
 	"queenmq/compat/internal/harness"
 )
 
-// Push, pop and ack must not wait for an unrelated transaction to end. `make snapshot` measures
+// Push, pop and ack must not wait for an unrelated transaction to end. `make bench NAME=snapshot` measures
 // their speed in this situation.
 func TestMessagesAreDeliveredBesideAnOpenSnapshot(t *testing.T) {
 	t.Parallel()

@@ -1,4 +1,4 @@
-//go:build kgo
+//go:build long
 
 package franzgo
 

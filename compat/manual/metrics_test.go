@@ -60,6 +60,6 @@ func TestManualListsTheMetrics(t *testing.T) {
 			t.Fatal(err)
 		}
 	case got != want:
-		t.Errorf("%s is out of date: run make readme. The broker has:\n%s", page, want)
+		t.Errorf("%s is out of date: run make golden. The broker has:\n%s", page, want)
 	}
 }

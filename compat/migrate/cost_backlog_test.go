@@ -1,4 +1,4 @@
-//go:build java && cost
+//go:build clients && bench
 
 package migrate
 

@@ -1,6 +1,6 @@
 // Package migrate tests `queen mirror` with Apache Kafka as the source. Run it with
-// `make migrate-test`, and its measurements with `make bench-mirror`. The tests need the build tag
-// java, and the measurements also cost.
+// `make migrate-test`, and its measurements with `make bench NAME=mirror`. The tests need the build tag
+// clients, and the measurements also bench.
 //
 // The two sides are compared through franz-go, kcat and the Java consumer, so a fault that the
 // mirror shares with its own verify command cannot hide.

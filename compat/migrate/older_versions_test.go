@@ -1,4 +1,4 @@
-//go:build java
+//go:build clients
 
 package migrate
 

@@ -21,10 +21,9 @@ import (
 
 func main() {
 	base := flag.String("base", "main", "run the mutants whose code or test differs from this `commit`")
-	all := flag.Bool("all", false, "run all mutants")
-	names := flag.String("run", "", "run the mutants whose name matches this `pattern`, changed or not")
+	names := flag.String("run", "", "run the mutants whose name matches this `pattern`, changed or not; . runs all")
 	flag.Parse()
-	if *all || *names != "" {
+	if *names != "" {
 		*base = ""
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)

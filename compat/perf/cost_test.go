@@ -1,4 +1,4 @@
-//go:build cost
+//go:build bench
 
 package perf
 
@@ -17,7 +17,7 @@ import (
 
 // These tests measure the cost of a message as the number of partitions, the number of connections
 // or the log grows. Cost is the CPU time of the broker and its database, which varies less on a
-// busy machine than rates and latencies do. `make scale` runs them at full size and prints tables;
+// busy machine than rates and latencies do. `make bench NAME=scale` runs them at full size and prints tables;
 // SCALE selects the parts. Without SCALE the run is small and checks only that the loads work.
 
 // costSizes holds the steps of each part and the duration of each measurement.

@@ -1,4 +1,4 @@
-//go:build outboxbench
+//go:build bench
 
 package perf
 
@@ -40,7 +40,7 @@ type outboxBench struct {
 	ids     atomic.Int64
 }
 
-// TestOutboxBench prints the figures of make bench-outbox. It fails only if messages are
+// TestOutboxBench prints the figures of make bench NAME=outbox. It fails only if messages are
 // lost or repeated.
 func TestOutboxBench(t *testing.T) {
 	run := func(name string, measure func(*outboxBench)) {

@@ -28,7 +28,7 @@ type scaleSizes struct {
 	holds                         bool // enforce the latency and CPU limits
 }
 
-// scale returns small sizes, or the full ones if COMPAT_SCALE=1 (make scale-kafka).
+// scale returns small sizes, or the full ones if COMPAT_SCALE=1 (make bench NAME=scale-kafka).
 func scale() scaleSizes {
 	if os.Getenv("COMPAT_SCALE") == "" {
 		return scaleSizes{topics: 100, partitions: 100, consumers: 50, rest: 100 * time.Millisecond, measured: 100 * time.Millisecond}

@@ -1,4 +1,4 @@
-//go:build size
+//go:build bench
 
 package perf
 
@@ -21,7 +21,7 @@ import (
 	"queenmq/compat/internal/harness"
 )
 
-// These tests measure deduplication at sizes that take minutes: `make dedup-size`. Each logs its
+// These tests measure deduplication at sizes that take minutes: `make bench NAME=dedup-size`. Each logs its
 // figures and fails if they exceed the product's limits.
 
 const (

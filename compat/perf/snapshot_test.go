@@ -1,4 +1,4 @@
-//go:build cost
+//go:build bench
 
 package perf
 

@@ -1,4 +1,4 @@
-//go:build size
+//go:build bench
 
 package perf
 

@@ -1,5 +1,5 @@
-// Command report measures the figures of docs/performance.md. Run it with `make bench-report`, or
-// print only the small operations with `make bench-river`. It is a module of its own, so that
+// Command report measures the figures of docs/performance.md. Run it with `make bench NAME=report`, or
+// print only the small operations with `make bench NAME=river`. It is a module of its own, so that
 // Queen does not depend on River.
 //
 // A table lists comparisons, each of a load on Queen and on a peer in alternating rounds. The loads

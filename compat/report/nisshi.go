@@ -13,7 +13,7 @@ import (
 	"queenmq/cmd/queen/bench"
 )
 
-// nisshiBinary is where `make nisshi` installs the other Kafka broker on PostgreSQL.
+// nisshiBinary is where `make bench NAME=report NISSHI=1` installs the other Kafka broker on PostgreSQL.
 const nisshiBinary = "bin/nisshi/bin/nisshi"
 
 func againstNisshi() []comparison {

@@ -32,8 +32,8 @@ func (l *lab) figuresOf(ctx context.Context, env []string, name string, args ...
 }
 
 // perfTest runs a test of package compat/perf.
-func (l *lab) perfTest(ctx context.Context, tag, test string, env ...string) ([]figure, error) {
-	return l.goTest(ctx, "./compat/perf", tag, test, env...)
+func (l *lab) perfTest(ctx context.Context, test string, env ...string) ([]figure, error) {
+	return l.goTest(ctx, "./compat/perf", "bench", test, env...)
 }
 
 func (l *lab) goTest(ctx context.Context, pkg, tags, test string, env ...string) ([]figure, error) {
@@ -41,15 +41,15 @@ func (l *lab) goTest(ctx context.Context, pkg, tags, test string, env ...string)
 }
 
 func tenMillionIDs(ctx context.Context, l *lab) ([]figure, error) {
-	return l.perfTest(ctx, "size", "TestTenMillionIDs")
+	return l.perfTest(ctx, "TestTenMillionIDs")
 }
 
 func outbox(ctx context.Context, l *lab) ([]figure, error) {
-	return l.perfTest(ctx, "outboxbench", "TestOutboxBench", "OUTBOX_TIME="+l.duration.String(), "SNAPSHOT_TIME=1m")
+	return l.perfTest(ctx, "TestOutboxBench", "OUTBOX_TIME="+l.duration.String(), "SNAPSHOT_TIME=1m")
 }
 
 func mirroring(ctx context.Context, l *lab) ([]figure, error) {
-	return l.goTest(ctx, "./compat/migrate", "java,cost", "TestMirror(Rate|Memory)", fmt.Sprint("MIRROR_ROUNDS=", l.rounds))
+	return l.goTest(ctx, "./compat/migrate", "clients,bench", "TestMirror(Rate|Memory)", fmt.Sprint("MIRROR_ROUNDS=", l.rounds))
 }
 
 // failovers runs one workload, because all of them together leave the servers short of CPU.
@@ -58,14 +58,14 @@ func failovers(ctx context.Context, l *lab) ([]figure, error) {
 }
 
 func scaling(ctx context.Context, l *lab) ([]figure, error) {
-	return l.perfTest(ctx, "cost", "TestCost", "SCALE=headline:100,100000")
+	return l.perfTest(ctx, "TestCost", "SCALE=headline:100,100000")
 }
 
 // emptyMeasures selects the rows of the table of empty partitions.
 var emptyMeasures = regexp.MustCompile(`^(Tables|Broker RSS after|Idle \||First (push \||pop)|Later|Scrapes|Console / |queen queue get|Delete|Removal)`)
 
 func emptyPartitions(ctx context.Context, l *lab) ([]figure, error) {
-	figures, err := l.perfTest(ctx, "cost", "TestFinishedPartitions", "FINISHED=10000 1000000")
+	figures, err := l.perfTest(ctx, "TestFinishedPartitions", "FINISHED=10000 1000000")
 	return slices.DeleteFunc(figures, func(f figure) bool { return !emptyMeasures.MatchString(f.measure + " | ") }), err
 }
 

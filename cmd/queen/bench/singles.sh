@@ -1,7 +1,7 @@
 #!/bin/bash
 # Compares Queen with the Kafka broker at COMPAT_SEEDS on records that are written one at a
 # time: the write rate, and the catch-up read after merging and a restart.
-# Run it with `make bench-singles`.
+# Run it with `make bench NAME=singles`.
 set -euo pipefail
 records=${RECORDS:-60000} pairs=15 kafka=$COMPAT_SEEDS
 dir=$(mktemp -d) pid=
@@ -32,7 +32,7 @@ consume() {
 	[ "$(timeout 60 kcat -C -q -b "$1" -t singles -p 0 -o beginning -c "$2" -X fetch.wait.max.ms=5 | wc -l)" -eq "$2" ]
 }
 
-# compare LOAD RECORDS NAME prints the pair with the median ratio, and the range. `make bench-report`
+# compare LOAD RECORDS NAME prints the pair with the median ratio, and the range. `make bench NAME=report`
 # copies that line to docs/performance.md.
 compare() {
 	for _ in $(seq "$pairs"); do

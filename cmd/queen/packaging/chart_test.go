@@ -1,4 +1,4 @@
-//go:build helm && linux
+//go:build install && linux
 
 package packaging
 

@@ -1,4 +1,4 @@
-//go:build install || helm
+//go:build install
 
 package packaging
 

@@ -167,14 +167,14 @@ func ps(t *testing.T, args ...string) string {
 	return string(out)
 }
 
-// Figure logs a measurement in the form that `make bench-report` copies to docs/performance.md.
+// Figure logs a measurement in the form that `make bench NAME=report` copies to docs/performance.md.
 func Figure(t *testing.T, measure, format string, args ...any) {
 	t.Helper()
 	t.Logf("figure: %s | %s", measure, fmt.Sprintf(format, args...))
 }
 
 // OverLimit fails a benchmark whose timing exceeds its limit. With FIGURES_ONLY set, as by
-// `make bench-report`, it only logs, because a slow machine's figures are still valid.
+// `make bench NAME=report`, it only logs, because a slow machine's figures are still valid.
 func OverLimit(t *testing.T, format string, args ...any) {
 	t.Helper()
 	t.Logf(format, args...)

@@ -1,0 +1,115 @@
+#!/bin/sh
+# Runs one measurement, for make bench NAME=... ARGS=... It expects bin/queen to be built.
+set -eu
+cd "$(dirname "$0")/../.."
+GO=${GO:-go}
+benchstat=golang.org/x/perf/cmd/benchstat@v0.0.0-20260908200009-22c9c6c9d4da
+
+usage() {
+	cat <<'END'
+NAME                 Measures                                                          Settings
+produce              Produce throughput against raw PostgreSQL inserts                 ARGS='--rounds 3'
+kafka                Queen against Apache Kafka                                        ARGS='--rounds 10 --loads produce --sizes 1024'
+singles              The same, for records written one at a time                       RECORDS=60000
+river                Single pushes, pops and commits, against River and Kafka          AGAINST=COMMIT compares with that instead; ARGS='-rows workers'
+report               All figures of docs/performance.md, and writes its tables         ARGS='-tables small'; NISSHI=1 builds that peer first
+go                   A package's Go benchmarks                                         PKG=./dedup BENCH=Append; AGAINST=COMMIT COUNT=10 compares
+outbox               Publishing from SQL                                               BENCH='throughput|latency|backlog|snapshot' OUTBOX_TIME=3s OUTBOX_ROWS=1000000
+mirror               queen mirror against MirrorMaker 2, and its memory; 16 GB of disk BENCH='Rate|Memory'
+scale                The cost per message as partitions, connections and the log grow  SCALE='partitions:1,10000 log'
+scale-kafka          10,000 topics, a topic with 10,000 partitions, 1,000 consumers
+finished-partitions  A queue whose partitions are all empty; 3 GB of disk              FINISHED='100 1000000'
+dedup-size           10 million ids, 100,000 partitions and an overfull dedup cache
+worker-memory        The Go worker's memory as the backlog grows                       WORKER_BACKLOG=1000000
+parked               The cost of idle long polls                                       PARKED=1000
+snapshot             Push, pop and ack during a long PostgreSQL transaction            SNAPSHOT_TIME=5m
+END
+}
+
+# measure PATTERN [FLAG...] runs tests of compat/perf.
+measure() {
+	pattern=$1
+	shift
+	"$GO" test -count=1 -v -timeout 1h -tags bench,long -run "$pattern" ./compat/perf "$@"
+}
+
+with_kafka() {
+	.ci/need java maven kcat
+	"$GO" build -o bin/kafkanode ./compat/kafkanode/run
+	bin/kafkanode -as-shipped exec "$@"
+}
+
+report() {
+	.ci/need java maven
+	"$GO" build -C compat/report -buildvcs=false -o "$PWD/bin/report" .
+	bin/report "$@"
+}
+
+# extract_base puts the files of commit AGAINST in $base.
+extract_base() {
+	base=$(mktemp -d)
+	trap 'rm -rf "$base"' EXIT
+	git archive "$AGAINST" | tar -x -C "$base"
+}
+
+# compare_go runs the benchmarks of both commits in turn.
+compare_go() {
+	extract_base
+	"$GO" test -c -o "$base/new.test" "$PKG"
+	"$GO" test -C "$base" -buildvcs=false -c -o "$base/old.test" "$PKG"
+	for _ in $(seq "${COUNT:-10}"); do
+		for version in old new; do
+			(cd "$PKG" && "$base/$version.test" -test.run '^$' -test.bench "${BENCH:-.}" -test.benchmem "$@" >>"$base/$version.txt")
+		done
+	done
+	"$GO" run "$benchstat" "$base/old.txt" "$base/new.txt"
+}
+
+name=$1
+shift
+[ "$name" = list ] || .ci/need postgresql
+export SNAPSHOT_TIME="${SNAPSHOT_TIME:-5m}"
+case $name in
+produce) bin/queen bench produce --serve --vs baseline "$@" ;;
+kafka)
+	# shellcheck disable=SC2016 # kafkanode sets COMPAT_SEEDS for its command
+	with_kafka sh -c 'exec bin/queen bench kafka --serve --vs "$COMPAT_SEEDS" --rounds 4 --duration 4s "$@"' sh "$@"
+	;;
+singles) with_kafka cmd/queen/bench/singles.sh ;;
+river)
+	if [ -n "${AGAINST:-}" ]; then
+		extract_base
+		"$GO" build -C "$base" -buildvcs=false -o queen.bin ./cmd/queen
+		set -- -base "$base/queen.bin" "$@"
+	fi
+	report -tables '^small$' "$@"
+	;;
+report)
+	.ci/need kcat openssl
+	# nisshi needs cargo with Rust 1.96 or newer.
+	[ -z "${NISSHI:-}" ] || cargo install nisshi --version 0.8.1 --locked --no-default-features --features postgres --root bin/nisshi
+	report -write "$@"
+	;;
+go)
+	: "${PKG:?name a package, such as PKG=./dedup}"
+	if [ -n "${AGAINST:-}" ]; then compare_go "$@"; else "$GO" test -run '^$' -bench "${BENCH:-.}" "$PKG" "$@"; fi
+	;;
+outbox) measure "^TestOutboxBench\$/(${BENCH:-.})" "$@" ;;
+mirror)
+	.ci/need java maven
+	"$GO" test -count=1 -v -timeout 1h -tags clients,bench -run "^TestMirror(${BENCH:-.})" ./compat/migrate "$@"
+	;;
+scale) SCALE=${SCALE:-partitions connections log} measure '^TestCost$' "$@" ;;
+scale-kafka) COMPAT_SCALE=1 measure '^TestScale$' "$@" ;;
+finished-partitions) FINISHED=${FINISHED:-100 10000 100000 1000000} measure '^TestFinishedPartitions$' "$@" ;;
+dedup-size) measure 'TenMillion|TwiceTheBudget|HundredThousand' "$@" ;;
+worker-memory) measure '^TestWorkerMemory' "$@" ;;
+parked) PARKED=${PARKED:-1000} measure '^TestParkedPolls' "$@" ;;
+snapshot) measure '^TestAnOpenSnapshot' "$@" ;;
+list) usage ;;
+*)
+	echo "There is no measurement named $name." >&2
+	usage >&2
+	exit 2
+	;;
+esac
