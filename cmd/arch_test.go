@@ -59,11 +59,12 @@ var imports = map[string][]string{
 	"compat/soak": {"compat/*", "queen/api", "queen/client"},
 
 	// Test support.
-	"compat/internal/harness":   {"compat/broker", "compat/internal/suite"},
-	"store/objects/objectstest": {"store/objects"},
-	"queen/access/accesstest":   {"queen/access/*", "store"},
-	"queen/internal/enginetest": {"queen/*", "store", "store/storetest", "dedup"},
-	"queen/internal/logtest":    {},
+	"store/storetest/internal/withserver": {"store/storetest"},
+	"compat/internal/harness":             {"compat/broker", "compat/internal/suite"},
+	"store/objects/objectstest":           {"store/objects"},
+	"queen/access/accesstest":             {"queen/access/*", "store"},
+	"queen/internal/enginetest":           {"queen/*", "store", "store/storetest", "dedup"},
+	"queen/internal/logtest":              {},
 }
 
 // layers orders the internal packages of a component from top to bottom. A package
@@ -131,7 +132,7 @@ var testImports = map[string][]string{
 
 // libraries lists third-party packages that only some components may use.
 var libraries = map[string][]string{
-	"github.com/jackc/pgx/":             {"queen/internal/enginetest", "store", "store/localpg", "store/storetest", "compat", "compat/internal/harness", "cmd"},
+	"github.com/jackc/pgx/":             {"queen/internal/enginetest", "store", "store/localpg", "store/storetest", "store/storetest/internal/withserver", "compat", "compat/internal/harness", "cmd"},
 	"github.com/jackc/tern/":            {"store"},
 	"github.com/twmb/franz-go/pkg/kmsg": {"queen/internal/logtest", "kafkawire", "compat", "cmd"},
 	"github.com/twmb/franz-go/pkg/kgo":  {"compat", "compat/internal/harness", "cmd"},
@@ -142,7 +143,7 @@ var libraries = map[string][]string{
 	"github.com/zeebo/xxh3":             {"dedup", "queen"}, // hashes ids, and maps groups to slots
 	"pgregory.net/rapid":                {"queen/internal/enginetest"},
 	"go.uber.org/goleak":                {},
-	"testing":                           {"queen/access/accesstest", "queen/internal/enginetest", "queen/internal/logtest", "store/objects/objectstest", "store/storetest", "compat/internal/harness"},
+	"testing":                           {"queen/access/accesstest", "queen/internal/enginetest", "queen/internal/logtest", "store/objects/objectstest", "store/storetest", "store/storetest/internal/withserver", "compat/internal/harness"},
 }
 
 func TestImportsFollowTheLayers(t *testing.T) {

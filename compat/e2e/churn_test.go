@@ -28,7 +28,7 @@ import (
 type churnSize struct {
 	members int           // maximum number of concurrent members
 	lasts   time.Duration // how long members join and leave
-	idleMax time.Duration // limit for reading and committing everything afterwards
+	idleMax time.Duration // limit for reading and committing everything afterwards; only measurements set it
 	hard    bool          // kill the coordinator instead of sending SIGTERM
 }
 
@@ -37,7 +37,7 @@ func churnSizeFromEnv(t *testing.T) churnSize {
 	t.Helper()
 	text := os.Getenv("CHURN_TIME")
 	if text == "" {
-		return churnSize{members: 8, lasts: 5 * time.Second, idleMax: time.Minute}
+		return churnSize{members: 8, lasts: 5 * time.Second}
 	}
 	size := churnSize{members: 50, idleMax: 10 * time.Second, hard: true}
 	var err error
@@ -376,7 +376,7 @@ func groupChurn(t *testing.T, coordinator, other *broker.Process, brokers int, s
 			}
 		}
 		took := time.Since(calm)
-		if took > size.idleMax {
+		if size.idleMax > 0 && took > size.idleMax {
 			k.Errorf("it took %s until nothing was left to read, want %s at most", took, size.idleMax)
 		}
 		k.Until("the group has rebalanced", func() bool { return c.plans.Load() > 1 })

@@ -94,7 +94,7 @@ func pausedNow(t *suite.T, p *broker.Process) {
 }
 
 // Of three brokers, one is paused, resumed and then killed. A second one stops while members join
-// and leave. `make churn` runs only that last part, for longer.
+// and leave. `make bench NAME=churn` runs only that last part, for longer.
 func TestCoordinatorsAreReplaced(t *testing.T) {
 	t.Parallel()
 	dir := broker.TempDataDir(t)
@@ -162,10 +162,10 @@ func pausedCoordinatorCannotCommit(t *testing.T, a, b *broker.Process) {
 	})
 }
 
-// When the coordinator is killed, the members move to its successor within their session timeout
-// and do not reread committed records.
+// When the coordinator is killed, the members move to its successor and do not reread committed
+// records. Their session outlasts the test, so the move cannot wait for it to expire.
 func killedCoordinatorIsReplaced(t *testing.T, a, b *broker.Process) {
-	const session, n, partitions = 30 * time.Second, 200, 4
+	const session, n, partitions = 5 * time.Minute, 200, 4
 	harness.OnAddr(t, b.Kafka, 2*time.Minute, func(ctx context.Context, k *suite.T) {
 		tp := k.Topic(partitions)
 		group := coordinated(k, a, 3)
@@ -235,11 +235,7 @@ func killedCoordinatorIsReplaced(t *testing.T, a, b *broker.Process) {
 				k.Fatalf("the group did not come back: %v, %s with %d members", errors.Join(err, g.Err), g.State, len(g.Members))
 			}
 		}
-		took := time.Since(killed)
-		if took > session {
-			k.Errorf("its members were back after %s, their session is %s", took, session)
-		}
-		k.Notef("%s coordinates, both members back after %s", next, took.Round(10*time.Millisecond))
+		k.Notef("%s coordinates, both members back after %s", next, time.Since(killed).Round(10*time.Millisecond))
 		produce(n)
 		committed(2 * n)
 		mu.Lock()

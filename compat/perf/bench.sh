@@ -23,6 +23,7 @@ dedup-size           10 million ids, 100,000 partitions and an overfull dedup ca
 worker-memory        The Go worker's memory as the backlog grows                       WORKER_BACKLOG=1000000
 parked               The cost of idle long polls                                       PARKED=1000
 snapshot             Push, pop and ack during a long PostgreSQL transaction            SNAPSHOT_TIME=5m
+churn                A consumer group while members and its coordinator fail           CHURN_TIME=3m CHURN_MEMBERS=50
 END
 }
 
@@ -106,6 +107,7 @@ dedup-size) measure 'TenMillion|TwiceTheBudget|HundredThousand' "$@" ;;
 worker-memory) measure '^TestWorkerMemory' "$@" ;;
 parked) PARKED=${PARKED:-1000} measure '^TestParkedPolls' "$@" ;;
 snapshot) measure '^TestAnOpenSnapshot' "$@" ;;
+churn) CHURN_TIME=${CHURN_TIME:-3m} "$GO" test -count=1 -v -timeout 1h -tags long -run '^TestCoordinatorsAreReplaced$/^churn$' ./compat/e2e "$@" ;;
 list) usage ;;
 *)
 	echo "There is no measurement named $name." >&2

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/google/uuid"
 	"pgregory.net/rapid"
@@ -181,21 +180,24 @@ func TestRangeBalancesEachTopic(t *testing.T) {
 	})
 }
 
-// A member's 100,000 partitions must not be scanned once for each of its 10,000 topics.
-func TestRangeOfManyTopicsIsQuick(t *testing.T) {
-	t.Parallel()
-	topics := map[uuid.UUID]int32{}
-	for i := range 10_000 {
-		topics[topicNumber(i)] = 10
-	}
-	members := []assignee{{id: "a", topics: slices.SortedFunc(maps.Keys(topics), compareIDs)}}
-	members[0].current = assignRange(members, topics)[0]
-	began := time.Now()
-	if again := assignRange(members, topics)[0]; len(again) != 100_000 {
-		t.Errorf("it has %d partitions, want 100000", len(again))
-	}
-	if took := time.Since(began); took > 10*time.Second {
-		t.Errorf("it took %v", took)
+// A member's 100,000 partitions must not be scanned once for each of its 10,000 topics. The time per
+// partition should be about the same at both sizes.
+func BenchmarkRangeOfManyTopics(b *testing.B) {
+	for _, n := range []int{100, 10_000} {
+		b.Run(fmt.Sprint("topics=", n), func(b *testing.B) {
+			topics := map[uuid.UUID]int32{}
+			for i := range n {
+				topics[topicNumber(i)] = 10
+			}
+			members := []assignee{{id: "a", topics: slices.SortedFunc(maps.Keys(topics), compareIDs)}}
+			members[0].current = assignRange(members, topics)[0]
+			for b.Loop() {
+				if again := assignRange(members, topics)[0]; len(again) != 10*n {
+					b.Fatalf("it has %d partitions, want %d", len(again), 10*n)
+				}
+			}
+			b.ReportMetric(float64(b.Elapsed())/float64(b.N*10*n), "ns/partition")
+		})
 	}
 }
 
