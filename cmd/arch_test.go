@@ -32,7 +32,7 @@ var imports = map[string][]string{
 	"queen/httpapi":   {"queen", "queen/admin", "queen/api", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/model", "queen/internal/proxy"},
 	"queen/console":   {"queen", "queen/admin", "queen/schemaregistry", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/model", "queen/internal/proxy"},
 	"queen/admin":     {"queen", "queen/parse", "queen/access", "queen/internal/model"},
-	"queen/access":    {"queen/access", "queen/access/token", "queen/parse", "queen/internal/dbcall", "queen/internal/model", "queen/internal/throttle", "store"},
+	"queen/access":    {"queen/access", "queen/access/token", "queen/parse", "queen/internal/dbcall", "queen/internal/delay", "queen/internal/model", "queen/internal/throttle", "store"},
 	"queen":           {"store", "store/objects", "dedup"},
 	"queen/parse":     {},
 	"queen/api":       {},
@@ -86,7 +86,7 @@ var layers = map[string][][]string{
 		{"segment"},
 		{"record"},
 		{"dbcall"},
-		{"groupcommit", "model", "proxy", "throttle"},
+		{"delay", "groupcommit", "model", "proxy", "throttle"},
 	},
 	"queen/broker": {
 		{"listenaddr", "tlsreload"},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"queenmq/queen/internal/delay"
 	"queenmq/store"
 	"queenmq/store/objects"
 )
@@ -167,3 +168,5 @@ func (c Config) validate() error {
 	}
 	return nil
 }
+
+func (c *Config) backoff() delay.Backoff { return delay.Backoff{Min: c.RetryMin, Max: c.RetryMax} }

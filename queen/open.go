@@ -39,7 +39,7 @@ func Open(ctx context.Context, cfg Config) (*Engine, error) {
 	e.ctx, e.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	e.retrier = &dbcall.Retrier{
 		DB: cfg.DB, Log: cfg.Log,
-		WriteTimeout: cfg.WriteTimeout, CallTimeout: cfg.CallTimeout, RetryMin: cfg.RetryMin, RetryMax: cfg.RetryMax,
+		WriteTimeout: cfg.WriteTimeout, CallTimeout: cfg.CallTimeout, Backoff: cfg.backoff(),
 	}
 	if err := e.openObjectStore(ctx, cfg); err != nil {
 		return nil, err
@@ -103,7 +103,7 @@ func (e *Engine) buildLog(cfg Config) {
 		BundleBytesMax: cfg.BundleBytesMax, BundlePartitionsMax: cfg.BundlePartitionsMax,
 		CallTimeout: cfg.CallTimeout, DecompressedBytesMax: cfg.DecompressedBytesMax, Flushers: cfg.Flushers,
 		PendingBytesMax: cfg.PendingBytesMax, ProbeAloneOffsets: cfg.ProbeAloneOffsets, Registry: cfg.Registry,
-		RetryMax: cfg.RetryMax, RetryMin: cfg.RetryMin, SegmentBytesMax: cfg.SegmentBytesMax, UnpackMax: cfg.UnpackMax,
+		Backoff: cfg.backoff(), SegmentBytesMax: cfg.SegmentBytesMax, UnpackMax: cfg.UnpackMax,
 		WriteTimeout: cfg.WriteTimeout,
 	})
 }

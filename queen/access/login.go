@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"queenmq/queen/access/token"
-	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 )
 
@@ -28,7 +28,7 @@ func (s *Service) FailLogin(ctx context.Context, host, user, reason string) erro
 	}
 	now := time.Now()
 	s.audit.loginFailed(now, host, user, reason)
-	dbcall.Sleep(ctx, s.cfg.FailureDelay*time.Duration(s.failures.add(now, networkOf(host))))
+	delay.Sleep(ctx, s.cfg.FailureDelay*time.Duration(s.failures.add(now, networkOf(host))))
 	return ErrLoginFailed
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"queenmq/queen/access/token"
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/throttle"
 	"queenmq/store"
@@ -108,7 +109,7 @@ func Open(ctx context.Context, cfg Config) (*Service, error) {
 		cfg: cfg, audit: newAuditLog(cfg.Log, cfg.Registry), hasher: newHasher(), usage: throttle.New[usageKey](),
 		retrier: dbcall.Retrier{
 			DB: cfg.DB, Log: cfg.Log, WriteTimeout: writeTimeout, CallTimeout: callTimeout,
-			RetryMin: 20 * time.Millisecond, RetryMax: time.Second,
+			Backoff: delay.Backoff{Min: 20 * time.Millisecond, Max: time.Second},
 		},
 		loadSoon: make(chan struct{}, 1), loadNow: make(chan struct{}, 1), writeSlot: make(semaphore, 1),
 	}
@@ -168,7 +169,7 @@ func (s *Service) run(ctx context.Context) {
 		case <-poll.C:
 		case <-s.loadNow:
 		case <-s.loadSoon:
-			dbcall.Sleep(ctx, limiter.Reserve().Delay())
+			delay.Sleep(ctx, limiter.Reserve().Delay())
 		}
 		current := s.nextLoad.Swap(&load{done: make(chan struct{})})
 		current.err = s.loadImage(ctx)

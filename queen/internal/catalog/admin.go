@@ -12,6 +12,7 @@ import (
 
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 	"queenmq/store"
 )
@@ -131,7 +132,7 @@ func (adm *Admin) DeleteQueues(ctx context.Context, refs []model.QueueRef) []mod
 	}
 	if slices.ContainsFunc(out, func(a model.QueueResult) bool { return a.Err == nil }) {
 		if sole, err := adm.brokers.SoleBroker(ctx); err != nil || sole == (store.Registrations{}) {
-			dbcall.Sleep(context.WithoutCancel(ctx), deletionWait)
+			delay.Sleep(context.WithoutCancel(ctx), deletionWait)
 		}
 	}
 	return out

@@ -4,6 +4,8 @@ import (
 	"context"
 	"log/slog"
 	"time"
+
+	"queenmq/queen/internal/delay"
 )
 
 // ErrorLogger returns a logger for a background task, limited to one warning a second.
@@ -37,16 +39,6 @@ func RepeatStep(ctx context.Context, step func() (more bool, err error)) error {
 		if err != nil || !more || ctx.Err() != nil {
 			return err
 		}
-		Sleep(ctx, 5*time.Millisecond)
-	}
-}
-
-// Sleep waits for d or ctx.
-func Sleep(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
+		delay.Sleep(ctx, 5*time.Millisecond)
 	}
 }

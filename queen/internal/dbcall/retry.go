@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 	"queenmq/store"
 )
@@ -18,8 +19,7 @@ type Retrier struct {
 	Log *slog.Logger
 	// WriteTimeout limits how long a call is retried, and CallTimeout each attempt.
 	WriteTimeout, CallTimeout time.Duration
-	// RetryMin and RetryMax are the first and the longest backoff.
-	RetryMin, RetryMax time.Duration
+	Backoff                   delay.Backoff
 }
 
 // UntilAvailable retries an idempotent call while its outcome is unknown or the database
@@ -27,9 +27,8 @@ type Retrier struct {
 // earlier attempt may have committed or still be in flight.
 func (r *Retrier) UntilAvailable(ctx context.Context, verb string, call func(ctx context.Context, again bool) error) error {
 	deadline := time.Now().Add(r.WriteTimeout)
-	backoff := r.RetryMin
 	unknown := false
-	for {
+	for retries := 0; ; retries++ {
 		attempt, cancel := context.WithTimeout(ctx, r.CallTimeout)
 		err := call(attempt, unknown)
 		cancel()
@@ -48,8 +47,7 @@ func (r *Retrier) UntilAvailable(ctx context.Context, verb string, call func(ctx
 			return Wrap(verb, err)
 		}
 		r.Log.Debug(verb+" failed; retrying", "error", err)
-		Sleep(ctx, backoff)
-		backoff = min(2*backoff, r.RetryMax)
+		delay.Sleep(ctx, r.Backoff.Delay(retries))
 	}
 }
 
@@ -60,7 +58,7 @@ func (r *Retrier) UntilKnown(ctx context.Context, call func(context.Context) err
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.WriteTimeout)
 	defer cancel()
 	var unknown error
-	for pause := r.RetryMin; ; pause = min(2*pause, r.RetryMax) {
+	for retries := 0; ; retries++ {
 		one, done := context.WithTimeout(ctx, r.CallTimeout)
 		err := call(one)
 		done()
@@ -70,7 +68,7 @@ func (r *Retrier) UntilKnown(ctx context.Context, call func(context.Context) err
 		if err == nil || unknown == nil || isDefinitive(err) {
 			return err
 		}
-		Sleep(ctx, pause)
+		delay.Sleep(ctx, r.Backoff.Delay(retries))
 		if ctx.Err() != nil {
 			return unknown
 		}

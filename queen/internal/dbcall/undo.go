@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"queenmq/queen/internal/delay"
 )
 
 const (
@@ -76,7 +78,7 @@ func (q *UndoQueue) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		if err := q.drain(ctx); err != nil && ctx.Err() == nil {
 			logError(err)
-			Sleep(ctx, undoRetryPause)
+			delay.Sleep(ctx, undoRetryPause)
 			continue
 		}
 		select {

@@ -8,6 +8,7 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 	"queenmq/store"
 )
@@ -43,7 +44,7 @@ func (svc *Service) Run(ctx context.Context) {
 		case <-svc.readySet.started:
 		}
 		for svc.readySet.count.Load() > 0 {
-			dbcall.Sleep(ctx, popTick)
+			delay.Sleep(ctx, popTick)
 			if ctx.Err() != nil {
 				return
 			}

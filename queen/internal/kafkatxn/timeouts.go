@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 	"queenmq/store"
 )
@@ -20,7 +21,7 @@ const (
 func (svc *Service) Run(ctx context.Context) {
 	logError := dbcall.ErrorLogger(svc.cfg.Log, "expire Kafka transactions")
 	for expired := time.Now(); ; {
-		dbcall.Sleep(ctx, timeoutCheckEvery)
+		delay.Sleep(ctx, timeoutCheckEvery)
 		if ctx.Err() != nil {
 			return
 		}

@@ -14,6 +14,7 @@ import (
 
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/logcache"
 	"queenmq/queen/internal/objectstore"
 	"queenmq/queen/internal/record"
@@ -75,7 +76,7 @@ const (
 func (svc *Compactor) Run(ctx context.Context) {
 	failed := dbcall.ErrorLogger(svc.log, "compaction")
 	for {
-		dbcall.Sleep(ctx, svc.cfg.CompactEvery)
+		delay.Sleep(ctx, svc.cfg.CompactEvery)
 		if ctx.Err() != nil {
 			return
 		}
@@ -235,7 +236,7 @@ func (svc *Compactor) rewrite(ctx context.Context, r *store.CompactionRow, c *co
 		svc.metrics.compacted.Add(float64(removed))
 		svc.logCache.Compacted(r.Partition)
 		edits, size, removed = edits[:0], 0, 0
-		dbcall.Sleep(ctx, compactPause)
+		delay.Sleep(ctx, compactPause)
 		return nil
 	}
 	clean.CleanBytes, clean.TombstonesDue = 0, time.Time{}
@@ -307,7 +308,7 @@ func (svc *Compactor) scan(ctx context.Context, partition, from, below int64, f 
 			}
 			from = row.End + 1
 		}
-		dbcall.Sleep(ctx, compactPause)
+		delay.Sleep(ctx, compactPause)
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/logcache"
 	"queenmq/queen/internal/model"
 	"queenmq/store"
@@ -72,7 +73,7 @@ func (svc *Retention) Run(ctx context.Context) {
 	var calls, leases, keys time.Time // where each purge resumes
 	for round := 0; ; round++ {
 		if !svc.sweeping.Load() {
-			dbcall.Sleep(ctx, svc.cfg.RetentionEvery)
+			delay.Sleep(ctx, svc.cfg.RetentionEvery)
 		}
 		if ctx.Err() != nil {
 			return

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/objectstore"
 	"queenmq/store"
 )
@@ -59,7 +60,7 @@ func New(cfg Config) *Merger {
 // Run works on the partitions that mine accepts until ctx ends.
 func (m *Merger) Run(ctx context.Context, mine func(partition int64) bool) {
 	failed := dbcall.ErrorLogger(m.cfg.Log, "segment merging")
-	for dbcall.Sleep(ctx, m.cfg.Every); ctx.Err() == nil; dbcall.Sleep(ctx, m.cfg.Every) {
+	for delay.Sleep(ctx, m.cfg.Every); ctx.Err() == nil; delay.Sleep(ctx, m.cfg.Every) {
 		if err := m.MergeOnce(ctx, mine); err != nil && ctx.Err() == nil {
 			failed(err)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/reader"
 	"queenmq/store"
@@ -142,7 +143,7 @@ func (svc *Service) Promote(ctx context.Context, topic string, p store.Promotion
 			"let the group catch up, raise the topic's retention.ms or retention.bytes, or add --force",
 			model.ErrMirrorConflict, result.Unread.Group, result.Unread.Offset, result.Unread.Partition, topic)
 	}
-	defer dbcall.Sleep(context.WithoutCancel(ctx), catalog.PromotionWait)
+	defer delay.Sleep(context.WithoutCancel(ctx), catalog.PromotionWait)
 	return svc.cfg.Catalog.Reload(ctx, q)
 }
 

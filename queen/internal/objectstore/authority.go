@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
 	"queenmq/store"
 )
 
@@ -15,7 +16,7 @@ import (
 // share a goroutine with the garbage collector, whose rounds can be long.
 func (s *Service) runRenewals(ctx context.Context) {
 	failed, interval := dbcall.ErrorLogger(s.cfg.Log, "object store lineage"), store.ObjectAuthorityInterval(s.cfg.DeleteDelay)
-	for dbcall.Sleep(ctx, interval); ctx.Err() == nil; dbcall.Sleep(ctx, interval) {
+	for delay.Sleep(ctx, interval); ctx.Err() == nil; delay.Sleep(ctx, interval) {
 		if err := s.renew(ctx); err != nil && ctx.Err() == nil && s.Problem() == nil {
 			failed(err)
 		}

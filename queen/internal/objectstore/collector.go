@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
 	"queenmq/store"
 	"queenmq/store/objects"
 )
@@ -30,7 +31,7 @@ type sweep struct {
 
 func (s *Service) runCollector(ctx context.Context, mine func(int64) bool) {
 	failed := dbcall.ErrorLogger(s.cfg.Log, "object garbage collection")
-	for dbcall.Sleep(ctx, s.cfg.CollectEvery); ctx.Err() == nil; dbcall.Sleep(ctx, s.cfg.CollectEvery) {
+	for delay.Sleep(ctx, s.cfg.CollectEvery); ctx.Err() == nil; delay.Sleep(ctx, s.cfg.CollectEvery) {
 		if err := s.CollectOnce(ctx, mine); err != nil && ctx.Err() == nil {
 			failed(err)
 		}

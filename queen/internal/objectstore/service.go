@@ -23,6 +23,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 	"queenmq/store"
 	"queenmq/store/objects"
@@ -119,7 +120,7 @@ func (s *Service) Run(ctx context.Context, mine func(int64) bool) {
 	var wg sync.WaitGroup
 	wg.Go(func() { s.runCollector(ctx, mine) })
 	wg.Go(func() { s.runRenewals(ctx) })
-	for dbcall.Sleep(ctx, checkInterval); ctx.Err() == nil; dbcall.Sleep(ctx, checkInterval) {
+	for delay.Sleep(ctx, checkInterval); ctx.Err() == nil; delay.Sleep(ctx, checkInterval) {
 		_ = s.Check(ctx) // it logs the result
 		s.targets.drop(func(t *target) bool { return !s.usable(t) })
 		s.cache.expire(time.Now())

@@ -6,6 +6,7 @@ import (
 
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 )
 
@@ -36,7 +37,7 @@ func (svc *Service) OldOffsets(ctx context.Context, age time.Duration, f func(gr
 		if len(rows) < expiryGroupsMax {
 			return nil
 		}
-		dbcall.Sleep(ctx, 5*time.Millisecond) // yield to other database work
+		delay.Sleep(ctx, 5*time.Millisecond) // yield to other database work
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}

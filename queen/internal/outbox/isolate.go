@@ -8,6 +8,7 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 	"queenmq/store"
 )
@@ -39,21 +40,22 @@ func backlogged(batch store.OutboxBatch) (queues []string) {
 // drainIsolated publishes the rows of one queue until it has caught up, and returns its position.
 func (svc *Service) drainIsolated(ctx context.Context, q store.OutboxQuery) store.OutboxQuery {
 	logError := dbcall.ErrorLogger(svc.cfg.Log, fmt.Sprintf("publish outbox rows to queue %q", q.Queues[0]))
-	backoff := pollMin
+	backoff, retries := delay.Backoff{Min: pollMin, Max: retryMax}, 0
 	for !q.After.CaughtUp() && ctx.Err() == nil && svc.cfg.Active() {
 		p := pass{Service: svc, query: q, held: map[int64]bool{}}
 		q.After = p.run(ctx)
 		if p.err == nil {
-			backoff = pollMin
+			retries = 0
 			continue
 		}
-		if backoff == retryMax && ctx.Err() == nil && !errors.Is(p.err, model.ErrClosing) && !errors.Is(p.err, model.ErrMirrored) {
+		pause := backoff.Delay(retries)
+		if pause == retryMax && ctx.Err() == nil && !errors.Is(p.err, model.ErrClosing) && !errors.Is(p.err, model.ErrMirrored) {
 			logError(p.err) // brief contention is normal
 		}
 		if p.batches < passBatchesMax {
-			dbcall.Sleep(ctx, backoff)
+			delay.Sleep(ctx, pause)
 		}
-		backoff = min(2*backoff, retryMax)
+		retries++
 	}
 	return q
 }

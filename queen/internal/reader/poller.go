@@ -6,6 +6,7 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
 	"queenmq/store"
 )
 
@@ -16,7 +17,7 @@ func (rd *Reader) Run(ctx context.Context) {
 	logError := dbcall.ErrorLogger(rd.log, "poll for other brokers' writes")
 	var was membership
 	for next := time.Now().Add(pause); ; {
-		dbcall.Sleep(ctx, min(rd.cfg.PollMax, time.Until(next)))
+		delay.Sleep(ctx, min(rd.cfg.PollMax, time.Until(next)))
 		if ctx.Err() != nil {
 			return
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
 	"queenmq/store"
 )
 
@@ -21,7 +22,7 @@ func (svc *Service) Run(ctx context.Context) {
 	wg.Go(func() { svc.Undos.Run(ctx) })
 	logError := dbcall.ErrorLogger(svc.cfg.Log, "expire record locks")
 	for after := (store.ShareKey{}); ; {
-		dbcall.Sleep(ctx, sweepEvery)
+		delay.Sleep(ctx, sweepEvery)
 		if ctx.Err() != nil {
 			return
 		}

@@ -10,6 +10,7 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/internal/writer"
@@ -160,7 +161,9 @@ func (svc *Service) applyResult(ctx context.Context, x firing, r *store.SegmentR
 }
 
 // retryDelay returns the backoff after a timer's message is rejected.
-func retryDelay(attempts int) time.Duration { return min(retryMin<<min(attempts, 6), retryMax) }
+func retryDelay(attempts int) time.Duration {
+	return delay.Backoff{Min: retryMin, Max: retryMax}.Delay(attempts)
+}
 
 // postpone delays rejected timers and records why. SQL clients can schedule any number of them,
 // so they share one call, and the log gets at most one line a second.

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 	"queenmq/store"
 )
@@ -79,12 +80,12 @@ func (svc *Service) drain(ctx context.Context, queue string) {
 		}
 		switch {
 		case errors.Is(p.err, errQueueChanged):
-			dbcall.Sleep(ctx, sharedWait)
+			delay.Sleep(ctx, sharedWait)
 		case p.err != nil && ctx.Err() == nil:
 			logError(p.err)
-			dbcall.Sleep(ctx, pollInterval)
+			delay.Sleep(ctx, pollInterval)
 		case p.taken:
-			dbcall.Sleep(ctx, pollInterval) // leave the queue to the other broker
+			delay.Sleep(ctx, pollInterval) // leave the queue to the other broker
 		default:
 			return
 		}

@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"time"
 
-	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 )
 
-// The pause after a call found a timer locked doubles from the first value to the last. The
-// pauses add up to about five seconds.
+// The pauses after calls that found a timer locked add up to about five seconds.
 const (
 	lockPauseFirst = 5 * time.Millisecond
 	lockPauseLast  = 2560 * time.Millisecond
@@ -20,13 +19,17 @@ const (
 // LockWait spaces the attempts of a request whose timer another transaction holds. An application
 // can hold it for long, so the request waits here, without a connection or a write barrier.
 // The zero value is ready to use.
-type LockWait struct{ pause time.Duration }
+type LockWait struct {
+	retries int
+	last    time.Duration // the previous pause
+}
 
 // Pause waits until the next attempt. It returns an error once the request has waited long enough.
 func (w *LockWait) Pause(ctx context.Context, o *Op) error {
-	w.pause = max(2*w.pause, lockPauseFirst)
-	if w.pause <= lockPauseLast {
-		dbcall.Sleep(ctx, w.pause)
+	if w.last < lockPauseLast {
+		w.last = delay.Backoff{Min: lockPauseFirst, Max: lockPauseLast}.Delay(w.retries)
+		w.retries++
+		delay.Sleep(ctx, w.last)
 		if ctx.Err() == nil {
 			return nil
 		}

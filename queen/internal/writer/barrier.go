@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 )
 
@@ -87,7 +87,7 @@ func (w *Writer) AcquireBarrierUnlessStalled(ctx context.Context, p *catalog.Par
 	defer cancel()
 	go func() {
 		defer cancel()
-		for seen := int64(-1); ctx.Err() == nil && seen != p.Watermarks().Next; dbcall.Sleep(ctx, stallTimeout) {
+		for seen := int64(-1); ctx.Err() == nil && seen != p.Watermarks().Next; delay.Sleep(ctx, stallTimeout) {
 			seen = p.Watermarks().Next
 		}
 	}()

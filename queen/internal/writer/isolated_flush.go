@@ -39,10 +39,10 @@ func (w *Writer) flushIsolated(ctx context.Context, f *flush) {
 		w.failWithoutSlot(f)
 		return
 	}
-	backoff := w.cfg.RetryMin
+	retries := 0
 	for left := []*flush{f}; len(left) > 0; {
 		w.uploadAgain(ctx, f)
-		left = w.attempt(ctx, left, &backoff)
+		left = w.attempt(ctx, left, &retries)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
 )
@@ -95,8 +96,7 @@ func suspectNone(dedup.Hash) bool { return false }
 // loadWatermarks reads the partition's end offset. It must be known before an id base is
 // generated, because a retry searches from there for its earlier attempt.
 func (w *Writer) loadWatermarks(ctx context.Context, f *flush) (catalog.Watermarks, error) {
-	backoff := w.cfg.RetryMin
-	for {
+	for retries := 0; ; retries++ {
 		call, cancel := context.WithTimeout(ctx, w.cfg.CallTimeout)
 		ms, err := w.db.Marks(call, []int64{f.p.ID})
 		cancel()
@@ -110,8 +110,7 @@ func (w *Writer) loadWatermarks(ctx context.Context, f *flush) (catalog.Watermar
 		if ctx.Err() != nil || time.Now().After(f.seg.deadline) {
 			return catalog.Watermarks{}, dbcall.Wrap("read log end offset", err)
 		}
-		dbcall.Sleep(ctx, backoff)
-		backoff = min(2*backoff, w.cfg.RetryMax)
+		delay.Sleep(ctx, w.cfg.Backoff.Delay(retries))
 	}
 }
 

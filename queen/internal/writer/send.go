@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 	"queenmq/store"
 )
@@ -26,7 +27,7 @@ func (w *Writer) flushBundle(ctx context.Context, flushes []*flush) {
 		}
 	}
 	defer w.bundleDone()
-	backoff := w.cfg.RetryMin
+	retries := 0
 	for {
 		left = w.startIsolated(ctx, left)
 		if len(left) == 0 {
@@ -34,24 +35,25 @@ func (w *Writer) flushBundle(ctx context.Context, flushes []*flush) {
 		}
 		w.bundles.Add(1)
 		slices.SortFunc(left, func(a, b *flush) int { return cmp.Compare(a.p.ID, b.p.ID) })
-		left = w.attempt(ctx, left, &backoff)
+		left = w.attempt(ctx, left, &retries)
 	}
 }
 
 // attempt makes one SQL call and returns the flushes to retry. It backs off after an
-// error.
-func (w *Writer) attempt(ctx context.Context, flushes []*flush, backoff *time.Duration) (again []*flush) {
+// error, and counts consecutive errors in retries.
+func (w *Writer) attempt(ctx context.Context, flushes []*flush, retries *int) (again []*flush) {
 	again, err := w.send(ctx, flushes)
 	if err == nil {
-		*backoff = w.cfg.RetryMin
+		*retries = 0
 		return again
 	}
 	w.metrics.flushFailures.Inc()
 	again = w.afterError(ctx, flushes, err)
 	if len(again) > 0 {
 		w.log.Debug("retrying append", "error", err, "segments", len(again))
-		dbcall.Sleep(ctx, *backoff+time.Duration(rand.Int64N(int64(*backoff))))
-		*backoff = min(2**backoff, w.cfg.RetryMax)
+		pause := w.cfg.Backoff.Delay(*retries)
+		delay.Sleep(ctx, pause+rand.N(pause))
+		*retries++
 	}
 	return again
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
 )
@@ -75,7 +75,7 @@ func (w *Writer) runUploads(ctx context.Context) {
 		slots <- struct{}{} // uploads end with ctx
 		group, bytes := w.uploads.take(nil, 0)
 		if len(group) > 0 && bytes < enough {
-			dbcall.Sleep(ctx, uploadLinger)
+			delay.Sleep(ctx, uploadLinger)
 			group, bytes = w.uploads.take(group, bytes)
 		}
 		w.wg.Go(func() {

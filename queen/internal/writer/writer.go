@@ -14,6 +14,7 @@ import (
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/groupcommit"
 	"queenmq/queen/internal/logcache"
 	"queenmq/queen/internal/model"
@@ -43,8 +44,7 @@ type Config struct {
 	PendingBytesMax      int                   // bytes accepted but not yet committed
 	ProbeAloneOffsets    int64                 // a flush that searches more offsets for duplicates is isolated
 	Registry             prometheus.Registerer // receives the metrics
-	RetryMax             time.Duration         // longest retry backoff
-	RetryMin             time.Duration         // first retry backoff
+	Backoff              delay.Backoff         // between the attempts of a call
 	SegmentBytesMax      int                   // size at which a new segment starts
 	UnpackMax            int                   // batches decompressed concurrently
 	WriteTimeout         time.Duration         // how long a segment is retried
