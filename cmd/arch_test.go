@@ -86,7 +86,7 @@ var layers = map[string][][]string{
 		{"segment"},
 		{"record"},
 		{"dbcall"},
-		{"delay", "groupcommit", "model", "proxy", "throttle"},
+		{"budget", "delay", "groupcommit", "model", "proxy", "throttle"},
 	},
 	"queen/broker": {
 		{"listenaddr", "tlsreload"},

@@ -13,8 +13,11 @@ import (
 // decoded so far.
 type DecodeBudget struct{ left, Used int }
 
+// decodeBytesMin is the limit of a response that has reserved little.
+const decodeBytesMin = 64 << 10
+
 // NewDecodeBudget returns the budget for a response that has reserved held bytes.
-func NewDecodeBudget(held int) *DecodeBudget { return &DecodeBudget{left: max(held/2, grantMin)} }
+func NewDecodeBudget(held int) *DecodeBudget { return &DecodeBudget{left: max(held/2, decodeBytesMin)} }
 
 // take charges m to the budget and reports whether it fits.
 func (u *DecodeBudget) take(m *model.StoredMessage) bool {

@@ -3,21 +3,15 @@ package reader
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
+	"queenmq/queen/internal/budget"
 	"queenmq/queen/internal/model"
 )
 
 // Parameters of the response budget.
 const (
-	grantDivisor   = 8                // a grant is at most the free bytes divided by this
-	grantMin       = 64 << 10         // lower bound of that cap
 	reserveTimeout = 10 * time.Second // longest wait for memory
-	// slowClientTimeout is how long a client may take to read a response while other requests
-	// wait for memory.
-	slowClientTimeout       = 5 * time.Second
-	slowClientCheckInterval = time.Second
 	// DecodedSizeFactor is the memory reserved per stored byte of a decoded response: one byte
 	// for the row, up to two decompressed, and one for the text.
 	DecodedSizeFactor = 4
@@ -31,54 +25,29 @@ const (
 // Cached segments count too, because a slow client keeps them in memory after eviction.
 // The budget is global because no useful share per connection fits thousands of
 // connections.
-type ResponseBudget struct {
-	mu    sync.Mutex
-	free  int
-	freed chan struct{} // closed when memory is available again; nil if no request has waited
-}
+type ResponseBudget struct{ bytes *budget.Budget }
 
 // NewResponseBudget returns a budget of bytesMax bytes.
-func NewResponseBudget(bytesMax int) *ResponseBudget { return &ResponseBudget{free: bytesMax} }
+func NewResponseBudget(bytesMax int) *ResponseBudget {
+	return &ResponseBudget{budget.New(int64(bytesMax), budget.Partial)}
+}
 
 // grant takes up to want bytes.
 func (r *ResponseBudget) grant(ctx context.Context, want int) (int, error) {
-	var timeout <-chan time.Time
-	for {
-		r.mu.Lock()
-		if r.free > 0 {
-			n := min(want, max(r.free/grantDivisor, grantMin))
-			r.free -= n
-			r.mu.Unlock()
-			return n, nil
-		}
-		if r.freed == nil {
-			r.freed = make(chan struct{})
-		}
-		freed := r.freed
-		r.mu.Unlock()
-		if timeout == nil {
-			timer := time.NewTimer(reserveTimeout)
-			defer timer.Stop()
-			timeout = timer.C
-		}
-		select {
-		case <-freed:
-		case <-timeout:
-			return 0, fmt.Errorf("%w: response memory is exhausted by clients that read slowly; retry later", model.ErrUnavailable)
-		case <-ctx.Done():
-			return 0, fmt.Errorf("wait for response memory: %w", context.Cause(ctx))
-		}
+	n, ok := r.bytes.TryAcquire(int64(want))
+	if ok {
+		return int(n), nil
 	}
-}
-
-// release returns n bytes to the budget. A negative n takes bytes without waiting.
-func (r *ResponseBudget) release(n int) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.free += n
-	if r.free > 0 && r.freed != nil {
-		close(r.freed)
-		r.freed = nil
+	waiting, cancel := context.WithTimeout(ctx, reserveTimeout)
+	defer cancel()
+	n, err := r.bytes.Acquire(waiting, int64(want))
+	switch {
+	case err == nil:
+		return int(n), nil
+	case ctx.Err() != nil:
+		return 0, fmt.Errorf("wait for response memory: %w", context.Cause(ctx))
+	default:
+		return 0, fmt.Errorf("%w: response memory is exhausted by clients that read slowly; retry later", model.ErrUnavailable)
 	}
 }
 
@@ -101,14 +70,14 @@ func (r *ResponseBudget) Reserve(ctx context.Context, a *Reservation, want int) 
 
 // Adjust replaces a grant of n bytes with the number actually used.
 func (r *ResponseBudget) Adjust(a *Reservation, n, used int) {
-	r.release(n - used)
+	r.bytes.Release(int64(n - used))
 	a.n += used - n
 }
 
 // Release frees the reserved bytes. It is idempotent.
 func (a *Reservation) Release() {
 	if a.n != 0 {
-		a.budget.release(a.n)
+		a.budget.bytes.Release(int64(a.n))
 		a.n = 0
 	}
 }
@@ -117,36 +86,8 @@ func (a *Reservation) Release() {
 // other requests are waiting for memory. cut must not block. It is never called after stop
 // returns, so the connection can then be reused.
 func (a *Reservation) CutWhenWanted(cut func()) (stop func()) {
-	r := a.budget
-	if r == nil {
+	if a.budget == nil {
 		return func() {}
 	}
-	var mu sync.Mutex // guards timer and is held during cut
-	var timer *time.Timer
-	check := func() {
-		mu.Lock()
-		defer mu.Unlock()
-		switch {
-		case timer == nil:
-		case r.hasWaiters():
-			cut()
-		default:
-			timer.Reset(slowClientCheckInterval)
-		}
-	}
-	mu.Lock()
-	timer = time.AfterFunc(slowClientTimeout, check)
-	mu.Unlock()
-	return func() {
-		mu.Lock()
-		defer mu.Unlock()
-		timer.Stop()
-		timer = nil
-	}
-}
-
-func (r *ResponseBudget) hasWaiters() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.freed != nil
+	return a.budget.bytes.CutWhenWanted(cut)
 }

@@ -2,8 +2,6 @@ package reader
 
 import (
 	"errors"
-	"runtime"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,7 +12,8 @@ import (
 func TestSlowResponseIsCutUnderMemoryPressure(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		r := NewResponseBudget(grantMin)
+		const size = 64 << 10 // one grant takes it all
+		r := NewResponseBudget(size)
 		var a, b, c Reservation
 		if _, err := r.Reserve(t.Context(), &a, 1<<20); err != nil {
 			t.Fatal(err)
@@ -40,51 +39,8 @@ func TestSlowResponseIsCutUnderMemoryPressure(t *testing.T) {
 		}
 		b.Release()
 		b.Release() // idempotent
-		if got := r.Left(); got != grantMin {
-			t.Errorf("%d of %d bytes are free in the end", got, grantMin)
-		}
-	})
-}
-
-// stop waits for a cut in progress and prevents later cuts.
-func TestFinishedResponseIsNotCut(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		a := Reservation{budget: &ResponseBudget{freed: make(chan struct{})}} // a request is waiting
-		cutting, goOn, stopped := make(chan struct{}), make(chan struct{}), make(chan struct{})
-		stop := a.CutWhenWanted(func() {
-			close(cutting)
-			<-goOn
-		})
-		<-cutting
-		go func() {
-			stop()
-			close(stopped)
-		}()
-		for range 1000 {
-			runtime.Gosched()
-		}
-		select {
-		case <-stopped:
-			t.Error("stop returned while the response is being cut")
-		default:
-		}
-		close(goOn)
-		<-stopped
-	})
-	synctest.Test(t, func(t *testing.T) {
-		a := Reservation{budget: &ResponseBudget{freed: make(chan struct{})}}
-		for range 1000 { // race stop against the timer
-			var over atomic.Bool
-			stop := a.CutWhenWanted(func() {
-				if over.Load() {
-					t.Error("cut after stop has returned")
-				}
-			})
-			<-time.After(slowClientTimeout)
-			stop()
-			over.Store(true)
-			synctest.Wait()
+		if got := r.Left(); got != size {
+			t.Errorf("%d of %d bytes are free in the end", got, size)
 		}
 	})
 }

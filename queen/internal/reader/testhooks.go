@@ -4,7 +4,8 @@ package reader
 
 import "context"
 
-const GrantDivisor = grantDivisor
+// GrantDivisor is the fraction of the free bytes that budget.Partial grants.
+const GrantDivisor = 8
 
 type Membership = membership
 
@@ -12,11 +13,7 @@ func (rd *Reader) MembershipChanged(ctx context.Context, was *Membership) bool {
 	return rd.membershipChanged(ctx, was)
 }
 
-func (r *ResponseBudget) HasWaiters() bool { return r.hasWaiters() }
+func (r *ResponseBudget) HasWaiters() bool { return r.bytes.Wanted() }
 
 // Left returns the free bytes.
-func (r *ResponseBudget) Left() int {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.free
-}
+func (r *ResponseBudget) Left() int { return int(r.bytes.Size() - r.bytes.Held()) }

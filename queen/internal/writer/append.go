@@ -153,7 +153,8 @@ func (w *Writer) appendOne(ctx context.Context, resolver *catalog.Resolver, grou
 	if !record.RecompressionOf(&o).Keeps(&info) {
 		held = max(held, o.MaxMessageBytes) // recompression can grow a tiny batch to the limit
 	}
-	if !w.budget.tryAcquire(held) {
+	acquired := w.budget.tryAcquire(held)
+	if !acquired {
 		w.enqueueGroup(ctx, group) // the wait may be for its bytes
 		if err := w.budget.acquire(ctx, held); err != nil {
 			return refuse(err)
@@ -164,7 +165,7 @@ func (w *Writer) appendOne(ctx context.Context, resolver *catalog.Resolver, grou
 		w.budget.release(held)
 		return refuse(err)
 	}
-	w.budget.shrink(held, len(batch))
+	w.budget.resize(held, len(batch))
 	if o.LogAppendTime {
 		batch = bytes.Clone(batch) // the caller's buffer must not change
 		record.StampBatch(batch, &info, now)

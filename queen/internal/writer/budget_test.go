@@ -41,11 +41,11 @@ func testBudget(t *testing.T) {
 	if err := b.acquire(t.Context(), 1000); err != nil { // larger than the limit
 		t.Fatal(err)
 	}
-	b.shrink(1000, 500)
+	b.resize(1000, 500)
 	if b.acquire(ctx, 1) == nil {
 		t.Fatal("a request was admitted during an oversized reservation")
 	}
-	b.shrink(500, 4)
+	b.resize(500, 4)
 	if err := b.acquire(ctx, 6); err != nil {
 		t.Fatalf("a request that fits, with an ended context: %v", err)
 	}

@@ -68,7 +68,7 @@ func (w *Writer) awaitsUpload(p *catalog.Partition) bool {
 	state.mu.Lock()
 	defer state.mu.Unlock()
 	s, enough := state.pending[0], w.cfg.Objects.DirectBytesMin()
-	if s.stage == uploadUndecided && s.bytes >= min(enough, uploadSegmentBytesMin) && w.budget.used.Load() >= int64(enough) && w.isDirect(p) {
+	if s.stage == uploadUndecided && s.bytes >= min(enough, uploadSegmentBytesMin) && w.budget.bytes.Held() >= int64(enough) && w.isDirect(p) {
 		w.uploads.add(p, s)
 	}
 	if s.stage == uploadRunning {

@@ -70,7 +70,7 @@ func (f *flush) MarkUnknown()         { f.unknown = true }
 func (w *Writer) Prepare(ctx context.Context, f *Flush) bool             { return w.prepare(ctx, f) }
 func (w *Writer) Send(ctx context.Context, f []*Flush) ([]*Flush, error) { return w.send(ctx, f) }
 func (w *Writer) AddOpen(n int64)                                        { w.addOpen(n) }
-func (w *Writer) BudgetUsed() int                                        { return int(w.budget.used.Load()) }
+func (w *Writer) BudgetUsed() int                                        { return int(w.budget.bytes.Held()) }
 
 func (w *Writer) StoredBytes() prometheus.Collector { return w.metrics.storedBytes }
 

@@ -63,7 +63,7 @@ type Writer struct {
 	dedupCache *dedup.Cache
 	onWrite    func(*catalog.Partition)
 
-	budget        *budget
+	budget        writeBudget
 	metrics       *metrics
 	runs          *runBuilder
 	decompression decompressionSlots
