@@ -75,7 +75,7 @@ var layers = map[string][][]string{
 		{"maintenance", "merge", "monitor", "deadletter"},
 		{"httptxn", "kafkatxn"},
 		{"timer", "kv", "outbox", "mirror"},
-		{"delivery"},
+		{"delivery", "publish"},
 		{"share"},
 		{"offsets", "lag"},
 		{"writer"},

@@ -12,8 +12,7 @@ import (
 )
 
 const (
-	batchRowsMax       = 2000
-	isolatedBatchesMax = 4 // in memory at once
+	batchRowsMax = 2000
 
 	pollMin     = 4 * time.Millisecond
 	pollBusyMax = 25 * time.Millisecond
@@ -83,7 +82,7 @@ func (svc *Service) Run(ctx context.Context) {
 			}
 			continue
 		}
-		isolate := svc.publish(ctx, read)
+		isolate := svc.appendBatch(ctx, read)
 		for _, queue := range backlogged(read) {
 			isolate[queue] = true
 		}

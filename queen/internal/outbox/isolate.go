@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/publish"
 	"queenmq/store"
 )
 
@@ -42,17 +42,17 @@ func (svc *Service) drainIsolated(ctx context.Context, q store.OutboxQuery) stor
 	logError := dbcall.ErrorLogger(svc.cfg.Log, fmt.Sprintf("publish outbox rows to queue %q", q.Queues[0]))
 	backoff, retries := delay.Backoff{Min: pollMin, Max: retryMax}, 0
 	for !q.After.CaughtUp() && ctx.Err() == nil && svc.cfg.Active() {
-		p := pass{Service: svc, query: q, held: map[int64]bool{}}
+		p := pass{Service: svc, query: q}
 		q.After = p.run(ctx)
-		if p.err == nil {
+		if p.Err == nil {
 			retries = 0
 			continue
 		}
 		pause := backoff.Delay(retries)
-		if pause == retryMax && ctx.Err() == nil && !errors.Is(p.err, model.ErrClosing) && !errors.Is(p.err, model.ErrMirrored) {
-			logError(p.err) // brief contention is normal
+		if pause == retryMax && ctx.Err() == nil && !errors.Is(p.Err, model.ErrClosing) && !errors.Is(p.Err, model.ErrMirrored) {
+			logError(p.Err) // brief contention is normal
 		}
-		if p.batches < passBatchesMax {
+		if p.Batches < passBatchesMax {
 			delay.Sleep(ctx, pause)
 		}
 		retries++
@@ -61,25 +61,23 @@ func (svc *Service) drainIsolated(ctx context.Context, q store.OutboxQuery) stor
 }
 
 // pass publishes one batch of an isolated queue. If a partition fails, the pass reads on for the
-// other partitions, and holds back all later rows of the failed one to keep their order.
+// other partitions.
 type pass struct {
 	*Service
-	query   store.OutboxQuery
-	held    map[int64]bool // by partition id
-	queue   *catalog.Queue // with count, determines the partition of each row
-	count   int
-	batches int   // that had rows to publish
-	err     error // the last failure
+	publish.Pass
+	query store.OutboxQuery
+	queue *catalog.Queue // with count, determines the partition of each row
+	count int
 }
 
 // run returns the cursor for the next pass.
 func (p *pass) run(ctx context.Context) store.OutboxCursor {
 	first, goOn := p.batch(ctx)
-	if p.err == nil || len(first.Rows) == 0 {
+	if p.Err == nil || len(first.Rows) == 0 {
 		return first.Next
 	}
 	next := first.Next.Rewind(first.Rows[0].ID)
-	for goOn && !p.query.After.CaughtUp() && p.batches < passBatchesMax {
+	for goOn && !p.query.After.CaughtUp() && p.Batches < passBatchesMax {
 		_, goOn = p.batch(ctx)
 	}
 	return next
@@ -87,8 +85,8 @@ func (p *pass) run(ctx context.Context) store.OutboxCursor {
 
 // batch reads and publishes the next rows, and reports whether later rows may follow them.
 func (p *pass) batch(ctx context.Context) (read store.OutboxBatch, goOn bool) {
-	p.isolatedSlots <- struct{}{} // granted in order, so queues take turns; the holders return when ctx ends
-	defer func() { <-p.isolatedSlots }()
+	p.publisher.AcquireSlot()
+	defer p.publisher.ReleaseSlot()
 	read, err := p.read(ctx, p.query)
 	p.query.After = read.Next
 	var shares []*share
@@ -96,39 +94,24 @@ func (p *pass) batch(ctx context.Context) (read store.OutboxBatch, goOn bool) {
 		shares, err = p.route(ctx, read.Epoch, read.Rows)
 	}
 	if err != nil {
-		p.err = err
+		p.Err = err
 		return read, false
 	}
 	if len(shares) == 0 {
 		return read, true
 	}
 	if s := shares[0]; p.queue == nil {
-		p.queue, p.count = s.partition.Queue, s.count
-	} else if p.queue != s.partition.Queue || p.count != s.count {
+		p.queue, p.count = s.Partition.Queue, s.count
+	} else if p.queue != s.Partition.Queue || p.count != s.count {
 		return read, false // the held rows may now belong to other partitions
 	}
-	shares = slices.DeleteFunc(shares, func(s *share) bool { return p.held[s.partition.ID] })
-	if len(shares) > 0 {
-		p.batches++
-	}
-	return read, p.append(ctx, read.Epoch, shares)
+	appendShares := func(shares []*share, wait bool) { p.appendShares(ctx, read.Epoch, shares, wait) }
+	return read, publish.StoreBatch(&p.Pass, shares, appendShares, func(s *share) bool {
+		return !failsQueue(s.Err) && ctx.Err() == nil
+	})
 }
 
-// append stores shares, and holds the partitions that fail. It returns false if the failure is
-// not that of a partition.
-func (p *pass) append(ctx context.Context, epoch store.OutboxEpoch, shares []*share) bool {
-	p.appendShares(ctx, epoch, shares)
-	for _, s := range shares {
-		if s.err != nil {
-			p.appendBundle(ctx, epoch, []*share{s}, len(p.held) == 0) // waits must not add up
-		}
-		if s.err == nil {
-			continue
-		}
-		p.err, p.held[s.partition.ID] = s.err, true
-		if errors.Is(s.err, errQueueChanged) || errors.Is(s.err, store.ErrOutboxChanged) || errors.Is(s.err, store.ErrStorageFull) || ctx.Err() != nil {
-			return false
-		}
-	}
-	return true
+// failsQueue reports whether the error of a partition applies to the queue's other partitions too.
+func failsQueue(err error) bool {
+	return errors.Is(err, publish.ErrQueueChanged) || errors.Is(err, store.ErrOutboxChanged) || errors.Is(err, store.ErrStorageFull)
 }

@@ -3,37 +3,25 @@ package outbox
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
-	"time"
 
-	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/publish"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/internal/writer"
 	"queenmq/store"
 )
 
-// barrierWait is how long a shared call waits for this broker's earlier writes to its partitions.
-const barrierWait = 20 * time.Millisecond
-
-var (
-	errLocked       = errors.New("another session has locked a partition")
-	errQueueChanged = errors.New("the queue was deleted or reconfigured")
-)
-
 // share is the unpublished part of a batch for one partition.
 type share struct {
-	queue     string
-	partition *catalog.Partition
-	count     int // of the partitions that the rows were routed over
-	rows      []int64
-	messages  []*writer.Route // one per row
-	err       error           // why the rows cannot be published now
+	publish.Share
+	queue string
+	count int // of the partitions that the rows were routed over
+	rows  []int64
 }
 
-// publish appends a batch without waiting for any partition, and returns the queues that have rows left.
-func (svc *Service) publish(ctx context.Context, batch store.OutboxBatch) (blocked map[string]bool) {
+// appendBatch appends a batch without waiting for any partition, and returns the queues that have rows left.
+func (svc *Service) appendBatch(ctx context.Context, batch store.OutboxBatch) (blocked map[string]bool) {
 	byQueue := map[string][]store.OutboxRow{}
 	for _, row := range batch.Rows {
 		byQueue[row.Queue] = append(byQueue[row.Queue], row)
@@ -47,47 +35,26 @@ func (svc *Service) publish(ctx context.Context, batch store.OutboxBatch) (block
 		}
 		shares = append(shares, routed...)
 	}
-	svc.appendShares(ctx, batch.Epoch, shares)
+	svc.appendShares(ctx, batch.Epoch, shares, false)
 	for _, s := range shares {
-		if s.err != nil {
+		if s.Err != nil {
 			blocked[s.queue] = true
 		}
 	}
 	return blocked
 }
 
-// appendShares appends shares in as few calls as possible, without waiting for any partition.
-func (svc *Service) appendShares(ctx context.Context, epoch store.OutboxEpoch, shares []*share) {
-	slices.SortFunc(shares, func(a, b *share) int { return cmp.Compare(a.partition.ID, b.partition.ID) })
+// appendShares appends shares in as few calls as possible, until each is empty or has an error.
+func (svc *Service) appendShares(ctx context.Context, epoch store.OutboxEpoch, shares []*share, wait bool) {
+	slices.SortFunc(shares, func(a, b *share) int { return cmp.Compare(a.Partition.ID, b.Partition.ID) })
 	for bundle := range slices.Chunk(shares, svc.cfg.PartitionsMax) {
-		svc.appendBundle(ctx, epoch, bundle, false)
-	}
-}
-
-// appendBundle appends shares, which are in partition order, until each is empty or has an error.
-func (svc *Service) appendBundle(ctx context.Context, epoch store.OutboxEpoch, bundle []*share, wait bool) {
-	timeout := barrierWait
-	if wait {
-		timeout = svc.cfg.CallTimeout
-	}
-	waiting, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	var left []*share
-	for _, s := range bundle {
-		var release func()
-		release, s.err = svc.cfg.Writer.AcquireBarrierUnlessStalled(waiting, s.partition)
-		if s.err == nil {
-			defer release()
-			left = append(left, s)
-		}
-	}
-	for len(left) > 0 { // each further call has fewer duplicates
-		if err := svc.send(ctx, epoch, left, wait); err != nil {
-			for _, s := range left {
-				s.err = err
+		publish.Store(ctx, svc.publisher, bundle, wait, func(left []*share) ([]*share, error) {
+			if err := svc.send(ctx, epoch, left, wait); err != nil {
+				return nil, err
 			}
-		}
-		left = slices.DeleteFunc(left, func(s *share) bool { return s.err != nil || len(s.rows) == 0 })
+			// Each further call has fewer duplicates.
+			return slices.DeleteFunc(left, func(s *share) bool { return s.Err != nil || len(s.rows) == 0 }), nil
+		})
 	}
 }
 
@@ -97,8 +64,8 @@ func (svc *Service) send(ctx context.Context, epoch store.OutboxEpoch, bundle []
 	defer cancel()
 	staged, segs := make([]*writer.Staged, len(bundle)), make([]store.OutboxSegment, len(bundle))
 	for i, s := range bundle {
-		staged[i] = svc.cfg.Writer.Stage(s.partition)
-		for _, m := range s.messages {
+		staged[i] = svc.cfg.Writer.Stage(s.Partition)
+		for _, m := range s.Routes {
 			staged[i].Add(m, &model.Pushed{})
 		}
 		seg, err := staged[i].Encode(ctx)
@@ -116,18 +83,13 @@ func (svc *Service) send(ctx context.Context, epoch store.OutboxEpoch, bundle []
 		case store.SegmentStored:
 			staged[i].Stored(r, segment.IDBase{Hi: segs[i].IDHi, Lo: segs[i].IDLo})
 			svc.published.Add(float64(r.End - r.Base + 1))
-			s.rows, s.messages = nil, nil
+			s.rows, s.Routes = nil, nil
 		case store.SegmentDuplicates:
-			s.partition.Observe(r.Epoch, r.LogStart, r.Next, r.Txn)
+			s.Partition.Observe(r.Epoch, r.LogStart, r.Next, r.Txn)
 			s.dropDuplicates(segs[i].Positions, r.Dups)
 			svc.cfg.Writer.CountDuplicates(writer.LayerStore, len(segs[i].Rows)-len(s.rows))
-		case store.SegmentBusy:
-			s.err = errLocked
-		case store.SegmentGone:
-			staged[i].PartitionDeleted()
-			s.err = errQueueChanged
-		default: // the routes are stale
-			s.err = cmp.Or(svc.cfg.Catalog.Reload(ctx, s.partition.Queue), errQueueChanged)
+		default:
+			svc.publisher.Refuse(ctx, &s.Share, staged[i], r.Status)
 		}
 	}
 	return nil
@@ -142,9 +104,9 @@ func (s *share) dropDuplicates(positions []int32, dups []store.Dup) {
 	kept := 0
 	for i, at := range positions {
 		if !duplicate[at] {
-			s.rows[kept], s.messages[kept] = s.rows[i], s.messages[i]
+			s.rows[kept], s.Routes[kept] = s.rows[i], s.Routes[i]
 			kept++
 		}
 	}
-	s.rows, s.messages = s.rows[:kept], s.messages[:kept]
+	s.rows, s.Routes = s.rows[:kept], s.Routes[:kept]
 }

@@ -5,12 +5,12 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/zeebo/xxh3"
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/publish"
 	"queenmq/queen/internal/writer"
 	"queenmq/store"
 )
@@ -43,9 +43,7 @@ func (svc *Service) route(ctx context.Context, epoch store.OutboxEpoch, rows []s
 		if err := svc.cfg.DB.RejectOutbox(ctx, epoch, r.rejected, r.reasons); err != nil {
 			return nil, err
 		}
-		if now := time.Now().Unix(); svc.warnedAt.Swap(now) != now {
-			svc.cfg.Log.Warn("a queue rejects messages pushed from SQL; see the view outbox_failed", "queue", rows[0].Queue, "error", r.reasons[0])
-		}
+		svc.publisher.Warn(svc.cfg.Log, "a queue rejects messages pushed from SQL; see the view outbox_failed", "queue", rows[0].Queue, "error", r.reasons[0])
 	}
 	return slices.Collect(maps.Values(r.shares)), nil
 }
@@ -72,12 +70,12 @@ func (svc *Service) assign(ctx context.Context, rows []store.OutboxRow) (routing
 		case err != nil:
 			return r, err
 		case previous != nil && previous.Queue.ID != p.Queue.ID:
-			return r, errQueueChanged // later rows would reach the new queue first
+			return r, publish.ErrQueueChanged // later rows would reach the new queue first
 		case r.shares[p.ID] == nil:
-			r.shares[p.ID] = &share{queue: row.Queue, partition: p, count: routes[i].Count}
+			r.shares[p.ID] = &share{Share: publish.Share{Partition: p}, queue: row.Queue, count: routes[i].Count}
 		}
 		s := r.shares[p.ID]
-		s.rows, s.messages, previous = append(s.rows, row.ID), append(s.messages, &routes[i]), p
+		s.rows, s.Routes, previous = append(s.rows, row.ID), append(s.Routes, &routes[i]), p
 	}
 	return r, nil
 }

@@ -2,13 +2,13 @@ package outbox
 
 import (
 	"log/slog"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/publish"
 	"queenmq/queen/internal/writer"
 	"queenmq/store"
 )
@@ -29,17 +29,16 @@ type Config struct {
 
 // Service drains the outbox.
 type Service struct {
-	cfg           Config
-	isolatedSlots chan struct{} // semaphore for the batches of isolated queues
-	warnedAt      atomic.Int64  // Unix second of the last warning about rejected rows
-	published     prometheus.Counter
+	cfg       Config
+	publisher *publish.Publisher
+	published prometheus.Counter
 }
 
 // New returns a Service. It starts no goroutines.
 func New(cfg Config) *Service {
 	return &Service{
-		cfg:           cfg,
-		isolatedSlots: make(chan struct{}, isolatedBatchesMax),
+		cfg:       cfg,
+		publisher: publish.New(cfg.Writer, cfg.Catalog, cfg.CallTimeout),
 		published: promauto.With(cfg.Registry).NewCounter(prometheus.CounterOpts{
 			Name: "queen_outbox_published_total", Help: "Messages pushed from SQL that this broker appended, without duplicates.",
 		}),

@@ -8,33 +8,23 @@ import (
 	"strings"
 	"time"
 
-	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/publish"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/internal/writer"
 	"queenmq/store"
 )
 
-// How long a call waits for a partition.
-const (
-	sharedWait   = 20 * time.Millisecond
-	isolatedWait = 250 * time.Millisecond
-)
-
-var (
-	errLocked       = errors.New("another session has locked the partition")
-	errQueueChanged = errors.New("the queue was deleted or reconfigured")
-)
+// isolatedWait is how long a call of an isolated queue waits for a locked partition.
+const isolatedWait = 250 * time.Millisecond
 
 // share holds the due timers of a batch for one partition.
 type share struct {
-	partition *catalog.Partition
-	timers    []store.DueTimer
-	routes    []*writer.Route // one per timer
-	taken     bool            // another broker is firing some of them, or they were rescheduled
-	err       error           // why they cannot be fired now
+	publish.Share
+	timers []store.DueTimer
+	taken  bool // another broker is firing some of them, or they were rescheduled
 }
 
 // route groups timers by ascending partition id. It postpones those whose message the queue rejects.
@@ -59,12 +49,12 @@ func (svc *Service) route(ctx context.Context, due []store.DueTimer) (shares []*
 			continue
 		}
 		p := routes[i].Partition
-		at, found := slices.BinarySearchFunc(shares, p.ID, func(s *share, id int64) int { return cmp.Compare(s.partition.ID, id) })
+		at, found := slices.BinarySearchFunc(shares, p.ID, func(s *share, id int64) int { return cmp.Compare(s.Partition.ID, id) })
 		if !found {
-			shares = slices.Insert(shares, at, &share{partition: p})
+			shares = slices.Insert(shares, at, &share{Share: publish.Share{Partition: p}})
 		}
 		s := shares[at]
-		s.timers, s.routes = append(s.timers, t), append(s.routes, &routes[i])
+		s.timers, s.Routes = append(s.timers, t), append(s.Routes, &routes[i])
 	}
 	return shares, svc.postpone(ctx, rejected)
 }
@@ -72,29 +62,13 @@ func (svc *Service) route(ctx context.Context, due []store.DueTimer) (shares []*
 // fire stores the messages of shares in one call, and records the outcome in each. With wait, it
 // waits longer for their partitions.
 func (svc *Service) fire(ctx context.Context, shares []*share, wait bool) {
-	barrierWait, lockWait := sharedWait, sharedWait
+	lockWait := publish.SharedWait
 	if wait {
-		barrierWait, lockWait = svc.cfg.CallTimeout, isolatedWait
+		lockWait = isolatedWait
 	}
-	waiting, cancel := context.WithTimeout(ctx, barrierWait)
-	defer cancel()
-	var ready []*share
-	for _, s := range shares {
-		var release func()
-		release, s.err = svc.writer.AcquireBarrierUnlessStalled(waiting, s.partition)
-		if s.err == nil {
-			defer release()
-			ready = append(ready, s)
-		}
-	}
-	if len(ready) == 0 {
-		return
-	}
-	if err := svc.send(ctx, ready, lockWait); err != nil {
-		for _, s := range ready {
-			s.err = err
-		}
-	}
+	publish.Store(ctx, svc.publisher, shares, wait, func(shares []*share) ([]*share, error) {
+		return nil, svc.send(ctx, shares, lockWait)
+	})
 }
 
 // firing is a due timer with its staged message.
@@ -110,8 +84,8 @@ func (svc *Service) send(ctx context.Context, shares []*share, lockWait time.Dur
 	var timers []store.FiringTimer
 	for _, s := range shares {
 		for i, t := range s.timers {
-			x := firing{s, svc.writer.Stage(s.partition), segment.IDBase{Hi: t.IDHi, Lo: t.IDLo}}
-			x.staged.Add(s.routes[i], &model.Pushed{})
+			x := firing{s, svc.writer.Stage(s.Partition), segment.IDBase{Hi: t.IDHi, Lo: t.IDLo}}
+			x.staged.Add(s.Routes[i], &model.Pushed{})
 			x.staged.SetIDBase(x.id)
 			seg, err := x.staged.Encode(ctx)
 			if err != nil {
@@ -139,7 +113,7 @@ func (svc *Service) send(ctx context.Context, shares []*share, lockWait time.Dur
 func (svc *Service) applyResult(ctx context.Context, x firing, r *store.SegmentResult) {
 	s := x.share
 	if r.Next >= 0 {
-		s.partition.Observe(r.Epoch, r.LogStart, r.Next, r.Txn)
+		s.Partition.Observe(r.Epoch, r.LogStart, r.Next, r.Txn)
 	}
 	switch r.Status {
 	case store.SegmentStored, store.SegmentAlready:
@@ -148,15 +122,8 @@ func (svc *Service) applyResult(ctx context.Context, x firing, r *store.SegmentR
 	case store.SegmentDuplicates:
 		svc.writer.CountDuplicates(writer.LayerStore, 1)
 		svc.metrics.timersDropped.Inc()
-	case store.SegmentBusy:
-		s.err = errLocked
-	case store.SegmentGone: // the next poll resolves the queue name again
-		x.staged.PartitionDeleted()
-		s.err = errQueueChanged
-	default: // the route is stale
-		if s.err == nil {
-			s.err = cmp.Or(svc.catalog.Reload(ctx, s.partition.Queue), errQueueChanged)
-		}
+	default:
+		svc.publisher.Refuse(ctx, &s.Share, x.staged, r.Status)
 	}
 }
 
@@ -166,14 +133,13 @@ func retryDelay(attempts int) time.Duration {
 }
 
 // postpone delays rejected timers and records why. SQL clients can schedule any number of them,
-// so they share one call, and the log gets at most one line a second.
+// so they share one call.
 func (svc *Service) postpone(ctx context.Context, rejected []store.TimerDelay) error {
 	if len(rejected) == 0 {
 		return nil
 	}
-	if now, first := time.Now().Unix(), &rejected[0]; svc.warnedAt.Swap(now) != now {
-		svc.log.Warn("timer cannot be fired; will retry", "queue", first.Timer.Queue, "key", first.Timer.Key, "error", first.Why)
-	}
+	first := &rejected[0]
+	svc.publisher.Warn(svc.log, "timer cannot be fired; will retry", "queue", first.Timer.Queue, "key", first.Timer.Key, "error", first.Why)
 	return dbcall.Wrap("postpone timers", svc.db.DelayTimers(ctx, rejected))
 }
 

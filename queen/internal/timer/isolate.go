@@ -10,11 +10,11 @@ import (
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/publish"
 	"queenmq/store"
 )
 
 const (
-	isolatedBatchesMax = 4 // in flight at once
 	// A queue with at least 1/backlogShare of a full batch is isolated.
 	backlogShare = 4
 	// A failed partition is retried after at most so many batches for other partitions.
@@ -23,8 +23,7 @@ const (
 
 // isolatedQueues are the queues that the shared poll skips, because each has its own goroutine.
 type isolatedQueues struct {
-	wg    sync.WaitGroup
-	slots chan struct{} // semaphore for their batches
+	wg sync.WaitGroup
 
 	mu       sync.Mutex
 	queues   []string // guarded by mu
@@ -74,15 +73,15 @@ func (svc *Service) isolate(ctx context.Context, queue string) {
 func (svc *Service) drain(ctx context.Context, queue string) {
 	logError := dbcall.ErrorLogger(svc.log, fmt.Sprintf("fire timers of queue %q", queue))
 	for ctx.Err() == nil {
-		p := pass{Service: svc, query: store.TimerQuery{Queue: queue}, held: map[int64]bool{}}
+		p := pass{Service: svc, query: store.TimerQuery{Queue: queue}}
 		for more := true; more; {
-			more = p.batch(ctx) && (p.err == nil || p.batches < passBatchesMax)
+			more = p.batch(ctx) && (p.Err == nil || p.Batches < passBatchesMax)
 		}
 		switch {
-		case errors.Is(p.err, errQueueChanged):
-			delay.Sleep(ctx, sharedWait)
-		case p.err != nil && ctx.Err() == nil:
-			logError(p.err)
+		case errors.Is(p.Err, publish.ErrQueueChanged):
+			delay.Sleep(ctx, publish.SharedWait)
+		case p.Err != nil && ctx.Err() == nil:
+			logError(p.Err)
 			delay.Sleep(ctx, pollInterval)
 		case p.taken:
 			delay.Sleep(ctx, pollInterval) // leave the queue to the other broker
@@ -92,21 +91,18 @@ func (svc *Service) drain(ctx context.Context, queue string) {
 	}
 }
 
-// pass goes once through the due timers of an isolated queue. If a partition fails, the pass holds
-// back all its later timers to keep their order.
+// pass goes once through the due timers of an isolated queue.
 type pass struct {
 	*Service
-	query   store.TimerQuery // the queue, and the last timer that was read
-	held    map[int64]bool   // by partition id
-	batches int              // that had timers to fire
-	taken   bool             // see share
-	err     error            // the last failure
+	publish.Pass
+	query store.TimerQuery // the queue, and the last timer that was read
+	taken bool             // see share
 }
 
 // batch fires the next timers, and reports whether the pass goes on.
 func (p *pass) batch(ctx context.Context) bool {
-	p.isolated.slots <- struct{}{} // granted in order, so queues take turns; the holders return when ctx ends
-	defer func() { <-p.isolated.slots }()
+	p.publisher.AcquireSlot()
+	defer p.publisher.ReleaseSlot()
 	ctx, cancel := context.WithTimeout(ctx, p.cfg.CallTimeout)
 	defer cancel()
 	due, more, err := p.findDue(ctx, p.query)
@@ -117,28 +113,17 @@ func (p *pass) batch(ctx context.Context) bool {
 		shares, err = p.route(ctx, due)
 	}
 	if err != nil {
-		p.err = err
+		p.Err = err
 		return false
 	}
-	shares = slices.DeleteFunc(shares, func(s *share) bool { return p.held[s.partition.ID] })
-	if len(shares) > 0 {
-		p.batches++
-	}
-	p.fire(ctx, shares, false)
-	for _, s := range shares {
-		if s.err != nil {
-			p.fire(ctx, []*share{s}, len(p.held) == 0) // waits must not add up
-		}
-		switch {
-		case errors.Is(s.err, errQueueChanged), errors.Is(s.err, model.ErrStorageFull):
-			p.err = s.err
+	fire := func(shares []*share, wait bool) { p.fire(ctx, shares, wait) }
+	goOn := publish.StoreBatch(&p.Pass, shares, fire, func(s *share) bool {
+		if errors.Is(s.Err, publish.ErrQueueChanged) || errors.Is(s.Err, model.ErrStorageFull) {
 			return false
-		case s.err != nil:
-			p.held[s.partition.ID] = true
-			p.err = errors.Join(s.err, p.db.RecordTimerFailure(ctx, s.timers, errorText(s.err)))
-		case s.taken:
-			p.taken = true
 		}
-	}
-	return more && !p.taken
+		p.Err = errors.Join(s.Err, p.db.RecordTimerFailure(ctx, s.timers, errorText(s.Err)))
+		return true
+	})
+	p.taken = slices.ContainsFunc(shares, func(s *share) bool { return s.taken && s.Err == nil })
+	return goOn && more && !p.taken
 }

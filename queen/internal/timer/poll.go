@@ -100,7 +100,7 @@ func (svc *Service) fireDue(ctx context.Context, back *lookback) (wait time.Dura
 		if s.taken {
 			taken++
 		}
-		if s.err != nil {
+		if s.Err != nil {
 			svc.isolate(ctx, s.timers[0].Queue)
 		}
 	}

@@ -2,13 +2,13 @@ package timer
 
 import (
 	"log/slog"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/publish"
 	"queenmq/queen/internal/writer"
 	"queenmq/store"
 )
@@ -34,24 +34,23 @@ type Service struct {
 	catalog *catalog.Catalog
 	writer  *writer.Writer
 
-	metrics  *metrics
-	isolated isolatedQueues
-	timerSet chan struct{} // buffered: a timer is due soon
-
-	warnedAt atomic.Int64 // the Unix time of the last warning about a rejected timer
+	metrics   *metrics
+	publisher *publish.Publisher
+	isolated  isolatedQueues
+	timerSet  chan struct{} // buffered: a timer is due soon
 }
 
 // New returns a Service. It fires no timers until Run is called.
 func New(cfg Config) *Service {
 	return &Service{
-		cfg:      cfg,
-		db:       cfg.DB,
-		log:      cfg.Log,
-		retrier:  cfg.Retrier,
-		catalog:  cfg.Catalog,
-		writer:   cfg.Writer,
-		metrics:  newMetrics(cfg.Registry),
-		isolated: isolatedQueues{slots: make(chan struct{}, isolatedBatchesMax)},
-		timerSet: make(chan struct{}, 1),
+		cfg:       cfg,
+		db:        cfg.DB,
+		log:       cfg.Log,
+		retrier:   cfg.Retrier,
+		catalog:   cfg.Catalog,
+		writer:    cfg.Writer,
+		metrics:   newMetrics(cfg.Registry),
+		publisher: publish.New(cfg.Writer, cfg.Catalog, cfg.CallTimeout),
+		timerSet:  make(chan struct{}, 1),
 	}
 }

@@ -1,0 +1,117 @@
+// Package publish appends messages that wait in a table: due timers and outbox rows. The caller
+// groups a batch into one [Share] per partition, and supplies the SQL call that stores the messages
+// and deletes their rows.
+//
+// One queue must never stop the work of another. All queues therefore share a loop that calls
+// [Store] without waiting for a partition. A queue that fails there, or has a backlog, is isolated:
+// its own goroutine goes through its rows in a [Pass].
+package publish
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/writer"
+	"queenmq/store"
+)
+
+// SharedWait is how long a call that must not wait may still take to get its partitions.
+const SharedWait = 20 * time.Millisecond
+
+// isolatedBatchesMax limits the batches of isolated queues that are in memory at once.
+const isolatedBatchesMax = 4
+
+// ErrQueueChanged means that the messages must be routed again.
+var ErrQueueChanged = errors.New("the queue was deleted or reconfigured")
+
+var errLocked = errors.New("another session has locked the partition")
+
+// Share is the part of a batch for one partition. Callers embed it beside their rows.
+type Share struct {
+	Partition *catalog.Partition
+	Routes    []*writer.Route // one per row
+	Err       error           // why the rows cannot be published now
+}
+
+func (s *Share) share() *Share { return s }
+
+// embedsShare is a pointer to a struct that embeds Share.
+type embedsShare interface{ share() *Share }
+
+// Publisher holds the state that the queues of one table share. It is safe for concurrent use.
+type Publisher struct {
+	writer      *writer.Writer
+	catalog     *catalog.Catalog
+	callTimeout time.Duration
+
+	slots    chan struct{} // semaphore for the batches of isolated queues
+	warnedAt atomic.Int64  // Unix second of the last warning
+}
+
+// New returns a Publisher. callTimeout limits a wait for write barriers.
+func New(w *writer.Writer, c *catalog.Catalog, callTimeout time.Duration) *Publisher {
+	return &Publisher{writer: w, catalog: c, callTimeout: callTimeout, slots: make(chan struct{}, isolatedBatchesMax)}
+}
+
+// Store takes the write barriers of shares, which are in partition order, and passes the shares
+// that got theirs to send. send makes one SQL call and returns the shares that need another.
+// A share gets an Err if it got no barrier or its call failed.
+//
+// Without wait, the barriers together take at most SharedWait.
+func Store[S embedsShare](ctx context.Context, p *Publisher, shares []S, wait bool, send func([]S) (again []S, err error)) {
+	timeout := SharedWait
+	if wait {
+		timeout = p.callTimeout
+	}
+	waiting, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var left []S
+	for _, s := range shares {
+		release, err := p.writer.AcquireBarrierUnlessStalled(waiting, s.share().Partition)
+		s.share().Err = err
+		if err == nil {
+			defer release()
+			left = append(left, s)
+		}
+	}
+	for len(left) > 0 {
+		again, err := send(left)
+		if err != nil {
+			for _, s := range left {
+				s.share().Err = err
+			}
+			return
+		}
+		left = again
+	}
+}
+
+// Refuse sets the Err of a share whose segment was neither stored nor a duplicate, and updates
+// the caches that the status proves stale.
+func (p *Publisher) Refuse(ctx context.Context, s *Share, staged *writer.Staged, status store.SegmentStatus) {
+	switch status {
+	case store.SegmentBusy:
+		s.Err = errLocked
+	case store.SegmentGone: // the next batch resolves the queue name again
+		staged.PartitionDeleted()
+		s.Err = ErrQueueChanged
+	default: // the routes are stale
+		if s.Err == nil { // one reload serves all segments of the share
+			s.Err = cmp.Or(p.catalog.Reload(ctx, s.Partition.Queue), ErrQueueChanged)
+		}
+	}
+}
+
+// Warn logs a rejected message, at most once a second. SQL clients can cause any number of them.
+func (p *Publisher) Warn(log *slog.Logger, msg string, args ...any) {
+	now := time.Now().Unix()
+	last := p.warnedAt.Swap(now)
+	if last != now {
+		log.Warn(msg, args...)
+	}
+}
