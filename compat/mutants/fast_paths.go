@@ -44,7 +44,7 @@ func init() {
 	add("a pop's acks are not authorized", "./queen/httpapi", "TestAPopsAcksNeed", "queen/httpapi/guard_consume.go",
 		"true\n\tresults = callAllowed(acks, cursorOf,\n\t\tfunc(c groupPartition) error { return g.requireCursor(ctx, c) },",
 		"true\n\tresults = callAllowed(acks, cursorOf,\n\t\tfunc(c groupPartition) error { return nil },")
-	add("a skipped flush waits on its flusher", "./queen/internal/blackbox/write", "TestLockedPartitionsDoNot", "queen/internal/writer/fast_path.go", "!bundle[0].skipped", "true")
+	add("a skipped flush waits on its flusher", "./queen/internal/blackbox/write", "TestLockedPartitionsDoNot", "queen/internal/writer/fast_path.go", "bundle[0].lane != laneSkipped", "true")
 	add("barriers are all queued at once", "./queen/internal/blackbox/write", "TestWaitingForABarrier", "queen/internal/writer/barrier.go",
 		"i++ {\n\t\theld, err = w.takeBarriers(ctx, held, parts[i:i+1])", "i += len(parts) {\n\t\theld, err = w.takeBarriers(ctx, held, parts)")
 	add("waiting pops may hold the whole budget", "./queen/httpapi", "TestWaitingPopsLeave", "queen/httpapi/pop.go", "waitingShare = 4", "waitingShare = 1")

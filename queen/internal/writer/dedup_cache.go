@@ -17,14 +17,16 @@ func (w *Writer) askDedupCache(f *flush, m catalog.Watermarks, window int) dedup
 	a := w.dedupCache.Ask(dedup.Question{
 		Partition: f.p.ID, Epoch: m.Epoch, WindowSeconds: int32(window), Hashes: f.hashes, Next: m.Next,
 	})
-	f.asked, f.mode, f.span = true, a.Mode, m.Next-1-a.Verified
+	unverified := m.Next - 1 - a.Verified
+	f.search = search{kind: searchShort, mode: a.Mode, offsets: unverified}
 	for _, s := range a.Suspects {
-		f.span += s.To - s.From + 1
+		f.search.offsets += s.To - s.From + 1
 	}
 	// A long search holds its row locks for long, so it must not share a call with other
 	// partitions.
-	f.probes = m.Next-1-a.Verified > w.cfg.ProbeAloneOffsets
-	f.isolated = f.isolated || f.probes
+	if unverified > w.cfg.ProbeAloneOffsets {
+		f.search.kind, f.lane = searchLong, laneIsolated
+	}
 	return a
 }
 

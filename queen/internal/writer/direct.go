@@ -79,36 +79,34 @@ func (w *Writer) awaitsUpload(p *catalog.Partition) bool {
 	return false
 }
 
-// place decides whether an encoded flush sends references or batches.
-func (w *Writer) place(f *flush) {
+// chooseStorage makes an encoded flush send references or batches, or leaves that to uploadAgain.
+func (w *Writer) chooseStorage(f *flush) {
 	u := f.seg.upload
-	switch {
-	case u != nil && f.refer(u):
 	// A staged segment keeps no total, and is never uploaded.
-	case (u == nil || u.refs != nil) && w.isDirect(f.p) && min(f.seg.bytes, f.encodedSize()) >= w.cfg.Objects.DirectBytesMin():
-		f.unplaced, f.isolated = true, true
-	default:
-		f.compress()
-	}
-}
-
-// uploadAgain places a flush that lost duplicates after its upload, or grew large without one.
-func (w *Writer) uploadAgain(ctx context.Context, f *flush) {
-	if !f.unplaced {
+	mayUpload := (u == nil || u.refs != nil) && w.isDirect(f.p)
+	refs := f.references(u)
+	if refs == nil && mayUpload && min(f.seg.bytes, f.encodedSize()) >= w.cfg.Objects.DirectBytesMin() {
+		f.state, f.lane = needsUpload, laneIsolated
 		return
 	}
-	f.unplaced = false
-	if !f.refer(&upload{batches: f.batches, refs: w.cfg.Objects.WriteDirect(ctx, f.batches, time.Now().Add(w.uploadTimeout()))}) {
-		f.compress()
-	}
+	f.completeCall(refs)
+}
+
+// uploadAgain uploads a flush that lost duplicates after its upload, or grew large without one.
+func (w *Writer) uploadAgain(ctx context.Context, f *flush) {
+	refs := w.cfg.Objects.WriteDirect(ctx, f.batches, time.Now().Add(w.uploadTimeout()))
+	f.completeCall(f.references(&upload{batches: f.batches, refs: refs}))
 }
 
 // uploadTimeout leaves time to store the batches in PostgreSQL instead.
 func (w *Writer) uploadTimeout() time.Duration { return w.cfg.WriteTimeout / 3 }
 
-// refer makes the call carry references, if u holds all the flush's batches in order.
-// Comparing a Kafka batch costs nothing, because both slices point to the request buffer.
-func (f *flush) refer(u *upload) bool {
+// references returns the encoded references to the flush's batches, or nil unless u holds them all
+// in order. Comparing a Kafka batch costs nothing, because both slices point to the request buffer.
+func (f *flush) references(u *upload) []byte {
+	if u == nil {
+		return nil
+	}
 	data, found := make([]byte, 0, len(f.batches)*store.ReferenceLen), 0
 	for i, ref := range u.refs {
 		if found < len(f.batches) && bytes.Equal(u.batches[i], f.batches[found]) {
@@ -117,14 +115,23 @@ func (f *flush) refer(u *upload) bool {
 		}
 	}
 	if found == 0 || found < len(f.batches) {
-		return false
+		return nil
+	}
+	return data
+}
+
+// completeCall makes the call carry refs, or the batches if refs is nil.
+func (f *flush) completeCall(refs []byte) {
+	f.state = needsSending
+	if refs == nil {
+		f.compress()
+		return
 	}
 	for i := range f.call.Parts {
 		f.call.Parts[i].Bytes = f.call.Parts[i].Batches * store.ReferenceLen
 	}
 	f.header.InObject = true
-	f.call.Header, f.call.Data = f.header.AppendTo(nil), data
-	return true
+	f.call.Header, f.call.Data = f.header.AppendTo(nil), refs
 }
 
 // dropReferences makes a bundle send its batches after one of its objects was closed. The id

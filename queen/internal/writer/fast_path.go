@@ -14,11 +14,14 @@ const fastPathPause = 16
 func (w *Writer) appendBundle(ctx context.Context, bundle []*flush) ([]store.SegmentResult, error) {
 	segs := make([]store.Segment, len(bundle))
 	// A skipped flush may be alone because its partition is locked, and must not hold a flusher then.
-	wait, fast := len(bundle) == 1 && (bundle[0].isolated || !bundle[0].skipped), true
+	wait, fast := len(bundle) == 1 && bundle[0].lane != laneSkipped, true
 	for i, f := range bundle {
 		segs[i] = f.call
 		wait = wait || f.unknown // the row may be held by our own lost attempt
 		fast = f.mayTakeFastPath() && fast
+		if state := stateOf(f.p); state.fastPathPause > 0 {
+			state.fastPathPause--
+		}
 	}
 	if fast {
 		return w.db.AppendFast(ctx, segs)
@@ -26,11 +29,6 @@ func (w *Writer) appendBundle(ctx context.Context, bundle []*flush) ([]store.Seg
 	return w.db.Append(ctx, segs, wait)
 }
 
-// mayTakeFastPath also counts the flush towards the end of its partition's pause.
 func (f *flush) mayTakeFastPath() bool {
-	if state := stateOf(f.p); state.fastPathPause > 0 {
-		state.fastPathPause--
-		return false
-	}
-	return !f.unknown && !f.isolated && f.call.FitsFastPath()
+	return stateOf(f.p).fastPathPause == 0 && !f.unknown && f.lane != laneIsolated && f.call.FitsFastPath()
 }

@@ -122,12 +122,24 @@ func (f *flush) compress() {
 	f.call.Header, f.call.Data = f.encoder.Header, f.encoder.Stored()
 }
 
-// flush is a segment being written. Its id base does not change while the outcome is
-// unknown, which lets SQL recognize a retry.
+// flush is a segment being written. Its id base changes only when it is encoded again, which takes
+// a definite result from SQL. After a lost response, SQL therefore recognizes the retry.
 type flush struct {
-	p       *catalog.Partition
-	seg     *openSegment
-	began   time.Time // before the first SQL call
+	p     *catalog.Partition
+	seg   *openSegment
+	began time.Time // before the first SQL call
+
+	state flushState
+	lane  lane
+	// unknown is set once an attempt may have been stored. It outlasts every change of state, until
+	// SQL has found that attempt.
+	unknown bool
+
+	// Inputs of prepare.
+	sendAll   bool // withhold no message
+	fixedBase bool // the caller chose the id base
+
+	// Results of prepare.
 	call    store.Segment
 	header  segment.Header  // describes data; call.Header describes the stored form
 	batches [][]byte        // as readers receive them
@@ -140,17 +152,50 @@ type flush struct {
 	// withheld holds probable duplicates, whose payloads are not sent. If SQL confirms them
 	// all, it stores the other messages in the same call.
 	withheld []*pushItem
+	search   search
+
 	cooldown time.Duration // delay before the partition's next flush
-	sendAll  bool          // withhold no message
-	isolated bool          // must not share a call
-	skipped  bool          // by the fast path
-	unplaced bool          // uploadAgain must run before the call
-	probes   bool          // the duplicate search covers many offsets
-	asked    bool          // the dedup cache was consulted, so mode and span are set
-	mode     dedup.Mode
-	span     int64 // number of offsets SQL must search
-	fixed    bool  // the caller chose the id base
-	unknown  bool  // an attempt may have been stored
-	changed  bool  // the queue's options must be reloaded
-	wrote    bool  // readers have yet to be woken
 }
+
+// flushState names the next step of a flush.
+//
+//	State            Step         Next state
+//	needsEncoding    prepare      needsSending, needsUpload or settled
+//	needsReload      prepare      the same
+//	needsUpload      uploadAgain  needsSending
+//	needsSending     send         needsSending, needsEncoding, needsReload or settled
+//
+// Writer.fail settles a flush in any state.
+type flushState uint8
+
+const (
+	needsEncoding flushState = iota // the flush is new, or SQL has settled some of its messages
+	needsReload                     // as needsEncoding, and SQL found the cached queue options stale
+	needsUpload                     // encoded, but the batches are not in the object store; always in laneIsolated
+	needsSending                    // call is complete, and every attempt sends it under the same id base
+	settled                         // each entry has its result or belongs to a later segment
+)
+
+// lane decides which SQL call a flush may join. A flush only moves to a later lane.
+type lane uint8
+
+const (
+	laneShared   lane = iota // any bundle
+	laneSkipped              // any bundle, but the fast path skipped it, so its partition may be locked
+	laneIsolated             // a call of its own; see isolated_flush.go
+)
+
+// search describes the duplicate search that a call asks of SQL.
+type search struct {
+	kind    searchKind
+	mode    dedup.Mode
+	offsets int64 // how many SQL must search
+}
+
+type searchKind uint8
+
+const (
+	searchNone searchKind = iota // the dedup cache was not consulted
+	searchShort
+	searchLong // more than ProbeAloneOffsets are unverified; always in laneIsolated
+)

@@ -23,7 +23,8 @@ func TestFirstWriteNeedsNoWatermarkQuery(t *testing.T) {
 	w := &Writer{cfg: DefaultConfig()} // without a database
 	pu := &pushCall{done: make(chan struct{})}
 	f := &flush{p: p, seg: &openSegment{entries: []*entry{{items: []*pushItem{{msg: &model.Message{Value: []byte("x")}, out: &model.Pushed{}, push: pu}}}}}}
-	if !w.prepare(t.Context(), f) || f.call.Known != 7 || f.call.Epoch != 3 {
+	w.prepare(t.Context(), f)
+	if f.state != needsSending || f.call.Known != 7 || f.call.Epoch != 3 {
 		t.Errorf("%+v, want a call above offset 7 of epoch 3", f.call)
 	}
 	if m := p.Watermarks(); m.Known {

@@ -53,7 +53,8 @@ func TestSegmentBufferFitsTightly(t *testing.T) {
 			w.enqueue(p, e)
 		}
 		f := &flush{p: p, seg: stateOf(p).pending[0]}
-		if !w.prepare(t.Context(), f) {
+		w.prepare(t.Context(), f)
+		if f.state != needsSending {
 			t.Fatalf("%s: nothing to store", what)
 		}
 		if n, capacity := len(f.data), cap(f.data); capacity > n+n/16+varintGrowthMax*(len(f.natives)+1) {

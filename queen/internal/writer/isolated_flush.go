@@ -16,7 +16,7 @@ import (
 // startIsolated starts the isolated flushes and returns the others.
 func (w *Writer) startIsolated(ctx context.Context, flushes []*flush) (others []*flush) {
 	for _, f := range flushes {
-		if !f.isolated {
+		if f.lane != laneIsolated {
 			others = append(others, f)
 			continue
 		}
@@ -41,7 +41,9 @@ func (w *Writer) flushIsolated(ctx context.Context, f *flush) {
 	}
 	retries := 0
 	for left := []*flush{f}; len(left) > 0; {
-		w.uploadAgain(ctx, f)
+		if f.state == needsUpload {
+			w.uploadAgain(ctx, f)
+		}
 		left = w.attempt(ctx, left, &retries)
 	}
 }
@@ -59,7 +61,7 @@ const cooldownMax = 250 * time.Millisecond
 // a long duplicate search is followed by an equally long pause, so that one partition
 // cannot monopolize a database CPU.
 func (w *Writer) cooldown(f *flush, took time.Duration, busy bool) time.Duration {
-	if !f.probes || !busy || w.closing.Load() {
+	if f.search.kind != searchLong || !busy || w.closing.Load() {
 		return 0
 	}
 	return min(took, cooldownMax)

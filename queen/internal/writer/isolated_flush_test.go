@@ -43,17 +43,18 @@ func TestCooldownMatchesSearchTime(t *testing.T) {
 	t.Parallel()
 	var w Writer
 	for _, c := range []struct {
-		probes, busy, closing bool
-		took, want            time.Duration
+		search        searchKind
+		busy, closing bool
+		took, want    time.Duration
 	}{
-		{probes: true, busy: true, took: 30 * time.Millisecond, want: 30 * time.Millisecond},
-		{probes: true, busy: true, took: time.Minute, want: 250 * time.Millisecond},
-		{probes: true, took: 30 * time.Millisecond},
-		{busy: true, took: 30 * time.Millisecond},
-		{probes: true, busy: true, closing: true, took: 30 * time.Millisecond},
+		{search: searchLong, busy: true, took: 30 * time.Millisecond, want: 30 * time.Millisecond},
+		{search: searchLong, busy: true, took: time.Minute, want: 250 * time.Millisecond},
+		{search: searchLong, took: 30 * time.Millisecond},
+		{search: searchShort, busy: true, took: 30 * time.Millisecond},
+		{search: searchLong, busy: true, closing: true, took: 30 * time.Millisecond},
 	} {
 		w.closing.Store(c.closing)
-		if got := w.cooldown(&flush{probes: c.probes}, c.took, c.busy); got != c.want {
+		if got := w.cooldown(&flush{search: search{kind: c.search}}, c.took, c.busy); got != c.want {
 			t.Errorf("%+v: cooldown is %v", c, got)
 		}
 	}

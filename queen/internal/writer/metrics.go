@@ -73,9 +73,9 @@ func (m *metrics) initDedup() []prometheus.Collector {
 func (m *metrics) probed(bundle []*flush, took time.Duration) {
 	worst, some := dedup.Vouched, false
 	for _, f := range bundle {
-		if f.asked {
-			m.probeOffsets[f.mode].Observe(float64(f.span))
-			worst, some = max(worst, f.mode), true
+		if f.search.kind != searchNone {
+			m.probeOffsets[f.search.mode].Observe(float64(f.search.offsets))
+			worst, some = max(worst, f.search.mode), true
 		}
 	}
 	if some {

@@ -14,11 +14,12 @@ import (
 	"queenmq/queen/internal/segment"
 )
 
-// prepare encodes a flush, under a new id base unless that is fixed. It returns false when
-// nothing is left to store.
-func (w *Writer) prepare(ctx context.Context, f *flush) bool {
+// prepare encodes a flush, under a new id base unless that is fixed. It settles the flush if
+// that fails or nothing is left to store.
+func (w *Writer) prepare(ctx context.Context, f *flush) {
 	if len(f.seg.entries) == 0 {
-		return false
+		f.state = settled
+		return
 	}
 	m := f.p.Watermarks()
 	if !m.Known && !m.Loaded {
@@ -26,26 +27,24 @@ func (w *Writer) prepare(ctx context.Context, f *flush) bool {
 		m, err = w.loadWatermarks(ctx, f)
 		if err != nil {
 			w.fail(f, err)
-			return false
+			return
 		}
 	}
-	if f.changed {
-		// SQL reported that the cached queue options are stale.
+	if f.state == needsReload {
 		if err := w.catalog.Reload(ctx, f.p.Queue); err != nil && !errors.Is(err, model.ErrUnknownQueueID) && !errors.Is(err, model.ErrUnknownQueue) {
 			w.fail(f, err)
-			return false
+			return
 		}
-		f.changed = false
 		f.returnStale()
 	}
 	if err := w.catalog.RequireWritable(ctx, f.p.Queue); err != nil {
 		w.fail(f, err)
-		return false
+		return
 	}
 	options := f.p.Queue.Describe().Options
 	window := options.DedupWindowSeconds
 	f.readIDs(options.DedupSource, w.cfg.DecompressedBytesMax, w.failEntry)
-	if !f.fixed {
+	if !f.fixedBase {
 		f.base = segment.NewIDBase(time.Now())
 	}
 	if rest := f.cut(window); len(rest) > 0 {
@@ -56,20 +55,21 @@ func (w *Writer) prepare(ctx context.Context, f *flush) bool {
 	}
 	if err := encode(suspectNone); err != nil {
 		w.fail(f, err)
-		return false
+		return
 	}
 	if len(f.call.Parts) == 0 {
-		return false
+		f.state = settled
+		return
 	}
 	kafka := slices.ContainsFunc(f.kafka, func(e *entry) bool { return e != nil })
-	f.asked = false
+	f.search = search{}
 	hint := dedup.Answer{Verified: -1}
 	if window > 0 && len(f.call.Hashes) > 0 {
 		hint = w.askDedupCache(f, m, window)
 		if n := f.suspected(hint); n > 0 && n < len(f.natives) && !kafka && !f.sendAll {
 			if err := encode(hint.Suspected); err != nil {
 				w.fail(f, err)
-				return false
+				return
 			}
 		}
 	}
@@ -86,8 +86,7 @@ func (w *Writer) prepare(ctx context.Context, f *flush) bool {
 	for i, e := range f.kafka {
 		f.call.Parts[i].Follows = e != nil && w.failedBatches.follows(e.producerKey(), &e.info, now)
 	}
-	w.place(f)
-	return true
+	w.chooseStorage(f)
 }
 
 // suspectNone makes encode withhold no message.

@@ -11,26 +11,25 @@ import (
 	"queenmq/store"
 )
 
-// settle applies the SQL result of a flush. It returns false if the flush must be sent
-// again, and clears call.Parts if it must also be encoded again.
-func (w *Writer) settle(f *flush, r *store.SegmentResult) bool {
+// settle applies the SQL result of a flush, and sets its next state. If the log has grown, the
+// caller must wake the partition's readers.
+func (w *Writer) settle(f *flush, r *store.SegmentResult) (grown bool) {
 	if r.Next >= 0 {
 		f.p.Observe(r.Epoch, r.LogStart, r.Next, r.Txn)
 	}
 	switch r.Status {
 	case store.SegmentStored, store.SegmentAlready:
 		w.settleWithheld(f, r.Withheld)
-		w.stored(f, r)
+		grown = w.stored(f, r)
+		f.state = settled
 		if len(f.withheld) > 0 && r.Status == store.SegmentAlready {
 			// The results for the withheld messages were lost with an earlier response, so ask again
 			// for those alone.
-			f.call.Parts, f.unknown = nil, false
-			return false
+			f.state, f.unknown = needsEncoding, false
 		}
-		return true
 	case store.SegmentEmpty:
 		w.settleParts(f, r)
-		return true
+		f.state = settled
 	case store.SegmentDuplicates:
 		f.sendAll = len(f.withheld) > 0
 		w.settleWithheld(f, r.Withheld)
@@ -38,43 +37,29 @@ func (w *Writer) settle(f *flush, r *store.SegmentResult) bool {
 		f.dropDuplicates(r.Dups)
 		w.settleDropped(f)
 		w.settleFollowers(f) // before encode resets the leaders
-		f.call.Parts = nil
-		return false
+		f.state = needsEncoding
 	case store.SegmentWindowChanged:
-		f.changed = true
 		f.unfold()
-		f.call.Parts = nil
-		return false
+		f.state = needsReload
 	case store.SegmentBusy:
-		f.isolated = true
-		return false
+		f.lane = laneIsolated
 	case store.SegmentSkipped:
-		f.skipped, stateOf(f.p).fastPathPause = true, fastPathPause
-		return false
+		f.lane, stateOf(f.p).fastPathPause = max(f.lane, laneSkipped), fastPathPause
 	case store.SegmentGone:
 		w.partitionDeleted(f)
-		return true
+		f.state = settled
 	default:
 		panic(fmt.Sprintf("BUG: segment status %d", r.Status))
 	}
+	return grown
 }
 
-// wakeReaders wakes the fetches that wait on the partitions written.
-func (w *Writer) wakeReaders(flushes ...*flush) {
-	for _, f := range flushes {
-		if f.wrote {
-			w.waiters.Wake(f.p.ID)
-			f.wrote = false
-		}
-	}
-}
-
-// stored completes a committed flush. The caller must then call wakeReaders.
-func (w *Writer) stored(f *flush, r *store.SegmentResult) {
+// stored completes a committed flush. If the log has grown, the caller must wake its readers.
+func (w *Writer) stored(f *flush, r *store.SegmentResult) (grown bool) {
 	// Acknowledge last, so that a client finds its own write in the log cache.
 	defer w.settleParts(f, r)
 	if r.End < r.Base {
-		return // only sequences advanced
+		return false // only sequences advanced
 	}
 	w.updateDedupCache(f, r)
 	whole := true
@@ -94,10 +79,10 @@ func (w *Writer) stored(f *flush, r *store.SegmentResult) {
 	} else {
 		w.logCache.Invalidate(f.p.ID) // the row may differ from f.data
 	}
-	f.wrote = true
 	w.onWrite(f.p)
 	w.runs.stored(f.p.ID, &stateOf(f.p).unsorted, len(f.call.Hashes))
 	w.metrics.stored.Add(float64(r.End - r.Base + 1))
+	return true
 }
 
 // cache adds a committed flush to the log cache. A segment in a file is cheap to read back,
@@ -177,8 +162,18 @@ func (w *Writer) markUnchecked(f *flush, it *pushItem) {
 }
 
 // checkOriginals clears the message id of each duplicate whose original was removed by
-// compaction. It returns false if a query failed.
-func (w *Writer) checkOriginals(ctx context.Context, p *catalog.Partition, dups []store.Dup) bool {
+// compaction.
+func (w *Writer) checkOriginals(ctx context.Context, p *catalog.Partition, r *store.SegmentResult) error {
+	if !r.Compacted {
+		return nil
+	}
+	if err := w.clearCompactedIDs(ctx, p, r.Dups); err != nil {
+		return err
+	}
+	return w.clearCompactedIDs(ctx, p, r.Withheld)
+}
+
+func (w *Writer) clearCompactedIDs(ctx context.Context, p *catalog.Partition, dups []store.Dup) error {
 	for i := range dups {
 		d := &dups[i]
 		if d.IDHi == 0 && d.IDLo == 0 {
@@ -186,8 +181,7 @@ func (w *Writer) checkOriginals(ctx context.Context, p *catalog.Partition, dups 
 		}
 		rows, err := w.db.ScanRows(ctx, p.ID, d.Offset, 1, 1)
 		if err != nil {
-			w.log.Debug("cannot look up the original of a duplicate", "error", err)
-			return false
+			return err
 		}
 		held := false
 		if len(rows) > 0 && rows[0].Base <= d.Offset {
@@ -200,7 +194,7 @@ func (w *Writer) checkOriginals(ctx context.Context, p *catalog.Partition, dups 
 			d.IDHi, d.IDLo = 0, 0
 		}
 	}
-	return true
+	return nil
 }
 
 // dropDuplicates settles duplicate native messages and marks duplicate Kafka records.
@@ -255,6 +249,7 @@ func (w *Writer) fail(f *flush, err error) {
 	for _, e := range f.seg.entries {
 		w.failEntry(e, err)
 	}
+	f.state = settled
 }
 
 // failEntry fails a Kafka batch, or the unsettled messages of a push.

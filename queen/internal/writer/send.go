@@ -20,10 +20,11 @@ func (w *Writer) flushBundle(ctx context.Context, flushes []*flush) {
 	w.addRefusedBatches(ctx, flushes)
 	left := flushes[:0:0]
 	for _, f := range flushes {
-		if w.prepare(ctx, f) {
-			left = append(left, f)
-		} else {
+		w.prepare(ctx, f)
+		if f.state == settled {
 			w.finish(f)
+		} else {
+			left = append(left, f)
 		}
 	}
 	defer w.bundleDone()
@@ -73,23 +74,36 @@ func (w *Writer) send(ctx context.Context, bundle []*flush) (again []*flush, err
 	w.metrics.flushSegments.Observe(float64(len(bundle)))
 	// Wake readers after the whole bundle is cached, so that a fetch of many partitions gets
 	// them in one response.
-	defer w.wakeReaders(bundle...)
+	written := make([]int64, 0, 64) // partition ids; a constant capacity keeps them on the stack
+	defer func() {
+		for _, id := range written {
+			w.waiters.Wake(id)
+		}
+	}()
 	finished := make([]*flush, 0, len(bundle))
 	defer func() { w.finish(finished...) }()
 	for i, f := range bundle {
-		if res[i].Compacted && !(w.checkOriginals(ctx, f.p, res[i].Dups) && w.checkOriginals(ctx, f.p, res[i].Withheld)) {
+		if err := w.checkOriginals(ctx, f.p, &res[i]); err != nil {
+			w.log.Debug("cannot look up the original of a duplicate", "error", err)
 			again = append(again, f) // the retry reports the duplicates again
 			continue
 		}
-		if w.settle(f, &res[i]) {
+		grown := w.settle(f, &res[i])
+		if grown {
+			written = append(written, f.p.ID)
+		}
+		switch f.state {
+		case settled:
 			finished = append(finished, f)
-			continue
+		case needsEncoding, needsReload:
+			w.prepare(ctx, f)
+			if f.state == settled {
+				w.finish(f)
+			}
 		}
-		if f.call.Parts == nil && !w.prepare(ctx, f) { // must be encoded again
-			w.finish(f)
-			continue
+		if f.state != settled {
+			again = append(again, f)
 		}
-		again = append(again, f)
 	}
 	return again, nil
 }
@@ -111,7 +125,7 @@ func (w *Writer) afterError(ctx context.Context, bundle []*flush, err error) (ag
 			continue
 		}
 		if !retry && len(bundle) > 1 {
-			f.isolated = true // one bad segment must not fail the rest of the bundle
+			f.lane = laneIsolated // one bad segment must not fail the rest of the bundle
 			again = append(again, f)
 			continue
 		}

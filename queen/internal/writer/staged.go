@@ -59,7 +59,7 @@ func (w *Writer) Reserve(ctx context.Context, bytes int) (release func(), err er
 }
 
 // SetIDBase makes Encode use message ids that were assigned earlier.
-func (s *Staged) SetIDBase(base segment.IDBase) { s.flush.base, s.flush.fixed = base, true }
+func (s *Staged) SetIDBase(base segment.IDBase) { s.flush.base, s.flush.fixedBase = base, true }
 
 // Partition returns the segment's partition.
 func (s *Staged) Partition() *catalog.Partition { return s.flush.p }
@@ -71,7 +71,8 @@ func (s *Staged) SetPartition(p *catalog.Partition) { s.flush.p = p }
 // After a lost response, send the same value again.
 func (s *Staged) Encode(ctx context.Context) (store.Segment, error) {
 	s.flush.seg.deadline, _ = ctx.Deadline()
-	if !s.w.prepare(ctx, &s.flush) {
+	s.w.prepare(ctx, &s.flush)
+	if s.flush.state == settled {
 		return store.Segment{}, cmp.Or(s.entry.items[0].out.Err, model.ErrUnavailable)
 	}
 	return s.flush.call, nil
@@ -99,8 +100,10 @@ func (s *Staged) Stored(r *store.SegmentResult, base segment.IDBase) {
 		f.p.Observe(r.Epoch, r.LogStart, r.Next, r.Txn)
 	}
 	if base == f.base {
-		w.stored(f, r)
-		w.wakeReaders(f)
+		grown := w.stored(f, r)
+		if grown {
+			w.waiters.Wake(f.p.ID)
+		}
 		return
 	}
 	// An earlier attempt committed, so the stored bytes differ from this encoding.

@@ -67,7 +67,11 @@ func (w *Writer) Redirect(queue string, batch []byte) *Pending {
 func (f *flush) Call() *store.Segment { return &f.call }
 func (f *flush) MarkUnknown()         { f.unknown = true }
 
-func (w *Writer) Prepare(ctx context.Context, f *Flush) bool             { return w.prepare(ctx, f) }
+func (w *Writer) Prepare(ctx context.Context, f *Flush) bool {
+	w.prepare(ctx, f)
+	return f.state != settled
+}
+
 func (w *Writer) Send(ctx context.Context, f []*Flush) ([]*Flush, error) { return w.send(ctx, f) }
 func (w *Writer) AddOpen(n int64)                                        { w.addOpen(n) }
 func (w *Writer) BudgetUsed() int                                        { return int(w.budget.bytes.Held()) }
