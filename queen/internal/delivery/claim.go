@@ -22,62 +22,15 @@ import (
 // that its lease is known and can be released.
 func (svc *Service) claim(ctx context.Context, r *pop, s *popSet, parts []*catalog.Partition) ([]Popped, error) {
 	slices.SortFunc(parts, func(a, b *catalog.Partition) int { return cmp.Compare(a.ID, b.ID) })
-	req := store.ClaimRequest{
-		Group: s.key.group, Most: r.Partitions, Batch: r.Batch, MaxBytes: r.MaxBytes,
-		Lease: uuid.Must(uuid.NewV7()), LeaseFor: r.Lease, Confirm: true,
+	held := reservation{svc: svc, set: s, candidates: parts, lease: uuid.Must(uuid.NewV7()), response: r.Room}
+	defer held.scratch.Release()
+	got, holes, err := svc.tryClaim(ctx, r, &held)
+	held.release(ctx)
+	if corrupt, ok := errors.AsType[corruptClaimError](err); ok {
+		return svc.claimSeparately(ctx, r, s, parts, corrupt.error)
 	}
-	for _, p := range parts {
-		req.Partitions = append(req.Partitions, p.ID)
-	}
-	if r.AutoAck {
-		req.LeaseFor = autoAckLease
-	}
-	reservation := r.Room
-	if reservation == nil {
-		reservation = &reader.Reservation{}
-		defer reservation.Release()
-	}
-	n, err := svc.responseBudget.Reserve(ctx, reservation, reader.DecodedSizeFactor*r.MaxBytes)
-	if err != nil {
-		svc.readySet.add(s, parts...)
-		return nil, err
-	}
-	defer func() { svc.responseBudget.Adjust(reservation, n, 0) }()
-	req.MaxBytes = min(r.MaxBytes, n/reader.DecodedSizeFactor)
-	requested := time.Now()
-	result, err := svc.storeClaim(ctx, r, req, parts)
-	claims := result.claims
-	if errors.Is(err, store.ErrCorrupted) {
-		svc.responseBudget.Adjust(reservation, n, 0)
-		n = 0
-		return svc.claimSeparately(ctx, r, s, parts, dbcall.Wrap("claim", err))
-	}
-	if err != nil {
-		svc.readySet.add(s, parts...)
-		if errors.Is(err, store.ErrOutcomeUnknown) {
-			svc.undos.Add(req.Group, svc.undoCall(req.Lease, nil))
-		}
-		return nil, dbcall.Wrap("claim", err)
-	}
-	unknown := svc.recordClaims(s, parts, claims, result.refused, requested)
-	if len(unknown) > 0 {
-		// The group was deleted after it subscribed, or has another kind.
-		err = svc.subscribeTo(ctx, s, unknown)
-	}
-	if len(claims) == 0 && !result.retried {
-		return nil, err
-	}
-	var got []Popped
-	var holes map[int64][]int64
-	budget := reader.NewDecodeBudget(n)
-	if err == nil {
-		got, holes, err = svc.decodeClaims(ctx, r, s.key.group, req.Lease, parts, &result, budget)
-	}
-	if shrink := (*shrinkError)(nil); errors.As(err, &shrink) {
-		// The claim cannot be delivered whole. Release it and claim fewer messages.
-		svc.release(ctx, req.Group, req.Lease, nil)
-		svc.responseBudget.Adjust(reservation, n, 0)
-		n = 0
+	if shrink, ok := errors.AsType[*shrinkError](err); ok {
+		// The claim cannot be delivered whole, so claim fewer messages.
 		smaller := *r
 		smaller.Partitions = len(shrink.parts)
 		if shrink.batch > 0 {
@@ -85,28 +38,87 @@ func (svc *Service) claim(ctx context.Context, r *pop, s *popSet, parts []*catal
 		}
 		return svc.claim(ctx, &smaller, s, shrink.parts)
 	}
-	svc.responseBudget.Adjust(reservation, n, 2*budget.Used)
-	n = 0
-	counted := false
-	if err == nil {
-		got, counted, err = svc.confirm(ctx, req.Group, req.Lease, requested, claims, got)
-	}
-	if err == nil && !share.MaySend(ctx, counted) {
-		err = fmt.Errorf("pop: %w", context.Cause(ctx)) // the caller canceled during the claim
-	}
 	if err != nil {
-		svc.release(ctx, req.Group, req.Lease, nil)
 		return nil, err
 	}
-	if result.retried || len(got) < len(claims) { // a retry omits the partitions that it has lost
-		svc.release(ctx, req.Group, req.Lease, got)
+	return svc.handOver(ctx, r, s.key.group, held.lease, got, holes)
+}
+
+// corruptClaimError means that SQL could not read one of a claim's candidates, and leased none.
+type corruptClaimError struct{ error }
+
+// tryClaim leases, decodes and confirms messages. It releases nothing itself, but keeps held up
+// to date. holes lists the leased offsets without a message, by partition.
+func (svc *Service) tryClaim(ctx context.Context, r *pop, held *reservation) (got []Popped, holes map[int64][]int64, err error) {
+	s, parts := held.set, held.candidates
+	if err := held.reserveMemory(ctx, reader.DecodedSizeFactor*r.MaxBytes); err != nil {
+		return nil, nil, err
+	}
+	req := store.ClaimRequest{
+		Group: s.key.group, Most: r.Partitions, Batch: r.Batch, MaxBytes: min(r.MaxBytes, held.granted/reader.DecodedSizeFactor),
+		Lease: held.lease, LeaseFor: r.Lease, Confirm: true,
+	}
+	for _, p := range parts {
+		req.Partitions = append(req.Partitions, p.ID)
 	}
 	if r.AutoAck {
-		return svc.autoAck(ctx, s.key.group, req.Lease, got, holes)
+		req.LeaseFor = autoAckLease
+	}
+	requested := time.Now()
+	result, err := svc.storeClaim(ctx, r, req, parts)
+	if errors.Is(err, store.ErrCorrupted) {
+		held.candidates = nil
+		return nil, nil, corruptClaimError{dbcall.Wrap("claim", err)}
+	}
+	if err != nil {
+		if errors.Is(err, store.ErrOutcomeUnknown) {
+			held.leaseState = leaseUnknown
+		}
+		return nil, nil, dbcall.Wrap("claim", err)
+	}
+
+	held.candidates = nil
+	unknown := svc.recordClaims(s, parts, result.claims, result.refused, requested)
+	if len(result.claims) > 0 || result.retried {
+		held.leaseState = leaseSurplus
+	}
+	if len(unknown) > 0 {
+		// The group was deleted after it subscribed, or has another kind.
+		err = svc.subscribeTo(ctx, s, unknown)
+	}
+	if err != nil || held.leaseState == leaseNone {
+		return nil, nil, err
+	}
+
+	budget := reader.NewDecodeBudget(held.granted)
+	got, holes, err = svc.decodeClaims(ctx, r, req.Group, req.Lease, parts, &result, budget)
+	if err != nil {
+		return nil, nil, err
+	}
+	held.keepMemory(2 * budget.Used) // the decoded messages and their JSON encoding
+
+	got, counted, err := svc.confirm(ctx, req.Group, req.Lease, requested, result.claims, got)
+	if err != nil {
+		return nil, nil, err
+	}
+	if !share.MaySend(ctx, counted) {
+		return nil, nil, fmt.Errorf("pop: %w", context.Cause(ctx)) // the caller canceled during the claim
+	}
+	held.sent = got
+	if !result.retried && len(got) >= len(result.claims) { // a retry omits the partitions that it has lost
+		held.leaseState = leaseSent
+	}
+	return got, holes, nil
+}
+
+// handOver gives leased batches to the consumer, or completes them if the pop has AutoAck.
+func (svc *Service) handOver(ctx context.Context, r *pop, group string, lease uuid.UUID, got []Popped, holes map[int64][]int64) ([]Popped, error) {
+	if r.AutoAck {
+		return svc.autoAck(ctx, group, lease, got, holes)
 	}
 	for i := range got {
-		got[i].LeaseID = req.Lease
-		svc.leases.put(leaseKey{req.Lease, got[i].PartitionID}, got[i].Messages)
+		got[i].LeaseID = lease
+		svc.leases.put(leaseKey{lease, got[i].PartitionID}, got[i].Messages)
 	}
 	return got, nil
 }

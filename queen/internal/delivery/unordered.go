@@ -87,18 +87,11 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *pop, s *popSet, parts
 	if err == nil && !share.MaySend(ctx, counted) {
 		err = fmt.Errorf("pop: %w", context.Cause(ctx))
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		svc.release(ctx, req.Group, req.Lease, nil)
 		return nil, err
-	case r.AutoAck:
-		return svc.autoAck(ctx, s.key.group, req.Lease, got, nil)
 	}
-	for i := range got {
-		got[i].LeaseID = req.Lease
-		svc.leases.put(leaseKey{req.Lease, got[i].PartitionID}, got[i].Messages)
-	}
-	return got, nil
+	return svc.handOver(ctx, r, req.Group, req.Lease, got, nil)
 }
 
 // addFirst puts candidates that a pop did not reach at the front, so that they are not starved.
