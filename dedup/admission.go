@@ -19,16 +19,16 @@ func (c *Cache) admit(q Question) *entry {
 	if q.Next < c.cfg.KeepMin {
 		return nil
 	}
-	if t, ok := c.notes.get(q.Partition); ok {
+	t, noted := c.notes.get(q.Partition)
+	var estimate int64
+	if noted {
 		if t.isTiny(q.Next, c.cfg.KeepMin) || t.until > c.clock(now) {
 			return nil
 		}
-		est := t.estimate(c.clock(now), q.WindowSeconds)
-		if !c.fits(est) && !c.roomFor(est, t, now) {
-			c.suppress(q.Partition, now)
-			return nil
-		}
-	} else if !c.fits(0) && !c.roomFor(0, t, now) {
+		estimate = t.estimate(c.clock(now), q.WindowSeconds)
+	}
+	fits := c.roomFor(estimate, t, now)
+	if !fits {
 		c.suppress(q.Partition, now)
 		return nil
 	}
@@ -37,7 +37,8 @@ func (c *Cache) admit(q Question) *entry {
 	if !fresh {
 		return c.same(e, q)
 	}
-	if !c.queueLoad(e) {
+	queued := c.queueLoad(e)
+	if !queued {
 		c.drop(e) // the queue is full; a later Ask retries
 		return nil
 	}
@@ -71,6 +72,9 @@ func (c *Cache) same(e *entry, q Question) *entry {
 // the partition had AsksToEvict lookups during its own cooldown. This keeps equally busy partitions
 // from evicting each other.
 func (c *Cache) roomFor(n int64, t note, now time.Time) bool {
+	if c.fits(n) {
+		return true
+	}
 	idle := time.Duration(0)
 	if t.asks >= c.cfg.AsksToEvict {
 		idle = max(c.cfg.Cooldown, c.cfg.GuardFor)

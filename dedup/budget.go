@@ -44,7 +44,8 @@ func (c *Cache) relieve(e *entry) {
 		return
 	}
 	now := c.cfg.Now()
-	if c.makeRoom(c.cfg.BytesMax, c.cfg.GuardFor, now) {
+	fits := c.makeRoom(c.cfg.BytesMax, c.cfg.GuardFor, now)
+	if fits {
 		return
 	}
 	e.mu.Lock()
@@ -115,7 +116,8 @@ func (c *Cache) makeRoom(limit int64, minIdle time.Duration, now time.Time) bool
 	for vain := int64(1); vain <= c.cfg.VainIDsMax; { // start where it adds the fewest false positives
 		thinned := false
 		for _, v := range all {
-			if !c.thin(v.e, vain) {
+			shrunk := c.thin(v.e, vain)
+			if !shrunk {
 				continue
 			}
 			thinned = true

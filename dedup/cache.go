@@ -179,7 +179,8 @@ func (c *Cache) ask(q Question) Answer {
 		return Answer{Verified: -1, Mode: Cold}
 	}
 	e.seen = max(e.seen, q.Next-1)
-	if e.mem.expire(e.mem.bound(now, c.cfg.Slack)) {
+	expired := e.mem.expire(e.mem.bound(now, c.cfg.Slack))
+	if expired {
 		c.charge(e)
 	}
 	a := Answer{Verified: e.mem.verified, AsOf: e.mem.asOf(), Mode: Vouched}
@@ -233,7 +234,8 @@ func (c *Cache) Committed(cm Commit) {
 	}
 	now := c.cfg.Now()
 	e.used.Store(c.clock(now))
-	if !c.learn(e, cm, now) {
+	consistent := c.learn(e, cm, now)
+	if !consistent {
 		c.stats.contradictions.Add(1)
 		c.drop(e) // the next Ask reloads it
 		return
@@ -256,7 +258,8 @@ func (c *Cache) learn(e *entry, cm Commit, now time.Time) bool {
 	}
 	e.mem.saw(cm.CreatedAt.UnixNano(), now)
 	e.mem.expire(e.mem.bound(now, c.cfg.Slack))
-	switch e.mem.commit(cm.Base, cm.End, cm.CreatedAt.UnixNano(), cm.Hashes) {
+	result := e.mem.commit(cm.Base, cm.End, cm.CreatedAt.UnixNano(), cm.Hashes)
+	switch result {
 	case impossible:
 		return false
 	case gap:

@@ -163,7 +163,8 @@ func (b *builder) shard(f *filter, i int) error {
 		}
 		s.size(n, room)
 		s.seed = mix(uint64(try+1), f.shiftSeed(i))
-		if b.peel(s) {
+		peeled := b.peel(s)
+		if peeled {
 			return b.assign(f, s)
 		}
 	}

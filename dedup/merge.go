@@ -254,8 +254,11 @@ func (c *Cache) make(ctx context.Context, b *builder, p plan) (merged, bool) {
 	n := p.bytes()
 	c.bytes.Add(n)
 	defer c.bytes.Add(-n)
-	if c.bytes.Load() > c.cfg.BytesMax && !c.makeRoom(c.cfg.BytesMax, c.cfg.GuardFor, c.cfg.Now()) {
-		return merged{}, false
+	if c.bytes.Load() > c.cfg.BytesMax {
+		fits := c.makeRoom(c.cfg.BytesMax, c.cfg.GuardFor, c.cfg.Now())
+		if !fits {
+			return merged{}, false
+		}
 	}
 	c.stats.merges.Add(1)
 	switch p.kind {
@@ -314,7 +317,11 @@ func (m *memory) thin(vain int64) bool {
 func (c *Cache) thin(e *entry, vain int64) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.dead || e.mem == nil || !e.mem.thin(vain) {
+	if e.dead || e.mem == nil {
+		return false
+	}
+	thinned := e.mem.thin(vain)
+	if !thinned {
 		return false
 	}
 	c.charge(e)

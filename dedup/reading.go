@@ -128,10 +128,15 @@ func (c *Cache) readWindow(ctx context.Context, e *entry) error {
 				c.mergeAlone(ctx, &b, m)
 			}
 			charge()
-			for !c.fits(0) && m.thin(c.cfg.VainIDsMax) {
+			for !c.fits(0) {
+				thinned := m.thin(c.cfg.VainIDsMax)
+				if !thinned {
+					break
+				}
 				charge()
 			}
-			if !c.fits(0) && !c.roomFor(0, note{}, c.cfg.Now()) {
+			fits := c.roomFor(0, note{}, c.cfg.Now())
+			if !fits {
 				return errTooBig
 			}
 			return nil
@@ -219,7 +224,8 @@ func (c *Cache) readDone(e *entry) error {
 	e.late = late{}
 	defer c.charge(e)
 	for _, l := range commits {
-		if e.mem.commit(l.base, l.end, l.created, l.hashes) == impossible {
+		result := e.mem.commit(l.base, l.end, l.created, l.hashes)
+		if result == impossible {
 			return fmt.Errorf("%w: offset %d was committed, but the cache ends at %d", errOtherRows, l.base, e.mem.verified)
 		}
 	}

@@ -172,7 +172,8 @@ func (adm *Admin) deleteQueue(ctx context.Context, q *Queue) (model.Queue, error
 	})
 	if err == nil || errors.Is(err, store.ErrNotFound) {
 		adm.catalog.remove(q.Topic)
-		if !q.Deleted.Swap(true) { // it had left the cache already
+		wasDeleted := q.Deleted.Swap(true)
+		if !wasDeleted { // it had left the cache already
 			adm.releaseQueue(q)
 		}
 	} else {

@@ -59,7 +59,8 @@ func (c *Catalog) SyncDeletions(ctx context.Context) error {
 		case d.running <- struct{}{}:
 			if d.needed(arrived) {
 				call, cancel := context.WithTimeout(ctx, deletionCheckTimeout)
-				if c.checkDeletions(call) != nil && ctx.Err() == nil {
+				err := c.checkDeletions(call)
+				if err != nil && ctx.Err() == nil {
 					d.failures.Add(1)
 				}
 				cancel()

@@ -40,7 +40,7 @@ func NewUndoQueue(log *slog.Logger, callTimeout time.Duration) *UndoQueue {
 
 // Do runs call, even if ctx has ended, and queues it if it fails.
 func (q *UndoQueue) Do(ctx context.Context, group string, call func(context.Context) error) {
-	if q.attempt(context.WithoutCancel(ctx), call) != nil {
+	if err := q.attempt(context.WithoutCancel(ctx), call); err != nil {
 		q.Add(group, call)
 	}
 }

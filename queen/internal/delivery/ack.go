@@ -118,7 +118,8 @@ func (svc *Service) ackUntilKnown(ctx context.Context, acks []store.CursorAck) (
 func (svc *Service) storeAcks(ctx context.Context, acks []store.CursorAck) (results []store.Acked, err error) {
 	if fast := svc.fastAckOf(&acks[0]); len(acks) == 1 && fast != nil {
 		svc.sendFast(ctx, fast)
-		if svc.decided(fast) {
+		decided := svc.recordFastAck(fast)
+		if decided {
 			return []store.Acked{*cmp.Or(fast.Result, &store.Acked{})}, fast.Err
 		}
 	}

@@ -62,7 +62,8 @@ func (svc *Service) applyCarried(ctx context.Context, c *carriedAcks) {
 	}
 	c.settled = true
 	defer svc.acceptRepeated(ctx, c.acks, c.out)
-	if !svc.decided(c.fast) {
+	decided := svc.recordFastAck(c.fast)
+	if !decided {
 		svc.applyAll(ctx, []CursorAcks{c.cursor}, c.out)
 		return
 	}

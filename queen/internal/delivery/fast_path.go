@@ -89,9 +89,9 @@ func (svc *Service) sendFast(ctx context.Context, ack *share.FastAck) {
 	}
 }
 
-// decided reports whether the fast path gave an ack its outcome. If it skipped the ack, the
+// recordFastAck reports whether the fast path gave an ack its outcome. If it skipped the ack, the
 // lease's later acks do not try it.
-func (svc *Service) decided(ack *share.FastAck) bool {
+func (svc *Service) recordFastAck(ack *share.FastAck) (decided bool) {
 	skipped := ack.Sent && ack.Result == nil && ack.Err == nil
 	if skipped {
 		svc.leases.setIrregular(leaseKey{ack.Lease, ack.Partition})

@@ -79,9 +79,12 @@ func (svc *Service) Pop(ctx context.Context, r PopRequest) ([]Popped, error) {
 		return nil, err
 	}
 	defer svc.readySet.leave(s, entry)
-	if key.queue == "" && svc.readySet.takeDueCheck(s) {
-		if err := svc.prepareSets(ctx, []*popSet{s}); err != nil {
-			return nil, err
+	if key.queue == "" {
+		due := svc.readySet.takeDueCheck(s)
+		if due {
+			if err := svc.prepareSets(ctx, []*popSet{s}); err != nil {
+				return nil, err
+			}
 		}
 	}
 	svc.undos.Await(ctx, key.group)
@@ -146,13 +149,17 @@ func (svc *Service) leaseOrWait(ctx context.Context, r *pop, s *popSet, arrived 
 		}
 		if skipped.loading != nil {
 			left = model.LoadWait
-		} else if left < unreadableBackoff && skipped.err == nil && svc.readySet.endBackoff(s) {
-			continue
+		} else if left < unreadableBackoff && skipped.err == nil {
+			offered := svc.readySet.endBackoff(s)
+			if offered {
+				continue
+			}
 		}
 		if left <= 0 || skipped.err != nil {
 			break
 		}
-		if !svc.readySet.park(s, w) {
+		parked := svc.readySet.park(s, w)
+		if !parked {
 			continue // a partition became ready
 		}
 		more, err := svc.reader.Await(ctx, w.wake, left)

@@ -146,7 +146,10 @@ func (rs *ReadySet) enter(key popKey, start popStart) (*popSet, *list.Element, e
 	defer rs.mu.Unlock()
 	s := rs.sets[key]
 	if s == nil {
-		if len(rs.sets) >= popSetsMax && !rs.evict() {
+		if len(rs.sets) >= popSetsMax {
+			rs.evict()
+		}
+		if len(rs.sets) >= popSetsMax {
 			return nil, nil, fmt.Errorf("%w: %d combinations of queue and group are already being popped; retry later", model.ErrOverloaded, len(rs.sets))
 		}
 		s = &popSet{
@@ -179,15 +182,14 @@ func (rs *ReadySet) leave(s *popSet, pop *list.Element) {
 	s.usedAt = time.Now()
 }
 
-// evict drops one unused set. The caller holds the lock.
-func (rs *ReadySet) evict() bool {
+// evict drops one unused set, if there is any. The caller holds the lock.
+func (rs *ReadySet) evict() {
 	for _, s := range rs.sets {
 		if s.pops.Len() == 0 {
 			rs.drop(s)
-			return true
+			return
 		}
 	}
-	return false
 }
 
 func (rs *ReadySet) drop(s *popSet) {

@@ -127,7 +127,8 @@ func untilAllEnd(contexts []context.Context) (context.Context, func()) {
 	stops := make([]func() bool, len(contexts))
 	for i, c := range contexts {
 		stops[i] = context.AfterFunc(c, func() {
-			if left.Add(-1) == 0 {
+			remaining := left.Add(-1)
+			if remaining == 0 {
 				cancel(context.Cause(c))
 			}
 		})

@@ -138,7 +138,8 @@ const spillPause = 30 * time.Second
 
 // write appends a segment to the newest file. Only Run calls it.
 func (s *disk) write(pending pendingSegment) error {
-	if s.yieldSpace() {
+	diskFull := s.yieldSpace()
+	if diskFull {
 		return nil
 	}
 	seg := pending.segment

@@ -42,7 +42,7 @@ func (s *Service) runCollector(ctx context.Context, mine func(int64) bool) {
 // that are due. It resumes where the last round ended, and must not run concurrently with itself.
 func (s *Service) CollectOnce(ctx context.Context, mine func(int64) bool) error {
 	s.reportFiles(ctx)
-	if s.Check(ctx) != nil {
+	if err := s.Check(ctx); err != nil {
 		return nil //nolint:nilerr // Check has logged it
 	}
 	if err := s.checkAuthority(ctx); err != nil {

@@ -74,7 +74,11 @@ func (s *Service) load(ctx context.Context, all []*store.SegmentRow) {
 		}
 		setLoaded(rows[i], data, err)
 		complete = complete && err == nil
-		if complete && !s.Local() && !e.used.Swap(true) {
+		if !complete || s.Local() {
+			continue
+		}
+		wasUsed := e.used.Swap(true)
+		if !wasUsed {
 			ends[rows[i].Partition] = rows[i].End
 		}
 	}

@@ -48,12 +48,17 @@ func (s *Service) readInTurn(whole store.Extent, entries []*cachedExtent) ([]byt
 	}
 	p := entries[0].partition
 	timeouts := p.timeouts.Load()
-	if !s.awaitSlot(p.slots) {
+	acquired := s.awaitSlot(p.slots)
+	if !acquired {
 		return nil, objects.ErrStalled
 	}
 	defer func() { <-p.slots }()
 	// Queued reads fail with the read ahead of them, or their timeouts would add up.
-	if p.timeouts.Load() != timeouts || !s.awaitSlot(s.reads) {
+	if p.timeouts.Load() != timeouts {
+		return nil, objects.ErrStalled
+	}
+	acquired = s.awaitSlot(s.reads)
+	if !acquired {
 		return nil, objects.ErrStalled
 	}
 	held := s.reads

@@ -38,7 +38,8 @@ func (s *Service) read(ctx context.Context, extent store.Extent) ([]byte, error)
 		if !errors.Is(err, objects.ErrStalled) {
 			err = objects.ErrStalled
 		}
-		if !s.health.stalled.Swap(true) {
+		wasStalled := s.health.stalled.Swap(true)
+		if !wasStalled {
 			s.cfg.Log.Warn("the object store does not respond; records in it cannot be read", "object", extent.Object, "error", err)
 		}
 	}

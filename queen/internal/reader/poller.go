@@ -25,7 +25,8 @@ func (rd *Reader) Run(ctx context.Context) {
 		began := time.Now()
 		if early := began.Before(next); early || pause > rd.cfg.PollMax {
 			// An expensive poll is postponed, unless the set of brokers has changed.
-			if changed := rd.membershipChanged(ctx, &was); early && !changed {
+			changed := rd.refreshMembership(ctx, &was)
+			if early && !changed {
 				continue
 			}
 		}
@@ -48,8 +49,8 @@ type membership struct {
 	alone bool                // the registry lists no peer, which allows long pauses
 }
 
-// membershipChanged reports whether the membership differs from was, and updates was.
-func (rd *Reader) membershipChanged(ctx context.Context, was *membership) bool {
+// refreshMembership updates was, and reports whether it has changed.
+func (rd *Reader) refreshMembership(ctx context.Context, was *membership) bool {
 	now := membership{alone: rd.brokers.Alone()}
 	var err error
 	now.sole, err = rd.brokers.SoleBroker(ctx)

@@ -94,11 +94,16 @@ func (rd *Reader) readOnce(ctx context.Context, items []readState, budget *attem
 		if s.committed {
 			cacheFrom, end = max(m.LogStart, m.Txn.AbortEnd), m.LastStable()
 		}
-		switch {
-		case n > 0 && limit <= 0 && current:
+		if n > 0 && limit <= 0 && current {
 			s.result = rd.empty(s.p)
 			continue
-		case current && s.item.Offset >= cacheFrom && s.item.Offset < end && rd.canUseCache(s.p, alone, now):
+		}
+		useCache := current && s.item.Offset >= cacheFrom && s.item.Offset < end
+		if useCache && !alone { // a single broker always knows the log start
+			useCache = rd.watchLogStart(s.p, now)
+		}
+		switch {
+		case useCache:
 			if err := budget.reserve(ctx); err != nil {
 				return 0, false, err
 			}

@@ -10,7 +10,7 @@ const GrantDivisor = 8
 type Membership = membership
 
 func (rd *Reader) MembershipChanged(ctx context.Context, was *Membership) bool {
-	return rd.membershipChanged(ctx, was)
+	return rd.refreshMembership(ctx, was)
 }
 
 func (r *ResponseBudget) HasWaiters() bool { return r.bytes.Wanted() }

@@ -61,13 +61,10 @@ func (rd *Reader) watched(p *catalog.Partition, now time.Time) bool {
 	return now.UnixNano()-pollStateOf(p).waitedAt.Load() < int64(rd.cfg.WatchFor)
 }
 
-// canUseCache reports whether p's cached log start is recent enough to serve cached
-// segments, and keeps p watched. Another broker may have advanced the log start, so it
-// must have been queried within WatchFor. A single broker always knows it.
-func (rd *Reader) canUseCache(p *catalog.Partition, alone bool, now time.Time) bool {
-	if alone {
-		return true
-	}
+// watchLogStart keeps p watched, and reports whether its cached log start is recent enough to
+// serve cached segments. Another broker may have advanced the log start, so it must have been
+// queried within WatchFor.
+func (rd *Reader) watchLogStart(p *catalog.Partition, now time.Time) (recent bool) {
 	since := func(at *atomic.Int64) time.Duration { return time.Duration(now.UnixNano() - at.Load()) }
 	polled := min(since(&pollStateOf(p).waitedAt), since(&pollStateOf(p).cacheReadAt))
 	if polled > rd.cfg.WatchFor/2 {

@@ -225,7 +225,8 @@ func (f *fetch) acquire(ctx context.Context, since time.Time) (done bool, err er
 		}
 		f.svc.cfg.ResponseBudget.Adjust(f.Room, 0, op.bytes)
 		served++
-		if !op.deductFrom(&want) || served == fetchPartitionsMax || databaseFailed(op.err) {
+		more := op.deductFrom(&want)
+		if !more || served == fetchPartitionsMax || databaseFailed(op.err) {
 			break
 		}
 	}

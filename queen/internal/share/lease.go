@@ -61,7 +61,8 @@ func (svc *Service) Lease(ctx context.Context, r LeaseRequest) (out []Leased, er
 		svc.cfg.ResponseBudget.Adjust(r.Room, 0, responseSizeFactor*got.bytes)
 		grants = append(grants, got)
 		out = append(out, leased)
-		if !got.deductFrom(&want) {
+		more := got.deductFrom(&want)
+		if !more {
 			break
 		}
 	}

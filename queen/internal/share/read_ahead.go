@@ -69,7 +69,8 @@ func (r *readAhead) trim(offset int64, total *atomic.Int64) {
 	for _, s := range r.spans {
 		size += int64(s.seg.Size())
 	}
-	if total.Add(size-r.charged) > readAheadTotalMax || size > readAheadPartitionMax {
+	sum := total.Add(size - r.charged)
+	if sum > readAheadTotalMax || size > readAheadPartitionMax {
 		total.Add(-size)
 		r.spans, size = nil, 0
 	}

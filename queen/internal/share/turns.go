@@ -74,7 +74,8 @@ func (p *partition) freeLocks(locksMax int, ack *store.ShareAck) int64 {
 // acquireInTurn runs op, or only its acknowledgement if the locks belong to other fetches.
 func (f *fetch) acquireInTurn(ctx context.Context, p *partition, op *operation) {
 	locksMax := op.want.LocksMax
-	switch admitted := p.turns.admit(f, p.freeLocks(locksMax, op.ack)); {
+	admitted := p.turns.admit(f, p.freeLocks(locksMax, op.ack))
+	switch {
 	case admitted && (op.ack != nil || ctx.Err() == nil && p.hasRecords(locksMax, op.committed)):
 		f.svc.acquire(ctx, p, op)
 		if op.records == 0 {
@@ -89,7 +90,8 @@ func (f *fetch) acquireInTurn(ctx context.Context, p *partition, op *operation) 
 // leaveLines passes the fetch's turns on.
 func (f *fetch) leaveLines() {
 	for i, p := range f.parts {
-		if p.turns.leave(f, f.grants[i] != nil) {
+		othersWait := p.turns.leave(f, f.grants[i] != nil)
+		if othersWait {
 			f.svc.cfg.Waiters.Wake(releaseSignal(p.Partition))
 		}
 	}

@@ -83,7 +83,8 @@ func (svc *Service) fireDue(ctx context.Context, back *lookback) (wait time.Dura
 	if err != nil {
 		return 0, err
 	}
-	if !back.read(time.Now()) {
+	usable := back.read(time.Now())
+	if !usable {
 		return 0, nil
 	}
 	wait = pollInterval

@@ -54,7 +54,8 @@ func (w *Writer) takeBarriers(ctx context.Context, held []*flush, parts []*catal
 		return held, err
 	}
 	for i, p := range parts {
-		if granted(ctx, barriers[i]) {
+		granted := awaitBarrier(ctx, barriers[i])
+		if granted {
 			held = append(held, &flush{p: p})
 			continue
 		}
@@ -66,8 +67,8 @@ func (w *Writer) takeBarriers(ctx context.Context, held []*flush, parts []*catal
 	return held, err
 }
 
-// granted waits for a barrier until ctx ends.
-func granted(ctx context.Context, barrier chan struct{}) bool {
+// awaitBarrier waits for a barrier until ctx ends.
+func awaitBarrier(ctx context.Context, barrier chan struct{}) (granted bool) {
 	if barrier == nil {
 		return true
 	}

@@ -58,9 +58,9 @@ func (w *Writer) uploadAhead(p *catalog.Partition, state *writeState) {
 	}
 }
 
-// awaitsUpload reports whether the partition's next segment must wait for its upload. On a
-// busy broker, it starts the upload of a small segment, which will share an object.
-func (w *Writer) awaitsUpload(p *catalog.Partition) bool {
+// holdForUpload holds the partition's next segment back if it is being uploaded, and reports
+// whether it did. On a busy broker, it starts the upload of a small segment, which will share an object.
+func (w *Writer) holdForUpload(p *catalog.Partition) (held bool) {
 	if w.cfg.Objects == nil {
 		return false
 	}

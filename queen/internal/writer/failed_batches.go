@@ -63,10 +63,13 @@ func (s *failedBatches) failed(at producerKey, b *record.BatchInfo, err error, n
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	old, ok := s.m[at]
+	if !ok && len(s.m) >= failedBatchesMax {
+		s.sweep(now)
+	}
 	switch {
 	case ok && now.Before(old.until) && (old.epoch > b.ProducerEpoch || old.epoch == b.ProducerEpoch && !comesAfter(old.sequence, b.BaseSequence)):
 		return
-	case !ok && len(s.m) >= failedBatchesMax && !s.sweep(now):
+	case !ok && len(s.m) >= failedBatchesMax:
 		return
 	case s.m == nil:
 		s.m = map[producerKey]failedBatch{}
@@ -75,15 +78,14 @@ func (s *failedBatches) failed(at producerKey, b *record.BatchInfo, err error, n
 	s.n.Store(int64(len(s.m)))
 }
 
-// sweep deletes expired records and reports whether another fits. The caller holds mu.
-func (s *failedBatches) sweep(now time.Time) bool {
+// sweep deletes expired records. The caller holds mu.
+func (s *failedBatches) sweep(now time.Time) {
 	for k, v := range s.m {
 		if !now.Before(v.until) {
 			delete(s.m, k)
 		}
 	}
 	s.n.Store(int64(len(s.m)))
-	return len(s.m) < failedBatchesMax
 }
 
 // follows reports whether b comes after a failed batch that awaits its retry.

@@ -145,21 +145,24 @@ func (w *Writer) sendImports(ctx context.Context, items []importing, refs map[*s
 	for i, r := range results {
 		it := items[i]
 		it.out.ImportResult, it.out.Err = r, importError(r.Status, it.p)
-		switch {
-		case r.Status == store.ImportStored:
+		switch r.Status {
+		case store.ImportStored:
 			w.imported(it.p, epoch, &imports[i], r)
 			if it.partial {
 				it.out.Status = store.ImportMoved
 			}
-		case r.Status == store.ImportUnknown && w.replaced(ctx, it.p.Queue):
-			err = fmt.Errorf("%w: %q was created again; retry", store.ErrUnavailable, it.p.Queue.Name())
+		case store.ImportUnknown:
+			replaced := w.resolveAgain(ctx, it.p.Queue)
+			if replaced {
+				err = fmt.Errorf("%w: %q was created again; retry", store.ErrUnavailable, it.p.Queue.Name())
+			}
 		}
 	}
 	return err
 }
 
-// replaced evicts a cached queue, and reports whether another queue has its name now.
-func (w *Writer) replaced(ctx context.Context, q *catalog.Queue) bool {
+// resolveAgain evicts a cached queue, and reports whether another queue has its name now.
+func (w *Writer) resolveAgain(ctx context.Context, q *catalog.Queue) (replaced bool) {
 	w.catalog.Invalidate(q)
 	now, err := w.catalog.QueueUnchecked(ctx, model.QueueRef{Name: q.Name()})
 	return err == nil && now.ID != q.ID

@@ -19,7 +19,8 @@ type pushCall struct {
 }
 
 func (p *pushCall) finish() {
-	if p.open.Add(-1) == 0 {
+	open := p.open.Add(-1)
+	if open == 0 {
 		close(p.done)
 	}
 }

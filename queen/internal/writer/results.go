@@ -116,9 +116,12 @@ func (w *Writer) settleParts(f *flush, r *store.SegmentResult) {
 			}
 			continue
 		}
-		if r.Verdicts[i] == store.PartNotAdded && e.txn.retryAdd() {
-			again = append(again, e)
-			continue
+		if r.Verdicts[i] == store.PartNotAdded {
+			e.txn.refusals++
+			if e.txn.mayRetryAdd() {
+				again = append(again, e)
+				continue
+			}
 		}
 		res := Appended{BaseOffset: r.Offsets[i], LogStart: r.LogStart, CreatedAt: r.CreatedAt}
 		var err error

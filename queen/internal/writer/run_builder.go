@@ -24,7 +24,11 @@ func newRunBuilder(db *store.DB, failed func(error)) *runBuilder {
 
 // stored counts ids stored in a partition that no run covers.
 func (b *runBuilder) stored(partition int64, unsorted *atomic.Int64, ids int) {
-	if ids == 0 || unsorted.Add(int64(ids)) < store.RunIDs {
+	if ids == 0 {
+		return
+	}
+	total := unsorted.Add(int64(ids))
+	if total < store.RunIDs {
 		return
 	}
 	select {

@@ -33,11 +33,8 @@ func (w *Writer) newEntryTxn(ctx context.Context, it AppendItem) (txn *entryTxn,
 	return txn, err
 }
 
-// retryAdd counts a PartNotAdded verdict and reports whether to add the partition and retry.
-func (t *entryTxn) retryAdd() bool {
-	t.refusals++
-	return t.v2 && t.refusals <= addRetriesMax
-}
+// mayRetryAdd reports whether to add the partition and retry after a PartNotAdded verdict.
+func (t *entryTxn) mayRetryAdd() bool { return t.v2 && t.refusals <= addRetriesMax }
 
 func (e *entry) txnRef() store.TxnRef {
 	return store.TxnRef{ID: e.txn.id, Producer: store.ProducerEpoch{ID: e.info.ProducerID, Epoch: e.info.ProducerEpoch}}

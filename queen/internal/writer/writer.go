@@ -151,7 +151,8 @@ func (w *Writer) add(idle []*catalog.Partition, p *catalog.Partition, e *entry) 
 
 // addOpen adjusts the number of open segments, which Close waits to reach zero.
 func (w *Writer) addOpen(n int64) {
-	if w.open.Add(n) == 0 && w.closing.Load() {
+	open := w.open.Add(n)
+	if open == 0 && w.closing.Load() {
 		w.idled.Do(func() { close(w.idle) })
 	}
 }
@@ -160,7 +161,7 @@ func (w *Writer) addOpen(n int64) {
 // flusher. A partition whose next segment is being uploaded follows after the upload.
 func (w *Writer) markReady(parts ...*catalog.Partition) {
 	defer w.failIfStopped()
-	parts = slices.DeleteFunc(parts, w.awaitsUpload)
+	parts = slices.DeleteFunc(parts, w.holdForUpload)
 	if len(parts) == 0 {
 		return
 	}
