@@ -4,11 +4,11 @@ import "time"
 
 // admit creates the entry for a partition that has none. An empty partition needs no load. Any
 // other partition is loaded in the background if its window is large enough and fits the budget. If
-// admit returns nil, unkept gives the reason.
+// admit returns nil, uncached gives the reason.
 func (c *Cache) admit(q Question) *entry {
 	e := &entry{partition: q.Partition, epoch: q.Epoch, window: q.WindowSeconds, seen: q.Next - 1}
 	if q.Next <= 0 {
-		e.mem = born(-1, windowOf(q))
+		e.mem = newMemory(-1, windowOf(q))
 		e, fresh := c.insert(e)
 		if fresh {
 			c.relieve(e)
@@ -27,7 +27,7 @@ func (c *Cache) admit(q Question) *entry {
 		}
 		estimate = t.estimate(c.clock(now), q.WindowSeconds)
 	}
-	fits := c.roomFor(estimate, t, now)
+	fits := c.reclaimFor(estimate, t, now)
 	if !fits {
 		c.suppress(q.Partition, now)
 		return nil
@@ -67,11 +67,11 @@ func (c *Cache) same(e *entry, q Question) *entry {
 	return e
 }
 
-// roomFor tries to free n bytes below the admission limit for a partition with note t. It may
+// reclaimFor tries to free n bytes below the admission limit for a partition with note t. It may
 // always thin other entries. It may evict entries that were idle for a whole cooldown, but only if
 // the partition had AsksToEvict lookups during its own cooldown. This keeps equally busy partitions
 // from evicting each other.
-func (c *Cache) roomFor(n int64, t note, now time.Time) bool {
+func (c *Cache) reclaimFor(n int64, t note, now time.Time) bool {
 	if c.fits(n) {
 		return true
 	}
@@ -79,12 +79,12 @@ func (c *Cache) roomFor(n int64, t note, now time.Time) bool {
 	if t.asks >= c.cfg.AsksToEvict {
 		idle = max(c.cfg.Cooldown, c.cfg.GuardFor)
 	}
-	return c.makeRoom(c.cfg.BytesMax/100*int64(c.cfg.FitPercent)-n, idle, now)
+	return c.reclaim(c.cfg.BytesMax/100*int64(c.cfg.FitPercent)-n, idle, now)
 }
 
-// unkept returns the Answer for a partition without an entry. If the partition is suppressed, it
+// uncached returns the Answer for a partition without an entry. If the partition is suppressed, it
 // counts the lookup towards AsksToEvict.
-func (c *Cache) unkept(q Question) Answer {
+func (c *Cache) uncached(q Question) Answer {
 	a := Answer{Verified: -1, Mode: Cold}
 	if q.Next < c.cfg.KeepMin {
 		a.Mode = Tiny

@@ -13,23 +13,23 @@ import "bytes"
 //
 // The zero value is ready to use. A Firsts is not safe for concurrent use.
 type Firsts struct {
-	leaders map[placedHash]int // index into firsts
+	leaders map[targetHash]int // index into firsts
 	firsts  []firstID
-	others  map[placedID]int // request index of each leader whose hash collides with another's
-	places  map[[2]string]int32
-	at      int32 // cached result of place for queue and part
+	others  map[targetID]int // request index of each leader whose hash collides with another's
+	targets map[[2]string]int32
+	at      int32 // cached result of target for queue and part
 	queue   string
 	part    string
 }
 
-type placedHash struct {
-	h     Hash
-	place int32
+type targetHash struct {
+	h      Hash
+	target int32
 }
 
-type placedID struct {
-	place int32
-	id    string
+type targetID struct {
+	target int32
+	id     string
 }
 
 type firstID struct {
@@ -45,9 +45,9 @@ func (f *Firsts) Lead(queue, partition string, id []byte, h Hash, i int) (leader
 		return i, false
 	}
 	if f.leaders == nil {
-		f.leaders = map[placedHash]int{}
+		f.leaders = map[targetHash]int{}
 	}
-	key := placedHash{h, f.place(queue, partition)}
+	key := targetHash{h, f.target(queue, partition)}
 	n, taken := f.leaders[key]
 	switch {
 	case !taken:
@@ -57,29 +57,29 @@ func (f *Firsts) Lead(queue, partition string, id []byte, h Hash, i int) (leader
 	case bytes.Equal(f.firsts[n].id, id):
 		return f.firsts[n].index, true
 	}
-	if l, follows := f.others[placedID{key.place, string(id)}]; follows {
+	if l, follows := f.others[targetID{key.target, string(id)}]; follows {
 		return l, true
 	}
 	if f.others == nil {
-		f.others = map[placedID]int{}
+		f.others = map[targetID]int{}
 	}
-	f.others[placedID{key.place, string(id)}] = i
+	f.others[targetID{key.target, string(id)}] = i
 	return i, false
 }
 
-// place returns a number that identifies the queue and partition. It caches the last result,
+// target returns a number that identifies the queue and partition. It caches the last result,
 // because consecutive messages usually share a partition.
-func (f *Firsts) place(queue, partition string) int32 {
-	if len(f.places) > 0 && queue == f.queue && partition == f.part {
+func (f *Firsts) target(queue, partition string) int32 {
+	if len(f.targets) > 0 && queue == f.queue && partition == f.part {
 		return f.at
 	}
-	if f.places == nil {
-		f.places = map[[2]string]int32{}
+	if f.targets == nil {
+		f.targets = map[[2]string]int32{}
 	}
-	at, known := f.places[[2]string{queue, partition}]
+	at, known := f.targets[[2]string{queue, partition}]
 	if !known {
-		at = int32(len(f.places))
-		f.places[[2]string{queue, partition}] = at
+		at = int32(len(f.targets))
+		f.targets[[2]string{queue, partition}] = at
 	}
 	f.at, f.queue, f.part = at, queue, partition
 	return at
@@ -93,8 +93,8 @@ func (f *Firsts) Apart() bool { return len(f.others) == 0 }
 func (f *Firsts) Reset() {
 	clear(f.leaders)
 	clear(f.firsts)
-	clear(f.places)
-	*f = Firsts{leaders: f.leaders, firsts: f.firsts[:0], places: f.places}
+	clear(f.targets)
+	*f = Firsts{leaders: f.leaders, firsts: f.firsts[:0], targets: f.targets}
 }
 
 // SegmentFirsts finds repeated hashes within one segment. It is used only for queues with a dedup

@@ -19,15 +19,15 @@ import (
 // Partitions are loaded only up to FitPercent of the budget, the admission limit. The rest is
 // headroom for growth, so that admitting a partition does not lead to evicting others.
 
-// room holds the state of makeRoom and of the "cache is full" warning.
-type room struct {
+// pressure holds the state of reclaim and of the "cache is full" warning.
+type pressure struct {
 	mu      sync.Mutex
-	lastTry time.Time // when makeRoom last failed; guarded by mu
+	lastTry time.Time // when reclaim last failed; guarded by mu
 	warned  atomic.Int64
 }
 
-// roomPause is how long makeRoom fails immediately after it could not free enough memory.
-const roomPause = 250 * time.Millisecond
+// reclaimPause is how long reclaim fails immediately after it could not free enough memory.
+const reclaimPause = 250 * time.Millisecond
 
 // Eviction frees 1/evictExtra of the limit more than needed. Otherwise every commit to a full cache
 // would scan all entries.
@@ -44,7 +44,7 @@ func (c *Cache) relieve(e *entry) {
 		return
 	}
 	now := c.cfg.Now()
-	fits := c.makeRoom(c.cfg.BytesMax, c.cfg.GuardFor, now)
+	fits := c.reclaim(c.cfg.BytesMax, c.cfg.GuardFor, now)
 	if fits {
 		return
 	}
@@ -80,9 +80,9 @@ func (c *Cache) suppress(partition int64, now time.Time) {
 		t.until, t.suppressed, t.asks = c.clock(now.Add(c.cfg.Cooldown)), true, 0
 	})
 	c.stats.suppressions.Add(1)
-	last := c.room.warned.Load()
+	last := c.pressure.warned.Load()
 	if at := c.clock(now) + 1; last == 0 || at-last >= int64(c.cfg.WarnEvery) {
-		if c.room.warned.CompareAndSwap(last, at) {
+		if c.pressure.warned.CompareAndSwap(last, at) {
 			held, _ := c.notes.suppressed()
 			c.cfg.Log.Warn("dedup cache is full; partitions that do not fit are checked by scanning their whole window in PostgreSQL",
 				"suppressed", held, "bytes", c.bytes.Load(), "bytes_max", c.cfg.BytesMax)
@@ -90,16 +90,16 @@ func (c *Cache) suppress(partition int64, now time.Time) {
 	}
 }
 
-// makeRoom thins and evicts entries until at most limit bytes are charged, and reports whether it
+// reclaim thins and evicts entries until at most limit bytes are charged, and reports whether it
 // succeeded. It evicts only entries that were idle for at least minIdle. A minIdle of 0 disables
 // eviction.
-func (c *Cache) makeRoom(limit int64, minIdle time.Duration, now time.Time) bool {
-	c.room.mu.Lock()
-	defer c.room.mu.Unlock()
+func (c *Cache) reclaim(limit int64, minIdle time.Duration, now time.Time) bool {
+	c.pressure.mu.Lock()
+	defer c.pressure.mu.Unlock()
 	if c.bytes.Load() <= limit {
 		return true
 	}
-	if now.Sub(c.room.lastTry) < roomPause && !c.room.lastTry.IsZero() {
+	if now.Sub(c.pressure.lastTry) < reclaimPause && !c.pressure.lastTry.IsZero() {
 		return false
 	}
 	type idle struct {
@@ -144,7 +144,7 @@ func (c *Cache) makeRoom(limit int64, minIdle time.Duration, now time.Time) bool
 			return true
 		}
 	}
-	c.room.lastTry = now
+	c.pressure.lastTry = now
 	return false
 }
 

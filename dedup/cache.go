@@ -85,17 +85,17 @@ type Commit struct {
 // New starts these goroutines and Close stops them: ReadsMax loaders (reading.go), one merger
 // (merge.go) and one sweeper (budget.go).
 //
-// The lock order is room.mu, entry.mu, notes.mu. At most one entry is locked at a time. No lock is
+// The lock order is pressure.mu, entry.mu, notes.mu. At most one entry is locked at a time. No lock is
 // held while waiting for the Source or building a filter.
 type Cache struct {
 	cfg   Config
 	start time.Time
 
-	entries sync.Map // int64 → *entry
-	count   atomic.Int64
-	bytes   atomic.Int64 // budget in use: entries, merge scratch space and loads in progress
-	notes   notes
-	room    room
+	entries  sync.Map // int64 → *entry
+	count    atomic.Int64
+	bytes    atomic.Int64 // budget in use: entries, merge scratch space and loads in progress
+	notes    notes
+	pressure pressure
 
 	reads  chan *entry
 	merges chan *entry
@@ -138,7 +138,7 @@ func (c *Cache) Close() {
 // Ask returns the offsets that SQL must search for q's hashes. It never waits for the database.
 func (c *Cache) Ask(q Question) Answer {
 	a := c.ask(q)
-	c.stats.answers[a.Mode].Add(1)
+	c.stats.lookups[a.Mode].Add(1)
 	return a
 }
 
@@ -158,7 +158,7 @@ func (c *Cache) ask(q Question) Answer {
 	if e == nil {
 		e = c.admit(q)
 		if e == nil {
-			return c.unkept(q)
+			return c.uncached(q)
 		}
 		if q.Next > 0 { // a load has started; the result must not depend on how fast it is
 			return Answer{Verified: -1, Mode: Cold}
@@ -281,7 +281,7 @@ func (c *Cache) Unwindowed(partition int64) { c.drop(c.lookup(partition)) }
 // Forget drops a partition's entry and note.
 func (c *Cache) Forget(partition int64) {
 	c.drop(c.lookup(partition))
-	c.notes.forget(partition)
+	c.notes.remove(partition)
 }
 
 // ForgetAll drops all entries and notes. Call it when the database epoch changes.
@@ -290,7 +290,7 @@ func (c *Cache) ForgetAll() {
 		c.drop(v.(*entry))
 		return true
 	})
-	c.notes.forgetAll()
+	c.notes.removeAll()
 }
 
 // clock converts now to nanoseconds since the cache was created.

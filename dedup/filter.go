@@ -200,7 +200,7 @@ func cellsPerID(n int) float64 {
 // cellCount returns the number of cells in the shard.
 func (s *shard) cellCount() int { return int(s.starts + 3*s.segment) }
 
-func (s *shard) places(k uint64) [4]uint32 {
+func (s *shard) cellsOf(k uint64) [4]uint32 {
 	a, b, c, d := s.cells(mix(k, s.seed))
 	return [4]uint32{a, b, c, d}
 }

@@ -156,12 +156,12 @@ func sortPairs(p []keyedLeaf) {
 func (b *builder) shard(f *filter, i int) error {
 	s := &f.shards[i]
 	n := len(b.pairs)
-	room := cellsPerID(n)
+	density := cellsPerID(n)
 	for try := range triesMax {
 		if try > 0 && try%growEvery == 0 {
-			room *= 1.03
+			density *= 1.03
 		}
-		s.size(n, room)
+		s.size(n, density)
 		s.seed = mix(uint64(try+1), f.shiftSeed(i))
 		peeled := b.peel(s)
 		if peeled {
@@ -174,15 +174,15 @@ func (b *builder) shard(f *filter, i int) error {
 // shiftSeed returns a seed that is different for each shard.
 func (f *filter) shiftSeed(i int) uint64 { return uint64(i)<<8 | uint64(f.shift) }
 
-// size chooses the segment length and count for n keys, at room cells per key.
-func (s *shard) size(n int, room float64) {
+// size chooses the segment length and count for n keys, at density cells per key.
+func (s *shard) size(n int, density float64) {
 	seg := float64(segmentLogMin)
 	if n > 64 {
 		seg = math.Floor(math.Log(float64(n))/math.Log(2.91) - 0.5)
 	}
 	s.segment = 1 << uint(min(max(seg, segmentLogMin), segmentLogMax))
 	s.segmentTop = s.segment - 1
-	segments := (uint32(float64(n)*room) + s.segment - 1) / s.segment
+	segments := (uint32(float64(n)*density) + s.segment - 1) / s.segment
 	s.starts = max(segments, 4)*s.segment - 3*s.segment
 }
 
@@ -194,7 +194,7 @@ func (b *builder) peel(s *shard) bool {
 	n, m := len(b.pairs), s.cellCount()
 	b.degree, b.xor = zeroed(b.degree, m), zeroed(b.xor, m)
 	for i := range b.pairs {
-		for _, c := range local.places(b.pairs[i].key) {
+		for _, c := range local.cellsOf(b.pairs[i].key) {
 			if b.degree[c] == math.MaxUint8 {
 				return false
 			}
@@ -216,7 +216,7 @@ func (b *builder) peel(s *shard) bool {
 		}
 		i := b.xor[cell]
 		b.order, b.place = append(b.order, i), append(b.place, cell)
-		for _, c := range local.places(b.pairs[i].key) {
+		for _, c := range local.cellsOf(b.pairs[i].key) {
 			b.degree[c]--
 			b.xor[c] ^= i
 			if b.degree[c] == 1 {

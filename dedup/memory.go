@@ -27,7 +27,7 @@ import (
 //
 // Only these functions change verified or from, and each preserves the invariant:
 //
-//   - born starts with an empty range, for an empty partition or a load that is about to begin.
+//   - newMemory starts with an empty range, for an empty partition or a load that is about to begin.
 //   - commit adds a row that starts at verified+1. Offsets are assigned without gaps under the
 //     partition's row lock, so no offset is skipped. The hashes are added before verified advances.
 //   - read does the same for a row from a snapshot of everything above verified. The snapshot omits
@@ -75,9 +75,9 @@ const (
 	impossible                // not added, because it overlaps cached offsets
 )
 
-// born returns an empty memory. The caller guarantees that no offset at or below verified is in the
+// newMemory returns an empty memory. The caller guarantees that no offset at or below verified is in the
 // window.
-func born(verified int64, window time.Duration) *memory {
+func newMemory(verified int64, window time.Duration) *memory {
 	return &memory{from: verified, verified: verified, told: verified, window: int64(window), planes: planesMax}
 }
 
@@ -147,25 +147,25 @@ func (m *memory) expire(bound int64) bool {
 	before := m.ids
 	for len(m.filters) > 0 && m.filters[0].newest < bound {
 		f := m.filters[0]
-		m.forget(f.to, f.newest, f.ids, f.bytes())
+		m.discard(f.to, f.newest, f.ids, f.bytes())
 		m.filters = dropFirst(m.filters)
 	}
 	for len(m.filters) == 0 && len(m.blocks) > 0 && m.blocks[0].newest < bound {
 		b := m.blocks[0]
-		m.forget(b.to, b.newest, int64(len(b.keys)), b.bytes())
+		m.discard(b.to, b.newest, int64(len(b.keys)), b.bytes())
 		m.blocks = dropFirst(m.blocks)
 	}
 	if len(m.blocks) == 0 {
 		m.dropSieve()
 	}
 	if len(m.filters)+len(m.blocks) == 0 && len(m.hot.keys) > 0 && m.hot.newest < bound {
-		m.forget(m.hot.to, m.hot.newest, int64(len(m.hot.keys)), 0)
+		m.discard(m.hot.to, m.hot.newest, int64(len(m.hot.keys)), 0)
 		m.hot = hot{}
 	}
 	return m.ids != before
 }
 
-func (m *memory) forget(to, newest, ids, bytes int64) {
+func (m *memory) discard(to, newest, ids, bytes int64) {
 	m.from, m.lost = max(m.from, to), max(m.lost, newest+1)
 	m.ids -= ids
 	m.size -= bytes

@@ -15,7 +15,7 @@ const second = int64(time.Second)
 
 func TestGapRule(t *testing.T) {
 	t.Parallel()
-	m := born(99, time.Minute)
+	m := newMemory(99, time.Minute)
 	commit := func(base, end int64, hashes []Hash, want outcome, verified int64) {
 		t.Helper()
 		if got := m.commit(base, end, second, hashes); got != want || m.verified != verified {
@@ -41,7 +41,7 @@ func TestGapRule(t *testing.T) {
 
 func TestReadingFillsAGap(t *testing.T) {
 	t.Parallel()
-	m := born(-1, time.Minute)
+	m := newMemory(-1, time.Minute)
 	m.commit(0, 9, second, ids(0, 10))
 	read := func(base, end int64, first bool, want outcome, verified int64) {
 		t.Helper()
@@ -84,7 +84,7 @@ func TestHashesThatDoNotMatchTheOffsetsAreABug(t *testing.T) {
 			t.Errorf("recovered %v", r)
 		}
 	}()
-	born(-1, time.Minute).commit(0, 9, second, ids(0, 9))
+	newMemory(-1, time.Minute).commit(0, 9, second, ids(0, 9))
 }
 
 // At one ID a second, filling a block would take over an hour. The cache must still keep only
@@ -92,7 +92,7 @@ func TestHashesThatDoNotMatchTheOffsetsAreABug(t *testing.T) {
 func TestHalfFullBlocksOfASparsePartitionExpire(t *testing.T) {
 	t.Parallel()
 	const window = 80
-	m := born(-1, window*time.Second)
+	m := newMemory(-1, window*time.Second)
 	for i := range int64(1000) {
 		m.expire((i - window) * second)
 		m.commit(i, i, i*second, []Hash{id(int(i))})
@@ -120,7 +120,7 @@ func TestHalfFullBlocksOfASparsePartitionExpire(t *testing.T) {
 
 func TestIDInTwoBlocksIsKnownUntilTheLastIsDropped(t *testing.T) {
 	t.Parallel()
-	m := born(-1, time.Hour)
+	m := newMemory(-1, time.Hour)
 	at := int64(0)
 	fill := func(created int64) {
 		h := append(ids(int(at)+1, int(at)+blockIDsMax), id(0))
@@ -146,7 +146,7 @@ func TestIDInTwoBlocksIsKnownUntilTheLastIsDropped(t *testing.T) {
 // When IDs are scattered among minted messages, blocks are sealed early to keep spans narrow.
 func TestBlockAmongMintedMessagesStaysNarrow(t *testing.T) {
 	t.Parallel()
-	m := born(-1, time.Hour)
+	m := newMemory(-1, time.Hour)
 	at := int64(0)
 	for i := range 2000 {
 		m.commit(at, at, second, []Hash{id(i)})
@@ -164,7 +164,7 @@ func TestBlockAmongMintedMessagesStaysNarrow(t *testing.T) {
 func TestDatabaseClockIsNeverGuessedTooLate(t *testing.T) {
 	t.Parallel()
 	start := time.Now()
-	m := born(-1, time.Minute)
+	m := newMemory(-1, time.Minute)
 	m.saw(1000*second, start)
 	for _, v := range []struct {
 		after time.Duration
@@ -200,7 +200,7 @@ func TestSpansAreMerged(t *testing.T) {
 func TestMergedMemoryMissesNothing(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		m := born(-1, 1<<40)
+		m := newMemory(-1, 1<<40)
 		type stored struct {
 			key     uint64
 			off, at int64
@@ -324,7 +324,7 @@ func TestMergedMemoryMissesNothing(t *testing.T) {
 func TestNothingExpiresBeforeTheClockIsKnown(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	m := born(-1, time.Hour)
+	m := newMemory(-1, time.Hour)
 	h := Of([]byte("a"))
 	if o := m.read(0, 0, now.UnixNano(), []Hash{h}, true); o != followed {
 		t.Fatalf("outcome %d", o)

@@ -255,7 +255,7 @@ func (c *Cache) make(ctx context.Context, b *builder, p plan) (merged, bool) {
 	c.bytes.Add(n)
 	defer c.bytes.Add(-n)
 	if c.bytes.Load() > c.cfg.BytesMax {
-		fits := c.makeRoom(c.cfg.BytesMax, c.cfg.GuardFor, c.cfg.Now())
+		fits := c.reclaim(c.cfg.BytesMax, c.cfg.GuardFor, c.cfg.Now())
 		if !fits {
 			return merged{}, false
 		}

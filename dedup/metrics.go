@@ -3,7 +3,7 @@ package dedup
 import "sync/atomic"
 
 type counters struct {
-	answers                                               [Off + 1]atomic.Int64
+	lookups                                               [Off + 1]atomic.Int64
 	hydrations, catchUps, failures, gaps, contradictions  atomic.Int64
 	evictions, overflows, suppressions, merges, thinnings atomic.Int64
 }
@@ -41,8 +41,8 @@ func (c *Cache) Stats() Stats {
 		Evictions: c.stats.evictions.Load(), Overflows: c.stats.overflows.Load(), Suppressions: c.stats.suppressions.Load(),
 		Merges: c.stats.merges.Load(), Thinnings: c.stats.thinnings.Load(),
 	}
-	for m := range c.stats.answers {
-		s.Answers[Mode(m)] = c.stats.answers[m].Load()
+	for m := range c.stats.lookups {
+		s.Answers[Mode(m)] = c.stats.lookups[m].Load()
 	}
 	c.entries.Range(func(_, v any) bool {
 		e := v.(*entry)

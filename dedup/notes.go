@@ -82,13 +82,13 @@ func (n *notes) prune(now int64) {
 	}
 }
 
-func (n *notes) forget(partition int64) {
+func (n *notes) remove(partition int64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.m, partition)
 }
 
-func (n *notes) forgetAll() {
+func (n *notes) removeAll() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.m = nil

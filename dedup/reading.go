@@ -105,7 +105,7 @@ func (c *Cache) read(ctx context.Context, e *entry) {
 // readWindow loads the whole window from one snapshot and installs it as the entry's memory.
 func (c *Cache) readWindow(ctx context.Context, e *entry) error {
 	window := time.Duration(e.window) * time.Second
-	m := born(-1, window)
+	m := newMemory(-1, window)
 	var b builder
 	var charged int64
 	defer func() { c.bytes.Add(-charged) }()
@@ -135,7 +135,7 @@ func (c *Cache) readWindow(ctx context.Context, e *entry) error {
 				}
 				charge()
 			}
-			fits := c.roomFor(0, note{}, c.cfg.Now())
+			fits := c.reclaimFor(0, note{}, c.cfg.Now())
 			if !fits {
 				return errTooBig
 			}

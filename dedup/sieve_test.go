@@ -68,7 +68,7 @@ func TestSievePassesInOrder(t *testing.T) {
 // have expired.
 func TestSieveIsMadeAnewInTime(t *testing.T) {
 	t.Parallel()
-	m := born(-1, 1<<40)
+	m := newMemory(-1, 1<<40)
 	rng := rand.NewChaCha8([32]byte{5})
 	off := int64(0)
 	store := func(n int) {

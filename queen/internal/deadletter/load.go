@@ -24,11 +24,11 @@ const (
 // decodes each once for all its letters. It copies the messages, so that a page does not keep a
 // whole segment in memory for each.
 type loader struct {
-	id      []byte // unless nil, only messages with this id are wanted
-	rows    []store.DeadLetter
-	letters []DeadLetter // one per row
-	states  []loadState  // one per row
-	room    int          // bytes left for messages that are decoded before their turn
+	id        []byte // unless nil, only messages with this id are wanted
+	rows      []store.DeadLetter
+	letters   []DeadLetter // one per row
+	states    []loadState  // one per row
+	bytesLeft int          // bytes left for messages that are decoded ahead of their row
 }
 
 type loadState uint8
@@ -43,7 +43,7 @@ const (
 // It stops before deadLetterBytes of messages, but returns at least one. read is the number of rows
 // that it covers.
 func (svc *Service) loadLetters(ctx context.Context, q *DeadQuery, rows []store.DeadLetter) (letters []DeadLetter, read int, _ error) {
-	l := loader{id: q.TransactionID, rows: rows, letters: make([]DeadLetter, len(rows)), states: make([]loadState, len(rows)), room: deadLetterBytes}
+	l := loader{id: q.TransactionID, rows: rows, letters: make([]DeadLetter, len(rows)), states: make([]loadState, len(rows)), bytesLeft: deadLetterBytes}
 	for i, r := range rows {
 		l.letters[i] = DeadLetter{
 			ID: r.ID, Queue: q.Queue, Group: model.DisplayGroup(r.Group), Failures: r.Failures, Reason: r.Reason, DiedAt: r.DiedAt, Lost: true,
@@ -77,18 +77,18 @@ func (l *loader) loadFrom(ctx context.Context, db *store.DB, first int) error {
 	keys, members := l.nextSegments(first)
 	segments, err := db.DeadSegments(ctx, keys, segmentBytesAtOnce)
 	for k, row := range segments {
-		if k == 0 || l.room > 0 {
+		if k == 0 || l.bytesLeft > 0 {
 			l.loadSegment(row, members[keys[k]])
 		}
 	}
 	return err
 }
 
-// nextSegments returns the segments to read next, with the indexes of their unread rows. Once room
+// nextSegments returns the segments to read next, with the indexes of their unread rows. Once bytesLeft
 // is used up, that is only the first row.
 func (l *loader) nextSegments(first int) (keys []store.DeadSegmentKey, members map[store.DeadSegmentKey][]int) {
 	members = map[store.DeadSegmentKey][]int{}
-	for i := first; i < len(l.rows) && (i == first || l.room > 0); i++ {
+	for i := first; i < len(l.rows) && (i == first || l.bytesLeft > 0); i++ {
 		key := store.DeadSegmentKey{Partition: l.rows[i].Partition, End: l.rows[i].SegmentEnd}
 		if l.states[i] != unread || members[key] == nil && len(keys) == segmentsAtOnce {
 			continue
@@ -101,7 +101,7 @@ func (l *loader) nextSegments(first int) (keys []store.DeadSegmentKey, members m
 	return keys, members
 }
 
-// loadSegment settles the first of a segment's rows, and the others while there is room.
+// loadSegment settles the first of a segment's rows, and the others while bytes are left.
 func (l *loader) loadSegment(row store.SegmentRow, members []int) {
 	if row.End < 0 {
 		for _, i := range members {
@@ -118,7 +118,7 @@ func (l *loader) loadSegment(row store.SegmentRow, members []int) {
 	}
 	first := members[0]
 	slices.SortFunc(members, func(a, b int) int { return cmp.Compare(l.rows[a].Offset, l.rows[b].Offset) })
-	for len(members) > 0 && l.room > 0 {
+	for len(members) > 0 && l.bytesLeft > 0 {
 		members = l.decode(seg, members)
 	}
 	if l.states[first] == unread {
@@ -143,7 +143,7 @@ func (l *loader) decode(seg *segment.Segment, members []int) (rest []int) {
 	}
 	err := segment.NewFilter(seg.End+1, aborted).Apply(seg).Messages(l.rows[head].Offset, math.MaxInt, func(m model.StoredMessage) bool {
 		for ; n > 0 && l.rows[members[0]].Offset <= m.Offset; members, n = members[1:], n-1 {
-			if members[0] != head && l.room <= 0 {
+			if members[0] != head && l.bytesLeft <= 0 {
 				n = 0
 				break
 			}
@@ -172,6 +172,6 @@ func (l *loader) settle(i int, m *model.StoredMessage) {
 	if found {
 		m.Partition, m.PartitionID = letter.Message.Partition, letter.Message.PartitionID
 		letter.Message, letter.Lost = model.CloneMessage(*m), false
-		l.room -= model.MessageSize(m)
+		l.bytesLeft -= model.MessageSize(m)
 	}
 }

@@ -104,7 +104,7 @@ func (s *Service) fetch(extents []partitionExtent, optional bool) []*cachedExten
 // fill reads adjacent entries with one request. Several readers may wait for it, so it does not
 // end with any of them.
 func (s *Service) fill(whole store.Extent, entries []*cachedExtent) {
-	data, err := s.readInTurn(whole, entries)
+	data, err := s.readLimited(whole, entries)
 	for i, e := range entries {
 		switch {
 		case errors.Is(err, objects.ErrTruncated) && len(entries) > 1:

@@ -41,8 +41,8 @@ func (p *partitionReads) arrivingBytes() int64 {
 	return p.slowBytes
 }
 
-// readInTurn reads the extent that covers entries, within the limits on concurrent requests.
-func (s *Service) readInTurn(whole store.Extent, entries []*cachedExtent) ([]byte, error) {
+// readLimited reads the extent that covers entries, within the limits on concurrent requests.
+func (s *Service) readLimited(whole store.Extent, entries []*cachedExtent) ([]byte, error) {
 	if s.Local() {
 		return s.readWatched(whole, entries, func() {})
 	}

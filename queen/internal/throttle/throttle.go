@@ -26,9 +26,9 @@ type Meter[K comparable] struct {
 }
 
 type bucket struct {
-	used float64 // bytes not yet paid for at the time below
-	at   time.Time
-	turn time.Time // when Admit passes a request despite the debt; zero if none was refused
+	used    float64 // bytes not yet paid for at the time below
+	at      time.Time
+	admitAt time.Time // when Admit passes a request despite the debt; zero if none was refused
 }
 
 // New returns an empty meter.
@@ -49,12 +49,12 @@ func (m *Meter[K]) Charge(now time.Time, key K, bytes int, rate float64) time.Du
 // could keep the bucket in debt and starve the refused ones.
 func (m *Meter[K]) Admit(now time.Time, key K, rate float64) time.Duration {
 	return m.update(now, key, rate, func(b *bucket) time.Duration {
-		if due := now.Add(b.pause(rate)); b.turn.IsZero() || due.Before(b.turn) {
-			b.turn = due
+		if due := now.Add(b.pause(rate)); b.admitAt.IsZero() || due.Before(b.admitAt) {
+			b.admitAt = due
 		}
-		wait := max(0, b.turn.Sub(now))
+		wait := max(0, b.admitAt.Sub(now))
 		if wait == 0 {
-			b.turn = time.Time{}
+			b.admitAt = time.Time{}
 		}
 		return wait
 	})

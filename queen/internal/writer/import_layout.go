@@ -83,7 +83,7 @@ func (w *Writer) layOutImport(ctx context.Context, it *importing, budget importB
 }
 
 // importBatch validates the first batch of src. It holds a decompression slot for only that batch,
-// so that producers get their turn.
+// so that producers are not starved.
 func (w *Writer) importBatch(ctx context.Context, src []byte) (batch record.Imported, rest []byte, err error) {
 	if ctx.Err() != nil {
 		return batch, nil, context.Cause(ctx)

@@ -48,7 +48,7 @@ func (w *Writer) prepare(ctx context.Context, f *flush) {
 		f.base = segment.NewIDBase(time.Now())
 	}
 	if rest := f.cut(window); len(rest) > 0 {
-		w.putBack(f.p, rest, f.seg.deadline)
+		w.requeue(f.p, rest, f.seg.deadline)
 	}
 	encode := func(suspected func(dedup.Hash) bool) error {
 		return f.encode(window, options.MaxMessageBytes, w.cfg.DecompressedBytesMax, suspected)
@@ -113,8 +113,8 @@ func (w *Writer) loadWatermarks(ctx context.Context, f *flush) (catalog.Watermar
 	}
 }
 
-// putBack makes entries the partition's next segment.
-func (w *Writer) putBack(p *catalog.Partition, rest []*entry, deadline time.Time) {
+// requeue makes entries the partition's next segment.
+func (w *Writer) requeue(p *catalog.Partition, rest []*entry, deadline time.Time) {
 	s := &openSegment{entries: rest, deadline: deadline}
 	for _, e := range rest {
 		s.bytes += e.size()

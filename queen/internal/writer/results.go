@@ -147,7 +147,7 @@ func (w *Writer) settleParts(f *flush, r *store.SegmentResult) {
 		w.complete(e, res, err)
 	}
 	if len(again) > 0 {
-		w.putBack(f.p, again, f.seg.deadline)
+		w.requeue(f.p, again, f.seg.deadline)
 	}
 	w.settleFollowers(f)
 }
