@@ -7,6 +7,7 @@ import (
 	"os"
 	"time"
 
+	"queenmq/queen/internal/delay"
 	"queenmq/store"
 	"queenmq/store/datadir"
 	"queenmq/store/fileowner"
@@ -113,9 +114,8 @@ func (b *Broker) retryUnavailable(ctx context.Context, deadline time.Time, step 
 		if !logged {
 			b.log.Warn("waiting for the database", "for", time.Until(deadline).Round(time.Second), "error", err)
 		}
-		select {
-		case <-time.After(databaseRetry):
-		case <-ctx.Done():
+		delay.Sleep(ctx, databaseRetry)
+		if ctx.Err() != nil {
 			return errors.Join(context.Cause(ctx), err)
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"queenmq/kafkawire"
 	"queenmq/queen"
 	"queenmq/queen/httpapi"
+	"queenmq/queen/internal/delay"
 	"queenmq/store"
 	"queenmq/store/datadir"
 	"queenmq/store/fileowner"
@@ -165,9 +166,8 @@ func (b *Broker) drain(ctx context.Context, e *queen.Engine, canMove func(queen.
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	for canMove(e.Cluster()) { // the other brokers may be stopping too
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
+		delay.Sleep(ctx, 100*time.Millisecond)
+		if ctx.Err() != nil {
 			return
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"queenmq/queen/access"
+	"queenmq/queen/internal/delay"
 	"queenmq/store"
 )
 
@@ -23,13 +24,8 @@ func (b *Broker) watchWarnings(ctx context.Context, db *store.DB) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var running sync.WaitGroup
 	running.Go(func() {
-		for {
-			select {
-			case <-time.After(warningsEvery):
-				logged = b.logWarnings(ctx, db, logged)
-			case <-ctx.Done():
-				return
-			}
+		for delay.Sleep(ctx, warningsEvery); ctx.Err() == nil; delay.Sleep(ctx, warningsEvery) {
+			logged = b.logWarnings(ctx, db, logged)
 		}
 	})
 	b.onClose("warnings", func(context.Context) error { cancel(); running.Wait(); return nil })

@@ -19,7 +19,7 @@ func TestPushUsesTheMemoryOfOthers(t *testing.T) {
 	body := pushBody(items, 256)
 	push := func() {
 		x := &exchange{s: s, req: httptest.NewRequest("POST", "/api/v1/push", strings.NewReader(body))}
-		defer func() { s.budget.give(x.taken) }()
+		defer func() { s.budget.Release(x.taken) }()
 		x.memory()
 		var err error
 		x.body, err = s.readBody(x, 1<<20)

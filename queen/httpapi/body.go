@@ -1,71 +1,12 @@
 package httpapi
 
 import (
-	"context"
 	"errors"
 	"io"
 	"net/http"
 	"os"
 	"strings"
-	"sync"
-
-	"queenmq/queen"
 )
-
-// budget limits the memory of all request bodies in flight. Unlike a FIFO
-// semaphore, it lets a request that fits overtake one that waits. Requests take
-// bytes in several steps, so a large waiter would otherwise block the very
-// requests that must finish to free its bytes, and every ack behind them.
-type budget struct {
-	mu    sync.Mutex
-	free  int64
-	freed chan struct{} // closed when bytes are released; nil if there are no waiters
-}
-
-func newBudget(n int64) *budget { return &budget{free: n} }
-
-// tryAcquire reserves n bytes without waiting, and reports whether it succeeded.
-func (b *budget) tryAcquire(n int64) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.free < n {
-		return false
-	}
-	b.free -= n
-	return true
-}
-
-// take reserves n bytes, waiting if necessary. It returns ErrOverloaded if ctx ends first.
-func (b *budget) take(ctx context.Context, n int64) error {
-	for {
-		b.mu.Lock()
-		if b.free >= n {
-			b.free -= n
-			b.mu.Unlock()
-			return nil
-		}
-		if b.freed == nil {
-			b.freed = make(chan struct{})
-		}
-		freed := b.freed
-		b.mu.Unlock()
-		select {
-		case <-freed:
-		case <-ctx.Done():
-			return queen.ErrOverloaded
-		}
-	}
-}
-
-func (b *budget) give(n int64) {
-	b.mu.Lock()
-	b.free += n
-	if b.freed != nil {
-		close(b.freed)
-		b.freed = nil
-	}
-	b.mu.Unlock()
-}
 
 // firstRead is the number of bytes reserved for a body before any of it has arrived.
 const firstRead = 16 << 10

@@ -47,10 +47,8 @@ func TestBodiesAreBounded(t *testing.T) {
 	if n := e.stored(t)["q"]; n != 2 {
 		t.Errorf("%d stored", n)
 	}
-	s.budget.mu.Lock()
-	defer s.budget.mu.Unlock()
-	if s.budget.free != s.cfg.InFlightBytesMax {
-		t.Errorf("%d bytes of the budget are gone", s.cfg.InFlightBytesMax-s.budget.free)
+	if s.budget.Held() != 0 {
+		t.Errorf("%d bytes of the budget are gone", s.budget.Held())
 	}
 }
 
@@ -124,7 +122,7 @@ func TestBodiesShareABudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := serverOn(&instant{}, Config{InFlightBytesMax: 1 << 20})
 		body := item(`"payload":1`)
-		if err := s.budget.take(t.Context(), 1<<20); err != nil {
+		if _, err := s.budget.Acquire(t.Context(), 1<<20); err != nil {
 			t.Fatal(err)
 		}
 		began := time.Now()
@@ -132,12 +130,12 @@ func TestBodiesShareABudget(t *testing.T) {
 		if w.Code != 503 || !strings.Contains(w.Body.String(), `"code":"overloaded"`) || time.Since(began) != 2*time.Second {
 			t.Errorf("%d %s after %v", w.Code, w.Body, time.Since(began))
 		}
-		time.AfterFunc(time.Second, func() { s.budget.give(1 << 20) })
+		time.AfterFunc(time.Second, func() { s.budget.Release(1 << 20) })
 		if w := do(s, "POST", "/api/v1/push", body); w.Code != 201 {
 			t.Errorf("%d %s", w.Code, w.Body)
 		}
-		if s.budget.free != 1<<20 {
-			t.Errorf("%d bytes free", s.budget.free)
+		if s.budget.Held() != 0 {
+			t.Errorf("%d bytes held", s.budget.Held())
 		}
 	})
 }
@@ -191,10 +189,10 @@ func TestASmallBodyPassesALargeOneThatWaitsForMemory(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := serverOn(&instant{}, Config{InFlightBytesMax: 1 << 20})
-		if !s.budget.tryAcquire(1 << 19) {
+		if _, ok := s.budget.TryAcquire(1 << 19); !ok {
 			t.Fatal("the budget is not free")
 		}
-		go func() { _ = s.budget.take(t.Context(), 1<<20) }()
+		go func() { _, _ = s.budget.Acquire(t.Context(), 1<<20) }()
 		synctest.Wait()
 		if w := do(s, "POST", "/api/v1/push", item(`"payload":1`)); w.Code != 201 {
 			t.Errorf("%d %s", w.Code, w.Body)

@@ -66,7 +66,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	defer func() {
 		x.recovered(recover())
 		x.giveBack()
-		s.budget.give(x.taken)
+		s.budget.Release(x.taken)
 		x.responseMemory.Release()
 		s.metrics.inFlight.Dec()
 		took := time.Since(began)
@@ -152,14 +152,15 @@ func (x *exchange) run() (response, error) {
 // request that needs more than the whole budget takes the whole budget.
 func (x *exchange) take(n int64) error {
 	n = min(n, x.s.cfg.InFlightBytesMax-x.taken)
-	if x.s.budget.tryAcquire(n) {
+	_, ok := x.s.budget.TryAcquire(n)
+	if ok {
 		x.taken += n
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(x.req.Context(), x.s.cfg.InFlightWait)
 	defer cancel()
-	if err := x.s.budget.take(ctx, n); err != nil {
-		return err
+	if _, err := x.s.budget.Acquire(ctx, n); err != nil {
+		return queen.ErrOverloaded
 	}
 	x.taken += n
 	return nil

@@ -109,7 +109,7 @@ const waitingShare = 4
 // without acks holds nothing, and always may. The caller must call done after the pop.
 func (x *exchange) holdWhileWaiting(acks bool) (mayWait bool, done func()) {
 	if !acks {
-		x.s.budget.give(x.taken)
+		x.s.budget.Release(x.taken)
 		x.body, x.taken = nil, 0
 	}
 	held := x.taken

@@ -12,6 +12,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/admin"
+	"queenmq/queen/internal/budget"
 )
 
 // Server serves the HTTP API. It starts no goroutines other than those of its
@@ -24,7 +25,7 @@ type Server struct {
 	admin    *admin.Service
 	log      *slog.Logger
 	metrics  *metrics
-	budget   *budget
+	budget   *budget.Budget // of all request bodies in flight
 	http     *http.Server
 	origin   *http.CrossOriginProtection
 	proxies  proxies
@@ -48,7 +49,7 @@ func New(cfg Config, e Engine) *Server {
 		cfg: cfg, engine: e, optional: adapt(e), log: cfg.Logger,
 		admin:   admin.New(admin.Config{Engine: e, Access: cfg.Access, Groups: cfg.Groups, Topics: cfg.Topics}),
 		metrics: newMetrics(cfg.Registry),
-		budget:  newBudget(cfg.InFlightBytesMax),
+		budget:  budget.New(cfg.InFlightBytesMax, budget.FirstFit),
 		origin:  http.NewCrossOriginProtection(),
 		proxies: newProxies(cfg),
 		started: time.Now(),

@@ -148,7 +148,7 @@ func TestGzipBodiesAreLimitedAfterDecompression(t *testing.T) {
 			t.Fatalf("%s: got %s, want %s", name, w.Body, tc.want)
 		}
 	}
-	if stored := e.stored(t)["q"]; stored != 1 || s.budget.free != s.cfg.InFlightBytesMax {
-		t.Errorf("%d messages stored and %d bytes of the budget free, want 1 and all", stored, s.budget.free)
+	if stored := e.stored(t)["q"]; stored != 1 || s.budget.Held() != 0 {
+		t.Errorf("%d messages stored and %d bytes of the budget held, want 1 and none", stored, s.budget.Held())
 	}
 }
