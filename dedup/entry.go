@@ -38,7 +38,8 @@ func (c *Cache) insert(e *entry) (*entry, bool) {
 	e.mu.Lock()
 	c.charge(e)
 	e.mu.Unlock()
-	if v, loaded := c.entries.LoadOrStore(e.partition, e); loaded {
+	v, loaded := c.entries.LoadOrStore(e.partition, e)
+	if loaded {
 		e.mu.Lock()
 		e.dead = true
 		c.charge(e)

@@ -208,7 +208,11 @@ func (c *Cache) runMerger(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case e := <-c.merges:
-			for c.mergeOne(ctx, &b, e) {
+			for {
+				merged := c.mergeOne(ctx, &b, e)
+				if !merged {
+					break
+				}
 				c.relieve(e)
 			}
 			e.mu.Lock()

@@ -119,7 +119,8 @@ func (c *Cache) readWindow(ctx context.Context, e *entry) error {
 			if first {
 				oldest = newest
 			}
-			if o := m.read(base, end, newest, hashes, first); o != followed {
+			o := m.read(base, end, newest, hashes, first)
+			if o != followed {
 				return fmt.Errorf("%w: offset %d after %d", errOtherRows, base, m.verified)
 			}
 			first = false

@@ -160,7 +160,8 @@ func (c *Catalog) loadInto(ctx context.Context, q *Queue, row store.QueueRow, pa
 	}
 	if row.Version >= q.version { // never replace a newer row
 		q.version = row.Version
-		if was := q.Desc.Swap(&d); was != nil {
+		was := q.Desc.Swap(&d)
+		if was != nil {
 			c.reconfigured(q, &was.Options, &d.Options)
 		}
 	}

@@ -25,7 +25,8 @@ func (r *replay) giveBack(ctx context.Context, l *DeadLetter) (model.Pushed, err
 	if err != nil {
 		return model.Pushed{}, err
 	}
-	switch status, err := r.shares.Replay(ctx, log, cmp.Or(l.Group, model.DefaultGroup), l.ID); {
+	status, err := r.shares.Replay(ctx, log, cmp.Or(l.Group, model.DefaultGroup), l.ID)
+	switch {
 	case err != nil:
 		return model.Pushed{}, err
 	case status == store.ReplayOrdered:

@@ -98,7 +98,8 @@ func (r *replay) push(ctx context.Context, l *DeadLetter) (out model.Pushed, ids
 	}
 	ops := markers(ids, 0)
 	ops[0].Op, ops[0].Required = kv.PutIfAbsent, true
-	switch got, err := r.transactions.Replay(ctx, m, ops, check); {
+	got, err := r.transactions.Replay(ctx, m, ops, check)
+	switch {
 	case err != nil:
 		return out, ids[:1], r.unlessReplayed(ctx, l, err)
 	case got.Reason == httptxn.RollbackNone:

@@ -124,7 +124,8 @@ func (svc *Service) storeAcks(ctx context.Context, acks []store.CursorAck) (resu
 		}
 	}
 	if len(acks) == 1 && store.IsUnorderedLease(acks[0].Lease) {
-		if result, done, err := svc.cfg.Shares.AckLease(ctx, &acks[0]); done {
+		result, done, err := svc.cfg.Shares.AckLease(ctx, &acks[0])
+		if done {
 			return []store.Acked{result}, err
 		}
 	}

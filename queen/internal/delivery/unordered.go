@@ -127,7 +127,8 @@ func (rs *ReadySet) drained(s *popSet, p *catalog.Partition, signal uint64, due 
 
 // returned reports that an unordered group may have messages available in a partition again.
 func (svc *Service) returned(group string, partition int64) {
-	if p := svc.cfg.Shares.Invalidate(store.ShareKey{Partition: partition, Group: group}); p != nil {
+	p := svc.cfg.Shares.Invalidate(store.ShareKey{Partition: partition, Group: group})
+	if p != nil {
 		svc.readySet.OnOffsetMoved(group, p)
 	} else {
 		svc.readySet.freed(group, partition)

@@ -56,14 +56,20 @@ func (q *Queue[T]) Do(ctx context.Context, request T) {
 	b := q.waiting[len(q.waiting)-1]
 	b.requests, b.contexts = append(b.requests, request), append(b.contexts, ctx)
 	first := len(b.requests) == 1
-	starts := (q.inFlight == 0 || !q.serial && len(b.requests) == BatchMax) && q.start(b)
+	starts := false
+	if q.inFlight == 0 || !q.serial && len(b.requests) == BatchMax {
+		starts = q.start(b)
+	}
 	q.mu.Unlock()
 	if !starts && first && !q.serial {
 		starts = q.startLate(b)
 	}
 	if !starts {
 		<-b.done
-	} else if next := q.call(b); next != nil {
+		return
+	}
+	next := q.call(b)
+	if next != nil {
 		go q.drain(next) // its requests wait for it
 	}
 }

@@ -44,7 +44,8 @@ func (t *transaction) targets(ctx context.Context, out []model.Pushed) (targets 
 		if m.ID != nil {
 			hash = dedup.Of(m.ID)
 		}
-		if l, follows := firsts.Lead(m.Queue, p.Name, m.ID, hash, i); follows {
+		l, follows := firsts.Lead(m.Queue, p.Name, m.ID, hash, i)
+		if follows {
 			leader[i] = l
 			continue
 		}

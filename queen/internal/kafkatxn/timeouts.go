@@ -53,7 +53,8 @@ func (svc *Service) abortOverdue(ctx context.Context) error {
 		if row.State != store.TxnOngoing || row.Age < row.Timeout {
 			continue // it ended since the list was read
 		}
-		switch _, err := svc.apply(ctx, row, forcedAbort(row, timedOut)); {
+		_, err = svc.apply(ctx, row, forcedAbort(row, timedOut))
+		switch {
 		case err == nil:
 			svc.cfg.Log.Info("transaction timed out and was aborted", "transactional_id", row.ID, "timeout", row.Timeout)
 		case !errors.Is(err, model.ErrTxnChanged):

@@ -37,7 +37,8 @@ func newSampler[T any](read func(context.Context) (T, error)) *sampler[T] {
 // get returns the last value that was read, even together with an error.
 func (s *sampler[T]) get(ctx context.Context) (T, error) {
 	var interrupted error
-	if done, timeout := s.refresh(); done != nil {
+	done, timeout := s.refresh()
+	if done != nil {
 		select {
 		case <-done:
 		case <-timeout:

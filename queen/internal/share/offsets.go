@@ -135,7 +135,8 @@ func (svc *Service) DeleteOffsets(ctx context.Context, id string, fence cluster.
 			errs[i] = model.UnknownQueueError(topics[i])
 			continue
 		}
-		switch err := svc.cfg.Offsets.Unsubscribe(ctx, g.name, fence, q); {
+		err := svc.cfg.Offsets.Unsubscribe(ctx, g.name, fence, q)
+		switch {
 		case errors.Is(err, model.ErrUnknownGroup):
 			errs[i] = fmt.Errorf("%w: the group has no offsets in %q", model.ErrUnknownQueue, q.Name())
 		case err != nil:

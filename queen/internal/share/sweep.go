@@ -38,7 +38,8 @@ func (svc *Service) Run(ctx context.Context) {
 		for _, key := range scan.Due {
 			if svc.cfg.Brokers.Maintains(key.Partition) {
 				err = cmp.Or(err, svc.sweep(ctx, key))
-				if log := svc.Invalidate(key); log != nil && slices.Contains(scan.Crowded, key) {
+				log := svc.Invalidate(key)
+				if log != nil && slices.Contains(scan.Crowded, key) {
 					svc.cfg.OnReleased(key.Group, log) // the lock limit may have stopped its pops
 				}
 			}

@@ -35,7 +35,8 @@ func (svc *Service) undoCall(a *store.ShareAttempt) func(context.Context) error 
 		if err := svc.db.UndoShare(ctx, a); err != nil {
 			return err
 		}
-		if log := svc.Invalidate(a.ShareKey); log != nil {
+		log := svc.Invalidate(a.ShareKey)
+		if log != nil {
 			svc.cfg.OnReleased(a.Group, log)
 		}
 		return nil
@@ -71,7 +72,8 @@ func (svc *Service) confirm(ctx context.Context, g *granted) (send bool, err err
 func (f *fetch) confirm(ctx context.Context) {
 	var sent []*store.ShareAttempt
 	for i, g := range f.grants {
-		if send, err := f.svc.confirm(ctx, g); send {
+		send, err := f.svc.confirm(ctx, g)
+		if send {
 			sent = append(sent, g.origin)
 		} else {
 			*f.results[i] = Fetched{Err: err}

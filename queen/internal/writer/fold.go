@@ -94,7 +94,8 @@ func foldRepeats(entries []*entry) {
 			if it.settled {
 				continue
 			}
-			if l, follows := firsts.Lead(it.hash, len(all)); follows {
+			l, follows := firsts.Lead(it.hash, len(all))
+			if follows {
 				it.leader = all[l]
 			}
 			all = append(all, it)

@@ -47,7 +47,8 @@ func (w *Writer) prepare(ctx context.Context, f *flush) {
 	if !f.fixedBase {
 		f.base = segment.NewIDBase(time.Now())
 	}
-	if rest := f.cut(window); len(rest) > 0 {
+	rest := f.cut(window)
+	if len(rest) > 0 {
 		w.requeue(f.p, rest, f.seg.deadline)
 	}
 	encode := func(suspected func(dedup.Hash) bool) error {

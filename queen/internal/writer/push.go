@@ -136,7 +136,8 @@ func (w *Writer) planPush(ctx context.Context, msgs []model.Message, out []model
 		it, m := &r.item, r.Message()
 		it.out, it.push = &out[i], pu
 		out[i].Partition, out[i].TransactionID = s.p.Name, m.ID
-		if l, follows := firsts.Lead(m.Queue, s.p.Name, m.ID, it.hash, i); follows {
+		l, follows := firsts.Lead(m.Queue, s.p.Name, m.ID, it.hash, i)
+		if follows {
 			plan.followers = append(plan.followers, pushFollower{i, l})
 			continue
 		}
