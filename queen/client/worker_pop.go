@@ -193,8 +193,9 @@ func (s *session) popped(batch *api.Batch, sent time.Time) {
 	onePartition := s.isolation.seeking()
 	state := s.isolation.popped(time.Now(), batch, len(s.leases))
 	if len(batch.Messages) == 0 {
-		// Only a pop that began after the last ack shows that the ack has freed no further job.
-		idle := !onePartition && len(s.leases) == 0 && !sent.Before(p.activeAt) && time.Since(p.activeAt) >= s.cfg.IdleTimeout
+		// Only a pop that began after the timeout shows that there is no job. It did not wait, so the
+		// broker has asked the database and not only its ready set.
+		idle := !onePartition && len(s.leases) == 0 && sent.Sub(p.activeAt) > s.cfg.IdleTimeout+time.Millisecond
 		if idle && s.cfg.IdleTimeout > 0 {
 			s.stop(nil)
 		}

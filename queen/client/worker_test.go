@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -282,6 +284,23 @@ func TestWorkerStopsWhenIdle(t *testing.T) {
 	c := newCluster(t)
 	c.fill(50, 2)
 	must(t, c.start(client.WorkerConfig{Concurrency: 8, IdleTimeout: time.Millisecond}, succeed).wait())
+	want(t, "0", c.pending())
+}
+
+// A broker serves a pop that waits from its ready set, which may lag until the next scan.
+func TestOnlyAPopThatDoesNotWaitShowsThatAWorkerIsIdle(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	c.push("a")
+	url := c.gateway(func(r *request) {
+		if wait, _ := strconv.Atoi(r.URL.Query().Get("timeout")); r.is("pop") && wait > 0 {
+			<-time.After(time.Duration(wait) * time.Millisecond)
+			r.respond(http.StatusOK, `{"success":true,"messages":[]}`)
+			return
+		}
+		r.pass()
+	})
+	must(t, c.start(client.WorkerConfig{URLs: []string{url}, IdleTimeout: 200 * time.Millisecond}, succeed).wait())
 	want(t, "0", c.pending())
 }
 
