@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"queenmq/queen/internal/delay"
@@ -19,9 +20,10 @@ const (
 
 // UndoQueue runs the idempotent calls that take back unsent deliveries, until they succeed.
 type UndoQueue struct {
-	log     *slog.Logger
-	timeout time.Duration // of one attempt
-	added   chan struct{} // capacity 1
+	log       *slog.Logger
+	timeout   time.Duration // of one attempt
+	added     chan struct{} // capacity 1
+	extraWait atomic.Int64  // nanoseconds that a test adds to undoWaitMax
 
 	mu      sync.Mutex
 	pending []*undo // guarded by mu; only Run removes entries
@@ -65,7 +67,7 @@ func (q *UndoQueue) Await(ctx context.Context, group string) {
 			select {
 			case <-u.done:
 			case <-ctx.Done():
-			case <-time.After(undoWaitMax):
+			case <-time.After(undoWaitMax + time.Duration(q.extraWait.Load())):
 			}
 			return
 		}

@@ -76,3 +76,5 @@ func (b *scanBatch) Add(ctx context.Context, s *PopSet, q *catalog.Queue) (queue
 	err = b.add(ctx, s, q)
 	return len(b.pairs), b.partitions, err
 }
+
+func (svc *Service) ExtendUndoWait(d time.Duration) { svc.undos.ExtendWait(d) }

@@ -224,10 +224,11 @@ func TestQueuedUndosPrecedeALastAttempt(t *testing.T) {
 			})
 			q.expireAll()
 
-			var ended atomic.Pointer[time.Time]
+			var ended atomic.Bool
 			onLock(func() {
-				if ended.CompareAndSwap(nil, new(time.Now())) {
+				if ended.CompareAndSwap(false, true) {
 					intercept(q.name, func() bool { return true })
+					q.Delivery.ExtendUndoWait(time.Minute) // for a slow machine
 					q.Exec(`DELETE FROM outage`)
 				}
 			})
@@ -236,9 +237,6 @@ func TestQueuedUndosPrecedeALastAttempt(t *testing.T) {
 				count, _ = q.receive(t.Context(), kind)
 				return count > 0
 			})
-			if count != 1 && time.Since(*ended.Load()) >= time.Second {
-				t.Skip("the undo took longer than dbcall.UndoQueue.Await waits")
-			}
 			q.Want(count, 1)
 		})
 	}
