@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"slices"
 
 	"github.com/google/uuid"
@@ -10,10 +9,8 @@ import (
 )
 
 var (
-	//go:embed query/catalog/access_read.sql
-	accessReadSQL string
-	//go:embed query/catalog/access_change.sql
-	accessChangeSQL string
+	accessReadSQL   = statement("access_read")
+	accessChangeSQL = statement("access_change")
 )
 
 // AccessRows is one version of all users, ACLs and client quotas.

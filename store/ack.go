@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,10 +15,8 @@ import (
 )
 
 var (
-	//go:embed query/delivery/ack.sql
-	ackSQL string
-	//go:embed query/delivery/ids_resolve.sql
-	idsResolveSQL string
+	ackSQL        = statement("ack")
+	idsResolveSQL = statement("ids_resolve")
 )
 
 // AckedMax limits, per group and partition, the offsets that are completed ahead of the committed

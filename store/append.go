@@ -2,12 +2,10 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
 )
 
-//go:embed query/log/append.sql
-var appendSQL string
+var appendSQL = statement("append")
 
 // Append stores segments of several partitions in one autocommit call. The segments must be sorted
 // by Partition, with at most one per partition. If wait is false, a partition whose row is locked

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"math"
 	"slices"
 	"time"
@@ -14,10 +13,8 @@ import (
 )
 
 var (
-	//go:embed query/log/append_fast.sql
-	appendFastSQL string
-	//go:embed query/log/append_one.sql
-	appendOneSQL string
+	appendFastSQL = statement("append_fast")
+	appendOneSQL  = statement("append_one")
 )
 
 // FitsFastPath reports whether AppendFast can store the segment, if its partition still ends at

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
 	"time"
 
@@ -11,18 +10,12 @@ import (
 )
 
 var (
-	//go:embed query/cluster/broker_register.sql
-	brokerRegisterSQL string
-	//go:embed query/cluster/broker_heartbeat.sql
-	brokerHeartbeatSQL string
-	//go:embed query/cluster/broker_list.sql
-	brokerListSQL string
-	//go:embed query/cluster/broker_delete.sql
-	brokerDeleteSQL string
-	//go:embed query/cluster/broker_expire.sql
-	brokerExpireSQL string
-	//go:embed query/cluster/broker_others.sql
-	brokerOthersSQL string
+	brokerRegisterSQL  = statement("broker_register")
+	brokerHeartbeatSQL = statement("broker_heartbeat")
+	brokerListSQL      = statement("broker_list")
+	brokerDeleteSQL    = statement("broker_delete")
+	brokerExpireSQL    = statement("broker_expire")
+	brokerOthersSQL    = statement("broker_others")
 )
 
 // BrokerDeadAfter is how long a broker counts as alive after its last

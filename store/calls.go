@@ -2,14 +2,12 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed query/cluster/calls_purge.sql
-var callsPurgeSQL string
+var callsPurgeSQL = statement("calls_purge")
 
 // PurgeCalls deletes up to about rowsMax stored call results that are older than keepSeconds and
 // newer than after. It returns the number deleted, and the value of after for the next step. The

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"time"
@@ -14,32 +13,19 @@ import (
 )
 
 var (
-	//go:embed query/catalog/queue_find.sql
-	queueFindSQL string
-	//go:embed query/catalog/queue_list.sql
-	queueListSQL string
-	//go:embed query/catalog/queue_changed.sql
-	queueChangedSQL string
-	//go:embed query/catalog/queue_create.sql
-	queueCreateSQL string
-	//go:embed query/catalog/queue_first_id.sql
-	queueFirstIDSQL string
-	//go:embed query/catalog/queue_delete.sql
-	queueDeleteSQL string
-	//go:embed query/catalog/partition_ensure.sql
-	partitionEnsureSQL string
-	//go:embed query/catalog/partitions_ensure.sql
-	partitionsEnsureSQL string
-	//go:embed query/catalog/partitions_add.sql
-	partitionsAddSQL string
-	//go:embed query/catalog/partition_list.sql
-	partitionListSQL string
-	//go:embed query/catalog/partition_find.sql
-	partitionFindSQL string
-	//go:embed query/catalog/catalog_version.sql
-	catalogVersionSQL string
-	//go:embed query/catalog/deleted_sweep.sql
-	deletedSweepSQL string
+	queueFindSQL        = statement("queue_find")
+	queueListSQL        = statement("queue_list")
+	queueChangedSQL     = statement("queue_changed")
+	queueCreateSQL      = statement("queue_create")
+	queueFirstIDSQL     = statement("queue_first_id")
+	queueDeleteSQL      = statement("queue_delete")
+	partitionEnsureSQL  = statement("partition_ensure")
+	partitionsEnsureSQL = statement("partitions_ensure")
+	partitionsAddSQL    = statement("partitions_add")
+	partitionListSQL    = statement("partition_list")
+	partitionFindSQL    = statement("partition_find")
+	catalogVersionSQL   = statement("catalog_version")
+	deletedSweepSQL     = statement("deleted_sweep")
 )
 
 // QueueRow is a queue as stored.

@@ -2,14 +2,12 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed query/log/partition_changes.sql
-var partitionChangesSQL string
+var partitionChangesSQL = statement("partition_changes")
 
 // ChangedPartition is a partition with the offset and time of its latest write.
 type ChangedPartition struct {

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"time"
 
 	"github.com/google/uuid"
@@ -10,10 +9,8 @@ import (
 )
 
 var (
-	//go:embed query/delivery/claim.sql
-	claimSQL string
-	//go:embed query/delivery/ready_list.sql
-	readyListSQL string
+	claimSQL     = statement("claim")
+	readyListSQL = statement("ready_list")
 )
 
 // ClaimRequest asks for the next messages of a group.

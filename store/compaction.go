@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"time"
 
@@ -10,14 +9,10 @@ import (
 )
 
 var (
-	//go:embed query/log/compaction_due.sql
-	compactionDueSQL string
-	//go:embed query/log/segment_scan.sql
-	segmentScanSQL string
-	//go:embed query/log/segments_compact.sql
-	segmentsCompactSQL string
-	//go:embed query/log/compaction_done.sql
-	compactionDoneSQL string
+	compactionDueSQL   = statement("compaction_due")
+	segmentScanSQL     = statement("segment_scan")
+	segmentsCompactSQL = statement("segments_compact")
+	compactionDoneSQL  = statement("compaction_done")
 )
 
 // CompactionRow describes the compaction work in one non-empty partition of a compacted queue.

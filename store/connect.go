@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"strconv"
@@ -16,8 +15,7 @@ import (
 	"queenmq/store/pgurl"
 )
 
-//go:embed query/cluster/settings_apply.sql
-var settingsApplySQL string
+var settingsApplySQL = statement("settings_apply")
 
 // cancelGrace is how long a statement in a small pool may go on after its caller has left.
 // Interrupting it costs the connection, so impatient clients could keep the pool empty.

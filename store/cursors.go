@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"slices"
@@ -13,24 +12,15 @@ import (
 )
 
 var (
-	//go:embed query/delivery/cursor_commit.sql
-	cursorCommitSQL string
-	//go:embed query/delivery/cursor_list.sql
-	cursorListSQL string
-	//go:embed query/delivery/cursor_find.sql
-	cursorFindSQL string
-	//go:embed query/delivery/cursors_delete.sql
-	cursorsDeleteSQL string
-	//go:embed query/delivery/group_seek.sql
-	groupSeekSQL string
-	//go:embed query/delivery/group_list.sql
-	groupListSQL string
-	//go:embed query/delivery/group_find.sql
-	groupFindSQL string
-	//go:embed query/delivery/subscription_set.sql
-	subscriptionSetSQL string
-	//go:embed query/log/producer_id_new.sql
-	producerIDNewSQL string
+	cursorCommitSQL    = statement("cursor_commit")
+	cursorListSQL      = statement("cursor_list")
+	cursorFindSQL      = statement("cursor_find")
+	cursorsDeleteSQL   = statement("cursors_delete")
+	groupSeekSQL       = statement("group_seek")
+	groupListSQL       = statement("group_list")
+	groupFindSQL       = statement("group_find")
+	subscriptionSetSQL = statement("subscription_set")
+	producerIDNewSQL   = statement("producer_id_new")
 )
 
 // CursorRow is a group's committed offset in a partition.

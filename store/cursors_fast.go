@@ -2,13 +2,11 @@ package store
 
 import (
 	"context"
-	_ "embed"
 
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed query/delivery/cursors_commit_fast.sql
-var cursorsCommitFastSQL string
+var cursorsCommitFastSQL = statement("cursors_commit_fast")
 
 // OffsetCommit is the commit of one Kafka request.
 type OffsetCommit struct {

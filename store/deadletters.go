@@ -3,7 +3,6 @@ package store
 import (
 	"cmp"
 	"context"
-	_ "embed"
 	"math"
 	"slices"
 	"time"
@@ -13,20 +12,13 @@ import (
 )
 
 var (
-	//go:embed query/delivery/dead_letter_list.sql
-	deadLetterListSQL string
-	//go:embed query/delivery/dead_letter_newest.sql
-	deadLetterNewestSQL string
-	//go:embed query/delivery/dead_letter_groups.sql
-	deadLetterGroupsSQL string
-	//go:embed query/delivery/dead_letters_at.sql
-	deadLettersAtSQL string
-	//go:embed query/delivery/dead_segments_find.sql
-	deadSegmentsFindSQL string
-	//go:embed query/delivery/dead_letters_delete.sql
-	deadLettersDeleteSQL string
-	//go:embed query/delivery/partition_place.sql
-	partitionPlaceSQL string
+	deadLetterListSQL    = statement("dead_letter_list")
+	deadLetterNewestSQL  = statement("dead_letter_newest")
+	deadLetterGroupsSQL  = statement("dead_letter_groups")
+	deadLettersAtSQL     = statement("dead_letters_at")
+	deadSegmentsFindSQL  = statement("dead_segments_find")
+	deadLettersDeleteSQL = statement("dead_letters_delete")
+	partitionPlaceSQL    = statement("partition_place")
 )
 
 // DeadFilter selects dead letters of a queue. A nil or zero field other than Queue matches

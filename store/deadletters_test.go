@@ -13,7 +13,7 @@ func TestDeadLettersOfAMessageAreFoundByOffset(t *testing.T) {
 	db := storetest.Isolated(t)
 	exec(t, storetest.Pool(t, db), `VACUUM ANALYZE dead_letters`)
 	w := newWatch(t, db)
-	if err := w.query("query/delivery/dead_letters_at.sql", 1, 1); err != nil || !strings.Contains(w.plans.String(), "using dead_letters_place") {
+	if err := w.query("dead_letters_at", 1, 1); err != nil || !strings.Contains(w.plans.String(), "using dead_letters_place") {
 		t.Errorf("%v: %s", err, &w.plans)
 	}
 }

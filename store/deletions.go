@@ -2,14 +2,12 @@ package store
 
 import (
 	"context"
-	_ "embed"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed query/catalog/queue_deleted.sql
-var queueDeletedSQL string
+var queueDeletedSQL = statement("queue_deleted")
 
 // Deletions is the result of DeletedQueues.
 type Deletions struct {

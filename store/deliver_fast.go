@@ -3,7 +3,6 @@ package store
 import (
 	"cmp"
 	"context"
-	_ "embed"
 	"encoding/json"
 	"slices"
 	"time"
@@ -14,8 +13,7 @@ import (
 	"queenmq/store/internal/pgbinary"
 )
 
-//go:embed query/delivery/deliver_fast.sql
-var deliverFastSQL string
+var deliverFastSQL = statement("deliver_fast")
 
 // RangeAck completes consecutive offsets under a lease. It is the form of ack that the fast paths take.
 type RangeAck struct {

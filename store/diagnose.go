@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 
@@ -11,14 +10,10 @@ import (
 )
 
 var (
-	//go:embed query/cluster/diagnosis.sql
-	diagnosisSQL string
-	//go:embed query/cluster/diagnosis_settings.sql
-	diagnosisSettingsSQL string
-	//go:embed query/cluster/brokers_clear.sql
-	brokersClearSQL string
-	//go:embed query/cluster/anonymous_bypass.sql
-	anonymousBypassSQL string
+	diagnosisSQL         = statement("diagnosis")
+	diagnosisSettingsSQL = statement("diagnosis_settings")
+	brokersClearSQL      = statement("brokers_clear")
+	anonymousBypassSQL   = statement("anonymous_bypass")
 )
 
 // Diagnosis holds the facts needed to find problems in a database.

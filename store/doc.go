@@ -134,7 +134,8 @@
 //	rights.go           privilege checks
 //	sql_files.go        the embedded migrations and functions, and their checksums
 //	schema/             migrations, and one file per SQL function; superseded ones are in retired/
-//	query/              one file per statement, in one directory per subject
+//	statements.go       the embedded statements, by name
+//	query/              the statements, in one file per subject
 //
 // Catalog and cluster:
 //

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
 	"time"
 
@@ -10,12 +9,9 @@ import (
 )
 
 var (
-	//go:embed query/delivery/group_expirable.sql
-	groupExpirableSQL string
-	//go:embed query/delivery/groups_seen.sql
-	groupsSeenSQL string
-	//go:embed query/delivery/offsets_expire.sql
-	offsetsExpireSQL string
+	groupExpirableSQL = statement("group_expirable")
+	groupsSeenSQL     = statement("groups_seen")
+	offsetsExpireSQL  = statement("offsets_expire")
 )
 
 // ExpirableRow is a group that has committed offsets.

@@ -77,20 +77,20 @@ func testPlans(t *testing.T, full bool) {
 		run  func() error
 	}{
 		{"segment_read", func() error {
-			return w.query("query/log/segment_read.sql", []int64{first, p[1]}, []int64{5, 5}, []int64{30, 1 << 20}, 1<<20, true)
+			return w.query("segment_read", []int64{first, p[1]}, []int64{5, 5}, []int64{30, 1 << 20}, 1<<20, true)
 		}},
-		{"mark_list", func() error { return w.query("query/log/mark_list.sql", p) }},
-		{"segment_at_time", func() error { return w.query("query/log/segment_at_time.sql", first, 7) }},
-		{"segment_headers", func() error { return w.query("query/log/segment_headers.sql", first, 5, 100, 10) }},
+		{"mark_list", func() error { return w.query("mark_list", p) }},
+		{"segment_at_time", func() error { return w.query("segment_at_time", first, 7) }},
+		{"segment_headers", func() error { return w.query("segment_headers", first, 5, 100, 10) }},
 		{"segment_gapless", func() error {
-			return w.query("query/log/segment_gapless.sql", []int64{first, p[1]}, []int64{5, 5}, []int64{30, 1 << 20}, 10)
+			return w.query("segment_gapless", []int64{first, p[1]}, []int64{5, 5}, []int64{30, 1 << 20}, 10)
 		}},
-		{"epoch_end", func() error { return w.query("query/log/epoch_end.sql", first, 1) }},
-		{"partition_list", func() error { return w.query("query/catalog/partition_list.sql", queue, 100, 200) }},
-		{"cursor_find", func() error { return w.query("query/delivery/cursor_find.sql", "g1", p[:10]) }},
-		{"cursor_list", func() error { return w.query("query/delivery/cursor_list.sql", "g1") }},
+		{"epoch_end", func() error { return w.query("epoch_end", first, 1) }},
+		{"partition_list", func() error { return w.query("partition_list", queue, 100, 200) }},
+		{"cursor_find", func() error { return w.query("cursor_find", "g1", p[:10]) }},
+		{"cursor_list", func() error { return w.query("cursor_list", "g1") }},
 		{"cursor_commit", func() error {
-			return w.query("query/delivery/cursor_commit.sql", "g1", 5, 1, 1, p[:2], []int64{1, 1}, []int32{1, 1}, [][]byte{{}, {}}, true, nil)
+			return w.query("cursor_commit", "g1", 5, 1, 1, p[:2], []int64{1, 1}, []int32{1, 1}, [][]byte{{}, {}}, true, nil)
 		}},
 		{"append", func() error {
 			sql, args := store.AppendCall(explainedAppend(first, next), true)
@@ -107,40 +107,40 @@ func testPlans(t *testing.T, full bool) {
 			exec(t, pool, `INSERT INTO transactional_ids (id, producer_id, timeout_ms) VALUES ('fast', 1001, 1000)`)
 			s := explainedAppend(p[4], 0)[0]
 			s.Parts[0].Producer, s.Parts[0].TransactionalID = 1001, "fast"
-			return w.query("query/log/append_fast.sql", store.FastAppendArgs([]store.Segment{s}, false)...)
+			return w.query("append_fast", store.FastAppendArgs([]store.Segment{s}, false)...)
 		}},
 		{"append_one", func() error {
 			exec(t, pool, `INSERT INTO log_txns VALUES ($1, 199, 199, now(), 0, 0, 0, '{}')`, p[5])
 			exec(t, pool, `INSERT INTO producers VALUES ($1, 1, 199, 0, '{0}', '{0}', '{0}', now())`, p[5])
 			s := explainedAppend(p[5], 210)[0]
 			s.UIDs[0].Hi = -1
-			return w.query("query/log/append_one.sql", store.FastAppendArgs([]store.Segment{s}, true)...)
+			return w.query("append_one", store.FastAppendArgs([]store.Segment{s}, true)...)
 		}},
 		{"deliver_fast", func() error {
-			return w.query("query/delivery/deliver_fast.sql", uuid.New(), []string{"g1"}, p[6:7], []uuid.UUID{{1}}, []int64{0}, []int64{0},
+			return w.query("deliver_fast", uuid.New(), []string{"g1"}, p[6:7], []uuid.UUID{{1}}, []int64{0}, []int64{0},
 				[]string{"g1"}, p[6:7], []uuid.UUID{uuid.New()}, []int64{0}, []int32{5}, []int64{1 << 20}, []int64{-1}, []int64{-1}, []int32{0})
 		}},
 		{"cursors_commit_fast", func() error {
-			return w.query("query/delivery/cursors_commit_fast.sql", []string{"g2"}, []int32{5}, []int64{1}, []int64{1},
+			return w.query("cursors_commit_fast", []string{"g2"}, []int32{5}, []int64{1}, []int64{1},
 				[]int32{1}, p[6:7], []int64{0}, []int32{-1}, [][]byte{{}})
 		}},
 		{"share_fast", func() error {
 			exec(t, pool, `INSERT INTO subscriptions VALUES ($1, 'u', '-infinity', 'unordered')`, queue)
-			return w.query("query/share/share_apply.sql", uuid.New(), p[6], "u", "unordered", nil, 1, nil, []uuid.UUID{},
+			return w.query("share_apply", uuid.New(), p[6], "u", "unordered", nil, 1, nil, []uuid.UUID{},
 				[]store.ShareWant{{Member: uuid.NewString(), Records: 1, Exact: true, Bytes: 9, LockMs: 3_600_000, LocksMax: 100}},
 				[]int64{0}, []int64{0}, []int64{-1}, []int64{0}, []int64{1}, []uuid.UUID{{1}}, []int64{0}, []int64{0})
 		}},
 		{"txn_ends", func() error {
 			one, zero, id := []int64{1}, []int32{0}, [][]byte{[]byte("fast")}
 			exec(t, pool, `UPDATE transactional_ids SET groups = '{g1}' WHERE id = 'fast'`)
-			return errors.Join(w.query("query/txn/txns_add.sql", id, []int64{1001}, zero, p[4:5], []int32{0, 1}, 100),
-				w.query("query/txn/txn_ends.sql", []uuid.UUID{uuid.New()}, id, []int64{1001}, zero, one, []string{"Ongoing"},
+			return errors.Join(w.query("txns_add", id, []int64{1001}, zero, p[4:5], []int32{0, 1}, 100),
+				w.query("txn_ends", []uuid.UUID{uuid.New()}, id, []int64{1001}, zero, one, []string{"Ongoing"},
 					[]int64{1001}, zero, []int64{1001}, zero, []string{"CompleteAbort"}, one, one, one, one, [][]byte{{2}}, [][]byte{[]byte("marker")}, 1))
 		}},
 		{"txn_add", func() error {
 			exec(t, pool, `INSERT INTO transactional_ids (id, producer_id, timeout_ms) VALUES ('t', 1000, 1000)`)
-			return errors.Join(w.query("query/txn/txn_add.sql", []byte("t"), 1000, 0, nil, p[2:3], nil, 100, true),
-				w.query("query/txn/txn_add.sql", []byte("t"), 1000, 0, nil, p[3:4], nil, 100, true))
+			return errors.Join(w.query("txn_add", []byte("t"), 1000, 0, nil, p[2:3], nil, 100, true),
+				w.query("txn_add", []byte("t"), 1000, 0, nil, p[3:4], nil, 100, true))
 		}},
 		{"txn_append", func() error {
 			s := explainedAppend(p[2], 0)[0]
@@ -150,156 +150,156 @@ func testPlans(t *testing.T, full bool) {
 			return w.exec(sql, args...)
 		}},
 		{"txn_offsets", func() error {
-			return w.query("query/txn/txn_offsets.sql", []byte("t"), 1000, 0, nil, 100, "g1", 5, 1, 1, p[:1], []int64{1}, []int32{1}, [][]byte{{}})
+			return w.query("txn_offsets", []byte("t"), 1000, 0, nil, 100, "g1", 5, 1, 1, p[:1], []int64{1}, []int32{1}, [][]byte{{}})
 		}},
-		{"txn_find", func() error { return w.query("query/txn/txn_find.sql", []byte("t")) }},
-		{"txn_pending", func() error { return w.query("query/txn/txn_pending.sql", "g1") }},
+		{"txn_find", func() error { return w.query("txn_find", []byte("t")) }},
+		{"txn_pending", func() error { return w.query("txn_pending", "g1") }},
 		{"txn_end", func() error {
-			return w.query("query/txn/txn_end.sql", uuid.New(), []byte("t"), 1000, 0, 1, "Ongoing", 1000, 1, 1000, 0, "CompleteAbort", 1000,
+			return w.query("txn_end", uuid.New(), []byte("t"), 1000, 0, 1, "Ongoing", 1000, 1, 1000, 0, "CompleteAbort", 1000,
 				1, 1, 1, []byte{2}, []byte("marker"), 1)
 		}},
 		{"claim", func() error {
-			return w.query("query/delivery/claim.sql", "new", p[:2], 1, 5, 1<<20, uuid.New(), time.Hour.Milliseconds(), true)
+			return w.query("claim", "new", p[:2], 1, 5, 1<<20, uuid.New(), time.Hour.Milliseconds(), true)
 		}},
 		{"share_apply", func() error {
 			exec(t, pool, `SELECT share_init_1('s', $1, '{}', '{}')`, queue)
 			apply := func(acks []store.ShareAck) error {
-				return w.query("query/share/share_apply.sql", uuid.New(), first, "s", "share", nil, 1, acks, []uuid.UUID{{1}},
+				return w.query("share_apply", uuid.New(), first, "s", "share", nil, 1, acks, []uuid.UUID{{1}},
 					[]store.ShareWant{{Member: "m", Records: 4, Exact: true, First: true, LockMs: 3_600_000, LocksMax: 100, DeadLetter: true}},
 					[]int64{0}, []int64{19}, []int64{-1}, []int64{19}, []int64{1}, []uuid.UUID{}, []int64{}, []int64{})
 			}
 			return errors.Join(apply(nil), apply([]store.ShareAck{{Member: "m", Ranges: [][3]int64{{0, 0, 3}, {1, 1, 2}}}}), apply(nil))
 		}},
-		{"share_due", func() error { return w.query("query/share/share_due.sql", 0, "", 10, 1) }},
-		{"share_sweep", func() error { return w.query("query/share/share_sweep.sql", first, "s") }},
+		{"share_due", func() error { return w.query("share_due", 0, "", 10, 1) }},
+		{"share_sweep", func() error { return w.query("share_sweep", first, "s") }},
 		{"share_retries", func() error { // a retry, a replay, and the acks of both
 			exec(t, pool, `UPDATE cluster SET feature_level = 4`)
 			lease := uuid.New()
 			apply := func() error {
-				return w.query("query/share/share_apply.sql", uuid.New(), p[6], "u", "unordered", nil, 1, nil, []uuid.UUID{},
+				return w.query("share_apply", uuid.New(), p[6], "u", "unordered", nil, 1, nil, []uuid.UUID{},
 					[]store.ShareWant{{Member: lease.String(), Records: 9, Exact: true, Bytes: 9, LockMs: 3_600_000, LocksMax: 100}},
 					[]int64{1}, []int64{3}, []int64{-1}, []int64{3}, []int64{1}, []uuid.UUID{}, []int64{}, []int64{})
 			}
 			ack := func(offsets, outcomes []int) error {
-				return w.query("query/delivery/ack.sql", uuid.New(), []map[string]any{{
+				return w.query("ack", uuid.New(), []map[string]any{{
 					"group": "u", "partition": p[6], "lease": lease, "unordered": true, "offsets": offsets, "outcomes": outcomes, "delays": []int{3_600_000},
 				}}, 10)
 			}
 			return errors.Join(apply(), ack([]int{1, 2}, []int{1, 3}),
-				w.query("query/share/share_replay.sql", uuid.New(), query[int64](t, pool, `SELECT id FROM dead_letters WHERE group_name = 'u'`), nil, nil),
-				apply(), w.query("query/share/share_replays_pending.sql", "u", p[6], []int64{2}), ack([]int{2}, []int{0}),
-				w.query("query/share/unordered_completed.sql", "u", p[6], lease), w.query("query/share/share_replays_purge.sql", 10))
+				w.query("share_replay", uuid.New(), query[int64](t, pool, `SELECT id FROM dead_letters WHERE group_name = 'u'`), nil, nil),
+				apply(), w.query("share_replays_pending", "u", p[6], []int64{2}), ack([]int{2}, []int{0}),
+				w.query("unordered_completed", "u", p[6], lease), w.query("share_replays_purge", 10))
 		}},
 		{"log_purge", func() error { // with a replay to cancel
 			exec(t, pool, `SELECT dead_letters_add_2(jsonb_build_array(jsonb_build_object(
 				'queue', $1::bigint, 'partition', $2::bigint, 'group', 'u', 'offset', 2, 'failures', 0, 'reason', '')))`, queue, p[6])
 			exec(t, pool, `SELECT share_replay_1(gen_random_uuid(), id) FROM dead_letters WHERE group_name = 'u'`)
-			return w.query("query/log/log_purge.sql", p[6], 3, 1, 10)
+			return w.query("log_purge", p[6], 3, 1, 10)
 		}},
 		{"dead_segments", func() error {
-			return w.query("query/delivery/dead_segments_find.sql", p[6:7], []int64{2}, 1<<20)
+			return w.query("dead_segments_find", p[6:7], []int64{2}, 1<<20)
 		}},
 		{"ready_list", func() error {
-			return w.query("query/delivery/ready_list.sql", []int64{queue, queue}, []string{"new", "new"}, 1000, []string{"", "1"})
+			return w.query("ready_list", []int64{queue, queue}, []string{"new", "new"}, 1000, []string{"", "1"})
 		}},
-		{"queue_deleted", func() error { return w.query("query/catalog/queue_deleted.sql", 1) }},
+		{"queue_deleted", func() error { return w.query("queue_deleted", 1) }},
 		{"group_summary", func() error {
-			return w.query("query/delivery/group_summary.sql", []int64{queue, queue}, []int32{0, 100}, []int32{100, 1000})
+			return w.query("group_summary", []int64{queue, queue}, []int32{0, 100}, []int32{100, 1000})
 		}},
 		{"group_lag", func() error {
-			return w.query("query/delivery/group_lag.sql", []int64{queue}, []int32{0}, []int32{100}, []int32{1, 1}, []string{"g1", "new"}, true)
+			return w.query("group_lag", []int64{queue}, []int32{0}, []int32{100}, []int32{1, 1}, []string{"g1", "new"}, true)
 		}},
-		{"group_depth", func() error { return w.query("query/delivery/group_depth.sql", queue, 0, 100, []string{}) }},
-		{"group_queues", func() error { return w.query("query/delivery/group_queues.sql", "g1") }},
+		{"group_depth", func() error { return w.query("group_depth", queue, 0, 100, []string{}) }},
+		{"group_queues", func() error { return w.query("group_queues", "g1") }},
 		{"retention_due", func() error {
 			exec(t, pool, `UPDATE queues SET retention_ms = 1, retention_bytes = 1, retention_groups = '{g1,g2}', delete_completed = true`)
-			return w.query("query/log/retention_due.sql", 0, 10, 500, 900)
+			return w.query("retention_due", 0, 10, 500, 900)
 		}},
-		{"retention_raise", func() error { return w.query("query/log/retention_raise.sql", first, 500) }},
+		{"retention_raise", func() error { return w.query("retention_raise", first, 500) }},
 		{"subscribe", func() error {
-			return w.query("query/delivery/subscribe.sql", []int64{queue}, "g1", nil, 0, nil, nil, nil, []string{"", "n", ""})
+			return w.query("subscribe", []int64{queue}, "g1", nil, 0, nil, nil, nil, []string{"", "n", ""})
 		}},
 		{"group_seek", func() error {
-			return w.query("query/delivery/group_seek.sql", "sought", nil, nil, []int64{first}, []int64{0}, []int32{-1}, [][]byte{{}}, queue)
+			return w.query("group_seek", "sought", nil, nil, []int64{first}, []int64{0}, []int32{-1}, [][]byte{{}}, queue)
 		}},
 		{"subscription_check", func() error {
 			names := []string{"g1"}
-			return w.query("query/delivery/subscription_check.sql", []int64{queue}, names, names, names, names, names)
+			return w.query("subscription_check", []int64{queue}, names, names, names, names, names)
 		}},
 		{"ack", func() error {
 			acks := []map[string]any{{"group": "new", "partition": first, "offsets": []int{1, 2, 3}, "outcomes": []int{0, 1, 3}}}
-			return w.query("query/delivery/ack.sql", uuid.New(), acks, 10)
+			return w.query("ack", uuid.New(), acks, 10)
 		}},
 		{"ids_resolve", func() error {
-			return w.query("query/delivery/ids_resolve.sql", first, 0, []uuid.UUID{{1}}, []int64{1}, []int64{1})
+			return w.query("ids_resolve", first, 0, []uuid.UUID{{1}}, []int64{1}, []int64{1})
 		}},
-		{"merge_due", func() error { return w.query("query/log/merge_due.sql", 0, 10, 3) }},
-		{"merge_candidates", func() error { return w.query("query/log/merge_candidates.sql", first, 5, 1000, 10) }},
-		{"object_list", func() error { return w.query("query/objects/object_list.sql", uuid.Nil, 10) }},
-		{"objects_close", func() error { return w.query("query/objects/objects_close.sql", []uuid.UUID{{1}}, time.Hour) }},
+		{"merge_due", func() error { return w.query("merge_due", 0, 10, 3) }},
+		{"merge_candidates", func() error { return w.query("merge_candidates", first, 5, 1000, 10) }},
+		{"object_list", func() error { return w.query("object_list", uuid.Nil, 10) }},
+		{"objects_close", func() error { return w.query("objects_close", []uuid.UUID{{1}}, time.Hour) }},
 		{"group_records_write", func() error {
 			exec(t, pool, `UPDATE group_slots SET owner = $1`, uuid.UUID{1})
-			return w.query("query/cluster/group_records_write.sql", uuid.UUID{1}, 5, 1, 1, 0, [][]byte{{1}, {1}}, []int64{1, 2}, [][]byte{{1}, nil})
+			return w.query("group_records_write", uuid.UUID{1}, 5, 1, 1, 0, [][]byte{{1}, {1}}, []int64{1, 2}, [][]byte{{1}, nil})
 		}},
 		{"group_records_read", func() error {
-			return w.query("query/cluster/group_records_read.sql", uuid.UUID{1}, []int32{5}, []int64{1})
+			return w.query("group_records_read", uuid.UUID{1}, []int32{5}, []int64{1})
 		}},
-		{"size_list", func() error { return w.query("query/log/size_list.sql", p[:2]) }},
-		{"queue_changed", func() error { return w.query("query/catalog/queue_changed.sql", 1) }},
-		{"producer_list", func() error { return w.query("query/log/producer_list.sql", first, 86400, 10) }},
-		{"partitions_ensure", func() error { return w.query("query/catalog/partitions_ensure.sql", "made", []string{"b", "a", "b"}) }},
-		{"segment_scan", func() error { return w.query("query/log/segment_scan.sql", first, 5, 100, 10) }},
+		{"size_list", func() error { return w.query("size_list", p[:2]) }},
+		{"queue_changed", func() error { return w.query("queue_changed", 1) }},
+		{"producer_list", func() error { return w.query("producer_list", first, 86400, 10) }},
+		{"partitions_ensure", func() error { return w.query("partitions_ensure", "made", []string{"b", "a", "b"}) }},
+		{"segment_scan", func() error { return w.query("segment_scan", first, 5, 100, 10) }},
 		{"compaction_due", func() error {
 			exec(t, pool, `UPDATE queues SET cleanup_compact = true, compaction_lag_min_ms = 1`)
-			return w.query("query/log/compaction_due.sql", 0, 0, 3)
+			return w.query("compaction_due", 0, 0, 3)
 		}},
 		{"kv_apply", func() error {
-			return w.query("query/delivery/kv_apply.sql", uuid.New(), false, []byte(`[{"op":"put","ns":"n1","key":"new","value":"1"},{"op":"incr","ns":"n1","key":"k1","delta":"1"},
+			return w.query("kv_apply", uuid.New(), false, []byte(`[{"op":"put","ns":"n1","key":"new","value":"1"},{"op":"incr","ns":"n1","key":"k1","delta":"1"},
 				{"op":"delete","ns":"n2","key":"k2"},{"op":"get","ns":"n3","key":"k3"}]`))
 		}},
 		{"kv_read", func() error {
-			return w.query("query/delivery/kv_read.sql", []string{"n1"}, []string{"k1"}, []string{"n1"}, []string{"k1"}, []string{"k2"}, []string{""}, []int32{5}, []bool{true}, 1<<20)
+			return w.query("kv_read", []string{"n1"}, []string{"k1"}, []string{"n1"}, []string{"k1"}, []string{"k2"}, []string{""}, []int32{5}, []bool{true}, 1<<20)
 		}},
-		{"kv_purge", func() error { return w.query("query/delivery/kv_purge.sql", time.Time{}, 5) }},
+		{"kv_purge", func() error { return w.query("kv_purge", time.Time{}, 5) }},
 		{"timers_apply", func() error {
-			return w.query("query/delivery/timers_apply.sql", uuid.New(), []byte(`[{"op":"schedule","queue":"q1","key":"k1","txn":"","payload":"","hi":1,"lo":1,"delay":1},{"op":"cancel","queue":"q2","key":"k2"}]`))
+			return w.query("timers_apply", uuid.New(), []byte(`[{"op":"schedule","queue":"q1","key":"k1","txn":"","payload":"","hi":1,"lo":1,"delay":1},{"op":"cancel","queue":"q2","key":"k2"}]`))
 		}},
 		{"outbox_read", func() error {
-			return w.query("query/log/outbox_read.sql", 5, 3, []int64{1}, nil, []string{}, false, 10, 1<<20, 10)
+			return w.query("outbox_read", 5, 3, []int64{1}, nil, []string{}, false, 10, 1<<20, 10)
 		}},
 		{"outbox_publish", func() error {
 			_, args := store.AppendCall(nil, true)
-			return w.query("query/log/outbox_publish.sql", append(args[:39], []int64{1}, []int32{1}, []int32{1}, []int32{})...)
+			return w.query("outbox_publish", append(args[:39], []int64{1}, []int32{1}, []int32{1}, []int32{})...)
 		}},
 		{"ids_stored", func() error {
 			one := []int32{1}
-			return w.query("query/log/ids_stored.sql", queue, 3600, p[:1], []int64{next - 5}, one, one, []uuid.UUID{{1}}, one, one, []int64{1}, []int64{1}, 0)
+			return w.query("ids_stored", queue, 3600, p[:1], []int64{next - 5}, one, one, []uuid.UUID{{1}}, one, one, []int64{1}, []int64{1}, 0)
 		}},
 		{"timers_due", func() error {
-			return w.query("query/delivery/timers_due.sql", 30_000, 32, []string{}, false, nil, 500, nil, "", 1<<20, 10, 64)
+			return w.query("timers_due", 30_000, 32, []string{}, false, nil, 500, nil, "", 1<<20, 10, 64)
 		}},
-		{"timer_keys_due_at", func() error { return w.query("query/delivery/timer_keys_due_at.sql", "q1", time.Now(), "", 4096) }},
-		{"timers_due_by_key", func() error { return w.query("query/delivery/timers_due_by_key.sql", "q1", time.Now(), []string{"k1"}) }},
-		{"timer_list_failing", func() error { return w.query("query/delivery/timer_list_failing.sql", "q1", "k1", 5) }},
+		{"timer_keys_due_at", func() error { return w.query("timer_keys_due_at", "q1", time.Now(), "", 4096) }},
+		{"timers_due_by_key", func() error { return w.query("timers_due_by_key", "q1", time.Now(), []string{"k1"}) }},
+		{"timer_list_failing", func() error { return w.query("timer_list_failing", "q1", "k1", 5) }},
 		{"timer_delay", func() error {
-			return w.query("query/delivery/timer_delay.sql", []string{"q0"}, []string{"k0"}, []int64{0}, []int64{0}, []int64{1}, []string{"why"})
+			return w.query("timer_delay", []string{"q0"}, []string{"k0"}, []int64{0}, []int64{0}, []int64{1}, []string{"why"})
 		}},
-		{"timer_queues", func() error { return w.query("query/delivery/timer_queues.sql", 5, "") }},
-		{"timer_counts", func() error { return w.query("query/delivery/timer_counts.sql", []string{"q1"}, 5) }},
-		{"timer_totals", func() error { return w.query("query/delivery/timer_totals.sql", 5) }},
-		{"timer_list", func() error { return w.query("query/delivery/timer_list.sql", "q1", "k1", 5) }},
+		{"timer_queues", func() error { return w.query("timer_queues", 5, "") }},
+		{"timer_counts", func() error { return w.query("timer_counts", []string{"q1"}, 5) }},
+		{"timer_totals", func() error { return w.query("timer_totals", 5) }},
+		{"timer_list", func() error { return w.query("timer_list", "q1", "k1", 5) }},
 		{"mirror_import", func() error {
 			exec(t, pool, `INSERT INTO mirrors VALUES ($1, 'c', 't', '{}')`, queue)
 			exec(t, pool, `UPDATE queues SET mirrored = true WHERE id = $1`, queue)
 			defer exec(t, pool, `UPDATE queues SET mirrored = false`)
 			from, one := []int64{200}, []int32{1}
-			return w.query("query/mirror/mirror_import.sql", 1, p[5:6], []string{"c"}, []string{"t"}, []int64{query[int64](t, pool, `
+			return w.query("mirror_import", 1, p[5:6], []string{"c"}, []string{"t"}, []int64{query[int64](t, pool, `
 				INSERT INTO log_txns VALUES ($1, 299, 299, now(), 0, 0, 0, '{}') RETURNING 300`, p[5])}, []int64{301}, from, one, one,
 				[]int64{300}, []int64{300}, from, from, one, one, one, [][]byte{{1}}, []byte{1})
 		}},
 		{"mirror_offsets", func() error {
 			copyAs := func(group string, share bool) error {
-				return w.query("query/mirror/mirror_offsets.sql", group, 5, []byte(group), share, p[5:6], []int64{1}, [][]byte{{}}, false)
+				return w.query("mirror_offsets", group, 5, []byte(group), share, p[5:6], []int64{1}, [][]byte{{}}, false)
 			}
 			exec(t, pool, `INSERT INTO share_groups VALUES ('copied share')`)
 			exec(t, pool, `INSERT INTO subscriptions VALUES ($1, 'copied share', '-infinity', 'share')`, queue)
@@ -307,16 +307,16 @@ func testPlans(t *testing.T, full bool) {
 		}},
 		{"segments_purge", func() error {
 			exec(t, pool, `UPDATE log_partitions SET start_offset = 5`)
-			return w.query("query/log/segments_purge.sql", first, 500, 1<<20)
+			return w.query("segments_purge", first, 500, 1<<20)
 		}},
 		{"txns_purge", func() error {
 			exec(t, pool, `UPDATE log_txns SET created_at = created_at - interval '1 day' WHERE partition_id = $1 AND end_offset < 5`, first)
-			return w.query("query/log/txns_purge.sql", first, 500, 1<<20, 900, 86400)
+			return w.query("txns_purge", first, 500, 1<<20, 900, 86400)
 		}},
 		{"deleted_sweep", func() error {
 			exec(t, pool, `UPDATE queues SET deleted_at = now()`)
 			// The first call deletes only the share state.
-			return errors.Join(w.query("query/catalog/deleted_sweep.sql", 10, 1), w.query("query/catalog/deleted_sweep.sql", 1_000_000, 1<<40))
+			return errors.Join(w.query("deleted_sweep", 10, 1), w.query("deleted_sweep", 1_000_000, 1<<40))
 		}},
 	} {
 		w.plans.Reset()
@@ -437,14 +437,8 @@ func (w *watch) exec(sql string, args ...any) error {
 	return rows.Err()
 }
 
-// query runs the statement in a file.
-func (w *watch) query(file string, args ...any) error {
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return err
-	}
-	return w.exec(string(text), args...)
-}
+// query runs a statement of query/.
+func (w *watch) query(name string, args ...any) error { return w.exec(store.Statement(name), args...) }
 
 // compareGolden compares with a golden file, or rewrites it.
 func compareGolden(t *testing.T, file, got string) {

@@ -111,6 +111,12 @@ func FastAppendArgs(segs []Segment, one bool) []any {
 	return c.args(1, data)
 }
 
+// The statements of query/, by name.
+var (
+	Statement  = statement
+	Statements = statements
+)
+
 // OutboxReadSQL is the statement of ReadOutbox.
 var OutboxReadSQL = outboxReadSQL
 

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 
 	"github.com/jackc/pgx/v5"
@@ -11,8 +10,7 @@ import (
 	"queenmq/store/internal/connpool"
 )
 
-//go:embed query/migrate/feature_level_held.sql
-var featureLevelHeldSQL string
+var featureLevelHeldSQL = statement("feature_level_held")
 
 // ErrOlderBroker means that a write needs a feature level that a running broker does not support.
 // Nothing was written.

@@ -2,14 +2,12 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed query/log/id_find.sql
-var idFindSQL string
+var idFindSQL = statement("id_find")
 
 // IDRow is the result of FindID for one partition.
 type IDRow struct {

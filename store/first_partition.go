@@ -2,13 +2,11 @@ package store
 
 import (
 	"context"
-	_ "embed"
 
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed query/catalog/partition_first.sql
-var partitionFirstSQL string
+var partitionFirstSQL = statement("partition_first")
 
 // EnsureFirstPartition creates the named partition if the queue has no partitions.
 // Unlike EnsurePartition, it never recreates a queue that was deleted.

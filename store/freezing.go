@@ -3,7 +3,6 @@ package store
 import (
 	"cmp"
 	"context"
-	_ "embed"
 	"fmt"
 	"slices"
 
@@ -11,16 +10,11 @@ import (
 )
 
 var (
-	//go:embed query/cluster/unfrozen.sql
-	unfrozenSQL string
-	//go:embed query/cluster/holders_sessions.sql
-	holdersSessionsSQL string
-	//go:embed query/cluster/holders_prepared.sql
-	holdersPreparedSQL string
-	//go:embed query/cluster/holders_slots.sql
-	holdersSlotsSQL string
-	//go:embed query/cluster/holders_standbys.sql
-	holdersStandbysSQL string
+	unfrozenSQL        = statement("unfrozen")
+	holdersSessionsSQL = statement("holders_sessions")
+	holdersPreparedSQL = statement("holders_prepared")
+	holdersSlotsSQL    = statement("holders_slots")
+	holdersStandbysSQL = statement("holders_standbys")
 )
 
 // Freezing explains the ages in [Health]. It leaves out what the server denies.

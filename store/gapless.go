@@ -2,13 +2,11 @@ package store
 
 import (
 	"context"
-	_ "embed"
 
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed query/log/segment_gapless.sql
-var segmentGaplessSQL string
+var segmentGaplessSQL = statement("segment_gapless")
 
 // gaplessRowsMax limits the segments that GaplessEnds examines in one partition.
 const gaplessRowsMax = 1000

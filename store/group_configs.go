@@ -2,23 +2,17 @@ package store
 
 import (
 	"context"
-	_ "embed"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 )
 
 var (
-	//go:embed query/catalog/group_configs.sql
-	groupConfigsSQL string
-	//go:embed query/catalog/group_configs_alter.sql
-	groupConfigsAlterSQL string
-	//go:embed query/catalog/group_configs_list.sql
-	groupConfigsListSQL string
-	//go:embed query/catalog/group_config_bounds.sql
-	groupConfigBoundsSQL string
-	//go:embed query/catalog/group_config_bounds_alter.sql
-	groupConfigBoundsAlterSQL string
+	groupConfigsSQL           = statement("group_configs")
+	groupConfigsAlterSQL      = statement("group_configs_alter")
+	groupConfigsListSQL       = statement("group_configs_list")
+	groupConfigBoundsSQL      = statement("group_config_bounds")
+	groupConfigBoundsAlterSQL = statement("group_config_bounds_alter")
 )
 
 // GroupConfigs returns the configs that are set on a group, by name.

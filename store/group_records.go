@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 
@@ -11,12 +10,9 @@ import (
 )
 
 var (
-	//go:embed query/cluster/group_records_read.sql
-	groupRecordsReadSQL string
-	//go:embed query/cluster/group_records_write.sql
-	groupRecordsWriteSQL string
-	//go:embed query/cluster/group_members.sql
-	groupMembersSQL string
+	groupRecordsReadSQL  = statement("group_records_read")
+	groupRecordsWriteSQL = statement("group_records_write")
+	groupMembersSQL      = statement("group_members")
 )
 
 // GroupRecord is one part of the state of a Kafka consumer group, such as a member. The Kafka

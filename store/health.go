@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"encoding/json"
 	"regexp"
 	"slices"
@@ -12,22 +11,14 @@ import (
 )
 
 var (
-	//go:embed query/cluster/health.sql
-	healthSQL string
-	//go:embed query/cluster/health_size.sql
-	healthSizeSQL string
-	//go:embed query/cluster/health_sessions.sql
-	healthSessionsSQL string
-	//go:embed query/cluster/health_prepared.sql
-	healthPreparedSQL string
-	//go:embed query/cluster/health_id_age.sql
-	healthIDAgeSQL string
-	//go:embed query/cluster/health_wal.sql
-	healthWALSQL string
-	//go:embed query/cluster/health_standbys.sql
-	healthStandbysSQL string
-	//go:embed query/cluster/health_slots.sql
-	healthSlotsSQL string
+	healthSQL         = statement("health")
+	healthSizeSQL     = statement("health_size")
+	healthSessionsSQL = statement("health_sessions")
+	healthPreparedSQL = statement("health_prepared")
+	healthIDAgeSQL    = statement("health_id_age")
+	healthWALSQL      = statement("health_wal")
+	healthStandbysSQL = statement("health_standbys")
+	healthSlotsSQL    = statement("health_slots")
 )
 
 // Health describes the PostgreSQL server.

@@ -3,7 +3,6 @@ package store
 import (
 	"cmp"
 	"context"
-	_ "embed"
 	"math"
 	"slices"
 	"time"
@@ -12,12 +11,9 @@ import (
 )
 
 var (
-	//go:embed query/delivery/idle_queues.sql
-	idleQueuesSQL string
-	//go:embed query/delivery/idle_segments.sql
-	idleSegmentsSQL string
-	//go:embed query/delivery/idle_groups.sql
-	idleGroupsSQL string
+	idleQueuesSQL   = statement("idle_queues")
+	idleSegmentsSQL = statement("idle_segments")
+	idleGroupsSQL   = statement("idle_groups")
 )
 
 const (

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"strconv"
@@ -12,11 +11,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-//go:embed query/cluster/incarnation_observe.sql
-var incarnationObserveSQL string
+var incarnationObserveSQL = statement("incarnation_observe")
 
-//go:embed query/cluster/server_check.sql
-var serverCheckSQL string
+var serverCheckSQL = statement("server_check")
 
 // Incarnation identifies a database epoch: a period without a restart, failover or restore. Such an
 // event can lose commits, so state that a broker cached in one epoch is invalid in another.

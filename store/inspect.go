@@ -2,17 +2,14 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 )
 
 var (
-	//go:embed query/log/size_list.sql
-	sizeListSQL string
-	//go:embed query/log/producer_list.sql
-	producerListSQL string
+	sizeListSQL     = statement("size_list")
+	producerListSQL = statement("producer_list")
 )
 
 // Sizes returns the retained bytes of each partition, in order. A missing partition has size 0.

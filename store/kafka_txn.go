@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"time"
 
 	"github.com/google/uuid"
@@ -10,16 +9,11 @@ import (
 )
 
 var (
-	//go:embed query/txn/txn_create.sql
-	txnCreateSQL string
-	//go:embed query/txn/txn_add.sql
-	txnAddSQL string
-	//go:embed query/txn/txn_offsets.sql
-	txnOffsetsSQL string
-	//go:embed query/txn/txn_end.sql
-	txnEndSQL string
-	//go:embed query/txn/txn_expire.sql
-	txnExpireSQL string
+	txnCreateSQL  = statement("txn_create")
+	txnAddSQL     = statement("txn_add")
+	txnOffsetsSQL = statement("txn_offsets")
+	txnEndSQL     = statement("txn_end")
+	txnExpireSQL  = statement("txn_expire")
 )
 
 // TxnSizeMax limits the partitions and the offsets of a Kafka transaction, so that ending

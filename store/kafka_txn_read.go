@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"time"
 
 	"github.com/google/uuid"
@@ -10,18 +9,12 @@ import (
 )
 
 var (
-	//go:embed query/txn/txn_find.sql
-	txnFindSQL string
-	//go:embed query/txn/txn_serial.sql
-	txnSerialSQL string
-	//go:embed query/txn/txn_list.sql
-	txnListSQL string
-	//go:embed query/txn/txn_of_producer.sql
-	txnOfProducerSQL string
-	//go:embed query/txn/txn_open.sql
-	txnOpenSQL string
-	//go:embed query/txn/txn_pending.sql
-	txnPendingSQL string
+	txnFindSQL       = statement("txn_find")
+	txnSerialSQL     = statement("txn_serial")
+	txnListSQL       = statement("txn_list")
+	txnOfProducerSQL = statement("txn_of_producer")
+	txnOpenSQL       = statement("txn_open")
+	txnPendingSQL    = statement("txn_pending")
 )
 
 // TxnState is the state of a transactional id, under Kafka's name. There are no Prepare

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
@@ -11,10 +10,8 @@ import (
 )
 
 var (
-	//go:embed query/txn/txns_add.sql
-	txnsAddSQL string
-	//go:embed query/txn/txn_ends.sql
-	txnEndsSQL string
+	txnsAddSQL = statement("txns_add")
+	txnEndsSQL = statement("txn_ends")
 )
 
 // TxnAddition adds partitions to a transaction of version 2.

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -14,12 +13,9 @@ import (
 )
 
 var (
-	//go:embed query/delivery/kv_apply.sql
-	kvApplySQL string
-	//go:embed query/delivery/kv_read.sql
-	kvReadSQL string
-	//go:embed query/delivery/kv_purge.sql
-	kvPurgeSQL string
+	kvApplySQL = statement("kv_apply")
+	kvReadSQL  = statement("kv_read")
+	kvPurgeSQL = statement("kv_purge")
 )
 
 // KVOp is one operation on a key; see schema/functions/kv_apply_1.sql.

@@ -2,23 +2,17 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 )
 
 var (
-	//go:embed query/delivery/group_lag.sql
-	groupLagSQL string
-	//go:embed query/delivery/group_lagging.sql
-	groupLaggingSQL string
-	//go:embed query/delivery/group_depth.sql
-	groupDepthSQL string
-	//go:embed query/delivery/group_summary.sql
-	groupSummarySQL string
-	//go:embed query/delivery/group_queues.sql
-	groupQueuesSQL string
+	groupLagSQL     = statement("group_lag")
+	groupLaggingSQL = statement("group_lagging")
+	groupDepthSQL   = statement("group_depth")
+	groupSummarySQL = statement("group_summary")
+	groupQueuesSQL  = statement("group_queues")
 )
 
 // Span is the partitions of a queue with numbers in [From, To). A lag query costs PostgreSQL about

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"time"
 
 	"github.com/google/uuid"
@@ -10,16 +9,11 @@ import (
 )
 
 var (
-	//go:embed query/delivery/lease_extend.sql
-	leaseExtendSQL string
-	//go:embed query/delivery/lease_find.sql
-	leaseFindSQL string
-	//go:embed query/delivery/lease_release.sql
-	leaseReleaseSQL string
-	//go:embed query/delivery/leased_span.sql
-	leasedSpanSQL string
-	//go:embed query/delivery/leases_purge.sql
-	leasesPurgeSQL string
+	leaseExtendSQL  = statement("lease_extend")
+	leaseFindSQL    = statement("lease_find")
+	leaseReleaseSQL = statement("lease_release")
+	leasedSpanSQL   = statement("leased_span")
+	leasesPurgeSQL  = statement("leases_purge")
 )
 
 // ExtendLease makes a live lease last for at least by from now. If by is 0, it uses the lease's

@@ -2,14 +2,12 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed query/log/log_purge.sql
-var logPurgeSQL string
+var logPurgeSQL = statement("log_purge")
 
 // purgeReplaysMax limits the replays that one call cancels. It holds the partition's lock, and must
 // end within the statement timeout.

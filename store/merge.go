@@ -2,21 +2,16 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 )
 
 var (
-	//go:embed query/log/merge_due.sql
-	mergeDueSQL string
-	//go:embed query/log/merge_candidates.sql
-	mergeCandidatesSQL string
-	//go:embed query/log/merge_progress.sql
-	mergeProgressSQL string
-	//go:embed query/log/segments_merge.sql
-	segmentsMergeSQL string
+	mergeDueSQL        = statement("merge_due")
+	mergeCandidatesSQL = statement("merge_candidates")
+	mergeProgressSQL   = statement("merge_progress")
+	segmentsMergeSQL   = statement("segments_merge")
 )
 
 // MergeProgress is the offset at which a pass of the merger continues in a partition.

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,26 +13,16 @@ import (
 )
 
 var (
-	//go:embed query/migrate/version_table_identity.sql
-	versionTableIdentitySQL string
-	//go:embed query/migrate/schema_find.sql
-	schemaFindSQL string
-	//go:embed query/migrate/files_create.sql
-	filesCreateSQL string
-	//go:embed query/migrate/files_list.sql
-	filesListSQL string
-	//go:embed query/migrate/files_put.sql
-	filesPutSQL string
-	//go:embed query/migrate/file_forget.sql
-	fileForgetSQL string
-	//go:embed query/migrate/functions_unused.sql
-	functionsUnusedSQL string
-	//go:embed query/migrate/functions_missing.sql
-	functionsMissingSQL string
-	//go:embed query/migrate/scratch_set.sql
-	scratchSetSQL string
-	//go:embed query/migrate/scratch_get.sql
-	scratchGetSQL string
+	versionTableIdentitySQL = statement("version_table_identity")
+	schemaFindSQL           = statement("schema_find")
+	filesCreateSQL          = statement("files_create")
+	filesListSQL            = statement("files_list")
+	filesPutSQL             = statement("files_put")
+	fileForgetSQL           = statement("file_forget")
+	functionsUnusedSQL      = statement("functions_unused")
+	functionsMissingSQL     = statement("functions_missing")
+	scratchSetSQL           = statement("scratch_set")
+	scratchGetSQL           = statement("scratch_get")
 )
 
 // versionTable is tern's. It must be qualified, because tern resets search_path before it

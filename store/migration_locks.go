@@ -3,7 +3,6 @@ package store
 import (
 	"cmp"
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"strings"
@@ -15,12 +14,9 @@ import (
 )
 
 var (
-	//go:embed query/migrate/migration_lock.sql
-	migrationLockSQL string
-	//go:embed query/migrate/migration_unlock.sql
-	migrationUnlockSQL string
-	//go:embed query/migrate/lock_timeout_set.sql
-	lockTimeoutSetSQL string
+	migrationLockSQL   = statement("migration_lock")
+	migrationUnlockSQL = statement("migration_unlock")
+	lockTimeoutSetSQL  = statement("lock_timeout_set")
 )
 
 const (

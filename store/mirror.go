@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"math"
 	"time"
 
@@ -10,20 +9,13 @@ import (
 )
 
 var (
-	//go:embed query/mirror/mirror_begin.sql
-	mirrorBeginSQL string
-	//go:embed query/mirror/mirror_promote.sql
-	mirrorPromoteSQL string
-	//go:embed query/mirror/mirror_list.sql
-	mirrorListSQL string
-	//go:embed query/mirror/mirror_partition_list.sql
-	mirrorPartitionListSQL string
-	//go:embed query/mirror/mirror_report.sql
-	mirrorReportSQL string
-	//go:embed query/mirror/mirror_offsets.sql
-	mirrorOffsetsSQL string
-	//go:embed query/mirror/mirror_group_list.sql
-	mirrorGroupListSQL string
+	mirrorBeginSQL         = statement("mirror_begin")
+	mirrorPromoteSQL       = statement("mirror_promote")
+	mirrorListSQL          = statement("mirror_list")
+	mirrorPartitionListSQL = statement("mirror_partition_list")
+	mirrorReportSQL        = statement("mirror_report")
+	mirrorOffsetsSQL       = statement("mirror_offsets")
+	mirrorGroupListSQL     = statement("mirror_group_list")
 )
 
 // MirrorSource identifies the Kafka topic that a mirror copies.

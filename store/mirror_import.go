@@ -2,14 +2,12 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed query/mirror/mirror_import.sql
-var mirrorImportSQL string
+var mirrorImportSQL = statement("mirror_import")
 
 // Import extends one partition of a mirrored topic.
 type Import struct {

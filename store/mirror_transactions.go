@@ -2,19 +2,15 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 )
 
 var (
-	//go:embed query/mirror/mirror_transactions_put.sql
-	mirrorTransactionsPutSQL string
-	//go:embed query/mirror/mirror_transaction_find.sql
-	mirrorTransactionFindSQL string
-	//go:embed query/mirror/mirror_transactions_expire.sql
-	mirrorTransactionsExpireSQL string
+	mirrorTransactionsPutSQL    = statement("mirror_transactions_put")
+	mirrorTransactionFindSQL    = statement("mirror_transaction_find")
+	mirrorTransactionsExpireSQL = statement("mirror_transactions_expire")
 )
 
 // MirrorTransaction is a transactional id of a mirror's source.

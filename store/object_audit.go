@@ -3,7 +3,6 @@ package store
 import (
 	"cmp"
 	"context"
-	_ "embed"
 	"errors"
 	"slices"
 
@@ -13,8 +12,7 @@ import (
 	"queenmq/store/objects"
 )
 
-//go:embed query/objects/objects_unknown.sql
-var objectsUnknownSQL string
+var objectsUnknownSQL = statement("objects_unknown")
 
 const auditPage = 500
 

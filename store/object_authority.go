@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -19,14 +18,10 @@ import (
 // This file does the I/O for package lineage.
 
 var (
-	//go:embed query/objects/object_lineage_read.sql
-	objectLineageReadSQL string
-	//go:embed query/objects/object_lineage_write.sql
-	objectLineageWriteSQL string
-	//go:embed query/objects/object_newest_inherited.sql
-	objectNewestInheritedSQL string
-	//go:embed query/objects/objects_held.sql
-	objectsHeldSQL string
+	objectLineageReadSQL     = statement("object_lineage_read")
+	objectLineageWriteSQL    = statement("object_lineage_write")
+	objectNewestInheritedSQL = statement("object_newest_inherited")
+	objectsHeldSQL           = statement("objects_held")
 )
 
 var (

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"time"
@@ -14,14 +13,10 @@ import (
 )
 
 var (
-	//go:embed query/objects/object_store_read.sql
-	objectStoreReadSQL string
-	//go:embed query/objects/object_store_propose.sql
-	objectStoreProposeSQL string
-	//go:embed query/objects/object_store_confirm.sql
-	objectStoreConfirmSQL string
-	//go:embed query/objects/object_store_adopt.sql
-	objectStoreAdoptSQL string
+	objectStoreReadSQL    = statement("object_store_read")
+	objectStoreProposeSQL = statement("object_store_propose")
+	objectStoreConfirmSQL = statement("object_store_confirm")
+	objectStoreAdoptSQL   = statement("object_store_adopt")
 )
 
 // Errors about the identity of the object store.

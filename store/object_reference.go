@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -14,8 +13,7 @@ import (
 	"queenmq/store/objects"
 )
 
-//go:embed query/objects/references_after.sql
-var referencesAfterSQL string
+var referencesAfterSQL = statement("references_after")
 
 // Reference locates bytes in an object. Its stored form is the fields in order, big-endian.
 type Reference struct {

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"time"
 
@@ -15,28 +14,17 @@ import (
 // a reference and closing exclude each other through the lock on the object's row.
 
 var (
-	//go:embed query/objects/objects_register.sql
-	objectsRegisterSQL string
-	//go:embed query/objects/object_late.sql
-	objectLateSQL string
-	//go:embed query/objects/object_list.sql
-	objectListSQL string
-	//go:embed query/objects/object_measure.sql
-	objectMeasureSQL string
-	//go:embed query/objects/object_written.sql
-	objectWrittenSQL string
-	//go:embed query/objects/objects_dirty.sql
-	objectsDirtySQL string
-	//go:embed query/objects/objects_close.sql
-	objectsCloseSQL string
-	//go:embed query/objects/objects_due.sql
-	objectsDueSQL string
-	//go:embed query/objects/objects_forget.sql
-	objectsForgetSQL string
-	//go:embed query/objects/object_segments.sql
-	objectSegmentsSQL string
-	//go:embed query/objects/segments_relocate.sql
-	segmentsRelocateSQL string
+	objectsRegisterSQL  = statement("objects_register")
+	objectLateSQL       = statement("object_late")
+	objectListSQL       = statement("object_list")
+	objectMeasureSQL    = statement("object_measure")
+	objectWrittenSQL    = statement("object_written")
+	objectsDirtySQL     = statement("objects_dirty")
+	objectsCloseSQL     = statement("objects_close")
+	objectsDueSQL       = statement("objects_due")
+	objectsForgetSQL    = statement("objects_forget")
+	objectSegmentsSQL   = statement("object_segments")
+	segmentsRelocateSQL = statement("segments_relocate")
 )
 
 // IsObjectClosed reports that a call was rolled back because it referred to a closed or

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,8 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-//go:embed query/catalog/queue_configure.sql
-var queueConfigureSQL string
+var queueConfigureSQL = statement("queue_configure")
 
 // QueueOptions are the configurable columns of a queue. The JSON names are the column names. A new
 // option must also be added to queue_options_set_3 and QueuePatch.

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"math"
 	"slices"
@@ -13,10 +12,8 @@ import (
 )
 
 var (
-	//go:embed query/log/outbox_read.sql
-	outboxReadSQL string
-	//go:embed query/log/outbox_backlog.sql
-	outboxBacklogSQL string
+	outboxReadSQL    = statement("outbox_read")
+	outboxBacklogSQL = statement("outbox_backlog")
 )
 
 // OutboxCursor marks the outbox rows that were already read: those that are below an id and

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"slices"
 	"strings"
@@ -11,10 +10,8 @@ import (
 )
 
 var (
-	//go:embed query/log/outbox_publish.sql
-	outboxPublishSQL string
-	//go:embed query/log/outbox_reject.sql
-	outboxRejectSQL string
+	outboxPublishSQL = statement("outbox_publish")
+	outboxRejectSQL  = statement("outbox_reject")
 )
 
 // ErrOutboxChanged means that rows from ReadOutbox must be read again: another call has

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"time"
 
@@ -12,8 +11,7 @@ import (
 	"queenmq/store/internal/connpool"
 )
 
-//go:embed query/cluster/connection_limit.sql
-var connectionLimitSQL string
+var connectionLimitSQL = statement("connection_limit")
 
 const (
 	// MinConns is the lowest value of Config.MaxConns.

@@ -1,10 +1,9 @@
 package store_test
 
 import (
-	"os"
-	"path/filepath"
 	"testing"
 
+	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
@@ -17,17 +16,9 @@ func TestQueriesPrepare(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Release()
-	files, err := filepath.Glob("query/*/*.sql")
-	if err != nil || len(files) == 0 {
-		t.Fatalf("%d files, %v", len(files), err)
-	}
-	for _, f := range files {
-		text, err := os.ReadFile(f)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := conn.Conn().PgConn().Prepare(t.Context(), "", string(text), nil); err != nil {
-			t.Errorf("%s: %v", f, err)
+	for name, text := range store.Statements {
+		if _, err := conn.Conn().PgConn().Prepare(t.Context(), "", text, nil); err != nil {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 }

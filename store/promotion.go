@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -10,8 +9,7 @@ import (
 	"queenmq/store/internal/failover"
 )
 
-//go:embed query/cluster/promoted.sql
-var promotedSQL string
+var promotedSQL = statement("promoted")
 
 const (
 	// stallLimit is how long the primary may make no progress before the other hosts are

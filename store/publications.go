@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
 	"strings"
 	"sync"
@@ -10,8 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed query/cluster/publications.sql
-var publicationsSQL string
+var publicationsSQL = statement("publications")
 
 // Publication is a publication for logical replication that covers tables of Queen.
 type Publication struct {

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"time"
 
@@ -10,16 +9,11 @@ import (
 )
 
 var (
-	//go:embed query/log/segment_read.sql
-	segmentReadSQL string
-	//go:embed query/log/mark_list.sql
-	markListSQL string
-	//go:embed query/log/segment_at_time.sql
-	segmentAtTimeSQL string
-	//go:embed query/log/segment_headers.sql
-	segmentHeadersSQL string
-	//go:embed query/log/epoch_end.sql
-	epochEndSQL string
+	segmentReadSQL    = statement("segment_read")
+	markListSQL       = statement("mark_list")
+	segmentAtTimeSQL  = statement("segment_at_time")
+	segmentHeadersSQL = statement("segment_headers")
+	epochEndSQL       = statement("epoch_end")
 )
 
 // SegmentRow is one stored segment.

@@ -2,22 +2,16 @@ package store
 
 import (
 	"context"
-	_ "embed"
 
 	"github.com/jackc/pgx/v5"
 )
 
 var (
-	//go:embed query/log/retention_due.sql
-	retentionDueSQL string
-	//go:embed query/log/retention_raise.sql
-	retentionRaiseSQL string
-	//go:embed query/log/log_start_raise.sql
-	logStartRaiseSQL string
-	//go:embed query/log/segments_purge.sql
-	segmentsPurgeSQL string
-	//go:embed query/log/txns_purge.sql
-	txnsPurgeSQL string
+	retentionDueSQL   = statement("retention_due")
+	retentionRaiseSQL = statement("retention_raise")
+	logStartRaiseSQL  = statement("log_start_raise")
+	segmentsPurgeSQL  = statement("segments_purge")
+	txnsPurgeSQL      = statement("txns_purge")
 )
 
 // DueRow describes the retention work in one partition.

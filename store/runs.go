@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"math"
 	"time"
@@ -14,16 +13,11 @@ import (
 )
 
 var (
-	//go:embed query/log/run_list.sql
-	runListSQL string
-	//go:embed query/log/run_due.sql
-	runDueSQL string
-	//go:embed query/log/run_rows.sql
-	runRowsSQL string
-	//go:embed query/log/run_blocks.sql
-	runBlocksSQL string
-	//go:embed query/log/run_write.sql
-	runWriteSQL string
+	runListSQL   = statement("run_list")
+	runDueSQL    = statement("run_due")
+	runRowsSQL   = statement("run_rows")
+	runBlocksSQL = statement("run_blocks")
+	runWriteSQL  = statement("run_write")
 )
 
 // RunIDs is the approximate number of ids in a run of level 0. An id search scans at most about

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"sync"
 	"time"
 
@@ -10,10 +9,8 @@ import (
 )
 
 var (
-	//go:embed query/log/safe_time.sql
-	safeTimeSQL string
-	//go:embed query/log/safe_time_horizon.sql
-	safeTimeHorizonSQL string
+	safeTimeSQL        = statement("safe_time")
+	safeTimeHorizonSQL = statement("safe_time_horizon")
 )
 
 // earliestSafeTime precedes every write, so it is always safe.

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
 	"regexp"
 	"slices"
@@ -11,8 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed query/migrate/objects_list.sql
-var objectsListSQL string
+var objectsListSQL = statement("objects_list")
 
 // schemaObject is something that a migration creates.
 type schemaObject struct {

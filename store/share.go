@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"time"
 
 	"github.com/google/uuid"
@@ -12,14 +11,10 @@ import (
 )
 
 var (
-	//go:embed query/share/share_state.sql
-	shareStateSQL string
-	//go:embed query/share/share_apply.sql
-	shareApplySQL string
-	//go:embed query/share/share_due.sql
-	shareDueSQL string
-	//go:embed query/share/share_sweep.sql
-	shareSweepSQL string
+	shareStateSQL = statement("share_state")
+	shareApplySQL = statement("share_apply")
+	shareDueSQL   = statement("share_due")
+	shareSweepSQL = statement("share_sweep")
 )
 
 // ShareKey identifies the state of a share group or an unordered group in one partition.

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 
@@ -12,14 +11,10 @@ import (
 )
 
 var (
-	//go:embed query/share/share_init.sql
-	shareInitSQL string
-	//go:embed query/share/share_alter.sql
-	shareAlterSQL string
-	//go:embed query/share/share_group_find.sql
-	shareGroupFindSQL string
-	//go:embed query/share/share_group_list.sql
-	shareGroupListSQL string
+	shareInitSQL      = statement("share_init")
+	shareAlterSQL     = statement("share_alter")
+	shareGroupFindSQL = statement("share_group_find")
+	shareGroupListSQL = statement("share_group_list")
 )
 
 // GroupKind says how a group consumes a queue.

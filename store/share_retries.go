@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
@@ -14,12 +13,9 @@ import (
 // letter stays, hidden, until the record is finished, because the log may no longer hold it.
 
 var (
-	//go:embed query/share/share_replay.sql
-	shareReplaySQL string
-	//go:embed query/share/share_replays_pending.sql
-	shareReplaysPendingSQL string
-	//go:embed query/share/share_replays_purge.sql
-	shareReplaysPurgeSQL string
+	shareReplaySQL         = statement("share_replay")
+	shareReplaysPendingSQL = statement("share_replays_pending")
+	shareReplaysPurgeSQL   = statement("share_replays_purge")
 )
 
 // ReplayStatus is the result of ReplayToGroup.

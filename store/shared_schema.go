@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -15,10 +14,8 @@ import (
 )
 
 var (
-	//go:embed query/migrate/installations.sql
-	installationsSQL string
-	//go:embed query/migrate/names_taken.sql
-	namesTakenSQL string
+	installationsSQL = statement("installations")
+	namesTakenSQL    = statement("names_taken")
 )
 
 // ErrNameConflict means that an object of another program has a name that a migration needs.

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 
@@ -11,10 +10,8 @@ import (
 )
 
 var (
-	//go:embed query/cluster/slot_list.sql
-	slotListSQL string
-	//go:embed query/cluster/slots_assign.sql
-	slotsAssignSQL string
+	slotListSQL    = statement("slot_list")
+	slotsAssignSQL = statement("slots_assign")
 )
 
 // GroupSlots is the number of coordinator slots. Each consumer group hashes to one of them.

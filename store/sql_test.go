@@ -1,18 +1,20 @@
 package store
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+	"testing/fstest"
 )
 
 // TestFilesSayWhatTheyPromise checks the conventions of the .sql files. Each has a header. A
 // function is named like its file, lists its locks and pins its search path.
 func TestFilesSayWhatTheyPromise(t *testing.T) {
 	t.Parallel()
-	for _, dir := range []string{"query/*", "schema", "schema/functions", "schema/functions/retired"} {
+	for _, dir := range []string{"query", "schema", "schema/functions", "schema/functions/retired"} {
 		names, err := filepath.Glob(dir + "/*.sql")
 		if err != nil || len(names) == 0 {
 			t.Fatalf("%s: %d files, %v", dir, len(names), err)
@@ -41,6 +43,52 @@ func TestFilesSayWhatTheyPromise(t *testing.T) {
 	}
 }
 
+// The linter finds a variable that nothing uses, so a statement with a variable is in use.
+func TestEachStatementHasAHeaderAndOneVariable(t *testing.T) {
+	t.Parallel()
+	sources, err := readFiles(os.DirFS("."), "*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	declaration := regexp.MustCompile(`(?m)^(?:var |\t)\w+ += statement\("(\w+)"\)$`)
+	variables := map[string]int{}
+	for _, f := range sources {
+		if strings.HasSuffix(f.name, "_test.go") {
+			continue
+		}
+		for _, m := range declaration.FindAllStringSubmatch(f.text, -1) {
+			variables[m[1]]++
+		}
+	}
+	for name, text := range statements {
+		if !strings.HasPrefix(text, "-- ") {
+			t.Errorf("%s has no header", name)
+		}
+		if variables[name] != 1 {
+			t.Errorf("%s has %d variables, want 1", name, variables[name])
+		}
+	}
+}
+
+func TestQueryFilesAreSplitByName(t *testing.T) {
+	t.Parallel()
+	read := func(second string) (map[string]string, error) {
+		return readStatements(fstest.MapFS{
+			"query/a.sql": {Data: []byte("-- Subject.\n\n-- name: one\n-- Header.\nSELECT 1\n\n-- name: two\nSELECT 2\n")},
+			"query/b.sql": {Data: []byte(second)},
+		})
+	}
+	want := map[string]string{"one": "-- Header.\nSELECT 1\n", "two": "SELECT 2\n", "three": "SELECT 3\n"}
+	if got, err := read("-- name: three\nSELECT 3"); err != nil || !maps.Equal(got, want) {
+		t.Errorf("got %q, %v; want %q", got, err, want)
+	}
+	for _, text := range []string{"-- name: one\nSELECT 3", "-- name:\nSELECT 3", "-- name: three :one\nSELECT 3", "-- name: three\n\n"} {
+		if _, err := read(text); err == nil {
+			t.Errorf("%q was accepted", text)
+		}
+	}
+}
+
 // A function is retired exactly when no query or migration calls it, directly or indirectly.
 func TestOnlyUnusedFunctionsAreRetired(t *testing.T) {
 	t.Parallel()
@@ -56,7 +104,7 @@ func TestOnlyUnusedFunctionsAreRetired(t *testing.T) {
 		unused[f.name] = f
 	}
 	comment, word := regexp.MustCompile(`--.*`), regexp.MustCompile(`\w+`)
-	for callers := read("query/*/*.sql", migrationPattern); len(callers) > 0; callers = callers[1:] {
+	for callers := read(queryPattern, migrationPattern); len(callers) > 0; callers = callers[1:] {
 		for _, name := range word.FindAllString(comment.ReplaceAllString(callers[0].text, ""), -1) {
 			if f, ok := unused[name]; ok {
 				delete(unused, name)

@@ -2,17 +2,14 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
 )
 
 var (
-	//go:embed query/cluster/replicated.sql
-	replicatedSQL string
-	//go:embed query/cluster/standby_wait.sql
-	standbyWaitSQL string
+	replicatedSQL  = statement("replicated")
+	standbyWaitSQL = statement("standby_wait")
 )
 
 // replicated wraps a statement so that it waits for the synchronous standby even

@@ -2,13 +2,11 @@ package store
 
 import (
 	"context"
-	_ "embed"
 
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed query/log/ids_stored.sql
-var idsStoredSQL string
+var idsStoredSQL = statement("ids_stored")
 
 // StoredIDs is the result of FindStoredIDs.
 type StoredIDs struct {

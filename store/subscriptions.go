@@ -2,17 +2,14 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 )
 
 var (
-	//go:embed query/delivery/subscribe.sql
-	subscribeSQL string
-	//go:embed query/delivery/subscription_check.sql
-	subscriptionCheckSQL string
+	subscribeSQL         = statement("subscribe")
+	subscriptionCheckSQL = statement("subscription_check")
 )
 
 // Subscription says where a group starts in a queue that it reads for the first time. The zero

@@ -2,19 +2,15 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 )
 
 var (
-	//go:embed query/delivery/timer_queues.sql
-	timerQueuesSQL string
-	//go:embed query/delivery/timer_counts.sql
-	timerCountsSQL string
-	//go:embed query/delivery/timer_totals.sql
-	timerTotalsSQL string
+	timerQueuesSQL = statement("timer_queues")
+	timerCountsSQL = statement("timer_counts")
+	timerTotalsSQL = statement("timer_totals")
 )
 
 // timerTotalsCounted limits the timers that TimerTotals reads.

@@ -3,7 +3,6 @@ package store
 import (
 	"cmp"
 	"context"
-	_ "embed"
 	"encoding/json"
 	"fmt"
 	"time"
@@ -15,26 +14,16 @@ import (
 )
 
 var (
-	//go:embed query/delivery/timers_apply.sql
-	timersApplySQL string
-	//go:embed query/delivery/timers_due.sql
-	timersDueSQL string
-	//go:embed query/delivery/timer_keys_due_at.sql
-	timerKeysDueAtSQL string
-	//go:embed query/delivery/timers_due_by_key.sql
-	timersDueByKeySQL string
-	//go:embed query/delivery/timers_fire.sql
-	timersFireSQL string
-	//go:embed query/delivery/timer_delay.sql
-	timerDelaySQL string
-	//go:embed query/delivery/timers_failed.sql
-	timersFailedSQL string
-	//go:embed query/delivery/timer_find.sql
-	timerFindSQL string
-	//go:embed query/delivery/timer_list.sql
-	timerListSQL string
-	//go:embed query/delivery/timer_list_failing.sql
-	timerListFailingSQL string
+	timersApplySQL      = statement("timers_apply")
+	timersDueSQL        = statement("timers_due")
+	timerKeysDueAtSQL   = statement("timer_keys_due_at")
+	timersDueByKeySQL   = statement("timers_due_by_key")
+	timersFireSQL       = statement("timers_fire")
+	timerDelaySQL       = statement("timer_delay")
+	timersFailedSQL     = statement("timers_failed")
+	timerFindSQL        = statement("timer_find")
+	timerListSQL        = statement("timer_list")
+	timerListFailingSQL = statement("timer_list_failing")
 )
 
 // TimerOp schedules or cancels a timer; see schema/functions/timers_apply_2.sql.

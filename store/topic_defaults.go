@@ -2,17 +2,14 @@ package store
 
 import (
 	"context"
-	_ "embed"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 )
 
 var (
-	//go:embed query/catalog/topic_defaults.sql
-	topicDefaultsSQL string
-	//go:embed query/catalog/topic_defaults_set.sql
-	topicDefaultsSetSQL string
+	topicDefaultsSQL    = statement("topic_defaults")
+	topicDefaultsSetSQL = statement("topic_defaults_set")
 )
 
 // TopicDefault is the cluster-wide default of one topic config.

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"encoding/json"
 	"fmt"
 	"time"
@@ -11,8 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed query/txn/transaction.sql
-var transactionSQL string
+var transactionSQL = statement("transaction")
 
 // Transaction is a set of writes that commit atomically.
 type Transaction struct {

@@ -2,21 +2,16 @@ package store
 
 import (
 	"context"
-	_ "embed"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 )
 
 var (
-	//go:embed query/share/unordered_extend.sql
-	unorderedExtendSQL string
-	//go:embed query/share/unordered_release.sql
-	unorderedReleaseSQL string
-	//go:embed query/share/unordered_leased.sql
-	unorderedLeasedSQL string
-	//go:embed query/share/unordered_completed.sql
-	unorderedCompletedSQL string
+	unorderedExtendSQL    = statement("unordered_extend")
+	unorderedReleaseSQL   = statement("unordered_release")
+	unorderedLeasedSQL    = statement("unordered_leased")
+	unorderedCompletedSQL = statement("unordered_completed")
 )
 
 // unorderedLeaseVersion is the UUID version for custom layouts.

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"strings"
 
 	"github.com/google/uuid"
@@ -10,14 +9,10 @@ import (
 )
 
 var (
-	//go:embed query/cluster/unreplicated.sql
-	unreplicatedSQL string
-	//go:embed query/delivery/lease_confirm.sql
-	leaseConfirmSQL string
-	//go:embed query/share/share_confirm.sql
-	shareConfirmSQL string
-	//go:embed query/share/share_undo.sql
-	shareUndoSQL string
+	unreplicatedSQL = statement("unreplicated")
+	leaseConfirmSQL = statement("lease_confirm")
+	shareConfirmSQL = statement("share_confirm")
+	shareUndoSQL    = statement("share_undo")
 )
 
 // unreplicated wraps a statement so that it does not wait for the standby. The calls in this file

@@ -2,13 +2,11 @@ package store
 
 import (
 	"context"
-	_ "embed"
 
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed query/log/span_usage.sql
-var spanUsageSQL string
+var spanUsageSQL = statement("span_usage")
 
 // SpanUsage holds the totals of a span's partitions.
 type SpanUsage struct {

@@ -2,15 +2,13 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 )
 
-//go:embed query/log/log_size.sql
-var logSizeSQL string
+var logSizeSQL = statement("log_size")
 
 const (
 	rewriteCheckBytes = 8 << 20

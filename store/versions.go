@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -16,12 +15,9 @@ import (
 )
 
 var (
-	//go:embed query/migrate/versions_read.sql
-	versionsReadSQL string
-	//go:embed query/migrate/feature_level_declare.sql
-	featureLevelDeclareSQL string
-	//go:embed query/migrate/feature_level_raise.sql
-	featureLevelRaiseSQL string
+	versionsReadSQL        = statement("versions_read")
+	featureLevelDeclareSQL = statement("feature_level_declare")
+	featureLevelRaiseSQL   = statement("feature_level_raise")
 )
 
 // FeatureLevel numbers the stored formats. A broker writes a format only when the

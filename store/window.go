@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	_ "embed"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -10,8 +9,7 @@ import (
 	"queenmq/store/internal/pgbinary"
 )
 
-//go:embed query/log/window_read.sql
-var windowReadSQL string
+var windowReadSQL = statement("window_read")
 
 // windowReadTimeout limits one call of ReadWindow.
 const windowReadTimeout = 2 * time.Minute

@@ -19,7 +19,7 @@ func init() {
 			{"queen/admin/scan.go", "p.ready[0].Offset + 1", "p.ready[0].Offset"},
 		}},
 		{name: "finding an id overstates dedupMaxIds", pkg: "./queen/internal/blackbox/storage", test: "TestFindIDAgreesWithTheNextPush", changes: []change{
-			{"store/query/log/id_find.sql", "< q.dedup_max_ids", "<= q.dedup_max_ids"},
+			{"store/query/dedup.sql", "< q.dedup_max_ids", "<= q.dedup_max_ids"},
 		}},
 	}...)
 }

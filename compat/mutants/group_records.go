@@ -22,7 +22,7 @@ func init() {
 			{write, "v_last.serial >= p_serial", "false"},
 		}},
 		mutant{name: "stored groups: stale members return", pkg: "./store", test: "TestGroupRecordsAreStaleAfterAnOlderBroker", changes: []change{
-			{"store/query/cluster/group_records_read.sql", "w.slot_epoch < s.records_valid_from", "false"},
+			{"store/query/cluster.sql", "w.slot_epoch < s.records_valid_from", "false"},
 		}},
 	)
 }

@@ -12,7 +12,7 @@ func init() {
 	add("retries exceed the lock limit", retries+"lock_limit", functions+"share_resume_1.sql", "p_locks_max - s.unfinished", "p_locks_max")
 	add("retries starve new jobs", retries+"turns", "queen/internal/share/commit.go", "p.newFirst = !p.newFirst &&", "p.newFirst = p.newFirst &&")
 	add("a running retry ages from its push", retries+"age", functions+"share_grant_3.sql", "r.ready_at, r.dead_segment", "NULL, r.dead_segment")
-	add("a waiting job counts as completed", retries+"repeated_acks", "store/query/share/unordered_completed.sql", "NOT share_unfinished_1(s.progress, o.o)", "true")
+	add("a waiting job counts as completed", retries+"repeated_acks", "store/query/share.sql", "NOT share_unfinished_1(s.progress, o.o)", "true")
 	add("a group with offsets becomes unordered", retries+"default_kind", functions+"subscribe_4.sql", "IF v_wanted <> '{}' THEN", "IF p_kind = 'unordered' THEN")
 	add("a replay is dropped with the log", replays+"stale_broker", functions+"share_unlock_2.sql", " AND r.dead_segment IS NULL", "")
 	add("a stale broker finishes a replay", replays+"stale_broker", functions+"share_grant_3.sql", "= c_hole AND r.dead_segment IS NOT NULL", "= c_hole AND false")

@@ -27,7 +27,7 @@ func init() {
 	add("the cache ignores the last abort", "TestCommittedReadsUseTheCache",
 		change{"queen/internal/reader/read_once.go", "max(m.LogStart, m.Txn.AbortEnd)", "m.LogStart"})
 	add("an older abort is listed", "TestOnlyCommittedRecords",
-		change{"store/query/log/segment_read.sql", "THEN s.from_offset END", "THEN 0::bigint END"})
+		change{"store/query/read.sql", "THEN s.from_offset END", "THEN 0::bigint END"})
 	add("holes pass the last stable offset", "TestPopDoesNotSkip",
 		change{"queen/internal/segment/committed.go", "view.End = offset - 1", ""})
 	add("an aborted key supersedes a committed one", "TestCompactionRespects",

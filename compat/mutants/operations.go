@@ -3,7 +3,7 @@ package main
 func init() {
 	mutants = append(mutants, []mutant{
 		{name: "a copy lists the brokers of its source", pkg: "./store", test: "TestCopyDoesNotListTheBrokersOfItsSource", changes: []change{
-			{"store/query/cluster/broker_list.sql", "ANY (c.inherited_heartbeats)", "''"},
+			{"store/query/cluster.sql", "ANY (c.inherited_heartbeats)", "''"},
 		}},
 		{name: "partition series ignore the series limit", pkg: "./queen/internal/blackbox/consume", test: "TestMetricsDescribeTheCluster", changes: []change{
 			{"queen/internal/monitor/selection.go", "limit -= n\n", "\n"},

@@ -3,19 +3,18 @@ package main
 func init() {
 	const (
 		schema  = "store/schema/0013_outbox.sql"
-		read    = "store/query/log/outbox_read.sql"
-		publish = "store/query/log/outbox_publish.sql"
+		queries = "store/query/append.sql"
 		service = "./queen/internal/blackbox/write"
 	)
 	add := func(name, pkg, test, file, from, to string) {
 		mutants = append(mutants, mutant{name: "outbox: " + name, pkg: pkg, test: test, changes: []change{{file, from, to}}})
 	}
-	add("a late commit is skipped", "./store", "TestOutboxCursorSkipsNoRow", read, "x <> ALL (running)", "false")
+	add("a late commit is skipped", "./store", "TestOutboxCursorSkipsNoRow", queries, "x <> ALL (running)", "false")
 	add("the cursor outlives a restore", "./store", "TestOutboxCursorSkipsNoRow", "store/outbox_read.go", "c.from > 0 && c.epoch != epoch", "false")
-	add("each poll scans dead rows", "./store", "TestOutboxPollDoesNotReadDeletedRows", read, "xact >= $2::bigint", "xact >= 0 * $2::bigint")
+	add("each poll scans dead rows", "./store", "TestOutboxPollDoesNotReadDeletedRows", queries, "xact >= $2::bigint", "xact >= 0 * $2::bigint")
 	add("every role may push", "./store", "TestPushAsAnApplicationRole", schema, "FROM PUBLIC;", "FROM pg_monitor;")
 	add("deleted rows are appended", service, "TestALateOrLostCallPublishesOnce",
 		"store/schema/functions/outbox_claim_1.sql", "v_locked < cardinality(p_rows)", "false")
-	add("new rows are deleted with a duplicate", service, "TestPublishing/duplicates", publish, " AND r.position = ANY (a.dup_index)", "")
+	add("new rows are deleted with a duplicate", service, "TestPublishing/duplicates", queries, " AND r.position = ANY (a.dup_index)", "")
 	add("a retry changes the partition", service, "TestPublishing/locked", "queen/internal/outbox/route.go", "r.Count > 0", "false")
 }

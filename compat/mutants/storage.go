@@ -11,7 +11,7 @@ func init() {
 	add("a copy closes and deletes inherited objects", "TestPhysicalCopy",
 		change{"store/internal/lineage/lineage.go", "if !s.Lost && relation != ahead {", "if !s.Lost && relation != ahead {\nr.Record.History, recorded = nil, s.Generation\n} else if false {"})
 	add("deletion ignores standbys", "TestLaggingStandby",
-		change{"store/query/objects/objects_due.sql", "o.closed_lsn > (SELECT lsn FROM slowest_standby_1())", "false"})
+		change{"store/query/objects.sql", "o.closed_lsn > (SELECT lsn FROM slowest_standby_1())", "false"})
 	add("no broker vouches for a failover", "TestDeletionResumes",
 		change{"store/object_authority.go", "l.round.Served = served.Generation", ""})
 	add("an upgrade trusts the database", "TestUpgradeLooks",
@@ -19,7 +19,7 @@ func init() {
 	add("a full store stops deletion", "TestFullStoreCan",
 		change{"queen/internal/objectstore/authority.go", "!errors.Is(err, store.ErrAuthorityNotRecorded)", "!errors.Is(err, nil)"})
 	add("dead letters hide deleted bytes", "TestDeletedRecordsAreErased",
-		change{"store/query/objects/object_list.sql", "CASE WHEN r.dead", "CASE WHEN false"})
+		change{"store/query/objects.sql", "AND CASE WHEN r.dead", "AND CASE WHEN false"})
 	add("outbox ids start again after a move", "TestMoveByLogical",
 		change{"store/schema/0015_object_generations.sql", "IF v_used IS NOT NULL", "IF false"})
 	add("dead letters are not references", "TestDeadLettersKeep",

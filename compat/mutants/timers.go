@@ -12,7 +12,7 @@ func init() {
 	add("released brokers fire keyed timers", "./store", "TestReleasedBrokersSeeNoKeyedTimer", schema, "THEN '-infinity' ELSE v_due", "THEN v_due ELSE v_due")
 	add("a replaced timer keeps its key", "./store", "TestReleasedBrokersSeeNoKeyedTimer", schema, "NEW.record_key := NULL;", "")
 	add("every role may schedule", "./store", "TestPushAsAnApplicationRole", schema, "%s FROM PUBLIC", "%s FROM pg_monitor")
-	add("held timers fill every batch", service, "TestTimersHeldByAnOpenTransaction", "store/query/delivery/timers_due.sql",
+	add("held timers fill every batch", service, "TestTimersHeldByAnOpenTransaction", "store/query/timers.sql",
 		"$4::boolean\n        AND (t.locker = '0'::xid", "$4::boolean AND (true")
 	add("a cancel misses a newer timer", service, "TestCancelWithAnOldSnapshot", limits, "IN ('repeatable read', 'serializable')", "= ''")
 	add("a cancel ignores the prefix", "./store", "TestGrantPushWithAPrefix", limits, ", push_prefix_check(queue);", ";")

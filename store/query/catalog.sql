@@ -1,0 +1,102 @@
+-- Queues, partitions and topic defaults.
+
+-- name: queue_find
+-- The queues with the names $1 or the topic ids $2. Indexes: queues_name, queues_topic_id_key.
+SELECT to_jsonb(q) FROM queues q WHERE q.name = ANY ($1) AND q.deleted_at IS NULL
+UNION ALL
+SELECT to_jsonb(q) FROM queues q WHERE q.topic_id = ANY ($2) AND q.deleted_at IS NULL
+
+-- name: queue_list
+-- Every queue, by name. Index: queues_name.
+SELECT to_jsonb(q) FROM queues q WHERE q.deleted_at IS NULL ORDER BY q.name
+
+-- name: queue_changed
+-- The queues changed, deleted included, after catalog version $1, with that version
+-- now and the highest one of a deleted queue that was swept: a row without a queue
+-- where there is none. Index: queues_version.
+-- A deleted queue is listed until it is swept, and its name may be in use again.
+SELECT c.catalog_version, c.swept_version, to_jsonb(q)
+  FROM cluster c
+  LEFT JOIN LATERAL (SELECT x.* FROM queues x WHERE x.version > $1) q ON true
+ ORDER BY q.version, q.id
+
+-- name: queue_create
+-- The call of queue_create_3. A new queue raises the feature level to $7, unless that is null.
+SELECT r FROM queue_create_3($1, $2, $3, $4, $5, $6) r
+ WHERE CASE WHEN $7::integer IS NULL OR r = 'null' THEN true ELSE feature_level_use_1($7, $8) END
+
+-- name: queue_first_id
+-- The call of queue_first_id_1.
+SELECT queue_first_id_1($1, $2)
+
+-- name: queue_delete
+-- The call of queue_delete_1.
+SELECT queue_delete_1($1, $2)
+
+-- name: partition_ensure
+-- The call of partition_ensure_1: the queue, the partition (its id 0 when there is none) and its marks.
+SELECT to_jsonb(e.q), COALESCE((e.p).id, 0), COALESCE((e.p).number, 0), COALESCE((e.p).name, ''), COALESCE((e.p).start_offset, 0),
+       COALESCE((SELECT t.end_offset + 1 FROM log_txns t WHERE t.partition_id = (e.p).id
+                  ORDER BY t.end_offset DESC LIMIT 1), 0)
+  FROM partition_ensure_1($1, $2) e
+
+-- name: partitions_ensure
+-- The call of partitions_ensure_1.
+SELECT to_jsonb(q) FROM partitions_ensure_1($1, $2) q
+
+-- name: partitions_add
+-- The call of partitions_add_2: the queue after, and whether any were added.
+SELECT partitions_add_2($1, $2, $3)
+
+-- name: partition_list
+-- The partitions of queue $1 from number $2 on, below $3, with their marks, by number.
+-- Indexes: log_partitions_queue_id_number_key, log_txns_pkey (one look per partition).
+SELECT p.id, p.queue_id, p.number, p.name, p.start_offset, COALESCE(t.next_offset, 0)
+  FROM log_partitions p
+  LEFT JOIN LATERAL (SELECT x.end_offset + 1 AS next_offset FROM log_txns x WHERE x.partition_id = p.id
+                      ORDER BY x.end_offset DESC LIMIT 1) t ON true
+ WHERE p.queue_id = $1 AND p.number >= $2 AND p.number < $3
+ ORDER BY p.number
+
+-- name: partition_find
+-- The partition of queue $1 with the name $2 and its marks.
+-- Indexes: log_partitions_queue_id_name_key, log_txns_pkey.
+SELECT p.id, p.queue_id, p.number, p.name, p.start_offset,
+       COALESCE((SELECT x.end_offset + 1 FROM log_txns x WHERE x.partition_id = p.id
+                  ORDER BY x.end_offset DESC LIMIT 1), 0)
+  FROM log_partitions p
+ WHERE p.queue_id = $1 AND p.name = $2
+
+-- name: catalog_version
+-- The number raised by every change of queues and partitions.
+SELECT catalog_version FROM cluster
+
+-- name: deleted_sweep
+-- The call of deleted_sweep_2, once the share state is gone.
+SELECT CASE WHEN share_purge_1($1) THEN false ELSE deleted_sweep_2($1, $2) END
+
+-- name: partition_first
+-- Creates the first partition of a queue that has none.
+SELECT partition_first_1($1, $2)
+
+-- name: queue_deleted
+-- The catalog version, whether a queue deleted after version $1 has already been
+-- swept, and the topic ids of the others deleted after it. Index: queues_version.
+SELECT c.catalog_version, c.swept_version > $1,
+       ARRAY(SELECT q.topic_id FROM (SELECT x.topic_id, x.deleted_at FROM queues x WHERE x.version > $1 OFFSET 0) q
+              WHERE q.deleted_at IS NOT NULL)
+  FROM cluster c
+
+-- name: queue_configure
+-- The call of queue_configure_3: the queue after, before, and whether it is new. A change raises the
+-- feature level to $7, unless that is null.
+SELECT r FROM queue_configure_3($1, $2, $3, $4, $5, $6) r
+ WHERE CASE WHEN $7::integer IS NULL OR r = 'null' THEN true ELSE feature_level_use_1($7, $8) END
+
+-- name: topic_defaults
+-- The cluster-wide topic defaults, as one object of values by topic config name.
+SELECT COALESCE(jsonb_object_agg(name, value), '{}') FROM topic_defaults
+
+-- name: topic_defaults_set
+-- Changes the cluster-wide topic defaults.
+SELECT topic_defaults_set_1($1, $2)

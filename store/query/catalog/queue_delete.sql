@@ -1,2 +1,0 @@
--- The call of queue_delete_1.
-SELECT queue_delete_1($1, $2)

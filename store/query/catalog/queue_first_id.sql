@@ -1,2 +1,0 @@
--- The call of queue_first_id_1.
-SELECT queue_first_id_1($1, $2)

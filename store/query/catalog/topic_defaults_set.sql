@@ -1,2 +1,0 @@
--- Changes the cluster-wide topic defaults.
-SELECT topic_defaults_set_1($1, $2)

@@ -1,0 +1,93 @@
+-- Brokers, coordinator slots, and the records and configs of Kafka groups.
+
+-- name: broker_register
+-- The call of broker_register_1.
+SELECT r.status, (r.broker).id, (r.broker).instance, (r.broker).host, (r.broker).port, (r.broker).peer_addr, (r.broker).version,
+       (r.broker).functions, (r.broker).started_at, (r.broker).heartbeat_at
+  FROM broker_register_1($1, $2, $3, $4, $5, $6, $7, $8, $9) r
+
+-- name: broker_heartbeat
+-- Broker $1, process $2, is alive. Answers how many heartbeats that makes, which a
+-- database that lost commits knows less of, whether commits still reach the disk, and which
+-- process answered: all can change under open connections. No row: the id is another's by now.
+UPDATE brokers SET heartbeat_at = clock_timestamp(), beats = beats + 1 WHERE id = $1 AND instance = $2
+RETURNING beats, current_setting('fsync') = 'on' AND current_setting('full_page_writes') = 'on', pg_backend_pid()
+
+-- name: broker_list
+-- The brokers with a heartbeat in the last $1 milliseconds, by id. One far ahead
+-- comes from a clock that was set back since. A heartbeat that was copied with the
+-- database does not count. Index: brokers_pkey.
+SELECT id, instance, host, port, peer_addr, version, functions, started_at, heartbeat_at
+  FROM brokers
+ WHERE abs(extract(epoch FROM clock_timestamp() - heartbeat_at)) * 1000 < $1::bigint
+   AND NOT EXISTS (SELECT FROM cluster c WHERE instance || '/' || beats = ANY (c.inherited_heartbeats))
+ ORDER BY id
+
+-- name: broker_delete
+-- Broker $1, process $2, has ended.
+DELETE FROM brokers WHERE id = $1 AND instance = $2
+
+-- name: broker_expire
+-- Dates the heartbeat of broker $1, process $2, back by $3 milliseconds.
+UPDATE brokers SET heartbeat_at = clock_timestamp() - $3::bigint * interval '1 millisecond' WHERE id = $1 AND instance = $2
+
+-- name: broker_others
+-- How often a broker was registered, and whether another process than $1 may write:
+-- it has a row, and gave a sign of life in the last $2 milliseconds. Where both are
+-- what they were, nobody else has written meanwhile.
+SELECT c.registrations, EXISTS (SELECT FROM brokers b WHERE b.instance <> $1
+                                   AND abs(extract(epoch FROM clock_timestamp() - b.heartbeat_at)) * 1000 < $2::bigint)
+  FROM cluster c
+
+-- name: slot_list
+-- The slots of the group coordinator, ascending. Index: group_slots_pkey.
+SELECT owner, epoch FROM group_slots ORDER BY slot
+
+-- name: slots_assign
+-- The call of slots_assign_1.
+SELECT slots_assign_1($1, $2, $3, $4)
+
+-- name: group_records_read
+-- The group records of those slots $2 that process $1 owns in the epochs $3, one row per
+-- slot. A slot with stale records has version -1 and no records.
+-- Indexes: group_slots_pkey, group_record_writes_pkey, group_records_pkey.
+SELECT u.slot, u.epoch, COALESCE(w.version, 0), r.group_ids, r.keys, r.vals
+  FROM unnest($2::integer[], $3::bigint[]) u(slot, epoch)
+ CROSS JOIN LATERAL (
+       SELECT s.records_valid_from FROM group_slots s WHERE s.slot = u.slot AND s.epoch = u.epoch AND s.owner = $1 LIMIT 1) s
+  LEFT JOIN LATERAL (
+       SELECT CASE WHEN w.slot_epoch < s.records_valid_from THEN -1
+                   WHEN w.database_epoch < (SELECT c.group_records_valid_from FROM cluster c) THEN -1
+                   ELSE w.version END AS version
+         FROM group_record_writes w WHERE w.slot = u.slot LIMIT 1) w ON true
+ CROSS JOIN LATERAL (
+       SELECT array_agg(r.group_id) AS group_ids, array_agg(r.key) AS keys, array_agg(r.value) AS vals
+         FROM group_records r WHERE r.slot = u.slot AND w.version > 0) r
+
+-- name: group_records_write
+-- The call of group_records_write_1.
+SELECT group_records_write_1($1, $2, $3, $4, $5, $6, $7, $8)
+
+-- name: group_members
+-- The call of group_members_1.
+SELECT group_members_1($1, $2)
+
+-- name: group_configs
+-- The configs that are set on a group, as one object of values by name.
+SELECT COALESCE((SELECT configs FROM group_configs WHERE group_name = $1), '{}')
+
+-- name: group_configs_alter
+-- Changes the configs of a group.
+SELECT group_configs_alter_1($1, $2, $3, $4)
+
+-- name: group_configs_list
+-- The groups that have configs.
+SELECT group_name FROM group_configs ORDER BY group_name
+
+-- name: group_config_bounds
+-- The bounds of group configs that are set, as one object of values by name.
+SELECT COALESCE(jsonb_object_agg(name, value), '{}') FROM group_config_bounds
+
+-- name: group_config_bounds_alter
+-- Changes the bounds of group configs.
+SELECT group_config_bounds_alter_1($1, $2, $3)

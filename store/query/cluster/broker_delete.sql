@@ -1,2 +1,0 @@
--- Broker $1, process $2, has ended.
-DELETE FROM brokers WHERE id = $1 AND instance = $2

@@ -1,0 +1,72 @@
+-- Session settings, server checks, the database epoch and the synchronous standby.
+
+-- name: settings_apply
+-- Gives the settings named in $1 the values in $2, for the rest of the session.
+SELECT pg_catalog.set_config(s.name, s.value, false)
+  FROM ROWS FROM (pg_catalog.unnest($1::text[]), pg_catalog.unnest($2::text[])) s(name, value)
+
+-- name: connection_limit
+-- Of the connection limits of the server, this role and this database, the one with the
+-- fewest connections left: its scope, its value and the connections in use. Superusers are
+-- exempt from the last two. Without pg_read_all_stats, other roles' backend_type is null.
+SELECT l.scope, l.most, l.used::integer
+  FROM pg_roles r, pg_database d,
+       LATERAL (SELECT count(*) AS of_server,
+                       count(*) FILTER (WHERE a.usesysid = r.oid) AS of_role,
+                       count(*) FILTER (WHERE a.datid = d.oid) AS of_database
+                  FROM pg_stat_activity a
+                 WHERE COALESCE(a.backend_type = 'client backend', a.datid IS NOT NULL AND a.usesysid IS NOT NULL)) n,
+       LATERAL (VALUES ('server', current_setting('max_connections')::integer - current_setting('superuser_reserved_connections')::integer
+                                  - COALESCE(current_setting('reserved_connections', true)::integer, 0), n.of_server),
+                       ('role', r.rolconnlimit, n.of_role),
+                       ('database', d.datconnlimit, n.of_database)) l(scope, most, used)
+ WHERE r.rolname = session_user AND d.datname = current_database()
+   AND (l.scope = 'server' OR l.most >= 0 AND NOT r.rolsuper)
+ ORDER BY l.most - l.used
+ LIMIT 1
+
+-- name: incarnation_observe
+-- The call of incarnation_observe_2.
+SELECT cluster_id, system_id, timeline, epoch FROM incarnation_observe_2($1)
+
+-- name: server_check
+-- What must be known of a server before it is trusted, and what the settings named
+-- in $1 are on this connection. Two settings that not all versions have, and that would
+-- end a connection in the middle of a call or while it waits for one, are set here.
+SELECT current_setting('server_version_num')::integer,
+       current_setting('fsync'),
+       current_setting('full_page_writes'),
+       current_setting('server_encoding'),
+       ARRAY(SELECT current_setting(n) FROM unnest($1::text[]) WITH ORDINALITY s(n, i) ORDER BY i),
+       CASE WHEN current_setting('idle_session_timeout', true) <> '0' THEN set_config('idle_session_timeout', '0', false) END,
+       CASE WHEN current_setting('transaction_timeout', true) <> '0' THEN set_config('transaction_timeout', '0', false) END
+
+-- name: promoted
+-- The timeline of this server if it is a primary with the system ID $1 on a timeline after $2, and
+-- otherwise 0. Every promotion starts a new timeline, so a former primary that is still writable
+-- does not qualify. Takes no locks.
+SELECT COALESCE(max(timeline), 0) FROM (
+    SELECT CASE WHEN NOT pg_catalog.pg_is_in_recovery() THEN
+        ('x' || lpad(left(pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn()), 8), 16, '0'))::bit(64)::bigint
+    END AS timeline
+    FROM pg_catalog.pg_control_system() WHERE system_identifier = $1::bigint
+) server WHERE timeline > $2::bigint
+
+-- name: replicated
+-- A write followed by standby_wait_1. Counting the result runs the write to its
+-- end first, and the filter is evaluated once, even if the result is empty.
+WITH result AS MATERIALIZED (
+SELECT 'placeholder for the write'
+)
+SELECT * FROM result WHERE (SELECT standby_wait_1() FROM result HAVING count(*) >= 0)
+
+-- name: standby_wait
+-- The call of standby_wait_1 on its own.
+SELECT standby_wait_1()
+
+-- name: unreplicated
+-- A write that does not wait for the standby. The filter is evaluated once, even if the result is empty.
+WITH result AS MATERIALIZED (
+SELECT 'placeholder for the write'
+)
+SELECT * FROM result WHERE (SELECT set_config('synchronous_commit', 'local', true) = 'local')

@@ -1,0 +1,99 @@
+-- Transaction ID hashes: the dedup window, sorted runs and lookups.
+
+-- name: window_read
+-- The sidecar of partition $1 above offset $3, oldest row first, back to $2
+-- seconds before now on the database's clock, and with each row where the log ends and what the
+-- time is: all of one snapshot. One row without offsets where there is none.
+-- Index: log_txns_pkey.
+SELECT n.end_offset, n.at, t.base_offset, t.end_offset, t.created_at, t.hashes
+  FROM (SELECT COALESCE((SELECT x.end_offset FROM log_txns x WHERE x.partition_id = $1
+                          ORDER BY x.end_offset DESC LIMIT 1), -1) AS end_offset,
+               statement_timestamp() AS at) n
+  LEFT JOIN log_txns t ON t.partition_id = $1 AND t.end_offset > $3 AND t.created_at >= n.at - make_interval(secs => $2)
+ ORDER BY t.end_offset
+
+-- name: run_list
+-- The sorted runs of partition $1, oldest first.
+-- Index: log_runs_pkey.
+SELECT last_offset, first_offset, level, ids FROM log_runs WHERE partition_id = $1 ORDER BY last_offset
+
+-- name: run_due
+-- The oldest rows of partition $1's sidecar above offset $2 that have $3 hashes
+-- together: their offsets, and how many; all rows with hashes, if they have fewer. The
+-- size of an array says how many elements it has, without reading it. A row looked at
+-- has one at least, so $3 of them are enough, however long the log is above $2.
+-- Index: log_txns_pkey.
+SELECT min(x.base_offset), max(x.end_offset), max(x.total)
+  FROM (SELECT t.base_offset, t.end_offset, t.n, sum(t.n) OVER (ORDER BY t.end_offset) AS total
+          FROM (SELECT l.base_offset, l.end_offset, (pg_column_size(l.hashes) - 13) / 16 AS n
+                  FROM log_txns l
+                 WHERE l.partition_id = $1 AND l.end_offset > $2 AND pg_column_size(l.hashes) >= 29
+                 ORDER BY l.end_offset LIMIT $3) t) x
+ WHERE x.total - x.n < $3
+
+-- name: run_rows
+-- The hashes of partition $1's sidecar rows that end above offset $2, up to $3.
+-- Index: log_txns_pkey.
+SELECT base_offset, hashes FROM log_txns WHERE partition_id = $1 AND end_offset > $2 AND end_offset <= $3 ORDER BY end_offset
+
+-- name: run_blocks
+-- The blocks of the runs of partition $1 that end at the offsets $2.
+-- Index: log_run_blocks_pkey.
+SELECT last_offset, entries FROM log_run_blocks WHERE partition_id = $1 AND last_offset = ANY ($2)
+
+-- name: run_write
+-- The call of run_write_1.
+SELECT run_write_1($1, $2, $3, $4, $5, $6, $7, $8, $9)
+
+-- name: ids_stored
+-- Returns the positions (from 1) in $7 of the hashes that an append to queue $1 would report as
+-- duplicates under a window of $2 seconds, and whether the queue grew within that window.
+--
+-- Search i covers $7[$5[i] : $6[i]], in partition $3[i] above offset $4[i]. $8 to $11 are the
+-- p_uid arrays of append_3, and $12 is its p_as_of.
+--
+-- Locks: none. Indexes: queues_pkey, log_partitions_pkey, log_txns_pkey and those of probe_1.
+SELECT ARRAY(
+        SELECT s.first + h.i - 1
+          FROM unnest($3::bigint[], $4::bigint[], $5::integer[], $6::integer[]) WITH ORDINALITY s(id, verified, first, last, n)
+         CROSS JOIN LATERAL (SELECT x.end_offset + 1 AS next FROM log_txns x WHERE x.partition_id = s.id
+                              ORDER BY x.end_offset DESC LIMIT 1) t
+         CROSS JOIN LATERAL (SELECT GREATEST(x.txns_start, t.next - q.dedup_max_ids) AS lowest
+                               FROM log_partitions x WHERE x.id = s.id LIMIT 1) p
+         CROSS JOIN LATERAL probe_1(s.id,
+                   GREATEST(p.lowest - 1, CASE WHEN extract(epoch FROM w.now) * 1000000 >= $12::bigint THEN s.verified END),
+                   t.next, w.now, w.since, ($7::uuid[])[s.first : s.last], s.n::integer, $8, $9, $10, $11) h
+         WHERE h.off >= p.lowest AND h.off < t.next),
+       COALESCE(q.grown_at >= w.since, false)
+  FROM queues q,
+       (SELECT statement_timestamp() AS now, statement_timestamp() - make_interval(secs => $2::integer) AS since) w
+ WHERE q.id = $1
+
+-- name: id_find
+-- Looks for one id in the partitions of queue $1 with numbers from $2 to below $3.
+-- $4 is the id's hash. $5 and $6 hold its halves if it looks like a generated id, and are
+-- otherwise empty. Each partition reports the occurrence that is deduplicated longest.
+-- A partition without one is listed only if it has messages whose ids were purged.
+--
+-- The search is the one that appends use, without its time limits.
+-- Locks: none. Indexes: queues_pkey, log_partitions_queue_id_number_key, log_txns_pkey.
+SELECT p.id, p.name, p.start_offset, p.txns_start, COALESCE(f.off, -1), f.created_at,
+       CASE WHEN q.dedup_window_seconds > 0 AND f.until > clock_timestamp() AND n.end_offset - f.off < q.dedup_max_ids
+            THEN f.until END
+  FROM log_partitions p
+ CROSS JOIN LATERAL (SELECT x.dedup_window_seconds, x.dedup_max_ids FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
+ CROSS JOIN LATERAL (SELECT x.end_offset FROM log_txns x WHERE x.partition_id = p.id ORDER BY x.end_offset DESC LIMIT 1) n
+  LEFT JOIN LATERAL (
+        SELECT h.off, t.created_at,
+               t.created_at + interval '1 millisecond'
+                   * LEAST(q.dedup_window_seconds * 1000::bigint, NULLIF(t.ttls[(h.off - t.base_offset + 1)::integer], 0)) AS until
+          FROM probe_1(p.id, p.txns_start - 1, n.end_offset + 1, '-infinity', '-infinity', ARRAY[$4::uuid],
+                       1, '{1}', '{1}', $5::bigint[], $6::bigint[]) h
+         CROSS JOIN LATERAL (SELECT x.base_offset, x.created_at, x.ttls FROM log_txns x
+                              WHERE x.partition_id = p.id AND x.end_offset >= h.off ORDER BY x.end_offset LIMIT 1) t
+         WHERE t.base_offset <= h.off
+         ORDER BY until DESC, h.off DESC LIMIT 1
+       ) f ON true
+ WHERE p.queue_id = $1 AND p.number >= $2 AND p.number < $3
+   AND (f.off IS NOT NULL OR p.start_offset < p.txns_start)
+ ORDER BY p.number

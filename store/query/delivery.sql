@@ -1,0 +1,152 @@
+-- Claims, acknowledgments, leases and dead letters.
+
+-- name: claim
+-- The call of claim_4. A retry that finds its lease waits for the standby; an empty poll does not.
+SELECT partition_id, status, until_ms, next_offset, lease_end, acked, end_offset, base_offset, created_at,
+       max_timestamp, leader_epoch, records, size, header, data, delivered_to, delivered_times, last_stable, aborted, uncounted, expired_to
+  FROM claim_4($1, $2, $3, $4, $5, $6, $7, $8)
+ WHERE CASE WHEN status = 0 THEN standby_wait_1() ELSE true END
+
+-- name: ready_list
+-- What the groups $2 could claim in the queues $1 (pairs), at most $3 rows: i counts
+-- the pairs from 1; due_ms is how long it is kept back yet, null for what can be
+-- claimed at once. unknown: the group has no position there and never subscribed.
+-- $4 limits each pair to the partition of that name, unless it is empty.
+-- A look without locks: claim_1 judges. Indexes: queues_pkey, subscriptions_pkey,
+-- log_partitions_queue_id_number_key, log_partitions_queue_id_name_key,
+-- cursors_pkey, log_txns_pkey, log_segments_pkey, share_progress_pkey.
+SELECT s.i, p.id, c.next_offset IS NULL AND b.created_at IS NULL,
+       CASE WHEN h.due > clock_timestamp() THEN ceil(EXTRACT(EPOCH FROM h.due - clock_timestamp()) * 1000)::bigint END
+  FROM unnest($1::bigint[], $2::text[], $4::text[]) WITH ORDINALITY s(queue_id, group_name, partition_name, i)
+ CROSS JOIN LATERAL (SELECT x.deleted_at, x.delay_seconds FROM queues x WHERE x.id = s.queue_id LIMIT 1) q
+  LEFT JOIN LATERAL (SELECT x.created_at, x.kind FROM subscriptions x
+                      WHERE x.queue_id = s.queue_id AND x.group_name = s.group_name LIMIT 1) b ON true
+ CROSS JOIN LATERAL ((SELECT x.id, x.start_offset FROM log_partitions x
+                       WHERE s.partition_name = '' AND x.queue_id = s.queue_id ORDER BY x.number)
+                     UNION ALL
+                     (SELECT x.id, x.start_offset FROM log_partitions x
+                       WHERE x.queue_id = s.queue_id AND x.name = s.partition_name LIMIT 1)) p
+  LEFT JOIN LATERAL (SELECT x.next_offset, GREATEST(x.lease_until, x.not_before) AS held FROM cursors x
+                      WHERE x.partition_id = p.id AND x.group_name = s.group_name LIMIT 1) c ON true
+ CROSS JOIN LATERAL (SELECT COALESCE(x.open_from, x.end_offset + 1) AS stable, x.created_at FROM log_txns x WHERE x.partition_id = p.id
+                      ORDER BY x.end_offset DESC LIMIT 1) t
+  LEFT JOIN LATERAL (SELECT COALESCE(merged_time_at(x.merged_offsets, x.merged_times, GREATEST(c.next_offset, p.start_offset)), x.created_at)
+                            + make_interval(secs => q.delay_seconds) AS ripe FROM log_segments x
+                      WHERE q.delay_seconds > 0 AND x.partition_id = p.id
+                        AND x.end_offset >= GREATEST(c.next_offset, p.start_offset)
+                      ORDER BY x.end_offset LIMIT 1) g ON true
+ CROSS JOIN LATERAL (SELECT CASE WHEN b.kind = 'unordered' THEN (
+                         SELECT CASE WHEN GREATEST(x.next_offset, p.start_offset) < t.stable THEN '-infinity' ELSE LEAST(x.due_at, x.retry_at, 'infinity') END
+                           FROM share_progress x WHERE x.partition_id = p.id AND x.group_name = s.group_name
+                          ORDER BY x.version DESC LIMIT 1) END AS due) u
+ CROSS JOIN LATERAL (SELECT COALESCE(u.due, GREATEST(c.held, g.ripe)) AS due) h
+ WHERE q.deleted_at IS NULL AND COALESCE(u.due < 'infinity', GREATEST(c.next_offset, p.start_offset) < t.stable
+                                         AND (c.next_offset IS NOT NULL OR b.created_at IS NULL OR t.created_at > b.created_at))
+ LIMIT $3
+
+-- name: ack
+-- The call of ack_4.
+SELECT ack_4($1, $2, $3)
+
+-- name: ids_resolve
+-- The call of ids_resolve_1.
+SELECT i, off FROM ids_resolve_1($1, $2, $3, $4, $5)
+
+-- name: deliver_fast
+-- The call of deliver_fast_2.
+SELECT acked, claim, lease_ms, next_offset, lease_end, last_stable,
+       end_offset, base_offset, created_at, max_timestamp, leader_epoch, records, size, header, data
+  FROM deliver_fast_2($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15)
+
+-- name: lease_extend
+-- The call of lease_extend_1.
+SELECT renewed, until FROM lease_extend_1($1, $2)
+
+-- name: lease_find
+-- The group and partitions of lease $1. Index: leases_pkey.
+SELECT group_name, partitions FROM leases WHERE id = $1
+
+-- name: lease_release
+-- The call of lease_release_4.
+SELECT group_name, partition_id FROM lease_release_4($1, $2)
+
+-- name: leased_span
+-- What group $1 has leased in partition $2: its position, and the live lease with its
+-- last offset, null where there is none. Then the same for the lease that accepts late acks,
+-- and the highest offset that was leased. Index: cursors_pkey.
+SELECT c.next_offset,
+       CASE WHEN c.lease_until > clock_timestamp() THEN c.lease_id END,
+       CASE WHEN c.lease_until > clock_timestamp() THEN c.lease_end END,
+       CASE WHEN c.late_offsets <> '{}' AND c.delivery_as_of = c.committed_at THEN c.late_lease END,
+       c.late_offsets[cardinality(c.late_offsets)],
+       CASE WHEN c.delivery_as_of = c.committed_at THEN c.delivered_to[cardinality(c.delivered_to)] END
+  FROM cursors c WHERE c.partition_id = $2 AND c.group_name = $1
+
+-- name: leases_purge
+-- The call of leases_purge_1.
+SELECT deleted, upto FROM leases_purge_1($1, $2, $3)
+
+-- name: lease_confirm
+-- The call of lease_confirm_1.
+SELECT partition_id, delivered_to, delivered_times FROM lease_confirm_1($1, $2)
+
+-- name: dead_letter_list
+-- Dead letters of queue $1 with ids from $2 to $3, oldest first, at most $11 after skipping $12: of
+-- group $4, partition $5, with the ids $6, at offset $7, that died from $8 to before $9, of the
+-- groups $10; null is any.
+--
+-- With $13, each row has the number of all matches, which takes a scan of them.
+-- Indexes: dead_letters_queue, log_partitions_pkey.
+WITH matches AS NOT MATERIALIZED (
+    SELECT l.* FROM dead_letters l
+     WHERE l.queue_id = $1 AND l.id BETWEEN $2 AND $3 AND l.replay IS NULL
+       AND ($4::text IS NULL OR l.group_name = $4)
+       AND ($5::bigint IS NULL OR l.partition_id = $5)
+       AND ($6::bigint[] IS NULL OR l.id IN (SELECT unnest($6)))  -- hashed, unlike = ANY
+       AND ($7::bigint IS NULL OR l.record_offset = $7)
+       AND ($8::timestamptz IS NULL OR l.died_at >= $8)
+       AND ($9::timestamptz IS NULL OR l.died_at < $9)
+       AND ($10::text[] IS NULL OR l.group_name = ANY ($10))
+)
+SELECT l.id, l.partition_id, p.name, l.group_name, l.record_offset, COALESCE(l.segment_end, -1), l.failures, l.reason, l.died_at,
+       (SELECT count(*) FROM matches WHERE $13), l.aborted
+  FROM (SELECT m.* FROM matches m ORDER BY m.id LIMIT $11 OFFSET $12) l
+ CROSS JOIN LATERAL (SELECT x.name FROM log_partitions x WHERE x.id = l.partition_id LIMIT 1) p
+ ORDER BY l.id
+
+-- name: dead_letter_newest
+-- The highest id among the dead letters of queue $1, hidden ones included, or 0. Index: dead_letters_queue.
+SELECT COALESCE((SELECT l.id FROM dead_letters l WHERE l.queue_id BETWEEN $1 AND $1 ORDER BY l.queue_id DESC, l.id DESC LIMIT 1), 0)
+
+-- name: dead_letter_groups
+-- The groups that have dead letters in queue $1. Index: dead_letters_queue.
+SELECT DISTINCT l.group_name FROM dead_letters l WHERE l.queue_id = $1 AND l.replay IS NULL ORDER BY 1
+
+-- name: dead_letters_at
+-- The dead letters of all groups for offset $2 of partition $1. With a range and an order, even a plan
+-- for an empty table uses the offset. Index: dead_letters_place.
+SELECT id FROM dead_letters WHERE partition_id = $1 AND record_offset BETWEEN $2 AND $2 AND replay IS NULL ORDER BY record_offset
+
+-- name: dead_segments_find
+-- The segments that hold dead letters, with the keys $2 in the partitions $1, in that order. The list
+-- ends with the segment that brings it to $3 bytes. A segment that was deleted has an end of -1.
+-- Index: dead_segments_pkey.
+SELECT s.partition, COALESCE(s.last_offset, s.end_offset, -1), COALESCE(s.base_offset, 0), COALESCE(s.created_at, now()),
+       COALESCE(s.max_timestamp, 0), COALESCE(s.leader_epoch, 0), COALESCE(s.records, 0), COALESCE(s.size, 0), s.header, s.data
+  FROM (SELECT k.n, k.partition, d.*, sum(d.size) OVER (ORDER BY k.n ROWS UNBOUNDED PRECEDING EXCLUDE CURRENT ROW) AS before
+          FROM unnest($1::bigint[], $2::bigint[]) WITH ORDINALITY k(partition, key, n)
+          LEFT JOIN LATERAL (SELECT x.* FROM dead_segments x WHERE x.partition_id = k.partition AND x.end_offset = k.key LIMIT 1) d ON true) s
+ WHERE (s.before >= $3::bigint) IS NOT TRUE
+ ORDER BY s.n
+
+-- name: dead_letters_delete
+-- The call of dead_letters_delete_2.
+SELECT dead_letters_delete_2($1, $2)
+
+-- name: partition_place
+-- Where partition $1 belongs: its queue's name, its own, its log start. No row where
+-- either is gone. Indexes: log_partitions_pkey, queues_pkey.
+SELECT q.name, p.name, p.start_offset
+  FROM log_partitions p
+ CROSS JOIN LATERAL (SELECT x.name, x.deleted_at FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
+ WHERE p.id = $1 AND q.deleted_at IS NULL

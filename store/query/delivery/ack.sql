@@ -1,2 +1,0 @@
--- The call of ack_4.
-SELECT ack_4($1, $2, $3)

@@ -1,0 +1,228 @@
+-- Consumer groups: subscriptions, committed offsets and lag.
+
+-- name: subscribe
+-- The call of subscribe_4.
+SELECT subscribe_4($1, $2, $3, $4, $5, $6, $7, $8)
+
+-- name: subscription_check
+-- The kind of each group $2 in its queue $1, empty without a subscription. Then, for each group $3
+-- and selection ($4, $5, $6), whether pending_subscriptions has a row that needs no renewal.
+-- Indexes: the primary keys.
+SELECT now(),
+       ARRAY(SELECT COALESCE((SELECT b.kind FROM subscriptions b WHERE b.queue_id = u.queue_id AND b.group_name = u.group_name), '')
+               FROM unnest($1::bigint[], $2::text[]) WITH ORDINALITY u(queue_id, group_name, i) ORDER BY u.i),
+       ARRAY(SELECT COALESCE((SELECT w.renew_at > now() FROM pending_subscriptions w
+                               WHERE w.group_name = u.group_name AND w.queue_name = u.queue_name AND w.namespace = u.namespace AND w.task = u.task), false)
+               FROM unnest($3::text[], $4::text[], $5::text[], $6::text[]) WITH ORDINALITY u(group_name, queue_name, namespace, task, i) ORDER BY u.i)
+
+-- name: cursor_commit
+-- The call of offsets_commit_1.
+SELECT stored, missed_reset FROM offsets_commit_1($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)
+
+-- name: cursor_list
+-- All positions of group $1. Indexes: cursors_group, log_partitions_pkey, queues_pkey.
+SELECT c.partition_id, c.next_offset, COALESCE(c.committed, c.next_offset), c.leader_epoch, c.metadata, c.committed_at, c.kafka, q.name, q.topic_id, p.number
+  FROM cursors c
+ CROSS JOIN LATERAL (SELECT x.number, x.queue_id FROM log_partitions x WHERE x.id = c.partition_id LIMIT 1) p
+ CROSS JOIN LATERAL (SELECT x.name, x.topic_id, x.deleted_at FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
+ WHERE c.group_name = $1 AND q.deleted_at IS NULL
+ ORDER BY c.partition_id
+
+-- name: cursor_find
+-- The positions of group $1 in the partitions $2. Indexes: cursors_pkey, log_partitions_pkey, queues_pkey.
+SELECT c.partition_id, c.next_offset, COALESCE(c.committed, c.next_offset), c.leader_epoch, c.metadata, c.committed_at, c.kafka, q.name, q.topic_id, p.number
+  FROM unnest($2::bigint[]) s(partition_id)
+ CROSS JOIN LATERAL (SELECT x.* FROM cursors x WHERE x.partition_id = s.partition_id AND x.group_name = $1 LIMIT 1) c
+ CROSS JOIN LATERAL (SELECT x.number, x.queue_id FROM log_partitions x WHERE x.id = c.partition_id LIMIT 1) p
+ CROSS JOIN LATERAL (SELECT x.name, x.topic_id, x.deleted_at FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
+ WHERE q.deleted_at IS NULL
+ ORDER BY c.partition_id
+
+-- name: cursors_delete
+-- The call of group_delete_2, after group_lock_1 has fenced off the commits sent before it.
+SELECT group_delete_2($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13) FROM group_lock_1($2, true)
+
+-- name: group_seek
+-- The call of group_seek_2.
+SELECT stored, offsets, removed FROM group_seek_2($1, $2, $3, $4, $5, $6, $7, $8)
+
+-- name: group_list
+-- The groups that have a position in a queue that is there, by name. One probe
+-- per group; only positions in deleted queues are looked through one by one.
+-- Indexes: cursors_group, log_partitions_pkey, queues_pkey.
+WITH RECURSIVE g(name) AS (
+    (SELECT c.group_name FROM cursors c ORDER BY c.group_name LIMIT 1)
+    UNION ALL
+    SELECT (SELECT c.group_name FROM cursors c WHERE c.group_name > g.name ORDER BY c.group_name LIMIT 1)
+      FROM g WHERE g.name IS NOT NULL
+)
+SELECT g.name FROM g
+ WHERE g.name IS NOT NULL
+   AND EXISTS (SELECT FROM cursors c
+                 JOIN log_partitions p ON p.id = c.partition_id
+                 JOIN queues q ON q.id = p.queue_id
+                WHERE c.group_name = g.name AND q.deleted_at IS NULL)
+ ORDER BY g.name
+
+-- name: group_find
+-- Whether group $1 has a position in a queue that is there. Only positions in deleted
+-- queues are looked through one by one. Indexes: cursors_group, log_partitions_pkey, queues_pkey.
+SELECT EXISTS (
+    SELECT FROM cursors c
+     CROSS JOIN LATERAL (SELECT x.queue_id FROM log_partitions x WHERE x.id = c.partition_id LIMIT 1) p
+     CROSS JOIN LATERAL (SELECT x.deleted_at FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
+     WHERE c.group_name = $1 AND q.deleted_at IS NULL)
+
+-- name: subscription_set
+-- The call of subscription_set_1: the names of the queues.
+SELECT * FROM subscription_set_1($1, $2)
+
+-- name: cursors_commit_fast
+-- The call of offsets_commit_fast_1.
+SELECT offsets_commit_fast_1($1, $2, $3, $4, $5, $6, $7, $8, $9)
+
+-- name: group_expirable
+-- The next $2 groups with a position, by name from $1 (exclusive) on, each with whether
+-- it has one that a Kafka client committed $3 milliseconds ago or earlier. One
+-- probe per group, and its positions up to the first such one. Index: cursors_group.
+WITH RECURSIVE g(name, n) AS (
+    (SELECT c.group_name, 1 FROM cursors c WHERE c.group_name > $1 ORDER BY c.group_name LIMIT 1)
+    UNION ALL
+    SELECT (SELECT c.group_name FROM cursors c WHERE c.group_name > g.name ORDER BY c.group_name LIMIT 1), g.n + 1
+      FROM g WHERE g.name IS NOT NULL AND g.n < $2::integer
+)
+SELECT g.name, EXISTS (SELECT FROM cursors c
+                        WHERE c.group_name = g.name AND c.kafka
+                          AND c.committed_at <= clock_timestamp() - $3::bigint * interval '1 millisecond')
+  FROM g WHERE g.name IS NOT NULL
+ ORDER BY g.name
+
+-- name: groups_seen
+-- The call of groups_seen_1.
+SELECT groups_seen_1($1, $2, $3)
+
+-- name: offsets_expire
+-- The call of offsets_expire_3.
+SELECT offsets_expire_3($1, $2, $3, $4, $5, $6, $7)
+
+-- name: group_lag
+-- What the groups named owe in spans of queues, a row for each of their partitions, by
+-- span, number and group (group_lag_3). With $6, it lists the offsets in share_retries.
+SELECT span, group_name, partition_id, number, partition_name, log_start, log_end, next_offset, known, acked,
+       committed_at, lease_end, lease_until, pending, oldest_at, age_ms, kind, acquired_to, unfinished, ready_at,
+       CASE WHEN $6 AND kind <> 'ordered' AND pending > 0 THEN ARRAY(
+           SELECT r.record_offset FROM share_retries r
+            WHERE r.partition_id = l.partition_id AND r.group_name = l.group_name AND r.record_offset >= l.next_offset ORDER BY r.record_offset) END
+  FROM group_lag_3($1, $2, $3, false, $4, $5) l
+ ORDER BY span, number, group_name
+
+-- name: group_lagging
+-- Of the partitions of spans of queues the $7 in which a group has owed something
+-- longest, those from before $6 where that is given: of every group there, and of
+-- those named (group_lag_3). With $8, only of those named.
+SELECT span, group_name, partition_id, number, partition_name, log_start, log_end, next_offset, known, acked,
+       committed_at, lease_end, lease_until, pending, oldest_at, age_ms, kind, acquired_to, unfinished, ready_at, NULL::bigint[]
+  FROM group_lag_3($1, $2, $3, true, $4, $5)
+ WHERE group_name IS NOT NULL AND ready_at IS NOT NULL AND ($6::timestamptz IS NULL OR ready_at < $6)
+   AND (NOT $8::boolean OR (span, group_name) IN (SELECT * FROM unnest($4::integer[], $5::text[])))
+ ORDER BY ready_at, span, number, group_name
+ LIMIT $7
+
+-- name: group_depth
+-- What waits in the partitions of a span of a queue: what the group that is furthest behind
+-- owes, of those there and those named, all that is stored where there is none (group_lag_3).
+SELECT partition_id, number, partition_name,
+       COALESCE(max(pending) FILTER (WHERE group_name IS NOT NULL), max(pending))
+  FROM group_lag_3(ARRAY[$1::bigint], ARRAY[$2::integer], ARRAY[$3::integer], true, array_fill(1, ARRAY[cardinality($4::text[])]), $4)
+ GROUP BY partition_id, number, partition_name
+ ORDER BY number
+
+-- name: group_summary
+-- What groups owe in spans of queues, a row for each span and group there (group_lag_3).
+-- The group null owes all that is stored; furthest, in its row alone, is what the
+-- group that is furthest behind owes, partition by partition, null where there is none.
+WITH l AS MATERIALIZED (
+    SELECT * FROM group_lag_3($1, $2, $3, true, '{}', '{}')
+), furthest AS MATERIALIZED (
+    SELECT x.span, sum(x.pending)::bigint AS pending
+      FROM (SELECT l.span, max(l.pending) AS pending FROM l WHERE l.group_name IS NOT NULL GROUP BY l.span, l.partition_id) x
+     GROUP BY x.span
+)
+SELECT s.*, f.pending
+  FROM (SELECT span, group_name, count(*) AS partitions, count(*) FILTER (WHERE known) AS positions,
+               count(*) FILTER (WHERE pending > 0) AS behind, COALESCE(sum(pending), 0)::bigint AS pending,
+               sum(leases)::bigint AS leases, max(committed_at) AS committed_at, min(oldest_at) AS oldest_at, max(age_ms) AS age_ms,
+               min(kind) AS kind
+          FROM l GROUP BY span, group_name) s
+  LEFT JOIN furthest f ON f.span = s.span AND s.group_name IS NULL
+ ORDER BY s.span, s.group_name
+
+-- name: group_queues
+-- The queues in which group $1 has a position or a subscription, by name.
+-- Indexes: cursors_group, log_partitions_pkey, subscriptions_group, queues_pkey.
+SELECT q.name
+  FROM (SELECT p.queue_id
+          FROM cursors c
+         CROSS JOIN LATERAL (SELECT x.queue_id FROM log_partitions x WHERE x.id = c.partition_id LIMIT 1) p
+         WHERE c.group_name = $1
+         UNION
+        SELECT s.queue_id FROM subscriptions s WHERE s.group_name = $1) u
+ CROSS JOIN LATERAL (SELECT x.id, x.name, x.deleted_at FROM queues x WHERE x.id = u.queue_id LIMIT 1) q
+ WHERE q.deleted_at IS NULL
+ ORDER BY q.name
+
+-- name: idle_queues
+-- The queues that delete messages once groups have completed them, as in retention_due.sql: at most $1,
+-- the smallest first. total counts all of them.
+-- Locks: none. It reads the table queues once.
+SELECT q.id, q.name, q.partitions, q.delete_completed, q.retention_groups, count(*) OVER () AS total
+  FROM queues q
+ WHERE q.deleted_at IS NULL AND q.partitions > 0 AND (q.delete_completed OR q.retention_groups <> '{}')
+   AND q.cleanup_delete AND NOT q.retention_disabled AND NOT q.mirrored
+ ORDER BY q.partitions, q.name
+ LIMIT $1
+
+-- name: idle_segments
+-- Whether queue $1 stores a segment that is at least $4 milliseconds old, in the partitions numbered
+-- from $2 to below $3. It reads the first segment of each.
+-- Locks: none. Indexes: log_partitions_queue_id_number_key, log_segments_pkey.
+SELECT EXISTS (
+    SELECT FROM log_partitions p
+     CROSS JOIN LATERAL (SELECT x.created_at FROM log_segments x WHERE x.partition_id = p.id ORDER BY x.end_offset LIMIT 1) s
+     WHERE p.queue_id = $1 AND p.number >= $2 AND p.number < $3
+       AND s.created_at <= now() - $4::bigint * interval '1 millisecond')
+
+-- name: idle_groups
+-- The groups of queue $1 in the partitions numbered from $2 to below $3, including the names in $4, its
+-- retention_groups. $5 is its delete_completed.
+--
+-- A group keeps messages in a partition if retention_due.sql waits for it there, and another group has
+-- passed a whole segment that it has yet to finish. waiting_ms is how long the oldest of them has been due
+-- for the group. inactive_ms is the time since its last commit or the end of its last lease, and is
+-- null if it has had neither. reads is false for a name that is only in $4.
+--
+-- Locks: none. Indexes: those of group_lag_3.
+WITH l AS MATERIALIZED (
+    SELECT g.*, max(g.next_offset) FILTER (WHERE g.known) OVER (PARTITION BY g.partition_id) AS furthest
+      FROM group_lag_3(ARRAY[$1::bigint], ARRAY[$2::integer], ARRAY[$3::integer], true,
+                       array_fill(1, ARRAY[cardinality($4::text[])]), $4::text[]) g
+     WHERE g.group_name IS NOT NULL
+), subscribed AS MATERIALIZED (
+    SELECT b.group_name FROM subscriptions b WHERE b.queue_id = $1::bigint
+), marked AS (
+    SELECT l.group_name, r.reads, l.furthest - l.next_offset AS behind,
+           GREATEST(l.committed_at, l.lease_until, c.lease_until) AS active_at, GREATEST(l.ready_at, c.not_before) AS ready_at,
+           CASE WHEN l.pending > 0 AND l.furthest > l.next_offset AND (l.group_name = ANY ($4::text[]) OR $5::boolean AND r.reads)
+                THEN (SELECT x.end_offset < l.furthest FROM log_segments x
+                       WHERE x.partition_id = l.partition_id AND x.end_offset >= l.next_offset ORDER BY x.end_offset LIMIT 1)
+           END AS keeps
+      FROM l
+     CROSS JOIN LATERAL (SELECT l.known OR l.group_name COLLATE "C" IN (SELECT s.group_name FROM subscribed s) AS reads) r
+      LEFT JOIN LATERAL (SELECT x.lease_until, x.not_before FROM cursors x
+                          WHERE l.known AND x.partition_id = l.partition_id AND x.group_name = l.group_name COLLATE "C" LIMIT 1) c ON true
+)
+SELECT m.group_name, bool_or(m.reads), COALESCE(sum(m.behind) FILTER (WHERE m.keeps), 0)::bigint AS kept,
+       COALESCE(EXTRACT(EPOCH FROM now() - min(m.ready_at) FILTER (WHERE m.keeps)) * 1000, 0)::bigint AS waiting_ms,
+       (EXTRACT(EPOCH FROM now() - max(m.active_at)) * 1000)::bigint AS inactive_ms
+  FROM marked m
+ GROUP BY m.group_name

@@ -1,0 +1,87 @@
+-- Kafka transactions.
+
+-- name: txn_create
+-- Creates the transactional id $1 for producer $2 unless it exists, and returns whether that
+-- producer has it at epoch 0. Locks: the transactional id. Index: transactional_ids_pkey.
+INSERT INTO transactional_ids AS t (id, producer_id, timeout_ms) VALUES ($1, $2, $3)
+ON CONFLICT (id) DO UPDATE SET used_at = EXCLUDED.used_at
+RETURNING t.producer_id = $2 AND t.epoch = 0
+
+-- name: txn_add
+-- The call of txn_add_1.
+SELECT txn_add_1($1, $2, $3, $4, $5, $6, $7, $8)
+
+-- name: txn_offsets
+-- The call of txn_offsets_1.
+SELECT txn_offsets_1($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)
+
+-- name: txn_end
+-- The call of txn_end_1.
+SELECT txn_end_1($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18)
+
+-- name: txn_expire
+-- Among the $2 transactional ids above $1, deletes those without an open transaction that
+-- were unused for $3 milliseconds. Returns the last id examined, or null if there is none.
+-- Locks: the deleted ids, skipped if locked. Index: transactional_ids_pkey.
+WITH page AS MATERIALIZED (
+    SELECT t.id FROM transactional_ids t WHERE t.id > $1 ORDER BY t.id LIMIT $2
+), deleted AS (
+    DELETE FROM transactional_ids d WHERE d.id = ANY (ARRAY(
+        SELECT t.id FROM transactional_ids t
+         WHERE t.id = ANY (ARRAY(SELECT id FROM page)) AND t.state <> 'Ongoing'
+           AND t.used_at <= statement_timestamp() - $3::bigint * interval '1 millisecond'
+           FOR UPDATE SKIP LOCKED))
+)
+SELECT (SELECT id FROM page ORDER BY id DESC LIMIT 1)
+
+-- name: txns_add
+-- Runs txn_add_1 without a WAL flush for several transactions, and skips those that are locked or
+-- unknown. Transaction i adds the elements of $4 after $5[i], up to $5[i + 1].
+-- Index: transactional_ids_pkey.
+SELECT u.i, txn_add_1(u.id, u.producer, u.epoch::smallint, NULL, ($4::bigint[])[($5::integer[])[u.i] + 1 : $5[u.i + 1]], NULL, $6, false)
+  FROM unnest($1::bytea[], $2::bigint[], $3::integer[]) WITH ORDINALITY u(id, producer, epoch, i)
+ CROSS JOIN LATERAL (SELECT FROM transactional_ids x WHERE x.id = u.id FOR NO KEY UPDATE SKIP LOCKED) locked
+
+-- name: txn_ends
+-- The call of txn_ends_1.
+SELECT txn_ends_1($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18)
+
+-- name: txn_find
+-- The transactional id $1, with the live partitions of its open transaction.
+-- Indexes: transactional_ids_pkey, transaction_partitions_pkey, log_partitions_pkey, queues_pkey.
+SELECT t.id, t.producer_id, t.epoch, t.previous_id, t.previous_epoch, t.state, t.serial, t.v2, t.timeout_ms, t.started_at, clock_timestamp(),
+       (SELECT json_agg(json_build_object('topic', q.topic_id, 'partition', a.partition_id, 'queue', q.name, 'number', p.number))
+          FROM transaction_partitions a
+         CROSS JOIN LATERAL (SELECT x.queue_id, x.number FROM log_partitions x WHERE x.id = a.partition_id LIMIT 1) p
+         CROSS JOIN LATERAL (SELECT x.topic_id, x.name, x.deleted_at FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
+         WHERE a.producer_id = t.producer_id AND a.serial = t.serial AND q.deleted_at IS NULL)
+  FROM transactional_ids t WHERE t.id = $1
+
+-- name: txn_serial
+-- The serial of the open transaction of id $1, or else of its next one. Index: transactional_ids_pkey.
+SELECT COALESCE((SELECT t.serial + (t.state <> 'Ongoing')::integer FROM transactional_ids t WHERE t.id = $1), 1)
+
+-- name: txn_list
+-- Up to $2 transactional ids above $1, without partitions. Index: transactional_ids_pkey.
+SELECT t.id, t.producer_id, t.epoch, t.previous_id, t.previous_epoch, t.state, t.serial, t.v2, t.timeout_ms, t.started_at, clock_timestamp(), NULL::json
+  FROM transactional_ids t WHERE t.id > $1 ORDER BY t.id LIMIT $2
+
+-- name: txn_of_producer
+-- The transactional id whose open transaction belongs to producer $1. Index: transactional_ids_open.
+SELECT t.id FROM transactional_ids t WHERE t.state = 'Ongoing' AND t.producer_id = $1
+
+-- name: txn_open
+-- The number of open transactions, the age of the oldest, and the ids of up to $1 that
+-- have timed out. Index: transactional_ids_open.
+SELECT count(*), GREATEST(extract(epoch FROM statement_timestamp() - min(t.started_at)), 0)::float8,
+       (array_agg(t.id) FILTER (WHERE t.started_at + t.timeout_ms * interval '1 millisecond' <= statement_timestamp()))[:$1::integer]
+  FROM transactional_ids t WHERE t.state = 'Ongoing'
+
+-- name: txn_pending
+-- The live partitions in which group $1 has an offset pending in a transaction.
+-- Indexes: transaction_offsets_group, log_partitions_pkey, queues_pkey.
+SELECT q.topic_id, o.partition_id, q.name, p.number
+  FROM (SELECT DISTINCT x.partition_id FROM transaction_offsets x WHERE x.group_name = $1) o
+ CROSS JOIN LATERAL (SELECT x.queue_id, x.number FROM log_partitions x WHERE x.id = o.partition_id LIMIT 1) p
+ CROSS JOIN LATERAL (SELECT x.topic_id, x.name, x.deleted_at FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
+ WHERE q.deleted_at IS NULL

@@ -1,3 +1,0 @@
--- The call of append_one_1.
-SELECT log_start, created_at, open_from, last_abort
-  FROM append_one_1($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19, $20, $21, $22)

@@ -1,2 +1,0 @@
--- The call of compaction_done_1.
-SELECT compaction_done_1($1, $2, $3, $4, $5)

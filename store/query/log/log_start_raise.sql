@@ -1,2 +1,0 @@
--- The call of log_start_raise_1.
-SELECT log_start_raise_1($1, $2)

@@ -1,2 +1,0 @@
--- The call of retention_raise_1.
-SELECT log_start, postponed FROM retention_raise_1($1, $2)

@@ -1,0 +1,138 @@
+-- Migrations, schema checks and feature levels.
+
+-- name: version_table_identity
+-- Gives tern's version table a replica identity. It has no key, so PostgreSQL otherwise
+-- refuses to update it while it is in a publication. This cannot be a migration,
+-- because the first migration already updates the table.
+DO $$
+BEGIN
+    IF (SELECT relreplident FROM pg_class WHERE oid = 'schema_version'::regclass) = 'd' THEN
+        ALTER TABLE schema_version REPLICA IDENTITY FULL;
+    END IF;
+END
+$$
+
+-- name: schema_find
+-- Whether schema $1 exists, whose it is, who asks, and what that role may do in
+-- it. CREATE SCHEMA IF NOT EXISTS would ask for the right to create one even then.
+SELECT s.oid IS NOT NULL,
+       coalesce(pg_get_userbyid(s.nspowner), ''),
+       current_user,
+       current_database(),
+       coalesce(has_schema_privilege(s.oid, 'USAGE'), false),
+       coalesce(has_schema_privilege(s.oid, 'CREATE'), false)
+  FROM (SELECT 1) one LEFT JOIN pg_namespace s ON s.nspname = $1
+
+-- name: files_create
+-- Which migrations and functions were applied, with the checksum of their text.
+-- used_at is when a binary last asked for it.
+CREATE TABLE IF NOT EXISTS schema_files (
+    name     text PRIMARY KEY,
+    checksum text NOT NULL,
+    used_at  timestamptz NOT NULL DEFAULT clock_timestamp()
+)
+
+-- name: files_list
+-- What was applied. A few dozen rows.
+SELECT name, checksum FROM schema_files
+
+-- name: files_put
+-- Notes that file $1 with checksum $2 is applied, and asked for now.
+INSERT INTO schema_files AS f (name, checksum) VALUES ($1, $2)
+ON CONFLICT (name) DO UPDATE SET checksum = EXCLUDED.checksum, used_at = clock_timestamp()
+
+-- name: file_forget
+-- Forgets that function $1 was created; it was dropped in the same transaction.
+DELETE FROM schema_files WHERE name = $1
+
+-- name: functions_unused
+-- The installed functions that can go: not among those shipped ($1), not
+-- registered by a broker that was alive in the last hour, and not asked for by
+-- a migration in that time. The hour covers a broker that is paused or cut off,
+-- and one between its migration and its registration.
+SELECT f.name
+  FROM schema_files f
+ WHERE f.name ~ '^[a-z]' AND f.name <> ALL ($1)
+   AND f.used_at < clock_timestamp() - interval '1 hour'
+   AND NOT EXISTS (SELECT 1 FROM brokers b
+                    WHERE f.name = ANY (b.functions) AND b.heartbeat_at >= clock_timestamp() - interval '1 hour')
+ ORDER BY f.name
+
+-- name: functions_missing
+-- Those of the functions $1 that the current schema lacks. Index: pg_proc_proname_args_nsp_index.
+SELECT n FROM unnest($1::text[]) n
+ WHERE NOT EXISTS (SELECT 1 FROM pg_proc p JOIN pg_namespace s ON s.oid = p.pronamespace
+                    WHERE p.proname = n AND s.nspname = current_schema())
+
+-- name: scratch_set
+-- Marks the schema as one whose functions may be replaced.
+UPDATE cluster SET scratch = true
+
+-- name: scratch_get
+-- Whether the schema's functions may be replaced.
+SELECT scratch FROM cluster
+
+-- name: migration_lock
+-- Tries to take the database-wide migration lock. The number differs from tern's own
+-- lock, which is therefore never contended.
+SELECT pg_try_advisory_lock(7165797901)
+
+-- name: migration_unlock
+-- Releases the migration lock.
+SELECT pg_advisory_unlock(7165797901)
+
+-- name: lock_timeout_set
+-- Sets this session's lock timeout to $1 milliseconds. 0 means no timeout.
+SELECT set_config('lock_timeout', $1::bigint::text, false)
+
+-- name: objects_list
+-- The objects of the current schema that are named $1 or belong to a relation named $1, as
+-- schemaObjects spells them.
+WITH s AS (SELECT oid FROM pg_namespace WHERE nspname = current_schema()),
+r AS (SELECT c.oid, c.relname, c.relkind FROM pg_class c, s WHERE c.relnamespace = s.oid AND c.relname = ANY ($1::name[]))
+SELECT CASE relkind WHEN 'r' THEN 'table ' WHEN 'i' THEN 'index ' WHEN 'S' THEN 'sequence ' WHEN 'c' THEN 'type '
+                    WHEN 'v' THEN 'view ' WHEN 'm' THEN 'view ' ELSE 'relation ' END || relname FROM r
+UNION ALL
+SELECT 'column ' || relname || '.' || attname FROM r JOIN pg_attribute ON attrelid = r.oid WHERE relkind = 'r' AND attnum > 0 AND NOT attisdropped
+UNION ALL
+SELECT 'primary key of ' || relname FROM r JOIN pg_index ON indrelid = r.oid WHERE indisprimary
+UNION ALL
+SELECT 'trigger ' || tgname || ' on ' || relname FROM r JOIN pg_trigger ON tgrelid = r.oid WHERE NOT tgisinternal
+UNION ALL
+SELECT 'function ' || proname FROM pg_proc, s WHERE pronamespace = s.oid AND proname = ANY ($1::name[])
+
+-- name: installations
+-- The schemas in which Queen is installed, recognized by the first table that Migrate creates.
+SELECT s.nspname::text FROM pg_class c JOIN pg_namespace s ON s.oid = c.relnamespace
+ WHERE c.relname = 'schema_files'
+   AND ARRAY(SELECT a.attname::text FROM pg_attribute a WHERE a.attrelid = c.oid) @> '{name, checksum, used_at}'
+ ORDER BY 1
+
+-- name: names_taken
+-- The relations and types named $2 and the functions named $3 that exist in schema $1,
+-- with the body of each function.
+WITH s AS (SELECT oid FROM pg_namespace WHERE nspname = $1)
+SELECT c.relname::text, '' FROM pg_class c, s WHERE c.relnamespace = s.oid AND c.relname = ANY ($2::name[])
+UNION
+SELECT t.typname::text, '' FROM pg_type t, s WHERE t.typnamespace = s.oid AND t.typname = ANY ($2::name[])
+UNION
+SELECT p.proname || '()', p.prosrc FROM pg_proc p, s WHERE p.pronamespace = s.oid AND p.proname = ANY ($3::name[])
+ORDER BY 1
+
+-- name: versions_read
+-- The schema version, the oldest one a binary must know, and the feature level. Every
+-- later schema must keep this query working: it tells an outdated binary to stop.
+SELECT v.version, c.min_schema_version, c.feature_level FROM schema_version v, cluster c
+
+-- name: feature_level_declare
+-- Tells the refuse_outdated_broker triggers that this session supports feature level $1.
+SELECT set_config('queen.feature_level', $1::integer::text, false)
+
+-- name: feature_level_raise
+-- The call of feature_level_raise_1.
+SELECT feature_level_raise_1($1, $2)
+
+-- name: feature_level_held
+-- Whether a broker that supports less than level $1 was alive in the last $2 ms. Locks: none.
+SELECT EXISTS (SELECT FROM brokers b WHERE broker_feature_level(b.functions) < $1
+                  AND abs(extract(epoch FROM clock_timestamp() - b.heartbeat_at)) * 1000 < $2::bigint)

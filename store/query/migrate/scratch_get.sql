@@ -1,2 +1,0 @@
--- Whether the schema's functions may be replaced.
-SELECT scratch FROM cluster

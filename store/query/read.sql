@@ -1,0 +1,267 @@
+-- Reading the log: segments, watermarks, sizes and producer state.
+
+-- name: segment_read
+-- The marks of partitions, and of each the segments from an offset on: one
+-- snapshot, so that no segment lies at or above the next offset returned.
+--
+-- $1 partitions, $2 first offsets wanted, $3 bytes wanted of each, $4 bytes
+-- wanted in all. A span's first segment comes whatever its size, unless the
+-- spans before it used up $4; the very first one comes in any case. An offset
+-- below the log start gets marks only, a partition that does not exist nothing.
+--
+-- With $5, only segments with a wanted offset below the last stable offset are read, and
+-- a span may have one more row, with only the aborted transactions that overlap its walk.
+--
+-- All spans are walked side by side, and no further when those that are not done
+-- have $4 bytes together, or some 50,000 rows: what a thousand spans could give each
+-- for itself is a thousand times what is wanted. Then those first in order may
+-- get less than they could.
+--
+-- Rows: i names the span, from 1; first its marks, with end_offset NULL, then its
+-- segments in order. The walk goes from key to key, so it stops where enough is
+-- found; data travels as a pointer until a row is chosen.
+-- Indexes: log_partitions_pkey, log_txns_pkey, log_segments_pkey (one look per segment).
+WITH RECURSIVE marked AS MATERIALIZED (
+    SELECT s.i, s.partition_id, s.from_offset, s.bytes_max, p.start_offset, COALESCE(t.next_offset, 0) AS next_offset,
+           t.open_from, t.last_abort, CASE WHEN $5::boolean THEN t.open_from END AS stop,
+           CASE WHEN $5 AND t.last_abort >= s.from_offset THEN s.from_offset END AS aborts_from
+      FROM unnest($1::bigint[], $2::bigint[], $3::bigint[]) WITH ORDINALITY s(partition_id, from_offset, bytes_max, i)
+      CROSS JOIN LATERAL (SELECT x.start_offset FROM log_partitions x WHERE x.id = s.partition_id LIMIT 1) p
+      LEFT JOIN LATERAL (SELECT x.end_offset + 1 AS next_offset, x.open_from, x.last_abort FROM log_txns x WHERE x.partition_id = s.partition_id
+                          ORDER BY x.end_offset DESC LIMIT 1) t ON true
+), walk AS (
+    SELECT m.i, m.stop, m.aborts_from, m.bytes_max, g.size::bigint AS bytes, 1 AS level, g.*
+      FROM marked m
+      CROSS JOIN LATERAL (SELECT x.* FROM log_segments x
+                           WHERE x.partition_id = m.partition_id AND x.end_offset >= m.from_offset
+                           ORDER BY x.end_offset LIMIT 1) g
+     WHERE m.from_offset >= m.start_offset AND (m.stop IS NULL OR GREATEST(m.from_offset, g.base_offset) < m.stop)
+    UNION ALL
+    SELECT w.i, w.stop, w.aborts_from, w.bytes_max, w.bytes + g.size, w.level + 1, g.*
+      FROM (SELECT v.*, sum(v.bytes::float8) OVER () AS bytes_now, count(*) OVER () * v.level AS rows_now FROM walk v) w
+      CROSS JOIN LATERAL (SELECT x.* FROM log_segments x
+                           WHERE x.partition_id = w.partition_id AND x.end_offset > w.end_offset
+                           ORDER BY x.end_offset LIMIT 1) g
+     WHERE w.bytes + g.size <= LEAST(w.bytes_max, $4::bigint)
+       AND w.bytes_now < $4 AND w.rows_now < 50000 AND (w.stop IS NULL OR g.base_offset < w.stop)
+), chosen AS (
+    SELECT w.*, sum(w.size) OVER (ORDER BY w.i, w.end_offset) AS bytes_all,
+           row_number() OVER (ORDER BY w.i, w.end_offset) AS n
+      FROM walk w
+)
+SELECT m.i, m.start_offset, m.next_offset, m.partition_id, NULL::bigint AS end_offset, NULL::bigint, NULL::timestamptz,
+       NULL::bigint, NULL::integer, NULL::integer, NULL::integer, NULL::bytea, NULL::bytea, m.open_from, m.last_abort, NULL::bigint[]
+  FROM marked m
+UNION ALL
+SELECT c.i, NULL, NULL, c.partition_id, c.end_offset, c.base_offset, c.created_at,
+       c.max_timestamp, c.leader_epoch, c.records, c.size, c.header, c.data, NULL, NULL, NULL
+  FROM chosen c WHERE c.n = 1 OR c.bytes_all <= $4
+UNION ALL
+SELECT w.i, NULL, NULL, w.partition_id, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL,
+       aborted_transactions(w.partition_id, w.aborts_from, max(w.end_offset))
+  FROM walk w WHERE $5 AND w.aborts_from IS NOT NULL GROUP BY w.i, w.partition_id, w.aborts_from
+ ORDER BY 1, 5 NULLS FIRST
+
+-- name: mark_list
+-- The marks of the partitions $1, and the leader epoch of each one's newest
+-- segment (−1 for none). i is the place in $1, from 1.
+-- Indexes: log_partitions_pkey, log_txns_pkey, log_segments_pkey (one look each per partition).
+SELECT s.i, p.start_offset, COALESCE(t.next_offset, 0), COALESCE(g.leader_epoch, -1), t.open_from, t.last_abort
+  FROM unnest($1::bigint[]) WITH ORDINALITY s(partition_id, i)
+  CROSS JOIN LATERAL (SELECT x.start_offset FROM log_partitions x WHERE x.id = s.partition_id LIMIT 1) p
+  LEFT JOIN LATERAL (SELECT x.end_offset + 1 AS next_offset, x.open_from, x.last_abort FROM log_txns x WHERE x.partition_id = s.partition_id
+                      ORDER BY x.end_offset DESC LIMIT 1) t ON true
+  LEFT JOIN LATERAL (SELECT x.leader_epoch FROM log_segments x WHERE x.partition_id = s.partition_id
+                      ORDER BY x.end_offset DESC LIMIT 1) g ON true
+
+-- name: segment_at_time
+-- The first segment of partition $1, at or above its log start, whose running
+-- maximum timestamp is at least $2; with $2 NULL, at least that of the last
+-- segment. No row: there is none.
+--
+-- max_timestamp never falls from segment to segment, so the answer is found by
+-- halving the range of offsets: each step looks at the first segment that ends
+-- at or above the middle. lo … hi holds the ends not judged yet, best the lowest
+-- end known to qualify.
+-- Indexes: log_partitions_pkey, log_segments_pkey (about 20 looks per million offsets).
+WITH RECURSIVE last AS MATERIALIZED (
+    SELECT p.start_offset, g.end_offset, COALESCE($2::bigint, g.max_timestamp) AS wanted
+      FROM log_partitions p
+      CROSS JOIN LATERAL (SELECT x.end_offset, x.max_timestamp FROM log_segments x WHERE x.partition_id = p.id
+                           ORDER BY x.end_offset DESC LIMIT 1) g
+     WHERE p.id = $1 AND g.end_offset >= p.start_offset AND g.max_timestamp >= COALESCE($2::bigint, g.max_timestamp)
+), search AS (
+    SELECT l.start_offset AS lo, l.end_offset - 1 AS hi, l.end_offset AS best, l.wanted FROM last l
+    UNION ALL
+    SELECT CASE WHEN g.max_timestamp < s.wanted THEN g.end_offset + 1 ELSE s.lo END,
+           CASE WHEN g.max_timestamp < s.wanted THEN s.hi ELSE (s.lo + s.hi) / 2 - 1 END,
+           CASE WHEN g.max_timestamp < s.wanted THEN s.best ELSE g.end_offset END, s.wanted
+      FROM search s
+      CROSS JOIN LATERAL (SELECT x.end_offset, x.max_timestamp FROM log_segments x
+                           WHERE x.partition_id = $1 AND x.end_offset >= (s.lo + s.hi) / 2
+                           ORDER BY x.end_offset LIMIT 1) g
+     WHERE s.lo <= s.hi
+)
+SELECT g.partition_id, g.end_offset, g.base_offset, g.created_at, g.max_timestamp, g.leader_epoch,
+       g.records, g.size, g.header, g.data
+  FROM search s
+  CROSS JOIN LATERAL (SELECT x.* FROM log_segments x WHERE x.partition_id = $1 AND x.end_offset = s.best LIMIT 1) g
+ WHERE s.lo > s.hi
+
+-- name: segment_headers
+-- The ends and headers of partition $1's segments from offset $2 on, in order, until
+-- they have $3 bytes or are $4 in number: at least one. Their data is not touched.
+-- Index: log_segments_pkey (one look per segment).
+WITH RECURSIVE walk AS (
+    SELECT octet_length(g.header)::bigint AS bytes, 1 AS n, g.end_offset, g.header
+      FROM (SELECT x.end_offset, x.header FROM log_segments x
+             WHERE x.partition_id = $1 AND x.end_offset >= $2
+             ORDER BY x.end_offset LIMIT 1) g
+    UNION ALL
+    SELECT w.bytes + octet_length(g.header), w.n + 1, g.end_offset, g.header
+      FROM walk w
+     CROSS JOIN LATERAL (SELECT x.end_offset, x.header FROM log_segments x
+                          WHERE x.partition_id = $1 AND x.end_offset > w.end_offset
+                          ORDER BY x.end_offset LIMIT 1) g
+     WHERE w.bytes < $3 AND w.n < $4
+)
+SELECT w.end_offset, w.header FROM walk w ORDER BY w.end_offset
+
+-- name: epoch_end
+-- The largest leader epoch at or below $2 in partition $1, and where it ended:
+-- the base of the first segment of a later epoch, or the next offset. Where all
+-- that an epoch so old wrote is gone, it is $2 itself that ended there, as in Kafka:
+-- retention and compaction are no reason to think that a log was cut. No row: no segments.
+--
+-- Epochs never fall from segment to segment; the search is that of
+-- segment_at_time.sql for the first segment of an epoch above $2.
+-- Indexes: log_txns_pkey, log_segments_pkey (about 20 looks per million offsets).
+WITH RECURSIVE ends AS MATERIALIZED (
+    SELECT a.end_offset AS first, z.end_offset AS last
+      FROM (SELECT x.end_offset FROM log_segments x WHERE x.partition_id = $1 ORDER BY x.end_offset LIMIT 1) a,
+           (SELECT x.end_offset FROM log_segments x WHERE x.partition_id = $1 ORDER BY x.end_offset DESC LIMIT 1) z
+), search AS (
+    SELECT e.first AS lo, e.last AS hi, NULL::bigint AS best FROM ends e
+    UNION ALL
+    SELECT CASE WHEN g.leader_epoch <= $2::integer THEN g.end_offset + 1 ELSE s.lo END,
+           CASE WHEN g.leader_epoch <= $2::integer THEN s.hi ELSE (s.lo + s.hi) / 2 - 1 END,
+           CASE WHEN g.leader_epoch <= $2::integer THEN s.best ELSE g.end_offset END
+      FROM search s
+      CROSS JOIN LATERAL (SELECT x.end_offset, x.leader_epoch FROM log_segments x
+                           WHERE x.partition_id = $1 AND x.end_offset >= (s.lo + s.hi) / 2
+                           ORDER BY x.end_offset LIMIT 1) g
+     WHERE s.lo <= s.hi
+), found AS (
+    SELECT s.best FROM search s WHERE s.lo > s.hi
+)
+SELECT COALESCE(b.leader_epoch, $2::integer),
+       COALESCE((SELECT x.base_offset FROM log_segments x WHERE x.partition_id = $1 AND x.end_offset = f.best),
+                (SELECT x.end_offset + 1 FROM log_txns x WHERE x.partition_id = $1 ORDER BY x.end_offset DESC LIMIT 1))
+  FROM found f
+  LEFT JOIN LATERAL (SELECT x.leader_epoch FROM log_segments x
+                      WHERE x.partition_id = $1 AND x.end_offset < COALESCE(f.best, 9223372036854775807)
+                      ORDER BY x.end_offset DESC LIMIT 1) b ON true
+
+-- name: segment_gapless
+-- For each partition $1, the end of the run of offsets from $2 on that hold one message each. It
+-- covers at most $4 segments that end below $3, and stops at one that has lost records or has
+-- transactional batches (header version 2, or flag 1 of version 3). Index: log_segments_pkey.
+SELECT COALESCE(r.first_gap, r.last_end + 1, u.first)
+  FROM unnest($1::bigint[], $2::bigint[], $3::bigint[]) WITH ORDINALITY u(id, first, below, i)
+ CROSS JOIN LATERAL (
+       SELECT min(s.expected) FILTER (WHERE s.base_offset > s.expected OR NOT s.plain) AS first_gap, max(s.end_offset) AS last_end
+         FROM (SELECT x.base_offset, x.end_offset,
+                      COALESCE(lag(x.end_offset) OVER (ORDER BY x.end_offset) + 1, u.first) AS expected,
+                      x.records = x.end_offset - x.base_offset + 1
+                      AND CASE get_byte(x.header, 0) WHEN 1 THEN true WHEN 3 THEN get_byte(x.header, 6) & 1 = 0 ELSE false END AS plain
+                 FROM log_segments x
+                WHERE x.partition_id = u.id AND x.end_offset >= u.first AND x.end_offset < u.below
+                ORDER BY x.end_offset LIMIT $4) s) r
+ ORDER BY u.i
+
+-- name: partition_changes
+-- Up to $4 partitions of queue $1 from number $3 on to which something was written at
+-- or after $2, or all of them where that is null, with what was written last.
+-- Indexes: log_partitions_queue_id_number_key, log_txns_pkey (a look per partition).
+SELECT p.id, p.number, p.name, p.start_offset, COALESCE(t.end_offset, -1), t.created_at
+  FROM log_partitions p
+  LEFT JOIN LATERAL (SELECT x.end_offset, x.created_at FROM log_txns x WHERE x.partition_id = p.id
+                      ORDER BY x.end_offset DESC LIMIT 1) t ON true
+ WHERE p.queue_id = $1 AND p.number >= $3 AND ($2::timestamptz IS NULL OR t.created_at >= $2)
+ ORDER BY p.number
+ LIMIT $4
+
+-- name: safe_time
+-- The moment up to which every write is seen by whatever is read from now on. A write
+-- that is not committed yet is stamped by the clock after it began and took its locks,
+-- so after the start of its transaction, which has an id by then; one without an id
+-- is stamped later than now. Brokers must be able to see each other's transactions:
+-- they share one database user, or have pg_read_all_stats.
+-- An open Kafka transaction hides records, so the result is not after its start either.
+SELECT LEAST(statement_timestamp(), min(a.xact_start), (SELECT min(t.started_at) FROM transactional_ids t WHERE t.state = 'Ongoing'))
+  FROM pg_stat_activity a
+ WHERE a.backend_xid IS NOT NULL AND a.datname = current_database()
+
+-- name: safe_time_horizon
+-- The input of SafeTime without pg_stat_activity: a time, a new transaction id, and the
+-- oldest id that may be running. A write gets its id before its timestamp, so all writes
+-- stamped before the time have lower ids than the new one. See also safe_time.sql.
+SELECT statement_timestamp(), pg_current_xact_id()::text::bigint, pg_snapshot_xmin(pg_current_snapshot())::text::bigint,
+       (SELECT min(t.started_at) FROM transactional_ids t WHERE t.state = 'Ongoing')
+
+-- name: size_list
+-- The bytes of what the partitions $1 hold from their log starts on. Running sizes
+-- say it; what compaction has been over is added up. i is the place in $1, from 1.
+-- Indexes: log_partitions_pkey, log_segments_pkey, log_compactions_pkey.
+SELECT s.i, COALESCE(n.total_size - GREATEST(c.clean_total, f.total_size - f.size, 0) + COALESCE(k.size, 0), 0)::bigint
+  FROM unnest($1::bigint[]) WITH ORDINALITY s(partition_id, i)
+ CROSS JOIN LATERAL (SELECT x.start_offset FROM log_partitions x WHERE x.id = s.partition_id LIMIT 1) p
+  LEFT JOIN LATERAL (SELECT x.* FROM log_compactions x WHERE x.partition_id = s.partition_id LIMIT 1) c ON true
+  LEFT JOIN LATERAL (SELECT x.total_size FROM log_segments x WHERE x.partition_id = s.partition_id
+                      ORDER BY x.end_offset DESC LIMIT 1) n ON true
+  LEFT JOIN LATERAL (SELECT x.size, x.total_size FROM log_segments x
+                      WHERE x.partition_id = s.partition_id AND x.end_offset >= p.start_offset
+                      ORDER BY x.end_offset LIMIT 1) f ON true
+  LEFT JOIN LATERAL (SELECT sum(x.size) AS size FROM log_segments x
+                      WHERE x.partition_id = s.partition_id AND x.end_offset >= p.start_offset
+                        AND x.end_offset < c.clean_to) k ON true
+
+-- name: producer_list
+-- The idempotent producers of partition $1 that wrote in the last $2 seconds, by
+-- id, at most $3: epoch, last sequence and time. Of a producer the newest row counts.
+-- A producer with an open transaction is always listed, with its first offset.
+-- Indexes: producers_pkey, transaction_partitions_open.
+SELECT DISTINCT ON (r.producer_id) r.producer_id, r.epoch, r.last_seqs[cardinality(r.last_seqs)], r.updated_at,
+       t.first_offset IS NOT NULL, COALESCE(t.first_offset, -1)
+  FROM producers r
+  LEFT JOIN (SELECT x.producer_id, x.first_offset FROM transaction_partitions x
+              WHERE x.partition_id = $1 AND x.first_offset IS NOT NULL OFFSET 0) t ON t.producer_id = r.producer_id
+ WHERE r.partition_id = $1 AND (r.updated_at > clock_timestamp() - make_interval(secs => $2) OR t.first_offset IS NOT NULL)
+   AND cardinality(r.last_seqs) > 0
+ ORDER BY r.producer_id, r.end_offset DESC LIMIT $3
+
+-- name: span_usage
+-- Totals of the spans ($1 queue, $2 first partition number, $3 end), one row each, in
+-- order. A queue's dead letters are counted in the span that starts at partition 0.
+-- Indexes: log_partitions_queue_id_number_key, log_txns_pkey, cursors_pkey, dead_letters_queue.
+SELECT p.ids, p.appended, p.appended_bytes,
+       (SELECT count(*) FROM dead_letters d WHERE s.lo = 0 AND d.queue_id = s.queue_id AND d.replay IS NULL),
+       (SELECT json_object_agg(g.group_name, g.total)
+          FROM (SELECT c.group_name, sum(GREATEST(c.next_offset, u.log_start)) AS total
+                  FROM unnest(p.ids, p.starts) u(id, log_start)
+                 CROSS JOIN LATERAL (SELECT x.group_name, x.next_offset FROM cursors x WHERE x.partition_id = u.id
+                                     UNION ALL
+                                     SELECT k.group_name, (SELECT LEAST(x.start_offset, x.retry_from) FROM share_progress x
+                                                            WHERE x.partition_id = u.id AND x.group_name = k.group_name ORDER BY x.version DESC LIMIT 1)
+                                       FROM share_partitions k WHERE k.partition_id = u.id OFFSET 0) c
+                 GROUP BY c.group_name) g)
+  FROM unnest($1::bigint[], $2::integer[], $3::integer[]) WITH ORDINALITY s(queue_id, lo, hi, i)
+ CROSS JOIN LATERAL (
+       SELECT array_agg(x.id) AS ids, array_agg(x.start_offset) AS starts,
+              COALESCE(sum(t.end_offset + 1), 0)::bigint AS appended,
+              COALESCE(sum(t.total_size), 0)::bigint AS appended_bytes
+         FROM (SELECT y.id, y.start_offset FROM log_partitions y
+                WHERE y.queue_id = s.queue_id AND y.number >= s.lo AND y.number < s.hi ORDER BY y.number) x
+         LEFT JOIN LATERAL (SELECT y.end_offset, y.total_size FROM log_txns y WHERE y.partition_id = x.id
+                             ORDER BY y.end_offset DESC LIMIT 1) t ON true) p
+ ORDER BY s.i

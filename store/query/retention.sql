@@ -1,0 +1,164 @@
+-- Retention, compaction and merging.
+
+-- name: retention_due
+-- The call of retention_due_1.
+SELECT partition_id, log_start, old_ids FROM retention_due_1($1, $2, $3, $4)
+
+-- name: retention_raise
+-- The call of retention_raise_1.
+SELECT log_start, postponed FROM retention_raise_1($1, $2)
+
+-- name: log_start_raise
+-- The call of log_start_raise_1.
+SELECT log_start_raise_1($1, $2)
+
+-- name: segments_purge
+-- The call of segments_purge_1.
+SELECT deleted, more FROM segments_purge_1($1, $2, $3)
+
+-- name: txns_purge
+-- The call of txns_purge_2.
+SELECT deleted, more FROM txns_purge_2($1, $2, $3, $4, $5)
+
+-- name: log_purge
+-- The call of log_purge_1.
+SELECT log_start, resume FROM log_purge_1($1, $2, $3, $4)
+
+-- name: compaction_due
+-- Partitions of compacted queues after ($1, $2), a queue's id and a partition's
+-- number, at most $3 of them, and what there is to compact:
+-- clean_to: below it no message is superseded by another below it.
+-- upto: where what may be compacted ends. The last segment is left alone unless it is
+--   older than the largest lag. So are the newest segments (see compaction_spared_1), and
+--   what is younger than the smallest lag, or not wholly below the last stable offset.
+-- clean_bytes, dirty_bytes: what lies below clean_to, and from there to upto.
+-- clean_total: the running size of what was written below clean_to.
+-- overdue: something there is older than the largest lag. tombstones: one is due.
+-- OFFSET 0 keeps an expression from being evaluated wherever it is named.
+-- Indexes: queues_compacted, log_partitions_queue_id_number_key, log_segments_pkey, log_compactions_pkey.
+SELECT p.queue_id, p.number, p.id, now.at, p.dirty_ratio_min, p.tombstone_retention_ms, p.start_offset,
+       GREATEST(c.clean_to, p.start_offset), COALESCE(u.upto, p.start_offset),
+       CASE WHEN c.clean_to > p.start_offset THEN c.clean_bytes ELSE 0 END,
+       GREATEST(c.clean_total, f.total_size - f.size, 0),
+       GREATEST(0, COALESCE(d.total_size, 0) - GREATEST(c.clean_total, f.total_size - f.size, 0)),
+       COALESCE(o.age_ms > p.compaction_lag_max_ms, false),
+       COALESCE(c.tombstones_due <= now.at, false)
+  FROM (SELECT clock_timestamp() AS at OFFSET 0) now,
+       (SELECT q.id AS queue_id, q.dirty_ratio_min, q.tombstone_retention_ms, q.compaction_lag_min_ms,
+               q.compaction_lag_max_ms, q.configs, l.id, l.number, l.start_offset
+          FROM (SELECT x.* FROM queues x WHERE x.cleanup_compact AND x.id >= $1) q
+         CROSS JOIN LATERAL (SELECT x.id, x.number, x.start_offset FROM log_partitions x
+                              WHERE x.queue_id = q.id AND (q.id > $1 OR x.number > $2)
+                              ORDER BY x.number LIMIT $3) l
+         WHERE q.deleted_at IS NULL
+         ORDER BY q.id, l.number LIMIT $3) p
+  LEFT JOIN LATERAL (SELECT x.end_offset, x.base_offset,
+                            extract(epoch FROM now.at - x.created_at) * 1000 AS age_ms
+                       FROM log_segments x WHERE x.partition_id = p.id ORDER BY x.end_offset DESC LIMIT 1) n ON true
+  LEFT JOIN LATERAL (SELECT x.size, x.total_size FROM log_segments x
+                      WHERE x.partition_id = p.id AND x.end_offset >= p.start_offset ORDER BY x.end_offset LIMIT 1) f ON true
+  LEFT JOIN LATERAL (SELECT x.* FROM log_compactions x WHERE x.partition_id = p.id LIMIT 1) c ON true
+ CROSS JOIN LATERAL (
+        SELECT LEAST(CASE WHEN n.age_ms > p.compaction_lag_max_ms THEN n.end_offset + 1 ELSE n.base_offset END,
+                     compaction_spared_1(p.id, GREATEST(c.clean_to, p.start_offset), now.at, p.configs, p.compaction_lag_max_ms),
+                     (SELECT x.base_offset FROM log_segments x
+                       WHERE x.partition_id = p.id AND x.end_offset >= (
+                                 SELECT t.open_from FROM log_txns t WHERE t.partition_id = p.id ORDER BY t.end_offset DESC LIMIT 1)
+                       ORDER BY x.end_offset LIMIT 1),
+                     CASE WHEN p.compaction_lag_min_ms > 0 THEN first_after_1(p.id,
+                          now.at - LEAST(p.compaction_lag_min_ms, 3155760000000) * interval '1 millisecond') END) AS upto
+        OFFSET 0
+       ) u
+  LEFT JOIN LATERAL (SELECT x.total_size FROM log_segments x
+                      WHERE x.partition_id = p.id AND x.end_offset < u.upto ORDER BY x.end_offset DESC LIMIT 1) d ON true
+  LEFT JOIN LATERAL (SELECT extract(epoch FROM now.at - x.created_at) * 1000 AS age_ms FROM log_segments x
+                      WHERE x.partition_id = p.id AND x.end_offset >= GREATEST(c.clean_to, p.start_offset)
+                        AND x.end_offset < u.upto
+                      ORDER BY x.end_offset LIMIT 1) o ON true
+ ORDER BY p.queue_id, p.number
+
+-- name: segment_scan
+-- The segments of partition $1 from offset $2 on, in order, until they have $3 bytes
+-- or are $4 in number: at least one. Those below the log start are left out.
+-- The first row has the aborted transactions that overlap any of the segments.
+-- Index: log_partitions_pkey, log_segments_pkey (one look per segment).
+WITH RECURSIVE walk AS (
+    SELECT g.size::bigint AS bytes, 1 AS n, g.*
+      FROM log_partitions p
+     CROSS JOIN LATERAL (SELECT x.* FROM log_segments x
+                          WHERE x.partition_id = p.id AND x.end_offset >= GREATEST($2::bigint, p.start_offset)
+                          ORDER BY x.end_offset LIMIT 1) g
+     WHERE p.id = $1
+    UNION ALL
+    SELECT w.bytes + g.size, w.n + 1, g.*
+      FROM walk w
+     CROSS JOIN LATERAL (SELECT x.* FROM log_segments x
+                          WHERE x.partition_id = $1 AND x.end_offset > w.end_offset
+                          ORDER BY x.end_offset LIMIT 1) g
+     WHERE w.bytes < $3 AND w.n < $4
+)
+SELECT w.partition_id, w.end_offset, w.base_offset, w.created_at, w.max_timestamp, w.leader_epoch,
+       w.records, w.size, w.header, w.data, w.total_size,
+       CASE WHEN w.n = 1 THEN aborted_transactions($1, w.base_offset, (SELECT max(z.end_offset) FROM walk z)) END
+  FROM walk w ORDER BY w.end_offset
+
+-- name: segments_compact
+-- The call of segments_compact_1.
+SELECT segments_compact_1($1, $2, $3, $4, $5, $6, $7, $8)
+
+-- name: compaction_done
+-- The call of compaction_done_1.
+SELECT compaction_done_1($1, $2, $3, $4, $5)
+
+-- name: merge_due
+-- The fields of store.MergeState for $3 passes over up to $2 partitions after id $1. A pass
+-- starts again after each compaction, which leaves small rows in PostgreSQL.
+-- Indexes: the primary keys.
+SELECT p.id, s.pass, m.next_offset, k.compaction, now(), g.segments, COALESCE(g.oldest, now()),
+       CASE WHEN g.segments > 0 THEN q.configs END, q.retention_ms, k.clean_to, k.below
+  FROM (SELECT x.id, x.queue_id, x.start_offset FROM log_partitions x WHERE x.id > $1 ORDER BY x.id LIMIT $2) p
+ CROSS JOIN LATERAL (SELECT x.configs, x.retention_ms, x.cleanup_compact, x.deleted_at FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
+  LEFT JOIN LATERAL (SELECT x.* FROM log_compactions x WHERE x.partition_id = p.id LIMIT 1) c ON true
+ CROSS JOIN LATERAL (
+       SELECT concat_ws('/', c.clean_to, c.clean_bytes, extract(epoch FROM c.tombstones_due)) AS compaction, COALESCE(c.clean_to, 0) AS clean_to,
+              LEAST(CASE WHEN q.deleted_at IS NOT NULL THEN 0 WHEN q.cleanup_compact THEN COALESCE(c.clean_to, 0) END,
+                    COALESCE((SELECT COALESCE(x.open_from, x.end_offset + 1) FROM log_txns x
+                               WHERE x.partition_id = p.id ORDER BY x.end_offset DESC LIMIT 1), 0)) AS below
+       OFFSET 0) k
+ CROSS JOIN generate_series(0, $3::integer - 1) s(pass)
+ CROSS JOIN LATERAL (
+       SELECT GREATEST(p.start_offset, (SELECT x.next_offset FROM log_merges x
+                                         WHERE x.partition_id = p.id AND x.pass = s.pass AND x.compaction = k.compaction)) AS next_offset
+       OFFSET 0) m
+ CROSS JOIN LATERAL (
+       SELECT count(*) AS segments, min(COALESCE(y.merged_times[1], y.created_at)) AS oldest
+         FROM (SELECT x.merged_times, x.created_at FROM log_segments x
+                WHERE x.partition_id = p.id AND x.end_offset >= m.next_offset AND x.end_offset < k.below
+                ORDER BY x.end_offset LIMIT 2) y) g
+ ORDER BY p.id, s.pass
+
+-- name: merge_candidates
+-- The fields of store.MergeCandidate for up to $4 segments of partition $1 that end from $2
+-- to below $3. Indexes: log_segments_pkey, log_aborts_pkey.
+SELECT x.base_offset, x.end_offset, COALESCE(x.merged_times[1], x.created_at), x.created_at, x.leader_epoch, x.size, octet_length(x.header),
+       substr(x.header, 1, 2) = '\x0301' OR substr(x.header, 1, 1) = '\x02'
+           AND (SELECT true FROM log_aborts a WHERE a.partition_id = $1 AND a.marker_offset = x.end_offset) IS NOT NULL
+  FROM log_segments x WHERE x.partition_id = $1 AND x.end_offset >= $2 AND x.end_offset < $3
+ ORDER BY x.end_offset LIMIT $4
+
+-- name: merge_progress
+-- Saves the progress of passes. $1 is a JSON array of store.MergeProgress with distinct keys.
+-- Partitions that are being deleted are skipped. Indexes: log_partitions_pkey, log_merges_pkey.
+INSERT INTO log_merges
+SELECT u.* FROM json_to_recordset($1) u("Partition" bigint, "Pass" integer, "Next" bigint, "Compaction" text)
+ WHERE (SELECT true FROM log_partitions p WHERE p.id = u."Partition" FOR KEY SHARE SKIP LOCKED)
+ ORDER BY 1, 2
+    ON CONFLICT (partition_id, pass) DO UPDATE SET next_offset = EXCLUDED.next_offset, compaction = EXCLUDED.compaction
+
+-- name: segments_merge
+-- See schema/functions/segments_merge_1.sql.
+SELECT segments_merge_1($1, $2, $3, $4, $5, $6, $7, $8)
+
+-- name: log_size
+-- The size of the log table, with TOAST. Locks: the table, in access share mode.
+SELECT pg_table_size('log_segments')

@@ -1,0 +1,114 @@
+-- Record locks: Kafka share groups and unordered groups.
+
+-- name: share_state
+-- The call of share_state_2.
+SELECT share_state_2(u.id, $1) FROM unnest($2::bigint[]) WITH ORDINALITY u(id, i) ORDER BY u.i
+
+-- name: share_apply
+-- The call of share_apply_3, and the state that it left.
+SELECT a.result, share_state_2($2, $3)
+  FROM share_apply_3($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17) a(result)
+
+-- name: share_due
+-- The next $3 rows of share_partitions after ($1, $2), and whether share_sweep_2 has work there.
+-- The last column says that many records wait for a retry in share_ranges, as they do below
+-- feature level 4.
+-- Indexes: the primary keys.
+SELECT k.partition_id, k.group_name, p.start_offset IS NULL OR s.rejected > 0 OR s.unfinished > 0 AND EXISTS (
+           SELECT FROM share_ranges r
+            WHERE r.partition_id = k.partition_id AND r.group_name = k.group_name AND r.last_offset >= s.start_offset
+              AND CASE r.state WHEN 'acquired' THEN r.due_at <= clock_timestamp() ELSE r.first_offset < p.start_offset AND r.dead_segment IS NULL END)
+       OR s.retries > 0 AND s.retry_from < p.start_offset AND EXISTS (
+           SELECT FROM share_retries r
+            WHERE r.partition_id = k.partition_id AND r.group_name = k.group_name AND r.dead_segment IS NULL
+              AND r.record_offset >= s.retry_from AND r.record_offset < p.start_offset OFFSET 0),
+       s.unfinished >= $4 AND $4 <= (
+           SELECT COALESCE(sum(r.last_offset - r.first_offset + 1), 0) FROM share_ranges r
+            WHERE r.partition_id = k.partition_id AND r.group_name = k.group_name AND r.last_offset >= s.start_offset
+              AND r.state = 'available' AND r.due_at > clock_timestamp())
+  FROM (SELECT x.partition_id, x.group_name FROM share_partitions x WHERE (x.partition_id, x.group_name) > ($1, $2)
+         ORDER BY x.partition_id, x.group_name LIMIT $3) k
+ CROSS JOIN LATERAL (SELECT x.* FROM share_progress x WHERE x.partition_id = k.partition_id AND x.group_name = k.group_name
+                      ORDER BY x.version DESC LIMIT 1) s
+  LEFT JOIN LATERAL (SELECT x.start_offset FROM log_partitions x WHERE x.id = k.partition_id LIMIT 1) p ON true
+ ORDER BY k.partition_id, k.group_name
+
+-- name: share_sweep
+-- The call of share_sweep_2.
+SELECT expired, more FROM share_sweep_2($1, $2)
+
+-- name: share_init
+-- The call of share_init_1.
+SELECT share_init_1($1, $2, $3, $4)
+
+-- name: share_alter
+-- The call of share_alter_1.
+SELECT share_alter_1($1, $2, $3, $4, $5, $6)
+
+-- name: share_group_find
+-- The topics of share group $1, by name; no row if there is no such group.
+-- Indexes: share_groups_pkey, subscriptions_group, queues_pkey.
+SELECT ARRAY(SELECT q.topic_id FROM subscriptions b
+              CROSS JOIN LATERAL (SELECT x.name, x.topic_id, x.deleted_at FROM queues x WHERE x.id = b.queue_id LIMIT 1) q
+              WHERE b.group_name = $1 AND q.deleted_at IS NULL ORDER BY q.name)
+  FROM share_groups g WHERE g.group_name = $1
+
+-- name: share_group_list
+-- The names of all share groups. Index: share_groups_pkey.
+SELECT group_name FROM share_groups ORDER BY group_name
+
+-- name: share_replay
+-- The call of share_replay_1. A replay raises the feature level to $3, unless that is null.
+SELECT r FROM share_replay_1($1, $2) r
+ WHERE CASE WHEN $3::integer IS NULL OR r <> 'replayed' THEN true ELSE feature_level_use_1($3, $4) END
+
+-- name: share_replays_pending
+-- The offsets among $3 that were replayed to group $1 in partition $2 and are unfinished, each with
+-- its key in dead_segments. Index: dead_letters_pending.
+SELECT ARRAY[u.o, l.segment_end] FROM unnest($3::bigint[]) u(o)
+ CROSS JOIN LATERAL (SELECT x.segment_end FROM dead_letters x
+                      WHERE x.partition_id = $2 AND x.group_name = $1 AND x.record_offset BETWEEN u.o AND u.o AND x.replay = 'pending'
+                      ORDER BY x.record_offset LIMIT 1) l
+
+-- name: share_replays_purge
+-- Deletes up to $1 dead letters whose replay is done. Index: dead_letters_done.
+SELECT CASE WHEN d.ids IS NULL THEN 0 ELSE dead_letters_delete_2(gen_random_uuid(), d.ids) END
+  FROM (SELECT array_agg(x.id) AS ids FROM (SELECT l.id FROM dead_letters l WHERE l.replay = 'done' AND l.id > 0 ORDER BY l.id LIMIT $1) x) d
+
+-- name: unordered_extend
+-- The call of unordered_extend_1.
+SELECT renewed, until FROM unordered_extend_1($1, $2)
+
+-- name: unordered_release
+-- The call of unordered_release_2.
+SELECT group_name, partition_id FROM unordered_release_2($1, $2)
+
+-- name: unordered_leased
+-- The offset ranges that lease $3 of group $1 holds in partition $2. Indexes: the primary keys.
+SELECT ARRAY[r.first_offset, r.last_offset] FROM share_ranges r
+ WHERE r.partition_id = $2 AND r.group_name = $1 AND r.state = 'acquired' AND r.member = $3 AND r.due_at > clock_timestamp()
+   AND r.last_offset >= (SELECT x.start_offset FROM share_progress x WHERE x.partition_id = $2 AND x.group_name = $1 ORDER BY x.version DESC LIMIT 1)
+ ORDER BY r.last_offset
+
+-- name: unordered_completed
+-- The offsets that the unexpired lease $3 of group $1 received in partition $2, and that are now
+-- finished without a dead letter. Indexes: dead_letters_place and the primary keys.
+SELECT o.o FROM leases l
+ CROSS JOIN LATERAL (SELECT x AS progress FROM share_progress x WHERE x.partition_id = $2 AND x.group_name = $1 ORDER BY x.version DESC LIMIT 1) s
+ CROSS JOIN LATERAL jsonb_array_elements(l.grants) g(entry)
+ CROSS JOIN LATERAL jsonb_array_elements(g.entry -> 4) r(range)
+ CROSS JOIN LATERAL generate_series((r.range -> 0)::bigint, (r.range -> 1)::bigint) o(o)
+ WHERE l.id = $3 AND l.group_name = $1 AND l.until > clock_timestamp()
+   AND (g.entry -> 0)::bigint = $2 AND (g.entry ->> 3)::uuid = (s.progress).reset_id
+   AND NOT share_unfinished_1(s.progress, o.o)
+   AND (SELECT d.id FROM dead_letters d WHERE d.partition_id = $2 AND d.record_offset BETWEEN o.o AND o.o AND d.group_name = $1 AND d.replay IS NULL
+         ORDER BY d.record_offset LIMIT 1) IS NULL
+ ORDER BY o.o
+
+-- name: share_confirm
+-- The call of share_confirm_1.
+SELECT share_confirm_1($1, $2, $3, $4, $5, $6, $7)
+
+-- name: share_undo
+-- The call of share_undo_1.
+SELECT share_undo_1($1, $2, $3, $4, $5, $6)

@@ -1,2 +1,0 @@
--- The call of share_sweep_2.
-SELECT expired, more FROM share_sweep_2($1, $2)

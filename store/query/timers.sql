@@ -1,0 +1,158 @@
+-- Scheduled messages.
+
+-- name: timers_apply
+-- The call of timers_2: see schema/functions/timers_2.sql.
+SELECT timers_2($1, $2)
+
+-- name: timers_due
+-- The next $2 timers to fire, with the milliseconds that each has to wait, and the messages of
+-- those that are due. They belong to the queues $3 if $4 is true, and otherwise to all others.
+-- Unless null, these bound the due time: after $1 ms ago, after $5, and up to $6 ms from now.
+--
+-- With a queue $7, they are instead its due timers that follow the due time $5 and the key $8.
+--
+-- Unless null, the list ends with the timer that brings the messages to $9 bytes, of which each header
+-- takes $11 besides its contents. A timer with more than $10 headers is marked and has no message.
+--
+-- It skips the timers that an open transaction has cancelled or replaced, or they could fill every
+-- batch. Only a row with an xmax can be locked, so most polls take no lock and write no WAL.
+--
+-- Locks: such rows FOR KEY SHARE, skipped if locked. That lock need not be durable, and does not
+-- keep a broker from claiming the timer. Indexes: timers_due, timers_keyed_due, timers_queue_due, timers_pkey.
+WITH chosen AS (
+    (SELECT t.* FROM (SELECT x.due_at AS due, x.xmax AS locker, x.* FROM timers x
+                      UNION ALL
+                      SELECT x.keyed_due_at, x.xmax, x.* FROM timers x) t
+      WHERE $7::text IS NULL
+        AND t.due > GREATEST(statement_timestamp() - $1::bigint * interval '1 millisecond', $5::timestamptz, '-infinity')
+        AND t.due <= COALESCE(statement_timestamp() + $6::bigint * interval '1 millisecond', 'infinity')
+        AND (t.queue = ANY ($3::text[])) = $4::boolean
+        AND (t.locker = '0'::xid OR EXISTS (
+                 SELECT FROM timers y
+                  WHERE y.queue = t.queue AND y.timer_key = t.timer_key AND set_config('synchronous_commit', 'off', true) IS NOT NULL
+                    FOR KEY SHARE SKIP LOCKED))
+      ORDER BY t.due LIMIT $2)
+    UNION ALL
+    (SELECT t.* FROM (SELECT COALESCE(x.keyed_due_at, x.due_at) AS due, x.xmax AS locker, x.* FROM timers x) t
+      WHERE $7 IS NOT NULL AND t.queue = $7 AND t.due > '-infinity' AND t.due <= statement_timestamp()
+        AND (t.due, t.timer_key) > (COALESCE($5, '-infinity'), $8::text)
+        AND (t.locker = '0'::xid OR EXISTS (
+                 SELECT FROM timers y
+                  WHERE y.queue = t.queue AND y.timer_key = t.timer_key AND set_config('synchronous_commit', 'off', true) IS NOT NULL
+                    FOR KEY SHARE SKIP LOCKED))
+      ORDER BY t.due, t.timer_key LIMIT $2)
+), counted AS MATERIALIZED (
+    SELECT t.*, CASE WHEN t.due <= statement_timestamp() THEN COALESCE(cardinality(t.headers) / 2, 0) END AS header_count FROM chosen t
+), sized AS MATERIALIZED (
+    SELECT t.*, CASE WHEN t.header_count <= COALESCE($10::integer, t.header_count)  -- null for a message that is left out
+                     THEN octet_length(t.txn) + COALESCE(octet_length(t.payload), 0) + COALESCE(octet_length(t.record_key), 0)
+                          + COALESCE(octet_length(array_send(t.headers)), 0) + t.header_count * $11::bigint END AS size
+      FROM counted t
+)
+SELECT t.queue, t.timer_key, t.partition, t.txn, CASE WHEN t.size IS NOT NULL THEN t.payload END,
+       CASE WHEN t.size IS NOT NULL THEN t.record_key END, CASE WHEN t.size IS NOT NULL THEN t.headers END,
+       t.id_hi, t.id_lo, t.attempts, ceil(extract(epoch FROM t.due - statement_timestamp()) * 1000)::bigint, t.due,
+       COALESCE(t.size, 0), COALESCE(t.header_count > $10, false)
+  FROM (SELECT s.*, sum(s.size) OVER (ORDER BY s.due, s.timer_key, s.queue ROWS UNBOUNDED PRECEDING EXCLUDE CURRENT ROW) AS before FROM sized s) t
+ WHERE (t.before >= $9::bigint) IS NOT TRUE
+ ORDER BY t.due, t.timer_key, t.queue
+
+-- name: timer_keys_due_at
+-- The first $4 keys after $3 of the timers of queue $1 that are due exactly at $2.
+-- OFFSET 0 keeps the plan from reading all timers of the queue by key. Indexes: timers_due, timers_keyed_due.
+SELECT t.timer_key
+  FROM (SELECT x.queue, x.timer_key FROM timers x WHERE x.due_at = $2
+        UNION ALL
+        SELECT x.queue, x.timer_key FROM timers x WHERE x.keyed_due_at = $2
+        OFFSET 0) t
+ WHERE t.queue = $1 AND t.timer_key > $3
+ ORDER BY t.timer_key LIMIT $4
+
+-- name: timers_due_by_key
+-- As timers_due.sql, for the timers of queue $1 with the keys $3 that are still due at the past time $2.
+-- Locks: as there. Index: timers_pkey.
+SELECT t.queue, t.timer_key, t.partition, t.txn, t.payload, t.record_key, t.headers, t.id_hi, t.id_lo, t.attempts, 0::bigint, $2::timestamptz,
+       0, false
+  FROM unnest($3::text[]) k(key),
+       LATERAL (SELECT x.xmax AS locker, x.* FROM timers x WHERE x.queue = $1 AND x.timer_key = k.key OFFSET 0) t
+ WHERE COALESCE(t.keyed_due_at, t.due_at) = $2
+   AND (t.locker = '0'::xid OR EXISTS (
+            SELECT FROM timers y
+             WHERE y.queue = t.queue AND y.timer_key = t.timer_key AND set_config('synchronous_commit', 'off', true) IS NOT NULL
+               FOR KEY SHARE SKIP LOCKED))
+
+-- name: timers_fire
+-- The call of timers_fire_3, segments in order: see schema/functions/timers_fire_3.sql.
+SELECT status, base_offset, end_offset, next_offset, log_start, window_seconds, created_at, open_from, last_abort
+  FROM timers_fire_3($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19, $20, $21, $22, $23, $24, $25)
+
+-- name: timer_delay
+-- Postpones the due timers with the queues $1, keys $2 and message ids $3, $4 to $5 ms from now,
+-- and records the errors $6.
+-- Locks: the timers, skipped if locked. Index: timers_pkey.
+UPDATE timers t
+   SET due_at = CASE WHEN t.keyed_due_at IS NULL THEN d.due ELSE t.due_at END,
+       keyed_due_at = CASE WHEN t.keyed_due_at IS NOT NULL THEN d.due END,
+       attempts = t.attempts + 1, last_error = d.error
+  FROM (SELECT x.queue, x.key, x.error, clock_timestamp() + x.ms * interval '1 millisecond' AS due
+          FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[], $5::bigint[], $6::text[]) x(queue, key, hi, lo, ms, error),
+               LATERAL (SELECT FROM timers y
+                         WHERE y.queue = x.queue AND y.timer_key = x.key AND y.id_hi = x.hi AND y.id_lo = x.lo
+                           AND COALESCE(y.keyed_due_at, y.due_at) <= clock_timestamp()
+                           FOR NO KEY UPDATE SKIP LOCKED) locked) d
+ WHERE t.queue = d.queue AND t.timer_key = d.key
+
+-- name: timers_failed
+-- Records the error $4 on the timers of queue $1 with the keys $2 and the low id halves $3.
+-- Locks: the timers, skipped if locked. Index: timers_pkey.
+UPDATE timers SET attempts = attempts + 1, last_error = $4
+ WHERE queue = $1 AND timer_key = ANY (ARRAY(
+        SELECT t.timer_key FROM timers t WHERE t.queue = $1 AND t.timer_key = ANY ($2) AND t.id_lo = ANY ($3)
+           FOR NO KEY UPDATE SKIP LOCKED))
+
+-- name: timer_find
+-- One timer.
+SELECT t.timer_key, t.partition, t.txn, t.payload, t.record_key, t.headers, t.id_hi, t.id_lo, t.deliver_at, t.attempts, t.last_error
+  FROM timers t WHERE t.queue = $1 AND t.timer_key = $2
+
+-- name: timer_list
+-- Up to $3 timers of queue $1 after the key $2, by key. Payloads and headers are left out, and a record key is empty.
+SELECT t.timer_key, t.partition, t.txn, NULL::bytea, CASE WHEN t.record_key IS NOT NULL THEN ''::bytea END, NULL::bytea[],
+       t.id_hi, t.id_lo, t.deliver_at, t.attempts, t.last_error
+  FROM timers t WHERE t.queue = $1 AND t.timer_key > $2
+ ORDER BY t.timer_key LIMIT $3
+
+-- name: timer_list_failing
+-- As timer_list.sql, for the timers with failed attempts. Index: timers_failing.
+SELECT t.timer_key, t.partition, t.txn, NULL::bytea, CASE WHEN t.record_key IS NOT NULL THEN ''::bytea END, NULL::bytea[],
+       t.id_hi, t.id_lo, t.deliver_at, t.attempts, t.last_error
+  FROM timers t WHERE t.queue = $1 AND t.timer_key > $2 AND t.attempts > 0
+ ORDER BY t.timer_key LIMIT $3
+
+-- name: timer_queues
+-- The first $1 queues that have timers, by name after $2. It reads one index entry per queue. Index: timers_pkey.
+WITH RECURSIVE q(name) AS (
+    (SELECT t.queue FROM timers t WHERE t.queue > $2 ORDER BY t.queue LIMIT 1)
+    UNION ALL
+    SELECT n.queue FROM q, LATERAL (SELECT t.queue FROM timers t WHERE t.queue > q.name ORDER BY t.queue LIMIT 1) n
+)
+SELECT name FROM q LIMIT $1
+
+-- name: timer_counts
+-- The pending and the failing timers of each queue in $1, counted up to $2. Indexes: timers_pkey, timers_failing.
+SELECT q.name, (SELECT count(*) FROM (SELECT FROM timers t WHERE t.queue = q.name LIMIT $2) p),
+       (SELECT count(*) FROM (SELECT FROM timers t WHERE t.queue = q.name AND t.attempts > 0 LIMIT $2) f)
+  FROM unnest($1::text[]) WITH ORDINALITY q(name, n) ORDER BY q.n
+
+-- name: timer_totals
+-- The totals of all timers, as JSON with the field names of store.TimerTotals. It counts up to $1
+-- index entries, and takes PostgreSQL's estimate for a larger table. A crash resets the statistics
+-- but not reltuples. Indexes: timers_pkey, timers_failing, timers_due, timers_keyed_due.
+SELECT json_build_object(
+    'Pending', CASE WHEN p.n < $1 THEN p.n ELSE (
+        SELECT GREATEST(p.n, c.reltuples::bigint, pg_stat_get_live_tuples(c.oid)) FROM pg_class c WHERE c.oid = 'timers'::regclass) END,
+    'Failing', (SELECT count(*) FROM (SELECT FROM timers t WHERE t.queue > '' AND t.attempts > 0 ORDER BY t.queue, t.timer_key LIMIT $1) f),
+    'Overdue', (GREATEST(extract(epoch FROM clock_timestamp() - LEAST(
+        (SELECT min(t.due_at) FROM timers t WHERE t.due_at > '-infinity'),
+        (SELECT min(t.keyed_due_at) FROM timers t WHERE t.keyed_due_at > '-infinity'))), 0) * 1e9)::bigint)
+  FROM (SELECT count(*) AS n FROM (SELECT FROM timers t WHERE t.queue > '' ORDER BY t.queue, t.timer_key LIMIT $1) x) p

@@ -1,2 +1,0 @@
--- The call of txn_offsets_1.
-SELECT txn_offsets_1($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)
