@@ -215,7 +215,7 @@ func (c *appendColumns) addSuspects(suspects []Suspect, segment int32) {
 	}
 }
 
-// readSegmentResults reads the n expected rows of append.sql. It decodes the binary columns itself,
+// readSegmentResults reads the n expected rows of the statement append. It decodes the binary columns itself,
 // because pgx would plan the scan of every column on every call.
 func readSegmentResults(rows pgx.Rows, n int) ([]SegmentResult, error) {
 	defer rows.Close()

@@ -84,7 +84,7 @@ func (db *DB) AppendFast(ctx context.Context, segs []Segment) ([]SegmentResult, 
 	return res, nil
 }
 
-// readFastRow reads the row of append_fast.sql into the results of the stored segments.
+// readFastRow reads the row of the statement append_fast into the results of the stored segments.
 func readFastRow(row *pgbinary.Row, segs []Segment, res []SegmentResult) {
 	stored, logStarts, createdAts := row.Integers(pgtype.Int4OID, 4), row.Integers(pgtype.Int8OID, 8), row.Times()
 	openFroms, lastAborts := row.Integers(pgtype.Int8OID, 8), row.Integers(pgtype.Int8OID, 8)
@@ -94,7 +94,7 @@ func readFastRow(row *pgbinary.Row, segs []Segment, res []SegmentResult) {
 	}
 }
 
-// readOneRow is readFastRow for append_one.sql.
+// readOneRow is readFastRow for the statement append_one.
 func readOneRow(row *pgbinary.Row, segs []Segment, res []SegmentResult) {
 	if logStart, createdAt := row.Integer(-1), row.Time(); !createdAt.IsZero() {
 		res[0].setStored(&segs[0], logStart, createdAt, txnMarks(row.Integer(-1), row.Integer(-1)))

@@ -19,7 +19,7 @@ var (
 // Diagnosis holds the facts needed to find problems in a database.
 type Diagnosis struct {
 	Health
-	Settings map[string]string // those of diagnosis_settings.sql, as a broker's session sees them
+	Settings map[string]string // those of the statement diagnosis_settings, as a broker's session sees them
 	Tables   []TableStats      // most dead rows first
 	Freezing Freezing
 

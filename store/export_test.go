@@ -102,7 +102,7 @@ func AppendCall(segs []Segment, wait bool) (sql string, args []any) {
 	return appendSQL, append(appendArgs(segs, 1, wait, join(dataOf(segs)).b), follows(segs), transactionalIDs(segs), partitionCounts(segs))
 }
 
-// FastAppendArgs returns the arguments of append_fast.sql, or with one those of append_one.sql.
+// FastAppendArgs returns the arguments of the statement append_fast, or with one those of the statement append_one.
 func FastAppendArgs(segs []Segment, one bool) []any {
 	c, data := newFastColumns(segs), join(dataOf(segs)).b
 	if one {

@@ -70,7 +70,7 @@ func discardRows(scan func(pgx.CollectableRow) error) pgx.RowToFunc[struct{}] {
 	return func(row pgx.CollectableRow) (struct{}, error) { return struct{}{}, scan(row) }
 }
 
-// consumedQueue is a row of idle_queues.sql.
+// consumedQueue is a row of the statement idle_queues.
 type consumedQueue struct {
 	id              int64
 	name            string
@@ -119,7 +119,7 @@ func (q *consumedQueue) hasOldMessages(query rowScanner) (old bool, err error) {
 	return old, err
 }
 
-// groupActivity sums up a group's rows of idle_groups.sql.
+// groupActivity sums up a group's rows of the statement idle_groups.
 type groupActivity struct {
 	reads                       bool
 	kept, waitingMs, inactiveMs int64

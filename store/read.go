@@ -111,7 +111,7 @@ func (db *DB) querySpans(ctx context.Context, spans []ReadSpan, bytesMax int, co
 	return reads, nil
 }
 
-// collectSpans distributes the rows of segment_read.sql to reads.
+// collectSpans distributes the rows of the statement segment_read to reads.
 func collectSpans(rows pgx.Rows, reads []SpanRead) error {
 	var (
 		i                             int

@@ -38,7 +38,7 @@ func (db *DB) SafeTime(ctx context.Context) (time.Time, error) {
 	return safe, nil
 }
 
-// horizonSample is a row of safe_time_horizon.sql.
+// horizonSample is a row of the statement safe_time_horizon.
 type horizonSample struct {
 	At         time.Time // safe once all transactions below ID have ended
 	ID, Oldest int64

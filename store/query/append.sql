@@ -71,7 +71,7 @@ SELECT json_build_object(
 
 -- name: outbox_publish
 -- Appends segments and deletes their outbox rows in one commit. $1 to $39 and the result are
--- those of append.sql. Row $40[i] is message $42[i] of segment $41[i], both from 1. A segment
+-- those of the statement append. Row $40[i] is message $42[i] of segment $41[i], both from 1. A segment
 -- with duplicates is not stored, and only the rows of the duplicates are deleted.
 --
 -- Locks: those of outbox_claim_1, then of append_3. Index: outbox_pending_pkey.

@@ -172,7 +172,7 @@ SELECT q.name
  ORDER BY q.name
 
 -- name: idle_queues
--- The queues that delete messages once groups have completed them, as in retention_due.sql: at most $1,
+-- The queues that delete messages once groups have completed them, as in the statement retention_due: at most $1,
 -- the smallest first. total counts all of them.
 -- Locks: none. It reads the table queues once.
 SELECT q.id, q.name, q.partitions, q.delete_completed, q.retention_groups, count(*) OVER () AS total
@@ -196,7 +196,7 @@ SELECT EXISTS (
 -- The groups of queue $1 in the partitions numbered from $2 to below $3, including the names in $4, its
 -- retention_groups. $5 is its delete_completed.
 --
--- A group keeps messages in a partition if retention_due.sql waits for it there, and another group has
+-- A group keeps messages in a partition if the statement retention_due waits for it there, and another group has
 -- passed a whole segment that it has yet to finish. waiting_ms is how long the oldest of them has been due
 -- for the group. inactive_ms is the time since its last commit or the end of its last lease, and is
 -- null if it has had neither. reads is false for a name that is only in $4.

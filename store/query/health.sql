@@ -1,8 +1,8 @@
 -- Server health and diagnosis.
 
 -- name: health
--- The server's settings, as JSON with the field names of store.Health. The health_*.sql
--- files add the other fields. Each uses one system function or view that may be denied.
+-- The server's settings, as JSON with the field names of store.Health. The health_*
+-- statements add the other fields. Each uses one system function or view that may be denied.
 -- Without pg_read_all_stats, details of other roles' sessions and of standbys are null.
 SELECT json_build_object(
     'Version', split_part(current_setting('server_version'), ' ', 1),
@@ -12,11 +12,11 @@ SELECT json_build_object(
     'SyncStandbyNames', current_setting('synchronous_standby_names'))
 
 -- name: health_size
--- The size of the database. See health.sql.
+-- The size of the database. See the statement health.
 SELECT json_build_object('SizeBytes', pg_database_size(current_database()))
 
 -- name: health_sessions
--- Connections, and the oldest transaction of a session. See health.sql.
+-- Connections, and the oldest transaction of a session. See the statement health.
 SELECT json_build_object(
     'Connections', total.n,
     'OldestTransactionSeconds', GREATEST(extract(epoch FROM clock_timestamp() - oldest.xact_start), 0),
@@ -31,7 +31,7 @@ SELECT json_build_object(
               ORDER BY 1 LIMIT 1) oldest ON true
 
 -- name: health_prepared
--- The oldest prepared transaction, if it is older than $1 seconds. See health.sql.
+-- The oldest prepared transaction, if it is older than $1 seconds. See the statement health.
 SELECT COALESCE((
     SELECT json_build_object('OldestTransactionSeconds', extract(epoch FROM clock_timestamp() - p.prepared),
                              'OldestTransactionPID', 0, 'OldestTransactionName', p.gid)
@@ -40,15 +40,15 @@ SELECT COALESCE((
      ORDER BY p.prepared LIMIT 1), '{}')
 
 -- name: health_id_age
--- The ages of the oldest unfrozen transaction id and multixact id. See health.sql.
+-- The ages of the oldest unfrozen transaction id and multixact id. See the statement health.
 SELECT json_build_object('TransactionIDAge', max(age(d.datfrozenxid)), 'MultiXactAge', max(mxid_age(d.datminmxid))) FROM pg_database d
 
 -- name: health_wal
--- The end of the WAL. See health.sql.
+-- The end of the WAL. See the statement health.
 SELECT json_build_object('LSN', CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END)
 
 -- name: health_standbys
--- The standbys. $1 is the end of the WAL, or null if it is unknown. See health.sql.
+-- The standbys. $1 is the end of the WAL, or null if it is unknown. See the statement health.
 SELECT json_build_object('Standbys', json_agg(json_build_object(
            'Name', r.application_name, 'SyncState', r.sync_state,
            'LagBytes', CASE WHEN r.flush_lsn > wal.lsn THEN 0 ELSE wal.lsn - r.flush_lsn END) ORDER BY r.application_name))
@@ -56,7 +56,7 @@ SELECT json_build_object('Standbys', json_agg(json_build_object(
  WHERE r.application_name <> 'pg_basebackup'
 
 -- name: health_slots
--- The replication slots. $1 is the end of the WAL, or null if it is unknown. See health.sql.
+-- The replication slots. $1 is the end of the WAL, or null if it is unknown. See the statement health.
 SELECT json_build_object('Slots', json_agg(json_build_object(
            'Name', s.slot_name, 'Active', s.active, 'RetainedBytes', GREATEST($1::text::pg_lsn - s.restart_lsn, 0)) ORDER BY s.slot_name))
   FROM pg_replication_slots s

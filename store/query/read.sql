@@ -134,7 +134,7 @@ SELECT w.end_offset, w.header FROM walk w ORDER BY w.end_offset
 -- retention and compaction are no reason to think that a log was cut. No row: no segments.
 --
 -- Epochs never fall from segment to segment; the search is that of
--- segment_at_time.sql for the first segment of an epoch above $2.
+-- the statement segment_at_time for the first segment of an epoch above $2.
 -- Indexes: log_txns_pkey, log_segments_pkey (about 20 looks per million offsets).
 WITH RECURSIVE ends AS MATERIALIZED (
     SELECT a.end_offset AS first, z.end_offset AS last
@@ -205,7 +205,7 @@ SELECT LEAST(statement_timestamp(), min(a.xact_start), (SELECT min(t.started_at)
 -- name: safe_time_horizon
 -- The input of SafeTime without pg_stat_activity: a time, a new transaction id, and the
 -- oldest id that may be running. A write gets its id before its timestamp, so all writes
--- stamped before the time have lower ids than the new one. See also safe_time.sql.
+-- stamped before the time have lower ids than the new one. See also the statement safe_time.
 SELECT statement_timestamp(), pg_current_xact_id()::text::bigint, pg_snapshot_xmin(pg_current_snapshot())::text::bigint,
        (SELECT min(t.started_at) FROM transactional_ids t WHERE t.state = 'Ongoing')
 

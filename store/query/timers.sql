@@ -69,7 +69,7 @@ SELECT t.timer_key
  ORDER BY t.timer_key LIMIT $4
 
 -- name: timers_due_by_key
--- As timers_due.sql, for the timers of queue $1 with the keys $3 that are still due at the past time $2.
+-- As the statement timers_due, for the timers of queue $1 with the keys $3 that are still due at the past time $2.
 -- Locks: as there. Index: timers_pkey.
 SELECT t.queue, t.timer_key, t.partition, t.txn, t.payload, t.record_key, t.headers, t.id_hi, t.id_lo, t.attempts, 0::bigint, $2::timestamptz,
        0, false
@@ -123,7 +123,7 @@ SELECT t.timer_key, t.partition, t.txn, NULL::bytea, CASE WHEN t.record_key IS N
  ORDER BY t.timer_key LIMIT $3
 
 -- name: timer_list_failing
--- As timer_list.sql, for the timers with failed attempts. Index: timers_failing.
+-- As the statement timer_list, for the timers with failed attempts. Index: timers_failing.
 SELECT t.timer_key, t.partition, t.txn, NULL::bytea, CASE WHEN t.record_key IS NOT NULL THEN ''::bytea END, NULL::bytea[],
        t.id_hi, t.id_lo, t.deliver_at, t.attempts, t.last_error
   FROM timers t WHERE t.queue = $1 AND t.timer_key > $2 AND t.attempts > 0
