@@ -2,6 +2,7 @@ package store_test
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"testing"
@@ -40,6 +41,8 @@ func TestFastAppendEqualsTheGeneralOne(t *testing.T) {
 	m.exec(`INSERT INTO transactional_ids (id, producer_id, timeout_ms) VALUES ('t3', 3, 60000), ('t4', 4, 60000)`)
 	m.sequences[[3]int64{m.partitions[0], 0, 0}] = math.MaxInt32 - 8
 	m.until(30, []string{"one", "one with a producer", "several", "transactional", "skipped"}, m.step)
+	m.delayCommits("log_txns")
+	m.until(servedInRaces, []string{"stored in a race"}, m.raceAppends)
 	m.exec(`UPDATE queues SET deleted_at = now()`)
 	for range 30 {
 		m.append(m.draw())
@@ -190,36 +193,74 @@ func (m *appendModel) append(segs []store.Segment) {
 		return
 	}
 	m.sent = append(m.sent, segs)
-	run := func(c consumer, fast bool, segs []store.Segment) ([]store.SegmentResult, error) {
-		segs = slices.Clone(segs)
-		for i := range segs {
-			segs[i].Epoch = c.db.Incarnation().Epoch
-		}
-		var res []store.SegmentResult
-		var err error
-		if fast {
-			res, err = c.db.AppendFast(m.t.Context(), segs)
-		} else {
-			res, err = c.db.Append(m.t.Context(), segs, true)
-		}
-		m.must(err)
-		for i := range res {
-			res[i].Epoch, res[i].CreatedAt = 0, res[i].CreatedAt.Truncate(100*365*24*time.Hour)
-		}
-		return res, nil
-	}
-	results, _ := run(m.fast, true, segs)
+	results, err := sendSegments(m.fast, true, segs)
+	m.must(err)
 	for i, r := range results {
 		if r.Status == store.SegmentSkipped {
 			m.counts["skipped"]++
-			r = both(m.twins, func(c consumer) ([]store.SegmentResult, error) { return run(c, false, segs[i:i+1]) })[0]
+			r = both(m.twins, func(c consumer) ([]store.SegmentResult, error) {
+				res, err := sendSegments(c, false, segs[i:i+1])
+				m.must(err)
+				return res, nil
+			})[0]
 			m.resume(&segs[i])
 		} else {
-			general, _ := run(m.general, false, segs[i:i+1])
-			m.same("result", r, general[0])
+			m.replay(segs[i], r)
 			m.counts[caseOf(segs, &segs[i])]++
 		}
 		m.next[segs[i].Partition] = r.Next
+	}
+}
+
+// sendSegments calls AppendFast or Append, and removes what differs between the databases.
+func sendSegments(c consumer, fast bool, segs []store.Segment) (res []store.SegmentResult, err error) {
+	segs = slices.Clone(segs)
+	for i := range segs {
+		segs[i].Epoch = c.db.Incarnation().Epoch
+	}
+	if fast {
+		res, err = c.db.AppendFast(c.t.Context(), segs)
+	} else {
+		res, err = c.db.Append(c.t.Context(), segs, true)
+	}
+	for i := range res {
+		res[i].Epoch, res[i].CreatedAt = 0, res[i].CreatedAt.Truncate(100*365*24*time.Hour)
+	}
+	return res, err
+}
+
+// replay gives the general twin a segment that the fast path has stored.
+func (m *appendModel) replay(s store.Segment, fast store.SegmentResult) {
+	general, err := sendSegments(m.general, false, []store.Segment{s})
+	m.must(err)
+	m.same("result", fast, general[0])
+}
+
+// raceAppends lets several brokers append at the same end offsets. Within a partition, the order of
+// the offsets is the commit order.
+func (m *appendModel) raceAppends() {
+	var calls [][]store.Segment
+	for len(calls) < callers {
+		sequences := maps.Clone(m.sequences) // each call continues the stored sequences
+		if segs := m.draw(); len(segs) > 0 {
+			calls = append(calls, segs)
+		}
+		m.sequences = sequences
+	}
+	results := slices.Concat(race(m.twins, calls, func(segs []store.Segment) ([]store.SegmentResult, error) {
+		return sendSegments(m.fast, true, segs)
+	})...)
+	segs := slices.Concat(calls...)
+	for _, i := range sortedIndexes(results, func(r store.SegmentResult) int64 { return r.Base }) {
+		if results[i].Status != store.SegmentSkipped {
+			m.counts["stored in a race"]++
+			m.replay(segs[i], results[i])
+			m.next[segs[i].Partition] = results[i].Next
+			m.resume(&segs[i])
+		}
+	}
+	if m.oneIn(4) {
+		m.endTransaction(firstTxnProducer + m.Int64N(2))
 	}
 }
 

@@ -27,6 +27,12 @@ func TestFastAcksClaimsAndCommitsEqualTheGeneralOnes(t *testing.T) {
 	m.exec(`INSERT INTO subscriptions SELECT id, g, '-infinity' FROM queues, unnest('{g,h}'::text[]) g`)
 	m.exec(`UPDATE group_slots SET epoch = 2`)
 	m.until(60, []string{"ack", "ack skipped", "claim", "claim of several segments", "claim skipped", "commit", "commit skipped"}, m.step)
+	m.exec(`UPDATE queues SET delay_seconds = 0, max_deliveries = 0`)
+	m.exec(`UPDATE cursors SET not_before = NULL`)
+	m.delayCommits("cursors")
+	clear(m.counts)
+	m.until(servedInRaces, []string{"ack", "claim"}, m.raceDeliveries)
+	m.until(servedInRaces, []string{"commit"}, m.raceCommits)
 	m.exec(`UPDATE queues SET deleted_at = now(), delay_seconds = 0, max_deliveries = 0`)
 	for range 10 {
 		m.deliver()
@@ -40,13 +46,9 @@ func (m *deliveryModel) step() {
 	const cursor = `(SELECT min(next_offset) FROM cursors WHERE partition_id = $1)`
 	switch n := m.IntN(60); {
 	case n < 14:
-		segs := make([]stored, 4)
-		for i := range segs {
-			segs[i] = stored{records: 1 + m.IntN(4), size: 10, epoch: int32(1 + m.IntN(3))}
-		}
-		both(m.twins, func(c consumer) ([]int64, error) { return fill(m.t, c.pool, p, segs...), nil })
+		m.fill(p)
 	case n < 16:
-		m.exec(`UPDATE cursors SET lease_until = clock_timestamp() WHERE partition_id = $1 AND lease_id IS NOT NULL`, p)
+		m.expireLeases(p)
 	case n < 19:
 		m.exec(`UPDATE queues SET ` + pick(m.twins, "max_deliveries = 1", "max_deliveries = 2", "cumulative_ack = true", "delay_seconds = 3600",
 			"max_deliveries = 0, delay_seconds = 0", "max_deliveries = 0, delay_seconds = 0, cumulative_ack = false", "max_deliveries = 3, delay_seconds = 0"))
@@ -66,6 +68,18 @@ func (m *deliveryModel) step() {
 	default:
 		m.deliver()
 	}
+}
+
+func (m *deliveryModel) fill(partition int64) {
+	segs := make([]stored, 4)
+	for i := range segs {
+		segs[i] = stored{records: 1 + m.IntN(4), size: 10, epoch: int32(1 + m.IntN(3))}
+	}
+	both(m.twins, func(c consumer) ([]int64, error) { return fill(m.t, c.pool, partition, segs...), nil })
+}
+
+func (m *deliveryModel) expireLeases(partition int64) {
+	m.exec(`UPDATE cursors SET lease_until = clock_timestamp() WHERE partition_id = $1 AND lease_id IS NOT NULL`, partition)
 }
 
 // drawAcks acknowledges most open batches, usually in full or from their start.
@@ -160,13 +174,45 @@ func (m *deliveryModel) deliver() {
 		m.must(err)
 		m.same("a retry", slices.EqualFunc(got.Acks, again.Acks, func(a, b *store.Acked) bool { return fmt.Sprint(a) == fmt.Sprint(b) }), true)
 	}
+	m.replay(acks, claims, got)
+}
+
+// raceDeliveries lets several brokers ack and claim the same cursors. The acks of a cursor commit in
+// the order of their offsets, and before the one claim that can lease it.
+func (m *deliveryModel) raceDeliveries() {
+	m.fill(pick(m.twins, m.partitions...))
+	if m.oneIn(10) { // so that no cursor stays leased for good
+		m.expireLeases(pick(m.twins, m.partitions...))
+	}
+	type request struct {
+		acks   []store.RangeAck
+		claims []store.FastClaim
+	}
+	var requests []request
+	for _, acks := range deal(m.twins, m.drawAcks()) {
+		requests = append(requests, request{acks, m.drawClaims()})
+	}
+	results := race(m.twins, requests, func(r request) (store.Delivered, error) {
+		return m.fast.db.DeliverFast(m.t.Context(), uuid.New(), r.acks, r.claims)
+	})
+	var all request
+	var got store.Delivered
+	for i, r := range requests {
+		all.acks, all.claims = append(all.acks, r.acks...), append(all.claims, r.claims...)
+		got.Acks, got.Claims = append(got.Acks, results[i].Acks...), append(got.Claims, results[i].Claims...)
+	}
+	m.replay(all.acks, all.claims, got)
+}
+
+// replay checks the results of the fast path, and then sends the skipped requests to both twins.
+func (m *deliveryModel) replay(acks []store.RangeAck, claims []store.FastClaim, got store.Delivered) {
 	claim := func(c consumer, r store.ClaimRequest) ([]store.Claim, error) {
-		given, _, err := c.db.Claim(ctx, r)
+		given, _, err := c.db.Claim(m.t.Context(), r)
 		return timeless(given...), err
 	}
 	// The general functions first get the requests that the fast path served, in its order.
-	for i, a := range got.Acks {
-		if a != nil {
+	for _, i := range sortedIndexes(acks, func(a store.RangeAck) int64 { return a.First }) {
+		if a := got.Acks[i]; a != nil {
 			m.counts["ack"]++
 			general, err := sendAck(m.general, cursorAck(acks[i]))
 			m.must(err)
@@ -210,9 +256,8 @@ func (m *deliveryModel) leased(r store.ClaimRequest, given []store.Claim) {
 	}
 }
 
-// commit sends Kafka commits. Most go to groups of their own, so that the others make progress.
-func (m *deliveryModel) commit() {
-	ctx := m.t.Context()
+// drawCommits draws Kafka commits. Most go to groups of their own, so that the others make progress.
+func (m *deliveryModel) drawCommits() []store.OffsetCommit {
 	commits := make([]store.OffsetCommit, 1+m.IntN(4))
 	for i := range commits {
 		m.serial++
@@ -227,13 +272,40 @@ func (m *deliveryModel) commit() {
 		}
 		commits[i] = c
 	}
+	return commits
+}
+
+func (m *deliveryModel) commit() {
+	commits := m.drawCommits()
 	// Offsets of epochs 1 and 2 now precede a failover.
 	m.exec(`UPDATE cluster SET epoch = 3 WHERE epoch < 3`)
 	m.exec(`SELECT group_lock_1('reset', true)`)
-	stored, err := m.fast.db.CommitFast(ctx, commits)
+	stored, err := m.fast.db.CommitFast(m.t.Context(), commits)
 	m.must(err)
+	m.replayCommits(commits, stored)
+}
+
+// raceCommits lets several calls of one coordinator commit to the same cursors. A commit never
+// overwrites one with a higher serial, so the serials give the commit order.
+func (m *deliveryModel) raceCommits() {
+	calls := make([][]store.OffsetCommit, callers)
+	for i := range calls {
+		calls[i] = m.drawCommits()
+		for j := range calls[i] {
+			m.serial++
+			calls[i][j].Group, calls[i][j].Fence = pick(m.twins, "k", "l"), store.Fence{Slot: 1, Epoch: 2, Serial: m.serial}
+		}
+	}
+	stored := race(m.twins, calls, func(commits []store.OffsetCommit) ([]bool, error) {
+		return m.fast.db.CommitFast(m.t.Context(), commits)
+	})
+	m.replayCommits(slices.Concat(calls...), slices.Concat(stored...))
+}
+
+// replayCommits is replay for commits.
+func (m *deliveryModel) replayCommits(commits []store.OffsetCommit, stored []bool) {
 	general := func(db consumer, c store.OffsetCommit) ([]bool, error) {
-		return db.db.CommitCursors(ctx, c.Group, c.Fence, c.Cursors, true)
+		return db.db.CommitCursors(m.t.Context(), c.Group, c.Fence, c.Cursors, true)
 	}
 	for i, c := range commits {
 		if stored[i] {

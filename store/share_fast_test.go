@@ -2,6 +2,7 @@ package store_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -29,6 +30,10 @@ func TestFastUnorderedAcksAndGrantsEqualTheGeneralOnes(t *testing.T) {
 	wrap(m.fast, `SELECT w.next_offset, CASE WHEN w.grants IS NULL THEN NULL WHEN nextval('fast_grants') >= 0 THEN w.grants END FROM wrapped($1, $2, $3, $4, $5, $6) w`)
 	wrap(m.general, `SELECT NULL::bigint, NULL::jsonb`)
 	m.until(60, []string{"ack", "ack skipped", "fast grant", "other grant"}, m.step)
+	m.exec(`UPDATE queues SET cumulative_ack = false`)
+	m.delayCommits("calls")
+	clear(m.counts)
+	m.until(servedInRaces, []string{"ack"}, m.raceCalls)
 }
 
 func (m *unorderedModel) step() {
@@ -44,50 +49,97 @@ func (m *unorderedModel) step() {
 	}
 }
 
-func (m *unorderedModel) apply() {
-	ctx, id := m.t.Context(), uuid.New()
+// shareRequest is a ShareCall with its call id.
+type shareRequest struct {
+	id uuid.UUID
+	store.ShareCall
+}
+
+func (r shareRequest) send(c consumer) (store.ShareResult, error) {
+	r.Epoch = c.db.Incarnation().Epoch
+	return c.db.ApplyShare(c.t.Context(), r.id, &r.ShareCall)
+}
+
+// draw returns a request without acks.
+func (m *unorderedModel) draw() shareRequest {
 	call := store.ShareCall{ShareKey: store.ShareKey{Partition: m.partitions[0], Group: "g"}, Kind: store.GroupUnordered}
-	states, err := m.general.db.ShareStates(ctx, "g", m.partitions)
+	states, err := m.general.db.ShareStates(m.t.Context(), "g", m.partitions)
 	m.must(err)
 	m.propose(&call, &states[0])
-	m.drawAcks(&call)
-	apply := func(c consumer, call store.ShareCall) store.ShareResult {
-		call.Epoch = c.db.Incarnation().Epoch
-		result, err := c.db.ApplyShare(ctx, id, &call)
-		m.must(err)
-		return result
-	}
-	fast := apply(m.fast, call)
+	return shareRequest{uuid.New(), call}
+}
+
+func (m *unorderedModel) apply() {
+	r := m.draw()
+	r.Done = m.drawAcks()
+	fast, err := r.send(m.fast)
+	m.must(err)
 	if m.oneIn(4) {
-		m.same("a retry", apply(m.fast, call).Done, fast.Done)
+		again, err := r.send(m.fast)
+		m.must(err)
+		m.same("a retry", again.Done, fast.Done)
 	}
-	acks := call.Done
-	for i, a := range acks {
+	m.replay(r, fast)
+	m.compareTables()
+	m.sendSkipped(r, fast)
+	if n := query[int](m.t, m.fast.pool, `SELECT last_value FROM fast_grants`); n > m.counts["fast grant"] {
+		m.counts["fast grant"] = n
+	} else if len(r.Wants) > 0 {
+		m.counts["other grant"]++
+	}
+}
+
+// raceCalls lets several brokers ack and acquire in the same partition. Each call adds its row to
+// the table calls while it holds the partition's lock, so those rows give the commit order.
+func (m *unorderedModel) raceCalls() {
+	var requests []shareRequest
+	for _, acks := range deal(m.twins, m.drawAcks()) {
+		r := m.draw()
+		r.Done = acks
+		requests = append(requests, r)
+	}
+	results := race(m.twins, requests, func(r shareRequest) (store.ShareResult, error) { return r.send(m.fast) })
+	times := make([]time.Time, len(requests))
+	for i, r := range requests {
+		times[i] = query[time.Time](m.t, m.fast.pool, `SELECT called_at FROM calls WHERE id = $1`, r.id)
+	}
+	for _, i := range sortedIndexes(times, time.Time.UnixMicro) {
+		m.replay(requests[i], results[i])
+	}
+	m.compareTables()
+	for i, r := range requests {
+		m.sendSkipped(r, results[i])
+	}
+}
+
+// replay gives the general twin the acks that the fast path has applied, and then the wants.
+func (m *unorderedModel) replay(r shareRequest, fast store.ShareResult) {
+	for i, a := range r.Done {
 		if fast.Done[i] {
 			m.counts["ack"]++
-			general, err := m.general.db.Ack(ctx, uuid.New(), []store.CursorAck{cursorAck(a)})
+			general, err := m.general.db.Ack(m.t.Context(), uuid.New(), []store.CursorAck{cursorAck(a)})
 			m.must(err)
 			m.must(general[0].Err)
 		}
 	}
-	call.Done = nil
-	m.same("grants", fast.Grants, apply(m.general, call).Grants)
-	m.compareTables()
-	for i, a := range acks {
+	r.Done = nil
+	general, err := r.send(m.general)
+	m.must(err)
+	m.same("grants", fast.Grants, general.Grants)
+	for i, grants := range fast.Grants {
+		for _, g := range grants {
+			m.batches = append(m.batches, store.RangeAck{Group: "g", Partition: m.partitions[0], Lease: uuid.MustParse(r.Wants[i].Member), First: g.First, Last: g.Last})
+		}
+	}
+}
+
+// sendSkipped sends the acks that the fast path has skipped to both twins.
+func (m *unorderedModel) sendSkipped(r shareRequest, fast store.ShareResult) {
+	for i, a := range r.Done {
 		if !fast.Done[i] {
 			m.counts["ack skipped"]++
 			both(m.twins, func(c consumer) (string, error) { return sendAck(c, cursorAck(a)) })
 		}
-	}
-	for i, grants := range fast.Grants {
-		for _, g := range grants {
-			m.batches = append(m.batches, store.RangeAck{Group: "g", Partition: m.partitions[0], Lease: uuid.MustParse(call.Wants[i].Member), First: g.First, Last: g.Last})
-		}
-	}
-	if n := query[int](m.t, m.fast.pool, `SELECT last_value FROM fast_grants`); n > m.counts["fast grant"] {
-		m.counts["fast grant"] = n
-	} else if len(call.Wants) > 0 {
-		m.counts["other grant"]++
 	}
 }
 
@@ -123,7 +175,7 @@ func (m *unorderedModel) propose(call *store.ShareCall, state *store.ShareState)
 	}
 }
 
-func (m *unorderedModel) drawAcks(call *store.ShareCall) {
+func (m *unorderedModel) drawAcks() (acks []store.RangeAck) {
 	open := m.batches
 	m.batches = nil
 	for _, b := range open {
@@ -136,14 +188,15 @@ func (m *unorderedModel) drawAcks(call *store.ShareCall) {
 			if b.First <= b.Last {
 				m.batches = append(m.batches, b)
 			}
-			call.Done = append(call.Done, wrong)
+			acks = append(acks, wrong)
 		case 3:
 			wrong.Lease = store.NewUnorderedLease()
-			call.Done, m.batches = append(call.Done, wrong), append(m.batches, b)
+			acks, m.batches = append(acks, wrong), append(m.batches, b)
 		case 4:
-			call.Done = append(call.Done, b, b)
+			acks = append(acks, b, b)
 		default:
-			call.Done = append(call.Done, b)
+			acks = append(acks, b)
 		}
 	}
+	return acks
 }

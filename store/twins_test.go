@@ -1,13 +1,20 @@
 package store_test
 
 import (
+	"cmp"
+	"errors"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 )
+
+var twinsSeed = flag.Uint64("twins.seed", 0, "the seed of the fast paths' model tests; 0 draws one")
 
 // twins is the fixture of the fast paths' model tests: two databases with the same history. One
 // gets each request on the fast path, and the other in the general function. Their results and
@@ -23,8 +30,8 @@ type twins struct {
 
 // newTwins creates the queue "q" in both databases. tables lists the queries to compare.
 func newTwins(t *testing.T, partitionCount int, tables ...string) *twins {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := cmp.Or(*twinsSeed, rand.Uint64())
+	t.Logf("to repeat these requests: go test ./store -run '^%s$' -twins.seed=%d", t.Name(), seed)
 	w := &twins{Rand: rand.New(rand.NewPCG(seed, 0)), t: t, fast: newConsumer(t), general: newConsumer(t), tables: tables, counts: map[string]int{}}
 	w.partitions = partitions(t, w.fast.db, "q", partitionCount)
 	w.same("partitions", w.partitions, partitions(t, w.general.db, "q", partitionCount))
@@ -59,6 +66,59 @@ func (w *twins) exec(sql string, args ...any) {
 	w.t.Helper()
 	w.fast.exec(sql, args...)
 	w.general.exec(sql, args...)
+}
+
+const (
+	// callers is the number of concurrent calls in a race.
+	callers = 4
+	// servedInRaces is how many requests of each kind the fast paths must serve in races.
+	servedInRaces = 60
+)
+
+// delayCommits makes the fast twin's writes to a table slow to commit, so that racing calls overlap
+// even on one CPU.
+func (w *twins) delayCommits(table string) {
+	w.fast.exec(`CREATE FUNCTION delay_commit() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(0.005); RETURN NULL; END';
+		CREATE CONSTRAINT TRIGGER delay_commit AFTER INSERT OR UPDATE ON ` + table + ` INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION delay_commit()`)
+}
+
+// race makes one call per request at the same time, and returns the results in the order of the
+// requests. The model then replays what was served on the general twin, in commit order. The seed
+// does not determine which call wins, so a failure in a race may need -count to recur.
+func race[Request, Result any](w *twins, requests []Request, call func(Request) (Result, error)) []Result {
+	w.t.Helper()
+	results, errs := make([]Result, len(requests)), make([]error, len(requests))
+	start := make(chan struct{})
+	var calls sync.WaitGroup
+	for i, r := range requests {
+		calls.Go(func() {
+			<-start
+			results[i], errs[i] = call(r)
+		})
+	}
+	close(start)
+	calls.Wait()
+	w.must(errors.Join(errs...))
+	return results
+}
+
+// deal distributes values among the callers at random.
+func deal[T any](w *twins, values []T) (hands [callers][]T) {
+	for _, v := range values {
+		i := w.IntN(callers)
+		hands[i] = append(hands[i], v)
+	}
+	return hands
+}
+
+// sortedIndexes returns the indexes of values in ascending order of key.
+func sortedIndexes[T any](values []T, key func(T) int64) []int {
+	indexes := make([]int, len(values))
+	for i := range indexes {
+		indexes[i] = i
+	}
+	slices.SortStableFunc(indexes, func(a, b int) int { return cmp.Compare(key(values[a]), key(values[b])) })
+	return indexes
 }
 
 // oneIn is true with a probability of 1/n.
