@@ -37,17 +37,20 @@ var imports = map[string][]string{
 	"queen/parse":     {},
 	"queen/api":       {},
 	"queen/client":    {"queen/api"},
-	"store":           {"store/objects", "store/pgurl"},
+	"store":           {"store/objects", "store/pgurl", "store/internal/wait"},
 	"store/objects":   {"store/fileowner"},
 	"store/fileowner": {},
 	"store/datadir":   {"store/fileowner"},
-	"store/localpg":   {"store/datadir", "store/fileowner"},
+	"store/localpg":   {"store/datadir", "store/fileowner", "store/internal/wait"},
 	"store/storetest": {"store", "store/localpg"},
 	"dedup":           {},
 	"compat":          {"compat/*", "queen/api", "queen/client"}, // it reaches the broker only over the network
 
 	// Only cmd imports it, so that the engine does not link the S3 client.
-	"store/objects/s3": {"store/objects"},
+	"store/objects/s3": {"store/objects", "store/internal/wait"},
+
+	// A row of its own, so that its users need not import store.
+	"store/internal/wait": {},
 
 	// A row of its own, so that the other users of queen/parse do not link PKCS#12.
 	"queen/parse/tlsfile": {"queen/parse"},

@@ -113,6 +113,7 @@
 //	standby.go          waiting for the synchronous standby
 //	vacuum.go           vacuuming the log during merging and compaction
 //	disk_reserve.go     writes that embedded PostgreSQL refuses for lack of space
+//	internal/wait       the cancellable sleep and the retry backoff
 //	errors.go           error classification
 //	outage.go           rate-limited logging of failed calls
 //	health.go           server health

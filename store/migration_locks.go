@@ -11,6 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/tern/v2/migrate"
+
+	"queenmq/store/internal/wait"
 )
 
 var (
@@ -41,7 +43,7 @@ const noTransactionMarker = "---- tern: disable-tx ----"
 // conflict until ctx ends. The lock is free between attempts, so that brokers which
 // need no migration can start meanwhile.
 func withMigrationLock(ctx context.Context, conn *pgx.Conn, cfg Config, attempt func() error) error {
-	for backoff := migrationBackoffMin; ; backoff = min(2*backoff, migrationBackoffMax) {
+	for backoff := migrationBackoffMin; ; backoff = wait.Backoff(backoff, migrationBackoffMin, migrationBackoffMax) {
 		if err := takeMigrationLock(ctx, conn, cfg); err != nil {
 			return fmt.Errorf("wait for the migration lock: %w", err)
 		}
@@ -54,7 +56,7 @@ func withMigrationLock(ctx context.Context, conn *pgx.Conn, cfg Config, attempt 
 		}
 		cfg.Log.Warn("migration is blocked by another session, such as pg_dump or an open transaction; see pg_stat_activity",
 			"schema", cfg.Schema, "retry_in", backoff, "error", err)
-		if stopped := pauseFor(ctx, backoff); stopped != nil {
+		if stopped := wait.Sleep(ctx, backoff); stopped != nil {
 			return fmt.Errorf("another session holds a lock on a table of schema %q: %w: %w", cfg.Schema, err, stopped)
 		}
 	}
@@ -69,7 +71,7 @@ func takeMigrationLock(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 		if err := conn.QueryRow(ctx, migrationLockSQL).Scan(&locked); err != nil || locked {
 			return err
 		}
-		if err := pauseFor(ctx, migrationLockPoll); err != nil {
+		if err := wait.Sleep(ctx, migrationLockPoll); err != nil {
 			return err
 		}
 	}
@@ -122,13 +124,4 @@ func setLockTimeout(ctx context.Context, conn *pgx.Conn, timeout time.Duration) 
 func isLockConflict(err error) bool {
 	var pe *pgconn.PgError
 	return errors.As(err, &pe) && (pe.Code == "55P03" || pe.Code == "40P01")
-}
-
-func pauseFor(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"queenmq/store/internal/wait"
 	"queenmq/store/localpg/internal/diskguard"
 )
 
@@ -32,14 +33,10 @@ func (dir backupSpace) Write(b []byte) (int, error) { return len(b), dir.require
 
 // watch returns an error when space runs out, or nil when ctx ends.
 func (dir backupSpace) watch(ctx context.Context) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(backupSpaceEvery):
-			if err := dir.require(backupStopBytes); err != nil {
-				return err
-			}
+	for wait.Sleep(ctx, backupSpaceEvery) == nil {
+		if err := dir.require(backupStopBytes); err != nil {
+			return err
 		}
 	}
+	return nil
 }

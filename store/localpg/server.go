@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"queenmq/store/internal/wait"
 	"queenmq/store/localpg/internal/diskguard"
 )
 
@@ -150,7 +151,7 @@ func (s *Server) supervise(ctx context.Context, first chan<- error) {
 	defer close(s.done)
 	defer s.releaseFolder(ctx)
 
-	failures, limit, wait := 0, firstStartsMax, restartWaitMin
+	failures, limit, pause := 0, firstStartsMax, restartWaitMin
 	wasReady := false
 	for {
 		began := time.Now()
@@ -190,7 +191,7 @@ func (s *Server) supervise(ctx context.Context, first chan<- error) {
 			return
 		}
 		if time.Since(began) > restartWaitMax {
-			wait = restartWaitMin
+			pause = restartWaitMin
 		}
 		err = blameDisk(s.pgDir, err)
 		if !wasReady || diskguard.CheckStart(s.pgDir) == nil { // a running broker waits for space
@@ -202,14 +203,12 @@ func (s *Server) supervise(ctx context.Context, first chan<- error) {
 			first <- err
 			return
 		}
-		s.cfg.Log.ErrorContext(ctx, "database server is not running; restarting it", "error", err, "wait", wait)
-		select {
-		case <-ctx.Done():
+		s.cfg.Log.ErrorContext(ctx, "database server is not running; restarting it", "error", err, "wait", pause)
+		if err := wait.Sleep(ctx, pause); err != nil {
 			s.end(nil, nil)
 			return
-		case <-time.After(wait):
 		}
-		wait = min(2*wait, restartWaitMax)
+		pause = wait.Backoff(pause, restartWaitMin, restartWaitMax)
 	}
 }
 

@@ -3,6 +3,8 @@ package connpool
 import (
 	"math/rand/v2"
 	"time"
+
+	"queenmq/store/internal/wait"
 )
 
 const (
@@ -152,7 +154,7 @@ func (p *Pool) grow() {
 func (p *Pool) dialFailed(err error, refused bool, serial uint64) {
 	if refused {
 		p.refusals++
-		p.backoff = min(max(2*p.backoff, backoffMin), backoffMax)
+		p.backoff = wait.Backoff(p.backoff, backoffMin, backoffMax)
 		p.retryAt = time.Now().Add(p.backoff)
 		p.limitUntil = time.Now().Add(limitFor)
 		if p.live >= Min {

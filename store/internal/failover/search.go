@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"queenmq/store/internal/wait"
 )
 
 const (
@@ -30,7 +32,7 @@ func Search(ctx context.Context, hosts []*pgx.ConnConfig, check Check) (address 
 					first.Do(func() { address, timeline = at, found })
 					stop()
 				}
-				sleep(ctx, reconnectAfter)
+				_ = wait.Sleep(ctx, reconnectAfter)
 			}
 		})
 	}
@@ -45,20 +47,14 @@ func poll(ctx context.Context, host *pgx.ConnConfig, check Check) (address strin
 		return "", 0
 	}
 	defer conn.Close(ctx)
-	for ; err == nil; sleep(ctx, pollEvery) {
+	for err == nil {
 		query, cancel := context.WithTimeout(ctx, host.ConnectTimeout)
 		timeline, err = check(query, conn)
 		cancel()
 		if err == nil && timeline > 0 {
 			return conn.PgConn().Conn().RemoteAddr().String(), timeline
 		}
+		_ = wait.Sleep(ctx, pollEvery) // if ctx has ended, the next check fails
 	}
 	return "", 0
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
+	"queenmq/store/internal/wait"
 	"queenmq/store/objects"
 )
 
@@ -19,6 +20,7 @@ import (
 const (
 	attemptsMax    = 5
 	backoffMin     = 50 * time.Millisecond
+	backoffMax     = 400 * time.Millisecond
 	attemptTimeout = 5 * time.Second // without progress
 	// An upload shows no progress while the socket's buffer drains, so it gets extra time.
 	bufferedBytesMax = 4 << 20
@@ -34,7 +36,7 @@ func (s *Store) retry(ctx context.Context, name string, uploadBytes int, request
 	if err := objects.CheckName(name); err != nil {
 		return err
 	}
-	for attempt, backoff := 1, backoffMin; ; attempt, backoff = attempt+1, 2*backoff {
+	for attempt, backoff := 1, backoffMin; ; attempt, backoff = attempt+1, wait.Backoff(backoff, backoffMin, backoffMax) {
 		limited, cancel := objects.WithStallTimeout(ctx, s.timeout+time.Duration(min(uploadBytes, bufferedBytesMax))*timeoutPerByte)
 		err := request(limited, s.prefix+name)
 		if errors.Is(err, context.Canceled) && limited.Err() != nil {
@@ -47,9 +49,7 @@ func (s *Store) retry(ctx context.Context, name string, uploadBytes int, request
 		if attempt == attemptsMax || !temporary(err) {
 			return s.explain(name, err)
 		}
-		select {
-		case <-time.After(backoff + rand.N(backoff)):
-		case <-ctx.Done():
+		if stopped := wait.Sleep(ctx, backoff+rand.N(backoff)); stopped != nil {
 			if !errors.Is(err, context.Cause(ctx)) {
 				err = fmt.Errorf("%w after: %w", context.Cause(ctx), err)
 			}

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"queenmq/store/internal/wait"
 )
 
 var (
@@ -93,7 +95,7 @@ func (g *Guard) Run(ctx context.Context, started func()) {
 		pause, err := g.poll(ctx)
 		g.report(ctx, err)
 		started()
-		if !sleep(ctx, pause) {
+		if err := wait.Sleep(ctx, pause); err != nil {
 			return
 		}
 	}
@@ -150,8 +152,9 @@ func (g *Guard) unsetLimit(ctx context.Context, disk Disk) error {
 }
 
 func (g *Guard) setFull(full bool, disk Disk) {
+	was := g.full.Swap(full)
 	switch {
-	case g.full.Swap(full) == full:
+	case was == full:
 	case full:
 		g.cfg.Log.Error("the disk is full, so writes are refused; free space, delete topics or shorten retention", "dir", g.cfg.Dir, "free_bytes", disk.Free)
 	default:
@@ -196,15 +199,5 @@ func (g *Guard) report(ctx context.Context, err error) {
 	if err != nil && ctx.Err() == nil && time.Since(time.Unix(g.warned.Load(), 0)) >= warnEvery {
 		g.warned.Store(time.Now().Unix())
 		g.cfg.Log.WarnContext(ctx, "a step of the disk guard failed and will be retried", "error", err)
-	}
-}
-
-// sleep returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
 	}
 }

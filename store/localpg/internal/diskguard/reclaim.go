@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"queenmq/store/internal/wait"
 )
 
 //go:embed tables.sql
@@ -33,7 +35,7 @@ type table struct {
 func (g *Guard) reclaimAndRest(ctx context.Context, db *session) error {
 	began := time.Now()
 	err := g.reclaim(ctx, db)
-	sleep(ctx, min(max(time.Since(began)/4, reclaimPauseMin), measureEvery))
+	_ = wait.Sleep(ctx, min(max(time.Since(began)/4, reclaimPauseMin), measureEvery))
 	return err
 }
 
@@ -81,7 +83,8 @@ func (g *Guard) measureVacancy(ctx context.Context, db *session, position int64)
 		for _, file := range t.Files {
 			vacant += vacantBytes(filepath.Join(g.cfg.Dir, file+"_fsm"))
 		}
-		if !g.shrink(ctx, db, t, vacant) {
+		shrunk := g.shrink(ctx, db, t, vacant)
+		if !shrunk {
 			v.bytes += vacant
 		}
 	}
