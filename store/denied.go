@@ -74,7 +74,8 @@ func readDeniable[T any](ctx context.Context, db *DB, lane *connpool.Lane, verb 
 		if !isDenied(err) {
 			return db.readError(verb, conn, err)
 		}
-		if db.denials.record(sql) {
+		first := db.denials.record(sql)
+		if first {
 			db.cfg.Log.Info("PostgreSQL denies a system function or view; continuing without it", "call", verb, "error", err)
 		}
 		return errDenied

@@ -70,7 +70,8 @@ func (db *DB) VerifyObject(ctx context.Context, in objects.Store, id uuid.UUID, 
 		if err != nil || len(rows) == 0 {
 			return err
 		}
-		if intact(ctx, in, id, rows) {
+		intact := verifyTogether(ctx, in, id, rows)
+		if intact {
 			after = rows[len(rows)-1]
 			continue
 		}
@@ -89,8 +90,8 @@ func (db *DB) VerifyObject(ctx context.Context, in objects.Store, id uuid.UUID, 
 // auditReadMax limits the range that is read for several segments at once.
 const auditReadMax = 8 << 20
 
-// intact checks segments with few reads. If it returns false, they must be read one by one.
-func intact(ctx context.Context, in objects.Store, id uuid.UUID, rows []ObjectSegment) bool {
+// verifyTogether checks segments with few reads. If it returns false, they must be read one by one.
+func verifyTogether(ctx context.Context, in objects.Store, id uuid.UUID, rows []ObjectSegment) bool {
 	var all References
 	for _, row := range rows {
 		refs, err := DecodeReferences(row.Data)

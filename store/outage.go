@@ -45,7 +45,7 @@ func (f *failures) failed(verb string, err error) {
 	defer f.mu.Unlock()
 	if isOutage(err) {
 		f.last = now
-		if !f.down.Swap(true) {
+		if f.down.CompareAndSwap(false, true) {
 			f.since = now
 		}
 	}
@@ -85,7 +85,7 @@ func (f *failures) answered() {
 	now := time.Now()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if now.Sub(f.last) >= backAfter && f.down.Swap(false) {
+	if now.Sub(f.last) >= backAfter && f.down.CompareAndSwap(true, false) {
 		f.log.Info("database is available again", "after", f.last.Sub(f.since).Round(time.Millisecond))
 	}
 }

@@ -55,7 +55,8 @@ func (s *Server) adoptOrLaunch(ctx context.Context) (*process, error) {
 	}
 	if exists && isServer(file.pid, s.pgDir) {
 		p := s.watch(file.pid)
-		if s.adoptable(ctx, p) {
+		adopted := s.tryAdopt(ctx, p)
+		if adopted {
 			return p, nil
 		}
 		if err := s.waitGone(ctx, p); err != nil {
@@ -76,9 +77,9 @@ func (s *Server) adoptOrLaunch(ctx context.Context) (*process, error) {
 	return s.launch(ctx)
 }
 
-// adoptable watches a leftover server briefly. The server must keep running, must not be shutting
-// down, and must listen on the socket in Server.URL.
-func (s *Server) adoptable(ctx context.Context, p *process) bool {
+// tryAdopt watches a leftover server briefly. The server must keep running, must not be shutting
+// down, and must listen on the socket in Server.URL. A server on another socket is told to stop.
+func (s *Server) tryAdopt(ctx context.Context, p *process) bool {
 	deadline := time.After(s.cfg.StartTimeout)
 	settled := time.After(adoptSettle)
 	for {

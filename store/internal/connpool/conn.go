@@ -63,8 +63,8 @@ func (c *Conn) release(reusable bool) {
 	p.dispatch()
 }
 
-// check reports whether a connection that was just taken works, and discards it otherwise.
-func (c *Conn) check(ctx context.Context) bool {
+// keepOrDiscard tests a connection that was just taken, and discards it unless it works.
+func (c *Conn) keepOrDiscard(ctx context.Context) (kept bool) {
 	p := c.lane.pool
 	if !p.cfg.Usable(c.conn) {
 		c.release(false)

@@ -59,8 +59,12 @@ func (p *Pool) add(l *Lane) *Lane {
 func (l *Lane) Acquire(ctx context.Context) (*Conn, error) {
 	for ctx.Err() == nil {
 		c, err := l.await(ctx)
-		if err != nil || c.check(ctx) {
+		if err != nil {
 			return c, err
+		}
+		kept := c.keepOrDiscard(ctx)
+		if kept {
+			return c, nil
 		}
 	}
 	return nil, ctx.Err()
