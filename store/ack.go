@@ -161,15 +161,15 @@ func (db *DB) ResolveIDs(ctx context.Context, partition, from int64, hashes [][1
 	for i, u := range uids {
 		hi[i], lo[i] = u.Hi, u.Lo
 	}
-	type place struct {
+	type match struct {
 		i      int
 		offset int64
 	}
-	scan := func(row pgx.CollectableRow) (p place, err error) {
+	scan := func(row pgx.CollectableRow) (p match, err error) {
 		err = row.Scan(&p.i, &p.offset)
 		return p, err
 	}
-	places, err := readRows(ctx, db, db.read, "resolve ids", scan, idsResolveSQL, partition, from, pgbinary.UUIDArray(hashes), hi, lo)
+	matches, err := readRows(ctx, db, db.read, "resolve ids", scan, idsResolveSQL, partition, from, pgbinary.UUIDArray(hashes), hi, lo)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -179,7 +179,7 @@ func (db *DB) ResolveIDs(ctx context.Context, partition, from int64, hashes [][1
 			all[i] = -1
 		}
 	}
-	for _, p := range places {
+	for _, p := range matches {
 		if p.i > 0 {
 			byHash[p.i-1] = p.offset
 		} else {

@@ -20,14 +20,14 @@ func (db *DB) Append(ctx context.Context, segs []Segment, wait bool) ([]SegmentR
 	}
 	defer conn.Release()
 	epoch := incarnationOf(conn.Conn()).Epoch
-	args := append(appendArgs(segs, epoch, wait, thePlaceOfData{}), follows(segs), transactionalIDs(segs), partitionCounts(segs))
+	args := append(appendArgs(segs, epoch, wait, dataPlaceholder{}), follows(segs), transactionalIDs(segs), partitionCounts(segs))
 	rows, err := queryWithData(ctx, conn.Conn(), "append", appendSQL, args, dataOf(segs))
 	if err != nil {
 		return nil, db.writeError("append", conn.Conn(), err)
 	}
 	res, err := readSegmentResults(rows, len(segs))
 	if err != nil {
-		prepareAnew(ctx, conn.Conn(), "append", err)
+		deallocateIfInvalid(ctx, conn.Conn(), "append", err)
 	}
 	if err := db.writeError("append", conn.Conn(), err); err != nil {
 		return nil, err

@@ -69,7 +69,7 @@ func appendArgs(segs []Segment, epoch int32, wait bool, data any) []any {
 	return []any{
 		epoch, wait, c.partition, c.known, c.idHi, c.idLo, c.window, c.source, c.verified, c.header, data,
 		c.parts, c.hashed, c.withheld, c.repeats, c.hashes, c.ttls, c.withheldHashes,
-		c.bytes, c.size, c.batches, c.span, c.records, c.maxTS, c.producer, c.producerEpoch, c.sequence, c.sequences, c.answer,
+		c.bytes, c.size, c.batches, c.span, c.records, c.maxTS, c.producer, c.producerEpoch, c.sequence, c.sequences, c.dupOffset,
 		c.uidSegment, c.uidIndex, c.uidHi, c.uidLo, c.spanSegment, c.spanFrom, c.spanTo, c.spanHits, c.spanIDs, c.asOf,
 	}
 }
@@ -92,7 +92,7 @@ type appendColumns struct {
 
 	// One per part.
 	bytes, size, batches, span, records, producerEpoch, sequence, sequences []int32
-	maxTS, producer, answer                                                 []int64
+	maxTS, producer, dupOffset                                              []int64
 
 	// One per id that has the form of a generated id.
 	uidSegment, uidIndex []int32
@@ -137,7 +137,7 @@ func newAppendColumns(segs []Segment) appendColumns {
 
 		bytes: int4s(parts), size: int4s(parts), batches: int4s(parts), span: int4s(parts), records: int4s(parts),
 		producerEpoch: int4s(parts), sequence: int4s(parts), sequences: int4s(parts),
-		maxTS: int8s(parts), producer: int8s(parts), answer: int8s(parts),
+		maxTS: int8s(parts), producer: int8s(parts), dupOffset: int8s(parts),
 
 		uidSegment: int4s(uids), uidIndex: int4s(uids), uidHi: int8s(uids), uidLo: int8s(uids),
 
@@ -145,11 +145,11 @@ func newAppendColumns(segs []Segment) appendColumns {
 	}
 }
 
-// addSegment adds a segment, numbered from 1. here says that the segment's cached state belongs to
+// addSegment adds a segment, numbered from 1. current means that its cached state belongs to
 // the connection's database epoch. Otherwise that state is dropped, and SQL does a full search.
-func (c *appendColumns) addSegment(s *Segment, number int32, here bool) {
+func (c *appendColumns) addSegment(s *Segment, number int32, current bool) {
 	known, verified := s.Known, s.Verified
-	if !here {
+	if !current {
 		known, verified = 0, -1
 	}
 	c.partition = append(c.partition, s.Partition)
@@ -179,16 +179,16 @@ func (c *appendColumns) addSegment(s *Segment, number int32, here bool) {
 		c.uidHi = append(c.uidHi, u.Hi)
 		c.uidLo = append(c.uidLo, u.Lo)
 	}
-	if here {
+	if current {
 		c.addSuspects(s.Suspects, number)
 		c.asOf = max(c.asOf, s.AsOf)
 	}
 }
 
 func (c *appendColumns) addPart(p *Part) {
-	answer := int64(-1)
+	dupOffset := int64(-1)
 	if p.Answered {
-		answer = p.Answer
+		dupOffset = p.Answer
 	}
 	c.bytes = append(c.bytes, p.Bytes)
 	c.size = append(c.size, p.served())
@@ -200,7 +200,7 @@ func (c *appendColumns) addPart(p *Part) {
 	c.producerEpoch = append(c.producerEpoch, p.ProducerEpoch)
 	c.sequence = append(c.sequence, p.BaseSequence)
 	c.sequences = append(c.sequences, p.sequences())
-	c.answer = append(c.answer, answer)
+	c.dupOffset = append(c.dupOffset, dupOffset)
 }
 
 func (c *appendColumns) addSuspects(suspects []Suspect, segment int32) {

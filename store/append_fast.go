@@ -69,14 +69,14 @@ func (db *DB) AppendFast(ctx context.Context, segs []Segment) ([]SegmentResult, 
 	if c.fitsOne() {
 		name, sql, args, read = "append_one", appendOneSQL, c.argsOfOne, readOneRow
 	}
-	rows, err := queryWithData(ctx, conn.Conn(), name, sql, args(epoch, thePlaceOfData{}), dataOf(segs))
+	rows, err := queryWithData(ctx, conn.Conn(), name, sql, args(epoch, dataPlaceholder{}), dataOf(segs))
 	if err == nil {
 		_, err = pgx.CollectRows(rows, func(r pgx.CollectableRow) (struct{}, error) {
 			row := pgbinary.Row{Values: r.RawValues()}
 			read(&row, segs, res)
 			return struct{}{}, row.Err
 		})
-		prepareAnew(ctx, conn.Conn(), name, err)
+		deallocateIfInvalid(ctx, conn.Conn(), name, err)
 	}
 	if err := db.writeError("append", conn.Conn(), err); err != nil {
 		return nil, err

@@ -51,11 +51,11 @@ func (b *BrokerRow) fields() []any {
 // previous is the instance that the data directory recorded before a restart, or zero. Register
 // takes over that instance's row even if its heartbeat is recent.
 func (db *DB) Register(ctx context.Context, b BrokerRow, wanted int32, previous uuid.UUID) (id int32, err error) {
-	type answer struct {
+	type result struct {
 		status int16
 		row    BrokerRow
 	}
-	scan := func(row pgx.CollectableRow) (a answer, err error) {
+	scan := func(row pgx.CollectableRow) (a result, err error) {
 		err = row.Scan(append([]any{&a.status}, a.row.fields()...)...)
 		return a, err
 	}
@@ -88,7 +88,7 @@ func (db *DB) Heartbeat(ctx context.Context, id int32, instance uuid.UUID) (ok b
 		err = row.Scan(&beats, &safe, &backend)
 		return beats, err
 	}
-	answered := func(verb string, conn *pgx.Conn, err error) error {
+	translate := func(verb string, conn *pgx.Conn, err error) error {
 		if backend != 0 && backend != sessionOf(conn).backend {
 			db.reset() // the next connection checks the pooler's mode
 		}
@@ -98,7 +98,7 @@ func (db *DB) Heartbeat(ctx context.Context, id int32, instance uuid.UUID) (ok b
 		}
 		return err
 	}
-	rows, epoch, err := collect(ctx, db, db.heartbeat, "heartbeat", answered, scan, brokerHeartbeatSQL, []any{id, instance})
+	rows, epoch, err := collect(ctx, db, db.heartbeat, "heartbeat", translate, scan, brokerHeartbeatSQL, []any{id, instance})
 	if err != nil {
 		return false, err
 	}

@@ -39,7 +39,7 @@ func collect[T any](ctx context.Context, db *DB, lane *connpool.Lane, verb strin
 		return nil, 0, db.acquireError(verb, err)
 	}
 	defer conn.Release()
-	ctx, cancel := db.whileAnswered(ctx)
+	ctx, cancel := db.withResponseTimeout(ctx)
 	defer cancel()
 	rows, err := conn.Query(ctx, sql, args...)
 	if err == nil {
@@ -51,17 +51,17 @@ func collect[T any](ctx context.Context, db *DB, lane *connpool.Lane, verb strin
 	return res, incarnationOf(conn.Conn()).Epoch, nil
 }
 
-// answerGrace is how long the client waits for a response beyond the server's statement timeout.
-const answerGrace = 5 * time.Second
+// responseGrace is how long the client waits for a response beyond the server's statement timeout.
+const responseGrace = 5 * time.Second
 
-// whileAnswered sets a client-side deadline for the next statement. The server ends a statement at
+// withResponseTimeout sets a client-side deadline for the next statement. The server ends a statement at
 // StatementTimeout, so a response that is much later will never arrive. This happens when the
 // backend is frozen or a proxy drops the response, and TCP keepalives detect neither.
 //
 // Appends, transactions and timer firing do not use it, because they upload a lot of data before
 // the statement starts. Their callers set the deadline.
-func (db *DB) whileAnswered(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, db.cfg.StatementTimeout+answerGrace)
+func (db *DB) withResponseTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, db.cfg.StatementTimeout+responseGrace)
 }
 
 // noColumns scans the row of a function that returns no value.

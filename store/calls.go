@@ -18,11 +18,11 @@ func (db *DB) PurgeCalls(ctx context.Context, after time.Time, keepSeconds, rows
 
 // purgeAfter runs one step of a purge that resumes at the time where the previous step ended.
 func (db *DB) purgeAfter(ctx context.Context, verb, sql string, args ...any) (deleted int, upto time.Time, err error) {
-	type answer struct {
+	type result struct {
 		deleted int
 		upto    time.Time
 	}
-	scan := func(row pgx.CollectableRow) (a answer, err error) {
+	scan := func(row pgx.CollectableRow) (a result, err error) {
 		err = row.Scan(&a.deleted, &a.upto)
 		return a, err
 	}

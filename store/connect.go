@@ -18,7 +18,7 @@ import (
 var settingsApplySQL = statement("settings_apply")
 
 // cancelGrace is how long a statement in a small pool may go on after its caller has left.
-// Interrupting it costs the connection, so impatient clients could keep the pool empty.
+// Interrupting it costs the connection, so clients with short timeouts could keep the pool empty.
 const cancelGrace = 250 * time.Millisecond
 
 // errNoBackend means that a login succeeded, but the first query got no response. That is
@@ -93,7 +93,7 @@ func (c Config) connect(ctx context.Context, cc *pgx.ConnConfig, probe bool) (*p
 	if err != nil {
 		return nil, pgurl.Explain(err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.StatementTimeout+answerGrace)
+	ctx, cancel := context.WithTimeout(ctx, c.StatementTimeout+responseGrace)
 	defer cancel()
 	conn.PgConn().CustomData()[sessionKey] = &session{}
 	err = checkPooler(ctx, conn, probe)

@@ -12,14 +12,14 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// thePlaceOfData is the placeholder for the data in the arguments of queryWithData.
-type thePlaceOfData struct{}
+// dataPlaceholder stands for the data in the arguments of queryWithData.
+type dataPlaceholder struct{}
 
 // queryWithData runs a query with one large bytea parameter, which is passed in pieces. It avoids
 // the copy that pgx would make into a growing parameter buffer before it builds the protocol
 // message. The statement is prepared under name, once per connection.
 func queryWithData(ctx context.Context, conn *pgx.Conn, name, sql string, args []any, data [][]byte) (pgx.Rows, error) {
-	at := slices.Index(args, any(thePlaceOfData{}))
+	at := slices.Index(args, any(dataPlaceholder{}))
 	if at < 0 {
 		panic("BUG: no argument is the data placeholder")
 	}
@@ -89,9 +89,9 @@ func (p *paramBuffer) release() {
 	}
 }
 
-// prepareAnew deallocates a statement if err suggests that the server has lost it or that its plan
+// deallocateIfInvalid deallocates a statement if err suggests that the server has lost it or that its plan
 // is no longer valid. The next query prepares it again.
-func prepareAnew(ctx context.Context, conn *pgx.Conn, name string, err error) {
+func deallocateIfInvalid(ctx context.Context, conn *pgx.Conn, name string, err error) {
 	var pe *pgconn.PgError
 	if errors.As(err, &pe) && (pe.Code == "26000" || pe.Code == "0A000") {
 		_ = conn.Deallocate(ctx, name) // if this fails, the connection is lost too

@@ -18,7 +18,7 @@ var (
 	deadLettersAtSQL     = statement("dead_letters_at")
 	deadSegmentsFindSQL  = statement("dead_segments_find")
 	deadLettersDeleteSQL = statement("dead_letters_delete")
-	partitionPlaceSQL    = statement("partition_place")
+	partitionLocateSQL   = statement("partition_locate")
 )
 
 // DeadFilter selects dead letters of a queue. A nil or zero field other than Queue matches
@@ -153,6 +153,6 @@ func (db *DB) PartitionPlace(ctx context.Context, partition int64) (queue, name 
 	_, err = only(readRows(ctx, db, db.read, "find partition", func(row pgx.CollectableRow) (_ struct{}, err error) {
 		err = row.Scan(&queue, &name, &logStart)
 		return struct{}{}, err
-	}, partitionPlaceSQL, partition))
+	}, partitionLocateSQL, partition))
 	return queue, name, logStart, err
 }

@@ -73,7 +73,7 @@ func (db *DB) DeliverFast(ctx context.Context, call uuid.UUID, acks []RangeAck, 
 		return Delivered{}, db.acquireError(verb, err)
 	}
 	defer conn.Release()
-	ctx, cancel := db.whileAnswered(ctx)
+	ctx, cancel := db.withResponseTimeout(ctx)
 	defer cancel()
 	out := Delivered{Epoch: incarnationOf(conn.Conn()).Epoch, Acks: make([]*Acked, len(acks)), Claims: make([]*Claim, len(claims))}
 	rows, err := conn.Query(ctx, deliverFastSQL, deliverFastArgs(call, acks, claims, out.Epoch)...)

@@ -61,7 +61,7 @@ const (
 	unknown                    // sent, and may have committed
 )
 
-// classify returns the outcome of a failed autocommit statement. closed says whether the connection
+// classify returns the outcome of a failed autocommit statement. closed reports whether the connection
 // is closed.
 //
 // An ERROR is definite, because the server rolls back before it responds. FATAL and PANIC are not:
@@ -130,7 +130,7 @@ func (db *DB) writeError(verb string, conn *pgx.Conn, err error) error {
 		if unreplicated {
 			return fmt.Errorf("%s: %w: committed, but canceled while waiting for the synchronous standby", verb, ErrOutcomeUnknown)
 		}
-		db.failures.answered()
+		db.failures.succeeded()
 		return nil
 	}
 	db.failures.failed(verb, err)
@@ -151,7 +151,7 @@ func (db *DB) writeError(verb string, conn *pgx.Conn, err error) error {
 // ErrUnavailable, because a read has no outcome to be unsure of.
 func (db *DB) readError(verb string, conn *pgx.Conn, err error) error {
 	if err == nil {
-		db.failures.answered()
+		db.failures.succeeded()
 		return nil
 	}
 	db.failures.failed(verb, err)

@@ -29,13 +29,13 @@ func (db *DB) ExpirableGroups(ctx context.Context, after string, groupsMax int, 
 }
 
 // GroupsSeen records that groups have, or just had, members. It also deletes the activity rows of
-// up to rowsMax groups that have no committed offsets and were not seen for the duration forget.
-func (db *DB) GroupsSeen(ctx context.Context, groups []string, forget time.Duration, rowsMax int) error {
+// up to rowsMax groups that have no committed offsets and were not seen for the duration keepFor.
+func (db *DB) GroupsSeen(ctx context.Context, groups []string, keepFor time.Duration, rowsMax int) error {
 	if groups == nil {
 		groups = []string{}
 	}
 	_, err := pollRows(ctx, db, db.admin, "record group activity", noColumns,
-		groupsSeenSQL, groups, forget.Milliseconds(), rowsMax)
+		groupsSeenSQL, groups, keepFor.Milliseconds(), rowsMax)
 	return err
 }
 

@@ -20,7 +20,7 @@ type IDRow struct {
 	Until     *time.Time // nil unless the id is deduplicated now
 }
 
-// FindID looks for an id in a span of partitions. uid is set if the id has the form of a
+// FindID searches for an id in a span of partitions. uid is set if the id has the form of a
 // generated one. Partitions that cannot contain the id are omitted.
 func (db *DB) FindID(ctx context.Context, span Span, hash [16]byte, uid *UID) ([]IDRow, error) {
 	hi, lo := []int64{}, []int64{}

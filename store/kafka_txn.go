@@ -121,7 +121,7 @@ func (db *DB) EndTxn(ctx context.Context, call uuid.UUID, was, next TxnRow, m Ma
 		return TxnEnded{}, db.acquireError(verb, err)
 	}
 	defer conn.Release()
-	ctx, cancel := db.whileAnswered(ctx)
+	ctx, cancel := db.withResponseTimeout(ctx)
 	defer cancel()
 	epoch := incarnationOf(conn.Conn()).Epoch
 	var result *txnEndedJSON

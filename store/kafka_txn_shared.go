@@ -61,7 +61,7 @@ func (db *DB) EndTxns(ctx context.Context, ends []TxnEnd) ([]TxnEnded, error) {
 		return nil, db.acquireError(verb, err)
 	}
 	defer conn.Release()
-	ctx, cancel := db.whileAnswered(ctx)
+	ctx, cancel := db.withResponseTimeout(ctx)
 	defer cancel()
 	epoch := incarnationOf(conn.Conn()).Epoch
 	var results []*txnEndedJSON

@@ -63,11 +63,11 @@ func (db *DB) KV(ctx context.Context, call uuid.UUID, repeat bool, ops []KVOp) (
 	if err != nil {
 		return a, fmt.Errorf("apply KV operations: %w", err)
 	}
-	answer, err := only(writeRows(ctx, db, db.write, "apply KV operations", pgx.RowTo[[]byte], kvApplySQL, call, repeat, text))
+	response, err := only(writeRows(ctx, db, db.write, "apply KV operations", pgx.RowTo[[]byte], kvApplySQL, call, repeat, text))
 	if err != nil {
 		return a, err
 	}
-	if err := json.Unmarshal(answer, &a); err != nil {
+	if err := json.Unmarshal(response, &a); err != nil {
 		return a, fmt.Errorf("apply KV operations: %w", err)
 	}
 	return a, nil
@@ -118,7 +118,7 @@ func (db *DB) KVRead(ctx context.Context, keys []KVKey, pages []KVPage, bytesMax
 		return db.acquireError("read keys", err)
 	}
 	defer conn.Release()
-	ctx, cancel := db.whileAnswered(ctx)
+	ctx, cancel := db.withResponseTimeout(ctx)
 	defer cancel()
 	res, err := conn.Query(ctx, kvReadSQL, ns, key, pns, prefix, upto, after, rows, vals, bytesMax)
 	if err == nil {

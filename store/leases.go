@@ -25,11 +25,11 @@ func (db *DB) ExtendLease(ctx context.Context, lease uuid.UUID, by time.Duration
 		n := by.Milliseconds()
 		ms = &n
 	}
-	type answer struct {
+	type result struct {
 		renewed int
 		until   *time.Time
 	}
-	a, err := only(writeRows(ctx, db, db.write, "extend lease", func(row pgx.CollectableRow) (a answer, err error) {
+	a, err := only(writeRows(ctx, db, db.write, "extend lease", func(row pgx.CollectableRow) (a result, err error) {
 		err = row.Scan(&a.renewed, &a.until)
 		return a, err
 	}, forLease(lease, leaseExtendSQL, unorderedExtendSQL), lease, ms))

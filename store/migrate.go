@@ -18,7 +18,7 @@ var (
 	filesCreateSQL          = statement("files_create")
 	filesListSQL            = statement("files_list")
 	filesPutSQL             = statement("files_put")
-	fileForgetSQL           = statement("file_forget")
+	fileDeleteSQL           = statement("file_delete")
 	functionsUnusedSQL      = statement("functions_unused")
 	functionsMissingSQL     = statement("functions_missing")
 	scratchSetSQL           = statement("scratch_set")
@@ -305,7 +305,7 @@ func dropFunction(ctx context.Context, tx pgx.Tx, name string) error {
 	if _, err := tx.Exec(ctx, "DROP FUNCTION IF EXISTS "+pgx.Identifier{name}.Sanitize()); err != nil {
 		return fmt.Errorf("drop function %s: %w", name, err)
 	}
-	if _, err := tx.Exec(ctx, fileForgetSQL, name); err != nil {
+	if _, err := tx.Exec(ctx, fileDeleteSQL, name); err != nil {
 		return fmt.Errorf("delete record of function %s: %w", name, err)
 	}
 	return nil

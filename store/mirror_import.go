@@ -64,7 +64,7 @@ func (db *DB) Import(ctx context.Context, imports []Import) (results []ImportRes
 	if err == nil {
 		results, err = pgx.CollectRows(rows, pgx.RowToStructByPos[ImportResult])
 		if err != nil {
-			prepareAnew(ctx, conn.Conn(), "import", err)
+			deallocateIfInvalid(ctx, conn.Conn(), "import", err)
 		}
 	}
 	if err := db.writeError("import", conn.Conn(), err); err != nil {
@@ -99,6 +99,6 @@ func importArgs(imports []Import, epoch int32) (args []any, data [][]byte) {
 		column(segments, func(s *ImportSegment) int32 { return s.Size }),
 		column(segments, func(s *ImportSegment) int32 { return int32(len(s.Data)) }),
 		column(segments, func(s *ImportSegment) []byte { return s.Header }),
-		thePlaceOfData{},
+		dataPlaceholder{},
 	}, column(segments, func(s *ImportSegment) []byte { return s.Data })
 }

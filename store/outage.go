@@ -27,11 +27,11 @@ type failures struct {
 	log  *slog.Logger
 	down atomic.Bool // an outage has begun, and its end is not logged yet
 
-	mu    sync.Mutex // guards the fields below
-	since time.Time  // the first failure of the outage
-	last  time.Time  // the latest failure of the outage
-	told  time.Time
-	more  int // failures suppressed since the last line, which was logged at told
+	mu     sync.Mutex // guards the fields below
+	since  time.Time  // the first failure of the outage
+	last   time.Time  // the latest failure of the outage
+	logged time.Time  // the last line in the log
+	more   int        // failures suppressed since that line
 }
 
 // failed records the error of the call named verb. It ignores cancellations and ErrGroupType
@@ -49,7 +49,7 @@ func (f *failures) failed(verb string, err error) {
 			f.since = now
 		}
 	}
-	if !f.told.IsZero() && now.Sub(f.told) < failureLineEvery {
+	if !f.logged.IsZero() && now.Sub(f.logged) < failureLineEvery {
 		f.more++
 		return
 	}
@@ -58,7 +58,7 @@ func (f *failures) failed(verb string, err error) {
 		args = append(args, "where", w)
 	}
 	f.log.Warn("database call failed", args...)
-	f.told, f.more = now, 0
+	f.logged, f.more = now, 0
 }
 
 // where returns the PL/pgSQL stack of an error, innermost first, as function names and line
@@ -77,8 +77,8 @@ func where(err error) string {
 	return strings.Join(at, "; ")
 }
 
-// answered records a successful call, and logs the end of an outage.
-func (f *failures) answered() {
+// succeeded records a successful call, and logs the end of an outage.
+func (f *failures) succeeded() {
 	if !f.down.Load() {
 		return
 	}

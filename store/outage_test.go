@@ -32,12 +32,12 @@ func TestOutageIsALineASecondAndOneWhenItIsOver(t *testing.T) {
 		}
 		lines("level=WARN", 10)
 		lines("more=9", 9)
-		f.answered() // one success does not end the outage
+		f.succeeded() // one success does not end the outage
 		lines("available again", 0)
 		f.failed("append", gone)
 		<-time.After(backAfter)
 		for range 3 {
-			f.answered()
+			f.succeeded()
 		}
 		lines("database is available again", 1)
 	})

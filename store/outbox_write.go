@@ -39,12 +39,12 @@ func (db *DB) PublishOutbox(ctx context.Context, epoch OutboxEpoch, segs []Outbo
 			numbers, positions = append(numbers, int32(i+1)), append(positions, at+1)
 		}
 	}
-	args := append(appendArgs(plain, epoch.database, wait, thePlaceOfData{}), ids, numbers, positions, partitionCounts(plain))
+	args := append(appendArgs(plain, epoch.database, wait, dataPlaceholder{}), ids, numbers, positions, partitionCounts(plain))
 	err = db.writeOutbox(ctx, verb, epoch, func(conn *pgx.Conn) error {
 		rows, err := queryWithData(ctx, conn, verb, outboxPublishSQL, args, dataOf(plain))
 		if err == nil {
 			res, err = readSegmentResults(rows, len(segs))
-			prepareAnew(ctx, conn, verb, err)
+			deallocateIfInvalid(ctx, conn, verb, err)
 		}
 		return err
 	})

@@ -79,7 +79,7 @@ func (db *DB) connect(ctx context.Context, hosts *hostOrder) (*pgx.Conn, error) 
 		}
 		return nil, err
 	}
-	ctx, cancel := db.whileAnswered(ctx)
+	ctx, cancel := db.withResponseTimeout(ctx)
 	defer cancel()
 	sessionOf(conn).resets = resets
 	err = db.afterConnect(ctx, conn)
@@ -144,7 +144,7 @@ func (db *DB) measureHeadroom(ctx context.Context, conn *pgx.Conn, uncounted int
 // refreshHeadroom measures the headroom if the pool could shrink or is being held back.
 func (db *DB) refreshHeadroom(ctx context.Context, conn *pgx.Conn) {
 	if s := db.pool.Stats(); s.Open > MinConns || s.Limit < db.cfg.connLimit() {
-		ctx, cancel := db.whileAnswered(ctx)
+		ctx, cancel := db.withResponseTimeout(ctx)
 		defer cancel()
 		db.lost(conn, db.measureHeadroom(ctx, conn, 0))
 	}

@@ -62,15 +62,15 @@ func checkPooler(ctx context.Context, conn *pgx.Conn, probe bool) (err error) {
 // connection, and a pooler that rotates them moves conn between two queries.
 func requireSessionMode(ctx context.Context, conn *pgx.Conn, backend uint32) error {
 	other, full, err := connectBeside(ctx, conn)
-	turns := []*pgx.Conn{conn, conn}
+	probed := []*pgx.Conn{conn, conn}
 	if err == nil {
 		defer disconnect(ctx, other)
-		turns = append(turns, other)
+		probed = append(probed, other)
 	} else if !full {
 		return fmt.Errorf("open a second connection to check the pooler's mode: %w", err)
 	}
 	for range probeRounds {
-		for _, c := range turns {
+		for _, c := range probed {
 			pid, err := backendOf(ctx, c)
 			if err != nil {
 				return err

@@ -95,7 +95,7 @@ func (db *DB) querySpans(ctx context.Context, spans []ReadSpan, bytesMax int, co
 		return nil, db.acquireError("read", err)
 	}
 	defer conn.Release()
-	ctx, cancel := db.whileAnswered(ctx)
+	ctx, cancel := db.withResponseTimeout(ctx)
 	defer cancel()
 	rows, err := conn.Query(ctx, segmentReadSQL, parts, offsets, sizes, int64(bytesMax), committed)
 	if err == nil {

@@ -47,18 +47,18 @@ var createdName = regexp.MustCompile(`(?m)^CREATE (?:OR REPLACE |UNIQUE |UNLOGGE
 
 // neededNames returns the names that the migrations after the first applied ones add.
 func neededNames(migrations []sqlFile, applied int) (relations, functions []string) {
-	ours := map[string]bool{}
+	own := map[string]bool{}
 	for i, f := range migrations {
 		// A migration without a transaction may have been interrupted halfway.
 		begun := i < applied || i == applied && strings.Contains(f.text, noTransactionMarker)
 		for _, m := range createdName.FindAllStringSubmatch(f.text, -1) {
 			switch kind, name, sequenceOf := m[1], m[2], m[3]; {
 			case sequenceOf != "":
-				if !ours[sequenceOf] {
+				if !own[sequenceOf] {
 					relations = append(relations, m[0])
 				}
-			case begun || ours[name]:
-				ours[name] = true
+			case begun || own[name]:
+				own[name] = true
 			case kind == "FUNCTION":
 				functions = append(functions, name)
 			default:
@@ -105,7 +105,7 @@ func checkNames(ctx context.Context, conn *pgx.Conn, schema string, migrations, 
 	var name, body string
 	rows, _ := conn.Query(ctx, namesTakenSQL, schema, append(relations, bookkeeping...), routines) // ForEachRow returns the error
 	if _, err := pgx.ForEachRow(rows, []any{&name, &body}, func() error {
-		if !strings.Contains(texts[name], "$$"+body+"$$") { // else it is ours, and only its record is missing
+		if !strings.Contains(texts[name], "$$"+body+"$$") { // else Queen created it, and only its record is missing
 			taken = append(taken, name)
 		}
 		return nil

@@ -70,15 +70,15 @@ func (db *DB) Timers(ctx context.Context, call uuid.UUID, ops []TimerOp) ([]Time
 	if err != nil {
 		return nil, fmt.Errorf("timers: %w", err)
 	}
-	answer, err := only(writeRows(ctx, db, db.write, "timers", pgx.RowTo[[]byte], timersApplySQL, call, text))
+	response, err := only(writeRows(ctx, db, db.write, "timers", pgx.RowTo[[]byte], timersApplySQL, call, text))
 	if err != nil {
 		return nil, err
 	}
-	if locked := new(TimerLockedError); answer[0] == '{' {
-		return nil, cmp.Or(json.Unmarshal(answer, locked), error(locked))
+	if locked := new(TimerLockedError); response[0] == '{' {
+		return nil, cmp.Or(json.Unmarshal(response, locked), error(locked))
 	}
 	var out []TimerResult
-	if err := json.Unmarshal(answer, &out); err != nil {
+	if err := json.Unmarshal(response, &out); err != nil {
 		return nil, fmt.Errorf("timers: %w", err)
 	}
 	return out, nil

@@ -92,15 +92,15 @@ func (db *DB) Transact(ctx context.Context, call uuid.UUID, repeat bool, tx *Tra
 		return Transacted{}, fmt.Errorf("transaction: %w", err)
 	}
 	rows, err := conn.Query(ctx, replicated(transactionSQL), args...)
-	var answers [][]byte
+	var responses [][]byte
 	if err == nil {
-		answers, err = pgx.CollectRows(rows, pgx.RowTo[[]byte])
+		responses, err = pgx.CollectRows(rows, pgx.RowTo[[]byte])
 	}
-	answer, err := only(answers, db.writeError("transaction", conn.Conn(), err))
+	response, err := only(responses, db.writeError("transaction", conn.Conn(), err))
 	if err != nil {
 		return Transacted{}, err
 	}
-	got, err := readTransacted(answer, tx, epoch)
+	got, err := readTransacted(response, tx, epoch)
 	if err != nil {
 		return Transacted{}, fmt.Errorf("transaction: %w", err)
 	}

@@ -12,7 +12,7 @@ import (
 // caller must stay locked to its thread for as long as the child should live.
 func dieWithParent(attr *syscall.SysProcAttr, sig syscall.Signal) { attr.Pdeathsig = sig }
 
-// parentDeathSignal says whether dieWithParent does anything.
+// parentDeathSignal reports whether dieWithParent does anything.
 const parentDeathSignal = true
 
 // isServer reports whether pid is a live PostgreSQL process of this cluster. All such processes

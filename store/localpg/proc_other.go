@@ -15,7 +15,7 @@ import (
 // next start.
 func dieWithParent(*syscall.SysProcAttr, syscall.Signal) {}
 
-// parentDeathSignal says whether dieWithParent does anything.
+// parentDeathSignal reports whether dieWithParent does anything.
 const parentDeathSignal = false
 
 // isServer reports whether the command line of pid is that of this cluster's postmaster.

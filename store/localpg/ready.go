@@ -15,12 +15,12 @@ const (
 	progressEvery  = time.Second
 )
 
-// answer is the result of one connection attempt.
-type answer int
+// readiness is the result of one connection attempt.
+type readiness int
 
 const (
-	silent     answer = iota // no response, or an unexpected error
-	recovering               // the server responds, but is not ready yet
+	silent     readiness = iota // no response, or an unexpected error
+	recovering                  // the server responds, but is not ready yet
 	ready
 )
 
@@ -62,7 +62,7 @@ func (s *Server) waitReady(ctx context.Context, p *process) error {
 
 // logStarting reports the progress of a start. PostgreSQL refuses connections during recovery
 // with a FATAL error, which is expected and therefore not logged.
-func (s *Server) logStarting(ctx context.Context, elapsed time.Duration, a answer, err error) {
+func (s *Server) logStarting(ctx context.Context, elapsed time.Duration, a readiness, err error) {
 	attrs := []any{"elapsed", elapsed.Round(time.Second), "doing", recoveryTitle(s.pgDir)}
 	if a != recovering {
 		attrs = append(attrs, "answer", err)
@@ -71,7 +71,7 @@ func (s *Server) logStarting(ctx context.Context, elapsed time.Duration, a answe
 }
 
 // tryConnect connects to the broker's database, and creates it first if the cluster is new.
-func (s *Server) tryConnect(ctx context.Context) (answer, error) {
+func (s *Server) tryConnect(ctx context.Context) (readiness, error) {
 	a, err := s.tryDatabase(ctx, databaseName, "SELECT pg_is_in_recovery()")
 	if code(err) != "3D000" { // invalid_catalog_name
 		return a, err
@@ -89,7 +89,7 @@ func (s *Server) tryConnect(ctx context.Context) (answer, error) {
 	return s.tryDatabase(ctx, databaseName, "SELECT pg_is_in_recovery()")
 }
 
-func (s *Server) tryDatabase(ctx context.Context, database, sql string) (answer, error) {
+func (s *Server) tryDatabase(ctx context.Context, database, sql string) (readiness, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.StartTimeout)
 	defer cancel()
 	cfg, err := pgx.ParseConfig(s.URL())

@@ -10,7 +10,7 @@ import (
 
 func TestStartProgressLogsOnlyUnexpectedErrors(t *testing.T) {
 	t.Parallel()
-	for state, wantError := range map[answer]bool{recovering: false, silent: true} {
+	for state, wantError := range map[readiness]bool{recovering: false, silent: true} {
 		var log strings.Builder
 		s := &Server{cfg: Config{Log: slog.New(slog.NewTextHandler(&log, nil))}, pgDir: t.TempDir()}
 		s.logStarting(t.Context(), time.Second, state, errors.New("FATAL"))

@@ -149,7 +149,7 @@ func (s *Server) supervise(ctx context.Context, first chan<- error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	defer close(s.done)
-	defer s.releaseFolder(ctx)
+	defer s.releaseDirectory(ctx)
 
 	failures, limit, pause := 0, firstStartsMax, restartWaitMin
 	wasReady := false
@@ -225,7 +225,7 @@ func (s *Server) setPID(pid int) {
 	s.pid = pid
 }
 
-func (s *Server) releaseFolder(ctx context.Context) {
+func (s *Server) releaseDirectory(ctx context.Context) {
 	if s.socketDir != filepath.Join(s.dataDir, "run") {
 		// This fails if the directory is not empty. The next start then reuses it.
 		_ = os.Remove(s.socketDir)

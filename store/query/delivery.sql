@@ -143,7 +143,7 @@ SELECT s.partition, COALESCE(s.last_offset, s.end_offset, -1), COALESCE(s.base_o
 -- The call of dead_letters_delete_2.
 SELECT dead_letters_delete_2($1, $2)
 
--- name: partition_place
+-- name: partition_locate
 -- Where partition $1 belongs: its queue's name, its own, its log start. No row where
 -- either is gone. Indexes: log_partitions_pkey, queues_pkey.
 SELECT q.name, p.name, p.start_offset

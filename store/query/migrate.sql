@@ -41,7 +41,7 @@ SELECT name, checksum FROM schema_files
 INSERT INTO schema_files AS f (name, checksum) VALUES ($1, $2)
 ON CONFLICT (name) DO UPDATE SET checksum = EXCLUDED.checksum, used_at = clock_timestamp()
 
--- name: file_forget
+-- name: file_delete
 -- Forgets that function $1 was created; it was dropped in the same transaction.
 DELETE FROM schema_files WHERE name = $1
 

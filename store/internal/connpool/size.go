@@ -57,7 +57,7 @@ func (p *Pool) run() {
 	}
 }
 
-// expire closes connections that have been idle too long, and forgets an old shortage.
+// expire closes connections that have been idle too long, and lifts an expired limit.
 func (p *Pool) expire(now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -152,7 +152,7 @@ func (s State) NeedsVerification() bool {
 	return s.Unverified && !s.Lost && s.History[0].ID != uuid.Nil
 }
 
-// Verified returns the state after a search of the store. foreign says whether another database
+// Verified returns the state after a search of the store. foreign reports whether another database
 // has written objects since the upgrade.
 func (s State) Verified(foreign bool, newID uuid.UUID) State {
 	s.Unverified = false

@@ -24,8 +24,8 @@ func (s sample) usable() int64 { return s.Free + s.ballast + min(s.walBytes, wal
 // headroom is the space above the reserve.
 func (s sample) headroom() int64 { return s.usable() - s.Reserve() }
 
-// walRoom is how much WAL can be written without a checkpoint.
-func (s sample) walRoom() int64 {
+// walHeadroom is how much WAL can be written without a checkpoint.
+func (s sample) walHeadroom() int64 {
 	return s.walAhead + max(s.Free-slackBytes, 0)/walFileBytes*walFileBytes
 }
 
@@ -71,17 +71,17 @@ func (p *policy) admit(s sample, v vacancy) int64 {
 		p.used += s.position - p.position
 	}
 	p.position = s.position
-	room := s.headroom()
-	if room > creditMin {
+	available := s.headroom()
+	if available > creditMin {
 		p.floor, p.writtenOff = 0, 0
-	} else if p.full || room <= 0 {
-		room = p.reusable(s, v)
+	} else if p.full || available <= 0 {
+		available = p.reusable(s, v)
 	}
-	p.full = room <= 0
+	p.full = available <= 0
 	if p.full {
-		return s.walRoom() / 4
+		return s.walHeadroom() / 4
 	}
-	return min(max(room/2, creditMin), s.walRoom()/2)
+	return min(max(available/2, creditMin), s.walHeadroom()/2)
 }
 
 // reusable returns how much of the vacancy may be used before the next measurement.

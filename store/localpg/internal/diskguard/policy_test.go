@@ -26,7 +26,7 @@ func TestPolicy(t *testing.T) {
 		{"and frees it", 10, 0, 0, false},
 	} {
 		s := sample{Disk: Disk{Size: 100 << 30, Free: reserveMax - walBytesMin + step.headroom<<20}, walBytes: 1 << 30, walAhead: walFileBytes, position: step.written << 20}
-		if credit := p.admit(s, vacancy{bytes: step.vacant << 20}); p.full != step.full || credit <= 0 || credit > s.walRoom()/2 {
+		if credit := p.admit(s, vacancy{bytes: step.vacant << 20}); p.full != step.full || credit <= 0 || credit > s.walHeadroom()/2 {
 			t.Errorf("%s: full is %t, with a credit of %d", step.name, p.full, credit)
 		}
 	}
