@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-var appendSQL = statement("append")
+var appendSQL = statementWithNames("append")
 
 // Append stores segments of several partitions in one autocommit call. The segments must be sorted
 // by Partition, with at most one per partition. If wait is false, a partition whose row is locked
@@ -20,8 +20,7 @@ func (db *DB) Append(ctx context.Context, segs []Segment, wait bool) ([]SegmentR
 	}
 	defer conn.Release()
 	epoch := incarnationOf(conn.Conn()).Epoch
-	args := append(appendArgs(segs, epoch, wait, dataPlaceholder{}), follows(segs), transactionalIDs(segs), partitionCounts(segs))
-	rows, err := queryWithData(ctx, conn.Conn(), "append", appendSQL, args, dataOf(segs))
+	rows, err := queryWithData(ctx, conn.Conn(), "append", appendSQL.text, appendArgs(segs, epoch, wait, dataPlaceholder{}), dataOf(segs))
 	if err != nil {
 		return nil, db.writeError("append", conn.Conn(), err)
 	}

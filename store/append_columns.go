@@ -2,6 +2,7 @@ package store
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
@@ -49,29 +50,68 @@ func transactionalIDs(segs []Segment) [][]byte {
 	return ids
 }
 
-// partitionCounts lists the PartitionCount of each segment.
-func partitionCounts(segs []Segment) []int32 {
-	counts := make([]int32, len(segs))
-	for i := range segs {
-		counts[i] = segs[i].PartitionCount
-	}
-	return counts
+func partitionIDs(segs []Segment) []int64 {
+	return column(segs, func(s *Segment) int64 { return s.Partition })
 }
 
-// appendArgs converts segments to the arguments of append_3, except the last three. data is the
-// argument for the segments' bytes. Cached state from a database epoch other than epoch is left
-// out.
+func partitionCounts(segs []Segment) []int32 {
+	return column(segs, func(s *Segment) int32 { return s.PartitionCount })
+}
+
+// appendArgs returns the arguments of the statement append. data stands for the segments' bytes.
 func appendArgs(segs []Segment, epoch int32, wait bool, data any) []any {
+	return appendSQL.bind(segmentArgs(segs, epoch, data, namedArgs{
+		{"wait", wait}, {"partition", partitionIDs(segs)}, {"follows", follows(segs)}, {"part_txn", transactionalIDs(segs)},
+	}))
+}
+
+// segmentArgs returns the arguments that every statement that calls append_3 takes, followed by
+// more. Cached state from a database epoch other than epoch is left out.
+func segmentArgs(segs []Segment, epoch int32, data any, more namedArgs) namedArgs {
 	c := newAppendColumns(segs)
 	for i := range segs {
 		c.addSegment(&segs[i], int32(i+1), segs[i].Epoch == epoch)
 	}
-	return []any{
-		epoch, wait, c.partition, c.known, c.idHi, c.idLo, c.window, c.source, c.verified, c.header, data,
-		c.parts, c.hashed, c.withheld, c.repeats, c.hashes, c.ttls, c.withheldHashes,
-		c.bytes, c.size, c.batches, c.span, c.records, c.maxTS, c.producer, c.producerEpoch, c.sequence, c.sequences, c.dupOffset,
-		c.uidSegment, c.uidIndex, c.uidHi, c.uidLo, c.spanSegment, c.spanFrom, c.spanTo, c.spanHits, c.spanIDs, c.asOf,
-	}
+	return slices.Concat(namedArgs{
+		{"epoch", epoch},
+		{"known", c.known},
+		{"id_hi", c.idHi},
+		{"id_lo", c.idLo},
+		{"window", c.window},
+		{"source", c.source},
+		{"verified", c.verified},
+		{"header", c.header},
+		{"data", data},
+		{"parts", c.parts},
+		{"hashed", c.hashed},
+		{"withheld", c.withheld},
+		{"repeats", c.repeats},
+		{"hashes", c.hashes},
+		{"ttls", c.ttls},
+		{"withheld_hashes", c.withheldHashes},
+		{"part_bytes", c.bytes},
+		{"part_size", c.size},
+		{"part_batches", c.batches},
+		{"part_span", c.span},
+		{"part_records", c.records},
+		{"part_max_ts", c.maxTS},
+		{"part_pid", c.producer},
+		{"part_epoch", c.producerEpoch},
+		{"part_seq", c.sequence},
+		{"part_seqs", c.sequences},
+		{"part_answer", c.dupOffset},
+		{"uid_segment", c.uidSegment},
+		{"uid_index", c.uidIndex},
+		{"uid_hi", c.uidHi},
+		{"uid_lo", c.uidLo},
+		{"span_segment", c.spanSegment},
+		{"span_from", c.spanFrom},
+		{"span_to", c.spanTo},
+		{"span_hits", c.spanHits},
+		{"span_ids", c.spanIDs},
+		{"as_of", c.asOf},
+		{"count", partitionCounts(segs)},
+	}, more)
 }
 
 // appendColumns holds the array parameters of append_3. Its SQL file documents each of them.
@@ -80,11 +120,11 @@ type appendColumns struct {
 	asOf    int64 // the latest AsOf of the segments
 
 	// One element per segment.
-	partition, known, idHi, idLo, verified []int64
-	window, parts, hashed, withheld        []int32
-	source                                 []string
-	header                                 [][]byte
-	repeats                                []bool
+	known, idHi, idLo, verified     []int64
+	window, parts, hashed, withheld []int32
+	source                          []string
+	header                          [][]byte
+	repeats                         []bool
 
 	// One per id.
 	hashes, withheldHashes pgbinary.UUIDArray
@@ -128,8 +168,8 @@ func newAppendColumns(segs []Segment) appendColumns {
 	int4s := func(n int) []int32 { return make([]int32, 0, n) }
 	int8s := func(n int) []int64 { return make([]int64, 0, n) }
 	return appendColumns{
-		hasTTLs:   hasTTLs,
-		partition: int8s(n), known: int8s(n), idHi: int8s(n), idLo: int8s(n), verified: int8s(n),
+		hasTTLs: hasTTLs,
+		known:   int8s(n), idHi: int8s(n), idLo: int8s(n), verified: int8s(n),
 		window: int4s(n), parts: int4s(n), hashed: int4s(n), withheld: int4s(n),
 		source: make([]string, 0, n), header: make([][]byte, 0, n), repeats: make([]bool, 0, n),
 
@@ -152,7 +192,6 @@ func (c *appendColumns) addSegment(s *Segment, number int32, current bool) {
 	if !current {
 		known, verified = 0, -1
 	}
-	c.partition = append(c.partition, s.Partition)
 	c.known = append(c.known, known)
 	c.idHi = append(c.idHi, s.IDHi)
 	c.idLo = append(c.idLo, s.IDLo)

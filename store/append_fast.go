@@ -13,8 +13,8 @@ import (
 )
 
 var (
-	appendFastSQL = statement("append_fast")
-	appendOneSQL  = statement("append_one")
+	appendFastSQL = statementWithNames("append_fast")
+	appendOneSQL  = statementWithNames("append_one")
 )
 
 // FitsFastPath reports whether AppendFast can store the segment, if its partition still ends at
@@ -65,9 +65,9 @@ func (db *DB) AppendFast(ctx context.Context, segs []Segment) ([]SegmentResult, 
 		return res, nil
 	}
 	c := newFastColumns(segs)
-	name, sql, args, read := "append_fast", appendFastSQL, c.args, readFastRow
+	name, sql, args, read := "append_fast", appendFastSQL.text, c.args, readFastRow
 	if c.fitsOne() {
-		name, sql, args, read = "append_one", appendOneSQL, c.argsOfOne, readOneRow
+		name, sql, args, read = "append_one", appendOneSQL.text, c.argsOfOne, readOneRow
 	}
 	rows, err := queryWithData(ctx, conn.Conn(), name, sql, args(epoch, dataPlaceholder{}), dataOf(segs))
 	if err == nil {

@@ -55,12 +55,38 @@ func (c *fastColumns) args(epoch int32, data any) []any {
 	if p.transactional {
 		txns, opens = p.txn, p.opens
 	}
-	return []any{
-		epoch, time.UnixMicro(c.asOf), c.partition, c.base, c.end, c.idHi, c.idLo, c.window, c.source, c.count, c.records, c.size, c.maxTS,
-		c.header, data, c.dataAt, c.hashes, c.hashesAt, nilAsNull(c.uidSegment), nilAsNull(c.uidHi),
-		nilAsNull(p.id), p.segment, p.epoch, append(p.batchesAt, int32(len(p.firstSeqs))), p.firstSeqs, p.lastSeqs, p.baseOffsets,
-		p.idempotent, txns, opens,
-	}
+	return appendFastSQL.bind(namedArgs{
+		{"epoch", epoch},
+		{"as_of", time.UnixMicro(c.asOf)},
+		{"partition", c.partition},
+		{"base", c.base},
+		{"end", c.end},
+		{"id_hi", c.idHi},
+		{"id_lo", c.idLo},
+		{"window", c.window},
+		{"source", c.source},
+		{"count", c.count},
+		{"records", c.records},
+		{"size", c.size},
+		{"max_ts", c.maxTS},
+		{"header", c.header},
+		{"data", data},
+		{"data_at", c.dataAt},
+		{"hashes", c.hashes},
+		{"hashes_at", c.hashesAt},
+		{"uid_segment", nilAsNull(c.uidSegment)},
+		{"uid_hi", nilAsNull(c.uidHi)},
+		{"pid", nilAsNull(p.id)},
+		{"pid_segment", p.segment},
+		{"pid_epoch", p.epoch},
+		{"batches_at", append(p.batchesAt, int32(len(p.firstSeqs)))},
+		{"first_seqs", p.firstSeqs},
+		{"last_seqs", p.lastSeqs},
+		{"base_offsets", p.baseOffsets},
+		{"idempotent", p.idempotent},
+		{"pid_txn", txns},
+		{"opens", opens},
+	})
 }
 
 // fitsOne reports whether append_one_1 can serve the call.
@@ -71,14 +97,35 @@ func (c *fastColumns) fitsOne() bool {
 
 // argsOfOne returns the arguments of append_one_1.
 func (c *fastColumns) argsOfOne(epoch int32, data any) []any {
-	args := []any{
-		epoch, time.UnixMicro(c.asOf), c.partition[0], c.base[0], c.end[0], c.idHi[0], c.idLo[0], c.window[0], c.source[0], c.count[0],
-		c.records[0], c.size[0], c.maxTS[0], c.header[0], data, c.hashes, nilAsNull(c.uidHi),
+	var pid, pidEpoch any
+	p := &c.producers
+	if p.id != nil {
+		pid, pidEpoch = p.id[0], p.epoch[0]
 	}
-	if p := &c.producers; p.id != nil {
-		return append(args, p.id[0], p.epoch[0], p.firstSeqs, p.lastSeqs, p.baseOffsets)
-	}
-	return append(args, nil, nil, nil, nil, nil)
+	return appendOneSQL.bind(namedArgs{
+		{"epoch", epoch},
+		{"as_of", time.UnixMicro(c.asOf)},
+		{"partition", c.partition[0]},
+		{"base", c.base[0]},
+		{"end", c.end[0]},
+		{"id_hi", c.idHi[0]},
+		{"id_lo", c.idLo[0]},
+		{"window", c.window[0]},
+		{"source", c.source[0]},
+		{"count", c.count[0]},
+		{"records", c.records[0]},
+		{"size", c.size[0]},
+		{"max_ts", c.maxTS[0]},
+		{"header", c.header[0]},
+		{"data", data},
+		{"hashes", c.hashes},
+		{"uid_hi", nilAsNull(c.uidHi)},
+		{"pid", pid},
+		{"pid_epoch", pidEpoch},
+		{"first_seqs", nilAsNull(p.firstSeqs)},
+		{"last_seqs", nilAsNull(p.lastSeqs)},
+		{"base_offsets", nilAsNull(p.baseOffsets)},
+	})
 }
 
 // nilAsNull makes a nil slice a NULL parameter of queryWithData.

@@ -10,7 +10,7 @@ import (
 )
 
 var (
-	brokerRegisterSQL  = statement("broker_register")
+	brokerRegisterSQL  = statementWithNames("broker_register")
 	brokerHeartbeatSQL = statement("broker_heartbeat")
 	brokerListSQL      = statement("broker_list")
 	brokerDeleteSQL    = statement("broker_delete")
@@ -59,9 +59,17 @@ func (db *DB) Register(ctx context.Context, b BrokerRow, wanted int32, previous 
 		err = row.Scan(append([]any{&a.status}, a.row.fields()...)...)
 		return a, err
 	}
-	a, err := only(pollRows(ctx, db, db.heartbeat, "register broker", scan, brokerRegisterSQL,
-		wanted, b.Instance, previous, b.Host, b.Port, b.PeerAddr, b.Version, append(b.endpointEntries(), db.capabilities()...),
-		BrokerDeadAfter.Milliseconds()))
+	a, err := only(pollRows(ctx, db, db.heartbeat, "register broker", scan, brokerRegisterSQL.text, brokerRegisterSQL.bind(namedArgs{
+		{"wanted", wanted},
+		{"instance", b.Instance},
+		{"previous", previous},
+		{"host", b.Host},
+		{"port", b.Port},
+		{"peer", b.PeerAddr},
+		{"version", b.Version},
+		{"functions", append(b.endpointEntries(), db.capabilities()...)},
+		{"dead_ms", BrokerDeadAfter.Milliseconds()},
+	})...))
 	if err != nil {
 		return 0, err
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 var (
-	claimSQL     = statement("claim")
+	claimSQL     = statementWithNames("claim")
 	readyListSQL = statement("ready_list")
 )
 
@@ -141,7 +141,16 @@ func (db *DB) Claim(ctx context.Context, r ClaimRequest) (given []Claim, refused
 		})
 		return struct{}{}, nil
 	}
-	_, err = pollRows(ctx, db, db.write, "claim", scan, claimSQL, r.Group, r.Partitions, r.Most, r.Batch, r.MaxBytes, r.Lease, lease, r.Confirm)
+	_, err = pollRows(ctx, db, db.write, "claim", scan, claimSQL.text, claimSQL.bind(namedArgs{
+		{"group", r.Group},
+		{"partitions", r.Partitions},
+		{"most", r.Most},
+		{"batch", r.Batch},
+		{"bytes", r.MaxBytes},
+		{"lease", r.Lease},
+		{"lease_ms", lease},
+		{"confirm", r.Confirm},
+	})...)
 	if err != nil {
 		return nil, nil, err
 	}

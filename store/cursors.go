@@ -12,10 +12,10 @@ import (
 )
 
 var (
-	cursorCommitSQL    = statement("cursor_commit")
+	cursorCommitSQL    = statementWithNames("cursor_commit")
 	cursorListSQL      = statement("cursor_list")
 	cursorFindSQL      = statement("cursor_find")
-	cursorsDeleteSQL   = statement("cursors_delete")
+	cursorsDeleteSQL   = statementWithNames("cursors_delete")
 	groupSeekSQL       = statement("group_seek")
 	groupListSQL       = statement("group_list")
 	groupFindSQL       = statement("group_find")
@@ -60,8 +60,18 @@ func (db *DB) CommitCursors(ctx context.Context, group string, under Fence, curs
 	// After a recent seek or deletion, the first call only returns that reset's token.
 	var reset *uuid.UUID
 	for {
-		reset, err = only(writeRows(ctx, db, db.write, "commit offsets", scan, cursorCommitSQL,
-			group, under.Slot, under.Epoch, under.Serial, parts, offsets, epochs, metadata, kafka, reset))
+		reset, err = only(writeRows(ctx, db, db.write, "commit offsets", scan, cursorCommitSQL.text, cursorCommitSQL.bind(namedArgs{
+			{"group", group},
+			{"slot", under.Slot},
+			{"slot_epoch", under.Epoch},
+			{"slot_serial", under.Serial},
+			{"partition", parts},
+			{"offset", offsets},
+			{"epoch", epochs},
+			{"metadata", metadata},
+			{"kafka", kafka},
+			{"reset", reset},
+		})...))
 		if err != nil {
 			return nil, err
 		}
@@ -182,9 +192,21 @@ func (db *DB) DeleteCursors(ctx context.Context, call uuid.UUID, group string, u
 		After   int64
 	}
 	slot, id := scope.Members.params()
-	s, err := only(writeRows(ctx, db, db.admin, "delete committed offsets", pgx.RowTo[step], cursorsDeleteSQL,
-		call, group, under.Slot, under.Epoch, under.Serial, orNull(scope.Queue), scope.Partitions, scope.Subscriptions, after, rowsMax,
-		slot, id, scope.Force))
+	s, err := only(writeRows(ctx, db, db.admin, "delete committed offsets", pgx.RowTo[step], cursorsDeleteSQL.text, cursorsDeleteSQL.bind(namedArgs{
+		{"call", call},
+		{"group", group},
+		{"slot", under.Slot},
+		{"slot_epoch", under.Epoch},
+		{"slot_serial", under.Serial},
+		{"queue", orNull(scope.Queue)},
+		{"partition", scope.Partitions},
+		{"subscriptions", scope.Subscriptions},
+		{"after", after},
+		{"rows", rowsMax},
+		{"id_slot", slot},
+		{"id", id},
+		{"force", scope.Force},
+	})...))
 	switch {
 	case err != nil:
 		return 0, 0, err

@@ -6,7 +6,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var cursorsCommitFastSQL = statement("cursors_commit_fast")
+var cursorsCommitFastSQL = statementWithNames("cursors_commit_fast")
 
 // OffsetCommit is the commit of one Kafka request.
 type OffsetCommit struct {
@@ -19,7 +19,7 @@ type OffsetCommit struct {
 // the common case, and waits for no lock. A commit that is not reported as stored has changed
 // nothing, and must be sent to CommitCursors.
 func (db *DB) CommitFast(ctx context.Context, commits []OffsetCommit) (stored []bool, err error) {
-	numbers, err := only(pollRows(ctx, db, db.write, "commit offsets", pgx.RowTo[[]int32], cursorsCommitFastSQL, commitFastArgs(commits)...))
+	numbers, err := only(pollRows(ctx, db, db.write, "commit offsets", pgx.RowTo[[]int32], cursorsCommitFastSQL.text, commitFastArgs(commits)...))
 	stored = make([]bool, len(commits))
 	for _, n := range numbers {
 		stored[n-1] = true
@@ -48,11 +48,15 @@ func commitFastArgs(commits []OffsetCommit) []any {
 		}
 	}
 	partitions, offsets, epochs, metadata := cursorColumns(rows)
-	return []any{
-		column(commits, func(c *OffsetCommit) string { return c.Group }),
-		column(commits, func(c *OffsetCommit) int32 { return int32(c.Fence.Slot) }),
-		column(commits, func(c *OffsetCommit) int64 { return c.Fence.Epoch }),
-		column(commits, func(c *OffsetCommit) int64 { return c.Fence.Serial }),
-		numbers, partitions, offsets, epochs, metadata,
-	}
+	return cursorsCommitFastSQL.bind(namedArgs{
+		{"group", column(commits, func(c *OffsetCommit) string { return c.Group })},
+		{"slot", column(commits, func(c *OffsetCommit) int32 { return int32(c.Fence.Slot) })},
+		{"slot_epoch", column(commits, func(c *OffsetCommit) int64 { return c.Fence.Epoch })},
+		{"slot_serial", column(commits, func(c *OffsetCommit) int64 { return c.Fence.Serial })},
+		{"commit", numbers},
+		{"partition", partitions},
+		{"offset", offsets},
+		{"epoch", epochs},
+		{"metadata", metadata},
+	})
 }

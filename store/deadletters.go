@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	deadLetterListSQL    = statement("dead_letter_list")
+	deadLetterListSQL    = statementWithNames("dead_letter_list")
 	deadLetterNewestSQL  = statement("dead_letter_newest")
 	deadLetterGroupsSQL  = statement("dead_letter_groups")
 	deadLettersAtSQL     = statement("dead_letters_at")
@@ -100,8 +100,21 @@ func (db *DB) listDeadLetters(ctx context.Context, f DeadFilter, limit, skip int
 		return &t
 	}
 	first, last := f.idRange()
-	letters, err = readRows(ctx, db, db.read, "list dead letters", scan, deadLetterListSQL,
-		f.Queue, first, last, f.Group, orNull(f.Partition), f.IDs, f.Offset, at(f.From), at(f.To), f.Among, limit, skip, count)
+	letters, err = readRows(ctx, db, db.read, "list dead letters", scan, deadLetterListSQL.text, deadLetterListSQL.bind(namedArgs{
+		{"queue", f.Queue},
+		{"first_id", first},
+		{"last_id", last},
+		{"group", f.Group},
+		{"partition", orNull(f.Partition)},
+		{"ids", f.IDs},
+		{"offset", f.Offset},
+		{"died_from", at(f.From)},
+		{"died_before", at(f.To)},
+		{"groups", f.Among},
+		{"limit", limit},
+		{"skip", skip},
+		{"count", count},
+	})...)
 	return letters, total, err
 }
 

@@ -13,7 +13,7 @@ import (
 	"queenmq/store/internal/pgbinary"
 )
 
-var deliverFastSQL = statement("deliver_fast")
+var deliverFastSQL = statementWithNames("deliver_fast")
 
 // RangeAck completes consecutive offsets under a lease. It is the form of ack that the fast paths take.
 type RangeAck struct {
@@ -76,7 +76,7 @@ func (db *DB) DeliverFast(ctx context.Context, call uuid.UUID, acks []RangeAck, 
 	ctx, cancel := db.withResponseTimeout(ctx)
 	defer cancel()
 	out := Delivered{Epoch: incarnationOf(conn.Conn()).Epoch, Acks: make([]*Acked, len(acks)), Claims: make([]*Claim, len(claims))}
-	rows, err := conn.Query(ctx, deliverFastSQL, deliverFastArgs(call, acks, claims, out.Epoch)...)
+	rows, err := conn.Query(ctx, deliverFastSQL.text, deliverFastArgs(call, acks, claims, out.Epoch)...)
 	if err == nil {
 		_, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (struct{}, error) {
 			values := row.RawValues()
@@ -107,23 +107,23 @@ func deliverFastArgs(call uuid.UUID, acks []RangeAck, claims []FastClaim, epoch 
 		}
 		return *c.Held
 	})
-	return []any{
-		call,
-		column(acks, func(a *RangeAck) string { return a.Group }),
-		column(acks, func(a *RangeAck) int64 { return a.Partition }),
-		pgbinary.UUIDArray(column(acks, func(a *RangeAck) [16]byte { return a.Lease })),
-		column(acks, func(a *RangeAck) int64 { return a.First }),
-		column(acks, func(a *RangeAck) int64 { return a.Last }),
-		column(claims, func(c *FastClaim) string { return c.Group }),
-		column(claims, func(c *FastClaim) int64 { return c.Partitions[0] }),
-		pgbinary.UUIDArray(column(claims, func(c *FastClaim) [16]byte { return c.Lease })),
-		column(claims, func(c *FastClaim) int64 { return c.LeaseFor.Milliseconds() }),
-		column(claims, func(c *FastClaim) int32 { return int32(c.Batch) }),
-		column(claims, func(c *FastClaim) int64 { return int64(c.MaxBytes) }),
-		column(held, func(v *SegmentVersion) int64 { return v.Base }),
-		column(held, func(v *SegmentVersion) int64 { return v.End }),
-		column(held, func(v *SegmentVersion) int32 { return int32(v.Size) }),
-	}
+	return deliverFastSQL.bind(namedArgs{
+		{"call", call},
+		{"ack_group", column(acks, func(a *RangeAck) string { return a.Group })},
+		{"ack_partition", column(acks, func(a *RangeAck) int64 { return a.Partition })},
+		{"ack_lease", pgbinary.UUIDArray(column(acks, func(a *RangeAck) [16]byte { return a.Lease }))},
+		{"first", column(acks, func(a *RangeAck) int64 { return a.First })},
+		{"last", column(acks, func(a *RangeAck) int64 { return a.Last })},
+		{"group", column(claims, func(c *FastClaim) string { return c.Group })},
+		{"partition", column(claims, func(c *FastClaim) int64 { return c.Partitions[0] })},
+		{"lease", pgbinary.UUIDArray(column(claims, func(c *FastClaim) [16]byte { return c.Lease }))},
+		{"lease_ms", column(claims, func(c *FastClaim) int64 { return c.LeaseFor.Milliseconds() })},
+		{"batch", column(claims, func(c *FastClaim) int32 { return int32(c.Batch) })},
+		{"bytes", column(claims, func(c *FastClaim) int64 { return int64(c.MaxBytes) })},
+		{"held_base", column(held, func(v *SegmentVersion) int64 { return v.Base })},
+		{"held_end", column(held, func(v *SegmentVersion) int64 { return v.End })},
+		{"held_size", column(held, func(v *SegmentVersion) int32 { return int32(v.Size) })},
+	})
 }
 
 // readAcks reads the result of acks_fast_2.

@@ -135,7 +135,7 @@
 //	rights.go           privilege checks
 //	sql_files.go        the embedded migrations and functions, and their checksums
 //	schema/             migrations, and one file per SQL function; superseded ones are in retired/
-//	statements.go       the embedded statements, by name
+//	statements.go       the embedded statements, and their named parameters
 //	query/              the statements, in one file per subject
 //
 // Catalog and cluster:

@@ -90,7 +90,18 @@ func testPlans(t *testing.T, full bool) {
 		{"cursor_find", func() error { return w.query("cursor_find", "g1", p[:10]) }},
 		{"cursor_list", func() error { return w.query("cursor_list", "g1") }},
 		{"cursor_commit", func() error {
-			return w.query("cursor_commit", "g1", 5, 1, 1, p[:2], []int64{1, 1}, []int32{1, 1}, [][]byte{{}, {}}, true, nil)
+			return w.bind("cursor_commit", store.NamedArgs{
+				{"group", "g1"},
+				{"slot", 5},
+				{"slot_epoch", 1},
+				{"slot_serial", 1},
+				{"partition", p[:2]},
+				{"offset", []int64{1, 1}},
+				{"epoch", []int32{1, 1}},
+				{"metadata", [][]byte{{}, {}}},
+				{"kafka", true},
+				{"reset", nil},
+			})
 		}},
 		{"append", func() error {
 			sql, args := store.AppendCall(explainedAppend(first, next), true)
@@ -117,25 +128,83 @@ func testPlans(t *testing.T, full bool) {
 			return w.query("append_one", store.FastAppendArgs([]store.Segment{s}, true)...)
 		}},
 		{"deliver_fast", func() error {
-			return w.query("deliver_fast", uuid.New(), []string{"g1"}, p[6:7], []uuid.UUID{{1}}, []int64{0}, []int64{0},
-				[]string{"g1"}, p[6:7], []uuid.UUID{uuid.New()}, []int64{0}, []int32{5}, []int64{1 << 20}, []int64{-1}, []int64{-1}, []int32{0})
+			return w.bind("deliver_fast", store.NamedArgs{
+				{"call", uuid.New()},
+				{"ack_group", []string{"g1"}},
+				{"ack_partition", p[6:7]},
+				{"ack_lease", []uuid.UUID{{1}}},
+				{"first", []int64{0}},
+				{"last", []int64{0}},
+				{"group", []string{"g1"}},
+				{"partition", p[6:7]},
+				{"lease", []uuid.UUID{uuid.New()}},
+				{"lease_ms", []int64{0}},
+				{"batch", []int32{5}},
+				{"bytes", []int64{1 << 20}},
+				{"held_base", []int64{-1}},
+				{"held_end", []int64{-1}},
+				{"held_size", []int32{0}},
+			})
 		}},
 		{"cursors_commit_fast", func() error {
-			return w.query("cursors_commit_fast", []string{"g2"}, []int32{5}, []int64{1}, []int64{1},
-				[]int32{1}, p[6:7], []int64{0}, []int32{-1}, [][]byte{{}})
+			return w.bind("cursors_commit_fast", store.NamedArgs{
+				{"group", []string{"g2"}},
+				{"slot", []int32{5}},
+				{"slot_epoch", []int64{1}},
+				{"slot_serial", []int64{1}},
+				{"commit", []int32{1}},
+				{"partition", p[6:7]},
+				{"offset", []int64{0}},
+				{"epoch", []int32{-1}},
+				{"metadata", [][]byte{{}}},
+			})
 		}},
 		{"share_fast", func() error {
 			exec(t, pool, `INSERT INTO subscriptions VALUES ($1, 'u', '-infinity', 'unordered')`, queue)
-			return w.query("share_apply", uuid.New(), p[6], "u", "unordered", nil, 1, nil, []uuid.UUID{},
-				[]store.ShareWant{{Member: uuid.NewString(), Records: 1, Exact: true, Bytes: 9, LockMs: 3_600_000, LocksMax: 100}},
-				[]int64{0}, []int64{0}, []int64{-1}, []int64{0}, []int64{1}, []uuid.UUID{{1}}, []int64{0}, []int64{0})
+			return w.bind("share_apply", store.NamedArgs{
+				{"call", uuid.New()},
+				{"partition", p[6]},
+				{"group", "u"},
+				{"kind", "unordered"},
+				{"reset", nil},
+				{"epoch", 1},
+				{"acks", nil},
+				{"closed", []uuid.UUID{}},
+				{"wants", []store.ShareWant{{Member: uuid.NewString(), Records: 1, Exact: true, Bytes: 9, LockMs: 3_600_000, LocksMax: 100}}},
+				{"firsts", []int64{0}},
+				{"lasts", []int64{0}},
+				{"producers", []int64{-1}},
+				{"batch_ends", []int64{0}},
+				{"batch_totals", []int64{1}},
+				{"done_leases", []uuid.UUID{{1}}},
+				{"done_firsts", []int64{0}},
+				{"done_lasts", []int64{0}},
+			})
 		}},
 		{"txn_ends", func() error {
 			one, zero, id := []int64{1}, []int32{0}, [][]byte{[]byte("fast")}
 			exec(t, pool, `UPDATE transactional_ids SET groups = '{g1}' WHERE id = 'fast'`)
 			return errors.Join(w.query("txns_add", id, []int64{1001}, zero, p[4:5], []int32{0, 1}, 100),
-				w.query("txn_ends", []uuid.UUID{uuid.New()}, id, []int64{1001}, zero, one, []string{"Ongoing"},
-					[]int64{1001}, zero, []int64{1001}, zero, []string{"CompleteAbort"}, one, one, one, one, [][]byte{{2}}, [][]byte{[]byte("marker")}, 1))
+				w.bind("txn_ends", store.NamedArgs{
+					{"call", []uuid.UUID{uuid.New()}},
+					{"id", id},
+					{"producer", []int64{1001}},
+					{"epoch", zero},
+					{"serial", one},
+					{"state", []string{"Ongoing"}},
+					{"next_producer", []int64{1001}},
+					{"next_epoch", zero},
+					{"previous_id", []int64{1001}},
+					{"previous_epoch", zero},
+					{"next_state", []string{"CompleteAbort"}},
+					{"timeout_ms", one},
+					{"id_hi", one},
+					{"id_lo", one},
+					{"timestamp", one},
+					{"header", [][]byte{{2}}},
+					{"data", [][]byte{[]byte("marker")}},
+					{"leader_epoch", 1},
+				}))
 		}},
 		{"txn_add", func() error {
 			exec(t, pool, `INSERT INTO transactional_ids (id, producer_id, timeout_ms) VALUES ('t', 1000, 1000)`)
@@ -150,23 +219,80 @@ func testPlans(t *testing.T, full bool) {
 			return w.exec(sql, args...)
 		}},
 		{"txn_offsets", func() error {
-			return w.query("txn_offsets", []byte("t"), 1000, 0, nil, 100, "g1", 5, 1, 1, p[:1], []int64{1}, []int32{1}, [][]byte{{}})
+			return w.bind("txn_offsets", store.NamedArgs{
+				{"id", []byte("t")},
+				{"producer", 1000},
+				{"epoch", 0},
+				{"serial", nil},
+				{"limit", 100},
+				{"group", "g1"},
+				{"slot", 5},
+				{"slot_epoch", 1},
+				{"slot_serial", 1},
+				{"partition", p[:1]},
+				{"offset", []int64{1}},
+				{"leader_epoch", []int32{1}},
+				{"metadata", [][]byte{{}}},
+			})
 		}},
 		{"txn_find", func() error { return w.query("txn_find", []byte("t")) }},
 		{"txn_pending", func() error { return w.query("txn_pending", "g1") }},
 		{"txn_end", func() error {
-			return w.query("txn_end", uuid.New(), []byte("t"), 1000, 0, 1, "Ongoing", 1000, 1, 1000, 0, "CompleteAbort", 1000,
-				1, 1, 1, []byte{2}, []byte("marker"), 1)
+			return w.bind("txn_end", store.NamedArgs{
+				{"call", uuid.New()},
+				{"id", []byte("t")},
+				{"producer", 1000},
+				{"epoch", 0},
+				{"serial", 1},
+				{"state", "Ongoing"},
+				{"next_producer", 1000},
+				{"next_epoch", 1},
+				{"previous_id", 1000},
+				{"previous_epoch", 0},
+				{"next_state", "CompleteAbort"},
+				{"timeout_ms", 1000},
+				{"id_hi", 1},
+				{"id_lo", 1},
+				{"timestamp", 1},
+				{"header", []byte{2}},
+				{"data", []byte("marker")},
+				{"leader_epoch", 1},
+			})
 		}},
 		{"claim", func() error {
-			return w.query("claim", "new", p[:2], 1, 5, 1<<20, uuid.New(), time.Hour.Milliseconds(), true)
+			return w.bind("claim", store.NamedArgs{
+				{"group", "new"},
+				{"partitions", p[:2]},
+				{"most", 1},
+				{"batch", 5},
+				{"bytes", 1 << 20},
+				{"lease", uuid.New()},
+				{"lease_ms", time.Hour.Milliseconds()},
+				{"confirm", true},
+			})
 		}},
 		{"share_apply", func() error {
 			exec(t, pool, `SELECT share_init_1('s', $1, '{}', '{}')`, queue)
 			apply := func(acks []store.ShareAck) error {
-				return w.query("share_apply", uuid.New(), first, "s", "share", nil, 1, acks, []uuid.UUID{{1}},
-					[]store.ShareWant{{Member: "m", Records: 4, Exact: true, First: true, LockMs: 3_600_000, LocksMax: 100, DeadLetter: true}},
-					[]int64{0}, []int64{19}, []int64{-1}, []int64{19}, []int64{1}, []uuid.UUID{}, []int64{}, []int64{})
+				return w.bind("share_apply", store.NamedArgs{
+					{"call", uuid.New()},
+					{"partition", first},
+					{"group", "s"},
+					{"kind", "share"},
+					{"reset", nil},
+					{"epoch", 1},
+					{"acks", acks},
+					{"closed", []uuid.UUID{{1}}},
+					{"wants", []store.ShareWant{{Member: "m", Records: 4, Exact: true, First: true, LockMs: 3_600_000, LocksMax: 100, DeadLetter: true}}},
+					{"firsts", []int64{0}},
+					{"lasts", []int64{19}},
+					{"producers", []int64{-1}},
+					{"batch_ends", []int64{19}},
+					{"batch_totals", []int64{1}},
+					{"done_leases", []uuid.UUID{}},
+					{"done_firsts", []int64{}},
+					{"done_lasts", []int64{}},
+				})
 			}
 			return errors.Join(apply(nil), apply([]store.ShareAck{{Member: "m", Ranges: [][3]int64{{0, 0, 3}, {1, 1, 2}}}}), apply(nil))
 		}},
@@ -176,9 +302,25 @@ func testPlans(t *testing.T, full bool) {
 			exec(t, pool, `UPDATE cluster SET feature_level = 4`)
 			lease := uuid.New()
 			apply := func() error {
-				return w.query("share_apply", uuid.New(), p[6], "u", "unordered", nil, 1, nil, []uuid.UUID{},
-					[]store.ShareWant{{Member: lease.String(), Records: 9, Exact: true, Bytes: 9, LockMs: 3_600_000, LocksMax: 100}},
-					[]int64{1}, []int64{3}, []int64{-1}, []int64{3}, []int64{1}, []uuid.UUID{}, []int64{}, []int64{})
+				return w.bind("share_apply", store.NamedArgs{
+					{"call", uuid.New()},
+					{"partition", p[6]},
+					{"group", "u"},
+					{"kind", "unordered"},
+					{"reset", nil},
+					{"epoch", 1},
+					{"acks", nil},
+					{"closed", []uuid.UUID{}},
+					{"wants", []store.ShareWant{{Member: lease.String(), Records: 9, Exact: true, Bytes: 9, LockMs: 3_600_000, LocksMax: 100}}},
+					{"firsts", []int64{1}},
+					{"lasts", []int64{3}},
+					{"producers", []int64{-1}},
+					{"batch_ends", []int64{3}},
+					{"batch_totals", []int64{1}},
+					{"done_leases", []uuid.UUID{}},
+					{"done_firsts", []int64{}},
+					{"done_lasts", []int64{}},
+				})
 			}
 			ack := func(offsets, outcomes []int) error {
 				return w.query("ack", uuid.New(), []map[string]any{{
@@ -258,25 +400,71 @@ func testPlans(t *testing.T, full bool) {
 				{"op":"delete","ns":"n2","key":"k2"},{"op":"get","ns":"n3","key":"k3"}]`))
 		}},
 		{"kv_read", func() error {
-			return w.query("kv_read", []string{"n1"}, []string{"k1"}, []string{"n1"}, []string{"k1"}, []string{"k2"}, []string{""}, []int32{5}, []bool{true}, 1<<20)
+			return w.bind("kv_read", store.NamedArgs{
+				{"ns", []string{"n1"}},
+				{"key", []string{"k1"}},
+				{"page_ns", []string{"n1"}},
+				{"page_prefix", []string{"k1"}},
+				{"page_upto", []string{"k2"}},
+				{"page_after", []string{""}},
+				{"page_rows", []int32{5}},
+				{"page_values", []bool{true}},
+				{"bytes", 1 << 20},
+			})
 		}},
 		{"kv_purge", func() error { return w.query("kv_purge", time.Time{}, 5) }},
 		{"timers_apply", func() error {
 			return w.query("timers_apply", uuid.New(), []byte(`[{"op":"schedule","queue":"q1","key":"k1","txn":"","payload":"","hi":1,"lo":1,"delay":1},{"op":"cancel","queue":"q2","key":"k2"}]`))
 		}},
 		{"outbox_read", func() error {
-			return w.query("outbox_read", 5, 3, []int64{1}, nil, []string{}, false, 10, 1<<20, 10)
+			return w.bind("outbox_read", store.NamedArgs{
+				{"from", 5},
+				{"xmax", 3},
+				{"running", []int64{1}},
+				{"span", nil},
+				{"queues", []string{}},
+				{"only", false},
+				{"limit", 10},
+				{"bytes", 1 << 20},
+				{"headers_max", 10},
+			})
 		}},
 		{"outbox_publish", func() error {
-			_, args := store.AppendCall(nil, true)
-			return w.query("outbox_publish", append(args[:39], []int64{1}, []int32{1}, []int32{1}, []int32{})...)
+			return w.bind("outbox_publish", store.SegmentArgs(nil, 1, []byte{}, store.NamedArgs{
+				{"wait", true}, {"partition", []int64{}}, {"rows", []int64{1}}, {"row_segment", []int32{1}}, {"row_position", []int32{1}},
+			}))
 		}},
 		{"ids_stored", func() error {
 			one := []int32{1}
-			return w.query("ids_stored", queue, 3600, p[:1], []int64{next - 5}, one, one, []uuid.UUID{{1}}, one, one, []int64{1}, []int64{1}, 0)
+			return w.bind("ids_stored", store.NamedArgs{
+				{"queue", queue},
+				{"window", 3600},
+				{"partition", p[:1]},
+				{"verified", []int64{next - 5}},
+				{"first", one},
+				{"last", one},
+				{"hashes", []uuid.UUID{{1}}},
+				{"uid_segment", one},
+				{"uid_index", one},
+				{"uid_hi", []int64{1}},
+				{"uid_lo", []int64{1}},
+				{"as_of", 0},
+			})
 		}},
 		{"timers_due", func() error {
-			return w.query("timers_due", 30_000, 32, []string{}, false, nil, 500, nil, "", 1<<20, 10, 64)
+			return w.bind("timers_due", store.NamedArgs{
+				{"since_ms", 30_000},
+				{"limit", 32},
+				{"queues", []string{}},
+				{"only", false},
+				{"after", nil},
+				{"within_ms", 500},
+				{"queue", nil},
+				{"after_key", ""},
+				{"bytes", 1 << 20},
+				{"headers_max", 10},
+				{"header_overhead", 64},
+			})
 		}},
 		{"timer_keys_due_at", func() error { return w.query("timer_keys_due_at", "q1", time.Now(), "", 4096) }},
 		{"timers_due_by_key", func() error { return w.query("timers_due_by_key", "q1", time.Now(), []string{"k1"}) }},
@@ -293,9 +481,27 @@ func testPlans(t *testing.T, full bool) {
 			exec(t, pool, `UPDATE queues SET mirrored = true WHERE id = $1`, queue)
 			defer exec(t, pool, `UPDATE queues SET mirrored = false`)
 			from, one := []int64{200}, []int32{1}
-			return w.query("mirror_import", 1, p[5:6], []string{"c"}, []string{"t"}, []int64{query[int64](t, pool, `
-				INSERT INTO log_txns VALUES ($1, 299, 299, now(), 0, 0, 0, '{}') RETURNING 300`, p[5])}, []int64{301}, from, one, one,
-				[]int64{300}, []int64{300}, from, from, one, one, one, [][]byte{{1}}, []byte{1})
+			return w.bind("mirror_import", store.NamedArgs{
+				{"epoch", 1},
+				{"partition", p[5:6]},
+				{"cluster", []string{"c"}},
+				{"topic", []string{"t"}},
+				{"from", []int64{query[int64](t, pool, `
+				INSERT INTO log_txns VALUES ($1, 299, 299, now(), 0, 0, 0, '{}') RETURNING 300`, p[5])}},
+				{"next", []int64{301}},
+				{"start", from},
+				{"source_epoch", one},
+				{"segments", one},
+				{"base", []int64{300}},
+				{"end", []int64{300}},
+				{"max_ts", from},
+				{"created", from},
+				{"records", one},
+				{"size", one},
+				{"bytes", one},
+				{"header", [][]byte{{1}}},
+				{"data", []byte{1}},
+			})
 		}},
 		{"mirror_offsets", func() error {
 			copyAs := func(group string, share bool) error {
@@ -439,6 +645,11 @@ func (w *watch) exec(sql string, args ...any) error {
 
 // query runs a statement of query/.
 func (w *watch) query(name string, args ...any) error { return w.exec(store.Statement(name), args...) }
+
+// bind runs a statement of query/ that has named parameters.
+func (w *watch) bind(name string, args store.NamedArgs) error {
+	return w.query(name, store.Bind(name, args)...)
+}
 
 // compareGolden compares with a golden file, or rewrites it.
 func compareGolden(t *testing.T, file, got string) {

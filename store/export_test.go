@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"maps"
+	"slices"
 	"strconv"
 	"time"
 
@@ -99,7 +100,7 @@ func (c Config) WithoutSearch() Config {
 
 // AppendCall returns the statement of Append and its arguments.
 func AppendCall(segs []Segment, wait bool) (sql string, args []any) {
-	return appendSQL, append(appendArgs(segs, 1, wait, join(dataOf(segs)).b), follows(segs), transactionalIDs(segs), partitionCounts(segs))
+	return appendSQL.text, appendArgs(segs, 1, wait, join(dataOf(segs)).b)
 }
 
 // FastAppendArgs returns the arguments of the statement append_fast, or with one those of the statement append_one.
@@ -111,14 +112,20 @@ func FastAppendArgs(segs []Segment, one bool) []any {
 	return c.args(1, data)
 }
 
-// The statements of query/, by name.
-var (
-	Statement  = statement
-	Statements = statements
-)
+// SegmentArgs returns the arguments that describe segments, followed by more.
+var SegmentArgs = segmentArgs
 
-// OutboxReadSQL is the statement of ReadOutbox.
-var OutboxReadSQL = outboxReadSQL
+// NamedArgs are the arguments of Bind.
+type NamedArgs = namedArgs
+
+// StatementNames lists the statements of query/.
+func StatementNames() []string { return slices.Sorted(maps.Keys(statements)) }
+
+// Statement returns the text that is sent for a statement.
+func Statement(name string) string { return findStatement(name).text }
+
+// Bind orders the arguments of a statement with named parameters.
+func Bind(name string, args NamedArgs) []any { return statementWithNames(name).bind(args) }
 
 // RegisterTypes gives a test's own connection the types of a pooled one.
 func RegisterTypes(m *pgtype.Map) {

@@ -11,8 +11,8 @@ import (
 var (
 	txnCreateSQL  = statement("txn_create")
 	txnAddSQL     = statement("txn_add")
-	txnOffsetsSQL = statement("txn_offsets")
-	txnEndSQL     = statement("txn_end")
+	txnOffsetsSQL = statementWithNames("txn_offsets")
+	txnEndSQL     = statementWithNames("txn_end")
 	txnExpireSQL  = statement("txn_expire")
 )
 
@@ -67,9 +67,21 @@ func (db *DB) AddToTxnBeforeAppend(ctx context.Context, t TxnRef, partitions []i
 // AddTxnOffsets stores offsets that take effect if the transaction commits. It is idempotent.
 func (db *DB) AddTxnOffsets(ctx context.Context, t TxnRef, group string, under Fence, cursors []CursorRow) (TxnStatus, error) {
 	parts, offsets, epochs, metadata := cursorColumns(cursors)
-	return only(writeRows(ctx, db, db.write, "add offsets to transaction", pgx.RowTo[TxnStatus], txnOffsetsSQL,
-		[]byte(t.ID), t.Producer.ID, t.Producer.Epoch, orNull(t.Serial), TxnSizeMax,
-		group, under.Slot, under.Epoch, under.Serial, parts, offsets, epochs, metadata))
+	return only(writeRows(ctx, db, db.write, "add offsets to transaction", pgx.RowTo[TxnStatus], txnOffsetsSQL.text, txnOffsetsSQL.bind(namedArgs{
+		{"id", []byte(t.ID)},
+		{"producer", t.Producer.ID},
+		{"epoch", t.Producer.Epoch},
+		{"serial", orNull(t.Serial)},
+		{"limit", TxnSizeMax},
+		{"group", group},
+		{"slot", under.Slot},
+		{"slot_epoch", under.Epoch},
+		{"slot_serial", under.Serial},
+		{"partition", parts},
+		{"offset", offsets},
+		{"leader_epoch", epochs},
+		{"metadata", metadata},
+	})...))
 }
 
 // MarkerSegment is an uncompressed segment that holds one transaction marker.
@@ -125,9 +137,26 @@ func (db *DB) EndTxn(ctx context.Context, call uuid.UUID, was, next TxnRow, m Ma
 	defer cancel()
 	epoch := incarnationOf(conn.Conn()).Epoch
 	var result *txnEndedJSON
-	err = conn.QueryRow(ctx, txnEndSQL, call, []byte(was.ID), was.Producer.ID, was.Producer.Epoch, was.Serial, string(was.State),
-		next.Producer.ID, next.Producer.Epoch, next.Previous.ID, next.Previous.Epoch, string(next.State), next.Timeout.Milliseconds(),
-		m.IDHi, m.IDLo, m.Timestamp, m.Header, m.Data, epoch).Scan(&result)
+	err = conn.QueryRow(ctx, txnEndSQL.text, txnEndSQL.bind(namedArgs{
+		{"call", call},
+		{"id", []byte(was.ID)},
+		{"producer", was.Producer.ID},
+		{"epoch", was.Producer.Epoch},
+		{"serial", was.Serial},
+		{"state", string(was.State)},
+		{"next_producer", next.Producer.ID},
+		{"next_epoch", next.Producer.Epoch},
+		{"previous_id", next.Previous.ID},
+		{"previous_epoch", next.Previous.Epoch},
+		{"next_state", string(next.State)},
+		{"timeout_ms", next.Timeout.Milliseconds()},
+		{"id_hi", m.IDHi},
+		{"id_lo", m.IDLo},
+		{"timestamp", m.Timestamp},
+		{"header", m.Header},
+		{"data", m.Data},
+		{"leader_epoch", epoch},
+	})...).Scan(&result)
 	if err := db.writeError(verb, conn.Conn(), err); err != nil {
 		return TxnEnded{}, err
 	}

@@ -11,7 +11,7 @@ import (
 
 var (
 	txnsAddSQL = statement("txns_add")
-	txnEndsSQL = statement("txn_ends")
+	txnEndsSQL = statementWithNames("txn_ends")
 )
 
 // TxnAddition adds partitions to a transaction of version 2.
@@ -65,7 +65,7 @@ func (db *DB) EndTxns(ctx context.Context, ends []TxnEnd) ([]TxnEnded, error) {
 	defer cancel()
 	epoch := incarnationOf(conn.Conn()).Epoch
 	var results []*txnEndedJSON
-	err = conn.QueryRow(ctx, txnEndsSQL, txnEndsArgs(ends, epoch)...).Scan(&results)
+	err = conn.QueryRow(ctx, txnEndsSQL.text, txnEndsArgs(ends, epoch)...).Scan(&results)
 	if err := db.writeError(verb, conn.Conn(), err); err != nil {
 		return nil, err
 	}
@@ -77,24 +77,24 @@ func (db *DB) EndTxns(ctx context.Context, ends []TxnEnd) ([]TxnEnded, error) {
 }
 
 func txnEndsArgs(ends []TxnEnd, epoch int32) []any {
-	return []any{
-		pgbinary.UUIDArray(column(ends, func(e *TxnEnd) [16]byte { return e.Call })),
-		column(ends, func(e *TxnEnd) []byte { return []byte(e.Was.ID) }),
-		column(ends, func(e *TxnEnd) int64 { return e.Was.Producer.ID }),
-		column(ends, func(e *TxnEnd) int32 { return int32(e.Was.Producer.Epoch) }),
-		column(ends, func(e *TxnEnd) int64 { return e.Was.Serial }),
-		column(ends, func(e *TxnEnd) string { return string(e.Was.State) }),
-		column(ends, func(e *TxnEnd) int64 { return e.Next.Producer.ID }),
-		column(ends, func(e *TxnEnd) int32 { return int32(e.Next.Producer.Epoch) }),
-		column(ends, func(e *TxnEnd) int64 { return e.Next.Previous.ID }),
-		column(ends, func(e *TxnEnd) int32 { return int32(e.Next.Previous.Epoch) }),
-		column(ends, func(e *TxnEnd) string { return string(e.Next.State) }),
-		column(ends, func(e *TxnEnd) int64 { return e.Next.Timeout.Milliseconds() }),
-		column(ends, func(e *TxnEnd) int64 { return e.Marker.IDHi }),
-		column(ends, func(e *TxnEnd) int64 { return e.Marker.IDLo }),
-		column(ends, func(e *TxnEnd) int64 { return e.Marker.Timestamp }),
-		column(ends, func(e *TxnEnd) []byte { return e.Marker.Header }),
-		column(ends, func(e *TxnEnd) []byte { return e.Marker.Data }),
-		epoch,
-	}
+	return txnEndsSQL.bind(namedArgs{
+		{"call", pgbinary.UUIDArray(column(ends, func(e *TxnEnd) [16]byte { return e.Call }))},
+		{"id", column(ends, func(e *TxnEnd) []byte { return []byte(e.Was.ID) })},
+		{"producer", column(ends, func(e *TxnEnd) int64 { return e.Was.Producer.ID })},
+		{"epoch", column(ends, func(e *TxnEnd) int32 { return int32(e.Was.Producer.Epoch) })},
+		{"serial", column(ends, func(e *TxnEnd) int64 { return e.Was.Serial })},
+		{"state", column(ends, func(e *TxnEnd) string { return string(e.Was.State) })},
+		{"next_producer", column(ends, func(e *TxnEnd) int64 { return e.Next.Producer.ID })},
+		{"next_epoch", column(ends, func(e *TxnEnd) int32 { return int32(e.Next.Producer.Epoch) })},
+		{"previous_id", column(ends, func(e *TxnEnd) int64 { return e.Next.Previous.ID })},
+		{"previous_epoch", column(ends, func(e *TxnEnd) int32 { return int32(e.Next.Previous.Epoch) })},
+		{"next_state", column(ends, func(e *TxnEnd) string { return string(e.Next.State) })},
+		{"timeout_ms", column(ends, func(e *TxnEnd) int64 { return e.Next.Timeout.Milliseconds() })},
+		{"id_hi", column(ends, func(e *TxnEnd) int64 { return e.Marker.IDHi })},
+		{"id_lo", column(ends, func(e *TxnEnd) int64 { return e.Marker.IDLo })},
+		{"timestamp", column(ends, func(e *TxnEnd) int64 { return e.Marker.Timestamp })},
+		{"header", column(ends, func(e *TxnEnd) []byte { return e.Marker.Header })},
+		{"data", column(ends, func(e *TxnEnd) []byte { return e.Marker.Data })},
+		{"leader_epoch", epoch},
+	})
 }

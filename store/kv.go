@@ -14,7 +14,7 @@ import (
 
 var (
 	kvApplySQL = statement("kv_apply")
-	kvReadSQL  = statement("kv_read")
+	kvReadSQL  = statementWithNames("kv_read")
 	kvPurgeSQL = statement("kv_purge")
 )
 
@@ -120,7 +120,17 @@ func (db *DB) KVRead(ctx context.Context, keys []KVKey, pages []KVPage, bytesMax
 	defer conn.Release()
 	ctx, cancel := db.withResponseTimeout(ctx)
 	defer cancel()
-	res, err := conn.Query(ctx, kvReadSQL, ns, key, pns, prefix, upto, after, rows, vals, bytesMax)
+	res, err := conn.Query(ctx, kvReadSQL.text, kvReadSQL.bind(namedArgs{
+		{"ns", ns},
+		{"key", key},
+		{"page_ns", pns},
+		{"page_prefix", prefix},
+		{"page_upto", upto},
+		{"page_after", after},
+		{"page_rows", rows},
+		{"page_values", vals},
+		{"bytes", bytesMax},
+	})...)
 	if err == nil {
 		for res.Next() {
 			var r KVRow

@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var mirrorImportSQL = statement("mirror_import")
+var mirrorImportSQL = statementWithNames("mirror_import")
 
 // Import extends one partition of a mirrored topic.
 type Import struct {
@@ -60,7 +60,7 @@ func (db *DB) Import(ctx context.Context, imports []Import) (results []ImportRes
 	defer conn.Release()
 	epoch = incarnationOf(conn.Conn()).Epoch
 	args, data := importArgs(imports, epoch)
-	rows, err := queryWithData(ctx, conn.Conn(), "import", mirrorImportSQL, args, data)
+	rows, err := queryWithData(ctx, conn.Conn(), "import", mirrorImportSQL.text, args, data)
 	if err == nil {
 		results, err = pgx.CollectRows(rows, pgx.RowToStructByPos[ImportResult])
 		if err != nil {
@@ -81,24 +81,24 @@ func importArgs(imports []Import, epoch int32) (args []any, data [][]byte) {
 	for i := range imports {
 		segments = append(segments, imports[i].Segments...)
 	}
-	return []any{
-		epoch,
-		column(imports, func(m *Import) int64 { return m.Partition }),
-		column(imports, func(m *Import) string { return m.Source.ClusterID }),
-		column(imports, func(m *Import) string { return m.Source.TopicID }),
-		column(imports, func(m *Import) int64 { return m.From }),
-		column(imports, func(m *Import) int64 { return m.End }),
-		column(imports, func(m *Import) int64 { return m.LogStart }),
-		column(imports, func(m *Import) int32 { return m.SourceEpoch }),
-		column(imports, func(m *Import) int32 { return int32(len(m.Segments)) }),
-		column(segments, func(s *ImportSegment) int64 { return s.Base }),
-		column(segments, func(s *ImportSegment) int64 { return s.End }),
-		column(segments, func(s *ImportSegment) int64 { return s.MaxTimestamp }),
-		column(segments, func(s *ImportSegment) int64 { return s.CreatedMs }),
-		column(segments, func(s *ImportSegment) int32 { return s.Records }),
-		column(segments, func(s *ImportSegment) int32 { return s.Size }),
-		column(segments, func(s *ImportSegment) int32 { return int32(len(s.Data)) }),
-		column(segments, func(s *ImportSegment) []byte { return s.Header }),
-		dataPlaceholder{},
-	}, column(segments, func(s *ImportSegment) []byte { return s.Data })
+	return mirrorImportSQL.bind(namedArgs{
+		{"epoch", epoch},
+		{"partition", column(imports, func(m *Import) int64 { return m.Partition })},
+		{"cluster", column(imports, func(m *Import) string { return m.Source.ClusterID })},
+		{"topic", column(imports, func(m *Import) string { return m.Source.TopicID })},
+		{"from", column(imports, func(m *Import) int64 { return m.From })},
+		{"next", column(imports, func(m *Import) int64 { return m.End })},
+		{"start", column(imports, func(m *Import) int64 { return m.LogStart })},
+		{"source_epoch", column(imports, func(m *Import) int32 { return m.SourceEpoch })},
+		{"segments", column(imports, func(m *Import) int32 { return int32(len(m.Segments)) })},
+		{"base", column(segments, func(s *ImportSegment) int64 { return s.Base })},
+		{"end", column(segments, func(s *ImportSegment) int64 { return s.End })},
+		{"max_ts", column(segments, func(s *ImportSegment) int64 { return s.MaxTimestamp })},
+		{"created", column(segments, func(s *ImportSegment) int64 { return s.CreatedMs })},
+		{"records", column(segments, func(s *ImportSegment) int32 { return s.Records })},
+		{"size", column(segments, func(s *ImportSegment) int32 { return s.Size })},
+		{"bytes", column(segments, func(s *ImportSegment) int32 { return int32(len(s.Data)) })},
+		{"header", column(segments, func(s *ImportSegment) []byte { return s.Header })},
+		{"data", dataPlaceholder{}},
+	}), column(segments, func(s *ImportSegment) []byte { return s.Data })
 }

@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	outboxReadSQL    = statement("outbox_read")
+	outboxReadSQL    = statementWithNames("outbox_read")
 	outboxBacklogSQL = statement("outbox_backlog")
 )
 
@@ -101,8 +101,18 @@ func (db *DB) ReadOutbox(ctx context.Context, q OutboxQuery) (OutboxBatch, error
 		return r, err
 	}
 	c, reconnects := q.After, db.reconnects.Load()
-	rows, epoch, err := collect(ctx, db, db.read, "read outbox", db.readError, scan, outboxReadSQL,
-		[]any{c.from, c.xmax, c.running, orNull(c.span), append([]string{}, q.Queues...), q.Only, q.RowsMax, q.BytesMax, orNull(q.HeadersMax)})
+	rows, epoch, err := collect(ctx, db, db.read, "read outbox", db.readError, scan, outboxReadSQL.text,
+		outboxReadSQL.bind(namedArgs{
+			{"from", c.from},
+			{"xmax", c.xmax},
+			{"running", c.running},
+			{"span", orNull(c.span)},
+			{"queues", append([]string{}, q.Queues...)},
+			{"only", q.Only},
+			{"limit", q.RowsMax},
+			{"bytes", q.BytesMax},
+			{"headers_max", orNull(q.HeadersMax)},
+		}))
 	var pe *pgconn.PgError
 	switch {
 	case errors.As(err, &pe) && pe.Code == "57014":

@@ -158,22 +158,35 @@ func TestOutboxPollDoesNotReadDeletedRows(t *testing.T) {
 	// The old transaction has a snapshot and uncommitted rows of its own.
 	const fill = `INSERT INTO outbox_pending (size, queue, payload) SELECT 1, 'q', repeat('x', 1000)::bytea FROM generate_series(1, 2000);`
 	old := outboxSession(t, db.Config().URL+" search_path="+db.Config().Schema)
-	if err := errors.Join(old(`BEGIN ISOLATION LEVEL REPEATABLE READ;`+fill), w.exec("PREPARE poll AS "+store.OutboxReadSQL, pgx.QueryExecModeExec)); err != nil {
+	if err := errors.Join(old(`BEGIN ISOLATION LEVEL REPEATABLE READ;`+fill), w.exec("PREPARE poll AS "+store.Statement("outbox_read"), pgx.QueryExecModeExec)); err != nil {
 		t.Fatal(err)
 	}
 	exec(t, pool, fill)
 	exec(t, pool, `DELETE FROM outbox_pending`)
 	var from, xmax int64
 	var running []int64
-	err := w.conn.QueryRow(t.Context(), `EXECUTE poll(0, 0, NULL, NULL, '{}', false, 10, 1000, 10)`).Scan(nil, nil, nil, nil, nil, nil, nil, nil, &from, &xmax, &running)
+	poll := func(prefix string) pgx.Row {
+		args := store.Bind("outbox_read", store.NamedArgs{
+			{"from", from},
+			{"xmax", xmax},
+			{"running", running},
+			{"span", nil},
+			{"queues", "{}"},
+			{"only", false},
+			{"limit", 10},
+			{"bytes", 1000},
+			{"headers_max", 10},
+		})
+		return w.conn.QueryRow(t.Context(), prefix+`EXECUTE poll($1, $2, $3, $4, $5, $6, $7, $8, $9)`, append([]any{pgx.QueryExecModeSimpleProtocol}, args...)...)
+	}
+	err := poll("").Scan(nil, nil, nil, nil, nil, nil, nil, nil, &from, &xmax, &running)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var counts []int
 	for range 5 {
 		var plans []struct{ Plan map[string]any }
-		err = w.conn.QueryRow(t.Context(), `EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) EXECUTE poll($1, $2, $3, NULL, '{}', false, 10, 1000, 10)`,
-			pgx.QueryExecModeSimpleProtocol, from, xmax, running).Scan(&plans)
+		err = poll("EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) ").Scan(&plans)
 		if err != nil {
 			t.Fatal(err)
 		}

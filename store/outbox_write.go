@@ -10,7 +10,7 @@ import (
 )
 
 var (
-	outboxPublishSQL = statement("outbox_publish")
+	outboxPublishSQL = statementWithNames("outbox_publish")
 	outboxRejectSQL  = statement("outbox_reject")
 )
 
@@ -39,9 +39,11 @@ func (db *DB) PublishOutbox(ctx context.Context, epoch OutboxEpoch, segs []Outbo
 			numbers, positions = append(numbers, int32(i+1)), append(positions, at+1)
 		}
 	}
-	args := append(appendArgs(plain, epoch.database, wait, dataPlaceholder{}), ids, numbers, positions, partitionCounts(plain))
+	args := outboxPublishSQL.bind(segmentArgs(plain, epoch.database, dataPlaceholder{}, namedArgs{
+		{"wait", wait}, {"partition", partitionIDs(plain)}, {"rows", ids}, {"row_segment", numbers}, {"row_position", positions},
+	}))
 	err = db.writeOutbox(ctx, verb, epoch, func(conn *pgx.Conn) error {
-		rows, err := queryWithData(ctx, conn, verb, outboxPublishSQL, args, dataOf(plain))
+		rows, err := queryWithData(ctx, conn, verb, outboxPublishSQL.text, args, dataOf(plain))
 		if err == nil {
 			res, err = readSegmentResults(rows, len(segs))
 			deallocateIfInvalid(ctx, conn, verb, err)

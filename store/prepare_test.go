@@ -16,8 +16,8 @@ func TestQueriesPrepare(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Release()
-	for name, text := range store.Statements {
-		if _, err := conn.Conn().PgConn().Prepare(t.Context(), "", text, nil); err != nil {
+	for _, name := range store.StatementNames() {
+		if _, err := conn.Conn().PgConn().Prepare(t.Context(), "", store.Statement(name), nil); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -17,7 +17,7 @@ var (
 	runDueSQL    = statement("run_due")
 	runRowsSQL   = statement("run_rows")
 	runBlocksSQL = statement("run_blocks")
-	runWriteSQL  = statement("run_write")
+	runWriteSQL  = statementWithNames("run_write")
 )
 
 // RunIDs is the approximate number of ids in a run of level 0. An id search scans at most about
@@ -71,8 +71,17 @@ func (db *DB) buildRun(ctx context.Context, partition int64, shape runShape) (di
 		entries, ends := w.entries.sorted(runBlockIDs)
 		w.entries = nil
 		var wrote *bool
-		err = conn.QueryRow(ctx, runWriteSQL, partition, w.above, w.replaced, w.first, w.last, w.level, w.ids,
-			entries, ends).Scan(&wrote)
+		err = conn.QueryRow(ctx, runWriteSQL.text, runWriteSQL.bind(namedArgs{
+			{"partition", partition},
+			{"above", w.above},
+			{"replaced", w.replaced},
+			{"first", w.first},
+			{"last", w.last},
+			{"level", w.level},
+			{"ids", w.ids},
+			{"entries", entries},
+			{"ends", ends},
+		})...).Scan(&wrote)
 		var pe *pgconn.PgError
 		if errors.As(err, &pe) && pe.Code == "23505" { // unique_violation
 			return nil // another broker wrote the run first

@@ -12,7 +12,7 @@ import (
 
 var (
 	shareStateSQL = statement("share_state")
-	shareApplySQL = statement("share_apply")
+	shareApplySQL = statementWithNames("share_apply")
 	shareDueSQL   = statement("share_due")
 	shareSweepSQL = statement("share_sweep")
 )
@@ -163,10 +163,25 @@ func (db *DB) ApplyShare(ctx context.Context, call uuid.UUID, c *ShareCall) (Sha
 	for i, a := range c.Done {
 		leases[i], firsts[i], lasts[i] = a.Lease, a.First, a.Last
 	}
-	rows, epoch, err := collect(ctx, db, db.write, "acquire or acknowledge records", db.writeError, scan, replicated(shareApplySQL), []any{
-		call, c.Partition, c.Group, c.Kind, orNull(c.Reset), c.Epoch, c.Acks, uuidArrayOf(c.Closed), c.Wants,
-		p.Firsts, p.Lasts, p.Producers, p.BatchEnds, p.BatchTotals, leases, firsts, lasts,
-	})
+	rows, epoch, err := collect(ctx, db, db.write, "acquire or acknowledge records", db.writeError, scan, replicated(shareApplySQL.text), shareApplySQL.bind(namedArgs{
+		{"call", call},
+		{"partition", c.Partition},
+		{"group", c.Group},
+		{"kind", c.Kind},
+		{"reset", orNull(c.Reset)},
+		{"epoch", c.Epoch},
+		{"acks", c.Acks},
+		{"closed", uuidArrayOf(c.Closed)},
+		{"wants", c.Wants},
+		{"firsts", p.Firsts},
+		{"lasts", p.Lasts},
+		{"producers", p.Producers},
+		{"batch_ends", p.BatchEnds},
+		{"batch_totals", p.BatchTotals},
+		{"done_leases", leases},
+		{"done_firsts", firsts},
+		{"done_lasts", lasts},
+	}))
 	result, err := only(rows, err)
 	result.State.Epoch = epoch
 	return result, err

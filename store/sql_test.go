@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -50,7 +52,7 @@ func TestEachStatementHasAHeaderAndOneVariable(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	declaration := regexp.MustCompile(`(?m)^(?:var |\t)\w+ += statement\("(\w+)"\)$`)
+	declaration := regexp.MustCompile(`(?m)^(?:var |\t)\w+ += statement(?:WithNames)?\("(\w+)"\)$`)
 	variables := map[string]int{}
 	for _, f := range sources {
 		if strings.HasSuffix(f.name, "_test.go") {
@@ -60,8 +62,8 @@ func TestEachStatementHasAHeaderAndOneVariable(t *testing.T) {
 			variables[m[1]]++
 		}
 	}
-	for name, text := range statements {
-		if !strings.HasPrefix(text, "-- ") {
+	for name, s := range statements {
+		if !strings.HasPrefix(s.text, "-- ") {
 			t.Errorf("%s has no header", name)
 		}
 		if variables[name] != 1 {
@@ -72,20 +74,66 @@ func TestEachStatementHasAHeaderAndOneVariable(t *testing.T) {
 
 func TestQueryFilesAreSplitByName(t *testing.T) {
 	t.Parallel()
-	read := func(second string) (map[string]string, error) {
+	read := func(second string) (map[string]*namedStatement, error) {
 		return readStatements(fstest.MapFS{
 			"query/a.sql": {Data: []byte("-- Subject.\n\n-- name: one\n-- Header.\nSELECT 1\n\n-- name: two\nSELECT 2\n")},
 			"query/b.sql": {Data: []byte(second)},
 		})
 	}
 	want := map[string]string{"one": "-- Header.\nSELECT 1\n", "two": "SELECT 2\n", "three": "SELECT 3\n"}
-	if got, err := read("-- name: three\nSELECT 3"); err != nil || !maps.Equal(got, want) {
-		t.Errorf("got %q, %v; want %q", got, err, want)
+	if got, err := read("-- name: three\nSELECT 3"); err != nil || !maps.EqualFunc(got, want, func(s *namedStatement, text string) bool { return s.text == text }) {
+		t.Errorf("got %v, %v; want %q", got, err, want)
 	}
 	for _, text := range []string{"-- name: one\nSELECT 3", "-- name:\nSELECT 3", "-- name: three :one\nSELECT 3", "-- name: three\n\n"} {
 		if _, err := read(text); err == nil {
 			t.Errorf("%q was accepted", text)
 		}
+	}
+}
+
+// With the same name on both sides of =>, a value cannot reach another parameter of the function.
+func TestWideStatementsNameTheirParameters(t *testing.T) {
+	t.Parallel()
+	argument := regexp.MustCompile(`p_(\w+) => \$(\d+)`)
+	for name, s := range statements {
+		if len(s.params) == 0 {
+			if strings.Contains(s.text, "$9") {
+				t.Errorf("%s has more than 8 parameters: write them as @name", name)
+			}
+			continue
+		}
+		for _, m := range argument.FindAllStringSubmatch(s.text, -1) {
+			if n, _ := strconv.Atoi(m[2]); s.params[n-1] != m[1] {
+				t.Errorf("%s passes @%s as p_%s", name, s.params[n-1], m[1])
+			}
+		}
+	}
+}
+
+func TestArgumentsAreBoundByName(t *testing.T) {
+	t.Parallel()
+	s := numberParams("test", "SELECT f(p_a => @a, p_b_c => @b_c::text) WHERE @d @> @a")
+	if want := "SELECT f(p_a => $1, p_b_c => $2::text) WHERE $3 @> $1"; s.text != want {
+		t.Errorf("got %q, want %q", s.text, want)
+	}
+	if got := s.bind(namedArgs{{"d", nil}, {"b_c", 2}, {"a", 1}}); !slices.Equal(got, []any{1, 2, nil}) {
+		t.Errorf("got %v", got)
+	}
+	for what, args := range map[string]namedArgs{
+		"missing":  {{"a", 1}, {"b_c", 2}},
+		"extra":    {{"a", 1}, {"b_c", 2}, {"d", 3}, {"e", 4}},
+		"unknown":  {{"a", 1}, {"b_c", 2}, {"e", 3}},
+		"repeated": {{"a", 1}, {"b_c", 2}, {"a", 3}},
+	} {
+		t.Run(what, func(t *testing.T) {
+			t.Parallel()
+			defer func() {
+				if recover() == nil {
+					t.Error("bind accepted the arguments")
+				}
+			}()
+			s.bind(args)
+		})
 	}
 }
 

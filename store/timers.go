@@ -15,10 +15,10 @@ import (
 
 var (
 	timersApplySQL      = statement("timers_apply")
-	timersDueSQL        = statement("timers_due")
+	timersDueSQL        = statementWithNames("timers_due")
 	timerKeysDueAtSQL   = statement("timer_keys_due_at")
 	timersDueByKeySQL   = statement("timers_due_by_key")
-	timersFireSQL       = statement("timers_fire")
+	timersFireSQL       = statementWithNames("timers_fire")
 	timerDelaySQL       = statement("timer_delay")
 	timersFailedSQL     = statement("timers_failed")
 	timerFindSQL        = statement("timer_find")
@@ -126,9 +126,19 @@ type TimerQuery struct {
 // FindDueTimers lists the matching timers that are next to fire. It omits the timers that an open
 // transaction has cancelled or replaced.
 func (db *DB) FindDueTimers(ctx context.Context, q TimerQuery) ([]DueTimer, error) {
-	return readRows(ctx, db, db.read, "find due timers", scanDueTimer, timersDueSQL,
-		orNull(q.Since.Milliseconds()), q.RowsMax, append([]string{}, q.Queues...), q.Only, orNull(q.After), orNull(q.Within.Milliseconds()),
-		orNull(q.Queue), q.AfterKey, orNull(q.BytesMax), orNull(q.HeadersMax), q.HeaderOverhead)
+	return readRows(ctx, db, db.read, "find due timers", scanDueTimer, timersDueSQL.text, timersDueSQL.bind(namedArgs{
+		{"since_ms", orNull(q.Since.Milliseconds())},
+		{"limit", q.RowsMax},
+		{"queues", append([]string{}, q.Queues...)},
+		{"only", q.Only},
+		{"after", orNull(q.After)},
+		{"within_ms", orNull(q.Within.Milliseconds())},
+		{"queue", orNull(q.Queue)},
+		{"after_key", q.AfterKey},
+		{"bytes", orNull(q.BytesMax)},
+		{"headers_max", orNull(q.HeadersMax)},
+		{"header_overhead", q.HeaderOverhead},
+	})...)
 }
 
 func scanDueTimer(row pgx.CollectableRow) (t DueTimer, err error) {
@@ -177,7 +187,7 @@ func (db *DB) FireTimersWithin(ctx context.Context, timers []FiringTimer, wait t
 	}
 	defer conn.Release()
 	epoch := incarnationOf(conn.Conn()).Epoch
-	rows, err := conn.Query(ctx, timersFireSQL, append(fireArgs(timers, epoch), orNull(wait.Milliseconds()))...)
+	rows, err := conn.Query(ctx, timersFireSQL.text, fireArgs(timers, epoch, wait)...)
 	if err == nil {
 		res, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (r SegmentResult, err error) {
 			var status *int16
@@ -210,7 +220,7 @@ func (db *DB) FireTimersWithin(ctx context.Context, timers []FiringTimer, wait t
 	return res, fired, nil
 }
 
-func fireArgs(timers []FiringTimer, epoch int32) []any {
+func fireArgs(timers []FiringTimer, epoch int32, wait time.Duration) []any {
 	n := len(timers)
 	queue, key := make([]string, n), make([]string, n)
 	hi, lo, partition, known, verified := make([]int64, n), make([]int64, n), make([]int64, n), make([]int64, n), make([]int64, n)
@@ -242,10 +252,33 @@ func fireArgs(timers []FiringTimer, epoch int32) []any {
 			spanSeg, spanFrom, spanTo = append(spanSeg, int32(i+1)), append(spanFrom, sp.From), append(spanTo, sp.To)
 		}
 	}
-	return []any{
-		queue, key, hi, lo, epoch, partition, known, window, verified, header, data, hash, bytes, size, maxTS,
-		uidHi, uidLo, spanSeg, spanFrom, spanTo, asOf, count, source, ttl,
-	}
+	return timersFireSQL.bind(namedArgs{
+		{"queue", queue},
+		{"key", key},
+		{"hi", hi},
+		{"lo", lo},
+		{"epoch", epoch},
+		{"partition", partition},
+		{"known", known},
+		{"window", window},
+		{"verified", verified},
+		{"header", header},
+		{"data", data},
+		{"hash", hash},
+		{"bytes", bytes},
+		{"size", size},
+		{"max_ts", maxTS},
+		{"uid_hi", uidHi},
+		{"uid_lo", uidLo},
+		{"span_segment", spanSeg},
+		{"span_from", spanFrom},
+		{"span_to", spanTo},
+		{"as_of", asOf},
+		{"count", count},
+		{"source", source},
+		{"ttl", ttl},
+		{"wait_ms", orNull(wait.Milliseconds())},
+	})
 }
 
 // DelayTimer postpones a timer whose message cannot be stored to by from now, and records the

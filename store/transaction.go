@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var transactionSQL = statement("transaction")
+var transactionSQL = statementWithNames("transaction")
 
 // Transaction is a set of writes that commit atomically.
 type Transaction struct {
@@ -91,7 +91,7 @@ func (db *DB) Transact(ctx context.Context, call uuid.UUID, repeat bool, tx *Tra
 	if err != nil {
 		return Transacted{}, fmt.Errorf("transaction: %w", err)
 	}
-	rows, err := conn.Query(ctx, replicated(transactionSQL), args...)
+	rows, err := conn.Query(ctx, replicated(transactionSQL.text), args...)
 	var responses [][]byte
 	if err == nil {
 		responses, err = pgx.CollectRows(rows, pgx.RowTo[[]byte])
@@ -136,9 +136,17 @@ func transactionArgs(call uuid.UUID, repeat bool, tx *Transaction, epoch int32) 
 			return nil, err
 		}
 	}
-	segments := appendArgs(tx.Segments, epoch, true, join(dataOf(tx.Segments)).b)
-	args := []any{call, repeat, texts[0], texts[1], texts[2], AckedMax, texts[3], segments[0], partitions}
-	return append(append(args, segments[3:]...), partitionCounts(tx.Segments), tx.Base), nil
+	return transactionSQL.bind(segmentArgs(tx.Segments, epoch, join(dataOf(tx.Segments)).b, namedArgs{
+		{"call", call},
+		{"repeat", repeat},
+		{"kv", texts[0]},
+		{"timers", texts[1]},
+		{"acks", texts[2]},
+		{"acked_max", AckedMax},
+		{"new", texts[3]},
+		{"partition", partitions},
+		{"base", tx.Base},
+	})), nil
 }
 
 // transactedJSON is the result of transaction_4.

@@ -11,7 +11,7 @@ func init() {
 	}
 	add("a late commit is skipped", "./store", "TestOutboxCursorSkipsNoRow", queries, "x <> ALL (running)", "false")
 	add("the cursor outlives a restore", "./store", "TestOutboxCursorSkipsNoRow", "store/outbox_read.go", "c.from > 0 && c.epoch != epoch", "false")
-	add("each poll scans dead rows", "./store", "TestOutboxPollDoesNotReadDeletedRows", queries, "xact >= $2::bigint", "xact >= 0 * $2::bigint")
+	add("each poll scans dead rows", "./store", "TestOutboxPollDoesNotReadDeletedRows", queries, "xact >= @xmax::bigint", "xact >= 0 * @xmax::bigint")
 	add("every role may push", "./store", "TestPushAsAnApplicationRole", schema, "FROM PUBLIC;", "FROM pg_monitor;")
 	add("deleted rows are appended", service, "TestALateOrLostCallPublishesOnce",
 		"store/schema/functions/outbox_claim_1.sql", "v_locked < cardinality(p_rows)", "false")

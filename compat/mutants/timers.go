@@ -13,7 +13,7 @@ func init() {
 	add("a replaced timer keeps its key", "./store", "TestReleasedBrokersSeeNoKeyedTimer", schema, "NEW.record_key := NULL;", "")
 	add("every role may schedule", "./store", "TestPushAsAnApplicationRole", schema, "%s FROM PUBLIC", "%s FROM pg_monitor")
 	add("held timers fill every batch", service, "TestTimersHeldByAnOpenTransaction", "store/query/timers.sql",
-		"$4::boolean\n        AND (t.locker = '0'::xid", "$4::boolean AND (true")
+		"@only::boolean\n        AND (t.locker = '0'::xid", "@only::boolean AND (true")
 	add("a cancel misses a newer timer", service, "TestCancelWithAnOldSnapshot", limits, "IN ('repeatable read', 'serializable')", "= ''")
 	add("a cancel ignores the prefix", "./store", "TestGrantPushWithAPrefix", limits, ", push_prefix_check(queue);", ";")
 	add("the wrong timer is reported as locked", service, "TestRequestForAHeldTimer", "store/schema/functions/timers_apply_2.sql", "v_n := o.n;", "")

@@ -4,51 +4,80 @@
 -- The call of append_3, segments in order. See schema/functions/append_3.sql.
 SELECT status, base_offset, end_offset, next_offset, log_start, window_seconds, created_at,
        part_verdicts, part_offsets, dup_index, dup_offset, dup_hi, dup_lo, dup_compacted, open_from, last_abort
-  FROM append_3($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14,
-                $15, $16, $17, $18, $19, $20, $21, $22, $23, $24, $25, $26, $27, $28, $29, $30, $31, $32, $33, $34, $35, $36, $37, $38, $39, $40, $41, $42)
+  FROM append_3(
+       p_epoch => @epoch, p_wait => @wait, p_partition => @partition, p_known => @known, p_id_hi => @id_hi,
+       p_id_lo => @id_lo, p_window => @window, p_source => @source, p_verified => @verified, p_header => @header,
+       p_data => @data, p_parts => @parts, p_hashed => @hashed, p_withheld => @withheld, p_repeats => @repeats,
+       p_hashes => @hashes, p_ttls => @ttls, p_withheld_hashes => @withheld_hashes, p_part_bytes => @part_bytes,
+       p_part_size => @part_size, p_part_batches => @part_batches, p_part_span => @part_span,
+       p_part_records => @part_records, p_part_max_ts => @part_max_ts, p_part_pid => @part_pid,
+       p_part_epoch => @part_epoch, p_part_seq => @part_seq, p_part_seqs => @part_seqs, p_part_answer => @part_answer,
+       p_uid_segment => @uid_segment, p_uid_index => @uid_index, p_uid_hi => @uid_hi, p_uid_lo => @uid_lo,
+       p_span_segment => @span_segment, p_span_from => @span_from, p_span_to => @span_to, p_span_hits => @span_hits,
+       p_span_ids => @span_ids, p_as_of => @as_of, p_follows => @follows, p_part_txn => @part_txn, p_count => @count)
 
 -- name: append_fast
 -- The call of append_fast_1.
 SELECT segments, log_starts, created_ats, open_froms, last_aborts
-  FROM append_fast_1($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14,
-                     $15, $16, $17, $18, $19, $20, $21, $22, $23, $24, $25, $26, $27, $28, $29, $30)
+  FROM append_fast_1(
+       p_epoch => @epoch, p_as_of => @as_of, p_partition => @partition, p_base => @base, p_end => @end,
+       p_id_hi => @id_hi, p_id_lo => @id_lo, p_window => @window, p_source => @source, p_count => @count,
+       p_records => @records, p_size => @size, p_max_ts => @max_ts, p_header => @header, p_data => @data,
+       p_data_at => @data_at, p_hashes => @hashes, p_hashes_at => @hashes_at, p_uid_segment => @uid_segment,
+       p_uid_hi => @uid_hi, p_pid => @pid, p_pid_segment => @pid_segment, p_pid_epoch => @pid_epoch,
+       p_batches_at => @batches_at, p_first_seqs => @first_seqs, p_last_seqs => @last_seqs,
+       p_base_offsets => @base_offsets, p_idempotent => @idempotent, p_pid_txn => @pid_txn, p_opens => @opens)
 
 -- name: append_one
 -- The call of append_one_1.
 SELECT log_start, created_at, open_from, last_abort
-  FROM append_one_1($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19, $20, $21, $22)
+  FROM append_one_1(
+       p_epoch => @epoch, p_as_of => @as_of, p_partition => @partition, p_base => @base, p_end => @end,
+       p_id_hi => @id_hi, p_id_lo => @id_lo, p_window => @window, p_source => @source, p_count => @count,
+       p_records => @records, p_size => @size, p_max_ts => @max_ts, p_header => @header, p_data => @data,
+       p_hashes => @hashes, p_uid_hi => @uid_hi, p_pid => @pid, p_pid_epoch => @pid_epoch, p_first_seqs => @first_seqs,
+       p_last_seqs => @last_seqs, p_base_offsets => @base_offsets)
 
 -- name: transaction
 -- The call of transaction_4.
-SELECT transaction_4($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19, $20, $21,
-                     $22, $23, $24, $25, $26, $27, $28, $29, $30, $31, $32, $33, $34, $35, $36, $37, $38, $39, $40, $41,
-                     $42, $43, $44, $45, $46, $47)
+SELECT transaction_4(
+       p_call => @call, p_repeat => @repeat, p_kv => @kv, p_timers => @timers, p_acks => @acks,
+       p_acked_max => @acked_max, p_new => @new, p_epoch => @epoch, p_partition => @partition, p_known => @known,
+       p_id_hi => @id_hi, p_id_lo => @id_lo, p_window => @window, p_source => @source, p_verified => @verified,
+       p_header => @header, p_data => @data, p_parts => @parts, p_hashed => @hashed, p_withheld => @withheld,
+       p_repeats => @repeats, p_hashes => @hashes, p_ttls => @ttls, p_withheld_hashes => @withheld_hashes,
+       p_part_bytes => @part_bytes, p_part_size => @part_size, p_part_batches => @part_batches,
+       p_part_span => @part_span, p_part_records => @part_records, p_part_max_ts => @part_max_ts,
+       p_part_pid => @part_pid, p_part_epoch => @part_epoch, p_part_seq => @part_seq, p_part_seqs => @part_seqs,
+       p_part_answer => @part_answer, p_uid_segment => @uid_segment, p_uid_index => @uid_index, p_uid_hi => @uid_hi,
+       p_uid_lo => @uid_lo, p_span_segment => @span_segment, p_span_from => @span_from, p_span_to => @span_to,
+       p_span_hits => @span_hits, p_span_ids => @span_ids, p_as_of => @as_of, p_count => @count, p_base => @base)
 
 -- name: outbox_read
--- The outbox rows after a cursor, by id: at most $7 rows and $8 bytes, but at least one row.
--- See OutboxCursor. The cursor is the id $1 and a snapshot with xmax $2 and running transactions $3.
--- At most $4 ids from $1 on are scanned, unless $4 is null. The rows are those of the queues $5
--- if $6 is true, and otherwise those of all other queues.
--- A row with more than $9 headers is marked and has no message, unless $9 is null.
+-- The outbox rows after a cursor, by id: at most @limit rows and @bytes bytes, but at least one row.
+-- See OutboxCursor. The cursor is the id @from and a snapshot with xmax @xmax and running transactions @running.
+-- At most @span ids from @from on are scanned, unless @span is null. The rows are those of the queues @queues
+-- if @only is true, and otherwise those of all other queues.
+-- A row with more than @headers_max headers is marked and has no message, unless @headers_max is null.
 --
 -- The first result row has no message and holds the next cursor.
 -- Indexes: outbox_pending_xact, outbox_pending_pkey.
 WITH snapshot AS MATERIALIZED (
     SELECT pg_snapshot_xmax(s)::text::bigint AS next_xact, ARRAY(SELECT pg_snapshot_xip(s)::text::bigint) AS running,
-           CASE WHEN pg_sequence_last_value('outbox_pending_id_seq') - $1::bigint >= $4::bigint
-                THEN $1 + $4 ELSE 9223372036854775807 END AS scan_end
+           CASE WHEN pg_sequence_last_value('outbox_pending_id_seq') - @from::bigint >= @span::bigint
+                THEN @from + @span ELSE 9223372036854775807 END AS scan_end
       FROM pg_current_snapshot() s
 ), committed AS MATERIALIZED (
-    SELECT id, size, queue FROM outbox_pending WHERE $1 > 0 AND xact >= $2::bigint AND xact < (SELECT next_xact FROM snapshot)
+    SELECT id, size, queue FROM outbox_pending WHERE @from > 0 AND xact >= @xmax::bigint AND xact < (SELECT next_xact FROM snapshot)
      UNION ALL
     SELECT id, size, queue FROM outbox_pending
-     WHERE xact = ANY (ARRAY(SELECT x FROM snapshot, unnest($3::bigint[]) x WHERE x < $2 AND x <> ALL (running)))
+     WHERE xact = ANY (ARRAY(SELECT x FROM snapshot, unnest(@running::bigint[]) x WHERE x < @xmax AND x <> ALL (running)))
 ), candidates AS MATERIALIZED (
-    SELECT id, row_number() OVER w = 1 OR row_number() OVER w <= $7::integer AND sum(size) OVER w <= $8::bigint AS fits
-      FROM ((SELECT id, size FROM committed WHERE id < $1 AND (queue = ANY ($5::text[])) = $6::boolean ORDER BY id LIMIT $7::integer + 1)
+    SELECT id, row_number() OVER w = 1 OR row_number() OVER w <= @limit::integer AND sum(size) OVER w <= @bytes::bigint AS fits
+      FROM ((SELECT id, size FROM committed WHERE id < @from AND (queue = ANY (@queues::text[])) = @only::boolean ORDER BY id LIMIT @limit::integer + 1)
             UNION ALL
             (SELECT id, size FROM outbox_pending
-              WHERE id >= $1 AND id < (SELECT scan_end FROM snapshot) AND (queue = ANY ($5)) = $6 ORDER BY id LIMIT $7 + 1)) c
+              WHERE id >= @from AND id < (SELECT scan_end FROM snapshot) AND (queue = ANY (@queues)) = @only ORDER BY id LIMIT @limit + 1)) c
     WINDOW w AS (ORDER BY id)
 )
 SELECT 0 AS id, '', '', NULL, NULL, NULL, NULL, false,
@@ -57,7 +86,7 @@ SELECT 0 AS id, '', '', NULL, NULL, NULL, NULL, false,
  UNION ALL
 SELECT id, queue, COALESCE(partition_name, ''), transaction_id, key, CASE WHEN NOT excess THEN headers END, CASE WHEN NOT excess THEN payload END,
        excess, NULL, NULL, NULL
-  FROM (SELECT o.*, CASE WHEN o.size > $9::integer THEN EXISTS (SELECT jsonb_object_keys(o.headers) OFFSET $9) ELSE false END AS excess
+  FROM (SELECT o.*, CASE WHEN o.size > @headers_max::integer THEN EXISTS (SELECT jsonb_object_keys(o.headers) OFFSET @headers_max) ELSE false END AS excess
           FROM outbox_pending o WHERE o.id = ANY (ARRAY(SELECT id FROM candidates WHERE fits)) OFFSET 0) m
  ORDER BY id
 
@@ -70,18 +99,26 @@ SELECT json_build_object(
   FROM outbox_pending
 
 -- name: outbox_publish
--- Appends segments and deletes their outbox rows in one commit. $1 to $39 and the result are
--- those of the statement append. Row $40[i] is message $42[i] of segment $41[i], both from 1. A segment
--- with duplicates is not stored, and only the rows of the duplicates are deleted.
+-- Appends segments and deletes their outbox rows in one commit. The segments and the result are
+-- those of the statement append. Row @rows[i] is message @row_position[i] of segment @row_segment[i],
+-- both from 1. A segment with duplicates is not stored, and only the rows of the duplicates are deleted.
 --
 -- Locks: those of outbox_claim_1, then of append_3. Index: outbox_pending_pkey.
 WITH appended AS MATERIALIZED (
-    SELECT * FROM append_3($1, false, outbox_claim_1($40, $3, $2), $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18,
-                           $19, $20, $21, $22, $23, $24, $25, $26, $27, $28, $29, $30, $31, $32, $33, $34, $35, $36, $37, $38, $39,
-                           p_count => $43)
+    SELECT * FROM append_3(
+        p_epoch => @epoch, p_wait => false, p_partition => outbox_claim_1(@rows, @partition, @wait), p_known => @known,
+        p_id_hi => @id_hi, p_id_lo => @id_lo, p_window => @window, p_source => @source, p_verified => @verified,
+        p_header => @header, p_data => @data, p_parts => @parts, p_hashed => @hashed, p_withheld => @withheld,
+        p_repeats => @repeats, p_hashes => @hashes, p_ttls => @ttls, p_withheld_hashes => @withheld_hashes,
+        p_part_bytes => @part_bytes, p_part_size => @part_size, p_part_batches => @part_batches,
+        p_part_span => @part_span, p_part_records => @part_records, p_part_max_ts => @part_max_ts,
+        p_part_pid => @part_pid, p_part_epoch => @part_epoch, p_part_seq => @part_seq, p_part_seqs => @part_seqs,
+        p_part_answer => @part_answer, p_uid_segment => @uid_segment, p_uid_index => @uid_index, p_uid_hi => @uid_hi,
+        p_uid_lo => @uid_lo, p_span_segment => @span_segment, p_span_from => @span_from, p_span_to => @span_to,
+        p_span_hits => @span_hits, p_span_ids => @span_ids, p_as_of => @as_of, p_count => @count)
 ), deleted AS (
     DELETE FROM outbox_pending
-     WHERE id = ANY (ARRAY(SELECT r.id FROM unnest($40::bigint[], $41::integer[], $42::integer[]) r(id, segment, position)
+     WHERE id = ANY (ARRAY(SELECT r.id FROM unnest(@rows::bigint[], @row_segment::integer[], @row_position::integer[]) r(id, segment, position)
                              JOIN appended a ON a.segment = r.segment
                             WHERE a.status = 0 OR a.status = 2 AND r.position = ANY (a.dup_index)))
 )

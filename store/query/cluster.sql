@@ -4,7 +4,9 @@
 -- The call of broker_register_1.
 SELECT r.status, (r.broker).id, (r.broker).instance, (r.broker).host, (r.broker).port, (r.broker).peer_addr, (r.broker).version,
        (r.broker).functions, (r.broker).started_at, (r.broker).heartbeat_at
-  FROM broker_register_1($1, $2, $3, $4, $5, $6, $7, $8, $9) r
+  FROM broker_register_1(
+       p_wanted => @wanted, p_instance => @instance, p_previous => @previous, p_host => @host, p_port => @port,
+       p_peer => @peer, p_version => @version, p_functions => @functions, p_dead_ms => @dead_ms) r
 
 -- name: broker_heartbeat
 -- Broker $1, process $2, is alive. Answers how many heartbeats that makes, which a

@@ -43,31 +43,36 @@ SELECT last_offset, entries FROM log_run_blocks WHERE partition_id = $1 AND last
 
 -- name: run_write
 -- The call of run_write_1.
-SELECT run_write_1($1, $2, $3, $4, $5, $6, $7, $8, $9)
+SELECT run_write_1(
+       p_partition => @partition, p_above => @above, p_replaced => @replaced, p_first => @first, p_last => @last,
+       p_level => @level, p_ids => @ids, p_entries => @entries, p_ends => @ends)
 
 -- name: ids_stored
--- Returns the positions (from 1) in $7 of the hashes that an append to queue $1 would report as
--- duplicates under a window of $2 seconds, and whether the queue grew within that window.
+-- Returns the positions (from 1) in @hashes of the hashes that an append to queue @queue would report as
+-- duplicates under a window of @window seconds, and whether the queue grew within that window.
 --
--- Search i covers $7[$5[i] : $6[i]], in partition $3[i] above offset $4[i]. $8 to $11 are the
--- p_uid arrays of append_3, and $12 is its p_as_of.
+-- Search i covers @hashes[@first[i] : @last[i]], in partition @partition[i] above offset @verified[i].
+-- The other parameters are those of append_3.
 --
 -- Locks: none. Indexes: queues_pkey, log_partitions_pkey, log_txns_pkey and those of probe_1.
 SELECT ARRAY(
         SELECT s.first + h.i - 1
-          FROM unnest($3::bigint[], $4::bigint[], $5::integer[], $6::integer[]) WITH ORDINALITY s(id, verified, first, last, n)
+          FROM unnest(@partition::bigint[], @verified::bigint[], @first::integer[], @last::integer[]) WITH ORDINALITY s(id, verified, first, last, n)
          CROSS JOIN LATERAL (SELECT x.end_offset + 1 AS next FROM log_txns x WHERE x.partition_id = s.id
                               ORDER BY x.end_offset DESC LIMIT 1) t
          CROSS JOIN LATERAL (SELECT GREATEST(x.txns_start, t.next - q.dedup_max_ids) AS lowest
                                FROM log_partitions x WHERE x.id = s.id LIMIT 1) p
-         CROSS JOIN LATERAL probe_1(s.id,
-                   GREATEST(p.lowest - 1, CASE WHEN extract(epoch FROM w.now) * 1000000 >= $12::bigint THEN s.verified END),
-                   t.next, w.now, w.since, ($7::uuid[])[s.first : s.last], s.n::integer, $8, $9, $10, $11) h
+         CROSS JOIN LATERAL probe_1(
+               p_partition => s.id,
+               p_from => GREATEST(p.lowest - 1, CASE WHEN extract(epoch FROM w.now) * 1000000 >= @as_of::bigint THEN s.verified END),
+               p_next => t.next, p_now => w.now, p_since => w.since, p_hashes => (@hashes::uuid[])[s.first : s.last],
+               p_segment => s.n::integer, p_uid_segment => @uid_segment, p_uid_index => @uid_index, p_uid_hi => @uid_hi,
+               p_uid_lo => @uid_lo) h
          WHERE h.off >= p.lowest AND h.off < t.next),
        COALESCE(q.grown_at >= w.since, false)
   FROM queues q,
-       (SELECT statement_timestamp() AS now, statement_timestamp() - make_interval(secs => $2::integer) AS since) w
- WHERE q.id = $1
+       (SELECT statement_timestamp() AS now, statement_timestamp() - make_interval(secs => @window::integer) AS since) w
+ WHERE q.id = @queue
 
 -- name: id_find
 -- Looks for one id in the partitions of queue $1 with numbers from $2 to below $3.

@@ -4,7 +4,9 @@
 -- The call of claim_4. A retry that finds its lease waits for the standby; an empty poll does not.
 SELECT partition_id, status, until_ms, next_offset, lease_end, acked, end_offset, base_offset, created_at,
        max_timestamp, leader_epoch, records, size, header, data, delivered_to, delivered_times, last_stable, aborted, uncounted, expired_to
-  FROM claim_4($1, $2, $3, $4, $5, $6, $7, $8)
+  FROM claim_4(
+       p_group => @group, p_partitions => @partitions, p_most => @most, p_batch => @batch, p_bytes => @bytes,
+       p_lease => @lease, p_lease_ms => @lease_ms, p_confirm => @confirm)
  WHERE CASE WHEN status = 0 THEN standby_wait_1() ELSE true END
 
 -- name: ready_list
@@ -56,7 +58,11 @@ SELECT i, off FROM ids_resolve_1($1, $2, $3, $4, $5)
 -- The call of deliver_fast_2.
 SELECT acked, claim, lease_ms, next_offset, lease_end, last_stable,
        end_offset, base_offset, created_at, max_timestamp, leader_epoch, records, size, header, data
-  FROM deliver_fast_2($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15)
+  FROM deliver_fast_2(
+       p_call => @call, p_ack_group => @ack_group, p_ack_partition => @ack_partition, p_ack_lease => @ack_lease,
+       p_first => @first, p_last => @last, p_group => @group, p_partition => @partition, p_lease => @lease,
+       p_lease_ms => @lease_ms, p_batch => @batch, p_bytes => @bytes, p_held_base => @held_base, p_held_end => @held_end,
+       p_held_size => @held_size)
 
 -- name: lease_extend
 -- The call of lease_extend_1.
@@ -91,26 +97,25 @@ SELECT deleted, upto FROM leases_purge_1($1, $2, $3)
 SELECT partition_id, delivered_to, delivered_times FROM lease_confirm_1($1, $2)
 
 -- name: dead_letter_list
--- Dead letters of queue $1 with ids from $2 to $3, oldest first, at most $11 after skipping $12: of
--- group $4, partition $5, with the ids $6, at offset $7, that died from $8 to before $9, of the
--- groups $10; null is any.
+-- The dead letters of @queue with ids from @first_id to @last_id, oldest first: at most @limit,
+-- after skipping @skip. The other parameters are filters, which match everything if null.
 --
--- With $13, each row has the number of all matches, which takes a scan of them.
+-- With @count, each row has the number of all matches, which takes a scan of them.
 -- Indexes: dead_letters_queue, log_partitions_pkey.
 WITH matches AS NOT MATERIALIZED (
     SELECT l.* FROM dead_letters l
-     WHERE l.queue_id = $1 AND l.id BETWEEN $2 AND $3 AND l.replay IS NULL
-       AND ($4::text IS NULL OR l.group_name = $4)
-       AND ($5::bigint IS NULL OR l.partition_id = $5)
-       AND ($6::bigint[] IS NULL OR l.id IN (SELECT unnest($6)))  -- hashed, unlike = ANY
-       AND ($7::bigint IS NULL OR l.record_offset = $7)
-       AND ($8::timestamptz IS NULL OR l.died_at >= $8)
-       AND ($9::timestamptz IS NULL OR l.died_at < $9)
-       AND ($10::text[] IS NULL OR l.group_name = ANY ($10))
+     WHERE l.queue_id = @queue AND l.id BETWEEN @first_id AND @last_id AND l.replay IS NULL
+       AND (@group::text IS NULL OR l.group_name = @group)
+       AND (@partition::bigint IS NULL OR l.partition_id = @partition)
+       AND (@ids::bigint[] IS NULL OR l.id IN (SELECT unnest(@ids)))  -- hashed, unlike = ANY
+       AND (@offset::bigint IS NULL OR l.record_offset = @offset)
+       AND (@died_from::timestamptz IS NULL OR l.died_at >= @died_from)
+       AND (@died_before::timestamptz IS NULL OR l.died_at < @died_before)
+       AND (@groups::text[] IS NULL OR l.group_name = ANY (@groups))
 )
 SELECT l.id, l.partition_id, p.name, l.group_name, l.record_offset, COALESCE(l.segment_end, -1), l.failures, l.reason, l.died_at,
-       (SELECT count(*) FROM matches WHERE $13), l.aborted
-  FROM (SELECT m.* FROM matches m ORDER BY m.id LIMIT $11 OFFSET $12) l
+       (SELECT count(*) FROM matches WHERE @count), l.aborted
+  FROM (SELECT m.* FROM matches m ORDER BY m.id LIMIT @limit OFFSET @skip) l
  CROSS JOIN LATERAL (SELECT x.name FROM log_partitions x WHERE x.id = l.partition_id LIMIT 1) p
  ORDER BY l.id
 

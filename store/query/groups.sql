@@ -17,7 +17,10 @@ SELECT now(),
 
 -- name: cursor_commit
 -- The call of offsets_commit_1.
-SELECT stored, missed_reset FROM offsets_commit_1($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)
+SELECT stored, missed_reset FROM offsets_commit_1(
+       p_group => @group, p_slot => @slot, p_slot_epoch => @slot_epoch, p_slot_serial => @slot_serial,
+       p_partition => @partition, p_offset => @offset, p_epoch => @epoch, p_metadata => @metadata, p_kafka => @kafka,
+       p_reset => @reset)
 
 -- name: cursor_list
 -- All positions of group $1. Indexes: cursors_group, log_partitions_pkey, queues_pkey.
@@ -40,7 +43,11 @@ SELECT c.partition_id, c.next_offset, COALESCE(c.committed, c.next_offset), c.le
 
 -- name: cursors_delete
 -- The call of group_delete_2, after group_lock_1 has fenced off the commits sent before it.
-SELECT group_delete_2($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13) FROM group_lock_1($2, true)
+SELECT group_delete_2(
+       p_call => @call, p_group => @group, p_slot => @slot, p_slot_epoch => @slot_epoch, p_slot_serial => @slot_serial,
+       p_queue => @queue, p_partition => @partition, p_subscriptions => @subscriptions, p_after => @after,
+       p_rows => @rows, p_id_slot => @id_slot, p_id => @id, p_force => @force)
+  FROM group_lock_1(@group, true)
 
 -- name: group_seek
 -- The call of group_seek_2.
@@ -79,7 +86,9 @@ SELECT * FROM subscription_set_1($1, $2)
 
 -- name: cursors_commit_fast
 -- The call of offsets_commit_fast_1.
-SELECT offsets_commit_fast_1($1, $2, $3, $4, $5, $6, $7, $8, $9)
+SELECT offsets_commit_fast_1(
+       p_group => @group, p_slot => @slot, p_slot_epoch => @slot_epoch, p_slot_serial => @slot_serial,
+       p_commit => @commit, p_partition => @partition, p_offset => @offset, p_epoch => @epoch, p_metadata => @metadata)
 
 -- name: group_expirable
 -- The next $2 groups with a position, by name from $1 (exclusive) on, each with whether

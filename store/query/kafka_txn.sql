@@ -13,11 +13,19 @@ SELECT txn_add_1($1, $2, $3, $4, $5, $6, $7, $8)
 
 -- name: txn_offsets
 -- The call of txn_offsets_1.
-SELECT txn_offsets_1($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)
+SELECT txn_offsets_1(
+       p_id => @id, p_producer => @producer, p_epoch => @epoch, p_serial => @serial, p_limit => @limit,
+       p_group => @group, p_slot => @slot, p_slot_epoch => @slot_epoch, p_slot_serial => @slot_serial,
+       p_partition => @partition, p_offset => @offset, p_leader_epoch => @leader_epoch, p_metadata => @metadata)
 
 -- name: txn_end
 -- The call of txn_end_1.
-SELECT txn_end_1($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18)
+SELECT txn_end_1(
+       p_call => @call, p_id => @id, p_producer => @producer, p_epoch => @epoch, p_serial => @serial, p_state => @state,
+       p_next_producer => @next_producer, p_next_epoch => @next_epoch, p_previous_id => @previous_id,
+       p_previous_epoch => @previous_epoch, p_next_state => @next_state, p_timeout_ms => @timeout_ms, p_id_hi => @id_hi,
+       p_id_lo => @id_lo, p_timestamp => @timestamp, p_header => @header, p_data => @data,
+       p_leader_epoch => @leader_epoch)
 
 -- name: txn_expire
 -- Among the $2 transactional ids above $1, deletes those without an open transaction that
@@ -44,7 +52,12 @@ SELECT u.i, txn_add_1(u.id, u.producer, u.epoch::smallint, NULL, ($4::bigint[])[
 
 -- name: txn_ends
 -- The call of txn_ends_1.
-SELECT txn_ends_1($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18)
+SELECT txn_ends_1(
+       p_call => @call, p_id => @id, p_producer => @producer, p_epoch => @epoch, p_serial => @serial, p_state => @state,
+       p_next_producer => @next_producer, p_next_epoch => @next_epoch, p_previous_id => @previous_id,
+       p_previous_epoch => @previous_epoch, p_next_state => @next_state, p_timeout_ms => @timeout_ms, p_id_hi => @id_hi,
+       p_id_lo => @id_lo, p_timestamp => @timestamp, p_header => @header, p_data => @data,
+       p_leader_epoch => @leader_epoch)
 
 -- name: txn_find
 -- The transactional id $1, with the live partitions of its open transaction.

@@ -66,7 +66,11 @@ SELECT group_name, share, active, behind, reported_at FROM mirror_groups WHERE g
 -- name: mirror_import
 -- The call of mirror_import_1.
 SELECT status, log_start, next_offset, source_epoch
-  FROM mirror_import_1($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18)
+  FROM mirror_import_1(
+       p_epoch => @epoch, p_partition => @partition, p_cluster => @cluster, p_topic => @topic, p_from => @from,
+       p_next => @next, p_start => @start, p_source_epoch => @source_epoch, p_segments => @segments, p_base => @base,
+       p_end => @end, p_max_ts => @max_ts, p_created => @created, p_records => @records, p_size => @size,
+       p_bytes => @bytes, p_header => @header, p_data => @data)
 
 -- name: mirror_transactions_put
 -- Stores the source's transactional ids $1. Locks: their rows, in key order. Index: mirror_transactions_pkey.

@@ -6,8 +6,12 @@ SELECT share_state_2(u.id, $1) FROM unnest($2::bigint[]) WITH ORDINALITY u(id, i
 
 -- name: share_apply
 -- The call of share_apply_3, and the state that it left.
-SELECT a.result, share_state_2($2, $3)
-  FROM share_apply_3($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17) a(result)
+SELECT a.result, share_state_2(@partition, @group)
+  FROM share_apply_3(
+       p_call => @call, p_partition => @partition, p_group => @group, p_kind => @kind, p_reset => @reset,
+       p_epoch => @epoch, p_acks => @acks, p_closed => @closed, p_wants => @wants, p_firsts => @firsts,
+       p_lasts => @lasts, p_producers => @producers, p_batch_ends => @batch_ends, p_batch_totals => @batch_totals,
+       p_done_leases => @done_leases, p_done_firsts => @done_firsts, p_done_lasts => @done_lasts) a(result)
 
 -- name: share_due
 -- The next $3 rows of share_partitions after ($1, $2), and whether share_sweep_2 has work there.

@@ -5,14 +5,14 @@
 SELECT timers_2($1, $2)
 
 -- name: timers_due
--- The next $2 timers to fire, with the milliseconds that each has to wait, and the messages of
--- those that are due. They belong to the queues $3 if $4 is true, and otherwise to all others.
--- Unless null, these bound the due time: after $1 ms ago, after $5, and up to $6 ms from now.
+-- The next @limit timers to fire, with the milliseconds that each has to wait, and the messages of
+-- those that are due. They belong to the queues @queues if @only is true, and otherwise to all others.
+-- Unless null, these bound the due time: after @since_ms ms ago, after @after, and up to @within_ms ms from now.
 --
--- With a queue $7, they are instead its due timers that follow the due time $5 and the key $8.
+-- With a queue @queue, they are instead its due timers that follow the due time @after and the key @after_key.
 --
--- Unless null, the list ends with the timer that brings the messages to $9 bytes, of which each header
--- takes $11 besides its contents. A timer with more than $10 headers is marked and has no message.
+-- Unless null, the list ends with the timer that brings the messages to @bytes bytes, of which each header
+-- takes @header_overhead besides its contents. A timer with more than @headers_max headers is marked and has no message.
 --
 -- It skips the timers that an open transaction has cancelled or replaced, or they could fill every
 -- batch. Only a row with an xmax can be locked, so most polls take no lock and write no WAL.
@@ -23,38 +23,38 @@ WITH chosen AS (
     (SELECT t.* FROM (SELECT x.due_at AS due, x.xmax AS locker, x.* FROM timers x
                       UNION ALL
                       SELECT x.keyed_due_at, x.xmax, x.* FROM timers x) t
-      WHERE $7::text IS NULL
-        AND t.due > GREATEST(statement_timestamp() - $1::bigint * interval '1 millisecond', $5::timestamptz, '-infinity')
-        AND t.due <= COALESCE(statement_timestamp() + $6::bigint * interval '1 millisecond', 'infinity')
-        AND (t.queue = ANY ($3::text[])) = $4::boolean
+      WHERE @queue::text IS NULL
+        AND t.due > GREATEST(statement_timestamp() - @since_ms::bigint * interval '1 millisecond', @after::timestamptz, '-infinity')
+        AND t.due <= COALESCE(statement_timestamp() + @within_ms::bigint * interval '1 millisecond', 'infinity')
+        AND (t.queue = ANY (@queues::text[])) = @only::boolean
         AND (t.locker = '0'::xid OR EXISTS (
                  SELECT FROM timers y
                   WHERE y.queue = t.queue AND y.timer_key = t.timer_key AND set_config('synchronous_commit', 'off', true) IS NOT NULL
                     FOR KEY SHARE SKIP LOCKED))
-      ORDER BY t.due LIMIT $2)
+      ORDER BY t.due LIMIT @limit)
     UNION ALL
     (SELECT t.* FROM (SELECT COALESCE(x.keyed_due_at, x.due_at) AS due, x.xmax AS locker, x.* FROM timers x) t
-      WHERE $7 IS NOT NULL AND t.queue = $7 AND t.due > '-infinity' AND t.due <= statement_timestamp()
-        AND (t.due, t.timer_key) > (COALESCE($5, '-infinity'), $8::text)
+      WHERE @queue IS NOT NULL AND t.queue = @queue AND t.due > '-infinity' AND t.due <= statement_timestamp()
+        AND (t.due, t.timer_key) > (COALESCE(@after, '-infinity'), @after_key::text)
         AND (t.locker = '0'::xid OR EXISTS (
                  SELECT FROM timers y
                   WHERE y.queue = t.queue AND y.timer_key = t.timer_key AND set_config('synchronous_commit', 'off', true) IS NOT NULL
                     FOR KEY SHARE SKIP LOCKED))
-      ORDER BY t.due, t.timer_key LIMIT $2)
+      ORDER BY t.due, t.timer_key LIMIT @limit)
 ), counted AS MATERIALIZED (
     SELECT t.*, CASE WHEN t.due <= statement_timestamp() THEN COALESCE(cardinality(t.headers) / 2, 0) END AS header_count FROM chosen t
 ), sized AS MATERIALIZED (
-    SELECT t.*, CASE WHEN t.header_count <= COALESCE($10::integer, t.header_count)  -- null for a message that is left out
+    SELECT t.*, CASE WHEN t.header_count <= COALESCE(@headers_max::integer, t.header_count)  -- null for a message that is left out
                      THEN octet_length(t.txn) + COALESCE(octet_length(t.payload), 0) + COALESCE(octet_length(t.record_key), 0)
-                          + COALESCE(octet_length(array_send(t.headers)), 0) + t.header_count * $11::bigint END AS size
+                          + COALESCE(octet_length(array_send(t.headers)), 0) + t.header_count * @header_overhead::bigint END AS size
       FROM counted t
 )
 SELECT t.queue, t.timer_key, t.partition, t.txn, CASE WHEN t.size IS NOT NULL THEN t.payload END,
        CASE WHEN t.size IS NOT NULL THEN t.record_key END, CASE WHEN t.size IS NOT NULL THEN t.headers END,
        t.id_hi, t.id_lo, t.attempts, ceil(extract(epoch FROM t.due - statement_timestamp()) * 1000)::bigint, t.due,
-       COALESCE(t.size, 0), COALESCE(t.header_count > $10, false)
+       COALESCE(t.size, 0), COALESCE(t.header_count > @headers_max, false)
   FROM (SELECT s.*, sum(s.size) OVER (ORDER BY s.due, s.timer_key, s.queue ROWS UNBOUNDED PRECEDING EXCLUDE CURRENT ROW) AS before FROM sized s) t
- WHERE (t.before >= $9::bigint) IS NOT TRUE
+ WHERE (t.before >= @bytes::bigint) IS NOT TRUE
  ORDER BY t.due, t.timer_key, t.queue
 
 -- name: timer_keys_due_at
@@ -84,7 +84,12 @@ SELECT t.queue, t.timer_key, t.partition, t.txn, t.payload, t.record_key, t.head
 -- name: timers_fire
 -- The call of timers_fire_3, segments in order: see schema/functions/timers_fire_3.sql.
 SELECT status, base_offset, end_offset, next_offset, log_start, window_seconds, created_at, open_from, last_abort
-  FROM timers_fire_3($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19, $20, $21, $22, $23, $24, $25)
+  FROM timers_fire_3(
+       p_queue => @queue, p_key => @key, p_hi => @hi, p_lo => @lo, p_epoch => @epoch, p_partition => @partition,
+       p_known => @known, p_window => @window, p_verified => @verified, p_header => @header, p_data => @data,
+       p_hash => @hash, p_bytes => @bytes, p_size => @size, p_max_ts => @max_ts, p_uid_hi => @uid_hi,
+       p_uid_lo => @uid_lo, p_span_segment => @span_segment, p_span_from => @span_from, p_span_to => @span_to,
+       p_as_of => @as_of, p_count => @count, p_source => @source, p_ttl => @ttl, p_wait_ms => @wait_ms)
 
 -- name: timer_delay
 -- Postpones the due timers with the queues $1, keys $2 and message ids $3, $4 to $5 ms from now,
