@@ -4,69 +4,16 @@ import (
 	"context"
 
 	"queenmq/queen/internal/deadletter"
+	"queenmq/queen/queentype"
 )
 
-// DeadQuery selects dead letters of a queue. Nil and zero fields match everything.
-//
-//	type DeadQuery struct {
-//		Queue     string
-//		Partition string
-//		Group     *string // empty: the default group
-//		IDs       []int64
-//		// TransactionID is the message's id.
-//		TransactionID []byte
-//		From, To      time.Time // time of dead-lettering; To is exclusive
-//		Limit, Skip   int       // Limit 0: DeadLettersMax
-//		// Force makes a replay append to a compacted topic even over a newer record of the same key.
-//		Force bool
-//		// ToGroup makes a replay deliver each message again only to the group that failed it, unchanged
-//		// and without appending to the log. That must be a share group or an unordered group.
-//		ToGroup bool
-//		// Among restricts the query to these groups. Unlike nil, an empty list matches nothing.
-//		Among []string
-//		// AfterID selects the dead letters with a higher id. Unlike Skip, it does not read the others.
-//		AfterID int64
-//		// SkipCount makes a list return -1 as the total, which saves reading the later dead letters.
-//		SkipCount bool
-//	}
-type DeadQuery = deadletter.DeadQuery
-
-// DeadLetter is a message that a group rejected or failed too often.
-//
-//	type DeadLetter struct {
-//		ID       int64 // never reused
-//		Queue    string
-//		Group    string // empty: the default group
-//		Failures int    // failed deliveries
-//		Reason   string
-//		DiedAt   time.Time
-//		// Message is the stored message. If Lost is set, it was deleted before it was
-//		// dead-lettered, and only Offset, Partition and PartitionID are known.
-//		Message StoredMessage
-//		Lost    bool
-//	}
-type DeadLetter = deadletter.DeadLetter
-
-// Replayed is the result of replaying one dead letter.
-//
-//	type Replayed struct {
-//		Letter DeadLetter
-//		Pushed Pushed // the new message; with ToGroup, the original
-//		Err    error  // why the replay failed
-//	}
-type Replayed = deadletter.Replayed
-
-// ReplayPage is the result of replaying some of the dead letters that match a query.
-//
-//	type ReplayPage struct {
-//		Results []Replayed
-//		// Remaining counts the dead letters that match afterwards, including those that could not be
-//		// replayed and those that have failed again. It is -1 if counting them failed.
-//		Remaining int
-//		// Next continues the replay. It is empty after the last page.
-//		Next string
-//	}
-type ReplayPage = deadletter.ReplayPage
+// See package [queentype] for the fields and methods.
+type (
+	DeadQuery  = queentype.DeadQuery
+	DeadLetter = queentype.DeadLetter
+	Replayed   = queentype.Replayed
+	ReplayPage = queentype.ReplayPage
+)
 
 // ErrSuperseded is the ErrPolicy of a dead letter whose key has, or may have had, a newer record
 // in a compacted topic. DeadQuery.Force replays it anyway.

@@ -35,8 +35,8 @@
 // # Layout
 //
 // This package only builds the services and delegates to them. They are in the
-// directory internal, and the types here are aliases of theirs. The comment of each
-// alias lists its fields and methods; make golden writes these lists. Start with
+// directory internal. The value types here are aliases of those in package
+// [queenmq/queen/queentype], which documents their fields and methods. Start with
 // internal/writer for the write path and internal/reader for the read path.
 // docs/architecture.md describes how they work together.
 package queen

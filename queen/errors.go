@@ -2,30 +2,14 @@ package queen
 
 import (
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/record"
+	"queenmq/queen/queentype"
 )
 
-// RecordError describes one invalid record of a batch.
-//
-//	type RecordError struct {
-//		Index   int // within the batch
-//		Message string
-//	}
-type RecordError = record.RecordError
-
-// RecordErrors lists the records that caused a batch to be rejected (KIP-467). It wraps
-// ErrInvalidTimestamp if any timestamp is out of range, and ErrInvalidRecord otherwise.
-//
-//	type RecordErrors struct {
-//		Records []RecordError // the first 1,000
-//	}
-//
-//	// Error implements error.
-//	func (*RecordErrors) Error() string
-//
-//	// Unwrap returns ErrInvalidTimestamp or ErrInvalidRecord.
-//	func (*RecordErrors) Unwrap() error
-type RecordErrors = record.RecordErrors
+// See package [queentype] for the fields and methods.
+type (
+	RecordError  = queentype.RecordError
+	RecordErrors = queentype.RecordErrors
+)
 
 // The errors that Engine methods return. Compare them with errors.Is. The text that
 // wraps them is safe to show to clients.

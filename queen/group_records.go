@@ -6,24 +6,12 @@ import (
 	"queenmq/store"
 )
 
-// GroupRecord is one part of the stored state of a Kafka consumer group, such as a member.
-//
-//	type GroupRecord struct {
-//		Group string
-//		Key   int64
-//		Value []byte // in a write, nil deletes the record
-//	}
-type GroupRecord = store.GroupRecord
-
-// SlotRecords holds group records of one coordinator slot.
-//
-//	type SlotRecords struct {
-//		Fence Fence
-//		// Version counts the writes to the slot. In a write, it is the version to change.
-//		Version int64
-//		Records []GroupRecord
-//	}
-type SlotRecords = store.SlotRecords
+type (
+	// GroupRecord is one part of the stored state of a Kafka consumer group, such as a member.
+	GroupRecord = store.GroupRecord
+	// SlotRecords holds group records of one coordinator slot.
+	SlotRecords = store.SlotRecords
+)
 
 // ReplaceRecords is the SlotRecords.Version of a write that replaces all records of its slot.
 // A read returns it, with no records, if the stored records are stale.

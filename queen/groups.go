@@ -5,66 +5,17 @@ import (
 	"time"
 
 	"queenmq/queen/internal/offsets"
+	"queenmq/queen/queentype"
 )
 
-// Cursor is a group's committed offset in a partition: the next offset to read.
-//
-//	type Cursor struct {
-//		Partition   PartitionRef // FetchOffsets sets both name and topic id
-//		Offset      int64        // −1 if none is stored; committing a negative offset means start over
-//		Epoch       int32        // leader epoch sent by the client, or −1
-//		Metadata    string       // at most 4,096 bytes
-//		CommittedAt time.Time
-//		Err         error
-//	}
-type Cursor = offsets.Cursor
-
-// Expiry selects the offsets of a group to expire.
-//
-//	type Expiry struct {
-//		Age time.Duration // minimum time since the offset's Kafka commit
-//		// Live means the group has members; its offsets in Topics are kept. An empty group keeps
-//		// all offsets if it had members less than Seen ago.
-//		Live   bool
-//		Topics []string
-//		Seen   time.Duration
-//	}
-type Expiry = offsets.Expiry
-
-// SeekTo is the target of a seek. Set exactly one field.
-//
-//	type SeekTo struct {
-//		Start  bool      // the log start
-//		End    bool      // the last stable offset, for new messages only
-//		Time   time.Time // the first message with this timestamp or later, or else the log end
-//		Offset *int64    // this offset in each selected partition
-//	}
-type SeekTo = offsets.SeekTo
-
-// Sought is a group's offset in a partition after Seek.
-//
-//	type Sought struct {
-//		Partition   string
-//		PartitionID int64
-//		Number      int
-//		Offset      int64
-//	}
-type Sought = offsets.SeekResult
-
-// GroupDeletion selects the offsets of a group to delete.
-//
-//	type GroupDeletion struct {
-//		Group string // empty: the default group
-//		Queue string // empty: all queues
-//		// KeepSubscriptions makes the group restart from its subscriptions.
-//		KeepSubscriptions bool
-//		// Force removes Kafka consumers and ends leases and record locks, instead of failing with
-//		// ErrGroupNotEmpty.
-//		Force bool
-//		// IgnoreMembers neither checks for nor removes Kafka consumers. Set it if none reads Queue.
-//		IgnoreMembers bool
-//	}
-type GroupDeletion = offsets.Deletion
+// See package [queentype] for the fields and methods.
+type (
+	Cursor        = queentype.Cursor
+	Expiry        = queentype.Expiry
+	SeekTo        = queentype.SeekTo
+	Sought        = queentype.Sought
+	GroupDeletion = queentype.GroupDeletion
+)
 
 // MetadataBytesMax limits the metadata of a committed offset, like Kafka's
 // offset.metadata.max.bytes.

@@ -4,58 +4,20 @@ import (
 	"context"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/reader"
-	"queenmq/queen/internal/writer"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
-// IDQuery asks where a queue has a transaction id.
-//
-//	type IDQuery struct {
-//		Queue     string
-//		Partition string // empty: all partitions
-//		ID        []byte
-//	}
-type IDQuery = reader.IDQuery
+// See the package of each type for its fields and methods.
+type (
+	IDQuery     = queentype.IDQuery
+	IDMatch     = queentype.IDMatch
+	IDSearch    = queentype.IDSearch
+	WriteTotals = queentype.WriteTotals
 
-// IDMatch is an occurrence of an id.
-//
-//	type IDMatch struct {
-//		Partition   string
-//		PartitionID int64
-//		Offset      int64
-//		StoredAt    time.Time // by the database's clock
-//		// Stored reports whether the message is in the log. An id can outlive its message.
-//		Stored    bool
-//		MessageID uuid.UUID // zero if it is not, or while an open Kafka transaction hides it
-//		// DeduplicatedUntil is when the id leaves the window, or zero if a push would store it
-//		// again now. DedupMaxIDs and changes of the window can move that time.
-//		DeduplicatedUntil time.Time
-//	}
-type IDMatch = reader.IDMatch
-
-// IDSearch is the result of FindID.
-//
-//	type IDSearch struct {
-//		Matches []IDMatch // at most one per partition, by partition number
-//		// Complete is false if a limit kept messages from being searched. Without matches, it
-//		// is still certain that the id is not deduplicated.
-//		Complete bool
-//	}
-type IDSearch = reader.IDSearch
-
-// WriteTotals counts the messages that a broker has received since it started.
-//
-//	type WriteTotals struct {
-//		Stored     int64
-//		Duplicates int64 // not stored, because their id was known
-//	}
-type WriteTotals = writer.Totals
-
-// OffsetRange is a range of offsets in a partition, which is given by its id.
-//
-//	type OffsetRange struct{ Partition, From, To int64 }
-type OffsetRange = store.OffsetRange
+	// OffsetRange is a range of offsets in a partition, which is given by its id.
+	OffsetRange = store.OffsetRange
+)
 
 // FindID reports whether a queue has a transaction id, where, and until when it is
 // deduplicated. A producer that got no response should retry instead of calling FindID,

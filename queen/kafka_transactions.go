@@ -5,60 +5,23 @@ import (
 	"time"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/kafkatxn"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
-// TxnProducer is the sender of a transactional request.
-//
-//	type TxnProducer struct {
-//		TransactionalID string
-//		Producer        ProducerID
-//	}
-type TxnProducer = kafkatxn.TxnProducer
+// See the package of each type for its fields and methods.
+type (
+	TxnProducer = queentype.TxnProducer
+	TxnEnd      = queentype.TxnEnd
+	TxnEnded    = queentype.TxnEnded
+	TxnInfo     = queentype.TxnInfo
 
-// TxnEnd asks to commit or abort a transaction.
-//
-//	type TxnEnd struct {
-//		TxnProducer
-//		Commit bool
-//		V2     bool // transaction version 2: bump the epoch
-//		// Serial is the last serial that the client's connection saw for this id, or 0. Without
-//		// V2, a later transaction is not ended and the error is ErrTxnChanged.
-//		Serial int64
-//	}
-type TxnEnd = kafkatxn.EndRequest
-
-// TxnEnded is the result of a TxnEnd.
-//
-//	type TxnEnded struct {
-//		Producer ProducerID // for the next transaction
-//		Serial   int64      // also set with ErrTxnChanged, for the client's retry
-//	}
-type TxnEnded = kafkatxn.Ended
-
-// TxnInfo describes a transactional id and its latest transaction.
-//
-//	type TxnInfo struct {
-//		TxnProducer
-//		State      TxnState
-//		Timeout    time.Duration
-//		StartedAt  time.Time      // zero if the producer has begun no transaction
-//		Age        time.Duration  // since StartedAt, by the database's clock
-//		Partitions []PartitionRef // of the open transaction, by name and number; not set in lists
-//	}
-type TxnInfo = kafkatxn.Info
-
-// TxnState is the state of a transactional id, under Kafka's name.
-type TxnState = store.TxnState
-
-// AbortedTxn is the offset range of an aborted transaction in one partition.
-//
-//	type AbortedTxn struct {
-//		ProducerID, FirstOffset, MarkerOffset int64
-//	}
-type AbortedTxn = store.AbortedTxn
+	// TxnState is the state of a transactional id, under Kafka's name.
+	TxnState = store.TxnState
+	// AbortedTxn is the offset range of an aborted transaction in one partition.
+	AbortedTxn = store.AbortedTxn
+)
 
 // The states of a transactional id.
 const (

@@ -4,22 +4,29 @@ import (
 	"context"
 	"time"
 
-	"queenmq/queen/internal/lag"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
-// Count reports queue totals and group lag.
-//
-//	type Count struct {
-//		At     time.Time     // when counting started
-//		Queues []QueueTotals // sorted by name
-//		Groups []GroupLag    // sorted by group, then queue
-//	}
-type Count = lag.Count
+// See the package of each type for its fields and methods.
+type (
+	Count          = queentype.Count
+	GroupLag       = queentype.GroupLag
+	PartitionLag   = queentype.PartitionLag
+	Depth          = queentype.Depth
+	QueueTotals    = queentype.QueueTotals
+	PositionsQuery = queentype.PositionsQuery
+	PositionsPage  = queentype.PositionsPage
 
-// GroupKind says how a group consumes a queue.
-type GroupKind = store.GroupKind
+	// GroupKind says how a group consumes a queue.
+	GroupKind = store.GroupKind
+	// IdleGroup is a group that has stopped reading a queue, or never started, and so keeps
+	// deleteCompleted or retentionGroups from deleting messages that another group has finished.
+	IdleGroup = store.IdleGroup
+	// IdleGroups is the result of a search for idle groups.
+	IdleGroups = store.IdleGroups
+)
 
 // The kinds of group.
 const (
@@ -27,99 +34,6 @@ const (
 	GroupUnordered = store.GroupUnordered // HTTP workers that lease single messages
 	GroupShare     = store.GroupShare     // a Kafka share group
 )
-
-// GroupLag is a group's lag in one queue.
-//
-//	type GroupLag struct {
-//		Group, Queue string // an empty Group is the default group
-//		Partitions   int    // partitions in the queue
-//		Positions    int    // partitions with a committed offset
-//		Behind       int    // partitions with lag
-//		Pending      int64  // total lag in offsets
-//		Leases       int    // batches leased now
-//		CommittedAt  time.Time
-//		// OldestAt is when the oldest pending message was stored, or zero without lag. OldestAge
-//		// is the longest time that a pending message has been due, by the database's clock. It does not
-//		// count a delivery delay or a retry delay.
-//		OldestAt  time.Time
-//		OldestAge time.Duration
-//		Kind      GroupKind
-//	}
-type GroupLag = lag.GroupLag
-
-// PartitionLag is a group's lag in one partition. Without a committed offset, it is
-// measured from the group's starting point.
-//
-//	type PartitionLag struct {
-//		Group, Queue     string // an empty Group is the default group
-//		Partition        string
-//		PartitionID      int64
-//		Number           int
-//		LogStart, LogEnd int64
-//		Position         int64 // first pending offset, never below the log start
-//		Known            bool  // the group has a committed offset
-//		// Ahead lists the completed offsets above Position, in ascending order.
-//		Ahead       []int64
-//		Pending     int64 // lag in offsets, excluding Ahead
-//		CommittedAt time.Time
-//		// LeaseEnd is the last offset under a live lease, −1 without one.
-//		LeaseEnd   int64
-//		LeaseUntil time.Time
-//		OldestAt   time.Time // as in GroupLag
-//		OldestAge  time.Duration
-//		Kind       GroupKind
-//	}
-//
-//	// CompletedEnd returns an offset above every offset that the group has completed.
-//	func (*PartitionLag) CompletedEnd() int64
-//
-//	// Status reports whether the group has completed an offset, or holds a lease on it.
-//	func (*PartitionLag) Status(offset int64) (completed, leased bool)
-type PartitionLag = lag.PartitionLag
-
-// Depth is the backlog of one partition.
-//
-//	type Depth struct {
-//		Partition   string
-//		PartitionID int64
-//		Number      int
-//		Pending     int64
-//	}
-type Depth = lag.Depth
-
-// QueueTotals summarizes a queue's contents.
-//
-//	type QueueTotals struct {
-//		Queue      string
-//		Partitions int
-//		Messages   int64 // sum of log end minus log start
-//		Pending    int64 // sum of Depth for a nil group
-//		Groups     int
-//	}
-type QueueTotals = lag.QueueTotals
-
-// PositionsQuery selects the partitions for GroupPositions.
-//
-//	type PositionsQuery struct {
-//		Group     string // empty: the default group
-//		Queue     string // empty: every queue that the group is in
-//		Partition string // requires Queue; empty: all partitions
-//		// FromQueue and From are the queue name and partition number at which the page starts.
-//		FromQueue string
-//		From      int
-//		Limit     int // page size; 0 means LagPageMax
-//	}
-type PositionsQuery = lag.PositionsQuery
-
-// PositionsPage is a page of a group's lag by partition.
-//
-//	type PositionsPage struct {
-//		Partitions []PartitionLag // sorted by queue and number
-//		More       bool           // another page starts at NextQueue and Next
-//		NextQueue  string
-//		Next       int
-//	}
-type PositionsPage = lag.PositionsPage
 
 // LagPageMax limits the entries that GroupPositions, Depth and Lagging return.
 const LagPageMax = model.LagPageMax
@@ -161,30 +75,6 @@ func (e *Engine) LaggingWhere(ctx context.Context, age time.Duration, keep func(
 func (e *Engine) Depth(ctx context.Context, queueName string, group *string, from, limit int) (depth []Depth, next int, err error) {
 	return e.lag.Depth(ctx, queueName, group, from, limit)
 }
-
-// IdleGroup is a group that has stopped reading a queue, or never started, and so keeps
-// deleteCompleted or retentionGroups from deleting messages that another group has finished.
-//
-//	type IdleGroup struct {
-//		Group, Queue string        // an empty Group is the default group
-//		Idle         time.Duration // how long it has left due messages alone
-//		Kept         int64         // the offsets from its position to that of the furthest group
-//		Reads        bool          // it has a subscription or an offset, and is not only a name in RetentionGroups
-//
-//		// The options of the queue. An empty name is the default group.
-//		DeleteCompleted bool
-//		RetentionGroups []string
-//	}
-type IdleGroup = store.IdleGroup
-
-// IdleGroups is the result of a search for idle groups.
-//
-//	type IdleGroups struct {
-//		Groups []IdleGroup // those that keep the most messages come first
-//		// Unchecked counts the queues that the search left out to limit its cost. They are the largest.
-//		Unchecked int
-//	}
-type IdleGroups = store.IdleGroups
 
 // IdleGroups searches the queues that delete completed messages for idle groups. If the search is
 // slow it returns the previous result. The result must not be modified.

@@ -3,9 +3,8 @@ package queen
 import (
 	"context"
 
-	"queenmq/queen/internal/mirror"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/writer"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -15,51 +14,34 @@ var ErrMirrored = model.ErrMirrored
 // ErrMirrorConflict is the ErrPolicy of a topic that cannot be a mirror of the given source.
 var ErrMirrorConflict = model.ErrMirrorConflict
 
-// MirrorSpec describes the source of a mirrored topic.
-//
-//	type MirrorSpec struct {
-//		Topic      string
-//		Source     MirrorSource
-//		Partitions int
-//		Configs    map[string]string // recorded in State.Configs; the caller applies them
-//	}
-type MirrorSpec = mirror.Spec
+// See the package of each type for its fields and methods.
+type (
+	MirrorSpec     = queentype.MirrorSpec
+	MirrorState    = queentype.MirrorState
+	ImportItem     = queentype.ImportItem
+	Imported       = queentype.Imported
+	MirrorPosition = queentype.MirrorPosition
+	MirrorBatches  = queentype.MirrorBatches
 
-// MirrorState is a topic that is or was mirrored, and its partitions.
-//
-//	type MirrorState struct {
-//		Mirror
-//		Logs []MirrorPartition // by partition number
-//	}
-type MirrorState = mirror.State
-
-// ImportItem extends one partition of a mirrored topic from From to End.
-//
-//	type ImportItem struct {
-//		Partition PartitionRef
-//		Source    MirrorSource
-//		From      int64 // the offset at which the partition must end now
-//		End       int64 // where it ends afterwards; offsets without a batch become gaps
-//		// EndTimestamp is the time of the marker that closes a gap at the end, or 0 if unknown.
-//		EndTimestamp int64
-//		LogStart     int64 // raises the log start; at most End
-//		SourceEpoch  int32 // the source's leader epoch at End-1, or -1
-//		// Batches are whole record batches with ascending offsets. The first may begin below From only
-//		// if LogStart hides those offsets. Import modifies them.
-//		Batches []byte
-//	}
-type ImportItem = writer.ImportItem
-
-// Imported is the result of an ImportItem. With Err, nothing was stored and a retry would fail too.
-//
-//	type Imported struct {
-//		store.ImportResult
-//		Err error
-//	}
-type Imported = writer.Imported
-
-// ImportStatus is the outcome of an ImportItem.
-type ImportStatus = store.ImportStatus
+	// ImportStatus is the outcome of an ImportItem.
+	ImportStatus = store.ImportStatus
+	// Mirror is a topic that is or was copied from Kafka.
+	Mirror = store.Mirror
+	// MirrorSource identifies the Kafka topic that a mirror copies.
+	MirrorSource = store.MirrorSource
+	// MirrorPartition is the extent of a mirrored partition.
+	MirrorPartition = store.MirrorPartition
+	// MirrorReport is the progress of a mirrored topic.
+	MirrorReport = store.MirrorReport
+	// Promotion holds the conditions of PromoteMirror.
+	Promotion = store.Promotion
+	// MirrorTransaction is a transactional id of a mirror's source.
+	MirrorTransaction = store.MirrorTransaction
+	// MirrorGroup is the result of the last MirrorOffsets call for a group.
+	MirrorGroup = store.MirrorGroup
+	// MirrorGroupCopy is the result of CopyMirrorGroup.
+	MirrorGroupCopy = store.MirrorGroupCopy
+)
 
 // The outcomes of an ImportItem without an error.
 const (
@@ -68,116 +50,6 @@ const (
 	ImportPromoted = store.ImportPromoted
 	ImportUnknown  = store.ImportUnknown // the topic was deleted, was never mirrored, or lacks the partition
 )
-
-// Mirror is a topic that is or was copied from Kafka.
-//
-//	type Mirror struct {
-//		QueueID    int64
-//		Topic      string
-//		Partitions int
-//		MirrorSource
-//		Configs    map[string]string // the source's values as last applied; not set by Mirrors
-//		Groups     []string          // the groups whose offsets in it were copied; set only by Mirrors
-//		StartedAt  time.Time
-//		PromotedAt *time.Time
-//
-//		// From the last MirrorReport.
-//		ReportedAt  *time.Time
-//		Lag         int64
-//		SecondsLeft *int64
-//		Error       string
-//		Stalled     string // empty once it was not reported for 30 seconds
-//		CaughtUpAt  *time.Time
-//
-//		Now time.Time // the database's clock at the read
-//	}
-type Mirror = store.Mirror
-
-// MirrorSource identifies the Kafka topic that a mirror copies.
-//
-//	type MirrorSource struct {
-//		ClusterID string
-//		TopicID   string // empty before Kafka 2.8
-//	}
-type MirrorSource = store.MirrorSource
-
-// MirrorPartition is the extent of a mirrored partition.
-//
-//	type MirrorPartition struct {
-//		LogStart    int64
-//		End         int64 // the next offset, or the next offset at the promotion
-//		SourceEpoch int32 // the source's leader epoch at End-1, or -1
-//	}
-type MirrorPartition = store.MirrorPartition
-
-// MirrorReport is the progress of a mirrored topic.
-//
-//	type MirrorReport struct {
-//		Topic         string
-//		Lag           int64
-//		SecondsLeft   *int64
-//		CaughtUpMsAgo *int64
-//		Error         string
-//		Stalled       string // why the lag is unknown; the rest of the last report is then kept
-//	}
-type MirrorReport = store.MirrorReport
-
-// Promotion holds the conditions of PromoteMirror.
-//
-//	type Promotion struct {
-//		Ends  []int64 // the offset that each partition must have reached, by number; may be empty
-//		Force bool    // allow retention to delete records that a group has yet to read
-//	}
-type Promotion = store.Promotion
-
-// MirrorTransaction is a transactional id of a mirror's source.
-//
-//	type MirrorTransaction struct {
-//		ID         string // UTF-8
-//		ProducerID int64
-//		// CommittedEpoch is the producer's epoch if its last transaction has committed, and otherwise -1.
-//		CommittedEpoch int32
-//	}
-type MirrorTransaction = store.MirrorTransaction
-
-// MirrorGroup is the result of the last MirrorOffsets call for a group.
-//
-//	type MirrorGroup struct {
-//		Group      string
-//		Share      bool
-//		Active     bool  // it is or was used in this cluster, so not all topics were copied
-//		Behind     int64 // by how many offsets the stored positions trail those given
-//		ReportedAt time.Time
-//	}
-type MirrorGroup = store.MirrorGroup
-
-// MirrorPosition is the position of a Kafka group on the source.
-//
-//	type MirrorPosition struct {
-//		GroupID  string
-//		Share    bool // the offsets are the start offsets of a share group
-//		Offsets  []Cursor
-//		Validate bool // only report what would be left out
-//	}
-type MirrorPosition = mirror.Position
-
-// MirrorGroupCopy is the result of CopyMirrorGroup.
-//
-//	type MirrorGroupCopy struct {
-//		MirrorGroup
-//		// UsedTopics names the topics that were left out. If it is empty although the group is Active,
-//		// all were, because another kind of group has the name.
-//		UsedTopics []string
-//	}
-type MirrorGroupCopy = store.MirrorGroupCopy
-
-// MirrorBatches is a part of a mirrored partition.
-//
-//	type MirrorBatches struct {
-//		LogStart, End int64
-//		Data          []byte // whole record batches; empty if the offset is outside the log
-//	}
-type MirrorBatches = mirror.Batches
 
 // MirrorsAvailable returns the error that EnableMirrors would, and changes nothing.
 func (e *Engine) MirrorsAvailable(ctx context.Context) error { return e.mirrors.Available(ctx) }

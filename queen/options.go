@@ -2,184 +2,17 @@ package queen
 
 import (
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/queueopt"
+	"queenmq/queen/queentype"
 )
 
-// QueueOptions is a queue's configuration, set through /configure or Kafka topic configs.
-//
-//	type QueueOptions struct {
-//		// DedupWindowSeconds is how long a stored id is deduplicated. 0 disables deduplication.
-//		DedupWindowSeconds int
-//		// WindowFrom is the origin of DedupWindowSeconds.
-//		WindowFrom WindowFrom
-//		// DedupSource is where the id of a Kafka record comes from: none, key or
-//		// header:NAME. It needs a window.
-//		DedupSource string
-//		// DedupMaxIDs limits the window to this many of a partition's latest offsets. 0 is
-//		// unlimited.
-//		DedupMaxIDs int64
-//		// MaxMessageBytes limits one record batch (Kafka: max.message.bytes).
-//		MaxMessageBytes int
-//		// RetentionMs removes segments older than this; −1 keeps everything (Kafka: retention.ms).
-//		RetentionMs int64
-//		// RetentionBytes removes a partition's oldest segments as long as this many bytes
-//		// remain; −1 keeps everything (Kafka: retention.bytes).
-//		RetentionBytes int64
-//		// CompletedRetentionSeconds keeps message ids available to acknowledgements beyond the
-//		// deduplication window. 0 disables this.
-//		CompletedRetentionSeconds int
-//		// LogAppendTime stamps batches of Kafka clients with the broker's time (Kafka:
-//		// message.timestamp.type).
-//		LogAppendTime bool
-//		// TimestampBeforeMaxMs and TimestampAfterMaxMs limit how far a Kafka record's timestamp
-//		// may be behind or ahead of the broker's clock. They do not apply with LogAppendTime
-//		// (Kafka: message.timestamp.before.max.ms, message.timestamp.after.max.ms).
-//		TimestampBeforeMaxMs, TimestampAfterMaxMs int64
-//		// CleanupDelete deletes expired messages. CleanupCompact deletes messages superseded by a
-//		// newer one with the same key. With neither, everything is kept (Kafka: cleanup.policy).
-//		CleanupDelete, CleanupCompact bool
-//		// CompactionLagMinMs is the age below which a message is not compacted, and
-//		// CompactionLagMaxMs the age that forces compaction (Kafka: min.compaction.lag.ms,
-//		// max.compaction.lag.ms).
-//		CompactionLagMinMs, CompactionLagMaxMs int64
-//		// TombstoneRetentionMs is how long a tombstone is kept after compaction has removed its
-//		// key's older values (Kafka: delete.retention.ms).
-//		TombstoneRetentionMs int64
-//		// DirtyRatioMin is the uncompacted fraction of a log, 0 to 1, that triggers compaction
-//		// (Kafka: min.cleanable.dirty.ratio).
-//		DirtyRatioMin float64
-//		// Compression is the codec in which Kafka batches are stored. CompressionProducer keeps
-//		// them as sent (Kafka: compression.type).
-//		Compression string
-//		// Configs are the topic configs that were set by name through Kafka, as text.
-//		// This includes configs that are only reported back and have no effect.
-//		// Keys that start with ClusterDefaultPrefix are maintained by the store.
-//		Configs map[string]string
-//		// LeaseSeconds is the default lease of a popped batch.
-//		LeaseSeconds int
-//		// RetryLimit is how often a group may fail a message before it is a dead letter.
-//		RetryLimit int
-//		// RetryDelayMs is how long a message waits after its first failure. In an ordered group, its
-//		// partition waits too.
-//		RetryDelayMs int64
-//		// DelaySeconds is the minimum age at which a message can be popped.
-//		DelaySeconds int
-//		// RetentionGroups enables retention by consumption: a message is deleted, at any age, once
-//		// all these groups have completed it. An empty name is the default group.
-//		RetentionGroups []string
-//		// Namespace and Task are labels that consumers can pop by; empty is none.
-//		Namespace, Task string
-//		// MaxDeliveries is how often a group may receive a message before it is
-//		// dead-lettered, even if no consumer reported a failure. 0 is unlimited.
-//		MaxDeliveries int
-//		// CumulativeAck makes completing a message also complete the earlier messages
-//		// of its batch (HTTP: ackMode).
-//		CumulativeAck bool
-//		// If both DLQDisabled and DLQAfterRetriesDisabled are set, a message that exceeds
-//		// RetryLimit or MaxDeliveries is skipped without a dead letter. They are the
-//		// negations of Queen MQ's deadLetterQueue and dlqAfterMaxRetries.
-//		DLQDisabled, DLQAfterRetriesDisabled bool
-//		// RetentionDisabled suspends RetentionMs, RetentionBytes, RetentionGroups and DeleteCompleted.
-//		RetentionDisabled bool
-//		// RetryBackoff multiplies the retry delay with each further failure of a message. 0 and 1 keep
-//		// it constant. With a higher value, a RetryDelayMs of 0 stands for one second.
-//		RetryBackoff float64
-//		// RetryDelayMaxMs limits the retry delay. 0 stands for 90 days.
-//		RetryDelayMaxMs int64
-//		// RetryJitter shortens each retry delay by a random part of up to this many percent.
-//		RetryJitter int
-//		// Unordered makes a new HTTP group unordered unless its first pop says otherwise (HTTP: the
-//		// negation of ordered).
-//		Unordered bool
-//		// DeleteCompleted adds every group that reads the queue to RetentionGroups.
-//		DeleteCompleted bool
-//	}
-//
-//	// TopicConfig returns the text of a topic config that was set for this topic or,
-//	// failing that, for the cluster.
-//	func (QueueOptions) TopicConfig(name string) (value string, ok bool)
-//
-//	// Validate returns an error that names the first invalid option and its allowed values.
-//	func (QueueOptions) Validate() error
-//
-//	// Storage returns the storage mode that was set for the queue.
-//	func (QueueOptions) Storage() string
-//
-//	// LocalRetention returns how long segments stay in PostgreSQL before they move to the object
-//	// store, according to local.retention.ms. A century stands for "always".
-//	func (QueueOptions) LocalRetention(byDefault time.Duration) time.Duration
-type QueueOptions = model.QueueOptions
-
-// WindowFrom is the origin of a queue's deduplication window.
-type WindowFrom = model.WindowFrom
-
-// OptionsPatch changes the QueueOptions fields of the same names. Nil fields are
-// unspecified. It is applied under the queue's row lock, so concurrent merges lose no
-// update.
-//
-//	type OptionsPatch struct {
-//		// Merge keeps the stored values of unspecified options. Otherwise they are reset to their
-//		// defaults.
-//		Merge bool
-//		// Existing returns ErrUnknownQueue instead of creating a missing queue. It requires Merge.
-//		Existing bool
-//		// New returns ErrQueueExists instead of changing an existing queue.
-//		New bool
-//		// Validate returns the result without storing it.
-//		Validate bool
-//
-//		DedupWindowSeconds *int
-//		// WindowFrom is the origin of DedupWindowSeconds, if that is set. The default is
-//		// WindowConfigured.
-//		WindowFrom                WindowFrom
-//		DedupSource               *string
-//		DedupMaxIDs               *int64
-//		MaxMessageBytes           *int
-//		RetentionMs               *int64
-//		RetentionBytes            *int64
-//		CompletedRetentionSeconds *int
-//		LogAppendTime             *bool
-//		TimestampBeforeMaxMs      *int64
-//		TimestampAfterMaxMs       *int64
-//		LeaseSeconds, RetryLimit  *int
-//		RetryDelayMs              *int64
-//		DelaySeconds              *int
-//		RetentionGroups           *[]string
-//		Namespace, Task           *string
-//		CleanupDelete             *bool
-//		CleanupCompact            *bool
-//		CompactionLagMinMs        *int64
-//		CompactionLagMaxMs        *int64
-//		TombstoneRetentionMs      *int64
-//		DirtyRatioMin             *float64
-//		Compression               *string
-//		// Configs sets topic configs by name. A nil value deletes the config.
-//		Configs map[string]*string
-//
-//		MaxDeliveries           *int
-//		CumulativeAck           *bool
-//		DLQDisabled             *bool
-//		DLQAfterRetriesDisabled *bool
-//		RetentionDisabled       *bool
-//
-//		RetryBackoff    *float64
-//		RetryDelayMaxMs *int64
-//		RetryJitter     *int
-//		Unordered       *bool
-//		DeleteCompleted *bool
-//	}
-//
-//	// Apply returns the patched options. For a new queue, pass its defaults as stored too.
-//	func (OptionsPatch) Apply(stored, defaults QueueOptions) QueueOptions
-type OptionsPatch = model.OptionsPatch
-
-// Configured is the result of a configure request.
-//
-//	type Configured struct {
-//		Queue   Queue        // after the change
-//		Before  QueueOptions // read under the same row lock; the defaults if Created
-//		Created bool         // the queue did not exist
-//	}
-type Configured = model.Configured
+// See package [queentype] for the fields and methods.
+type (
+	QueueOptions = queentype.QueueOptions
+	WindowFrom   = queentype.WindowFrom
+	OptionsPatch = queentype.OptionsPatch
+	Configured   = queentype.Configured
+)
 
 // The defaults, values and limits of queue options.
 const (
@@ -195,9 +28,9 @@ const (
 	TopicRetentionMs            = model.TopicRetentionMs
 	DefaultTombstoneRetentionMs = model.DefaultTombstoneRetentionMs // Apache Kafka's delete.retention.ms
 	DefaultDirtyRatioMin        = model.DefaultDirtyRatioMin        // Apache Kafka's min.cleanable.dirty.ratio
-	WindowDefault               = model.WindowDefault               // created by a push and never configured
-	WindowConfigured            = model.WindowConfigured            // set explicitly
-	WindowKafka                 = model.WindowKafka                 // created by a Kafka client, with a window of 0
+	WindowDefault               = queentype.WindowDefault           // created by a push and never configured
+	WindowConfigured            = queentype.WindowConfigured        // set explicitly
+	WindowKafka                 = queentype.WindowKafka             // created by a Kafka client, with a window of 0
 	DedupSourceNone             = model.DedupSourceNone
 	DedupSourceKey              = model.DedupSourceKey
 	DedupSourceHeader           = model.DedupSourceHeader // followed by the header's name
@@ -208,11 +41,11 @@ const (
 )
 
 // DefaultOptions returns the defaults of a queue created through the native API.
-func DefaultOptions() QueueOptions { return model.DefaultOptions() }
+func DefaultOptions() QueueOptions { return queueopt.DefaultOptions() }
 
 // TopicOptions returns the defaults of a topic created by a Kafka client. Deduplication is
 // off, because records carry no id by default and generated ids never repeat.
-func TopicOptions() QueueOptions { return model.TopicOptions() }
+func TopicOptions() QueueOptions { return queueopt.TopicOptions() }
 
 // ValidateDedupSource checks a value for QueueOptions.DedupSource.
 func ValidateDedupSource(s string) error { return model.ValidateDedupSource(s) }

@@ -7,12 +7,6 @@ import (
 )
 
 // OutboxBacklog counts the messages that were pushed from SQL and are not in the log.
-//
-//	type OutboxBacklog struct {
-//		Pending   int64
-//		OldestAge time.Duration // since the oldest pending message was pushed
-//		Failed    int64
-//	}
 type OutboxBacklog = store.OutboxBacklog
 
 // OutboxBacklog returns the totals of the outbox, cached for 5 seconds or more.

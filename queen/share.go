@@ -4,102 +4,29 @@ import (
 	"context"
 
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/share"
+	"queenmq/queen/queentype"
 )
 
-// ShareConsumer identifies a member of a share group and its share session.
-//
-//	type ShareConsumer struct {
-//		Group   string
-//		Member  string
-//		Session uuid.UUID // chosen by the caller for each share session
-//	}
-type ShareConsumer = share.Consumer
-
-// ShareAckType is the outcome of a record, with the values of the Kafka protocol.
-type ShareAckType = share.AckType
-
-// ShareAckBatch acknowledges a range of offsets, with one type for all or one per offset.
-//
-//	type ShareAckBatch struct {
-//		First, Last int64
-//		Types       []ShareAckType
-//	}
-type ShareAckBatch = share.AckBatch
-
-// ShareAcks holds the acknowledgements for one partition.
-//
-//	type ShareAcks struct {
-//		Partition PartitionRef
-//		Batches   []ShareAckBatch
-//	}
-type ShareAcks = share.PartitionAcks
-
-// ShareFetchRequest acknowledges records, then acquires others.
-//
-//	type ShareFetchRequest struct {
-//		ShareConsumer
-//		// Acks are committed before the fetch waits, where possible in one commit with the acquisition.
-//		Acks []ShareAcks
-//		// Partitions are tried in random order. Each may be named once.
-//		Partitions  []PartitionRef
-//		MaxRecords  int  // over all partitions; 0 acquires nothing
-//		RecordLimit bool // MaxRecords is exact, instead of being rounded up to the end of a batch
-//		MaxBytes    int  // soft: a first batch is returned whole
-//		MaxWait     time.Duration
-//		// Room, if set, holds the response's share of the memory budget until it is released.
-//		Room *AnswerRoom
-//	}
-type ShareFetchRequest = share.FetchRequest
-
-// ShareFetchResult is the result of a ShareFetchRequest.
-//
-//	type ShareFetchResult struct {
-//		AckErrs      []error        // one per entry of Acks
-//		Partitions   []ShareFetched // one per entry of Partitions
-//		LockDuration time.Duration
-//		// Unsent is set if records were acquired. Call it if the response could not be sent: they
-//		// become available again, and the delivery does not count.
-//		Unsent func()
-//	}
-type ShareFetchResult = share.FetchResult
-
-// ShareFetched holds the records acquired from one partition.
-//
-//	type ShareFetched struct {
-//		Err error
-//		// Batches are the whole record batches that hold the acquired offsets, in ascending order.
-//		// They are shared and must not be modified.
-//		Batches  [][]byte
-//		Acquired []ShareAcquired // ascending
-//	}
-type ShareFetched = share.Fetched
-
-// ShareAcquired is a range of locked offsets.
-//
-//	type ShareAcquired struct {
-//		First, Last   int64
-//		DeliveryCount int // including this delivery
-//	}
-type ShareAcquired = share.Acquired
-
-// ShareOffset is a share group's position in a partition.
-//
-//	type ShareOffset struct {
-//		Partition PartitionRef // results have both name and topic id, unless Err is set
-//		Start     int64        // the lowest unfinished offset; -1 if the group has no state here
-//		Lag       int64        // unfinished and never acquired offsets; -1 without state
-//		Err       error
-//	}
-type ShareOffset = share.Offset
+// See package [queentype] for the fields and methods.
+type (
+	ShareConsumer     = queentype.ShareConsumer
+	ShareAckType      = queentype.ShareAckType
+	ShareAckBatch     = queentype.ShareAckBatch
+	ShareAcks         = queentype.ShareAcks
+	ShareFetchRequest = queentype.ShareFetchRequest
+	ShareFetchResult  = queentype.ShareFetchResult
+	ShareFetched      = queentype.ShareFetched
+	ShareAcquired     = queentype.ShareAcquired
+	ShareOffset       = queentype.ShareOffset
+)
 
 // The acknowledgement types of share groups.
 const (
-	ShareGap     = share.Gap
-	ShareAccept  = share.Accept
-	ShareRelease = share.Release
-	ShareReject  = share.Reject
-	ShareRenew   = share.Renew
+	ShareGap     = queentype.ShareGap
+	ShareAccept  = queentype.ShareAccept
+	ShareRelease = queentype.ShareRelease
+	ShareReject  = queentype.ShareReject
+	ShareRenew   = queentype.ShareRenew
 )
 
 // The errors of share groups and unordered groups.

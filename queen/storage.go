@@ -7,6 +7,7 @@ import (
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/objectstore"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -32,29 +33,27 @@ var (
 // StorageModes lists the values of StorageConfig.
 func StorageModes() []string { return model.StorageModes() }
 
-// ObjectStoreUsage counts the objects that segments refer to, as of the garbage collector's last
-// sweep. ObjectStoreStatus embeds it under the field name Usage.
-//
-//	type ObjectStoreUsage struct{ Objects, LiveBytes int64 }
-type ObjectStoreUsage = objectstore.Usage
+// See package [queentype] for the fields and methods.
+type (
+	ObjectStoreUsage = queentype.ObjectStoreUsage
+)
 
 // ObjectStoreStatus is a broker's view of the object store.
-//
-//	type ObjectStoreStatus struct {
-//		ObjectStoreUsage
-//		Location    string
-//		DefaultMode string
-//		Problem     error // nil if the store is writable
-//		Deletion    store.ObjectDeletion
-//	}
-type ObjectStoreStatus = objectstore.Status
+type ObjectStoreStatus struct {
+	// Usage is an ObjectStoreUsage. In package queentype, this field name would mean another type.
+	objectstore.Usage
+	Location    string
+	DefaultMode string
+	Problem     error // nil if the store is writable
+	Deletion    store.ObjectDeletion
+}
 
 // ObjectStore returns the status of the object store from memory, or nil if there is none.
 func (e *Engine) ObjectStore() *ObjectStoreStatus {
 	if e.objects == nil {
 		return nil
 	}
-	return new(e.objects.Status())
+	return new(ObjectStoreStatus(e.objects.Status()))
 }
 
 // openObjectStore fails if the configured store is not the cluster's.

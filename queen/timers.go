@@ -4,70 +4,20 @@ import (
 	"context"
 
 	"queenmq/queen/internal/timer"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
-// TimerOp schedules a message for later, or cancels one.
-//
-//	type TimerOp struct {
-//		Cancel bool
-//		Queue  string
-//		Key    string // identifies the timer within its queue; 1 to 1,024 bytes
-//		// The remaining fields describe the message. Scheduling replaces a pending timer with the
-//		// same key.
-//		Partition string        // if empty, chosen as for a push
-//		ID        []byte        // transactionId; nil: the text of the message id
-//		Payload   []byte        // the message value; nil is a tombstone, which needs a RecordKey
-//		Delay     time.Duration // from now by the database's clock; negative: at once
-//		DeliverAt time.Time     // instead of Delay; by the database's clock
-//		RecordKey []byte        // nil is null
-//		Headers   []Header
-//	}
-type TimerOp = timer.Op
+// See the package of each type for its fields and methods.
+type (
+	TimerOp      = queentype.TimerOp
+	TimerStatus  = queentype.TimerStatus
+	TimerResult  = queentype.TimerResult
+	PendingTimer = queentype.PendingTimer
 
-// TimerStatus is the outcome of a TimerOp.
-type TimerStatus = timer.Status
-
-// TimerResult is the result of a TimerOp.
-//
-//	type TimerResult struct {
-//		Status TimerStatus
-//		// ID and MessageID are the ids that a scheduled message will have.
-//		ID        []byte
-//		MessageID uuid.UUID
-//		// DeliverAt is the earliest time the timer fires. It is zero for TimerAbsent.
-//		DeliverAt time.Time
-//		// Duplicate warns that ID is already stored and will still be in the dedup window at
-//		// DeliverAt, so the timer is expected to store nothing.
-//		Duplicate bool
-//	}
-type TimerResult = timer.Result
-
-// PendingTimer is a timer that has not fired.
-//
-//	type PendingTimer struct {
-//		Key       string
-//		Partition string // empty: none was named
-//		ID        []byte
-//		MessageID uuid.UUID
-//		DeliverAt time.Time
-//		Attempts  int    // failed attempts to store the message
-//		LastError string // why the queue rejects the message, or why the last attempt failed
-//		// The remaining fields are not set in listings.
-//		Payload   []byte // nil is a tombstone
-//		RecordKey []byte
-//		Headers   []Header
-//	}
-type PendingTimer = timer.PendingTimer
-
-// TimerCount is the number of timers of a queue.
-//
-//	type TimerCount struct {
-//		Queue   string
-//		Pending int
-//		Failing int // the pending timers with a failed attempt
-//	}
-type TimerCount = store.TimerCount
+	// TimerCount is the number of timers of a queue.
+	TimerCount = store.TimerCount
+)
 
 // The limits and outcomes of timer operations.
 const (
@@ -78,10 +28,10 @@ const (
 	TimerPageDefault     = timer.TimerPageDefault
 	TimerPageMax         = timer.TimerPageMax
 	TimerCountMax        = timer.TimerCountMax // timers counted per queue
-	TimerScheduled       = timer.TimerScheduled
-	TimerRescheduled     = timer.TimerRescheduled // replaced a pending timer
-	TimerCancelled       = timer.TimerCancelled
-	TimerAbsent          = timer.TimerAbsent // nothing to cancel: the timer never existed or has fired
+	TimerScheduled       = queentype.TimerScheduled
+	TimerRescheduled     = queentype.TimerRescheduled // replaced a pending timer
+	TimerCancelled       = queentype.TimerCancelled
+	TimerAbsent          = queentype.TimerAbsent // nothing to cancel: the timer never existed or has fired
 )
 
 // Timers schedules and cancels timers in one call, all or nothing.

@@ -3,60 +3,20 @@ package queen
 import (
 	"context"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/writer"
+	"queenmq/queen/queentype"
 )
 
-// ProducerID identifies an idempotent producer. Ids are never reused.
-//
-//	type ProducerID struct {
-//		ID    int64
-//		Epoch int16
-//	}
-type ProducerID = model.ProducerID
+// See the package of each type for its fields and methods.
+type (
+	ProducerID = queentype.ProducerID
+	AppendItem = queentype.AppendItem
+	Appended   = queentype.Appended
 
-// AppendItem is one Kafka record batch for one partition.
-//
-//	type AppendItem struct {
-//		Partition PartitionRef
-//		// Batch is exactly one record batch (magic 2), as received. Append validates its length,
-//		// CRC and records. It must not be modified until the Pending is done.
-//		Batch []byte
-//		// TransactionalID must be set exactly if the batch is transactional.
-//		TransactionalID string
-//		// TxnV2 adds the partition to the transaction, and begins it if necessary (KIP-890).
-//		TxnV2 bool
-//	}
-type AppendItem = writer.AppendItem
-
-// Appended is the result of an AppendItem.
-//
-//	type Appended struct {
-//		// BaseOffset is the offset of the batch's first record; for an idempotent
-//		// resend, that of the original.
-//		BaseOffset int64
-//		// LogStart is the partition's log start offset.
-//		LogStart int64
-//		// CreatedAt is the stored creation time, by the database's clock; zero for a resend.
-//		CreatedAt time.Time
-//		// LogAppendTime is the timestamp the broker gave the records. It is zero for CreateTime
-//		// topics and for a resend.
-//		LogAppendTime time.Time
-//	}
-type Appended = writer.Appended
-
-// Pending is an append in flight. It is completed exactly once.
-//
-//	type Pending struct {
-//	}
-//
-//	// Done is closed when the append has an outcome.
-//	func (*Pending) Done() <-chan struct{}
-//
-//	// Result waits for the outcome or until ctx ends. A failed append returns one of
-//	// queen.Errors.
-//	func (*Pending) Result(ctx context.Context) (Appended, error)
-type Pending = writer.Pending
+	// Pending is an append in flight. It is completed exactly once. Done() returns a channel that is
+	// closed at completion. Result(ctx) waits for it, and returns the Appended or an error.
+	Pending = writer.Pending
+)
 
 // DecompressedBytesMax is the default of Config.DecompressedBytesMax. A topic's
 // max.decompressed.message.bytes can lower that limit but not raise it.

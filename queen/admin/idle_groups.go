@@ -9,6 +9,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/queueopt"
 )
 
 // ExplainIdleGroup says how an idle group holds deletion back, and how to fix that. The text of fix
@@ -65,7 +66,7 @@ func releaseCommands(g *queen.IdleGroup, others []queen.IdleGroup) string {
 			remaining = slices.DeleteFunc(remaining, func(name string) bool { return name == idle.Group })
 			allRead = allRead && idle.Reads
 		}
-		options := []string{model.RetentionGroupsAssignment(remaining)}
+		options := []string{queueopt.RetentionGroupsAssignment(remaining)}
 		// An empty list would delete nothing. A mistyped name stands for a reader that must keep its messages.
 		if !waitsForReaders && (len(remaining) == 0 || !allRead) {
 			options, waitsForReaders = append(options, "deleteCompleted=true"), true

@@ -9,6 +9,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/queueopt"
 )
 
 // kindWarningGroupsMax limits the groups that KindWarning names.
@@ -55,5 +56,5 @@ func conversionCommands(q *queen.Queue, group string) string {
 		return deletion
 	}
 	groups := append(slices.Clone(q.Options.RetentionGroups), group)
-	return model.SetOptionsCommand(q.Name, model.RetentionGroupsAssignment(groups)) + " && " + deletion
+	return model.SetOptionsCommand(q.Name, queueopt.RetentionGroupsAssignment(groups)) + " && " + deletion
 }

@@ -9,6 +9,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/queueopt"
 )
 
 // Configure changes a queue's options, and creates the queue unless p.Existing is set.
@@ -46,7 +47,7 @@ func asMerge(given queen.OptionsPatch, seen *queen.Queue) queen.OptionsPatch {
 	if given.DedupWindowSeconds == nil && !given.Merge {
 		p.WindowFrom = queen.WindowDefault
 	}
-	for _, o := range model.Options {
+	for _, o := range queueopt.Options {
 		reset := !given.Merge && o.Name != "" && !o.In(&given)
 		if reset {
 			o.Set(&p, o.DefaultValue())
@@ -81,7 +82,7 @@ type OptionConfig struct {
 
 // OptionConfigs returns the topic configs that set a queue option.
 func OptionConfigs() (configs []OptionConfig) {
-	for _, o := range model.Options {
+	for _, o := range queueopt.Options {
 		if o.Config == "" {
 			continue
 		}
@@ -97,7 +98,7 @@ func OptionConfigs() (configs []OptionConfig) {
 }
 
 // configType returns the type of an option's topic config, and the parser of its valid values.
-func configType(o *model.Option) (kind string, parse func(string) any) {
+func configType(o *queueopt.Option) (kind string, parse func(string) any) {
 	kind, parse = "string", func(text string) any { return text }
 	switch o.DefaultValue().(type) {
 	case bool:

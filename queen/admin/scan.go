@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"queenmq/queen"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/message"
 )
 
 // A partition is read in chunks that grow, so that a merge reads little from each of many.
@@ -161,7 +161,7 @@ func (s *scan) read(ctx context.Context, p *partitionScan) error {
 		s.page.Examined++
 		m := BrowsedMessage{chunk[i], statusOf(p.PartitionLag, chunk[i].Offset)}
 		if (s.q.Status == "" || s.q.Status == m.Status) && s.text.inMessage(ctx, &m.StoredMessage, s.q.Decode) {
-			m.StoredMessage = model.CloneMessage(m.StoredMessage) // frees the rest of its batch
+			m.StoredMessage = message.Clone(m.StoredMessage) // frees the rest of its batch
 			p.ready = append(p.ready, m)
 		}
 	}
@@ -224,7 +224,7 @@ func (s *scan) readRange(ctx context.Context, p *partitionScan, from, to, size i
 	messages, next = below(messages, to)
 	s.reads--
 	for i := range messages {
-		s.bytes -= model.MessageSize(&messages[i]) + 256 // as decoded
+		s.bytes -= message.Size(&messages[i]) + 256 // as decoded
 	}
 	return messages, next, err
 }

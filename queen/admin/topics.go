@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"queenmq/queen"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/queueopt"
 )
 
 // Topics translates Kafka's topic configs and knows the Kafka listener's limits. It checks no
@@ -61,7 +61,7 @@ func (c Caller) CreateQueue(ctx context.Context, t NewTopic) (queen.Queue, error
 		q, err = c.engine.CreateQueue(ctx, t.NewQueue)
 	}
 	if errors.Is(err, queen.ErrQueueExists) {
-		err = &model.TopicExistsError{Err: err, Wanted: t.Options}
+		err = &queueopt.TopicExistsError{Err: err, Wanted: t.Options}
 	}
 	return q, err
 }

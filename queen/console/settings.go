@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"queenmq/queen"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/queueopt"
 )
 
 func (c *Console) settingsPage(r *request) error {
@@ -24,7 +24,7 @@ func (c *Console) settingsPage(r *request) error {
 		}
 	}
 	configs, _ := c.cfg.Topics.Configs(&topic)
-	return r.render("settings", fields{"Configs": configs, "Topic": topic, "Sections": settingSections, "Advice": adviceList(model.OptionWarnings(&topic)...)})
+	return r.render("settings", fields{"Configs": configs, "Topic": topic, "Sections": settingSections, "Advice": adviceList(queueopt.OptionWarnings(&topic)...)})
 }
 
 // changedSettings returns a patch of only the fields that the user edited, so that it
@@ -68,7 +68,7 @@ func (c *Console) saveSettings(r *request) error {
 		question.Details = append(question.Details, fmt.Sprintf("%s: %s → %s",
 			s.Label, cmp.Or(s.get(&preview.Before), "none"), cmp.Or(s.get(&preview.Queue.Options), "none")))
 	}
-	question.Advice = adviceList(append(model.PatchRequest(&patch).Warnings(&preview.Queue), r.caller.KindWarning(r.ctx, name, &patch))...)
+	question.Advice = adviceList(append(queueopt.PatchRequest(&patch).Warnings(&preview.Queue), r.caller.KindWarning(r.ctx, name, &patch))...)
 	if ok, err := r.confirmed(question); !ok {
 		return err
 	}

@@ -11,12 +11,13 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/queueopt"
 	"queenmq/queen/parse"
 )
 
 // setting is a row of the option table as a field of the settings form.
 type setting struct {
-	*model.Option
+	*queueopt.Option
 	Name, Help string
 	Choices    []string // empty: free text
 }
@@ -30,7 +31,7 @@ var settingSections = []settingSection{sectionOf(model.SectionDedup), sectionOf(
 
 func sectionOf(title string) settingSection {
 	section := settingSection{Title: title}
-	for _, o := range model.Options {
+	for _, o := range queueopt.Options {
 		if o.Section != title {
 			continue
 		}

@@ -10,7 +10,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/admin"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/queueopt"
 )
 
 type topicRow struct {
@@ -116,7 +116,7 @@ func (c *Console) createTopic(r *request) error {
 		return r.done(link("/topics"), "Created %s. You have no permission to view it.", name)
 	}
 	page := "/topic"
-	if model.OptionWarnings(&topic) != nil && r.SeesSettings(name) {
+	if queueopt.OptionWarnings(&topic) != nil && r.SeesSettings(name) {
 		page = "/topic/settings" // it shows them
 	}
 	return r.done(link(page, "topic", name), "Created %s with %s.", name, plural(partitions, "partition"))
@@ -124,7 +124,7 @@ func (c *Console) createTopic(r *request) error {
 
 func (c *Console) createJobQueue(r *request) error {
 	name, patch := strings.TrimSpace(r.Get("queue")), queen.OptionsPatch{New: true}
-	if err := model.ApplyPreset(&patch, model.PresetJobs); err != nil {
+	if err := queueopt.ApplyPreset(&patch, queueopt.PresetJobs); err != nil {
 		return err
 	}
 	if _, err := r.caller.Configure(r.ctx, name, patch); err != nil {

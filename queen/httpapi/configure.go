@@ -6,7 +6,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/api"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/queueopt"
 )
 
 // stillOptions maps the Queen MQ options that this broker does not implement to their "off" values.
@@ -48,7 +48,7 @@ func (s *Server) configure(x *exchange) (response, error) {
 	}
 	given := c.patch
 	if c.preset != "" {
-		if err := model.ApplyPreset(&c.patch, c.preset); err != nil {
+		if err := queueopt.ApplyPreset(&c.patch, c.preset); err != nil {
 			return response{}, err
 		}
 	}
@@ -56,10 +56,10 @@ func (s *Server) configure(x *exchange) (response, error) {
 	defer cancel()
 	got, err := x.caller.Configure(ctx, c.queue, c.patch)
 	if err != nil {
-		return response{}, x.withDifferences(ctx, err, c.queue, func(q *queen.Queue) []string { return model.OptionDifferences(q, given, c.preset) })
+		return response{}, x.withDifferences(ctx, err, c.queue, func(q *queen.Queue) []string { return queueopt.OptionDifferences(q, given, c.preset) })
 	}
-	request := model.PatchRequest(&given)
-	request.Set = model.PatchRequest(&c.patch).Set
+	request := queueopt.PatchRequest(&given)
+	request.Set = queueopt.PatchRequest(&c.patch).Set
 	warnings := append(request.Warnings(&got.Queue), x.caller.KindWarning(ctx, c.queue, &c.patch))
 	o := &got.Queue.Options
 	return okJSON(api.QueueConfigured{
@@ -76,7 +76,7 @@ func (c *configureBody) reset(got *queen.Configured) []string {
 	if c.patch.Merge || got.Created {
 		return names
 	}
-	for _, o := range model.Options {
+	for _, o := range queueopt.Options {
 		if o.Name != "" && !o.In(&c.patch) && !reflect.DeepEqual(o.Get(&got.Before), o.Get(&got.Queue.Options)) {
 			names = append(names, o.Name)
 		}
@@ -112,7 +112,7 @@ func (c *configureBody) member(r *reader, name string) error {
 		}
 		return r.object(func(option []byte) error { return c.option(r, string(option)) })
 	}
-	for _, o := range model.Options {
+	for _, o := range queueopt.Options {
 		if o.TopLevel && o.Name == name {
 			v, err := r.optional()
 			if v != "" { // null is the same as omitting the field

@@ -8,18 +8,19 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/queueopt"
 	"queenmq/queen/parse"
 )
 
 // queueOption is a row of the option table as a member of the JSON object "options".
 type queueOption struct {
-	*model.Option
+	*queueopt.Option
 	unit   model.Unit
 	limits model.Range
 }
 
 var queueOptions = func() (options []queueOption) {
-	for _, row := range model.Options {
+	for _, row := range queueopt.Options {
 		o := queueOption{row, row.Unit, model.Range{Min: row.Min, Max: row.Max}}
 		if o.HTTPRange != nil {
 			o.limits = *o.HTTPRange

@@ -7,7 +7,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/api"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/queueopt"
 )
 
 // TopicAdmin manages topics under the rules of the Kafka API. kafkawire.Server.Topics
@@ -86,7 +86,7 @@ func (s *Server) createTopic(x *exchange) (response, error) {
 		return response{}, x.withDifferences(ctx, err, x.names.queue, func(q *queen.Queue) []string { return s.topicDifferences(x, &t, err, q) })
 	}
 	created := apiQueue(&q)
-	created.Warning = warningOf(model.ConfigsRequest(t.configs).Warnings(&q)...)
+	created.Warning = warningOf(queueopt.ConfigsRequest(t.configs).Warnings(&q)...)
 	return response{status: http.StatusCreated, body: encode(created)}, nil
 }
 
@@ -135,6 +135,6 @@ func (s *Server) topicConfigs(x *exchange) (response, error) {
 	values, overridden := s.cfg.Topics.Configs(&q)
 	return okJSON(api.TopicConfigs{
 		Queue: q.Name, Configs: values, Overridden: append([]string{}, overridden...),
-		Warning: warningOf(model.ConfigsRequest(t.configs).Warnings(&q)...),
+		Warning: warningOf(queueopt.ConfigsRequest(t.configs).Warnings(&q)...),
 	}), nil
 }

@@ -8,7 +8,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/admin"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/queueopt"
 )
 
 // warningOf returns the field "warning" of a response, which has one warning on each line.
@@ -33,8 +33,8 @@ func (x *exchange) withDifferences(ctx context.Context, err error, name string, 
 
 // topicDifferences compares an existing queue with a request to create a topic, which failed with err.
 func (s *Server) topicDifferences(x *exchange, t *topicBody, err error, existing *queen.Queue) []string {
-	warnings := model.PartitionDifference(existing, t.partitions)
-	refused, known := errors.AsType[*model.TopicExistsError](err)
+	warnings := queueopt.PartitionDifference(existing, t.partitions)
+	refused, known := errors.AsType[*queueopt.TopicExistsError](err)
 	if !known || !x.caller.Can(admin.DescribeQueueConfigs, existing.Name, "") {
 		return warnings
 	}
@@ -46,5 +46,5 @@ func (s *Server) topicDifferences(x *exchange, t *topicBody, err error, existing
 			wanted[name] = all[name]
 		}
 	}
-	return append(warnings, model.ConfigDifferences(existing, configs, wanted)...)
+	return append(warnings, queueopt.ConfigDifferences(existing, configs, wanted)...)
 }

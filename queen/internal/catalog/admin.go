@@ -14,6 +14,7 @@ import (
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -47,7 +48,7 @@ func NewAdmin(cfg AdminConfig) *Admin {
 }
 
 // Queues describes queues, with one result per ref, in order.
-func (adm *Admin) Queues(ctx context.Context, refs []model.QueueRef) ([]model.QueueResult, error) {
+func (adm *Admin) Queues(ctx context.Context, refs []queentype.QueueRef) ([]queentype.QueueAnswer, error) {
 	if err := adm.catalog.SyncDeletions(ctx); err != nil {
 		return nil, err
 	}
@@ -55,10 +56,10 @@ func (adm *Admin) Queues(ctx context.Context, refs []model.QueueRef) ([]model.Qu
 	if err != nil {
 		return nil, err
 	}
-	out := make([]model.QueueResult, len(refs))
+	out := make([]queentype.QueueAnswer, len(refs))
 	for i, q := range qs {
 		if q == nil {
-			out[i].Err = model.UnknownQueueError(refs[i])
+			out[i].Err = UnknownQueueError(refs[i])
 		} else {
 			out[i].Queue = q.Describe()
 		}
@@ -67,25 +68,25 @@ func (adm *Admin) Queues(ctx context.Context, refs []model.QueueRef) ([]model.Qu
 }
 
 // CreateQueue creates a queue with a fixed set of partitions, like a Kafka topic.
-func (adm *Admin) CreateQueue(ctx context.Context, n model.NewQueue) (model.Queue, error) {
+func (adm *Admin) CreateQueue(ctx context.Context, n queentype.NewQueue) (queentype.Queue, error) {
 	if err := model.ValidateName("queue", n.Name); err != nil {
-		return model.Queue{}, err
+		return queentype.Queue{}, err
 	}
 	if n.Partitions < 1 {
-		return model.Queue{}, fmt.Errorf("%w: %d, must be at least 1", model.ErrInvalidPartitions, n.Partitions)
+		return queentype.Queue{}, fmt.Errorf("%w: %d, must be at least 1", model.ErrInvalidPartitions, n.Partitions)
 	}
 	if err := n.Options.Validate(); err != nil {
-		return model.Queue{}, err
+		return queentype.Queue{}, err
 	}
 	if n.Validate {
-		a, err := adm.Queues(ctx, []model.QueueRef{{Name: n.Name}})
+		a, err := adm.Queues(ctx, []queentype.QueueRef{{Name: n.Name}})
 		if err != nil {
-			return model.Queue{}, err
+			return queentype.Queue{}, err
 		}
 		if a[0].Err == nil {
-			return model.Queue{}, fmt.Errorf("%w: %q", model.ErrQueueExists, n.Name)
+			return queentype.Queue{}, fmt.Errorf("%w: %q", model.ErrQueueExists, n.Name)
 		}
-		return model.Queue{Name: n.Name, Partitions: n.Partitions, Fixed: true, Options: n.Options}, nil
+		return queentype.Queue{Name: n.Name, Partitions: n.Partitions, Fixed: true, Options: n.Options}, nil
 	}
 	level, feature := requiredLevel(&n.Options)
 	call := uuid.Must(uuid.NewV7())
@@ -98,16 +99,16 @@ func (adm *Admin) CreateQueue(ctx context.Context, n model.NewQueue) (model.Queu
 		return err
 	})
 	if errors.Is(err, store.ErrSourceOrCompact) {
-		return model.Queue{}, errInheritsCompaction
+		return queentype.Queue{}, errInheritsCompaction
 	}
 	if errors.Is(err, store.ErrOlderBroker) {
-		return model.Queue{}, dbcall.OlderBrokerError(feature)
+		return queentype.Queue{}, dbcall.OlderBrokerError(feature)
 	}
 	if errors.Is(err, store.ErrExists) {
-		return model.Queue{}, fmt.Errorf("%w: %q", model.ErrQueueExists, n.Name)
+		return queentype.Queue{}, fmt.Errorf("%w: %q", model.ErrQueueExists, n.Name)
 	}
 	if err != nil {
-		return model.Queue{}, dbcall.Wrap("create queue", err)
+		return queentype.Queue{}, dbcall.Wrap("create queue", err)
 	}
 	return describeRow(row), nil
 }
@@ -115,22 +116,22 @@ func (adm *Admin) CreateQueue(ctx context.Context, n model.NewQueue) (model.Queu
 // DeleteQueue frees the name immediately. The rows are removed in the background. It works
 // even when the database disk is full. Once it has returned, no broker that can reach the
 // database serves the queue.
-func (adm *Admin) DeleteQueue(ctx context.Context, ref model.QueueRef) (model.Queue, error) {
-	a := adm.DeleteQueues(ctx, []model.QueueRef{ref})[0]
+func (adm *Admin) DeleteQueue(ctx context.Context, ref queentype.QueueRef) (queentype.Queue, error) {
+	a := adm.DeleteQueues(ctx, []queentype.QueueRef{ref})[0]
 	return a.Queue, a.Err
 }
 
 // DeleteQueues is DeleteQueue for several queues, with one result per ref. It waits
 // for the caches of other brokers only once.
-func (adm *Admin) DeleteQueues(ctx context.Context, refs []model.QueueRef) []model.QueueResult {
-	out := make([]model.QueueResult, len(refs))
+func (adm *Admin) DeleteQueues(ctx context.Context, refs []queentype.QueueRef) []queentype.QueueAnswer {
+	out := make([]queentype.QueueAnswer, len(refs))
 	for i, ref := range refs {
 		out[i].Queue, out[i].Err = adm.deleteByRef(ctx, ref)
 		if err := out[i].Err; errors.Is(err, model.ErrUnknownQueue) || errors.Is(err, model.ErrUnknownQueueID) {
 			out[i].Err = cmp.Or(adm.retrier.AwaitStandby(ctx), err) // an earlier attempt may have deleted it
 		}
 	}
-	if slices.ContainsFunc(out, func(a model.QueueResult) bool { return a.Err == nil }) {
+	if slices.ContainsFunc(out, func(a queentype.QueueAnswer) bool { return a.Err == nil }) {
 		if sole, err := adm.brokers.SoleBroker(ctx); err != nil || sole == (store.Registrations{}) {
 			delay.Sleep(context.WithoutCancel(ctx), deletionWait)
 		}
@@ -138,11 +139,11 @@ func (adm *Admin) DeleteQueues(ctx context.Context, refs []model.QueueRef) []mod
 	return out
 }
 
-func (adm *Admin) deleteByRef(ctx context.Context, ref model.QueueRef) (model.Queue, error) {
+func (adm *Admin) deleteByRef(ctx context.Context, ref queentype.QueueRef) (queentype.Queue, error) {
 	for {
 		q, err := adm.catalog.QueueUnchecked(ctx, ref)
 		if err != nil {
-			return model.Queue{}, err
+			return queentype.Queue{}, err
 		}
 		deleted, err := adm.deleteQueue(ctx, q)
 		switch {
@@ -150,9 +151,9 @@ func (adm *Admin) deleteByRef(ctx context.Context, ref model.QueueRef) (model.Qu
 			// Another broker deleted the cached queue, and a new queue may have its name. The stale
 			// entry is gone now, so look the name up again.
 		case errors.Is(err, store.ErrNotFound):
-			return model.Queue{}, model.UnknownQueueError(ref)
+			return queentype.Queue{}, UnknownQueueError(ref)
 		case err != nil:
-			return model.Queue{}, dbcall.Wrap("delete queue", err)
+			return queentype.Queue{}, dbcall.Wrap("delete queue", err)
 		default:
 			return deleted, nil
 		}
@@ -161,7 +162,7 @@ func (adm *Admin) deleteByRef(ctx context.Context, ref model.QueueRef) (model.Qu
 
 // deleteQueue deletes q by id and evicts it. It returns store.ErrNotFound if q does not
 // exist.
-func (adm *Admin) deleteQueue(ctx context.Context, q *Queue) (model.Queue, error) {
+func (adm *Admin) deleteQueue(ctx context.Context, q *Queue) (queentype.Queue, error) {
 	call := uuid.Must(uuid.NewV7())
 	var row store.QueueRow
 	outcomeUnknown := false
@@ -183,7 +184,7 @@ func (adm *Admin) deleteQueue(ctx context.Context, q *Queue) (model.Queue, error
 		return *q.Desc.Load(), nil
 	}
 	if err != nil {
-		return model.Queue{}, err
+		return queentype.Queue{}, err
 	}
 	return describeRow(row), nil
 }
@@ -191,8 +192,8 @@ func (adm *Admin) deleteQueue(ctx context.Context, q *Queue) (model.Queue, error
 // Partitions reads a page of partitions and their watermarks from PostgreSQL, starting at
 // number from. limit defaults to, and is capped at, LagPageMax. next is the start of the
 // following page, or 0 after the last page.
-func (adm *Admin) Partitions(ctx context.Context, name string, from, limit int) (page []model.Partition, next int, err error) {
-	q, err := adm.catalog.Queue(ctx, model.QueueRef{Name: name})
+func (adm *Admin) Partitions(ctx context.Context, name string, from, limit int) (page []queentype.Partition, next int, err error) {
+	q, err := adm.catalog.Queue(ctx, queentype.QueueRef{Name: name})
 	if err != nil {
 		return nil, 0, err
 	}
@@ -206,9 +207,9 @@ func (adm *Admin) Partitions(ctx context.Context, name string, from, limit int) 
 	if len(rows) > limit {
 		rows, next = rows[:limit], rows[limit].Number
 	}
-	page = make([]model.Partition, len(rows))
+	page = make([]queentype.Partition, len(rows))
 	for i, r := range rows {
-		page[i] = model.Partition{ID: r.ID, Number: r.Number, Name: r.Name, LogStart: r.LogStart, LogEnd: r.NextOffset}
+		page[i] = queentype.Partition{ID: r.ID, Number: r.Number, Name: r.Name, LogStart: r.LogStart, LogEnd: r.NextOffset}
 	}
 	return page, next, nil
 }
@@ -216,25 +217,25 @@ func (adm *Admin) Partitions(ctx context.Context, name string, from, limit int) 
 // AddPartitions grows a Kafka topic to count partitions. With validate it is a dry run. It
 // returns ErrInvalidPartitions if count is not an increase, and ErrInvalidRequest for an
 // HTTP queue, whose partitions are created on first use.
-func (adm *Admin) AddPartitions(ctx context.Context, name string, count int, validate bool) (model.Queue, error) {
+func (adm *Admin) AddPartitions(ctx context.Context, name string, count int, validate bool) (queentype.Queue, error) {
 	return adm.addPartitions(ctx, name, count, validate, false)
 }
 
 // GrowMirror is AddPartitions for a mirror, which follows its source.
-func (adm *Admin) GrowMirror(ctx context.Context, name string, count int) (model.Queue, error) {
+func (adm *Admin) GrowMirror(ctx context.Context, name string, count int) (queentype.Queue, error) {
 	return adm.addPartitions(ctx, name, count, false, true)
 }
 
-func (adm *Admin) addPartitions(ctx context.Context, name string, count int, validate, mirror bool) (model.Queue, error) {
+func (adm *Admin) addPartitions(ctx context.Context, name string, count int, validate, mirror bool) (queentype.Queue, error) {
 	rows, err := adm.db.Queues(ctx, []string{name}, nil)
 	if err != nil {
-		return model.Queue{}, dbcall.Wrap("look up queue", err)
+		return queentype.Queue{}, dbcall.Wrap("look up queue", err)
 	}
 	if len(rows) == 0 {
-		return model.Queue{}, model.UnknownQueueError(model.QueueRef{Name: name})
+		return queentype.Queue{}, UnknownQueueError(queentype.QueueRef{Name: name})
 	}
 	if rows[0].Mirrored && !mirror {
-		return model.Queue{}, model.MirroredError(name)
+		return queentype.Queue{}, model.MirroredError(name)
 	}
 	row, added := rows[0], rows[0].Fixed && rows[0].Partitions < count
 	if added && !validate {
@@ -244,24 +245,24 @@ func (adm *Admin) addPartitions(ctx context.Context, name string, count int, val
 			return err
 		})
 		if errors.Is(err, store.ErrNotFound) {
-			return model.Queue{}, model.UnknownQueueError(model.QueueRef{Name: name})
+			return queentype.Queue{}, UnknownQueueError(queentype.QueueRef{Name: name})
 		}
 		if err != nil {
-			return model.Queue{}, dbcall.Wrap("add partitions", err)
+			return queentype.Queue{}, dbcall.Wrap("add partitions", err)
 		}
 	}
 	switch {
 	case !row.Fixed:
-		return model.Queue{}, fmt.Errorf("%w: %q is an HTTP queue; add a partition by pushing a message to it", model.ErrInvalidRequest, name)
+		return queentype.Queue{}, fmt.Errorf("%w: %q is an HTTP queue; add a partition by pushing a message to it", model.ErrInvalidRequest, name)
 	case !added:
 		if err := adm.retrier.AwaitStandby(ctx); err != nil { // an earlier attempt may have added them
-			return model.Queue{}, err
+			return queentype.Queue{}, err
 		}
-		return model.Queue{}, fmt.Errorf("%w: %q has %d partitions, %d would not be an increase", model.ErrInvalidPartitions, name, row.Partitions, count)
+		return queentype.Queue{}, fmt.Errorf("%w: %q has %d partitions, %d would not be an increase", model.ErrInvalidPartitions, name, row.Partitions, count)
 	}
-	if q := adm.catalog.Cached(model.QueueRef{Name: name}); q != nil && !validate {
+	if q := adm.catalog.Cached(queentype.QueueRef{Name: name}); q != nil && !validate {
 		if err := adm.catalog.Reload(ctx, q); err != nil {
-			return model.Queue{}, err
+			return queentype.Queue{}, err
 		}
 	}
 	return describeRow(row), nil

@@ -9,14 +9,15 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // EnsurePartition resolves a partition by name, creating the queue and partition on first
 // use. after holds the request's remaining messages. Their missing partitions are created
 // in the same commit.
-func (c *Catalog) EnsurePartition(ctx context.Context, queueName, name string, after ...model.Message) (*Partition, error) {
-	q := c.Cached(model.QueueRef{Name: queueName})
+func (c *Catalog) EnsurePartition(ctx context.Context, queueName, name string, after ...queentype.Message) (*Partition, error) {
+	q := c.Cached(queentype.QueueRef{Name: queueName})
 	if q != nil {
 		if p := q.PartitionByName(name); p != nil {
 			return p, nil
@@ -24,7 +25,7 @@ func (c *Catalog) EnsurePartition(ctx context.Context, queueName, name string, a
 	}
 	if q == nil {
 		var err error
-		q, err = c.QueueUnchecked(ctx, model.QueueRef{Name: queueName})
+		q, err = c.QueueUnchecked(ctx, queentype.QueueRef{Name: queueName})
 		if err != nil && !errors.Is(err, model.ErrUnknownQueue) {
 			return nil, err
 		}
@@ -80,7 +81,7 @@ func (c *Catalog) EnsurePartition(ctx context.Context, queueName, name string, a
 func (c *Catalog) loadNamed(ctx context.Context, epoch int32, row store.QueueRow, name string, parts ...store.PartitionRow) (*Partition, error) {
 	c.loading.Lock()
 	defer c.loading.Unlock()
-	q := c.Cached(model.QueueRef{TopicID: row.TopicID})
+	q := c.Cached(queentype.QueueRef{TopicID: row.TopicID})
 	mayBeLost := epoch != c.db.Incarnation().Epoch // in a failover or restore
 	if mayBeLost {
 		parts = nil

@@ -11,6 +11,7 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -56,7 +57,7 @@ func New(db *store.DB, partitionsMax int) *Catalog {
 }
 
 // Cached returns the cached queue or nil, without querying PostgreSQL.
-func (c *Catalog) Cached(ref model.QueueRef) *Queue {
+func (c *Catalog) Cached(ref queentype.QueueRef) *Queue {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	if ref.Name != "" {
@@ -67,7 +68,7 @@ func (c *Catalog) Cached(ref model.QueueRef) *Queue {
 
 // Queues resolves refs in order and looks up all misses in one query. An unknown queue is
 // nil. Readers call SyncDeletions first.
-func (c *Catalog) Queues(ctx context.Context, refs []model.QueueRef) ([]*Queue, error) {
+func (c *Catalog) Queues(ctx context.Context, refs []queentype.QueueRef) ([]*Queue, error) {
 	out := make([]*Queue, len(refs))
 	missing := false
 	for i, r := range refs {
@@ -117,7 +118,7 @@ func (c *Catalog) Queues(ctx context.Context, refs []model.QueueRef) ([]*Queue, 
 }
 
 // Queue resolves ref, or returns ErrUnknownQueue or ErrUnknownQueueID.
-func (c *Catalog) Queue(ctx context.Context, ref model.QueueRef) (*Queue, error) {
+func (c *Catalog) Queue(ctx context.Context, ref queentype.QueueRef) (*Queue, error) {
 	if err := c.SyncDeletions(ctx); err != nil {
 		return nil, err
 	}
@@ -126,29 +127,29 @@ func (c *Catalog) Queue(ctx context.Context, ref model.QueueRef) (*Queue, error)
 
 // QueueUnchecked is Queue without SyncDeletions, for writes and for callers that have run
 // it.
-func (c *Catalog) QueueUnchecked(ctx context.Context, ref model.QueueRef) (*Queue, error) {
+func (c *Catalog) QueueUnchecked(ctx context.Context, ref queentype.QueueRef) (*Queue, error) {
 	if q := c.Cached(ref); q != nil {
 		return q, nil
 	}
-	qs, err := c.Queues(ctx, []model.QueueRef{ref})
+	qs, err := c.Queues(ctx, []queentype.QueueRef{ref})
 	if err != nil {
 		return nil, err
 	}
 	if qs[0] == nil {
-		return nil, model.UnknownQueueError(ref)
+		return nil, UnknownQueueError(ref)
 	}
 	return qs[0], nil
 }
 
 // Partition resolves a partition by number.
-func (c *Catalog) Partition(ctx context.Context, ref model.PartitionRef) (*Partition, error) {
-	return c.Resolver(1, func(int) model.QueueRef { return ref.Queue }).Partition(ctx, ref)
+func (c *Catalog) Partition(ctx context.Context, ref queentype.PartitionRef) (*Partition, error) {
+	return c.Resolver(1, func(int) queentype.QueueRef { return ref.Queue }).Partition(ctx, ref)
 }
 
 // load caches a queue row and any new partitions. It uses parts if possible and queries
 // the rest. The caller holds loading.
 func (c *Catalog) load(ctx context.Context, row store.QueueRow, parts ...store.PartitionRow) (*Queue, error) {
-	return c.loadInto(ctx, c.Cached(model.QueueRef{TopicID: row.TopicID}), row, parts...)
+	return c.loadInto(ctx, c.Cached(queentype.QueueRef{TopicID: row.TopicID}), row, parts...)
 }
 
 // loadInto is load for a caller that has looked the queue up. q is nil if it was not cached. A
@@ -214,7 +215,7 @@ func (c *Catalog) evictLocked(loaded *Queue) {
 }
 
 // reconfigured calls OnDedupDisabled if the change turned deduplication off.
-func (c *Catalog) reconfigured(q *Queue, was, is *model.QueueOptions) {
+func (c *Catalog) reconfigured(q *Queue, was, is *queentype.QueueOptions) {
 	if was.DedupWindowSeconds == 0 || is.DedupWindowSeconds != 0 {
 		return
 	}
@@ -243,7 +244,7 @@ func (c *Catalog) Reload(ctx context.Context, q *Queue) error {
 	}
 	if len(rows) == 0 {
 		c.removeLocked(q.Topic)
-		return model.UnknownQueueError(model.QueueRef{Name: q.Name()})
+		return UnknownQueueError(queentype.QueueRef{Name: q.Name()})
 	}
 	cached, err := c.load(ctx, rows[0])
 	if err == nil && cached != q { // q was evicted, but writes in flight still refer to it
@@ -285,7 +286,7 @@ func (c *Catalog) PartitionByName(ctx context.Context, queueName, name string) (
 	if name == "" {
 		name = model.DefaultPartition
 	}
-	q, err := c.QueueUnchecked(ctx, model.QueueRef{Name: queueName})
+	q, err := c.QueueUnchecked(ctx, queentype.QueueRef{Name: queueName})
 	if err != nil {
 		return nil, err
 	}
@@ -295,7 +296,7 @@ func (c *Catalog) PartitionByName(ctx context.Context, queueName, name string) (
 	if err := c.Reload(ctx, q); err != nil {
 		return nil, err
 	}
-	q = c.Cached(model.QueueRef{Name: queueName})
+	q = c.Cached(queentype.QueueRef{Name: queueName})
 	if q != nil {
 		if p := q.PartitionByName(name); p != nil {
 			return p, nil

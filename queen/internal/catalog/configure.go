@@ -9,13 +9,15 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/queueopt"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // Configure creates the queue or changes its options, under its row lock.
-func (adm *Admin) Configure(ctx context.Context, name string, p model.OptionsPatch) (model.Configured, error) {
+func (adm *Admin) Configure(ctx context.Context, name string, p queentype.OptionsPatch) (queentype.Configured, error) {
 	if err := model.ValidateName("queue", name); err != nil {
-		return model.Configured{}, err
+		return queentype.Configured{}, err
 	}
 	if p.Validate || p.Existing || p.New {
 		// Validating against the current options lets the error name their values. The SQL call
@@ -25,9 +27,9 @@ func (adm *Admin) Configure(ctx context.Context, name string, p model.OptionsPat
 			return c, err
 		}
 	} else if err := standaloneOptions(p).Validate(); err != nil {
-		return model.Configured{}, err
+		return queentype.Configured{}, err
 	}
-	options := p.Apply(model.DefaultOptions(), model.DefaultOptions())
+	options := p.Apply(queueopt.DefaultOptions(), queueopt.DefaultOptions())
 	level, feature := requiredLevel(&options)
 	patch := patchRow(p)
 	patch.Level = level
@@ -53,20 +55,20 @@ func (adm *Admin) Configure(ctx context.Context, name string, p model.OptionsPat
 	})
 	switch {
 	case errors.Is(err, store.ErrSourceNeedsWindow):
-		return model.Configured{}, fmt.Errorf("%w: queue %q has a deduplication source, which requires a deduplication window above 0", model.ErrInvalidConfig, name)
+		return queentype.Configured{}, fmt.Errorf("%w: queue %q has a deduplication source, which requires a deduplication window above 0", model.ErrInvalidConfig, name)
 	case errors.Is(err, store.ErrSourceOrCompact):
-		return model.Configured{}, fmt.Errorf("%w: a dedup source cannot be combined with compaction: on %q, use either queen.dedup.source or cleanup.policy=compact", model.ErrInvalidConfig, name)
+		return queentype.Configured{}, fmt.Errorf("%w: a dedup source cannot be combined with compaction: on %q, use either queen.dedup.source or cleanup.policy=compact", model.ErrInvalidConfig, name)
 	case errors.Is(err, store.ErrOlderBroker):
-		return model.Configured{}, dbcall.OlderBrokerError(feature)
+		return queentype.Configured{}, dbcall.OlderBrokerError(feature)
 	case errors.Is(err, store.ErrExists):
-		return model.Configured{}, fmt.Errorf("%w: %q", model.ErrQueueExists, name)
+		return queentype.Configured{}, fmt.Errorf("%w: %q", model.ErrQueueExists, name)
 	case errors.Is(err, store.ErrNotFound):
-		return model.Configured{}, model.UnknownQueueError(model.QueueRef{Name: name})
+		return queentype.Configured{}, UnknownQueueError(queentype.QueueRef{Name: name})
 	case err != nil:
-		return model.Configured{}, dbcall.Wrap("configure", err)
+		return queentype.Configured{}, dbcall.Wrap("configure", err)
 	}
 	adm.catalog.update(ctx, epoch, row)
-	return model.Configured{Queue: describeRow(row), Before: describeRow(before).Options, Created: created}, nil
+	return queentype.Configured{Queue: describeRow(row), Before: describeRow(before).Options, Created: created}, nil
 }
 
 // update applies the row that a change returned, if the queue is cached. It waits for a load in
@@ -75,7 +77,7 @@ func (adm *Admin) Configure(ctx context.Context, name string, p model.OptionsPat
 func (c *Catalog) update(ctx context.Context, epoch int32, row store.QueueRow) {
 	c.loading.Lock()
 	defer c.loading.Unlock()
-	switch q := c.Cached(model.QueueRef{TopicID: row.TopicID}); {
+	switch q := c.Cached(queentype.QueueRef{TopicID: row.TopicID}); {
 	case q == nil:
 	case epoch != c.epoch || epoch != c.db.Incarnation().Epoch:
 		c.Invalidate(q) // versions of different epochs do not tell which row is newer
@@ -86,8 +88,8 @@ func (c *Catalog) update(ctx context.Context, epoch int32, row store.QueueRow) {
 
 // requiredLevel returns the feature level at which every broker enforces the options, and names an
 // option that needs it.
-func requiredLevel(options *model.QueueOptions) (level store.FeatureLevel, feature string) {
-	for _, o := range model.Options {
+func requiredLevel(options *queentype.QueueOptions) (level store.FeatureLevel, feature string) {
+	for _, o := range queueopt.Options {
 		if o.JobQueues && o.Get(options) != o.DefaultValue() {
 			return store.FeatureJobQueues, "the option " + o.Name
 		}
@@ -97,8 +99,8 @@ func requiredLevel(options *model.QueueOptions) (level store.FeatureLevel, featu
 
 // standaloneOptions applies p to the defaults for validation. In a merge, a rule that
 // spans two options may depend on a stored value, so those rules are left to SQL.
-func standaloneOptions(p model.OptionsPatch) model.QueueOptions {
-	o := p.Apply(model.DefaultOptions(), model.DefaultOptions())
+func standaloneOptions(p queentype.OptionsPatch) queentype.QueueOptions {
+	o := p.Apply(queueopt.DefaultOptions(), queueopt.DefaultOptions())
 	if p.Merge && p.DedupSource == nil {
 		o.DedupSource = model.DedupSourceNone
 	}
@@ -112,20 +114,20 @@ func standaloneOptions(p model.OptionsPatch) model.QueueOptions {
 }
 
 // preview applies p to the stored options and validates the result without saving it.
-func (adm *Admin) preview(ctx context.Context, name string, p model.OptionsPatch) (model.Configured, error) {
+func (adm *Admin) preview(ctx context.Context, name string, p queentype.OptionsPatch) (queentype.Configured, error) {
 	rows, err := adm.db.Queues(ctx, []string{name}, nil)
 	if err != nil {
-		return model.Configured{}, dbcall.Wrap("look up queue", err)
+		return queentype.Configured{}, dbcall.Wrap("look up queue", err)
 	}
-	c := model.Configured{Queue: model.Queue{Name: name, Options: model.DefaultOptions()}, Created: len(rows) == 0}
+	c := queentype.Configured{Queue: queentype.Queue{Name: name, Options: queueopt.DefaultOptions()}, Created: len(rows) == 0}
 	if !c.Created && p.New {
-		return model.Configured{}, fmt.Errorf("%w: %q", model.ErrQueueExists, name)
+		return queentype.Configured{}, fmt.Errorf("%w: %q", model.ErrQueueExists, name)
 	} else if !c.Created {
 		c.Queue = describeRow(rows[0])
 	} else if p.Existing {
-		return model.Configured{}, model.UnknownQueueError(model.QueueRef{Name: name})
+		return queentype.Configured{}, UnknownQueueError(queentype.QueueRef{Name: name})
 	}
 	c.Before = c.Queue.Options
-	c.Queue.Options = p.Apply(c.Before, model.DefaultOptions())
+	c.Queue.Options = p.Apply(c.Before, queueopt.DefaultOptions())
 	return c, c.Queue.Options.Validate()
 }

@@ -11,6 +11,7 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // Once a deletion has been acknowledged, no broker serves the queue from its cache.
@@ -132,7 +133,7 @@ func (c *Catalog) remove(ids ...uuid.UUID) {
 // removeLocked is remove for a caller that holds loading.
 func (c *Catalog) removeLocked(ids ...uuid.UUID) {
 	for _, id := range ids {
-		if q := c.Cached(model.QueueRef{TopicID: id}); q != nil {
+		if q := c.Cached(queentype.QueueRef{TopicID: id}); q != nil {
 			c.Invalidate(q)
 			q.Deleted.Store(true)
 			c.OnDeleted(q)

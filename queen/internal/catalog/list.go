@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // CatalogVersion returns a cached value that changes about a second after any broker
@@ -15,12 +15,12 @@ func (c *Catalog) CatalogVersion() int64 { return c.SeenVersion.Load() }
 type queueList struct {
 	epoch   int32
 	version int64
-	queues  []model.Queue
+	queues  []queentype.Queue
 }
 
 // AllQueues lists every queue by name. The slice is shared and must not be modified. It is
 // reused while PostgreSQL reports the same catalog version.
-func (c *Catalog) AllQueues(ctx context.Context) ([]model.Queue, error) {
+func (c *Catalog) AllQueues(ctx context.Context) ([]queentype.Queue, error) {
 	epoch := c.db.Incarnation().Epoch
 	version, err := c.db.CatalogVersion(ctx) // read first, so the list is at least this new
 	if err != nil {
@@ -33,7 +33,7 @@ func (c *Catalog) AllQueues(ctx context.Context) ([]model.Queue, error) {
 	if err != nil {
 		return nil, dbcall.Wrap("list queues", err)
 	}
-	out := make([]model.Queue, len(rows))
+	out := make([]queentype.Queue, len(rows))
 	for i, r := range rows {
 		out[i] = describeRow(r)
 	}

@@ -2,18 +2,19 @@ package catalog
 
 import (
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // Most options have the same name and value in their stored form.
 var (
-	patchToRow     = model.FieldCopier[store.QueuePatch, model.OptionsPatch]("WindowFrom")
-	optionsToRow   = model.FieldCopier[store.QueueOptions, model.QueueOptions]("WindowFrom")
-	optionsFromRow = model.FieldCopier[model.QueueOptions, store.QueueOptions]("WindowFrom", "RetentionGroups")
+	patchToRow     = model.FieldCopier[store.QueuePatch, queentype.OptionsPatch]("WindowFrom")
+	optionsToRow   = model.FieldCopier[store.QueueOptions, queentype.QueueOptions]("WindowFrom")
+	optionsFromRow = model.FieldCopier[queentype.QueueOptions, store.QueueOptions]("WindowFrom", "RetentionGroups")
 )
 
 // patchRow converts a patch to its stored form.
-func patchRow(p model.OptionsPatch) (r store.QueuePatch) {
+func patchRow(p queentype.OptionsPatch) (r store.QueuePatch) {
 	patchToRow(&r, &p)
 	if p.RetentionGroups != nil {
 		groups := groupRows(*p.RetentionGroups)
@@ -31,15 +32,15 @@ func patchRow(p model.OptionsPatch) (r store.QueuePatch) {
 }
 
 // optionsRow converts options to their stored form.
-func optionsRow(o model.QueueOptions) (r store.QueueOptions) {
+func optionsRow(o queentype.QueueOptions) (r store.QueueOptions) {
 	optionsToRow(&r, &o)
 	r.WindowFrom, r.DedupMaxIDs, r.RetentionGroups = string(o.WindowFrom), maxIDsRow(o.DedupMaxIDs), groupRows(o.RetentionGroups)
 	return r
 }
 
 // describeOptions is the inverse of optionsRow.
-func describeOptions(r store.QueueOptions) model.QueueOptions {
-	o := model.QueueOptions{WindowFrom: model.WindowFrom(r.WindowFrom)}
+func describeOptions(r store.QueueOptions) queentype.QueueOptions {
+	o := queentype.QueueOptions{WindowFrom: queentype.WindowFrom(r.WindowFrom)}
 	optionsFromRow(&o, &r)
 	for _, g := range r.RetentionGroups {
 		o.RetentionGroups = append(o.RetentionGroups, model.DisplayGroup(g))

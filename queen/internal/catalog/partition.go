@@ -3,7 +3,7 @@ package catalog
 import (
 	"sync"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -76,6 +76,6 @@ func (p *Partition) resetWatermarks() {
 }
 
 // Ref returns a reference with both the queue name and the topic id.
-func (p *Partition) Ref() model.PartitionRef {
-	return model.PartitionRef{Queue: model.QueueRef{Name: p.Queue.Name(), TopicID: p.Queue.Topic}, Number: p.Number}
+func (p *Partition) Ref() queentype.PartitionRef {
+	return queentype.PartitionRef{Queue: queentype.QueueRef{Name: p.Queue.Name(), TopicID: p.Queue.Topic}, Number: p.Number}
 }

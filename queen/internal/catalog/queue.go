@@ -9,18 +9,20 @@ import (
 
 	"github.com/google/uuid"
 
+	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // Queue is a cached queue.
 type Queue struct {
-	ID         int64                       // row id
-	Topic      uuid.UUID                   // Kafka topic id
-	Desc       atomic.Pointer[model.Queue] // replaced, never modified in place
-	Deleted    atomic.Bool                 // tells requests that resolved the queue earlier
-	RoundRobin atomic.Uint32               // counter for choosing the next partition
-	Routing    atomic.Pointer[Routing]     // replaced after the partitions that it counts are cached
+	ID         int64                           // row id
+	Topic      uuid.UUID                       // Kafka topic id
+	Desc       atomic.Pointer[queentype.Queue] // replaced, never modified in place
+	Deleted    atomic.Bool                     // tells requests that resolved the queue earlier
+	RoundRobin atomic.Uint32                   // counter for choosing the next partition
+	Routing    atomic.Pointer[Routing]         // replaced after the partitions that it counts are cached
 
 	mirroredAt atomic.Pointer[time.Time] // when a reload began that confirmed Desc.Mirrored
 
@@ -41,12 +43,12 @@ const (
 
 // missingPartitions returns the distinct uncached partitions, other than name, that valid
 // messages to the queue need. q is nil if the queue does not exist yet.
-func (q *Queue) missingPartitions(queueName, name string, msgs []model.Message) (names []string) {
+func (q *Queue) missingPartitions(queueName, name string, msgs []queentype.Message) (names []string) {
 	seen := map[string]bool{name: true}
 	for i := range msgs[:min(len(msgs), lookaheadMax)] {
 		m := &msgs[i]
 		p := cmp.Or(m.Partition, model.DefaultPartition)
-		if m.Queue != queueName || seen[p] || q != nil && q.PartitionByName(p) != nil || model.ValidateMessage(m) != nil {
+		if m.Queue != queueName || seen[p] || q != nil && q.PartitionByName(p) != nil || message.Validate(m) != nil {
 			continue
 		}
 		seen[p] = true
@@ -78,18 +80,18 @@ func (q *Queue) Grow(rows []store.PartitionRow) error {
 		q.byID[p.ID] = p
 	}
 	n := len(q.parts)
-	q.change(func(d *model.Queue) { d.Partitions = max(d.Partitions, n) })
+	q.change(func(d *queentype.Queue) { d.Partitions = max(d.Partitions, n) })
 	return nil
 }
 
 // Describe returns the cached description.
-func (q *Queue) Describe() model.Queue { return *q.Desc.Load() }
+func (q *Queue) Describe() queentype.Queue { return *q.Desc.Load() }
 
 // Name returns the queue's name.
 func (q *Queue) Name() string { return q.Desc.Load().Name }
 
 // change atomically replaces the description with a copy modified by f.
-func (q *Queue) change(f func(*model.Queue)) {
+func (q *Queue) change(f func(*queentype.Queue)) {
 	for {
 		old := q.Desc.Load()
 		d := *old
@@ -138,8 +140,8 @@ func (q *Queue) Partitions() []*Partition {
 	return q.parts[:len(q.parts):len(q.parts)]
 }
 
-func describeRow(r store.QueueRow) model.Queue {
-	return model.Queue{
+func describeRow(r store.QueueRow) queentype.Queue {
+	return queentype.Queue{
 		ID: r.ID, Name: r.Name, TopicID: r.TopicID, Partitions: r.Partitions, Fixed: r.Fixed, CreatedAt: r.CreatedAt,
 		Options: describeOptions(r.QueueOptions), Mirrored: r.Mirrored,
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -76,7 +76,7 @@ func (c *Catalog) followChanges(ctx context.Context) (version int64, all bool, e
 		return 0, false, dbcall.Wrap("list changed queues", err)
 	}
 	for _, row := range changes.Queues {
-		q := c.Cached(model.QueueRef{TopicID: row.TopicID})
+		q := c.Cached(queentype.QueueRef{TopicID: row.TopicID})
 		switch {
 		case q == nil:
 		case row.Deleted():
@@ -120,7 +120,7 @@ func (c *Catalog) reloadQueues(ctx context.Context, ids []uuid.UUID, epochChange
 // revalidate evicts a queue whose partitions differ in a new database epoch. The numbers
 // and ids of lost partitions may have been reused. The caller holds loading.
 func (c *Catalog) revalidate(ctx context.Context, row store.QueueRow) error {
-	q := c.Cached(model.QueueRef{TopicID: row.TopicID})
+	q := c.Cached(queentype.QueueRef{TopicID: row.TopicID})
 	if q == nil {
 		return nil
 	}

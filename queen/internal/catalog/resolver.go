@@ -6,6 +6,7 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // Resolver resolves the partitions of one request. It batches cache misses and remembers
@@ -13,31 +14,31 @@ import (
 // queries. It is not safe for concurrent use.
 type Resolver struct {
 	c   *Catalog
-	n   int                      // number of items in the request
-	ref func(int) model.QueueRef // returns the queue of an item
+	n   int                          // number of items in the request
+	ref func(int) queentype.QueueRef // returns the queue of an item
 
 	synced     bool // SyncDeletions has run, or is not needed
 	prefetched bool
-	absent     map[model.QueueRef]error // failed lookups
-	reloaded   map[*Queue]error         // queues already reloaded to find a partition
+	absent     map[queentype.QueueRef]error // failed lookups
+	reloaded   map[*Queue]error             // queues already reloaded to find a partition
 }
 
 // lookupBatchSize is how many queues one statement looks up.
 const lookupBatchSize = 1000
 
 // Resolver returns a Resolver for a request of n items, where item i names queue ref(i).
-func (c *Catalog) Resolver(n int, ref func(int) model.QueueRef) *Resolver {
+func (c *Catalog) Resolver(n int, ref func(int) queentype.QueueRef) *Resolver {
 	return &Resolver{c: c, n: n, ref: ref}
 }
 
 // WriteResolver is Resolver without SyncDeletions, for a request whose SQL detects a
 // deleted queue.
-func (c *Catalog) WriteResolver(n int, ref func(int) model.QueueRef) *Resolver {
+func (c *Catalog) WriteResolver(n int, ref func(int) queentype.QueueRef) *Resolver {
 	return &Resolver{c: c, n: n, ref: ref, synced: true}
 }
 
 // Partition resolves a partition by number.
-func (r *Resolver) Partition(ctx context.Context, ref model.PartitionRef) (*Partition, error) {
+func (r *Resolver) Partition(ctx context.Context, ref queentype.PartitionRef) (*Partition, error) {
 	if !r.synced {
 		if err := r.c.SyncDeletions(ctx); err != nil {
 			return nil, err
@@ -93,8 +94,8 @@ func (r *Resolver) prefetch(ctx context.Context) {
 	if r.prefetched {
 		return
 	}
-	r.prefetched, r.absent = true, map[model.QueueRef]error{}
-	var batch []model.QueueRef
+	r.prefetched, r.absent = true, map[queentype.QueueRef]error{}
+	var batch []queentype.QueueRef
 	var failed error // after a failure, later batches are not queried
 	flush := func() {
 		var found []*Queue
@@ -106,7 +107,7 @@ func (r *Resolver) prefetch(ctx context.Context) {
 			case failed != nil:
 				r.absent[ref] = failed
 			case found[i] == nil:
-				r.absent[ref] = model.UnknownQueueError(ref)
+				r.absent[ref] = UnknownQueueError(ref)
 			default:
 				delete(r.absent, ref)
 			}

@@ -7,6 +7,7 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -40,7 +41,7 @@ func (c *Catalog) PrepareFirstID(ctx context.Context, q *Queue) error {
 
 // ReloadNamed reloads a queue if it is cached. A deleted queue is evicted without an error.
 func (c *Catalog) ReloadNamed(ctx context.Context, name string) error {
-	if q := c.Cached(model.QueueRef{Name: name}); q != nil {
+	if q := c.Cached(queentype.QueueRef{Name: name}); q != nil {
 		if err := c.Reload(ctx, q); !errors.Is(err, model.ErrUnknownQueue) {
 			return err
 		}

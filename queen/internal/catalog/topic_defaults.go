@@ -9,16 +9,10 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/queueopt"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
-
-// TopicDefault is the cluster-wide default of one of Kafka's topic configs. It applies
-// to every fixed queue that does not override it. Queues created over HTTP keep DefaultOptions.
-type TopicDefault struct {
-	Value   string             // as it was set
-	Options model.OptionsPatch // the options that enforce Value, if any
-	Builtin model.OptionsPatch // the same options as TopicOptions has them
-}
 
 // TopicDefaults returns the values of the cluster-wide defaults by topic config name.
 func (adm *Admin) TopicDefaults(ctx context.Context) (map[string]string, error) {
@@ -28,14 +22,14 @@ func (adm *Admin) TopicDefaults(ctx context.Context) (map[string]string, error) 
 
 // SetTopicDefaults changes cluster-wide defaults, by topic config name, for existing
 // and future topics. A nil entry removes a default. The change is atomic.
-func (adm *Admin) SetTopicDefaults(ctx context.Context, changes map[string]*TopicDefault) error {
+func (adm *Admin) SetTopicDefaults(ctx context.Context, changes map[string]*queentype.TopicDefault) error {
 	rows := make(map[string]*store.TopicDefault, len(changes))
 	for name, d := range changes {
 		if d == nil {
 			rows[name] = nil
 			continue
 		}
-		if err := d.Options.Apply(model.TopicOptions(), model.TopicOptions()).Validate(); err != nil {
+		if err := d.Options.Apply(queueopt.TopicOptions(), queueopt.TopicOptions()).Validate(); err != nil {
 			return err
 		}
 		rows[name] = &store.TopicDefault{Value: d.Value, Options: patchRow(d.Options), Builtin: patchRow(d.Builtin)}

@@ -12,23 +12,23 @@ import (
 )
 
 // OwnedSlots returns the fences of the slots that this broker is sure to own.
-func (b *Registry) OwnedSlots() []Fence {
+func (b *Registry) OwnedSlots() []store.Fence {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
 	if b.resigned || !time.Now().Before(b.leaseExpiry) {
 		return nil
 	}
-	var owned []Fence
+	var owned []store.Fence
 	for n, s := range b.slots {
 		if s.Owner == b.cfg.Instance {
-			owned = append(owned, Fence{Slot: n, Epoch: s.Epoch})
+			owned = append(owned, store.Fence{Slot: n, Epoch: s.Epoch})
 		}
 	}
 	return owned
 }
 
 // ReadGroupRecords returns the group records of those slots that this broker still owns.
-func (b *Registry) ReadGroupRecords(ctx context.Context, fences []Fence) ([]store.SlotRecords, error) {
+func (b *Registry) ReadGroupRecords(ctx context.Context, fences []store.Fence) ([]store.SlotRecords, error) {
 	ctx, cancel := context.WithTimeout(ctx, b.callTimeout)
 	defer cancel()
 	slots, err := b.db.ReadGroupRecords(ctx, b.cfg.Instance, fences)

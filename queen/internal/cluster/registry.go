@@ -14,32 +14,16 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
-
-// BrokerConfig holds this broker's identity and advertised addresses. An engine without Host,
-// Port and listeners is hidden from Kafka clients while any broker with an address is alive.
-type BrokerConfig struct {
-	// ID is the requested broker id. -1 selects the lowest free id, starting at 1.
-	ID int32
-	// Instance identifies this process. Predecessor is the process that last used the same
-	// data directory. Its broker id can be taken over immediately.
-	Instance, Predecessor uuid.UUID
-	Host                  string // advertised to clients
-	Port                  int32  // advertised to clients
-	PeerAddr              string // host:port of the Kafka listener for other brokers; empty if there is none
-	Version               string // release of this broker
-	// Endpoints lists all listeners. Nil means one plaintext listener at Host and Port.
-	Endpoints *store.Endpoints
-}
 
 // Registry keeps this broker registered, tracks its live peers and holds its share of the
 // coordinator slots. It is safe for concurrent use.
 type Registry struct {
 	callTimeout time.Duration
 	db          *store.DB
-	cfg         BrokerConfig
+	cfg         queentype.BrokerConfig
 	log         *slog.Logger
 	interval    time.Duration
 
@@ -66,10 +50,10 @@ const heartbeatInterval = time.Second
 
 // Config holds the dependencies and settings of a Registry.
 type Config struct {
-	DB          *store.DB     // stores registrations and slots
-	Log         *slog.Logger  // receives heartbeat failures
-	Broker      BrokerConfig  // the identity to register
-	CallTimeout time.Duration // timeout of SoleBroker and of calls for group records
+	DB          *store.DB              // stores registrations and slots
+	Log         *slog.Logger           // receives heartbeat failures
+	Broker      queentype.BrokerConfig // the identity to register
+	CallTimeout time.Duration          // timeout of SoleBroker and of calls for group records
 }
 
 // Open registers this broker and claims its share of the unowned slots.
@@ -216,24 +200,24 @@ func (b *Registry) Resign(ctx context.Context) error {
 }
 
 // Coordinator returns the cached coordinator of a group.
-func (b *Registry) Coordinator(group string) Coordination {
+func (b *Registry) Coordinator(group string) queentype.Coordination {
 	slot := slotOf(group)
 	b.mu.RLock()
 	defer b.mu.RUnlock()
 	s := b.slots[slot]
-	c := Coordination{Fence: Fence{Slot: slot, Epoch: s.Epoch}, Broker: model.Broker{ID: -1, Port: -1}}
+	c := queentype.Coordination{Fence: store.Fence{Slot: slot, Epoch: s.Epoch}, Broker: queentype.Broker{ID: -1, Port: -1}}
 	c.InDoubt = !time.Now().Before(b.leaseExpiry)
 	if c.InDoubt || s.Owner == uuid.Nil {
 		return c
 	}
 	c.Mine = s.Owner == b.cfg.Instance && !b.resigned
 	if c.Mine {
-		c.Broker, c.Known = model.Broker{ID: b.self, Host: b.cfg.Host, Port: b.cfg.Port, Endpoints: b.cfg.Endpoints}, true
+		c.Broker, c.Known = queentype.Broker{ID: b.self, Host: b.cfg.Host, Port: b.cfg.Port, Endpoints: b.cfg.Endpoints}, true
 		return c
 	}
 	for _, r := range b.live {
 		if r.Instance == s.Owner && r.Instance != b.cfg.Instance {
-			c.Broker, c.Known = model.Broker{ID: r.ID, Host: r.Host, Port: r.Port, PeerAddr: r.PeerAddr, Endpoints: r.Endpoints}, true
+			c.Broker, c.Known = queentype.Broker{ID: r.ID, Host: r.Host, Port: r.Port, PeerAddr: r.PeerAddr, Endpoints: r.Endpoints}, true
 		}
 	}
 	return c
@@ -244,7 +228,7 @@ func (b *Registry) Coordinator(group string) Coordination {
 //
 // Raising the slot's epoch after a lost response would also fence the delayed write, but
 // would reload every group in the slot.
-func (b *Registry) AssignSerial(fence Fence) Fence {
+func (b *Registry) AssignSerial(fence store.Fence) store.Fence {
 	if fence.Epoch != 0 {
 		fence.Serial = b.serial.Add(1)
 	}
@@ -358,22 +342,22 @@ func (b *Registry) Maintains(partition int64) bool {
 }
 
 // Cluster returns the cached membership. It always includes this broker.
-func (b *Registry) Cluster() model.Cluster {
+func (b *Registry) Cluster() queentype.Cluster {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
 	inc := b.db.Incarnation()
-	c := model.Cluster{ID: base64.RawURLEncoding.EncodeToString(inc.ClusterID[:]), Self: b.self, Epoch: inc.Epoch}
+	c := queentype.Cluster{ID: base64.RawURLEncoding.EncodeToString(inc.ClusterID[:]), Self: b.self, Epoch: inc.Epoch}
 	slots := make(map[uuid.UUID]int, len(b.live))
 	for _, s := range b.slots {
 		slots[s.Owner]++
 	}
 	seen := false
 	for _, r := range b.live {
-		c.Brokers = append(c.Brokers, model.Broker{ID: r.ID, Host: r.Host, Port: r.Port, PeerAddr: r.PeerAddr, Endpoints: r.Endpoints, Slots: slots[r.Instance]})
+		c.Brokers = append(c.Brokers, queentype.Broker{ID: r.ID, Host: r.Host, Port: r.Port, PeerAddr: r.PeerAddr, Endpoints: r.Endpoints, Slots: slots[r.Instance]})
 		seen = seen || r.ID == b.self
 	}
 	if !seen { // a broker with a late heartbeat still serves clients
-		c.Brokers = append(c.Brokers, model.Broker{ID: b.self, Host: b.cfg.Host, Port: b.cfg.Port, Endpoints: b.cfg.Endpoints})
+		c.Brokers = append(c.Brokers, queentype.Broker{ID: b.self, Host: b.cfg.Host, Port: b.cfg.Port, Endpoints: b.cfg.Endpoints})
 	}
 	return c
 }

@@ -10,25 +10,6 @@ import (
 	"queenmq/store"
 )
 
-// Fence is the fencing token for a coordinator's writes: the group's slot and the epoch in
-// which this broker owns it. Once the slot has moved, writes with the old Fence fail with
-// ErrNotCoordinator. The zero Fence skips the check, for callers outside any group. The
-// engine sets Serial.
-type Fence = store.Fence
-
-// Coordination identifies a group's coordinator.
-type Coordination struct {
-	// Fence is the token for this broker's writes. It is valid only if Mine is true.
-	Fence
-	Mine bool // this broker is the coordinator
-	// Broker is the coordinator, if Known is true.
-	Broker model.Broker
-	Known  bool // false if there is no coordinator or this broker cannot tell
-	// InDoubt means that this broker's heartbeat may have expired. It coordinates no group
-	// until a heartbeat succeeds.
-	InDoubt bool
-}
-
 // slotOf returns a group's slot. Brokers of all versions must agree, so the hash must
 // never change.
 //

@@ -11,12 +11,13 @@ import (
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // FindMessage looks up an id in a partition's log, then in its dead letters, in which case
 // dead is set. It returns ErrUnresolvable if there is no match.
-func (svc *Service) FindMessage(ctx context.Context, partitionID int64, id []byte) (queue string, m model.StoredMessage, dead *DeadLetter, err error) {
+func (svc *Service) FindMessage(ctx context.Context, partitionID int64, id []byte) (queue string, m queentype.StoredMessage, dead *queentype.DeadLetter, err error) {
 	queue, name, start, err := svc.db.PartitionPlace(ctx, partitionID)
 	if errors.Is(err, store.ErrNotFound) {
 		return "", m, nil, fmt.Errorf("%w: there is no partition %d", model.ErrUnresolvable, partitionID)
@@ -55,7 +56,7 @@ func (svc *Service) FindMessage(ctx context.Context, partitionID int64, id []byt
 			}
 		}
 	}
-	letters, _, err := svc.DeadLetters(ctx, DeadQuery{Queue: queue, Partition: name, TransactionID: id, Limit: 1, SkipCount: true})
+	letters, _, err := svc.DeadLetters(ctx, queentype.DeadQuery{Queue: queue, Partition: name, TransactionID: id, Limit: 1, SkipCount: true})
 	if err != nil {
 		return "", m, nil, err
 	}

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"time"
 
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/private"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -17,58 +19,19 @@ const DeadLettersMax = 1000
 // deadLetterBytes limits the message bytes of a page. The first message is always returned.
 const deadLetterBytes = 32 << 20
 
-// DeadQuery selects dead letters of a queue. Nil and zero fields match everything.
-type DeadQuery struct {
-	Queue     string
-	Partition string
-	Group     *string // empty: the default group
-	IDs       []int64
-	// TransactionID is the message's id.
-	TransactionID []byte
-	From, To      time.Time // time of dead-lettering; To is exclusive
-	Limit, Skip   int       // Limit 0: DeadLettersMax
-	// Force makes a replay append to a compacted topic even over a newer record of the same key.
-	Force bool
-	// ToGroup makes a replay deliver each message again only to the group that failed it, unchanged
-	// and without appending to the log. That must be a share group or an unordered group.
-	ToGroup bool
-	// Among restricts the query to these groups. Unlike nil, an empty list matches nothing.
-	Among []string
-	// AfterID selects the dead letters with a higher id. Unlike Skip, it does not read the others.
-	AfterID int64
-	// SkipCount makes a list return -1 as the total, which saves reading the later dead letters.
-	SkipCount bool
-}
-
-func (q *DeadQuery) pageSize() int {
+func pageSize(q *queentype.DeadQuery) int {
 	if q.Limit <= 0 {
 		return DeadLettersMax
 	}
 	return min(q.Limit, DeadLettersMax)
 }
 
-// DeadLetter is a message that a group rejected or failed too often.
-type DeadLetter struct {
-	ID       int64 // never reused
-	Queue    string
-	Group    string // empty: the default group
-	Failures int    // failed deliveries
-	Reason   string
-	DiedAt   time.Time
-	// Message is the stored message. If Lost is set, it was deleted before it was
-	// dead-lettered, and only Offset, Partition and PartitionID are known.
-	Message model.StoredMessage
-	Lost    bool
-
-	loadErr error // why the message could not be read; Lost is then set too
-}
-
 // DeadLetters returns a page of dead letters, oldest first, and the total count. Large
 // messages may shorten the page.
-func (svc *Service) DeadLetters(ctx context.Context, q DeadQuery) ([]DeadLetter, int, error) {
+func (svc *Service) DeadLetters(ctx context.Context, q queentype.DeadQuery) ([]queentype.DeadLetter, int, error) {
 	letters, total, err := svc.list(ctx, q)
 	for i := range letters {
-		if err := letters[i].loadErr; err != nil {
+		if err := private.DeadLetterOf(&letters[i]).LoadErr; err != nil {
 			return nil, 0, err
 		}
 	}
@@ -76,12 +39,12 @@ func (svc *Service) DeadLetters(ctx context.Context, q DeadQuery) ([]DeadLetter,
 }
 
 // list is DeadLetters, but includes those whose message cannot be read.
-func (svc *Service) list(ctx context.Context, q DeadQuery) ([]DeadLetter, int, error) {
+func (svc *Service) list(ctx context.Context, q queentype.DeadQuery) ([]queentype.DeadLetter, int, error) {
 	f, err := svc.deadFilter(ctx, q)
 	if err != nil {
 		return nil, 0, err
 	}
-	q.Limit = q.pageSize()
+	q.Limit = pageSize(&q)
 	if q.TransactionID != nil || q.SkipCount && q.Skip == 0 {
 		return svc.listByScan(ctx, q, f)
 	}
@@ -97,7 +60,7 @@ func (svc *Service) list(ctx context.Context, q DeadQuery) ([]DeadLetter, int, e
 }
 
 // listByScan is list for a query that SQL cannot count, or need not.
-func (svc *Service) listByScan(ctx context.Context, q DeadQuery, f store.DeadFilter) (found []DeadLetter, total int, _ error) {
+func (svc *Service) listByScan(ctx context.Context, q queentype.DeadQuery, f store.DeadFilter) (found []queentype.DeadLetter, total int, _ error) {
 	left := budget{q.Limit, deadLetterBytes}
 	for s := (scan{svc: svc, query: q, filter: f}); !s.done; {
 		letters, err := s.next(ctx, q.Limit)
@@ -107,7 +70,7 @@ func (svc *Service) listByScan(ctx context.Context, q DeadQuery, f store.DeadFil
 		for _, l := range letters {
 			total++
 			if total > q.Skip && !left.spent() {
-				found, left = append(found, l), budget{left.letters - 1, left.bytes - model.MessageSize(&l.Message)}
+				found, left = append(found, l), budget{left.letters - 1, left.bytes - message.Size(&l.Message)}
 			}
 		}
 		if q.SkipCount && (left.spent() || q.TransactionID == nil && len(found) > 0) {
@@ -122,7 +85,7 @@ func (svc *Service) listByScan(ctx context.Context, q DeadQuery, f store.DeadFil
 
 // Groups returns the groups that have dead letters in a queue. An empty name is the default group.
 func (svc *Service) Groups(ctx context.Context, queue string) ([]string, error) {
-	q, err := svc.catalog.Queue(ctx, model.QueueRef{Name: queue})
+	q, err := svc.catalog.Queue(ctx, queentype.QueueRef{Name: queue})
 	if err != nil {
 		return nil, err
 	}
@@ -134,9 +97,9 @@ func (svc *Service) Groups(ctx context.Context, queue string) ([]string, error) 
 }
 
 // deadFilter resolves a query's names to ids.
-func (svc *Service) deadFilter(ctx context.Context, q DeadQuery) (store.DeadFilter, error) {
+func (svc *Service) deadFilter(ctx context.Context, q queentype.DeadQuery) (store.DeadFilter, error) {
 	f := store.DeadFilter{IDs: q.IDs, AfterID: q.AfterID, From: q.From, To: q.To}
-	queue, err := svc.catalog.Queue(ctx, model.QueueRef{Name: q.Queue})
+	queue, err := svc.catalog.Queue(ctx, queentype.QueueRef{Name: q.Queue})
 	if err != nil {
 		return f, err
 	}

@@ -9,8 +9,11 @@ import (
 	"slices"
 
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/private"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -26,9 +29,9 @@ const (
 type loader struct {
 	id        []byte // unless nil, only messages with this id are wanted
 	rows      []store.DeadLetter
-	letters   []DeadLetter // one per row
-	states    []loadState  // one per row
-	bytesLeft int          // bytes left for messages that are decoded ahead of their row
+	letters   []queentype.DeadLetter // one per row
+	states    []loadState            // one per row
+	bytesLeft int                    // bytes left for messages that are decoded ahead of their row
 }
 
 type loadState uint8
@@ -42,18 +45,18 @@ const (
 // loadLetters returns the dead letters of rows that have the query's transaction id, if it names one.
 // It stops before deadLetterBytes of messages, but returns at least one. read is the number of rows
 // that it covers.
-func (svc *Service) loadLetters(ctx context.Context, q *DeadQuery, rows []store.DeadLetter) (letters []DeadLetter, read int, _ error) {
-	l := loader{id: q.TransactionID, rows: rows, letters: make([]DeadLetter, len(rows)), states: make([]loadState, len(rows)), bytesLeft: deadLetterBytes}
+func (svc *Service) loadLetters(ctx context.Context, q *queentype.DeadQuery, rows []store.DeadLetter) (letters []queentype.DeadLetter, read int, _ error) {
+	l := loader{id: q.TransactionID, rows: rows, letters: make([]queentype.DeadLetter, len(rows)), states: make([]loadState, len(rows)), bytesLeft: deadLetterBytes}
 	for i, r := range rows {
-		l.letters[i] = DeadLetter{
+		l.letters[i] = queentype.DeadLetter{
 			ID: r.ID, Queue: q.Queue, Group: model.DisplayGroup(r.Group), Failures: r.Failures, Reason: r.Reason, DiedAt: r.DiedAt, Lost: true,
-			Message: model.StoredMessage{Offset: r.Offset, Partition: r.PartitionName, PartitionID: r.Partition},
+			Message: queentype.StoredMessage{Offset: r.Offset, Partition: r.PartitionName, PartitionID: r.Partition},
 		}
 		if r.SegmentEnd < 0 {
 			l.settle(i, nil)
 		}
 	}
-	letters, left := []DeadLetter{}, deadLetterBytes
+	letters, left := []queentype.DeadLetter{}, deadLetterBytes
 	for i := range rows {
 		if l.states[i] == unread {
 			if err := l.loadFrom(ctx, svc.db, i); err != nil {
@@ -63,7 +66,7 @@ func (svc *Service) loadLetters(ctx context.Context, q *DeadQuery, rows []store.
 		if l.states[i] == omitted {
 			continue
 		}
-		left -= model.MessageSize(&l.letters[i].Message)
+		left -= message.Size(&l.letters[i].Message)
 		if left < 0 && len(letters) > 0 {
 			return letters, i, nil
 		}
@@ -112,7 +115,7 @@ func (l *loader) loadSegment(row store.SegmentRow, members []int) {
 	seg, err := segment.LoadRow(row)
 	if err != nil {
 		for _, i := range members {
-			l.letters[i].loadErr, l.states[i] = err, loaded
+			private.DeadLetterOf(&l.letters[i]).LoadErr, l.states[i] = err, loaded
 		}
 		return
 	}
@@ -141,7 +144,7 @@ func (l *loader) decode(seg *segment.Segment, members []int) (rest []int) {
 	for n < len(members) && l.rows[members[n]].Offset < batchEnd && slices.Equal(l.rows[members[n]].Aborted(), aborted) {
 		n++
 	}
-	err := segment.NewFilter(seg.End+1, aborted).Apply(seg).Messages(l.rows[head].Offset, math.MaxInt, func(m model.StoredMessage) bool {
+	err := segment.NewFilter(seg.End+1, aborted).Apply(seg).Messages(l.rows[head].Offset, math.MaxInt, func(m queentype.StoredMessage) bool {
 		for ; n > 0 && l.rows[members[0]].Offset <= m.Offset; members, n = members[1:], n-1 {
 			if members[0] != head && l.bytesLeft <= 0 {
 				n = 0
@@ -154,14 +157,14 @@ func (l *loader) decode(seg *segment.Segment, members []int) (rest []int) {
 	for _, i := range members[:n] {
 		l.settle(i, nil)
 		if err != nil {
-			l.letters[i].loadErr, l.states[i] = fmt.Errorf("read a dead letter: %w", err), loaded
+			private.DeadLetterOf(&l.letters[i]).LoadErr, l.states[i] = fmt.Errorf("read a dead letter: %w", err), loaded
 		}
 	}
 	return members[n:]
 }
 
 // settle records the message of a row. The message is lost if m is nil or has another offset.
-func (l *loader) settle(i int, m *model.StoredMessage) {
+func (l *loader) settle(i int, m *queentype.StoredMessage) {
 	letter := &l.letters[i]
 	found := m != nil && m.Offset == letter.Message.Offset
 	if l.id != nil && (!found || !bytes.Equal(m.TransactionID, l.id)) {
@@ -171,7 +174,7 @@ func (l *loader) settle(i int, m *model.StoredMessage) {
 	l.states[i] = loaded
 	if found {
 		m.Partition, m.PartitionID = letter.Message.Partition, letter.Message.PartitionID
-		letter.Message, letter.Lost = model.CloneMessage(*m), false
-		l.bytesLeft -= model.MessageSize(m)
+		letter.Message, letter.Lost = message.Clone(*m), false
+		l.bytesLeft -= message.Size(m)
 	}
 }

@@ -6,11 +6,12 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/queentype"
 )
 
 // PurgeDeadLetters deletes all matching dead letters, ignoring Limit, and returns their
 // number.
-func (svc *Service) PurgeDeadLetters(ctx context.Context, q DeadQuery) (int, error) {
+func (svc *Service) PurgeDeadLetters(ctx context.Context, q queentype.DeadQuery) (int, error) {
 	s, err := svc.scanFrom(ctx, q, cursor{})
 	if err != nil {
 		return 0, err

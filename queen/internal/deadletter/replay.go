@@ -6,16 +6,11 @@ import (
 	"time"
 
 	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
-
-// Replayed is the result of replaying one dead letter.
-type Replayed struct {
-	Letter DeadLetter
-	Pushed model.Pushed // the new message; with ToGroup, the original
-	Err    error        // why the replay failed
-}
 
 // replay is the state of one request.
 type replay struct {
@@ -23,10 +18,10 @@ type replay struct {
 	scope   store.DeadFilter // the queue and the groups whose dead letters may be deleted
 	keys    *keyIndex        // of the current page; nil unless newer records must be looked for
 	toGroup bool
-	ordered map[string]bool        // with toGroup: the groups that cannot get messages back
-	copies  map[int64]model.Pushed // by id of a deleted dead letter
+	ordered map[string]bool            // with toGroup: the groups that cannot get messages back
+	copies  map[int64]queentype.Pushed // by id of a deleted dead letter
 
-	results       []Replayed
+	results       []queentype.Replayed
 	passed, tried budget // for dead letters that cannot be replayed, and for the others
 	failed        int    // dead letters that were visited and still exist
 	rest          cursor // the dead letters that were not visited; zero at the end
@@ -40,7 +35,7 @@ func (b budget) spent() bool { return b.letters <= 0 || b.bytes <= 0 }
 // ReplayDeadLetters appends up to Limit matching dead letters to their partitions under new ids,
 // then deletes them. A retry stores nothing twice. Dead letters that cannot be replayed stay and
 // do not count, and up to Limit of them are reported too. See DeadQuery.ToGroup for the other mode.
-func (svc *Service) ReplayDeadLetters(ctx context.Context, q DeadQuery) ([]Replayed, error) {
+func (svc *Service) ReplayDeadLetters(ctx context.Context, q queentype.DeadQuery) ([]queentype.Replayed, error) {
 	r, err := svc.runReplay(ctx, q, cursor{}, time.Time{})
 	if err != nil {
 		return nil, err
@@ -50,7 +45,7 @@ func (svc *Service) ReplayDeadLetters(ctx context.Context, q DeadQuery) ([]Repla
 
 // runReplay visits the dead letters of a cursor until the limit is reached. Unless stopAt is zero,
 // it also stops at the first dead letter that it finishes after that time.
-func (svc *Service) runReplay(ctx context.Context, q DeadQuery, at cursor, stopAt time.Time) (*replay, error) {
+func (svc *Service) runReplay(ctx context.Context, q queentype.DeadQuery, at cursor, stopAt time.Time) (*replay, error) {
 	queue, err := svc.freshQueue(ctx, q.Queue)
 	if err != nil {
 		return nil, err
@@ -59,10 +54,10 @@ func (svc *Service) runReplay(ctx context.Context, q DeadQuery, at cursor, stopA
 	if err != nil {
 		return nil, err
 	}
-	limit := budget{q.pageSize(), deadLetterBytes}
+	limit := budget{pageSize(&q), deadLetterBytes}
 	r := &replay{
 		Service: svc, scope: store.DeadFilter{Queue: s.filter.Queue, Among: s.filter.Among}, toGroup: q.ToGroup,
-		ordered: map[string]bool{}, copies: map[int64]model.Pushed{}, results: []Replayed{}, passed: limit, tried: limit,
+		ordered: map[string]bool{}, copies: map[int64]queentype.Pushed{}, results: []queentype.Replayed{}, passed: limit, tried: limit,
 	}
 	skip := q.Skip
 	for size := limit.letters; !s.done && r.rest == (cursor{}); size = DeadLettersMax {
@@ -98,11 +93,11 @@ func (svc *Service) freshQueue(ctx context.Context, name string) (*catalog.Queue
 	if err := svc.catalog.ReloadNamed(ctx, name); err != nil {
 		return nil, err
 	}
-	return svc.catalog.Queue(ctx, model.QueueRef{Name: name})
+	return svc.catalog.Queue(ctx, queentype.QueueRef{Name: name})
 }
 
 // visit replays a dead letter and records the result.
-func (r *replay) visit(ctx context.Context, l *DeadLetter) {
+func (r *replay) visit(ctx context.Context, l *queentype.DeadLetter) {
 	pushed, err := r.letter(ctx, l)
 	b := &r.tried
 	if err != nil {
@@ -112,7 +107,7 @@ func (r *replay) visit(ctx context.Context, l *DeadLetter) {
 		}
 	}
 	if !b.spent() {
-		b.letters, b.bytes = b.letters-1, b.bytes-model.MessageSize(&l.Message)
-		r.results = append(r.results, Replayed{Letter: *l, Pushed: pushed, Err: err})
+		b.letters, b.bytes = b.letters-1, b.bytes-message.Size(&l.Message)
+		r.results = append(r.results, queentype.Replayed{Letter: *l, Pushed: pushed, Err: err})
 	}
 }

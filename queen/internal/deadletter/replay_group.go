@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -16,26 +17,26 @@ var (
 )
 
 // giveBack makes the message of a dead letter available again to its own group.
-func (r *replay) giveBack(ctx context.Context, l *DeadLetter) (model.Pushed, error) {
+func (r *replay) giveBack(ctx context.Context, l *queentype.DeadLetter) (queentype.Pushed, error) {
 	if r.ordered[l.Group] {
-		return model.Pushed{}, errOrdered
+		return queentype.Pushed{}, errOrdered
 	}
 	m := &l.Message
 	log, err := r.catalog.PartitionByName(ctx, l.Queue, m.Partition)
 	if err != nil {
-		return model.Pushed{}, err
+		return queentype.Pushed{}, err
 	}
 	status, err := r.shares.Replay(ctx, log, cmp.Or(l.Group, model.DefaultGroup), l.ID)
 	switch {
 	case err != nil:
-		return model.Pushed{}, err
+		return queentype.Pushed{}, err
 	case status == store.ReplayOrdered:
 		r.ordered[l.Group] = true
-		return model.Pushed{}, errOrdered
+		return queentype.Pushed{}, errOrdered
 	case status == store.ReplayUnfinished:
-		return model.Pushed{}, errUnfinished
+		return queentype.Pushed{}, errUnfinished
 	case status == store.ReplayGone:
-		return model.Pushed{}, fmt.Errorf("%w: the dead letter was purged or replayed meanwhile", model.ErrUnresolvable)
+		return queentype.Pushed{}, fmt.Errorf("%w: the dead letter was purged or replayed meanwhile", model.ErrUnresolvable)
 	}
-	return model.Pushed{Status: model.Queued, MessageID: m.ID, TransactionID: m.TransactionID, Partition: m.Partition, Offset: m.Offset}, nil
+	return queentype.Pushed{Status: queentype.Queued, MessageID: m.ID, TransactionID: m.TransactionID, Partition: m.Partition, Offset: m.Offset}, nil
 }

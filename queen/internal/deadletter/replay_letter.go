@@ -9,6 +9,8 @@ import (
 	"queenmq/queen/internal/httptxn"
 	"queenmq/queen/internal/kv"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/private"
+	"queenmq/queen/queentype"
 )
 
 const (
@@ -18,16 +20,16 @@ const (
 
 // replayMessage builds the message to push. Its id is deterministic and differs from the
 // original, which may still be in the deduplication window.
-func replayMessage(l *DeadLetter) model.Message {
+func replayMessage(l *queentype.DeadLetter) queentype.Message {
 	m := &l.Message
 	id := m.TransactionID
 	if n := model.IDBytesMax - replaySuffixMax; len(id) > n {
 		id = id[:n]
 	}
 	id = append(append(id[:len(id):len(id)], "#replay-"...), strconv.FormatInt(l.ID, 10)...)
-	return model.Message{
+	return queentype.Message{
 		Queue: l.Queue, Partition: m.Partition, ID: id, Key: m.Key, Value: m.Value, TraceID: m.TraceID,
-		Headers: append(m.Headers[:len(m.Headers):len(m.Headers)], model.Header{Key: replayHeader, Value: m.TransactionID}),
+		Headers: append(m.Headers[:len(m.Headers):len(m.Headers)], queentype.Header{Key: replayHeader, Value: m.TransactionID}),
 	}
 }
 
@@ -39,10 +41,10 @@ const (
 )
 
 // markers returns the operations that record the replay of dead letters, as far as one call holds them.
-func markers(ids []int64, ttlSeconds int64) []kv.Op {
-	ops := make([]kv.Op, min(len(ids), kv.OpsMax))
+func markers(ids []int64, ttlSeconds int64) []queentype.KVOp {
+	ops := make([]queentype.KVOp, min(len(ids), kv.OpsMax))
 	for i := range ops {
-		ops[i] = kv.Op{Op: kv.Put, NS: replayNS, Key: strconv.FormatInt(ids[i], 10), Value: []byte("true"), TTLSeconds: ttlSeconds, Forever: ttlSeconds == 0}
+		ops[i] = queentype.KVOp{Op: queentype.KVPut, NS: replayNS, Key: strconv.FormatInt(ids[i], 10), Value: []byte("true"), TTLSeconds: ttlSeconds, Forever: ttlSeconds == 0}
 	}
 	return ops
 }
@@ -50,21 +52,21 @@ func markers(ids []int64, ttlSeconds int64) []kv.Op {
 // letter pushes the message of a dead letter. Every group receives the copy, so it then deletes
 // the dead letters of all groups in scope for that message. The push commits together with their
 // markers, so a second replay of any of them stores nothing.
-func (r *replay) letter(ctx context.Context, l *DeadLetter) (model.Pushed, error) {
+func (r *replay) letter(ctx context.Context, l *queentype.DeadLetter) (queentype.Pushed, error) {
 	if out, ok := r.copies[l.ID]; ok {
 		return out, nil
 	}
 	switch {
-	case l.loadErr != nil:
-		return model.Pushed{}, l.loadErr
+	case private.DeadLetterOf(l).LoadErr != nil:
+		return queentype.Pushed{}, private.DeadLetterOf(l).LoadErr
 	case l.Lost:
-		return model.Pushed{}, fmt.Errorf("%w: the message was deleted before it was dead-lettered; purge it", model.ErrUnresolvable)
+		return queentype.Pushed{}, fmt.Errorf("%w: the message was deleted before it was dead-lettered; purge it", model.ErrUnresolvable)
 	case r.toGroup:
 		return r.giveBack(ctx, l)
 	}
 	out, ids, err := r.push(ctx, l)
 	if err != nil {
-		return model.Pushed{}, err
+		return queentype.Pushed{}, err
 	}
 	if _, err := r.deleteLetters(ctx, ids); err != nil {
 		return out, dbcall.Wrap("replay", err)
@@ -77,9 +79,9 @@ func (r *replay) letter(ctx context.Context, l *DeadLetter) (model.Pushed, error
 }
 
 // push stores the copy unless an earlier replay has, and returns the dead letters that it covers.
-func (r *replay) push(ctx context.Context, l *DeadLetter) (out model.Pushed, ids []int64, err error) {
+func (r *replay) push(ctx context.Context, l *queentype.DeadLetter) (out queentype.Pushed, ids []int64, err error) {
 	m := replayMessage(l)
-	out, ids = model.Pushed{Status: model.Duplicate, TransactionID: m.ID, Partition: m.Partition, Offset: -1}, []int64{l.ID}
+	out, ids = queentype.Pushed{Status: queentype.Duplicate, TransactionID: m.ID, Partition: m.Partition, Offset: -1}, []int64{l.ID}
 	var check httptxn.LogCheck
 	if r.keys != nil && m.Key != nil {
 		check = func(ctx context.Context) (int64, error) { return r.keys.check(ctx, &l.Message) }
@@ -97,16 +99,16 @@ func (r *replay) push(ctx context.Context, l *DeadLetter) (out model.Pushed, ids
 		}
 	}
 	ops := markers(ids, 0)
-	ops[0].Op, ops[0].Required = kv.PutIfAbsent, true
+	ops[0].Op, ops[0].Required = queentype.KVPutIfAbsent, true
 	got, err := r.transactions.Replay(ctx, m, ops, check)
 	switch {
 	case err != nil:
 		return out, ids[:1], r.unlessReplayed(ctx, l, err)
 	case got.Reason == httptxn.RollbackNone:
 		return got.Pushed[0], ids, nil
-	case got.Reason == httptxn.RollbackDuplicate:
+	case got.Reason == queentype.RollbackDuplicate:
 		return got.Pushed[0], ids[:1], nil
-	case got.Reason == httptxn.RollbackKVPrecondition: // replayed before
+	case got.Reason == queentype.RollbackKVPrecondition: // replayed before
 		return out, ids[:1], nil
 	default:
 		return out, nil, got.Err
@@ -114,7 +116,7 @@ func (r *replay) push(ctx context.Context, l *DeadLetter) (out model.Pushed, ids
 }
 
 // lettersOf returns the ids of a message's dead letters in the scope of the replay.
-func (r *replay) lettersOf(ctx context.Context, m *model.StoredMessage) ([]int64, error) {
+func (r *replay) lettersOf(ctx context.Context, m *queentype.StoredMessage) ([]int64, error) {
 	ids, err := r.db.DeadLettersAt(ctx, m.PartitionID, m.Offset)
 	if err != nil || r.scope.Among == nil || len(ids) < 2 {
 		return ids, err
@@ -131,11 +133,11 @@ func (r *replay) lettersOf(ctx context.Context, m *model.StoredMessage) ([]int64
 
 // unlessReplayed returns nil in place of ErrSuperseded if the dead letter has a marker, because
 // the newer record is then its own copy. It saves the query if the refusal would not be reported.
-func (r *replay) unlessReplayed(ctx context.Context, l *DeadLetter, cause error) error {
+func (r *replay) unlessReplayed(ctx context.Context, l *queentype.DeadLetter, cause error) error {
 	if !hasNewer(cause) || r.passed.spent() {
 		return cause
 	}
-	got, err := r.keyValues.Apply(ctx, []kv.Op{{Op: kv.Get, NS: replayNS, Key: strconv.FormatInt(l.ID, 10)}})
+	got, err := r.keyValues.Apply(ctx, []queentype.KVOp{{Op: queentype.KVGet, NS: replayNS, Key: strconv.FormatInt(l.ID, 10)}})
 	if err != nil || got.Results[0].Applied {
 		return err
 	}

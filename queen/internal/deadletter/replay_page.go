@@ -7,17 +7,8 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
-
-// ReplayPage is the result of replaying some of the dead letters that match a query.
-type ReplayPage struct {
-	Results []Replayed
-	// Remaining counts the dead letters that match afterwards, including those that could not be
-	// replayed and those that have failed again. It is -1 if counting them failed.
-	Remaining int
-	// Next continues the replay. It is empty after the last page.
-	Next string
-}
 
 // cursor is the range of ids that a replay has yet to visit. A message that fails again gets a
 // higher id than the first page has seen, so the range only shrinks.
@@ -41,10 +32,10 @@ func parseCursor(text string) (c cursor, _ error) {
 // ReplayDeadLetterPage is ReplayDeadLetters from a cursor, which is empty or the previous page's Next.
 // The pages visit each dead letter that existed at the first call once. A page ends early if the
 // deadline of ctx is near.
-func (svc *Service) ReplayDeadLetterPage(ctx context.Context, q DeadQuery, from string) (ReplayPage, error) {
+func (svc *Service) ReplayDeadLetterPage(ctx context.Context, q queentype.DeadQuery, from string) (queentype.ReplayPage, error) {
 	at, err := parseCursor(from)
 	if err != nil {
-		return ReplayPage{}, err
+		return queentype.ReplayPage{}, err
 	}
 	var stopAt time.Time
 	if deadline, ok := ctx.Deadline(); ok {
@@ -52,9 +43,9 @@ func (svc *Service) ReplayDeadLetterPage(ctx context.Context, q DeadQuery, from 
 	}
 	r, err := svc.runReplay(ctx, q, at, stopAt)
 	if err != nil {
-		return ReplayPage{}, err
+		return queentype.ReplayPage{}, err
 	}
-	page := ReplayPage{Results: r.results, Remaining: r.failed}
+	page := queentype.ReplayPage{Results: r.results, Remaining: r.failed}
 	if q.TransactionID == nil || r.rest != (cursor{}) { // counting by id would decode every dead letter again
 		q.Limit, q.Skip, q.SkipCount = 1, 0, false
 		_, page.Remaining, err = svc.list(ctx, q)
@@ -69,7 +60,7 @@ func (svc *Service) ReplayDeadLetterPage(ctx context.Context, q DeadQuery, from 
 }
 
 // scanFrom starts a scan of the cursor's range. The zero cursor covers the dead letters that exist now.
-func (svc *Service) scanFrom(ctx context.Context, q DeadQuery, at cursor) (*scan, error) {
+func (svc *Service) scanFrom(ctx context.Context, q queentype.DeadQuery, at cursor) (*scan, error) {
 	f, err := svc.deadFilter(ctx, q)
 	if err != nil {
 		return nil, err

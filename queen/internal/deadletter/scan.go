@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/private"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -11,14 +13,14 @@ import (
 // none twice, and a page costs the same however many dead letters the queue has.
 type scan struct {
 	svc    *Service
-	query  DeadQuery
+	query  queentype.DeadQuery
 	filter store.DeadFilter // AfterID is the last dead letter that was read
 	done   bool
 }
 
 // next reads up to limit dead letters, and returns those that match. Ids are stored inside segments,
 // so filtering by id decodes every dead letter, and a page before the last may be empty.
-func (s *scan) next(ctx context.Context, limit int) ([]DeadLetter, error) {
+func (s *scan) next(ctx context.Context, limit int) ([]queentype.DeadLetter, error) {
 	if s.query.TransactionID != nil {
 		limit = DeadLettersMax
 	}
@@ -35,7 +37,7 @@ func (s *scan) next(ctx context.Context, limit int) ([]DeadLetter, error) {
 		s.filter.AfterID = rows[read-1].ID
 	}
 	for i := range letters {
-		if err := letters[i].loadErr; err != nil && s.query.TransactionID != nil {
+		if err := private.DeadLetterOf(&letters[i]).LoadErr; err != nil && s.query.TransactionID != nil {
 			return nil, err // it may be a match
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/internal/writer"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -50,7 +51,7 @@ type keyRecord struct {
 	unstable bool // at or above the last stable offset
 }
 
-func newKeyIndex(db *store.DB, queue *catalog.Queue, letters []DeadLetter) *keyIndex {
+func newKeyIndex(db *store.DB, queue *catalog.Queue, letters []queentype.DeadLetter) *keyIndex {
 	x := &keyIndex{db: db, queue: queue, scans: map[int64]*keyScan{}}
 	watch := func(partition int64, key []byte, from int64) {
 		if x.scans[partition] == nil {
@@ -71,7 +72,7 @@ func newKeyIndex(db *store.DB, queue *catalog.Queue, letters []DeadLetter) *keyI
 }
 
 // otherPartitions returns the partitions that a message's key has moved between as the topic grew.
-func (x *keyIndex) otherPartitions(m *model.StoredMessage) []*catalog.Partition {
+func (x *keyIndex) otherPartitions(m *queentype.StoredMessage) []*catalog.Partition {
 	parts := writer.KeyPartitions(x.queue, m.Key)
 	own := slices.IndexFunc(parts, func(p *catalog.Partition) bool { return p.ID == m.PartitionID })
 	if own < 0 {
@@ -82,7 +83,7 @@ func (x *keyIndex) otherPartitions(m *model.StoredMessage) []*catalog.Partition 
 
 // check returns ErrSuperseded or errUndecided unless m is the newest record of its key. end is the
 // end offset of m's partition, for which that holds.
-func (x *keyIndex) check(ctx context.Context, m *model.StoredMessage) (end int64, err error) {
+func (x *keyIndex) check(ctx context.Context, m *queentype.StoredMessage) (end int64, err error) {
 	const advice = "purge the dead letter, or force the replay"
 	newer := func(partition string, r keyRecord) error {
 		kind, fix := ErrSuperseded, advice
@@ -163,7 +164,7 @@ func (s *keyScan) advance(ctx context.Context, db *store.DB, partition int64) (e
 	return read.NextOffset, nil
 }
 
-func (s *keyScan) observe(m model.StoredMessage) bool {
+func (s *keyScan) observe(m queentype.StoredMessage) bool {
 	if _, watched := s.newest[string(m.Key)]; watched && m.Key != nil {
 		s.newest[string(m.Key)] = keyRecord{m.Offset, m.CreatedAt, m.Offset >= s.stable}
 	}

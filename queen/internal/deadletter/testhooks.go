@@ -6,11 +6,11 @@ import (
 	"context"
 
 	"queenmq/queen/internal/httptxn"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
-func (svc *Service) Replay(ctx context.Context, l DeadLetter) (model.Pushed, error) {
-	return (&replay{Service: svc, copies: map[int64]model.Pushed{}}).letter(ctx, &l)
+func (svc *Service) Replay(ctx context.Context, l queentype.DeadLetter) (queentype.Pushed, error) {
+	return (&replay{Service: svc, copies: map[int64]queentype.Pushed{}}).letter(ctx, &l)
 }
 
 func (svc *Service) Transactions() *httptxn.Service { return svc.transactions }

@@ -11,13 +11,14 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // Ack returns one result per ack, in order. All acks share one idempotent SQL call, which
 // is retried until its outcome is known. Each cursor succeeds or fails independently.
-func (svc *Service) Ack(ctx context.Context, acks []Ack) []Acked {
-	out := make([]Acked, len(acks))
+func (svc *Service) Ack(ctx context.Context, acks []queentype.Ack) []queentype.Acked {
+	out := make([]queentype.Acked, len(acks))
 	cursors := svc.resolveAcks(ctx, acks, out, true)
 	svc.confirmUnresolvable(ctx, out)
 	svc.applyAll(ctx, cursors, out)
@@ -26,7 +27,7 @@ func (svc *Service) Ack(ctx context.Context, acks []Ack) []Acked {
 }
 
 // applyAll stores resolved acks and writes their results to out.
-func (svc *Service) applyAll(ctx context.Context, cursors []CursorAcks, out []Acked) {
+func (svc *Service) applyAll(ctx context.Context, cursors []CursorAcks, out []queentype.Acked) {
 	for len(cursors) > 0 {
 		cursors = svc.applyAcks(ctx, cursors, out)
 	}
@@ -34,7 +35,7 @@ func (svc *Service) applyAll(ctx context.Context, cursors []CursorAcks, out []Ac
 
 // applyAcks stores acks and writes their results to out. It returns the acks of unordered
 // groups that were refused only because of another message in the request.
-func (svc *Service) applyAcks(ctx context.Context, cursors []CursorAcks, out []Acked) (again []CursorAcks) {
+func (svc *Service) applyAcks(ctx context.Context, cursors []CursorAcks, out []queentype.Acked) (again []CursorAcks) {
 	rows := make([]store.CursorAck, len(cursors))
 	for i := range cursors {
 		rows[i] = cursors[i].CursorAck
@@ -72,8 +73,8 @@ func (svc *Service) applyAcks(ctx context.Context, cursors []CursorAcks, out []A
 
 // confirmUnresolvable makes ErrUnresolvable retriable while the standby is missing:
 // the earlier ack that completed the message could still be lost in a failover.
-func (svc *Service) confirmUnresolvable(ctx context.Context, out []Acked) {
-	unresolvable := func(a Acked) bool { return errors.Is(a.Err, model.ErrUnresolvable) }
+func (svc *Service) confirmUnresolvable(ctx context.Context, out []queentype.Acked) {
+	unresolvable := func(a queentype.Acked) bool { return errors.Is(a.Err, model.ErrUnresolvable) }
 	if !slices.ContainsFunc(out, unresolvable) {
 		return
 	}

@@ -7,17 +7,18 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // acceptRepeated turns the refusal of a repeated ack into a success, if it completes a message that
 // its unordered lease received and that is completed. A transaction must not do this, because its
 // pushes would be stored twice.
-func (svc *Service) acceptRepeated(ctx context.Context, acks []Ack, out []Acked) {
+func (svc *Service) acceptRepeated(ctx context.Context, acks []queentype.Ack, out []queentype.Acked) {
 	var refused map[ackKey][]int
 	for i := range acks {
 		a, err := &acks[i], out[i].Err
-		if err == nil || a.Status != AckCompleted || !store.IsUnorderedLease(a.LeaseID) ||
+		if err == nil || a.Status != queentype.AckCompleted || !store.IsUnorderedLease(a.LeaseID) ||
 			!errors.Is(err, model.ErrLeaseLost) && !errors.Is(err, model.ErrUnresolvable) {
 			continue
 		}
@@ -40,7 +41,7 @@ func (svc *Service) acceptRepeated(ctx context.Context, acks []Ack, out []Acked)
 }
 
 // completedAmong returns the elements of index whose messages are completed.
-func (svc *Service) completedAmong(ctx context.Context, k ackKey, acks []Ack, index []int) (completed []int, err error) {
+func (svc *Service) completedAmong(ctx context.Context, k ackKey, acks []queentype.Ack, index []int) (completed []int, err error) {
 	done, err := svc.db.CompletedOffsets(ctx, k.group, k.partition, k.lease)
 	if len(done) == 0 {
 		return nil, dbcall.Wrap("ack", err)

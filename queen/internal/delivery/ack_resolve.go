@@ -16,6 +16,7 @@ import (
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -30,8 +31,8 @@ type ackKey struct {
 }
 
 // outcomes maps ack statuses to the store's values.
-var outcomes = map[AckStatus]store.Outcome{
-	AckCompleted: store.Completed, AckFailed: store.Failed, AckRetry: store.GivenBack, AckDead: store.Dead, AckPostpone: store.Postponed,
+var outcomes = map[queentype.AckStatus]store.Outcome{
+	queentype.AckCompleted: store.Completed, queentype.AckFailed: store.Failed, queentype.AckRetry: store.GivenBack, queentype.AckDead: store.Dead, queentype.AckPostpone: store.Postponed,
 }
 
 // CursorAcks holds the acks for one cursor and their indexes in the request.
@@ -42,17 +43,17 @@ type CursorAcks struct {
 
 // ResolveAcks validates acks, resolves their offsets and groups them by cursor. It writes
 // the errors of rejected acks to out.
-func (svc *Service) ResolveAcks(ctx context.Context, acks []Ack, out []Acked) []CursorAcks {
+func (svc *Service) ResolveAcks(ctx context.Context, acks []queentype.Ack, out []queentype.Acked) []CursorAcks {
 	return svc.resolveAcks(ctx, acks, out, false)
 }
 
 // resolveAcks implements ResolveAcks. See resolveRemoved for substitute.
-func (svc *Service) resolveAcks(ctx context.Context, acks []Ack, out []Acked, substitute bool) []CursorAcks {
+func (svc *Service) resolveAcks(ctx context.Context, acks []queentype.Ack, out []queentype.Acked, substitute bool) []CursorAcks {
 	byKey := map[ackKey][]int{}
 	var order []ackKey
 	for i, a := range acks {
 		group, err := model.StoredHTTPGroup(a.Group)
-		err = cmp.Or(err, a.validate())
+		err = cmp.Or(err, validateAck(&a))
 		if err != nil {
 			out[i].Err = err
 			continue
@@ -80,7 +81,7 @@ func (svc *Service) resolveAcks(ctx context.Context, acks []Ack, out []Acked, su
 				c.Offsets = append(c.Offsets, offsets[n])
 				c.Outcomes = append(c.Outcomes, outcomes[acks[i].Status])
 				c.Reasons = append(c.Reasons, cleanReason(acks[i].Reason))
-				c.DelaysMs = append(c.DelaysMs, acks[i].delayMs())
+				c.DelaysMs = append(c.DelaysMs, ackDelayMs(&acks[i]))
 			}
 		}
 		if len(c.Index) > 0 {
@@ -90,12 +91,12 @@ func (svc *Service) resolveAcks(ctx context.Context, acks []Ack, out []Acked, su
 	return cursors
 }
 
-func (a *Ack) validate() error {
+func validateAck(a *queentype.Ack) error {
 	switch _, known := outcomes[a.Status]; {
 	case !known:
 		return fmt.Errorf("%w: status %q; use completed, failed, retry, postpone or dlq", model.ErrInvalidRequest, a.Status)
 	case a.Delay == nil:
-	case a.Status == AckCompleted || a.Status == AckDead:
+	case a.Status == queentype.AckCompleted || a.Status == queentype.AckDead:
 		return fmt.Errorf("%w: a delay has no meaning with status %s; omit it, or use failed, retry or postpone", model.ErrInvalidRequest, a.Status)
 	case *a.Delay < 0 || *a.Delay > model.RetryDelayMax:
 		return fmt.Errorf("%w: the delay is %s, must be 0 to 90 days", model.ErrInvalidRequest, *a.Delay)
@@ -103,8 +104,8 @@ func (a *Ack) validate() error {
 	return nil
 }
 
-// delayMs returns the delay, rounded up, or nil.
-func (a *Ack) delayMs() *int64 {
+// ackDelayMs returns the delay, rounded up, or nil.
+func ackDelayMs(a *queentype.Ack) *int64 {
 	if a.Delay == nil {
 		return nil
 	}
@@ -131,7 +132,7 @@ const (
 // resolve maps acknowledged ids to offsets, using the leased batch first and then the
 // stored id index. It also returns the offsets of ids that occur more than once in the
 // batch.
-func (svc *Service) resolve(ctx context.Context, k ackKey, acks []Ack, index []int, substitute bool) (offsets []int64, copies [][]int64, err error) {
+func (svc *Service) resolve(ctx context.Context, k ackKey, acks []queentype.Ack, index []int, substitute bool) (offsets []int64, copies [][]int64, err error) {
 	batch, cached := svc.leases.get(leaseKey{k.lease, k.partition})
 	if !cached {
 		batch, err = svc.readLease(ctx, k)
@@ -232,7 +233,7 @@ func (svc *Service) spanOf(ctx context.Context, k ackKey) (store.LeasedSpan, err
 const idReadBytes = 4 << 10
 
 // readIDs returns the ids and offsets of the messages in ascending offset ranges.
-func (svc *Service) readIDs(ctx context.Context, partition int64, ranges [][2]int64) (msgs []model.StoredMessage, err error) {
+func (svc *Service) readIDs(ctx context.Context, partition int64, ranges [][2]int64) (msgs []queentype.StoredMessage, err error) {
 	var at int64
 	// seek moves at to the first wanted offset from an offset on, and reports whether there is one.
 	seek := func(offset int64) bool {
@@ -263,9 +264,9 @@ func (svc *Service) readIDs(ctx context.Context, partition int64, ranges [][2]in
 			if err != nil {
 				return nil, err
 			}
-			err = s.Messages(at, math.MaxInt, func(m model.StoredMessage) bool {
+			err = s.Messages(at, math.MaxInt, func(m queentype.StoredMessage) bool {
 				if seek(m.Offset) && at == m.Offset {
-					msgs = append(msgs, model.StoredMessage{TransactionID: slices.Clone(m.TransactionID), Offset: m.Offset})
+					msgs = append(msgs, queentype.StoredMessage{TransactionID: slices.Clone(m.TransactionID), Offset: m.Offset})
 				}
 				return seek(m.Offset + 1)
 			})

@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -18,7 +19,7 @@ import (
 //
 // An ack that is slow or has an unknown outcome may still commit. Its batches are therefore
 // sent, before the client gives up. If it does not commit, they are delivered again.
-func (svc *Service) autoAck(ctx context.Context, group string, lease uuid.UUID, got []Popped, holes map[int64][]int64) ([]Popped, error) {
+func (svc *Service) autoAck(ctx context.Context, group string, lease uuid.UUID, got []queentype.Popped, holes map[int64][]int64) ([]queentype.Popped, error) {
 	if len(got) == 0 {
 		return nil, nil
 	}
@@ -46,7 +47,7 @@ func (svc *Service) autoAck(ctx context.Context, group string, lease uuid.UUID, 
 	if errors.Is(err, store.ErrOutcomeUnknown) {
 		return got, nil
 	}
-	var acked []Popped
+	var acked []queentype.Popped
 	for i, v := range results {
 		if v.Err == nil {
 			acked = append(acked, got[i])

@@ -6,6 +6,7 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/share"
+	"queenmq/queen/queentype"
 )
 
 // carriedAcks holds the acks of a pop that wait to share the commit of its first claim. Its
@@ -13,8 +14,8 @@ import (
 type carriedAcks struct {
 	cursor CursorAcks
 	fast   *share.FastAck
-	acks   []Ack
-	out    []Acked
+	acks   []queentype.Ack
+	out    []queentype.Acked
 
 	settled   bool // out is final
 	reclaimed bool // the same commit leased the partition again
@@ -22,11 +23,11 @@ type carriedAcks struct {
 
 // carry resolves the acks of a pop. It applies them at once, and returns nil, unless they are one
 // ack for the fast path.
-func (svc *Service) carry(ctx context.Context, acks *PopAcks) *carriedAcks {
+func (svc *Service) carry(ctx context.Context, acks *queentype.PopAcks) *carriedAcks {
 	if acks == nil {
 		return nil
 	}
-	acks.Results = make([]Acked, len(acks.Acks))
+	acks.Results = make([]queentype.Acked, len(acks.Acks))
 	cursors := svc.resolveAcks(ctx, acks.Acks, acks.Results, true)
 	svc.confirmUnresolvable(ctx, acks.Results)
 	if len(cursors) == 1 {

@@ -14,13 +14,14 @@ import (
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/share"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // claim tries to lease from the candidate partitions. Unclaimed candidates that may have
 // messages return to the ready set. The SQL call finishes even if the caller cancels, so
 // that its lease is known and can be released.
-func (svc *Service) claim(ctx context.Context, r *pop, s *popSet, parts []*catalog.Partition) ([]Popped, error) {
+func (svc *Service) claim(ctx context.Context, r *pop, s *popSet, parts []*catalog.Partition) ([]queentype.Popped, error) {
 	slices.SortFunc(parts, func(a, b *catalog.Partition) int { return cmp.Compare(a.ID, b.ID) })
 	held := reservation{svc: svc, set: s, candidates: parts, lease: uuid.Must(uuid.NewV7()), response: r.Room}
 	defer held.scratch.Release()
@@ -49,7 +50,7 @@ type corruptClaimError struct{ error }
 
 // tryClaim leases, decodes and confirms messages. It releases nothing itself, but keeps held up
 // to date. holes lists the leased offsets without a message, by partition.
-func (svc *Service) tryClaim(ctx context.Context, r *pop, held *reservation) (got []Popped, holes map[int64][]int64, err error) {
+func (svc *Service) tryClaim(ctx context.Context, r *pop, held *reservation) (got []queentype.Popped, holes map[int64][]int64, err error) {
 	s, parts := held.set, held.candidates
 	if err := held.reserveMemory(ctx, reader.DecodedSizeFactor*r.MaxBytes); err != nil {
 		return nil, nil, err
@@ -112,7 +113,7 @@ func (svc *Service) tryClaim(ctx context.Context, r *pop, held *reservation) (go
 }
 
 // handOver gives leased batches to the consumer, or completes them if the pop has AutoAck.
-func (svc *Service) handOver(ctx context.Context, r *pop, group string, lease uuid.UUID, got []Popped, holes map[int64][]int64) ([]Popped, error) {
+func (svc *Service) handOver(ctx context.Context, r *pop, group string, lease uuid.UUID, got []queentype.Popped, holes map[int64][]int64) ([]queentype.Popped, error) {
 	if r.AutoAck {
 		return svc.autoAck(ctx, group, lease, got, holes)
 	}
@@ -125,7 +126,7 @@ func (svc *Service) handOver(ctx context.Context, r *pop, group string, lease uu
 
 // claimSeparately claims candidates one at a time until one yields messages, so that an
 // unreadable partition does not block the others.
-func (svc *Service) claimSeparately(ctx context.Context, r *pop, s *popSet, parts []*catalog.Partition, readErr error) ([]Popped, error) {
+func (svc *Service) claimSeparately(ctx context.Context, r *pop, s *popSet, parts []*catalog.Partition, readErr error) ([]queentype.Popped, error) {
 	if len(parts) == 1 {
 		svc.reader.LogUnreadable(parts[0], readErr)
 		r.unreadable.add(parts[0], readErr)

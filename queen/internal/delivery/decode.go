@@ -13,6 +13,7 @@ import (
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -21,7 +22,7 @@ import (
 // unreadable partitions, which the caller must release.
 func (svc *Service) decodeClaims(ctx context.Context, r *pop, group string, lease uuid.UUID, parts []*catalog.Partition, result *claimResult,
 	budget *reader.DecodeBudget,
-) (got []Popped, batchHoles map[int64][]int64, err error) {
+) (got []queentype.Popped, batchHoles map[int64][]int64, err error) {
 	var empty []store.CursorAck
 	batchHoles = map[int64][]int64{}
 	var decoded []*catalog.Partition
@@ -63,11 +64,11 @@ func (svc *Service) decodeClaims(ctx context.Context, r *pop, group string, leas
 // DecodeClaim returns a claim's uncompleted messages and its offsets that hold no message.
 // If the whole claim is empty, holes extends to the next message, so that a large gap is
 // skipped at once.
-func DecodeClaim(p *catalog.Partition, c store.Claim, budget *reader.DecodeBudget) (msgs []model.StoredMessage, holes []int64, err error) {
+func DecodeClaim(p *catalog.Partition, c store.Claim, budget *reader.DecodeBudget) (msgs []queentype.StoredMessage, holes []int64, err error) {
 	return decodeClaim(p, c, segment.LoadRow, budget)
 }
 
-func decodeClaim(p *catalog.Partition, c store.Claim, load rowLoader, budget *reader.DecodeBudget) (msgs []model.StoredMessage, holes []int64, err error) {
+func decodeClaim(p *catalog.Partition, c store.Claim, load rowLoader, budget *reader.DecodeBudget) (msgs []queentype.StoredMessage, holes []int64, err error) {
 	segs := make([]*segment.Segment, 0, len(c.Segments))
 	var readErr error
 	filter := segment.NewFilter(c.LastStable, c.Aborted)
@@ -116,7 +117,7 @@ func decodeClaim(p *catalog.Partition, c store.Claim, load rowLoader, budget *re
 
 // cutAtRepeatedID ends a batch before the second occurrence of an id, because a
 // cumulative ack of that id would be ambiguous.
-func cutAtRepeatedID(p *catalog.Partition, c store.Claim, msgs []model.StoredMessage) error {
+func cutAtRepeatedID(p *catalog.Partition, c store.Claim, msgs []queentype.StoredMessage) error {
 	seen := make(map[string]bool, len(msgs))
 	for _, m := range msgs {
 		if seen[string(m.TransactionID)] {
@@ -141,7 +142,7 @@ func nextMessage(segs []*segment.Segment, after int64) (int64, error) {
 	next := after + 1
 	for _, s := range segs {
 		found := false
-		if err := s.Messages(next, 1, func(m model.StoredMessage) bool {
+		if err := s.Messages(next, 1, func(m queentype.StoredMessage) bool {
 			next, found = m.Offset, true
 			return false
 		}); err != nil || found {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // Limits of the lease cache, which evicts its oldest entries first.
@@ -40,7 +40,7 @@ type leasedBatch struct {
 }
 
 // index fills an empty batch from messages in ascending order.
-func (l *leasedBatch) index(msgs []model.StoredMessage) {
+func (l *leasedBatch) index(msgs []queentype.StoredMessage) {
 	l.offsets = make(map[string]int64, len(msgs))
 	for _, m := range msgs {
 		if first, repeated := l.offsets[string(m.TransactionID)]; repeated {
@@ -80,7 +80,7 @@ func newLeaseCache() *leaseCache {
 }
 
 // put caches the ids of a batch and returns the entry.
-func (l *leaseCache) put(lease leaseKey, msgs []model.StoredMessage) leasedBatch {
+func (l *leaseCache) put(lease leaseKey, msgs []queentype.StoredMessage) leasedBatch {
 	var batch leasedBatch
 	batch.index(msgs)
 	l.mu.Lock()

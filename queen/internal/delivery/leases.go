@@ -13,12 +13,13 @@ import (
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/share"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // Extend makes a live lease last at least the given time from now; 0 means its original
 // duration. An ended lease is not an error and reports zero partitions.
-func (svc *Service) Extend(ctx context.Context, lease uuid.UUID, by time.Duration) (x Extended, err error) {
+func (svc *Service) Extend(ctx context.Context, lease uuid.UUID, by time.Duration) (x queentype.Extended, err error) {
 	if by < 0 || by > model.LeaseMax {
 		return x, fmt.Errorf("%w: a lease extension must be between 0 and %v", model.ErrInvalidRequest, model.LeaseMax)
 	}
@@ -34,11 +35,11 @@ func (svc *Service) Extend(ctx context.Context, lease uuid.UUID, by time.Duratio
 func (svc *Service) Release(ctx context.Context, lease uuid.UUID) { svc.release(ctx, "", lease, nil) }
 
 // release is Release for the partitions that have no batch in keep.
-func (svc *Service) release(ctx context.Context, group string, lease uuid.UUID, keep []Popped) {
+func (svc *Service) release(ctx context.Context, group string, lease uuid.UUID, keep []queentype.Popped) {
 	svc.undos.Do(ctx, group, svc.undoCall(lease, keep))
 }
 
-func (svc *Service) undoCall(lease uuid.UUID, keep []Popped) func(context.Context) error {
+func (svc *Service) undoCall(lease uuid.UUID, keep []queentype.Popped) func(context.Context) error {
 	var kept []int64
 	for i := range keep {
 		kept = append(kept, keep[i].PartitionID)
@@ -55,7 +56,7 @@ func (svc *Service) undoCall(lease uuid.UUID, keep []Popped) func(context.Contex
 // confirm is the last step before an ordered lease is sent, and returns the batches that it still
 // holds. It needs a commit only for a last permitted delivery or a late claim. counted reports
 // that it may have counted a last delivery.
-func (svc *Service) confirm(ctx context.Context, group string, lease uuid.UUID, requested time.Time, claims []store.Claim, got []Popped) (send []Popped, counted bool, err error) {
+func (svc *Service) confirm(ctx context.Context, group string, lease uuid.UUID, requested time.Time, claims []store.Claim, got []queentype.Popped) (send []queentype.Popped, counted bool, err error) {
 	needed := func(c store.Claim) bool { return c.Uncounted || share.NeedsRenewal(requested, c.Left) }
 	if len(got) == 0 || !slices.ContainsFunc(claims, needed) {
 		return got, false, nil

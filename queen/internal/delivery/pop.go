@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -19,8 +20,8 @@ const (
 	autoAckLease     = 30 * time.Second // covers the time between an AutoAck claim and its ack
 )
 
-// key validates the request's names and returns its selection.
-func (r *PopRequest) key() (k popKey, err error) {
+// popKeyOf validates the request's names and returns its selection.
+func popKeyOf(r *queentype.PopRequest) (k popKey, err error) {
 	k.group, err = model.StoredHTTPGroup(r.Group)
 	if err != nil {
 		return k, err
@@ -57,8 +58,8 @@ func (r *PopRequest) key() (k popKey, err error) {
 // Pop leases one batch from each of up to r.Partitions partitions, under a single lease.
 // It waits up to r.Wait without holding a database connection, and returns no batches on
 // timeout. A missing queue counts as empty. A canceled caller gets no lease.
-func (svc *Service) Pop(ctx context.Context, r PopRequest) ([]Popped, error) {
-	key, err := r.key()
+func (svc *Service) Pop(ctx context.Context, r queentype.PopRequest) ([]queentype.Popped, error) {
+	key, err := popKeyOf(&r)
 	if err == nil && key.kind == store.GroupUnordered {
 		err = svc.cfg.Shares.CheckEnabled(ctx)
 	}
@@ -98,14 +99,14 @@ func (svc *Service) Pop(ctx context.Context, r PopRequest) ([]Popped, error) {
 
 // pop is one call of Pop.
 type pop struct {
-	PopRequest
+	queentype.PopRequest
 	unreadable *unreadable
 	carried    *carriedAcks
 }
 
 // leaseOrWait is the long-poll loop. An unreadable partition fails the pop only if no other
 // partition has messages. A download extends the wait, since the queue is not empty.
-func (svc *Service) leaseOrWait(ctx context.Context, r *pop, s *popSet, arrived time.Time) ([]Popped, error) {
+func (svc *Service) leaseOrWait(ctx context.Context, r *pop, s *popSet, arrived time.Time) ([]queentype.Popped, error) {
 	w, skipped := &popWaiter{wake: make(chan struct{}, 1)}, r.unreadable
 	leasing := model.WithLoadWait(ctx)
 	for scanned, subscribed := false, false; len(skipped.failed) < unreadableMax; {

@@ -12,6 +12,7 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -43,7 +44,7 @@ func (k *popKey) covers(p *catalog.Partition) bool {
 }
 
 // coversQueue reports whether a queue matches the selection.
-func (k *popKey) coversQueue(q model.Queue) bool {
+func (k *popKey) coversQueue(q queentype.Queue) bool {
 	if k.among != "" && !strings.Contains(k.among, "\n"+q.Name+"\n") {
 		return false
 	}

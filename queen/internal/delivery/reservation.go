@@ -6,7 +6,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/reader"
+	"queenmq/queen/queentype"
 )
 
 // reservation owns what one claim holds: candidates from the ready set, a lease and response
@@ -19,11 +19,11 @@ type reservation struct {
 
 	lease      uuid.UUID
 	leaseState leaseState
-	sent       []Popped // the batches whose partitions stay leased in leaseSurplus
+	sent       []queentype.Popped // the batches whose partitions stay leased in leaseSurplus
 
-	response *reader.Reservation // the caller's; may be nil
-	scratch  reader.Reservation  // stands in for a nil response
-	granted  int                 // bytes that no decoded message accounts for yet
+	response *queentype.AnswerRoom // the caller's; may be nil
+	scratch  queentype.AnswerRoom  // stands in for a nil response
+	granted  int                   // bytes that no decoded message accounts for yet
 }
 
 // leaseState is what PostgreSQL may hold under a claim's lease id.
@@ -36,7 +36,7 @@ const (
 	leaseSent                      // only the partitions that the consumer gets
 )
 
-func (r *reservation) memory() *reader.Reservation {
+func (r *reservation) memory() *queentype.AnswerRoom {
 	if r.response != nil {
 		return r.response
 	}

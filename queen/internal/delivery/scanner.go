@@ -9,7 +9,7 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -249,12 +249,12 @@ func (svc *Service) prepareSets(ctx context.Context, sets []*popSet) error {
 
 // selectQueues resolves each set's queues by name or by label.
 func (svc *Service) selectQueues(ctx context.Context, sets []*popSet) error {
-	var refs []model.QueueRef
+	var refs []queentype.QueueRef
 	var named []*popSet
-	var all []model.Queue
+	var all []queentype.Queue
 	for _, s := range sets {
 		if s.key.queue != "" {
-			refs, named = append(refs, model.QueueRef{Name: s.key.queue}), append(named, s)
+			refs, named = append(refs, queentype.QueueRef{Name: s.key.queue}), append(named, s)
 			continue
 		}
 		if all == nil {
@@ -264,10 +264,10 @@ func (svc *Service) selectQueues(ctx context.Context, sets []*popSet) error {
 				return err
 			}
 		}
-		var labelled []model.QueueRef
+		var labelled []queentype.QueueRef
 		for _, q := range all {
 			if s.key.coversQueue(q) {
-				labelled = append(labelled, model.QueueRef{Name: q.Name})
+				labelled = append(labelled, queentype.QueueRef{Name: q.Name})
 			}
 		}
 		queues, err := svc.catalog.Queues(ctx, labelled)

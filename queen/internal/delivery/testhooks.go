@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"queenmq/queen/internal/catalog"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -23,13 +24,13 @@ var (
 	ScanShared = (*Service).scanShared
 )
 
-func Claim(ctx context.Context, svc *Service, r *PopRequest, s *PopSet, parts []*catalog.Partition) ([]Popped, error) {
+func Claim(ctx context.Context, svc *Service, r *queentype.PopRequest, s *PopSet, parts []*catalog.Partition) ([]queentype.Popped, error) {
 	return svc.claim(ctx, &pop{*r, &unreadable{}, nil}, s, parts)
 }
 
 // Enter pins the set that a request selects.
-func (rs *ReadySet) Enter(r PopRequest) (*PopSet, error) {
-	key, err := r.key()
+func (rs *ReadySet) Enter(r queentype.PopRequest) (*PopSet, error) {
+	key, err := popKeyOf(&r)
 	if err != nil {
 		return nil, err
 	}

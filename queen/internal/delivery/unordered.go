@@ -11,14 +11,14 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/share"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // lease leases from candidates in the way that the group's kind requires. A lease has one
 // kind, so candidates that differ from the first return to the ready set.
-func (svc *Service) lease(ctx context.Context, r *pop, s *popSet, parts []*catalog.Partition) ([]Popped, error) {
+func (svc *Service) lease(ctx context.Context, r *pop, s *popSet, parts []*catalog.Partition) ([]queentype.Popped, error) {
 	rs := svc.readySet
 	rs.mu.Lock()
 	unordered := s.unordered(parts[0])
@@ -47,7 +47,7 @@ func (s *popSet) unordered(p *catalog.Partition) bool {
 
 // leaseUnordered is claim for an unordered group. signals holds each candidate's entry of
 // s.signals from before the attempt.
-func (svc *Service) leaseUnordered(ctx context.Context, r *pop, s *popSet, parts []*catalog.Partition, signals []uint64) (got []Popped, err error) {
+func (svc *Service) leaseUnordered(ctx context.Context, r *pop, s *popSet, parts []*catalog.Partition, signals []uint64) (got []queentype.Popped, err error) {
 	req := share.LeaseRequest{
 		Group: s.key.group, Lease: store.NewUnorderedLease(), Duration: r.Lease, Partitions: parts, Batch: r.Batch, MaxBytes: r.MaxBytes, Room: r.Room,
 	}
@@ -55,7 +55,7 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *pop, s *popSet, parts
 		req.Duration = autoAckLease
 	}
 	if req.Room == nil {
-		req.Room = &reader.Reservation{}
+		req.Room = &queentype.AnswerRoom{}
 		defer req.Room.Release()
 	}
 	if ack := r.carried.pending(); ack != nil && store.IsUnorderedLease(ack.Lease) && ack.Group == req.Group && ack.Partition == parts[0].ID {
@@ -169,6 +169,6 @@ func (svc *Service) readUnorderedLease(ctx context.Context, k ackKey) (leasedBat
 		return leasedBatch{}, err
 	}
 	msgs = append(msgs, replayed...)
-	slices.SortFunc(msgs, func(a, b model.StoredMessage) int { return cmp.Compare(a.Offset, b.Offset) })
+	slices.SortFunc(msgs, func(a, b queentype.StoredMessage) int { return cmp.Compare(a.Offset, b.Offset) })
 	return svc.leases.put(leaseKey{k.lease, k.partition}, msgs), nil
 }

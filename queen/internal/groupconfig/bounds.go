@@ -13,6 +13,7 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // bounds holds the cluster's bounds that are set, by name.
@@ -20,38 +21,38 @@ type bounds map[string]string
 
 // boundKeys has a lower and an upper bound for each INT config, sorted by name. A bound cannot pass
 // the config's default, so no combination of bounds leaves a range empty.
-var boundKeys = func() (all []Key) {
+var boundKeys = func() (all []key) {
 	for _, k := range keys {
 		if k.Type == "INT" {
 			all = append(all, k.lowerBound(), k.upperBound())
 		}
 	}
-	slices.SortFunc(all, func(a, b Key) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(all, func(a, b key) int { return cmp.Compare(a.Name, b.Name) })
 	return all
 }()
 
 // BoundKeys returns the broker configs that bound group configs, sorted by name.
-func BoundKeys() []Key { return slices.Clone(boundKeys) }
+func BoundKeys() []queentype.GroupConfigKey { return describe(boundKeys) }
 
-func (k Key) lowerBound() Key {
+func (k key) lowerBound() key {
 	standard, _ := strconv.Atoi(k.Default)
-	return integer(k.boundName("min"), k.low, k.floor, standard, "The lowest value of "+k.Name+".", func(*Settings, int) {})
+	return integer(k.boundName("min"), k.low, k.floor, standard, "The lowest value of "+k.Name+".", func(*queentype.GroupSettings, int) {})
 }
 
-func (k Key) upperBound() Key {
+func (k key) upperBound() key {
 	standard, _ := strconv.Atoi(k.Default)
-	return integer(k.boundName("max"), k.high, standard, k.ceiling, "The highest value of "+k.Name+".", func(*Settings, int) {})
+	return integer(k.boundName("max"), k.high, standard, k.ceiling, "The highest value of "+k.Name+".", func(*queentype.GroupSettings, int) {})
 }
 
 // boundName returns Kafka's name for a bound, as group.share.min.session.timeout.ms for
 // share.session.timeout.ms.
-func (k Key) boundName(side string) string {
+func (k key) boundName(side string) string {
 	protocol, rest, _ := strings.Cut(k.Name, ".")
 	return "group." + protocol + "." + side + "." + rest
 }
 
 // apply returns k with the cluster's range.
-func (b bounds) apply(k Key) Key {
+func (b bounds) apply(k key) key {
 	if k.Type != "INT" {
 		return k
 	}
@@ -83,7 +84,7 @@ func (s *Service) Bounds(ctx context.Context) (map[string]string, error) {
 
 // boundsFor reads the bounds, unless none of the values has any.
 func (s *Service) boundsFor(ctx context.Context, values map[string]string) (bounds, error) {
-	if !slices.ContainsFunc(keys, func(k Key) bool { _, set := values[k.Name]; return set && k.Type == "INT" }) {
+	if !slices.ContainsFunc(keys, func(k key) bool { _, set := values[k.Name]; return set && k.Type == "INT" }) {
 		return bounds{}, nil
 	}
 	return s.Bounds(ctx)
@@ -91,10 +92,10 @@ func (s *Service) boundsFor(ctx context.Context, values map[string]string) (boun
 
 // AlterBounds applies a change to the bounds. It returns ErrInvalidConfig, and changes nothing,
 // if a name or value in Set is invalid. The stored configs of groups stay as they are.
-func (s *Service) AlterBounds(ctx context.Context, c Change) (err error) {
+func (s *Service) AlterBounds(ctx context.Context, c queentype.GroupConfigChange) (err error) {
 	set := map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(c.Set)) {
-		i := slices.IndexFunc(boundKeys, func(k Key) bool { return k.Name == name })
+		i := slices.IndexFunc(boundKeys, func(k key) bool { return k.Name == name })
 		if i < 0 {
 			return fmt.Errorf("%w: %.100s is not a bound of a group config", model.ErrInvalidConfig, name)
 		}
@@ -103,7 +104,7 @@ func (s *Service) AlterBounds(ctx context.Context, c Change) (err error) {
 			return err
 		}
 	}
-	remove := c.removed(boundKeys)
+	remove := removedNames(c, boundKeys)
 	if c.ValidateOnly || len(set)+len(remove) == 0 {
 		return nil
 	}

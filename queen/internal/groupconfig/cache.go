@@ -4,6 +4,8 @@ import (
 	"context"
 	"strings"
 	"time"
+
+	"queenmq/queen/queentype"
 )
 
 const (
@@ -15,15 +17,15 @@ const (
 
 // cached holds the settings of one group.
 type cached struct {
-	settings Settings  // immutable
-	version  int64     // immutable; the catalog version before they were read
-	reloadAt time.Time // guarded by Service.mu; no reload starts earlier
+	settings queentype.GroupSettings // immutable
+	version  int64                   // immutable; the catalog version before they were read
+	reloadAt time.Time               // guarded by Service.mu; no reload starts earlier
 }
 
 // Settings returns a group's settings, usually from memory. It sees this broker's changes at
 // once, and those of others after the next catalog poll. While PostgreSQL is unavailable, it
 // returns the last settings that it read.
-func (s *Service) Settings(ctx context.Context, group string) (Settings, error) {
+func (s *Service) Settings(ctx context.Context, group string) (queentype.GroupSettings, error) {
 	s.mu.Lock()
 	c := s.cache[group]
 	reload := c != nil && c.version != s.cfg.CatalogVersion() && time.Now().After(c.reloadAt)
@@ -45,13 +47,13 @@ func (s *Service) Settings(ctx context.Context, group string) (Settings, error) 
 }
 
 // Refresh is like Settings, but always reads PostgreSQL.
-func (s *Service) Refresh(ctx context.Context, group string) (Settings, error) {
+func (s *Service) Refresh(ctx context.Context, group string) (queentype.GroupSettings, error) {
 	s.mu.Lock()
 	writes, version := s.writes, s.cfg.CatalogVersion()
 	s.mu.Unlock()
 	values, err := s.Values(ctx, group)
 	if err != nil {
-		return Settings{}, err
+		return queentype.GroupSettings{}, err
 	}
 	settings := settingsOf(values)
 	s.mu.Lock()

@@ -5,6 +5,9 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // isoDuration matches the unsigned ISO 8601 durations that java.time.Duration accepts.
@@ -13,14 +16,14 @@ var isoDuration = regexp.MustCompile(`^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:
 // resetAgeMax keeps an age from overflowing. It reaches back before any record's timestamp.
 const resetAgeMax = 200 * 365 * 24 * time.Hour
 
-func parseOffsetReset(s *Settings, v string) (ok bool) {
+func parseOffsetReset(s *queentype.GroupSettings, v string) (ok bool) {
 	switch age, byDuration := strings.CutPrefix(v, "by_duration:"); {
 	case v == "latest":
-		s.ShareReset, ok = ResetLatest, true
+		s.ShareReset, ok = model.ResetLatest, true
 	case v == "earliest":
-		s.ShareReset, ok = ResetEarliest, true
+		s.ShareReset, ok = model.ResetEarliest, true
 	case byDuration:
-		s.ShareReset = ResetByDuration
+		s.ShareReset = model.ResetByDuration
 		s.ShareResetAge, ok = parseAge(strings.ToUpper(age))
 	}
 	return ok

@@ -18,6 +18,7 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -42,17 +43,8 @@ type Service struct {
 // New returns a Service with an empty cache.
 func New(cfg Config) *Service { return &Service{cfg: cfg, cache: map[string]*cached{}} }
 
-// Change is an atomic change of one group's configs, or of the cluster's bounds.
-type Change struct {
-	Set    map[string]string
-	Delete []string // unknown names are ignored
-	// Replace also deletes the configs that Set omits.
-	Replace      bool
-	ValidateOnly bool
-}
-
-// removed returns the names of the keys that c deletes.
-func (c Change) removed(keys []Key) (names []string) {
+// removedNames returns the names of the keys that c deletes.
+func removedNames(c queentype.GroupConfigChange, keys []key) (names []string) {
 	for _, k := range keys {
 		if c.Replace || slices.Contains(c.Delete, k.Name) {
 			names = append(names, k.Name)
@@ -63,7 +55,7 @@ func (c Change) removed(keys []Key) (names []string) {
 
 // Alter applies a change. It returns ErrInvalidConfig, and changes nothing, if a name or
 // value in Set is invalid. The group need not exist.
-func (s *Service) Alter(ctx context.Context, group string, c Change) error {
+func (s *Service) Alter(ctx context.Context, group string, c queentype.GroupConfigChange) error {
 	stored, err := model.StoredGroupName(group)
 	if err != nil {
 		return err
@@ -79,7 +71,7 @@ func (s *Service) Alter(ctx context.Context, group string, c Change) error {
 			return err
 		}
 	}
-	remove := c.removed(keys)
+	remove := removedNames(c, keys)
 	if c.ValidateOnly || len(set)+len(remove) == 0 {
 		return nil
 	}

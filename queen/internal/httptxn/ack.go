@@ -9,12 +9,13 @@ import (
 
 	"queenmq/queen/internal/delivery"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // resolveAcks resolves the acks to offsets, which stay valid across attempts.
-func (t *transaction) resolveAcks(ctx context.Context) (*Transacted, error) {
-	out := make([]delivery.Acked, len(t.acks))
+func (t *transaction) resolveAcks(ctx context.Context) (*queentype.Transacted, error) {
+	out := make([]queentype.Acked, len(t.acks))
 	cursors := t.svc.delivery.ResolveAcks(ctx, t.acks, out)
 	for i := range out {
 		err := out[i].Err
@@ -42,11 +43,11 @@ func (t *transaction) resolveAcks(ctx context.Context) (*Transacted, error) {
 }
 
 // ackRefused returns the rollback for a cursor whose acks SQL rejected with err.
-func (t *transaction) ackRefused(cursor int, err error) *Transacted {
+func (t *transaction) ackRefused(cursor int, err error) *queentype.Transacted {
 	if t.unresolved != nil {
-		return t.rollback(RollbackAckRejected, t.unresolvedAt, t.unresolved)
+		return t.rollback(queentype.RollbackAckRejected, t.unresolvedAt, t.unresolved)
 	}
-	return t.rollback(RollbackAckRejected, t.ackAt[t.ackOf[cursor][0]], delivery.AckError(&t.cursors[cursor], err))
+	return t.rollback(queentype.RollbackAckRejected, t.ackAt[t.ackOf[cursor][0]], delivery.AckError(&t.cursors[cursor], err))
 }
 
 // notifyLeasesEnded tells the delivery service which leases the acks ended.

@@ -8,24 +8,24 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/kv"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/segment"
 	"queenmq/queen/internal/timer"
 	"queenmq/queen/internal/writer"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // committed notifies the other services of a commit and builds its result.
-func (t *transaction) committed(out []model.Pushed, leader []int, got store.Transacted) *Transacted {
+func (t *transaction) committed(out []queentype.Pushed, leader []int, got store.Transacted) *queentype.Transacted {
 	t.notifyLeasesEnded(got.Acks)
 	t.svc.scheduler.NotifyScheduled(t.timerOps)
 	for i, l := range leader {
 		if l != i {
 			out[i] = out[l]
-			out[i].Status = model.Duplicate
+			out[i].Status = queentype.Duplicate
 			t.svc.writer.CountDuplicates(writer.LayerRequest, 1)
 		}
 	}
-	done := &Transacted{Failed: -1, Pushed: out, Timers: timer.FromStore(t.timerOps, t.timers, got.Timers, t.forecast)}
+	done := &queentype.Transacted{Failed: -1, Pushed: out, Timers: timer.FromStore(t.timerOps, t.timers, got.Timers, t.forecast)}
 	if len(t.ops) > 0 {
 		done.KV = kv.FromStore(t.ops, t.kvSpans, got.KV).Results
 	}
@@ -35,7 +35,7 @@ func (t *transaction) committed(out []model.Pushed, leader []int, got store.Tran
 
 // refused builds the result of a call that rolled back. Like attempt, it may return nil,
 // nil.
-func (t *transaction) refused(ctx context.Context, targets []*txTarget, out []model.Pushed, got store.Transacted) (*Transacted, error) {
+func (t *transaction) refused(ctx context.Context, targets []*txTarget, out []queentype.Pushed, got store.Transacted) (*queentype.Transacted, error) {
 	switch got.Status {
 	case store.TransactionDuplicate:
 		return t.duplicates(targets, out, got.Dups), nil
@@ -49,7 +49,7 @@ func (t *transaction) refused(ctx context.Context, targets []*txTarget, out []mo
 	case store.TransactionKV:
 		a := kv.FromStore(t.ops, t.kvSpans, got.KV)
 		lost := &a.Results[a.Lost]
-		v := t.rollback(RollbackKVPrecondition, t.kvAt+a.Lost, fmt.Errorf("the required condition on %q in %q does not hold (%s)",
+		v := t.rollback(queentype.RollbackKVPrecondition, t.kvAt+a.Lost, fmt.Errorf("the required condition on %q in %q does not hold (%s)",
 			t.ops[a.Lost].Key, t.ops[a.Lost].NS, lost.Reason))
 		v.Lost = lost
 		return v, nil
@@ -59,7 +59,7 @@ func (t *transaction) refused(ctx context.Context, targets []*txTarget, out []mo
 }
 
 // refreshMetadata reloads the metadata that SQL reported as stale.
-func (t *transaction) refreshMetadata(ctx context.Context, targets []*txTarget, got store.Transacted) (*Transacted, error) {
+func (t *transaction) refreshMetadata(ctx context.Context, targets []*txTarget, got store.Transacted) (*queentype.Transacted, error) {
 	c := t.svc.catalog
 	reload := func(q *catalog.Queue) error {
 		if q.ID == 0 {
@@ -87,7 +87,7 @@ func (t *transaction) refreshMetadata(ctx context.Context, targets []*txTarget, 
 		target := targets[got.At]
 		if t.gone {
 			at := t.msgAt[target.first]
-			return t.refuse(at, model.UnknownQueueError(model.QueueRef{Name: target.queue})), nil
+			return t.refuse(at, catalog.UnknownQueueError(queentype.QueueRef{Name: target.queue})), nil
 		}
 		t.gone = true
 		target.staged.PartitionDeleted()
@@ -118,24 +118,24 @@ func (t *transaction) reportStored(ctx context.Context, targets []*txTarget, sto
 				target.staged.SetPartition(p)
 			}
 		}
-		target.staged.Stored(&r.SegmentResult, segment.IDBase{Hi: r.IDHi, Lo: r.IDLo})
+		target.staged.Stored(&r.SegmentResult, queentype.IDBase{Hi: r.IDHi, Lo: r.IDLo})
 	}
 }
 
 // duplicates returns the rollback for ids that are already stored.
-func (t *transaction) duplicates(targets []*txTarget, out []model.Pushed, dups []store.SegmentDup) *Transacted {
+func (t *transaction) duplicates(targets []*txTarget, out []queentype.Pushed, dups []store.SegmentDup) *queentype.Transacted {
 	first := len(out)
-	indexOf := make(map[*model.Message]int, len(t.msgs))
+	indexOf := make(map[*queentype.Message]int, len(t.msgs))
 	for i := range t.routes {
 		indexOf[t.routes[i].Message()] = i
 	}
 	for _, d := range dups {
-		m := targets[d.Segment].staged.Duplicate(int(d.Index), segment.IDBase{Hi: d.IDHi, Lo: d.IDLo}, d.Offset)
+		m := targets[d.Segment].staged.Duplicate(int(d.Index), queentype.IDBase{Hi: d.IDHi, Lo: d.IDLo}, d.Offset)
 		first = min(first, indexOf[m])
 	}
 	t.svc.writer.CountDuplicates(writer.LayerStore, len(dups))
 	m := t.routes[first].Message()
-	v := t.rollback(RollbackDuplicate, t.msgAt[first], fmt.Errorf("transactionId %q is already stored in queue %q, partition %q, at offset %d",
+	v := t.rollback(queentype.RollbackDuplicate, t.msgAt[first], fmt.Errorf("transactionId %q is already stored in queue %q, partition %q, at offset %d",
 		m.ID, m.Queue, out[first].Partition, out[first].Offset))
 	v.Pushed = out
 	return v

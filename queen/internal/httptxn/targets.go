@@ -11,6 +11,7 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/writer"
+	"queenmq/queen/queentype"
 )
 
 // txTarget is a partition that is pushed to.
@@ -24,7 +25,7 @@ type txTarget struct {
 
 // targets stages the messages by partition. The first occurrence of a repeated id wins,
 // even without a dedup window.
-func (t *transaction) targets(ctx context.Context, out []model.Pushed) (targets []*txTarget, leader []int, rollback *Transacted, err error) {
+func (t *transaction) targets(ctx context.Context, out []queentype.Pushed) (targets []*txTarget, leader []int, rollback *queentype.Transacted, err error) {
 	byName := map[[2]string]*txTarget{}
 	leader = make([]int, len(t.msgs))
 	var firsts dedup.Firsts
@@ -39,7 +40,7 @@ func (t *transaction) targets(ctx context.Context, out []model.Pushed) (targets 
 		}
 		m, p := r.Message(), r.Partition
 		leader[i] = i
-		out[i] = model.Pushed{Status: model.Failed, TransactionID: m.ID, Partition: p.Name, Offset: -1}
+		out[i] = queentype.Pushed{Status: queentype.Failed, TransactionID: m.ID, Partition: p.Name, Offset: -1}
 		var hash dedup.Hash
 		if m.ID != nil {
 			hash = dedup.Of(m.ID)
@@ -59,7 +60,7 @@ func (t *transaction) targets(ctx context.Context, out []model.Pushed) (targets 
 		target.staged.Add(r, &out[i])
 	}
 	if len(targets) > TransactionPartitionsMax {
-		return nil, nil, t.rollback(RollbackBadRequest, -1, fmt.Errorf("%w: messages for %d partitions, a transaction has at most %d",
+		return nil, nil, t.rollback(queentype.RollbackBadRequest, -1, fmt.Errorf("%w: messages for %d partitions, a transaction has at most %d",
 			model.ErrInvalidRequest, len(targets), TransactionPartitionsMax)), nil
 	}
 	// Lock order: existing partitions by id, then new partitions by name.

@@ -7,11 +7,10 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/delivery"
-	"queenmq/queen/internal/kv"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/timer"
 	"queenmq/queen/internal/writer"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -25,55 +24,12 @@ const (
 	replayAttempts           = 500      // another broker may overtake most of them
 )
 
-// Transaction is a set of pushes, acks, key-value operations and timer operations that
-// commit atomically.
-type Transaction struct {
-	Operations []Operation
-	KV         []kv.Op
-	Timers     []timer.Op
-}
-
-// Operation is a push of messages, or an ack.
-type Operation struct {
-	Push []model.Message
-	Ack  *delivery.Ack
-}
-
-// Rollback is the reason a transaction was rolled back.
-type Rollback string
-
-// Rollback reasons. The first that applies is reported, in this order.
-const (
-	RollbackBadRequest     Rollback = "bad_request"
-	RollbackTooLarge       Rollback = "payload_too_large"
-	RollbackQueueNotFound  Rollback = "queue_not_found"
-	RollbackDuplicate      Rollback = "duplicate"
-	RollbackAckRejected    Rollback = "ack_rejected"
-	RollbackKVPrecondition Rollback = "kv_precondition"
-	RollbackNone           Rollback = ""
-)
-
-// Transacted is the result of a transaction.
-type Transacted struct {
-	// Reason is empty after a commit. After a rollback, Err describes the cause and Failed is
-	// the index of the first failing element (among acks, any failing ack), or -1. Indexes
-	// count messages and acks in request order, then key-value operations, then timers.
-	Reason Rollback
-	Failed int
-	Err    error
-	// Pushed has one result per message, in order. An id repeated within the transaction is a
-	// Duplicate of its first occurrence. After RollbackDuplicate, the results of the
-	// duplicates identify their originals.
-	Pushed []model.Pushed
-	// Lost is the required key-value operation that did not apply.
-	Lost   *kv.Result
-	KV     []kv.Result
-	Timers []timer.Result
-}
+// RollbackNone is the Reason of a transaction that committed.
+const RollbackNone queentype.Rollback = ""
 
 // Transact runs tx in one SQL call. A rollback is a result, not an error. An error is one
 // of queen.Errors and means that nothing was done or that the outcome is unknown.
-func (svc *Service) Transact(ctx context.Context, tx Transaction) (Transacted, error) {
+func (svc *Service) Transact(ctx context.Context, tx queentype.Transaction) (queentype.Transacted, error) {
 	return svc.run(ctx, &transaction{mode: writer.RouteDeferred}, tx, transactionAttempts)
 }
 
@@ -83,12 +39,12 @@ type LogCheck func(context.Context) (end int64, err error)
 // Replay is Transact for one message that its queue has accepted before, so no size limit
 // applies. If check is not nil, the message is stored only directly behind the records that check
 // has seen. It runs again if another broker writes in between.
-func (svc *Service) Replay(ctx context.Context, m model.Message, ops []kv.Op, check LogCheck) (Transacted, error) {
-	tx := Transaction{Operations: []Operation{{Push: []model.Message{m}}}, KV: ops}
+func (svc *Service) Replay(ctx context.Context, m queentype.Message, ops []queentype.KVOp, check LogCheck) (queentype.Transacted, error) {
+	tx := queentype.Transaction{Operations: []queentype.Operation{{Push: []queentype.Message{m}}}, KV: ops}
 	return svc.run(ctx, &transaction{mode: writer.RouteReplay, check: check}, tx, replayAttempts)
 }
 
-func (svc *Service) run(ctx context.Context, t *transaction, tx Transaction, attempts int) (Transacted, error) {
+func (svc *Service) run(ctx context.Context, t *transaction, tx queentype.Transaction, attempts int) (queentype.Transacted, error) {
 	t.svc, t.id = svc, uuid.Must(uuid.NewV7())
 	if out := t.validate(tx); out != nil {
 		return *out, nil
@@ -111,19 +67,19 @@ func (svc *Service) run(ctx context.Context, t *transaction, tx Transaction, att
 		if t.locked == nil {
 			attempts--
 		} else if err := wait.Pause(ctx, t.locked); err != nil {
-			return Transacted{}, timer.Uncertain(err, t.again)
+			return queentype.Transacted{}, timer.Uncertain(err, t.again)
 		}
 	}
 	if t.check != nil {
-		return Transacted{}, fmt.Errorf("%w: another broker wrote to the compacted partition during every check for newer records; "+
+		return queentype.Transacted{}, fmt.Errorf("%w: another broker wrote to the compacted partition during every check for newer records; "+
 			"retry, if possible at the broker that its producers use", model.ErrUnavailable)
 	}
-	return Transacted{}, fmt.Errorf("%w: the transaction's queues changed during every attempt; retry", model.ErrUnavailable)
+	return queentype.Transacted{}, fmt.Errorf("%w: the transaction's queues changed during every attempt; retry", model.ErrUnavailable)
 }
 
-func orZero(t *Transacted) Transacted {
+func orZero(t *queentype.Transacted) queentype.Transacted {
 	if t == nil {
-		return Transacted{}
+		return queentype.Transacted{}
 	}
 	return *t
 }
@@ -134,21 +90,21 @@ type transaction struct {
 	id       uuid.UUID // the same for all attempts, so that SQL recognizes a retry
 	again    bool      // an earlier attempt may still be running
 	gone     bool      // a queue was found deleted
-	msgs     []model.Message
+	msgs     []queentype.Message
 	mode     writer.RouteMode
 	check    LogCheck       // may be nil
 	routes   []writer.Route // of msgs, in the current attempt
 	msgAt    []int          // element index of each message; see Transacted.Failed
-	acks     []delivery.Ack
+	acks     []queentype.Ack
 	ackAt    []int // element index of each ack
 	kvAt     int   // element index of the first key-value operation
-	ops      []kv.Op
+	ops      []queentype.KVOp
 	kv       []store.KVOp
 	kvSpans  [][2]int
-	timerOps []timer.Op
+	timerOps []queentype.TimerOp
 	timers   []store.TimerOp
 	forecast timer.Forecast
-	locked   *timer.Op // the last attempt found this timer locked
+	locked   *queentype.TimerOp // the last attempt found this timer locked
 
 	cursors []store.CursorAck
 	ackOf   [][]int // per cursor, its acks
@@ -159,16 +115,16 @@ type transaction struct {
 }
 
 // rollback counts a rollback and returns its result.
-func (t *transaction) rollback(r Rollback, at int, err error) *Transacted {
+func (t *transaction) rollback(r queentype.Rollback, at int, err error) *queentype.Transacted {
 	t.svc.metrics.rollbacks.WithLabelValues(string(r)).Inc()
-	return &Transacted{Reason: r, Failed: at, Err: err}
+	return &queentype.Transacted{Reason: r, Failed: at, Err: err}
 }
 
 // attempt runs the transaction with cached metadata. It returns nil, nil if the metadata
 // was stale and has been refreshed, or if a timer is locked.
-func (t *transaction) attempt(ctx context.Context) (*Transacted, error) {
+func (t *transaction) attempt(ctx context.Context) (*queentype.Transacted, error) {
 	svc := t.svc
-	out := make([]model.Pushed, len(t.msgs))
+	out := make([]queentype.Pushed, len(t.msgs))
 	targets, leader, rollback, err := t.targets(ctx, out)
 	if rollback != nil || err != nil {
 		return rollback, err

@@ -10,12 +10,13 @@ import (
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/timer"
 	"queenmq/queen/internal/writer"
+	"queenmq/queen/queentype"
 )
 
 // validate runs the checks that need no query, and numbers the elements.
-func (t *transaction) validate(tx Transaction) *Transacted {
-	bad := func(at int, format string, args ...any) *Transacted {
-		return t.rollback(RollbackBadRequest, at, fmt.Errorf("%w: "+format, append([]any{model.ErrInvalidRequest}, args...)...))
+func (t *transaction) validate(tx queentype.Transaction) *queentype.Transacted {
+	bad := func(at int, format string, args ...any) *queentype.Transacted {
+		return t.rollback(queentype.RollbackBadRequest, at, fmt.Errorf("%w: "+format, append([]any{model.ErrInvalidRequest}, args...)...))
 	}
 	at, size := 0, 0
 	for i := range tx.Operations {
@@ -36,11 +37,11 @@ func (t *transaction) validate(tx Transaction) *Transacted {
 	case at == 0 && len(tx.KV) == 0 && len(tx.Timers) == 0:
 		return bad(-1, "the transaction has no operations")
 	case len(t.msgs) > TransactionPushesMax:
-		return t.rollback(RollbackTooLarge, -1, fmt.Errorf("%w: %d messages, a transaction has at most %d", model.ErrTooLarge, len(t.msgs), TransactionPushesMax))
+		return t.rollback(queentype.RollbackTooLarge, -1, fmt.Errorf("%w: %d messages, a transaction has at most %d", model.ErrTooLarge, len(t.msgs), TransactionPushesMax))
 	case len(t.acks) > TransactionAcksMax:
 		return bad(-1, "%d acks, a transaction has at most %d", len(t.acks), TransactionAcksMax)
 	case size > TransactionBytesMax && t.mode != writer.RouteReplay:
-		return t.rollback(RollbackTooLarge, -1, fmt.Errorf("%w: %d bytes of messages, a transaction has at most %d", model.ErrTooLarge, size, TransactionBytesMax))
+		return t.rollback(queentype.RollbackTooLarge, -1, fmt.Errorf("%w: %d bytes of messages, a transaction has at most %d", model.ErrTooLarge, size, TransactionBytesMax))
 	}
 	if _, err := kv.Validate(tx.KV); err != nil {
 		return t.refuse(at, err)
@@ -60,7 +61,7 @@ func (t *transaction) validate(tx Transaction) *Transacted {
 }
 
 // checkTimers refuses timers that could not fire.
-func (t *transaction) checkTimers(ctx context.Context) (*Transacted, error) {
+func (t *transaction) checkTimers(ctx context.Context) (*queentype.Transacted, error) {
 	forecast, at, err := t.svc.scheduler.Check(ctx, t.timerOps, t.timers)
 	if out := t.refuse(t.kvAt+len(t.ops)+at, err); out != nil {
 		return out, nil
@@ -71,15 +72,15 @@ func (t *transaction) checkTimers(ctx context.Context) (*Transacted, error) {
 
 // refuse converts a client error at an element to a rollback. It returns nil for other
 // errors, such as an unavailable database.
-func (t *transaction) refuse(at int, err error) *Transacted {
+func (t *transaction) refuse(at int, err error) *queentype.Transacted {
 	switch {
 	case errors.Is(err, model.ErrTooLarge):
-		return t.rollback(RollbackTooLarge, at, err)
+		return t.rollback(queentype.RollbackTooLarge, at, err)
 	case errors.Is(err, model.ErrUnknownQueue):
-		return t.rollback(RollbackQueueNotFound, at, err)
+		return t.rollback(queentype.RollbackQueueNotFound, at, err)
 	case errors.Is(err, model.ErrInvalidName), errors.Is(err, model.ErrInvalidRequest), errors.Is(err, model.ErrUnknownPartition), errors.Is(err, model.ErrInvalidGroup),
 		errors.Is(err, model.ErrInvalidRecord):
-		return t.rollback(RollbackBadRequest, at, err)
+		return t.rollback(queentype.RollbackBadRequest, at, err)
 	}
 	return nil
 }

@@ -4,16 +4,15 @@ import (
 	"context"
 	"slices"
 
-	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/offsets"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // AddPartitions adds all partitions to the producer's transaction, or none, and returns the
 // transaction's serial. If a partition cannot be resolved, errs has an error for each ref.
-func (svc *Service) AddPartitions(ctx context.Context, p TxnProducer, refs []model.PartitionRef) (serial int64, errs []error, err error) {
+func (svc *Service) AddPartitions(ctx context.Context, p queentype.TxnProducer, refs []queentype.PartitionRef) (serial int64, errs []error, err error) {
 	ref, err := svc.current(ctx, p, false)
 	if err != nil {
 		return 0, nil, err
@@ -22,7 +21,7 @@ func (svc *Service) AddPartitions(ctx context.Context, p TxnProducer, refs []mod
 		return 0, nil, dbcall.TxnError(store.TxnTooLarge, ref)
 	}
 	ids := make([]int64, len(refs))
-	resolver := svc.cfg.Catalog.Resolver(len(refs), func(i int) model.QueueRef { return refs[i].Queue })
+	resolver := svc.cfg.Catalog.Resolver(len(refs), func(i int) queentype.QueueRef { return refs[i].Queue })
 	for i := range refs {
 		partition, err := resolver.Partition(ctx, refs[i])
 		if err == nil {
@@ -45,7 +44,7 @@ func (svc *Service) AddPartitions(ctx context.Context, p TxnProducer, refs []mod
 }
 
 // AddGroup lets the producer's transaction commit offsets of a group, and returns its serial.
-func (svc *Service) AddGroup(ctx context.Context, p TxnProducer, group string) (serial int64, err error) {
+func (svc *Service) AddGroup(ctx context.Context, p queentype.TxnProducer, group string) (serial int64, err error) {
 	ref, err := svc.current(ctx, p, false)
 	if err != nil {
 		return 0, err
@@ -59,7 +58,7 @@ func (svc *Service) AddGroup(ctx context.Context, p TxnProducer, group string) (
 
 // CommitOffsets stores offsets that take effect if the producer's transaction commits. With
 // v2 it adds the group first.
-func (svc *Service) CommitOffsets(ctx context.Context, p TxnProducer, group string, fence cluster.Fence, cs []offsets.Cursor, v2 bool) ([]offsets.Cursor, error) {
+func (svc *Service) CommitOffsets(ctx context.Context, p queentype.TxnProducer, group string, fence store.Fence, cs []queentype.Cursor, v2 bool) ([]queentype.Cursor, error) {
 	ref, err := svc.current(ctx, p, v2)
 	if err != nil {
 		return nil, err
@@ -68,8 +67,8 @@ func (svc *Service) CommitOffsets(ctx context.Context, p TxnProducer, group stri
 }
 
 // current identifies the transaction that a request belongs to.
-func (svc *Service) current(ctx context.Context, p TxnProducer, v2 bool) (ref store.TxnRef, err error) {
-	ref = p.ref()
+func (svc *Service) current(ctx context.Context, p queentype.TxnProducer, v2 bool) (ref store.TxnRef, err error) {
+	ref = txnRef(p)
 	if err := svc.admit(ctx, p); err != nil || v2 {
 		return ref, err
 	}

@@ -8,7 +8,7 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -106,7 +106,7 @@ func (svc *Service) acquireBarriers(ctx context.Context, partitions []store.TxnP
 
 // cached returns a partition if this broker has it in memory, and nil otherwise.
 func (svc *Service) cached(topic uuid.UUID, partition int64) *catalog.Partition {
-	if q := svc.cfg.Catalog.Cached(model.QueueRef{TopicID: topic}); q != nil {
+	if q := svc.cfg.Catalog.Cached(queentype.QueueRef{TopicID: topic}); q != nil {
 		return q.PartitionByID(partition)
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // initAttemptsMax limits how often Init starts over because the old producer is still active.
@@ -15,12 +16,12 @@ const initAttemptsMax = 10
 
 // Init gives a transactional id to a producer. It aborts an open transaction and fences
 // earlier producers. p.Producer.ID is -1, unless a running producer asks for a new epoch.
-func (svc *Service) Init(ctx context.Context, p TxnProducer, timeout time.Duration) (model.ProducerID, error) {
+func (svc *Service) Init(ctx context.Context, p queentype.TxnProducer, timeout time.Duration) (queentype.ProducerID, error) {
 	if err := svc.admit(ctx, p); err != nil {
-		return model.ProducerID{}, err
+		return queentype.ProducerID{}, err
 	}
 	if timeout < time.Millisecond || timeout > svc.cfg.TimeoutMax {
-		return model.ProducerID{}, fmt.Errorf("%w: transaction.timeout.ms is %d, must be 1 to %d",
+		return queentype.ProducerID{}, fmt.Errorf("%w: transaction.timeout.ms is %d, must be 1 to %d",
 			model.ErrInvalidTxnTimeout, timeout.Milliseconds(), svc.cfg.TimeoutMax.Milliseconds())
 	}
 	for attempt := 1; ; attempt++ {
@@ -31,23 +32,23 @@ func (svc *Service) Init(ctx context.Context, p TxnProducer, timeout time.Durati
 	}
 }
 
-func (svc *Service) initOnce(ctx context.Context, p TxnProducer, timeout time.Duration) (model.ProducerID, error) {
+func (svc *Service) initOnce(ctx context.Context, p queentype.TxnProducer, timeout time.Duration) (queentype.ProducerID, error) {
 	row, err := svc.find(ctx, p.TransactionalID)
 	if errors.Is(err, model.ErrUnknownTransactionalID) {
 		return svc.create(ctx, p.TransactionalID, timeout)
 	}
 	if err != nil {
-		return model.ProducerID{}, err
+		return queentype.ProducerID{}, err
 	}
 	t, err := onInit(row, p, timeout)
 	if err != nil {
-		return model.ProducerID{}, err
+		return queentype.ProducerID{}, err
 	}
 	row.Partitions = nil // take no barriers: a busy old producer would always get there first
 	return svc.apply(ctx, row, t)
 }
 
-func (svc *Service) create(ctx context.Context, id string, timeout time.Duration) (model.ProducerID, error) {
+func (svc *Service) create(ctx context.Context, id string, timeout time.Duration) (queentype.ProducerID, error) {
 	producer, err := svc.cfg.Writer.NewProducer(ctx)
 	if err != nil {
 		return producer, err
@@ -58,7 +59,7 @@ func (svc *Service) create(ctx context.Context, id string, timeout time.Duration
 		return err
 	})
 	if err == nil && !created {
-		return model.ProducerID{}, model.ErrTxnChanged
+		return queentype.ProducerID{}, model.ErrTxnChanged
 	}
 	return producer, dbcall.Wrap("create transactional id", err)
 }

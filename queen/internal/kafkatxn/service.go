@@ -15,6 +15,7 @@ import (
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/offsets"
 	"queenmq/queen/internal/writer"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -48,18 +49,12 @@ func New(cfg Config) *Service {
 	return svc
 }
 
-// TxnProducer is the sender of a transactional request.
-type TxnProducer struct {
-	TransactionalID string
-	Producer        model.ProducerID
-}
-
-func (p TxnProducer) ref() store.TxnRef {
+func txnRef(p queentype.TxnProducer) store.TxnRef {
 	return store.TxnRef{ID: p.TransactionalID, Producer: store.ProducerEpoch(p.Producer)}
 }
 
 // admit checks the feature level and the form of the id.
-func (svc *Service) admit(ctx context.Context, p TxnProducer) error {
+func (svc *Service) admit(ctx context.Context, p queentype.TxnProducer) error {
 	return cmp.Or(dbcall.CheckTransactions(ctx, svc.db), model.ValidateTransactionalID(p.TransactionalID))
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -21,9 +22,9 @@ type transition struct {
 }
 
 // onInit decides an InitProducerId request for a known id.
-func onInit(row store.TxnRow, p TxnProducer, timeout time.Duration) (transition, error) {
+func onInit(row store.TxnRow, p queentype.TxnProducer, timeout time.Duration) (transition, error) {
 	t := transition{state: store.TxnEmpty, outcome: fenced, bump: true, timeout: timeout}
-	switch sender := p.ref().Producer; {
+	switch sender := txnRef(p).Producer; {
 	case sender.ID < 0: // a new instance takes over
 		return t, nil
 	case sender == row.Producer:
@@ -32,26 +33,26 @@ func onInit(row store.TxnRow, p TxnProducer, timeout time.Duration) (transition,
 	case sender == row.Previous:
 		return transition{}, nil
 	default:
-		return transition{}, dbcall.TxnError(store.TxnFenced, p.ref())
+		return transition{}, dbcall.TxnError(store.TxnFenced, txnRef(p))
 	}
 }
 
 // onEnd decides an EndTxn request.
-func onEnd(row store.TxnRow, r EndRequest) (transition, error) {
+func onEnd(row store.TxnRow, r queentype.TxnEnd) (transition, error) {
 	t := transition{state: store.TxnCompleteAbort, outcome: aborted, bump: r.V2, keepPrevious: true}
 	if r.Commit {
 		t.state, t.outcome = store.TxnCompleteCommit, committed
 	}
-	switch sender := r.ref().Producer; {
+	switch sender := txnRef(r.TxnProducer).Producer; {
 	case sender.ID < 0 || sender.ID != row.Producer.ID && sender.ID != row.Previous.ID:
-		return transition{}, dbcall.TxnError(store.TxnWrongProducer, r.ref())
+		return transition{}, dbcall.TxnError(store.TxnWrongProducer, txnRef(r.TxnProducer))
 	case sender == row.Previous && row.State == t.state && (r.V2 || r.Commit):
 		// A commit may be retried with an older request version, as Flink does after a restore.
 		return transition{}, nil
 	case sender == row.Previous && row.State == store.TxnCompleteCommit && r.V2:
 		// Too late to abort.
 	case sender != row.Producer:
-		return transition{}, dbcall.TxnError(store.TxnFenced, r.ref())
+		return transition{}, dbcall.TxnError(store.TxnFenced, txnRef(r.TxnProducer))
 	case !r.V2 && r.Serial != 0 && r.Serial < row.Serial:
 		// The request may be a delayed one for an earlier transaction. Only a live client retries.
 		return transition{}, model.ErrTxnChanged

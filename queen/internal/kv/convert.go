@@ -5,20 +5,21 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // ToStore converts validated operations for the store. spans[i] is the half-open range of
 // call that belongs to ops[i].
-func ToStore(ops []Op) (call []store.KVOp, spans [][2]int, err error) {
+func ToStore(ops []queentype.KVOp) (call []store.KVOp, spans [][2]int, err error) {
 	var none int64
 	for i := range ops {
 		o := &ops[i]
 		from := len(call)
 		switch o.Op {
-		case GetPrefix:
+		case queentype.KVGetPrefix:
 			return nil, nil, atOp(ops, i, fmt.Errorf("%w: getPrefix is allowed only in read-only calls; send it separately", model.ErrInvalidRequest))
-		case GetMany:
+		case queentype.KVGetMany:
 			for _, k := range o.Keys {
 				call = append(call, store.KVOp{Op: "get", NS: o.NS, Key: k})
 			}
@@ -27,7 +28,7 @@ func ToStore(ops []Op) (call []store.KVOp, spans [][2]int, err error) {
 				Op: string(o.Op), NS: o.NS, Key: o.Key, Value: string(o.Value), Expect: o.Expect, TTL: o.TTLSeconds,
 				Delta: o.Delta, Low: o.Min, High: o.Max, Required: o.Required,
 			}
-			if o.Op == PutIfAbsent {
+			if o.Op == queentype.KVPutIfAbsent {
 				c.Op, c.Expect = "put", &none
 			}
 			call = append(call, c)
@@ -38,8 +39,8 @@ func ToStore(ops []Op) (call []store.KVOp, spans [][2]int, err error) {
 }
 
 // FromStore converts the store's results, using the spans from ToStore.
-func FromStore(ops []Op, spans [][2]int, a store.KVAnswer) Response {
-	out := Response{Results: make([]Result, len(ops)), Lost: -1}
+func FromStore(ops []queentype.KVOp, spans [][2]int, a store.KVAnswer) queentype.KVAnswer {
+	out := queentype.KVAnswer{Results: make([]queentype.KVResult, len(ops)), Lost: -1}
 	left := responseBytesMax
 	for i := range ops {
 		o, r := &ops[i], &out.Results[i]
@@ -47,14 +48,14 @@ func FromStore(ops []Op, spans [][2]int, a store.KVAnswer) Response {
 			if a.Lost != nil && *a.Lost == spans[i][0]+k {
 				out.Lost = i
 			}
-			row := KVRow{Key: o.Key, Version: s.Version, ExpiresAt: dbcall.TimeFromMicros(s.Expires), UpdatedAt: dbcall.TimeFromMicros(s.Updated)}
+			row := queentype.KVRow{Key: o.Key, Version: s.Version, ExpiresAt: dbcall.TimeFromMicros(s.Expires), UpdatedAt: dbcall.TimeFromMicros(s.Updated)}
 			switch {
 			case s.Value != nil:
 				row.Value = []byte(*s.Value)
 			case s.Applied && o.Value != nil:
 				row.Value = o.Value
 			}
-			if o.Op != GetMany {
+			if o.Op != queentype.KVGetMany {
 				r.Applied, r.Reason, r.KVRow = s.Applied, s.Reason, row
 				left -= len(row.Value)
 				if left < 0 {
@@ -63,21 +64,21 @@ func FromStore(ops []Op, spans [][2]int, a store.KVAnswer) Response {
 				continue
 			}
 			row.Key = o.Keys[k]
-			r.add(row, s.Applied, &left)
+			addRow(r, row, s.Applied, &left)
 		}
 	}
 	if out.Lost >= 0 {
 		for i := range out.Results {
-			if r := &out.Results[i]; r.Applied && !ops[i].isRead() {
-				*r = Result{Reason: "rolled_back", KVRow: KVRow{Key: ops[i].Key}}
+			if r := &out.Results[i]; r.Applied && !isRead(&ops[i]) {
+				*r = queentype.KVResult{Reason: "rolled_back", KVRow: queentype.KVRow{Key: ops[i].Key}}
 			}
 		}
 	}
 	return out
 }
 
-// add records one row of a getMany and subtracts its size from left.
-func (r *Result) add(row KVRow, exists bool, left *int) {
+// addRow records one row of a getMany and subtracts its size from left.
+func addRow(r *queentype.KVResult, row queentype.KVRow, exists bool, left *int) {
 	switch {
 	case !exists:
 		r.Missing = append(r.Missing, row.Key)

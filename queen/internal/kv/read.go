@@ -4,30 +4,31 @@ import (
 	"context"
 
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // read runs a read-only call in one statement.
-func (svc *Service) read(ctx context.Context, ops []Op) (Response, error) {
+func (svc *Service) read(ctx context.Context, ops []queentype.KVOp) (queentype.KVAnswer, error) {
 	keys, pages := readArguments(ops)
 	read := newRowCollector(len(keys), pages)
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()
 	if err := svc.db.KVRead(ctx, keys, pages, responseBytesMax, read.row); err != nil {
-		return Response{}, dbcall.Wrap("read keys", err)
+		return queentype.KVAnswer{}, dbcall.Wrap("read keys", err)
 	}
 	return read.response(ops), nil
 }
 
 // readArguments converts reads to the store's keys and pages. Each page requests one extra
 // row to detect whether more follow.
-func readArguments(ops []Op) (keys []store.KVKey, pages []store.KVPage) {
+func readArguments(ops []queentype.KVOp) (keys []store.KVKey, pages []store.KVPage) {
 	for i := range ops {
 		o := &ops[i]
 		switch o.Op {
-		case Get:
+		case queentype.KVGet:
 			keys = append(keys, store.KVKey{NS: o.NS, Key: o.Key})
-		case GetMany:
+		case queentype.KVGetMany:
 			for _, k := range o.Keys {
 				keys = append(keys, store.KVKey{NS: o.NS, Key: k})
 			}
@@ -47,22 +48,22 @@ func readArguments(ops []Op) (keys []store.KVKey, pages []store.KVPage) {
 // rowCollector gathers the rows of a read-only call.
 type rowCollector struct {
 	pages  []store.KVPage
-	found  []*KVRow  // by key; nil if absent, and without a value if the response is full
-	listed [][]KVRow // by page
-	full   []bool    // by page: more rows follow
-	left   int       // bytes left of responseBytesMax
+	found  []*queentype.KVRow  // by key; nil if absent, and without a value if the response is full
+	listed [][]queentype.KVRow // by page
+	full   []bool              // by page: more rows follow
+	left   int                 // bytes left of responseBytesMax
 }
 
 func newRowCollector(keys int, pages []store.KVPage) *rowCollector {
 	return &rowCollector{
-		pages: pages, found: make([]*KVRow, keys), listed: make([][]KVRow, len(pages)), full: make([]bool, len(pages)),
+		pages: pages, found: make([]*queentype.KVRow, keys), listed: make([][]queentype.KVRow, len(pages)), full: make([]bool, len(pages)),
 		left: responseBytesMax,
 	}
 }
 
 // row adds one row from the store.
 func (k *rowCollector) row(r store.KVRow) {
-	row := KVRow{Key: r.Key, Version: r.Version, ExpiresAt: r.ExpiresAt, UpdatedAt: r.UpdatedAt, Value: []byte(r.Value)}
+	row := queentype.KVRow{Key: r.Key, Version: r.Version, ExpiresAt: r.ExpiresAt, UpdatedAt: r.UpdatedAt, Value: []byte(r.Value)}
 	k.left -= len(r.Value)
 	if r.Place < len(k.found) {
 		if k.left < 0 {
@@ -85,13 +86,13 @@ func (k *rowCollector) row(r store.KVRow) {
 }
 
 // response assigns the collected rows to ops.
-func (k *rowCollector) response(ops []Op) Response {
-	out := Response{Results: make([]Result, len(ops)), Lost: -1}
+func (k *rowCollector) response(ops []queentype.KVOp) queentype.KVAnswer {
+	out := queentype.KVAnswer{Results: make([]queentype.KVResult, len(ops)), Lost: -1}
 	key, page := 0, 0
 	for i := range ops {
 		o, r := &ops[i], &out.Results[i]
 		switch o.Op {
-		case Get:
+		case queentype.KVGet:
 			row := k.found[key]
 			key++
 			if row == nil {
@@ -99,7 +100,7 @@ func (k *rowCollector) response(ops []Op) Response {
 				continue
 			}
 			r.Applied, r.KVRow, r.Truncated = true, *row, row.Value == nil
-		case GetMany:
+		case queentype.KVGetMany:
 			for _, name := range o.Keys {
 				row := k.found[key]
 				key++

@@ -2,5 +2,7 @@
 
 package kv
 
+import "queenmq/queen/queentype"
+
 // Reads is a function because Op is a public type.
-func Reads(o *Op) bool { return o.isRead() }
+func Reads(o *queentype.KVOp) bool { return isRead(o) }

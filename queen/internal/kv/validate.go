@@ -5,18 +5,19 @@ import (
 	"strings"
 
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // Validate checks the operations and reports whether any needs the write path.
-func Validate(ops []Op) (write bool, err error) {
+func Validate(ops []queentype.KVOp) (write bool, err error) {
 	n := 0
 	for i := range ops {
 		o := &ops[i]
 		n += max(1, len(o.Keys))
-		if err := o.validate(); err != nil {
+		if err := validateOp(o); err != nil {
 			return false, atOp(ops, i, err)
 		}
-		write = write || !o.isRead()
+		write = write || !isRead(o)
 	}
 	if n > OpsMax {
 		return false, fmt.Errorf("%w: %d operations on keys, %d are allowed in a call", model.ErrInvalidRequest, n, OpsMax)
@@ -25,7 +26,7 @@ func Validate(ops []Op) (write bool, err error) {
 }
 
 // atOp adds the operation's index to err if the call has several operations.
-func atOp(ops []Op, i int, err error) error {
+func atOp(ops []queentype.KVOp, i int, err error) error {
 	if len(ops) == 1 {
 		return err
 	}
@@ -37,14 +38,16 @@ func atOp(ops []Op, i int, err error) error {
 	return err
 }
 
-func (o *Op) isRead() bool { return o.Op == Get || o.Op == GetMany || o.Op == GetPrefix }
+func isRead(o *queentype.KVOp) bool {
+	return o.Op == queentype.KVGet || o.Op == queentype.KVGetMany || o.Op == queentype.KVGetPrefix
+}
 
-func (o *Op) validate() error {
+func validateOp(o *queentype.KVOp) error {
 	if err := model.ValidateName("namespace", o.NS); err != nil {
 		return err
 	}
 	switch o.Op {
-	case GetMany:
+	case queentype.KVGetMany:
 		if len(o.Keys) == 0 {
 			return fmt.Errorf("%w: getMany needs keys", model.ErrInvalidRequest)
 		}
@@ -54,7 +57,7 @@ func (o *Op) validate() error {
 			}
 		}
 		return nil
-	case GetPrefix:
+	case queentype.KVGetPrefix:
 		if o.After != "" {
 			if err := model.ValidateKey("after", o.After); err != nil {
 				return err
@@ -66,7 +69,7 @@ func (o *Op) validate() error {
 		return err
 	}
 	switch o.Op {
-	case Put, PutIfAbsent, Incr:
+	case queentype.KVPut, queentype.KVPutIfAbsent, queentype.KVIncr:
 		if (o.TTLSeconds != 0) == o.Forever || o.TTLSeconds < 0 || o.TTLSeconds > TTLMax {
 			return fmt.Errorf("%w: the value needs a lifetime: set either ttlSeconds from 1 to %d, or forever", model.ErrInvalidRequest, TTLMax)
 		}
@@ -75,23 +78,23 @@ func (o *Op) validate() error {
 		}
 	}
 	switch {
-	case (o.Op == Put || o.Op == PutIfAbsent) && o.Value == nil:
+	case (o.Op == queentype.KVPut || o.Op == queentype.KVPutIfAbsent) && o.Value == nil:
 		return fmt.Errorf("%w: %s needs a value", model.ErrInvalidRequest, o.Op)
-	case o.Op == Check && o.Expect == nil:
+	case o.Op == queentype.KVCheck && o.Expect == nil:
 		return fmt.Errorf("%w: check needs expect: the version of the key, or 0 for none", model.ErrInvalidRequest)
 	case o.Expect != nil && *o.Expect < 0:
 		return fmt.Errorf("%w: expect is a version, or 0 for a key that must not exist", model.ErrInvalidRequest)
-	case o.Expect != nil && (o.Op == Incr || o.Op == Get):
+	case o.Expect != nil && (o.Op == queentype.KVIncr || o.Op == queentype.KVGet):
 		return fmt.Errorf("%w: %s takes no expect", model.ErrInvalidRequest, o.Op)
-	case o.Op == PutIfAbsent && o.Expect != nil && *o.Expect != 0:
+	case o.Op == queentype.KVPutIfAbsent && o.Expect != nil && *o.Expect != 0:
 		return fmt.Errorf("%w: putIfAbsent expects version 0; use put to expect another", model.ErrInvalidRequest)
-	case o.Op == Get && o.Required:
+	case o.Op == queentype.KVGet && o.Required:
 		return fmt.Errorf("%w: a get cannot be required; use check", model.ErrInvalidRequest)
 	}
 	switch o.Op {
-	case Get, Put, PutIfAbsent, Delete, Check:
+	case queentype.KVGet, queentype.KVPut, queentype.KVPutIfAbsent, queentype.KVDelete, queentype.KVCheck:
 		return nil
-	case Incr:
+	case queentype.KVIncr:
 		for name, n := range map[string]string{"delta": o.Delta, "min": o.Min, "max": o.Max} {
 			if (n != "" || name == "delta") && !decimal(n) {
 				return fmt.Errorf("%w: %s must be a number of at most %d characters, without an exponent", model.ErrInvalidRequest, name, DigitsMax)

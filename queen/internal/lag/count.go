@@ -7,8 +7,10 @@ import (
 	"slices"
 	"time"
 
+	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -24,16 +26,9 @@ const (
 	directCountMax = 4000
 )
 
-// Count reports queue totals and group lag.
-type Count struct {
-	At     time.Time     // when counting started
-	Queues []QueueTotals // sorted by name
-	Groups []GroupLag    // sorted by group, then queue
-}
-
 // Count reports on all queues. If counting is slow it returns the previous report; see
 // Count.At.
-func (svc *Service) Count(ctx context.Context) (*Count, error) {
+func (svc *Service) Count(ctx context.Context) (*queentype.Count, error) {
 	t, err := svc.counts.get(ctx, svc, svc.count)
 	if err != nil {
 		return nil, err
@@ -42,21 +37,21 @@ func (svc *Service) Count(ctx context.Context) (*Count, error) {
 }
 
 // CountQueue is like Count for a single queue.
-func (svc *Service) CountQueue(ctx context.Context, name string) (*Count, error) {
+func (svc *Service) CountQueue(ctx context.Context, name string) (*queentype.Count, error) {
 	list, err := svc.catalog.AllQueues(ctx)
 	if err != nil {
 		return nil, err
 	}
 	queue, ok := queueNamed(list, name)
 	if !ok {
-		return nil, model.UnknownQueueError(model.QueueRef{Name: name})
+		return nil, catalog.UnknownQueueError(queentype.QueueRef{Name: name})
 	}
 	if queue.Partitions > directCountMax {
 		all, err := svc.Count(ctx)
 		if err != nil {
 			return nil, err
 		}
-		filtered := &Count{At: all.At}
+		filtered := &queentype.Count{At: all.At}
 		for _, t := range all.Queues {
 			if t.Queue == name {
 				filtered.Queues = append(filtered.Queues, t)
@@ -71,14 +66,14 @@ func (svc *Service) CountQueue(ctx context.Context, name string) (*Count, error)
 			return filtered, nil
 		} // otherwise the queue is newer than the report
 	}
-	c, err := svc.countOf(ctx, []model.Queue{queue})
+	c, err := svc.countOf(ctx, []queentype.Queue{queue})
 	if err == nil && len(c.Queues) == 0 {
-		err = model.UnknownQueueError(model.QueueRef{Name: name})
+		err = catalog.UnknownQueueError(queentype.QueueRef{Name: name})
 	}
 	return c, err
 }
 
-func (svc *Service) count(ctx context.Context) (*Count, error) {
+func (svc *Service) count(ctx context.Context) (*queentype.Count, error) {
 	all, err := svc.catalog.AllQueues(ctx)
 	if err != nil {
 		return nil, err
@@ -87,8 +82,8 @@ func (svc *Service) count(ctx context.Context) (*Count, error) {
 }
 
 // countOf counts the queues, which must be sorted by name.
-func (svc *Service) countOf(ctx context.Context, queues []model.Queue) (*Count, error) {
-	c := &Count{At: time.Now()}
+func (svc *Service) countOf(ctx context.Context, queues []queentype.Queue) (*queentype.Count, error) {
+	c := &queentype.Count{At: time.Now()}
 	counted := make([]spanCounts, len(queues))
 	err := svc.inSteps(ctx, queues, func(ctx context.Context, spans []store.Span, queueIndex []int) error {
 		rows, err := svc.db.LagSummaries(ctx, spans)
@@ -114,7 +109,7 @@ func (svc *Service) countOf(ctx context.Context, queues []model.Queue) (*Count, 
 			c.Queues, c.Groups = append(c.Queues, totals), append(c.Groups, groups...)
 		}
 	}
-	slices.SortFunc(c.Groups, func(a, b GroupLag) int {
+	slices.SortFunc(c.Groups, func(a, b queentype.GroupLag) int {
 		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Queue, b.Queue))
 	})
 	return c, nil
@@ -123,7 +118,7 @@ func (svc *Service) countOf(ctx context.Context, queues []model.Queue) (*Count, 
 // inSteps calls step for all partitions of the queues, in chunks sized by the previous
 // step's duration, because a single query could exceed the statement timeout. queueIndex
 // maps each span to its index in queues.
-func (svc *Service) inSteps(ctx context.Context, queues []model.Queue, step func(ctx context.Context, spans []store.Span, queueIndex []int) error) error {
+func (svc *Service) inSteps(ctx context.Context, queues []queentype.Queue, step func(ctx context.Context, spans []store.Span, queueIndex []int) error) error {
 	size := svc.steps.initial
 	var spans []store.Span
 	var queueIndex []int
@@ -190,14 +185,14 @@ func (c *spanCounts) add(rows []store.LagSummary) {
 }
 
 // sum adds up the spans.
-func (c *spanCounts) sum(queue string) (QueueTotals, []GroupLag) {
-	sums := map[string]*GroupLag{}
+func (c *spanCounts) sum(queue string) (queentype.QueueTotals, []queentype.GroupLag) {
+	sums := map[string]*queentype.GroupLag{}
 	for _, s := range c.spans {
 		for g, r := range s.groups {
-			sums[g] = &GroupLag{Group: model.DisplayGroup(g), Queue: queue, Kind: r.Kind}
+			sums[g] = &queentype.GroupLag{Group: model.DisplayGroup(g), Queue: queue, Kind: r.Kind}
 		}
 	}
-	totals := QueueTotals{Queue: queue, Groups: len(sums)}
+	totals := queentype.QueueTotals{Queue: queue, Groups: len(sums)}
 	for _, s := range c.spans {
 		totals.Partitions += s.ungrouped.Partitions
 		totals.Messages += s.ungrouped.Pending
@@ -225,7 +220,7 @@ func (c *spanCounts) sum(queue string) (QueueTotals, []GroupLag) {
 			sum.OldestAge = max(sum.OldestAge, dbcall.DurationFromMillis(r.AgeMs))
 		}
 	}
-	groups := make([]GroupLag, 0, len(sums))
+	groups := make([]queentype.GroupLag, 0, len(sums))
 	for _, g := range sums {
 		groups = append(groups, *g)
 	}

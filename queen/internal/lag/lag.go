@@ -7,124 +7,24 @@ import (
 	"slices"
 	"time"
 
+	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/private"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
-// GroupLag is a group's lag in one queue.
-type GroupLag struct {
-	Group, Queue string // an empty Group is the default group
-	Partitions   int    // partitions in the queue
-	Positions    int    // partitions with a committed offset
-	Behind       int    // partitions with lag
-	Pending      int64  // total lag in offsets
-	Leases       int    // batches leased now
-	CommittedAt  time.Time
-	// OldestAt is when the oldest pending message was stored, or zero without lag. OldestAge
-	// is the longest time that a pending message has been due, by the database's clock. It does not
-	// count a delivery delay or a retry delay.
-	OldestAt  time.Time
-	OldestAge time.Duration
-	Kind      store.GroupKind
-}
-
-// PartitionLag is a group's lag in one partition. Without a committed offset, it is
-// measured from the group's starting point.
-type PartitionLag struct {
-	Group, Queue     string // an empty Group is the default group
-	Partition        string
-	PartitionID      int64
-	Number           int
-	LogStart, LogEnd int64
-	Position         int64 // first pending offset, never below the log start
-	Known            bool  // the group has a committed offset
-	// Ahead lists the completed offsets above Position, in ascending order.
-	Ahead       []int64
-	Pending     int64 // lag in offsets, excluding Ahead
-	CommittedAt time.Time
-	// LeaseEnd is the last offset under a live lease, −1 without one.
-	LeaseEnd   int64
-	LeaseUntil time.Time
-	OldestAt   time.Time // as in GroupLag
-	OldestAge  time.Duration
-	Kind       store.GroupKind
-
-	acquiredTo int64 // see store.LagRow
-	unfinished [][]int64
-	waiting    []int64
-	readyAt    time.Time
-}
-
-// CompletedEnd returns an offset above every offset that the group has completed.
-func (l *PartitionLag) CompletedEnd() int64 {
-	if n := len(l.Ahead); n > 0 {
-		return l.Ahead[n-1] + 1
-	}
-	return max(l.Position, l.acquiredTo)
-}
-
-// Status reports whether the group has completed an offset, or holds a lease on it.
-func (l *PartitionLag) Status(offset int64) (completed, leased bool) {
-	if _, waiting := slices.BinarySearch(l.waiting, offset); waiting {
-		return false, false
-	}
-	if offset < l.acquiredTo {
-		i, _ := slices.BinarySearchFunc(l.unfinished, offset, func(r []int64, o int64) int { return cmp.Compare(r[1], o) })
-		completed = i == len(l.unfinished) || offset < l.unfinished[i][0]
-		return completed, !completed && l.unfinished[i][2] == 1
-	}
-	_, ahead := slices.BinarySearch(l.Ahead, offset)
-	completed = ahead || offset < l.Position
-	return completed, !completed && offset <= l.LeaseEnd
-}
-
-// Depth is the backlog of one partition.
-type Depth struct {
-	Partition   string
-	PartitionID int64
-	Number      int
-	Pending     int64
-}
-
-// QueueTotals summarizes a queue's contents.
-type QueueTotals struct {
-	Queue      string
-	Partitions int
-	Messages   int64 // sum of log end minus log start
-	Pending    int64 // sum of Depth for a nil group
-	Groups     int
-}
-
-// PositionsQuery selects the partitions for GroupPositions.
-type PositionsQuery struct {
-	Group     string // empty: the default group
-	Queue     string // empty: every queue that the group is in
-	Partition string // requires Queue; empty: all partitions
-	// FromQueue and From are the queue name and partition number at which the page starts.
-	FromQueue string
-	From      int
-	Limit     int // page size; 0 means LagPageMax
-}
-
-// PositionsPage is a page of a group's lag by partition.
-type PositionsPage struct {
-	Partitions []PartitionLag // sorted by queue and number
-	More       bool           // another page starts at NextQueue and Next
-	NextQueue  string
-	Next       int
-}
-
 // GroupPositions lists a group's lag, sorted by queue and partition number. A named queue
 // is listed even if the group has no offset in it.
-func (svc *Service) GroupPositions(ctx context.Context, q PositionsQuery) (*PositionsPage, error) {
+func (svc *Service) GroupPositions(ctx context.Context, q queentype.PositionsQuery) (*queentype.PositionsPage, error) {
 	return svc.positions(ctx, q, svc.db.Lag)
 }
 
 // lagReader is store.DB.Lag or a cheaper variant.
 type lagReader func(context.Context, []store.Span, []store.SpanGroup) ([]store.LagRow, error)
 
-func (svc *Service) positions(ctx context.Context, q PositionsQuery, read lagReader) (*PositionsPage, error) {
+func (svc *Service) positions(ctx context.Context, q queentype.PositionsQuery, read lagReader) (*queentype.PositionsPage, error) {
 	name, err := model.StoredHTTPGroup(q.Group)
 	if err != nil {
 		return nil, err
@@ -140,7 +40,7 @@ func (svc *Service) positions(ctx context.Context, q PositionsQuery, read lagRea
 			return nil, dbcall.Wrap("list lag", err)
 		}
 	}
-	page := &PositionsPage{}
+	page := &queentype.PositionsPage{}
 	left := q.Limit
 	if left <= 0 || left > model.LagPageMax {
 		left = model.LagPageMax
@@ -156,7 +56,7 @@ func (svc *Service) positions(ctx context.Context, q PositionsQuery, read lagRea
 			continue // deleted meanwhile
 		}
 		if !ok {
-			return nil, model.UnknownQueueError(model.QueueRef{Name: queue})
+			return nil, catalog.UnknownQueueError(queentype.QueueRef{Name: queue})
 		}
 		from, to := 0, known.Partitions
 		switch {
@@ -200,10 +100,10 @@ func (svc *Service) positions(ctx context.Context, q PositionsQuery, read lagRea
 }
 
 // queueNamed finds a queue in a list sorted by name.
-func queueNamed(all []model.Queue, name string) (model.Queue, bool) {
-	i, ok := slices.BinarySearchFunc(all, name, func(q model.Queue, name string) int { return cmp.Compare(q.Name, name) })
+func queueNamed(all []queentype.Queue, name string) (queentype.Queue, bool) {
+	i, ok := slices.BinarySearchFunc(all, name, func(q queentype.Queue, name string) int { return cmp.Compare(q.Name, name) })
 	if !ok {
-		return model.Queue{}, false
+		return queentype.Queue{}, false
 	}
 	return all[i], true
 }
@@ -211,7 +111,7 @@ func queueNamed(all []model.Queue, name string) (model.Queue, bool) {
 // Lagging returns up to LagPageMax partitions with a pending message at least age old,
 // oldest first, and the time of the report. If refreshing is slow it uses the previous
 // report.
-func (svc *Service) Lagging(ctx context.Context, age time.Duration) ([]PartitionLag, time.Time, error) {
+func (svc *Service) Lagging(ctx context.Context, age time.Duration) ([]queentype.PartitionLag, time.Time, error) {
 	t, err := svc.lagging.get(ctx, svc, svc.oldestPending)
 	if err != nil {
 		return nil, time.Time{}, err
@@ -220,7 +120,7 @@ func (svc *Service) Lagging(ctx context.Context, age time.Duration) ([]Partition
 }
 
 // atLeast cuts a list that is sorted by age.
-func atLeast(age time.Duration, all []PartitionLag) []PartitionLag {
+func atLeast(age time.Duration, all []queentype.PartitionLag) []queentype.PartitionLag {
 	n := len(all)
 	for n > 0 && all[n-1].OldestAge < age {
 		n--
@@ -230,9 +130,9 @@ func atLeast(age time.Duration, all []PartitionLag) []PartitionLag {
 
 // LaggingWhere is Lagging for the pairs of queue and group that keep accepts. It makes a report of
 // its own only if other pairs may have displaced them from the shared one.
-func (svc *Service) LaggingWhere(ctx context.Context, age time.Duration, keep func(queue, group string) bool) ([]PartitionLag, time.Time, error) {
+func (svc *Service) LaggingWhere(ctx context.Context, age time.Duration, keep func(queue, group string) bool) ([]queentype.PartitionLag, time.Time, error) {
 	all, at, err := svc.Lagging(ctx, age)
-	kept := slices.DeleteFunc(slices.Clone(all), func(l PartitionLag) bool { return !keep(l.Queue, l.Group) })
+	kept := slices.DeleteFunc(slices.Clone(all), func(l queentype.PartitionLag) bool { return !keep(l.Queue, l.Group) })
 	if len(all) < model.LagPageMax || len(kept) == len(all) {
 		return kept, at, err
 	}
@@ -244,18 +144,18 @@ func (svc *Service) LaggingWhere(ctx context.Context, age time.Duration, keep fu
 	if err != nil {
 		return nil, time.Time{}, err
 	}
-	groups, err := groupsByQueue(slices.DeleteFunc(slices.Clone(count.Groups), func(g GroupLag) bool { return !keep(g.Queue, g.Group) }))
+	groups, err := groupsByQueue(slices.DeleteFunc(slices.Clone(count.Groups), func(g queentype.GroupLag) bool { return !keep(g.Queue, g.Group) }))
 	if err != nil {
 		return nil, time.Time{}, err
 	}
-	queues = slices.DeleteFunc(slices.Clone(queues), func(q model.Queue) bool { return groups[q.Name] == nil })
+	queues = slices.DeleteFunc(slices.Clone(queues), func(q queentype.Queue) bool { return groups[q.Name] == nil })
 	at = time.Now()
 	kept, err = svc.oldestOf(ctx, queues, groups, svc.db.LaggingNamed)
 	return atLeast(age, kept), at, err
 }
 
 // oldestPending returns the LagPageMax partitions with the oldest pending messages.
-func (svc *Service) oldestPending(ctx context.Context) ([]PartitionLag, error) {
+func (svc *Service) oldestPending(ctx context.Context) ([]queentype.PartitionLag, error) {
 	queues, err := svc.catalog.AllQueues(ctx)
 	if err != nil {
 		return nil, err
@@ -272,7 +172,7 @@ func (svc *Service) oldestPending(ctx context.Context) ([]PartitionLag, error) {
 }
 
 // groupsByQueue returns the stored names of groups.
-func groupsByQueue(lags []GroupLag) (map[string][]string, error) {
+func groupsByQueue(lags []queentype.GroupLag) (map[string][]string, error) {
 	groups := map[string][]string{}
 	for _, g := range lags {
 		name, err := model.StoredHTTPGroup(g.Group)
@@ -288,8 +188,8 @@ func groupsByQueue(lags []GroupLag) (map[string][]string, error) {
 type laggingQuery func(ctx context.Context, spans []store.Span, groups []store.SpanGroup, before *time.Time, limit int) ([]store.LagRow, error)
 
 // oldestOf is oldestPending for some queues and their groups.
-func (svc *Service) oldestOf(ctx context.Context, queues []model.Queue, groups map[string][]string, query laggingQuery) ([]PartitionLag, error) {
-	var all []PartitionLag
+func (svc *Service) oldestOf(ctx context.Context, queues []queentype.Queue, groups map[string][]string, query laggingQuery) ([]queentype.PartitionLag, error) {
+	var all []queentype.PartitionLag
 	err := svc.inSteps(ctx, queues, func(ctx context.Context, spans []store.Span, queueIndex []int) error {
 		var named []store.SpanGroup
 		for i := range spans {
@@ -299,15 +199,15 @@ func (svc *Service) oldestOf(ctx context.Context, queues []model.Queue, groups m
 		}
 		var before *time.Time
 		if len(all) == model.LagPageMax {
-			before = &all[model.LagPageMax-1].readyAt
+			before = &private.PartitionLagOf(&all[model.LagPageMax-1]).ReadyAt
 		}
 		rows, err := query(ctx, spans, named, before, model.LagPageMax)
 		if err != nil {
 			return dbcall.Wrap("list lagging groups", err)
 		}
 		all = append(all, partitionLags(rows, func(span int) string { return queues[queueIndex[span]].Name })...)
-		slices.SortFunc(all, func(a, b PartitionLag) int {
-			return cmp.Or(a.readyAt.Compare(b.readyAt), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Queue, b.Queue), cmp.Compare(a.Number, b.Number))
+		slices.SortFunc(all, func(a, b queentype.PartitionLag) int {
+			return cmp.Or(private.PartitionLagOf(&a).ReadyAt.Compare(private.PartitionLagOf(&b).ReadyAt), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Queue, b.Queue), cmp.Compare(a.Number, b.Number))
 		})
 		all = all[:min(len(all), model.LagPageMax)]
 		return nil
@@ -315,16 +215,17 @@ func (svc *Service) oldestOf(ctx context.Context, queues []model.Queue, groups m
 	return all, err
 }
 
-func partitionLags(rows []store.LagRow, queue func(span int) string) []PartitionLag {
-	out := make([]PartitionLag, len(rows))
+func partitionLags(rows []store.LagRow, queue func(span int) string) []queentype.PartitionLag {
+	out := make([]queentype.PartitionLag, len(rows))
 	for i, r := range rows {
-		out[i] = PartitionLag{
+		out[i] = queentype.PartitionLag{
 			Group: model.DisplayGroup(r.Group), Queue: queue(r.Span), Partition: r.Name, PartitionID: r.Partition, Number: r.Number,
 			LogStart: r.LogStart, LogEnd: r.LogEnd, Position: r.Next, Known: r.Known, Ahead: r.Acked, Pending: r.Pending,
 			CommittedAt: dbcall.TimeOrZero(r.CommittedAt), LeaseEnd: -1, LeaseUntil: dbcall.TimeOrZero(r.LeaseUntil),
 			OldestAt: dbcall.TimeOrZero(r.OldestAt), OldestAge: dbcall.DurationFromMillis(r.AgeMs),
-			Kind: r.Kind, acquiredTo: r.AcquiredTo, unfinished: r.Unfinished, waiting: r.Waiting, readyAt: dbcall.TimeOrZero(r.ReadyAt),
+			Kind: r.Kind,
 		}
+		*private.PartitionLagOf(&out[i]) = private.PartitionLag{AcquiredTo: r.AcquiredTo, Unfinished: r.Unfinished, Waiting: r.Waiting, ReadyAt: dbcall.TimeOrZero(r.ReadyAt)}
 		if r.LeaseEnd != nil {
 			out[i].LeaseEnd = *r.LeaseEnd
 		}
@@ -336,17 +237,17 @@ func partitionLags(rows []store.LagRow, queue func(span int) string) []Partition
 // default and maximum limit is LagPageMax. A nil group means each partition's slowest
 // group, or all stored messages if there are no groups. next starts the next page and is 0
 // on the last.
-func (svc *Service) Depth(ctx context.Context, queueName string, group *string, from, limit int) (depth []Depth, next int, err error) {
+func (svc *Service) Depth(ctx context.Context, queueName string, group *string, from, limit int) (depth []queentype.Depth, next int, err error) {
 	if queueName == "" {
 		return nil, 0, fmt.Errorf("%w: the queue name is empty", model.ErrInvalidName)
 	}
 	if group != nil {
-		page, err := svc.positions(ctx, PositionsQuery{Group: *group, Queue: queueName, From: from, Limit: limit}, svc.db.LagCounts)
+		page, err := svc.positions(ctx, queentype.PositionsQuery{Group: *group, Queue: queueName, From: from, Limit: limit}, svc.db.LagCounts)
 		if err != nil {
 			return nil, 0, err
 		}
 		for _, p := range page.Partitions {
-			depth = append(depth, Depth{p.Partition, p.PartitionID, p.Number, p.Pending})
+			depth = append(depth, queentype.Depth{p.Partition, p.PartitionID, p.Number, p.Pending})
 		}
 		return depth, page.Next, nil
 	}
@@ -356,7 +257,7 @@ func (svc *Service) Depth(ctx context.Context, queueName string, group *string, 
 	}
 	q, ok := queueNamed(all, queueName)
 	if !ok {
-		return nil, 0, model.UnknownQueueError(model.QueueRef{Name: queueName})
+		return nil, 0, catalog.UnknownQueueError(queentype.QueueRef{Name: queueName})
 	}
 	if limit <= 0 || limit > model.LagPageMax {
 		limit = model.LagPageMax
@@ -384,7 +285,7 @@ func (svc *Service) Depth(ctx context.Context, queueName string, group *string, 
 		return nil, 0, dbcall.Wrap("measure depth", err)
 	}
 	for _, r := range rows {
-		depth = append(depth, Depth{r.Name, r.Partition, r.Number, r.Pending})
+		depth = append(depth, queentype.Depth{r.Name, r.Partition, r.Number, r.Pending})
 	}
 	return depth, next, nil
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"queenmq/queen/internal/catalog"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -25,8 +26,8 @@ type Service struct {
 	catalog *catalog.Catalog
 
 	steps     stepSizes // immutable
-	counts    cachedResult[*Count]
-	lagging   cachedResult[[]PartitionLag]
+	counts    cachedResult[*queentype.Count]
+	lagging   cachedResult[[]queentype.PartitionLag]
 	idle      cachedResult[store.IdleGroups]
 	refreshes chan func(context.Context) // refreshes for Run; one slot per report
 }

@@ -7,46 +7,23 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
-// Usage is a Count with sizes, write totals and dead letters.
-type Usage struct {
-	At     time.Time    // when counting started
-	Queues []QueueUsage // sorted by name
-	Groups []GroupUsage // sorted by group, then queue
-}
-
-// QueueUsage holds a queue's totals across all brokers.
-type QueueUsage struct {
-	QueueTotals
-	ID            int64
-	Appended      int64 // sum of the log end offsets
-	AppendedBytes int64 // bytes ever written, as served
-	SizeBytes     int64 // bytes retained, as served
-	DeadLetters   int64
-	OldestAge     time.Duration // the highest of its groups
-}
-
-// GroupUsage is a group's progress in one queue.
-type GroupUsage struct {
-	GroupLag
-	OffsetSum float64 // sum of the committed offsets
-}
-
 // Usage reports on all queues. It is not cached.
-func (svc *Service) Usage(ctx context.Context) (*Usage, error) {
+func (svc *Service) Usage(ctx context.Context) (*queentype.Usage, error) {
 	queues, err := svc.catalog.AllQueues(ctx)
 	if err != nil {
 		return nil, err
 	}
 	type groupKey struct{ queue, group string }
 	offsetSums := map[groupKey]float64{}
-	byName := make(map[string]*QueueUsage, len(queues))
+	byName := make(map[string]*queentype.QueueUsage, len(queues))
 	for _, q := range queues {
-		byName[q.Name] = &QueueUsage{ID: q.ID}
+		byName[q.Name] = &queentype.QueueUsage{ID: q.ID}
 	}
-	usage := &Usage{At: time.Now()}
+	usage := &queentype.Usage{At: time.Now()}
 	err = svc.inSteps(ctx, queues, func(ctx context.Context, spans []store.Span, queueIndex []int) error {
 		rows, err := svc.db.Usage(ctx, spans)
 		if err != nil {
@@ -75,7 +52,7 @@ func (svc *Service) Usage(ctx context.Context) (*Usage, error) {
 	for _, g := range count.Groups {
 		q := byName[g.Queue]
 		q.OldestAge = max(q.OldestAge, g.OldestAge)
-		usage.Groups = append(usage.Groups, GroupUsage{g, offsetSums[groupKey{g.Queue, g.Group}]})
+		usage.Groups = append(usage.Groups, queentype.GroupUsage{g, offsetSums[groupKey{g.Queue, g.Group}]})
 	}
 	for _, totals := range count.Queues {
 		q := byName[totals.Queue]
@@ -87,10 +64,10 @@ func (svc *Service) Usage(ctx context.Context) (*Usage, error) {
 
 // VisitPartitions calls visit for each partition of the queues and each group that
 // groupsOf names for that queue. Partitions created after the queue was counted are skipped.
-func (svc *Service) VisitPartitions(ctx context.Context, counted []QueueUsage, groupsOf func(queue string) []string, visit func(PartitionLag)) error {
-	queues := make([]model.Queue, len(counted))
+func (svc *Service) VisitPartitions(ctx context.Context, counted []queentype.QueueUsage, groupsOf func(queue string) []string, visit func(queentype.PartitionLag)) error {
+	queues := make([]queentype.Queue, len(counted))
 	for i, q := range counted {
-		queues[i] = model.Queue{ID: q.ID, Name: q.Queue, Partitions: q.Partitions}
+		queues[i] = queentype.Queue{ID: q.ID, Name: q.Queue, Partitions: q.Partitions}
 	}
 	return svc.inSteps(ctx, queues, func(ctx context.Context, spans []store.Span, queueIndex []int) error {
 		var groups []store.SpanGroup

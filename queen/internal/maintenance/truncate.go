@@ -3,37 +3,22 @@ package maintenance
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // ToLogEnd, as Truncation.Before, deletes all messages.
 const ToLogEnd = -1
 
-// Truncation asks for a partition's oldest messages to be deleted.
-type Truncation struct {
-	Partition model.PartitionRef
-	Before    int64 // lower offsets are deleted; ToLogEnd deletes all
-	// Time is set if Before was looked up by it. The replay of a message that has already left the
-	// log is then canceled only if the message is older.
-	Time time.Time
-}
-
-// Truncated is the result of a Truncation.
-type Truncated struct {
-	Err      error // an offset beyond the log's end is ErrOffsetOutOfRange
-	LogStart int64 // the new log start offset, or −1 on error
-}
-
 // Truncate raises log start offsets. Lower offsets become unreadable at once, and
 // retention deletes their rows later. The ids of deleted messages are still deduplicated.
 // Unfinished replays of lower offsets become dead letters again.
-func (svc *Retention) Truncate(ctx context.Context, ts []Truncation) []Truncated {
-	out := make([]Truncated, len(ts))
-	resolver := svc.catalog.Resolver(len(ts), func(i int) model.QueueRef { return ts[i].Partition.Queue })
+func (svc *Retention) Truncate(ctx context.Context, ts []queentype.Truncation) []queentype.Truncated {
+	out := make([]queentype.Truncated, len(ts))
+	resolver := svc.catalog.Resolver(len(ts), func(i int) queentype.QueueRef { return ts[i].Partition.Queue })
 	writable := map[*catalog.Queue]bool{}
 	for i, t := range ts {
 		out[i].LogStart, out[i].Err = svc.truncate(ctx, resolver, writable, t)
@@ -41,7 +26,7 @@ func (svc *Retention) Truncate(ctx context.Context, ts []Truncation) []Truncated
 	return out
 }
 
-func (svc *Retention) truncate(ctx context.Context, resolver *catalog.Resolver, writable map[*catalog.Queue]bool, t Truncation) (int64, error) {
+func (svc *Retention) truncate(ctx context.Context, resolver *catalog.Resolver, writable map[*catalog.Queue]bool, t queentype.Truncation) (int64, error) {
 	p, err := resolver.Partition(ctx, t.Partition)
 	if err == nil {
 		err = svc.catalog.RequireWritable(ctx, p.Queue)
@@ -58,7 +43,7 @@ func (svc *Retention) truncate(ctx context.Context, resolver *catalog.Resolver, 
 	}
 	m := ms[0]
 	if !m.Found {
-		return -1, model.UnknownQueueError(t.Partition.Queue)
+		return -1, catalog.UnknownQueueError(t.Partition.Queue)
 	}
 	to := t.Before
 	if to == ToLogEnd {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -61,7 +62,7 @@ func (m *Merger) planFor(s *store.MergeState) (p plan, due bool) {
 	}
 	due = m.cfg.After > 0 && s.Segments > 1
 	if p.offload {
-		o := &model.QueueOptions{Configs: s.Configs}
+		o := &queentype.QueueOptions{Configs: s.Configs}
 		age = o.LocalRetention(m.cfg.LocalRetention)
 		p.span = min(p.span, age)
 		age += p.span

@@ -11,20 +11,13 @@ import (
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/offsets"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
-// Position is the position of a Kafka group on the source.
-type Position struct {
-	GroupID  string
-	Share    bool // the offsets are the start offsets of a share group
-	Offsets  []offsets.Cursor
-	Validate bool // only report what would be left out
-}
-
 // CopyOffsets gives a group its position on the source, in each topic in which it was not used here.
 // It ignores negative offsets, and topics that were never mirrored.
-func (svc *Service) CopyOffsets(ctx context.Context, p Position) (g store.MirrorGroupCopy, err error) {
+func (svc *Service) CopyOffsets(ctx context.Context, p queentype.MirrorPosition) (g store.MirrorGroupCopy, err error) {
 	name, err := model.StoredGroupName(p.GroupID)
 	if err != nil {
 		return g, err
@@ -41,8 +34,8 @@ func (svc *Service) CopyOffsets(ctx context.Context, p Position) (g store.Mirror
 }
 
 // cursorRows resolves the partitions, and sorts the result by them.
-func (svc *Service) cursorRows(ctx context.Context, cursors []offsets.Cursor) (rows []store.CursorRow, _ error) {
-	resolver := svc.cfg.Catalog.Resolver(len(cursors), func(i int) model.QueueRef { return cursors[i].Partition.Queue })
+func (svc *Service) cursorRows(ctx context.Context, cursors []queentype.Cursor) (rows []store.CursorRow, _ error) {
+	resolver := svc.cfg.Catalog.Resolver(len(cursors), func(i int) queentype.QueueRef { return cursors[i].Partition.Queue })
 	for _, c := range cursors {
 		p, err := resolver.Partition(ctx, c.Partition)
 		switch {

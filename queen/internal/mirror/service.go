@@ -11,6 +11,7 @@ import (
 	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/reader"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -28,20 +29,6 @@ type Service struct{ cfg Config }
 
 // New returns a Service.
 func New(cfg Config) *Service { return &Service{cfg} }
-
-// State is a mirror and its partitions.
-type State struct {
-	store.Mirror
-	Logs []store.MirrorPartition // by partition number
-}
-
-// Spec describes the source of a mirror.
-type Spec struct {
-	Topic      string
-	Source     store.MirrorSource
-	Partitions int
-	Configs    map[string]string // recorded in State.Configs; the caller applies them
-}
 
 // Enable raises the feature level, so that no broker without mirrors can write.
 func (svc *Service) Enable(ctx context.Context) error {
@@ -61,14 +48,14 @@ func (svc *Service) Available(ctx context.Context) error {
 }
 
 // Check returns the error that Begin would, and changes nothing.
-func (svc *Service) Check(ctx context.Context, s Spec) error {
+func (svc *Service) Check(ctx context.Context, s queentype.MirrorSpec) error {
 	_, err := svc.begin(ctx, s, nil)
 	return err
 }
 
 // Begin makes an existing, empty topic a mirror, or updates one, and adds the missing partitions.
 // It leaves a promoted mirror of the same source unchanged. It raises the feature level, unless it refuses.
-func (svc *Service) Begin(ctx context.Context, s Spec) error {
+func (svc *Service) Begin(ctx context.Context, s queentype.MirrorSpec) error {
 	if s.Configs == nil {
 		s.Configs = map[string]string{}
 	}
@@ -86,7 +73,7 @@ func (svc *Service) Begin(ctx context.Context, s Spec) error {
 	return err
 }
 
-func (svc *Service) begin(ctx context.Context, s Spec, configs map[string]string) (*catalog.Queue, error) {
+func (svc *Service) begin(ctx context.Context, s queentype.MirrorSpec, configs map[string]string) (*catalog.Queue, error) {
 	q, verdict, err := svc.decide(ctx, s.Topic, "begin mirror", func(ctx context.Context, queue int64) (store.MirrorVerdict, error) {
 		return svc.cfg.DB.BeginMirror(ctx, queue, s.Source, s.Partitions, configs)
 	})
@@ -99,7 +86,7 @@ func (svc *Service) begin(ctx context.Context, s Spec, configs map[string]string
 	switch verdict {
 	case store.MirrorUnknown:
 		svc.cfg.Catalog.Invalidate(q)
-		return nil, model.UnknownQueueError(model.QueueRef{Name: s.Topic})
+		return nil, catalog.UnknownQueueError(queentype.QueueRef{Name: s.Topic})
 	case store.MirrorOtherSource:
 		m, err := svc.cfg.DB.Mirror(ctx, q.ID)
 		if err != nil {
@@ -150,7 +137,7 @@ func (svc *Service) Promote(ctx context.Context, topic string, p store.Promotion
 // decide makes an idempotent call for a topic.
 func (svc *Service) decide(ctx context.Context, topic, verb string, call func(context.Context, int64) (store.MirrorVerdict, error),
 ) (q *catalog.Queue, verdict store.MirrorVerdict, err error) {
-	q, err = svc.cfg.Catalog.Queue(ctx, model.QueueRef{Name: topic})
+	q, err = svc.cfg.Catalog.Queue(ctx, queentype.QueueRef{Name: topic})
 	if err != nil {
 		return nil, "", err
 	}
@@ -162,18 +149,18 @@ func (svc *Service) decide(ctx context.Context, topic, verb string, call func(co
 }
 
 // State returns a topic that is or was mirrored. Any other topic is ErrUnknownQueue.
-func (svc *Service) State(ctx context.Context, topic string) (s State, err error) {
-	q, err := svc.cfg.Catalog.Queue(ctx, model.QueueRef{Name: topic})
+func (svc *Service) State(ctx context.Context, topic string) (s queentype.MirrorState, err error) {
+	q, err := svc.cfg.Catalog.Queue(ctx, queentype.QueueRef{Name: topic})
 	if err != nil {
 		return s, err
 	}
 	s.Mirror, err = svc.find(ctx, q)
 	if err != nil {
-		return State{}, err
+		return queentype.MirrorState{}, err
 	}
 	s.Logs, err = svc.cfg.DB.MirrorPartitions(ctx, q.ID)
 	if err != nil {
-		return State{}, dbcall.Wrap("find mirror", err)
+		return queentype.MirrorState{}, dbcall.Wrap("find mirror", err)
 	}
 	// A mirror does not send again what this reports as stored.
 	return s, svc.cfg.Retrier.AwaitStandby(ctx)

@@ -21,25 +21,25 @@ func GroupName(group string) string { return cmp.Or(group, DefaultGroupName) }
 // DeleteGroupCommand returns the command that deletes a group from one queue. Never advise a deletion
 // without the queue: the group would run the finished messages of its other queues again.
 func DeleteGroupCommand(group, queue string) string {
-	return command("group delete", []string{GroupName(group)}, slices.Concat(flag("queue", queue), []string{"--yes"}))
+	return Command("group delete", []string{GroupName(group)}, slices.Concat(Flag("queue", queue), []string{"--yes"}))
 }
 
 // SetOptionsCommand returns the command that sets queue options, given as NAME=VALUE.
 func SetOptionsCommand(queue string, options ...string) string {
-	return command("queue set", append([]string{queue}, options...), nil)
+	return Command("queue set", append([]string{queue}, options...), nil)
 }
 
-// setConfigsCommand returns the command that sets topic configs, given as NAME=VALUE.
-func setConfigsCommand(topic string, configs ...string) string {
+// SetConfigsCommand returns the command that sets topic configs, given as NAME=VALUE.
+func SetConfigsCommand(topic string, configs ...string) string {
 	var flags []string
 	for _, config := range configs {
-		flags = append(flags, flag("set", config)...)
+		flags = append(flags, Flag("set", config)...)
 	}
-	return command("topic alter-config", []string{topic}, flags)
+	return Command("topic alter-config", []string{topic}, flags)
 }
 
-// command returns a command line of queen.
-func command(name string, args, flags []string) string {
+// Command returns a command line of queen.
+func Command(name string, args, flags []string) string {
 	words := slices.Concat(args, flags)
 	if slices.ContainsFunc(args, looksLikeFlag) {
 		words = slices.Concat(flags, []string{"--"}, args)
@@ -50,7 +50,8 @@ func command(name string, args, flags []string) string {
 	return "queen " + name + " " + strings.Join(words, " ")
 }
 
-func flag(name, value string) []string {
+// Flag returns a flag and its value as arguments of Command.
+func Flag(name, value string) []string {
 	if looksLikeFlag(value) {
 		return []string{"--" + name + "=" + value}
 	}

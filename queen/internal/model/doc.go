@@ -1,6 +1,5 @@
-// Package model defines the value types, limits and errors that the services share. Start
-// queue options from DefaultOptions or TopicOptions, change them with OptionsPatch.Apply,
-// and check them with Validate. Match errors with errors.Is.
+// Package model defines the errors, limits and name rules that the services share, and the table
+// of queue options. Match errors with errors.Is.
 //
-// Package queen aliases these types, so their exported fields and methods are public API.
+// Package queentype imports it for the methods of the public types, so it cannot mention those types.
 package model

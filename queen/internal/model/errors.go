@@ -1,17 +1,6 @@
 package model
 
-import (
-	"errors"
-	"fmt"
-)
-
-// UnknownQueueError wraps ErrUnknownQueue, or ErrUnknownQueueID if ref has no name.
-func UnknownQueueError(ref QueueRef) error {
-	if ref.Name == "" {
-		return fmt.Errorf("%w: %s", ErrUnknownQueueID, ref.TopicID)
-	}
-	return fmt.Errorf("%w: %q", ErrUnknownQueue, ref.Name)
-}
+import "errors"
 
 // The errors that the engine returns. Each listener maps them in one table. Match them
 // with errors.Is; the wrapping text gives details and is safe to show to users.

@@ -21,12 +21,3 @@ func ValidateHeaderCount(n int) error {
 	}
 	return nil
 }
-
-// HeadersSize returns the bytes that headers are charged.
-func HeadersSize(headers []Header) int {
-	n := len(headers) * HeaderOverhead
-	for i := range headers {
-		n += len(headers[i].Key) + len(headers[i].Value)
-	}
-	return n
-}

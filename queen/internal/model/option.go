@@ -1,20 +1,17 @@
 package model
 
 import (
-	"fmt"
-	"math"
 	"reflect"
 	"slices"
-	"strconv"
 )
 
-// Option is a row of Options. Its value is an int64, float64, bool, string or []string.
-type Option struct {
+// OptionSpec is a row of OptionSpecs. Its value is an int64, float64, bool, string or []string.
+// QueueOptions.Validate needs the rows, so they reach its fields by name and not by type.
+type OptionSpec struct {
 	// Field is the name of the field in QueueOptions, OptionsPatch and their stored forms. An option
-	// without one is kept in QueueOptions.Configs. get and set replace the plain field access.
+	// without one is kept in QueueOptions.Configs. get replaces the plain field access.
 	Field string
-	get   func(*QueueOptions) any
-	set   func(*OptionsPatch, string)
+	get   func(options any) any
 
 	Default   any // nil: the field's zero value
 	Unit      Unit
@@ -61,14 +58,17 @@ const (
 	SectionConsumers = "HTTP consumers"
 )
 
-func (o *Option) field(of any) reflect.Value { return reflect.ValueOf(of).Elem().FieldByName(o.Field) }
+// FieldOf returns the option's field in a *QueueOptions or *OptionsPatch.
+func (o *OptionSpec) FieldOf(of any) reflect.Value {
+	return reflect.ValueOf(of).Elem().FieldByName(o.Field)
+}
 
-// Get returns the option's value.
-func (o *Option) Get(from *QueueOptions) any {
+// Value returns the option's value in a *QueueOptions.
+func (o *OptionSpec) Value(from any) any {
 	if o.get != nil {
 		return o.get(from)
 	}
-	switch f := o.field(from); {
+	switch f := o.FieldOf(from); {
 	case f.CanInt():
 		return f.Int()
 	case f.Kind() != reflect.Bool:
@@ -79,59 +79,6 @@ func (o *Option) Get(from *QueueOptions) any {
 		return o.Choices[1]
 	}
 	return o.Choices[0]
-}
-
-// ConfigValue returns the option's value as the text of its topic config.
-func (o *Option) ConfigValue(from *QueueOptions) string {
-	switch v := o.Get(from).(type) {
-	case float64:
-		return strconv.FormatFloat(v, 'f', -1, 64)
-	case int64:
-		if o.Field == "DedupMaxIDs" && (v == 0 || v == math.MaxInt64) { // both are stored as no limit
-			return "-1"
-		}
-	}
-	return fmt.Sprint(o.Get(from))
-}
-
-// DefaultValue returns the option's value in DefaultOptions.
-func (o *Option) DefaultValue() any { return o.Get(&defaultOptions) }
-
-// Is32Bit reports whether the option is a number that PostgreSQL and Kafka hold in 32 bits.
-func (o *Option) Is32Bit() bool { return o.field(&defaultOptions).Kind() == reflect.Int }
-
-// Set adds a value of the type that Get returns to a patch. It does not validate the value.
-func (o *Option) Set(p *OptionsPatch, value any) {
-	text, _ := value.(string)
-	switch {
-	case o.set != nil:
-		o.set(p, text)
-		return
-	case o.Field == "":
-		if p.Configs == nil {
-			p.Configs = map[string]*string{}
-		}
-		p.Configs[o.Config] = &text
-		return
-	}
-	f := o.field(p)
-	f.Set(reflect.New(f.Type().Elem()))
-	f = f.Elem()
-	if f.Kind() == reflect.Bool && o.Choices != nil {
-		value = slices.Index(o.Choices, text) == 1
-	} else if enabled, ok := value.(bool); ok {
-		value = enabled != o.Negated
-	}
-	f.Set(reflect.ValueOf(value).Convert(f.Type()))
-}
-
-// In reports whether a patch sets the option.
-func (o *Option) In(p *OptionsPatch) bool {
-	if o.Field != "" {
-		return !o.field(p).IsNil()
-	}
-	_, named := p.Configs[o.Config]
-	return named
 }
 
 // FieldCopier returns a function that copies the fields that two structs have in common, by name.

@@ -2,13 +2,14 @@ package model
 
 import (
 	"math"
+	"reflect"
 	"strings"
 )
 
-// Options has a row for each queue option. Defaults, validation, the HTTP API, its OpenAPI
+// OptionSpecs has a row for each queue option. Defaults, validation, the HTTP API, its OpenAPI
 // schemas, Kafka's topic configs, the console's form and the manual follow from it.
 // docs/contributing.md lists the steps to add an option.
-var Options = []*Option{
+var OptionSpecs = []*OptionSpec{
 	{
 		Field: "DedupWindowSeconds", Name: "dedupWindowSeconds", Default: DefaultDedupWindowSeconds, Unit: Seconds, Max: DedupWindowSecondsMax,
 		Section: SectionDedup, Label: "Deduplication window", Help: "How long an id is remembered. 0 disables deduplication, and is the default for a Kafka topic.",
@@ -56,7 +57,7 @@ var Options = []*Option{
 		Section: SectionConsumers, Label: "Lease time", Help: "How long a consumer may hold a batch, unless its pop says otherwise.",
 	},
 	{
-		Field: "RetryLimit", Name: "retryLimit", Default: DefaultRetryLimit, Max: retryLimitMax,
+		Field: "RetryLimit", Name: "retryLimit", Default: DefaultRetryLimit, Max: RetryLimitMax,
 		Section: SectionConsumers, Label: "Retry limit", Help: "How many times a failed message is redelivered to a group. The next failure dead-letters it.",
 	},
 	{
@@ -99,7 +100,7 @@ var Options = []*Option{
 		Help: "Keep ids available for acks at least this long. It deletes no messages.",
 	},
 	{
-		Field: "MaxDeliveries", Name: "maxDeliveries", Max: retryLimitMax, Unlimited: true,
+		Field: "MaxDeliveries", Name: "maxDeliveries", Max: RetryLimitMax, Unlimited: true,
 		Section: SectionConsumers, Label: "Delivery limit",
 		Help: "Deliveries to one group before a message is dead-lettered, even if no failure was reported. The last permitted delivery holds only that message.",
 	},
@@ -117,14 +118,14 @@ var Options = []*Option{
 		Help: "`false` suspends `retentionSeconds`, `retentionBytes`, `retentionGroups` and `deleteCompleted`. Compaction and id expiry continue.",
 	},
 	{
-		get: func(o *QueueOptions) any { return o.Storage() }, Name: "storage", Choices: StorageModes(),
+		get: storageMode, Name: "storage", Choices: StorageModes(),
 		Section: SectionStorage, Label: "Storage mode", Help: storageDoc,
 		Config: StorageConfig, ConfigDoc: storageDoc,
 	},
 
 	// The HTTP API reaches the remaining options only as topic configs.
 	{
-		Field: "CleanupCompact", get: cleanupPolicy, set: setCleanupPolicy, Default: "delete", Choices: []string{"compact", "delete"}, Multiple: true,
+		Field: "CleanupCompact", get: cleanupPolicy, Default: "delete", Choices: []string{"compact", "delete"}, Multiple: true,
 		Section: SectionStorage, Label: "Cleanup policy", Help: "`compact` keeps the latest message of each key.",
 		Config: "cleanup.policy", BrokerConfig: "log.cleanup.policy",
 		ConfigDoc: "delete removes records past retention. compact keeps the latest record of each key. An empty list keeps everything.",
@@ -175,17 +176,16 @@ const RetentionSeconds = "retentionSeconds"
 
 const storageDoc = "database keeps records in PostgreSQL, tiered moves old records to the object store, and direct also sends large writes straight there. No effect without an object store."
 
-func cleanupPolicy(o *QueueOptions) any {
+func storageMode(options any) any { return options.(interface{ Storage() string }).Storage() }
+
+func cleanupPolicy(options any) any {
+	fields := reflect.ValueOf(options).Elem()
 	var policies []string
-	if o.CleanupCompact {
+	if fields.FieldByName("CleanupCompact").Bool() {
 		policies = append(policies, "compact")
 	}
-	if o.CleanupDelete {
+	if fields.FieldByName("CleanupDelete").Bool() {
 		policies = append(policies, "delete")
 	}
 	return strings.Join(policies, ",")
-}
-
-func setCleanupPolicy(p *OptionsPatch, policy string) {
-	p.CleanupCompact, p.CleanupDelete = new(strings.Contains(policy, "compact")), new(strings.Contains(policy, "delete"))
 }

@@ -13,7 +13,7 @@ import (
 const (
 	DedupWindowSecondsMax        = 10 * 365 * 24 * 3600
 	CompletedRetentionSecondsMax = DedupWindowSecondsMax
-	retryLimitMax                = 1_000_000
+	RetryLimitMax                = 1_000_000
 	delaySecondsMax              = 90 * 24 * 3600
 	retryBackoffMax              = 100
 )
@@ -31,30 +31,20 @@ const (
 	MessageBytesMax = 64 << 20
 )
 
-// Validate returns an error that names the first invalid option and its allowed values.
-func (o QueueOptions) Validate() error {
+// ValidateEachOption checks each option of a *QueueOptions on its own.
+func ValidateEachOption(options any) error {
 	// An invalid name has its own error, which comes first.
-	for _, validate := range []func(*Option, any) error{(*Option).validateNames, (*Option).validateRange} {
-		for _, option := range Options {
-			if err := validate(option, option.Get(&o)); err != nil {
+	for _, validate := range []func(*OptionSpec, any) error{(*OptionSpec).validateNames, (*OptionSpec).validateRange} {
+		for _, o := range OptionSpecs {
+			if err := validate(o, o.Value(options)); err != nil {
 				return err
 			}
 		}
 	}
-	switch {
-	case o.DedupSource != DedupSourceNone && o.DedupWindowSeconds == 0:
-		return fmt.Errorf("%w: dedupSource (queen.dedup.source) is %q, which needs a deduplication window above 0; set a window, or set the source to none", ErrInvalidConfig, o.DedupSource)
-	case o.CleanupCompact && o.DedupSource != DedupSourceNone:
-		return DedupSourceWithCompactionError(o.DedupSource)
-	case o.RetryBackoff > 0 && o.RetryBackoff < 1:
-		return fmt.Errorf("%w: retryBackoff is %v, which would shorten the delay; use a factor of at least 1, such as 2", ErrInvalidConfig, o.RetryBackoff)
-	case o.CompactionLagMaxMs < o.CompactionLagMinMs:
-		return fmt.Errorf("%w: max.compaction.lag.ms is %d, must not be below min.compaction.lag.ms, which is %d", ErrInvalidConfig, o.CompactionLagMaxMs, o.CompactionLagMinMs)
-	}
 	return nil
 }
 
-func (o *Option) validateNames(value any) (err error) {
+func (o *OptionSpec) validateNames(value any) (err error) {
 	names, _ := value.([]string)
 	if name, ok := value.(string); ok {
 		names = []string{name}
@@ -65,7 +55,7 @@ func (o *Option) validateNames(value any) (err error) {
 	return err
 }
 
-func (o *Option) validateRange(value any) error {
+func (o *OptionSpec) validateRange(value any) error {
 	valid, want := true, o.DescribeRange(Range{o.Min, o.Max})
 	switch v := value.(type) {
 	case int64:
@@ -89,7 +79,7 @@ func (o *Option) validateRange(value any) error {
 }
 
 // DescribeRange returns a range of the option as text, such as "0 (unlimited) to 100".
-func (o *Option) DescribeRange(r Range) string {
+func (o *OptionSpec) DescribeRange(r Range) string {
 	text := fmt.Sprint(r.Min)
 	if o.Unlimited {
 		text += " (unlimited)"

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"queenmq/queen/internal/lag"
+	"queenmq/queen/queentype"
 )
 
 // The number of series that each item needs.
@@ -16,9 +16,9 @@ const (
 
 // selection is the part of a report that fits in the series limit.
 type selection struct {
-	groups   []lag.GroupUsage
-	topics   []lag.QueueUsage
-	detailed []lag.QueueUsage // topics with series for each partition
+	groups   []queentype.GroupUsage
+	topics   []queentype.QueueUsage
+	detailed []queentype.QueueUsage // topics with series for each partition
 
 	omittedGroup, omittedTopic, omittedPartition int // in series
 }
@@ -26,10 +26,10 @@ type selection struct {
 // selectSeries keeps the series that alerts are most likely to need. Group and topic
 // totals come first, and each may use at least half of the limit. A topic has series for all
 // of its partitions or for none, so that sums over partitions are never too low.
-func selectSeries(u *lag.Usage, limit int) selection {
+func selectSeries(u *queentype.Usage, limit int) selection {
 	groups, topics := slices.Clone(u.Groups), slices.Clone(u.Queues)
-	slices.SortStableFunc(groups, func(a, b lag.GroupUsage) int { return cmp.Compare(b.OldestAge, a.OldestAge) })
-	slices.SortStableFunc(topics, func(a, b lag.QueueUsage) int {
+	slices.SortStableFunc(groups, func(a, b queentype.GroupUsage) int { return cmp.Compare(b.OldestAge, a.OldestAge) })
+	slices.SortStableFunc(topics, func(a, b queentype.QueueUsage) int {
 		return cmp.Or(cmp.Compare(b.DeadLetters, a.DeadLetters), cmp.Compare(b.SizeBytes, a.SizeBytes))
 	})
 	var s selection

@@ -18,6 +18,7 @@ import (
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/lag"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -74,7 +75,7 @@ func (svc *Service) Run(ctx context.Context) {
 func (svc *Service) Health(ctx context.Context) (store.Health, error) { return svc.health.get(ctx) }
 
 // Usage returns the cached totals of all queues. The result must not be modified.
-func (svc *Service) Usage(ctx context.Context) (*lag.Usage, error) {
+func (svc *Service) Usage(ctx context.Context) (*queentype.Usage, error) {
 	sample, err := svc.topics.get(ctx)
 	return sample.usage, err
 }

@@ -11,11 +11,12 @@ import (
 
 	"queenmq/queen/internal/lag"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // topicSample is a report with its series, which are built once for all scrapes.
 type topicSample struct {
-	usage  *lag.Usage
+	usage  *queentype.Usage
 	series []prometheus.Metric
 }
 
@@ -77,7 +78,7 @@ func (s *topicSample) addPartitions(ctx context.Context, source *lag.Service, se
 		}
 		return groups[queue]
 	}
-	return source.VisitPartitions(ctx, selected.detailed, queried, func(p lag.PartitionLag) {
+	return source.VisitPartitions(ctx, selected.detailed, queried, func(p queentype.PartitionLag) {
 		number := strconv.Itoa(p.Number)
 		if p.Group == queried(p.Queue)[0] {
 			s.add(partitionStart, float64(p.LogStart), p.Queue, number)

@@ -12,6 +12,7 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/objects"
 )
@@ -26,7 +27,7 @@ const (
 // sweep is the garbage collector's position in its cycle over all objects.
 type sweep struct {
 	after uuid.UUID
-	usage Usage
+	usage queentype.ObjectStoreUsage
 }
 
 func (s *Service) runCollector(ctx context.Context, mine func(int64) bool) {

@@ -25,6 +25,7 @@ import (
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/objects"
 )
@@ -77,10 +78,10 @@ type Service struct {
 	writes, reads, silentReads, readAheads chan struct{} // semaphores
 
 	mu       sync.Mutex
-	problem  error                // guarded by mu: why writes go to PostgreSQL, or nil
-	epoch    int32                // guarded by mu: the database epoch of the last check
-	usage    Usage                // guarded by mu
-	deletion store.ObjectDeletion // guarded by mu
+	problem  error                      // guarded by mu: why writes go to PostgreSQL, or nil
+	epoch    int32                      // guarded by mu: the database epoch of the last check
+	usage    queentype.ObjectStoreUsage // guarded by mu
+	deletion store.ObjectDeletion       // guarded by mu
 }
 
 // Open attaches the store to the cluster on first use. It fails for a wrong store, but not for
@@ -183,7 +184,7 @@ func (s *Service) Problem() error {
 }
 
 // Mode returns the storage mode in force for a queue.
-func (s *Service) Mode(o *model.QueueOptions) string {
+func (s *Service) Mode(o *queentype.QueueOptions) string {
 	if mode := o.Storage(); mode != model.StorageDefault {
 		return mode
 	}
@@ -202,10 +203,10 @@ func (s *Service) DirectBytesMin() int { return cmp.Or(s.cfg.DirectBytesMin, s.p
 // Concurrency returns how many direct uploads should run at once.
 func (s *Service) Concurrency() int { return s.profile.concurrency }
 
-// Usage counts the objects that segments refer to, as of the garbage collector's last sweep.
-type Usage struct{ Objects, LiveBytes int64 }
+// Usage gives the embedded field of queen.ObjectStoreStatus its released name.
+type Usage = queentype.ObjectStoreUsage
 
-// Status is a broker's view of the store.
+// Status is a broker's view of the store. It converts to queen.ObjectStoreStatus.
 type Status struct {
 	Usage
 	Location    string

@@ -6,24 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
-
-// Cursor is a group's committed offset in a partition: the next offset to read.
-type Cursor struct {
-	Partition   model.PartitionRef // FetchOffsets sets both name and topic id
-	Offset      int64              // −1 if none is stored; committing a negative offset means start over
-	Epoch       int32              // leader epoch sent by the client, or −1
-	Metadata    string             // at most 4,096 bytes
-	CommittedAt time.Time
-	Err         error
-}
 
 // MetadataBytesMax limits the metadata of a committed offset, like Kafka's
 // offset.metadata.max.bytes.
@@ -41,7 +30,7 @@ const commitRowsMax = 2000
 // the commit-time log end if it is above that, and at the point of loss if a failover lost
 // messages. A non-nil error means that nothing is known to be stored; ErrNotCoordinator
 // means another broker owns the group.
-func (svc *Service) CommitOffsets(ctx context.Context, group string, fence cluster.Fence, cs []Cursor) ([]Cursor, error) {
+func (svc *Service) CommitOffsets(ctx context.Context, group string, fence store.Fence, cs []queentype.Cursor) ([]queentype.Cursor, error) {
 	group, err := model.StoredGroupName(group)
 	if err != nil {
 		return nil, err
@@ -52,7 +41,7 @@ func (svc *Service) CommitOffsets(ctx context.Context, group string, fence clust
 		return svc.storeCommit(ctx, store.OffsetCommit{Group: group, Fence: fence, Cursors: rows})
 	}, func(m move, deleted bool) {
 		if deleted {
-			out[m.i].Err = model.UnknownQueueError(cs[m.i].Partition.Queue)
+			out[m.i].Err = catalog.UnknownQueueError(cs[m.i].Partition.Queue)
 		}
 	})
 	if errors.Is(err, store.ErrFenced) {
@@ -71,10 +60,10 @@ func (svc *Service) CommitOffsets(ctx context.Context, group string, fence clust
 }
 
 // resolveCommit returns a copy of cs with the errors of rejected offsets, and the offsets to store.
-func (svc *Service) resolveCommit(ctx context.Context, cs []Cursor) ([]Cursor, []move) {
-	out := make([]Cursor, len(cs))
+func (svc *Service) resolveCommit(ctx context.Context, cs []queentype.Cursor) ([]queentype.Cursor, []move) {
+	out := make([]queentype.Cursor, len(cs))
 	moves := make([]move, 0, len(cs))
-	resolver := svc.catalog.Resolver(len(cs), func(i int) model.QueueRef { return cs[i].Partition.Queue })
+	resolver := svc.catalog.Resolver(len(cs), func(i int) queentype.QueueRef { return cs[i].Partition.Queue })
 	for i, c := range cs {
 		out[i] = c
 		p, err := resolver.Partition(ctx, c.Partition)
@@ -130,7 +119,7 @@ func (svc *Service) commit(group string, moves []move, write func([]store.Cursor
 
 // FetchOffsets returns a group's committed offsets, or all of them if refs is nil. A
 // partition without one has offset −1.
-func (svc *Service) FetchOffsets(ctx context.Context, group string, refs []model.PartitionRef) ([]Cursor, error) {
+func (svc *Service) FetchOffsets(ctx context.Context, group string, refs []queentype.PartitionRef) ([]queentype.Cursor, error) {
 	group, err := model.StoredGroupName(group)
 	if err != nil {
 		return nil, err
@@ -138,12 +127,12 @@ func (svc *Service) FetchOffsets(ctx context.Context, group string, refs []model
 	if refs == nil {
 		return svc.allOffsets(ctx, group)
 	}
-	out := make([]Cursor, len(refs))
+	out := make([]queentype.Cursor, len(refs))
 	parts := make([]*catalog.Partition, len(refs))
 	ids := make([]int64, 0, len(refs))
-	resolver := svc.catalog.Resolver(len(refs), func(i int) model.QueueRef { return refs[i].Queue })
+	resolver := svc.catalog.Resolver(len(refs), func(i int) queentype.QueueRef { return refs[i].Queue })
 	for i, r := range refs {
-		out[i] = Cursor{Partition: r, Offset: -1, Epoch: -1}
+		out[i] = queentype.Cursor{Partition: r, Offset: -1, Epoch: -1}
 		p, err := resolver.Partition(ctx, r)
 		if err != nil {
 			out[i].Err = err
@@ -171,21 +160,21 @@ func (svc *Service) FetchOffsets(ctx context.Context, group string, refs []model
 	return out, nil
 }
 
-func (svc *Service) allOffsets(ctx context.Context, group string) ([]Cursor, error) {
+func (svc *Service) allOffsets(ctx context.Context, group string) ([]queentype.Cursor, error) {
 	rows, err := svc.db.Cursors(ctx, group, nil)
 	if err != nil {
 		return nil, dbcall.Wrap("fetch offsets", err)
 	}
-	out := make([]Cursor, 0, len(rows))
+	out := make([]queentype.Cursor, 0, len(rows))
 	for _, r := range rows {
-		ref := model.PartitionRef{Queue: model.QueueRef{Name: r.Queue, TopicID: r.TopicID}, Number: int32(r.Number)}
+		ref := queentype.PartitionRef{Queue: queentype.QueueRef{Name: r.Queue, TopicID: r.TopicID}, Number: int32(r.Number)}
 		out = append(out, cursorOf(ref, r))
 	}
 	return out, nil
 }
 
-func cursorOf(ref model.PartitionRef, r store.CursorRow) Cursor {
-	return Cursor{
+func cursorOf(ref queentype.PartitionRef, r store.CursorRow) queentype.Cursor {
+	return queentype.Cursor{
 		Partition: ref, Offset: r.Committed, Epoch: r.Epoch, Metadata: string(r.Metadata), CommittedAt: r.CommittedAt,
 	}
 }

@@ -4,10 +4,11 @@ import (
 	"context"
 	"time"
 
-	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // expiryGroupsMax limits the groups in one query.
@@ -66,19 +67,9 @@ func (svc *Service) GroupsSeen(ctx context.Context, ids []string, retention time
 	}
 }
 
-// Expiry selects the offsets of a group to expire.
-type Expiry struct {
-	Age time.Duration // minimum time since the offset's Kafka commit
-	// Live means the group has members; its offsets in Topics are kept. An empty group keeps
-	// all offsets if it had members less than Seen ago.
-	Live   bool
-	Topics []string
-	Seen   time.Duration
-}
-
 // ExpireOffsets deletes a group's expired offsets under its coordinator's fence and
 // returns their number. Offsets leased or last written by an HTTP consumer never expire.
-func (svc *Service) ExpireOffsets(ctx context.Context, group string, fence cluster.Fence, x Expiry) (int, error) {
+func (svc *Service) ExpireOffsets(ctx context.Context, group string, fence store.Fence, x queentype.Expiry) (int, error) {
 	group, err := model.StoredGroupName(group)
 	if err != nil {
 		return 0, err

@@ -13,6 +13,7 @@ import (
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -47,7 +48,7 @@ func (svc *Service) HasPositions(ctx context.Context, group string) (bool, error
 // It returns ErrUnknownGroup if there are none, and ErrGroupNotEmpty if an HTTP consumer
 // holds a lease. The coordinator must check for Kafka members. A failed call may be partly
 // applied and is safe to retry. Every deletion includes the offsets pending in transactions.
-func (svc *Service) DeleteGroup(ctx context.Context, group string, fence cluster.Fence) error {
+func (svc *Service) DeleteGroup(ctx context.Context, group string, fence store.Fence) error {
 	group, err := model.StoredGroupName(group)
 	if err != nil {
 		return err
@@ -55,25 +56,12 @@ func (svc *Service) DeleteGroup(ctx context.Context, group string, fence cluster
 	return svc.deleteGroup(ctx, group, fence, "", store.CursorScope{Subscriptions: true})
 }
 
-// Deletion selects the offsets of a group to delete.
-type Deletion struct {
-	Group string // empty: the default group
-	Queue string // empty: all queues
-	// KeepSubscriptions makes the group restart from its subscriptions.
-	KeepSubscriptions bool
-	// Force removes Kafka consumers and ends leases and record locks, instead of failing with
-	// ErrGroupNotEmpty.
-	Force bool
-	// IgnoreMembers neither checks for nor removes Kafka consumers. Set it if none reads Queue.
-	IgnoreMembers bool
-}
-
 // forceAttempts limits the attempts of a forced deletion. One fails only if a consumer leases a
 // partition that is new to the group during the call.
 const forceAttempts = 5
 
 // Delete deletes a group's offsets at any broker.
-func (svc *Service) Delete(ctx context.Context, d Deletion) error {
+func (svc *Service) Delete(ctx context.Context, d queentype.GroupDeletion) error {
 	name, err := model.StoredHTTPGroup(d.Group)
 	if err != nil {
 		return err
@@ -83,7 +71,7 @@ func (svc *Service) Delete(ctx context.Context, d Deletion) error {
 		scope.Members = cluster.KafkaGroup(name)
 	}
 	if d.Queue != "" {
-		q, err := svc.catalog.Queue(ctx, model.QueueRef{Name: d.Queue})
+		q, err := svc.catalog.Queue(ctx, queentype.QueueRef{Name: d.Queue})
 		if err != nil {
 			return err
 		}
@@ -93,7 +81,7 @@ func (svc *Service) Delete(ctx context.Context, d Deletion) error {
 		defer svc.brokers.SlotsChanged()
 	}
 	for attempt := 1; ; attempt++ {
-		err := svc.deleteGroup(ctx, name, cluster.Fence{}, d.Queue, scope)
+		err := svc.deleteGroup(ctx, name, store.Fence{}, d.Queue, scope)
 		if !d.Force || attempt == forceAttempts || !errors.Is(err, model.ErrGroupNotEmpty) {
 			return err
 		}
@@ -102,11 +90,11 @@ func (svc *Service) Delete(ctx context.Context, d Deletion) error {
 
 // Unsubscribe deletes a group's state in one queue under its coordinator's fence. It takes the
 // stored name, and fails like DeleteGroup.
-func (svc *Service) Unsubscribe(ctx context.Context, name string, fence cluster.Fence, q *catalog.Queue) error {
+func (svc *Service) Unsubscribe(ctx context.Context, name string, fence store.Fence, q *catalog.Queue) error {
 	return svc.deleteGroup(ctx, name, fence, q.Name(), store.CursorScope{Queue: q.ID, Subscriptions: true})
 }
 
-func (svc *Service) deleteGroup(ctx context.Context, name string, fence cluster.Fence, queueName string, scope store.CursorScope) error {
+func (svc *Service) deleteGroup(ctx context.Context, name string, fence store.Fence, queueName string, scope store.CursorScope) error {
 	n, err := svc.deleteCursors(ctx, name, fence, scope)
 	switch shown := model.DisplayGroup(name); {
 	case err != nil:
@@ -121,7 +109,7 @@ func (svc *Service) deleteGroup(ctx context.Context, name string, fence cluster.
 
 // deleteCursors deletes in chunks and returns the number of offsets and subscriptions
 // deleted.
-func (svc *Service) deleteCursors(ctx context.Context, group string, fence cluster.Fence, scope store.CursorScope) (deleted int, err error) {
+func (svc *Service) deleteCursors(ctx context.Context, group string, fence store.Fence, scope store.CursorScope) (deleted int, err error) {
 	defer svc.onDelete(group)
 	fence = svc.brokers.AssignSerial(fence)
 	for after := int64(0); ; {
@@ -160,14 +148,14 @@ func GroupError(verb, group string, err error) error {
 
 // DeleteOffsets deletes a group's offsets in the given partitions under its coordinator's
 // fence. It returns one error per partition; a missing offset is not an error.
-func (svc *Service) DeleteOffsets(ctx context.Context, group string, fence cluster.Fence, refs []model.PartitionRef) ([]error, error) {
+func (svc *Service) DeleteOffsets(ctx context.Context, group string, fence store.Fence, refs []queentype.PartitionRef) ([]error, error) {
 	group, err := model.StoredGroupName(group)
 	if err != nil {
 		return nil, err
 	}
 	out := make([]error, len(refs))
 	ids := make([]int64, 0, len(refs))
-	resolver := svc.catalog.Resolver(len(refs), func(i int) model.QueueRef { return refs[i].Queue })
+	resolver := svc.catalog.Resolver(len(refs), func(i int) queentype.QueueRef { return refs[i].Queue })
 	for i, r := range refs {
 		p, err := resolver.Partition(ctx, r)
 		if err != nil {
@@ -200,7 +188,7 @@ func (svc *Service) SetSubscription(ctx context.Context, group string, at time.T
 		return fmt.Errorf("%w: %q", model.ErrUnknownGroup, group)
 	}
 	for _, queueName := range queues {
-		if q := svc.catalog.Cached(model.QueueRef{Name: queueName}); q != nil {
+		if q := svc.catalog.Cached(queentype.QueueRef{Name: queueName}); q != nil {
 			for _, p := range q.Partitions() {
 				svc.onMove(name, p)
 			}

@@ -3,39 +3,23 @@ package offsets
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
-// SeekTo is the target of a seek. Set exactly one field.
-type SeekTo struct {
-	Start  bool      // the log start
-	End    bool      // the last stable offset, for new messages only
-	Time   time.Time // the first message with this timestamp or later, or else the log end
-	Offset *int64    // this offset in each selected partition
-}
-
-// SeekResult is a group's offset in a partition after Seek.
-type SeekResult struct {
-	Partition   string
-	PartitionID int64
-	Number      int
-	Offset      int64
-}
-
 // Seek sets a group's offset in the named partition, or in all partitions of the queue. See
 // queen.Engine.Seek.
-func (svc *Service) Seek(ctx context.Context, group, queueName, partitionName string, to SeekTo) ([]SeekResult, error) {
+func (svc *Service) Seek(ctx context.Context, group, queueName, partitionName string, to queentype.SeekTo) ([]queentype.Sought, error) {
 	name, err := model.StoredHTTPGroup(group)
 	if err != nil {
 		return nil, err
 	}
-	q, err := svc.catalog.Queue(ctx, model.QueueRef{Name: queueName})
+	q, err := svc.catalog.Queue(ctx, queentype.QueueRef{Name: queueName})
 	if err != nil {
 		return nil, err
 	}
@@ -58,7 +42,7 @@ func (svc *Service) Seek(ctx context.Context, group, queueName, partitionName st
 }
 
 // storeSeek moves a group to the targets, or to the log start where retention has passed them since.
-func (svc *Service) storeSeek(ctx context.Context, group string, q *catalog.Queue, parts []*catalog.Partition, targets []int64) (out []SeekResult, err error) {
+func (svc *Service) storeSeek(ctx context.Context, group string, q *catalog.Queue, parts []*catalog.Partition, targets []int64) (out []queentype.Sought, err error) {
 	var offsets []int64 // of the latest call, from the next move on
 	write := func(rows []store.CursorRow) ([]bool, error) {
 		result, err := svc.db.Seek(ctx, q.ID, group, cluster.KafkaGroup(group), rows)
@@ -76,23 +60,23 @@ func (svc *Service) storeSeek(ctx context.Context, group string, q *catalog.Queu
 	for i, p := range parts {
 		moves[i] = move{i, p, store.CursorRow{Partition: p.ID, Offset: targets[i], Epoch: -1}}
 	}
-	out = make([]SeekResult, len(parts))
+	out = make([]queentype.Sought, len(parts))
 	var queueDeleted bool
 	_, err = svc.commit(group, moves, write, func(m move, deleted bool) {
-		out[m.i] = SeekResult{Partition: m.to.Name, PartitionID: m.to.ID, Number: int(m.to.Number), Offset: offsets[0]}
+		out[m.i] = queentype.Sought{Partition: m.to.Name, PartitionID: m.to.ID, Number: int(m.to.Number), Offset: offsets[0]}
 		offsets, queueDeleted = offsets[1:], queueDeleted || deleted
 	})
 	switch {
 	case err != nil:
 		return nil, dbcall.Wrap("seek", err)
 	case queueDeleted:
-		return nil, model.UnknownQueueError(model.QueueRef{Name: q.Name()})
+		return nil, catalog.UnknownQueueError(queentype.QueueRef{Name: q.Name()})
 	}
 	return out, nil
 }
 
 // seekTargets returns the target offset of each partition.
-func (svc *Service) seekTargets(ctx context.Context, parts []*catalog.Partition, to SeekTo) ([]int64, error) {
+func (svc *Service) seekTargets(ctx context.Context, parts []*catalog.Partition, to queentype.SeekTo) ([]int64, error) {
 	ids := make([]int64, len(parts))
 	for i, p := range parts {
 		ids[i] = p.ID
@@ -107,7 +91,7 @@ func (svc *Service) seekTargets(ctx context.Context, parts []*catalog.Partition,
 		switch {
 		case !m.Found:
 			svc.catalog.Invalidate(p.Queue)
-			return nil, model.UnknownQueueError(model.QueueRef{Name: p.Queue.Name()})
+			return nil, catalog.UnknownQueueError(queentype.QueueRef{Name: p.Queue.Name()})
 		case to.Offset != nil:
 			targets[i] = *to.Offset
 			if *to.Offset < m.LogStart || *to.Offset > m.NextOffset {

@@ -6,15 +6,15 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // CommitInTxn is CommitOffsets for offsets that take effect when a transaction commits. The
 // accepted offsets are stored together or not at all.
-func (svc *Service) CommitInTxn(ctx context.Context, txn store.TxnRef, group string, fence cluster.Fence, cs []Cursor) ([]Cursor, error) {
+func (svc *Service) CommitInTxn(ctx context.Context, txn store.TxnRef, group string, fence store.Fence, cs []queentype.Cursor) ([]queentype.Cursor, error) {
 	group, err := model.StoredGroupName(group)
 	if err != nil {
 		return nil, err
@@ -46,7 +46,7 @@ func (svc *Service) CommitInTxn(ctx context.Context, txn store.TxnRef, group str
 
 // FetchStable is FetchOffsets, except that a partition with an offset pending in a
 // transaction has ErrUnstableOffset, even if it has no committed offset.
-func (svc *Service) FetchStable(ctx context.Context, group string, refs []model.PartitionRef) ([]Cursor, error) {
+func (svc *Service) FetchStable(ctx context.Context, group string, refs []queentype.PartitionRef) ([]queentype.Cursor, error) {
 	name, err := model.StoredGroupName(group)
 	if err != nil {
 		return nil, err
@@ -61,7 +61,7 @@ func (svc *Service) FetchStable(ctx context.Context, group string, refs []model.
 	if err != nil || len(pending) == 0 {
 		return out, err
 	}
-	index := make(map[model.PartitionRef][]int, len(out)) // by name, or by topic id without one
+	index := make(map[queentype.PartitionRef][]int, len(out)) // by name, or by topic id without one
 	for i, c := range out {
 		if c.Partition.Queue.Name != "" {
 			c.Partition.Queue.TopicID = uuid.Nil
@@ -69,9 +69,11 @@ func (svc *Service) FetchStable(ctx context.Context, group string, refs []model.
 		index[c.Partition] = append(index[c.Partition], i)
 	}
 	for _, p := range pending {
-		in := func(q model.QueueRef) model.PartitionRef { return model.PartitionRef{Queue: q, Number: p.Number} }
-		unstable := Cursor{Partition: in(model.QueueRef{Name: p.Queue, TopicID: p.Topic}), Offset: -1, Epoch: -1, Err: model.ErrUnstableOffset}
-		found := slices.Concat(index[in(model.QueueRef{Name: p.Queue})], index[in(model.QueueRef{TopicID: p.Topic})])
+		in := func(q queentype.QueueRef) queentype.PartitionRef {
+			return queentype.PartitionRef{Queue: q, Number: p.Number}
+		}
+		unstable := queentype.Cursor{Partition: in(queentype.QueueRef{Name: p.Queue, TopicID: p.Topic}), Offset: -1, Epoch: -1, Err: model.ErrUnstableOffset}
+		found := slices.Concat(index[in(queentype.QueueRef{Name: p.Queue})], index[in(queentype.QueueRef{TopicID: p.Topic})])
 		for _, i := range found {
 			out[i] = unstable
 		}

@@ -5,10 +5,9 @@ import (
 	"context"
 	"slices"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/publish"
-	"queenmq/queen/internal/segment"
 	"queenmq/queen/internal/writer"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -66,7 +65,7 @@ func (svc *Service) send(ctx context.Context, epoch store.OutboxEpoch, bundle []
 	for i, s := range bundle {
 		staged[i] = svc.cfg.Writer.Stage(s.Partition)
 		for _, m := range s.Routes {
-			staged[i].Add(m, &model.Pushed{})
+			staged[i].Add(m, &queentype.Pushed{})
 		}
 		seg, err := staged[i].Encode(ctx)
 		if err != nil {
@@ -81,7 +80,7 @@ func (svc *Service) send(ctx context.Context, epoch store.OutboxEpoch, bundle []
 	for i, s := range bundle {
 		switch r := &results[i]; r.Status {
 		case store.SegmentStored:
-			staged[i].Stored(r, segment.IDBase{Hi: segs[i].IDHi, Lo: segs[i].IDLo})
+			staged[i].Stored(r, queentype.IDBase{Hi: segs[i].IDHi, Lo: segs[i].IDLo})
 			svc.published.Add(float64(r.End - r.Base + 1))
 			s.rows, s.Routes = nil, nil
 		case store.SegmentDuplicates:

@@ -12,6 +12,7 @@ import (
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/publish"
 	"queenmq/queen/internal/writer"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -29,7 +30,7 @@ func (svc *Service) route(ctx context.Context, epoch store.OutboxEpoch, rows []s
 	r, err := svc.assign(ctx, rows)
 	if err == nil && len(r.rejected) > 0 {
 		// Another broker may just have raised the limit or added the partition.
-		if q := svc.cfg.Catalog.Cached(model.QueueRef{Name: rows[0].Queue}); q != nil {
+		if q := svc.cfg.Catalog.Cached(queentype.QueueRef{Name: rows[0].Queue}); q != nil {
 			if err := svc.cfg.Catalog.Reload(ctx, q); err != nil {
 				return nil, err
 			}
@@ -51,7 +52,7 @@ func (svc *Service) route(ctx context.Context, epoch store.OutboxEpoch, rows []s
 // assign routes rows by the cached options of their queue. It creates the queue and its
 // partitions as a push does.
 func (svc *Service) assign(ctx context.Context, rows []store.OutboxRow) (routing, error) {
-	msgs := make([]model.Message, len(rows))
+	msgs := make([]queentype.Message, len(rows))
 	for i := range rows {
 		msgs[i] = toMessage(&rows[i])
 	}
@@ -92,10 +93,10 @@ func target(row int64, r *writer.Route) (*catalog.Partition, error) {
 	return r.Partition, nil
 }
 
-func toMessage(r *store.OutboxRow) model.Message {
-	m := model.Message{Queue: r.Queue, Partition: r.Partition, ID: r.TransactionID, Key: r.Key, Value: r.Payload}
+func toMessage(r *store.OutboxRow) queentype.Message {
+	m := queentype.Message{Queue: r.Queue, Partition: r.Partition, ID: r.TransactionID, Key: r.Key, Value: r.Payload}
 	for _, name := range slices.Sorted(maps.Keys(r.Headers)) {
-		h := model.Header{Key: name}
+		h := queentype.Header{Key: name}
 		if value := r.Headers[name]; value != nil {
 			h.Value = []byte(*value)
 		}

@@ -8,45 +8,21 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
-
-// ChangesQuery asks which partitions of a queue were written to.
-type ChangesQuery struct {
-	Queue string
-	Since time.Time // at or after; zero: all partitions
-	From  int       // first partition number to consider
-	Limit int       // page size, 1 to ChangesMax
-}
 
 // ChangesMax is the largest page size.
 const ChangesMax = 10_000
 
-// Changes is the result of a ChangesQuery.
-type Changes struct {
-	Err        error
-	Partitions []ChangedPartition
-	More       int // From for the next page; 0 after the last page
-}
-
-// ChangedPartition describes a partition and its last write.
-type ChangedPartition struct {
-	ID          int64
-	Number      int
-	Name        string
-	LogStart    int64
-	LastOffset  int64     // −1: nothing was ever written
-	LastWriteAt time.Time // by the database's clock; zero: never
-}
-
 // Changed lists the partitions that were written to. The results cover every write by any
 // broker before safe, a time on the database clock. Pass safe as the next Since to miss no
 // write.
-func (rd *Reader) Changed(ctx context.Context, qs []ChangesQuery) (safe time.Time, out []Changes, err error) {
+func (rd *Reader) Changed(ctx context.Context, qs []queentype.ChangesQuery) (safe time.Time, out []queentype.Changes, err error) {
 	safe, err = rd.db.SafeTime(ctx)
 	if err != nil {
 		return safe, nil, dbcall.Wrap("read the database time", err)
 	}
-	out = make([]Changes, len(qs))
+	out = make([]queentype.Changes, len(qs))
 	for i, q := range qs {
 		if q.Limit < 1 || q.Limit > ChangesMax {
 			out[i].Err = fmt.Errorf("%w: limit is %d, must be 1 to %d", model.ErrInvalidRequest, q.Limit, ChangesMax)
@@ -60,10 +36,10 @@ func (rd *Reader) Changed(ctx context.Context, qs []ChangesQuery) (safe time.Tim
 	return safe, out, nil
 }
 
-func (rd *Reader) changed(ctx context.Context, q ChangesQuery) (c Changes, err error) {
-	cached, err := rd.catalog.Queue(ctx, model.QueueRef{Name: q.Queue})
+func (rd *Reader) changed(ctx context.Context, q queentype.ChangesQuery) (c queentype.Changes, err error) {
+	cached, err := rd.catalog.Queue(ctx, queentype.QueueRef{Name: q.Queue})
 	if errors.Is(err, model.ErrUnknownQueue) {
-		return Changes{Err: err}, nil
+		return queentype.Changes{Err: err}, nil
 	}
 	if err != nil {
 		return c, err
@@ -81,7 +57,7 @@ func (rd *Reader) changed(ctx context.Context, q ChangesQuery) (c Changes, err e
 		rows = rows[:q.Limit]
 	}
 	for _, r := range rows {
-		c.Partitions = append(c.Partitions, ChangedPartition{
+		c.Partitions = append(c.Partitions, queentype.ChangedPartition{
 			ID: r.ID, Number: r.Number, Name: r.Name, LogStart: r.LogStart, LastOffset: r.LastOffset, LastWriteAt: dbcall.TimeOrZero(r.LastWriteAt),
 		})
 	}

@@ -4,8 +4,9 @@ import (
 	"math"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 )
 
 // DecodeBudget limits the decoded size of one response, since a compressed batch of a few
@@ -20,8 +21,8 @@ const decodeBytesMin = 64 << 10
 func NewDecodeBudget(held int) *DecodeBudget { return &DecodeBudget{left: max(held/2, decodeBytesMin)} }
 
 // take charges m to the budget and reports whether it fits.
-func (u *DecodeBudget) take(m *model.StoredMessage) bool {
-	n := model.MessageSize(m)
+func (u *DecodeBudget) take(m *queentype.StoredMessage) bool {
+	n := message.Size(m)
 	if n > u.left && u.Used > 0 {
 		u.left = 0 // reject later messages too, to avoid a gap
 		return false
@@ -37,10 +38,10 @@ func (u *DecodeBudget) spent() bool { return u.left <= 0 && u.Used > 0 }
 // DecodeMessages decodes the messages of segs with offsets in [from, to]. cut reports that
 // it stopped early, at the budget or at unreadable data. Unreadable data is an error only
 // if no message precedes it.
-func DecodeMessages(p *catalog.Partition, segs []*segment.Segment, from, to int64, budget *DecodeBudget) (out []model.StoredMessage, cut bool, err error) {
+func DecodeMessages(p *catalog.Partition, segs []*segment.Segment, from, to int64, budget *DecodeBudget) (out []queentype.StoredMessage, cut bool, err error) {
 	for _, seg := range segs {
 		past := false
-		err := seg.Messages(from, math.MaxInt, func(m model.StoredMessage) bool {
+		err := seg.Messages(from, math.MaxInt, func(m queentype.StoredMessage) bool {
 			past = m.Offset > to
 			if past {
 				return false

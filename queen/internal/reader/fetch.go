@@ -5,33 +5,34 @@ import (
 	"fmt"
 	"time"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 )
 
 // Fetch is Read for the HTTP API. It returns decoded messages, with one result per item,
 // and commits no offsets. It is always read-committed.
-func (rd *Reader) Fetch(ctx context.Context, r FetchRequest) ([]Fetched, error) {
+func (rd *Reader) Fetch(ctx context.Context, r queentype.FetchRequest) ([]queentype.Fetched, error) {
 	if err := rd.catalog.SyncDeletions(ctx); err != nil {
 		return nil, err
 	}
 	items := make([]readState, len(r.Items))
 	for i, it := range r.Items {
 		p, err := rd.catalog.PartitionByName(ctx, it.Queue, it.Partition)
-		items[i] = readState{p: p, committed: true, item: ReadItem{
-			Partition: model.PartitionRef{Queue: model.QueueRef{Name: it.Queue}}, // for error messages
+		items[i] = readState{p: p, committed: true, item: queentype.ReadItem{
+			Partition: queentype.PartitionRef{Queue: queentype.QueueRef{Name: it.Queue}}, // for error messages
 			Offset:    it.Offset, MaxBytes: it.MaxBytes, CurrentEpoch: -1, LastFetchedEpoch: -1,
 		}}
 		if err != nil {
 			items[i].p, items[i].result = nil, errorResult(err)
 		}
 	}
-	out := make([]Fetched, len(items))
+	out := make([]queentype.Fetched, len(items))
 	deadline := time.Now().Add(r.MaxWait)
 	for {
-		held, err := rd.read(ctx, items, ReadRequest{
-			MinBytes: r.MinBytes, MaxWait: max(0, time.Until(deadline)), MaxBytes: r.MaxBytes, sizeFactor: DecodedSizeFactor,
+		held, err := rd.read(ctx, items, request{
+			ReadRequest: queentype.ReadRequest{MinBytes: r.MinBytes, MaxWait: max(0, time.Until(deadline)), MaxBytes: r.MaxBytes},
+			sizeFactor:  DecodedSizeFactor,
 		})
 		if err != nil {
 			return nil, err
@@ -40,7 +41,7 @@ func (rd *Reader) Fetch(ctx context.Context, r FetchRequest) ([]Fetched, error) 
 		budget := NewDecodeBudget(DecodedSizeFactor * held.bytesMax)
 		for i := range items {
 			s := &items[i]
-			out[i] = Fetched{Err: s.result.Err, LogStart: s.result.LogStart, HighWatermark: s.result.HighWatermark}
+			out[i] = queentype.Fetched{Err: s.result.Err, LogStart: s.result.LogStart, HighWatermark: s.result.HighWatermark}
 			n := len(s.result.Batches)
 			if n == 0 || budget.spent() {
 				continue
@@ -70,39 +71,10 @@ func (rd *Reader) Fetch(ctx context.Context, r FetchRequest) ([]Fetched, error) 
 			held.Release()
 			continue
 		}
-		if r.Room != nil && held.n != 0 {
-			r.Room.budget = held.budget
-			r.Room.n += 2 * budget.Used
-			rd.responseBudget.Adjust(held, 0, 2*budget.Used-held.n) // the decoded messages and their JSON encoding
-			held.n = 0
+		if r.Room != nil {
+			rd.responseBudget.transfer(&held.AnswerRoom, r.Room, 2*budget.Used) // the decoded messages and their JSON encoding
 		}
 		held.Release()
 		return out, nil
 	}
-}
-
-// FetchItem selects a partition by name and an offset to read from.
-type FetchItem struct {
-	Queue     string
-	Partition string // empty: Default
-	Offset    int64
-	MaxBytes  int
-}
-
-// FetchRequest reads messages by offset without committing offsets.
-type FetchRequest struct {
-	Items    []FetchItem
-	MinBytes int           // wait until this many bytes are available
-	MaxWait  time.Duration // longest wait for MinBytes
-	MaxBytes int           // soft limit on batch bytes over all items; the first message is always returned
-	// Room, if set, receives the response's memory reservation. The caller must release it.
-	Room *Reservation
-}
-
-// Fetched is the result of a FetchItem.
-type Fetched struct {
-	Err           error
-	Messages      []model.StoredMessage
-	LogStart      int64
-	HighWatermark int64
 }

@@ -5,14 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
-
-	"github.com/google/uuid"
 
 	"queenmq/dedup"
+	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -25,46 +25,17 @@ const (
 	idScanReadCost   = 32 << 10 // charged per read, which limits the number of reads
 )
 
-// IDQuery asks where a queue has a transaction id.
-type IDQuery struct {
-	Queue     string
-	Partition string // empty: all partitions
-	ID        []byte
-}
-
-// IDMatch is an occurrence of an id.
-type IDMatch struct {
-	Partition   string
-	PartitionID int64
-	Offset      int64
-	StoredAt    time.Time // by the database's clock
-	// Stored reports whether the message is in the log. An id can outlive its message.
-	Stored    bool
-	MessageID uuid.UUID // zero if it is not, or while an open Kafka transaction hides it
-	// DeduplicatedUntil is when the id leaves the window, or zero if a push would store it
-	// again now. DedupMaxIDs and changes of the window can move that time.
-	DeduplicatedUntil time.Time
-}
-
-// IDSearch is the result of FindID.
-type IDSearch struct {
-	Matches []IDMatch // at most one per partition, by partition number
-	// Complete is false if a limit kept messages from being searched. Without matches, it
-	// is still certain that the id is not deduplicated.
-	Complete bool
-}
-
 // FindID looks an id up in the deduplication index. If it is not there, FindID scans the
 // messages that are older than the index.
-func (rd *Reader) FindID(ctx context.Context, q IDQuery) (IDSearch, error) {
+func (rd *Reader) FindID(ctx context.Context, q queentype.IDQuery) (queentype.IDSearch, error) {
 	if len(q.ID) == 0 || len(q.ID) > model.IDBytesMax {
-		return IDSearch{}, fmt.Errorf("%w: the id has %d bytes, must have 1 to %d", model.ErrInvalidRequest, len(q.ID), model.IDBytesMax)
+		return queentype.IDSearch{}, fmt.Errorf("%w: the id has %d bytes, must have 1 to %d", model.ErrInvalidRequest, len(q.ID), model.IDBytesMax)
 	}
 	rows, err := rd.indexedIDs(ctx, q)
 	if err != nil {
-		return IDSearch{}, err
+		return queentype.IDSearch{}, err
 	}
-	result := IDSearch{Complete: true}
+	result := queentype.IDSearch{Complete: true}
 	for _, row := range rows {
 		if row.Offset < 0 || len(result.Matches) == idMatchesMax {
 			result.Complete = false
@@ -72,7 +43,7 @@ func (rd *Reader) FindID(ctx context.Context, q IDQuery) (IDSearch, error) {
 		}
 		match, err := rd.describeMatch(ctx, q.Queue, row)
 		if err != nil {
-			return IDSearch{}, err
+			return queentype.IDSearch{}, err
 		}
 		result.Matches = append(result.Matches, match)
 	}
@@ -83,8 +54,8 @@ func (rd *Reader) FindID(ctx context.Context, q IDQuery) (IDSearch, error) {
 }
 
 // describeMatch checks whether the message of an indexed id still exists.
-func (rd *Reader) describeMatch(ctx context.Context, queue string, row store.IDRow) (IDMatch, error) {
-	match := IDMatch{
+func (rd *Reader) describeMatch(ctx context.Context, queue string, row store.IDRow) (queentype.IDMatch, error) {
+	match := queentype.IDMatch{
 		Partition: row.Name, PartitionID: row.Partition, Offset: row.Offset,
 		StoredAt: dbcall.TimeOrZero(row.StoredAt), DeduplicatedUntil: dbcall.TimeOrZero(row.Until),
 	}
@@ -96,7 +67,7 @@ func (rd *Reader) describeMatch(ctx context.Context, queue string, row store.IDR
 		match.Stored = true
 		return match, nil
 	}
-	messages, err := rd.fetchRetained(ctx, FetchItem{Queue: queue, Partition: row.Name, Offset: row.Offset, MaxBytes: 1})
+	messages, err := rd.fetchRetained(ctx, queentype.FetchItem{Queue: queue, Partition: row.Name, Offset: row.Offset, MaxBytes: 1})
 	if len(messages) > 0 && messages[0].Offset == row.Offset {
 		match.Stored, match.MessageID = true, messages[0].ID
 	}
@@ -104,7 +75,7 @@ func (rd *Reader) describeMatch(ctx context.Context, queue string, row store.IDR
 }
 
 // indexedIDs queries the index of every selected partition.
-func (rd *Reader) indexedIDs(ctx context.Context, q IDQuery) ([]store.IDRow, error) {
+func (rd *Reader) indexedIDs(ctx context.Context, q queentype.IDQuery) ([]store.IDRow, error) {
 	if err := model.ValidateName("queue", q.Queue); err != nil {
 		return nil, err
 	}
@@ -114,7 +85,7 @@ func (rd *Reader) indexedIDs(ctx context.Context, q IDQuery) ([]store.IDRow, err
 		return nil, dbcall.Wrap("find an id", err)
 	}
 	if len(queues) == 0 {
-		return nil, model.UnknownQueueError(model.QueueRef{Name: q.Queue})
+		return nil, catalog.UnknownQueueError(queentype.QueueRef{Name: q.Queue})
 	}
 	from, to := 0, queues[0].Partitions
 	if q.Partition != "" {
@@ -144,8 +115,8 @@ func (rd *Reader) indexedIDs(ctx context.Context, q IDQuery) ([]store.IDRow, err
 }
 
 // scanForID reads the messages below each partition's index, oldest first.
-func (rd *Reader) scanForID(ctx context.Context, q IDQuery, rows []store.IDRow) (IDSearch, error) {
-	var result IDSearch
+func (rd *Reader) scanForID(ctx context.Context, q queentype.IDQuery, rows []store.IDRow) (queentype.IDSearch, error) {
+	var result queentype.IDSearch
 	budget := idScanBytesMax
 partitions:
 	for _, row := range rows {
@@ -154,21 +125,21 @@ partitions:
 			if budget < 0 || len(result.Matches) == idMatchesMax {
 				return result, nil
 			}
-			messages, err := rd.fetchRetained(ctx, FetchItem{Queue: q.Queue, Partition: row.Name, Offset: offset, MaxBytes: idScanReadBytes})
+			messages, err := rd.fetchRetained(ctx, queentype.FetchItem{Queue: q.Queue, Partition: row.Name, Offset: offset, MaxBytes: idScanReadBytes})
 			if err != nil {
-				return IDSearch{}, err
+				return queentype.IDSearch{}, err
 			}
 			if len(messages) == 0 {
 				break
 			}
 			for _, m := range messages {
 				if m.Offset < row.IndexFrom && bytes.Equal(m.TransactionID, q.ID) {
-					result.Matches = append(result.Matches, IDMatch{
+					result.Matches = append(result.Matches, queentype.IDMatch{
 						Partition: row.Name, PartitionID: row.Partition, Offset: m.Offset, StoredAt: m.CreatedAt, Stored: true, MessageID: m.ID,
 					})
 					continue partitions
 				}
-				budget -= model.MessageSize(&m)
+				budget -= message.Size(&m)
 				offset = m.Offset + 1
 			}
 		}
@@ -178,9 +149,9 @@ partitions:
 }
 
 // fetchRetained reads from an offset, or from the log start if that is higher.
-func (rd *Reader) fetchRetained(ctx context.Context, item FetchItem) ([]model.StoredMessage, error) {
+func (rd *Reader) fetchRetained(ctx context.Context, item queentype.FetchItem) ([]queentype.StoredMessage, error) {
 	for {
-		got, err := rd.Fetch(ctx, FetchRequest{Items: []FetchItem{item}, MaxBytes: item.MaxBytes})
+		got, err := rd.Fetch(ctx, queentype.FetchRequest{Items: []queentype.FetchItem{item}, MaxBytes: item.MaxBytes})
 		if err != nil {
 			return nil, err
 		}

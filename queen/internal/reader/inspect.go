@@ -2,24 +2,18 @@ package reader
 
 import (
 	"context"
-	"time"
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
-// SizeResult is how many bytes a partition holds, as served.
-type SizeResult struct {
-	Err  error
-	Size int64
-}
-
 // Sizes queries the size of each partition, in order.
-func (rd *Reader) Sizes(ctx context.Context, refs []model.PartitionRef) ([]SizeResult, error) {
-	out := make([]SizeResult, len(refs))
+func (rd *Reader) Sizes(ctx context.Context, refs []queentype.PartitionRef) ([]queentype.SizeAnswer, error) {
+	out := make([]queentype.SizeAnswer, len(refs))
 	ids := make([]int64, 0, len(refs))
 	at := make([]int, 0, len(refs))
-	resolver := rd.catalog.Resolver(len(refs), func(i int) model.QueueRef { return refs[i].Queue })
+	resolver := rd.catalog.Resolver(len(refs), func(i int) queentype.QueueRef { return refs[i].Queue })
 	for i, r := range refs {
 		p, err := resolver.Partition(ctx, r)
 		if err != nil {
@@ -41,21 +35,12 @@ func (rd *Reader) Sizes(ctx context.Context, refs []model.PartitionRef) ([]SizeR
 	return out, nil
 }
 
-// ActiveProducer is an idempotent producer's state in a partition.
-type ActiveProducer struct {
-	model.ProducerID
-	LastSequence   int32
-	LastWrite      time.Time // by the database's clock
-	TxnOpen        bool      // it has records of an open transaction in the partition
-	TxnStartOffset int64     // the first of them, or -1
-}
-
 // activeProducersMax limits the result of Producers.
 const activeProducersMax = 10_000
 
 // Producers lists a partition's first 10,000 unexpired idempotent producers, ordered by
 // id.
-func (rd *Reader) Producers(ctx context.Context, ref model.PartitionRef) ([]ActiveProducer, error) {
+func (rd *Reader) Producers(ctx context.Context, ref queentype.PartitionRef) ([]queentype.ActiveProducer, error) {
 	p, err := rd.catalog.Partition(ctx, ref)
 	if err != nil {
 		return nil, err
@@ -64,10 +49,10 @@ func (rd *Reader) Producers(ctx context.Context, ref model.PartitionRef) ([]Acti
 	if err != nil {
 		return nil, dbcall.Wrap("list producers", err)
 	}
-	out := make([]ActiveProducer, len(rows))
+	out := make([]queentype.ActiveProducer, len(rows))
 	for i, r := range rows {
-		out[i] = ActiveProducer{
-			ProducerID: model.ProducerID{ID: r.ID, Epoch: int16(r.Epoch)}, LastSequence: r.LastSequence, LastWrite: r.UpdatedAt,
+		out[i] = queentype.ActiveProducer{
+			ProducerID: queentype.ProducerID{ID: r.ID, Epoch: int16(r.Epoch)}, LastSequence: r.LastSequence, LastWrite: r.UpdatedAt,
 			TxnOpen: r.TxnOpen, TxnStartOffset: r.TxnStartOffset,
 		}
 	}

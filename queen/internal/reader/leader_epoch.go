@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // checkEpoch compares a client's leader epoch with the database epoch. -1 skips the check.
@@ -27,14 +28,14 @@ type epochCheck struct {
 	end                        int64
 }
 
-func (c *epochCheck) covers(databaseEpoch int32, it ReadItem) bool {
+func (c *epochCheck) covers(databaseEpoch int32, it queentype.ReadItem) bool {
 	return c != nil && c.databaseEpoch == databaseEpoch && c.leaderEpoch == it.LastFetchedEpoch && it.Offset <= c.end
 }
 
 // diverging returns the point where the client's log diverged, or nil (KIP-595). It has
 // diverged if the epoch of its last record ended below the fetch offset. An epoch without
 // records proves nothing, because compaction may have removed them.
-func (rd *Reader) diverging(ctx context.Context, s *readState, epoch int32) (*EpochEnd, error) {
+func (rd *Reader) diverging(ctx context.Context, s *readState, epoch int32) (*queentype.EpochEnd, error) {
 	end, ok, err := rd.epochEnd(ctx, s.p, s.item.LastFetchedEpoch)
 	if err != nil {
 		return nil, err

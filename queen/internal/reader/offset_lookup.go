@@ -9,6 +9,7 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -19,46 +20,13 @@ const (
 	AtMaxTimestamp int64 = -3 // the record with the highest timestamp (KIP-734)
 )
 
-// OffsetQuery asks for an offset by time: the first record whose timestamp is
-// at or after Timestamp (milliseconds), or one of the special values.
-type OffsetQuery struct {
-	Partition    model.PartitionRef
-	Timestamp    int64
-	CurrentEpoch int32 // −1: not checked
-	// ReadCommitted treats the last stable offset as the end of the log.
-	ReadCommitted bool
-}
-
-// OffsetResult is the result of an OffsetQuery. Offset and Timestamp are -1 if no record
-// matches.
-type OffsetResult struct {
-	Err       error
-	Offset    int64
-	Timestamp int64
-	Epoch     int32 // of the record found; −1 for none
-}
-
-// EpochQuery asks where a leader epoch ended (Kafka's OffsetForLeaderEpoch).
-type EpochQuery struct {
-	Partition    model.PartitionRef
-	CurrentEpoch int32 // −1: not checked
-	Epoch        int32
-}
-
-// EpochResult is the result of an EpochQuery. Both fields of End are -1 for an unknown
-// epoch.
-type EpochResult struct {
-	Err error
-	End EpochEnd
-}
-
 // Offsets looks up offsets in PostgreSQL, with one result per query.
-func (rd *Reader) Offsets(ctx context.Context, qs []OffsetQuery) ([]OffsetResult, error) {
+func (rd *Reader) Offsets(ctx context.Context, qs []queentype.OffsetQuery) ([]queentype.OffsetAnswer, error) {
 	rd.syncEpoch()
-	out := make([]OffsetResult, len(qs))
+	out := make([]queentype.OffsetAnswer, len(qs))
 	parts := make([]*catalog.Partition, len(qs))
 	var ids []int64
-	resolver := rd.catalog.Resolver(len(qs), func(i int) model.QueueRef { return qs[i].Partition.Queue })
+	resolver := rd.catalog.Resolver(len(qs), func(i int) queentype.QueueRef { return qs[i].Partition.Queue })
 	for i, q := range qs {
 		out[i] = noOffset
 		p, err := resolver.Partition(ctx, q.Partition)
@@ -88,7 +56,7 @@ func (rd *Reader) Offsets(ctx context.Context, qs []OffsetQuery) ([]OffsetResult
 		k++
 		if !m.Found {
 			rd.catalog.Invalidate(p.Queue)
-			out[i].Err = model.UnknownQueueError(qs[i].Partition.Queue)
+			out[i].Err = catalog.UnknownQueueError(qs[i].Partition.Queue)
 			continue
 		}
 		p.Observe(m.Incarnation, m.LogStart, m.NextOffset, m.Txn)
@@ -117,7 +85,7 @@ func (rd *Reader) Offsets(ctx context.Context, qs []OffsetQuery) ([]OffsetResult
 
 // OffsetAt resolves a timestamp, or one of the special values, in a partition with
 // watermarks m.
-func (rd *Reader) OffsetAt(ctx context.Context, p *catalog.Partition, at int64, m store.Mark) (OffsetResult, error) {
+func (rd *Reader) OffsetAt(ctx context.Context, p *catalog.Partition, at int64, m store.Mark) (queentype.OffsetAnswer, error) {
 	a := noOffset
 	epoch := rd.db.Incarnation().Epoch
 	switch {
@@ -138,13 +106,13 @@ func (rd *Reader) OffsetAt(ctx context.Context, p *catalog.Partition, at int64, 
 
 // EpochEnds looks up the end offsets of leader epochs in PostgreSQL, with one result per
 // query.
-func (rd *Reader) EpochEnds(ctx context.Context, qs []EpochQuery) ([]EpochResult, error) {
+func (rd *Reader) EpochEnds(ctx context.Context, qs []queentype.EpochQuery) ([]queentype.EpochAnswer, error) {
 	rd.syncEpoch()
-	out, current := make([]EpochResult, len(qs)), rd.db.Incarnation().Epoch
+	out, current := make([]queentype.EpochAnswer, len(qs)), rd.db.Incarnation().Epoch
 	confirm := sync.OnceValue(func() error { return rd.confirmPrimary(ctx, current) })
-	resolver := rd.catalog.Resolver(len(qs), func(i int) model.QueueRef { return qs[i].Partition.Queue })
+	resolver := rd.catalog.Resolver(len(qs), func(i int) queentype.QueueRef { return qs[i].Partition.Queue })
 	for i, q := range qs {
-		out[i].End = EpochEnd{Epoch: -1, EndOffset: -1}
+		out[i].End = queentype.EpochEnd{Epoch: -1, EndOffset: -1}
 		p, err := resolver.Partition(ctx, q.Partition)
 		if err == nil {
 			err = rd.checkEpoch(q.CurrentEpoch)
@@ -175,19 +143,19 @@ func (rd *Reader) EpochEnds(ctx context.Context, qs []EpochQuery) ([]EpochResult
 //
 // So does epoch 0. No record has it, since database epochs start at 1. Clients send it
 // because every Kafka topic starts there, so it is no evidence that the log was truncated.
-func (rd *Reader) epochEnd(ctx context.Context, p *catalog.Partition, epoch int32) (EpochEnd, bool, error) {
+func (rd *Reader) epochEnd(ctx context.Context, p *catalog.Partition, epoch int32) (queentype.EpochEnd, bool, error) {
 	if epoch != 0 && epoch != rd.db.Incarnation().Epoch {
 		found, end, ok, err := rd.db.EpochEnd(ctx, p.ID, epoch)
 		if err != nil {
-			return EpochEnd{}, false, dbcall.Wrap("find the end of an epoch", err)
+			return queentype.EpochEnd{}, false, dbcall.Wrap("find the end of an epoch", err)
 		}
 		if ok {
-			return EpochEnd{Epoch: found, EndOffset: end}, true, nil
+			return queentype.EpochEnd{Epoch: found, EndOffset: end}, true, nil
 		}
 	}
 	ms, err := rd.db.Marks(ctx, []int64{p.ID})
 	if err != nil {
-		return EpochEnd{}, false, dbcall.Wrap("read the log's end", err)
+		return queentype.EpochEnd{}, false, dbcall.Wrap("read the log's end", err)
 	}
-	return EpochEnd{Epoch: epoch, EndOffset: ms[0].NextOffset}, ms[0].Found, nil
+	return queentype.EpochEnd{Epoch: epoch, EndOffset: ms[0].NextOffset}, ms[0].Found, nil
 }

@@ -5,17 +5,19 @@ import (
 	"slices"
 	"time"
 
+	"queenmq/queen/internal/budget"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/logcache"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/private"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 )
 
 // readState holds one item of a read and its result so far.
 type readState struct {
 	p         *catalog.Partition // nil if the item was rejected; result has the error
-	item      ReadItem
-	result    ReadResult
+	item      queentype.ReadItem
+	result    queentype.ReadAnswer
 	segs      []*segment.Segment // the segments that back result.Batches
 	recycle   bool               // recycle the result's buffers on Release
 	committed bool               // stop at result.LastStable; the same for all items of a read
@@ -54,9 +56,9 @@ func (s *readState) appendBatches(segs []*segment.Segment, limit int, first bool
 
 // Read returns one result per item, in order. It waits until MinBytes are available, an
 // item fails, MaxWait passes or ctx is done. The caller must release every result.
-func (rd *Reader) Read(ctx context.Context, r ReadRequest) ([]ReadResult, error) {
+func (rd *Reader) Read(ctx context.Context, r queentype.ReadRequest) ([]queentype.ReadAnswer, error) {
 	items := make([]readState, len(r.Items))
-	resolver := rd.catalog.Resolver(len(r.Items), func(i int) model.QueueRef { return r.Items[i].Partition.Queue })
+	resolver := rd.catalog.Resolver(len(r.Items), func(i int) queentype.QueueRef { return r.Items[i].Partition.Queue })
 	for i, it := range r.Items {
 		p, err := resolver.Partition(ctx, it.Partition)
 		if err == nil {
@@ -67,29 +69,28 @@ func (rd *Reader) Read(ctx context.Context, r ReadRequest) ([]ReadResult, error)
 			items[i].p, items[i].result = nil, errorResult(err)
 		}
 	}
-	r.sizeFactor, r.punctual = 1, r.MaxWait > 0
-	held, err := rd.read(ctx, items, r)
+	held, err := rd.read(ctx, items, request{ReadRequest: r, sizeFactor: 1, punctual: r.MaxWait > 0})
 	if err != nil {
 		return nil, err
 	}
-	out := make([]ReadResult, len(items))
+	out := make([]queentype.ReadAnswer, len(items))
 	for i := range items {
 		out[i] = items[i].result
-		if held.n > 0 {
-			out[i].reservation = held
+		if budget.Reserved(&held.AnswerRoom) > 0 {
+			private.ReadAnswerOf(&out[i]).Reservation = &held.AnswerRoom
 		}
 	}
 	return out, nil
 }
 
-func errorResult(err error) ReadResult {
-	return ReadResult{Err: err, LogStart: -1, HighWatermark: -1, LastStable: -1}
+func errorResult(err error) queentype.ReadAnswer {
+	return queentype.ReadAnswer{Err: err, LogStart: -1, HighWatermark: -1, LastStable: -1}
 }
 
 // read fills in the items' results and returns their memory reservation, which the caller
 // must release.
-func (rd *Reader) read(ctx context.Context, items []readState, r ReadRequest) (held *Reservation, err error) {
-	held = &Reservation{}
+func (rd *Reader) read(ctx context.Context, items []readState, r request) (held *reservation, err error) {
+	held = &reservation{}
 	defer func() {
 		if err != nil {
 			held.Release()
@@ -100,13 +101,13 @@ func (rd *Reader) read(ctx context.Context, items []readState, r ReadRequest) (h
 
 // readOrWait is the long-poll loop: it reads, waits for a write if there is too little data,
 // and reads again. A slow object delays the response only while there is nothing else to return.
-func (rd *Reader) readOrWait(ctx context.Context, items []readState, r ReadRequest, held *Reservation) error {
+func (rd *Reader) readOrWait(ctx context.Context, items []readState, r request, held *reservation) error {
 	rd.syncEpoch()
 	bytesMax := min(r.MaxBytes, rd.cfg.ReadBytesMax)
 	deadline := time.Now().Add(r.MaxWait)
 	for waiter := (*logcache.Waiter)(nil); ; {
 		held.Release() // from the previous attempt
-		budget := &attemptBudget{held: held, pool: rd.responseBudget, bytesMax: bytesMax, sizeFactor: r.sizeFactor}
+		budget := &attemptBudget{held: &held.AnswerRoom, pool: rd.responseBudget, bytesMax: bytesMax, sizeFactor: r.sizeFactor}
 		n, failed, err := rd.readOnce(ctx, items, budget)
 		budget.settle(items)
 		held.bytesMax = budget.bytesMax

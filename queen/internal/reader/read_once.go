@@ -10,14 +10,16 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/private"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // attemptBudget is the memory for one readOnce. It is reserved lazily, so idle fetches use
 // none.
 type attemptBudget struct {
-	held       *Reservation
+	held       *queentype.AnswerRoom
 	pool       *ResponseBudget
 	bytesMax   int // limit on batch bytes; lowered if the grant is smaller
 	sizeFactor int // bytes reserved per batch byte
@@ -46,8 +48,8 @@ func (l *attemptBudget) settle(items []readState) {
 			batchBytes += len(b)
 		}
 		rows := 0
-		if a.buffers != nil {
-			for _, r := range a.buffers.rows {
+		if buffers := private.ReadAnswerOf(a).Buffers; buffers != nil {
+			for _, r := range buffers.Rows {
 				rows += len(r)
 			}
 		}
@@ -69,9 +71,9 @@ func (rd *Reader) readOnce(ctx context.Context, items []readState, budget *attem
 			continue
 		}
 		s.result.Release() // from the previous attempt
-		s.result, s.segs, s.loading = ReadResult{}, nil, nil
+		s.result, s.segs, s.loading = queentype.ReadAnswer{}, nil, nil
 		if s.p.Queue.Deleted.Load() {
-			s.result, failed = errorResult(model.UnknownQueueError(s.item.Partition.Queue)), true
+			s.result, failed = errorResult(catalog.UnknownQueueError(s.item.Partition.Queue)), true
 			continue
 		}
 		if last := s.item.LastFetchedEpoch; last >= 0 && last < epoch && !pollStateOf(s.p).epochChecked.Load().covers(epoch, s.item) {
@@ -219,30 +221,30 @@ func (rd *Reader) readDisk(s *readState, m catalog.Watermarks, limit int) []*seg
 	}
 	s.result = s.cacheResult(m)
 	if s.recycle {
-		s.result.buffers = &pooledBuffers{rows: rows}
+		private.ReadAnswerOf(&s.result).Buffers = &private.PooledBuffers{Rows: rows}
 	}
 	rd.Metrics.spillReads.Inc()
 	return segs
 }
 
 // empty returns a result with the cached watermarks and no batches.
-func (rd *Reader) empty(p *catalog.Partition) ReadResult { return resultAt(p.Watermarks()) }
+func (rd *Reader) empty(p *catalog.Partition) queentype.ReadAnswer { return resultAt(p.Watermarks()) }
 
 // cacheResult starts the result of a cache hit. A read-committed result must use the
 // watermarks m that ruled out aborts. Otherwise it needs the newest ones, because the
 // cache may have grown since.
-func (s *readState) cacheResult(m catalog.Watermarks) ReadResult {
+func (s *readState) cacheResult(m catalog.Watermarks) queentype.ReadAnswer {
 	if !s.committed {
 		m = s.p.Watermarks()
 	}
 	return resultAt(m)
 }
 
-func resultAt(m catalog.Watermarks) ReadResult {
+func resultAt(m catalog.Watermarks) queentype.ReadAnswer {
 	if !m.Known {
-		return ReadResult{LogStart: -1, HighWatermark: -1, LastStable: -1}
+		return queentype.ReadAnswer{LogStart: -1, HighWatermark: -1, LastStable: -1}
 	}
-	return ReadResult{LogStart: m.LogStart, HighWatermark: m.Next, LastStable: m.LastStable()}
+	return queentype.ReadAnswer{LogStart: m.LogStart, HighWatermark: m.Next, LastStable: m.LastStable()}
 }
 
 // applySpan builds an item's result from a database read and returns its size. An
@@ -250,17 +252,17 @@ func resultAt(m catalog.Watermarks) ReadResult {
 func (rd *Reader) applySpan(s *readState, r store.SpanRead, limit int, first bool, requested time.Time) int {
 	if !r.Found {
 		rd.catalog.Invalidate(s.p.Queue)
-		s.result = errorResult(model.UnknownQueueError(s.item.Partition.Queue))
+		s.result = errorResult(catalog.UnknownQueueError(s.item.Partition.Queue))
 		return 0
 	}
 	s.p.Observe(r.Incarnation, r.LogStart, r.NextOffset, r.Txn)
-	s.result = ReadResult{LogStart: r.LogStart, HighWatermark: r.NextOffset, LastStable: r.LastStable, Aborted: r.Aborted}
+	s.result = queentype.ReadAnswer{LogStart: r.LogStart, HighWatermark: r.NextOffset, LastStable: r.LastStable, Aborted: r.Aborted}
 	if s.item.Offset < r.LogStart || s.item.Offset > r.NextOffset {
 		s.result.Err = fmt.Errorf("%w: offset %d is outside the log's range, %d to %d", model.ErrOffsetOutOfRange, s.item.Offset, r.LogStart, r.NextOffset)
 		return 0
 	}
 	segs := make([]*segment.Segment, 0, len(r.Segments))
-	buffers := &pooledBuffers{}
+	buffers := &private.PooledBuffers{}
 	for _, row := range r.Segments {
 		seg, err := segment.LoadRow(row)
 		if err != nil {
@@ -276,11 +278,11 @@ func (rd *Reader) applySpan(s *readState, r store.SpanRead, limit int, first boo
 		if seg.End == r.NextOffset-1 {
 			rd.logCache.AddAsOf(s.p.ID, r.Incarnation, seg, requested) // cache the newest segment for other caught-up readers
 		} else {
-			buffers.rows = append(buffers.rows, seg.Data)
+			buffers.Rows = append(buffers.Rows, seg.Data)
 		}
 	}
 	if s.recycle {
-		s.result.buffers = buffers
+		private.ReadAnswerOf(&s.result).Buffers = buffers
 	}
 	return s.appendBatches(segs, limit, first)
 }

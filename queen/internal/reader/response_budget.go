@@ -7,6 +7,7 @@ import (
 
 	"queenmq/queen/internal/budget"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // Parameters of the response budget.
@@ -51,43 +52,25 @@ func (r *ResponseBudget) grant(ctx context.Context, want int) (int, error) {
 	}
 }
 
-// Reservation is one response's share of the response budget. The zero value is empty.
-// Release it once the response is sent or abandoned.
-type Reservation struct {
-	budget   *ResponseBudget
-	n        int
-	bytesMax int // the read's effective byte limit
-}
-
 // Reserve adds up to want bytes to a and returns how many. If no memory is free, it waits
 // up to 10 seconds and then returns ErrUnavailable.
-func (r *ResponseBudget) Reserve(ctx context.Context, a *Reservation, want int) (int, error) {
+func (r *ResponseBudget) Reserve(ctx context.Context, a *queentype.AnswerRoom, want int) (int, error) {
 	n, err := r.grant(ctx, want)
-	a.budget = r
-	a.n += n
+	r.bytes.Assign(a, n)
 	return n, err
 }
 
 // Adjust replaces a grant of n bytes with the number actually used.
-func (r *ResponseBudget) Adjust(a *Reservation, n, used int) {
+func (r *ResponseBudget) Adjust(a *queentype.AnswerRoom, n, used int) {
 	r.bytes.Release(int64(n - used))
-	a.n += used - n
+	r.bytes.Assign(a, used-n)
 }
 
-// Release frees the reserved bytes. It is idempotent.
-func (a *Reservation) Release() {
-	if a.n != 0 {
-		a.budget.bytes.Release(int64(a.n))
-		a.n = 0
+// transfer replaces the bytes of from, if it has any, with used bytes in to.
+func (r *ResponseBudget) transfer(from, to *queentype.AnswerRoom, used int) {
+	if n := budget.Reserved(from); n != 0 {
+		r.bytes.Release(int64(n - used))
+		r.bytes.Assign(from, -n)
+		r.bytes.Assign(to, used)
 	}
-}
-
-// CutWhenWanted calls cut once if the response is still being sent after 5 seconds and
-// other requests are waiting for memory. cut must not block. It is never called after stop
-// returns, so the connection can then be reused.
-func (a *Reservation) CutWhenWanted(cut func()) (stop func()) {
-	if a.budget == nil {
-		return func() {}
-	}
-	return a.budget.bytes.CutWhenWanted(cut)
 }

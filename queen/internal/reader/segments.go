@@ -6,6 +6,7 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -13,10 +14,10 @@ import (
 // caller may keep them. With committed, they have passed through a segment.Filter. It returns
 // model.ErrLoading for a slow object.
 func (rd *Reader) Segments(ctx context.Context, p *catalog.Partition, offset int64, maxBytes int, committed bool) ([]*segment.Segment, error) {
-	items := []readState{{p: p, committed: committed, item: ReadItem{
+	items := []readState{{p: p, committed: committed, item: queentype.ReadItem{
 		Partition: p.Ref(), Offset: offset, MaxBytes: maxBytes, CurrentEpoch: -1, LastFetchedEpoch: -1,
 	}}}
-	held, err := rd.read(ctx, items, ReadRequest{MaxBytes: maxBytes, sizeFactor: 1, once: true})
+	held, err := rd.read(ctx, items, request{ReadRequest: queentype.ReadRequest{MaxBytes: maxBytes}, sizeFactor: 1, once: true})
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -19,14 +20,14 @@ const (
 )
 
 // noOffset is the result when no record matches.
-var noOffset = OffsetResult{Offset: -1, Timestamp: -1, Epoch: -1}
+var noOffset = queentype.OffsetAnswer{Offset: -1, Timestamp: -1, Epoch: -1}
 
 // atTime finds the first retained record with a timestamp of at least at, in milliseconds.
 //
 // Segments store a running maximum timestamp, so the first segment to reach at normally
 // holds the record. If the record that set the maximum was deleted, the headers of later
 // segments are scanned instead.
-func (rd *Reader) atTime(ctx context.Context, p *catalog.Partition, at int64, m store.Mark) (OffsetResult, error) {
+func (rd *Reader) atTime(ctx context.Context, p *catalog.Partition, at int64, m store.Mark) (queentype.OffsetAnswer, error) {
 	a := noOffset
 	row, err := rd.db.SegmentAtTime(ctx, p.ID, at)
 	for err == nil {
@@ -47,7 +48,7 @@ func (rd *Reader) atTime(ctx context.Context, p *catalog.Partition, at int64, m 
 }
 
 // atNewest finds the first record with the highest timestamp.
-func (rd *Reader) atNewest(ctx context.Context, p *catalog.Partition, m store.Mark) (OffsetResult, error) {
+func (rd *Reader) atNewest(ctx context.Context, p *catalog.Partition, m store.Mark) (queentype.OffsetAnswer, error) {
 	row, err := rd.db.MaxTimestampSegment(ctx, p.ID)
 	var seg *segment.Segment
 	if err == nil {
@@ -73,7 +74,7 @@ func (rd *Reader) atNewest(ctx context.Context, p *catalog.Partition, m store.Ma
 }
 
 // lookupResult maps a lookup's error. Finding no record is not an error.
-func lookupResult(a OffsetResult, err error, op string) (OffsetResult, error) {
+func lookupResult(a queentype.OffsetAnswer, err error, op string) (queentype.OffsetAnswer, error) {
 	switch {
 	case errors.Is(err, store.ErrNotFound):
 		return noOffset, nil

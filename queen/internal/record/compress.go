@@ -13,6 +13,7 @@ import (
 	"github.com/pierrec/lz4/v4"
 
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // LevelDefault selects a codec's default level.
@@ -26,7 +27,7 @@ type Recompression struct {
 
 // RecompressionOf returns the queue's compression.type and that codec's level. Both were
 // validated when they were set.
-func RecompressionOf(o *model.QueueOptions) Recompression {
+func RecompressionOf(o *queentype.QueueOptions) Recompression {
 	r := Recompression{Codec: codecOf(o.Compression), Level: LevelDefault}
 	if r.Codec > CodecNone {
 		if level, ok := o.TopicConfig("compression." + CodecNames[r.Codec] + ".level"); ok {

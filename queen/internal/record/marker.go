@@ -3,18 +3,18 @@ package record
 import (
 	"encoding/binary"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // Marker returns the control batch that commits or aborts a producer's transaction, with
 // the timestamp ms.
-func Marker(producer model.ProducerID, commit bool, ms int64) []byte {
+func Marker(producer queentype.ProducerID, commit bool, ms int64) []byte {
 	// The key is version i16 | type i16, and the value is version i16 | coordinator epoch i32.
-	m := model.Message{Key: make([]byte, 4), Value: make([]byte, 6)}
+	m := queentype.Message{Key: make([]byte, 4), Value: make([]byte, 6)}
 	if commit {
 		m.Key[3] = 1
 	}
-	b, _ := AppendNativeBatch(nil, []*model.Message{&m}, ms, 0)
+	b, _ := AppendNativeBatch(nil, []*queentype.Message{&m}, ms, 0)
 	binary.BigEndian.PutUint16(b[BatchAtAttributes:], attrTransactional|attrControl)
 	binary.BigEndian.PutUint64(b[BatchAtProducerID:], uint64(producer.ID))
 	binary.BigEndian.PutUint16(b[BatchAtProducerEpoch:], uint16(producer.Epoch))

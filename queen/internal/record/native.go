@@ -3,7 +3,7 @@ package record
 import (
 	"encoding/binary"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // A native batch (one built from pushed messages) stores the id and trace id in these
@@ -24,7 +24,7 @@ type nativeHeader struct {
 }
 
 // nativeHeaders returns the broker headers that m needs.
-func nativeHeaders(m *model.Message) (id, trace nativeHeader) {
+func nativeHeaders(m *queentype.Message) (id, trace nativeHeader) {
 	first := ""
 	if len(m.Headers) > 0 {
 		first = m.Headers[0].Key
@@ -68,14 +68,14 @@ func (r *Record) takeHeader(name string) (value []byte, ok bool) {
 
 // NativeSize returns the size of a batch that holds only m. Callers must check it against
 // the queue's limit; AppendNativeBatch does not.
-func NativeSize(m *model.Message) int {
+func NativeSize(m *queentype.Message) int {
 	body := nativeBodySize(m, 0)
 	return BatchHeaderLen + varintSize(int64(body)) + body
 }
 
 // AppendNativeBatch appends one uncompressed batch with timestamp ms, and returns how
 // many of msgs it holds: as many as fit in bytesMax, and at least one. msgs must not be empty.
-func AppendNativeBatch(dst []byte, msgs []*model.Message, ms int64, bytesMax int) (data []byte, n int) {
+func AppendNativeBatch(dst []byte, msgs []*queentype.Message, ms int64, bytesMax int) (data []byte, n int) {
 	start := len(dst)
 	dst = append(dst, make([]byte, BatchHeaderLen)...)
 	for _, m := range msgs {
@@ -90,7 +90,7 @@ func AppendNativeBatch(dst []byte, msgs []*model.Message, ms int64, bytesMax int
 	return dst, n
 }
 
-func nativeBodySize(m *model.Message, delta int) int {
+func nativeBodySize(m *queentype.Message, delta int) int {
 	id, trace := nativeHeaders(m)
 	n := 1 + 1 + varintSize(int64(delta)) + bytesSize(m.Key) + bytesSize(m.Value)
 	count := len(m.Headers)
@@ -116,7 +116,7 @@ func bytesSize(b []byte) int {
 	return varintSize(int64(len(b))) + len(b)
 }
 
-func appendNativeRecord(dst []byte, m *model.Message, delta, body int) []byte {
+func appendNativeRecord(dst []byte, m *queentype.Message, delta, body int) []byte {
 	dst = appendVarint(dst, int64(body))
 	dst = append(dst, 0, 0) // attributes; timestamp delta
 	dst = appendVarint(dst, int64(delta))

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"math/bits"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // Record is one record of a batch. Its slices alias the batch or a decompression buffer;
@@ -91,16 +91,16 @@ func readRecord(b []byte, r *Record) (rest []byte, err error) {
 }
 
 // Headers decodes the record's headers; the values alias the record.
-func (r *Record) Headers() []model.Header {
+func (r *Record) Headers() []queentype.Header {
 	if r.HeaderCount == 0 {
 		return nil
 	}
-	headers := make([]model.Header, 0, r.HeaderCount)
+	headers := make([]queentype.Header, 0, r.HeaderCount)
 	rest := r.RawHeaders
 	for range r.HeaderCount {
 		var key, value []byte
 		key, value, rest = readHeader(rest)
-		headers = append(headers, model.Header{Key: string(key), Value: value})
+		headers = append(headers, queentype.Header{Key: string(key), Value: value})
 	}
 	return headers
 }

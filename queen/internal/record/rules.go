@@ -6,30 +6,12 @@ import (
 	"time"
 
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/private"
+	"queenmq/queen/queentype"
 )
-
-// RecordError describes one invalid record of a batch.
-type RecordError struct {
-	Index   int // within the batch
-	Message string
-}
-
-// RecordErrors lists the records that caused a batch to be rejected (KIP-467). It wraps
-// ErrInvalidTimestamp if any timestamp is out of range, and ErrInvalidRecord otherwise.
-type RecordErrors struct {
-	kind    error
-	text    string
-	Records []RecordError // the first 1,000
-}
 
 // recordErrorsMax limits the errors reported for one batch.
 const recordErrorsMax = 1000
-
-// Error implements error.
-func (e *RecordErrors) Error() string { return e.kind.Error() + ": " + e.text }
-
-// Unwrap returns ErrInvalidTimestamp or ErrInvalidRecord.
-func (e *RecordErrors) Unwrap() error { return e.kind }
 
 // rules are a queue's requirements for each record of a Kafka batch.
 type rules struct {
@@ -39,7 +21,7 @@ type rules struct {
 }
 
 // RulesOf reads the rules from a queue's options; now is the broker's clock.
-func RulesOf(o *model.QueueOptions, now time.Time) rules {
+func RulesOf(o *queentype.QueueOptions, now time.Time) rules {
 	ms := now.UnixMilli()
 	r := rules{keys: o.CleanupCompact, oldest: math.MinInt64, newest: math.MaxInt64, beforeMs: o.TimestampBeforeMaxMs, afterMs: o.TimestampAfterMaxMs}
 	if o.LogAppendTime {
@@ -61,7 +43,7 @@ func (l rules) Check(b []byte, info BatchInfo, decompressedMax int) error {
 	if !ahead && info.MinTimestamp >= l.oldest && !(l.keys && info.Keyless) {
 		return nil
 	}
-	e := &RecordErrors{kind: model.ErrInvalidRecord}
+	e := &queentype.RecordErrors{}
 	keyless, outOfRange := 0, 0
 	err := Each(b, decompressedMax, func(r Record) error {
 		text := ""
@@ -77,17 +59,19 @@ func (l rules) Check(b []byte, info BatchInfo, decompressedMax int) error {
 			outOfRange++
 		}
 		if text != "" && len(e.Records) < recordErrorsMax {
-			e.Records = append(e.Records, RecordError{Index: int(r.OffsetDelta), Message: text})
+			e.Records = append(e.Records, queentype.RecordError{Index: int(r.OffsetDelta), Message: text})
 		}
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	e.text = fmt.Sprintf("%d of %d records have no key, which a compacted topic needs", keyless, info.Records)
+	state := private.RecordErrorsOf(e)
+	state.Kind = model.ErrInvalidRecord
+	state.Text = fmt.Sprintf("%d of %d records have no key, which a compacted topic needs", keyless, info.Records)
 	if outOfRange > 0 {
-		e.kind = model.ErrInvalidTimestamp
-		e.text = fmt.Sprintf("%d of %d records have a timestamp too far from the broker's clock (message.timestamp.before.max.ms, message.timestamp.after.max.ms)", outOfRange, info.Records)
+		state.Kind = model.ErrInvalidTimestamp
+		state.Text = fmt.Sprintf("%d of %d records have a timestamp too far from the broker's clock (message.timestamp.before.max.ms, message.timestamp.after.max.ms)", outOfRange, info.Records)
 	}
 	return e
 }

@@ -7,6 +7,7 @@ import (
 
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
+	"queenmq/queen/queentype"
 )
 
 // A segment is one row: a header and the record batches it describes, one after
@@ -143,7 +144,7 @@ func decodeBatchEntry(src []byte) (m BatchEntry, rest []byte, err error) {
 // IDRun assigns ids to the messages from offset First up to the next run.
 type IDRun struct {
 	First uint32 // relative to the segment's base
-	Base  IDBase
+	Base  queentype.IDBase
 }
 
 // Header is the decoded header of a segment.
@@ -244,11 +245,11 @@ func DecodeHeader(src []byte) (h Header, err error) {
 	h.IDHeader, src = string(src[:name]), src[name:]
 	h.Runs = make([]IDRun, runs)
 	for i := range h.Runs {
-		r := IDRun{First: binary.BigEndian.Uint32(src), Base: IDBase{
+		r := IDRun{First: binary.BigEndian.Uint32(src), Base: queentype.IDBase{
 			Hi: int64(binary.BigEndian.Uint64(src[4:])),
 			Lo: int64(binary.BigEndian.Uint64(src[12:])),
 		}}
-		if i == 0 && r.First != 0 || i > 0 && r.First <= h.Runs[i-1].First || !r.Base.valid() {
+		if i == 0 && r.First != 0 || i > 0 && r.First <= h.Runs[i-1].First || !validIDBase(r.Base) {
 			return h, fmt.Errorf("invalid run %d: first offset %d, id base %016x %016x", i, r.First, uint64(r.Base.Hi), uint64(r.Base.Lo))
 		}
 		if h.Times != nil {

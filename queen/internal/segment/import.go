@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"time"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -53,7 +53,7 @@ func (im *Importer) Close(last, timestamp int64) {
 	if timestamp <= 0 {
 		timestamp = -1
 	}
-	data := record.Marker(model.ProducerID{}, true, timestamp)
+	data := record.Marker(queentype.ProducerID{}, true, timestamp)
 	im.add(last, data, markerEntry(data, timestamp), min(timestamp, im.Now.UnixMilli()))
 }
 

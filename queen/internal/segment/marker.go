@@ -3,13 +3,13 @@ package segment
 import (
 	"time"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // NewMarker returns the segment that commits or aborts a producer's transaction.
-func NewMarker(producer model.ProducerID, commit bool, now time.Time) store.MarkerSegment {
+func NewMarker(producer queentype.ProducerID, commit bool, now time.Time) store.MarkerSegment {
 	base, ms := NewIDBase(now), now.UnixMilli()
 	data := record.Marker(producer, commit, ms)
 	h := Header{Transactional: true, Runs: []IDRun{{Base: base}}, Entries: []BatchEntry{markerEntry(data, ms)}}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/klauspost/compress/s2"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -129,7 +129,7 @@ func MayHold(row store.SegmentRow, offset int64) (held bool, err error) {
 	}
 	s, err := LoadRow(row)
 	if err == nil {
-		err = s.Messages(offset, 1, func(m model.StoredMessage) bool {
+		err = s.Messages(offset, 1, func(m queentype.StoredMessage) bool {
 			held = m.Offset == offset
 			return false
 		})

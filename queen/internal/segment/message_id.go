@@ -5,22 +5,8 @@ import (
 	"encoding/binary"
 	"time"
 
-	"github.com/google/uuid"
+	"queenmq/queen/queentype"
 )
-
-// IDBase is the message id of the first offset in a run of messages. Later ids count up
-// from it, so they need no storage.
-//
-//	Hi  48 bits milliseconds | 4 bits 0111 | 12 random bits
-//	Lo  2 bits 10 | 1 bit 0 | 61 random bits
-//
-// This is a UUIDv7 whose bit below the variant is 0. A run has at most 2^31 offsets, so
-// counting never overflows into the variant.
-//
-// Hi and Lo are signed, like PostgreSQL's bigint. Every Lo starts with the bits 10, so
-// signed and unsigned order agree and a run is an ordinary bigint range. Hi is only
-// compared for equality.
-type IDBase struct{ Hi, Lo int64 }
 
 const (
 	idVersion     = 7
@@ -32,25 +18,17 @@ const (
 
 // NewIDBase generates a unique base from the time and 73 random bits. It is safe for
 // concurrent use.
-func NewIDBase(now time.Time) IDBase {
+func NewIDBase(now time.Time) queentype.IDBase {
 	var r [10]byte
 	rand.Read(r[:]) // never fails: crypto/rand ends the process rather than return an error
 	ms := uint64(now.UnixMilli()) & (1<<48 - 1)
 	hi := ms<<16 | idVersion<<12 | uint64(binary.BigEndian.Uint16(r[8:]))&0xfff
 	lo := idVariantBits | binary.BigEndian.Uint64(r[:8])&idRandomMask
-	return IDBase{Hi: int64(hi), Lo: int64(lo)}
+	return queentype.IDBase{Hi: int64(hi), Lo: int64(lo)}
 }
 
-// ID returns the message id of the i-th offset after the base, for 0 ≤ i < 2^31.
-func (b IDBase) ID(i int64) uuid.UUID {
-	var id uuid.UUID
-	binary.BigEndian.PutUint64(id[:8], uint64(b.Hi))
-	binary.BigEndian.PutUint64(id[8:], uint64(b.Lo+i))
-	return id
-}
-
-// valid reports whether b has the layout above.
-func (b IDBase) valid() bool {
+// validIDBase reports whether b has the layout above.
+func validIDBase(b queentype.IDBase) bool {
 	return uint64(b.Hi)>>12&0xf == idVersion && uint64(b.Lo)&(idVariantMask|1<<61) == idVariantBits
 }
 

@@ -9,6 +9,7 @@ import (
 	"queenmq/dedup"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
+	"queenmq/queen/queentype"
 )
 
 // HeaderTTL is the record header that shortens an id's deduplication window, in decimal
@@ -69,9 +70,9 @@ func ReadRecordIDs(b []byte, info record.BatchInfo, source string, decompressedM
 
 // ReadMessageID is ReadRecordIDs for a native message without an id of its own. id is nil if
 // the message lacks the key or header, and ttl is 0 for the queue's window.
-func ReadMessageID(m *model.Message, source string) (id []byte, ttl int64, err error) {
+func ReadMessageID(m *queentype.Message, source string) (id []byte, ttl int64, err error) {
 	header := func(name string) ([]byte, bool) {
-		if i := slices.IndexFunc(m.Headers, func(h model.Header) bool { return h.Key == name }); i >= 0 {
+		if i := slices.IndexFunc(m.Headers, func(h queentype.Header) bool { return h.Key == name }); i >= 0 {
 			return m.Headers[i].Value, true
 		}
 		return nil, false

@@ -9,6 +9,7 @@ import (
 
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -164,7 +165,7 @@ const StoredRecordsMax = 1 << 30
 // Messages decodes up to max messages, starting at offset from, until yield returns false.
 // It does not set Partition or PartitionID. A message's slices remain valid after yield
 // returns.
-func (s *Segment) Messages(from int64, max int, yield func(model.StoredMessage) bool) error {
+func (s *Segment) Messages(from int64, max int, yield func(queentype.StoredMessage) bool) error {
 	for i := s.find(from); i < len(s.Batches) && max > 0; i++ {
 		b := &s.Batches[i]
 		if b.Entry.Flags&FlagControl != 0 {
@@ -205,9 +206,9 @@ func (s *Segment) Messages(from int64, max int, yield func(model.StoredMessage) 
 }
 
 // message converts a record as its batch's entry describes.
-func (s *Segment) message(offset int64, entry BatchEntry, r *record.Record) model.StoredMessage {
+func (s *Segment) message(offset int64, entry BatchEntry, r *record.Record) queentype.StoredMessage {
 	id, trace, own := recordID(entry, s.idHeader, r)
-	m := model.StoredMessage{
+	m := queentype.StoredMessage{
 		ID: s.ID(offset), TransactionID: id, Offset: offset,
 		Key: own.Key, Value: own.Value, Headers: own.Headers(), TraceID: trace,
 		Timestamp: time.UnixMilli(own.Timestamp), CreatedAt: s.createdAt(offset),

@@ -12,8 +12,8 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/groupconfig"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -25,7 +25,7 @@ const (
 )
 
 // encodeAcks validates batches and joins neighbouring offsets of one type.
-func encodeAcks(member string, batches []AckBatch, settings *groupconfig.Settings) (*store.ShareAck, error) {
+func encodeAcks(member string, batches []queentype.ShareAckBatch, settings *queentype.GroupSettings) (*store.ShareAck, error) {
 	ack := &store.ShareAck{Member: member, LockMs: settings.ShareLockDuration.Milliseconds()}
 	previous, renews := int64(-1), false
 	for _, b := range batches {
@@ -38,7 +38,7 @@ func encodeAcks(member string, batches []AckBatch, settings *groupconfig.Setting
 		for i, t := range b.Types {
 			first, last := b.First+int64(i), b.Last-int64(len(b.Types)-1-i)
 			switch n := len(ack.Ranges); {
-			case t < Gap || t > Renew:
+			case t < queentype.ShareGap || t > queentype.ShareRenew:
 				return nil, fmt.Errorf("%w: acknowledgement type %d; use 0 to 4", model.ErrInvalidRequest, t)
 			case n > 0 && previous+1 == first && ack.Ranges[n-1][2] == int64(t):
 				ack.Ranges[n-1][1] = last
@@ -47,7 +47,7 @@ func encodeAcks(member string, batches []AckBatch, settings *groupconfig.Setting
 			default:
 				ack.Ranges = append(ack.Ranges, [3]int64{first, last, int64(t)})
 			}
-			previous, renews = last, renews || t == Renew
+			previous, renews = last, renews || t == queentype.ShareRenew
 		}
 	}
 	if renews && !settings.ShareRenew {
@@ -58,7 +58,7 @@ func encodeAcks(member string, batches []AckBatch, settings *groupconfig.Setting
 
 // CloseSession releases the locks that a share session holds in the partitions. It bypasses
 // the shared commit, so that it ends with ctx.
-func (svc *Service) CloseSession(ctx context.Context, c Consumer, refs []model.PartitionRef) error {
+func (svc *Service) CloseSession(ctx context.Context, c queentype.ShareConsumer, refs []queentype.PartitionRef) error {
 	group, err := model.StoredGroupName(c.Group)
 	if err != nil {
 		return err

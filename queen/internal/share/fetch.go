@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"queenmq/queen/internal/groupconfig"
+	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/reader"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -19,16 +19,16 @@ const fetchPartitionsMax = 32
 
 // fetch is the state of one call of Fetch.
 type fetch struct {
-	FetchRequest
+	queentype.ShareFetchRequest
 	svc      *Service
 	group    string // the stored name
-	settings groupconfig.Settings
-	result   FetchResult
+	settings queentype.GroupSettings
+	result   queentype.ShareFetchResult
 	loading  bool // the last round skipped a partition whose object is still being read
 
-	parts   []*partition     // in the order to try
-	results []*Fetched       // per entry of parts
-	grants  map[int]*granted // by index in parts
+	parts   []*partition              // in the order to try
+	results []*queentype.ShareFetched // per entry of parts
+	grants  map[int]*granted          // by index in parts
 	// ack belongs to parts[0], and waits to be committed with its acquisition.
 	ack    *store.ShareAck
 	ackErr *error
@@ -36,8 +36,8 @@ type fetch struct {
 
 // Fetch applies acknowledgements and acquires records. It waits until it has a record or a
 // partition fails, for at most MaxWait. If it returns an error, nothing was done.
-func (svc *Service) Fetch(ctx context.Context, r FetchRequest) (_ FetchResult, err error) {
-	f := &fetch{FetchRequest: r, svc: svc, grants: map[int]*granted{}}
+func (svc *Service) Fetch(ctx context.Context, r queentype.ShareFetchRequest) (_ queentype.ShareFetchResult, err error) {
+	f := &fetch{ShareFetchRequest: r, svc: svc, grants: map[int]*granted{}}
 	f.group, err = model.StoredGroupName(r.Group)
 	if err != nil {
 		return f.result, err
@@ -50,10 +50,10 @@ func (svc *Service) Fetch(ctx context.Context, r FetchRequest) (_ FetchResult, e
 		return f.result, err
 	}
 	if f.Room == nil {
-		f.Room = &reader.Reservation{}
+		f.Room = &queentype.AnswerRoom{}
 		defer f.Room.Release()
 	}
-	f.result = FetchResult{Partitions: make([]Fetched, len(r.Partitions)), LockDuration: f.settings.ShareLockDuration}
+	f.result = queentype.ShareFetchResult{Partitions: make([]queentype.ShareFetched, len(r.Partitions)), LockDuration: f.settings.ShareLockDuration}
 	f.enter(ctx)
 	defer svc.leave(f.parts...)
 	defer f.leaveLines()
@@ -93,7 +93,7 @@ func (f *fetch) enter(ctx context.Context) {
 // acknowledge commits the acknowledgements, except one that can share the first acquisition's
 // commit because it makes no record available.
 func (f *fetch) acknowledge(ctx context.Context) {
-	refs := make([]model.PartitionRef, len(f.Acks))
+	refs := make([]queentype.PartitionRef, len(f.Acks))
 	for i, a := range f.Acks {
 		refs[i] = a.Partition
 	}
@@ -109,7 +109,7 @@ func (f *fetch) acknowledge(ctx context.Context) {
 		switch {
 		case errs[i] != nil:
 		case f.ack == nil && len(f.parts) > 0 && f.parts[0].Partition == logs[i].ID &&
-			!slices.ContainsFunc(acks[i].Ranges, func(r [3]int64) bool { return AckType(r[2]) > Accept }):
+			!slices.ContainsFunc(acks[i].Ranges, func(r [3]int64) bool { return queentype.ShareAckType(r[2]) > queentype.ShareAccept }):
 			f.ack, f.ackErr = acks[i], &errs[i]
 		default:
 			separate = append(separate, i)
@@ -176,10 +176,10 @@ func (f *fetch) subscribe(ctx context.Context, since time.Time) error {
 	if err := f.svc.refresh(ctx, since, f.parts...); err != nil {
 		return err
 	}
-	var topics []model.QueueRef
+	var topics []queentype.QueueRef
 	for _, p := range f.parts {
 		if log, s := p.view(); s.Kind != p.kind && !s.Gone {
-			topics = append(topics, model.QueueRef{TopicID: log.Queue.Topic})
+			topics = append(topics, queentype.QueueRef{TopicID: log.Queue.Topic})
 		}
 	}
 	if topics == nil {
@@ -211,12 +211,12 @@ func (f *fetch) acquire(ctx context.Context, since time.Time) (done bool, err er
 			f.ack, *f.ackErr = nil, op.ackErr
 		}
 		if log, state := p.view(); op.records == 0 && (state.Gone || log.Queue.Deleted.Load()) {
-			op.err = model.UnknownQueueError(model.QueueRef{TopicID: log.Queue.Topic})
+			op.err = catalog.UnknownQueueError(queentype.QueueRef{TopicID: log.Queue.Topic})
 		}
 		if errors.Is(op.err, model.ErrLoading) {
 			op.err, f.loading = nil, true
 		}
-		*f.results[i] = Fetched{Err: op.err, Batches: op.batches, Acquired: op.ranges}
+		*f.results[i] = queentype.ShareFetched{Err: op.err, Batches: op.batches, Acquired: op.ranges}
 		if op.err == nil && op.records == 0 {
 			continue
 		}

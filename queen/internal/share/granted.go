@@ -4,15 +4,16 @@ import (
 	"slices"
 	"time"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/message"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // granted holds the records that one request has locked in one partition.
 type granted struct {
-	ranges         []Acquired
+	ranges         []queentype.ShareAcquired
 	batches        [][]byte
-	messages       []model.StoredMessage
+	messages       []queentype.StoredMessage
 	records, bytes int
 	lastAttempt    bool
 	counted        bool                // confirm may have counted the last attempt
@@ -27,7 +28,7 @@ func (p *proposal) collect(grants []store.ShareGrant, expiries []int) (out grant
 		if n := len(out.ranges) - 1; n >= 0 && out.ranges[n].Last+1 == g.First && out.ranges[n].DeliveryCount == g.Deliveries {
 			out.ranges[n].Last = g.Last
 		} else {
-			out.ranges = append(out.ranges, Acquired{g.First, g.Last, g.Deliveries})
+			out.ranges = append(out.ranges, queentype.ShareAcquired{g.First, g.Last, g.Deliveries})
 		}
 		out.records += int(g.Last - g.First + 1)
 		out.lastAttempt = g.LastAttempt
@@ -37,7 +38,7 @@ func (p *proposal) collect(grants []store.ShareGrant, expiries []int) (out grant
 			if p.decode {
 				m := p.messages[next]
 				m.DeliveryCount, m.ExpiredLeases = g.Deliveries, expiries[i]
-				out.messages, out.bytes = append(out.messages, m), out.bytes+model.MessageSize(&m)
+				out.messages, out.bytes = append(out.messages, m), out.bytes+message.Size(&m)
 			} else {
 				out.batches, out.bytes = append(out.batches, p.batches[next]), out.bytes+len(p.batches[next])
 			}

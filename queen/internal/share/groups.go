@@ -11,8 +11,8 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/groupconfig"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -53,7 +53,7 @@ func (svc *Service) find(ctx context.Context, id string) (g storedGroup, err err
 
 // InitGroup creates a share group if needed, and stores its first position in each existing
 // topic that is new to it.
-func (svc *Service) InitGroup(ctx context.Context, id string, topics []model.QueueRef) error {
+func (svc *Service) InitGroup(ctx context.Context, id string, topics []queentype.QueueRef) error {
 	if err := svc.CheckEnabled(ctx); err != nil {
 		return err
 	}
@@ -119,10 +119,10 @@ func (svc *Service) initTopic(ctx context.Context, group string, q *catalog.Queu
 			starts[i] = m.LastStable()
 		}
 		switch settings.ShareReset {
-		case groupconfig.ResetLatest:
-		case groupconfig.ResetEarliest:
+		case model.ResetLatest:
+		case model.ResetEarliest:
 			starts[i] = m.LogStart
-		case groupconfig.ResetByDuration:
+		case model.ResetByDuration:
 			found, err := svc.cfg.Reader.OffsetAt(ctx, logs[i], max(time.Now().Add(-settings.ShareResetAge).UnixMilli(), 0), m)
 			if err != nil {
 				return err
@@ -146,7 +146,7 @@ func (svc *Service) storeStart(ctx context.Context, group string, queue int64, p
 }
 
 // queues resolves topics. An unknown one is nil.
-func (svc *Service) queues(ctx context.Context, topics []model.QueueRef) ([]*catalog.Queue, error) {
+func (svc *Service) queues(ctx context.Context, topics []queentype.QueueRef) ([]*catalog.Queue, error) {
 	if err := svc.cfg.Catalog.SyncDeletions(ctx); err != nil {
 		return nil, err
 	}
@@ -154,9 +154,9 @@ func (svc *Service) queues(ctx context.Context, topics []model.QueueRef) ([]*cat
 }
 
 // resolve returns a partition or an error for each ref.
-func (svc *Service) resolve(ctx context.Context, refs []model.PartitionRef) ([]*catalog.Partition, []error) {
+func (svc *Service) resolve(ctx context.Context, refs []queentype.PartitionRef) ([]*catalog.Partition, []error) {
 	logs, errs := make([]*catalog.Partition, len(refs)), make([]error, len(refs))
-	resolver := svc.cfg.Catalog.Resolver(len(refs), func(i int) model.QueueRef { return refs[i].Queue })
+	resolver := svc.cfg.Catalog.Resolver(len(refs), func(i int) queentype.QueueRef { return refs[i].Queue })
 	for i, ref := range refs {
 		logs[i], errs[i] = resolver.Partition(ctx, ref)
 	}

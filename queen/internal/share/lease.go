@@ -8,8 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/reader"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -23,13 +22,13 @@ type LeaseRequest struct {
 	Duration        time.Duration // 0: each queue's lease time
 	Partitions      []*catalog.Partition
 	Batch, MaxBytes int // over all partitions
-	Room            *reader.Reservation
+	Room            *queentype.AnswerRoom
 	Ack             *FastAck // of the group in the first partition, or nil; sent only if there is a commit to share
 }
 
 // Leased is the result for one partition.
 type Leased struct {
-	Messages     []model.StoredMessage
+	Messages     []queentype.StoredMessage
 	Counted      bool          // Messages is a last attempt that has been counted; see MaySend
 	Err          error         // of reading this partition
 	Unsubscribed bool          // the group was deleted, or has another kind

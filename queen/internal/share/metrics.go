@@ -6,12 +6,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 type metrics struct {
 	commits, acquired, redelivered, expired, refused prometheus.Counter
-	acknowledged                                     [Renew + 1]prometheus.Counter
+	acknowledged                                     [queentype.ShareRenew + 1]prometheus.Counter
 }
 
 func newMetrics(r prometheus.Registerer, readAhead *atomic.Int64) *metrics {
@@ -28,7 +29,7 @@ func newMetrics(r prometheus.Registerer, readAhead *atomic.Int64) *metrics {
 	byType := promauto.With(r).NewCounterVec(prometheus.CounterOpts{
 		Name: "queen_share_acknowledged_records_total", Help: "Records acknowledged by share consumers, by type.",
 	}, []string{"type"})
-	for t, name := range [...]string{Gap: "gap", Accept: "accept", Release: "release", Reject: "reject", Renew: "renew"} {
+	for t, name := range [...]string{queentype.ShareGap: "gap", queentype.ShareAccept: "accept", queentype.ShareRelease: "release", queentype.ShareReject: "reject", queentype.ShareRenew: "renew"} {
 		m.acknowledged[t] = byType.WithLabelValues(name)
 	}
 	promauto.With(r).NewGaugeFunc(prometheus.GaugeOpts{

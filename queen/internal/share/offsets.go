@@ -9,15 +9,16 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen/internal/cluster"
+	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/offsets"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // Offsets returns a share group's positions in refs, or in all its topics if refs is nil.
-func (svc *Service) Offsets(ctx context.Context, id string, refs []model.PartitionRef) ([]Offset, error) {
+func (svc *Service) Offsets(ctx context.Context, id string, refs []queentype.PartitionRef) ([]queentype.ShareOffset, error) {
 	g, err := svc.find(ctx, id)
 	if err == nil && refs == nil {
 		refs, err = svc.partitionsOf(ctx, g.topics)
@@ -26,10 +27,10 @@ func (svc *Service) Offsets(ctx context.Context, id string, refs []model.Partiti
 		return nil, err
 	}
 	logs, errs := svc.resolve(ctx, refs)
-	out := make([]Offset, len(refs))
+	out := make([]queentype.ShareOffset, len(refs))
 	var known []int
 	for i, log := range logs {
-		out[i] = Offset{Partition: refs[i], Start: -1, Lag: -1, Err: errs[i]}
+		out[i] = queentype.ShareOffset{Partition: refs[i], Start: -1, Lag: -1, Err: errs[i]}
 		if log != nil {
 			out[i].Partition, known = log.Ref(), append(known, i)
 		}
@@ -52,8 +53,8 @@ func (svc *Service) Offsets(ctx context.Context, id string, refs []model.Partiti
 	return out, nil
 }
 
-func (svc *Service) partitionsOf(ctx context.Context, topics []uuid.UUID) (refs []model.PartitionRef, err error) {
-	byID := make([]model.QueueRef, len(topics))
+func (svc *Service) partitionsOf(ctx context.Context, topics []uuid.UUID) (refs []queentype.PartitionRef, err error) {
+	byID := make([]queentype.QueueRef, len(topics))
 	for i, id := range topics {
 		byID[i].TopicID = id
 	}
@@ -70,17 +71,17 @@ func (svc *Service) partitionsOf(ctx context.Context, topics []uuid.UUID) (refs 
 
 // AlterOffsets restarts a share group at the given offsets and returns one error per offset.
 // A failed call may be partly applied and is safe to retry.
-func (svc *Service) AlterOffsets(ctx context.Context, id string, fence cluster.Fence, targets []Offset) ([]error, error) {
+func (svc *Service) AlterOffsets(ctx context.Context, id string, fence store.Fence, targets []queentype.ShareOffset) ([]error, error) {
 	group, err := model.StoredGroupName(id)
 	if err != nil {
 		return nil, err
 	}
-	refs := make([]model.PartitionRef, len(targets))
+	refs := make([]queentype.PartitionRef, len(targets))
 	for i, t := range targets {
 		refs[i] = t.Partition
 	}
 	logs, errs := svc.resolve(ctx, refs)
-	var topics []model.QueueRef
+	var topics []queentype.QueueRef
 	var valid []int
 	for i, t := range targets {
 		if errs[i] == nil && t.Start < 0 {
@@ -108,7 +109,7 @@ func (svc *Service) AlterOffsets(ctx context.Context, id string, fence cluster.F
 		for _, i := range chunk {
 			svc.Invalidate(store.ShareKey{Partition: logs[i].ID, Group: group})
 			if _, found := slices.BinarySearch(reset, logs[i].ID); !found {
-				errs[i] = model.UnknownQueueError(refs[i].Queue)
+				errs[i] = catalog.UnknownQueueError(refs[i].Queue)
 			}
 		}
 	}
@@ -117,7 +118,7 @@ func (svc *Service) AlterOffsets(ctx context.Context, id string, fence cluster.F
 
 // DeleteOffsets deletes a share group's state in topics and returns one error per topic.
 // A failed call may be partly applied and is safe to retry.
-func (svc *Service) DeleteOffsets(ctx context.Context, id string, fence cluster.Fence, topics []model.QueueRef) ([]error, error) {
+func (svc *Service) DeleteOffsets(ctx context.Context, id string, fence store.Fence, topics []queentype.QueueRef) ([]error, error) {
 	g, err := svc.find(ctx, id)
 	if err != nil {
 		return nil, err
@@ -132,7 +133,7 @@ func (svc *Service) DeleteOffsets(ctx context.Context, id string, fence cluster.
 	errs := make([]error, len(topics))
 	for i, q := range queues {
 		if q == nil {
-			errs[i] = model.UnknownQueueError(topics[i])
+			errs[i] = catalog.UnknownQueueError(topics[i])
 			continue
 		}
 		err := svc.cfg.Offsets.Unsubscribe(ctx, g.name, fence, q)

@@ -10,9 +10,11 @@ import (
 	"time"
 
 	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -34,7 +36,7 @@ type proposal struct {
 	// One of these has an entry per batch end. For an unordered group each message counts as
 	// a batch, so that the byte limit applies to decompressed sizes.
 	batches  [][]byte
-	messages []model.StoredMessage
+	messages []queentype.StoredMessage
 
 	reader  *reader.Reader
 	db      *store.DB
@@ -185,7 +187,7 @@ func (p *proposal) addBatch(seg *segment.Segment, last int64) (whole bool, err e
 		records = int(last - p.next + 1)
 		p.addRun(last, producer)
 	} else {
-		err = seg.Messages(p.next, math.MaxInt, func(m model.StoredMessage) bool {
+		err = seg.Messages(p.next, math.MaxInt, func(m queentype.StoredMessage) bool {
 			whole = !p.full()
 			if !whole || m.Offset > last {
 				return false
@@ -208,7 +210,7 @@ func (p *proposal) addBatch(seg *segment.Segment, last int64) (whole bool, err e
 // addMessages is addBatch for an unordered group.
 func (p *proposal) addMessages(seg *segment.Segment, last int64) (whole bool, err error) {
 	whole = true
-	err = p.singles.messages(seg, p.next, func(m model.StoredMessage) bool {
+	err = p.singles.messages(seg, p.next, func(m queentype.StoredMessage) bool {
 		if m.Offset > last {
 			return false
 		}
@@ -225,11 +227,11 @@ func (p *proposal) addMessages(seg *segment.Segment, last int64) (whole bool, er
 		p.addRun(m.Offset-1, store.ShareHole)
 		p.addRun(m.Offset, store.ShareCommitted)
 		if m.Offset < p.state.Next {
-			m = model.CloneMessage(m) // scattered messages must not each keep a decompressed batch
+			m = message.Clone(m) // scattered messages must not each keep a decompressed batch
 		}
 		m.Partition, m.PartitionID = p.log.Name, p.log.ID
 		p.messages = append(p.messages, m)
-		size := model.MessageSize(&m)
+		size := message.Size(&m)
 		p.addBatchEnd(m.Offset, size)
 		p.supply(1, size)
 		return true

@@ -10,8 +10,8 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -73,7 +73,7 @@ func (p *proposal) addReplay(ctx context.Context, offset, key int64) (err error)
 }
 
 // ReplayedIDs returns the id and offset of each of the offsets that is an unfinished replay.
-func (svc *Service) ReplayedIDs(ctx context.Context, k store.ShareKey, offsets []int64) (msgs []model.StoredMessage, err error) {
+func (svc *Service) ReplayedIDs(ctx context.Context, k store.ShareKey, offsets []int64) (msgs []queentype.StoredMessage, err error) {
 	if len(offsets) == 0 {
 		return nil, nil
 	}
@@ -87,8 +87,8 @@ func (svc *Service) ReplayedIDs(ctx context.Context, k store.ShareKey, offsets [
 			seg, err = deadSegment(ctx, svc.db, k.Partition, r[1])
 		}
 		if seg != nil {
-			err = seg.Messages(r[0], 1, func(m model.StoredMessage) bool {
-				msgs = append(msgs, model.StoredMessage{TransactionID: slices.Clone(m.TransactionID), Offset: m.Offset})
+			err = seg.Messages(r[0], 1, func(m queentype.StoredMessage) bool {
+				msgs = append(msgs, queentype.StoredMessage{TransactionID: slices.Clone(m.TransactionID), Offset: m.Offset})
 				return false
 			})
 		}

@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 )
 
 // singles decodes a batch once for all the single offsets that a proposal takes from it. Reaching a
@@ -13,19 +13,19 @@ import (
 type singles struct {
 	offsets []int64 // ascending
 	batch   *segment.Batch
-	found   map[int64]model.StoredMessage // the messages of batch at offsets
+	found   map[int64]queentype.StoredMessage // the messages of batch at offsets
 }
 
 // messages visits the messages of seg, which has one batch, from an offset on. If that is one of
 // the single offsets, it visits no other.
-func (s *singles) messages(seg *segment.Segment, from int64, visit func(model.StoredMessage) bool) error {
+func (s *singles) messages(seg *segment.Segment, from int64, visit func(queentype.StoredMessage) bool) error {
 	i, single := slices.BinarySearch(s.offsets, from)
 	if !single {
 		return seg.Messages(from, math.MaxInt, visit)
 	}
 	if batch := &seg.Batches[0]; batch != s.batch {
-		s.batch, s.found = batch, map[int64]model.StoredMessage{}
-		err := seg.Messages(from, math.MaxInt, func(m model.StoredMessage) bool {
+		s.batch, s.found = batch, map[int64]queentype.StoredMessage{}
+		err := seg.Messages(from, math.MaxInt, func(m queentype.StoredMessage) bool {
 			for ; i < len(s.offsets) && s.offsets[i] <= m.Offset; i++ {
 				if s.offsets[i] == m.Offset {
 					s.found[m.Offset] = m

@@ -9,6 +9,7 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -76,7 +77,7 @@ func (f *fetch) confirm(ctx context.Context) {
 		if send {
 			sent = append(sent, g.origin)
 		} else {
-			*f.results[i] = Fetched{Err: err}
+			*f.results[i] = queentype.ShareFetched{Err: err}
 		}
 	}
 	if svc := f.svc; sent != nil {

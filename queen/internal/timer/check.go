@@ -8,6 +8,7 @@ import (
 
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/writer"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -21,12 +22,12 @@ type prediction struct {
 
 // Check tests the messages of scheduled timers against their queues as they are now. call is the
 // value ToStore returned for ops. If a queue rejects a message, failed is the operation's index.
-func (svc *Service) Check(ctx context.Context, ops []Op, call []store.TimerOp) (f Forecast, failed int, err error) {
-	var msgs []model.Message
+func (svc *Service) Check(ctx context.Context, ops []queentype.TimerOp, call []store.TimerOp) (f Forecast, failed int, err error) {
+	var msgs []queentype.Message
 	var at []int
 	for i, c := range call {
 		if !ops[i].Cancel {
-			msgs, at = append(msgs, message(&store.DueTimer{
+			msgs, at = append(msgs, messageOf(&store.DueTimer{
 				Queue: c.Queue, Partition: c.Partition, ID: c.ID, IDHi: c.IDHi, IDLo: c.IDLo, Payload: c.Payload, RecordKey: c.RecordKey, Headers: c.Headers,
 			})), append(at, i)
 		}
@@ -57,7 +58,7 @@ func (svc *Service) Check(ctx context.Context, ops []Op, call []store.TimerOp) (
 
 // preview routes messages without creating anything. It confirms rejections with fresh options,
 // which another broker may just have changed.
-func (svc *Service) preview(ctx context.Context, msgs []model.Message) ([]writer.Route, error) {
+func (svc *Service) preview(ctx context.Context, msgs []queentype.Message) ([]writer.Route, error) {
 	routes := svc.writer.Route(ctx, msgs, writer.RoutePreview)
 	reloaded := map[string]bool{}
 	for i := range routes {
@@ -75,7 +76,7 @@ func (svc *Service) preview(ctx context.Context, msgs []model.Message) ([]writer
 }
 
 // explain adds to the rejection of a keyless message that timerKey is no remedy.
-func explain(err error, m *model.Message) error {
+func explain(err error, m *queentype.Message) error {
 	if errors.Is(err, model.ErrInvalidRecord) && m.Key == nil && m.Headers == nil {
 		return fmt.Errorf("%w; give the timer a record key, because its timer key is not part of the message", err)
 	}
@@ -83,10 +84,10 @@ func explain(err error, m *model.Message) error {
 }
 
 // describe converts stored timers. A timer that its queue would reject shows why, even before it is due.
-func (svc *Service) describe(ctx context.Context, queue string, rows ...store.TimerRow) (timers []PendingTimer) {
-	var msgs []model.Message
+func (svc *Service) describe(ctx context.Context, queue string, rows ...store.TimerRow) (timers []queentype.PendingTimer) {
+	var msgs []queentype.Message
 	for _, r := range rows {
-		timers, msgs = append(timers, pendingTimer(&r)), append(msgs, message(&store.DueTimer{
+		timers, msgs = append(timers, pendingTimer(&r)), append(msgs, messageOf(&store.DueTimer{
 			Queue: queue, Partition: r.Partition, ID: r.ID, IDHi: r.IDHi, IDLo: r.IDLo, Payload: r.Payload, RecordKey: r.RecordKey, Headers: r.Headers,
 		}))
 	}

@@ -12,8 +12,8 @@ import (
 	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/publish"
-	"queenmq/queen/internal/segment"
 	"queenmq/queen/internal/writer"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -31,12 +31,12 @@ type share struct {
 func (svc *Service) route(ctx context.Context, due []store.DueTimer) (shares []*share, err error) {
 	var rejected []store.TimerDelay
 	var read []store.DueTimer
-	var msgs []model.Message
+	var msgs []queentype.Message
 	for _, t := range due {
 		if t.TooManyHeaders { // from an older release
 			rejected = append(rejected, store.TimerDelay{Timer: t, By: retryHopeless, Why: errorText(model.ErrTooManyHeaders)})
 		} else {
-			read, msgs = append(read, t), append(msgs, message(&t))
+			read, msgs = append(read, t), append(msgs, messageOf(&t))
 		}
 	}
 	routes := svc.writer.Route(ctx, msgs, writer.RouteCreate)
@@ -75,7 +75,7 @@ func (svc *Service) fire(ctx context.Context, shares []*share, wait bool) {
 type firing struct {
 	share  *share
 	staged *writer.Staged
-	id     segment.IDBase // assigned when the timer was scheduled
+	id     queentype.IDBase // assigned when the timer was scheduled
 }
 
 // send makes the SQL call. The caller holds the write barriers.
@@ -84,8 +84,8 @@ func (svc *Service) send(ctx context.Context, shares []*share, lockWait time.Dur
 	var timers []store.FiringTimer
 	for _, s := range shares {
 		for i, t := range s.timers {
-			x := firing{s, svc.writer.Stage(s.Partition), segment.IDBase{Hi: t.IDHi, Lo: t.IDLo}}
-			x.staged.Add(s.Routes[i], &model.Pushed{})
+			x := firing{s, svc.writer.Stage(s.Partition), queentype.IDBase{Hi: t.IDHi, Lo: t.IDLo}}
+			x.staged.Add(s.Routes[i], &queentype.Pushed{})
 			x.staged.SetIDBase(x.id)
 			seg, err := x.staged.Encode(ctx)
 			if err != nil {

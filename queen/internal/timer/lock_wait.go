@@ -8,6 +8,7 @@ import (
 
 	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // The pauses after calls that found a timer locked add up to about five seconds.
@@ -25,7 +26,7 @@ type LockWait struct {
 }
 
 // Pause waits until the next attempt. It returns an error once the request has waited long enough.
-func (w *LockWait) Pause(ctx context.Context, o *Op) error {
+func (w *LockWait) Pause(ctx context.Context, o *queentype.TimerOp) error {
 	if w.last < lockPauseLast {
 		w.last = delay.Backoff{Min: lockPauseFirst, Max: lockPauseLast}.Delay(w.retries)
 		w.retries++

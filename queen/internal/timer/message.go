@@ -1,37 +1,36 @@
 package timer
 
 import (
-	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
-// message returns the message that a stored timer pushes.
+// messageOf returns the message that a stored timer pushes.
 //
 // A timer without an id of the client's stores the text of its message id. With a key or headers,
 // that text is left out, so that the queue's dedup source applies as it does to a push. Other
 // timers keep it, because brokers of every release must choose the same partition for them.
-func message(t *store.DueTimer) model.Message {
-	m := model.Message{Queue: t.Queue, ID: t.ID, Key: t.RecordKey, Value: t.Payload, Headers: headersFromStore(t.Headers)}
+func messageOf(t *store.DueTimer) queentype.Message {
+	m := queentype.Message{Queue: t.Queue, ID: t.ID, Key: t.RecordKey, Value: t.Payload, Headers: headersFromStore(t.Headers)}
 	if t.Partition != nil {
 		m.Partition = *t.Partition
 	}
-	if (m.Key != nil || m.Headers != nil) && string(t.ID) == (segment.IDBase{Hi: t.IDHi, Lo: t.IDLo}).ID(0).String() {
+	if (m.Key != nil || m.Headers != nil) && string(t.ID) == (queentype.IDBase{Hi: t.IDHi, Lo: t.IDLo}).ID(0).String() {
 		m.ID = nil
 	}
 	return m
 }
 
-func headersToStore(headers []model.Header) (fields [][]byte) {
+func headersToStore(headers []queentype.Header) (fields [][]byte) {
 	for _, h := range headers {
 		fields = append(fields, []byte(h.Key), h.Value)
 	}
 	return fields
 }
 
-func headersFromStore(fields [][]byte) (headers []model.Header) {
+func headersFromStore(fields [][]byte) (headers []queentype.Header) {
 	for ; len(fields) >= 2; fields = fields[2:] {
-		headers = append(headers, model.Header{Key: string(fields[0]), Value: fields[1]})
+		headers = append(headers, queentype.Header{Key: string(fields[0]), Value: fields[1]})
 	}
 	return headers
 }

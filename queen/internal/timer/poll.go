@@ -7,6 +7,7 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -23,8 +24,10 @@ const (
 )
 
 // NotifyScheduled wakes Run if one of the committed ops is due before the next poll.
-func (svc *Service) NotifyScheduled(ops []Op) {
-	if slices.ContainsFunc(ops, func(o Op) bool { return !o.Cancel && max(o.Delay, time.Until(o.DeliverAt)) < pollInterval }) {
+func (svc *Service) NotifyScheduled(ops []queentype.TimerOp) {
+	if slices.ContainsFunc(ops, func(o queentype.TimerOp) bool {
+		return !o.Cancel && max(o.Delay, time.Until(o.DeliverAt)) < pollInterval
+	}) {
 		svc.wake()
 	}
 }

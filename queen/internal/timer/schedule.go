@@ -10,8 +10,10 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -25,63 +27,8 @@ const (
 	TimerPageMax         = 1000
 )
 
-// Op schedules a message for later, or cancels one.
-type Op struct {
-	Cancel bool
-	Queue  string
-	Key    string // identifies the timer within its queue; 1 to 1,024 bytes
-	// The remaining fields describe the message. Scheduling replaces a pending timer with the
-	// same key.
-	Partition string        // if empty, chosen as for a push
-	ID        []byte        // transactionId; nil: the text of the message id
-	Payload   []byte        // the message value; nil is a tombstone, which needs a RecordKey
-	Delay     time.Duration // from now by the database's clock; negative: at once
-	DeliverAt time.Time     // instead of Delay; by the database's clock
-	RecordKey []byte        // nil is null
-	Headers   []model.Header
-}
-
-// Status is the outcome of an Op.
-type Status string
-
-// The outcomes of an Op.
-const (
-	TimerScheduled   Status = "scheduled"
-	TimerRescheduled Status = "rescheduled" // replaced a pending timer
-	TimerCancelled   Status = "cancelled"
-	TimerAbsent      Status = "absent" // nothing to cancel: the timer never existed or has fired
-)
-
-// Result is the result of an Op.
-type Result struct {
-	Status Status
-	// ID and MessageID are the ids that a scheduled message will have.
-	ID        []byte
-	MessageID uuid.UUID
-	// DeliverAt is the earliest time the timer fires. It is zero for TimerAbsent.
-	DeliverAt time.Time
-	// Duplicate warns that ID is already stored and will still be in the dedup window at
-	// DeliverAt, so the timer is expected to store nothing.
-	Duplicate bool
-}
-
-// PendingTimer is a timer that has not fired.
-type PendingTimer struct {
-	Key       string
-	Partition string // empty: none was named
-	ID        []byte
-	MessageID uuid.UUID
-	DeliverAt time.Time
-	Attempts  int    // failed attempts to store the message
-	LastError string // why the queue rejects the message, or why the last attempt failed
-	// The remaining fields are not set in listings.
-	Payload   []byte // nil is a tombstone
-	RecordKey []byte
-	Headers   []model.Header
-}
-
 // Apply schedules and cancels timers in one call, all or nothing.
-func (svc *Service) Apply(ctx context.Context, ops []Op) ([]Result, error) {
+func (svc *Service) Apply(ctx context.Context, ops []queentype.TimerOp) ([]queentype.TimerResult, error) {
 	call, err := ToStore(ops)
 	if err != nil || len(ops) == 0 {
 		return nil, err
@@ -115,7 +62,7 @@ func (svc *Service) Apply(ctx context.Context, ops []Op) ([]Result, error) {
 }
 
 // Get returns a pending timer. found is false if it does not exist or has fired.
-func (svc *Service) Get(ctx context.Context, queue, key string) (t PendingTimer, found bool, err error) {
+func (svc *Service) Get(ctx context.Context, queue, key string) (t queentype.PendingTimer, found bool, err error) {
 	if err := cmp.Or(model.ValidateName("queue", queue), model.ValidateKey("timer key", key)); err != nil {
 		return t, false, err
 	}
@@ -132,7 +79,7 @@ func (svc *Service) Get(ctx context.Context, queue, key string) (t PendingTimer,
 // List returns a queue's pending timers with keys greater than after, in key order, and
 // whether more follow. limit defaults to TimerPageDefault and is capped at TimerPageMax.
 // With failing, it lists only the timers with a failed attempt.
-func (svc *Service) List(ctx context.Context, queue, after string, limit int, failing bool) (page []PendingTimer, more bool, err error) {
+func (svc *Service) List(ctx context.Context, queue, after string, limit int, failing bool) (page []queentype.PendingTimer, more bool, err error) {
 	if err := model.ValidateName("queue", queue); err != nil {
 		return nil, false, err
 	}
@@ -160,9 +107,9 @@ func (svc *Service) List(ctx context.Context, queue, after string, limit int, fa
 	return page, len(rows) > limit, nil
 }
 
-func pendingTimer(r *store.TimerRow) PendingTimer {
-	t := PendingTimer{
-		Key: r.Key, ID: r.ID, MessageID: segment.IDBase{Hi: r.IDHi, Lo: r.IDLo}.ID(0), DeliverAt: r.DeliverAt, Attempts: r.Attempts, Payload: r.Payload,
+func pendingTimer(r *store.TimerRow) queentype.PendingTimer {
+	t := queentype.PendingTimer{
+		Key: r.Key, ID: r.ID, MessageID: queentype.IDBase{Hi: r.IDHi, Lo: r.IDLo}.ID(0), DeliverAt: r.DeliverAt, Attempts: r.Attempts, Payload: r.Payload,
 		RecordKey: r.RecordKey, Headers: headersFromStore(r.Headers),
 	}
 	if r.Partition != nil {
@@ -175,7 +122,7 @@ func pendingTimer(r *store.TimerRow) PendingTimer {
 }
 
 // ToStore validates operations, assigns message ids and converts them for the store.
-func ToStore(ops []Op) ([]store.TimerOp, error) {
+func ToStore(ops []queentype.TimerOp) ([]store.TimerOp, error) {
 	if len(ops) > TimerOpsMax {
 		return nil, fmt.Errorf("%w: %d timers, %d are allowed in a call", model.ErrInvalidRequest, len(ops), TimerOpsMax)
 	}
@@ -183,7 +130,7 @@ func ToStore(ops []Op) ([]store.TimerOp, error) {
 	call := make([]store.TimerOp, len(ops))
 	for i := range ops {
 		o := &ops[i]
-		if err := o.validate(); err != nil {
+		if err := validateOp(o); err != nil {
 			return nil, err
 		}
 		c := store.TimerOp{Op: "cancel", Queue: o.Queue, Key: o.Key}
@@ -206,17 +153,17 @@ func ToStore(ops []Op) ([]store.TimerOp, error) {
 	return call, nil
 }
 
-func (o *Op) validate() error {
+func validateOp(o *queentype.TimerOp) error {
 	if err := model.ValidateKey("timer key", o.Key); err != nil {
 		return err
 	}
 	if o.Cancel {
 		return model.ValidateName("queue", o.Queue)
 	}
-	if err := model.ValidateMessage(&model.Message{Queue: o.Queue, Partition: o.Partition, ID: o.ID, Headers: o.Headers}); err != nil {
+	if err := message.Validate(&queentype.Message{Queue: o.Queue, Partition: o.Partition, ID: o.ID, Headers: o.Headers}); err != nil {
 		return err
 	}
-	size := len(o.Payload) + len(o.RecordKey) + model.HeadersSize(o.Headers)
+	size := len(o.Payload) + len(o.RecordKey) + message.HeadersSize(o.Headers)
 	switch {
 	case size > TimerPayloadBytesMax:
 		return fmt.Errorf("%w: the payload, key and headers of timer %q have %d bytes, %d are allowed; each header counts %d bytes besides its name and value",
@@ -232,12 +179,12 @@ func (o *Op) validate() error {
 }
 
 // FromStore converts the store's results. call is the value ToStore returned for ops.
-func FromStore(ops []Op, call []store.TimerOp, got []store.TimerResult, forecast Forecast) []Result {
-	out := make([]Result, len(got))
+func FromStore(ops []queentype.TimerOp, call []store.TimerOp, got []store.TimerResult, forecast Forecast) []queentype.TimerResult {
+	out := make([]queentype.TimerResult, len(got))
 	for i, r := range got {
-		out[i] = Result{Status: Status(r.Status), DeliverAt: dbcall.TimeFromMicros(r.Deliver), ID: ops[i].ID}
+		out[i] = queentype.TimerResult{Status: queentype.TimerStatus(r.Status), DeliverAt: dbcall.TimeFromMicros(r.Deliver), ID: ops[i].ID}
 		if !ops[i].Cancel {
-			out[i].ID, out[i].MessageID = call[i].ID, segment.IDBase{Hi: call[i].IDHi, Lo: call[i].IDLo}.ID(0)
+			out[i].ID, out[i].MessageID = call[i].ID, queentype.IDBase{Hi: call[i].IDHi, Lo: call[i].IDLo}.ID(0)
 			if id := forecast[i].id; id != nil {
 				out[i].ID = id
 			}

@@ -12,38 +12,13 @@ import (
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 )
-
-// AppendItem is one Kafka record batch for one partition.
-type AppendItem struct {
-	Partition model.PartitionRef
-	// Batch is exactly one record batch (magic 2), as received. Append validates its length,
-	// CRC and records. It must not be modified until the Pending is done.
-	Batch []byte
-	// TransactionalID must be set exactly if the batch is transactional.
-	TransactionalID string
-	// TxnV2 adds the partition to the transaction, and begins it if necessary (KIP-890).
-	TxnV2 bool
-}
-
-// Appended is the result of an AppendItem.
-type Appended struct {
-	// BaseOffset is the offset of the batch's first record; for an idempotent
-	// resend, that of the original.
-	BaseOffset int64
-	// LogStart is the partition's log start offset.
-	LogStart int64
-	// CreatedAt is the stored creation time, by the database's clock; zero for a resend.
-	CreatedAt time.Time
-	// LogAppendTime is the timestamp the broker gave the records. It is zero for CreateTime
-	// topics and for a resend.
-	LogAppendTime time.Time
-}
 
 // Pending is an append in flight. It is completed exactly once.
 type Pending struct {
 	done chan struct{}
-	res  Appended
+	res  queentype.Appended
 	err  error
 }
 
@@ -52,7 +27,7 @@ func (p *Pending) Done() <-chan struct{} { return p.done }
 
 // Result waits for the outcome or until ctx ends. A failed append returns one of
 // queen.Errors.
-func (p *Pending) Result(ctx context.Context) (Appended, error) {
+func (p *Pending) Result(ctx context.Context) (queentype.Appended, error) {
 	select {
 	case <-p.done:
 		return p.res, p.err
@@ -61,23 +36,23 @@ func (p *Pending) Result(ctx context.Context) (Appended, error) {
 		case <-p.done:
 			return p.res, p.err
 		default:
-			return Appended{}, context.Cause(ctx)
+			return queentype.Appended{}, context.Cause(ctx)
 		}
 	}
 }
 
 // NewPending returns an incomplete Pending and the function that completes it, which must
 // be called exactly once.
-func NewPending() (*Pending, func(Appended, error)) {
+func NewPending() (*Pending, func(queentype.Appended, error)) {
 	p := &Pending{done: make(chan struct{})}
-	return p, func(res Appended, err error) {
+	return p, func(res queentype.Appended, err error) {
 		p.res, p.err = res, err
 		close(p.done)
 	}
 }
 
 // CompletedPending is a Pending that already has its outcome.
-func CompletedPending(res Appended, err error) *Pending {
+func CompletedPending(res queentype.Appended, err error) *Pending {
 	p := &Pending{done: make(chan struct{}), res: res, err: err}
 	close(p.done)
 	return p
@@ -86,9 +61,9 @@ func CompletedPending(res Appended, err error) *Pending {
 // Append starts the appends in order and returns one Pending per item. It does not wait
 // for the commit, but blocks while the memory budget is exhausted or a transaction is being
 // extended, until ctx ends.
-func (w *Writer) Append(ctx context.Context, items []AppendItem) []*Pending {
+func (w *Writer) Append(ctx context.Context, items []queentype.AppendItem) []*Pending {
 	out := make([]*Pending, len(items))
-	resolver := w.catalog.WriteResolver(len(items), func(i int) model.QueueRef { return items[i].Partition.Queue })
+	resolver := w.catalog.WriteResolver(len(items), func(i int) queentype.QueueRef { return items[i].Partition.Queue })
 	var group entryGroup
 	for i, it := range items {
 		out[i] = w.appendOne(ctx, resolver, &group, it)
@@ -125,12 +100,12 @@ func (w *Writer) enqueueGroup(ctx context.Context, g *entryGroup) {
 	*g = entryGroup{}
 }
 
-func (w *Writer) appendOne(ctx context.Context, resolver *catalog.Resolver, group *entryGroup, it AppendItem) *Pending {
+func (w *Writer) appendOne(ctx context.Context, resolver *catalog.Resolver, group *entryGroup, it queentype.AppendItem) *Pending {
 	refuse := func(err error) *Pending {
 		if info, parseErr := record.ParseHeader(it.Batch); parseErr == nil {
 			w.failedBatches.failed(producerKey{ref: it.Partition.Queue, number: it.Partition.Number}, &info, err, time.Now())
 		}
-		return CompletedPending(Appended{BaseOffset: -1, LogStart: -1}, err)
+		return CompletedPending(queentype.Appended{BaseOffset: -1, LogStart: -1}, err)
 	}
 	p, err := resolver.Partition(ctx, it.Partition)
 	if err == nil {
@@ -181,7 +156,7 @@ func (w *Writer) appendOne(ctx context.Context, resolver *catalog.Resolver, grou
 
 // validateBatch checks a batch against the queue's options and reads its record ids, if
 // the queue has a dedup source.
-func (w *Writer) validateBatch(ctx context.Context, batch []byte, transactional bool, o *model.QueueOptions, now time.Time) (info record.BatchInfo, ids *segment.RecordIDs, err error) {
+func (w *Writer) validateBatch(ctx context.Context, batch []byte, transactional bool, o *queentype.QueueOptions, now time.Time) (info record.BatchInfo, ids *segment.RecordIDs, err error) {
 	if record.IsCompressed(batch) {
 		if err := w.decompression.acquire(ctx); err != nil {
 			return info, nil, err
@@ -206,7 +181,7 @@ func (w *Writer) validateBatch(ctx context.Context, batch []byte, transactional 
 
 // recompress converts a batch to the queue's codec, if the queue sets one. The size limit
 // also applies to the result.
-func (w *Writer) recompress(ctx context.Context, sent []byte, info *record.BatchInfo, o *model.QueueOptions) ([]byte, error) {
+func (w *Writer) recompress(ctx context.Context, sent []byte, info *record.BatchInfo, o *queentype.QueueOptions) ([]byte, error) {
 	to := record.RecompressionOf(o)
 	if to.Keeps(info) {
 		return sent, nil
@@ -230,7 +205,7 @@ func (w *Writer) recompress(ctx context.Context, sent []byte, info *record.Batch
 // max.decompressed.message.bytes can lower that limit but not raise it.
 const DecompressedBytesMax = 64 << 20
 
-func (w *Writer) batchLimits(o *model.QueueOptions) record.BatchLimits {
+func (w *Writer) batchLimits(o *queentype.QueueOptions) record.BatchLimits {
 	l := record.BatchLimits{BatchBytesMax: o.MaxMessageBytes, DecompressedBytesMax: w.cfg.DecompressedBytesMax}
 	if text, ok := o.TopicConfig("max.decompressed.message.bytes"); ok {
 		if n, err := strconv.Atoi(text); err == nil {
@@ -241,10 +216,10 @@ func (w *Writer) batchLimits(o *model.QueueOptions) record.BatchLimits {
 }
 
 // NewProducer allocates a unique id for an idempotent producer.
-func (w *Writer) NewProducer(ctx context.Context) (model.ProducerID, error) {
+func (w *Writer) NewProducer(ctx context.Context) (queentype.ProducerID, error) {
 	id, err := w.db.NewProducerID(ctx)
 	if err != nil {
-		return model.ProducerID{}, dbcall.Wrap("new producer id", err)
+		return queentype.ProducerID{}, dbcall.Wrap("new producer id", err)
 	}
-	return model.ProducerID{ID: id}, nil
+	return queentype.ProducerID{ID: id}, nil
 }

@@ -6,9 +6,9 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/dedup"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 )
 
 // entry is one Kafka batch, or the messages of one push for one partition.
@@ -23,7 +23,7 @@ type entry struct {
 	repeated []bool             // by offset delta: the id occurs earlier in this batch; may be nil
 	first    int64              // if the first record is a duplicate, the offset of its original
 	pending  *Pending
-	ref      model.QueueRef // the queue as the request named it, for redirect
+	ref      queentype.QueueRef // the queue as the request named it, for redirect
 	number   int32
 	retried  bool
 	txn      *entryTxn // nil unless the batch is transactional
@@ -35,8 +35,8 @@ type entry struct {
 
 // pushItem is one native message being written.
 type pushItem struct {
-	msg     *model.Message
-	out     *model.Pushed
+	msg     *queentype.Message
+	out     *queentype.Pushed
 	push    *pushCall
 	leader  *pushItem  // an earlier message of the flush with the same id
 	hash    dedup.Hash // zero for a generated id
@@ -62,20 +62,20 @@ type openSegment struct {
 }
 
 // settle records the result of a message. It must be called only once.
-func (it *pushItem) settle(s model.PushStatus, id uuid.UUID, offset int64, err error) {
+func (it *pushItem) settle(s queentype.PushStatus, id uuid.UUID, offset int64, err error) {
 	if it.settled {
 		panic("BUG: a message settled twice")
 	}
 	it.settled = true
 	it.out.Status, it.out.MessageID, it.out.Offset, it.out.Err = s, id, offset, err
-	if it.msg.ID == nil && s != model.Failed {
+	if it.msg.ID == nil && s != queentype.Failed {
 		it.out.TransactionID = []byte(id.String())
 	}
 	it.push.finish()
 }
 
 // newPushItem wraps a validated message whose record.NativeSize is size.
-func newPushItem(m *model.Message, size int, out *model.Pushed, pu *pushCall) pushItem {
+func newPushItem(m *queentype.Message, size int, out *queentype.Pushed, pu *pushCall) pushItem {
 	it := pushItem{msg: m, size: size, out: out, push: pu}
 	if m.ID != nil {
 		it.hash = dedup.Of(m.ID)

@@ -9,6 +9,7 @@ import (
 
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
+	"queenmq/queen/queentype"
 )
 
 // failedBatches tracks batches of idempotent producers that failed and will be retried. A
@@ -27,7 +28,7 @@ type failedBatches struct {
 
 // producerKey identifies a producer on a partition, as its requests name the partition.
 type producerKey struct {
-	ref      model.QueueRef
+	ref      queentype.QueueRef
 	number   int32
 	producer int64
 }

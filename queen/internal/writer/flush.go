@@ -9,6 +9,7 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -145,7 +146,7 @@ type flush struct {
 	batches [][]byte        // as readers receive them
 	data    []byte          // the native batches; after join, all batches
 	encoder segment.Encoder // owns the buffers that call refers to
-	base    segment.IDBase
+	base    queentype.IDBase
 	kafka   []*entry     // by part: the entry, or nil for a native part
 	natives []*pushItem  // by offset within the segment; nil for Kafka records
 	hashes  []dedup.Hash // call.Hashes, in the dedup cache's type

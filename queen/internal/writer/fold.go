@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"queenmq/dedup"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // cut removes and returns the entries that must wait for the next flush, starting with the
@@ -122,10 +122,10 @@ func (w *Writer) settleFollowers(f *flush) {
 			}
 			l := it.leader.out
 			status := l.Status
-			if status == model.Queued {
-				status = model.Duplicate
+			if status == queentype.Queued {
+				status = queentype.Duplicate
 			}
-			if status == model.Duplicate {
+			if status == queentype.Duplicate {
 				w.metrics.duplicates(layerFlush, 1)
 			}
 			it.settle(status, l.MessageID, l.Offset, l.Err)

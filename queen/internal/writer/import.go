@@ -12,43 +12,23 @@ import (
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
-// ImportItem extends one partition of a mirrored topic from From to End.
-type ImportItem struct {
-	Partition model.PartitionRef
-	Source    store.MirrorSource
-	From      int64 // the offset at which the partition must end now
-	End       int64 // where it ends afterwards; offsets without a batch become gaps
-	// EndTimestamp is the time of the marker that closes a gap at the end, or 0 if unknown.
-	EndTimestamp int64
-	LogStart     int64 // raises the log start; at most End
-	SourceEpoch  int32 // the source's leader epoch at End-1, or -1
-	// Batches are whole record batches with ascending offsets. The first may begin below From only
-	// if LogStart hides those offsets. Import modifies them.
-	Batches []byte
-}
-
-// Imported is the result of an ImportItem. With Err, nothing was stored and a retry would fail too.
-type Imported struct {
-	store.ImportResult
-	Err error
-}
-
 // importing is an item that has passed validation.
 type importing struct {
-	ImportItem
+	queentype.ImportItem
 	p       *catalog.Partition
 	rows    []segment.ImportedRow
 	partial bool // the item was shortened to fit the request's budget
-	out     *Imported
+	out     *queentype.Imported
 }
 
 // Import stores the items in one call. It needs no write barrier and no batching, because a mirror
 // is the only writer of its partitions and sends whole fetches. After an error, the same items may
 // be sent again. Items that exceed the call's budget are stored only in part, and get ImportMoved.
-func (w *Writer) Import(ctx context.Context, items []ImportItem) ([]Imported, error) {
+func (w *Writer) Import(ctx context.Context, items []queentype.ImportItem) ([]queentype.Imported, error) {
 	w.addOpen(1) // before the check, as in add
 	defer w.addOpen(-1)
 	if w.closing.Load() {
@@ -63,7 +43,7 @@ func (w *Writer) Import(ctx context.Context, items []ImportItem) ([]Imported, er
 		return nil, err
 	}
 	defer release()
-	out := make([]Imported, len(items))
+	out := make([]queentype.Imported, len(items))
 	valid, err := w.prepareImports(ctx, items, out)
 	if err != nil || len(valid) == 0 {
 		return out, err
@@ -77,8 +57,8 @@ func (w *Writer) Import(ctx context.Context, items []ImportItem) ([]Imported, er
 }
 
 // prepareImports returns the valid items by partition id, and reports the others in out.
-func (w *Writer) prepareImports(ctx context.Context, items []ImportItem, out []Imported) ([]importing, error) {
-	resolver := w.catalog.WriteResolver(len(items), func(i int) model.QueueRef { return items[i].Partition.Queue })
+func (w *Writer) prepareImports(ctx context.Context, items []queentype.ImportItem, out []queentype.Imported) ([]importing, error) {
+	resolver := w.catalog.WriteResolver(len(items), func(i int) queentype.QueueRef { return items[i].Partition.Queue })
 	var known []importing
 	for i := range items {
 		p, err := resolver.Partition(ctx, items[i].Partition)
@@ -164,7 +144,7 @@ func (w *Writer) sendImports(ctx context.Context, items []importing, refs map[*s
 // resolveAgain evicts a cached queue, and reports whether another queue has its name now.
 func (w *Writer) resolveAgain(ctx context.Context, q *catalog.Queue) (replaced bool) {
 	w.catalog.Invalidate(q)
-	now, err := w.catalog.QueueUnchecked(ctx, model.QueueRef{Name: q.Name()})
+	now, err := w.catalog.QueueUnchecked(ctx, queentype.QueueRef{Name: q.Name()})
 	return err == nil && now.ID != q.ID
 }
 

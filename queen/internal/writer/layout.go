@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -33,7 +33,7 @@ func (l *layout) flushRun() {
 		return
 	}
 	f := l.f
-	msgs := make([]*model.Message, len(l.run))
+	msgs := make([]*queentype.Message, len(l.run))
 	l.hashes = slices.Grow(l.hashes, len(l.run))
 	for i, it := range l.run {
 		msgs[i] = it.msg

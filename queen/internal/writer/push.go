@@ -10,6 +10,7 @@ import (
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // pushCall tracks one call of Push. It is done when every item is settled.
@@ -47,10 +48,10 @@ type pushFollower struct{ at, leader int }
 //
 // If ctx ends first, the results are ErrOutcomeUnknown. The write may then continue, so the
 // caller must not modify msgs.
-func (w *Writer) Push(ctx context.Context, msgs []model.Message) []model.Pushed {
+func (w *Writer) Push(ctx context.Context, msgs []queentype.Message) []queentype.Pushed {
 	out := w.pushOnce(ctx, msgs)
 	for range routeAttempts - 1 {
-		var stale []model.Message
+		var stale []queentype.Message
 		var at []int
 		for i := range out {
 			if errors.Is(out[i].Err, errStaleRoute) {
@@ -68,8 +69,8 @@ func (w *Writer) Push(ctx context.Context, msgs []model.Message) []model.Pushed 
 }
 
 // pushOnce is Push with the cached state of the queues.
-func (w *Writer) pushOnce(ctx context.Context, msgs []model.Message) []model.Pushed {
-	out := make([]model.Pushed, len(msgs))
+func (w *Writer) pushOnce(ctx context.Context, msgs []queentype.Message) []queentype.Pushed {
+	out := make([]queentype.Pushed, len(msgs))
 	pu := &pushCall{done: make(chan struct{})}
 	pu.open.Store(1) // held until all items are enqueued
 	plan := w.planPush(ctx, msgs, out, pu)
@@ -99,10 +100,10 @@ func (w *Writer) pushOnce(ctx context.Context, msgs []model.Message) []model.Pus
 	}
 	for _, f := range plan.followers {
 		out[f.at] = out[f.leader]
-		if out[f.leader].Status == model.Queued {
-			out[f.at].Status = model.Duplicate
+		if out[f.leader].Status == queentype.Queued {
+			out[f.at].Status = queentype.Duplicate
 		}
-		if out[f.at].Status == model.Duplicate {
+		if out[f.at].Status == queentype.Duplicate {
 			w.metrics.duplicates(LayerRequest, 1)
 		}
 	}
@@ -111,14 +112,14 @@ func (w *Writer) pushOnce(ctx context.Context, msgs []model.Message) []model.Pus
 
 // planPush validates messages, resolves their partitions and folds ids repeated in the
 // request. It writes the errors of rejected messages to out.
-func (w *Writer) planPush(ctx context.Context, msgs []model.Message, out []model.Pushed, pu *pushCall) (plan pushPlan) {
+func (w *Writer) planPush(ctx context.Context, msgs []queentype.Message, out []queentype.Pushed, pu *pushCall) (plan pushPlan) {
 	firsts := requestFirsts.Get().(*dedup.Firsts)
 	byPartition := map[*catalog.Partition]*pushShare{}
 	routes := w.Route(ctx, msgs, RouteCreate)
 	var s *pushShare // the previous message's share
 	for i := range routes {
 		r := &routes[i]
-		out[i] = model.Pushed{Status: model.Failed, TransactionID: msgs[i].ID, Partition: msgs[i].Partition, Offset: -1, Err: r.Err}
+		out[i] = queentype.Pushed{Status: queentype.Failed, TransactionID: msgs[i].ID, Partition: msgs[i].Partition, Offset: -1, Err: r.Err}
 		if r.Err != nil {
 			continue
 		}
@@ -163,11 +164,11 @@ func (p *pushPlan) refuse(err error) {
 }
 
 // unknownPushes returns the results of a request that ended before its write did.
-func unknownPushes(msgs []model.Message) []model.Pushed {
-	out := make([]model.Pushed, len(msgs))
+func unknownPushes(msgs []queentype.Message) []queentype.Pushed {
+	out := make([]queentype.Pushed, len(msgs))
 	for i := range out {
-		out[i] = model.Pushed{
-			Status: model.Failed, TransactionID: msgs[i].ID, Partition: msgs[i].Partition, Offset: -1,
+		out[i] = queentype.Pushed{
+			Status: queentype.Failed, TransactionID: msgs[i].ID, Partition: msgs[i].Partition, Offset: -1,
 			Err: fmt.Errorf("%w: the request ended before the write was confirmed; retry", model.ErrOutcomeUnknown),
 		}
 	}
@@ -189,7 +190,7 @@ func (w *Writer) addPush(idle []*catalog.Partition, p *catalog.Partition, items 
 			size += s
 			n++
 		}
-		idle = w.add(idle, p, &entry{items: items[:n:n], distinct: distinct, ref: model.QueueRef{Name: items[0].msg.Queue}})
+		idle = w.add(idle, p, &entry{items: items[:n:n], distinct: distinct, ref: queentype.QueueRef{Name: items[0].msg.Queue}})
 		items = items[n:]
 	}
 	return idle

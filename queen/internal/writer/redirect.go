@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // redirect resolves the name of a deleted queue again and enqueues the batch there. Native
@@ -16,7 +16,7 @@ func (w *Writer) redirect(en *entry) {
 	}
 	ctx, cancel := context.WithTimeout(w.ctx, w.cfg.WriteTimeout)
 	defer cancel()
-	p, err := w.catalog.Partition(ctx, model.PartitionRef{Queue: model.QueueRef{Name: en.ref.Name}, Number: en.number})
+	p, err := w.catalog.Partition(ctx, queentype.PartitionRef{Queue: queentype.QueueRef{Name: en.ref.Name}, Number: en.number})
 	if err != nil {
 		w.failEntry(en, err)
 		return
@@ -40,7 +40,7 @@ func (w *Writer) partitionDeleted(f *flush) {
 	f.unfold()
 	for _, e := range f.seg.entries {
 		if e.retried || (e.batch != nil && e.ref.Name == "") {
-			w.failEntry(e, model.UnknownQueueError(e.ref))
+			w.failEntry(e, catalog.UnknownQueueError(e.ref))
 			continue
 		}
 		e.retried = true

@@ -8,6 +8,7 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -112,7 +113,7 @@ func (w *Writer) settleParts(f *flush, r *store.SegmentResult) {
 			for j, it := range items {
 				off := r.Offsets[i] + int64(j)
 				w.markUnchecked(f, it)
-				it.settle(model.Queued, f.base.ID(off-r.Base), off, nil)
+				it.settle(queentype.Queued, f.base.ID(off-r.Base), off, nil)
 			}
 			continue
 		}
@@ -123,7 +124,7 @@ func (w *Writer) settleParts(f *flush, r *store.SegmentResult) {
 				continue
 			}
 		}
-		res := Appended{BaseOffset: r.Offsets[i], LogStart: r.LogStart, CreatedAt: r.CreatedAt}
+		res := queentype.Appended{BaseOffset: r.Offsets[i], LogStart: r.LogStart, CreatedAt: r.CreatedAt}
 		var err error
 		switch r.Verdicts[i] {
 		case store.PartStored:
@@ -142,7 +143,7 @@ func (w *Writer) settleParts(f *flush, r *store.SegmentResult) {
 			err = e.txnError(r.Verdicts[i])
 		}
 		if err != nil {
-			res = Appended{BaseOffset: -1, LogStart: r.LogStart}
+			res = queentype.Appended{BaseOffset: -1, LogStart: r.LogStart}
 		}
 		w.complete(e, res, err)
 	}
@@ -204,7 +205,7 @@ func (w *Writer) clearCompactedIDs(ctx context.Context, p *catalog.Partition, du
 func (f *flush) dropDuplicates(dups []store.Dup) {
 	for _, d := range dups {
 		if it := f.natives[d.Index]; it != nil {
-			it.settle(model.Duplicate, segment.IDBase{Hi: d.IDHi, Lo: d.IDLo}.ID(0), d.Offset, nil)
+			it.settle(queentype.Duplicate, queentype.IDBase{Hi: d.IDHi, Lo: d.IDLo}.ID(0), d.Offset, nil)
 			continue
 		}
 		e, delta := f.record(int(d.Index))
@@ -222,7 +223,7 @@ func (f *flush) dropDuplicates(dups []store.Dup) {
 func (w *Writer) settleWithheld(f *flush, dups []store.Dup) {
 	w.metrics.duplicates(LayerStore, len(dups))
 	for _, d := range dups {
-		f.withheld[d.Index].settle(model.Duplicate, segment.IDBase{Hi: d.IDHi, Lo: d.IDLo}.ID(0), d.Offset, nil)
+		f.withheld[d.Index].settle(queentype.Duplicate, queentype.IDBase{Hi: d.IDHi, Lo: d.IDLo}.ID(0), d.Offset, nil)
 	}
 }
 
@@ -242,7 +243,7 @@ func (f *flush) record(index int) (e *entry, delta int) {
 func (w *Writer) settleDropped(f *flush) {
 	for _, e := range f.seg.entries {
 		if e.batch != nil && e.left() == 0 && e.info.ProducerID < 0 {
-			w.complete(e, Appended{BaseOffset: e.first, LogStart: f.p.Watermarks().LogStart}, nil)
+			w.complete(e, queentype.Appended{BaseOffset: e.first, LogStart: f.p.Watermarks().LogStart}, nil)
 		}
 	}
 }
@@ -258,18 +259,18 @@ func (w *Writer) fail(f *flush, err error) {
 // failEntry fails a Kafka batch, or the unsettled messages of a push.
 func (w *Writer) failEntry(e *entry, err error) {
 	if e.batch != nil {
-		w.complete(e, Appended{BaseOffset: -1, LogStart: -1}, err)
+		w.complete(e, queentype.Appended{BaseOffset: -1, LogStart: -1}, err)
 		return
 	}
 	for _, it := range e.items {
 		if !it.settled {
-			it.settle(model.Failed, [16]byte{}, -1, err)
+			it.settle(queentype.Failed, [16]byte{}, -1, err)
 		}
 	}
 }
 
 // complete gives a Kafka entry its outcome and returns its bytes to the budget.
-func (w *Writer) complete(e *entry, res Appended, err error) {
+func (w *Writer) complete(e *entry, res queentype.Appended, err error) {
 	if e.done() {
 		return
 	}

@@ -9,8 +9,10 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/queueopt"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -23,7 +25,7 @@ type Route struct {
 }
 
 // Message returns the message to store, with the id that the queue's dedup source gives it.
-func (r *Route) Message() *model.Message { return r.item.msg }
+func (r *Route) Message() *queentype.Message { return r.item.msg }
 
 // RouteMode says what [Writer.Route] may change and what it checks.
 type RouteMode int
@@ -57,7 +59,7 @@ type queueView struct {
 // Route validates messages and chooses their ids and partitions. Every native write starts here.
 // If the cached catalog was stale, SQL refuses the write with store.SegmentWindowChanged: reload
 // the queue and route again.
-func (w *Writer) Route(ctx context.Context, msgs []model.Message, mode RouteMode) []Route {
+func (w *Writer) Route(ctx context.Context, msgs []queentype.Message, mode RouteMode) []Route {
 	routes := make([]Route, len(msgs))
 	views := map[string]*queueView{}
 	var v *queueView
@@ -87,13 +89,13 @@ func (w *Writer) viewQueue(ctx context.Context, name string, mode RouteMode) *qu
 	if err := model.ValidateTarget(name); err != nil {
 		return &queueView{err: err}
 	}
-	q, err := w.catalog.QueueUnchecked(ctx, model.QueueRef{Name: name})
+	q, err := w.catalog.QueueUnchecked(ctx, queentype.QueueRef{Name: name})
 	if err == nil && mode != RoutePreview {
 		err = w.catalog.RequireWritable(ctx, q)
 	}
 	if errors.Is(err, model.ErrUnknownQueue) {
 		q = &catalog.Queue{}
-		q.Desc.Store(&model.Queue{Name: name, Options: model.DefaultOptions()})
+		q.Desc.Store(&queentype.Queue{Name: name, Options: queueopt.DefaultOptions()})
 		q.Routing.Store(&catalog.Routing{})
 	} else if err != nil {
 		return &queueView{err: err}
@@ -103,7 +105,7 @@ func (w *Writer) viewQueue(ctx context.Context, name string, mode RouteMode) *qu
 }
 
 // route fills in r for msgs[0]. The missing partitions of the other messages are created with its own.
-func (w *Writer) route(ctx context.Context, v *queueView, r *Route, msgs []model.Message, mode RouteMode) (err error) {
+func (w *Writer) route(ctx context.Context, v *queueView, r *Route, msgs []queentype.Message, mode RouteMode) (err error) {
 	m, ttl := &msgs[0], int64(0)
 	if err := cmp.Or(model.ValidateID(m.ID), v.err); err != nil {
 		return err
@@ -146,7 +148,7 @@ func (w *Writer) route(ctx context.Context, v *queueView, r *Route, msgs []model
 }
 
 // namedPartition resolves the partition that msgs[0] names, or the default partition.
-func (w *Writer) namedPartition(ctx context.Context, v *queueView, msgs []model.Message, mode RouteMode) (p *catalog.Partition, err error) {
+func (w *Writer) namedPartition(ctx context.Context, v *queueView, msgs []queentype.Message, mode RouteMode) (p *catalog.Partition, err error) {
 	name := cmp.Or(msgs[0].Partition, model.DefaultPartition)
 	if v.last != nil && v.last.Name == name {
 		return v.last, nil

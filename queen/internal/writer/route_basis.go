@@ -7,6 +7,7 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // routeBasis is the state of a queue that a route depends on. A message is stored only while
@@ -29,7 +30,7 @@ var errStaleRoute = fmt.Errorf("%w: the queue changed during every attempt; retr
 
 const routeAttempts = 8
 
-func basisOf(r *catalog.Routing, o *model.QueueOptions) routeBasis {
+func basisOf(r *catalog.Routing, o *queentype.QueueOptions) routeBasis {
 	b := routeBasis{count: r.Count, source: o.DedupSource}
 	if len(r.FormerCounts) > 0 {
 		b.window = o.DedupWindowSeconds
@@ -38,7 +39,7 @@ func basisOf(r *catalog.Routing, o *model.QueueOptions) routeBasis {
 }
 
 // assumeBasis makes SQL check the basis of the encoded native messages.
-func (f *flush) assumeBasis(o *model.QueueOptions) {
+func (f *flush) assumeBasis(o *queentype.QueueOptions) {
 	var checked *routeBasis
 	for _, it := range f.natives {
 		if it == nil || it.basis == nil || it.basis == checked {
@@ -59,7 +60,7 @@ func (f *flush) returnStale() {
 	for _, e := range f.seg.entries {
 		for _, it := range e.items {
 			if !it.settled && it.basis != nil && *it.basis != current {
-				it.settle(model.Failed, uuid.UUID{}, -1, errStaleRoute)
+				it.settle(queentype.Failed, uuid.UUID{}, -1, errStaleRoute)
 			}
 		}
 	}

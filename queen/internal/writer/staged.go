@@ -7,7 +7,7 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -39,7 +39,7 @@ func (w *Writer) Stage(p *catalog.Partition) *Staged {
 
 // Add appends a message that was routed to the segment's partition. Its result is written to out
 // when reported.
-func (s *Staged) Add(r *Route, out *model.Pushed) {
+func (s *Staged) Add(r *Route, out *queentype.Pushed) {
 	it := r.item
 	it.out, it.push = out, &s.push
 	s.entry.items = append(s.entry.items, &it)
@@ -59,7 +59,7 @@ func (w *Writer) Reserve(ctx context.Context, bytes int) (release func(), err er
 }
 
 // SetIDBase makes Encode use message ids that were assigned earlier.
-func (s *Staged) SetIDBase(base segment.IDBase) { s.flush.base, s.flush.fixedBase = base, true }
+func (s *Staged) SetIDBase(base queentype.IDBase) { s.flush.base, s.flush.fixedBase = base, true }
 
 // Partition returns the segment's partition.
 func (s *Staged) Partition() *catalog.Partition { return s.flush.p }
@@ -94,7 +94,7 @@ func (s *Staged) Positions() []int32 {
 
 // Stored reports that the segment was committed under the given id base. It updates
 // the watermarks and caches, wakes readers and fills in the messages' results.
-func (s *Staged) Stored(r *store.SegmentResult, base segment.IDBase) {
+func (s *Staged) Stored(r *store.SegmentResult, base queentype.IDBase) {
 	w, f := s.w, &s.flush
 	if r.Next >= 0 {
 		f.p.Observe(r.Epoch, r.LogStart, r.Next, r.Txn)
@@ -112,15 +112,15 @@ func (s *Staged) Stored(r *store.SegmentResult, base segment.IDBase) {
 	w.onWrite(f.p)
 	for i, it := range f.natives {
 		w.markUnchecked(f, it)
-		it.settle(model.Queued, base.ID(int64(i)), r.Base+int64(i), nil)
+		it.settle(queentype.Queued, base.ID(int64(i)), r.Base+int64(i), nil)
 	}
 }
 
 // Duplicate reports that the id of the message at index is already stored at offset,
 // with the given message id. It fills in the result and returns the message.
-func (s *Staged) Duplicate(index int, original segment.IDBase, offset int64) *model.Message {
+func (s *Staged) Duplicate(index int, original queentype.IDBase, offset int64) *queentype.Message {
 	it := s.flush.natives[index]
-	it.settle(model.Duplicate, original.ID(0), offset, nil)
+	it.settle(queentype.Duplicate, original.ID(0), offset, nil)
 	return it.msg
 }
 

@@ -9,8 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -27,12 +27,12 @@ const (
 var IsRetriable = isRetriable
 
 // NewFlush returns a flush with one push to the queue "q" per group of messages.
-func NewFlush(p *catalog.Partition, out []model.Pushed, pushes ...[]*model.Message) *Flush {
+func NewFlush(p *catalog.Partition, out []queentype.Pushed, pushes ...[]*queentype.Message) *Flush {
 	f := &flush{p: p, seg: &openSegment{deadline: time.Now().Add(time.Minute)}}
 	call := &pushCall{done: make(chan struct{})}
 	call.open.Store(int64(len(out)))
 	for _, msgs := range pushes {
-		e := &entry{ref: model.QueueRef{Name: "q"}, distinct: len(msgs) == 1}
+		e := &entry{ref: queentype.QueueRef{Name: "q"}, distinct: len(msgs) == 1}
 		for _, m := range msgs {
 			it := newPushItem(m, record.NativeSize(m), &out[0], call)
 			e.items, out = append(e.items, &it), out[1:]
@@ -60,7 +60,7 @@ func (w *Writer) InFlight() int {
 
 func (w *Writer) Redirect(queue string, batch []byte) *Pending {
 	pending, _ := NewPending()
-	w.redirect(&entry{batch: batch, pending: pending, ref: model.QueueRef{Name: queue}})
+	w.redirect(&entry{batch: batch, pending: pending, ref: queentype.QueueRef{Name: queue}})
 	return pending
 }
 

@@ -3,17 +3,13 @@ package writer
 import (
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
+
+	"queenmq/queen/queentype"
 )
 
-// Totals counts the messages that a broker has received since it started.
-type Totals struct {
-	Stored     int64
-	Duplicates int64 // not stored, because their id was known
-}
-
 // Totals reads the counters from memory.
-func (w *Writer) Totals() Totals {
-	t := Totals{Stored: counterValue(w.metrics.stored)}
+func (w *Writer) Totals() queentype.WriteTotals {
+	t := queentype.WriteTotals{Stored: counterValue(w.metrics.stored)}
 	for _, verdicts := range w.metrics.verdicts {
 		t.Duplicates += counterValue(verdicts[1])
 	}

@@ -11,6 +11,7 @@ import (
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -25,7 +26,7 @@ type entryTxn struct {
 const addRetriesMax = 3
 
 // newEntryTxn returns an item's transaction, or nil if it has none.
-func (w *Writer) newEntryTxn(ctx context.Context, it AppendItem) (txn *entryTxn, err error) {
+func (w *Writer) newEntryTxn(ctx context.Context, it queentype.AppendItem) (txn *entryTxn, err error) {
 	if it.TransactionalID != "" {
 		txn = &entryTxn{id: it.TransactionalID, v2: it.TxnV2}
 		err = cmp.Or(dbcall.CheckTransactions(ctx, w.db), model.ValidateTransactionalID(txn.id))

@@ -8,8 +8,8 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 )
 
 const (
@@ -123,7 +123,7 @@ func (w *Writer) endUpload(q queuedUpload) {
 // expectedBatches returns the batches that encode produces if there are no duplicates.
 func (s *openSegment) expectedBatches(now time.Time, batchBytesMax int) (batches [][]byte) {
 	native := make([]byte, 0, s.nativeSizeMax())
-	var run []*model.Message
+	var run []*queentype.Message
 	endRun := func() {
 		data, entries := segment.AppendNative(native, run, now, batchBytesMax)
 		batches, native, run = appendBatches(batches, data, entries), data[len(data):], run[:0]

@@ -1,4 +1,4 @@
-package model
+package queueopt
 
 import (
 	"fmt"
@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // This file describes how an existing queue differs from the one that a request wanted to create.
@@ -13,7 +16,7 @@ import (
 // TopicExistsError is an ErrQueueExists with the options that the new topic would have had.
 type TopicExistsError struct {
 	Err    error
-	Wanted QueueOptions
+	Wanted queentype.QueueOptions
 }
 
 // Error implements error.
@@ -24,7 +27,7 @@ func (e *TopicExistsError) Unwrap() error { return e.Err }
 
 // OptionDifferences returns a warning if a queue lacks options of a patch or of a preset, which may be empty.
 // A preset's option counts only while the queue has the plain default. Any other value is deliberate.
-func OptionDifferences(q *Queue, given OptionsPatch, preset string) []string {
+func OptionDifferences(q *queentype.Queue, given queentype.OptionsPatch, preset string) []string {
 	tuned := given
 	for name := range presets[preset] {
 		if o := optionByKey(name); !o.In(&given) && !o.equal(&q.Options, &defaultOptions) {
@@ -42,14 +45,14 @@ func OptionDifferences(q *Queue, given OptionsPatch, preset string) []string {
 	var current, flags []string
 	args := []string{q.Name}
 	if preset != "" {
-		flags = flag("preset", preset)
+		flags = model.Flag("preset", preset)
 	}
 	for _, o := range Options {
 		differs := !o.equal(&q.Options, &wanted)
 		switch {
 		case differs && o.TopLevel:
 			current = append(current, fmt.Sprintf("%s=%q", o.Name, o.Get(&q.Options)))
-			flags = append(flags, flag(o.Name, fmt.Sprint(o.Get(&wanted)))...)
+			flags = append(flags, model.Flag(o.Name, fmt.Sprint(o.Get(&wanted)))...)
 			continue
 		case differs:
 			current = append(current, o.assignment(&q.Options))
@@ -60,15 +63,15 @@ func OptionDifferences(q *Queue, given OptionsPatch, preset string) []string {
 			args = append(args, o.assignment(&wanted))
 		}
 	}
-	return keptWarning(q, current, command("queue set", args, flags))
+	return keptWarning(q, current, model.Command("queue set", args, flags))
 }
 
 // withPreset returns a queue's options after a patch and a preset, which may be empty.
-func withPreset(q *Queue, patch OptionsPatch, preset string) (_ QueueOptions, known bool) {
+func withPreset(q *queentype.Queue, patch queentype.OptionsPatch, preset string) (_ queentype.QueueOptions, known bool) {
 	if preset != "" {
 		err := ApplyPreset(&patch, preset)
 		if err != nil {
-			return QueueOptions{}, false
+			return queentype.QueueOptions{}, false
 		}
 	}
 	patch.Merge = true
@@ -76,18 +79,18 @@ func withPreset(q *Queue, patch OptionsPatch, preset string) (_ QueueOptions, kn
 }
 
 // ConfigDifferences returns a warning if a topic's configs differ from the wanted ones. Both are in Kafka's form.
-func ConfigDifferences(q *Queue, configs, wanted map[string]string) []string {
+func ConfigDifferences(q *queentype.Queue, configs, wanted map[string]string) []string {
 	var current, changes []string
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
 		if configs[name] != wanted[name] {
 			current, changes = append(current, name+"="+configs[name]), append(changes, name+"="+wanted[name])
 		}
 	}
-	return keptWarning(q, current, setConfigsCommand(q.Name, changes...))
+	return keptWarning(q, current, model.SetConfigsCommand(q.Name, changes...))
 }
 
 // PartitionDifference returns a warning if a queue is not a topic with that many partitions. 0 accepts any queue.
-func PartitionDifference(q *Queue, wanted int) []string {
+func PartitionDifference(q *queentype.Queue, wanted int) []string {
 	switch {
 	case wanted == 0 || q.Fixed && q.Partitions == wanted:
 		return nil
@@ -96,10 +99,10 @@ func PartitionDifference(q *Queue, wanted int) []string {
 	case q.Partitions > wanted:
 		return []string{fmt.Sprintf("%q exists and keeps partitions=%d, because partitions cannot be removed. To get %d, use another name", q.Name, q.Partitions, wanted)}
 	}
-	return keptWarning(q, []string{fmt.Sprint("partitions=", q.Partitions)}, command("topic add-partitions", []string{q.Name}, flag("total", strconv.Itoa(wanted))))
+	return keptWarning(q, []string{fmt.Sprint("partitions=", q.Partitions)}, model.Command("topic add-partitions", []string{q.Name}, model.Flag("total", strconv.Itoa(wanted))))
 }
 
-func keptWarning(q *Queue, current []string, fix string) []string {
+func keptWarning(q *queentype.Queue, current []string, fix string) []string {
 	if current == nil {
 		return nil
 	}

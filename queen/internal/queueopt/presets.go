@@ -1,10 +1,13 @@
-package model
+package queueopt
 
 import (
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+
+	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // PresetJobs names the options of a job queue.
@@ -20,14 +23,14 @@ var presets = map[string]map[string]any{
 }
 
 // ApplyPreset adds the values of a preset to a patch, for the options that it does not set yet.
-func ApplyPreset(p *OptionsPatch, name string) error {
+func ApplyPreset(p *queentype.OptionsPatch, name string) error {
 	values, known := presets[name]
 	if !known {
-		return fmt.Errorf("%w: there is no preset %.40q; use %s", ErrInvalidConfig, name, strings.Join(slices.Sorted(maps.Keys(presets)), " or "))
+		return fmt.Errorf("%w: there is no preset %.40q; use %s", model.ErrInvalidConfig, name, strings.Join(slices.Sorted(maps.Keys(presets)), " or "))
 	}
 	// A preset's limits must not cancel the values that the patch does set.
 	if limit, _ := values["maxDeliveries"].(int); p.RetryLimit != nil && p.MaxDeliveries == nil {
-		p.MaxDeliveries = new(min(max(limit, *p.RetryLimit+1), retryLimitMax))
+		p.MaxDeliveries = new(min(max(limit, *p.RetryLimit+1), model.RetryLimitMax))
 	}
 	if limit, _ := values["retryDelayMax"].(int); p.RetryDelayMs != nil && p.RetryDelayMaxMs == nil {
 		p.RetryDelayMaxMs = new(max(int64(limit), *p.RetryDelayMs))

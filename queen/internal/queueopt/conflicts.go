@@ -1,10 +1,13 @@
-package model
+package queueopt
 
 import (
 	"fmt"
 	"math"
 	"slices"
 	"strings"
+
+	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // conflict is a valid combination of options in which some have no effect. Options are named by Key.
@@ -20,13 +23,13 @@ type conflict struct {
 	protects bool
 	// limits marks a cause that only caps the subject.
 	limits  bool
-	applies func(o *QueueOptions) bool
+	applies func(o *queentype.QueueOptions) bool
 	// fix returns what to achieve, and the new value of the cause as KEY=VALUE.
 	fix func(o optionText) (goal, setting string)
 }
 
 var (
-	retentionKeys  = []string{RetentionSeconds, "retentionBytes", "retentionGroups", "deleteCompleted"}
+	retentionKeys  = []string{model.RetentionSeconds, "retentionBytes", "retentionGroups", "deleteCompleted"}
 	retryDelayKeys = []string{"retryDelay", "retryBackoff", "retryDelayMax", "retryJitter"}
 )
 
@@ -34,10 +37,10 @@ var (
 var conflicts = []conflict{
 	{
 		subjects: []string{"retryLimit"}, cause: "maxDeliveries",
-		applies: func(o *QueueOptions) bool { return o.MaxDeliveries > 0 && o.RetryLimit >= o.MaxDeliveries },
+		applies: func(o *queentype.QueueOptions) bool { return o.MaxDeliveries > 0 && o.RetryLimit >= o.MaxDeliveries },
 		fix: func(o optionText) (string, string) {
 			deliveries := o.RetryLimit + 1
-			if deliveries > retryLimitMax {
+			if deliveries > model.RetryLimitMax {
 				deliveries = 0
 			}
 			goal := fmt.Sprintf("allow %d retries instead of %d", o.RetryLimit, o.MaxDeliveries-1)
@@ -46,75 +49,79 @@ var conflicts = []conflict{
 	},
 	{
 		subjects: []string{"retryDelay"}, cause: "retryDelayMax", limits: true,
-		applies: func(o *QueueOptions) bool { return o.RetryDelayMaxMs > 0 && o.RetryDelayMs > o.RetryDelayMaxMs },
-		fix:     raiseRetryDelayMax,
+		applies: func(o *queentype.QueueOptions) bool {
+			return o.RetryDelayMaxMs > 0 && o.RetryDelayMs > o.RetryDelayMaxMs
+		},
+		fix: raiseRetryDelayMax,
 	},
 	{
 		subjects: []string{"retryBackoff"}, cause: "retryDelayMax", intended: true,
-		applies: func(o *QueueOptions) bool {
-			return o.RetryBackoff > 1 && o.RetryDelayMaxMs > 0 && o.firstRetryDelayMs() >= o.RetryDelayMaxMs
+		applies: func(o *queentype.QueueOptions) bool {
+			return o.RetryBackoff > 1 && o.RetryDelayMaxMs > 0 && firstRetryDelayMs(*o) >= o.RetryDelayMaxMs
 		},
 		fix: raiseRetryDelayMax,
 	},
 	{
 		subjects: []string{"retryDelayMax", "retryJitter"}, cause: "retryDelay", intended: true,
-		applies: func(o *QueueOptions) bool { return o.firstRetryDelayMs() == 0 },
+		applies: func(o *queentype.QueueOptions) bool { return firstRetryDelayMs(*o) == 0 },
 		fix:     fixWith("delay retries", "retryDelay=1s"),
 	},
 	{
 		subjects: retryDelayKeys, cause: "retryLimit", intended: true,
-		applies: func(o *QueueOptions) bool { return o.RetryLimit == 0 },
-		fix:     fixWith("retry failed messages", fmt.Sprint("retryLimit=", DefaultRetryLimit)),
+		applies: func(o *queentype.QueueOptions) bool { return o.RetryLimit == 0 },
+		fix:     fixWith("retry failed messages", fmt.Sprint("retryLimit=", model.DefaultRetryLimit)),
 	},
 	{
 		subjects: retryDelayKeys, cause: "maxDeliveries", intended: true,
-		applies: func(o *QueueOptions) bool { return o.MaxDeliveries == 1 && o.RetryLimit > 0 },
+		applies: func(o *queentype.QueueOptions) bool { return o.MaxDeliveries == 1 && o.RetryLimit > 0 },
 		fix: func(o optionText) (string, string) {
-			return "retry failed messages", fmt.Sprint("maxDeliveries=", min(o.RetryLimit+1, retryLimitMax))
+			return "retry failed messages", fmt.Sprint("maxDeliveries=", min(o.RetryLimit+1, model.RetryLimitMax))
 		},
 	},
 	{
 		subjects: []string{"deadLetterQueue"}, cause: "dlqAfterMaxRetries",
-		applies: func(o *QueueOptions) bool { return !o.DLQAfterRetriesDisabled },
+		applies: func(o *queentype.QueueOptions) bool { return !o.DLQAfterRetriesDisabled },
 		fix:     fixWith(skipGoal, "dlqAfterMaxRetries=false"),
 	},
 	{
 		subjects: []string{"dlqAfterMaxRetries"}, cause: "deadLetterQueue",
-		applies: func(o *QueueOptions) bool { return !o.DLQDisabled },
+		applies: func(o *queentype.QueueOptions) bool { return !o.DLQDisabled },
 		fix:     fixWith(skipGoal, "deadLetterQueue=false"),
 	},
 	{
 		subjects: retentionKeys, cause: "retentionEnabled", unusual: true, protects: true,
-		applies: func(o *QueueOptions) bool { return o.RetentionDisabled },
+		applies: func(o *queentype.QueueOptions) bool { return o.RetentionDisabled },
 		fix: func(o optionText) (string, string) {
 			return deletionGoal(o), "retentionEnabled=true"
 		},
 	},
 	{
 		subjects: retentionKeys, cause: "cleanup.policy",
-		applies: func(o *QueueOptions) bool { return !o.CleanupDelete },
+		applies: func(o *queentype.QueueOptions) bool { return !o.CleanupDelete },
 		fix: func(o optionText) (string, string) {
-			return deletionGoal(o), optionByKey("cleanup.policy").assignment(&QueueOptions{CleanupCompact: o.CleanupCompact, CleanupDelete: true})
+			return deletionGoal(o), optionByKey("cleanup.policy").assignment(&queentype.QueueOptions{CleanupCompact: o.CleanupCompact, CleanupDelete: true})
 		},
 	},
 	{
 		subjects: []string{"delete.retention.ms", "min.compaction.lag.ms", "max.compaction.lag.ms", "min.cleanable.dirty.ratio"},
 		cause:    "cleanup.policy", intended: true,
-		applies: func(o *QueueOptions) bool { return !o.CleanupCompact },
+		applies: func(o *queentype.QueueOptions) bool { return !o.CleanupCompact },
 		fix: func(o optionText) (string, string) {
-			policy := optionByKey("cleanup.policy").assignment(&QueueOptions{CleanupCompact: true, CleanupDelete: o.CleanupDelete})
+			policy := optionByKey("cleanup.policy").assignment(&queentype.QueueOptions{CleanupCompact: true, CleanupDelete: o.CleanupDelete})
 			return "delete all but the latest message of each key", policy
 		},
 	},
 	{
 		subjects: []string{"dedupMaxIds"}, cause: "dedupWindowSeconds", intended: true,
-		applies: func(o *QueueOptions) bool { return o.DedupWindowSeconds == 0 && o.DedupMaxIDs != math.MaxInt64 },
-		fix:     fixWith("deduplicate", "dedupWindowSeconds=1h"),
+		applies: func(o *queentype.QueueOptions) bool {
+			return o.DedupWindowSeconds == 0 && o.DedupMaxIDs != math.MaxInt64
+		},
+		fix: fixWith("deduplicate", "dedupWindowSeconds=1h"),
 	},
 	{
 		subjects: []string{"message.timestamp.before.max.ms", "message.timestamp.after.max.ms"},
 		cause:    "message.timestamp.type", intended: true,
-		applies: func(o *QueueOptions) bool { return o.LogAppendTime },
+		applies: func(o *queentype.QueueOptions) bool { return o.LogAppendTime },
 		fix:     fixWith("keep and check the producers' timestamps", "message.timestamp.type=CreateTime"),
 	},
 }
@@ -126,7 +133,7 @@ func fixWith(goal, setting string) func(optionText) (string, string) {
 }
 
 // firstRetryDelayMs returns the delay after a message's first failure, before its limit and jitter.
-func (o QueueOptions) firstRetryDelayMs() int64 {
+func firstRetryDelayMs(o queentype.QueueOptions) int64 {
 	if o.RetryDelayMs == 0 && o.RetryBackoff > 1 {
 		return 1000
 	}
@@ -135,7 +142,7 @@ func (o QueueOptions) firstRetryDelayMs() int64 {
 
 // raiseRetryDelayMax leaves room for one step of the backoff.
 func raiseRetryDelayMax(o optionText) (string, string) {
-	longest := min(o.firstRetryDelayMs()*int64(math.Ceil(max(o.RetryBackoff, 1))), RetryDelayMax.Milliseconds())
+	longest := min(firstRetryDelayMs(*o.QueueOptions)*int64(math.Ceil(max(o.RetryBackoff, 1))), model.RetryDelayMax.Milliseconds())
 	return "allow longer delays", "retryDelayMax=" + formatMillis(longest)
 }
 
@@ -159,7 +166,7 @@ type OptionRequest struct {
 }
 
 // PatchRequest returns the request of a patch without a preset.
-func PatchRequest(p *OptionsPatch) OptionRequest {
+func PatchRequest(p *queentype.OptionsPatch) OptionRequest {
 	in := func(o *Option) bool { return o.In(p) }
 	return OptionRequest{Named: in, Set: in}
 }
@@ -176,7 +183,7 @@ func ConfigsRequest(configs map[string]*string) OptionRequest {
 
 // Warnings describes the options of a queue that have no effect because of another option, if the
 // request concerns either. Each warning ends with the command that fixes it.
-func (r OptionRequest) Warnings(q *Queue) (warnings []string) {
+func (r OptionRequest) Warnings(q *queentype.Queue) (warnings []string) {
 	for i := range conflicts {
 		c := &conflicts[i]
 		if !c.applies(&q.Options) {
@@ -190,12 +197,12 @@ func (r OptionRequest) Warnings(q *Queue) (warnings []string) {
 }
 
 // OptionWarnings returns the warnings that apply to a queue without a request.
-func OptionWarnings(q *Queue) []string {
+func OptionWarnings(q *queentype.Queue) []string {
 	return OptionRequest{Named: func(*Option) bool { return false }, Set: func(*Option) bool { return true }}.Warnings(q)
 }
 
 // subjects returns the subjects of a conflict that the user should hear about.
-func (r OptionRequest) subjects(c *conflict, o *QueueOptions) (subjects []*Option) {
+func (r OptionRequest) subjects(c *conflict, o *queentype.QueueOptions) (subjects []*Option) {
 	cause := optionByKey(c.cause)
 	if c.protects && r.Named(cause) {
 		return nil
@@ -228,21 +235,21 @@ func (c *conflict) describe(queue string, o optionText, subjects []*Option) stri
 		effect = "have no effect with"
 	}
 	goal, setting := c.fix(o)
-	cause, fix := optionByKey(c.cause), SetOptionsCommand(queue, setting)
+	cause, fix := optionByKey(c.cause), model.SetOptionsCommand(queue, setting)
 	if cause.Name == "" {
-		fix = setConfigsCommand(queue, setting)
+		fix = model.SetConfigsCommand(queue, setting)
 	}
 	return fmt.Sprintf("%s %s %s. To %s, run: %s", strings.Join(assignments, " and "), effect, o.assignment(cause), goal, fix)
 }
 
 // inherited reports whether the option has the default of a topic, built in or cluster-wide.
-func (o *Option) inherited(in *QueueOptions) bool {
+func (o *Option) inherited(in *queentype.QueueOptions) bool {
 	_, own := in.Configs[o.Config]
-	return !own && in.Configs[ClusterDefaultPrefix+o.Config] != "" || o.equal(in, new(TopicOptions()))
+	return !own && in.Configs[model.ClusterDefaultPrefix+o.Config] != "" || o.equal(in, new(TopicOptions()))
 }
 
 // equal reports whether the option has the same value in a and b.
-func (o *Option) equal(a, b *QueueOptions) bool {
+func (o *Option) equal(a, b *queentype.QueueOptions) bool {
 	if groups, isList := o.Get(a).([]string); isList {
 		others, _ := o.Get(b).([]string)
 		return slices.Equal(slices.Sorted(slices.Values(groups)), slices.Sorted(slices.Values(others)))

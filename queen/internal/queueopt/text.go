@@ -1,12 +1,14 @@
-package model
+package queueopt
 
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+
+	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // Key returns the option's name in the HTTP API or, if it has none, its topic config.
@@ -21,23 +23,23 @@ func optionByKey(key string) *Option {
 }
 
 // assignment returns the option as KEY=VALUE, in the form that the CLI reads.
-func (o *Option) assignment(from *QueueOptions) string {
+func (o *Option) assignment(from *queentype.QueueOptions) string {
 	value := o.ConfigValue(from)
 	switch v := o.Get(from).(type) {
 	case []string:
 		names := make([]string, len(v))
 		for i, group := range v {
-			names[i] = GroupName(group)
+			names[i] = model.GroupName(group)
 		}
 		list, _ := json.Marshal(names) // strings always encode
 		value = string(list)
 	case int64:
 		switch {
-		case o.Name == RetentionSeconds && v < 0:
+		case o.Name == model.RetentionSeconds && v < 0:
 			value = "0"
-		case o.Unit == Milliseconds:
+		case o.Unit == model.Milliseconds:
 			value = formatMillis(v)
-		case o.Unit == Seconds:
+		case o.Unit == model.Seconds:
 			value = formatMillis(1000 * v)
 		default:
 			value = strconv.FormatInt(v, 10)
@@ -47,9 +49,9 @@ func (o *Option) assignment(from *QueueOptions) string {
 }
 
 // configAssignment returns the option as a topic config, in the form that the CLI reads.
-func (o *Option) configAssignment(from *QueueOptions) string {
+func (o *Option) configAssignment(from *queentype.QueueOptions) string {
 	value := o.ConfigValue(from)
-	if n, _ := o.Get(from).(int64); n > 0 && (o.Unit == Milliseconds || o.Unit == Seconds) {
+	if n, _ := o.Get(from).(int64); n > 0 && (o.Unit == model.Milliseconds || o.Unit == model.Seconds) {
 		_, value, _ = strings.Cut(o.assignment(from), "=")
 	}
 	return o.Config + "=" + value
@@ -57,7 +59,7 @@ func (o *Option) configAssignment(from *QueueOptions) string {
 
 // optionText holds a queue's options, and writes them in the names that a request used.
 type optionText struct {
-	*QueueOptions
+	*queentype.QueueOptions
 	configs bool // prefer the names of topic configs
 }
 
@@ -70,26 +72,7 @@ func (t optionText) assignment(o *Option) string {
 
 // RetentionGroupsAssignment returns the option retentionGroups as an argument of SetOptionsCommand.
 func RetentionGroupsAssignment(groups []string) string {
-	return optionByKey("retentionGroups").assignment(&QueueOptions{RetentionGroups: groups})
+	return optionByKey("retentionGroups").assignment(&queentype.QueueOptions{RetentionGroups: groups})
 }
 
-// ExactUnit is a unit of FormatExact.
-type ExactUnit struct {
-	Size   int64
-	Suffix string
-}
-
-// MillisecondUnits are the units of a duration that is counted in milliseconds.
-var MillisecondUnits = []ExactUnit{{86_400_000, "d"}, {3_600_000, "h"}, {60_000, "m"}, {1000, "s"}, {1, "ms"}}
-
-// FormatExact uses the first unit that divides n, so that the text parses back to n.
-func FormatExact(n int64, units []ExactUnit) string {
-	for _, u := range units {
-		if n > 0 && n%u.Size == 0 {
-			return fmt.Sprint(n/u.Size, u.Suffix)
-		}
-	}
-	return strconv.FormatInt(n, 10)
-}
-
-func formatMillis(ms int64) string { return FormatExact(ms, MillisecondUnits) }
+func formatMillis(ms int64) string { return model.FormatExact(ms, model.MillisecondUnits) }

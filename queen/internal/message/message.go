@@ -1,0 +1,55 @@
+// Package message validates, measures and copies native messages.
+package message
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
+)
+
+// HeadersSize returns the bytes that headers are charged.
+func HeadersSize(headers []queentype.Header) int {
+	n := len(headers) * model.HeaderOverhead
+	for i := range headers {
+		n += len(headers[i].Key) + len(headers[i].Value)
+	}
+	return n
+}
+
+// Validate checks names, id and the number of headers.
+func Validate(m *queentype.Message) error {
+	if err := validateNames(m); err != nil {
+		return err
+	}
+	return cmp.Or(model.ValidateID(m.ID), model.ValidateHeaderCount(len(m.Headers)))
+}
+
+func validateNames(m *queentype.Message) error {
+	if err := model.ValidateName("queue", m.Queue); err != nil {
+		return err
+	}
+	if m.Partition != "" {
+		if err := model.ValidateName("partition", m.Partition); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Size returns the bytes that a message's id, key, value and headers are charged.
+func Size(m *queentype.StoredMessage) int {
+	return len(m.TransactionID) + len(m.Key) + len(m.Value) + HeadersSize(m.Headers)
+}
+
+// Clone returns a deep copy, which does not keep the message's segment in memory.
+func Clone(m queentype.StoredMessage) queentype.StoredMessage {
+	m.TransactionID, m.Key, m.Value = bytes.Clone(m.TransactionID), bytes.Clone(m.Key), bytes.Clone(m.Value)
+	m.Headers = slices.Clone(m.Headers)
+	for i := range m.Headers {
+		m.Headers[i].Value = bytes.Clone(m.Headers[i].Value)
+	}
+	return m
+}

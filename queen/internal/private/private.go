@@ -1,0 +1,56 @@
+// Package private lets the engine keep state in a type of package queentype without exporting it.
+// The type embeds a [Field] under an unexported alias, and the engine reaches the state with a
+// function such as [ReadAnswerOf]. These functions are not generic, because the compiler could then
+// not devirtualize the call, and would move the owner to the heap.
+package private
+
+import (
+	"time"
+
+	"queenmq/queen/internal/budget"
+)
+
+// Field holds a T. It promotes no exported field or method to the struct that embeds it.
+type Field[T any] struct{ value T }
+
+func (f *Field[T]) pointer() *T { return &f.value }
+
+// DeadLetter is the state of a queentype.DeadLetter.
+type DeadLetter struct {
+	LoadErr error // why the message could not be read; Lost is then set too
+}
+
+// DeadLetterOf returns the state of owner.
+func DeadLetterOf(owner interface{ pointer() *DeadLetter }) *DeadLetter { return owner.pointer() }
+
+// PartitionLag is the state of a queentype.PartitionLag. See store.LagRow for the fields.
+type PartitionLag struct {
+	AcquiredTo int64
+	Unfinished [][]int64
+	Waiting    []int64
+	ReadyAt    time.Time
+}
+
+// PartitionLagOf returns the state of owner.
+func PartitionLagOf(owner interface{ pointer() *PartitionLag }) *PartitionLag { return owner.pointer() }
+
+// ReadAnswer is the state of a queentype.ReadAnswer.
+type ReadAnswer struct {
+	Buffers     *PooledBuffers      // nil if the batches are shared with the cache
+	Reservation *budget.Reservation // shared by all results of one Read
+}
+
+// ReadAnswerOf returns the state of owner.
+func ReadAnswerOf(owner interface{ pointer() *ReadAnswer }) *ReadAnswer { return owner.pointer() }
+
+// PooledBuffers holds buffers that belong to a single result.
+type PooledBuffers struct{ Rows [][]byte }
+
+// RecordErrors is the state of a queentype.RecordErrors.
+type RecordErrors struct {
+	Kind error
+	Text string
+}
+
+// RecordErrorsOf returns the state of owner.
+func RecordErrorsOf(owner interface{ pointer() *RecordErrors }) *RecordErrors { return owner.pointer() }

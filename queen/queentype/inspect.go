@@ -1,0 +1,42 @@
+package queentype
+
+import (
+	"time"
+
+	"github.com/google/uuid"
+)
+
+// IDQuery asks where a queue has a transaction id.
+type IDQuery struct {
+	Queue     string
+	Partition string // empty: all partitions
+	ID        []byte
+}
+
+// IDMatch is an occurrence of an id.
+type IDMatch struct {
+	Partition   string
+	PartitionID int64
+	Offset      int64
+	StoredAt    time.Time // by the database's clock
+	// Stored reports whether the message is in the log. An id can outlive its message.
+	Stored    bool
+	MessageID uuid.UUID // zero if it is not, or while an open Kafka transaction hides it
+	// DeduplicatedUntil is when the id leaves the window, or zero if a push would store it
+	// again now. DedupMaxIDs and changes of the window can move that time.
+	DeduplicatedUntil time.Time
+}
+
+// IDSearch is the result of FindID.
+type IDSearch struct {
+	Matches []IDMatch // at most one per partition, by partition number
+	// Complete is false if a limit kept messages from being searched. Without matches, it
+	// is still certain that the id is not deduplicated.
+	Complete bool
+}
+
+// WriteTotals counts the messages that a broker has received since it started.
+type WriteTotals struct {
+	Stored     int64
+	Duplicates int64 // not stored, because their id was known
+}

@@ -1,0 +1,63 @@
+package queentype
+
+import (
+	"time"
+
+	"queenmq/queen/internal/private"
+)
+
+// ProducerID identifies an idempotent producer. Ids are never reused.
+type ProducerID struct {
+	ID    int64
+	Epoch int16
+}
+
+// AppendItem is one Kafka record batch for one partition.
+type AppendItem struct {
+	Partition PartitionRef
+	// Batch is exactly one record batch (magic 2), as received. Append validates its length,
+	// CRC and records. It must not be modified until the Pending is done.
+	Batch []byte
+	// TransactionalID must be set exactly if the batch is transactional.
+	TransactionalID string
+	// TxnV2 adds the partition to the transaction, and begins it if necessary (KIP-890).
+	TxnV2 bool
+}
+
+// Appended is the result of an AppendItem.
+type Appended struct {
+	// BaseOffset is the offset of the batch's first record; for an idempotent
+	// resend, that of the original.
+	BaseOffset int64
+	// LogStart is the partition's log start offset.
+	LogStart int64
+	// CreatedAt is the stored creation time, by the database's clock; zero for a resend.
+	CreatedAt time.Time
+	// LogAppendTime is the timestamp the broker gave the records. It is zero for CreateTime
+	// topics and for a resend.
+	LogAppendTime time.Time
+}
+
+// RecordError describes one invalid record of a batch.
+type RecordError struct {
+	Index   int // within the batch
+	Message string
+}
+
+// RecordErrors lists the records that caused a batch to be rejected (KIP-467). It wraps
+// ErrInvalidTimestamp if any timestamp is out of range, and ErrInvalidRecord otherwise.
+type RecordErrors struct {
+	recordErrorsState
+	Records []RecordError // the first 1,000
+}
+
+// Error implements error.
+func (e *RecordErrors) Error() string {
+	state := private.RecordErrorsOf(e)
+	return state.Kind.Error() + ": " + state.Text
+}
+
+// Unwrap returns ErrInvalidTimestamp or ErrInvalidRecord.
+func (e *RecordErrors) Unwrap() error { return private.RecordErrorsOf(e).Kind }
+
+type recordErrorsState = private.Field[private.RecordErrors]
