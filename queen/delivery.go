@@ -9,7 +9,7 @@ import (
 	"queenmq/queen/queentype"
 )
 
-// See package [queentype] for the fields and methods.
+// Package [queentype] documents the fields and methods of these types.
 type (
 	PopRequest = queentype.PopRequest
 	PopAcks    = queentype.PopAcks

@@ -5,7 +5,7 @@ import (
 	"queenmq/queen/queentype"
 )
 
-// See package [queentype] for the fields and methods.
+// Package [queentype] documents the fields and methods of these types.
 type (
 	RecordError  = queentype.RecordError
 	RecordErrors = queentype.RecordErrors

@@ -8,7 +8,7 @@ import (
 	"queenmq/store"
 )
 
-// See the package of each type for its fields and methods.
+// The package that defines each type documents its fields and methods.
 type (
 	IDQuery     = queentype.IDQuery
 	IDMatch     = queentype.IDMatch

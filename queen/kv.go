@@ -8,7 +8,7 @@ import (
 	"queenmq/queen/queentype"
 )
 
-// See package [queentype] for the fields and methods.
+// Package [queentype] documents the fields and methods of these types.
 type (
 	KVOp     = queentype.KVOp
 	KVKind   = queentype.KVKind

@@ -14,7 +14,7 @@ var ErrMirrored = model.ErrMirrored
 // ErrMirrorConflict is the ErrPolicy of a topic that cannot be a mirror of the given source.
 var ErrMirrorConflict = model.ErrMirrorConflict
 
-// See the package of each type for its fields and methods.
+// The package that defines each type documents its fields and methods.
 type (
 	MirrorSpec     = queentype.MirrorSpec
 	MirrorState    = queentype.MirrorState

@@ -6,7 +6,7 @@ import (
 	"queenmq/queen/queentype"
 )
 
-// See package [queentype] for the fields and methods.
+// Package [queentype] documents the fields and methods of these types.
 type (
 	QueueOptions = queentype.QueueOptions
 	WindowFrom   = queentype.WindowFrom

@@ -33,10 +33,8 @@ var (
 // StorageModes lists the values of StorageConfig.
 func StorageModes() []string { return model.StorageModes() }
 
-// See package [queentype] for the fields and methods.
-type (
-	ObjectStoreUsage = queentype.ObjectStoreUsage
-)
+// ObjectStoreUsage is documented in package [queentype].
+type ObjectStoreUsage = queentype.ObjectStoreUsage
 
 // ObjectStoreStatus is a broker's view of the object store.
 type ObjectStoreStatus struct {

@@ -7,7 +7,7 @@ import (
 	"queenmq/queen/queentype"
 )
 
-// See the package of each type for its fields and methods.
+// The package that defines each type documents its fields and methods.
 type (
 	ProducerID = queentype.ProducerID
 	AppendItem = queentype.AppendItem

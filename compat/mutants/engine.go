@@ -64,10 +64,10 @@ var mutants = []mutant{
 		{"dedup/sieve.go", "s.addAll(m.blocks[i].keys)", "_ = m.blocks[i].keys"},
 	}},
 	{name: "a follower in a request answers queued", pkg: "./queen/internal/blackbox/write", test: "TestPushRepeatedInOneRequestFollowsItsLeader", changes: []change{
-		{"queen/internal/writer/push.go", "out[f.at].Status = model.Duplicate", "out[f.at].Status = model.Queued"},
+		{"queen/internal/writer/push.go", "out[f.at].Status = queentype.Duplicate", "out[f.at].Status = queentype.Queued"},
 	}},
 	{name: "a follower in a flush answers queued", pkg: "./queen/internal/blackbox/write", test: "TestPushTheSameIDInOneFlushFollowsItsLeader", changes: []change{
-		{"queen/internal/writer/fold.go", "status = model.Duplicate", "status = model.Queued"},
+		{"queen/internal/writer/fold.go", "status = queentype.Duplicate", "status = queentype.Queued"},
 	}},
 	{name: "what is packed is counted as it lies in the row", pkg: "./queen/internal/blackbox/write", test: "TestCompressedLogRoundTrips", changes: []change{
 		{"queen/internal/writer/flush.go", "part.Bytes += int32(f.encoder.Next())\n\t\t}", "part.Bytes += int32(f.encoder.Next())\n\t\t}\n\t\tpart.Size = part.Bytes"},

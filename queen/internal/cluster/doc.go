@@ -18,5 +18,5 @@
 // A broker owns its slots while its heartbeat is fresh. PostgreSQL measures that from the
 // heartbeat's arrival. The broker measures from before it sent the heartbeat, so it stops
 // coordinating before another broker can take over. A write that arrives late anyway is
-// rejected by its [Fence].
+// rejected by its [store.Fence].
 package cluster

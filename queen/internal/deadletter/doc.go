@@ -1,6 +1,6 @@
 // Package deadletter lists, replays and purges dead letters.
 //
-// Build a [Service] with [New], then pass a [DeadQuery] to [Service.DeadLetters],
+// Build a [Service] with [New], then pass a [queentype.DeadQuery] to [Service.DeadLetters],
 // [Service.ReplayDeadLetterPage] or [Service.PurgeDeadLetters].
 //
 // A replay commits the new message and a marker key in one transaction, then deletes the

@@ -16,7 +16,7 @@ const pageRows = 1000
 
 func infoOf(row store.TxnRow) queentype.TxnInfo {
 	info := queentype.TxnInfo{
-		TxnProducer: queentype.TxnProducer{row.ID, queentype.ProducerID(row.Producer)},
+		TxnProducer: queentype.TxnProducer{TransactionalID: row.ID, Producer: queentype.ProducerID(row.Producer)},
 		State:       row.State, Timeout: row.Timeout, StartedAt: row.StartedAt, Age: row.Age,
 	}
 	for _, p := range row.Partitions {

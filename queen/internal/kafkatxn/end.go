@@ -68,7 +68,7 @@ func (svc *Service) Abort(ctx context.Context, producer queentype.ProducerID, re
 	case !slices.ContainsFunc(row.Partitions, func(t store.TxnPartition) bool { return t.Partition == p.ID }):
 		return fmt.Errorf("%w: producer %d has no open transaction in this partition", model.ErrInvalidTxnState, producer.ID)
 	case row.Producer != store.ProducerEpoch(producer):
-		return dbcall.TxnError(store.TxnFenced, txnRef(queentype.TxnProducer{row.ID, producer}))
+		return dbcall.TxnError(store.TxnFenced, txnRef(queentype.TxnProducer{TransactionalID: row.ID, Producer: producer}))
 	}
 	_, err = svc.apply(ctx, row, forcedAbort(row, aborted))
 	return err

@@ -4,5 +4,5 @@ package kv
 
 import "queenmq/queen/queentype"
 
-// Reads is a function because Op is a public type.
+// Reads is a function because KVOp is a public type.
 func Reads(o *queentype.KVOp) bool { return isRead(o) }

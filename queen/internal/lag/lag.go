@@ -247,7 +247,7 @@ func (svc *Service) Depth(ctx context.Context, queueName string, group *string, 
 			return nil, 0, err
 		}
 		for _, p := range page.Partitions {
-			depth = append(depth, queentype.Depth{p.Partition, p.PartitionID, p.Number, p.Pending})
+			depth = append(depth, queentype.Depth{Partition: p.Partition, PartitionID: p.PartitionID, Number: p.Number, Pending: p.Pending})
 		}
 		return depth, page.Next, nil
 	}
@@ -285,7 +285,7 @@ func (svc *Service) Depth(ctx context.Context, queueName string, group *string, 
 		return nil, 0, dbcall.Wrap("measure depth", err)
 	}
 	for _, r := range rows {
-		depth = append(depth, queentype.Depth{r.Name, r.Partition, r.Number, r.Pending})
+		depth = append(depth, queentype.Depth{Partition: r.Name, PartitionID: r.Partition, Number: r.Number, Pending: r.Pending})
 	}
 	return depth, next, nil
 }

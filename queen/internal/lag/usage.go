@@ -52,7 +52,7 @@ func (svc *Service) Usage(ctx context.Context) (*queentype.Usage, error) {
 	for _, g := range count.Groups {
 		q := byName[g.Queue]
 		q.OldestAge = max(q.OldestAge, g.OldestAge)
-		usage.Groups = append(usage.Groups, queentype.GroupUsage{g, offsetSums[groupKey{g.Queue, g.Group}]})
+		usage.Groups = append(usage.Groups, queentype.GroupUsage{GroupLag: g, OffsetSum: offsetSums[groupKey{g.Queue, g.Group}]})
 	}
 	for _, totals := range count.Queues {
 		q := byName[totals.Queue]

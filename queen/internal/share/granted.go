@@ -28,7 +28,7 @@ func (p *proposal) collect(grants []store.ShareGrant, expiries []int) (out grant
 		if n := len(out.ranges) - 1; n >= 0 && out.ranges[n].Last+1 == g.First && out.ranges[n].DeliveryCount == g.Deliveries {
 			out.ranges[n].Last = g.Last
 		} else {
-			out.ranges = append(out.ranges, queentype.ShareAcquired{g.First, g.Last, g.Deliveries})
+			out.ranges = append(out.ranges, queentype.ShareAcquired{First: g.First, Last: g.Last, DeliveryCount: g.Deliveries})
 		}
 		out.records += int(g.Last - g.First + 1)
 		out.lastAttempt = g.LastAttempt
