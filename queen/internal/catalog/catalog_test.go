@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -95,7 +95,7 @@ func TestRefreshReadsOnlyChangedQueues(t *testing.T) {
 		t.Helper()
 		var got []string
 		for _, name := range names {
-			if q := c.Cached(model.QueueRef{Name: name}); q != nil && q.Describe().Options.DedupWindowSeconds == marker {
+			if q := c.Cached(queentype.QueueRef{Name: name}); q != nil && q.Describe().Options.DedupWindowSeconds == marker {
 				got = append(got, name)
 			}
 		}
@@ -112,7 +112,7 @@ func TestRefreshReadsOnlyChangedQueues(t *testing.T) {
 	}
 	remove := func(name string) {
 		t.Helper()
-		if _, err := db.DeleteQueue(t.Context(), uuid.New(), c.Cached(model.QueueRef{Name: name}).ID); err != nil {
+		if _, err := db.DeleteQueue(t.Context(), uuid.New(), c.Cached(queentype.QueueRef{Name: name}).ID); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -129,14 +129,14 @@ func TestRefreshReadsOnlyChangedQueues(t *testing.T) {
 	}
 	refresh()
 	read("one grew", "c")
-	if q := c.Cached(model.QueueRef{Name: "c"}); q.PartitionByName("another") == nil {
+	if q := c.Cached(queentype.QueueRef{Name: "c"}); q.PartitionByName("another") == nil {
 		t.Error("the new partition is missing")
 	}
 	remove("e")
 	change("a")
 	refresh()
 	read("one was deleted", "a")
-	if c.Cached(model.QueueRef{Name: "e"}) != nil {
+	if c.Cached(queentype.QueueRef{Name: "e"}) != nil {
 		t.Error("a deleted queue is still there")
 	}
 	remove("d")
@@ -148,7 +148,7 @@ func TestRefreshReadsOnlyChangedQueues(t *testing.T) {
 	}
 	refresh()
 	read("one was deleted and swept", "a", "b", "c")
-	if c.Cached(model.QueueRef{Name: "d"}) != nil {
+	if c.Cached(queentype.QueueRef{Name: "d"}) != nil {
 		t.Error("a queue that was deleted and swept is still there")
 	}
 	refresh()
@@ -182,7 +182,7 @@ func TestEvictionDuringAnUpdateDoesNotCacheTheOlderRow(t *testing.T) {
 		for !evicted.Load() {
 			c.update(ctx, c.epoch, older)
 		}
-		q = c.Cached(model.QueueRef{Name: "q"})
+		q = c.Cached(queentype.QueueRef{Name: "q"})
 		if q != nil && q.version != newer.Version {
 			t.Fatalf("version %d is cached, want %d", q.version, newer.Version)
 		}

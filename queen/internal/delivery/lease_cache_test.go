@@ -7,6 +7,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // An id may be as long as IDBytesMax, so a limit on the number of leases is not enough.
@@ -17,7 +18,7 @@ func TestLeaseCacheIsLimitedByBytes(t *testing.T) {
 	var all []uuid.UUID
 	for i := range 2 * leaseBytesMax / model.IDBytesMax {
 		all = append(all, uuid.New())
-		l.put(leaseKey{all[i], 1}, []model.StoredMessage{{TransactionID: id, Offset: int64(i)}})
+		l.put(leaseKey{all[i], 1}, []queentype.StoredMessage{{TransactionID: id, Offset: int64(i)}})
 	}
 	held := 0
 	for i, lease := range all {

@@ -7,7 +7,7 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -20,7 +20,7 @@ func TestWriteDuringALeaseMakesThePartitionReady(t *testing.T) {
 		t.Fatal(err)
 	}
 	q := &catalog.Queue{}
-	q.Desc.Store(&model.Queue{Name: "t"})
+	q.Desc.Store(&queentype.Queue{Name: "t"})
 	p := &catalog.Partition{ID: 1, Queue: q}
 	for _, wrote := range []bool{false, true} {
 		rs.leased(s, p, time.Minute)
@@ -44,7 +44,7 @@ func TestTickVisitsOnlyDuePartitions(t *testing.T) {
 		t.Fatal(err)
 	}
 	q := &catalog.Queue{}
-	q.Desc.Store(&model.Queue{Name: "t"})
+	q.Desc.Store(&queentype.Queue{Name: "t"})
 	parts := make([]*catalog.Partition, 1000)
 	for i := range parts {
 		parts[i] = &catalog.Partition{ID: int64(i), Queue: q}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 func TestValuesAreChecked(t *testing.T) {
@@ -41,7 +42,7 @@ func TestValuesAreChecked(t *testing.T) {
 
 func TestValuesBecomeSettings(t *testing.T) {
 	t.Parallel()
-	want := Settings{ShareLockDuration: 30 * time.Second, ShareDeliveryLimit: 5, ShareLocksMax: 2000, ShareRenew: true, DeadLetters: true}
+	want := queentype.GroupSettings{ShareLockDuration: 30 * time.Second, ShareDeliveryLimit: 5, ShareLocksMax: 2000, ShareRenew: true, DeadLetters: true}
 	unknown := settingsOf(map[string]string{"later": "1", "share.auto.offset.reset": "by_duration:x", "queen.dead.letters.enable": "some"})
 	if Defaults() != want || unknown != want {
 		t.Errorf("defaults %+v, and with unknown values %+v; want %+v", Defaults(), unknown, want)
@@ -53,9 +54,9 @@ func TestValuesBecomeSettings(t *testing.T) {
 		"share.record.lock.duration.ms": "16000", "share.delivery.count.limit": "3", "share.partition.max.record.locks": "101",
 		"share.renew.acknowledge.enable": "false", "queen.dead.letters.enable": "false",
 	})
-	want = Settings{
+	want = queentype.GroupSettings{
 		ConsumerSession: 46 * time.Second, ConsumerHeartbeat: 6 * time.Second, ShareSession: 47 * time.Second, ShareHeartbeat: 7 * time.Second,
-		ShareReset: ResetByDuration, ShareResetAge: 26*time.Hour + 3*time.Minute + 4500*time.Millisecond, ShareReadCommitted: true,
+		ShareReset: model.ResetByDuration, ShareResetAge: 26*time.Hour + 3*time.Minute + 4500*time.Millisecond, ShareReadCommitted: true,
 		ShareLockDuration: 16 * time.Second, ShareDeliveryLimit: 3, ShareLocksMax: 101,
 	}
 	if got != want {

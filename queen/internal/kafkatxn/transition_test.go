@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -27,7 +28,7 @@ func TestEndDecisions(t *testing.T) {
 		for _, state := range []store.TxnState{store.TxnOngoing, store.TxnEmpty, store.TxnCompleteCommit, store.TxnCompleteAbort} {
 			row := store.TxnRow{State: state, Producer: store.ProducerEpoch{ID: 1, Epoch: current}, Previous: store.ProducerEpoch{ID: 1, Epoch: previous}}
 			for _, commit := range []bool{true, false} {
-				got = append(got, decision(onEnd(row, EndRequest{TxnProducer: TxnProducer{"t", model.ProducerID{ID: 1, Epoch: c.epoch}}, Commit: commit, V2: c.v2})))
+				got = append(got, decision(onEnd(row, queentype.TxnEnd{TxnProducer: queentype.TxnProducer{TransactionalID: "t", Producer: queentype.ProducerID{ID: 1, Epoch: c.epoch}}, Commit: commit, V2: c.v2})))
 			}
 		}
 		if fmt.Sprint(got) != c.want {

@@ -15,8 +15,8 @@ import (
 	"pgregory.net/rapid"
 
 	"queenmq/compat/testkit/logs"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 )
 
 // smallSpill returns a disk tier with small files and no minimum segment size.
@@ -285,9 +285,9 @@ func TestInvalidateBelow(t *testing.T) {
 func TestDiskWritesSmallAndLargeBatches(t *testing.T) {
 	t.Parallel()
 	s := smallSpill(t, 16<<20)
-	var msgs []*model.Message
+	var msgs []*queentype.Message
 	for _, size := range []int{1, 100, spillWriteMin, 5, 2 * spillWriteMin, spillWriteMin - 200, 20_000, 20_000, 20_000, 20_000, 20_000, 20_000, 20_000, 7} {
-		msgs = append(msgs, &model.Message{Value: bytes.Repeat([]byte{byte(size)}, size)})
+		msgs = append(msgs, &queentype.Message{Value: bytes.Repeat([]byte{byte(size)}, size)})
 	}
 	data, entries := segment.AppendNative(nil, msgs, time.UnixMilli(1), 1) // a batch each
 	seg, err := segment.Load(7, 7+int64(len(msgs))-1, 1, time.UnixMilli(1), encodedHeader(entries), data)

@@ -12,16 +12,16 @@ import (
 
 	"pgregory.net/rapid"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 )
 
 // sampleSegment holds the offsets base … base+n−1 in n batches.
 func sampleSegment(tb testing.TB, base int64, n int) *segment.Segment {
 	tb.Helper()
-	msgs := make([]*model.Message, n)
+	msgs := make([]*queentype.Message, n)
 	for i := range msgs {
-		msgs[i] = &model.Message{Value: make([]byte, 100)}
+		msgs[i] = &queentype.Message{Value: make([]byte, 100)}
 	}
 	data, entries := segment.AppendNative(nil, msgs, time.UnixMilli(1), 1)
 	s, err := segment.Load(base, base+int64(n)-1, 1, time.UnixMilli(1), encodedHeader(entries), data)
@@ -428,6 +428,6 @@ func (t *Cache) size() int64 {
 }
 
 func encodedHeader(entries []segment.BatchEntry) []byte {
-	base := segment.IDBase{Hi: 0x01980000abcd7123, Lo: -0x7edcba9876543211}
+	base := queentype.IDBase{Hi: 0x01980000abcd7123, Lo: -0x7edcba9876543211}
 	return segment.Header{Runs: []segment.IDRun{{Base: base}}, Entries: entries}.AppendTo(nil)
 }

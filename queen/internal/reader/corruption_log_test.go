@@ -10,12 +10,13 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 func TestCancelledObjectReadIsNotLoggedAsAnOutage(t *testing.T) {
 	t.Parallel()
 	p := &catalog.Partition{Queue: &catalog.Queue{}}
-	p.Queue.Desc.Store(&model.Queue{Name: "q"})
+	p.Queue.Desc.Store(&queentype.Queue{Name: "q"})
 	for cause, want := range map[error]bool{context.Canceled: false, io.ErrUnexpectedEOF: true} {
 		var log strings.Builder
 		rd := &Reader{log: slog.New(slog.NewTextHandler(&log, nil))}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 func TestSlowResponseIsCutUnderMemoryPressure(t *testing.T) {
@@ -14,7 +15,7 @@ func TestSlowResponseIsCutUnderMemoryPressure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size = 64 << 10 // one grant takes it all
 		r := NewResponseBudget(size)
-		var a, b, c Reservation
+		var a, b, c queentype.AnswerRoom
 		if _, err := r.Reserve(t.Context(), &a, 1<<20); err != nil {
 			t.Fatal(err)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"queenmq/queen/internal/logtest"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 func TestTimestampsAreCheckedAgainstTheClock(t *testing.T) {
@@ -26,7 +27,7 @@ func TestTimestampsAreCheckedAgainstTheClock(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		o := model.QueueOptions{TimestampBeforeMaxMs: before.Milliseconds(), TimestampAfterMaxMs: after.Milliseconds()}
+		o := queentype.QueueOptions{TimestampBeforeMaxMs: before.Milliseconds(), TimestampAfterMaxMs: after.Milliseconds()}
 		err = RulesOf(&o, now).Check(b, info, 1<<20)
 		if (err == nil) != ok || err != nil && !errors.Is(err, model.ErrInvalidTimestamp) {
 			t.Errorf("%v within -%v and +%v: %v, want accepted %v", offsets, before, after, err, ok)
@@ -34,7 +35,7 @@ func TestTimestampsAreCheckedAgainstTheClock(t *testing.T) {
 		if err == nil {
 			return
 		}
-		var e *RecordErrors
+		var e *queentype.RecordErrors
 		if !errors.As(err, &e) || len(e.Records) != 1 || offsets[e.Records[0].Index].Abs() <= max(before, after) && offsets[e.Records[0].Index] != -time.Hour {
 			t.Errorf("%v within -%v and +%v: %+v, want the one record named", offsets, before, after, err)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -54,10 +55,10 @@ func TestVersion3IsPinned(t *testing.T) {
 func TestMergeKeepsEveryMessage(t *testing.T) {
 	t.Parallel()
 	var rows []store.SegmentRow
-	var want []model.StoredMessage
+	var want []queentype.StoredMessage
 	for i := range int64(301) {
 		at := time.UnixMicro(1000 + i)
-		data, entries := AppendNative(nil, []*model.Message{{Value: []byte("a")}, {ID: []byte("id"), Value: []byte("b")}}, at, 1<<20)
+		data, entries := AppendNative(nil, []*queentype.Message{{Value: []byte("a")}, {ID: []byte("id"), Value: []byte("b")}}, at, 1<<20)
 		h := Header{Runs: []IDRun{{Base: NewIDBase(at)}}, Entries: entries, IDHeader: map[int64]string{5: "one", 300: "other"}[i]}
 		row := store.SegmentRow{Base: 10 + 3*i, End: 11 + 3*i, CreatedAt: at, Header: h.AppendTo(nil), Data: data}
 		s, err := LoadRow(row)

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
+	"queenmq/queen/queentype"
 )
 
 func TestIDsOfARunAreVersion7AndCountUp(t *testing.T) {
@@ -15,7 +17,7 @@ func TestIDsOfARunAreVersion7AndCountUp(t *testing.T) {
 	now := time.Date(2026, 9, 1, 12, 0, 0, 0, time.UTC)
 	for range 1000 {
 		b := NewIDBase(now)
-		if !b.valid() {
+		if !validIDBase(b) {
 			t.Fatalf("base %x %x is invalid", uint64(b.Hi), uint64(b.Lo))
 		}
 		for _, i := range []int64{0, 1, math.MaxInt32} {
@@ -39,8 +41,8 @@ func TestIDOfALargestBaseDoesNotCarryIntoTheVariant(t *testing.T) {
 	t.Parallel()
 	const top = idVariantBits | idRandomMask
 	lo := top // a variable: the constant does not fit an int64
-	b := IDBase{Hi: 0x0198_0000_0000_7fff, Lo: int64(lo)}
-	if !b.valid() {
+	b := queentype.IDBase{Hi: 0x0198_0000_0000_7fff, Lo: int64(lo)}
+	if !validIDBase(b) {
 		t.Fatal("the largest base is refused")
 	}
 	id := b.ID(math.MaxInt32)
@@ -77,7 +79,7 @@ func TestSimultaneousIDBasesDiffer(t *testing.T) {
 	t.Parallel()
 	now := time.UnixMilli(1_788_000_000_000)
 	var mu sync.Mutex
-	seen := make(map[IDBase]bool)
+	seen := make(map[queentype.IDBase]bool)
 	var wg sync.WaitGroup
 	for range 8 {
 		wg.Go(func() {

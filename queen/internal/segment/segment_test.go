@@ -17,10 +17,11 @@ import (
 	"queenmq/queen/internal/logtest"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
+	"queenmq/queen/queentype"
 )
 
 // goldenBase is a fixed id base: 2026-09-01T12:00:00Z and chosen random bits.
-var goldenBase = IDBase{Hi: 0x01980000abcd7123, Lo: -0x7edcba9876543211} // 0x8123456789abcdef
+var goldenBase = queentype.IDBase{Hi: 0x01980000abcd7123, Lo: -0x7edcba9876543211} // 0x8123456789abcdef
 
 const formatChanged = "the stored format has changed: give it a new version, keep reading the old one, and add a new vector"
 
@@ -37,7 +38,7 @@ func TestSegmentHeaderIsPinned(t *testing.T) {
 	t.Parallel()
 	header := Header{
 		IDHeader: "my-id",
-		Runs:     []IDRun{{0, goldenBase}, {3, IDBase{goldenBase.Hi, goldenBase.Lo + 1}}},
+		Runs:     []IDRun{{0, goldenBase}, {3, queentype.IDBase{Hi: goldenBase.Hi, Lo: goldenBase.Lo + 1}}},
 		Entries: []BatchEntry{
 			{Length: 0x100, Span: 3, Records: 2, Origin: originKafka, IDs: IDsNamedHeader, Flags: FlagControl | FlagTransactional, MaxTimestamp: -1},
 			{Length: 0x01020304, Gap: 0x11121314, Span: 0x21222324, Records: 0x31323334, Origin: originNative, IDs: IDsNativeHeader, MaxTimestamp: 0x4142434445464748},
@@ -67,9 +68,9 @@ func TestSegmentHeaderIsPinned(t *testing.T) {
 
 func TestNativeBatchIsPinned(t *testing.T) {
 	t.Parallel()
-	data, entries := AppendNative(nil, []*model.Message{
+	data, entries := AppendNative(nil, []*queentype.Message{
 		{Value: []byte("v")},
-		{ID: []byte("id"), Key: []byte("k"), TraceID: "t", Headers: []model.Header{{Key: "h", Value: nil}}},
+		{ID: []byte("id"), Key: []byte("k"), TraceID: "t", Headers: []queentype.Header{{Key: "h", Value: nil}}},
 	}, time.UnixMilli(1000), 1<<20)
 	want := logtest.Seal(unhex(t, `
 		0000000000000000 00000000 00000000 02 00000000 0000 00000001
@@ -88,10 +89,10 @@ func TestNativeBatchIsPinned(t *testing.T) {
 	}
 }
 
-func collect(t *testing.T, s *Segment, from int64, max int) []model.StoredMessage {
+func collect(t *testing.T, s *Segment, from int64, max int) []queentype.StoredMessage {
 	t.Helper()
-	var got []model.StoredMessage
-	if err := s.Messages(from, max, func(m model.StoredMessage) bool { got = append(got, m); return true }); err != nil {
+	var got []queentype.StoredMessage
+	if err := s.Messages(from, max, func(m queentype.StoredMessage) bool { got = append(got, m); return true }); err != nil {
 		t.Fatal(err)
 	}
 	return got
@@ -108,10 +109,10 @@ func mustLoad(t *testing.T, base, end int64, header, data []byte) *Segment {
 
 func TestNativeMessagesRoundTrip(t *testing.T) {
 	t.Parallel()
-	var msgs []*model.Message
+	var msgs []*queentype.Message
 	ids := [][]byte{nil, []byte("an id"), {0, 255, 10}}
 	traces := []string{"", "trace"}
-	headers := [][]model.Header{
+	headers := [][]queentype.Header{
 		nil,
 		{{Key: "a", Value: []byte("1")}, {Key: "a", Value: nil}, {Key: "", Value: []byte{}}},
 		{{Key: record.HeaderTransactionID, Value: []byte("the user's own")}},
@@ -122,8 +123,8 @@ func TestNativeMessagesRoundTrip(t *testing.T) {
 	for _, id := range ids {
 		for _, trace := range traces {
 			for _, h := range headers {
-				msgs = append(msgs, &model.Message{ID: id, TraceID: trace, Headers: h, Key: []byte{}, Value: []byte("v")})
-				msgs = append(msgs, &model.Message{ID: id, TraceID: trace, Headers: h, Key: []byte("k")})
+				msgs = append(msgs, &queentype.Message{ID: id, TraceID: trace, Headers: h, Key: []byte{}, Value: []byte("v")})
+				msgs = append(msgs, &queentype.Message{ID: id, TraceID: trace, Headers: h, Key: []byte("k")})
 			}
 		}
 	}
@@ -139,7 +140,7 @@ func TestNativeMessagesRoundTrip(t *testing.T) {
 		t.Fatalf("%d messages, want %d", len(got), len(msgs))
 	}
 	for i, m := range msgs {
-		want := model.StoredMessage{
+		want := queentype.StoredMessage{
 			ID: goldenBase.ID(int64(i)), TransactionID: m.ID, Offset: base + int64(i), Key: m.Key, Value: m.Value,
 			Headers: m.Headers, TraceID: m.TraceID, Timestamp: now, CreatedAt: time.UnixMilli(5000),
 		}
@@ -155,9 +156,9 @@ func TestNativeMessagesRoundTrip(t *testing.T) {
 func TestNativeBatchesKeepTheLimitAndPassTheCheck(t *testing.T) {
 	t.Parallel()
 	const limit = 1000
-	var msgs []*model.Message
+	var msgs []*queentype.Message
 	for i := range 300 {
-		msgs = append(msgs, &model.Message{Key: []byte("k"), Value: bytes.Repeat([]byte{'v'}, i*7%850)})
+		msgs = append(msgs, &queentype.Message{Key: []byte("k"), Value: bytes.Repeat([]byte{'v'}, i*7%850)})
 	}
 	msgs[100].Value = make([]byte, 2*limit) // over the limit: a batch of its own
 	msgs[101].ID = []byte("explicit")
@@ -199,7 +200,7 @@ func TestNativeBatchesKeepTheLimitAndPassTheCheck(t *testing.T) {
 
 func TestNativeBatchIsFilledToTheByte(t *testing.T) {
 	t.Parallel()
-	msgs := []*model.Message{{ID: []byte("explicit"), Value: make([]byte, 50)}, {Value: make([]byte, 60)}}
+	msgs := []*queentype.Message{{ID: []byte("explicit"), Value: make([]byte, 50)}, {Value: make([]byte, 60)}}
 	both := record.NativeSize(msgs[0]) + record.NativeSize(msgs[1]) - record.BatchHeaderLen
 	if _, entries := AppendNative(nil, msgs, time.UnixMilli(1), both); len(entries) != 1 || entries[0].IDs != IDsNativeHeader {
 		t.Errorf("%d bytes of messages in batches of %d: %+v", both, both, entries)
@@ -212,8 +213,8 @@ func TestNativeBatchIsFilledToTheByte(t *testing.T) {
 func TestNativeSizeIsExact(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int{0, 1, 50, 63, 64, 8100, 8191, 8192, 1 << 20} {
-		m := &model.Message{ID: []byte("i"), TraceID: "t", Value: make([]byte, n), Headers: []model.Header{{Key: record.HeaderTraceID, Value: make([]byte, n)}}}
-		data, entries := AppendNative(nil, []*model.Message{m}, time.UnixMilli(1), 1<<30)
+		m := &queentype.Message{ID: []byte("i"), TraceID: "t", Value: make([]byte, n), Headers: []queentype.Header{{Key: record.HeaderTraceID, Value: make([]byte, n)}}}
+		data, entries := AppendNative(nil, []*queentype.Message{m}, time.UnixMilli(1), 1<<30)
 		if len(entries) != 1 || len(data) != record.NativeSize(m) {
 			t.Errorf("value of %d bytes: batch of %d, NativeSize %d", n, len(data), record.NativeSize(m))
 		}
@@ -242,7 +243,7 @@ func mixedSegment(t *testing.T) (header, data []byte) {
 		{OffsetDelta: 2, Headers: []kmsg.Header{{Key: "my-id", Value: []byte{}}}},
 		{OffsetDelta: 3, Key: []byte("no header")},
 	}, nil), IDsNamedHeader, 0, 0)
-	native, m := AppendNative(nil, []*model.Message{{ID: []byte("native"), Value: []byte("a")}, {Value: []byte("b")}}, time.UnixMilli(1100), 1<<20)
+	native, m := AppendNative(nil, []*queentype.Message{{ID: []byte("native"), Value: []byte("a")}, {Value: []byte("b")}}, time.UnixMilli(1100), 1<<20)
 	entries, data = append(entries, m...), append(data, native...)
 	add(logtest.EncodeBatch(t, logtest.CodecGzip, []kmsg.Record{
 		{OffsetDelta: 1, Key: []byte("key one"), TimestampDelta64: 300},
@@ -250,7 +251,7 @@ func mixedSegment(t *testing.T) (header, data []byte) {
 	}, func(b *kmsg.RecordBatch) { b.LastOffsetDelta = 4 }), IDsRecordKey, 0, 3)
 	add(logtest.EncodeBatch(t, logtest.CodecNone, logtest.SomeRecords(), nil), IDsGenerated, 0, 0)
 	add(logtest.EncodeBatch(t, logtest.CodecNone, []kmsg.Record{{}, {OffsetDelta: 1}}, func(b *kmsg.RecordBatch) { b.Attributes |= 0x20 }), IDsGenerated, FlagControl, 0)
-	h := Header{IDHeader: "my-id", Runs: []IDRun{{0, goldenBase}, {6, IDBase{goldenBase.Hi + 1<<16, goldenBase.Lo}}}, Entries: entries}
+	h := Header{IDHeader: "my-id", Runs: []IDRun{{0, goldenBase}, {6, queentype.IDBase{Hi: goldenBase.Hi + 1<<16, Lo: goldenBase.Lo}}}, Entries: entries}
 	return h.AppendTo(nil), data
 }
 
@@ -258,12 +259,12 @@ func TestMessagesAreDecodedByBatchEntry(t *testing.T) {
 	t.Parallel()
 	header, data := mixedSegment(t)
 	s := mustLoad(t, 100, 119, header, data)
-	second := IDBase{goldenBase.Hi + 1<<16, goldenBase.Lo}
+	second := queentype.IDBase{Hi: goldenBase.Hi + 1<<16, Lo: goldenBase.Lo}
 	var got, want []string
 	for _, m := range collect(t, s, 0, 100) {
 		got = append(got, fmt.Sprintf("%d %s %s", m.Offset, m.ID, m.TransactionID))
 	}
-	add := func(offset int64, base IDBase, i int64, txn string) {
+	add := func(offset int64, base queentype.IDBase, i int64, txn string) {
 		id := base.ID(i).String()
 		if txn == "" {
 			txn = id
@@ -293,7 +294,7 @@ func TestMessagesAreDecodedByBatchEntry(t *testing.T) {
 		t.Errorf("3 from 105: %+v", some)
 	}
 	n := 0
-	if err := s.Messages(100, 10, func(model.StoredMessage) bool { n++; return n < 2 }); err != nil || n != 2 {
+	if err := s.Messages(100, 10, func(queentype.StoredMessage) bool { n++; return n < 2 }); err != nil || n != 2 {
 		t.Errorf("stopped after %d, %v", n, err)
 	}
 	if rest := collect(t, s, 118, 10); len(rest) != 0 {
@@ -371,7 +372,7 @@ func TestSegmentTimestamps(t *testing.T) {
 func TestSegmentWithoutARefusedBatchLoads(t *testing.T) {
 	t.Parallel()
 	// Cut out the second batch's entry and data, as SQL does when it rejects a batch.
-	data, entries := AppendNative(nil, []*model.Message{{Value: []byte("a")}, {Value: []byte("b")}, {Value: []byte("c")}}, time.UnixMilli(1), 1)
+	data, entries := AppendNative(nil, []*queentype.Message{{Value: []byte("a")}, {Value: []byte("b")}, {Value: []byte("c")}}, time.UnixMilli(1), 1)
 	header := appendSegmentHeader(nil, goldenBase, entries)
 	entriesAt := len(header) - 3*BatchEntryLen
 	header = append(header[:entriesAt+BatchEntryLen:entriesAt+BatchEntryLen], header[entriesAt+2*BatchEntryLen:]...)
@@ -439,7 +440,7 @@ func TestSegmentSizeMatchesMemoryUse(t *testing.T) {
 
 // FuzzSegment checks that no row makes Load or a Segment method panic.
 func FuzzSegment(f *testing.F) {
-	data, entries := AppendNative(nil, []*model.Message{{Value: []byte("v")}, {ID: []byte("id")}}, time.UnixMilli(1), 80)
+	data, entries := AppendNative(nil, []*queentype.Message{{Value: []byte("v")}, {ID: []byte("id")}}, time.UnixMilli(1), 80)
 	f.Add(int64(5), int64(6), appendSegmentHeader(nil, goldenBase, entries), data)
 	b := logtest.EncodeBatch(f, logtest.CodecZstd, logtest.SomeRecords(), nil)
 	info, err := record.ParseHeader(b)
@@ -448,7 +449,7 @@ func FuzzSegment(f *testing.F) {
 	}
 	h := Header{IDHeader: "a", Runs: []IDRun{{0, goldenBase}, {2, goldenBase}}, Entries: []BatchEntry{KafkaEntry(info, len(b), IDsNamedHeader)}}
 	f.Add(int64(0), int64(3), h.AppendTo(nil), b)
-	large, entries := AppendNative(nil, []*model.Message{{Value: bytes.Repeat([]byte("packed"), 1000)}, {Value: make([]byte, 3000)}}, time.UnixMilli(1), 80)
+	large, entries := AppendNative(nil, []*queentype.Message{{Value: bytes.Repeat([]byte("packed"), 1000)}, {Value: make([]byte, 3000)}}, time.UnixMilli(1), 80)
 	header, compressed := Encode(Header{Runs: []IDRun{{Base: goldenBase}}, Entries: entries}, large)
 	f.Add(int64(0), int64(1), header, compressed)
 	f.Fuzz(func(t *testing.T, base, end int64, header, data []byte) {
@@ -480,7 +481,7 @@ func FuzzSegment(f *testing.F) {
 			t.Fatalf("ends at %d, not %d; %d of %d bytes", next-1, end, n, served)
 		}
 		last := base - 1
-		if err := s.Messages(base, 1000, func(m model.StoredMessage) bool {
+		if err := s.Messages(base, 1000, func(m queentype.StoredMessage) bool {
 			if m.Offset <= last || m.Offset > end {
 				t.Fatalf("offset %d after %d in %d–%d", m.Offset, last, base, end)
 			}
@@ -495,7 +496,7 @@ func FuzzSegment(f *testing.F) {
 }
 
 // appendSegmentHeader appends the header of a segment that one flush wrote: one run of ids.
-func appendSegmentHeader(dst []byte, base IDBase, entries []BatchEntry) []byte {
+func appendSegmentHeader(dst []byte, base queentype.IDBase, entries []BatchEntry) []byte {
 	return Header{Runs: []IDRun{{Base: base}}, Entries: entries}.AppendTo(dst)
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 
 	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 func TestBudgetIsFIFOAndCancellable(t *testing.T) {
@@ -63,7 +64,7 @@ func TestBudgetIsReleasedBeforeCompletion(t *testing.T) {
 				t.Error("the budget was not released")
 			}
 		}()
-		w.complete(e, Appended{}, nil)
+		w.complete(e, queentype.Appended{}, nil)
 	}()
 	if e.done() {
 		t.Error("the append completed before its budget was released")

@@ -6,13 +6,14 @@ import (
 
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
+	"queenmq/queen/queentype"
 )
 
 func TestFailedBatches(t *testing.T) {
 	t.Parallel()
 	var s failedBatches
 	now := time.Unix(1000, 0)
-	here := producerKey{ref: model.QueueRef{Name: "t"}, number: 1}
+	here := producerKey{ref: queentype.QueueRef{Name: "t"}, number: 1}
 	batch := func(epoch int16, sequence int32) *record.BatchInfo {
 		return &record.BatchInfo{ProducerID: 7, ProducerEpoch: epoch, BaseSequence: sequence}
 	}
@@ -32,7 +33,7 @@ func TestFailedBatches(t *testing.T) {
 	f("half the sequence space away", here, batch(1, 5+1<<30), now, false)
 	f("another epoch", here, batch(2, 8), now, false)
 	f("another producer", here, &record.BatchInfo{ProducerID: 8, ProducerEpoch: 1, BaseSequence: 8}, now, false)
-	f("another partition", producerKey{ref: model.QueueRef{Name: "t"}}, batch(1, 8), now, false)
+	f("another partition", producerKey{ref: queentype.QueueRef{Name: "t"}}, batch(1, 8), now, false)
 	f("no producer", here, &record.BatchInfo{ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1}, now, false)
 	s.failed(here, batch(1, 8), model.ErrTimedOut, now)
 	f("only the first counts", here, batch(1, 8), now, true)
@@ -52,7 +53,7 @@ func TestFailedBatchesAreLimited(t *testing.T) {
 	var s failedBatches
 	now := time.Unix(1000, 0)
 	fail := func(producer int64, now time.Time) bool {
-		at := producerKey{ref: model.QueueRef{Name: "t"}}
+		at := producerKey{ref: queentype.QueueRef{Name: "t"}}
 		s.failed(at, &record.BatchInfo{ProducerID: producer}, model.ErrUnavailable, now)
 		return s.follows(at, &record.BatchInfo{ProducerID: producer, BaseSequence: 1}, now)
 	}

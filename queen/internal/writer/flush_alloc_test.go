@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 )
 
 // Encoding allocates a few slices regardless of the message count, and the buffer kept by
@@ -21,7 +21,7 @@ func TestNativeFlushAllocatesNothingPerMessage(t *testing.T) {
 		en := &entry{}
 		items := make([]pushItem, n)
 		for i := range items {
-			items[i] = newPushItem(&model.Message{ID: fmt.Appendf(nil, "order-%08d", i), Value: make([]byte, 256)}, 0, nil, nil)
+			items[i] = newPushItem(&queentype.Message{ID: fmt.Appendf(nil, "order-%08d", i), Value: make([]byte, 256)}, 0, nil, nil)
 			items[i].size = record.NativeSize(items[i].msg)
 			en.items = append(en.items, &items[i])
 		}

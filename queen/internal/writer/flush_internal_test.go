@@ -6,7 +6,7 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -15,14 +15,14 @@ import (
 func TestFirstWriteNeedsNoWatermarkQuery(t *testing.T) {
 	t.Parallel()
 	q := &catalog.Queue{}
-	q.Desc.Store(&model.Queue{Options: model.QueueOptions{MaxMessageBytes: 1 << 20}})
+	q.Desc.Store(&queentype.Queue{Options: queentype.QueueOptions{MaxMessageBytes: 1 << 20}})
 	if err := q.Grow([]store.PartitionRow{{ID: 5, Incarnation: 3, LogStart: 2, NextOffset: 7}}); err != nil {
 		t.Fatal(err)
 	}
 	p := q.Partition(0)
 	w := &Writer{cfg: DefaultConfig()} // without a database
 	pu := &pushCall{done: make(chan struct{})}
-	f := &flush{p: p, seg: &openSegment{entries: []*entry{{items: []*pushItem{{msg: &model.Message{Value: []byte("x")}, out: &model.Pushed{}, push: pu}}}}}}
+	f := &flush{p: p, seg: &openSegment{entries: []*entry{{items: []*pushItem{{msg: &queentype.Message{Value: []byte("x")}, out: &queentype.Pushed{}, push: pu}}}}}}
 	w.prepare(t.Context(), f)
 	if f.state != needsSending || f.call.Known != 7 || f.call.Epoch != 3 {
 		t.Errorf("%+v, want a call above offset 7 of epoch 3", f.call)

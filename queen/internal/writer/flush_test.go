@@ -7,8 +7,8 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/logtest"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -16,7 +16,7 @@ import (
 func TestSegmentBufferFitsTightly(t *testing.T) {
 	t.Parallel()
 	q := &catalog.Queue{}
-	q.Desc.Store(&model.Queue{Options: model.QueueOptions{MaxMessageBytes: 1 << 20}})
+	q.Desc.Store(&queentype.Queue{Options: queentype.QueueOptions{MaxMessageBytes: 1 << 20}})
 	if err := q.Grow([]store.PartitionRow{{ID: 1}}); err != nil {
 		t.Fatal(err)
 	}
@@ -26,8 +26,8 @@ func TestSegmentBufferFitsTightly(t *testing.T) {
 		pu := &pushCall{done: make(chan struct{})}
 		pu.open.Store(int64(n))
 		for range n {
-			m := &model.Message{Value: make([]byte, size), Key: []byte("key")}
-			it := newPushItem(m, record.NativeSize(m), &model.Pushed{}, pu)
+			m := &queentype.Message{Value: make([]byte, size), Key: []byte("key")}
+			it := newPushItem(m, record.NativeSize(m), &queentype.Pushed{}, pu)
 			e.items = append(e.items, &it)
 		}
 		return e

@@ -13,11 +13,12 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/groupconfig"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
 const (
-	limit = "share.delivery.count.limit"
+	limit    = "share.delivery.count.limit"
 	renewKey = "share.renew.acknowledge.enable"
 )
 
@@ -28,18 +29,18 @@ func TestChangesAreAtomicAndVisibleAtOnce(t *testing.T) {
 	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.CatalogEvery = time.Hour })
 	const group = "odd\x00id"
 	for i, step := range []struct {
-		change groupconfig.Change
+		change queentype.GroupConfigChange
 		err    error
 		want   values
 		limit  int
 	}{
-		{groupconfig.Change{Set: values{limit: "3"}, ValidateOnly: true}, nil, nil, 5},
-		{groupconfig.Change{Set: values{limit: " 03"}}, nil, values{limit: "3"}, 3},
-		{groupconfig.Change{Set: values{limit: "4", "unknown": "1"}}, queen.ErrInvalidConfig, values{limit: "3"}, 3},
-		{groupconfig.Change{Set: values{"errors.deadletterqueue.topic.name": "dlq"}}, queen.ErrInvalidConfig, values{limit: "3"}, 3},
-		{groupconfig.Change{Set: values{renewKey: "False"}}, nil, values{limit: "3", renewKey: "false"}, 3},
-		{groupconfig.Change{Set: values{limit: "4"}, Replace: true}, nil, values{limit: "4"}, 4},
-		{groupconfig.Change{Delete: []string{limit, "\x00"}}, nil, nil, 5},
+		{queentype.GroupConfigChange{Set: values{limit: "3"}, ValidateOnly: true}, nil, nil, 5},
+		{queentype.GroupConfigChange{Set: values{limit: " 03"}}, nil, values{limit: "3"}, 3},
+		{queentype.GroupConfigChange{Set: values{limit: "4", "unknown": "1"}}, queen.ErrInvalidConfig, values{limit: "3"}, 3},
+		{queentype.GroupConfigChange{Set: values{"errors.deadletterqueue.topic.name": "dlq"}}, queen.ErrInvalidConfig, values{limit: "3"}, 3},
+		{queentype.GroupConfigChange{Set: values{renewKey: "False"}}, nil, values{limit: "3", renewKey: "false"}, 3},
+		{queentype.GroupConfigChange{Set: values{limit: "4"}, Replace: true}, nil, values{limit: "4"}, 4},
+		{queentype.GroupConfigChange{Delete: []string{limit, "\x00"}}, nil, nil, 5},
 	} {
 		if err := e.AlterGroupConfigs(t.Context(), group, step.change); !errors.Is(err, step.err) {
 			t.Fatalf("step %d: %v, want %v", i, err, step.err)
@@ -125,23 +126,23 @@ func TestBoundsLimitNewAndStoredValues(t *testing.T) {
 		}
 	}
 	for i, step := range []struct {
-		bounds         groupconfig.Change
+		bounds         queentype.GroupConfigChange
 		boundsErr      error
 		value          string
 		valueErr       error
 		effectiveLimit int
 	}{
-		{groupconfig.Change{Set: values{limitMax: "26"}}, queen.ErrInvalidConfig, "11", queen.ErrInvalidConfig, 5},
-		{groupconfig.Change{Set: values{limitMax: "4"}}, queen.ErrInvalidConfig, "10", nil, 10},
-		{groupconfig.Change{Set: values{limitMax: "25", limit: "5"}}, queen.ErrInvalidConfig, "25", queen.ErrInvalidConfig, 10},
-		{groupconfig.Change{Set: values{limitMax: " 25"}}, nil, "25", nil, 25},
-		{groupconfig.Change{Set: values{limitMax: "7"}}, nil, "8", queen.ErrInvalidConfig, 7},
-		{groupconfig.Change{Replace: true}, nil, "11", queen.ErrInvalidConfig, 10}, // 25 is still stored
+		{queentype.GroupConfigChange{Set: values{limitMax: "26"}}, queen.ErrInvalidConfig, "11", queen.ErrInvalidConfig, 5},
+		{queentype.GroupConfigChange{Set: values{limitMax: "4"}}, queen.ErrInvalidConfig, "10", nil, 10},
+		{queentype.GroupConfigChange{Set: values{limitMax: "25", limit: "5"}}, queen.ErrInvalidConfig, "25", queen.ErrInvalidConfig, 10},
+		{queentype.GroupConfigChange{Set: values{limitMax: " 25"}}, nil, "25", nil, 25},
+		{queentype.GroupConfigChange{Set: values{limitMax: "7"}}, nil, "8", queen.ErrInvalidConfig, 7},
+		{queentype.GroupConfigChange{Replace: true}, nil, "11", queen.ErrInvalidConfig, 10}, // 25 is still stored
 	} {
 		if err := e.AlterGroupConfigBounds(t.Context(), step.bounds); !errors.Is(err, step.boundsErr) {
 			t.Fatalf("step %d: bounds: %v, want %v", i, err, step.boundsErr)
 		}
-		if err := e.AlterGroupConfigs(t.Context(), "g", groupconfig.Change{Set: values{limit: step.value}}); !errors.Is(err, step.valueErr) {
+		if err := e.AlterGroupConfigs(t.Context(), "g", queentype.GroupConfigChange{Set: values{limit: step.value}}); !errors.Is(err, step.valueErr) {
 			t.Fatalf("step %d: value: %v, want %v", i, err, step.valueErr)
 		}
 		wantLimit(step.effectiveLimit)

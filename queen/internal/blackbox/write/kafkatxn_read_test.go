@@ -10,6 +10,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -126,7 +127,7 @@ func TestHiddenRecordsCannotBeReachedByID(t *testing.T) {
 	hi, lo, _ := segment.ParseID(got.Messages[0].TransactionID)
 	wantResolved := func(offset int64, want error) {
 		t.Helper()
-		id := []byte(segment.IDBase{Hi: hi, Lo: lo}.ID(offset).String())
+		id := []byte(queentype.IDBase{Hi: hi, Lo: lo}.ID(offset).String())
 		_, _, _, err := q.e.FindMessage(t.Context(), got.PartitionID, id)
 		wantErr(t, err, want)
 		wantErr(t, q.e.Ack(t.Context(), []queen.Ack{{TransactionID: id, PartitionID: got.PartitionID, Group: "g", Status: queen.AckCompleted}})[0].Err, want)

@@ -13,6 +13,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
+	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/model"
 	"queenmq/store/storetest"
 )
@@ -82,7 +83,7 @@ func TestEmptyHeadersAreCharged(t *testing.T) {
 			t.Errorf("%v, want a timer of %d bytes", err, size)
 		}
 	}
-	e.Want(model.MessageSize(&queen.StoredMessage{Headers: make([]queen.Header, 2)}), 2*model.HeaderOverhead)
+	e.Want(message.Size(&queen.StoredMessage{Headers: make([]queen.Header, 2)}), 2*model.HeaderOverhead)
 }
 
 func TestEveryPathRefusesKafkasInternalTopics(t *testing.T) {

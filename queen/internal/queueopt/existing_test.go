@@ -1,8 +1,10 @@
-package model
+package queueopt
 
 import (
 	"strings"
 	"testing"
+
+	"queenmq/queen/queentype"
 )
 
 func TestAPresetIsAdvisedOnlyForOptionsAtTheirDefault(t *testing.T) {
@@ -20,8 +22,8 @@ func TestAPresetIsAdvisedOnlyForOptionsAtTheirDefault(t *testing.T) {
 		{jobs, settings{"maxDeliveries": 50, "retryLimit": 40}, settings{"retryLimit": 30}, "retryLimit=30"},
 		{jobs, settings{"maxDeliveries": 0, "retryLimit": 100}, nil, "maxDeliveries=101"},
 	} {
-		created := patchOf(c.created).Apply(DefaultOptions(), QueueOptions{})
-		q := Queue{Name: "q", Options: patchOf(c.tuned).Apply(created, QueueOptions{})}
+		created := patchOf(c.created).Apply(DefaultOptions(), queentype.QueueOptions{})
+		q := queentype.Queue{Name: "q", Options: patchOf(c.tuned).Apply(created, queentype.QueueOptions{})}
 		warning := strings.Join(OptionDifferences(&q, *patchOf(c.given), PresetJobs), "")
 		if _, got, _ := strings.Cut(warning, "run: queen queue set q "); got != c.want {
 			t.Errorf("%v after %v: got %q, want %q", c.given, c.tuned, warning, c.want)

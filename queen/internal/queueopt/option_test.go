@@ -1,4 +1,4 @@
-package model
+package queueopt
 
 import (
 	"errors"
@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 
+	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -14,8 +16,8 @@ func TestEveryOptionFieldHasARowAndAStoredForm(t *testing.T) {
 	t.Parallel()
 	rowless := []string{"WindowFrom", "Configs", "CleanupDelete", "Merge", "Existing", "New", "Validate", "Level"}
 	structs := []reflect.Type{
-		reflect.TypeFor[QueueOptions](), reflect.TypeFor[store.QueueOptions](),
-		reflect.TypeFor[OptionsPatch](), reflect.TypeFor[store.QueuePatch](),
+		reflect.TypeFor[queentype.QueueOptions](), reflect.TypeFor[store.QueueOptions](),
+		reflect.TypeFor[queentype.OptionsPatch](), reflect.TypeFor[store.QueuePatch](),
 	}
 	for _, s := range structs {
 		for f := range s.Fields() {
@@ -47,8 +49,8 @@ func TestEveryOptionFieldHasARowAndAStoredForm(t *testing.T) {
 
 func TestTheStoreHasTheSameDefaults(t *testing.T) {
 	t.Parallel()
-	got := QueueOptions{WindowFrom: WindowFrom(store.DefaultQueueOptions().WindowFrom)}
-	FieldCopier[QueueOptions, store.QueueOptions]("WindowFrom", "DedupMaxIDs", "Configs", "RetentionGroups")(&got, new(store.DefaultQueueOptions()))
+	got := queentype.QueueOptions{WindowFrom: queentype.WindowFrom(store.DefaultQueueOptions().WindowFrom)}
+	model.FieldCopier[queentype.QueueOptions, store.QueueOptions]("WindowFrom", "DedupMaxIDs", "Configs", "RetentionGroups")(&got, new(store.DefaultQueueOptions()))
 	if want := DefaultOptions(); !reflect.DeepEqual(got, want) {
 		t.Errorf("the store has %+v, want %+v", got, want)
 	}
@@ -58,7 +60,7 @@ func TestEveryOptionReadsBackAndKeepsItsRange(t *testing.T) {
 	t.Parallel()
 	for _, o := range Options {
 		check := func(value any, want error) {
-			var p OptionsPatch
+			var p queentype.OptionsPatch
 			o.Set(&p, value)
 			after := p.Apply(DefaultOptions(), DefaultOptions())
 			if err := after.Validate(); !errors.Is(err, want) || !o.In(&p) || !reflect.DeepEqual(o.Get(&after), value) {
@@ -73,16 +75,16 @@ func TestEveryOptionReadsBackAndKeepsItsRange(t *testing.T) {
 			check(!v, nil)
 		case float64:
 			check(float64(o.Max), nil)
-			check(float64(o.Max)+0.1, ErrInvalidConfig)
+			check(float64(o.Max)+0.1, model.ErrInvalidConfig)
 		case []string:
 			check(make([]string, o.Max), nil)
-			check(make([]string, o.Max+1), ErrInvalidConfig)
+			check(make([]string, o.Max+1), model.ErrInvalidConfig)
 		case int64:
 			check(o.Min, nil)
 			check(o.Max, nil)
-			check(o.Min-1, ErrInvalidConfig)
+			check(o.Min-1, model.ErrInvalidConfig)
 			if o.Max < math.MaxInt64 {
-				check(o.Max+1, ErrInvalidConfig)
+				check(o.Max+1, model.ErrInvalidConfig)
 			}
 		}
 	}
