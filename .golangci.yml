@@ -1,6 +1,6 @@
 version: "2"
 run:
-  build-tags: [bench, clients, cluster, install, long, soak, tools]
+  build-tags: [bench, clients, cluster, external, install, long, soak]
 linters:
   default: none
   enable:

@@ -28,8 +28,8 @@ RACE_SKIP := ^Test(MergedMemoryMissesNothing|BlockFindsWhat|Filter(IsAsPrecise|C
 # Packages with tests that the race target does not run: those outside RACE, those with a file that
 # -race excludes, and dedup for RACE_SKIP.
 TEST_FILES := '{{.ImportPath}}:{{join .TestGoFiles ","}}:{{join .XTestGoFiles ","}}'
-NOT_RACED = $(sort queenmq/dedup $(foreach p,$(filter-out $(shell $(GO) list -race -tags long,tools -f $(TEST_FILES) $(RACE)), \
-	$(shell $(GO) list -tags long,tools -f $(TEST_FILES) ./...)),$(firstword $(subst :, ,$(p)))))
+NOT_RACED = $(sort queenmq/dedup $(foreach p,$(filter-out $(shell $(GO) list -race -tags long,external -f $(TEST_FILES) $(RACE)), \
+	$(shell $(GO) list -tags long,external -f $(TEST_FILES) ./...)),$(firstword $(subst :, ,$(p)))))
 RELEASE_STEPS ?= compat-kafka migrate-test clients mutants postgres-majors install-test helm-test deploy-test cluster-test chaos
 
 # Test packages share one queen binary and one PostgreSQL, instead of each making its own.
@@ -60,8 +60,8 @@ build: ## Compile bin/queen
 	@$(GO) build -buildvcs=false -ldflags '-X main.version=$(VERSION) -X main.commit=$(COMMIT)' -o bin/queen ./cmd/queen
 
 .PHONY: test
-test: ## Run the tests, installing missing tools first (PKG=./store/... ARGS='-run Name' TAGS=long,tools)
-	@.ci/need postgresql pgbouncer kcat jq curl openssl python3 $(if $(findstring tools,$(TAGS)),chromium seaweedfs)
+test: ## Run the tests, installing missing tools first (PKG=./store/... ARGS='-run Name' TAGS=long,external)
+	@.ci/need postgresql pgbouncer kcat jq curl openssl python3 $(if $(findstring external,$(TAGS)),chromium seaweedfs)
 	@$(BUILD_TEST_BINARY)
 	$(TEST_BINARY) $(WITH_SERVER) $(GO) test $(TESTFLAGS) -tags '$(TAGS)' -skip '$(FAULT_TEST)' $(PKG) $(ARGS)
 
@@ -76,7 +76,7 @@ fmt: ## Format all Go files
 check: ## Run all tests, including the long ones, and all other checks; use before pushing
 	@.ci/need postgresql gcc
 	@$(MAKE) -j2 faults lint
-	@$(MAKE) test TAGS=long,tools PKG='$(if $(filter queenmq/cmd/queen,$(NOT_RACED)),$(NOT_RACED),$(error go list failed))'
+	@$(MAKE) test TAGS=long,external PKG='$(if $(filter queenmq/cmd/queen,$(NOT_RACED)),$(NOT_RACED),$(error go list failed))'
 	@$(MAKE) race
 	@$(MAKE) fuzz FUZZTIME=500x
 
@@ -118,7 +118,7 @@ lint: ## Run the checks that start no broker: formatting, linters, builds and go
 race: ## Run the tests, including the long ones, with the race detector, except cmd and compat (RACE=./store)
 	@.ci/need postgresql pgbouncer gcc chromium seaweedfs
 	@$(BUILD_TEST_BINARY)
-	$(TEST_BINARY) $(WITH_SERVER) $(GO) test -race $(TESTFLAGS) -tags long,tools -skip '$(RACE_SKIP)' $(RACE) $(ARGS)
+	$(TEST_BINARY) $(WITH_SERVER) $(GO) test -race $(TESTFLAGS) -tags long,external -skip '$(RACE_SKIP)' $(RACE) $(ARGS)
 
 .PHONY: fuzz
 fuzz: ## Run each fuzz target (FUZZTIME=10s)
