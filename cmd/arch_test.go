@@ -43,7 +43,7 @@ var imports = map[string][]string{
 	"store/fileowner": {},
 	"store/datadir":   {"store/fileowner"},
 	"store/localpg":   {"store/datadir", "store/fileowner", "store/internal/wait"},
-	"store/storetest": {"store", "store/localpg"},
+	"store/storetest": {"store", "store/localpg", "compat/testkit/proxy"},
 	"dedup":           {},
 	"compat":          {"compat/*", "queen/api", "queen/client"}, // it reaches the broker only over the network
 
@@ -63,11 +63,13 @@ var imports = map[string][]string{
 	"compat/soak": {"compat/*", "queen/api", "queen/client"},
 
 	// Test support.
+	"compat/testkit":                      {"compat/testkit/logs"},
+	"compat/testkit/inprocess":            {"queen"},
 	"store/storetest/internal/withserver": {"store/storetest"},
 	"compat/internal/harness":             {"compat/broker", "compat/internal/suite"},
 	"store/objects/objectstest":           {"store/objects"},
-	"queen/access/accesstest":             {"queen/access/*", "store"},
-	"queen/internal/enginetest":           {"queen/*", "store", "store/storetest", "dedup"},
+	"queen/access/accesstest":             {"queen/access/*", "store", "compat/testkit/certs"},
+	"queen/internal/enginetest":           {"queen/*", "store", "store/storetest", "dedup", "compat/testkit/poll", "compat/testkit/proxy"},
 	"queen/internal/logtest":              {},
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"queenmq/compat/testkit/logs"
 	"queenmq/queen"
 )
 
@@ -55,13 +56,13 @@ type testServer struct {
 	t     testing.TB
 	fake  *fake
 	pipes *pipes
-	logs  *logLines
+	logs  *logs.Buffer
 }
 
 // open starts a server and shuts it down when the test ends.
 func open(t testing.TB, change ...func(*Config)) *testServer {
 	t.Helper()
-	d := &testServer{t: t, fake: newFake(), pipes: newPipes(), logs: &logLines{}}
+	d := &testServer{t: t, fake: newFake(), pipes: newPipes(), logs: &logs.Buffer{}}
 	cfg := Config{Engine: d.fake, AutoCreate: true, Logger: slog.New(slog.NewTextHandler(d.logs, &slog.HandlerOptions{Level: slog.LevelDebug}))}
 	for _, f := range change {
 		f(&cfg)
@@ -82,25 +83,6 @@ func open(t testing.TB, change ...func(*Config)) *testServer {
 		}
 	})
 	return d
-}
-
-// logLines collects the server's log.
-type logLines struct {
-	mu sync.Mutex
-	b  []byte
-}
-
-func (l *logLines) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.b = append(l.b, p...)
-	return len(p), nil
-}
-
-func (l *logLines) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return string(l.b)
 }
 
 // wholeLog shuts the server down and returns its log. That is necessary because a connection

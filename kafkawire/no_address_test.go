@@ -1,12 +1,12 @@
 package kafkawire
 
 import (
-	"context"
 	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"queenmq/compat/testkit/inprocess"
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/queen"
 	"queenmq/store/storetest"
@@ -35,15 +35,7 @@ func TestMetadataOmitsEnginesWithoutAnAddress(t *testing.T) {
 	}
 	wantOnly(embedded.client, embedded.engine.Cluster().Self) // there is no other broker to name
 
-	e, err := queen.Open(t.Context(), queen.Config{DB: storetest.Open(t, db), Broker: queen.BrokerConfig{ID: 7, Host: "queen.test", Port: 9092}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := e.Close(context.Background()); err != nil {
-			t.Errorf("close: %v", err)
-		}
-	})
+	e := inprocess.Engine(t, queen.Config{DB: storetest.Open(t, db), Broker: queen.BrokerConfig{ID: 7, Host: "queen.test", Port: 9092}})
 	for _, engine := range []*queen.Engine{e, embedded.engine.Engine} {
 		view := &fixedView{Engine: engine}
 		pollUntil(t, "the two see each other", func() bool {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"queenmq/compat/testkit/inprocess"
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/frame"
 	"queenmq/kafkawire/internal/sharegroup"
@@ -29,9 +30,7 @@ type shareSite struct {
 func TestShareGroupsOnPostgreSQL(t *testing.T) {
 	t.Parallel()
 	realm := newRealm(t)
-	engine, err := queen.Open(t.Context(), queen.Config{DB: realm.db, Broker: queen.BrokerConfig{ID: -1}, AnswerBytesMax: 1 << 20})
-	realm.must(err)
-	t.Cleanup(func() { realm.must(engine.Close(context.Background())) })
+	engine := inprocess.Engine(t, queen.Config{DB: realm.db, Broker: queen.BrokerConfig{ID: -1}, AnswerBytesMax: 1 << 20})
 	for _, c := range []struct {
 		name string
 		run  func(*shareSite)

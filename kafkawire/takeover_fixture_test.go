@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"queenmq/compat/testkit/inprocess"
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/queen"
 	"queenmq/store"
@@ -58,16 +59,8 @@ type storingBroker struct {
 
 func startStoringBroker(t testing.TB, db *store.DB, change ...func(*Config)) *storingBroker {
 	t.Helper()
-	e, err := queen.Open(t.Context(), queen.Config{DB: db, Broker: queen.BrokerConfig{ID: -1}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	e := inprocess.Engine(t, queen.Config{DB: db, Broker: queen.BrokerConfig{ID: -1}})
 	b := &storingBroker{engine: &soleOwner{Engine: e}, db: db}
-	t.Cleanup(func() {
-		if err := e.Close(context.Background()); err != nil {
-			t.Errorf("close: %v", err)
-		}
-	})
 	pollUntil(t, "the broker owns all slots", func() bool {
 		b.engine.fences = e.OwnedSlots()
 		return len(b.engine.fences) == store.GroupSlots

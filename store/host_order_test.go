@@ -1,15 +1,15 @@
 package store_test
 
 import (
+	"context"
 	"fmt"
-	"io"
 	"net"
-	"sync"
 	"sync/atomic"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"queenmq/compat/testkit/proxy"
 	"queenmq/store/storetest"
 )
 
@@ -22,29 +22,14 @@ type tcpHost struct {
 
 func newTCPHost(t *testing.T, server *pgconn.Config) *tcpHost {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	h := &tcpHost{port: ln.Addr().(*net.TCPAddr).Port}
+	h := &tcpHost{}
 	network, address := pgconn.NetworkAddress(server.Host, server.Port)
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		for client, err := ln.Accept(); err == nil; client, err = ln.Accept() {
-			h.attempts.Add(1)
-			wg.Go(func() {
-				defer func() { _ = client.Close() }()
-				if !h.up.Load() {
-					return
-				}
-				if pg, err := net.Dial(network, address); err == nil {
-					wg.Go(func() { _, _ = io.Copy(pg, client); _ = pg.Close() })
-					_, _ = io.Copy(client, pg)
-				}
-			})
+	h.port = proxy.TCP(t, func(ctx context.Context, client net.Conn) {
+		h.attempts.Add(1)
+		if h.up.Load() {
+			proxy.To(network, address, proxy.Pipe)(ctx, client)
 		}
-	})
-	t.Cleanup(func() { _ = ln.Close(); wg.Wait() })
+	}).Addr().(*net.TCPAddr).Port
 	return h
 }
 

@@ -17,12 +17,12 @@ import (
 func applicationSQL(t *testing.T, b *serving) func(sql, refusal string) {
 	t.Helper()
 	field := regexp.MustCompile(`application="(.+?)"|no URL for applications.*`)
-	for !field.MatchString(b.stderr.String()) { // stderr can arrive after the ready line
+	for !field.MatchString(b.Stderr.String()) { // stderr can arrive after the ready line
 		<-time.After(5 * time.Millisecond)
 	}
-	url := field.FindStringSubmatch(b.stderr.String())[1]
+	url := field.FindStringSubmatch(b.Stderr.String())[1]
 	if url == "" {
-		t.Fatalf("no application URL:\n%s", b.stderr)
+		t.Fatalf("no application URL:\n%s", b.Stderr)
 	}
 	conn, err := pgx.Connect(t.Context(), url)
 	if err != nil {
@@ -55,7 +55,7 @@ func TestApplicationURLCanPushAndOwnsNothingOfQueen(t *testing.T) {
 		t.Errorf("queen pop: %s%s", out, log)
 	}
 	app(`DROP TABLE subscriptions`, "")
-	owner, err := pgx.Connect(t.Context(), regexp.MustCompile(`\burl="([^"]+)"`).FindStringSubmatch(b.stderr.String())[1])
+	owner, err := pgx.Connect(t.Context(), regexp.MustCompile(`\burl="([^"]+)"`).FindStringSubmatch(b.Stderr.String())[1])
 	if err == nil {
 		_, err = owner.Exec(t.Context(), `SELECT queen.grant_push('queen_app', 'plan')`)
 		err = errors.Join(err, owner.Close(t.Context()))

@@ -67,8 +67,8 @@ func TestBackupAndRestoreRoundTrip(t *testing.T) {
 	f(1, "already exists", "", "backup", file, "--data-dir", source)
 	f(1, "already exists", "", "restore", file, "--data-dir", source)
 	b.end(t, syscall.SIGTERM)
-	if !strings.Contains(b.stderr.String(), "new, empty installation") {
-		t.Errorf("no warning about the second installation:\n%s", b.stderr)
+	if !strings.Contains(b.Stderr.String(), "new, empty installation") {
+		t.Errorf("no warning about the second installation:\n%s", b.Stderr)
 	}
 
 	f(0, "restoring: ", "", "restore", file, "--data-dir", first)

@@ -2,26 +2,20 @@ package main
 
 import (
 	"fmt"
-	"io"
-	"net"
 	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
 
+	"queenmq/compat/testkit/proxy"
 	"queenmq/store/storetest"
 )
 
 func TestRoleThatOwnsOnlyOneSchema(t *testing.T) {
 	t.Parallel()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer listener.Close()
 	server := storetest.NewServer(t)
-	go forwardToSocket(listener, server.Dir+"/.s.PGSQL.5432")
+	listener := proxy.TCP(t, proxy.To("unix", server.Dir+"/.s.PGSQL.5432", proxy.Pipe)) // over TCP, clients try TLS first
 	conn, err := pgx.Connect(t.Context(), server.URL)
 	if err != nil {
 		t.Fatal(err)
@@ -61,19 +55,6 @@ func TestRoleThatOwnsOnlyOneSchema(t *testing.T) {
 	f(0, `"data":1`, "pop", "orders", "-g", "g", api)
 	f(0, "Broker 1 ", "status", "-o", "table", api)
 	b.end(t, syscall.SIGTERM)
-}
-
-// forwardToSocket gives a test server a TCP address, on which clients try TLS first.
-func forwardToSocket(l net.Listener, socket string) {
-	for client, err := l.Accept(); err == nil; client, err = l.Accept() {
-		server, err := net.Dial("unix", socket)
-		if err != nil {
-			_ = client.Close()
-			continue
-		}
-		go func() { _, _ = io.Copy(server, client); _ = server.Close() }()
-		go func() { _, _ = io.Copy(client, server); _ = client.Close() }()
-	}
 }
 
 func TestIgnoredDatabaseVariablesGetAWarning(t *testing.T) {

@@ -26,10 +26,10 @@ func TestProfilesAreServed(t *testing.T) {
 	t.Parallel()
 	s := serve(t, openTempDir(t), "--debug-addr=127.0.0.1:0")
 	defer s.end(t, syscall.SIGTERM)
-	for !strings.Contains(s.stderr.String(), "msg=ready") {
+	for !strings.Contains(s.Stderr.String(), "msg=ready") {
 		<-time.After(time.Millisecond) // stderr is a separate pipe
 	}
-	res, err := http.Get(regexp.MustCompile(`http://\S+/debug/pprof/`).FindString(s.stderr.String()) + "goroutine?debug=1")
+	res, err := http.Get(regexp.MustCompile(`http://\S+/debug/pprof/`).FindString(s.Stderr.String()) + "goroutine?debug=1")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -61,7 +61,7 @@ func TestBrokerSurvivesAFullDisk(t *testing.T) {
 	b := serve(t, dir, objects)
 	defer func() {
 		if t.Failed() {
-			t.Log(b.stderr)
+			t.Log(b.Stderr)
 		}
 	}()
 	url := func(b *serving) string { return "http://" + readyPattern.FindStringSubmatch(b.ready)[2] }
@@ -133,7 +133,7 @@ func TestBrokerSurvivesAFullDisk(t *testing.T) {
 
 	run("topic delete big --yes")
 	until(b, "POST /api/v1/push", push, "queued")
-	if !strings.Contains(b.stderr.String(), "the disk is full, so writes are refused") {
+	if !strings.Contains(b.Stderr.String(), "the disk is full, so writes are refused") {
 		t.Error("the log does not report the full disk")
 	}
 	logs, _ := filepath.Glob(filepath.Join(dir, "pg", "log", "*"))

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/binary"
 	"io"
 	"net"
@@ -8,32 +9,21 @@ import (
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"queenmq/compat/testkit/proxy"
 )
 
 // behind returns a session whose mirror reads the source through a proxy. The proxy passes each
 // response to the rewrites, which may change it or block.
 func (s mirrorSession) behind(rewrites ...func(kmsg.Response)) mirrorSession {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	s.source.must(err)
-	port := int32(listener.Addr().(*net.TCPAddr).Port)
-	rewrites = append(rewrites, func(resp kmsg.Response) { advertise(resp, port) })
-	var running sync.WaitGroup
-	s.Cleanup(func() {
-		listener.Close()
-		running.Wait()
-	})
-	running.Go(func() {
-		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
-			running.Go(func() { s.relay(conn, rewrites) })
-		}
-	})
-	s.proxy = listener.Addr().String()
-	return s
+	address := proxy.TCP(s, func(_ context.Context, client net.Conn) { s.relay(client, rewrites) }).Addr()
+	proxied := s // the handler reads s concurrently
+	proxied.proxy = address.String()
+	return proxied
 }
 
 // relay serves a connection until either side closes it.
 func (s mirrorSession) relay(client net.Conn, rewrites []func(kmsg.Response)) {
-	defer client.Close()
 	broker, err := net.Dial("tcp", s.source.kafka)
 	if err != nil {
 		s.Error(err)
@@ -56,6 +46,7 @@ func (s mirrorSession) relay(client net.Conn, rewrites []func(kmsg.Response)) {
 			for _, rewrite := range rewrites {
 				rewrite(resp)
 			}
+			advertise(resp, int32(client.LocalAddr().(*net.TCPAddr).Port))
 			response = resp.AppendTo(slices.Clone(response[:header]))
 		}
 		writeKafkaFrame(client, response)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"queenmq/compat/testkit/logs"
 	"queenmq/queen/access/accesstest"
 )
 
@@ -16,10 +17,10 @@ func TestMirrorBetweenSecuredClusters(t *testing.T) {
 	t.Parallel()
 	ca, issuer, password := accesstest.NewCA(t), accesstest.NewIssuer(t), writeTemp(t, "admin-s3cret")
 	cert := ca.Issue(t, "broker")
-	secured := func(args ...string) (s cliSession, log *lockedBuffer, stop func()) {
+	secured := func(args ...string) (s cliSession, log *logs.Buffer, stop func()) {
 		b := serve(t, openTempDir(t), append(args, "--admin-password-file", password, "--http-addr=https://127.0.0.1:0", "--tls-cert", cert.CertFile, "--tls-key", cert.KeyFile)...)
 		ready := readyPattern.FindStringSubmatch(b.ready)
-		return cliSession{t, ready[1], "https://" + ready[2]}, b.stderr, func() { b.end(t, os.Interrupt) }
+		return cliSession{t, ready[1], "https://" + ready[2]}, b.Stderr, func() { b.end(t, os.Interrupt) }
 	}
 	source, sourceLog, stop := secured("--kafka-addr=sasl_ssl://127.0.0.1:0,ssl://127.0.0.1:0", "--tls-client-ca", ca.CertFile,
 		"--jwt-keys", issuer.Config.Keys, "--jwt-issuer", issuer.Config.Issuer, "--jwt-audience", issuer.Config.Audience)

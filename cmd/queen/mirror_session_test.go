@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"queenmq/compat/testkit/logs"
 	"queenmq/queen/api"
 	"queenmq/queen/client"
 )
@@ -86,9 +87,9 @@ func (s mirrorSession) line(line, pattern string) string {
 }
 
 // start runs a command until stop is called, which returns its exit code.
-func (s cliSession) start(line string) (log *lockedBuffer, stop func() int) {
+func (s cliSession) start(line string) (log *logs.Buffer, stop func() int) {
 	ctx, cancel := context.WithCancel(s.Context())
-	log, done, code := &lockedBuffer{}, make(chan struct{}), 0
+	log, done, code := &logs.Buffer{}, make(chan struct{}), 0
 	go func() {
 		defer close(done)
 		code = run(ctx, s.args(line), nil, io.Discard, log)

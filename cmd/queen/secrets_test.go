@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"queenmq/compat/testkit/logs"
 )
 
 // refusingServer quotes the path of each request in an error, as a broker quotes names.
@@ -31,7 +33,7 @@ func refusingServer(t *testing.T) (address string) {
 func wantNoSecret(ctx context.Context, t *testing.T, want string, args ...string) {
 	t.Helper()
 	var out bytes.Buffer
-	log := &lockedBuffer{}
+	log := &logs.Buffer{}
 	run(ctx, args, strings.NewReader(""), &out, log)
 	if got := out.String() + log.String(); strings.Contains(strings.ToUpper(strings.ReplaceAll(got, "AWS_SECRET_ACCESS_KEY", "")), "SECRET") || !strings.Contains(got, want) {
 		t.Errorf("queen %q: want %q and no password, got %s", args, want, got)

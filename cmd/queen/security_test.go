@@ -38,13 +38,14 @@ func TestBadSecurityFlagsNameTheFix(t *testing.T) {
 		"--kafka-addr=sasl_plaintext://127.0.0.1:0 --http-addr=http://127.0.0.1:0": "set QUEEN_ADMIN_PASSWORD",
 	} {
 		s := launch(t, dir, strings.Fields(files.Replace(flags))...)
-		if ready, started := <-s.rest; started {
+		if ready := s.ReadyLine(); ready != "" {
 			t.Fatalf("%s: %s", flags, ready)
 		}
-		if err := s.cmd.Wait(); err == nil || !strings.Contains(s.stderr.String(), want) {
-			t.Errorf("%s: %v, stderr %q; want %q", flags, err, s.stderr, want)
+		code := s.Wait()
+		if code == 0 || !strings.Contains(s.Stderr.String(), want) {
+			t.Errorf("%s: exit code %d, stderr %q; want %q", flags, code, s.Stderr, want)
 		}
-		if code := s.cmd.ProcessState.ExitCode(); want == "must be set together" && code != 2 {
+		if want == "must be set together" && code != 2 {
 			t.Errorf("%s: exit code %d, want 2", flags, code)
 		}
 	}
@@ -83,11 +84,11 @@ func TestSecuredBrokerIsManagedFromTheCommandLine(t *testing.T) {
 		"--kafka-addr=sasl_ssl://127.0.0.1:0", "--http-addr=https://127.0.0.1:0,ssl://127.0.0.1:0",
 		"--tls-cert", cert.CertFile, "--tls-key", cert.KeyFile, "--tls-client-ca", ca.CertFile, "--tls-user=dn",
 		"--jwt-keys", issuer.Config.Keys, "--jwt-issuer", issuer.Config.Issuer, "--jwt-audience", issuer.Config.Audience, "--jwt-roles=realm.roles")
-	for !strings.Contains(s.stderr.String(), "msg=ready") {
+	for !strings.Contains(s.Stderr.String(), "msg=ready") {
 		<-time.After(time.Millisecond) // stderr is a separate pipe
 	}
 	address := func(listener string) string {
-		return regexp.MustCompile(listener + ` address=(\S+)`).FindStringSubmatch(s.stderr.String())[1]
+		return regexp.MustCompile(listener + ` address=(\S+)`).FindStringSubmatch(s.Stderr.String())[1]
 	}
 	expect := func(flags []string, line string, wantCode int, want string) string {
 		t.Helper()
@@ -138,11 +139,11 @@ func TestSecuredBrokerIsManagedFromTheCommandLine(t *testing.T) {
 	expect(admin, "acl allow CN=service,O=test consume orders", 0, "read")
 	expect(as("--url=https://"+address("name=SSL"), "--client-cert", cert.CertFile, "--client-key", cert.KeyFile), "pop orders", 0, `"data":1`)
 
-	if code := s.end(t, syscall.SIGTERM); code != 0 || !strings.Contains(s.stderr.String(), `msg="user created" audit=true by=User:admin`) {
-		t.Errorf("exit code %d; want 0 and an audit line:\n%s", code, s.stderr)
+	if code := s.end(t, syscall.SIGTERM); code != 0 || !strings.Contains(s.Stderr.String(), `msg="user created" audit=true by=User:admin`) {
+		t.Errorf("exit code %d; want 0 and an audit line:\n%s", code, s.Stderr)
 	}
 	for _, secret := range []string{"admin-secret", "typed-secret", created.Password, token} {
-		if strings.Contains(s.stderr.String(), secret) {
+		if strings.Contains(s.Stderr.String(), secret) {
 			t.Errorf("the log contains %q", secret)
 		}
 	}

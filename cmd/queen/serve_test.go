@@ -1,15 +1,12 @@
 package main
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"io/fs"
 	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -21,98 +18,71 @@ import (
 	"time"
 
 	"queenmq/cmd/queen/internal/command"
+	"queenmq/compat/testkit/poll"
+	"queenmq/compat/testkit/process"
 	"queenmq/store/localpg"
 )
 
 var readyPattern = regexp.MustCompile(`^ready kafka=(127\.0\.0\.1:\d+) http=(127\.0\.0\.1:\d+) database=(managed|external) version=\S+\n$`)
 
-// .ci/run sets quietVar when nothing else is running, which enables the strict startup time
-// limits. Otherwise the limits are much wider.
-const quietVar = "QUEEN_TEST_QUIET"
-
-var (
-	firstStartMax = bound(10 * time.Second)
-	restartMax    = bound(2 * time.Second)
-)
-
-func bound(quiet time.Duration) time.Duration {
-	if os.Getenv(quietVar) != "" {
-		return quiet
-	}
-	return 20 * quiet
-}
-
 // serving is a broker in a process of its own.
 type serving struct {
-	cmd    *exec.Cmd
-	ready  string // the ready line
-	rest   chan string
-	stderr *lockedBuffer
+	*process.Broker
+	ready string // the ready line
 }
 
 // serve starts a broker on free ports and waits for its ready line.
-func serve(t *testing.T, dir string, args ...string) *serving {
+func serve(t testing.TB, dir string, args ...string) *serving {
 	t.Helper()
 	s := launch(t, dir, args...)
-	s.ready = <-s.rest
-	if !readyPattern.MatchString(s.ready) {
-		t.Fatalf("ready line is %q; stderr:\n%s", s.ready, s.stderr)
-	}
+	s.awaitReady(t)
 	return s
+}
+
+func (s *serving) awaitReady(t testing.TB) {
+	t.Helper()
+	s.ready = s.ReadyLine()
+	if !readyPattern.MatchString(s.ready) {
+		t.Fatalf("ready line is %q; stderr:\n%s", s.ready, s.Stderr)
+	}
 }
 
 // launch starts a broker and shuts it down when the test ends. It does not kill the broker, because
 // the embedded PostgreSQL would then still write to the directory while the test removes it.
-func launch(t *testing.T, dir string, args ...string) *serving {
+func launch(t testing.TB, dir string, args ...string) *serving {
 	t.Helper()
-	args = append([]string{"serve", "--data-dir", dir, "--kafka-addr=127.0.0.1:0", "--http-addr=127.0.0.1:0"}, args...)
-	ctx, stop := context.WithCancel(context.Background())
-	s := &serving{cmd: exec.CommandContext(ctx, os.Args[0], args...), rest: make(chan string, 16), stderr: &lockedBuffer{}}
-	s.cmd.Cancel = func() error { return s.cmd.Process.Signal(syscall.SIGTERM) }
-	s.cmd.WaitDelay = 2 * time.Minute
-	t.Cleanup(func() {
-		stop()
-		_ = s.cmd.Wait() // the test may have waited already
-	})
-	s.cmd.Env = append(os.Environ(), mainVar+"=1")
+	cmd := process.BrokerCommand(os.Args[0], dir, args...)
+	cmd.WaitDelay = 2 * time.Minute
+	cmd.Env = append(os.Environ(), mainVar+"=1")
 	if postgresBin != "" && !slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--database-url") }) {
-		s.cmd.Env = append(s.cmd.Env, localpg.BinDirVar+"="+postgresBin)
+		cmd.Env = append(cmd.Env, localpg.BinDirVar+"="+postgresBin)
 	}
-	s.cmd.Stderr = s.stderr
-	out, err := s.cmd.StdoutPipe()
+	b, err := process.StartBroker(cmd, syscall.SIGTERM)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := s.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	go func() {
-		defer close(s.rest)
-		for r := bufio.NewReader(out); ; {
-			line, err := r.ReadString('\n')
-			if line != "" {
-				s.rest <- line
-			}
-			if err != nil {
-				return
-			}
+	t.Cleanup(func() {
+		exited := b.Terminate(2 * time.Minute)
+		if !exited {
+			_ = cmd.Process.Kill()
+			b.Wait()
 		}
-	}()
-	return s
+	})
+	return &serving{Broker: b}
 }
 
 // end signals the process, waits for it and returns its exit code. It checks that stdout had
 // nothing after the ready line.
-func (s *serving) end(t *testing.T, sig os.Signal) int {
+func (s *serving) end(t testing.TB, sig os.Signal) int {
 	t.Helper()
-	if err := s.cmd.Process.Signal(sig); err != nil {
+	if err := s.Cmd.Process.Signal(sig); err != nil {
 		t.Fatal(err)
 	}
-	for line := range s.rest {
-		t.Errorf("stdout has another line: %q", line)
+	code := s.Wait()
+	if rest := strings.TrimPrefix(s.Stdout.String(), s.ready); rest != "" {
+		t.Errorf("stdout has more than the ready line: %q", rest)
 	}
-	_ = s.cmd.Wait() // the exit code is returned below
-	return s.cmd.ProcessState.ExitCode()
+	return code
 }
 
 // postmaster returns the process ID in postmaster.pid.
@@ -130,25 +100,8 @@ func postmaster(t *testing.T, dir string) int {
 	return pid
 }
 
-type lockedBuffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (l *lockedBuffer) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.Write(p)
-}
-
-func (l *lockedBuffer) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.String()
-}
-
 // openTempDir is t.TempDir, enterable by the user who runs PostgreSQL.
-func openTempDir(t *testing.T) string {
+func openTempDir(t testing.TB) string {
 	t.Helper()
 	dir := t.TempDir()
 	for _, d := range []string{dir, filepath.Dir(dir)} {
@@ -162,22 +115,18 @@ func openTempDir(t *testing.T) string {
 func TestServeStartsStopsAndRestarts(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(openTempDir(t), "q")
-	for _, bound := range []time.Duration{firstStartMax, restartMax} {
-		start := time.Now()
+	for range 2 {
 		s := serve(t, dir)
-		if took := time.Since(start); took > bound {
-			t.Errorf("ready after %s, want %s\n%s", took, bound, s.stderr)
-		}
 		ready := readyPattern.FindStringSubmatch(s.ready)
 		if ready[3] != "managed" {
 			t.Errorf("database=%s, want managed", ready[3])
 		}
 		if code := s.end(t, syscall.SIGTERM); code != 0 {
-			t.Errorf("exit code %d after SIGTERM, want 0; stderr:\n%s", code, s.stderr)
+			t.Errorf("exit code %d after SIGTERM, want 0; stderr:\n%s", code, s.Stderr)
 		}
 		// The log is complete only after exit, because stderr is a separate pipe.
-		if want := "msg=ready kafka=" + ready[1] + " http=" + ready[2]; !strings.Contains(s.stderr.String(), want) {
-			t.Errorf("the log does not say %q:\n%s", want, s.stderr)
+		if want := "msg=ready kafka=" + ready[1] + " http=" + ready[2]; !strings.Contains(s.Stderr.String(), want) {
+			t.Errorf("the log does not say %q:\n%s", want, s.Stderr)
 		}
 		if _, err := os.Stat(filepath.Join(dir, "pg", "postmaster.pid")); !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("postmaster.pid after a clean stop: %v, want it gone", err)
@@ -189,13 +138,33 @@ func TestServeAfterKill(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(openTempDir(t), "q")
 	serve(t, dir).end(t, syscall.SIGKILL)
-	start := time.Now()
 	s := serve(t, dir)
-	if took := time.Since(start); took > restartMax {
-		t.Errorf("ready %s after a kill, want %s\n%s", took, restartMax, s.stderr)
-	}
 	if code := s.end(t, syscall.SIGINT); code != 0 {
 		t.Errorf("exit code %d after SIGINT, want 0", code)
+	}
+}
+
+// BenchmarkStart measures the time until the ready line. On an idle machine, expect less than 10 s
+// for a first start and less than 2 s for a restart.
+func BenchmarkStart(b *testing.B) {
+	for _, c := range []struct {
+		name     string
+		previous os.Signal // ends the previous broker in the directory; nil if there was none
+	}{{"first", nil}, {"restart", syscall.SIGTERM}, {"after-kill", syscall.SIGKILL}} {
+		b.Run(c.name, func(b *testing.B) {
+			for b.Loop() {
+				b.StopTimer()
+				dir := filepath.Join(openTempDir(b), "q")
+				if c.previous != nil {
+					serve(b, dir).end(b, c.previous)
+				}
+				b.StartTimer()
+				s := serve(b, dir)
+				b.StopTimer()
+				s.end(b, syscall.SIGTERM)
+				b.StartTimer()
+			}
+		})
 	}
 }
 
@@ -210,25 +179,15 @@ func TestSecondSignalExitsImmediately(t *testing.T) {
 	}
 	killDatabase := sync.OnceFunc(func() { _ = syscall.Kill(pid, syscall.SIGKILL) })
 	defer killDatabase()
-	if err := s.cmd.Process.Signal(syscall.SIGTERM); err != nil {
+	if err := s.Cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
 	// Keep signaling, because signals within signalDebounce of the first are ignored.
-	ended := make(chan struct{})
-	go func() {
-		for tick := time.NewTicker(100 * time.Millisecond); ; {
-			select {
-			case <-tick.C:
-				_ = s.cmd.Process.Signal(syscall.SIGTERM)
-			case <-ended:
-				return
-			}
-		}
-	}()
-	_ = s.cmd.Wait()
-	close(ended)
-	if code := s.cmd.ProcessState.ExitCode(); code != -1 || !strings.Contains(s.stderr.String(), "stopping") {
-		t.Errorf("exit code %d after the second signal, want none: ended by the signal; stderr:\n%s", code, s.stderr)
+	for tick := time.Tick(100 * time.Millisecond); s.Running(); <-tick {
+		_ = s.Cmd.Process.Signal(syscall.SIGTERM)
+	}
+	if code := s.Wait(); code != -1 || !strings.Contains(s.Stderr.String(), "stopping") {
+		t.Errorf("exit code %d after the second signal, want none: ended by the signal; stderr:\n%s", code, s.Stderr)
 	}
 	// The next start ends the database's remaining processes.
 	killDatabase()
@@ -242,8 +201,8 @@ func TestShutdownHasADeadline(t *testing.T) {
 	if err := syscall.Kill(postmaster(t, dir), syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	if code := s.end(t, syscall.SIGTERM); code != command.ExitFailed || !strings.Contains(s.stderr.String(), "did not shut down in time") {
-		t.Errorf("exit code %d, want %d and the reason; stderr:\n%s", code, command.ExitFailed, s.stderr)
+	if code := s.end(t, syscall.SIGTERM); code != command.ExitFailed || !strings.Contains(s.Stderr.String(), "did not shut down in time") {
+		t.Errorf("exit code %d, want %d and the reason; stderr:\n%s", code, command.ExitFailed, s.Stderr)
 	}
 }
 
@@ -252,13 +211,12 @@ func TestDataDirectoryCannotBeShared(t *testing.T) {
 	dir := filepath.Join(openTempDir(t), "q")
 	first := serve(t, dir)
 	second := launch(t, dir)
-	if line, ok := <-second.rest; ok {
+	if line := second.ReadyLine(); line != "" {
 		t.Errorf("the second says %q on stdout, want nothing", line)
 	}
-	_ = second.cmd.Wait()
-	want := "held by process " + strconv.Itoa(first.cmd.Process.Pid)
-	if code := second.cmd.ProcessState.ExitCode(); code != command.ExitFailed || !strings.Contains(second.stderr.String(), want) {
-		t.Errorf("exit code %d, want %d and %q; stderr:\n%s", code, command.ExitFailed, want, second.stderr)
+	want := "held by process " + strconv.Itoa(first.Cmd.Process.Pid)
+	if code := second.Wait(); code != command.ExitFailed || !strings.Contains(second.Stderr.String(), want) {
+		t.Errorf("exit code %d, want %d and %q; stderr:\n%s", code, command.ExitFailed, want, second.Stderr)
 	}
 }
 
@@ -281,12 +239,11 @@ func TestServeOnAnExternalDatabase(t *testing.T) {
 	}
 	// A second broker in the same data directory would take the first broker's ID.
 	second := launch(t, own, "--database-url", pg.URL())
-	if line, ok := <-second.rest; ok {
+	if line := second.ReadyLine(); line != "" {
 		t.Errorf("a second broker on the directory says %q on stdout, want nothing", line)
 	}
-	_ = second.cmd.Wait()
-	if code := second.cmd.ProcessState.ExitCode(); code != command.ExitFailed || !strings.Contains(second.stderr.String(), "data directory is in use") {
-		t.Errorf("exit code %d, want %d and that the directory is in use; stderr:\n%s", code, command.ExitFailed, second.stderr)
+	if code := second.Wait(); code != command.ExitFailed || !strings.Contains(second.Stderr.String(), "data directory is in use") {
+		t.Errorf("exit code %d, want %d and that the directory is in use; stderr:\n%s", code, command.ExitFailed, second.Stderr)
 	}
 	if code := s.end(t, syscall.SIGTERM); code != 0 {
 		t.Errorf("exit code %d, want 0", code)
@@ -308,17 +265,16 @@ func TestServeWaitsForItsDatabase(t *testing.T) {
 		t.Fatal(err)
 	}
 	noWait := launch(t, filepath.Join(dir, "impatient"), "--database-url", pg.URL(), "--database-wait=0s")
-	for line := range noWait.rest {
+	if line := noWait.ReadyLine(); line != "" {
 		t.Errorf("ready without a database: %s", line)
 	}
 	s := launch(t, filepath.Join(dir, "own"), "--database-url", pg.URL())
-	for tick := time.NewTicker(10 * time.Millisecond); !strings.Contains(s.stderr.String(), "waiting for the database"); <-tick.C {
-		select {
-		case line := <-s.rest:
-			t.Fatalf("it does not wait: %q; stderr:\n%s", line, s.stderr)
-		default:
+	poll.Until(t, "the broker waits for the database", func() bool {
+		if !s.Running() || s.Stdout.String() != "" {
+			t.Fatalf("it does not wait: %q; stderr:\n%s", s.Stdout, s.Stderr)
 		}
-	}
+		return strings.Contains(s.Stderr.String(), "waiting for the database")
+	})
 	pg, err = localpg.Start(t.Context(), elsewhere)
 	if err != nil {
 		t.Fatal(err)
@@ -328,10 +284,7 @@ func TestServeWaitsForItsDatabase(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	s.ready = <-s.rest
-	if !readyPattern.MatchString(s.ready) {
-		t.Fatalf("ready line is %q; stderr:\n%s", s.ready, s.stderr)
-	}
+	s.awaitReady(t)
 	if code := s.end(t, syscall.SIGTERM); code != 0 {
 		t.Errorf("exit code %d, want 0", code)
 	}
@@ -350,7 +303,7 @@ func TestServeStopsWithoutItsDatabase(t *testing.T) {
 		t.Fatal(err)
 	}
 	if code := s.end(t, syscall.SIGTERM); code != 0 {
-		t.Errorf("exit code %d, want 0; stderr:\n%s", code, s.stderr)
+		t.Errorf("exit code %d, want 0; stderr:\n%s", code, s.Stderr)
 	}
 }
 

@@ -1,20 +1,18 @@
 package broker
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
-	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
+
+	"queenmq/compat/testkit/process"
 )
 
 // Config says how to start a broker.
@@ -44,28 +42,7 @@ type Process struct {
 	Ready      string
 	ReadyAfter time.Duration
 
-	cmd    *exec.Cmd
-	exited chan struct{} // closed once the process has exited and its output is read
-	out    output        // stdout
-	log    output        // stderr
-}
-
-// output collects a process's output. It is safe for concurrent use.
-type output struct {
-	mu  sync.Mutex
-	buf bytes.Buffer
-}
-
-func (o *output) Write(b []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.buf.Write(b)
-}
-
-func (o *output) String() string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.buf.String()
+	child *process.Broker
 }
 
 // Build compiles the queen binary into dir and returns its path. If QUEEN_BINARY is set, Build
@@ -89,38 +66,31 @@ func Start(ctx context.Context, cfg Config) (*Process, error) {
 	if cfg.ReadyTimeout == 0 {
 		cfg.ReadyTimeout = 60 * time.Second
 	}
-	args := []string{"serve", "--kafka-addr", "127.0.0.1:0", "--http-addr", "127.0.0.1:0", "--data-dir", cfg.DataDir}
+	var args []string
 	if cfg.DatabaseURL != "" {
-		args = append(args, "--database-url", cfg.DatabaseURL)
+		args = []string{"--database-url", cfg.DatabaseURL}
 	}
-	p := &Process{cmd: exec.Command(cfg.Binary, append(args, cfg.Args...)...), exited: make(chan struct{})}
-	p.cmd.Env = os.Environ()
+	cmd := process.BrokerCommand(cfg.Binary, cfg.DataDir, append(args, cfg.Args...)...)
+	cmd.Env = os.Environ()
 	if cfg.DatabaseURL != "" { // the broker rejects QUEEN_POSTGRES_BIN with an external database
-		p.cmd.Env = slices.DeleteFunc(p.cmd.Env, func(v string) bool { return strings.HasPrefix(v, "QUEEN_POSTGRES_BIN=") })
+		cmd.Env = slices.DeleteFunc(cmd.Env, func(v string) bool { return strings.HasPrefix(v, "QUEEN_POSTGRES_BIN=") })
 	}
 	// Disable the group delays, because tests start many groups and stop many brokers. These are
 	// environment variables because older binaries would reject the flags.
-	p.cmd.Env = append(p.cmd.Env, "QUEEN_KAFKA_GROUP_INITIAL_DELAY=0s", "QUEEN_KAFKA_GROUP_DRAIN=0s")
-	p.cmd.Env = append(p.cmd.Env, cfg.Env...)
-	p.cmd.Stderr = &p.log
-	if cfg.Log != nil {
-		p.cmd.Stderr = io.MultiWriter(&p.log, cfg.Log)
-	}
+	cmd.Env = append(cmd.Env, "QUEEN_KAFKA_GROUP_INITIAL_DELAY=0s", "QUEEN_KAFKA_GROUP_DRAIN=0s")
+	cmd.Env = append(cmd.Env, cfg.Env...)
+	cmd.Stderr = cfg.Log
 	// A separate process group keeps signals for the test process from reaching the broker.
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	dieWithParent(p.cmd.SysProcAttr)
-	stdout, err := p.cmd.StdoutPipe()
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	start := time.Now()
+	child, err := process.StartBroker(cmd, syscall.SIGKILL)
 	if err != nil {
 		return nil, fmt.Errorf("start broker: %w", err)
 	}
-	start := time.Now()
-	started, ready := make(chan error, 1), make(chan string, 1)
-	go p.run(stdout, started, ready)
-	if err := <-started; err != nil {
-		return nil, fmt.Errorf("start broker: %w", err)
-	}
+	p := &Process{child: child}
 	select {
-	case p.Ready = <-ready:
+	case <-child.Started:
+		p.Ready = strings.TrimSpace(child.ReadyLine())
 	case <-time.After(cfg.ReadyTimeout):
 		err = fmt.Errorf("no ready line after %s", cfg.ReadyTimeout)
 	case <-ctx.Done():
@@ -131,27 +101,9 @@ func Start(ctx context.Context, cfg Config) (*Process, error) {
 		err = p.parseReady()
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("start broker: %w\n%s", err, p.log.String()), p.Kill())
+		return nil, errors.Join(fmt.Errorf("start broker: %w\n%s", err, p.Log()), p.Kill())
 	}
 	return p, nil
-}
-
-// run starts the process, sends the first line of its stdout to ready, and waits for it to exit. It
-// stays on one OS thread, because the parent-death signal fires when the starting thread exits.
-func (p *Process) run(stdout io.Reader, started chan<- error, ready chan<- string) {
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	err := p.cmd.Start()
-	started <- err
-	if err != nil {
-		return
-	}
-	r := bufio.NewReader(io.TeeReader(stdout, &p.out))
-	line, _ := r.ReadString('\n') // parseReady reports an incomplete line
-	ready <- strings.TrimSpace(line)
-	_, _ = io.Copy(io.Discard, r)
-	_ = p.cmd.Wait() // the state is in p.cmd.ProcessState
-	close(p.exited)
 }
 
 // parseReady reads `ready kafka=HOST:PORT http=HOST:PORT …`.
@@ -175,22 +127,22 @@ func (p *Process) parseReady() error {
 }
 
 // PID is the broker's process id.
-func (p *Process) PID() int { return p.cmd.Process.Pid }
+func (p *Process) PID() int { return p.child.Cmd.Process.Pid }
 
 // Exited returns a channel that is closed when the process has exited.
-func (p *Process) Exited() <-chan struct{} { return p.exited }
+func (p *Process) Exited() <-chan struct{} { return p.child.Exited }
 
 // Stdout returns everything the broker has written to stdout, including the ready line.
-func (p *Process) Stdout() string { return p.out.String() }
+func (p *Process) Stdout() string { return p.child.Stdout.String() }
 
 // Log returns everything the broker has written to stderr.
-func (p *Process) Log() string { return p.log.String() }
+func (p *Process) Log() string { return p.child.Stderr.String() }
 
 // Kill sends SIGKILL to the broker and waits for it to exit. It does not signal the broker's
 // embedded PostgreSQL.
 func (p *Process) Kill() error {
-	err := p.cmd.Process.Kill()
-	<-p.exited
+	err := p.child.Cmd.Process.Kill()
+	<-p.child.Exited
 	if errors.Is(err, os.ErrProcessDone) {
 		return nil
 	}
@@ -198,26 +150,20 @@ func (p *Process) Kill() error {
 }
 
 // Signal sends a signal to the broker process only, not to its process group.
-func (p *Process) Signal(s os.Signal) error { return p.cmd.Process.Signal(s) }
+func (p *Process) Signal(s os.Signal) error { return p.child.Cmd.Process.Signal(s) }
 
 // Stop sends SIGTERM and waits for the broker to exit. It returns an error if the broker had
 // already exited, exits with a non-zero code, or has to be killed after the timeout.
 func (p *Process) Stop(timeout time.Duration) error {
-	select {
-	case <-p.exited:
-		return fmt.Errorf("the broker had already exited: %s\n%s", p.cmd.ProcessState, p.log.String())
-	default:
+	if !p.child.Running() {
+		return fmt.Errorf("the broker had already exited: %s\n%s", p.child.Cmd.ProcessState, p.Log())
 	}
-	if err := p.Signal(syscall.SIGTERM); err != nil {
-		return errors.Join(fmt.Errorf("stop broker: %w", err), p.Kill())
+	exited := p.child.Terminate(timeout)
+	if !exited {
+		return errors.Join(fmt.Errorf("the broker was still running %s after SIGTERM\n%s", timeout, p.Log()), p.Kill())
 	}
-	select {
-	case <-p.exited:
-	case <-time.After(timeout):
-		return errors.Join(fmt.Errorf("the broker was still running %s after SIGTERM\n%s", timeout, p.log.String()), p.Kill())
-	}
-	if code := p.cmd.ProcessState.ExitCode(); code != 0 {
-		return fmt.Errorf("the broker exited with code %d after SIGTERM\n%s", code, p.log.String())
+	if code := p.child.Cmd.ProcessState.ExitCode(); code != 0 {
+		return fmt.Errorf("the broker exited with code %d after SIGTERM\n%s", code, p.Log())
 	}
 	return nil
 }

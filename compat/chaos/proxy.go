@@ -7,6 +7,8 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+
+	"queenmq/compat/testkit/proxy"
 )
 
 // Proxy is a loopback proxy that injects network faults. It can cut connections, refuse them and
@@ -18,7 +20,7 @@ import (
 //	broker ──TCP──► Proxy ──unix or TCP──► PostgreSQL
 //	client ──TCP──► Proxy ──TCP──► broker
 type Proxy struct {
-	ln      net.Listener
+	server  *proxy.Server
 	network string
 	plain   bool // forwards bytes without parsing them
 
@@ -29,7 +31,6 @@ type Proxy struct {
 	refuses bool
 	shut    [2]chan struct{} // per direction: non-nil while blocked, closed on Resume
 	trap    *trap
-	wg      sync.WaitGroup
 }
 
 // Way is a direction through a proxy.
@@ -62,18 +63,17 @@ func NewProxy(ctx context.Context, network, target string) (*Proxy, error) {
 func NewLink(ctx context.Context) (*Proxy, error) { return newProxy(ctx, "tcp", "", true) }
 
 func newProxy(ctx context.Context, network, target string, plain bool) (*Proxy, error) {
-	var lc net.ListenConfig
-	ln, err := lc.Listen(ctx, "tcp", "127.0.0.1:0")
+	p := &Proxy{network: network, target: target, plain: plain, conns: make(map[*proxied]struct{})}
+	var err error
+	p.server, err = proxy.Listen(ctx, "tcp", "127.0.0.1:0", func(_ context.Context, client net.Conn) { p.serve(ctx, client) })
 	if err != nil {
 		return nil, fmt.Errorf("proxy: %w", err)
 	}
-	p := &Proxy{ln: ln, network: network, target: target, plain: plain, conns: make(map[*proxied]struct{})}
-	p.wg.Go(func() { p.accept(ctx) })
 	return p, nil
 }
 
 // Addr returns the proxy's listen address, as host:port.
-func (p *Proxy) Addr() string { return p.ln.Addr().String() }
+func (p *Proxy) Addr() string { return p.server.Addr().String() }
 
 // Close stops the proxy and closes all its connections.
 func (p *Proxy) Close() error {
@@ -81,10 +81,8 @@ func (p *Proxy) Close() error {
 	p.closed = true
 	p.mu.Unlock()
 	p.Resume()
-	err := p.ln.Close()
 	p.Cut()
-	p.wg.Wait()
-	return err
+	return p.server.Close()
 }
 
 // Cut closes all current connections. New connections are still accepted.
@@ -160,21 +158,14 @@ func (p *Proxy) pass(c *proxied, w Way) bool {
 	}
 }
 
-// carry copies data in one direction until EOF or an error.
-func (p *Proxy) carry(c *proxied, w Way, to io.Writer, from io.Reader) error {
-	buf := make([]byte, 32<<10)
-	for {
-		n, err := from.Read(buf)
-		if n > 0 {
-			if !p.pass(c, w) {
-				return net.ErrClosed
-			}
-			if _, err := to.Write(buf[:n]); err != nil {
-				return err
-			}
+// carry copies data in one direction until EOF or an error. Either side may close at any time.
+func (p *Proxy) carry(c *proxied, w Way, to io.Writer, from io.Reader) {
+	for data := range proxy.Chunks(from, 32<<10) {
+		if !p.pass(c, w) {
+			return
 		}
-		if err != nil {
-			return err
+		if _, err := to.Write(data); err != nil {
+			return
 		}
 	}
 }
@@ -185,51 +176,43 @@ func (c *proxied) close() {
 	_ = c.server.Close()
 }
 
-func (p *Proxy) accept(ctx context.Context) {
-	var d net.Dialer
-	for {
-		client, err := p.ln.Accept()
-		if err != nil {
-			return
-		}
-		p.mu.Lock()
-		target, refuses := p.target, p.refuses
-		p.mu.Unlock()
-		if refuses {
-			_ = client.Close()
-			continue
-		}
-		server, err := d.DialContext(ctx, p.network, target)
-		if err != nil {
-			_ = client.Close() // the server is down, so the proxy must look down too
-			continue
-		}
-		c := &proxied{
-			client: client, server: server, statements: make(map[string]string),
-			ended: make(chan struct{}), broken: make(chan struct{}),
-		}
-		p.mu.Lock()
-		if p.closed {
-			p.mu.Unlock()
-			c.close()
-			return
-		}
-		p.conns[c] = struct{}{}
-		p.mu.Unlock()
-		p.wg.Go(func() {
-			p.backward(c)
-			p.mu.Lock()
-			delete(p.conns, c)
-			p.mu.Unlock()
-		})
-		p.wg.Go(func() {
-			held := p.forward(c)
-			_ = client.Close()
-			if !held {
-				_ = server.Close()
-			}
-		})
+// serve dials the server itself, because that connection outlives the client's if a call is held.
+func (p *Proxy) serve(ctx context.Context, client net.Conn) {
+	p.mu.Lock()
+	target, refuses := p.target, p.refuses
+	p.mu.Unlock()
+	if refuses {
+		return
 	}
+	server, err := new(net.Dialer).DialContext(ctx, p.network, target)
+	if err != nil {
+		return // the server is down, so the proxy must look down too
+	}
+	c := &proxied{
+		client: client, server: server, statements: make(map[string]string),
+		ended: make(chan struct{}), broken: make(chan struct{}),
+	}
+	p.mu.Lock()
+	if p.closed {
+		p.mu.Unlock()
+		c.close()
+		return
+	}
+	p.conns[c] = struct{}{}
+	p.mu.Unlock()
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() {
+		held := p.forward(c)
+		_ = client.Close()
+		if !held {
+			_ = server.Close()
+		}
+	})
+	p.backward(c)
+	p.mu.Lock()
+	delete(p.conns, c)
+	p.mu.Unlock()
 }
 
 // backward forwards the server's output. It reads to EOF even after the client has disconnected.
@@ -237,7 +220,7 @@ func (p *Proxy) backward(c *proxied) {
 	defer close(c.ended)
 	defer c.client.Close()
 	if p.plain || p.learnBackend(c) {
-		_ = p.carry(c, Back, c.client, c.server) // either side may close at any time
+		p.carry(c, Back, c.client, c.server)
 	}
 	_, _ = io.Copy(io.Discard, c.server)
 }

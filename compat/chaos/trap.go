@@ -127,7 +127,7 @@ func readMessage(r io.Reader, typed bool) ([]byte, error) {
 // for a caught call.
 func (p *Proxy) forward(c *proxied) bool {
 	if p.plain {
-		_ = p.carry(c, There, c.server, c.client) // as in backward
+		p.carry(c, There, c.server, c.client)
 		return false
 	}
 	first, err := readMessage(c.client, false)

@@ -3,15 +3,9 @@ package clients
 import (
 	"context"
 	"crypto/rand"
-	"crypto/rsa"
-	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
 	"encoding/base64"
-	"encoding/pem"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"time"
@@ -22,6 +16,7 @@ import (
 
 	"queenmq/compat/broker"
 	"queenmq/compat/login"
+	"queenmq/compat/testkit/certs"
 )
 
 // SecureClients lists the programs that log in to a [SecureBroker]. They read these variables:
@@ -53,7 +48,7 @@ type SecureBroker struct {
 // key files to dir.
 func StartSecure(ctx context.Context, cfg broker.Config, dir string) (*SecureBroker, error) {
 	cert, key, jwks := filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key"), filepath.Join(dir, "jwks.json")
-	certPEM, err := writeCertificate(cert, key)
+	clientTLS, err := certs.WriteLoopback(cert, key)
 	if err != nil {
 		return nil, err
 	}
@@ -62,8 +57,7 @@ func StartSecure(ctx context.Context, cfg broker.Config, dir string) (*SecureBro
 	if err != nil {
 		return nil, err
 	}
-	b := &SecureBroker{Admin: &login.Config{User: "admin", Password: rand.Text(), TLS: &tls.Config{RootCAs: x509.NewCertPool()}}}
-	b.Admin.TLS.RootCAs.AppendCertsFromPEM(certPEM)
+	b := &SecureBroker{Admin: &login.Config{User: "admin", Password: rand.Text(), TLS: clientTLS}}
 	b.env = []string{
 		"LOGIN_CA=" + cert, "LOGIN_PASSWORD=" + password, "LOGIN_TOKEN=" + token, "LOGIN_TOKEN_KEY=" + tokenKey,
 		"LOGIN_ADMIN_PASSWORD=" + b.Admin.Password,
@@ -79,25 +73,6 @@ func StartSecure(ctx context.Context, cfg broker.Config, dir string) (*SecureBro
 		return nil, errors.Join(err, b.Stop(30*time.Second))
 	}
 	return b, nil
-}
-
-// writeCertificate writes a self-signed certificate for 127.0.0.1 and returns it as PEM.
-func writeCertificate(certFile, keyFile string) ([]byte, error) {
-	key, err := rsa.GenerateKey(rand.Reader, 2048)
-	if err != nil {
-		return nil, err
-	}
-	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: "127.0.0.1"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(0, 1, 0),
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	if err != nil {
-		return nil, err
-	}
-	certPEM := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
-	keyPEM := pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)})
-	return certPEM, errors.Join(os.WriteFile(certFile, certPEM, 0o600), os.WriteFile(keyFile, keyPEM, 0o600))
 }
 
 // issueToken writes key to a JWKS file and returns a token signed with it.

@@ -18,11 +18,12 @@ import (
 	"queenmq/compat/broker"
 	"queenmq/compat/internal/harness"
 	"queenmq/compat/internal/suite"
+	"queenmq/compat/testkit/proxy"
 )
 
 // balancer is a round-robin TCP load balancer in front of several brokers.
 type balancer struct {
-	net.Listener
+	*proxy.Server
 	turn atomic.Int64
 
 	mu sync.Mutex
@@ -31,53 +32,29 @@ type balancer struct {
 
 func newBalancer(t *testing.T) *balancer {
 	t.Helper()
-	l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	b := &balancer{Listener: l}
-	ctx, stop := context.WithCancel(t.Context())
-	var work sync.WaitGroup
-	work.Go(func() {
-		for {
-			nc, err := l.Accept()
-			if err != nil {
-				return
-			}
-			work.Go(func() { b.carry(ctx, nc) })
-		}
-	})
-	t.Cleanup(func() {
-		stop()
-		_ = l.Close()
-		work.Wait()
-	})
+	b := &balancer{}
+	b.Server = proxy.TCP(t, b.carry)
+	t.Cleanup(func() { _ = b.Close() })
 	return b
 }
 
 // carry forwards a connection to the next broker.
 func (b *balancer) carry(ctx context.Context, nc net.Conn) {
-	defer func() { _ = nc.Close() }()
 	b.mu.Lock()
 	to := b.to
 	b.mu.Unlock()
 	if len(to) == 0 {
 		return
 	}
-	other, err := (&net.Dialer{}).DialContext(ctx, "tcp", to[int(b.turn.Add(1))%len(to)])
-	if err != nil {
-		return
-	}
-	defer func() { _ = other.Close() }()
-	defer context.AfterFunc(ctx, func() { _, _ = nc.Close(), other.Close() })()
-	var both sync.WaitGroup
-	both.Go(func() {
-		_, _ = io.Copy(other, nc)
-		_ = other.(*net.TCPConn).CloseWrite()
-	})
-	_, _ = io.Copy(nc, other)
-	_ = nc.Close()
-	both.Wait()
+	proxy.To("tcp", to[int(b.turn.Add(1))%len(to)], func(client, server net.Conn) {
+		var both sync.WaitGroup
+		both.Go(func() {
+			_, _ = io.Copy(server, client)
+			_ = server.(*net.TCPConn).CloseWrite()
+		})
+		proxy.Copy(client, server, nil)
+		both.Wait()
+	})(ctx, nc)
 }
 
 // Groups work when brokers share one advertised address: whichever broker a client reaches forwards

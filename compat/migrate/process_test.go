@@ -3,15 +3,15 @@
 package migrate
 
 import (
-	"bytes"
 	"fmt"
 	"io"
 	"os/exec"
 	"regexp"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
+
+	"queenmq/compat/testkit/logs"
 )
 
 // process is a program that runs beside a test, and is killed when the test ends.
@@ -20,15 +20,13 @@ type process struct {
 	cmd    *exec.Cmd
 	stdin  io.WriteCloser
 	exited chan struct{}
-
-	mu  sync.Mutex
-	out bytes.Buffer // stdout and stderr; guarded by mu
+	out    logs.Buffer // stdout and stderr
 }
 
 func start(t *testing.T, name string, args ...string) *process {
 	t.Helper()
 	p := &process{t: t, cmd: exec.CommandContext(t.Context(), name, args...), exited: make(chan struct{})}
-	p.cmd.Stdout, p.cmd.Stderr = p, p
+	p.cmd.Stdout, p.cmd.Stderr = &p.out, &p.out
 	var err error
 	p.stdin, err = p.cmd.StdinPipe()
 	check(t, err)
@@ -47,17 +45,7 @@ func start(t *testing.T, name string, args ...string) *process {
 	return p
 }
 
-func (p *process) Write(b []byte) (int, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.out.Write(b)
-}
-
-func (p *process) output() string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.out.String()
-}
+func (p *process) output() string { return p.out.String() }
 
 // until is like eventually, but fails at once if the process has exited.
 func (p *process) until(attempt func() error) {

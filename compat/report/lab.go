@@ -16,6 +16,7 @@ import (
 	"queenmq/compat/broker"
 	"queenmq/compat/kafkanode"
 	"queenmq/compat/login"
+	"queenmq/compat/testkit/proxy"
 	"queenmq/store/localpg"
 )
 
@@ -29,7 +30,7 @@ type lab struct {
 	dataDir string
 	pg      broker.PG
 	db      *bench.Database
-	delay   *delayProxy
+	delay   *proxy.Server
 	kafka   *kafkanode.Node // started on first use, and then kept so that it stays warm
 	warm    map[string]bool // the kinds of load that Kafka has had
 	serial  int
@@ -60,7 +61,7 @@ func startLab(ctx context.Context, o options) (l *lab, err error) {
 	if err != nil {
 		return l, err
 	}
-	l.onClose(l.delay.close)
+	l.onClose(l.delay.Close)
 	return l, nil
 }
 
@@ -123,7 +124,7 @@ func (l *lab) newDatabase(ctx context.Context, delayed bool) (string, error) {
 	})
 	location := l.pg.URL()
 	if delayed {
-		location = l.pg.URLAt(l.delay.addr())
+		location = l.pg.URLAt(l.delay.Addr().String())
 	}
 	u, err := url.Parse(location)
 	if err != nil {

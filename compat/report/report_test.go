@@ -90,8 +90,8 @@ func TestTheProxyDelaysResponses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = proxy.close() }()
-	c, err := new(net.Dialer).DialContext(t.Context(), "tcp", proxy.addr())
+	defer func() { _ = proxy.Close() }()
+	c, err := new(net.Dialer).DialContext(t.Context(), "tcp", proxy.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,15 +3,13 @@ package main
 import (
 	"context"
 	"crypto/rand"
-	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 
 	"queenmq/compat/login"
+	"queenmq/compat/testkit/certs"
 	"queenmq/queen/api"
 	"queenmq/queen/client"
 )
@@ -26,23 +24,19 @@ func startSecured(ctx context.Context, l *lab) (t target, err error) {
 	}
 	l.onClose(func() error { return os.RemoveAll(dir) })
 	cert, key, passwordFile, password := filepath.Join(dir, "cert"), filepath.Join(dir, "key"), filepath.Join(dir, "password"), rand.Text()
-	pem, err := exec.CommandContext(ctx, "openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=queen",
-		"-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key).Output()
+	clientTLS, err := certs.WriteLoopback(cert, key)
 	if err != nil {
 		return t, fmt.Errorf("create a certificate: %w", err)
 	}
-	for name, text := range map[string][]byte{cert: pem, passwordFile: []byte(password)} {
-		if err := os.WriteFile(name, text, 0o600); err != nil {
-			return t, err
-		}
+	if err := os.WriteFile(passwordFile, []byte(password), 0o600); err != nil {
+		return t, err
 	}
 	t, err = l.startBroker(ctx, l.queen, false, "--kafka-addr=sasl_ssl://127.0.0.1:0", "--http-addr=https://127.0.0.1:0",
 		"--tls-cert", cert, "--tls-key", key, "--admin-password-file", passwordFile)
 	if err != nil {
 		return t, err
 	}
-	t.login = &login.Config{TLS: &tls.Config{RootCAs: x509.NewCertPool()}, User: "bench", Password: password}
-	t.login.TLS.RootCAs.AppendCertsFromPEM(pem)
+	t.login = &login.Config{TLS: clientTLS, User: "bench", Password: password}
 	return t, grant(ctx, t)
 }
 

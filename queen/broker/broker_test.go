@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/goleak"
 
+	"queenmq/compat/testkit/inprocess"
 	"queenmq/compat/testkit/logs"
 	"queenmq/queen"
 	"queenmq/queen/access/accesstest"
@@ -279,9 +280,7 @@ func TestGroupsAreDrainedOnlyToAPeerWithAnAddress(t *testing.T) {
 	db := storetest.Isolated(t)
 	cfg := Config{DatabaseURL: db.Config().URL, DatabaseSchema: db.Config().Schema, KafkaAddr: anyPort, HTTPAddr: anyPort, Settings: DefaultSettings()}
 	cfg.Settings.KafkaGroupDrain = 10 * time.Millisecond
-	engine, err := queen.Open(t.Context(), queen.Config{DB: db, Broker: queen.BrokerConfig{ID: -1}})
-	check(t, err)
-	defer func() { check(t, engine.Close(t.Context())) }()
+	engine := inprocess.Engine(t, queen.Config{DB: db, Broker: queen.BrokerConfig{ID: -1}})
 
 	log := captureLog(&cfg)
 	b := start(t, cfg)

@@ -1,8 +1,6 @@
 package broker
 
 import (
-	"crypto/ecdsa"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -21,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
+	"queenmq/compat/testkit/certs"
 	"queenmq/compat/testkit/logs"
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
@@ -174,9 +173,9 @@ func TestRefusedCertificatesAreAuditedAndCounted(t *testing.T) {
 		changed := func(change func(*x509.Certificate)) tls.Certificate {
 			c := s.ca.Issue(t, "ann").TLS
 			change(c.Leaf)
-			der, err := x509.CreateCertificate(rand.Reader, c.Leaf, s.ca.TLS.Leaf, c.PrivateKey.(*ecdsa.PrivateKey).Public(), s.ca.TLS.PrivateKey)
+			pair, err := certs.Sign(c.Leaf, c.PrivateKey, &s.ca.TLS)
 			check(t, err)
-			return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: c.PrivateKey}
+			return pair.TLS
 		}
 		probe, err := net.Dial("tcp", address(s.Broker)) // a health check is no failed login
 		check(t, err)

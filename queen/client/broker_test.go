@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"queenmq/compat/testkit/inprocess"
 	"queenmq/kafkawire"
 	"queenmq/queen"
 	"queenmq/queen/httpapi"
@@ -20,9 +21,7 @@ import (
 func newServer(t testing.TB, db *store.DB, cfg httpapi.Config) *httpapi.Server {
 	t.Helper()
 	ctx, log := context.Background(), slog.New(slog.DiscardHandler)
-	engine, err := queen.Open(ctx, queen.Config{DB: db, Broker: queen.BrokerConfig{ID: 7, Host: "127.0.0.1", Port: 9092}, WriteTimeout: time.Hour, CallTimeout: 5 * time.Minute})
-	must(t, err)
-	t.Cleanup(func() { must(t, engine.Close(ctx)) })
+	engine := inprocess.Engine(t, queen.Config{DB: db, Broker: queen.BrokerConfig{ID: 7, Host: "127.0.0.1", Port: 9092}, WriteTimeout: time.Hour, CallTimeout: 5 * time.Minute})
 	kafka, err := kafkawire.New(ctx, kafkawire.Config{Engine: engine, Logger: log})
 	must(t, err)
 	t.Cleanup(func() { must(t, kafka.Shutdown(ctx)) })

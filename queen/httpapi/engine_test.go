@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"queenmq/compat/testkit/inprocess"
 	"queenmq/kafkawire"
 	"queenmq/queen"
 	"queenmq/store"
@@ -37,12 +38,10 @@ type testEngine struct {
 func openEngine(t testing.TB) *testEngine {
 	t.Helper()
 	db := storetest.Isolated(t)
-	e, err := queen.Open(t.Context(), queen.Config{
+	e := inprocess.Engine(t, queen.Config{
 		DB: db, Broker: queen.BrokerConfig{ID: 4, Host: "127.0.0.1", Port: 9092},
 		WriteTimeout: time.Hour, CallTimeout: 5 * time.Minute,
 	})
-	must(t, err)
-	t.Cleanup(func() { must(t, e.Close(context.Background())) })
 	return &testEngine{Engine: e, db: db, pops: make(chan struct{}, 100)}
 }
 

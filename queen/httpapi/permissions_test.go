@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"net/http/httptest"
@@ -12,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"queenmq/compat/testkit/inprocess"
 	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
@@ -213,9 +213,7 @@ func TestSubscriptionNeedsReadOnEveryQueueOfTheGroup(t *testing.T) {
 func TestWriteDoesNotRecreateAQueueDeletedByAnotherBroker(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)
-	engine, err := queen.Open(t.Context(), queen.Config{DB: s.db, Log: s.log, Broker: queen.BrokerConfig{ID: -1}, CatalogEvery: time.Hour})
-	s.must(err)
-	t.Cleanup(func() { s.must(engine.Close(context.Background())) })
+	engine := inprocess.Engine(t, queen.Config{DB: s.db, Log: s.log, Broker: queen.BrokerConfig{ID: -1}, CatalogEvery: time.Hour})
 	other := &secured{t: t, Server: New(Config{Logger: s.log, Access: s.cfg.Access}, engine)}
 	const push = `POST push {"items":[{"queue":"q","payload":1}]}`
 	client := s.bearer("write:topic:q")

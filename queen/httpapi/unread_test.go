@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"queenmq/compat/testkit/inprocess"
 	"queenmq/queen"
 	"queenmq/store/storetest"
 )
@@ -43,15 +44,7 @@ func (p *pipes) Addr() net.Addr { return &net.UnixAddr{Name: "pipe"} }
 func TestAnAnswerNobodyReadsIsCut(t *testing.T) {
 	t.Parallel()
 	const size = 200 << 10
-	e, err := queen.Open(t.Context(), queen.Config{DB: storetest.Isolated(t), Broker: queen.BrokerConfig{ID: -1}, AnswerBytesMax: size / 2})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		if err := e.Close(context.WithoutCancel(t.Context())); err != nil {
-			t.Errorf("close: %v", err)
-		}
-	}()
+	e := inprocess.Engine(t, queen.Config{DB: storetest.Isolated(t), Broker: queen.BrokerConfig{ID: -1}, AnswerBytesMax: size / 2})
 	if p := e.Push(t.Context(), []queen.Message{{Queue: "q", Value: make([]byte, size)}})[0]; p.Err != nil {
 		t.Fatal(p.Err)
 	}

@@ -8,12 +8,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"queenmq/compat/testkit/logs"
 )
 
 // childVar makes the test binary act as a broker that holds the named data directory until it is
@@ -76,24 +77,6 @@ func kill(t *testing.T, cmd *exec.Cmd) {
 	_ = cmd.Wait() // only reports the kill
 }
 
-// logBuffer collects log output. It is safe for concurrent use.
-type logBuffer struct {
-	mu sync.Mutex
-	b  strings.Builder
-}
-
-func (l *logBuffer) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.Write(p)
-}
-
-func (l *logBuffer) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.String()
-}
-
 func start(t *testing.T, cfg Config) *Server {
 	t.Helper()
 	if cfg.Log == nil {
@@ -110,7 +93,7 @@ func start(t *testing.T, cfg Config) *Server {
 // startAtOnce is start, but fails the test if the first launch fails.
 func startAtOnce(t *testing.T, cfg Config) *Server {
 	t.Helper()
-	var log logBuffer
+	var log logs.Buffer
 	cfg.Log = slog.New(slog.NewTextHandler(&log, nil))
 	s := start(t, cfg)
 	if strings.Contains(log.String(), "restarting it") {

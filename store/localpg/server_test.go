@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"queenmq/compat/testkit/logs"
 )
 
 func TestFirstStartAndRestart(t *testing.T) {
@@ -251,7 +253,7 @@ func TestRecoveryReportsProgress(t *testing.T) {
 	if err := replaceFile(signal, s.as, ""); err != nil {
 		t.Fatal(err)
 	}
-	var log logBuffer
+	var log logs.Buffer
 	began := time.Now()
 	start(t, Config{
 		DataDir: dir, Log: slog.New(slog.NewTextHandler(&log, nil)),

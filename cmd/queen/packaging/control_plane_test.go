@@ -6,13 +6,10 @@ import (
 	"bytes"
 	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
-	"encoding/pem"
 	"fmt"
 	"io"
 	mathrand "math/rand/v2"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -24,6 +21,7 @@ import (
 	"testing"
 	"time"
 
+	"queenmq/compat/testkit/certs"
 	"queenmq/queen/access/accesstest"
 )
 
@@ -162,20 +160,9 @@ func (c *cluster) createSecret(name string, data map[string]string) {
 
 // certificate returns a server's certificate and key in PEM.
 func (c *cluster) certificate(names ...string) (cert, key string) {
-	issued := c.ca.Issue(c.t, "server")
-	template := &x509.Certificate{NotBefore: issued.TLS.Leaf.NotBefore, NotAfter: issued.TLS.Leaf.NotAfter}
-	for _, name := range names {
-		if ip := net.ParseIP(name); ip != nil {
-			template.IPAddresses = append(template.IPAddresses, ip)
-		} else {
-			template.DNSNames = append(template.DNSNames, name)
-		}
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, c.ca.TLS.Leaf, issued.TLS.Leaf.PublicKey, c.ca.TLS.PrivateKey)
+	pair, err := certs.New(certs.Template("", 24*time.Hour, names...), &c.ca.TLS)
 	must(c.t, err)
-	keyPEM, err := os.ReadFile(issued.KeyFile)
-	must(c.t, err)
-	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})), string(keyPEM)
+	return string(pair.CertPEM), string(pair.KeyPEM)
 }
 
 func (c *cluster) write(name, text string) (path string) {

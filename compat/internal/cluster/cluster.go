@@ -17,6 +17,7 @@ import (
 	"sync"
 
 	"queenmq/compat/login"
+	"queenmq/compat/testkit/certs"
 )
 
 // Config says how to start a cluster.
@@ -47,7 +48,7 @@ type Cluster struct {
 	source       string            // the source tree whose configuration files are rendered
 	vars         map[string]string // the placeholders that are the same on all hosts
 	lock         net.Listener      // an abstract socket, which ends with this process
-	ca           *authority
+	ca           certs.Pair
 	client       *http.Client
 	proxy, store *host
 	services     []*daemon // HAProxy and SeaweedFS
@@ -92,7 +93,7 @@ func (c *Cluster) configure(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
-	c.ca, err = newAuthority()
+	c.ca, err = certs.NewCA("Queen reference cluster", certificateLifetime)
 	if err != nil {
 		return err
 	}
@@ -109,10 +110,10 @@ func (c *Cluster) configure(ctx context.Context, cfg Config) error {
 		c.Brokers = append(c.Brokers, newBroker(c.addHost(fmt.Sprint("broker", i), fmt.Sprint(network, ".2", i))))
 	}
 	c.Kafka, c.HTTP = c.proxy.Address+":9092", c.proxy.Address+":6632"
-	c.Admin = &login.Config{User: "admin", Password: c.vars["ADMIN_PASSWORD"], TLS: &tls.Config{RootCAs: c.ca.pool()}}
+	c.Admin = &login.Config{User: "admin", Password: c.vars["ADMIN_PASSWORD"], TLS: &tls.Config{RootCAs: c.ca.Pool()}}
 	c.client = &http.Client{Transport: &http.Transport{TLSClientConfig: c.Admin.TLS.Clone(), DisableKeepAlives: true}}
 	// PostgreSQL's user must reach its directories.
-	return errors.Join(os.Chmod(c.Dir, 0o755), os.WriteFile(c.CAFile(), c.ca.pem, 0o644))
+	return errors.Join(os.Chmod(c.Dir, 0o755), os.WriteFile(c.CAFile(), c.ca.CertPEM, 0o644))
 }
 
 func (c *Cluster) start(ctx context.Context, program Program) error {

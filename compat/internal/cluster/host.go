@@ -32,8 +32,9 @@ func (h *host) path(name string) string { return filepath.Join(h.dir, name) }
 
 // create makes the host's directory with a certificate for its address and the others.
 func (h *host) create(otherAddresses ...string) error {
-	cert, key, err := h.cluster.ca.issue(h.Name, append(otherAddresses, h.Address))
-	return errors.Join(err, h.mkdir("."), h.write("ca.crt", h.cluster.ca.pem), h.write("tls.crt", cert), h.write("tls.key", key), h.write("tls.pem", append(cert, key...)))
+	pair, err := h.cluster.issue(h.Name, append(otherAddresses, h.Address))
+	return errors.Join(err, h.mkdir("."), h.write("ca.crt", h.cluster.ca.CertPEM), h.write("tls.crt", pair.CertPEM), h.write("tls.key", pair.KeyPEM),
+		h.write("tls.pem", append(pair.CertPEM, pair.KeyPEM...)))
 }
 
 func (h *host) mkdir(name string) error {

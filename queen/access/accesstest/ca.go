@@ -1,17 +1,13 @@
 package accesstest
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
-	"net"
 	"net/url"
 	"testing"
 	"time"
+
+	"queenmq/compat/testkit/certs"
 )
 
 // Certificate is a key pair, in memory and as PEM files.
@@ -29,41 +25,24 @@ type CA struct {
 // NewCA creates a certificate authority.
 func NewCA(t testing.TB) *CA {
 	t.Helper()
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: "test CA"}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
-	ca := &CA{sign(t, template, nil), x509.NewCertPool()}
-	ca.Pool.AddCert(ca.TLS.Leaf)
-	return ca
+	pair, err := certs.NewCA("test CA", 24*time.Hour)
+	must(t, err)
+	return &CA{withFiles(t, pair), pair.Pool()}
 }
 
 // Issue returns a certificate for a client or a server on loopback, valid for a day. Its
 // subject is CN=name,O=test and its URI is spiffe://test/name.
 func (ca *CA) Issue(t testing.TB, name string) Certificate {
 	t.Helper()
-	return sign(t, &x509.Certificate{
-		Subject:  pkix.Name{CommonName: name, Organization: []string{"test"}},
-		DNSNames: []string{"localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
-		URIs: []*url.URL{{Scheme: "spiffe", Host: "test", Path: "/" + name}},
-	}, ca)
+	template := certs.Template(name, 24*time.Hour, "localhost", "127.0.0.1")
+	template.Subject.Organization = []string{"test"}
+	template.URIs = []*url.URL{{Scheme: "spiffe", Host: "test", Path: "/" + name}}
+	pair, err := certs.New(template, &ca.TLS)
+	must(t, err)
+	return withFiles(t, pair)
 }
 
-func sign(t testing.TB, template *x509.Certificate, ca *CA) Certificate {
+func withFiles(t testing.TB, p certs.Pair) Certificate {
 	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	must(t, err)
-	template.NotBefore, template.NotAfter = time.Now().Add(-time.Hour), time.Now().Add(24*time.Hour)
-	issuer := tls.Certificate{Leaf: template, PrivateKey: key}
-	if ca != nil {
-		issuer = ca.TLS
-	}
-	certDER, err := x509.CreateCertificate(rand.Reader, template, issuer.Leaf, key.Public(), issuer.PrivateKey)
-	must(t, err)
-	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
-	must(t, err)
-	c := Certificate{
-		CertFile: writeFile(t, "tls.crt", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certDER})),
-		KeyFile:  writeFile(t, "tls.key", pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})),
-	}
-	c.TLS, err = tls.LoadX509KeyPair(c.CertFile, c.KeyFile)
-	must(t, err)
-	return c
+	return Certificate{p.TLS, writeFile(t, "tls.crt", p.CertPEM), writeFile(t, "tls.key", p.KeyPEM)}
 }

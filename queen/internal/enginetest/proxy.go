@@ -2,13 +2,16 @@ package enginetest
 
 import (
 	"bytes"
-	"context"
 	"net"
-	"os"
 	"path/filepath"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"queenmq/compat/testkit/proxy"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -17,8 +20,6 @@ import (
 // its response. Delay holds a call until the test delivers it. Both close the caller's
 // connection.
 type Proxy struct {
-	target string
-
 	mu    sync.Mutex
 	armed []byte
 	late  *lateCall // set if the matching call is to be delayed
@@ -45,35 +46,14 @@ func (l *Proxy) Watch(text string) (count func() int) {
 func OpenThroughProxy(t *testing.T) (*Proxy, *store.DB) {
 	t.Helper()
 	cfg := storetest.IsolatedConfig(t)
-	dir, err := os.MkdirTemp("", "lossy") // short: a socket's path is bounded
+	server, err := pgconn.ParseConfig(cfg.URL)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	var config struct{ host string }
-	for _, f := range bytes.Fields([]byte(cfg.URL)) {
-		if host, is := bytes.CutPrefix(f, []byte("host=")); is {
-			config.host = string(host)
-		}
-	}
-	const socket = ".s.PGSQL.5432"
-	l := &Proxy{target: filepath.Join(config.host, socket)}
-	ln, err := net.Listen("unix", filepath.Join(dir, socket))
-	if err != nil {
-		t.Fatal(err)
-	}
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		for {
-			c, err := ln.Accept()
-			if err != nil {
-				return
-			}
-			wg.Go(func() { l.relay(c) })
-		}
-	})
-	t.Cleanup(func() { _ = ln.Close(); wg.Wait() })
-	cfg.URL = string(bytes.Replace([]byte(cfg.URL), []byte("host="+config.host), []byte("host="+dir), 1))
+	_, socket := pgconn.NetworkAddress(server.Host, server.Port)
+	l := &Proxy{}
+	dir := proxy.Unix(t, filepath.Base(socket), proxy.To("unix", socket, l.relay))
+	cfg.URL = strings.Replace(cfg.URL, "host="+server.Host, "host="+dir, 1)
 	return l, storetest.OpenConfig(t, cfg)
 }
 
@@ -132,73 +112,47 @@ func (l *Proxy) intercept(sent []byte) (bool, *lateCall) {
 	return true, late
 }
 
-func (l *Proxy) relay(client net.Conn) {
-	defer func() { _ = client.Close() }()
-	server, err := (&net.Dialer{}).DialContext(context.Background(), "unix", l.target)
-	if err != nil {
-		return
-	}
-	defer func() { _ = server.Close() }()
-	var doomed sync.Once
-	cut := make(chan struct{})
-	var late *lateCall // written before cut is closed
+func (l *Proxy) relay(client, server net.Conn) {
+	var cut atomic.Bool // a call on this connection was intercepted
+	var late *lateCall  // written before cut is set
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() {
-		buf := make([]byte, 1<<20)
-		for {
-			n, err := client.Read(buf)
-			if n >= 8 && string(buf[4:8]) == cancelRequestCode && l.Count() > 0 {
+		for data := range proxy.Chunks(client, 1<<20) {
+			if len(data) >= 8 && string(data[4:8]) == cancelRequestCode && l.Count() > 0 {
 				_ = server.Close()
 				return
 			}
-			if n > 0 {
-				if caught, l := l.intercept(buf[:n]); caught {
-					doomed.Do(func() { late = l; close(cut) })
-					if l != nil {
-						_ = client.Close()
-						<-l.deliver
-					}
-				}
-				// Nothing follows a delayed call, because its connection is closed.
-				if _, err := server.Write(buf[:n]); err != nil {
-					return
-				}
+			caught, delayed := l.intercept(data)
+			if caught && !cut.Load() {
+				late = delayed
+				cut.Store(true)
 			}
-			if err != nil {
-				select {
-				case <-cut: // the response reader closes it
-				default:
-					_ = server.Close()
-				}
+			if delayed != nil {
+				_ = client.Close()
+				<-delayed.deliver
+			}
+			// Nothing follows a delayed call, because its connection is closed.
+			if _, err := server.Write(data); err != nil {
 				return
 			}
+		}
+		if !cut.Load() { // otherwise the response is still to be read
+			_ = server.Close()
 		}
 	})
-	buf := make([]byte, 1<<20)
-	for {
-		n, err := server.Read(buf)
-		select {
-		case <-cut:
-			// The server is ready for the next call, so this one is committed.
-			for err == nil && !bytes.HasSuffix(buf[:n], []byte("Z\x00\x00\x00\x05I")) {
-				n, err = server.Read(buf)
-			}
-			_ = client.Close()
-			if late != nil {
-				close(late.responded)
-			}
-			return
-		default:
-		}
-		if n > 0 {
-			if _, err := client.Write(buf[:n]); err != nil {
+	for data := range proxy.Chunks(server, 1<<20) {
+		if !cut.Load() {
+			if _, err := client.Write(data); err != nil {
 				return
 			}
+		} else if bytes.HasSuffix(data, []byte("Z\x00\x00\x00\x05I")) {
+			break // the server is ready for the next call, so this one is committed
 		}
-		if err != nil {
-			_ = client.Close()
-			return
-		}
+	}
+	intercepted := cut.Load()
+	_ = client.Close()
+	if intercepted && late != nil {
+		close(late.responded)
 	}
 }

@@ -1,8 +1,6 @@
 package kafkaread
 
 import (
-	"crypto/ed25519"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
@@ -13,11 +11,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"queenmq/compat/testkit/certs"
 )
 
 func TestARefusedCertificateNamesItsCause(t *testing.T) {
 	t.Parallel()
-	public, key, _ := ed25519.GenerateKey(nil)
 	valid := time.Now().Add(time.Hour)
 	for want, c := range map[string]struct {
 		template  x509.Certificate
@@ -29,12 +28,12 @@ func TestARefusedCertificateNamesItsCause(t *testing.T) {
 		"set ssl.truststore.location or ": {template: x509.Certificate{NotAfter: valid, DNSNames: []string{"localhost"}}, untrusted: true},
 	} {
 		c.template.Subject = pkix.Name{CommonName: "localhost"}
-		der, err := x509.CreateCertificate(rand.Reader, &c.template, &c.template, public, key)
+		pair, err := certs.New(&c.template, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
 		server := httptest.NewUnstartedServer(nil)
-		server.TLS = &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}}
+		server.TLS = &tls.Config{Certificates: []tls.Certificate{pair.TLS}}
 		server.Config.ErrorLog = log.New(io.Discard, "", 0)
 		server.StartTLS()
 		t.Cleanup(server.Close)

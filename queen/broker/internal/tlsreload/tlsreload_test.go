@@ -2,10 +2,7 @@ package tlsreload
 
 import (
 	"context"
-	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"io"
 	"log/slog"
@@ -17,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"queenmq/compat/testkit/certs"
 	"queenmq/queen/access/accesstest"
 	"queenmq/queen/parse/tlsfile"
 )
@@ -91,11 +89,11 @@ func TestOnlyRemovalOrExpiryWithdrawsACA(t *testing.T) {
 	reissue := func(ca *accesstest.CA, lifetime time.Duration) string {
 		template := *ca.TLS.Leaf
 		template.NotAfter = time.Now().Add(lifetime)
-		der, err := x509.CreateCertificate(rand.Reader, &template, &template, template.PublicKey, ca.TLS.PrivateKey)
+		pair, err := certs.Sign(&template, ca.TLS.PrivateKey, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
+		return string(pair.CertPEM)
 	}
 	server := ca.Issue(t, "broker")
 	r, err := Open(Files{tlsfile.File{Path: server.CertFile}, tlsfile.File{Path: server.KeyFile}, tlsfile.File{Path: ca.CertFile}}, slog.New(slog.DiscardHandler))

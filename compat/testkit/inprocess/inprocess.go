@@ -1,0 +1,33 @@
+// Package inprocess runs an engine in the test's process. It is for Queen's own tests only. It links
+// the engine, so it is for the tests of packages above queen.
+package inprocess
+
+import (
+	"context"
+
+	"queenmq/queen"
+)
+
+// TB is the subset of testing.TB that this package uses.
+type TB interface {
+	Helper()
+	Cleanup(f func())
+	Context() context.Context
+	Fatal(args ...any)
+	Errorf(format string, args ...any)
+}
+
+// Engine opens an engine and closes it when the test ends.
+func Engine(t TB, cfg queen.Config) *queen.Engine {
+	t.Helper()
+	e, err := queen.Open(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := e.Close(context.WithoutCancel(t.Context())); err != nil {
+			t.Errorf("close the engine: %v", err)
+		}
+	})
+	return e
+}
