@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/sasl"
 	"queenmq/queen/access"
@@ -218,7 +219,7 @@ func TestRevocationEndsWaitingRequests(t *testing.T) {
 			return d.fake.reads
 		}
 		before, corr := reads(), c.send(fetch)
-		pollUntil(t, "the fetch waits", func() bool { return reads() > before })
+		poll.Until(t, "the fetch waits", func() bool { return reads() > before })
 		return corr
 	}
 	consumer, member, admin := d.as("u"), d.as("u"), d.dial()
@@ -226,7 +227,7 @@ func TestRevocationEndsWaitingRequests(t *testing.T) {
 	fetching := park(consumer) // the grant works at once
 	leader, join := admin.joinAsLeader("g"), joinGroup(3, "g", "")
 	joining := member.send(join)
-	pollUntil(t, "the join waits", func() bool {
+	poll.Until(t, "the join waits", func() bool {
 		return len(ask[*kmsg.DescribeGroupsResponse](admin, &kmsg.DescribeGroupsRequest{Groups: []string{"g"}}).Groups[0].Members) > len(leader.Members)
 	})
 	remote.revokeAll()

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/compat/testkit/inprocess"
+	"queenmq/compat/testkit/poll"
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/queen"
 	"queenmq/store/storetest"
@@ -38,7 +39,7 @@ func TestMetadataOmitsEnginesWithoutAnAddress(t *testing.T) {
 	e := inprocess.Engine(t, queen.Config{DB: storetest.Open(t, db), Broker: queen.BrokerConfig{ID: 7, Host: "queen.test", Port: 9092}})
 	for _, engine := range []*queen.Engine{e, embedded.engine.Engine} {
 		view := &fixedView{Engine: engine}
-		pollUntil(t, "the two see each other", func() bool {
+		poll.Until(t, "the two see each other", func() bool {
 			view.cluster = engine.Cluster()
 			return len(view.cluster.Brokers) == 2
 		})

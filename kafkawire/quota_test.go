@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/queen/access"
 )
@@ -95,7 +96,7 @@ func TestAProduceQuotaHoldsAcrossConnections(t *testing.T) {
 	first := d.as("u")
 	first.want("Produce", first.produceCode(), errcode.None)
 	d.as("u").send(oneRecord())
-	pollUntil(t, "the second connection is paused", func() bool {
+	poll.Until(t, "the second connection is paused", func() bool {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		paused := 0

@@ -141,12 +141,3 @@ func (c *client) refuses(req kmsg.Request) {
 		c.t.Errorf("%T: %v, want the connection closed", req, err)
 	}
 }
-
-func pollUntil(t testing.TB, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); <-time.After(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
-}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/compat/testkit/inprocess"
+	"queenmq/compat/testkit/poll"
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/frame"
 	"queenmq/kafkawire/internal/sharegroup"
@@ -48,7 +49,7 @@ func TestShareGroupsOnPostgreSQL(t *testing.T) {
 			s.serve(t, realm)
 			create := &kmsg.CreateTopicsRequest{Version: 7, Topics: []kmsg.CreateTopicsRequestTopic{newTopic(c.name, 1, 1, "retention.ms", "-1")}}
 			s.topic = ask[*kmsg.CreateTopicsResponse](s.admin, create).Topics[0].TopicID
-			pollUntil(t, "the broker coordinates the group", func() bool { return engine.Coordinator(c.name).Mine })
+			poll.Until(t, "the broker coordinates the group", func() bool { return engine.Coordinator(c.name).Mine })
 			s.admin.shareHeartbeat(shareJoin(c.name, "m", c.name), errcode.None)
 			c.run(s)
 		})
@@ -99,7 +100,7 @@ func (s *shareSite) sessionsReleaseTheirOwnLocks() {
 	forget.ForgottenTopicsData = []kmsg.ShareFetchRequestForgottenTopicsData{{TopicID: s.topic, Partitions: []int32{0}}}
 	ask[kmsg.Response](a, forget)
 	_ = a.conn.Close()
-	pollUntil(s.t, "the connection has ended", func() bool { return conns(s.testServer) == 2 })
+	poll.Until(s.t, "the connection has ended", func() bool { return conns(s.testServer) == 2 })
 	s.acquires(b, s.request(1, 1), 0, 2)
 	s.acquires(s.admin, s.request(0), 2, 1)
 	ask[kmsg.Response](b, s.request(-1))
@@ -138,13 +139,13 @@ func (s *shareSite) storedGroupWinsARaceForItsName() {
 			s.admin.want("first join", s.admin.heartbeat(consumerJoin(name, "c", s.name)).ErrorCode, errcode.None)
 		},
 	} {
-		pollUntil(s.t, "the broker coordinates the group", func() bool { return s.engine.Coordinator(name).Mine })
+		poll.Until(s.t, "the broker coordinates the group", func() bool { return s.engine.Coordinator(name).Mine })
 		join(name)
 		s.admin.shareHeartbeat(shareJoin(name, "m", s.name), errcode.GroupIDNotFound)
 		s.realm.must(s.realm.db.InitShareGroup(s.t.Context(), name, 0, nil, nil))
 		s.admin.shareHeartbeat(shareJoin(name, "m", s.name), errcode.None)
 		s.admin.want("second join", s.admin.heartbeat(consumerJoin(name, "c", s.name)).ErrorCode, errcode.GroupIDNotFound)
-		pollUntil(s.t, "the consumer's records are deleted", func() bool {
+		poll.Until(s.t, "the consumer's records are deleted", func() bool {
 			slots, err := s.engine.ReadGroupRecords(s.t.Context(), []queen.Fence{s.engine.Coordinator(name).Fence})
 			return err == nil && len(slots) == 1 && len(slots[0].Records) == 0
 		})
@@ -185,7 +186,7 @@ func (s *shareSite) permissionsAndQuotasApply() {
 
 	waiting := s.request(1, 0)
 	corr := c.send(waiting)
-	pollUntil(s.t, "the waiting fetch has committed its acknowledgement", func() bool {
+	poll.Until(s.t, "the waiting fetch has committed its acknowledgement", func() bool {
 		got, err := s.engine.ShareOffsets(s.t.Context(), s.name, nil)
 		return err == nil && got[0].Start == 1
 	})

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/compat/testkit/inprocess"
+	"queenmq/compat/testkit/poll"
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/queen"
 	"queenmq/store"
@@ -61,7 +62,7 @@ func startStoringBroker(t testing.TB, db *store.DB, change ...func(*Config)) *st
 	t.Helper()
 	e := inprocess.Engine(t, queen.Config{DB: db, Broker: queen.BrokerConfig{ID: -1}})
 	b := &storingBroker{engine: &soleOwner{Engine: e}, db: db}
-	pollUntil(t, "the broker owns all slots", func() bool {
+	poll.Until(t, "the broker owns all slots", func() bool {
 		b.engine.fences = e.OwnedSlots()
 		return len(b.engine.fences) == store.GroupSlots
 	})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/queen"
 	"queenmq/store/storetest"
@@ -173,7 +174,7 @@ func TestLoadedMembersExpireWithoutAnyRequest(t *testing.T) {
 	b.takeOver(func(c *Config) {
 		c.Groups.ConsumerHeartbeat, c.Groups.ConsumerSession, c.Groups.EmptyKeep = time.Millisecond, 2*time.Millisecond, time.Millisecond
 	})
-	pollUntil(t, "the records are deleted", func() bool { return b.storedRecords() == 0 })
+	poll.Until(t, "the records are deleted", func() bool { return b.storedRecords() == 0 })
 }
 
 // Until a group is loaded, nothing may treat it as empty.
@@ -225,18 +226,18 @@ func TestUnusableGroupRecords(t *testing.T) {
 	if log := b.server.logs.String(); !strings.Contains(log, "group=damaged") {
 		t.Errorf("the log does not name the group:\n%s", log)
 	}
-	pollUntil(t, "the damaged group is deleted", func() bool { return b.storedRecords() == 2 })
+	poll.Until(t, "the damaged group is deleted", func() bool { return b.storedRecords() == 2 })
 
 	// A coordinator that outlives the loss of commits stores its groups again.
 	exec(`DELETE FROM group_records; UPDATE brokers SET beats = -1000`)
-	pollUntil(t, "the intact group is stored again", func() bool { return b.storedRecords() == 2 })
+	poll.Until(t, "the intact group is stored again", func() bool { return b.storedRecords() == 2 })
 	b.takeOver()
 	b.want("after lost commits", b.classicHeartbeat("intact", intact, 1), errcode.None)
 
 	exec(`UPDATE group_slots SET records_valid_from = epoch + 1`)
 	b.takeOver()
 	b.want("a stale member", b.classicHeartbeat("intact", intact, 1), errcode.UnknownMemberID)
-	pollUntil(t, "the stale records are deleted", func() (none bool) {
+	poll.Until(t, "the stale records are deleted", func() (none bool) {
 		return pool.QueryRow(t.Context(), `SELECT count(*) = 0 FROM group_records`).Scan(&none) == nil && none
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/store"
@@ -62,14 +63,8 @@ func TestFailoverLosesNothingThatWasAcknowledged(t *testing.T) {
 	}
 	more := func(n int64) {
 		t.Helper()
-		deadline := time.After(2 * time.Minute)
-		for at := pushed.Load(); pushed.Load() < at+n; {
-			select {
-			case <-deadline:
-				t.Fatal("pushes have stalled")
-			case <-time.After(time.Millisecond):
-			}
-		}
+		at := pushed.Load()
+		poll.Until(t, "more pushes", func() bool { return pushed.Load() >= at+n })
 	}
 	more(100)
 	s.Stop(t, "immediate")
@@ -116,12 +111,12 @@ func TestAFormerPrimaryCallsNoOffsetOutOfRange(t *testing.T) {
 	}
 	await := func(want error) {
 		t.Helper()
-		deadline := time.Now().Add(time.Minute)
-		for err := readAhead(); !errors.Is(err, want); err = readAhead() {
-			if time.Now().After(deadline) {
-				t.Fatalf("a read beyond the end: %v, want %v", err, want)
+		poll.NoError(t, "a read beyond the end", func() error {
+			if err := readAhead(); !errors.Is(err, want) {
+				return fmt.Errorf("got %w, want %w", err, want)
 			}
-		}
+			return nil
+		})
 	}
 	setStandby("promoted")
 	defer setStandby("") // so that the engine can close after a failure

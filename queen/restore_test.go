@@ -13,6 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/store"
@@ -70,13 +71,13 @@ func TestRestoreStartsANewDatabaseEpoch(t *testing.T) {
 				b = enginetest.OpenTwo(t, cfg)
 			}
 			for i := range b {
-				deadline := time.Now().Add(time.Minute)
-				for b[i].DB.Incarnation().Epoch <= epoch {
-					if time.Now().After(deadline) {
-						t.Fatal("the restore was not noticed")
+				poll.Until(t, "the restore is noticed", func() bool {
+					if b[i].DB.Incarnation().Epoch > epoch {
+						return true
 					}
 					_, _ = b[i].DB.CatalogVersion(t.Context())
-				}
+					return false
+				})
 			}
 			for i := range b {
 				f, err := b[i].Fetch(t.Context(), queen.FetchRequest{Items: []queen.FetchItem{{Queue: "q", Offset: 20, MaxBytes: 1 << 20}}, MaxBytes: 1 << 20})
@@ -109,15 +110,13 @@ func TestRestoreStartsANewDatabaseEpoch(t *testing.T) {
 // whenServed retries until the database is available.
 func whenServed(t *testing.T, ask func() error) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; {
+	poll.NoError(t, "the request is served", func() error {
 		err := ask()
-		if err == nil {
-			return
-		}
-		if !errors.Is(err, queen.ErrUnavailable) || time.Now().After(deadline) {
+		if err != nil && !errors.Is(err, queen.ErrUnavailable) {
 			t.Fatal(err)
 		}
-	}
+		return err
+	})
 }
 
 // makeDatabase creates database d.
@@ -142,11 +141,7 @@ func keepStandby(t *testing.T, s *storetest.Server, _ string) func() {
 	}
 	until := func(text string) {
 		t.Helper()
-		for deadline := time.Now().Add(time.Minute); sql(s, text) != "t"; {
-			if time.Now().After(deadline) {
-				t.Fatalf("condition never held: %s", text)
-			}
-		}
+		poll.Until(t, text, func() bool { return sql(s, text) == "t" })
 	}
 	end := sql(s, `SELECT pg_current_wal_lsn()`)
 	until(`SELECT count(*) = 1 FROM pg_stat_replication WHERE flush_lsn >= '` + end + `'`)

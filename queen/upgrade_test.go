@@ -1,12 +1,14 @@
 package queen_test
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/segment"
@@ -99,13 +101,13 @@ func TestMaxDeliveriesSparesSegmentOfNewerVersion(t *testing.T) {
 	enginetest.Query[int](t, e.DB, `UPDATE queues SET max_deliveries = 2 RETURNING 1`)
 	for range 5 {
 		push("readable")
-		for deadline, popped := time.Now().Add(time.Minute), 0; popped == 0; {
+		poll.NoError(t, "the readable partition is served", func() error {
 			got, err := e.Pop(t.Context(), queen.PopRequest{Queue: "q", Partitions: 2, Batch: 10, AutoAck: true})
-			popped = len(got)
-			if time.Now().After(deadline) {
-				t.Fatalf("the readable partition is not served: %v", err)
+			if len(got) == 0 {
+				return cmp.Or(err, errors.New("the pop is empty"))
 			}
-		}
+			return nil
+		})
 		enginetest.Query[int](t, e.DB, `WITH expired AS (UPDATE cursors SET lease_until = now() WHERE lease_id IS NOT NULL) SELECT 1`)
 		_, err := e.Pop(t.Context(), queen.PopRequest{Queue: "q", Partition: "newer", Batch: 10})
 		wantUpgradeAdvice(t, "pop", err)

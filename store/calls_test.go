@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/store/storetest"
 )
 
@@ -45,14 +46,9 @@ func TestCallTakesEffectOnce(t *testing.T) {
 		got <- answer
 	}()
 	// Wait until the retry blocks on the first attempt's lock.
-	for deadline := time.Now().Add(time.Minute); ; {
-		if query[int](t, pool, `SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND $1 = ANY (pg_blocking_pids(pid))`, tx.Conn().PgConn().PID()) > 0 {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatal("the repeat does not wait for its first attempt")
-		}
-	}
+	poll.Until(t, "the retry waits for its first attempt", func() bool {
+		return query[int](t, pool, `SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND $1 = ANY (pg_blocking_pids(pid))`, tx.Conn().PgConn().PID()) > 0
+	})
 	if err := tx.Commit(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -143,15 +144,13 @@ func checkSafeTimeWaitsForWriters(t *testing.T, db *store.DB) {
 	second, endSecond := write()
 	defer endSecond()
 	endFirst()
-	for deadline := time.Now().Add(time.Minute); ; { // autovacuum may hold it back
+	poll.Until(t, "the safe time advances", func() bool { // autovacuum may hold it back
 		safe, err := db.SafeTime(ctx)
-		if err != nil || safe.After(second) || time.Now().After(deadline) {
+		if err != nil || safe.After(second) {
 			t.Fatalf("safe time %v, %v; want between %v and %v", safe, err, first, second)
 		}
-		if safe.After(first) {
-			return
-		}
-	}
+		return safe.After(first)
+	})
 }
 
 func TestSuperuserIsDeniedNothing(t *testing.T) {

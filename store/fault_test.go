@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/store"
 	"queenmq/store/internal/connpool"
 	"queenmq/store/storetest"
@@ -320,7 +321,7 @@ func crashBackend(t *testing.T, s *storetest.Server) {
 	if _, err := other.Exec(t.Context(), `SELECT pg_sleep(60)`); err == nil {
 		t.Fatal("another session outlived the crash")
 	}
-	pollUntil(t, "the server accepts connections", func() bool {
+	poll.Until(t, "the server accepts connections", func() bool {
 		conn, err := pgx.Connect(t.Context(), s.URL)
 		return err == nil && conn.Close(t.Context()) == nil
 	})

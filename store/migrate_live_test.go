@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -58,12 +59,9 @@ func openTransaction(t *testing.T, pool *pgxpool.Pool, sql string) (pid uint32, 
 // awaitSession waits until a row of pg_stat_activity meets the condition.
 func awaitSession(t *testing.T, pool *pgxpool.Pool, condition string, args ...any) {
 	t.Helper()
-	deadline := time.Now().Add(time.Minute)
-	for !query[bool](t, pool, `SELECT EXISTS (SELECT FROM pg_stat_activity WHERE `+condition+`) FROM pg_sleep(0.01)`, args...) {
-		if time.Now().After(deadline) {
-			t.Fatalf("no session with %s", condition)
-		}
-	}
+	poll.Until(t, "a session with "+condition, func() bool {
+		return query[bool](t, pool, `SELECT EXISTS (SELECT FROM pg_stat_activity WHERE `+condition+`)`, args...)
+	})
 }
 
 // retryLog receives a migration's log lines about lock conflicts.

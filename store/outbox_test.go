@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -99,9 +99,9 @@ func TestOutboxCursorSkipsNoRow(t *testing.T) {
 		b, _ := db.ReadOutbox(t.Context(), store.OutboxQuery{After: c, RowsMax: 3})
 		canceled <- b
 	}()
-	for query[int](t, pool, `SELECT count(pg_cancel_backend(pid)) FROM pg_locks WHERE NOT granted`) == 0 {
-		<-time.After(5 * time.Millisecond)
-	}
+	poll.Until(t, "a blocked statement is canceled", func() bool {
+		return query[int](t, pool, `SELECT count(pg_cancel_backend(pid)) FROM pg_locks WHERE NOT granted`) > 0
+	})
 	c = (<-canceled).Next
 	slow(`COMMIT`)
 	c = wantOutbox(t, db, c, "1||2")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -77,7 +78,7 @@ func TestPgBouncerInSessionMode(t *testing.T) {
 		if err := <-done; !errors.Is(err, context.Canceled) {
 			t.Error(err)
 		}
-		pollUntil(t, "the statement ends", func() bool {
+		poll.Until(t, "the statement ends", func() bool {
 			tag, err := pool.Exec(t.Context(), `SELECT FROM pg_stat_activity WHERE pid = $1 AND wait_event = 'PgSleep'`, pid)
 			return err == nil && tag.RowsAffected() == 0
 		})
@@ -95,7 +96,7 @@ func TestPgBouncerInSessionMode(t *testing.T) {
 				}
 			})
 		}
-		pollUntil(t, "a commit runs", func() bool { return small.PoolStats()[0].InUse > 0 })
+		poll.Until(t, "a commit runs", func() bool { return small.PoolStats()[0].InUse > 0 })
 		if err := heartbeat(); err != nil {
 			t.Error(err)
 		}
@@ -114,7 +115,7 @@ func TestPgBouncerInSessionMode(t *testing.T) {
 		if err := simpleClient(t, cfg.URL).Ping(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		pollUntil(t, "the error names pool_size", func() bool { // on a slow machine, the login itself may time out
+		poll.Until(t, "the error names pool_size", func() bool { // on a slow machine, the login itself may time out
 			_, err := store.Open(t.Context(), cfg)
 			return errors.Is(err, store.ErrUnavailable) && strings.Contains(err.Error(), "pool_size")
 		})
@@ -133,7 +134,7 @@ func TestPgBouncerInSessionMode(t *testing.T) {
 			t.Errorf("in transaction mode: %v", err)
 		}
 		bouncer.Reload(t, entries...)
-		pollUntil(t, "a commit succeeds", func() bool { return commit(t.Context(), db, p[0], 2) == nil })
+		poll.Until(t, "a commit succeeds", func() bool { return commit(t.Context(), db, p[0], 2) == nil })
 	})
 }
 
@@ -201,7 +202,7 @@ func TestFailoverBehindPgBouncer(t *testing.T) {
 	}
 	standby.Run(t, nil, "psql", "-c", "ALTER SYSTEM SET synchronous_standby_names = ''", "-c", "SELECT pg_reload_conf()")
 	standby.Promote(t)
-	pollUntil(t, "a heartbeat succeeds", func() bool { return heartbeat() == nil })
+	poll.Until(t, "a heartbeat succeeds", func() bool { return heartbeat() == nil })
 	if after := db.Incarnation(); after.Epoch <= before.Epoch {
 		t.Errorf("the epoch went from %d to %d", before.Epoch, after.Epoch)
 	}

@@ -10,18 +10,10 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
-
-func pollUntil(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); <-time.After(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
-}
 
 // registerForHeartbeats registers a broker and returns a function that makes the calls of
 // one heartbeat round.
@@ -51,7 +43,7 @@ func TestFourConnectionsStarveNothing(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	pollUntil(t, "a short statement outlives its caller and keeps its connection", func() bool {
+	poll.Until(t, "a short statement outlives its caller and keeps its connection", func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 		defer cancel()
 		return db.QueryWriter(ctx, "SELECT pg_sleep(0.04)", nil, nil) == nil
@@ -65,14 +57,14 @@ func TestFourConnectionsStarveNothing(t *testing.T) {
 			check(db.Long(t.Context(), time.Hour, func(context.Context, *pgx.Conn) error { <-finish; return nil }))
 		})
 	}
-	pollUntil(t, "a long call runs", func() bool { return db.PoolStats()[2].InUse > 0 })
+	poll.Until(t, "a long call runs", func() bool { return db.PoolStats()[2].InUse > 0 })
 	partitions(t, db, "beside the long calls", 1)
 
 	defer holdTable(t, pool, "cursors")()
 	for range 10 {
 		wg.Go(func() { check(commit(t.Context(), db, p[0], 1)) })
 	}
-	pollUntil(t, "two writes block", func() bool { return db.PoolStats()[0].InUse == 2 })
+	poll.Until(t, "two writes block", func() bool { return db.PoolStats()[0].InUse == 2 })
 	check(heartbeat())
 	tag, err := pool.Exec(t.Context(), `SELECT FROM pg_stat_activity WHERE application_name = 'queen/' || $1`, db.Config().Application)
 	if err != nil || tag.RowsAffected() > 4 {
@@ -103,16 +95,16 @@ func TestRoleLimitIsSharedWithOtherClients(t *testing.T) {
 			}
 		})
 	}
-	pollUntil(t, "the third connection is refused", allowed(2))
+	poll.Until(t, "the third connection is refused", allowed(2))
 
 	exec(t, pool, "ALTER ROLE "+role+" CONNECTION LIMIT 10")
-	pollUntil(t, "the pool grows", func() bool { return allowed(10-store.SpareConns)() && db.PoolStats()[0].InUse >= 5 })
+	poll.Until(t, "the pool grows", func() bool { return allowed(10-store.SpareConns)() && db.PoolStats()[0].InUse >= 5 })
 	for range store.SpareConns {
 		simpleClient(t, cfg.URL)
 	}
-	pollUntil(t, "the pool makes way", allowed(store.MinConns))
+	poll.Until(t, "the pool makes way", allowed(store.MinConns))
 	release()
-	pollUntil(t, "the pool shrinks", func() bool {
+	poll.Until(t, "the pool shrinks", func() bool {
 		d, err := store.Diagnose(t.Context(), cfg)
 		return err == nil && d.TightestLimit.Scope == "role" && d.TightestLimit.Max == 10 && d.TightestLimit.Used <= store.MinConns+store.SpareConns+1
 	})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -35,7 +36,7 @@ func awaitPolls(t *testing.T, s *storetest.Server) {
 	}
 	defer conn.Close(t.Context())
 	polls := map[time.Time]bool{}
-	pollUntil(t, "the other host is polled", func() bool {
+	poll.Until(t, "the other host is polled", func() bool {
 		var began time.Time
 		if conn.QueryRow(t.Context(), `SELECT query_start FROM pg_stat_activity WHERE query LIKE '-- The timeline of this server%'`).Scan(&began) == nil {
 			polls[began] = true
@@ -101,7 +102,7 @@ func TestAPromotionEndsTheWaitForAFrozenPrimary(t *testing.T) {
 			if err := <-result; ctx.Err() != nil || (err != nil) != (waitsFor == "a response") {
 				t.Fatalf("the waiting call returned %v, and its deadline %v", err, ctx.Err())
 			}
-			pollUntil(t, "a write succeeds", func() bool { return db.AwaitStandby(ctx) == nil })
+			poll.Until(t, "a write succeeds", func() bool { return db.AwaitStandby(ctx) == nil })
 			if after := db.Incarnation(); after.Timeline != before.Timeline+1 || after.Epoch <= before.Epoch {
 				t.Errorf("the database epoch went from %+v to %+v", before, after)
 			}
@@ -155,7 +156,7 @@ func TestAFormerPrimaryThatStillServesReadsIsLeft(t *testing.T) {
 			_ = heartbeat() // it waits for the standby until the connection is abandoned
 		}
 	}()
-	pollUntil(t, "reads come from the new primary", func() bool {
+	poll.Until(t, "reads come from the new primary", func() bool {
 		_, err := db.Marks(ctx, []int64{1})
 		return err == nil && db.Incarnation().Timeline > before.Timeline
 	})

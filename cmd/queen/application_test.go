@@ -7,9 +7,10 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"queenmq/compat/testkit/poll"
 )
 
 // applicationSQL returns a function that runs SQL with the application URL in a broker's log.
@@ -17,9 +18,7 @@ import (
 func applicationSQL(t *testing.T, b *serving) func(sql, refusal string) {
 	t.Helper()
 	field := regexp.MustCompile(`application="(.+?)"|no URL for applications.*`)
-	for !field.MatchString(b.Stderr.String()) { // stderr can arrive after the ready line
-		<-time.After(5 * time.Millisecond)
-	}
+	poll.Until(t, "the URL in the log", func() bool { return field.MatchString(b.Stderr.String()) }) // stderr can arrive after the ready line
 	url := field.FindStringSubmatch(b.Stderr.String())[1]
 	if url == "" {
 		t.Fatalf("no application URL:\n%s", b.Stderr)

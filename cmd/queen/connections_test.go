@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen/client"
 	"queenmq/store/storetest"
 )
@@ -97,16 +98,13 @@ func TestBrokersFitASmallDatabase(t *testing.T) {
 			second := start(t, url)
 			defer second.end(t, syscall.SIGTERM)
 			pushAndPopAtOnce(t, name, first, second)
-			for deadline := time.Now().Add(20 * time.Second); ; <-time.After(50 * time.Millisecond) { // before the idle timeout
+			poll.Within(20*time.Second).NoError(t, "a connection for another role", func() error { // before the idle timeout
 				conn, err := pgx.Connect(t.Context(), server.URL+" user=app")
 				if err == nil {
 					_ = conn.Close(t.Context())
-					return
 				}
-				if time.Now().After(deadline) {
-					t.Fatalf("another role is locked out: %v", err)
-				}
-			}
+				return err
+			})
 		})
 	}
 	t.Run("four connections through PgBouncer", func(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"queenmq/cmd/queen/internal/command"
+	"queenmq/compat/testkit/poll"
 )
 
 func TestDebugAddressMustBeLoopback(t *testing.T) {
@@ -26,9 +26,7 @@ func TestProfilesAreServed(t *testing.T) {
 	t.Parallel()
 	s := serve(t, openTempDir(t), "--debug-addr=127.0.0.1:0")
 	defer s.end(t, syscall.SIGTERM)
-	for !strings.Contains(s.Stderr.String(), "msg=ready") {
-		<-time.After(time.Millisecond) // stderr is a separate pipe
-	}
+	poll.Until(t, "the log", func() bool { return strings.Contains(s.Stderr.String(), "msg=ready") }) // stderr is a separate pipe
 	res, err := http.Get(regexp.MustCompile(`http://\S+/debug/pprof/`).FindString(s.Stderr.String()) + "goroutine?debug=1")
 	if err != nil {
 		t.Fatal(err)

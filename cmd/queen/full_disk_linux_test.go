@@ -22,6 +22,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"queenmq/cmd/queen/internal/database"
+	"queenmq/compat/testkit/poll"
 	"queenmq/store/localpg"
 )
 
@@ -69,15 +70,12 @@ func TestBrokerSurvivesAFullDisk(t *testing.T) {
 	until := func(b *serving, path, body, want string) {
 		t.Helper()
 		method, path, _ := strings.Cut(path, " ")
-		for deadline := time.Now().Add(2 * time.Minute); ; <-time.After(20 * time.Millisecond) {
-			got := b.page(t, method, path, body)
-			if strings.Contains(got, want) {
-				return
+		poll.NoError(t, want, func() error {
+			if got := b.page(t, method, path, body); !strings.Contains(got, want) {
+				return fmt.Errorf("%s: %.500s", path, got)
 			}
-			if time.Now().After(deadline) {
-				t.Fatalf("%s: %.500s, want %q", path, got, want)
-			}
-		}
+			return nil
+		})
 	}
 	run := func(lines ...string) {
 		t.Helper()

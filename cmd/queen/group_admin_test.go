@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen/api"
 )
 
@@ -82,17 +83,15 @@ func (s adminSession) describe(group string) (d describedGroup) {
 // await describes a group until it meets a condition.
 func (s adminSession) await(group string, done func(describedGroup) bool) describedGroup {
 	s.Helper()
-	for deadline := time.After(2 * time.Minute); ; {
-		d := s.describe(group)
-		if done(d) {
-			return d
+	var d describedGroup
+	poll.NoError(s, "group "+group, func() error {
+		d = s.describe(group)
+		if !done(d) {
+			return fmt.Errorf("it is still %+v", d)
 		}
-		select {
-		case <-deadline:
-			s.Fatalf("group %s is still %+v", group, d)
-		case <-time.After(50 * time.Millisecond):
-		}
-	}
+		return nil
+	})
+	return d
 }
 
 // None of the groups commits, and the client id holds an escape sequence.

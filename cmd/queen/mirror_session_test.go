@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/compat/testkit/logs"
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen/api"
 	"queenmq/queen/client"
 )
@@ -102,14 +103,13 @@ func (s cliSession) start(line string) (log *logs.Buffer, stop func() int) {
 // until polls text until it matches a pattern.
 func (s cliSession) until(pattern string, text func() string) {
 	s.Helper()
-	want, deadline := regexp.MustCompile("(?s)"+pattern), time.After(mirrorWait)
-	for got := text(); !want.MatchString(got); got = text() {
-		select {
-		case <-deadline:
-			s.Fatalf("got %.2000q, want %q", got, pattern)
-		case <-time.After(50 * time.Millisecond):
+	want := regexp.MustCompile("(?s)" + pattern)
+	poll.NoError(s, pattern, func() error {
+		if got := text(); !want.MatchString(got) {
+			return fmt.Errorf("got %.2000q", got)
 		}
-	}
+		return nil
+	})
 }
 
 // eventually repeats a command until its output matches a pattern.

@@ -10,7 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
+
+	"queenmq/compat/testkit/poll"
 )
 
 // submatches returns the first group of each match.
@@ -84,7 +85,7 @@ func TestDashboardAndAlertsNameExistingMetrics(t *testing.T) {
 	}
 	var scrape string
 	// On a slow machine, the first scrape returns before PostgreSQL has been read.
-	for deadline := time.Now().Add(time.Minute); !strings.Contains(scrape, "\nqueen_topics ") && time.Now().Before(deadline); {
+	poll.Until(t, "a scrape with queen_topics", func() bool {
 		res, err := http.Get(url + "/metrics")
 		if err != nil {
 			t.Fatal(err)
@@ -95,7 +96,8 @@ func TestDashboardAndAlertsNameExistingMetrics(t *testing.T) {
 			t.Fatal(err)
 		}
 		scrape = string(body)
-	}
+		return strings.Contains(scrape, "\nqueen_topics ")
+	})
 	if n := strings.Count(scrape, `topic="orders"`); n != 9 {
 		t.Errorf("%d series with a topic label, want the limit of 9", n)
 	}

@@ -3,13 +3,15 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
+
+	"queenmq/compat/testkit/poll"
 )
 
 func TestEveryInterfaceShowsWhatStopsDeletion(t *testing.T) {
@@ -33,14 +35,13 @@ func TestEveryInterfaceShowsWhatStopsDeletion(t *testing.T) {
 	// awaitPage repeats a step until a page of the broker has a text.
 	awaitPage := func(path, want string, step func()) {
 		t.Helper()
-		for deadline := time.Now().Add(time.Minute); ; <-time.After(50 * time.Millisecond) {
+		poll.NoError(t, want, func() error {
 			step()
-			if page := b.page(t, "GET", path, ""); strings.Contains(page, want) {
-				return
-			} else if time.Now().After(deadline) {
-				t.Fatalf("%s lacks %q:\n%s", path, want, page)
+			if page := b.page(t, "GET", path, ""); !strings.Contains(page, want) {
+				return fmt.Errorf("%s has:\n%s", path, page)
 			}
-		}
+			return nil
+		})
 	}
 	records, _ := filepath.Glob(root + "/objects/queen-lineage-*")
 	own, err := os.ReadFile(records[0])

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"queenmq/cmd/queen/internal/command"
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen/access/accesstest"
 )
 
@@ -84,9 +84,7 @@ func TestSecuredBrokerIsManagedFromTheCommandLine(t *testing.T) {
 		"--kafka-addr=sasl_ssl://127.0.0.1:0", "--http-addr=https://127.0.0.1:0,ssl://127.0.0.1:0",
 		"--tls-cert", cert.CertFile, "--tls-key", cert.KeyFile, "--tls-client-ca", ca.CertFile, "--tls-user=dn",
 		"--jwt-keys", issuer.Config.Keys, "--jwt-issuer", issuer.Config.Issuer, "--jwt-audience", issuer.Config.Audience, "--jwt-roles=realm.roles")
-	for !strings.Contains(s.Stderr.String(), "msg=ready") {
-		<-time.After(time.Millisecond) // stderr is a separate pipe
-	}
+	poll.Until(t, "the log", func() bool { return strings.Contains(s.Stderr.String(), "msg=ready") }) // stderr is a separate pipe
 	address := func(listener string) string {
 		return regexp.MustCompile(listener + ` address=(\S+)`).FindStringSubmatch(s.Stderr.String())[1]
 	}

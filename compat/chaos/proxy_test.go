@@ -15,6 +15,7 @@ import (
 
 	"queenmq/compat/broker"
 	"queenmq/compat/internal/harness"
+	"queenmq/compat/testkit/poll"
 )
 
 // postgres starts a broker and returns its embedded PostgreSQL, with a proxy in front of it.
@@ -138,13 +139,12 @@ func TestProxyDropsOnlyTheCancelOfACaughtCall(t *testing.T) {
 	// cancelOnceBlocked waits until the connection's statement waits for a lock, and cancels it.
 	cancelOnceBlocked := func(c *pgx.Conn) {
 		t.Helper()
-		poll := time.Tick(5 * time.Millisecond)
-		for blocked := false; !blocked; <-poll {
-			err := direct.QueryRow(ctx, "SELECT cardinality(pg_blocking_pids($1)) > 0", c.PgConn().PID()).Scan(&blocked)
-			if err != nil {
+		poll.Until(t, "the statement waits for the lock", func() (blocked bool) {
+			if err := direct.QueryRow(ctx, "SELECT cardinality(pg_blocking_pids($1)) > 0", c.PgConn().PID()).Scan(&blocked); err != nil {
 				t.Fatalf("the statement does not wait for the lock: %v", err)
 			}
-		}
+			return blocked
+		})
 		if err := c.PgConn().CancelRequest(ctx); err != nil {
 			t.Fatal(err)
 		}

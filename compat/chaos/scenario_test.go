@@ -16,6 +16,7 @@ import (
 
 	"queenmq/compat/broker"
 	"queenmq/compat/internal/harness"
+	"queenmq/compat/testkit/poll"
 )
 
 // scenario is one run: the brokers, everything they depend on, and the clients' goroutines.
@@ -164,13 +165,7 @@ func (s *scenario) endInput() {
 
 // eventually repeats a check until it passes, and returns its last error.
 func (s *scenario) eventually(check func() error) error {
-	ctx, cancel := context.WithTimeout(s.ctx, progressTimeout)
-	defer cancel()
-	for r := s.random(); ; {
-		if err := check(); err == nil || !wait(ctx, r, 200*time.Millisecond) {
-			return err
-		}
-	}
+	return poll.Within(progressTimeout).Retry(s.ctx, check)
 }
 
 // awaitProgress requires two more units of progress from each workload, since the first may

@@ -14,6 +14,7 @@ import (
 
 	"queenmq/compat/broker"
 	"queenmq/compat/internal/harness"
+	"queenmq/compat/testkit/poll"
 )
 
 func TestObjectStoreSurvivesAKillAndARestore(t *testing.T) {
@@ -38,10 +39,11 @@ func TestObjectStoreSurvivesAKillAndARestore(t *testing.T) {
 	defer conn.Close(ctx)
 	until := func(sql string) {
 		t.Helper()
-		for done := false; !done; <-time.After(20 * time.Millisecond) {
+		poll.Until(t, sql, func() (done bool) {
 			must(conn.Exec(ctx, `SELECT pg_stat_clear_snapshot()`))
 			must(nil, conn.QueryRow(ctx, sql).Scan(&done))
-		}
+			return done
+		})
 	}
 	wantObjects := func(n int) []string {
 		t.Helper()

@@ -60,7 +60,7 @@ type extent struct{ Start, Stable, End int64 }
 // extents returns a topic's offsets by partition. It waits until the topic has leaders.
 func (c *cluster) extents(topic string) (all []extent) {
 	c.t.Helper()
-	eventually(c.t, func() error {
+	slow.NoError(c.t, "the topic has leaders", func() error {
 		starts, err1 := c.admin.ListStartOffsets(c.t.Context(), topic)
 		stable, err2 := c.admin.ListCommittedOffsets(c.t.Context(), topic)
 		ends, err3 := c.admin.ListEndOffsets(c.t.Context(), topic)
@@ -79,7 +79,7 @@ func (c *cluster) extents(topic string) (all []extent) {
 // settle waits until a topic has no open transaction. Kafka writes markers after it has responded.
 func (c *cluster) settle(topic string) {
 	c.t.Helper()
-	eventually(c.t, func() error {
+	slow.NoError(c.t, "no open transaction", func() error {
 		for p, e := range c.extents(topic) {
 			if e.Stable < e.End {
 				return fmt.Errorf("partition %d of %s has an open transaction: %+v", p, topic, e)

@@ -89,7 +89,7 @@ func TestADeletedTopicStopsARunningMirrorOnlyForThatTopic(t *testing.T) {
 
 	_, err = m.kafka.admin.CreatePartitions(t.Context(), 1, other)
 	check(t, err)
-	eventually(t, func() error {
+	slow.NoError(t, "the added partition", func() error {
 		if len(m.kafka.extents(other)) < 2 {
 			return errors.New("the added partition has no leader")
 		}
@@ -137,7 +137,7 @@ func TestRetentionThatOvertakesTheMirrorStopsATopic(t *testing.T) {
 		altered, err := m.kafka.admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Op: op, Name: "retention.ms", Value: new("1")}}, topic)
 		check(t, err)
 		check(t, altered[0].Err)
-		eventually(t, func() error {
+		slow.NoError(t, "the changed retention", func() error {
 			start, short := m.kafka.extents(topic)[0].Start, m.kafka.configs(topic)["retention.ms"] == "1"
 			if start < 20 || short != (op == kadm.SetConfig) {
 				return fmt.Errorf("the log starts at %d, and retention.ms is 1: %t", start, short)

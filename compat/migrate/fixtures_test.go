@@ -115,7 +115,7 @@ var compactAtOnce = []string{"cleanup.policy=compact", "segment.ms=1", "min.clea
 func (c *cluster) awaitCleaner(topic, want string) (count int) {
 	c.t.Helper()
 	cl := c.client()
-	eventually(c.t, func() error {
+	slow.NoError(c.t, "the log cleaner", func() error {
 		c.produce(cl, topic, kgo.KeyStringRecord(fmt.Sprint("roll", time.Now().UnixNano()), "."))
 		c.settle(topic)
 		records := c.read(topic)

@@ -77,7 +77,7 @@ func TestAShareGroupContinuesAtItsStartOffset(t *testing.T) {
 	m := sharedMigration(t, name)
 	m.kafka.create(name, 1)
 	m.kafka.write(name, numbered("k", 10)...)
-	eventually(t, func() error { // Kafka first creates the topic of its share coordinator
+	slow.NoError(t, "the share coordinator", func() error { // Kafka first creates the topic of its share coordinator
 		altered, err := m.kafka.admin.AlterShareGroupOffsets(t.Context(), name, kadm.Offsets{name: {0: {Topic: name, At: 7}}})
 		return cmp.Or(err, altered.Error())
 	})

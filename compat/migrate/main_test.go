@@ -10,6 +10,7 @@ import (
 
 	"queenmq/compat/internal/harness"
 	"queenmq/compat/kafkanode"
+	"queenmq/compat/testkit/poll"
 )
 
 func TestMain(m *testing.M) { harness.RunTests(m) }
@@ -53,17 +54,4 @@ func check(t *testing.T, err error) {
 // waitMax limits each wait. It allows for several JVMs on a busy machine.
 const waitMax = 5 * time.Minute
 
-// eventually polls until attempt returns nil, and fails with its last error after waitMax.
-func eventually(t *testing.T, attempt func() error) {
-	t.Helper()
-	deadline := time.Now().Add(waitMax)
-	for tick := time.Tick(100 * time.Millisecond); ; <-tick {
-		err := attempt()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("after %s: %v", waitMax, err)
-		}
-	}
-}
+const slow = poll.Within(waitMax)

@@ -68,7 +68,7 @@ func TestOlderKafka(t *testing.T) {
 // commit stores a group's offset in partition 0, once the group has a coordinator.
 func (c *cluster) commit(group, topic string, offset int64) {
 	c.t.Helper()
-	eventually(c.t, func() error {
+	slow.NoError(c.t, "the commit", func() error {
 		return c.admin.CommitAllOffsets(c.t.Context(), group, kadm.Offsets{topic: {0: {Topic: topic, At: offset, LeaderEpoch: -1}}})
 	})
 }
@@ -78,7 +78,7 @@ func (c *cluster) recreate(topic string) {
 	c.t.Helper()
 	_, err := c.admin.DeleteTopic(c.t.Context(), topic)
 	check(c.t, err)
-	eventually(c.t, func() error { // the deletion takes a while
+	slow.NoError(c.t, "the topic is created again", func() error { // the deletion takes a while
 		_, err := c.admin.CreateTopic(c.t.Context(), 1, 1, nil, topic)
 		return err
 	})
@@ -199,7 +199,7 @@ func resumesAtAnEmptyBatch(m *migration, topic string) {
 	second := producer()
 	m.kafka.produce(second, topic, record("k"))
 	m.kafka.produce(second, topic, record("x"))
-	eventually(m.t, func() error {
+	slow.NoError(m.t, "the records on the source", func() error {
 		if got := keys(m.kafka.read(topic)); got != "k x" {
 			return fmt.Errorf("the source has %s, want k x", got)
 		}
@@ -251,7 +251,7 @@ func refusesWithoutACoordinator(m *migration, topic string, node *kafkanode.Node
 		_, err = fmt.Fprintf(properties, "log.dirs=%s,%s\n", logDir, failed)
 		check(m.t, cmp.Or(err, properties.Close()))
 	}))
-	eventually(m.t, func() error {
+	slow.NoError(m.t, "a partition without a leader", func() error {
 		meta, err := m.kafka.admin.Metadata(m.t.Context(), "__consumer_offsets")
 		if !slices.ContainsFunc(meta.Topics["__consumer_offsets"].Partitions.Sorted(), func(p kadm.PartitionDetail) bool { return p.Leader < 0 }) {
 			return cmp.Or(err, errors.New("all partitions of __consumer_offsets have a leader"))

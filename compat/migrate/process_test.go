@@ -47,10 +47,10 @@ func start(t *testing.T, name string, args ...string) *process {
 
 func (p *process) output() string { return p.out.String() }
 
-// until is like eventually, but fails at once if the process has exited.
+// until repeats an attempt until it succeeds. It fails at once if the process has exited.
 func (p *process) until(attempt func() error) {
 	p.t.Helper()
-	eventually(p.t, func() error {
+	slow.NoError(p.t, "the process", func() error {
 		select {
 		case <-p.exited:
 			if err := attempt(); err != nil {

@@ -42,7 +42,7 @@ func TestASecuredSourceIsCopiedWithItsACLsAndQuotas(t *testing.T) {
 
 	properties := filepath.Join(dir, "client.properties")
 	check(t, os.WriteFile(properties, fmt.Appendf(nil, javaProperties, node.SASLAddr, password, filepath.Join(dir, "truststore.jks")), 0o600))
-	eventually(t, func() error { // Kafka's own tool accepts the file once the node knows the user
+	slow.NoError(t, "the login", func() error { // Kafka's own tool accepts the file once the node knows the user
 		cmd, err := kafkanode.Tool(t.Context(), "kafka-get-offsets", "--bootstrap-server", node.SASLAddr, "--command-config", properties, "--topic", topic)
 		check(t, err)
 		return cmd.Run()

@@ -119,7 +119,7 @@ func (c *cluster) kcat(topic string) []string {
 func (c *cluster) commitAll(group string, topics []string) {
 	c.t.Helper()
 	cl := c.client(kgo.ConsumerGroup(group), kgo.ConsumeTopics(topics...), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())
-	eventually(c.t, func() error {
+	slow.NoError(c.t, "a lag of zero", func() error {
 		cl.PollFetches(harness.Within(c.t, time.Second))
 		check(c.t, cl.CommitUncommittedOffsets(c.t.Context()))
 		if lag := c.lag(group, topics...); lag != 0 {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"queenmq/cmd/queen/bench"
+	"queenmq/compat/testkit/poll"
 )
 
 // nisshiBinary is where `make bench NAME=report NISSHI=1` installs the other Kafka broker on PostgreSQL.
@@ -75,16 +76,11 @@ func freeAddress(ctx context.Context) (string, error) {
 }
 
 func awaitListener(ctx context.Context, addr string) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	for {
-		if conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr); err == nil {
-			return conn.Close()
+	return poll.Within(time.Minute).Retry(ctx, func() error {
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+		if err != nil {
+			return err
 		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("wait for %s: %w", addr, context.Cause(ctx))
-		case <-time.After(50 * time.Millisecond):
-		}
-	}
+		return conn.Close()
+	})
 }

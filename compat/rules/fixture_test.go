@@ -15,6 +15,7 @@ import (
 
 	"queenmq/compat/broker"
 	"queenmq/compat/internal/harness"
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen/api"
 	"queenmq/queen/client"
 )
@@ -101,13 +102,7 @@ func (f *fixture) must(err error) {
 
 func (f *fixture) until(what string, holds func() bool) {
 	f.t.Helper()
-	for !holds() {
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-f.ctx.Done():
-			f.t.Fatalf("timed out waiting until %s", what)
-		}
-	}
+	poll.Within(harness.CaseMax).Until(f.t, what, holds)
 }
 
 func (f *fixture) kafka(user string, opts ...kgo.Opt) *kgo.Client {

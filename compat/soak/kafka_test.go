@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen/api"
 	"queenmq/queen/client"
 )
@@ -81,8 +82,8 @@ func (l *load) withClients(c *crew, period time.Duration, name string, lifetime 
 	})
 }
 
-// poll returns the records that arrive within a second.
-func poll(ctx context.Context, from interface {
+// pollRecords returns the records that arrive within a second.
+func pollRecords(ctx context.Context, from interface {
 	PollFetches(context.Context) kgo.Fetches
 },
 ) ([]*kgo.Record, error) {
@@ -118,7 +119,7 @@ func (l *load) consume(group *pending, members int, opts ...kgo.Opt) {
 	opts = append(opts, kgo.AutoCommitInterval(time.Second))
 	for member := range members {
 		l.withClients(l.readers, 500*time.Millisecond, "consume as "+group.group, 60+17*member, opts, func(ctx context.Context, _ int, cl *kgo.Client) error {
-			records, err := poll(ctx, cl)
+			records, err := pollRecords(ctx, cl)
 			for _, r := range records {
 				if r.Value != nil {
 					var m message
@@ -136,7 +137,7 @@ func (l *load) consumeShared(group *pending, topic string) {
 	opts := []kgo.Opt{kgo.ConsumeTopics(topic), kgo.ShareGroup(group.group)}
 	for member := range 2 {
 		l.withClients(l.readers, 500*time.Millisecond, "consume as "+group.group, 60+17*member, opts, func(ctx context.Context, _ int, cl *kgo.Client) error {
-			records, err := poll(ctx, cl)
+			records, err := pollRecords(ctx, cl)
 			for _, r := range records {
 				var m message
 				err = errors.Join(err, json.Unmarshal(r.Value, &m))
@@ -184,7 +185,7 @@ func (l *load) pipeline(input string, group *pending) {
 }
 
 func (l *load) copyInTransaction(ctx context.Context, s *kgo.GroupTransactSession, output string, commit bool) error {
-	records, err := poll(ctx, s)
+	records, err := pollRecords(ctx, s)
 	if err != nil || len(records) == 0 {
 		return err
 	}
@@ -240,7 +241,7 @@ func (l *load) passingGroups(topic string) {
 			return err
 		}
 		defer cl.Close()
-		if _, err := poll(ctx, cl); err != nil {
+		if _, err := pollRecords(ctx, cl); err != nil {
 			return err
 		}
 		return use(cl)
@@ -264,7 +265,7 @@ func (l *load) passingGroups(topic string) {
 		if _, err := l.via(i).AlterGroupConfigs(ctx, group, map[string]*string{"share.auto.offset.reset": nil}); err != nil {
 			return err
 		}
-		return await(ctx, time.Minute, func() error { // until the member's locks are gone
+		return poll.Within(time.Minute).Retry(ctx, func() error { // until the member's locks are gone
 			if _, err := l.via(i).DeleteGroup(ctx, group, "", nil); !client.HasCode(err, "unknown_group") {
 				return err
 			}

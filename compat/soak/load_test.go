@@ -13,6 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen/client"
 )
 
@@ -115,7 +116,7 @@ func startLoad(t *testing.T, s servers) *load {
 // finish stops the writers, and the readers once they have every message.
 func (l *load) finish() {
 	l.writers.stop()
-	_ = await(l.t.Context(), retention, func() error { // dropOverdue reports the rest
+	_ = poll.Within(retention).Retry(l.t.Context(), func() error { // dropOverdue reports the rest
 		for _, g := range l.groups {
 			if g.count() > 0 {
 				return fmt.Errorf("%s lags", g.group)
@@ -169,23 +170,6 @@ func (l *load) takeLatencies() map[string][]float64 {
 	taken := l.latencies
 	l.latencies = map[string][]float64{}
 	return taken
-}
-
-// await polls until try succeeds, and otherwise returns its last error.
-func await(ctx context.Context, timeout time.Duration, try func() error) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	for {
-		err := try()
-		if err == nil {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(200 * time.Millisecond):
-		}
-	}
 }
 
 func must(t *testing.T, err error) {

@@ -15,6 +15,7 @@ import (
 
 	"queenmq/compat/broker"
 	"queenmq/compat/internal/harness"
+	"queenmq/compat/testkit/poll"
 	"queenmq/store/objects/objectstest"
 	"queenmq/store/storetest"
 )
@@ -55,8 +56,8 @@ func startServers(t *testing.T, databaseURL string) servers {
 	s3, err := minio.New(strings.TrimPrefix(endpoint, "http://"), &minio.Options{Creds: credentials.NewStaticV4(accessKey, secretKey, "")})
 	must(t, err)
 	s := servers{databaseURL: databaseURL, s3: s3, bucket: "queen"}
-	must(t, await(running, 3*time.Minute, func() error { return s3.MakeBucket(running, s.bucket, minio.MakeBucketOptions{}) }))
-	must(t, await(running, 3*time.Minute, func() error {
+	must(t, poll.Within(3*time.Minute).Retry(running, func() error { return s3.MakeBucket(running, s.bucket, minio.MakeBucketOptions{}) }))
+	must(t, poll.Within(3*time.Minute).Retry(running, func() error {
 		_, err := s3.PutObject(running, s.bucket, "ready", strings.NewReader(padding(4096)), 4096, minio.PutObjectOptions{})
 		return err
 	}))
@@ -68,7 +69,7 @@ func startServers(t *testing.T, databaseURL string) servers {
 			Log:  logLines{t},
 		})
 		var debug []string
-		must(t, await(t.Context(), time.Minute, func() error {
+		must(t, poll.Within(time.Minute).Retry(t.Context(), func() error {
 			debug = debugURL.FindStringSubmatch(p.Log())
 			if debug == nil {
 				return errors.New("the broker does not log the address of its profiles")

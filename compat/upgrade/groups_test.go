@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/testkit/poll"
 )
 
 // The first release stores no group members, and may give a stored member's partitions to others.
@@ -23,7 +24,7 @@ func TestMembersAreForgottenAfterTheReleasedBrokerCoordinated(t *testing.T) {
 		InstanceID: new("i"), SessionTimeoutMillis: 600_000, ProtocolType: "test", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "p"}},
 	}
 	heartbeat, raw, attempts := &kmsg.HeartbeatRequest{}, current.raw(t), 0
-	await(t, "a group at the new broker", func() bool {
+	poll.Until(t, "a group at the new broker", func() bool {
 		attempts++
 		join.Group = fmt.Sprint("g", attempts)
 		resp, err := join.RequestWith(t.Context(), raw)
@@ -33,7 +34,7 @@ func TestMembersAreForgottenAfterTheReleasedBrokerCoordinated(t *testing.T) {
 	})
 	heartbeatAt := func(n node) (code int16) {
 		raw := n.raw(t)
-		await(t, "the group to move", func() bool {
+		poll.Until(t, "the group to move", func() bool {
 			resp, err := heartbeat.RequestWith(t.Context(), raw)
 			check(t, err)
 			code = resp.ErrorCode

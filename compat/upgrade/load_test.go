@@ -12,6 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"queenmq/compat/testkit/poll"
 )
 
 // load writes to one broker in numbered rounds. All loads push the same ids to queue
@@ -80,7 +82,7 @@ func finishBody(message any) string {
 func (l *load) advance(t *testing.T, rounds int64) {
 	t.Helper()
 	target := l.rounds.Load() + rounds
-	await(t, "progress of "+l.name, func() bool {
+	poll.Until(t, "progress of "+l.name, func() bool {
 		select {
 		case <-l.done:
 			t.Fatalf("%s: %v", l.name, l.err)
@@ -109,7 +111,7 @@ func verifyLoads(t *testing.T, n node, loads ...*load) {
 		check(t, err)
 		equal(t, "committed offset of "+l.name, offsets[l.name][0].At, fmt.Sprint(rounds))
 	}
-	await(t, "the workers to finish", func() bool {
+	poll.Until(t, "the workers to finish", func() bool {
 		if m := at(n.call(t, "GET /api/v1/pop/queue/shared?batch=1&consumerGroup=workers", ""), "messages", 0); m != nil {
 			n.call(t, "POST /api/v1/transaction", finishBody(m))
 		}
@@ -117,7 +119,7 @@ func verifyLoads(t *testing.T, n node, loads ...*load) {
 	})
 	equal(t, "shared", n.consume(t, "shared", "%s"), quotedNumbers(most))
 	equal(t, "finished", n.consume(t, "finished", "%s"), quotedNumbers(most))
-	await(t, "the timers to fire", func() bool { return at(n.call(t, "GET /api/v1/timers/fired", ""), "rows", 0) == nil })
+	poll.Until(t, "the timers to fire", func() bool { return at(n.call(t, "GET /api/v1/timers/fired", ""), "rows", 0) == nil })
 	equal(t, "timers fired", len(n.consume(t, "fired", "%o")), fmt.Sprint(total))
 }
 

@@ -96,17 +96,6 @@ func equal(t *testing.T, what string, got any, want string) {
 	}
 }
 
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.After(timeout); !done(); {
-		select {
-		case <-deadline:
-			t.Fatalf("timed out waiting for %s", what)
-		case <-time.After(50 * time.Millisecond):
-		}
-	}
-}
-
 // start runs a broker until the test ends.
 func start(t *testing.T, binary func() (string, error), cfg broker.Config) node {
 	t.Helper()

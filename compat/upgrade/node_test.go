@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/testkit/poll"
 )
 
 // node is a running broker, with clients for both protocols.
@@ -102,7 +103,7 @@ func (n node) push(t *testing.T, queue string, ids ...string) []any {
 // pop leases up to three messages.
 func (n node) pop(t *testing.T, queue, group string) (messages any) {
 	t.Helper()
-	await(t, "a message in "+queue, func() bool {
+	poll.Until(t, "a message in "+queue, func() bool {
 		messages = at(n.call(t, "GET /api/v1/pop/queue/"+queue+"?batch=3&consumerGroup="+group, ""), "messages")
 		return at(messages, 0) != nil
 	})

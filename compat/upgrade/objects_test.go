@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/testkit/poll"
 )
 
 // An idle broker of release 0.2.0 writes nothing to the object store. Only the copied database
@@ -30,14 +31,14 @@ func TestUpgradeOfACopySparesTheSourcesObjects(t *testing.T) {
 
 	rehearsal := start(t, currentBinary, copied)
 	rehearsal.call(t, "DELETE /api/v1/resources/queues/q", "")
-	await(t, "the copy's decision", func() bool { return objects() == 0 || strings.Contains(rehearsal.Log(), "unused objects are kept") })
+	poll.Until(t, "the copy's decision", func() bool { return objects() == 0 || strings.Contains(rehearsal.Log(), "unused objects are kept") })
 	equal(t, "objects after the rehearsal", objects(), "1")
 
 	check(t, old.Stop(timeout))
 	upgraded := start(t, currentBinary, source)
 	equal(t, "the source's records", upgraded.consume(t, "q", "%s"), `["a"]`)
 	upgraded.call(t, "DELETE /api/v1/resources/queues/q", "")
-	await(t, "the upgraded source to delete", func() bool { return objects() == 0 })
+	poll.Until(t, "the upgraded source to delete", func() bool { return objects() == 0 })
 }
 
 // copyDatabase makes a physical copy of a running embedded server.

@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"queenmq/compat/testkit/poll"
 )
 
 // args returns the flags with which a release writes every format that it has.
@@ -53,7 +55,7 @@ func storeLevel3State(t *testing.T, n node, db database) *level3State {
 	db.exec(t, `INSERT INTO group_configs (group_name, configs) VALUES ('sharing', '{"share.auto.offset.reset":"earliest"}')`)
 	equal(t, "first record of the share group", n.acceptShared(t), `"a"`)
 
-	await(t, "a merged segment", func() bool {
+	poll.Until(t, "a merged segment", func() bool {
 		n.push(t, "singles", fmt.Sprint(len(s.merged)))
 		s.merged = append(s.merged, fmt.Sprintf(`"%d"`, len(s.merged)))
 		return len(db.column(t, `SELECT 'row' FROM log_segments s JOIN log_partitions p ON p.id = s.partition_id JOIN queues q ON q.id = p.queue_id

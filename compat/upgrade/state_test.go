@@ -16,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"queenmq/compat/testkit/poll"
 )
 
 // state is the client-side state of work begun against the released broker.
@@ -39,9 +41,9 @@ func storeState(t *testing.T, r release, n node, db database) state {
 	}
 	db.exec(t, `INSERT INTO group_activity VALUES ('members', now()) ON CONFLICT DO NOTHING`) // a broker writes this table too rarely to wait for it
 	for _, table := range db.column(t, `SELECT tablename::text FROM pg_tables WHERE schemaname = 'queen' AND tablename <> 'outbox_pending'`) {
-		await(t, "a row in "+table, func() bool { return len(db.column(t, `SELECT 'row' FROM `+table+` LIMIT 1`)) > 0 })
+		poll.Until(t, "a row in "+table, func() bool { return len(db.column(t, `SELECT 'row' FROM `+table+` LIMIT 1`)) > 0 })
 	}
-	await(t, "compaction", func() bool { return len(n.consume(t, "compacted", "%k")) == 2 })
+	poll.Until(t, "compaction", func() bool { return len(n.consume(t, "compacted", "%k")) == 2 })
 	return s
 }
 
@@ -161,7 +163,7 @@ func readState(t *testing.T, n node) map[string]any {
 	}
 	for _, group := range []string{"readers", "members", "rejecting"} {
 		var offsets kadm.OffsetResponses
-		await(t, "the coordinator of "+group, func() bool { // it moves when a broker joins or leaves
+		poll.Until(t, "the coordinator of "+group, func() bool { // it moves when a broker joins or leaves
 			offsets, err = admin.FetchOffsets(ctx, group)
 			return !kerr.IsRetriable(err)
 		})
@@ -210,7 +212,7 @@ func (s state) resume(t *testing.T, n node, db database) {
 	equal(t, "replayed", at(n.call(t, "POST /api/v1/dlq/replay", `{"queue":"jobs","consumerGroup":"rejecting"}`), "replayed"), "1")
 	equal(t, "once key won again", at(n.call(t, "POST /api/v1/kv/app/welcome", `{"op":"once","ttlSeconds":60}`), "won"), "false")
 	db.exec(t, `UPDATE timers SET due_at = now(), deliver_at = now()`)
-	await(t, "the timer", func() bool { return len(db.column(t, `SELECT timer_key FROM timers`)) == 0 })
+	poll.Until(t, "the timer", func() bool { return len(db.column(t, `SELECT timer_key FROM timers`)) == 0 })
 	equal(t, "timer messages", pluck(n.pop(t, "reminders", "g"), "transactionId"), "[reminder]")
 	if s.level3 != nil {
 		s.level3.resume(t, n, db)

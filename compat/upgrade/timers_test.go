@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/testkit/poll"
 )
 
 func TestReleasedBrokerLeavesKeyedTimersAlone(t *testing.T) {
@@ -38,11 +39,11 @@ func testReleasedBrokerLeavesKeyedTimersAlone(t *testing.T, r release) {
 	db.exec(t, `SELECT schedule('q', n, to_json(n), now(), key => 'key', headers => '{"h": 1}') FROM unnest('{kept,replaced,cancelled}'::text[]) n;
 		SELECT schedule('q', 'plain', '"plain"', now())`)
 	old.call(t, "POST /api/v1/timers", `[{"op":"schedule","queue":"q","timerKey":"replaced","data":"anew","delayMs":0},{"op":"cancel","queue":"q","timerKey":"cancelled"}]`)
-	await(t, "the timers without a key", func() bool { return len(db.column(t, `SELECT timer_key FROM timer_info`)) <= 1 })
+	poll.Until(t, "the timers without a key", func() bool { return len(db.column(t, `SELECT timer_key FROM timer_info`)) <= 1 })
 	equal(t, "timers that the released broker lists", pluck(at(old.call(t, "GET /api/v1/timers/q", ""), "rows"), "timerKey"), "[kept]")
 
 	current := start(t, currentBinary, cfg)
-	await(t, "the timer with a key", func() bool { return len(db.column(t, `SELECT timer_key FROM timer_info`)) == 0 })
+	poll.Until(t, "the timer with a key", func() bool { return len(db.column(t, `SELECT timer_key FROM timer_info`)) == 0 })
 	equal(t, "records", current.consume(t, "q", "%k:%s"), `[:"plain" :"anew" key:"kept"]`)
 }
 
@@ -67,7 +68,7 @@ func testMessagesThatOnlyAReleaseAcceptsFailVisibly(t *testing.T, r release) {
 		SELECT schedule('later', n, to_json(repeat('x', 1000)), '2099-01-01') FROM generate_series(1, 10000) n`)
 
 	current := start(t, currentBinary, broker.Config{DatabaseURL: db.url})
-	await(t, "the failures, and the other timer", func() bool {
+	poll.Until(t, "the failures, and the other timer", func() bool {
 		return len(db.column(t, `SELECT queue FROM outbox_failed UNION ALL SELECT queue FROM timer_info WHERE last_error LIKE '%headers%'`)) == 3 &&
 			len(db.column(t, `SELECT queue FROM timer_info WHERE queue = 'q'`)) == 0
 	})

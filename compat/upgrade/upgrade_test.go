@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/testkit/poll"
 )
 
 // externalDatabase returns an empty PostgreSQL database that outlives the test's brokers.
@@ -52,7 +53,7 @@ func testRollingUpgrade(t *testing.T, r release) {
 
 	oldLoad.stop(t)
 	check(t, old.Stop(timeout))
-	await(t, "the level to rise", func() bool {
+	poll.Until(t, "the level to rise", func() bool {
 		return db.column(t, `SELECT feature_level::text FROM cluster`)[0] == r.levelAfterUpgrade()
 	})
 	newLoad.advance(t, 20)
@@ -117,12 +118,12 @@ func TestPausedReleasedBrokerCannotWriteAtAHigherFeatureLevel(t *testing.T) {
 	equal(t, "level while it is registered", db.column(t, `SELECT feature_level_raise_1(1, 3600000)::text`), "[0]")
 
 	check(t, old.Signal(syscall.SIGSTOP))
-	await(t, "the level to rise", func() bool { return db.column(t, `SELECT feature_level_raise_1(1, 2000)::text`)[0] == "1" })
+	poll.Until(t, "the level to rise", func() bool { return db.column(t, `SELECT feature_level_raise_1(1, 2000)::text`)[0] == "1" })
 	check(t, old.Signal(syscall.SIGCONT))
 	wantUnavailable(t, old, "POST /api/v1/push", pushBody("q", "after"), "")
 	wantUnavailable(t, old, "GET /readyz", "", "")
 	equal(t, "records stored", db.column(t, `SELECT sum(records)::text FROM log_segments`), "[1]")
-	await(t, "advice in its log", func() bool { return strings.Contains(old.Log(), "upgrade this broker") })
+	poll.Until(t, "advice in its log", func() bool { return strings.Contains(old.Log(), "upgrade this broker") })
 }
 
 // wantUnavailable expects status 503 and a response that contains advice.
@@ -157,10 +158,10 @@ func TestDataOfALaterReleaseIsRetriable(t *testing.T) {
 	listed, err := list.RequestWith(t.Context(), n.raw(t))
 	check(t, err)
 	equal(t, "ListOffsets", kerr.ErrorForCode(listed.Topics[0].Partitions[0].ErrorCode), kerr.NotLeaderForPartition.Error())
-	await(t, "advice in the log", func() bool { return strings.Contains(n.Log(), "do not delete the data") })
+	poll.Until(t, "advice in the log", func() bool { return strings.Contains(n.Log(), "do not delete the data") })
 
 	db.exec(t, `UPDATE cluster SET min_schema_version = 9999`)
-	await(t, "the broker to notice the incompatible schema", func() bool { return strings.Contains(n.Log(), "knows version 9999") })
+	poll.Until(t, "the broker to notice the incompatible schema", func() bool { return strings.Contains(n.Log(), "knows version 9999") })
 	wantUnavailable(t, n, "POST /api/v1/push", pushBody("q", "b"), "upgrade this broker")
 	wantUnavailable(t, n, "GET /readyz", "", "")
 }

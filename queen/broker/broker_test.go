@@ -21,6 +21,7 @@ import (
 
 	"queenmq/compat/testkit/inprocess"
 	"queenmq/compat/testkit/logs"
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/access/accesstest"
 	"queenmq/store/datadir"
@@ -65,13 +66,6 @@ func captureLog(cfg *Config) *logs.Buffer {
 	log := &logs.Buffer{}
 	cfg.Log = slog.New(slog.NewTextHandler(log, nil))
 	return log
-}
-
-// waitUntil polls; the timeout of go test is its limit.
-func waitUntil(done func() bool) {
-	for !done() {
-		<-time.After(5 * time.Millisecond)
-	}
 }
 
 // get returns the status and the body, and leaves no connection open.
@@ -280,12 +274,12 @@ func TestGroupsAreDrainedOnlyToAPeerWithAnAddress(t *testing.T) {
 	db := storetest.Isolated(t)
 	cfg := Config{DatabaseURL: db.Config().URL, DatabaseSchema: db.Config().Schema, KafkaAddr: anyPort, HTTPAddr: anyPort, Settings: DefaultSettings()}
 	cfg.Settings.KafkaGroupDrain = 10 * time.Millisecond
-	engine := inprocess.Engine(t, queen.Config{DB: db, Broker: queen.BrokerConfig{ID: -1}})
+	inprocess.Engine(t, queen.Config{DB: db, Broker: queen.BrokerConfig{ID: -1}})
 
 	log := captureLog(&cfg)
 	b := start(t, cfg)
 	push(t, b, "first")
-	waitUntil(func() bool { return len(b.Engine().Cluster().Brokers) == 2 })
+	poll.Until(t, "two brokers", func() bool { return len(b.Engine().Cluster().Brokers) == 2 })
 	ctx, cancel := context.WithCancel(t.Context())
 	member := consume(t, b, `"first"`, kgo.ConsumerGroup("workers"), kgo.WithContext(ctx))
 	check(t, b.Close(t.Context()))
@@ -298,7 +292,7 @@ func TestGroupsAreDrainedOnlyToAPeerWithAnAddress(t *testing.T) {
 	// With two brokers either one may coordinate a member, so this calls the step directly.
 	b = start(t, cfg)
 	start(t, cfg)
-	waitUntil(func() bool { return len(b.Engine().Cluster().Brokers) == 3 })
+	poll.Until(t, "three brokers", func() bool { return len(b.Engine().Cluster().Brokers) == 3 })
 	b.closeTimeout = time.Minute
 	b.drain(t.Context(), b.Engine(), hasSeveralAddresses)
 	if !strings.Contains(log.String(), draining) {

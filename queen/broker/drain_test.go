@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -10,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"queenmq/compat/testkit/poll"
 )
 
 func TestAStoppingBrokerServesUntilItsLoadBalancerHasNoticed(t *testing.T) {
@@ -19,7 +22,7 @@ func TestAStoppingBrokerServesUntilItsLoadBalancerHasNoticed(t *testing.T) {
 	cfg.Settings.KafkaGroupDrain, cfg.Settings.ShutdownTimeout = time.Hour, 2*time.Hour
 	unprobed, probed, last := start(t, cfg), start(t, cfg), start(t, cfg)
 	for _, b := range []*Broker{unprobed, probed} {
-		waitUntil(func() bool { return len(b.Engine().Cluster().Brokers) == 3 })
+		poll.Until(t, "three brokers", func() bool { return len(b.Engine().Cluster().Brokers) == 3 })
 	}
 	check(t, unprobed.Close(t.Context()))
 
@@ -27,12 +30,12 @@ func TestAStoppingBrokerServesUntilItsLoadBalancerHasNoticed(t *testing.T) {
 	wantBody(t, url+"/readyz", "200 OK")
 	closed := make(chan error, 1)
 	go func() { closed <- probed.Close(t.Context()) }()
-	waitUntil(func() bool {
+	poll.Until(t, "readiness fails", func() bool {
 		got, err := get(url + "/readyz")
 		check(t, err)
 		return strings.HasPrefix(got, "503")
 	})
-	waitUntil(func() bool { return len(last.Engine().Cluster().Brokers) == 1 }) // without a drain, the ports close now
+	poll.Until(t, "one broker", func() bool { return len(last.Engine().Cluster().Brokers) == 1 }) // without a drain, the ports close now
 	wantBody(t, url+"/livez", "200 OK")
 	res, err := http.Post(url+"/api/v1/push", "application/json", strings.NewReader(`{"items":[{"queue":"q","payload":1}]}`))
 	check(t, err)
@@ -50,14 +53,14 @@ func TestAStoppingBrokerStillForwardsGroupRequests(t *testing.T) {
 	cfg.Settings.KafkaGroupDrain, cfg.Settings.ShutdownTimeout = time.Hour, 2*time.Hour
 	stopping, other := start(t, cfg), start(t, cfg)
 	listed := func(b *Broker) int { return len(b.Engine().Cluster().Brokers) }
-	waitUntil(func() bool { return listed(stopping) == 2 && listed(other) == 2 })
+	poll.Until(t, "both list two brokers", func() bool { return listed(stopping) == 2 && listed(other) == 2 })
 	wantBody(t, "http://"+stopping.HTTPAddr()+"/readyz", "200 OK")
 	closed := make(chan error, 1)
 	go func() { closed <- stopping.Close(t.Context()) }()
-	waitUntil(func() bool { return listed(other) == 1 })
+	poll.Until(t, "the other lists only itself", func() bool { return listed(other) == 1 })
 
 	group := "g"
-	waitUntil(func() bool {
+	poll.Until(t, "a group on the other broker", func() bool {
 		group += "g"
 		at := stopping.Engine().Coordinator(group)
 		return at.Known && at.Broker.ID == other.Engine().Cluster().Self
@@ -65,16 +68,13 @@ func TestAStoppingBrokerStillForwardsGroupRequests(t *testing.T) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(stopping.KafkaAddr()), kgo.MaxVersions(kversion.V4_0_0()))
 	check(t, err)
 	defer client.Close()
-	for deadline := time.Now().Add(time.Minute); ; <-time.After(50 * time.Millisecond) {
+	poll.NoError(t, "a heartbeat through the stopping broker", func() error {
 		res, err := (&kmsg.HeartbeatRequest{Group: group, MemberID: "m"}).RequestWith(t.Context(), client.SeedBrokers()[0])
 		check(t, err)
-		if res.ErrorCode == kerr.UnknownMemberID.Code { // only the coordinator knows that
-			break
+		if res.ErrorCode != kerr.UnknownMemberID.Code { // only the coordinator knows that
+			return fmt.Errorf("error code %d", res.ErrorCode)
 		}
-		if time.Now().After(deadline) {
-			t.Errorf("a heartbeat through the stopping broker: %v", kerr.ErrorForCode(res.ErrorCode))
-			break
-		}
-	}
+		return nil
+	})
 	check(t, other.Close(t.Context()), <-closed)
 }

@@ -21,6 +21,7 @@ import (
 
 	"queenmq/compat/testkit/certs"
 	"queenmq/compat/testkit/logs"
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
 )
@@ -87,12 +88,12 @@ func (s *securedBroker) longPoll(client *http.Client, authorization string) func
 		s.t.Fatal(got)
 	}
 	inFlight, result := func() bool { return s.metric("queen_http_requests_in_flight") == s.polls }, make(chan string, 1)
-	waitUntil(inFlight)
+	poll.Until(s.t, "only long polls are in flight", inFlight)
 	s.polls++
 	go func() {
 		result <- s.request(client, "POST", "/api/v1/pop/queue/orders?wait=true&timeout=60000", authorization)
 	}()
-	waitUntil(func() bool { return inFlight() || len(result) > 0 })
+	poll.Until(s.t, "the long poll starts", func() bool { return inFlight() || len(result) > 0 })
 	return func() string { return <-result }
 }
 
@@ -109,7 +110,7 @@ func (s *securedBroker) metric(name string) (sum float64) {
 }
 
 func (s *securedBroker) awaitLog(text string) {
-	waitUntil(func() bool { return strings.Contains(s.log.String(), text) })
+	poll.Until(s.t, text, func() bool { return strings.Contains(s.log.String(), text) })
 }
 
 const (

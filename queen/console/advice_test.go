@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
@@ -77,11 +78,11 @@ func TestPagesNameIdleGroups(t *testing.T) {
 	s.abandon("other", "a", "b", "c")
 	v, fix := visit(t, s.url), `queen group delete '<i>" run: queen x' --queue jobs --yes`
 	commands := func(r response) []string { return r.want(200).all(`advice".*?<code>(.*?)</code>`) }
-	eventually(t, "the first search", func() bool { return commands(v.get("/groups")) != nil })
+	poll.Until(t, "the first search", func() bool { return commands(v.get("/groups")) != nil })
 	for _, page := range [][]any{{"/topic/groups", "topic", "jobs"}, {"/group", "group", name}} {
-		eventually(t, fmt.Sprint("the fix on ", page), func() bool { return slices.Equal(commands(v.get(page[0].(string), page[1:]...)), []string{fix}) })
+		poll.Until(t, fmt.Sprint("the fix on ", page), func() bool { return slices.Equal(commands(v.get(page[0].(string), page[1:]...)), []string{fix}) })
 	}
-	eventually(t, "the overview", func() bool { return strings.Contains(v.get("/").text(), "1 more idle group") })
+	poll.Until(t, "the overview", func() bool { return strings.Contains(v.get("/").text(), "1 more idle group") })
 	v.get("/groups").lacks("<i>")
 
 	s.addUser("u", accesstest.Allow("u", access.Describe, access.Topic("other")), accesstest.Allow("u", access.Describe, access.Group("b")))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/store/storetest"
 )
@@ -76,7 +77,7 @@ func (b *browser) replace(field, text string) {
 // await waits until a JavaScript expression is true on a loaded page.
 func (b *browser) await(expression string) {
 	b.t.Helper()
-	eventually(b.t, expression, func() bool {
+	poll.Until(b.t, expression, func() bool {
 		holds, _ := chromedp.Run(b.ctx, chromedp.Evaluate[bool]("document.readyState === 'complete' && !!("+expression+")")) // fails during navigation
 		return holds
 	})

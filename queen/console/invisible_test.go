@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/store/storetest"
 )
@@ -20,7 +21,7 @@ func TestNamesShowTheirInvisibleCharacters(t *testing.T) {
 	s.begin(name, "t")
 	s.join("kafka", "escape\x1b\x01\f\u0085\u200b"+name, "t")
 	v := visit(t, s.url)
-	eventually(t, "the member", func() bool { return strings.Contains(v.get("/group", "group", "kafka").text(), "127.0.0.1") })
+	poll.Until(t, "the member", func() bool { return strings.Contains(v.get("/group", "group", "kafka").text(), "127.0.0.1") })
 	v.get("/group", "group", "kafka").want(200, `escape\x1b\x01\f\u0085\u200b`+shown)
 	v.get("/topic/dead-letters", "topic", name).want(200, `esc\x1b`+shown)
 	v.get("/transactions").want(200, shown)

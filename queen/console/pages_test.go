@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
@@ -102,7 +103,7 @@ func TestDeadLettersAndOffsets(t *testing.T) {
 	for _, kind := range []string{"unordered", "share"} {
 		v.post("/group/reset", "group", kind, "topic", "q", "to", "offset", "at", 2, "confirm", "yes").want(200, "Kind "+kind, "Default – 2 5 3")
 		v.get("/topic/groups", "topic", "q").want(200, kind+" "+kind)
-		eventually(t, "the kind in the list", func() bool { return strings.Contains(v.get("/groups").text(), "No members "+kind) })
+		poll.Until(t, "the kind in the list", func() bool { return strings.Contains(v.get("/groups").text(), "No members "+kind) })
 		v.post("/group/delete", "group", kind, "confirm", "yes").want(200)
 	}
 }
@@ -115,7 +116,7 @@ func TestEveryBrokerShowsGroupMembers(t *testing.T) {
 	a.addUser("viewer", accesstest.Allow("viewer", access.Read, access.Group("*")), accesstest.Allow("viewer", access.Read, access.Topic("t")))
 	b := newSite(t, storetest.Open(t, db))
 	for _, s := range []*site{a, b} {
-		eventually(t, "the brokers to share the groups", func() bool {
+		poll.Until(t, "the brokers to share the groups", func() bool {
 			brokers := s.engine.Cluster().Brokers
 			return len(brokers) == 2 && brokers[1].Slots > 0
 		})
@@ -125,7 +126,7 @@ func TestEveryBrokerShowsGroupMembers(t *testing.T) {
 	for _, s := range []*site{a, b} {
 		v := s.logIn("viewer")
 		for _, group := range []string{"classic", "consumer"} {
-			eventually(t, "the assignment of "+group, func() bool { return strings.Contains(v.get("/group", "group", group).text(), "t 0–2") })
+			poll.Until(t, "the assignment of "+group, func() bool { return strings.Contains(v.get("/group", "group", group).text(), "t 0–2") })
 			v.get("/group", "group", group, "topic", "t").want(200, "Protocol "+group, "worker 127.0.0.1", "2 worker")
 			visit(t, s.url).post("/group/delete", "group", group, "confirm", "yes").want(409, "has Kafka consumers")
 		}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
@@ -164,5 +165,5 @@ func (s *site) fill() {
 		s.history.record(ctx, s.engine, start.Add(time.Duration(i)*sampleInterval))
 	}
 	filled := time.Now()
-	eventually(s.t, "fresh totals", func() bool { return must(s.engine.Usage(ctx)).At.After(filled) })
+	poll.Until(s.t, "fresh totals", func() bool { return must(s.engine.Usage(ctx)).At.After(filled) })
 }

@@ -125,17 +125,6 @@ func (s *site) begin(id, topic string) {
 	check(client.ProduceSync(s.t.Context(), &kgo.Record{Topic: topic, Value: []byte("uncommitted")}).FirstErr())
 }
 
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.After(time.Minute); !holds(); {
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-deadline:
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
-
 // visitor is an HTTP client with cookies.
 type visitor struct {
 	t      *testing.T

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+
+	"queenmq/compat/testkit/poll"
 )
 
 func tryURL(t *testing.T, s *Server) (*pgx.Conn, error) {
@@ -21,7 +23,7 @@ func TestBrokerKilledWhileMakingTheCluster(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(openTempDir(t), "q")
 	broker, _ := startChild(t, dir, false, false)
-	until(t, "initdb has begun", func() bool {
+	poll.Within(waitMax).Until(t, "initdb has begun", func() bool {
 		half, _ := filepath.Glob(filepath.Join(dir, "pg.new-*", "base"))
 		return len(half) > 0
 	})
@@ -49,7 +51,7 @@ func TestServerEndsWithAKilledBroker(t *testing.T) {
 	kill(t, broker)
 	// Where the system has no parent-death signal, the next start adopts it.
 	if parentDeathSignal {
-		until(t, "the server follows its broker", func() bool { return gone(pid, pgDir) })
+		poll.Within(waitMax).Until(t, "the server follows its broker", func() bool { return gone(pid, pgDir) })
 	}
 	start(t, Config{DataDir: dir})
 }
@@ -89,8 +91,8 @@ func TestLeftoverServerIsAdopted(t *testing.T) {
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	until(t, "another server is up", func() bool { return s.PID() != 0 && s.PID() != pid })
-	until(t, "it answers", func() bool {
+	poll.Within(waitMax).Until(t, "another server is up", func() bool { return s.PID() != 0 && s.PID() != pid })
+	poll.Within(waitMax).Until(t, "it answers", func() bool {
 		conn, err := tryURL(t, s)
 		if err != nil {
 			return false

@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"queenmq/compat/testkit/logs"
+	"queenmq/compat/testkit/poll"
 )
 
 // childVar makes the test binary act as a broker that holds the named data directory until it is
@@ -24,9 +25,9 @@ const (
 	detachedVar = "QUEEN_TEST_DETACHED"
 )
 
-// patience is the timeout of these tests, and allows for a busy machine. The tests of cmd/queen
-// measure the start time.
-const patience = 3 * time.Minute
+// waitMax is the timeout of these tests, and allows for a busy machine. BenchmarkStart in
+// cmd/queen measures the start time.
+const waitMax = 3 * time.Minute
 
 func TestMain(m *testing.M) {
 	if dir := os.Getenv(childVar); dir != "" {
@@ -104,7 +105,7 @@ func startAtOnce(t *testing.T, cfg Config) *Server {
 
 func stop(t *testing.T, s *Server) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitMax)
 	defer cancel()
 	if err := s.Stop(ctx); err != nil {
 		t.Errorf("stop: %v", err)
@@ -142,24 +143,9 @@ func keepBusy(t *testing.T, s *Server) {
 	t.Helper()
 	busy := connect(t, s)
 	go func() { _, _ = busy.Exec(t.Context(), "SELECT count(*) FROM generate_series(1, 1000000000000)") }()
-	until(t, "the busy backend works", func() bool {
+	poll.Within(waitMax).Until(t, "the busy backend works", func() bool {
 		return ask(t, s, "SELECT count(*)::text FROM pg_stat_activity WHERE state = 'active' AND query LIKE '%1000000000000%' AND pid <> pg_backend_pid()") == "1"
 	})
-}
-
-// until polls until done reports true, and fails the test after a timeout.
-func until(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	late := time.After(patience)
-	for !done() {
-		select {
-		case <-tick.C:
-		case <-late:
-			t.Fatalf("waited too long: %s", what)
-		}
-	}
 }
 
 // asServerUser starts a program as the user who runs the server.

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"queenmq/compat/testkit/logs"
+	"queenmq/compat/testkit/poll"
 )
 
 func TestFirstStartAndRestart(t *testing.T) {
@@ -127,7 +128,7 @@ func TestKilledServerIsStartedAgain(t *testing.T) {
 		if err := syscall.Kill(dead, syscall.SIGKILL); err != nil {
 			t.Fatal(err)
 		}
-		until(t, "another server is up", func() bool {
+		poll.Within(waitMax).Until(t, "another server is up", func() bool {
 			conn, err := tryURL(t, s)
 			if err != nil {
 				return false
@@ -152,7 +153,7 @@ func TestSupervisorGivesUpWithTheServersReason(t *testing.T) {
 	}
 	select {
 	case <-s.Done():
-	case <-time.After(patience):
+	case <-time.After(waitMax):
 		t.Fatal("Done is still open")
 	}
 	if err := s.Err(); err == nil || !strings.Contains(err.Error(), "configuration file") {

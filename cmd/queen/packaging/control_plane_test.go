@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"queenmq/compat/testkit/certs"
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen/access/accesstest"
 )
 
@@ -174,14 +175,11 @@ func (c *cluster) write(name, text string) (path string) {
 // await polls until check succeeds. It gives up early if the test has failed elsewhere.
 func await(t *testing.T, what string, check func() error) {
 	t.Helper()
-	deadline := time.Now().Add(waitMax)
-	for tick := time.Tick(100 * time.Millisecond); ; <-tick {
+	poll.Within(waitMax).NoError(t, what, func() error {
 		err := check()
-		if err == nil {
-			return
-		}
-		if t.Failed() || time.Now().After(deadline) {
+		if err != nil && t.Failed() { // such as by a kubelet
 			t.Fatalf("waiting for %s: %v", what, err)
 		}
-	}
+		return err
+	})
 }

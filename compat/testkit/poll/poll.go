@@ -63,7 +63,7 @@ func (w Within) Retry(ctx context.Context, check func() error) error {
 		select {
 		case <-ctx.Done():
 			return err
-		case <-time.After(min(time.Millisecond+waited/20, 100*time.Millisecond)):
+		case <-time.After(min(time.Millisecond+waited/20, 50*time.Millisecond)):
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 )
 
@@ -50,11 +51,7 @@ func (e *Broker) CatalogEnd(t *testing.T, queue string) int64 {
 // UntilWaiting blocks until a request is waiting for data.
 func (e *Broker) UntilWaiting(t *testing.T) {
 	t.Helper()
-	for len(e.waiters.Waiting()) == 0 {
-		if t.Context().Err() != nil {
-			t.Fatal("no request is waiting")
-		}
-	}
+	poll.Until(t, "a request is waiting", func() bool { return len(e.waiters.Waiting()) > 0 })
 }
 
 // ReadPartition is a Kafka fetch from one partition. Any goroutine may call it.

@@ -2,6 +2,7 @@ package logcache
 
 import (
 	"bytes"
+	"fmt"
 	"log/slog"
 	"math"
 	"math/rand/v2"
@@ -15,6 +16,7 @@ import (
 	"pgregory.net/rapid"
 
 	"queenmq/compat/testkit/logs"
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 )
@@ -338,11 +340,7 @@ func TestFilesAreDroppedWhenTheDiskIsNearlyFull(t *testing.T) {
 	defer close(done)
 	await := func(segments int) {
 		t.Helper()
-		for deadline := time.Now().Add(time.Minute); s.SegmentCount(1) != segments; <-time.After(10 * time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Fatalf("%d segments are on disk, want %d", s.SegmentCount(1), segments)
-			}
-		}
+		poll.Until(t, fmt.Sprint(segments, " segments on disk"), func() bool { return s.SegmentCount(1) == segments })
 	}
 	s.offer(1, 1, sampleSegment(t, 0, 1))
 	await(1)

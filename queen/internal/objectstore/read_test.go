@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen/internal/model"
 	"queenmq/store"
 	"queenmq/store/objects"
@@ -52,8 +53,8 @@ func rowsAt(partition, position int64, n, size int) (rows []store.SegmentRow) {
 	return rows
 }
 
-// poll loads rows as one attempt of a fetch does, and returns the error of the first.
-func poll(ctx context.Context, s *Service, rows []store.SegmentRow) error {
+// tryLoad loads rows as one attempt of a fetch does, and returns the error of the first.
+func tryLoad(ctx context.Context, s *Service, rows []store.SegmentRow) error {
 	var copies []*store.SegmentRow
 	for _, row := range rows {
 		copies = append(copies, &row)
@@ -64,11 +65,7 @@ func poll(ctx context.Context, s *Service, rows []store.SegmentRow) error {
 
 func pollUntilLoaded(t *testing.T, s *Service, rows []store.SegmentRow) {
 	t.Helper()
-	for began := time.Now(); poll(t.Context(), s, rows) != nil; <-time.After(10 * time.Millisecond) {
-		if time.Since(began) > 30*time.Second {
-			t.Fatal("a healthy object was not read")
-		}
-	}
+	poll.Within(30*time.Second).NoError(t, "a healthy object is read", func() error { return tryLoad(t.Context(), s, rows) })
 }
 
 func TestHungReadsStarveNoOtherPartition(t *testing.T) {
@@ -85,7 +82,7 @@ func TestHungReadsStarveNoOtherPartition(t *testing.T) {
 			for p := range c.partitions {
 				hung = append(hung, rowsAt(int64(p+1), 1, c.objects, c.size)...)
 			}
-			if err := poll(t.Context(), s, hung); !errors.Is(err, model.ErrLoading) {
+			if err := tryLoad(t.Context(), s, hung); !errors.Is(err, model.ErrLoading) {
 				t.Fatal(err)
 			}
 			pollUntilLoaded(t, s, rowsAt(0, 0, 1, 10))
@@ -118,7 +115,7 @@ func TestScanDoesNotEvictASlowReadBeforeItsReaderReturns(t *testing.T) {
 	t.Parallel()
 	s, open := gatedService(t)
 	slow := rowsAt(1, 1, 1, 10)
-	if err := poll(t.Context(), s, slow); !errors.Is(err, model.ErrLoading) {
+	if err := tryLoad(t.Context(), s, slow); !errors.Is(err, model.ErrLoading) {
 		t.Fatal(err)
 	}
 	open <- struct{}{} // a second download would hang

@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/store/internal/connpool"
 	"queenmq/store/storetest"
 )
@@ -103,9 +104,7 @@ func TestLanesTakeTurns(t *testing.T) {
 				c.Release()
 			}
 		})
-		for l.Stats().Waits == before {
-			<-time.After(time.Millisecond)
-		}
+		poll.Until(t, "the caller waits", func() bool { return l.Stats().Waits != before })
 	}
 	release()
 	wg.Wait()

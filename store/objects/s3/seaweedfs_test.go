@@ -13,6 +13,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"golang.org/x/sync/errgroup"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/store/objects"
 	"queenmq/store/objects/objectstest"
 )
@@ -30,14 +31,8 @@ func startSeaweedFS(t testing.TB) (endpoint string) {
 // await polls until try succeeds.
 func await(ctx context.Context, t testing.TB, try func() error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute)
-	defer cancel()
-	for err := try(); err != nil; err = try() {
-		select {
-		case <-ctx.Done():
-			t.Fatal(err)
-		case <-time.After(200 * time.Millisecond):
-		}
+	if err := poll.Within(3*time.Minute).Retry(ctx, try); err != nil {
+		t.Fatal(err)
 	}
 }
 

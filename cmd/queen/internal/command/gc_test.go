@@ -1,10 +1,12 @@
 package command
 
 import (
+	"fmt"
 	"runtime"
 	"runtime/metrics"
 	"testing"
-	"time"
+
+	"queenmq/compat/testkit/poll"
 )
 
 func TestGCPercentFollowsTheLiveHeap(t *testing.T) {
@@ -15,11 +17,13 @@ func TestGCPercentFollowsTheLiveHeap(t *testing.T) {
 	}
 	await := func(heap string, ok func(uint64) bool) {
 		t.Helper()
-		for deadline := time.Now().Add(time.Minute); !ok(current()); runtime.GC() {
-			if time.Now().After(deadline) {
-				t.Fatalf("GOGC is %d with a %s heap", current(), heap)
+		poll.NoError(t, "a "+heap+" heap", func() error {
+			if got := current(); !ok(got) {
+				runtime.GC()
+				return fmt.Errorf("GOGC is %d", got)
 			}
-		}
+			return nil
+		})
 	}
 	before := current()
 	restore := TuneGC()

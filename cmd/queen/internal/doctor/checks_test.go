@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"queenmq/cmd/queen/internal/database"
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen/access/accesstest"
 	"queenmq/store"
 	"queenmq/store/storetest"
@@ -41,15 +42,13 @@ func TestChecksFindTheProblemsOfAServer(t *testing.T) {
 		}
 		return &facts{flags: &Command{Flags: database.Flags{DatabaseURL: database.Location(cfg.URL)}}, db: db}
 	}
-	until := func(done func(*store.Diagnosis) bool) *facts {
+	until := func(done func(*store.Diagnosis) bool) (f *facts) {
 		t.Helper()
-		for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); <-time.After(50 * time.Millisecond) {
-			if f := diagnose(cfg); done(f.db) {
-				return f
-			}
-		}
-		t.Fatal("the server did not reach the expected state")
-		return nil
+		poll.Until(t, "the expected state of the server", func() bool {
+			f = diagnose(cfg)
+			return done(f.db)
+		})
+		return f
 	}
 	conn, err := pgx.Connect(t.Context(), cfg.URL+" application_name=forgotten")
 	if err != nil {

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -35,7 +35,7 @@ func session(t *testing.T, url string) func(statements ...string) {
 // privileges. A want lists parts of the finding, separated by "…".
 func awaitFindings(t *testing.T, server *storetest.Server, judge func(*store.Diagnosis, *report), wants ...string) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; <-time.After(50 * time.Millisecond) {
+	poll.NoError(t, "the findings", func() error {
 		db, err := store.Diagnose(t.Context(), store.Config{URL: server.URL + " user=limited", Schema: "absent"})
 		if err != nil {
 			t.Fatal(err)
@@ -48,13 +48,11 @@ func awaitFindings(t *testing.T, server *storetest.Server, judge func(*store.Dia
 				matches = matches && strings.Contains(fmt.Sprint(r.findings[i]), part)
 			}
 		}
-		if matches {
-			return
+		if !matches {
+			return fmt.Errorf("got %+v, want %q", r.findings, wants)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("got %+v, want %q", r.findings, wants)
-		}
-	}
+		return nil
+	})
 }
 
 func TestOldIDsWarnAndNameTheSlotThatHoldsThem(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/store/storetest"
@@ -105,11 +106,7 @@ func TestAPopCommitsItsAcksBeforeItWaits(t *testing.T) {
 			}
 		})
 		const committed = `SELECT COALESCE((SELECT next_offset FROM cursors), (SELECT start_offset FROM share_progress))`
-		for ; enginetest.Query[int](t, e.DB, committed) != 1; <-time.After(5 * time.Millisecond) {
-			if ctx.Err() != nil {
-				t.Fatal("the ack was not committed")
-			}
-		}
+		poll.Within(time.Minute).Until(t, "the ack is committed", func() bool { return enginetest.Query[int](t, e.DB, committed) == 1 })
 		enginetest.PushTo(t, e, "q", "a", 1)
 	})
 }

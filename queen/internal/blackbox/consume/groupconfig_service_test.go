@@ -3,6 +3,7 @@ package consume_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"testing"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/groupconfig"
@@ -62,7 +64,7 @@ func TestCacheFollowsOtherBrokers(t *testing.T) {
 	db := storetest.Isolated(t)
 	var version int64
 	s := groupconfig.New(groupconfig.Config{DB: db, CatalogVersion: func() int64 { return version }})
-	poll := func() {
+	pollCatalog := func() {
 		var err error
 		version, err = db.CatalogVersion(t.Context())
 		if err != nil {
@@ -81,7 +83,7 @@ func TestCacheFollowsOtherBrokers(t *testing.T) {
 		}
 		return settings.ShareDeliveryLimit
 	}
-	poll()
+	pollCatalog()
 	get(t.Context())
 	first := uuid.New()
 	set(first, "2")
@@ -90,14 +92,10 @@ func TestCacheFollowsOtherBrokers(t *testing.T) {
 	if got := get(t.Context()); got != 5 {
 		t.Errorf("before the poll: %d, want the cached 5", got)
 	}
-	poll()
-	for deadline := time.Now().Add(30 * time.Second); get(t.Context()) != 3; <-time.After(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("after the poll: %d, want 3", get(t.Context()))
-		}
-	}
+	pollCatalog()
+	poll.Within(30*time.Second).Until(t, "the value 3 after the poll", func() bool { return get(t.Context()) == 3 })
 	set(uuid.New(), "4")
-	poll()
+	pollCatalog()
 	failing, cancel := context.WithCancel(t.Context())
 	cancel()
 	if got := get(failing); got != 3 {
@@ -115,15 +113,12 @@ func TestBoundsLimitNewAndStoredValues(t *testing.T) {
 		if got, err := e.GroupSettings(t.Context(), "g"); err != nil || got.ShareDeliveryLimit != want {
 			t.Fatalf("settings %+v, %v; want limit %d", got, err, want)
 		}
-		for deadline := time.Now().Add(30 * time.Second); ; <-time.After(10 * time.Millisecond) {
-			got, err := other.GroupSettings(t.Context(), "g")
-			if err == nil && got.ShareDeliveryLimit == want {
-				return
+		poll.Within(30*time.Second).NoError(t, "the other broker", func() error {
+			if got, err := other.GroupSettings(t.Context(), "g"); err != nil || got.ShareDeliveryLimit != want {
+				return fmt.Errorf("settings %+v, %w; want limit %d", got, err, want)
 			}
-			if time.Now().After(deadline) {
-				t.Fatalf("the other broker has %+v, %v; want limit %d", got, err, want)
-			}
-		}
+			return nil
+		})
 	}
 	for i, step := range []struct {
 		bounds         queentype.GroupConfigChange

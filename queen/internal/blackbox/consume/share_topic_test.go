@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
@@ -80,11 +81,7 @@ func (q topic) wantErr(got, want error) {
 
 func (q topic) await(what string, done func() bool) {
 	q.T.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); <-time.After(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			q.T.Fatal("timed out waiting for " + what)
-		}
-	}
+	poll.Until(q.T, what, done)
 }
 
 // produce appends batches of the given lengths to partition 0.

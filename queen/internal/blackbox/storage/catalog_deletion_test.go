@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/store/storetest"
@@ -175,11 +176,10 @@ func TestCachedMetadataIsServedDuringAnOutage(t *testing.T) {
 		t.Error(err)
 	}
 	down.Store(false)
-	for range time.Tick(10 * time.Millisecond) {
-		if got, err := b.Queues(t.Context(), []queen.QueueRef{{Name: "deleted"}}); err == nil && errors.Is(got[0].Err, queen.ErrUnknownQueue) {
-			return
-		}
-	}
+	poll.Until(t, "the deletion is noticed", func() bool {
+		got, err := b.Queues(t.Context(), []queen.QueueRef{{Name: "deleted"}})
+		return err == nil && errors.Is(got[0].Err, queen.ErrUnknownQueue)
+	})
 }
 
 func TestADeletionEndsWaitingFetchesAtEveryBroker(t *testing.T) {

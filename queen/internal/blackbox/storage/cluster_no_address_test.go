@@ -2,10 +2,10 @@ package storage_test
 
 import (
 	"testing"
-	"time"
 
 	"github.com/google/uuid"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/store"
@@ -15,16 +15,13 @@ import (
 // awaitAllSlots runs rounds until e owns every slot. One is enough unless a heartbeat is late.
 func awaitAllSlots(t *testing.T, e *enginetest.Broker, before func()) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); {
+	poll.Until(t, "it owns all slots", func() bool {
 		before()
 		if err := e.Brokers.Round(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if len(e.OwnedSlots()) == store.GroupSlots {
-			return
-		}
-	}
-	t.Fatalf("it owns %d slots, want all", len(e.OwnedSlots()))
+		return len(e.OwnedSlots()) == store.GroupSlots
+	})
 }
 
 func TestEngineWithoutAnAddressCoordinatesOnlyWithoutBrokers(t *testing.T) {

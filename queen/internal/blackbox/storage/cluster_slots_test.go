@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-	"time"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/store"
@@ -15,27 +15,31 @@ import (
 // groupOf returns a group that e coordinates.
 func groupOf(t *testing.T, e *enginetest.Broker) string {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); {
+	var name string
+	poll.Until(t, "it coordinates a group", func() bool {
 		for i := range 1000 {
-			if name := fmt.Sprint("group-", i); e.Coordinator(name).Mine {
-				return name
+			name = fmt.Sprint("group-", i)
+			if e.Coordinator(name).Mine {
+				return true
 			}
 		}
-	}
-	t.Fatal("it coordinates no group")
-	return ""
+		return false
+	})
+	return name
 }
 
 // awaitCoordinator waits until the group's coordinator satisfies ok.
 func awaitCoordinator(t *testing.T, e *enginetest.Broker, group, what string, ok func(queen.Coordination) bool) queen.Coordination {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); {
-		if c := e.Coordinator(group); ok(c) {
-			return c
+	var c queen.Coordination
+	poll.NoError(t, what, func() error {
+		c = e.Coordinator(group)
+		if !ok(c) {
+			return fmt.Errorf("got %+v", c)
 		}
-	}
-	t.Fatalf("not %s within a minute: %+v", what, e.Coordinator(group))
-	return queen.Coordination{}
+		return nil
+	})
+	return c
 }
 
 // A new broker gets its share of the slots, both brokers agree on the coordinators, and

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/maintenance"
@@ -116,7 +117,5 @@ func TestRetentionContinuesWhileALargeQueueIsRemoved(t *testing.T) {
 	running.Go(func() { e.Retention.Run(ctx) })
 	defer running.Wait()
 	defer stop()
-	for poll := time.Tick(10 * time.Millisecond); !removed(); {
-		<-poll
-	}
+	poll.Until(t, "the removal", removed)
 }

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/store"
@@ -55,11 +55,7 @@ func (f fixture) prune() error {
 // await repeats a query until it has a row.
 func (f fixture) await(from string) {
 	f.T.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); f.Count(from) == 0; <-time.After(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			f.T.Fatal("no row in ", from)
-		}
-	}
+	poll.Until(f.T, "a row in "+from, func() bool { return f.Count(from) > 0 })
 }
 
 func TestPhysicalCopyCannotHarmItsSource(t *testing.T) {
@@ -221,9 +217,9 @@ func TestMoveByLogicalReplication(t *testing.T) {
 	}
 	psql(string(source.server.Run(t, nil, "pg_dump", "--schema-only", "--no-publications")) +
 		`CREATE SUBSCRIPTION move CONNECTION '` + source.server.URL + `' PUBLICATION everything WITH (create_slot = false)`)
-	for psql(`SELECT bool_and(srsubstate IN ('s', 'r')) FROM pg_subscription_rel`) != "t\n" {
-		<-time.After(100 * time.Millisecond)
-	}
+	poll.Until(t, "the subscription has copied all tables", func() bool {
+		return psql(`SELECT bool_and(srsubstate IN ('s', 'r')) FROM pg_subscription_rel`) == "t\n"
+	})
 	psql(`DROP SUBSCRIPTION move`)
 
 	cfg := source.DB.Config()

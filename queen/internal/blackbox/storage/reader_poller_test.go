@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/reader"
@@ -90,12 +91,13 @@ func TestCacheSeesRemoteRecordDeletion(t *testing.T) {
 			if got := other.Truncate(t.Context(), []queen.Truncation{{Partition: enginetest.At("t", 0), Before: 3}})[0]; got.Err != nil {
 				t.Fatal(got.Err)
 			}
-			deadline := time.Now().Add(time.Minute)
-			for err := read(); !errors.Is(err, queen.ErrOffsetOutOfRange); err = read() {
-				if err != nil || time.Now().After(deadline) {
-					t.Fatalf("a deleted record is read: %v", err)
+			poll.Until(t, "the deleted record is out of range", func() bool {
+				err := read()
+				if err != nil && !errors.Is(err, queen.ErrOffsetOutOfRange) {
+					t.Fatal(err)
 				}
-			}
+				return err != nil
+			})
 		})
 	}
 	f("by the poll", 1, func(c *queen.Config) { c.WatchFor = time.Hour })

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
@@ -66,8 +67,7 @@ func TestResponsesShrinkAsBudgetFills(t *testing.T) {
 		held = append(held, a)
 		waited <- err
 	}()
-	for !e.ResponseBudget.HasWaiters() {
-	}
+	poll.Until(t, "a read waits for memory", e.ResponseBudget.HasWaiters)
 	for _, a := range held[:len(held)/2] {
 		a[0].Release()
 	}

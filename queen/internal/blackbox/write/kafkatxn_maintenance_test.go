@@ -5,6 +5,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/store"
@@ -73,7 +74,7 @@ func TestCompactionRespectsTransactions(t *testing.T) {
 	p.send(0, "a4").send(0, "b1")
 	equal(t, "offsets", offsets(), "{1,2,3,5,6,7}")
 	q.wantVisible("[a2]")
-	await(t, "unused markers to expire", func() bool { return offsets() == "{2,3,6,7}" })
+	poll.Until(t, "unused markers to expire", func() bool { return offsets() == "{2,3,6,7}" })
 	equal(t, "aborts", q.count("log_aborts"), "0")
 	p.end(commit)
 	equal(t, "offsets", offsets(), "{3,6,7,8}")

@@ -61,16 +61,6 @@ func equal(t *testing.T, what string, got any, want string) {
 	}
 }
 
-// await polls until done returns true.
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); <-time.After(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("timed out waiting for " + what)
-		}
-	}
-}
-
 func (q topic) at(n int32) queen.PartitionRef { return enginetest.At(q.name, n) }
 
 func (q topic) partition(n int32) *catalog.Partition {

@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/segment"
@@ -41,7 +42,7 @@ func (q topic) race(whileBlocked func(), calls ...func() error) []error {
 // awaitBlocked waits until that many calls of the broker wait for a lock. A shared commit does
 // not count, because it soon gives way to calls of their own.
 func (q topic) awaitBlocked(pool *pgxpool.Pool, calls int) {
-	await(q.t, "a call to block", func() bool {
+	poll.Until(q.t, "a call to block", func() bool {
 		var n int
 		wantErr(q.t, pool.QueryRow(q.t.Context(), `SELECT count(*) FROM pg_stat_activity WHERE application_name = 'queen/' || $1 AND wait_event_type = 'Lock'
 			AND query NOT LIKE '%txn_ends_1%'`,

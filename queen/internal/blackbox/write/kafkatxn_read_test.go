@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/segment"
@@ -50,7 +51,7 @@ func TestEveryWriteKeepsTheLastStableOffset(t *testing.T) {
 	enginetest.Transact(t, q.e, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg(q.name, "0", "", "2"))}})
 	equal(t, "cached offset after an HTTP transaction", q.partition(0).Watermarks().LastStable(), "1")
 	enginetest.Schedule(t, q.e, queen.TimerOp{Queue: q.name, Partition: "0", Key: "k", Payload: []byte("3")})
-	await(t, "the timer", func() bool { return q.partition(0).Watermarks().Next == 6 })
+	poll.Until(t, "the timer", func() bool { return q.partition(0).Watermarks().Next == 6 })
 	equal(t, "cached offset after a timer", q.partition(0).Watermarks().LastStable(), "1")
 
 	found, err := q.e.Offsets(t.Context(), []queen.OffsetQuery{

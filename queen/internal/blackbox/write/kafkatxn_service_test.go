@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/record"
@@ -147,7 +148,7 @@ func TestTimeoutsAndForcedAborts(t *testing.T) {
 	v1, v2 := q.producer("v1", false).send(0, "a"), q.producer("v2", true).send(0, "b")
 	q.exec(`UPDATE transactional_ids SET started_at = now() - interval '1 hour'`)
 	p := q.producer("live", true).send(0, "c")
-	await(t, "two timeouts and one open transaction", func() bool {
+	poll.Until(t, "two timeouts and one open transaction", func() bool {
 		families, err := registry.Gather()
 		wantErr(t, err, nil)
 		values := map[string]float64{}
@@ -177,7 +178,7 @@ func TestUnusedIDsExpire(t *testing.T) {
 	q := newTopic(t, openTopic(t, func(c *queen.Config) { c.TxnIDExpiry = time.Millisecond }))
 	q.exec(`INSERT INTO transactional_ids (id, producer_id, timeout_ms, started_at, state)
 		SELECT n::text::bytea, n, 3600000, now(), CASE n % 2 WHEN 0 THEN 'Ongoing' ELSE 'Empty' END FROM generate_series(1, 2200) n`)
-	await(t, "only open transactions to remain", func() bool {
+	poll.Until(t, "only open transactions to remain", func() bool {
 		states := map[queen.TxnState]int{}
 		wantErr(t, q.e.ListTxns(t.Context(), func(i queen.TxnInfo) bool { states[i.State]++; return true }), nil)
 		return fmt.Sprint(states) == "map[Ongoing:1100]"

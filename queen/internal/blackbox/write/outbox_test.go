@@ -14,6 +14,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/outbox"
@@ -50,11 +51,9 @@ func (a app) begin(sql string) pgx.Tx {
 // would hide a skipped row.
 func (a app) drained(queue string) {
 	a.T.Helper()
-	for deadline := time.Now().Add(45 * time.Second); a.Count("outbox_pending WHERE queue = '"+queue+"'") > 0; <-time.After(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			a.T.Fatalf("rows of %s are still pending", queue)
-		}
-	}
+	poll.Within(45*time.Second).Until(a.T, "no pending rows of "+queue, func() bool {
+		return a.Count("outbox_pending WHERE queue = '"+queue+"'") == 0
+	})
 }
 
 // messages returns the contents of a partition once its queue is drained.

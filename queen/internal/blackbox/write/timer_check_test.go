@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/timer"
@@ -43,5 +44,5 @@ func TestTimerWithAStoredIDWarnsAndIsCounted(t *testing.T) {
 		e.Want([]bool{got[0].Duplicate, got[1].Duplicate, got[2].Duplicate}, "[false true false]")
 	}
 	enginetest.Schedule(t, e.Broker, op("stored", 0))
-	until(t, func() bool { return timer.Dropped(e.Scheduler) == 1 })
+	poll.Until(t, "the timer is dropped", func() bool { return timer.Dropped(e.Scheduler) == 1 })
 }

@@ -4,21 +4,12 @@ import (
 	"slices"
 	"strconv"
 	"testing"
-	"time"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/store/storetest"
 )
-
-func until(t *testing.T, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); <-time.After(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("timed out")
-		}
-	}
-}
 
 func TestFailingPartitionDelaysNoOtherTimer(t *testing.T) {
 	t.Parallel()
@@ -35,7 +26,7 @@ func TestFailingPartitionDelaysNoOtherTimer(t *testing.T) {
 			}
 			ops[5].Partition, ops[78].Partition, ops[79].Queue = "1", "1", "u"
 			enginetest.Schedule(t, e.Broker, ops...)
-			until(t, func() bool { return e.Count("timers") == 77 && pending(t, e.Broker, "t")[0].LastError != "" })
+			poll.Until(t, "only the failing timers are left", func() bool { return e.Count("timers") == 77 && pending(t, e.Broker, "t")[0].LastError != "" })
 			end()
 			got := enginetest.UntilStored(t, e.Broker, "t", "0", 77)
 			e.Want(slices.IsSortedFunc(got, func(a, b queen.StoredMessage) int { return slices.Compare(a.Value, b.Value) }), true)
@@ -50,7 +41,7 @@ func TestLongOverdueTimersAllFire(t *testing.T) {
 	enginetest.Query[int](t, db, `INSERT INTO timers SELECT 'q' || n % 20, n, NULL, n::text::bytea, '1', n, n, now(), clock_timestamp() - interval '1 hour'
 		FROM generate_series(1, 300) n RETURNING 1`)
 	e := enginetest.OpenStoredLog(t, db)
-	until(t, func() bool { return e.Count("timers") == 0 })
+	poll.Until(t, "all timers have fired", func() bool { return e.Count("timers") == 0 })
 }
 
 // With an absolute due time, any number of timers can be due in the same microsecond.
@@ -67,7 +58,7 @@ func TestFailingPartitionDelaysNoTimerWithTheSameDueTime(t *testing.T) {
 		UPDATE timers SET due_at = now() - interval '1 second' WHERE timer_key::int <= 250;
 		UPDATE timers SET due_at = '-infinity', keyed_due_at = now() - interval '1 second', record_key = 'k' WHERE timer_key::int BETWEEN 170 AND 230;
 		UPDATE timers SET due_at = now() WHERE timer_key::int > 250`)
-	until(t, func() bool { return e.Count("timers WHERE partition = '1'") == 0 })
+	poll.Until(t, "the timers of partition 1 have fired", func() bool { return e.Count("timers WHERE partition = '1'") == 0 })
 	e.Want(string(enginetest.UntilStored(t, e.Broker, "t", "1", 4)[3].Value), "300")
 	e.Must(tx.Rollback(t.Context()))
 	enginetest.UntilStored(t, e.Broker, "t", "0", 197)

@@ -3,6 +3,7 @@ package write_test
 import (
 	"testing"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/store/storetest"
@@ -18,7 +19,7 @@ func TestStoredTimersThatAreNowRefusedStayAndStopNoOthers(t *testing.T) {
 		SELECT schedule('wide', 'narrow', '1', now()), schedule('other', 'k', '1', now())`)
 	e.Broker = enginetest.Open(t, db)
 	enginetest.UntilStored(t, e.Broker, "other", queen.DefaultPartition, 1)
-	until(t, func() bool { return e.Count("timers WHERE attempts = 0") == 0 })
+	poll.Until(t, "every timer was attempted", func() bool { return e.Count("timers WHERE attempts = 0") == 0 })
 	e.Want(e.Count("timer_info WHERE last_error LIKE '%more than 10000 headers%'"), 32)
 	e.Want(e.Count("timer_info WHERE last_error LIKE '%internal topic%'"), 1)
 	e.Want(e.Count("queue_info WHERE queue = '__consumer_offsets'"), 0)
@@ -30,7 +31,7 @@ func TestLargeTimersFireInSeveralBatches(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
 	e.Exec(`SELECT schedule_bytes('q' || n % 2, n, repeat('p', 1000000)::bytea, now()) FROM generate_series(1, 16) n`)
-	until(t, func() bool { return e.Count("timers") == 0 })
+	poll.Until(t, "all timers have fired", func() bool { return e.Count("timers") == 0 })
 	e.Want(e.Count("partition_info WHERE end_offset = 8"), 2)
 }
 
@@ -43,14 +44,14 @@ func TestTimersWithOneDueTimeAreReadAFewTimesEach(t *testing.T) {
 	e.Broker = enginetest.Open(t, db, enginetest.ManualMaintenance)
 	for fired := 0; fired < timers; { // the wait ends only if no timer fires for long
 		before := fired
-		until(t, func() bool {
+		poll.Until(t, "more timers fire", func() bool {
 			e.Must(e.Pool.QueryRow(t.Context(), `SELECT COALESCE(sum(end_offset), 0) FROM partition_info, pg_sleep(0.1)`).Scan(&fired))
 			return fired > before
 		})
 	}
 	e.Must(e.Close(t.Context()))
 	db.Close() // a session reports its statistics when it ends
-	until(t, func() bool {
+	poll.Until(t, "the statistics are reported", func() bool {
 		return e.Count("pg_stat_activity WHERE application_name = 'queen/"+db.Config().Application+"'") == 0 &&
 			e.Count("pg_stat_user_tables WHERE relname = 'timers' AND n_tup_del >= 20000") == 1
 	})

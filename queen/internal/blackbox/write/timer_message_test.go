@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/timer"
@@ -69,11 +70,11 @@ func TestTimerTakesItsIDFromTheDedupSource(t *testing.T) {
 	}
 	first, second := schedule("a"), schedule("a")
 	e.Want([]any{string(first.ID), first.Duplicate, second.Duplicate}, "[a false true]")
-	until(t, func() bool { return timer.Dropped(e.Scheduler) == 1 })
+	poll.Until(t, "the timer is dropped", func() bool { return timer.Dropped(e.Scheduler) == 1 })
 
 	ttl := queen.Header{Key: "queen-dedup-ttl-ms", Value: []byte("1")}
 	schedule("b", ttl)
-	until(t, func() bool { return e.Count("log_txns WHERE created_at > clock_timestamp() - interval '2 ms'") == 0 })
+	poll.Until(t, "the ids are 2 ms old", func() bool { return e.Count("log_txns WHERE created_at > clock_timestamp() - interval '2 ms'") == 0 })
 	schedule("b", ttl)
 	e.Want(len(enginetest.FetchAll(t, e.Broker, "q", queen.DefaultPartition)), 3)
 }

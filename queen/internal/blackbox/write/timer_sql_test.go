@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/timer"
@@ -44,7 +45,7 @@ func TestRefusedTimerFromSQLStaysWithItsReason(t *testing.T) {
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
 	enginetest.CreateTopic(t, e.Broker, "t", 1)
 	e.Exec(`SELECT schedule('t', 'plain', '1', now(), partition_name => '1'), schedule('t', 'keyed', '2', now(), partition_name => '1', key => 'k')`)
-	until(t, func() bool { return e.Count("timer_info WHERE attempts > 0 AND last_error LIKE '%partition%'") == 2 })
+	poll.Until(t, "both timers have failed", func() bool { return e.Count("timer_info WHERE attempts > 0 AND last_error LIKE '%partition%'") == 2 })
 	e.Want(e.Count("timers WHERE due_at = '-infinity' AND keyed_due_at > deliver_at + interval '0.9 s'"), 1)
 	e.Must(enginetest.ErrorOf(e.AddPartitions(t.Context(), "t", 2, false)))
 	enginetest.UntilStored(t, e.Broker, "t", "1", 2)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/writer"
@@ -84,9 +85,7 @@ var writePaths = map[string]func(unpolled, []queen.Message){
 		for _, m := range msgs {
 			e.Exec(`SELECT push($1, '1'::jsonb, transaction_id => NULLIF($2, ''), key => NULLIF($3, ''))`, m.Queue, string(m.ID), string(m.Key))
 		}
-		for e.Count("outbox_pending") > 0 {
-			<-time.After(5 * time.Millisecond)
-		}
+		poll.Until(e.T, "the outbox is empty", func() bool { return e.Count("outbox_pending") == 0 })
 	},
 }
 
@@ -151,9 +150,9 @@ func TestRetriesThatRaceGrowthAreStoredOnce(t *testing.T) {
 	a.Must(err, enginetest.ErrorOf(tx.Exec(t.Context(), `SELECT FROM log_partitions WHERE number = 1 FOR NO KEY UPDATE`)))
 	grown := make(chan error, 1)
 	go func() { grown <- enginetest.ErrorOf(a.AddPartitions(t.Context(), "t", 50, false)) }()
-	for len(grown) == 0 && a.Count(fmt.Sprintf("pg_stat_activity WHERE %d = ANY (pg_blocking_pids(pid))", tx.Conn().PgConn().PID())) == 0 {
-		<-time.After(5 * time.Millisecond)
-	}
+	poll.Until(t, "the growth ends or is blocked", func() bool {
+		return len(grown) > 0 || a.Count(fmt.Sprintf("pg_stat_activity WHERE %d = ANY (pg_blocking_pids(pid))", tx.Conn().PgConn().PID())) > 0
+	})
 	if len(grown) > 0 {
 		t.Error("the topic grew while a partition was locked")
 	}

@@ -2,12 +2,12 @@ package write_test
 
 import (
 	"fmt"
-	"runtime"
 	"strings"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
@@ -115,9 +115,7 @@ func TestDeduplicationIsCounted(t *testing.T) {
 	push(other, many...)
 	push(other, "d")
 	push(e, "e") // leaves a gap in the dedup cache
-	for e.DedupCache.Stats().CatchUps == 0 || e.DedupCache.Stats().Hashes != 3+2+300+1+1 {
-		runtime.Gosched()
-	}
+	poll.Until(t, "the catch-up", func() bool { return e.DedupCache.Stats().CatchUps > 0 && e.DedupCache.Stats().Hashes == 3+2+300+1+1 })
 	is := gathered(t, r)
 	p, err := e.Catalog.EnsurePartition(t.Context(), "q", queen.DefaultPartition)
 	if err != nil {
@@ -126,9 +124,7 @@ func TestDeduplicationIsCounted(t *testing.T) {
 	was = is
 	e.DedupCache.Forget(p.ID)
 	push(e, "d")
-	for e.DedupCache.Stats().Hydrations == 0 || e.DedupCache.Stats().Hashes != 3+2+300+1+1 {
-		runtime.Gosched()
-	}
+	poll.Until(t, "the hydration", func() bool { return e.DedupCache.Stats().Hydrations > 0 && e.DedupCache.Stats().Hashes == 3+2+300+1+1 })
 	moved("after eviction", map[string]float64{
 		verdicts + " ledger duplicate": 1,
 		answers + " cold":              1, offsets + " cold": 1, offsets + "_sum cold": 305, seconds + " cold": 1,

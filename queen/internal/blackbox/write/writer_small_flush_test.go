@@ -1,10 +1,11 @@
 package write_test
 
 import (
-	"runtime"
+	"fmt"
 	"testing"
 	"time"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/writer"
@@ -38,11 +39,7 @@ func TestSmallBundlesDoNotWaitForStuckOnes(t *testing.T) {
 		t.Fatal(err)
 	}
 	awaitCalls := func(n int) {
-		for deadline := time.Now().Add(time.Minute); e.Writer.InFlight() != n; runtime.Gosched() {
-			if time.Now().After(deadline) {
-				t.Fatalf("%d calls are in flight, want %d", e.Writer.InFlight(), n)
-			}
-		}
+		poll.Until(t, fmt.Sprint(n, " calls in flight"), func() bool { return e.Writer.InFlight() == n })
 	}
 	awaitCalls(0) // a call ends after its response, and must not be taken for the next
 	var stuck []*queen.Pending
