@@ -33,7 +33,7 @@ NOT_RACED = $(sort queenmq/dedup $(foreach p,$(filter-out $(shell $(GO) list -ra
 RELEASE_STEPS ?= compat-kafka migrate-test clients mutants postgres-majors install-test helm-test deploy-test cluster-test chaos
 
 # Test packages share one queen binary and one PostgreSQL, instead of each making its own.
-BUILD_TEST_BINARY := $(GO) build -buildvcs=false -o bin/test/queen ./cmd/queen
+BUILD_TEST_BINARY := $(GO) build -buildvcs=false -ldflags=-w -o bin/test/queen ./cmd/queen
 TEST_BINARY := QUEEN_BINARY='$(or $(QUEEN_BINARY),$(CURDIR)/bin/test/queen)'
 WITH_SERVER := $(GO) run ./store/storetest/internal/withserver
 # .ci/need installs some tools in bin, and Debian installs haproxy outside a user's PATH.

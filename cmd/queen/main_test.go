@@ -200,3 +200,12 @@ func visit(t *testing.T, each func(*kong.Node)) {
 		t.Fatal(err)
 	}
 }
+
+func writeTemp(t *testing.T, content string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}

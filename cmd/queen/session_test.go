@@ -1,3 +1,5 @@
+//go:build long
+
 package main
 
 import (
@@ -7,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -38,15 +39,6 @@ func (s cliSession) expect(line, stdin string, wantCode int, pattern string) {
 func (s cliSession) ok(line, pattern string) {
 	s.Helper()
 	s.expect(line, "", 0, pattern)
-}
-
-func writeTemp(t *testing.T, content string) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return path
 }
 
 func TestTopicAndFileCommands(t *testing.T) {

@@ -33,7 +33,7 @@ func (l *lab) figuresOf(ctx context.Context, env []string, name string, args ...
 
 // perfTest runs a test of package compat/perf.
 func (l *lab) perfTest(ctx context.Context, test string, env ...string) ([]figure, error) {
-	return l.goTest(ctx, "./compat/perf", "bench", test, env...)
+	return l.goTest(ctx, "./compat/perf", "bench,long", test, env...)
 }
 
 func (l *lab) goTest(ctx context.Context, pkg, tags, test string, env ...string) ([]figure, error) {

@@ -10,7 +10,8 @@ WITH tables AS (
 )
 SELECT concat_ws(E';\n',
     'SET session_replication_role = replica',
-    (SELECT string_agg('DELETE FROM ' || name, E';\n') FROM tables),
+    (SELECT format('DO $$ DECLARE t text; BEGIN FOREACH t IN ARRAY %L::text[] LOOP
+                      IF pg_relation_size(t) > 0 THEN EXECUTE ''DELETE FROM '' || t; END IF; END LOOP; END $$', array_agg(name)) FROM tables),
     (SELECT string_agg(format('INSERT INTO %1$s OVERRIDING SYSTEM VALUE SELECT * FROM json_populate_recordset(NULL::%1$s, %2$L)',
                               name, convert_from(decode(content, 'hex'), 'UTF8')), E';\n')
        FROM tables WHERE content IS NOT NULL),
