@@ -17,9 +17,10 @@ KUBERNETES ?= 1.30.3 1.34.3
 PKG      ?= ./...
 TAGS     ?=
 NAME      = produce
-# Most tests wait for PostgreSQL or a timer, so more of them run at once than there are CPUs. make lint runs vet.
+# Tests often wait for PostgreSQL or a timer, so more of them run at once than there are CPUs. Many more
+# would only add the polling of idle brokers. make lint runs vet.
 CPUS     := $(shell getconf _NPROCESSORS_ONLN)
-TESTFLAGS ?= -vet=off -timeout 20m -p $(shell echo $$(($(CPUS) + 2))) -parallel 6
+TESTFLAGS ?= -vet=off -timeout 20m -p $(shell echo $$(($(CPUS) + 1))) -parallel 4
 # The combined fault test takes minutes, so it has its own targets.
 FAULT_TEST := ^TestAllFeaturesUnderFaults$$
 RACE     ?= ./dedup/... ./kafkawire/... ./queen/... ./store/...

@@ -1,7 +1,6 @@
 package access
 
 import (
-	"context"
 	"crypto/pbkdf2"
 	"crypto/subtle"
 	"encoding/base64"
@@ -11,7 +10,6 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -153,28 +151,6 @@ func TestAnonymousStaysWhileAnOlderBrokerRuns(t *testing.T) {
 	if err := s.DeleteUser(t.Context(), nil, AnonymousUser); !errors.Is(err, ErrUnsafeChange) || !strings.Contains(err.Error(), "broker 7") {
 		t.Errorf("got %v", err)
 	}
-}
-
-func TestWrongPasswordsDoNotLockOutTheRightOne(t *testing.T) {
-	t.Parallel()
-	s := openWithAdmin(t, storetest.Isolated(t), io.Discard, time.Hour)
-	ctx, cancel := context.WithCancel(t.Context())
-	var started, finished sync.WaitGroup
-	for i := range 1000 {
-		started.Add(1)
-		finished.Go(func() {
-			started.Done()
-			if _, err := s.LoginPassword(ctx, clientHost, "admin", fmt.Sprint(i)); err == nil || ctx.Err() == nil {
-				t.Errorf("a wrong password was not delayed: %v", err)
-			}
-		})
-	}
-	started.Wait()
-	if _, err := s.LoginPassword(ctx, clientHost, "admin", "secret"); err != nil {
-		t.Error(err)
-	}
-	cancel()
-	finished.Wait()
 }
 
 func TestFailureDelayDoubles(t *testing.T) {

@@ -60,6 +60,8 @@ type exampleTB struct {
 	cleanups []func()
 }
 
+func (*exampleTB) Context() context.Context          { return context.Background() }
+func (*exampleTB) Fatal(args ...any)                 { panic(fmt.Sprint(args...)) }
 func (*exampleTB) Helper()                           {}
 func (t *exampleTB) Cleanup(f func())                { t.cleanups = append(t.cleanups, f) }
 func (*exampleTB) Fatalf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }

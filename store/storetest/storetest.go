@@ -24,7 +24,8 @@ var shared = sync.OnceValues(func() (*Server, error) {
 	// go test would count a variable that os.Getenv reads as an input, and never reuse a cached result.
 	dir, ok := syscall.Getenv("QUEEN_TEST_SERVER")
 	if !ok {
-		return startServer(nil, "max_connections=1000", "shared_buffers=256MB")
+		// Each new backend pays for the shared memory that it touches, and tests start thousands.
+		return startServer(nil, "max_connections=500", "shared_buffers=32MB", "max_wal_size=256MB", "shared_preload_libraries=plpgsql")
 	}
 	s := &Server{Dir: dir}
 	s.URL = s.databaseURL("postgres")

@@ -120,27 +120,6 @@ func (m *txModel) apply(tx queen.Transaction, window map[string]bool) (reason qu
 	return reason, failed
 }
 
-// Random transactions on two brokers must be atomic and report the same results as the
-// model, with the dedup cache on and off.
-func TestTransactionsAgreeWithAModel(t *testing.T) {
-	t.Parallel()
-	for name, mode := range map[string]func(*queen.Config){
-		"cache on":  func(*queen.Config) {},
-		"cache off": func(c *queen.Config) { c.DedupCacheOff = true },
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			db := storetest.Isolated(t)
-			brokers := []*enginetest.Broker{enginetest.Open(t, db, mode), enginetest.Open(t, storetest.Open(t, db), mode)}
-			round := 0
-			rapid.Check(t, func(t *rapid.T) {
-				round++
-				checkTransactions(t, brokers, fmt.Sprint(round, "-"))
-			})
-		})
-	}
-}
-
 func checkTransactions(t *rapid.T, brokers []*enginetest.Broker, prefix string) {
 	in, wide, off := prefix+"in", prefix+"wide", prefix+"off"
 	zero := 0

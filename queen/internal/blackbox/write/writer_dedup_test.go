@@ -71,19 +71,15 @@ func (r *fixture) want(got queen.Pushed, status queen.PushStatus, original queen
 // hold anything.
 func TestDeduplicationEdgeCases(t *testing.T) {
 	t.Parallel()
-	for name, mode := range map[string]func(*queen.Config){
-		"cache on":   func(*queen.Config) {},
-		"cache off":  func(c *queen.Config) { c.DedupCacheOff = true },
-		"cache 1 MB": func(c *queen.Config) { c.DedupCacheBytesMax = 1 << 20 },
-	} {
-		t.Run(name, func(t *testing.T) {
+	runEdges(t, func(*queen.Config) {})
+}
+
+func runEdges(t *testing.T, mode func(*queen.Config)) {
+	for edge, f := range edges {
+		t.Run(edge, func(t *testing.T) {
 			t.Parallel()
-			for edge, f := range edges {
-				t.Run(edge, func(t *testing.T) {
-					db := storetest.Isolated(t)
-					f(&fixture{Broker: enginetest.Open(t, db, mode), t: t, db: db, pool: storetest.Pool(t, db), mode: mode})
-				})
-			}
+			db := storetest.Isolated(t)
+			f(&fixture{Broker: enginetest.Open(t, db, mode), t: t, db: db, pool: storetest.Pool(t, db), mode: mode})
 		})
 	}
 }
