@@ -1,4 +1,3 @@
 // Package e2e tests Queen's guarantees beyond Kafka's against the queen binary: deduplication, one
-// log behind both listeners, limits and restarts. The tests that wait for a killed or frozen broker
-// to be replaced have the build tag long.
+// log behind both listeners, limits and restarts. All tests need the build tag long.
 package e2e

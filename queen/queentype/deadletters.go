@@ -42,7 +42,7 @@ type DeadLetter struct {
 	Message StoredMessage
 	Lost    bool
 
-	deadLetterState
+	deadLetterState //nolint:unused // reached through package private
 }
 
 // Replayed is the result of replaying one dead letter.
@@ -62,4 +62,4 @@ type ReplayPage struct {
 	Next string
 }
 
-type deadLetterState = private.Field[private.DeadLetter]
+type deadLetterState = private.Field[private.DeadLetter] //nolint:unused // reached through package private

@@ -54,7 +54,7 @@ type PartitionLag struct {
 	OldestAge  time.Duration
 	Kind       store.GroupKind
 
-	partitionLagState
+	partitionLagState //nolint:unused // reached through package private
 }
 
 // CompletedEnd returns an offset above every offset that the group has completed.
@@ -117,4 +117,4 @@ type PositionsPage struct {
 	Next       int
 }
 
-type partitionLagState = private.Field[private.PartitionLag]
+type partitionLagState = private.Field[private.PartitionLag] //nolint:unused // reached through package private

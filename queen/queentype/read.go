@@ -143,7 +143,7 @@ type ReadAnswer struct {
 	// Aborted lists the transactions whose batches a read-committed client must drop.
 	Aborted []store.AbortedTxn
 
-	readAnswerState
+	readAnswerState //nolint:unused // reached through package private
 }
 
 // Release recycles the result's buffers. Batches must not be used afterwards, even through
@@ -180,7 +180,7 @@ type EpochEnd struct {
 	EndOffset int64
 }
 
-type readAnswerState = private.Field[private.ReadAnswer]
+type readAnswerState = private.Field[private.ReadAnswer] //nolint:unused // reached through package private
 
 // AnswerRoom is one response's share of the response budget. The zero value is empty. Call
 // Release() once the response is sent or abandoned. While it is being sent,

@@ -47,8 +47,8 @@ type RecordError struct {
 // RecordErrors lists the records that caused a batch to be rejected (KIP-467). It wraps
 // ErrInvalidTimestamp if any timestamp is out of range, and ErrInvalidRecord otherwise.
 type RecordErrors struct {
-	recordErrorsState
-	Records []RecordError // the first 1,000
+	recordErrorsState               //nolint:unused // reached through package private
+	Records           []RecordError // the first 1,000
 }
 
 // Error implements error.
@@ -60,4 +60,4 @@ func (e *RecordErrors) Error() string {
 // Unwrap returns ErrInvalidTimestamp or ErrInvalidRecord.
 func (e *RecordErrors) Unwrap() error { return private.RecordErrorsOf(e).Kind }
 
-type recordErrorsState = private.Field[private.RecordErrors]
+type recordErrorsState = private.Field[private.RecordErrors] //nolint:unused // reached through package private
