@@ -20,7 +20,7 @@ NAME      = produce
 # Tests often wait for PostgreSQL or a timer, so more of them run at once than there are CPUs. Many more
 # would only add the polling of idle brokers. make lint runs vet.
 CPUS     := $(shell getconf _NPROCESSORS_ONLN)
-TESTFLAGS ?= -vet=off -timeout 20m -p $(shell echo $$(($(CPUS) + 1))) -parallel 4
+TESTFLAGS ?= -vet=off -timeout 40m -p $(shell echo $$(($(CPUS) + 1))) -parallel 4
 # The combined fault test takes minutes, so it has its own targets.
 FAULT_TEST := ^TestAllFeaturesUnderFaults$$
 RACE     ?= ./dedup/... ./kafkawire/... ./queen/... ./store/...

@@ -313,7 +313,7 @@ func TestConfigureRefusesWhatDoesNotGoTogether(t *testing.T) {
 // On a full disk no table can grow, so deleting a queue must not need a new page.
 func TestDeleteTakesNoSpace(t *testing.T) {
 	t.Parallel()
-	db := storetest.Isolated(t)
+	db := storetest.New(t) // the tables of a reused database have spare pages
 	pool := storetest.Pool(t, db)
 	first, second := createQueue(t, db, "first", 3), createQueue(t, db, "second", 1)
 	if _, err := pool.Exec(t.Context(), `TRUNCATE calls`); err != nil { // leaves the table without a page

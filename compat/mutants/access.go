@@ -4,7 +4,7 @@ import "path"
 
 func init() {
 	add := func(name, test, file, old, replacement string) {
-		mutants = append(mutants, mutant{name: "access: " + name, pkg: "./" + path.Dir(file), test: test, changes: []change{{file, old, replacement}}})
+		register(mutant{name: "access: " + name, pkg: "./" + path.Dir(file), test: test, changes: []change{{file, old, replacement}}})
 	}
 	const keyMatch = "		if (id == \"\" || k.id"
 	add("deny after allow", "TestOnlyAllowsImplyOperations", "queen/access/acl_index.go", "(decisive == nil || r.Permission == Deny)", "decisive == nil")

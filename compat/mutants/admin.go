@@ -3,7 +3,7 @@ package main
 func init() {
 	const sql, offsets, admin = "store/schema/functions/", "./queen/internal/blackbox/consume", "./queen/admin"
 	add := func(name, pkg, test, file, old, replacement string) {
-		mutants = append(mutants, mutant{name: "admin: " + name, pkg: pkg, test: test, changes: []change{{file, old, replacement}}})
+		register(mutant{name: "admin: " + name, pkg: pkg, test: test, changes: []change{{file, old, replacement}}})
 	}
 	rule := func(name, test, file, old, replacement string) {
 		add(name, "./compat/rules", "TestEveryEntryPoint/"+test, file, old, replacement)

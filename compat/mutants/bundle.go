@@ -2,7 +2,7 @@ package main
 
 func init() {
 	add := func(name, from, to string) {
-		mutants = append(mutants, mutant{
+		register(mutant{
 			name: "bundle: " + name, pkg: "./store", test: "TestAppendKeepsTheSegmentsOfABundleApart", changes: []change{{appendSQL, from, to}},
 		})
 	}

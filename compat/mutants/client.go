@@ -2,7 +2,7 @@ package main
 
 func init() {
 	add := func(name, test, file, old, replacement string) {
-		mutants = append(mutants, mutant{name: "client: " + name, pkg: "./queen/client", test: test, changes: []change{{"queen/client/" + file, old, replacement}}})
+		register(mutant{name: "client: " + name, pkg: "./queen/client", test: test, changes: []change{{"queen/client/" + file, old, replacement}}})
 	}
 	add("cumulative acks sent in any order", "TestUnorderedJobIsNotCompletedByAnother", "worker_lane.go",
 		"!batch.Unordered || batch.CumulativeAck", "!batch.Unordered")

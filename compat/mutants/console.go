@@ -2,7 +2,7 @@ package main
 
 func init() {
 	const pkg, dir = "./queen/console", "queen/console/"
-	mutants = append(mutants, []mutant{
+	register([]mutant{
 		{name: "console: any CSRF token is accepted", pkg: pkg, test: "TestEveryRouteChecksLoginCSRFAndACLs", changes: []change{
 			{dir + "serve.go", "[]byte(r.CSRF)) != 1", "[]byte(r.CSRF)) > 1"},
 		}},

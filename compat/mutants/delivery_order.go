@@ -4,7 +4,7 @@ package main
 func init() {
 	const functions, delivery = "store/schema/functions/", "queen/internal/delivery/"
 	add := func(name string, changes ...change) {
-		mutants = append(mutants, mutant{name: "order of operations: " + name, pkg: "./queen/internal/deliverymodel", test: "TestBrokersFollowTheModel", changes: changes})
+		register(mutant{name: "order of operations: " + name, pkg: "./queen/internal/deliverymodel", test: "TestBrokersFollowTheModel", changes: changes})
 	}
 	add("an ack leaves its lease",
 		change{delivery + "ack_outside.go", "last := span.End", "last := int64(1 << 62)"},

@@ -6,8 +6,9 @@ const (
 	underFaults = "TestAllFeaturesUnderFaults"
 )
 
-// mutants lists the bugs of the core engine. Each feature appends its own in an init function.
-var mutants = []mutant{
+func init() { register(engineMutants...) }
+
+var engineMutants = []mutant{
 	{name: "probe in the statement that locks", pkg: "./store", test: "TestAppendConcurrentIDsAreStoredOnce", changes: []change{
 		{appendSQL, "ORDER BY p.id FOR NO KEY UPDATE);", "ORDER BY p.id);"},
 		{appendSQL, "FROM append_duplicates_1(v_pid, v_from,", "FROM (SELECT p.id FROM log_partitions p WHERE p.id = v_pid FOR NO KEY UPDATE) held CROSS JOIN LATERAL append_duplicates_1(held.id, v_from,"},

@@ -2,7 +2,7 @@ package main
 
 func init() {
 	add := func(name, pkg, test, file, from, to string) {
-		mutants = append(mutants, mutant{name: "failover: " + name, pkg: pkg, test: test, changes: []change{{file, from, to}}})
+		register(mutant{name: "failover: " + name, pkg: pkg, test: test, changes: []change{{file, from, to}}})
 	}
 	add("calls keep waiting for a frozen primary", "./store", "TestAPromotionEndsTheWaitForAFrozenPrimary", "store/promotion.go", "hosts.moveTo(", "hosts.startAt(")
 	add("only silence starts a search", "./store", "TestAFormerPrimaryThatStillServesReadsIsLeft", "store/promotion.go", "return since != nil &&", "return false &&")

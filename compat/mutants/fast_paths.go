@@ -2,7 +2,7 @@ package main
 
 func init() {
 	add := func(name, pkg, test, file, old, replacement string) {
-		mutants = append(mutants, mutant{name: "fast paths: " + name, pkg: pkg, test: test, changes: []change{{file, old, replacement}}})
+		register(mutant{name: "fast paths: " + name, pkg: pkg, test: test, changes: []change{{file, old, replacement}}})
 	}
 	// sql returns a function that adds a mutant of a SQL function, for a test of package store.
 	sql := func(function, test string) func(name, old, replacement string) {

@@ -2,7 +2,7 @@ package main
 
 func init() {
 	add := func(name, test, file, from, to string) {
-		mutants = append(mutants, mutant{
+		register(mutant{
 			name: "group migration: " + name, pkg: "./kafkawire/internal/groupmigration", test: test, changes: []change{{"kafkawire/internal/" + file, from, to}},
 		})
 	}

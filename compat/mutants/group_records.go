@@ -2,7 +2,7 @@ package main
 
 func init() {
 	const save, write = "kafkawire/internal/coordinator/save.go", "store/schema/functions/group_records_write_1.sql"
-	mutants = append(mutants,
+	register(
 		mutant{name: "stored groups: respond before the write", pkg: "./kafkawire/internal/coordinator", test: "TestJoinIsRetriableWhileWritesFail", changes: []change{
 			{save, "; stored < change;", "; false && stored < change;"},
 		}},

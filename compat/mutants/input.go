@@ -4,7 +4,7 @@ import "path"
 
 func init() {
 	add := func(name, test, file, old, replacement string) {
-		mutants = append(mutants, mutant{name: "input: " + name, pkg: "./" + path.Dir(file), test: test, changes: []change{{file, old, replacement}}})
+		register(mutant{name: "input: " + name, pkg: "./" + path.Dir(file), test: test, changes: []change{{file, old, replacement}}})
 	}
 	const msgfile = "cmd/queen/internal/msgfile/"
 	add("epoch seconds read as milliseconds", "TestTime", "queen/parse/time.go", "n != 0 && n < epochMillisMin", "false")

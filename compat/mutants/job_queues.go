@@ -3,7 +3,7 @@ package main
 func init() {
 	const schema, functions = "store/schema/0023_job_queues.sql", "store/schema/functions/"
 	add := func(name, test, file, from, to string) {
-		mutants = append(mutants, mutant{name: "job queues: " + name, pkg: "./queen/internal/blackbox/consume", test: test, changes: []change{{file, from, to}}})
+		register(mutant{name: "job queues: " + name, pkg: "./queen/internal/blackbox/consume", test: test, changes: []change{{file, from, to}}})
 	}
 	const retries, replays = "TestRetriesOfAJobQueue$/", "TestReplayToOneGroup$/"
 	add("the delay has no cap", retries+"backoff", functions+"retry_delay_1.sql", "NULLIF(p_queue.retry_delay_max_ms, 0), ", "")

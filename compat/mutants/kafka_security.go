@@ -2,7 +2,7 @@ package main
 
 func init() {
 	add := func(name, test, file, old, replacement string) {
-		mutants = append(mutants, mutant{name: "kafka: " + name, pkg: "./kafkawire", test: test, changes: []change{{"kafkawire/" + file, old, replacement}}})
+		register(mutant{name: "kafka: " + name, pkg: "./kafkawire", test: test, changes: []change{{"kafkawire/" + file, old, replacement}}})
 	}
 	add("Produce before login", "TestSASLLogin", "conn_login.go", "&& !a.beforeLogin:", "&& !a.beforeLogin && a.key != 0:")
 	add("the PLAIN authzid is ignored", "TestSASLLogin", "internal/sasl/sasl.go", "authzID != user {", "false {")

@@ -2,7 +2,7 @@ package main
 
 func init() {
 	add := func(name, test string, changes ...change) {
-		mutants = append(mutants, mutant{name: "kafkatxn: " + name, pkg: "./queen/internal/blackbox/write", test: test, changes: changes})
+		register(mutant{name: "kafkatxn: " + name, pkg: "./queen/internal/blackbox/write", test: test, changes: changes})
 	}
 	add("an append checks its transaction before the lock", "TestProduceRacingAnAbort",
 		change{"store/schema/functions/append_3.sql", "BEGIN\n    IF p_wait THEN", "v_early_verdict smallint := (append_txn_check_1(p_partition[1], 'none', p_part_txn[1], p_part_pid[1], p_part_epoch[1])).verdict;\nBEGIN\n    IF p_wait THEN"},

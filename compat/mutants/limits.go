@@ -2,7 +2,7 @@ package main
 
 func init() {
 	add := func(name, pkg, test, file, old, replacement string) {
-		mutants = append(mutants, mutant{name: "limits: " + name, pkg: pkg, test: test, changes: []change{{file, old, replacement}}})
+		register(mutant{name: "limits: " + name, pkg: pkg, test: test, changes: []change{{file, old, replacement}}})
 	}
 	add("all users count as one", "./kafkawire", "TestOneUserCannotFillABrokerWideTable", "kafkawire/conn.go", "return r.identity.User", `return "all"`)
 	add("a new connection fetches above its quota", "./kafkawire", "TestAFetchQuotaHoldsAcrossConnections", "kafkawire/quota.go", "if c.fetched {", "if true {")

@@ -20,7 +20,7 @@ import (
 )
 
 func main() {
-	base := flag.String("base", "main", "run the mutants whose code or test differs from this `commit`")
+	base := flag.String("base", "main", "run the mutants whose code, test or definition differs from this `commit`")
 	names := flag.String("run", "", "run the mutants whose name matches this `pattern`, changed or not; . runs all")
 	flag.Parse()
 	if *names != "" {
@@ -73,8 +73,8 @@ func checkMutants(ctx context.Context, base, names string) error {
 	return nil
 }
 
-// choose returns the mutants whose name matches the pattern. If base is not empty, their code or their
-// test must also have changed since the branch left that commit.
+// choose returns the mutants whose name matches the pattern. If base is not empty, their code, test or
+// definition must also have changed since the branch left that commit.
 func (r *runner) choose(ctx context.Context, base, names string) ([]mutant, error) {
 	pattern, err := regexp.Compile(names)
 	if err != nil {

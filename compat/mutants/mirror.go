@@ -8,7 +8,7 @@ func init() {
 		service   = "./queen/internal/blackbox/write"
 	)
 	add := func(name, test, file, from, to string) {
-		mutants = append(mutants, mutant{name: "mirror: " + name, pkg: service, test: test, changes: []change{{file, from, to}}})
+		register(mutant{name: "mirror: " + name, pkg: service, test: test, changes: []change{{file, from, to}}})
 	}
 	add("an import ignores the log end", "TestTwoMirrorsStoreEachRecordOnce", imports, "WHEN next_offset <> p_from[k.i] THEN 1", "")
 	add("a retry is stored again", "TestAnImportWhoseResponseIsLost", imports, "WHEN next_offset <> p_from[k.i] THEN 1", "")
@@ -30,7 +30,7 @@ func init() {
 	add("offsets pass the promotion", "TestOffsetsNeverPassTheCopy", offsets, "COALESCE(e.promoted_end, t.end_offset + 1, 0)", "COALESCE(t.end_offset + 1, 0)")
 	add("a used group is overwritten", "TestAGroupThatWasUsedHere", functions+"mirror_group_used_2.sql", "c.committed_at IS DISTINCT FROM (", "NULL = (")
 	add("a share group starts at 0", "TestEveryKindOfGroupReachesLagZero", offsets, "PERFORM share_reset_1(p_group, p_partition, p_offset);", "")
-	mutants = append(mutants, mutant{
+	register(mutant{
 		name: "mirror: a group is copied without its metadata", pkg: "./compat/chaos", test: underFaults, workload: "mirror", says: []string{"the group is at"},
 		changes: []change{{offsets, "THEN u.metadata ELSE", "THEN ''::bytea ELSE"}},
 	})

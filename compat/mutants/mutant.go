@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 )
@@ -20,6 +21,19 @@ type mutant struct {
 	workload string
 	// says lists the messages of which the failure must have one. If it is empty, any failure counts.
 	says []string
+
+	definedIn string // set by register
+}
+
+// mutants lists all bugs. The file of each feature registers its own in an init function.
+var mutants []mutant
+
+func register(more ...mutant) {
+	_, file, _, _ := runtime.Caller(1)
+	for _, m := range more {
+		m.definedIn = "compat/mutants/" + filepath.Base(file)
+		mutants = append(mutants, m)
+	}
 }
 
 // change is one text replacement in a source file.
@@ -79,9 +93,10 @@ func testNames(source string) (names []string) {
 	return names
 }
 
-// dependsOn reports whether one of the files has the mutant's code or its test.
+// dependsOn reports whether one of the files has the mutant's code, its test or its definition.
 func (m mutant) dependsOn(root string, files []string) (bool, error) {
 	own, err := m.testFiles(root)
+	own = append(own, m.definedIn)
 	for _, c := range m.changes {
 		own = append(own, c.file)
 	}

@@ -21,12 +21,15 @@ func TestMutantsFit(t *testing.T) {
 	}
 }
 
-func TestAMutantDependsOnItsCodeAndItsTest(t *testing.T) {
+func TestAMutantDependsOnItsCodeTestAndDefinition(t *testing.T) {
 	t.Parallel()
 	m := mutant{pkg: "./compat/mutants", test: "TestMutantsFit/subtest", changes: []change{{file: appendSQL}}}
 	for file, want := range map[string]bool{appendSQL: true, "compat/mutants/mutant_test.go": true, "compat/mutants/main.go": false} {
 		if got, err := m.dependsOn(root, []string{"README.md", file}); err != nil || got != want {
 			t.Errorf("%s: %t, %v; want %t", file, got, err, want)
 		}
+	}
+	if got, err := mutants[0].dependsOn(root, []string{"compat/mutants/access.go"}); err != nil || !got {
+		t.Errorf("%q does not depend on the file that defines it: %v", mutants[0].name, err)
 	}
 }

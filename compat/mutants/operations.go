@@ -1,7 +1,7 @@
 package main
 
 func init() {
-	mutants = append(mutants, []mutant{
+	register([]mutant{
 		{name: "a copy lists the brokers of its source", pkg: "./store", test: "TestCopyDoesNotListTheBrokersOfItsSource", changes: []change{
 			{"store/query/cluster.sql", "ANY (c.inherited_heartbeats)", "''"},
 		}},

@@ -7,7 +7,7 @@ func init() {
 		service = "./queen/internal/blackbox/write"
 	)
 	add := func(name, pkg, test, file, from, to string) {
-		mutants = append(mutants, mutant{name: "outbox: " + name, pkg: pkg, test: test, changes: []change{{file, from, to}}})
+		register(mutant{name: "outbox: " + name, pkg: pkg, test: test, changes: []change{{file, from, to}}})
 	}
 	add("a late commit is skipped", "./store", "TestOutboxCursorSkipsNoRow", queries, "x <> ALL (running)", "false")
 	add("the cursor outlives a restore", "./store", "TestOutboxCursorSkipsNoRow", "store/outbox_read.go", "c.from > 0 && c.epoch != epoch", "false")

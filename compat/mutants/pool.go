@@ -2,7 +2,7 @@ package main
 
 func init() {
 	add := func(name, pkg, test, file, from, to string) {
-		mutants = append(mutants, mutant{name: "pool: " + name, pkg: pkg, test: test, changes: []change{{file, from, to}}})
+		register(mutant{name: "pool: " + name, pkg: pkg, test: test, changes: []change{{file, from, to}}})
 	}
 	const pool = "store/internal/connpool"
 	add("no connection is kept for heartbeats", "./"+pool, "TestNoLaneTakesEverything", pool+"/pool.go", "if p.urgent == nil ||", "if true ||")

@@ -2,7 +2,7 @@ package main
 
 func init() {
 	add := func(name, pkg, test string, changes ...change) {
-		mutants = append(mutants, mutant{name: "postgresql: " + name, pkg: pkg, test: test, changes: changes})
+		register(mutant{name: "postgresql: " + name, pkg: pkg, test: test, changes: changes})
 	}
 	add("a denied start time hides a restart", "./store", "TestDeniedSystemFunctions",
 		change{"store/schema/functions/server_start_1.sql", "IF v_held IS NOT TRUE THEN", "IF v_held IS NULL THEN"})

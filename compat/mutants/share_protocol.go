@@ -1,7 +1,7 @@
 package main
 
 func init() {
-	mutants = append(mutants,
+	register(
 		mutant{name: "a disconnect keeps the share locks", pkg: "./kafkawire", test: "TestShareGroupsOnPostgreSQL", changes: []change{
 			{"kafkawire/conn.go", "c.closeShareSessions(c.shareSessions.Sessions()...)", ""},
 		}},

@@ -5,7 +5,7 @@ func init() {
 		return change{"store/schema/functions/" + function + ".sql", from, to}
 	}
 	add := func(name, pkg, test string, c change) {
-		mutants = append(mutants, mutant{name: "share state: " + name, pkg: pkg, test: test, changes: []change{c}})
+		register(mutant{name: "share state: " + name, pkg: pkg, test: test, changes: []change{c}})
 	}
 	model := func(name string, c change) { add(name, "./store", "TestShareStateMatchesAPerOffsetModel", c) }
 	model("no owner check", sql("share_ack_2", " AND v_rest.member = p_member", ""))

@@ -2,7 +2,7 @@ package main
 
 func init() {
 	add := func(name, test string, changes ...change) {
-		mutants = append(mutants, mutant{name: "storage: " + name, pkg: "./queen/internal/blackbox/storage", test: test, changes: changes})
+		register(mutant{name: "storage: " + name, pkg: "./queen/internal/blackbox/storage", test: test, changes: changes})
 	}
 	add("the commit precedes the durable object", "TestFullOrDownStore",
 		change{"queen/internal/objectstore/write.go", "return 0, s.cfg.Store.Put(ctx, t.id.String(), pieces...)", "go s.cfg.Store.Put(ctx, t.id.String(), pieces...)\nreturn 0, nil"})

@@ -7,7 +7,7 @@ func init() {
 		service = "./queen/internal/blackbox/write"
 	)
 	add := func(name, pkg, test, file, from, to string) {
-		mutants = append(mutants, mutant{name: "timers: " + name, pkg: pkg, test: test, changes: []change{{file, from, to}}})
+		register(mutant{name: "timers: " + name, pkg: pkg, test: test, changes: []change{{file, from, to}}})
 	}
 	add("released brokers fire keyed timers", "./store", "TestReleasedBrokersSeeNoKeyedTimer", schema, "THEN '-infinity' ELSE v_due", "THEN v_due ELSE v_due")
 	add("a replaced timer keeps its key", "./store", "TestReleasedBrokersSeeNoKeyedTimer", schema, "NEW.record_key := NULL;", "")

@@ -1,7 +1,7 @@
 package main
 
 func init() {
-	mutants = append(mutants,
+	register(
 		mutant{name: "no second member check", pkg: "./kafkawire", test: "TestRebalanceDuringTxnOffsetCommitFailsIt", changes: []change{
 			{"kafkawire/txn_offset_commit.go", "_, code = c.checkTxnMember(r, commit)", ""},
 		}},

@@ -110,3 +110,10 @@ func TestAPartialEngineIsServedThroughItsOlderMethods(t *testing.T) {
 		t.Errorf("an incomplete part: got %v, want ErrNotServed", err)
 	}
 }
+
+func TestTheZeroServiceServesNothing(t *testing.T) {
+	t.Parallel()
+	if _, err := new(Service).As(t.Context(), nil).AllQueues(t.Context()); !errors.Is(err, ErrNotServed) {
+		t.Errorf("got %v, want ErrNotServed", err)
+	}
+}

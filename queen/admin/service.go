@@ -72,7 +72,11 @@ type Caller struct {
 
 // As returns the Caller for a request that lasts as long as ctx. id may be nil without Config.Access.
 func (s *Service) As(ctx context.Context, id *access.Identity) Caller {
-	return Caller{s, s.engine, id, s.cfg.Access.Checker(ctx, id)}
+	e := s.engine
+	if e == nil { // the zero Service
+		e = adapt(nil)
+	}
+	return Caller{s, e, id, s.cfg.Access.Checker(ctx, id)}
 }
 
 // Checker returns the checker of the caller's request.

@@ -49,7 +49,7 @@ func IsolatedConfig(t testing.TB) store.Config {
 		}
 	})
 	cfg := config(p.server.databaseURL(db.name))
-	cfg.Schema = db.schema
+	cfg.Schema = db.name
 	return cfg
 }
 
@@ -75,8 +75,8 @@ type databasePool struct {
 
 // database is a copy of the template.
 type database struct {
-	name, schema string
-	fingerprint  string // from before its last use
+	name        string // also of its schema
+	fingerprint string // from before its last use
 }
 
 // acquire returns a database with the contents of a new installation.
@@ -107,7 +107,7 @@ func (p *databasePool) takeUnused(ctx context.Context) (db database, err error) 
 	defer p.mu.Unlock()
 	err = p.admin.QueryRow(ctx, `DELETE FROM storetest.unused
 		WHERE name = (SELECT name FROM storetest.unused ORDER BY released LIMIT 1 FOR UPDATE SKIP LOCKED)
-		RETURNING name, schema, fingerprint`).Scan(&db.name, &db.schema, &db.fingerprint)
+		RETURNING name, fingerprint`).Scan(&db.name, &db.fingerprint)
 	return db, err
 }
 
@@ -115,15 +115,15 @@ func (p *databasePool) takeUnused(ctx context.Context) (db database, err error) 
 func (p *databasePool) release(ctx context.Context, db database) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	_, err := p.admin.Exec(ctx, `INSERT INTO storetest.unused (name, schema, fingerprint)
-		SELECT $1::text, $2, $3 FROM (SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE datname = $1::text) ended`,
-		db.name, db.schema, db.fingerprint)
+	_, err := p.admin.Exec(ctx, `INSERT INTO storetest.unused (name, fingerprint)
+		SELECT $1::text, $2 FROM (SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE datname = $1::text) ended`,
+		db.name, db.fingerprint)
 	return err
 }
 
 func (p *databasePool) create(ctx context.Context) (database, error) {
 	name := "t_" + random()
-	db := database{name: name, schema: name}
+	db := database{name: name}
 	if err := p.server.copyTemplate(name); err != nil {
 		return db, err
 	}
@@ -132,12 +132,12 @@ func (p *databasePool) create(ctx context.Context) (database, error) {
 		return db, err
 	}
 	defer func() { _ = conn.Close(ctx) }()
-	return db, db.renew(ctx, conn, renameSchemaSQL)
+	return db, db.renew(ctx, conn, templateName, "")
 }
 
 // reset empties a used database. The new name keeps out any client that outlived the last test.
 func (p *databasePool) reset(ctx context.Context, db *database) error {
-	name := "t_" + random()
+	oldName, name := db.name, "t_"+random()
 	if err := execute(p.server.URL, "ALTER DATABASE "+db.name+" RENAME TO "+name); err != nil {
 		return err
 	}
@@ -148,21 +148,22 @@ func (p *databasePool) reset(ctx context.Context, db *database) error {
 	}
 	defer func() { _ = conn.Close(ctx) }()
 	var fingerprint string
-	if err := conn.QueryRow(ctx, fingerprintSQL, db.schema).Scan(&fingerprint); err != nil {
+	if err := conn.QueryRow(ctx, fingerprintSQL, oldName).Scan(&fingerprint); err != nil {
 		return err
 	}
 	if fingerprint != db.fingerprint {
 		return errors.New("the last test changed more than rows")
 	}
-	return db.renew(ctx, conn, p.resetScript)
+	return db.renew(ctx, conn, oldName, p.resetScript)
 }
 
 // renew runs a script, makes the database a separate installation, and takes its fingerprint.
-func (db *database) renew(ctx context.Context, conn *pgx.Conn, script string) error {
-	if _, err := conn.Exec(ctx, strings.ReplaceAll(script+";\n"+renewSQL, "new_schema", db.schema)); err != nil {
+func (db *database) renew(ctx context.Context, conn *pgx.Conn, oldSchema, script string) error {
+	names := strings.NewReplacer("old_schema", oldSchema, "new_schema", db.name)
+	if _, err := conn.Exec(ctx, names.Replace(script+";\n"+renewSQL)); err != nil {
 		return err
 	}
-	return conn.QueryRow(ctx, fingerprintSQL, db.schema).Scan(&db.fingerprint)
+	return conn.QueryRow(ctx, fingerprintSQL, db.name).Scan(&db.fingerprint)
 }
 
 func (s *Server) databaseURL(name string) string {

@@ -15,27 +15,28 @@ func TestADatabaseIsReusedOnlyIfEmptyingRestoresIt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	use := func(sql string) (db database, rows string) {
+	use := func(sql string) (oid, rows string) {
 		t.Helper()
 		db, err := pool.acquire(ctx)
 		if err != nil {
 			t.Fatal(err)
 		}
 		rows = string(server.Run(t, nil, "pg_dump", "-d", db.name, "--data-only"))
-		rows = randomValue.ReplaceAllString(restrictKey.ReplaceAllString(rows, ""), "")
-		if err := execute(server.databaseURL(db.name), "SET search_path = "+db.schema+";"+strings.ReplaceAll(sql, "$db", db.name)); err != nil {
+		rows = randomValue.ReplaceAllString(restrictKey.ReplaceAllString(strings.ReplaceAll(rows, db.name, "s"), ""), "")
+		oid = string(server.Run(t, nil, "psql", "-XAtc", "SELECT oid FROM pg_database WHERE datname = '"+db.name+"'"))
+		if err := execute(server.databaseURL(db.name), "SET search_path = "+db.name+";"+strings.ReplaceAll(sql, "$db", db.name)); err != nil {
 			t.Fatal(err)
 		}
 		if err := pool.release(ctx, db); err != nil {
 			t.Fatal(err)
 		}
-		return db, rows
+		return oid, rows
 	}
 
 	first, fresh := use(`INSERT INTO access_users VALUES ('u', true); DELETE FROM group_slots; SELECT nextval('producer_ids')`)
 	second, emptied := use("")
-	if second.schema != first.schema || second.name == first.name {
-		t.Errorf("got %+v after %+v, want the same schema under a new database name", second, first)
+	if second != first {
+		t.Errorf("got the database %q after %q, want it reused", second, first)
 	}
 	if emptied != fresh {
 		t.Errorf("the emptied database has\n%s\nand a new one\n%s", emptied, fresh)
@@ -50,7 +51,7 @@ func TestADatabaseIsReusedOnlyIfEmptyingRestoresIt(t *testing.T) {
 		`INSERT INTO access_users SELECT n::text, true FROM generate_series(1, 20000) n`,
 	} {
 		changed, _ := use(change)
-		if next, _ := use(""); next.schema == changed.schema {
+		if next, _ := use(""); next == changed {
 			t.Errorf("the database was reused after %s", change)
 		}
 	}

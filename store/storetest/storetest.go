@@ -21,6 +21,9 @@ import (
 
 // shared is the server of this run, or else of this test binary.
 var shared = sync.OnceValues(func() (*Server, error) {
+	if benchmarking() { // benchmarks need a disk, and the same settings in every commit
+		return startServer(nil)
+	}
 	// go test would count a variable that os.Getenv reads as an input, and never reuse a cached result.
 	dir, ok := syscall.Getenv("QUEEN_TEST_SERVER")
 	if !ok {

@@ -15,12 +15,8 @@ import (
 // templateName names both the template database and its schema.
 const templateName = "queen_template"
 
-var (
-	//go:embed rename_schema.sql
-	renameSchemaSQL string
-	//go:embed reset_script.sql
-	resetScriptSQL string
-)
+//go:embed reset_script.sql
+var resetScriptSQL string
 
 // newDatabasePool creates the template on s, unless another test binary has.
 func newDatabasePool(ctx context.Context, s *Server) (*databasePool, error) {
@@ -39,7 +35,7 @@ func (p *databasePool) loadTemplate(ctx context.Context) error {
 	_, err := p.admin.Exec(ctx, `SELECT pg_advisory_lock(hashtext('storetest'));
 		CREATE SCHEMA IF NOT EXISTS storetest;
 		CREATE TABLE IF NOT EXISTS storetest.template (reset_script text NOT NULL);
-		CREATE TABLE IF NOT EXISTS storetest.unused (name text PRIMARY KEY, schema text, fingerprint text, released timestamptz DEFAULT now())`)
+		CREATE TABLE IF NOT EXISTS storetest.unused (name text PRIMARY KEY, fingerprint text, released timestamptz DEFAULT now())`)
 	if err != nil {
 		return err
 	}

@@ -6,7 +6,7 @@
 //	cluster.go       the hosts, and the order in which they start and stop
 //	host.go          a host's directory and configuration files
 //	certificates.go  the hosts' certificates
-//	daemon*.go       a server process and its log
+//	daemon.go        a server process and its log
 //	database.go      one database host: Patroni and PostgreSQL
 //	etcd.go          etcd, on the brokers' hosts
 //	etcd_v3.go       the move from etcd's v2 API, which 0.3.0 used

@@ -100,10 +100,9 @@ func (b *Budget) Release(n int64) {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	free := b.free.Add(n)
-	if free > b.size {
-		panic("BUG: released more bytes than were acquired")
-	}
+	// A program can copy a public reservation and release both copies. That must not raise the limit.
+	free := min(b.free.Load()+n, b.size)
+	b.free.Store(free)
 	b.starved = b.starved && free <= 0
 	b.serveWaiters()
 }

@@ -76,3 +76,14 @@ func TestRequestThatFitsAllocatesNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestReleasingTwiceDoesNotRaiseTheLimit(t *testing.T) {
+	t.Parallel()
+	b := New(100, FirstFit)
+	n, _ := b.TryAcquire(60)
+	b.Release(n)
+	b.Release(n)
+	if held := b.Held(); held != 0 {
+		t.Errorf("%d bytes are held, want 0", held)
+	}
+}

@@ -32,7 +32,7 @@ func (e *Broker) UntilBlocked(t *testing.T) {
 	pool := storetest.Pool(t, e.DB)
 	for n := 0; n == 0; {
 		if err := pool.QueryRow(t.Context(), `SELECT count(*) FROM pg_stat_activity
-			WHERE application_name = 'queen/' || $1 AND wait_event_type = 'Lock'`, e.DB.Config().Application).Scan(&n); err != nil {
+			WHERE datname = current_database() AND application_name = 'queen/' || $1 AND wait_event_type = 'Lock'`, e.DB.Config().Application).Scan(&n); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -19,7 +19,7 @@ func StopBackends(t *testing.T, e *Broker) {
 	t.Helper()
 	pool := storetest.Pool(t, e.DB)
 	rows, err := pool.Query(t.Context(),
-		`SELECT pid FROM pg_stat_activity WHERE application_name = 'queen/' || $1`, e.DB.Config().Application)
+		`SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'queen/' || $1`, e.DB.Config().Application)
 	if err != nil {
 		t.Fatal(err)
 	}
