@@ -26,11 +26,10 @@ FAULT_TEST := ^TestAllFeaturesUnderFaults$$
 RACE     ?= ./dedup/... ./kafkawire/... ./queen/... ./store/...
 # Tests of dedup's data structures that use one goroutine and take minutes with -race.
 RACE_SKIP := ^Test(MergedMemoryMissesNothing|BlockFindsWhat|Filter(IsAsPrecise|CostsWhat|NamesEvery|OfManyShards))
-# Packages with tests that the race target does not run: those outside RACE, those with a file that
-# -race excludes, and dedup for RACE_SKIP.
-TEST_FILES := '{{.ImportPath}}:{{join .TestGoFiles ","}}:{{join .XTestGoFiles ","}}'
-NOT_RACED = $(sort queenmq/dedup $(foreach p,$(filter-out $(shell $(GO) list -race -tags long,external -f $(TEST_FILES) $(RACE)), \
-	$(shell $(GO) list -tags long,external -f $(TEST_FILES) ./...)),$(firstword $(subst :, ,$(p)))))
+# Those and the tests that count allocations run without -race.
+UNRACED_FILES = $(shell git grep -l --untracked '^//go:build .*!race' -- '*_test.go')
+UNRACED_PKG   = ./dedup $(addprefix ./,$(sort $(dir $(UNRACED_FILES))))
+UNRACED_TESTS = $(RACE_SKIP)$(shell sed -n 's/^func \(Test[A-Za-z0-9_]*\).*/|^\1/p' $(UNRACED_FILES) | tr -d '\n')
 RELEASE_STEPS ?= compat-kafka migrate-test clients mutants postgres-majors install-test helm-test deploy-test cluster-test chaos
 
 # Test packages share one queen binary and one PostgreSQL, instead of each making its own.
@@ -77,7 +76,8 @@ fmt: ## Format all Go files
 check: ## Run all tests, including the long ones, and all other checks; use before pushing
 	@.ci/need postgresql gcc
 	@$(MAKE) -j2 faults lint
-	@$(MAKE) test TAGS=long,external PKG='$(if $(filter queenmq/cmd/queen,$(NOT_RACED)),$(NOT_RACED),$(error go list failed))'
+	@$(MAKE) test TAGS=long PKG='./cmd/... ./compat/...'
+	@$(MAKE) test TAGS=long PKG='$(UNRACED_PKG)' ARGS="-run '$(UNRACED_TESTS)'"
 	@$(MAKE) race
 	@$(MAKE) fuzz FUZZTIME=500x
 

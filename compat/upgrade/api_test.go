@@ -27,11 +27,13 @@ func TestReleasedCommandRunsOnCurrentPackages(t *testing.T) {
 func testReleasedCommandRunsOnCurrentPackages(t *testing.T, r release) {
 	source, err := r.source()
 	check(t, err)
-	// The command's own files replace the current ones. Package bench is part of the API.
+	// The command's own files replace the current ones. Package bench is part of the API, and may
+	// import packages that the release does not have.
 	replace := map[string]string{}
 	for _, root := range []string{currentSource, source} {
 		check(t, fs.WalkDir(os.DirFS(root), "cmd/queen", func(path string, entry fs.DirEntry, err error) error {
-			if err == nil && !entry.IsDir() && !strings.HasPrefix(path, "cmd/queen/bench/") {
+			_, notReleased := os.Stat(filepath.Join(source, filepath.Dir(path)))
+			if err == nil && notReleased == nil && !entry.IsDir() && !strings.HasPrefix(path, "cmd/queen/bench/") {
 				replace[path] = ""
 				if root == source {
 					replace[path] = filepath.Join(source, path)
@@ -94,7 +96,7 @@ func TestBreakingChangesAreFound(t *testing.T) {
 		fset := token.NewFileSet()
 		file, err := parser.ParseFile(fset, "p.go", "package p;"+source, 0)
 		check(t, err)
-		p, err := new(types.Config).Check("p", fset, []*ast.File{file}, nil)
+		p, err := new(types.Config).Check("queenmq/p", fset, []*ast.File{file}, nil)
 		check(t, err)
 		return []*types.Package{p}
 	}
@@ -104,6 +106,8 @@ func TestBreakingChangesAreFound(t *testing.T) {
 	}{
 		{`type T struct{A int}; func F(a []T) {}`, `type T = moved; type moved struct{A, B int}; func F(b []moved) {}`, false},
 		{`type T struct{}; func (*T) M() {}`, `type T struct{e}; type e struct{}; func (e) M() {}`, false},
+		{`type T struct{A e}; type e struct{B int}`, `type T struct{A moved}; type moved struct{B int}`, false},
+		{`type T struct{A e}; type e struct{B int}`, `type T struct{A e}; type e struct{C int}`, true},
 		{`type T struct{A int}`, `type T struct{e}; type e struct{A int}`, true},
 		{`type T struct{A int}`, `type T = moved; type moved struct{B int}`, true},
 		{`type T int; func (T) M() {}`, `type T = moved; type moved int`, true},

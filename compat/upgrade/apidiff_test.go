@@ -82,7 +82,14 @@ func (a api) addFields(name string, s *types.Struct) {
 		if !field.Exported() {
 			continue
 		}
-		a.facts[name+"."+field.Name()] = a.format(field.Type())
+		// A program cannot name the type of some fields. Such a type may move, but must keep its own API.
+		named, ok := types.Unalias(field.Type()).(*types.Named)
+		if ok && a.public[named.Obj()] == "" && strings.HasPrefix(named.String(), "queenmq/") {
+			a.facts[name+"."+field.Name()] = "a type without a released name"
+			a.addType(name+"."+field.Name(), named)
+		} else {
+			a.facts[name+"."+field.Name()] = a.format(field.Type())
+		}
 		if tag := reflect.StructTag(s.Tag(i)).Get("json"); tag != "" {
 			a.facts[name+"."+field.Name()+" JSON tag"] = tag
 		}

@@ -100,8 +100,12 @@ func (b *Budget) Release(n int64) {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	// A program can copy a public reservation and release both copies. That must not raise the limit.
-	free := min(b.free.Load()+n, b.size)
+	free := b.free.Load() + n
+	if free > b.size && b.policy != Partial {
+		panic("BUG: released more bytes than were acquired")
+	}
+	// Partial grants reach programs, which can copy a reservation and release both copies.
+	free = min(free, b.size)
 	b.free.Store(free)
 	b.starved = b.starved && free <= 0
 	b.serveWaiters()

@@ -79,7 +79,7 @@ func TestRequestThatFitsAllocatesNothing(t *testing.T) {
 
 func TestReleasingTwiceDoesNotRaiseTheLimit(t *testing.T) {
 	t.Parallel()
-	b := New(100, FirstFit)
+	b := New(100, Partial)
 	n, _ := b.TryAcquire(60)
 	b.Release(n)
 	b.Release(n)
