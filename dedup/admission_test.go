@@ -161,6 +161,7 @@ func TestResidentsAreNeverGated(t *testing.T) {
 		for p := range int64(2) {
 			for range 57 {
 				b.push(p, randomHashes(rng, 1000))
+				synctest.Wait() // the size of an entry depends on when its blocks were merged
 			}
 		}
 		if s := b.c.Stats(); b.c.fits(0) {
