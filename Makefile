@@ -4,6 +4,9 @@ NFPM_VERSION          = v2.43.0
 
 GO       ?= go
 GOBIN    := $(or $(shell $(GO) env GOBIN),$(shell $(GO) env GOPATH)/bin)
+# With -trimpath, all clones and the sources of earlier releases share Go's build cache. Debugging
+# information would take a fifth of the compiler's time; stack traces and profiles do not need it.
+export GOFLAGS := -trimpath -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
 VERSION  := $(shell sed -n 's/^const Version = "\(.*\)"$$/\1/p' queen/version.go)
 COMMIT   := $(shell git describe --always --dirty --exclude='*' 2>/dev/null)
 PREFIX   ?= /usr/local
@@ -71,8 +74,10 @@ fmt: ## Format all Go files
 	$(LINTER) fmt
 
 # The fault test mostly waits, so the checks that need only the CPU run beside it. A test that race
-# runs is not repeated without -race.
+# runs is not repeated without -race. No result comes from Go's cache, which misses what a test reads
+# through other programs.
 .PHONY: check
+check: export GOFLAGS += -count=1
 check: ## Run all tests, including the long ones, and all other checks; use before pushing
 	@.ci/need postgresql gcc
 	@$(MAKE) -j2 faults lint
