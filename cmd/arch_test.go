@@ -78,7 +78,7 @@ var imports = map[string][]string{
 var layers = map[string][][]string{
 	"queen": {
 		{"deliverymodel", "blackbox/write", "blackbox/storage", "blackbox/consume"},
-		{"maintenance", "merge", "monitor", "deadletter"},
+		{"checkpoint", "maintenance", "merge", "monitor", "deadletter"},
 		{"httptxn", "kafkatxn"},
 		{"timer", "kv", "outbox", "mirror"},
 		{"delivery", "publish"},

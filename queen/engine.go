@@ -8,6 +8,7 @@ import (
 
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/checkpoint"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/deadletter"
@@ -63,6 +64,7 @@ type Engine struct {
 	kafkaTxns      *kafkatxn.Service
 	dlq            *deadletter.Service
 	retention      *maintenance.Retention
+	checkpoints    *checkpoint.Service
 	compactor      *maintenance.Compactor
 	merger         *merge.Merger
 	objects        *objectstore.Service // nil without an object store

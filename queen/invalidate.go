@@ -23,7 +23,7 @@ func (e *Engine) syncEpoch() {
 
 // releaseQueue frees the memory of a deleted queue and wakes its waiting readers.
 func (e *Engine) releaseQueue(q *catalog.Queue) {
-	for _, p := range q.Partitions() {
+	for _, p := range q.CachedPartitions() {
 		e.logCache.Invalidate(p.ID)
 		e.dedupCache.Forget(p.ID)
 		e.waiters.Wake(p.ID)

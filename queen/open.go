@@ -6,6 +6,7 @@ import (
 
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/checkpoint"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/deadletter"
@@ -98,7 +99,7 @@ func (e *Engine) buildLog(cfg Config) {
 	})
 	e.writer = writer.New(writer.Config{
 		Context: e.ctx, DB: cfg.DB, Log: cfg.Log, Catalog: e.catalog, LogCache: e.logCache,
-		Waiters: e.waiters, DedupCache: e.dedupCache, OnWrite: e.readySet.OnWrite,
+		Waiters: e.waiters, DedupCache: e.dedupCache, OnWrite: e.reader.Announce,
 		Objects: e.objects, Tailed: e.reader.Tailed,
 		BundleBytesMax: cfg.BundleBytesMax, BundlePartitionsMax: cfg.BundlePartitionsMax,
 		CallTimeout: cfg.CallTimeout, DecompressedBytesMax: cfg.DecompressedBytesMax, Flushers: cfg.Flushers,
@@ -167,6 +168,7 @@ func (e *Engine) buildMaintenance(cfg Config) {
 		DB: cfg.DB, Log: cfg.Log, Catalog: e.catalog, LogCache: e.logCache,
 		RetentionEvery: cfg.RetentionEvery,
 	})
+	e.checkpoints = checkpoint.New(checkpoint.Config{DB: cfg.DB, Log: cfg.Log, Maintains: e.brokers.Maintains})
 	e.merger = merge.New(merge.Config{
 		DB: cfg.DB, Log: cfg.Log, Objects: e.objects, Registry: cfg.Registry,
 		After: cfg.MergeAfter, LocalRetention: cfg.LocalRetention, Every: cfg.StorageEvery,
@@ -188,6 +190,7 @@ func (e *Engine) start(cfg Config) {
 	e.wg.Go(func() { e.delivery.Run(e.ctx) })
 	e.wg.Go(func() { e.shares.Run(e.ctx) })
 	e.wg.Go(func() { e.retention.Run(e.ctx) })
+	e.wg.Go(func() { e.checkpoints.Run(e.ctx) })
 	e.wg.Go(func() { e.compactor.Run(e.ctx) })
 	e.wg.Go(func() { e.merger.Run(e.ctx, e.brokers.Maintains) })
 	if e.objects != nil {

@@ -7,7 +7,7 @@ import (
 	"queenmq/store/internal/pgbinary"
 )
 
-// fastColumns holds the array parameters of append_fast_1. Its SQL file documents each of them.
+// fastColumns holds the array parameters of append_fast_2. Its SQL file documents each of them.
 type fastColumns struct {
 	asOf                                           int64
 	partition, base, end, idHi, idLo, maxTS, uidHi []int64
@@ -48,7 +48,7 @@ func newFastColumns(segs []Segment) *fastColumns {
 	return c
 }
 
-// args returns the arguments of append_fast_1. data stands for the segments' bytes.
+// args returns the arguments of append_fast_2. data stands for the segments' bytes.
 func (c *fastColumns) args(epoch int32, data any) []any {
 	p := &c.producers
 	var txns, opens any
@@ -89,13 +89,13 @@ func (c *fastColumns) args(epoch int32, data any) []any {
 	})
 }
 
-// fitsOne reports whether append_one_1 can serve the call.
+// fitsOne reports whether append_one_2 can serve the call.
 func (c *fastColumns) fitsOne() bool {
 	p := &c.producers
 	return len(c.base) == 1 && c.base[0] > 0 && (p.id == nil || len(p.id) == 1 && !p.transactional && p.firstSeqs[0] != 0)
 }
 
-// argsOfOne returns the arguments of append_one_1.
+// argsOfOne returns the arguments of append_one_2.
 func (c *fastColumns) argsOfOne(epoch int32, data any) []any {
 	var pid, pidEpoch any
 	p := &c.producers
@@ -136,7 +136,7 @@ func nilAsNull[T any](s []T) any {
 	return s
 }
 
-// producerColumns holds the parameters of append_fast_1 that describe idempotent producers.
+// producerColumns holds the parameters of append_fast_2 that describe idempotent producers.
 type producerColumns struct {
 	id, baseOffsets, opens                         []int64
 	idempotent                                     []int32

@@ -33,7 +33,7 @@ func TestFastAppendEqualsTheGeneralOne(t *testing.T) {
 	const newest = ` x WHERE x.partition_id = p.id ORDER BY end_offset DESC LIMIT 2) x ORDER BY 1, 2`
 	m := &appendModel{
 		twins: newTwins(t, 3, `SELECT x.* FROM log_partitions p, LATERAL (SELECT * FROM log_segments`+newest,
-			`SELECT x.* FROM log_partitions p, LATERAL (SELECT * FROM log_txns`+newest,
+			`SELECT to_jsonb(r) - 'xact' AS entry, xact IS NULL FROM (SELECT x.* FROM log_partitions p, LATERAL (SELECT * FROM log_txns`+newest+`) r`,
 			`SELECT * FROM producers ORDER BY 1, 2`, `SELECT * FROM transaction_partitions ORDER BY 1, 2, 3`),
 		next: map[int64]int64{}, producers: map[int64]int32{}, sequences: map[[3]int64]int32{},
 	}

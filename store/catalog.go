@@ -23,7 +23,8 @@ var (
 	partitionsEnsureSQL = statement("partitions_ensure")
 	partitionsAddSQL    = statement("partitions_add")
 	partitionListSQL    = statement("partition_list")
-	partitionFindSQL    = statement("partition_find")
+	partitionsFindSQL   = statement("partitions_find")
+	partitionsCreateSQL = statement("partitions_create")
 	catalogVersionSQL   = statement("catalog_version")
 	deletedSweepSQL     = statement("deleted_sweep")
 )
@@ -60,7 +61,7 @@ type PartitionRow struct {
 	Name                 string
 	LogStart, NextOffset int64
 	// Incarnation is the database epoch in which the watermarks were read. They are invalid in any
-	// other. Only Partitions and EnsurePartition set it.
+	// other.
 	Incarnation int32
 }
 
@@ -80,8 +81,8 @@ func (db *DB) AllQueues(ctx context.Context) ([]QueueRow, error) {
 	return readRows(ctx, db, db.admin, "list queues", scanQueue, queueListSQL)
 }
 
-// CatalogVersion returns the number raised by every change of queues and
-// partitions. A reader that sees a version sees all changes up to it.
+// CatalogVersion returns the number raised by every change of queues and partitions, except as
+// FeatureLargeQueues describes. A reader that sees a version sees all changes up to it.
 func (db *DB) CatalogVersion(ctx context.Context) (int64, error) {
 	return only(readRows(ctx, db, db.read, "read catalog version", pgx.RowTo[int64], catalogVersionSQL))
 }
@@ -115,7 +116,11 @@ func (db *DB) ChangedQueues(ctx context.Context, version int64) (CatalogChanges,
 // Partitions returns a queue's partitions with numbers in [from, below), in order. Partition
 // numbers have no gaps.
 func (db *DB) Partitions(ctx context.Context, queueID int64, from, below int) ([]PartitionRow, error) {
-	rows, epoch, err := collect(ctx, db, db.read, "list partitions", db.readError, scanPartition, partitionListSQL, []any{queueID, from, below})
+	return inEpoch(collect(ctx, db, db.read, "list partitions", db.readError, scanPartition, partitionListSQL, []any{queueID, from, below}))
+}
+
+// inEpoch sets the database epoch in which rows were read.
+func inEpoch(rows []PartitionRow, epoch int32, err error) ([]PartitionRow, error) {
 	for i := range rows {
 		rows[i].Incarnation = epoch
 	}
@@ -124,7 +129,18 @@ func (db *DB) Partitions(ctx context.Context, queueID int64, from, below int) ([
 
 // PartitionByName returns one partition of a queue, or ErrNotFound.
 func (db *DB) PartitionByName(ctx context.Context, queueID int64, name string) (PartitionRow, error) {
-	return only(readRows(ctx, db, db.read, "find partition", scanPartition, partitionFindSQL, queueID, name))
+	return only(db.PartitionsByName(ctx, queueID, []string{name}))
+}
+
+// PartitionsByName returns those of the named partitions that exist. A deleted queue has none.
+func (db *DB) PartitionsByName(ctx context.Context, queueID int64, names []string) ([]PartitionRow, error) {
+	return inEpoch(collect(ctx, db, db.read, "find partitions", db.readError, scanPartition, partitionsFindSQL, []any{queueID, names}))
+}
+
+// CreatePartitions is PartitionsByName, but first creates the missing partitions of an HTTP queue. They
+// are durable only once a later write has committed.
+func (db *DB) CreatePartitions(ctx context.Context, queueID int64, names []string) ([]PartitionRow, error) {
+	return inEpoch(collect(ctx, db, db.write, "create partitions", db.writeError, scanPartition, partitionsCreateSQL, []any{queueID, names}))
 }
 
 // NewQueue describes the queue that CreateQueue creates. Zero fields are not replaced by defaults.

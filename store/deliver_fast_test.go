@@ -29,6 +29,7 @@ func TestFastAcksClaimsAndCommitsEqualTheGeneralOnes(t *testing.T) {
 	m.until(60, []string{"ack", "ack skipped", "claim", "claim of several segments", "claim skipped", "commit", "commit skipped"}, m.step)
 	m.exec(`UPDATE queues SET delay_seconds = 0, max_deliveries = 0`)
 	m.exec(`UPDATE cursors SET not_before = NULL`)
+	m.exec(`UPDATE subscriptions SET created_at = '-infinity'`)
 	m.delayCommits("cursors")
 	clear(m.counts)
 	m.until(servedInRaces, []string{"ack", "claim"}, m.raceDeliveries)
@@ -65,6 +66,10 @@ func (m *deliveryModel) step() {
 		m.exec(`UPDATE cursors SET not_before = CASE WHEN not_before IS NULL AND partition_id = $1 THEN now() + interval '1 hour' END`, p)
 	case n < 31:
 		m.commit()
+	case n < 35: // the groups are new to the partition, and may start in its middle
+		m.batches = slices.DeleteFunc(m.batches, func(b store.RangeAck) bool { return b.Partition == p })
+		m.exec(`WITH r AS (DELETE FROM retries WHERE partition_id = $1) DELETE FROM cursors WHERE partition_id = $1 AND group_name IN ('g', 'h')`, p)
+		m.exec(`UPDATE subscriptions SET created_at = ` + pick(m.twins, "'-infinity'", "'2000-01-01'", "now()") + ` WHERE group_name = 'h'`)
 	default:
 		m.deliver()
 	}
@@ -404,5 +409,29 @@ func TestFastCommitSkipsAFormerCoordinator(t *testing.T) {
 		if err != nil || got[0] != (epoch == 2) {
 			t.Errorf("a commit of epoch 2 in epoch %d: stored %v, %v", epoch, got, err)
 		}
+	}
+}
+
+// With a partition per order, nearly every claim is the first in its partition.
+func TestFastPathGrantsAFirstClaim(t *testing.T) {
+	t.Parallel()
+	c := newConsumer(t)
+	p := partitions(t, c.db, "q", 3)
+	fill(t, c.pool, p[0], stored{records: 1, size: 10})
+	c.subscribe("g", store.Subscription{From: query[time.Time](t, c.pool, `SELECT now()`)})
+	var claims []store.FastClaim
+	for _, id := range p {
+		fill(t, c.pool, id, stored{records: 1, size: 10}, stored{records: 1, size: 10})
+		claims = append(claims, store.FastClaim{ClaimRequest: store.ClaimRequest{
+			Group: "g", Partitions: []int64{id}, Most: 1, Batch: 5, MaxBytes: 100, Lease: uuid.New(),
+		}})
+	}
+	got, err := c.db.DeliverFast(t.Context(), uuid.New(), nil, claims)
+	if err != nil || got.Claims[0] != nil || got.Claims[1] == nil || got.Claims[2] == nil {
+		t.Fatalf("claims %v, %v; want all but that of the partition with an older message", got.Claims, err)
+	}
+	c.want(*got.Claims[2], true, p[2], 0, 1, 0, 1)
+	if n := query[int](t, c.pool, `SELECT count(*) FROM unfinished_partitions`); n != 0 {
+		t.Errorf("the first claims recorded %d partitions, which the feed has already", n)
 	}
 }

@@ -26,7 +26,7 @@
 //	log_partitions   number, name and start offsets; an append locks the row but never updates it
 //	log_segments     (partition, end offset) → the record batches of one flush
 //	log_txns         (partition, end offset) → the ID hashes of that flush (the "sidecar");
-//	                 the newest row determines the partition's next offset
+//	                 the newest row determines the partition's next offset; indexed by queue, it is the feed
 //	log_runs         sorted runs of those hashes: a derived index into log_txns
 //	log_run_blocks   the contents of the runs
 //	log_compactions  partition → compaction progress
@@ -42,6 +42,8 @@
 //	transaction_offsets     the pending offsets of open Kafka transactions
 //	cursors          (partition, group) → committed offset, lease, out-of-order acknowledgments
 //	retries          (partition, group, offset) → failure count of an unfinished message
+//	group_checkpoints  (queue, group) → how far its unfinished partitions have been recorded
+//	unfinished_partitions  (queue, group) → those partitions, by due time
 //	leases           lease ID → group and partitions; cursors determines whether it is live
 //	dead_letters     dead-lettered messages, by group
 //	dead_segments    copies of the segments that contain dead letters
@@ -163,6 +165,7 @@
 //	runs.go run_entries.go       building sorted runs of ID hashes
 //	read.go                      segments, watermarks, and offsets by time or epoch
 //	stable.go                    the last stable offset and aborted transactions
+//	feed.go                      the partitions that any broker has written
 //	changes.go                   recently written partitions
 //	safe_time.go                 the time up to which all writes are visible
 //	inspect.go                   log sizes and producer state
@@ -181,6 +184,8 @@
 //
 //	claim.go ack.go leases.go  leases and acknowledgments
 //	deliver_fast.go            their fast path, shared by many consumers
+//	unfinished.go              scanning for a group's unfinished partitions
+//	checkpoints.go             the record that lets that scan skip finished ones
 //	subscriptions.go           where a group starts in a queue
 //	cursors*.go expiry.go      committed offsets, their fast path and their expiry
 //	group_configs.go           group configs and their bounds

@@ -341,6 +341,27 @@ func testPlans(t *testing.T, full bool) {
 		{"ready_list", func() error {
 			return w.query("ready_list", []int64{queue, queue}, []string{"new", "new"}, 1000, []string{"", "1"})
 		}},
+		{"checkpoint_advance", func() error {
+			return w.query("checkpoint_advance", queue, "new", true, 10, time.Time{}, 0)
+		}},
+		{"unfinished_scan", func() error {
+			return w.bind("unfinished_scan", store.NamedArgs{
+				{"queues", []int64{queue}},
+				{"groups", []string{"new"}},
+				{"names", []string{""}},
+				{"positions", []string{""}},
+				{"due_ats", []*time.Time{nil}},
+				{"due_partitions", []int64{0}},
+				{"scan_froms", []*int32{nil}},
+				{"limit", 10},
+				{"horizon", time.Second},
+			})
+		}},
+		{"feed_read", func() error { return w.query("feed_read", []int64{queue}, []string{"1:5:3"}, 10) }},
+		{"partitions_create", func() error {
+			id := query[int64](t, pool, `SELECT id FROM partitions_ensure_2('large', '{a}')`)
+			return w.query("partitions_create", id, []string{"b", "a"})
+		}},
 		{"queue_deleted", func() error { return w.query("queue_deleted", 1) }},
 		{"group_summary", func() error {
 			return w.query("group_summary", []int64{queue, queue}, []int32{0, 100}, []int32{100, 1000})
@@ -548,7 +569,7 @@ func testPlans(t *testing.T, full bool) {
 // has a condition on the next line. Two full scans are allowed: the table cluster has one row, and
 // the index queues_deleted holds only queues that wait to be swept.
 var (
-	scansTable = regexp.MustCompile(`Bitmap|Seq Scan on (log_|outbox_|producers|cursors|queues|subscriptions|group_slots|group_record|leases|retries|dead_|share_|transaction|calls)`)
+	scansTable = regexp.MustCompile(`Bitmap|Seq Scan on (log_|outbox_|producers|cursors|queues|subscriptions|group_slots|group_record|group_checkpoints|unfinished_|leases|retries|dead_|share_|transaction|calls)`)
 	scansIndex = regexp.MustCompile(`Index (Only )?Scan `)
 )
 

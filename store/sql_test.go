@@ -36,7 +36,9 @@ func TestFilesSayWhatTheyPromise(t *testing.T) {
 			if !functionName.MatchString(fn) || !strings.HasPrefix(string(text), "-- "+fn+" ") {
 				t.Errorf("%s: file, header and function must share a numbered name", name)
 			}
-			for _, need := range []string{`(?m)^CREATE FUNCTION ` + fn + `\(`, `VOLATILE SECURITY INVOKER|(?s)-- Locks: none.*STABLE SECURITY INVOKER`, `(?m)^SET search_path FROM CURRENT$`, `(?m)^-- Locks: `} {
+			// PostgreSQL inlines a read-only SQL function only if it has no SET. It then uses its caller's search_path.
+			const searchPath = `(?m)^SET search_path FROM CURRENT$|^LANGUAGE sql STABLE SECURITY INVOKER$`
+			for _, need := range []string{`(?m)^CREATE FUNCTION ` + fn + `\(`, `VOLATILE SECURITY INVOKER|(?s)-- Locks: none.*STABLE SECURITY INVOKER`, searchPath, `(?m)^-- Locks: `} {
 				if !regexp.MustCompile(need).Match(text) {
 					t.Errorf("%s lacks %q", name, need)
 				}

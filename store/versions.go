@@ -48,8 +48,12 @@ const FeatureShareGroups FeatureLevel = 3
 // is first used, so that an upgrade can be undone as long as nothing needs it.
 const FeatureJobQueues FeatureLevel = 4
 
+// FeatureLargeQueues allows an HTTP queue with 1,000 partitions to get more without a change to its row
+// or to the catalog version. The cluster reaches it when such a queue first grows.
+const FeatureLargeQueues FeatureLevel = 5
+
 // newestFeatureLevel is the highest level this binary supports.
-const newestFeatureLevel = FeatureJobQueues
+const newestFeatureLevel = FeatureLargeQueues
 
 // outdatedBrokerGrace is how long a silent broker still holds the feature level back.
 const outdatedBrokerGrace = time.Minute

@@ -10,14 +10,14 @@ func init() {
 			add(function+" "+name, "./store", test, "store/schema/functions/"+function+".sql", old, replacement)
 		}
 	}
-	many := sql("append_fast_1", "TestFastAppend")
+	many := sql("append_fast_2", "TestFastAppend")
 	many("ignores a skipped lock", "p_partition[i] = ANY (v_locked) AND ", "")
 	many("trusts the end offset", "COALESCE(t.end_offset + 1, 0) = p_base[i]", "true")
 	many("ignores the dedup window", "q.dedup_window_seconds = p_window[i]", "true")
 	many("ignores the sequence", "IS DISTINCT FROM p_first_seqs[p_batches_at[k] + 1]", "IS NULL")
 	many("ignores the transaction", "a.ctid IS NULL AND p_pid_txn[k] <> ''", "false")
 	many("opens no transaction", "NULLIF(p_opens[i], -1)", "NULL")
-	one := sql("append_one_1", "TestFastAppend")
+	one := sql("append_one_2", "TestFastAppend")
 	one("trusts the end offset", "t.end_offset + 1 = p_base", "true")
 	one("keeps six batches", "cardinality(p_first_seqs) - 4", "cardinality(p_first_seqs) - 5")
 

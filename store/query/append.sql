@@ -17,9 +17,9 @@ SELECT status, base_offset, end_offset, next_offset, log_start, window_seconds, 
        p_span_ids => @span_ids, p_as_of => @as_of, p_follows => @follows, p_part_txn => @part_txn, p_count => @count)
 
 -- name: append_fast
--- The call of append_fast_1.
+-- The call of append_fast_2.
 SELECT segments, log_starts, created_ats, open_froms, last_aborts
-  FROM append_fast_1(
+  FROM append_fast_2(
        p_epoch => @epoch, p_as_of => @as_of, p_partition => @partition, p_base => @base, p_end => @end,
        p_id_hi => @id_hi, p_id_lo => @id_lo, p_window => @window, p_source => @source, p_count => @count,
        p_records => @records, p_size => @size, p_max_ts => @max_ts, p_header => @header, p_data => @data,
@@ -29,9 +29,9 @@ SELECT segments, log_starts, created_ats, open_froms, last_aborts
        p_base_offsets => @base_offsets, p_idempotent => @idempotent, p_pid_txn => @pid_txn, p_opens => @opens)
 
 -- name: append_one
--- The call of append_one_1.
+-- The call of append_one_2.
 SELECT log_start, created_at, open_from, last_abort
-  FROM append_one_1(
+  FROM append_one_2(
        p_epoch => @epoch, p_as_of => @as_of, p_partition => @partition, p_base => @base, p_end => @end,
        p_id_hi => @id_hi, p_id_lo => @id_lo, p_window => @window, p_source => @source, p_count => @count,
        p_records => @records, p_size => @size, p_max_ts => @max_ts, p_header => @header, p_data => @data,

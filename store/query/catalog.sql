@@ -2,20 +2,20 @@
 
 -- name: queue_find
 -- The queues with the names $1 or the topic ids $2. Indexes: queues_name, queues_topic_id_key.
-SELECT to_jsonb(q) FROM queues q WHERE q.name = ANY ($1) AND q.deleted_at IS NULL
+SELECT queue_json_1(to_jsonb(q)) FROM queues q WHERE q.name = ANY ($1) AND q.deleted_at IS NULL
 UNION ALL
-SELECT to_jsonb(q) FROM queues q WHERE q.topic_id = ANY ($2) AND q.deleted_at IS NULL
+SELECT queue_json_1(to_jsonb(q)) FROM queues q WHERE q.topic_id = ANY ($2) AND q.deleted_at IS NULL
 
 -- name: queue_list
 -- Every queue, by name. Index: queues_name.
-SELECT to_jsonb(q) FROM queues q WHERE q.deleted_at IS NULL ORDER BY q.name
+SELECT queue_json_1(to_jsonb(q)) FROM queues q WHERE q.deleted_at IS NULL ORDER BY q.name
 
 -- name: queue_changed
 -- The queues changed, deleted included, after catalog version $1, with that version
 -- now and the highest one of a deleted queue that was swept: a row without a queue
 -- where there is none. Index: queues_version.
 -- A deleted queue is listed until it is swept, and its name may be in use again.
-SELECT c.catalog_version, c.swept_version, to_jsonb(q)
+SELECT c.catalog_version, c.swept_version, queue_json_1(to_jsonb(q))
   FROM cluster c
   LEFT JOIN LATERAL (SELECT x.* FROM queues x WHERE x.version > $1) q ON true
  ORDER BY q.version, q.id
@@ -31,18 +31,18 @@ SELECT queue_first_id_1($1, $2)
 
 -- name: queue_delete
 -- The call of queue_delete_1.
-SELECT queue_delete_1($1, $2)
+SELECT queue_json_1(queue_delete_1($1, $2))
 
 -- name: partition_ensure
--- The call of partition_ensure_1: the queue, the partition (its id 0 when there is none) and its marks.
-SELECT to_jsonb(e.q), COALESCE((e.p).id, 0), COALESCE((e.p).number, 0), COALESCE((e.p).name, ''), COALESCE((e.p).start_offset, 0),
+-- The call of partition_ensure_2: the queue, the partition (its id 0 when there is none) and its marks.
+SELECT queue_json_1(to_jsonb(e.q)), COALESCE((e.p).id, 0), COALESCE((e.p).number, 0), COALESCE((e.p).name, ''), COALESCE((e.p).start_offset, 0),
        COALESCE((SELECT t.end_offset + 1 FROM log_txns t WHERE t.partition_id = (e.p).id
                   ORDER BY t.end_offset DESC LIMIT 1), 0)
-  FROM partition_ensure_1($1, $2) e
+  FROM partition_ensure_2($1, $2) e
 
 -- name: partitions_ensure
--- The call of partitions_ensure_1.
-SELECT to_jsonb(q) FROM partitions_ensure_1($1, $2) q
+-- The call of partitions_ensure_2.
+SELECT queue_json_1(to_jsonb(q)) FROM partitions_ensure_2($1, $2) q
 
 -- name: partitions_add
 -- The call of partitions_add_2: the queue after, and whether any were added.
@@ -58,17 +58,16 @@ SELECT p.id, p.queue_id, p.number, p.name, p.start_offset, COALESCE(t.next_offse
  WHERE p.queue_id = $1 AND p.number >= $2 AND p.number < $3
  ORDER BY p.number
 
--- name: partition_find
--- The partition of queue $1 with the name $2 and its marks.
--- Indexes: log_partitions_queue_id_name_key, log_txns_pkey.
-SELECT p.id, p.queue_id, p.number, p.name, p.start_offset,
-       COALESCE((SELECT x.end_offset + 1 FROM log_txns x WHERE x.partition_id = p.id
-                  ORDER BY x.end_offset DESC LIMIT 1), 0)
-  FROM log_partitions p
- WHERE p.queue_id = $1 AND p.name = $2
+-- name: partitions_find
+-- The call of partitions_find_1.
+SELECT id, queue_id, number, name, log_start, log_end FROM partitions_find_1($1, $2)
+
+-- name: partitions_create
+-- The call of partitions_create_1.
+SELECT id, queue_id, number, name, log_start, log_end FROM partitions_create_1($1, $2)
 
 -- name: catalog_version
--- The number raised by every change of queues and partitions.
+-- The number raised by every change of queues, and by partitions_announce_1.
 SELECT catalog_version FROM cluster
 
 -- name: deleted_sweep
@@ -77,7 +76,7 @@ SELECT CASE WHEN share_purge_1($1) THEN false ELSE deleted_sweep_2($1, $2) END
 
 -- name: partition_first
 -- Creates the first partition of a queue that has none.
-SELECT partition_first_1($1, $2)
+SELECT partition_first_2($1, $2)
 
 -- name: queue_deleted
 -- The catalog version, whether a queue deleted after version $1 has already been
@@ -90,7 +89,7 @@ SELECT c.catalog_version, c.swept_version > $1,
 -- name: queue_configure
 -- The call of queue_configure_3: the queue after, before, and whether it is new. A change raises the
 -- feature level to $7, unless that is null.
-SELECT r FROM queue_configure_3($1, $2, $3, $4, $5, $6) r
+SELECT CASE WHEN r ? 'after' THEN r || jsonb_build_object('after', queue_json_1(r -> 'after')) ELSE r END FROM queue_configure_3($1, $2, $3, $4, $5, $6) r
  WHERE CASE WHEN $7::integer IS NULL OR r = 'null' THEN true ELSE feature_level_use_1($7, $8) END
 
 -- name: topic_defaults

@@ -184,11 +184,12 @@ SELECT q.name
 -- The queues that delete messages once groups have completed them, as in the statement retention_due: at most $1,
 -- the smallest first. total counts all of them.
 -- Locks: none. It reads the table queues once.
-SELECT q.id, q.name, q.partitions, q.delete_completed, q.retention_groups, count(*) OVER () AS total
+SELECT q.id, q.name, c.partitions, q.delete_completed, q.retention_groups, count(*) OVER () AS total
   FROM queues q
+ CROSS JOIN LATERAL (SELECT COALESCE(max(p.number) + 1, 0) AS partitions FROM log_partitions p WHERE p.queue_id = q.id) c
  WHERE q.deleted_at IS NULL AND q.partitions > 0 AND (q.delete_completed OR q.retention_groups <> '{}')
    AND q.cleanup_delete AND NOT q.retention_disabled AND NOT q.mirrored
- ORDER BY q.partitions, q.name
+ ORDER BY c.partitions, q.name
  LIMIT $1
 
 -- name: idle_segments

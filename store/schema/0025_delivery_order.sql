@@ -7,7 +7,7 @@ DECLARE
     v_timeout text := current_setting('lock_timeout');
 BEGIN
     SET LOCAL lock_timeout = '5s';
-    LOCK TABLE queues, subscriptions, share_progress, share_ranges, cursors, mirrors IN SHARE UPDATE EXCLUSIVE MODE;
+    LOCK TABLE queues, subscriptions, cursors, mirrors IN SHARE UPDATE EXCLUSIVE MODE;
     PERFORM set_config('lock_timeout', v_timeout, true);
 END
 $$;
@@ -71,13 +71,6 @@ CREATE TRIGGER hold_retention AFTER UPDATE OF retention_ms, retention_bytes, ret
     FOR EACH ROW EXECUTE FUNCTION hold_retention();
 CREATE TRIGGER hold_retention AFTER INSERT OR UPDATE ON subscriptions
     FOR EACH ROW EXECUTE FUNCTION hold_retention();
-CREATE TRIGGER hold_retention AFTER UPDATE OF reset_id ON share_progress
-    FOR EACH ROW WHEN (NEW.reset_id <> OLD.reset_id) EXECUTE FUNCTION hold_retention();
-
-ALTER TABLE share_ranges
-    -- The value of deliveries when a consumer last returned the records. The locks of all later
-    -- deliveries have expired. Null stands for deliveries.
-    ADD COLUMN acked_deliveries integer;
 
 ALTER TABLE cursors
     -- The last offset of each lease that has expired since a consumer last returned a message. It is

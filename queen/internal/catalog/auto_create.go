@@ -48,8 +48,16 @@ func (c *Catalog) EnsurePartition(ctx context.Context, queueName, name string, a
 			"omit the partition, use %s, or push to a new queue, which accepts any partition name",
 			model.ErrUnknownPartition, queueName, name, valid)
 	}
-	epoch := c.db.Incarnation().Epoch
-	if more := q.missingPartitions(queueName, name, after); len(more) > 0 {
+	epoch, more := c.db.Incarnation().Epoch, q.missingPartitions(queueName, name, after)
+	if q != nil && large(q.Desc.Load()) {
+		r := &creation{names: append([]string{name}, more...)}
+		q.creator.Do(ctx, r)
+		if r.first != nil || r.err != nil {
+			return r.first, r.err
+		}
+		// The queue was deleted, or the database epoch has changed.
+	}
+	if len(more) > 0 {
 		var row store.QueueRow
 		if err := c.Retry(ctx, func(ctx context.Context) (err error) {
 			row, err = c.db.EnsurePartitions(ctx, queueName, append([]string{name}, more...))
@@ -75,6 +83,37 @@ func (c *Catalog) EnsurePartition(ctx context.Context, queueName, name string, a
 	return c.EnsurePartition(ctx, queueName, name, after...) // deleted in the meantime: create it again
 }
 
+// creation is one request's part of a shared call that creates partitions of a large queue.
+type creation struct {
+	names []string
+
+	first *Partition // the one named names[0]
+	err   error
+}
+
+// create is the call of Queue.creator.
+func (c *Catalog) create(ctx context.Context, q *Queue, requests []*creation) {
+	var names []string
+	for _, r := range requests {
+		names = append(names, r.names...)
+	}
+	var rows []store.PartitionRow
+	var parts map[string]*Partition
+	err := dbcall.Wrap("create partitions", c.Retry(ctx, func(ctx context.Context) (err error) {
+		rows, err = c.db.CreatePartitions(ctx, q.ID, names)
+		return err
+	}))
+	if err == nil {
+		parts, err = c.adoptAll(ctx, q, rows)
+	}
+	if errors.Is(err, model.ErrUnknownQueue) {
+		err = nil
+	}
+	for _, r := range requests {
+		r.first, r.err = parts[r.names[0]], err
+	}
+}
+
 // loadNamed loads a row that was read without holding loading, and returns one of its
 // partitions. epoch is the database epoch from before that read. The result is nil if there is no
 // such partition or the queue has been deleted since.
@@ -95,6 +134,9 @@ func (c *Catalog) loadNamed(ctx context.Context, epoch int32, row store.QueueRow
 		row = rows[0]
 	}
 	q, err := c.loadInto(ctx, q, row, parts...)
+	if err == nil && len(parts) > 0 && parts[0].Number >= q.listLimit() {
+		return c.Adopt(ctx, q, parts[0])
+	}
 	if err == nil && q.PartitionByName(name) == nil { // the row is older than the partition
 		err = c.loadNewPartitions(ctx, q)
 	}

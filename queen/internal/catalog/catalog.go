@@ -2,14 +2,15 @@ package catalog
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"math"
 	"sync"
 	"sync/atomic"
 
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/groupcommit"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -30,6 +31,8 @@ type Catalog struct {
 	OnDeleted func(*Queue)
 
 	deletions deletionCheck
+	unlisted  *partitionCache
+	growths   atomic.Int64 // how often a large queue was found to have more partitions
 
 	mu         sync.RWMutex
 	byName     map[string]*Queue
@@ -43,12 +46,13 @@ type Catalog struct {
 	SeenVersion atomic.Int64 // epoch and version combined; see CatalogVersion
 }
 
-// New returns an empty Catalog that evicts queues once it holds more than partitionsMax
-// partitions.
+// New returns an empty Catalog that evicts queues once they list more than partitionsMax
+// partitions. It also holds a quarter as many unlisted ones.
 func New(db *store.DB, partitionsMax int) *Catalog {
 	return &Catalog{
 		db: db, partitionsMax: partitionsMax, epoch: db.Incarnation().Epoch,
 		byName: map[string]*Queue{}, byTopic: map[uuid.UUID]*Queue{},
+		unlisted:        newPartitionCache(partitionsMax / 4),
 		Retry:           func(ctx context.Context, call func(context.Context) error) error { return call(ctx) },
 		OnDedupDisabled: func(int64) {},
 		OnDeleted:       func(*Queue) {},
@@ -157,21 +161,23 @@ func (c *Catalog) load(ctx context.Context, row store.QueueRow, parts ...store.P
 func (c *Catalog) loadInto(ctx context.Context, q *Queue, row store.QueueRow, parts ...store.PartitionRow) (*Queue, error) {
 	d := describeRow(row)
 	if q == nil {
-		q = &Queue{ID: row.ID, Topic: d.TopicID}
+		q = &Queue{ID: row.ID, Topic: d.TopicID, unlisted: c.unlisted}
+		q.creator = groupcommit.NewSerial(func(ctx context.Context, requests []*creation) { c.create(ctx, q, requests) })
 	}
 	if row.Version >= q.version { // never replace a newer row
 		q.version = row.Version
 		was := q.Desc.Swap(&d)
 		if was != nil {
 			c.reconfigured(q, &was.Options, &d.Options)
+			c.keepCount(q, was)
 		}
 	}
-	if len(parts) > 0 && parts[0].Number == q.PartitionCount() {
+	if len(parts) > 0 && parts[0].Number == q.PartitionCount() && parts[0].Number < q.listLimit() {
 		if err := q.Grow(parts); err != nil {
 			return nil, err
 		}
 	}
-	if q.PartitionCount() < d.Partitions {
+	if q.PartitionCount() < min(d.Partitions, q.listLimit()) {
 		if err := c.loadNewPartitions(ctx, q); err != nil {
 			return nil, err
 		}
@@ -219,15 +225,27 @@ func (c *Catalog) reconfigured(q *Queue, was, is *queentype.QueueOptions) {
 	if was.DedupWindowSeconds == 0 || is.DedupWindowSeconds != 0 {
 		return
 	}
-	for _, p := range q.Partitions() {
+	for _, p := range q.CachedPartitions() {
 		c.OnDedupDisabled(p.ID)
 	}
 }
 
-// loadNewPartitions reads the partitions of q that are not cached yet. The caller holds
+// keepCount compares a large queue's partition count with that of its previous description. Rows of
+// one version can have different counts, so the higher one stays.
+func (c *Catalog) keepCount(q *Queue, was *queentype.Queue) {
+	if !large(was) {
+		return
+	}
+	if q.Desc.Load().Partitions > was.Partitions {
+		c.growths.Add(1)
+	}
+	q.raiseCount(was.Partitions)
+}
+
+// loadNewPartitions reads the listed partitions of q that are not cached yet. The caller holds
 // loading.
 func (c *Catalog) loadNewPartitions(ctx context.Context, q *Queue) error {
-	rows, err := c.db.Partitions(ctx, q.ID, q.PartitionCount(), math.MaxInt32)
+	rows, err := c.db.Partitions(ctx, q.ID, q.PartitionCount(), q.listLimit())
 	if err != nil {
 		return dbcall.Wrap("list partitions", err)
 	}
@@ -293,14 +311,24 @@ func (c *Catalog) PartitionByName(ctx context.Context, queueName, name string) (
 	if p := q.PartitionByName(name); p != nil {
 		return p, nil
 	}
-	if err := c.Reload(ctx, q); err != nil {
-		return nil, err
+	var p *Partition
+	if model.ValidateName("partition", name) == nil { // an invalid name could fail the query
+		p, err = c.findByName(ctx, q, name)
 	}
-	q = c.Cached(queentype.QueueRef{Name: queueName})
-	if q != nil {
-		if p := q.PartitionByName(name); p != nil {
-			return p, nil
-		}
+	if p == nil && err == nil {
+		err = fmt.Errorf("%w: %q has no partition %q", model.ErrUnknownPartition, queueName, name)
 	}
-	return nil, fmt.Errorf("%w: %q has no partition %q", model.ErrUnknownPartition, queueName, name)
+	return p, err
+}
+
+// findByName looks up a partition that is not cached, and returns nil if there is none.
+func (c *Catalog) findByName(ctx context.Context, q *Queue, name string) (*Partition, error) {
+	row, err := c.db.PartitionByName(ctx, q.ID, name)
+	if errors.Is(err, store.ErrNotFound) {
+		return nil, c.Reload(ctx, q) // which reports a deleted queue
+	}
+	if err != nil {
+		return nil, dbcall.Wrap("look up partition", err)
+	}
+	return c.Adopt(ctx, q, row)
 }

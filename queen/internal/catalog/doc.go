@@ -5,6 +5,9 @@
 // Look up a queue with [Catalog.Queue], or all the partitions of a request with a
 // [Resolver]. Make changes through an [Admin].
 //
+// A queue is loaded with its listed partitions: all of a topic, and the first 1,000 of an HTTP
+// queue. Later ones are looked up on demand, into a cache of limited size (unlisted.go).
+//
 // # Guarantees
 //
 // Misses are never cached, so a queue created on any broker is usable at once. Option

@@ -2,6 +2,9 @@ package catalog
 
 import (
 	"context"
+	"slices"
+
+	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/queentype"
@@ -27,7 +30,7 @@ func (c *Catalog) AllQueues(ctx context.Context) ([]queentype.Queue, error) {
 		return nil, dbcall.Wrap("list queues", err)
 	}
 	if l := c.listed.Load(); l != nil && l.epoch == epoch && l.version == version {
-		return l.queues, nil
+		return c.withCurrentCounts(ctx, l.queues)
 	}
 	rows, err := c.db.AllQueues(ctx)
 	if err != nil {
@@ -39,4 +42,35 @@ func (c *Catalog) AllQueues(ctx context.Context) ([]queentype.Queue, error) {
 	}
 	c.listed.Store(&queueList{epoch: epoch, version: version, queues: out})
 	return out, nil
+}
+
+// withCurrentCounts returns queues, or a copy if a large queue has grown.
+func (c *Catalog) withCurrentCounts(ctx context.Context, queues []queentype.Queue) ([]queentype.Queue, error) {
+	var ids []uuid.UUID
+	var index map[uuid.UUID]int
+	for i := range queues {
+		if large(&queues[i]) {
+			if index == nil {
+				index = map[uuid.UUID]int{}
+			}
+			ids, index[queues[i].TopicID] = append(ids, queues[i].TopicID), i
+		}
+	}
+	if ids == nil {
+		return queues, nil
+	}
+	rows, err := c.db.Queues(ctx, nil, ids)
+	if err != nil {
+		return nil, dbcall.Wrap("count partitions", err)
+	}
+	copied := false
+	for _, row := range rows {
+		if i := index[row.TopicID]; queues[i].Partitions != row.Partitions {
+			if !copied {
+				queues, copied = slices.Clone(queues), true
+			}
+			queues[i].Partitions = row.Partitions
+		}
+	}
+	return queues, nil
 }

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -17,6 +18,9 @@ type Partition struct {
 
 	// The writer and the reader each keep private state for as long as the partition is cached.
 	WriterState, ReaderState attachment
+
+	// Writing is set while the writer has messages for the partition, which then stays cached.
+	Writing atomic.Bool
 
 	mu         sync.Mutex
 	watermarks Watermarks // guarded by mu

@@ -3,12 +3,14 @@ package catalog
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
 
+	"queenmq/queen/internal/groupcommit"
 	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
@@ -29,10 +31,28 @@ type Queue struct {
 	version int64 // catalog version of Desc; guarded by Catalog.loading
 	counted int   // share of Catalog.partitions; guarded by Catalog.mu
 
+	unlisted *partitionCache // shared by all queues; nil in a placeholder
+	creator  *groupcommit.Queue[*creation]
+
 	mu     sync.RWMutex
-	parts  []*Partition // by number
+	parts  []*Partition // the listed partitions, by number
 	byName map[string]*Partition
 	byID   map[int64]*Partition
+}
+
+// listedMax is the number of an HTTP queue's partitions that a broker loads with the queue. It looks
+// the others up on demand. partitions_announce_1 has the same number. All partitions of a topic are listed.
+const listedMax = 1000
+
+// large reports whether a queue can have unlisted partitions.
+func large(d *queentype.Queue) bool { return !d.Fixed && d.Partitions >= listedMax }
+
+// listLimit returns the number from which the queue's partitions are unlisted.
+func (q *Queue) listLimit() int {
+	if q.Desc.Load().Fixed {
+		return math.MaxInt32
+	}
+	return listedMax
 }
 
 // Limits on creating partitions for a request's remaining messages.
@@ -60,7 +80,7 @@ func (q *Queue) missingPartitions(queueName, name string, msgs []queentype.Messa
 	return names
 }
 
-// Grow adds partitions and skips those already cached. rows must be ordered by number.
+// Grow adds listed partitions and skips those already cached. rows must be ordered by number.
 func (q *Queue) Grow(rows []store.PartitionRow) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -79,9 +99,15 @@ func (q *Queue) Grow(rows []store.PartitionRow) error {
 		q.byName[p.Name] = p
 		q.byID[p.ID] = p
 	}
-	n := len(q.parts)
-	q.change(func(d *queentype.Queue) { d.Partitions = max(d.Partitions, n) })
+	q.raiseCount(len(q.parts))
 	return nil
+}
+
+// raiseCount records that the queue has at least n partitions.
+func (q *Queue) raiseCount(n int) {
+	if q.Desc.Load().Partitions < n {
+		q.change(func(d *queentype.Queue) { d.Partitions = max(d.Partitions, n) })
+	}
 }
 
 // Describe returns the cached description.
@@ -102,7 +128,7 @@ func (q *Queue) change(f func(*queentype.Queue)) {
 	}
 }
 
-// PartitionCount returns the number of cached partitions.
+// PartitionCount returns the number of listed partitions that are cached.
 func (q *Queue) PartitionCount() int {
 	q.mu.RLock()
 	defer q.mu.RUnlock()
@@ -113,31 +139,45 @@ func (q *Queue) PartitionCount() int {
 func (q *Queue) Partition(n int32) *Partition {
 	q.mu.RLock()
 	defer q.mu.RUnlock()
-	if n < 0 || int(n) >= len(q.parts) {
-		return nil
+	if n >= 0 && int(n) < len(q.parts) {
+		return q.parts[n]
 	}
-	return q.parts[n]
+	return q.unlisted.get(partitionKey{queue: q, number: n})
 }
 
 // PartitionByName returns the cached partition with that name, or nil.
 func (q *Queue) PartitionByName(name string) *Partition {
 	q.mu.RLock()
 	defer q.mu.RUnlock()
-	return q.byName[name]
+	if p := q.byName[name]; p != nil {
+		return p
+	}
+	return q.unlisted.get(partitionKey{queue: q, name: name})
 }
 
 // PartitionByID returns the cached partition with that row id, or nil.
 func (q *Queue) PartitionByID(id int64) *Partition {
 	q.mu.RLock()
 	defer q.mu.RUnlock()
-	return q.byID[id]
+	if p := q.byID[id]; p != nil {
+		return p
+	}
+	return q.unlisted.get(partitionKey{queue: q, id: id})
 }
 
-// Partitions lists the partitions by number.
-func (q *Queue) Partitions() []*Partition {
+// listed returns the listed partitions by number.
+func (q *Queue) listed() []*Partition {
 	q.mu.RLock()
 	defer q.mu.RUnlock()
 	return q.parts[:len(q.parts):len(q.parts)]
+}
+
+// CachedPartitions returns the partitions that are in memory: the listed ones by number, then any others.
+func (q *Queue) CachedPartitions() []*Partition {
+	if large(q.Desc.Load()) {
+		return append(q.listed(), q.unlisted.of(q)...)
+	}
+	return q.listed()
 }
 
 func describeRow(r store.QueueRow) queentype.Queue {

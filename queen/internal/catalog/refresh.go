@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"context"
-	"math"
 	"time"
 
 	"github.com/google/uuid"
@@ -18,17 +17,28 @@ func (c *Catalog) ResetWatermarks() {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	for _, q := range c.byTopic {
-		q.mu.RLock()
-		for _, p := range q.parts {
+		for _, p := range q.listed() {
 			p.resetWatermarks()
 		}
-		q.mu.RUnlock()
+	}
+	for _, p := range c.unlisted.of(nil) {
+		p.resetWatermarks()
 	}
 }
 
 // refresh applies changes made by other brokers. It costs one small query if there are
-// none.
+// none, and another if a large queue is cached.
 func (c *Catalog) refresh(ctx context.Context) error {
+	if err := c.followVersion(ctx); err != nil {
+		return err
+	}
+	err := c.followGrowth(ctx)
+	c.SeenVersion.Store(int64(c.epoch)<<40 ^ (c.version + c.growths.Load()))
+	return err
+}
+
+// followVersion applies the changes that have raised the catalog version.
+func (c *Catalog) followVersion(ctx context.Context) error {
 	v, err := c.db.CatalogVersion(ctx)
 	if err != nil {
 		return dbcall.Wrap("read catalog version", err)
@@ -52,7 +62,6 @@ func (c *Catalog) refresh(ctx context.Context) error {
 		return err
 	}
 	c.version, c.epoch = v, epoch
-	c.SeenVersion.Store(int64(epoch)<<40 | v)
 	return nil
 }
 
@@ -125,17 +134,19 @@ func (c *Catalog) revalidate(ctx context.Context, row store.QueueRow) error {
 		return nil
 	}
 	q.version = 0 // lost commits may have had higher versions
-	rows, err := c.db.Partitions(ctx, q.ID, 0, math.MaxInt32)
+	rows, err := c.db.Partitions(ctx, q.ID, 0, q.listLimit())
 	if err != nil {
 		return dbcall.Wrap("list partitions", err)
 	}
-	for i, p := range q.Partitions() {
-		if i >= len(rows) || rows[i].ID != p.ID || rows[i].Name != p.Name {
-			c.Invalidate(q)
-			break
-		}
+	changed, err := c.unlistedChanged(ctx, q)
+	changed = changed || row.Partitions < q.Desc.Load().Partitions
+	for i, p := range q.listed() {
+		changed = changed || i >= len(rows) || rows[i].ID != p.ID || rows[i].Name != p.Name
 	}
-	return nil
+	if changed {
+		c.Invalidate(q)
+	}
+	return err
 }
 
 // Run keeps the cache fresh until ctx ends.

@@ -64,6 +64,9 @@ func (r *Resolver) Partition(ctx context.Context, ref queentype.PartitionRef) (*
 	if ref.Number < 0 {
 		return nil, errUnknown
 	}
+	if p, err := r.unlisted(ctx, q, ref.Number); p != nil || err != nil {
+		return p, err
+	}
 	// Another broker may have just created it.
 	err, done := r.reloaded[q]
 	if !done {
@@ -86,7 +89,18 @@ func (r *Resolver) Partition(ctx context.Context, ref queentype.PartitionRef) (*
 	if p := q.Partition(ref.Number); p != nil {
 		return p, nil
 	}
+	if p, err := r.unlisted(ctx, q, ref.Number); p != nil || err != nil {
+		return p, err
+	}
 	return nil, errUnknown
+}
+
+// unlisted looks a partition up if the queue is known to have it, but does not list it.
+func (r *Resolver) unlisted(ctx context.Context, q *Queue, number int32) (*Partition, error) {
+	if int(number) < q.listLimit() || int(number) >= q.Desc.Load().Partitions {
+		return nil, nil
+	}
+	return r.c.loadNumbered(ctx, q, number)
 }
 
 // prefetch looks up all of the request's uncached queues, once.

@@ -134,8 +134,9 @@ func (svc *Service) leaseOrWait(ctx context.Context, r *pop, s *popSet, arrived 
 		}
 		left := r.Wait - time.Since(arrived)
 		if !scanned && (left <= 0 || skipped.err != nil || !svc.readySet.fresh(s, svc.scanInterval())) {
-			scanned = true
-			if err := svc.scanShared(ctx, s, arrived); err != nil {
+			var err error
+			scanned, err = svc.scanShared(ctx, s, arrived)
+			if err != nil {
 				return nil, err
 			}
 			continue
@@ -163,6 +164,7 @@ func (svc *Service) leaseOrWait(ctx context.Context, r *pop, s *popSet, arrived 
 		if !parked {
 			continue // a partition became ready
 		}
+		svc.watch(s)
 		more, err := svc.reader.Await(ctx, w.wake, left)
 		more = more || skipped.loading != nil && !svc.reader.Stopping()
 		svc.readySet.unpark(s, w, err == nil && more)

@@ -28,6 +28,15 @@ const (
 	scanIntervalCluster = time.Second     // scan interval when other brokers are live
 )
 
+// Limits on a set's partitions in memory. PostgreSQL has the rest, and scans bring them in, oldest first.
+const (
+	readyRescan   = 1000   // below this, a set that has dropped a partition is scanned again at once
+	readyWriteMax = 4000   // from here on, a written partition is dropped, so that it overtakes no older one
+	readyLow      = 5000   // below this, a scan continues at once
+	readyMax      = 10_000 // from here on, a partition that has had its turn is dropped; above it, a scan waits
+	deferredMax   = 50_000 // from here on, only this broker's leases are deferred
+)
+
 // popKey is a selection of partitions and the group that pops from it.
 type popKey struct {
 	queue, partition, namespace, task, group string
@@ -55,12 +64,11 @@ func (k *popKey) coversQueue(q queentype.Queue) bool {
 // those deferred until a lease or delay ends. It is only a hint: the claim decides. Shared
 // database scans find changes it missed, such as those made by other brokers. Writes are
 // reported after they commit, and a pop checks for ready partitions and parks under one
-// lock, so no wake-up is lost. Without the hint, every claim would check every idle
-// partition.
+// lock, so no wake-up is lost. A set holds only the front of a large backlog.
 type ReadySet struct {
 	started chan struct{} // capacity 1; wakes Run when a set is added
 
-	scanPartitionsMax int // partitions per scan query, unless one queue has more; immutable
+	scanPageMax int // immutable
 
 	count atomic.Int64 // len(sets), readable without the lock
 
@@ -105,24 +113,28 @@ type popSet struct {
 	pops    list.List // of popStart, for the pops in progress; oldest first
 	usedAt  time.Time
 
-	scannedAt      time.Time           // start of the last scan
-	groupDeletedAt time.Time           // responses to earlier queries may describe the deleted group
-	scanCost       time.Duration       // estimated cost of the last scan
-	catalogVersion int64               // catalog version at the last scan
-	sole           store.Registrations // nonzero if this was the only broker before the last scan
-	partial        bool                // the last scan hit its row limit
-	queues         []*catalog.Queue
-	checked        subscriptionCheck
-	nextCheck      time.Time                 // see takeDueCheck
-	kinds          map[int64]store.GroupKind // by queue; only chooses which claim to try
-	conflict       atomic.Pointer[kindConflict]
+	scanned        scanStart     // of the last complete scan
+	scanCost       time.Duration // its estimated cost
+	partial        *partialScan  // nil unless a scan has more pages
+	pagedAt        time.Time     // when the last page was read
+	drops          uint64        // counts the ready partitions that did not fit
+	groupDeletedAt time.Time     // responses to earlier queries may describe the deleted group
+	// positions has, by queue, where the feed continues after the last scan.
+	positions  map[int64]store.FeedPosition
+	followedAt time.Time
+	queues     []*catalog.Queue
+	checked    subscriptionCheck
+	nextCheck  time.Time                 // see takeDueCheck
+	kinds      map[int64]store.GroupKind // by queue; only chooses which claim to try
+	conflict   atomic.Pointer[kindConflict]
 }
 
 // deferral is a partition that cannot be claimed before a deadline.
 type deferral struct {
 	p       *catalog.Partition
 	at      time.Time
-	written bool // written to while deferred
+	seenAt  time.Time // when a claim or a scan last found it unfinished
+	written bool      // written to while deferred
 }
 
 // popWaiter is a parked pop.
@@ -134,7 +146,7 @@ type popWaiter struct {
 // NewReadySet returns an empty ReadySet.
 func NewReadySet() *ReadySet {
 	return &ReadySet{
-		started: make(chan struct{}, 1), scanPartitionsMax: scanPartitionsMax,
+		started: make(chan struct{}, 1), scanPageMax: scanPageMax,
 		sets: map[popKey]*popSet{}, byQueue: map[string]map[*popSet]struct{}{},
 		labelled: map[*popSet]struct{}{}, held: map[heldKey]map[*popSet]struct{}{},
 	}
@@ -230,7 +242,7 @@ func (rs *ReadySet) take(s *popSet, n int) []*catalog.Partition {
 	}
 	for _, p := range taken {
 		if s.unordered(p) {
-			s.isReady[p.ID], s.ready = true, append(s.ready, p)
+			s.enqueue(p, readyMax)
 		}
 	}
 	return taken
@@ -246,19 +258,32 @@ func (rs *ReadySet) add(s *popSet, parts ...*catalog.Partition) {
 }
 
 // markReady marks a partition ready and wakes a waiter. The caller holds the lock.
-func (rs *ReadySet) markReady(s *popSet, p *catalog.Partition) {
+func (rs *ReadySet) markReady(s *popSet, p *catalog.Partition) { rs.markReadyBelow(s, p, readyMax) }
+
+// markReadyBelow is markReady, but drops the partition if limit others are ready.
+func (rs *ReadySet) markReadyBelow(s *popSet, p *catalog.Partition, limit int) {
 	if _, ok := s.deferred[p.ID]; ok {
 		rs.release(s, p.ID)
 	}
-	if !s.isReady[p.ID] {
-		s.isReady[p.ID] = true
-		s.ready = append(s.ready, p)
-	}
-	if s.unordered(p) {
+	s.enqueue(p, limit)
+	if s.isReady[p.ID] && s.unordered(p) {
 		s.lastSignal++
 		s.signals[p.ID] = s.lastSignal
 	}
 	s.wakeOne()
+}
+
+// enqueue puts a partition behind the ready ones, or leaves it to a scan if there are limit of them.
+// The caller holds the lock.
+func (s *popSet) enqueue(p *catalog.Partition, limit int) {
+	switch {
+	case s.isReady[p.ID]:
+	case len(s.ready) < limit:
+		s.isReady[p.ID], s.ready = true, append(s.ready, p)
+	default:
+		delete(s.signals, p.ID)
+		s.drops++
+	}
 }
 
 // leased defers a newly claimed partition until its lease ends, even if it has new writes.
@@ -274,11 +299,16 @@ func (rs *ReadySet) leased(s *popSet, p *catalog.Partition, d time.Duration) {
 func (rs *ReadySet) later(s *popSet, p *catalog.Partition, d time.Duration, requested time.Time) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
+	rs.laterLocked(s, p, d, requested)
+}
+
+func (rs *ReadySet) laterLocked(s *popSet, p *catalog.Partition, d time.Duration, requested time.Time) {
+	_, deferred := s.deferred[p.ID]
 	switch end := &rs.leaseEnds[uint64(p.ID)%leaseEndsMax]; {
 	case s.isReady[p.ID]:
 	case end.heldKey == heldKey{s.key.group, p.ID} && end.at.After(requested):
 		rs.markReady(s, p)
-	default:
+	case deferred || len(s.deferred) < deferredMax:
 		rs.deferFor(s, p, d)
 	}
 }
@@ -339,7 +369,7 @@ func (rs *ReadySet) deferUntil(s *popSet, p *catalog.Partition, at time.Time) {
 	if _, deferred := s.deferred[p.ID]; !deferred {
 		rs.deferredCount++
 	}
-	s.deferred[p.ID] = deferral{p: p, at: at}
+	s.deferred[p.ID] = deferral{p: p, at: at, seenAt: time.Now()}
 	heap.Push(&rs.deadlines, deadlineEntry{at, s, p.ID})
 	if len(rs.deadlines) > 2*rs.deferredCount+staleDeadlinesMin {
 		rs.deadlines = slices.DeleteFunc(rs.deadlines, func(end deadlineEntry) bool {
@@ -370,7 +400,7 @@ func (rs *ReadySet) recordWrite(s *popSet, p *catalog.Partition) {
 		k.written = true
 		s.deferred[p.ID] = k
 	} else if s.key.covers(p) {
-		rs.markReady(s, p)
+		rs.markReadyBelow(s, p, readyWriteMax)
 	}
 }
 
@@ -407,7 +437,7 @@ func (rs *ReadySet) OnGroupDeleted(group string) {
 	defer rs.mu.Unlock()
 	for k, s := range rs.sets {
 		if k.group == group {
-			s.scannedAt, s.groupDeletedAt = time.Time{}, time.Now()
+			s.scanned, s.partial, s.groupDeletedAt = scanStart{}, nil, time.Now()
 		}
 	}
 }
@@ -416,7 +446,7 @@ func (rs *ReadySet) OnGroupDeleted(group string) {
 func (rs *ReadySet) needScan(s *popSet) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	s.scannedAt = time.Time{}
+	s.scanned, s.partial = scanStart{}, nil
 }
 
 // ended records the end of a lease. The partition becomes ready after delay if it has more
@@ -454,7 +484,7 @@ func (rs *ReadySet) heldPartition(group string, id int64) *catalog.Partition {
 func (rs *ReadySet) fresh(s *popSet, every time.Duration) bool {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	return !s.partial && time.Since(s.scannedAt) < 2*s.scanInterval(every)
+	return s.complete() && time.Since(s.scanned.at) < 2*s.scanInterval(every)
 }
 
 // park registers a waiter, unless a partition is ready.

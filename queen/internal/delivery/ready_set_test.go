@@ -19,7 +19,7 @@ func BenchmarkTick(b *testing.B) {
 				if err != nil {
 					b.Fatal(err)
 				}
-				s.scannedAt = time.Now().Add(time.Hour)
+				s.scanned.at = time.Now().Add(time.Hour)
 				rs.deferFor(s, &catalog.Partition{ID: 1}, time.Hour)
 				rs.park(s, &popWaiter{wake: make(chan struct{}, 1)})
 			}

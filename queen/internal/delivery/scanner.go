@@ -13,15 +13,42 @@ import (
 	"queenmq/store"
 )
 
-// Limits of one scan.
+// Limits of scans.
 const (
-	scanSetsMax = 500 // selections per scan
-	// scanPartitionsMax keeps one query well within the statement timeout.
-	scanPartitionsMax    = 100_000
-	scanRowsMax          = 20_000 // partitions found by one statement
-	scanPauseFactor      = 20     // ratio of the pause between scans to their cost
-	scanPauseFactorAlone = 100    // the same ratio for a single broker
+	scanSetsMax     = 500    // selections per query
+	scanRowsMax     = 20_000 // partitions of all selections in a page
+	scanPageMax     = 1000   // partitions of one selection in a page
+	scanPauseFactor = 20     // ratio of the pause between scans to their cost
+	scanIntervalMax = 10 * time.Second
+	// scanHorizon is the longest delay for which a scan must list a partition. A later scan lists the others in time.
+	scanHorizon = scanIntervalMax + 5*time.Second
 )
+
+// scanStart is what was true when a scan began.
+type scanStart struct {
+	at             time.Time
+	catalogVersion int64
+	sole           store.Registrations // nonzero if this was the only broker
+	drops          uint64              // of the set
+}
+
+// partialScan is a scan that has more pages. It is immutable, so concurrent readers of a page do not
+// disturb each other.
+type partialScan struct {
+	start scanStart
+	cost  time.Duration
+	rest  []queueScan
+}
+
+// queueScan is the progress of a scan in one queue.
+type queueScan struct {
+	queue  *catalog.Queue
+	cursor store.ScanCursor
+}
+
+// complete reports whether the set holds all that its last scan found or was reported since. The caller
+// holds the lock.
+func (s *popSet) complete() bool { return s.partial == nil && s.drops == s.scanned.drops }
 
 // scanInterval returns the base scan interval for parked pops.
 func (svc *Service) scanInterval() time.Duration {
@@ -54,15 +81,16 @@ func (svc *Service) Run(ctx context.Context) {
 				continue
 			}
 			lastCheck = now
-			due := svc.readySet.due(now, svc.scanInterval(), svc.catalog.SeenVersion.Load())
-			if len(due) > 0 && !svc.brokers.Alone() {
-				svc.watchSets(due)
+			for _, s := range svc.readySet.parked() {
+				svc.watch(s)
 			}
-			if len(due) > 0 && !now.Before(next) {
-				sets := svc.readySet.nextScan(due)
-				if err := svc.scan(ctx, sets); err == nil {
-					next = time.Now().Add(scanPauseFactor * svc.readySet.scanCost(sets[0]))
-				} else if ctx.Err() == nil {
+			if now.Before(next) {
+				continue
+			}
+			if due := svc.readySet.due(now, svc.scanInterval(), svc.catalog.SeenVersion.Load()); len(due) > 0 {
+				cost, err := svc.scan(ctx, due)
+				next = time.Now().Add(scanPauseFactor * cost)
+				if err != nil && ctx.Err() == nil {
 					failed(err)
 				}
 			}
@@ -70,91 +98,63 @@ func (svc *Service) Run(ctx context.Context) {
 	}
 }
 
-// due drops idle sets and returns the sets whose parked pops need a scan.
+// due drops idle sets, and returns those that need the next page of a scan. If there are too many for one
+// query, it prefers those that have waited longest.
 func (rs *ReadySet) due(now time.Time, every time.Duration, catalogVersion int64) (due []*popSet) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	for _, s := range rs.sets {
-		switch {
-		case s.pops.Len() == 0:
-			if now.Sub(s.usedAt) > popSetIdle {
-				rs.drop(s)
-			}
-		case s.waiting.Len() > 0:
-			soon := s.catalogVersion != catalogVersion || s.partial && len(s.ready) == 0
-			if pause := now.Sub(s.scannedAt); pause >= s.scanInterval(every) || soon && pause >= s.scanInterval(0) {
-				due = append(due, s)
-			}
+		if s.pops.Len() == 0 && now.Sub(s.usedAt) > popSetIdle {
+			rs.drop(s)
+		} else if s.needsPage(now, every, catalogVersion) {
+			due = append(due, s)
 		}
 	}
-	return due
+	slices.SortFunc(due, func(a, b *popSet) int { return a.pagedAt.Compare(b.pagedAt) })
+	return due[:min(len(due), scanSetsMax)]
 }
 
-// nextScan picks the due sets that fit in one scan, least recently scanned first.
-func (rs *ReadySet) nextScan(due []*popSet) []*popSet {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	slices.SortFunc(due, func(a, b *popSet) int { return a.scannedAt.Compare(b.scannedAt) })
-	n := 0
-	for i, s := range due {
-		n += s.partitions()
-		if i > 0 && n > rs.scanPartitionsMax || i == scanSetsMax {
-			return due[:i]
-		}
+// needsPage reports whether the background should scan for the set. It does so for parked pops. It also
+// does for pops that always find a ready partition, which would otherwise starve the partitions that are
+// not in memory. The caller holds the lock.
+func (s *popSet) needsPage(now time.Time, every time.Duration, catalogVersion int64) bool {
+	busy := s.key.partition == "" && len(s.ready) > 0 && s.usedAt.After(s.pagedAt)
+	switch pause := now.Sub(s.scanned.at); {
+	case s.waiting.Len() == 0 && !busy, len(s.ready) > readyMax:
+		return false
+	case s.partial != nil:
+		return len(s.ready) < readyLow || now.Sub(s.pagedAt) >= every
+	case !s.complete() && len(s.ready) < readyRescan:
+		return true
+	default:
+		return pause >= s.scanInterval(every) || !busy && s.scanned.catalogVersion != catalogVersion && pause >= s.scanInterval(0)
 	}
-	return due
-}
-
-// partitions counts the partitions that a scan of the set covers. The caller holds the
-// lock.
-func (s *popSet) partitions() (n int) {
-	for _, q := range s.queues {
-		if s.key.partition == "" {
-			n += q.Describe().Partitions
-		}
-	}
-	return n
 }
 
 // scanInterval returns the set's scan interval: at least every, and longer if its scans are
 // costly.
 func (s *popSet) scanInterval(every time.Duration) time.Duration {
-	factor := time.Duration(scanPauseFactor)
-	if s.sole != (store.Registrations{}) {
-		factor = scanPauseFactorAlone
-	}
-	return max(every, factor*s.scanCost)
+	return max(every, min(scanPauseFactor*s.scanCost, scanIntervalMax))
 }
 
-// scanCost returns the estimated cost of the set's last scan.
-func (rs *ReadySet) scanCost(s *popSet) time.Duration {
+// scanShared reads the next page of a scan for one set. It reports whether a scan that started after the
+// pop arrived is complete. Such pops share it.
+func (svc *Service) scanShared(ctx context.Context, s *popSet, arrived time.Time) (bool, error) {
+	if known, err := svc.canSkipScan(ctx, s); known || err != nil {
+		return known, err
+	}
+	err := s.share(ctx, func() bool { return svc.readySet.scannedSince(s, arrived) || svc.readySet.hasPage(s, arrived) }, func() error {
+		_, err := svc.scan(ctx, []*popSet{s})
+		return err
+	})
+	return svc.readySet.scannedSince(s, arrived), err
+}
+
+// hasPage reports whether a page that was read after t has left partitions ready.
+func (rs *ReadySet) hasPage(s *popSet, t time.Time) bool {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	return s.scanCost
-}
-
-// watchSets asks the reader to poll the sets' partitions for writes by other brokers.
-func (svc *Service) watchSets(sets []*popSet) {
-	now := time.Now()
-	for _, s := range sets {
-		for _, q := range svc.readySet.queuesOf(s) {
-			if s.key.partition == "" {
-				for _, p := range q.Partitions() {
-					svc.reader.Watches.Add(p, now)
-				}
-			} else if p := q.PartitionByName(s.key.partition); p != nil {
-				svc.reader.Watches.Add(p, now)
-			}
-		}
-	}
-}
-
-// scanShared scans for one set. Pops that arrived before a scan started share its result.
-func (svc *Service) scanShared(ctx context.Context, s *popSet, arrived time.Time) error {
-	if known, err := svc.canSkipScan(ctx, s); known || err != nil {
-		return err
-	}
-	return s.share(ctx, func() bool { return svc.readySet.scannedSince(s, arrived) }, func() error { return svc.scan(ctx, []*popSet{s}) })
+	return s.pagedAt.After(t) && len(s.ready) > 0
 }
 
 // share runs work unless it is done. The set's pops take turns, so one run serves all that wait for it.
@@ -175,10 +175,10 @@ func (s *popSet) share(ctx context.Context, done func() bool, work func() error)
 }
 
 // canSkipScan reports whether a scan can be skipped: the last one is recent and no other
-// broker has run since. This check reads one row, whereas a scan reads every partition.
+// broker has run since. This check reads only one row.
 func (svc *Service) canSkipScan(ctx context.Context, s *popSet) (bool, error) {
 	svc.readySet.mu.Lock()
-	was, recent := s.sole, !s.partial && time.Since(s.scannedAt) < s.scanInterval(scanIntervalAlone)
+	was, recent := s.scanned.sole, s.complete() && time.Since(s.scanned.at) < s.scanInterval(scanIntervalAlone)
 	svc.readySet.mu.Unlock()
 	if !recent || was == (store.Registrations{}) {
 		return false, nil
@@ -187,50 +187,11 @@ func (svc *Service) canSkipScan(ctx context.Context, s *popSet) (bool, error) {
 	return now == was, err
 }
 
-// scannedSince reports whether the set's last scan started after t.
+// scannedSince reports whether the set's last complete scan started after t.
 func (rs *ReadySet) scannedSince(s *popSet, t time.Time) bool {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	return s.scannedAt.After(t)
-}
-
-// scan subscribes the sets' groups where needed and adds their claimable partitions to
-// the ready set.
-func (svc *Service) scan(ctx context.Context, sets []*popSet) error {
-	catalogVersion := svc.catalog.SeenVersion.Load()
-	now := time.Now()
-	sole, err := svc.brokers.SoleBroker(ctx) // read first, so the scan sees all earlier writes
-	if err != nil {
-		return err
-	}
-	if err := svc.prepareSets(ctx, sets); err != nil {
-		return err
-	}
-	b := scanBatch{svc: svc}
-	for _, s := range sets {
-		for _, q := range svc.readySet.queuesOf(s) {
-			// Claiming a single named partition costs no more than asking about it first.
-			if p := q.PartitionByName(s.key.partition); p != nil && len(sets) == 1 {
-				svc.readySet.add(s, p)
-			} else if err := b.add(ctx, s, q); err != nil {
-				return err
-			}
-		}
-	}
-	if err := b.flush(ctx); err != nil {
-		return err
-	}
-	svc.readySet.mu.Lock()
-	defer svc.readySet.mu.Unlock()
-	took := dbcall.EstimateWork(time.Since(now), b.scanned+len(sets))
-	for _, s := range sets {
-		if s.groupDeletedAt.After(now) {
-			continue // it needs another scan
-		}
-		s.scannedAt, s.scanCost, s.catalogVersion = now, took, catalogVersion
-		s.sole, s.partial = sole, b.partial
-	}
-	return nil
+	return s.scanned.at.After(t)
 }
 
 // prepareSets resolves the queues of sets and subscribes the groups there.
@@ -294,7 +255,10 @@ func (svc *Service) selectQueues(ctx context.Context, sets []*popSet) error {
 func (rs *ReadySet) setQueues(s *popSet, queues []*catalog.Queue) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	s.queues = slices.DeleteFunc(slices.Clone(queues), func(q *catalog.Queue) bool { return q == nil })
+	queues = slices.DeleteFunc(slices.Clone(queues), func(q *catalog.Queue) bool { return q == nil })
+	if !slices.Equal(queues, s.queues) {
+		s.queues, s.followedAt = queues, time.Time{}
+	}
 }
 
 // queuesOf returns a set's queues as last resolved.

@@ -8,7 +8,6 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/queentype"
-	"queenmq/store"
 )
 
 // The ack that ends a lease may have read the log end before a concurrent write.
@@ -99,7 +98,7 @@ func TestScanIntervalGrowsWithScanCost(t *testing.T) {
 	now := time.Now()
 	f := func(took, since time.Duration, catalogVersion int64, want int) {
 		t.Helper()
-		s.scannedAt, s.scanCost = now.Add(-since), took
+		s.scanned.at, s.scanCost = now.Add(-since), took
 		if n := len(rs.due(now, scanIntervalAlone, catalogVersion)); n != want {
 			t.Errorf("%v after a scan of %v, catalog version %d: %d sets are due, want %d", since, took, catalogVersion, n, want)
 		}
@@ -110,13 +109,12 @@ func TestScanIntervalGrowsWithScanCost(t *testing.T) {
 	f(ms, scanPauseFactor*ms, 1, 1) // the catalog changed
 	f(ms, (scanPauseFactor-1)*ms, 1, 0)
 	f(time.Second, scanIntervalAlone, 0, 0)
-	f(time.Second, scanPauseFactor*time.Second, 0, 1)
-	s.sole = store.Registrations{Count: 1} // a single broker
-	f(time.Second, scanPauseFactor*time.Second, 0, 0)
-	f(time.Second, scanPauseFactorAlone*time.Second, 0, 1)
-	s.sole, s.partial = store.Registrations{}, true // the scan hit its row limit
-	f(ms, scanPauseFactor*ms, 0, 1)
-	s.partial = false
+	f(time.Second, scanIntervalMax, 0, 1)
+	s.partial = &partialScan{} // the scan has more pages
+	f(ms, 0, 0, 1)
+	s.partial, s.drops = nil, 1 // a partition did not fit
+	f(ms, 0, 0, 1)
+	s.drops = 0
 	for n, want := range map[int]time.Duration{1: 5040 * time.Microsecond, 100_000: time.Second} { // waiting does not count as cost
 		if got := dbcall.EstimateWork(time.Second, n); got != want {
 			t.Errorf("a 1s scan of %d partitions counts as %v, want %v", n, got, want)
@@ -125,7 +123,7 @@ func TestScanIntervalGrowsWithScanCost(t *testing.T) {
 	if got := dbcall.EstimateWork(ms, 1); got != ms {
 		t.Errorf("a scan of 1ms counts as %v", got)
 	}
-	s.scanCost = time.Hour
+	s.scanned.at, s.scanCost = time.Now().Add(-2*scanIntervalAlone), time.Hour
 	if !rs.fresh(s, scanIntervalAlone) {
 		t.Error("a scan within its interval is not fresh, so every pop would scan")
 	}

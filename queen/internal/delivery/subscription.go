@@ -201,7 +201,7 @@ type kindConflict struct {
 func (svc *Service) checkKind(ctx context.Context, s *popSet, arrived time.Time) error {
 	c := s.conflict.Load()
 	for ; c != nil && c.began.Before(arrived); c = s.conflict.Load() {
-		if err := svc.scan(ctx, []*popSet{s}); err != nil {
+		if err := svc.prepareSets(ctx, []*popSet{s}); err != nil {
 			return err
 		}
 		s.conflict.CompareAndSwap(c, nil)

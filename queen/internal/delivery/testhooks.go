@@ -14,15 +14,21 @@ import (
 const (
 	PopBytesMax       = popBytesMax
 	ScanIntervalAlone = scanIntervalAlone
+	ReadyMax          = readyMax
 )
 
 type PopSet = popSet
 
 var (
 	CheckKind  = (*Service).checkKind
-	Scan       = (*Service).scan
 	ScanShared = (*Service).scanShared
 )
+
+// Scan reads the next page of each set's scan.
+func Scan(ctx context.Context, svc *Service, sets []*PopSet) error {
+	_, err := svc.scan(ctx, sets)
+	return err
+}
 
 func Claim(ctx context.Context, svc *Service, r *queentype.PopRequest, s *PopSet, parts []*catalog.Partition) ([]queentype.Popped, error) {
 	return svc.claim(ctx, &pop{*r, &unreadable{}, nil}, s, parts)
@@ -41,8 +47,7 @@ func (rs *ReadySet) Enter(r queentype.PopRequest) (*PopSet, error) {
 func (rs *ReadySet) Leave(s *PopSet)                            { rs.leave(s, s.pops.Front()) }
 func (rs *ReadySet) Take(s *PopSet, n int) []*catalog.Partition { return rs.take(s, n) }
 func (rs *ReadySet) QueuesOf(s *PopSet) []*catalog.Queue        { return rs.queuesOf(s) }
-func (rs *ReadySet) NextScan(due []*PopSet) []*PopSet           { return rs.nextScan(due) }
-func (rs *ReadySet) SetScanPartitionsMax(n int)                 { rs.scanPartitionsMax = n }
+func (rs *ReadySet) SetScanPageMax(n int)                       { rs.scanPageMax = n }
 func (rs *ReadySet) Lock()                                      { rs.mu.Lock() }
 func (rs *ReadySet) Unlock()                                    { rs.mu.Unlock() }
 
@@ -65,17 +70,10 @@ func (rs *ReadySet) Set(queue, group string) *PopSet {
 
 func (s *popSet) Users() int                                     { return s.pops.Len() }
 func (s *popSet) Waiters() int                                   { return s.waiting.Len() }
-func (s *popSet) ScannedAt() time.Time                           { return s.scannedAt }
-func (s *popSet) SetScannedAt(t time.Time)                       { s.scannedAt = t }
-func (s *popSet) ClearSole()                                     { s.sole = store.Registrations{} }
+func (s *popSet) ScannedAt() time.Time                           { return s.scanned.at }
+func (s *popSet) Ready() int                                     { return len(s.ready) }
+func (s *popSet) Deferred() int                                  { return len(s.deferred) }
+func (s *popSet) ClearSole()                                     { s.scanned.sole = store.Registrations{} }
 func (s *popSet) ScanInterval(every time.Duration) time.Duration { return s.scanInterval(every) }
-
-func NewScanBatch(svc *Service) *scanBatch { return &scanBatch{svc: svc} }
-
-// Add adds a queue and returns the size of the pending query.
-func (b *scanBatch) Add(ctx context.Context, s *PopSet, q *catalog.Queue) (queues, partitions int, err error) {
-	err = b.add(ctx, s, q)
-	return len(b.pairs), b.partitions, err
-}
 
 func (svc *Service) ExtendUndoWait(d time.Duration) { svc.undos.ExtendWait(d) }

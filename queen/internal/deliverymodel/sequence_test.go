@@ -157,6 +157,7 @@ func (s *sequence) run(op func(*sequence)) {
 		s.broker = s.other()
 	}
 	op(s)
+	s.advanceCheckpoints()
 	if q := s.queues[s.queueName]; q != nil {
 		s.checkDepth(q, q.groups[s.groupName])
 		s.checkLetters(q)

@@ -10,6 +10,7 @@ import (
 	"queenmq/dedup"
 	"queenmq/queen"
 	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/checkpoint"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/deadletter"
 	"queenmq/queen/internal/delivery"
@@ -77,6 +78,7 @@ type Broker struct {
 	Scheduler      *timer.Service
 	DLQ            *deadletter.Service
 	Retention      *maintenance.Retention
+	Checkpoints    *checkpoint.Service
 	Compactor      *maintenance.Compactor
 	Merger         *merge.Merger
 	Objects        *objectstore.Service
@@ -105,6 +107,7 @@ func Start(ctx context.Context, cfg queen.Config) (*Broker, error) {
 		Scheduler:      service[timer.Service](e),
 		DLQ:            service[deadletter.Service](e),
 		Retention:      service[maintenance.Retention](e),
+		Checkpoints:    service[checkpoint.Service](e),
 		Compactor:      service[maintenance.Compactor](e),
 		Merger:         service[merge.Merger](e),
 		Objects:        service[objectstore.Service](e),

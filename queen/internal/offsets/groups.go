@@ -189,10 +189,11 @@ func (svc *Service) SetSubscription(ctx context.Context, group string, at time.T
 	}
 	for _, queueName := range queues {
 		if q := svc.catalog.Cached(queentype.QueueRef{Name: queueName}); q != nil {
-			for _, p := range q.Partitions() {
+			for _, p := range q.CachedPartitions() {
 				svc.onMove(name, p)
 			}
 		}
 	}
+	svc.onDelete(name) // for the partitions that are not cached
 	return nil
 }

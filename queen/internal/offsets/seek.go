@@ -23,16 +23,14 @@ func (svc *Service) Seek(ctx context.Context, group, queueName, partitionName st
 	if err != nil {
 		return nil, err
 	}
-	if err := svc.catalog.Reload(ctx, q); err != nil { // include partitions created by other brokers
-		return nil, err
+	parts := make([]*catalog.Partition, 1)
+	if partitionName == "" {
+		parts, err = svc.catalog.AllPartitions(ctx, q)
+	} else {
+		parts[0], err = svc.catalog.PartitionByName(ctx, queueName, partitionName)
 	}
-	parts := q.Partitions()
-	if partitionName != "" {
-		p := q.PartitionByName(partitionName)
-		if p == nil {
-			return nil, fmt.Errorf("%w: queue %q has no partition %q", model.ErrUnknownPartition, queueName, partitionName)
-		}
-		parts = []*catalog.Partition{p}
+	if err != nil {
+		return nil, err
 	}
 	targets, err := svc.seekTargets(ctx, parts, to)
 	if err != nil {

@@ -15,6 +15,7 @@
 // A write on this broker wakes the fetch right after the commit. A write on another broker
 // is found by [Reader.Run] (poller.go), which polls the watermarks of all watched
 // partitions in one query. LISTEN/NOTIFY is not used because NOTIFY serializes commits.
+// The same loop reads the feed of each queue that has waiting pops (feed.go).
 //
 // A fetch can also wait for memory, for up to 10 seconds, in [ResponseBudget.Reserve].
 //

@@ -1,6 +1,7 @@
 package reader
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -10,8 +11,8 @@ import (
 	"queenmq/store"
 )
 
-// Run polls the watermarks of watched partitions until ctx is done, to detect other
-// brokers' writes and deletions. Local writes wake their readers directly.
+// Run polls the watermarks of watched partitions and the feeds of followed queues until ctx is done,
+// to detect other brokers' writes and deletions. Local writes wake their readers directly.
 func (rd *Reader) Run(ctx context.Context) {
 	pause := rd.cfg.PollMax
 	logError := dbcall.ErrorLogger(rd.log, "poll for other brokers' writes")
@@ -81,12 +82,19 @@ func (c *Config) pollPause(last time.Duration, found, alone bool, took time.Dura
 	return max(min(2*last, c.PollMax), pollShare*took)
 }
 
-// pollOnce refreshes the watermarks of watched partitions and wakes the readers of each
+// pollOnce reports whether it found a write, and how many partitions and queues it polled.
+func (rd *Reader) pollOnce(ctx context.Context) (found bool, polled int, err error) {
+	found, polled, err = rd.pollWatched(ctx)
+	written, read, feedErr := rd.pollFeed(ctx)
+	return found || written, polled + read, cmp.Or(err, feedErr)
+}
+
+// pollWatched refreshes the watermarks of watched partitions and wakes the readers of each
 // log whose end moved. It reports whether any moved and how many partitions it polled.
 //
 // Log start offsets are polled here and not through the catalog version, because every
 // retention step would then update the one row that all catalog changes share.
-func (rd *Reader) pollOnce(ctx context.Context) (found bool, polled int, err error) {
+func (rd *Reader) pollWatched(ctx context.Context) (found bool, polled int, err error) {
 	// Poll for longer than watched trusts a watermark, so trusted watermarks are always
 	// polled.
 	parts := rd.Watches.since(time.Now().Add(-2 * rd.cfg.WatchFor))
@@ -118,7 +126,7 @@ func (rd *Reader) pollOnce(ctx context.Context) (found bool, polled int, err err
 		if now := p.Watermarks(); !before[i].Known || now.Next != before[i].Next {
 			found = true
 			rd.waiters.Wake(p.ID)
-			rd.onWrite(p)
+			rd.Announce(p)
 		}
 	}
 	return found, len(parts), nil

@@ -48,6 +48,7 @@ type Reader struct {
 	onWrite        func(*catalog.Partition)
 
 	Watches       *watchSet // the partitions that Run polls
+	followed      followed
 	corruptionLog corruptionLog
 	Metrics       *metrics // counts reads by source
 }
@@ -67,6 +68,7 @@ func New(cfg Config) *Reader {
 		syncEpoch:      cfg.SyncEpoch,
 		onWrite:        cfg.OnWrite,
 		Watches:        &watchSet{m: map[*catalog.Partition]struct{}{}},
+		followed:       followed{queues: map[int64]*following{}},
 		Metrics:        newMetrics(cfg.Registry),
 	}
 }

@@ -101,10 +101,10 @@ func (svc *Service) initTopic(ctx context.Context, group string, q *catalog.Queu
 	if err != nil {
 		return err
 	}
-	if err := svc.cfg.Catalog.Reload(ctx, q); err != nil {
+	logs, err := svc.cfg.Catalog.AllPartitions(ctx, q)
+	if err != nil {
 		return err
 	}
-	logs := q.Partitions()
 	ids, starts := make([]int64, len(logs)), make([]int64, len(logs))
 	for i, log := range logs {
 		ids[i] = log.ID

@@ -61,8 +61,8 @@ func (svc *Service) partitionsOf(ctx context.Context, topics []uuid.UUID) (refs 
 	queues, err := svc.queues(ctx, byID)
 	for _, q := range queues {
 		if q != nil {
-			for _, log := range q.Partitions() {
-				refs = append(refs, log.Ref())
+			for n := range q.Describe().Partitions {
+				refs = append(refs, queentype.PartitionRef{Queue: queentype.QueueRef{Name: q.Name(), TopicID: q.Topic}, Number: int32(n)})
 			}
 		}
 	}

@@ -116,7 +116,7 @@ func (w *Writer) requestBarriers(parts []*catalog.Partition) ([]chan struct{}, e
 			barriers[i] = make(chan struct{})
 			state.pending = append(state.pending, &openSegment{barrier: barriers[i]})
 		}
-		state.busy = true
+		state.setBusy(p, true)
 		state.mu.Unlock()
 	}
 	return barriers, nil

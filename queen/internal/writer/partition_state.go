@@ -20,6 +20,12 @@ type writeState struct {
 	busy    bool           // guarded by mu: on the ready list, or in flight
 }
 
+// setBusy also keeps a busy partition in the catalog. The caller holds mu.
+func (s *writeState) setBusy(p *catalog.Partition, busy bool) {
+	s.busy = busy
+	p.Writing.Store(busy)
+}
+
 func stateOf(p *catalog.Partition) *writeState {
 	return catalog.Attached[writeState](&p.WriterState)
 }

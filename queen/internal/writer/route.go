@@ -52,8 +52,11 @@ type queueView struct {
 	err     error
 	hashed  []*Route // routes whose id may be stored under a former partition count
 
-	last     *catalog.Partition // the latest result of namedPartition
-	prepared bool               // PrepareFirstID has run
+	last *catalog.Partition // the latest result of namedPartition
+	// earlier has the results before last. A request must get one value per partition, although
+	// the catalog may evict it meanwhile. A nil value is a partition that a lookup did not find.
+	earlier  map[string]*catalog.Partition
+	prepared bool // PrepareFirstID has run
 }
 
 // Route validates messages and chooses their ids and partitions. Every native write starts here.
@@ -156,17 +159,36 @@ func (w *Writer) namedPartition(ctx context.Context, v *queueView, msgs []queent
 	if err := model.ValidateName("partition", name); err != nil {
 		return nil, err
 	}
-	p = v.queue.PartitionByName(name)
+	if v.last != nil {
+		v.remember(v.last.Name, v.last)
+	}
+	p, known := v.earlier[name]
+	if p == nil {
+		p = v.queue.PartitionByName(name)
+	}
 	switch {
 	case p != nil:
 	case mode == RouteCreate || v.routing.Count > 0:
 		p, err = w.catalog.EnsurePartition(ctx, msgs[0].Queue, name, msgs[1:]...)
-	default:
+	case mode != RoutePreview && !known:
+		p, err = w.catalog.FindUnlisted(ctx, v.queue, name, msgs[1:], v.remember)
+	}
+	if p == nil && err == nil {
 		p = &catalog.Partition{Name: name, Queue: v.queue}
 		p.Observe(w.db.Incarnation().Epoch, 0, 0, store.TxnMarks{})
 	}
 	v.last = p
 	return p, err
+}
+
+// remember keeps the first partition that was found for a name.
+func (v *queueView) remember(name string, p *catalog.Partition) {
+	if v.earlier == nil {
+		v.earlier = map[string]*catalog.Partition{}
+	}
+	if v.earlier[name] == nil {
+		v.earlier[name] = p
+	}
 }
 
 // fits checks that the queue accepts the message.

@@ -143,7 +143,8 @@ func (w *Writer) add(idle []*catalog.Partition, p *catalog.Partition, e *entry) 
 	last.bytes += size
 	w.uploadAhead(p, state)
 	if !state.busy {
-		state.busy, idle = true, append(idle, p)
+		state.setBusy(p, true)
+		idle = append(idle, p)
 	}
 	state.mu.Unlock()
 	return idle
@@ -227,7 +228,7 @@ func releasePartition(ready []*catalog.Partition, p *catalog.Partition) []*catal
 	state := stateOf(p)
 	state.mu.Lock()
 	defer state.mu.Unlock()
-	state.busy = len(state.pending) > 0
+	state.setBusy(p, len(state.pending) > 0)
 	if state.busy {
 		return append(ready, p)
 	}

@@ -137,10 +137,10 @@ BEGIN
             -- Lock the cursor and check again.
             IF k.at IS NULL THEN
                 -- The lock keeps the cursor from outliving a concurrent deletion of its group.
-                INSERT INTO cursors (partition_id, group_name, next_offset, kafka, committed_at)
-                SELECT k.id, p_group, claim_4.next_offset, false, clock_timestamp() FROM subscriptions b
+                INSERT INTO cursors (partition_id, group_name, next_offset, kafka, committed_at, delivery_as_of)
+                SELECT k.id, p_group, claim_4.next_offset, false, now.at, now.at FROM subscriptions b, clock_timestamp() now(at)
                  WHERE b.queue_id = k.queue_id AND b.group_name = p_group AND b.kind = 'ordered' AND b.created_at = k.since
-                   FOR KEY SHARE SKIP LOCKED
+                   FOR KEY SHARE OF b SKIP LOCKED
                 ON CONFLICT DO NOTHING;
             END IF;
             SELECT c.* INTO v_cursor FROM cursors c

@@ -83,7 +83,6 @@ DECLARE
     v_status  text;     -- the reason for a rollback
     v_queue   queues;
     v_grown   bigint[] := '{}';
-    v_version bigint;
     v_id      bigint;
     n         record;
     a         record;
@@ -112,15 +111,12 @@ BEGIN
                 SELECT q.* INTO v_queue FROM queues q WHERE q.name = n.queue AND q.deleted_at IS NULL FOR NO KEY UPDATE;
                 EXIT WHEN FOUND;  -- retry if it was deleted between the two statements
             END LOOP;
-            PERFORM FROM log_partitions p WHERE p.queue_id = v_queue.id AND p.name = n.name;
-            IF FOUND OR v_queue.fixed THEN
+            v_id := CASE WHEN NOT v_queue.fixed THEN (partitions_insert_1(v_queue.id, ARRAY[n.name]))[1] END;
+            IF v_id IS NULL THEN
                 v_status := 'stale';
                 RAISE EXCEPTION USING ERRCODE = 'QT001';
             END IF;
-            INSERT INTO log_partitions AS p (queue_id, number, name) VALUES (v_queue.id, v_queue.partitions, n.name)
-            RETURNING p.id INTO v_id;
             v_part[n.segment] := v_id;
-            UPDATE queues q SET partitions = q.partitions + 1 WHERE q.id = v_queue.id;
             v_grown := v_grown || v_queue.id;
         END LOOP;
 
@@ -187,8 +183,7 @@ BEGIN
         END IF;
 
         IF v_grown <> '{}' THEN
-            UPDATE cluster SET catalog_version = catalog_version + 1 RETURNING catalog_version INTO v_version;
-            UPDATE queues q SET version = v_version WHERE q.id = ANY (v_grown);
+            PERFORM partitions_announce_1(g.id) FROM (SELECT DISTINCT unnest(v_grown)) g(id);
         END IF;
         v_answer := jsonb_build_object('status', 'committed', 'segments', v_segments, 'kv', v_kv, 'timers', v_timers, 'acks', v_acks);
     EXCEPTION WHEN SQLSTATE 'QT001' THEN

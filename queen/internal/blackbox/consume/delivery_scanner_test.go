@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -84,7 +83,7 @@ func TestConcurrentPopsShareAScan(t *testing.T) {
 		return s.ScannedAt()
 	}
 	arrived := time.Now()
-	if err := delivery.ScanShared(e.Delivery, t.Context(), s, arrived); err != nil {
+	if _, err := delivery.ScanShared(e.Delivery, t.Context(), s, arrived); err != nil {
 		t.Fatal(err)
 	}
 	e.ReadySet.Lock()
@@ -94,10 +93,10 @@ func TestConcurrentPopsShareAScan(t *testing.T) {
 	if !first.After(arrived) {
 		t.Fatalf("scanned at %v, want after %v", first, arrived)
 	}
-	if err := delivery.ScanShared(e.Delivery, t.Context(), s, arrived); err != nil || lastScan() != first {
+	if _, err := delivery.ScanShared(e.Delivery, t.Context(), s, arrived); err != nil || lastScan() != first {
 		t.Errorf("scanned again (%v), although a scan started after the pop arrived", err)
 	}
-	if err := delivery.ScanShared(e.Delivery, t.Context(), s, time.Now()); err != nil || !lastScan().After(first) {
+	if _, err := delivery.ScanShared(e.Delivery, t.Context(), s, time.Now()); err != nil || !lastScan().After(first) {
 		t.Errorf("no new scan (%v) for a pop that arrived after the last scan started", err)
 	}
 }
@@ -156,12 +155,11 @@ func TestSingleBrokerSkipsNeedlessScans(t *testing.T) {
 	}
 }
 
-// One query for all partitions could time out and serve no pop. Large scans are split, and
-// the least recently scanned sets go first.
+// One query for all partitions could time out and serve no pop.
 func TestScanLimitsPartitionsPerQuery(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
-	e.ReadySet.SetScanPartitionsMax(3)
+	e.ReadySet.SetScanPageMax(1)
 	labels := "many"
 	for _, name := range []string{"a", "b", "c"} {
 		if _, err := e.Configure(t.Context(), name, queen.OptionsPatch{Namespace: &labels}); err != nil {
@@ -173,39 +171,17 @@ func TestScanLimitsPartitionsPerQuery(t *testing.T) {
 			}
 		}
 	}
-	enter := func(group string) *delivery.PopSet {
-		t.Helper()
-		s, err := e.ReadySet.Enter(queen.PopRequest{Namespace: labels, Group: group})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { e.ReadySet.Leave(s) })
-		return s
-	}
-	first, second := enter("g"), enter("h")
-	if err := delivery.Scan(e.Delivery, t.Context(), []*delivery.PopSet{first}); err != nil {
+	s, err := e.ReadySet.Enter(queen.PopRequest{Namespace: labels, Group: "g"})
+	if err != nil {
 		t.Fatal(err)
 	}
-	if got := len(e.ReadySet.Take(first, 10)); got != 6 {
-		t.Errorf("%d partitions are ready, want all 6", got)
-	}
-	batch := delivery.NewScanBatch(e.Delivery)
-	for i, q := range e.ReadySet.QueuesOf(first) {
-		if queues, partitions, err := batch.Add(t.Context(), first, q); err != nil || queues != 1 || partitions != 2 {
-			t.Errorf("%d queues of 2 partitions: %d are in one statement, want 1; %v", i+1, queues, err)
+	defer e.ReadySet.Leave(s)
+	arrived := time.Now()
+	for page, want := range []int{3, 3, 0} {
+		complete, err := delivery.ScanShared(e.Delivery, t.Context(), s, arrived)
+		if got := len(e.ReadySet.Take(s, 10)); err != nil || got != want || complete != (want == 0) {
+			t.Errorf("page %d has %d partitions, want %d; complete: %v, %v", page, got, want, complete, err)
 		}
-	}
-	sets := func(due ...*delivery.PopSet) []*delivery.PopSet { return e.ReadySet.NextScan(due) }
-	if got := sets(first, second); !slices.Equal(got, []*delivery.PopSet{second}) {
-		t.Errorf("%d sets chosen, want the set that was never scanned", len(got))
-	}
-	second.SetScannedAt(first.ScannedAt().Add(time.Nanosecond))
-	if got := sets(second, first); !slices.Equal(got, []*delivery.PopSet{first}) {
-		t.Errorf("%d sets chosen, want the least recently scanned", len(got))
-	}
-	e.ReadySet.SetScanPartitionsMax(6)
-	if got := sets(second, first); !slices.Equal(got, []*delivery.PopSet{first, second}) {
-		t.Errorf("%d sets chosen, want both", len(got))
 	}
 }
 
@@ -231,7 +207,7 @@ func TestBlockedScanDoesNotDelayTheNext(t *testing.T) {
 	}()
 	for waited := false; !waited; {
 		if err := pool.QueryRow(t.Context(), `SELECT EXISTS (SELECT FROM pg_stat_activity
-			WHERE application_name = 'queen/' || $1 AND query LIKE '-- What the groups%' AND wait_event_type = 'Lock'
+			WHERE application_name = 'queen/' || $1 AND query LIKE '-- The next page of the partitions%' AND wait_event_type = 'Lock'
 			  AND clock_timestamp() - query_start > interval '200 ms')`, db.Config().Application).Scan(&waited); err != nil {
 			t.Fatal(err)
 		}

@@ -69,7 +69,7 @@ func (e *slowBroker) enter(t *testing.T, r queen.PopRequest) *delivery.PopSet {
 // scanner returns a function that scans for a request's set.
 func (e *slowBroker) scanner(t *testing.T, r queen.PopRequest) func() error {
 	s := e.enter(t, r)
-	return func() error { return delivery.Scan(e.Delivery, t.Context(), []*delivery.PopSet{s}) }
+	return func() error { return delivery.Scan(t.Context(), e.Delivery, []*delivery.PopSet{s}) }
 }
 
 func (e *slowBroker) deleteGroup(t *testing.T) {
@@ -133,7 +133,7 @@ func TestASlowResponseDoesNotBringAnEndedLeaseBack(t *testing.T) {
 			s, large := e.enter(t, r), r
 			large.Batch, large.Partitions, large.MaxBytes = 1000, 1, 1<<20 // too large for the fast path
 			return func() error {
-				_, err := delivery.Claim(t.Context(), e.Delivery, &large, s, e.ReadySet.QueuesOf(s)[0].Partitions())
+				_, err := delivery.Claim(t.Context(), e.Delivery, &large, s, e.ReadySet.QueuesOf(s)[0].CachedPartitions())
 				return err
 			}
 		},

@@ -1,0 +1,153 @@
+package catalog
+
+import (
+	"context"
+	"slices"
+
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/queentype"
+	"queenmq/store"
+)
+
+// partitionsPerLookup is how many partitions one statement reads.
+const partitionsPerLookup = 1000
+
+// Adopt returns the partition for a row of q that a caller has read. It returns nil if the row does
+// not belong to the cached queue, as after a failover.
+func (c *Catalog) Adopt(ctx context.Context, q *Queue, row store.PartitionRow) (*Partition, error) {
+	if row.Number >= q.listLimit() {
+		if row.Incarnation != c.db.Incarnation().Epoch {
+			return nil, nil
+		}
+		c.noteGrowth(q, row.Number+1)
+		return c.unlisted.add(q, row), nil
+	}
+	if row.Number >= q.PartitionCount() { // another broker has just created it
+		if err := c.Reload(ctx, q); err != nil {
+			return nil, err
+		}
+	}
+	return q.PartitionByID(row.ID), nil
+}
+
+// noteGrowth records that a large queue has at least n partitions.
+func (c *Catalog) noteGrowth(q *Queue, n int) {
+	if q.Desc.Load().Partitions < n {
+		q.raiseCount(n)
+		c.growths.Add(1)
+	}
+}
+
+// adoptAll is Adopt for several rows. The result is by name.
+func (c *Catalog) adoptAll(ctx context.Context, q *Queue, rows []store.PartitionRow) (map[string]*Partition, error) {
+	parts := make(map[string]*Partition, len(rows))
+	for _, row := range rows {
+		p, err := c.Adopt(ctx, q, row)
+		if err != nil {
+			return nil, err
+		}
+		parts[row.Name] = p
+	}
+	return parts, nil
+}
+
+// FindUnlisted looks up a partition that q does not have in memory, and returns nil if there is none.
+// It also looks up the uncached partitions of a request's remaining messages, and calls found with each
+// name and its partition or nil. It makes no query if the cached queue is small enough to list them all.
+func (c *Catalog) FindUnlisted(ctx context.Context, q *Queue, name string, after []queentype.Message, found func(string, *Partition)) (*Partition, error) {
+	if !large(q.Desc.Load()) {
+		return nil, nil
+	}
+	more := q.missingPartitions(q.Name(), name, after)
+	rows, err := c.db.PartitionsByName(ctx, q.ID, append(more, name))
+	if err != nil {
+		return nil, dbcall.Wrap("look up partitions", err)
+	}
+	parts, err := c.adoptAll(ctx, q, rows)
+	if err != nil {
+		return nil, err
+	}
+	for _, other := range more {
+		found(other, parts[other])
+	}
+	return parts[name], nil
+}
+
+// loadNumbered looks up an unlisted partition by number, with those after it. It returns nil if there is none.
+func (c *Catalog) loadNumbered(ctx context.Context, q *Queue, number int32) (*Partition, error) {
+	rows, err := c.db.Partitions(ctx, q.ID, int(number), min(int(number)+partitionsPerLookup, q.Desc.Load().Partitions))
+	if err != nil || len(rows) == 0 {
+		return nil, dbcall.Wrap("list partitions", err)
+	}
+	parts, err := c.adoptAll(ctx, q, rows)
+	return parts[rows[0].Name], err
+}
+
+// AllPartitions returns a queue's current partitions by number. It does not add unlisted ones to the cache.
+func (c *Catalog) AllPartitions(ctx context.Context, q *Queue) ([]*Partition, error) {
+	if err := c.Reload(ctx, q); err != nil {
+		return nil, err
+	}
+	parts := q.listed()
+	for count := q.Desc.Load().Partitions; len(parts) < count; {
+		rows, err := c.db.Partitions(ctx, q.ID, len(parts), min(len(parts)+10*partitionsPerLookup, count))
+		if err != nil || len(rows) == 0 {
+			return parts, dbcall.Wrap("list partitions", err)
+		}
+		for _, row := range rows {
+			p := q.PartitionByID(row.ID)
+			if p == nil {
+				p = NewPartition(q, row)
+			}
+			parts = append(parts, p)
+		}
+	}
+	return parts, nil
+}
+
+// unlistedChanged reports whether a cached unlisted partition of q is gone, or has another id or number.
+func (c *Catalog) unlistedChanged(ctx context.Context, q *Queue) (bool, error) {
+	if !large(q.Desc.Load()) {
+		return false, nil
+	}
+	for parts := range slices.Chunk(c.unlisted.of(q), partitionsPerLookup) {
+		names := make([]string, len(parts))
+		for i, p := range parts {
+			names[i] = p.Name
+		}
+		rows, err := c.db.PartitionsByName(ctx, q.ID, names)
+		if err != nil {
+			return false, dbcall.Wrap("look up partitions", err)
+		}
+		if !slices.EqualFunc(parts, rows, func(p *Partition, r store.PartitionRow) bool { return p.ID == r.ID && int(p.Number) == r.Number }) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// followGrowth updates the partition counts of the cached large queues, which the catalog version does
+// not follow. Once such a queue has grown, it also tries to raise the feature level.
+func (c *Catalog) followGrowth(ctx context.Context) error {
+	var queues []queentype.Queue
+	c.mu.RLock()
+	for _, q := range c.byTopic {
+		if d := q.Desc.Load(); large(d) {
+			queues = append(queues, *d)
+		}
+	}
+	c.mu.RUnlock()
+	queues, err := c.withCurrentCounts(ctx, queues)
+	if err != nil {
+		return err
+	}
+	for _, d := range queues {
+		if q := c.Cached(queentype.QueueRef{TopicID: d.TopicID}); q != nil {
+			c.noteGrowth(q, d.Partitions)
+		}
+	}
+	if c.growths.Load() > 0 && len(queues) > 0 {
+		_, err = c.db.RaiseFeatureLevel(ctx, store.FeatureLargeQueues)
+	}
+	return dbcall.Wrap("raise the feature level", err)
+}

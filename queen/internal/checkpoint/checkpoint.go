@@ -1,0 +1,129 @@
+// Package checkpoint keeps a record of each HTTP group's unfinished partitions in large queues, so that
+// a scan for messages skips the finished ones. Create a [Service] with [New], and start [Service.Run].
+//
+// PostgreSQL decides what a checkpoint holds. A checkpoint that is late only makes scans read more of
+// the feed, and any broker may advance it.
+package checkpoint
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"time"
+
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
+	"queenmq/store"
+)
+
+const (
+	// partitionsMin is the size up to which a queue is scanned whole, which then costs about a millisecond.
+	partitionsMin = 256
+
+	pageSize    = 1000 // partitions that a step checks from each of its sources
+	stepsMax    = 10   // of one group in a round, so that it delays no other
+	busyPause   = 500 * time.Millisecond
+	idlePause   = 2 * time.Second
+	pauseFactor = 10 // ratio of the pause after a round to its duration, unless a checkpoint is behind
+	// restPause is how long a group is left alone if nothing was written and it finished nothing. Other
+	// brokers than the queue's maintainer also visit it that often, since that may be an older release.
+	restPause = 10 * time.Second
+)
+
+// Config configures a Service.
+type Config struct {
+	DB        *store.DB              // runs the SQL calls
+	Log       *slog.Logger           // receives background errors
+	Maintains func(queue int64) bool // reports whether this broker does a queue's background work
+}
+
+// Service advances checkpoints.
+type Service struct {
+	cfg    Config
+	groups map[store.GroupQueue]progress // owned by Run
+}
+
+// progress is what the previous rounds found for a group.
+type progress struct {
+	sweep     store.CheckpointStep // the position of the pass over all its recorded partitions
+	restingAt time.Time            // when its restPause began; zero if it has none
+}
+
+// New returns a Service. It starts no goroutines.
+func New(cfg Config) *Service { return &Service{cfg: cfg} }
+
+// Run advances checkpoints until ctx ends.
+func (svc *Service) Run(ctx context.Context) {
+	failed := dbcall.ErrorLogger(svc.cfg.Log, "advance the checkpoints of groups")
+	for pause := idlePause; ; {
+		delay.Sleep(ctx, pause)
+		if ctx.Err() != nil {
+			return
+		}
+		began := time.Now()
+		behind, err := svc.round(ctx)
+		took := min(time.Since(began), time.Second) // the rest was probably a wait
+		switch {
+		case err != nil && ctx.Err() == nil:
+			failed(err)
+			pause = idlePause
+		case behind:
+			pause = took
+		case len(svc.groups) > 0:
+			pause = max(busyPause, pauseFactor*took)
+		default:
+			pause = max(idlePause, pauseFactor*took)
+		}
+	}
+}
+
+// round visits each checkpoint that is due. It continues past a failure, and returns the first.
+func (svc *Service) round(ctx context.Context) (behind bool, failure error) {
+	due, err := svc.cfg.DB.CheckpointsDue(ctx, partitionsMin)
+	if err != nil {
+		return false, err
+	}
+	groups := make(map[store.GroupQueue]progress, len(due))
+	for _, c := range due {
+		p := svc.groups[c.GroupQueue]
+		if !c.Current && svc.cfg.Maintains(c.Queue) || time.Since(p.restingAt) >= restPause {
+			more, err := svc.visit(ctx, c, &p)
+			behind, failure = behind || more, cmp.Or(failure, err)
+		}
+		groups[c.GroupQueue] = p
+	}
+	svc.groups = groups
+	return behind, failure
+}
+
+// visit advances one checkpoint, and reports whether it is still behind. A group mostly finishes its
+// oldest partitions, so each visit checks those. If there are more, it also continues a pass over all.
+func (svc *Service) visit(ctx context.Context, c store.Checkpoint, p *progress) (behind bool, err error) {
+	var oldest store.CheckpointStep
+	behind, resolved, err := svc.advance(ctx, c, &oldest)
+	if err == nil && !behind && oldest.More() {
+		if !p.sweep.More() {
+			p.sweep = oldest
+		}
+		var further int
+		behind, further, err = svc.advance(ctx, c, &p.sweep)
+		resolved += further
+	}
+	p.restingAt = time.Time{}
+	if !behind && (resolved == 0 && c.Current || !svc.cfg.Maintains(c.Queue)) {
+		p.restingAt = time.Now()
+	}
+	return behind, err
+}
+
+// advance takes steps while the checkpoint is behind or most of a page is resolved.
+func (svc *Service) advance(ctx context.Context, c store.Checkpoint, step *store.CheckpointStep) (behind bool, resolved int, err error) {
+	for range stepsMax {
+		*step, err = svc.cfg.DB.AdvanceCheckpoint(ctx, c, *step, pageSize)
+		resolved += step.Resolved
+		if err != nil || !step.Behind && step.Resolved < pageSize/2 {
+			return false, resolved, err
+		}
+	}
+	return true, resolved, nil
+}

@@ -1,0 +1,46 @@
+package delivery
+
+import (
+	"time"
+
+	"queenmq/queen/internal/reader"
+	"queenmq/store"
+)
+
+// watch asks the reader to poll for other brokers' writes to a set whose pops are parked.
+func (svc *Service) watch(s *popSet) {
+	if svc.brokers.Alone() {
+		return
+	}
+	rs, now := svc.readySet, time.Now()
+	rs.mu.Lock()
+	if now.Sub(s.followedAt) < reader.FollowFor/3 {
+		rs.mu.Unlock()
+		return
+	}
+	queues, positions := s.queues, make([]store.FeedPosition, len(s.queues))
+	for i, q := range queues {
+		positions[i] = s.positions[q.ID]
+	}
+	s.followedAt = now
+	rs.mu.Unlock()
+	for i, q := range queues {
+		if p := q.PartitionByName(s.key.partition); p != nil {
+			svc.reader.Watches.Add(p, now)
+		} else { // the set has all partitions, or another broker may create its one
+			svc.reader.Follow(q, positions[i])
+		}
+	}
+}
+
+// parked returns the sets that have parked pops.
+func (rs *ReadySet) parked() (sets []*popSet) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	for _, s := range rs.sets {
+		if s.waiting.Len() > 0 {
+			sets = append(sets, s)
+		}
+	}
+	return sets
+}

@@ -1,0 +1,55 @@
+package store
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+)
+
+var (
+	checkpointsDueSQL    = statement("checkpoints_due")
+	checkpointAdvanceSQL = statement("checkpoint_advance")
+)
+
+// Checkpoint names an HTTP group's record of its unfinished partitions in a queue. With it, a scan
+// skips the finished partitions; see ScanCursor.
+type Checkpoint struct {
+	GroupQueue
+	Needed bool // the queue is large enough for one to be created
+	// Current means that nothing was written since. Only its unfinished partitions can have changed.
+	Current bool
+}
+
+// CheckpointsDue lists the checkpoints for which AdvanceCheckpoint may have work. A group needs one in
+// each queue that has more than partitionsMin partitions.
+func (db *DB) CheckpointsDue(ctx context.Context, partitionsMin int) ([]Checkpoint, error) {
+	return readRows(ctx, db, db.admin, "list checkpoints", func(row pgx.CollectableRow) (c Checkpoint, err error) {
+		err = row.Scan(&c.Queue, &c.Group, &c.Needed, &c.Current)
+		return c, err
+	}, checkpointsDueSQL, partitionsMin)
+}
+
+// CheckpointStep is the result of AdvanceCheckpoint. The zero value precedes the first step.
+type CheckpointStep struct {
+	Behind   bool // the checkpoint has yet to reach the end of the feed
+	Resolved int  // of the recorded partitions, those that have become finished or delayed
+	last     dueKey
+}
+
+// More reports whether further recorded partitions follow those that the step checked.
+func (s CheckpointStep) More() bool { return s.last.at.Valid }
+
+// AdvanceCheckpoint moves a checkpoint over about limit feed entries. It also checks up to limit
+// recorded partitions again: those after the previous step's, or else the first. If the group is
+// gone, it deletes the checkpoint. It waits for no lock, and is safe to repeat.
+func (db *DB) AdvanceCheckpoint(ctx context.Context, c Checkpoint, previous CheckpointStep, limit int) (CheckpointStep, error) {
+	after := previous.last
+	if !previous.More() {
+		after.at = pgtype.Timestamptz{InfinityModifier: pgtype.NegativeInfinity, Valid: true}
+	}
+	return only(pollRows(ctx, db, db.admin, "advance a checkpoint", func(row pgx.CollectableRow) (s CheckpointStep, err error) {
+		err = row.Scan(&s.Behind, &s.Resolved, &s.last.at, &s.last.partition)
+		return s, err
+	}, checkpointAdvanceSQL, c.Queue, c.Group, c.Needed, limit, after.at, after.partition.Int64))
+}

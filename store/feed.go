@@ -1,0 +1,88 @@
+package store
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+)
+
+var feedReadSQL = statement("feed_read")
+
+// FeedPosition is a reader's position in a queue's feed of written partitions. The zero value stands
+// for the current end, and so does a position from another database epoch.
+type FeedPosition struct {
+	snapshot string // a pg_snapshot; the entries that are visible in it have been read
+	epoch    int32
+}
+
+// in returns the snapshot if it belongs to the epoch, and otherwise "".
+func (p FeedPosition) in(epoch int32) string {
+	if p.epoch != epoch {
+		return ""
+	}
+	return p.snapshot
+}
+
+// FeedPage is a part of a queue's feed.
+type FeedPage struct {
+	Written []WrittenPartition
+	Next    FeedPosition
+	More    bool // the page is full
+}
+
+// WrittenPartition is a partition of the feed, with its current watermarks.
+type WrittenPartition struct {
+	PartitionRow
+	Txn TxnMarks
+}
+
+// ReadFeed returns, for each queue, the partitions that any broker wrote after its position. It reads
+// about limit entries per queue. Within a database epoch, successive pages miss no write, however
+// the commits are ordered.
+func (db *DB) ReadFeed(ctx context.Context, queues []int64, from []FeedPosition, limit int) ([]FeedPage, error) {
+	pages, known := make([]FeedPage, len(queues)), db.Incarnation().Epoch
+	snapshots := column(from, func(p *FeedPosition) string { return p.in(known) })
+	for i, snapshot := range snapshots {
+		pages[i].Next = FeedPosition{snapshot, known}
+	}
+	scan := func(row pgx.CollectableRow) (none struct{}, err error) {
+		var i int
+		var more bool
+		var next pgtype.Text
+		var p nullablePartition
+		var open, abort *int64
+		if err := row.Scan(&i, &next, &more, &p.id, &p.number, &p.name, &p.logStart, &p.next, &open, &abort); err != nil {
+			return none, err
+		}
+		page := &pages[i-1]
+		if next.Valid {
+			page.Next.snapshot, page.More = next.String, more
+		} else {
+			page.Written = append(page.Written, WrittenPartition{p.row(queues[i-1]), txnMarks(orMinus1(open), orMinus1(abort))})
+		}
+		return none, nil
+	}
+	_, epoch, err := collect(ctx, db, db.read, "read the feed", db.readError, scan, feedReadSQL, []any{queues, snapshots, limit})
+	if err != nil {
+		return nil, err
+	}
+	for _, page := range pages {
+		for i := range page.Written {
+			page.Written[i].Incarnation = epoch
+		}
+	}
+	return pages, nil
+}
+
+// nullablePartition scans the columns of a PartitionRow in a result that also has rows without one.
+type nullablePartition struct {
+	id, number, logStart, next pgtype.Int8
+	name                       pgtype.Text
+}
+
+func (p *nullablePartition) row(queue int64) PartitionRow {
+	return PartitionRow{
+		ID: p.id.Int64, QueueID: queue, Number: int(p.number.Int64), Name: p.name.String, LogStart: p.logStart.Int64, NextOffset: p.next.Int64,
+	}
+}

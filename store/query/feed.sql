@@ -1,0 +1,94 @@
+-- The feed of written partitions, and the unfinished partitions of HTTP groups.
+
+-- name: feed_read
+-- The partitions of the queues $1 that were written after the positions $2, from up to $3 entries
+-- each. i counts the queues from 1. A queue with entries, or with an empty position, gets a row without
+-- a partition that holds its new position. Indexes: log_txns_feed and the primary keys.
+SELECT s.i, CASE WHEN w.id IS NULL THEN f.feed_position::text END, f.more, p.id, p.number, p.name, p.start_offset, t.end_offset + 1, t.open_from, t.last_abort
+  FROM unnest($1::bigint[], $2::text[]) WITH ORDINALITY s(queue_id, feed_position, i)
+ CROSS JOIN LATERAL feed_read_1(s.queue_id, NULLIF(s.feed_position, '')::pg_snapshot, $3) f
+ CROSS JOIN LATERAL unnest(f.partitions || NULL::bigint) w(id)
+  LEFT JOIN LATERAL (SELECT x.id, x.number, x.name, x.start_offset FROM log_partitions x WHERE x.id = w.id LIMIT 1) p ON true
+  LEFT JOIN LATERAL (SELECT x.end_offset, x.open_from, x.last_abort FROM log_txns x WHERE x.partition_id = w.id
+                      ORDER BY x.end_offset DESC LIMIT 1) t ON true
+ WHERE (f.partitions <> '{}' OR s.feed_position = '') AND (w.id IS NULL OR p.id IS NOT NULL)
+
+-- name: unfinished_scan
+-- The next page of the partitions that groups could claim. See ScanCursor for the arguments and the
+-- order. i counts the selections from 1. Each gets a row without a partition that holds its next
+-- cursor. A selection with a name has only that partition. No locks are taken, and the claim decides.
+-- Indexes: log_txns_feed, both of log_partitions by queue, and the primary keys.
+WITH pages AS MATERIALIZED (
+    SELECT s.i, s.group_name, d.ids || p.ids || f.partitions || ARRAY(
+               SELECT x.id FROM log_partitions x WHERE s.name <> '' AND x.queue_id = s.queue_id AND x.name = s.name) AS candidates,
+           d.due_ats[@limit] AS due_at, d.ids[@limit] AS due_partition,
+           CASE WHEN d.ids[@limit] IS NOT NULL THEN c.scan_from WHEN p.ids[@limit] IS NOT NULL THEN p.next END AS scan_from, p.ids[@limit] AS scanned_partition,
+           COALESCE(CASE WHEN COALESCE(d.ids[@limit], p.ids[@limit]) IS NOT NULL THEN c.feed_position END, f.feed_position) AS feed_position, f.more
+      FROM unnest(@queues::bigint[], @groups::text[], @names::text[], @positions::text[], @due_ats::timestamptz[], @due_partitions::bigint[], @scan_froms::integer[])
+           WITH ORDINALITY s(queue_id, group_name, name, feed_position, due_at, due_partition, scan_from, i)
+      LEFT JOIN LATERAL (SELECT x.feed_position, x.scan_from FROM group_checkpoints x
+                          WHERE s.feed_position = '' AND s.name = '' AND x.queue_id = s.queue_id AND x.group_name = s.group_name
+                            AND x.basis = (SELECT b.basis FROM checkpoint_basis_1(s.queue_id, s.group_name) b) LIMIT 1) k ON true
+     CROSS JOIN LATERAL (
+           SELECT COALESCE(NULLIF(s.feed_position, '')::pg_snapshot, k.feed_position) AS feed_position,
+                  CASE WHEN s.feed_position <> '' THEN s.due_at WHEN k.feed_position IS NOT NULL THEN '-infinity' END AS due_at,
+                  CASE WHEN s.feed_position <> '' THEN s.scan_from WHEN k.feed_position IS NOT NULL THEN k.scan_from WHEN s.name = '' THEN 0 END AS scan_from
+           OFFSET 0) c
+     CROSS JOIN LATERAL (
+           SELECT array_agg(y.partition_id) AS ids, array_agg(y.due_at) AS due_ats
+             FROM (SELECT x.partition_id, x.due_at FROM unfinished_partitions x
+                    WHERE c.due_at IS NOT NULL AND x.queue_id = s.queue_id AND x.group_name = s.group_name
+                      AND (x.due_at, x.partition_id) > (c.due_at, s.due_partition) AND x.due_at <= statement_timestamp() + @horizon::interval
+                    ORDER BY x.due_at, x.partition_id LIMIT @limit::integer) y) d
+     CROSS JOIN LATERAL (
+           SELECT array_agg(y.id) AS ids, max(y.number) + 1 AS next
+             FROM (SELECT x.id, x.number FROM log_partitions x
+                    WHERE d.ids[@limit] IS NULL AND x.queue_id = s.queue_id AND x.number >= c.scan_from ORDER BY x.number LIMIT @limit) y) p
+     CROSS JOIN LATERAL feed_read_1(s.queue_id, CASE WHEN COALESCE(d.ids[@limit], p.ids[@limit]) IS NULL THEN c.feed_position END, @limit) f
+)
+SELECT g.i, NULL::bigint, NULL::integer, NULL::text, NULL::bigint, NULL::bigint, NULL::bigint,
+       cardinality(g.candidates), g.due_at, g.due_partition, g.scan_from, g.scanned_partition, g.feed_position::text, g.more,
+       pg_snapshot_xmax(g.feed_position)::text::bigint, pg_snapshot_xmax(pg_current_snapshot())::text::bigint,
+       CASE WHEN COALESCE(g.due_partition, g.scanned_partition) IS NOT NULL THEN (SELECT x.id FROM log_partitions x WHERE x.id > 0 ORDER BY x.id DESC LIMIT 1) END
+  FROM pages g
+ UNION ALL
+SELECT g.i, w.id, u.number, u.name, u.log_start, u.log_end,
+       CASE WHEN u.ready_at > statement_timestamp() THEN ceil(EXTRACT(EPOCH FROM u.ready_at - statement_timestamp()) * 1000)::bigint ELSE 0 END,
+       NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL
+  FROM pages g
+ CROSS JOIN LATERAL unnest(g.candidates) w(id)
+ CROSS JOIN LATERAL unfinished_1(w.id, g.group_name) u
+ WHERE u.ready_at < 'infinity'
+
+-- name: checkpoints_due
+-- The queues and groups for which checkpoint_advance_1 has work, whether it should create a checkpoint,
+-- and whether the only work is to check rows again. A group needs a checkpoint in a queue with more than $1
+-- partitions. Rows without a checkpoint are found by one lookup per queue and group.
+-- Indexes: log_txns_feed and the primary keys.
+WITH RECURSIVE with_rows AS (
+    (SELECT x.queue_id, x.group_name FROM unfinished_partitions x ORDER BY x.queue_id, x.group_name LIMIT 1)
+     UNION ALL
+    SELECT n.* FROM with_rows r
+     CROSS JOIN LATERAL (SELECT x.queue_id, x.group_name FROM unfinished_partitions x
+                          WHERE (x.queue_id, x.group_name) > (r.queue_id, r.group_name) ORDER BY x.queue_id, x.group_name LIMIT 1) n
+), groups AS (
+    SELECT g.queue_id, g.group_name, bool_or(g.large) AS large
+      FROM (SELECT r.queue_id, r.group_name, false AS large FROM with_rows r
+             UNION ALL
+            (SELECT x.queue_id, x.group_name, false FROM group_checkpoints x ORDER BY x.queue_id, x.group_name)
+             UNION ALL
+            SELECT q.id, b.group_name, true FROM (SELECT x.id FROM queues x WHERE x.partitions > $1 AND x.deleted_at IS NULL ORDER BY x.id) q
+             CROSS JOIN LATERAL (SELECT x.group_name FROM subscriptions x WHERE x.queue_id = q.id AND x.kind <> 'share' OFFSET 0) b) g
+     GROUP BY g.queue_id, g.group_name
+)
+SELECT g.queue_id, g.group_name, g.large, w.current
+  FROM groups g
+  LEFT JOIN LATERAL (SELECT x.* FROM group_checkpoints x WHERE x.queue_id = g.queue_id AND x.group_name = g.group_name LIMIT 1) k ON true
+ CROSS JOIN LATERAL (SELECT COALESCE(k.basis = (SELECT b.basis FROM checkpoint_basis_1(g.queue_id, g.group_name) b) AND k.scan_from IS NULL
+                                     AND (SELECT f.partitions = '{}' FROM feed_read_1(g.queue_id, k.feed_position, 1) f), false) AS current OFFSET 0) w
+ WHERE NOT w.current OR (SELECT x.due_at <= statement_timestamp() FROM unfinished_partitions x
+                          WHERE x.queue_id = g.queue_id AND x.group_name = g.group_name ORDER BY x.due_at LIMIT 1)
+
+-- name: checkpoint_advance
+-- The call of checkpoint_advance_1.
+SELECT behind, resolved, last_due, last_partition FROM checkpoint_advance_1($1, $2, $3, $4, $5, $6)

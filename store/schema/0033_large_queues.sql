@@ -1,0 +1,27 @@
+-- Feature level 5. From there on, queues.partitions stops counting once an HTTP queue has 1,000
+-- partitions, so that a new name updates no row. The count is the highest number plus one.
+
+-- Wait for autovacuum to yield, as in 0002_upgrades.sql. This lock blocks no broker.
+DO $$
+DECLARE
+    v_timeout text := current_setting('lock_timeout');
+BEGIN
+    SET LOCAL lock_timeout = '5s';
+    LOCK TABLE log_partitions, log_segments IN SHARE UPDATE EXCLUSIVE MODE;
+    PERFORM set_config('lock_timeout', v_timeout, true);
+END
+$$;
+
+CREATE OR REPLACE VIEW queue_info AS
+SELECT * FROM (SELECT name AS queue,
+                      COALESCE((SELECT p.number + 1 FROM log_partitions p WHERE p.queue_id = x.id ORDER BY p.number DESC LIMIT 1), 0) AS partitions,
+                      fixed AS fixed_partitions, dedup_window_seconds, max_message_bytes,
+                      retention_ms, retention_bytes, cleanup_compact AS compacted, created_at
+                 FROM queues x WHERE deleted_at IS NULL) q;
+
+CREATE OR REPLACE TRIGGER refuse_outdated_broker BEFORE UPDATE OF start_offset ON log_partitions
+    FOR EACH STATEMENT WHEN (current_setting('queen.feature_level', true) IS DISTINCT FROM '5')
+    EXECUTE FUNCTION refuse_outdated_broker();
+CREATE OR REPLACE TRIGGER refuse_outdated_broker BEFORE INSERT OR UPDATE OR DELETE ON log_segments
+    FOR EACH STATEMENT WHEN (current_setting('queen.feature_level', true) IS DISTINCT FROM '5')
+    EXECUTE FUNCTION refuse_outdated_broker();
