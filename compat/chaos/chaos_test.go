@@ -79,6 +79,7 @@ var workloads = []struct {
 	{"replay", startReplay},
 	{"live-seek", startLiveSeek},
 	{"new-groups", startNewGroups},
+	{"orders", startOrders},
 	{"one-delivery", func(s *scenario) workload { return startDeliveryLimit(s, 1) }},
 	{"two-deliveries", func(s *scenario) workload { return startDeliveryLimit(s, 2) }},
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"queenmq/compat/internal/harness"
+	"queenmq/compat/testkit/poll"
 )
 
 const (
@@ -43,7 +44,21 @@ func (s *finishedSite) finishPartitions(n int) {
 		}
 	}
 	s.copyPartitions(real, n)
+	s.awaitCheckpoint()
 	s.exec(`VACUUM (ANALYZE)`)
+}
+
+// awaitCheckpoint waits until the broker has found all partitions finished, as it would have while
+// they were written. Releases without checkpoints have no such table.
+func (s *finishedSite) awaitCheckpoint() {
+	if s.number(`SELECT count(to_regclass('group_checkpoints'))`) == 0 {
+		return
+	}
+	s.exec(`DELETE FROM group_checkpoints`) // the copies have the feed entries of their originals
+	poll.Within(10*time.Minute).Until(s.t, "the checkpoint is current", func() bool {
+		return s.number(`SELECT (SELECT count(*) FROM queues WHERE partitions > 256) - (SELECT count(*) FROM group_checkpoints WHERE scan_from IS NULL)
+		                        + (SELECT count(*) FROM (SELECT FROM unfinished_partitions LIMIT 1) u)`) == 0
+	})
 }
 
 // copyPartitions grows the database's only queue from real to n partitions. Each new partition
@@ -59,7 +74,7 @@ func (s *finishedSite) copyPartitions(real, n int) {
 	                  string_agg(quote_ident(column_name), ', ') FILTER (WHERE column_name <> 'partition_id'),
 	                  string_agg('t.' || quote_ident(column_name), ', ') FILTER (WHERE column_name <> 'partition_id'))
 	      FROM information_schema.columns JOIN information_schema.tables USING (table_schema, table_name)
-	     WHERE table_schema = current_schema() AND table_type = 'BASE TABLE' AND is_identity = 'NO'
+	     WHERE table_schema = current_schema() AND table_type = 'BASE TABLE' AND is_identity = 'NO' AND table_name <> 'unfinished_partitions'
 	     GROUP BY table_name HAVING bool_or(column_name = 'partition_id')`)
 	statements, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {

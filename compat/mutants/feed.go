@@ -1,0 +1,39 @@
+package main
+
+func init() {
+	add := func(name, pkg, test, file, old, replacement string) {
+		register(mutant{name: "feed: " + name, pkg: pkg, test: test, changes: []change{{file, old, replacement}}})
+	}
+	const (
+		feed       = "store/schema/functions/feed_read_1.sql"
+		basis      = "store/schema/functions/checkpoint_basis_1.sql"
+		unfinished = "store/schema/functions/unfinished_1.sql"
+		triggers   = "store/schema/0030_checkpoints.sql"
+		behind     = "TestScanFindsWorkBehindACheckpoint"
+	)
+	add("a late commit is skipped", "./store", "TestFeedSkipsNoWrite", feed, "y.xact = r::text::bigint", "y.xact = -1")
+	add("a page forgets running transactions", "./store", "TestFeedSkipsNoWrite", feed, "x::text::bigint < e.next", "false")
+	add("a page ends inside a transaction", "./store", "TestFeedSkipsNoWrite", feed, "ROWS WITH TIES", "ROWS ONLY")
+	add("a checkpoint outlives its subscription's start", "./store", behind, basis, "b.version, ", "")
+	add("a checkpoint outlives the delivery delay", "./store", behind, basis, "q.delay_seconds, (", "(")
+	add("a checkpoint outlives a restore", "./store", behind, basis, "c.system_identifier, ", "")
+	add("a leased partition waits for its lease to expire", "./store", behind, unfinished,
+		"CASE WHEN w.until > statement_timestamp()", "CASE WHEN c.lease_until IS NOT NULL THEN c.lease_until WHEN w.until > statement_timestamp()")
+	add("a seek relies on the checkpoint's row", "./store", behind, triggers, "p.id, pg_current_xact_id()::text::bigint", "p.id, 0")
+	add("a first offset is not recorded", "./store", behind, triggers, "WHEN (NEW.delivery_as_of IS NULL)", "WHEN (false)")
+	add("a replay is not recorded", "./store", behind, "store/schema/0031_share_triggers.sql", "OLD.unfinished = 0 AND", "false AND")
+	add("a scan follows new partitions for ever", "./store", "TestScanEndsWhilePartitionsArrive", "store/unfinished.go", " && s.xact.Int64 < next.nextXact", "")
+	add("a first claim ignores the subscription's start", "./store", "TestFastPathGrantsAFirstClaim",
+		"store/schema/functions/cursors_create_1.sql", " AND b.created_at < f.created_at", "")
+	add("only the oldest rows are checked again", "./queen/internal/blackbox/consume", "TestCheckpointDropsFinished",
+		"queen/internal/checkpoint/checkpoint.go", "!behind && oldest.More()", "false")
+	add("a partition with pending writes is evicted", "./queen/internal/catalog", "TestCacheKeepsPartitions",
+		"queen/internal/catalog/partition_cache.go", "dropped.Writing.Load()", "false")
+	const ready = "queen/internal/delivery/ready_set.go"
+	add("a dropped partition is forgotten", "./queen/internal/delivery", "TestWritesThatDoNotFit", ready, "s.drops++", "")
+	add("long backlogs keep their places", "./queen/internal/delivery", "TestLongBacklogsTakeTurns", ready, "(s, p, readyMax)", "(s, p, 2*readyMax)")
+	add("finished partitions stay deferred", "./queen/internal/delivery", "TestScanForgetsPartitions",
+		"queen/internal/delivery/scan_page.go", "rs.release(s, id)", "_ = id")
+	add("each new partition updates the queue's row", "./queen/internal/blackbox/consume", "TestEachOrderGetsItsOwnPartition",
+		"store/schema/functions/partitions_announce_1.sql", "c.feature_level >= 5", "false")
+}
