@@ -34,6 +34,8 @@ func init() {
 	add("long backlogs keep their places", "./queen/internal/delivery", "TestLongBacklogsTakeTurns", ready, "(s, p, readyMax)", "(s, p, 2*readyMax)")
 	add("finished partitions stay deferred", "./queen/internal/delivery", "TestScanForgetsPartitions",
 		"queen/internal/delivery/scan_page.go", "rs.release(s, id)", "_ = id")
+	add("an ack trusts the cached watermarks", "./queen/internal/blackbox/consume", "TestClaimTellsWhether",
+		"queen/internal/delivery/claim.go", "c.Left, c.LastStable)", "c.Left, 0)")
 	add("each new partition updates the queue's row", "./queen/internal/blackbox/consume", "TestEachOrderGetsItsOwnPartition",
 		"store/schema/functions/partitions_announce_1.sql", "c.feature_level >= 5", "false")
 }

@@ -144,12 +144,7 @@ func (svc *Service) LeaseEnded(group string, partition int64, v store.Acked) {
 		svc.returned(group, partition)
 		return
 	}
-	more := true
-	if p := svc.readySet.heldPartition(group, partition); p != nil {
-		m := p.Watermarks()
-		more = !m.Known || v.Next < m.Next
-	}
-	svc.readySet.ended(group, partition, more, v.Wait)
+	svc.readySet.ended(group, partition, svc.readySet.hasMore(group, partition, v.Next), v.Wait)
 }
 
 // AckError translates the store's rejection of an ack into a public error.

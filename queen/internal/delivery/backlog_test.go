@@ -69,7 +69,7 @@ func TestLongBacklogsTakeTurnsWithThePartitionsOnDisk(t *testing.T) {
 	for range 20 { // scan intervals
 		for _, p := range b.take(b.set, readyMax) {
 			served[p.ID] = true
-			b.leased(b.set, p, time.Minute)
+			b.leased(b.set, p, time.Minute, 0)
 			b.ended("g", p.ID, true, 0)
 		}
 		now = now.Add(time.Second)
@@ -102,5 +102,15 @@ func TestScanForgetsPartitionsThatAnotherBrokerHasFinished(t *testing.T) {
 	b.recordPage(&setPage{set: b.set, start: scanStart{at: began}}, began, 0)
 	if _, kept := b.set.deferred[leased.ID]; !kept || len(b.set.deferred) != 1 || len(b.set.ready) != 1 || b.set.ready[0] != written {
 		t.Errorf("deferred: %v, ready: %v; want the leased partition and the written one", b.set.deferred, b.set.ready)
+	}
+}
+
+func TestCompletedPartitionIsNotClaimedAgain(t *testing.T) {
+	t.Parallel()
+	b := newBacklog(t)
+	p := b.partition() // without watermarks
+	b.leased(b.set, p, time.Minute, 3)
+	if !b.hasMore("g", p.ID, 2) || b.hasMore("g", p.ID, 3) {
+		t.Error("want more messages only below the end that the claim found")
 	}
 }

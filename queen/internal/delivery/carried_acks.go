@@ -84,8 +84,8 @@ func (rs *ReadySet) freedBy(s *popSet, ack *share.FastAck) []*catalog.Partition 
 	}
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	if p := s.deferred[ack.Partition].p; p != nil && !s.unordered(p) && ack.Last+1 < p.Watermarks().LastStable() {
-		return []*catalog.Partition{p}
+	if d := s.deferred[ack.Partition]; d.p != nil && !s.unordered(d.p) && ack.Last+1 < max(d.end, d.p.Watermarks().LastStable()) {
+		return []*catalog.Partition{d.p}
 	}
 	return nil
 }

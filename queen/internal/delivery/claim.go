@@ -152,7 +152,7 @@ func (svc *Service) recordClaims(s *popSet, parts []*catalog.Partition, claims [
 		candidates[p.ID] = p
 	}
 	for _, c := range claims {
-		svc.readySet.leased(s, candidates[c.Partition], c.Left)
+		svc.readySet.leased(s, candidates[c.Partition], c.Left, c.LastStable)
 		delete(candidates, c.Partition)
 	}
 	for _, f := range refused {

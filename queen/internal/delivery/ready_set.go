@@ -134,6 +134,7 @@ type deferral struct {
 	p       *catalog.Partition
 	at      time.Time
 	seenAt  time.Time // when a claim or a scan last found it unfinished
+	end     int64     // the log's end is at least this, as a claim or a scan found; 0 if none has
 	written bool      // written to while deferred
 }
 
@@ -286,12 +287,22 @@ func (s *popSet) enqueue(p *catalog.Partition, limit int) {
 	}
 }
 
-// leased defers a newly claimed partition until its lease ends, even if it has new writes.
-func (rs *ReadySet) leased(s *popSet, p *catalog.Partition, d time.Duration) {
+// leased defers a newly claimed partition until its lease ends, even if it has new writes. end is how
+// far the claim found the log to reach, or 0. The cached watermarks may lack other brokers' writes.
+func (rs *ReadySet) leased(s *popSet, p *catalog.Partition, d time.Duration, end int64) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	delete(s.isReady, p.ID)
 	rs.deferFor(s, p, d)
+	s.raiseEnd(p.ID, end)
+}
+
+// raiseEnd records a log end for a partition, if it is deferred. The caller holds the lock.
+func (s *popSet) raiseEnd(id, end int64) {
+	if d, deferred := s.deferred[id]; deferred {
+		d.end = max(d.end, end)
+		s.deferred[id] = d
+	}
 }
 
 // later defers a partition for d, unless it has become ready again. requested is when the query
@@ -369,7 +380,7 @@ func (rs *ReadySet) deferUntil(s *popSet, p *catalog.Partition, at time.Time) {
 	if _, deferred := s.deferred[p.ID]; !deferred {
 		rs.deferredCount++
 	}
-	s.deferred[p.ID] = deferral{p: p, at: at, seenAt: time.Now()}
+	s.deferred[p.ID] = deferral{p: p, at: at, seenAt: time.Now(), end: s.deferred[p.ID].end}
 	heap.Push(&rs.deadlines, deadlineEntry{at, s, p.ID})
 	if len(rs.deadlines) > 2*rs.deferredCount+staleDeadlinesMin {
 		rs.deadlines = slices.DeleteFunc(rs.deadlines, func(end deadlineEntry) bool {
@@ -470,14 +481,17 @@ func (rs *ReadySet) ended(group string, id int64, more bool, delay time.Duration
 	}
 }
 
-// heldPartition returns the partition if it is deferred for the group, or nil.
-func (rs *ReadySet) heldPartition(group string, id int64) *catalog.Partition {
+// hasMore reports whether a partition that is deferred for the group probably has messages from next on.
+func (rs *ReadySet) hasMore(group string, id, next int64) bool {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	for s := range rs.held[heldKey{group, id}] {
-		return s.deferred[id].p
+		d := s.deferred[id]
+		if m := d.p.Watermarks(); next < d.end || m.Known && next < m.Next || !m.Known && d.end == 0 {
+			return true
+		}
 	}
-	return nil
+	return false
 }
 
 // fresh reports whether the last scan was complete and recent enough for a pop to park.

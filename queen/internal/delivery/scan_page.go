@@ -147,6 +147,7 @@ func (rs *ReadySet) addFound(s *popSet, parts []*catalog.Partition, found []stor
 		case p == nil:
 		case found[i].In > 0:
 			rs.laterLocked(s, p, found[i].In, requested)
+			s.raiseEnd(p.ID, found[i].NextOffset)
 		default:
 			rs.markReadyBelow(s, p, math.MaxInt)
 		}

@@ -22,7 +22,7 @@ func TestWriteDuringALeaseMakesThePartitionReady(t *testing.T) {
 	q.Desc.Store(&queentype.Queue{Name: "t"})
 	p := &catalog.Partition{ID: 1, Queue: q}
 	for _, wrote := range []bool{false, true} {
-		rs.leased(s, p, time.Minute)
+		rs.leased(s, p, time.Minute, 0)
 		if wrote {
 			rs.OnWrite(p)
 		}
@@ -47,11 +47,11 @@ func TestTickVisitsOnlyDuePartitions(t *testing.T) {
 	parts := make([]*catalog.Partition, 1000)
 	for i := range parts {
 		parts[i] = &catalog.Partition{ID: int64(i), Queue: q}
-		rs.leased(s, parts[i], time.Hour+time.Duration(i)*time.Minute)
+		rs.leased(s, parts[i], time.Hour+time.Duration(i)*time.Minute, 0)
 	}
 	begun := time.Now()
-	rs.leased(s, parts[7], 2*time.Minute) // deferred again, for a shorter time
-	rs.ended("g", 3, false, 0)            // no longer deferred
+	rs.leased(s, parts[7], 2*time.Minute, 0) // deferred again, for a shorter time
+	rs.ended("g", 3, false, 0)               // no longer deferred
 	wantReady := func(after time.Duration, wantVisited int, want ...int64) {
 		t.Helper()
 		rs.mu.Lock()
@@ -70,7 +70,7 @@ func TestTickVisitsOnlyDuePartitions(t *testing.T) {
 	wantReady(time.Hour+2*time.Minute+time.Second, 3, 0, 1, 2)
 	wantReady(time.Hour+4*time.Minute+time.Second, 2, 4)
 	for range 5000 { // stale heap entries must not accumulate
-		rs.leased(s, parts[0], time.Hour)
+		rs.leased(s, parts[0], time.Hour, 0)
 		rs.ended("g", 0, false, 0)
 	}
 	if n, deferred := len(rs.deadlines), len(s.deferred); n > 2*deferred+staleDeadlinesMin || rs.deferredCount != deferred {

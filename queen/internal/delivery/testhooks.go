@@ -14,7 +14,6 @@ import (
 const (
 	PopBytesMax       = popBytesMax
 	ScanIntervalAlone = scanIntervalAlone
-	ReadyMax          = readyMax
 )
 
 type PopSet = popSet
@@ -72,7 +71,6 @@ func (s *popSet) Users() int                                     { return s.pops
 func (s *popSet) Waiters() int                                   { return s.waiting.Len() }
 func (s *popSet) ScannedAt() time.Time                           { return s.scanned.at }
 func (s *popSet) Ready() int                                     { return len(s.ready) }
-func (s *popSet) Deferred() int                                  { return len(s.deferred) }
 func (s *popSet) ClearSole()                                     { s.scanned.sole = store.Registrations{} }
 func (s *popSet) ScanInterval(every time.Duration) time.Duration { return s.scanInterval(every) }
 

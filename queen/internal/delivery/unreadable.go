@@ -73,7 +73,7 @@ func (u *unreadable) restore(rs *ReadySet, s *popSet) { rs.add(s, u.failed...) }
 
 // backOff defers a partition that could not be read.
 func (rs *ReadySet) backOff(s *popSet, p *catalog.Partition) {
-	rs.leased(s, p, unreadableBackoff)
+	rs.leased(s, p, unreadableBackoff, 0)
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	if s.backedOff == nil {

@@ -226,3 +226,24 @@ func TestBlockedScanDoesNotDelayTheNext(t *testing.T) {
 		}
 	}
 }
+
+// A broker whose pops never wait does not poll for other brokers' writes. Its watermarks are then stale or unknown.
+func TestClaimTellsWhetherAPartitionHasMore(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	a, b := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
+	enginetest.PushTo(t, b, "stale", "p", 1)
+	enginetest.PushTo(t, a, "stale", "p", 2)
+	enginetest.PushTo(t, a, "unknown", "p", 3)
+	for _, queue := range []string{"stale", "unknown"} {
+		for i := range 2 {
+			enginetest.AckAll(t, b, enginetest.PopBatch(t, b, queen.PopRequest{Queue: queue, Group: "g", Batch: 1}), queen.AckCompleted)
+			b.ReadySet.Lock()
+			got := b.ReadySet.Set(queue, "g").Ready()
+			b.ReadySet.Unlock()
+			if got == 0 {
+				t.Errorf("%s: after ack %d, the partition is not ready", queue, i+1)
+			}
+		}
+	}
+}
