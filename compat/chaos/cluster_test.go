@@ -17,7 +17,8 @@ import (
 const previousRelease = "0.3.0"
 
 // laterWorkloads start after the upgrade, because they need features or fixes that release lacks.
-var laterWorkloads = []string{"orders", "new-groups"}
+// The mirror command resumes a copy only at upgraded brokers.
+var laterWorkloads = []string{"mirror", "new-groups", "orders"}
 
 // leaderTTL is ttl in patroni.yml.
 const leaderTTL = 20 * time.Second
