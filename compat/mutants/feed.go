@@ -36,6 +36,11 @@ func init() {
 		"queen/internal/delivery/scan_page.go", "rs.release(s, id)", "_ = id")
 	add("an ack trusts the cached watermarks", "./queen/internal/blackbox/consume", "TestClaimTellsWhether",
 		"queen/internal/delivery/claim.go", "c.Left, c.LastStable)", "c.Left, 0)")
+	add("a deleted group keeps its checkpoint", "./store", "TestCheckpointsAreRemoved",
+		"store/schema/functions/checkpoint_advance_1.sql", "DELETE FROM group_checkpoints x WHERE", "DELETE FROM group_checkpoints x WHERE false AND")
+	add("a completed partition is claimed again", "./queen/internal/delivery", "TestCompletedPartitionIsNot", ready, "!m.Known && d.end == 0", "!m.Known")
+	add("a deleted large queue is not created again", "./queen/internal/blackbox/consume", "TestPushCreatesADeletedLargeQueue",
+		"queen/internal/catalog/auto_create.go", "if r.first != nil || r.err != nil {", "if r.first == nil {\nreturn nil, model.ErrUnknownQueue\n} else {")
 	add("each new partition updates the queue's row", "./queen/internal/blackbox/consume", "TestEachOrderGetsItsOwnPartition",
 		"store/schema/functions/partitions_announce_1.sql", "c.feature_level >= 5", "false")
 }
