@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// partitionsMin is the size up to which a queue is scanned whole, which then costs about a millisecond.
+	// partitionsMin is the size up to which a queue is scanned whole, which needs no background writes.
 	partitionsMin = 256
 
 	pageSize    = 1000 // partitions that a step checks from each of its sources
