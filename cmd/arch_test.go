@@ -29,8 +29,8 @@ var imports = map[string][]string{
 	"cmd":             {"*"},
 	"kafkawire":       {"queen", "queen/admin", "queen/parse", "queen/access"},
 	"queen/broker":    {"queen", "queen/parse", "queen/parse/tlsfile", "queen/access", "queen/access/token", "queen/httpapi", "queen/console", "queen/schemaregistry", "queen/internal/delay", "queen/internal/proxy", "kafkawire", "store", "store/datadir", "store/fileowner", "store/objects", "store/pgurl"},
-	"queen/httpapi":   {"queen", "queen/admin", "queen/api", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/budget", "queen/internal/model", "queen/internal/proxy", "queen/internal/queueopt"},
-	"queen/console":   {"queen", "queen/admin", "queen/schemaregistry", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/model", "queen/internal/proxy", "queen/internal/queueopt"},
+	"queen/httpapi":   {"queen", "queen/admin", "queen/api", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/budget", "queen/internal/model", "queen/internal/progress", "queen/internal/proxy", "queen/internal/queueopt"},
+	"queen/console":   {"queen", "queen/admin", "queen/schemaregistry", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/model", "queen/internal/progress", "queen/internal/proxy", "queen/internal/queueopt"},
 	"queen/admin":     {"queen", "queen/parse", "queen/access", "queen/internal/message", "queen/internal/model", "queen/internal/queueopt"},
 	"queen/access":    {"queen/access", "queen/access/token", "queen/parse", "queen/internal/dbcall", "queen/internal/delay", "queen/internal/model", "queen/internal/throttle", "store"},
 	"queen":           {"queen/queentype", "store", "store/objects", "dedup"},
@@ -93,7 +93,7 @@ var layers = map[string][][]string{
 		{"record"},
 		{"dbcall", "message", "queueopt"},
 		{"private"}, // this row and the next are below queen/queentype
-		{"budget", "delay", "groupcommit", "model", "proxy", "throttle"},
+		{"budget", "delay", "groupcommit", "model", "progress", "proxy", "throttle"},
 	},
 	"queen/broker": {
 		{"listenaddr", "tlsreload"},

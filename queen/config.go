@@ -59,6 +59,7 @@ type Config struct {
 	AnswerBytesMax       int
 	WaitersMax           int           // waiting reads, counted per partition, before further reads poll; default 1,000,000
 	CatalogPartitionsMax int           // partitions that the catalog cache lists, besides one topic that has more; it holds a quarter as many of large HTTP queues; default 200,000
+	KafkaPartitionsMax   int           // if positive, FetchOffsets without partitions omits the queues that have more; default no limit
 	CatalogEvery         time.Duration // interval of the poll for catalog changes; default 500 ms
 	PollMin, PollMax     time.Duration // interval of the poll for other brokers' writes; defaults 3 ms and 100 ms
 	// WatchFor is how long a partition stays polled after its last waiter. With several

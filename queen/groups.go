@@ -94,6 +94,12 @@ func (e *Engine) Seek(ctx context.Context, group, queueName, partitionName strin
 	return e.groupOffsets.Seek(ctx, group, queueName, partitionName, to)
 }
 
+// SeekPage is Seek for up to 2,000 partitions, starting at number from. next is the start of the
+// following page, or 0 after the last. The page at 0 checks to.Offset against all partitions.
+func (e *Engine) SeekPage(ctx context.Context, group, queueName string, from int, to SeekTo) (page []Sought, next int, err error) {
+	return e.groupOffsets.SeekPage(ctx, group, queueName, from, to)
+}
+
 // CommitOffsets stores a group's offsets under its coordinator's fence and returns a
 // result per partition. A rejected partition does not affect the others. If a later SQL
 // call fails, earlier offsets stay committed and the rest carry the error. Offsets are

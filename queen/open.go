@@ -114,7 +114,7 @@ func (e *Engine) buildServices(cfg Config) {
 	e.groupConfigs = groupconfig.New(groupconfig.Config{DB: cfg.DB, Retrier: e.retrier, CatalogVersion: e.catalog.CatalogVersion})
 	e.groupOffsets = offsets.New(offsets.Config{
 		DB: cfg.DB, Retrier: e.retrier, Brokers: e.brokers, Catalog: e.catalog, Reader: e.reader,
-		OnMove: e.readySet.OnOffsetMoved, OnDelete: e.readySet.OnGroupDeleted,
+		OnMove: e.readySet.OnOffsetMoved, OnDelete: e.readySet.OnGroupDeleted, ListMax: cfg.KafkaPartitionsMax,
 	})
 	e.lag = lag.New(lag.Config{
 		Context: e.ctx, DB: cfg.DB, Catalog: e.catalog,

@@ -139,14 +139,15 @@ func cursorColumns(cursors []CursorRow) (parts, offsets []int64, epochs []int32,
 // Cursors returns a group's committed offsets in the given partitions, or in all if partitions is
 // nil. The result is ordered by partition, and omits partitions without a committed offset.
 func (db *DB) Cursors(ctx context.Context, group string, partitions []int64) ([]CursorRow, error) {
-	scan := func(row pgx.CollectableRow) (c CursorRow, err error) {
-		err = row.Scan(&c.Partition, &c.Offset, &c.Committed, &c.Epoch, &c.Metadata, &c.CommittedAt, &c.Kafka, &c.Queue, &c.TopicID, &c.Number)
-		return c, err
-	}
 	if partitions == nil {
-		return readRows(ctx, db, db.read, "list committed offsets", scan, cursorListSQL, group)
+		return readRows(ctx, db, db.read, "list committed offsets", scanCursor, cursorListSQL, group)
 	}
-	return readRows(ctx, db, db.read, "find committed offsets", scan, cursorFindSQL, group, partitions)
+	return readRows(ctx, db, db.read, "find committed offsets", scanCursor, cursorFindSQL, group, partitions)
+}
+
+func scanCursor(row pgx.CollectableRow) (c CursorRow, err error) {
+	err = row.Scan(&c.Partition, &c.Offset, &c.Committed, &c.Epoch, &c.Metadata, &c.CommittedAt, &c.Kafka, &c.Queue, &c.TopicID, &c.Number)
+	return c, err
 }
 
 // ErrLeased means that a member of the group holds a lease or a record lock.

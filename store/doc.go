@@ -171,6 +171,7 @@
 //	inspect.go                   log sizes and producer state
 //	find_id.go                   lookup of one transaction id
 //	retention.go                 deleting expired data in bounded steps
+//	partition_pages.go           calls that serve many partitions of a large queue at once
 //	log_purge.go                 a user's purge, which also cancels replays
 //	compaction.go                removing superseded records
 //	merge.go                     merging small segments

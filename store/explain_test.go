@@ -86,6 +86,10 @@ func testPlans(t *testing.T, full bool) {
 		{"partition_list", func() error { return w.query("partition_list", queue, 100, 200) }},
 		{"cursor_find", func() error { return w.query("cursor_find", "g1", p[:10]) }},
 		{"cursor_list", func() error { return w.query("cursor_list", "g1") }},
+		{"cursor_list_limited", func() error { return w.query("cursor_list_limited", "g1", 10_000) }},
+		{"partition_page", func() error { return w.query("partition_page", queue, 5, 10) }},
+		{"segments_at_time", func() error { return w.query("segments_at_time", p[:3], []int64{0, 1, 2}, 1000) }},
+		{"logs_purge", func() error { return w.query("logs_purge", p[:3], []int64{0, 0, 0}) }},
 		{"cursor_commit", func() error {
 			return w.bind("cursor_commit", store.NamedArgs{
 				{"group", "g1"},

@@ -147,13 +147,27 @@ func (s *finishedSite) operators() {
 		s.timed("Console /"+page, s.request(http.MethodGet, "/console/"+page, nil, ""))
 	}
 	for _, command := range []string{"get", "depth"} {
-		s.timed("queen queue "+command, func() error {
-			out, err := exec.CommandContext(s.t.Context(), harness.Executable(s.t), "queue", command, finishedQueue, "--url", "http://"+s.p.HTTP).CombinedOutput()
-			if err != nil {
-				return fmt.Errorf("%w: %.200s", err, out)
-			}
-			return nil
-		})
+		s.timed("queen queue "+command, s.command("", "queue", command, finishedQueue))
+	}
+	s.timed("queen find", s.command(`"order-0000000"`, "find", finishedQueue, "order-0000000-paid"))
+	s.timed("queen group seek --to-end", s.command(`"new-3"`, "group", "seek", finishedGroup, finishedQueue, "--to-end"))
+	s.timed("queen group seek --to-time", s.command(`"new-3"`, "group", "seek", finishedGroup, finishedQueue, "--to-time=-1h"))
+	s.timed("Seek over HTTP without pages", s.request(http.MethodPost,
+		"/api/v1/consumer-groups/"+finishedGroup+"/queues/"+finishedQueue+"/seek", []byte(`{"toEnd":true}`), `"new-3"`))
+	s.timed("queen queue purge", s.command(`"new-3"`, "queue", "purge", finishedQueue, "--yes"))
+}
+
+// command returns a function that runs the CLI, which must succeed with want in its output.
+func (s *finishedSite) command(want string, args ...string) func() error {
+	return func() error {
+		out, err := exec.CommandContext(s.t.Context(), harness.Executable(s.t), append(args, "--url", "http://"+s.p.HTTP)...).CombinedOutput()
+		if err != nil {
+			return fmt.Errorf("%w: %.200s", err, out)
+		}
+		if !bytes.Contains(out, []byte(want)) {
+			return fmt.Errorf("the output lacks %s: %.200s", want, out)
+		}
+		return nil
 	}
 }
 

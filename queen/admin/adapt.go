@@ -24,6 +24,7 @@ func adapt(given any) *engine {
 		lagEngine:          partOf[lagEngine](given, none),
 		laggingFilter:      partOf[laggingFilter](given, basic),
 		groupEngine:        partOf[groupEngine](given, none),
+		pagedSeeker:        partOf[pagedSeeker](given, basic),
 		groupQueues:        partOf[groupQueues](given, none),
 		groupDeleter:       partOf[groupDeleter](given, none),
 		groupConfigEngine:  partOf[groupConfigEngine](given, basic),
@@ -83,6 +84,15 @@ func (f fallback) DeleteQueues(ctx context.Context, refs []queen.QueueRef) []que
 		results[i].Queue, results[i].Err = f.engine.DeleteQueue(ctx, ref)
 	}
 	return results
+}
+
+// SeekPage moves all partitions as one page.
+func (f fallback) SeekPage(ctx context.Context, group, queue string, from int, to queen.SeekTo) (page []queen.Sought, next int, err error) {
+	if from != 0 {
+		return nil, 0, errUnsupported
+	}
+	page, err = f.engine.Seek(ctx, group, queue, "", to)
+	return page, 0, err
 }
 
 func (f fallback) LaggingWhere(ctx context.Context, age time.Duration, keep func(queue, group string) bool) ([]queen.PartitionLag, time.Time, error) {

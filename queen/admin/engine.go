@@ -26,6 +26,7 @@ type engine struct {
 	lagEngine
 	laggingFilter
 	groupEngine
+	pagedSeeker
 	groupQueues
 	groupDeleter
 	groupConfigEngine
@@ -60,6 +61,7 @@ var _ interface {
 	lagEngine
 	laggingFilter
 	groupEngine
+	pagedSeeker
 	groupQueues
 	groupDeleter
 	groupConfigEngine
@@ -123,6 +125,9 @@ type (
 		Seek(ctx context.Context, group, queue, partition string, to queen.SeekTo) ([]queen.Sought, error)
 		SetSubscription(ctx context.Context, group string, at time.Time) error
 		DeleteGroupFrom(ctx context.Context, group, queue string, subscriptions bool) error
+	}
+	pagedSeeker interface {
+		SeekPage(ctx context.Context, group, queue string, from int, to queen.SeekTo) (page []queen.Sought, next int, err error)
 	}
 	groupQueues interface {
 		QueuesOfGroup(ctx context.Context, group string) ([]string, error)

@@ -20,6 +20,14 @@ func (c Caller) Seek(ctx context.Context, group, queue, partition string, to que
 	return c.engine.Seek(ctx, group, queue, partition, to)
 }
 
+// SeekPage is [queen.Engine.SeekPage].
+func (c Caller) SeekPage(ctx context.Context, group, queue string, from int, to queen.SeekTo) (page []queen.Sought, next int, err error) {
+	if err := c.Require(SeekGroup, queue, group); err != nil {
+		return nil, 0, err
+	}
+	return c.engine.SeekPage(ctx, group, queue, from, to)
+}
+
 // SetSubscription is [queen.Engine.SetSubscription]. It can make consumers skip messages, so it
 // needs the permissions for a seek in every queue of the group.
 func (c Caller) SetSubscription(ctx context.Context, group string, at time.Time) error {

@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -46,9 +47,9 @@ func readOffsets(ctx context.Context, engine offsetEngine, queue string, from, l
 	}
 	found, err := engine.Offsets(ctx, queries)
 	for i, f := range found {
-		if f.Err != nil {
+		if f.Err != nil && !errors.Is(f.Err, queen.ErrUnknownPartition) { // a deleted partition has no messages
 			return page, f.Err
-		} else if f.Offset >= 0 {
+		} else if f.Err == nil && f.Offset >= 0 {
 			page.Offsets[i] = f.Offset
 		}
 	}
@@ -74,6 +75,7 @@ func (c Caller) Purge(ctx context.Context, p Purge) (page OffsetPage, _ error) {
 	purges := c.engine.purges
 	err := cmp.Or(c.Require(DeleteQueue, p.Queue, ""), unsupported(purges))
 	limit := partitionsMax
+	unknown := fmt.Errorf("%w: %q of queue %q", queen.ErrUnknownPartition, p.Partition, p.Queue)
 	switch {
 	case err != nil:
 		return page, err
@@ -89,7 +91,7 @@ func (c Caller) Purge(ctx context.Context, p Purge) (page OffsetPage, _ error) {
 			return page, err
 		}
 		if len(found.Partitions) == 0 {
-			return page, fmt.Errorf("%w: %q of queue %q", queen.ErrUnknownPartition, p.Partition, p.Queue)
+			return page, unknown
 		}
 		p.FromPartition, limit = found.Partitions[0].Number, 1
 	}
@@ -98,6 +100,9 @@ func (c Caller) Purge(ctx context.Context, p Purge) (page OffsetPage, _ error) {
 		return page, err
 	}
 	if p.Partition != "" {
+		if len(page.Partitions) == 0 || page.Partitions[0].Number != p.FromPartition { // deleted meanwhile
+			return OffsetPage{}, unknown
+		}
 		page.Next = 0
 	}
 	truncations := make([]queen.Truncation, len(page.Partitions))
@@ -109,11 +114,15 @@ func (c Caller) Purge(ctx context.Context, p Purge) (page OffsetPage, _ error) {
 			truncations[i].Time = time.UnixMilli(max(p.Before.UnixMilli(), 0))
 		}
 	}
+	purged := OffsetPage{Next: page.Next}
 	for i, t := range purges.Truncate(ctx, truncations) {
 		page.Offsets[i] = t.LogStart
-		if t.Err != nil {
+		switch {
+		case t.Err == nil:
+			purged.Partitions, purged.Offsets = append(purged.Partitions, page.Partitions[i]), append(purged.Offsets, t.LogStart)
+		case p.Partition != "" || !errors.Is(t.Err, queen.ErrUnknownPartition): // a page omits those deleted meanwhile
 			return page, t.Err
 		}
 	}
-	return page, nil
+	return purged, nil
 }

@@ -108,9 +108,13 @@ type GroupDeleted struct {
 
 // SeekResult is the response of POST /consumer-groups/{group}/queues/{queue}/seek.
 type SeekResult struct {
-	Success    bool              `json:"success"`
-	Group      string            `json:"consumerGroup"`
-	Queue      string            `json:"queue"`
+	Success bool   `json:"success"`
+	Group   string `json:"consumerGroup"`
+	Queue   string `json:"queue"`
+	// Next is the FromPartition of the next page, or 0 after the last.
+	Next int `json:"next,omitempty"`
+	// Timestamp accompanies Next in a seek by time. Send it with later pages, so that a relative time stays fixed.
+	Timestamp  *Time             `json:"timestamp,omitempty"`
 	Partitions []PartitionOffset `json:"partitions"`
 }
 

@@ -60,6 +60,8 @@ type IDSearch struct {
 	Stored   bool      `json:"stored"`   // at least one match is still in the log
 	Complete bool      `json:"complete"` // every stored message was searched
 	Matches  []IDMatch `json:"matches"`
+	// TimedOut means that some partitions were not searched at all, so the ID may still be deduplicated.
+	TimedOut bool `json:"timedOut,omitempty"`
 }
 
 // IDMatch is a message that has the requested transaction id.

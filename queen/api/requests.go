@@ -40,6 +40,8 @@ type SeekRequest struct {
 	Timestamp string `json:"timestamp,omitempty"`
 	Offset    *int64 `json:"offset,omitempty"`    // requires Partition
 	Partition string `json:"partition,omitempty"` // empty selects all
+	// FromPartition limits the seek to a page of partitions that starts at this number. Brokers of 0.3.0 and earlier refuse it.
+	FromPartition *int `json:"fromPartition,omitempty"`
 }
 
 // ReplayRequest is the body of POST /dlq/replay. Only Queue is required.

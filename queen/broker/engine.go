@@ -60,6 +60,8 @@ func (b *Broker) openEngine(ctx context.Context, db *store.DB, self queen.Broker
 		TxnTimeoutMax: b.settings.KafkaTransactionMaxTimeout,
 		Broker:        self,
 
+		KafkaPartitionsMax: b.settings.KafkaMaxPartitions,
+
 		ObjectStore: shareDisk(b.cfg.ObjectStore, dir), DirectBytesMin: b.settings.DirectMinBytes, LocalRetention: b.settings.LocalRetention,
 		ObjectDeleteDelay: b.settings.ObjectDeleteDelay, ObjectEraseAfter: b.settings.ObjectEraseAfter,
 		MergeAfter: cmp.Or(b.settings.MergeAfter, -1), StorageEvery: min(b.settings.MergeAfter/2, storagePauseMax),

@@ -51,11 +51,30 @@ func (c *Console) resetOffsets(r *request) error {
 	}); !ok {
 		return err
 	}
-	moved, err := r.caller.Seek(r.ctx, group, topic, partition, to)
-	if err != nil {
+	moved, err := r.seek(group, topic, partition, to)
+	if err != nil && moved > 0 {
+		return fmt.Errorf("stopped after at least %s: %w", plural(moved, "partition"), err)
+	} else if err != nil {
 		return err
 	}
-	return r.done(back, "Reset %s to %s.", plural(len(moved), "partition"), target)
+	return r.done(back, "Reset %s to %s.", plural(moved, "partition"), target)
+}
+
+// seek moves a group in one partition or in all, and returns their number.
+func (r *request) seek(group, topic, partition string, to queen.SeekTo) (moved int, _ error) {
+	ctx, cancel := r.stepContext()
+	defer cancel()
+	if partition != "" {
+		one, err := r.caller.Seek(ctx, group, topic, partition, to)
+		return len(one), err
+	}
+	for from := 0; ; {
+		page, next, err := r.caller.SeekPage(ctx, group, topic, from, to)
+		moved, from = moved+len(page), next
+		if err != nil || next == 0 {
+			return moved, err
+		}
+	}
 }
 
 // groupTopicsShown limits the topics that the confirmation of a deletion names.
@@ -133,6 +152,8 @@ func (r *request) deleteOffsets(question confirmation, d queen.GroupDeletion) (b
 	if ok, err := r.confirmed(question); !ok {
 		return false, err
 	}
-	err := r.caller.DeleteGroup(r.ctx, d)
+	ctx, cancel := r.stepContext()
+	defer cancel()
+	err := r.caller.DeleteGroup(ctx, d)
 	return err == nil, err
 }

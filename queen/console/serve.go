@@ -13,6 +13,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/admin"
+	"queenmq/queen/internal/progress"
 )
 
 // Limits on requests.
@@ -84,6 +85,11 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	}
 	w.WriteHeader(r.status)
 	_, _ = w.Write(r.body) // fails only if the client has gone
+}
+
+// stepContext replaces r.ctx for an action that works in steps. The timeout applies to each step.
+func (r *request) stepContext() (context.Context, context.CancelFunc) {
+	return progress.WithTimeout(r.http.Context(), requestTimeout, queen.ErrTimedOut)
 }
 
 // dispatch checks a request and runs its handler.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"queenmq/queen/admin"
+	"queenmq/queen/internal/progress"
 )
 
 func (c *Console) purgePage(r *request) error {
@@ -60,8 +61,10 @@ func (c *Console) purgeTopic(r *request) error {
 	}); !ok {
 		return err
 	}
+	ctx, cancel := r.stepContext()
+	defer cancel()
 	for purged := 0; ; {
-		page, err := r.caller.Purge(r.ctx, p)
+		page, err := r.caller.Purge(ctx, p)
 		if err != nil && purged > 0 {
 			return fmt.Errorf("stopped after at least %s: %w", plural(purged, "message"), err)
 		} else if err != nil {
@@ -70,6 +73,7 @@ func (c *Console) purgeTopic(r *request) error {
 		for i, partition := range page.Partitions {
 			purged += int(page.Offsets[i] - partition.LogStart)
 		}
+		progress.Report(ctx)
 		p.FromPartition = page.Next
 		if page.Next == 0 {
 			return r.done(back, "Purged %s.", plural(purged, "message"))

@@ -15,6 +15,7 @@ import (
 	"queenmq/queen/access"
 	"queenmq/queen/admin"
 	"queenmq/queen/api"
+	"queenmq/queen/internal/progress"
 )
 
 // exchange holds the state of one request and its response.
@@ -169,6 +170,11 @@ func (x *exchange) take(n int64) error {
 // context returns the context for an engine call that does not long-poll.
 func (x *exchange) context() (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(x.req.Context(), x.s.cfg.RequestTimeout, queen.ErrTimedOut)
+}
+
+// stepContext is context for a call that works in steps. The timeout applies to each step.
+func (x *exchange) stepContext() (context.Context, context.CancelFunc) {
+	return progress.WithTimeout(x.req.Context(), x.s.cfg.RequestTimeout, queen.ErrTimedOut)
 }
 
 // jsonBody returns a JSON reader for the request body.

@@ -160,7 +160,7 @@ func (s *Server) deleteGroup(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	ctx, cancel := x.context()
+	ctx, cancel := x.stepContext()
 	defer cancel()
 	d.KeepSubscriptions = !subscriptions
 	if err := x.caller.DeleteGroup(ctx, d); err != nil {
@@ -173,8 +173,8 @@ func (s *Server) deleteGroup(x *exchange) (response, error) {
 const oneTarget = "toEnd, toStart, timestamp or offset"
 
 // seekGroup serves POST /api/v1/consumer-groups/{group}/queues/{queue}/seek {"toEnd":true |
-// "toStart":true | "timestamp":"…" | "offset":N, "partition"?}. It moves the group's committed
-// offset in the named partition, or in all partitions. "offset" requires "partition".
+// "toStart":true | "timestamp":"…" | "offset":N, "partition"?, "fromPartition"?}. It moves the group's committed
+// offset in the named partition, in a page of partitions, or in all. "offset" requires "partition".
 func (s *Server) seekGroup(x *exchange) (response, error) {
 	r, err := x.jsonBody()
 	if err != nil {
@@ -182,6 +182,7 @@ func (s *Server) seekGroup(x *exchange) (response, error) {
 	}
 	var to queen.SeekTo
 	var partition string
+	from := int64(-1)
 	seen, targets := make(map[string]bool), 0
 	err = r.object(func(member []byte) error {
 		name := string(member)
@@ -196,10 +197,15 @@ func (s *Server) seekGroup(x *exchange) (response, error) {
 		}
 		null := r.skipNull()
 		if null { // same as omitting the field
-			if name == "toEnd" || name == "toStart" || name == "timestamp" || name == "offset" {
+			if name == "toEnd" || name == "toStart" || name == "timestamp" || name == "offset" || name == "fromPartition" {
 				return nil
 			}
 			return refuse("unknown_field", notKnown)
+		}
+		if name == "fromPartition" {
+			var err error
+			from, err = r.integer(0, math.MaxInt32)
+			return err
 		}
 		targets++
 		return seekMember(r, name, &to)
@@ -214,17 +220,22 @@ func (s *Server) seekGroup(x *exchange) (response, error) {
 		return response{}, badRequest("invalid_request", "a seek requires exactly one of "+oneTarget)
 	case to.Offset != nil && partition == "":
 		return response{}, badRequest("invalid_request", "offset: requires partition")
+	case from >= 0 && partition != "":
+		return response{}, badRequest("invalid_request", "fromPartition: cannot be combined with partition")
 	}
-	ctx, cancel := x.context()
+	ctx, cancel := x.stepContext()
 	defer cancel()
-	got, err := x.caller.Seek(ctx, x.names.group, x.names.queue, partition, to)
+	switch {
+	case from >= 0:
+		return seekPage(ctx, x, int(from), to)
+	case partition == "":
+		return seekAll(ctx, x, to)
+	}
+	moved, err := x.caller.Seek(ctx, x.names.group, x.names.queue, partition, to)
 	if err != nil {
 		return response{}, err
 	}
-	offsets := convert(got, func(p *queen.Sought) api.PartitionOffset {
-		return api.PartitionOffset{Partition: p.Partition, PartitionID: p.PartitionID, Number: p.Number, Offset: p.Offset}
-	})
-	return okJSON(api.SeekResult{Success: true, Group: groupName(x.names.group), Queue: x.names.queue, Partitions: offsets}), nil
+	return okJSON(seekResult(x, moved)), nil
 }
 
 func seekMember(r *reader, name string, to *queen.SeekTo) error {

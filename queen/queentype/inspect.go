@@ -31,8 +31,11 @@ type IDMatch struct {
 type IDSearch struct {
 	Matches []IDMatch // at most one per partition, by partition number
 	// Complete is false if a limit kept messages from being searched. Without matches, it
-	// is still certain that the id is not deduplicated.
+	// is still certain that the id is not deduplicated, unless TimedOut is set.
 	Complete bool
+	// TimedOut means that the context's deadline left no time for some partitions. Name the
+	// partition to search it.
+	TimedOut bool
 }
 
 // WriteTotals counts the messages that a broker has received since it started.

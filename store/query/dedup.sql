@@ -80,8 +80,9 @@ SELECT ARRAY(
 -- otherwise empty. Each partition reports the occurrence that is deduplicated longest.
 -- A partition without one is listed only if it has messages whose ids were purged.
 --
--- The search is the one that appends use, without its time limits.
--- Locks: none. Indexes: queues_pkey, log_partitions_queue_id_number_key, log_txns_pkey.
+-- The search is the one that appends use, without its time limits. Its calls cost far more than
+-- reading a few ids, so a small partition without sorted runs is searched only if a row may have the id.
+-- Locks: none. Indexes: queues_pkey, log_partitions_queue_id_number_key, log_txns_pkey, log_runs_pkey.
 SELECT p.id, p.name, p.start_offset, p.txns_start, COALESCE(f.off, -1), f.created_at,
        CASE WHEN q.dedup_window_seconds > 0 AND f.until > clock_timestamp() AND n.end_offset - f.off < q.dedup_max_ids
             THEN f.until END
@@ -97,6 +98,10 @@ SELECT p.id, p.name, p.start_offset, p.txns_start, COALESCE(f.off, -1), f.create
          CROSS JOIN LATERAL (SELECT x.base_offset, x.created_at, x.ttls FROM log_txns x
                               WHERE x.partition_id = p.id AND x.end_offset >= h.off ORDER BY x.end_offset LIMIT 1) t
          WHERE t.base_offset <= h.off
+           AND (n.end_offset - p.txns_start >= 256
+                OR (SELECT true FROM log_txns x WHERE x.partition_id = p.id AND ($4::uuid = ANY (x.hashes) OR x.id_hi = ANY ($5::bigint[]))
+                     ORDER BY x.end_offset LIMIT 1)
+                OR (SELECT true FROM log_runs x WHERE x.partition_id = p.id ORDER BY x.last_offset LIMIT 1))
          ORDER BY until DESC, h.off DESC LIMIT 1
        ) f ON true
  WHERE p.queue_id = $1 AND p.number >= $2 AND p.number < $3

@@ -83,28 +83,6 @@ func (c *Catalog) loadNumbered(ctx context.Context, q *Queue, number int32) (*Pa
 	return parts[rows[0].Name], err
 }
 
-// AllPartitions returns a queue's current partitions by number. It does not add unlisted ones to the cache.
-func (c *Catalog) AllPartitions(ctx context.Context, q *Queue) ([]*Partition, error) {
-	if err := c.Reload(ctx, q); err != nil {
-		return nil, err
-	}
-	parts := q.listed()
-	for count := q.Desc.Load().Partitions; len(parts) < count; {
-		rows, err := c.db.Partitions(ctx, q.ID, len(parts), min(len(parts)+10*partitionsPerLookup, count))
-		if err != nil || len(rows) == 0 {
-			return parts, dbcall.Wrap("list partitions", err)
-		}
-		for _, row := range rows {
-			p := q.PartitionByID(row.ID)
-			if p == nil {
-				p = NewPartition(q, row)
-			}
-			parts = append(parts, p)
-		}
-	}
-	return parts, nil
-}
-
 // unlistedChanged reports whether a cached unlisted partition of q is gone, or has another id or number.
 func (c *Catalog) unlistedChanged(ctx context.Context, q *Queue) (bool, error) {
 	if !large(q.Desc.Load()) {

@@ -160,8 +160,13 @@ func (svc *Service) FetchOffsets(ctx context.Context, group string, refs []queen
 	return out, nil
 }
 
-func (svc *Service) allOffsets(ctx context.Context, group string) ([]queentype.Cursor, error) {
-	rows, err := svc.db.Cursors(ctx, group, nil)
+func (svc *Service) allOffsets(ctx context.Context, group string) (_ []queentype.Cursor, err error) {
+	var rows []store.CursorRow
+	if svc.listMax > 0 {
+		rows, err = svc.db.CursorsInSmallQueues(ctx, group, svc.listMax)
+	} else {
+		rows, err = svc.db.Cursors(ctx, group, nil)
+	}
 	if err != nil {
 		return nil, dbcall.Wrap("fetch offsets", err)
 	}

@@ -13,6 +13,7 @@ import (
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/progress"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -113,15 +114,17 @@ func (svc *Service) deleteCursors(ctx context.Context, group string, fence store
 	defer svc.onDelete(group)
 	fence = svc.brokers.AssignSerial(fence)
 	for after := int64(0); ; {
-		call := uuid.Must(uuid.NewV7())
-		var n int
-		var next int64
-		if err := svc.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
-			n, next, err = svc.db.DeleteCursors(ctx, call, group, fence, scope, after, commitRowsMax)
-			return err
-		}); err != nil {
+		// A forced step locks all of the group's cursors, so later steps use force only if they need it.
+		step := scope
+		step.Force = scope.Force && after == 0
+		n, next, err := svc.deleteStep(ctx, group, fence, step, after)
+		if step.Force != scope.Force && (errors.Is(err, store.ErrLeased) || errors.Is(err, store.ErrHasMembers)) {
+			n, next, err = svc.deleteStep(ctx, group, fence, scope, after)
+		}
+		if err != nil {
 			return deleted, err
 		}
+		progress.Report(ctx)
 		deleted += n
 		after = next
 		if after == 0 {
@@ -131,6 +134,15 @@ func (svc *Service) deleteCursors(ctx context.Context, group string, fence store
 			return deleted, err
 		}
 	}
+}
+
+func (svc *Service) deleteStep(ctx context.Context, group string, fence store.Fence, scope store.CursorScope, after int64) (n int, next int64, err error) {
+	call := uuid.Must(uuid.NewV7())
+	err = svc.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
+		n, next, err = svc.db.DeleteCursors(ctx, call, group, fence, scope, after, commitRowsMax)
+		return err
+	})
+	return n, next, err
 }
 
 // GroupError translates a store error from a write to a group.

@@ -18,6 +18,7 @@ type Config struct {
 	Reader   *reader.Reader                           // reads and watches the log
 	OnMove   func(group string, p *catalog.Partition) // is called after a group's offset changes
 	OnDelete func(group string)                       // is called after an attempt to delete a group's offsets
+	ListMax  int                                      // if positive, a list of all offsets omits queues with more partitions
 }
 
 // Service reads and writes committed offsets.
@@ -29,6 +30,7 @@ type Service struct {
 	reader   *reader.Reader
 	onMove   func(group string, p *catalog.Partition)
 	onDelete func(group string)
+	listMax  int
 	fast     *groupcommit.Queue[*fastCommit]
 }
 
@@ -42,6 +44,7 @@ func New(cfg Config) *Service {
 		reader:   cfg.Reader,
 		onMove:   cfg.OnMove,
 		onDelete: cfg.OnDelete,
+		listMax:  cfg.ListMax,
 	}
 	svc.fast = groupcommit.New(svc.commitFast)
 	return svc

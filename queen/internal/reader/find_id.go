@@ -2,9 +2,11 @@ package reader
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
@@ -20,37 +22,50 @@ import (
 const (
 	idMatchesMax     = 100
 	idPartitionsStep = 250      // partitions per query
+	idPartitionsMany = 10_000   // partitions beyond this number are mostly small
+	idLargeStep      = 1000     // partitions per query beyond idPartitionsMany
 	idScanBytesMax   = 64 << 20 // messages read in search of a purged id
 	idScanReadBytes  = 1 << 20
-	idScanReadCost   = 32 << 10 // charged per read, which limits the number of reads
+	idScanReadCost   = 32 << 10                          // charged per read, which limits the number of reads
+	idScanRowsMax    = idScanBytesMax/idScanReadCost + 1 // more partitions than a scan can read
 )
 
 // FindID looks an id up in the deduplication index. If it is not there, FindID scans the
-// messages that are older than the index.
+// messages that are older than the index. It stops early if ctx nears its deadline.
 func (rd *Reader) FindID(ctx context.Context, q queentype.IDQuery) (queentype.IDSearch, error) {
 	if len(q.ID) == 0 || len(q.ID) > model.IDBytesMax {
 		return queentype.IDSearch{}, fmt.Errorf("%w: the id has %d bytes, must have 1 to %d", model.ErrInvalidRequest, len(q.ID), model.IDBytesMax)
 	}
-	rows, err := rd.indexedIDs(ctx, q)
+	late := nearsDeadline(ctx)
+	rows, timedOut, err := rd.indexedIDs(ctx, q, late)
 	if err != nil {
 		return queentype.IDSearch{}, err
 	}
-	result := queentype.IDSearch{Complete: true}
+	result := queentype.IDSearch{Complete: !timedOut, TimedOut: timedOut}
 	for _, row := range rows {
 		if row.Offset < 0 || len(result.Matches) == idMatchesMax {
 			result.Complete = false
 			continue
 		}
 		match, err := rd.describeMatch(ctx, q.Queue, row)
-		if err != nil {
+		if errors.Is(err, model.ErrUnknownPartition) {
+			continue
+		} else if err != nil {
 			return queentype.IDSearch{}, err
 		}
 		result.Matches = append(result.Matches, match)
 	}
-	if len(result.Matches) > 0 {
+	if len(result.Matches) > 0 || timedOut {
 		return result, nil
 	}
-	return rd.scanForID(ctx, q, rows)
+	return rd.scanForID(ctx, q, rows, late)
+}
+
+// nearsDeadline returns a function that reports whether only a fifth of the time of ctx is left.
+func nearsDeadline(ctx context.Context) func() bool {
+	deadline, limited := ctx.Deadline()
+	stop := deadline.Add(-time.Until(deadline) / 5)
+	return func() bool { return limited && time.Now().After(stop) }
 }
 
 // describeMatch checks whether the message of an indexed id still exists.
@@ -74,27 +89,28 @@ func (rd *Reader) describeMatch(ctx context.Context, queue string, row store.IDR
 	return match, err
 }
 
-// indexedIDs queries the index of every selected partition.
-func (rd *Reader) indexedIDs(ctx context.Context, q queentype.IDQuery) ([]store.IDRow, error) {
+// indexedIDs queries the index of the selected partitions. It keeps only one row of each kind more than
+// FindID can use. timedOut means that it left partitions out because it was late.
+func (rd *Reader) indexedIDs(ctx context.Context, q queentype.IDQuery, late func() bool) (kept []store.IDRow, timedOut bool, _ error) {
 	if err := model.ValidateName("queue", q.Queue); err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	// The cached catalog may lack a partition that another broker has just created.
 	queues, err := rd.db.Queues(ctx, []string{q.Queue}, nil)
 	if err != nil {
-		return nil, dbcall.Wrap("find an id", err)
+		return nil, false, dbcall.Wrap("find an id", err)
 	}
 	if len(queues) == 0 {
-		return nil, catalog.UnknownQueueError(queentype.QueueRef{Name: q.Queue})
+		return nil, false, catalog.UnknownQueueError(queentype.QueueRef{Name: q.Queue})
 	}
 	from, to := 0, queues[0].Partitions
 	if q.Partition != "" {
 		if err := rd.catalog.SyncDeletions(ctx); err != nil {
-			return nil, err
+			return nil, false, err
 		}
 		p, err := rd.catalog.PartitionByName(ctx, q.Queue, q.Partition)
 		if err != nil {
-			return nil, err
+			return nil, false, err
 		}
 		from, to = int(p.Number), int(p.Number)+1
 	}
@@ -102,31 +118,53 @@ func (rd *Reader) indexedIDs(ctx context.Context, q queentype.IDQuery) ([]store.
 	if hi, lo, ok := segment.ParseID(q.ID); ok {
 		uid = &store.UID{Hi: hi, Lo: lo}
 	}
-	var all []store.IDRow
-	for ; from < to; from += idPartitionsStep {
+	matches, unindexed := 0, 0
+	for from < to && matches <= idMatchesMax {
 		span := store.Span{Queue: queues[0].ID, From: from, To: min(from+idPartitionsStep, to)}
+		if from >= idPartitionsMany {
+			span.To = min(from+idLargeStep, to)
+		}
 		rows, err := rd.db.FindID(ctx, span, dedup.Of(q.ID), uid)
 		if err != nil {
-			return nil, dbcall.Wrap("find an id", err)
+			return nil, false, dbcall.Wrap("find an id", err)
 		}
-		all = append(all, rows...)
+		for _, row := range rows {
+			if row.Offset >= 0 {
+				kept, matches = append(kept, row), matches+1
+			} else if unindexed < idScanRowsMax {
+				kept, unindexed = append(kept, row), unindexed+1
+			}
+		}
+		if span.To == to {
+			break
+		}
+		following, err := rd.db.PartitionPage(ctx, span.Queue, span.To, 1) // numbers may have gaps
+		if err != nil || len(following) == 0 {
+			return kept, false, dbcall.Wrap("find an id", err)
+		}
+		from = following[0].Number
+		if late() {
+			return kept, true, nil
+		}
 	}
-	return all, nil
+	return kept, false, nil
 }
 
 // scanForID reads the messages below each partition's index, oldest first.
-func (rd *Reader) scanForID(ctx context.Context, q queentype.IDQuery, rows []store.IDRow) (queentype.IDSearch, error) {
+func (rd *Reader) scanForID(ctx context.Context, q queentype.IDQuery, rows []store.IDRow, late func() bool) (queentype.IDSearch, error) {
 	var result queentype.IDSearch
 	budget := idScanBytesMax
 partitions:
 	for _, row := range rows {
 		for offset := row.LogStart; offset < row.IndexFrom; {
 			budget -= idScanReadCost
-			if budget < 0 || len(result.Matches) == idMatchesMax {
+			if budget < 0 || len(result.Matches) == idMatchesMax || late() {
 				return result, nil
 			}
 			messages, err := rd.fetchRetained(ctx, queentype.FetchItem{Queue: q.Queue, Partition: row.Name, Offset: offset, MaxBytes: idScanReadBytes})
-			if err != nil {
+			if errors.Is(err, model.ErrUnknownPartition) {
+				continue partitions
+			} else if err != nil {
 				return queentype.IDSearch{}, err
 			}
 			if len(messages) == 0 {
@@ -148,12 +186,17 @@ partitions:
 	return result, nil
 }
 
-// fetchRetained reads from an offset, or from the log start if that is higher.
+// fetchRetained reads from an offset, or from the log start if that is higher. It returns
+// ErrUnknownPartition if the partition has been deleted, but not its queue.
 func (rd *Reader) fetchRetained(ctx context.Context, item queentype.FetchItem) ([]queentype.StoredMessage, error) {
 	for {
 		got, err := rd.Fetch(ctx, queentype.FetchRequest{Items: []queentype.FetchItem{item}, MaxBytes: item.MaxBytes})
 		if err != nil {
 			return nil, err
+		}
+		if errors.Is(got[0].Err, model.ErrUnknownQueue) { // a read cannot tell which was deleted
+			_, err = rd.catalog.Queue(ctx, queentype.QueueRef{Name: item.Queue})
+			return nil, cmp.Or(err, model.ErrUnknownPartition)
 		}
 		if !errors.Is(got[0].Err, model.ErrOffsetOutOfRange) || got[0].LogStart <= item.Offset {
 			return got[0].Messages, got[0].Err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"sync"
 
 	"queenmq/queen/internal/catalog"
@@ -25,7 +26,7 @@ func (rd *Reader) Offsets(ctx context.Context, qs []queentype.OffsetQuery) ([]qu
 	rd.syncEpoch()
 	out := make([]queentype.OffsetAnswer, len(qs))
 	parts := make([]*catalog.Partition, len(qs))
-	var ids []int64
+	var lookups timeLookups
 	resolver := rd.catalog.Resolver(len(qs), func(i int) queentype.QueueRef { return qs[i].Partition.Queue })
 	for i, q := range qs {
 		out[i] = noOffset
@@ -38,25 +39,28 @@ func (rd *Reader) Offsets(ctx context.Context, qs []queentype.OffsetQuery) ([]qu
 			continue
 		}
 		parts[i] = p
-		ids = append(ids, p.ID)
+		at := q.Timestamp
+		if at < 0 { // needs no segment
+			at = math.MaxInt64
+		}
+		lookups.partitions, lookups.times = append(lookups.partitions, p.ID), append(lookups.times, at)
 	}
-	if len(ids) == 0 {
+	if len(lookups.partitions) == 0 {
 		return out, nil
 	}
-	watermarks, err := rd.db.Marks(ctx, ids)
+	watermarks, err := rd.db.Marks(ctx, lookups.partitions)
 	if err != nil {
 		return nil, dbcall.Wrap("list offsets", err)
 	}
-	k, storeFailed := 0, false
+	k, storeFailed := -1, false
 	for i, p := range parts {
 		if p == nil {
 			continue
 		}
-		m := watermarks[k]
 		k++
+		m := watermarks[k]
 		if !m.Found {
-			rd.catalog.Invalidate(p.Queue)
-			out[i].Err = catalog.UnknownQueueError(qs[i].Partition.Queue)
+			out[i].Err = rd.catalog.ExplainMissing(ctx, p)
 			continue
 		}
 		p.Observe(m.Incarnation, m.LogStart, m.NextOffset, m.Txn)
@@ -64,7 +68,11 @@ func (rd *Reader) Offsets(ctx context.Context, qs []queentype.OffsetQuery) ([]qu
 		if storeFailed { // do not wait for one timeout per partition
 			lookup = model.WithLoadWait(ctx)
 		}
-		out[i], err = rd.OffsetAt(lookup, p, qs[i].Timestamp, m)
+		if qs[i].Timestamp < 0 {
+			out[i], err = rd.specialOffset(lookup, p, qs[i].Timestamp, m)
+		} else {
+			out[i], err = rd.atTime(lookup, &lookups, k, m)
+		}
 		storeFailed = storeFailed || errors.Is(err, model.ErrObjectStore)
 		switch {
 		case model.IsUnreadable(err):
@@ -83,25 +91,22 @@ func (rd *Reader) Offsets(ctx context.Context, qs []queentype.OffsetQuery) ([]qu
 	return out, nil
 }
 
-// OffsetAt resolves a timestamp, or one of the special values, in a partition with
-// watermarks m.
-func (rd *Reader) OffsetAt(ctx context.Context, p *catalog.Partition, at int64, m store.Mark) (queentype.OffsetAnswer, error) {
+// specialOffset resolves a negative timestamp in a partition with watermarks m.
+func (rd *Reader) specialOffset(ctx context.Context, p *catalog.Partition, at int64, m store.Mark) (queentype.OffsetAnswer, error) {
 	a := noOffset
 	epoch := rd.db.Incarnation().Epoch
-	switch {
-	case at == AtEnd:
+	switch at {
+	case AtEnd:
 		a.Offset, a.Epoch = m.NextOffset, epoch
 		return a, nil
-	case at == AtStart:
+	case AtStart:
 		a.Offset, a.Epoch = m.LogStart, epoch
 		return a, nil
-	case at == AtMaxTimestamp:
+	case AtMaxTimestamp:
 		return rd.atNewest(ctx, p, m)
-	case at < 0:
-		a.Err = fmt.Errorf("%w: timestamp %d is not supported; use Unix milliseconds, -1 (latest), -2 (earliest) or -3 (max timestamp)", model.ErrInvalidRequest, at)
-		return a, nil
 	}
-	return rd.atTime(ctx, p, at, m)
+	a.Err = fmt.Errorf("%w: timestamp %d is not supported; use Unix milliseconds, -1 (latest), -2 (earliest) or -3 (max timestamp)", model.ErrInvalidRequest, at)
+	return a, nil
 }
 
 // EpochEnds looks up the end offsets of leader epochs in PostgreSQL, with one result per

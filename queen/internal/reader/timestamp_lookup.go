@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/progress"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -22,14 +24,67 @@ const (
 // noOffset is the result when no record matches.
 var noOffset = queentype.OffsetAnswer{Offset: -1, Timestamp: -1, Epoch: -1}
 
-// atTime finds the first retained record with a timestamp of at least at, in milliseconds.
+// Limits of one query for the segments at given times.
+const (
+	timeLookupsPerQuery = 500
+	timeLookupBytesMax  = 16 << 10 // a larger segment is read on its own
+)
+
+// timeLookups finds the segment at a time in each of many partitions, with few queries.
+type timeLookups struct {
+	partitions, times []int64
+
+	from int // the index of rows[0]
+	rows []store.SegmentRow
+}
+
+// segment is store.SegmentAtTime for lookup i. Calls must come in ascending order of i.
+func (l *timeLookups) segment(ctx context.Context, db *store.DB, i int) (_ store.SegmentRow, err error) {
+	if len(l.partitions) == 1 {
+		return db.SegmentAtTime(ctx, l.partitions[i], l.times[i])
+	}
+	if i >= l.from+len(l.rows) {
+		end := min(i+timeLookupsPerQuery, len(l.partitions))
+		l.from = i
+		l.rows, err = db.SegmentsAtTime(ctx, l.partitions[i:end], l.times[i:end], timeLookupBytesMax)
+		if err != nil {
+			return store.SegmentRow{}, err
+		}
+	}
+	row := l.rows[i-l.from]
+	switch {
+	case row.Partition == 0:
+		return row, store.ErrNotFound
+	case row.Header == nil:
+		return db.SegmentAtTime(ctx, l.partitions[i], l.times[i])
+	}
+	return row, nil
+}
+
+// OffsetsAtTime returns, for each partition and its watermarks, the first retained offset with a
+// timestamp of at least at, in milliseconds. It is -1 if there is none.
+func (rd *Reader) OffsetsAtTime(ctx context.Context, partitions []int64, marks []store.Mark, at int64) ([]int64, error) {
+	lookups := &timeLookups{partitions: partitions, times: slices.Repeat([]int64{at}, len(partitions))}
+	offsets := make([]int64, len(partitions))
+	for i, m := range marks {
+		a, err := rd.atTime(ctx, lookups, i, m)
+		if err != nil {
+			return nil, err
+		}
+		offsets[i] = a.Offset
+		progress.Report(ctx)
+	}
+	return offsets, nil
+}
+
+// atTime finds the first retained record that is not older than the time of lookup i.
 //
 // Segments store a running maximum timestamp, so the first segment to reach at normally
 // holds the record. If the record that set the maximum was deleted, the headers of later
 // segments are scanned instead.
-func (rd *Reader) atTime(ctx context.Context, p *catalog.Partition, at int64, m store.Mark) (queentype.OffsetAnswer, error) {
-	a := noOffset
-	row, err := rd.db.SegmentAtTime(ctx, p.ID, at)
+func (rd *Reader) atTime(ctx context.Context, lookups *timeLookups, i int, m store.Mark) (queentype.OffsetAnswer, error) {
+	a, partition, at := noOffset, lookups.partitions[i], lookups.times[i]
+	row, err := lookups.segment(ctx, rd.db, i)
 	for err == nil {
 		var seg *segment.Segment
 		seg, err = segment.LoadRow(row)
@@ -42,7 +97,7 @@ func (rd *Reader) atTime(ctx context.Context, p *catalog.Partition, at int64, m 
 			a.Epoch = seg.Epoch
 			break
 		}
-		row, err = rd.scanHeaders(ctx, p.ID, seg.End+1, func(newest int64) (match, last bool) { return newest >= at, newest >= at })
+		row, err = rd.scanHeaders(ctx, partition, seg.End+1, func(newest int64) (match, last bool) { return newest >= at, newest >= at })
 	}
 	return lookupResult(a, err, "find a timestamp")
 }

@@ -95,44 +95,55 @@ func (svc *Service) create(ctx context.Context, name string) error {
 	return svc.storeStart(ctx, name, 0, nil, nil)
 }
 
+// initPartitionsStep limits the partitions that initTopic reads at once.
+const initPartitionsStep = 2000
+
 // initTopic applies share.auto.offset.reset to every partition of a topic.
 func (svc *Service) initTopic(ctx context.Context, group string, q *catalog.Queue) error {
 	settings, err := svc.cfg.GroupConfigs.Refresh(ctx, model.KafkaGroupID(group))
 	if err != nil {
 		return err
 	}
-	logs, err := svc.cfg.Catalog.AllPartitions(ctx, q)
-	if err != nil {
-		return err
-	}
-	ids, starts := make([]int64, len(logs)), make([]int64, len(logs))
-	for i, log := range logs {
-		ids[i] = log.ID
-	}
-	marks, err := svc.db.Marks(ctx, ids)
-	if err != nil {
-		return dbcall.Wrap("read watermarks", err)
-	}
-	for i, m := range marks {
-		starts[i] = m.NextOffset
-		if settings.ShareReadCommitted {
-			starts[i] = m.LastStable()
+	oldest := max(time.Now().Add(-settings.ShareResetAge).UnixMilli(), 0)
+	var partitions, starts []int64
+	for from, more := 0, true; more; more = from != 0 {
+		var logs []*catalog.Partition
+		logs, from, err = svc.cfg.Catalog.PartitionPage(ctx, q, from, initPartitionsStep)
+		if err != nil {
+			return err
 		}
-		switch settings.ShareReset {
-		case model.ResetLatest:
-		case model.ResetEarliest:
-			starts[i] = m.LogStart
-		case model.ResetByDuration:
-			found, err := svc.cfg.Reader.OffsetAt(ctx, logs[i], max(time.Now().Add(-settings.ShareResetAge).UnixMilli(), 0), m)
+		ids := make([]int64, len(logs))
+		for i, log := range logs {
+			ids[i] = log.ID
+		}
+		marks, err := svc.db.Marks(ctx, ids)
+		if err != nil {
+			return dbcall.Wrap("read watermarks", err)
+		}
+		var atTime []int64
+		if settings.ShareReset == model.ResetByDuration {
+			atTime, err = svc.cfg.Reader.OffsetsAtTime(ctx, ids, marks, oldest)
 			if err != nil {
 				return err
 			}
-			if found.Offset >= 0 {
-				starts[i] = min(starts[i], found.Offset)
+		}
+		for i, m := range marks {
+			start := m.NextOffset
+			if settings.ShareReadCommitted {
+				start = m.LastStable()
 			}
+			switch {
+			case !m.Found:
+				continue
+			case settings.ShareReset == model.ResetEarliest:
+				start = m.LogStart
+			case atTime != nil && atTime[i] >= 0:
+				start = min(start, atTime[i])
+			}
+			partitions, starts = append(partitions, ids[i]), append(starts, start)
 		}
 	}
-	return svc.storeStart(ctx, group, q.ID, ids, starts)
+	return svc.storeStart(ctx, group, q.ID, partitions, starts)
 }
 
 func (svc *Service) storeStart(ctx context.Context, group string, queue int64, partitions, offsets []int64) error {

@@ -30,6 +30,11 @@ func (c *findCommand) Run(env *command.Env) error {
 	switch {
 	case err != nil:
 		return err
+	case got.TimedOut && len(got.Matches) == 0:
+		return command.Exit(command.ExitRetry, fmt.Errorf(
+			"queue %s has too many partitions to search them all in time; name the partition with --partition", excerpt(c.Queue)))
+	case got.TimedOut:
+		notice(env, "there was no time to search all partitions; name another with --partition")
 	case len(got.Matches) == 0 && got.Complete:
 		return command.Exit(command.ExitNotFound, fmt.Errorf("queue %s has no message with the ID %s", excerpt(c.Queue), excerpt(c.ID)))
 	case len(got.Matches) == 0:

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/url"
@@ -104,14 +105,50 @@ func (c *groupSeekCommand) Validate() error {
 
 // Run moves a group.
 func (c *groupSeekCommand) Run(env *command.Env) error {
-	return c.report(env, func(broker *client.Client) (*table, error) {
-		got, err := broker.Seek(env.Ctx, c.Group, c.Queue, api.SeekRequest{
-			ToEnd: c.ToEnd, ToStart: c.ToStart, Timestamp: c.ToTime, Offset: c.ToOffset, Partition: c.Partition,
-		})
-		t := &table{header: []string{"OFFSET", "PARTITION"}, names: []string{"PARTITION"}}
-		for _, p := range got.Partitions {
-			t.add(itoa(p.Offset), p.Partition)
+	var all api.SeekResult
+	pages := 0
+	response, err := c.call(env, func(broker *client.Client) error {
+		request := api.SeekRequest{ToEnd: c.ToEnd, ToStart: c.ToStart, Timestamp: c.ToTime, Offset: c.ToOffset, Partition: c.Partition}
+		if c.Partition == "" {
+			request.FromPartition = new(0)
 		}
-		return t, err
+		for {
+			page, err := broker.Seek(env.Ctx, c.Group, c.Queue, request)
+			refusal, refused := errors.AsType[*client.Error](err)
+			switch {
+			case refused && refusal.Code == "unknown_field" && pages == 0 && request.FromPartition != nil: // the broker has no pages
+				request.FromPartition = nil
+				continue
+			case err != nil && pages > 0:
+				notice(env, "stopped after moving the group in at least %d partitions", len(all.Partitions))
+				return err
+			case err != nil:
+				return err
+			}
+			pages++
+			page.Partitions = append(all.Partitions, page.Partitions...)
+			all = page
+			if page.Next <= orZero(request.FromPartition) {
+				return nil
+			}
+			request.FromPartition = &page.Next
+			if page.Timestamp != nil {
+				request.Timestamp = page.Timestamp.String()
+			}
+		}
 	})
+	if pages == 0 && errors.Is(err, client.ErrBadResponse) && c.wantsJSON(env) { // as in report
+		return writeJSON(env, response)
+	}
+	if err == nil && pages > 1 {
+		response, err = json.Marshal(all)
+	}
+	if err != nil {
+		return err
+	}
+	t := &table{header: []string{"OFFSET", "PARTITION"}, names: []string{"PARTITION"}}
+	for _, p := range all.Partitions {
+		t.add(itoa(p.Offset), p.Partition)
+	}
+	return c.show(env, response, t)
 }

@@ -1,11 +1,13 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"math"
 	"net/url"
 	"strconv"
 	"strings"
+	"time"
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/queen/api"
@@ -38,7 +40,10 @@ func (c *groupDeleteCommand) Run(env *command.Env) error {
 		query.Set("force", "true")
 	}
 	return c.report(env, func(broker *client.Client) (*table, error) {
-		_, err := broker.DeleteGroup(env.Ctx, c.Group, c.Queue, query)
+		// A group with many offsets takes minutes. The broker limits the time of each step.
+		ctx, cancel := context.WithTimeout(env.Ctx, time.Hour)
+		defer cancel()
+		_, err := broker.DeleteGroup(ctx, c.Group, c.Queue, query)
 		if err == nil && len(queues) > 1 {
 			notice(env, "deleted the committed offsets of %q %s", c.Group, c.scope(queues))
 		}

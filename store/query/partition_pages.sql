@@ -1,0 +1,54 @@
+-- Operations that visit all partitions of a queue, a page at a time.
+
+-- name: partition_page
+-- The first $3 partitions of queue $1 from number $2 on, with their watermarks. Numbers may have gaps.
+-- Indexes: log_partitions_queue_id_number_key, log_txns_pkey.
+SELECT p.id, p.queue_id, p.number, p.name, p.start_offset, COALESCE(t.next_offset, p.start_offset)
+  FROM (SELECT x.* FROM log_partitions x WHERE x.queue_id = $1 AND x.number >= $2 ORDER BY x.number LIMIT $3) p
+  LEFT JOIN LATERAL (SELECT x.end_offset + 1 AS next_offset FROM log_txns x WHERE x.partition_id = p.id
+                      ORDER BY x.end_offset DESC LIMIT 1) t ON true
+ ORDER BY p.number
+
+-- name: segments_at_time
+-- segment_at_time for each partition $1 and its time $2. i is the index in $1, from 1. The header
+-- and the data are null if together they exceed $3 bytes.
+-- Indexes: log_partitions_pkey, log_segments_pkey.
+SELECT u.i, g.partition_id, g.end_offset, g.base_offset, g.created_at, g.max_timestamp, g.leader_epoch, g.records, g.size,
+       CASE WHEN g.small THEN g.header END, CASE WHEN g.small THEN g.data END
+  FROM unnest($1::bigint[], $2::bigint[]) WITH ORDINALITY u(id, wanted, i)
+ CROSS JOIN LATERAL (SELECT x.end_offset, x.max_timestamp FROM log_segments x WHERE x.partition_id = u.id
+                      ORDER BY x.end_offset DESC LIMIT 1) l
+ CROSS JOIN LATERAL (SELECT x.start_offset FROM log_partitions x WHERE x.id = u.id LIMIT 1) p
+ CROSS JOIN LATERAL (
+        WITH RECURSIVE search AS (
+            SELECT p.start_offset AS lo, l.end_offset - 1 AS hi, l.end_offset AS best
+             WHERE l.end_offset >= p.start_offset AND l.max_timestamp >= u.wanted
+            UNION ALL
+            SELECT CASE WHEN m.max_timestamp < u.wanted THEN m.end_offset + 1 ELSE s.lo END,
+                   CASE WHEN m.max_timestamp < u.wanted THEN s.hi ELSE (s.lo + s.hi) / 2 - 1 END,
+                   CASE WHEN m.max_timestamp < u.wanted THEN s.best ELSE m.end_offset END
+              FROM search s
+             CROSS JOIN LATERAL (SELECT x.end_offset, x.max_timestamp FROM log_segments x
+                                  WHERE x.partition_id = u.id AND x.end_offset >= (s.lo + s.hi) / 2
+                                  ORDER BY x.end_offset LIMIT 1) m
+             WHERE s.lo <= s.hi
+        )
+        SELECT s.best FROM search s WHERE s.lo > s.hi LIMIT 1) b
+ CROSS JOIN LATERAL (SELECT x.*, octet_length(x.header) + octet_length(x.data) <= $3 AS small FROM log_segments x
+                      WHERE x.partition_id = u.id AND x.end_offset >= b.best ORDER BY x.end_offset LIMIT 1) g
+
+-- name: logs_purge
+-- The call of logs_purge_1.
+SELECT logs_purge_1($1, $2)
+
+-- name: cursor_list_limited
+-- cursor_list without the queues that have a partition number of $2 or more.
+-- Indexes: cursors_group, log_partitions_pkey, log_partitions_queue_id_number_key, queues_pkey.
+SELECT c.partition_id, c.next_offset, COALESCE(c.committed, c.next_offset), c.leader_epoch, c.metadata, c.committed_at, c.kafka, q.name, q.topic_id, p.number
+  FROM cursors c
+ CROSS JOIN LATERAL (SELECT x.number, x.queue_id FROM log_partitions x WHERE x.id = c.partition_id LIMIT 1) p
+ CROSS JOIN LATERAL (SELECT x.name, x.topic_id, x.deleted_at FROM queues x WHERE x.id = p.queue_id AND p.number < $2::bigint LIMIT 1) q
+ CROSS JOIN LATERAL (SELECT x.number FROM log_partitions x WHERE x.queue_id = p.queue_id AND q.deleted_at IS NULL
+                      ORDER BY x.number DESC LIMIT 1) highest
+ WHERE c.group_name = $1 AND highest.number < $2::bigint
+ ORDER BY c.partition_id
