@@ -16,9 +16,10 @@ func TestPurgeCancelsReplays(t *testing.T) {
 	})
 }
 
+// purge adds a truncation without effect, so that the request takes the path for many partitions.
 func (q topic) purge(partition int32, before int64, at time.Time) {
 	q.T.Helper()
-	q.Must(q.Truncate(q.T.Context(), []queen.Truncation{{Partition: q.at(partition), Before: before, Time: at}})[0].Err)
+	q.Must(q.Truncate(q.T.Context(), []queen.Truncation{{Partition: q.at(partition), Before: before, Time: at}, {Partition: q.at(1 - partition)}})[0].Err)
 }
 
 // wantPending compares both the lag and the depth of the unordered group.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
@@ -75,6 +76,12 @@ func TestSeekPagesCoverEachPartitionOnce(t *testing.T) {
 			if !errors.Is(err, queen.ErrOffsetOutOfRange) || moved != 0 {
 				t.Errorf("a seek out of range moved %d partitions: %v", moved, err)
 			}
+
+			enginetest.Query[int](t, db, `UPDATE cursors SET lease_until = now() + interval '1 hour' WHERE partition_id = $1 RETURNING 1`, all[total-1].PartitionID)
+			err = e.DeleteGroupOffsets(t.Context(), queen.GroupDeletion{Group: "g", Force: true})
+			if left := enginetest.Query[int](t, db, `SELECT count(*) FROM cursors WHERE group_name = 'g'`); err != nil || left != 0 {
+				t.Errorf("a forced deletion left %d offsets: %v", left, err)
+			}
 		})
 	}
 }
@@ -108,8 +115,8 @@ func TestBatchesAgreeWithSinglePartitions(t *testing.T) {
 			for _, n := range written[round:] {
 				value := "1"
 				if n == 499 { // too large for a batch of lookups, even if compressed
-					for i := range 20_000 {
-						value += strconv.FormatUint(uint64(i)*0x9e3779b97f4a7c15, 36)[:3]
+					for range 3000 {
+						value += strconv.FormatUint(rand.Uint64(), 36)
 					}
 				}
 				msgs = append(msgs, enginetest.Msg(topic, strconv.Itoa(int(n)), fmt.Sprint(round), value))
