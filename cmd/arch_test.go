@@ -86,7 +86,7 @@ var layers = map[string][][]string{
 		{"offsets", "lag"},
 		{"writer"},
 		{"reader"},
-		{"logcache", "objectstore", "groupconfig"},
+		{"blocks", "hints", "logcache", "objectstore", "groupconfig"},
 		{"catalog"},
 		{"cluster"},
 		{"segment"},

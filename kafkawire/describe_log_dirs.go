@@ -77,7 +77,7 @@ func (c *conn) ledPartitions(ctx context.Context, req *kmsg.DescribeLogDirsReque
 	cl := c.cluster()
 	live := placement.Brokers(cl)
 	add := func(q queen.Queue, requested func(number int32) bool) {
-		if q.Partitions > c.srv.cfg.PartitionsMax {
+		if c.srv.cfg.unusable(&q) != "" {
 			return
 		}
 		// Asking for the size of a partition 0 that does not exist yet would create it.

@@ -55,7 +55,7 @@ func (c *conn) describeTopicPartitions(ctx context.Context, r *request) (kmsg.Re
 		switch {
 		case f.Err != nil:
 			t.ErrorCode = metadataCode(f.Err)
-		case f.Queue.Partitions > c.srv.cfg.PartitionsMax:
+		case c.srv.cfg.unusable(&f.Queue) != "":
 			t.ErrorCode = errcode.InvalidTopic
 		default:
 			begin := int32(0)

@@ -19,8 +19,8 @@ import (
 //
 // A missing topic is created, and included in the response, if Config.AutoCreate and the
 // request both allow it. Requests before v4 always do. Queues with invalid topic names
-// are not listed. A queue with more than Config.PartitionsMax partitions gets
-// INVALID_TOPIC_EXCEPTION instead of a partial list.
+// are not listed. A queue with more than Config.PartitionsMax partitions, or with gaps in their
+// numbers, gets INVALID_TOPIC_EXCEPTION instead of a partial list.
 func (c *conn) metadata(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.MetadataRequest)
 	resp := req.ResponseKind().(*kmsg.MetadataResponse)
@@ -57,8 +57,11 @@ func (c *conn) metadata(ctx context.Context, r *request) (kmsg.Response, error) 
 			if requested.Topic == nil && req.Version < 12 {
 				t.Topic = new(string) // not nullable before v12
 			}
-		case f.Queue.Partitions > c.srv.cfg.PartitionsMax:
+		case c.srv.cfg.unusable(&f.Queue) != "":
 			t.ErrorCode, t.Topic, t.TopicID = errcode.InvalidTopic, &f.Queue.Name, f.Queue.TopicID
+			if !all {
+				c.srv.logUnusable(&f.Queue)
+			}
 		default:
 			t.Topic, t.TopicID, t.IsInternal = &f.Queue.Name, f.Queue.TopicID, queen.IsInternalTopic(f.Queue.Name)
 			t.Partitions = partitionMetadata(f.Queue, cl)

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"queenmq/kafkawire/internal/coordinator"
@@ -59,6 +60,8 @@ type Server struct {
 	perIP      map[string]int
 	running    sync.WaitGroup
 	background sync.WaitGroup // goroutines that end with ctx
+
+	unusableLogged atomic.Pointer[time.Time] // see logUnusable
 }
 
 // New returns a server. When ctx ends, the server stops immediately. Use Shutdown to stop it
@@ -68,7 +71,7 @@ func New(ctx context.Context, cfg Config) (*Server, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	visible := func(q queen.Queue) bool { return validTopicName(q.Name) && q.Partitions <= cfg.PartitionsMax }
+	visible := func(q queen.Queue) bool { return validTopicName(q.Name) && cfg.unusable(&q) == "" }
 	s := &Server{
 		cfg:            cfg,
 		log:            cfg.Logger,

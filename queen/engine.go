@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"queenmq/dedup"
+	"queenmq/queen/internal/blocks"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/checkpoint"
 	"queenmq/queen/internal/cluster"
@@ -14,6 +15,7 @@ import (
 	"queenmq/queen/internal/deadletter"
 	"queenmq/queen/internal/delivery"
 	"queenmq/queen/internal/groupconfig"
+	"queenmq/queen/internal/hints"
 	"queenmq/queen/internal/httptxn"
 	"queenmq/queen/internal/kafkatxn"
 	"queenmq/queen/internal/kv"
@@ -49,6 +51,7 @@ type Engine struct {
 	responseBudget *reader.ResponseBudget
 	readySet       *delivery.ReadySet
 	reader         *reader.Reader
+	hints          *hints.Service
 	writer         *writer.Writer
 	groupConfigs   *groupconfig.Service
 	groupOffsets   *offsets.Service
@@ -65,6 +68,7 @@ type Engine struct {
 	dlq            *deadletter.Service
 	retention      *maintenance.Retention
 	checkpoints    *checkpoint.Service
+	blocks         *blocks.Service
 	compactor      *maintenance.Compactor
 	merger         *merge.Merger
 	objects        *objectstore.Service // nil without an object store

@@ -29,3 +29,15 @@ func (e *Engine) releaseQueue(q *catalog.Queue) {
 		e.waiters.Wake(p.ID)
 	}
 }
+
+// offsetMoved reports that a group's offset in a partition was set, or its records were released.
+func (e *Engine) offsetMoved(group string, p *catalog.Partition) {
+	e.readySet.OnOffsetMoved(group, p)
+	e.blocks.Touch(p)
+}
+
+// written reports a write that this broker has committed, to its own pops and to the other brokers.
+func (e *Engine) written(p *catalog.Partition) {
+	e.reader.Announce(p)
+	e.hints.Written(p.Queue.ID)
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"queenmq/dedup"
+	"queenmq/queen/internal/blocks"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/checkpoint"
 	"queenmq/queen/internal/cluster"
@@ -12,6 +13,7 @@ import (
 	"queenmq/queen/internal/deadletter"
 	"queenmq/queen/internal/delivery"
 	"queenmq/queen/internal/groupconfig"
+	"queenmq/queen/internal/hints"
 	"queenmq/queen/internal/httptxn"
 	"queenmq/queen/internal/kafkatxn"
 	"queenmq/queen/internal/kv"
@@ -27,6 +29,7 @@ import (
 	"queenmq/queen/internal/share"
 	"queenmq/queen/internal/timer"
 	"queenmq/queen/internal/writer"
+	"queenmq/store"
 )
 
 // Open registers this broker and starts the engine. The database must be
@@ -97,9 +100,10 @@ func (e *Engine) buildLog(cfg Config) {
 		CallTimeout: cfg.CallTimeout, PollMax: cfg.PollMax, PollMin: cfg.PollMin,
 		ReadBytesMax: cfg.ReadBytesMax, Registry: cfg.Registry, WatchFor: cfg.WatchFor,
 	})
+	e.hints = hints.New(hints.Config{DB: cfg.DB, Log: cfg.Log, Alone: e.brokers.Alone, OnHint: e.reader.Hint})
 	e.writer = writer.New(writer.Config{
 		Context: e.ctx, DB: cfg.DB, Log: cfg.Log, Catalog: e.catalog, LogCache: e.logCache,
-		Waiters: e.waiters, DedupCache: e.dedupCache, OnWrite: e.reader.Announce,
+		Waiters: e.waiters, DedupCache: e.dedupCache, OnWrite: e.written,
 		Objects: e.objects, Tailed: e.reader.Tailed,
 		BundleBytesMax: cfg.BundleBytesMax, BundlePartitionsMax: cfg.BundlePartitionsMax,
 		CallTimeout: cfg.CallTimeout, DecompressedBytesMax: cfg.DecompressedBytesMax, Flushers: cfg.Flushers,
@@ -111,10 +115,13 @@ func (e *Engine) buildLog(cfg Config) {
 
 // buildServices creates the services on top of the log.
 func (e *Engine) buildServices(cfg Config) {
+	e.blocks = blocks.New(blocks.Config{
+		DB: cfg.DB, Log: cfg.Log, Brokers: func() int { return len(e.brokers.Cluster().Brokers) }, Every: cfg.RetentionEvery / 5,
+	})
 	e.groupConfigs = groupconfig.New(groupconfig.Config{DB: cfg.DB, Retrier: e.retrier, CatalogVersion: e.catalog.CatalogVersion})
 	e.groupOffsets = offsets.New(offsets.Config{
 		DB: cfg.DB, Retrier: e.retrier, Brokers: e.brokers, Catalog: e.catalog, Reader: e.reader,
-		OnMove: e.readySet.OnOffsetMoved, OnDelete: e.readySet.OnGroupDeleted, ListMax: cfg.KafkaPartitionsMax,
+		OnMove: e.offsetMoved, OnDelete: e.readySet.OnGroupDeleted, ListMax: cfg.KafkaPartitionsMax,
 	})
 	e.lag = lag.New(lag.Config{
 		Context: e.ctx, DB: cfg.DB, Catalog: e.catalog,
@@ -125,13 +132,13 @@ func (e *Engine) buildServices(cfg Config) {
 		CallTimeout: cfg.CallTimeout, Registry: cfg.Registry, SeriesMax: cfg.MetricSeriesMax,
 	})
 	e.shares = share.New(share.Config{
-		OnReleased: e.readySet.OnOffsetMoved,
-		DB:         cfg.DB, Log: cfg.Log, Retrier: e.retrier, Brokers: e.brokers, Catalog: e.catalog, Reader: e.reader, Waiters: e.waiters,
+		OnReleased: e.offsetMoved, OnConsume: e.blocks.Touch,
+		DB: cfg.DB, Log: cfg.Log, Retrier: e.retrier, Brokers: e.brokers, Catalog: e.catalog, Reader: e.reader, Waiters: e.waiters,
 		ResponseBudget: e.responseBudget, GroupConfigs: e.groupConfigs, Offsets: e.groupOffsets, Stopping: e.stopping, Registry: cfg.Registry,
 	})
 	e.delivery = delivery.New(delivery.Config{
 		DB: cfg.DB, Log: cfg.Log, Retrier: e.retrier, Brokers: e.brokers, Catalog: e.catalog,
-		ResponseBudget: e.responseBudget, ReadySet: e.readySet, Reader: e.reader, Shares: e.shares,
+		ResponseBudget: e.responseBudget, ReadySet: e.readySet, Reader: e.reader, Shares: e.shares, OnConsume: e.blocks.Touch,
 		CallTimeout: cfg.CallTimeout,
 	})
 	e.keyValues = kv.New(kv.Config{
@@ -150,7 +157,7 @@ func (e *Engine) buildServices(cfg Config) {
 	})
 	e.kafkaTxns = kafkatxn.New(kafkatxn.Config{
 		DB: cfg.DB, Log: cfg.Log, Retrier: e.retrier, Catalog: e.catalog, Writer: e.writer, Offsets: e.groupOffsets,
-		OnMove: e.readySet.OnOffsetMoved, TimeoutMax: cfg.TxnTimeoutMax, IDExpiry: cfg.TxnIDExpiry, Registry: cfg.Registry,
+		OnMove: e.offsetMoved, TimeoutMax: cfg.TxnTimeoutMax, IDExpiry: cfg.TxnIDExpiry, Registry: cfg.Registry,
 	})
 	e.outbox = outbox.New(outbox.Config{
 		DB: cfg.DB, Log: cfg.Log, Catalog: e.catalog, Writer: e.writer, Active: e.brokers.DrainsOutbox,
@@ -166,7 +173,7 @@ func (e *Engine) buildServices(cfg Config) {
 func (e *Engine) buildMaintenance(cfg Config) {
 	e.retention = maintenance.NewRetention(maintenance.RetentionConfig{
 		DB: cfg.DB, Log: cfg.Log, Catalog: e.catalog, LogCache: e.logCache,
-		RetentionEvery: cfg.RetentionEvery,
+		OnPurge: e.blocks.Touch, Registry: cfg.Registry, RetentionEvery: cfg.RetentionEvery,
 	})
 	e.checkpoints = checkpoint.New(checkpoint.Config{DB: cfg.DB, Log: cfg.Log, Maintains: e.brokers.Maintains})
 	e.merger = merge.New(merge.Config{
@@ -179,6 +186,16 @@ func (e *Engine) buildMaintenance(cfg Config) {
 	})
 }
 
+// blockTasks returns the background work of large queues.
+func (e *Engine) blockTasks(cfg Config) []blocks.Task {
+	return []blocks.Task{
+		{Name: store.TaskRetention, Every: cfg.RetentionEvery, Visit: e.retention.VisitBlock},
+		{Name: store.TaskMerge, Every: cfg.StorageEvery, Visit: e.merger.VisitBlock},
+		{Name: store.TaskShare, Every: share.SweepEvery, Visit: e.shares.VisitBlock},
+		{Name: store.TaskCount, Every: cfg.RetentionEvery, Visit: e.lag.VisitBlock},
+	}
+}
+
 // start starts every background task. Close waits for them.
 func (e *Engine) start(cfg Config) {
 	e.wg.Go(func() { e.logCache.Disk.Run(e.ctx.Done()) })
@@ -187,10 +204,12 @@ func (e *Engine) start(cfg Config) {
 		e.catalog.Run(e.ctx, cfg.CatalogEvery, cfg.CallTimeout, dbcall.ErrorLogger(e.log, "refresh catalog"))
 	})
 	e.wg.Go(func() { e.reader.Run(e.ctx) })
+	e.wg.Go(func() { e.hints.Run(e.ctx) })
 	e.wg.Go(func() { e.delivery.Run(e.ctx) })
 	e.wg.Go(func() { e.shares.Run(e.ctx) })
 	e.wg.Go(func() { e.retention.Run(e.ctx) })
 	e.wg.Go(func() { e.checkpoints.Run(e.ctx) })
+	e.wg.Go(func() { e.blocks.Run(e.ctx, e.blockTasks(cfg)...) })
 	e.wg.Go(func() { e.compactor.Run(e.ctx) })
 	e.wg.Go(func() { e.merger.Run(e.ctx, e.brokers.Maintains) })
 	if e.objects != nil {

@@ -44,6 +44,8 @@ type QueueRow struct {
 	FormerCounts []int `json:"former_counts"` // the partition counts before each AddPartitions
 	AutoCreated  bool  `json:"auto_created"`  // as in NewQueue, until PrepareFirstID
 	Mirrored     bool  `json:"mirrored"`      // see Mirror
+	// FreeNumbers counts the numbers below Partitions that deleted partitions have left free.
+	FreeNumbers int `json:"free_numbers"`
 }
 
 // Deleted reports whether the row is the tombstone of a deleted queue.
@@ -63,10 +65,17 @@ type PartitionRow struct {
 	// Incarnation is the database epoch in which the watermarks were read. They are invalid in any
 	// other.
 	Incarnation int32
+	// FirstOffset is an offset below which the partition never had a message. Only lookups by name set it.
+	FirstOffset int64
 }
 
 func scanPartition(row pgx.CollectableRow) (p PartitionRow, err error) {
 	err = row.Scan(&p.ID, &p.QueueID, &p.Number, &p.Name, &p.LogStart, &p.NextOffset)
+	return p, err
+}
+
+func scanNamedPartition(row pgx.CollectableRow) (p PartitionRow, err error) {
+	err = row.Scan(&p.ID, &p.QueueID, &p.Number, &p.Name, &p.LogStart, &p.NextOffset, &p.FirstOffset)
 	return p, err
 }
 
@@ -113,8 +122,8 @@ func (db *DB) ChangedQueues(ctx context.Context, version int64) (CatalogChanges,
 	return c, err
 }
 
-// Partitions returns a queue's partitions with numbers in [from, below), in order. Partition
-// numbers have no gaps.
+// Partitions returns a queue's partitions with numbers in [from, below), in order. Only deleted
+// idle partitions leave gaps in the numbers.
 func (db *DB) Partitions(ctx context.Context, queueID int64, from, below int) ([]PartitionRow, error) {
 	return inEpoch(collect(ctx, db, db.read, "list partitions", db.readError, scanPartition, partitionListSQL, []any{queueID, from, below}))
 }
@@ -134,13 +143,13 @@ func (db *DB) PartitionByName(ctx context.Context, queueID int64, name string) (
 
 // PartitionsByName returns those of the named partitions that exist. A deleted queue has none.
 func (db *DB) PartitionsByName(ctx context.Context, queueID int64, names []string) ([]PartitionRow, error) {
-	return inEpoch(collect(ctx, db, db.read, "find partitions", db.readError, scanPartition, partitionsFindSQL, []any{queueID, names}))
+	return inEpoch(collect(ctx, db, db.read, "find partitions", db.readError, scanNamedPartition, partitionsFindSQL, []any{queueID, names}))
 }
 
 // CreatePartitions is PartitionsByName, but first creates the missing partitions of an HTTP queue. They
 // are durable only once a later write has committed.
 func (db *DB) CreatePartitions(ctx context.Context, queueID int64, names []string) ([]PartitionRow, error) {
-	return inEpoch(collect(ctx, db, db.write, "create partitions", db.writeError, scanPartition, partitionsCreateSQL, []any{queueID, names}))
+	return inEpoch(collect(ctx, db, db.write, "create partitions", db.writeError, scanNamedPartition, partitionsCreateSQL, []any{queueID, names}))
 }
 
 // NewQueue describes the queue that CreateQueue creates. Zero fields are not replaced by defaults.

@@ -10,8 +10,12 @@ import (
 
 var (
 	claimSQL     = statementWithNames("claim")
+	claimManySQL = statementWithNames("claim_many")
 	readyListSQL = statement("ready_list")
 )
+
+// claimManyMin is the number of partitions from which a set-based claim costs less.
+const claimManyMin = 4
 
 // ClaimRequest asks for the next messages of a group.
 type ClaimRequest struct {
@@ -95,6 +99,13 @@ type Refused struct {
 // live lease. A candidate that is in neither result was not checked. A retry after an unknown
 // outcome is safe, and returns what the lease already covers.
 func (db *DB) Claim(ctx context.Context, r ClaimRequest) (given []Claim, refused []Refused, err error) {
+	if min(len(r.Partitions), r.Most, r.Batch) >= claimManyMin {
+		return db.claim(ctx, r, claimManySQL)
+	}
+	return db.claim(ctx, r, claimSQL)
+}
+
+func (db *DB) claim(ctx context.Context, r ClaimRequest, sql *namedStatement) (given []Claim, refused []Refused, err error) {
 	if len(r.Partitions) == 0 {
 		return nil, nil, nil
 	}
@@ -141,7 +152,7 @@ func (db *DB) Claim(ctx context.Context, r ClaimRequest) (given []Claim, refused
 		})
 		return struct{}{}, nil
 	}
-	_, err = pollRows(ctx, db, db.write, "claim", scan, claimSQL.text, claimSQL.bind(namedArgs{
+	_, err = pollRows(ctx, db, db.write, "claim", scan, sql.text, sql.bind(namedArgs{
 		{"group", r.Group},
 		{"partitions", r.Partitions},
 		{"most", r.Most},

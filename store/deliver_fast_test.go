@@ -42,6 +42,67 @@ func TestFastAcksClaimsAndCommitsEqualTheGeneralOnes(t *testing.T) {
 	m.compareTables()
 }
 
+func TestClaimOfManyPartitionsEqualsTheGeneralOne(t *testing.T) {
+	t.Parallel()
+	m := &deliveryModel{twins: newTwins(t, 5,
+		`SELECT *, delivery_as_of = committed_at AS current FROM cursors ORDER BY 1, 2`, `SELECT * FROM leases ORDER BY id DESC LIMIT 20`)}
+	m.exec(`UPDATE queues SET lease_seconds = 7200, retry_limit = 1`)
+	m.exec(`INSERT INTO subscriptions SELECT id, g, '-infinity' FROM queues, unnest('{g,h}'::text[]) g`)
+	m.exec(`UPDATE group_slots SET epoch = 2`)
+	m.until(25, []string{"set-based", "one by one"}, func() {
+		m.step()
+		m.fill(pick(m.twins, m.partitions...))
+		m.claimMany()
+	})
+
+	// Brokers that race for the same partitions lease each once.
+	m.exec(`UPDATE queues SET delay_seconds = 0, max_deliveries = 0`)
+	m.exec(`UPDATE subscriptions SET created_at = '-infinity'`)
+	m.delayCommits("cursors")
+	fresh := partitions(t, m.fast.db, "q", 25)[5:]
+	for round := range 2 { // with new cursors, and with existing ones
+		for _, p := range fresh {
+			fill(t, m.fast.pool, p, stored{records: 1, size: 10, epoch: 1})
+		}
+		leased := slices.Concat(race(m.twins, make([]int, callers), func(int) ([]store.Claim, error) {
+			given, _, err := m.fast.db.Claim(t.Context(), store.ClaimRequest{Group: "g", Partitions: fresh, Most: 20, Batch: 20, MaxBytes: 1000, Lease: uuid.Must(uuid.NewV7())})
+			return given, err
+		})...)
+		m.same(fmt.Sprint("leases in round ", round), len(leased), len(fresh))
+		m.fast.exec(`UPDATE cursors SET next_offset = lease_end + 1, lease_id = NULL, lease_end = NULL, lease_until = NULL WHERE partition_id = ANY ($1)`, fresh)
+	}
+}
+
+func (m *deliveryModel) claimMany() {
+	r := store.ClaimRequest{
+		Group: pick(m.twins, "g", "h"), Partitions: slices.DeleteFunc(slices.Clone(m.partitions), func(int64) bool { return m.oneIn(3) }),
+		Most: pick(m.twins, 2, 5), Batch: pick(m.twins, 3, 12, 1000, 1000), MaxBytes: pick(m.twins, 40, 80, 100_000, 100_000),
+		Lease: uuid.Must(uuid.NewV7()), LeaseFor: pick(m.twins, 0, time.Hour), Confirm: m.oneIn(2),
+	}
+	var given []store.Claim
+	for range pick(m.twins, 1, 1, 2) { // and a retry
+		both(m.twins, func(c consumer) (_ string, err error) {
+			var refused []store.Refused
+			given, refused, err = c.db.ClaimWith(m.t.Context(), r, c.db == m.fast.db)
+			for i := range refused {
+				refused[i].In = refused[i].In.Round(time.Hour)
+			}
+			return fmt.Sprintf("%+v %+v", timeless(given...), refused), err
+		})
+	}
+	m.leased(r, given)
+	if len(given) > 1 { // only the set-based path reads the clock once
+		once := query[bool](m.t, m.fast.pool, `SELECT count(DISTINCT lease_until) = 1 FROM cursors WHERE lease_id = $1`, r.Lease)
+		m.counts[pickCase(once, "set-based", "one by one")]++
+	}
+	if !m.oneIn(4) {
+		for _, b := range m.batches {
+			m.ack(cursorAck(b))
+		}
+		m.batches = nil
+	}
+}
+
 func (m *deliveryModel) step() {
 	p := pick(m.twins, m.partitions...)
 	const cursor = `(SELECT min(next_offset) FROM cursors WHERE partition_id = $1)`

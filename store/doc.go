@@ -24,6 +24,8 @@
 //	queues           name, topic ID and options; a tombstone after deletion
 //	topic_defaults   cluster-wide defaults of topic configs
 //	log_partitions   number, name and start offsets; an append locks the row but never updates it
+//	partition_floors   queue → the offset at which new partitions start, once idle ones were deleted
+//	partition_numbers  (queue, number) → whether it is free, and the totals of its deleted partitions
 //	log_segments     (partition, end offset) → the record batches of one flush
 //	log_txns         (partition, end offset) → the ID hashes of that flush (the "sidecar");
 //	                 the newest row determines the partition's next offset; indexed by queue, it is the feed
@@ -31,6 +33,9 @@
 //	log_run_blocks   the contents of the runs
 //	log_compactions  partition → compaction progress
 //	log_merges       (partition, pass) → progress of merging and offloading
+//	block_checkpoints  queue → how far its writes have made background tasks due
+//	block_tasks      (queue, task, block of partitions) → when it is next due
+//	block_counts     (queue, block, group) → the totals and the lag at the last count
 //	object_store     one row: the identity, owner and lineage of the object store
 //	object_store_copy  a materialized view: a random ID that a restored dump does not keep
 //	objects          every object that may exist, and when to delete it
@@ -166,10 +171,12 @@
 //	read.go                      segments, watermarks, and offsets by time or epoch
 //	stable.go                    the last stable offset and aborted transactions
 //	feed.go                      the partitions that any broker has written
+//	hints.go                     telling other brokers about a write
 //	changes.go                   recently written partitions
 //	safe_time.go                 the time up to which all writes are visible
 //	inspect.go                   log sizes and producer state
 //	find_id.go                   lookup of one transaction id
+//	blocks.go                    the schedule of background work in large queues
 //	retention.go                 deleting expired data in bounded steps
 //	partition_pages.go           calls that serve many partitions of a large queue at once
 //	log_purge.go                 a user's purge, which also cancels replays
@@ -192,6 +199,7 @@
 //	group_configs.go           group configs and their bounds
 //	gapless.go                 the offsets that hold one message each, for paging
 //	lag.go                     consumer lag and queue depth
+//	block_counts.go            their stored totals in large queues
 //	idle_groups.go             groups that have stopped reading and hold deletion back
 //	usage.go                   queue sizes and totals for metrics
 //	share.go share_groups.go   record locks, and Kafka share groups

@@ -379,7 +379,22 @@ func testPlans(t *testing.T, full bool) {
 			exec(t, pool, `UPDATE queues SET retention_ms = 1, retention_bytes = 1, retention_groups = '{g1,g2}', delete_completed = true`)
 			return w.query("retention_due", 0, 10, 500, 900)
 		}},
-		{"retention_raise", func() error { return w.query("retention_raise", first, 500) }},
+		{"retention_raise", func() error { return w.query("retention_raise", p[:2], 500) }},
+		{"segments_purge_many", func() error { return w.query("segments_purge_many", p[:2], 2) }},
+		{"partitions_delete_idle", func() error {
+			exec(t, pool, `UPDATE queues SET delete_idle_partitions_seconds = 900`)
+			exec(t, pool, `INSERT INTO log_partitions (queue_id, number, name, start_offset, created_at) VALUES ($1, 500, 'idle', 3, '2000-01-01')`, queue)
+			return w.query("partitions_delete_idle", queue, query[[]int64](t, pool, `SELECT ARRAY[id] FROM log_partitions WHERE name = 'idle'`), 900)
+		}},
+		{"partitions_reuse", func() error { return w.query("partitions_create", queue, []string{"idle"}) }},
+		{"first_partitions", func() error { return w.query("first_partitions", 0, 0, 10) }},
+		{"share_check", func() error { return w.query("share_check", p[:2], 0, "", 10, 1000) }},
+		{"claim_many", func() error {
+			exec(t, pool, `INSERT INTO subscriptions VALUES ($1, 'many', '-infinity')`, queue)
+			return w.bind("claim_many", store.NamedArgs{
+				{"group", "many"}, {"partitions", p[20:24]}, {"most", 4}, {"batch", 1000}, {"bytes", 1 << 20}, {"lease", uuid.New()}, {"lease_ms", nil}, {"confirm", true},
+			})
+		}},
 		{"subscribe", func() error {
 			return w.query("subscribe", []int64{queue}, "g1", nil, 0, nil, nil, nil, []string{"", "n", ""})
 		}},
@@ -397,7 +412,7 @@ func testPlans(t *testing.T, full bool) {
 		{"ids_resolve", func() error {
 			return w.query("ids_resolve", first, 0, []uuid.UUID{{1}}, []int64{1}, []int64{1})
 		}},
-		{"merge_due", func() error { return w.query("merge_due", 0, 10, 3) }},
+		{"merge_due", func() error { return w.query("merge_due", 0, 10, 3, nil) }},
 		{"merge_candidates", func() error { return w.query("merge_candidates", first, 5, 1000, 10) }},
 		{"object_list", func() error { return w.query("object_list", uuid.Nil, 10) }},
 		{"objects_close", func() error { return w.query("objects_close", []uuid.UUID{{1}}, time.Hour) }},

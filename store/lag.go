@@ -147,14 +147,21 @@ type LagSummary struct {
 	// of any group. It is nil if the span has no groups.
 	Furthest *int64
 	Kind     GroupKind
+	ReadyAt  *time.Time // the time from which AgeMs counts
+}
+
+// columns returns the destinations for a row of the statement group_summary.
+func (r *LagSummary) columns() []any {
+	return []any{
+		&r.Span, &r.Group, &r.Partitions, &r.Positions, &r.Behind, &r.Pending, &r.Leases, &r.CommittedAt, &r.OldestAt, &r.AgeMs, &r.Kind, &r.Furthest, &r.ReadyAt,
+	}
 }
 
 // LagSummaries returns a row for each span and each group that has a cursor or a subscription
 // there. Each span has one more row with a nil Group.
 func (db *DB) LagSummaries(ctx context.Context, spans []Span) ([]LagSummary, error) {
 	scan := func(row pgx.CollectableRow) (r LagSummary, err error) {
-		err = row.Scan(&r.Span, &r.Group, &r.Partitions, &r.Positions, &r.Behind, &r.Pending, &r.Leases,
-			&r.CommittedAt, &r.OldestAt, &r.AgeMs, &r.Kind, &r.Furthest)
+		err = row.Scan(r.columns()...)
 		r.Span--
 		return r, err
 	}

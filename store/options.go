@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,7 +16,7 @@ import (
 var queueConfigureSQL = statement("queue_configure")
 
 // QueueOptions are the configurable columns of a queue. The JSON names are the column names. A new
-// option must also be added to queue_options_set_3 and QueuePatch.
+// option must also be added to queue_options_set_4 and QueuePatch.
 type QueueOptions struct {
 	DedupWindowSeconds        int    `json:"dedup_window_seconds"`
 	WindowFrom                string `json:"window_from"`   // "default", "configured" or "kafka"
@@ -62,6 +63,9 @@ type QueueOptions struct {
 	RetryJitter     int     `json:"retry_jitter"`
 	Unordered       bool    `json:"unordered"`
 	DeleteCompleted bool    `json:"delete_completed"`
+
+	// DeleteIdlePartitionsSeconds needs FeatureLargeQueues unless it is zero.
+	DeleteIdlePartitionsSeconds int `json:"delete_idle_partitions_seconds"`
 }
 
 // DedupMaxIDsNone as QueueOptions.DedupMaxIDs sets no limit.
@@ -140,6 +144,9 @@ type QueuePatch struct {
 	Unordered       *bool    `json:"unordered,omitempty"`
 	DeleteCompleted *bool    `json:"delete_completed,omitempty"`
 
+	// ConfigureReplace keeps the options from here on unless they are set.
+	DeleteIdlePartitionsSeconds *int `json:"delete_idle_partitions_seconds,omitempty"`
+
 	// Level is the feature level that the options need. Applying the patch raises the cluster to it,
 	// or fails with ErrOlderBroker.
 	Level FeatureLevel `json:"-"`
@@ -150,6 +157,9 @@ var ErrSourceOrCompact = errors.New("a record ID source cannot be used with a co
 
 // ErrSourceNeedsWindow means that a queue would have a dedup source but no dedup window.
 var ErrSourceNeedsWindow = errors.New("a record ID source requires a deduplication window")
+
+// ErrTopicKeepsPartitions means that a topic would delete idle partitions.
+var ErrTopicKeepsPartitions = errors.New("a topic cannot delete idle partitions")
 
 // ConfigureMode says how Configure treats omitted options and a missing queue.
 type ConfigureMode int
@@ -172,11 +182,7 @@ func (db *DB) Configure(ctx context.Context, call uuid.UUID, name string, p Queu
 	}
 	options, err := json.Marshal(p)
 	if err == nil && mode == ConfigureReplace {
-		d := DefaultQueueOptions()
-		err = json.Unmarshal(options, &d)
-		if err == nil {
-			options, err = json.Marshal(d)
-		}
+		options, err = withDefaults(options)
 	}
 	if err != nil {
 		return QueueRow{}, QueueRow{}, false, fmt.Errorf("configure queue: %w", err)
@@ -193,6 +199,26 @@ func (db *DB) Configure(ctx context.Context, call uuid.UUID, name string, p Queu
 	return c.After, c.Before, c.Created, optionsError(err)
 }
 
+// keptColumns lists the options that are newer than release 0.3.0. Its clients cannot name them, so a
+// replacement of all options keeps them.
+var keptColumns = []string{"delete_idle_partitions_seconds"}
+
+// withDefaults adds the default of each option that the JSON form of a patch omits, except for keptColumns.
+func withDefaults(patch []byte) ([]byte, error) {
+	defaults, err := json.Marshal(DefaultQueueOptions())
+	var columns map[string]json.RawMessage
+	if err := cmp.Or(err, json.Unmarshal(defaults, &columns)); err != nil {
+		return nil, err
+	}
+	for _, name := range keptColumns {
+		delete(columns, name)
+	}
+	if err := json.Unmarshal(patch, &columns); err != nil {
+		return nil, err
+	}
+	return json.Marshal(columns)
+}
+
 // optionsError maps violations of the constraints on queue options to their errors.
 func optionsError(err error) error {
 	var pe *pgconn.PgError
@@ -202,6 +228,8 @@ func optionsError(err error) error {
 	switch pe.ConstraintName {
 	case "queues_source_needs_window":
 		return fmt.Errorf("%w: %w", ErrSourceNeedsWindow, err)
+	case "queues_topic_keeps_partitions":
+		return fmt.Errorf("%w: %w", ErrTopicKeepsPartitions, err)
 	case "queues_source_or_compact":
 		return fmt.Errorf("%w: %w", ErrSourceOrCompact, err)
 	}

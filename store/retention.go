@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -12,6 +13,11 @@ var (
 	logStartRaiseSQL  = statement("log_start_raise")
 	segmentsPurgeSQL  = statement("segments_purge")
 	txnsPurgeSQL      = statement("txns_purge")
+
+	retentionCheckSQL       = statement("retention_check")
+	segmentsPurgeManySQL    = statement("segments_purge_many")
+	txnsPurgeManySQL        = statement("txns_purge_many")
+	partitionsDeleteIdleSQL = statement("partitions_delete_idle")
 )
 
 // DueRow describes the retention work in one partition.
@@ -36,18 +42,68 @@ func (db *DB) RetentionDue(ctx context.Context, after int64, partitionsMax, segm
 	}, retentionDueSQL, after, partitionsMax, segmentsMax, keepSeconds)
 }
 
+// RetentionCheck is a DueRow with what is needed to serve many partitions at once, and to plan the next check.
+type RetentionCheck struct {
+	DueRow
+	Queue int64
+	// LastBytes is the size of the segments below LogStart if they are few and the partition's last, and otherwise -1.
+	LastBytes  int64
+	Quiet      bool           // the newest row of log_txns has expired too
+	Idle       bool           // the partition may be deleted
+	In         *time.Duration // until time alone may make more due; nil for never. If it has passed, that time is unknown
+	Consumable bool           // messages may become due when groups complete them
+}
+
+// CheckRetention is RetentionDue for those of the given partitions that exist, in ascending id.
+func (db *DB) CheckRetention(ctx context.Context, partitions []int64, segmentsMax, keepSeconds int) ([]RetentionCheck, error) {
+	return readRows(ctx, db, db.admin, "find expired data", func(row pgx.CollectableRow) (c RetentionCheck, err error) {
+		var start, bytes *int64
+		err = row.Scan(&c.Partition, &c.Queue, &start, &bytes, &c.Sidecar, &c.Quiet, &c.Idle, &c.In, &c.Consumable)
+		c.LogStart, c.LastBytes = orMinus1(start), orMinus1(bytes)
+		return c, err
+	}, retentionCheckSQL, partitions, segmentsMax, keepSeconds)
+}
+
+// raised is a row of retention_raise_1.
+type raised struct {
+	Partition, LogStart int64
+	Postponed           bool
+}
+
+func (db *DB) raise(ctx context.Context, partitions []int64, segmentsMax int) ([]raised, error) {
+	return writeRows(ctx, db, db.admin, "raise log start", pgx.RowToStructByPos[raised], retentionRaiseSQL, partitions, segmentsMax)
+}
+
 // ApplyRetention raises the log start offset as far as RetentionDue would allow now, and returns it,
 // or ErrNotFound. It does not race with a seek, a new group or a change of options: while one is in
 // flight, it changes nothing and reports postponed.
 func (db *DB) ApplyRetention(ctx context.Context, partition int64, segmentsMax int) (start int64, postponed bool, err error) {
-	at, err := only(writeRows(ctx, db, db.admin, "raise log start", func(row pgx.CollectableRow) (at *int64, err error) {
-		err = row.Scan(&at, &postponed)
-		return at, err
-	}, retentionRaiseSQL, partition, segmentsMax))
-	if err == nil && at == nil {
-		err = ErrNotFound
+	r, err := only(db.raise(ctx, []int64{partition}, segmentsMax))
+	if err != nil {
+		return -1, false, err
 	}
-	return orMinus1(at), postponed, err
+	return r.LogStart, r.Postponed, nil
+}
+
+// PurgeExpired is ApplyRetention and one step of PurgeSegments for many small partitions. It skips those
+// that are locked. It returns the log starts by partition, also if the second step fails.
+func (db *DB) PurgeExpired(ctx context.Context, partitions []int64, segmentsMax int) (starts map[int64]int64, err error) {
+	rows, err := db.raise(ctx, partitions, segmentsMax)
+	if err != nil {
+		return nil, err
+	}
+	starts = make(map[int64]int64, len(rows))
+	for _, r := range rows {
+		starts[r.Partition] = r.LogStart
+	}
+	_, err = pollRows(ctx, db, db.admin, "purge segments", noColumns, segmentsPurgeManySQL, partitions, segmentsMax)
+	return starts, err
+}
+
+// DeleteIdlePartitions deletes those of a queue's partitions that CheckRetention would report as idle now,
+// and returns them. It skips those that are in use.
+func (db *DB) DeleteIdlePartitions(ctx context.Context, queue int64, partitions []int64, keepSeconds int) ([]int64, error) {
+	return only(pollRows(ctx, db, db.admin, "delete idle partitions", pgx.RowTo[[]int64], partitionsDeleteIdleSQL, queue, partitions, keepSeconds))
 }
 
 // RaiseLogStart raises the log start offset to start, but never beyond the log's end. It never
@@ -73,6 +129,12 @@ func (db *DB) PurgeSegments(ctx context.Context, partition int64, rowsMax int, b
 func (db *DB) PurgeSidecar(ctx context.Context, partition int64, rowsMax int, bytesMax int64, keepSeconds, producerSeconds int) (n int, more bool, err error) {
 	return purged(pollRows(ctx, db, db.admin, "purge dedup IDs", scanPurge, txnsPurgeSQL,
 		partition, rowsMax, bytesMax, keepSeconds, producerSeconds))
+}
+
+// PurgeSidecars is one step of PurgeSidecar in each of the ascending partitions.
+func (db *DB) PurgeSidecars(ctx context.Context, partitions []int64, rowsMax int, bytesMax int64, keepSeconds, producerSeconds int) error {
+	_, err := pollRows(ctx, db, db.admin, "purge dedup IDs", noColumns, txnsPurgeManySQL, partitions, rowsMax, bytesMax, keepSeconds, producerSeconds)
+	return err
 }
 
 // purge is the result of one purge step.

@@ -79,12 +79,12 @@ func TestALookForWhatHasExpiredReadsOneRowOfALog(t *testing.T) {
 	}
 	_, text, _ := strings.Cut(string(function), "RETURN QUERY") // a plan does not show the statements of a function
 	text, _, _ = strings.Cut(text, ";\nEND")
-	text = strings.NewReplacer("p_after", "$1", "p_partitions", "$2", "p_segments", "$3", "p_keep_seconds", "$4").Replace(text)
+	text = strings.NewReplacer("p_partitions", "$1", "p_segments", "$2", "p_keep_seconds", "$3", "v_now", "now()").Replace(text)
 	for _, c := range []struct {
 		table string
 		most  int
 	}{{"log_segments", parts}, {"log_txns", 2 * parts}} {
-		if n := rowsRead(t, l.pool, text, "bigint, integer, integer, integer", "0, 10, 500, 900", c.table); n != c.most {
+		if n := rowsRead(t, l.pool, text, "bigint[], integer, integer", fmt.Sprintf("'{%d, %d, %d}', 500, 900", l.parts[0], l.parts[1], l.parts[2]), c.table); n != c.most {
 			t.Errorf("%d rows of %s read in %d partitions of %d rows with nothing due, want %d", n, c.table, parts, rows, c.most)
 		}
 	}

@@ -108,7 +108,7 @@ const (
 	SegmentAlready       SegmentStatus = 1 // by an earlier attempt of this call
 	SegmentDuplicates    SegmentStatus = 2 // nothing written; Dups lists the duplicates
 	SegmentWindowChanged SegmentStatus = 3 // nothing written: the window, source or partition count differs; see WindowSeconds
-	SegmentGone          SegmentStatus = 4 // the queue was deleted
+	SegmentGone          SegmentStatus = 4 // the queue or the partition was deleted
 	SegmentBusy          SegmentStatus = 5 // the partition is locked, and the call did not wait for it
 	SegmentEmpty         SegmentStatus = 6 // every part was left out
 	SegmentSkipped       SegmentStatus = 7 // AppendFast wrote nothing and knows nothing; use Append

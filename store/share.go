@@ -14,6 +14,7 @@ var (
 	shareStateSQL = statement("share_state")
 	shareApplySQL = statementWithNames("share_apply")
 	shareDueSQL   = statement("share_due")
+	shareCheckSQL = statement("share_check")
 	shareSweepSQL = statement("share_sweep")
 )
 
@@ -203,21 +204,36 @@ type ShareScan struct {
 	// out of the way at level FeatureJobQueues.
 	Crowded []ShareKey
 	Next    ShareKey // continues the scan; zero at its end
+	// In is the time until the first record lock ends, or nil. Only CheckShares sets it.
+	In *time.Duration
 }
 
 // ScanShares checks up to rowsMax states after a key.
-func (db *DB) ScanShares(ctx context.Context, after ShareKey, rowsMax int) (scan ShareScan, err error) {
+func (db *DB) ScanShares(ctx context.Context, after ShareKey, rowsMax int) (ShareScan, error) {
+	return db.scanShares(ctx, rowsMax, shareDueSQL, after.Partition, after.Group, rowsMax, crowdedRetries)
+}
+
+// CheckShares is ScanShares within the given ascending partitions.
+func (db *DB) CheckShares(ctx context.Context, partitions []int64, after ShareKey, rowsMax int) (ShareScan, error) {
+	return db.scanShares(ctx, rowsMax, shareCheckSQL, partitions, after.Partition, after.Group, rowsMax, crowdedRetries)
+}
+
+func (db *DB) scanShares(ctx context.Context, rowsMax int, sql string, args ...any) (scan ShareScan, err error) {
 	keys, err := readRows(ctx, db, db.admin, "find expired locks", func(row pgx.CollectableRow) (k ShareKey, err error) {
 		var due, crowded bool
-		err = row.Scan(&k.Partition, &k.Group, &due, &crowded)
+		var in *time.Duration
+		err = row.Scan(&k.Partition, &k.Group, &due, &crowded, &in)
 		if due {
 			scan.Due = append(scan.Due, k)
 		}
 		if crowded {
 			scan.Crowded = append(scan.Crowded, k)
 		}
+		if in != nil && (scan.In == nil || *in < *scan.In) {
+			scan.In = in
+		}
 		return k, err
-	}, shareDueSQL, after.Partition, after.Group, rowsMax, crowdedRetries)
+	}, sql, args...)
 	if len(keys) == rowsMax {
 		scan.Next = keys[rowsMax-1]
 	}

@@ -23,7 +23,7 @@ type ScanCursor struct {
 	feed     FeedPosition
 
 	// The scan ends with what existed at its start, however fast more arrives.
-	newestPartition, nextXact int64
+	newestPartition, endNumber, nextXact int64
 }
 
 // dueKey is a position among a group's rows of unfinished_partitions.
@@ -54,7 +54,7 @@ type scanState struct {
 	checked                         pgtype.Int8
 	due                             dueKey
 	scanFrom                        pgtype.Int4
-	scannedPartition                pgtype.Int8
+	endNumber                       pgtype.Int8
 	snapshot                        pgtype.Text
 	moreEntries                     pgtype.Bool
 	xact, nextXact, newestPartition pgtype.Int8
@@ -71,7 +71,7 @@ func (db *DB) ScanUnfinished(ctx context.Context, selections []Selection, from [
 		var ms pgtype.Int8
 		var s scanState
 		if err := row.Scan(&i, &p.id, &p.number, &p.name, &p.logStart, &p.next, &ms, &s.checked, &s.due.at, &s.due.partition,
-			&s.scanFrom, &s.scannedPartition, &s.snapshot, &s.moreEntries, &s.xact, &s.nextXact, &s.newestPartition); err != nil {
+			&s.scanFrom, &s.endNumber, &s.snapshot, &s.moreEntries, &s.xact, &s.nextXact, &s.newestPartition); err != nil {
 			return none, err
 		}
 		if page := &pages[i-1]; p.id.Valid {
@@ -114,11 +114,12 @@ func (c ScanCursor) after(s *scanState, epoch int32) (next ScanCursor, more bool
 	next = ScanCursor{
 		due: s.due, scanFrom: s.scanFrom, feed: FeedPosition{s.snapshot.String, epoch},
 		newestPartition: cmp.Or(c.newestPartition, s.newestPartition.Int64), nextXact: cmp.Or(c.nextXact, s.nextXact.Int64),
+		endNumber: cmp.Or(c.endNumber, s.endNumber.Int64),
 	}
 	if s.due.at.InfinityModifier == pgtype.NegativeInfinity && s.due.partition.Int64 > next.newestPartition {
 		next.due.partition.Int64 = math.MaxInt64 // continue with the rows that have a time
 	}
-	if s.scannedPartition.Int64 > next.newestPartition {
+	if int64(s.scanFrom.Int32) >= next.endNumber && !s.due.at.Valid {
 		next.scanFrom.Valid = false
 	}
 	return next, s.due.at.Valid || s.scanFrom.Valid || s.moreEntries.Bool && s.xact.Int64 < next.nextXact

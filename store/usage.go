@@ -10,11 +10,12 @@ var spanUsageSQL = statement("span_usage")
 
 // SpanUsage holds the totals of a span's partitions.
 type SpanUsage struct {
-	Appended      int64              // sum of the log end offsets
+	Appended      int64              // messages ever written
 	AppendedBytes int64              // bytes ever written, as served
 	SizeBytes     int64              // bytes retained, as served
 	DeadLetters   int64              // of the whole queue, in the span that starts at partition 0
 	OffsetSums    map[string]float64 // sum of the committed offsets, by group
+	Deleted       int64              // the part of Appended that was in deleted partitions, which OffsetSums omits
 
 	partitions []int64
 }
@@ -22,7 +23,7 @@ type SpanUsage struct {
 // Usage returns the totals of each span, in order.
 func (db *DB) Usage(ctx context.Context, spans []Span) ([]SpanUsage, error) {
 	rows, err := readRows(ctx, db, db.admin, "read queue usage", func(row pgx.CollectableRow) (u SpanUsage, err error) {
-		err = row.Scan(&u.partitions, &u.Appended, &u.AppendedBytes, &u.DeadLetters, &u.OffsetSums)
+		err = row.Scan(&u.partitions, &u.Appended, &u.AppendedBytes, &u.Deleted, &u.DeadLetters, &u.OffsetSums)
 		return u, err
 	}, spanUsageSQL, spanArrays(spans)...)
 	if err != nil {

@@ -100,7 +100,7 @@ func (c Caller) Purge(ctx context.Context, p Purge) (page OffsetPage, _ error) {
 		return page, err
 	}
 	if p.Partition != "" {
-		if len(page.Partitions) == 0 || page.Partitions[0].Number != p.FromPartition { // deleted meanwhile
+		if len(page.Partitions) == 0 || page.Partitions[0].Name != p.Partition { // deleted meanwhile
 			return OffsetPage{}, unknown
 		}
 		page.Next = 0

@@ -52,7 +52,7 @@ func labels(all []queen.Queue, of func(*queen.QueueOptions) api.Label) []api.Lab
 		l := of(&all[i].Options)
 		if name := labelName(&l); name != "" {
 			l.Queues = found[name].Queues + 1
-			l.Partitions = found[name].Partitions + int64(all[i].Partitions)
+			l.Partitions = found[name].Partitions + int64(all[i].Partitions-all[i].FreeNumbers)
 			found[name] = l
 		}
 	}

@@ -89,7 +89,7 @@ func partitionPage(queue string, parts []queen.Partition, next int) api.Partitio
 func apiQueue(q *queen.Queue) api.Queue {
 	o := &q.Options
 	return api.Queue{
-		Name: q.Name, TopicID: q.TopicID.String(), Partitions: q.Partitions, FixedPartitions: q.Fixed,
+		Name: q.Name, TopicID: q.TopicID.String(), Partitions: q.Partitions - q.FreeNumbers, FixedPartitions: q.Fixed,
 		CreatedAt: api.Time{Time: q.CreatedAt}, Namespace: orNull(o.Namespace), Task: orNull(o.Task),
 		DedupWindowSeconds: o.DedupWindowSeconds, WindowFrom: string(o.WindowFrom), Options: encodeOptions(o), Mirrored: q.Mirrored,
 	}

@@ -97,6 +97,9 @@ type QueueOptions struct {
 	Unordered bool
 	// DeleteCompleted adds every group that reads the queue to RetentionGroups.
 	DeleteCompleted bool
+	// DeleteIdlePartitionsSeconds deletes a partition that holds nothing and was not used for this long.
+	// 0 keeps all partitions. A topic cannot have it.
+	DeleteIdlePartitionsSeconds int
 }
 
 // TopicConfig returns the text of a topic config that was set for this topic or,
@@ -122,6 +125,9 @@ func (o QueueOptions) Validate() error {
 		return model.DedupSourceWithCompactionError(o.DedupSource)
 	case o.RetryBackoff > 0 && o.RetryBackoff < 1:
 		return fmt.Errorf("%w: retryBackoff is %v, which would shorten the delay; use a factor of at least 1, such as 2", model.ErrInvalidConfig, o.RetryBackoff)
+	case o.DeleteIdlePartitionsSeconds > 0 && o.DeleteIdlePartitionsSeconds < model.IdlePartitionSecondsMin:
+		return fmt.Errorf("%w: deleteIdlePartitionsSeconds is %d, but a push may be retried for longer; use at least %d, or 0 to keep all partitions",
+			model.ErrInvalidConfig, o.DeleteIdlePartitionsSeconds, model.IdlePartitionSecondsMin)
 	case o.CompactionLagMaxMs < o.CompactionLagMinMs:
 		return fmt.Errorf("%w: max.compaction.lag.ms is %d, must not be below min.compaction.lag.ms, which is %d", model.ErrInvalidConfig, o.CompactionLagMaxMs, o.CompactionLagMinMs)
 	}
@@ -211,6 +217,9 @@ type OptionsPatch struct {
 	RetryJitter     *int
 	Unordered       *bool
 	DeleteCompleted *bool
+
+	// These keep their stored values unless they are set, even without Merge.
+	DeleteIdlePartitionsSeconds *int
 }
 
 // Apply returns the patched options. For a new queue, pass its defaults as stored too.
@@ -219,6 +228,7 @@ func (p OptionsPatch) Apply(stored, defaults QueueOptions) QueueOptions {
 	if p.Merge {
 		o = stored
 	}
+	o.DeleteIdlePartitionsSeconds = stored.DeleteIdlePartitionsSeconds
 	if p.DedupWindowSeconds != nil {
 		o.WindowFrom = cmp.Or(p.WindowFrom, WindowConfigured)
 	}

@@ -34,7 +34,7 @@ type Queue struct {
 	ID         int64     // never reused
 	Name       string    // 1–249 bytes, see ValidateName
 	TopicID    uuid.UUID // changes if the queue is deleted and recreated
-	Partitions int       // numbers are 0 … Partitions−1, by creation order
+	Partitions int       // numbers are 0 … Partitions−1, by creation order; but see FreeNumbers
 	// Fixed is set for a queue made by a Kafka client: its partitions are named
 	// "0", "1", … and a push cannot create another.
 	Fixed     bool
@@ -42,6 +42,9 @@ type Queue struct {
 	CreatedAt time.Time
 	// Mirrored is set while the topic is copied from Kafka. Other writes get ErrMirrored.
 	Mirrored bool
+	// FreeNumbers counts the numbers that have no partition, because an idle one was deleted. New
+	// partitions use them again.
+	FreeNumbers int
 }
 
 // QueueRef identifies a queue by name, or by topic id if Name is empty.

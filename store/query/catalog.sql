@@ -21,8 +21,8 @@ SELECT c.catalog_version, c.swept_version, queue_json_1(to_jsonb(q))
  ORDER BY q.version, q.id
 
 -- name: queue_create
--- The call of queue_create_3. A new queue raises the feature level to $7, unless that is null.
-SELECT r FROM queue_create_3($1, $2, $3, $4, $5, $6) r
+-- The call of queue_create_4. A new queue raises the feature level to $7, unless that is null.
+SELECT r FROM queue_create_4($1, $2, $3, $4, $5, $6) r
  WHERE CASE WHEN $7::integer IS NULL OR r = 'null' THEN true ELSE feature_level_use_1($7, $8) END
 
 -- name: queue_first_id
@@ -60,11 +60,11 @@ SELECT p.id, p.queue_id, p.number, p.name, p.start_offset, COALESCE(t.next_offse
 
 -- name: partitions_find
 -- The call of partitions_find_1.
-SELECT id, queue_id, number, name, log_start, log_end FROM partitions_find_1($1, $2)
+SELECT id, queue_id, number, name, log_start, log_end, first_offset FROM partitions_find_1($1, $2)
 
 -- name: partitions_create
 -- The call of partitions_create_1.
-SELECT id, queue_id, number, name, log_start, log_end FROM partitions_create_1($1, $2)
+SELECT id, queue_id, number, name, log_start, log_end, first_offset FROM partitions_create_1($1, $2)
 
 -- name: catalog_version
 -- The number raised by every change of queues, and by partitions_announce_1.
@@ -87,9 +87,9 @@ SELECT c.catalog_version, c.swept_version > $1,
   FROM cluster c
 
 -- name: queue_configure
--- The call of queue_configure_3: the queue after, before, and whether it is new. A change raises the
+-- The call of queue_configure_4: the queue after, before, and whether it is new. A change raises the
 -- feature level to $7, unless that is null.
-SELECT CASE WHEN r ? 'after' THEN r || jsonb_build_object('after', queue_json_1(r -> 'after')) ELSE r END FROM queue_configure_3($1, $2, $3, $4, $5, $6) r
+SELECT CASE WHEN r ? 'after' THEN r || jsonb_build_object('after', queue_json_1(r -> 'after')) ELSE r END FROM queue_configure_4($1, $2, $3, $4, $5, $6) r
  WHERE CASE WHEN $7::integer IS NULL OR r = 'null' THEN true ELSE feature_level_use_1($7, $8) END
 
 -- name: topic_defaults

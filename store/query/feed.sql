@@ -19,10 +19,10 @@ SELECT s.i, CASE WHEN w.id IS NULL THEN f.feed_position::text END, f.more, p.id,
 -- cursor. A selection with a name has only that partition. No locks are taken, and the claim decides.
 -- Indexes: log_txns_feed, both of log_partitions by queue, and the primary keys.
 WITH pages AS MATERIALIZED (
-    SELECT s.i, s.group_name, d.ids || p.ids || f.partitions || ARRAY(
+    SELECT s.i, s.queue_id, s.group_name, d.ids || p.ids || f.partitions || ARRAY(
                SELECT x.id FROM log_partitions x WHERE s.name <> '' AND x.queue_id = s.queue_id AND x.name = s.name) AS candidates,
            d.due_ats[@limit] AS due_at, d.ids[@limit] AS due_partition,
-           CASE WHEN d.ids[@limit] IS NOT NULL THEN c.scan_from WHEN p.ids[@limit] IS NOT NULL THEN p.next END AS scan_from, p.ids[@limit] AS scanned_partition,
+           CASE WHEN d.ids[@limit] IS NOT NULL THEN c.scan_from WHEN p.ids[@limit] IS NOT NULL THEN p.next END AS scan_from,
            COALESCE(CASE WHEN COALESCE(d.ids[@limit], p.ids[@limit]) IS NOT NULL THEN c.feed_position END, f.feed_position) AS feed_position, f.more
       FROM unnest(@queues::bigint[], @groups::text[], @names::text[], @positions::text[], @due_ats::timestamptz[], @due_partitions::bigint[], @scan_froms::integer[])
            WITH ORDINALITY s(queue_id, group_name, name, feed_position, due_at, due_partition, scan_from, i)
@@ -47,9 +47,10 @@ WITH pages AS MATERIALIZED (
      CROSS JOIN LATERAL feed_read_1(s.queue_id, CASE WHEN COALESCE(d.ids[@limit], p.ids[@limit]) IS NULL THEN c.feed_position END, @limit) f
 )
 SELECT g.i, NULL::bigint, NULL::integer, NULL::text, NULL::bigint, NULL::bigint, NULL::bigint,
-       cardinality(g.candidates), g.due_at, g.due_partition, g.scan_from, g.scanned_partition, g.feed_position::text, g.more,
+       cardinality(g.candidates), g.due_at, g.due_partition, g.scan_from,
+       CASE WHEN g.scan_from IS NOT NULL THEN (SELECT c.partitions FROM partition_count_1(g.queue_id) c) END, g.feed_position::text, g.more,
        pg_snapshot_xmax(g.feed_position)::text::bigint, pg_snapshot_xmax(pg_current_snapshot())::text::bigint,
-       CASE WHEN COALESCE(g.due_partition, g.scanned_partition) IS NOT NULL THEN (SELECT x.id FROM log_partitions x WHERE x.id > 0 ORDER BY x.id DESC LIMIT 1) END
+       CASE WHEN g.due_partition IS NOT NULL THEN (SELECT x.id FROM log_partitions x WHERE x.id > 0 ORDER BY x.id DESC LIMIT 1) END
   FROM pages g
  UNION ALL
 SELECT g.i, w.id, u.number, u.name, u.log_start, u.log_end,
@@ -92,3 +93,7 @@ SELECT g.queue_id, g.group_name, g.large, w.current
 -- name: checkpoint_advance
 -- The call of checkpoint_advance_1.
 SELECT behind, resolved, last_due, last_partition FROM checkpoint_advance_1($1, $2, $3, $4, $5, $6)
+
+-- name: hint_send
+-- Sends the notification $2 on channel $1. It acknowledges nothing, so the commit is asynchronous.
+SELECT pg_notify($1, $2) WHERE set_config('synchronous_commit', 'off', true) <> ''

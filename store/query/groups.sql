@@ -157,25 +157,35 @@ WITH l AS MATERIALIZED (
       FROM (SELECT l.span, max(l.pending) AS pending FROM l WHERE l.group_name IS NOT NULL GROUP BY l.span, l.partition_id) x
      GROUP BY x.span
 )
-SELECT s.*, f.pending
+SELECT s.span, s.group_name, s.partitions, s.positions, s.behind, s.pending, s.leases, s.committed_at, s.oldest_at, s.age_ms, s.kind,
+       f.pending, s.ready_at
   FROM (SELECT span, group_name, count(*) AS partitions, count(*) FILTER (WHERE known) AS positions,
                count(*) FILTER (WHERE pending > 0) AS behind, COALESCE(sum(pending), 0)::bigint AS pending,
                sum(leases)::bigint AS leases, max(committed_at) AS committed_at, min(oldest_at) AS oldest_at, max(age_ms) AS age_ms,
-               min(kind) AS kind
+               min(kind) AS kind, min(ready_at) AS ready_at
           FROM l GROUP BY span, group_name) s
   LEFT JOIN furthest f ON f.span = s.span AND s.group_name IS NULL
  ORDER BY s.span, s.group_name
 
 -- name: group_queues
--- The queues in which group $1 has a position or a subscription, by name.
--- Indexes: cursors_group, log_partitions_pkey, subscriptions_group, queues_pkey.
+-- The queues in which group $1 has a position or a subscription, by name. If it has more than 10,000
+-- positions, the other queues are searched instead: their first 10,000 partitions, and their blocks' counts.
+-- Indexes: cursors_group, both of log_partitions by id and number, subscriptions_group and the primary keys.
+WITH positions AS MATERIALIZED (
+    SELECT c.partition_id FROM cursors c WHERE c.group_name = $1 ORDER BY c.partition_id LIMIT 10001
+), found AS MATERIALIZED (
+    SELECT p.queue_id FROM positions c CROSS JOIN LATERAL (SELECT x.queue_id FROM log_partitions x WHERE x.id = c.partition_id LIMIT 1) p
+     UNION
+    SELECT s.queue_id FROM subscriptions s WHERE s.group_name = $1
+)
 SELECT q.name
-  FROM (SELECT p.queue_id
-          FROM cursors c
-         CROSS JOIN LATERAL (SELECT x.queue_id FROM log_partitions x WHERE x.id = c.partition_id LIMIT 1) p
-         WHERE c.group_name = $1
-         UNION
-        SELECT s.queue_id FROM subscriptions s WHERE s.group_name = $1) u
+  FROM (SELECT f.queue_id FROM found f
+         UNION ALL
+        SELECT o.id FROM (SELECT x.id FROM queues x WHERE (SELECT count(*) FROM positions) > 10000 AND x.id > 0 AND x.deleted_at IS NULL
+                           EXCEPT SELECT f.queue_id FROM found f OFFSET 0) o
+         WHERE COALESCE((SELECT true FROM log_partitions p WHERE p.queue_id = o.id AND p.number < 10000
+                            AND (SELECT true FROM cursors c WHERE c.partition_id = p.id AND c.group_name = $1) ORDER BY p.number LIMIT 1),
+                        (SELECT true FROM block_counts b WHERE b.queue_id = o.id AND b.group_name = $1 AND b.positions > 0 ORDER BY b.block LIMIT 1))) u
  CROSS JOIN LATERAL (SELECT x.id, x.name, x.deleted_at FROM queues x WHERE x.id = u.queue_id LIMIT 1) q
  WHERE q.deleted_at IS NULL
  ORDER BY q.name

@@ -1,12 +1,21 @@
 -- Retention, compaction and merging.
 
 -- name: retention_due
+-- The call of retention_due_1 for up to $2 partitions with ids above $1.
+SELECT partition_id, log_start, old_ids
+  FROM retention_due_1(ARRAY(SELECT p.id FROM log_partitions p WHERE p.id > $1 ORDER BY p.id LIMIT $2), $3, $4)
+
+-- name: retention_check
 -- The call of retention_due_1.
-SELECT partition_id, log_start, old_ids FROM retention_due_1($1, $2, $3, $4)
+SELECT partition_id, queue_id, log_start, last_bytes, old_ids, quiet, idle, next_at - now(), consumable FROM retention_due_1($1, $2, $3)
 
 -- name: retention_raise
 -- The call of retention_raise_1.
-SELECT log_start, postponed FROM retention_raise_1($1, $2)
+SELECT partition_id, log_start, postponed FROM retention_raise_1($1, $2)
+
+-- name: partitions_delete_idle
+-- The call of partitions_delete_idle_1.
+SELECT partitions_delete_idle_1($1, $2, $3)
 
 -- name: log_start_raise
 -- The call of log_start_raise_1.
@@ -15,6 +24,19 @@ SELECT log_start_raise_1($1, $2)
 -- name: segments_purge
 -- The call of segments_purge_1.
 SELECT deleted, more FROM segments_purge_1($1, $2, $3)
+
+-- name: segments_purge_many
+-- Deletes up to $2 segments below the log start in each of the partitions $1.
+-- Locks: those segments, skipped if locked. Indexes: the primary keys.
+DELETE FROM log_segments s WHERE s.ctid = ANY (ARRAY(
+    SELECT g.ctid FROM unnest($1::bigint[]) u(id)
+     CROSS JOIN LATERAL (SELECT x.start_offset FROM log_partitions x WHERE x.id = u.id LIMIT 1) p
+     CROSS JOIN LATERAL (SELECT x.ctid FROM log_segments x WHERE x.partition_id = u.id AND x.end_offset < p.start_offset
+                          ORDER BY x.end_offset LIMIT $2 FOR UPDATE SKIP LOCKED) g))
+
+-- name: txns_purge_many
+-- The call of txns_purge_2 for each of the ascending partitions $1.
+SELECT sum(d.deleted) FROM unnest($1::bigint[]) u(id) CROSS JOIN LATERAL txns_purge_2(u.id, $2, $3, $4, $5) d
 
 -- name: txns_purge
 -- The call of txns_purge_2.
@@ -111,12 +133,13 @@ SELECT segments_compact_1($1, $2, $3, $4, $5, $6, $7, $8)
 SELECT compaction_done_1($1, $2, $3, $4, $5)
 
 -- name: merge_due
--- The fields of store.MergeState for $3 passes over up to $2 partitions after id $1. A pass
--- starts again after each compaction, which leaves small rows in PostgreSQL.
+-- The fields of store.MergeState for $3 passes over the partitions $4, or else over up to $2 after id $1.
+-- A pass starts again after each compaction, which leaves small rows in PostgreSQL.
 -- Indexes: the primary keys.
 SELECT p.id, s.pass, m.next_offset, k.compaction, now(), g.segments, COALESCE(g.oldest, now()),
        CASE WHEN g.segments > 0 THEN q.configs END, q.retention_ms, k.clean_to, k.below
-  FROM (SELECT x.id, x.queue_id, x.start_offset FROM log_partitions x WHERE x.id > $1 ORDER BY x.id LIMIT $2) p
+  FROM unnest(COALESCE($4::bigint[], ARRAY(SELECT x.id FROM log_partitions x WHERE x.id > $1 ORDER BY x.id LIMIT $2))) u(id)
+ CROSS JOIN LATERAL (SELECT x.id, x.queue_id, x.start_offset FROM log_partitions x WHERE x.id = u.id LIMIT 1) p
  CROSS JOIN LATERAL (SELECT x.configs, x.retention_ms, x.cleanup_compact, x.deleted_at FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
   LEFT JOIN LATERAL (SELECT x.* FROM log_compactions x WHERE x.partition_id = p.id LIMIT 1) c ON true
  CROSS JOIN LATERAL (

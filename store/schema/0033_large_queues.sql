@@ -12,13 +12,6 @@ BEGIN
 END
 $$;
 
-CREATE OR REPLACE VIEW queue_info AS
-SELECT * FROM (SELECT name AS queue,
-                      COALESCE((SELECT p.number + 1 FROM log_partitions p WHERE p.queue_id = x.id ORDER BY p.number DESC LIMIT 1), 0) AS partitions,
-                      fixed AS fixed_partitions, dedup_window_seconds, max_message_bytes,
-                      retention_ms, retention_bytes, cleanup_compact AS compacted, created_at
-                 FROM queues x WHERE deleted_at IS NULL) q;
-
 CREATE OR REPLACE TRIGGER refuse_outdated_broker BEFORE UPDATE OF start_offset ON log_partitions
     FOR EACH STATEMENT WHEN (current_setting('queen.feature_level', true) IS DISTINCT FROM '5')
     EXECUTE FUNCTION refuse_outdated_broker();

@@ -49,7 +49,7 @@ func (c *Catalog) EnsurePartition(ctx context.Context, queueName, name string, a
 			model.ErrUnknownPartition, queueName, name, valid)
 	}
 	epoch, more := c.db.Incarnation().Epoch, q.missingPartitions(queueName, name, after)
-	if q != nil && large(q.Desc.Load()) {
+	if q != nil && q.hasUnlisted() {
 		r := &creation{names: append([]string{name}, more...)}
 		q.creator.Do(ctx, r)
 		if r.first != nil || r.err != nil {
@@ -136,6 +136,9 @@ func (c *Catalog) loadNamed(ctx context.Context, epoch int32, row store.QueueRow
 	q, err := c.loadInto(ctx, q, row, parts...)
 	if err == nil && len(parts) > 0 && parts[0].Number >= q.listLimit() {
 		return c.Adopt(ctx, q, parts[0])
+	}
+	if err == nil && q.sparse {
+		return c.findByName(ctx, q, name)
 	}
 	if err == nil && q.PartitionByName(name) == nil { // the row is older than the partition
 		err = c.loadNewPartitions(ctx, q)

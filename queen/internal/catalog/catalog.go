@@ -160,8 +160,12 @@ func (c *Catalog) load(ctx context.Context, row store.QueueRow, parts ...store.P
 // second lookup could miss q, and its newer version, because Invalidate does not take loading.
 func (c *Catalog) loadInto(ctx context.Context, q *Queue, row store.QueueRow, parts ...store.PartitionRow) (*Queue, error) {
 	d := describeRow(row)
+	if q != nil && q.sparse != Sparse(&d) && row.Version >= q.version { // its list of partitions must go, or come back
+		c.Invalidate(q)
+		q = nil
+	}
 	if q == nil {
-		q = &Queue{ID: row.ID, Topic: d.TopicID, unlisted: c.unlisted}
+		q = &Queue{ID: row.ID, Topic: d.TopicID, unlisted: c.unlisted, sparse: Sparse(&d)}
 		q.creator = groupcommit.NewSerial(func(ctx context.Context, requests []*creation) { c.create(ctx, q, requests) })
 	}
 	if row.Version >= q.version { // never replace a newer row
@@ -245,6 +249,9 @@ func (c *Catalog) keepCount(q *Queue, was *queentype.Queue) {
 // loadNewPartitions reads the listed partitions of q that are not cached yet. The caller holds
 // loading.
 func (c *Catalog) loadNewPartitions(ctx context.Context, q *Queue) error {
+	if q.sparse {
+		return nil
+	}
 	rows, err := c.db.Partitions(ctx, q.ID, q.PartitionCount(), q.listLimit())
 	if err != nil {
 		return dbcall.Wrap("list partitions", err)
@@ -267,7 +274,9 @@ func (c *Catalog) Reload(ctx context.Context, q *Queue) error {
 	cached, err := c.load(ctx, rows[0])
 	if err == nil && cached != q { // q was evicted, but writes in flight still refer to it
 		q.Desc.Store(cached.Desc.Load())
-		err = c.loadNewPartitions(ctx, q)
+		if !cached.sparse {
+			err = c.loadNewPartitions(ctx, q)
+		}
 		if err == nil {
 			q.Routing.Store(cached.Routing.Load())
 		}
@@ -308,7 +317,7 @@ func (c *Catalog) PartitionByName(ctx context.Context, queueName, name string) (
 	if err != nil {
 		return nil, err
 	}
-	if p := q.PartitionByName(name); p != nil {
+	if p := q.StablePartition(name); p != nil {
 		return p, nil
 	}
 	var p *Partition

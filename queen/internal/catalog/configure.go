@@ -58,6 +58,8 @@ func (adm *Admin) Configure(ctx context.Context, name string, p queentype.Option
 		return queentype.Configured{}, fmt.Errorf("%w: queue %q has a deduplication source, which requires a deduplication window above 0", model.ErrInvalidConfig, name)
 	case errors.Is(err, store.ErrSourceOrCompact):
 		return queentype.Configured{}, fmt.Errorf("%w: a dedup source cannot be combined with compaction: on %q, use either queen.dedup.source or cleanup.policy=compact", model.ErrInvalidConfig, name)
+	case errors.Is(err, store.ErrTopicKeepsPartitions):
+		return queentype.Configured{}, topicKeepsPartitionsError(name)
 	case errors.Is(err, store.ErrOlderBroker):
 		return queentype.Configured{}, dbcall.OlderBrokerError(feature)
 	case errors.Is(err, store.ErrExists):
@@ -90,11 +92,21 @@ func (c *Catalog) update(ctx context.Context, epoch int32, row store.QueueRow) {
 // option that needs it.
 func requiredLevel(options *queentype.QueueOptions) (level store.FeatureLevel, feature string) {
 	for _, o := range queueopt.Options {
-		if o.JobQueues && o.Get(options) != o.DefaultValue() {
-			return store.FeatureJobQueues, "the option " + o.Name
+		switch {
+		case !o.JobQueues && !o.LargeQueues, o.Get(options) == o.DefaultValue():
+		case o.LargeQueues:
+			return store.FeatureLargeQueues, "the option " + o.Name
+		case level == 0:
+			level, feature = store.FeatureJobQueues, "the option "+o.Name
 		}
 	}
-	return 0, ""
+	return level, feature
+}
+
+// topicKeepsPartitionsError refuses deleteIdlePartitionsSeconds on a topic.
+func topicKeepsPartitionsError(name string) error {
+	return fmt.Errorf("%w: deleteIdlePartitionsSeconds cannot apply to %q, which is a Kafka topic with a fixed set of partitions; "+
+		"use a queue that a push or /api/v1/configure has created", model.ErrInvalidConfig, name)
 }
 
 // standaloneOptions applies p to the defaults for validation. In a merge, a rule that
@@ -129,5 +141,8 @@ func (adm *Admin) preview(ctx context.Context, name string, p queentype.OptionsP
 	}
 	c.Before = c.Queue.Options
 	c.Queue.Options = p.Apply(c.Before, queueopt.DefaultOptions())
+	if c.Queue.Fixed && c.Queue.Options.DeleteIdlePartitionsSeconds > 0 {
+		return c, topicKeepsPartitionsError(name)
+	}
 	return c, c.Queue.Options.Validate()
 }

@@ -44,7 +44,7 @@ func (c *Catalog) AllQueues(ctx context.Context) ([]queentype.Queue, error) {
 	return out, nil
 }
 
-// withCurrentCounts returns queues, or a copy if a large queue has grown.
+// withCurrentCounts returns queues, or a copy if a large queue has changed its size.
 func (c *Catalog) withCurrentCounts(ctx context.Context, queues []queentype.Queue) ([]queentype.Queue, error) {
 	var ids []uuid.UUID
 	var index map[uuid.UUID]int
@@ -65,11 +65,11 @@ func (c *Catalog) withCurrentCounts(ctx context.Context, queues []queentype.Queu
 	}
 	copied := false
 	for _, row := range rows {
-		if i := index[row.TopicID]; queues[i].Partitions != row.Partitions {
+		if i := index[row.TopicID]; queues[i].Partitions != row.Partitions || queues[i].FreeNumbers != row.FreeNumbers {
 			if !copied {
 				queues, copied = slices.Clone(queues), true
 			}
-			queues[i].Partitions = row.Partitions
+			queues[i].Partitions, queues[i].FreeNumbers = row.Partitions, row.FreeNumbers
 		}
 	}
 	return queues, nil

@@ -1,9 +1,12 @@
 package catalog
 
 import (
+	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
+	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -15,6 +18,10 @@ type Partition struct {
 	Number int32
 	Name   string
 	Queue  *Queue
+	// FirstOffset is an offset below which the partition never had a message.
+	FirstOffset int64
+
+	foundAt atomic.Pointer[time.Time] // when PostgreSQL last returned it; only if it is unlisted
 
 	// The writer and the reader each keep private state for as long as the partition is cached.
 	WriterState, ReaderState attachment
@@ -46,7 +53,7 @@ func (m Watermarks) LastStable() int64 { return m.Txn.LastStable(m.LogStart, m.N
 // NewPartition returns a partition of q without adding it to q.
 func NewPartition(q *Queue, r store.PartitionRow) *Partition {
 	return &Partition{
-		ID: r.ID, Number: int32(r.Number), Name: r.Name, Queue: q,
+		ID: r.ID, Number: int32(r.Number), Name: r.Name, Queue: q, FirstOffset: r.FirstOffset,
 		watermarks: Watermarks{Loaded: true, Epoch: r.Incarnation, LogStart: r.LogStart, Next: r.NextOffset},
 	}
 }
@@ -82,4 +89,12 @@ func (p *Partition) resetWatermarks() {
 // Ref returns a reference with both the queue name and the topic id.
 func (p *Partition) Ref() queentype.PartitionRef {
 	return queentype.PartitionRef{Queue: queentype.QueueRef{Name: p.Queue.Name(), TopicID: p.Queue.Topic}, Number: p.Number}
+}
+
+// GoneError returns the error for a partition that PostgreSQL no longer has. ref is how the request named its queue.
+func (p *Partition) GoneError(ref queentype.QueueRef) error {
+	if p.Queue.sparse && !p.Queue.Deleted.Load() {
+		return fmt.Errorf("%w: partition %q of %q was idle and has been deleted", model.ErrUnknownPartition, p.Name, p.Queue.Name())
+	}
+	return UnknownQueueError(ref)
 }

@@ -1,7 +1,9 @@
 package catalog
 
 import (
+	"cmp"
 	"sync"
+	"time"
 
 	"queenmq/store"
 )
@@ -17,7 +19,7 @@ type partitionCache struct {
 	newer, older map[partitionKey]*Partition // guarded by mu; each partition has three keys
 }
 
-// partitionKey has the queue and one other field. An unlisted partition has no zero number, id or name.
+// partitionKey has the queue and one other field. A partition has no zero id or name.
 type partitionKey struct {
 	queue  *Queue
 	name   string
@@ -61,7 +63,10 @@ func (c *partitionCache) add(q *Queue, row store.PartitionRow) *Partition {
 	p := c.getLocked(partitionKey{queue: q, id: row.ID})
 	if p == nil {
 		p = NewPartition(q, row)
+		p.foundAt.Store(new(time.Now()))
 		c.putLocked(p)
+	} else if q.sparse {
+		p.foundAt.Store(new(time.Now()))
 	}
 	return p
 }
@@ -77,6 +82,10 @@ func (c *partitionCache) putLocked(p *Partition) {
 		c.newer, c.older = map[partitionKey]*Partition{}, c.newer
 	}
 	for _, key := range keys {
+		// A deleted partition must not take its name back from a newer one.
+		if other := cmp.Or(c.newer[key], c.older[key]); other != nil && other.ID > p.ID && p.Queue.sparse {
+			continue
+		}
 		c.newer[key] = p
 		delete(c.older, key)
 	}

@@ -31,6 +31,7 @@ type Queue struct {
 	version int64 // catalog version of Desc; guarded by Catalog.loading
 	counted int   // share of Catalog.partitions; guarded by Catalog.mu
 
+	sparse   bool            // immutable; see Sparse
 	unlisted *partitionCache // shared by all queues; nil in a placeholder
 	creator  *groupcommit.Queue[*creation]
 
@@ -44,15 +45,35 @@ type Queue struct {
 // the others up on demand. partitions_announce_1 has the same number. All partitions of a topic are listed.
 const listedMax = 1000
 
+// Sparse reports whether a queue's partitions may be deleted, or their numbers have gaps. A broker lists
+// none of them. Its readers look each one up anew, because a name or number may have passed to another.
+func Sparse(d *queentype.Queue) bool {
+	return d.Options.DeleteIdlePartitionsSeconds > 0 || d.FreeNumbers > 0
+}
+
 // large reports whether a queue can have unlisted partitions.
-func large(d *queentype.Queue) bool { return !d.Fixed && d.Partitions >= listedMax }
+func large(d *queentype.Queue) bool { return !d.Fixed && d.Partitions >= listedMax || Sparse(d) }
 
 // listLimit returns the number from which the queue's partitions are unlisted.
 func (q *Queue) listLimit() int {
-	if q.Desc.Load().Fixed {
+	switch {
+	case q.sparse:
+		return 0
+	case q.Desc.Load().Fixed:
 		return math.MaxInt32
 	}
 	return listedMax
+}
+
+// hasUnlisted is large for the queue as it is cached.
+func (q *Queue) hasUnlisted() bool { return q.sparse || large(q.Desc.Load()) }
+
+// RequireNumbered returns an error if a Kafka client cannot address the queue's partitions by number.
+func (q *Queue) RequireNumbered() error {
+	if d := q.Desc.Load(); Sparse(d) {
+		return model.SparseQueueError(d.Name)
+	}
+	return nil
 }
 
 // Limits on creating partitions for a request's remaining messages.
@@ -110,6 +131,13 @@ func (q *Queue) raiseCount(n int) {
 	}
 }
 
+// setFreeNumbers records the current count of free numbers, which the catalog version does not follow.
+func (q *Queue) setFreeNumbers(n int) {
+	if q.sparse && q.Desc.Load().FreeNumbers != n {
+		q.change(func(d *queentype.Queue) { d.FreeNumbers = n })
+	}
+}
+
 // Describe returns the cached description.
 func (q *Queue) Describe() queentype.Queue { return *q.Desc.Load() }
 
@@ -142,6 +170,9 @@ func (q *Queue) Partition(n int32) *Partition {
 	if n >= 0 && int(n) < len(q.parts) {
 		return q.parts[n]
 	}
+	if q.sparse {
+		return nil
+	}
 	return q.unlisted.get(partitionKey{queue: q, number: n})
 }
 
@@ -152,7 +183,23 @@ func (q *Queue) PartitionByName(name string) *Partition {
 	if p := q.byName[name]; p != nil {
 		return p
 	}
-	return q.unlisted.get(partitionKey{queue: q, name: name})
+	p := q.unlisted.get(partitionKey{queue: q, name: name})
+	if p != nil && q.sparse && !p.Writing.Load() && time.Since(*p.foundAt.Load()) > sparseCachedFor {
+		return nil
+	}
+	return p
+}
+
+// sparseCachedFor is how long writers trust the name of a partition that may be deleted. A write keeps it
+// for longer than this, so they seldom find it gone.
+const sparseCachedFor = model.IdlePartitionSecondsMin * time.Second / 3
+
+// StablePartition is PartitionByName for readers. It returns nil if the name may have passed to another partition.
+func (q *Queue) StablePartition(name string) *Partition {
+	if q.sparse {
+		return nil
+	}
+	return q.PartitionByName(name)
 }
 
 // PartitionByID returns the cached partition with that row id, or nil.
@@ -174,7 +221,7 @@ func (q *Queue) listed() []*Partition {
 
 // CachedPartitions returns the partitions that are in memory: the listed ones by number, then any others.
 func (q *Queue) CachedPartitions() []*Partition {
-	if large(q.Desc.Load()) {
+	if q.hasUnlisted() {
 		return append(q.listed(), q.unlisted.of(q)...)
 	}
 	return q.listed()
@@ -183,6 +230,6 @@ func (q *Queue) CachedPartitions() []*Partition {
 func describeRow(r store.QueueRow) queentype.Queue {
 	return queentype.Queue{
 		ID: r.ID, Name: r.Name, TopicID: r.TopicID, Partitions: r.Partitions, Fixed: r.Fixed, CreatedAt: r.CreatedAt,
-		Options: describeOptions(r.QueueOptions), Mirrored: r.Mirrored,
+		Options: describeOptions(r.QueueOptions), Mirrored: r.Mirrored, FreeNumbers: r.FreeNumbers,
 	}
 }

@@ -21,6 +21,14 @@ type Resolver struct {
 	prefetched bool
 	absent     map[queentype.QueueRef]error // failed lookups
 	reloaded   map[*Queue]error             // queues already reloaded to find a partition
+	numbered   numberedPage                 // the last lookup of unlisted partitions
+}
+
+// numberedPage holds the partitions of a queue with numbers in [from, to).
+type numberedPage struct {
+	queue    *Queue
+	from, to int32
+	parts    map[int32]*Partition
 }
 
 // lookupBatchSize is how many queues one statement looks up.
@@ -100,7 +108,18 @@ func (r *Resolver) unlisted(ctx context.Context, q *Queue, number int32) (*Parti
 	if int(number) < q.listLimit() || int(number) >= q.Desc.Load().Partitions {
 		return nil, nil
 	}
-	return r.c.loadNumbered(ctx, q, number)
+	if page := &r.numbered; page.queue != q || number < page.from || number >= page.to {
+		n := min(partitionsPerLookup, q.Desc.Load().Partitions-int(number))
+		if q.sparse { // later requests cannot use the others
+			n = min(n, 4*r.n)
+		}
+		parts, err := r.c.loadNumbered(ctx, q, number, n)
+		if err != nil {
+			return nil, err
+		}
+		*page = numberedPage{q, number, number + int32(n), parts}
+	}
+	return r.numbered.parts[number], nil
 }
 
 // prefetch looks up all of the request's uncached queues, once.
@@ -147,7 +166,7 @@ func (r *Resolver) prefetch(ctx context.Context) {
 // ensureFirstPartition creates the default partition of a queue that has none. Kafka
 // clients are told that every queue has a partition 0, so it must exist once they use it.
 func (c *Catalog) ensureFirstPartition(ctx context.Context, q *Queue) error {
-	if q.PartitionCount() > 0 {
+	if q.PartitionCount() > 0 || q.sparse {
 		return nil
 	}
 	return dbcall.Wrap("create first partition", c.Retry(ctx, func(ctx context.Context) error {

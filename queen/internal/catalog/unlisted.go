@@ -55,7 +55,7 @@ func (c *Catalog) adoptAll(ctx context.Context, q *Queue, rows []store.Partition
 // It also looks up the uncached partitions of a request's remaining messages, and calls found with each
 // name and its partition or nil. It makes no query if the cached queue is small enough to list them all.
 func (c *Catalog) FindUnlisted(ctx context.Context, q *Queue, name string, after []queentype.Message, found func(string, *Partition)) (*Partition, error) {
-	if !large(q.Desc.Load()) {
+	if !q.hasUnlisted() {
 		return nil, nil
 	}
 	more := q.missingPartitions(q.Name(), name, after)
@@ -73,19 +73,25 @@ func (c *Catalog) FindUnlisted(ctx context.Context, q *Queue, name string, after
 	return parts[name], nil
 }
 
-// loadNumbered looks up an unlisted partition by number, with those after it. It returns nil if there is none.
-func (c *Catalog) loadNumbered(ctx context.Context, q *Queue, number int32) (*Partition, error) {
-	rows, err := c.db.Partitions(ctx, q.ID, int(number), min(int(number)+partitionsPerLookup, q.Desc.Load().Partitions))
-	if err != nil || len(rows) == 0 {
+// loadNumbered looks up to n unlisted partitions up, from a number on. The result is by number.
+func (c *Catalog) loadNumbered(ctx context.Context, q *Queue, number int32, n int) (map[int32]*Partition, error) {
+	rows, err := c.db.Partitions(ctx, q.ID, int(number), min(int(number)+n, q.Desc.Load().Partitions))
+	if err != nil {
 		return nil, dbcall.Wrap("list partitions", err)
 	}
-	parts, err := c.adoptAll(ctx, q, rows)
-	return parts[rows[0].Name], err
+	parts := make(map[int32]*Partition, len(rows))
+	for _, row := range rows {
+		parts[int32(row.Number)], err = c.Adopt(ctx, q, row)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return parts, nil
 }
 
 // unlistedChanged reports whether a cached unlisted partition of q is gone, or has another id or number.
 func (c *Catalog) unlistedChanged(ctx context.Context, q *Queue) (bool, error) {
-	if !large(q.Desc.Load()) {
+	if !q.hasUnlisted() {
 		return false, nil
 	}
 	for parts := range slices.Chunk(c.unlisted.of(q), partitionsPerLookup) {
@@ -122,6 +128,7 @@ func (c *Catalog) followGrowth(ctx context.Context) error {
 	for _, d := range queues {
 		if q := c.Cached(queentype.QueueRef{TopicID: d.TopicID}); q != nil {
 			c.noteGrowth(q, d.Partitions)
+			q.setFreeNumbers(d.FreeNumbers)
 		}
 	}
 	if c.growths.Load() > 0 && len(queues) > 0 {

@@ -153,6 +153,7 @@ func (svc *Service) recordClaims(s *popSet, parts []*catalog.Partition, claims [
 	}
 	for _, c := range claims {
 		svc.readySet.leased(s, candidates[c.Partition], c.Left, c.LastStable)
+		svc.cfg.OnConsume(candidates[c.Partition])
 		delete(candidates, c.Partition)
 	}
 	for _, f := range refused {

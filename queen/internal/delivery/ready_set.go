@@ -47,6 +47,11 @@ type popKey struct {
 	fromEnd bool // a new group gets only new messages
 }
 
+// target is what a selection names. An empty partition stands for all.
+type target struct{ queue, partition string }
+
+func (k *popKey) target() target { return target{k.queue, k.partition} }
+
 // covers reports whether a partition belongs to the selection.
 func (k *popKey) covers(p *catalog.Partition) bool {
 	return (k.partition == "" || k.partition == p.Name) && k.coversQueue(p.Queue.Describe())
@@ -74,7 +79,7 @@ type ReadySet struct {
 
 	mu            sync.Mutex
 	sets          map[popKey]*popSet
-	byQueue       map[string]map[*popSet]struct{}
+	byTarget      map[target]map[*popSet]struct{}
 	labelled      map[*popSet]struct{}
 	held          map[heldKey]map[*popSet]struct{} // sets in which each partition is deferred
 	deferredCount int                              // deferred partitions in all sets
@@ -148,7 +153,7 @@ type popWaiter struct {
 func NewReadySet() *ReadySet {
 	return &ReadySet{
 		started: make(chan struct{}, 1), scanPageMax: scanPageMax,
-		sets: map[popKey]*popSet{}, byQueue: map[string]map[*popSet]struct{}{},
+		sets: map[popKey]*popSet{}, byTarget: map[target]map[*popSet]struct{}{},
 		labelled: map[*popSet]struct{}{}, held: map[heldKey]map[*popSet]struct{}{},
 	}
 }
@@ -175,10 +180,10 @@ func (rs *ReadySet) enter(key popKey, start popStart) (*popSet, *list.Element, e
 		if key.queue == "" {
 			rs.labelled[s] = struct{}{}
 		} else {
-			if rs.byQueue[key.queue] == nil {
-				rs.byQueue[key.queue] = map[*popSet]struct{}{}
+			if rs.byTarget[key.target()] == nil {
+				rs.byTarget[key.target()] = map[*popSet]struct{}{}
 			}
-			rs.byQueue[key.queue][s] = struct{}{}
+			rs.byTarget[key.target()][s] = struct{}{}
 		}
 		select {
 		case rs.started <- struct{}{}:
@@ -210,10 +215,10 @@ func (rs *ReadySet) drop(s *popSet) {
 	delete(rs.sets, s.key)
 	rs.count.Add(-1)
 	delete(rs.labelled, s)
-	if m := rs.byQueue[s.key.queue]; m != nil {
+	if m := rs.byTarget[s.key.target()]; m != nil {
 		delete(m, s)
 		if len(m) == 0 {
-			delete(rs.byQueue, s.key.queue)
+			delete(rs.byTarget, s.key.target())
 		}
 	}
 	for id := range s.deferred {
@@ -398,12 +403,17 @@ func (rs *ReadySet) OnWrite(p *catalog.Partition) {
 	}
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	for s := range rs.byQueue[p.Queue.Name()] {
-		rs.recordWrite(s, p)
+	for _, sets := range rs.mayCover(p) {
+		for s := range sets {
+			rs.recordWrite(s, p)
+		}
 	}
-	for s := range rs.labelled {
-		rs.recordWrite(s, p)
-	}
+}
+
+// mayCover returns the sets whose selections may include a partition. The caller holds the lock.
+func (rs *ReadySet) mayCover(p *catalog.Partition) [3]map[*popSet]struct{} {
+	queue := p.Queue.Name()
+	return [...]map[*popSet]struct{}{rs.byTarget[target{queue, ""}], rs.byTarget[target{queue, p.Name}], rs.labelled}
 }
 
 func (rs *ReadySet) recordWrite(s *popSet, p *catalog.Partition) {
@@ -427,14 +437,11 @@ func (rs *ReadySet) OnOffsetMoved(group string, p *catalog.Partition) {
 	for s := range rs.held[heldKey{group, p.ID}] {
 		rs.markReady(s, p)
 	}
-	for s := range rs.byQueue[p.Queue.Name()] {
-		if s.key.group == group {
-			rs.recordWrite(s, p)
-		}
-	}
-	for s := range rs.labelled {
-		if s.key.group == group {
-			rs.recordWrite(s, p)
+	for _, sets := range rs.mayCover(p) {
+		for s := range sets {
+			if s.key.group == group {
+				rs.recordWrite(s, p)
+			}
 		}
 	}
 }

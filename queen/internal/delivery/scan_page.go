@@ -42,7 +42,7 @@ func (svc *Service) scan(ctx context.Context, sets []*popSet) (cost time.Duratio
 	for _, page := range pages {
 		for _, qs := range page.rest {
 			// Claiming a single named partition costs no more than asking about it first.
-			if p := qs.queue.PartitionByName(page.set.key.partition); p != nil && len(sets) == 1 {
+			if p := qs.queue.StablePartition(page.set.key.partition); p != nil && len(sets) == 1 {
 				svc.readySet.add(page.set, p)
 			} else {
 				queries = append(queries, queuePage{page, qs})

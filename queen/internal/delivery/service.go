@@ -15,15 +15,16 @@ import (
 
 // Config configures a Service.
 type Config struct {
-	DB             *store.DB              // runs the SQL calls
-	Log            *slog.Logger           // receives background errors
-	Retrier        *dbcall.Retrier        // retries calls whose outcome is unknown
-	Brokers        *cluster.Registry      // tracks the live brokers
-	Catalog        *catalog.Catalog       // resolves queues and partitions
-	ResponseBudget *reader.ResponseBudget // limits the memory held by responses
-	ReadySet       *ReadySet              // suggests partitions to claim
-	Reader         *reader.Reader         // reads and watches the log
-	Shares         *share.Service         // leases messages to unordered groups
+	DB             *store.DB                // runs the SQL calls
+	Log            *slog.Logger             // receives background errors
+	Retrier        *dbcall.Retrier          // retries calls whose outcome is unknown
+	Brokers        *cluster.Registry        // tracks the live brokers
+	Catalog        *catalog.Catalog         // resolves queues and partitions
+	ResponseBudget *reader.ResponseBudget   // limits the memory held by responses
+	ReadySet       *ReadySet                // suggests partitions to claim
+	Reader         *reader.Reader           // reads and watches the log
+	Shares         *share.Service           // leases messages to unordered groups
+	OnConsume      func(*catalog.Partition) // reports that an ordered group has leased messages
 
 	CallTimeout time.Duration // limits one SQL call
 }

@@ -25,7 +25,7 @@ func (svc *Service) watch(s *popSet) {
 	s.followedAt = now
 	rs.mu.Unlock()
 	for i, q := range queues {
-		if p := q.PartitionByName(s.key.partition); p != nil {
+		if p := q.StablePartition(s.key.partition); p != nil {
 			svc.reader.Watches.Add(p, now)
 		} else { // the set has all partitions, or another broker may create its one
 			svc.reader.Follow(q, positions[i])

@@ -9,6 +9,7 @@ import (
 
 	"queenmq/dedup"
 	"queenmq/queen"
+	"queenmq/queen/internal/blocks"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/checkpoint"
 	"queenmq/queen/internal/cluster"
@@ -20,6 +21,7 @@ import (
 	"queenmq/queen/internal/merge"
 	"queenmq/queen/internal/objectstore"
 	"queenmq/queen/internal/reader"
+	"queenmq/queen/internal/share"
 	"queenmq/queen/internal/timer"
 	"queenmq/queen/internal/writer"
 	"queenmq/store"
@@ -79,6 +81,8 @@ type Broker struct {
 	DLQ            *deadletter.Service
 	Retention      *maintenance.Retention
 	Checkpoints    *checkpoint.Service
+	Blocks         *blocks.Service
+	Shares         *share.Service
 	Compactor      *maintenance.Compactor
 	Merger         *merge.Merger
 	Objects        *objectstore.Service
@@ -108,10 +112,21 @@ func Start(ctx context.Context, cfg queen.Config) (*Broker, error) {
 		DLQ:            service[deadletter.Service](e),
 		Retention:      service[maintenance.Retention](e),
 		Checkpoints:    service[checkpoint.Service](e),
+		Blocks:         service[blocks.Service](e),
+		Shares:         service[share.Service](e),
 		Compactor:      service[maintenance.Compactor](e),
 		Merger:         service[merge.Merger](e),
 		Objects:        service[objectstore.Service](e),
 	}, nil
+}
+
+// VisitBlocks runs the background tasks that are due in the blocks of large queues.
+func (b *Broker) VisitBlocks(ctx context.Context) error {
+	return b.Blocks.RunOnce(ctx,
+		blocks.Task{Name: store.TaskRetention, Every: time.Hour, Visit: b.Retention.VisitBlock},
+		blocks.Task{Name: store.TaskMerge, Every: time.Hour, Visit: b.Merger.VisitBlock},
+		blocks.Task{Name: store.TaskShare, Every: time.Hour, Visit: b.Shares.VisitBlock},
+		blocks.Task{Name: store.TaskCount, Every: time.Hour, Visit: b.Lag.VisitBlock})
 }
 
 // service returns the engine's field of type *T. It uses reflection so that

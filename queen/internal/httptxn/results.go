@@ -85,11 +85,14 @@ func (t *transaction) refreshMetadata(ctx context.Context, targets []*txTarget, 
 		return nil, nil
 	case store.TransactionGone:
 		target := targets[got.At]
-		if t.gone {
+		if t.gone[target.queue] {
 			at := t.msgAt[target.first]
 			return t.refuse(at, catalog.UnknownQueueError(queentype.QueueRef{Name: target.queue})), nil
 		}
-		t.gone = true
+		if t.gone == nil {
+			t.gone = map[string]bool{}
+		}
+		t.gone[target.queue] = true
 		target.staged.PartitionDeleted()
 		return nil, nil
 	case store.TransactionStale:

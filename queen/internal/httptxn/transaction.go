@@ -87,9 +87,9 @@ func orZero(t *queentype.Transacted) queentype.Transacted {
 // transaction is the state of one call of Transact.
 type transaction struct {
 	svc      *Service
-	id       uuid.UUID // the same for all attempts, so that SQL recognizes a retry
-	again    bool      // an earlier attempt may still be running
-	gone     bool      // a queue was found deleted
+	id       uuid.UUID       // the same for all attempts, so that SQL recognizes a retry
+	again    bool            // an earlier attempt may still be running
+	gone     map[string]bool // the queues that were found deleted, or without one of their partitions
 	msgs     []queentype.Message
 	mode     writer.RouteMode
 	check    LogCheck       // may be nil

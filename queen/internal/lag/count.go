@@ -3,7 +3,6 @@ package lag
 import (
 	"cmp"
 	"context"
-	"math"
 	"slices"
 	"time"
 
@@ -14,17 +13,8 @@ import (
 	"queenmq/store"
 )
 
-// stepSizes holds the initial, minimum and maximum number of partitions per query.
-type stepSizes struct{ initial, min, max int }
-
-const (
-	countSpansMax = 500 // partition ranges per query
-	// The step size adapts to keep each query between these durations.
-	stepDurationMax = 200 * time.Millisecond
-	stepDurationMin = 50 * time.Millisecond
-	// CountQueue counts queues up to this many partitions directly, without the cache.
-	directCountMax = 4000
-)
+// directCountMax is the size of the largest queue that CountQueue counts directly, without the cache.
+const directCountMax = 4000
 
 // Count reports on all queues. If counting is slow it returns the previous report; see
 // Count.At.
@@ -83,31 +73,38 @@ func (svc *Service) count(ctx context.Context) (*queentype.Count, error) {
 
 // countOf counts the queues, which must be sorted by name.
 func (svc *Service) countOf(ctx context.Context, queues []queentype.Queue) (*queentype.Count, error) {
-	c := &queentype.Count{At: time.Now()}
-	counted := make([]spanCounts, len(queues))
-	err := svc.inSteps(ctx, queues, func(ctx context.Context, spans []store.Span, queueIndex []int) error {
-		rows, err := svc.db.LagSummaries(ctx, spans)
-		if err != nil {
-			return dbcall.Wrap("count messages", err)
-		}
-		for len(rows) > 0 {
-			n := slices.IndexFunc(rows, func(r store.LagSummary) bool { return r.Span != rows[0].Span })
-			if n < 0 {
-				n = len(rows)
-			}
-			counted[queueIndex[rows[0].Span]].add(rows[:n])
-			rows = rows[n:]
-		}
-		return nil
-	})
+	s, err := svc.survey(ctx, queues)
 	if err != nil {
 		return nil, err
 	}
-	for i := range counted {
-		if len(counted[i].spans) > 0 || queues[i].Partitions == 0 { // otherwise it was deleted meanwhile
-			totals, groups := counted[i].sum(queues[i].Name)
-			c.Queues, c.Groups = append(c.Queues, totals), append(c.Groups, groups...)
+	return svc.countSurveyed(ctx, s)
+}
+
+func (svc *Service) countSurveyed(ctx context.Context, s *survey) (*queentype.Count, error) {
+	c := &queentype.Count{At: time.Now()}
+	counted := make([]spanCounts, len(s.queues))
+	if err := svc.countSpans(ctx, s.queues, s.spans, counted); err != nil {
+		return nil, err
+	}
+	for i, q := range s.queues {
+		sparse := catalog.Sparse(&q)
+		if len(counted[i].spans) == 0 && q.Partitions > 0 && !sparse {
+			continue // deleted meanwhile
 		}
+		stored := make([]store.LagSummary, len(s.stored[i]))
+		for n := range stored {
+			stored[n] = s.stored[i][n].LagSummary
+		}
+		eachSpan(stored, func(_ int, rows []store.LagSummary) { counted[i].add(rows) })
+		totals, groups := counted[i].sum(q.Name)
+		if len(stored) > 0 || sparse {
+			var err error
+			groups, err = svc.correct(ctx, s, i, &totals, groups)
+			if err != nil {
+				return nil, err
+			}
+		}
+		c.Queues, c.Groups = append(c.Queues, totals), append(c.Groups, groups...)
 	}
 	slices.SortFunc(c.Groups, func(a, b queentype.GroupLag) int {
 		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Queue, b.Queue))
@@ -115,51 +112,25 @@ func (svc *Service) countOf(ctx context.Context, queues []queentype.Queue) (*que
 	return c, nil
 }
 
-// inSteps calls step for all partitions of the queues, in chunks sized by the previous
-// step's duration, because a single query could exceed the statement timeout. queueIndex
-// maps each span to its index in queues.
-func (svc *Service) inSteps(ctx context.Context, queues []queentype.Queue, step func(ctx context.Context, spans []store.Span, queueIndex []int) error) error {
-	size := svc.steps.initial
-	var spans []store.Span
-	var queueIndex []int
-	remaining := size
-	flush := func() error {
-		ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
-		defer cancel()
-		began := time.Now()
-		if err := step(ctx, spans, queueIndex); err != nil {
-			return err
+// countSpans adds the counts of the spans to counted, which has an element for each queue.
+func (svc *Service) countSpans(ctx context.Context, queues []queentype.Queue, spans []queueSpan, counted []spanCounts) error {
+	return svc.inSteps(ctx, queues, spans, func(ctx context.Context, spans []store.Span, queueIndex []int) error {
+		rows, err := svc.db.LagSummaries(ctx, spans)
+		eachSpan(rows, func(span int, rows []store.LagSummary) { counted[queueIndex[span]].add(rows) })
+		return dbcall.Wrap("count messages", err)
+	})
+}
+
+// eachSpan calls visit with the rows of each span. rows must be sorted by span.
+func eachSpan(rows []store.LagSummary, visit func(span int, rows []store.LagSummary)) {
+	for len(rows) > 0 {
+		n := slices.IndexFunc(rows, func(r store.LagSummary) bool { return r.Span != rows[0].Span })
+		if n < 0 {
+			n = len(rows)
 		}
-		switch took := time.Since(began); {
-		case took > stepDurationMax:
-			size = max(size/2, svc.steps.min)
-		case took < stepDurationMin:
-			size = min(2*size, svc.steps.max)
-		}
-		spans, queueIndex, remaining = nil, nil, size
-		return nil
+		visit(rows[0].Span, rows[:n])
+		rows = rows[n:]
 	}
-	for i := range queues {
-		for from := 0; from < queues[i].Partitions; {
-			to := min(from+remaining, queues[i].Partitions)
-			remaining -= to - from
-			s := store.Span{Queue: queues[i].ID, From: from, To: to}
-			from = to
-			if to == queues[i].Partitions {
-				s.To = math.MaxInt32 // include newly created partitions
-			}
-			spans, queueIndex = append(spans, s), append(queueIndex, i)
-			if remaining == 0 || len(spans) == countSpansMax {
-				if err := flush(); err != nil {
-					return err
-				}
-			}
-		}
-	}
-	if len(spans) == 0 {
-		return nil
-	}
-	return flush()
 }
 
 // spanCounts holds the counts of a queue's spans. A group missing from a span has no

@@ -5,5 +5,6 @@
 // pages of partitions.
 //
 // Reports over all queues are computed on demand in bounded steps and shared by concurrent
-// callers. If a refresh is slow, callers get the previous report and its timestamp.
+// callers. If a refresh is slow, callers get the previous report and its timestamp. Large queues
+// are mostly not counted at that time; see large.go.
 package lag

@@ -189,8 +189,16 @@ type laggingQuery func(ctx context.Context, spans []store.Span, groups []store.S
 
 // oldestOf is oldestPending for some queues and their groups.
 func (svc *Service) oldestOf(ctx context.Context, queues []queentype.Queue, groups map[string][]string, query laggingQuery) ([]queentype.PartitionLag, error) {
+	s, err := svc.survey(ctx, queues)
+	if err != nil {
+		return nil, err
+	}
+	lagging, err := svc.laggingSpans(ctx, s, groups)
+	if err != nil {
+		return nil, err
+	}
 	var all []queentype.PartitionLag
-	err := svc.inSteps(ctx, queues, func(ctx context.Context, spans []store.Span, queueIndex []int) error {
+	err = svc.inSteps(ctx, queues, lagging, func(ctx context.Context, spans []store.Span, queueIndex []int) error {
 		var named []store.SpanGroup
 		for i := range spans {
 			for _, g := range groups[queues[queueIndex[i]].Name] {

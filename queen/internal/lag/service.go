@@ -25,7 +25,8 @@ type Service struct {
 	db      *store.DB
 	catalog *catalog.Catalog
 
-	steps     stepSizes // immutable
+	steps     stepSizes // immutable, as is largeFrom
+	largeFrom int
 	counts    cachedResult[*queentype.Count]
 	lagging   cachedResult[[]queentype.PartitionLag]
 	idle      cachedResult[store.IdleGroups]
@@ -40,6 +41,7 @@ func New(cfg Config) *Service {
 		db:        cfg.DB,
 		catalog:   cfg.Catalog,
 		steps:     stepSizes{initial: 2000, min: 100, max: 10_000},
+		largeFrom: largeFrom,
 		refreshes: make(chan func(context.Context), 3),
 	}
 }

@@ -23,36 +23,53 @@ func (svc *Service) Usage(ctx context.Context) (*queentype.Usage, error) {
 	for _, q := range queues {
 		byName[q.Name] = &queentype.QueueUsage{ID: q.ID}
 	}
+	deleted := map[string]int64{} // by queue; every group has passed these messages
+	add := func(name string, u *store.SpanUsage) {
+		q := byName[name]
+		q.Appended += u.Appended
+		q.AppendedBytes += u.AppendedBytes
+		q.SizeBytes += u.SizeBytes
+		q.DeadLetters += u.DeadLetters
+		deleted[name] += u.Deleted
+		for group, sum := range u.OffsetSums {
+			offsetSums[groupKey{name, model.DisplayGroup(group)}] += sum
+		}
+	}
 	usage := &queentype.Usage{At: time.Now()}
-	err = svc.inSteps(ctx, queues, func(ctx context.Context, spans []store.Span, queueIndex []int) error {
+	s, err := svc.survey(ctx, queues)
+	if err != nil {
+		return nil, err
+	}
+	for i, stored := range s.stored {
+		for _, c := range stored {
+			u := store.SpanUsage{Appended: c.Appended, AppendedBytes: c.AppendedBytes, SizeBytes: c.SizeBytes, Deleted: c.Deleted}
+			if c.Group != nil {
+				u.OffsetSums = map[string]float64{*c.Group: c.OffsetSum}
+			}
+			add(queues[i].Name, &u)
+		}
+	}
+	err = svc.inSteps(ctx, queues, s.spans, func(ctx context.Context, spans []store.Span, queueIndex []int) error {
 		rows, err := svc.db.Usage(ctx, spans)
 		if err != nil {
 			return dbcall.Wrap("read queue usage", err)
 		}
-		for i, r := range rows {
-			name := queues[queueIndex[i]].Name
-			q := byName[name]
-			q.Appended += r.Appended
-			q.AppendedBytes += r.AppendedBytes
-			q.SizeBytes += r.SizeBytes
-			q.DeadLetters += r.DeadLetters
-			for group, sum := range r.OffsetSums {
-				offsetSums[groupKey{name, model.DisplayGroup(group)}] += sum
-			}
+		for i := range rows {
+			add(queues[queueIndex[i]].Name, &rows[i])
 		}
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	count, err := svc.countOf(ctx, queues) // last, because it omits queues deleted meanwhile
+	count, err := svc.countSurveyed(ctx, s) // last, because it omits queues deleted meanwhile
 	if err != nil {
 		return nil, err
 	}
 	for _, g := range count.Groups {
 		q := byName[g.Queue]
 		q.OldestAge = max(q.OldestAge, g.OldestAge)
-		usage.Groups = append(usage.Groups, queentype.GroupUsage{GroupLag: g, OffsetSum: offsetSums[groupKey{g.Queue, g.Group}]})
+		usage.Groups = append(usage.Groups, queentype.GroupUsage{GroupLag: g, OffsetSum: offsetSums[groupKey{g.Queue, g.Group}] + float64(deleted[g.Queue])})
 	}
 	for _, totals := range count.Queues {
 		q := byName[totals.Queue]
@@ -65,11 +82,17 @@ func (svc *Service) Usage(ctx context.Context) (*queentype.Usage, error) {
 // VisitPartitions calls visit for each partition of the queues and each group that
 // groupsOf names for that queue. Partitions created after the queue was counted are skipped.
 func (svc *Service) VisitPartitions(ctx context.Context, counted []queentype.QueueUsage, groupsOf func(queue string) []string, visit func(queentype.PartitionLag)) error {
-	queues := make([]queentype.Queue, len(counted))
-	for i, q := range counted {
-		queues[i] = queentype.Queue{ID: q.ID, Name: q.Queue, Partitions: q.Partitions}
+	all, err := svc.catalog.AllQueues(ctx)
+	if err != nil {
+		return err
 	}
-	return svc.inSteps(ctx, queues, func(ctx context.Context, spans []store.Span, queueIndex []int) error {
+	queues, whole := make([]queentype.Queue, len(counted)), make([]queueSpan, len(counted))
+	for i, q := range counted {
+		current, _ := queueNamed(all, q.Queue)
+		queues[i] = queentype.Queue{ID: q.ID, Name: q.Queue, Partitions: q.Partitions + current.FreeNumbers}
+		whole[i] = queueSpan{i, 0, queues[i].Partitions}
+	}
+	return svc.inSteps(ctx, queues, whole, func(ctx context.Context, spans []store.Span, queueIndex []int) error {
 		var groups []store.SpanGroup
 		for i := range spans {
 			q := &queues[queueIndex[i]]

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -45,6 +46,7 @@ type Compactor struct {
 
 	metrics     *compactorMetrics
 	compactions atomic.Pointer[map[int64]compactedTo] // progress at the last round, by partition
+	resume      atomic.Pointer[map[int64]int]         // see resumeAt
 	unwritten   sync.Map                              // the IDs of the partitions whose last pass could not write an object
 }
 
@@ -63,6 +65,7 @@ func NewCompactor(cfg CompactorConfig) *Compactor {
 // Limits of one compaction step. Appends to the partition wait while a write runs.
 const (
 	compactPartitionsMax = 500     // partitions checked per query
+	compactQueueMax      = 10_000  // partitions of one queue checked per round
 	compactReadMax       = 4 << 20 // bytes per read; may be exceeded by one segment
 	compactRowsMax       = 1000    // segments read at once
 	compactWriteMax      = 1 << 20 // bytes per write; may be exceeded by one segment
@@ -86,36 +89,60 @@ func (svc *Compactor) Run(ctx context.Context) {
 	}
 }
 
-// CompactOnce runs one round over the partitions that take accepts. It continues past a
-// failed partition and returns the first error.
+// CompactOnce runs one round over the partitions that take accepts. In each queue it checks a limited
+// number, and the next round resumes there. It continues past a failed partition and returns the first error.
 func (svc *Compactor) CompactOnce(ctx context.Context, take func(partition int64) bool) error {
 	var failed error
 	var queue int64
-	number := -1
-	seen := make(map[int64]compactedTo)
+	number, checked := -1, 0 // in that queue
+	seen, resume := make(map[int64]compactedTo), make(map[int64]int)
 	for ctx.Err() == nil {
 		rows, err := svc.db.CompactionDue(ctx, queue, number, compactPartitionsMax)
 		if err != nil {
 			return cmp.Or(failed, err)
 		}
-		for i := range rows {
+		skipped := false
+		for i := 0; i < len(rows) && !skipped; i++ {
+			if rows[i].Queue != queue {
+				checked = 0
+			}
 			queue, number = rows[i].Queue, rows[i].Number
-			svc.invalidateIfCompacted(seen, &rows[i])
-			if !take(rows[i].Partition) || !worthCompacting(&rows[i]) {
-				continue
+			if from := svc.resumeAt(queue); number < from {
+				number, skipped = from-1, true
+			} else if checked == compactQueueMax {
+				resume[queue], number, skipped = number, math.MaxInt32, true
+			} else {
+				checked++
+				svc.invalidateIfCompacted(seen, &rows[i])
+				failed = cmp.Or(failed, svc.compactIfDue(ctx, &rows[i], take))
 			}
-			err := svc.compactPartition(ctx, &rows[i])
-			if errors.Is(err, errCompactedElsewhere) || errors.Is(err, store.ErrNotCompacted) {
-				continue // the next round retries
-			}
-			failed = cmp.Or(failed, err)
 		}
-		if len(rows) < compactPartitionsMax {
+		if len(rows) < compactPartitionsMax && !skipped {
 			svc.compactions.Store(&seen)
+			svc.resume.Store(&resume)
 			break
 		}
 	}
 	return failed
+}
+
+// resumeAt returns the partition number at which the last round stopped in a queue, or 0.
+func (svc *Compactor) resumeAt(queue int64) int {
+	if resume := svc.resume.Load(); resume != nil {
+		return (*resume)[queue]
+	}
+	return 0
+}
+
+func (svc *Compactor) compactIfDue(ctx context.Context, r *store.CompactionRow, take func(partition int64) bool) error {
+	if !take(r.Partition) || !worthCompacting(r) {
+		return nil
+	}
+	err := svc.compactPartition(ctx, r)
+	if errors.Is(err, errCompactedElsewhere) || errors.Is(err, store.ErrNotCompacted) {
+		return nil // a later round retries
+	}
+	return err
 }
 
 // compactedTo is a partition's compaction progress.

@@ -3,16 +3,17 @@ package maintenance
 import (
 	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"sync/atomic"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/logcache"
-	"queenmq/queen/internal/model"
 	"queenmq/store"
 )
 
@@ -22,6 +23,8 @@ type RetentionConfig struct {
 	Log      *slog.Logger     // receives background errors
 	Catalog  *catalog.Catalog // resolves queues and partitions
 	LogCache *logcache.Cache  // is invalidated when records are removed
+	Registry prometheus.Registerer
+	OnPurge  func(*catalog.Partition) // reports a partition whose log start a user has raised
 
 	RetentionEvery time.Duration // is the pause between rounds
 }
@@ -34,8 +37,10 @@ type Retention struct {
 	catalog  *catalog.Catalog
 	logCache *logcache.Cache
 
-	lastChecked int64       // id of the last partition checked; owned by Run
-	sweeping    atomic.Bool // the last round left rows of a deleted queue, so the next follows at once
+	deletedPartitions prometheus.Counter
+
+	pass     store.PassCursor // owned by Run
+	sweeping atomic.Bool      // the last round left rows of a deleted queue, so the next follows at once
 }
 
 // NewRetention returns a Retention. It starts no goroutines.
@@ -46,6 +51,9 @@ func NewRetention(cfg RetentionConfig) *Retention {
 		log:      cfg.Log,
 		catalog:  cfg.Catalog,
 		logCache: cfg.LogCache,
+		deletedPartitions: promauto.With(cfg.Registry).NewCounter(prometheus.CounterOpts{
+			Name: "queen_deleted_partitions_total", Help: "Idle partitions that this broker has deleted.",
+		}),
 	}
 }
 
@@ -105,23 +113,21 @@ func (svc *Retention) Run(ctx context.Context) {
 	}
 }
 
-// RetainOnce runs one round over a limited number of partitions, resuming where the last
-// round ended. A round's cost is therefore bounded, and with more partitions each is
-// checked less often. It continues past a failed partition and returns the first error.
+// RetainOnce runs one round over a limited number of the queues' first partitions, resuming where
+// the last round ended. A round's cost is therefore bounded, and with more queues each is checked less
+// often. VisitBlock serves the other partitions. It continues past a failed partition and returns the
+// first error.
 func (svc *Retention) RetainOnce(ctx context.Context) error {
 	var failed error
 	for checked := 0; checked < retentionRoundMax && ctx.Err() == nil; checked += retentionPartitionsMax {
-		due, err := svc.db.RetentionDue(ctx, svc.lastChecked, retentionPartitionsMax, retentionRowsMax, idIndexSecondsMin)
+		partitions, next, err := svc.db.FirstPartitions(ctx, svc.pass, retentionPartitionsMax, false)
 		if err != nil {
 			failed = cmp.Or(failed, err)
 			break
 		}
-		for _, d := range due {
-			svc.lastChecked = d.Partition
-			failed = cmp.Or(failed, svc.purgePartition(ctx, d))
-		}
-		if len(due) < retentionPartitionsMax {
-			svc.lastChecked = 0
+		_, err = svc.expire(ctx, partitions)
+		svc.pass, failed = next, cmp.Or(failed, err)
+		if next == (store.PassCursor{}) {
 			break
 		}
 	}
@@ -139,50 +145,4 @@ func (svc *Retention) sweep(ctx context.Context) (more bool, err error) {
 		}
 	}
 	return true, nil
-}
-
-// purgePartition deletes all expired data of a partition. It loops because a busy partition writes
-// more segments per round than one query returns.
-func (svc *Retention) purgePartition(ctx context.Context, d store.DueRow) error {
-	for {
-		more := false
-		if d.LogStart >= 0 {
-			// Raise the log start first, so that no reader asks for deleted segments. SQL decides again
-			// how far, because a group may have been created or moved since d was read.
-			start, postponed, err := svc.db.ApplyRetention(ctx, d.Partition, retentionRowsMax)
-			more = !postponed
-			if errors.Is(err, store.ErrNotFound) {
-				return nil // the queue was deleted meanwhile
-			}
-			if err != nil {
-				return err
-			}
-			svc.logCache.InvalidateBelow(d.Partition, start)
-			if err := dbcall.RepeatStep(ctx, func() (more bool, err error) {
-				_, more, err = svc.db.PurgeSegments(ctx, d.Partition, retentionRowsMax, purgeBytesMax)
-				return more, err
-			}); err != nil {
-				return err
-			}
-		}
-		if d.Sidecar {
-			if err := dbcall.RepeatStep(ctx, func() (more bool, err error) {
-				_, more, err = svc.db.PurgeSidecar(ctx, d.Partition, retentionRowsMax, purgeBytesMax, idIndexSecondsMin, model.ProducerExpirySeconds)
-				return more, err
-			}); err != nil {
-				return err
-			}
-		}
-		if !more {
-			return nil
-		}
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		due, err := svc.db.RetentionDue(ctx, d.Partition-1, 1, retentionRowsMax, idIndexSecondsMin)
-		if err != nil || len(due) == 0 || due[0].Partition != d.Partition {
-			return err
-		}
-		d = due[0]
-	}
 }

@@ -18,7 +18,7 @@ var (
 	NewLatestKeys = newLatestKeys
 )
 
-func (svc *Retention) LastChecked() int64 { return svc.lastChecked }
+func (svc *Retention) StartsOver() bool { return svc.pass == store.PassCursor{} }
 
 func (l *latestKeys) Add(key []byte, offset int64) { l.add(key, offset) }
 

@@ -143,5 +143,6 @@ func (svc *Retention) finishTruncation(ctx context.Context, t truncation, start 
 	}
 	p.Observe(t.marks.Incarnation, start, t.marks.NextOffset, t.marks.Txn)
 	svc.logCache.InvalidateBelow(p.ID, start)
+	svc.cfg.OnPurge(p)
 	return start, nil
 }

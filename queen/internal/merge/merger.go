@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
+	"queenmq/queen/internal/blocks"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/objectstore"
@@ -41,8 +42,8 @@ type Merger struct {
 	db                *store.DB
 	merged, offloaded prometheus.Counter
 
-	after  int64 // the last partition of the previous round
-	behind bool  // a partition of this cycle has more work
+	pass   store.PassCursor
+	behind bool // a partition of this pass has more work
 }
 
 // New returns a Merger. It starts no goroutines.
@@ -67,45 +68,89 @@ func (m *Merger) Run(ctx context.Context, mine func(partition int64) bool) {
 	}
 }
 
-// MergeOnce runs rounds while there is a backlog. It must not run concurrently with itself.
+// MergeOnce runs rounds over the queues' first partitions while there is a backlog. It must not run
+// concurrently with itself. VisitBlock serves the other partitions.
 func (m *Merger) MergeOnce(ctx context.Context, mine func(partition int64) bool) error {
-	if m.db.FeatureLevel() < store.FeatureObjects || m.cfg.After < 0 && m.cfg.Objects == nil {
+	if !m.enabled() {
 		return nil
 	}
-	return dbcall.RepeatStep(ctx, func() (bool, error) { return m.runRound(ctx, mine) })
+	return dbcall.RepeatStep(ctx, func() (more bool, err error) {
+		partitions, next, err := m.db.FirstPartitions(ctx, m.pass, partitionsMax, false)
+		if err != nil {
+			return false, err
+		}
+		r, err := m.runRound(ctx, partitions, mine)
+		m.pass, m.behind = next, m.behind || r.behind
+		if dbcall.AlreadyLogged(err) {
+			return false, err
+		}
+		if next == (store.PassCursor{}) {
+			more, m.behind = m.behind, false
+			return more, err
+		}
+		return m.behind || len(r.advanced) > 0, err
+	})
 }
 
-// runRound does a limited amount of work in each of the next partitions.
-func (m *Merger) runRound(ctx context.Context, mine func(int64) bool) (more bool, failed error) {
+// VisitBlock is the task of merging in large queues.
+func (m *Merger) VisitBlock(ctx context.Context, b store.Block) (blocks.Outcome, error) {
+	if !m.enabled() {
+		return blocks.Outcome{}, nil
+	}
+	for {
+		r, err := m.runRound(ctx, b.Partitions, func(int64) bool { return true })
+		if len(r.advanced) > 0 {
+			r.outcome.Changed = len(r.advanced)
+			r.outcome.DueIn(0) // the next round finds what follows
+		}
+		if !r.behind || err != nil {
+			return r.outcome, err
+		}
+	}
+}
+
+func (m *Merger) enabled() bool {
+	return m.db.FeatureLevel() >= store.FeatureObjects && (m.cfg.After >= 0 || m.cfg.Objects != nil)
+}
+
+// runRound does a limited amount of work in each of the partitions.
+func (m *Merger) runRound(ctx context.Context, partitions []int64, mine func(int64) bool) (r *round, failed error) {
+	r = &round{Merger: m, conflicts: map[int64]bool{}}
+	if len(partitions) == 0 {
+		return r, nil
+	}
 	passes := passOffload
 	if m.cfg.Objects != nil {
 		passes++
 	}
-	states, err := m.db.MergeStates(ctx, m.after, partitionsMax, passes)
+	states, err := m.db.MergeStatesOf(ctx, partitions, passes)
 	if err != nil {
-		return false, err
+		return r, err
 	}
-	r := round{Merger: m, conflicts: map[int64]bool{}}
 	full := false // the disk is full, so only offloading can proceed
 	for i := range states {
 		s := &states[i]
-		m.after = s.Partition
-		if p, due := m.planFor(s); due && mine(s.Partition) && (p.offload || !full) {
-			if err := r.runPass(ctx, s, p); store.IsDiskReserve(err) {
-				full = true
-				delete(r.conflicts, s.Partition)
-			} else if err != nil {
-				failed, r.conflicts[s.Partition] = cmp.Or(failed, err), true
-			}
+		p, wanted := m.planFor(s)
+		if !wanted || !mine(s.Partition) {
+			continue
+		}
+		if s.Oldest.After(p.due) {
+			r.outcome.DueIn(s.Oldest.Sub(p.due))
+			continue
+		}
+		r.outcome.Waiting = true // in case the pass gets no further
+		if p.offload && m.cfg.Objects.Problem() != nil || !p.offload && full {
+			continue
+		}
+		if err := r.runPass(ctx, s, p); store.IsDiskReserve(err) {
+			full = true
+			delete(r.conflicts, s.Partition)
+		} else if err != nil {
+			failed, r.conflicts[s.Partition] = cmp.Or(failed, err), true
 		}
 		if dbcall.AlreadyLogged(failed) {
-			return false, failed
+			return r, failed
 		}
 	}
-	failed = cmp.Or(failed, r.finish(ctx))
-	if len(states) < partitionsMax*passes {
-		more, m.after, m.behind = m.behind, 0, false
-		return more, failed
-	}
-	return m.behind || len(r.advanced) > 0, failed
+	return r, cmp.Or(failed, r.finish(ctx))
 }

@@ -48,8 +48,8 @@ type plan struct {
 	cleanTo int64
 }
 
-// planFor returns the rules of a pass, and whether it has work.
-func (m *Merger) planFor(s *store.MergeState) (p plan, due bool) {
+// planFor returns the rules of a pass, and whether it has segments to work on once they are old enough.
+func (m *Merger) planFor(s *store.MergeState) (p plan, wanted bool) {
 	p = plan{offload: s.Pass == passOffload, cleanTo: s.CleanTo}
 	age := max(m.cfg.After, 0)
 	if s.Pass == passOld {
@@ -60,16 +60,16 @@ func (m *Merger) planFor(s *store.MergeState) (p plan, due bool) {
 	if s.RetentionMs >= 0 && s.RetentionMs/10 < p.span.Milliseconds() {
 		p.span = time.Duration(s.RetentionMs/10) * time.Millisecond
 	}
-	due = m.cfg.After > 0 && s.Segments > 1
+	wanted = m.cfg.After > 0 && s.Segments > 1
 	if p.offload {
 		o := &queentype.QueueOptions{Configs: s.Configs}
 		age = o.LocalRetention(m.cfg.LocalRetention)
 		p.span = min(p.span, age)
 		age += p.span
-		due = s.Segments > 0 && m.cfg.Objects.Mode(o) != model.StorageDatabase && m.cfg.Objects.Problem() == nil
+		wanted = s.Segments > 0 && m.cfg.Objects.Mode(o) != model.StorageDatabase
 	}
 	p.due = s.Now.Add(-age)
-	return p, due && !s.Oldest.After(p.due)
+	return p, wanted
 }
 
 func (p plan) accepts(c *store.MergeCandidate) bool {

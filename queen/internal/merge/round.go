@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"queenmq/queen/internal/blocks"
 	"queenmq/queen/internal/segment"
 	"queenmq/store"
 )
@@ -24,6 +25,8 @@ type round struct {
 	pendingBytes int
 	advanced     []progress
 	conflicts    map[int64]bool // partitions with a failed replacement, whose progress is not saved
+	behind       bool           // a limit ended a pass
+	outcome      blocks.Outcome
 }
 
 type progress struct {

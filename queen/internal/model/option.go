@@ -21,6 +21,8 @@ type OptionSpec struct {
 	Multiple  bool     // the value lists any number of Choices, separated by commas
 	Negated   bool     // the field holds the opposite of the value
 	JobQueues bool     // a value other than the default needs that feature level
+	// LargeQueues is JobQueues for the next level. Such an option applies only to queues created over HTTP.
+	LargeQueues bool
 	// Pattern marks a string of the form KEYWORD or KEYWORD:NAME, and describes it in OpenAPI.
 	Pattern string
 	check   func(string) error // of a string, or of each element of a list

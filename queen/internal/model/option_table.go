@@ -1,6 +1,7 @@
 package model
 
 import (
+	"fmt"
 	"math"
 	"reflect"
 	"strings"
@@ -96,6 +97,11 @@ var OptionSpecs = []*OptionSpec{
 		Help: "Delete messages of any age once every group that reads the queue has completed them.",
 	},
 	{
+		Field: "DeleteIdlePartitionsSeconds", Name: "deleteIdlePartitionsSeconds", Unit: Seconds, Max: math.MaxInt32, LargeQueues: true,
+		Section: SectionStorage, Label: "Delete idle partitions",
+		Help: "Delete a partition that holds nothing and was not used for this long, which must be at least 15 minutes. 0 keeps all partitions. Kafka clients cannot use such a queue.",
+	},
+	{
 		Field: "CompletedRetentionSeconds", Name: "completedRetentionSeconds", Unit: Seconds, Max: CompletedRetentionSecondsMax,
 		Help: "Keep ids available for acks at least this long. It deletes no messages.",
 	},
@@ -188,4 +194,14 @@ func cleanupPolicy(options any) any {
 		policies = append(policies, "delete")
 	}
 	return strings.Join(policies, ",")
+}
+
+// IdlePartitionSecondsMin is the lowest value of deleteIdlePartitionsSeconds. A partition's last ids
+// recognize a retried append for this long.
+const IdlePartitionSecondsMin = 900
+
+// SparseQueueError refuses a Kafka client a queue that deletes idle partitions.
+func SparseQueueError(queue string) error {
+	return fmt.Errorf("%w: %q deletes idle partitions (deleteIdlePartitionsSeconds), so their numbers have gaps and pass to new names; "+
+		"use it over HTTP, or use a topic", ErrPolicy, queue)
 }

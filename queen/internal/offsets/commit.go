@@ -67,6 +67,9 @@ func (svc *Service) resolveCommit(ctx context.Context, cs []queentype.Cursor) ([
 	for i, c := range cs {
 		out[i] = c
 		p, err := resolver.Partition(ctx, c.Partition)
+		if err == nil {
+			err = p.Queue.RequireNumbered()
+		}
 		switch {
 		case err != nil:
 			out[i].Err = err

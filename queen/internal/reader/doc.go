@@ -14,8 +14,8 @@
 //
 // A write on this broker wakes the fetch right after the commit. A write on another broker
 // is found by [Reader.Run] (poller.go), which polls the watermarks of all watched
-// partitions in one query. LISTEN/NOTIFY is not used because NOTIFY serializes commits.
-// The same loop reads the feed of each queue that has waiting pops (feed.go).
+// partitions in one query. The same loop reads the feed of each queue that has waiting pops
+// or many watched partitions (feed.go). [Reader.Hint] makes it poll at once.
 //
 // A fetch can also wait for memory, for up to 10 seconds, in [ResponseBudget.Reserve].
 //
@@ -24,6 +24,6 @@
 // Only committed records are returned. Only PostgreSQL decides that an offset is out of
 // range, and only a primary that can commit decides that it is beyond the end. A cached log
 // end is trusted only while its partition is polled. Records deleted by another broker may
-// be served until the next poll, or for Config.WatchFor if polls fail. A corrupt segment
+// be served until their partition's next poll, or for Config.WatchFor if polls fail. A corrupt segment
 // fails only its own partition.
 package reader

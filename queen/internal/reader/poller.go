@@ -3,6 +3,7 @@ package reader
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"queenmq/queen/internal/catalog"
@@ -17,10 +18,15 @@ func (rd *Reader) Run(ctx context.Context) {
 	pause := rd.cfg.PollMax
 	logError := dbcall.ErrorLogger(rd.log, "poll for other brokers' writes")
 	var was membership
+	var hintFrom time.Time // a hint does not bring a poll forward to before this time
 	for next := time.Now().Add(pause); ; {
-		delay.Sleep(ctx, min(rd.cfg.PollMax, time.Until(next)))
+		hinted := rd.awaitHint(ctx, min(rd.cfg.PollMax, time.Until(next)))
 		if ctx.Err() != nil {
 			return
+		}
+		if hinted && hintFrom.Before(next) {
+			next = hintFrom
+			delay.Sleep(ctx, min(rd.cfg.PollMax, time.Until(next)))
 		}
 		rd.syncEpoch()
 		began := time.Now()
@@ -33,7 +39,8 @@ func (rd *Reader) Run(ctx context.Context) {
 		}
 		found, polled, err := rd.pollOnce(ctx)
 		was.alone = rd.brokers.Alone()
-		pause = rd.cfg.pollPause(pause, found, was.alone, dbcall.EstimateWork(time.Since(began), polled))
+		took := dbcall.EstimateWork(time.Since(began), polled)
+		pause, hintFrom = rd.cfg.pollPause(pause, found, was.alone, took), time.Now().Add(pollShareHinted*took)
 		if err != nil {
 			if ctx.Err() == nil {
 				logError(err)
@@ -42,6 +49,30 @@ func (rd *Reader) Run(ctx context.Context) {
 		}
 		next = time.Now().Add(pause)
 	}
+}
+
+// Hint reports that another broker has written to the queues, or to any if there are none. If a reader
+// waits there, the next poll starts at once.
+func (rd *Reader) Hint(queues []int64) {
+	if len(queues) == 0 || slices.ContainsFunc(queues, func(id int64) bool { return rd.Watches.has(id) || rd.followed.has(id) }) {
+		select {
+		case rd.hinted <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// awaitHint waits for up to d, and reports whether there was a hint.
+func (rd *Reader) awaitHint(ctx context.Context, d time.Duration) bool {
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-rd.hinted:
+		return true
+	case <-t.C:
+	case <-ctx.Done():
+	}
+	return false
 }
 
 // membership is the poller's last view of the other brokers.
@@ -65,8 +96,9 @@ func (rd *Reader) refreshMembership(ctx context.Context, was *membership) bool {
 // The pause after a poll is at least this multiple of its duration, to limit database
 // load.
 const (
-	pollShare      = 10
-	pollShareAlone = 200 // when no other broker is known
+	pollShare       = 10
+	pollShareHinted = 4   // when another broker has reported a write
+	pollShareAlone  = 200 // when no other broker is known
 )
 
 // pollPause returns the pause before the next poll. It is PollMin after a write was found
@@ -84,8 +116,8 @@ func (c *Config) pollPause(last time.Duration, found, alone bool, took time.Dura
 
 // pollOnce reports whether it found a write, and how many partitions and queues it polled.
 func (rd *Reader) pollOnce(ctx context.Context) (found bool, polled int, err error) {
-	found, polled, err = rd.pollWatched(ctx)
 	written, read, feedErr := rd.pollFeed(ctx)
+	found, polled, err = rd.pollWatched(ctx)
 	return found || written, polled + read, cmp.Or(err, feedErr)
 }
 
@@ -97,7 +129,7 @@ func (rd *Reader) pollOnce(ctx context.Context) (found bool, polled int, err err
 func (rd *Reader) pollWatched(ctx context.Context) (found bool, polled int, err error) {
 	// Poll for longer than watched trusts a watermark, so trusted watermarks are always
 	// polled.
-	parts := rd.Watches.since(time.Now().Add(-2 * rd.cfg.WatchFor))
+	parts := rd.leaveToFeed(rd.Watches.since(time.Now().Add(-2 * rd.cfg.WatchFor)))
 	if len(parts) == 0 {
 		return false, 0, nil
 	}

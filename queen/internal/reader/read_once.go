@@ -73,7 +73,7 @@ func (rd *Reader) readOnce(ctx context.Context, items []readState, budget *attem
 		s.result.Release() // from the previous attempt
 		s.result, s.segs, s.loading = queentype.ReadAnswer{}, nil, nil
 		if s.p.Queue.Deleted.Load() {
-			s.result, failed = errorResult(catalog.UnknownQueueError(s.item.Partition.Queue)), true
+			s.result, failed = errorResult(s.p.GoneError(s.item.Partition.Queue)), true
 			continue
 		}
 		if last := s.item.LastFetchedEpoch; last >= 0 && last < epoch && !pollStateOf(s.p).epochChecked.Load().covers(epoch, s.item) {

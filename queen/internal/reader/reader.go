@@ -2,6 +2,7 @@ package reader
 
 import (
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -49,6 +50,8 @@ type Reader struct {
 
 	Watches       *watchSet // the partitions that Run polls
 	followed      followed
+	leftToFeed    atomic.Int64  // watched partitions that the last poll did not query
+	hinted        chan struct{} // capacity 1; wakes Run
 	corruptionLog corruptionLog
 	Metrics       *metrics // counts reads by source
 }
@@ -67,7 +70,8 @@ func New(cfg Config) *Reader {
 		stopping:       cfg.Stopping,
 		syncEpoch:      cfg.SyncEpoch,
 		onWrite:        cfg.OnWrite,
-		Watches:        &watchSet{m: map[*catalog.Partition]struct{}{}},
+		Watches:        &watchSet{m: map[*catalog.Partition]struct{}{}, byQueue: map[int64]int{}},
+		hinted:         make(chan struct{}, 1),
 		followed:       followed{queues: map[int64]*following{}},
 		Metrics:        newMetrics(cfg.Registry),
 	}

@@ -17,3 +17,5 @@ func (r *ResponseBudget) HasWaiters() bool { return r.bytes.Wanted() }
 
 // Left returns the free bytes.
 func (r *ResponseBudget) Left() int { return int(r.bytes.Size() - r.bytes.Held()) }
+
+func (rd *Reader) LeftToFeed() int { return int(rd.leftToFeed.Load()) }

@@ -11,8 +11,9 @@ import (
 // watchSet holds the partitions to poll: those recently waited on and, with several
 // brokers, those recently read from the cache.
 type watchSet struct {
-	mu sync.Mutex
-	m  map[*catalog.Partition]struct{}
+	mu      sync.Mutex
+	m       map[*catalog.Partition]struct{}
+	byQueue map[int64]int // how many of them each queue has
 }
 
 // Add watches p for a waiting reader.
@@ -29,7 +30,17 @@ func (w *watchSet) touch(p *catalog.Partition, lastUsed *atomic.Int64, now time.
 	lastUsed.Store(now.UnixNano())
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.m[p] = struct{}{}
+	if _, known := w.m[p]; !known {
+		w.m[p] = struct{}{}
+		w.byQueue[p.Queue.ID]++
+	}
+}
+
+// has reports whether a partition of the queue is watched.
+func (w *watchSet) has(queue int64) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.byQueue[queue] > 0
 }
 
 // since drops the partitions last used before t and returns the rest.
@@ -40,6 +51,10 @@ func (w *watchSet) since(t time.Time) []*catalog.Partition {
 	for p := range w.m {
 		if max(pollStateOf(p).waitedAt.Load(), pollStateOf(p).cacheReadAt.Load()) < t.UnixNano() {
 			delete(w.m, p)
+			w.byQueue[p.Queue.ID]--
+			if w.byQueue[p.Queue.ID] == 0 {
+				delete(w.byQueue, p.Queue.ID)
+			}
 			continue
 		}
 		out = append(out, p)

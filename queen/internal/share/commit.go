@@ -191,6 +191,8 @@ func (svc *Service) apply(ctx context.Context, p *partition, id uuid.UUID, call 
 		return result, dbcall.Wrap("acquire or acknowledge records", err)
 	}
 	svc.metrics.count(call, &result)
+	log, _ := p.view()
+	svc.cfg.OnConsume(log)
 	svc.observe(p, result.State, requested)
 	if result.Rejected {
 		if err := svc.sweep(ctx, p.ShareKey); err != nil {

@@ -33,6 +33,7 @@ type Config struct {
 	GroupConfigs   *groupconfig.Service
 	Offsets        *offsets.Service
 	OnReleased     func(group string, p *catalog.Partition) // reports messages that an unordered group can pop again
+	OnConsume      func(*catalog.Partition)                 // reports that records were acquired or acknowledged
 	Stopping       <-chan struct{}                          // closed at shutdown to end all waits
 	Registry       prometheus.Registerer
 }

@@ -2,6 +2,7 @@ package writer
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -109,7 +110,7 @@ func (w *Writer) appendOne(ctx context.Context, resolver *catalog.Resolver, grou
 	}
 	p, err := resolver.Partition(ctx, it.Partition)
 	if err == nil {
-		err = w.catalog.RequireWritable(ctx, p.Queue)
+		err = cmp.Or(p.Queue.RequireNumbered(), w.catalog.RequireWritable(ctx, p.Queue))
 	}
 	if err != nil {
 		return refuse(err)

@@ -8,15 +8,23 @@ import (
 	"queenmq/store"
 )
 
+// uncachedOffsetsMax is the size below which searching a partition's ids is cheap.
+const uncachedOffsetsMax = 256
+
 // askDedupCache narrows the offsets that SQL must search for the flush's ids. SQL still
 // decides whether an id is stored.
 func (w *Writer) askDedupCache(f *flush, m catalog.Watermarks, window int) dedup.Answer {
 	if f.p.ID == 0 { // not created yet
 		return dedup.Answer{Verified: -1}
 	}
-	a := w.dedupCache.Ask(dedup.Question{
-		Partition: f.p.ID, Epoch: m.Epoch, WindowSeconds: int32(window), Hashes: f.hashes, Next: m.Next,
-	})
+	a := dedup.Answer{Verified: -1}
+	// The cache would take a small partition that starts at a high offset for a large one, and load it.
+	if f.p.FirstOffset == 0 || m.Next-f.p.FirstOffset >= uncachedOffsetsMax {
+		a = w.dedupCache.Ask(dedup.Question{
+			Partition: f.p.ID, Epoch: m.Epoch, WindowSeconds: int32(window), Hashes: f.hashes, Next: m.Next,
+		})
+	}
+	a.Verified = max(a.Verified, f.p.FirstOffset-1)
 	unverified := m.Next - 1 - a.Verified
 	f.search = search{kind: searchShort, mode: a.Mode, offsets: unverified}
 	for _, s := range a.Suspects {

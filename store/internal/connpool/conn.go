@@ -45,6 +45,9 @@ func (c *Conn) Release() {
 	c.release(!pc.IsClosed() && !pc.IsBusy() && pc.TxStatus() == 'I')
 }
 
+// Discard is Release for a connection whose session must not be used again.
+func (c *Conn) Discard() { c.release(false) }
+
 func (c *Conn) release(reusable bool) {
 	p := c.lane.pool
 	c.idleSince = time.Now()

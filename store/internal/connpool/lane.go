@@ -15,6 +15,7 @@ type Lane struct {
 	max    int
 	urgent bool
 	slow   bool
+	spare  bool
 
 	// Guarded by pool.mu. A part also counts in its parent's inUse, and its waits only there.
 	waiters  list.List // of *waiter
@@ -38,6 +39,9 @@ func (p *Pool) Lane(n int) *Lane { return p.add(&Lane{max: n}) }
 // others leave it an open connection.
 func (p *Pool) UrgentLane(n int) *Lane { return p.add(&Lane{max: n, urgent: true}) }
 
+// SpareLane adds a lane for optional work. The pool is not sized for it.
+func (p *Pool) SpareLane(n int) *Lane { return p.add(&Lane{max: n, spare: true}) }
+
 // Part adds a lane that shares l's connections and takes turns with l.
 func (l *Lane) Part() *Lane { return l.pool.add(&Lane{max: l.max, parent: l}) }
 
@@ -49,7 +53,7 @@ func (p *Pool) add(l *Lane) *Lane {
 	defer p.mu.Unlock()
 	l.pool = p
 	p.lanes = append(p.lanes, l)
-	if l.parent == nil && !l.urgent {
+	if l.parent == nil && !l.urgent && !l.spare {
 		p.laneTotal += l.max
 	}
 	return l

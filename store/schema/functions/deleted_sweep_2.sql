@@ -7,8 +7,7 @@
 -- partitions, so a step that is cut off is taken up by the next.
 --
 -- Locks: the queue's row (place 3; one that is locked is left to whoever holds
--- it), its partitions in ascending id (place 4; their numbers ascend with
--- their ids), then what is deleted; with the queue's row that of cluster (a leaf).
+-- it), its partitions in ascending id (place 4), then what is deleted; with the queue's row that of cluster (a leaf).
 -- Dead letters are locked in ascending id, in a call that locks no partition or segment.
 -- Indexes: queues_deleted and the primary keys. A step finds the key it may go up
 -- to and deletes that range: with IN the planner would join against the whole partition.
@@ -22,7 +21,8 @@ DECLARE
     v_bytes bigint := p_bytes;
     v_size  bigint;
     v_queue bigint;
-    v_part  bigint;
+    v_part  bigint := 0;
+    v_batch bigint[];
     v_to    bigint;
     v_block integer;
     v_group text;
@@ -33,9 +33,28 @@ BEGIN
     IF NOT FOUND THEN
         RETURN true;
     END IF;
+    -- A large queue mostly has small partitions, of about four rows each. Those go in one batch.
+    v_batch := ARRAY(
+        SELECT p.id FROM (SELECT x.id FROM log_partitions x WHERE x.queue_id = v_queue AND x.number >= 1000 ORDER BY x.number LIMIT p_rows / 4) p
+         WHERE (SELECT count(*) <= 16 AND COALESCE(sum(y.size), 0) <= p_bytes * 4 / p_rows
+                  FROM ((SELECT x.size FROM log_segments x WHERE x.partition_id = p.id ORDER BY x.end_offset LIMIT 17)
+                         UNION ALL (SELECT pg_column_size(x.hashes) FROM log_txns x WHERE x.partition_id = p.id ORDER BY x.end_offset LIMIT 17)) y)
+           AND (SELECT true FROM dead_segments x WHERE x.partition_id = p.id ORDER BY x.end_offset LIMIT 1) IS NULL);
+    IF cardinality(v_batch) > p_rows / 8 THEN
+        v_batch := ARRAY(SELECT p.id FROM log_partitions p WHERE p.id = ANY (v_batch) ORDER BY p.id FOR UPDATE);
+        DELETE FROM log_segments WHERE partition_id = ANY (v_batch);
+        PERFORM partitions_remove_1(v_batch);
+        RETURN false;
+    END IF;
     LOOP
-        SELECT p.id INTO v_part FROM log_partitions p WHERE p.queue_id = v_queue ORDER BY p.number LIMIT 1 FOR UPDATE;
-        EXIT WHEN NOT FOUND;
+        SELECT p.id INTO v_to FROM log_partitions p WHERE p.queue_id = v_queue AND p.number >= 1000 ORDER BY p.number LIMIT 1;
+        IF NOT FOUND THEN
+            SELECT p.id INTO v_to FROM log_partitions p WHERE p.queue_id = v_queue ORDER BY p.number LIMIT 1;
+            EXIT WHEN NOT FOUND;
+        END IF;
+        IF v_to < v_part THEN RETURN false; END IF;  -- out of lock order
+        v_part := v_to;
+        PERFORM FROM log_partitions p WHERE p.id = v_part FOR UPDATE;
 
         SELECT max(x.end_offset), sum(x.size) INTO v_to, v_size
           FROM (SELECT y.*, sum(y.size) OVER (ORDER BY y.end_offset) - y.size AS before

@@ -7,7 +7,7 @@
 -- Locks: none if all exist, and otherwise the queue's row, new rows, and those of
 -- partitions_announce_1. Indexes: queues_pkey, log_partitions_queue_id_name_key, log_txns_pkey.
 CREATE FUNCTION partitions_create_1(p_queue bigint, p_names text[])
-RETURNS TABLE (id bigint, queue_id bigint, number integer, name text, log_start bigint, log_end bigint)
+RETURNS TABLE (id bigint, queue_id bigint, number integer, name text, log_start bigint, log_end bigint, first_offset bigint)
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$

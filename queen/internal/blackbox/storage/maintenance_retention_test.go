@@ -54,21 +54,23 @@ func TestOneRetentionRoundDeletesAllExpiredSegments(t *testing.T) {
 // A round checks a limited number of partitions.
 func TestRetentionResumesWhereTheLastRoundEnded(t *testing.T) {
 	t.Parallel()
-	const n = maintenance.RetentionRoundMax + 5
+	const n = maintenance.RetentionRoundMax/3 + 5
 	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.RetentionEvery = time.Hour })
-	enginetest.CreateTopic(t, e, "t", n)
-	expiredSegments(t, e, enginetest.At("t", 0), 3)
-	expiredSegments(t, e, enginetest.At("t", n-1), 3)
+	for _, topic := range []string{"s", "t", "u"} {
+		enginetest.CreateTopic(t, e, topic, n)
+	}
+	expiredSegments(t, e, enginetest.At("s", 0), 3)
+	expiredSegments(t, e, enginetest.At("u", n-1), 3)
 	for round, want := range [][2]int64{{3, 0}, {3, 3}} {
 		if err := e.Retention.RetainOnce(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if a, b := logStart(t, e, enginetest.At("t", 0)), logStart(t, e, enginetest.At("t", n-1)); a != want[0] || b != want[1] {
+		if a, b := logStart(t, e, enginetest.At("s", 0)), logStart(t, e, enginetest.At("u", n-1)); a != want[0] || b != want[1] {
 			t.Errorf("after round %d the first log starts at %d and the last at %d, want %v", round, a, b, want)
 		}
 	}
-	if e.Retention.LastChecked() != 0 {
-		t.Errorf("the next round would resume after partition %d, want it to start over", e.Retention.LastChecked())
+	if !e.Retention.StartsOver() {
+		t.Error("the next round would resume, want it to start over")
 	}
 }
 

@@ -1,0 +1,239 @@
+//go:build long
+
+package consume_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"queenmq/compat/testkit/poll"
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/store"
+	"queenmq/store/storetest"
+)
+
+// orderLog is a broker with manual maintenance, for tests of the queue "orders".
+type orderLog struct{ enginetest.StoredLog }
+
+func openOrders(t *testing.T, db *store.DB) orderLog {
+	return orderLog{enginetest.OpenStoredLog(t, db)}
+}
+
+func (l orderLog) configure(p queen.OptionsPatch) {
+	l.T.Helper()
+	p.Merge = true
+	l.Must(enginetest.ErrorOf(l.Configure(l.T.Context(), "orders", p)))
+}
+
+// visit runs the background work that is due. After a change of options, that includes all blocks.
+func (l orderLog) visit() {
+	l.T.Helper()
+	for range 2 {
+		l.Exec(`UPDATE block_tasks SET due_at = now() WHERE due_at < now() + interval '2 seconds'`)
+		l.Must(l.Retention.RetainOnce(l.T.Context()), l.VisitBlocks(l.T.Context()))
+	}
+}
+
+// pass lets time pass for the log and for the schedule.
+func (l orderLog) pass(d time.Duration) {
+	l.T.Helper()
+	for _, change := range []string{
+		`log_partitions SET created_at = created_at`, `log_segments SET max_timestamp = 0, created_at = created_at`, `log_txns SET created_at = created_at`,
+		`cursors SET delivery_as_of = delivery_as_of - $1::interval, committed_at = committed_at`, `share_progress SET acked_at = acked_at`, `block_tasks SET due_at = due_at`,
+	} {
+		l.Exec(`UPDATE `+change+` - $1::interval`, d)
+	}
+}
+
+// pop leases one message from each of up to n partitions.
+func (l orderLog) pop(r queen.PopRequest, n int) []queen.Popped {
+	l.T.Helper()
+	r.Queue, r.Batch, r.Partitions = "orders", n, n
+	got, err := l.Pop(l.T.Context(), r)
+	l.Must(err)
+	return got
+}
+
+// complete pops and completes the messages of n partitions.
+func (l orderLog) complete(group string, n int) {
+	l.T.Helper()
+	for n > 0 {
+		got := l.pop(queen.PopRequest{Group: group, AutoAck: true}, min(n, 256))
+		if len(got) == 0 {
+			l.T.Fatalf("%d partitions are missing", n)
+		}
+		n -= len(got)
+	}
+}
+
+// report formats all that the lag service says about the queues, except for ages.
+func (l orderLog) report() string {
+	l.T.Helper()
+	usage, err := l.Lag.Usage(l.T.Context())
+	l.Must(err)
+	var text strings.Builder
+	for _, q := range usage.Queues {
+		q.OldestAge = 0
+		fmt.Fprintf(&text, "%+v\n", q)
+	}
+	for _, g := range usage.Groups {
+		g.OldestAge = 0
+		fmt.Fprintf(&text, "%+v\n", g)
+	}
+	return text.String()
+}
+
+func (l orderLog) awaitCheckpoints(groups int) {
+	l.T.Helper()
+	poll.Until(l.T, "the checkpoints are current", func() bool { return l.Count(`group_checkpoints WHERE scan_from IS NULL`) == groups })
+}
+
+func TestStoredCountsEqualAFullCount(t *testing.T) {
+	t.Parallel()
+	const orders = 2600
+	db := storetest.Isolated(t)
+	l, full := openOrders(t, db), openOrders(t, storetest.Open(t, db))
+	l.Lag.SetLargeFrom(store.BlocksFrom)
+	same := func(after string) {
+		t.Helper()
+		l.visit()
+		if got, want := l.report(), full.report(); got != want {
+			t.Fatalf("after %s:\n%swant\n%s", after, got, want)
+		}
+	}
+	pushOrders(t, l.Broker, 0, orders, queen.Queued)
+	same("the pushes")
+	l.Exec(`UPDATE block_counts SET appended = appended + 1 WHERE block = 4`)
+	if l.report() == full.report() {
+		t.Fatal("the stored counts are not used")
+	}
+	l.Want(l.Push(t.Context(), []queen.Message{enginetest.Msg("orders", "order-1001", "paid", "2")})[0].Err, nil)
+	same("a push to an old partition")
+	l.complete("g", 1300)
+	same("pops")
+	l.Want(len(l.pop(queen.PopRequest{Group: "u", Ordered: new(false), Partition: "order-1100"}, 1)), 1)
+	same("a pop of an unordered group")
+	l.Must(enginetest.ErrorOf(l.Seek(t.Context(), "g", "orders", "order-1002", queen.SeekTo{Start: true})))
+	same("a seek")
+	l.Must(l.Truncate(t.Context(), []queen.Truncation{{Partition: enginetest.At("orders", 1400), Before: 1}})[0].Err)
+	same("a purge")
+
+	lagging, _, err := l.Lagging(t.Context(), 0)
+	wantLagging, _, errFull := full.Lagging(t.Context(), 0)
+	l.Must(err, errFull)
+	l.Want(len(lagging), len(wantLagging))
+
+	// A group's lag follows at once, without any visit.
+	l.awaitCheckpoints(2)
+	l.complete("g", 200)
+	got, want := l.groupLag("g"), full.groupLag("g")
+	l.Want([]any{got.Pending, got.Behind, got.OldestAt}, []any{want.Pending, want.Behind, want.OldestAt})
+
+	l.Exec(`DELETE FROM share_progress; DELETE FROM share_ranges; DELETE FROM share_partitions; DELETE FROM subscriptions WHERE group_name = 'u'`)
+	l.Want(l.groupLag("u"), queen.GroupLag{})
+	same("the deletion of a group")
+}
+
+func (l orderLog) groupLag(group string) queen.GroupLag {
+	l.T.Helper()
+	usage, err := l.Lag.Usage(l.T.Context())
+	l.Must(err)
+	for _, g := range usage.Groups {
+		if g.Group == group {
+			return g.GroupLag
+		}
+	}
+	return queen.GroupLag{}
+}
+
+func TestBlocksAreVisitedOnlyWhenWorkIsDue(t *testing.T) {
+	t.Parallel()
+	const orders, late = 1600, `block_tasks WHERE due_at < 'infinity'`
+	l := openOrders(t, storetest.Isolated(t))
+	pushOrders(t, l.Broker, 0, orders, queen.Queued)
+	l.visit()
+	l.Want(l.Count(`block_tasks WHERE task = 'retention'`), 3)
+	l.Want(l.Count(late), 0)
+
+	// Time alone makes merging due, and later the expiry of ids.
+	for _, id := range []string{"paid", "sent"} {
+		l.Must(l.Push(t.Context(), []queen.Message{enginetest.Msg("orders", "order-1300", id, "2")})[0].Err)
+	}
+	l.visit()
+	l.Want(l.Count(late+` AND block = 5`), 2)
+	l.Want(l.Count(late), 2)
+	l.pass(2 * time.Minute)
+	l.visit()
+	l.Want([]int{l.Count(`log_segments`), l.Count(`log_txns`)}, []int{orders, orders + 2})
+	l.pass(time.Hour)
+	l.visit()
+	l.Want([]int{l.Count(`log_txns`), l.Count(late)}, []int{orders, 0})
+
+	// A new option applies to the old partitions, and so do the acks that follow.
+	l.configure(queen.OptionsPatch{DeleteCompleted: new(true)})
+	l.complete("g", 1100)
+	l.visit()
+	l.Want(l.Count(`log_segments`), orders-1100)
+	leased := l.pop(queen.PopRequest{Group: "g", Partition: "order-1599"}, 1)
+	l.visit()
+	enginetest.AckAll(t, l.Broker, leased[0], queen.AckCompleted)
+	l.pass(2 * time.Hour)
+	l.visit()
+	l.Want(l.Count(`log_segments`), orders-1101)
+
+	l.configure(queen.OptionsPatch{RetentionMs: new((4 * time.Hour).Milliseconds())})
+	l.visit()
+	l.Want(l.Count(`log_segments`), orders-1101)
+	l.pass(2 * time.Hour)
+	l.visit()
+	l.Want([]int{l.Count(`log_segments`), l.Count(late)}, []int{0, 0})
+
+	l.Must(enginetest.ErrorOf(l.DeleteQueue(t.Context(), queen.QueueRef{Name: "orders"})))
+	l.Must(l.Retention.RetainOnce(t.Context()))
+	for _, table := range []string{"log_partitions", "log_txns", "cursors", "queues", "block_tasks", "block_counts", "block_checkpoints"} {
+		l.Want(fmt.Sprint(table, l.Count(table)), fmt.Sprint(table, 0))
+	}
+}
+
+func TestRecheckFindsAChangeThatNobodyReported(t *testing.T) {
+	t.Parallel()
+	l := openOrders(t, storetest.Isolated(t))
+	l.configure(queen.OptionsPatch{RetentionMs: new(time.Hour.Milliseconds())})
+	pushOrders(t, l.Broker, 0, 1300, queen.Queued)
+	l.visit()
+	l.Exec(`UPDATE log_segments SET created_at = created_at - interval '2 hours', max_timestamp = 0`)
+	for _, left := range []int{300, 50, 0} {
+		l.visit()
+		l.Want(l.Count(`log_segments`), left)
+		l.Exec(`UPDATE block_checkpoints SET rechecked_at = rechecked_at - interval '5 minutes'`)
+	}
+}
+
+func TestChangeDuringAVisitKeepsTheBlockDue(t *testing.T) {
+	t.Parallel()
+	l := openOrders(t, storetest.Isolated(t))
+	pushOrders(t, l.Broker, 0, 1001, queen.Queued)
+	l.visit()
+	ctx, queue := t.Context(), enginetest.Query[int64](t, l.DB, `SELECT id FROM queues`)
+	mark := func() { l.Must(l.DB.MarkBlocks(ctx, queue, []store.BlockTask{store.TaskCount}, map[int]int{4: 1})) }
+	mark()
+	b, err := l.DB.TakeBlock(ctx, queue, store.TaskCount, time.Now().Add(time.Minute), time.Hour)
+	l.Must(err)
+	l.Want([]int{b.From, b.To, len(b.Partitions), b.Changes}, []int{1000, 1250, 1, 1})
+	mark()
+	l.Must(l.DB.FinishBlock(ctx, b, nil))
+	l.Want(l.Count(`block_tasks WHERE due_at <= now()`), 1)
+}
+
+func TestExpiredLockBecomesADeadLetterInABlock(t *testing.T) {
+	t.Parallel()
+	l := openOrders(t, storetest.Isolated(t))
+	l.configure(queen.OptionsPatch{MaxDeliveries: new(1)})
+	pushOrders(t, l.Broker, 0, 1100, queen.Queued)
+	l.Want(len(l.pop(queen.PopRequest{Group: "u", Ordered: new(false), Partition: "order-1050", Lease: 2 * time.Second}, 1)), 1)
+	l.visit()
+	poll.Until(t, "the sweep has stored the dead letter", func() bool { return l.Count(`dead_letters`) == 1 })
+}

@@ -1,0 +1,242 @@
+//go:build long
+
+package consume_test
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"queenmq/compat/testkit/poll"
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/store"
+	"queenmq/store/storetest"
+)
+
+var deletesIdle = queen.OptionsPatch{DeleteIdlePartitionsSeconds: new(900), DeleteCompleted: new(true)}
+
+func (l orderLog) names() string {
+	l.T.Helper()
+	return enginetest.Query[string](l.T, l.DB, `SELECT COALESCE(string_agg(name, ' ' ORDER BY name), '') FROM log_partitions`)
+}
+
+func (l orderLog) push(partition, id string) queen.Pushed {
+	l.T.Helper()
+	got := l.Push(l.T.Context(), []queen.Message{enginetest.Msg("orders", partition, id, "1")})[0]
+	l.Must(got.Err)
+	return got
+}
+
+func TestOnlyAPartitionThatHoldsNothingIsDeleted(t *testing.T) {
+	t.Parallel()
+	l := openOrders(t, storetest.Isolated(t))
+	l.configure(deletesIdle)
+	for _, name := range []string{"done", "unread", "dead", "leased", "sought"} {
+		l.push(name, "created")
+	}
+	take := func(name string) queen.Popped {
+		return l.pop(queen.PopRequest{Group: "g", Partition: name, Lease: 24 * time.Hour}, 1)[0]
+	}
+	enginetest.AckAll(t, l.Broker, take("done"), queen.AckCompleted)
+	enginetest.AckAll(t, l.Broker, take("sought"), queen.AckCompleted)
+	enginetest.AckAll(t, l.Broker, take("dead"), queen.AckDead)
+	take("leased")
+	l.Must(l.Truncate(t.Context(), []queen.Truncation{{Partition: enginetest.At("orders", 3), Before: 1}})[0].Err)
+
+	l.pass(59 * time.Minute) // the ids are still in the window
+	l.visit()
+	l.Want(l.names(), "dead done leased sought unread")
+	l.Want(l.push("done", "created").Status, queen.Duplicate)
+	l.Must(enginetest.ErrorOf(l.Seek(t.Context(), "g", "orders", "sought", queen.SeekTo{})))
+	l.pass(2 * time.Minute)
+	l.visit()
+	l.Want(l.names(), "dead leased sought unread")
+	l.pass(15 * time.Minute)
+	l.visit()
+	l.Want(l.names(), "dead leased unread")
+	l.Want(l.Count(`cursors`), 2)
+	l.Want(enginetest.Query[int](t, l.DB, `SELECT partitions FROM queue_info`), 3)
+
+	// Pages lead over the gaps.
+	var paged []string
+	for from, more := 0, true; more; more = from > 0 {
+		page, next, err := l.Partitions(t.Context(), "orders", from, 1)
+		l.Must(err)
+		for _, p := range page {
+			paged = append(paged, p.Name)
+		}
+		from = next
+	}
+	l.Want(paged, []string{"unread", "dead", "leased"})
+	l.Want(enginetest.DepthOf(t, l.Broker, "orders", nil), " unread=1 dead=0 leased=0")
+}
+
+func TestReturningNameStartsAboveItsOffsetsAndReachesEveryGroup(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	l, other := openOrders(t, db), openOrders(t, storetest.Open(t, db))
+	l.push("a", "0")
+	other.push("b", "0") // both brokers have listed the partitions
+	l.configure(deletesIdle)
+	groups := []queen.PopRequest{{Group: "g"}, {Group: "u", Ordered: new(false)}, {Group: "named", Partition: "a"}}
+	next := int64(1)
+	for round, write := range []func(id string){
+		func(id string) { other.push("a", id) },
+		func(id string) {
+			enginetest.Transact(t, l.Broker, queen.Transaction{Operations: []queen.Operation{
+				enginetest.PushOp(enginetest.Msg("orders", "a", id, "1")),
+			}})
+		},
+		func(id string) {
+			l.Exec(`SELECT push('orders', '1'::jsonb, partition => 'a', transaction_id => $1)`, id)
+			poll.Until(t, "the message is published", func() bool { return l.Count(`outbox_pending`) == 0 })
+		},
+	} {
+		for _, r := range groups {
+			r.AutoAck = true
+			other.pop(r, 10)
+		}
+		other.pop(queen.PopRequest{Group: "named", AutoAck: true}, 10)
+		l.pass(2 * time.Hour)
+		l.visit()
+		l.Want(l.names(), "")
+
+		write("0") // the window has passed
+		l.Want(l.push("a", "0").Status, queen.Duplicate)
+		l.Want(l.push("a", "1").Offset, next+1)
+		for _, r := range groups {
+			r.AutoAck = true
+			got := other.pop(r, 10)
+			if len(got) != 1 || len(got[0].Messages) != 2 || got[0].Messages[0].Offset != next {
+				t.Fatalf("round %d: %s got %+v, want two messages from offset %d", round, r.Group, got, next)
+			}
+		}
+		next += 2
+		usage, err := l.Lag.Usage(t.Context())
+		l.Must(err)
+		l.Want([]any{usage.Queues[0].Partitions, usage.Queues[0].Appended, usage.Groups[0].OffsetSum}, []any{1, next + 1, next + 1})
+	}
+}
+
+func TestPushThatRacesWithTheDeletionIsStoredOnce(t *testing.T) {
+	t.Parallel()
+	const orders = 40
+	db := storetest.Isolated(t)
+	l, other := openOrders(t, db), openOrders(t, storetest.Open(t, db))
+	l.configure(deletesIdle)
+	for round := range 5 {
+		pushOrders(t, l.Broker, 0, orders, queen.Queued)
+		l.complete("g", orders)
+		l.visit()
+		l.pass(2 * time.Hour)
+		var wg sync.WaitGroup
+		for i := range 2 * orders {
+			wg.Go(func() {
+				m := enginetest.Msg("orders", fmt.Sprint("order-", i/2), "late", "1")
+				if got := [...]orderLog{l, other}[i%2].Push(t.Context(), []queen.Message{m})[0]; got.Err != nil {
+					t.Error(got.Err)
+				}
+			})
+			if i == round*orders/4 {
+				wg.Go(func() {
+					if err := other.Retention.RetainOnce(t.Context()); err != nil {
+						t.Error(err)
+					}
+				})
+			}
+		}
+		wg.Wait()
+		got := drainOrders(t, other.Broker, true)
+		l.Want(len(got), orders)
+		for name, n := range got {
+			l.Want(fmt.Sprint(name, "=", n), name+"=1")
+		}
+	}
+}
+
+func TestDeletionSkipsAPartitionThatIsInUse(t *testing.T) {
+	t.Parallel()
+	l := openOrders(t, storetest.Isolated(t))
+	l.configure(deletesIdle)
+	l.push("a", "1")
+	l.complete("g", 1)
+	l.visit()
+	l.pass(2 * time.Hour)
+	for _, lock := range []string{
+		`SELECT FROM log_partitions FOR NO KEY UPDATE`, `SELECT FROM cursors FOR NO KEY UPDATE`, `SELECT pg_advisory_xact_lock_shared(retention_lock_key(id)) FROM queues`,
+	} {
+		tx, err := l.Pool.Begin(t.Context())
+		l.Must(err)
+		l.Must(enginetest.ErrorOf(tx.Exec(t.Context(), lock)), l.Retention.RetainOnce(t.Context()), tx.Rollback(t.Context()))
+		l.Want(l.names(), "a")
+	}
+	// The call decides again, whatever the broker has found.
+	ids := enginetest.Query[[]int64](t, l.DB, `SELECT ARRAY[queue_id, id] FROM log_partitions`)
+	l.push("a", "2")
+	deleted, err := l.DB.DeleteIdlePartitions(t.Context(), ids[0], ids[1:], 900)
+	l.Must(err)
+	l.Want(len(deleted), 0)
+}
+
+func TestTablesLevelOffUnderEndlessNewNames(t *testing.T) {
+	t.Parallel()
+	const orders = 1300
+	l := openOrders(t, storetest.Isolated(t))
+	l.Lag.SetLargeFrom(store.BlocksFrom)
+	l.configure(deletesIdle)
+	var sizes []string
+	for round := range 3 {
+		pushOrders(t, l.Broker, round*orders, (round+1)*orders, queen.Queued)
+		l.complete("g", orders)
+		l.visit()
+		l.pass(2 * time.Hour)
+		l.visit()
+		sizes = append(sizes, enginetest.Query[string](t, l.DB, `
+			SELECT concat_ws(' ', (SELECT count(*) FROM log_partitions), (SELECT count(*) FROM log_txns), (SELECT count(*) FROM cursors),
+			       (SELECT count(*) FROM partition_numbers), (SELECT count(*) FROM block_tasks), (SELECT count(*) FROM block_counts))`))
+		usage, err := l.Lag.Usage(t.Context())
+		l.Must(err)
+		l.Want([]any{usage.Queues[0].Partitions, usage.Queues[0].Appended, len(usage.Groups)}, []any{0, (round + 1) * orders, 1})
+	}
+	l.Want(sizes, "[0 0 0 1300 6 2 0 0 0 1300 6 2 0 0 0 1300 6 2]")
+}
+
+func TestOptionThatDeletesIdlePartitions(t *testing.T) {
+	t.Parallel()
+	l, ctx := openOrders(t, storetest.Isolated(t)), t.Context()
+	enginetest.CreateTopic(t, l.Broker, "topic", 1)
+	for name, seconds := range map[string]int{"orders": 899, "topic": 900} {
+		if _, err := l.Configure(ctx, name, queen.OptionsPatch{DeleteIdlePartitionsSeconds: &seconds}); !errors.Is(err, queen.ErrInvalidConfig) {
+			t.Errorf("%d seconds on %s: %v", seconds, name, err)
+		}
+	}
+	l.Want(enginetest.Query[bool](t, l.DB, `SELECT feature_level < 5 FROM cluster`), true)
+	l.configure(deletesIdle)
+	l.Want(enginetest.Query[int](t, l.DB, `SELECT feature_level FROM cluster`), 5)
+	for _, validate := range []bool{true, false} {
+		replaced, err := l.Configure(ctx, "orders", queen.OptionsPatch{Validate: validate})
+		l.Must(err)
+		l.Want([]any{replaced.Queue.Options.DeleteIdlePartitionsSeconds, replaced.Queue.Options.DeleteCompleted}, []any{900, false})
+	}
+
+	// Kafka clients are refused until the option is off and no number is free.
+	l.configure(deletesIdle)
+	l.push("a", "1")
+	l.complete("g", 1)
+	l.push("b", "1")
+	commit := func() error {
+		got, err := l.CommitOffsets(ctx, "kafka", queen.Fence{}, []queen.Cursor{{Partition: enginetest.At("orders", 1), Epoch: -1}})
+		l.Must(err)
+		return got[0].Err
+	}
+	l.Want(errors.Is(commit(), queen.ErrPolicy), true)
+	l.pass(2 * time.Hour)
+	l.visit()
+	l.configure(queen.OptionsPatch{DeleteIdlePartitionsSeconds: new(0)})
+	l.Want(errors.Is(commit(), queen.ErrPolicy), true)
+	l.push("c", "1")
+	poll.Until(t, "Kafka clients can use the queue again", func() bool { return commit() == nil })
+}

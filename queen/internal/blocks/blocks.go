@@ -1,0 +1,122 @@
+// Package blocks schedules the background work of large queues, so that an idle partition needs none.
+// Create a [Service] with [New], and start [Service.Run] with the tasks.
+//
+// A queue's partitions from number 1,000 on form blocks of 250. A task is due in a block when one of its
+// partitions was written or consumed, or at a time that the last visit has named. The schedule is stored
+// in PostgreSQL, and all brokers share the visits. It only proposes: each task decides for itself what to do.
+package blocks
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
+	"queenmq/store"
+)
+
+const (
+	feedPage     = 10_000 // entries in one step
+	feedStepsMax = 5      // of one queue in a round
+	idleFactor   = 5      // ratio of the pauses between rounds without and with large queues
+)
+
+var (
+	afterWrite = []store.BlockTask{store.TaskRetention, store.TaskMerge, store.TaskShare, store.TaskCount}
+	afterUse   = []store.BlockTask{store.TaskRetention, store.TaskShare, store.TaskCount}
+)
+
+// Config configures a Service.
+type Config struct {
+	DB      *store.DB
+	Log     *slog.Logger
+	Brokers func() int    // returns the number of live brokers
+	Every   time.Duration // pause between updates of the schedule
+}
+
+// Service keeps the schedule and runs the tasks.
+type Service struct {
+	cfg    Config
+	queues atomic.Pointer[[]int64] // those that have blocks
+
+	mu      sync.Mutex
+	touched map[int64]map[int]int // changes by queue and block; guarded by mu
+}
+
+// New returns a Service. It starts no goroutines.
+func New(cfg Config) *Service {
+	svc := &Service{cfg: cfg, touched: map[int64]map[int]int{}}
+	svc.queues.Store(new([]int64))
+	return svc
+}
+
+// Touch reports a change to a partition that is not in the feed: a group has consumed from it or was
+// moved, or it was purged. If the report is lost, the tasks are only late.
+func (svc *Service) Touch(p *catalog.Partition) {
+	if p.Number < store.BlocksFrom {
+		return
+	}
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	if svc.touched[p.Queue.ID] == nil {
+		svc.touched[p.Queue.ID] = map[int]int{}
+	}
+	svc.touched[p.Queue.ID][int(p.Number)/store.BlockSize]++
+}
+
+// Run keeps the schedule and runs the tasks until ctx ends. A task that hangs delays no other.
+func (svc *Service) Run(ctx context.Context, tasks ...Task) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	for _, t := range tasks {
+		wg.Go(func() { svc.runTask(ctx, t) })
+	}
+	failed := dbcall.ErrorLogger(svc.cfg.Log, "schedule background work in large queues")
+	for delay.Sleep(ctx, svc.cfg.Every); ctx.Err() == nil; {
+		began := time.Now()
+		more, err := svc.schedule(ctx)
+		if err != nil && ctx.Err() == nil {
+			failed(err)
+		}
+		took := min(time.Since(began), time.Second) // the rest was probably a wait
+		switch {
+		case more && err == nil:
+			delay.Sleep(ctx, took)
+		case len(*svc.queues.Load()) == 0:
+			delay.Sleep(ctx, idleFactor*svc.cfg.Every)
+		default:
+			delay.Sleep(ctx, max(svc.cfg.Every, pauseFactor*took))
+		}
+	}
+}
+
+// schedule makes tasks due where partitions have changed, and reports whether a feed has more entries.
+// It continues past a failure, and returns the first.
+func (svc *Service) schedule(ctx context.Context) (more bool, failure error) {
+	queues, err := svc.cfg.DB.BlockQueues(ctx)
+	if err != nil {
+		return false, err
+	}
+	svc.queues.Store(&queues)
+	svc.mu.Lock()
+	touched := svc.touched
+	svc.touched = map[int64]map[int]int{}
+	svc.mu.Unlock()
+	for _, queue := range queues {
+		if touched[queue] != nil {
+			failure = cmp.Or(failure, svc.cfg.DB.MarkBlocks(ctx, queue, afterUse, touched[queue]))
+		}
+		behind := true
+		for step := 0; behind && step < feedStepsMax; step++ {
+			behind, err = svc.cfg.DB.AdvanceBlocks(ctx, queue, afterWrite, feedPage)
+			failure = cmp.Or(failure, err)
+		}
+		more = more || behind
+	}
+	return more, failure
+}

@@ -1,0 +1,113 @@
+package blocks
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
+	"queenmq/store"
+)
+
+const (
+	// pauseFactor is the ratio of the pause after a visit to its duration, if none of the block's partitions
+	// had changed. With all changed there is no pause, so a task keeps up with any load.
+	pauseFactor = 9
+	pauseMax    = 5 * time.Second
+	// retryAfter is when a visit is repeated that has failed or not ended.
+	retryAfter = time.Minute
+)
+
+// afterDeletion lists the tasks that depend on log starts.
+var afterDeletion = []store.BlockTask{store.TaskShare, store.TaskCount}
+
+// Task is one kind of background work.
+type Task struct {
+	Name  store.BlockTask
+	Every time.Duration // pause between rounds, and so the least time between two visits to a block
+	Visit func(context.Context, store.Block) (Outcome, error)
+}
+
+// Outcome is the result of a visit. The zero value leaves the block alone until it changes.
+type Outcome struct {
+	Changed int // partitions in which the visit had work
+	// Waiting asks for further visits at doubling intervals, because work may arise without a report.
+	Waiting bool
+	in      *time.Duration
+}
+
+// DueIn asks for a visit after d at the latest.
+func (o *Outcome) DueIn(d time.Duration) {
+	if o.in == nil || d < *o.in {
+		o.in = new(max(d, 0))
+	}
+}
+
+func (svc *Service) runTask(ctx context.Context, t Task) {
+	failed := dbcall.ErrorLogger(svc.cfg.Log, "run the task "+string(t.Name)+" in large queues")
+	for delay.Sleep(ctx, t.Every); ctx.Err() == nil; {
+		more, err := svc.round(ctx, t, delay.Sleep)
+		if err != nil && ctx.Err() == nil {
+			failed(err)
+		}
+		if !more || err != nil {
+			delay.Sleep(ctx, t.Every)
+		}
+	}
+}
+
+// round visits the blocks that were due at its start, taking the queues in turn. It stops after t.Every, so
+// that a backlog in one queue does not delay the others, and then reports more.
+func (svc *Service) round(ctx context.Context, t Task, pause func(context.Context, time.Duration)) (more bool, failure error) {
+	queues := *svc.queues.Load()
+	if len(queues) == 0 {
+		return false, nil
+	}
+	now, queues, err := svc.cfg.DB.BlocksDue(ctx, queues, t.Name)
+	if err != nil {
+		return false, err
+	}
+	for began := time.Now(); len(queues) > 0 && time.Since(began) < t.Every && ctx.Err() == nil; {
+		var left []int64
+		for _, queue := range queues {
+			rest, err := svc.visit(ctx, t, queue, now)
+			if err == nil {
+				left = append(left, queue)
+				pause(ctx, rest)
+			} else if !errors.Is(err, errNoneDue) {
+				failure = cmp.Or(failure, err)
+			}
+		}
+		queues = left
+	}
+	return len(queues) > 0, failure
+}
+
+var errNoneDue = errors.New("no block is due")
+
+// visit runs a task in a queue's next block, and returns the pause that is due after it.
+func (svc *Service) visit(ctx context.Context, t Task, queue int64, dueAt time.Time) (pause time.Duration, err error) {
+	began := time.Now()
+	b, err := svc.cfg.DB.TakeBlock(ctx, queue, t.Name, dueAt, retryAfter)
+	if errors.Is(err, store.ErrNotFound) {
+		return 0, errNoneDue
+	}
+	if err != nil {
+		return 0, err
+	}
+	o, err := t.Visit(ctx, b)
+	if t.Name == store.TaskRetention && o.Changed > 0 {
+		err = cmp.Or(err, svc.cfg.DB.MarkBlocks(ctx, queue, afterDeletion, map[int]int{b.From / store.BlockSize: o.Changed}))
+	}
+	if err != nil {
+		return 0, err
+	}
+	if o.Waiting {
+		o.DueIn(max(b.Quiet, t.Every))
+	}
+	unchanged := time.Duration(max(store.BlockSize-b.Changes-o.Changed, 0))
+	pause = time.Since(began) * pauseFactor * time.Duration(svc.cfg.Brokers()) * unchanged / store.BlockSize
+	return min(pause, pauseMax), svc.cfg.DB.FinishBlock(ctx, b, o.in)
+}

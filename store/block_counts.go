@@ -1,0 +1,62 @@
+package store
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+)
+
+var (
+	blockCountsSaveSQL   = statement("block_counts_save")
+	blockCountsSumSQL    = statement("block_counts_sum")
+	blocksLaggingSQL     = statement("blocks_lagging")
+	unfinishedNumbersSQL = statement("unfinished_numbers")
+)
+
+// BlockCount is a row of LagSummaries for blocks, with the totals of SpanUsage.
+type BlockCount struct {
+	LagSummary
+	OffsetSum                                   float64 // if Group is set
+	Appended, AppendedBytes, SizeBytes, Deleted int64   // if it is nil
+}
+
+// SaveBlockCounts stores the result of a visit of TaskCount. It must have a row with a nil Group.
+func (db *DB) SaveBlockCounts(ctx context.Context, b Block, counts []BlockCount) error {
+	_, err := pollRows(ctx, db, db.admin, "store counts", noColumns, blockCountsSaveSQL, b.Queue, b.From/BlockSize, b.version, counts)
+	return err
+}
+
+// BlockCounts returns the stored counts of a queue's partitions from BlocksFrom to below end, which is at
+// most the given number. Blocks with the same groups are added up, and share a value of Span.
+func (db *DB) BlockCounts(ctx context.Context, queue int64, below int) (counts []BlockCount, end int, err error) {
+	block := BlocksFrom / BlockSize
+	counts, err = readRows(ctx, db, db.admin, "read stored counts", func(row pgx.CollectableRow) (c BlockCount, err error) {
+		columns := append([]any{&block}, c.columns()...)
+		err = row.Scan(append(columns, &c.OffsetSum, &c.Appended, &c.AppendedBytes, &c.SizeBytes, &c.Deleted)...)
+		return c, err
+	}, blockCountsSumSQL, queue, below/BlockSize)
+	return counts, block * BlockSize, err
+}
+
+// LaggingBlocks returns up to limit blocks in which the groups had their oldest due messages at the last count.
+func (db *DB) LaggingBlocks(ctx context.Context, queue int64, groups []string, limit int) ([]Span, error) {
+	return readRows(ctx, db, db.admin, "find lagging blocks", func(row pgx.CollectableRow) (_ Span, err error) {
+		var n int
+		err = row.Scan(&n)
+		return Span{Queue: queue, From: n * BlockSize, To: (n + 1) * BlockSize}, err
+	}, blocksLaggingSQL, queue, groups, limit)
+}
+
+// GroupBacklog is what a group's checkpoint says about its lag in a queue.
+type GroupBacklog struct {
+	Group string
+	Kind  GroupKind
+	// Numbers includes every partition in which the group has lag. It is nil if the group has no valid
+	// checkpoint, or there are too many.
+	Numbers []int32
+}
+
+// GroupBacklogs returns a row for each subscription to a queue, with up to limit partitions.
+func (db *DB) GroupBacklogs(ctx context.Context, queue int64, limit int) ([]GroupBacklog, error) {
+	return readRows(ctx, db, db.admin, "list unfinished partitions", pgx.RowToStructByPos[GroupBacklog], unfinishedNumbersSQL, queue, limit)
+}
