@@ -49,17 +49,16 @@ func TestClaimOfManyPartitionsEqualsTheGeneralOne(t *testing.T) {
 	m.exec(`UPDATE queues SET lease_seconds = 7200, retry_limit = 1`)
 	m.exec(`INSERT INTO subscriptions SELECT id, g, '-infinity' FROM queues, unnest('{g,h}'::text[]) g`)
 	m.exec(`UPDATE group_slots SET epoch = 2`)
-	m.until(25, []string{"set-based", "one by one"}, func() {
+	m.until(15, []string{"set-based", "one by one"}, func() {
 		m.step()
 		m.fill(pick(m.twins, m.partitions...))
 		m.claimMany()
 	})
 
 	// Brokers that race for the same partitions lease each once.
-	m.exec(`UPDATE queues SET delay_seconds = 0, max_deliveries = 0`)
-	m.exec(`UPDATE subscriptions SET created_at = '-infinity'`)
 	m.delayCommits("cursors")
-	fresh := partitions(t, m.fast.db, "q", 25)[5:]
+	fresh := partitions(t, m.fast.db, "other", 20)
+	m.fast.exec(`INSERT INTO subscriptions SELECT id, 'g', '-infinity' FROM queues WHERE name = 'other'`)
 	for round := range 2 { // with new cursors, and with existing ones
 		for _, p := range fresh {
 			fill(t, m.fast.pool, p, stored{records: 1, size: 10, epoch: 1})

@@ -382,7 +382,7 @@ func testPlans(t *testing.T, full bool) {
 		{"retention_raise", func() error { return w.query("retention_raise", p[:2], 500) }},
 		{"segments_purge_many", func() error { return w.query("segments_purge_many", p[:2], 2) }},
 		{"partitions_delete_idle", func() error {
-			exec(t, pool, `UPDATE queues SET delete_idle_partitions_seconds = 900`)
+			exec(t, pool, `UPDATE queues SET fixed = false, delete_idle_partitions_seconds = 900`)
 			exec(t, pool, `INSERT INTO log_partitions (queue_id, number, name, start_offset, created_at) VALUES ($1, 500, 'idle', 3, '2000-01-01')`, queue)
 			return w.query("partitions_delete_idle", queue, query[[]int64](t, pool, `SELECT ARRAY[id] FROM log_partitions WHERE name = 'idle'`), 900)
 		}},

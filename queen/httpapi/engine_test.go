@@ -122,11 +122,6 @@ func (e *testEngine) Seek(ctx context.Context, group, queue, partition string, t
 	return e.Engine.Seek(ctx, group, queue, partition, to)
 }
 
-func (e *testEngine) SeekPage(ctx context.Context, group, queue string, from int, to queen.SeekTo) ([]queen.Sought, int, error) {
-	e.record(func() { e.lastSeek = to })
-	return e.Engine.SeekPage(ctx, group, queue, from, to)
-}
-
 func (e *testEngine) Timers(ctx context.Context, ops []queen.TimerOp) ([]queen.TimerResult, error) {
 	e.record(func() { e.lastTimers = slices.Clone(ops) })
 	return e.Engine.Timers(ctx, ops)

@@ -181,7 +181,7 @@ WITH positions AS MATERIALIZED (
 SELECT q.name
   FROM (SELECT f.queue_id FROM found f
          UNION ALL
-        SELECT o.id FROM (SELECT x.id FROM queues x WHERE (SELECT count(*) FROM positions) > 10000 AND x.id > 0 AND x.deleted_at IS NULL
+        SELECT o.id FROM ((SELECT x.id FROM queues x WHERE (SELECT count(*) FROM positions) > 10000 AND x.id > 0 ORDER BY x.id)
                            EXCEPT SELECT f.queue_id FROM found f OFFSET 0) o
          WHERE COALESCE((SELECT true FROM log_partitions p WHERE p.queue_id = o.id AND p.number < 10000
                             AND (SELECT true FROM cursors c WHERE c.partition_id = p.id AND c.group_name = $1) ORDER BY p.number LIMIT 1),

@@ -1,5 +1,5 @@
 -- group_delete_2 is one step of deleting a group or some of its offsets. Its result and its first
--- ten parameters are those of share_delete_1, which it calls. The first step also deletes and
+-- ten parameters are those of share_delete_2, which it calls. The first step also deletes and
 -- counts the offsets in scope that are pending in Kafka transactions, so that no commit restores
 -- them. As in cursors, an offset stays if the slot's owner began its request later.
 --
@@ -12,7 +12,7 @@
 -- then aborts one of the three calls, which is safe to retry.
 --
 -- Locks: the call's advisory lock; the slot (exclusive with p_id); transaction_offsets in primary
--- key order; then those of group_release_1 and share_delete_1; those of subscriptions_deleted_1,
+-- key order; then those of group_release_1 and share_delete_2; those of subscriptions_deleted_1,
 -- or the retention locks (shared). The caller holds the group's lock.
 -- Indexes: transaction_offsets_group, transaction_offsets_pkey, log_partitions_pkey.
 CREATE FUNCTION group_delete_2(
@@ -54,7 +54,7 @@ BEGIN
         PERFORM group_release_1(p_group, p_queue);
     END IF;
     v_queues := ARRAY(SELECT b.queue_id FROM subscriptions b WHERE b.group_name = p_group AND (p_queue IS NULL OR b.queue_id = p_queue));
-    v_result := share_delete_1(gen_random_uuid(), p_group, p_slot, p_slot_epoch, p_slot_serial,
+    v_result := share_delete_2(gen_random_uuid(), p_group, p_slot, p_slot_epoch, p_slot_serial,
                                p_queue, p_partition, p_subscriptions, p_after, p_rows);
     IF v_result -> 'refused' IS NULL THEN
         FOREACH v_row IN ARRAY v_pending LOOP

@@ -50,7 +50,7 @@ func TestFetchOfManyPartitionsFollowsTheFeed(t *testing.T) {
 	enginetest.CreateTopic(t, a, "t", partitions)
 	r := queen.ReadRequest{MinBytes: 1, MaxBytes: 1 << 20, MaxWait: 2 * time.Minute}
 	for n := range partitions {
-		r.Items = append(r.Items, queen.ReadItem{Partition: enginetest.At("t", n), MaxBytes: 1000, CurrentEpoch: -1, LastFetchedEpoch: -1})
+		r.Items = append(r.Items, queen.ReadItem{Partition: enginetest.At("t", int32(n)), MaxBytes: 1000, CurrentEpoch: -1, LastFetchedEpoch: -1})
 	}
 	high := make(chan int64)
 	go func() {

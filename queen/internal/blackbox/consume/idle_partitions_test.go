@@ -91,7 +91,7 @@ func TestReturningNameStartsAboveItsOffsetsAndReachesEveryGroup(t *testing.T) {
 			}})
 		},
 		func(id string) {
-			l.Exec(`SELECT push('orders', '1'::jsonb, partition => 'a', transaction_id => $1)`, id)
+			l.Exec(`SELECT push('orders', '1'::jsonb, partition_name => 'a', transaction_id => $1)`, id)
 			poll.Until(t, "the message is published", func() bool { return l.Count(`outbox_pending`) == 0 })
 		},
 	} {
