@@ -33,8 +33,8 @@ $$;
 CREATE TRIGGER set_feed_queue BEFORE INSERT ON log_txns
     FOR EACH ROW WHEN (NEW.queue_id IS NULL) EXECUTE FUNCTION set_feed_queue();
 
--- 0029_feed_index.sql builds this index concurrently, which waits for every open snapshot in the
--- database. A new or small installation is spared that wait.
+-- Beside running brokers, 0029_feed_index.sql builds this index concurrently, which waits for every
+-- open snapshot in the database. A new or small installation is spared that wait.
 DO $$
 BEGIN
     IF pg_relation_size('log_txns') < 8 * 1024 * 1024 THEN
