@@ -10,6 +10,9 @@ import (
 	"queenmq/store"
 )
 
+// asOlderRelease makes the rest of a transaction look like a call of release 0.3.0.
+const asOlderRelease = `SELECT set_config('queen.feature_level', '4', true); `
+
 // checkpointed is the group g in a queue of 12 partitions, which has completed the one message of each.
 type checkpointed struct {
 	consumer
@@ -115,6 +118,20 @@ func TestScanFindsWorkBehindACheckpoint(t *testing.T) {
 			c.want()
 			c.commit(tx)
 			c.want(c.p[4])
+		},
+		"a seek by an older release that runs alone": func(c checkpointed) {
+			c.exec(moveBack, c.p[3])
+			tx := c.begin(asOlderRelease + `UPDATE cursors SET next_offset = 0 WHERE partition_id = (SELECT max(id) FROM log_partitions)`)
+			c.advance()
+			c.commit(tx)
+			c.want(c.p[3], c.p[11])
+		},
+		"a seek by an older release while a first checkpoint is due": func(c checkpointed) {
+			c.exec(`DELETE FROM group_checkpoints`)
+			tx := c.begin(asOlderRelease + `UPDATE cursors SET next_offset = 0`)
+			c.advance()
+			c.commit(tx)
+			c.want(c.p...)
 		},
 		"a deleted offset": func(c checkpointed) {
 			c.exec(`DELETE FROM cursors WHERE partition_id = $1`, c.p[2])
@@ -229,4 +246,21 @@ func TestCheckpointsAreRemovedWithTheirGroupOrQueue(t *testing.T) {
 	want("after its deletion", 1)
 	c.exec(`UPDATE cursors SET next_offset = 0; UPDATE queues SET deleted_at = now()`)
 	want("after the queue's deletion", 0)
+}
+
+func TestOlderReleasesAloneLeaveNoUnfinishedPartitions(t *testing.T) {
+	t.Parallel()
+	c := newCheckpointed(t)
+	seek := func(what string, want int) {
+		t.Helper()
+		c.exec(asOlderRelease + `UPDATE cursors SET next_offset = 1; UPDATE cursors SET next_offset = 0`)
+		if got := query[int](t, c.pool, `SELECT (SELECT count(*) FROM group_checkpoints) + (SELECT count(*) FROM unfinished_partitions)`); got != want {
+			t.Errorf("%s: %d rows, want %d", what, got, want)
+		}
+	}
+	c.exec(`INSERT INTO brokers VALUES (0, gen_random_uuid(), '', 0, '', '', '{feature_level=5}', now(), now() + interval '1 hour')`)
+	seek("beside a broker of this release", 1+len(c.p))
+	c.exec(`UPDATE brokers SET heartbeat_at = now() - interval '1 hour'`)
+	seek("after it has died", 0)
+	c.want(c.p...)
 }

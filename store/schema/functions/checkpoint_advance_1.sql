@@ -14,8 +14,8 @@
 -- or a row that this call has not read. The commit is asynchronous, because a lost step is repeated.
 --
 -- Locks: an advisory lock of the queue and group. Its holder is the only writer of the rows that it
--- changes. If it is taken, the step does nothing. Indexes: log_txns_feed,
--- log_partitions_queue_id_number_key and the primary keys.
+-- changes. Then that of abandon_checkpoints (shared). If either is taken, the step does nothing.
+-- Indexes: log_txns_feed, log_partitions_queue_id_number_key and the primary keys.
 CREATE FUNCTION checkpoint_advance_1(
     p_queue bigint, p_group text, p_create boolean, p_limit integer, p_after_due timestamptz, p_after_partition bigint,
     OUT behind boolean, OUT resolved integer, OUT last_due timestamptz, OUT last_partition bigint
@@ -33,7 +33,8 @@ DECLARE
 BEGIN
     behind := false;
     resolved := 0;
-    IF NOT pg_try_advisory_xact_lock(hashtextextended(p_queue || ' ' || p_group, hashtext(current_schema())::bigint + 2)) THEN
+    IF NOT pg_try_advisory_xact_lock(hashtextextended(p_queue || ' ' || p_group, hashtext(current_schema())::bigint + 2))
+       OR NOT pg_try_advisory_xact_lock_shared(hashtextextended('checkpoints', hashtext(current_schema())::bigint + 2)) THEN
         RETURN;
     END IF;
     PERFORM set_config('synchronous_commit', 'off', true);
