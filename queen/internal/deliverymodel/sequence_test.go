@@ -32,6 +32,7 @@ func TestMain(m *testing.M) {
 func TestBrokersFollowTheModel(t *testing.T) {
 	for name, kinds := range map[string][]kind{
 		"ordered": {ordered}, "unordered": {unordered}, "share": {share, share, share, unordered}, "mixed": {ordered, ordered, unordered, share},
+		"application": {ordered, unordered},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -39,8 +40,13 @@ func TestBrokersFollowTheModel(t *testing.T) {
 			rapid.Check(t, func(t *rapid.T) {
 				s := c.newSequence(t, kinds)
 				defer s.cleanUp()
+				s.withApplication = name == "application"
 				t.Repeat(map[string]func(*rapid.T){"step": s.step})
 				s.drainAll()
+				if s.application != nil {
+					s.run((*sequence).stepApplication)
+					s.drainAll()
+				}
 			})
 		})
 	}
@@ -86,6 +92,9 @@ type sequence struct {
 	waitingSince map[selection]int
 	leases       []*lease
 	requests     []*ackRequest
+
+	withApplication bool                    // the steps include stepApplication
+	application     *applicationTransaction // nil unless one is open
 
 	// The current step uses these. They seldom change, except for the broker.
 	broker               *enginetest.Broker
@@ -135,6 +144,10 @@ func (s *sequence) step(t *rapid.T) {
 	}
 	if s.chance(20) {
 		s.groupName = pick(s, s.groupNames...)
+	}
+	if s.withApplication && (s.application == nil && s.chance(40) || s.chance(6)) {
+		s.run((*sequence).stepApplication)
+		return
 	}
 	total := 0
 	for _, op := range operations {
@@ -270,6 +283,9 @@ func (s *sequence) drainAll() {
 
 // cleanUp deletes the queues, so that the next sequence finds the default group unused.
 func (s *sequence) cleanUp() {
+	if s.application != nil {
+		_ = s.application.tx.Rollback(s.ctx) // it is still open only after a failure
+	}
 	_ = s.retention.resume() // it is still paused only after a failure
 	s.broker.DeleteQueues(s.ctx, []queen.QueueRef{{Name: s.queueNames[0]}, {Name: s.queueNames[1]}})
 	_ = s.broker.DeleteGroupOffsets(s.ctx, queen.GroupDeletion{Force: true}) // it may not exist
