@@ -17,6 +17,9 @@ func init() {
 	add("a checkpoint outlives its subscription's start", "./store", behind, basis, "b.version, ", "")
 	add("a checkpoint outlives the delivery delay", "./store", behind, basis, "q.delay_seconds, (", "(")
 	add("a checkpoint outlives a restore", "./store", behind, basis, "c.system_identifier, ", "")
+	add("a checkpoint advances beside an older release's seek", "./store", behind, "store/schema/functions/checkpoint_advance_1.sql",
+		"OR NOT pg_try_advisory_xact_lock_shared(", "OR false AND pg_try_advisory_xact_lock_shared(")
+	add("an older release deletes rows but keeps the checkpoint", "./store", behind, triggers, "DELETE FROM group_checkpoints;", "")
 	add("a leased partition waits for its lease to expire", "./store", behind, unfinished,
 		"CASE WHEN w.until > statement_timestamp()", "CASE WHEN c.lease_until IS NOT NULL THEN c.lease_until WHEN w.until > statement_timestamp()")
 	add("a seek relies on the checkpoint's row", "./store", behind, triggers, "p.id, pg_current_xact_id()::text::bigint", "p.id, 0")

@@ -146,15 +146,17 @@ func TestLargeQueueIsDeliveredAfterARestoreWithLowerTransactionIDs(t *testing.T)
 	}
 	skipTo(source, 1_000_000)
 	cfg := source.Config(t, nil)
-	withBroker := func(name string, test func(*testing.T, *enginetest.Broker)) {
-		if !t.Run(name, func(t *testing.T) { test(t, enginetest.Open(t, storetest.OpenConfig(t, cfg))) }) {
+	// The reader learns of writes only from the database.
+	withBrokers := func(name string, test func(t *testing.T, writer, reader *enginetest.Broker)) {
+		open := func(t *testing.T) *enginetest.Broker { return enginetest.Open(t, storetest.OpenConfig(t, cfg)) }
+		if !t.Run(name, func(t *testing.T) { test(t, open(t), open(t)) }) {
 			t.FailNow()
 		}
 	}
 	var b backlog
-	withBroker("before the dump", func(t *testing.T, e *enginetest.Broker) {
-		b = newBacklog(t, e)
-		b.push(t, e, "finished", 1)
+	withBrokers("before the dump", func(t *testing.T, writer, reader *enginetest.Broker) {
+		b = newBacklog(t, reader)
+		b.push(t, writer, "finished", 1)
 	})
 	source.Run(t, nil, "psql", "-c", "SET search_path = "+cfg.Schema, "-c",
 		`SELECT push('orders', '1', partition_name => 'from-sql'), schedule('orders', 'timer', '1', now(), partition_name => 'by-timer')`)
@@ -163,21 +165,21 @@ func TestLargeQueueIsDeliveredAfterARestoreWithLowerTransactionIDs(t *testing.T)
 	target.Run(t, source.Run(t, nil, "pg_dump", "-Fc", "-n", cfg.Schema), "pg_restore", "--no-owner", "--exit-on-error", "-d", "postgres")
 	cfg.URL = target.URL
 
-	withBroker("below the dump's ids", func(t *testing.T, e *enginetest.Broker) {
-		if !enginetest.Query[bool](t, e.DB, `SELECT pg_current_xact_id()::text::bigint < max(xact) FROM log_txns`) {
+	withBrokers("below the dump's ids", func(t *testing.T, writer, reader *enginetest.Broker) {
+		if !enginetest.Query[bool](t, reader.DB, `SELECT pg_current_xact_id()::text::bigint < max(xact) FROM log_txns`) {
 			t.Fatal("the target's transaction ids are not lower")
 		}
-		b.push(t, e, "later", 0)
-		b.drain(t, e)
-		b.awaitCheckpoints(t, e)
-		b.push(t, e, "finished", 2)
-		b.drain(t, e)
-		b.push(t, e, "later", 1)
+		b.push(t, writer, "later", 0)
+		b.drain(t, reader)
+		b.awaitCheckpoints(t, reader)
+		b.push(t, writer, "finished", 2)
+		b.drain(t, reader)
+		b.push(t, writer, "later", 1)
 	})
 	skipTo(target, 1_000_000)
-	withBroker("among the dump's ids", func(t *testing.T, e *enginetest.Broker) {
-		b.push(t, e, "last", 0)
-		b.drain(t, e)
-		b.awaitCheckpoints(t, e)
+	withBrokers("among the dump's ids", func(t *testing.T, writer, reader *enginetest.Broker) {
+		b.push(t, writer, "last", 0)
+		b.drain(t, reader)
+		b.awaitCheckpoints(t, reader)
 	})
 }
