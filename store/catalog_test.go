@@ -220,7 +220,7 @@ func TestEveryOptionIsStored(t *testing.T) {
 		DirtyRatioMin: 0.25, Compression: "zstd",
 		MaxDeliveries: 71, CumulativeAck: true, DLQDisabled: true, DLQAfterRetriesDisabled: true, RetentionDisabled: true,
 		LeaseSeconds: 53, RetryLimit: 59, RetryDelayMs: 61, DelaySeconds: 67, RetentionGroups: []string{"g"},
-		RetryBackoff: 1.5, RetryDelayMaxMs: 73, RetryJitter: 79, Unordered: true, DeleteCompleted: true,
+		RetryBackoff: 1.5, RetryDelayMaxMs: 73, RetryJitter: 79, Unordered: true, DeleteCompleted: true, DeleteIdlePartitionsSeconds: 983,
 		Namespace: "n", Task: "t",
 	}
 	if v := reflect.ValueOf(want); !allSet(v) {
@@ -231,14 +231,14 @@ func TestEveryOptionIsStored(t *testing.T) {
 	only := want
 	only.CleanupDelete = false
 	for name, want := range map[string]store.QueueOptions{"made": want, "sourced": sourced, "only compacted": only} {
-		made, err := db.CreateQueue(t.Context(), uuid.New(), store.NewQueue{Name: name, Fixed: true, QueueOptions: want})
+		made, err := db.CreateQueue(t.Context(), uuid.New(), store.NewQueue{Name: name, QueueOptions: want})
 		if err != nil || !reflect.DeepEqual(made.QueueOptions, want) {
 			t.Errorf("created with %+v, %v; want %+v", made.QueueOptions, err, want)
 		}
 	}
 	both := sourced
 	both.CleanupCompact = true
-	if _, err := db.CreateQueue(t.Context(), uuid.New(), store.NewQueue{Name: "both", Fixed: true, QueueOptions: both}); !errors.Is(err, store.ErrSourceOrCompact) {
+	if _, err := db.CreateQueue(t.Context(), uuid.New(), store.NewQueue{Name: "both", QueueOptions: both}); !errors.Is(err, store.ErrSourceOrCompact) {
 		t.Errorf("ids of records in a compacted queue: %v, want ErrSourceOrCompact", err)
 	}
 	value := "29"
@@ -255,7 +255,7 @@ func TestEveryOptionIsStored(t *testing.T) {
 		LeaseSeconds: &want.LeaseSeconds, RetryLimit: &want.RetryLimit, RetryDelayMs: &want.RetryDelayMs,
 		DelaySeconds: &want.DelaySeconds, RetentionGroups: &want.RetentionGroups, Namespace: &want.Namespace, Task: &want.Task,
 		RetryBackoff: &want.RetryBackoff, RetryDelayMaxMs: &want.RetryDelayMaxMs, RetryJitter: &want.RetryJitter,
-		Unordered: &want.Unordered, DeleteCompleted: &want.DeleteCompleted,
+		Unordered: &want.Unordered, DeleteCompleted: &want.DeleteCompleted, DeleteIdlePartitionsSeconds: &want.DeleteIdlePartitionsSeconds,
 		Configs: map[string]*string{"segment.ms": &value},
 		Level:   store.FeatureJobQueues,
 	}

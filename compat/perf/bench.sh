@@ -19,7 +19,8 @@ mirror               queen mirror against MirrorMaker 2, and its memory; 16 GB o
 scale                The cost per message as partitions, connections and the log grow  SCALE='partitions:1,10000 log'
 scale-kafka          10,000 topics, a topic with 10,000 partitions, 1,000 consumers
 finished-partitions  A queue whose partitions are all empty; 3 GB of disk              FINISHED='100 1000000'
-partition-per-order  A new partition per message against 64, with two brokers          FINISHED=1000000 ORDERS=5000
+partition-per-order  A new partition per message against 64, with two brokers          FINISHED=1000000 ORDERS=5000 ORDERED=false BACKLOG=1 RELEASE=0.3.0
+sizing               CPU per GB and per request, by storage mode and number of brokers SIZING_MB=500 ORDERS=10000
 dedup-size           10 million ids, 100,000 partitions and an overfull dedup cache
 worker-memory        The Go worker's memory as the backlog grows                       WORKER_BACKLOG=1000000
 parked               The cost of idle long polls                                       PARKED=1000
@@ -105,6 +106,7 @@ scale) SCALE=${SCALE:-partitions connections log} measure '^TestCost$' "$@" ;;
 scale-kafka) COMPAT_SCALE=1 measure '^TestScale$' "$@" ;;
 finished-partitions) FINISHED=${FINISHED:-100 10000 100000 1000000} measure '^TestFinishedPartitions$' "$@" ;;
 partition-per-order) FINISHED=${FINISHED:-100000} ORDERS=${ORDERS:-5000} measure '^TestPartitionPerOrder$' "$@" ;;
+sizing) SIZING_MB=${SIZING_MB:-500} ORDERS=${ORDERS:-10000} measure '^TestSizing$' "$@" ;;
 dedup-size) measure 'TenMillion|TwiceTheBudget|HundredThousand' "$@" ;;
 worker-memory) measure '^TestWorkerMemory' "$@" ;;
 parked) PARKED=${PARKED:-1000} measure '^TestParkedPolls' "$@" ;;

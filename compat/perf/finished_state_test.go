@@ -3,8 +3,9 @@
 package perf
 
 import (
+	"cmp"
 	"fmt"
-	"net/http"
+	"os"
 	"slices"
 	"time"
 
@@ -21,11 +22,22 @@ const (
 	finishedReal = 2000
 )
 
+// finishedConsumer returns the parameters by which a pop names its group.
+func finishedConsumer() string {
+	return "consumerGroup=" + finishedGroup + "&ordered=" + cmp.Or(os.Getenv("ORDERED"), "true")
+}
+
 // finishPartitions creates a queue with n partitions whose only message was completed and deleted.
 func (s *finishedSite) finishPartitions(n int) {
 	ctx, real := harness.Within(s.t, 10*time.Minute), min(n, finishedReal)
-	options := map[string]any{"queue": finishedQueue, "options": map[string]any{"retentionGroups": []string{finishedGroup}}}
-	harness.Call(ctx, s.t, s.p, http.MethodPost, "/api/v1/configure", options, nil, http.StatusOK)
+	groups := []string{finishedGroup}
+	if s.backlog {
+		groups = append(groups, "stopped")
+	}
+	s.configure(finishedQueue, groups...)
+	for _, g := range groups[1:] {
+		harness.Pop(ctx, s.t, s.p, "/api/v1/pop/queue/"+finishedQueue+"?consumerGroup="+g)
+	}
 	items := make([]harness.Item, real)
 	for i := range items {
 		name := fmt.Sprintf("order-%07d", i)
@@ -35,9 +47,9 @@ func (s *finishedSite) finishPartitions(n int) {
 		harness.Push(ctx, s.t, s.p, batch...)
 	}
 	for popped := 0; popped < real; {
-		popped += len(harness.Pop(ctx, s.t, s.p, "/api/v1/pop/queue/"+finishedQueue+"?batch=500&partitions=64&wait=true&autoAck=true&consumerGroup="+finishedGroup))
+		popped += len(harness.Pop(ctx, s.t, s.p, "/api/v1/pop/queue/"+finishedQueue+"?batch=500&partitions=64&wait=true&autoAck=true&"+finishedConsumer()))
 	}
-	for s.number(`SELECT count(*) FROM log_segments`) > 0 {
+	for !s.backlog && s.number(`SELECT count(*) FROM log_segments`) > 0 {
 		pause(ctx, 200*time.Millisecond)
 		if ctx.Err() != nil {
 			s.t.Fatal("retention has not deleted the completed messages")
@@ -48,16 +60,22 @@ func (s *finishedSite) finishPartitions(n int) {
 	s.exec(`VACUUM (ANALYZE)`)
 }
 
-// awaitCheckpoint waits until the broker has found all partitions finished, as it would have while
+// awaitCheckpoint waits until the broker has checked and counted all partitions, as it would have while
 // they were written. Releases without checkpoints have no such table.
 func (s *finishedSite) awaitCheckpoint() {
 	if s.number(`SELECT count(to_regclass('group_checkpoints'))`) == 0 {
 		return
 	}
-	s.exec(`DELETE FROM group_checkpoints`) // the copies have the feed entries of their originals
-	poll.Within(10*time.Minute).Until(s.t, "the checkpoint is current", func() bool {
-		return s.number(`SELECT (SELECT count(*) FROM queues WHERE partitions > 256) - (SELECT count(*) FROM group_checkpoints WHERE scan_from IS NULL)
-		                        + (SELECT count(*) FROM (SELECT FROM unfinished_partitions LIMIT 1) u)`) == 0
+	s.exec(`DELETE FROM group_checkpoints; DELETE FROM block_checkpoints`) // the copies have the feed entries of their originals
+	poll.Within(20*time.Minute).Until(s.t, "the checkpoints are current", func() bool {
+		pause(s.t.Context(), 200*time.Millisecond)
+		return s.number(`
+		    SELECT (SELECT count(*) FROM subscriptions b JOIN queues q ON q.id = b.queue_id WHERE q.partitions > 256)
+		           - (SELECT count(*) FROM group_checkpoints WHERE scan_from IS NULL)
+		           + (SELECT count(*) FROM (SELECT FROM unfinished_partitions WHERE group_name = '`+finishedGroup+`'
+		                                       AND queue_id = (SELECT min(id) FROM queues) LIMIT 1) u)
+		           + (SELECT count(*) FROM queues WHERE partitions > 1000) - (SELECT count(*) FROM block_checkpoints)
+		           + (SELECT count(*) FROM block_tasks WHERE changes > 0)`) == 0
 	})
 }
 

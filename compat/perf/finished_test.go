@@ -28,6 +28,10 @@ type finishedSite struct {
 	site
 	span   time.Duration // of each measurement of background work
 	report func(measure, result string)
+
+	binary  string // empty for the current code
+	args    []string
+	backlog bool // a stopped group keeps all messages
 }
 
 // TestFinishedPartitions measures what a queue costs whose partitions each had one message, which
@@ -84,12 +88,27 @@ func (s *finishedSite) measure(n int) {
 	s.waitingPop()
 	s.operators()
 	s.memory("Broker RSS at the end")
+	s.timed("First pop of a new group", s.request(http.MethodGet, "/api/v1/pop/queue/"+finishedQueue+"?consumerGroup=new", nil, ""))
 	s.deletion(n)
 }
 
 func (s *finishedSite) start() {
-	s.p = harness.Start(s.t, broker.Config{DataDir: s.dir})
+	s.p = s.launch(broker.Config{DataDir: s.dir})
 	s.db = harness.Database(s.t.Context(), s.t, s.dir)
+}
+
+// another starts a further broker on the database.
+func (s *finishedSite) another() *site {
+	pg, err := broker.Postgres(s.dir)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return &site{t: s.t, p: s.launch(broker.Config{DataDir: broker.TempDataDir(s.t), DatabaseURL: pg.URL()})}
+}
+
+func (s *finishedSite) launch(cfg broker.Config) *broker.Process {
+	cfg.Binary, cfg.Args = s.binary, s.args
+	return harness.Start(s.t, cfg)
 }
 
 // clients measures producers and workers. The first request of a kind fills the broker's caches.
@@ -103,9 +122,16 @@ func (s *finishedSite) clients() {
 	s.timed("First pop", s.request(http.MethodGet, pop+finishedGroup, nil, "new-1"))
 	s.timed("Later push to a new partition", push(finishedQueue, "new-2"))
 	s.timed("Later pop", s.request(http.MethodGet, pop+finishedGroup, nil, "new-2"))
-	s.timed("First pop of a new group", s.request(http.MethodGet, pop+"new", nil, ""))
 	s.timed("First push to another queue", push("other", "Default"))
 	s.timed("Push to the large queue after that", push(finishedQueue, "new-3"))
+	s.configure("other", finishedGroup)
+	s.timed("Retention of that queue's completed message", func() error {
+		err := s.request(http.MethodGet, "/api/v1/pop/queue/other?autoAck=true&consumerGroup="+finishedGroup, nil, "Default")()
+		for err == nil && s.number(`SELECT start_offset FROM log_partitions WHERE queue_id = (SELECT id FROM queues WHERE name = 'other')`) == 0 {
+			pause(s.t.Context(), 100*time.Millisecond)
+		}
+		return err
+	})
 }
 
 // waitingPop measures the scans that a long poll causes.

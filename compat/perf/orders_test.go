@@ -3,164 +3,166 @@
 package perf
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
 	"slices"
 	"strconv"
-	"sync"
-	"sync/atomic"
 	"testing"
-	"time"
 
 	"queenmq/compat/broker"
 	"queenmq/compat/internal/harness"
+	"queenmq/compat/internal/released"
 )
 
 const (
-	orderClients    = 32
-	fixedPartitions = 64
-	orderRounds     = 5
+	orderRounds  = 3
+	retryWaiters = 10_000
 )
 
-// orderSite pushes at one broker and pops at another.
-type orderSite struct {
-	*finishedSite
-	workers site
-	serial  atomic.Int64
+func setting(name string, otherwise int) int {
+	n, err := strconv.Atoi(os.Getenv(name))
+	if err != nil {
+		return otherwise
+	}
+	return n
 }
 
-// TestPartitionPerOrder compares a new partition per message with the same load on 64 partitions, in
-// interleaved rounds. FINISHED is the number of idle partitions in the first queue, and ORDERS the
-// messages of a round.
+// orderFigures holds each round's figures, by measure and load.
+type orderFigures map[[2]string][]float64
+
+// TestPartitionPerOrder compares a new partition per message with other loads, in interleaved rounds.
+// Clients push at one broker and pop at another.
+//
+//	FINISHED  the idle partitions beside the load
+//	ORDERS    the messages of each measurement
+//	BACKLOG   if set, a stopped group has finished none of those, and 10,000 more wait for a retry
+//	ORDERED   false for an unordered group
+//	RELEASE   a release whose drain rate is compared, such as 0.3.0
 func TestPartitionPerOrder(t *testing.T) {
-	setting := func(name string, otherwise int) int {
-		n, err := strconv.Atoi(os.Getenv(name))
-		if err != nil {
-			return otherwise
-		}
-		return n
-	}
 	idle, n := setting("FINISHED", finishedReal), setting("ORDERS", 10*orderClients)
-	s := &orderSite{finishedSite: &finishedSite{site: site{t: t, dir: broker.TempDataDir(t)}}}
-	s.start()
-	s.finishPartitions(idle)
-	s.workers = site{t: t, p: harness.Second(t, s.dir)}
-	s.exec(`UPDATE queues SET retention_groups = '{}'`) // as in the other queue
+	orders, none := startOrders(t, "", idle, os.Getenv("BACKLOG") != ""), startOrders(t, "", finishedReal, false)
+	if os.Getenv("BACKLOG") != "" {
+		waiting := min(retryWaiters, 10*n)
+		orders.rate(waiting, orders.push)
+		orders.rate(waiting, func(c int) int { return orders.work(c, 256, 1e8, `"failed","delayMs":3600000`) })
+		orders.settle()
+	}
+	fixed := orders
+	fixed.queue, fixed.fixed = "fixed", true
+	fixed.configure(fixed.queue, finishedGroup)
+	oneBroker := fixed
+	oneBroker.popAt = fixed.pushAt
 
-	results := map[string][]float64{}
+	figures := orderFigures{}
+	steps := []func(){
+		func() { figures.measure("orders", orders, n) },
+		func() { figures.measure("none", none, n) },
+		func() {
+			figures.measure("fixed", fixed, n)
+			figures.add("latency", "one broker", oneBroker.latency())
+		},
+	}
+	if version := os.Getenv("RELEASE"); version != "" {
+		for name, l := range map[string]orderLoad{"release": startOrders(t, buildRelease(t, version), 0, false), "current": startOrders(t, "", 0, false)} {
+			steps = append(steps, func() { // in a new queue, because that release slows down with each idle partition
+				l.queue = fmt.Sprint("drain-", orderSerial.Add(1))
+				l.publish(n, pushSQL, "outbox_pending")
+				l.settle()
+				figures.add("drain", name, l.rate(n, l.worker(256)))
+				l.settle()
+			})
+		}
+	}
 	for round := range orderRounds + 1 {
-		queues := []string{"fixed", finishedQueue}
-		if round%2 == 1 {
-			slices.Reverse(queues)
+		if round == 1 { // the first fills the caches
+			clear(figures)
 		}
-		for _, queue := range queues {
-			figures := map[string]float64{}
-			figures["Pushes a second"] = s.rate(n, func() int { return s.push(queue) })
-			figures["Pops with acks a second"] = s.rate(n, func() int { return s.work(queue, 1, 100*time.Millisecond) })
-			s.rate(n, func() int { return s.push(queue) })
-			figures["Messages a second with partitions=256"] = s.rate(n, func() int { return s.work(queue, 256, 100*time.Millisecond) })
-			figures["Milliseconds from a push to a waiting worker's ack"] = s.latency(queue)
-			for measure, figure := range figures {
-				if round > 0 { // the first fills the caches
-					results[measure+queue] = append(results[measure+queue], figure)
-				}
-			}
+		for _, step := range steps {
+			step()
 		}
+		slices.Reverse(steps)
 	}
-	for _, measure := range []string{"Pushes a second", "Pops with acks a second", "Messages a second with partitions=256", "Milliseconds from a push to a waiting worker's ack"} {
-		fixed, orders := results[measure+"fixed"], results[measure+finishedQueue]
-		ratios := make([]float64, len(fixed))
-		for i := range ratios {
-			ratios[i] = orders[i] / fixed[i]
-		}
-		harness.Figure(t, measure, "%.1f | %.1f | %.2f", median(fixed), median(orders), median(ratios))
+
+	for _, row := range [][4]string{
+		{"Pushes a second, against fixed", "push", "orders", "fixed"},
+		{"Pops with acks a second, against fixed", "pop", "orders", "fixed"},
+		{"Pushes from SQL a second, against fixed", "sql", "orders", "fixed"},
+		{"Timers a second, against fixed", "timers", "orders", "fixed"},
+		{"Milliseconds from a push to a waiting worker's ack, against fixed", "latency", "orders", "fixed"},
+		{"That time for fixed, against one broker", "latency", "fixed", "one broker"},
+		{"Pushes a second, against no idle partitions", "push", "orders", "none"},
+		{"Pops with acks a second, against no idle partitions", "pop", "orders", "none"},
+		{"Messages a second with `partitions=256`, against no idle partitions", "drain", "orders", "none"},
+		{"That rate without idle partitions, against " + os.Getenv("RELEASE"), "drain", "current", "release"},
+	} {
+		figures.report(t, row[0], figures[[2]string{row[1], row[2]}], figures[[2]string{row[1], row[3]}])
 	}
+	_, pushing := harness.ResidentMB(t, orders.pushAt[0].p.PID())
+	_, popping := harness.ResidentMB(t, orders.popAt[0].p.PID())
+	harness.Figure(t, "Peak RSS of the pushing and the popping broker", "%d MB and %d MB | | ", pushing, popping)
 }
 
-func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
+const (
+	pushSQL     = `push($1, '{}'::jsonb, 'created-' || n, %s)`
+	scheduleSQL = `schedule($1, 'timer-' || n, '{}'::jsonb, now(), 'created-' || n, %s)`
+)
 
-// rate repeats step in all clients until it has handled n messages, and returns the messages a second.
-func (s *orderSite) rate(n int, step func() int) float64 {
-	var started, done atomic.Int64
-	var took time.Duration
-	var wg sync.WaitGroup
-	began := time.Now()
-	for range orderClients {
-		wg.Go(func() {
-			for !s.t.Failed() && done.Load() < int64(n) {
-				pending := started.Add(1)
-				if pending > int64(n) {
-					started.Add(-1)
-					return
-				}
-				handled := int64(step())
-				total := done.Add(handled)
-				if handled == 0 {
-					started.Add(-1)
-				} else if total == int64(n) {
-					took = time.Since(began)
-				}
-			}
-		})
+// startOrders starts a database with two brokers, and fills it with idle partitions.
+func startOrders(t *testing.T, binary string, idle int, backlog bool) orderLoad {
+	s := &finishedSite{site: site{t: t, dir: broker.TempDataDir(t)}, binary: binary, backlog: backlog}
+	s.start()
+	if idle > 0 {
+		s.finishPartitions(idle)
 	}
-	wg.Wait()
-	return float64(n) / took.Seconds()
+	return orderLoad{finishedSite: s, pushAt: []*site{&s.site}, popAt: []*site{s.another()}, queue: finishedQueue}
 }
 
-func (s *orderSite) push(queue string) int {
-	order := s.serial.Add(1)
-	partition := order
-	if queue != finishedQueue {
-		partition %= fixedPartitions
+func buildRelease(t *testing.T, version string) string {
+	source, err := released.Extract(t.Context(), version, t.TempDir())
+	if err != nil {
+		t.Fatal(err)
 	}
-	body := fmt.Appendf(nil, `{"items":[{"queue":%q,"partition":"new-%d","transactionId":"created-%d","payload":{}}]}`, queue, partition, order)
-	status, text, err := s.asks(s.t.Context(), costHTTP, http.MethodPost, "/api/v1/push", body)
-	if err != nil || status != http.StatusCreated {
-		s.t.Errorf("push: %d %s %v", status, text, err)
+	binary, err := released.Build(t.Context(), source)
+	if err != nil {
+		t.Fatal(err)
 	}
-	return 1
+	return binary
 }
 
-// work pops up to batch messages from as many partitions, acknowledges them, and returns their number.
-func (s *orderSite) work(queue string, batch int, wait time.Duration) int {
-	path := fmt.Sprintf("/api/v1/pop/queue/%s?consumerGroup=%s&batch=%d&partitions=%[3]d&wait=true&timeout=%d", queue, finishedGroup, batch, wait.Milliseconds())
-	status, text, err := s.workers.asks(s.t.Context(), costHTTP, http.MethodGet, path, nil)
-	var popped struct {
-		Messages []harness.Popped `json:"messages"`
+// configure makes retention delete the messages of a queue that the groups have completed.
+func (s *finishedSite) configure(queue string, groups ...string) {
+	options := map[string]any{"queue": queue, "options": map[string]any{"retentionGroups": groups}}
+	harness.Call(s.t.Context(), s.t, s.p, http.MethodPost, "/api/v1/configure", options, nil, http.StatusOK)
+}
+
+func (f orderFigures) add(measure, load string, figure float64) {
+	f[[2]string{measure, load}] = append(f[[2]string{measure, load}], figure)
+}
+
+func (f orderFigures) measure(name string, l orderLoad, n int) {
+	f.add("latency", name, l.latency())
+	f.add("push", name, l.rate(n, l.push))
+	f.add("pop", name, l.rate(n, l.worker(1)))
+	f.add("sql", name, l.publish(n/2, pushSQL, "outbox_pending"))
+	f.add("timers", name, l.publish(n/2, scheduleSQL, "timers"))
+	f.add("drain", name, l.rate(n/2*2, l.worker(256)))
+	l.settle()
+}
+
+func (orderFigures) report(t *testing.T, measure string, ours, other []float64) {
+	if len(other) == 0 {
+		return
 	}
-	if status == http.StatusOK {
-		err = json.Unmarshal(text, &popped)
+	ratios := make([]float64, len(ours))
+	for i := range ratios {
+		ratios[i] = ours[i] / other[i]
 	}
-	if err == nil && len(popped.Messages) > 0 {
-		body := fmt.Appendf(nil, `{"consumerGroup":%q,"acknowledgments":[`, finishedGroup)
-		for _, m := range popped.Messages {
-			body = fmt.Appendf(body, `{"transactionId":%q,"partitionId":%q,"leaseId":%q,"status":"completed"},`, m.TransactionID, m.PartitionID, m.LeaseID)
+	format := func(v float64) string {
+		if v < 100 {
+			return fmt.Sprintf("%.1f", v)
 		}
-		status, text, err = s.workers.asks(s.t.Context(), costHTTP, http.MethodPost, "/api/v1/ack/batch", append(body[:len(body)-1], "]}"...))
+		return fmt.Sprintf("%.0f", v)
 	}
-	if err != nil || status >= http.StatusMultipleChoices {
-		s.t.Errorf("pop and ack: %d %.200s %v", status, text, err)
-	}
-	return len(popped.Messages)
-}
-
-// latency returns the median milliseconds from a push to the ack of a worker that was waiting.
-func (s *orderSite) latency(queue string) float64 {
-	var times []float64
-	for i := range 11 {
-		var worker sync.WaitGroup
-		worker.Go(func() {
-			if s.work(queue, 1, time.Minute) != 1 {
-				s.t.Error("a waiting worker got no message")
-			}
-		})
-		pause(s.t.Context(), time.Duration(20+10*i)*time.Millisecond)
-		began := time.Now()
-		s.push(queue)
-		worker.Wait()
-		times = append(times, time.Since(began).Seconds()*1000)
-	}
-	return median(times)
+	harness.Figure(t, measure, "%s | %s | %.2f (%.2f–%.2f)", format(median(ours)), format(median(other)), median(ratios), slices.Min(ratios), slices.Max(ratios))
 }

@@ -62,11 +62,21 @@ func scaling(ctx context.Context, l *lab) ([]figure, error) {
 }
 
 // emptyMeasures selects the rows of the table of empty partitions.
-var emptyMeasures = regexp.MustCompile(`^(Tables|Broker RSS after|Idle \||First (push \||pop)|Later|Scrapes|Console / |queen queue get|Delete|Removal)`)
+var emptyMeasures = regexp.MustCompile(`^(Tables|Broker RSS (after the|at)|Idle \||First (push \||pop)|Later|Retention|Scrapes|Console /( \||topic\?|groups)|queen |Seek|Delete|Removal)`)
 
 func emptyPartitions(ctx context.Context, l *lab) ([]figure, error) {
 	figures, err := l.perfTest(ctx, "TestFinishedPartitions", "FINISHED=10000 1000000")
 	return slices.DeleteFunc(figures, func(f figure) bool { return !emptyMeasures.MatchString(f.measure + " | ") }), err
+}
+
+func partitionPerOrder(env ...string) func(context.Context, *lab) ([]figure, error) {
+	return func(ctx context.Context, l *lab) ([]figure, error) {
+		return l.perfTest(ctx, "TestPartitionPerOrder", append(env, "ORDERS=6000")...)
+	}
+}
+
+func sizing(ctx context.Context, l *lab) ([]figure, error) {
+	return l.perfTest(ctx, "TestSizing", "SIZING_MB=500", "ORDERS=10000")
 }
 
 func mergedReads(ctx context.Context, l *lab) ([]figure, error) {

@@ -35,6 +35,12 @@ func tables() []table {
 		{name: "mirror", program: mirroring, method: "ROUNDS pairs"},
 		{name: "failover", program: failovers, method: "ROUNDS of each event"},
 		{name: "scaling", program: scaling},
+		{name: "orders", program: partitionPerOrder("FINISHED=1000000", "RELEASE=0.3.0"), method: "3 rounds of 6,000 orders", columns: orderColumns},
+		{name: "orders-unordered", program: partitionPerOrder("FINISHED=100000", "ORDERED=false"), method: "3 rounds of 6,000 orders", columns: orderColumns},
+		{name: "orders-backlog", program: partitionPerOrder("FINISHED=1000000", "BACKLOG=1"), method: "3 rounds of 6,000 orders", columns: orderColumns},
+		{name: "sizing", program: sizing, method: "one run of 500 MB and 10,000 jobs", columns: []string{
+			"Per GB", "Per 1,000 requests, 64 partitions", "Per 1,000 requests, a partition per order", "Idle",
+		}},
 		{name: "empty", program: emptyPartitions, method: "one attempt", columns: []string{"10,000 partitions", "1,000,000 partitions"}},
 	}
 }
@@ -146,3 +152,5 @@ func security() []comparison {
 func withFlags(args ...string) func(context.Context, *lab) (target, error) {
 	return func(ctx context.Context, l *lab) (target, error) { return l.startBroker(ctx, l.queen, false, args...) }
 }
+
+var orderColumns = []string{"Result", "Against", "Ratio"}

@@ -90,7 +90,9 @@ func Shared(t *testing.T) *broker.Process {
 // Start runs a broker and kills it when the test ends.
 func Start(t *testing.T, cfg broker.Config) *broker.Process {
 	t.Helper()
-	cfg.Binary = Executable(t)
+	if cfg.Binary == "" {
+		cfg.Binary = Executable(t)
+	}
 	p, err := broker.Start(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)

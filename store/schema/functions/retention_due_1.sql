@@ -94,8 +94,8 @@ BEGIN
       LEFT JOIN LATERAL (SELECT x.created_at FROM log_txns x
                           WHERE p.txns_start < n.end_offset AND x.partition_id = p.id AND x.end_offset >= p.txns_start AND x.end_offset < n.end_offset
                           ORDER BY x.end_offset LIMIT 1) t ON true
-      LEFT JOIN LATERAL (SELECT y.idle_at FROM partition_idle_1(p.id, p_keep_seconds) y
-                          WHERE q.delete_idle_partitions_seconds > 0 AND f.end_offset IS NULL OFFSET 0) i ON true
+      LEFT JOIN LATERAL (SELECT CASE WHEN q.delete_idle_partitions_seconds > 0 AND f.end_offset IS NULL
+                                     THEN (SELECT y.idle_at FROM partition_idle_1(p.id, p_keep_seconds) y) END AS idle_at OFFSET 0) i ON true
      ORDER BY p.id;
 END
 $$;
