@@ -205,6 +205,7 @@
 //	share.go share_groups.go   record locks, and Kafka share groups
 //	share_retries.go           records that wait for a retry, and replays to one group
 //	unordered.go               leases of unordered groups
+//	unordered_many.go          their fast path for many small partitions
 //	stored_ids.go              looking up ids without a lock
 //	unsent.go                  confirming and undoing deliveries
 //	deadletters.go             dead letters

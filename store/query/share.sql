@@ -111,3 +111,8 @@ SELECT share_confirm_1($1, $2, $3, $4, $5, $6, $7)
 -- name: share_undo
 -- The call of share_undo_1.
 SELECT share_undo_1($1, $2, $3, $4, $5, $6)
+
+-- name: share_lease_many
+-- The call of share_lease_many_1.
+SELECT candidate, first_offset, last_offset, lost, due_ms, end_offset, base_offset, created_at, max_timestamp, leader_epoch, records, size, header, data
+  FROM share_lease_many_1($1, $2, $3, $4, $5, $6, $7, $8)

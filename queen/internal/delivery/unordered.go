@@ -67,7 +67,13 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *pop, s *popSet, parts
 	svc.applyCarried(ctx, r.carried)
 	counted := slices.ContainsFunc(results, func(l share.Leased) bool { return l.Counted })
 	for i, l := range results {
-		switch p := parts[i]; {
+		p := parts[i]
+		if len(l.Messages) > 0 && l.Err == nil {
+			batch := newPopped(p, r.Group, l.Messages)
+			batch.Unordered, batch.CumulativeAck = !r.AutoAck, !r.AutoAck && p.Queue.Desc.Load().Options.CumulativeAck
+			got = append(got, batch)
+		}
+		switch {
 		case l.Drained || errors.Is(l.Err, model.ErrUnknownQueue):
 			svc.readySet.drained(s, p, signals[i], l.Due)
 			continue
@@ -76,12 +82,8 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *pop, s *popSet, parts
 			continue
 		case l.Unsubscribed && !counted: // otherwise left to the next pop, since a failure would discard the attempt
 			err = cmp.Or(err, svc.subscribeTo(ctx, s, []int64{p.Queue.ID}))
-		case len(l.Messages) > 0:
-			batch := newPopped(p, r.Group, l.Messages)
-			batch.Unordered, batch.CumulativeAck = !r.AutoAck, !r.AutoAck && p.Queue.Desc.Load().Options.CumulativeAck
-			got = append(got, batch)
 		}
-		svc.readySet.add(s, parts[i]) // the next waiter tries for more
+		svc.readySet.add(s, p) // the next waiter tries for more
 	}
 	svc.readySet.addFirst(s, parts[len(results):])
 	if err == nil && !share.MaySend(ctx, counted) {
@@ -118,8 +120,13 @@ func (rs *ReadySet) drained(s *popSet, p *catalog.Partition, signal uint64, due 
 		return
 	}
 	delete(s.signals, p.ID)
+	for i := len(s.ready) - 1; i >= 0 && s.isReady[p.ID]; i-- { // take has moved it to the back
+		if s.ready[i].ID == p.ID {
+			s.ready = slices.Delete(s.ready, i, i+1)
+			break
+		}
+	}
 	delete(s.isReady, p.ID)
-	s.ready = slices.DeleteFunc(s.ready, func(other *catalog.Partition) bool { return other.ID == p.ID })
 	if due > 0 {
 		rs.deferFor(s, p, due)
 	}

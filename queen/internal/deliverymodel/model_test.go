@@ -30,6 +30,7 @@ type queue struct {
 	groups     map[string]*group
 	letters    []*letter
 	deletedAt  map[string]int // the step of each group's last deletion
+	floor      int            // the offset at which a new partition starts
 }
 
 type partition struct {

@@ -71,7 +71,7 @@ func (s *sequence) stored(m *queen.Message, got queen.Pushed) {
 	if q.partitions[m.Partition] == nil {
 		stored, err := s.broker.Catalog.PartitionByName(s.ctx, q.name, m.Partition)
 		s.must(err)
-		q.partitions[m.Partition] = &partition{name: m.Partition, id: stored.ID, number: stored.Number}
+		q.partitions[m.Partition] = &partition{name: m.Partition, id: stored.ID, number: stored.Number, log: make([]message, q.floor), start: int64(q.floor)}
 	}
 	p := q.partitions[m.Partition]
 	if got.Offset != int64(len(p.log)) {

@@ -48,7 +48,7 @@ func (s *sequence) retain() {
 
 // retainAroundAChange lets retention choose, changes what the groups need, and lets it delete.
 func (s *sequence) retainAroundAChange() {
-	if s.queues[s.queueName] == nil {
+	if q := s.queues[s.queueName]; q == nil || len(q.partitions) == 0 {
 		return
 	}
 	if s.chance(70) {

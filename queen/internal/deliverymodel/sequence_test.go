@@ -32,15 +32,19 @@ func TestMain(m *testing.M) {
 func TestBrokersFollowTheModel(t *testing.T) {
 	for name, kinds := range map[string][]kind{
 		"ordered": {ordered}, "unordered": {unordered}, "share": {share, share, share, unordered}, "mixed": {ordered, ordered, unordered, share},
-		"application": {ordered, unordered},
+		"application": {ordered, unordered}, "orders": {ordered, unordered, unordered},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := openCluster(t)
+			if name == "orders" { // as in a queue with many partitions
+				c.brokers[0].Shares.SetWholeFrom(0)
+				c.brokers[1].Shares.SetWholeFrom(0)
+			}
 			rapid.Check(t, func(t *rapid.T) {
 				s := c.newSequence(t, kinds)
 				defer s.cleanUp()
-				s.withApplication = name == "application"
+				s.withApplication, s.withOrders = name == "application", name == "orders"
 				t.Repeat(map[string]func(*rapid.T){"step": s.step})
 				s.drainAll()
 				if s.application != nil {
@@ -93,6 +97,7 @@ type sequence struct {
 	leases       []*lease
 	requests     []*ackRequest
 
+	withOrders      bool                    // idle partitions are deleted, and brokers seldom remember one
 	withApplication bool                    // the steps include stepApplication
 	application     *applicationTransaction // nil unless one is open
 
@@ -148,6 +153,14 @@ func (s *sequence) step(t *rapid.T) {
 	if s.withApplication && (s.application == nil && s.chance(40) || s.chance(6)) {
 		s.run((*sequence).stepApplication)
 		return
+	}
+	if s.withOrders && s.chance(70) {
+		s.brokers[0].Shares.Forget()
+		s.brokers[1].Shares.Forget()
+		if s.chance(10) {
+			s.run((*sequence).deleteIdlePartition)
+			return
+		}
 	}
 	total := 0
 	for _, op := range operations {

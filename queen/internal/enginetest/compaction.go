@@ -114,5 +114,5 @@ func WantContents(t *testing.T, e *Broker, topic string, want ...string) {
 // ChoosesRetention reports whether a request to PostgreSQL, as storetest.Intercept shows it, is the
 // query by which a round of retention chooses what to delete. It goes by the query's limits.
 func ChoosesRetention(request []byte) bool {
-	return bytes.Contains(request, binary.BigEndian.AppendUint32(nil, 1000)) && bytes.Contains(request, binary.BigEndian.AppendUint32(nil, 500))
+	return bytes.Contains(request, binary.BigEndian.AppendUint32(nil, 900)) && bytes.Contains(request, binary.BigEndian.AppendUint32(nil, 500))
 }

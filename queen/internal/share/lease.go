@@ -32,7 +32,7 @@ type Leased struct {
 	Counted      bool          // Messages is a last attempt that has been counted; see MaySend
 	Err          error         // of reading this partition
 	Unsubscribed bool          // the group was deleted, or has another kind
-	Drained      bool          // PostgreSQL confirmed that no message is available
+	Drained      bool          // PostgreSQL confirmed that no further message is available
 	Due          time.Duration // with Drained: when a lease or delay ends; 0 if there is none
 }
 
@@ -48,12 +48,27 @@ func (svc *Service) Lease(ctx context.Context, r LeaseRequest) (out []Leased, er
 		Confirm: true,
 	}
 	var grants []granted
-	for _, log := range r.Partitions {
+	for tryWhole := true; len(out) < len(r.Partitions); {
+		if tryWhole {
+			whole, err := svc.leaseWhole(ctx, &r, &want, out)
+			if err != nil {
+				return nil, err
+			}
+			// After a miss the others are probably no simpler, and each attempt examines them all.
+			tryWhole = len(whole) > 0 || svc.wholeCandidates(r.Group, r.Partitions[len(out):][:1]) == 0
+			out, grants = append(out, whole...), append(grants, make([]granted, len(whole))...)
+			if len(out) == len(r.Partitions) || want.Records <= 0 || want.Bytes <= 0 {
+				break
+			}
+		}
+		log := r.Partitions[len(out)]
+		if len(out) > 0 {
+			r.Ack = nil
+		}
 		options := log.Queue.Describe().Options
 		want.LockMs = cmp.Or(r.Duration, time.Duration(options.LeaseSeconds)*time.Second).Milliseconds()
 		want.DeliveriesMax, want.DeadLetter = options.MaxDeliveries, !options.DLQDisabled || !options.DLQAfterRetriesDisabled
 		leased, got := svc.leaseFrom(ctx, log, r.Group, &want, r.Ack)
-		r.Ack = nil
 		if databaseFailed(leased.Err) {
 			return nil, leased.Err
 		}

@@ -84,11 +84,11 @@ func (svc *Service) leave(parts ...*partition) {
 	}
 }
 
-func (svc *Service) dropIdle() {
+func (svc *Service) dropUnused(age time.Duration) {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
 	for key, p := range svc.partitions {
-		if p.users == 0 && time.Since(p.usedAt) > idleAfter {
+		if p.users == 0 && time.Since(p.usedAt) >= age {
 			svc.readAheadBytes.Add(-p.readAhead.charged)
 			delete(svc.partitions, key)
 		}

@@ -51,11 +51,12 @@ type Service struct {
 
 	mu         sync.Mutex
 	partitions map[partitionKey]*partition // guarded by mu
+	wholeFrom  int                         // likewise
 }
 
 // New returns a Service. It starts no goroutines.
 func New(cfg Config) *Service {
-	svc := &Service{cfg: cfg, db: cfg.DB, partitions: map[partitionKey]*partition{}}
+	svc := &Service{cfg: cfg, db: cfg.DB, partitions: map[partitionKey]*partition{}, wholeFrom: wholeFrom}
 	svc.Undos = dbcall.NewUndoQueue(cfg.Log, cfg.Retrier.CallTimeout)
 	svc.metrics = newMetrics(cfg.Registry, &svc.readAheadBytes)
 	return svc

@@ -35,7 +35,7 @@ func (svc *Service) Run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		svc.dropIdle()
+		svc.dropUnused(idleAfter)
 		err := svc.sweepPage(ctx, &pass)
 		if round%orphanRounds == 0 && err == nil {
 			orphans, err = svc.db.ScanShares(ctx, orphans.Next, partitionsPerCall)

@@ -1,0 +1,53 @@
+package deliverymodel_test
+
+import (
+	"slices"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+)
+
+// deleteIdlePartition empties a partition and lets it become idle. Retention must then delete it, unless
+// it has a dead letter.
+func (s *sequence) deleteIdlePartition() {
+	q := s.queues[s.queueName]
+	if q == nil || len(q.partitions) == 0 {
+		return
+	}
+	s.setOptions(queen.OptionsPatch{Merge: true, DeleteIdlePartitionsSeconds: new(900)})
+	p := pick(s, sorted(q.partitions)...)
+	for _, l := range s.leases {
+		if l.p == p {
+			s.expire(l)
+		}
+	}
+	s.endDelays()
+	p.start = int64(len(p.log))
+	s.must(s.broker.Truncate(s.ctx, []queen.Truncation{{Partition: enginetest.At(q.name, p.number), Before: p.start}})[0].Err)
+	var states []*progress
+	for _, g := range sorted(q.groups) {
+		states = append(states, q.progressIn(g, p))
+		q.progressIn(g, p).cancelReplays(p.start)
+		s.sweep(q.progressIn(g, p))
+	}
+	if slices.ContainsFunc(q.letters, func(l *letter) bool { return l.p == p }) {
+		return
+	}
+
+	s.logf("%s/%s is idle", q.name, p.name)
+	_, err := s.broker.DB.PurgeReplayed(s.ctx, 1000)
+	s.must(err)
+	s.exec(`WITH p AS (UPDATE log_partitions SET created_at = created_at - $2::interval WHERE id = $1),
+	             t AS (UPDATE log_txns SET created_at = created_at - $2 WHERE partition_id = $1),
+	             s AS (UPDATE share_progress SET acked_at = acked_at - $2 WHERE partition_id = $1)
+	        UPDATE cursors SET committed_at = committed_at - $2, lease_until = lease_until - $2, not_before = not_before - $2 WHERE partition_id = $1`, p.id, "3 hours")
+	s.must(s.broker.Retention.RetainOnce(s.ctx))
+	s.must(s.broker.Retention.RetainOnce(s.ctx))
+	delete(q.partitions, p.name)
+	q.floor = max(q.floor, len(p.log))
+	s.discard(states...)
+	s.checkLogStarts()
+	if marks, err := s.broker.DB.Marks(s.ctx, []int64{p.id}); err != nil || marks[0].Found {
+		s.t.Fatalf("the idle partition was not deleted: %v", err)
+	}
+}
