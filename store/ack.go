@@ -111,6 +111,7 @@ type ackJSON struct {
 	Copies    [][]int64     `json:"copies,omitempty"`
 	Consumer  bool          `json:"consumer"`
 	Unordered bool          `json:"unordered,omitempty"`
+	Range     []int64       `json:"range,omitempty"` // the first and last offset of a RangeAck, among many acks
 }
 
 func encodeAcks(acks []CursorAck) []ackJSON {
@@ -125,6 +126,12 @@ func encodeAcks(acks []CursorAck) []ackJSON {
 		}
 		if slices.ContainsFunc(a.DelaysMs, func(d *int64) bool { return d != nil }) {
 			out[i].Delays = a.DelaysMs
+		}
+		if len(acks) < claimManyMin {
+			continue
+		}
+		if r := acks[i].Range(); r != nil {
+			out[i].Range = []int64{r.First, r.Last}
 		}
 	}
 	return out

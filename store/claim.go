@@ -14,7 +14,7 @@ var (
 	readyListSQL = statement("ready_list")
 )
 
-// claimManyMin is the number of partitions from which a set-based claim costs less.
+// claimManyMin is the number of partitions from which a set-based claim or ack costs less.
 const claimManyMin = 4
 
 // ClaimRequest asks for the next messages of a group.

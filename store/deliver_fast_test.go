@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"testing"
@@ -49,7 +50,7 @@ func TestClaimOfManyPartitionsEqualsTheGeneralOne(t *testing.T) {
 	m.exec(`UPDATE queues SET lease_seconds = 7200, retry_limit = 1`)
 	m.exec(`INSERT INTO subscriptions SELECT id, g, '-infinity' FROM queues, unnest('{g,h}'::text[]) g`)
 	m.exec(`UPDATE group_slots SET epoch = 2`)
-	m.until(15, []string{"set-based", "one by one"}, func() {
+	m.until(15, []string{"set-based", "one by one", "many acks"}, func() {
 		m.step()
 		m.fill(pick(m.twins, m.partitions...))
 		m.claimMany()
@@ -95,10 +96,32 @@ func (m *deliveryModel) claimMany() {
 		m.counts[pickCase(once, "set-based", "one by one")]++
 	}
 	if !m.oneIn(4) {
-		for _, b := range m.batches {
-			m.ack(cursorAck(b))
-		}
-		m.batches = nil
+		m.ackMany(m.drawAcks())
+	}
+}
+
+// ackMany sends the acks to the fast twin in one call, and to the other one by one.
+func (m *deliveryModel) ackMany(ranges []store.RangeAck) {
+	slices.SortStableFunc(ranges, func(a, b store.RangeAck) int {
+		return cmp.Or(cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Group, b.Group))
+	})
+	ranges = slices.CompactFunc(ranges, func(a, b store.RangeAck) bool { return a.Partition == b.Partition && a.Group == b.Group })
+	var acks []store.CursorAck
+	for _, r := range ranges {
+		acks = append(acks, cursorAck(r))
+	}
+	if len(acks) == 0 {
+		return
+	}
+	results, err := m.fast.db.Ack(m.t.Context(), uuid.New(), acks)
+	m.must(err)
+	for i, a := range acks {
+		general, err := sendAck(m.general, a)
+		m.must(err)
+		m.same("ack", results[i:i+1], general)
+	}
+	if len(acks) >= 4 {
+		m.counts["many acks"]++
 	}
 }
 

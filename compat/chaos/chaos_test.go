@@ -80,6 +80,7 @@ var workloads = []struct {
 	{"live-seek", startLiveSeek},
 	{"new-groups", startNewGroups},
 	{"orders", startOrders},
+	{"returning", startReturning},
 	{"one-delivery", func(s *scenario) workload { return startDeliveryLimit(s, 1) }},
 	{"two-deliveries", func(s *scenario) workload { return startDeliveryLimit(s, 2) }},
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 
 	"queenmq/queen"
 	"queenmq/queen/access"
@@ -50,11 +51,20 @@ func (c Caller) DescribeGroup(ctx context.Context, group string) (queen.GroupMem
 		return m, err
 	}
 	offsets, err := c.GroupPositions(ctx, queen.PositionsQuery{Group: group, Limit: 1})
-	if err == nil && len(offsets.Partitions) == 0 {
+	if err == nil && len(offsets.Partitions) == 0 && !c.readsEmptiedQueue(ctx, group) {
 		err = fmt.Errorf("%w: %q has no members and no committed offsets", queen.ErrUnknownGroup, cmp.Or(group, access.DefaultGroupName))
 	}
 	m.State = cmp.Or(m.State, "Empty")
 	return m, err
+}
+
+// readsEmptiedQueue reports whether a group reads a visible queue whose partitions have all been deleted.
+func (c Caller) readsEmptiedQueue(ctx context.Context, group string) bool {
+	names, _ := c.engine.QueuesOfGroup(ctx, group) // after an error, the group counts as unknown
+	return slices.ContainsFunc(names, func(name string) bool {
+		q, err := c.Queue(ctx, name)
+		return err == nil && q.FreeNumbers > 0 && c.Can(DescribeLag, name, group)
+	})
 }
 
 func (c Caller) membership(ctx context.Context, group string) (none queen.GroupMembership, _ error) {

@@ -26,6 +26,25 @@ func (c Caller) OffsetsAt(ctx context.Context, queue string, fromPartition, limi
 	return readOffsets(ctx, c.engine.offsets, queue, fromPartition, limit, &at)
 }
 
+// PartitionNumber returns the number of the partition that has index others before it. The two differ
+// only where idle partitions were deleted. Beyond the last partition, it returns q.Partitions.
+func (c Caller) PartitionNumber(ctx context.Context, q *queen.Queue, index int) (number int, _ error) {
+	if q.FreeNumbers == 0 {
+		return index, nil
+	}
+	if err := c.Require(DescribeQueue, q.Name, ""); err != nil {
+		return 0, err
+	}
+	for index > 0 {
+		page, next, err := c.engine.offsets.Partitions(ctx, q.Name, number, index)
+		if err != nil || next == 0 {
+			return q.Partitions, err
+		}
+		index, number = index-len(page), next
+	}
+	return number, nil
+}
+
 // readOffsets is OffsetsAt. Without a time, it returns the ends of the logs.
 func readOffsets(ctx context.Context, engine offsetEngine, queue string, from, limit int, at *time.Time) (page OffsetPage, err error) {
 	if limit < 1 || limit > partitionsMax {

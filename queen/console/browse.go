@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"queenmq/queen"
@@ -66,9 +67,15 @@ func (c *Console) readMessages(r *request, topic queen.Queue) (*messagePage, err
 	}
 	page := &messagePage{Backward: q.Order == admin.NewestFirst}
 	if q.Partition == "" {
-		page.Partitions = r.pager("page", topic.Partitions)
+		page.Partitions, q.FromPartition, err = r.partitionPager(&topic)
+		if err != nil {
+			return nil, err
+		}
+		if first, err := strconv.ParseUint(r.Get("first"), 10, 31); err == nil && r.Get("cursor") != "" {
+			q.FromPartition = int(first)
+		}
 	}
-	q.Queue, q.FromPartition = topic.Name, page.Partitions.From
+	q.Queue = topic.Name
 	if q.Contains != "" {
 		r.startSearch(&q)
 	}
@@ -83,7 +90,9 @@ func (c *Console) readMessages(r *request, topic queen.Queue) (*messagePage, err
 	if q.Contains != "" {
 		page.Search = searchProgress(&q, found, topic.Partitions)
 	}
-	if found.Next != nil && found.NextPartition == q.FromPartition {
+	if found.Next != nil && topic.FreeNumbers > 0 { // a page number does not name the partitions for long
+		page.Next = r.Here("cursor", cursor(found.Next), "first", found.NextPartition)
+	} else if found.Next != nil && found.NextPartition == q.FromPartition {
 		page.Next = r.Here("cursor", cursor(found.Next))
 	} else if found.Next != nil {
 		page.Next = r.Here("cursor", cursor(found.Next), "page", found.NextPartition/pageSize+1)

@@ -10,20 +10,21 @@ import (
 )
 
 var templateFuncs = template.FuncMap{
-	"number":     formatNumber,
-	"bytes":      formatBytes,
-	"time":       formatTime,
-	"age":        formatAge,
-	"since":      time.Since,
-	"until":      time.Until,
-	"plural":     plural,
-	"ranges":     formatRanges,
-	"groupName":  groupName,
-	"timerCount": formatTimerCount,
-	"field":      func(s string) string { return excerpt([]byte(s), fieldBytes) },
-	"words":      strings.Fields,
-	"seconds":    func(n int) string { return model.FormatExact(int64(n)*1000, model.MillisecondUnits) },
-	"millis":     func(n int64) string { return model.FormatExact(n, model.MillisecondUnits) },
+	"number":         formatNumber,
+	"bytes":          formatBytes,
+	"time":           formatTime,
+	"age":            formatAge,
+	"since":          time.Since,
+	"until":          time.Until,
+	"partitionCount": partitionCountOf,
+	"plural":         plural,
+	"ranges":         formatRanges,
+	"groupName":      groupName,
+	"timerCount":     formatTimerCount,
+	"field":          func(s string) string { return excerpt([]byte(s), fieldBytes) },
+	"words":          strings.Fields,
+	"seconds":        func(n int) string { return model.FormatExact(int64(n)*1000, model.MillisecondUnits) },
+	"millis":         func(n int64) string { return model.FormatExact(n, model.MillisecondUnits) },
 }
 
 // formatNumber adds thousands separators to an integer of any type.

@@ -145,8 +145,12 @@ func (c *Console) groupPartitions(r *request, group string, members []queen.Grou
 	if err != nil {
 		return shown, err
 	}
-	shown.Pager = r.pager("page", topic.Partitions)
-	positions, err := r.caller.GroupPositions(r.ctx, queen.PositionsQuery{Group: group, Queue: topic.Name, From: shown.Pager.From, Limit: pageSize})
+	pager, first, err := r.partitionPager(&topic)
+	if err != nil {
+		return shown, err
+	}
+	shown.Pager = pager
+	positions, err := r.caller.GroupPositions(r.ctx, queen.PositionsQuery{Group: group, Queue: topic.Name, From: first, Limit: pageSize})
 	if err != nil {
 		return shown, err
 	}

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"errors"
 	"fmt"
 
 	"queenmq/queen"
@@ -15,13 +16,27 @@ func partitionRef(topic string, number int) queen.PartitionRef {
 	return queen.PartitionRef{Queue: queen.QueueRef{Name: topic}, Number: int32(number)}
 }
 
+// partitionCountOf returns how many partitions a queue has now.
+func partitionCountOf(q queen.Queue) int { return q.Partitions - q.FreeNumbers }
+
+// partitionPager pages through a queue's partitions. first is the number at which the page starts.
+func (r *request) partitionPager(q *queen.Queue) (p pager, first int, err error) {
+	p = r.pager("page", partitionCountOf(*q))
+	first, err = r.caller.PartitionNumber(r.ctx, q, p.From)
+	return p, first, err
+}
+
 func (c *Console) listPartitions(r *request) error {
 	topic, err := c.topic(r)
 	if err != nil {
 		return err
 	}
-	shown := list[partitionRow]{Pager: r.pager("page", topic.Partitions)}
-	partitions, _, err := c.engine.Partitions(r.ctx, topic.Name, shown.Pager.From, pageSize)
+	pager, first, err := r.partitionPager(&topic)
+	if err != nil {
+		return err
+	}
+	shown := list[partitionRow]{Pager: pager}
+	partitions, _, err := c.engine.Partitions(r.ctx, topic.Name, first, pageSize)
 	if err != nil {
 		return err
 	}
@@ -35,7 +50,9 @@ func (c *Console) listPartitions(r *request) error {
 	}
 	largest := int64(1)
 	for i, p := range partitions {
-		if sizes[i].Err != nil {
+		if errors.Is(sizes[i].Err, queen.ErrUnknownPartition) {
+			continue // deleted meanwhile
+		} else if sizes[i].Err != nil {
 			return sizes[i].Err
 		}
 		shown.Rows = append(shown.Rows, partitionRow{p, p.LogEnd - p.LogStart, sizes[i].Size})

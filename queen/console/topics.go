@@ -28,7 +28,7 @@ func (t topicRow) Lag() int64 {
 
 // topicOrders are the columns by which the list can be sorted, largest first.
 var topicOrders = map[string]func(topicRow) int64{
-	"partitions": func(t topicRow) int64 { return int64(t.Partitions) },
+	"partitions": func(t topicRow) int64 { return int64(partitionCountOf(*t.Queue)) },
 	"messages":   func(t topicRow) int64 { return t.Totals.Messages },
 	"size":       func(t topicRow) int64 { return t.Totals.SizeBytes },
 	"lag":        topicRow.Lag,

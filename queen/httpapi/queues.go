@@ -115,11 +115,15 @@ func (s *Server) allPartitions(x *exchange) (response, error) {
 	listed := []api.Partition{}
 	for i := range of {
 		name := of[i].Name
-		from, count := page.span(of[i].Partitions)
+		from, count := page.span(of[i].Partitions - of[i].FreeNumbers)
 		if count == 0 {
 			continue
 		}
-		parts, _, err := s.engine.Partitions(ctx, name, from, count)
+		var parts []queen.Partition
+		from, err := x.caller.PartitionNumber(ctx, &of[i], from)
+		if err == nil {
+			parts, _, err = s.engine.Partitions(ctx, name, from, count)
+		}
 		if page.filter == "" && errors.Is(err, queen.ErrUnknownQueue) {
 			continue // deleted since it was listed
 		}

@@ -194,7 +194,7 @@ func (adm *Admin) deleteQueue(ctx context.Context, q *Queue) (queentype.Queue, e
 
 // Partitions reads a page of partitions and their watermarks from PostgreSQL, starting at
 // number from. limit defaults to, and is capped at, LagPageMax. next is the start of the
-// following page, or 0 after the last page. A page is short where idle partitions were deleted.
+// following page, or 0 after the last page.
 func (adm *Admin) Partitions(ctx context.Context, name string, from, limit int) (page []queentype.Partition, next int, err error) {
 	q, err := adm.catalog.Queue(ctx, queentype.QueueRef{Name: name})
 	if err != nil {
@@ -203,21 +203,12 @@ func (adm *Admin) Partitions(ctx context.Context, name string, from, limit int) 
 	if limit <= 0 || limit > model.LagPageMax {
 		limit = model.LagPageMax
 	}
-	end := min(from, math.MaxInt32-limit-1) + limit
-	rows, err := adm.db.Partitions(ctx, q.ID, from, end+1) // the extra row detects a next page
+	rows, err := adm.db.PartitionPage(ctx, q.ID, min(from, math.MaxInt32), limit+1) // the extra row detects a next page
 	if err != nil {
 		return nil, 0, dbcall.Wrap("list partitions", err)
 	}
-	if n := len(rows); n > 0 && rows[n-1].Number == end {
-		rows, next = rows[:n-1], end
-	} else if q.sparse { // that number may be free
-		current, err := adm.catalog.withCurrentCounts(ctx, []queentype.Queue{q.Describe()})
-		if err != nil {
-			return nil, 0, err
-		}
-		if end < current[0].Partitions {
-			next = end
-		}
+	if len(rows) > limit {
+		rows, next = rows[:limit], rows[limit].Number
 	}
 	page = make([]queentype.Partition, len(rows))
 	for i, r := range rows {

@@ -34,6 +34,20 @@ func (c *Catalog) PartitionPage(ctx context.Context, q *Queue, from, limit int) 
 	return parts, next, nil
 }
 
+// PageEnd returns how many of the next limit partitions exist from a number on, and the number at which
+// the page after them starts. That is d.Partitions after the last.
+func (c *Catalog) PageEnd(ctx context.Context, d *queentype.Queue, from, limit int) (n, end int, err error) {
+	if d.FreeNumbers == 0 {
+		end = min(d.Partitions, from+limit)
+		return end - from, end, nil
+	}
+	rows, err := c.db.PartitionPage(ctx, d.ID, from, limit+1)
+	if len(rows) > limit {
+		return limit, rows[limit].Number, nil
+	}
+	return len(rows), d.Partitions, dbcall.Wrap("list partitions", err)
+}
+
 // ExplainMissing returns the error for a partition that SQL did not find. That is ErrUnknownQueue if
 // its queue is deleted, and otherwise ErrUnknownPartition, unless the lookup fails.
 func (c *Catalog) ExplainMissing(ctx context.Context, p *Partition) error {

@@ -15,8 +15,8 @@ import (
 	"queenmq/store"
 )
 
-// Ack returns one result per ack, in order. The acks share one or two idempotent SQL calls, which
-// are retried until their outcome is known. Each cursor succeeds or fails independently.
+// Ack returns one result per ack, in order. All acks share one idempotent SQL call, which
+// is retried until its outcome is known. Each cursor succeeds or fails independently.
 func (svc *Service) Ack(ctx context.Context, acks []queentype.Ack) []queentype.Acked {
 	out := make([]queentype.Acked, len(acks))
 	cursors := svc.resolveAcks(ctx, acks, out, true)
@@ -130,24 +130,11 @@ func (svc *Service) storeAcks(ctx context.Context, acks []store.CursorAck) (resu
 			return []store.Acked{result}, err
 		}
 	}
-	results = make([]store.Acked, len(acks))
-	left, err := svc.ackManyFast(ctx, acks, results)
-	if err != nil || len(left) == 0 {
-		return results, err
-	}
-	general := make([]store.CursorAck, len(left))
-	for i, at := range left {
-		general[i] = acks[at]
-	}
-	var applied []store.Acked
 	call := uuid.Must(uuid.NewV7())
 	err = svc.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
-		applied, err = svc.db.Ack(ctx, call, general)
+		results, err = svc.db.Ack(ctx, call, acks)
 		return err
 	})
-	for i := range applied {
-		results[left[i]] = applied[i]
-	}
 	return results, err
 }
 

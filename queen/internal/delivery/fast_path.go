@@ -99,33 +99,6 @@ func (svc *Service) recordFastAck(ack *share.FastAck) (decided bool) {
 	return ack.Sent && !skipped
 }
 
-// ackManyFast sends a request's acks for several cursors on the fast path, if all have its form. It sets the
-// results of those that were applied, and returns the indexes of the others.
-func (svc *Service) ackManyFast(ctx context.Context, acks []store.CursorAck, results []store.Acked) (left []int, err error) {
-	var ranges []store.RangeAck
-	for i := range acks {
-		if fast := svc.fastAckOf(&acks[i]); fast != nil && !store.IsUnorderedLease(fast.Lease) {
-			ranges = append(ranges, fast.RangeAck)
-		}
-	}
-	delivered := store.Delivered{Acks: make([]*store.Acked, len(acks))}
-	if len(ranges) == len(acks) && len(acks) > 1 {
-		call := uuid.Must(uuid.NewV7())
-		err = svc.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
-			delivered, err = svc.db.DeliverFast(ctx, call, ranges, nil)
-			return err
-		})
-	}
-	for i, applied := range delivered.Acks {
-		if applied == nil {
-			left = append(left, i)
-		} else {
-			results[i] = *applied
-		}
-	}
-	return left, err
-}
-
 // claimResult is the outcome of a claim's SQL calls.
 type claimResult struct {
 	claims  []store.Claim

@@ -79,9 +79,15 @@ func (svc *Service) positions(ctx context.Context, q queentype.PositionsQuery, r
 		if from >= to {
 			continue
 		}
-		end := min(to, from+left)
+		n, end := 1, to
+		if q.Partition == "" {
+			n, end, err = svc.catalog.PageEnd(ctx, &known, from, left)
+			if err != nil {
+				return nil, err
+			}
+		}
 		spans, names = append(spans, store.Span{Queue: known.ID, From: from, To: end}), append(names, queue)
-		left -= end - from
+		left -= n
 		if end < to {
 			page.More, page.NextQueue, page.Next = true, queue, end
 			break
@@ -270,9 +276,12 @@ func (svc *Service) Depth(ctx context.Context, queueName string, group *string, 
 	if limit <= 0 || limit > model.LagPageMax {
 		limit = model.LagPageMax
 	}
-	end := q.Partitions
-	if from+limit < end {
-		end, next = from+limit, from+limit
+	_, end, err := svc.catalog.PageEnd(ctx, &q, from, limit)
+	if err != nil {
+		return nil, 0, err
+	}
+	if end < q.Partitions {
+		next = end
 	}
 	var groups []string // includes groups with no offset in this page
 	if from > 0 || next > 0 {

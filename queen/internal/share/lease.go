@@ -49,15 +49,15 @@ func (svc *Service) Lease(ctx context.Context, r LeaseRequest) (out []Leased, er
 	}
 	var grants []granted
 	for tryWhole := true; len(out) < len(r.Partitions); {
-		if tryWhole {
-			whole, err := svc.leaseWhole(ctx, &r, &want, out)
+		rest := r.Partitions[len(out):]
+		if n := svc.wholeCandidates(r.Group, rest); n > 0 && tryWhole {
+			whole, err := svc.leaseWhole(ctx, &r, &want, out, rest[:n])
 			if err != nil {
 				return nil, err
 			}
-			// After a miss the others are probably no simpler, and each attempt examines them all.
-			tryWhole = len(whole) > 0 || svc.wholeCandidates(r.Group, r.Partitions[len(out):][:1]) == 0
-			out, grants = append(out, whole...), append(grants, make([]granted, len(whole))...)
-			if len(out) == len(r.Partitions) || want.Records <= 0 || want.Bytes <= 0 {
+			tryWhole = whole.served // otherwise the rest are probably no simpler, and each attempt examines them all
+			out, grants = append(out, whole.leased...), append(grants, make([]granted, len(whole.leased))...)
+			if whole.undone || len(out) == len(r.Partitions) || want.Records <= 0 || want.Bytes <= 0 {
 				break
 			}
 		}

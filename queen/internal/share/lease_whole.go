@@ -13,7 +13,6 @@ import (
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/segment"
-	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -40,14 +39,17 @@ func (svc *Service) wholeCandidates(group string, parts []*catalog.Partition) in
 	return n
 }
 
-// leaseWhole returns the results of the leading partitions that LeaseWhole has served, and deducts their
-// messages from want. earlier holds the results of the request so far, whose locks an undo must keep.
-func (svc *Service) leaseWhole(ctx context.Context, r *LeaseRequest, want *store.ShareWant, earlier []Leased) ([]Leased, error) {
-	parts := r.Partitions[len(earlier):]
-	parts = parts[:svc.wholeCandidates(r.Group, parts)]
-	if len(parts) == 0 {
-		return nil, nil
-	}
+// wholeResult is the result of leaseWhole.
+type wholeResult struct {
+	leased []Leased // of the leading partitions
+	served bool     // SQL found at least one simple
+	// undone means that the call was taken back. The lease must get nothing more, since the undo may arrive
+	// again, late. A new lease finds the partitions on the general path.
+	undone bool
+}
+
+// leaseWhole tries LeaseWhole on the partitions after those of earlier, and deducts its messages from want.
+func (svc *Service) leaseWhole(ctx context.Context, r *LeaseRequest, want *store.ShareWant, earlier []Leased, parts []*catalog.Partition) (wholeResult, error) {
 	req := store.ClaimRequest{Group: r.Group, Batch: want.Records, MaxBytes: want.Bytes, Lease: r.Lease, LeaseFor: r.Duration}
 	for _, p := range parts {
 		req.Partitions = append(req.Partitions, p.ID)
@@ -57,28 +59,33 @@ func (svc *Service) leaseWhole(ctx context.Context, r *LeaseRequest, want *store
 	defer cancel()
 	leases, err := svc.db.LeaseWhole(attempt, call, req)
 	if err != nil && !errors.Is(err, store.ErrOutcomeUnknown) {
-		return nil, nil // the general path retries, or names the partition at fault
+		return wholeResult{}, nil //nolint:nilerr // the general path retries, or names the partition at fault
 	}
-	if err == nil {
-		budget := reader.NewDecodeBudget(responseSizeFactor * want.Bytes)
-		if out, ok := decodeWhole(parts, leases, requested, r.Duration, budget); ok {
-			got := granted{bytes: budget.Used}
-			for i := range out {
-				if n := len(out[i].Messages); n > 0 {
-					got.records += n
-					svc.cfg.OnConsume(parts[i])
-				}
-			}
-			if got.records > 0 {
-				svc.metrics.commits.Inc()
-				svc.metrics.acquired.Add(float64(got.records))
-			}
-			svc.cfg.ResponseBudget.Adjust(r.Room, 0, responseSizeFactor*got.bytes)
-			got.deductFrom(want)
-			return out, nil
+	budget := reader.NewDecodeBudget(responseSizeFactor * want.Bytes)
+	out, ok := decodeWhole(parts, leases, requested, r.Duration, budget)
+	if err != nil || !ok {
+		for _, p := range parts {
+			svc.leave(svc.enter(p, r.Group, store.GroupUnordered))
+		}
+		return wholeResult{undone: true}, svc.undoWhole(ctx, r, call, earlier)
+	}
+	got := granted{bytes: budget.Used}
+	for i := range out {
+		if n := len(out[i].Messages); n > 0 {
+			got.records += n
+			svc.cfg.OnConsume(parts[i])
 		}
 	}
-	return nil, svc.undoWhole(ctx, r, call, earlier)
+	if got.records > 0 {
+		svc.metrics.commits.Inc()
+		svc.metrics.acquired.Add(float64(got.records))
+	}
+	svc.cfg.ResponseBudget.Adjust(r.Room, 0, responseSizeFactor*got.bytes)
+	got.deductFrom(want)
+	if lost := slices.IndexFunc(leases, func(l store.WholeLease) bool { return l.Lost }); lost >= 0 && want.First {
+		out = out[:lost] // the request has nothing yet, so it waits for that partition on the general path
+	}
+	return wholeResult{leased: out, served: len(leases) > 0}, nil
 }
 
 // decodeWhole reports false if the messages cannot be sent as they were leased.
@@ -102,16 +109,12 @@ func decodeWhole(parts []*catalog.Partition, leases []store.WholeLease, requeste
 		if err != nil || int64(len(messages)) != l.Last-l.First+1 || late {
 			return nil, false
 		}
-		out[i].Messages = withFirstDelivery(messages)
+		for n := range messages {
+			messages[n].DeliveryCount = 1
+		}
+		out[i].Messages = messages
 	}
 	return out, true
-}
-
-func withFirstDelivery(messages []queentype.StoredMessage) []queentype.StoredMessage {
-	for i := range messages {
-		messages[i].DeliveryCount = 1
-	}
-	return messages
 }
 
 // undoWhole takes back what a call of LeaseWhole has leased or may yet lease, so that the general path can.

@@ -39,7 +39,7 @@ func (p *Pool) Lane(n int) *Lane { return p.add(&Lane{max: n}) }
 // others leave it an open connection.
 func (p *Pool) UrgentLane(n int) *Lane { return p.add(&Lane{max: n, urgent: true}) }
 
-// SpareLane adds a lane for optional work. The pool is not sized for it.
+// SpareLane adds the one lane for optional work. The pool is not sized for it.
 func (p *Pool) SpareLane(n int) *Lane { return p.add(&Lane{max: n, spare: true}) }
 
 // Part adds a lane that shares l's connections and takes turns with l.
@@ -53,7 +53,9 @@ func (p *Pool) add(l *Lane) *Lane {
 	defer p.mu.Unlock()
 	l.pool = p
 	p.lanes = append(p.lanes, l)
-	if l.parent == nil && !l.urgent && !l.spare {
+	if l.spare {
+		p.spare = l
+	} else if l.parent == nil && !l.urgent {
 		p.laneTotal += l.max
 	}
 	return l
@@ -144,6 +146,9 @@ func (l *Lane) root() *Lane {
 func (l *Lane) limit() int {
 	capacity := l.pool.capacity()
 	shared := capacity - 1 // without the urgent lane's
+	if spare := l.pool.spare; spare != nil {
+		shared -= spare.inUse
+	}
 	switch {
 	case capacity >= l.pool.laneTotal:
 		return l.max

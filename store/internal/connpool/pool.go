@@ -43,6 +43,7 @@ type Pool struct {
 	mu         sync.Mutex // guards the fields below, and the state of the lanes
 	lanes      []*Lane
 	urgent     *Lane   // nil until the urgent lane is first used
+	spare      *Lane   // may be nil
 	laneTotal  int     // the sum of the ordinary lanes' maximums
 	idle       []*Conn // most recently used last
 	slots      int     // connections in any state

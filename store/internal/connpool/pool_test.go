@@ -88,6 +88,17 @@ func TestNoLaneTakesEverything(t *testing.T) {
 	wantBlocked(t, b)
 }
 
+func TestLanesLeaveEachOtherAConnectionBesideTheSpareLane(t *testing.T) {
+	t.Parallel()
+	p, _ := newPool(t, 5)
+	a, b, urgent := p.Lane(8), p.Lane(8), p.UrgentLane(1)
+	hold(t, urgent, 1)()
+	hold(t, p.SpareLane(1), 1)
+	hold(t, a, 2)
+	wantBlocked(t, a)
+	hold(t, b, 1)
+}
+
 func TestLanesTakeTurns(t *testing.T) {
 	t.Parallel()
 	p, _ := newPool(t, 1)

@@ -86,6 +86,7 @@ type cursor struct {
 	Offset    int64  `json:"offset"`
 	first     int64  // the log start offset when the partition was listed
 	end       int64  // the offset at which to stop
+	deleted   bool   // the partition was idle, and is gone
 }
 
 // consumer is a running consume command.
@@ -97,7 +98,9 @@ type consumer struct {
 	cursors  []*cursor
 	listed   int // the number of partitions seen, selected or not
 	listedAt time.Time
-	printed  int
+	// deletesIdle means that the queue deletes idle partitions, so that a new one may have any number.
+	deletesIdle bool
+	printed     int
 }
 
 // Run prints messages. It takes no leases and commits no offsets.
@@ -133,6 +136,13 @@ func (r *consumer) done() bool { return r.Num > 0 && r.printed >= r.Num }
 
 // addPartitions adds cursors for the partitions that have not been listed yet.
 func (r *consumer) addPartitions(at *time.Time, start func(*partitionInfo) int64) error {
+	known := map[string]bool{}
+	if r.deletesIdle {
+		r.listed, r.cursors = 0, slices.DeleteFunc(r.cursors, func(cur *cursor) bool { return cur.deleted })
+		for _, cur := range r.cursors {
+			known[cur.Partition] = true
+		}
+	}
 	parts, err := r.partitionPages(r.env, r.listed, func(broker *client.Client, from int) (api.PartitionPage, error) {
 		query := url.Values{"fromPartition": {itoa(from)}}
 		if at == nil {
@@ -149,7 +159,7 @@ func (r *consumer) addPartitions(at *time.Time, start func(*partitionInfo) int64
 		if r.Follow {
 			cur.end = math.MaxInt64
 		}
-		if len(r.Partition) == 0 || slices.Contains(r.Partition, p.Name) {
+		if !known[p.Name] && (len(r.Partition) == 0 || slices.Contains(r.Partition, p.Name)) {
 			r.cursors = append(r.cursors, cur)
 		}
 		r.listed = p.Number + 1
@@ -158,12 +168,20 @@ func (r *consumer) addPartitions(at *time.Time, start func(*partitionInfo) int64
 	return nil
 }
 
+// checkDeletesIdle updates deletesIdle, unless the queue cannot be described.
+func (r *consumer) checkDeletesIdle() {
+	if q, err := r.queue(r.env, r.Topic); err == nil {
+		seconds := string(optionValues(q.Options)["deleteIdlePartitionsSeconds"])
+		r.deletesIdle = seconds != "" && seconds != "0"
+	}
+}
+
 // drain reads up to the end offsets that the partitions had at the start.
 func (r *consumer) drain() error {
 	for cursors := range slices.Chunk(r.cursors, fetchPartitionsMax) {
 		// A log can end in offsets that hold no message, so an empty fetch also means the end.
 		for advanced := true; advanced && !r.done(); {
-			cursors = slices.DeleteFunc(cursors, func(cur *cursor) bool { return cur.Offset >= cur.end })
+			cursors = slices.DeleteFunc(cursors, func(cur *cursor) bool { return cur.Offset >= cur.end || cur.deleted })
 			var err error
 			advanced, err = r.fetch(cursors, 0)
 			if err != nil {
@@ -176,6 +194,7 @@ func (r *consumer) drain() error {
 
 // follow reads until it is interrupted, and retries while the broker is unavailable.
 func (r *consumer) follow() error {
+	r.checkDeletesIdle()
 	for failing := false; !r.done() && r.env.Ctx.Err() == nil; {
 		err := r.poll()
 		if err != nil && r.env.Ctx.Err() == nil {
@@ -196,7 +215,7 @@ func (r *consumer) follow() error {
 
 // poll fetches once from every partition, and waits only if none has messages.
 func (r *consumer) poll() error {
-	if time.Since(r.listedAt) >= followInterval {
+	if time.Since(r.listedAt) >= followInterval || slices.ContainsFunc(r.cursors, func(cur *cursor) bool { return cur.deleted }) {
 		if err := r.addPartitions(nil, func(p *partitionInfo) int64 { return p.Start }); err != nil {
 			return err
 		}
@@ -254,7 +273,13 @@ func (r *consumer) fetch(cursors []*cursor, wait time.Duration) (advanced bool, 
 
 // advance emits the records of an entry and moves its cursor past them.
 func (r *consumer) advance(cur *cursor, entry *fetchEntry) error {
+	unknown := entry.Error == "UNKNOWN_TOPIC_OR_PARTITION"
+	if unknown && !r.deletesIdle {
+		r.checkDeletesIdle()
+	}
 	switch {
+	case unknown && r.deletesIdle: // if the queue is gone too, listing its partitions fails
+		cur.deleted = true
 	case entry.Error == "OFFSET_OUT_OF_RANGE" && entry.Start > cur.Offset:
 		notice(r.env, "partition %q: offsets %d to %d were deleted before they were read", cur.Partition, cur.Offset, entry.Start-1)
 		cur.Offset = entry.Start

@@ -1,0 +1,60 @@
+package console
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"queenmq/compat/testkit/poll"
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/store/storetest"
+)
+
+func TestPagesSkipDeletedPartitions(t *testing.T) {
+	t.Parallel()
+	const deleted, kept = 70, 60
+	s := newSite(t, storetest.Isolated(t))
+	must(s.engine.Configure(t.Context(), "orders", queen.OptionsPatch{DeleteIdlePartitionsSeconds: new(900)}))
+	var messages []queen.Message
+	for i := range deleted + kept {
+		messages = append(messages, enginetest.Msg("orders", fmt.Sprintf("order-%03d", i), "id", fmt.Sprintf(`"value-%03d"`, i)))
+	}
+	s.push(messages...)
+	must(s.engine.Pop(t.Context(), queen.PopRequest{Queue: "orders", Group: "g", Partition: "order-129"}))
+	must(storetest.Pool(t, s.db).Exec(t.Context(), fmt.Sprintf(`
+		UPDATE log_txns SET created_at = '2020-01-01';
+		UPDATE log_partitions SET created_at = '2020-01-01', start_offset = 1 WHERE number < %d;
+		DELETE FROM log_segments WHERE partition_id IN (SELECT id FROM log_partitions WHERE start_offset = 1);
+		SELECT partitions_delete_idle_1(min(queue_id), array_agg(id), 900) FROM log_partitions`, deleted)))
+
+	v := visit(t, s.url)
+	poll.Until(t, "the broker knows", func() bool { return strings.Contains(v.get("/topic", "topic", "orders").text(), "60 partitions") })
+	for _, page := range []struct {
+		path  string
+		pairs []any
+	}{{"/topic/partitions", nil}, {"/group", []any{"group", "g"}}} {
+		pairs := slices.Concat(page.pairs, []any{"topic", "orders"})
+		v.get(page.path, pairs...).want(200, "order-070", "order-119", "of 60").lacks("order-120")
+		v.get(page.path, append(pairs, "page", 2)...).want(200, "order-120", "order-129").lacks("order-119")
+	}
+	v.get("/topic", "topic", "orders").want(200, "value-070")
+	v.get("/topics").want(200, " 60 ").lacks(">130<")
+
+	for path, want := range map[string]string{
+		"resources/queues/orders/partitions?limit=1":          `"order-070"`,
+		"resources/queues/orders/depth?limit=2":               `"pending":2`,
+		"resources/partitions?queue=orders&limit=1&offset=59": `"order-129"`,
+		"consumer-groups/g/members":                           `"Empty"`,
+	} {
+		res := must(http.DefaultClient.Do(must(http.NewRequestWithContext(t.Context(), http.MethodGet, s.url+"/api/v1/"+path, nil))))
+		body := must(io.ReadAll(res.Body))
+		check(res.Body.Close())
+		if !strings.Contains(string(body), want) {
+			t.Errorf("%s lacks %s: %s", path, want, body)
+		}
+	}
+}
