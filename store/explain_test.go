@@ -395,6 +395,10 @@ func testPlans(t *testing.T, full bool) {
 				{"group", "many"}, {"partitions", p[20:24]}, {"most", 4}, {"batch", 1000}, {"bytes", 1 << 20}, {"lease", uuid.New()}, {"lease_ms", nil}, {"confirm", true},
 			})
 		}},
+		{"share_lease_many", func() error {
+			exec(t, pool, `INSERT INTO subscriptions (queue_id, group_name, created_at, kind) VALUES ($1, 'whole', '-infinity', 'unordered')`, queue)
+			return w.query("share_lease_many", uuid.New(), "whole", uuid.New(), p[20:24], 1000, 1<<20, 4000, 0)
+		}},
 		{"subscribe", func() error {
 			return w.query("subscribe", []int64{queue}, "g1", nil, 0, nil, nil, nil, []string{"", "n", ""})
 		}},

@@ -12,7 +12,7 @@ func init() {
 	add("a broker remembers a deleted group", change{delivery + "subscription.go", `slices.Contains(c.Kinds, "")`, "len(s.kinds) < len(c.Kinds)"})
 	add("a seek creates no group", change{functions + "group_seek_2.sql", "AND removed = 0", "AND p_partition <> '{}'"})
 	add("retention does not check again", change{
-		"queen/internal/maintenance/retention.go",
+		"queen/internal/maintenance/expire.go",
 		"start, postponed, err := svc.db.ApplyRetention(ctx, d.Partition, retentionRowsMax)",
 		"start, err := svc.db.RaiseLogStart(ctx, d.Partition, d.LogStart); postponed := false",
 	})

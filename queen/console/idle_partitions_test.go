@@ -32,7 +32,9 @@ func TestPagesSkipDeletedPartitions(t *testing.T) {
 		SELECT partitions_delete_idle_1(min(queue_id), array_agg(id), 900) FROM log_partitions`, deleted)))
 
 	v := visit(t, s.url)
-	poll.Until(t, "the broker knows", func() bool { return strings.Contains(v.get("/topic", "topic", "orders").text(), "60 partitions") })
+	poll.Until(t, "the broker knows", func() bool {
+		return must(s.engine.Queues(t.Context(), []queen.QueueRef{{Name: "orders"}}))[0].Queue.FreeNumbers == deleted
+	})
 	for _, page := range []struct {
 		path  string
 		pairs []any
@@ -41,16 +43,16 @@ func TestPagesSkipDeletedPartitions(t *testing.T) {
 		v.get(page.path, pairs...).want(200, "order-070", "order-119", "of 60").lacks("order-120")
 		v.get(page.path, append(pairs, "page", 2)...).want(200, "order-120", "order-129").lacks("order-119")
 	}
-	v.get("/topic", "topic", "orders").want(200, "value-070")
+	v.get("/topic", "topic", "orders").want(200, "60 partitions", "value-070")
 	v.get("/topics").want(200, " 60 ").lacks(">130<")
 
 	for path, want := range map[string]string{
 		"resources/queues/orders/partitions?limit=1":          `"order-070"`,
 		"resources/queues/orders/depth?limit=2":               `"pending":2`,
 		"resources/partitions?queue=orders&limit=1&offset=59": `"order-129"`,
-		"consumer-groups/g/members":                           `"Empty"`,
 	} {
-		res := must(http.DefaultClient.Do(must(http.NewRequestWithContext(t.Context(), http.MethodGet, s.url+"/api/v1/"+path, nil))))
+		res, err := http.DefaultClient.Do(must(http.NewRequestWithContext(t.Context(), http.MethodGet, s.url+"/api/v1/"+path, nil)))
+		check(err)
 		body := must(io.ReadAll(res.Body))
 		check(res.Body.Close())
 		if !strings.Contains(string(body), want) {

@@ -59,7 +59,7 @@ func (svc *Service) leaseWhole(ctx context.Context, r *LeaseRequest, want *store
 	defer cancel()
 	leases, err := svc.db.LeaseWhole(attempt, call, req)
 	if err != nil && !errors.Is(err, store.ErrOutcomeUnknown) {
-		return wholeResult{}, nil //nolint:nilerr // the general path retries, or names the partition at fault
+		return wholeResult{}, nil // the general path retries, or names the partition at fault
 	}
 	budget := reader.NewDecodeBudget(responseSizeFactor * want.Bytes)
 	out, ok := decodeWhole(parts, leases, requested, r.Duration, budget)

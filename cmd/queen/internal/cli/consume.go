@@ -170,7 +170,7 @@ func (r *consumer) addPartitions(at *time.Time, start func(*partitionInfo) int64
 
 // checkDeletesIdle updates deletesIdle, unless the queue cannot be described.
 func (r *consumer) checkDeletesIdle() {
-	if q, err := r.queue(r.env, r.Topic); err == nil {
+	if q, err := r.describe(r.env, r.Topic); err == nil {
 		seconds := string(optionValues(q.Options)["deleteIdlePartitionsSeconds"])
 		r.deletesIdle = seconds != "" && seconds != "0"
 	}

@@ -1,0 +1,36 @@
+package main
+
+func init() {
+	add := func(name, pkg, test, file, old, replacement string) {
+		register(mutant{name: "large queues: " + name, pkg: pkg, test: test, changes: []change{{file, old, replacement}}})
+	}
+	const (
+		consume = "./queen/internal/blackbox/consume"
+		advance = "store/schema/functions/blocks_advance_1.sql"
+		idle    = "store/schema/functions/partition_idle_1.sql"
+		remove  = "store/schema/functions/partitions_delete_idle_1.sql"
+		visits  = "TestBlocksAreVisitedOnlyWhenWorkIsDue"
+		holds   = "TestOnlyAPartitionThatHoldsNothingIsDeleted"
+	)
+	add("a write makes no block due", consume, visits, advance, "FROM unnest(v_written) u(id)", "FROM unnest(v_written) u(id) WHERE false")
+	add("a new option skips old blocks", consume, visits, advance, "n WHERE k.basis <> v_basis", "n WHERE false")
+	add("no block is checked again", consume, "TestRecheckFindsAChange", advance, "v_recheck := k.recheck_block;", "")
+	add("a visit clears a later mark", consume, "TestChangeDuringAVisit", "store/query/blocks.sql", "t.version <> $4", "t.version < $4")
+	add("a pop leaves the counts as they were", consume, "TestStoredCountsEqual", "queen/internal/blocks/blocks.go", "touched[queue] != nil", "false")
+
+	add("a partition is deleted within the dedup window", consume, holds, idle, "q.idle, q.dedup_window_seconds,", "q.idle,")
+	add("a leased partition is deleted", consume, holds, idle, "x.committed_at, x.lease_until,", "x.committed_at,")
+	add("the deletion trusts the broker", consume, "TestDeletionSkipsAPartition", remove,
+		"CROSS JOIN LATERAL partition_idle_1(u.id, p_keep_seconds) i", "CROSS JOIN (SELECT now() AS idle_at) i")
+	add("the deletion ignores a seek", consume, "TestDeletionSkipsAPartition", remove, "IF NOT pg_try_advisory_xact_lock(", "IF false AND pg_try_advisory_xact_lock(")
+	add("a returning name repeats its offsets", consume, "TestReturningNameStarts", remove, "max(g.start_offset) INTO", "0 INTO")
+	add("the console pages by number", "./queen/console", "TestPagesSkipDeleted", "queen/admin/purge.go", "if q.FreeNumbers == 0 {", "if true {")
+	add("consume misses a number that is used again", "./cmd/queen", "TestFollowOutlivesDeleted", "cmd/queen/internal/cli/consume.go",
+		"r.listed, r.cursors = 0, ", "r.cursors = ")
+
+	add("a claim of many partitions ignores the batch size", "./store", "TestClaimOfManyPartitions", "store/schema/functions/claim_many_1.sql",
+		"LEAST(r.due, p_batch - r.offsets_before)", "r.due")
+	add("a lease of many partitions ignores the batch size", consume, "TestOneCallLeasesMany", "store/schema/functions/share_lease_many_1.sql",
+		"d.offsets <= p_batch", "true")
+	add("no hint is sent", consume, "TestWaitingFetchLearns", "queen/internal/hints/hints.go", "len(queues) == 0", "len(queues) >= 0")
+}
