@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -29,9 +30,10 @@ type finishedSite struct {
 	span   time.Duration // of each measurement of background work
 	report func(measure, result string)
 
-	binary  string // empty for the current code
-	args    []string
-	backlog bool // a stopped group keeps all messages
+	binary   string // empty for the current code
+	args     []string
+	backlog  bool        // a stopped group keeps all messages
+	sessions []*pgx.Conn // of clients that publish from SQL
 }
 
 // TestFinishedPartitions measures what a queue costs whose partitions each had one message, which

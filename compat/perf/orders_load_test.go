@@ -87,7 +87,26 @@ func (l orderLoad) push(client int) int {
 func (l orderLoad) publish(n int, call, table string) float64 {
 	last := orderSerial.Add(int64(n))
 	l.exec(`SELECT `+fmt.Sprintf(call, l.partitionSQL())+` FROM generate_series($2::bigint, $3::bigint) n`, l.queue, last-int64(n)+1, last)
+	return l.publishedRate(n, table, time.Now())
+}
+
+// publishSingly is publish with a transaction for each order, from all clients. Their time counts too.
+func (l orderLoad) publishSingly(n int, call, table string) float64 {
+	for len(l.sessions) < orderClients {
+		l.sessions = append(l.sessions, harness.Database(l.t.Context(), l.t, l.dir))
+	}
+	statement := `SELECT ` + fmt.Sprintf(call, l.partitionSQL()) + ` FROM (SELECT $2::bigint AS n) x`
 	began := time.Now()
+	l.rate(n, func(client int) int {
+		if _, err := l.sessions[client].Exec(l.t.Context(), statement, l.queue, orderSerial.Add(1)); err != nil {
+			l.t.Error(err)
+		}
+		return 1
+	})
+	return l.publishedRate(n, table, began)
+}
+
+func (l orderLoad) publishedRate(n int, table string, began time.Time) float64 {
 	for l.number(`SELECT count(*) FROM (SELECT FROM `+table+` LIMIT 1) t`) > 0 {
 		pause(l.t.Context(), 10*time.Millisecond)
 	}

@@ -89,6 +89,7 @@ func TestPartitionPerOrder(t *testing.T) {
 		{"Pops with acks a second, against fixed", "pop", "orders", "fixed"},
 		{"Pushes from SQL a second, against fixed", "sql", "orders", "fixed"},
 		{"Timers a second, against fixed", "timers", "orders", "fixed"},
+		{"Rows a second from a backlog in the outbox, against fixed", "outbox", "orders", "fixed"},
 		{"Milliseconds from a push to a waiting worker's ack, against fixed", "latency", "orders", "fixed"},
 		{"That time for fixed, against one broker", "latency", "fixed", "one broker"},
 		{"Pushes a second, against no idle partitions", "push", "orders", "none"},
@@ -144,9 +145,10 @@ func (f orderFigures) measure(name string, l orderLoad, n int) {
 	f.add("latency", name, l.latency())
 	f.add("push", name, l.rate(n, l.push))
 	f.add("pop", name, l.rate(n, l.worker(1)))
-	f.add("sql", name, l.publish(n/2, pushSQL, "outbox_pending"))
-	f.add("timers", name, l.publish(n/2, scheduleSQL, "timers"))
-	f.add("drain", name, l.rate(n/2*2, l.worker(256)))
+	f.add("sql", name, l.publishSingly(n/2, pushSQL, "outbox_pending"))
+	f.add("timers", name, l.publishSingly(n/2, scheduleSQL, "timers"))
+	f.add("outbox", name, l.publish(n/2, pushSQL, "outbox_pending"))
+	f.add("drain", name, l.rate(n/2*3, l.worker(256)))
 	l.settle()
 }
 
