@@ -104,15 +104,16 @@ func (db *DB) BlocksDue(ctx context.Context, queues []int64, task BlockTask) (no
 	return now, due, err
 }
 
-// TakeBlock starts a visit to the block of a queue in which the task has been due longest. It returns
-// ErrNotFound unless one was due at the given time. Without FinishBlock, it is due again after retry.
-func (db *DB) TakeBlock(ctx context.Context, queue int64, task BlockTask, dueAt time.Time, retry time.Duration) (Block, error) {
+// TakeBlock starts a visit to the block of a queue in which the task has been due longest, among those
+// with changes if changedFirst is set and there are any. It returns ErrNotFound unless one was due at the given
+// time. Without FinishBlock, it is due again after retry.
+func (db *DB) TakeBlock(ctx context.Context, queue int64, task BlockTask, dueAt time.Time, retry time.Duration, changedFirst bool) (Block, error) {
 	return only(pollRows(ctx, db, db.admin, "start background work", func(row pgx.CollectableRow) (b Block, err error) {
 		var n int
 		err = row.Scan(&n, &b.version, &b.Changes, &b.Quiet, &b.Partitions)
 		b.Span, b.task = Span{Queue: queue, From: n * BlockSize, To: (n + 1) * BlockSize}, task
 		return b, err
-	}, blockTakeSQL, queue, task, dueAt, retry))
+	}, blockTakeSQL, queue, task, dueAt, retry, changedFirst))
 }
 
 // FinishBlock ends a visit. The task is next due after in, or with nil only after a change. A change

@@ -16,6 +16,7 @@ func init() {
 	add("a new option skips old blocks", consume, visits, advance, "n WHERE k.basis <> v_basis", "n WHERE false")
 	add("no block is checked again", consume, "TestRecheckFindsAChange", advance, "v_recheck := k.recheck_block;", "")
 	add("a visit clears a later mark", consume, "TestChangeDuringAVisit", "store/query/blocks.sql", "t.version <> $4", "t.version < $4")
+	add("a changed block waits for rechecks", consume, "TestChangedBlockOvertakes", "store/query/blocks.sql", " AND x.changes > 0", "")
 	add("a pop leaves the counts as they were", consume, "TestStoredCountsEqual", "queen/internal/blocks/blocks.go", "touched[queue] != nil", "false")
 
 	add("a partition is deleted within the dedup window", consume, holds, idle, "q.idle, q.dedup_window_seconds,", "q.idle,")

@@ -45,11 +45,16 @@ SELECT now(), ARRAY(SELECT u.id FROM unnest($1::bigint[]) u(id)
 
 -- name: block_take
 -- The block of queue $1 in which task $2 has been due longest, if that is since $3 or earlier, with its
--- partitions. It is due again after $4, in case the visit does not end. The commit is asynchronous.
--- Locks: the task's row, skipped if locked. Indexes: block_tasks_due, log_partitions_queue_id_number_key.
+-- partitions. With $5, blocks with changes go first. It is due again after $4, in case the visit does not
+-- end. The commit is asynchronous.
+-- Locks: the task's row, skipped if locked. Indexes: block_tasks_changed, block_tasks_due, log_partitions_queue_id_number_key.
 UPDATE block_tasks t SET due_at = now() + $4::interval, changes = 0, version = t.version + 1
-  FROM (SELECT x.ctid, x.changes FROM block_tasks x WHERE x.queue_id = $1 AND x.task = $2 AND x.due_at <= $3
-         ORDER BY x.due_at, x.block LIMIT 1 FOR UPDATE SKIP LOCKED) due
+  FROM (SELECT * FROM (SELECT x.ctid, x.changes FROM block_tasks x WHERE $5 AND x.queue_id = $1 AND x.task = $2 AND x.due_at <= $3 AND x.changes > 0
+                        ORDER BY x.due_at, x.block LIMIT 1 FOR UPDATE SKIP LOCKED) changed
+         UNION ALL
+        SELECT * FROM (SELECT x.ctid, x.changes FROM block_tasks x WHERE x.queue_id = $1 AND x.task = $2 AND x.due_at <= $3
+                        ORDER BY x.due_at, x.block LIMIT 1 FOR UPDATE SKIP LOCKED) oldest
+         LIMIT 1) due
  WHERE t.ctid = due.ctid AND set_config('synchronous_commit', 'off', true) <> ''
 RETURNING t.block, t.version, due.changes, now() - t.changed_at,
           ARRAY(SELECT p.id FROM (SELECT x.id FROM log_partitions x WHERE x.queue_id = $1 AND x.number >= 250 * t.block AND x.number < 250 * (t.block + 1)

@@ -24,6 +24,7 @@ CREATE TABLE block_tasks (
     PRIMARY KEY (queue_id, task, block)
 ) WITH (autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0.02);
 CREATE INDEX block_tasks_due ON block_tasks (queue_id, task, due_at, block);
+CREATE INDEX block_tasks_changed ON block_tasks (queue_id, task, due_at, block) WHERE changes > 0;
 
 -- The totals of a block at its last count. The columns are the fields of store.BlockCount.
 CREATE TABLE block_counts (

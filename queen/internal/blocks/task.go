@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math/rand/v2"
 	"time"
 
 	"queenmq/queen/internal/dbcall"
@@ -18,6 +19,9 @@ const (
 	pauseMax    = 5 * time.Second
 	// retryAfter is when a visit is repeated that has failed or not ended.
 	retryAfter = time.Minute
+	// Blocks with changes go first, so that rechecks of a large backlog do not delay them. One visit in
+	// oldestShare ignores that, so that no block waits for ever.
+	oldestShare = 4
 )
 
 // afterDeletion lists the tasks that depend on log starts.
@@ -90,7 +94,7 @@ var errNoneDue = errors.New("no block is due")
 // visit runs a task in a queue's next block, and returns the pause that is due after it.
 func (svc *Service) visit(ctx context.Context, t Task, queue int64, dueAt time.Time) (pause time.Duration, err error) {
 	began := time.Now()
-	b, err := svc.cfg.DB.TakeBlock(ctx, queue, t.Name, dueAt, retryAfter)
+	b, err := svc.cfg.DB.TakeBlock(ctx, queue, t.Name, dueAt, retryAfter, rand.IntN(oldestShare) > 0)
 	if errors.Is(err, store.ErrNotFound) {
 		return 0, errNoneDue
 	}

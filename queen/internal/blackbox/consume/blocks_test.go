@@ -220,12 +220,27 @@ func TestChangeDuringAVisitKeepsTheBlockDue(t *testing.T) {
 	ctx, queue := t.Context(), enginetest.Query[int64](t, l.DB, `SELECT id FROM queues`)
 	mark := func() { l.Must(l.DB.MarkBlocks(ctx, queue, []store.BlockTask{store.TaskCount}, map[int]int{4: 1})) }
 	mark()
-	b, err := l.DB.TakeBlock(ctx, queue, store.TaskCount, time.Now().Add(time.Minute), time.Hour)
+	b, err := l.DB.TakeBlock(ctx, queue, store.TaskCount, time.Now().Add(time.Minute), time.Hour, false)
 	l.Must(err)
 	l.Want([]int{b.From, b.To, len(b.Partitions), b.Changes}, []int{1000, 1250, 1, 1})
 	mark()
 	l.Must(l.DB.FinishBlock(ctx, b, nil))
 	l.Want(l.Count(`block_tasks WHERE due_at <= now()`), 1)
+}
+
+func TestChangedBlockOvertakesRechecks(t *testing.T) {
+	t.Parallel()
+	l := openOrders(t, storetest.Isolated(t))
+	l.push("a", "1")
+	queue := enginetest.Query[int64](t, l.DB, `SELECT id FROM queues`)
+	l.Must(l.DB.MarkBlocks(t.Context(), queue, []store.BlockTask{store.TaskCount}, map[int]int{4: 0, 5: 0, 6: 0, 7: 1}))
+	var taken []int
+	for _, changedFirst := range []bool{false, true, true} {
+		b, err := l.DB.TakeBlock(t.Context(), queue, store.TaskCount, time.Now().Add(time.Minute), time.Hour, changedFirst)
+		l.Must(err)
+		taken = append(taken, b.From/store.BlockSize)
+	}
+	l.Want(taken, []int{4, 7, 5})
 }
 
 func TestExpiredLockBecomesADeadLetterInABlock(t *testing.T) {
