@@ -32,8 +32,8 @@ type finishedSite struct {
 
 	binary   string // empty for the current code
 	args     []string
-	backlog  bool        // a stopped group keeps all messages
-	sessions []*pgx.Conn // of clients that publish from SQL
+	backlog  bool           // a stopped group keeps all messages
+	sessions chan *pgx.Conn // of clients that publish from SQL
 }
 
 // TestFinishedPartitions measures what a queue costs whose partitions each had one message, which

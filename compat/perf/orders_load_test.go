@@ -11,12 +11,15 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"queenmq/compat/internal/harness"
 	"queenmq/compat/testkit/poll"
 )
 
 const (
 	orderClients    = 32
+	orderSessions   = 16 // their connections to PostgreSQL, which must leave the brokers theirs
 	fixedPartitions = 64
 )
 
@@ -92,13 +95,18 @@ func (l orderLoad) publish(n int, call, table string) float64 {
 
 // publishSingly is publish with a transaction for each order, from all clients. Their time counts too.
 func (l orderLoad) publishSingly(n int, call, table string) float64 {
-	for len(l.sessions) < orderClients {
-		l.sessions = append(l.sessions, harness.Database(l.t.Context(), l.t, l.dir))
+	if l.sessions == nil {
+		l.sessions = make(chan *pgx.Conn, orderSessions)
+		for range orderSessions {
+			l.sessions <- harness.Database(l.t.Context(), l.t, l.dir)
+		}
 	}
 	statement := `SELECT ` + fmt.Sprintf(call, l.partitionSQL()) + ` FROM (SELECT $2::bigint AS n) x`
 	began := time.Now()
-	l.rate(n, func(client int) int {
-		if _, err := l.sessions[client].Exec(l.t.Context(), statement, l.queue, orderSerial.Add(1)); err != nil {
+	l.rate(n, func(int) int {
+		conn := <-l.sessions
+		defer func() { l.sessions <- conn }()
+		if _, err := conn.Exec(l.t.Context(), statement, l.queue, orderSerial.Add(1)); err != nil {
 			l.t.Error(err)
 		}
 		return 1
