@@ -13,8 +13,10 @@ const unusableLogEvery = time.Minute
 // unusable returns why Kafka clients cannot use a queue, or "" if they can.
 func (c *Config) unusable(q *queen.Queue) string {
 	switch {
-	case q.Options.DeleteIdlePartitionsSeconds > 0 || q.FreeNumbers > 0:
+	case q.Options.DeleteIdlePartitionsSeconds > 0:
 		return "it deletes idle partitions (deleteIdlePartitionsSeconds), which leaves gaps in their numbers"
+	case q.FreeNumbers > 0:
+		return fmt.Sprintf("deleteIdlePartitionsSeconds has left %d gaps in its partition numbers, which new partitions have yet to fill", q.FreeNumbers)
 	case q.Partitions > c.PartitionsMax:
 		return fmt.Sprintf("it has %d partitions, and the limit is %d (--kafka-max-partitions)", q.Partitions, c.PartitionsMax)
 	}

@@ -26,8 +26,9 @@ func init() {
 	add("the deletion ignores a seek", consume, "TestDeletionSkipsAPartition", remove, "IF NOT pg_try_advisory_xact_lock(", "IF false AND pg_try_advisory_xact_lock(")
 	add("a returning name repeats its offsets", consume, "TestReturningNameStarts", remove, "max(g.start_offset) INTO", "0 INTO")
 	add("the console pages by number", "./queen/console", "TestPagesSkipDeleted", "queen/admin/purge.go", "if q.FreeNumbers == 0 {", "if true {")
-	add("consume misses a number that is used again", "./cmd/queen", "TestFollowOutlivesDeleted", "cmd/queen/internal/cli/consume.go",
+	add("consume misses a number that is used again", "./cmd/queen", "TestQueueThatDeletesIdle", "cmd/queen/internal/cli/consume.go",
 		"r.listed, r.cursors = 0, ", "r.cursors = ")
+	add("a full configure resets the option", "./cmd/queen", "TestQueueThatDeletesIdle", "queen/admin/options.go", " && !o.Kept", "")
 
 	add("a claim of many partitions ignores the batch size", "./store", "TestClaimOfManyPartitions", "store/schema/functions/claim_many_1.sql",
 		"LEAST(r.due, p_batch - r.offsets_before)", "r.due")

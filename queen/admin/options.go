@@ -48,7 +48,7 @@ func asMerge(given queen.OptionsPatch, seen *queen.Queue) queen.OptionsPatch {
 		p.WindowFrom = queen.WindowDefault
 	}
 	for _, o := range queueopt.Options {
-		reset := !given.Merge && o.Name != "" && !o.In(&given)
+		reset := !given.Merge && o.Name != "" && !o.Kept && !o.In(&given)
 		if reset {
 			o.Set(&p, o.DefaultValue())
 		}

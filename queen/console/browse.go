@@ -88,7 +88,7 @@ func (c *Console) readMessages(r *request, topic queen.Queue) (*messagePage, err
 	}
 	page.Hidden = found.Hidden
 	if q.Contains != "" {
-		page.Search = searchProgress(&q, found, topic.Partitions)
+		page.Search = searchProgress(&q, found, &topic)
 	}
 	if found.Next != nil && topic.FreeNumbers > 0 { // a page number does not name the partitions for long
 		page.Next = r.Here("cursor", cursor(found.Next), "first", found.NextPartition)
@@ -98,8 +98,8 @@ func (c *Console) readMessages(r *request, topic queen.Queue) (*messagePage, err
 		page.Next = r.Here("cursor", cursor(found.Next), "page", found.NextPartition/pageSize+1)
 	}
 	if page.Backward && r.Get("cursor") == "" {
-		if q.Partition == "" { // a search may have gone on to other partitions
-			maps.DeleteFunc(found.Ends, func(number int, _ int64) bool { return number >= q.FromPartition+pageSize })
+		if numbers := slices.Sorted(maps.Keys(found.Ends)); len(numbers) > pageSize { // a search has gone on to other partitions
+			maps.DeleteFunc(found.Ends, func(number int, _ int64) bool { return number >= numbers[pageSize] })
 		}
 		page.Newer = r.Here("after", cursor(found.Ends))
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"queenmq/queen"
 	"queenmq/queen/admin"
 )
 
@@ -23,7 +24,8 @@ func (r *request) startSearch(q *admin.BrowseQuery) {
 }
 
 // searchProgress returns how far the search has come in a topic with that many partitions.
-func searchProgress(q *admin.BrowseQuery, found *admin.BrowsePage, partitions int) *search {
+func searchProgress(q *admin.BrowseQuery, found *admin.BrowsePage, topic *queen.Queue) *search {
+	partitions := partitionCountOf(*topic)
 	if q.Partition != "" {
 		partitions = 1
 	}
@@ -32,7 +34,7 @@ func searchProgress(q *admin.BrowseQuery, found *admin.BrowsePage, partitions in
 		return s
 	}
 	s.Percent = min(int(100*found.Covered/float64(max(partitions, 1))), 99)
-	if partitions > pageSize {
+	if partitions > pageSize && topic.FreeNumbers == 0 {
 		s.Partitions += fmt.Sprintf(", now in %d–%d", found.NextPartition+1, min(found.NextPartition+pageSize, partitions))
 	}
 	return s

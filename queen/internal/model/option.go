@@ -23,6 +23,8 @@ type OptionSpec struct {
 	JobQueues bool     // a value other than the default needs that feature level
 	// LargeQueues is JobQueues for the next level. Such an option applies only to queues created over HTTP.
 	LargeQueues bool
+	// Kept marks an option that is newer than release 0.3.0. A full configure keeps it unless it names it.
+	Kept bool
 	// Pattern marks a string of the form KEYWORD or KEYWORD:NAME, and describes it in OpenAPI.
 	Pattern string
 	check   func(string) error // of a string, or of each element of a list

@@ -97,7 +97,7 @@ var OptionSpecs = []*OptionSpec{
 		Help: "Delete messages of any age once every group that reads the queue has completed them.",
 	},
 	{
-		Field: "DeleteIdlePartitionsSeconds", Name: "deleteIdlePartitionsSeconds", Unit: Seconds, Max: math.MaxInt32, LargeQueues: true,
+		Field: "DeleteIdlePartitionsSeconds", Name: "deleteIdlePartitionsSeconds", Unit: Seconds, Max: math.MaxInt32, LargeQueues: true, Kept: true,
 		Section: SectionStorage, Label: "Delete idle partitions",
 		Help: "Delete a partition that holds nothing and was not used for this long, which must be at least 15 minutes. 0 keeps all partitions. Kafka clients cannot use such a queue.",
 	},

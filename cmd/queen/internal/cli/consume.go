@@ -98,8 +98,9 @@ type consumer struct {
 	cursors  []*cursor
 	listed   int // the number of partitions seen, selected or not
 	listedAt time.Time
-	// deletesIdle means that the queue deletes idle partitions, so that a new one may have any number.
-	deletesIdle bool
+	// With either of these, a new partition may have any number.
+	deletesIdle bool // the queue deletes idle partitions
+	gaps        bool // the listed numbers have gaps
 	printed     int
 }
 
@@ -137,7 +138,7 @@ func (r *consumer) done() bool { return r.Num > 0 && r.printed >= r.Num }
 // addPartitions adds cursors for the partitions that have not been listed yet.
 func (r *consumer) addPartitions(at *time.Time, start func(*partitionInfo) int64) error {
 	known := map[string]bool{}
-	if r.deletesIdle {
+	if r.deletesIdle || r.gaps {
 		r.listed, r.cursors = 0, slices.DeleteFunc(r.cursors, func(cur *cursor) bool { return cur.deleted })
 		for _, cur := range r.cursors {
 			known[cur.Partition] = true
@@ -154,6 +155,7 @@ func (r *consumer) addPartitions(at *time.Time, start func(*partitionInfo) int64
 	if err != nil {
 		return err
 	}
+	r.gaps = false
 	for _, p := range parts {
 		cur := &cursor{Queue: r.Topic, Partition: p.Name, Offset: min(max(start(&p), p.Start), p.End), first: p.Start, end: p.End}
 		if r.Follow {
@@ -162,7 +164,7 @@ func (r *consumer) addPartitions(at *time.Time, start func(*partitionInfo) int64
 		if !known[p.Name] && (len(r.Partition) == 0 || slices.Contains(r.Partition, p.Name)) {
 			r.cursors = append(r.cursors, cur)
 		}
-		r.listed = p.Number + 1
+		r.listed, r.gaps = p.Number+1, r.gaps || p.Number != r.listed
 	}
 	r.listedAt = time.Now()
 	return nil
