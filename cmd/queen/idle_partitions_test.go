@@ -4,6 +4,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"io"
 	"net/http"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/store/storetest"
 )
 
@@ -42,6 +44,9 @@ func TestQueueThatDeletesIdlePartitions(t *testing.T) {
 	}
 	_ = res.Body.Close()
 	s.ok("queue get orders", `"retryLimit":3,.*"deleteIdlePartitionsSeconds":900|"deleteIdlePartitionsSeconds":900.*"retryLimit":3,`)
+	if t.Failed() {
+		return
+	}
 
 	// Each partition takes over the number of the one before it, and the last one also its name.
 	await, stop := s.followOrders()
@@ -94,11 +99,12 @@ func (s idleSession) deletePartition(name string) {
 		WITH p AS (UPDATE log_partitions SET created_at = '2020-01-01', start_offset = start_offset + 1 WHERE name = $1 RETURNING id),
 		     t AS (UPDATE log_txns SET created_at = '2020-01-01' WHERE partition_id = (SELECT id FROM p))
 		DELETE FROM log_segments WHERE partition_id = (SELECT id FROM p)`, name)
-	for deleted := 0; err == nil && deleted == 0; {
-		err = s.pool.QueryRow(s.Context(), `SELECT CASE WHEN count(*) = 0 THEN 1
-			ELSE cardinality(partitions_delete_idle_1(min(queue_id), array_agg(id), 900)) END FROM log_partitions WHERE name = $1`, name).Scan(&deleted)
-	}
-	if err != nil {
-		s.Fatal(err)
-	}
+	poll.Until(s.T, "the partition is deleted", func() (deleted bool) {
+		err = cmp.Or(err, s.pool.QueryRow(s.Context(), `SELECT CASE WHEN count(*) = 0 THEN true
+			ELSE partitions_delete_idle_1(min(queue_id), array_agg(id), 900) <> '{}' END FROM log_partitions WHERE name = $1`, name).Scan(&deleted))
+		if err != nil {
+			s.Fatal(err)
+		}
+		return deleted
+	})
 }
