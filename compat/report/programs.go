@@ -71,7 +71,7 @@ func emptyPartitions(ctx context.Context, l *lab) ([]figure, error) {
 
 func partitionPerOrder(env ...string) func(context.Context, *lab) ([]figure, error) {
 	return func(ctx context.Context, l *lab) ([]figure, error) {
-		return l.perfTest(ctx, "TestPartitionPerOrder", append(env, "ORDERS=6000")...)
+		return l.perfTest(ctx, "TestPartitionPerOrder", env...)
 	}
 }
 
