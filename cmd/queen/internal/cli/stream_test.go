@@ -27,10 +27,10 @@ func TestFollowSurvivesAnOutageAndRetention(t *testing.T) {
 	entries <- `{"records":[{"offset":5,"payloadBase64":"aGk="}]}`
 	close(entries)
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch r.URL.RawQuery {
-		case "fromPartition=0":
+		switch {
+		case r.URL.RawQuery == "fromPartition=0":
 			fmt.Fprint(w, `{"partitions":[{"name":"0"}]}`)
-		case "fromPartition=1":
+		case r.Method == http.MethodGet: // further partitions, or the queue's options
 			fmt.Fprint(w, `{}`)
 		default:
 			fmt.Fprintf(w, `{"entries":[%s]}`, <-entries)
