@@ -19,7 +19,7 @@ func TestOperationsWithoutAnEngineAreNotServed(t *testing.T) {
 	// These need no engine, or first need another dependency or a name.
 	others := []string{
 		"ACLs", "AddPartitions", "AlterGroupConfigs", "AlterQuotas", "CreateACLs", "CreateTopic", "CreateUser", "Decide", "DeleteACLs",
-		"DeleteUser", "ExplainUnknown", "GroupConfigs", "GroupMembership", "GroupStates", "Lockouts", "Quotas", "Require",
+		"DeleteUser", "ExplainUnknown", "GroupConfigs", "GroupMembership", "GroupStates", "Lockouts", "PartitionNumber", "Quotas", "Require",
 		"RequireOrCreate", "SetGroupConfigs", "SetUserDisabled", "TimerOnlyQueues", "UpdateUser", "Users",
 	}
 	c, ctx := New(Config{}).As(t.Context(), nil), t.Context()

@@ -28,7 +28,7 @@ func (c Caller) OffsetsAt(ctx context.Context, queue string, fromPartition, limi
 
 // PartitionNumber returns the number of the partition that has index others before it. The two differ
 // only where idle partitions were deleted. Beyond the last partition, it returns q.Partitions.
-func (c Caller) PartitionNumber(ctx context.Context, q *queen.Queue, index int) (number int, _ error) {
+func (c Caller) PartitionNumber(ctx context.Context, q queen.Queue, index int) (number int, _ error) {
 	if q.FreeNumbers == 0 {
 		return index, nil
 	}

@@ -22,7 +22,7 @@ func partitionCountOf(q queen.Queue) int { return q.Partitions - q.FreeNumbers }
 // partitionPager pages through a queue's partitions. first is the number at which the page starts.
 func (r *request) partitionPager(q *queen.Queue) (p pager, first int, err error) {
 	p = r.pager("page", partitionCountOf(*q))
-	first, err = r.caller.PartitionNumber(r.ctx, q, p.From)
+	first, err = r.caller.PartitionNumber(r.ctx, *q, p.From)
 	return p, first, err
 }
 

@@ -120,7 +120,7 @@ func (s *Server) allPartitions(x *exchange) (response, error) {
 			continue
 		}
 		var parts []queen.Partition
-		from, err := x.caller.PartitionNumber(ctx, &of[i], from)
+		from, err := x.caller.PartitionNumber(ctx, of[i], from)
 		if err == nil {
 			parts, _, err = s.engine.Partitions(ctx, name, from, count)
 		}
