@@ -387,6 +387,7 @@ func testPlans(t *testing.T, full bool) {
 			return w.query("partitions_delete_idle", queue, query[[]int64](t, pool, `SELECT ARRAY[id] FROM log_partitions WHERE name = 'idle'`), 900)
 		}},
 		{"partitions_reuse", func() error { return w.query("partitions_create", queue, []string{"idle"}) }},
+		{"group_list", func() error { return w.query("group_list") }},
 		{"first_partitions", func() error { return w.query("first_partitions", 0, 0, 10) }},
 		{"share_check", func() error { return w.query("share_check", p[:2], 0, "", 10, 1000) }},
 		{"claim_many", func() error {

@@ -58,17 +58,17 @@ SELECT stored, offsets, removed FROM group_seek_2($1, $2, $3, $4, $5, $6, $7, $8
 -- per group; only positions in deleted queues are looked through one by one.
 -- Indexes: cursors_group, log_partitions_pkey, queues_pkey.
 WITH RECURSIVE g(name) AS (
-    (SELECT c.group_name FROM cursors c ORDER BY c.group_name LIMIT 1)
+    (SELECT c.group_name FROM cursors c WHERE c.group_name >= '' ORDER BY c.group_name LIMIT 1)
     UNION ALL
     SELECT (SELECT c.group_name FROM cursors c WHERE c.group_name > g.name ORDER BY c.group_name LIMIT 1)
       FROM g WHERE g.name IS NOT NULL
 )
 SELECT g.name FROM g
  WHERE g.name IS NOT NULL
-   AND EXISTS (SELECT FROM cursors c
-                 JOIN log_partitions p ON p.id = c.partition_id
-                 JOIN queues q ON q.id = p.queue_id
-                WHERE c.group_name = g.name AND q.deleted_at IS NULL)
+   AND (SELECT true FROM cursors c
+         CROSS JOIN LATERAL (SELECT x.queue_id FROM log_partitions x WHERE x.id = c.partition_id LIMIT 1) p
+         CROSS JOIN LATERAL (SELECT x.deleted_at FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
+         WHERE c.group_name = g.name AND q.deleted_at IS NULL LIMIT 1)
  ORDER BY g.name
 
 -- name: group_find
