@@ -23,6 +23,8 @@ type errorRow struct {
 // retrying has a retriable code. In particular an unknown outcome is a timeout, never
 // UNKNOWN_SERVER_ERROR, which clients treat as final.
 var errorTable = []errorRow{
+	// Producers retry this code without a search for another leader, and know that nothing was stored.
+	{err: queen.ErrIDHeld, code: errcode.NotEnoughReplicas},
 	{err: queen.ErrUnavailable, code: errcode.NotLeaderOrFollower, coordinator: errcode.CoordinatorNotAvailable},
 	{err: queen.ErrClosing, code: errcode.NotLeaderOrFollower, coordinator: errcode.NotCoordinator},
 	{err: queen.ErrOutcomeUnknown, code: errcode.RequestTimedOut, coordinator: errcode.CoordinatorNotAvailable},

@@ -125,6 +125,9 @@ func (p *pendingProduce) wait() (kmsg.Response, error) {
 			}
 			if err != nil {
 				part.ErrorCode, part.ErrorMessage = abortable(produceCode(p.c.logUnexpected(p.req, err)), p.canAbort), p.req.partitionMessage(err)
+				if p.canAbort && errors.Is(err, queen.ErrIDDeadlock) { // older producers abort on INVALID_RECORD
+					part.ErrorCode = errcode.TransactionAbortable
+				}
 				part.ErrorRecords = recordErrors(err)
 				if firstErr == nil {
 					firstErr = fmt.Errorf("produce to %s/%d with acks=0: %w", t.Topic, part.Partition, err)

@@ -46,6 +46,14 @@ var (
 	TxnErrors                 = model.TxnErrors
 )
 
+// The errors of a write whose id is in another open Kafka transaction. Nothing was stored.
+var (
+	// ErrIDHeld is an ErrUnavailable. Retry until that transaction has ended.
+	ErrIDHeld = model.ErrIDHeld
+	// ErrIDDeadlock is an ErrInvalidRecord. That transaction also waits for the writer's, which must abort.
+	ErrIDDeadlock = model.ErrIDDeadlock
+)
+
 // FeatureLevel returns the cluster's feature level as last read. It rises once all brokers
 // are upgraded.
 func (e *Engine) FeatureLevel() int32 { return int32(e.db.FeatureLevel()) }

@@ -24,7 +24,7 @@ func (db *DB) Append(ctx context.Context, segs []Segment, wait bool) ([]SegmentR
 	if err != nil {
 		return nil, db.writeError("append", conn.Conn(), err)
 	}
-	res, err := readSegmentResults(rows, len(segs))
+	res, err := readSegmentResults(rows, segs)
 	if err != nil {
 		deallocateIfInvalid(ctx, conn.Conn(), "append", err)
 	}

@@ -65,7 +65,7 @@ func appendArgs(segs []Segment, epoch int32, wait bool, data any) []any {
 	}))
 }
 
-// segmentArgs returns the arguments that every statement that calls append_3 takes, followed by
+// segmentArgs returns the arguments that every statement that calls append_4 takes, followed by
 // more. Cached state from a database epoch other than epoch is left out.
 func segmentArgs(segs []Segment, epoch int32, data any, more namedArgs) namedArgs {
 	c := newAppendColumns(segs)
@@ -114,7 +114,7 @@ func segmentArgs(segs []Segment, epoch int32, data any, more namedArgs) namedArg
 	}, more)
 }
 
-// appendColumns holds the array parameters of append_3. Its SQL file documents each of them.
+// appendColumns holds the array parameters of append_4. Its SQL file documents each of them.
 type appendColumns struct {
 	hasTTLs bool  // some segment has TTLs, so every hash of the call needs one
 	asOf    int64 // the latest AsOf of the segments
@@ -228,6 +228,9 @@ func (c *appendColumns) addPart(p *Part) {
 	dupOffset := int64(-1)
 	if p.Answered {
 		dupOffset = p.Answer
+		if p.Answer < 0 {
+			dupOffset = -2
+		}
 	}
 	c.bytes = append(c.bytes, p.Bytes)
 	c.size = append(c.size, p.served())
@@ -254,12 +257,12 @@ func (c *appendColumns) addSuspects(suspects []Suspect, segment int32) {
 	}
 }
 
-// readSegmentResults reads the n expected rows of the statement append. It decodes the binary columns itself,
+// readSegmentResults reads the rows of the statement append for segs. It decodes the binary columns itself,
 // because pgx would plan the scan of every column on every call.
-func readSegmentResults(rows pgx.Rows, n int) ([]SegmentResult, error) {
+func readSegmentResults(rows pgx.Rows, segs []Segment) ([]SegmentResult, error) {
 	defer rows.Close()
-	out := make([]SegmentResult, 0, n)
-	for rows.Next() {
+	out := make([]SegmentResult, 0, len(segs))
+	for len(out) < len(segs) && rows.Next() {
 		row := pgbinary.Row{Values: rows.RawValues()}
 		r := SegmentResult{
 			Status: SegmentStatus(row.Integer(0)),
@@ -272,8 +275,14 @@ func readSegmentResults(rows pgx.Rows, n int) ([]SegmentResult, error) {
 		offset, hi, lo := row.Integers(pgtype.Int8OID, 8), row.Integers(pgtype.Int8OID, 8), row.Integers(pgtype.Int8OID, 8)
 		r.Compacted = row.Integer(0) != 0
 		r.Txn = txnMarks(row.Integer(-1), row.Integer(-1))
-		if row.Err == nil && (len(offset) != len(index) || len(hi) != len(index) || len(lo) != len(index)) {
-			row.Err = fmt.Errorf("inconsistent append result: %d duplicates, %d offsets, and %d and %d ID halves", len(index), len(offset), len(hi), len(lo))
+		partitions, names := row.Integers(pgtype.Int8OID, 8), row.Texts()
+		n := len(index)
+		if r.Status == SegmentHeld {
+			offset = make([]int64, n)
+			hi, lo = offset, offset
+		}
+		if row.Err == nil && (len(offset) != n || len(hi) != n || len(lo) != n || len(names) != len(partitions) || names != nil && len(names) != n) {
+			row.Err = fmt.Errorf("inconsistent append result: %d duplicates, %d offsets, %d and %d ID halves, and %d partitions", n, len(offset), len(hi), len(lo), len(names))
 		}
 		if row.Err != nil {
 			return nil, row.Err
@@ -287,8 +296,12 @@ func readSegmentResults(rows pgx.Rows, n int) ([]SegmentResult, error) {
 		}
 		for i := range index {
 			r.Dups[i] = Dup{Index: int32(index[i]) - 1, Offset: offset[i], IDHi: hi[i], IDLo: lo[i]}
+			if names != nil && partitions[i] != segs[len(out)].Partition {
+				r.Dups[i].Partition, r.Dups[i].PartitionName = partitions[i], names[i]
+			}
 		}
 		out = append(out, r)
 	}
+	rows.Close() // reads the result of the commit
 	return out, rows.Err()
 }

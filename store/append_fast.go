@@ -25,7 +25,7 @@ func (s *Segment) FitsFastPath() bool {
 	}
 	for i := range s.Parts {
 		p := &s.Parts[i]
-		if p.Answered || p.Records == 0 || p.TransactionalID != "" && (s.Source != "none" || p.Producer < 0) {
+		if p.Answered || p.Records == 0 || p.TransactionalID != "" && (s.Source == "" || p.Producer < 0) {
 			return false
 		}
 		if p.Producer >= 0 && (p.Follows || !s.continuesSequence(i)) {
@@ -33,6 +33,11 @@ func (s *Segment) FitsFastPath() bool {
 		}
 	}
 	return s.Window == 0 || len(s.Hashes) == 0 || s.Verified >= s.Known-1 && !s.mayRepeat()
+}
+
+// transactionalWithSource reports whether the segment has a transactional part for a queue with a dedup source.
+func (s *Segment) transactionalWithSource() bool {
+	return s.Source != "none" && slices.ContainsFunc(s.Parts, func(p Part) bool { return p.TransactionalID != "" })
 }
 
 // continuesSequence reports whether a part follows its producer's previous part, if there is one.
@@ -61,7 +66,10 @@ func (db *DB) AppendFast(ctx context.Context, segs []Segment) ([]SegmentResult, 
 	for i := range res {
 		res[i] = SegmentResult{Status: SegmentSkipped, Epoch: epoch, Base: -1, End: -1, Next: -1}
 	}
-	if slices.ContainsFunc(segs, func(s Segment) bool { return s.Epoch != epoch || !s.FitsFastPath() }) {
+	txnIDs := db.FeatureLevel() >= FeatureLargeQueues
+	if slices.ContainsFunc(segs, func(s Segment) bool {
+		return s.Epoch != epoch || !s.FitsFastPath() || !txnIDs && s.transactionalWithSource()
+	}) {
 		return res, nil
 	}
 	c := newFastColumns(segs)

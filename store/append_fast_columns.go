@@ -17,6 +17,8 @@ type fastColumns struct {
 	header                                         [][]byte
 	hashes                                         pgbinary.UUIDArray
 	producers                                      producerColumns
+	txnAt                                          []int32 // nil unless a transaction has ids
+	txnOffsets, txnProducers                       []int64
 }
 
 func newFastColumns(segs []Segment) *fastColumns {
@@ -45,7 +47,28 @@ func newFastColumns(segs []Segment) *fastColumns {
 		}
 		c.producers.addSegment(s, int32(i+1))
 	}
+	if c.producers.transactional && len(c.hashes) > 0 {
+		c.addTransactionalParts(segs)
+	}
 	return c
+}
+
+// addTransactionalParts lists the parts of each segment that may have ids of a transaction.
+func (c *fastColumns) addTransactionalParts(segs []Segment) {
+	at := make([]int32, len(segs)+1)
+	for i := range segs {
+		if s := &segs[i]; len(s.Hashes) > 0 && s.transactionalWithSource() {
+			offset := s.Known
+			for _, p := range s.Parts {
+				if p.TransactionalID == "" {
+					p.Producer = -1
+				}
+				c.txnAt, c.txnOffsets, c.txnProducers = at, append(c.txnOffsets, offset), append(c.txnProducers, p.Producer)
+				offset += int64(p.Span)
+			}
+		}
+		at[i+1] = int32(len(c.txnOffsets))
+	}
 }
 
 // args returns the arguments of append_fast_2. data stands for the segments' bytes.
@@ -86,6 +109,9 @@ func (c *fastColumns) args(epoch int32, data any) []any {
 		{"idempotent", p.idempotent},
 		{"pid_txn", txns},
 		{"opens", opens},
+		{"txn_at", nilAsNull(c.txnAt)},
+		{"txn_offsets", nilAsNull(c.txnOffsets)},
+		{"txn_producers", nilAsNull(c.txnProducers)},
 	})
 }
 

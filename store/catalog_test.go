@@ -221,13 +221,13 @@ func TestEveryOptionIsStored(t *testing.T) {
 		MaxDeliveries: 71, CumulativeAck: true, DLQDisabled: true, DLQAfterRetriesDisabled: true, RetentionDisabled: true,
 		LeaseSeconds: 53, RetryLimit: 59, RetryDelayMs: 61, DelaySeconds: 67, RetentionGroups: []string{"g"},
 		RetryBackoff: 1.5, RetryDelayMaxMs: 73, RetryJitter: 79, Unordered: true, DeleteCompleted: true, DeleteIdlePartitionsSeconds: 983,
-		Namespace: "n", Task: "t",
+		DedupQueueWide: true, DedupUntilCompleted: true, Namespace: "n", Task: "t",
 	}
 	if v := reflect.ValueOf(want); !allSet(v) {
 		t.Fatalf("%+v leaves an option out", want)
 	}
-	sourced := want // a dedup source and compaction exclude each other
-	sourced.DedupSource, sourced.CleanupCompact, sourced.CleanupDelete = "header:id", false, true
+	sourced := want
+	sourced.DedupSource = "header:id"
 	only := want
 	only.CleanupDelete = false
 	for name, want := range map[string]store.QueueOptions{"made": want, "sourced": sourced, "only compacted": only} {
@@ -237,9 +237,9 @@ func TestEveryOptionIsStored(t *testing.T) {
 		}
 	}
 	both := sourced
-	both.CleanupCompact = true
+	both.DedupSource = "key"
 	if _, err := db.CreateQueue(t.Context(), uuid.New(), store.NewQueue{Name: "both", QueueOptions: both}); !errors.Is(err, store.ErrSourceOrCompact) {
-		t.Errorf("ids of records in a compacted queue: %v, want ErrSourceOrCompact", err)
+		t.Errorf("keys as ids in a compacted queue: %v, want ErrSourceOrCompact", err)
 	}
 	value := "29"
 	patch := store.QueuePatch{
@@ -256,6 +256,7 @@ func TestEveryOptionIsStored(t *testing.T) {
 		DelaySeconds: &want.DelaySeconds, RetentionGroups: &want.RetentionGroups, Namespace: &want.Namespace, Task: &want.Task,
 		RetryBackoff: &want.RetryBackoff, RetryDelayMaxMs: &want.RetryDelayMaxMs, RetryJitter: &want.RetryJitter,
 		Unordered: &want.Unordered, DeleteCompleted: &want.DeleteCompleted, DeleteIdlePartitionsSeconds: &want.DeleteIdlePartitionsSeconds,
+		DedupQueueWide: &want.DedupQueueWide, DedupUntilCompleted: &want.DedupUntilCompleted,
 		Configs: map[string]*string{"segment.ms": &value},
 		Level:   store.FeatureJobQueues,
 	}

@@ -31,6 +31,7 @@
 //	                 the newest row determines the partition's next offset; indexed by queue, it is the feed
 //	log_runs         sorted runs of those hashes: a derived index into log_txns
 //	log_run_blocks   the contents of the runs
+//	dedup_index      (queue, ID hash) → its place in log_txns, if IDs are unique in the whole queue
 //	log_compactions  partition → compaction progress
 //	log_merges       (partition, pass) → progress of merging and offloading
 //	block_checkpoints  queue → how far its writes have made background tasks due
@@ -42,9 +43,11 @@
 //	object_references  object → the segments and dead segments that it holds
 //	producers        (partition, producer) → epoch and the last five batches
 //	log_aborts       (partition, marker offset) → the offset range of an aborted Kafka transaction
+//	aborted_ids      the same, for as long as log_txns has the transaction's IDs
 //	transactional_ids       Kafka transactional ID → producer, epoch and state
 //	transaction_partitions  the partitions of open Kafka transactions, with their first offsets
 //	transaction_offsets     the pending offsets of open Kafka transactions
+//	transaction_waits       the open Kafka transactions that wait for an ID of another
 //	cursors          (partition, group) → committed offset, lease, out-of-order acknowledgments
 //	retries          (partition, group, offset) → failure count of an unfinished message
 //	group_checkpoints  (queue, group) → how far its unfinished partitions have been recorded
@@ -94,7 +97,8 @@
 //  6. transaction_offsets by primary key; then pending_subscriptions and subscriptions;
 //     then share_partitions by partition and group;
 //     then cursors by ascending partition, each before its rows in retries;
-//     then dead_letters, and dead_segments by ascending partition and offset
+//     then dead_letters, and dead_segments by ascending partition and offset;
+//     then dedup_index by primary key
 //  7. access_state, group_activity, cluster, then brokers, mirrors or mirror_groups
 //
 // Rows of objects and the retention lock (retention_lock_key) are share-locked at any point. A call
@@ -167,6 +171,7 @@
 //	internal/pgbinary            PostgreSQL's binary array and row formats
 //	data_param.go row_buffer.go  sending and receiving segment data
 //	window.go                    reading ID hashes for the dedup cache
+//	dedup_index.go               looking up and expiring IDs that are unique in a whole queue
 //	runs.go run_entries.go       building sorted runs of ID hashes
 //	read.go                      segments, watermarks, and offsets by time or epoch
 //	stable.go                    the last stable offset and aborted transactions

@@ -543,8 +543,17 @@ func testPlans(t *testing.T, full bool) {
 				{"bytes", one},
 				{"header", [][]byte{{1}}},
 				{"data", []byte{1}},
+				{"source", []string{""}},
+				{"window", one},
+				{"ids_item", one},
+				{"ids_base", []int64{300}},
+				{"ids_at", []int32{0, 1}},
+				{"hashes", []uuid.UUID{{1}}},
+				{"ttls", []int64{}},
 			})
 		}},
+		{"append_queue_wide", func() error { return explainQueueWide(t, w, pool, queue, p[20:22], full) }},
+		{"dedup_expire", func() error { return w.query("dedup_expire", 0, []int64{}, []time.Time{}, 900, 100) }},
 		{"mirror_offsets", func() error {
 			copyAs := func(group string, share bool) error {
 				return w.query("mirror_offsets", group, 5, []byte(group), share, p[5:6], []int64{1}, [][]byte{{}}, false)
@@ -593,24 +602,9 @@ func testPlans(t *testing.T, full bool) {
 // has a condition on the next line. Two full scans are allowed: the table cluster has one row, and
 // the index queues_deleted holds only queues that wait to be swept.
 var (
-	scansTable = regexp.MustCompile(`Bitmap|Seq Scan on (log_|outbox_|producers|cursors|queues|subscriptions|group_slots|group_record|group_checkpoints|unfinished_|leases|retries|dead_|share_|transaction|calls)`)
+	scansTable = regexp.MustCompile(`Bitmap|Seq Scan on (log_|dedup_|aborted_|outbox_|producers|cursors|queues|subscriptions|group_slots|group_record|group_checkpoints|unfinished_|leases|retries|dead_|share_|transaction|calls)`)
 	scansIndex = regexp.MustCompile(`Index (Only )?Scan `)
 )
-
-// explainedAppend returns a call that reaches every statement of append_3. It searches for an
-// earlier attempt, checks a producer, and searches for hashes, generated ids and suspect spans.
-func explainedAppend(partition, next int64) []store.Segment {
-	part := store.Part{Bytes: 4, Batches: 1, Span: 2, Records: 2, Producer: -1}
-	producer := part
-	producer.Producer, producer.BaseSequence = 1, 1
-	return []store.Segment{{
-		Partition: partition, Known: max(next-10, 0), IDHi: 9, IDLo: 9, Window: 3600, Verified: max(next-20, -1),
-		Header: make([]byte, 64), Data: []byte("12345678"), Parts: []store.Part{part, producer},
-		Hashes:   [][16]byte{{1}, {2}, {3}, {4}},
-		UIDs:     []store.UID{{Index: 0, Hi: 1, Lo: 1}},
-		Suspects: []store.Suspect{{From: 1, To: 2, IDs: []int32{0}}},
-	}}
-}
 
 // compareGolden compares with a golden file, or rewrites it.
 func compareGolden(t *testing.T, file, got string) {

@@ -18,6 +18,7 @@ type IDRow struct {
 	Offset    int64      // -1 if the id was not found
 	StoredAt  *time.Time // nil if the id was not found
 	Until     *time.Time // nil unless the id is deduplicated now
+	Open      bool       // its Kafka transaction has yet to commit or abort
 }
 
 // FindID searches for an id in a span of partitions. uid is set if the id has the form of a

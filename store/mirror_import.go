@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
+
+	"queenmq/store/internal/pgbinary"
 )
 
 var mirrorImportSQL = statementWithNames("mirror_import")
@@ -17,6 +19,17 @@ type Import struct {
 	LogStart    int64 // at most End
 	SourceEpoch int32 // or -1
 	Segments    []ImportSegment
+	// DedupSource and Window are the options under which IDs was read. An empty source is not checked.
+	DedupSource string
+	Window      int32
+	IDs         []ImportIDs // ascending, without overlap, and between From and End
+}
+
+// ImportIDs is a range of offsets whose ids enter the dedup window. Hashes and TTLs are as in Segment.
+type ImportIDs struct {
+	Base   int64
+	Hashes [][16]byte
+	TTLs   []int64
 }
 
 // ImportSegment is a row of the log.
@@ -35,13 +48,14 @@ type ImportStatus int16
 
 // The outcomes. In DB.Import, only ImportStored changes anything.
 const (
-	ImportStored      ImportStatus = iota
-	ImportMoved                    // the partition does not end at From
-	ImportPromoted                 // the topic is no longer mirrored
-	ImportUnknown                  // the topic was deleted or never mirrored
-	ImportOtherSource              // it mirrors another topic
-	ImportOtherData                // another writer has appended to the partition
-	ImportOverlap                  // the first segment begins inside a stored one
+	ImportStored       ImportStatus = iota
+	ImportMoved                     // the partition does not end at From
+	ImportPromoted                  // the topic is no longer mirrored
+	ImportUnknown                   // the topic was deleted or never mirrored
+	ImportOtherSource               // it mirrors another topic
+	ImportOtherData                 // another writer has appended to the partition
+	ImportOverlap                   // the first segment begins inside a stored one
+	ImportReconfigured              // the queue has another dedup source or window
 )
 
 // ImportResult is the outcome of an Import, and the state of its partition afterwards.
@@ -78,8 +92,19 @@ func (db *DB) Import(ctx context.Context, imports []Import) (results []ImportRes
 
 func importArgs(imports []Import, epoch int32) (args []any, data [][]byte) {
 	var segments []ImportSegment
+	idsItem, idsBase, idsAt, hashes, ttls := []int32{}, []int64{}, []int32{0}, pgbinary.UUIDArray{}, []int64{}
 	for i := range imports {
 		segments = append(segments, imports[i].Segments...)
+		for _, ids := range imports[i].IDs {
+			if len(ids.TTLs) > 0 {
+				ttls = append(append(ttls, make([]int64, len(hashes)-len(ttls))...), ids.TTLs...)
+			}
+			hashes = append(hashes, ids.Hashes...)
+			idsItem, idsBase, idsAt = append(idsItem, int32(i+1)), append(idsBase, ids.Base), append(idsAt, int32(len(hashes)))
+		}
+	}
+	if len(ttls) > 0 {
+		ttls = append(ttls, make([]int64, len(hashes)-len(ttls))...)
 	}
 	return mirrorImportSQL.bind(namedArgs{
 		{"epoch", epoch},
@@ -91,6 +116,13 @@ func importArgs(imports []Import, epoch int32) (args []any, data [][]byte) {
 		{"start", column(imports, func(m *Import) int64 { return m.LogStart })},
 		{"source_epoch", column(imports, func(m *Import) int32 { return m.SourceEpoch })},
 		{"segments", column(imports, func(m *Import) int32 { return int32(len(m.Segments)) })},
+		{"source", column(imports, func(m *Import) string { return m.DedupSource })},
+		{"window", column(imports, func(m *Import) int32 { return m.Window })},
+		{"ids_item", idsItem},
+		{"ids_base", idsBase},
+		{"ids_at", idsAt},
+		{"hashes", hashes},
+		{"ttls", ttls},
 		{"base", column(segments, func(s *ImportSegment) int64 { return s.Base })},
 		{"end", column(segments, func(s *ImportSegment) int64 { return s.End })},
 		{"max_ts", column(segments, func(s *ImportSegment) int64 { return s.MaxTimestamp })},

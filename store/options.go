@@ -64,8 +64,10 @@ type QueueOptions struct {
 	Unordered       bool    `json:"unordered"`
 	DeleteCompleted bool    `json:"delete_completed"`
 
-	// DeleteIdlePartitionsSeconds needs FeatureLargeQueues unless it is zero.
-	DeleteIdlePartitionsSeconds int `json:"delete_idle_partitions_seconds"`
+	// These need FeatureLargeQueues unless they are zero.
+	DeleteIdlePartitionsSeconds int  `json:"delete_idle_partitions_seconds"`
+	DedupQueueWide              bool `json:"dedup_queue_wide"`
+	DedupUntilCompleted         bool `json:"dedup_until_completed"`
 }
 
 // DedupMaxIDsNone as QueueOptions.DedupMaxIDs sets no limit.
@@ -145,15 +147,17 @@ type QueuePatch struct {
 	DeleteCompleted *bool    `json:"delete_completed,omitempty"`
 
 	// ConfigureReplace keeps the options from here on unless they are set.
-	DeleteIdlePartitionsSeconds *int `json:"delete_idle_partitions_seconds,omitempty"`
+	DeleteIdlePartitionsSeconds *int  `json:"delete_idle_partitions_seconds,omitempty"`
+	DedupQueueWide              *bool `json:"dedup_queue_wide,omitempty"`
+	DedupUntilCompleted         *bool `json:"dedup_until_completed,omitempty"`
 
 	// Level is the feature level that the options need. Applying the patch raises the cluster to it,
 	// or fails with ErrOlderBroker.
 	Level FeatureLevel `json:"-"`
 }
 
-// ErrSourceOrCompact means that a queue would have both a dedup source and compaction.
-var ErrSourceOrCompact = errors.New("a record ID source cannot be used with a compacted queue")
+// ErrSourceOrCompact means that a queue would have both the dedup source "key" and compaction.
+var ErrSourceOrCompact = errors.New("the record key cannot be the ID in a compacted queue")
 
 // ErrSourceNeedsWindow means that a queue would have a dedup source but no dedup window.
 var ErrSourceNeedsWindow = errors.New("a record ID source requires a deduplication window")
@@ -201,7 +205,7 @@ func (db *DB) Configure(ctx context.Context, call uuid.UUID, name string, p Queu
 
 // keptColumns lists the options that are newer than release 0.3.0. Its clients cannot name them, so a
 // replacement of all options keeps them.
-var keptColumns = []string{"delete_idle_partitions_seconds"}
+var keptColumns = []string{"delete_idle_partitions_seconds", "dedup_queue_wide", "dedup_until_completed"}
 
 // withDefaults adds the default of each option that the JSON form of a patch omits, except for keptColumns.
 func withDefaults(patch []byte) ([]byte, error) {

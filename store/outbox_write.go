@@ -45,7 +45,7 @@ func (db *DB) PublishOutbox(ctx context.Context, epoch OutboxEpoch, segs []Outbo
 	err = db.writeOutbox(ctx, verb, epoch, func(conn *pgx.Conn) error {
 		rows, err := queryWithData(ctx, conn, verb, outboxPublishSQL.text, args, dataOf(plain))
 		if err == nil {
-			res, err = readSegmentResults(rows, len(segs))
+			res, err = readSegmentResults(rows, plain)
 			deallocateIfInvalid(ctx, conn, verb, err)
 		}
 		return err

@@ -61,7 +61,7 @@ type Part struct {
 	// Sequences is how many sequence numbers the part consumes; 0 means Span.
 	Sequences int32
 	// Answered marks a part that stores nothing, because all its records are duplicates. Answer is
-	// the offset to return for it, now and for a resend.
+	// the offset to return for it, now and for a resend, or -1 for none.
 	Answered bool
 	Answer   int64
 	// Follows marks a part that must not be its producer's first, because an earlier batch failed
@@ -102,22 +102,23 @@ type Suspect struct {
 // SegmentStatus says what Append did with a Segment.
 type SegmentStatus int16
 
-// The statuses of a segment; see schema/functions/append_3.sql.
+// The statuses of a segment; see schema/functions/append_4.sql.
 const (
 	SegmentStored        SegmentStatus = 0
 	SegmentAlready       SegmentStatus = 1 // by an earlier attempt of this call
 	SegmentDuplicates    SegmentStatus = 2 // nothing written; Dups lists the duplicates
 	SegmentWindowChanged SegmentStatus = 3 // nothing written: the window, source or partition count differs; see WindowSeconds
 	SegmentGone          SegmentStatus = 4 // the queue or the partition was deleted
-	SegmentBusy          SegmentStatus = 5 // the partition is locked, and the call did not wait for it
+	SegmentBusy          SegmentStatus = 5 // the call did not wait for the partition or an id, or an earlier segment has one of its ids
 	SegmentEmpty         SegmentStatus = 6 // every part was left out
 	SegmentSkipped       SegmentStatus = 7 // AppendFast wrote nothing and knows nothing; use Append
+	SegmentHeld          SegmentStatus = 8 // nothing written; the ids in Dups and Withheld must wait for a Kafka transaction
 )
 
 // PartVerdict is the result for one Part of a segment that was not rejected as a whole.
 type PartVerdict int16
 
-// The verdicts of a part; see schema/functions/append_3.sql.
+// The verdicts of a part; see schema/functions/append_4.sql.
 const (
 	PartStored     PartVerdict = 0
 	PartResend     PartVerdict = 1 // stored before; its offset is the original's
@@ -127,15 +128,19 @@ const (
 
 	PartNotAdded      PartVerdict = 5 // the partition is not in an open transaction of the producer
 	PartWrongProducer PartVerdict = 6 // the transactional id is unknown or has another producer id
-	PartDedupSource   PartVerdict = 7 // a transactional batch for a queue with a dedup source
+	PartDedupSource   PartVerdict = 7 // a transactional batch for a queue with a dedup source, below FeatureLargeQueues
 	PartInsideTxn     PartVerdict = 8 // a plain batch while its producer's transaction is open
+	PartDeadlock      PartVerdict = 9 // with SegmentHeld: its transaction and an older one wait for each other's ids
 )
 
-// Dup is one id of a segment that is stored already.
+// Dup is one id of a segment that is stored already. With SegmentHeld, only Index is set.
 type Dup struct {
 	Index      int32 // the offset within the segment, or the index in Withheld, from 0
 	Offset     int64 // of the original
-	IDHi, IDLo int64 // the original's message id; both 0 if it can no longer be read
+	IDHi, IDLo int64 // the original's message id; both 0 if it can no longer be read, and only IDHi if a mirror has copied it
+	// The original's partition, if it is not the segment's.
+	Partition     int64
+	PartitionName string
 }
 
 // SegmentResult is the result for one Segment.
@@ -147,7 +152,7 @@ type SegmentResult struct {
 	LogStart      int64
 	WindowSeconds int32
 	CreatedAt     time.Time
-	Verdicts      []PartVerdict // one per part, with Stored, Already and Empty
+	Verdicts      []PartVerdict // one per part, with Stored, Already, Empty and Held
 	Offsets       []int64       // one per part; -1 for a rejected part
 	Dups          []Dup
 	Withheld      []Dup // the originals of the withheld ids: all with Stored, none with Already

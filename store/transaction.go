@@ -48,6 +48,7 @@ const (
 	TransactionWindow    TransactionStatus = "window"    // Segments[At] assumed other dedup options or another partition count
 	TransactionGone      TransactionStatus = "gone"      // the queue of Segments[At] is deleted
 	TransactionStale     TransactionStatus = "stale"     // a new partition already exists, or its queue is fixed
+	TransactionHeld      TransactionStatus = "held"      // an id of Segments[At] must wait for a Kafka transaction
 	TransactionMoved     TransactionStatus = "moved"     // the first segment would not start at Base
 )
 
@@ -160,6 +161,8 @@ type transactedJSON struct {
 		Segment        int
 		Index          int32
 		Offset, Hi, Lo int64
+		Partition      int64
+		Name           string
 	}
 	Segments []struct {
 		Partition, Base, End, Next, Start, Created, Hi, Lo int64
@@ -180,7 +183,7 @@ func readTransacted(text []byte, tx *Transaction, epoch int32) (Transacted, erro
 		out.KV = *a.KV
 	}
 	switch a.Status {
-	case TransactionWindow, TransactionGone:
+	case TransactionWindow, TransactionGone, TransactionHeld:
 		out.At = a.At[0] - 1
 	case TransactionTimer:
 		out.At = a.Locked
@@ -188,7 +191,11 @@ func readTransacted(text []byte, tx *Transaction, epoch int32) (Transacted, erro
 		out.At, out.Err = a.Ack, ackError(a.Verdict, tx.Acks[a.Ack].Group)
 	}
 	for _, d := range a.Dups {
-		out.Dups = append(out.Dups, SegmentDup{d.Segment - 1, Dup{Index: d.Index - 1, Offset: d.Offset, IDHi: d.Hi, IDLo: d.Lo}})
+		dup := Dup{Index: d.Index - 1, Offset: d.Offset, IDHi: d.Hi, IDLo: d.Lo}
+		if d.Partition != tx.Segments[d.Segment-1].Partition {
+			dup.Partition, dup.PartitionName = d.Partition, d.Name
+		}
+		out.Dups = append(out.Dups, SegmentDup{d.Segment - 1, dup})
 	}
 	for i, s := range a.Segments {
 		r := SegmentResult{

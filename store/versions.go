@@ -49,7 +49,8 @@ const FeatureShareGroups FeatureLevel = 3
 const FeatureJobQueues FeatureLevel = 4
 
 // FeatureLargeQueues allows an HTTP queue with 1,000 partitions to get more without a change to its row
-// or to the catalog version. The cluster reaches it when such a queue first grows.
+// or to the catalog version. It also allows ids in Kafka transactions, and the queue options that are newer
+// than FeatureJobQueues. The cluster reaches it when one of these is first used.
 const FeatureLargeQueues FeatureLevel = 5
 
 // newestFeatureLevel is the highest level this binary supports.

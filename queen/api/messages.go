@@ -73,4 +73,8 @@ type IDMatch struct {
 	Stored            bool   `json:"stored"`
 	MessageID         string `json:"id,omitempty"`
 	DeduplicatedUntil *Time  `json:"deduplicatedUntil"`
+	// AllPartitions means that the ID is deduplicated in the whole queue, and not only in this partition.
+	AllPartitions bool `json:"allPartitions,omitempty"`
+	// InTransaction means that the message's Kafka transaction may still commit or abort. Stored is then false.
+	InTransaction bool `json:"inTransaction,omitempty"`
 }

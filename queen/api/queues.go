@@ -17,7 +17,7 @@ type Queue struct {
 	Options json.RawMessage `json:"options"`
 	// Mirrored is set while the topic is copied from Kafka, and is therefore read-only.
 	Mirrored bool `json:"mirrored,omitempty"`
-	// Warning is as in QueueConfigured. Only the creation of a topic sets it.
+	// Warning is as in QueueConfigured. Only creating a topic and adding partitions set it.
 	Warning string `json:"warning,omitempty"`
 }
 
@@ -39,7 +39,7 @@ type QueueConfigured struct {
 	Task       *string         `json:"task"`
 	Options    json.RawMessage `json:"options"`
 	Reset      []string        `json:"reset"` // omitted options that returned to their defaults
-	// Warning has a line for each setting that has no effect, with the command that fixes it.
+	// Warning has a line for each setting that has no effect or less than expected, with the command that fixes it.
 	Warning string `json:"warning,omitempty"`
 }
 

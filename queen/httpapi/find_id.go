@@ -56,7 +56,7 @@ func (s *Server) findID(x *exchange) (response, error) {
 func apiIDMatch(m *queen.IDMatch) api.IDMatch {
 	match := api.IDMatch{
 		Partition: m.Partition, PartitionID: m.PartitionID, Offset: m.Offset, CreatedAt: api.Time{Time: m.StoredAt},
-		Stored: m.Stored, DeduplicatedUntil: timeOrNull(m.DeduplicatedUntil),
+		Stored: m.Stored, DeduplicatedUntil: timeOrNull(m.DeduplicatedUntil), AllPartitions: m.QueueWide, InTransaction: m.InTransaction,
 	}
 	if m.MessageID != uuid.Nil {
 		match.MessageID = m.MessageID.String()

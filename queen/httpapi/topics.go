@@ -105,7 +105,9 @@ func (s *Server) growTopic(x *exchange) (response, error) {
 	ctx, cancel := x.context()
 	defer cancel()
 	q, err := x.caller.AddPartitions(ctx, x.names.queue, t.partitions, false)
-	return okJSON(apiQueue(&q)), err
+	grown := apiQueue(&q)
+	grown.Warning = warningOf(queueopt.ScopeWarning(&q, true)...)
+	return okJSON(grown), err
 }
 
 // topicConfigs serves GET and POST /api/v1/resources/queues/{queue}/configs. Only POST has

@@ -25,6 +25,11 @@ type IDMatch struct {
 	// DeduplicatedUntil is when the id leaves the window, or zero if a push would store it
 	// again now. DedupMaxIDs and changes of the window can move that time.
 	DeduplicatedUntil time.Time
+	// QueueWide means that the id is deduplicated in all partitions, and not only in this one.
+	QueueWide bool
+	// InTransaction means that the message's Kafka transaction is open. Stored is then false, and a
+	// push of the id waits.
+	InTransaction bool
 }
 
 // IDSearch is the result of FindID.

@@ -100,6 +100,11 @@ type QueueOptions struct {
 	// DeleteIdlePartitionsSeconds deletes a partition that holds nothing and was not used for this long.
 	// 0 keeps all partitions. A topic cannot have it.
 	DeleteIdlePartitionsSeconds int
+	// DedupQueueWide makes an id unique across all partitions (HTTP: dedupScope).
+	DedupQueueWide bool
+	// DedupUntilCompleted ends an id's window once all HTTP and share groups have finished its latest
+	// message (HTTP: dedupUntil).
+	DedupUntilCompleted bool
 }
 
 // TopicConfig returns the text of a topic config that was set for this topic or,
@@ -121,8 +126,8 @@ func (o QueueOptions) Validate() error {
 	switch {
 	case o.DedupSource != model.DedupSourceNone && o.DedupWindowSeconds == 0:
 		return fmt.Errorf("%w: dedupSource (queen.dedup.source) is %q, which needs a deduplication window above 0; set a window, or set the source to none", model.ErrInvalidConfig, o.DedupSource)
-	case o.CleanupCompact && o.DedupSource != model.DedupSourceNone:
-		return model.DedupSourceWithCompactionError(o.DedupSource)
+	case o.CleanupCompact && o.DedupSource == model.DedupSourceKey:
+		return model.ErrKeySourceWithCompaction
 	case o.RetryBackoff > 0 && o.RetryBackoff < 1:
 		return fmt.Errorf("%w: retryBackoff is %v, which would shorten the delay; use a factor of at least 1, such as 2", model.ErrInvalidConfig, o.RetryBackoff)
 	case o.DeleteIdlePartitionsSeconds > 0 && o.DeleteIdlePartitionsSeconds < model.IdlePartitionSecondsMin:
@@ -220,6 +225,8 @@ type OptionsPatch struct {
 
 	// These keep their stored values unless they are set, even without Merge.
 	DeleteIdlePartitionsSeconds *int
+	DedupQueueWide              *bool
+	DedupUntilCompleted         *bool
 }
 
 // Apply returns the patched options. For a new queue, pass its defaults as stored too.
@@ -229,6 +236,7 @@ func (p OptionsPatch) Apply(stored, defaults QueueOptions) QueueOptions {
 		o = stored
 	}
 	o.DeleteIdlePartitionsSeconds = stored.DeleteIdlePartitionsSeconds
+	o.DedupQueueWide, o.DedupUntilCompleted = stored.DedupQueueWide, stored.DedupUntilCompleted
 	if p.DedupWindowSeconds != nil {
 		o.WindowFrom = cmp.Or(p.WindowFrom, WindowConfigured)
 	}

@@ -1,10 +1,10 @@
 -- Appends, atomic multi-writes and the outbox.
 
 -- name: append
--- The call of append_3, segments in order. See schema/functions/append_3.sql.
+-- The call of append_4, segments in order. See schema/functions/append_4.sql.
 SELECT status, base_offset, end_offset, next_offset, log_start, window_seconds, created_at,
-       part_verdicts, part_offsets, dup_index, dup_offset, dup_hi, dup_lo, dup_compacted, open_from, last_abort
-  FROM append_3(
+       part_verdicts, part_offsets, dup_index, dup_offset, dup_hi, dup_lo, dup_compacted, open_from, last_abort, dup_partition, dup_name
+  FROM append_4(
        p_epoch => @epoch, p_wait => @wait, p_partition => @partition, p_known => @known, p_id_hi => @id_hi,
        p_id_lo => @id_lo, p_window => @window, p_source => @source, p_verified => @verified, p_header => @header,
        p_data => @data, p_parts => @parts, p_hashed => @hashed, p_withheld => @withheld, p_repeats => @repeats,
@@ -26,7 +26,8 @@ SELECT segments, log_starts, created_ats, open_froms, last_aborts
        p_data_at => @data_at, p_hashes => @hashes, p_hashes_at => @hashes_at, p_uid_segment => @uid_segment,
        p_uid_hi => @uid_hi, p_pid => @pid, p_pid_segment => @pid_segment, p_pid_epoch => @pid_epoch,
        p_batches_at => @batches_at, p_first_seqs => @first_seqs, p_last_seqs => @last_seqs,
-       p_base_offsets => @base_offsets, p_idempotent => @idempotent, p_pid_txn => @pid_txn, p_opens => @opens)
+       p_base_offsets => @base_offsets, p_idempotent => @idempotent, p_pid_txn => @pid_txn, p_opens => @opens,
+       p_txn_at => @txn_at, p_txn_offsets => @txn_offsets, p_txn_producers => @txn_producers)
 
 -- name: append_one
 -- The call of append_one_2.
@@ -103,9 +104,9 @@ SELECT json_build_object(
 -- those of the statement append. Row @rows[i] is message @row_position[i] of segment @row_segment[i],
 -- both from 1. A segment with duplicates is not stored, and only the rows of the duplicates are deleted.
 --
--- Locks: those of outbox_claim_1, then of append_3. Index: outbox_pending_pkey.
+-- Locks: those of outbox_claim_1, then of append_4. Index: outbox_pending_pkey.
 WITH appended AS MATERIALIZED (
-    SELECT * FROM append_3(
+    SELECT * FROM append_4(
         p_epoch => @epoch, p_wait => false, p_partition => outbox_claim_1(@rows, @partition, @wait), p_known => @known,
         p_id_hi => @id_hi, p_id_lo => @id_lo, p_window => @window, p_source => @source, p_verified => @verified,
         p_header => @header, p_data => @data, p_parts => @parts, p_hashed => @hashed, p_withheld => @withheld,
@@ -123,9 +124,9 @@ WITH appended AS MATERIALIZED (
                             WHERE a.status = 0 OR a.status = 2 AND r.position = ANY (a.dup_index)))
 )
 SELECT status, base_offset, end_offset, next_offset, log_start, window_seconds, created_at,
-       part_verdicts, part_offsets, dup_index, dup_offset, dup_hi, dup_lo, dup_compacted, open_from, last_abort
+       part_verdicts, part_offsets, dup_index, dup_offset, dup_hi, dup_lo, dup_compacted, open_from, last_abort, dup_partition, dup_name
   FROM appended
- WHERE set_config('synchronous_commit', 'on', true) = 'on'  -- append_3 turns it off if it stores nothing
+ WHERE set_config('synchronous_commit', 'on', true) = 'on'  -- append_4 turns it off if it stores nothing
 
 -- name: outbox_reject
 -- Moves the outbox rows $1 to outbox_rejected with the reasons $2.

@@ -49,26 +49,29 @@ SELECT run_write_1(
 
 -- name: ids_stored
 -- Returns the positions (from 1) in @hashes of the hashes that an append to queue @queue would report as
--- duplicates under a window of @window seconds, and whether the queue grew within that window.
+-- duplicates or make wait, under a window of @window seconds, and whether the queue grew within that window.
 --
 -- Search i covers @hashes[@first[i] : @last[i]], in partition @partition[i] above offset @verified[i].
--- The other parameters are those of append_3.
+-- The other parameters are those of append_4.
 --
--- Locks: none. Indexes: queues_pkey, log_partitions_pkey, log_txns_pkey and those of probe_1.
+-- Locks: none. Indexes: queues_pkey, log_partitions_pkey, log_txns_pkey and those of append_duplicates_2.
 SELECT ARRAY(
         SELECT s.first + h.i - 1
           FROM unnest(@partition::bigint[], @verified::bigint[], @first::integer[], @last::integer[]) WITH ORDINALITY s(id, verified, first, last, n)
-         CROSS JOIN LATERAL (SELECT x.end_offset + 1 AS next FROM log_txns x WHERE x.partition_id = s.id
+         CROSS JOIN LATERAL (SELECT x.end_offset + 1 AS next, x.open_from, x.last_abort FROM log_txns x WHERE x.partition_id = s.id
                               ORDER BY x.end_offset DESC LIMIT 1) t
-         CROSS JOIN LATERAL (SELECT GREATEST(x.txns_start, t.next - q.dedup_max_ids) AS lowest
+         CROSS JOIN LATERAL (SELECT x.start_offset, GREATEST(x.txns_start, t.next - q.dedup_max_ids) AS lowest
                                FROM log_partitions x WHERE x.id = s.id LIMIT 1) p
-         CROSS JOIN LATERAL probe_1(
+         CROSS JOIN LATERAL append_duplicates_2(
                p_partition => s.id,
                p_from => GREATEST(p.lowest - 1, CASE WHEN extract(epoch FROM w.now) * 1000000 >= @as_of::bigint THEN s.verified END),
-               p_next => t.next, p_now => w.now, p_since => w.since, p_hashes => (@hashes::uuid[])[s.first : s.last],
-               p_segment => s.n::integer, p_uid_segment => @uid_segment, p_uid_index => @uid_index, p_uid_hi => @uid_hi,
-               p_uid_lo => @uid_lo) h
-         WHERE h.off >= p.lowest AND h.off < t.next),
+               p_next => t.next, p_lowest => p.lowest, p_log_start => p.start_offset, p_open_from => t.open_from, p_last_abort => t.last_abort,
+               p_completed => q.dedup_until_completed, p_now => w.now, p_since => w.since, p_ids => (@hashes::uuid[])[s.first : s.last],
+               p_segment => s.n::integer, p_probe => true, p_spans => false, p_claimed => NULL, p_uid_segment => @uid_segment,
+               p_uid_index => @uid_index, p_uid_hi => @uid_hi, p_uid_lo => @uid_lo, p_span_segment => NULL, p_span_from => NULL,
+               p_span_to => NULL, p_span_hits => NULL, p_span_ids => NULL) d
+         CROSS JOIN LATERAL unnest(d.dup_index, d.dup_offset) h(i, off)
+         WHERE h.off < t.next),
        COALESCE(q.grown_at >= w.since, false)
   FROM queues q,
        (SELECT statement_timestamp() AS now, statement_timestamp() - make_interval(secs => @window::integer) AS since) w
@@ -77,7 +80,8 @@ SELECT ARRAY(
 -- name: id_find
 -- Looks for one id in the partitions of queue $1 with numbers from $2 to below $3.
 -- $4 is the id's hash. $5 and $6 hold its halves if it looks like a generated id, and are
--- otherwise empty. Each partition reports the occurrence that is deduplicated longest.
+-- otherwise empty. Each partition reports the occurrence that is deduplicated longest, or with
+-- dedup_until_completed its latest. Records of aborted transactions are left out.
 -- A partition without one is listed only if it has messages whose ids were purged.
 --
 -- The search is the one that appends use, without its time limits. Its calls cost far more than
@@ -85,25 +89,42 @@ SELECT ARRAY(
 -- Locks: none. Indexes: queues_pkey, log_partitions_queue_id_number_key, log_txns_pkey, log_runs_pkey.
 SELECT p.id, p.name, p.start_offset, p.txns_start, COALESCE(f.off, -1), f.created_at,
        CASE WHEN q.dedup_window_seconds > 0 AND f.until > clock_timestamp() AND n.end_offset - f.off < q.dedup_max_ids
-            THEN f.until END
+                 AND NOT (q.dedup_until_completed AND f.holder IS NULL AND message_finished_1(p.id, f.off, p.start_offset))
+            THEN f.until END,
+       f.holder IS NOT NULL
   FROM log_partitions p
- CROSS JOIN LATERAL (SELECT x.dedup_window_seconds, x.dedup_max_ids FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
- CROSS JOIN LATERAL (SELECT x.end_offset FROM log_txns x WHERE x.partition_id = p.id ORDER BY x.end_offset DESC LIMIT 1) n
+ CROSS JOIN LATERAL (SELECT x.dedup_window_seconds, x.dedup_max_ids, x.dedup_until_completed FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
+ CROSS JOIN LATERAL (SELECT x.end_offset, x.open_from, x.last_abort FROM log_txns x WHERE x.partition_id = p.id ORDER BY x.end_offset DESC LIMIT 1) n
   LEFT JOIN LATERAL (
-        SELECT h.off, t.created_at,
+        SELECT h.off, t.created_at, o.holder,
                t.created_at + interval '1 millisecond'
                    * LEAST(q.dedup_window_seconds * 1000::bigint, NULLIF(t.ttls[(h.off - t.base_offset + 1)::integer], 0)) AS until
           FROM probe_1(p.id, p.txns_start - 1, n.end_offset + 1, '-infinity', '-infinity', ARRAY[$4::uuid],
                        1, '{1}', '{1}', $5::bigint[], $6::bigint[]) h
          CROSS JOIN LATERAL (SELECT x.base_offset, x.created_at, x.ttls FROM log_txns x
                               WHERE x.partition_id = p.id AND x.end_offset >= h.off ORDER BY x.end_offset LIMIT 1) t
-         WHERE t.base_offset <= h.off
+         CROSS JOIN LATERAL (SELECT CASE WHEN h.off >= n.open_from OR h.off < n.last_abort
+                                         THEN record_holder_1(p.id, h.off, n.open_from) END AS holder OFFSET 0) o
+         WHERE t.base_offset <= h.off AND o.holder IS DISTINCT FROM -1
            AND (n.end_offset - p.txns_start >= 256
                 OR (SELECT true FROM log_txns x WHERE x.partition_id = p.id AND ($4::uuid = ANY (x.hashes) OR x.id_hi = ANY ($5::bigint[]))
                      ORDER BY x.end_offset LIMIT 1)
                 OR (SELECT true FROM log_runs x WHERE x.partition_id = p.id ORDER BY x.last_offset LIMIT 1))
-         ORDER BY until DESC, h.off DESC LIMIT 1
+         ORDER BY CASE WHEN q.dedup_until_completed THEN h.off END DESC, until DESC, h.off DESC LIMIT 1
        ) f ON true
  WHERE p.queue_id = $1 AND p.number >= $2 AND p.number < $3
    AND (f.off IS NOT NULL OR p.start_offset < p.txns_start)
  ORDER BY p.number
+
+-- name: ids_indexed
+-- Returns the position (from 1) in $2 of each hash that counts in all partitions of queue $1, with the
+-- number of its original's partition.
+--
+-- Locks: none. Indexes: log_partitions_pkey and those of dedup_lookup_1.
+SELECT f.i, p.number
+  FROM dedup_lookup_1(array_fill($1::bigint, ARRAY[cardinality($2::uuid[])]), $2, statement_timestamp()) f
+ CROSS JOIN LATERAL (SELECT x.number FROM log_partitions x WHERE x.id = f.partition_id LIMIT 1) p
+
+-- name: dedup_expire
+-- The call of dedup_expire_1.
+SELECT queue, more, upto FROM dedup_expire_1($1, $2, $3, $4, $5)

@@ -37,8 +37,8 @@ SELECT s.i, p.id, u.unknown,
 SELECT ack_4($1, $2, $3)
 
 -- name: ids_resolve
--- The call of ids_resolve_1.
-SELECT i, off FROM ids_resolve_1($1, $2, $3, $4, $5)
+-- The call of ids_resolve_2.
+SELECT i, off FROM ids_resolve_2($1, $2, $3, $4, $5)
 
 -- name: deliver_fast
 -- The call of deliver_fast_2.

@@ -64,13 +64,14 @@ SELECT $1::text, $4::boolean, o_active, o_behind, o_reported_at, o_used FROM mir
 SELECT group_name, share, active, behind, reported_at FROM mirror_groups WHERE group_name > '' ORDER BY group_name
 
 -- name: mirror_import
--- The call of mirror_import_1.
+-- The call of mirror_import_2.
 SELECT status, log_start, next_offset, source_epoch
-  FROM mirror_import_1(
+  FROM mirror_import_2(
        p_epoch => @epoch, p_partition => @partition, p_cluster => @cluster, p_topic => @topic, p_from => @from,
        p_next => @next, p_start => @start, p_source_epoch => @source_epoch, p_segments => @segments, p_base => @base,
        p_end => @end, p_max_ts => @max_ts, p_created => @created, p_records => @records, p_size => @size,
-       p_bytes => @bytes, p_header => @header, p_data => @data)
+       p_bytes => @bytes, p_header => @header, p_data => @data, p_source => @source, p_window => @window,
+       p_ids_item => @ids_item, p_ids_base => @ids_base, p_ids_at => @ids_at, p_hashes => @hashes, p_ttls => @ttls)
 
 -- name: mirror_transactions_put
 -- Stores the source's transactional ids $1. Locks: their rows, in key order. Index: mirror_transactions_pkey.

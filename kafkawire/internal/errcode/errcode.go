@@ -18,6 +18,7 @@ const (
 	CoordinatorNotAvailable  int16 = 15
 	NotCoordinator           int16 = 16
 	InvalidTopic             int16 = 17
+	NotEnoughReplicas        int16 = 19
 	InvalidRequiredAcks      int16 = 21
 	IllegalGeneration        int16 = 22
 	InconsistentProtocol     int16 = 23

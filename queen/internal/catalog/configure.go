@@ -57,7 +57,7 @@ func (adm *Admin) Configure(ctx context.Context, name string, p queentype.Option
 	case errors.Is(err, store.ErrSourceNeedsWindow):
 		return queentype.Configured{}, fmt.Errorf("%w: queue %q has a deduplication source, which requires a deduplication window above 0", model.ErrInvalidConfig, name)
 	case errors.Is(err, store.ErrSourceOrCompact):
-		return queentype.Configured{}, fmt.Errorf("%w: a dedup source cannot be combined with compaction: on %q, use either queen.dedup.source or cleanup.policy=compact", model.ErrInvalidConfig, name)
+		return queentype.Configured{}, model.ErrKeySourceWithCompaction
 	case errors.Is(err, store.ErrTopicKeepsPartitions):
 		return queentype.Configured{}, topicKeepsPartitionsError(name)
 	case errors.Is(err, store.ErrOlderBroker):

@@ -45,7 +45,7 @@ func (adm *Admin) SetTopicDefaults(ctx context.Context, changes map[string]*quee
 	return adm.catalog.reloadAll(ctx)
 }
 
-var errInheritsCompaction = fmt.Errorf("%w: a topic with queen.dedup.source cannot inherit log.cleanup.policy=compact; set cleanup.policy=delete on that topic", model.ErrInvalidConfig)
+var errInheritsCompaction = fmt.Errorf("%w: a topic with queen.dedup.source=key cannot inherit log.cleanup.policy=compact; set cleanup.policy=delete on that topic", model.ErrInvalidConfig)
 
 // reloadAll reads all cached queues again.
 func (c *Catalog) reloadAll(ctx context.Context) error {

@@ -38,11 +38,15 @@ func (t *transaction) committed(out []queentype.Pushed, leader []int, got store.
 func (t *transaction) refused(ctx context.Context, targets []*txTarget, out []queentype.Pushed, got store.Transacted) (*queentype.Transacted, error) {
 	switch got.Status {
 	case store.TransactionDuplicate:
-		return t.duplicates(targets, out, got.Dups), nil
+		return t.duplicates(ctx, targets, out, got.Dups), nil
 	case store.TransactionMoved:
 		return nil, nil
 	case store.TransactionTimer:
-		t.locked = &t.timerOps[got.At]
+		t.locked = timer.LockedError(&t.timerOps[got.At])
+		return nil, nil
+	case store.TransactionHeld:
+		t.svc.writer.CountHeld(1)
+		t.locked = model.ErrIDHeld
 		return nil, nil
 	case store.TransactionAck:
 		return t.ackRefused(got.At, got.Err), nil
@@ -126,14 +130,14 @@ func (t *transaction) reportStored(ctx context.Context, targets []*txTarget, sto
 }
 
 // duplicates returns the rollback for ids that are already stored.
-func (t *transaction) duplicates(targets []*txTarget, out []queentype.Pushed, dups []store.SegmentDup) *queentype.Transacted {
+func (t *transaction) duplicates(ctx context.Context, targets []*txTarget, out []queentype.Pushed, dups []store.SegmentDup) *queentype.Transacted {
 	first := len(out)
 	indexOf := make(map[*queentype.Message]int, len(t.msgs))
 	for i := range t.routes {
 		indexOf[t.routes[i].Message()] = i
 	}
 	for _, d := range dups {
-		m := targets[d.Segment].staged.Duplicate(int(d.Index), queentype.IDBase{Hi: d.IDHi, Lo: d.IDLo}, d.Offset)
+		m := targets[d.Segment].staged.Duplicate(ctx, d.Dup)
 		first = min(first, indexOf[m])
 	}
 	t.svc.writer.CountDuplicates(writer.LayerStore, len(dups))

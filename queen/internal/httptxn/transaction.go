@@ -104,7 +104,7 @@ type transaction struct {
 	timerOps []queentype.TimerOp
 	timers   []store.TimerOp
 	forecast timer.Forecast
-	locked   *queentype.TimerOp // the last attempt found this timer locked
+	locked   error // the last attempt must wait for the transaction that holds a timer or an id
 
 	cursors []store.CursorAck
 	ackOf   [][]int // per cursor, its acks
@@ -121,7 +121,7 @@ func (t *transaction) rollback(r queentype.Rollback, at int, err error) *queenty
 }
 
 // attempt runs the transaction with cached metadata. It returns nil, nil if the metadata
-// was stale and has been refreshed, or if a timer is locked.
+// was stale and has been refreshed, or if it sets locked.
 func (t *transaction) attempt(ctx context.Context) (*queentype.Transacted, error) {
 	svc := t.svc
 	out := make([]queentype.Pushed, len(t.msgs))

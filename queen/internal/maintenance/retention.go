@@ -40,7 +40,8 @@ type Retention struct {
 	deletedPartitions prometheus.Counter
 
 	pass     store.PassCursor // owned by Run
-	sweeping atomic.Bool      // the last round left rows of a deleted queue, so the next follows at once
+	index    indexExpiry
+	sweeping atomic.Bool // the last round left expired ids or rows of a deleted queue, so the next follows at once
 }
 
 // NewRetention returns a Retention. It starts no goroutines.
@@ -132,8 +133,9 @@ func (svc *Retention) RetainOnce(ctx context.Context) error {
 		}
 	}
 	more, err := svc.sweep(ctx)
-	svc.sweeping.Store(more)
-	return cmp.Or(failed, err)
+	moreIDs, indexErr := svc.expireIndex(ctx)
+	svc.sweeping.Store(more || moreIDs)
+	return cmp.Or(failed, err, indexErr)
 }
 
 // sweep removes some rows of deleted queues. Removing a large queue takes minutes, for which the

@@ -21,7 +21,7 @@ type OptionSpec struct {
 	Multiple  bool     // the value lists any number of Choices, separated by commas
 	Negated   bool     // the field holds the opposite of the value
 	JobQueues bool     // a value other than the default needs that feature level
-	// LargeQueues is JobQueues for the next level. Such an option applies only to queues created over HTTP.
+	// LargeQueues is JobQueues for the next level.
 	LargeQueues bool
 	// Kept marks an option that is newer than release 0.3.0. A full configure keeps it unless it names it.
 	Kept bool

@@ -22,6 +22,16 @@ var OptionSpecs = []*OptionSpec{
 		Config: "queen.dedup.source", ConfigDoc: "Where the id of a record comes from: none, key or header:NAME. A record whose id is stored within the window is dropped.",
 	},
 	{
+		Field: "DedupQueueWide", Name: "dedupScope", Choices: []string{"partition", "queue"}, LargeQueues: true, Kept: true,
+		Section: SectionDedup, Label: "Ids are unique per", Help: "With `queue`, an id is stored once across all partitions, whatever its key.",
+		Config: "queen.dedup.scope", ConfigDoc: "Where an id must be unique: in its partition, or in the whole queue whatever the key.",
+	},
+	{
+		Field: "DedupUntilCompleted", Name: "dedupUntil", Choices: []string{"window", "completed"}, LargeQueues: true, Kept: true,
+		Section: SectionDedup, Label: "Ids count until", Help: "With `completed`, an id can be stored again as soon as all HTTP and share groups have finished its message.",
+		Config: "queen.dedup.until", ConfigDoc: "window deduplicates an id for the whole window. completed stops once all HTTP and share groups have finished its latest record.",
+	},
+	{
 		Field: "DedupMaxIDs", Name: "dedupMaxIds", Max: math.MaxInt64, Unlimited: true,
 		Section: SectionDedup, Label: "Ids per partition", Help: "Deduplicate against only this many of a partition's latest offsets.",
 		Config: "queen.dedup.max.ids", ConfigRange: &Range{-1, math.MaxInt64},

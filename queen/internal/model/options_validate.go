@@ -105,11 +105,10 @@ func validGroup(name string) error {
 	return err
 }
 
-// DedupSourceWithCompactionError reports that a dedup source and compaction are mutually
-// exclusive: deduplication keeps a key's first record, and compaction its last.
-func DedupSourceWithCompactionError(source string) error {
-	return fmt.Errorf("%w: the dedup source %q cannot be combined with compaction: use either queen.dedup.source or cleanup.policy=compact", ErrInvalidConfig, source)
-}
+// ErrKeySourceWithCompaction refuses the key as the id in a compacted topic. Deduplication keeps a key's
+// first record, and compaction its last.
+var ErrKeySourceWithCompaction = fmt.Errorf("%w: the dedup source \"key\" cannot be combined with compaction, because it would drop the updates of a key: "+
+	"use queen.dedup.source=header:NAME with an id for each update, or cleanup.policy=delete", ErrInvalidConfig)
 
 // LeaseMax is the longest lease.
 const LeaseMax = 12 * time.Hour

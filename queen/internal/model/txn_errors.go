@@ -28,6 +28,14 @@ var TxnErrors = []error{
 	ErrUnknownTransactionalID, ErrProducerIDMapping, ErrInvalidTxnState, ErrInvalidTxnTimeout, ErrTxnChanged, ErrNotAttempted, ErrUnstableOffset,
 }
 
+// The errors of a write whose id is in another open Kafka transaction. Nothing was stored.
+var (
+	// ErrIDHeld: retry until that transaction has ended.
+	ErrIDHeld = fmt.Errorf("%w: an open Kafka transaction has written the same id, and may still commit or abort; retry", ErrUnavailable)
+	// ErrIDDeadlock: that transaction also waits for the writer's, which is younger and must abort.
+	ErrIDDeadlock = fmt.Errorf("%w: this transaction and an older one wait for each other's ids; abort it and send its records again", ErrInvalidRecord)
+)
+
 // transactionalIDBytesMax keeps an id within a PostgreSQL index entry.
 const transactionalIDBytesMax = 1024
 

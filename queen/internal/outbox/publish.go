@@ -17,6 +17,7 @@ type share struct {
 	queue string
 	count int // of the partitions that the rows were routed over
 	rows  []int64
+	held  error // why rows beyond these were left in the outbox
 }
 
 // appendBatch appends a batch without waiting for any partition, and returns the queues that have rows left.
@@ -45,15 +46,19 @@ func (svc *Service) appendBatch(ctx context.Context, batch store.OutboxBatch) (b
 
 // appendShares appends shares in as few calls as possible, until each is empty or has an error.
 func (svc *Service) appendShares(ctx context.Context, epoch store.OutboxEpoch, shares []*share, wait bool) {
+	shares = slices.DeleteFunc(slices.Clone(shares), func(s *share) bool { return len(s.rows) == 0 }) // these keep their error
 	slices.SortFunc(shares, func(a, b *share) int { return cmp.Compare(a.Partition.ID, b.Partition.ID) })
 	for bundle := range slices.Chunk(shares, svc.cfg.PartitionsMax) {
 		publish.Store(ctx, svc.publisher, bundle, wait, func(left []*share) ([]*share, error) {
 			if err := svc.send(ctx, epoch, left, wait); err != nil {
 				return nil, err
 			}
-			// Each further call has fewer duplicates.
+			// Each further call has fewer rows.
 			return slices.DeleteFunc(left, func(s *share) bool { return s.Err != nil || len(s.rows) == 0 }), nil
 		})
+	}
+	for _, s := range shares {
+		s.Err = cmp.Or(s.Err, s.held)
 	}
 }
 
@@ -87,6 +92,11 @@ func (svc *Service) send(ctx context.Context, epoch store.OutboxEpoch, bundle []
 			s.Partition.Observe(r.Epoch, r.LogStart, r.Next, r.Txn)
 			s.dropDuplicates(segs[i].Positions, r.Dups)
 			svc.cfg.Writer.CountDuplicates(writer.LayerStore, len(segs[i].Rows)-len(s.rows))
+		case store.SegmentHeld:
+			// The rows before the first held id can go on.
+			svc.publisher.Refuse(ctx, &s.Share, staged[i], r.Status)
+			n := slices.Index(segs[i].Positions, r.Dups[0].Index)
+			s.rows, s.Routes, s.held, s.Err = s.rows[:n], s.Routes[:n], s.Err, nil
 		default:
 			svc.publisher.Refuse(ctx, &s.Share, staged[i], r.Status)
 		}

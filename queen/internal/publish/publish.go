@@ -29,7 +29,10 @@ const isolatedBatchesMax = 4
 // ErrQueueChanged means that the messages must be routed again.
 var ErrQueueChanged = errors.New("the queue was deleted or reconfigured")
 
-var errLocked = errors.New("another session has locked the partition")
+var errLocked = errors.New("another session has locked the partition or an id")
+
+// errHeld is model.ErrIDHeld without its advice, because the broker retries.
+var errHeld = errors.New("a message waits for an open Kafka transaction that has written the same id")
 
 // Share is the part of a batch for one partition. Callers embed it beside their rows.
 type Share struct {
@@ -96,7 +99,10 @@ func Store[S embedsShare](ctx context.Context, p *Publisher, shares []S, wait bo
 func (p *Publisher) Refuse(ctx context.Context, s *Share, staged *writer.Staged, status store.SegmentStatus) {
 	switch status {
 	case store.SegmentBusy:
-		s.Err = errLocked
+		s.Err = cmp.Or(s.Err, errLocked) // it may only follow a held timer
+	case store.SegmentHeld:
+		p.writer.CountHeld(1)
+		s.Err = errHeld
 	case store.SegmentGone: // the next batch resolves the queue name again
 		staged.PartitionDeleted()
 		s.Err = ErrQueueChanged

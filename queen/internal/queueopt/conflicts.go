@@ -119,6 +119,11 @@ var conflicts = []conflict{
 		fix: fixWith("deduplicate", "dedupWindowSeconds=1h"),
 	},
 	{
+		subjects: []string{"dedupScope", "dedupUntil"}, cause: "dedupWindowSeconds", intended: true,
+		applies: func(o *queentype.QueueOptions) bool { return o.DedupWindowSeconds == 0 },
+		fix:     fixWith("deduplicate", "dedupWindowSeconds=1h"),
+	},
+	{
 		subjects: []string{"message.timestamp.before.max.ms", "message.timestamp.after.max.ms"},
 		cause:    "message.timestamp.type", intended: true,
 		applies: func(o *queentype.QueueOptions) bool { return o.LogAppendTime },
@@ -193,7 +198,7 @@ func (r OptionRequest) Warnings(q *queentype.Queue) (warnings []string) {
 			warnings = append(warnings, c.describe(q.Name, optionText{&q.Options, r.configs}, subjects))
 		}
 	}
-	return warnings
+	return append(warnings, r.scopeWarning(q)...)
 }
 
 // OptionWarnings returns the warnings that apply to a queue without a request.

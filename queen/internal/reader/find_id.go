@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"queenmq/dedup"
@@ -37,11 +38,33 @@ func (rd *Reader) FindID(ctx context.Context, q queentype.IDQuery) (queentype.ID
 		return queentype.IDSearch{}, fmt.Errorf("%w: the id has %d bytes, must have 1 to %d", model.ErrInvalidRequest, len(q.ID), model.IDBytesMax)
 	}
 	late := nearsDeadline(ctx)
-	rows, timedOut, err := rd.indexedIDs(ctx, q, late)
+	span, wide, err := rd.spanToSearch(ctx, q)
 	if err != nil {
 		return queentype.IDSearch{}, err
 	}
-	result := queentype.IDSearch{Complete: !timedOut, TimedOut: timedOut}
+	var original []store.IDRow
+	if wide {
+		original, err = rd.queueWideOriginal(ctx, span.Queue, q.ID)
+		if err != nil {
+			return queentype.IDSearch{}, dbcall.Wrap("find an id", err)
+		}
+	}
+	var result queentype.IDSearch
+	var rows []store.IDRow
+	// Any other occurrence is older than the original, and not worth a long search.
+	if original == nil || span.To-span.From <= idLargeStep {
+		rows, result.TimedOut, err = rd.indexedIDs(ctx, span, q.ID, late)
+		if err != nil {
+			return queentype.IDSearch{}, err
+		}
+		result.Complete = !result.TimedOut
+	}
+	isOriginal := func(row store.IDRow) bool {
+		return original != nil && row.Partition == original[0].Partition && row.Offset >= 0
+	}
+	if !slices.ContainsFunc(rows[:min(len(rows), idMatchesMax)], isOriginal) {
+		rows = append(original, slices.DeleteFunc(rows, isOriginal)...)
+	}
 	for _, row := range rows {
 		if row.Offset < 0 || len(result.Matches) == idMatchesMax {
 			result.Complete = false
@@ -53,9 +76,10 @@ func (rd *Reader) FindID(ctx context.Context, q queentype.IDQuery) (queentype.ID
 		} else if err != nil {
 			return queentype.IDSearch{}, err
 		}
+		match.QueueWide = isOriginal(row) && row.Until != nil
 		result.Matches = append(result.Matches, match)
 	}
-	if len(result.Matches) > 0 || timedOut {
+	if len(result.Matches) > 0 || result.TimedOut {
 		return result, nil
 	}
 	return rd.scanForID(ctx, q, rows, late)
@@ -72,7 +96,10 @@ func nearsDeadline(ctx context.Context) func() bool {
 func (rd *Reader) describeMatch(ctx context.Context, queue string, row store.IDRow) (queentype.IDMatch, error) {
 	match := queentype.IDMatch{
 		Partition: row.Name, PartitionID: row.Partition, Offset: row.Offset,
-		StoredAt: dbcall.TimeOrZero(row.StoredAt), DeduplicatedUntil: dbcall.TimeOrZero(row.Until),
+		StoredAt: dbcall.TimeOrZero(row.StoredAt), DeduplicatedUntil: dbcall.TimeOrZero(row.Until), InTransaction: row.Open,
+	}
+	if row.Open {
+		return match, nil
 	}
 	marks, err := rd.db.Marks(ctx, []int64{row.Partition})
 	if err != nil || !marks[0].Found || row.Offset < marks[0].LogStart {
@@ -89,42 +116,61 @@ func (rd *Reader) describeMatch(ctx context.Context, queue string, row store.IDR
 	return match, err
 }
 
-// indexedIDs queries the index of the selected partitions. It keeps only one row of each kind more than
-// FindID can use. timedOut means that it left partitions out because it was late.
-func (rd *Reader) indexedIDs(ctx context.Context, q queentype.IDQuery, late func() bool) (kept []store.IDRow, timedOut bool, _ error) {
+// spanToSearch returns the selected partitions, and whether the queue's ids are unique across all.
+func (rd *Reader) spanToSearch(ctx context.Context, q queentype.IDQuery) (span store.Span, wide bool, _ error) {
 	if err := model.ValidateName("queue", q.Queue); err != nil {
-		return nil, false, err
+		return span, false, err
 	}
 	// The cached catalog may lack a partition that another broker has just created.
 	queues, err := rd.db.Queues(ctx, []string{q.Queue}, nil)
 	if err != nil {
-		return nil, false, dbcall.Wrap("find an id", err)
+		return span, false, dbcall.Wrap("find an id", err)
 	}
 	if len(queues) == 0 {
-		return nil, false, catalog.UnknownQueueError(queentype.QueueRef{Name: q.Queue})
+		return span, false, catalog.UnknownQueueError(queentype.QueueRef{Name: q.Queue})
 	}
-	from, to := 0, queues[0].Partitions
+	span = store.Span{Queue: queues[0].ID, To: queues[0].Partitions}
 	if q.Partition != "" {
 		if err := rd.catalog.SyncDeletions(ctx); err != nil {
-			return nil, false, err
+			return span, false, err
 		}
 		p, err := rd.catalog.PartitionByName(ctx, q.Queue, q.Partition)
 		if err != nil {
-			return nil, false, err
+			return span, false, err
 		}
-		from, to = int(p.Number), int(p.Number)+1
+		span.From, span.To = int(p.Number), int(p.Number)+1
 	}
+	return span, queues[0].DedupQueueWide, nil
+}
+
+// queueWideOriginal returns the row of the partition whose message makes an id count in the whole queue, or nil.
+func (rd *Reader) queueWideOriginal(ctx context.Context, queue int64, id []byte) ([]store.IDRow, error) {
+	numbers, err := rd.db.FindIndexedIDs(ctx, queue, [][16]byte{dedup.Of(id)})
+	if err != nil || len(numbers) == 0 {
+		return nil, err
+	}
+	rows, err := rd.db.FindID(ctx, store.Span{Queue: queue, From: numbers[0], To: numbers[0] + 1}, dedup.Of(id), nil)
+	if err != nil || len(rows) == 0 || rows[0].Offset < 0 {
+		return nil, err
+	}
+	return rows, nil
+}
+
+// indexedIDs queries the index of a span of partitions. It keeps only one row of each kind more than
+// FindID can use. timedOut means that it left partitions out because it was late.
+func (rd *Reader) indexedIDs(ctx context.Context, all store.Span, id []byte, late func() bool) (kept []store.IDRow, timedOut bool, _ error) {
 	var uid *store.UID
-	if hi, lo, ok := segment.ParseID(q.ID); ok {
+	if hi, lo, ok := segment.ParseID(id); ok {
 		uid = &store.UID{Hi: hi, Lo: lo}
 	}
+	from, to := all.From, all.To
 	matches, unindexed := 0, 0
 	for from < to && matches <= idMatchesMax {
-		span := store.Span{Queue: queues[0].ID, From: from, To: min(from+idPartitionsStep, to)}
+		span := store.Span{Queue: all.Queue, From: from, To: min(from+idPartitionsStep, to)}
 		if from >= idPartitionsMany {
 			span.To = min(from+idLargeStep, to)
 		}
-		rows, err := rd.db.FindID(ctx, span, dedup.Of(q.ID), uid)
+		rows, err := rd.db.FindID(ctx, span, dedup.Of(id), uid)
 		if err != nil {
 			return nil, false, dbcall.Wrap("find an id", err)
 		}

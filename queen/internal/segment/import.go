@@ -25,6 +25,7 @@ const (
 type Importer struct {
 	BytesMax int // of a row with several batches
 	Now      time.Time
+	Source   string // the queue's dedup source
 	Rows     []ImportedRow
 }
 
@@ -38,12 +39,15 @@ type ImportedRow struct {
 }
 
 // Add adds a batch, which must follow the earlier ones.
-func (im *Importer) Add(b record.Imported) {
+func (im *Importer) Add(b record.Imported, ids IDSource) {
 	created := im.Now.UnixMilli()
 	if b.Info.MaxTimestamp >= 0 {
 		created = min(created, b.Info.MaxTimestamp)
 	}
-	im.add(b.Base, b.Data, KafkaEntry(b.Info, len(b.Data), IDsGenerated), created)
+	im.add(b.Base, b.Data, KafkaEntry(b.Info, len(b.Data), ids), created)
+	if ids == IDsNamedHeader {
+		_, im.Rows[len(im.Rows)-1].header.IDHeader = idSourceOf(im.Source)
+	}
 }
 
 // Close adds a commit marker at the offset last. A Kafka consumer advances only over the batches

@@ -114,18 +114,31 @@ func decodeBlock(data []byte) ([]byte, error) {
 	return s2.Decode(store.Borrow(n)[:n], data[blockPrefixLen:])
 }
 
-// MayHold reports whether a row has a record at an offset. It does not need the object store:
-// for a row in an object, it reports whether a batch covers the offset.
-func MayHold(row store.SegmentRow, offset int64) (held bool, err error) {
+// IDAt returns the message id of a row's record at an offset, or zero if it has none there. It does not
+// need the object store: for a row in an object, a batch that covers the offset is enough.
+func IDAt(row store.SegmentRow, offset int64) (id queentype.IDBase, err error) {
+	h, err := DecodeHeader(row.Header)
+	if err != nil {
+		return id, err
+	}
+	held, err := mayHold(row, &h, offset)
+	for _, run := range h.Runs {
+		if i := offset - row.Base - int64(run.First); held && i >= 0 {
+			id = queentype.IDBase{Hi: run.Base.Hi, Lo: run.Base.Lo + i}
+		}
+	}
+	return id, err
+}
+
+func mayHold(row store.SegmentRow, h *Header, offset int64) (held bool, err error) {
 	if row.InObject() {
-		h, err := DecodeHeader(row.Header)
 		end := row.Base
 		for _, e := range h.Entries {
 			start := end + int64(e.Gap)
 			end = start + int64(e.Span)
 			held = held || start <= offset && offset < end
 		}
-		return held, err
+		return held, nil
 	}
 	s, err := LoadRow(row)
 	if err == nil {

@@ -23,6 +23,9 @@ type RecordIDs struct {
 	Hashes []dedup.Hash // the zero hash: this record's id is generated
 	UIDs   []recordUID
 	TTLs   []int64 // nil, or milliseconds, 0 for the queue's window
+
+	WithoutID  int // records
+	WithoutKey int // records with an id
 }
 
 // recordUID is an id that looks like a generated one.
@@ -31,14 +34,20 @@ type recordUID struct {
 	Hi, Lo int64
 }
 
+// idSourceOf converts a dedup source other than none.
+func idSourceOf(source string) (_ IDSource, header string) {
+	if name, ok := strings.CutPrefix(source, model.DedupSourceHeader); ok {
+		return IDsNamedHeader, name
+	}
+	return IDsRecordKey, ""
+}
+
 // ReadRecordIDs reads the ids of a validated batch. A record without the key or header
 // gets a generated id. If the header is repeated, the first is used. An oversized id or an
 // invalid TTL returns ErrInvalidRecord.
 func ReadRecordIDs(b []byte, info record.BatchInfo, source string, decompressedMax int) (*RecordIDs, error) {
-	ids := &RecordIDs{Source: IDsRecordKey, Hashes: make([]dedup.Hash, info.Span)}
-	if name, ok := strings.CutPrefix(source, model.DedupSourceHeader); ok {
-		ids.Source, ids.Header = IDsNamedHeader, name
-	}
+	ids := &RecordIDs{Hashes: make([]dedup.Hash, info.Span)}
+	ids.Source, ids.Header = idSourceOf(source)
 	entry := BatchEntry{Origin: originKafka, IDs: ids.Source}
 	err := record.Each(b, decompressedMax, func(r record.Record) error {
 		id, _, _ := recordID(entry, ids.Header, &r)
@@ -57,7 +66,11 @@ func ReadRecordIDs(b []byte, info record.BatchInfo, source string, decompressedM
 			ids.TTLs[r.OffsetDelta] = ms
 		}
 		if id == nil {
+			ids.WithoutID++
 			return nil
+		}
+		if r.Key == nil {
+			ids.WithoutKey++
 		}
 		ids.Hashes[r.OffsetDelta] = dedup.Of(id)
 		if hi, lo, ok := ParseID(id); ok {

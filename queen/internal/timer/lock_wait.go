@@ -17,7 +17,7 @@ const (
 	lockPauseLast  = 2560 * time.Millisecond
 )
 
-// LockWait spaces the attempts of a request whose timer another transaction holds. An application
+// LockWait spaces the attempts of a request whose timer or id another transaction holds. An application
 // can hold it for long, so the request waits here, without a connection or a write barrier.
 // The zero value is ready to use.
 type LockWait struct {
@@ -25,8 +25,8 @@ type LockWait struct {
 	last    time.Duration // the previous pause
 }
 
-// Pause waits until the next attempt. It returns an error once the request has waited long enough.
-func (w *LockWait) Pause(ctx context.Context, o *queentype.TimerOp) error {
+// Pause waits until the next attempt. It returns cause once the request has waited long enough.
+func (w *LockWait) Pause(ctx context.Context, cause error) error {
 	if w.last < lockPauseLast {
 		w.last = delay.Backoff{Min: lockPauseFirst, Max: lockPauseLast}.Delay(w.retries)
 		w.retries++
@@ -35,6 +35,11 @@ func (w *LockWait) Pause(ctx context.Context, o *queentype.TimerOp) error {
 			return nil
 		}
 	}
+	return cause
+}
+
+// LockedError reports that another transaction holds the timer of an operation.
+func LockedError(o *queentype.TimerOp) error {
 	return fmt.Errorf("%w: timer %q of queue %q is locked by an open SQL transaction; retry when that has ended", model.ErrUnavailable, o.Key, o.Queue)
 }
 

@@ -51,7 +51,7 @@ func (svc *Service) Apply(ctx context.Context, ops []queentype.TimerOp) ([]queen
 			return err
 		})
 		if err == nil && locked != nil {
-			err = wait.Pause(ctx, &ops[locked.Op])
+			err = wait.Pause(ctx, LockedError(&ops[locked.Op]))
 		}
 		if err != nil {
 			return nil, Uncertain(err, uncertain)

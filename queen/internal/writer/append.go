@@ -174,7 +174,7 @@ func (w *Writer) validateBatch(ctx context.Context, batch []byte, transactional 
 	if err != nil {
 		return info, nil, err
 	}
-	if o.DedupSource != model.DedupSourceNone && !transactional {
+	if o.DedupSource != model.DedupSourceNone {
 		ids, err = segment.ReadRecordIDs(batch, info, o.DedupSource, w.cfg.DecompressedBytesMax)
 	}
 	return info, ids, err

@@ -15,6 +15,8 @@
 //   - Writer.askDedupCache narrows the offsets to search. SQL searches all offsets that
 //     the cache has not seen, so a stale or empty cache costs only time.
 //
+// An id in an open Kafka transaction is neither stored nor dropped. See held.go.
+//
 // # Batching
 //
 // Writes join their partition's open segment. A flush writes one segment, and a bundle

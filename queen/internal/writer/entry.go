@@ -21,7 +21,7 @@ type entry struct {
 	ids      *segment.RecordIDs // nil if all ids are generated
 	dropped  []bool             // by offset delta: the id is already stored; may be nil
 	repeated []bool             // by offset delta: the id occurs earlier in this batch; may be nil
-	first    int64              // if the first record is a duplicate, the offset of its original
+	first    int64              // if the first record is a duplicate, the offset of its original, or -1 if that is in another partition
 	pending  *Pending
 	ref      queentype.QueueRef // the queue as the request named it, for redirect
 	number   int32
@@ -29,8 +29,10 @@ type entry struct {
 	txn      *entryTxn // nil unless the batch is transactional
 
 	// Native: messages of one push, in order.
-	items    []*pushItem
-	distinct bool // the items are known to have distinct hashes
+	items      []*pushItem
+	distinct   bool   // the items are known to have distinct hashes
+	next       *entry // the push's next entry in this partition
+	behindHeld bool   // an earlier message of the push was held; belongs to the partition's flush in flight
 }
 
 // pushItem is one native message being written.

@@ -55,7 +55,8 @@ func isRetriable(err error) bool {
 	return false
 }
 
-// failed records a failed batch, unless an earlier batch is already recorded.
+// failed records a failed batch, unless an earlier batch is already recorded. Each failure of the same
+// batch renews its record, because a held batch can be retried for longer than failedBatchTTL.
 func (s *failedBatches) failed(at producerKey, b *record.BatchInfo, err error, now time.Time) {
 	if b.ProducerID < 0 || !isRetriable(err) {
 		return
@@ -68,7 +69,7 @@ func (s *failedBatches) failed(at producerKey, b *record.BatchInfo, err error, n
 		s.sweep(now)
 	}
 	switch {
-	case ok && now.Before(old.until) && (old.epoch > b.ProducerEpoch || old.epoch == b.ProducerEpoch && !comesAfter(old.sequence, b.BaseSequence)):
+	case ok && now.Before(old.until) && (old.epoch > b.ProducerEpoch || old.epoch == b.ProducerEpoch && comesAfter(b.BaseSequence, old.sequence)):
 		return
 	case !ok && len(s.m) >= failedBatchesMax:
 		return

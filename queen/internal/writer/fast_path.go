@@ -30,5 +30,5 @@ func (w *Writer) appendBundle(ctx context.Context, bundle []*flush) ([]store.Seg
 }
 
 func (f *flush) mayTakeFastPath() bool {
-	return stateOf(f.p).fastPathPause == 0 && !f.unknown && f.lane != laneIsolated && f.call.FitsFastPath()
+	return stateOf(f.p).fastPathPause == 0 && !f.unknown && f.lane != laneIsolated && !f.claims && f.call.FitsFastPath()
 }

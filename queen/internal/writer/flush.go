@@ -16,7 +16,7 @@ import (
 // readIDs rereads the record ids of batches that arrived under a different dedup source.
 func (f *flush) readIDs(source string, decompressedMax int, refuse func(*entry, error)) {
 	for _, e := range f.seg.entries {
-		if e.batch == nil || e.txn != nil || e.source == source || e.done() {
+		if e.batch == nil || e.source == source || e.done() {
 			continue
 		}
 		e.source, e.ids, e.dropped = source, nil, nil
@@ -154,6 +154,7 @@ type flush struct {
 	// all, it stores the other messages in the same call.
 	withheld []*pushItem
 	search   search
+	claims   bool // its ids need rows in dedup_index, which the fast path does not write
 
 	cooldown time.Duration // delay before the partition's next flush
 }

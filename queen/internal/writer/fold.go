@@ -23,6 +23,9 @@ func (f *flush) cut(window int) (rest []*entry) {
 	records := map[dedup.Hash]bool{} // seen in batches
 	natives := map[dedup.Hash]bool{}
 	for i, e := range f.seg.entries {
+		if e.batch != nil && e.done() {
+			continue
+		}
 		if e.ids != nil {
 			for _, h := range e.ids.Hashes {
 				if !h.IsMinted() && (records[h] || natives[h]) {
@@ -128,6 +131,7 @@ func (w *Writer) settleFollowers(f *flush) {
 			if status == queentype.Duplicate {
 				w.metrics.duplicates(layerFlush, 1)
 			}
+			it.out.Partition = l.Partition
 			it.settle(status, l.MessageID, l.Offset, l.Err)
 		}
 	}

@@ -21,6 +21,7 @@ type importing struct {
 	queentype.ImportItem
 	p       *catalog.Partition
 	rows    []segment.ImportedRow
+	ids     segment.ImportedIDs
 	partial bool // the item was shortened to fit the request's budget
 	out     *queentype.Imported
 }
@@ -114,7 +115,10 @@ func (w *Writer) uploadImports(ctx context.Context, items []importing) map[*segm
 func (w *Writer) sendImports(ctx context.Context, items []importing, refs map[*segment.ImportedRow][]store.Reference) error {
 	imports := make([]store.Import, len(items))
 	for i, it := range items {
-		imports[i] = store.Import{Partition: it.p.ID, Source: it.Source, From: it.From, End: it.End, LogStart: it.LogStart, SourceEpoch: it.SourceEpoch}
+		imports[i] = store.Import{
+			Partition: it.p.ID, Source: it.Source, From: it.From, End: it.End, LogStart: it.LogStart, SourceEpoch: it.SourceEpoch,
+			DedupSource: it.ids.Source, Window: int32(it.ids.Window / time.Second), IDs: it.ids.Ranges,
+		}
 		for k := range it.rows {
 			imports[i].Segments = append(imports[i].Segments, it.rows[k].Encode(refs[&it.rows[k]]))
 		}
@@ -122,6 +126,7 @@ func (w *Writer) sendImports(ctx context.Context, items []importing, refs map[*s
 	ctx, cancel := context.WithTimeout(ctx, w.cfg.CallTimeout)
 	defer cancel()
 	results, epoch, err := w.db.Import(ctx, imports)
+	reloaded := map[*catalog.Queue]bool{}
 	for i, r := range results {
 		it := items[i]
 		it.out.ImportResult, it.out.Err = r, importError(r.Status, it.p)
@@ -130,6 +135,11 @@ func (w *Writer) sendImports(ctx context.Context, items []importing, refs map[*s
 			w.imported(it.p, epoch, &imports[i], r)
 			if it.partial {
 				it.out.Status = store.ImportMoved
+			}
+		case store.ImportReconfigured:
+			it.out.Status = store.ImportMoved // the mirror continues where the partition ends
+			if !reloaded[it.p.Queue] {
+				reloaded[it.p.Queue], err = true, cmp.Or(err, w.catalog.Reload(ctx, it.p.Queue))
 			}
 		case store.ImportUnknown:
 			replaced := w.resolveAgain(ctx, it.p.Queue)
@@ -167,6 +177,9 @@ func (w *Writer) imported(p *catalog.Partition, epoch int32, m *store.Import, r 
 	w.logCache.InvalidateBelow(p.ID, r.LogStart)
 	w.waiters.Wake(p.ID)
 	w.onWrite(p)
+	for _, ids := range m.IDs {
+		w.runs.stored(p.ID, &stateOf(p).unsorted, len(ids.Hashes))
+	}
 	for _, s := range m.Segments {
 		w.metrics.stored.Add(float64(s.Records))
 		w.metrics.storedBytes.WithLabelValues("served").Add(float64(s.Size))

@@ -71,6 +71,9 @@ func (l *layout) batch(e *entry, decompressedMax int) error {
 		Sequences: e.info.Span, Producer: e.info.ProducerID,
 		ProducerEpoch: int32(e.info.ProducerEpoch), BaseSequence: e.info.BaseSequence,
 	}
+	if e.txn != nil {
+		part.TransactionalID = e.txn.id
+	}
 	left := e.left()
 	if left == 0 {
 		part.Answered, part.Answer = true, e.first
@@ -98,7 +101,7 @@ func (l *layout) batch(e *entry, decompressedMax int) error {
 	}
 	batch := segment.KafkaEntry(info, len(data), source)
 	if e.txn != nil {
-		batch.Flags, part.TransactionalID, l.transactional = segment.FlagTransactional, e.txn.id, true
+		batch.Flags, l.transactional = segment.FlagTransactional, true
 	}
 	l.batches = append(l.batches, batch)
 	f.call.Parts = append(f.call.Parts, part)

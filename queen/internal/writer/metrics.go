@@ -12,6 +12,10 @@ import (
 type metrics struct {
 	stored        prometheus.Counter
 	unchecked     prometheus.Counter
+	withoutID     prometheus.Counter
+	withoutKey    prometheus.Counter
+	held          prometheus.Counter
+	deadlocks     prometheus.Counter
 	storedBytes   *prometheus.CounterVec
 	verdicts      map[DedupLayer][2]prometheus.Counter // new, duplicate
 	probeOffsets  [dedup.Off + 1]prometheus.Observer
@@ -37,6 +41,9 @@ func (m *metrics) duplicates(by DedupLayer, n int) { m.verdicts[by][1].Add(float
 
 // CountDuplicates records duplicates that a caller of Stage or its SQL call found.
 func (w *Writer) CountDuplicates(by DedupLayer, n int) { w.metrics.duplicates(by, n) }
+
+// CountHeld records ids that had to wait for a Kafka transaction.
+func (w *Writer) CountHeld(n int) { w.metrics.held.Add(float64(n)) }
 
 // FlushSeconds returns the histogram with one sample per successful append call.
 func (w *Writer) FlushSeconds() prometheus.Collector { return w.metrics.flushSeconds }
@@ -66,7 +73,18 @@ func (m *metrics) initDedup() []prometheus.Collector {
 	m.unchecked = prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "queen_dedup_unchecked_total", Help: "Pushed messages whose id was not checked, because their queue has no dedup window.",
 	})
-	return []prometheus.Collector{m.unchecked, verdicts, offsets, seconds}
+	unprotected := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "queen_dedup_unprotected_total",
+		Help: "Records stored in queues with a dedup source that a resend can store again, by reason: no_id, or no_key while ids are unique only per partition.",
+	}, []string{"reason"})
+	m.withoutID, m.withoutKey = unprotected.WithLabelValues("no_id"), unprotected.WithLabelValues("no_key")
+	m.held = prometheus.NewCounter(prometheus.CounterOpts{
+		Name: "queen_dedup_held_total", Help: "Attempts to write an id that had to wait for an open Kafka transaction.",
+	})
+	m.deadlocks = prometheus.NewCounter(prometheus.CounterOpts{
+		Name: "queen_dedup_deadlocks_total", Help: "Batches refused because their Kafka transaction and an older one waited for each other's ids.",
+	})
+	return []prometheus.Collector{m.unchecked, unprotected, m.held, m.deadlocks, verdicts, offsets, seconds}
 }
 
 // probed records the size and duration of a call's duplicate search.

@@ -44,6 +44,11 @@ func (w *Writer) prepare(ctx context.Context, f *flush) {
 	options := f.p.Queue.Describe().Options
 	window := options.DedupWindowSeconds
 	f.readIDs(options.DedupSource, w.cfg.DecompressedBytesMax, w.failEntry)
+	for _, e := range f.seg.entries {
+		if e.behindHeld {
+			e.failFromHeld(nil)
+		}
+	}
 	if !f.fixedBase {
 		f.base = segment.NewIDBase(time.Now())
 	}
@@ -63,7 +68,7 @@ func (w *Writer) prepare(ctx context.Context, f *flush) {
 		return
 	}
 	kafka := slices.ContainsFunc(f.kafka, func(e *entry) bool { return e != nil })
-	f.search = search{}
+	f.search, f.claims = search{}, options.DedupQueueWide && len(f.hashes) > 0
 	hint := dedup.Answer{Verified: -1}
 	if window > 0 && len(f.call.Hashes) > 0 {
 		hint = w.askDedupCache(f, m, window)

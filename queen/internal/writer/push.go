@@ -2,13 +2,14 @@ package writer
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
@@ -45,27 +46,32 @@ type pushFollower struct{ at, leader int }
 
 // Push stores messages and returns one result per message, in order. Within a request the
 // first message with a given queue, partition and id wins, even without a dedup window.
+// A message whose id is in an open Kafka transaction waits briefly, and then fails with model.ErrIDHeld.
 //
 // If ctx ends first, the results are ErrOutcomeUnknown. The write may then continue, so the
 // caller must not modify msgs.
 func (w *Writer) Push(ctx context.Context, msgs []queentype.Message) []queentype.Pushed {
 	out := w.pushOnce(ctx, msgs)
-	for range routeAttempts - 1 {
-		var stale []queentype.Message
-		var at []int
-		for i := range out {
-			if errors.Is(out[i].Err, errStaleRoute) {
-				stale, at = append(stale, msgs[i]), append(at, i)
+	var retries pushRetries
+	for {
+		at, pause := retries.next(out, time.Now())
+		if at == nil {
+			return out
+		}
+		if pause > 0 {
+			delay.Sleep(ctx, pause)
+			if ctx.Err() != nil {
+				return out
 			}
 		}
-		if stale == nil {
-			break
+		again := make([]queentype.Message, len(at))
+		for i, from := range at {
+			again[i] = msgs[from]
 		}
-		for i, result := range w.pushOnce(ctx, stale) {
+		for i, result := range w.pushOnce(ctx, again) {
 			out[at[i]] = result
 		}
 	}
-	return out
 }
 
 // pushOnce is Push with the cached state of the queues.
@@ -180,7 +186,8 @@ var requestFirsts = sync.Pool{New: func() any { return new(dedup.Firsts) }}
 
 // addPush cuts one push's messages for a partition into entries of at most a segment.
 func (w *Writer) addPush(idle []*catalog.Partition, p *catalog.Partition, items []*pushItem, distinct bool) []*catalog.Partition {
-	for len(items) > 0 {
+	var first *entry
+	for link := &first; len(items) > 0; link = &(*link).next {
 		n, size := 0, 0
 		for n < len(items) {
 			s := items[n].size
@@ -190,8 +197,11 @@ func (w *Writer) addPush(idle []*catalog.Partition, p *catalog.Partition, items 
 			size += s
 			n++
 		}
-		idle = w.add(idle, p, &entry{items: items[:n:n], distinct: distinct, ref: queentype.QueueRef{Name: items[0].msg.Queue}})
+		*link = &entry{items: items[:n:n], distinct: distinct, ref: queentype.QueueRef{Name: items[0].msg.Queue}}
 		items = items[n:]
+	}
+	for e := first; e != nil; e = e.next {
+		idle = w.add(idle, p, e)
 	}
 	return idle
 }

@@ -1,7 +1,6 @@
 package writer
 
 import (
-	"context"
 	"fmt"
 	"time"
 
@@ -17,6 +16,10 @@ import (
 func (w *Writer) settle(f *flush, r *store.SegmentResult) (grown bool) {
 	if r.Next >= 0 {
 		f.p.Observe(r.Epoch, r.LogStart, r.Next, r.Txn)
+	}
+	if !f.mayChange(r) {
+		w.fail(f, errUnconfirmed)
+		return false
 	}
 	switch r.Status {
 	case store.SegmentStored, store.SegmentAlready:
@@ -38,6 +41,9 @@ func (w *Writer) settle(f *flush, r *store.SegmentResult) (grown bool) {
 		f.dropDuplicates(r.Dups)
 		w.settleDropped(f)
 		w.settleFollowers(f) // before encode resets the leaders
+		f.state = needsEncoding
+	case store.SegmentHeld:
+		w.failHeld(f, r)
 		f.state = needsEncoding
 	case store.SegmentWindowChanged:
 		f.unfold()
@@ -117,9 +123,9 @@ func (w *Writer) settleParts(f *flush, r *store.SegmentResult) {
 			}
 			continue
 		}
-		if r.Verdicts[i] == store.PartNotAdded {
-			e.txn.refusals++
-			if e.txn.mayRetryAdd() {
+		if e.txn != nil {
+			retry := e.txn.refused(r.Verdicts[i])
+			if retry {
 				again = append(again, e)
 				continue
 			}
@@ -128,6 +134,7 @@ func (w *Writer) settleParts(f *flush, r *store.SegmentResult) {
 		var err error
 		switch r.Verdicts[i] {
 		case store.PartStored:
+			w.countUnprotected(f.p.Queue, e)
 			if e.info.LogAppendTime {
 				res.LogAppendTime = time.UnixMilli(e.info.MaxTimestamp)
 			}
@@ -153,8 +160,23 @@ func (w *Writer) settleParts(f *flush, r *store.SegmentResult) {
 	w.settleFollowers(f)
 }
 
-// markUnchecked reports a client's id that was stored without a search for duplicates.
+// countUnprotected counts the records of a stored batch that a resend could store again.
+func (w *Writer) countUnprotected(q *catalog.Queue, e *entry) {
+	if e.ids == nil || e.ids.WithoutID+e.ids.WithoutKey == 0 {
+		return
+	}
+	w.metrics.withoutID.Add(float64(e.ids.WithoutID))
+	if !q.Desc.Load().Options.DedupQueueWide && q.Describe().Partitions > 1 {
+		w.metrics.withoutKey.Add(float64(e.ids.WithoutKey))
+	}
+}
+
+// markUnchecked reports a message that was stored without a search for duplicates, although it has an
+// id or its queue has a source.
 func (w *Writer) markUnchecked(f *flush, it *pushItem) {
+	if it.msg.ID == nil && it.basis != nil && it.basis.source != model.DedupSourceNone {
+		w.metrics.withoutID.Inc()
+	}
 	if f.call.Window > 0 || it.msg.ID == nil || it.replay {
 		return
 	}
@@ -165,47 +187,11 @@ func (w *Writer) markUnchecked(f *flush, it *pushItem) {
 	w.metrics.unchecked.Inc()
 }
 
-// checkOriginals clears the message id of each duplicate whose original was removed by
-// compaction.
-func (w *Writer) checkOriginals(ctx context.Context, p *catalog.Partition, r *store.SegmentResult) error {
-	if !r.Compacted {
-		return nil
-	}
-	if err := w.clearCompactedIDs(ctx, p, r.Dups); err != nil {
-		return err
-	}
-	return w.clearCompactedIDs(ctx, p, r.Withheld)
-}
-
-func (w *Writer) clearCompactedIDs(ctx context.Context, p *catalog.Partition, dups []store.Dup) error {
-	for i := range dups {
-		d := &dups[i]
-		if d.IDHi == 0 && d.IDLo == 0 {
-			continue
-		}
-		rows, err := w.db.ScanRows(ctx, p.ID, d.Offset, 1, 1)
-		if err != nil {
-			return err
-		}
-		held := false
-		if len(rows) > 0 && rows[0].Base <= d.Offset {
-			held, err = segment.MayHold(rows[0], d.Offset)
-			if err != nil {
-				w.log.Error("the original of a duplicate cannot be read", "error", err)
-			}
-		}
-		if !held {
-			d.IDHi, d.IDLo = 0, 0
-		}
-	}
-	return nil
-}
-
 // dropDuplicates settles duplicate native messages and marks duplicate Kafka records.
 func (f *flush) dropDuplicates(dups []store.Dup) {
 	for _, d := range dups {
 		if it := f.natives[d.Index]; it != nil {
-			it.settle(queentype.Duplicate, queentype.IDBase{Hi: d.IDHi, Lo: d.IDLo}.ID(0), d.Offset, nil)
+			it.settleDuplicate(&d)
 			continue
 		}
 		e, delta := f.record(int(d.Index))
@@ -215,6 +201,9 @@ func (f *flush) dropDuplicates(dups []store.Dup) {
 		e.drop(delta)
 		if delta == 0 {
 			e.first = d.Offset
+			if d.Partition != 0 {
+				e.first = -1 // Kafka's response cannot name another partition
+			}
 		}
 	}
 }
@@ -223,7 +212,7 @@ func (f *flush) dropDuplicates(dups []store.Dup) {
 func (w *Writer) settleWithheld(f *flush, dups []store.Dup) {
 	w.metrics.duplicates(LayerStore, len(dups))
 	for _, d := range dups {
-		f.withheld[d.Index].settle(queentype.Duplicate, queentype.IDBase{Hi: d.IDHi, Lo: d.IDLo}.ID(0), d.Offset, nil)
+		f.withheld[d.Index].settleDuplicate(&d)
 	}
 }
 

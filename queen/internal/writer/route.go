@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/queueopt"
@@ -46,11 +47,13 @@ const (
 // queueView is one queue as a call of Route sees it. All its messages are routed by the same view,
 // so that a concurrent change cannot reorder them.
 type queueView struct {
-	queue   *catalog.Queue // a placeholder with ID 0 if the queue does not exist
-	routing *catalog.Routing
-	basis   routeBasis
-	err     error
-	hashed  []*Route // routes whose id may be stored under a former partition count
+	queue      *catalog.Queue // a placeholder with ID 0 if the queue does not exist
+	routing    *catalog.Routing
+	basis      routeBasis
+	err        error
+	hashed     []*Route // routes whose id may be stored under a former partition count
+	wide       bool     // an id is unique in the whole queue
+	identified []*Route // if wide, the routes with an id
 
 	last *catalog.Partition // the latest result of namedPartition
 	// earlier has the results before last. A request must get one value per partition, although
@@ -84,8 +87,25 @@ func (w *Writer) Route(ctx context.Context, msgs []queentype.Message, mode Route
 				}
 			}
 		}
+		v.routeRepeatsToFirst()
 	}
 	return routes
+}
+
+// routeRepeatsToFirst sends each repeat of an id to the partition of its first message, where the two are
+// folded. The first message thus wins, whatever the order in which SQL takes the partitions.
+func (v *queueView) routeRepeatsToFirst() {
+	if len(v.identified) < 2 || !slices.ContainsFunc(v.identified, func(r *Route) bool { return r.Partition != v.identified[0].Partition }) {
+		return
+	}
+	firsts := make(map[dedup.Hash]*Route, len(v.identified))
+	for _, r := range v.identified {
+		if first := firsts[r.item.hash]; first == nil {
+			firsts[r.item.hash] = r
+		} else if first.Partition != r.Partition {
+			r.Partition, r.item.basis = first.Partition, &duplicateOnly
+		}
+	}
 }
 
 func (w *Writer) viewQueue(ctx context.Context, name string, mode RouteMode) *queueView {
@@ -103,8 +123,10 @@ func (w *Writer) viewQueue(ctx context.Context, name string, mode RouteMode) *qu
 	} else if err != nil {
 		return &queueView{err: err}
 	}
-	routing := q.Routing.Load()
-	return &queueView{queue: q, routing: routing, basis: basisOf(routing, &q.Desc.Load().Options)}
+	routing, o := q.Routing.Load(), &q.Desc.Load().Options
+	// A timer that is only being scheduled is no original yet.
+	wide := o.DedupQueueWide && o.DedupWindowSeconds > 0 && mode != RoutePreview
+	return &queueView{queue: q, routing: routing, basis: basisOf(routing, o), wide: wide}
 }
 
 // route fills in r for msgs[0]. The missing partitions of the other messages are created with its own.
@@ -143,6 +165,9 @@ func (w *Writer) route(ctx context.Context, v *queueView, r *Route, msgs []queen
 	}
 	if m.Partition == "" && int64(v.basis.window) > v.routing.GrowthAge.Load() {
 		v.hashed = append(v.hashed, r)
+	}
+	if v.wide {
+		v.identified = append(v.identified, r)
 	}
 	if v.routing.AutoCreated && !v.prepared && mode != RoutePreview {
 		v.prepared, v.err = true, w.catalog.PrepareFirstID(ctx, v.queue)

@@ -17,6 +17,7 @@ import (
 
 // flushBundle retries the flushes until each has a result or has been isolated.
 func (w *Writer) flushBundle(ctx context.Context, flushes []*flush) {
+	w.raiseLevelForIDs(ctx, flushes)
 	w.addRefusedBatches(ctx, flushes)
 	left := flushes[:0:0]
 	for _, f := range flushes {
@@ -83,7 +84,7 @@ func (w *Writer) send(ctx context.Context, bundle []*flush) (again []*flush, err
 	finished := make([]*flush, 0, len(bundle))
 	defer func() { w.finish(finished...) }()
 	for i, f := range bundle {
-		if err := w.checkOriginals(ctx, f.p, &res[i]); err != nil {
+		if err := w.checkOriginals(ctx, f, &res[i]); err != nil {
 			w.log.Debug("cannot look up the original of a duplicate", "error", err)
 			again = append(again, f) // the retry reports the duplicates again
 			continue

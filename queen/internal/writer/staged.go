@@ -116,11 +116,14 @@ func (s *Staged) Stored(r *store.SegmentResult, base queentype.IDBase) {
 	}
 }
 
-// Duplicate reports that the id of the message at index is already stored at offset,
-// with the given message id. It fills in the result and returns the message.
-func (s *Staged) Duplicate(index int, original queentype.IDBase, offset int64) *queentype.Message {
-	it := s.flush.natives[index]
-	it.settle(queentype.Duplicate, original.ID(0), offset, nil)
+// Duplicate reports that an id of the segment is already stored. It fills in the result and returns
+// the message.
+func (s *Staged) Duplicate(ctx context.Context, d store.Dup) *queentype.Message {
+	if err := s.w.readOriginalIDs(ctx, s.flush.p.ID, []*store.Dup{&d}, false); err != nil {
+		d.IDHi, d.IDLo = 0, 0 // the duplicate is certain all the same
+	}
+	it := s.flush.natives[d.Index]
+	it.settleDuplicate(&d)
 	return it.msg
 }
 

@@ -20,7 +20,18 @@ type entryTxn struct {
 	id       string
 	v2       bool // the writer adds the partition to the transaction
 	refusals int  // how often an append found the partition missing
+	level    levelRequest
 }
+
+// levelRequest tracks the feature level that a transactional batch needs in a queue with a dedup source.
+// It is raised only after SQL has accepted the producer.
+type levelRequest uint8
+
+const (
+	levelUnasked levelRequest = iota
+	levelWanted               // an append has reported PartDedupSource
+	levelAsked
+)
 
 // addRetriesMax limits how often a batch is flushed again after PartNotAdded.
 const addRetriesMax = 3
@@ -34,8 +45,38 @@ func (w *Writer) newEntryTxn(ctx context.Context, it queentype.AppendItem) (txn 
 	return txn, err
 }
 
-// mayRetryAdd reports whether to add the partition and retry after a PartNotAdded verdict.
-func (t *entryTxn) mayRetryAdd() bool { return t.v2 && t.refusals <= addRetriesMax }
+// refused records a verdict, and reports whether to remove its cause and flush the batch again.
+func (t *entryTxn) refused(v store.PartVerdict) (retry bool) {
+	switch {
+	case v == store.PartNotAdded:
+		t.refusals++
+		return t.v2 && t.refusals <= addRetriesMax
+	case v == store.PartDedupSource && t.level == levelUnasked:
+		t.level = levelWanted
+		return true
+	}
+	return false
+}
+
+// raiseLevelForIDs raises the feature level if a batch has asked for it. The next append reports the result.
+func (w *Writer) raiseLevelForIDs(ctx context.Context, flushes []*flush) {
+	wanted := false
+	for _, f := range flushes {
+		for _, e := range f.seg.entries {
+			if e.txn != nil && e.txn.level == levelWanted {
+				e.txn.level, wanted = levelAsked, true
+			}
+		}
+	}
+	if !wanted {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, w.cfg.CallTimeout)
+	defer cancel()
+	if _, err := w.db.RaiseFeatureLevel(ctx, store.FeatureLargeQueues); err != nil {
+		w.log.Debug("cannot raise the feature level", "error", err)
+	}
+}
 
 func (e *entry) txnRef() store.TxnRef {
 	return store.TxnRef{ID: e.txn.id, Producer: store.ProducerEpoch{ID: e.info.ProducerID, Epoch: e.info.ProducerEpoch}}
@@ -47,7 +88,7 @@ func (e *entry) txnError(v store.PartVerdict) error {
 	case store.PartInsideTxn:
 		return fmt.Errorf("%w: producer %d sent a non-transactional batch while its transaction is open", model.ErrInvalidTxnState, e.info.ProducerID)
 	case store.PartDedupSource:
-		return fmt.Errorf("%w: a topic with queen.dedup.source does not accept transactional records", model.ErrInvalidRecord)
+		return dbcall.OlderBrokerError("queen.dedup.source in a transaction")
 	case store.PartWrongProducer:
 		return dbcall.TxnError(store.TxnWrongProducer, e.txnRef())
 	case store.PartNotAdded:

@@ -90,6 +90,23 @@ func (r *Row) Integers(oid uint32, size int) []int64 {
 	return out
 }
 
+// Texts reads a text[] without nulls. It returns nil for NULL and for an empty array.
+func (r *Row) Texts() (out []string) {
+	b := r.next()
+	if len(b) < arrayHeaderLen {
+		return nil
+	}
+	for b = b[arrayHeaderLen:]; len(b) > 0; {
+		if len(b) < 4 || int(binary.BigEndian.Uint32(b)) > len(b)-4 {
+			r.Err = errNotBinary
+			return nil
+		}
+		end := 4 + int(binary.BigEndian.Uint32(b))
+		out, b = append(out, string(b[4:end])), b[end:]
+	}
+	return out
+}
+
 // Bytes returns a copy of a bytea. It returns nil for NULL.
 func (r *Row) Bytes() []byte { return bytes.Clone(r.next()) }
 

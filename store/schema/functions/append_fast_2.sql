@@ -1,22 +1,23 @@
--- append_fast_2 is the set-based fast path of append_3. The broker has assigned the offsets, and
+-- append_fast_2 is the set-based fast path of append_4. The broker has assigned the offsets, and
 -- this function stores each segment whose assumptions hold under the partition's lock:
 --   - the partition ends at p_base. So no earlier attempt was stored, and the dedup cache
 --     has seen every stored id;
 --   - the queue exists, and has the assumed dedup options and partition count;
+--   - the ids need no claim in dedup_index. If they are transactional, no transaction waits in the queue;
 --   - no id can be one that a broker generated for this partition;
 --   - each producer continues its sequence, or starts it or a new epoch at 0;
 --   - each transactional producer has added the partition to its open transaction. With
 --     any other producer, no transaction is open.
--- It does nothing with any other segment, which the broker then sends to append_3. A stored
--- segment leaves the same rows as append_3 would. The results have one element per stored segment.
+-- It does nothing with any other segment, which the broker then sends to append_4. A stored
+-- segment leaves the same rows as append_4 would. The results have one element per stored segment.
 --
 -- Locks: partitions in ascending id, skipped if locked, in a statement of their own.
 -- Indexes: log_partitions_pkey, queues_pkey, log_txns_pkey, log_txns_ids, producers_pkey,
--- transactional_ids_pkey, transaction_partitions_pkey.
+-- transactional_ids_pkey, transaction_partitions_pkey, transaction_waits_pkey.
 CREATE FUNCTION append_fast_2(
     p_epoch        integer,
     p_as_of        timestamptz,  -- the dedup cache's results are void before this time
-    -- One element per segment, as in append_3:
+    -- One element per segment, as in append_4:
     p_partition    bigint[],
     p_base         bigint[],
     p_end          bigint[],
@@ -50,6 +51,10 @@ CREATE FUNCTION append_fast_2(
     -- Null unless some producer is transactional:
     p_pid_txn      bytea[],      -- per producer, its transactional id or ''
     p_opens        bigint[],     -- per segment, the offset of its first transactional batch, or -1
+    -- Null unless a transaction has ids. The columns of log_txns, concatenated likewise:
+    p_txn_at       integer[],
+    p_txn_offsets  bigint[],
+    p_txn_producers bigint[],
     OUT segments    integer[],   -- from 1
     OUT log_starts  bigint[],
     OUT created_ats timestamptz[],
@@ -88,6 +93,13 @@ BEGIN
           LEFT JOIN LATERAL (SELECT x.ctid FROM transaction_partitions x
                               WHERE x.producer_id = p_pid[k] AND x.serial = t.serial AND x.partition_id = p_partition[p_pid_segment[k]] LIMIT 1) a ON true;
     END IF;
+    IF p_txn_at IS NOT NULL THEN
+        v_refused := v_refused || ARRAY(
+            SELECT i FROM generate_subscripts(p_partition, 1) i
+             CROSS JOIN LATERAL (SELECT x.queue_id FROM log_partitions x WHERE x.id = p_partition[i] LIMIT 1) p
+             CROSS JOIN LATERAL (SELECT FROM transaction_waits x WHERE x.queue_id = p.queue_id LIMIT 1) w
+             WHERE p_txn_at[i] < p_txn_at[i + 1]);
+    END IF;
     IF p_uid_hi IS NOT NULL THEN
         v_refused := v_refused || ARRAY(
             SELECT u.segment FROM unnest(p_uid_segment, p_uid_hi) u(segment, hi)
@@ -99,13 +111,14 @@ BEGIN
                COALESCE(t.total_size, 0) + p_size[i] AS total_size, COALESCE(t.open_from, NULLIF(p_opens[i], -1)) AS open_from, t.last_abort
           FROM generate_subscripts(p_partition, 1) i
          CROSS JOIN LATERAL (SELECT x.queue_id, x.start_offset FROM log_partitions x WHERE x.id = p_partition[i] LIMIT 1) p
-         CROSS JOIN LATERAL (SELECT x.dedup_window_seconds, x.dedup_source, x.partitions, x.mirrored, x.deleted_at FROM queues x
+         CROSS JOIN LATERAL (SELECT x.dedup_window_seconds, x.dedup_source, x.dedup_queue_wide, x.partitions, x.mirrored, x.deleted_at FROM queues x
                               WHERE x.id = p.queue_id LIMIT 1) q
           LEFT JOIN LATERAL (SELECT x.end_offset, x.created_at, x.max_timestamp, x.total_size, x.open_from, x.last_abort FROM log_txns x
                               WHERE x.partition_id = p_partition[i] ORDER BY x.end_offset DESC LIMIT 1) t ON true
          WHERE p_partition[i] = ANY (v_locked) AND COALESCE(t.end_offset + 1, 0) = p_base[i] AND v_now >= p_as_of
            AND q.deleted_at IS NULL AND NOT q.mirrored AND q.dedup_window_seconds = p_window[i]
            AND p_source[i] IN ('', q.dedup_source) AND p_count[i] IN (0, q.partitions)
+           AND NOT (q.dedup_queue_wide AND p_window[i] > 0 AND p_hashes_at[i] < p_hashes_at[i + 1])
            AND (i = ANY (v_refused) OR t.open_from IS NOT NULL AND i = ANY (p_idempotent)) IS NOT TRUE
     ), segment_rows AS (
         INSERT INTO log_segments (partition_id, end_offset, base_offset, created_at, max_timestamp, total_size,
@@ -115,9 +128,10 @@ BEGIN
           FROM s
     ), id_rows AS (
         INSERT INTO log_txns (partition_id, end_offset, base_offset, created_at, max_timestamp, total_size,
-                              id_hi, id_lo, hashes, open_from, last_abort, queue_id)
+                              id_hi, id_lo, hashes, open_from, last_abort, queue_id, txn_offsets, txn_producers)
         SELECT p_partition[i], p_end[i], p_base[i], s.created_at, s.max_timestamp, s.total_size,
-               p_id_hi[i], p_id_lo[i], p_hashes[p_hashes_at[i] + 1 : p_hashes_at[i + 1]], s.open_from, s.last_abort, s.queue_id
+               p_id_hi[i], p_id_lo[i], p_hashes[p_hashes_at[i] + 1 : p_hashes_at[i + 1]], s.open_from, s.last_abort, s.queue_id,
+               NULLIF(p_txn_offsets[p_txn_at[i] + 1 : p_txn_at[i + 1]], '{}'), NULLIF(p_txn_producers[p_txn_at[i] + 1 : p_txn_at[i + 1]], '{}')
           FROM s
     )
     SELECT array_agg(i), array_agg(s.start_offset), array_agg(s.created_at), array_agg(COALESCE(s.open_from, -1)), array_agg(COALESCE(s.last_abort, -1))

@@ -33,6 +33,7 @@ BEGIN
      WHERE t.end_offset + 1 = p_base AND v_now >= p_as_of
        AND (SELECT q.deleted_at IS NULL AND NOT q.mirrored AND q.dedup_window_seconds = p_window
                    AND p_source IN ('', q.dedup_source) AND p_count IN (0, q.partitions)
+                   AND NOT (q.dedup_queue_wide AND p_window > 0 AND p_hashes <> '{}')
               FROM queues q WHERE q.id = v_queue);
     IF p_uid_hi IS NOT NULL AND FOUND THEN
         PERFORM WHERE NOT EXISTS (SELECT FROM log_txns x WHERE x.partition_id = p_partition AND x.id_hi = ANY (p_uid_hi));

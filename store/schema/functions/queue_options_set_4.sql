@@ -8,7 +8,9 @@ SET search_path FROM CURRENT
 AS $$
 BEGIN
     UPDATE queues SET
-        delete_idle_partitions_seconds = p_queue.delete_idle_partitions_seconds
+        delete_idle_partitions_seconds = p_queue.delete_idle_partitions_seconds,
+        dedup_queue_wide = p_queue.dedup_queue_wide,
+        dedup_until_completed = p_queue.dedup_until_completed
      WHERE id = p_queue.id;
     RETURN QUERY SELECT q.* FROM queue_options_set_3(p_queue) q;
 END

@@ -3,23 +3,26 @@
 -- p_kv, p_timers and p_acks go to kv_apply_1, timers_apply_2 and acks_apply_3; the first
 -- two may be null. p_new is an array of {segment, queue, name}: that segment (from 1, with
 -- a null p_partition) needs a new partition, and a new queue if there is none. The other
--- parameters are segments for append_3, in ascending partition with new partitions last.
+-- parameters are segments for append_4, in ascending partition with new partitions last.
 --
 -- The result is an object with a status. Only "committed" has written anything.
 --   committed  with segments (times in microseconds), kv, timers and acks
---   duplicate  dups lists the stored ids: segment and index (from 1), offset, message id
+--   duplicate  dups lists the stored ids: segment and index (from 1), offset, message id, and
+--              the original's partition if it is another
+--   held       an id of segment number at must wait for a Kafka transaction
 --   ack        entry number ack (from 0) was refused; verdict is the status of ack_apply_4
 --   kv         a required operation did not apply; kv is the result of kv_apply_1
 --   timer      another transaction holds the timer of operation number locked (from 0)
---   window     a segment assumed other dedup options or another partition count
+--   window     a segment assumed other dedup options or another partition count, or repeats an id
+--              of another segment in a queue with dedup_queue_wide
 --   moved      the first segment would not start at p_base
 --   gone       a segment's queue is deleted
 --   stale      a new partition already exists or cannot be created
--- "duplicate" takes precedence over "ack", and "ack" over "kv". A retry with the same
+-- "duplicate" takes precedence over "ack", "ack" over "held", and "held" over "kv". A retry with the same
 -- p_call returns the result of the first attempt; p_repeat is as in kv_1.
 --
 -- Locks: the call's advisory lock, keys, timers, growing queues by name, partitions,
--- cursors, dead_segments, then the cluster row.
+-- cursors, dead_segments, dedup_index, then the cluster row.
 CREATE FUNCTION transaction_4(
     p_call            uuid,
     p_repeat          boolean,
@@ -80,6 +83,8 @@ DECLARE
     v_segments jsonb := '[]';
     v_dups    jsonb := '[]';
     v_acks    jsonb := '[]';
+    v_refused jsonb;    -- the first refused ack
+    v_held    integer;  -- a segment
     v_status  text;     -- the reason for a rollback
     v_queue   queues;
     v_grown   bigint[] := '{}';
@@ -130,8 +135,19 @@ BEGIN
             END IF;
         END IF;
 
+        -- The acks precede the append, so that a job can push its own id again under dedup_until_completed.
+        IF p_acks <> '[]' THEN
+            IF cardinality(v_part) > 0 THEN
+                PERFORM FROM log_partitions p WHERE p.id = ANY (v_part) ORDER BY p.id FOR NO KEY UPDATE;
+            END IF;
+            v_acks := acks_apply_3(p_acks, p_acked_max);
+            SELECT jsonb_build_object('ack', e.i - 1, 'verdict', e.result -> 'status') INTO v_refused
+              FROM jsonb_array_elements(v_acks) WITH ORDINALITY e(result, i)
+             WHERE e.result -> 'status' <> '0' ORDER BY e.i LIMIT 1;
+        END IF;
+
         IF cardinality(v_part) > 0 THEN
-            FOR a IN SELECT x.* FROM append_3(
+            FOR a IN SELECT x.* FROM append_4(
                 p_epoch => p_epoch, p_wait => true, p_partition => v_part,
                 p_known => p_known, p_id_hi => p_id_hi, p_id_lo => p_id_lo, p_window => p_window, p_source => p_source,
                 p_verified => p_verified, p_header => p_header, p_data => p_data, p_parts => p_parts,
@@ -152,29 +168,26 @@ BEGIN
                 ELSIF a.status = 2 THEN
                     v_status := COALESCE(v_status, 'duplicate');
                     v_dups := v_dups || (
-                        SELECT jsonb_agg(jsonb_build_object('segment', a.segment, 'index', u.i, 'offset', u.o, 'hi', u.hi, 'lo', u.lo))
-                          FROM unnest(a.dup_index, a.dup_offset, a.dup_hi, a.dup_lo) u(i, o, hi, lo));
+                        SELECT jsonb_agg(jsonb_build_object('segment', a.segment, 'index', u.i, 'offset', u.o, 'hi', u.hi, 'lo', u.lo,
+                                                            'partition', u.partition, 'name', u.name))
+                          FROM unnest(a.dup_index, a.dup_offset, a.dup_hi, a.dup_lo, a.dup_partition, a.dup_name) u(i, o, hi, lo, partition, name));
+                ELSIF a.status = 8 THEN
+                    v_held := COALESCE(v_held, a.segment);
                 ELSE
-                    v_status := CASE a.status WHEN 3 THEN 'window' ELSE 'gone' END;
+                    v_status := CASE WHEN a.status IN (3, 5) THEN 'window' ELSE 'gone' END;
                     v_segments := jsonb_build_array(a.segment);
                     RAISE EXCEPTION USING ERRCODE = 'QT001';
                 END IF;
             END LOOP;
-            IF v_status IS NOT NULL THEN
+            IF v_status IS NOT NULL OR v_held IS NOT NULL AND v_refused IS NULL THEN
+                v_status := COALESCE(v_status, 'held');
                 RAISE EXCEPTION USING ERRCODE = 'QT001';
             END IF;
         END IF;
 
-        IF p_acks <> '[]' THEN
-            v_acks := acks_apply_3(p_acks, p_acked_max);
-            SELECT e.i - 1 AS ack, e.result -> 'status' AS verdict INTO n
-              FROM jsonb_array_elements(v_acks) WITH ORDINALITY e(result, i)
-             WHERE e.result -> 'status' <> '0' ORDER BY e.i LIMIT 1;
-            IF FOUND THEN
-                v_status := 'ack';
-                v_acks := to_jsonb(n);
-                RAISE EXCEPTION USING ERRCODE = 'QT001';
-            END IF;
+        IF v_refused IS NOT NULL THEN
+            v_status := 'ack';
+            RAISE EXCEPTION USING ERRCODE = 'QT001';
         END IF;
 
         IF v_kv ->> 'lost' IS NOT NULL THEN
@@ -189,7 +202,8 @@ BEGIN
     EXCEPTION WHEN SQLSTATE 'QT001' THEN
         v_answer := jsonb_build_object('status', v_status) || CASE v_status
             WHEN 'duplicate' THEN jsonb_build_object('dups', v_dups)
-            WHEN 'ack' THEN v_acks
+            WHEN 'held' THEN jsonb_build_object('at', jsonb_build_array(v_held))
+            WHEN 'ack' THEN v_refused
             WHEN 'kv' THEN jsonb_build_object('kv', v_kv)
             WHEN 'timer' THEN v_timers
             WHEN 'stale' THEN '{}'
@@ -199,7 +213,7 @@ BEGIN
     IF v_status IS NULL OR p_repeat AND v_status IN ('duplicate', 'ack', 'kv') THEN
         PERFORM call_end_1(p_call, v_answer);
     ELSIF current_setting('synchronous_standby_names') = '' THEN
-        -- Nothing was written: the commit need not wait for the disk. (As in append_3.)
+        -- Nothing was written: the commit need not wait for the disk. (As in append_4.)
         PERFORM set_config('synchronous_commit', 'off', true);
     END IF;
     RETURN v_answer;

@@ -16,7 +16,8 @@ type findCommand struct {
 	Partition string `short:"p" placeholder:"NAME" help:"Search only this partition."`
 }
 
-// Run looks up a transaction ID. It exits with ExitNotFound if there is no match.
+// Run looks up a transaction ID. It exits with ExitNotFound if there is no match, and with
+// ExitRetry if only open transactions have it.
 func (c *findCommand) Run(env *command.Env) error {
 	q := url.Values{"transactionId": {c.ID}}
 	if c.Partition != "" {
@@ -42,12 +43,23 @@ func (c *findCommand) Run(env *command.Env) error {
 			"the ID %s is not in the deduplication window; there are too many older messages to search them all (--partition narrows the search)", excerpt(c.ID)))
 	}
 	t := &table{header: []string{"PARTITION", "OFFSET", "MESSAGE", "STORED AT", "DEDUPLICATED UNTIL"}}
+	undecided := true
 	for _, m := range got.Matches {
-		state := "stored"
-		if !m.Stored {
-			state = "deleted"
+		state, until := "deleted", timeCell(m.DeduplicatedUntil)
+		switch {
+		case m.InTransaction:
+			state = "in a transaction"
+		case m.Stored:
+			state = "stored"
 		}
-		t.add(m.Partition, itoa(m.Offset), state, m.CreatedAt.String(), timeCell(m.DeduplicatedUntil))
+		if m.AllPartitions {
+			until += " in all partitions"
+		}
+		undecided = undecided && m.InTransaction
+		t.add(m.Partition, itoa(m.Offset), state, m.CreatedAt.String(), until)
 	}
-	return c.show(env, response, t)
+	if err := c.show(env, response, t); err != nil || !undecided {
+		return err
+	}
+	return command.Exit(command.ExitRetry, fmt.Errorf("the ID %s is in an open Kafka transaction, which may still abort; try again when it has ended", excerpt(c.ID)))
 }

@@ -5,7 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
+	"strconv"
 	"strings"
+	"time"
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/queen/api"
@@ -101,10 +104,32 @@ func (c *queueCreateCommand) Validate() error {
 	return errors.Join(validateOptions(c.Option, true), c.topicCreateCommand.Validate())
 }
 
+// topicNotice tells a user who has asked for a queue how a topic's defaults differ.
+func topicNotice(q *api.Queue) string {
+	dedup, retention := "deduplication off", "no retention limit by time"
+	if q.DedupWindowSeconds > 0 {
+		dedup = "a deduplication window of " + periodText(1000*int64(q.DedupWindowSeconds))
+	}
+	if ms, err := strconv.ParseInt(string(optionValues(q.Options)["retentionMs"]), 10, 64); err == nil && ms >= 0 {
+		retention = "a retention of " + periodText(ms) + ", after which messages are deleted even if unread"
+	}
+	return fmt.Sprintf("%s is a Kafka topic, with %s and %s. Change that with queen queue set; for a job queue, use queen queue create NAME --preset jobs",
+		excerpt(q.Name), dedup, retention)
+}
+
+// periodText writes milliseconds in the syntax of options, with whole days as 7d.
+func periodText(ms int64) string {
+	const day = 24 * 3600 * 1000
+	if ms >= day && (ms%day == 0 || ms > math.MaxInt64/int64(time.Millisecond)) {
+		return itoa(ms/day) + "d"
+	}
+	return (time.Duration(ms) * time.Millisecond).String()
+}
+
 // Run creates a queue or a topic.
 func (c *queueCreateCommand) Run(env *command.Env) error {
 	if c.Preset == "" {
-		return c.topicCreateCommand.Run(env)
+		return c.create(env, func(q *api.Queue) { notice(env, "%s", topicNotice(q)) })
 	}
 	request := api.ConfigureRequest{Queue: c.Topic, Mode: "create", Preset: c.Preset, Options: optionsObject(c.Option)}
 	return c.report(env, func(broker *client.Client) (*table, error) {

@@ -94,8 +94,6 @@ func TestInvalidRequestsAreRefused(t *testing.T) {
 	p = q.producer("gap", true)
 	p.sequences[0] = 5
 	wantErr(t, q.append(p.item(0, "x")), queen.ErrOutOfOrderSequence)
-	q = newTopic(t, e, func(o *queen.QueueOptions) { o.DedupSource, o.DedupWindowSeconds = "key", 60 })
-	wantErr(t, q.append(q.producer("p", true).item(0, "x")), queen.ErrInvalidRecord)
 }
 
 func TestOffsetsFollowTheirTransaction(t *testing.T) {

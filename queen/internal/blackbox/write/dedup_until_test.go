@@ -1,0 +1,137 @@
+package write_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"queenmq/compat/testkit/poll"
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+)
+
+// take pops up to n messages of partition 0.
+func (q topic) take(group string, n int) queen.Popped {
+	q.t.Helper()
+	return enginetest.PopBatch(q.t, q.e, queen.PopRequest{Queue: q.name, Partition: "0", Group: group, Batch: n})
+}
+
+// only returns a batch with one of its messages.
+func only(p queen.Popped, i int) queen.Popped {
+	p.Messages = p.Messages[i : i+1]
+	return p
+}
+
+// eachKind runs a test with dedupUntil=completed, for both kinds of HTTP group and both scopes. A push to
+// the partition other meets the ids of partition 0.
+func eachKind(t *testing.T, test func(q topic, other string)) {
+	eachCache(t, func(t *testing.T, e *enginetest.Broker) {
+		for _, unordered := range []bool{false, true} {
+			kind := func(o *queen.QueueOptions) { o.Unordered = unordered }
+			test(newTopic(t, e, headerIDs, untilCompleted, kind), "0")
+			test(newTopic(t, e, headerIDs, untilCompleted, kind, queueWide), "1")
+		}
+	})
+}
+
+func (q topic) wantStatus(want queen.PushStatus, place string) {
+	q.t.Helper()
+	got := q.e.Push(q.t.Context(), q.messages(place))
+	if got[0].Status != want {
+		q.t.Fatalf("push of %s: %s, want %v", place, pushedText(got), want)
+	}
+}
+
+func TestIDCountsUntilEveryGroupHasFinishedIt(t *testing.T) {
+	eachKind(t, func(q topic, other string) {
+		t := q.t
+		q.wantPush("new 0@0, new 0@1, new 0@2, new 0@3", "0/failed", "0/done", "0/dead", "0/running")
+		q.wantPush("duplicate 0@1", other+"/done") // there is no group yet
+		first, second := q.take("first", 4), q.take("second", 4)
+		enginetest.AckAll(t, q.e, only(first, 1), queen.AckCompleted)
+		q.wantPush("duplicate 0@1", other+"/done")
+		enginetest.AckAll(t, q.e, only(second, 1), queen.AckCompleted)
+		for _, batch := range []queen.Popped{first, second} {
+			enginetest.AckAll(t, q.e, only(batch, 2), queen.AckDead)
+		}
+		enginetest.AckAll(t, q.e, only(first, 0), queen.AckCompleted)
+		later := time.Hour
+		failure := queen.Ack{TransactionID: []byte("failed"), PartitionID: second.PartitionID, LeaseID: second.LeaseID, Group: "second", Status: queen.AckFailed, Delay: &later}
+		wantErr(t, q.e.Ack(t.Context(), []queen.Ack{failure})[0].Err, nil)
+
+		q.wantFound("done", "0@1 stored")
+		q.wantPush("duplicate 0@0, duplicate 0@3", other+"/failed", other+"/running")
+		for _, id := range []string{"/done", "/dead"} {
+			q.wantStatus(queen.Queued, other+id)
+			q.wantStatus(queen.Duplicate, "0"+id) // of the latest message
+		}
+	})
+}
+
+func TestRecurringJobPushesItsOwnIDWithItsAck(t *testing.T) {
+	eachKind(t, func(q topic, _ string) {
+		t := q.t
+		q.wantPush("new 0@0", "0/job")
+		for round := 1; round <= 3; round++ {
+			batch := q.take("", 1)
+			ack := queen.Ack{TransactionID: []byte("job"), PartitionID: batch.PartitionID, LeaseID: batch.LeaseID, Status: queen.AckCompleted}
+			tx := queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(q.messages("0/job")...), {Ack: &ack}}}
+			equal(t, "the push", pushedText(enginetest.Transact(t, q.e, tx).Pushed), fmt.Sprint("new 0@", round))
+			equal(t, "a retry of the transaction", pushedText(enginetest.Transact(t, q.e, tx).Pushed), fmt.Sprint("duplicate 0@", round))
+		}
+	})
+}
+
+func TestUntilCompletedOnEveryPath(t *testing.T) {
+	t.Parallel()
+	q := newTopic(t, openTopic(t), headerIDs, untilCompleted)
+	writes := []func(){
+		func() { wantErr(t, enginetest.ErrorOf(q.produceIDs(0, "job")), nil) },
+		func() { q.producer("p", true).sendIDs(nil, 0, "job").end(commit) },
+		func() { q.schedule("0/job"); enginetest.UntilFired(t, q.e, q.name) },
+		func() {
+			q.pushFromSQL("0/job")
+			poll.Until(t, "the outbox is empty", func() bool { return q.number(`SELECT count(*) FROM outbox_pending`) == 0 })
+		},
+	}
+	for i, write := range writes {
+		write()
+		write()
+		equal(t, fmt.Sprint("jobs after write ", i), len(q.pop("")), "1")
+	}
+}
+
+func TestIDOfAJobThatNoGroupWillGetIsFree(t *testing.T) {
+	eachKind(t, func(q topic, other string) {
+		t := q.t
+		q.wantPush("new 0@0, new 0@1", "0/purged", "0/skipped")
+		q.exec(`UPDATE log_partitions SET start_offset = 1 WHERE id = $1`, q.partition(0).ID)
+		q.wantStatus(queen.Queued, other+"/purged")
+		q.wantStatus(queen.Duplicate, other+"/skipped")
+		enginetest.PopBatch(t, q.e, queen.PopRequest{Queue: q.name, Partition: "1", Group: "late", Batch: 1, FromEnd: true})
+		q.wantStatus(queen.Queued, other+"/skipped")
+	})
+}
+
+func TestUntilCompletedAfterPartitionsWereAdded(t *testing.T) {
+	t.Parallel()
+	q := newTopic(t, openTopic(t), headerIDs, untilCompleted)
+	var places []string
+	for i := range 20 {
+		places = append(places, fmt.Sprint("/", i))
+	}
+	wantAll := func(want queen.PushStatus) {
+		t.Helper()
+		for _, r := range q.e.Push(t.Context(), q.messages(places...)) {
+			equal(t, "status", []any{r.Status, r.Err}, fmt.Sprint([]any{want, nil}))
+		}
+	}
+	wantAll(queen.Queued)
+	wantErr(t, enginetest.ErrorOf(q.e.AddPartitions(t.Context(), q.name, 5, false)), nil)
+	wantAll(queen.Duplicate)
+	for range 2 {
+		enginetest.AckAll(t, q.e, enginetest.PopBatch(t, q.e, queen.PopRequest{Queue: q.name, Batch: 20}), queen.AckCompleted)
+	}
+	wantAll(queen.Queued)
+	wantAll(queen.Duplicate)
+}

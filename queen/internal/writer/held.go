@@ -1,0 +1,118 @@
+package writer
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/google/uuid"
+
+	"queenmq/dedup"
+	"queenmq/queen/internal/delay"
+	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
+	"queenmq/store"
+)
+
+// An id whose original is in an open Kafka transaction is held: it can be neither dropped nor stored.
+// Its write fails with a retriable error, and so does the rest of its push in that partition. The other
+// entries of the flush go on. A Kafka producer's later batches are refused by their sequence.
+
+// Push retries a held message with heldBackoff for heldWaitMax, because most transactions are short.
+const heldWaitMax = 2 * time.Second
+
+var heldBackoff = delay.Backoff{Min: 5 * time.Millisecond, Max: 200 * time.Millisecond}
+
+var (
+	errBehindHeld = fmt.Errorf("an earlier message for this partition waits: %w", model.ErrIDHeld)
+	// errUnconfirmed ends a flush that must not be encoded again. See flush.mayChange.
+	errUnconfirmed = fmt.Errorf("%w: the database did not confirm an earlier attempt; retry", model.ErrOutcomeUnknown)
+)
+
+// mayChange reports whether the flush can be sent without the messages that a result names. An attempt
+// with a lost response may still arrive. That is harmless only if SQL would refuse it too, which is not
+// certain once a transaction or a consumer can release the id.
+func (f *flush) mayChange(r *store.SegmentResult) bool {
+	released := r.Status == store.SegmentHeld ||
+		r.Status == store.SegmentDuplicates && f.p.Queue.Desc.Load().Options.DedupUntilCompleted
+	return !f.unknown || !released
+}
+
+// failHeld fails the entries with a held id, from that id on.
+func (w *Writer) failHeld(f *flush, r *store.SegmentResult) {
+	f.unfold() // a leader may fail only for its place in its push
+	for i, e := range f.kafka {
+		if r.Verdicts[i] == store.PartDeadlock {
+			w.metrics.deadlocks.Inc()
+			w.log.Info("a transaction must abort, because it and an older one wait for each other's ids",
+				"transactional_id", e.txn.id, "queue", f.p.Queue.Name())
+			w.failEntry(e, model.ErrIDDeadlock)
+		}
+	}
+	w.CountHeld(len(r.Dups) + len(r.Withheld))
+	held := map[dedup.Hash]bool{}
+	for _, d := range r.Dups {
+		held[f.call.Hashes[d.Index]] = true
+		if e, _ := f.record(int(d.Index)); e != nil {
+			w.failEntry(e, model.ErrIDHeld)
+		}
+	}
+	for _, d := range r.Withheld {
+		held[f.call.Withheld[d.Index]] = true
+	}
+	for _, e := range f.seg.entries {
+		e.failFromHeld(held)
+	}
+}
+
+// failFromHeld fails an entry's messages from the first that has a held id or follows one.
+func (e *entry) failFromHeld(held map[dedup.Hash]bool) {
+	behind := e.behindHeld
+	for _, it := range e.items {
+		switch {
+		case it.settled:
+		case behind:
+			it.settle(queentype.Failed, uuid.UUID{}, -1, errBehindHeld)
+		case held[it.hash]:
+			it.settle(queentype.Failed, uuid.UUID{}, -1, model.ErrIDHeld)
+			behind = true
+		}
+	}
+	if behind && e.next != nil {
+		e.next.behindHeld = true
+	}
+}
+
+// pushRetries decides which failed messages of a push are sent again. The zero value is ready to use.
+type pushRetries struct {
+	stale, held int // attempts so far
+	heldSince   time.Time
+}
+
+// next returns the indexes of the results to retry, and the pause before that.
+func (r *pushRetries) next(out []queentype.Pushed, now time.Time) (at []int, pause time.Duration) {
+	var stale, held bool
+	for i := range out {
+		switch err := out[i].Err; {
+		case err == nil:
+		case errors.Is(err, errStaleRoute):
+			at, stale = append(at, i), true
+		case errors.Is(err, model.ErrIDHeld):
+			at, held = append(at, i), true
+		}
+	}
+	if stale {
+		r.stale++
+	}
+	if held {
+		if r.held == 0 {
+			r.heldSince = now
+		}
+		pause = heldBackoff.Delay(r.held)
+		r.held++
+	}
+	if r.stale >= routeAttempts || held && !stale && now.Sub(r.heldSince) >= heldWaitMax {
+		return nil, 0
+	}
+	return at, pause
+}
