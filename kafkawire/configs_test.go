@@ -288,7 +288,8 @@ func TestAlterConfigsReplacesAllButDeduplication(t *testing.T) {
 	d := open(t)
 	d.fake.topic("t", 1)
 	c := d.dial()
-	alterTopic(c, 0, "t", op("retention.ms", opSet, "1000"), op("flush.ms", opSet, "7"), op("queen.dedup.window.seconds", opSet, "60"))
+	alterTopic(c, 0, "t", op("retention.ms", opSet, "1000"), op("flush.ms", opSet, "7"), op("queen.dedup.window.seconds", opSet, "60"),
+		op("queen.dedup.scope", opSet, "queue"))
 	replace := func(want int16, validate bool, configs ...string) {
 		t.Helper()
 		req := at(kmsg.NewPtrAlterConfigsRequest(), 2)
@@ -316,7 +317,7 @@ func TestAlterConfigsReplacesAllButDeduplication(t *testing.T) {
 	wantConfigs(t, described(c, "t"), "retention.ms", "1000 1", "flush.ms", "7 1", "segment.ms", "604800000 5")
 	replace(0, false, "segment.ms", "5000")
 	wantConfigs(t, described(c, "t"), "retention.ms", "604800000 5", "flush.ms", "9223372036854775807 5", "segment.ms", "5000 1",
-		"queen.dedup.window.seconds", "60 1")
+		"queen.dedup.window.seconds", "60 1", "queen.dedup.scope", "queue 1")
 	replace(0, false, "queen.dedup.window.seconds", "5")
 	wantConfigs(t, described(c, "t"), "segment.ms", "604800000 5", "queen.dedup.window.seconds", "5 1")
 }

@@ -23,8 +23,6 @@ type errorRow struct {
 // retrying has a retriable code. In particular an unknown outcome is a timeout, never
 // UNKNOWN_SERVER_ERROR, which clients treat as final.
 var errorTable = []errorRow{
-	// Producers retry this code without a search for another leader, and know that nothing was stored.
-	{err: queen.ErrIDHeld, code: errcode.NotEnoughReplicas},
 	{err: queen.ErrUnavailable, code: errcode.NotLeaderOrFollower, coordinator: errcode.CoordinatorNotAvailable},
 	{err: queen.ErrClosing, code: errcode.NotLeaderOrFollower, coordinator: errcode.NotCoordinator},
 	{err: queen.ErrOutcomeUnknown, code: errcode.RequestTimedOut, coordinator: errcode.CoordinatorNotAvailable},
@@ -80,6 +78,12 @@ var txnErrors = []errorRow{
 	{err: queen.ErrUnstableOffset, code: errcode.UnstableOffsetCommit},
 }
 
+// dedupErrors refines an error of errorTable.
+var dedupErrors = []errorRow{
+	// Producers retry this code without a search for another leader, and know that nothing was stored.
+	{err: queen.ErrIDHeld, code: errcode.NotEnoughReplicas},
+}
+
 // shareErrors maps the errors of share groups. Some of them wrap an error of errorTable.
 var shareErrors = []errorRow{
 	{err: queen.ErrGroupType, code: errcode.GroupIDNotFound},
@@ -122,7 +126,7 @@ var protocolErrors = []errorRow{
 
 // rowOf returns the row that matches err, or nil.
 func rowOf(err error) *errorRow {
-	for _, table := range [][]errorRow{shareErrors, errorTable, txnErrors, protocolErrors} {
+	for _, table := range [][]errorRow{shareErrors, dedupErrors, errorTable, txnErrors, protocolErrors} {
 		for i := range table {
 			if errors.Is(err, table[i].err) {
 				return &table[i]

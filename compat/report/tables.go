@@ -118,15 +118,6 @@ func batches(change func(*bench.Push)) load {
 	}
 }
 
-func deduplication() []comparison {
-	filled, noWindow := batches(func(p *bench.Push) { p.Fill = 1e6 }), batches(func(p *bench.Push) { p.Window = 0 })
-	return []comparison{
-		{name: "A window with a million ids", load: filled, against: peer{name: "No window"}, other: noWindow, light: true},
-		{name: "The same, and half are duplicates", load: batches(func(p *bench.Push) { p.Fill, p.Duplicates = 1e6, 50 }), against: peer{name: "No duplicates"}, other: filled, light: true},
-		{name: "A million ids, without the cache", load: filled, against: peer{name: "No window"}, other: noWindow, start: withFlags("--no-dedup-cache")},
-	}
-}
-
 func againstPostgreSQL() []comparison {
 	random := stream{kind: bench.Random, size: 1024, partitions: 12}
 	return []comparison{

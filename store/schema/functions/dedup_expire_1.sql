@@ -23,8 +23,8 @@ BEGIN
         queue := (SELECT x.queue_id FROM dedup_index x WHERE x.queue_id > queue ORDER BY x.queue_id, x.hash LIMIT 1);
         EXIT WHEN queue IS NULL;
         v_from := p_from[array_position(p_queues, queue)];
-        v_before := COALESCE((SELECT clock_timestamp() - make_interval(secs => GREATEST(q.dedup_window_seconds, p_keep))
-                                FROM queues q WHERE q.id = queue AND q.deleted_at IS NULL), 'infinity');
+        v_before := COALESCE((SELECT CASE WHEN q.deleted_at IS NULL THEN clock_timestamp() - make_interval(secs => GREATEST(q.dedup_window_seconds, p_keep)) END
+                                FROM queues q WHERE q.id = queue), 'infinity');
         WITH gone AS (
             DELETE FROM dedup_index d WHERE d.ctid = ANY (ARRAY(
                 SELECT x.ctid FROM dedup_index x

@@ -218,3 +218,16 @@ func TestTransactionalIDsRaiseTheFeatureLevel(t *testing.T) {
 	p.sendIDs(nil, 0, "x").end(commit)
 	equal(t, "the level", q.number(`SELECT feature_level FROM cluster`), fmt.Sprint(store.FeatureLargeQueues))
 }
+
+func TestLateAttemptCannotRepeatAMessageBesideAReleasedID(t *testing.T) {
+	t.Parallel()
+	proxy, db := enginetest.OpenThroughProxy(t)
+	q := newTopic(t, enginetest.Open(t, db, enginetest.ManualMaintenance), headerIDs)
+	p := q.producer("p", true).sendIDs(nil, 0, "held-id")
+	deliver := proxy.Delay(t, "without an id")
+	errs := q.together(q.plain("without an id"), queen.AppendItem{Partition: q.at(0), Batch: idBatch(t, nil, "held-id")})
+	wantErr(t, errs[0], queen.ErrOutcomeUnknown)
+	p.end(abort)
+	deliver()
+	equal(t, "messages", q.stored(), "without an id held-id")
+}

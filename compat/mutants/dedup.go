@@ -1,0 +1,52 @@
+package main
+
+func init() {
+	add := func(name, test, file, old, replacement string) {
+		register(mutant{name: "dedup: " + name, pkg: "./queen/internal/blackbox/write", test: test, changes: []change{{file, old, replacement}}})
+	}
+	const (
+		functions  = "store/schema/functions/"
+		writer     = "queen/internal/writer/"
+		claim      = functions + "append_claim_1.sql"
+		duplicates = functions + "append_duplicates_2.sql"
+		lookup     = functions + "dedup_lookup_1.sql"
+		waits      = functions + "append_waits_1.sql"
+		finished   = functions + "message_finished_1.sql"
+		everyPath  = "TestQueueScopeStoresAnIDOnce"
+		refused    = "TestRefusedWritesLeaveTheirIDsFree"
+		limits     = "TestQueueScopeKeepsTheLimits"
+		aborts     = "TestAbortReleasesItsIDs"
+		deadlock   = "TestYoungerTransactionLoses"
+		groups     = "TestIDCountsUntilEveryGroup"
+		mirrored   = "TestMirroredRecordsEnter"
+	)
+	add("a stale broker takes the fast path", "TestScopeChangeApplies", functions+"append_one_2.sql", "AND NOT (q.dedup_queue_wide", "AND NOT (false")
+	add("the index is not confirmed", refused, lookup, "AND t.hashes[o.k] = p_hashes[o.i] ", "")
+	add("a cut segment keeps its claims", refused, appendSQL, "IF v_claimed AND v_wide AND", "IF false AND")
+	add("an expired id is not taken over", limits, claim, "WHERE n.i = n.first AND x.ctid", "WHERE false AND x.ctid")
+	add("the index ignores the window", limits, lookup, "AND t.created_at >= p_now - make_interval(secs => q.dedup_window_seconds)", "")
+	add("two segments store one id", "TestQueueScopeFoldsOneID", claim, "WHERE v_segment[n.i] <> v_segment[n.first]", "WHERE false")
+	add("the lowest partition wins", everyPath, writer+"route.go", "len(v.identified) < 2 ||", "true ||")
+	add("the index expires within the window", "TestIndexedIDsExpire", functions+"dedup_expire_1.sql", "GREATEST(q.dedup_window_seconds, p_keep)", "p_keep")
+
+	add("an open id is dropped", "TestIDCountsOnceItsTransaction", waits, "WHERE d.holder IS NOT NULL AND v_own[d.i] IS NOT TRUE", "WHERE false")
+	add("an aborted id counts", aborts, functions+"record_holder_1.sql", "WHEN a.first_offset <= p_offset THEN", "WHEN false THEN")
+	add("an abort releases earlier commits", aborts, functions+"record_holder_1.sql", "WHEN a.first_offset <= p_offset THEN", "WHEN true THEN")
+	add("the fast path names no producer", aborts, "store/append_fast_columns.go", "c.producers.transactional && len(c.hashes) > 0", "false")
+	add("a batch of duplicates opens the transaction", "TestFirstBatchOfOnlyDuplicates", appendSQL, "<> '' AND p_part_records[k] > 0 THEN", "<> '' THEN")
+	add("no deadlock is found", deadlock, waits, "verdicts[k] := 9;", "")
+	add("the loser takes its id again", deadlock, waits, "WHERE x.queue_id = p_queue AND", "WHERE false AND")
+	add("a later segment overtakes a held id", "TestHeldIDKeepsTheOrder", writer+"held.go", "e.next.behindHeld = true", "")
+	add("a timer overtakes a held one", "TestSQLAndTimersWait", functions+"timers_fire_4.sql", "v_locked := array_remove(v_locked, p_partition[s]);", "")
+	add("a flush changes after a lost response", "TestLateAttemptCannotRepeat", writer+"held.go", "return !f.unknown || !released", "return !f.unknown || released")
+	add("an older broker is ignored", "TestTransactionalIDsRaise", appendSQL, "x.feature_level >= 5", "true")
+
+	add("one group frees the id", groups, finished, "bool_and(", "bool_or(")
+	add("an id is free without a group", groups, finished, "g), false)", "g), true)")
+	add("the lowest original decides", groups, duplicates, "CASE WHEN p_completed THEN -f.off END, ", "")
+	add("a purged job keeps its id", "TestIDOfAJobThatNoGroup", finished, "p_offset < p_log_start OR ", "")
+
+	add("old copies enter the window", mirrored, "queen/internal/segment/import_ids.go", "timestamp < 0 ||", "true ||")
+	add("a stale broker imports no ids", mirrored, functions+"mirror_import_2.sql", "THEN 7", "THEN 0")
+	add("copies miss the index", mirrored, functions+"mirror_import_2.sql", "IF k.dedup_queue_wide THEN", "IF false THEN")
+}
