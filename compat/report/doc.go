@@ -16,6 +16,7 @@
 //	programs.go    figures that tests and scripts measure
 //	comparison.go  running one comparison
 //	lab.go         starting and stopping the servers
+//	dedup.go       the loads of the table on deduplication
 //	delay.go       a proxy that lengthens the database's round trip
 //	memory.go      a process's peak memory
 //	markdown.go    formatting the tables and updating the page

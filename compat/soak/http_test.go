@@ -22,7 +22,7 @@ func (l *load) startHTTP() {
 	}
 	l.push(l.workedQueue("jobs", "jobs", 2, map[string]any{"storage": "database"}), 300*time.Millisecond, 200)
 	l.timers(l.workedQueue("timers", "", 1, map[string]any{}))
-	l.transactions(l.workedQueue("invoices", "", 1, map[string]any{}))
+	l.transactions(l.workedQueue("invoices", "", 1, map[string]any{"dedupScope": "queue"}))
 	l.keys()
 	l.passingQueues()
 	l.passingHTTPGroups("orders-database")
