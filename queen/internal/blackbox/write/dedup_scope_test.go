@@ -64,6 +64,7 @@ func TestRefusedWritesLeaveTheirIDsFree(t *testing.T) {
 	errs := q.together(idempotent(0, "a", "b"), idempotent(9, "c", "d"), idempotent(2, "e"))
 	wantErr(t, errors.Join(errs[0], errs[2]), nil)
 	wantErr(t, errs[1], queen.ErrOutOfOrderSequence)
+	wantErr(t, enginetest.ErrorOf(q.produceIDs(0, "f", "g", "h", "i")), nil) // these take the offsets that were claimed
 	q.wantPush("duplicate 0@0, new 1@0, new 1@1, duplicate 0@2", "1/a", "1/c", "1/d", "1/e")
 	q.wantPush("duplicate 1@0", "0/c")
 }
