@@ -18,6 +18,8 @@ import (
 // retry would then be out of order, and a client that resets its sequence would store
 // records twice.
 //
+// It also tracks batches that lost a deadlock, for the method explain.
+//
 // Dropping a record only falls back to Kafka's behaviour. The zero value is empty and safe
 // for concurrent use.
 type failedBatches struct {
@@ -38,11 +40,16 @@ type failedBatch struct {
 	epoch    int16
 	sequence int32
 	until    time.Time
+	idErr    error // ErrIDHeld or ErrIDDeadlock if the batch failed with it, or nil
+	last     int32 // the sequence of the latest held batch, or else sequence
 }
 
 const (
 	failedBatchesMax = 10_000      // further failures are not tracked
 	failedBatchTTL   = time.Minute // clients retry sooner than this
+	// deadlockTTL covers the batches in flight. It is short, because a client that keeps its epoch
+	// must be told of the gap in its sequence.
+	deadlockTTL = 5 * time.Second
 )
 
 // isRetriable reports whether clients resend a batch that failed with err.
@@ -58,7 +65,15 @@ func isRetriable(err error) bool {
 // failed records a failed batch, unless an earlier batch is already recorded. Each failure of the same
 // batch renews its record, because a held batch can be retried for longer than failedBatchTTL.
 func (s *failedBatches) failed(at producerKey, b *record.BatchInfo, err error, now time.Time) {
-	if b.ProducerID < 0 || !isRetriable(err) {
+	batch := failedBatch{epoch: b.ProducerEpoch, sequence: b.BaseSequence, last: b.BaseSequence, until: now.Add(failedBatchTTL)}
+	switch {
+	case b.ProducerID < 0:
+		return
+	case errors.Is(err, model.ErrIDDeadlock):
+		batch.idErr, batch.until = model.ErrIDDeadlock, now.Add(deadlockTTL)
+	case errors.Is(err, model.ErrIDHeld):
+		batch.idErr = model.ErrIDHeld
+	case !isRetriable(err):
 		return
 	}
 	at.producer = b.ProducerID
@@ -68,16 +83,32 @@ func (s *failedBatches) failed(at producerKey, b *record.BatchInfo, err error, n
 	if !ok && len(s.m) >= failedBatchesMax {
 		s.sweep(now)
 	}
+	live := ok && now.Before(old.until)
 	switch {
-	case ok && now.Before(old.until) && (old.epoch > b.ProducerEpoch || old.epoch == b.ProducerEpoch && comesAfter(b.BaseSequence, old.sequence)):
+	case live && old.epoch > b.ProducerEpoch:
 		return
+	case live && old.epoch == b.ProducerEpoch:
+		batch = old.merge(batch)
 	case !ok && len(s.m) >= failedBatchesMax:
 		return
 	case s.m == nil:
 		s.m = map[producerKey]failedBatch{}
 	}
-	s.m[at] = failedBatch{epoch: b.ProducerEpoch, sequence: b.BaseSequence, until: now.Add(failedBatchTTL)}
+	s.m[at] = batch
 	s.n.Store(int64(len(s.m)))
+}
+
+// merge returns the record after another failure in the same epoch.
+func (f failedBatch) merge(next failedBatch) failedBatch {
+	newDeadlock := errors.Is(next.idErr, model.ErrIDDeadlock) && !errors.Is(f.idErr, model.ErrIDDeadlock)
+	kept, other := next, f
+	if comesAfter(next.sequence, f.sequence) && !newDeadlock {
+		kept, other = f, next
+	}
+	if errors.Is(kept.idErr, model.ErrIDHeld) && comesAfter(other.last, kept.last) {
+		kept.last = other.last
+	}
+	return kept
 }
 
 // sweep deletes expired records. The caller holds mu.
@@ -92,17 +123,37 @@ func (s *failedBatches) sweep(now time.Time) {
 
 // follows reports whether b comes after a failed batch that awaits its retry.
 func (s *failedBatches) follows(at producerKey, b *record.BatchInfo, now time.Time) bool {
+	_, ok := s.before(at, b, now)
+	return ok
+}
+
+// explain returns the error for b. If b is out of order behind a held or deadlocked batch, that is the
+// earlier batch's error. A sequence error would make librdkafka fail a transaction that only has to
+// wait, and Java applications commonly treat it as fatal.
+func (s *failedBatches) explain(at producerKey, b *record.BatchInfo, err error, now time.Time) error {
+	if !errors.Is(err, model.ErrOutOfOrderSequence) {
+		return err
+	}
+	if earlier, ok := s.before(at, b, now); ok && earlier.idErr != nil {
+		return earlier.idErr
+	}
+	return err
+}
+
+// before returns the failed batch that b comes after.
+func (s *failedBatches) before(at producerKey, b *record.BatchInfo, now time.Time) (failedBatch, bool) {
 	if b.ProducerID < 0 || s.n.Load() == 0 {
-		return false
+		return failedBatch{}, false
 	}
 	at.producer = b.ProducerID
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	old, ok := s.m[at]
-	return ok && now.Before(old.until) && old.epoch == b.ProducerEpoch && comesAfter(b.BaseSequence, old.sequence)
+	return old, ok && now.Before(old.until) && old.epoch == b.ProducerEpoch && comesAfter(b.BaseSequence, old.sequence)
 }
 
-// stored clears a producer's record once one of its batches is in the log.
+// stored clears a producer's record once one of its batches is in the log. The record stays while a later
+// batch is held, because a flush fails its held batches before it stores the earlier ones.
 func (s *failedBatches) stored(at producerKey, b *record.BatchInfo) {
 	if b.ProducerID < 0 || s.n.Load() == 0 {
 		return
@@ -110,6 +161,14 @@ func (s *failedBatches) stored(at producerKey, b *record.BatchInfo) {
 	at.producer = b.ProducerID
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	old := s.m[at]
+	if old.idErr != nil && old.epoch == b.ProducerEpoch && comesAfter(old.last, b.BaseSequence) {
+		if next := (b.BaseSequence + b.Span) & math.MaxInt32; comesAfter(next, old.sequence) {
+			old.sequence = next
+			s.m[at] = old
+		}
+		return
+	}
 	delete(s.m, at)
 	s.n.Store(int64(len(s.m)))
 }

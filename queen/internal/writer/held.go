@@ -16,7 +16,7 @@ import (
 
 // An id whose original is in an open Kafka transaction is held: it can be neither dropped nor stored.
 // Its write fails with a retriable error, and so does the rest of its push in that partition. The other
-// entries of the flush go on. A Kafka producer's later batches are refused by their sequence.
+// entries of the flush go on. A Kafka producer's later batches are refused by their sequence, with the same error.
 
 // Push retries a held message with heldBackoff for heldWaitMax, because most transactions are short.
 const heldWaitMax = 2 * time.Second

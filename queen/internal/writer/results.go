@@ -264,7 +264,9 @@ func (w *Writer) complete(e *entry, res queentype.Appended, err error) {
 		return
 	}
 	if err != nil {
-		w.failedBatches.failed(e.producerKey(), &e.info, err, time.Now())
+		now := time.Now()
+		err = w.failedBatches.explain(e.producerKey(), &e.info, err, now)
+		w.failedBatches.failed(e.producerKey(), &e.info, err, now)
 	} else {
 		w.failedBatches.stored(e.producerKey(), &e.info)
 		for _, again := range e.repeated {

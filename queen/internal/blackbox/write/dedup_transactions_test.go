@@ -120,12 +120,48 @@ func TestHeldBatchDelaysOnlyItsProducer(t *testing.T) {
 	batches := func() []queen.AppendItem { return []queen.AppendItem{p.idItem(0, 0, "a", "x"), p.idItem(0, 2, "b")} }
 	errs := q.together(append(batches(), queen.AppendItem{Partition: q.at(0), Batch: idBatch(t, nil, "other")})...)
 	wantErr(t, errs[0], queen.ErrIDHeld)
-	wantErr(t, errs[1], queen.ErrOutOfOrderSequence)
+	wantErr(t, errs[1], queen.ErrIDHeld)
 	wantErr(t, errs[2], nil)
+	wantErr(t, q.append(batches()[1]), queen.ErrIDHeld)
 	stuck.end(abort)
 	wantErr(t, errors.Join(q.together(batches()...)...), nil)
 	p.end(commit)
 	equal(t, "messages", q.committed(), "[other a x b] []")
+}
+
+func TestBatchBehindAHeldOneWaitsWhileEarlierOnesAreStored(t *testing.T) {
+	t.Parallel()
+	q := newTopic(t, openTopic(t), headerIDs, queueWide)
+	first, p := q.producer("first", true).sendIDs(nil, 1, "x"), q.producer("p", false)
+	q.producer("second", true).sendIDs(nil, 1, "y")
+	ids := []string{"a", "x", "y", "b"}
+	// sendFrom sends a batch for each remaining id. Only the first can be stored.
+	sendFrom := func(from int) {
+		var items []queen.AppendItem
+		for i := from; i < len(ids); i++ {
+			items = append(items, p.idItem(0, int32(i), ids[i]))
+		}
+		errs := q.together(items...)
+		wantErr(t, errs[0], nil)
+		for _, err := range errs[1:] {
+			wantErr(t, err, queen.ErrIDHeld)
+		}
+	}
+	sendFrom(0)
+	first.end(abort)
+	sendFrom(1)
+}
+
+func TestBatchesBehindADeadlockGetItsError(t *testing.T) {
+	t.Parallel()
+	q := newTopic(t, openTopic(t), headerIDs, queueWide)
+	old, young := q.producer("old", false), q.producer("young", false)
+	old.sendIDs(nil, 0, "x")
+	young.sendIDs(nil, 0, "y")
+	old.sendIDs(queen.ErrIDHeld, 0, "y")
+	for _, err := range q.together(young.idItem(1, 0, "x"), young.idItem(1, 1, "a")) {
+		wantErr(t, err, queen.ErrIDDeadlock)
+	}
 }
 
 func TestHeldIDKeepsTheOrderOfNativeWrites(t *testing.T) {
