@@ -4,6 +4,7 @@ import (
 	"context"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -31,6 +32,7 @@ func (c *conn) apiVersions(_ context.Context, r *request) (kmsg.Response, error)
 			resp.ErrorCode = errcode.InvalidRequest
 			return resp, nil
 		}
+		c.librdkafka.Store(strings.Contains(req.ClientSoftwareName, "rdkafka") || strings.HasPrefix(req.ClientSoftwareName, "confluent-kafka-"))
 	}
 	if (req.ClusterID == nil) != (req.NodeID < 0) {
 		resp.ErrorCode = errcode.InvalidRequest

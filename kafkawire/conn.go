@@ -93,6 +93,7 @@ type conn struct {
 	unwatch        func() // ends the watch for the withdrawal of identity; used like login
 	verifiedPeer   bool   // the other end proved in the TLS handshake that it is a live broker
 	throttledUntil atomic.Pointer[time.Time]
+	librdkafka     atomic.Bool // the client has named that library, or a binding of it, in ApiVersions
 
 	// ctx ends when the client disconnects or the server stops. It cancels waits, but not
 	// started appends.
@@ -119,7 +120,8 @@ type conn struct {
 
 	// Owned by the write loop:
 	lastTxn        lastTxn
-	fetched        bool // see fetchThrottle
+	deadlocked     producerEpoch // see inheritDeadlock
+	fetched        bool          // see fetchThrottle
 	shareSessions  sharesession.Set
 	staleClaims    staleClaims
 	forwarder      coordinator.Forwarder

@@ -82,6 +82,9 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 	}
 	p.ctx, r.cancelWait = context.WithTimeoutCause(ctx, timeout, queen.ErrTimedOut)
 	if len(items) > 0 {
+		if req.TransactionID != nil && !p.canAbort {
+			p.producer = producerEpochOf(items[0].Batch)
+		}
 		p.appends = c.srv.engine.Append(p.ctx, items)
 		r.appends = p.appends
 	}
@@ -95,7 +98,8 @@ type pendingProduce struct {
 	acks int16
 	ctx  context.Context // limits the wait; canceled by request.cancelWait
 
-	canAbort bool // the producer understands TRANSACTION_ABORTABLE
+	canAbort bool          // the producer understands TRANSACTION_ABORTABLE
+	producer producerEpoch // set only for a transaction without canAbort
 
 	resp     *kmsg.ProduceResponse
 	rejected []error          // one per partition; nil where an append was started
@@ -115,6 +119,7 @@ func (p *pendingProduce) wait() (kmsg.Response, error) {
 			if err == nil {
 				var done queen.Appended
 				done, err = appends[0].Result(p.ctx)
+				err = p.inheritDeadlock(err)
 				if err == nil {
 					part.BaseOffset, part.LogStartOffset = done.BaseOffset, done.LogStart
 					if !done.LogAppendTime.IsZero() {
@@ -125,8 +130,8 @@ func (p *pendingProduce) wait() (kmsg.Response, error) {
 			}
 			if err != nil {
 				part.ErrorCode, part.ErrorMessage = abortable(produceCode(p.c.logUnexpected(p.req, err)), p.canAbort), p.req.partitionMessage(err)
-				if p.canAbort && errors.Is(err, queen.ErrIDDeadlock) { // older producers abort on INVALID_RECORD
-					part.ErrorCode = errcode.TransactionAbortable
+				if errors.Is(err, queen.ErrIDDeadlock) {
+					part.ErrorCode = p.deadlockCode()
 				}
 				part.ErrorRecords = recordErrors(err)
 				if firstErr == nil {

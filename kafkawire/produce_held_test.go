@@ -1,0 +1,74 @@
+package kafkawire
+
+import (
+	"context"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"queenmq/kafkawire/internal/errcode"
+	"queenmq/queen"
+)
+
+// refusingTxns fails each append with the next of errs.
+type refusingTxns struct {
+	fakeTxns
+	errs []error
+}
+
+func (f *refusingTxns) install(c *Config) { f.fake, c.Engine = c.Engine.(*fake), f }
+
+func (f *refusingTxns) Append(context.Context, []queen.AppendItem) []*queen.Pending {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	err := f.errs[0]
+	f.errs = f.errs[1:]
+	return []*queen.Pending{queen.CompletedPending(queen.Appended{}, err)}
+}
+
+// refusedClient connects under a software name to a server whose appends fail with errs.
+func refusedClient(t *testing.T, software string, errs ...error) *client {
+	t.Helper()
+	c := open(t, (&refusingTxns{errs: errs}).install).dial()
+	ask[*kmsg.ApiVersionsResponse](c, &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: software, ClientSoftwareVersion: "1"})
+	return c
+}
+
+// A held id is retriable. A deadlock is abortable, with a code that suits the producer.
+func TestProduceReportsHeldIDsAndDeadlocks(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		err           error
+		software      string
+		transactional *string
+		version, want int16
+	}{
+		{queen.ErrIDHeld, "apache-kafka-java", nil, 9, errcode.NotEnoughReplicas},
+		{queen.ErrIDHeld, "librdkafka", new("x"), 12, errcode.NotEnoughReplicas},
+		{queen.ErrIDDeadlock, "apache-kafka-java", new("x"), 10, errcode.InvalidRecord},
+		{queen.ErrIDDeadlock, "librdkafka", new("x"), 10, errcode.UnknownProducerID},
+		{queen.ErrIDDeadlock, "confluent-kafka-python", new("x"), 10, errcode.UnknownProducerID},
+		{queen.ErrIDDeadlock, "apache-kafka-java", new("x"), 11, errcode.TransactionAbortable},
+	} {
+		req := produceRequest(c.version, -1, "t", batch(nil, record{value: "a"}))
+		req.TransactionID = c.transactional
+		got := produced(ask[*kmsg.ProduceResponse](refusedClient(t, c.software, c.err), req))
+		if got.ErrorCode != c.want || got.BaseOffset != -1 || text(got.ErrorMessage) != c.err.Error() {
+			t.Errorf("%s, v%d: code %d, base offset %d, message %q; want code %d for %q", c.software, c.version, got.ErrorCode, got.BaseOffset, text(got.ErrorMessage), c.want, c.err)
+		}
+	}
+}
+
+func TestLibrdkafkaGetsNoRetriableErrorBetweenADeadlockAndItsNextEpoch(t *testing.T) {
+	t.Parallel()
+	c := refusedClient(t, "librdkafka", queen.ErrIDDeadlock, queen.ErrIDHeld, queen.ErrIDHeld)
+	for i, step := range []struct{ epoch, want int16 }{{0, errcode.UnknownProducerID}, {0, errcode.UnknownProducerID}, {1, errcode.NotEnoughReplicas}} {
+		req := produceRequest(10, -1, "t", batch(func(b *kmsg.RecordBatch) {
+			b.ProducerID, b.ProducerEpoch, b.FirstSequence = 7, step.epoch, int32(i)
+		}, record{value: "a"}))
+		req.TransactionID = new("x")
+		if got := produced(ask[*kmsg.ProduceResponse](c, req)).ErrorCode; got != step.want {
+			t.Errorf("batch %d: code %d, want %d", i, got, step.want)
+		}
+	}
+}
