@@ -21,6 +21,8 @@ type Client struct {
 	Quick bool
 	// HTTP clients take the address of the HTTP listener instead of the Kafka listener.
 	HTTP bool
+	// QueenOnly clients use topic configs that Apache Kafka does not have.
+	QueenOnly bool
 	// prepare builds the program. It returns the command line, to which Run appends the broker's
 	// address, and additional environment variables.
 	prepare func(ctx context.Context, k kit) (argv, env []string, err error)
@@ -50,6 +52,19 @@ func Clients() []Client {
 		{Name: "streams", prepare: java("streams", "WordCount")},
 		{Name: "flink", prepare: java("flink", "ExactlyOnceSink")},
 		{Name: "connect", prepare: withJars("connect")},
+		{Name: "dedup-confluent-python", QueenOnly: true, prepare: pythonScript("confluent-python", "dedup.py")},
+		{Name: "dedup-java-3.7", QueenOnly: true, prepare: java("java", "Dedup", "kafka.version=3.7.2")}, // without TRANSACTION_ABORTABLE
+		{Name: "dedup-java-3.9", QueenOnly: true, prepare: java("java", "Dedup", "kafka.version=3.9.2")},
+		{Name: "dedup-java-4", QueenOnly: true, prepare: java("java", "Dedup")},
+		{Name: "dedup-connect", QueenOnly: true, prepare: withEnv("CONNECT_DEDUP=1", withJars("connect"))},
+	}
+}
+
+// withEnv adds an environment variable to a program.
+func withEnv(variable string, prepare func(context.Context, kit) ([]string, []string, error)) func(context.Context, kit) ([]string, []string, error) {
+	return func(ctx context.Context, k kit) ([]string, []string, error) {
+		argv, env, err := prepare(ctx, k)
+		return argv, append(env, variable), err
 	}
 }
 
@@ -113,6 +128,10 @@ func jarsOf(ctx context.Context, k kit, folder string, properties ...string) (st
 
 // python runs a subdirectory's main.py in a virtual environment built from its requirements.txt.
 func python(folder string) func(context.Context, kit) ([]string, []string, error) {
+	return pythonScript(folder, "main.py")
+}
+
+func pythonScript(folder, script string) func(context.Context, kit) ([]string, []string, error) {
 	return func(ctx context.Context, k kit) ([]string, []string, error) {
 		source := filepath.Join(k.source, folder)
 		dir, err := installed(filepath.Join(source, "requirements.txt"), func(dir string) []*exec.Cmd {
@@ -125,7 +144,7 @@ func python(folder string) func(context.Context, kit) ([]string, []string, error
 		if err != nil {
 			return nil, nil, err
 		}
-		return []string{filepath.Join(dir, "bin", "python"), filepath.Join(source, "main.py")}, nil, nil
+		return []string{filepath.Join(dir, "bin", "python"), filepath.Join(source, script)}, []string{"PYTHONDONTWRITEBYTECODE=1"}, nil
 	}
 }
 

@@ -24,6 +24,9 @@
 // queen-python tests the Queen MQ Python SDK against the HTTP API, so it is not run against
 // Apache Kafka.
 //
+// The dedup-* programs test deduplication across partitions and in transactions, so they are
+// not run against Apache Kafka either. compat/e2e has their cases for franz-go.
+//
 // confluent-serializers is not in the matrix. `make clients` runs it with Apicurio
 // Registry, and checks how the console and queen consume decode its messages.
 //

@@ -280,7 +280,6 @@ class Program:
 def main():
     if len(sys.argv) != 2:
         sys.exit(f"usage: {sys.argv[0]} HOST:PORT")
-    print("version", ck.__version__, "with librdkafka", ck.libversion()[0], flush=True)
     p = Program(sys.argv[1])
     steps = [("create-topic", p.create_topic), ("produce", p.produce), ("keys-headers-nulls", p.shapes)]
     for codec in ("gzip", "snappy", "lz4", "zstd"):
@@ -301,6 +300,11 @@ def main():
         ("grow", p.grow),
         ("delete", p.delete),
     ]
+    run_steps(steps)
+
+
+def run_steps(steps):
+    print("version", ck.__version__, "with librdkafka", ck.libversion()[0], flush=True)
     code = 0
     for name, run in steps:
         if not name.startswith(os.environ.get("STEPS", "")):
@@ -319,4 +323,5 @@ def main():
     sys.exit(code)
 
 
-main()
+if __name__ == "__main__":
+    main()

@@ -1,6 +1,6 @@
 // Command connect-client tests Kafka Connect. Distributed workers, which keep their configs,
 // offsets and status in compacted topics, copy a file to a topic and the topic to another
-// file. CLASSPATH must list the worker's jars.
+// file. CLASSPATH must list the worker's jars. With CONNECT_DEDUP set, it runs the steps of dedup.go instead.
 package main
 
 import (
@@ -26,6 +26,7 @@ const lines = 300
 // program holds the state that the steps share.
 type program struct {
 	broker, dir, name string
+	moreProperties    string // of the workers
 	workers           []*worker
 	written           strings.Builder // the contents of the source file
 }
@@ -44,6 +45,9 @@ func main() {
 	version := "unknown"
 	if m := regexp.MustCompile(`connect-runtime-([0-9.]+)\.jar`).FindStringSubmatch(jars()); m != nil {
 		version = m[1]
+	}
+	if os.Getenv("CONNECT_DEDUP") != "" {
+		steps.Main(version, p.dedupSteps()...)
 	}
 	steps.Main(version,
 		steps.Step{Name: "start-worker", Run: p.startWorker},
@@ -89,7 +93,7 @@ rebalance.timeout.ms=20000
 scheduled.rebalance.max.delay.ms=1000
 plugin.discovery=hybrid_warn
 listeners=http://%[3]s
-`
+%[4]s`
 
 // start runs a worker and waits until its REST API lists the connectors.
 func (p *program) start(ctx context.Context) (*worker, error) {
@@ -100,7 +104,7 @@ func (p *program) start(ctx context.Context) (*worker, error) {
 	addr := l.Addr().String()
 	_ = l.Close() // the listener only served to find a free port
 	file := filepath.Join(p.dir, strings.ReplaceAll(addr, ":", "-")+".properties")
-	if err := os.WriteFile(file, fmt.Appendf(nil, properties, p.broker, p.name, addr), 0o600); err != nil {
+	if err := os.WriteFile(file, fmt.Appendf(nil, properties, p.broker, p.name, addr, p.moreProperties), 0o600); err != nil {
 		return nil, err
 	}
 	w := &worker{url: "http://" + addr, done: make(chan struct{})}
@@ -176,8 +180,8 @@ func (p *program) startWorker(ctx context.Context) error {
 func (p *program) source() string { return filepath.Join(p.dir, "source.txt") }
 func (p *program) sink() string   { return filepath.Join(p.dir, "sink.txt") }
 
-// copied appends lines to the source and waits for them at the end of the sink.
-func (p *program) copied(ctx context.Context) error {
+// appendLines appends unique lines to the source.
+func (p *program) appendLines() error {
 	f, err := os.OpenFile(p.source(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
@@ -190,7 +194,12 @@ func (p *program) copied(ctx context.Context) error {
 	if _, err := f.WriteString(b.String()); err != nil {
 		return err
 	}
-	if err := f.Close(); err != nil {
+	return f.Close()
+}
+
+// copied appends lines to the source and waits for them at the end of the sink.
+func (p *program) copied(ctx context.Context) error {
+	if err := p.appendLines(); err != nil {
 		return err
 	}
 	want := p.written.String()

@@ -4,6 +4,7 @@
 //
 // Without -brokers it starts the real binary on a fresh database, or with -kafka
 // an Apache Kafka node. The sasl-* clients run only against a Queen broker that it starts.
+// The dedup-* clients need Queen too, so with -brokers they run only if they are named.
 // It exits 1 if any client failed.
 package main
 
@@ -37,6 +38,9 @@ func main() {
 
 func run(ctx context.Context, kafka bool, addr string, names []string) (err error) {
 	all := clients.Clients()
+	if kafka || addr != "" && len(names) == 0 {
+		all = slices.DeleteFunc(all, func(c clients.Client) bool { return c.QueenOnly })
+	}
 	var secure []clients.Client
 	if addr == "" && !kafka {
 		secure = clients.SecureClients()
