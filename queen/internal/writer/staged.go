@@ -119,7 +119,8 @@ func (s *Staged) Stored(r *store.SegmentResult, base queentype.IDBase) {
 // Duplicate reports that an id of the segment is already stored. It fills in the result and returns
 // the message.
 func (s *Staged) Duplicate(ctx context.Context, d store.Dup) *queentype.Message {
-	if err := s.w.readOriginalIDs(ctx, s.flush.p.ID, []*store.Dup{&d}, false); err != nil {
+	compacted := s.flush.p.Queue.Desc.Load().Options.CleanupCompact
+	if err := s.w.readOriginalIDs(ctx, s.flush.p.ID, []*store.Dup{&d}, compacted); err != nil {
 		d.IDHi, d.IDLo = 0, 0 // the duplicate is certain all the same
 	}
 	it := s.flush.natives[d.Index]

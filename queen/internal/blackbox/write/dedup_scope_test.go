@@ -198,6 +198,8 @@ func TestResentUpdateCannotOverwriteANewerOneInACompactedTopic(t *testing.T) {
 	equal(t, "the base offset of the resend", enginetest.AppendBatch(t, e, enginetest.At("prices", 0), old()).BaseOffset, "0")
 	got := e.Push(t.Context(), []queen.Message{update("v1", "1"), update("v2", "2")})
 	equal(t, "pushes", []any{pushedText(got), got[0].MessageID, got[1].MessageID == newer.MessageID}, "[duplicate 0@0, duplicate 0@1 00000000-0000-0000-0000-000000000000 true]")
+	tx := enginetest.Transact(t, e, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(update("v1", "1"), update("v2", "2"))}})
+	equal(t, "the message ids in a transaction", []any{tx.Pushed[0].MessageID, tx.Pushed[1].MessageID}, fmt.Sprint([]any{got[0].MessageID, newer.MessageID}))
 	enginetest.CompactNow(t, e)
 	equal(t, "values", valuesOf(enginetest.FetchAll(t, e, "prices", "0")), "[2 0]")
 	wantErr(t, enginetest.ErrorOf(e.Configure(t.Context(), "prices", queen.OptionsPatch{Merge: true, DedupSource: new("key")})), queen.ErrInvalidConfig)
