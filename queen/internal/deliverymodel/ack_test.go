@@ -105,7 +105,7 @@ func (s *sequence) send(r *ackRequest) {
 		}
 	}
 	switch how := s.rand.IntN(10); {
-	case how == 0 && !r.plain:
+	case (how == 0 || s.withIDs && how > 5) && !r.plain:
 		s.transact(r, acks)
 	case how <= 2 && !r.plain:
 		pop := s.newPop(l.g.kind)
@@ -128,24 +128,42 @@ func errorsOf(results []queen.Acked) (errs []error) {
 // transact sends acks together with a push. Both take effect, or neither.
 func (s *sequence) transact(r *ackRequest, acks []queen.Ack) {
 	msgs := s.newMessages(1)
+	if s.withIDs && s.chance(80) { // a recurring job
+		msgs[0].ID, msgs[0].Partition = []byte(pick(s, r.acks...).id), pick(s, r.lease.p.name, msgs[0].Partition)
+	}
 	tx := queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(msgs...)}}
 	for i := range acks {
 		tx.Operations = append(tx.Operations, queen.Operation{Ack: &acks[i]})
 	}
 	got, err := s.broker.Transact(s.ctx, tx)
 	s.must(err)
-	if s.isDuplicate(&msgs[0]) {
-		s.logf("transaction with a duplicate: %s", got.Reason)
-		if got.Reason != queen.RollbackDuplicate {
-			s.t.Fatalf("the transaction was not rolled back for its duplicate: %v", got.Err)
-		}
+	originals := s.originalsOf(&msgs[0])
+	if got.Reason == queen.RollbackDuplicate {
+		s.logf("transaction with the acks %v and the duplicate %s", r.acks, msgs[0].ID)
+		s.wantDuplicate(got.Pushed[0], slices.DeleteFunc(originals, r.releases)...)
 		return
+	}
+	if got.Err != nil && len(originals) > 0 && !s.queues[s.queueName].options.DedupUntilCompleted {
+		s.t.Fatalf("the transaction was not rolled back for its duplicate: %v", got.Err)
 	}
 	s.acked(r, "in a transaction", slices.Repeat([]error{got.Err}, len(acks)))
 	if got.Err == nil {
 		s.now++ // the message is newer than anything that this step has subscribed to
 		s.stored(&msgs[0], got.Pushed[0])
 	}
+}
+
+// releases reports whether the request is certain to end the deduplication of a message, as the last
+// group to finish it.
+func (r *ackRequest) releases(at place) bool {
+	l := r.lease
+	targets := l.targets(r.acks)
+	i := slices.Index(targets, at.offset)
+	if !l.q.options.DedupUntilCompleted || at.p != l.p || i < 0 || r.anonymous || l.overtaken || slices.Contains(targets, noTarget) {
+		return false
+	}
+	waits := func(g *group) bool { return g != l.g && !l.q.progressIn(g, at.p).record(at.offset).done }
+	return (r.acks[i].status == queen.AckCompleted || r.acks[i].status == queen.AckDead) && !slices.ContainsFunc(sorted(l.q.groups), waits)
 }
 
 func (s *sequence) sendShare(r *ackRequest) {

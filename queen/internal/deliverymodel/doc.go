@@ -5,6 +5,11 @@
 // faults. The model does not predict which partition a pop chooses. It checks every response, and
 // finally drains every group.
 //
+// TestIDsFollowTheModel adds the rules for deduplication. Its subtest "jobs" runs the same operations
+// with ids that recur. Its subtest "topic" has others: Kafka producers and transactions, mirrors,
+// compaction and the passing of time. Each sequence uses two of three brokers, whose dedup caches
+// are on, off and too small.
+//
 // The seed is fixed. To try more sequences:
 //
 //	go test ./queen/internal/deliverymodel -timeout 1h -rapid.checks 500 -rapid.seed 7

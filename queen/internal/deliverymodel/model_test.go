@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -31,6 +32,8 @@ type queue struct {
 	letters    []*letter
 	deletedAt  map[string]int // the step of each group's last deletion
 	floor      int            // the offset at which a new partition starts
+	// shared has each id's latest copy that was stored under dedupScope=queue.
+	shared map[string]place
 }
 
 type partition struct {
@@ -38,13 +41,19 @@ type partition struct {
 	id    int64
 	log   []message // by offset, including the deleted messages
 	start int64
+	// idsFrom is the offset below which retention has deleted the ids.
+	idsFrom int64
 	// number is the partition's number in the Kafka protocol.
 	number int32
 }
 
+// message is what an offset holds. It is empty for a transaction marker or a dropped record.
 type message struct {
-	id, value string
-	at        int // the step that stored it
+	id, key, value string
+	at             int           // the step that stored it
+	age            time.Duration // the time that has passed since, by the steps
+	txn            *transaction  // nil unless a Kafka transaction wrote it
+	compacted      bool
 }
 
 // group is a group in one queue.

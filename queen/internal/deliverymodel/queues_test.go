@@ -15,7 +15,7 @@ func (s *sequence) ensureQueue(name string) *queue {
 	if s.queues[name] == nil {
 		s.queues[name] = &queue{
 			name: name, options: queen.QueueOptions{DedupWindowSeconds: 3600, RetryLimit: 3},
-			partitions: map[string]*partition{}, groups: map[string]*group{}, deletedAt: map[string]int{},
+			partitions: map[string]*partition{}, groups: map[string]*group{}, deletedAt: map[string]int{}, shared: map[string]place{},
 		}
 	}
 	return s.queues[name]
@@ -35,6 +35,10 @@ func (s *sequence) newMessages(n int) []queen.Message {
 }
 
 func (s *sequence) push() {
+	if s.withIDs {
+		s.writeJobs()
+		return
+	}
 	if s.queues[s.queueName] == nil && s.chance(60) {
 		s.configure()
 	}
@@ -48,36 +52,6 @@ func (s *sequence) push() {
 		}
 		msgs = msgs[n:]
 	}
-}
-
-// isDuplicate reports whether the queue has deduplication and has stored the message's id.
-func (s *sequence) isDuplicate(m *queen.Message) bool {
-	q := s.queues[m.Queue]
-	return q != nil && q.options.DedupWindowSeconds > 0 && q.partitions[m.Partition] != nil &&
-		slices.ContainsFunc(q.partitions[m.Partition].log, func(old message) bool { return old.id == string(m.ID) })
-}
-
-// stored checks the result of a push and applies it to the model.
-func (s *sequence) stored(m *queen.Message, got queen.Pushed) {
-	s.logf("push %s to %s/%s: %v at offset %d", m.ID, m.Queue, m.Partition, got.Status, got.Offset)
-	s.must(got.Err)
-	if s.isDuplicate(m) != (got.Status == queen.Duplicate) {
-		s.t.Fatalf("wrong status %v", got.Status)
-	}
-	if got.Status == queen.Duplicate {
-		return
-	}
-	q := s.ensureQueue(m.Queue)
-	if q.partitions[m.Partition] == nil {
-		stored, err := s.broker.Catalog.PartitionByName(s.ctx, q.name, m.Partition)
-		s.must(err)
-		q.partitions[m.Partition] = &partition{name: m.Partition, id: stored.ID, number: stored.Number, log: make([]message, q.floor), start: int64(q.floor)}
-	}
-	p := q.partitions[m.Partition]
-	if got.Offset != int64(len(p.log)) {
-		s.t.Fatalf("wrong offset, want %d", len(p.log))
-	}
-	p.log = append(p.log, message{id: string(m.ID), value: string(m.Value), at: s.now})
 }
 
 func (s *sequence) configure() {
@@ -114,7 +88,16 @@ func (s *sequence) setOptions(patch queen.OptionsPatch) {
 	s.ensureQueue(s.queueName).options = o
 	s.logf("configure %s: window %d, unordered %t, deleteCompleted %t, retentionGroups %q, maxDeliveries %d, retryLimit %d, cumulative %t, namespace %q",
 		s.queueName, o.DedupWindowSeconds, o.Unordered, o.DeleteCompleted, o.RetentionGroups, o.MaxDeliveries, o.RetryLimit, o.CumulativeAck, o.Namespace)
-	s.must(s.other().Catalog.ReloadNamed(s.ctx, s.queueName)) // it would notice at its next poll
+	s.reloadCatalogs()
+}
+
+// reloadCatalogs tells the other brokers of a change that they would notice at their next poll.
+func (s *sequence) reloadCatalogs() {
+	for _, b := range s.all {
+		if b != s.broker {
+			s.must(b.Catalog.ReloadNamed(s.ctx, s.queueName))
+		}
+	}
 }
 
 // deleteQueue deletes the queue, and mostly creates it again at the same broker.

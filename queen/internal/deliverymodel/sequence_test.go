@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/prometheus/client_golang/prometheus"
 	"pgregory.net/rapid"
 
 	"queenmq/queen"
@@ -36,7 +37,7 @@ func TestBrokersFollowTheModel(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := openCluster(t)
+			c := openCluster(t, func(*queen.Config) {}, func(*queen.Config) {})
 			if name == "orders" { // as in a queue with many partitions
 				c.brokers[0].Shares.SetWholeFrom(0)
 				c.brokers[1].Shares.SetWholeFrom(0)
@@ -56,20 +57,31 @@ func TestBrokersFollowTheModel(t *testing.T) {
 	}
 }
 
-// cluster is two brokers on one database. Its sequences run one after another.
+// cluster is some brokers on one database. Its sequences run one after another, each at two brokers.
 type cluster struct {
 	ctx       context.Context
-	brokers   [2]*enginetest.Broker
+	tb        testing.TB
+	all       []*enginetest.Broker
+	brokers   [2]*enginetest.Broker // of the current sequence
+	metrics   []*prometheus.Registry
 	pool      *pgxpool.Pool
 	retention *pausedRetention
 	sequences int
 }
 
-func openCluster(t *testing.T) *cluster {
+// openCluster opens a broker for each change of the config.
+func openCluster(t *testing.T, changes ...func(*queen.Config)) *cluster {
 	db := storetest.Isolated(t)
-	c := &cluster{ctx: t.Context(), pool: storetest.Pool(t, db)}
-	c.brokers[0] = enginetest.Open(t, db, enginetest.ManualMaintenance)
-	c.brokers[1] = enginetest.Open(t, storetest.Open(t, db), enginetest.ManualMaintenance)
+	c := &cluster{ctx: t.Context(), tb: t, pool: storetest.Pool(t, db)}
+	for i, change := range changes {
+		own, registry := db, prometheus.NewRegistry()
+		if i > 0 {
+			own = storetest.Open(t, db)
+		}
+		c.all = append(c.all, enginetest.Open(t, own, enginetest.ManualMaintenance, change, func(c *queen.Config) { c.Registry = registry }))
+		c.metrics = append(c.metrics, registry)
+	}
+	c.brokers = [2]*enginetest.Broker(c.all)
 	c.retention = newPausedRetention(t, c.brokers[0])
 	if ok, err := db.RaiseFeatureLevel(c.ctx, store.FeatureJobQueues); !ok {
 		t.Fatal("the feature level did not rise:", err)
@@ -97,6 +109,7 @@ type sequence struct {
 	leases       []*lease
 	requests     []*ackRequest
 
+	withIDs         bool                    // ids recur on every path, and the dedup options change
 	withOrders      bool                    // idle partitions are deleted, and brokers seldom remember one
 	withApplication bool                    // the steps include stepApplication
 	application     *applicationTransaction // nil unless one is open
@@ -117,12 +130,27 @@ func (c *cluster) newSequence(t *rapid.T, kinds []kind) *sequence {
 	}
 }
 
+type operation[S any] struct {
+	weight int
+	run    func(S)
+}
+
+// choose picks an operation by its weight.
+func choose[S any](s *sequence, from []operation[S]) func(S) {
+	total := 0
+	for _, op := range from {
+		total += op.weight
+	}
+	n := s.rand.IntN(total)
+	for n >= from[0].weight {
+		n, from = n-from[0].weight, from[1:]
+	}
+	return from[0].run
+}
+
 // operations lists what a step can do, and how often. Uniform choices would seldom drain a queue
 // before a group is deleted or moved, which is when a broker has nothing but its memory to go by.
-var operations = []struct {
-	weight int
-	run    func(*sequence)
-}{
+var operations = []operation[*sequence]{
 	{16, (*sequence).push},
 	{18, (*sequence).popAny},
 	{18, (*sequence).ackAny},
@@ -140,10 +168,15 @@ var operations = []struct {
 	{3, (*sequence).retainAroundAChange},
 }
 
-// step runs one operation. Its choices derive from two drawn numbers, so rapid shrinks a sequence by
+// drawChoices derives the choices of a step from two drawn numbers, so rapid shrinks a sequence by
 // dropping steps, and the weights are not skewed by its preference for small values.
-func (s *sequence) step(t *rapid.T) {
+func (s *sequence) drawChoices(t *rapid.T) {
 	s.rand = rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "choices"), rapid.Uint64().Draw(t, "more")+s.salt))
+}
+
+// step runs one operation.
+func (s *sequence) step(t *rapid.T) {
+	s.drawChoices(t)
 	if s.chance(15) {
 		s.queueName = pick(s, s.queueNames...)
 	}
@@ -162,18 +195,11 @@ func (s *sequence) step(t *rapid.T) {
 			return
 		}
 	}
-	total := 0
-	for _, op := range operations {
-		total += op.weight
+	if s.withIDs && s.chance(25) {
+		s.run(choose(s, jobOperations))
+		return
 	}
-	n := s.rand.IntN(total)
-	for _, op := range operations {
-		n -= op.weight
-		if n < 0 {
-			s.run(op.run)
-			return
-		}
-	}
+	s.run(choose(s, operations))
 }
 
 // run runs an operation, mostly at the other broker, and compares the queue with the model.
@@ -187,6 +213,9 @@ func (s *sequence) run(op func(*sequence)) {
 	if q := s.queues[s.queueName]; q != nil {
 		s.checkDepth(q, q.groups[s.groupName])
 		s.checkLetters(q)
+		if s.withIDs {
+			s.checkFind(q, pick(s, recurringIDs...))
+		}
 	}
 }
 

@@ -1,0 +1,200 @@
+package deliverymodel_test
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// place is an offset of a partition.
+type place struct {
+	p      *partition
+	offset int64
+}
+
+func (at place) message() *message { return &at.p.log[at.offset] }
+func (at place) String() string    { return fmt.Sprint(at.p.name, "@", at.offset) }
+
+// holder returns the message's transaction while that is open, and otherwise nil.
+func (at place) holder() *transaction {
+	if txn := at.message().txn; txn != nil && !txn.ended {
+		return txn
+	}
+	return nil
+}
+
+func (at place) deleted() bool { return at.offset < at.p.start || at.message().compacted }
+
+// transaction is a Kafka transaction.
+type transaction struct {
+	began          int // the step
+	ended, aborted bool
+	// partitions has those that were added to it, with what it has waited for in each.
+	partitions map[*partition]*waits
+}
+
+type waits struct {
+	ids     []string       // of all its held batches
+	holders []*transaction // of the latest
+}
+
+func (m *message) aborted() bool { return m.txn != nil && m.txn.aborted }
+
+func (q *queue) window() time.Duration {
+	return time.Duration(q.options.DedupWindowSeconds) * time.Second
+}
+
+// wide reports whether queue scope is in effect.
+func (q *queue) wide() bool { return q.options.DedupQueueWide && q.window() > 0 }
+
+// add stores a message at the end of a partition.
+func (q *queue) add(p *partition, m message) place {
+	at := place{p, int64(len(p.log))}
+	p.log = append(p.log, m)
+	if q.wide() && m.id != "" {
+		q.shared[m.id] = at
+	}
+	return at
+}
+
+// copiesOf returns the messages by which a partition knows an id, oldest first.
+func (p *partition) copiesOf(id string) (all []place) {
+	for o := p.idsFrom; o < int64(len(p.log)); o++ {
+		if m := &p.log[o]; m.id == id && !m.aborted() {
+			all = append(all, place{p, o})
+		}
+	}
+	return all
+}
+
+// finished reports whether a message has released its id under dedupUntil=completed.
+func (q *queue) finished(at place) bool {
+	waits := func(g *group) bool { return !q.progressIn(g, at.p).record(at.offset).done }
+	return at.offset < at.p.start || len(q.groups) > 0 && !slices.ContainsFunc(sorted(q.groups), waits)
+}
+
+// counts reports whether a message keeps its id from being stored again.
+func (q *queue) counts(at place) bool {
+	if m := at.message(); m.age >= q.window() || m.aborted() || at.offset < at.p.idsFrom {
+		return false
+	}
+	return !q.options.DedupUntilCompleted || at.holder() != nil || !q.finished(at)
+}
+
+// ownOriginals returns the copies of an id that count in their own partition.
+func (q *queue) ownOriginals(p *partition, id string) []place {
+	copies := p.copiesOf(id)
+	if q.options.DedupUntilCompleted && len(copies) > 0 {
+		copies = copies[len(copies)-1:]
+	}
+	return slices.DeleteFunc(copies, func(at place) bool { return !q.counts(at) })
+}
+
+// sharedOriginal returns the copy of an id that counts in all partitions.
+func (q *queue) sharedOriginal(id string) (place, bool) {
+	at, ok := q.shared[id]
+	return at, ok && q.wide() && q.counts(at)
+}
+
+// originals returns the messages that keep an id out of a partition, which is nil if it does not exist yet.
+// The first decides: a committed one before an open one, then one in that partition, then the oldest.
+func (q *queue) originals(p *partition, id string) (all []place) {
+	if p != nil {
+		all = q.ownOriginals(p, id)
+	}
+	if at, ok := q.sharedOriginal(id); ok {
+		all = append(all, at)
+	}
+	rank := func(at place) (n int) {
+		if at.holder() != nil {
+			n += 2
+		}
+		if at.p != p {
+			n++
+		}
+		return n
+	}
+	slices.SortFunc(all, func(a, b place) int { return cmp.Or(rank(a)-rank(b), cmp.Compare(a.offset, b.offset)) })
+	return all
+}
+
+// holders returns the transactions for which a write of an id must wait. The write belongs to txn, which may be
+// nil. A transaction also leaves a free id to the older ones that have waited for it.
+func (q *queue) holders(p *partition, id string, txn *transaction, open []*transaction) (all []*transaction) {
+	if originals := q.originals(p, id); len(originals) > 0 {
+		if holder := originals[0].holder(); holder != nil && holder != txn {
+			return []*transaction{holder}
+		}
+		return nil
+	}
+	for _, older := range open {
+		for in, w := range older.partitions {
+			if txn != nil && older.began < txn.began && (in == p || q.wide()) && slices.Contains(w.ids, id) {
+				all = append(all, older)
+			}
+		}
+	}
+	return all
+}
+
+// deadlocked reports whether waiting for holders makes the transaction the youngest in a cycle.
+func (txn *transaction) deadlocked(holders []*transaction) bool {
+	reached := slices.Clone(holders)
+	for i := 0; i < len(reached); i++ {
+		if other := reached[i]; !other.ended && other.began < txn.began && slices.Index(reached, other) == i {
+			for _, w := range other.partitions {
+				reached = append(reached, w.holders...)
+			}
+		}
+	}
+	return slices.Contains(reached, txn)
+}
+
+// lastStable returns the first offset of an open transaction, or the end of the log.
+func (p *partition) lastStable() int64 {
+	for o := range int64(len(p.log)) {
+		if (place{p, o}).holder() != nil {
+			return max(o, p.start)
+		}
+	}
+	return int64(len(p.log))
+}
+
+// readable returns the offsets of the messages that a consumer can get.
+func (p *partition) readable() (offsets []int64) {
+	for o, end := p.start, p.lastStable(); o < end; o++ {
+		if m := &p.log[o]; m.value != "" && !m.aborted() && !m.compacted {
+			offsets = append(offsets, o)
+		}
+	}
+	return offsets
+}
+
+// match is the part of queen.IDMatch that the model predicts.
+type match struct {
+	At                                             string
+	Stored, InTransaction, Deduplicated, QueueWide bool
+}
+
+// find returns each partition's latest copy of an id. If none knows the id, it returns their oldest messages with it.
+func (q *queue) find(id string) (matches []match) {
+	shared, everywhere := q.sharedOriginal(id)
+	for _, p := range sorted(q.partitions) {
+		if copies := p.copiesOf(id); len(copies) > 0 {
+			at := copies[len(copies)-1]
+			open, counts := at.holder() != nil, q.counts(at)
+			matches = append(matches, match{at.String(), !open && !at.deleted(), open, counts, counts && everywhere && shared.p == p})
+		}
+	}
+	if matches != nil {
+		return matches
+	}
+	for _, p := range sorted(q.partitions) {
+		offsets := p.readable()
+		if i := slices.IndexFunc(offsets, func(o int64) bool { return p.log[o].id == id }); i >= 0 {
+			matches = append(matches, match{At: place{p, offsets[i]}.String(), Stored: true})
+		}
+	}
+	return matches
+}
