@@ -21,6 +21,8 @@ type appendModel struct {
 	producers map[int64]int32    // the epoch, by producer id
 	sequences map[[3]int64]int32 // the next one, by partition, producer and epoch
 	sent      [][]store.Segment
+	source    string // the queue's dedup source
+	wide      bool   // its ids are unique in all partitions
 }
 
 // Producers from firstTxnProducer on have a transactional id.
@@ -28,17 +30,23 @@ const firstTxnProducer = 3
 
 func txnID(producer int64) string { return fmt.Sprint("t", producer) }
 
-func TestFastAppendEqualsTheGeneralOne(t *testing.T) {
-	t.Parallel()
+func newAppendModel(t *testing.T, source string) *appendModel {
 	const newest = ` x WHERE x.partition_id = p.id ORDER BY end_offset DESC LIMIT 2) x ORDER BY 1, 2`
 	m := &appendModel{
 		twins: newTwins(t, 3, `SELECT x.* FROM log_partitions p, LATERAL (SELECT * FROM log_segments`+newest,
 			`SELECT to_jsonb(r) - 'xact' AS entry, xact IS NULL FROM (SELECT x.* FROM log_partitions p, LATERAL (SELECT * FROM log_txns`+newest+`) r`,
-			`SELECT * FROM producers ORDER BY 1, 2`, `SELECT * FROM transaction_partitions ORDER BY 1, 2, 3`),
-		next: map[int64]int64{}, producers: map[int64]int32{}, sequences: map[[3]int64]int32{},
+			`SELECT * FROM producers ORDER BY 1, 2`, `SELECT * FROM transaction_partitions ORDER BY 1, 2, 3`,
+			`SELECT * FROM transaction_waits ORDER BY 1, 2, 3`, `SELECT * FROM dedup_index ORDER BY 1, 2`),
+		next: map[int64]int64{}, producers: map[int64]int32{}, sequences: map[[3]int64]int32{}, source: source,
 	}
-	m.exec(`UPDATE queues SET dedup_window_seconds = 3600`)
+	m.exec(`UPDATE queues SET dedup_window_seconds = 3600, dedup_source = $1`, source)
 	m.exec(`INSERT INTO transactional_ids (id, producer_id, timeout_ms) VALUES ('t3', 3, 60000), ('t4', 4, 60000)`)
+	return m
+}
+
+func TestFastAppendEqualsTheGeneralOne(t *testing.T) {
+	t.Parallel()
+	m := newAppendModel(t, "none")
 	m.sequences[[3]int64{m.partitions[0], 0, 0}] = math.MaxInt32 - 8
 	m.until(30, []string{"one", "one with a producer", "several", "transactional", "skipped"}, m.step)
 	m.delayCommits("log_txns")
@@ -48,6 +56,60 @@ func TestFastAppendEqualsTheGeneralOne(t *testing.T) {
 		m.append(m.draw())
 	}
 	m.compareTables()
+}
+
+func TestFastAppendOfTransactionalIDsEqualsTheGeneralOne(t *testing.T) {
+	t.Parallel()
+	m := newAppendModel(t, "header:id")
+	m.until(5, []string{"refused below the feature level", "one", "several"}, m.step)
+	if !both(m.twins, func(c consumer) (bool, error) { return c.db.RaiseFeatureLevel(t.Context(), store.FeatureLargeQueues) }) {
+		t.Fatal("the feature level did not rise")
+	}
+	m.until(10, []string{"transactional", "transactional ids", "transactional ids beside others"}, func() { pick(m.twins, m.step, m.mixProducers)() })
+	m.until(5, []string{"left to an older transaction"}, func() { pick(m.twins, m.step, m.step, m.contend)() })
+	m.wide = true
+	m.exec(`UPDATE queues SET dedup_queue_wide = true`)
+	m.until(3, []string{"claimed", "one under queue scope", "several under queue scope", "transactional under queue scope"}, m.step)
+	m.wide = false
+	m.exec(`UPDATE queues SET dedup_queue_wide = false`)
+	m.delayCommits("log_txns")
+	m.until(5, []string{"transactional ids in a race"}, m.raceAppends)
+}
+
+// mixProducers sends segments whose parts belong to both transactions and to no producer.
+func (m *appendModel) mixProducers() {
+	var segs []store.Segment
+	for _, p := range m.partitions[1:] {
+		s := m.newSegment(p)
+		for range 1 + m.IntN(3) {
+			m.addPart(&s, pick[int64](m.twins, -1, firstTxnProducer, firstTxnProducer+1))
+		}
+		segs = append(segs, s)
+	}
+	m.append(segs)
+}
+
+// contend makes one transaction wait for an id of another, which aborts and sends the id again. No stored
+// copy shows that the id is now left to the waiting transaction.
+func (m *appendModel) contend() {
+	partition, id := pick(m.twins, m.partitions[1:]...), hash(m.IntN(1<<30))
+	send := func(producer int64, search bool) store.SegmentStatus {
+		s := m.newSegment(partition)
+		m.addPart(&s, producer)
+		s.Hashes[0] = id
+		if search {
+			s.Verified = -1
+		}
+		return m.append([]store.Segment{s})[0].Status
+	}
+	const holder, waiter = firstTxnProducer, firstTxnProducer + 1
+	if send(holder, false) != store.SegmentStored || send(waiter, true) != store.SegmentHeld {
+		return // a partition was not added
+	}
+	m.endTransactionAs(holder, store.TxnCompleteAbort)
+	if send(holder, false) == store.SegmentHeld {
+		m.counts["left to an older transaction"]++
+	}
 }
 
 func (m *appendModel) step() {
@@ -66,7 +128,10 @@ func (m *appendModel) step() {
 }
 
 func (m *appendModel) endTransaction(producer int64) {
-	state := pick(m.twins, store.TxnCompleteCommit, store.TxnCompleteAbort)
+	m.endTransactionAs(producer, pick(m.twins, store.TxnCompleteCommit, store.TxnCompleteAbort))
+}
+
+func (m *appendModel) endTransactionAs(producer int64, state store.TxnState) {
 	m.ids++
 	end := store.TxnEnd{Call: uuid.New(), Marker: store.MarkerSegment{IDHi: m.ids, Header: make([]byte, 36), Data: []byte("marker")}}
 	end.Was, _ = m.fast.db.FindTxn(m.t.Context(), txnID(producer))
@@ -90,8 +155,7 @@ func (m *appendModel) draw() (segs []store.Segment) {
 		if alone && len(segs) > 0 || m.oneIn(3) {
 			continue
 		}
-		m.ids++
-		s := store.Segment{Partition: p, Known: m.next[p], Verified: m.next[p] - 1, IDHi: m.ids, Window: 3600, Source: "none", PartitionCount: 3}
+		s := m.newSegment(p)
 		producer := m.drawProducer(p)
 		for range pick(m.twins, 1, 1, 1, 2, 3, 7) {
 			if m.oneIn(4) {
@@ -106,6 +170,12 @@ func (m *appendModel) draw() (segs []store.Segment) {
 		segs = append(segs, s)
 	}
 	return segs
+}
+
+// newSegment returns an empty segment whose assumptions hold.
+func (m *appendModel) newSegment(p int64) store.Segment {
+	m.ids++
+	return store.Segment{Partition: p, Known: m.next[p], Verified: m.next[p] - 1, IDHi: m.ids, Window: 3600, Source: m.source, PartitionCount: 3}
 }
 
 // drawProducer keeps transactions out of the first partition, where they would leave few segments
@@ -188,9 +258,10 @@ func (m *appendModel) disturb(s *store.Segment) {
 	}
 }
 
-func (m *appendModel) append(segs []store.Segment) {
+// append returns the results of the fast path, or of the general function where that was skipped.
+func (m *appendModel) append(segs []store.Segment) []store.SegmentResult {
 	if len(segs) == 0 {
-		return
+		return nil
 	}
 	m.sent = append(m.sent, segs)
 	results, err := sendSegments(m.fast, true, segs)
@@ -204,12 +275,19 @@ func (m *appendModel) append(segs []store.Segment) {
 				return res, nil
 			})[0]
 			m.resume(&segs[i])
+			if slices.Contains(r.Verdicts, store.PartDedupSource) {
+				m.counts["refused below the feature level"]++
+			}
+			if m.wide && r.Status == store.SegmentStored && segs[i].Hashes != nil && segs[i].FitsFastPath() {
+				m.counts["claimed"]++
+			}
 		} else {
 			m.replay(segs[i], r)
-			m.counts[caseOf(segs, &segs[i])]++
+			m.counts[m.caseOf(segs, &segs[i])]++
 		}
-		m.next[segs[i].Partition] = r.Next
+		results[i], m.next[segs[i].Partition] = r, r.Next
 	}
+	return results
 }
 
 // sendSegments calls AppendFast or Append, and removes what differs between the databases.
@@ -254,6 +332,7 @@ func (m *appendModel) raceAppends() {
 	for _, i := range sortedIndexes(results, func(r store.SegmentResult) int64 { return r.Base }) {
 		if results[i].Status != store.SegmentSkipped {
 			m.counts["stored in a race"]++
+			m.counts[m.caseOf(segs, &segs[i])+" in a race"]++
 			m.replay(segs[i], results[i])
 			m.next[segs[i].Partition] = results[i].Next
 			m.resume(&segs[i])
@@ -274,16 +353,26 @@ func (m *appendModel) resume(s *store.Segment) {
 	}
 }
 
-func caseOf(call []store.Segment, s *store.Segment) string {
+// caseOf names the kind of a segment that the fast path has stored.
+func (m *appendModel) caseOf(call []store.Segment, s *store.Segment) string {
+	transactional := slices.ContainsFunc(s.Parts, func(p store.Part) bool { return p.TransactionalID != "" })
+	withIDs, name := transactional && m.source != "none" && s.Hashes != nil, "one"
 	switch {
-	case slices.ContainsFunc(s.Parts, func(p store.Part) bool { return p.TransactionalID != "" }):
-		return "transactional"
+	case withIDs && slices.ContainsFunc(s.Parts, func(p store.Part) bool { return p.Producer != s.Parts[0].Producer }):
+		name = "transactional ids beside others"
+	case withIDs:
+		name = "transactional ids"
+	case transactional:
+		name = "transactional"
 	case len(call) > 1:
-		return "several"
-	case s.Parts[0].Producer >= 0:
-		return "one with a producer"
+		name = "several"
+	case s.Parts[0].Producer >= 0 && !m.wide:
+		name = "one with a producer"
 	}
-	return "one"
+	if m.wide {
+		name += " under queue scope"
+	}
+	return name
 }
 
 func TestFastAppendSkipsALockedPartition(t *testing.T) {
