@@ -62,7 +62,8 @@ func TestFastAppendOfTransactionalIDsEqualsTheGeneralOne(t *testing.T) {
 	t.Parallel()
 	m := newAppendModel(t, "header:id")
 	m.until(5, []string{"refused below the feature level", "one", "several"}, m.step)
-	if !both(m.twins, func(c consumer) (bool, error) { return c.db.RaiseFeatureLevel(t.Context(), store.FeatureLargeQueues) }) {
+	raised := both(m.twins, func(c consumer) (bool, error) { return c.db.RaiseFeatureLevel(t.Context(), store.FeatureLargeQueues) })
+	if !raised {
 		t.Fatal("the feature level did not rise")
 	}
 	m.until(10, []string{"transactional", "transactional ids", "transactional ids beside others"}, func() { pick(m.twins, m.step, m.mixProducers)() })
@@ -103,11 +104,13 @@ func (m *appendModel) contend() {
 		return m.append([]store.Segment{s})[0].Status
 	}
 	const holder, waiter = firstTxnProducer, firstTxnProducer + 1
-	if send(holder, false) != store.SegmentStored || send(waiter, true) != store.SegmentHeld {
+	first, second := send(holder, false), send(waiter, true)
+	if first != store.SegmentStored || second != store.SegmentHeld {
 		return // a partition was not added
 	}
 	m.endTransactionAs(holder, store.TxnCompleteAbort)
-	if send(holder, false) == store.SegmentHeld {
+	again := send(holder, false)
+	if again == store.SegmentHeld {
 		m.counts["left to an older transaction"]++
 	}
 }

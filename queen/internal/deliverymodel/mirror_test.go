@@ -50,6 +50,9 @@ func (s *topicSequence) promote() {
 	s.must(s.broker.PromoteMirror(s.ctx, s.q.name, queen.Promotion{Force: true}))
 	s.mirrored = false
 	s.setDedupOptions(queen.OptionsPatch{Merge: true, DedupSource: new(idSource)})
+	for _, id := range recurringIDs {
+		s.checkFind(s.q, id)
+	}
 	if s.chance(60) {
 		s.pad()
 	}

@@ -2,6 +2,7 @@ package deliverymodel_test
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -93,8 +94,9 @@ func (s *sequence) produce(q *queue, p *partition, records []message, pr *produc
 	s.logf("producer %d %s sends %v to %s/%s: offset %d, %v", pr.ID, pr.name, ids[:min(len(ids), 4)], q.name, p.name, base, err)
 	s.wantError(err, want)
 	if err == nil {
-		if want := q.addBatch(p, records, pr.txn); base != want {
-			s.t.Fatalf("wrong base offset, want %d", want)
+		wantBase := q.addBatch(p, records, pr.txn)
+		if base != wantBase {
+			s.t.Fatalf("wrong base offset, want %d", wantBase)
 		}
 	}
 	if err == nil && pr.ProducerID != noProducer {
@@ -144,9 +146,26 @@ func (s *topicSequence) producePlain() {
 	_ = s.produce(s.q, s.anyPartition(), s.newRecords(3), pr, s.openTransactions()) // it has checked the error
 }
 
-// produceInTransaction begins a transaction if the producer has none, and aborts the loser of a deadlock.
 func (s *topicSequence) produceInTransaction() {
-	pr, p := pick(s.sequence, s.transactional...), s.anyPartition()
+	s.produceAs(pick(s.sequence, s.transactional...), s.anyPartition(), s.newRecords(2))
+}
+
+// contend lets two or three transactions write a new id each, and then try the id of the next twice.
+func (s *topicSequence) contend() {
+	order, p, prefix := s.rand.Perm(len(s.transactional))[s.rand.IntN(2):], s.anyPartition(), fmt.Sprint("c", s.now, "-")
+	for _, shift := range []int{0, 1, 1} {
+		for i, n := range order {
+			s.now++ // no two transactions begin in one step
+			if s.q.wide() {
+				p = s.anyPartition()
+			}
+			s.produceAs(s.transactional[n], p, []message{{id: fmt.Sprint(prefix, (i+shift)%len(order)), key: "k", value: fmt.Sprint(s.now * 10)}})
+		}
+	}
+}
+
+// produceAs begins a transaction if the producer has none, and aborts the loser of a deadlock.
+func (s *topicSequence) produceAs(pr *producer, p *partition, records []message) {
 	if pr.ProducerID == noProducer {
 		s.initProducer(pr)
 	}
@@ -160,7 +179,7 @@ func (s *topicSequence) produceInTransaction() {
 			s.must(errors.Join(append(errs, err)...))
 		}
 	}
-	err := s.produce(s.q, p, s.newRecords(2), pr, s.openTransactions())
+	err := s.produce(s.q, p, records, pr, s.openTransactions())
 	if errors.Is(err, queen.ErrIDDeadlock) {
 		s.end(pr, false)
 	}

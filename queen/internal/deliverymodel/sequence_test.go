@@ -213,7 +213,7 @@ func (s *sequence) run(op func(*sequence)) {
 	if q := s.queues[s.queueName]; q != nil {
 		s.checkDepth(q, q.groups[s.groupName])
 		s.checkLetters(q)
-		if s.withIDs {
+		if s.withIDs && s.chance(50) {
 			s.checkFind(q, pick(s, recurringIDs...))
 		}
 	}

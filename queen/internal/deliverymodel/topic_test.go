@@ -27,7 +27,8 @@ type topicSequence struct {
 }
 
 var topicOperations = []operation[*topicSequence]{
-	{26, (*topicSequence).produceInTransaction},
+	{22, (*topicSequence).produceInTransaction},
+	{1, (*topicSequence).contend},
 	{11, (*topicSequence).endAny},
 	{9, (*topicSequence).producePlain},
 	{3, (*topicSequence).resend},
@@ -45,7 +46,7 @@ var topicOperations = []operation[*topicSequence]{
 }
 
 func runTopic(base *sequence) {
-	s := &topicSequence{sequence: base, counts: []int{2}, mirrored: base.chance(40)}
+	s := &topicSequence{sequence: base, counts: []int{2}, mirrored: base.chance(50)}
 	defer func() {
 		for _, pr := range s.openProducers() { // so that no write goes on waiting after a failure
 			_, _ = s.broker.EndTxn(s.ctx, queen.TxnEnd{TxnProducer: pr.txnProducer(), V2: pr.v2})
@@ -84,6 +85,8 @@ func (s *topicSequence) createTopic() {
 	}
 	if s.mirrored {
 		s.must(s.broker.BeginMirror(s.ctx, queen.MirrorSpec{Topic: s.queueName, Source: mirrorSource, Partitions: s.counts[0]}))
+		s.copyRecords()
+		s.copyRecords()
 	} else if s.chance(60) {
 		s.pad()
 	}
