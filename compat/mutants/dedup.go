@@ -20,7 +20,11 @@ func init() {
 		groups     = "TestIDCountsUntilEveryGroup"
 		mirrored   = "TestMirroredRecordsEnter"
 	)
-	add("a stale broker takes the fast path", "TestScopeChangeApplies", functions+"append_one_2.sql", "AND NOT (q.dedup_queue_wide", "AND NOT (false")
+	for _, function := range []string{"append_one_2", "append_fast_2"} {
+		register(mutant{name: "dedup: " + function + " skips the index", pkg: "./store", test: "TestFastAppendOfTransactionalIDs", changes: []change{
+			{functions + function + ".sql", "AND NOT (q.dedup_queue_wide", "AND NOT (false"},
+		}})
+	}
 	add("the index is not confirmed", refused, lookup, "AND t.hashes[o.k] = p_hashes[o.i] ", "")
 	add("a cut segment keeps its claims", refused, appendSQL, "IF v_claimed AND v_wide AND", "IF false AND")
 	add("an expired id is not taken over", limits, claim, "WHERE n.i = n.first AND x.ctid", "WHERE false AND x.ctid")
