@@ -64,6 +64,9 @@ var workloads = []struct {
 	start func(*scenario) workload
 }{
 	{"log", startLog},
+	{"transaction-ids", startContest},
+	{"compacted-ids", startResentUpdates},
+	{"until-completed", startRecurring},
 	{"kafka-transactions", startPipeline},
 	{"http-transactions", startSteppers},
 	{"share", startWorkQueue},
@@ -72,6 +75,7 @@ var workloads = []struct {
 	{"backoff", startBackoff},
 	{"outbox", startOutbox},
 	{"timers", startTimers},
+	{"queue-scope", startQueueScope},
 	{"mirror", startMirroring},
 	{"compaction", startCompaction},
 	{"administration", startAdministration},

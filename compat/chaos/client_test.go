@@ -183,11 +183,12 @@ func (s *scenario) kafka(opts ...kgo.Opt) *kgo.Client {
 	return cl
 }
 
-// readTopics returns the records that topics without transactions hold now.
+// readTopics returns the committed records that topics hold now. It waits for open transactions to end.
 func (s *scenario) readTopics(topics ...string) (records []*kgo.Record, _ error) {
 	ctx, cancel := context.WithTimeout(s.ctx, progressTimeout)
 	defer cancel()
-	cl, err := kgo.NewClient(append(s.site.onlyAt(s.anyNode(s.random()).Kafka.Addr()), kgo.ConsumeTopics(topics...), kgo.FetchMaxWait(200*time.Millisecond))...)
+	cl, err := kgo.NewClient(append(s.site.onlyAt(s.anyNode(s.random()).Kafka.Addr()), kgo.ConsumeTopics(topics...), kgo.FetchMaxWait(200*time.Millisecond),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())...)
 	if err != nil {
 		return nil, err
 	}
@@ -208,7 +209,9 @@ func (s *scenario) readTopics(topics ...string) (records []*kgo.Record, _ error)
 			return nil, fmt.Errorf("the ends of %v were not delivered", unread)
 		}
 		for r := range cl.PollFetches(ctx).RecordsAll() {
-			records = append(records, r)
+			if !r.Attrs.IsControl() {
+				records = append(records, r)
+			}
 			if r.Offset+1 >= ends[r.Topic][r.Partition].Offset {
 				delete(unread, partition(r.Topic, r.Partition))
 			}

@@ -10,6 +10,8 @@
 //	chaos_test.go      the course of a run, and the list of workloads
 //	scenario_test.go   what the workloads share
 //	isolation_test.go  the checks with one failing partition
+//	dedup_cache_test.go    how the brokers run with the dedup cache on, off and too small
+//	dedup_history_test.go  what the workloads with header ids share
 //	site.go, proxy.go  the brokers, and proxies that delay, cut, refuse or drop traffic
 //	transport.go       how clients connect and log in
 //	trap.go            how a proxy holds one SQL call, or drops its response

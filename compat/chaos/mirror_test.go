@@ -34,7 +34,8 @@ type mirroring struct {
 	running [2]atomic.Pointer[exec.Cmd]
 	kills   atomic.Int64
 	refused atomic.Int64
-	next    int // numbers the source's records
+	next    int           // numbers the source's records
+	sent    []*kgo.Record // to the source since the copy has had an id source
 
 	mu        sync.Mutex // guards the fields below
 	committed map[string]string
@@ -54,7 +55,7 @@ func startMirroring(s *scenario) workload {
 	s.must(err)
 	s.Cleanup(m.source.Close)
 	_, err = kadm.NewClient(m.source).CreateTopic(s.ctx, mirrorPartitions, 1, nil, m.name)
-	s.must(err, m.transact(s.random()), m.once("run", "--once"))
+	s.must(err, m.transact(s.random()), m.once("run", "--once"), m.deduplicate())
 	s.write(100*time.Millisecond, m.transact)
 	s.write(200*time.Millisecond, m.intrude)
 	for i := range m.running {
@@ -94,8 +95,9 @@ func (m *mirroring) transact(r *rand.Rand) error {
 	var records []*kgo.Record
 	for range 1 + r.IntN(20) {
 		m.next++
-		records = append(records, &kgo.Record{Partition: r.Int32N(mirrorPartitions), Value: fmt.Append(nil, m.next)})
+		records = append(records, &kgo.Record{Partition: r.Int32N(mirrorPartitions), Value: fmt.Append(nil, m.next), Headers: idHeader(fmt.Sprint("id-", m.next))})
 	}
+	m.sent = append(m.sent, records...)
 	commit := r.IntN(3) > 0
 	err := errors.Join(m.source.BeginTransaction(), m.source.ProduceSync(m.ctx, records...).FirstErr(), m.source.EndTransaction(m.ctx, kgo.TransactionEndTry(commit)))
 	if err != nil || !commit {
@@ -182,7 +184,7 @@ func (m *mirroring) poll(consumer *kgo.Client) error {
 	return nil
 }
 
-// check promotes the topic, and compares both sides.
+// check promotes the topic, compares both sides, and resends records to the copy.
 func (m *mirroring) check() (string, error) {
 	if err := errors.Join(m.once("promote", "--quiet-period", "1s"), m.once("verify")); err != nil {
 		return "", err
@@ -209,6 +211,7 @@ func (m *mirroring) check() (string, error) {
 	if m.refused.Load() == 0 {
 		err = errors.Join(err, errors.New("no push was refused"))
 	}
-	return fmt.Sprintf("%d of %d records committed and copied, %d mirrors killed, %d pushes refused", len(m.committed), m.next, m.kills.Load(), m.refused.Load()),
-		errors.Join(err, fetchErr, endsErr, pushErr)
+	resent, resendErr := m.resend(ends)
+	return fmt.Sprintf("%d of %d records committed and copied, %d mirrors killed, %d pushes refused, %s", len(m.committed), m.next, m.kills.Load(), m.refused.Load(), resent),
+		errors.Join(err, fetchErr, endsErr, pushErr, resendErr)
 }

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -70,8 +71,11 @@ func openScenario(t *testing.T, p plan, seed uint64) *scenario {
 	// The broker with the lowest id publishes the outbox. Make it the one whose SQL calls pass the proxy.
 	direct := s.site.Nodes[0]
 	direct.cfg.Args = append(direct.cfg.Args, "--broker-id=9")
+	// The keeper seldom restarts, so it continues with the small cache. The other broker has the default.
+	direct.rotated, s.site.Nodes[1].rotated = slices.Concat(cacheFlags[1:], cacheFlags[:1]), cacheFlags
 	s.must(direct.stop(), direct.start(s.ctx))
 	standby.require(s)
+	s.crowdSmallCaches()
 	return s
 }
 

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -40,6 +42,10 @@ type Node struct {
 	live    *broker.Process
 	before  []string // logs of earlier processes
 	killed  []time.Time
+
+	// rotated holds flags that take turns: each start uses the next one.
+	rotated []string
+	starts  atomic.Int64
 }
 
 // stopTimeout is how long a broker may take to exit after SIGTERM.
@@ -90,7 +96,11 @@ func (s *Site) open(ctx context.Context, n *Node, proxied bool) (err error) {
 
 // start starts a broker process and points the proxies at it.
 func (n *Node) start(ctx context.Context) error {
-	p, err := broker.Start(ctx, n.cfg)
+	cfg := n.cfg
+	if flag := n.flagOfStart(n.starts.Add(1)); flag != "" {
+		cfg.Args = append(slices.Clone(cfg.Args), flag)
+	}
+	p, err := broker.Start(ctx, cfg)
 	if err != nil {
 		return fmt.Errorf("%s: %w", n.Name, err)
 	}
@@ -98,6 +108,14 @@ func (n *Node) start(ctx context.Context) error {
 	n.Kafka.Aim(p.Kafka)
 	n.HTTP.Aim(p.HTTP)
 	return nil
+}
+
+// flagOfStart returns the rotated flag of a start, if there are any. Starts count from 1.
+func (n *Node) flagOfStart(start int64) string {
+	if len(n.rotated) == 0 {
+		return ""
+	}
+	return n.rotated[(start-1)%int64(len(n.rotated))]
 }
 
 // kill sends SIGKILL to the broker, to simulate a machine crash.
