@@ -3,10 +3,15 @@
 package main
 
 import (
+	"errors"
+	"net/http"
+	"strings"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/queen/api"
+	"queenmq/queen/client"
 )
 
 func (s cliSession) dedupOptions() {
@@ -14,7 +19,8 @@ func (s cliSession) dedupOptions() {
 	const source = " -c queen.dedup.source=header:id -c queen.dedup.window.seconds=1h"
 	s.ok("queue create plain", `"plain" is a Kafka topic, with deduplication off and a retention of 7d.*--preset jobs\n$`)
 	s.ok("queue create plain --if-not-exists", `}\n$`)
-	s.ok("queue create tuned -c retention.ms=-1"+source, `with a deduplication window of 1h0m0s and no retention limit by time\. .*jobs\n$`)
+	s.ok("queue create tuned -c retention.ms=-1"+source, `with a deduplication window of 1h and no retention limit by time\. .*jobs\n$`)
+	s.ok("queue create keyed -c cleanup.policy=compact", "deduplication off and the given cleanup.policy")
 	s.ok("topic add-partitions tuned --total 3", warning)
 	s.ok("topic create spread -p 3"+source, warning)
 	s.ok("queue set spread dedupSource=header:other", warning)
@@ -23,6 +29,7 @@ func (s cliSession) dedupOptions() {
 	s.ok("topic alter-config spread --set queen.dedup.source=header:id --set queen.dedup.scope=QUEUE", `}\n$`)
 	s.ok("queue set spread dedupUntil=completed", `"dedupScope":"queue","dedupUntil":"completed"`)
 	s.expect("queue set spread dedupScope=topic", "", 1, "partition.*queue")
+	s.expect("queue set spread dedupScope=true", "", 1, "partition, queue")
 	s.ok("queue set plain dedupScope=queue", "dedupScope=queue has no effect with dedupWindowSeconds=0")
 	s.ok("topic alter-config spread --set cleanup.policy=compact", `"cleanup.policy":"compact"`)
 	s.expect("queue set spread dedupSource=key", "", 1, "cannot be combined with compaction.*header:NAME")
@@ -39,6 +46,11 @@ func (s cliSession) findInTransaction() {
 	s.must(producer.BeginTransaction())
 	s.write(producer, "undecided", "x")
 	s.expect("find undecided x", "", command.ExitRetry, `^{"stored":false,.*"allPartitions":true,"inTransaction":true.*may still abort`)
+	_, err := s.api().Do(s.Context(), http.MethodPost, "/api/v1/push", []byte(`{"items":[{"queue":"undecided","key":"x","payload":1}]}`))
+	if refusal, ok := errors.AsType[*client.Error](err); !ok || refusal.Status != http.StatusServiceUnavailable || refusal.Cause != "id_held" ||
+		strings.Contains(err.Error(), "database") {
+		s.Errorf("a push of the id: %v", err)
+	}
 	s.must(producer.EndTransaction(s.Context(), kgo.TryCommit))
 	s.ok("find undecided x -p 1 -o table", `\n0 +0 +stored .* in all partitions\n$`)
 	s.ok("push undecided 1 --id x -p 1", `"partition":"0","status":"duplicate","offset":0`)

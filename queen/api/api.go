@@ -23,7 +23,7 @@ type Error struct {
 	Message   string `json:"error"`
 	Code      string `json:"code"` // stable, unlike Message
 	RequestID string `json:"requestId,omitempty"`
-	// Cause refines some codes: login_required for forbidden, and only_timers for unknown_queue.
+	// Cause refines some codes: login_required for forbidden, only_timers for unknown_queue, and id_held for unavailable.
 	Cause string `json:"cause,omitempty"`
 	// Items is the array of results of a push or a batch ack in which every item failed.
 	Items json.RawMessage `json:"items,omitempty"`

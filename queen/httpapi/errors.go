@@ -104,7 +104,7 @@ func textOf(err error) string {
 		return "internal error"
 	}
 	text, is := err.Error(), row.err.Error()
-	if strings.HasPrefix(text, is) {
+	if strings.HasPrefix(text, is) || errors.Is(err, queen.ErrIDHeld) { // the database is healthy then
 		return text
 	}
 	return is + ": " + text
@@ -170,6 +170,8 @@ func causeOf(err error) string {
 		return "login_required"
 	case errors.Is(err, admin.ErrOnlyTimers):
 		return "only_timers"
+	case errors.Is(err, queen.ErrIDHeld):
+		return "id_held"
 	}
 	return ""
 }

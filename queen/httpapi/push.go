@@ -110,7 +110,7 @@ func noneTaken(outcomes []queen.Pushed) *problem {
 	if retry > 0 && status < http.StatusInternalServerError {
 		status = http.StatusServiceUnavailable // the items failed with different 5xx statuses
 	}
-	return &problem{status: status, word: first.word, text: first.text}
+	return &problem{status: status, word: first.word, cause: first.cause, text: first.text}
 }
 
 // sameText caches the encoded queue, partition and status of the previous result, because

@@ -85,6 +85,9 @@ func (r *reader) float() (float64, error) {
 
 // keyword reads one of the choices, in any case.
 func (r *reader) keyword(choices ...string) (string, error) {
+	if r.next() != '"' {
+		return "", r.mistyped("one of the strings " + strings.Join(choices, ", "))
+	}
 	v, err := r.str()
 	if err != nil {
 		return "", err

@@ -37,6 +37,12 @@ func (svc *Service) FindMessage(ctx context.Context, partitionID int64, id []byt
 	if offset < 0 && len(byUID) > 0 {
 		offset = byUID[0]
 	}
+	if byHash[0] >= 0 {
+		offset, err = svc.currentCopy(ctx, queue, name, id, offset)
+		if err != nil {
+			return "", m, nil, err
+		}
+	}
 	if offset >= 0 {
 		got, err := svc.db.ReadCommitted(ctx, []store.ReadSpan{{Partition: partitionID, Offset: offset, MaxBytes: 1}}, 1)
 		if err != nil {
@@ -64,4 +70,18 @@ func (svc *Service) FindMessage(ctx context.Context, partitionID int64, id []byt
 		return "", m, nil, fmt.Errorf("%w: no message %q in partition %d; it may have aged out", model.ErrUnresolvable, id, partitionID)
 	}
 	return queue, letters[0].Message, &letters[0], nil
+}
+
+// currentCopy returns the offset that an id stands for, given its first. Where an id returns after each
+// job, that is its latest.
+func (svc *Service) currentCopy(ctx context.Context, queue, partition string, id []byte, first int64) (int64, error) {
+	p, err := svc.catalog.PartitionByName(ctx, queue, partition)
+	if err != nil || !p.Queue.Desc.Load().Options.DedupUntilCompleted {
+		return first, err
+	}
+	rows, err := svc.db.FindID(ctx, store.Span{Queue: p.Queue.ID, From: int(p.Number), To: int(p.Number) + 1}, dedup.Of(id), nil)
+	if len(rows) == 0 || rows[0].Open {
+		return first, dbcall.Wrap("find message", err)
+	}
+	return max(first, rows[0].Offset), nil
 }

@@ -31,10 +31,19 @@ var TxnErrors = []error{
 // The errors of a write whose id is in another open Kafka transaction. Nothing was stored.
 var (
 	// ErrIDHeld: retry until that transaction has ended.
-	ErrIDHeld = fmt.Errorf("%w: an open Kafka transaction has written the same id, and may still commit or abort; retry", ErrUnavailable)
+	ErrIDHeld error = idHeldError{}
 	// ErrIDDeadlock: that transaction also waits for the writer's, which is younger and must abort.
 	ErrIDDeadlock = fmt.Errorf("%w: this transaction and an older one wait for each other's ids; abort it and send its records again", ErrInvalidRecord)
 )
+
+// idHeldError is an ErrUnavailable without that error's text, because the database is healthy.
+type idHeldError struct{}
+
+func (idHeldError) Error() string {
+	return "an open Kafka transaction has written the same id, and may still commit or abort; retry. queen find shows where it is"
+}
+
+func (idHeldError) Unwrap() error { return ErrUnavailable }
 
 // transactionalIDBytesMax keeps an id within a PostgreSQL index entry.
 const transactionalIDBytesMax = 1024

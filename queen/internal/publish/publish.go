@@ -11,6 +11,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -30,9 +31,6 @@ const isolatedBatchesMax = 4
 var ErrQueueChanged = errors.New("the queue was deleted or reconfigured")
 
 var errLocked = errors.New("another session has locked the partition or an id")
-
-// errHeld is model.ErrIDHeld without its advice, because the broker retries.
-var errHeld = errors.New("a message waits for an open Kafka transaction that has written the same id")
 
 // Share is the part of a batch for one partition. Callers embed it beside their rows.
 type Share struct {
@@ -102,7 +100,7 @@ func (p *Publisher) Refuse(ctx context.Context, s *Share, staged *writer.Staged,
 		s.Err = cmp.Or(s.Err, errLocked) // it may only follow a held timer
 	case store.SegmentHeld:
 		p.writer.CountHeld(1)
-		s.Err = errHeld
+		s.Err = fmt.Errorf("a message for partition %q waits for an open Kafka transaction that has written the same id", s.Partition.Name)
 	case store.SegmentGone: // the next batch resolves the queue name again
 		staged.PartitionDeleted()
 		s.Err = ErrQueueChanged

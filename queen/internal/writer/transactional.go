@@ -73,10 +73,19 @@ func (w *Writer) raiseLevelForIDs(ctx context.Context, flushes []*flush) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, w.cfg.CallTimeout)
 	defer cancel()
-	if _, err := w.db.RaiseFeatureLevel(ctx, store.FeatureLargeQueues); err != nil {
-		w.log.Debug("cannot raise the feature level", "error", err)
+	// An attempt beside an older broker would still raise the level as far as that broker allows.
+	heldBack, err := w.db.FeatureHeldBack(ctx, store.FeatureLargeQueues)
+	if heldBack {
+		err = errOlderBroker
+	} else if err == nil {
+		_, err = w.db.RaiseFeatureLevel(ctx, store.FeatureLargeQueues)
+	}
+	if err != nil {
+		w.levelFailed(err) // most clients show only the error's code
 	}
 }
+
+var errOlderBroker = dbcall.OlderBrokerError("queen.dedup.source in a transaction")
 
 func (e *entry) txnRef() store.TxnRef {
 	return store.TxnRef{ID: e.txn.id, Producer: store.ProducerEpoch{ID: e.info.ProducerID, Epoch: e.info.ProducerEpoch}}
@@ -88,7 +97,7 @@ func (e *entry) txnError(v store.PartVerdict) error {
 	case store.PartInsideTxn:
 		return fmt.Errorf("%w: producer %d sent a non-transactional batch while its transaction is open", model.ErrInvalidTxnState, e.info.ProducerID)
 	case store.PartDedupSource:
-		return dbcall.OlderBrokerError("queen.dedup.source in a transaction")
+		return errOlderBroker
 	case store.PartWrongProducer:
 		return dbcall.TxnError(store.TxnWrongProducer, e.txnRef())
 	case store.PartNotAdded:

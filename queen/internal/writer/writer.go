@@ -68,6 +68,7 @@ type Writer struct {
 	runs          *runBuilder
 	decompression decompressionSlots
 	failedBatches failedBatches
+	levelFailed   func(error) // logs why a transactional batch with ids was refused
 	uploads       uploadQueue
 	additions     *groupcommit.Queue[*txnAddition]
 
@@ -104,6 +105,7 @@ func New(cfg Config) *Writer {
 		budget:        newBudget(cfg.PendingBytesMax),
 		metrics:       newMetrics(cfg.Registry),
 		runs:          newRunBuilder(cfg.DB, dbcall.ErrorLogger(cfg.Log, "sort ids")),
+		levelFailed:   dbcall.ErrorLogger(cfg.Log, "accept a transactional batch"),
 		decompression: make(decompressionSlots, cfg.UnpackMax),
 		wake:          make(chan struct{}, cfg.Flushers),
 		uploads:       uploadQueue{wake: make(chan struct{}, 1)},

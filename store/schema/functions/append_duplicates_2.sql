@@ -36,75 +36,95 @@ AS $$
 DECLARE
     c_nil  CONSTANT uuid := '00000000-0000-0000-0000-000000000000';
     c_near CONSTANT integer := 1000;  -- a span's last row usually ends within this many offsets
-    v_from bigint := p_from;
+    v_ids    uuid[] := p_ids;     -- nil once found
+    v_lowest bigint := p_lowest;  -- of this round
+    v_depth  bigint := 1024;
+    v_latest dedup_original[];
 BEGIN
     IF p_completed THEN
         -- A recurring id has many finished copies. Leave out the offsets that all groups have passed.
         p_lowest := GREATEST(p_lowest, p_log_start, LEAST(p_next, COALESCE((SELECT min(g.lowest) FROM group_positions_1(p_partition) g), 0)));
-        v_from := GREATEST(p_from, p_lowest - 1);
     END IF;
-    SELECT array_agg(d.i ORDER BY d.i), array_agg(d.off ORDER BY d.i),
-           array_agg(CASE WHEN d.off >= p_log_start THEN d.hi ELSE 0 END ORDER BY d.i),
-           array_agg(CASE WHEN d.off >= p_log_start THEN d.lo ELSE 0 END ORDER BY d.i),
-           array_agg(p_partition), CASE WHEN count(d.holder) > 0 THEN array_agg(d.holder ORDER BY d.i) END
-      INTO dup_index, dup_offset, dup_hi, dup_lo, dup_partition, dup_holder
-      FROM (
-            SELECT DISTINCT ON (f.i, p_completed AND f.off >= p_next) f.i, f.off, f.hi, f.lo, o.holder
-              FROM (
-                    -- Search each span for its own ids only.
-                    SELECT h.i, t.base_offset + q.k - 1 AS off, t.id_hi AS hi, t.id_lo + q.k - 1 AS lo
-                      FROM unnest(p_span_segment, p_span_from, p_span_to, p_span_hits) WITH ORDINALITY u(seg, a, b, z, n)
-                     CROSS JOIN LATERAL (
-                            SELECT x.base_offset + x.skip AS base_offset, x.id_hi, x.id_lo + x.skip AS id_lo,
-                                   x.hashes[x.skip + 1 : LEAST(u.b, x.end_offset) - x.base_offset + 1] AS hashes,
-                                   x.ttls[x.skip + 1 : LEAST(u.b, x.end_offset) - x.base_offset + 1] AS ttls, x.created_at
-                              FROM (
-                                    -- A span ends in the first row at or above its end. Try a near bound
-                                    -- first, because an index scan reads every matching entry of a page.
-                                    SELECT y.*, GREATEST(u.a - y.base_offset, 0)::integer AS skip FROM log_txns y
-                                     WHERE y.partition_id = p_partition AND y.end_offset >= GREATEST(u.a, p_lowest) AND y.end_offset <= p_from
-                                       AND y.end_offset <= COALESCE((
-                                               SELECT z.end_offset FROM log_txns z
-                                                WHERE z.partition_id = p_partition AND z.end_offset BETWEEN u.b AND u.b + c_near
-                                                ORDER BY z.end_offset LIMIT 1), (
-                                               SELECT z.end_offset FROM log_txns z
-                                                WHERE z.partition_id = p_partition AND z.end_offset >= u.b
-                                                ORDER BY z.end_offset LIMIT 1), p_from)
-                                       AND y.created_at >= p_since
-                                       AND y.end_offset - y.base_offset < 2147483647  -- a mirror's gap can be longer
-                                   ) x
-                            OFFSET 0  -- evaluate once
-                           ) t
-                     CROSS JOIN LATERAL unnest(p_span_ids[COALESCE(p_span_hits[u.n - 1], 0) + 1 : u.z]) h(i)
-                     CROSS JOIN LATERAL (
-                            SELECT CASE WHEN t.ttls IS NULL AND NOT p_completed THEN array_position(t.hashes, p_ids[h.i])
-                                   ELSE (SELECT CASE WHEN p_completed THEN max(a.k) ELSE min(a.k) END FROM unnest(array_positions(t.hashes, p_ids[h.i])) a(k)
-                                          WHERE t.ttls IS NULL OR t.ttls[a.k] = 0 OR t.created_at > p_now - t.ttls[a.k] * interval '1 millisecond')
-                                   END AS k
-                            OFFSET 0  -- evaluate once
-                           ) q
-                     WHERE p_spans AND u.seg = p_segment AND u.b >= p_lowest AND p_ids[h.i] <> c_nil AND q.k IS NOT NULL
-                    UNION ALL
-                    SELECT x.i, x.off, x.hi, x.lo
-                      FROM probe_1(p_partition, v_from, p_next, p_now, p_since, p_ids,
-                                   p_segment, p_uid_segment, p_uid_index, p_uid_hi, p_uid_lo) x
-                     WHERE p_probe
-                   ) f
-             CROSS JOIN LATERAL (SELECT CASE WHEN f.off >= p_open_from OR f.off < p_last_abort
-                                             THEN record_holder_1(p_partition, f.off, p_open_from) END AS holder OFFSET 0) o
-             WHERE f.off >= p_lowest AND o.holder IS DISTINCT FROM -1
-             ORDER BY f.i, p_completed AND f.off >= p_next, f.off >= p_next, CASE WHEN p_completed THEN -f.off END, o.holder IS NOT NULL, f.off
-           ) d;
-    IF p_completed AND dup_index IS NOT NULL OR p_claimed IS NOT NULL THEN
+    LOOP
+        IF p_completed THEN
+            -- One slow job keeps that bound low. So begin at the end, and go further back only for the ids not found yet.
+            v_lowest := GREATEST(p_lowest, p_next - v_depth);
+        END IF;
+        SELECT array_agg(d.i ORDER BY d.i), array_agg(d.off ORDER BY d.i),
+               array_agg(CASE WHEN d.off >= p_log_start THEN d.hi ELSE 0 END ORDER BY d.i),
+               array_agg(CASE WHEN d.off >= p_log_start THEN d.lo ELSE 0 END ORDER BY d.i),
+               array_agg(p_partition), CASE WHEN count(d.holder) > 0 THEN array_agg(d.holder ORDER BY d.i) END
+          INTO dup_index, dup_offset, dup_hi, dup_lo, dup_partition, dup_holder
+          FROM (
+                SELECT DISTINCT ON (f.i, p_completed AND f.off >= p_next) f.i, f.off, f.hi, f.lo, o.holder
+                  FROM (
+                        -- Search each span for its own ids only.
+                        SELECT h.i, t.base_offset + q.k - 1 AS off, t.id_hi AS hi, t.id_lo + q.k - 1 AS lo
+                          FROM unnest(p_span_segment, p_span_from, p_span_to, p_span_hits) WITH ORDINALITY u(seg, a, b, z, n)
+                         CROSS JOIN LATERAL (
+                                SELECT x.base_offset + x.skip AS base_offset, x.id_hi, x.id_lo + x.skip AS id_lo,
+                                       x.hashes[x.skip + 1 : LEAST(u.b, x.end_offset) - x.base_offset + 1] AS hashes,
+                                       x.ttls[x.skip + 1 : LEAST(u.b, x.end_offset) - x.base_offset + 1] AS ttls, x.created_at
+                                  FROM (
+                                        -- A span ends in the first row at or above its end. Try a near bound
+                                        -- first, because an index scan reads every matching entry of a page.
+                                        SELECT y.*, GREATEST(u.a - y.base_offset, 0)::integer AS skip FROM log_txns y
+                                         WHERE y.partition_id = p_partition AND y.end_offset >= GREATEST(u.a, v_lowest) AND y.end_offset <= p_from
+                                           AND y.end_offset <= COALESCE((
+                                                   SELECT z.end_offset FROM log_txns z
+                                                    WHERE z.partition_id = p_partition AND z.end_offset BETWEEN u.b AND u.b + c_near
+                                                    ORDER BY z.end_offset LIMIT 1), (
+                                                   SELECT z.end_offset FROM log_txns z
+                                                    WHERE z.partition_id = p_partition AND z.end_offset >= u.b
+                                                    ORDER BY z.end_offset LIMIT 1), p_from)
+                                           AND y.created_at >= p_since
+                                           AND y.end_offset - y.base_offset < 2147483647  -- a mirror's gap can be longer
+                                       ) x
+                                OFFSET 0  -- evaluate once
+                               ) t
+                         CROSS JOIN LATERAL unnest(p_span_ids[COALESCE(p_span_hits[u.n - 1], 0) + 1 : u.z]) h(i)
+                         CROSS JOIN LATERAL (
+                                SELECT CASE WHEN t.ttls IS NULL AND NOT p_completed THEN array_position(t.hashes, v_ids[h.i])
+                                       ELSE (SELECT CASE WHEN p_completed THEN max(a.k) ELSE min(a.k) END FROM unnest(array_positions(t.hashes, v_ids[h.i])) a(k)
+                                              WHERE t.ttls IS NULL OR t.ttls[a.k] = 0 OR t.created_at > p_now - t.ttls[a.k] * interval '1 millisecond')
+                                       END AS k
+                                OFFSET 0  -- evaluate once
+                               ) q
+                         WHERE p_spans AND u.seg = p_segment AND u.b >= v_lowest AND v_ids[h.i] <> c_nil AND q.k IS NOT NULL
+                        UNION ALL
+                        SELECT x.i, x.off, x.hi, x.lo
+                          FROM probe_1(p_partition, CASE WHEN p_completed THEN GREATEST(p_from, v_lowest - 1) ELSE p_from END, p_next, p_now, p_since, v_ids,
+                                       p_segment, p_uid_segment, p_uid_index, p_uid_hi, p_uid_lo) x
+                         WHERE p_probe
+                       ) f
+                 CROSS JOIN LATERAL (SELECT CASE WHEN f.off >= p_open_from OR f.off < p_last_abort
+                                                 THEN record_holder_1(p_partition, f.off, p_open_from) END AS holder OFFSET 0) o
+                 WHERE f.off >= v_lowest AND o.holder IS DISTINCT FROM -1
+                 ORDER BY f.i, p_completed AND f.off >= p_next, f.off >= p_next, CASE WHEN p_completed THEN -f.off END, o.holder IS NOT NULL, f.off
+               ) d;
+        EXIT WHEN NOT p_completed;
+        v_latest := v_latest || ARRAY(SELECT ROW(p_segment, u.*)::dedup_original
+                                        FROM unnest(dup_index, dup_partition, dup_offset, dup_hi, dup_lo, dup_holder) u);
+        EXIT WHEN v_lowest = p_lowest;
+        FOR k IN 1 .. COALESCE(cardinality(dup_index), 0) LOOP
+            CONTINUE WHEN dup_offset[k] >= p_next;
+            v_ids[dup_index[k]] := c_nil;
+        END LOOP;
+        EXIT WHEN c_nil = ALL (v_ids);
+        v_depth := LEAST(v_depth, 1::bigint << 58) * 16;
+    END LOOP;
+    IF cardinality(v_latest) > 0 OR p_claimed IS NOT NULL THEN
         SELECT array_agg(d.i ORDER BY d.i), array_agg(d.off ORDER BY d.i), array_agg(d.hi ORDER BY d.i), array_agg(d.lo ORDER BY d.i),
                array_agg(d.partition ORDER BY d.i), CASE WHEN count(d.holder) > 0 THEN array_agg(d.holder ORDER BY d.i) END
           INTO dup_index, dup_offset, dup_hi, dup_lo, dup_partition, dup_holder
           FROM (SELECT DISTINCT ON (f.i) f.*
-                  FROM (SELECT * FROM unnest(dup_index, dup_partition, dup_offset, dup_hi, dup_lo, dup_holder) u(i, partition, off, hi, lo, holder)
-                         WHERE CASE WHEN p_completed AND u.holder IS NULL THEN NOT message_finished_1(p_partition, u.off, p_log_start) ELSE true END
+                  FROM (SELECT p_segment, u.* FROM unnest(dup_index, dup_partition, dup_offset, dup_hi, dup_lo, dup_holder) u WHERE NOT p_completed
                         UNION ALL
-                        SELECT c.position, c.partition_id, c.record_offset, c.id_hi, c.id_lo, c.holder FROM unnest(p_claimed) c
-                         WHERE c.segment = p_segment AND p_ids[c.position] <> c_nil) f
+                        SELECT * FROM unnest(v_latest) c
+                         WHERE CASE WHEN c.holder IS NULL THEN NOT message_finished_1(p_partition, c.record_offset, p_log_start) ELSE true END
+                        UNION ALL
+                        SELECT * FROM unnest(p_claimed) c WHERE c.segment = p_segment AND p_ids[c.position] <> c_nil
+                       ) f(segment, i, partition, off, hi, lo, holder)
                  ORDER BY f.i, f.partition = p_partition AND f.off >= p_next, f.holder IS NOT NULL, f.partition <> p_partition, f.off) d;
     END IF;
 END

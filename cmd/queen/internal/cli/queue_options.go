@@ -5,10 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
+	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/queen/api"
@@ -105,31 +104,38 @@ func (c *queueCreateCommand) Validate() error {
 }
 
 // topicNotice tells a user who has asked for a queue how a topic's defaults differ.
-func topicNotice(q *api.Queue) string {
+func (c *queueCreateCommand) topicNotice(q *api.Queue) string {
 	dedup, retention := "deduplication off", "no retention limit by time"
 	if q.DedupWindowSeconds > 0 {
 		dedup = "a deduplication window of " + periodText(1000*int64(q.DedupWindowSeconds))
 	}
-	if ms, err := strconv.ParseInt(string(optionValues(q.Options)["retentionMs"]), 10, 64); err == nil && ms >= 0 {
-		retention = "a retention of " + periodText(ms) + ", after which messages are deleted even if unread"
+	switch ms, err := strconv.ParseInt(string(optionValues(q.Options)["retentionMs"]), 10, 64); {
+	case slices.ContainsFunc(c.TopicConfig, func(pair string) bool { return strings.HasPrefix(pair, "cleanup.policy=") }):
+		retention = "the given cleanup.policy"
+	case err == nil && ms >= 0:
+		retention = "a retention of " + periodText(ms) + ", also for unread messages"
 	}
 	return fmt.Sprintf("%s is a Kafka topic, with %s and %s. Change that with queen queue set; for a job queue, use queen queue create NAME --preset jobs",
 		excerpt(q.Name), dedup, retention)
 }
 
-// periodText writes milliseconds in the syntax of options, with whole days as 7d.
+// periodText writes milliseconds in the largest unit that divides them, such as 7d.
 func periodText(ms int64) string {
-	const day = 24 * 3600 * 1000
-	if ms >= day && (ms%day == 0 || ms > math.MaxInt64/int64(time.Millisecond)) {
-		return itoa(ms/day) + "d"
+	for _, unit := range []struct {
+		ms   int64
+		name string
+	}{{86_400_000, "d"}, {3_600_000, "h"}, {60_000, "m"}, {1000, "s"}} {
+		if ms%unit.ms == 0 {
+			return itoa(ms/unit.ms) + unit.name
+		}
 	}
-	return (time.Duration(ms) * time.Millisecond).String()
+	return itoa(ms) + "ms"
 }
 
 // Run creates a queue or a topic.
 func (c *queueCreateCommand) Run(env *command.Env) error {
 	if c.Preset == "" {
-		return c.create(env, func(q *api.Queue) { notice(env, "%s", topicNotice(q)) })
+		return c.create(env, func(q *api.Queue) { notice(env, "%s", c.topicNotice(q)) })
 	}
 	request := api.ConfigureRequest{Queue: c.Topic, Mode: "create", Preset: c.Preset, Options: optionsObject(c.Option)}
 	return c.report(env, func(broker *client.Client) (*table, error) {

@@ -250,6 +250,7 @@ func TestTransactionalIDsRaiseTheFeatureLevel(t *testing.T) {
 	q.exec(`INSERT INTO brokers (id, instance, host, port, peer_addr, version, functions, heartbeat_at)
 	        VALUES (99, gen_random_uuid(), 'old', 9092, '', '0.3.0', '{feature_level=4}', now() + interval '50 seconds')`)
 	p.sendIDs(queen.ErrUnavailable, 0, "x")
+	equal(t, "the level beside an older broker", q.number(`SELECT feature_level FROM cluster`), fmt.Sprint(store.FeatureShareGroups))
 	q.exec(`DELETE FROM brokers WHERE id = 99`)
 	p.sendIDs(nil, 0, "x").end(commit)
 	equal(t, "the level", q.number(`SELECT feature_level FROM cluster`), fmt.Sprint(store.FeatureLargeQueues))

@@ -135,3 +135,23 @@ func TestUntilCompletedAfterPartitionsWereAdded(t *testing.T) {
 	wantAll(queen.Queued)
 	wantAll(queen.Duplicate)
 }
+
+func TestLatestCopyDecidesBehindASlowJob(t *testing.T) {
+	eachCache(t, func(t *testing.T, e *enginetest.Broker) {
+		q := newTopic(t, e, headerIDs, untilCompleted, func(o *queen.QueueOptions) { o.Unordered = true })
+		q.wantPush("new 0@0, new 0@1, new 0@2", "0/slow", "0/done", "0/again")
+		batch := q.take("", 3)
+		enginetest.AckAll(t, e, only(batch, 1), queen.AckCompleted)
+		enginetest.AckAll(t, e, only(batch, 2), queen.AckCompleted)
+		// The search goes back in steps, and finds the copies in different ones.
+		others := make([]string, 2000)
+		for i := range others {
+			others[i] = fmt.Sprint(i)
+		}
+		wantErr(t, enginetest.ErrorOf(q.produceIDs(0, others...)), nil)
+		q.wantPush("new 0@2003", "0/again")
+		q.wantPush("duplicate 0@0, new 0@2004, duplicate 0@2003, duplicate 0@3, new 0@2005", "0/slow", "0/done", "0/again", "0/0", "0/new")
+		_, m, _, err := e.FindMessage(t.Context(), q.partition(0).ID, []byte("again"))
+		equal(t, "the message of an id", []any{m.Offset, err}, "[2003 <nil>]")
+	})
+}
