@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/google/uuid"
@@ -39,6 +40,9 @@ func releasePeer(version string) peer {
 	return peer{name: version, start: func(ctx context.Context, l *lab, delayed bool) (target, error) {
 		dir, err := l.tempDir()
 		if err != nil {
+			return target{}, err
+		}
+		if err := os.MkdirAll(dir, 0o700); err != nil {
 			return target{}, err
 		}
 		source, err := released.Extract(ctx, version, dir)
