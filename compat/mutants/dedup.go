@@ -47,7 +47,7 @@ func init() {
 
 	add("one group frees the id", groups, finished, "bool_and(", "bool_or(")
 	add("an id is free without a group", groups, finished, "g), false)", "g), true)")
-	add("the lowest original decides", groups, duplicates, "CASE WHEN p_completed THEN -f.off END, ", "")
+	add("the lowest original decides", groups, duplicates, "THEN -f.off WHEN", "THEN f.off WHEN")
 	add("a purged job keeps its id", "TestIDOfAJobThatNoGroup", finished, "p_offset < p_log_start OR ", "")
 
 	add("old copies enter the window", mirrored, "queen/internal/segment/import_ids.go", "timestamp < 0 ||", "true ||")

@@ -143,7 +143,7 @@ DECLARE
     v_probe   boolean;
     v_spans   boolean;
     v_offset  integer;
-    v_in      bigint[];       -- the partitions of the originals
+    v_in      bigint[];       -- the partitions of the originals; null stands for v_pid
     v_holders bigint[];
     v_waiting integer[];
     -- The result of append_claim_1, which serves all segments.
@@ -399,7 +399,7 @@ BEGIN
                     status := CASE WHEN v_waiting IS NULL THEN 5 ELSE 8 END;
                     dup_index := v_waiting; dup_offset := NULL; dup_hi := NULL; dup_lo := NULL;
                 ELSIF dup_index IS NOT NULL OR p_withheld[s] > 0 THEN
-                    dup_compacted := EXISTS (SELECT FROM log_compactions c WHERE c.partition_id = ANY (v_in));
+                    dup_compacted := EXISTS (SELECT FROM log_compactions c WHERE c.partition_id = ANY (COALESCE(v_in, ARRAY[v_pid])));
                     IF v_pid <> ANY (v_in) THEN
                         dup_partition := v_in;
                         dup_name := ARRAY(SELECT COALESCE((SELECT y.name FROM log_partitions y WHERE y.id = u.id), '')

@@ -27,7 +27,7 @@ CREATE FUNCTION append_duplicates_2(
     p_uid_segment integer[], p_uid_index integer[], p_uid_hi bigint[], p_uid_lo bigint[],
     p_span_segment integer[], p_span_from bigint[], p_span_to bigint[], p_span_hits integer[], p_span_ids integer[],
     OUT dup_index integer[], OUT dup_offset bigint[], OUT dup_hi bigint[], OUT dup_lo bigint[],
-    OUT dup_partition bigint[],
+    OUT dup_partition bigint[],  -- may be null if all its elements would be p_partition
     OUT dup_holder bigint[]    -- as in dedup_original; null if all its elements would be
 )
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
@@ -50,14 +50,15 @@ BEGIN
             -- One slow job keeps that bound low. So begin at the end, and go further back only for the ids not found yet.
             v_lowest := GREATEST(p_lowest, p_next - v_depth);
         END IF;
-        SELECT array_agg(d.i ORDER BY d.i), array_agg(d.off ORDER BY d.i),
-               array_agg(CASE WHEN d.off >= p_log_start THEN d.hi ELSE 0 END ORDER BY d.i),
-               array_agg(CASE WHEN d.off >= p_log_start THEN d.lo ELSE 0 END ORDER BY d.i),
-               array_agg(p_partition), CASE WHEN count(d.holder) > 0 THEN array_agg(d.holder ORDER BY d.i) END
-          INTO dup_index, dup_offset, dup_hi, dup_lo, dup_partition, dup_holder
+        -- The aggregates keep the order of d.
+        SELECT array_agg(d.i), array_agg(d.off), array_agg(CASE WHEN d.off >= p_log_start THEN d.hi ELSE 0 END),
+               array_agg(CASE WHEN d.off >= p_log_start THEN d.lo ELSE 0 END), CASE WHEN count(d.holder) > 0 THEN array_agg(d.holder) END
+          INTO dup_index, dup_offset, dup_hi, dup_lo, dup_holder
           FROM (
-                SELECT DISTINCT ON (f.i, p_completed AND f.off >= p_next) f.i, f.off, f.hi, f.lo, o.holder
-                  FROM (
+                SELECT DISTINCT ON (f.i, p_completed AND f.off >= p_next) f.*
+                  FROM (SELECT g.*, CASE WHEN g.off >= p_open_from OR g.off < p_last_abort
+                                         THEN record_holder_1(p_partition, g.off, p_open_from) END AS holder
+                          FROM (
                         -- Search each span for its own ids only.
                         SELECT h.i, t.base_offset + q.k - 1 AS off, t.id_hi AS hi, t.id_lo + q.k - 1 AS lo
                           FROM unnest(p_span_segment, p_span_from, p_span_to, p_span_hits) WITH ORDINALITY u(seg, a, b, z, n)
@@ -93,18 +94,18 @@ BEGIN
                          WHERE p_spans AND u.seg = p_segment AND u.b >= v_lowest AND v_ids[h.i] <> c_nil AND q.k IS NOT NULL
                         UNION ALL
                         SELECT x.i, x.off, x.hi, x.lo
-                          FROM probe_1(p_partition, CASE WHEN p_completed THEN GREATEST(p_from, v_lowest - 1) ELSE p_from END, p_next, p_now, p_since, v_ids,
-                                       p_segment, p_uid_segment, p_uid_index, p_uid_hi, p_uid_lo) x
+                          FROM probe_1(p_partition, CASE WHEN p_completed THEN GREATEST(p_from, v_lowest - 1) ELSE p_from END,
+                                       p_next, p_now, p_since, v_ids, p_segment, p_uid_segment, p_uid_index, p_uid_hi, p_uid_lo) x
                          WHERE p_probe
-                       ) f
-                 CROSS JOIN LATERAL (SELECT CASE WHEN f.off >= p_open_from OR f.off < p_last_abort
-                                                 THEN record_holder_1(p_partition, f.off, p_open_from) END AS holder OFFSET 0) o
-                 WHERE f.off >= v_lowest AND o.holder IS DISTINCT FROM -1
-                 ORDER BY f.i, p_completed AND f.off >= p_next, f.off >= p_next, CASE WHEN p_completed THEN -f.off END, o.holder IS NOT NULL, f.off
+                       ) g WHERE g.off >= v_lowest OFFSET 0) f
+                 WHERE f.holder IS DISTINCT FROM -1
+                 -- A repeat within the segment has an offset from p_next on, and serves only if no stored copy does.
+                 ORDER BY f.i, p_completed AND f.off >= p_next,
+                          CASE WHEN p_completed THEN -f.off WHEN f.holder IS NULL AND f.off < p_next THEN -1 ELSE f.off END, f.off
                ) d;
         EXIT WHEN NOT p_completed;
-        v_latest := v_latest || ARRAY(SELECT ROW(p_segment, u.*)::dedup_original
-                                        FROM unnest(dup_index, dup_partition, dup_offset, dup_hi, dup_lo, dup_holder) u);
+        v_latest := v_latest || ARRAY(SELECT ROW(p_segment, u.i, p_partition, u.off, u.hi, u.lo, u.holder)::dedup_original
+                                        FROM unnest(dup_index, dup_offset, dup_hi, dup_lo, dup_holder) u(i, off, hi, lo, holder));
         EXIT WHEN v_lowest = p_lowest;
         FOR k IN 1 .. COALESCE(cardinality(dup_index), 0) LOOP
             CONTINUE WHEN dup_offset[k] >= p_next;
@@ -118,7 +119,8 @@ BEGIN
                array_agg(d.partition ORDER BY d.i), CASE WHEN count(d.holder) > 0 THEN array_agg(d.holder ORDER BY d.i) END
           INTO dup_index, dup_offset, dup_hi, dup_lo, dup_partition, dup_holder
           FROM (SELECT DISTINCT ON (f.i) f.*
-                  FROM (SELECT p_segment, u.* FROM unnest(dup_index, dup_partition, dup_offset, dup_hi, dup_lo, dup_holder) u WHERE NOT p_completed
+                  FROM (SELECT p_segment, u.i, p_partition, u.off, u.hi, u.lo, u.holder
+                          FROM unnest(dup_index, dup_offset, dup_hi, dup_lo, dup_holder) u(i, off, hi, lo, holder) WHERE NOT p_completed
                         UNION ALL
                         SELECT * FROM unnest(v_latest) c
                          WHERE CASE WHEN c.holder IS NULL THEN NOT message_finished_1(p_partition, c.record_offset, p_log_start) ELSE true END

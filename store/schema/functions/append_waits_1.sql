@@ -34,7 +34,7 @@ BEGIN
             SELECT t.* INTO v_txn FROM transactional_ids t WHERE t.id = p_txn[k];
             WITH waits AS MATERIALIZED (
                 SELECT d.i, d.holder, (SELECT x.serial FROM transaction_partitions x
-                                        WHERE x.producer_id = d.holder AND x.partition_id = d.partition AND x.first_offset <= d.off
+                                        WHERE x.producer_id = d.holder AND x.partition_id = COALESCE(d.partition, p_partition) AND x.first_offset <= d.off
                                         ORDER BY x.serial DESC LIMIT 1) AS serial
                   FROM unnest(p_index, p_in, p_offset, p_holder) d(i, partition, off, holder)
                  WHERE d.i >= v_first AND d.i < v_first + p_span[k] AND d.holder <> p_pid[k]
