@@ -33,7 +33,8 @@ func testLateCommitAfterReset(t *testing.T, repeats int) {
 		{"group whose offsets are deleted", func(g string) error { return enginetest.ErrorOf(e.DeleteOffsets(ctx, g, queen.Fence{}, refs)) }, -1},
 	} {
 		commit := func(offset int64) error {
-			return enginetest.ErrorOf(e.CommitOffsets(ctx, c.group, queen.Fence{}, slices.Repeat([]queen.Cursor{{Partition: refs[0], Offset: offset, Epoch: -1}}, repeats)))
+			cursor := queen.Cursor{Partition: refs[0], Offset: offset, Epoch: -1, Metadata: "only in a commit"}
+			return enginetest.ErrorOf(e.CommitOffsets(ctx, c.group, queen.Fence{}, slices.Repeat([]queen.Cursor{cursor}, repeats)))
 		}
 		expect := func(when string, err error, want int64) {
 			t.Helper()
@@ -47,7 +48,7 @@ func testLateCommitAfterReset(t *testing.T, repeats int) {
 			}
 		}
 		expect("after the first commit", commit(3), 3)
-		deliver := proxy.Delay(t, c.group)
+		deliver := proxy.Delay(t, "only in a commit") // background calls name the group too
 		if err := commit(5); !errors.Is(err, queen.ErrOutcomeUnknown) {
 			t.Fatalf("commit on a lost connection: %v, want ErrOutcomeUnknown", err)
 		}
