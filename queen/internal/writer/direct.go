@@ -107,9 +107,16 @@ func (f *flush) references(u *upload) []byte {
 	if u == nil {
 		return nil
 	}
+	// The buffer of a batch that has its result may belong to another request by now.
+	released := map[*byte]bool{}
+	for _, e := range f.seg.entries {
+		if len(e.batch) > 0 && e.done() {
+			released[&e.batch[0]] = true
+		}
+	}
 	data, found := make([]byte, 0, len(f.batches)*store.ReferenceLen), 0
 	for i, ref := range u.refs {
-		if found < len(f.batches) && bytes.Equal(u.batches[i], f.batches[found]) {
+		if found < len(f.batches) && !released[&u.batches[i][0]] && bytes.Equal(u.batches[i], f.batches[found]) {
 			data = ref.AppendTo(data)
 			found++
 		}
