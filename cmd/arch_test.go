@@ -79,6 +79,7 @@ var layers = map[string][][]string{
 	"queen": {
 		{"deliverymodel", "blackbox/write", "blackbox/storage", "blackbox/consume"},
 		{"checkpoint", "maintenance", "merge", "monitor", "deadletter"},
+		{"jobs"},
 		{"httptxn", "kafkatxn"},
 		{"timer", "kv", "outbox", "mirror"},
 		{"delivery", "publish"},

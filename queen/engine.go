@@ -17,6 +17,7 @@ import (
 	"queenmq/queen/internal/groupconfig"
 	"queenmq/queen/internal/hints"
 	"queenmq/queen/internal/httptxn"
+	"queenmq/queen/internal/jobs"
 	"queenmq/queen/internal/kafkatxn"
 	"queenmq/queen/internal/kv"
 	"queenmq/queen/internal/lag"
@@ -66,6 +67,7 @@ type Engine struct {
 	transactions   *httptxn.Service
 	kafkaTxns      *kafkatxn.Service
 	dlq            *deadletter.Service
+	jobs           *jobs.Service
 	retention      *maintenance.Retention
 	checkpoints    *checkpoint.Service
 	blocks         *blocks.Service

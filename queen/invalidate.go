@@ -36,6 +36,18 @@ func (e *Engine) offsetMoved(group string, p *catalog.Partition) {
 	e.blocks.Touch(p)
 }
 
+// jobChanged reports that a job was canceled or made due.
+func (e *Engine) jobChanged(group string, p *catalog.Partition) {
+	e.offsetMoved(group, p)
+	e.readySet.OnSettled(group)
+}
+
+// groupResumed reports that a group may get messages again.
+func (e *Engine) groupResumed(group string) {
+	e.shares.InvalidateGroup(group)
+	e.readySet.Rescan(group)
+}
+
 // written reports a write that this broker has committed, to its own pops and to the other brokers.
 func (e *Engine) written(p *catalog.Partition) {
 	e.reader.Announce(p)

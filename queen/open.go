@@ -15,6 +15,7 @@ import (
 	"queenmq/queen/internal/groupconfig"
 	"queenmq/queen/internal/hints"
 	"queenmq/queen/internal/httptxn"
+	"queenmq/queen/internal/jobs"
 	"queenmq/queen/internal/kafkatxn"
 	"queenmq/queen/internal/kv"
 	"queenmq/queen/internal/lag"
@@ -121,7 +122,7 @@ func (e *Engine) buildServices(cfg Config) {
 	e.groupConfigs = groupconfig.New(groupconfig.Config{DB: cfg.DB, Retrier: e.retrier, CatalogVersion: e.catalog.CatalogVersion})
 	e.groupOffsets = offsets.New(offsets.Config{
 		DB: cfg.DB, Retrier: e.retrier, Brokers: e.brokers, Catalog: e.catalog, Reader: e.reader,
-		OnMove: e.offsetMoved, OnDelete: e.readySet.OnGroupDeleted, ListMax: cfg.KafkaPartitionsMax,
+		OnMove: e.offsetMoved, OnDelete: e.readySet.Rescan, ListMax: cfg.KafkaPartitionsMax,
 	})
 	e.lag = lag.New(lag.Config{
 		Context: e.ctx, DB: cfg.DB, Catalog: e.catalog,
@@ -166,6 +167,10 @@ func (e *Engine) buildServices(cfg Config) {
 	e.mirrors = mirror.New(mirror.Config{DB: cfg.DB, Retrier: e.retrier, Catalog: e.catalog, Admin: e.admin, Reader: e.reader})
 	e.dlq = deadletter.New(deadletter.Config{
 		DB: cfg.DB, Retrier: e.retrier, Catalog: e.catalog, KeyValues: e.keyValues, Transactions: e.transactions, Shares: e.shares,
+	})
+	e.jobs = jobs.New(jobs.Config{
+		DB: cfg.DB, Retrier: e.retrier, Catalog: e.catalog, Reader: e.reader, Shares: e.shares, DeadLetters: e.dlq,
+		OnChange: e.jobChanged, OnResume: e.groupResumed,
 	})
 }
 

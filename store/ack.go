@@ -26,6 +26,8 @@ const AckedMax = 10000
 var (
 	// ErrLeaseLost means that the ack's lease has ended, or that a Kafka commit canceled it.
 	ErrLeaseLost = errors.New("lease lost")
+	// ErrJobCanceled means that a transaction acknowledges a message that was canceled under its lease.
+	ErrJobCanceled = errors.New("job canceled")
 	// ErrTooManyAcked means that the ack would exceed AckedMax.
 	ErrTooManyAcked = errors.New("too many messages acknowledged ahead of the committed offset")
 )
@@ -77,6 +79,9 @@ type Acked struct {
 	Live bool          // the lease is still live
 	Wait time.Duration // the retry delay after a failure, during which nothing is delivered
 	Dead []int64       // offsets that became dead letters
+	// Canceled lists the offsets that were canceled under the lease, and whose acks had no effect. It is set
+	// with Err too.
+	Canceled []int64
 	// Offsets holds the offset that each ack was applied to. It is nil without Copies.
 	Offsets []int64
 	// Unordered is set for the lease of an unordered group. Next and Wait are then unused, and
@@ -144,6 +149,7 @@ type ackedJSON struct {
 	LeaseLive  bool    `json:"lease_live"`
 	WaitMs     int64   `json:"wait_ms"`
 	Dead       []int64 `json:"dead"`
+	Canceled   []int64 `json:"canceled"`
 	Offsets    []int64 `json:"offsets"`
 }
 
@@ -151,7 +157,7 @@ func decodeAcked(results []ackedJSON, acks []CursorAck) (out []Acked) {
 	for i, r := range results {
 		a := Acked{
 			Next: orMinus1(r.NextOffset), Live: r.LeaseLive, Wait: time.Duration(r.WaitMs) * time.Millisecond,
-			Dead: r.Dead, Offsets: r.Offsets, Unordered: IsUnorderedLease(acks[i].Lease),
+			Dead: r.Dead, Canceled: r.Canceled, Offsets: r.Offsets, Unordered: IsUnorderedLease(acks[i].Lease),
 		}
 		if err := ackError(r.Status, acks[i].Group); err != nil {
 			a.Err = fmt.Errorf("ack: %w", err)
@@ -196,7 +202,7 @@ func (db *DB) ResolveIDs(ctx context.Context, partition, from int64, hashes [][1
 	return byHash, byUID, nil
 }
 
-// ackError converts a status of ack_apply_4 to an error. Status 0 is success.
+// ackError converts a status of ack_apply_4 or transaction_4 to an error. Status 0 is success.
 func ackError(verdict int16, group string) error {
 	switch verdict {
 	case 0:
@@ -205,6 +211,8 @@ func ackError(verdict int16, group string) error {
 		return ErrLeaseLost
 	case 2:
 		return fmt.Errorf("group %q has no committed offset in the partition: %w", group, ErrNotFound)
+	case 4:
+		return ErrJobCanceled
 	default:
 		return fmt.Errorf("%w: at most %d", ErrTooManyAcked, AckedMax)
 	}

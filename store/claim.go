@@ -86,6 +86,8 @@ const (
 	ClaimBusy                       // another call holds the cursor's lock
 	ClaimGone                       // the partition does not exist
 	ClaimUnknown                    // the group has neither a cursor here nor an ordered subscription
+	ClaimPaused                     // the group is paused in the partition's queue
+	ClaimLimited                    // the group holds as many messages of that queue as QueueOptions.MaxLeased allows
 )
 
 // Refused is a candidate partition that was checked and not leased.

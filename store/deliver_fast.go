@@ -136,7 +136,7 @@ func (d *Delivered) readAcks(result []byte, acks []RangeAck) error {
 	return err
 }
 
-// readClaim reads a row of claims_fast_1.
+// readClaim reads a row of claims_fast_2.
 func (d *Delivered) readClaim(row *pgbinary.Row, claims []FastClaim) error {
 	i := row.Integer(0) - 1
 	c := &Claim{Left: time.Duration(row.Integer(0)) * time.Millisecond, Next: row.Integer(0), End: row.Integer(0), LastStable: row.Integer(0)}

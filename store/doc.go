@@ -49,13 +49,15 @@
 //	transaction_offsets     the pending offsets of open Kafka transactions
 //	transaction_waits       the open Kafka transactions that wait for an ID of another
 //	cursors          (partition, group) → committed offset, lease, out-of-order acknowledgments
-//	retries          (partition, group, offset) → failure count of an unfinished message
+//	retries          (partition, group, offset) → failure count and last error of an unfinished message
 //	group_checkpoints  (queue, group) → how far its unfinished partitions have been recorded
 //	unfinished_partitions  (queue, group) → those partitions, by due time
 //	leases           lease ID → group and partitions; cursors determines whether it is live
+//	lease_limits     (queue, group) → the lock of its lease limit, and the partitions that hold its leases
+//	canceled_deliveries  (lease or member, partition, group, offset) → a job that was canceled while it ran
 //	dead_letters     dead-lettered messages, by group
 //	dead_segments    copies of the segments that contain dead letters
-//	subscriptions    (queue, group) → the kind and start point of an HTTP group or share group
+//	subscriptions    (queue, group) → the kind and start point of an HTTP group or share group, and its pause
 //	pending_subscriptions  (group, queue name or labels) → the start point in queues that do not exist yet
 //	deleted_subscriptions  (group, queue) → when the group was last deleted there; kept for a while
 //	share_groups     the names of Kafka share groups
@@ -96,7 +98,8 @@
 //  5. group_slots, ascending, then one row of group_record_writes
 //  6. transaction_offsets by primary key; then pending_subscriptions and subscriptions;
 //     then share_partitions by partition and group;
-//     then cursors by ascending partition, each before its rows in retries;
+//     then one row of lease_limits;
+//     then cursors by ascending partition, each before its rows in retries and canceled_deliveries;
 //     then dead_letters, and dead_segments by ascending partition and offset;
 //     then dedup_index by primary key
 //  7. access_state, group_activity, cluster, then brokers, mirrors or mirror_groups
@@ -213,6 +216,7 @@
 //	unordered_many.go          their fast path for many small partitions
 //	stored_ids.go              looking up ids without a lock
 //	unsent.go                  confirming and undoing deliveries
+//	jobs.go                    the state of single jobs, changing them, and pausing groups
 //	deadletters.go             dead letters
 //	kv.go                      the key-value store
 //	timer*.go                  scheduled messages

@@ -68,6 +68,7 @@ type QueueOptions struct {
 	DeleteIdlePartitionsSeconds int  `json:"delete_idle_partitions_seconds"`
 	DedupQueueWide              bool `json:"dedup_queue_wide"`
 	DedupUntilCompleted         bool `json:"dedup_until_completed"`
+	MaxLeased                   int  `json:"max_leased"`
 }
 
 // DedupMaxIDsNone as QueueOptions.DedupMaxIDs sets no limit.
@@ -150,6 +151,7 @@ type QueuePatch struct {
 	DeleteIdlePartitionsSeconds *int  `json:"delete_idle_partitions_seconds,omitempty"`
 	DedupQueueWide              *bool `json:"dedup_queue_wide,omitempty"`
 	DedupUntilCompleted         *bool `json:"dedup_until_completed,omitempty"`
+	MaxLeased                   *int  `json:"max_leased,omitempty"`
 
 	// Level is the feature level that the options need. Applying the patch raises the cluster to it,
 	// or fails with ErrOlderBroker.
@@ -205,7 +207,7 @@ func (db *DB) Configure(ctx context.Context, call uuid.UUID, name string, p Queu
 
 // keptColumns lists the options that are newer than release 0.3.0. Its clients cannot name them, so a
 // replacement of all options keeps them.
-var keptColumns = []string{"delete_idle_partitions_seconds", "dedup_queue_wide", "dedup_until_completed"}
+var keptColumns = []string{"delete_idle_partitions_seconds", "dedup_queue_wide", "dedup_until_completed", "max_leased"}
 
 // withDefaults adds the default of each option that the JSON form of a patch omits, except for keptColumns.
 func withDefaults(patch []byte) ([]byte, error) {

@@ -28,6 +28,7 @@ type ShareKey struct {
 type ShareState struct {
 	Gone       bool      // the queue is deleted; the rest is zero
 	Kind       GroupKind // empty without a subscription
+	Paused     bool      // the group gets no new locks
 	Reset      uuid.UUID // zero until the group has state in the partition
 	Version    int64
 	Start      int64      // the lowest unfinished offset, at least the log start
@@ -57,7 +58,13 @@ func (s *ShareState) Mark() Mark {
 
 // ShareStates returns a group's state in each partition, in order.
 func (db *DB) ShareStates(ctx context.Context, group string, partitions []int64) ([]ShareState, error) {
-	states, epoch, err := collect(ctx, db, db.read, "read share state", db.readError, pgx.RowTo[ShareState], shareStateSQL, []any{group, partitions})
+	scan := func(row pgx.CollectableRow) (s ShareState, err error) {
+		var paused bool
+		err = row.Scan(&s, &paused)
+		s.Paused = paused
+		return s, err
+	}
+	states, epoch, err := collect(ctx, db, db.read, "read share state", db.readError, scan, shareStateSQL, []any{group, partitions})
 	for i := range states {
 		states[i].Epoch = epoch
 	}
@@ -129,6 +136,7 @@ type ShareResult struct {
 	Expiries [][]int        // per element of Grants: how many of its locks have expired in a row
 	Expired  int64          // records whose lock had expired
 	Rejected bool           // records were rejected, and wait for SweepShare
+	Limited  bool           // the group holds as many records as QueueOptions.MaxLeased allows
 	State    ShareState
 }
 
@@ -142,10 +150,13 @@ func (db *DB) ApplyShare(ctx context.Context, call uuid.UUID, c *ShareCall) (Sha
 			Grants   [][][6]int64
 			Expired  int64
 			Rejected bool
+			Paused   bool
+			Limited  bool
 		}
 		err = row.Scan(&raw, &r.State)
 		r.Acked, r.Grants = make([]bool, len(c.Acks)), make([][]ShareGrant, len(c.Wants))
 		r.Expiries, r.Expired, r.Rejected = make([][]int, len(c.Wants)), raw.Expired, raw.Rejected
+		r.Limited, r.State.Paused = raw.Limited, raw.Paused
 		copy(r.Acked, raw.Acked)
 		r.Done = make([]bool, len(c.Done))
 		for _, number := range raw.Finished {

@@ -25,7 +25,7 @@ func init() {
 	acks := sql("acks_fast_2", delivery)
 	acks("ignores the lease", "x.lease_id = p_lease[i] AND ", "")
 	acks("skips messages", " AND x.next_offset = p_first[i]", "")
-	claims := sql("claims_fast_1", delivery)
+	claims := sql("claims_fast_2", delivery)
 	claims("forgets earlier deliveries", " AND x.next_offset > ALL (x.delivered_to)", "")
 	claims("passes the last stable offset", "COALESCE(x.open_from, x.end_offset + 1)", "x.end_offset + 1")
 	claims("ignores an undo", "(SELECT true FROM leases l WHERE l.id = p_lease[i]) IS NULL", "true")

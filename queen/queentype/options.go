@@ -105,6 +105,8 @@ type QueueOptions struct {
 	// DedupUntilCompleted ends an id's window once all HTTP and share groups have finished its latest
 	// message (HTTP: dedupUntil).
 	DedupUntilCompleted bool
+	// MaxLeased limits the messages that an HTTP group or share group holds at once. 0 is unlimited.
+	MaxLeased int
 }
 
 // TopicConfig returns the text of a topic config that was set for this topic or,
@@ -227,6 +229,7 @@ type OptionsPatch struct {
 	DeleteIdlePartitionsSeconds *int
 	DedupQueueWide              *bool
 	DedupUntilCompleted         *bool
+	MaxLeased                   *int
 }
 
 // Apply returns the patched options. For a new queue, pass its defaults as stored too.
@@ -235,7 +238,7 @@ func (p OptionsPatch) Apply(stored, defaults QueueOptions) QueueOptions {
 	if p.Merge {
 		o = stored
 	}
-	o.DeleteIdlePartitionsSeconds = stored.DeleteIdlePartitionsSeconds
+	o.DeleteIdlePartitionsSeconds, o.MaxLeased = stored.DeleteIdlePartitionsSeconds, stored.MaxLeased
 	o.DedupQueueWide, o.DedupUntilCompleted = stored.DedupQueueWide, stored.DedupUntilCompleted
 	if p.DedupWindowSeconds != nil {
 		o.WindowFrom = cmp.Or(p.WindowFrom, WindowConfigured)

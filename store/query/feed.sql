@@ -16,11 +16,12 @@ SELECT s.i, CASE WHEN w.id IS NULL THEN f.feed_position::text END, f.more, p.id,
 -- name: unfinished_scan
 -- The next page of the partitions that groups could claim. See ScanCursor for the arguments and the
 -- order. i counts the selections from 1. Each gets a row without a partition that holds its next
--- cursor. A selection with a name has only that partition. No locks are taken, and the claim decides.
+-- cursor. A selection with a name has only that partition, and a paused group has none. No locks are taken,
+-- and the claim decides.
 -- Indexes: log_txns_feed, both of log_partitions by queue, and the primary keys.
 WITH pages AS MATERIALIZED (
     SELECT s.i, s.queue_id, s.group_name, d.ids || p.ids || f.partitions || ARRAY(
-               SELECT x.id FROM log_partitions x WHERE s.name <> '' AND x.queue_id = s.queue_id AND x.name = s.name) AS candidates,
+               SELECT x.id FROM log_partitions x WHERE s.name <> '' AND NOT c.paused AND x.queue_id = s.queue_id AND x.name = s.name) AS candidates,
            d.due_ats[@limit] AS due_at, d.ids[@limit] AS due_partition,
            CASE WHEN d.ids[@limit] IS NOT NULL THEN c.scan_from WHEN p.ids[@limit] IS NOT NULL THEN p.next END AS scan_from,
            COALESCE(CASE WHEN COALESCE(d.ids[@limit], p.ids[@limit]) IS NOT NULL THEN c.feed_position END, f.feed_position) AS feed_position, f.more
@@ -30,9 +31,11 @@ WITH pages AS MATERIALIZED (
                           WHERE s.feed_position = '' AND s.name = '' AND x.queue_id = s.queue_id AND x.group_name = s.group_name
                             AND x.basis = (SELECT b.basis FROM checkpoint_basis_1(s.queue_id, s.group_name) b) LIMIT 1) k ON true
      CROSS JOIN LATERAL (
-           SELECT COALESCE(NULLIF(s.feed_position, '')::pg_snapshot, k.feed_position) AS feed_position,
-                  CASE WHEN s.feed_position <> '' THEN s.due_at WHEN k.feed_position IS NOT NULL THEN '-infinity' END AS due_at,
-                  CASE WHEN s.feed_position <> '' THEN s.scan_from WHEN k.feed_position IS NOT NULL THEN k.scan_from WHEN s.name = '' THEN 0 END AS scan_from
+           SELECT b.paused, CASE WHEN NOT b.paused THEN COALESCE(NULLIF(s.feed_position, '')::pg_snapshot, k.feed_position) END AS feed_position,
+                  CASE WHEN b.paused THEN NULL WHEN s.feed_position <> '' THEN s.due_at WHEN k.feed_position IS NOT NULL THEN '-infinity' END AS due_at,
+                  CASE WHEN b.paused THEN NULL WHEN s.feed_position <> '' THEN s.scan_from WHEN k.feed_position IS NOT NULL THEN k.scan_from
+                       WHEN s.name = '' THEN 0 END AS scan_from
+             FROM (SELECT (SELECT x.paused_at FROM subscriptions x WHERE x.queue_id = s.queue_id AND x.group_name = s.group_name) IS NOT NULL AS paused OFFSET 0) b
            OFFSET 0) c
      CROSS JOIN LATERAL (
            SELECT array_agg(y.partition_id) AS ids, array_agg(y.due_at) AS due_ats

@@ -1,8 +1,11 @@
 -- Record locks: Kafka share groups and unordered groups.
 
 -- name: share_state
--- The call of share_state_2.
-SELECT share_state_2(u.id, $1) FROM unnest($2::bigint[]) WITH ORDINALITY u(id, i) ORDER BY u.i
+-- The call of share_state_2, and whether the group is paused. Indexes: the primary keys.
+SELECT share_state_2(u.id, $1),
+       (SELECT b.paused_at FROM subscriptions b
+         WHERE b.queue_id = (SELECT p.queue_id FROM log_partitions p WHERE p.id = u.id) AND b.group_name = $1) IS NOT NULL
+  FROM unnest($2::bigint[]) WITH ORDINALITY u(id, i) ORDER BY u.i
 
 -- name: share_apply
 -- The call of share_apply_3, and the state that it left.
@@ -33,8 +36,8 @@ SELECT k.partition_id, k.group_name, d.due, d.crowded, d.next_at - now()
  ORDER BY k.partition_id, k.group_name
 
 -- name: share_sweep
--- The call of share_sweep_2.
-SELECT expired, more FROM share_sweep_2($1, $2)
+-- The call of share_sweep_3.
+SELECT expired, more FROM share_sweep_3($1, $2)
 
 -- name: share_init
 -- The call of share_init_1.

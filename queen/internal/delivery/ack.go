@@ -66,6 +66,9 @@ func (svc *Service) applyAcks(ctx context.Context, cursors []CursorAcks, out []q
 		for n, at := range c.Index {
 			out[at].Err = failed
 			out[at].Dead = failed == nil && slices.Contains(v.Dead, c.Offsets[n])
+			if slices.Contains(v.Canceled, c.Offsets[n]) {
+				out[at].Err = model.ErrJobCanceled
+			}
 		}
 	}
 	return again
@@ -108,6 +111,7 @@ func (svc *Service) ackUntilKnown(ctx context.Context, acks []store.CursorAck) (
 	for i, at := range order {
 		v := results[i]
 		out[at] = v
+		svc.readySet.OnSettled(sorted[i].Group)
 		if v.Err == nil && !v.Live {
 			svc.LeaseEnded(sorted[i].Group, sorted[i].Partition, v)
 		}
@@ -147,9 +151,14 @@ func (svc *Service) LeaseEnded(group string, partition int64, v store.Acked) {
 	svc.readySet.ended(group, partition, svc.readySet.hasMore(group, partition, v.Next), v.Wait)
 }
 
+// Settled tells the ready set that a group has acknowledged messages.
+func (svc *Service) Settled(group string) { svc.readySet.OnSettled(group) }
+
 // AckError translates the store's rejection of an ack into a public error.
 func AckError(c *store.CursorAck, err error) error {
 	switch {
+	case errors.Is(err, store.ErrJobCanceled):
+		return model.ErrJobCanceled
 	case store.IsUnorderedLease(c.Lease):
 		return fmt.Errorf("%w: lease %s has expired, or one of these messages was already acknowledged", model.ErrLeaseLost, c.Lease)
 	case errors.Is(err, store.ErrLeaseLost):

@@ -18,7 +18,7 @@ func (svc *Service) acceptRepeated(ctx context.Context, acks []queentype.Ack, ou
 	var refused map[ackKey][]int
 	for i := range acks {
 		a, err := &acks[i], out[i].Err
-		if err == nil || a.Status != queentype.AckCompleted || !store.IsUnorderedLease(a.LeaseID) ||
+		if err == nil || a.Status != queentype.AckCompleted || !store.IsUnorderedLease(a.LeaseID) || errors.Is(err, model.ErrJobCanceled) ||
 			!errors.Is(err, model.ErrLeaseLost) && !errors.Is(err, model.ErrUnresolvable) {
 			continue
 		}

@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
-	"slices"
 	"strings"
 	"time"
 
@@ -139,9 +137,6 @@ func (svc *Service) resolve(ctx context.Context, k ackKey, acks []queentype.Ack,
 		if err != nil {
 			return nil, nil, err
 		}
-		if k.lease != uuid.Nil && batch.offsets == nil {
-			return slices.Repeat([]int64{underLostLease}, len(index)), nil, nil
-		}
 	}
 	offsets = make([]int64, len(index))
 	var missing []int
@@ -154,8 +149,15 @@ func (svc *Service) resolve(ctx context.Context, k ackKey, acks []queentype.Ack,
 		}
 	}
 	copies = batch.copiesOf(offsets)
-	if len(missing) == 0 {
-		return offsets, copies, nil
+	missing, err = svc.resolveCanceled(ctx, k, acks, index, offsets, missing)
+	if len(missing) == 0 || err != nil {
+		return offsets, copies, err
+	}
+	if k.lease != uuid.Nil && batch.offsets == nil {
+		for _, n := range missing {
+			offsets[n] = underLostLease
+		}
+		return offsets, nil, nil
 	}
 	ids := make([][]byte, len(index))
 	for n, i := range index {
@@ -206,7 +208,7 @@ func (svc *Service) readLease(ctx context.Context, k ackKey) (leasedBatch, error
 	if err != nil || span.Lease == uuid.Nil {
 		return leasedBatch{}, dbcall.Wrap("resolve ids", err)
 	}
-	msgs, err := svc.readIDs(ctx, k.partition, [][2]int64{{span.Next, span.End}})
+	msgs, err := svc.reader.ReadIDs(ctx, k.partition, [][2]int64{{span.Next, span.End}})
 	if err != nil {
 		return leasedBatch{}, err
 	}
@@ -227,56 +229,4 @@ func (svc *Service) spanOf(ctx context.Context, k ackKey) (store.LeasedSpan, err
 		span.Lease, span.End = uuid.Nil, -1
 	}
 	return span, err
-}
-
-// idReadBytes is how much readIDs reads for each offset that it still needs.
-const idReadBytes = 4 << 10
-
-// readIDs returns the ids and offsets of the messages in ascending offset ranges.
-func (svc *Service) readIDs(ctx context.Context, partition int64, ranges [][2]int64) (msgs []queentype.StoredMessage, err error) {
-	var at int64
-	// seek moves at to the first wanted offset from an offset on, and reports whether there is one.
-	seek := func(offset int64) bool {
-		for ; len(ranges) > 0; ranges = ranges[1:] {
-			at = max(offset, ranges[0][0])
-			if at <= ranges[0][1] {
-				return true
-			}
-		}
-		return false
-	}
-	for seek(at) {
-		size := int(min((ranges[0][1]-at+1)*idReadBytes, popBytesMax))
-		got, err := svc.db.ReadCommitted(ctx, []store.ReadSpan{{Partition: partition, Offset: at, MaxBytes: size}}, size)
-		if err != nil {
-			return nil, dbcall.Wrap("resolve ids", err)
-		}
-		if at < got[0].LogStart {
-			at = got[0].LogStart
-			continue
-		}
-		if len(got[0].Segments) == 0 {
-			break
-		}
-		filter := segment.NewFilter(got[0].LastStable, got[0].Aborted)
-		for _, row := range got[0].Segments {
-			s, err := filter.Load(row)
-			if err != nil {
-				return nil, err
-			}
-			err = s.Messages(at, math.MaxInt, func(m queentype.StoredMessage) bool {
-				if seek(m.Offset) && at == m.Offset {
-					msgs = append(msgs, queentype.StoredMessage{TransactionID: slices.Clone(m.TransactionID), Offset: m.Offset})
-				}
-				return seek(m.Offset + 1)
-			})
-			if err != nil {
-				return nil, fmt.Errorf("resolve ids: %w", err)
-			}
-			if !seek(row.End + 1) {
-				break
-			}
-		}
-	}
-	return msgs, nil
 }

@@ -54,7 +54,7 @@ func TestWritesThatDoNotFitAreLeftToAScan(t *testing.T) {
 	if b.set.needsPage(now, time.Hour, 0) {
 		t.Error("a full set is scanned at once")
 	}
-	b.take(b.set, readyWriteMax-readyRescan+1)
+	b.take(b.set, readyWriteMax-readyRescan+1, time.Now())
 	if !b.set.needsPage(now, time.Hour, 0) {
 		t.Error("a set that is running out is not scanned")
 	}
@@ -67,7 +67,7 @@ func TestLongBacklogsTakeTurnsWithThePartitionsOnDisk(t *testing.T) {
 	b.page(readyLow, now)
 	served := map[int64]bool{}
 	for range 20 { // scan intervals
-		for _, p := range b.take(b.set, readyMax) {
+		for _, p := range b.take(b.set, readyMax, time.Now()) {
 			served[p.ID] = true
 			b.leased(b.set, p, time.Minute, 0)
 			b.ended("g", p.ID, true, 0)

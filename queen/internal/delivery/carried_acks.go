@@ -68,6 +68,7 @@ func (svc *Service) applyCarried(ctx context.Context, c *carriedAcks) {
 		svc.applyAll(ctx, []CursorAcks{c.cursor}, c.out)
 		return
 	}
+	svc.readySet.OnSettled(c.fast.Group)
 	for _, at := range c.cursor.Index {
 		c.out[at].Err = dbcall.Wrap("ack", c.fast.Err)
 	}

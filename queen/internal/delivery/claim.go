@@ -169,6 +169,11 @@ func (svc *Service) recordClaims(s *popSet, parts []*catalog.Partition, claims [
 		case store.ClaimUnknown:
 			unknown = append(unknown, p.Queue.ID)
 			svc.readySet.add(s, p)
+		case store.ClaimPaused:
+			svc.readySet.paused(s, p.Queue, requested)
+		case store.ClaimLimited:
+			svc.readySet.limited(s, p.Queue, requested)
+			svc.readySet.addFirst(s, []*catalog.Partition{p})
 		case store.ClaimNothing:
 		}
 	}

@@ -111,7 +111,7 @@ type claimResult struct {
 // in the same commit or before it.
 func (svc *Service) storeClaim(ctx context.Context, r *pop, req store.ClaimRequest, parts []*catalog.Partition) (out claimResult, err error) {
 	options := &parts[0].Queue.Desc.Load().Options
-	fast := len(parts) == 1 && req.Batch <= fastBatchMax && options.DelaySeconds == 0 && options.MaxDeliveries != 1
+	fast := len(parts) == 1 && req.Batch <= fastBatchMax && options.DelaySeconds == 0 && options.MaxDeliveries != 1 && options.MaxLeased == 0
 	if ack := r.carried.pending(); !fast || ack != nil && store.IsUnorderedLease(ack.Lease) {
 		svc.applyCarried(ctx, r.carried)
 	}

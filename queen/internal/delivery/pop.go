@@ -107,7 +107,7 @@ type pop struct {
 // leaseOrWait is the long-poll loop. An unreadable partition fails the pop only if no other
 // partition has messages. A download extends the wait, since the queue is not empty.
 func (svc *Service) leaseOrWait(ctx context.Context, r *pop, s *popSet, arrived time.Time) ([]queentype.Popped, error) {
-	w, skipped := &popWaiter{wake: make(chan struct{}, 1)}, r.unreadable
+	w, skipped := &popWaiter{arrived: arrived, wake: make(chan struct{}, 1)}, r.unreadable
 	leasing := model.WithLoadWait(ctx)
 	for scanned, subscribed := false, false; len(skipped.failed) < unreadableMax; {
 		if err := ctx.Err(); err != nil {
@@ -116,7 +116,7 @@ func (svc *Service) leaseOrWait(ctx context.Context, r *pop, s *popSet, arrived 
 		if err := svc.checkKind(ctx, s, arrived); err != nil {
 			return nil, err
 		}
-		parts := skipped.take(svc.readySet, s, r.Partitions)
+		parts := skipped.take(svc.readySet, s, r.Partitions, arrived)
 		if len(parts) == 0 {
 			parts = svc.readySet.freedBy(s, r.carried.pending())
 		}
@@ -133,7 +133,7 @@ func (svc *Service) leaseOrWait(ctx context.Context, r *pop, s *popSet, arrived 
 			continue
 		}
 		left := r.Wait - time.Since(arrived)
-		if !scanned && (left <= 0 || skipped.err != nil || !svc.readySet.fresh(s, svc.scanInterval())) {
+		if !scanned && (left <= 0 || skipped.err != nil || !svc.readySet.fresh(s, svc.scanInterval())) && !svc.readySet.saturated(s, arrived) {
 			var err error
 			scanned, err = svc.scanShared(ctx, s, arrived)
 			if err != nil {

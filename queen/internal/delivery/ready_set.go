@@ -75,13 +75,15 @@ type ReadySet struct {
 
 	scanPageMax int // immutable
 
-	count atomic.Int64 // len(sets), readable without the lock
+	count        atomic.Int64 // len(sets), readable without the lock
+	holdingCount atomic.Int64 // len(holding), likewise
 
 	mu            sync.Mutex
 	sets          map[popKey]*popSet
 	byTarget      map[target]map[*popSet]struct{}
 	labelled      map[*popSet]struct{}
 	held          map[heldKey]map[*popSet]struct{} // sets in which each partition is deferred
+	holding       map[*popSet]struct{}             // sets that have holds
 	deferredCount int                              // deferred partitions in all sets
 	deadlines     deadlineHeap                     // their deadlines
 	leaseEnds     [leaseEndsMax]leaseEnd           // by partition id; a collision leaves the repair to the next scan
@@ -113,17 +115,18 @@ type popSet struct {
 	lastSignal uint64
 
 	backedOff map[int64]*catalog.Partition // could not be read; see endBackoff
+	holds     map[int64]hold               // by queue
 
 	waiting list.List // of *popWaiter, first come first served
 	pops    list.List // of popStart, for the pops in progress; oldest first
 	usedAt  time.Time
 
-	scanned        scanStart     // of the last complete scan
-	scanCost       time.Duration // its estimated cost
-	partial        *partialScan  // nil unless a scan has more pages
-	pagedAt        time.Time     // when the last page was read
-	drops          uint64        // counts the ready partitions that did not fit
-	groupDeletedAt time.Time     // responses to earlier queries may describe the deleted group
+	scanned  scanStart     // of the last complete scan
+	scanCost time.Duration // its estimated cost
+	partial  *partialScan  // nil unless a scan has more pages
+	pagedAt  time.Time     // when the last page was read
+	drops    uint64        // counts the ready partitions that did not fit
+	rescanAt time.Time     // responses to earlier queries may describe the group before its deletion or resumption
 	// positions has, by queue, where the feed continues after the last scan.
 	positions  map[int64]store.FeedPosition
 	followedAt time.Time
@@ -145,8 +148,9 @@ type deferral struct {
 
 // popWaiter is a parked pop.
 type popWaiter struct {
-	wake chan struct{} // holds one wake-up
-	at   *list.Element // guarded by ReadySet.mu; nil unless parked
+	arrived time.Time
+	wake    chan struct{} // holds one wake-up
+	at      *list.Element // guarded by ReadySet.mu; nil unless parked
 }
 
 // NewReadySet returns an empty ReadySet.
@@ -154,7 +158,7 @@ func NewReadySet() *ReadySet {
 	return &ReadySet{
 		started: make(chan struct{}, 1), scanPageMax: scanPageMax,
 		sets: map[popKey]*popSet{}, byTarget: map[target]map[*popSet]struct{}{},
-		labelled: map[*popSet]struct{}{}, held: map[heldKey]map[*popSet]struct{}{},
+		labelled: map[*popSet]struct{}{}, held: map[heldKey]map[*popSet]struct{}{}, holding: map[*popSet]struct{}{},
 	}
 }
 
@@ -226,20 +230,28 @@ func (rs *ReadySet) drop(s *popSet) {
 	}
 }
 
-// take removes up to n ready partitions, and wakes the next waiter if more remain.
+// take removes up to n ready partitions for a pop that arrived at the given time, and wakes the next waiter if more remain.
 // Unordered partitions move to the back instead, and stay until a pop finds them drained.
-func (rs *ReadySet) take(s *popSet, n int) []*catalog.Partition {
+func (rs *ReadySet) take(s *popSet, n int, arrived time.Time) []*catalog.Partition {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	rs.promoteDue(time.Now())
-	var taken []*catalog.Partition
+	if !s.hasReadyFor(arrived) {
+		return nil
+	}
+	var taken, passed []*catalog.Partition
 	for len(taken) < n && len(s.ready) > 0 {
 		p := s.ready[0]
 		s.ready = s.ready[1:]
-		if s.isReady[p.ID] { // otherwise it was leased since
+		if s.heldFor(p, arrived) {
+			passed = append(passed, p)
+		} else if s.isReady[p.ID] { // otherwise it was leased since
 			delete(s.isReady, p.ID)
 			taken = append(taken, p)
 		}
+	}
+	if passed != nil {
+		s.ready = append(passed, s.ready...)
 	}
 	if len(s.ready) == 0 {
 		s.ready = nil // free the backing array
@@ -360,11 +372,12 @@ func (rs *ReadySet) release(s *popSet, id int64) {
 	}
 }
 
-// tick marks partitions ready whose deadline has passed.
+// tick marks partitions ready whose deadline has passed, and ends the holds that are over.
 func (rs *ReadySet) tick(now time.Time) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	rs.promoteDue(now)
+	rs.endHolds(func(_ *popSet, h hold) bool { return !h.until.After(now) })
 }
 
 // promoteDue marks due partitions ready and returns the number of heap entries it visited. The
@@ -446,8 +459,8 @@ func (rs *ReadySet) OnOffsetMoved(group string, p *catalog.Partition) {
 	}
 }
 
-// OnGroupDeleted forces a new scan for a group whose offsets were deleted.
-func (rs *ReadySet) OnGroupDeleted(group string) {
+// Rescan forces a new scan for a group that was resumed, or whose offsets were deleted.
+func (rs *ReadySet) Rescan(group string) {
 	if rs.count.Load() == 0 {
 		return
 	}
@@ -455,7 +468,7 @@ func (rs *ReadySet) OnGroupDeleted(group string) {
 	defer rs.mu.Unlock()
 	for k, s := range rs.sets {
 		if k.group == group {
-			s.scanned, s.partial, s.groupDeletedAt = scanStart{}, nil, time.Now()
+			s.scanned, s.partial, s.rescanAt = scanStart{}, nil, time.Now()
 		}
 	}
 }
@@ -512,7 +525,7 @@ func (rs *ReadySet) fresh(s *popSet, every time.Duration) bool {
 func (rs *ReadySet) park(s *popSet, w *popWaiter) bool {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	if len(s.ready) > 0 {
+	if s.hasReadyFor(w.arrived) {
 		return false
 	}
 	w.at = s.waiting.PushBack(w)

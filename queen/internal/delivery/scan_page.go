@@ -160,7 +160,7 @@ func (rs *ReadySet) recordPage(page *setPage, began time.Time, cost time.Duratio
 	defer rs.mu.Unlock()
 	s := page.set
 	s.pagedAt = began
-	if s.partial != page.continued || s.groupDeletedAt.After(page.start.at) {
+	if s.partial != page.continued || s.rescanAt.After(page.start.at) {
 		return
 	}
 	if page.continued == nil {

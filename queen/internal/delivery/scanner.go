@@ -154,7 +154,7 @@ func (svc *Service) scanShared(ctx context.Context, s *popSet, arrived time.Time
 func (rs *ReadySet) hasPage(s *popSet, t time.Time) bool {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	return s.pagedAt.After(t) && len(s.ready) > 0
+	return s.pagedAt.After(t) && s.hasReadyFor(t)
 }
 
 // share runs work unless it is done. The set's pops take turns, so one run serves all that wait for it.

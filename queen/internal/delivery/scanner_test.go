@@ -27,7 +27,7 @@ func TestWriteDuringALeaseMakesThePartitionReady(t *testing.T) {
 			rs.OnWrite(p)
 		}
 		rs.ended("g", 1, false, 0)
-		if got := len(rs.take(s, 1)) == 1; got != wrote {
+		if got := len(rs.take(s, 1, time.Now())) == 1; got != wrote {
 			t.Errorf("written during the lease: %v, ready afterwards: %v", wrote, got)
 		}
 	}
@@ -58,7 +58,7 @@ func TestTickVisitsOnlyDuePartitions(t *testing.T) {
 		visited := rs.promoteDue(begun.Add(after))
 		rs.mu.Unlock()
 		var got []int64
-		for _, p := range rs.take(s, 10) {
+		for _, p := range rs.take(s, 10, time.Now()) {
 			got = append(got, p.ID)
 		}
 		if !slices.Equal(got, want) || visited != wantVisited {

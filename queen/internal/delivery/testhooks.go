@@ -44,7 +44,7 @@ func (rs *ReadySet) Enter(r queentype.PopRequest) (*PopSet, error) {
 }
 
 func (rs *ReadySet) Leave(s *PopSet)                            { rs.leave(s, s.pops.Front()) }
-func (rs *ReadySet) Take(s *PopSet, n int) []*catalog.Partition { return rs.take(s, n) }
+func (rs *ReadySet) Take(s *PopSet, n int) []*catalog.Partition { return rs.take(s, n, time.Now()) }
 func (rs *ReadySet) QueuesOf(s *PopSet) []*catalog.Queue        { return rs.queuesOf(s) }
 func (rs *ReadySet) SetScanPageMax(n int)                       { rs.scanPageMax = n }
 func (rs *ReadySet) Lock()                                      { rs.mu.Lock() }

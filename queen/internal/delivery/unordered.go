@@ -63,6 +63,7 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *pop, s *popSet, parts
 	} else {
 		svc.applyCarried(ctx, r.carried)
 	}
+	requested := time.Now()
 	results, err := svc.cfg.Shares.Lease(ctx, req)
 	svc.applyCarried(ctx, r.carried)
 	counted := slices.ContainsFunc(results, func(l share.Leased) bool { return l.Counted })
@@ -74,6 +75,11 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *pop, s *popSet, parts
 			got = append(got, batch)
 		}
 		switch {
+		case l.Paused:
+			svc.readySet.paused(s, p.Queue, requested)
+			continue
+		case l.Limited:
+			svc.readySet.limited(s, p.Queue, requested)
 		case l.Drained || errors.Is(l.Err, model.ErrUnknownQueue):
 			svc.readySet.drained(s, p, signals[i], l.Due)
 			continue
@@ -165,7 +171,7 @@ func (svc *Service) readUnorderedLease(ctx context.Context, k ackKey) (leasedBat
 	if len(ranges) == 0 {
 		return leasedBatch{}, dbcall.Wrap("resolve ids", err)
 	}
-	msgs, err := svc.readIDs(ctx, k.partition, ranges)
+	msgs, err := svc.reader.ReadIDs(ctx, k.partition, ranges)
 	if err != nil {
 		return leasedBatch{}, err
 	}

@@ -47,13 +47,13 @@ func (u *unreadable) backOff(rs *ReadySet, s *popSet) {
 
 // take is ReadySet.take without the failed partitions. It returns to the loading partition
 // regularly, so that a pop over many partitions uses a download before the cache evicts it.
-func (u *unreadable) take(rs *ReadySet, s *popSet, n int) []*catalog.Partition {
+func (u *unreadable) take(rs *ReadySet, s *popSet, n int, arrived time.Time) []*catalog.Partition {
 	if u.loading != nil && !time.Now().Before(u.retryAt) {
 		rs.addFirst(s, []*catalog.Partition{u.loading})
 		u.loading = nil
 	}
 	for {
-		parts := slices.DeleteFunc(rs.take(s, n), func(p *catalog.Partition) bool {
+		parts := slices.DeleteFunc(rs.take(s, n, arrived), func(p *catalog.Partition) bool {
 			failed := slices.Contains(u.failed, p)
 			if failed {
 				u.recent = append(u.recent, p)

@@ -53,6 +53,7 @@ func (t *transaction) ackRefused(cursor int, err error) *queentype.Transacted {
 // notifyLeasesEnded tells the delivery service which leases the acks ended.
 func (t *transaction) notifyLeasesEnded(acked []store.Acked) {
 	for i, a := range acked {
+		t.svc.delivery.Settled(t.cursors[i].Group)
 		if !a.Live {
 			t.svc.delivery.LeaseEnded(t.cursors[i].Group, t.cursors[i].Partition, a)
 		}

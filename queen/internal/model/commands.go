@@ -24,6 +24,11 @@ func DeleteGroupCommand(group, queue string) string {
 	return Command("group delete", []string{GroupName(group)}, slices.Concat(Flag("queue", queue), []string{"--yes"}))
 }
 
+// ResumeGroupCommand returns the command that resumes a group in a queue.
+func ResumeGroupCommand(group, queue string) string {
+	return Command("group resume", []string{GroupName(group), queue}, nil)
+}
+
 // SetOptionsCommand returns the command that sets queue options, given as NAME=VALUE.
 func SetOptionsCommand(queue string, options ...string) string {
 	return Command("queue set", append([]string{queue}, options...), nil)

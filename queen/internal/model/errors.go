@@ -1,6 +1,9 @@
 package model
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 // The errors that the engine returns. Each listener maps them in one table. Match them
 // with errors.Is; the wrapping text gives details and is safe to show to users.
@@ -95,6 +98,9 @@ var Errors = []error{
 	ErrOffsetOutOfRange, ErrFencedEpoch, ErrUnknownEpoch,
 	ErrInvalidGroup, ErrNotCoordinator, ErrUnknownGroup, ErrGroupNotEmpty, ErrMetadataTooLarge, ErrLeaseLost, ErrUnresolvable,
 }
+
+// ErrJobCanceled refuses the ack of a job that was canceled under its lease.
+var ErrJobCanceled = fmt.Errorf("%w: the job was canceled; the lease keeps its other messages", ErrLeaseLost)
 
 // ErrNewerSegment means that a segment is intact, but in a format this broker cannot read.
 var ErrNewerSegment = errors.New("a newer broker wrote it: upgrade this broker, or retry at another")

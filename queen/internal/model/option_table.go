@@ -5,6 +5,8 @@ import (
 	"math"
 	"reflect"
 	"strings"
+
+	"queenmq/store"
 )
 
 // OptionSpecs has a row for each queue option. Defaults, validation, the HTTP API, its OpenAPI
@@ -119,6 +121,11 @@ var OptionSpecs = []*OptionSpec{
 		Field: "MaxDeliveries", Name: "maxDeliveries", Max: RetryLimitMax, Unlimited: true,
 		Section: SectionConsumers, Label: "Delivery limit",
 		Help: "Deliveries to one group before a message is dead-lettered, even if no failure was reported. The last permitted delivery holds only that message.",
+	},
+	{
+		Field: "MaxLeased", Name: "maxLeased", Max: store.AckedMax, Unlimited: true, LargeQueues: true, Kept: true,
+		Section: SectionConsumers, Label: "Lease limit",
+		Help: "How many messages an HTTP group or share group may hold at once, across all its workers.",
 	},
 	{
 		Field: "CumulativeAck", Name: "ackMode", Choices: []string{"individual", "cumulative"},

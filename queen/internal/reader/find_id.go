@@ -37,7 +37,7 @@ func (rd *Reader) FindID(ctx context.Context, q queentype.IDQuery) (queentype.ID
 	if len(q.ID) == 0 || len(q.ID) > model.IDBytesMax {
 		return queentype.IDSearch{}, fmt.Errorf("%w: the id has %d bytes, must have 1 to %d", model.ErrInvalidRequest, len(q.ID), model.IDBytesMax)
 	}
-	late := nearsDeadline(ctx)
+	late := NearsDeadline(ctx)
 	span, wide, err := rd.spanToSearch(ctx, q)
 	if err != nil {
 		return queentype.IDSearch{}, err
@@ -85,8 +85,8 @@ func (rd *Reader) FindID(ctx context.Context, q queentype.IDQuery) (queentype.ID
 	return rd.scanForID(ctx, q, rows, late)
 }
 
-// nearsDeadline returns a function that reports whether only a fifth of the time of ctx is left.
-func nearsDeadline(ctx context.Context) func() bool {
+// NearsDeadline returns a function that reports whether only a fifth of the time of ctx is left.
+func NearsDeadline(ctx context.Context) func() bool {
 	deadline, limited := ctx.Deadline()
 	stop := deadline.Add(-time.Until(deadline) / 5)
 	return func() bool { return limited && time.Now().After(stop) }
@@ -158,22 +158,9 @@ func (rd *Reader) queueWideOriginal(ctx context.Context, queue int64, id []byte)
 
 // indexedIDs queries the index of a span of partitions. It keeps only one row of each kind more than
 // FindID can use. timedOut means that it left partitions out because it was late.
-func (rd *Reader) indexedIDs(ctx context.Context, all store.Span, id []byte, late func() bool) (kept []store.IDRow, timedOut bool, _ error) {
-	var uid *store.UID
-	if hi, lo, ok := segment.ParseID(id); ok {
-		uid = &store.UID{Hi: hi, Lo: lo}
-	}
-	from, to := all.From, all.To
+func (rd *Reader) indexedIDs(ctx context.Context, all store.Span, id []byte, late func() bool) (kept []store.IDRow, timedOut bool, err error) {
 	matches, unindexed := 0, 0
-	for from < to && matches <= idMatchesMax {
-		span := store.Span{Queue: all.Queue, From: from, To: min(from+idPartitionsStep, to)}
-		if from >= idPartitionsMany {
-			span.To = min(from+idLargeStep, to)
-		}
-		rows, err := rd.db.FindID(ctx, span, dedup.Of(id), uid)
-		if err != nil {
-			return nil, false, dbcall.Wrap("find an id", err)
-		}
+	timedOut, err = rd.queryIndex(ctx, all, id, late, func(rows []store.IDRow) (more bool, _ error) {
 		for _, row := range rows {
 			if row.Offset >= 0 {
 				kept, matches = append(kept, row), matches+1
@@ -181,19 +168,59 @@ func (rd *Reader) indexedIDs(ctx context.Context, all store.Span, id []byte, lat
 				kept, unindexed = append(kept, row), unindexed+1
 			}
 		}
-		if span.To == to {
-			break
+		return matches <= idMatchesMax, nil
+	})
+	return kept, timedOut, err
+}
+
+// SearchIndex passes the results of store.DB.FindID to visit, some partitions at a time. If the id counts
+// in the whole queue, that is only its original. timedOut means that it stopped because it was late.
+func (rd *Reader) SearchIndex(ctx context.Context, q queentype.IDQuery, late func() bool, visit func([]store.IDRow) (more bool, _ error)) (timedOut bool, _ error) {
+	span, wide, err := rd.spanToSearch(ctx, q)
+	if err != nil {
+		return false, err
+	}
+	if wide && q.Partition == "" {
+		original, err := rd.queueWideOriginal(ctx, span.Queue, q.ID)
+		if err != nil {
+			return false, dbcall.Wrap("find an id", err)
+		}
+		if original != nil {
+			_, err = visit(original)
+			return false, err
+		}
+	}
+	return rd.queryIndex(ctx, span, q.ID, late, visit)
+}
+
+func (rd *Reader) queryIndex(ctx context.Context, all store.Span, id []byte, late func() bool, visit func([]store.IDRow) (more bool, _ error)) (timedOut bool, _ error) {
+	var uid *store.UID
+	if hi, lo, ok := segment.ParseID(id); ok {
+		uid = &store.UID{Hi: hi, Lo: lo}
+	}
+	for from, to := all.From, all.To; from < to; {
+		span := store.Span{Queue: all.Queue, From: from, To: min(from+idPartitionsStep, to)}
+		if from >= idPartitionsMany {
+			span.To = min(from+idLargeStep, to)
+		}
+		rows, err := rd.db.FindID(ctx, span, dedup.Of(id), uid)
+		if err != nil {
+			return false, dbcall.Wrap("find an id", err)
+		}
+		more, err := visit(rows)
+		if err != nil || !more || span.To == to {
+			return false, err
 		}
 		following, err := rd.db.PartitionPage(ctx, span.Queue, span.To, 1) // numbers may have gaps
 		if err != nil || len(following) == 0 {
-			return kept, false, dbcall.Wrap("find an id", err)
+			return false, dbcall.Wrap("find an id", err)
 		}
 		from = following[0].Number
 		if late() {
-			return kept, true, nil
+			return true, nil
 		}
 	}
-	return kept, false, nil
+	return false, nil
 }
 
 // scanForID reads the messages below each partition's index, oldest first.

@@ -36,6 +36,7 @@ type operation struct {
 	leaseAcked store.Acked
 	err        error     // of want
 	proposed   bool      // records were read for want
+	limited    bool      // the group has reached the queue's lease limit
 	ripe       time.Time // see proposal.ripe
 	granted
 }
@@ -43,7 +44,7 @@ type operation struct {
 // acquire runs op, and repeats its acquisition while it only loses races or passes holes.
 func (svc *Service) acquire(ctx context.Context, p *partition, op *operation) {
 	svc.run(ctx, p, op)
-	for op.err == nil && op.records == 0 && op.proposed && op.want.First && ctx.Err() == nil && p.hasRecords(op.want.LocksMax, op.committed) {
+	for op.err == nil && op.records == 0 && op.proposed && !op.limited && op.want.First && ctx.Err() == nil && p.hasRecords(op.want.LocksMax, op.committed) {
 		*op = operation{want: op.want, committed: op.committed, attempt: op.attempt + 1, ackErr: op.ackErr}
 		svc.Undos.Await(ctx, p.Group)
 		svc.run(ctx, p, op)
@@ -97,12 +98,15 @@ func (svc *Service) commit(ctx context.Context, p *partition, ops []*operation) 
 		}
 	}
 	for i, grants := range result.Grants {
-		if op := wanting[i]; len(grants) > 0 {
+		op := wanting[i]
+		op.limited = result.Limited
+		if len(grants) > 0 {
 			op.granted = offer.collect(grants, result.Expiries[i])
 			op.origin, op.requested = attemptOf(id, call, i), requested
 		}
 	}
-	if len(result.State.Available) > 0 || len(result.State.Retries) > 0 || result.State.Unfinished < before.Unfinished {
+	refused := result.Limited || result.State.Paused // waking would only repeat the call
+	if !refused && (len(result.State.Available) > 0 || len(result.State.Retries) > 0) || result.State.Unfinished < before.Unfinished {
 		svc.cfg.Waiters.Wake(releaseSignal(p.Partition))
 	}
 }

@@ -204,13 +204,18 @@ func (f *fetch) acquire(ctx context.Context, since time.Time) (done bool, err er
 	}
 	served := 0
 	f.loading = false
+	limited := map[int64]bool{} // the queues whose lease limit is reached
 	for i, p := range f.parts {
+		log, _ := p.view()
+		if limited[log.Queue.ID] {
+			continue
+		}
 		op := &operation{ack: f.ack, want: &want, committed: s.ShareReadCommitted}
 		f.acquireInTurn(ctx, p, op)
 		if f.ack != nil {
 			f.ack, *f.ackErr = nil, op.ackErr
 		}
-		if log, state := p.view(); op.records == 0 && (state.Gone || log.Queue.Deleted.Load()) {
+		if _, state := p.view(); op.records == 0 && (state.Gone || log.Queue.Deleted.Load()) {
 			op.err = catalog.UnknownQueueError(queentype.QueueRef{TopicID: log.Queue.Topic})
 		}
 		if errors.Is(op.err, model.ErrLoading) {
@@ -218,6 +223,9 @@ func (f *fetch) acquire(ctx context.Context, since time.Time) (done bool, err er
 		}
 		*f.results[i] = queentype.ShareFetched{Err: op.err, Batches: op.batches, Acquired: op.ranges}
 		if op.err == nil && op.records == 0 {
+			if op.limited {
+				limited[log.Queue.ID] = true
+			}
 			continue
 		}
 		if op.records > 0 {

@@ -32,6 +32,8 @@ type Leased struct {
 	Counted      bool          // Messages is a last attempt that has been counted; see MaySend
 	Err          error         // of reading this partition
 	Unsubscribed bool          // the group was deleted, or has another kind
+	Paused       bool          // the group gets nothing from the queue
+	Limited      bool          // the group has reached the queue's lease limit, perhaps with Messages
 	Drained      bool          // PostgreSQL confirmed that no further message is available
 	Due          time.Duration // with Drained: when a lease or delay ends; 0 if there is none
 }
@@ -76,7 +78,7 @@ func (svc *Service) Lease(ctx context.Context, r LeaseRequest) (out []Leased, er
 		grants = append(grants, got)
 		out = append(out, leased)
 		more := got.deductFrom(&want)
-		if !more {
+		if !more || leased.Paused || leased.Limited { // the other partitions are probably of the same queue
 			break
 		}
 	}
@@ -111,11 +113,14 @@ func (svc *Service) leaseFrom(ctx context.Context, log *catalog.Partition, group
 		if op.err == nil && p.hasRecords(want.LocksMax, true) {
 			svc.acquire(ctx, p, &op)
 		}
-		if op.err != nil || op.records > 0 || op.proposed && (!want.First || ctx.Err() != nil) {
-			return Leased{Messages: op.messages, Err: op.err}, op.granted
+		if op.err != nil || op.records > 0 || op.limited || op.proposed && (!want.First || ctx.Err() != nil) {
+			return Leased{Messages: op.messages, Err: op.err, Limited: op.limited}, op.granted
 		}
 	}
 	_, s := p.view()
+	if s.Paused && s.Kind == p.kind {
+		return Leased{Paused: true}, granted{}
+	}
 	out := Leased{Unsubscribed: !s.Gone && s.Kind != p.kind, Drained: s.Gone || s.Kind == p.kind}
 	due := s.Due
 	if due.IsZero() || !op.ripe.IsZero() && op.ripe.Before(due) {

@@ -31,7 +31,7 @@ func (svc *Service) wholeCandidates(group string, parts []*catalog.Partition) in
 	n := slices.IndexFunc(parts, func(p *catalog.Partition) bool {
 		d := p.Queue.Desc.Load()
 		return d.Partitions < svc.wholeFrom || d.Options.DelaySeconds > 0 || d.Options.MaxDeliveries == 1 || d.Options.CumulativeAck ||
-			svc.partitions[partitionKey{store.ShareKey{Partition: p.ID, Group: group}, store.GroupUnordered}] != nil
+			d.Options.MaxLeased > 0 || svc.partitions[partitionKey{store.ShareKey{Partition: p.ID, Group: group}, store.GroupUnordered}] != nil
 	})
 	if n < 0 {
 		return len(parts)

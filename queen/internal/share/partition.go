@@ -2,6 +2,7 @@ package share
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -111,6 +112,18 @@ func (svc *Service) Invalidate(key store.ShareKey) (log *catalog.Partition) {
 	return log
 }
 
+// InvalidateGroup is Invalidate for all partitions.
+func (svc *Service) InvalidateGroup(group string) {
+	svc.mu.Lock()
+	keys := slices.Collect(maps.Keys(svc.partitions))
+	svc.mu.Unlock()
+	for _, key := range keys {
+		if key.Group == group {
+			svc.Invalidate(key.ShareKey)
+		}
+	}
+}
+
 // releaseSignal is the key in Waiters that wakes only the share fetches of a partition.
 func releaseSignal(partition int64) int64 { return -partition }
 
@@ -172,7 +185,7 @@ func (svc *Service) refresh(ctx context.Context, since time.Time, parts ...*part
 // hasRecords reports whether an acquisition could succeed, judging from memory.
 func (p *partition) hasRecords(locksMax int, committed bool) bool {
 	log, s := p.view()
-	return s.Kind == p.kind && (len(s.Available) > 0 || s.Unfinished < int64(locksMax) && (len(s.Retries) > 0 || s.Next < readableEnd(log, committed)))
+	return s.Kind == p.kind && !s.Paused && (len(s.Available) > 0 || s.Unfinished < int64(locksMax) && (len(s.Retries) > 0 || s.Next < readableEnd(log, committed)))
 }
 
 // readableEnd returns the first offset that a consumer cannot read yet.

@@ -72,7 +72,7 @@ func (p *proposal) addReplay(ctx context.Context, offset, key int64) (err error)
 	return nil
 }
 
-// ReplayedIDs returns the id and offset of each of the offsets that is an unfinished replay.
+// ReplayedIDs returns the id, offset and time of each of the offsets that is an unfinished replay.
 func (svc *Service) ReplayedIDs(ctx context.Context, k store.ShareKey, offsets []int64) (msgs []queentype.StoredMessage, err error) {
 	if len(offsets) == 0 {
 		return nil, nil
@@ -88,7 +88,7 @@ func (svc *Service) ReplayedIDs(ctx context.Context, k store.ShareKey, offsets [
 		}
 		if seg != nil {
 			err = seg.Messages(r[0], 1, func(m queentype.StoredMessage) bool {
-				msgs = append(msgs, queentype.StoredMessage{TransactionID: slices.Clone(m.TransactionID), Offset: m.Offset})
+				msgs = append(msgs, queentype.StoredMessage{TransactionID: slices.Clone(m.TransactionID), Offset: m.Offset, CreatedAt: m.CreatedAt})
 				return false
 			})
 		}

@@ -17,13 +17,15 @@
 --   2 the group has no cursor here
 --   3 more than p_acked_max offsets would be done ahead of the cursor, or failing
 --
+-- An ack for a message that was canceled under p_lease has no effect, and is listed in canceled with any status.
+--
 -- A lease ends when all its messages are done, or at the first one that is returned. In the
 -- second case its holder may still send a late ack for each remaining message, until
 -- that message is leased again. The partition pauses for the longest delay of the returned messages.
 --
--- Locks: the cursor, then its rows in retries. The caller passes letters to
+-- Locks: the cursor, then its rows in retries and canceled_deliveries. The caller passes letters to
 -- dead_letters_add_2 after it has locked its last cursor.
--- Indexes: cursors_pkey, retries_pkey, log_partitions_pkey, queues_pkey.
+-- Indexes: the primary keys.
 CREATE FUNCTION ack_apply_4(
     p_group     text,
     p_partition bigint,
@@ -41,6 +43,7 @@ CREATE FUNCTION ack_apply_4(
     OUT wait_ms     bigint,    -- the retry delay that starts now, or null
     OUT dead        bigint[],
     OUT offsets     bigint[],  -- with p_copies: the offset each ack was applied to
+    OUT canceled    bigint[],
     OUT letters     jsonb      -- null if there are none
 )
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
@@ -73,7 +76,9 @@ BEGIN
     IF v_cursor.delivery_as_of IS DISTINCT FROM v_cursor.committed_at THEN
         v_cursor := delivery_reset_2(v_cursor);
     END IF;
-    SELECT q.* INTO v_queue FROM log_partitions p
+    SELECT q.*, ARRAY(SELECT d.record_offset FROM canceled_deliveries d
+                       WHERE d.holder = p_lease::text AND d.partition_id = p_partition AND d.group_name = p_group) AS canceled
+      INTO v_queue FROM log_partitions p
      CROSS JOIN LATERAL (SELECT x.id, x.retry_limit, x.max_deliveries, x.cumulative_ack,
                                 x.dlq_disabled AND x.dlq_after_retries_disabled AS skips
                            FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
@@ -91,10 +96,13 @@ BEGIN
         v_open := ARRAY(SELECT generate_series(v_cursor.next_offset, v_cursor.lease_end) EXCEPT SELECT unnest(v_cursor.acked));
     END IF;
     IF p_copies IS NOT NULL THEN
-        p_offsets := ack_copies_1(p_offsets, p_copies, v_open);
+        p_offsets := ack_copies_1(p_offsets, p_copies, v_open || v_queue.canceled);
         offsets := p_offsets;
     END IF;
-    IF 0 > ANY (p_offsets) OR (CASE WHEN v_late THEN NOT p_offsets <@ v_open
+    IF v_queue.canceled && p_offsets THEN
+        canceled := ARRAY(SELECT unnest(p_offsets) INTERSECT SELECT unnest(v_queue.canceled));
+    END IF;
+    IF 0 > ANY (p_offsets) OR (CASE WHEN v_late THEN NOT p_offsets <@ (v_open || canceled)
                                     ELSE p_lease IS NOT NULL AND (NOT lease_live OR v_cursor.lease_id <> p_lease
                                                                   OR p_consumer AND v_cursor.lease_end < ANY (p_offsets)) END) THEN
         status := 1;
@@ -104,7 +112,7 @@ BEGIN
         v_implied := ARRAY(
             SELECT o FROM unnest(v_open) o
              WHERE o < (SELECT max(c.o) FROM (SELECT u.o FROM unnest(p_offsets, p_outcomes) u(o, outcome) WHERE u.outcome = 0
-                                              INTERSECT SELECT unnest(v_open)) c)
+                                              INTERSECT SELECT unnest(v_open || canceled)) c)
             EXCEPT SELECT unnest(p_offsets));
     END IF;
 
@@ -137,6 +145,9 @@ BEGIN
     END IF;
     status := 0;
     next_offset := v_cursor.next_offset + v_n;
+    IF canceled IS NOT NULL THEN
+        PERFORM canceled_forget_1(p_lease::text, p_partition, p_group, canceled);
+    END IF;
 
     -- A postponed delivery is subtracted at its offset, and added back for the offsets below it.
     IF 5 = ANY (p_outcomes) THEN
@@ -172,19 +183,24 @@ BEGIN
     -- Record dead letters and failures.
     IF dead <> '{}' THEN
         SELECT jsonb_agg(jsonb_build_object(
-                   'queue', v_queue.id, 'partition', p_partition, 'group', p_group, 'offset', a.o, 'reason', COALESCE(a.reason, ''),
-                   'failures', a.failed::integer + COALESCE((SELECT r.failures FROM retries r WHERE r.partition_id = p_partition
-                                                                AND r.group_name = p_group AND r.record_offset = a.o), 0)))
+                   'queue', v_queue.id, 'partition', p_partition, 'group', p_group, 'offset', a.o, 'failures', a.failed::integer + COALESCE(r.failures, 0),
+                   'reason', letter_reason_1(CASE WHEN NOT a.exhausted THEN COALESCE(a.reason, '') END, delivery_count_1(v_cursor, a.o),
+                                             v_queue.max_deliveries, r.last_error)))
           INTO letters
-          FROM (SELECT u.o, bool_or(u.outcome = 1) AS failed,
+          FROM (SELECT u.o, bool_or(u.outcome = 1) AS failed, bool_or(u.outcome = 4) AS exhausted,
                        (array_agg(u.reason ORDER BY u.i) FILTER (WHERE u.reason <> ''))[1] AS reason
                   FROM unnest(p_offsets, p_outcomes, p_reasons) WITH ORDINALITY u(o, outcome, reason, i)
-                 WHERE u.o = ANY (dead) GROUP BY u.o) a;
+                 WHERE u.o = ANY (dead) GROUP BY u.o) a
+          LEFT JOIN LATERAL (SELECT x.failures, x.last_error FROM retries x
+                              WHERE x.partition_id = p_partition AND x.group_name = p_group AND x.record_offset = a.o LIMIT 1) r ON true;
     END IF;
     IF v_failed <> '{}' THEN
-        INSERT INTO retries AS r (partition_id, group_name, record_offset, failures)
-        SELECT p_partition, p_group, f, 1 FROM unnest(v_failed) f
-        ON CONFLICT (partition_id, group_name, record_offset) DO UPDATE SET failures = r.failures + 1;
+        INSERT INTO retries AS r (partition_id, group_name, record_offset, failures, last_error)
+        SELECT p_partition, p_group, u.o, 1, (array_agg(u.reason ORDER BY u.i) FILTER (WHERE u.reason <> ''))[1]
+          FROM unnest(p_offsets, p_outcomes, p_reasons) WITH ORDINALITY u(o, outcome, reason, i)
+         WHERE u.outcome = 1 AND u.o IN (SELECT unnest(v_failed)) GROUP BY u.o
+        ON CONFLICT (partition_id, group_name, record_offset) DO UPDATE
+           SET failures = r.failures + 1, last_error = COALESCE(EXCLUDED.last_error, r.last_error);
     END IF;
     IF v_returned THEN
         SELECT NULLIF(max(COALESCE(u.delay, CASE WHEN u.outcome = 1 THEN retry_delay_1(q, (

@@ -8,6 +8,8 @@
 --   3 another call holds the lock of the cursor or of the subscription
 --   4 the partition does not exist
 --   5 the group has neither a cursor here nor an ordered subscription to the queue
+--   6 the group is paused in the queue
+--   7 the group has leased as many messages of the queue as max_leased allows
 -- The caller should offer a candidate without any row again.
 --
 -- With max_deliveries, a message's last permitted delivery is isolated: it is the only
@@ -19,8 +21,8 @@
 -- A lease ends below the last stable offset, but may cover markers and aborted records.
 -- A group without a cursor starts at the first segment stored after it subscribed.
 --
--- Locks: the lease's advisory lock; cursors in ascending partition, and the subscription (shared)
--- of a new one, all skipped if locked; then dead_segments or a row in leases.
+-- Locks: the lease's advisory lock; that of leases_left_1 for at most one queue; cursors in ascending
+-- partition, and the subscription (shared) of a new one, all skipped if locked; then dead_segments or a row in leases.
 -- Indexes: log_partitions_pkey, queues_pkey,
 -- subscriptions_pkey, log_txns_pkey, cursors_pkey, log_segments_pkey, leases_pkey.
 CREATE FUNCTION claim_4(
@@ -77,6 +79,10 @@ DECLARE
     v_cursor cursors;
     v_count  bigint;   -- deliveries so far of the first message
     v_isolate boolean;
+    v_locked  boolean := false;  -- a cursor or a limit
+    v_limited bigint;            -- the queue whose limit is locked
+    v_left    integer;           -- of that limit
+    v_most    integer;           -- offsets from this partition
     k        record;
     s        record;
 BEGIN
@@ -98,14 +104,15 @@ BEGIN
         END IF;
         FOR k IN
             SELECT u.id, p.queue_id, p.start_offset, q.id IS NOT NULL AND q.deleted_at IS NULL AS there, q.lease_seconds, q.delay_seconds,
-                   q.max_deliveries, c.next_offset AS at, GREATEST(c.lease_until, c.not_before) AS held, b.created_at AS since, t.stable
+                   q.max_deliveries, q.max_leased, c.next_offset AS at, GREATEST(c.lease_until, c.not_before) AS held,
+                   b.created_at AS since, b.paused_at, t.stable
               FROM unnest(p_partitions) u(id)
               LEFT JOIN LATERAL (SELECT x.queue_id, x.start_offset FROM log_partitions x WHERE x.id = u.id LIMIT 1) p ON true
-              LEFT JOIN LATERAL (SELECT x.id, x.deleted_at, x.lease_seconds, x.delay_seconds, x.max_deliveries FROM queues x
+              LEFT JOIN LATERAL (SELECT x.id, x.deleted_at, x.lease_seconds, x.delay_seconds, x.max_deliveries, x.max_leased FROM queues x
                                   WHERE x.id = p.queue_id LIMIT 1) q ON true
               LEFT JOIN LATERAL (SELECT x.next_offset, x.lease_until, x.not_before FROM cursors x
                                   WHERE x.partition_id = u.id AND x.group_name = p_group LIMIT 1) c ON true
-              LEFT JOIN LATERAL (SELECT x.created_at FROM subscriptions x
+              LEFT JOIN LATERAL (SELECT x.created_at, x.paused_at FROM subscriptions x
                                   WHERE x.queue_id = p.queue_id AND x.group_name = p_group AND x.kind = 'ordered' LIMIT 1) b ON true
               LEFT JOIN LATERAL (SELECT COALESCE(x.open_from, x.end_offset + 1) AS stable FROM log_txns x WHERE x.partition_id = u.id
                                   ORDER BY x.end_offset DESC LIMIT 1) t ON true
@@ -115,6 +122,7 @@ BEGIN
             -- Skip partitions without messages before taking any lock.
             status := CASE WHEN NOT k.there THEN 4
                            WHEN k.at IS NULL AND k.since IS NULL THEN 5
+                           WHEN k.paused_at IS NOT NULL THEN 6
                            WHEN k.held > clock_timestamp() THEN 2 END;
             IF status IS NULL THEN
                 next_offset := GREATEST(k.start_offset, CASE
@@ -124,6 +132,15 @@ BEGIN
                 IF k.stable IS NULL OR next_offset >= k.stable THEN
                     status := 1;
                 END IF;
+            END IF;
+            IF status IS NULL AND k.max_leased > 0 THEN
+                IF k.queue_id IS DISTINCT FROM v_limited THEN
+                    CONTINUE WHEN v_locked;  -- waiting could deadlock
+                    v_left := leases_left_1(k.queue_id, p_group, k.max_leased, p_partitions);
+                    v_limited := k.queue_id;
+                    v_locked := true;
+                END IF;
+                status := CASE WHEN v_left <= 0 THEN 7 END;
             END IF;
             IF status IS NOT NULL THEN
                 IF status = 2 THEN
@@ -135,6 +152,7 @@ BEGIN
             END IF;
 
             -- Lock the cursor and check again.
+            v_locked := true;
             IF k.at IS NULL THEN
                 -- The lock keeps the cursor from outliving a concurrent deletion of its group.
                 INSERT INTO cursors (partition_id, group_name, next_offset, kafka, committed_at, delivery_as_of)
@@ -182,8 +200,7 @@ BEGIN
                     CONTINUE WHEN v_given <> '{}';
                     IF v_count >= k.max_deliveries AND v_cursor.isolated_offset = next_offset THEN
                         PERFORM acks_apply_3(jsonb_build_array(jsonb_build_object(
-                            'group', p_group, 'partition', k.id, 'offsets', ARRAY[next_offset], 'outcomes', ARRAY[4],
-                            'reasons', ARRAY[format('not completed after %s deliveries (maxDeliveries is %s)', v_count, k.max_deliveries)]
+                            'group', p_group, 'partition', k.id, 'offsets', ARRAY[next_offset], 'outcomes', ARRAY[4]
                         )), 2147483647);
                         RETURN;  -- no cursor may be locked after dead_segments
                     END IF;
@@ -191,6 +208,7 @@ BEGIN
                 ELSIF v_given = '{}' THEN
                     v_offsets := p_batch;
                 END IF;
+                v_most := LEAST(v_offsets, CASE WHEN k.queue_id = v_limited THEN v_left END);
                 FOR s IN SELECT x.end_offset, x.base_offset, x.size, x.created_at, x.merged_offsets, x.merged_times FROM log_segments x
                           WHERE x.partition_id = k.id AND x.end_offset >= next_offset
                           ORDER BY x.end_offset
@@ -204,11 +222,11 @@ BEGIN
                         s.end_offset := LEAST(s.end_offset, merged_offset_after(s.merged_offsets, s.merged_times, v_ripe) - 1);
                     END IF;
                     EXIT WHEN NOT v_first AND s.size > v_bytes
-                           OR v_last IS NOT NULL AND s.base_offset >= next_offset + v_offsets;
+                           OR v_last IS NOT NULL AND s.base_offset >= next_offset + v_most;
                     v_bytes := v_bytes - s.size;
                     v_first := false;
                     v_last := s.end_offset;
-                    EXIT WHEN v_last >= next_offset + v_offsets - 1 OR v_wait IS NOT NULL;
+                    EXIT WHEN v_last >= next_offset + v_most - 1 OR v_wait IS NOT NULL;
                 END LOOP;
                 IF v_last IS NULL AND v_wait IS NULL AND NOT v_first AND s.size > v_bytes THEN
                     EXIT;  -- the byte limit is reached
@@ -222,7 +240,8 @@ BEGIN
                 CONTINUE;
             END IF;
 
-            lease_end := LEAST(v_last, next_offset + v_offsets - 1, k.stable - 1);
+            lease_end := LEAST(v_last, next_offset + v_most - 1, k.stable - 1);
+            v_left := v_left - CASE WHEN k.queue_id = v_limited THEN (lease_end - next_offset + 1)::integer ELSE 0 END;
             v_offsets := v_offsets - (lease_end - next_offset + 1)::integer;
             v_ms := COALESCE(p_lease_ms, k.lease_seconds * 1000::bigint);
             v_until := clock_timestamp() + v_ms * interval '1 millisecond';

@@ -1,7 +1,7 @@
 -- claim_many_1 is claim_4 with a set-based fast path for many candidates. That path applies if each
 -- candidate is leased, delayed, finished, or due for a first delivery that is not the last permitted
--- one, with no delay, abort, gap or earlier ack in the way, and if the batches fit p_bytes. It then
--- leaves the same rows as claim_4 would. Otherwise claim_4 serves the whole request.
+-- one, with no pause, limit, delay, abort, gap or earlier ack in the way, and if the batches fit p_bytes.
+-- It then leaves the same rows as claim_4 would. Otherwise claim_4 serves the whole request.
 --
 -- A candidate whose cursor is locked or has just changed gets status 3. Unlike in claim_4, its share
 -- of p_batch does not pass to later candidates.
@@ -29,23 +29,26 @@ BEGIN
     PERFORM pg_advisory_xact_lock(hashtextextended(p_lease::text, 0));
     v_now := clock_timestamp();
     WITH candidates AS MATERIALIZED (
-        SELECT u.i, u.id, p.queue_id, c.ctid AS cursor_row, b.created_at AS since, f.first, f.held, t.stable,
+        SELECT u.i, u.id, p.queue_id, c.ctid AS cursor_row, CASE WHEN c.ctid IS NULL THEN b.created_at END AS since, f.first, f.held, t.stable,
                COALESCE(p_lease_ms, q.lease_seconds * 1000::bigint) AS ms,
                CASE WHEN f.held IS NULL AND f.first < t.stable THEN t.stable - f.first ELSE 0 END AS due,
-               q.id IS NOT NULL AND q.deleted_at IS NULL AND (c.ctid IS NOT NULL OR b.created_at IS NOT NULL) AS known,
+               q.id IS NOT NULL AND q.deleted_at IS NULL AND (c.ctid IS NOT NULL OR b.created_at IS NOT NULL)
+               AND b.paused_at IS NULL AND q.max_leased = 0 AS known,
                q.delay_seconds = 0 AND q.max_deliveries <> 1 AND f.first > COALESCE(t.last_abort, -1) AS plain_log,
                c.ctid IS NULL OR c.next_offset > ALL (c.delivered_to) AS undelivered,
                c.ctid IS NULL OR c.next_offset = f.first AND c.acked = '{}' AND c.late_offsets = '{}' AND c.lease_end IS NULL
                                  AND c.delivery_as_of = c.committed_at AS plain_cursor
           FROM unnest(p_partitions) WITH ORDINALITY u(id, i)
           LEFT JOIN LATERAL (SELECT x.queue_id, x.start_offset FROM log_partitions x WHERE x.id = u.id LIMIT 1) p ON true
-          LEFT JOIN LATERAL (SELECT x.id, x.deleted_at, x.lease_seconds, x.delay_seconds, x.max_deliveries FROM queues x WHERE x.id = p.queue_id LIMIT 1) q ON true
+          LEFT JOIN LATERAL (SELECT x.id, x.deleted_at, x.lease_seconds, x.delay_seconds, x.max_deliveries, x.max_leased FROM queues x
+                              WHERE x.id = p.queue_id LIMIT 1) q ON true
           LEFT JOIN LATERAL (SELECT x.ctid, x.* FROM cursors x WHERE x.partition_id = u.id AND x.group_name = p_group LIMIT 1) c ON true
-          LEFT JOIN LATERAL (SELECT x.created_at FROM subscriptions x
-                              WHERE c.ctid IS NULL AND x.queue_id = p.queue_id AND x.group_name = p_group AND x.kind = 'ordered' LIMIT 1) b ON true
+          LEFT JOIN LATERAL (SELECT x.created_at, x.paused_at FROM subscriptions x
+                              WHERE x.queue_id = p.queue_id AND x.group_name = p_group AND x.kind = 'ordered' LIMIT 1) b ON true
           LEFT JOIN LATERAL (SELECT COALESCE(x.open_from, x.end_offset + 1) AS stable, x.last_abort FROM log_txns x WHERE x.partition_id = u.id
                               ORDER BY x.end_offset DESC LIMIT 1) t ON true
-         CROSS JOIN LATERAL (SELECT GREATEST(p.start_offset, c.next_offset, CASE WHEN b.created_at > '-infinity' THEN first_after_2(u.id, b.created_at) END) AS first,
+         CROSS JOIN LATERAL (SELECT GREATEST(p.start_offset, c.next_offset,
+                                             CASE WHEN c.ctid IS NULL AND b.created_at > '-infinity' THEN first_after_2(u.id, b.created_at) END) AS first,
                                     NULLIF(GREATEST(c.lease_until, c.not_before, v_now), v_now) AS held OFFSET 0) f
          WHERE (SELECT true FROM leases l WHERE l.id = p_lease) IS NULL  -- not a retry, and not undone
     ), reached AS (

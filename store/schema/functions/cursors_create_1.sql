@@ -1,4 +1,4 @@
--- cursors_create_1 creates the missing cursors of claims that claims_fast_1 will then grant. The
+-- cursors_create_1 creates the missing cursors of claims that claims_fast_2 will then grant. The
 -- group must start at the partition's first message. It leaves the same rows as claim_4 would.
 --
 -- Locks: the advisory locks of the leases and of the groups (shared, as in group_lock_1), and the
@@ -25,13 +25,13 @@ BEGIN
                           WHERE x.partition_id = p_partition[i] AND x.end_offset >= p.start_offset ORDER BY x.end_offset LIMIT 1) f
      CROSS JOIN LATERAL (
            SELECT FROM subscriptions b
-            WHERE b.queue_id = p.queue_id AND b.group_name = p_group[i] AND b.kind = 'ordered' AND b.created_at < f.created_at
+            WHERE b.queue_id = p.queue_id AND b.group_name = p_group[i] AND b.kind = 'ordered' AND b.created_at < f.created_at AND b.paused_at IS NULL
               AND t.txn IS NULL AND f.base_offset <= p.start_offset
               AND (f.end_offset >= t.last OR (
                    SELECT z.base_offset <= t.last AND p_bytes[i] >= (
                               SELECT sum(x.size) FROM log_segments x WHERE x.partition_id = p_partition[i] AND x.end_offset BETWEEN p.start_offset AND z.end_offset)
                      FROM log_segments z WHERE z.partition_id = p_partition[i] AND z.end_offset >= t.last ORDER BY z.end_offset LIMIT 1))
-              AND (SELECT q.deleted_at IS NULL AND q.delay_seconds = 0 AND q.max_deliveries <> 1 FROM queues q WHERE q.id = p.queue_id)
+              AND (SELECT q.deleted_at IS NULL AND q.delay_seconds = 0 AND q.max_deliveries <> 1 AND q.max_leased = 0 FROM queues q WHERE q.id = p.queue_id)
               AND pg_try_advisory_xact_lock(hashtextextended(p_lease[i]::text, 0))
               AND pg_try_advisory_xact_lock_shared(hashtextextended(p_group[i], hashtext(current_schema())))
               FOR KEY SHARE SKIP LOCKED) subscribed

@@ -1,4 +1,4 @@
--- deliver_fast_2 runs acks_fast_2 and then claims_fast_1, so that a claim can take the partition
+-- deliver_fast_2 runs acks_fast_2 and then claims_fast_2, so that a claim can take the partition
 -- that an ack has freed. The first row holds the result of the acks, if there are any.
 --
 -- Locks: those of cursors_create_1, which may wait and so comes first; then those of the two
@@ -26,7 +26,7 @@ BEGIN
     END IF;
     IF p_partition <> '{}' THEN
         RETURN QUERY SELECT NULL::jsonb, c.*
-          FROM claims_fast_1(p_group, p_partition, p_lease, p_lease_ms, p_batch, p_bytes, p_held_base, p_held_end, p_held_size) c;
+          FROM claims_fast_2(p_group, p_partition, p_lease, p_lease_ms, p_batch, p_bytes, p_held_base, p_held_end, p_held_size) c;
     END IF;
 END
 $$;

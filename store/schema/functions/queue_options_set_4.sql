@@ -10,7 +10,8 @@ BEGIN
     UPDATE queues SET
         delete_idle_partitions_seconds = p_queue.delete_idle_partitions_seconds,
         dedup_queue_wide = p_queue.dedup_queue_wide,
-        dedup_until_completed = p_queue.dedup_until_completed
+        dedup_until_completed = p_queue.dedup_until_completed,
+        max_leased = p_queue.max_leased
      WHERE id = p_queue.id;
     RETURN QUERY SELECT q.* FROM queue_options_set_3(p_queue) q;
 END

@@ -60,6 +60,9 @@ BEGIN
             END IF;
 
             v_part.failures := v_part.failures + (v_type = 5)::integer;
+            IF v_type = 5 AND p_acks -> i ->> 3 <> '' THEN
+                v_part.last_error := p_acks -> i ->> 3;
+            END IF;
             IF v_type = 7 THEN
                 v_part.deliveries := GREATEST(v_part.deliveries - 1, 0);
                 v_part.last_attempt := false;

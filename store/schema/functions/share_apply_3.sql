@@ -3,10 +3,10 @@
 -- the fields of store.ShareCall, and the result is the JSON form of store.ShareResult.
 --
 -- Nothing is granted if the group was reset or the database epoch has changed since the broker
--- read the state. A retry changes nothing, and returns the grants that are still locked.
+-- read the state, or if the group is paused. A retry changes nothing, and returns the grants that are still locked.
 --
 -- Locks: the call's advisory lock; the subscription (shared) if the state is new; that of
--- share_lock_1; then replayed dead letters and rows of leases. Indexes: the primary keys.
+-- share_lock_1; then replayed dead letters, that of leases_left_1, and rows of leases. Indexes: the primary keys.
 CREATE FUNCTION share_apply_3(
     p_call uuid, p_partition bigint, p_group text, p_kind text, p_reset uuid, p_epoch integer,
     p_acks jsonb, p_closed uuid[], p_wants jsonb,
@@ -27,6 +27,7 @@ DECLARE
     v_n        bigint;
     v_session  uuid;
     v_want     jsonb;
+    v_left     integer;  -- of the queue's max_leased; null without one
     s          share_progress;
     k          record;
     g          record;
@@ -45,10 +46,11 @@ BEGIN
                         ORDER BY r.last_offset))
               FROM jsonb_array_elements(v_result -> 'grants') WITH ORDINALITY w(grants, i) ORDER BY w.i));
     END IF;
-    SELECT p.queue_id, p.start_offset, q.cumulative_ack, (SELECT c.epoch FROM cluster c) AS epoch INTO k FROM log_partitions p
-     CROSS JOIN LATERAL (SELECT x.deleted_at, x.cumulative_ack FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
-     WHERE p.id = p_partition AND q.deleted_at IS NULL
-       AND p_kind = (SELECT b.kind FROM subscriptions b WHERE b.queue_id = p.queue_id AND b.group_name = p_group);
+    SELECT p.queue_id, p.start_offset, q.cumulative_ack, q.max_leased, b.paused_at IS NOT NULL AS paused, (SELECT c.epoch FROM cluster c) AS epoch
+      INTO k FROM log_partitions p
+     CROSS JOIN LATERAL (SELECT x.deleted_at, x.cumulative_ack, x.max_leased FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
+     CROSS JOIN LATERAL (SELECT x.kind, x.paused_at FROM subscriptions x WHERE x.queue_id = p.queue_id AND x.group_name = p_group LIMIT 1) b
+     WHERE p.id = p_partition AND q.deleted_at IS NULL AND b.kind = p_kind;
     IF s.version IS NULL AND p_wants IS NOT NULL THEN
         PERFORM FROM subscriptions b WHERE b.queue_id = k.queue_id AND b.group_name = p_group AND b.kind = p_kind FOR KEY SHARE;
         IF FOUND THEN
@@ -68,6 +70,7 @@ BEGIN
     END IF;
     FOR i IN 0 .. COALESCE(jsonb_array_length(p_acks), 0) - 1 LOOP
         v_n := share_ack_2(s, p_acks -> i ->> 'member', p_acks -> i -> 'ranges', (p_acks -> i -> 'lockMs')::bigint, NULL, NULL);
+        v_n := COALESCE(v_n, share_ack_uncanceled_1(s, p_acks -> i ->> 'member', p_acks -> i -> 'ranges', (p_acks -> i -> 'lockMs')::bigint));
         v_acked := array_append(v_acked, v_n IS NOT NULL);
         IF v_n IS NOT NULL THEN
             s.unfinished := s.unfinished - v_n;
@@ -83,21 +86,33 @@ BEGIN
     END LOOP;
     s.next_offset := GREATEST(s.next_offset, k.start_offset);
 
-    IF p_wants IS NOT NULL AND k.epoch = p_epoch AND (p_reset IS NULL OR p_reset = s.reset_id) THEN
+    IF k.max_leased > 0 AND p_wants IS NOT NULL AND NOT k.paused THEN
+        v_left := leases_left_1(k.queue_id, p_group, k.max_leased, ARRAY[p_partition]);
+    END IF;
+    IF p_wants IS NOT NULL AND k.epoch = p_epoch AND (p_reset IS NULL OR p_reset = s.reset_id) AND NOT k.paused AND v_left IS DISTINCT FROM 0 THEN
+        IF s.skipped IS NOT NULL AND s.skipped_for = s.reset_id THEN
+            SELECT u.* INTO p_firsts, p_lasts, p_producers FROM share_skip_1(s.skipped, p_firsts, p_lasts, p_producers) u;
+        END IF;
         IF s.retries > 0 AND p_firsts[1] < s.next_offset THEN
-            s := share_resume_1(s, p_firsts, p_lasts, (p_wants -> 0 -> 'locksMax')::bigint);
+            s := share_resume_2(s, p_firsts, p_lasts, (p_wants -> 0 -> 'locksMax')::bigint);
         END IF;
         IF p_kind = 'unordered' AND p_producers = '{-1}' AND s.next_offset BETWEEN p_firsts[1] AND p_lasts[1]
-           AND (s.due_at <= clock_timestamp()) IS NOT TRUE THEN
+           AND (s.due_at <= clock_timestamp()) IS NOT TRUE AND v_left IS NULL THEN
             v_fast := share_grant_fast_2(s, p_call, p_wants, p_lasts[1], p_batch_ends, p_batch_totals);
             s.next_offset := COALESCE(v_fast.next_offset, s.next_offset);
             v_grants := COALESCE(v_fast.grants, v_grants);
         END IF;
         FOR i IN jsonb_array_length(v_grants) .. jsonb_array_length(p_wants) - 1 LOOP
             v_want := p_wants -> i;
+            IF v_left IS NOT NULL THEN
+                v_want := v_want || jsonb_build_object('records', LEAST((v_want -> 'records')::integer, v_left), 'exact', true);
+            END IF;
             g := share_grant_3(s, p_kind, v_want, p_firsts, p_lasts, p_producers, p_batch_ends, p_batch_totals);
             s.next_offset := g.next_offset;
             s.unfinished := g.unfinished;
+            IF v_left IS NOT NULL THEN
+                v_left := v_left - (SELECT COALESCE(sum(g.grants[n][2] - g.grants[n][1] + 1), 0) FROM generate_subscripts(g.grants, 1) n);
+            END IF;
             v_grants := v_grants || jsonb_build_array(g.grants);
             IF p_kind = 'unordered' AND g.grants <> '{}' THEN
                 v_n := (v_want -> 'lockMs')::bigint;
@@ -111,10 +126,13 @@ BEGIN
         END LOOP;
     END IF;
 
+    IF s.skipped IS NOT NULL AND (s.skipped_for <> s.reset_id OR s.skipped[1] <= s.next_offset) THEN
+        s := share_skipped_save_1(s);
+    END IF;
     v_n := s.rejected;
     s := share_save_1(s);
     v_result := jsonb_build_object('reset', s.reset_id, 'acked', v_acked, 'finished', v_finished, 'grants', v_grants,
-                                   'expired', v_expired, 'rejected', s.rejected > v_n);
+                                   'expired', v_expired, 'rejected', s.rejected > v_n, 'paused', k.paused, 'limited', v_left = 0);
     PERFORM call_end_1(p_call, v_result);
     RETURN v_result;
 END

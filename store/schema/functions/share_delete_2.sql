@@ -48,7 +48,7 @@ BEGIN
             s := share_lock_1(v_part, p_group);
             IF s.unfinished > 0 THEN
                 PERFORM share_unlock_1(s, NULL, NULL);
-                v_letters := v_letters || share_letters_1(s, NULL, NULL);
+                v_letters := v_letters || share_letters_2(s, NULL, NULL);
             END IF;
             PERFORM share_drop_1(v_part, p_group);
             v_n := v_n + 1;

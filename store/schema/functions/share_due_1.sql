@@ -1,5 +1,5 @@
 -- share_due_1 returns one row for a group's state in a partition:
---   due      share_sweep_2 has work there
+--   due      share_sweep_3 has work there
 --   crowded  at least p_crowd records wait for a retry in share_ranges, as they do below feature level 4
 --   next_at  when its first record lock ends; null if there is none
 --

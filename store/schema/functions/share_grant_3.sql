@@ -103,12 +103,12 @@ BEGIN
                 v_counts := (v_final AND (p_want -> 'confirm')::boolean) IS NOT TRUE;
                 v_acked := COALESCE(LEAST(r.acked_deliveries, r.deliveries), 0);
                 INSERT INTO share_ranges (partition_id, group_name, first_offset, last_offset, state, due_at, member, session,
-                                          deliveries, failures, last_attempt, dead_letter, producer_id, ready_at, dead_segment, acked_deliveries)
+                                          deliveries, failures, last_attempt, dead_letter, producer_id, ready_at, dead_segment, acked_deliveries, last_error)
                 VALUES (s.partition_id, s.group_name, v_at, v_to, 'acquired', v_now + (p_want -> 'lockMs')::bigint * interval '1 millisecond',
                         p_want ->> 'member', (p_want ->> 'session')::uuid, COALESCE(r.deliveries, 0) + v_counts::integer,
                         CASE WHEN p_kind = 'unordered' THEN COALESCE(r.failures, 0) END, v_final AND v_counts,
                         (p_want -> 'deadLetter')::boolean OR r.dead_segment IS NOT NULL,
-                        CASE WHEN r.dead_segment IS NULL THEN NULLIF(p_producers[i], -1) END, r.ready_at, r.dead_segment, v_acked);
+                        CASE WHEN r.dead_segment IS NULL THEN NULLIF(p_producers[i], -1) END, r.ready_at, r.dead_segment, v_acked, r.last_error);
                 unfinished := unfinished + v_to - v_at + 1;
                 grants := grants || ARRAY[[v_at, v_to, COALESCE(r.deliveries, 0) + 1, v_final::integer, (NOT v_counts)::integer,
                                            COALESCE(r.deliveries, 0) - v_acked]];

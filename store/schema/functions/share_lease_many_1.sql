@@ -1,8 +1,9 @@
 -- share_lease_many_1 is the set-based fast path of share_apply_3 for an unordered group's pop from many
 -- small partitions. It serves the leading candidates that have nothing available, or only new messages
 -- that all fit what is left of p_batch and p_bytes. Those must be in PostgreSQL, without gaps or
--- transactions, in a queue without a delay, cumulative acks or a delivery limit of 1. It leases them, and
--- leaves the same state as share_apply_3 would. The broker sends the next candidate there.
+-- transactions, in a queue without a delay, cumulative acks, a lease limit or a delivery limit of 1. The
+-- group must not be paused, and must have none of them canceled. It leases them, and leaves the same
+-- state as share_apply_3 would. The broker sends the next candidate there.
 --
 -- It returns a row without a segment for each candidate served, and then their segments. first_offset is
 -- null if nothing was leased. lost means that another call holds or has changed the state. due_ms is the
@@ -42,12 +43,13 @@ BEGIN
                COALESCE(NULLIF(p_lease_ms, 0), q.lease_seconds * 1000::bigint) AS ms, NOT (q.dlq_disabled AND q.dlq_after_retries_disabled) AS dead_letter,
                b.created_at AS since, COALESCE(s.unfinished, 0) AS unfinished,
                q.deleted_at IS NULL AND q.delay_seconds = 0 AND q.max_deliveries <> 1 AND NOT q.cumulative_ack AND b.created_at IS NOT NULL AND t.open_from IS NULL
+               AND q.max_leased = 0 AND b.paused_at IS NULL AND s.skipped IS NULL
                AND (s.version IS NULL OR s.rejected = 0 AND s.start_offset >= p.start_offset AND (LEAST(s.due_at, s.retry_at) <= v_now) IS NOT TRUE) AS plain
           FROM unnest(p_partitions) WITH ORDINALITY u(id, i)
           LEFT JOIN LATERAL (SELECT x.queue_id, x.start_offset FROM log_partitions x WHERE x.id = u.id LIMIT 1) p ON true
-          LEFT JOIN LATERAL (SELECT x.deleted_at, x.lease_seconds, x.delay_seconds, x.max_deliveries, x.cumulative_ack, x.dlq_disabled, x.dlq_after_retries_disabled
+          LEFT JOIN LATERAL (SELECT x.deleted_at, x.lease_seconds, x.delay_seconds, x.max_deliveries, x.max_leased, x.cumulative_ack, x.dlq_disabled, x.dlq_after_retries_disabled
                                FROM queues x WHERE x.id = p.queue_id LIMIT 1) q ON true
-          LEFT JOIN LATERAL (SELECT x.created_at FROM subscriptions x
+          LEFT JOIN LATERAL (SELECT x.created_at, x.paused_at FROM subscriptions x
                               WHERE x.queue_id = p.queue_id AND x.group_name = p_group AND x.kind = 'unordered' LIMIT 1) b ON true
           LEFT JOIN LATERAL (SELECT x.* FROM share_progress x WHERE x.partition_id = u.id AND x.group_name = p_group ORDER BY x.version DESC LIMIT 1) s ON true
           LEFT JOIN LATERAL (SELECT x.end_offset, x.open_from FROM log_txns x WHERE x.partition_id = u.id ORDER BY x.end_offset DESC LIMIT 1) t ON true

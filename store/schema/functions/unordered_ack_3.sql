@@ -1,6 +1,6 @@
 -- unordered_ack_3 is ack_apply_4 for an unordered group, with the result as JSON. Its status is 1,
--- and nothing is written, unless the lease holds every offset. lease_live is false if the acks
--- may have made messages available: by returning them, or by ending a wait for p_locks_max.
+-- and nothing is written, unless the lease holds every offset that was not canceled. lease_live is
+-- false if the acks may have made messages available: by returning them, or by ending a wait for p_locks_max.
 --
 -- Locks: that of share_lock_1. Indexes: the primary keys.
 CREATE FUNCTION unordered_ack_3(
@@ -19,8 +19,11 @@ DECLARE
     v_delayed jsonb;  -- [offset, the delay of its ack or null] of the messages that may have to wait
     v_letters jsonb;
     v_dead    bigint[];
+    v_canceled bigint[];
 BEGIN
-    SELECT q.id, q.retry_limit, q.retry_delay_ms > 0 OR q.retry_backoff > 1 AS delays, q.cumulative_ack AND p_consumer AS cumulative
+    SELECT q.id, q.retry_limit, q.retry_delay_ms > 0 OR q.retry_backoff > 1 AS delays, q.cumulative_ack AND p_consumer AS cumulative,
+           ARRAY(SELECT d.record_offset FROM canceled_deliveries d
+                  WHERE d.holder = p_lease::text AND d.partition_id = p_partition AND d.group_name = p_group) AS canceled
       INTO v_queue FROM queues q
      WHERE q.id = (SELECT p.queue_id FROM log_partitions p WHERE p.id = p_partition)
        AND (SELECT b.kind FROM subscriptions b WHERE b.queue_id = q.id AND b.group_name = p_group) = 'unordered';
@@ -32,11 +35,14 @@ BEGIN
                          WHERE r.partition_id = p_partition AND r.group_name = p_group AND r.last_offset >= s.start_offset
                            AND r.state = 'acquired' AND r.member = p_lease::text);
         IF p_copies IS NOT NULL THEN
-            p_offsets := ack_copies_1(p_offsets, p_copies, v_open);
+            p_offsets := ack_copies_1(p_offsets, p_copies, v_open || v_queue.canceled);
         END IF;
         v_implied := ARRAY(SELECT o FROM unnest(v_open) o
                             WHERE v_queue.cumulative AND o < (SELECT max(u.o) FROM unnest(p_offsets, p_outcomes) u(o, outcome) WHERE u.outcome = 0)
                            EXCEPT SELECT unnest(p_offsets));
+    END IF;
+    IF v_queue.canceled && p_offsets THEN
+        v_canceled := ARRAY(SELECT unnest(p_offsets) INTERSECT SELECT unnest(v_queue.canceled));
     END IF;
 
     -- Keep one outcome per offset, by the precedence of ack_apply_4, and join equal neighbours.
@@ -49,10 +55,14 @@ BEGIN
                       FROM (SELECT DISTINCT ON (u.o) u.o, COALESCE(u.outcome, 0) AS outcome, COALESCE(u.reason, '') COLLATE "C" AS reason, u.delay,
                                    CASE WHEN COALESCE(u.delay > 0, u.outcome = 1 AND v_queue.delays) THEN u.o END AS alone
                               FROM unnest(p_offsets || v_implied, p_outcomes, p_reasons, p_delays) u(o, outcome, reason, delay)
+                             WHERE (u.o = ANY (v_canceled)) IS NOT TRUE
                              ORDER BY u.o, u.outcome <> 3, u.outcome) d) n
              GROUP BY n.outcome, n.reason, n.alone, n.run) g;
-    IF share_ack_2(s, p_lease::text, v_acks, NULL, v_queue.retry_limit, 0) IS NULL THEN
-        RETURN '{"status": 1}';
+    IF share_ack_2(s, p_lease::text, COALESCE(v_acks, '[]'), NULL, v_queue.retry_limit, 0) IS NULL THEN
+        RETURN jsonb_build_object('status', 1, 'canceled', v_canceled);
+    END IF;
+    IF v_canceled IS NOT NULL THEN
+        PERFORM canceled_forget_1(p_lease::text, p_partition, p_group, v_canceled);
     END IF;
     IF s.replayed THEN
         PERFORM share_replays_done_1(s, v_acks);
@@ -66,15 +76,15 @@ BEGIN
              WHERE q.id = v_queue.id AND held.state = 'available'
         )
         UPDATE share_ranges r SET due_at = w.until, ready_at = w.until, acked_deliveries = r.deliveries FROM waiting w WHERE r.ctid = w.ctid;
-        s := share_defer_1(s);
+        s := share_defer_2(s);
     END IF;
     IF 0 <> ANY (p_outcomes) THEN
-        v_letters := share_letters_1(s, NULL, NULL);
+        v_letters := share_letters_2(s, NULL, NULL);
         v_dead := ARRAY(SELECT (l -> 'offset')::bigint FROM jsonb_array_elements(v_letters) l);
     END IF;
     s.acked_at := clock_timestamp();
     PERFORM share_save_1(s);
-    RETURN jsonb_build_object('status', 0, 'lease_live', 0 = ALL (p_outcomes) AND s.unfinished < p_locks_max, 'dead', v_dead,
+    RETURN jsonb_build_object('status', 0, 'lease_live', 0 = ALL (p_outcomes) AND s.unfinished < p_locks_max, 'dead', v_dead, 'canceled', v_canceled,
                               'offsets', CASE WHEN p_copies IS NOT NULL THEN p_offsets END, 'letters', COALESCE(v_letters, '[]'));
 END
 $$;

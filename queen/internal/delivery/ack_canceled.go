@@ -1,0 +1,31 @@
+package delivery
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"github.com/google/uuid"
+
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/queentype"
+	"queenmq/store"
+)
+
+// resolveCanceled sets the offsets of the acks in missing whose jobs were canceled under their lease, and
+// returns the other elements of missing. The lease no longer holds those jobs, but SQL must see their acks.
+func (svc *Service) resolveCanceled(ctx context.Context, k ackKey, acks []queentype.Ack, index []int, offsets []int64, missing []int) ([]int, error) {
+	if k.lease == uuid.Nil || len(missing) == 0 {
+		return missing, nil
+	}
+	canceled, err := svc.db.CanceledJobs(ctx, k.lease)
+	return slices.DeleteFunc(missing, func(n int) bool {
+		at := slices.IndexFunc(canceled, func(c store.CanceledJob) bool {
+			return c.Partition == k.partition && bytes.Equal(c.ID, acks[index[n]].TransactionID)
+		})
+		if at >= 0 {
+			offsets[n] = canceled[at].Offset
+		}
+		return at >= 0
+	}), dbcall.Wrap("resolve ids", err)
+}

@@ -1,0 +1,124 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/google/uuid"
+
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
+	"queenmq/store"
+)
+
+const canceling = "canceling a job"
+
+// Retry makes a job that waits for a retry due now.
+func (svc *Service) Retry(ctx context.Context, ref queentype.JobRef) (queentype.JobChange, error) {
+	s, job, err := svc.find(ctx, ref)
+	if err != nil {
+		return queentype.JobChange{}, err
+	}
+	c, err := s.change(ctx, job, func(ctx context.Context, call uuid.UUID, k store.ShareKey) (string, error) {
+		return svc.cfg.DB.RetryJob(ctx, call, k, job.Offset)
+	})
+	c.Changed = c.Was == queentype.JobRetrying
+	c.Note = retryNote(&c)
+	return c, dbcall.Wrap("retry a job", err)
+}
+
+func retryNote(c *queentype.JobChange) string {
+	switch {
+	case c.Changed && c.Job.Paused:
+		return "the job is due, but its group is paused; to resume it, run: " + model.ResumeGroupCommand(c.Job.Group, c.Job.Queue)
+	case c.Changed:
+		return ""
+	case c.Was == queentype.JobFinished:
+		return "the job has finished; to run it again, push it with a new id"
+	case c.Was == queentype.JobWaiting:
+		return "the job is waiting for its turn, and has no retry delay of its own"
+	}
+	return "the job is " + string(c.Was)
+}
+
+// Cancel makes a group skip an unfinished job.
+func (svc *Service) Cancel(ctx context.Context, ref queentype.JobRef) (queentype.JobChange, error) {
+	s, job, err := svc.find(ctx, ref)
+	if err != nil {
+		return queentype.JobChange{}, err
+	}
+	if err := s.requireBrokerDelivery("seek the group past the message instead"); err != nil {
+		return queentype.JobChange{}, err
+	}
+	if s.Kind == "" && !unfinished(job.State) { // no reason to create the group
+		return canceled(queentype.JobChange{Job: job, Was: job.State}), svc.cfg.Retrier.AwaitStandby(ctx)
+	}
+	if err := s.subscribe(ctx, canceling); err != nil {
+		return queentype.JobChange{}, err
+	}
+	c, err := s.change(ctx, job, func(ctx context.Context, call uuid.UUID, k store.ShareKey) (string, error) {
+		return svc.cfg.DB.CancelJob(ctx, call, k, job.Offset, job.ID)
+	})
+	if errors.Is(err, store.ErrTooManyAcked) {
+		return c, fmt.Errorf("%w: %d messages of partition %q are already canceled or completed ahead of the group; let it catch up, or seek past them",
+			model.ErrPolicy, store.AckedMax, job.Partition)
+	}
+	return canceled(c), s.writeError(canceling, err)
+}
+
+// canceled completes the result of Cancel.
+func canceled(c queentype.JobChange) queentype.JobChange {
+	c.Changed = unfinished(c.Was)
+	switch j := &c.Job; c.Was {
+	case queentype.JobFinished:
+		c.Note = "the job had already finished"
+	case queentype.JobDead:
+		c.Note = "the job is a dead letter, and does not run unless it is replayed"
+		if j.DeadLetterID != 0 {
+			c.Note += "; to delete it, run: " + model.Command("dlq purge", []string{j.Queue}, slices.Concat(model.Flag("id", fmt.Sprint(j.DeadLetterID)), []string{"--yes"}))
+		}
+	case queentype.JobWaiting, queentype.JobRunning, queentype.JobRetrying:
+	}
+	return c
+}
+
+// change runs a write that returns the job's earlier state, and describes the job again.
+func (s *scope) change(ctx context.Context, job queentype.Job, write func(context.Context, uuid.UUID, store.ShareKey) (string, error)) (c queentype.JobChange, err error) {
+	p, err := s.cfg.Catalog.PartitionByName(ctx, job.Queue, job.Partition)
+	if err != nil {
+		return c, err
+	}
+	call, k := uuid.Must(uuid.NewV7()), store.ShareKey{Partition: job.PartitionID, Group: s.Group}
+	err = s.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) error {
+		was, err := write(ctx, call, k)
+		c.Was = queentype.JobState(was)
+		return err
+	})
+	s.cfg.Shares.Invalidate(k) // also after an unknown outcome
+	s.cfg.OnChange(s.Group, p)
+	if err != nil {
+		return c, err
+	}
+	// The write has committed, so a failure from here on must not look like a refusal.
+	err = s.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) error {
+		rows, err := s.cfg.DB.JobStates(ctx, k, []int64{job.Offset})
+		if err != nil {
+			return fmt.Errorf("%w: %v", store.ErrOutcomeUnknown, err) //nolint:errorlint // the cause must not match as a refusal
+		}
+		c.Job = s.job(place{job.PartitionID, job.Partition}, &rows[0], &queentype.StoredMessage{TransactionID: job.ID, CreatedAt: job.CreatedAt})
+		return nil
+	})
+	return c, err
+}
+
+// Canceled returns the canceled jobs of a lease for which it has sent no ack yet.
+func (svc *Service) Canceled(ctx context.Context, lease uuid.UUID) (jobs []queentype.CanceledJob, _ error) {
+	rows, err := svc.cfg.DB.CanceledJobs(ctx, lease)
+	for _, r := range rows {
+		jobs = append(jobs, queentype.CanceledJob{ID: r.ID, PartitionID: r.Partition, Offset: r.Offset})
+	}
+	return jobs, dbcall.Wrap("find canceled jobs", err)
+}

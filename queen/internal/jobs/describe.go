@@ -1,0 +1,89 @@
+package jobs
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/queentype"
+	"queenmq/store"
+)
+
+// place is a partition.
+type place struct {
+	id   int64
+	name string
+}
+
+func unfinished(state queentype.JobState) bool {
+	return state != queentype.JobFinished && state != queentype.JobDead
+}
+
+// job joins the state of a job with its message.
+func (s *scope) job(p place, row *store.JobRow, m *queentype.StoredMessage) queentype.Job {
+	j := queentype.Job{
+		Queue: s.queue.Name(), Group: s.groupName(), Kind: s.Kind, Paused: s.Paused,
+		ID: m.TransactionID, Partition: p.name, PartitionID: p.id, Offset: row.Offset, CreatedAt: m.CreatedAt,
+		State: queentype.JobState(row.State), Attempts: row.Deliveries, Failures: row.Failures, LastError: row.LastError, DeadLetterID: row.Letter,
+	}
+	if j.State == queentype.JobRunning {
+		j.LeaseEnd = dbcall.TimeOrZero(row.Until)
+		return j
+	}
+	j.NextRun = dbcall.TimeOrZero(row.Until)
+	ripe := j.CreatedAt.Add(time.Duration(s.queue.Describe().Options.DelaySeconds) * time.Second)
+	if j.State == queentype.JobWaiting && s.Kind != store.GroupShare && !s.Kafka && ripe.After(j.CreatedAt) && ripe.After(j.NextRun) && ripe.After(time.Now()) {
+		j.NextRun = ripe
+	}
+	return j
+}
+
+// messagesAt returns the ids and times of the messages at ascending offsets, from the log or from the
+// group's unfinished replays. An offset without a message is left out.
+func (s *scope) messagesAt(ctx context.Context, partition int64, offsets []int64) (map[int64]*queentype.StoredMessage, error) {
+	var ranges [][2]int64
+	for _, o := range offsets {
+		if n := len(ranges) - 1; n >= 0 && ranges[n][1]+1 == o {
+			ranges[n][1] = o
+		} else {
+			ranges = append(ranges, [2]int64{o, o})
+		}
+	}
+	found := make(map[int64]*queentype.StoredMessage, len(offsets))
+	add := func(msgs []queentype.StoredMessage, err error) error {
+		for i := range msgs {
+			found[msgs[i].Offset] = &msgs[i]
+		}
+		return err
+	}
+	if err := add(s.cfg.Reader.ReadIDs(ctx, partition, ranges)); err != nil {
+		return nil, err
+	}
+	missing := slices.DeleteFunc(slices.Clone(offsets), func(o int64) bool { return found[o] != nil })
+	return found, add(s.cfg.Shares.ReplayedIDs(ctx, store.ShareKey{Partition: partition, Group: s.Group}, missing))
+}
+
+// describeStarted adds the messages to jobs, which are ordered by partition and offset. It leaves out
+// the offsets that hold no message, such as those of transaction markers.
+func (s *scope) describeStarted(ctx context.Context, started []store.StartedJob) ([]queentype.Job, error) {
+	jobs := make([]queentype.Job, 0, len(started))
+	for len(started) > 0 {
+		p := place{started[0].Partition, started[0].Name}
+		var offsets []int64
+		for len(offsets) < len(started) && started[len(offsets)].Partition == p.id {
+			offsets = append(offsets, started[len(offsets)].Offset)
+		}
+		messages, err := s.messagesAt(ctx, p.id, offsets)
+		if err != nil {
+			return nil, err
+		}
+		for i, o := range offsets {
+			if m := messages[o]; m != nil {
+				jobs = append(jobs, s.job(p, &started[i].JobRow, m))
+			}
+		}
+		started = started[len(offsets):]
+	}
+	return jobs, nil
+}

@@ -1,0 +1,69 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
+)
+
+// Limits of List.
+const (
+	PageMax     = 1000
+	pageDefault = 100
+	totalMax    = 10_000
+)
+
+// cursorFormat has the partition id and the offset at which a page starts.
+const cursorFormat = "%d-%d"
+
+// List returns a page of a group's running or retrying jobs.
+func (svc *Service) List(ctx context.Context, q queentype.JobQuery) (page queentype.JobPage, _ error) {
+	from, err := parseCursor(q.Cursor)
+	if err := cmp.Or(err, checkListable(&q)); err != nil {
+		return page, err
+	}
+	s, err := svc.open(ctx, q.Group, q.Queue)
+	if err != nil {
+		return page, err
+	}
+	limit := min(cmp.Or(max(q.Limit, 0), pageDefault), PageMax)
+	rows, total, err := svc.cfg.DB.StartedJobs(ctx, s.GroupQueue, string(q.State), from, limit+1, totalMax+1)
+	if err != nil {
+		return page, dbcall.Wrap("list jobs", err)
+	}
+	page = queentype.JobPage{Paused: s.Paused, Total: min(total, totalMax), TotalCapped: total > totalMax}
+	if len(rows) > limit {
+		rows, page.Next = rows[:limit], fmt.Sprintf(cursorFormat, rows[limit].Partition, rows[limit].Offset)
+	}
+	page.Jobs, err = s.describeStarted(ctx, rows)
+	page.Total -= len(rows) - len(page.Jobs)
+	return page, err
+}
+
+func checkListable(q *queentype.JobQuery) error {
+	var instead string
+	switch q.State {
+	case queentype.JobRunning, queentype.JobRetrying:
+		return nil
+	case queentype.JobDead:
+		instead = "; for dead letters, run: " + model.Command("dlq list", []string{q.Queue}, nil)
+	case queentype.JobWaiting, queentype.JobFinished:
+		instead = "; to read the stored messages, run: " + model.Command("consume", []string{q.Queue}, nil)
+	}
+	return fmt.Errorf("%w: the state is %.40q, must be running or retrying%s", model.ErrInvalidRequest, q.State, instead)
+}
+
+func parseCursor(text string) (from [2]int64, _ error) {
+	if text == "" {
+		return from, nil
+	}
+	_, err := fmt.Sscanf(text, cursorFormat, &from[0], &from[1])
+	if err != nil || fmt.Sprintf(cursorFormat, from[0], from[1]) != text || from[0] <= 0 || from[1] < 0 {
+		return from, fmt.Errorf("%w: the cursor %.40q is not valid; use next of the previous response", model.ErrInvalidRequest, text)
+	}
+	return from, nil
+}

@@ -1,0 +1,250 @@
+package jobs
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+
+	"queenmq/dedup"
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/reader"
+	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
+	"queenmq/store"
+)
+
+// The id index answers for as long as it has an id. An unfinished message can outlast that, so the
+// group's unfinished messages below the index are read too. Once a partition is known to have the id,
+// the later steps search only there.
+
+// Limits of a search.
+const (
+	copiesMax   = 100    // of one id in a partition's index
+	backlogsMax = 10_000 // partitions whose backlog is read
+	backlogStep = 10_000 // offsets per read
+)
+
+// search is the state of one search for an id.
+type search struct {
+	*scope
+	ref    *queentype.JobRef
+	late   func() bool
+	copies map[place][]int64
+
+	unindexed []backlog // of the partitions without the id in their index
+	overflow  bool      // there are more than backlogsMax
+}
+
+// backlog is the offsets below a partition's index that the group has not reached.
+type backlog struct {
+	place
+	from, before int64
+}
+
+// search returns the offsets that have an id, by partition.
+func (s *scope) search(ctx context.Context, ref *queentype.JobRef) (map[place][]int64, error) {
+	q := &search{scope: s, ref: ref, late: reader.NearsDeadline(ctx), copies: map[place][]int64{}}
+	var hits []store.IDRow
+	timedOut, err := s.cfg.Reader.SearchIndex(ctx, queentype.IDQuery{Queue: ref.Queue, Partition: ref.Partition, ID: ref.ID}, q.late,
+		func(rows []store.IDRow) (more bool, _ error) {
+			for _, row := range rows {
+				if row.Offset >= 0 {
+					hits = append(hits, row)
+				}
+			}
+			if hits != nil {
+				return len(hits) <= choicesMax, nil
+			}
+			return true, q.noteBacklogs(ctx, rows)
+		})
+	for _, hit := range hits {
+		q.add(place{hit.Partition, hit.Name}, hit.Offset)
+	}
+	switch {
+	case err != nil || len(hits) > 1:
+	case timedOut:
+		err = q.incomplete()
+	case len(hits) == 1:
+		err = q.completePartition(ctx, &hits[0])
+	default:
+		err = q.searchUnindexed(ctx)
+	}
+	return q.copies, err
+}
+
+func (q *search) add(p place, offsets ...int64) { q.copies[p] = append(q.copies[p], offsets...) }
+
+// wanted reports whether a partition is still to be searched.
+func (q *search) wanted(p place) bool { return len(q.copies) == 0 || q.copies[p] != nil }
+
+func (q *search) incomplete() error {
+	if q.ref.Partition == "" {
+		return fmt.Errorf("%w: queue %q has too many partitions or old messages to search for the id; name the partition", model.ErrInvalidRequest, q.ref.Queue)
+	}
+	return fmt.Errorf("%w: partition %q has too many old messages to search for the id; name the offset", model.ErrInvalidRequest, q.ref.Partition)
+}
+
+// noteBacklogs records the backlogs of partitions that have messages below their index.
+func (q *search) noteBacklogs(ctx context.Context, rows []store.IDRow) error {
+	if len(rows) == 0 || q.overflow {
+		return nil
+	}
+	ids := make([]int64, len(rows))
+	for i := range rows {
+		ids[i] = rows[i].Partition
+	}
+	positions, err := q.cfg.DB.JobPositions(ctx, q.GroupQueue, ids)
+	for i, at := range positions {
+		if row := &rows[i]; max(at.Next, row.LogStart) < row.IndexFrom {
+			q.unindexed = append(q.unindexed, backlog{place{row.Partition, row.Name}, max(at.Next, row.LogStart), row.IndexFrom})
+		}
+	}
+	q.overflow = len(q.unindexed) > backlogsMax
+	return dbcall.Wrap("find a job", err)
+}
+
+// completePartition adds the other copies that matter in the one partition whose index has the id.
+func (q *search) completePartition(ctx context.Context, hit *store.IDRow) error {
+	if hit.Open {
+		return fmt.Errorf("%w: the message %.80q is in an open Kafka transaction, and no job until that commits", model.ErrUnresolvable, q.ref.ID)
+	}
+	p := place{hit.Partition, hit.Name}
+	positions, err := q.cfg.DB.JobPositions(ctx, q.GroupQueue, []int64{p.id})
+	if err != nil {
+		return dbcall.Wrap("find a job", err)
+	}
+	at := positions[0]
+	copies, err := q.indexedCopies(ctx, p.id, q.ref.ID, min(at.Lowest, hit.Offset), copiesMax)
+	q.add(p, copies...)
+	if err != nil || at.Lowest >= hit.IndexFrom {
+		return err
+	}
+	if err := q.searchStarted(ctx, p.id); err != nil {
+		return err
+	}
+	// A waiting copy in the index is preferred to reading a long backlog for an older one.
+	rows, err := q.cfg.DB.JobStates(ctx, store.ShareKey{Partition: p.id, Group: q.Group}, q.copies[p])
+	if err != nil || slices.ContainsFunc(rows, func(r store.JobRow) bool { return unfinished(queentype.JobState(r.State)) }) {
+		return dbcall.Wrap("find a job", err)
+	}
+	return q.searchBacklog(ctx, backlog{p, max(at.Next, hit.LogStart), hit.IndexFrom})
+}
+
+// indexedCopies returns up to limit offsets of an id in a partition's index, from an offset on.
+func (s *scope) indexedCopies(ctx context.Context, partition int64, id []byte, from int64, limit int) (offsets []int64, _ error) {
+	var uids []store.UID
+	if hi, lo, ok := segment.ParseID(id); ok {
+		uids = []store.UID{{Hi: hi, Lo: lo}}
+	}
+	for len(offsets) < limit {
+		byHash, byUID, err := s.cfg.DB.ResolveIDs(ctx, partition, from, [][16]byte{dedup.Of(id)}, uids)
+		found := slices.DeleteFunc(append(byHash, byUID...), func(o int64) bool { return o < 0 })
+		if len(found) == 0 {
+			return offsets, dbcall.Wrap("find a job", err)
+		}
+		offsets = append(offsets, slices.Min(found))
+		from = slices.Min(found) + 1
+	}
+	return offsets, nil
+}
+
+// searchUnindexed searches for an id that has left the index.
+func (q *search) searchUnindexed(ctx context.Context) error {
+	var only int64
+	if q.ref.Partition != "" {
+		p, err := q.cfg.Catalog.PartitionByName(ctx, q.ref.Queue, q.ref.Partition)
+		if err != nil {
+			return err
+		}
+		only = p.ID
+	}
+	if err := q.searchStarted(ctx, only); err != nil || len(q.copies) > 0 {
+		return err
+	}
+	letters, _, err := q.cfg.DeadLetters.DeadLetters(ctx, queentype.DeadQuery{
+		Queue: q.ref.Queue, Partition: q.ref.Partition, Group: new(q.groupName()), TransactionID: q.ref.ID, Limit: copiesMax, SkipCount: true,
+	})
+	if err != nil {
+		return err
+	}
+	for i := range letters {
+		m := &letters[i].Message
+		q.add(place{m.PartitionID, m.Partition}, m.Offset)
+	}
+	if q.overflow && len(q.copies) == 0 {
+		return q.incomplete()
+	}
+	// The partitions are chosen first, so that a copy in one does not hide a copy in a later one.
+	for _, b := range slices.DeleteFunc(q.unindexed, func(b backlog) bool { return !q.wanted(b.place) }) {
+		if err := q.searchBacklog(ctx, b); err != nil {
+			return err
+		}
+	}
+	if len(q.copies) > 0 {
+		return nil
+	}
+	return q.searchFinished(ctx)
+}
+
+// searchStarted reads the jobs below the index that the group has begun, in one partition or with 0 in all.
+func (q *search) searchStarted(ctx context.Context, only int64) error {
+	for from := [2]int64{only, 0}; ; {
+		if q.late() {
+			return q.incomplete()
+		}
+		rows, _, err := q.cfg.DB.StartedJobs(ctx, q.GroupQueue, "", from, PageMax, PageMax)
+		if len(rows) == 0 {
+			return dbcall.Wrap("find a job", err)
+		}
+		last := rows[len(rows)-1]
+		done := len(rows) < PageMax || only != 0 && (last.Partition != only || last.Offset >= last.IndexFrom)
+		jobs, err := q.describeStarted(ctx, slices.DeleteFunc(rows, func(r store.StartedJob) bool {
+			return r.Offset >= r.IndexFrom || only != 0 && r.Partition != only
+		}))
+		for i := range jobs {
+			if j := &jobs[i]; bytes.Equal(j.ID, q.ref.ID) {
+				q.add(place{j.PartitionID, j.Partition}, j.Offset)
+			}
+		}
+		if done || err != nil {
+			return err
+		}
+		from = [2]int64{last.Partition, last.Offset + 1}
+	}
+}
+
+// searchBacklog reads a backlog up to the first step that has the id.
+func (q *search) searchBacklog(ctx context.Context, b backlog) error {
+	for found := false; b.from < b.before && !found; b.from += backlogStep {
+		if q.late() {
+			return q.incomplete()
+		}
+		msgs, err := q.cfg.Reader.ReadIDs(ctx, b.id, [][2]int64{{b.from, min(b.from+backlogStep, b.before) - 1}})
+		if err != nil {
+			return err
+		}
+		for i := range msgs {
+			if bytes.Equal(msgs[i].TransactionID, q.ref.ID) {
+				q.add(b.place, msgs[i].Offset)
+				found = true
+			}
+		}
+	}
+	return nil
+}
+
+// searchFinished searches as queen find does, which reads a limited number of old messages.
+func (q *search) searchFinished(ctx context.Context) error {
+	found, err := q.cfg.Reader.FindID(ctx, queentype.IDQuery{Queue: q.ref.Queue, Partition: q.ref.Partition, ID: q.ref.ID})
+	for _, m := range found.Matches {
+		if !m.InTransaction {
+			q.add(place{m.PartitionID, m.Partition}, m.Offset)
+		}
+	}
+	if err == nil && len(q.copies) == 0 && !found.Complete {
+		return fmt.Errorf("%w: queue %q has no unfinished job or dead letter %.80q; its finished messages are too many to search", model.ErrUnresolvable, q.ref.Queue, q.ref.ID)
+	}
+	return err
+}

@@ -1,0 +1,125 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/cluster"
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/deadletter"
+	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/reader"
+	"queenmq/queen/internal/share"
+	"queenmq/queen/queentype"
+	"queenmq/store"
+)
+
+// Config configures a Service.
+type Config struct {
+	DB          *store.DB
+	Retrier     *dbcall.Retrier
+	Catalog     *catalog.Catalog
+	Reader      *reader.Reader
+	Shares      *share.Service
+	DeadLetters *deadletter.Service
+	// OnChange reports that a group may have messages available in a partition, or has finished some.
+	OnChange func(group string, p *catalog.Partition)
+	OnResume func(group string)
+}
+
+// Service serves the operations on jobs.
+type Service struct{ cfg Config }
+
+// New returns a Service.
+func New(cfg Config) *Service { return &Service{cfg} }
+
+// scope is a group in a queue.
+type scope struct {
+	*Service
+	store.GroupQueue // with the group's stored name
+	store.JobGroup
+	queue *catalog.Queue
+}
+
+// open looks a group up. It must read the queue, except that the default group stands for the first
+// consumers of a queue that has none yet.
+func (svc *Service) open(ctx context.Context, group, queue string) (*scope, error) {
+	stored, err := model.StoredHTTPGroup(group)
+	if err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(model.ValidateName("queue", queue), svc.cfg.Catalog.SyncDeletions(ctx)); err != nil {
+		return nil, err
+	}
+	q, err := svc.cfg.Catalog.Queue(ctx, queentype.QueueRef{Name: queue})
+	if err != nil {
+		return nil, err
+	}
+	s := &scope{Service: svc, GroupQueue: store.GroupQueue{Queue: q.ID, Group: stored}, queue: q}
+	s.JobGroup, err = svc.cfg.DB.JobGroup(ctx, s.GroupQueue, cluster.KafkaGroup(stored))
+	if errors.Is(err, store.ErrNotFound) {
+		return nil, catalog.UnknownQueueError(queentype.QueueRef{Name: queue})
+	}
+	if err != nil {
+		return nil, dbcall.Wrap("find a group", err)
+	}
+	if s.Kind == "" && !s.Offsets && (s.Others || stored != model.DefaultGroup) {
+		return nil, s.unknownGroup()
+	}
+	return s, nil
+}
+
+// groupName returns the group's name in the engine's API.
+func (s *scope) groupName() string { return model.DisplayGroup(s.Group) }
+
+func (s *scope) unknownGroup() error {
+	if s.Group == model.DefaultGroup {
+		return fmt.Errorf("%w: the default group does not read queue %q; name one of its groups, which queen group list shows", model.ErrUnknownGroup, s.queue.Name())
+	}
+	return fmt.Errorf("%w: %q does not read queue %q; a group exists from its first pop or seek, and queen group list shows them",
+		model.ErrUnknownGroup, s.groupName(), s.queue.Name())
+}
+
+// requireBrokerDelivery refuses a Kafka consumer group, whose members would not notice a change.
+func (s *scope) requireBrokerDelivery(instead string) error {
+	if s.Kafka {
+		return fmt.Errorf("%w: %q is a Kafka consumer group, whose consumers decide what they read; %s", model.ErrGroupType, s.groupName(), instead)
+	}
+	return nil
+}
+
+// subscribe creates a missing subscription for a write that needs the newest feature level. As after a
+// seek, the group gets all stored messages.
+func (s *scope) subscribe(ctx context.Context, feature string) error {
+	if s.Kind != "" {
+		return nil
+	}
+	held, err := s.cfg.DB.FeatureHeldBack(ctx, store.FeatureLargeQueues)
+	if held {
+		return dbcall.OlderBrokerError(feature)
+	}
+	if err != nil {
+		return dbcall.Wrap("subscribe", err)
+	}
+	return dbcall.Wrap("subscribe", s.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) error {
+		kinds, err := s.cfg.DB.SubscribeAs(ctx, []int64{s.Queue}, s.Group, store.Subscription{Kafka: cluster.KafkaGroup(s.Group)}, "")
+		if err == nil {
+			s.Kind = kinds[0]
+		}
+		return err
+	}))
+}
+
+// writeError translates the error of a write that needs the subscription and the newest feature level.
+func (s *scope) writeError(feature string, err error) error {
+	switch {
+	case errors.Is(err, store.ErrOlderBroker):
+		return dbcall.OlderBrokerError(feature)
+	case errors.Is(err, store.ErrNotFound):
+		return s.unknownGroup()
+	}
+	return dbcall.Wrap(feature, err)
+}

@@ -1,0 +1,65 @@
+package reader
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
+	"queenmq/store"
+)
+
+// idReadBytes is how much ReadIDs reads for each offset that it still needs, up to idReadBytesMax at once.
+const idReadBytes, idReadBytesMax = 4 << 10, 32 << 20
+
+// ReadIDs returns the ids, offsets and times of the committed messages in ascending offset ranges.
+func (rd *Reader) ReadIDs(ctx context.Context, partition int64, ranges [][2]int64) (msgs []queentype.StoredMessage, err error) {
+	var at int64
+	// seek moves at to the first wanted offset from an offset on, and reports whether there is one.
+	seek := func(offset int64) bool {
+		for ; len(ranges) > 0; ranges = ranges[1:] {
+			at = max(offset, ranges[0][0])
+			if at <= ranges[0][1] {
+				return true
+			}
+		}
+		return false
+	}
+	for seek(at) {
+		size := int(min((ranges[0][1]-at+1)*idReadBytes, idReadBytesMax))
+		got, err := rd.db.ReadCommitted(ctx, []store.ReadSpan{{Partition: partition, Offset: at, MaxBytes: size}}, size)
+		if err != nil {
+			return nil, dbcall.Wrap("resolve ids", err)
+		}
+		if at < got[0].LogStart {
+			at = got[0].LogStart
+			continue
+		}
+		if len(got[0].Segments) == 0 {
+			break
+		}
+		filter := segment.NewFilter(got[0].LastStable, got[0].Aborted)
+		for _, row := range got[0].Segments {
+			s, err := filter.Load(row)
+			if err != nil {
+				return nil, err
+			}
+			err = s.Messages(at, math.MaxInt, func(m queentype.StoredMessage) bool {
+				if seek(m.Offset) && at == m.Offset {
+					msgs = append(msgs, queentype.StoredMessage{TransactionID: slices.Clone(m.TransactionID), Offset: m.Offset, CreatedAt: m.CreatedAt})
+				}
+				return seek(m.Offset + 1)
+			})
+			if err != nil {
+				return nil, fmt.Errorf("resolve ids: %w", err)
+			}
+			if !seek(row.End + 1) {
+				break
+			}
+		}
+	}
+	return msgs, nil
+}

@@ -1,0 +1,90 @@
+package queentype
+
+import (
+	"time"
+
+	"queenmq/store"
+)
+
+// JobState says how far a group has come with a message.
+type JobState string
+
+// The states of a job.
+const (
+	JobWaiting  JobState = "waiting"  // not delivered yet
+	JobRunning  JobState = "running"  // leased
+	JobRetrying JobState = "retrying" // to be delivered again
+	JobFinished JobState = "finished" // completed, canceled, skipped or deleted
+	JobDead     JobState = "dead"     // a dead letter
+)
+
+// JobRef names a job.
+type JobRef struct {
+	Queue string
+	Group string // empty: the default group
+	ID    []byte // may be empty with Offset
+	// Partition is needed if several have the id, or if there are too many to search.
+	Partition string
+	// Offset requires Partition. It is needed if several unfinished messages there have the id.
+	Offset *int64
+}
+
+// Job is a message as one group sees it.
+type Job struct {
+	Queue, Group string // an empty Group is the default group
+	Kind         store.GroupKind
+	Paused       bool // the group
+	ID           []byte
+	Partition    string
+	PartitionID  int64
+	Offset       int64
+	CreatedAt    time.Time // zero if the message was deleted
+
+	State JobState
+	// Attempts counts the deliveries. For a dead letter it equals Failures, and for a finished job it is 0.
+	Attempts  int
+	Failures  int
+	LastError string    // the latest that a consumer reported
+	NextRun   time.Time // the end of its delay; zero without one
+	LeaseEnd  time.Time // zero unless it is running
+	// DeadLetterID is 0 unless it is dead, and for about a second after a share group has rejected it.
+	DeadLetterID int64
+}
+
+// Ref returns a reference that names only this job.
+func (j *Job) Ref() JobRef {
+	return JobRef{Queue: j.Queue, Group: j.Group, ID: j.ID, Partition: j.Partition, Offset: new(j.Offset)}
+}
+
+// JobQuery selects a page of a group's jobs.
+type JobQuery struct {
+	Queue  string
+	Group  string   // empty: the default group
+	State  JobState // JobRunning or JobRetrying
+	Cursor string   // empty, or Next of the previous page
+	Limit  int      // 0: 100; at most 1,000
+}
+
+// JobPage is a page of jobs, ordered by partition id and offset.
+type JobPage struct {
+	Jobs   []Job
+	Next   string // empty after the last page
+	Paused bool   // the group
+	// Total counts the jobs from this page on. With TotalCapped, there are more.
+	Total       int
+	TotalCapped bool
+}
+
+// JobChange is the result of retrying or canceling a job.
+type JobChange struct {
+	Job     Job      // afterwards
+	Was     JobState // before
+	Changed bool     // false if the operation does not apply to that state
+	Note    string   // why not, or what else the user should know
+}
+
+// CanceledJob is a job that was canceled while it was leased.
+type CanceledJob struct {
+	ID                  []byte
+	PartitionID, Offset int64
+}

@@ -1,0 +1,149 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+)
+
+// A job is a message as one group sees it. Nothing is stored per job: its state follows from the
+// group's offsets, leases and retries, and from the dead letters.
+
+var (
+	jobGroupSQL     = statement("job_group")
+	jobStatesSQL    = statement("job_states")
+	jobsStartedSQL  = statement("jobs_started")
+	jobPositionsSQL = statement("job_positions")
+	jobRetrySQL     = statement("job_retry")
+	jobCancelSQL    = statement("job_cancel")
+	jobsCanceledSQL = statement("jobs_canceled")
+	jobsFailingSQL  = statement("jobs_failing")
+	groupPauseSQL   = statement("group_pause")
+	groupsPausedSQL = statement("groups_paused")
+)
+
+// JobGroup describes a group in one queue.
+type JobGroup struct {
+	Kind    GroupKind // empty without a subscription
+	Paused  bool
+	Offsets bool // it has committed offsets; only checked without a subscription, and in a topic
+	Kafka   bool // Kafka consumers read for it, and keep their own positions
+	Others  bool // it has no subscription, and the queue has another group
+}
+
+// JobGroup describes a group, or returns ErrNotFound if the queue is deleted.
+func (db *DB) JobGroup(ctx context.Context, g GroupQueue, kafka *KafkaGroup) (JobGroup, error) {
+	slot, id := kafka.params()
+	return only(readRows(ctx, db, db.admin, "find a group", pgx.RowToStructByPos[JobGroup], jobGroupSQL, g.Queue, g.Group, slot, id))
+}
+
+// JobRow is the state of a job.
+type JobRow struct {
+	Offset     int64
+	State      string // waiting, running, retrying, finished or dead
+	Deliveries int    // of a dead letter: its failures
+	Failures   int
+	LastError  string
+	Until      *time.Time // the end of its lease or delay
+	Letter     int64      // the id of its dead letter, or 0
+}
+
+// JobStates returns the state of each offset, in order.
+func (db *DB) JobStates(ctx context.Context, k ShareKey, offsets []int64) ([]JobRow, error) {
+	return readRows(ctx, db, db.admin, "read jobs", pgx.RowToStructByPos[JobRow], jobStatesSQL, k.Group, k.Partition, offsets)
+}
+
+// StartedJob is a job that its group has begun and not settled.
+type StartedJob struct {
+	Partition int64
+	Name      string // of the partition
+	IndexFrom int64  // as in IDRow
+	JobRow
+}
+
+// StartedJobs returns up to limit such jobs in a state, or in any if that is empty. They are ordered by
+// partition id and offset, and start at that pair. total counts up to countMax of them, which must be at
+// least limit. The cost does not depend on the backlog.
+func (db *DB) StartedJobs(ctx context.Context, g GroupQueue, state string, from [2]int64, limit, countMax int) (jobs []StartedJob, total int, err error) {
+	jobs, err = readRows(ctx, db, db.admin, "list jobs", func(row pgx.CollectableRow) (j StartedJob, err error) {
+		err = row.Scan(&j.Partition, &j.Name, &j.IndexFrom, &j.Offset, &j.State, &j.Deliveries, &j.Failures, &j.LastError, &j.Until, &total)
+		return j, err
+	}, jobsStartedSQL, g.Queue, g.Group, orNull(state), from[0], from[1], limit, countMax)
+	return jobs, total, err
+}
+
+// JobPosition is how far a group has come in a partition.
+type JobPosition struct {
+	Next   int64 // the first offset that it has not completed or, with record locks, never acquired
+	Lowest int64 // it has finished all offsets below this
+}
+
+// JobPositions returns a group's position in each partition, in order.
+func (db *DB) JobPositions(ctx context.Context, g GroupQueue, partitions []int64) ([]JobPosition, error) {
+	return readRows(ctx, db, db.admin, "read jobs", pgx.RowToStructByPos[JobPosition], jobPositionsSQL, g.Queue, g.Group, partitions)
+}
+
+// RetryJob ends the delay of a job that is retrying, and returns the state that it had. A retry with the
+// same call id returns the first attempt's result.
+func (db *DB) RetryJob(ctx context.Context, call uuid.UUID, k ShareKey, offset int64) (was string, err error) {
+	return only(writeRows(ctx, db, db.write, "retry a job", pgx.RowTo[string], jobRetrySQL, call, k.Partition, k.Group, offset))
+}
+
+// CancelJob makes a group skip an unfinished job, and returns the state that it had. id is the message's.
+// That raises the cluster to FeatureLargeQueues, or fails with ErrOlderBroker. It returns ErrNotFound if
+// the group has no subscription, and ErrTooManyAcked at AckedMax. A retry with the same call id returns the
+// first attempt's result.
+func (db *DB) CancelJob(ctx context.Context, call uuid.UUID, k ShareKey, offset int64, id []byte) (was string, err error) {
+	was, err = only(writeAtLevel(ctx, db, db.write, FeatureLargeQueues, "cancel a job", pgx.RowTo[string], jobCancelSQL,
+		call, k.Partition, k.Group, offset, append([]byte{}, id...), AckedMax))
+	switch was {
+	case "unknown":
+		return "", ErrNotFound
+	case "full":
+		return "", ErrTooManyAcked
+	}
+	return was, err
+}
+
+// CanceledJob is a job that was canceled while it was leased.
+type CanceledJob struct {
+	Partition, Offset int64
+	ID                []byte
+}
+
+// CanceledJobs returns the canceled jobs of a lease for which it has sent no ack yet.
+func (db *DB) CanceledJobs(ctx context.Context, lease uuid.UUID) ([]CanceledJob, error) {
+	return readRows(ctx, db, db.read, "find canceled jobs", pgx.RowToStructByPos[CanceledJob], jobsCanceledSQL, lease.String())
+}
+
+// FailingJobs sums up a group's unfinished jobs that have failed.
+type FailingJobs struct {
+	GroupQueue
+	Jobs        int64
+	FailuresMax int // of one job
+}
+
+// FailingJobs returns a row for each group that has any. Its cost grows with their number.
+func (db *DB) FailingJobs(ctx context.Context) ([]FailingJobs, error) {
+	return readRows(ctx, db, db.admin, "count failing jobs", pgx.RowToStructByPos[FailingJobs], jobsFailingSQL)
+}
+
+// PauseGroup pauses or resumes a group, and reports whether that changed it. A pause raises the cluster to
+// FeatureLargeQueues, or fails with ErrOlderBroker. It returns ErrNotFound if the group has no subscription.
+// A retry with the same call id returns the first attempt's result.
+func (db *DB) PauseGroup(ctx context.Context, call uuid.UUID, g GroupQueue, paused bool) (changed bool, err error) {
+	result, err := only(writeAtLevel(ctx, db, db.write, FeatureLargeQueues, "pause or resume a group", pgx.RowTo[*bool], groupPauseSQL,
+		call, g.Queue, g.Group, paused))
+	if err != nil || result == nil {
+		return false, cmp.Or(err, ErrNotFound)
+	}
+	return *result, nil
+}
+
+// PausedGroups lists the paused groups of all queues.
+func (db *DB) PausedGroups(ctx context.Context) ([]GroupQueue, error) {
+	return readRows(ctx, db, db.admin, "list paused groups", pgx.RowToStructByPos[GroupQueue], groupsPausedSQL)
+}

@@ -1,0 +1,82 @@
+-- Single jobs, and the pausing of groups.
+
+-- name: job_group
+-- What group $2 is in queue $1: its kind, or null without a subscription; whether it is paused; whether it
+-- has offsets there; whether those belong to Kafka consumers; and whether the queue has another group. $3
+-- and $4 locate the members of the Kafka consumer group of that name. Indexes: those of group_has_cursor_1.
+SELECT COALESCE(b.kind, ''), b.paused_at IS NOT NULL, c.offsets,
+       COALESCE(b.kind, 'ordered') = 'ordered' AND (group_members_1($3, $4) > 0 OR c.offsets AND NOT group_has_cursor_1($1, $2, false)),
+       b.kind IS NULL AND (
+           EXISTS (SELECT FROM subscriptions x WHERE x.queue_id = $1)
+           OR EXISTS (SELECT FROM (SELECT x.id FROM log_partitions x WHERE x.queue_id = $1 ORDER BY x.number LIMIT 1000) p
+                       CROSS JOIN LATERAL (SELECT FROM cursors x WHERE x.partition_id = p.id AND x.group_name <> $2 LIMIT 1) other))
+  FROM queues q
+  LEFT JOIN LATERAL (SELECT x.kind, x.paused_at FROM subscriptions x WHERE x.queue_id = q.id AND x.group_name = $2 LIMIT 1) b ON true
+ CROSS JOIN LATERAL (SELECT CASE WHEN b.kind IS NULL OR b.kind = 'ordered' AND q.fixed THEN group_has_cursor_1($1, $2, true) ELSE false END AS offsets OFFSET 0) c
+ WHERE q.id = $1 AND q.deleted_at IS NULL
+
+-- name: job_states
+-- The call of job_state_1 for group $1 and the offsets $3 of partition $2.
+SELECT u.o, j.state, COALESCE(j.deliveries, j.failures, 0), COALESCE(j.failures, 0), COALESCE(j.last_error, ''), j.until, COALESCE(j.letter, 0)
+  FROM unnest($3::bigint[]) WITH ORDINALITY u(o, i), job_state_1($2, $1, u.o) j
+ ORDER BY u.i
+
+-- name: jobs_started
+-- Up to $6 rows of started_jobs_1 for group $2 in queue $1 and the state $3, from offset $5 of partition $4
+-- on. The last column counts up to $7 such rows. Indexes: those of the two functions.
+SELECT s.id, p.name, p.txns_start, s.record_offset, s.state, s.deliveries, s.failures, COALESCE(s.last_error, ''), s.until, s.total
+  FROM (SELECT c.*, count(*) OVER () AS total
+          FROM (SELECT u.id, j.* FROM started_partitions_1($1, $2, $4) WITH ORDINALITY u(id, i)
+                 CROSS JOIN LATERAL started_jobs_1(u.id, $2, $3, CASE WHEN u.id = $4 THEN $5::bigint ELSE 0 END, $7) j
+                 ORDER BY u.i LIMIT $7::integer) c
+         ORDER BY c.id, c.record_offset LIMIT $6) s
+ CROSS JOIN LATERAL (SELECT x.name, x.txns_start FROM log_partitions x WHERE x.id = s.id LIMIT 1) p
+ ORDER BY s.id, s.record_offset
+
+-- name: job_positions
+-- group_position_1 of group $2 in each of the partitions $3 of queue $1: the first offset that it has
+-- not reached, and its lowest unfinished one. Indexes: the primary keys.
+SELECT g.next_offset, g.lowest FROM unnest($3::bigint[]) WITH ORDINALITY u(id, i)
+ CROSS JOIN LATERAL group_position_1(u.id, $2, (SELECT b.created_at FROM subscriptions b WHERE b.queue_id = $1 AND b.group_name = $2)) g
+ ORDER BY u.i
+
+-- name: job_retry
+-- The call of job_retry_1.
+SELECT job_retry_1($1, $2, $3, $4)
+
+-- name: job_cancel
+-- The call of job_cancel_1. A cancellation raises the feature level to $7, unless that is null.
+SELECT r FROM job_cancel_1($1, $2, $3, $4, $5, $6) r
+ WHERE CASE WHEN $7::integer IS NULL OR r NOT IN ('waiting', 'running', 'retrying') THEN true ELSE feature_level_use_1($7, $8) END
+
+-- name: jobs_canceled
+-- The messages that were canceled under the lease $1, and await its ack. Index: canceled_deliveries_pkey.
+SELECT d.partition_id, d.record_offset, d.message_id FROM canceled_deliveries d WHERE d.holder = $1
+ ORDER BY d.partition_id, d.group_name, d.record_offset
+
+-- name: jobs_failing
+-- By queue and group, the number of unfinished messages that have failed, and the most failures of one. In
+-- a share group, each delivery that has ended is a failure. Indexes: the primary keys, which are read whole.
+SELECT p.queue_id, f.group_name, sum(f.jobs)::bigint, max(f.failures)
+  FROM ((SELECT r.partition_id, r.group_name, count(*) AS jobs, max(r.failures) AS failures FROM retries r
+          WHERE r.partition_id > 0
+            AND r.record_offset >= (SELECT c.next_offset FROM cursors c WHERE c.partition_id = r.partition_id AND c.group_name = r.group_name)
+          GROUP BY r.partition_id, r.group_name)
+         UNION ALL
+        (SELECT r.partition_id, r.group_name, count(*), max(COALESCE(r.failures, r.deliveries)) FROM share_retries r
+          WHERE r.partition_id > 0 AND COALESCE(r.failures, r.deliveries) > 0 GROUP BY r.partition_id, r.group_name)
+         UNION ALL
+        (SELECT r.partition_id, r.group_name, sum(r.last_offset - r.first_offset + 1), max(n.failures) FROM share_ranges r
+          CROSS JOIN LATERAL (SELECT COALESCE(r.failures, r.deliveries - (r.state = 'acquired')::integer) AS failures) n
+          WHERE r.partition_id > 0 AND r.state <> 'rejected' AND n.failures > 0 GROUP BY r.partition_id, r.group_name)) f
+ CROSS JOIN LATERAL (SELECT x.queue_id FROM log_partitions x WHERE x.id = f.partition_id LIMIT 1) p
+ GROUP BY p.queue_id, f.group_name
+
+-- name: group_pause
+-- The call of group_pause_1. A pause raises the feature level to $5, unless that is null.
+SELECT r FROM group_pause_1($1, $2, $3, $4) r
+ WHERE CASE WHEN $5::integer IS NULL OR r IS NOT TRUE THEN true ELSE feature_level_use_1($5, $6) END
+
+-- name: groups_paused
+-- The queues and groups that are paused. Index: subscriptions_paused.
+SELECT b.queue_id, b.group_name FROM subscriptions b WHERE b.paused_at IS NOT NULL AND b.queue_id > 0 ORDER BY b.queue_id, b.group_name

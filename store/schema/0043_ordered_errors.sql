@@ -1,0 +1,14 @@
+-- The last error that a consumer reported for an unfinished message of an ordered group.
+
+-- Wait for autovacuum to yield, as in 0002_upgrades.sql. This lock blocks no broker.
+DO $$
+DECLARE
+    v_timeout text := current_setting('lock_timeout');
+BEGIN
+    SET LOCAL lock_timeout = '5s';
+    LOCK TABLE retries IN SHARE UPDATE EXCLUSIVE MODE;
+    PERFORM set_config('lock_timeout', v_timeout, true);
+END
+$$;
+
+ALTER TABLE retries ADD COLUMN last_error text;
