@@ -78,8 +78,8 @@ var imports = map[string][]string{
 var layers = map[string][][]string{
 	"queen": {
 		{"deliverymodel", "blackbox/write", "blackbox/storage", "blackbox/consume"},
-		{"checkpoint", "maintenance", "merge", "monitor", "deadletter"},
 		{"jobs"},
+		{"checkpoint", "maintenance", "merge", "monitor", "deadletter"},
 		{"httptxn", "kafkatxn"},
 		{"timer", "kv", "outbox", "mirror"},
 		{"delivery", "publish"},

@@ -160,3 +160,23 @@ func (absent) Fetch(context.Context, queen.FetchRequest) ([]queen.Fetched, error
 func (absent) Partitions(context.Context, string, int, int) ([]queen.Partition, int, error) {
 	return nil, 0, errUnsupported
 }
+
+func (absent) Job(context.Context, queen.JobRef) (queen.Job, error) {
+	return queen.Job{}, errUnsupported
+}
+
+func (absent) Jobs(context.Context, queen.JobQuery) (queen.JobPage, error) {
+	return queen.JobPage{}, errUnsupported
+}
+
+func (absent) RetryJob(context.Context, queen.JobRef) (queen.JobChange, error) {
+	return queen.JobChange{}, errUnsupported
+}
+
+func (absent) CancelJob(context.Context, queen.JobRef) (queen.JobChange, error) {
+	return queen.JobChange{}, errUnsupported
+}
+
+func (absent) PauseGroup(context.Context, string, string, bool) (bool, error) {
+	return false, errUnsupported
+}

@@ -31,6 +31,7 @@ func adapt(given any) *engine {
 		deadLetterEngine:   partOf[deadLetterEngine](given, none),
 		deadLetterGroups:   partOf[deadLetterGroups](given, none),
 		pagedReplayer:      partOf[pagedReplayer](given, basic),
+		jobEngine:          partOf[jobEngine](given, none),
 		timerEngine:        partOf[timerEngine](given, none),
 		timerInspector:     partOf[timerInspector](given, none),
 		timerQueueFilter:   partOf[timerQueueFilter](given, basic),

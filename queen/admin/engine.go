@@ -33,6 +33,7 @@ type engine struct {
 	deadLetterEngine
 	deadLetterGroups
 	pagedReplayer
+	jobEngine
 	timerEngine
 	timerInspector
 	timerQueueFilter
@@ -68,6 +69,7 @@ var _ interface {
 	deadLetterEngine
 	deadLetterGroups
 	pagedReplayer
+	jobEngine
 	timerEngine
 	timerInspector
 	timerQueueFilter
@@ -150,6 +152,13 @@ type (
 	}
 	pagedReplayer interface {
 		ReplayDeadLetterPage(ctx context.Context, q queen.DeadQuery, cursor string) (queen.ReplayPage, error)
+	}
+	jobEngine interface {
+		Job(ctx context.Context, ref queen.JobRef) (queen.Job, error)
+		Jobs(ctx context.Context, q queen.JobQuery) (queen.JobPage, error)
+		RetryJob(ctx context.Context, ref queen.JobRef) (queen.JobChange, error)
+		CancelJob(ctx context.Context, ref queen.JobRef) (queen.JobChange, error)
+		PauseGroup(ctx context.Context, group, queue string, paused bool) (bool, error)
 	}
 	timerEngine interface {
 		Timers(ctx context.Context, ops []queen.TimerOp) ([]queen.TimerResult, error)

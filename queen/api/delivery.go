@@ -73,6 +73,8 @@ type AckResult struct {
 	DeadLettered        bool    `json:"deadLettered,omitempty"`
 	Error               string  `json:"error,omitempty"`
 	Code                string  `json:"code,omitempty"`
+	// Canceled refines the code lease_lost: the job was canceled, and the lease keeps its other messages.
+	Canceled bool `json:"canceled,omitempty"`
 }
 
 // LeaseExtended is the response of POST /lease/{lease}/extend.

@@ -5,6 +5,7 @@ type GroupLag struct {
 	Name               string   `json:"name"`
 	Queue              string   `json:"queueName"`
 	Kind               string   `json:"kind,omitempty"`
+	Paused             bool     `json:"paused,omitempty"`
 	Topics             []string `json:"topics"` // only Queue
 	Partitions         int      `json:"partitions"`
 	Positions          int      `json:"positions"` // partitions with a committed offset
@@ -33,6 +34,7 @@ type GroupCursor struct {
 type GroupQueue struct {
 	Queue      string           `json:"queueName"`
 	Kind       string           `json:"kind,omitempty"`
+	Paused     bool             `json:"paused,omitempty"`
 	TotalLag   int64            `json:"totalLag"`
 	MaxTimeLag int64            `json:"maxTimeLag"` // seconds
 	Partitions []GroupPartition `json:"partitions"`

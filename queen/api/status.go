@@ -38,6 +38,7 @@ type Overview struct {
 	Namespaces      int    `json:"namespaces"`
 	Tasks           int    `json:"tasks"`
 	ConsumerGroups  int    `json:"consumerGroups"`
+	PausedGroups    int    `json:"pausedGroups,omitempty"` // each group once per queue
 	TotalMessages   int64  `json:"totalMessages"`
 	PendingMessages int64  `json:"pendingMessages"`
 	ServerVersion   string `json:"serverVersion"`

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 )
 
@@ -10,6 +11,9 @@ import (
 var (
 	// ErrLeaseLost means that the job may already be running at another worker.
 	ErrLeaseLost = errors.New("the job's lease is lost")
+	// ErrJobCanceled means that the job was canceled at the broker, and will not run again. It wraps
+	// ErrLeaseLost. The handler's result is discarded.
+	ErrJobCanceled = fmt.Errorf("%w: the job was canceled", ErrLeaseLost)
 	// ErrShutdown means that the worker is stopping and its ShutdownTimeout has passed.
 	ErrShutdown = errors.New("the worker is shutting down")
 )

@@ -99,7 +99,9 @@ func (s *session) handleAckResults(tasks []*task, results []api.AckResult, reque
 	var cause error
 	for i, t := range tasks {
 		err := requestErr
-		if results != nil && !results[i].Success {
+		if results != nil && results[i].Canceled {
+			s.noteCanceled(t)
+		} else if results != nil && !results[i].Success {
 			err = itemError(results[i].Code, results[i].Error)
 		}
 		resend := false

@@ -17,6 +17,7 @@ type commitResult int
 const (
 	commitDone     commitResult = iota
 	commitRejected              // the job is no longer leased
+	commitCanceled              // the job was canceled, and the lease keeps its other jobs
 	commitUnknown               // an attempt may have committed, or may still commit
 	commitRefused               // the transaction cannot succeed
 	commitUnsent                // nothing is committed, and the lease or the worker has ended
@@ -50,6 +51,9 @@ func (s *session) commit(ln *lane) {
 		case result == commitRefused && !isDenied(err):
 			s.jobEnded(t, outcomeOf(s.requests, err))
 		default:
+			if result == commitCanceled {
+				s.noteCanceled(t)
+			}
 			if result == commitRejected {
 				s.loseLease(l, "the broker rejected a transaction")
 			}
@@ -81,6 +85,8 @@ func (s *session) transact(l *lease, ack api.Ack, items [][]byte, repeatable boo
 			switch {
 			case got.Success:
 				return commitDone, nil
+			case got.Canceled:
+				return commitCanceled, nil
 			case got.Reason != "ack_rejected":
 				return commitRefused, errors.New("push the job's results: " + got.Error)
 			case unknown:
@@ -111,6 +117,7 @@ type transacted struct {
 	Success    bool             `json:"success"`
 	Reason     string           `json:"reason"`
 	Error      string           `json:"error"`
+	Canceled   bool             `json:"canceled"`
 	Duplicates []api.PushResult `json:"duplicates"`
 }
 

@@ -31,7 +31,7 @@ func (s *session) freeHandlers() int { return s.cfg.Concurrency - s.lanes.runnin
 // callHandler runs the handler in a new goroutine, and then done in the event loop unless the call
 // was abandoned. It does not use spawn, because the goroutine may outlive the session.
 func (s *session) callHandler(t *task, done func(outcome)) {
-	ctx, cancel := s.jobContext(t.lane.lease)
+	ctx, cancel := s.jobContext(t)
 	c, job := &handlerCall{task: t, ctx: ctx}, t.job
 	s.calls.awaited[c] = struct{}{}
 	o := outcome{status: statusFailed, reason: "the handler called runtime.Goexit"}
@@ -56,11 +56,14 @@ func (s *session) callHandler(t *task, done func(outcome)) {
 	}()
 }
 
-func (s *session) jobContext(l *lease) (context.Context, context.CancelFunc) {
-	if s.cfg.JobTimeout > 0 {
-		return context.WithTimeout(l.ctx, s.cfg.JobTimeout)
+func (s *session) jobContext(t *task) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(t.lane.lease.ctx)
+	t.cancel = cancel
+	if s.cfg.JobTimeout <= 0 {
+		return ctx, func() { cancel(nil) }
 	}
-	return context.WithCancel(l.ctx)
+	ctx, stop := context.WithTimeout(ctx, s.cfg.JobTimeout)
+	return ctx, func() { stop(); cancel(nil) }
 }
 
 // handle runs the handler. It is called outside the event loop.

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -13,13 +14,16 @@ type task struct {
 	// id, partition and attempt are copied from job, which belongs to the handler.
 	id, partition string
 	attempt       int
+	offset        int64
 
 	lane     *lane
 	ack      api.Ack
-	repeated bool // its lease has another message with this id in this partition
-	finished bool // it has an outcome
-	queued   bool // its ack has entered the queue of acks
-	resent   bool // an earlier request may have acknowledged it
+	repeated bool                    // its lease has another message with this id in this partition
+	finished bool                    // it has an outcome
+	queued   bool                    // its ack has entered the queue of acks
+	canceled bool                    // at the broker, so its ack has no effect
+	cancel   context.CancelCauseFunc // of its handler, once that has started
+	resent   bool                    // an earlier request may have acknowledged it
 }
 
 // lane is a sequence of jobs that run and are acknowledged one after another. It occupies one
@@ -51,7 +55,7 @@ func (s *session) addLanes(l *lease, batch *api.Batch) {
 	for i := range batch.Messages {
 		m := &batch.Messages[i]
 		job := &Job{Message: messageOf(&m.Message), Offset: m.Offset, CreatedAt: m.CreatedAt.Time, Attempt: m.DeliveryCount}
-		t, k := &task{job: job, id: job.ID, partition: job.Partition, attempt: job.Attempt, ack: m.Ack("")}, key{m.PartitionID, job.ID}
+		t, k := &task{job: job, id: job.ID, partition: job.Partition, attempt: job.Attempt, offset: job.Offset, ack: m.Ack("")}, key{m.PartitionID, job.ID}
 		if first := firsts[k]; first != nil {
 			first.repeated, t.repeated = true, true
 		} else {
@@ -64,7 +68,7 @@ func (s *session) addLanes(l *lease, batch *api.Batch) {
 			byKey[k] = &lane{lease: l}
 			s.lanes.waiting = append(s.lanes.waiting, byKey[k])
 		}
-		t.lane = byKey[k]
+		t.lane, l.tasks = byKey[k], append(l.tasks, t)
 		t.lane.tasks = append(t.lane.tasks, t)
 		t.lane.bytes += len(job.Payload)
 		s.lanes.waitingBytes += len(job.Payload)
@@ -88,6 +92,10 @@ func (s *session) runNext(ln *lane) {
 	if time.Now().After(l.expires) { // the process may have been suspended
 		s.loseLease(l, "it was not extended in time")
 	}
+	for len(ln.tasks) > 0 && ln.tasks[0].canceled {
+		s.queueAck(ln.tasks[0], unstarted)
+		ln.tasks = ln.tasks[1:]
+	}
 	if len(ln.tasks) == 0 || l.ctx.Err() != nil || s.stopping {
 		s.endLane(ln)
 		return
@@ -102,6 +110,9 @@ func (s *session) runNext(ln *lane) {
 		if !s.stopping {
 			o = o.yielding()
 		}
+		if t.canceled {
+			o = interrupted
+		}
 		if o.status != statusCompleted || len(t.job.results) == 0 {
 			s.jobEnded(t, o)
 			return
@@ -114,11 +125,11 @@ func (s *session) runNext(ln *lane) {
 }
 
 // jobEnded queues a job's ack and continues its lane. An ordered lane stops at the first job that
-// does not complete.
+// does not complete, unless that was canceled.
 func (s *session) jobEnded(t *task, o outcome) {
 	s.logFailure(t, o)
 	s.queueAck(t, o)
-	if o.status == statusCompleted || t.lane.lease.unordered {
+	if o.status == statusCompleted || t.canceled || t.lane.lease.unordered {
 		s.runNext(t.lane)
 	} else {
 		s.endLane(t.lane)

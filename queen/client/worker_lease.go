@@ -20,6 +20,7 @@ type lease struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 
+	tasks      []*task
 	unfinished map[int64]int // by partition id, the jobs that have no outcome yet
 	unsettled  int           // the jobs whose ack may still be sent
 
@@ -78,17 +79,18 @@ func (s *session) maintainLeases() {
 }
 
 func (s *session) extend(l *lease) {
-	var got api.LeaseExtended
+	var got extension
 	var err error
 	sent := time.Now()
 	l.extending = true
 	s.spawn(func() {
 		err = s.brokers.try(s.requests, min(max(s.cfg.Lease/5, extendTimeoutMin), s.requestTimeout()), func(ctx context.Context, c *Client) (err error) {
-			got, err = c.ExtendLease(ctx, l.id, s.cfg.Lease)
+			got, err = c.extend(ctx, l.id, s.cfg.Lease)
 			return err
 		})
 	}, func() {
 		l.extending = false
+		s.cancelJobs(l, &got)
 		switch {
 		case err != nil:
 			s.requestFailed("extend lease", err)

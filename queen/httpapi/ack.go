@@ -276,7 +276,15 @@ func appendAcked(b []byte, index int, a *queen.Ack, got queen.Acked) []byte {
 		b = append(b, `,"error":`...)
 		b = appendString(b, p.text)
 		b = append(b, `,"code":`...)
-		b = appendString(b, p.word)
+		b = appendCanceled(appendString(b, p.word), got.Err)
 	}
 	return append(b, '}')
+}
+
+// appendCanceled marks the refusal of an ack for a canceled job, which does not end its lease.
+func appendCanceled(b []byte, err error) []byte {
+	if errors.Is(err, queen.ErrJobCanceled) {
+		return append(b, `,"canceled":true`...)
+	}
+	return b
 }

@@ -87,6 +87,7 @@ type Engine interface {
 type optionalEngine struct {
 	resolver
 	standbyWaiter
+	cancellations
 }
 
 // resolver finds the resources of a request.
@@ -100,20 +101,29 @@ type standbyWaiter interface {
 	AwaitStandby(ctx context.Context) error
 }
 
+// cancellations lists the jobs that were canceled under a lease.
+type cancellations interface {
+	CanceledJobs(ctx context.Context, lease uuid.UUID) ([]queen.CanceledJob, error)
+}
+
 var _ interface {
 	Engine
 	resolver
 	standbyWaiter
+	cancellations
 } = (*queen.Engine)(nil)
 
 // adapt returns the optional methods of an engine, with a fallback for those that it lacks.
 func adapt(e Engine) optionalEngine {
-	o := optionalEngine{fallback{}, fallback{}}
+	o := optionalEngine{fallback{}, fallback{}, fallback{}}
 	if r, ok := e.(resolver); ok {
 		o.resolver = r
 	}
 	if w, ok := e.(standbyWaiter); ok {
 		o.standbyWaiter = w
+	}
+	if c, ok := e.(cancellations); ok {
+		o.cancellations = c
 	}
 	return o
 }
@@ -125,6 +135,10 @@ type fallback struct{}
 var errNoResolver = errors.New("the engine cannot resolve ids for authorization")
 
 func (fallback) AwaitStandby(context.Context) error { return nil }
+
+func (fallback) CanceledJobs(context.Context, uuid.UUID) ([]queen.CanceledJob, error) {
+	return nil, nil
+}
 
 func (fallback) QueueOfPartition(context.Context, int64) (string, error) { return "", errNoResolver }
 

@@ -40,10 +40,16 @@ func (s *Server) extendLease(x *exchange) (response, error) {
 		}
 	}
 	var got queen.Extended
+	var canceled []queen.CanceledJob
 	if lease, err := uuid.Parse(x.names.lease); err == nil {
 		ctx, cancel := x.context()
 		defer cancel()
 		got, err = x.guard().Extend(ctx, lease, by)
+		if err != nil {
+			return response{}, err
+		}
+		// This comes second, so that it has every job whose cancellation has ended the lease in a partition.
+		canceled, err = s.optional.CanceledJobs(ctx, lease)
 		if err != nil {
 			return response{}, err
 		}
@@ -69,5 +75,18 @@ func (s *Server) extendLease(x *exchange) (response, error) {
 		b = appendString(b, queen.ErrLeaseLost.Error()+": the lease has ended or does not exist")
 		b = append(b, `,"code":"lease_lost"`...)
 	}
-	return ok(append(b, '}')), nil
+	return ok(append(appendCanceledJobs(b, canceled), '}')), nil
+}
+
+func appendCanceledJobs(b []byte, jobs []queen.CanceledJob) []byte {
+	if len(jobs) == 0 {
+		return b
+	}
+	b = append(b, `,"canceled":[`...)
+	for i, j := range jobs {
+		b = appendBytes(append(appendComma(b, i), '{'), "transactionId", "Base64", j.ID)
+		b = appendPartitionID(append(b, `,"partitionId":`...), j.PartitionID)
+		b = append(appendInt(append(b, `,"offset":`...), j.Offset), '}')
+	}
+	return append(b, ']')
 }

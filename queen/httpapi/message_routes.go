@@ -12,6 +12,7 @@ import (
 	"queenmq/queen/access"
 	"queenmq/queen/admin"
 	"queenmq/queen/api"
+	"queenmq/queen/internal/model"
 )
 
 // foundMessage is the message that a path names by partition id and transaction id.
@@ -41,6 +42,12 @@ func (x *exchange) findMessage(ctx context.Context, a admin.Action) (foundMessag
 // notFound is the error for a message that is not in the log, nor in a dead letter of the client's groups.
 func (m *foundMessage) notFound() error {
 	return fmt.Errorf("%w: no message %q in partition %d; it may have aged out", queen.ErrUnresolvable, m.letters.TransactionID, m.PartitionID)
+}
+
+// jobCommand returns a command for the message as a job.
+func (m *foundMessage) jobCommand(verb string) string {
+	return model.Command("job "+verb, []string{m.letters.Queue, string(m.letters.TransactionID)}, model.Flag("partition", m.Partition)) +
+		" (with --group, unless it is for the default group)"
 }
 
 // noLetter explains why the client could not change a dead letter of a message. advice is for a
@@ -93,7 +100,7 @@ func (s *Server) deleteMessage(x *exchange) (response, error) {
 	}
 	n, err := x.caller.PurgeDeadLetters(ctx, m.letters)
 	if err == nil && n == 0 {
-		err = x.noLetter(ctx, &m, "only dead letters can be deleted individually; to skip this message, ack it")
+		err = x.noLetter(ctx, &m, "only dead letters can be deleted individually; to make a group skip this message, run: "+m.jobCommand("cancel"))
 	}
 	return okJSON(api.DeadLettersDeleted{Success: true, Deleted: n}), err
 }
@@ -115,7 +122,7 @@ func (s *Server) retryMessage(x *exchange) (response, error) {
 	got, err := x.caller.ReplayDeadLetterPage(ctx, m.letters, "")
 	got.Next = "" // this route takes no cursor
 	if err == nil && len(got.Results) == 0 {
-		err = x.noLetter(ctx, &m, "the message is not a dead letter; to redeliver it, ack it with status retry or seek the group")
+		err = x.noLetter(ctx, &m, "the message is not a dead letter; to end its retry delay, run: "+m.jobCommand("retry"))
 	}
 	return okJSON(apiReplay(got)), err
 }

@@ -32,6 +32,11 @@ func (s *Server) overview(x *exchange) (response, error) {
 		Queues: len(c.Queues), Namespaces: len(labels(all, namespaceOf)), Tasks: len(labels(all, taskOf)), ConsumerGroups: len(groups),
 		ServerVersion: s.cfg.Version, UptimeSeconds: seconds(time.Since(s.started)),
 	}
+	for i := range c.Groups {
+		if c.Groups[i].Paused {
+			o.PausedGroups++
+		}
+	}
 	for _, q := range c.Queues {
 		o.Partitions += int64(q.Partitions)
 		o.TotalMessages += q.Messages

@@ -299,6 +299,7 @@ func (t *txBody) appendRollback(b []byte, got *queen.Transacted) []byte {
 	// Clients display only this text, so it starts with the reason.
 	b = append(b, `,"error":`...)
 	b = appendString(b, string(got.Reason)+": "+got.Err.Error())
+	b = appendCanceled(b, got.Err)
 	if got.Reason == queen.RollbackDuplicate {
 		b = append(b, `,"duplicates":[`...)
 		var same sameText

@@ -31,6 +31,7 @@ type GroupLag struct {
 	OldestAt  time.Time
 	OldestAge time.Duration
 	Kind      store.GroupKind
+	Paused    bool
 }
 
 // PartitionLag is a group's lag in one partition. Without a committed offset, it is
@@ -53,6 +54,7 @@ type PartitionLag struct {
 	OldestAt   time.Time // as in GroupLag
 	OldestAge  time.Duration
 	Kind       store.GroupKind
+	Paused     bool // the group, in this queue; set only by GroupPositions
 
 	partitionLagState //nolint:unused // reached through package private
 }

@@ -219,7 +219,8 @@ SELECT EXISTS (
 -- A group keeps messages in a partition if the statement retention_due waits for it there, and another group has
 -- passed a whole segment that it has yet to finish. waiting_ms is how long the oldest of them has been due
 -- for the group. inactive_ms is the time since its last commit or the end of its last lease, and is
--- null if it has had neither. reads is false for a name that is only in $4.
+-- null if it has had neither. reads is false for a name that is only in $4. A paused group is not idle, and
+-- is left out. Its column is read as JSON because queen doctor may find an older schema.
 --
 -- Locks: none. Indexes: those of group_lag_3.
 WITH l AS MATERIALIZED (
@@ -228,7 +229,7 @@ WITH l AS MATERIALIZED (
                        array_fill(1, ARRAY[cardinality($4::text[])]), $4::text[]) g
      WHERE g.group_name IS NOT NULL
 ), subscribed AS MATERIALIZED (
-    SELECT b.group_name FROM subscriptions b WHERE b.queue_id = $1::bigint
+    SELECT b.group_name, to_jsonb(b) ->> 'paused_at' IS NOT NULL AS paused FROM subscriptions b WHERE b.queue_id = $1::bigint
 ), marked AS (
     SELECT l.group_name, r.reads, l.furthest - l.next_offset AS behind,
            GREATEST(l.committed_at, l.lease_until, c.lease_until) AS active_at, GREATEST(l.ready_at, c.not_before) AS ready_at,
@@ -245,4 +246,5 @@ SELECT m.group_name, bool_or(m.reads), COALESCE(sum(m.behind) FILTER (WHERE m.ke
        COALESCE(EXTRACT(EPOCH FROM now() - min(m.ready_at) FILTER (WHERE m.keeps)) * 1000, 0)::bigint AS waiting_ms,
        (EXTRACT(EPOCH FROM now() - max(m.active_at)) * 1000)::bigint AS inactive_ms
   FROM marked m
+ WHERE m.group_name COLLATE "C" NOT IN (SELECT s.group_name FROM subscribed s WHERE s.paused)
  GROUP BY m.group_name

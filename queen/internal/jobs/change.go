@@ -78,7 +78,7 @@ func canceled(c queentype.JobChange) queentype.JobChange {
 	case queentype.JobDead:
 		c.Note = "the job is a dead letter, and does not run unless it is replayed"
 		if j.DeadLetterID != 0 {
-			c.Note += "; to delete it, run: " + model.Command("dlq purge", []string{j.Queue}, slices.Concat(model.Flag("id", fmt.Sprint(j.DeadLetterID)), []string{"--yes"}))
+			c.Note += "; to delete it, run: " + model.Command("dlq purge", []string{j.Queue}, slices.Concat(model.Flag("letter", fmt.Sprint(j.DeadLetterID)), []string{"--yes"}))
 		}
 	case queentype.JobWaiting, queentype.JobRunning, queentype.JobRetrying:
 	}

@@ -18,7 +18,22 @@ import (
 // GroupPositions lists a group's lag, sorted by queue and partition number. A named queue
 // is listed even if the group has no offset in it.
 func (svc *Service) GroupPositions(ctx context.Context, q queentype.PositionsQuery) (*queentype.PositionsPage, error) {
-	return svc.positions(ctx, q, svc.db.Lag)
+	page, err := svc.positions(ctx, q, svc.db.Lag)
+	if err != nil {
+		return nil, err
+	}
+	all, err := svc.catalog.AllQueues(ctx)
+	if err != nil {
+		return nil, err
+	}
+	paused, err := svc.pausedGroups(ctx, all)
+	if err != nil {
+		return nil, err
+	}
+	for i := range page.Partitions {
+		page.Partitions[i].Paused = paused(page.Partitions[i].Queue, page.Partitions[i].Group)
+	}
+	return page, nil
 }
 
 // lagReader is store.DB.Lag or a cheaper variant.

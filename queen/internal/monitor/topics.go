@@ -33,7 +33,12 @@ func (svc *Service) readTopics(ctx context.Context) (s topicSample, err error) {
 	if err != nil {
 		return s, err
 	}
-	selected := selectSeries(s.usage, svc.cfg.SeriesMax-used)
+	jobs, omitted, err := svc.addJobs(ctx, &s, svc.cfg.SeriesMax-used)
+	if err != nil {
+		return s, err
+	}
+	selected := selectSeries(s.usage, svc.cfg.SeriesMax-used-jobs)
+	selected.omittedGroup += omitted
 	s.addTotals(selected)
 	err = s.addPartitions(ctx, svc.cfg.Lag, selected)
 	return s, err

@@ -19,9 +19,10 @@ type Commands struct {
 	Pop   popCommand    `cmd:"" help:"Lease messages from a queue. Exits 3 if none are available."`
 	Ack   ackCommand    `cmd:"" help:"Acknowledge, retry or dead-letter popped messages."`
 	Work  workCommand   `cmd:"" help:"Run a program for each message of a queue, with the payload on its stdin. Its exit code decides the acknowledgment."`
+	Job   jobCommands   `cmd:"" help:"Show, list, retry and cancel single jobs."`
 	Find  findCommand   `cmd:"" help:"Show where a transaction ID is stored and until when it is deduplicated. Exits 3 if it is not found."`
 	Queue queueCommands `cmd:"" help:"List, inspect, configure and delete queues."`
-	Group groupCommands `cmd:"" help:"List, inspect, configure, seek and delete consumer groups."`
+	Group groupCommands `cmd:"" help:"List, inspect, configure, pause, seek and delete consumer groups."`
 	DLQ   dlqCommands   `cmd:"" name:"dlq" help:"List, replay and purge dead letters."`
 	Timer timerCommands `cmd:"" help:"Schedule, list, show and cancel messages for later."`
 	KV    kvCommands    `cmd:"" name:"kv" help:"Read and write the key-value store."`

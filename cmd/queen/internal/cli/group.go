@@ -17,6 +17,8 @@ type groupCommands struct {
 	Describe    groupDescribeCommand `cmd:"" help:"Show a group's state and members, and each partition's offset, lag and owner."`
 	Configs     groupConfigsCommand  `cmd:"" help:"Show the configs of a KIP-848 or share group."`
 	AlterConfig groupAlterCommand    `cmd:"" help:"Change the configs of a KIP-848 or share group."`
+	Pause       groupPauseCommand    `cmd:"" help:"Stop the deliveries to an HTTP group or share group from a queue. Running jobs finish."`
+	Resume      groupResumeCommand   `cmd:"" help:"Resume a paused group."`
 	Seek        groupSeekCommand     `cmd:"" help:"Move a group's committed offsets forward or backward. Running consumers continue there."`
 	Delete      groupDeleteCommand   `cmd:"" help:"Delete a group's committed offsets, in one queue or in all."`
 }
@@ -38,6 +40,11 @@ func (c *groupListCommand) Run(env *command.Env) error {
 		if len(got) > 0 && len(got) == c.Limit {
 			t.footer = fmt.Sprintf("possibly more: --skip %d", c.Skip+len(got))
 		}
+		for _, g := range got {
+			if g.Paused {
+				t.notePaused(g.Name, g.Queue)
+			}
+		}
 		return t, err
 	})
 }
@@ -53,7 +60,7 @@ func (c *groupGetCommand) Run(env *command.Env) error {
 		t := &table{header: []string{"QUEUE", "OFFSET", "END", "LAG", "OLDEST", "LEASED UNTIL", "KIND", "PARTITION"}, names: []string{"QUEUE", "PARTITION"}}
 		for from := (url.Values{}); ; {
 			got, err := broker.Group(env.Ctx, c.Group, from)
-			addOffsets(t, got.Queues)
+			addOffsets(t, c.Group, got.Queues)
 			if err != nil || got.Next == nil || c.wantsJSON(env) {
 				return t, err
 			}
@@ -62,8 +69,11 @@ func (c *groupGetCommand) Run(env *command.Env) error {
 	})
 }
 
-func addOffsets(t *table, queues []api.GroupQueue) {
+func addOffsets(t *table, group string, queues []api.GroupQueue) {
 	for _, q := range queues {
+		if q.Paused {
+			t.notePaused(group, q.Queue)
+		}
 		for _, p := range q.Partitions {
 			offset := "-"
 			if p.Offset != nil {

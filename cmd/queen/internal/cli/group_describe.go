@@ -27,8 +27,9 @@ type groupDescription struct {
 }
 
 type ownedPartition struct {
-	Queue string `json:"queueName"`
-	Kind  string `json:"kind,omitempty"`
+	Queue  string `json:"queueName"`
+	Kind   string `json:"kind,omitempty"`
+	Paused bool   `json:"paused,omitempty"`
 	api.GroupPartition
 	Owners []string `json:"owners"` // member ids; several only in a share group
 }
@@ -96,7 +97,7 @@ func (d *groupDescription) readOffsets(ctx context.Context, broker *client.Clien
 		}
 		for _, q := range page.Queues {
 			for _, p := range q.Partitions {
-				d.Partitions = append(d.Partitions, ownedPartition{Queue: q.Queue, Kind: q.Kind, GroupPartition: p})
+				d.Partitions = append(d.Partitions, ownedPartition{Queue: q.Queue, Kind: q.Kind, Paused: q.Paused, GroupPartition: p})
 			}
 		}
 		if err != nil || page.Next == nil {
@@ -119,6 +120,9 @@ func (d *groupDescription) text(env *command.Env) string {
 		}
 		partitions.add(p.Queue, p.Partition, offset, itoa(p.HighWatermark), itoa(p.Lag), orDash(&owners))
 		lag += p.Lag
+		if p.Paused {
+			partitions.notePaused(d.Name, p.Queue)
+		}
 	}
 	members := &table{header: []string{"CLIENT ID", "INSTANCE ID", "HOST", "PARTITIONS", "MEMBER"}, names: []string{"MEMBER"}}
 	for _, m := range d.Members {

@@ -48,6 +48,9 @@ func (c *statusCommand) Run(env *command.Env) error {
 		t.add("Topics", itoa(overview.Queues))
 		t.add("Partitions", itoa(overview.Partitions))
 		t.add("Groups", itoa(overview.ConsumerGroups))
+		if overview.PausedGroups > 0 {
+			t.add("Paused groups", itoa(overview.PausedGroups)+"; queen group list shows them")
+		}
 		t.add("Messages", itoa(overview.TotalMessages))
 		t.add("Unconsumed", itoa(overview.PendingMessages))
 	} else {

@@ -84,7 +84,7 @@ groups:
           severity: warning
         annotations:
           summary: "Group {{ $labels.consumergroup }} is over 15 minutes behind in {{ $labels.topic }}"
-          description: "Inspect it with queen group get. If the group no longer reads this topic, delete it there with queen group delete GROUP --queue TOPIC."
+          description: "Inspect it with queen group get, which also shows if it is paused. If the group no longer reads this topic, delete it there with queen group delete GROUP --queue TOPIC."
 
       - alert: QueenLongKafkaTransaction
         expr: max by (job) (queen_kafka_transaction_oldest_seconds) > 600
@@ -94,6 +94,15 @@ groups:
         annotations:
           summary: "A Kafka transaction has been open for over 10 minutes"
           description: "It blocks consumers that read committed messages. Check its producer."
+
+      - alert: QueenJobKeepsFailing
+        expr: max by (job, consumergroup, topic) (queen_consumergroup_job_failures_max) >= 5
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A job in {{ $labels.topic }} has failed {{ $value }} times in group {{ $labels.consumergroup }}"
+          description: "See its error with queen job list TOPIC --group GROUP. Then fix the cause and run queen job retry, or queen job cancel."
 
       - alert: QueenDeadLetters
         expr: max by (job, topic) (queen_topic_dead_letters) > 0

@@ -1,0 +1,191 @@
+package cli
+
+import (
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net/url"
+
+	"queenmq/cmd/queen/internal/command"
+	"queenmq/queen/api"
+	"queenmq/queen/client"
+)
+
+type jobCommands struct {
+	Get    jobGetCommand    `cmd:"" help:"Show a job's state, attempts, last error and next run. Exits 3 if it is not found."`
+	List   jobListCommand   `cmd:"" help:"List the jobs that are retrying or running."`
+	Retry  jobRetryCommand  `cmd:"" help:"Run a job now instead of after its retry delay, or replay its dead letter. Exits 1 in any other state."`
+	Cancel jobCancelCommand `cmd:"" help:"Make a group skip a job, and cancel its handler if it is running. Exits 1 if it has finished or is dead."`
+}
+
+// jobGroup is the group whose jobs a command concerns.
+type jobGroup struct {
+	Group string `short:"g" placeholder:"NAME" help:"Consumer group, if not the default group."`
+}
+
+func (c *jobGroup) query() url.Values {
+	if c.Group == "" {
+		return url.Values{}
+	}
+	return url.Values{"consumerGroup": {c.Group}}
+}
+
+// jobArgs names one job.
+type jobArgs struct {
+	clientFlags
+	Queue string `arg:"" help:"Queue of the job."`
+	ID    string `arg:"" name:"id" help:"Transaction ID of the job."`
+	jobGroup
+	Partition string `short:"p" placeholder:"NAME" help:"Partition of the job. Needed if several have the ID, or if there are too many to search."`
+	Offset    *int64 `placeholder:"N" help:"Offset of the job. Needed if the ID is unfinished more than once in its partition. Requires --partition."`
+}
+
+// Validate checks the arguments that the broker could not tell from another route.
+func (c *jobArgs) Validate() error {
+	switch {
+	case c.ID == "":
+		return errors.New("the ID is empty")
+	case c.Offset != nil && c.Partition == "":
+		return errors.New("--offset requires --partition")
+	}
+	return c.clientFlags.Validate()
+}
+
+func (c *jobArgs) query() url.Values {
+	q := c.jobGroup.query()
+	if c.Partition != "" {
+		q.Set("partition", c.Partition)
+	}
+	if c.Offset != nil {
+		q.Set("offset", itoa(*c.Offset))
+	}
+	return q
+}
+
+type jobGetCommand struct{ jobArgs }
+
+// Run shows a job.
+func (c *jobGetCommand) Run(env *command.Env) error {
+	return c.report(env, func(broker *client.Client) (*table, error) {
+		got, err := broker.Job(env.Ctx, c.Queue, c.ID, c.query())
+		return jobDetails(&got), err
+	})
+}
+
+type jobRetryCommand struct{ jobArgs }
+
+// Run retries a job.
+func (c *jobRetryCommand) Run(env *command.Env) error {
+	return c.change(env, (*client.Client).RetryJob)
+}
+
+type jobCancelCommand struct{ jobArgs }
+
+// Run cancels a job.
+func (c *jobCancelCommand) Run(env *command.Env) error {
+	return c.change(env, (*client.Client).CancelJob)
+}
+
+func (c *jobArgs) change(env *command.Env, send func(*client.Client, context.Context, string, string, url.Values) (api.JobChange, error)) error {
+	var got api.JobChange
+	err := c.report(env, func(broker *client.Client) (_ *table, err error) {
+		got, err = send(broker, env.Ctx, c.Queue, c.ID, c.query())
+		t := jobDetails(&got.Job)
+		if got.PreviousState != got.Job.State {
+			t.header[1] += " (was " + got.PreviousState + ")"
+		}
+		return t, err
+	})
+	switch {
+	case err != nil:
+		return err
+	case !got.Changed:
+		return errors.New("nothing changed: " + got.Note)
+	case got.Note != "":
+		notice(env, "%s", got.Note)
+	}
+	return nil
+}
+
+func jobDetails(j *api.Job) *table {
+	t := &table{header: []string{"State", j.State}}
+	t.add("ID", jobID(j))
+	t.add("Group", j.Group)
+	t.add("Partition", j.Partition)
+	t.add("Offset", itoa(j.Offset))
+	t.add("Created", timeCell(j.CreatedAt))
+	if j.State != "finished" {
+		t.add("Attempts", itoa(j.Attempts))
+		t.add("Failures", itoa(j.Failures))
+	}
+	switch j.State {
+	case "running":
+		t.add("Lease ends", timeCell(j.LeaseExpiresAt))
+	case "retrying", "waiting":
+		t.add("Next run", nextRun(j))
+	}
+	if j.DeadLetterID != 0 {
+		t.add("Dead letter", itoa(j.DeadLetterID))
+	}
+	if j.LastError != "" {
+		t.add("Last error", j.LastError)
+	}
+	if j.GroupPaused {
+		t.footer = pausedFooter(j.Group, j.Queue)
+	}
+	return t
+}
+
+func jobID(j *api.Job) string {
+	if j.TransactionID == nil {
+		return "base64:" + base64.StdEncoding.EncodeToString(j.TransactionIDBase64)
+	}
+	return *j.TransactionID
+}
+
+func nextRun(j *api.Job) string {
+	if j.NextRunAt == nil {
+		return "due"
+	}
+	return j.NextRunAt.String()
+}
+
+type jobListCommand struct {
+	clientFlags
+	Queue string `arg:"" help:"Queue of the jobs."`
+	jobGroup
+	State  string `default:"retrying" placeholder:"STATE" help:"retrying or running (default: ${default})."`
+	Limit  int    `short:"n" default:"100" placeholder:"N" help:"Maximum number of jobs, up to 1000 (default: ${default})."`
+	Cursor string `placeholder:"TEXT" help:"Continue after an earlier page, with the value that it printed."`
+}
+
+// Run lists a page of jobs.
+func (c *jobListCommand) Run(env *command.Env) error {
+	q := c.query()
+	q.Set("state", c.State)
+	q.Set("limit", itoa(c.Limit))
+	if c.Cursor != "" {
+		q.Set("cursor", c.Cursor)
+	}
+	return c.report(env, func(broker *client.Client) (*table, error) {
+		got, err := broker.Jobs(env.Ctx, c.Queue, q)
+		t := &table{header: []string{"ID", "PARTITION", "OFFSET", "ATTEMPTS", "NEXT RUN", "LEASE ENDS", "LAST ERROR"}, names: []string{"ID"}}
+		for i := range got.Jobs {
+			j, next := &got.Jobs[i], "-"
+			if j.State != "running" {
+				next = nextRun(j)
+			}
+			t.add(jobID(j), j.Partition, itoa(j.Offset), itoa(j.Attempts), next, timeCell(j.LeaseExpiresAt), truncate(orDash(&j.LastError), 2*cellMax))
+		}
+		switch {
+		case got.TotalCapped:
+			t.footer = fmt.Sprintf("%d of more than %d; next page: --cursor %s", len(got.Jobs), got.Total, got.Next)
+		case got.Next != "":
+			t.footer = fmt.Sprintf("%d of %d; next page: --cursor %s", len(got.Jobs), got.Total, got.Next)
+		case got.GroupPaused:
+			t.footer = pausedFooter(c.Group, c.Queue)
+		}
+		return t, err
+	})
+}

@@ -1,0 +1,86 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+
+	"queenmq/queen"
+)
+
+// Seeing a group's jobs needs the permissions to consume them. Changing a job or pausing the group
+// needs those of a seek.
+
+// Job is [queen.Engine.Job].
+func (c Caller) Job(ctx context.Context, ref queen.JobRef) (queen.Job, error) {
+	if err := c.Require(Consume, ref.Queue, ref.Group); err != nil {
+		return queen.Job{}, err
+	}
+	return c.engine.Job(ctx, ref)
+}
+
+// Jobs is [queen.Engine.Jobs].
+func (c Caller) Jobs(ctx context.Context, q queen.JobQuery) (queen.JobPage, error) {
+	if err := c.Require(Consume, q.Queue, q.Group); err != nil {
+		return queen.JobPage{}, err
+	}
+	return c.engine.Jobs(ctx, q)
+}
+
+// CancelJob is [queen.Engine.CancelJob].
+func (c Caller) CancelJob(ctx context.Context, ref queen.JobRef) (queen.JobChange, error) {
+	if err := c.Require(SeekGroup, ref.Queue, ref.Group); err != nil {
+		return queen.JobChange{}, err
+	}
+	return c.engine.CancelJob(ctx, ref)
+}
+
+// RetryJob is [queen.Engine.RetryJob], but also replays a dead letter, with the permissions of a replay.
+// An ordered group cannot get a message back, so its job is appended under a new id, which the result has.
+func (c Caller) RetryJob(ctx context.Context, ref queen.JobRef) (queen.JobChange, error) {
+	if err := c.Require(SeekGroup, ref.Queue, ref.Group); err != nil {
+		return queen.JobChange{}, err
+	}
+	change, err := c.engine.RetryJob(ctx, ref)
+	if err != nil || change.Was != queen.JobDead {
+		return change, err
+	}
+	return c.replayJob(ctx, &change.Job)
+}
+
+func (c Caller) replayJob(ctx context.Context, dead *queen.Job) (queen.JobChange, error) {
+	if dead.DeadLetterID == 0 {
+		return queen.JobChange{}, fmt.Errorf("%w: the job is just becoming a dead letter, or was just replayed; try again", queen.ErrUnavailable)
+	}
+	toGroup := dead.Kind == queen.GroupUnordered || dead.Kind == queen.GroupShare
+	results, err := c.ReplayDeadLetters(ctx, queen.DeadQuery{
+		Queue: dead.Queue, Group: &dead.Group, IDs: []int64{dead.DeadLetterID}, AfterID: dead.DeadLetterID - 1, ToGroup: toGroup,
+	})
+	switch {
+	case err != nil:
+		return queen.JobChange{}, err
+	case len(results) == 0:
+		return queen.JobChange{}, fmt.Errorf("%w: the dead letter was purged or replayed meanwhile", queen.ErrUnresolvable)
+	case results[0].Err != nil:
+		return queen.JobChange{}, results[0].Err
+	}
+	pushed := &results[0].Pushed
+	change := queen.JobChange{Was: queen.JobDead, Changed: true, Job: queen.Job{
+		Queue: dead.Queue, Group: dead.Group, Kind: dead.Kind, Paused: dead.Paused, State: queen.JobWaiting,
+		ID: pushed.TransactionID, Partition: pushed.Partition, PartitionID: dead.PartitionID, Offset: pushed.Offset,
+	}}
+	if job, err := c.engine.Job(ctx, change.Job.Ref()); err == nil { // the replay has succeeded either way
+		change.Job = job
+	}
+	if !toGroup {
+		change.Note = fmt.Sprintf("the group is ordered, so the job was appended as %q, which every group of the queue receives", pushed.TransactionID)
+	}
+	return change, nil
+}
+
+// PauseGroup is [queen.Engine.PauseGroup].
+func (c Caller) PauseGroup(ctx context.Context, group, queue string, paused bool) (changed bool, err error) {
+	if err := c.Require(SeekGroup, queue, group); err != nil {
+		return false, err
+	}
+	return c.engine.PauseGroup(ctx, group, queue, paused)
+}

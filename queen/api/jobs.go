@@ -1,0 +1,47 @@
+package api
+
+// Job is a message as one group sees it, and the response of GET /jobs/{queue}/{id}.
+type Job struct {
+	Queue               string  `json:"queue"`
+	Group               string  `json:"consumerGroup"`
+	TransactionID       *string `json:"transactionId,omitempty"`
+	TransactionIDBase64 []byte  `json:"transactionIdBase64,omitempty"` // instead, if the id is not UTF-8
+	Partition           string  `json:"partition"`
+	PartitionID         int64   `json:"partitionId,string"`
+	Offset              int64   `json:"offset"`
+	CreatedAt           *Time   `json:"createdAt"` // nil if the message was deleted
+
+	State          string `json:"state"`    // waiting, running, retrying, finished or dead
+	Attempts       int    `json:"attempts"` // deliveries; for a dead letter its failures, and 0 once finished
+	Failures       int    `json:"failures"`
+	LastError      string `json:"lastError,omitempty"`
+	NextRunAt      *Time  `json:"nextRunAt"`      // nil unless it waits for a delay
+	LeaseExpiresAt *Time  `json:"leaseExpiresAt"` // nil unless it is running
+	DeadLetterID   int64  `json:"deadLetterId,omitempty,string"`
+	GroupPaused    bool   `json:"groupPaused,omitempty"`
+}
+
+// JobList is the response of GET /jobs/{queue}.
+type JobList struct {
+	Jobs        []Job  `json:"jobs"`
+	Total       int    `json:"total"`                 // from this page on
+	TotalCapped bool   `json:"totalCapped,omitempty"` // there are more than Total
+	Next        string `json:"next,omitempty"`        // the cursor of the next page
+	GroupPaused bool   `json:"groupPaused,omitempty"`
+}
+
+// JobChange is the response of POST /jobs/{queue}/{id}/retry and POST /jobs/{queue}/{id}/cancel.
+type JobChange struct {
+	Changed       bool   `json:"changed"` // false if the operation does not apply to PreviousState
+	PreviousState string `json:"previousState"`
+	Note          string `json:"note,omitempty"`
+	Job           Job    `json:"job"`
+}
+
+// GroupPause is the response of POST /consumer-groups/{group}/queues/{queue}/pause and of .../resume.
+type GroupPause struct {
+	Group   string `json:"consumerGroup"`
+	Queue   string `json:"queue"`
+	Paused  bool   `json:"paused"`
+	Changed bool   `json:"changed"` // false if it already was as requested
+}

@@ -1,0 +1,124 @@
+package httpapi
+
+import (
+	"context"
+	"math"
+	"slices"
+	"unicode/utf8"
+
+	"queenmq/queen"
+	"queenmq/queen/api"
+	"queenmq/queen/internal/jobs"
+)
+
+// listJobs serves GET /api/v1/jobs/{queue}?state=&consumerGroup=&limit=&cursor=.
+func (s *Server) listJobs(x *exchange) (response, error) {
+	q := queen.JobQuery{Queue: x.names.queue, State: queen.JobRetrying}
+	err := eachParam(x.req.URL.RawQuery, func(name, v string) (err error) {
+		switch name {
+		case "consumerGroup":
+			q.Group = groupOf(v)
+		case "state":
+			q.State = queen.JobState(v)
+		case "limit":
+			q.Limit, err = number(v, 1, jobs.PageMax)
+		case "cursor":
+			q.Cursor = v
+		default:
+			err = noSuchParam()
+		}
+		return err
+	})
+	if err != nil {
+		return response{}, err
+	}
+	ctx, cancel := x.context()
+	defer cancel()
+	page, err := x.caller.Jobs(ctx, q)
+	return okJSON(api.JobList{Jobs: convert(page.Jobs, apiJob), Total: page.Total, TotalCapped: page.TotalCapped, Next: page.Next, GroupPaused: page.Paused}), err
+}
+
+// jobRef reads the job that a request names by {queue}/{id}?consumerGroup=&partition=&offset=.
+func (x *exchange) jobRef() (queen.JobRef, error) {
+	ref := queen.JobRef{Queue: x.names.queue, ID: []byte(x.names.key)}
+	err := eachParam(x.req.URL.RawQuery, func(name, v string) error {
+		switch name {
+		case "consumerGroup":
+			ref.Group = groupOf(v)
+		case "partition":
+			ref.Partition = v
+		case "offset":
+			n, err := number(v, 0, math.MaxInt)
+			ref.Offset = new(int64(n))
+			return err
+		default:
+			return noSuchParam()
+		}
+		return nil
+	})
+	return ref, err
+}
+
+// getJob serves GET /api/v1/jobs/{queue}/{id}.
+func (s *Server) getJob(x *exchange) (response, error) {
+	ref, err := x.jobRef()
+	if err != nil {
+		return response{}, err
+	}
+	ctx, cancel := x.context()
+	defer cancel()
+	job, err := x.caller.Job(ctx, ref)
+	return okJSON(apiJob(&job)), err
+}
+
+// retryJob serves POST /api/v1/jobs/{queue}/{id}/retry.
+func (s *Server) retryJob(x *exchange) (response, error) { return x.changeJob(x.caller.RetryJob) }
+
+// cancelJob serves POST /api/v1/jobs/{queue}/{id}/cancel.
+func (s *Server) cancelJob(x *exchange) (response, error) { return x.changeJob(x.caller.CancelJob) }
+
+func (x *exchange) changeJob(change func(context.Context, queen.JobRef) (queen.JobChange, error)) (response, error) {
+	ref, err := x.jobRef()
+	if err != nil {
+		return response{}, err
+	}
+	// A group in the body must not be ignored, or the job of another group would change.
+	inQuery := func(*reader) error { return refuse("unknown_field", "belongs in the query string") }
+	if err := x.readFields(fieldReaders{"consumerGroup": inQuery, "partition": inQuery, "offset": inQuery}); err != nil {
+		return response{}, err
+	}
+	ctx, cancel := x.context()
+	defer cancel()
+	c, err := change(ctx, ref)
+	return okJSON(api.JobChange{Changed: c.Changed, PreviousState: string(c.Was), Note: c.Note, Job: apiJob(&c.Job)}), err
+}
+
+func apiJob(j *queen.Job) api.Job {
+	job := api.Job{
+		Queue: j.Queue, Group: groupName(j.Group), Partition: j.Partition, PartitionID: j.PartitionID, Offset: j.Offset, CreatedAt: timeOrNull(j.CreatedAt),
+		State: string(j.State), Attempts: j.Attempts, Failures: j.Failures, LastError: j.LastError,
+		NextRunAt: timeOrNull(j.NextRun), LeaseExpiresAt: timeOrNull(j.LeaseEnd), DeadLetterID: j.DeadLetterID, GroupPaused: j.Paused,
+	}
+	if utf8.Valid(j.ID) {
+		job.TransactionID = new(string(j.ID))
+	} else {
+		job.TransactionIDBase64 = slices.Clone(j.ID)
+	}
+	return job
+}
+
+// pauseGroup serves POST /api/v1/consumer-groups/{group}/queues/{queue}/pause.
+func (s *Server) pauseGroup(x *exchange) (response, error) { return x.setPaused(true) }
+
+// resumeGroup serves POST /api/v1/consumer-groups/{group}/queues/{queue}/resume.
+func (s *Server) resumeGroup(x *exchange) (response, error) { return x.setPaused(false) }
+
+func (x *exchange) setPaused(paused bool) (response, error) {
+	if err := x.readFields(fieldReaders{}); err != nil {
+		return response{}, err
+	}
+	ctx, cancel := x.context()
+	defer cancel()
+	changed, err := x.caller.PauseGroup(ctx, x.names.group, x.names.queue, paused)
+	return okJSON(api.GroupPause{Group: groupName(x.names.group), Queue: x.names.queue, Paused: paused, Changed: changed}), err
+}
