@@ -19,6 +19,7 @@ func TestBadRequestsAreNamed(t *testing.T) {
 		status               int
 		code, has            string
 	}{
+		"pop: group":              {"GET", "/api/v1/pop/queue/q?group=g", "", 400, "unknown_parameter", "group: is not recognized; name the group with consumerGroup"},
 		"pop: unknown parameter":  {"GET", "/api/v1/pop/queue/q?bacth=1", "", 400, "unknown_parameter", "bacth"},
 		"pop: twice":              {"GET", "/api/v1/pop/queue/q?batch=1&batch=2", "", 400, "invalid_request", "batch: is given twice"},
 		"pop: batch zero":         {"GET", "/api/v1/pop/queue/q?batch=0", "", 400, "invalid_request", "batch: must be a whole number from 1 to 10000"},
@@ -53,10 +54,13 @@ func TestBadRequestsAreNamed(t *testing.T) {
 
 		"push: parameter":      {"POST", "/api/v1/push?dedup=off", item(`"payload":1`), 400, "unknown_parameter", "dedup: is not recognized"},
 		"push: bad query":      {"POST", "/api/v1/push?%zz", item(`"payload":1`), 400, "bad_query", ""},
+		"push: txn":            {"POST", "/api/v1/push", item(`"payload":1,"txn":"a"`), 400, "unknown_field", "txn: is not recognized; set the message's id with transactionId"},
+		"push: delay":          {"POST", "/api/v1/push", item(`"payload":1,"delayMs":1`), 400, "unknown_field", "POST /api/v1/timers"},
 		"push: an item alone":  {"POST", "/api/v1/push", `{"queue":"q","payload":1}`, 400, "unknown_field", `queue: is not recognized: {"items":[`},
 		"configure: parameter": {"POST", "/api/v1/configure?mode=merge", `{"queue":"q"}`, 400, "unknown_parameter", "mode"},
 		"delete: parameter":    {"DELETE", "/api/v1/resources/queues/q?force=true", "", 400, "unknown_parameter", "force"},
 
+		"depth: group":       {"GET", "/api/v1/resources/queues/q/depth?consumerGroup=g", "", 400, "unknown_parameter", "name the group with group"},
 		"depth: parameter":   {"GET", "/api/v1/resources/queues/q/depth?groups=g", "", 400, "unknown_parameter", "groups"},
 		"depth: twice":       {"GET", "/api/v1/resources/queues/q/depth?group=g&group=h", "", 400, "invalid_request", "group: is given twice"},
 		"browse: no queue":   {"GET", "/api/v1/messages", "", 400, "invalid_request", "queue is missing"},
@@ -133,7 +137,7 @@ func TestBadRequestsAreNamed(t *testing.T) {
 		"tx: ack no status":       {"POST", "/api/v1/transaction", `{"operations":[{"type":"ack","transactionId":"a","partitionId":"1"}]}`, 400, "invalid_request", "operations[0]: status is missing"},
 		"tx: ack member":          {"POST", "/api/v1/transaction", `{"operations":[{"type":"ack","transactionId":"a","partitionId":"1","status":"completed","x":1}]}`, 400, "unknown_field", "operations[0].x"},
 		"tx: kv":                  {"POST", "/api/v1/transaction", `{"kv":[{"op":"once","ns":"n","key":"k","required":true,"ttlSeconds":1}]}`, 400, "invalid_request", "kv[0].required: is not allowed with once"},
-		"tx: timer":               {"POST", "/api/v1/transaction", `{"timers":[{"op":"schedule","queue":"q","timerKey":"k","data":1}]}`, 400, "invalid_request", "timers[0]: delayMs is missing"},
+		"tx: timer":               {"POST", "/api/v1/transaction", `{"timers":[{"op":"schedule","queue":"q","timerKey":"k","data":1}]}`, 400, "invalid_request", "timers[0]: delayMs or deliverAt is missing"},
 		"tx: required lease":      {"POST", "/api/v1/transaction", `{"operations":[],"requiredLeases":["01900000-0000-7000-8000-000000000003"]}`, 400, "invalid_request", "requiredLeases: lease 1 in the list is not used"},
 		"tx: lease type":          {"POST", "/api/v1/transaction", `{"requiredLeases":[1]}`, 400, "invalid_request", "requiredLeases[0]: must be a string"},
 		"tx: trailing":            {"POST", "/api/v1/transaction", `{}{}`, 400, "bad_json", "at byte"},
@@ -143,6 +147,12 @@ func TestBadRequestsAreNamed(t *testing.T) {
 		"timers: no op":           {"POST", "/api/v1/timers", `[{"queue":"q","timerKey":"k"}]`, 400, "invalid_request", "[0]: op is missing"},
 		"timers: op":              {"POST", "/api/v1/timers", `[{"op":"fire"}]`, 400, "invalid_request", "[0].op: must be schedule"},
 		"timers: dueAt":           {"POST", "/api/v1/timers", `[{"op":"schedule","queue":"q","timerKey":"k","dueAt":"2026-01-01T00:00:00Z"}]`, 400, "unknown_field", "[0].dueAt: is not recognized; set the due time with delayMs"},
+		"timers: id":              {"POST", "/api/v1/timers", `[{"op":"schedule","transaction_id":"a"}]`, 400, "unknown_field", "[0].transaction_id: is not recognized; set the message's id with txn"},
+		"timers: two ids":         {"POST", "/api/v1/timers", `[{"op":"schedule","txn":"a","transactionId":"a"}]`, 400, "invalid_request", "[0].transactionId: conflicts with an earlier field"},
+		"timers: dataBase64":      {"POST", "/api/v1/timers", `[{"op":"schedule","dataBase64":""}]`, 400, "unknown_field", "base64 in payload"},
+		"timers: other field":     {"POST", "/api/v1/timers", `[{"op":"schedule","priority":1}]`, 400, "unknown_field", "[0].priority: " + notKnown},
+		"timers: JSON payload":    {"POST", "/api/v1/timers", `[{"op":"schedule","payload":{"a":1}}]`, 400, "invalid_request", "[0].payload: must be a string; a timer takes base64 in payload, and JSON in data"},
+		"timers: no due time":     {"POST", "/api/v1/timers", `[{"op":"schedule","queue":"q","timerKey":"k","data":1}]`, 400, "invalid_request", "[0]: delayMs or deliverAt is missing"},
 		"timers: no payload":      {"POST", "/api/v1/timers", `[{"op":"schedule","queue":"q","timerKey":"k","delayMs":1}]`, 400, "invalid_request", "one of payload"},
 		"timers: both payloads":   {"POST", "/api/v1/timers", `[{"op":"schedule","queue":"q","timerKey":"k","delayMs":1,"data":1,"payload":""}]`, 400, "invalid_request", "one of payload"},
 		"timers: not base64":      {"POST", "/api/v1/timers", `[{"op":"schedule","queue":"q","timerKey":"k","delayMs":1,"payload":"*"}]`, 400, "invalid_request", "[0].payload: is not base64"},

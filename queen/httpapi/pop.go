@@ -228,7 +228,7 @@ func (p *popParams) set(name, v string) (err error) {
 			err = refuse("not_served", "is not supported; omit it or set it to false")
 		}
 	default:
-		return refuse("unknown_parameter", notKnown)
+		return popHints.refuse("unknown_parameter", name)
 	}
 	return err
 }

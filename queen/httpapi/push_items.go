@@ -200,7 +200,7 @@ func (d *itemReader) read(name []byte) (err error) {
 			d.msg.TraceID = string(v)
 		}
 	default:
-		err = unknownName(r)
+		err = pushItemHints.unknownField(r, name)
 	}
 	return err
 }

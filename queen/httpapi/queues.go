@@ -164,7 +164,7 @@ func (s *Server) depth(x *exchange) (response, error) {
 		case "limit":
 			limit, err = number(v, 1, queen.LagPageMax)
 		default:
-			err = noSuchParam()
+			err = depthHints.refuse("unknown_parameter", name)
 		}
 		return err
 	})

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"errors"
 	"net/url"
 	"slices"
 	"time"
@@ -73,9 +74,9 @@ func (r *reader) timerOps(ops *[]queen.TimerOp) error {
 	})
 }
 
-// timerMembers lists the fields of a schedule operation. A cancel accepts only the first four.
+// timerMembers lists the fields of a schedule operation. A cancel accepts only the first five.
 var timerMembers = []string{
-	"op", "queue", "timerKey", "txn", "partition", "payload", "data", "delayMs", "deliverAt", "payloadZstd",
+	"op", "queue", "timerKey", "txn", "transactionId", "partition", "payload", "data", "delayMs", "deliverAt", "payloadZstd",
 	"key", "keyBase64", "headers", "tombstone",
 }
 
@@ -88,23 +89,20 @@ func (r *reader) timerOp() (o queen.TimerOp, err error) {
 		case slices.Contains(seen, n):
 			return repeated()
 		case !slices.Contains(timerMembers, n):
-			if _, err := r.raw(); err != nil {
-				return err
-			}
-			return refuse("unknown_field", "is not recognized; set the due time with delayMs or deliverAt")
+			return timerHints.unknownField(r, name)
 		}
 		seen = append(seen, n)
+		if countOf(seen, "txn", "transactionId") > 1 {
+			return refuse("", "conflicts with an earlier field; set txn or transactionId only once")
+		}
 		return r.timerMember(&o, &op, n)
 	})
 	if err != nil {
 		return o, err
 	}
-	need := timerMembers[1:3]
 	switch op {
 	case "schedule", "reschedule":
-		if !slices.Contains(seen, "deliverAt") {
-			need = append(slices.Clone(need), "delayMs")
-		} else if slices.Contains(seen, "delayMs") {
+		if countOf(seen, "delayMs", "deliverAt") > 1 {
 			return o, under("deliverAt", refuse("", "cannot be combined with delayMs"))
 		}
 		if countOf(seen, "payload", "data", "tombstone") != 1 {
@@ -116,17 +114,20 @@ func (r *reader) timerOp() (o queen.TimerOp, err error) {
 	case "cancel":
 		o.Cancel = true
 		for _, n := range seen {
-			if !slices.Contains(timerMembers[:4], n) {
+			if !slices.Contains(timerMembers[:5], n) {
 				return o, under(n, refuse("", "is not allowed with cancel"))
 			}
 		}
 	default:
 		return o, refuse("", "op is missing")
 	}
-	for _, n := range need {
+	for _, n := range timerMembers[1:3] {
 		if !slices.Contains(seen, n) {
 			return o, refuse("", "%s is missing", n)
 		}
+	}
+	if !o.Cancel && countOf(seen, "delayMs", "deliverAt") == 0 {
+		return o, refuse("", "delayMs or deliverAt is missing")
 	}
 	return o, nil
 }
@@ -148,7 +149,7 @@ func (r *reader) timerMember(o *queen.TimerOp, op *string, name string) error {
 	case "timerKey":
 		v, err = r.identifier()
 		o.Key = string(v)
-	case "txn":
+	case "txn", "transactionId":
 		null := r.skipNull()
 		if !null {
 			o.ID, err = r.identifier()
@@ -167,6 +168,9 @@ func (r *reader) timerMember(o *queen.TimerOp, op *string, name string) error {
 		}
 	case "payload":
 		o.Payload, err = r.base64()
+		if bad, is := errors.AsType[*bodyError](err); is && !bad.fatal { // a push takes JSON in this field
+			bad.what += "; a timer takes base64 in payload, and JSON in data"
+		}
 	case "data":
 		o.Payload, err = r.raw()
 	case "key", "keyBase64", "headers", "tombstone":

@@ -26,3 +26,13 @@ func TestTimerTakesAKeyAndHeadersAsAPushDoes(t *testing.T) {
 	wantResponse(t, s, "POST transaction", `{"timers":`+op+`"keyBase64":"/w==","tombstone":true}]}`, "rescheduled")
 	wantResponse(t, s, "GET timers/q/k", "", `"payload":"","tombstone":true,"keyBase64":"/w==","encrypted"`)
 }
+
+func TestTimerTakesItsIDAsAPushDoes(t *testing.T) {
+	t.Parallel()
+	s, _ := newTestServer(t, Config{})
+	const op = `[{"op":"schedule","queue":"q","timerKey":"k","deliverAt":"2099-01-02","data":1,`
+	wantResponse(t, s, "POST timers", op+`"transactionId":"a"}]`, `"txn":"a"`)
+	wantResponse(t, s, "POST transaction", `{"timers":`+op+`"transactionId":7}]}`, "rescheduled")
+	wantResponse(t, s, "GET timers/q/k", "", `"txn":"7"`)
+	wantResponse(t, s, "POST timers", `[{"op":"cancel","queue":"q","timerKey":"k","transactionId":7}]`, "cancelled")
+}
