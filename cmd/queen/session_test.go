@@ -157,6 +157,12 @@ func (s cliSession) hints() {
 	for _, name := range []string{"retrylimit", "retry_limit", "retry-limit", "Retry.Limit"} {
 		s.expect("queue set held "+name+"=1", "", 1, "did you mean retryLimit")
 	}
+	s.ok("queue set held retentionGroups=workers,7,__QUEUE_MODE__", `"retentionGroups":\["workers","7","__QUEUE_MODE__"\]`)
+	s.ok(`queue set held retentionGroups=["a,b"]`, `"retentionGroups":\["a,b"\]`)
+	for _, groups := range []string{"", "a,", "[a]"} {
+		s.expect("queue set held retentionGroups="+groups, "", command.ExitUsage, "retentionGroups=billing,audit")
+	}
+	s.ok("queue set held retentionGroups=[]", `"retentionGroups":\[\]`)
 
 	s.http = s.kafka
 	s.expect("queue list", "", command.ExitRetry, "not its Kafka port")

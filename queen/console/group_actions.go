@@ -92,7 +92,7 @@ func (c *Console) deleteGroup(r *request) error {
 		Text: "The group loses its position in every topic. " + deletionEffect,
 	}
 	if group == "" {
-		question.Text, question.Typed = "The consumers without a group lose their position in every topic that you may read. "+deletionEffect, name
+		question.Text, question.Typed = "The default group loses its position in every topic that you may read. "+deletionEffect, name
 	}
 	question.Details, err = c.affectedTopics(r, group)
 	if err != nil {

@@ -23,7 +23,7 @@ type ackCommand struct {
 	ID          []string `arg:"" optional:"" sep:"none" name:"id" help:"Transaction IDs of the messages."`
 
 	Lease  string `placeholder:"ID" help:"Lease ID from queen pop. The acknowledgment fails if that lease has expired (default: the lease read from stdin, or the current lease)."`
-	Group  string `short:"g" placeholder:"NAME" help:"Consumer group (default: queue mode, without a group)."`
+	Group  string `short:"g" placeholder:"NAME" help:"Consumer group. Omit it for the default group."`
 	Status string `short:"s" default:"completed" enum:"completed,failed,retry,postpone,dlq" help:"Processing result: ${enum}. failed counts toward the queue's retry limit, retry does not, postpone does not count toward maxDeliveries either, and dlq dead-letters the messages immediately."`
 	Reason string `placeholder:"TEXT" help:"Error text to record with status failed or dlq."`
 

@@ -20,7 +20,7 @@ type dlqCommands struct {
 type deadLetterFilter struct {
 	Queue     string `arg:"" help:"Queue that the dead letters belong to."`
 	Partition string `short:"p" placeholder:"NAME" help:"Select only this partition."`
-	Group     string `short:"g" placeholder:"NAME" help:"Select only this consumer group. Use __QUEUE_MODE__ for consumers without a group."`
+	Group     string `short:"g" placeholder:"NAME" help:"Select only this consumer group. Use __QUEUE_MODE__ for the default group."`
 }
 
 func (c *deadLetterFilter) query() url.Values {

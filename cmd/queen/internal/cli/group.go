@@ -44,7 +44,7 @@ func (c *groupListCommand) Run(env *command.Env) error {
 
 type groupGetCommand struct {
 	clientFlags
-	Group string `arg:"" help:"Group to show. Use __QUEUE_MODE__ for consumers without a group."`
+	Group string `arg:"" help:"Group to show. Use __QUEUE_MODE__ for the default group."`
 }
 
 // Run shows a group. Table output includes every page; JSON output is the first page only.
@@ -76,7 +76,7 @@ func addOffsets(t *table, queues []api.GroupQueue) {
 
 type groupSeekCommand struct {
 	clientFlags
-	Group string `arg:"" help:"Group to move. Use __QUEUE_MODE__ for consumers without a group."`
+	Group string `arg:"" help:"Group to move. Use __QUEUE_MODE__ for the default group."`
 	Queue string `arg:"" help:"Queue in which to move the offsets."`
 
 	ToEnd     bool   `help:"Seek to the end, skipping all stored messages."`

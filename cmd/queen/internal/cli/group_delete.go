@@ -19,7 +19,7 @@ const groupQueuesShown = 10
 
 type groupDeleteCommand struct {
 	clientFlags
-	Group            string `arg:"" help:"Group to delete. Use __QUEUE_MODE__ for consumers without a group."`
+	Group            string `arg:"" help:"Group to delete. Use __QUEUE_MODE__ for the default group."`
 	Queue            string `short:"q" placeholder:"NAME" help:"Delete only the offsets for this queue. Without it, the group starts again in all its queues."`
 	KeepSubscription bool   `help:"Keep the group's subscription start point, so that it restarts from there."`
 	Force            bool   `help:"Delete even if consumers are running. They lose their partitions and leases, and may skip or repeat messages."`

@@ -17,7 +17,7 @@ import (
 
 type groupDescribeCommand struct {
 	clientFlags
-	Group string `arg:"" help:"Group to show. Use __QUEUE_MODE__ for consumers without a group."`
+	Group string `arg:"" help:"Group to show. Use __QUEUE_MODE__ for the default group."`
 }
 
 // groupDescription is the JSON output of group describe.

@@ -20,7 +20,7 @@ type popCommand struct {
 	Queue string `arg:"" help:"Queue to pop from."`
 
 	Partition string         `short:"p" placeholder:"NAME" help:"Pop only from this partition."`
-	Group     string         `short:"g" placeholder:"NAME" help:"Consumer group (default: queue mode, without a group)."`
+	Group     string         `short:"g" placeholder:"NAME" help:"Consumer group. Omit it for the default group."`
 	Batch     int            `short:"n" default:"1" placeholder:"N" help:"Maximum number of messages (default: ${default})."`
 	Wait      time.Duration  `short:"w" default:"0s" placeholder:"TIME" help:"How long to wait if no message is available (default: ${default})."`
 	Lease     *time.Duration `placeholder:"TIME" help:"Lease duration. Messages not acknowledged in time are redelivered (default: set by the broker)."`

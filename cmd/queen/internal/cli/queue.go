@@ -198,7 +198,7 @@ type queueBrowseCommand struct {
 
 	Offset *int64 `placeholder:"N" help:"Start at this offset. Requires --partition or --from-partition (default: the oldest message)."`
 	From   string `placeholder:"TIME" help:"Start at the first message with this timestamp or later, such as 2026-01-02T03:04:05Z, 2026-01-02 or -1h."`
-	Group  string `short:"g" placeholder:"NAME" help:"Consumer group for which to show message status (default: queue mode, without a group)."`
+	Group  string `short:"g" placeholder:"NAME" help:"Consumer group for which to show message status. Omit it for the default group."`
 	Status string `short:"s" placeholder:"STATUS" help:"Show only messages with this status: pending, processing or completed."`
 	Limit  int    `short:"n" default:"50" placeholder:"N" help:"Maximum number of messages (default: ${default})."`
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -18,7 +19,7 @@ import (
 type queueSetCommand struct {
 	clientFlags
 	Queue   string   `arg:"" help:"Queue to create or change."`
-	Option  []string `arg:"" optional:"" sep:"none" placeholder:"OPTION=VALUE" help:"Options as OPTION=VALUE, such as dedupWindowSeconds=1d or retentionBytes=1GB; queen queue get lists them. With --replace, null selects the default."`
+	Option  []string `arg:"" optional:"" sep:"none" placeholder:"OPTION=VALUE" help:"Options as OPTION=VALUE, such as retryDelay=30s, retentionBytes=1GB or retentionGroups=billing,audit; queen queue get lists them. With --replace, null selects the default."`
 	Replace bool     `help:"Reset all options that are not given to their defaults."`
 	Preset  string   `placeholder:"NAME" help:"Set the options of a preset, except those that are given: jobs. It deletes the messages that all groups have completed."`
 
@@ -39,6 +40,9 @@ func validateOptions(options []string, allowNull bool) error {
 		}
 		if strings.EqualFold(value, "null") && !allowNull {
 			return fmt.Errorf("%s would have no effect: give it a value, or use --replace and list every option that should differ from its default", o)
+		}
+		if name == retentionGroups && groupList(value) == nil {
+			return fmt.Errorf("%q must list groups, such as retentionGroups=billing,audit, or be a JSON array in single quotes; '[]' removes all", o)
 		}
 	}
 	return nil
@@ -62,6 +66,9 @@ func optionsObject(pairs []string) json.RawMessage {
 	var options jsonObject
 	for _, o := range pairs {
 		name, value, _ := strings.Cut(o, "=")
+		if name == retentionGroups {
+			value = string(groupList(value))
+		}
 		if literal, err := parse.Keyword(value, "true", "false", "null"); err == nil {
 			value = literal
 		}
@@ -72,6 +79,33 @@ func optionsObject(pairs []string) json.RawMessage {
 		}
 	}
 	return options.end()
+}
+
+// retentionGroups is the only option whose value is a list.
+const retentionGroups = "retentionGroups"
+
+// groupList converts names with commas between them to a JSON array. A value that starts like JSON
+// must be JSON, so that an array whose quotes the shell has removed is not taken for a name. It
+// returns nil for an invalid value.
+func groupList(value string) []byte {
+	switch start := strings.TrimSpace(value); {
+	case strings.EqualFold(start, "null"):
+		return []byte("null")
+	case strings.HasPrefix(start, "["), strings.HasPrefix(start, `"`):
+		if !json.Valid([]byte(value)) {
+			return nil
+		}
+		return []byte(value)
+	}
+	var names [][]byte
+	for name := range strings.SplitSeq(value, ",") {
+		name = strings.TrimSpace(name)
+		if name == "" {
+			return nil
+		}
+		names = append(names, quote(name))
+	}
+	return slices.Concat([]byte("["), bytes.Join(names, []byte(",")), []byte("]"))
 }
 
 func configuredTable(got *api.QueueConfigured) *table {

@@ -23,7 +23,7 @@ type workCommand struct {
 	Queue   string   `arg:"" help:"Queue to work on."`
 	Command []string `arg:"" passthrough:"partial" help:"-- followed by a program and its arguments. Exit code 0 completes the job, 65 dead-letters it, 75 snoozes it, and any other fails it."`
 
-	Group           string        `short:"g" placeholder:"NAME" help:"Consumer group (default: queue mode, without a group)."`
+	Group           string        `short:"g" placeholder:"NAME" help:"Consumer group. Omit it for the default group."`
 	Unordered       bool          `help:"Let the workers of a new group share each partition, without ordering."`
 	Concurrency     int           `short:"c" default:"1" placeholder:"N" help:"Number of programs to run at once (default: ${default})."`
 	Timeout         time.Duration `placeholder:"TIME" help:"End a program that runs longer, and fail its job (default: no limit)."`
