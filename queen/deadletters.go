@@ -42,7 +42,8 @@ func (e *Engine) PurgeDeadLetters(ctx context.Context, q DeadQuery) (int, error)
 
 // ReplayDeadLetters appends up to Limit matching dead letters to their partitions under
 // new ids, then deletes them. A retry stores nothing twice. Dead letters that cannot be
-// replayed stay and do not count, and up to Limit of them are reported too.
+// replayed stay and do not count, and up to Limit of them are reported too. With ToGroup nothing
+// is appended: each message returns to the group that failed it, with its original id.
 func (e *Engine) ReplayDeadLetters(ctx context.Context, q DeadQuery) ([]Replayed, error) {
 	return e.dlq.ReplayDeadLetters(ctx, q)
 }

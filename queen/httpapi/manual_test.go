@@ -43,8 +43,10 @@ func TestManualListsEveryQueueOption(t *testing.T) {
 		switch o.DefaultValue().(type) {
 		case int64:
 			values = o.numbers()
+		case float64:
+			values = o.numbers()
 		case []string:
-			values = fmt.Sprint("Up to ", o.Max, " groups")
+			values = fmt.Sprint("An array of up to ", o.Max, " group names")
 		}
 		if o.Choices != nil {
 			values = "`" + strings.Join(o.Choices, "`, `") + "`"

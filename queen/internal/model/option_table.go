@@ -122,7 +122,7 @@ var OptionSpecs = []*OptionSpec{
 	},
 	{
 		Field: "CumulativeAck", Name: "ackMode", Choices: []string{"individual", "cumulative"},
-		Help: "With `cumulative`, completing a message also completes the earlier messages of its batch, except those acknowledged as `failed` or `retry`.",
+		Help: "With `cumulative`, completing a message also completes the earlier messages of its batch, except those that are returned with `failed`, `retry` or `postpone`.",
 	},
 	{
 		Field: "DLQDisabled", Name: "deadLetterQueue", Negated: true,
