@@ -37,6 +37,8 @@ type serveCommand struct {
 	Console    bool `env:"QUEEN_CONSOLE" default:"true" negatable:"" help:"Serve the web console at /console/ on the HTTP addresses."`
 	HTTPQuotas bool `env:"QUEEN_HTTP_QUOTAS" name:"http-quotas" help:"Apply the byte rate quotas to HTTP clients too. Above its quota, a client gets status 429 with Retry-After."`
 
+	HTTPConfigureMerge bool `env:"QUEEN_HTTP_CONFIGURE_MERGE" name:"http-configure-merge" help:"Make a /configure request without a mode keep the queue options that it does not set, instead of resetting them. Use it with Queen MQ's SDKs."`
+
 	SchemaRegistry string `env:"QUEEN_SCHEMA_REGISTRY" placeholder:"URL" help:"Schema registry with which the console decodes Avro, Protobuf and JSON Schema messages (default: none)."`
 	loginflags.RegistryFlags
 
@@ -121,6 +123,7 @@ func (c *serveCommand) config() broker.Config {
 			ShutdownTimeout:            c.ShutdownTimeout,
 			Console:                    c.Console,
 			HTTPQuotas:                 c.HTTPQuotas,
+			HTTPConfigureMerge:         c.HTTPConfigureMerge,
 			DefaultStorage:             c.DefaultStorage,
 			DirectMinBytes:             c.DirectMinBytes,
 			LocalRetention:             c.LocalRetention,

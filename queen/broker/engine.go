@@ -131,6 +131,7 @@ func (b *Broker) startServers(ctx context.Context, e *queen.Engine) error {
 	api := httpapi.New(httpapi.Config{
 		Logger: b.log, Registry: b.metrics, Version: b.cfg.Version, Access: b.access, Quotas: b.settings.HTTPQuotas, Topics: kafka.Topics(), Groups: kafka, Console: ui,
 		AllowedHosts: strings.Join(b.cfg.HTTPAllowedHosts, ","), TrustedProxies: strings.Join(b.cfg.HTTPTrustedProxies, ","), PathPrefix: b.cfg.HTTPPathPrefix,
+		ConfigureMerge: b.settings.HTTPConfigureMerge,
 	}, e)
 	b.onClose("http server", api.Shutdown)
 	// This runs first at shutdown. It completes long polls so that the servers can drain, and

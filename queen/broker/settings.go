@@ -11,6 +11,8 @@ type Settings struct {
 	Console    bool // serve the web console at /console/ on the HTTP listeners
 	HTTPQuotas bool // apply the byte rate quotas to HTTP clients too
 
+	HTTPConfigureMerge bool // a /configure request without a mode keeps the options that it omits
+
 	KafkaAutoCreate            bool          // create a topic when a Kafka client asks for one that does not exist
 	KafkaDefaultPartitions     int           // of topics created without a partition count
 	KafkaMaxPartitions         int           // per topic; queues with more are hidden from Kafka clients

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"net/url"
 
@@ -21,8 +22,10 @@ func (c *Client) Queue(ctx context.Context, queue string) (api.Queue, error) {
 	return call[api.Queue](ctx, c, "GET", queuePath(nil, queue), nil)
 }
 
-// Configure creates a queue or changes its options.
+// Configure creates a queue or changes its options. An empty Mode is sent as "replace", so that
+// the call means the same at a broker that merges by default.
 func (c *Client) Configure(ctx context.Context, r api.ConfigureRequest) (api.QueueConfigured, error) {
+	r.Mode = cmp.Or(r.Mode, "replace")
 	return call[api.QueueConfigured](ctx, c, "POST", Path(nil, "configure"), r)
 }
 

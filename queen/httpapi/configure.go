@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 
 	"queenmq/queen"
@@ -19,18 +20,22 @@ var stillOptions = map[string]string{
 	"encryptionEnabled": "false",
 }
 
+// sdkOptions are the other options that the SDK always sends. Its defaults for them equal this broker's.
+var sdkOptions = []string{"leaseTime", "retryLimit", "delayedProcessing", "retentionSeconds", "completedRetentionSeconds"}
+
 // configureBody is a parsed configure request.
 type configureBody struct {
 	queue  string
+	mode   string // empty if the request has none
 	preset string
 	patch  queen.OptionsPatch
 	seen   map[string]bool
 }
 
-// configure serves POST /api/v1/configure {"queue", "options"?, "preset"?, "mode"?}. By default it
-// replaces all options: an omitted or null option returns to its default, and is listed under "reset" in the
+// configure serves POST /api/v1/configure {"queue", "options"?, "preset"?, "mode"?}. With
+// "mode":"replace", an omitted or null option returns to its default, and is listed under "reset" in the
 // response if that changed it. With "mode":"merge", such options keep their values.
-// With "mode":"create", the queue must be new.
+// With "mode":"create", the queue must be new. Without a mode, Config.ConfigureMerge decides.
 func (s *Server) configure(x *exchange) (response, error) {
 	r, err := x.jsonBody()
 	if err != nil {
@@ -46,6 +51,15 @@ func (s *Server) configure(x *exchange) (response, error) {
 	if !c.seen["queue"] {
 		return response{}, badRequest("invalid_request", "queue is missing")
 	}
+	filled := c.sdkDefaults()
+	var ignored queen.OptionsPatch
+	if c.mode == "" && s.cfg.ConfigureMerge {
+		c.patch.Merge = true
+		for _, o := range filled {
+			o.Unset(&c.patch)
+			o.Set(&ignored, o.DefaultValue())
+		}
+	}
 	given := c.patch
 	if c.preset != "" {
 		if err := queueopt.ApplyPreset(&c.patch, c.preset); err != nil {
@@ -58,30 +72,54 @@ func (s *Server) configure(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, x.withDifferences(ctx, err, c.queue, func(q *queen.Queue) []string { return queueopt.OptionDifferences(q, given, c.preset) })
 	}
+	s.resets.record(x, c.mode, &got, c.resetOptions(&got, filled))
 	request := queueopt.PatchRequest(&given)
 	request.Set = queueopt.PatchRequest(&c.patch).Set
 	warnings := append(request.Warnings(&got.Queue), x.caller.KindWarning(ctx, c.queue, &c.patch))
+	// The user may have meant one of the ignored values.
+	warnings = append(warnings, queueopt.OptionDifferences(&got.Queue, ignored, "")...)
+	reset := []string{}
+	for _, o := range c.resetOptions(&got, nil) {
+		reset = append(reset, o.Name)
+	}
 	o := &got.Queue.Options
 	return okJSON(api.QueueConfigured{
 		Success: true, Configured: true, Queue: got.Queue.Name, Created: got.Created,
 		Namespace: orNull(o.Namespace), Task: orNull(o.Task),
-		Options: encodeOptions(o), Reset: c.reset(&got), Warning: warningOf(warnings...),
+		Options: encodeOptions(o), Reset: reset, Warning: warningOf(warnings...),
 	}), nil
 }
 
-// reset lists the options that went back to their default because the request
-// did not name them.
-func (c *configureBody) reset(got *queen.Configured) []string {
-	names := []string{}
-	if c.patch.Merge || got.Created {
-		return names
-	}
-	for _, o := range queueopt.Options {
-		if o.Name != "" && !o.In(&c.patch) && !reflect.DeepEqual(o.Get(&got.Before), o.Get(&got.Queue.Options)) {
-			names = append(names, o.Name)
+// sdkDefaults returns the options that Queen MQ's SDK may have filled in. Only the SDK sends all of
+// stillOptions. Its request does not show whether the user chose a value that equals the default.
+func (c *configureBody) sdkDefaults() (filled []*queueopt.Option) {
+	for name := range stillOptions {
+		if !c.seen["options."+name] {
+			return nil
 		}
 	}
-	return names
+	asked := c.patch.Apply(queueopt.DefaultOptions(), queueopt.DefaultOptions())
+	for _, o := range queueopt.Options {
+		if slices.Contains(sdkOptions, o.Name) && o.In(&c.patch) && o.Get(&asked) == o.DefaultValue() {
+			filled = append(filled, o)
+		}
+	}
+	return filled
+}
+
+// resetOptions returns the options that went back to their default because the request did not
+// name them, or because they are among filled.
+func (c *configureBody) resetOptions(got *queen.Configured, filled []*queueopt.Option) (reset []*queueopt.Option) {
+	if c.patch.Merge || got.Created {
+		return nil
+	}
+	for _, o := range queueopt.Options {
+		chosen := o.In(&c.patch) && !slices.Contains(filled, o)
+		if o.Name != "" && !chosen && !reflect.DeepEqual(o.Get(&got.Before), o.Get(&got.Queue.Options)) {
+			reset = append(reset, o)
+		}
+	}
+	return reset
 }
 
 func (c *configureBody) member(r *reader, name string) error {
@@ -99,7 +137,7 @@ func (c *configureBody) member(r *reader, name string) error {
 		if v != "" {
 			v, err = keyword(v, "replace", "merge", "create")
 		}
-		c.patch.Merge, c.patch.New = v == "merge", v == "create"
+		c.mode, c.patch.Merge, c.patch.New = v, v == "merge", v == "create"
 		return err
 	case "preset":
 		v, err := r.optional()

@@ -34,6 +34,7 @@ type Server struct {
 	document func() ([]byte, error)
 
 	partitionQueues partitionQueues
+	resets          resetLog
 
 	heldByWaits atomic.Int64 // bytes of budget; see holdWhileWaiting
 
