@@ -64,7 +64,7 @@ build: ## Compile bin/queen
 
 .PHONY: test
 test: ## Run the tests, installing missing tools first (PKG=./store/... ARGS='-run Name' TAGS=long,external)
-	@.ci/need postgresql pgbouncer kcat jq curl openssl python3 $(if $(findstring external,$(TAGS)),chromium seaweedfs)
+	@.ci/need postgresql pgbouncer kcat jq curl openssl python3 $(if $(findstring long,$(TAGS)),node) $(if $(findstring external,$(TAGS)),chromium seaweedfs)
 	@$(BUILD_TEST_BINARY)
 	$(TEST_BINARY) $(WITH_SERVER) $(GO) test $(TESTFLAGS) -tags '$(TAGS)' -skip '$(FAULT_TEST)' $(PKG) $(ARGS)
 
@@ -168,7 +168,7 @@ migrate-test: ## Move topics, groups, Streams and Flink from Apache Kafka with q
 clients: ## Test third-party clients, serializers and the Queen MQ SDK (CLIENTS='sarama kafkajs'; ARGS=-kafka runs them on Apache Kafka)
 	@.ci/need postgresql kcat jdk maven node npm venv
 	$(GO) run ./compat/clients/run $(ARGS) $(CLIENTS)
-	$(if $(ARGS)$(CLIENTS),,$(GO) test -count=1 -timeout 20m -tags clients -run 'BearerToken|^TestConfluentSerializers' ./compat/clients)
+	$(if $(ARGS)$(CLIENTS),,$(GO) test -count=1 -timeout 20m -tags clients -run 'BearerToken|JobQueues|^TestConfluentSerializers' ./compat/clients)
 
 .PHONY: postgres-majors
 postgres-majors: ## Run the tests on each supported PostgreSQL version (MAJORS='14 18' PKG=./store ARGS='-run Name')
