@@ -18,3 +18,12 @@ func TestPythonSDKWorks(t *testing.T) {
 		t.Errorf("%s %s: %v, steps %+v", r.Client, r.Version, r.Err, r.Steps)
 	}
 }
+
+func TestPythonSDKIsSafeOnJobQueues(t *testing.T) {
+	t.Setenv("QUEEN_HTTP_CONFIGURE_MERGE", "true")
+	p := broker.Temporary(t)
+	sdk := Client{Name: "queen-python", prepare: pythonScript("queen-python", "jobs.py")}
+	if r := Run(t.Context(), sdk, p.HTTP, t.Output()); r.Failed() {
+		t.Errorf("%v, steps %+v", r.Err, r.Steps)
+	}
+}
