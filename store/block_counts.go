@@ -10,6 +10,7 @@ var (
 	blockCountsSaveSQL   = statement("block_counts_save")
 	blockCountsSumSQL    = statement("block_counts_sum")
 	blocksLaggingSQL     = statement("blocks_lagging")
+	subscribedGroupsSQL  = statement("subscribed_groups")
 	unfinishedNumbersSQL = statement("unfinished_numbers")
 )
 
@@ -59,4 +60,17 @@ type GroupBacklog struct {
 // GroupBacklogs returns a row for each subscription to a queue, with up to limit partitions.
 func (db *DB) GroupBacklogs(ctx context.Context, queue int64, limit int) ([]GroupBacklog, error) {
 	return readRows(ctx, db, db.admin, "list unfinished partitions", pgx.RowToStructByPos[GroupBacklog], unfinishedNumbersSQL, queue, limit)
+}
+
+// SubscribedGroups is GroupBacklogs for many queues, without Numbers. The result is by queue.
+func (db *DB) SubscribedGroups(ctx context.Context, queues []int64) (map[int64][]GroupBacklog, error) {
+	groups := map[int64][]GroupBacklog{}
+	_, err := readRows(ctx, db, db.admin, "list subscribed groups", func(row pgx.CollectableRow) (struct{}, error) {
+		var queue int64
+		var g GroupBacklog
+		err := row.Scan(&queue, &g.Group, &g.Kind)
+		groups[queue] = append(groups[queue], g)
+		return struct{}{}, err
+	}, subscribedGroupsSQL, queues)
+	return groups, err
 }

@@ -14,7 +14,6 @@ import (
 
 var (
 	queueFindSQL        = statement("queue_find")
-	queueListSQL        = statement("queue_list")
 	queueChangedSQL     = statement("queue_changed")
 	queueCreateSQL      = statement("queue_create")
 	queueFirstIDSQL     = statement("queue_first_id")
@@ -83,11 +82,6 @@ func scanNamedPartition(row pgx.CollectableRow) (p PartitionRow, err error) {
 // order.
 func (db *DB) Queues(ctx context.Context, names []string, ids []uuid.UUID) ([]QueueRow, error) {
 	return readRows(ctx, db, db.read, "find queues", scanQueue, queueFindSQL, names, uuidArrayOf(ids))
-}
-
-// AllQueues returns every queue, ordered by name.
-func (db *DB) AllQueues(ctx context.Context) ([]QueueRow, error) {
-	return readRows(ctx, db, db.admin, "list queues", scanQueue, queueListSQL)
 }
 
 // CatalogVersion returns the number raised by every change of queues and partitions, except as

@@ -81,6 +81,7 @@ type Console struct {
 	history   history
 
 	searchTime time.Duration // tests raise it
+	countWait  time.Duration // tests change it
 
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -103,7 +104,7 @@ func newConsole(cfg Config, files fs.FS) (c *Console, err error) {
 	}
 	cfg.Log = cmp.Or(cfg.Log, slog.Default())
 	cfg.PartitionsMax = cmp.Or(cfg.PartitionsMax, 10_000)
-	c = &Console{cfg: cfg, engine: cfg.Engine, running: semaphore.NewWeighted(runningMax), searchTime: searchTime}
+	c = &Console{cfg: cfg, engine: cfg.Engine, running: semaphore.NewWeighted(runningMax), searchTime: searchTime, countWait: countWait}
 	c.admin = admin.New(admin.Config{Engine: cfg.Engine, Access: cfg.Access, Groups: cfg.Groups, Topics: cfg.Topics})
 	c.prefix, err = proxy.ParsePrefix(cfg.PathPrefix)
 	if err != nil {

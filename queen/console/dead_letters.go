@@ -15,10 +15,11 @@ import (
 const replayMax = 500
 
 func (c *Console) deadLetterTopics(r *request) error {
-	usage, err := c.engine.Usage(r.ctx)
+	usage, err := awaitCount(r, c.engine.Usage)
 	if err != nil {
 		return err
 	}
+	usage = cmp.Or(usage, &queen.Usage{})
 	counts := slices.DeleteFunc(slices.Clone(usage.Queues), func(n queen.QueueUsage) bool {
 		return n.DeadLetters == 0 || !r.searched(n.Queue) || !r.caller.Can(admin.ReadQueue, n.Queue, "")
 	})

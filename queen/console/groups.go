@@ -44,10 +44,11 @@ type groupRow struct {
 }
 
 func (c *Console) listGroups(r *request) error {
-	count, err := r.caller.Count(r.ctx)
+	count, err := awaitCount(r, r.caller.Count)
 	if err != nil {
 		return err
 	}
+	count = cmp.Or(count, &queen.Count{})
 	groups := map[string]groupRow{}
 	states, statesErr := r.caller.GroupStates(r.ctx)
 	for name, state := range states {

@@ -36,7 +36,7 @@ func (c *Console) overview(r *request) error {
 		err = c.engine.Ready(ctx)
 	}
 	if err == nil {
-		page["Totals"], err = c.totals(r)
+		page["Totals"], err = awaitCount(r, r.totals)
 	}
 	if err != nil {
 		_, page["Problem"] = r.explain(err)
@@ -54,12 +54,12 @@ func (c *Console) overview(r *request) error {
 // SeesCluster reports whether the user may see figures about the whole cluster.
 func (r *request) SeesCluster() bool { return r.caller.Can(admin.DescribeCluster, "", "") }
 
-func (c *Console) totals(r *request) (*clusterTotals, error) {
-	count, err := c.engine.Count(r.ctx)
+func (r *request) totals(ctx context.Context) (*clusterTotals, error) {
+	count, err := r.console.engine.Count(ctx)
 	if err != nil {
 		return nil, err
 	}
-	usage, err := c.engine.Usage(r.ctx)
+	usage, err := r.console.engine.Usage(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -53,7 +53,7 @@ func check(err error) {
 }
 
 // newSite reads templates and static files from disk, so a compiled test shows edits to them.
-func newSite(t *testing.T, db *store.DB) *site {
+func newSite(t *testing.T, db *store.DB, change ...func(*Console)) *site {
 	t.Helper()
 	s := &site{t: t, db: db, kafka: must(net.Listen("tcp", "127.0.0.1:0")), issuer: accesstest.NewIssuer(t)}
 	log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelError}))
@@ -66,7 +66,10 @@ func newSite(t *testing.T, db *store.DB) *site {
 	service := accesstest.Open(t, access.Config{DB: db, VerifyToken: s.issuer.Verifier(t).Verify})
 	kafka := must(kafkawire.New(t.Context(), kafkawire.Config{Engine: engine, Access: service, Peer: peer, Logger: log}))
 	s.Console = must(newConsole(Config{Engine: engine, Access: service, Groups: kafka, Topics: kafka.Topics(), Log: log, Version: queen.Version}, os.DirFS(".")))
-	s.searchTime = time.Minute
+	s.searchTime, s.countWait = time.Minute, time.Minute
+	for _, f := range change {
+		f(s.Console)
+	}
 	s.api = httpapi.New(httpapi.Config{Access: service, Console: s.Console, Logger: log}, engine)
 	go func() { _ = kafka.Serve(s.kafka) }()
 	t.Cleanup(func() {

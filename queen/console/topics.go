@@ -39,15 +39,21 @@ func (c *Console) listTopics(r *request) error {
 	if err != nil {
 		return err
 	}
-	count, err := c.engine.Usage(r.ctx)
+	timerOnly, err := r.caller.TimerOnlyQueues(r.ctx, all)
 	if err != nil {
 		return err
 	}
+	var problem string
+	count, err := awaitCount(r, c.engine.Usage) // the list is useful without its totals
+	if err != nil {
+		_, problem = r.explain(err)
+	}
+	count = cmp.Or(count, &queen.Usage{})
 	totals := make(map[string]queen.QueueUsage, len(count.Queues))
 	for _, t := range count.Queues {
 		totals[t.Queue] = t
 	}
-	var rows []topicRow
+	rows := make([]topicRow, 0, len(all))
 	for i := range all {
 		if q := &all[i]; r.searched(q.Name) {
 			rows = append(rows, topicRow{q, totals[q.Name]})
@@ -56,13 +62,9 @@ func (c *Console) listTopics(r *request) error {
 	if key := topicOrders[r.Get("sort")]; key != nil {
 		slices.SortStableFunc(rows, func(a, b topicRow) int { return cmp.Compare(key(b), key(a)) })
 	}
-	timerOnly, err := r.caller.TimerOnlyQueues(r.ctx, all)
-	if err != nil {
-		return err
-	}
 	return r.render("topics", fields{
 		"TimerOnly": len(slices.DeleteFunc(timerOnly, func(name string) bool { return !r.searched(name) })),
-		"Topics":    paginate(r, "page", rows), "CountedAt": count.At,
+		"Topics":    paginate(r, "page", rows), "CountedAt": count.At, "Problem": problem,
 		"Mirrored":  slices.ContainsFunc(all, func(q queen.Queue) bool { return q.Mirrored }),
 		"MayCreate": r.caller.Checker().AllowedAny(access.Create, access.KindTopic) || r.caller.Checker().Allowed(access.Create, access.Cluster()),
 	})

@@ -115,6 +115,12 @@ HAVING min(x.ready_at) FILTER (WHERE x.group_name <> '') IS NOT NULL OR count(*)
  ORDER BY CASE WHEN count(*) > cardinality($2) THEN min(x.ready_at) FILTER (WHERE x.group_name <> '') ELSE min(x.ready_at) END
  LIMIT $3
 
+-- name: subscribed_groups
+-- The groups that have a subscription to one of the queues $1. Locks: none. Index: subscriptions_pkey.
+SELECT q.id, b.group_name, b.kind
+  FROM unnest($1::bigint[]) q(id)
+ CROSS JOIN LATERAL (SELECT x.group_name, x.kind FROM subscriptions x WHERE x.queue_id = q.id OFFSET 0) b
+
 -- name: unfinished_numbers
 -- The groups that have a subscription to queue $1, each with the numbers of the partitions that it may
 -- not have finished. They are null unless its checkpoint rules out all but about $2.

@@ -7,8 +7,23 @@ UNION ALL
 SELECT queue_json_1(to_jsonb(q)) FROM queues q WHERE q.topic_id = ANY ($2) AND q.deleted_at IS NULL
 
 -- name: queue_list
--- Every queue, by name. Index: queues_name.
-SELECT queue_json_1(to_jsonb(q)) FROM queues q WHERE q.deleted_at IS NULL ORDER BY q.name
+-- Every queue, by name, with the counts that queue_json_1 would add. The last column is the JSON of all
+-- other columns, so it is the same text for queues with the same settings.
+-- Indexes: queues_name, partition_floors_pkey and those of partition_count_1.
+SELECT q.id, q.name, q.topic_id, to_json(q.created_at), q.version,
+       CASE WHEN q.partitions < 1000 THEN q.partitions ELSE GREATEST(q.partitions, (SELECT c.partitions FROM partition_count_1(q.id) c)) END,
+       COALESCE((SELECT f.freed - f.reused FROM partition_floors f WHERE NOT q.fixed AND f.queue_id = q.id
+                  ORDER BY f.freed DESC, f.reused DESC LIMIT 1), 0),
+       row_to_json(jsonb_populate_record(q,
+           '{"id":null, "name":null, "topic_id":null, "created_at":null, "version":null, "partitions":null, "grown_at":null}'))
+  FROM queues q WHERE q.deleted_at IS NULL ORDER BY q.name
+
+-- name: queue_counts
+-- The counts of the partition numbers and the free numbers of the queues with the topic ids $1.
+-- Indexes: queues_topic_id_key and those of queue_json_1.
+SELECT j.topic_id, (j.counts -> 'partitions')::integer, COALESCE((j.counts -> 'free_numbers')::integer, 0)
+  FROM (SELECT q.topic_id, queue_json_1(jsonb_build_object('id', q.id, 'fixed', q.fixed, 'partitions', q.partitions)) AS counts
+          FROM queues q WHERE q.topic_id = ANY ($1) AND q.deleted_at IS NULL OFFSET 0) j
 
 -- name: queue_changed
 -- The queues changed, deleted included, after catalog version $1, with that version

@@ -59,7 +59,7 @@ func (c *Catalog) withCurrentCounts(ctx context.Context, queues []queentype.Queu
 	if ids == nil {
 		return queues, nil
 	}
-	rows, err := c.db.Queues(ctx, nil, ids)
+	rows, err := c.db.QueueCounts(ctx, ids)
 	if err != nil {
 		return nil, dbcall.Wrap("count partitions", err)
 	}

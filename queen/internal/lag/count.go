@@ -83,7 +83,11 @@ func (svc *Service) countOf(ctx context.Context, queues []queentype.Queue) (*que
 func (svc *Service) countSurveyed(ctx context.Context, s *survey) (*queentype.Count, error) {
 	c := &queentype.Count{At: time.Now()}
 	counted := make([]spanCounts, len(s.queues))
-	if err := svc.countSpans(ctx, s.queues, s.spans, counted); err != nil {
+	if err := svc.countSpans(ctx, s.queues, s.spans, func(queue int, rows []store.LagSummary) { counted[queue].add(rows) }); err != nil {
+		return nil, err
+	}
+	subscribed, err := svc.sparseGroups(ctx, s)
+	if err != nil {
 		return nil, err
 	}
 	for i, q := range s.queues {
@@ -97,9 +101,15 @@ func (svc *Service) countSurveyed(ctx context.Context, s *survey) (*queentype.Co
 		}
 		eachSpan(stored, func(_ int, rows []store.LagSummary) { counted[i].add(rows) })
 		totals, groups := counted[i].sum(q.Name)
+		b := backlogs{groups: subscribed[q.ID]}
+		if len(stored) > 0 {
+			b, err = svc.backlogs(ctx, s, i)
+			if err != nil {
+				return nil, err
+			}
+		}
 		if len(stored) > 0 || sparse {
-			var err error
-			groups, err = svc.correct(ctx, s, i, &totals, groups)
+			groups, err = svc.correct(ctx, s, i, b, &totals, groups)
 			if err != nil {
 				return nil, err
 			}
@@ -112,11 +122,11 @@ func (svc *Service) countSurveyed(ctx context.Context, s *survey) (*queentype.Co
 	return c, nil
 }
 
-// countSpans adds the counts of the spans to counted, which has an element for each queue.
-func (svc *Service) countSpans(ctx context.Context, queues []queentype.Queue, spans []queueSpan, counted []spanCounts) error {
+// countSpans calls add with the counts of each span and the index of its queue.
+func (svc *Service) countSpans(ctx context.Context, queues []queentype.Queue, spans []queueSpan, add func(queue int, rows []store.LagSummary)) error {
 	return svc.inSteps(ctx, queues, spans, func(ctx context.Context, spans []store.Span, queueIndex []int) error {
 		rows, err := svc.db.LagSummaries(ctx, spans)
-		eachSpan(rows, func(span int, rows []store.LagSummary) { counted[queueIndex[span]].add(rows) })
+		eachSpan(rows, func(span int, rows []store.LagSummary) { add(queueIndex[span], rows) })
 		return dbcall.Wrap("count messages", err)
 	})
 }

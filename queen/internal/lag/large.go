@@ -3,9 +3,11 @@ package lag
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 
 	"queenmq/queen/internal/blocks"
+	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
@@ -76,18 +78,34 @@ func (svc *Service) backlogs(ctx context.Context, s *survey, queue int) (b backl
 	return b, dbcall.Wrap("count messages", err)
 }
 
+// sparseGroups returns the groups of the sparse queues that are counted whole, by queue id. There can be
+// thousands of such queues, so none gets a query of its own.
+func (svc *Service) sparseGroups(ctx context.Context, s *survey) (map[int64][]store.GroupBacklog, error) {
+	var ids []int64
+	for i := range s.queues {
+		if q := &s.queues[i]; s.stored[i] == nil && catalog.Sparse(q) {
+			ids = append(ids, q.ID)
+		}
+	}
+	all := map[int64][]store.GroupBacklog{}
+	for chunk := range slices.Chunk(ids, countSpansMax) {
+		groups, err := svc.db.SubscribedGroups(ctx, chunk)
+		if err != nil {
+			return nil, dbcall.Wrap("count messages", err)
+		}
+		maps.Copy(all, groups)
+	}
+	return all, nil
+}
+
 // correct replaces the figures of a queue that stored counts or deleted partitions have left inexact.
-func (svc *Service) correct(ctx context.Context, s *survey, queue int, totals *queentype.QueueTotals, groups []queentype.GroupLag) ([]queentype.GroupLag, error) {
+func (svc *Service) correct(ctx context.Context, s *survey, queue int, b backlogs, totals *queentype.QueueTotals, groups []queentype.GroupLag) ([]queentype.GroupLag, error) {
 	q := &s.queues[queue]
-	b, err := svc.backlogs(ctx, s, queue)
-	if err != nil {
+	var counted spanCounts
+	if err := svc.countSpans(ctx, s.queues, b.spans, func(_ int, rows []store.LagSummary) { counted.add(rows) }); err != nil {
 		return nil, err
 	}
-	counted := make([]spanCounts, len(s.queues))
-	if err := svc.countSpans(ctx, s.queues, b.spans, counted); err != nil {
-		return nil, err
-	}
-	exactTotals, exact := counted[queue].sum(q.Name)
+	exactTotals, exact := counted.sum(q.Name)
 	for _, known := range b.groups {
 		named := func(g queentype.GroupLag) bool { return g.Group == model.DisplayGroup(known.Group) }
 		at := slices.IndexFunc(groups, named)

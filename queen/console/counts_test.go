@@ -1,0 +1,33 @@
+package console
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"queenmq/compat/testkit/poll"
+	"queenmq/queen"
+	"queenmq/store/storetest"
+)
+
+func TestPagesAreShownWhileCountingIsSlow(t *testing.T) {
+	t.Parallel()
+	cfg := storetest.IsolatedConfig(t)
+	cfg.ReadConns, cfg.AdminConns = 10, 10 // background tasks may wait for the lock too
+	db := storetest.OpenConfig(t, cfg)
+	s := newSite(t, db, func(c *Console) { c.countWait = 10 * time.Millisecond })
+	s.addTopic("orders", 3)
+	s.push(queen.Message{Queue: "orders", Value: []byte("1")})
+	v := visit(t, s.url)
+
+	lock := must(storetest.Pool(t, db).Begin(t.Context()))
+	defer func() { _ = lock.Rollback(t.Context()) }()
+	must(lock.Exec(t.Context(), `LOCK TABLE dead_letters`)) // which Usage counts
+	v.get("/topics", "sort", "size").want(200, "Still counting", "– 3 – – –", "orders").lacks("Counts are from")
+	v.get("/dead-letters").want(200, "Still counting").lacks("No dead letters")
+	v.get("/").want(200, "Still counting", "Healthy")
+
+	check(lock.Rollback(t.Context()))
+	poll.Until(t, "the totals", func() bool { return !strings.Contains(v.get("/topics").text(), "Still counting") })
+	v.get("/topics").want(200, "0 3 1 ")
+}
