@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 )
 
@@ -36,6 +37,9 @@ type Job struct {
 	// Attempt counts the deliveries to the group, from 1. It includes snoozes, but not deliveries
 	// that were postponed or that a worker returned without starting them.
 	Attempt int
+	// PushHeaders are added to each message of a later [Job.Push], except for the keys that the
+	// message has. [WorkerConfig.Hook] can set them to carry a trace through a pipeline.
+	PushHeaders []Header
 
 	results [][]byte // push items
 	invalid error    // of the first message that could not be encoded
@@ -49,6 +53,13 @@ type Job struct {
 // stored and the job fails with that error.
 func (j *Job) Push(messages ...Message) {
 	for _, m := range messages {
+		own := m.Headers
+		m.Headers = slices.Clip(own) // append must not write to the caller's array
+		for _, h := range j.PushHeaders {
+			if !slices.ContainsFunc(own, func(o Header) bool { return o.Key == h.Key }) {
+				m.Headers = append(m.Headers, h)
+			}
+		}
 		item, _, err := m.encode()
 		if err != nil && j.invalid == nil {
 			j.invalid = err

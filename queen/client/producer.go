@@ -32,6 +32,16 @@ type ProducerConfig struct {
 	// BufferBytes limits the memory of the messages that have no result yet; default 32 MiB. A
 	// larger message is accepted when the buffer is empty.
 	BufferBytes int
+
+	// Hook, if set, is called once for each Push and Send, in the caller's goroutine and with its
+	// context. It may change m, which is a deep copy and already has its ID, until it returns.
+	//
+	// The function that it returns, unless nil, is called once with the message's final result,
+	// after all retries and even if the caller has stopped waiting. That happens before
+	// [Receipt.Wait], Flush or Close report the result. The producer sends nothing meanwhile, so
+	// the function must be quick and must not call the producer. Its panic is logged to
+	// [slog.Default] and changes no result.
+	Hook func(ctx context.Context, m *Message) (done func(Pushed, error))
 }
 
 // Producer pushes messages in batches, and retries them until their outcome is known. It is safe
@@ -82,6 +92,7 @@ type Receipt struct {
 	err    error
 
 	item     []byte
+	report   func(Pushed, error) // from the hook, or nil
 	sequence uint64
 	deadline time.Time
 	awaited  bool  // Push reports its error, so Flush does not
@@ -131,7 +142,7 @@ func NewProducer(cfg ProducerConfig) (*Producer, error) {
 // Push stores a message and returns its result, like Send followed by [Receipt.Wait]. Concurrent
 // calls share requests.
 func (p *Producer) Push(ctx context.Context, m Message) (Pushed, error) {
-	r, err := p.enqueue(ctx, m, true)
+	r, err := p.submit(ctx, m, true)
 	if err != nil {
 		return Pushed{ID: m.ID}, err
 	}
@@ -141,10 +152,10 @@ func (p *Producer) Push(ctx context.Context, m Message) (Pushed, error) {
 // Send buffers a copy of a message and returns without waiting for a broker. It blocks while the
 // buffer is full. If it returns an error, the message is not sent.
 func (p *Producer) Send(ctx context.Context, m Message) (*Receipt, error) {
-	return p.enqueue(ctx, m, false)
+	return p.submit(ctx, m, false)
 }
 
-func (p *Producer) enqueue(ctx context.Context, m Message, awaited bool) (*Receipt, error) {
+func (p *Producer) enqueue(ctx context.Context, m Message, awaited bool, report func(Pushed, error)) (*Receipt, error) {
 	item, id, err := m.encode()
 	if err != nil {
 		return nil, err
@@ -163,7 +174,7 @@ func (p *Producer) enqueue(ctx context.Context, m Message, awaited bool) (*Recei
 	p.sequence++
 	r := &Receipt{
 		done: make(chan struct{}), pushed: Pushed{ID: id}, item: item, sequence: p.sequence,
-		deadline: time.Now().Add(p.cfg.RetryFor), awaited: awaited,
+		deadline: time.Now().Add(p.cfg.RetryFor), awaited: awaited, report: report,
 	}
 	p.buffer, p.bytes = append(p.buffer, r), p.bytes+size
 	select {

@@ -109,7 +109,7 @@ func (p *Producer) record(batch []*Receipt, results []api.PushResult, requestErr
 			got := &results[i]
 			r.pushed.Partition, r.pushed.Offset = got.Partition, *got.Offset
 			r.pushed.Duplicate, r.pushed.DedupOff = got.Status == "duplicate", got.Warning == "dedup_off"
-			close(r.done)
+			r.finish()
 		case p.brokers.retriable(err):
 			r.unknown, r.lastErr = r.unknown || mayHaveApplied(err), err
 			retry = cmp.Or(requestErr, err)
@@ -126,6 +126,13 @@ func (r *Receipt) fail(err error) {
 	if r.unknown {
 		r.err = fmt.Errorf("%w; %w", err, ErrOutcomeUnknown)
 	}
+	r.finish()
+}
+
+// finish publishes the result. It runs the user's code, so the caller must not hold Producer.mu.
+func (r *Receipt) finish() {
+	reportResult(r.report, r.pushed, r.err)
+	r.report = nil
 	close(r.done)
 }
 
@@ -133,15 +140,16 @@ func (r *Receipt) fail(err error) {
 // the failure of a message that was never attempted.
 func (p *Producer) giveUp(due func(*Receipt) bool, reason, cause error) {
 	p.mu.Lock()
+	buffer := p.buffer // other goroutines only append
+	p.mu.Unlock()
 	n := 0
-	for ; n < len(p.buffer) && due(p.buffer[n]); n++ {
+	for ; n < len(buffer) && due(buffer[n]); n++ {
 		err := reason
-		if last := cmp.Or(p.buffer[n].lastErr, cause); last != nil {
+		if last := cmp.Or(buffer[n].lastErr, cause); last != nil {
 			err = fmt.Errorf("%w: %w", reason, last)
 		}
-		p.buffer[n].fail(err)
+		buffer[n].fail(err)
 	}
-	p.mu.Unlock()
 	p.removeFinished(n)
 }
 

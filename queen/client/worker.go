@@ -52,6 +52,14 @@ type WorkerConfig struct {
 	// Logger receives failed jobs, lost leases and failed requests; default [slog.Default]. The
 	// worker does not wait for it, and drops records while it is blocked.
 	Logger *slog.Logger
+
+	// Hook, if set, is called for each run of a job in place of the handler, and the rules of
+	// [Handler] apply to it. So its result decides the acknowledgment; see [AckStatus].
+	//
+	// next runs the handler with the given context, which should be derived from ctx. It returns the
+	// handler's error, or one for its panic. The messages that the handler pushes are kept only from
+	// the last call of next, and only if that returns nil. The hook must not return while next runs.
+	Hook func(ctx context.Context, job *Job, next func(context.Context) error) error
 }
 
 // withDefaults validates the configuration and fills in its defaults.
@@ -98,6 +106,9 @@ func NewWorker(cfg WorkerConfig, handler Handler) (*Worker, error) {
 	}
 	if handler == nil {
 		return nil, errors.New("client: the handler is nil; pass a function that processes one job")
+	}
+	if cfg.Hook != nil {
+		handler = hooked(cfg.Hook, handler)
 	}
 	b, err := newBrokers(cfg.Client, cfg.URLs)
 	if err != nil {

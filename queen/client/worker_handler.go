@@ -67,15 +67,23 @@ func (s *session) jobContext(l *lease) (context.Context, context.CancelFunc) {
 func (s *session) handle(ctx context.Context, job *Job) (o outcome) {
 	defer func() {
 		if p := recover(); p != nil {
-			text := fmt.Sprintf("panic: %v\n\n%s", p, debug.Stack())
-			o = outcome{status: statusFailed, reason: text[:min(len(text), reasonBytesMax)]}
+			o = outcomeOf(ctx, panicError(p))
 		}
 	}()
-	err := s.handler(ctx, job)
-	if err == nil {
-		err = job.invalid
+	return outcomeOf(ctx, s.handler.run(ctx, job))
+}
+
+// run calls h. A pushed message that could not be encoded counts as its error.
+func (h Handler) run(ctx context.Context, job *Job) error {
+	if err := h(ctx, job); err != nil {
+		return err
 	}
-	return outcomeOf(ctx, err)
+	return job.invalid
+}
+
+// panicError describes a panic that is being recovered. It fails the job, even during a shutdown.
+func panicError(p any) error {
+	return &outcomeError{outcome{status: statusFailed}, fmt.Errorf("panic: %v\n\n%s", p, debug.Stack())}
 }
 
 // watchCalls logs the handlers that outlast their contexts by half of CancelTimeout, and abandons
