@@ -152,6 +152,7 @@
 // Catalog and cluster:
 //
 //	catalog.go          queues and partitions
+//	queue_list.go       the list of all queues, and their current counts
 //	first_partition.go  creating a queue's first partition
 //	deletions.go        listing deleted queues
 //	options.go          queue options
