@@ -28,6 +28,8 @@ var (
 	ErrLeaseLost = errors.New("lease lost")
 	// ErrJobCanceled means that a transaction acknowledges a message that was canceled under its lease.
 	ErrJobCanceled = errors.New("job canceled")
+	// ErrAckRepeated means that a transaction acknowledges a message that its lease has already settled.
+	ErrAckRepeated = errors.New("message already acknowledged")
 	// ErrTooManyAcked means that the ack would exceed AckedMax.
 	ErrTooManyAcked = errors.New("too many messages acknowledged ahead of the committed offset")
 )
@@ -213,6 +215,8 @@ func ackError(verdict int16, group string) error {
 		return fmt.Errorf("group %q has no committed offset in the partition: %w", group, ErrNotFound)
 	case 4:
 		return ErrJobCanceled
+	case 5:
+		return ErrAckRepeated
 	default:
 		return fmt.Errorf("%w: at most %d", ErrTooManyAcked, AckedMax)
 	}

@@ -159,8 +159,10 @@ func AckError(c *store.CursorAck, err error) error {
 	switch {
 	case errors.Is(err, store.ErrJobCanceled):
 		return model.ErrJobCanceled
+	case errors.Is(err, store.ErrAckRepeated):
+		return fmt.Errorf("%w: one of these messages was already acknowledged; lease %s keeps its others", model.ErrLeaseLost, c.Lease)
 	case store.IsUnorderedLease(c.Lease):
-		return fmt.Errorf("%w: lease %s has expired, or one of these messages was already acknowledged", model.ErrLeaseLost, c.Lease)
+		return fmt.Errorf("%w: lease %s has expired or belongs to another consumerGroup, or one of these messages was already acknowledged", model.ErrLeaseLost, c.Lease)
 	case errors.Is(err, store.ErrLeaseLost):
 		return fmt.Errorf("%w: lease %s has ended and another consumer may have its messages; pop again", model.ErrLeaseLost, c.Lease)
 	case errors.Is(err, store.ErrNotFound):

@@ -4,6 +4,7 @@ package delivery
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"queenmq/queen/internal/catalog"
@@ -75,3 +76,8 @@ func (s *popSet) ClearSole()                                     { s.scanned.sol
 func (s *popSet) ScanInterval(every time.Duration) time.Duration { return s.scanInterval(every) }
 
 func (svc *Service) ExtendUndoWait(d time.Duration) { svc.undos.ExtendWait(d) }
+
+// Waiting reports whether a pop of a queue or a namespace is parked.
+func (rs *ReadySet) Waiting(queue, namespace string) bool {
+	return slices.ContainsFunc(rs.parked(), func(s *popSet) bool { return s.key.queue == queue && s.key.namespace == namespace })
+}

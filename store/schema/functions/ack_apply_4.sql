@@ -44,6 +44,7 @@ CREATE FUNCTION ack_apply_4(
     OUT dead        bigint[],
     OUT offsets     bigint[],  -- with p_copies: the offset each ack was applied to
     OUT canceled    bigint[],
+    OUT repeated    boolean,   -- an ack with a lease names a message that was already done
     OUT letters     jsonb      -- null if there are none
 )
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
@@ -107,6 +108,10 @@ BEGIN
                                                                   OR p_consumer AND v_cursor.lease_end < ANY (p_offsets)) END) THEN
         status := 1;
         RETURN;
+    END IF;
+    repeated := p_lease IS NOT NULL AND v_cursor.next_offset > ANY (p_offsets);
+    IF p_lease IS NOT NULL AND NOT repeated AND v_cursor.acked <> '{}' THEN
+        repeated := EXISTS (SELECT unnest(p_offsets) INTERSECT SELECT unnest(v_cursor.acked));
     END IF;
     IF p_consumer AND v_queue.cumulative_ack THEN
         v_implied := ARRAY(

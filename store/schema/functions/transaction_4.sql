@@ -141,10 +141,14 @@ BEGIN
                 PERFORM FROM log_partitions p WHERE p.id = ANY (v_part) ORDER BY p.id FOR NO KEY UPDATE;
             END IF;
             v_acks := acks_apply_3(p_acks, p_acked_max);
-            -- The verdict is the status of ack_apply_4, or 4 for a canceled message.
-            SELECT jsonb_build_object('ack', e.i - 1, 'verdict', CASE WHEN e.result ->> 'canceled' IS NULL THEN e.result -> 'status' ELSE '4' END) INTO v_refused
+            -- The verdict is the status of ack_apply_4, 4 for a canceled message, or 5 for one that was already
+            -- done. Outside a transaction the last is harmless, but here the pushes would be stored twice.
+            SELECT jsonb_build_object('ack', e.i - 1, 'verdict', v.verdict) INTO v_refused
               FROM jsonb_array_elements(v_acks) WITH ORDINALITY e(result, i)
-             WHERE e.result -> 'status' <> '0' OR e.result ->> 'canceled' IS NOT NULL ORDER BY e.i LIMIT 1;
+             CROSS JOIN LATERAL (SELECT CASE WHEN e.result ->> 'canceled' IS NOT NULL THEN '4'
+                                             WHEN e.result -> 'repeated' = 'true' AND e.result -> 'status' = '0' THEN '5'
+                                             ELSE e.result -> 'status' END) v(verdict)
+             WHERE v.verdict <> '0' ORDER BY e.i LIMIT 1;
         END IF;
 
         IF cardinality(v_part) > 0 THEN

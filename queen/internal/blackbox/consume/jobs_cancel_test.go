@@ -1,0 +1,177 @@
+package consume_test
+
+import (
+	"testing"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/store"
+)
+
+func TestCancelingAJob(t *testing.T) {
+	t.Parallel()
+	runForBothKinds(t, map[string]func(jobs){
+		"waiting": cancelWaiting, "running": cancelRunning, "retrying": cancelRetrying, "transaction": cancelRollsBackResults,
+		"cumulative": cancelWithCumulativeAcks, "seek": seekUndoesCancel, "until completed": cancelReleasesTheID,
+		"returned batch": cancelInAReturnedBatch, "limit": cancelLimit,
+	})
+}
+
+func cancelWaiting(q jobs) {
+	q.push("0", "abcdefg")
+	for _, id := range []string{"c", "d", "a", "g"} {
+		q.Want(q.cancel(id), "waiting>finished")
+	}
+	q.Want([]any{q.cancel("c"), q.states("bce")}, "[finished b:waiting c:finished e:waiting]")
+	q.Must(q.settle(q.elsewhere().pop(1, "b1"), "b", queen.AckCompleted))
+	q.Must(q.settle(q.pop(9, "e1 f1"), "ef", queen.AckCompleted))
+	q.pop(9, "")
+	q.Want([]any{q.lag()[1], q.letters()}, "[0 []]")
+}
+
+func (q topic) canceledUnder(p queen.Popped) (ids string) {
+	list, err := q.CanceledJobs(q.T.Context(), p.LeaseID)
+	q.Must(err)
+	for _, j := range list {
+		ids += string(j.ID)
+	}
+	return ids
+}
+
+func (q topic) renewed(p queen.Popped) int {
+	x, err := q.Extend(q.T.Context(), p.LeaseID, 0)
+	q.Must(err)
+	return x.Partitions
+}
+
+func cancelRunning(q jobs) {
+	for _, acker := range []jobs{q, q.elsewhere()} { // the other broker does not know the batch
+		for _, status := range []queen.AckStatus{queen.AckCompleted, queen.AckFailed, queen.AckDead} {
+			q.forgetIDs()
+			q.push("0", "abcde")
+			p := q.pop(9, "a1 b1 c1 d1 e1")
+			q.Want([]any{q.cancel("a"), q.elsewhere().cancel("c"), q.canceledUnder(p), q.renewed(p)}, "[running>finished running>finished ac 1]")
+			q.pop(9, "")
+			got := acker.Ack(q.T.Context(), []queen.Ack{*ackOf(p, 'a', status), *ackOf(p, 'b', queen.AckCompleted), *ackOf(p, 'c', status)})
+			q.Want([]any{got[0].Err, got[1].Err, got[2].Err}, []any{queen.ErrJobCanceled, nil, queen.ErrJobCanceled})
+			q.Want([]any{q.canceledUnder(p), q.listed(queen.JobRunning)}, "[ d:running:1/0 e:running:1/0]")
+
+			q.Must(acker.settle(p, "d", queen.AckCompleted))
+			q.Want([]any{q.cancel("e"), q.canceledUnder(p), q.renewed(p)}, "[running>finished e 0]")
+			q.wantErr(acker.settle(p, "e", status), queen.ErrJobCanceled)
+			q.pop(9, "")
+			q.Want([]any{q.lag()[1], q.letters()}, "[0 []]")
+		}
+	}
+}
+
+func cancelRetrying(q jobs) {
+	q.merge(queen.OptionsPatch{RetryDelayMs: new(hourMs)})
+	q.push("0", "ab")
+	q.Must(q.settle(q.pop(9, "a1 b1"), "ab", queen.AckFailed))
+	q.push("0", "c")
+	q.Want([]any{q.cancel("a"), q.listed(queen.JobRetrying)}, "[retrying>finished b:retrying:1/1:why:in 1h]")
+	q.pop(9, q.byKind("", "c1"))
+	q.Want(q.cancel("b"), "retrying>finished")
+	q.pop(9, q.byKind("c1", "")) // the partition's delay has ended with its last failure
+}
+
+func cancelRollsBackResults(q jobs) {
+	q.push("0", "abc")
+	p := q.pop(9, "a1 b1 c1")
+	q.cancel("b")
+	complete := func(id rune) queen.Transacted {
+		return enginetest.Transact(q.T, q.Broker, queen.Transaction{Operations: []queen.Operation{
+			{Ack: ackOf(p, id, queen.AckCompleted)}, enginetest.PushOp(enginetest.Msg(q.name+"-results", "p", "", string(id))),
+		}})
+	}
+	for range 2 {
+		q.wantErr(complete('b').Err, queen.ErrJobCanceled)
+	}
+	q.Must(complete('a').Err)
+	q.Want(complete('a').Reason, queen.RollbackAckRejected) // a resent transaction, while the lease lasts
+	q.Must(complete('c').Err)
+	q.Want(len(enginetest.FetchAll(q.T, q.Broker, q.name+"-results", "p")), 2)
+}
+
+func cancelWithCumulativeAcks(q jobs) {
+	q.merge(queen.OptionsPatch{CumulativeAck: new(true)})
+	q.push("0", "abcd")
+	p := q.pop(9, "a1 b1 c1 d1")
+	q.cancel("c")
+	q.wantErr(q.settle(p, "c", queen.AckCompleted), queen.ErrJobCanceled)
+	q.Want(q.states("abd"), "a:finished b:finished d:running:1/0")
+}
+
+func seekUndoesCancel(q jobs) {
+	q.push("0", "abc")
+	q.cancel("b")
+	q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "0", queen.SeekTo{Start: true})))
+	q.Want([]any{q.states("b"), q.cancel("c")}, "[b:waiting waiting>finished]")
+	q.pop(9, "a1 b1")
+}
+
+func cancelReleasesTheID(q jobs) {
+	q.merge(queen.OptionsPatch{DedupWindowSeconds: new(3600), DedupUntilCompleted: new(true)})
+	q.push("0", "ab")
+	q.cancel("b")
+	q.push("0", "ab")
+	q.Want(q.states("b"), "b:waiting")
+	q.Want(q.pop(9, "a1 b1").Messages[1].Offset, 2)
+}
+
+// The holder of an ordered lease may acknowledge the rest of its batch after a failure has ended the lease.
+func cancelInAReturnedBatch(q jobs) {
+	q.merge(queen.OptionsPatch{RetryDelayMs: new(hourMs)})
+	q.push("0", "abc")
+	p := q.pop(9, "a1 b1 c1")
+	q.Must(q.settle(p, "a", queen.AckFailed))
+	q.cancel("b")
+	q.wantErr(q.settle(p, "bc", queen.AckCompleted), queen.ErrJobCanceled)
+	q.Want(q.states("abc"), "a:retrying:1/1:why:in 1h b:finished c:finished")
+}
+
+func cancelLimit(q jobs) {
+	q.push("0", "ab")
+	q.pushMany("x", store.AckedMax)
+	q.cancel("x0")
+	q.Exec(`WITH c AS (UPDATE cursors SET acked = ARRAY(SELECT generate_series(2, $2::bigint + 1)) WHERE group_name = $1)
+		UPDATE share_progress SET skipped = ARRAY(SELECT generate_series(2, $2::bigint + 1)) WHERE group_name = $1`, q.name, store.AckedMax)
+	q.wantErr(enginetest.ErrorOf(q.CancelJob(q.T.Context(), q.ref("b"))), queen.ErrPolicy)
+	q.Want([]any{q.cancel("a"), q.cancel("b"), q.lag()[1]}, "[waiting>finished waiting>finished 0]")
+}
+
+func TestJobsOfRecordLocks(t *testing.T) {
+	t.Parallel()
+	runCases(t, map[string]func(topic){"share group": jobsOfAShareGroup, "replay": replayedJob})
+}
+
+func jobsOfAShareGroup(q topic) {
+	q.Want(q.fetch("m", 1), "")
+	var batch []queen.Message
+	for _, id := range "abcdef" {
+		batch = append(batch, enginetest.Msg(q.name, "0", string(id), string(id)))
+	}
+	q.Must(q.Push(q.T.Context(), batch)[0].Err)
+	q.Want(q.cancel("c"), "waiting>finished")
+	q.Want([]any{q.fetch("m", 2), q.fetch("m", 1)}, "[0-1x1 b5 3-3x1 b5]")
+	q.Want([]any{q.cancel("b"), q.listed(queen.JobRunning)}, "[running>finished a:running:1/0 d:running:1/0]")
+	q.wantErr(q.ack("m", acks(1, 1, queen.ShareAccept)), queen.ErrRecordState)
+	q.Must(q.ack("m", acks(0, 1, queen.ShareRelease), acks(3, 3, queen.ShareReject)))
+	q.await("the dead letter", func() bool { return len(q.letters()) == 1 })
+	q.Want(q.states("abcde"), "a:retrying:1/0 b:finished c:finished d:dead:1/1:rejected by the consumer e:waiting")
+	q.Want(q.fetch("n", 9), "0-0x2 4-5x1 b5")
+}
+
+func replayedJob(q topic) {
+	q.push("0", "ab")
+	q.Must(q.settle(q.pop(9, "a1 b1"), "ab", queen.AckDead))
+	q.Want(q.cancel("a"), "dead")
+	q.trim(2)
+	q.forgetIDs()
+	q.Must(q.replay())
+	q.Want([]any{q.states("a"), q.listed(queen.JobRetrying)}, "[a:retrying a:retrying b:retrying]")
+	q.Want(q.cancel("a"), "retrying>finished")
+	q.pop(9, "b1")
+	q.Want([]any{q.cancel("b"), q.letters(), q.stored()}, "[running>finished [] [0 0]]")
+}

@@ -1,0 +1,198 @@
+package consume_test
+
+import (
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+)
+
+func (q topic) pause(paused bool) (changed bool) {
+	q.T.Helper()
+	changed, err := q.PauseGroup(q.T.Context(), q.name, q.name, paused)
+	q.Must(err)
+	return changed
+}
+
+// waitingPop starts a long poll, and returns a function that waits for its messages.
+func (q jobs) waitingPop(r queen.PopRequest) func() string {
+	r.Wait = time.Minute
+	result := make(chan string, 1)
+	go func() {
+		got, err := q.Pop(q.T.Context(), r)
+		result <- fmt.Sprint(describe(got...), " ", err)
+	}()
+	q.await("the pop to wait", func() bool { return q.ReadySet.Waiting(r.Queue, r.Namespace) })
+	return func() string { return <-result }
+}
+
+func TestPausingAndLimitingAGroup(t *testing.T) {
+	t.Parallel()
+	runForBothKinds(t, map[string]func(jobs){
+		"pause": pausedGroup, "resume": resumeWakesPops, "by label": otherQueuesOfAPop, "limit": leaseLimit,
+		"limit wakes": freedLeaseWakesPops, "limit set later": limitCountsEarlierLeases, "concurrent limit": concurrentPopsKeepTheLimit,
+	})
+}
+
+func pausedGroup(q jobs) {
+	q.push("0", "ab")
+	p := q.pop(1, "a1")
+	q.Want([]any{q.pause(true), q.elsewhere().pause(true)}, "[true false]")
+	q.push("1", "c")
+	q.Want(q.renewed(p), 1)
+	carrying := q.popRequest(1)
+	carrying.Partitions, carrying.Acks = 1, &queen.PopAcks{Acks: []queen.Ack{*ackOf(p, 'a', queen.AckCompleted)}}
+	q.popWith(carrying, "")
+	q.Must(carrying.Acks.Results[0].Err, enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "1", queen.SeekTo{Start: true})))
+	named := q.popRequest(500)
+	named.Partition = "1"
+	for _, at := range []jobs{q, q.elsewhere()} {
+		at.pop(9, "")
+		at.popWith(named, "")
+	}
+	q.popWith(queen.PopRequest{Queue: q.name, Partition: "1", Group: q.name + "-other", AutoAck: true}, "c1")
+
+	count, err := q.elsewhere().CountQueue(q.T.Context(), q.name)
+	q.Want([]any{count.Groups[0].Paused, count.Groups[0].Pending, count.Groups[1].Paused, err}, "[true 2 false <nil>]")
+	q.Want([]any{q.elsewhere().pause(false), q.pause(false)}, "[true false]")
+	q.pop(9, "b1 c1")
+}
+
+func resumeWakesPops(q jobs) {
+	for i, resumer := range []jobs{q, q.elsewhere()} {
+		id := string(rune('a' + i))
+		q.pause(true)
+		q.push(fmt.Sprint(i), id)
+		received := q.waitingPop(q.popRequest(1))
+		resumer.pause(false)
+		q.Want(received(), id+"1 <nil>")
+	}
+}
+
+func otherQueuesOfAPop(q jobs) {
+	ctx := q.T.Context()
+	for _, queue := range []string{q.name, q.name + "-limited", q.name + "-free"} {
+		q.Must(enginetest.ErrorOf(q.Configure(ctx, queue, queen.OptionsPatch{Merge: true, Namespace: &q.name})))
+	}
+	q.Must(enginetest.ErrorOf(q.Configure(ctx, q.name+"-limited", queen.OptionsPatch{Merge: true, MaxLeased: new(1)})))
+	q.pause(true)
+	q.push("0", "p")
+	for _, partition := range "123" {
+		q.Must(q.Push(ctx, []queen.Message{enginetest.Msg(q.name+"-limited", string(partition), "", "l"), enginetest.Msg(q.name+"-free", string(partition), "", "f")})[1].Err)
+	}
+	var all []queen.Popped
+	for more := true; more; {
+		got, err := q.Pop(ctx, queen.PopRequest{Namespace: q.name, Group: q.name, Batch: 9, Partitions: 2, Ordered: &q.ordered})
+		q.Must(err)
+		all, more = append(all, got...), len(got) > 0
+	}
+	q.Want(describe(all...), "f1 f1 f1 l1")
+}
+
+func leaseLimit(q jobs) {
+	q.merge(queen.OptionsPatch{MaxLeased: new(3), RetryDelayMs: new(hourMs)})
+	q.push("0", "ab")
+	first := q.pop(9, "a1 b1")
+	q.push("1", "cdefgh")
+	second := q.elsewhere().pop(9, "c1")
+	q.pop(9, "")
+	q.Must(q.elsewhere().settle(second, "c", queen.AckCompleted), q.settle(first, "b", queen.AckCompleted))
+	second = q.pop(9, "d1 e1")
+	enginetest.ExpireLease(q.T, q.Broker, second)
+	q.Must(q.settle(first, "a", queen.AckFailed)) // a retry that waits is not leased
+	second = q.pop(9, "d2 e2 f1")
+	q.Must(q.settle(second, "de", queen.AckCompleted))
+	q.cancel("f")
+	q.merge(queen.OptionsPatch{MaxLeased: new(1)})
+	q.elsewhere().pop(9, "g1")
+	q.popWith(queen.PopRequest{Queue: q.name, Partition: "0", Group: q.name + "-other", Batch: 9}, "a1") // each group has its own
+}
+
+func freedLeaseWakesPops(q jobs) {
+	q.merge(queen.OptionsPatch{MaxLeased: new(1)})
+	for i, acker := range []jobs{q, q.elsewhere()} {
+		held, next := string(rune('a'+2*i)), string(rune('b'+2*i))
+		q.push("0", held)
+		p := q.pop(9, held+"1")
+		q.push("1", next)
+		r := q.popRequest(9)
+		r.AutoAck = true
+		received := q.waitingPop(r)
+		q.Must(acker.settle(p, held, queen.AckCompleted))
+		q.Want(received(), next+"1 <nil>")
+	}
+}
+
+func limitCountsEarlierLeases(q jobs) {
+	q.merge(queen.OptionsPatch{MaxLeased: new(2)})
+	q.push("1", "x")
+	q.Must(q.settle(q.pop(9, "x1"), "x", queen.AckCompleted))
+	q.merge(queen.OptionsPatch{MaxLeased: new(0)})
+	q.push("0", "abc")
+	p := q.pop(9, "a1 b1 c1")
+	q.merge(queen.OptionsPatch{MaxLeased: new(2)})
+	q.push("1", "de")
+	q.elsewhere().pop(9, "")
+	q.Must(q.settle(p, "ab", queen.AckCompleted))
+	q.pop(9, "d1")
+}
+
+func concurrentPopsKeepTheLimit(q jobs) {
+	const limit, total = 3, 120
+	ctx, queue := q.T.Context(), q.name+"-many"
+	q.Must(enginetest.ErrorOf(q.Configure(ctx, queue, queen.OptionsPatch{MaxLeased: new(limit)})))
+	msgs := make([]queen.Message, total)
+	for i := range msgs {
+		msgs[i] = enginetest.Msg(queue, fmt.Sprint(i%40), fmt.Sprint(i), "v")
+	}
+	q.Must(q.Push(ctx, msgs)[0].Err)
+	var held, done atomic.Int64
+	var workers sync.WaitGroup
+	deadline := time.Now().Add(2 * time.Minute)
+	for i := range 8 {
+		at := []jobs{q, q.elsewhere()}[i%2]
+		workers.Go(func() {
+			for done.Load() < total && time.Now().Before(deadline) && !q.T.Failed() {
+				got, err := at.Pop(ctx, queen.PopRequest{Queue: queue, Batch: 1 + i, Partitions: 1 + i, Ordered: &q.ordered, Wait: 100 * time.Millisecond})
+				var acks []queen.Ack
+				for _, p := range got {
+					for _, m := range p.Messages {
+						acks = append(acks, queen.Ack{TransactionID: m.TransactionID, PartitionID: p.PartitionID, LeaseID: p.LeaseID, Status: queen.AckCompleted})
+					}
+				}
+				if n := held.Add(int64(len(acks))); n > limit || err != nil {
+					q.T.Errorf("%d messages are leased; error %v", n, err)
+				}
+				if len(acks) > 0 {
+					_, _ = at.Extend(ctx, acks[0].LeaseID, 0) // keeps the lease for a round trip
+					held.Add(-int64(len(acks)))
+					done.Add(int64(len(at.Ack(ctx, acks))))
+				}
+			}
+		})
+	}
+	workers.Wait()
+	q.Want(done.Load(), total)
+}
+
+func TestPausingAndLimitingAShareGroup(t *testing.T) {
+	t.Parallel()
+	runCases(t, map[string]func(topic){"pause and limit": func(q topic) {
+		q.produce(6)
+		q.Want(q.fetch("m", 1), "0-0x1 b5")
+		q.elsewhere().pause(true)
+		q.Must(q.ack("m", acks(0, 0, queen.ShareRelease)))
+		q.Want([]any{q.fetch("m", 9), q.elsewhere().fetch("n", 9)}, "[ ]")
+		q.merge(queen.OptionsPatch{MaxLeased: new(3)})
+		q.pause(false)
+		wholeBatches := q.request("m", 9)
+		wholeBatches.RecordLimit = false
+		q.Want([]any{q.send(wholeBatches), q.elsewhere().fetch("n", 9)}, "[0-0x2 1-2x1 b5 ]")
+		q.Must(q.ack("m", acks(0, 1, queen.ShareAccept)))
+		q.Want(q.elsewhere().fetch("n", 9), "3-4x1 b5")
+	}})
+}

@@ -1,0 +1,310 @@
+package consume_test
+
+import (
+	"fmt"
+	"math"
+	"strings"
+	"testing"
+	"time"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+)
+
+// jobs is a topic whose group is of one kind.
+type jobs struct {
+	topic
+	ordered bool
+}
+
+// runForBothKinds runs each case for an ordered and an unordered group.
+func runForBothKinds(t *testing.T, cases map[string]func(jobs)) {
+	t.Helper()
+	all := map[string]func(topic){}
+	for name, run := range cases {
+		for kind, ordered := range map[string]bool{"ordered": true, "unordered": false} {
+			all[name+" "+kind] = func(q topic) {
+				j := jobs{q, ordered}
+				j.pop(1, "") // creates the group
+				run(j)
+			}
+		}
+	}
+	runCases(t, all)
+}
+
+func (q jobs) elsewhere() jobs { return jobs{q.topic.elsewhere(), q.ordered} }
+
+func (q jobs) popRequest(batch int) queen.PopRequest {
+	return queen.PopRequest{Queue: q.name, Group: q.name, Batch: batch, Partitions: 2, Ordered: &q.ordered}
+}
+
+func (q jobs) pop(batch int, want string) queen.Popped {
+	q.T.Helper()
+	return q.popWith(q.popRequest(batch), want)
+}
+
+// byKind chooses an expectation.
+func (q jobs) byKind(ordered, unordered string) string {
+	if q.ordered {
+		return ordered
+	}
+	return unordered
+}
+
+func (q topic) ref(id string) queen.JobRef {
+	return queen.JobRef{Queue: q.name, Group: q.name, ID: []byte(id)}
+}
+
+// jobText has a job's id and state, its attempts and failures, its error, and its delay in hours.
+func jobText(j *queen.Job) string {
+	text := fmt.Sprintf("%s:%s", j.ID, j.State)
+	if j.Attempts > 0 {
+		text += fmt.Sprintf(":%d/%d", j.Attempts, j.Failures)
+	}
+	if j.LastError != "" {
+		text += ":" + j.LastError
+	}
+	if !j.NextRun.IsZero() {
+		text += fmt.Sprintf(":in %.0fh", math.Abs(time.Until(j.NextRun).Hours()))
+	}
+	return text
+}
+
+// states describes the jobs with one-letter ids.
+func (q topic) states(ids string) string {
+	q.T.Helper()
+	var words []string
+	for _, id := range ids {
+		j, err := q.Job(q.T.Context(), q.ref(string(id)))
+		q.Must(err)
+		q.Want(j.LeaseEnd.IsZero(), j.State != queen.JobRunning)
+		words = append(words, jobText(&j))
+	}
+	return strings.Join(words, " ")
+}
+
+// listed describes the jobs in a state, which it reads in pages of two.
+func (q topic) listed(state queen.JobState) string {
+	q.T.Helper()
+	var words []string
+	for query, total := (queen.JobQuery{Queue: q.name, Group: q.name, State: state, Limit: 2}), 0; ; {
+		page, err := q.Jobs(q.T.Context(), query)
+		q.Must(err)
+		total = max(total, page.Total)
+		for i := range page.Jobs {
+			words = append(words, jobText(&page.Jobs[i]))
+		}
+		if page.Next == "" {
+			q.Want(total, len(words))
+			return strings.Join(words, " ")
+		}
+		query.Cursor = page.Next
+	}
+}
+
+// changed describes a change as the earlier state, and the new one if there was a change.
+func (q topic) changed(c queen.JobChange, err error) string {
+	q.T.Helper()
+	q.Must(err)
+	if !c.Changed {
+		q.Want(c.Note != "", true)
+		return string(c.Was)
+	}
+	return fmt.Sprintf("%s>%s", c.Was, c.Job.State)
+}
+
+func (q topic) cancel(id string) string {
+	q.T.Helper()
+	return q.changed(q.CancelJob(q.T.Context(), q.ref(id)))
+}
+
+func (q topic) retry(id string) string {
+	q.T.Helper()
+	return q.changed(q.RetryJob(q.T.Context(), q.ref(id)))
+}
+
+func (q topic) merge(p queen.OptionsPatch) {
+	p.Merge = true
+	q.Must(enginetest.ErrorOf(q.Configure(q.T.Context(), q.name, p)))
+}
+
+// forgetIDs removes all stored ids from the index, as their expiry does.
+func (q topic) forgetIDs() {
+	q.Exec(`UPDATE log_partitions p SET txns_start = COALESCE((SELECT max(end_offset) + 1 FROM log_txns WHERE partition_id = p.id), 0)
+		WHERE queue_id = (SELECT id FROM queues WHERE name = $1)`, q.name)
+	q.Exec(`UPDATE log_txns t SET hashes = array_fill('00000000-0000-0000-0000-000000000000'::uuid, ARRAY[cardinality(hashes)])
+		WHERE queue_id = (SELECT id FROM queues WHERE name = $1)`, q.name)
+}
+
+func TestJobsByID(t *testing.T) {
+	t.Parallel()
+	runForBothKinds(t, map[string]func(jobs){
+		"states": jobStates, "retry": retryEndsTheDelay, "last error": letterKeepsLastError, "expired id": idsOutsideTheIndex,
+		"copies": copiesOfAnID, "groups": jobsOfOtherGroups, "delay": delayedJob, "metrics": failingJobs,
+	})
+}
+
+func jobStates(q jobs) {
+	q.merge(queen.OptionsPatch{RetryDelayMs: new(2 * hourMs)})
+	q.push("0", "abcdef")
+	q.Want(q.states("af"), "a:waiting f:waiting")
+	p := q.pop(5, "a1 b1 c1 d1 e1")
+	q.Must(q.settle(p, "a", queen.AckCompleted), q.settle(p, "b", queen.AckDead))
+	q.Want(q.elsewhere().states("abcf"), "a:finished b:dead:why c:running:1/0 f:waiting")
+	q.Want(q.listed(queen.JobRunning), "c:running:1/0 d:running:1/0 e:running:1/0")
+	q.Must(q.settle(p, "ce", queen.AckFailed))
+	q.Want(q.listed(queen.JobRetrying), "c:retrying:1/1:why:in 2h e:retrying:1/1:why:in 2h")
+	q.Want(q.states("df"), q.byKind("d:waiting:1/0:in 2h f:waiting:in 2h", "d:running:1/0 f:waiting"))
+	q.Want(q.listed(queen.JobRunning), q.byKind("", "d:running:1/0"))
+
+	q.trim(2)
+	q.Want(q.states("ab"), "a:finished b:dead:why")
+	q.forgetIDs()
+	q.Want(q.states("b"), "b:dead:why")
+	q.wantErr(enginetest.ErrorOf(q.Job(q.T.Context(), q.ref("a"))), queen.ErrUnresolvable)
+	q.wantErr(enginetest.ErrorOf(q.Jobs(q.T.Context(), queen.JobQuery{Queue: q.name, Group: q.name, State: queen.JobWaiting})), queen.ErrInvalidRequest)
+}
+
+func retryEndsTheDelay(q jobs) {
+	q.merge(queen.OptionsPatch{RetryDelayMs: new(2 * hourMs)})
+	q.push("0", "a")
+	q.push("1", "b")
+	q.Want(q.retry("a"), "waiting")
+	for _, partition := range []string{"0", "1"} {
+		r := q.popRequest(1)
+		r.Partition = partition
+		enginetest.AckAll(q.T, q.Broker, enginetest.PopBatch(q.T, q.Broker, r), queen.AckFailed)
+	}
+	q.pop(9, "")
+	q.Want(q.elsewhere().retry("a"), "retrying>retrying")
+	p := q.pop(9, "a2")
+	q.Want(q.retry("a"), "running")
+	q.Must(q.settle(p, "a", queen.AckFailed))
+	q.Want(q.retry("a"), "retrying>retrying")
+	q.Want(q.states("a"), "a:retrying:2/2:why")
+	q.Must(q.settle(q.pop(9, "a3"), "a", queen.AckCompleted))
+	q.Want([]any{q.retry("a"), q.listed(queen.JobRetrying) != ""}, "[finished true]") // b still waits
+}
+
+func letterKeepsLastError(q jobs) {
+	q.merge(queen.OptionsPatch{MaxDeliveries: new(2), RetryDelayMs: new(hourMs)})
+	for i, end := range []func(p queen.Popped, id rune){
+		func(p queen.Popped, id rune) { q.Must(q.settle(p, string(id), queen.AckRetry)) },
+		func(p queen.Popped, _ rune) { enginetest.ExpireLease(q.T, q.Broker, p) },
+		func(p queen.Popped, id rune) {
+			ack := ackOf(p, id, queen.AckFailed)
+			ack.Reason = ""
+			q.Must(q.Ack(q.T.Context(), []queen.Ack{*ack})[0].Err)
+		},
+	} {
+		id := string(rune('a' + i))
+		q.push("0", id)
+		q.Must(q.settle(q.pop(9, id+"1"), id, queen.AckFailed))
+		q.retry(id)
+		end(q.pop(9, id+"2"), rune(id[0]))
+		q.await("the dead letter", func() bool { q.pop(9, ""); return len(q.letters()) == i+1 })
+	}
+	limit := "not completed after 2 deliveries" + q.byKind(" (maxDeliveries is 2)", "") + "; last error: why"
+	q.Want(q.letters(), []string{"0:a:1:" + limit, "1:b:1:" + limit, "2:c:2:why"})
+}
+
+func idsOutsideTheIndex(q jobs) {
+	q.merge(queen.OptionsPatch{RetryDelayMs: new(hourMs)})
+	q.push("0", "abc")
+	p := q.pop(2, "a1 b1")
+	q.Must(q.settle(p, "a", queen.AckCompleted), q.settle(p, "b", queen.AckFailed))
+	q.push("1", "de")
+	q.pop(1, q.byKind("d1", "c1"))
+	want := q.states("abcde")
+	q.forgetIDs()
+	q.Want(q.states("abcde"), want)
+	q.Want([]any{q.cancel("e"), q.retry("b"), q.states("e")}, "[waiting>finished retrying>retrying e:finished]")
+
+	// A newer copy that has finished does not hide the one that has not.
+	q.push("0", "b")
+	newer := q.ref("b")
+	newer.Partition, newer.Offset = "0", new(int64(3))
+	q.Want([]any{q.changed(q.CancelJob(q.T.Context(), newer)), q.states("b")}, "[waiting>finished b:retrying:1/1:why]")
+}
+
+func copiesOfAnID(q jobs) {
+	ctx := q.T.Context()
+	q.merge(queen.OptionsPatch{DedupWindowSeconds: new(0)})
+	q.push("0", "aab")
+	q.push("1", "b")
+	for id, want := range map[string]string{"a": "at the offsets 0, 1; name the partition and offset", "b": `partitions "0", "1"; name the partition`} {
+		_, err := q.CancelJob(ctx, q.ref(id))
+		q.wantErr(err, queen.ErrInvalidRequest)
+		q.Want(strings.HasSuffix(err.Error(), want), true)
+	}
+	ref := q.ref("b")
+	ref.Partition = "1"
+	q.Want(q.changed(q.CancelJob(ctx, ref)), "waiting>finished")
+	ref.Partition, ref.Offset = "0", new(int64(1))
+	q.wantErr(enginetest.ErrorOf(q.CancelJob(ctx, ref)), queen.ErrUnresolvable) // that is a
+
+	// The ack for a canceled copy does not settle the other.
+	p := q.pop(2, "a1 a1")
+	ref.ID, ref.Offset = []byte("a"), new(int64(0))
+	q.Want(q.changed(q.CancelJob(ctx, ref)), "running>finished")
+	q.wantErr(q.settle(p, "a", queen.AckCompleted), queen.ErrJobCanceled)
+	q.Want(q.states("a"), "a:running:1/0")
+	q.Must(q.settle(p, "a", queen.AckDead))
+	q.Want(q.states("a"), "a:dead:why")
+}
+
+func jobsOfOtherGroups(q jobs) {
+	ctx := q.T.Context()
+	q.push("0", "ab")
+	for _, group := range []string{"", "typo"} {
+		q.wantErr(enginetest.ErrorOf(q.CancelJob(ctx, queen.JobRef{Queue: q.name, Group: group, ID: []byte("a")})), queen.ErrUnknownGroup)
+		q.wantErr(enginetest.ErrorOf(q.PauseGroup(ctx, group, q.name, true)), queen.ErrUnknownGroup)
+	}
+	kafka := q.name + "-kafka"
+	q.Must(enginetest.ErrorOf(q.CommitOffsets(ctx, kafka, queen.Fence{}, []queen.Cursor{{Partition: q.at(0), Offset: 1, Epoch: -1}})))
+	for id, want := range map[string]queen.JobState{"a": queen.JobFinished, "b": queen.JobWaiting} {
+		j, err := q.Job(ctx, queen.JobRef{Queue: q.name, Group: kafka, ID: []byte(id)})
+		q.Want([]any{j.State, err}, []any{want, nil})
+	}
+	q.wantErr(enginetest.ErrorOf(q.CancelJob(ctx, queen.JobRef{Queue: q.name, Group: kafka, ID: []byte("b")})), queen.ErrGroupType)
+	q.wantErr(enginetest.ErrorOf(q.PauseGroup(ctx, kafka, q.name, true)), queen.ErrGroupType)
+
+	// The default group stands for the workers of a queue that has had none.
+	fresh := q.name + "-fresh"
+	q.Must(enginetest.ErrorOf(q.Configure(ctx, fresh, queen.OptionsPatch{Unordered: new(!q.ordered)})))
+	q.Must(q.Push(ctx, []queen.Message{enginetest.Msg(fresh, "p", "x", "x")})[0].Err, q.Push(ctx, []queen.Message{enginetest.Msg(fresh, "p", "y", "y")})[0].Err)
+	q.Want(q.changed(q.CancelJob(ctx, queen.JobRef{Queue: fresh, ID: []byte("y")})), "waiting>finished")
+	q.Want(q.elsewhere().popWith(queen.PopRequest{Queue: fresh, Batch: 9}, "x1").Unordered, !q.ordered)
+}
+
+func delayedJob(q jobs) {
+	q.merge(queen.OptionsPatch{DelaySeconds: new(3 * 3600)})
+	q.push("0", "a")
+	q.Want([]any{q.states("a"), q.retry("a"), q.cancel("a"), q.lag()[1]}, "[a:waiting:in 3h waiting waiting>finished 0]")
+}
+
+func failingJobs(q jobs) {
+	failing := func() string {
+		all, err := q.DB.FailingJobs(q.T.Context())
+		q.Must(err)
+		for _, f := range all {
+			if f.Group == q.name {
+				return fmt.Sprint(f.Jobs, f.FailuresMax)
+			}
+		}
+		return ""
+	}
+	q.merge(queen.OptionsPatch{RetryDelayMs: new(hourMs)})
+	q.push("0", "abc")
+	p := q.pop(9, "a1 b1 c1")
+	q.Must(q.settle(p, "c", queen.AckCompleted))
+	q.Want(failing(), "")
+	q.Must(q.settle(p, "ab", queen.AckFailed))
+	q.retry("a")
+	p = q.pop(1, "a2")
+	q.Want(failing(), "2 1") // also while it runs again
+	q.Must(q.settle(p, "a", queen.AckFailed))
+	q.Want(failing(), "2 2")
+	q.Want([]any{q.cancel("a"), failing(), q.cancel("b"), failing()}, "[retrying>finished 1 1 retrying>finished ]")
+}
