@@ -22,9 +22,11 @@ func TestDeliveryOptionsAndFields(t *testing.T) {
 		t.Helper()
 		expect("POST", "configure", `{"queue":"q","options":{`+options+`}}`, want)
 	}
-	const all = `"maxDeliveries":5,"ackMode":"cumulative","deadLetterQueue":false,"dlqAfterMaxRetries":false,"retentionEnabled":false`
+	const all = `"maxDeliveries":5,"maxLeased":7,"ackMode":"cumulative","deadLetterQueue":false,"dlqAfterMaxRetries":false,"retentionEnabled":false`
 	configure(all, all)
 	configure(`"ackMode":null`, `"reset":["maxDeliveries","ackMode","deadLetterQueue","dlqAfterMaxRetries","retentionEnabled"]`)
+	configure(``, `"maxLeased":7`) // it is newer than the clients that send all options
+	configure(`"maxLeased":0`, `"maxLeased":0`)
 	configure(`"deadLetterQueue":false,"dlqAfterMaxRetries":true`, `"deadLetterQueue":false,"dlqAfterMaxRetries":true,"retentionEnabled":true`)
 	configure(`"storage":"Tiered"`, `"storage":"tiered"`)
 	configure(`"storage":null`, `"reset":["storage"]`)

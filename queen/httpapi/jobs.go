@@ -8,7 +8,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/api"
-	"queenmq/queen/internal/jobs"
+	"queenmq/queen/internal/model"
 )
 
 // listJobs serves GET /api/v1/jobs/{queue}?state=&consumerGroup=&limit=&cursor=.
@@ -21,7 +21,7 @@ func (s *Server) listJobs(x *exchange) (response, error) {
 		case "state":
 			q.State = queen.JobState(v)
 		case "limit":
-			q.Limit, err = number(v, 1, jobs.PageMax)
+			q.Limit, err = number(v, 1, model.JobPageMax)
 		case "cursor":
 			q.Cursor = v
 		default:

@@ -10,6 +10,7 @@
 //	read.go                reading by offset or time
 //	delivery.go            popping and acknowledging messages
 //	deadletters.go         dead letters
+//	jobs.go                single jobs, as a group sees them
 //	groups.go              committed offsets
 //	group_configs.go       the configs of groups
 //	share.go               share groups

@@ -12,7 +12,6 @@ import (
 
 // Limits of List.
 const (
-	PageMax     = 1000
 	pageDefault = 100
 	totalMax    = 10_000
 )
@@ -30,7 +29,7 @@ func (svc *Service) List(ctx context.Context, q queentype.JobQuery) (page queent
 	if err != nil {
 		return page, err
 	}
-	limit := min(cmp.Or(max(q.Limit, 0), pageDefault), PageMax)
+	limit := min(cmp.Or(max(q.Limit, 0), pageDefault), model.JobPageMax)
 	rows, total, err := svc.cfg.DB.StartedJobs(ctx, s.GroupQueue, string(q.State), from, limit+1, totalMax+1)
 	if err != nil {
 		return page, dbcall.Wrap("list jobs", err)

@@ -194,12 +194,12 @@ func (q *search) searchStarted(ctx context.Context, only int64) error {
 		if q.late() {
 			return q.incomplete()
 		}
-		rows, _, err := q.cfg.DB.StartedJobs(ctx, q.GroupQueue, "", from, PageMax, PageMax)
+		rows, _, err := q.cfg.DB.StartedJobs(ctx, q.GroupQueue, "", from, model.JobPageMax, model.JobPageMax)
 		if len(rows) == 0 {
 			return dbcall.Wrap("find a job", err)
 		}
 		last := rows[len(rows)-1]
-		done := len(rows) < PageMax || only != 0 && (last.Partition != only || last.Offset >= last.IndexFrom)
+		done := len(rows) < model.JobPageMax || only != 0 && (last.Partition != only || last.Offset >= last.IndexFrom)
 		jobs, err := q.describeStarted(ctx, slices.DeleteFunc(rows, func(r store.StartedJob) bool {
 			return r.Offset >= r.IndexFrom || only != 0 && r.Partition != only
 		}))

@@ -3,6 +3,9 @@ package model
 // LagPageMax limits the entries that GroupPositions, Depth and Lagging return.
 const LagPageMax = 10_000
 
+// JobPageMax limits the jobs in a page.
+const JobPageMax = 1000
+
 // DefaultPartition is the partition of a native push that names none.
 const DefaultPartition = "Default"
 

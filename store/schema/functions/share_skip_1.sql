@@ -3,7 +3,7 @@
 --
 -- Locks: none.
 CREATE FUNCTION share_skip_1(p_skipped bigint[], INOUT firsts bigint[], INOUT lasts bigint[], INOUT producers bigint[])
-LANGUAGE plpgsql IMMUTABLE SECURITY INVOKER
+LANGUAGE plpgsql STABLE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 DECLARE

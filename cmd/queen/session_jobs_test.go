@@ -1,0 +1,35 @@
+//go:build long
+
+package main
+
+func (s cliSession) jobs() {
+	s.ok("queue create chores --preset jobs", "chores")
+	s.ok("queue set chores retryDelay=1h retryDelayMax=1h maxLeased=5", `"maxLeased":5`)
+	s.ok("push chores 1 --id first", "queued")
+	_, popped, _ := runQueenWithStdin("", s.args("pop chores")...)
+	s.ok("job list chores --state running -o table", `first +Default +0 +1 +- +20`)
+	s.expect("ack --status failed --error \x1b[31mred", popped, 0, "true")
+	s.ok("job get chores first -o table", `State +retrying.*Attempts +1.*Next run +20.*Last error +\\x1b\[31mred`)
+	s.ok("group pause __QUEUE_MODE__ chores -o table", `paused +chores`)
+	s.ok("status -o table", `Paused groups +1`)
+	for _, command := range []string{"group list", "group get __QUEUE_MODE__", "group describe __QUEUE_MODE__", "job list chores"} {
+		s.ok(command+" -o table", `paused: group "__QUEUE_MODE__" in queue "chores"\n$`)
+	}
+	s.expect("job retry chores first", "", 0, `"changed":true.*queen group resume __QUEUE_MODE__ chores`)
+	s.expect("pop chores", "", 3, "")
+	s.ok("group resume __QUEUE_MODE__ chores -o table", `resumed +chores`)
+
+	s.reject("chores")
+	s.expect("job cancel chores first", "", 1, `nothing changed: the job is a dead letter.*queen dlq purge chores --letter \d+ --yes`)
+	s.ok("job retry chores first -o table", `State +retrying \(was dead\)`)
+	s.ok("job cancel chores first -o table", `State +finished \(was retrying\)`)
+	s.expect("job retry chores first", "", 1, "nothing changed: the job has finished")
+	s.expect("job get chores second", "", 3, `has no job "second"`)
+	s.expect("job get chores first -g typo", "", 3, `"typo" does not read queue "chores"`)
+	s.expect("job get chores first --offset 0", "", 2, "requires --partition")
+
+	// An ordered group gets its dead letter back under a new id.
+	s.ok("push errands 1 --id first", "queued")
+	s.reject("errands -g g")
+	s.expect("job retry errands first -g g", "", 0, `"transactionId":"first#replay-\d+".*"state":"waiting".*every group of the queue receives`)
+}
