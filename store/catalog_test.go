@@ -256,7 +256,7 @@ func TestEveryOptionIsStored(t *testing.T) {
 		DelaySeconds: &want.DelaySeconds, RetentionGroups: &want.RetentionGroups, Namespace: &want.Namespace, Task: &want.Task,
 		RetryBackoff: &want.RetryBackoff, RetryDelayMaxMs: &want.RetryDelayMaxMs, RetryJitter: &want.RetryJitter,
 		Unordered: &want.Unordered, DeleteCompleted: &want.DeleteCompleted, DeleteIdlePartitionsSeconds: &want.DeleteIdlePartitionsSeconds,
-		DedupQueueWide: &want.DedupQueueWide, DedupUntilCompleted: &want.DedupUntilCompleted,
+		DedupQueueWide: &want.DedupQueueWide, DedupUntilCompleted: &want.DedupUntilCompleted, MaxLeased: &want.MaxLeased,
 		Configs: map[string]*string{"segment.ms": &value},
 		Level:   store.FeatureJobQueues,
 	}

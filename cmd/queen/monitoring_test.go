@@ -77,10 +77,10 @@ func monitoringQueries(t *testing.T) []string {
 
 func TestDashboardAndAlertsNameExistingMetrics(t *testing.T) {
 	t.Parallel()
-	b := serve(t, openTempDir(t), "--metrics-series-max=9", "--object-store=file://"+t.TempDir())
+	b := serve(t, openTempDir(t), "--metrics-series-max=11", "--object-store=file://"+t.TempDir())
 	defer b.end(t, syscall.SIGTERM)
 	url := "http://" + readyPattern.FindStringSubmatch(b.ready)[2]
-	for _, args := range [][]string{{"push", "orders", "1"}, {"pop", "orders"}} {
+	for _, args := range [][]string{{"push", "orders", "1", "--id", "a"}, {"pop", "orders"}, {"ack", "1", "a", "--status", "failed"}} {
 		if code, _, log := runQueen(append(args, "--url", url)...); code != 0 {
 			t.Fatal(log)
 		}
@@ -100,8 +100,8 @@ func TestDashboardAndAlertsNameExistingMetrics(t *testing.T) {
 		scrape = string(body)
 		return strings.Contains(scrape, "\nqueen_topics ")
 	})
-	if n := strings.Count(scrape, `topic="orders"`); n != 9 {
-		t.Errorf("%d series with a topic label, want the limit of 9", n)
+	if n := strings.Count(scrape, `topic="orders"`); n != 11 {
+		t.Errorf("%d series with a topic label, want the limit of 11", n)
 	}
 	if got := unknownNames(`max by (queue) (rate(typo[5m]) + queen_topics{kind="x"})`, scrape); !slices.Equal(got, []string{"typo", "queue", "kind"}) {
 		t.Errorf("the check found %q in a wrong query", got)

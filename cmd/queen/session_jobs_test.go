@@ -8,7 +8,7 @@ func (s cliSession) jobs() {
 	s.ok("push chores 1 --id first", "queued")
 	_, popped, _ := runQueenWithStdin("", s.args("pop chores")...)
 	s.ok("job list chores --state running -o table", `first +Default +0 +1 +- +20`)
-	s.expect("ack --status failed --error \x1b[31mred", popped, 0, "true")
+	s.expect("ack --status failed --reason \x1b[31mred", popped, 0, "true")
 	s.ok("job get chores first -o table", `State +retrying.*Attempts +1.*Next run +20.*Last error +\\x1b\[31mred`)
 	s.ok("group pause __QUEUE_MODE__ chores -o table", `paused +chores`)
 	s.ok("status -o table", `Paused groups +1`)
@@ -25,7 +25,7 @@ func (s cliSession) jobs() {
 	s.ok("job cancel chores first -o table", `State +finished \(was retrying\)`)
 	s.expect("job retry chores first", "", 1, "nothing changed: the job has finished")
 	s.expect("job get chores second", "", 3, `has no job "second"`)
-	s.expect("job get chores first -g typo", "", 3, `"typo" does not read queue "chores"`)
+	s.expect("job get chores first -g typo", "", 1, `"typo" does not read queue "chores"`)
 	s.expect("job get chores first --offset 0", "", 2, "requires --partition")
 
 	// An ordered group gets its dead letter back under a new id.

@@ -44,6 +44,12 @@ func TestManualListsTheMetrics(t *testing.T) {
 	p := harness.Start(t, broker.Config{DataDir: broker.TempDataDir(t), Args: []string{"--object-store=file://" + t.TempDir()}})
 	// A metric with labels appears only after its first use, which these requests and the page's examples provide.
 	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/mirror/topics/copied", map[string]int{"partitions": 1}, nil, http.StatusOK)
+	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/push", map[string]any{"items": []any{map[string]any{"queue": "failing", "transactionId": "a", "payload": 1}}}, nil, http.StatusCreated)
+	var popped struct{ PartitionID, LeaseID string }
+	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/pop/queue/failing", nil, &popped, http.StatusOK)
+	failed := map[string]string{"transactionId": "a", "partitionId": popped.PartitionID, "leaseId": popped.LeaseID, "status": "failed"}
+	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/ack", failed, nil, http.StatusOK)
+	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/consumer-groups/__QUEUE_MODE__/queues/failing/pause", nil, nil, http.StatusOK)
 	runExamples(t, p, consoleExamples(t, text))
 	duplicate := map[string]any{"type": "push", "queue": "sensors", "transactionId": "reading-1", "payload": 1}
 	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/transaction", map[string]any{"operations": []any{duplicate}}, nil, http.StatusOK)

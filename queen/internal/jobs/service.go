@@ -77,9 +77,9 @@ func (s *scope) groupName() string { return model.DisplayGroup(s.Group) }
 
 func (s *scope) unknownGroup() error {
 	if s.Group == model.DefaultGroup {
-		return fmt.Errorf("%w: the default group does not read queue %q; name one of its groups, which queen group list shows", model.ErrUnknownGroup, s.queue.Name())
+		return fmt.Errorf("%w: the default group does not read queue %q; name one of its groups", model.ErrUnknownGroup, s.queue.Name())
 	}
-	return fmt.Errorf("%w: %q does not read queue %q; a group exists from its first pop or seek, and queen group list shows them",
+	return fmt.Errorf("%w: %q does not read queue %q; a group exists from its first pop or seek",
 		model.ErrUnknownGroup, s.groupName(), s.queue.Name())
 }
 

@@ -6,9 +6,9 @@
 -- It records the deletion for as long as an earlier request for new messages can be used: longer than
 -- a pop waits, or than a remaining row of pending_subscriptions lasts without a pop.
 --
--- Locks: the group's rows of pending_subscriptions and deleted_subscriptions, then expired rows,
--- skipped if locked. The caller holds the group's lock. Indexes: deleted_subscriptions_expiry and
--- the primary keys.
+-- Locks: the group's rows of pending_subscriptions and deleted_subscriptions, then expired rows and
+-- those of lease_limits, skipped if locked. The caller holds the group's lock.
+-- Indexes: deleted_subscriptions_expiry and the primary keys.
 CREATE FUNCTION subscriptions_deleted_1(p_group text, p_queue bigint, p_subscribed bigint[]) RETURNS integer
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -29,6 +29,9 @@ BEGIN
     DELETE FROM deleted_subscriptions d WHERE d.ctid = ANY (ARRAY(
         SELECT x.ctid FROM deleted_subscriptions x WHERE x.expires_at <= v_now
          ORDER BY x.expires_at LIMIT cardinality(p_subscribed) + 100 FOR UPDATE SKIP LOCKED));
+    DELETE FROM lease_limits l WHERE l.ctid = ANY (ARRAY(
+        SELECT y.ctid FROM unnest(p_subscribed) u(id)
+         CROSS JOIN LATERAL (SELECT x.ctid FROM lease_limits x WHERE x.queue_id = u.id AND x.group_name = p_group FOR UPDATE SKIP LOCKED) y));
     RETURN v_n;
 END
 $$;

@@ -67,10 +67,17 @@ type jobGetCommand struct{ jobArgs }
 
 // Run shows a job.
 func (c *jobGetCommand) Run(env *command.Env) error {
-	return c.report(env, func(broker *client.Client) (*table, error) {
+	return exitIfNoJob(c.report(env, func(broker *client.Client) (*table, error) {
 		got, err := broker.Job(env.Ctx, c.Queue, c.ID, c.query())
 		return jobDetails(&got), err
-	})
+	}))
+}
+
+func exitIfNoJob(err error) error {
+	if client.HasCode(err, "unresolvable") {
+		return command.Exit(command.ExitNotFound, err)
+	}
+	return err
 }
 
 type jobRetryCommand struct{ jobArgs }
@@ -99,7 +106,7 @@ func (c *jobArgs) change(env *command.Env, send func(*client.Client, context.Con
 	})
 	switch {
 	case err != nil:
-		return err
+		return exitIfNoJob(err)
 	case !got.Changed:
 		return errors.New("nothing changed: " + got.Note)
 	case got.Note != "":

@@ -134,3 +134,27 @@ func TestMetricsDescribeTheCluster(t *testing.T) {
 		got.want(t, samples{"queen_database_up": 0, "queen_metrics_refresh_timestamp_seconds": 0, "queen_stored_messages_total": 0})
 	})
 }
+
+func TestMetricsShowFailingJobsAndPausedGroups(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	e := enginetest.Open(t, db)
+	for queue, failures := range map[string]int{"once": 1, "twice": 2} {
+		enginetest.PushTo(t, e, queue, "p", 3)
+		for range failures {
+			enginetest.AckAll(t, e, enginetest.PopBatch(t, e, queen.PopRequest{Queue: queue, Batch: 3}), queen.AckFailed)
+		}
+	}
+	if _, err := e.PauseGroup(t.Context(), "", "once", true); err != nil {
+		t.Fatal(err)
+	}
+	got, series := scrape(t, db, 8, func(*enginetest.Broker) {})
+	got.want(t, samples{
+		"queen_consumergroup_paused __QUEUE_MODE__ once":            1,
+		"queen_consumergroup_failing_jobs __QUEUE_MODE__ twice":     3,
+		"queen_consumergroup_job_failures_max __QUEUE_MODE__ twice": 2,
+	})
+	if _, kept := got["queen_consumergroup_failing_jobs __QUEUE_MODE__ once"]; kept || series > 8 {
+		t.Errorf("a limit of 8 left %d series: %v", series, got)
+	}
+}
