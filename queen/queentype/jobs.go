@@ -34,6 +34,7 @@ type Job struct {
 	Queue, Group string // an empty Group is the default group
 	Kind         store.GroupKind
 	Paused       bool // the group
+	Kafka        bool // the group is a Kafka consumer group, so the job cannot be canceled
 	ID           []byte
 	Partition    string
 	PartitionID  int64
@@ -70,6 +71,7 @@ type JobPage struct {
 	Jobs   []Job
 	Next   string // empty after the last page
 	Paused bool   // the group
+	Kafka  bool   // the group is a Kafka consumer group, which cannot be paused
 	// Total counts the jobs from this page on. With TotalCapped, there are more.
 	Total       int
 	TotalCapped bool

@@ -23,7 +23,7 @@ func unfinished(state queentype.JobState) bool {
 // job joins the state of a job with its message.
 func (s *scope) job(p place, row *store.JobRow, m *queentype.StoredMessage) queentype.Job {
 	j := queentype.Job{
-		Queue: s.queue.Name(), Group: s.groupName(), Kind: s.Kind, Paused: s.Paused,
+		Queue: s.queue.Name(), Group: s.groupName(), Kind: s.Kind, Paused: s.Paused, Kafka: s.Kafka,
 		ID: m.TransactionID, Partition: p.name, PartitionID: p.id, Offset: row.Offset, CreatedAt: m.CreatedAt,
 		State: queentype.JobState(row.State), Attempts: row.Deliveries, Failures: row.Failures, LastError: row.LastError, DeadLetterID: row.Letter,
 	}

@@ -35,7 +35,7 @@ func (svc *Service) List(ctx context.Context, q queentype.JobQuery) (page queent
 	if err != nil {
 		return page, dbcall.Wrap("list jobs", err)
 	}
-	page = queentype.JobPage{Paused: s.Paused, Total: min(total, totalMax), TotalCapped: total > totalMax}
+	page = queentype.JobPage{Paused: s.Paused, Kafka: s.Kafka, Total: min(total, totalMax), TotalCapped: total > totalMax}
 	if len(rows) > limit {
 		rows, page.Next = rows[:limit], fmt.Sprintf(cursorFormat, rows[limit].Partition, rows[limit].Offset)
 	}
