@@ -57,7 +57,11 @@ func (c *Console) browse(r *request) error {
 	}
 	page, err := c.readMessages(r, topic)
 	r.fail(err)
-	return r.render("messages", fields{"Topic": topic, "Result": page})
+	var jobs *jobSummary
+	if !r.isRefresh() { // following and searching use only the messages
+		jobs = r.summarizeJobs(topic.Name, c.summaryWait)
+	}
+	return r.render("messages", fields{"Topic": topic, "Result": page, "Jobs": jobs})
 }
 
 func (c *Console) readMessages(r *request, topic queen.Queue) (*messagePage, error) {

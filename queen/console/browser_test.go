@@ -159,6 +159,19 @@ func TestBrowserFlows(t *testing.T) {
 	b.press("#submit", "Reset the offsets of billing?")
 	b.press("#confirm", "Total lag 4")
 
+	t.Log("run and cancel a job, pause its group")
+	s.addJobs("invoices", "eu", "a\x00\r\n\xff")
+	s.work("invoices", "", queen.AckFailed, "tax service is down", 1)
+	open("/topic", "topic", "invoices")
+	b.await(fmt.Sprintf(`byId('job-summary').replaceChildren(), byId('job-summary').dataset.retry = %q, completeSummary(), true`, // as after a slow count
+		link("/topic/job-summary", "topic", "invoices")))
+	b.see("tax service is down")
+	b.press(".retry", "is due now")
+	b.press(`.tabs [href*="/jobs"]`, "Pause group")
+	b.press(".pause", "Resume group")
+	b.press(".cancel", "Keep job")
+	b.press("#confirm", "Canceled the job 0x61000d0aff")
+
 	t.Log("live charts and search")
 	open("/")
 	s.history.record(t.Context(), s.engine, time.Now())

@@ -80,8 +80,9 @@ type Console struct {
 	sessions  sessions
 	history   history
 
-	searchTime time.Duration // tests raise it
-	countWait  time.Duration // tests change it
+	searchTime  time.Duration // tests raise it
+	countWait   time.Duration // tests change it
+	summaryWait time.Duration // tests change it
 
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -104,7 +105,7 @@ func newConsole(cfg Config, files fs.FS) (c *Console, err error) {
 	}
 	cfg.Log = cmp.Or(cfg.Log, slog.Default())
 	cfg.PartitionsMax = cmp.Or(cfg.PartitionsMax, 10_000)
-	c = &Console{cfg: cfg, engine: cfg.Engine, running: semaphore.NewWeighted(runningMax), searchTime: searchTime, countWait: countWait}
+	c = &Console{cfg: cfg, engine: cfg.Engine, running: semaphore.NewWeighted(runningMax), searchTime: searchTime, countWait: countWait, summaryWait: summaryWait}
 	c.admin = admin.New(admin.Config{Engine: cfg.Engine, Access: cfg.Access, Groups: cfg.Groups, Topics: cfg.Topics})
 	c.prefix, err = proxy.ParsePrefix(cfg.PathPrefix)
 	if err != nil {

@@ -15,9 +15,11 @@ func TestPagesAreShownWhileCountingIsSlow(t *testing.T) {
 	cfg := storetest.IsolatedConfig(t)
 	cfg.ReadConns, cfg.AdminConns = 10, 10 // background tasks may wait for the lock too
 	db := storetest.OpenConfig(t, cfg)
-	s := newSite(t, db, func(c *Console) { c.countWait = 10 * time.Millisecond })
+	s := newSite(t, db, func(c *Console) { c.countWait, c.summaryWait = 10*time.Millisecond, 10*time.Millisecond })
 	s.addTopic("orders", 3)
 	s.push(queen.Message{Queue: "orders", Value: []byte("1")})
+	s.addJobs("invoices", "eu", "invoice-1")
+	s.work("invoices", "", queen.AckFailed, "tax service is down", 1)
 	v := visit(t, s.url)
 
 	lock := must(storetest.Pool(t, db).Begin(t.Context()))
@@ -26,6 +28,10 @@ func TestPagesAreShownWhileCountingIsSlow(t *testing.T) {
 	v.get("/topics", "sort", "size").want(200, "Still counting", "– 3 – – –", "orders").lacks("Counts are from")
 	v.get("/dead-letters").want(200, "Still counting").lacks("No dead letters")
 	v.get("/").want(200, "Still counting", "Healthy")
+	if retry := v.get("/topic", "topic", "invoices").want(200, "Still counting", "invoice-1").all(`data-retry="(.*?)"`); len(retry) != 1 {
+		t.Errorf("the page asks again at %q", retry)
+	}
+	v.get("/topic/jobs", "topic", "invoices").want(200, "Still counting", "Dead –", "tax service is down")
 
 	check(lock.Rollback(t.Context()))
 	poll.Until(t, "the totals", func() bool { return !strings.Contains(v.get("/topics").text(), "Still counting") })

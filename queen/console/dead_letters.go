@@ -34,6 +34,7 @@ type deadLetterRow struct {
 func (r *request) viewDeadLetter(l queen.DeadLetter) deadLetterRow {
 	view := r.viewMessage(l.Queue, l.Message)
 	view.Download += "&letter=" + strconv.FormatInt(l.ID, 10)
+	view.Job = jobLink("/topic/job", queen.JobRef{Queue: l.Queue, Group: l.Group, ID: l.Message.TransactionID, Partition: view.Partition, Offset: &view.Offset})
 	l.Reason = excerpt([]byte(l.Reason), valueBytes)
 	return deadLetterRow{l, view}
 }

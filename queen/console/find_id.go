@@ -37,7 +37,9 @@ func (c *Console) searchID(r *request, page fields) error {
 	}
 	m, err := r.caller.Message(r.ctx, r.Get("topic"), found.Matches[0].Partition, found.Matches[0].Offset)
 	if err == nil {
-		page["Message"] = r.viewMessage(r.Get("topic"), m)
+		view := r.viewMessage(r.Get("topic"), m)
+		view.Job = "" // its row has the link
+		page["Message"] = view
 	}
 	return err
 }

@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -37,6 +38,7 @@ type groupRow struct {
 	Name, State string
 	Kinds       map[queen.GroupKind]bool // it can differ between topics
 	Topics      int
+	Paused      int // topics
 	Lag         int64
 	Leases      int
 	OldestAge   time.Duration
@@ -61,6 +63,9 @@ func (c *Console) listGroups(r *request) error {
 		}
 		row.Kinds[g.Kind] = true
 		row.Topics++
+		if g.Paused {
+			row.Paused++
+		}
 		row.Lag += g.Pending
 		row.Leases += g.Leases
 		row.OldestAge = max(row.OldestAge, g.OldestAge)
@@ -118,7 +123,7 @@ func (c *Console) groupPage(r *request) error {
 	}
 	page := fields{
 		"Membership": membership, "Members": paginate(r, "members", membership.Members), "Problem": membersErr,
-		"Topics": paginate(r, "topics", topics), "Lag": totalLag(topics), "Named": group != "", "Partitions": nil,
+		"Topics": paginate(r, "topics", topics), "Lag": totalLag(topics), "Named": group != "", "Partitions": nil, "Pause": pauseControl{},
 		"Idle": c.idleGroups(r, func(g *queen.IdleGroup) bool { return g.Group == group }),
 	}
 	if r.Get("topic") == "" && len(topics) > 0 {
@@ -129,8 +134,24 @@ func (c *Console) groupPage(r *request) error {
 		if err != nil {
 			return err
 		}
+		page["Pause"] = r.groupPause(group, topics)
 	}
 	return r.render("group", page)
+}
+
+// groupPause describes the group in the request's topic. Its lag says whether it is paused, but may be
+// older than the user's last action.
+func (r *request) groupPause(group string, topics []queen.GroupLag) pauseControl {
+	topic := r.Get("topic")
+	state := queen.JobPage{Paused: slices.ContainsFunc(topics, func(g queen.GroupLag) bool { return g.Queue == topic && g.Paused })}
+	if r.caller.Can(admin.Consume, topic, group) {
+		if current, err := r.groupDelivery(topic, group); err == nil {
+			state = current
+		} else if errors.Is(err, queen.ErrUnknownGroup) {
+			return pauseControl{}
+		}
+	}
+	return r.PauseControl(topic, groupName(group), state.Paused, state.Kafka, "")
 }
 
 type partitionLagRow struct {

@@ -36,7 +36,8 @@ type messageView struct {
 	Bytes                  int64
 	Truncated              bool
 	Download               string
-	Scheduled              bool // a timer's message, which has no offset or timestamp yet
+	Job                    string // URL of its job; may be empty
+	Scheduled              bool   // a timer's message, which has no offset or timestamp yet
 }
 
 func viewMessage(topic string, m queen.StoredMessage) messageView {
@@ -46,6 +47,7 @@ func viewMessage(topic string, m queen.StoredMessage) messageView {
 		HeadersOmitted: max(len(m.Headers)-headersShown, 0),
 		Preview:        excerpt(m.Value, previewBytes), Bytes: int64(len(m.Value)),
 		Download: link("/topic/value", "topic", topic, "partition", m.Partition, "offset", m.Offset),
+		Job:      link("/topic/job", "topic", topic, "partition", m.Partition, "offset", m.Offset),
 	}
 	for _, h := range m.Headers[:len(m.Headers)-v.HeadersOmitted] {
 		v.Headers = append(v.Headers, [2]string{excerpt([]byte(h.Key), fieldBytes), excerpt(h.Value, fieldBytes)})

@@ -47,7 +47,7 @@ func parseTemplates(files fs.FS, prefix proxy.Prefix) (map[string]*template.Temp
 // render makes a page the response.
 func (r *request) render(name string, page fields) error {
 	// A background refresh in another tab must not use up the notice.
-	if notice := r.cookie(noticeCookie); notice != "" && r.http.Header.Get("X-Refresh") == "" {
+	if notice := r.cookie(noticeCookie); notice != "" && !r.isRefresh() {
 		r.Notice = notice
 		r.deleteCookie(noticeCookie)
 	}
@@ -60,6 +60,9 @@ func (r *request) render(name string, page fields) error {
 	r.body = escapeInvisibleInPage(b.Bytes())
 	return nil
 }
+
+// isRefresh reports whether the script has sent the request, to use a part of the page.
+func (r *request) isRefresh() bool { return r.http.Header.Get("X-Refresh") != "" }
 
 // redirect sends the browser to a result of link.
 func (r *request) redirect(to string) error {
@@ -80,6 +83,7 @@ type confirmation struct {
 	Details     []string
 	Advice      []advice
 	Button      string
+	Decline     string // default: Cancel
 	Back        string
 	Typed       string // if set, the user must type this text
 }

@@ -48,6 +48,12 @@ func (c *Console) routeTable() map[string]route {
 		"GET /topic/purge-messages":  {c.purgePage, admin.DeleteQueue, ""},
 		"POST /topic/purge-messages": {c.purgeTopic, admin.DeleteQueue, "/topic/purge-messages"},
 
+		"GET /topic/jobs":        {c.listJobs, admin.ReadQueue, ""}, // these three check each group that they show
+		"GET /topic/job":         {c.jobPage, admin.ReadQueue, ""},
+		"GET /topic/job-summary": {c.jobSummaryPage, admin.ReadQueue, ""},
+		"POST /topic/retry-job":  {c.retryJob, admin.SeekGroup, "/topic/job"},
+		"POST /topic/cancel-job": {c.cancelJob, admin.SeekGroup, "/topic/job"},
+
 		"GET /dead-letters":       {c.deadLetterTopics, inHandler, ""},
 		"GET /topic/dead-letters": {c.listDeadLetters, admin.ReadQueue, ""},
 		"POST /topic/replay":      {c.replayDeadLetters, admin.ReplayDeadLetters, "/topic/dead-letters"},
@@ -63,6 +69,8 @@ func (c *Console) routeTable() map[string]route {
 		"GET /groups":        {c.listGroups, inHandler, ""},
 		"GET /group":         {c.groupPage, admin.DescribeGroup, ""},
 		"POST /group/reset":  {c.resetOffsets, admin.SeekGroup, "/group"},
+		"POST /group/pause":  {c.pauseGroup, admin.SeekGroup, "/group"},
+		"POST /group/resume": {c.resumeGroup, admin.SeekGroup, "/group"},
 		"POST /group/delete": {c.deleteGroup, admin.DeleteGroup, "/group"},
 
 		"POST /group/delete-in-topic": {c.deleteGroupInTopic, admin.DeleteOffsets, "/group"},

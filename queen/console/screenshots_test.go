@@ -26,7 +26,7 @@ import (
 // layoutFaults lists the links and buttons that only sideways scrolling reveals, short names that
 // wrap, and the hex dumps that wrap or, in a wide window, scroll.
 const layoutFaults = `[
-	...[...document.querySelectorAll('nav a, header .button, header button, .toolbar button, footer button, .message h4 a')].filter((e) => {
+	...[...document.querySelectorAll('nav a, header .button, header button, .toolbar button, footer button, .message h4 a, .jobs button')].filter((e) => {
 		const box = e.getBoundingClientRect(), frame = (e.closest('nav, .card') ?? document.body).getBoundingClientRect();
 		return e.checkVisibility() ? box.left < frame.left - 1 || box.right > frame.right + 1 : e.closest('nav');
 	}).map((e) => 'hidden: ' + e.textContent),
@@ -70,7 +70,7 @@ func TestBrowserLayout(t *testing.T) {
 		}
 	}
 	lists := []string{"/", "/topics", "/groups", "/dead-letters", "/timers", "/transactions", "/users", "/acls", "/topics/mirrors"}
-	tabs := []string{"/topic?topic=orders", "/topic/partitions?topic=orders", "/topic/groups?topic=orders", "/topic/dead-letters?topic=orders", "/topic/timers?topic=orders"}
+	tabs := []string{"/topic?topic=orders", "/topic/partitions?topic=orders", "/topic/groups?topic=orders", "/topic/dead-letters?topic=orders", "/topic/timers?topic=orders", "/topic/jobs?topic=orders"}
 
 	show("empty", append(lists, "/find", "/login", "/topics/new", "/absent")...)
 	s.addTopic("orders", 4)
@@ -113,6 +113,28 @@ func TestBrowserLayout(t *testing.T) {
 		b.press("#submit", "has no effect with retryDelay=0")
 		capture(state + " confirm")
 	}
+
+	s.fillJobs()
+	const job = "/topic/job?topic=invoices&"
+	for state, width := range map[string]int64{"jobs": 1280, "phone jobs": 390} {
+		b.do(chromedp.EmulateViewport(width, 1000+1280-width))
+		show(state, "/topic?topic=invoices", "/group?group=__QUEUE_MODE__&topic=invoices", job+"id=invoice-1", job+"id=twin", job+"partition=eu&offset=2", "/topic/jobs?topic=invoices")
+		b.press("#retrying tr:last-child .cancel", "Keep job")
+		capture(state + " cancel")
+	}
+}
+
+// fillJobs adds a queue with jobs in every state, awkward text, and a paused group with a long name.
+func (s *site) fillJobs() {
+	s.addJobs("invoices", "eu", "invoice-1", "invoice-2", strings.Repeat("<b>long", 30), "invoice-4", "invoice-5", "invoice-6", "twin")
+	s.work("invoices", "", queen.AckFailed, "tax service: 503 Service Unavailable", 2)
+	s.work("invoices", "", queen.AckFailed, "panic: "+strings.Repeat("x", 300)+strings.Repeat("\n\tat <main>.go:12 \x1b[0m", 80), 1)
+	s.work("invoices", "", queen.AckDead, "no such customer", 1)
+	must(s.engine.Pop(s.t.Context(), queen.PopRequest{Queue: "invoices", Batch: 2, Lease: time.Hour}))
+	s.addJobs("invoices", strings.Repeat("region", 20), "twin")
+	archive := strings.Repeat("archive", 20)
+	s.work("invoices", archive, queen.AckCompleted, "", 1)
+	must(s.engine.PauseGroup(s.t.Context(), archive, "invoices", true))
 }
 
 // fill adds sample data, and five minutes of traffic on a simulated clock.

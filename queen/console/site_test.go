@@ -66,7 +66,7 @@ func newSite(t *testing.T, db *store.DB, change ...func(*Console)) *site {
 	service := accesstest.Open(t, access.Config{DB: db, VerifyToken: s.issuer.Verifier(t).Verify})
 	kafka := must(kafkawire.New(t.Context(), kafkawire.Config{Engine: engine, Access: service, Peer: peer, Logger: log}))
 	s.Console = must(newConsole(Config{Engine: engine, Access: service, Groups: kafka, Topics: kafka.Topics(), Log: log, Version: queen.Version}, os.DirFS(".")))
-	s.searchTime, s.countWait = time.Minute, time.Minute
+	s.searchTime, s.countWait, s.summaryWait = time.Minute, time.Minute, time.Minute
 	for _, f := range change {
 		f(s.Console)
 	}

@@ -50,6 +50,16 @@ async function poll(interval, task) {
   }
 }
 
+// completeSummary asks again for the summary of jobs, until it has all its figures.
+async function completeSummary() {
+  const summary = () => byId('job-summary');
+  while (summary()?.dataset.retry) {
+    const page = !document.hidden && await load(summary().dataset.retry);
+    if (page) summary().replaceWith(page.getElementById('job-summary'));
+    await sleep(REFRESH_MS);
+  }
+}
+
 function searchWhileTyping(form) {
   let timer;
   form.addEventListener('input', () => {
@@ -139,6 +149,7 @@ document.addEventListener('DOMContentLoaded', () => {
     history.replaceState(null, '', root.dataset.url); // after a failed action, the address is the action's
     poll(REFRESH_MS, refresh);
   }
+  completeSummary();
   highlightVisible();
 });
 

@@ -1,0 +1,154 @@
+package console
+
+import (
+	"fmt"
+	"net/http"
+
+	"queenmq/queen"
+	"queenmq/queen/admin"
+)
+
+// Values of the parameter back, which names the page that an action returns to.
+const (
+	backToTopic = "topic"
+	backToJobs  = "jobs"
+)
+
+// noticeIDBytes leaves room in a notice for the result's note.
+const noticeIDBytes = 40
+
+// back returns the page that the parameter back names, or else fallback.
+func (r *request) back(fallback string) string {
+	switch r.Get("back") {
+	case backToTopic:
+		return link("/topic", "topic", r.Get("topic"))
+	case backToJobs:
+		return link("/topic/jobs", "topic", r.Get("topic"), "group", r.Get("group"), "retrying", r.Get("retrying"), "running", r.Get("running"))
+	}
+	return fallback
+}
+
+func (r *request) namedJob() (queen.Job, error) {
+	ref, err := r.jobRef()
+	if err != nil {
+		return queen.Job{}, err
+	}
+	return r.caller.Job(r.ctx, ref)
+}
+
+// jobQuestion returns the confirmation of an action on a job.
+func (r *request) jobQuestion(verb string, j *queen.Job, text string) confirmation {
+	return confirmation{
+		Title: verb + " the job " + excerpt(j.ID, previewBytes) + "?", Text: text, Button: verb + " job", Back: r.back(jobLink("/topic/job", j.Ref())),
+		Details: []string{"Group " + groupName(j.Group), fmt.Sprintf("Offset %d of partition %s in %s", j.Offset, j.Partition, j.Queue)},
+	}
+}
+
+// retryJob asks before a replay, also if the job has died since its page was shown.
+func (c *Console) retryJob(r *request) error {
+	job, err := r.namedJob()
+	if err != nil {
+		return err
+	}
+	if job.State == queen.JobDead {
+		if err := r.caller.Require(admin.ReplayDeadLetters, job.Queue, ""); err != nil {
+			return err
+		}
+		text := "The job is a dead letter. It is appended to its partition under a new id, so every group receives it again."
+		if job.Kind == queen.GroupUnordered || job.Kind == queen.GroupShare {
+			text = "The job is a dead letter. It is delivered again only to this group, with its original id."
+		}
+		if ok, err := r.confirmed(r.jobQuestion("Replay", &job, text)); !ok {
+			return err
+		}
+	}
+	change, err := r.caller.RetryJob(r.ctx, job.Ref())
+	if err != nil {
+		return err
+	}
+	if change.Was == queen.JobDead {
+		return r.jobChanged(&change, "Replayed the job "+excerpt(job.ID, noticeIDBytes)+".")
+	}
+	return r.jobChanged(&change, "The job "+excerpt(job.ID, noticeIDBytes)+" is due now.")
+}
+
+func (c *Console) cancelJob(r *request) error {
+	job, err := r.namedJob()
+	if err != nil {
+		return err
+	}
+	text := "The group will skip this job. Other groups still get it. This cannot be undone."
+	if job.State == queen.JobRunning {
+		text = "The job is running. It loses its lease, but what its worker has already done remains. " + text
+	}
+	question := r.jobQuestion("Cancel", &job, text)
+	question.Decline = "Keep job"
+	if ok, err := r.confirmed(question); !ok {
+		return err
+	}
+	change, err := r.caller.CancelJob(r.ctx, job.Ref())
+	if err != nil {
+		return err
+	}
+	return r.jobChanged(&change, "Canceled the job "+excerpt(job.ID, noticeIDBytes)+".")
+}
+
+// jobChanged ends an action with its note. If nothing changed, the job's page shows why.
+func (r *request) jobChanged(change *queen.JobChange, notice string) error {
+	if !change.Changed {
+		return &statusError{http.StatusConflict, "nothing was changed: " + change.Note}
+	}
+	if change.Note != "" {
+		notice += " Note: " + change.Note
+	}
+	return r.done(r.back(jobLink("/topic/job", change.Job.Ref())), "%s", notice)
+}
+
+func (c *Console) pauseGroup(r *request) error {
+	return r.setPaused(true, "Paused %s in %s. Its running jobs will finish.", "%s was already paused in %s.")
+}
+
+func (c *Console) resumeGroup(r *request) error {
+	return r.setPaused(false, "Resumed %s in %s.", "%s was not paused in %s.")
+}
+
+// setPaused takes the formats of its notices, for the group and the topic.
+func (r *request) setPaused(paused bool, notice, unchanged string) error {
+	group, err := r.group()
+	if err != nil {
+		return err
+	}
+	name, topic := groupName(group), r.Get("topic")
+	changed, err := r.caller.PauseGroup(r.ctx, group, topic, paused)
+	if err != nil {
+		return err
+	}
+	if !changed {
+		notice = unchanged
+	}
+	return r.done(r.back(link("/group", "group", name, "topic", topic)), notice, name, topic)
+}
+
+// pauseControl is the state of a group in a topic, and the action that changes it.
+type pauseControl struct {
+	Paused bool
+	Action string // empty unless it applies and the user may use it
+	CSRF   string
+}
+
+// PauseControl takes the group as pages name it, and a value for the parameter back.
+func (r *request) PauseControl(topic, group string, paused, kafka bool, back string) pauseControl {
+	control, action := pauseControl{Paused: paused, CSRF: r.CSRF}, "/group/pause"
+	if paused {
+		action = "/group/resume"
+	}
+	if (paused || !kafka) && r.caller.Can(admin.SeekGroup, topic, engineGroup(group)) {
+		control.Action = link(action, "topic", topic, "group", group, "back", back)
+	}
+	return control
+}
+
+// SeesJobs reports whether the user may see the jobs of a group, as pages name it.
+func (r *request) SeesJobs(topic, group string) bool {
+	return r.caller.Can(admin.Consume, topic, engineGroup(group))
+}

@@ -1,0 +1,252 @@
+package console
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"queenmq/queen"
+	"queenmq/queen/admin"
+)
+
+// linkedIDBytesMax limits the id in a link. The partition and offset suffice without it.
+const linkedIDBytesMax = 256
+
+// jobRow is a job with its text and links.
+type jobRow struct {
+	queen.Job
+	Name, Error   string
+	Link          string
+	Retry, Cancel string // URLs of the actions; empty unless they apply and the user may use them
+	CSRF          string
+}
+
+// jobLink addresses a job as Job.Ref does. The id is in hex, because a form does not return every byte
+// unchanged. It keeps an old link from naming another job once the topic or partition is recreated.
+func jobLink(page string, ref queen.JobRef, pairs ...any) string {
+	if len(ref.ID) <= linkedIDBytesMax {
+		pairs = append(slices.Clip(pairs), "idHex", hex.EncodeToString(ref.ID))
+	}
+	return link(page, append([]any{"topic", ref.Queue, "group", groupName(ref.Group), "partition", ref.Partition, "offset", *ref.Offset}, pairs...)...)
+}
+
+// jobRef reads the parameters of jobLink or of the look-up form.
+func (r *request) jobRef() (ref queen.JobRef, err error) {
+	ref = queen.JobRef{Queue: r.Get("topic"), ID: []byte(r.Get("id")), Partition: r.Get("partition")}
+	ref.Group, err = r.group()
+	if err != nil {
+		return ref, err
+	}
+	if r.Has("idHex") {
+		ref.ID, err = hex.DecodeString(r.Get("idHex"))
+		if err != nil {
+			return ref, badInput("the id in this link is damaged; look the job up again")
+		}
+	}
+	if r.Get("offset") != "" {
+		ref.Offset = new(int64)
+		*ref.Offset, err = r.offsetParam("offset")
+	}
+	return ref, err
+}
+
+// viewJob adds pairs to the URLs of the actions.
+func (r *request) viewJob(j *queen.Job, errorBytes int, pairs ...any) jobRow {
+	row := jobRow{
+		Job: *j, Name: excerpt(j.ID, previewBytes), Link: jobLink("/topic/job", j.Ref()), CSRF: r.CSRF,
+		Error: excerpt([]byte(escapeInvisible(strings.ToValidUTF8(j.LastError, "\ufffd"))), errorBytes), // never in hex
+	}
+	if !r.caller.Can(admin.SeekGroup, j.Queue, j.Group) {
+		return row
+	}
+	dead := j.State == queen.JobDead
+	if j.State == queen.JobRetrying && j.NextRun.After(time.Now()) || dead && r.caller.Can(admin.ReplayDeadLetters, j.Queue, "") {
+		row.Retry = jobLink("/topic/retry-job", j.Ref(), pairs...)
+	}
+	if !dead && j.State != queen.JobFinished && !j.Kafka {
+		row.Cancel = jobLink("/topic/cancel-job", j.Ref(), pairs...)
+	}
+	return row
+}
+
+func (r *request) jobRows(jobs []queen.Job, pairs ...any) (rows []jobRow) {
+	for i := range jobs {
+		rows = append(rows, r.viewJob(&jobs[i], fieldBytes, pairs...))
+	}
+	return rows
+}
+
+// groupChoice is the state of the field that selects a group.
+type groupChoice struct {
+	Groups   []queen.GroupLag
+	Selected string // as pages name it; empty if there is none for the user
+
+	count *queen.Count // nil while it is being counted
+}
+
+// chooseGroup sets the parameter group if it is missing.
+func (r *request) chooseGroup(topic string) (choice groupChoice, err error) {
+	choice.count, err = awaitCount(r, func(ctx context.Context) (*queen.Count, error) { return r.caller.CountQueue(ctx, topic) })
+	if err != nil {
+		return choice, err
+	}
+	groups := r.jobGroups(choice.count)
+	if r.Get("group") == "" {
+		r.Set("group", r.likelyGroup(topic, groups))
+	}
+	choice.Selected = r.Get("group")
+	if choice.Selected == "" {
+		return choice, nil
+	}
+	group, err := r.group()
+	if err != nil {
+		return choice, err
+	}
+	choice.Groups = groups[:min(len(groups), suggestionsMax)]
+	if !slices.ContainsFunc(choice.Groups, func(g queen.GroupLag) bool { return g.Group == group }) {
+		choice.Groups = append(choice.Groups, queen.GroupLag{Group: group})
+	}
+	return choice, r.caller.Require(admin.Consume, topic, group)
+}
+
+// likelyGroup prefers a group whose jobs the broker hands out. It returns an empty name if there is no group.
+func (r *request) likelyGroup(topic string, groups []queen.GroupLag) string {
+	if len(groups) == 0 {
+		if r.caller.Can(admin.Consume, topic, "") {
+			if _, err := r.groupDelivery(topic, ""); !errors.Is(err, queen.ErrUnknownGroup) {
+				return groupName("")
+			}
+		}
+		return ""
+	}
+	for _, g := range groups[:min(len(groups), groupsChecked)] {
+		if !mayBeKafka(g) {
+			return groupName(g.Group)
+		}
+		delivery, err := r.groupDelivery(topic, g.Group)
+		if err != nil || len(groups) == 1 {
+			break
+		}
+		if !delivery.Kafka {
+			return groupName(g.Group)
+		}
+	}
+	return groupName(groups[0].Group)
+}
+
+// groupDelivery returns a page for its fields Paused and Kafka, if that takes little time.
+func (r *request) groupDelivery(topic, group string) (queen.JobPage, error) {
+	ctx, cancel := context.WithTimeout(r.ctx, r.console.summaryWait)
+	defer cancel()
+	return r.caller.Jobs(ctx, queen.JobQuery{Queue: topic, Group: group, State: queen.JobRunning, Limit: 1})
+}
+
+// jobList is a page of the jobs in one state. Its cursor is the parameter named after the state.
+type jobList struct {
+	Rows        []jobRow
+	First, Next string // URLs; empty at the ends
+}
+
+// jobList also returns the start of the list, which has the total.
+func (r *request) jobList(state queen.JobState) (shown jobList, start queen.JobPage, _ error) {
+	group, param := r.Get("group"), string(state)
+	q := queen.JobQuery{Queue: r.Get("topic"), Group: engineGroup(group), State: state, Cursor: r.Get(param), Limit: pageSize}
+	page, err := r.caller.Jobs(r.ctx, q)
+	if err != nil {
+		return shown, start, err
+	}
+	shown.Rows = r.jobRows(page.Jobs, "back", backToJobs, "retrying", r.Get("retrying"), "running", r.Get("running"))
+	if page.Next != "" {
+		shown.Next = r.Here("group", group, param, page.Next)
+	}
+	if q.Cursor == "" {
+		return shown, page, nil
+	}
+	shown.First = r.Here("group", group, param, "")
+	q.Cursor, q.Limit = "", 1
+	start, err = r.caller.Jobs(r.ctx, q)
+	return shown, start, err
+}
+
+func (c *Console) listJobs(r *request) error {
+	topic, err := c.topic(r)
+	if err != nil {
+		return err
+	}
+	choice, err := r.chooseGroup(topic.Name)
+	if err != nil {
+		return err
+	}
+	page := fields{"Topic": topic, "Choice": choice, "Counts": nil, "Counting": choice.count == nil, "Problem": ""}
+	if choice.Selected == "" {
+		return r.render("jobs", page)
+	}
+	retrying, retryingStart, err := r.jobList(queen.JobRetrying)
+	if err != nil {
+		return err
+	}
+	running, runningStart, err := r.jobList(queen.JobRunning)
+	if err != nil {
+		return err
+	}
+	counts := newJobCounts(topic.Name, engineGroup(choice.Selected), retryingStart)
+	counts.setRunning(runningStart, choice.count)
+	_, err = awaitCount(r, func(ctx context.Context) (*jobCounts, error) { return counts, r.countDead(ctx, counts) })
+	if err != nil {
+		_, page["Problem"] = r.explain(err)
+	} else if counts.Dead == unknownCount {
+		page["Counting"] = true
+	}
+	page["Counts"], page["Retrying"], page["Running"] = counts, retrying, running
+	return r.render("jobs", page)
+}
+
+// jobPage keeps its form after a failed look-up, so that the user can say more.
+func (c *Console) jobPage(r *request) error {
+	topic, err := c.topic(r)
+	if err != nil {
+		return err
+	}
+	choice, err := r.chooseGroup(topic.Name)
+	if err != nil {
+		return err
+	}
+	page := fields{"Topic": topic, "Choice": choice, "Counting": choice.count == nil, "Job": nil, "Message": nil, "Partitions": nil}
+	if choice.Selected != "" {
+		if err := r.lookUpJob(page); r.Error == "" { // keep the error of a failed action
+			r.fail(err)
+		}
+	}
+	return r.render("job", page)
+}
+
+// lookUpJob adds the job and its message to the page, or the partitions among which the user must choose.
+func (r *request) lookUpJob(page fields) error {
+	ref, err := r.jobRef()
+	if err != nil {
+		return err
+	}
+	if len(ref.ID) == 0 && ref.Offset == nil {
+		return badInput("enter an id, or a partition and an offset")
+	}
+	job, err := r.caller.Job(r.ctx, ref)
+	if errors.Is(err, queen.ErrInvalidRequest) && ref.Partition == "" && ref.Offset == nil {
+		ctx, cancel := context.WithTimeout(r.ctx, r.console.countWait)
+		defer cancel()
+		found, _ := r.caller.FindID(ctx, queen.IDQuery{Queue: ref.Queue, ID: ref.ID}) // err names some of them too
+		page["Partitions"] = found.Matches[:min(len(found.Matches), pageSize)]
+	}
+	if err != nil {
+		return err
+	}
+	page["Job"] = r.viewJob(&job, valueBytes)
+	if m, err := r.caller.Message(r.ctx, job.Queue, job.Partition, job.Offset); err == nil { // a job can outlast it
+		view := r.viewMessage(job.Queue, m)
+		view.Job = ""
+		page["Message"] = view
+	}
+	return nil
+}
