@@ -83,6 +83,9 @@ func (c *Console) cancelJob(r *request) error {
 	}
 	question := r.jobQuestion("Cancel", &job, text)
 	question.Decline = "Keep job"
+	if job.Kind == "" && !job.Kafka {
+		question.Details = append(question.Details, "This creates the group, with all stored messages.")
+	}
 	if ok, err := r.confirmed(question); !ok {
 		return err
 	}

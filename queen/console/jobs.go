@@ -83,6 +83,7 @@ func (r *request) jobRows(jobs []queen.Job, pairs ...any) (rows []jobRow) {
 type groupChoice struct {
 	Groups   []queen.GroupLag
 	Selected string // as pages name it; empty if there is none for the user
+	Unread   bool   // the topic has no group yet
 
 	count *queen.Count // nil while it is being counted
 }
@@ -94,6 +95,7 @@ func (r *request) chooseGroup(topic string) (choice groupChoice, err error) {
 		return choice, err
 	}
 	groups := r.jobGroups(choice.count)
+	choice.Unread = choice.count != nil && len(choice.count.Groups) == 0
 	if r.Get("group") == "" {
 		r.Set("group", r.likelyGroup(topic, groups))
 	}
@@ -242,7 +244,14 @@ func (r *request) lookUpJob(page fields) error {
 	if err != nil {
 		return err
 	}
-	page["Job"] = r.viewJob(&job, valueBytes)
+	row := r.viewJob(&job, valueBytes)
+	page["Job"] = row
+	if !r.Has("id") && row.Name == string(job.ID) && !strings.ContainsAny(row.Name, "\r\n") {
+		// In the form, a link's partition and offset would contradict the next id.
+		r.Set("id", row.Name)
+		r.Del("partition")
+		r.Del("offset")
+	}
 	if m, err := r.caller.Message(r.ctx, job.Queue, job.Partition, job.Offset); err == nil { // a job can outlast it
 		view := r.viewMessage(job.Queue, m)
 		view.Job = ""

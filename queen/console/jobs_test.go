@@ -82,7 +82,8 @@ func jobStatesAndActions(s *site, v *visitor) {
 	s.addJobs("q", "eu", "done", "failing", "rejected", "busy", "next", "last")
 	jobs := func() response { return v.get("/topic/jobs", "topic", "q") }
 	job := func(id string) response { return v.get("/topic/job", "topic", "q", "id", id) }
-	jobs().want(200, "(default)", "Waiting 6 Running 0 Retrying 0 Dead 0")
+	jobs().want(200, "(default)", "Waiting 6 Running 0 Retrying 0 Dead 0", "No group reads this topic yet")
+	v.act(job("last"), "/topic/cancel-job").want(200, "This creates the group")
 	s.work("q", "", queen.AckCompleted, "", 1)
 	s.work("q", "", queen.AckFailed, "tax service is down", 1)
 	s.work("q", "", queen.AckDead, "no such customer", 1)
@@ -96,7 +97,7 @@ func jobStatesAndActions(s *site, v *visitor) {
 	job("absent").want(404, "has no job", "Look up")
 	job("").want(400, "enter an id")
 	v.get("/topic/job", "topic", "q", "idHex", "zz").want(400, "damaged")
-	v.follow(main, "View job").want(200, "Job last")
+	v.follow(main, "View job").want(200, "Job last").lacks(`name="offset" value="5"`)
 	v.follow(v.get("/find", "topic", "q", "id", "failing"), "View job").want(200, "State retrying Attempts 1 Failures 1 Next run", "Last error tax service is down")
 
 	v.act(main, "/topic/retry-job").want(200, "The job failing is due now.", "Start from", "Due now").lacks("Run now")

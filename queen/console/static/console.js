@@ -139,6 +139,8 @@ function switchTheme() {
   localStorage.queenTheme = root.dataset.theme = dark ? 'light' : 'dark';
 }
 
+// The other controls act on the shown group, so a selection must not differ from it.
+document.addEventListener('change', (event) => event.target.closest('[data-instant]')?.requestSubmit());
 document.addEventListener('toggle', highlightVisible, true);
 document.addEventListener('DOMContentLoaded', () => {
   byId('theme')?.addEventListener('click', switchTheme);
