@@ -175,11 +175,24 @@ func (f *fixture) wantOffsets(group string, want ...int64) {
 }
 
 // reject makes a group's next message in topic a a dead letter, with the group's name as the reason.
-func (f *fixture) reject(group string) {
+func (f *fixture) reject(group string) { f.ackNext(group, "dlq") }
+
+// ackNext is reject with any status.
+func (f *fixture) ackNext(group, status string) {
 	var batch api.Batch
 	f.setUp("POST pop/queue/"+f.a+"?batch=1&consumerGroup="+group, &batch)
 	m := batch.Messages[0]
-	f.setUp(fmt.Sprintf(`POST ack {"partitionId":"%d","transactionId":%q,"consumerGroup":%q,"status":"dlq","error":"by %[3]s"}`, m.PartitionID, *m.TransactionID, group))
+	f.setUp(fmt.Sprintf(`POST ack {"partitionId":"%d","transactionId":%q,"consumerGroup":%q,"status":%q,"error":"by %[3]s"}`, m.PartitionID, *m.TransactionID, group, status))
+}
+
+// wantJob checks the state of a group's job in topic a, and whether the group is paused.
+func (f *fixture) wantJob(group, id, state string, paused bool) {
+	f.t.Helper()
+	var job api.Job
+	f.setUp(showJob(group, f.a, id).http, &job)
+	if job.State != state || job.GroupPaused != paused {
+		f.t.Fatalf("%s is %s with paused=%t, want %s with paused=%t", id, job.State, job.GroupPaused, state, paused)
+	}
 }
 
 // consumer is a Kafka consumer of topic a in the fixture's group.

@@ -253,3 +253,37 @@ func cancelTimer(topic, key string) operation {
 		cli:     []string{"timer", "cancel", topic, key},
 	}
 }
+
+func listRetryingJobs(group, topic string) operation {
+	return operation{
+		http:    "GET jobs/" + topic + "?state=retrying&consumerGroup=" + group,
+		console: []string{"GET /topic/jobs", "topic", topic, "group", group},
+		cli:     []string{"job", "list", topic, "--state", "retrying", "--group", group},
+	}
+}
+
+func showJob(group, topic, id string) operation {
+	return operation{
+		http:    "GET jobs/" + topic + "/" + id + "?consumerGroup=" + group,
+		console: []string{"GET /topic/job", "topic", topic, "group", group, "id", id},
+		cli:     []string{"job", "get", topic, id, "--group", group},
+	}
+}
+
+// changeJob takes the verb retry or cancel.
+func changeJob(verb, group, topic, id string) operation {
+	return operation{
+		http:    "POST jobs/" + topic + "/" + id + "/" + verb + "?consumerGroup=" + group,
+		console: []string{"POST /topic/" + verb + "-job", "topic", topic, "group", group, "id", id, "confirm", "yes"},
+		cli:     []string{"job", verb, topic, id, "--group", group},
+	}
+}
+
+// changeGroup takes the verb pause or resume.
+func changeGroup(verb, group, topic string) operation {
+	return operation{
+		http:    "POST consumer-groups/" + group + "/queues/" + topic + "/" + verb,
+		console: []string{"POST /group/" + verb, "group", group, "topic", topic},
+		cli:     []string{"group", verb, group, topic},
+	}
+}

@@ -185,6 +185,51 @@ var cases = []struct {
 			f.t.Errorf("the remaining dead letters: %+v", left)
 		}
 	}},
+	{"jobs of a named group", notKafka, func(f *fixture) {
+		f.reject(f.group)
+		f.ackNext(f.group, "failed")
+		f.setUp(seek(f.group, f.b, 0).http)
+		f.acl("allow read topic", f.a)
+		f.acl("allow describe group", f.group)
+		for _, op := range append(jobChanges(f.group, f.a), listRetryingJobs(f.group, f.a), showJob(f.group, f.a, "id-1")) {
+			f.want(denied, op)
+		}
+		f.acl("allow read group", f.group)
+		f.acl("allow describe topic", f.b)
+		f.want(denied, showJob(f.group, f.b, "id-1"))
+		f.want(denied, changeGroup("pause", f.group, f.b))
+		f.want(done, listRetryingJobs(f.group, f.a), "id-1", "by "+f.group)
+		f.want(done, showJob(f.group, f.a, "id-1"), "retrying", "by "+f.group)
+		f.want(done, changeGroup("pause", f.group, f.a))
+		f.want(done, changeJob("retry", f.group, f.a, "id-1"))
+		f.wantJob(f.group, "id-1", "retrying", true)
+		f.want(done, changeJob("cancel", f.group, f.a, "id-1"))
+		f.want(done, changeGroup("resume", f.group, f.a))
+		f.wantJob(f.group, "id-1", "finished", false)
+
+		f.want(denied, changeJob("retry", f.group, f.a, "id-0")) // a replay
+		f.wantJob(f.group, "id-0", "dead", false)
+		f.acl("allow write topic", f.a)
+		f.want(done, changeJob("retry", f.group, f.a, "id-0"))
+		f.wantJob(f.group, "id-0", "finished", false)
+	}},
+	{"jobs of the default group", notKafka, func(f *fixture) {
+		f.ackNext(defaultGroup, "completed")
+		f.ackNext(defaultGroup, "failed")
+		f.acl("allow read topic", f.a)
+		f.want(done, showJob(defaultGroup, f.a, "id-1"), "retrying")
+		for _, op := range jobChanges(defaultGroup, f.a) {
+			f.want(denied, op)
+		}
+		f.wantJob(defaultGroup, "id-1", "retrying", false)
+		f.acl("allow read group", defaultGroup)
+		f.want(done, changeJob("cancel", defaultGroup, f.a, "id-1"))
+		f.want(done, changeGroup("pause", defaultGroup, f.a))
+		f.acl("deny read group", defaultGroup)
+		f.want(denied, listRetryingJobs(defaultGroup, f.a))
+		f.want(denied, changeGroup("resume", defaultGroup, f.a))
+		f.wantJob(defaultGroup, "id-1", "finished", true)
+	}},
 	{"users and ACLs", all, func(f *fixture) {
 		name, principal := f.a+"*", "User:"+f.user+"-new"
 		f.want(denied, createUser(f.user+"-new"))
@@ -239,6 +284,14 @@ var cases = []struct {
 		f.must(member.CommitUncommittedOffsets(f.ctx))
 		f.wantOffsets(f.group, records, -1)
 	}},
+}
+
+// jobChanges returns the operations that need the permissions of a seek.
+func jobChanges(group, topic string) []operation {
+	return []operation{
+		changeJob("retry", group, topic, "id-1"), changeJob("cancel", group, topic, "id-1"),
+		changeGroup("pause", group, topic), changeGroup("resume", group, topic),
+	}
 }
 
 func deleteLiveGroup(f *fixture, protocol ...kgo.Opt) {
