@@ -170,6 +170,23 @@ func TestBrowserFlows(t *testing.T) {
 	b.enter("q", "zz")
 	b.see("Nothing matches")
 
+	t.Log("run and cancel a job, pause its group")
+	s.addJobs("invoices", "eu", "a\x00\r\n\xff")
+	s.work("invoices", "", queen.AckFailed, "tax service is down", 1)
+	open("/topic", "topic", "invoices")
+	b.await(fmt.Sprintf(`byId('job-summary').replaceChildren(), byId('job-summary').dataset.retry = %q, completeSummary(), true`, // as after a slow count
+		link("/topic/job-summary", "topic", "invoices")))
+	b.see("tax service is down")
+	b.press(".retry", "is due now")
+	b.press(`.tabs [href*="/jobs"]`, "Pause group")
+	b.press(".pause", "Resume group")
+	b.press(".cancel", "Keep job")
+	b.press("#confirm", "Canceled the job 0x61000d0aff")
+	s.work("invoices", "mailers", queen.AckFailed, "no address", 1)
+	open("/topic/jobs", "topic", "invoices")
+	b.replace("group", "mailers")
+	b.see("no address")
+
 	t.Log("abort a transaction")
 	s.begin("stuck", "orders")
 	open("/transactions")
