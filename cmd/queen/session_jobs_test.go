@@ -16,7 +16,7 @@ func (s cliSession) jobs() {
 		s.ok(command+" -o table", `paused: group "__QUEUE_MODE__" in queue "chores"\n$`)
 	}
 	s.expect("job retry chores first", "", 0, `"changed":true.*queen group resume __QUEUE_MODE__ chores`)
-	s.expect("pop chores", "", 3, "")
+	s.expect("pop chores", "", 3, "the group is paused; resume it with queen group resume")
 	s.ok("group resume __QUEUE_MODE__ chores -o table", `resumed +chores`)
 
 	s.reject("chores")
@@ -27,6 +27,11 @@ func (s cliSession) jobs() {
 	s.expect("job get chores second", "", 3, `has no job "second"`)
 	s.expect("job get chores first -g typo", "", 1, `"typo" does not read queue "chores"`)
 	s.expect("job get chores first --offset 0", "", 2, "requires --partition")
+
+	s.ok("queue set chores maxLeased=1", `"maxLeased":1`)
+	s.ok("push chores 1 2", "queued")
+	s.ok("pop chores", `"messages"`)
+	s.expect("pop chores", "", 3, `the group has reached the queue's maxLeased of 1`)
 
 	// An ordered group gets its dead letter back under a new id.
 	s.ok("push errands 1 --id first", "queued")

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/url"
@@ -51,11 +52,36 @@ func (c *popCommand) explainEmpty(env *command.Env) error {
 	}
 	for _, p := range depth.Partitions {
 		if p.Pending > 0 && (c.Partition == "" || c.Partition == p.Partition) {
+			if hold := c.groupHold(env.Ctx); hold != "" {
+				return fmt.Errorf("nothing to pop from %q: %s", c.Queue, hold)
+			}
 			return fmt.Errorf("nothing to pop from %q: partition %q has %d pending, but may be leased to an earlier pop or delayed; "+
 				"acknowledge that pop with queen ack, or use --wait until the lease or delay ends", c.Queue, p.Partition, p.Pending)
 		}
 	}
 	return fmt.Errorf("nothing to pop from %q", c.Queue)
+}
+
+// groupHold says why the whole group gets no messages. It is empty if nothing holds the group, or if the broker does not tell.
+func (c *popCommand) groupHold(ctx context.Context) string {
+	running, err := c.broker.Jobs(ctx, c.Queue, url.Values{"consumerGroup": {cmp.Or(c.Group, api.DefaultGroup)}, "state": {"running"}, "limit": {"1"}})
+	if err != nil {
+		return ""
+	}
+	if running.GroupPaused {
+		return "the group is paused; resume it with queen group resume"
+	}
+	var options struct {
+		MaxLeased int `json:"maxLeased"`
+	}
+	queue, err := c.broker.Queue(ctx, c.Queue)
+	if err == nil {
+		err = json.Unmarshal(queue.Options, &options)
+	}
+	if err != nil || options.MaxLeased == 0 || running.Total < options.MaxLeased {
+		return ""
+	}
+	return fmt.Sprintf("the group has reached the queue's maxLeased of %d; acknowledge a running job, or use --wait", options.MaxLeased)
 }
 
 // Run pops one batch. It exits with ExitNotFound if no message is available.
