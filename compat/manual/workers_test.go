@@ -72,6 +72,20 @@ func TestManualWorkersNoticeALostLease(t *testing.T) {
 	})
 }
 
+func TestManualWorkersStopACanceledJob(t *testing.T) {
+	t.Parallel()
+	inEachLanguage(t, func(w *workerRig) {
+		w.call(http.MethodPost, "push", fields{"items": []fields{{"queue": w.queue, "transactionId": "unwanted", "payload": "hold"}}}, nil)
+		w.start(2, noFault)
+		w.awaitOutput("started hold")
+		w.call(http.MethodPost, "jobs/"+w.queue+"/unwanted/cancel", fields{}, nil)
+		w.push("next")
+		for _, text := range []string{"told", "job canceled:", "started next"} {
+			w.awaitOutput(text)
+		}
+	})
+}
+
 func TestManualWorkersReturnAJobWhoseExtensionIsDenied(t *testing.T) {
 	t.Parallel()
 	inEachLanguage(t, func(w *workerRig) {
