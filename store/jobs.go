@@ -44,7 +44,7 @@ func (db *DB) JobGroup(ctx context.Context, g GroupQueue, kafka *KafkaGroup) (Jo
 type JobRow struct {
 	Offset     int64
 	State      string // waiting, running, retrying, finished or dead
-	Deliveries int    // of a dead letter: its failures
+	Deliveries int    // for a dead letter, a lower bound
 	Failures   int
 	LastError  string
 	Until      *time.Time // the end of its lease or delay

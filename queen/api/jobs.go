@@ -12,7 +12,7 @@ type Job struct {
 	CreatedAt           *Time   `json:"createdAt"` // nil if the message was deleted
 
 	State          string `json:"state"`    // waiting, running, retrying, finished or dead
-	Attempts       int    `json:"attempts"` // deliveries; for a dead letter its failures, and 0 once finished
+	Attempts       int    `json:"attempts"` // deliveries; for a dead letter a lower bound, and 0 once finished
 	Failures       int    `json:"failures"`
 	LastError      string `json:"lastError,omitempty"`
 	NextRunAt      *Time  `json:"nextRunAt"`      // nil unless it waits for a delay

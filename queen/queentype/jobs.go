@@ -42,7 +42,7 @@ type Job struct {
 	CreatedAt    time.Time // zero if the message was deleted
 
 	State JobState
-	// Attempts counts the deliveries. For a dead letter it equals Failures, and for a finished job it is 0.
+	// Attempts counts the deliveries. For a dead letter it is a lower bound, and for a finished job it is 0.
 	Attempts  int
 	Failures  int
 	LastError string    // the latest that a consumer reported

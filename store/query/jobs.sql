@@ -17,7 +17,7 @@ SELECT COALESCE(b.kind, ''), b.paused_at IS NOT NULL, c.offsets,
 
 -- name: job_states
 -- The call of job_state_1 for group $1 and the offsets $3 of partition $2.
-SELECT u.o, j.state, COALESCE(j.deliveries, j.failures, 0), COALESCE(j.failures, 0), COALESCE(j.last_error, ''), j.until, COALESCE(j.letter, 0)
+SELECT u.o, j.state, COALESCE(j.deliveries, 0), COALESCE(j.failures, 0), COALESCE(j.last_error, ''), j.until, COALESCE(j.letter, 0)
   FROM unnest($3::bigint[]) WITH ORDINALITY u(o, i), job_state_1($2, $1, u.o) j
  ORDER BY u.i
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -88,6 +89,13 @@ func (svc *Service) Pop(ctx context.Context, r queentype.PopRequest) ([]queentyp
 			}
 		}
 	}
+	if r.Wait > yieldFor {
+		yield := svc.readySet.takeYield(s, arrived)
+		if yield {
+			svc.applyCarried(ctx, carried)
+			delay.Sleep(ctx, yieldFor)
+		}
+	}
 	svc.undos.Await(ctx, key.group)
 	p := &pop{r, &unreadable{}, carried}
 	got, err := svc.leaseOrWait(ctx, p, s, arrived)
@@ -121,7 +129,9 @@ func (svc *Service) leaseOrWait(ctx context.Context, r *pop, s *popSet, arrived 
 			parts = svc.readySet.freedBy(s, r.carried.pending())
 		}
 		if len(parts) > 0 {
+			began := time.Now()
 			got, err := svc.lease(leasing, r, s, parts)
+			svc.readySet.tried(s, began)
 			skipped.backOff(svc.readySet, s)
 			if err != nil || len(got) > 0 {
 				return got, err

@@ -115,7 +115,9 @@ type popSet struct {
 	lastSignal uint64
 
 	backedOff map[int64]*catalog.Partition // could not be read; see endBackoff
-	holds     map[int64]hold               // by queue
+	holds     map[int64]*hold              // by queue
+
+	nextYield time.Time // see takeYield
 
 	waiting list.List // of *popWaiter, first come first served
 	pops    list.List // of popStart, for the pops in progress; oldest first
@@ -250,6 +252,7 @@ func (rs *ReadySet) take(s *popSet, n int, arrived time.Time) []*catalog.Partiti
 			taken = append(taken, p)
 		}
 	}
+	s.closeHolds(taken)
 	if passed != nil {
 		s.ready = append(passed, s.ready...)
 	}
@@ -372,12 +375,12 @@ func (rs *ReadySet) release(s *popSet, id int64) {
 	}
 }
 
-// tick marks partitions ready whose deadline has passed, and ends the holds that are over.
+// tick marks partitions ready whose deadline has passed, and opens the holds that are due.
 func (rs *ReadySet) tick(now time.Time) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	rs.promoteDue(now)
-	rs.endHolds(func(_ *popSet, h hold) bool { return !h.until.After(now) })
+	rs.ageHolds(now)
 }
 
 // promoteDue marks due partitions ready and returns the number of heap entries it visited. The

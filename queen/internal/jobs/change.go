@@ -56,6 +56,7 @@ func (svc *Service) Cancel(ctx context.Context, ref queentype.JobRef) (queentype
 	if s.Kind == "" && !unfinished(job.State) { // no reason to create the group
 		return canceled(queentype.JobChange{Job: job, Was: job.State}), svc.cfg.Retrier.AwaitStandby(ctx)
 	}
+	created := s.Kind == "" && !s.Offsets
 	if err := s.subscribe(ctx, canceling); err != nil {
 		return queentype.JobChange{}, err
 	}
@@ -65,6 +66,10 @@ func (svc *Service) Cancel(ctx context.Context, ref queentype.JobRef) (queentype
 	if errors.Is(err, store.ErrTooManyAcked) {
 		return c, fmt.Errorf("%w: %d messages of partition %q are already canceled or completed ahead of the group; let it catch up, or seek past them",
 			model.ErrPolicy, store.AckedMax, job.Partition)
+	}
+	if created {
+		c.Note = "the queue had no group, so the default group was created to skip the job. Workers that name a group will still run it; if yours do, run: " +
+			model.DeleteGroupCommand("", job.Queue)
 	}
 	return canceled(c), s.writeError(canceling, err)
 }

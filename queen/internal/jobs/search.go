@@ -16,8 +16,8 @@ import (
 )
 
 // The id index answers for as long as it has an id. An unfinished message can outlast that, so the
-// group's unfinished messages below the index are read too. Once a partition is known to have the id,
-// the later steps search only there.
+// group's unfinished messages below the index are read too. That is skipped if the index has an
+// unfinished copy, so that the usual search does not depend on the backlog.
 
 // Limits of a search.
 const (
@@ -49,15 +49,15 @@ func (s *scope) search(ctx context.Context, ref *queentype.JobRef) (map[place][]
 	var hits []store.IDRow
 	timedOut, err := s.cfg.Reader.SearchIndex(ctx, queentype.IDQuery{Queue: ref.Queue, Partition: ref.Partition, ID: ref.ID}, q.late,
 		func(rows []store.IDRow) (more bool, _ error) {
+			var others []store.IDRow
 			for _, row := range rows {
 				if row.Offset >= 0 {
 					hits = append(hits, row)
+				} else {
+					others = append(others, row)
 				}
 			}
-			if hits != nil {
-				return len(hits) <= choicesMax, nil
-			}
-			return true, q.noteBacklogs(ctx, rows)
+			return len(hits) <= choicesMax, q.noteBacklogs(ctx, others)
 		})
 	for _, hit := range hits {
 		q.add(place{hit.Partition, hit.Name}, hit.Offset)
@@ -67,7 +67,7 @@ func (s *scope) search(ctx context.Context, ref *queentype.JobRef) (map[place][]
 	case timedOut:
 		err = q.incomplete()
 	case len(hits) == 1:
-		err = q.completePartition(ctx, &hits[0])
+		err = q.completeHit(ctx, &hits[0])
 	default:
 		err = q.searchUnindexed(ctx)
 	}
@@ -75,9 +75,6 @@ func (s *scope) search(ctx context.Context, ref *queentype.JobRef) (map[place][]
 }
 
 func (q *search) add(p place, offsets ...int64) { q.copies[p] = append(q.copies[p], offsets...) }
-
-// wanted reports whether a partition is still to be searched.
-func (q *search) wanted(p place) bool { return len(q.copies) == 0 || q.copies[p] != nil }
 
 func (q *search) incomplete() error {
 	if q.ref.Partition == "" {
@@ -105,8 +102,8 @@ func (q *search) noteBacklogs(ctx context.Context, rows []store.IDRow) error {
 	return dbcall.Wrap("find a job", err)
 }
 
-// completePartition adds the other copies that matter in the one partition whose index has the id.
-func (q *search) completePartition(ctx context.Context, hit *store.IDRow) error {
+// completeHit adds the other copies that matter, if the index of one partition has the id.
+func (q *search) completeHit(ctx context.Context, hit *store.IDRow) error {
 	if hit.Open {
 		return fmt.Errorf("%w: the message %.80q is in an open Kafka transaction, and no job until that commits", model.ErrUnresolvable, q.ref.ID)
 	}
@@ -117,19 +114,25 @@ func (q *search) completePartition(ctx context.Context, hit *store.IDRow) error 
 	}
 	at := positions[0]
 	copies, err := q.indexedCopies(ctx, p.id, q.ref.ID, min(at.Lowest, hit.Offset), copiesMax)
+	if err != nil {
+		return err
+	}
 	q.add(p, copies...)
-	if err != nil || at.Lowest >= hit.IndexFrom {
-		return err
-	}
-	if err := q.searchStarted(ctx, p.id); err != nil {
-		return err
-	}
-	// A waiting copy in the index is preferred to reading a long backlog for an older one.
 	rows, err := q.cfg.DB.JobStates(ctx, store.ShareKey{Partition: p.id, Group: q.Group}, q.copies[p])
-	if err != nil || slices.ContainsFunc(rows, func(r store.JobRow) bool { return unfinished(queentype.JobState(r.State)) }) {
+	if err != nil {
 		return dbcall.Wrap("find a job", err)
 	}
-	return q.searchBacklog(ctx, backlog{p, max(at.Next, hit.LogStart), hit.IndexFrom})
+	open := slices.ContainsFunc(rows, func(r store.JobRow) bool { return unfinished(queentype.JobState(r.State)) })
+	switch {
+	case !open && q.ref.Partition == "":
+		err = q.searchStarted(ctx, 0)
+	case at.Lowest < hit.IndexFrom:
+		err = q.searchStarted(ctx, p.id)
+	}
+	if open || err != nil {
+		return err
+	}
+	return q.searchBacklogs(ctx, append(q.unindexed, backlog{p, max(at.Next, hit.LogStart), hit.IndexFrom}))
 }
 
 // indexedCopies returns up to limit offsets of an id in a partition's index, from an offset on.
@@ -173,14 +176,8 @@ func (q *search) searchUnindexed(ctx context.Context) error {
 		m := &letters[i].Message
 		q.add(place{m.PartitionID, m.Partition}, m.Offset)
 	}
-	if q.overflow && len(q.copies) == 0 {
-		return q.incomplete()
-	}
-	// The partitions are chosen first, so that a copy in one does not hide a copy in a later one.
-	for _, b := range slices.DeleteFunc(q.unindexed, func(b backlog) bool { return !q.wanted(b.place) }) {
-		if err := q.searchBacklog(ctx, b); err != nil {
-			return err
-		}
+	if err := q.searchBacklogs(ctx, q.unindexed); err != nil {
+		return err
 	}
 	if len(q.copies) > 0 {
 		return nil
@@ -213,6 +210,18 @@ func (q *search) searchStarted(ctx context.Context, only int64) error {
 		}
 		from = [2]int64{last.Partition, last.Offset + 1}
 	}
+}
+
+func (q *search) searchBacklogs(ctx context.Context, backlogs []backlog) error {
+	if q.overflow {
+		return q.incomplete()
+	}
+	for _, b := range backlogs {
+		if err := q.searchBacklog(ctx, b); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // searchBacklog reads a backlog up to the first step that has the id.

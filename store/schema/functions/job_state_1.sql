@@ -27,7 +27,9 @@ BEGIN
     IF FOUND THEN
         RETURN;
     END IF;
-    SELECT 'dead', l.failures, l.reason, l.id INTO state, failures, last_error, letter
+    -- A dead letter has its number of deliveries only in the text of letter_reason_1.
+    SELECT 'dead', GREATEST(1, l.failures, substring(l.reason FROM '^not completed after ([0-9]{1,9}) deliveries')::bigint), l.failures, l.reason, l.id
+      INTO state, deliveries, failures, last_error, letter
       FROM (SELECT x.* FROM dead_letters x WHERE x.partition_id = p_partition AND x.record_offset BETWEEN p_offset AND p_offset ORDER BY x.record_offset) l
      WHERE l.group_name = p_group AND l.replay IS NULL
      ORDER BY l.id DESC LIMIT 1;

@@ -151,7 +151,7 @@ func jobStates(q jobs) {
 	q.Want(q.states("af"), "a:waiting f:waiting")
 	p := q.pop(5, "a1 b1 c1 d1 e1")
 	q.Must(q.settle(p, "a", queen.AckCompleted), q.settle(p, "b", queen.AckDead))
-	q.Want(q.elsewhere().states("abcf"), "a:finished b:dead:why c:running:1/0 f:waiting")
+	q.Want(q.elsewhere().states("abcf"), "a:finished b:dead:1/0:why c:running:1/0 f:waiting")
 	q.Want(q.listed(queen.JobRunning), "c:running:1/0 d:running:1/0 e:running:1/0")
 	q.Must(q.settle(p, "ce", queen.AckFailed))
 	q.Want(q.listed(queen.JobRetrying), "c:retrying:1/1:why:in 2h e:retrying:1/1:why:in 2h")
@@ -159,9 +159,9 @@ func jobStates(q jobs) {
 	q.Want(q.listed(queen.JobRunning), q.byKind("", "d:running:1/0"))
 
 	q.trim(2)
-	q.Want(q.states("ab"), "a:finished b:dead:why")
+	q.Want(q.states("ab"), "a:finished b:dead:1/0:why")
 	q.forgetIDs()
-	q.Want(q.states("b"), "b:dead:why")
+	q.Want(q.states("b"), "b:dead:1/0:why")
 	q.wantErr(enginetest.ErrorOf(q.Job(q.T.Context(), q.ref("a"))), queen.ErrUnresolvable)
 	q.wantErr(enginetest.ErrorOf(q.Jobs(q.T.Context(), queen.JobQuery{Queue: q.name, Group: q.name, State: queen.JobWaiting})), queen.ErrInvalidRequest)
 }
@@ -207,6 +207,7 @@ func letterKeepsLastError(q jobs) {
 	}
 	limit := "not completed after 2 deliveries" + q.byKind(" (maxDeliveries is 2)", "") + "; last error: why"
 	q.Want(q.letters(), []string{"0:a:1:" + limit, "1:b:1:" + limit, "2:c:2:why"})
+	q.Want(q.states("b"), "b:dead:2/1:"+limit)
 }
 
 func idsOutsideTheIndex(q jobs) {
@@ -226,6 +227,11 @@ func idsOutsideTheIndex(q jobs) {
 	newer := q.ref("b")
 	newer.Partition, newer.Offset = "0", new(int64(3))
 	q.Want([]any{q.changed(q.CancelJob(q.T.Context(), newer)), q.states("b")}, "[waiting>finished b:retrying:1/1:why]")
+	q.forgetIDs()
+	q.push("1", "b") // nor does one in another partition
+	newer.Partition, newer.Offset = "1", new(int64(2))
+	q.Want(q.changed(q.CancelJob(q.T.Context(), newer)), "waiting>finished")
+	q.wantErr(enginetest.ErrorOf(q.Job(q.T.Context(), q.ref("b"))), queen.ErrInvalidRequest)
 }
 
 func copiesOfAnID(q jobs) {
@@ -251,7 +257,7 @@ func copiesOfAnID(q jobs) {
 	q.wantErr(q.settle(p, "a", queen.AckCompleted), queen.ErrJobCanceled)
 	q.Want(q.states("a"), "a:running:1/0")
 	q.Must(q.settle(p, "a", queen.AckDead))
-	q.Want(q.states("a"), "a:dead:why")
+	q.Want(q.states("a"), "a:dead:1/0:why")
 }
 
 func jobsOfOtherGroups(q jobs) {
@@ -274,7 +280,8 @@ func jobsOfOtherGroups(q jobs) {
 	fresh := q.name + "-fresh"
 	q.Must(enginetest.ErrorOf(q.Configure(ctx, fresh, queen.OptionsPatch{Unordered: new(!q.ordered)})))
 	q.Must(q.Push(ctx, []queen.Message{enginetest.Msg(fresh, "p", "x", "x")})[0].Err, q.Push(ctx, []queen.Message{enginetest.Msg(fresh, "p", "y", "y")})[0].Err)
-	q.Want(q.changed(q.CancelJob(ctx, queen.JobRef{Queue: fresh, ID: []byte("y")})), "waiting>finished")
+	change, err := q.CancelJob(ctx, queen.JobRef{Queue: fresh, ID: []byte("y")})
+	q.Want([]any{q.changed(change, err), strings.Contains(change.Note, "the default group was created")}, "[waiting>finished true]")
 	q.Want(q.elsewhere().popWith(queen.PopRequest{Queue: fresh, Batch: 9}, "x1").Unordered, !q.ordered)
 }
 
