@@ -1,7 +1,9 @@
 package deliverymodel_test
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -22,6 +24,7 @@ type ack struct {
 	offset  int64 // only a share member sends it
 	status  queen.AckStatus
 	delayed bool
+	reason  string
 }
 
 func (l *lease) acksOf(offsets []int64, status func(id string) queen.AckStatus) (acks []ack) {
@@ -33,7 +36,7 @@ func (l *lease) acksOf(offsets []int64, status func(id string) queen.AckStatus) 
 
 // ackAny acknowledges some messages of a recent lease. They may be settled already, or not belong to it.
 func (s *sequence) ackAny() {
-	candidates := slices.DeleteFunc(slices.Clone(s.leases), func(l *lease) bool { return len(l.open) == 0 })
+	candidates := slices.DeleteFunc(slices.Clone(s.leases), func(l *lease) bool { return len(l.awaited()) == 0 })
 	if len(candidates) == 0 || s.chance(10) {
 		candidates = s.leases
 	}
@@ -42,7 +45,7 @@ func (s *sequence) ackAny() {
 		return
 	}
 	l := recent(s, candidates)
-	offsets := l.open
+	offsets := l.awaited()
 	if len(offsets) == 0 || s.chance(10) {
 		offsets = l.delivered
 	}
@@ -60,14 +63,18 @@ func (s *sequence) ackAny() {
 	r.acks = l.acksOf(offsets, func(id string) queen.AckStatus {
 		if statuses[id] == "" {
 			statuses[id] = queen.AckCompleted
-			if !r.anonymous && s.chance(40) {
+			if !r.anonymous && (s.chance(40) || s.withControl && s.chance(30)) {
 				statuses[id] = pick(s, queen.AckFailed, queen.AckFailed, queen.AckRetry, queen.AckPostpone, queen.AckDead, queen.AckDead)
 			}
 		}
 		return statuses[id]
 	})
 	delayed := l.g.kind != share && s.chance(20)
+	reports := s.withControl && l.g.kind != share && s.chance(70)
 	for i, a := range r.acks {
+		if reports && (a.status == queen.AckFailed || a.status == queen.AckDead) {
+			r.acks[i].reason = fmt.Sprint(a.id, " in step ", s.now)
+		}
 		r.acks[i].delayed = delayed && a.status != queen.AckCompleted && a.status != queen.AckDead
 	}
 	s.requests = append(s.requests, r)
@@ -96,7 +103,7 @@ func (s *sequence) send(r *ackRequest) {
 	}
 	acks := make([]queen.Ack, len(r.acks))
 	for i, a := range r.acks {
-		acks[i] = queen.Ack{TransactionID: []byte(a.id), PartitionID: l.p.id, Group: l.g.name, Status: a.status}
+		acks[i] = queen.Ack{TransactionID: []byte(a.id), PartitionID: l.p.id, Group: l.g.name, Status: a.status, Reason: a.reason}
 		if !r.anonymous {
 			acks[i].LeaseID = l.id
 		}
@@ -146,7 +153,7 @@ func (s *sequence) transact(r *ackRequest, acks []queen.Ack) {
 	if got.Err != nil && len(originals) > 0 && !s.queues[s.queueName].options.DedupUntilCompleted {
 		s.t.Fatalf("the transaction was not rolled back for its duplicate: %v", got.Err)
 	}
-	s.acked(r, "in a transaction", slices.Repeat([]error{got.Err}, len(acks)))
+	s.acked(r, inTransaction, slices.Repeat([]error{got.Err}, len(acks)))
 	if got.Err == nil {
 		s.now++ // the message is newer than anything that this step has subscribed to
 		s.stored(&msgs[0], got.Pushed[0])
@@ -157,9 +164,9 @@ func (s *sequence) transact(r *ackRequest, acks []queen.Ack) {
 // group to finish it.
 func (r *ackRequest) releases(at place) bool {
 	l := r.lease
-	targets := l.targets(r.acks)
+	targets := l.targets(r)
 	i := slices.Index(targets, at.offset)
-	if !l.q.options.DedupUntilCompleted || at.p != l.p || i < 0 || r.anonymous || l.overtaken || slices.Contains(targets, noTarget) {
+	if !l.q.options.DedupUntilCompleted || at.p != l.p || i < 0 || r.anonymous || l.overtaken || slices.Contains(targets, noTarget) || l.canceled != nil {
 		return false
 	}
 	waits := func(g *group) bool { return g != l.g && !l.q.progressIn(g, at.p).record(at.offset).done }
@@ -194,15 +201,26 @@ func (s *sequence) sendShare(r *ackRequest) {
 // noTarget stands for an ack whose message does not await one.
 const noTarget = -1
 
-// targets returns the offset that each ack settles: the earliest copy of its id that awaits an ack.
-func (l *lease) targets(acks []ack) (offsets []int64) {
-	for _, a := range acks {
-		at := slices.IndexFunc(l.open, func(o int64) bool {
+const inTransaction = "in a transaction"
+
+// awaited returns the offsets for which the lease has yet to send an ack.
+func (l *lease) awaited() []int64 {
+	return slices.Sorted(slices.Values(slices.Concat(l.open, l.canceled)))
+}
+
+// targets returns the offset that each ack is meant for: the earliest copy of its id that awaits an ack.
+func (l *lease) targets(r *ackRequest) (offsets []int64) {
+	awaited := l.awaited()
+	if r.anonymous {
+		awaited = l.open
+	}
+	for _, a := range r.acks {
+		at := slices.IndexFunc(awaited, func(o int64) bool {
 			return l.p.log[o].id == a.id && !slices.Contains(offsets, o) && (l.g.kind != share || o == a.offset)
 		})
 		offsets = append(offsets, noTarget)
 		if at >= 0 {
-			offsets[len(offsets)-1] = l.open[at]
+			offsets[len(offsets)-1] = awaited[at]
 		}
 	}
 	return offsets
@@ -218,15 +236,33 @@ func (s *sequence) acked(r *ackRequest, how string, errs []error) {
 	if r.anonymous {
 		l = s.currentLease(l.q.progressIn(l.g, l.p))
 	}
-	targets := l.targets(r.acks)
+	targets := l.targets(r)
 	// A request with a stale ack may be refused whole, and so may a late one after the next lease.
 	mayFail := slices.Contains(targets, noTarget) || l.overtaken
+	canceled := slices.DeleteFunc(slices.Clone(targets), func(o int64) bool { return !slices.Contains(l.canceled, o) })
+	if len(canceled) > 0 && (how == inTransaction || l.g.kind == share && len(canceled) == len(targets)) {
+		if errs[0] == nil {
+			s.t.Fatalf("canceled job: the request succeeded, although it has the acks of the offsets %v", canceled)
+		}
+		return
+	}
+	// A share member's ack is not ignored once its record has been replayed.
+	mayFail = mayFail || l.g.kind == share && slices.ContainsFunc(canceled, func(o int64) bool { return !l.record(o).done })
 	var settled []ack
 	var unleased []string
 	for i, a := range r.acks {
 		switch err := errs[i]; {
 		case err != nil && !errors.Is(err, queen.ErrLeaseLost) && !errors.Is(err, queen.ErrUnresolvable) && !errors.Is(err, queen.ErrRecordState):
 			s.t.Fatalf("the ack of %s failed: %v", a.id, err)
+		case slices.Contains(canceled, targets[i]) && l.g.kind != share:
+			if err == nil || !l.overtaken && !errors.Is(err, queen.ErrJobCanceled) {
+				s.t.Fatalf("canceled job: the ack of %s at offset %d got %v", a.id, targets[i], err)
+			}
+			if !mayFail && len(l.open) > 0 || !slices.Contains(s.storedCanceled(l), targets[i]) {
+				a.offset = targets[i]
+				settled = append(settled, a)
+			}
+		case slices.Contains(canceled, targets[i]):
 		case err != nil && !mayFail:
 			s.t.Fatalf("the ack of %s was refused, although offset %d awaits it", a.id, targets[i])
 		case err != nil:
@@ -237,6 +273,8 @@ func (s *sequence) acked(r *ackRequest, how string, errs []error) {
 			settled = append(settled, a)
 		case r.anonymous:
 			unleased = append(unleased, a.id)
+		case how == inTransaction && !slices.ContainsFunc(settled, func(other ack) bool { return other.id == a.id }):
+			s.t.Fatalf("a transaction has committed with a repeated ack of %s", a.id)
 		case !l.repeats(a):
 			s.t.Fatalf("ack outside its lease: the ack of %s succeeded, but the lease has no such message", a.id)
 		}
@@ -310,12 +348,20 @@ func (l *lease) settle(acks []ack) {
 	returned := false
 	for _, a := range acks {
 		l.open = slices.DeleteFunc(l.open, func(o int64) bool { return o == a.offset })
+		if i := slices.Index(l.canceled, a.offset); i >= 0 {
+			l.canceled = slices.Delete(l.canceled, i, i+1)
+			continue
+		}
 		r := l.record(a.offset)
+		r.lastError = cmp.Or(a.reason, r.lastError)
+		if a.status == queen.AckFailed {
+			r.failures++
+		}
 		switch {
 		case r.done: // by an ack without a leaseId
 		case a.status == queen.AckCompleted:
 			l.finish(a.offset)
-		case a.status == queen.AckDead, a.status == queen.AckFailed && (r.failures >= l.q.options.RetryLimit || l.exhausted(r)):
+		case a.status == queen.AckDead, a.status == queen.AckFailed && (r.failures > l.q.options.RetryLimit || l.exhausted(r)):
 			l.deadLetter(a.offset)
 		default:
 			returned = true
@@ -332,16 +378,13 @@ func (l *lease) settle(acks []ack) {
 
 func (l *lease) giveBack(a ack) {
 	r := l.record(a.offset)
-	if a.status == queen.AckFailed {
-		r.failures++
-	}
 	if a.status == queen.AckPostpone {
 		r.deliveries, r.last = r.deliveries-1, false
 	}
 	if l.g.kind == ordered {
 		l.paused = l.paused || a.delayed
 	} else {
-		r.delayed = a.delayed
+		r.delayed, r.everDelayed = a.delayed, r.everDelayed || a.delayed
 	}
 	l.release(a.offset)
 }

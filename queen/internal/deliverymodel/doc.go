@@ -10,6 +10,9 @@
 // compaction and the passing of time. Each sequence uses two of three brokers, whose dedup caches
 // are on, off and too small.
 //
+// TestJobCommandsFollowTheModel mixes cancellations, retries, pauses, extensions and maxLeased into each of
+// those kinds of sequence. After each step it compares the jobs that the broker describes with the model.
+//
 // The seed is fixed. To try more sequences:
 //
 //	go test ./queen/internal/deliverymodel -timeout 1h -rapid.checks 500 -rapid.seed 7

@@ -14,7 +14,7 @@ func (s *sequence) discard(states ...*progress) {
 	}
 	for _, l := range s.leases {
 		if slices.Contains(states, l.progress) {
-			l.live, l.open = false, nil
+			l.live, l.open, l.canceled = false, nil, nil
 		}
 	}
 }

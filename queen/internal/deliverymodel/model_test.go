@@ -61,6 +61,7 @@ type group struct {
 	name     string
 	kind     kind
 	since    int // where it has no offset, it gets the messages stored after this step
+	paused   bool
 	progress map[*partition]*progress
 }
 
@@ -70,6 +71,7 @@ type progress struct {
 	g       *group
 	p       *partition
 	from    int64 // lower offsets are skipped, unless they are replayed
+	reached int64 // the group has been given no offset from here on
 	records map[int64]*record
 	paused  bool // by an ordered group's retry delay
 }
@@ -78,7 +80,9 @@ type progress struct {
 type record struct {
 	done                 bool
 	sent                 bool // it was delivered, even if the delivery was given back
-	delayed              bool
+	canceled             bool
+	delayed, everDelayed bool
+	lastError            string
 	last                 bool // its latest delivery was the last permitted one
 	deliveries, failures int
 	lease                *lease  // the live lease that awaits its ack
@@ -91,6 +95,7 @@ type lease struct {
 	id        uuid.UUID
 	delivered []int64
 	open      []int64 // the offsets that it may still acknowledge
+	canceled  []int64 // the offsets that were canceled while open, until their acks arrive
 	live      bool    // false with open offsets: a returned message has ended an ordered lease
 	overtaken bool    // the partition was leased again after it had ended
 }
@@ -100,7 +105,13 @@ type letter struct {
 	p      *partition
 	offset int64
 	hidden bool // while it is replayed to its group
+
+	failures  int
+	lastError string
 }
+
+// uncounted stands for the failures of a share group's dead letter, which the manual does not define.
+const uncounted = -1
 
 // sorted returns a map's values in the order of their keys, so that a seed repeats its sequence.
 func sorted[V any](m map[string]V) (values []V) {
@@ -191,7 +202,12 @@ func (pr *progress) finish(offset int64) {
 
 func (pr *progress) deadLetter(offset int64) {
 	pr.finish(offset)
-	pr.q.letters = append(pr.q.letters, &letter{group: pr.g.name, p: pr.p, offset: offset})
+	r := pr.record(offset)
+	l := &letter{group: pr.g.name, p: pr.p, offset: offset, failures: r.failures, lastError: r.lastError}
+	if pr.g.kind == share {
+		l.failures = uncounted
+	}
+	pr.q.letters = append(pr.q.letters, l)
 }
 
 // release makes a message available again. An ordered group dead-letters it only in its next pop.

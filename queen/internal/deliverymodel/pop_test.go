@@ -168,7 +168,7 @@ func (s *sequence) popped(r *queen.PopRequest, got []queen.Popped, err error) (n
 
 func (s *sequence) wantNothingAvailable(states []*progress) {
 	for _, pr := range states {
-		if offsets := pr.available(); len(offsets) > 0 {
+		if offsets := pr.available(); len(offsets) > 0 && !pr.held() {
 			s.t.Fatalf("missed messages: the offsets %v of %s/%s are available", offsets, pr.q.name, pr.p.name)
 		}
 	}
@@ -213,6 +213,8 @@ func (s *sequence) delivered(pr *progress, id uuid.UUID, msgs []queen.StoredMess
 		}
 		r, want := pr.record(m.Offset), pr.p.log[m.Offset]
 		switch {
+		case pr.held():
+			s.t.Fatalf("held message: the group is paused %t, and has leased %d of at most %d", pr.g.paused, pr.q.leasedBy(pr.g), pr.q.options.MaxLeased)
 		case pr.g.kind == ordered && available[i] != m.Offset:
 			s.t.Fatalf("out of order: offset %d is next", available[i])
 		case string(m.TransactionID) != want.id || string(m.Value) != want.value:
@@ -226,6 +228,9 @@ func (s *sequence) delivered(pr *progress, id uuid.UUID, msgs []queen.StoredMess
 			s.t.Fatalf("a last delivery is not alone in its batch")
 		}
 		l.open = append(l.open, m.Offset)
+		if r.replay == nil {
+			pr.reach(m.Offset + 1)
+		}
 	}
 	l.delivered = slices.Clone(l.open)
 	for _, earlier := range s.leases {

@@ -186,7 +186,10 @@ func (s *sequence) replay() {
 		s.wantError(got[0].Err, queen.ErrPolicy)
 	default:
 		s.must(got[0].Err)
-		replayed := q.letters[slices.IndexFunc(q.letters, func(other *letter) bool { return same(other) && other.group == g.name })]
+		older := slices.DeleteFunc(stored, func(other queen.DeadLetter) bool {
+			return other.ID >= l.ID || other.Group != l.Group || other.Message.PartitionID != p.id || other.Message.Offset != offset
+		})
+		replayed := slices.DeleteFunc(slices.Clone(q.letters), func(other *letter) bool { return !same(other) || other.group != g.name })[len(older)]
 		replayed.hidden = true
 		q.progressIn(g, p).records[offset] = &record{replay: replayed}
 		if s.chance(25) {

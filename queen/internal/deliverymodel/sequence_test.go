@@ -46,14 +46,19 @@ func TestBrokersFollowTheModel(t *testing.T) {
 				s := c.newSequence(t, kinds)
 				defer s.cleanUp()
 				s.withApplication, s.withOrders = name == "application", name == "orders"
-				t.Repeat(map[string]func(*rapid.T){"step": s.step})
-				s.drainAll()
-				if s.application != nil {
-					s.run((*sequence).stepApplication)
-					s.drainAll()
-				}
+				s.runDelivery()
 			})
 		})
+	}
+}
+
+// runDelivery runs the steps of a sequence, and drains every group.
+func (s *sequence) runDelivery() {
+	s.t.Repeat(map[string]func(*rapid.T){"step": s.step})
+	s.drainAll()
+	if s.application != nil {
+		s.run((*sequence).stepApplication)
+		s.drainAll()
 	}
 }
 
@@ -110,6 +115,7 @@ type sequence struct {
 	requests     []*ackRequest
 
 	withIDs         bool                    // ids recur on every path, and the dedup options change
+	withControl     bool                    // the steps include controlOperations, and acks report errors
 	withOrders      bool                    // idle partitions are deleted, and brokers seldom remember one
 	withApplication bool                    // the steps include stepApplication
 	application     *applicationTransaction // nil unless one is open
@@ -195,6 +201,10 @@ func (s *sequence) step(t *rapid.T) {
 			return
 		}
 	}
+	if s.withControl && s.chance(45) {
+		s.run(choose(s, controlOperations))
+		return
+	}
 	if s.withIDs && s.chance(25) {
 		s.run(choose(s, jobOperations))
 		return
@@ -213,6 +223,9 @@ func (s *sequence) run(op func(*sequence)) {
 	if q := s.queues[s.queueName]; q != nil {
 		s.checkDepth(q, q.groups[s.groupName])
 		s.checkLetters(q)
+		if s.withControl {
+			s.checkJobs(q)
+		}
 		if s.withIDs && s.chance(50) {
 			s.checkFind(q, pick(s, recurringIDs...))
 		}
@@ -265,8 +278,9 @@ func (s *sequence) checkDepth(q *queue, g *group) {
 		s.t.Fatalf("depth lists %d partitions of %s, want %d", len(depths), q.name, len(q.partitions))
 	}
 	for _, d := range depths {
-		if want := q.progressIn(g, q.partitions[d.Partition]).unfinished(); d.Pending != int64(len(want)) {
-			s.t.Fatalf("wrong depth: %d for group %q in %s/%s, but the offsets %v are unfinished", d.Pending, g.name, q.name, d.Partition, want)
+		pr := q.progressIn(g, q.partitions[d.Partition])
+		if least, most := pr.lag(); d.Pending < int64(least) || d.Pending > int64(most) {
+			s.t.Fatalf("wrong depth: %d for group %q in %s/%s, want %d with the unfinished offsets %v", d.Pending, g.name, q.name, d.Partition, least, pr.unfinished())
 		}
 	}
 }
@@ -304,6 +318,9 @@ func (s *sequence) drainAll() {
 	for _, q := range sorted(s.queues) {
 		for _, g := range sorted(q.groups) {
 			s.queueName, s.groupName = q.name, g.name
+			if g.paused {
+				s.setPaused(q, g, false)
+			}
 			s.checkDepth(q, g)
 			s.run((*sequence).drain)
 			for _, pr := range q.progressOf(g) {

@@ -32,7 +32,7 @@ func (s *sequence) expire(expired *lease) {
 				l.release(o)
 			}
 		}
-		l.live, l.open = false, nil
+		l.live, l.open, l.canceled = false, nil, nil
 		s.sweep(l.progress)
 	}
 }

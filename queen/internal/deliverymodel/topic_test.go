@@ -102,6 +102,8 @@ func (s *topicSequence) step(t *rapid.T) {
 	from := topicOperations
 	if s.mirrored {
 		from = mirrorOperations
+	} else if s.withControl && s.chance(30) {
+		from = topicControlOperations
 	}
 	choose(s.sequence, from)(s)
 	s.checkFind(s.q, pick(s.sequence, recurringIDs...))
@@ -266,11 +268,13 @@ func (s *topicSequence) consume() {
 		more = len(batches) > 0
 	}
 	for _, pr := range s.q.progressOf(s.q.groups[name]) {
-		want := slices.DeleteFunc(pr.p.readable(), func(o int64) bool { return o < pr.from })
+		want := slices.DeleteFunc(pr.p.readable(), func(o int64) bool { return pr.record(o).done || pr.g.paused })
 		if !slices.Equal(got[pr.p.name], want) {
 			s.t.Fatalf("it got the offsets %v of partition %s, want %v", got[pr.p.name], pr.p.name, want)
 		}
-		pr.from, pr.records = pr.p.lastStable(), map[int64]*record{}
+		if !pr.g.paused {
+			pr.from, pr.records = pr.p.lastStable(), map[int64]*record{}
+		}
 	}
 }
 

@@ -1,0 +1,110 @@
+package deliverymodel_test
+
+import (
+	"slices"
+
+	"queenmq/queen"
+)
+
+// job is the part of queen.Job that the model predicts.
+type job struct {
+	Offset             int64
+	State              queen.JobState
+	Attempts, Failures int
+	LastError          string
+	Delayed, Leased    bool
+}
+
+func unfinished(state queen.JobState) bool {
+	return state != queen.JobFinished && state != queen.JobDead
+}
+
+// job returns a message as the group sees it.
+func (pr *progress) job(offset int64) job {
+	r, left := pr.record(offset), pr.unfinished()
+	j := job{Offset: offset, State: queen.JobWaiting, Attempts: r.deliveries, Failures: r.failures, LastError: r.lastError}
+	switch {
+	case r.lease != nil:
+		j.State, j.Leased = queen.JobRunning, true
+	case !slices.Contains(left, offset):
+		j = job{Offset: offset, State: queen.JobFinished}
+		for _, l := range pr.q.letters {
+			if l.group == pr.g.name && l.p == pr.p && l.offset == offset && !l.hidden {
+				j = job{Offset: offset, State: queen.JobDead, Attempts: l.failures, Failures: l.failures, LastError: l.lastError}
+			}
+		}
+	case pr.g.kind == ordered:
+		j.Delayed = pr.paused
+		if r.failures > 0 || offset == left[0] && (r.deliveries > 0 || pr.paused) {
+			j.State = queen.JobRetrying
+		}
+	case r.deliveries > 0 || r.everDelayed || r.replay != nil:
+		j.State, j.Delayed = queen.JobRetrying, r.delayed
+	}
+	return j
+}
+
+// retry ends the delay of a job that is retrying.
+func (pr *progress) retry(offset int64) {
+	pr.paused, pr.record(offset).delayed = false, false
+}
+
+// cancel makes the group skip an unfinished job. leases are all that the sequence has had.
+func (pr *progress) cancel(offset int64, leases []*lease) {
+	heldUp := pr.job(offset).State == queen.JobRetrying
+	for _, l := range leases {
+		if i := slices.Index(l.open, offset); l.progress == pr && i >= 0 {
+			l.open, l.canceled = slices.Delete(l.open, i, i+1), append(l.canceled, offset)
+		}
+	}
+	pr.finish(offset)
+	pr.record(offset).canceled = true
+	pr.reach(pr.p.start)
+	if heldUp && !slices.ContainsFunc(pr.unfinished(), func(o int64) bool { return pr.record(o).failures > 0 }) {
+		pr.paused = false
+	}
+}
+
+// reach moves the group up to an offset, and past the canceled jobs that start there.
+func (pr *progress) reach(offset int64) { pr.reached = pr.pastCanceled(offset) }
+
+func (pr *progress) pastCanceled(offset int64) int64 {
+	offset = max(offset, pr.reached, pr.from)
+	for pr.records[offset] != nil && pr.records[offset].canceled {
+		offset++
+	}
+	return offset
+}
+
+// lag returns the bounds of the group's lag. With record locks, a canceled job counts until the group
+// reaches it. The bounds differ only if a purge has deleted all that lay before one.
+func (pr *progress) lag() (least, most int) {
+	least = len(pr.unfinished())
+	most = least
+	for o, r := range pr.records {
+		if pr.g.kind != ordered && r.canceled && o >= max(pr.reached, pr.p.start) {
+			most++
+			if o >= pr.pastCanceled(pr.p.start) {
+				least++
+			}
+		}
+	}
+	return least, most
+}
+
+// leasedBy returns how many messages count against maxLeased.
+func (q *queue) leasedBy(g *group) (n int) {
+	for _, pr := range q.progressOf(g) {
+		for _, r := range pr.records {
+			if r.lease != nil {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+// held reports whether a pause or maxLeased keeps all messages from the group.
+func (pr *progress) held() bool {
+	return pr.g.paused || pr.q.options.MaxLeased > 0 && pr.q.leasedBy(pr.g) >= pr.q.options.MaxLeased
+}

@@ -1,0 +1,308 @@
+package deliverymodel_test
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"queenmq/queen"
+)
+
+// Each sequence is one of those that the other tests run, with the job commands mixed in.
+func TestJobCommandsFollowTheModel(t *testing.T) {
+	t.Parallel()
+	c := openCluster(t, func(*queen.Config) {}, func(*queen.Config) {})
+	c.brokers[1].Shares.SetWholeFrom(0)
+	rapid.Check(t, func(t *rapid.T) {
+		s := c.newSequence(t, []kind{ordered, unordered, share})
+		defer s.cleanUp()
+		s.drawChoices(t)
+		s.withControl = true
+		variant := pick(s, "plain", "plain", "plain", "plain", "application", "orders", "ids", "topic")
+		s.kinds = pick(s, s.kinds, []kind{ordered}, []kind{unordered}, []kind{share, share, unordered})
+		t.Logf("%s, with groups that are %v", variant, s.kinds)
+		s.withApplication, s.withOrders, s.withIDs = variant == "application", variant == "orders", variant == "ids"
+		if variant == "topic" {
+			runTopic(s)
+			return
+		}
+		s.runDelivery()
+	})
+}
+
+// controlOperations are mixed with the operations of delivery.
+var controlOperations = []operation[*sequence]{
+	{12, (*sequence).cancelAny},
+	{4, (*sequence).retryAny},
+	{3, (*sequence).pauseOrResume},
+	{3, (*sequence).limitLeases},
+	{2, (*sequence).extendAny},
+	{6, (*sequence).push},
+	{6, (*sequence).popAny},
+	{4, (*sequence).ackAny},
+}
+
+// jobGroup returns the current group for a job command, or nil if the command must be refused. In a
+// queue without groups, the default group stands for the future workers.
+func (s *sequence) jobGroup(q *queue) *group {
+	if len(q.groups) == 0 && s.groupName == "" {
+		return &group{kind: q.defaultKind(), progress: map[*partition]*progress{}}
+	}
+	return q.groups[s.groupName]
+}
+
+// createJobGroup stores a group of jobGroup that did not exist.
+func (s *sequence) createJobGroup(q *queue, g *group) {
+	if q.groups[g.name] == nil {
+		s.subscribe(q, g.name, g.kind, 0)
+		q.groups[g.name] = g
+	}
+}
+
+// pickJob mostly picks a job in one of the preferred states. It returns nil if there is none to name.
+func (s *sequence) pickJob(preferred ...queen.JobState) (*progress, int64) {
+	q := s.queues[s.queueName]
+	if q == nil {
+		return nil, 0
+	}
+	g := s.jobGroup(q)
+	if g == nil {
+		_, err := s.broker.CancelJob(s.ctx, queen.JobRef{Queue: q.name, Group: s.groupName, ID: []byte("x")})
+		s.wantError(err, queen.ErrUnknownGroup)
+		return nil, 0
+	}
+	var all, best []place
+	for _, pr := range q.progressOf(g) {
+		for o := range int64(len(pr.p.log)) {
+			if state := pr.job(o).State; pr.p.log[o].id != "" && (o >= pr.p.start || state != queen.JobFinished) {
+				all = append(all, place{pr.p, o})
+				if slices.Contains(preferred, state) {
+					best = append(best, place{pr.p, o})
+				}
+			}
+		}
+	}
+	if best != nil && s.chance(85) {
+		all = best
+	}
+	if all == nil {
+		return nil, 0
+	}
+	at := pick(s, all...)
+	return q.progressIn(g, at.p), at.offset
+}
+
+func (pr *progress) ref(offset int64) queen.JobRef {
+	return queen.JobRef{Queue: pr.q.name, Group: pr.g.name, ID: []byte(pr.p.log[offset].id), Partition: pr.p.name, Offset: &offset}
+}
+
+func (s *sequence) cancelAny() {
+	if pr, offset := s.pickJob(pick(s, queen.JobWaiting, queen.JobRunning, queen.JobRunning, queen.JobRetrying)); pr != nil {
+		got, err := s.broker.CancelJob(s.ctx, pr.ref(offset))
+		s.canceled(pr, offset, got, err)
+	}
+}
+
+// canceled checks the result of a cancellation, and applies it to the model.
+func (s *sequence) canceled(pr *progress, offset int64, got queen.JobChange, err error) {
+	s.logf("cancel %s/%s %d for group %q: was %s, %v", pr.q.name, pr.p.name, offset, pr.g.name, got.Was, err)
+	s.must(err)
+	was := pr.job(offset).State
+	if got.Was != was || got.Changed != unfinished(was) {
+		s.t.Fatalf("wrong job: changed %t, but it was %s", got.Changed, was)
+	}
+	if got.Changed {
+		s.createJobGroup(pr.q, pr.g)
+		pr.cancel(offset, s.leases)
+	}
+	s.wantJob(pr, offset, &got.Job)
+}
+
+func (s *sequence) retryAny() {
+	pr, offset := s.pickJob(queen.JobRetrying)
+	if pr == nil {
+		return
+	}
+	got, err := s.broker.RetryJob(s.ctx, pr.ref(offset))
+	s.logf("retry %s/%s %d for group %q: was %s, %v", pr.q.name, pr.p.name, offset, pr.g.name, got.Was, err)
+	s.must(err)
+	if was := pr.job(offset).State; got.Was != was || got.Changed != (was == queen.JobRetrying) {
+		s.t.Fatalf("wrong job: changed %t, but it was %s", got.Changed, was)
+	}
+	if got.Changed {
+		pr.retry(offset)
+	}
+	s.wantJob(pr, offset, &got.Job)
+	if s.chance(60) {
+		s.run((*sequence).popAny)
+	}
+}
+
+func (s *sequence) pauseOrResume() {
+	q := s.queues[s.queueName]
+	if q == nil {
+		return
+	}
+	g := s.jobGroup(q)
+	if g == nil {
+		_, err := s.broker.PauseGroup(s.ctx, s.groupName, q.name, true)
+		s.wantError(err, queen.ErrUnknownGroup)
+		return
+	}
+	s.setPaused(q, g, g.paused == s.chance(15))
+	for range s.rand.IntN(3) {
+		s.run((*sequence).popAny)
+	}
+	if g.paused && q.groups[g.name] == g && s.chance(60) { // a long pause would leave the other steps little to do
+		s.setPaused(q, g, false)
+	}
+}
+
+func (s *sequence) setPaused(q *queue, g *group, paused bool) {
+	changed, err := s.broker.PauseGroup(s.ctx, g.name, q.name, paused)
+	s.logf("group %q in %s is paused %t: changed %t, %v", g.name, q.name, paused, changed, err)
+	s.must(err)
+	if changed != (g.paused != paused) {
+		s.t.Fatalf("wrong result: it was paused %t", g.paused)
+	}
+	if paused {
+		s.createJobGroup(q, g)
+	}
+	g.paused = paused
+}
+
+func (s *sequence) limitLeases() {
+	if s.queues[s.queueName] != nil {
+		s.setOptions(queen.OptionsPatch{Merge: true, MaxLeased: new(pick(s, 0, 1, 2, 2, 3, 5))})
+		s.logf("  maxLeased %d", s.queues[s.queueName].options.MaxLeased)
+	}
+}
+
+// extendAny extends a recent lease, which must last in the partitions where it still holds a message.
+func (s *sequence) extendAny() {
+	if len(s.leases) == 0 {
+		return
+	}
+	extended, want := recent(s, s.leases), 0
+	for _, l := range s.leases {
+		if l.id != extended.id {
+			continue
+		}
+		if l.g.kind == share || s.queues[l.q.name] != l.q {
+			return
+		}
+		if l.live && slices.ContainsFunc(l.open, func(o int64) bool { return l.record(o).lease == l }) {
+			want++
+		}
+	}
+	got, err := s.broker.Extend(s.ctx, extended.id, time.Hour)
+	s.logf("extend the lease of group %q on %s/%s %v: %d partitions, %v", extended.g.name, extended.q.name, extended.p.name, extended.delivered, got.Partitions, err)
+	s.must(err)
+	if got.Partitions != want {
+		s.t.Fatalf("wrong extension, want %d partitions", want)
+	}
+}
+
+// storedCanceled returns the offsets that an extension of the lease lists as canceled.
+func (s *sequence) storedCanceled(l *lease) (offsets []int64) {
+	jobs, err := s.broker.CanceledJobs(s.ctx, l.id)
+	s.must(err)
+	for _, j := range jobs {
+		if j.PartitionID == l.p.id {
+			offsets = append(offsets, j.Offset)
+		}
+	}
+	return offsets
+}
+
+// wantJob fails unless the broker describes a job as the model does.
+func (s *sequence) wantJob(pr *progress, offset int64, j *queen.Job) {
+	s.t.Helper()
+	got, want := job{j.Offset, j.State, j.Attempts, j.Failures, j.LastError, !j.NextRun.IsZero(), !j.LeaseEnd.IsZero()}, pr.job(offset)
+	if got.State == queen.JobDead && want.State == queen.JobDead {
+		if strings.HasPrefix(got.LastError, "not completed after ") || got.LastError == "rejected by the consumer" {
+			_, got.LastError, _ = strings.Cut(got.LastError, "; last error: ")
+		}
+		if want.Failures == uncounted {
+			got.Attempts, got.Failures = want.Attempts, want.Failures
+		}
+	}
+	if got != want || string(j.ID) != pr.p.log[offset].id || j.Partition != pr.p.name || j.Paused != pr.g.paused {
+		s.t.Fatalf("wrong job %s of group %q in %s/%s, paused %t:\n got %+v\nwant %+v", j.ID, pr.g.name, pr.q.name, j.Partition, j.Paused, got, want)
+	}
+}
+
+// checkJobs compares the current group's started jobs, and one more job, with the model.
+func (s *sequence) checkJobs(q *queue) {
+	g := s.jobGroup(q)
+	if g == nil {
+		return
+	}
+	s.checkList(q, g, pick(s, queen.JobRunning, queen.JobRetrying))
+	if pr, offset := s.pickJob(pick(s, queen.JobWaiting, queen.JobDead)); pr != nil {
+		s.checkGet(pr, offset)
+	}
+	for _, l := range s.leases {
+		if l.g == g && l.g.kind != share && l.live && len(l.open) > 0 && l.canceled != nil {
+			if got := s.storedCanceled(l); !slices.Equal(got, slices.Sorted(slices.Values(l.canceled))) {
+				s.t.Fatalf("wrong canceled jobs %v in the lease on %s %v, want %v", got, l.p.name, l.delivered, l.canceled)
+			}
+		}
+	}
+}
+
+func (s *sequence) checkList(q *queue, g *group, state queen.JobState) {
+	var want []place
+	for _, pr := range q.progressOf(g) {
+		for o := range int64(len(pr.p.log)) {
+			if pr.job(o).State == state {
+				want = append(want, place{pr.p, o})
+			}
+		}
+	}
+	slices.SortStableFunc(want, func(a, b place) int { return cmp.Compare(a.p.id, b.p.id) })
+	var got []queen.Job
+	for query := (queen.JobQuery{Queue: q.name, Group: g.name, State: state, Limit: pick(s, 0, 0, 2)}); ; {
+		page, err := s.broker.Jobs(s.ctx, query)
+		s.must(err)
+		got, query.Cursor = append(got, page.Jobs...), page.Next
+		if page.Next == "" {
+			break
+		}
+	}
+	// A list leaves out a running job whose message was deleted.
+	want = slices.DeleteFunc(want, func(at place) bool { return at.deleted() && q.progressIn(g, at.p).record(at.offset).replay == nil })
+	if len(got) != len(want) {
+		s.t.Fatalf("wrong jobs: group %q has %d %s in %s, want %v: %+v", g.name, len(got), state, q.name, want, got)
+	}
+	for i, at := range want {
+		s.wantJob(q.progressIn(g, at.p), at.offset, &got[i])
+	}
+}
+
+// checkGet finds a job by its offset or by its id, which stands for its unfinished copy or else its latest.
+func (s *sequence) checkGet(pr *progress, offset int64) {
+	ref, refusal := pr.ref(offset), error(nil)
+	if s.chance(60) {
+		ref.Offset = nil
+		copies := pr.p.copiesOf(string(ref.ID))
+		open := slices.DeleteFunc(slices.Clone(copies), func(at place) bool { return !unfinished(pr.job(at.offset).State) })
+		offset = append(open, copies[len(copies)-1])[0].offset
+		elsewhere := slices.ContainsFunc(sorted(pr.q.partitions), func(p *partition) bool { return p != pr.p && p.copies(string(ref.ID)) > 0 })
+		if s.chance(50) && !(elsewhere && pr.q.wide()) {
+			ref.Partition = ""
+		}
+		if len(open) > 1 || elsewhere && ref.Partition == "" {
+			refusal = queen.ErrInvalidRequest
+		}
+	}
+	got, err := s.broker.Job(s.ctx, ref)
+	s.logf("  get %s in %q, by offset %t", ref.ID, ref.Partition, ref.Offset != nil)
+	if s.wantError(err, refusal) {
+		s.wantJob(pr, offset, &got)
+	}
+}
