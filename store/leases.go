@@ -72,19 +72,21 @@ type LeasedSpan struct {
 	// Delivered is the highest offset that was leased since the group was last moved, or a value
 	// below Next.
 	Delivered int64
+	// AwaitedFrom is Next, or a lower offset that was canceled under the caller's lease and awaits its ack.
+	AwaitedFrom int64
 }
 
 // LeasedSpan returns a group's lease in a partition, or ErrNotFound if it has no cursor there.
-func (db *DB) LeasedSpan(ctx context.Context, group string, partition int64) (LeasedSpan, error) {
+func (db *DB) LeasedSpan(ctx context.Context, group string, partition int64, caller uuid.UUID) (LeasedSpan, error) {
 	return only(readRows(ctx, db, db.read, "find lease", func(row pgx.CollectableRow) (s LeasedSpan, err error) {
 		var lease, late uuid.NullUUID
 		var end, lateEnd, delivered *int64
-		err = row.Scan(&s.Next, &lease, &end, &late, &lateEnd, &delivered)
+		err = row.Scan(&s.Next, &lease, &end, &late, &lateEnd, &delivered, &s.AwaitedFrom)
 		s.Lease, s.End = lease.UUID, orMinus1(end)
 		s.LateLease, s.LateEnd = late.UUID, orMinus1(lateEnd)
 		s.Delivered = orMinus1(delivered)
 		return s, err
-	}, leasedSpanSQL, group, partition))
+	}, leasedSpanSQL, group, partition, caller.String()))
 }
 
 // LeaseRow holds the group and partitions of a lease.

@@ -38,7 +38,12 @@ func forLease(id uuid.UUID, ordered, unordered string) string {
 
 // LeasedRanges returns the ascending offset ranges that an unordered lease holds in a partition.
 func (db *DB) LeasedRanges(ctx context.Context, group string, partition int64, lease uuid.UUID) ([][2]int64, error) {
-	return readRows(ctx, db, db.read, "find lease", pgx.RowTo[[2]int64], unorderedLeasedSQL, group, partition, lease.String())
+	return readRows(ctx, db, db.read, "find lease", pgx.RowTo[[2]int64], unorderedLeasedSQL, group, partition, lease.String(), false)
+}
+
+// AwaitedRanges is LeasedRanges with the messages that were canceled under the lease and await its ack.
+func (db *DB) AwaitedRanges(ctx context.Context, group string, partition int64, lease uuid.UUID) ([][2]int64, error) {
+	return readRows(ctx, db, db.read, "find lease", pgx.RowTo[[2]int64], unorderedLeasedSQL, group, partition, lease.String(), true)
 }
 
 // CompletedOffsets returns the ascending offsets that an unordered lease received in a partition and

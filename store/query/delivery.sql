@@ -65,13 +65,16 @@ SELECT group_name, partition_id FROM lease_release_4($1, $2)
 -- name: leased_span
 -- What group $1 has leased in partition $2: its position, and the live lease with its
 -- last offset, null where there is none. Then the same for the lease that accepts late acks,
--- and the highest offset that was leased. Index: cursors_pkey.
+-- the highest offset that was leased, and the lowest for which lease $3 may send an ack.
+-- Indexes: the primary keys.
 SELECT c.next_offset,
        CASE WHEN c.lease_until > clock_timestamp() THEN c.lease_id END,
        CASE WHEN c.lease_until > clock_timestamp() THEN c.lease_end END,
        CASE WHEN c.late_offsets <> '{}' AND c.delivery_as_of = c.committed_at THEN c.late_lease END,
        c.late_offsets[cardinality(c.late_offsets)],
-       CASE WHEN c.delivery_as_of = c.committed_at THEN c.delivered_to[cardinality(c.delivered_to)] END
+       CASE WHEN c.delivery_as_of = c.committed_at THEN c.delivered_to[cardinality(c.delivered_to)] END,
+       LEAST(c.next_offset, (SELECT d.record_offset FROM canceled_deliveries d
+                              WHERE d.holder = $3 AND d.partition_id = $2 AND d.group_name = $1 ORDER BY d.record_offset LIMIT 1))
   FROM cursors c WHERE c.partition_id = $2 AND c.group_name = $1
 
 -- name: leases_purge

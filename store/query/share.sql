@@ -86,11 +86,14 @@ SELECT renewed, until FROM unordered_extend_1($1, $2)
 SELECT group_name, partition_id FROM unordered_release_2($1, $2)
 
 -- name: unordered_leased
--- The offset ranges that lease $3 of group $1 holds in partition $2. Indexes: the primary keys.
+-- The offset ranges that lease $3 of group $1 holds in partition $2. With $4, also those of its canceled
+-- messages that await an ack. Indexes: the primary keys.
 SELECT ARRAY[r.first_offset, r.last_offset] FROM share_ranges r
  WHERE r.partition_id = $2 AND r.group_name = $1 AND r.state = 'acquired' AND r.member = $3 AND r.due_at > clock_timestamp()
    AND r.last_offset >= (SELECT x.start_offset FROM share_progress x WHERE x.partition_id = $2 AND x.group_name = $1 ORDER BY x.version DESC LIMIT 1)
- ORDER BY r.last_offset
+ UNION ALL
+SELECT ARRAY[d.record_offset, d.record_offset] FROM canceled_deliveries d WHERE $4 AND d.holder = $3 AND d.partition_id = $2 AND d.group_name = $1
+ ORDER BY 1
 
 -- name: unordered_completed
 -- The offsets that the unexpired lease $3 of group $1 received in partition $2, and that are now

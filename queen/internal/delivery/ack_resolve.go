@@ -199,7 +199,8 @@ func (svc *Service) lookUpIDs(ctx context.Context, partition, from int64, ids []
 }
 
 // readLease reads the batch of an uncached lease from the log. The batch is the zero value if the
-// lease no longer accepts acks.
+// lease no longer accepts acks. It includes the canceled messages, so that the ack of one is not
+// taken for that of a later copy of its id.
 func (svc *Service) readLease(ctx context.Context, k ackKey) (leasedBatch, error) {
 	if store.IsUnorderedLease(k.lease) {
 		return svc.readUnorderedLease(ctx, k)
@@ -208,7 +209,7 @@ func (svc *Service) readLease(ctx context.Context, k ackKey) (leasedBatch, error
 	if err != nil || span.Lease == uuid.Nil {
 		return leasedBatch{}, dbcall.Wrap("resolve ids", err)
 	}
-	msgs, err := svc.reader.ReadIDs(ctx, k.partition, [][2]int64{{span.Next, span.End}})
+	msgs, err := svc.reader.ReadIDs(ctx, k.partition, [][2]int64{{span.AwaitedFrom, span.End}})
 	if err != nil {
 		return leasedBatch{}, err
 	}
@@ -218,7 +219,7 @@ func (svc *Service) readLease(ctx context.Context, k ackKey) (leasedBatch, error
 // spanOf returns an ordered group's span with the lease that the acks refer to as Lease and End. Lease
 // is zero if that lease accepts no acks.
 func (svc *Service) spanOf(ctx context.Context, k ackKey) (store.LeasedSpan, error) {
-	span, err := svc.db.LeasedSpan(ctx, k.group, k.partition)
+	span, err := svc.db.LeasedSpan(ctx, k.group, k.partition, k.lease)
 	if errors.Is(err, store.ErrNotFound) {
 		return store.LeasedSpan{End: -1, Delivered: -1}, nil
 	}

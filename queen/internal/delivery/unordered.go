@@ -167,7 +167,7 @@ func (svc *Service) stillLeased(ctx context.Context, c *CursorAcks) (CursorAcks,
 
 // readUnorderedLease is readLease for an unordered group.
 func (svc *Service) readUnorderedLease(ctx context.Context, k ackKey) (leasedBatch, error) {
-	ranges, err := svc.db.LeasedRanges(ctx, k.group, k.partition, k.lease)
+	ranges, err := svc.db.AwaitedRanges(ctx, k.group, k.partition, k.lease)
 	if len(ranges) == 0 {
 		return leasedBatch{}, dbcall.Wrap("resolve ids", err)
 	}

@@ -13,7 +13,7 @@ func TestCancelingAJob(t *testing.T) {
 	runForBothKinds(t, map[string]func(jobs){
 		"waiting": cancelWaiting, "running": cancelRunning, "retrying": cancelRetrying, "transaction": cancelRollsBackResults,
 		"cumulative": cancelWithCumulativeAcks, "seek": seekUndoesCancel, "until completed": cancelReleasesTheID,
-		"returned batch": cancelInAReturnedBatch, "limit": cancelLimit,
+		"returned batch": cancelInAReturnedBatch, "limit": cancelLimit, "repeated id": cancelOneCopyOfAnID,
 	})
 }
 
@@ -129,6 +129,20 @@ func cancelInAReturnedBatch(q jobs) {
 	q.cancel("b")
 	q.wantErr(q.settle(p, "bc", queen.AckCompleted), queen.ErrJobCanceled)
 	q.Want(q.states("abc"), "a:retrying:1/1:why:in 1h b:finished c:finished")
+}
+
+// The first ack of the id is the canceled copy's, also at a broker that does not know the batch.
+func cancelOneCopyOfAnID(q jobs) {
+	q.merge(queen.OptionsPatch{DedupWindowSeconds: new(0)})
+	q.push("0", "a")
+	q.push("0", "a")
+	p := q.pop(9, "a1 a1")
+	first := queen.JobRef{Queue: q.name, Group: q.name, Partition: "0", Offset: new(int64(0))}
+	q.Want(q.changed(q.CancelJob(q.T.Context(), first)), "running>finished")
+	q.wantErr(q.elsewhere().settle(p, "a", queen.AckDead), queen.ErrJobCanceled)
+	q.Want(q.states("a"), "a:running:1/0")
+	q.Must(q.elsewhere().settle(p, "a", queen.AckCompleted))
+	q.Want([]any{q.lag()[1], q.letters()}, "[0 []]")
 }
 
 func cancelLimit(q jobs) {
