@@ -1,5 +1,6 @@
 -- cursor_cancel_1 is job_cancel_1 for an ordered group, whose missing cursor starts at p_next. holder is the
--- lease that may still send an ack for the message. The partition's retry delay ends with its last failure.
+-- lease that may still send an ack for the message. The partition's retry delay ends with the last failure
+-- of a message that is still stored.
 --
 -- Locks: those of ack_apply_4. The caller holds the subscription's. Indexes: the primary keys.
 CREATE FUNCTION cursor_cancel_1(p_partition bigint, p_group text, p_next bigint, p_offset bigint, p_acked_max integer, OUT was text, OUT holder text)
@@ -24,6 +25,8 @@ BEGIN
     END IF;
     holder := CASE WHEN was = 'running' THEN c.lease_id WHEN p_offset = ANY (c.late_offsets) THEN c.late_lease END;
     UPDATE cursors x SET not_before = clock_timestamp()
-     WHERE x.partition_id = p_partition AND x.group_name = p_group AND was = 'retrying' AND x.failing = 0 AND x.not_before > clock_timestamp();
+     WHERE x.partition_id = p_partition AND x.group_name = p_group AND was = 'retrying' AND x.not_before > clock_timestamp()
+       AND (SELECT true FROM retries r WHERE r.partition_id = p_partition AND r.group_name = p_group
+               AND r.record_offset >= (SELECT p.start_offset FROM log_partitions p WHERE p.id = p_partition) LIMIT 1) IS NULL;
 END
 $$;

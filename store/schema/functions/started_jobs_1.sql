@@ -24,6 +24,9 @@ BEGIN
     SELECT x.* INTO c FROM cursors x WHERE x.partition_id = p_partition AND x.group_name = p_group;
     IF FOUND THEN
         v_first := GREATEST(c.next_offset, v_start);
+        IF v_first = ANY (c.acked) THEN  -- the log starts at a message that was settled out of order
+            v_first := (SELECT min(u.o) FROM (SELECT a + 1 FROM unnest(c.acked) a WHERE a >= v_first EXCEPT SELECT unnest(c.acked)) u(o));
+        END IF;
         v_leased := CASE WHEN c.lease_until > v_now THEN c.lease_end ELSE -1 END;
         RETURN QUERY
         SELECT j.o, j.state, delivery_count_1(c, j.o), COALESCE(r.failures, 0), r.last_error,

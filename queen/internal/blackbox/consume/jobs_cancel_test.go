@@ -14,6 +14,7 @@ func TestCancelingAJob(t *testing.T) {
 		"waiting": cancelWaiting, "running": cancelRunning, "retrying": cancelRetrying, "transaction": cancelRollsBackResults,
 		"cumulative": cancelWithCumulativeAcks, "seek": seekUndoesCancel, "until completed": cancelReleasesTheID,
 		"returned batch": cancelInAReturnedBatch, "limit": cancelLimit, "repeated id": cancelOneCopyOfAnID,
+		"purge": cancelAfterAPurge,
 	})
 }
 
@@ -143,6 +144,20 @@ func cancelOneCopyOfAnID(q jobs) {
 	q.Want(q.states("a"), "a:running:1/0")
 	q.Must(q.elsewhere().settle(p, "a", queen.AckCompleted))
 	q.Want([]any{q.lag()[1], q.letters()}, "[0 []]")
+}
+
+// A deleted job holds up nothing, and a canceled one at the new start does not hide the job behind it.
+func cancelAfterAPurge(q jobs) {
+	q.merge(queen.OptionsPatch{RetryDelayMs: new(hourMs)})
+	q.push("0", "abcd")
+	p := q.pop(9, "a1 b1 c1 d1")
+	q.cancel("b")
+	q.Must(q.settle(p, "ac", queen.AckFailed))
+	q.Must(q.settle(p, "d", queen.AckRetry))
+	q.trim(1)
+	q.Want(q.cancel("c"), "retrying>finished")
+	q.Want(q.states("d"), "d:retrying:1/0")
+	q.pop(9, "d2")
 }
 
 func cancelLimit(q jobs) {
