@@ -1,10 +1,12 @@
 -- leases_left_1 returns how many more messages a group may lease in a queue whose limit is p_limit. Until
 -- its commit, the caller may lease that many from p_partitions, and no other call leases any.
 --
--- The leases themselves are counted, so nothing has to be given back when one ends.
+-- The leases themselves are counted, so nothing has to be given back when one ends. An expired one
+-- counts while its extension may be about to commit.
 --
--- Locks: the group's row of lease_limits. The caller may hold that of share_lock_1, but no cursor and
--- no other row of lease_limits. Indexes: the primary keys, and at first those of started_partitions_1.
+-- Locks: the group's row of lease_limits, then those of leases_changing_1. The caller may hold that of
+-- share_lock_1, but no cursor and no other row of lease_limits.
+-- Indexes: the primary keys, and at first those of started_partitions_1.
 CREATE FUNCTION leases_left_1(p_queue bigint, p_group text, p_limit integer, p_partitions bigint[]) RETURNS integer
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -12,6 +14,7 @@ AS $$
 DECLARE
     v_known  bigint[];
     v_busy   bigint[];
+    v_unsure bigint[];  -- the partitions whose expired leases count
     v_leased bigint;
     v_now    timestamptz;
 BEGIN
@@ -21,13 +24,23 @@ BEGIN
         INSERT INTO lease_limits (queue_id, group_name) VALUES (p_queue, p_group) ON CONFLICT DO NOTHING;
     END LOOP;
     v_now := clock_timestamp();
+    v_known := COALESCE(v_known, ARRAY(SELECT started_partitions_1(p_queue, p_group, 0)));
+    v_unsure := ARRAY(
+        SELECT u.id FROM unnest(v_known) u(id)
+         WHERE COALESCE((SELECT c.lease_until <= v_now FROM cursors c WHERE c.partition_id = u.id AND c.group_name = p_group),
+                        (SELECT true FROM share_ranges r
+                          WHERE r.partition_id = u.id AND r.group_name = p_group AND r.state = 'acquired' AND r.due_at <= v_now LIMIT 1)));
+    IF v_unsure <> '{}' THEN
+        v_unsure := leases_changing_1(p_group, v_unsure);
+    END IF;
     SELECT COALESCE(sum(n.leased), 0), array_agg(u.id) INTO v_leased, v_busy
-      FROM unnest(COALESCE(v_known, ARRAY(SELECT started_partitions_1(p_queue, p_group, 0)))) u(id)
+      FROM unnest(v_known) u(id)
      CROSS JOIN LATERAL (
            SELECT COALESCE((SELECT c.lease_end - c.next_offset + 1 - (SELECT count(*) FROM unnest(c.acked) a WHERE a <= c.lease_end) FROM cursors c
-                             WHERE c.partition_id = u.id AND c.group_name = p_group AND c.lease_until > v_now),
+                             WHERE c.partition_id = u.id AND c.group_name = p_group AND (c.lease_until > v_now OR u.id = ANY (v_unsure))),
                            (SELECT sum(r.last_offset - r.first_offset + 1) FROM share_ranges r
-                             WHERE r.partition_id = u.id AND r.group_name = p_group AND r.state = 'acquired' AND r.due_at > v_now)) AS leased OFFSET 0) n
+                             WHERE r.partition_id = u.id AND r.group_name = p_group AND r.state = 'acquired'
+                               AND (r.due_at > v_now OR u.id = ANY (v_unsure)))) AS leased OFFSET 0) n
      WHERE n.leased > 0;
     v_busy := ARRAY(SELECT unnest(v_busy)
                      UNION

@@ -35,6 +35,7 @@ func TestPausingAndLimitingAGroup(t *testing.T) {
 	runForBothKinds(t, map[string]func(jobs){
 		"pause": pausedGroup, "resume": resumeWakesPops, "by label": otherQueuesOfAPop, "limit": leaseLimit,
 		"limit wakes": freedLeaseWakesPops, "limit set later": limitCountsEarlierLeases, "concurrent limit": concurrentPopsKeepTheLimit,
+		"late extension": extensionThatCommitsLateCounts,
 	})
 }
 
@@ -139,6 +140,30 @@ func limitCountsEarlierLeases(q jobs) {
 	q.elsewhere().pop(9, "")
 	q.Must(q.settle(p, "ab", queen.AckCompleted))
 	q.pop(9, "d1")
+}
+
+// A lease is extended just before its end, and the commit takes until after it.
+func extensionThatCommitsLateCounts(q jobs) {
+	ctx := q.T.Context()
+	q.merge(queen.OptionsPatch{MaxLeased: new(1)})
+	q.push("0", "a")
+	p := q.pop(9, "a1")
+	q.push("1", "b")
+	q.Exec(`WITH c AS (UPDATE cursors SET lease_until = now() WHERE lease_id = $1) UPDATE share_ranges SET due_at = now() WHERE member = $1::text`, p.LeaseID)
+	extension, err := q.Pool.Begin(ctx)
+	q.Must(err)
+	defer func() { _ = extension.Rollback(ctx) }()
+	q.Must(enginetest.ErrorOf(extension.Exec(ctx, `
+		WITH c AS (UPDATE cursors SET lease_until = now() + interval '1 hour' WHERE lease_id = $1),
+		     r AS (UPDATE share_ranges SET due_at = now() + interval '1 hour' WHERE member = $1::text)
+		SELECT share_lock_1($2, $3)`, p.LeaseID, p.PartitionID, q.name)))
+	other := q.popRequest(9)
+	other.Partition = "1"
+	q.popWith(other, "")
+	q.Must(extension.Commit(ctx))
+	q.popWith(other, "")
+	enginetest.ExpireLease(q.T, q.Broker, p)
+	q.popWith(other, "b1")
 }
 
 func concurrentPopsKeepTheLimit(q jobs) {
