@@ -85,6 +85,7 @@ var workloads = []struct {
 	{"new-groups", startNewGroups},
 	{"orders", startOrders},
 	{"returning", startReturning},
+	{"job-control", startJobControl},
 	{"one-delivery", func(s *scenario) workload { return startDeliveryLimit(s, 1) }},
 	{"two-deliveries", func(s *scenario) workload { return startDeliveryLimit(s, 2) }},
 }
