@@ -175,8 +175,8 @@ func (r *ackRequest) releases(at place) bool {
 
 func (s *sequence) sendShare(r *ackRequest) {
 	l := r.lease
-	if s.queues[l.q.name] != l.q {
-		return // a Kafka client names its topic by id
+	if s.queues[l.q.name] != l.q || l.q.partitions[l.p.name] != l.p {
+		return // a Kafka client names its topic by id, and its partition by number
 	}
 	acks := queen.ShareAcks{Partition: enginetest.At(l.q.name, l.p.number)}
 	for i, a := range r.acks {

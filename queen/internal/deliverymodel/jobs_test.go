@@ -41,6 +41,7 @@ var controlOperations = []operation[*sequence]{
 	{3, (*sequence).pauseOrResume},
 	{3, (*sequence).limitLeases},
 	{2, (*sequence).extendAny},
+	{2, (*sequence).popUnsent},
 	{6, (*sequence).push},
 	{6, (*sequence).popAny},
 	{4, (*sequence).ackAny},
@@ -205,6 +206,34 @@ func (s *sequence) extendAny() {
 	if got.Partitions != want {
 		s.t.Fatalf("wrong extension, want %d partitions", want)
 	}
+}
+
+// popUnsent undoes a pop whose response could not be sent, often after one of its jobs was canceled. The
+// deliveries do not count.
+func (s *sequence) popUnsent() {
+	k, before := s.usualKind(), len(s.leases)
+	if k == share {
+		return
+	}
+	s.pop(s.newPop(k))
+	unsent := slices.Clone(s.leases[before:])
+	if len(unsent) == 0 {
+		return
+	}
+	if l := unsent[0]; s.chance(70) {
+		offset := pick(s, l.open...)
+		got, err := s.broker.CancelJob(s.ctx, l.ref(offset))
+		s.canceled(l.progress, offset, got, err)
+	}
+	s.logf("the response is not sent")
+	s.broker.Release(s.ctx, unsent[0].id)
+	for _, l := range unsent {
+		for _, o := range l.open {
+			r := l.record(o)
+			r.lease, r.last, r.deliveries = nil, false, r.deliveries-1
+		}
+	}
+	s.leases = s.leases[:before]
 }
 
 // storedCanceled returns the offsets that an extension of the lease lists as canceled.
