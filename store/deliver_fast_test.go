@@ -23,11 +23,12 @@ func TestFastAcksClaimsAndCommitsEqualTheGeneralOnes(t *testing.T) {
 	t.Parallel()
 	m := &deliveryModel{twins: newTwins(t, 4,
 		`SELECT *, delivery_as_of = committed_at AS current FROM cursors ORDER BY 1, 2`,
-		`SELECT * FROM leases ORDER BY id DESC LIMIT 20`, `SELECT * FROM retries ORDER BY 1, 2, 3`)}
+		`SELECT * FROM leases ORDER BY id DESC LIMIT 20`, `SELECT * FROM retries ORDER BY 1, 2, 3`, canceledRows)}
 	m.exec(`UPDATE queues SET lease_seconds = 7200, retry_limit = 1`)
 	m.exec(`INSERT INTO subscriptions SELECT id, g, '-infinity' FROM queues, unnest('{g,h}'::text[]) g`)
 	m.exec(`UPDATE group_slots SET epoch = 2`)
 	m.until(60, []string{"ack", "ack skipped", "claim", "claim of several segments", "claim skipped", "commit", "commit skipped"}, m.step)
+	m.until(2, []string{"cancel waiting", "cancel running"}, m.step)
 	m.exec(`UPDATE queues SET delay_seconds = 0, max_deliveries = 0`)
 	m.exec(`UPDATE cursors SET not_before = NULL`)
 	m.exec(`UPDATE subscriptions SET created_at = '-infinity'`)
@@ -50,9 +51,13 @@ func TestClaimOfManyPartitionsEqualsTheGeneralOne(t *testing.T) {
 	m.exec(`UPDATE queues SET lease_seconds = 7200, retry_limit = 1`)
 	m.exec(`INSERT INTO subscriptions SELECT id, g, '-infinity' FROM queues, unnest('{g,h}'::text[]) g`)
 	m.exec(`UPDATE group_slots SET epoch = 2`)
-	m.until(15, []string{"set-based", "one by one", "many acks"}, func() {
+	m.until(15, []string{"set-based", "one by one", "many acks", "held"}, func() {
 		m.step()
 		m.fill(pick(m.twins, m.partitions...))
+		if m.oneIn(10) {
+			m.whileHeld(m.claimMany)
+			return
+		}
 		m.claimMany()
 	})
 
@@ -128,7 +133,7 @@ func (m *deliveryModel) ackMany(ranges []store.RangeAck) {
 func (m *deliveryModel) step() {
 	p := pick(m.twins, m.partitions...)
 	const cursor = `(SELECT min(next_offset) FROM cursors WHERE partition_id = $1)`
-	switch n := m.IntN(60); {
+	switch n := m.IntN(63); {
 	case n < 14:
 		m.fill(p)
 	case n < 16:
@@ -153,9 +158,25 @@ func (m *deliveryModel) step() {
 		m.batches = slices.DeleteFunc(m.batches, func(b store.RangeAck) bool { return b.Partition == p })
 		m.exec(`WITH r AS (DELETE FROM retries WHERE partition_id = $1) DELETE FROM cursors WHERE partition_id = $1 AND group_name IN ('g', 'h')`, p)
 		m.exec(`UPDATE subscriptions SET created_at = ` + pick(m.twins, "'-infinity'", "'2000-01-01'", "now()") + ` WHERE group_name = 'h'`)
+	case n < 41:
+		m.whileHeld(m.deliver)
+	case n < 43:
+		m.cancelNear(p)
 	default:
 		m.deliver()
 	}
+}
+
+// cancelNear cancels a job of an open batch, or one that a group is about to get from the partition.
+func (m *deliveryModel) cancelNear(partition int64) {
+	if len(m.batches) > 0 && m.oneIn(2) {
+		b := pick(m.twins, m.batches...)
+		m.cancel(store.ShareKey{Partition: b.Partition, Group: b.Group}, pick(m.twins, b.First, b.Last))
+		return
+	}
+	k := store.ShareKey{Partition: partition, Group: pick(m.twins, "g", "h")}
+	next := query[int64](m.t, m.general.pool, `SELECT COALESCE(max(next_offset), 0) FROM cursors WHERE partition_id = $1 AND group_name = $2`, k.Partition, k.Group)
+	m.cancel(k, next+m.Int64N(3))
 }
 
 func (m *deliveryModel) fill(partition int64) {

@@ -19,7 +19,7 @@ type unorderedModel struct {
 func TestFastUnorderedAcksAndGrantsEqualTheGeneralOnes(t *testing.T) {
 	t.Parallel()
 	m := &unorderedModel{twins: newTwins(t, 1, `SELECT * FROM share_ranges ORDER BY last_offset`, `SELECT * FROM leases ORDER BY id`,
-		`SELECT next_offset, start_offset, unfinished, rejected, due_at FROM share_progress`)}
+		`SELECT next_offset, start_offset, unfinished, rejected, due_at, skipped FROM share_progress`, canceledRows)}
 	m.exec(`INSERT INTO subscriptions SELECT id, 'g', '-infinity', 'unordered' FROM queues`)
 	m.exec(`ALTER TABLE share_progress ALTER reset_id SET DEFAULT '11111111-1111-1111-1111-111111111111'`) // leases record it
 	m.exec(`ALTER FUNCTION share_grant_fast_2 RENAME TO wrapped; CREATE SEQUENCE fast_grants MINVALUE 0`)
@@ -30,6 +30,7 @@ func TestFastUnorderedAcksAndGrantsEqualTheGeneralOnes(t *testing.T) {
 	wrap(m.fast, `SELECT w.next_offset, CASE WHEN w.grants IS NULL THEN NULL WHEN nextval('fast_grants') >= 0 THEN w.grants END FROM wrapped($1, $2, $3, $4, $5, $6) w`)
 	wrap(m.general, `SELECT NULL::bigint, NULL::jsonb`)
 	m.until(60, []string{"ack", "ack skipped", "fast grant", "other grant"}, m.step)
+	m.until(2, []string{"cancel waiting", "cancel running"}, m.step)
 	m.exec(`UPDATE queues SET cumulative_ack = false`)
 	m.delayCommits("calls")
 	clear(m.counts)
@@ -37,13 +38,18 @@ func TestFastUnorderedAcksAndGrantsEqualTheGeneralOnes(t *testing.T) {
 }
 
 func (m *unorderedModel) step() {
-	switch m.IntN(40) {
+	switch m.IntN(48) {
 	case 0:
 		m.exec(`UPDATE share_ranges SET due_at = now() WHERE state = 'acquired'; UPDATE share_progress SET due_at = now() WHERE unfinished > 0`)
 	case 1, 2:
 		m.exec(`UPDATE queues SET cumulative_ack = $1`, m.oneIn(3))
 	case 3:
 		m.exec(`DELETE FROM leases`) // keeps the comparison short
+	case 4, 5, 6, 7, 8, 9:
+		m.whileHeld(m.apply)
+	case 10, 11, 12: // a job that is leased, or among the next
+		next := query[int64](m.t, m.general.pool, `SELECT COALESCE(max(next_offset), 0) FROM share_progress`)
+		m.cancel(store.ShareKey{Partition: m.partitions[0], Group: "g"}, max(next-4+m.Int64N(8), 0))
 	default:
 		m.apply()
 	}

@@ -12,6 +12,10 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/google/uuid"
+
+	"queenmq/store"
 )
 
 var twinsSeed = flag.Uint64("twins.seed", 0, "the seed of the fast paths' model tests; 0 draws one")
@@ -120,6 +124,30 @@ func sortedIndexes[T any](values []T, key func(T) int64) []int {
 	slices.SortStableFunc(indexes, func(a, b int) int { return cmp.Compare(key(values[a]), key(values[b])) })
 	return indexes
 }
+
+// whileHeld runs a step while the group "g" is paused, or the queue limits its leased messages. A longer
+// hold would only add steps, because the fast paths serve neither case.
+func (w *twins) whileHeld(step func()) {
+	if w.oneIn(2) {
+		w.exec(`UPDATE subscriptions SET paused_at = now() WHERE group_name = 'g'`)
+	} else {
+		w.exec(`UPDATE queues SET max_leased = $1`, pick(w, 2, 7, 100))
+	}
+	step()
+	w.counts["held"]++
+	w.exec(`UPDATE subscriptions SET paused_at = NULL; UPDATE queues SET max_leased = 0`)
+}
+
+// cancel cancels a job in both databases.
+func (w *twins) cancel(k store.ShareKey, offset int64) {
+	was := both(w, func(c consumer) (string, error) {
+		return c.db.CancelJob(w.t.Context(), uuid.New(), k, offset, []byte("id"))
+	})
+	w.counts["cancel "+was]++
+}
+
+// canceledRows is a query for newTwins.
+const canceledRows = `SELECT * FROM canceled_deliveries ORDER BY 1, 2, 3, 4`
 
 // oneIn is true with a probability of 1/n.
 func (w *twins) oneIn(n int) bool { return w.IntN(n) == 0 }
