@@ -35,7 +35,7 @@ func TestPausingAndLimitingAGroup(t *testing.T) {
 	runForBothKinds(t, map[string]func(jobs){
 		"pause": pausedGroup, "resume": resumeWakesPops, "by label": otherQueuesOfAPop, "limit": leaseLimit,
 		"limit wakes": freedLeaseWakesPops, "limit set later": limitCountsEarlierLeases, "concurrent limit": concurrentPopsKeepTheLimit,
-		"late extension": extensionThatCommitsLateCounts,
+		"late extension": extensionThatCommitsLateCounts, "carried ack": carriedAckFreesTheLimit,
 	})
 }
 
@@ -140,6 +140,16 @@ func limitCountsEarlierLeases(q jobs) {
 	q.elsewhere().pop(9, "")
 	q.Must(q.settle(p, "ab", queen.AckCompleted))
 	q.pop(9, "d1")
+}
+
+// An ack for a part of a batch does not take the fast path, and must still precede the pop.
+func carriedAckFreesTheLimit(q jobs) {
+	q.merge(queen.OptionsPatch{MaxLeased: new(2)})
+	q.push("0", "abc")
+	p := q.pop(9, "a1 b1")
+	r := q.popRequest(9)
+	r.Partitions, r.Acks = 1, &queen.PopAcks{Acks: []queen.Ack{*ackOf(p, 'a', queen.AckCompleted)}}
+	q.popWith(r, q.byKind("", "c1"))
 }
 
 // A lease is extended just before its end, and the commit takes until after it.
