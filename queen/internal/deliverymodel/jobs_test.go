@@ -2,6 +2,7 @@ package deliverymodel_test
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -39,7 +40,8 @@ var controlOperations = []operation[*sequence]{
 	{12, (*sequence).cancelAny},
 	{4, (*sequence).retryAny},
 	{3, (*sequence).pauseOrResume},
-	{3, (*sequence).limitLeases},
+	{4, (*sequence).limitAndPop},
+	{6, (*sequence).failNext},
 	{2, (*sequence).extendAny},
 	{2, (*sequence).popUnsent},
 	{6, (*sequence).push},
@@ -154,8 +156,12 @@ func (s *sequence) pauseOrResume() {
 		s.wantError(err, queen.ErrUnknownGroup)
 		return
 	}
+	if q.groups[g.name] == g && s.chance(60) { // so that a broker remembers available messages
+		s.run((*sequence).push)
+		s.run((*sequence).popAny)
+	}
 	s.setPaused(q, g, g.paused == s.chance(15))
-	for range s.rand.IntN(3) {
+	for range s.rand.IntN(4) {
 		s.run((*sequence).popAny)
 	}
 	if g.paused && q.groups[g.name] == g && s.chance(60) { // a long pause would leave the other steps little to do
@@ -180,6 +186,31 @@ func (s *sequence) limitLeases() {
 	if s.queues[s.queueName] != nil {
 		s.setOptions(queen.OptionsPatch{Merge: true, MaxLeased: new(pick(s, 0, 1, 2, 2, 3, 5))})
 		s.logf("  maxLeased %d", s.queues[s.queueName].options.MaxLeased)
+	}
+}
+
+func (s *sequence) limitAndPop() {
+	s.limitLeases()
+	s.run((*sequence).push)
+	s.run((*sequence).popAny)
+	s.run((*sequence).popAny)
+}
+
+// failNext lets the next jobs fail with an error, and mostly retries one.
+func (s *sequence) failNext() {
+	before := len(s.leases)
+	s.popAny()
+	if len(s.leases) == before || s.leases[before].g.kind == share {
+		return
+	}
+	l, delayed := s.leases[before], s.chance(50)
+	r := &ackRequest{lease: l, acks: l.acksOf(l.open, func(string) queen.AckStatus { return queen.AckFailed })}
+	for i := range r.acks {
+		r.acks[i].delayed, r.acks[i].reason = delayed, fmt.Sprint("failed in step ", s.now)
+	}
+	s.send(r)
+	if s.chance(70) {
+		s.run((*sequence).retryAny)
 	}
 }
 
@@ -271,7 +302,8 @@ func (s *sequence) checkJobs(q *queue) {
 	if g == nil {
 		return
 	}
-	s.checkList(q, g, pick(s, queen.JobRunning, queen.JobRetrying))
+	s.checkList(q, g, queen.JobRunning)
+	s.checkList(q, g, queen.JobRetrying)
 	if pr, offset := s.pickJob(pick(s, queen.JobWaiting, queen.JobDead)); pr != nil {
 		s.checkGet(pr, offset)
 	}
