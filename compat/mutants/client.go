@@ -7,9 +7,15 @@ func init() {
 	add("cumulative acks sent in any order", "TestUnorderedJobIsNotCompletedByAnother", "worker_lane.go",
 		"!batch.Unordered || batch.CumulativeAck", "!batch.Unordered")
 	add("ordered partition continues after a failure", "TestOrderedPartitionStopsAtTheFirstJobThatDoesNotComplete", "worker_lane.go",
-		"o.status == statusCompleted || t.lane.lease.unordered", "true")
-	add("transaction repeated under a live ordered lease", "TestPipelineWritesEachResultOnceWithoutDeduplication", "worker_commit.go",
-		"!t.repeated && (l.unordered || len(ln.tasks) == 0)", "true")
+		"o.status == statusCompleted || t.canceled || t.lane.lease.unordered", "true")
+	// The rule protects against brokers up to 0.3.0, which commit such a transaction again.
+	register(mutant{
+		name: "client: transaction repeated under a live ordered lease", pkg: "./queen/client", test: "TestPipelineWritesEachResultOnceWithoutDeduplication",
+		changes: []change{
+			{"queen/client/worker_commit.go", "!t.repeated && (l.unordered || len(ln.tasks) == 0)", "true"},
+			{functionsDir + "transaction_4.sql", "e.result -> 'repeated' = 'true'", "false"},
+		},
+	})
 	add("ack of a repeated id resent", "TestAckOfARepeatedIDIsNotResent", "worker_ack.go", "case t.resent && t.repeated:", "case false:")
 	add("suspect runs beside other jobs", "TestSuspectWaitsInTheQueueUntilTheWorkerIsEmpty", "worker_isolation.go", " && leases == 0 {", " {")
 	add("unsent acks do not stop pops", "TestWorkerHoldsFewJobsOfALargeBacklog", "worker_pop.go", " || len(s.acks.pending) >= acksPendingMax", "")
