@@ -53,7 +53,7 @@ func (svc *Service) Cancel(ctx context.Context, ref queentype.JobRef) (queentype
 	if err := s.requireBrokerDelivery("seek the group past the message instead"); err != nil {
 		return queentype.JobChange{}, err
 	}
-	if s.Kind == "" && !unfinished(job.State) { // no reason to create the group
+	if !unfinished(job.State) { // the write would create the group, or fix its position before its start
 		return canceled(queentype.JobChange{Job: job, Was: job.State}), svc.cfg.Retrier.AwaitStandby(ctx)
 	}
 	if err := s.subscribe(ctx, canceling); err != nil {

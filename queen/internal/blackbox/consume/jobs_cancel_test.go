@@ -2,6 +2,7 @@ package consume_test
 
 import (
 	"testing"
+	"time"
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
@@ -14,7 +15,7 @@ func TestCancelingAJob(t *testing.T) {
 		"waiting": cancelWaiting, "running": cancelRunning, "retrying": cancelRetrying, "transaction": cancelRollsBackResults,
 		"cumulative": cancelWithCumulativeAcks, "seek": seekUndoesCancel, "until completed": cancelReleasesTheID,
 		"returned batch": cancelInAReturnedBatch, "limit": cancelLimit, "repeated id": cancelOneCopyOfAnID,
-		"purge": cancelAfterAPurge,
+		"purge": cancelAfterAPurge, "later start": cancelBeforeTheGroupStarts,
 	})
 }
 
@@ -158,6 +159,17 @@ func cancelAfterAPurge(q jobs) {
 	q.Want(q.cancel("c"), "retrying>finished")
 	q.Want(q.states("d"), "d:retrying:1/0")
 	q.pop(9, "d2")
+}
+
+func cancelBeforeTheGroupStarts(q jobs) {
+	later, ref := q.popRequest(9), q.ref("a")
+	later.Group, later.From = q.name+"-later", time.Now().Add(time.Hour)
+	ref.Group = later.Group
+	q.push("0", "a")
+	q.popWith(later, "")
+	q.Want(q.changed(q.CancelJob(q.T.Context(), ref)), "finished")
+	q.push("0", "b")
+	q.popWith(later, "")
 }
 
 func cancelLimit(q jobs) {
