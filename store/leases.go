@@ -77,7 +77,12 @@ type LeasedSpan struct {
 }
 
 // LeasedSpan returns a group's lease in a partition, or ErrNotFound if it has no cursor there.
-func (db *DB) LeasedSpan(ctx context.Context, group string, partition int64, caller uuid.UUID) (LeasedSpan, error) {
+func (db *DB) LeasedSpan(ctx context.Context, group string, partition int64) (LeasedSpan, error) {
+	return db.LeasedSpanFor(ctx, group, partition, uuid.Nil)
+}
+
+// LeasedSpanFor is LeasedSpan for the holder of a lease, to which AwaitedFrom then refers.
+func (db *DB) LeasedSpanFor(ctx context.Context, group string, partition int64, caller uuid.UUID) (LeasedSpan, error) {
 	return only(readRows(ctx, db, db.read, "find lease", func(row pgx.CollectableRow) (s LeasedSpan, err error) {
 		var lease, late uuid.NullUUID
 		var end, lateEnd, delivered *int64

@@ -219,7 +219,7 @@ func (svc *Service) readLease(ctx context.Context, k ackKey) (leasedBatch, error
 // spanOf returns an ordered group's span with the lease that the acks refer to as Lease and End. Lease
 // is zero if that lease accepts no acks.
 func (svc *Service) spanOf(ctx context.Context, k ackKey) (store.LeasedSpan, error) {
-	span, err := svc.db.LeasedSpan(ctx, k.group, k.partition, k.lease)
+	span, err := svc.db.LeasedSpanFor(ctx, k.group, k.partition, k.lease)
 	if errors.Is(err, store.ErrNotFound) {
 		return store.LeasedSpan{End: -1, Delivered: -1}, nil
 	}
