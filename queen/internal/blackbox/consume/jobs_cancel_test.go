@@ -2,6 +2,7 @@ package consume_test
 
 import (
 	"testing"
+	"time"
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
@@ -13,7 +14,8 @@ func TestCancelingAJob(t *testing.T) {
 	runForBothKinds(t, map[string]func(jobs){
 		"waiting": cancelWaiting, "running": cancelRunning, "retrying": cancelRetrying, "transaction": cancelRollsBackResults,
 		"cumulative": cancelWithCumulativeAcks, "seek": seekUndoesCancel, "until completed": cancelReleasesTheID,
-		"returned batch": cancelInAReturnedBatch, "limit": cancelLimit,
+		"returned batch": cancelInAReturnedBatch, "limit": cancelLimit, "repeated id": cancelOneCopyOfAnID,
+		"purge": cancelAfterAPurge, "later start": cancelBeforeTheGroupStarts,
 	})
 }
 
@@ -129,6 +131,45 @@ func cancelInAReturnedBatch(q jobs) {
 	q.cancel("b")
 	q.wantErr(q.settle(p, "bc", queen.AckCompleted), queen.ErrJobCanceled)
 	q.Want(q.states("abc"), "a:retrying:1/1:why:in 1h b:finished c:finished")
+}
+
+// The first ack of the id is the canceled copy's, also at a broker that does not know the batch.
+func cancelOneCopyOfAnID(q jobs) {
+	q.merge(queen.OptionsPatch{DedupWindowSeconds: new(0)})
+	q.push("0", "a")
+	q.push("0", "a")
+	p := q.pop(9, "a1 a1")
+	first := queen.JobRef{Queue: q.name, Group: q.name, Partition: "0", Offset: new(int64(0))}
+	q.Want(q.changed(q.CancelJob(q.T.Context(), first)), "running>finished")
+	q.wantErr(q.elsewhere().settle(p, "a", queen.AckDead), queen.ErrJobCanceled)
+	q.Want(q.states("a"), "a:running:1/0")
+	q.Must(q.elsewhere().settle(p, "a", queen.AckCompleted))
+	q.Want([]any{q.lag()[1], q.letters()}, "[0 []]")
+}
+
+// A deleted job holds up nothing, and a canceled one at the new start does not hide the job behind it.
+func cancelAfterAPurge(q jobs) {
+	q.merge(queen.OptionsPatch{RetryDelayMs: new(hourMs)})
+	q.push("0", "abcd")
+	p := q.pop(9, "a1 b1 c1 d1")
+	q.cancel("b")
+	q.Must(q.settle(p, "ac", queen.AckFailed))
+	q.Must(q.settle(p, "d", queen.AckRetry))
+	q.trim(1)
+	q.Want(q.cancel("c"), "retrying>finished")
+	q.Want(q.states("d"), "d:retrying:1/0")
+	q.pop(9, "d2")
+}
+
+func cancelBeforeTheGroupStarts(q jobs) {
+	later, ref := q.popRequest(9), q.ref("a")
+	later.Group, later.From = q.name+"-later", time.Now().Add(time.Hour)
+	ref.Group = later.Group
+	q.push("0", "a")
+	q.popWith(later, "")
+	q.Want(q.changed(q.CancelJob(q.T.Context(), ref)), "finished")
+	q.push("0", "b")
+	q.popWith(later, "")
 }
 
 func cancelLimit(q jobs) {
