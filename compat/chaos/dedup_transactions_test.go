@@ -102,11 +102,21 @@ func (c *contest) round(r *rand.Rand) error {
 		wg.Go(func() { errs[i] = p.compete(requests, sync.OnceFunc(func() { holding.Done(); holding.Wait() })) })
 	}
 	holding.Wait()
+	var plain sync.WaitGroup
 	for i, w := range c.newWrites(r, first+r.IntN(2)) {
-		write, n := c.topics[i].overEither(c.rounds+i), c.anyNode(r)
-		wg.Go(func() { write(n, w) })
+		t, write, n := c.topics[i], c.topics[i].overEither(c.rounds+i), c.anyNode(r)
+		plain.Go(func() {
+			attempt := []idWrite{w}
+			write(n, attempt...)
+			// On a slow machine, the transactions hold the id for longer than a write waits.
+			if !attempt[0].acknowledged() {
+				wg.Wait()
+				write(n, t.newWrite(w.id, w.partition))
+			}
+		})
 	}
 	wg.Wait()
+	plain.Wait()
 	return errors.Join(errs[:]...)
 }
 
