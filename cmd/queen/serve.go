@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime/debug"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -185,6 +186,7 @@ func (c *serveCommand) Run(env *command.Env) error {
 	} else if err != nil {
 		return err
 	}
+	debug.FreeOSMemory() // the start leaves some 30 MB of garbage, which an idle broker would keep for minutes
 	kind := "external"
 	if c.DatabaseURL == "" {
 		kind = "managed"
