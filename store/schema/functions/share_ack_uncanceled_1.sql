@@ -14,7 +14,10 @@ DECLARE
            AND d.record_offset < s.next_offset AND NOT share_unfinished_1(s, d.record_offset));  -- a seek may have delivered it again
 BEGIN
     SELECT jsonb_agg(jsonb_build_array(lower(p.part), upper(p.part) - 1, a.ack -> 2) ORDER BY p.part) INTO p_acks
-      FROM jsonb_array_elements(p_acks) a(ack), unnest(int8multirange(int8range((a.ack -> 0)::bigint, (a.ack -> 1)::bigint, '[]')) - v_canceled) p(part);
+      FROM jsonb_array_elements(p_acks) a(ack)
+     -- A range cannot end at the highest bigint. No member holds next_offset, so such an ack is still refused.
+     CROSS JOIN LATERAL int8range(LEAST((a.ack -> 0)::bigint, s.next_offset), LEAST((a.ack -> 1)::bigint, s.next_offset), '[]') r(named)
+     CROSS JOIN LATERAL unnest(int8multirange(r.named) - v_canceled) p(part);
     RETURN CASE WHEN p_acks IS NOT NULL THEN share_ack_2(s, p_member, p_acks, p_lock_ms, NULL, NULL) END;
 END
 $$;

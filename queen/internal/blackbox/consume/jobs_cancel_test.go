@@ -1,6 +1,7 @@
 package consume_test
 
 import (
+	"math"
 	"testing"
 	"time"
 
@@ -198,6 +199,7 @@ func jobsOfAShareGroup(q topic) {
 	q.Want([]any{q.fetch("m", 2), q.fetch("m", 1)}, "[0-1x1 b5 3-3x1 b5]")
 	q.Want([]any{q.cancel("b"), q.listed(queen.JobRunning)}, "[running>finished a:running:1/0 d:running:1/0]")
 	q.wantErr(q.ack("m", acks(1, 1, queen.ShareAccept)), queen.ErrRecordState)
+	q.wantErr(q.ack("m", acks(0, 1, queen.ShareAccept), acks(3, math.MaxInt64, queen.ShareAccept)), queen.ErrRecordState)
 	q.Must(q.ack("m", acks(0, 1, queen.ShareRelease), acks(3, 3, queen.ShareReject)))
 	q.await("the dead letter", func() bool { return len(q.letters()) == 1 })
 	q.Want(q.states("abcde"), "a:retrying:1/0 b:finished c:finished d:dead:1/1:rejected by the consumer e:waiting")

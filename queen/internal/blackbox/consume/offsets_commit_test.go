@@ -157,14 +157,14 @@ func onBothPaths(t *testing.T, test func(t *testing.T, repeats int)) {
 }
 
 func testLateCommit(t *testing.T, repeats int) {
-	const group = "group whose commit is late"
+	const group, metadata = "g", "sent only by commits" // background calls name the group too
 	l, db := enginetest.OpenThroughProxy(t)
 	e := enginetest.Open(t, db)
 	enginetest.CreateTopic(t, e, "t", 2)
 	commit := func(partition int32, offset int64) error {
 		t.Helper()
 		got, err := e.CommitOffsets(t.Context(), group, e.Coordinator(group).Fence,
-			slices.Repeat([]queen.Cursor{{Partition: enginetest.At("t", partition), Offset: offset, Epoch: -1}}, repeats))
+			slices.Repeat([]queen.Cursor{{Partition: enginetest.At("t", partition), Offset: offset, Epoch: -1, Metadata: metadata}}, repeats))
 		if err != nil {
 			return err
 		}
@@ -181,7 +181,7 @@ func testLateCommit(t *testing.T, repeats int) {
 		if err := commit(partition, 1); err != nil {
 			t.Fatal(err)
 		}
-		deliver := l.Delay(t, group)
+		deliver := l.Delay(t, metadata)
 		if err := commit(partition, 5); !errors.Is(err, queen.ErrOutcomeUnknown) {
 			t.Fatalf("a commit whose connection is lost: %v, want ErrOutcomeUnknown", err)
 		}

@@ -81,12 +81,20 @@ func (m *txModel) apply(tx queen.Transaction, window map[string]bool) (reason qu
 			at++
 		}
 	}
+	// One repeated ack refuses all acks of its lease.
+	repeats := false
+	for off := range m.done {
+		repeats = repeats || slices.ContainsFunc(acks, func(a placed) bool {
+			ack := tx.Operations[a.ack].Ack
+			return ack.LeaseID == m.lease && string(ack.TransactionID) == fmt.Sprint("in-", off)
+		})
+	}
 	var given []int
 	for _, a := range acks {
 		ack := tx.Operations[a.ack].Ack
 		var off int
 		_, err := fmt.Sscanf(string(ack.TransactionID), "in-%d", &off)
-		if err != nil || m.lease == uuid.Nil || ack.LeaseID != m.lease || off >= min(m.end, messages) || off < m.next {
+		if err != nil || repeats || m.lease == uuid.Nil || ack.LeaseID != m.lease || off >= min(m.end, messages) || off < m.next {
 			fail(queen.RollbackAckRejected, a.at)
 			continue
 		}
