@@ -30,7 +30,9 @@ type deliveryLimit struct {
 	mu       sync.Mutex
 	pushed   map[int64]time.Time // by offset: when the push began
 	received map[job]int
-	newest   map[string]int64       // the highest received offset by group
+	// attempts counts each group's deliveries, up to the limit for each message. It measures progress, which
+	// the highest offset does not: after a batch's lease expires, its messages are delivered one by one.
+	attempts map[string]int
 	stalls   map[string][]*stall    // by group
 	failures map[consumerAt][]stall // the requests that failed
 }
@@ -47,7 +49,7 @@ type stall struct{ from, to time.Time }
 func startDeliveryLimit(s *scenario, limit int) workload {
 	d := &deliveryLimit{
 		scenario: s, topic: fmt.Sprint("limit-", limit), limit: limit,
-		pushed: map[int64]time.Time{}, received: map[job]int{}, newest: map[string]int64{"ordered": 0, "unordered": 0}, stalls: map[string][]*stall{},
+		pushed: map[int64]time.Time{}, received: map[job]int{}, attempts: map[string]int{"ordered": 0, "unordered": 0}, stalls: map[string][]*stall{},
 		failures: map[consumerAt][]stall{},
 	}
 	s.createTopic(d.topic, 1, fields{"queen.dedup.window.seconds": "86400"}, fields{"maxDeliveries": d.limit})
@@ -57,7 +59,7 @@ func startDeliveryLimit(s *scenario, limit int) workload {
 	if limit > 1 {
 		pushPause, pause = 150*time.Millisecond, 700*time.Millisecond // keeps a backlog during every fault
 		s.configureShareGroup(limitShareGroup, limit, time.Second)
-		d.newest[limitShareGroup] = 0
+		d.attempts[limitShareGroup] = 0
 	}
 	s.write(pushPause, func(*rand.Rand) error {
 		began := time.Now()
@@ -70,7 +72,7 @@ func startDeliveryLimit(s *scenario, limit int) workload {
 	for _, n := range s.site.Nodes {
 		for group, query := range httpGroups {
 			observe := d.stallObserver(n, group)
-			s.consume(pause, func(*rand.Rand) error { return d.work(n, group, query, observe) })
+			d.consumeSlowly(pause, func() error { return d.work(n, group, query, observe) })
 		}
 		if limit == 1 {
 			continue
@@ -80,7 +82,7 @@ func startDeliveryLimit(s *scenario, limit int) workload {
 				return n.login.Dial(ctx, behind(n.Kafka))
 			}))
 		observe := d.stallObserver(n, limitShareGroup)
-		s.consume(pause/2, func(*rand.Rand) error {
+		d.consumeSlowly(pause/2, func() error {
 			defer func(began time.Time) { observe(began, member.failed) }(time.Now())
 			for _, j := range member.acceptAndFetch(s.ctx) {
 				d.receive(j)
@@ -95,8 +97,17 @@ func startDeliveryLimit(s *scenario, limit int) workload {
 	return workload{check: d.check, faults: faults, progress: func() int {
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		return int(slices.Min(slices.Collect(maps.Values(d.newest))))
+		return slices.Min(slices.Collect(maps.Values(d.attempts)))
 	}}
+}
+
+// consumeSlowly pauses between steps until the input ends, and then drains the backlog.
+func (d *deliveryLimit) consumeSlowly(pause time.Duration, step func() error) {
+	const shortest = 25 * time.Millisecond
+	d.consume(shortest, func(r *rand.Rand) error {
+		wait(d.input, r, pause-shortest)
+		return step()
+	})
 }
 
 // loseResult drops the result of a call, and cuts its broker off from PostgreSQL for longer than
@@ -141,7 +152,9 @@ func (d *deliveryLimit) receive(j job) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.received[j]++
-	d.newest[j.Group] = max(d.newest[j.Group], j.Offset)
+	if d.received[j] <= d.limit {
+		d.attempts[j.Group]++
+	}
 }
 
 // stallObserver returns a function that one consumer calls after each request.
@@ -200,7 +213,7 @@ func (d *deliveryLimit) check() (summary string, _ error) {
 		}
 		var skipped []string
 		for offset := range d.pushed {
-			for group := range d.newest {
+			for group := range d.attempts {
 				if j := (job{group, 0, offset}); d.received[j] == 0 && !dead[j] {
 					skipped = append(skipped, fmt.Sprintf("%+v was skipped", j))
 				}
