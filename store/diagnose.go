@@ -73,6 +73,9 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 	d.TightestLimit, _ = tightestLimit(ctx, conn) // the role may not be allowed to count connections
 	cfg.UnsafeDatabase = true                     // the caller judges Settings
 	d.ServerErr = checkServer(ctx, conn, cfg)
+	if d.ServerErr == nil {
+		d.ServerErr = checkRequiredFunctions(ctx, conn)
+	}
 	db := &DB{cfg: cfg} // without a pool: only its version check is used
 	d.SchemaErr = db.checkVersions(ctx, conn)
 	if d.SchemaErr == nil {

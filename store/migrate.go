@@ -52,6 +52,9 @@ func Migrate(ctx context.Context, cfg Config) error {
 	if err == nil {
 		err = checkServer(ctx, conn, cfg)
 	}
+	if err == nil {
+		err = checkRequiredFunctions(ctx, conn)
+	}
 	if err != nil {
 		return fmt.Errorf("migrate: %w", lostError(err, conn.IsClosed()))
 	}

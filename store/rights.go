@@ -9,6 +9,18 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
+var requiredFunctionsSQL = statement("required_functions")
+
+// checkRequiredFunctions must pass before a migration. The schema makes every write call these
+// functions, also the writes of an older broker that is still running.
+func checkRequiredFunctions(ctx context.Context, conn *pgx.Conn) error {
+	_, err := conn.Exec(ctx, requiredFunctionsSQL)
+	if isDenied(err) {
+		return fmt.Errorf("%w: have a superuser run GRANT EXECUTE ON FUNCTION pg_current_xact_id, pg_current_snapshot TO PUBLIC in this database: %w", ErrForbidden, err)
+	}
+	return err
+}
+
 // schemaRights holds the current role's privileges on the schema.
 type schemaRights struct {
 	exists                bool

@@ -41,6 +41,11 @@ SELECT current_setting('server_version_num')::integer,
        CASE WHEN current_setting('idle_session_timeout', true) <> '0' THEN set_config('idle_session_timeout', '0', false) END,
        CASE WHEN current_setting('transaction_timeout', true) <> '0' THEN set_config('transaction_timeout', '0', false) END
 
+-- name: required_functions
+-- Fails if the role may not call a system function that writes and pops need. It calls neither, so it
+-- uses no transaction ID and works on a standby.
+SELECT pg_current_xact_id(), pg_current_snapshot() LIMIT 0
+
 -- name: promoted
 -- The timeline of this server if it is a primary with the system ID $1 on a timeline after $2, and
 -- otherwise 0. Every promotion starts a new timeline, so a former primary that is still writable

@@ -19,6 +19,8 @@ func checkDatabase(_ context.Context, f *facts, r *report) {
 		r.fail(f.dbErr.Error(), "change the pooler or the URL as described, or connect directly to PostgreSQL")
 	case f.dbErr != nil:
 		r.fail(f.dbErr.Error(), "use the broker's --database-url or --data-dir, and check PostgreSQL's log")
+	case errors.Is(f.db.ServerErr, store.ErrForbidden):
+		r.fail(f.db.ServerErr.Error(), "grant the functions as described")
 	case f.db.ServerErr != nil:
 		r.fail(f.db.ServerErr.Error(), "use a UTF8 database on PostgreSQL 14 or newer")
 	case f.db.Settings["transaction_read_only"] == "on":
