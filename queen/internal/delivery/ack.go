@@ -166,7 +166,7 @@ func AckError(c *store.CursorAck, err error) error {
 	case errors.Is(err, store.ErrLeaseLost):
 		return fmt.Errorf("%w: lease %s has ended and another consumer may have its messages; pop again", model.ErrLeaseLost, c.Lease)
 	case errors.Is(err, store.ErrNotFound):
-		return fmt.Errorf("%w: this group has popped nothing from partition %d, or is unordered and needs the leaseId", model.ErrLeaseLost, c.Partition)
+		return fmt.Errorf("%w: this group has popped nothing from partition %d, or is unordered and needs the leaseId; send the consumerGroup and the leaseId of the pop", model.ErrLeaseLost, c.Partition)
 	default:
 		return fmt.Errorf("%w: %w; complete the earlier messages first", model.ErrOverloaded, err)
 	}

@@ -144,7 +144,7 @@ var fixes = map[string]string{
 	"unauthorized":      loginFix,
 	"login_required":    loginFix,
 	"only_timers":       "see them with queen timer list QUEUE, or create it now with queen queue set or queen topic create",
-	"forbidden":         "an administrator can grant it with queen acl allow",
+	"forbidden":         "an administrator can find the cause with queen acl check, and change it with queen acl allow or queen acl remove",
 	"quota_exceeded":    "see the quotas with queen quota list",
 	"unknown_user":      "list the users with queen user list",
 	"user_exists":       "change its password with queen user password",
