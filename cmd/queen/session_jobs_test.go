@@ -11,7 +11,7 @@ func (s cliSession) jobs() {
 	s.expect("ack --status failed --reason \x1b[31mred", popped, 0, "true")
 	s.ok("job get chores first -o table", `State +retrying.*Attempts +1.*Next run +20.*Last error +\\x1b\[31mred`)
 	s.ok("group pause __QUEUE_MODE__ chores -o table", `paused +chores`)
-	s.ok("status -o table", `Paused groups +1`)
+	s.eventually("status -o table", `Paused groups +1`) // a broker shows its previous counts while counting is slow
 	for _, command := range []string{"group list", "group get __QUEUE_MODE__", "group describe __QUEUE_MODE__", "job list chores"} {
 		s.ok(command+" -o table", `paused: group "__QUEUE_MODE__" in queue "chores"\n$`)
 	}
