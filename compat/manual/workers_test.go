@@ -4,6 +4,7 @@ package manual
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"strings"
 	"sync"
@@ -16,6 +17,16 @@ import (
 
 // longLease does not expire during a test.
 const longLease = 600
+
+// startExtendingOften runs a worker that extends its leases three times a second. The broker grants
+// long ones, so that a stall of the machine does not end them.
+func (w *workerRig) startExtendingOften(f fault) {
+	w.Helper()
+	w.start(2, func(r request, forward relay) (int, string) {
+		r.path = strings.Replace(r.path, "leaseSeconds=2", fmt.Sprint("leaseSeconds=", longLease), 1)
+		return f(r, forward)
+	})
+}
 
 func TestManualWorkersCarryTheirAcksAndReportFailures(t *testing.T) {
 	t.Parallel()
@@ -62,7 +73,7 @@ func TestManualWorkersNoticeALostLease(t *testing.T) {
 	t.Parallel()
 	inEachLanguage(t, func(w *workerRig) {
 		w.push("hold")
-		w.start(2, noFault)
+		w.startExtendingOften(noFault)
 		w.awaitOutput("started hold")
 		w.call(http.MethodPost, "consumer-groups/__QUEUE_MODE__/queues/"+w.queue+"/seek", fields{"toEnd": true}, nil)
 		w.push("next")
@@ -76,7 +87,7 @@ func TestManualWorkersStopACanceledJob(t *testing.T) {
 	t.Parallel()
 	inEachLanguage(t, func(w *workerRig) {
 		w.call(http.MethodPost, "push", fields{"items": []fields{{"queue": w.queue, "transactionId": "unwanted", "payload": "hold"}}}, nil)
-		w.start(2, noFault)
+		w.startExtendingOften(noFault)
 		w.awaitOutput("started hold")
 		w.call(http.MethodPost, "jobs/"+w.queue+"/unwanted/cancel", fields{}, nil)
 		w.push("next")
@@ -90,7 +101,7 @@ func TestManualWorkersReturnAJobWhoseExtensionIsDenied(t *testing.T) {
 	t.Parallel()
 	inEachLanguage(t, func(w *workerRig) {
 		w.push("hold")
-		w.start(2, func(r request, forward relay) (int, string) {
+		w.startExtendingOften(func(r request, forward relay) (int, string) {
 			if strings.HasSuffix(r.path, "/extend") {
 				return http.StatusForbidden, "{}"
 			}
