@@ -103,7 +103,9 @@ func (w *jobControl) work(g *controlledGroup, r *rand.Rand) error {
 	again, err := w.post("ack/batch", fields{"consumerGroup": g.name, "acknowledgments": acks}, &results)
 	w.locked(func() {
 		for i, result := range results {
-			if acks[i]["status"] == "completed" && (result.Success || again) {
+			// A batch has status 200 although the outcome in one of its partitions is unknown.
+			unknown := again || result.Code == "outcome_unknown"
+			if acks[i]["status"] == "completed" && (result.Success || unknown) {
 				g.settled[jobs[i].TransactionID] = true
 			}
 		}
