@@ -34,6 +34,6 @@ func TestPagesAreShownWhileCountingIsSlow(t *testing.T) {
 	v.get("/topic/jobs", "topic", "invoices").want(200, "Still counting", "Dead –", "tax service is down")
 
 	check(lock.Rollback(t.Context()))
-	poll.Until(t, "the totals", func() bool { return !strings.Contains(v.get("/topics").text(), "Still counting") })
-	v.get("/topics").want(200, "0 3 1 ")
+	poll.Until(t, "the totals", func() bool { return strings.Contains(v.get("/topics").text(), "0 3 1 ") })
+	v.get("/topics").want(200).lacks("Still counting")
 }

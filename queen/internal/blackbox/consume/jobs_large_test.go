@@ -2,6 +2,7 @@ package consume_test
 
 import (
 	"fmt"
+	"math"
 	"testing"
 
 	"queenmq/queen"
@@ -26,18 +27,25 @@ func TestJobsOfAQueueWithManyPartitions(t *testing.T) {
 			r.Partition = fmt.Sprint("order-", i)
 			return q.popWith(r, "v1")
 		}
-		// blocksRead is the work of a list, as PostgreSQL counts it.
-		blocksRead := func() (blocks int) {
-			for range 2 { // the first call also plans
-				plan := enginetest.Query[[]struct {
+		// blocksRead is the work of a list, as PostgreSQL counts it. A connection's first call also plans,
+		// and so does one after another test has changed the catalog.
+		blocksRead := func() int {
+			conn, err := q.Pool.Acquire(ctx)
+			q.Must(err)
+			defer conn.Release()
+			least := math.MaxInt
+			for range 3 {
+				var plan []struct {
 					Plan struct {
-						Blocks int `json:"Shared Hit Blocks"`
+						Hit  int `json:"Shared Hit Blocks"`
+						Read int `json:"Shared Read Blocks"`
 					}
-				}](q.T, q.DB, fmt.Sprintf(`EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) SELECT FROM queues q,
-					started_partitions_1(q.id, '%s', 0) u(id), started_jobs_1(u.id, '%[1]s', 'retrying', 0, 100) WHERE q.name = '%[1]s'`, q.name))
-				blocks = plan[0].Plan.Blocks
+				}
+				q.Must(conn.QueryRow(ctx, fmt.Sprintf(`EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) SELECT FROM queues q,
+					started_partitions_1(q.id, '%s', 0) u(id), started_jobs_1(u.id, '%[1]s', 'retrying', 0, 100) WHERE q.name = '%[1]s'`, q.name)).Scan(&plan))
+				least = min(least, plan[0].Plan.Hit+plan[0].Plan.Read)
 			}
-			return blocks
+			return least
 		}
 		pushOrders(0, 300)
 		popOrder(7)

@@ -187,11 +187,12 @@ func concurrentPopsKeepTheLimit(q jobs) {
 	q.Must(q.Push(ctx, msgs)[0].Err)
 	var held, done atomic.Int64
 	var workers sync.WaitGroup
-	deadline := time.Now().Add(2 * time.Minute)
+	var ackedAt atomic.Pointer[time.Time] // a slow machine may take long, but must not stop
+	ackedAt.Store(new(time.Now()))
 	for i := range 8 {
 		at := []jobs{q, q.elsewhere()}[i%2]
 		workers.Go(func() {
-			for done.Load() < total && time.Now().Before(deadline) && !q.T.Failed() {
+			for done.Load() < total && time.Since(*ackedAt.Load()) < 2*time.Minute && !q.T.Failed() {
 				got, err := at.Pop(ctx, queen.PopRequest{Queue: queue, Batch: 1 + i, Partitions: 1 + i, Ordered: &q.ordered, Wait: 100 * time.Millisecond})
 				var acks []queen.Ack
 				for _, p := range got {
@@ -205,7 +206,13 @@ func concurrentPopsKeepTheLimit(q jobs) {
 				if len(acks) > 0 {
 					_, _ = at.Extend(ctx, acks[0].LeaseID, 0) // keeps the lease for a round trip
 					held.Add(-int64(len(acks)))
-					done.Add(int64(len(at.Ack(ctx, acks))))
+					for _, acked := range at.Ack(ctx, acks) {
+						if acked.Err != nil {
+							q.T.Errorf("ack: %v", acked.Err)
+						}
+					}
+					done.Add(int64(len(acks)))
+					ackedAt.Store(new(time.Now()))
 				}
 			}
 		})
