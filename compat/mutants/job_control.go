@@ -35,6 +35,13 @@ func init() {
 	add("a claim of many partitions ignores the limit", "./store", "TestClaimOfManyPartitions", "claim_many_1", " AND q.max_leased = 0", "")
 	add("a fast grant ignores the limit", "./store", "TestFastUnorderedAcksAndGrants", "share_apply_3", " IS NOT TRUE AND v_left IS NULL", " IS NOT TRUE")
 
+	inReadySet := func(name, old, replacement string) {
+		const pkg = "queen/internal/delivery"
+		register(mutant{name: "job control: " + name, pkg: "./" + pkg, test: "TestBacklogOfALimitedQueue", changes: []change{{pkg + "/held_backlog.go", old, replacement}}})
+	}
+	inReadySet("a limited queue fills the ready set", "n -= s.readyIn[queue]", "")
+	inReadySet("a continued scan counts as complete", "qs.cursor = cursor\n\t\t\ts.drops++", "qs.cursor = cursor")
+
 	register(mutant{
 		name: "job control: workers exceed the limit", pkg: "./compat/chaos", test: "TestAllFeaturesUnderFaults", workload: "job-control",
 		changes: []change{{functions + "leases_left_1.sql", "GREATEST(p_limit - v_leased, 0)", "p_limit"}}, says: []string{"above maxLeased"},

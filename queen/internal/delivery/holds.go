@@ -77,7 +77,7 @@ func (s *popSet) hasReadyFor(arrived time.Time) bool {
 func (rs *ReadySet) saturated(s *popSet, arrived time.Time) bool {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	return len(s.ready) > 0 && !s.hasReadyFor(arrived) && (s.key.queue != "" || len(s.ready) >= readyLow)
+	return s.key.queue != "" && len(s.ready) > 0 && !s.hasReadyFor(arrived)
 }
 
 // openHolds opens the holds that match, and wakes a pop for each. The caller holds the lock.
@@ -145,7 +145,7 @@ func (rs *ReadySet) paused(s *popSet, q *catalog.Queue, requested time.Time) {
 	if s.pagedAt.After(requested) || s.rescanAt.After(requested) {
 		return // it may have been resumed since, so the next claim decides
 	}
-	s.ready = slices.DeleteFunc(s.ready, func(p *catalog.Partition) bool {
+	s.removeReady(func(p *catalog.Partition) bool {
 		if p.Queue.ID == q.ID {
 			delete(s.isReady, p.ID)
 			delete(s.signals, p.ID)

@@ -108,6 +108,7 @@ type popSet struct {
 	scanning chan struct{} // capacity 1; held by the pop that is scanning or checking the subscriptions
 
 	ready    []*catalog.Partition // first in, first out
+	readyIn  map[int64]int        // the entries of ready, by queue
 	isReady  map[int64]bool
 	deferred map[int64]deferral
 	// signals has the value of lastSignal at which each unordered partition was last marked ready.
@@ -129,6 +130,8 @@ type popSet struct {
 	pagedAt  time.Time     // when the last page was read
 	drops    uint64        // counts the ready partitions that did not fit
 	rescanAt time.Time     // responses to earlier queries may describe the group before its deletion or resumption
+	// suspended has, by queue, the progress of the scans that skipHeld has interrupted.
+	suspended map[int64]store.ScanCursor
 	// positions has, by queue, where the feed continues after the last scan.
 	positions  map[int64]store.FeedPosition
 	followedAt time.Time
@@ -178,7 +181,7 @@ func (rs *ReadySet) enter(key popKey, start popStart) (*popSet, *list.Element, e
 			return nil, nil, fmt.Errorf("%w: %d combinations of queue and group are already being popped; retry later", model.ErrOverloaded, len(rs.sets))
 		}
 		s = &popSet{
-			key: key, scanning: make(chan struct{}, 1),
+			key: key, scanning: make(chan struct{}, 1), readyIn: map[int64]int{},
 			isReady: map[int64]bool{}, deferred: map[int64]deferral{}, signals: map[int64]uint64{}, kinds: map[int64]store.GroupKind{},
 		}
 		rs.sets[key] = s
@@ -247,7 +250,10 @@ func (rs *ReadySet) take(s *popSet, n int, arrived time.Time) []*catalog.Partiti
 		s.ready = s.ready[1:]
 		if s.heldFor(p, arrived) {
 			passed = append(passed, p)
-		} else if s.isReady[p.ID] { // otherwise it was leased since
+			continue
+		}
+		s.readyIn[p.Queue.ID]--
+		if s.isReady[p.ID] { // otherwise it was leased since
 			delete(s.isReady, p.ID)
 			taken = append(taken, p)
 		}
@@ -258,6 +264,7 @@ func (rs *ReadySet) take(s *popSet, n int, arrived time.Time) []*catalog.Partiti
 	}
 	if len(s.ready) == 0 {
 		s.ready = nil // free the backing array
+		clear(s.readyIn)
 	} else if len(taken) > 0 {
 		s.wakeOne()
 	}
@@ -299,12 +306,24 @@ func (rs *ReadySet) markReadyBelow(s *popSet, p *catalog.Partition, limit int) {
 func (s *popSet) enqueue(p *catalog.Partition, limit int) {
 	switch {
 	case s.isReady[p.ID]:
-	case len(s.ready) < limit:
+	case s.hasRoom(p.Queue.ID, limit):
 		s.isReady[p.ID], s.ready = true, append(s.ready, p)
+		s.readyIn[p.Queue.ID]++
 	default:
 		delete(s.signals, p.ID)
 		s.drops++
 	}
+}
+
+// removeReady removes the matching entries of ready. The caller holds the lock.
+func (s *popSet) removeReady(match func(*catalog.Partition) bool) {
+	s.ready = slices.DeleteFunc(s.ready, func(p *catalog.Partition) bool {
+		if !match(p) {
+			return false
+		}
+		s.readyIn[p.Queue.ID]--
+		return true
+	})
 }
 
 // leased defers a newly claimed partition until its lease ends, even if it has new writes. end is how
@@ -471,7 +490,7 @@ func (rs *ReadySet) Rescan(group string) {
 	defer rs.mu.Unlock()
 	for k, s := range rs.sets {
 		if k.group == group {
-			s.scanned, s.partial, s.rescanAt = scanStart{}, nil, time.Now()
+			s.scanned, s.partial, s.suspended, s.rescanAt = scanStart{}, nil, nil, time.Now()
 		}
 	}
 }
@@ -480,7 +499,7 @@ func (rs *ReadySet) Rescan(group string) {
 func (rs *ReadySet) needScan(s *popSet) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	s.scanned, s.partial = scanStart{}, nil
+	s.scanned, s.partial, s.suspended = scanStart{}, nil, nil
 }
 
 // ended records the end of a lease. The partition becomes ready after delay if it has more

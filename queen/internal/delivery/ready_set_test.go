@@ -20,7 +20,7 @@ func BenchmarkTick(b *testing.B) {
 					b.Fatal(err)
 				}
 				s.scanned.at = time.Now().Add(time.Hour)
-				rs.deferFor(s, &catalog.Partition{ID: 1}, time.Hour)
+				rs.deferFor(s, &catalog.Partition{ID: 1, Queue: &catalog.Queue{}}, time.Hour)
 				rs.park(s, &popWaiter{wake: make(chan struct{}, 1)})
 			}
 			for b.Loop() {

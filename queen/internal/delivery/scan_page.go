@@ -40,7 +40,7 @@ func (svc *Service) scan(ctx context.Context, sets []*popSet) (cost time.Duratio
 	}
 	var queries []queuePage
 	for _, page := range pages {
-		for _, qs := range page.rest {
+		for _, qs := range svc.readySet.skipHeld(page) {
 			// Claiming a single named partition costs no more than asking about it first.
 			if p := qs.queue.StablePartition(page.set.key.partition); p != nil && len(sets) == 1 {
 				svc.readySet.add(page.set, p)

@@ -119,12 +119,12 @@ func (rs *ReadySet) due(now time.Time, every time.Duration, catalogVersion int64
 // not in memory. The caller holds the lock.
 func (s *popSet) needsPage(now time.Time, every time.Duration, catalogVersion int64) bool {
 	busy := s.key.partition == "" && len(s.ready) > 0 && s.usedAt.After(s.pagedAt)
-	switch pause := now.Sub(s.scanned.at); {
-	case s.waiting.Len() == 0 && !busy, len(s.ready) > readyMax:
+	switch pause, ready := now.Sub(s.scanned.at), s.unheld(); {
+	case s.waiting.Len() == 0 && !busy, ready > readyMax:
 		return false
 	case s.partial != nil:
-		return len(s.ready) < readyLow || now.Sub(s.pagedAt) >= every
-	case !s.complete() && len(s.ready) < readyRescan:
+		return ready < readyLow || now.Sub(s.pagedAt) >= every
+	case !s.complete() && ready < readyRescan:
 		return true
 	default:
 		return pause >= s.scanInterval(every) || !busy && s.scanned.catalogVersion != catalogVersion && pause >= s.scanInterval(0)

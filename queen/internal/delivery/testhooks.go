@@ -14,6 +14,7 @@ import (
 
 const (
 	PopBytesMax       = popBytesMax
+	ReadyMax          = readyMax
 	ScanIntervalAlone = scanIntervalAlone
 )
 

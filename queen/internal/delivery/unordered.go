@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -113,10 +114,14 @@ func (rs *ReadySet) addFirst(s *popSet, parts []*catalog.Partition) {
 	defer rs.mu.Unlock()
 	moved := make(map[int64]bool, len(parts))
 	for _, p := range parts {
-		rs.markReady(s, p)
+		rs.markReadyBelow(s, p, math.MaxInt) // it has not had its turn
 		moved[p.ID] = true
 	}
-	s.ready = slices.Insert(slices.DeleteFunc(s.ready, func(p *catalog.Partition) bool { return moved[p.ID] }), 0, parts...)
+	s.removeReady(func(p *catalog.Partition) bool { return moved[p.ID] })
+	s.ready = slices.Insert(s.ready, 0, parts...)
+	for _, p := range parts {
+		s.readyIn[p.Queue.ID]++
+	}
 }
 
 // drained removes an unordered partition from the ready ones, until due if that is not 0. It
@@ -131,6 +136,7 @@ func (rs *ReadySet) drained(s *popSet, p *catalog.Partition, signal uint64, due 
 	for i := len(s.ready) - 1; i >= 0 && s.isReady[p.ID]; i-- { // take has moved it to the back
 		if s.ready[i].ID == p.ID {
 			s.ready = slices.Delete(s.ready, i, i+1)
+			s.readyIn[p.Queue.ID]--
 			break
 		}
 	}
