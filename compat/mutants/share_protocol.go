@@ -15,7 +15,7 @@ func init() {
 			{"kafkawire/internal/sharegroup/group.go", " && epoch != m.reportedEpoch", ""},
 		}},
 		mutant{
-			name: "every share acknowledgement accepts", pkg: "./compat/chaos", test: underFaults,
+			name: "every share acknowledgement accepts", pkg: "./compat/chaos", test: underFaults, workload: "share",
 			says:    []string{"neither accepted nor dead-lettered"},
 			changes: []change{{"kafkawire/share_acknowledge.go", "queen.ShareAckType(t)", "min(queen.ShareAckType(t), queen.ShareAccept)"}},
 		},
