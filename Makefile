@@ -73,7 +73,7 @@ fmt: ## Format all Go files
 	@$(INSTALL_LINTER)
 	$(LINTER) fmt
 
-# The fault test mostly waits, so the checks that need only the CPU run beside it. A test that race
+# The linters run beside the fault test at a lower priority, and use the CPU while it waits. A test that race
 # runs is not repeated without -race. No result comes from Go's cache, which misses what a test reads
 # through other programs.
 .PHONY: check

@@ -12,7 +12,7 @@ import (
 // startReplay has two groups dead-letter one message, and replays it. That must add one copy.
 // Each round has its own queue, which a late request of an earlier round cannot reach.
 func startReplay(s *scenario) workload {
-	var rounds atomic.Int64
+	var rounds, halves atomic.Int64 // a round takes a dozen requests in sequence, so each half is progress
 	var found []string
 	s.write(time.Second, func(r *rand.Rand) error {
 		queue := fmt.Sprint("replay-", rounds.Load())
@@ -27,6 +27,7 @@ func startReplay(s *scenario) workload {
 			return err
 		})
 		if err == nil {
+			halves.Add(1)
 			err = s.untilDeadLetters(r, queue, 0, func() error { return s.call(http.MethodPost, "dlq/replay", fields{"queue": queue}, nil) })
 		}
 		if err != nil {
@@ -38,10 +39,11 @@ func startReplay(s *scenario) workload {
 		}
 		_, _, _, deleteErr := s.ask(http.MethodDelete, "resources/queues/"+queue, nil)
 		rounds.Add(1)
+		halves.Add(1)
 		return errors.Join(err, deleteErr)
 	})
 	return workload{
-		progress: func() int { return int(rounds.Load()) },
+		progress: func() int { return int(halves.Load()) },
 		check:    func() (string, error) { return fmt.Sprint(rounds.Load(), " rounds"), violations(found) },
 	}
 }

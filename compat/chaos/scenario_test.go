@@ -129,9 +129,20 @@ func violations[T ~string](found []T) error {
 
 func (s *scenario) random() *rand.Rand { return rand.New(rand.NewPCG(s.seed, s.streams.Add(1))) }
 
+// backOffMax limits the extra pause of a writer after a slow step.
+const backOffMax = time.Second
+
 // write repeats a step until the input ends. A step that has begun is finished.
+//
+// A slow step lengthens the next pause. All workloads together would otherwise overload a small machine,
+// until most leases expired before their ack and a sequence of requests took a minute.
 func (s *scenario) write(pause time.Duration, step func(*rand.Rand) error) {
-	s.repeat(s.input, &s.writers, s.slowed(pause), step)
+	s.repeat(s.input, &s.writers, s.slowed(pause), func(r *rand.Rand) error {
+		began := time.Now()
+		err := step(r)
+		wait(s.input, r, min(time.Since(began), backOffMax))
+		return err
+	})
 }
 
 func (s *scenario) slowed(pause time.Duration) time.Duration {
