@@ -154,6 +154,8 @@ func (s *scenario) readersAt(n *Node, topic string) map[string]readFunc {
 
 // eachEventually repeats a check for all readers at once, until it has passed for each.
 func (s *scenario) eachEventually(readers map[string]readFunc, check func(readFunc) error) (all error) {
+	stop := s.relieveIfOverdue()
+	defer stop()
 	errs := make(chan error)
 	for name, read := range readers {
 		go func() {

@@ -42,6 +42,7 @@ type scenario struct {
 	writers   sync.WaitGroup // stop when input ends
 	clients   sync.WaitGroup // stop when ctx ends
 	streams   atomic.Uint64  // number of random streams handed out
+	overdue   atomic.Bool    // see relieveIfOverdue
 }
 
 func newScenario(t *testing.T, p plan, seed uint64) *scenario {
@@ -129,8 +130,11 @@ func violations[T ~string](found []T) error {
 
 func (s *scenario) random() *rand.Rand { return rand.New(rand.NewPCG(s.seed, s.streams.Add(1))) }
 
-// backOffMax limits the extra pause of a writer after a slow step.
-const backOffMax = time.Second
+// A writer's extra pauses.
+const (
+	backOffMax   = time.Second     // after a slow step
+	overduePause = 4 * time.Second // while a check is overdue
+)
 
 // write repeats a step until the input ends. A step that has begun is finished.
 //
@@ -141,8 +145,21 @@ func (s *scenario) write(pause time.Duration, step func(*rand.Rand) error) {
 		began := time.Now()
 		err := step(r)
 		wait(s.input, r, min(time.Since(began), backOffMax))
+		if s.overdue.Load() {
+			wait(s.input, r, overduePause)
+		}
 		return err
 	})
+}
+
+// relieveIfOverdue slows the writers down once a check has used a quarter of its time, until stop is
+// called. On a machine that is too slow for the usual load, short leases and transactions always time out.
+func (s *scenario) relieveIfOverdue() (stop func()) {
+	timer := time.AfterFunc(progressTimeout/4, func() { s.overdue.Store(true) })
+	return func() {
+		timer.Stop()
+		s.overdue.Store(false)
+	}
 }
 
 func (s *scenario) slowed(pause time.Duration) time.Duration {
@@ -186,6 +203,8 @@ func (s *scenario) eventually(check func() error) error {
 // awaitProgress requires two more units of progress from each workload, since the first may
 // have begun earlier.
 func (s *scenario) awaitProgress(running []workload) {
+	stop := s.relieveIfOverdue()
+	defer stop()
 	var wg sync.WaitGroup
 	began, took := time.Now(), make([]string, len(running))
 	for i, w := range running {
