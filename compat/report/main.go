@@ -95,7 +95,7 @@ func run(ctx context.Context, o options) (err error) {
 			continue
 		}
 		if _, err := os.Stat(filepath.Join(o.root, t.needs)); err != nil {
-			slog.Warn("skipping an optional table; build its peer with make "+t.name, "missing", t.needs)
+			slog.Warn("skipping an optional table; make bench NAME=list says how to build its peer", "table", t.name, "missing", t.needs)
 			continue
 		}
 		rows, figures, err := l.measure(ctx, t)
