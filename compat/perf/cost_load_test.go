@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"queenmq/compat/internal/harness"
+	"queenmq/compat/testkit/poll"
 )
 
 // cost holds the measurements of one load.
@@ -108,6 +109,19 @@ func pause(ctx context.Context, d time.Duration) {
 	case <-timer.C:
 	case <-ctx.Done():
 	}
+}
+
+// awaitBlocks waits until the background tasks have visited the blocks with many changed partitions.
+// Releases before 0.4.0 have no blocks.
+func (s *site) awaitBlocks() {
+	if s.number(`SELECT count(to_regclass('queen.block_tasks'))`) == 0 {
+		return
+	}
+	pause(s.t.Context(), time.Second)
+	poll.Within(10*time.Minute).Until(s.t, "no block is due", func() bool {
+		pause(s.t.Context(), 100*time.Millisecond)
+		return s.number(`SELECT count(*) FROM queen.block_tasks WHERE changes > 20 AND task <> 'merge'`) == 0
+	})
 }
 
 // rest measures the CPU use while no load runs, as a percentage of one core.

@@ -87,6 +87,9 @@ func (s *site) createPartitions(size costSizes, queue string, n int) {
 	s.note(step, "produce, first records", s.load(min(size.clients, n), 0, 0, s.eachOnce(n, 100, func(next func() int) (turn, error) {
 		return s.producesFrom(n, 1, 100, func(*rand.Rand) int { return next() % n })(0)
 	})), "")
+	if size.sized {
+		s.awaitBlocks() // or the next load would be charged for the first visit of every partition
+	}
 }
 
 func (s *site) costOf(size costSizes, n int) {

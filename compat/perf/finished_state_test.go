@@ -116,7 +116,7 @@ func (s *finishedSite) exec(statement string, args ...any) {
 	}
 }
 
-func (s *finishedSite) number(query string) (n int64) {
+func (s *site) number(query string) (n int64) {
 	s.t.Helper()
 	if err := s.db.QueryRow(s.t.Context(), query).Scan(&n); err != nil {
 		s.t.Fatalf("%s: %v", query, err)

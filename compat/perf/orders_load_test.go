@@ -14,7 +14,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"queenmq/compat/internal/harness"
-	"queenmq/compat/testkit/poll"
 )
 
 const (
@@ -171,12 +170,7 @@ func (l orderLoad) latency() float64 {
 
 // settle waits for the background work that a load has left, so that it does not slow the next one.
 func (l orderLoad) settle() {
-	if l.fixed || l.number(`SELECT count(to_regclass('block_tasks'))`) == 0 {
-		return
+	if !l.fixed {
+		l.awaitBlocks()
 	}
-	pause(l.t.Context(), time.Second)
-	poll.Within(10*time.Minute).Until(l.t, "no block is due", func() bool {
-		pause(l.t.Context(), 100*time.Millisecond)
-		return l.number(`SELECT count(*) FROM block_tasks WHERE changes > 20 AND task <> 'merge'`) == 0
-	})
 }
