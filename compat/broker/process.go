@@ -30,7 +30,7 @@ type Config struct {
 	Env []string
 	// Log, if set, receives the broker's stderr. Process.Log has it in any case.
 	Log io.Writer
-	// ReadyTimeout limits the wait for the ready line; 0 means 60 s.
+	// ReadyTimeout limits the wait for the ready line; 0 means 3 minutes.
 	ReadyTimeout time.Duration
 }
 
@@ -64,7 +64,7 @@ func Build(ctx context.Context, dir string) (string, error) {
 // Start runs `queen serve` on free loopback ports and waits for its ready line.
 func Start(ctx context.Context, cfg Config) (*Process, error) {
 	if cfg.ReadyTimeout == 0 {
-		cfg.ReadyTimeout = 60 * time.Second
+		cfg.ReadyTimeout = 3 * time.Minute
 	}
 	var args []string
 	if cfg.DatabaseURL != "" {

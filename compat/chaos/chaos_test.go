@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"queenmq/compat/internal/harness"
 )
 
 // plan holds the settings of a run.
@@ -104,12 +106,17 @@ func TestAllFeaturesUnderFaults(t *testing.T) {
 // startWorkloads starts the selected workloads. CHAOS_ONLY narrows the selection.
 func (s *scenario) startWorkloads(selected func(name string) bool) (running []workload) {
 	only := strings.Fields(os.Getenv("CHAOS_ONLY"))
+	starts := func(name string) bool { return selected(name) && (len(only) == 0 || slices.Contains(only, name)) }
+	if starts("mirror") {
+		// Beside the other workloads, creating the source's database takes a minute on a slow machine.
+		harness.Seeds(s.T)
+	}
 	known := 0
 	for _, w := range workloads {
 		if slices.Contains(only, w.name) {
 			known++
 		}
-		if selected(w.name) && (len(only) == 0 || slices.Contains(only, w.name)) {
+		if starts(w.name) {
 			started := w.start(s)
 			started.name = w.name
 			running, s.faults = append(running, started), append(s.faults, started.faults...)

@@ -185,7 +185,7 @@ func (s *site) restart(step string) {
 		s.t.Fatal(err)
 	}
 	stopped := time.Since(began)
-	s.p = harness.Start(s.t, broker.Config{DataDir: s.dir, ReadyTimeout: 2 * time.Minute})
+	s.p = harness.Start(s.t, broker.Config{DataDir: s.dir})
 	s.db = harness.Database(s.t.Context(), s.t, s.dir)
 	began = time.Now()
 	status, text, err := s.asks(s.t.Context(), costHTTP, http.MethodPost, "/api/v1/push", []byte(`{"items":[{"queue":"cost-log-native","partition":"0","payload":1}]}`))
