@@ -75,13 +75,13 @@ fmt: ## Format all Go files
 
 # The linters run beside the fault test at a lower priority, and use the CPU while it waits. A test that race
 # runs is not repeated without -race. No result comes from Go's cache, which misses what a test reads
-# through other programs.
+# through other programs. The upgrade tests start first, because they would otherwise run alone at the end.
 .PHONY: check
 check: export GOFLAGS += -count=1
 check: ## Run all tests, including the long ones, and all other checks; use before pushing
 	@.ci/need postgresql gcc
 	@$(MAKE) -j2 faults lint
-	@$(MAKE) test TAGS=long PKG='./cmd/... ./compat/...'
+	@$(MAKE) test TAGS=long PKG='./compat/upgrade ./cmd/... ./compat/...'
 	@$(MAKE) test TAGS=long PKG='$(UNRACED_PKG)' ARGS="-run '$(UNRACED_TESTS)'"
 	@$(MAKE) race
 	@$(MAKE) fuzz FUZZTIME=500x
