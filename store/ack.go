@@ -28,7 +28,7 @@ var (
 	ErrLeaseLost = errors.New("lease lost")
 	// ErrJobCanceled means that a transaction acknowledges a message that was canceled under its lease.
 	ErrJobCanceled = errors.New("job canceled")
-	// ErrAckRepeated means that a transaction acknowledges a message that its lease has already settled.
+	// ErrAckRepeated means that a transaction acknowledges a message that is already settled.
 	ErrAckRepeated = errors.New("message already acknowledged")
 	// ErrTooManyAcked means that the ack would exceed AckedMax.
 	ErrTooManyAcked = errors.New("too many messages acknowledged ahead of the committed offset")
@@ -204,7 +204,7 @@ func (db *DB) ResolveIDs(ctx context.Context, partition, from int64, hashes [][1
 	return byHash, byUID, nil
 }
 
-// ackError converts a status of ack_apply_4 or transaction_4 to an error. Status 0 is success.
+// ackError converts a status of ack_apply_4 or transaction_acks_1 to an error. Status 0 is success.
 func ackError(verdict int16, group string) error {
 	switch verdict {
 	case 0:

@@ -38,7 +38,7 @@ type NewPartition struct {
 type TransactionStatus string
 
 // The values of TransactionStatus. Only TransactionCommitted has written anything. See
-// schema/functions/transaction_4.sql.
+// schema/functions/transaction_5.sql.
 const (
 	TransactionCommitted TransactionStatus = "committed"
 	TransactionDuplicate TransactionStatus = "duplicate" // Dups lists the ids that are already stored
@@ -150,7 +150,7 @@ func transactionArgs(call uuid.UUID, repeat bool, tx *Transaction, epoch int32) 
 	})), nil
 }
 
-// transactedJSON is the result of transaction_4.
+// transactedJSON is the result of transaction_5.
 type transactedJSON struct {
 	Status  TransactionStatus
 	At      []int

@@ -22,8 +22,12 @@ func init() {
 
 	const canceling, limiting = "TestCancelingAJob", "TestPausingAndLimitingAGroup"
 	inConsume("a seek keeps the cancellations", canceling, "share_cancel_1", "CASE WHEN s.skipped_for = s.reset_id THEN s.skipped END", "s.skipped")
-	inConsume("a canceled job's transaction commits", canceling, "transaction_4", "WHEN e.result ->> 'canceled' IS NOT NULL THEN '4'", "")
-	inConsume("a resent transaction commits", canceling, "transaction_4", "e.result -> 'repeated' = 'true'", "false")
+	inConsume("a canceled job's transaction commits", canceling, "transaction_acks_1", "results -> i ->> 'canceled' IS NOT NULL", "false")
+	inConsume("a resent transaction commits", canceling, "transaction_acks_1", "results -> i -> 'repeated' = 'true'", "false")
+	const withoutLease = "TestTransactionWithoutALeaseID"
+	inConsume("a transaction without a lease commits for a finished job", withoutLease, "transaction_acks_1", "SELECT unnest(c.acked)", "SELECT -1")
+	inConsume("a transaction without a lease returns a job twice", withoutLease, "transaction_acks_1", "(u.o <= c.lease_end) IS NOT TRUE", "false")
+	inConsume("a transaction without a lease is judged before the lock", withoutLease, "transaction_acks_1", " FOR NO KEY UPDATE;", ";")
 	inConsume("a cancellation ends another job's delay", canceling, "cursor_cancel_1", "SELECT true FROM retries", "SELECT NULL FROM retries")
 	inConsume("a grant ignores a pause", "TestPausingAndLimiting", "share_apply_3", "AND NOT k.paused AND v_left IS DISTINCT FROM 0", "AND v_left IS DISTINCT FROM 0")
 	inConsume("the limit forgets a partition", limiting, "leases_left_1", "SELECT unnest(v_busy)", "SELECT unnest(v_busy) WHERE false")

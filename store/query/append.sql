@@ -40,8 +40,8 @@ SELECT log_start, created_at, open_from, last_abort
        p_last_seqs => @last_seqs, p_base_offsets => @base_offsets)
 
 -- name: transaction
--- The call of transaction_4.
-SELECT transaction_4(
+-- The call of transaction_5.
+SELECT transaction_5(
        p_call => @call, p_repeat => @repeat, p_kv => @kv, p_timers => @timers, p_acks => @acks,
        p_acked_max => @acked_max, p_new => @new, p_epoch => @epoch, p_partition => @partition, p_known => @known,
        p_id_hi => @id_hi, p_id_lo => @id_lo, p_window => @window, p_source => @source, p_verified => @verified,

@@ -159,6 +159,8 @@ func AckError(c *store.CursorAck, err error) error {
 	switch {
 	case errors.Is(err, store.ErrJobCanceled):
 		return model.ErrJobCanceled
+	case errors.Is(err, store.ErrAckRepeated) && c.Lease == uuid.Nil:
+		return fmt.Errorf("%w: one of these messages was already acknowledged or canceled, or is returned without being leased; pop again", model.ErrLeaseLost)
 	case errors.Is(err, store.ErrAckRepeated):
 		return fmt.Errorf("%w: one of these messages was already acknowledged; lease %s keeps its others", model.ErrLeaseLost, c.Lease)
 	case store.IsUnorderedLease(c.Lease):

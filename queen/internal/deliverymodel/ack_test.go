@@ -271,6 +271,8 @@ func (s *sequence) acked(r *ackRequest, how string, errs []error) {
 		case targets[i] != noTarget:
 			a.offset = targets[i]
 			settled = append(settled, a)
+		case r.anonymous && how == inTransaction && !l.hasUnfinished(a.id):
+			s.t.Fatalf("a transaction has committed with a repeated ack of %s, without a leaseId", a.id)
 		case r.anonymous:
 			unleased = append(unleased, a.id)
 		case how == inTransaction && !slices.ContainsFunc(settled, func(other ack) bool { return other.id == a.id }):
@@ -305,6 +307,11 @@ func (l *lease) repeats(a ack) bool {
 		}
 	}
 	return false
+}
+
+// hasUnfinished reports whether the group has yet to finish a message with that id.
+func (pr *progress) hasUnfinished(id string) bool {
+	return slices.ContainsFunc(pr.unfinished(), func(o int64) bool { return pr.p.log[o].id == id })
 }
 
 // currentLease returns the lease to which an ack without a leaseId applies. It may be empty.
