@@ -37,6 +37,7 @@ type workerRig struct {
 	language
 	broker     *broker.Process
 	queue, dir string
+	group      string
 	output     logs.Buffer
 	process    *process.Process
 }
@@ -61,7 +62,7 @@ func inEachLanguage(t *testing.T, test func(w *workerRig)) {
 		t.Run(l.interpreter, func(t *testing.T) {
 			t.Parallel()
 			w := &workerRig{
-				T: t, language: l, broker: harness.Shared(t),
+				T: t, language: l, broker: harness.Shared(t), group: "__QUEUE_MODE__",
 				queue: fmt.Sprint("jobs-", queueCount.Add(1)), dir: exampleDir(t, readRepoFile(t, "docs/jobs.md")),
 			}
 			w.write(l.handler, readRepoFile(t, "compat/manual/testdata/"+l.handler))
@@ -69,6 +70,19 @@ func inEachLanguage(t *testing.T, test func(w *workerRig)) {
 			test(w)
 		})
 	}
+}
+
+// inEachGroup is inEachLanguage for the default group and for a named one.
+func inEachGroup(t *testing.T, test func(w *workerRig)) {
+	t.Helper()
+	inEachLanguage(t, test)
+	t.Run("consumerGroup", func(t *testing.T) {
+		t.Parallel()
+		inEachLanguage(t, func(w *workerRig) {
+			w.joinGroup()
+			test(w)
+		})
+	})
 }
 
 var queueCount atomic.Int64
@@ -85,6 +99,17 @@ func (w *workerRig) write(name, content string) {
 	if err := os.WriteFile(filepath.Join(w.dir, name), []byte(content), 0o600); err != nil {
 		w.Fatal(err)
 	}
+}
+
+// joinGroup adds a consumerGroup to the worker's pop, as a reader of the page would.
+func (w *workerRig) joinGroup() {
+	w.Helper()
+	source, err := os.ReadFile(filepath.Join(w.dir, w.worker))
+	if err != nil {
+		w.Fatal(err)
+	}
+	w.group = w.queue + "-workers"
+	w.write(w.worker, strings.Replace(string(source), "/newsletter?", "/newsletter?consumerGroup="+w.group+"&", 1))
 }
 
 func (w *workerRig) push(payloads ...string) {
@@ -166,7 +191,7 @@ func (w *workerRig) awaitPending(want int) {
 	w.Helper()
 	poll.Until(w, fmt.Sprint(want, " pending jobs"), func() bool {
 		var depth struct{ Pending int }
-		w.call(http.MethodGet, "resources/queues/"+w.queue+"/depth?group=__QUEUE_MODE__", nil, &depth)
+		w.call(http.MethodGet, "resources/queues/"+w.queue+"/depth?group="+w.group, nil, &depth)
 		return depth.Pending == want
 	})
 }
@@ -194,7 +219,7 @@ func (w *workerRig) wantUntouched(payload string) {
 			DeliveryCount int
 		}
 	}
-	w.call(http.MethodPost, "pop/queue/"+w.queue+"?wait=true", nil, &popped)
+	w.call(http.MethodPost, "pop/queue/"+w.queue+"?wait=true&consumerGroup="+w.group, nil, &popped)
 	if m := popped.Messages; len(m) != 1 || m[0].Data != payload || m[0].DeliveryCount != 1 {
 		w.Errorf("popped %+v, want the first delivery of %s", m, payload)
 	}

@@ -142,7 +142,7 @@ func TestManualWorkersRepeatAnAckUntilItIsStored(t *testing.T) {
 
 func TestManualWorkersFinishTheirJobAtShutdown(t *testing.T) {
 	t.Parallel()
-	inEachLanguage(t, func(w *workerRig) {
+	inEachGroup(t, func(w *workerRig) {
 		var acks atomic.Int32
 		w.push("hold", "next")
 		w.start(longLease, func(r request, forward relay) (int, string) {
@@ -161,7 +161,7 @@ func TestManualWorkersFinishTheirJobAtShutdown(t *testing.T) {
 
 func TestManualWorkersReturnAJobThatArrivesAtShutdown(t *testing.T) {
 	t.Parallel()
-	inEachLanguage(t, func(w *workerRig) {
+	inEachGroup(t, func(w *workerRig) {
 		var leased atomic.Bool
 		signaled, done := context.WithCancel(w.Context())
 		defer done()
