@@ -126,7 +126,7 @@ func deliverFastArgs(call uuid.UUID, acks []RangeAck, claims []FastClaim, epoch 
 	})
 }
 
-// readAcks reads the result of acks_fast_2.
+// readAcks reads the result of acks_fast_3.
 func (d *Delivered) readAcks(result []byte, acks []RangeAck) error {
 	var applied [][2]int
 	err := json.Unmarshal(result, &applied)

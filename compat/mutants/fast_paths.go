@@ -22,9 +22,10 @@ func init() {
 	one("keeps six batches", "cardinality(p_first_seqs) - 4", "cardinality(p_first_seqs) - 5")
 
 	const delivery = "TestFastAcksClaimsAndCommits"
-	acks := sql("acks_fast_2", delivery)
+	acks := sql("acks_fast_3", delivery)
 	acks("ignores the lease", "x.lease_id = p_lease[i] AND ", "")
 	acks("skips messages", " AND x.next_offset = p_first[i]", "")
+	acks("keeps the expired leases", "WHERE o > p_last[i]", "")
 	claims := sql("claims_fast_2", delivery)
 	claims("forgets earlier deliveries", " AND x.next_offset > ALL (x.delivered_to)", "")
 	claims("passes the last stable offset", "COALESCE(x.open_from, x.end_offset + 1)", "x.end_offset + 1")

@@ -41,10 +41,10 @@ SELECT ack_4($1, $2, $3)
 SELECT i, off FROM ids_resolve_2($1, $2, $3, $4, $5)
 
 -- name: deliver_fast
--- The call of deliver_fast_2.
+-- The call of deliver_fast_3.
 SELECT acked, claim, lease_ms, next_offset, lease_end, last_stable,
        end_offset, base_offset, created_at, max_timestamp, leader_epoch, records, size, header, data
-  FROM deliver_fast_2(
+  FROM deliver_fast_3(
        p_call => @call, p_ack_group => @ack_group, p_ack_partition => @ack_partition, p_ack_lease => @ack_lease,
        p_first => @first, p_last => @last, p_group => @group, p_partition => @partition, p_lease => @lease,
        p_lease_ms => @lease_ms, p_batch => @batch, p_bytes => @bytes, p_held_base => @held_base, p_held_end => @held_end,

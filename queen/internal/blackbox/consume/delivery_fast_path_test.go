@@ -64,6 +64,36 @@ func forBothKinds(t *testing.T, test func(t *testing.T, ordered bool)) {
 	}
 }
 
+// An ack that needs a second call is not stored if the first call's connection is cut and no new one opens
+// within the lease. The batch then returns, and would need two calls again.
+func TestAckAfterAnExpiredLeaseTakesOneCall(t *testing.T) {
+	t.Parallel()
+	const batches = 10
+	link, db := enginetest.OpenThroughProxy(t)
+	e, other := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
+	for i := range batches {
+		request := queen.PopRequest{Queue: "q", Partition: fmt.Sprint(i), Batch: 4}
+		enginetest.PushTo(t, e, "q", request.Partition, 4)
+		enginetest.ExpireLease(t, e, enginetest.PopBatch(t, e, request))
+		p := enginetest.PopBatch(t, e, request)
+		if len(p.Messages) != 4 || p.Messages[0].ExpiredLeases != 1 {
+			t.Fatalf("popped %+v, want 4 messages after an expired lease", p)
+		}
+		since := enginetest.Query[time.Time](t, db, `SELECT clock_timestamp()`)
+		acker := []*enginetest.Broker{e, other}[i%2]
+		if i%3 == 0 && acker == e {
+			link.Lose(string(p.LeaseID[:]))
+		}
+		enginetest.AckAll(t, acker, p, queen.AckCompleted)
+		if n := enginetest.Query[int](t, db, `SELECT count(*) FROM calls WHERE called_at > $1`, since); n != 1 {
+			t.Errorf("the ack of batch %d took %d calls", i, n)
+		}
+	}
+	if link.Count() != 2 {
+		t.Errorf("%d responses were lost, want 2", link.Count())
+	}
+}
+
 func TestAPopAndItsAcksShareOneCommit(t *testing.T) {
 	forBothKinds(t, func(t *testing.T, ordered bool) {
 		e := enginetest.Open(t, storetest.Isolated(t))
