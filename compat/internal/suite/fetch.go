@@ -18,6 +18,7 @@ var fetchCases = []Case{
 	{"fetch/empty-partitions-really-wait", reallyWaits},
 	{"fetch/new-data-wakes-a-waiting-fetch", wakes},
 	{"fetch/too-little-data-answers-at-the-deadline", deadlineAnswers},
+	{"fetch/a-backlog-satisfies-min-bytes", backlogSatisfiesMinBytes},
 	{"fetch/three-hundred-waiters-all-wake", manyWaiters},
 	{"fetch/first-batch-comes-whole-whatever-the-limits", firstBatchWhole},
 	{"fetch/past-the-end-is-1-at-once", pastTheEnd},
@@ -157,6 +158,19 @@ func deadlineAnswers(_ context.Context, t *T) {
 		t.Errorf("responded after %s, want 2s", took)
 	}
 	t.Notef("%s", took.Round(time.Millisecond))
+}
+
+// backlogSatisfiesMinBytes checks that a fetch does not wait when the next batch would exceed its limit.
+func backlogSatisfiesMinBytes(_ context.Context, t *T) {
+	tp := t.Topic(1)
+	w := t.DialTo(t.leader(tp.Name, 0))
+	for range 5 {
+		t.WantCode("produce", w.Produce(tp, t.Max(kmsg.Produce, Newest), -1, Part{0, Values(string(make([]byte, 4000))).Encode()})[0].ErrorCode, 0)
+	}
+	p := w.Fetch(tp, t.Max(kmsg.Fetch, Newest), FetchSpec{MaxWait: time.Hour, MinBytes: 10_000, PartMax: 10_000, MaxBytes: 1 << 20}, 0)
+	if len(p.RecordBatches) < 8000 {
+		t.Errorf("%d bytes, want two batches", len(p.RecordBatches))
+	}
 }
 
 func manyWaiters(_ context.Context, t *T) {

@@ -10,7 +10,8 @@
 // A fetch with fewer than MinBytes available waits in [Reader.Await] (wait.go), called
 // from the loop in readOrWait (read.go). The loop registers a [logcache.Waiter], reads
 // once more so that no write is missed, and blocks until a wake-up, MaxWait, cancellation
-// or shutdown. It holds no database connection while it waits.
+// or shutdown. It holds no database connection while it waits. The function filled decides
+// whether a response that is cut at a byte limit has enough.
 //
 // A write on this broker wakes the fetch right after the commit. A write on another broker
 // is found by [Reader.Run] (poller.go), which polls the watermarks of all watched

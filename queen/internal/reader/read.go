@@ -9,6 +9,7 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/logcache"
 	"queenmq/queen/internal/private"
+	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 )
@@ -50,6 +51,43 @@ func (s *readState) appendBatches(segs []*segment.Segment, limit int, first bool
 		if !all {
 			break // continuing would leave a gap
 		}
+	}
+	return n
+}
+
+// truncated reports whether the result ends before the readable records do.
+func (s *readState) truncated() bool {
+	next, end := s.item.Offset, s.result.HighWatermark
+	if n := len(s.result.Batches); n > 0 {
+		next = record.LastOffset(s.result.Batches[n-1]) + 1
+	}
+	if s.committed {
+		end = s.result.LastStable
+	}
+	return next < end && s.loading == nil
+}
+
+// filled reports whether results of n bytes satisfy minBytes. Whole batches rarely reach a limit
+// exactly, so a truncated result counts as its partition's limit, as in Kafka. If all are truncated,
+// waiting would add nothing.
+func filled(items []readState, n, minBytes int) bool {
+	if n >= minBytes || n == 0 {
+		return n >= minBytes
+	}
+	all := true
+	for i := range items {
+		if s := &items[i]; s.truncated() {
+			n += max(s.item.MaxBytes-sizeOf(s.result.Batches), 0)
+		} else {
+			all = false
+		}
+	}
+	return all || n >= minBytes
+}
+
+func sizeOf(batches [][]byte) (n int) {
+	for _, b := range batches {
+		n += len(b)
 	}
 	return n
 }
@@ -108,7 +146,7 @@ func (rd *Reader) readOrWait(ctx context.Context, items []readState, r request, 
 	for waiter := (*logcache.Waiter)(nil); ; {
 		held.Release() // from the previous attempt
 		budget := &attemptBudget{held: &held.AnswerRoom, pool: rd.responseBudget, bytesMax: bytesMax, sizeFactor: r.sizeFactor}
-		n, failed, err := rd.readOnce(ctx, items, budget)
+		n, failed, err := rd.readOnce(ctx, items, r.MinBytes, budget)
 		budget.settle(items)
 		held.bytesMax = budget.bytesMax
 		if err != nil {
@@ -116,7 +154,7 @@ func (rd *Reader) readOrWait(ctx context.Context, items []readState, r request, 
 		}
 		polling := !r.once && slices.ContainsFunc(items, func(s readState) bool { return s.loading != nil })
 		loading := polling && n == 0
-		if failed || !loading && (n >= min(r.MinBytes, budget.bytesMax) || r.MaxWait <= 0) {
+		if failed || !loading && (r.MaxWait <= 0 || filled(items, n, min(r.MinBytes, budget.bytesMax))) {
 			return nil
 		}
 		// Watch even if a slow read used up the wait, or every later fetch would read again.

@@ -43,24 +43,20 @@ func (l *attemptBudget) settle(items []readState) {
 	used := 0
 	for i := range items {
 		a := &items[i].result
-		batchBytes := 0
-		for _, b := range a.Batches {
-			batchBytes += len(b)
-		}
 		rows := 0
 		if buffers := private.ReadAnswerOf(a).Buffers; buffers != nil {
 			for _, r := range buffers.Rows {
 				rows += len(r)
 			}
 		}
-		used += max(batchBytes, rows)
+		used += max(sizeOf(a.Batches), rows)
 	}
 	l.pool.Adjust(l.held, l.granted, l.sizeFactor*used)
 }
 
 // readOnce reads every item without waiting for writes. Cache misses share one query. It
 // returns the bytes found and whether any item failed.
-func (rd *Reader) readOnce(ctx context.Context, items []readState, budget *attemptBudget) (n int, failed bool, err error) {
+func (rd *Reader) readOnce(ctx context.Context, items []readState, minBytes int, budget *attemptBudget) (n int, failed bool, err error) {
 	epoch, now, alone := rd.db.Incarnation().Epoch, time.Now(), rd.brokers.Alone()
 	var spans []store.ReadSpan
 	var misses []*readState
@@ -110,8 +106,9 @@ func (rd *Reader) readOnce(ctx context.Context, items []readState, budget *attem
 				return 0, false, err
 			}
 			limit = min(limit, budget.bytesMax-n)
-			// The cache ends below the high watermark if another broker wrote last.
-			if segs, _, ok := rd.logCache.Segments(s.p.ID, epoch, s.item.Offset, limit); ok && len(segs) > 0 {
+			// The cache ends below the high watermark if another broker wrote last. It may then have
+			// less than minBytes although the log has more.
+			if segs, cachedTo, ok := rd.logCache.Segments(s.p.ID, epoch, s.item.Offset, limit); ok && len(segs) > 0 && (cachedTo >= end || minBytes <= 1) {
 				s.result = s.cacheResult(m)
 				n += s.appendBatches(segs, limit, n == 0)
 				rd.Metrics.tailReads.Inc()

@@ -1,6 +1,7 @@
 package storage_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -32,6 +33,62 @@ func TestReadWaitsForLocalAndRemoteWrites(t *testing.T) {
 		enginetest.AppendBatch(t, writer, enginetest.At("t", 0), enginetest.KafkaBatch(t, 1))
 		if a := <-got; len(a.Batches) != 1 {
 			t.Fatalf("written %s: %d batches, %v; want 1", name, len(a.Batches), a.Err)
+		}
+	}
+}
+
+// Whole batches rarely add up to a limit exactly.
+func TestBacklogSatisfiesMinBytes(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	e, other := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
+	enginetest.CreateTopic(t, e, "t", 2)
+	batch := enginetest.KafkaBatch(t, 10)
+	size := len(batch)
+	// The cache of e ends after the first batch, and that of other starts there.
+	for _, writer := range []*enginetest.Broker{e, other, other, other, other} {
+		enginetest.AppendBatch(t, writer, enginetest.At("t", 0), batch)
+	}
+	e.CatalogEnd(t, "t")
+	limit := 5 * size / 2
+	for name, c := range map[string]struct {
+		partitions                       int
+		minBytes, partitionMax, maxBytes int
+		waits                            bool
+	}{
+		"the partition's limit":            {2, limit, limit, 1 << 20, false},
+		"the response's limit":             {2, limit, 1 << 20, limit, false},
+		"no partition can add a batch":     {1, 1 << 20, limit, 1 << 20, false},
+		"another partition can add enough": {2, 2 * limit, limit, 1 << 20, true},
+	} {
+		wait := time.Hour
+		if c.waits {
+			wait = 100 * time.Millisecond
+		}
+		for _, from := range []struct {
+			broker *enginetest.Broker
+			offset int64
+		}{{e, 0}, {e, 10}, {other, 10}} {
+			ctx, cancel := enginetest.ContextWithTimeout()
+			read := queen.ReadRequest{MinBytes: c.minBytes, MaxBytes: c.maxBytes, MaxWait: wait}
+			fetch := queen.FetchRequest{MinBytes: c.minBytes, MaxBytes: c.maxBytes, MaxWait: wait}
+			for n, offset := range []int64{from.offset, 0}[:c.partitions] {
+				read.Items = append(read.Items, queen.ReadItem{
+					Partition: enginetest.At("t", int32(n)), Offset: offset, MaxBytes: c.partitionMax, CurrentEpoch: -1, LastFetchedEpoch: -1,
+				})
+				fetch.Items = append(fetch.Items, queen.FetchItem{Queue: "t", Partition: fmt.Sprint(n), Offset: offset, MaxBytes: c.partitionMax})
+			}
+			began := time.Now()
+			if got, err := from.broker.Read(ctx, read); err != nil || len(got[0].Batches) != 2 {
+				t.Fatalf("%s: Read from %d: %+v, %v; want 2 batches", name, from.offset, got, err)
+			}
+			if took := time.Since(began); c.waits && took < wait {
+				t.Errorf("%s: Read returned after %v, want a wait of %v", name, took, wait)
+			}
+			if got, err := from.broker.Fetch(ctx, fetch); err != nil || len(got[0].Messages) == 0 {
+				t.Fatalf("%s: Fetch from %d: %+v, %v; want messages", name, from.offset, got, err)
+			}
+			cancel()
 		}
 	}
 }
