@@ -2,8 +2,10 @@ package kafkawire
 
 import (
 	"errors"
+	"time"
 
 	"queenmq/kafkawire/internal/errcode"
+	"queenmq/kafkawire/internal/wait"
 	"queenmq/queen"
 )
 
@@ -21,6 +23,11 @@ func (p *pendingProduce) deadlockCode() int16 {
 	}
 }
 
+// deadlockPause delays a connection's first report of a deadlock to librdkafka. The engine has recorded
+// the loser by then, so other brokers send it no further retriable error for a held id. Those that they
+// have just sent must arrive first.
+const deadlockPause = 50 * time.Millisecond
+
 // inheritDeadlock returns the outcome to report for a batch. Once librdkafka has been told of a deadlock,
 // the rest of its transaction gets that error on this connection. It would queue a batch with a retriable
 // error but never send it, and could not abort until that batch timed out. Its next transaction has a
@@ -28,10 +35,11 @@ func (p *pendingProduce) deadlockCode() int16 {
 func (p *pendingProduce) inheritDeadlock(err error) error {
 	switch {
 	case p.producer == "" || !p.c.librdkafka.Load():
-	case errors.Is(err, queen.ErrIDDeadlock):
-		p.c.deadlocked = p.producer
 	case p.c.deadlocked == p.producer:
 		return queen.ErrIDDeadlock
+	case errors.Is(err, queen.ErrIDDeadlock):
+		p.c.deadlocked = p.producer
+		wait.Sleep(p.ctx, deadlockPause)
 	}
 	return err
 }

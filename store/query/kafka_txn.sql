@@ -98,3 +98,20 @@ SELECT q.topic_id, o.partition_id, q.name, p.number
  CROSS JOIN LATERAL (SELECT x.queue_id, x.number FROM log_partitions x WHERE x.id = o.partition_id LIMIT 1) p
  CROSS JOIN LATERAL (SELECT x.topic_id, x.name, x.deleted_at FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
  WHERE q.deleted_at IS NULL
+
+-- name: txn_lost_deadlock
+-- Whether the open transaction of id $1 has lost a deadlock. With $2, it records that.
+-- Locks: with $2, one row of transaction_waits and nothing else, so it cannot be part of a cycle.
+-- Indexes: transactional_ids_pkey, transaction_waits_producer, transaction_waits_pkey.
+WITH waits AS MATERIALIZED (
+    SELECT w.*
+      FROM transactional_ids t
+     CROSS JOIN LATERAL (SELECT x.queue_id, x.partition_id, x.producer_id, x.serial, x.lost FROM transaction_waits x
+                          WHERE x.producer_id = t.producer_id AND x.serial = t.serial ORDER BY x.lost DESC LIMIT 1) w
+     WHERE t.id = $1
+), marked AS (
+    UPDATE transaction_waits x SET lost = true
+      FROM waits w
+     WHERE $2 AND NOT w.lost AND (x.queue_id, x.partition_id, x.producer_id, x.serial) = (w.queue_id, w.partition_id, w.producer_id, w.serial)
+)
+SELECT $2 OR EXISTS (SELECT FROM waits w WHERE w.lost)

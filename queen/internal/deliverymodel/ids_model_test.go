@@ -32,6 +32,7 @@ type transaction struct {
 	ended, aborted bool
 	// partitions has those that were added to it, with what it has waited for in each.
 	partitions map[*partition]*waits
+	lost       bool // it has lost a deadlock
 }
 
 type waits struct {

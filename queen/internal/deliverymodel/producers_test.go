@@ -85,7 +85,8 @@ func (s *sequence) produce(q *queue, p *partition, records []message, pr *produc
 	if held != nil && pr.txn != nil {
 		w := pr.txn.partitions[p]
 		w.ids, w.holders = append(w.ids, held...), holders
-		if pr.txn.deadlocked(holders) {
+		pr.txn.lost = pr.txn.lost || pr.txn.deadlocked(holders)
+		if pr.txn.lost {
 			want = queen.ErrIDDeadlock
 		}
 	}
@@ -164,7 +165,7 @@ func (s *topicSequence) contend() {
 	}
 }
 
-// produceAs begins a transaction if the producer has none, and aborts the loser of a deadlock.
+// produceAs begins a transaction if the producer has none, and usually aborts the loser of a deadlock.
 func (s *topicSequence) produceAs(pr *producer, p *partition, records []message) {
 	if pr.ProducerID == noProducer {
 		s.initProducer(pr)
@@ -180,7 +181,7 @@ func (s *topicSequence) produceAs(pr *producer, p *partition, records []message)
 		}
 	}
 	err := s.produce(s.q, p, records, pr, s.openTransactions())
-	if errors.Is(err, queen.ErrIDDeadlock) {
+	if errors.Is(err, queen.ErrIDDeadlock) && s.chance(60) {
 		s.end(pr, false)
 	}
 }

@@ -21,6 +21,9 @@ type Pending struct {
 	done chan struct{}
 	res  queentype.Appended
 	err  error
+	// Both are set for a transactional batch.
+	writer *Writer
+	txn    *entryTxn
 }
 
 // Done is closed when the append has an outcome.
@@ -31,6 +34,9 @@ func (p *Pending) Done() <-chan struct{} { return p.done }
 func (p *Pending) Result(ctx context.Context) (queentype.Appended, error) {
 	select {
 	case <-p.done:
+		if p.txn != nil && p.err != nil {
+			return p.res, p.writer.shareDeadlock(ctx, p.txn.id, p.err)
+		}
 		return p.res, p.err
 	case <-ctx.Done():
 		select {
@@ -146,7 +152,7 @@ func (w *Writer) appendOne(ctx context.Context, resolver *catalog.Resolver, grou
 		batch = bytes.Clone(batch) // the caller's buffer must not change
 		record.StampBatch(batch, &info, now)
 	}
-	pending := &Pending{done: make(chan struct{})}
+	pending := &Pending{done: make(chan struct{}), writer: w, txn: txn}
 	group.partitions, group.bytes = append(group.partitions, p), group.bytes+len(batch)
 	group.entries = append(group.entries, &entry{
 		batch: batch, held: len(batch), info: info, source: o.DedupSource, ids: ids, pending: pending,

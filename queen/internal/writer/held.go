@@ -1,6 +1,7 @@
 package writer
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -63,6 +64,23 @@ func (w *Writer) failHeld(f *flush, r *store.SegmentResult) {
 	for _, e := range f.seg.entries {
 		e.failFromHeld(held)
 	}
+}
+
+// shareDeadlock returns the error to report for a batch of a transaction. Once the transaction has lost a
+// deadlock at any broker, its held batches get that error too, because a retry would only delay the abort.
+// It runs when the caller takes the result, which can be long after the flush.
+func (w *Writer) shareDeadlock(ctx context.Context, transactionalID string, refusal error) error {
+	lost := errors.Is(refusal, model.ErrIDDeadlock)
+	if !lost && !errors.Is(refusal, model.ErrIDHeld) {
+		return refusal
+	}
+	ctx, cancel := context.WithTimeout(ctx, w.cfg.CallTimeout)
+	defer cancel()
+	lost, err := w.db.TxnLostDeadlock(ctx, transactionalID, lost)
+	if err != nil || !lost { // the refusal is correct in either case
+		return refusal
+	}
+	return model.ErrIDDeadlock
 }
 
 // failFromHeld fails an entry's messages from the first that has a held id or follows one.

@@ -14,6 +14,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/store"
+	"queenmq/store/storetest"
 )
 
 // eachScope runs a test on a topic of each scope. other is a partition in which the ids of partition 0 count.
@@ -162,6 +163,29 @@ func TestBatchesBehindADeadlockGetItsError(t *testing.T) {
 	for _, err := range q.together(young.idItem(1, 0, "x"), young.idItem(1, 1, "a")) {
 		wantErr(t, err, queen.ErrIDDeadlock)
 	}
+}
+
+func TestEveryBrokerKnowsTheLoserOfADeadlock(t *testing.T) {
+	t.Parallel()
+	db := enginetest.OpenNamed(t)
+	here, elsewhere := enginetest.Open(t, db, enginetest.ManualMaintenance), enginetest.Open(t, storetest.Open(t, db), enginetest.ManualMaintenance)
+	q := newTopic(t, here, headerIDs, queueWide)
+	q.producer("bystander", false).sendIDs(nil, 0, "z")
+	old, young := q.producer("old", false), q.producer("young", false)
+	old.sendIDs(nil, 0, "x")
+	young.sendIDs(nil, 0, "y")
+	old.sendIDs(queen.ErrIDHeld, 0, "y")
+	// This refusal precedes the deadlock, but is reported after it.
+	early := elsewhere.Append(t.Context(), []queen.AppendItem{young.idItem(1, 0, "z")})[0]
+	<-early.Done()
+	young.sendIDs(queen.ErrIDDeadlock, 0, "x")
+	wantErr(t, enginetest.ErrorOf(early.Result(t.Context())), queen.ErrIDDeadlock)
+	young.e = elsewhere
+	young.sendIDs(queen.ErrIDDeadlock, 1, "z")
+	old.sendIDs(queen.ErrIDHeld, 0, "y")
+	young.end(abort)
+	young.sendIDs(queen.ErrIDHeld, 1, "z")
+	old.sendIDs(nil, 0, "y").end(commit)
 }
 
 func TestHeldIDKeepsTheOrderOfNativeWrites(t *testing.T) {
