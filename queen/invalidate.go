@@ -13,7 +13,7 @@ func (e *Engine) syncEpoch() {
 		return
 	}
 	if e.epoch != 0 {
-		e.log.Warn("the database was restarted, promoted or restored; caches dropped", "epoch", now)
+		e.log.Warn("the database has crashed, or was restarted, promoted or restored; caches dropped", "epoch", now)
 		e.logCache.InvalidateAll()
 		e.catalog.ResetWatermarks()
 		e.dedupCache.ForgetAll()

@@ -85,15 +85,15 @@ func (db *DB) Register(ctx context.Context, b BrokerRow, wanted int32, previous 
 // was silent for too long.
 //
 // Heartbeat also detects changes under open connections. If the database lacks the previous
-// heartbeat, it has lost commits, and a new database epoch begins. If the server is no longer
+// heartbeat or the epoch's marker, a new database epoch begins. If the server is no longer
 // durable, or its pooler has left session mode, the database is not used until that is fixed.
 func (db *DB) Heartbeat(ctx context.Context, id int32, instance uuid.UUID) (ok bool, err error) {
 	before := db.lastPulse() // read before sending, because two heartbeats may be in flight
 	db.unconfirmedSince.CompareAndSwap(nil, new(time.Now()))
-	safe := true
+	safe, marked := true, true
 	var backend uint32
 	scan := func(row pgx.CollectableRow) (beats int64, err error) {
-		err = row.Scan(&beats, &safe, &backend)
+		err = row.Scan(&beats, &safe, &backend, &marked)
 		return beats, err
 	}
 	translate := func(verb string, conn *pgx.Conn, err error) error {
@@ -119,6 +119,10 @@ func (db *DB) Heartbeat(ctx context.Context, id int32, instance uuid.UUID) (ok b
 	}
 	if !safe && !db.cfg.UnsafeDatabase {
 		db.reset() // new connections fail with an error that names the setting
+	}
+	if !marked {
+		db.cfg.Log.Warn("this database receives another server's heartbeats by logical replication; reconnecting; stop the brokers on one of the two, or drop the subscription")
+		db.reset()
 	}
 	return len(rows) == 1, nil
 }

@@ -164,9 +164,6 @@ type DB struct {
 	// resets counts the pool resets after a lost server. Each connection records the count at which
 	// it was opened, so that one loss causes only one reset.
 	resets atomic.Int64
-	// reconnects counts the connection attempts of an empty pool. The server may have
-	// recovered from a crash before each.
-	reconnects atomic.Int64
 
 	mu          sync.Mutex
 	incarnation Incarnation  // the newest one seen; guarded by mu

@@ -22,6 +22,7 @@
 //
 //	cluster          one row: database epoch, catalog version, feature level
 //	queues           name, topic ID and options; a tombstone after deletion
+//	epoch_marker     one unlogged row, without which a new database epoch begins
 //	topic_defaults   cluster-wide defaults of topic configs
 //	log_partitions   number, name and start offsets; an append locks the row but never updates it
 //	partition_floors   queue → the offset at which new partitions start, once idle ones were deleted

@@ -88,8 +88,8 @@ func TestServerThatStoppedIsUnavailableAndFoundAgain(t *testing.T) {
 	for opened := false; !opened; { // until the dead connections are replaced
 		opened = commit(t.Context(), db, p[0], 2) == nil
 	}
-	if got := db.Incarnation(); got != restarted {
-		t.Errorf("incarnation after crash recovery is %+v, want %+v", got, restarted)
+	if got := db.Incarnation(); got.Epoch <= restarted.Epoch {
+		t.Errorf("incarnation after crash recovery is %+v, want another epoch than %+v", got, restarted)
 	}
 	s.Stop(t, "fast")
 	_ = commit(t.Context(), db, p[0], 3)

@@ -15,7 +15,7 @@ var incarnationObserveSQL = statement("incarnation_observe")
 
 var serverCheckSQL = statement("server_check")
 
-// Incarnation identifies a database epoch: a period without a restart, failover or restore. Such an
+// Incarnation identifies a database epoch: a period without a restart, crash, failover or restore. Such an
 // event can lose commits, so state that a broker cached in one epoch is invalid in another.
 //
 // Only Epoch tells two periods apart. SystemID and Timeline are informational, because they stay

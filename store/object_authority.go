@@ -21,6 +21,7 @@ var (
 	objectLineageReadSQL     = statement("object_lineage_read")
 	objectLineageWriteSQL    = statement("object_lineage_write")
 	objectNewestInheritedSQL = statement("object_newest_inherited")
+	objectsLowerPositionsSQL = statement("objects_lower_positions")
 	objectsHeldSQL           = statement("objects_held")
 )
 
@@ -113,6 +114,11 @@ func (db *DB) RenewObjectAuthority(ctx context.Context, in objects.Store, delete
 		l, err := db.readRound(ctx, in)
 		if err != nil {
 			return err
+		}
+		if l.state.Epoch != l.round.Epoch {
+			if _, err := pollRows(ctx, db, db.admin, "lower the WAL positions of objects", noColumns, objectsLowerPositionsSQL); err != nil {
+				return err
+			}
 		}
 		l.round.Delay = deleteDelay
 		if served != nil && served.Epoch != l.round.Epoch && !served.Lost {

@@ -27,10 +27,6 @@ type OutboxCursor struct {
 	xmax    int64   // the snapshot saw no transaction from this one on,
 	running []int64 // and none of these
 	span    int64   // the most ids that one read scans; 0 is unlimited
-
-	// DB.reconnects before the snapshot. Recovery from a backend crash keeps the epoch, but
-	// reuses the transaction ids that had not reached the WAL.
-	reconnects int64
 }
 
 // outboxSpanAfterTimeout is a number of deleted rows that a read can always step over in time.
@@ -47,7 +43,7 @@ func (c OutboxCursor) Rewind(id int64) OutboxCursor {
 
 // Merge returns a cursor that reads every row that either cursor would read.
 func (c OutboxCursor) Merge(other OutboxCursor) OutboxCursor {
-	if c.epoch != other.epoch || c.reconnects != other.reconnects {
+	if c.epoch != other.epoch {
 		return OutboxCursor{}
 	}
 	c.xmax, c.running = min(c.xmax, other.xmax), slices.Concat(c.running, other.running)
@@ -74,11 +70,9 @@ type OutboxRow struct {
 }
 
 // OutboxEpoch is a period in which an outbox id names one row. It ends with the database epoch,
-// and whenever all connections were lost, because crash recovery can reuse the ids of
-// asynchronous commits.
+// because the ids of lost commits are used again.
 type OutboxEpoch struct {
-	database   int32
-	reconnects int64
+	database int32
 }
 
 // OutboxBatch is the result of ReadOutbox.
@@ -100,7 +94,7 @@ func (db *DB) ReadOutbox(ctx context.Context, q OutboxQuery) (OutboxBatch, error
 		}
 		return r, err
 	}
-	c, reconnects := q.After, db.reconnects.Load()
+	c := q.After
 	rows, epoch, err := collect(ctx, db, db.read, "read outbox", db.readError, scan, outboxReadSQL.text,
 		outboxReadSQL.bind(namedArgs{
 			{"from", c.from},
@@ -120,14 +114,14 @@ func (db *DB) ReadOutbox(ctx context.Context, q OutboxQuery) (OutboxBatch, error
 		return OutboxBatch{Next: OutboxCursor{span: outboxSpanAfterTimeout}}, err
 	case err != nil:
 		return OutboxBatch{Next: c}, err
-	case c.from > 0 && c.epoch != epoch, c.from > 0 && c.reconnects != db.reconnects.Load():
+	case c.from > 0 && c.epoch != epoch:
 		return OutboxBatch{}, nil
 	}
-	next.epoch, next.reconnects = epoch, reconnects
+	next.epoch = epoch
 	if !next.CaughtUp() {
 		next.span = c.span
 	}
-	return OutboxBatch{Epoch: OutboxEpoch{database: epoch, reconnects: reconnects}, Rows: rows[1:], Next: next}, nil
+	return OutboxBatch{Epoch: OutboxEpoch{database: epoch}, Rows: rows[1:], Next: next}, nil
 }
 
 // OutboxBacklog counts the messages that were pushed from SQL and are not in the log.

@@ -117,15 +117,14 @@ func TestOutboxCursorSkipsNoRow(t *testing.T) {
 	wantOutbox(t, restored, c, "|1 2")
 }
 
-// Recovery from a backend crash keeps the database epoch, but reuses the transaction ids
-// that had not reached the WAL.
-func TestOutboxCursorDoesNotOutliveTheConnections(t *testing.T) {
+// A crash recovery reuses the transaction ids that had not reached the WAL.
+func TestOutboxCursorDoesNotOutliveACrash(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
 	const reuseID = `INSERT INTO outbox_pending (xact, size, queue, payload) VALUES (5, 1, 'q', '1'); SELECT push('q', '2')`
 	before := wantOutbox(t, db, store.OutboxCursor{}, "")
-	db.Reconnect()
+	simulateCrash(t, db)
 	exec(t, pool, reuseID)
 	after := wantOutbox(t, db, before, "|1 2")
 	exec(t, pool, reuseID)
@@ -133,7 +132,7 @@ func TestOutboxCursorDoesNotOutliveTheConnections(t *testing.T) {
 }
 
 // That recovery can also reuse the row ids of an application that commits asynchronously.
-func TestOutboxBatchDoesNotOutliveTheConnections(t *testing.T) {
+func TestOutboxBatchDoesNotOutliveACrash(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	exec(t, storetest.Pool(t, db), `SELECT push('q', '1')`)
@@ -143,7 +142,7 @@ func TestOutboxBatchDoesNotOutliveTheConnections(t *testing.T) {
 			t.Fatalf("read %+v, %v", b, err)
 		}
 		if want != nil {
-			db.Reconnect()
+			simulateCrash(t, db)
 		}
 		if err := db.RejectOutbox(t.Context(), b.Epoch, []int64{b.Rows[0].ID}, []string{"too large"}); !errors.Is(err, want) {
 			t.Fatalf("got %v, want %v", err, want)

@@ -83,7 +83,7 @@ func (db *DB) writeOutbox(ctx context.Context, verb string, epoch OutboxEpoch, w
 		return db.acquireError(verb, err)
 	}
 	defer conn.Release()
-	if incarnationOf(conn.Conn()).Epoch != epoch.database || db.reconnects.Load() != epoch.reconnects {
+	if incarnationOf(conn.Conn()).Epoch != epoch.database {
 		return ErrOutboxChanged
 	}
 	return db.writeError(verb, conn.Conn(), write(conn.Conn()))

@@ -70,9 +70,6 @@ func (db *DB) openPool(ctx context.Context) error {
 // empty, because the pooler may have restarted with other settings.
 func (db *DB) connect(ctx context.Context, hosts *hostOrder) (*pgx.Conn, error) {
 	resets, open, known := db.resets.Load(), db.pool.Stats().Open, db.Incarnation()
-	if open == 0 {
-		db.reconnects.Add(1)
-	}
 	conn, err := db.cfg.connect(ctx, hosts.config(), open == 0)
 	if err != nil {
 		if errors.Is(err, errShared) {

@@ -21,7 +21,7 @@ type schemaObject struct {
 // These patterns rely on the layout of the migrations. A test compares their result with the catalog.
 var (
 	sqlComment     = regexp.MustCompile(`--.*`)
-	tableStatement = regexp.MustCompile(`(?ms)(?:^|')(?:CREATE|ALTER) TABLE (\w+)(.*?);`)
+	tableStatement = regexp.MustCompile(`(?ms)(?:^|')(?:CREATE|CREATE UNLOGGED|ALTER) TABLE (\w+)(.*?);`)
 	columnName     = regexp.MustCompile(`(?m)(?:^    |ADD COLUMN )([a-z]\w*) `)
 	// The disk guard creates its triggers from a list of names and events.
 	triggerName = regexp.MustCompile(`(?ms)(?:^CREATE (?:OR REPLACE |CONSTRAINT )?TRIGGER |\(')(\w+)(?: |', ')(?:BEFORE|AFTER) .*?\bON (\w+)`)

@@ -49,6 +49,7 @@ func (s *Site) Faults(longest time.Duration) []Fault {
 		}},
 		{"end backends", s.endBackends},
 		{"stop PostgreSQL at once", s.stopServer},
+		{"kill -9 a backend", s.crashBackend},
 		{"cut behind the commit", func(ctx context.Context, r *rand.Rand) error {
 			return s.trapCalls(ctx, r, longest, (*Proxy).DropReplyOfNext, func(ctx context.Context, h *Held) { _ = h.Done(ctx) })
 		}},
@@ -178,9 +179,14 @@ func (s *Site) stopServer(ctx context.Context, r *rand.Rand) error {
 	if err := old.Immediate(); err != nil {
 		return err
 	}
+	return s.awaitServer(ctx, r, old.PID)
+}
+
+// awaitServer waits until PostgreSQL accepts connections, in a process other than stopped.
+func (s *Site) awaitServer(ctx context.Context, r *rand.Rand, stopped int) error {
 	for wait(ctx, r, 50*time.Millisecond) {
 		now, err := broker.Postgres(s.home)
-		if err != nil || now.PID == old.PID {
+		if err != nil || now.PID == stopped {
 			continue
 		}
 		if c, err := pgx.Connect(ctx, now.URL()); err == nil {
@@ -189,6 +195,36 @@ func (s *Site) stopServer(ctx context.Context, r *rand.Rand) error {
 	}
 	return fmt.Errorf("PostgreSQL has not come back: %w", context.Cause(ctx))
 }
+
+// crashBackend kills a backend, and waits until PostgreSQL has recovered by itself. It aims for the
+// time between the creation of a partition and its first append, when the creation may not be durable.
+func (s *Site) crashBackend(ctx context.Context, r *rand.Rand) error {
+	keeper := s.Nodes[0]
+	keeper.process.Lock()
+	defer keeper.process.Unlock()
+	victim, err := s.connect(ctx)
+	for err != nil && wait(ctx, r, 50*time.Millisecond) { // the keeper may have just started
+		victim, err = s.connect(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	defer victim.Close(ctx)
+	_, _ = victim.Exec(ctx, awaitNewPartition) // another fault may end this backend
+	_ = syscall.Kill(int(victim.PgConn().PID()), syscall.SIGKILL)
+	wait(ctx, r, 200*time.Millisecond)
+	return s.awaitServer(ctx, r, 0)
+}
+
+// awaitNewPartition returns when a partition has been created, or after 2 s.
+const awaitNewPartition = `DO $$
+	DECLARE
+		newest bigint := (SELECT max(id) FROM queen.log_partitions);
+	BEGIN
+		WHILE clock_timestamp() < now() + interval '2 seconds' AND (SELECT max(id) FROM queen.log_partitions) = newest LOOP
+			PERFORM pg_sleep(0.001);
+		END LOOP;
+	END $$`
 
 // trapCalls intercepts up to eight append calls of one broker, one after another, and passes each
 // to do.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -25,6 +26,35 @@ func TestGroupsSurviveARestart(t *testing.T) {
 	d.stop(0)
 	d.start(0)
 	d.verify("the restart")
+}
+
+// PostgreSQL recovers by itself. That begins a database epoch, which must keep the groups' members.
+func TestGroupsSurviveABackendCrash(t *testing.T) {
+	t.Parallel()
+	url := databaseWithoutBrokers(t)
+	d := newDeployment(t, url, 2)
+	d.start(0)
+	d.start(1)
+	d.startGroups(4)
+	query := func(sql string) (n int, err error) {
+		conn, err := pgx.Connect(d.ctx, url)
+		if err != nil {
+			return 0, err
+		}
+		defer func() { _ = conn.Close(d.ctx) }()
+		err = conn.QueryRow(d.ctx, sql).Scan(&n)
+		return n, err
+	}
+	before, err := query(`SELECT epoch FROM queen.cluster`)
+	d.check(err)
+	backend, err := query(`SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'`)
+	d.check(err)
+	d.check(syscall.Kill(backend, syscall.SIGKILL))
+	d.until("a new database epoch", func() bool {
+		epoch, err := query(`SELECT epoch FROM queen.cluster`)
+		return err == nil && epoch > before
+	})
+	d.verify("the crash")
 }
 
 // TestGroupsSurviveADeploy adds brokers, restarts each and kills one, under running groups.

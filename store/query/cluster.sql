@@ -10,10 +10,11 @@ SELECT r.status, (r.broker).id, (r.broker).instance, (r.broker).host, (r.broker)
 
 -- name: broker_heartbeat
 -- Broker $1, process $2, is alive. Answers how many heartbeats that makes, which a
--- database that lost commits knows less of, whether commits still reach the disk, and which
--- process answered: all can change under open connections. No row: the id is another's by now.
+-- database that lost commits knows less of, whether commits still reach the disk, which process
+-- answered, and whether the epoch's marker exists: all can change under open connections. No row: the id is another's by now.
 UPDATE brokers SET heartbeat_at = clock_timestamp(), beats = beats + 1 WHERE id = $1 AND instance = $2
-RETURNING beats, current_setting('fsync') = 'on' AND current_setting('full_page_writes') = 'on', pg_backend_pid()
+RETURNING beats, current_setting('fsync') = 'on' AND current_setting('full_page_writes') = 'on', pg_backend_pid(),
+          EXISTS (SELECT FROM epoch_marker WHERE one)
 
 -- name: broker_list
 -- The brokers with a heartbeat in the last $1 milliseconds, by id. One far ahead

@@ -26,8 +26,8 @@ SELECT l.scope, l.most, l.used::integer
  LIMIT 1
 
 -- name: incarnation_observe
--- The call of incarnation_observe_2.
-SELECT cluster_id, system_id, timeline, epoch FROM incarnation_observe_2($1)
+-- The call of incarnation_observe_3.
+SELECT cluster_id, system_id, timeline, epoch FROM incarnation_observe_3($1)
 
 -- name: server_check
 -- What must be known of a server before it is trusted, and what the settings named

@@ -48,11 +48,11 @@ UPDATE objects SET dirty_at = clock_timestamp() WHERE id = ANY (ARRAY(
 SELECT objects_close_1($1, $2)
 
 -- name: objects_due
--- Up to $1 closed objects that may be deleted. A restored dump has none, and a database without
--- authority only those of its own generation. Index: objects_closed.
+-- Up to $1 closed objects that may be deleted. A restored dump has none, nor has a clone that receives its
+-- source's lineage. A database without authority has only those of its own generation. Index: objects_closed.
 WITH own AS MATERIALIZED (
     SELECT (s.lineage->>'Generation')::uuid AS generation, (s.lineage->>'Authority')::boolean AS authority
-      FROM object_store s, cluster c WHERE s.home = object_store_home() AND (s.lineage->>'Epoch')::integer = c.epoch
+      FROM object_store s, cluster c, epoch_marker WHERE s.home = object_store_home() AND (s.lineage->>'Epoch')::integer = c.epoch
 )
 SELECT o.id, o.delete_at FROM objects o
  WHERE o.delete_at <= now() AND ((SELECT authority FROM own) OR o.generation = (SELECT generation FROM own))
@@ -128,6 +128,12 @@ SELECT s.lineage::text, s.owner, c.epoch, clock_timestamp() FROM object_store s,
 UPDATE object_store SET lineage = $2::text::jsonb
  WHERE lineage IS NOT DISTINCT FROM $1::text::jsonb AND owner = $3 AND (SELECT epoch FROM cluster) = $4 AND home = object_store_home()
 RETURNING true
+
+-- name: objects_lower_positions
+-- Lowers the WAL positions that this server has not reached. They are those of a clone's source, and
+-- standbys would hold their objects back. Locks: those rows, skipped if locked. Index: objects_closed.
+UPDATE objects SET closed_lsn = (SELECT object_wal_position())
+ WHERE id = ANY (ARRAY(SELECT id FROM objects WHERE delete_at IS NOT NULL AND closed_lsn > (SELECT object_wal_position()) FOR NO KEY UPDATE SKIP LOCKED))
 
 -- name: object_newest_inherited
 -- The newest object from before the first one that has a generation. It runs once, and scans all objects.

@@ -102,6 +102,15 @@ func (b backlog) awaitCheckpoints(t *testing.T, e *enginetest.Broker) {
 	})
 }
 
+// withBrokers runs a step with two new brokers. The reader learns of writes only from the database.
+func withBrokers(t *testing.T, name string, cfg store.Config, step func(t *testing.T, writer, reader *enginetest.Broker)) {
+	t.Helper()
+	open := func(t *testing.T) *enginetest.Broker { return enginetest.Open(t, storetest.OpenConfig(t, cfg)) }
+	if !t.Run(name, func(t *testing.T) { step(t, open(t), open(t)) }) {
+		t.FailNow()
+	}
+}
+
 // The standby lacks the primary's last commits, and uses their transaction ids again. The brokers keep
 // running, with positions in the feed that the standby has not reached.
 func TestLargeQueueIsDeliveredAfterAFailover(t *testing.T) {
@@ -146,15 +155,8 @@ func TestLargeQueueIsDeliveredAfterARestoreWithLowerTransactionIDs(t *testing.T)
 	}
 	skipTo(source, 1_000_000)
 	cfg := source.Config(t, nil)
-	// The reader learns of writes only from the database.
-	withBrokers := func(name string, test func(t *testing.T, writer, reader *enginetest.Broker)) {
-		open := func(t *testing.T) *enginetest.Broker { return enginetest.Open(t, storetest.OpenConfig(t, cfg)) }
-		if !t.Run(name, func(t *testing.T) { test(t, open(t), open(t)) }) {
-			t.FailNow()
-		}
-	}
 	var b backlog
-	withBrokers("before the dump", func(t *testing.T, writer, reader *enginetest.Broker) {
+	withBrokers(t, "before the dump", cfg, func(t *testing.T, writer, reader *enginetest.Broker) {
 		b = newBacklog(t, reader)
 		b.push(t, writer, "finished", 1)
 	})
@@ -165,7 +167,7 @@ func TestLargeQueueIsDeliveredAfterARestoreWithLowerTransactionIDs(t *testing.T)
 	target.Run(t, source.Run(t, nil, "pg_dump", "-Fc", "-n", cfg.Schema), "pg_restore", "--no-owner", "--exit-on-error", "-d", "postgres")
 	cfg.URL = target.URL
 
-	withBrokers("below the dump's ids", func(t *testing.T, writer, reader *enginetest.Broker) {
+	withBrokers(t, "below the dump's ids", cfg, func(t *testing.T, writer, reader *enginetest.Broker) {
 		if !enginetest.Query[bool](t, reader.DB, `SELECT pg_current_xact_id()::text::bigint < max(xact) FROM log_txns`) {
 			t.Fatal("the target's transaction ids are not lower")
 		}
@@ -177,9 +179,45 @@ func TestLargeQueueIsDeliveredAfterARestoreWithLowerTransactionIDs(t *testing.T)
 		b.push(t, writer, "later", 1)
 	})
 	skipTo(target, 1_000_000)
-	withBrokers("among the dump's ids", func(t *testing.T, writer, reader *enginetest.Broker) {
+	withBrokers(t, "among the dump's ids", cfg, func(t *testing.T, writer, reader *enginetest.Broker) {
 		b.push(t, writer, "last", 0)
 		b.drain(t, reader)
 		b.awaitCheckpoints(t, reader)
 	})
+}
+
+// The clone has the identity of its source, and checkpoints with transaction ids that it has yet to use.
+func TestLargeQueueIsDeliveredAfterAMoveToAClone(t *testing.T) {
+	t.Parallel()
+	for _, connectEarly := range []bool{false, true} {
+		t.Run(fmt.Sprint("connect before the clone has caught up: ", connectEarly), func(t *testing.T) {
+			t.Parallel()
+			source := storetest.NewServer(t, "wal_level=logical")
+			cfg := source.Config(t, nil)
+			var b backlog
+			withBrokers(t, "before the clone", cfg, func(t *testing.T, _, reader *enginetest.Broker) { b = newBacklog(t, reader) })
+			clone, moved := enginetest.NewClone(t, source), cfg
+			moved.URL = clone.URL
+			withBrokers(t, "beside the clone", cfg, func(t *testing.T, writer, reader *enginetest.Broker) {
+				if connectEarly { // as queen doctor does
+					clone.CatchUp(t)
+					storetest.OpenConfig(t, moved).Close()
+				}
+				enginetest.Psql(t, source, `DO $$ BEGIN FOR i IN 1..30000 LOOP PERFORM pg_current_xact_id(); COMMIT; END LOOP; END $$`)
+				b.push(t, writer, "finished", 1)
+				b.awaitCheckpoints(t, reader)
+			})
+			clone.Detach(t)
+			if enginetest.Psql(t, clone.Server, `SELECT bool_and(pg_snapshot_xmax(feed_position) > pg_current_xact_id()) FROM `+cfg.Schema+`.group_checkpoints`) != "t" {
+				t.Fatal("the checkpoints are not ahead of the clone's transaction ids")
+			}
+			withBrokers(t, "on the clone", moved, func(t *testing.T, writer, _ *enginetest.Broker) { b.push(t, writer, "later", 0) })
+			withBrokers(t, "after a restart", moved, func(t *testing.T, writer, reader *enginetest.Broker) {
+				b.drain(t, reader)
+				b.push(t, writer, "finished", 2)
+				b.drain(t, reader)
+				b.awaitCheckpoints(t, reader)
+			})
+		})
+	}
 }

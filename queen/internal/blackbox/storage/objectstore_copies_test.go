@@ -235,3 +235,42 @@ func TestMoveByLogicalReplication(t *testing.T) {
 	moved.Want(strings.HasSuffix(moved.Rows(), "4*"), true)
 	enginetest.CreateTopic(t, moved.Broker, "new", 1)
 }
+
+// A clone counts as the store's owner, like a promoted standby. The lineage decides whether it may delete.
+func TestCloneTakesTheStoreOverOnlyWhenItsSourceHasStopped(t *testing.T) {
+	t.Parallel()
+	source := openCluster(t, "wal_level=logical")
+	source.push(10, "a")
+	source.Must(source.Close(t.Context()))
+	clone := enginetest.NewClone(t, source.server)
+	cfg := source.DB.Config()
+	cfg.URL = clone.URL
+	early := storetest.OpenConfig(t, cfg)
+
+	source.fixture = source.at(source.server.URL)
+	for range 3 { // so that the source's WAL is ahead
+		source.Exec(`UPDATE cluster SET registrations = registrations; SELECT pg_switch_wal()`)
+	}
+	source.push(10, "b")
+	source.DeleteBefore(2)
+	source.renew()
+	source.Must(source.Close(t.Context()))
+	source.Exec(`UPDATE objects SET delete_at = '2020-01-01'`)
+	clone.CatchUp(t)
+	due, _, err := early.DueObjects(t.Context(), 10)
+	source.Want([]any{len(source.files()) > 0, len(due), err}, "[true 0 <nil>]")
+
+	clone.Detach(t)
+	enginetest.Psql(t, clone.Server, `SELECT pg_create_physical_replication_slot('standby', true)`)
+	moved := source.at(clone.URL)
+	moved.Want(moved.Objects.Problem(), "<nil>")
+	moved.renew()
+	moved.Exec(`SELECT pg_replication_slot_advance('standby', pg_current_wal_lsn())`)
+	moved.collect()
+	moved.Want(moved.files(), "[]")
+
+	back := source.at(source.server.URL)
+	back.renew()
+	back.collect()
+	back.Want(back.ObjectStore().Deletion.Lost, true)
+}

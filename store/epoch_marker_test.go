@@ -1,0 +1,132 @@
+package store_test
+
+import (
+	"sync"
+	"testing"
+
+	"github.com/google/uuid"
+
+	"queenmq/store"
+	"queenmq/store/storetest"
+)
+
+// simulateCrash has the effects of a crash recovery that concern a DB: it empties the unlogged table and
+// ends the connections. TestServerThatStoppedIsUnavailableAndFoundAgain causes a real one.
+func simulateCrash(t *testing.T, db *store.DB) {
+	t.Helper()
+	exec(t, storetest.Pool(t, db), `DELETE FROM epoch_marker`)
+	db.Reconnect()
+}
+
+func TestCrashBeginsOneEpochThatKeepsKafkaGroups(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	pool := storetest.Pool(t, db)
+	before, validFrom := db.Incarnation().Epoch, query[int32](t, pool, `SELECT group_records_valid_from FROM cluster`)
+	_, lost, err := db.EnsurePartition(t.Context(), "q", "lost")
+	if err != nil {
+		t.Fatal(err)
+	}
+	exec(t, pool, `DELETE FROM log_partitions; SELECT setval('log_partitions_id_seq', 1, false)`)
+	simulateCrash(t, db)
+
+	epochs := make([]int32, 6)
+	var wg sync.WaitGroup
+	for i := range epochs {
+		wg.Go(func() {
+			other, err := store.Open(t.Context(), db.Config())
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			defer other.Close()
+			epochs[i] = other.Incarnation().Epoch
+		})
+	}
+	wg.Wait()
+	for _, epoch := range epochs {
+		if stored := query[int32](t, pool, `SELECT epoch FROM cluster`); epoch != stored || epoch <= before {
+			t.Fatalf("connections found the epochs %v, and %d is stored; want a single one above %d", epochs, stored, before)
+		}
+	}
+	if got := query[int32](t, pool, `SELECT group_records_valid_from FROM cluster`); got != validFrom {
+		t.Errorf("the stored members of Kafka groups are valid from epoch %d, want %d as before", got, validFrom)
+	}
+	if _, p, err := db.EnsurePartition(t.Context(), "q", "new"); err != nil || p.ID <= lost.ID {
+		t.Errorf("a new partition got the id %d, %v; want one above the lost %d", p.ID, err, lost.ID)
+	}
+}
+
+// A broker's connections stay open if the marker is deleted by logical replication. So do those of a
+// released broker that has reconnected after a crash, before a new one began the epoch.
+func TestHeartbeatLeavesAnEpochThatHasEnded(t *testing.T) {
+	t.Parallel()
+	for name, end := range map[string]func(*testing.T, *store.DB){
+		"a replicated heartbeat": func(t *testing.T, db *store.DB) {
+			exec(t, storetest.Pool(t, db), `BEGIN; SET LOCAL session_replication_role = replica; UPDATE brokers SET beats = beats; COMMIT`)
+		},
+		"another broker has begun the next": func(t *testing.T, db *store.DB) {
+			exec(t, storetest.Pool(t, db), `DELETE FROM epoch_marker`)
+			storetest.Open(t, db)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			db, b := storetest.Isolated(t), broker()
+			id, err := db.Register(t.Context(), b, store.AnyBrokerID, uuid.UUID{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			epochAfterHeartbeat := func() int32 {
+				if ok, err := db.Heartbeat(t.Context(), id, b.Instance); !ok || err != nil {
+					t.Fatalf("heartbeat: %v, %v", ok, err)
+				}
+				if _, err := db.CatalogVersion(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+				return db.Incarnation().Epoch
+			}
+			before := epochAfterHeartbeat()
+			end(t, db)
+			after := epochAfterHeartbeat()
+			if later := epochAfterHeartbeat(); after <= before || later != after {
+				t.Errorf("the epochs are %d, %d and %d; want one change", before, after, later)
+			}
+			if got := query[int32](t, storetest.Pool(t, db), `SELECT group_records_valid_from FROM cluster`); got > before {
+				t.Errorf("the stored members of Kafka groups are valid only from epoch %d", got)
+			}
+		})
+	}
+}
+
+func TestNewEpochRestartsOnlyForeignCheckpoints(t *testing.T) {
+	t.Parallel()
+	const ahead = `(pg_current_xact_id()::text::bigint + 1000000000)`
+	for name, test := range map[string]struct {
+		change  string
+		foreign bool
+	}{
+		"own ids":                  {`SELECT`, false},
+		"a checkpoint ahead":       {`UPDATE group_checkpoints SET feed_position = format('%1$s:%1$s:', ` + ahead + `)::pg_snapshot`, true},
+		"a block checkpoint ahead": {`UPDATE block_checkpoints SET feed_position = format('%1$s:%1$s:', ` + ahead + `)::pg_snapshot`, true},
+		"only a feed entry ahead":  {`UPDATE log_txns SET xact = ` + ahead + ` WHERE end_offset = 1`, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newCheckpointed(t)
+			c.exec(`INSERT INTO block_checkpoints VALUES ($1, 'basis', pg_current_snapshot(), 4, 4, now())`, c.queue)
+			c.exec(writeEntrySQL, c.p[:1])
+			c.exec(test.change)
+			simulateCrash(t, c.db)
+			if _, checked := c.scan(func() {}); checked >= len(c.p) != test.foreign {
+				t.Errorf("the scan checked %d of %d partitions", checked, len(c.p))
+			}
+			c.exec(writeEntrySQL, c.p[1:2])
+			c.want(c.p[:2]...)
+			got := query[[]bool](t, c.pool, `SELECT ARRAY[basis <> 'basis', pg_snapshot_xmax(feed_position) <= pg_current_xact_id()] FROM block_checkpoints`)
+			if got[0] != test.foreign || !got[1] {
+				t.Errorf("all blocks are visited again: %v; their checkpoint has this server's ids: %v", got[0], got[1])
+			}
+		})
+	}
+}
