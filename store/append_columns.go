@@ -54,6 +54,14 @@ func partitionIDs(segs []Segment) []int64 {
 	return column(segs, func(s *Segment) int64 { return s.Partition })
 }
 
+func topicIDs(segs []Segment) pgbinary.UUIDArray {
+	return column(segs, func(s *Segment) [16]byte { return s.TopicID })
+}
+
+func partitionNames(segs []Segment) []string {
+	return column(segs, func(s *Segment) string { return s.PartitionName })
+}
+
 func partitionCounts(segs []Segment) []int32 {
 	return column(segs, func(s *Segment) int32 { return s.PartitionCount })
 }
@@ -73,6 +81,8 @@ func segmentArgs(segs []Segment, epoch int32, data any, more namedArgs) namedArg
 		c.addSegment(&segs[i], int32(i+1), segs[i].Epoch == epoch)
 	}
 	return slices.Concat(namedArgs{
+		{"topic", topicIDs(segs)},
+		{"name", partitionNames(segs)},
 		{"epoch", epoch},
 		{"known", c.known},
 		{"id_hi", c.idHi},

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgtype"
+
 	"queenmq/store/internal/pgbinary"
 )
 
@@ -13,9 +15,9 @@ type fastColumns struct {
 	partition, base, end, idHi, idLo, maxTS, uidHi []int64
 	window, count, records, size                   []int32
 	dataAt, hashesAt, uidSegment                   []int32
-	source                                         []string
+	name, source                                   []string
 	header                                         [][]byte
-	hashes                                         pgbinary.UUIDArray
+	topic, hashes                                  pgbinary.UUIDArray
 	producers                                      producerColumns
 	txnAt                                          []int32 // nil unless a transaction has ids
 	txnOffsets, txnProducers                       []int64
@@ -28,6 +30,7 @@ func newFastColumns(segs []Segment) *fastColumns {
 		partition: int8s(), base: int8s(), end: int8s(), idHi: int8s(), idLo: int8s(), maxTS: int8s(),
 		window: int4s(), count: int4s(), records: int4s(), size: int4s(), source: make([]string, n), header: make([][]byte, n),
 		dataAt: make([]int32, n+1), hashesAt: make([]int32, n+1), hashes: pgbinary.UUIDArray{},
+		topic: topicIDs(segs), name: partitionNames(segs),
 	}
 	for i := range segs {
 		s := &segs[i]
@@ -79,9 +82,11 @@ func (c *fastColumns) args(epoch int32, data any) []any {
 		txns, opens = p.txn, p.opens
 	}
 	return appendFastSQL.bind(namedArgs{
+		{"partition", c.partition},
+		{"topic", c.topic},
+		{"name", c.name},
 		{"epoch", epoch},
 		{"as_of", time.UnixMicro(c.asOf)},
-		{"partition", c.partition},
 		{"base", c.base},
 		{"end", c.end},
 		{"id_hi", c.idHi},
@@ -129,9 +134,11 @@ func (c *fastColumns) argsOfOne(epoch int32, data any) []any {
 		pid, pidEpoch = p.id[0], p.epoch[0]
 	}
 	return appendOneSQL.bind(namedArgs{
+		{"partition", c.partition[0]},
+		{"topic", pgtype.UUID{Bytes: c.topic[0], Valid: true}},
+		{"name", c.name[0]},
 		{"epoch", epoch},
 		{"as_of", time.UnixMicro(c.asOf)},
-		{"partition", c.partition[0]},
 		{"base", c.base[0]},
 		{"end", c.end[0]},
 		{"id_hi", c.idHi[0]},

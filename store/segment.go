@@ -5,11 +5,17 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/google/uuid"
 )
 
 // Segment is the data that a call of Append stores in one partition.
 type Segment struct {
 	Partition int64
+	// TopicID and PartitionName identify the partition that the caller means. If Partition is another
+	// one, the segment gets SegmentGone. A zero TopicID is not checked.
+	TopicID       uuid.UUID
+	PartitionName string
 	// Epoch is the database epoch in which Known, Verified and Suspects were computed. A connection
 	// in another epoch ignores them and does a full search.
 	Epoch int32
@@ -108,7 +114,7 @@ const (
 	SegmentAlready       SegmentStatus = 1 // by an earlier attempt of this call
 	SegmentDuplicates    SegmentStatus = 2 // nothing written; Dups lists the duplicates
 	SegmentWindowChanged SegmentStatus = 3 // nothing written: the window, source or partition count differs; see WindowSeconds
-	SegmentGone          SegmentStatus = 4 // the queue or the partition was deleted
+	SegmentGone          SegmentStatus = 4 // the queue or the partition was deleted, or its id now belongs to another
 	SegmentBusy          SegmentStatus = 5 // the call did not wait for the partition or an id, or an earlier segment has one of its ids
 	SegmentEmpty         SegmentStatus = 6 // every part was left out
 	SegmentSkipped       SegmentStatus = 7 // AppendFast wrote nothing and knows nothing; use Append

@@ -259,6 +259,8 @@ func fireArgs(timers []FiringTimer, epoch int32, wait time.Duration) []any {
 		{"lo", lo},
 		{"epoch", epoch},
 		{"partition", partition},
+		{"topic", pgbinary.UUIDArray(column(timers, func(t *FiringTimer) [16]byte { return t.Segment.TopicID }))},
+		{"name", column(timers, func(t *FiringTimer) string { return t.Segment.PartitionName })},
 		{"known", known},
 		{"window", window},
 		{"verified", verified},

@@ -1,11 +1,12 @@
--- Appends, atomic multi-writes and the outbox.
+-- Appends, atomic multi-writes and the outbox. Each append passes its partitions through partition_verified_1.
 
 -- name: append
 -- The call of append_4, segments in order. See schema/functions/append_4.sql.
 SELECT status, base_offset, end_offset, next_offset, log_start, window_seconds, created_at,
        part_verdicts, part_offsets, dup_index, dup_offset, dup_hi, dup_lo, dup_compacted, open_from, last_abort, dup_partition, dup_name
   FROM append_4(
-       p_epoch => @epoch, p_wait => @wait, p_partition => @partition, p_known => @known, p_id_hi => @id_hi,
+       p_partition => (SELECT ids FROM partitions_verified_1(@partition, @topic, @name)),
+       p_epoch => @epoch, p_wait => @wait, p_known => @known, p_id_hi => @id_hi,
        p_id_lo => @id_lo, p_window => @window, p_source => @source, p_verified => @verified, p_header => @header,
        p_data => @data, p_parts => @parts, p_hashed => @hashed, p_withheld => @withheld, p_repeats => @repeats,
        p_hashes => @hashes, p_ttls => @ttls, p_withheld_hashes => @withheld_hashes, p_part_bytes => @part_bytes,
@@ -20,7 +21,8 @@ SELECT status, base_offset, end_offset, next_offset, log_start, window_seconds, 
 -- The call of append_fast_2.
 SELECT segments, log_starts, created_ats, open_froms, last_aborts
   FROM append_fast_2(
-       p_epoch => @epoch, p_as_of => @as_of, p_partition => @partition, p_base => @base, p_end => @end,
+       p_partition => (SELECT ids FROM partitions_verified_1(@partition, @topic, @name)),
+       p_epoch => @epoch, p_as_of => @as_of, p_base => @base, p_end => @end,
        p_id_hi => @id_hi, p_id_lo => @id_lo, p_window => @window, p_source => @source, p_count => @count,
        p_records => @records, p_size => @size, p_max_ts => @max_ts, p_header => @header, p_data => @data,
        p_data_at => @data_at, p_hashes => @hashes, p_hashes_at => @hashes_at, p_uid_segment => @uid_segment,
@@ -33,7 +35,8 @@ SELECT segments, log_starts, created_ats, open_froms, last_aborts
 -- The call of append_one_2.
 SELECT log_start, created_at, open_from, last_abort
   FROM append_one_2(
-       p_epoch => @epoch, p_as_of => @as_of, p_partition => @partition, p_base => @base, p_end => @end,
+       p_partition => (SELECT id FROM partition_verified_1(@partition, @topic, @name)),
+       p_epoch => @epoch, p_as_of => @as_of, p_base => @base, p_end => @end,
        p_id_hi => @id_hi, p_id_lo => @id_lo, p_window => @window, p_source => @source, p_count => @count,
        p_records => @records, p_size => @size, p_max_ts => @max_ts, p_header => @header, p_data => @data,
        p_hashes => @hashes, p_uid_hi => @uid_hi, p_pid => @pid, p_pid_epoch => @pid_epoch, p_first_seqs => @first_seqs,
@@ -42,8 +45,9 @@ SELECT log_start, created_at, open_from, last_abort
 -- name: transaction
 -- The call of transaction_5.
 SELECT transaction_5(
+       p_partition => (SELECT ids FROM partitions_verified_1(@partition, @topic, @name)),
        p_call => @call, p_repeat => @repeat, p_kv => @kv, p_timers => @timers, p_acks => @acks,
-       p_acked_max => @acked_max, p_new => @new, p_epoch => @epoch, p_partition => @partition, p_known => @known,
+       p_acked_max => @acked_max, p_new => @new, p_epoch => @epoch, p_known => @known,
        p_id_hi => @id_hi, p_id_lo => @id_lo, p_window => @window, p_source => @source, p_verified => @verified,
        p_header => @header, p_data => @data, p_parts => @parts, p_hashed => @hashed, p_withheld => @withheld,
        p_repeats => @repeats, p_hashes => @hashes, p_ttls => @ttls, p_withheld_hashes => @withheld_hashes,
@@ -107,7 +111,8 @@ SELECT json_build_object(
 -- Locks: those of outbox_claim_1, then of append_4. Index: outbox_pending_pkey.
 WITH appended AS MATERIALIZED (
     SELECT * FROM append_4(
-        p_epoch => @epoch, p_wait => false, p_partition => outbox_claim_1(@rows, @partition, @wait), p_known => @known,
+        p_partition => outbox_claim_1(@rows, (SELECT ids FROM partitions_verified_1(@partition, @topic, @name)), @wait),
+        p_epoch => @epoch, p_wait => false, p_known => @known,
         p_id_hi => @id_hi, p_id_lo => @id_lo, p_window => @window, p_source => @source, p_verified => @verified,
         p_header => @header, p_data => @data, p_parts => @parts, p_hashed => @hashed, p_withheld => @withheld,
         p_repeats => @repeats, p_hashes => @hashes, p_ttls => @ttls, p_withheld_hashes => @withheld_hashes,

@@ -85,7 +85,8 @@ SELECT t.queue, t.timer_key, t.partition, t.txn, t.payload, t.record_key, t.head
 -- The call of timers_fire_4, segments in order: see schema/functions/timers_fire_4.sql.
 SELECT status, base_offset, end_offset, next_offset, log_start, window_seconds, created_at, open_from, last_abort
   FROM timers_fire_4(
-       p_queue => @queue, p_key => @key, p_hi => @hi, p_lo => @lo, p_epoch => @epoch, p_partition => @partition,
+       p_partition => (SELECT ids FROM partitions_verified_1(@partition, @topic, @name)),
+       p_queue => @queue, p_key => @key, p_hi => @hi, p_lo => @lo, p_epoch => @epoch,
        p_known => @known, p_window => @window, p_verified => @verified, p_header => @header, p_data => @data,
        p_hash => @hash, p_bytes => @bytes, p_size => @size, p_max_ts => @max_ts, p_uid_hi => @uid_hi,
        p_uid_lo => @uid_lo, p_span_segment => @span_segment, p_span_from => @span_from, p_span_to => @span_to,

@@ -79,7 +79,8 @@ func (w *Writer) prepare(ctx context.Context, f *flush) {
 			}
 		}
 	}
-	f.call.Partition, f.call.Known, f.call.Epoch = f.p.ID, m.Next, m.Epoch
+	f.call.Partition, f.call.TopicID, f.call.PartitionName = f.p.ID, f.p.Queue.Topic, f.p.Name
+	f.call.Known, f.call.Epoch = m.Next, m.Epoch
 	f.call.IDHi, f.call.IDLo = f.base.Hi, f.base.Lo
 	f.call.Window, f.call.Verified = int32(window), hint.Verified
 	f.call.AsOf = hint.AsOf
