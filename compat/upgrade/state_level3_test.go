@@ -28,9 +28,8 @@ func (r release) args(t *testing.T) []string {
 
 // level3State is the unfinished work of features up to level 3.
 type level3State struct {
-	address   atomic.Value // of the broker that producer talks to
-	producer  *kgo.Client  // has an open transaction
-	unordered any          // leased messages, of which the second is acknowledged
+	producer  *movingProducer // has an open transaction
+	unordered any             // leased messages, of which the second is acknowledged
 	member    kmsg.HeartbeatRequest
 	merged    []string
 }
@@ -87,18 +86,37 @@ func (n node) acceptShared(t *testing.T) string {
 	return string(fetches.Records()[0].Value)
 }
 
+// movingProducer is a transactional producer that can continue at another broker.
+type movingProducer struct {
+	*kgo.Client
+	address atomic.Value // of the broker that it talks to
+}
+
+func newMovingProducer(t *testing.T, n node, id string) *movingProducer {
+	t.Helper()
+	p := &movingProducer{}
+	p.address.Store(n.Kafka)
+	p.Client = n.kafka(t, kgo.TransactionalID(id), kgo.TransactionTimeout(7*timeout), kgo.MaxVersions(kversion.V4_0_0()),
+		kgo.Dialer(func(ctx context.Context, network, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, network, p.address.Load().(string))
+		}))
+	return p
+}
+
+// abortAndBegin aborts a transaction with one record, and leaves the next open with another.
+func (p *movingProducer) abortAndBegin(t *testing.T, aborted, open *kgo.Record) {
+	t.Helper()
+	check(t, p.BeginTransaction(), p.ProduceSync(t.Context(), aborted).FirstErr(), p.EndTransaction(t.Context(), kgo.TryAbort))
+	check(t, p.BeginTransaction(), p.ProduceSync(t.Context(), open).FirstErr())
+}
+
 // openTransaction aborts one transaction, and leaves the next open with a record and an offset.
 func (s *level3State) openTransaction(t *testing.T, n node) {
 	t.Helper()
 	ctx := t.Context()
 	n.call(t, "POST /api/v1/resources/queues/payments", `{"partitions":1}`)
-	s.address.Store(n.Kafka)
-	s.producer = n.kafka(t, kgo.TransactionalID("open"), kgo.TransactionTimeout(7*timeout), kgo.MaxVersions(kversion.V4_0_0()),
-		kgo.Dialer(func(ctx context.Context, network, _ string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, network, s.address.Load().(string))
-		}))
-	check(t, s.producer.BeginTransaction(), s.producer.ProduceSync(ctx, record("payments", "k", "aborted")).FirstErr(), s.producer.EndTransaction(ctx, kgo.TryAbort))
-	check(t, s.producer.BeginTransaction(), s.producer.ProduceSync(ctx, record("payments", "k", "committed")).FirstErr())
+	s.producer = newMovingProducer(t, n, "open")
+	s.producer.abortAndBegin(t, record("payments", "k", "aborted"), record("payments", "k", "committed"))
 	id, epoch, idErr := s.producer.ProducerID(ctx)
 	_, addErr := (&kmsg.AddOffsetsToTxnRequest{TransactionalID: "open", ProducerID: id, ProducerEpoch: epoch, Group: "paying"}).RequestWith(ctx, s.producer)
 	_, err := (&kmsg.TxnOffsetCommitRequest{
@@ -111,7 +129,7 @@ func (s *level3State) openTransaction(t *testing.T, n node) {
 func (s *level3State) resume(t *testing.T, n node, db database) {
 	t.Helper()
 	ctx, client := t.Context(), n.kafka(t)
-	s.address.Store(n.Kafka)
+	s.producer.address.Store(n.Kafka)
 	check(t, s.producer.EndTransaction(ctx, kgo.TryCommit))
 	equal(t, "committed records", n.consume(t, "payments", "%s"), "[committed]")
 	offsets, err := kadm.NewClient(client).FetchOffsets(ctx, "paying")

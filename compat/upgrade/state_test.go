@@ -26,6 +26,7 @@ type state struct {
 	producerID int64
 	level3     *level3State // nil for an earlier release
 	level4     *level4State // likewise
+	level5     *level5State
 }
 
 // storeState fills every table of the released schema through the broker's APIs. A running
@@ -38,6 +39,9 @@ func storeState(t *testing.T, r release, n node, db database) state {
 	}
 	if r.featureLevel >= 4 {
 		s.level4 = storeLevel4State(t, n)
+	}
+	if r.featureLevel >= 5 {
+		s.level5 = storeLevel5State(t, n, db)
 	}
 	db.exec(t, `INSERT INTO group_activity VALUES ('members', now()) ON CONFLICT DO NOTHING`) // a broker writes this table too rarely to wait for it
 	for _, table := range db.column(t, `SELECT tablename::text FROM pg_tables WHERE schemaname = 'queen' AND tablename <> 'outbox_pending'`) {
@@ -219,5 +223,8 @@ func (s state) resume(t *testing.T, n node, db database) {
 	}
 	if s.level4 != nil {
 		s.level4.resume(t, n, db)
+	}
+	if s.level5 != nil {
+		s.level5.resume(t, n)
 	}
 }
