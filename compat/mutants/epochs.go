@@ -7,7 +7,7 @@ func init() {
 	const (
 		observe  = "store/schema/functions/incarnation_observe_3.sql"
 		verified = "store/schema/functions/partition_verified_1.sql"
-		marker   = "store/schema/0046_epoch_marker.sql"
+		marker   = "store/schema/0047_epoch_marker.sql"
 		writes   = "./queen/internal/blackbox/write"
 		refused  = "TestAppendIsRefusedIfItsPartitionID"
 		foreign  = "TestNewEpochRestartsOnlyForeign"
