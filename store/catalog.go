@@ -16,6 +16,7 @@ var (
 	queueFindSQL        = statement("queue_find")
 	queueChangedSQL     = statement("queue_changed")
 	queueCreateSQL      = statement("queue_create")
+	topicToQueueSQL     = statement("topic_to_queue")
 	queueFirstIDSQL     = statement("queue_first_id")
 	queueDeleteSQL      = statement("queue_delete")
 	partitionEnsureSQL  = statement("partition_ensure")
@@ -41,7 +42,7 @@ type QueueRow struct {
 	DeletedAt *time.Time `json:"deleted_at"` // only ChangedQueues and DeleteQueue return such rows
 
 	FormerCounts []int `json:"former_counts"` // the partition counts before each AddPartitions
-	AutoCreated  bool  `json:"auto_created"`  // as in NewQueue, until PrepareFirstID
+	AutoCreated  bool  `json:"auto_created"`  // as in NewQueue, until PrepareFirstID or ConvertUnusedTopic
 	Mirrored     bool  `json:"mirrored"`      // see Mirror
 	// FreeNumbers counts the numbers below Partitions that deleted partitions have left free.
 	FreeNumbers int `json:"free_numbers"`
@@ -152,7 +153,7 @@ type NewQueue struct {
 	Fixed      bool
 	Partitions int // 0 unless Fixed is set
 	QueueOptions
-	AutoCreated bool // created by a lookup; see PrepareFirstID
+	AutoCreated bool // created by a lookup; see PrepareFirstID and ConvertUnusedTopic
 	// Level is the feature level that the options need. Creating the queue raises the cluster to it,
 	// or fails with ErrOlderBroker.
 	Level FeatureLevel
@@ -161,18 +162,32 @@ type NewQueue struct {
 // CreateQueue creates a queue with the partitions "0" to "n-1", or returns ErrExists. A retry with
 // the same call id returns the first attempt's result.
 func (db *DB) CreateQueue(ctx context.Context, call uuid.UUID, q NewQueue) (QueueRow, error) {
-	if q.Configs == nil {
-		q.Configs = map[string]string{}
-	}
-	if q.RetentionGroups == nil {
-		q.RetentionGroups = []string{}
-	}
 	row, err := found(writeAtLevel(ctx, db, db.admin, q.Level, "create queue", pgx.RowTo[*QueueRow], queueCreateSQL,
-		call, q.Name, q.Fixed, q.Partitions, q.QueueOptions, q.AutoCreated))
+		call, q.Name, q.Fixed, q.Partitions, q.withoutNulls(), q.AutoCreated))
 	if errors.Is(err, ErrNotFound) {
 		return row, fmt.Errorf("create queue %q: %w", q.Name, ErrExists)
 	}
 	return row, optionsError(err)
+}
+
+// withoutNulls returns options that SQL can store.
+func (o QueueOptions) withoutNulls() QueueOptions {
+	if o.Configs == nil {
+		o.Configs = map[string]string{}
+	}
+	if o.RetentionGroups == nil {
+		o.RetentionGroups = []string{}
+	}
+	return o
+}
+
+// ConvertUnusedTopic turns an auto-created topic into an HTTP queue with default options, and creates
+// the named partition. It does nothing if the topic has been written to, or no longer has the options
+// with which it was created. It is idempotent.
+func (db *DB) ConvertUnusedTopic(ctx context.Context, queueID int64, partition string, created QueueOptions) error {
+	_, err := writeRows(ctx, db, db.admin, "turn an unused topic into a queue", pgx.RowTo[bool], topicToQueueSQL,
+		queueID, partition, created.withoutNulls(), DefaultQueueOptions().withoutNulls())
+	return err
 }
 
 // PrepareFirstID gives an auto-created topic a dedup window, unless it has been configured or

@@ -67,6 +67,7 @@ type NewQueue struct {
 	Options    QueueOptions
 	// AutoCreated marks a topic that a lookup created. It gets the default dedup window if it is
 	// not configured and its first write is a push with an id.
+	// A push with a partition name turns it into a queue, unless it has been written or configured.
 	AutoCreated bool
 }
 

@@ -44,6 +44,10 @@ SELECT r FROM queue_create_4($1, $2, $3, $4, $5, $6) r
 -- The call of queue_first_id_1.
 SELECT queue_first_id_1($1, $2)
 
+-- name: topic_to_queue
+-- The call of topic_to_queue_1.
+SELECT topic_to_queue_1($1, $2, $3, $4)
+
 -- name: queue_delete
 -- The call of queue_delete_1.
 SELECT queue_json_1(queue_delete_1($1, $2))

@@ -7,6 +7,7 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/queueopt"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -15,7 +16,7 @@ import (
 type Routing struct {
 	Count        int   // partitions of a topic; 0 for an HTTP queue
 	FormerCounts []int // the count before each growth
-	AutoCreated  bool  // PrepareFirstID has yet to run
+	AutoCreated  bool  // PrepareFirstID or ConvertUnusedTopic may still change the topic
 
 	// GrowthAge is a lower bound on the seconds since the last growth, by the database's clock.
 	GrowthAge atomic.Int64
@@ -35,6 +36,17 @@ func (c *Catalog) PrepareFirstID(ctx context.Context, q *Queue) error {
 		return c.db.PrepareFirstID(ctx, q.ID, model.DefaultDedupWindowSeconds)
 	}); err != nil {
 		return dbcall.Wrap("set the default dedup window", err)
+	}
+	return c.ReloadNamed(ctx, q.Name())
+}
+
+// ConvertUnusedTopic turns an auto-created topic into a queue that has the named partition, unless it has
+// been configured or written to. Otherwise a mere lookup would make every push with a partition name fail.
+func (c *Catalog) ConvertUnusedTopic(ctx context.Context, q *Queue, partition string) error {
+	if err := c.Retry(ctx, func(ctx context.Context) error {
+		return c.db.ConvertUnusedTopic(ctx, q.ID, partition, optionsRow(queueopt.TopicOptions()))
+	}); err != nil {
+		return dbcall.Wrap("turn an unused topic into a queue", err)
 	}
 	return c.ReloadNamed(ctx, q.Name())
 }

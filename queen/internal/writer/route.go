@@ -9,6 +9,7 @@ import (
 
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/queueopt"
 	"queenmq/queen/internal/record"
@@ -73,7 +74,7 @@ func (w *Writer) Route(ctx context.Context, msgs []queentype.Message, mode Route
 		if name := msgs[i].Queue; i == 0 || name != msgs[i-1].Queue {
 			v = views[name]
 			if v == nil {
-				v = w.viewQueue(ctx, name, mode)
+				v = w.viewQueue(ctx, msgs[i:], mode)
 				views[name] = v
 			}
 		}
@@ -108,11 +109,13 @@ func (v *queueView) routeRepeatsToFirst() {
 	}
 }
 
-func (w *Writer) viewQueue(ctx context.Context, name string, mode RouteMode) *queueView {
+// viewQueue returns the view of the queue of msgs[0].
+func (w *Writer) viewQueue(ctx context.Context, msgs []queentype.Message, mode RouteMode) *queueView {
+	name := msgs[0].Queue
 	if err := model.ValidateTarget(name); err != nil {
 		return &queueView{err: err}
 	}
-	q, err := w.catalog.QueueUnchecked(ctx, queentype.QueueRef{Name: name})
+	q, err := w.queueFor(ctx, msgs)
 	if err == nil && mode != RoutePreview {
 		err = w.catalog.RequireWritable(ctx, q)
 	}
@@ -127,6 +130,28 @@ func (w *Writer) viewQueue(ctx context.Context, name string, mode RouteMode) *qu
 	// A timer that is only being scheduled is no original yet.
 	wide := o.DedupQueueWide && o.DedupWindowSeconds > 0 && mode != RoutePreview
 	return &queueView{queue: q, routing: routing, basis: basisOf(routing, o), wide: wide}
+}
+
+// queueFor looks up the queue of msgs[0]. If that is an unused auto-created topic, and a message names a
+// partition that it lacks, it becomes a queue first. This holds in every mode, so that a timer that was
+// accepted can also fire.
+func (w *Writer) queueFor(ctx context.Context, msgs []queentype.Message) (*catalog.Queue, error) {
+	ref := queentype.QueueRef{Name: msgs[0].Queue}
+	q, err := w.catalog.QueueUnchecked(ctx, ref)
+	if err != nil || !q.Routing.Load().AutoCreated {
+		return q, err
+	}
+	for i := range msgs {
+		m := &msgs[i]
+		if m.Queue != ref.Name || m.Partition == "" || q.PartitionByName(m.Partition) != nil || message.Validate(m) != nil {
+			continue
+		}
+		if err := w.catalog.ConvertUnusedTopic(ctx, q, m.Partition); err != nil {
+			return nil, err
+		}
+		return w.catalog.QueueUnchecked(ctx, ref)
+	}
+	return q, nil
 }
 
 // route fills in r for msgs[0]. The missing partitions of the other messages are created with its own.

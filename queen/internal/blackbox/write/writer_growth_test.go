@@ -76,14 +76,15 @@ var writePaths = map[string]func(unpolled, []queen.Message){
 	"timer": func(e unpolled, msgs []queen.Message) {
 		var ops []queen.TimerOp
 		for i, m := range msgs {
-			ops = append(ops, queen.TimerOp{Queue: m.Queue, Key: strconv.Itoa(i), ID: m.ID, Payload: m.Value})
+			ops = append(ops, queen.TimerOp{Queue: m.Queue, Partition: m.Partition, Key: strconv.Itoa(i), ID: m.ID, Payload: m.Value})
 		}
 		enginetest.Schedule(e.T, e.Broker, ops...)
 		enginetest.UntilFired(e.T, e.Broker, msgs[0].Queue)
 	},
 	"outbox": func(e unpolled, msgs []queen.Message) {
 		for _, m := range msgs {
-			e.Exec(`SELECT push($1, '1'::jsonb, transaction_id => NULLIF($2, ''), key => NULLIF($3, ''))`, m.Queue, string(m.ID), string(m.Key))
+			e.Exec(`SELECT push($1, '1'::jsonb, transaction_id => NULLIF($2, ''), key => NULLIF($3, ''), partition_name => NULLIF($4, ''))`,
+				m.Queue, string(m.ID), string(m.Key), m.Partition)
 		}
 		poll.Until(e.T, "the outbox is empty", func() bool { return e.Count("outbox_pending") == 0 })
 	},

@@ -1,0 +1,90 @@
+package write_test
+
+import (
+	"errors"
+	"testing"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/store/storetest"
+)
+
+// lookUp creates a topic as a Metadata request does, and has other cache it.
+func (e unpolled) lookUp(name string, other unpolled) queen.Queue {
+	e.T.Helper()
+	e.Must(enginetest.ErrorOf(e.CreateQueue(e.T.Context(), queen.NewQueue{Name: name, Partitions: 2, Options: queen.TopicOptions(), AutoCreated: true})))
+	return enginetest.LookUpQueue(e.T, other.Broker, name).Queue
+}
+
+func TestPushWithAPartitionNameTurnsAnUnusedTopicIntoAQueue(t *testing.T) {
+	t.Parallel()
+	a, b := openUnpolled(t)
+	a.Must(a.SetTopicDefaults(t.Context(), map[string]*queen.TopicDefault{"retention.ms": { // a default does not configure the topic
+		Value: "60000", Options: queen.OptionsPatch{RetentionMs: new(int64(60000))}, Builtin: queen.OptionsPatch{RetentionMs: new(queen.TopicOptions().RetentionMs)},
+	}}))
+	for name, write := range writePaths {
+		topic := a.lookUp(name, b)
+		msgs := []queen.Message{enginetest.Msg(name, "order-17", "created", "1"), enginetest.Msg(name, "", "other", "1")}
+		write(a, msgs)
+		write(b, msgs[1:]) // b still routes as for a topic
+		write(b, append(msgs, enginetest.Msg(name, "order-18", "created", "1")))
+		a.wantStored(name, 3)
+		b.Must(b.Catalog.ReloadNamed(t.Context(), name))
+		q := enginetest.LookUpQueue(t, b.Broker, name).Queue
+		a.Want([]any{q.Fixed, q.TopicID, q.Partitions}, []any{false, topic.TopicID, 5})
+		a.Want(q.Options, queen.DefaultOptions())
+	}
+	a.Want(a.Count("outbox_failed"), 0)
+
+	a.lookUp("mixed", b) // the first message must not use the topic up
+	writePaths["push"](a, []queen.Message{enginetest.Msg("mixed", "", "1", "1"), enginetest.Msg("mixed", "order-17", "2", "1")})
+	a.wantStored("mixed", 2)
+
+	a.lookUp("scheduled", b)
+	a.Exec(`SELECT schedule('scheduled', 'k', '1'::json, now(), partition_name => 'order-17')`)
+	enginetest.UntilStored(t, a.Broker, "scheduled", "order-17", 1)
+}
+
+func TestTopicThatWasWrittenOrConfiguredKeepsItsPartitions(t *testing.T) {
+	t.Parallel()
+	a, b := openUnpolled(t)
+	configure := func(p queen.OptionsPatch) func(string) {
+		p.Merge = true
+		return func(name string) { a.Must(enginetest.ErrorOf(a.Configure(t.Context(), name, p))) }
+	}
+	for name, use := range map[string]func(name string){
+		"produced":  func(name string) { enginetest.AppendPairs(t, a.Broker, name, enginetest.KeyValue("k", "v")) },
+		"by number": func(name string) { writePaths["push"](a, []queen.Message{enginetest.Msg(name, "1", "", "1")}) },
+		"grown":     func(name string) { a.grow(name, 3) },
+		"retention": configure(queen.OptionsPatch{RetentionMs: new(queen.TopicOptions().RetentionMs)}),
+		"lease":     configure(queen.OptionsPatch{LeaseSeconds: new(5)}),
+		"explicit": func(name string) {
+			a.Must(enginetest.ErrorOf(a.DeleteQueue(t.Context(), queen.QueueRef{Name: name})))
+			a.Must(enginetest.ErrorOf(a.CreateQueue(t.Context(), queen.NewQueue{Name: name, Partitions: 2, Options: queen.TopicOptions()})))
+		},
+	} {
+		a.lookUp(name, b)
+		use(name)
+		got := b.Push(t.Context(), []queen.Message{enginetest.Msg(name, "order-17", "", "1")})[0]
+		if !errors.Is(got.Err, queen.ErrUnknownPartition) || !enginetest.LookUpQueue(t, b.Broker, name).Queue.Fixed {
+			t.Errorf("%s: %+v, want an unknown partition of a topic", name, got)
+		}
+	}
+}
+
+func TestConversionWaitsForAnAppendInFlight(t *testing.T) {
+	t.Parallel()
+	a, b := openUnpolled(t)
+	a.lookUp("t", b)
+	tx, err := storetest.Pool(t, a.DB).Begin(t.Context())
+	a.Must(err)
+	defer func() { _ = tx.Rollback(t.Context()) }() // it is still open only after a failure
+	a.Must(enginetest.ErrorOf(tx.Exec(t.Context(), `
+		INSERT INTO log_txns SELECT p.id, 0, 0, clock_timestamp(), 0, 0, 0, '{}'
+		  FROM (SELECT id FROM log_partitions WHERE name = '0' FOR NO KEY UPDATE) p`)))
+	pushed := make(chan queen.Pushed, 1)
+	go func() { pushed <- b.Push(t.Context(), []queen.Message{enginetest.Msg("t", "order-17", "", "1")})[0] }()
+	b.UntilBlocked(t)
+	a.Must(tx.Commit(t.Context()))
+	a.Want(errors.Is((<-pushed).Err, queen.ErrUnknownPartition), true)
+}
