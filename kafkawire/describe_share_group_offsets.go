@@ -59,6 +59,9 @@ func (c *conn) shareOffsets(ctx context.Context, r *request, g kmsg.DescribeShar
 		return offsets, nil
 	}
 	stored, err := c.srv.shares.ShareOffsets(ctx, g.GroupID, refs)
+	if err == nil && g.Topics == nil {
+		stored, err = withoutUnlisted(ctx, c.srv, stored, func(o *queen.ShareOffset) string { return o.Partition.Queue.Name })
+	}
 	if err != nil {
 		return nil, err
 	}

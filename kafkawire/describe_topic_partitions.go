@@ -57,6 +57,7 @@ func (c *conn) describeTopicPartitions(ctx context.Context, r *request) (kmsg.Re
 			t.ErrorCode = metadataCode(f.Err)
 		case c.srv.cfg.unusable(&f.Queue) != "":
 			t.ErrorCode = errcode.InvalidTopic
+			c.srv.logUnusable(&f.Queue)
 		default:
 			begin := int32(0)
 			if name == from {

@@ -50,15 +50,16 @@ func TestDescribeTopicPartitionsInPages(t *testing.T) {
 	at := func(topic string, p int32) *kmsg.DescribeTopicPartitionsRequestCursor {
 		return &kmsg.DescribeTopicPartitionsRequestCursor{Topic: topic, Partition: p}
 	}
-	f(2000, nil, nil, "", "a/0", "a/1", "a/2", "b/0", "b/1", "b/2", "b/3", "b/4", "wide!17")
+	f(2000, nil, nil, "", "a/0", "a/1", "a/2", "b/0", "b/1", "b/2", "b/3", "b/4")
 	f(2, nil, nil, "a/2", "a/0", "a/1")
 	f(2, at("a", 2), nil, "b/1", "a/2", "b/0")
 	f(3, nil, nil, "b/0", "a/0", "a/1", "a/2")
-	f(10, at("b", 1), nil, "", "b/1", "b/2", "b/3", "b/4", "wide!17")
-	f(10, at("aa", 0), nil, "", "b/0", "b/1", "b/2", "b/3", "b/4", "wide!17")
+	f(10, at("b", 1), nil, "", "b/1", "b/2", "b/3", "b/4")
+	f(10, at("aa", 0), nil, "", "b/0", "b/1", "b/2", "b/3", "b/4")
 	f(-1, at("b", 4), []string{"b"}, "", "b/4")
 	f(10, at("b", 99), []string{"b"}, "")
 	f(10, at("b", 99), []string{"absent", "b", "zzz"}, "", "zzz!3")
 	f(10, nil, []string{"b", "a", "absent", "two words", "a"}, "", "a/0", "a/1", "a/2", "absent!3", "b/0", "b/1", "b/2", "b/3", "b/4", "two words!17")
+	f(10, nil, []string{"wide"}, "", "wide!17")
 	f(10, at("a", -1), []string{"a"}, "", "a!42")
 }

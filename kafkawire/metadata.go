@@ -18,9 +18,9 @@ import (
 // metadata handles Metadata (3) v0–13. Every partition has one replica, its leader.
 //
 // A missing topic is created, and included in the response, if Config.AutoCreate and the
-// request both allow it. Requests before v4 always do. Queues with invalid topic names
-// are not listed. A queue with more than Config.PartitionsMax partitions, or with gaps in their
-// numbers, gets INVALID_TOPIC_EXCEPTION instead of a partial list.
+// request both allow it. Requests before v4 always do. A queue with an invalid topic name, more
+// than Config.PartitionsMax partitions or gaps in their numbers is left out of the list of all
+// topics. A request that names it gets INVALID_TOPIC_EXCEPTION instead of a partial list.
 func (c *conn) metadata(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.MetadataRequest)
 	resp := req.ResponseKind().(*kmsg.MetadataResponse)
@@ -33,10 +33,9 @@ func (c *conn) metadata(ctx context.Context, r *request) (kmsg.Response, error) 
 	}
 	resp.AuthorizedOperations = r.operations(req.IncludeClusterAuthorizedOperations, clusterOperations, access.Cluster())
 
-	all := listsAll(req)
 	var found []queen.QueueAnswer
 	var err error
-	if all {
+	if listsAll(req) {
 		found, err = c.visibleTopics(ctx, r)
 		if err != nil {
 			// Close the connection. Most versions have no top-level error code, and an empty list
@@ -59,9 +58,7 @@ func (c *conn) metadata(ctx context.Context, r *request) (kmsg.Response, error) 
 			}
 		case c.srv.cfg.unusable(&f.Queue) != "":
 			t.ErrorCode, t.Topic, t.TopicID = errcode.InvalidTopic, &f.Queue.Name, f.Queue.TopicID
-			if !all {
-				c.srv.logUnusable(&f.Queue)
-			}
+			c.srv.logUnusable(&f.Queue)
 		default:
 			t.Topic, t.TopicID, t.IsInternal = &f.Queue.Name, f.Queue.TopicID, queen.IsInternalTopic(f.Queue.Name)
 			t.Partitions = partitionMetadata(f.Queue, cl)

@@ -190,7 +190,7 @@ func TestMetadataHidesQueuesThatAreNotValidTopics(t *testing.T) {
 		for _, rt := range ask[*kmsg.MetadataResponse](c, at(kmsg.NewPtrMetadataRequest(), 9)).Topics {
 			got = append(got, fmt.Sprint(*rt.Topic, " ", rt.ErrorCode, " ", len(rt.Partitions)))
 		}
-		if s := strings.Join(got, ", "); s != "fine 0 3, wide 17 0" {
+		if s := strings.Join(got, ", "); s != "fine 0 3" {
 			t.Errorf("listed: %s", s)
 		}
 	}

@@ -71,7 +71,7 @@ func New(ctx context.Context, cfg Config) (*Server, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	visible := func(q queen.Queue) bool { return validTopicName(q.Name) && cfg.unusable(&q) == "" }
+	visible := func(q queen.Queue) bool { return cfg.lists(&q) }
 	s := &Server{
 		cfg:            cfg,
 		log:            cfg.Logger,

@@ -20,13 +20,13 @@ func (s *Server) listTopics(ctx context.Context) ([]queen.QueueAnswer, error) {
 	}
 	visible := make([]queen.QueueAnswer, 0, len(all))
 	for _, q := range all {
-		if validTopicName(q.Name) {
+		if s.cfg.lists(&q) {
 			visible = append(visible, queen.QueueAnswer{Queue: q})
 			continue
 		}
 		added := s.hidden.add(q.Name)
 		if added {
-			s.log.Info("a queue is hidden from Kafka clients: its name is not a valid topic name", "queue", q.Name)
+			s.log.Info("a queue is hidden from Kafka clients", "queue", q.Name, "reason", cmp.Or(s.cfg.unusable(&q), "its name is not a valid topic name"))
 		}
 	}
 	return visible, nil

@@ -1,7 +1,9 @@
 package kafkawire
 
 import (
+	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"queenmq/queen"
@@ -21,6 +23,30 @@ func (c *Config) unusable(q *queen.Queue) string {
 		return fmt.Sprintf("it has %d partitions, and the limit is %d (--kafka-max-partitions)", q.Partitions, c.PartitionsMax)
 	}
 	return ""
+}
+
+// lists reports whether a queue appears in the lists that Kafka clients get. Many clients fail on a list
+// in which any topic has an error, so a queue that they cannot use is left out.
+func (c *Config) lists(q *queen.Queue) bool { return validTopicName(q.Name) && c.unusable(q) == "" }
+
+// withoutUnlisted removes the elements whose queue is left out of lists. Tools look up every topic in a
+// list of offsets.
+func withoutUnlisted[T any](ctx context.Context, s *Server, list []T, queueName func(*T) string) ([]T, error) {
+	listed := map[string]bool{}
+	var refs []queen.QueueRef
+	for i := range list {
+		if name := queueName(&list[i]); !listed[name] {
+			listed[name], refs = true, append(refs, queen.QueueRef{Name: name})
+		}
+	}
+	found, err := s.engine.Queues(ctx, refs)
+	if err != nil {
+		return nil, err
+	}
+	for i, ref := range refs {
+		listed[ref.Name] = found[i].Err == nil && s.cfg.lists(&found[i].Queue)
+	}
+	return slices.DeleteFunc(list, func(element T) bool { return !listed[queueName(&element)] }), nil
 }
 
 // logUnusable logs why a client was refused a queue that it named. Metadata responses have no message.
