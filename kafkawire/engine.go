@@ -82,6 +82,7 @@ type adaptedEngine struct {
 	groupSettingsReader
 	peerKeyChecker
 	standbyWaiter
+	groupSubscriber
 
 	// Each is nil if the Engine does not implement it.
 	defaults   TopicDefaultsEngine
@@ -103,6 +104,10 @@ type (
 	standbyWaiter interface {
 		AwaitStandby(ctx context.Context) error
 	}
+	// groupSubscriber records that a member of a group begins to read queues.
+	groupSubscriber interface {
+		SubscribeKafkaGroup(ctx context.Context, group string, queues []queen.QueueRef) error
+	}
 )
 
 var _ interface {
@@ -114,13 +119,14 @@ var _ interface {
 	groupBoundsEngine
 	peerKeyChecker
 	standbyWaiter
+	groupSubscriber
 	coordinator.Store
 } = (*queen.Engine)(nil)
 
 // adapt resolves the optional methods of an engine, so that no handler needs a type assertion.
 // Transactions and share groups are nil if the engine lacks them, and are then not advertised.
 func adapt(given Engine) (e adaptedEngine, txns TransactionEngine, shares ShareEngine) {
-	e = adaptedEngine{Engine: given, groupSettingsReader: fallback{}, peerKeyChecker: fallback{}, standbyWaiter: fallback{}}
+	e = adaptedEngine{Engine: given, groupSettingsReader: fallback{}, peerKeyChecker: fallback{}, standbyWaiter: fallback{}, groupSubscriber: fallback{}}
 	if part, ok := given.(GroupConfigEngine); ok {
 		e.groupSettingsReader = part
 	}
@@ -130,6 +136,9 @@ func adapt(given Engine) (e adaptedEngine, txns TransactionEngine, shares ShareE
 	if part, ok := given.(standbyWaiter); ok {
 		e.standbyWaiter = part
 	}
+	if part, ok := given.(groupSubscriber); ok {
+		e.groupSubscriber = part
+	}
 	e.defaults, _ = given.(TopicDefaultsEngine)
 	e.bounds, _ = given.(groupBoundsEngine)
 	e.groupStore, _ = given.(coordinator.Store)
@@ -138,7 +147,7 @@ func adapt(given Engine) (e adaptedEngine, txns TransactionEngine, shares ShareE
 	return e, txns, shares
 }
 
-// fallback has no group configs, no keys of draining brokers and no standby.
+// fallback has no group configs, no keys of draining brokers, no standby and no subscriptions.
 type fallback struct{}
 
 func (fallback) GroupSettings(context.Context, string) (queen.GroupSettings, error) {
@@ -148,3 +157,5 @@ func (fallback) GroupSettings(context.Context, string) (queen.GroupSettings, err
 func (fallback) ConfiguredGroups(context.Context) ([]string, error) { return nil, nil }
 func (fallback) TrustsPeerKey(string) bool                          { return false }
 func (fallback) AwaitStandby(context.Context) error                 { return nil }
+
+func (fallback) SubscribeKafkaGroup(context.Context, string, []queen.QueueRef) error { return nil }

@@ -18,7 +18,7 @@ import (
 //
 // A partition without a committed offset gets offset -1 and no error, even if the group or
 // topic is unknown. A failure must never look like that, or the client would apply
-// auto.offset.reset.
+// auto.offset.reset. In a queue with named partitions, one that is newer than the group gets its log start.
 //
 // Unlike in Kafka, a repeated group gets INVALID_REQUEST, and a repeated partition is listed
 // once. Otherwise a small request could cause a response of unlimited size.
@@ -88,6 +88,9 @@ func (c *conn) fetchGroupOffsets(ctx context.Context, r *request, g kmsg.OffsetF
 		code = c.srv.groups.ValidateOffsetFetch(g.Group, fence, g.MemberID, g.MemberEpoch)
 	}
 	dropRepeatedPartitions(g.Topics)
+	if code == errcode.None {
+		code = offsetFetchCode(c.logUnexpected(r, c.subscribeGroup(ctx, r, g, fence)))
+	}
 	var cursors []queen.Cursor
 	if code == errcode.None && (g.Topics == nil || len(g.Topics) > 0) {
 		fetch := c.srv.engine.FetchOffsets
@@ -96,6 +99,9 @@ func (c *conn) fetchGroupOffsets(ctx context.Context, r *request, g kmsg.OffsetF
 		}
 		var err error
 		cursors, err = fetch(ctx, g.Group, offsetFetchRefs(r.version, g.Topics))
+		if err == nil && g.Topics == nil {
+			cursors, err = withoutUnlisted(ctx, c.srv, cursors, func(cursor *queen.Cursor) string { return cursor.Partition.Queue.Name })
+		}
 		code = offsetFetchCode(c.logUnexpected(r, err))
 	}
 	// Clients retry a transient error of the group, but give up on a partition that has one.
@@ -114,6 +120,34 @@ func (c *conn) fetchGroupOffsets(ctx context.Context, r *request, g kmsg.OffsetF
 	case code == errcode.None:
 		addAllOffsets(r, cursors, rg)
 	}
+}
+
+// subscribeGroup records that a group reads the requested topics. A member of either protocol fetches its
+// offsets before it reads, but may never commit. Monitoring tools send the same request, so a topic counts
+// only if the members subscribe to it and the client may read it for the group.
+func (c *conn) subscribeGroup(ctx context.Context, r *request, g kmsg.OffsetFetchRequestGroup, fence queen.Fence) error {
+	if len(g.Topics) == 0 {
+		return nil
+	}
+	subscribed, _, _ := c.srv.groups.Subscriptions(g.Group, fence)
+	if len(subscribed) == 0 || !r.checker.Allowed(access.Read, access.Group(g.Group)) {
+		return nil
+	}
+	refs := make([]queen.QueueRef, len(g.Topics))
+	for i, t := range g.Topics {
+		refs[i] = queueRef(t.Topic, t.TopicID)
+	}
+	found, err := c.srv.engine.Queues(ctx, refs)
+	if err != nil {
+		return err
+	}
+	var read []queen.QueueRef
+	for i := range found {
+		if q := &found[i].Queue; found[i].Err == nil && subscribed[q.Name] && c.srv.cfg.lists(q) && r.checker.Allowed(access.Read, access.Topic(q.Name)) {
+			read = append(read, queen.QueueRef{TopicID: q.TopicID})
+		}
+	}
+	return c.srv.engine.SubscribeKafkaGroup(ctx, g.Group, read)
 }
 
 func dropRepeatedPartitions(topics []kmsg.OffsetFetchRequestGroupTopic) {
@@ -177,7 +211,7 @@ func addAllOffsets(r *request, cursors []queen.Cursor, rg *kmsg.OffsetFetchRespo
 	at := map[string]int{}
 	for _, cursor := range cursors {
 		name := cursor.Partition.Queue.Name
-		if !validTopicName(name) || r.hides(name) {
+		if r.hides(name) {
 			continue
 		}
 		i, ok := at[name]

@@ -111,8 +111,16 @@ func (e *Engine) CommitOffsets(ctx context.Context, group string, fence Fence, c
 	return e.groupOffsets.CommitOffsets(ctx, group, fence, cs)
 }
 
-// FetchOffsets returns a group's committed offsets, or all of them if refs is nil. A
-// partition without one has offset −1.
+// SubscribeKafkaGroup records that a member of a Kafka consumer group begins to read queues, as the
+// group's first commit in a queue also does. It has an effect only on queues with named partitions:
+// DeleteCompleted waits for the group in all partitions, and the group starts at the beginning of those
+// that are created later. The subscription ends when the group has neither offsets nor members there.
+func (e *Engine) SubscribeKafkaGroup(ctx context.Context, group string, queues []QueueRef) error {
+	return e.groupOffsets.Subscribe(ctx, group, queues)
+}
+
+// FetchOffsets returns a group's committed offsets, or all of them if refs is nil. A partition
+// without one has offset −1, or its log start if it was created after SubscribeKafkaGroup.
 func (e *Engine) FetchOffsets(ctx context.Context, group string, refs []PartitionRef) ([]Cursor, error) {
 	return e.groupOffsets.FetchOffsets(ctx, group, refs)
 }

@@ -16,6 +16,7 @@ var (
 	cursorListSQL      = statement("cursor_list")
 	cursorFindSQL      = statement("cursor_find")
 	cursorsDeleteSQL   = statementWithNames("cursors_delete")
+	kafkaSubscribeSQL  = statement("kafka_subscribe")
 	groupSeekSQL       = statement("group_seek")
 	groupListSQL       = statement("group_list")
 	groupFindSQL       = statement("group_find")
@@ -137,17 +138,29 @@ func cursorColumns(cursors []CursorRow) (parts, offsets []int64, epochs []int32,
 }
 
 // Cursors returns a group's committed offsets in the given partitions, or in all if partitions is
-// nil. The result is ordered by partition, and omits partitions without a committed offset.
+// nil. The result is ordered by partition, and omits partitions without a committed offset. An exception
+// is a named partition that was created after a Kafka group began to read its queue. Its row has
+// the log start, and no CommittedAt.
 func (db *DB) Cursors(ctx context.Context, group string, partitions []int64) ([]CursorRow, error) {
 	if partitions == nil {
-		return readRows(ctx, db, db.read, "list committed offsets", scanCursor, cursorListSQL, group)
+		return readRows(ctx, db, db.read, "list committed offsets", scanCursor, cursorListSQL, group, nil)
 	}
 	return readRows(ctx, db, db.read, "find committed offsets", scanCursor, cursorFindSQL, group, partitions)
 }
 
 func scanCursor(row pgx.CollectableRow) (c CursorRow, err error) {
-	err = row.Scan(&c.Partition, &c.Offset, &c.Committed, &c.Epoch, &c.Metadata, &c.CommittedAt, &c.Kafka, &c.Queue, &c.TopicID, &c.Number)
+	var at *time.Time
+	err = row.Scan(&c.Partition, &c.Offset, &c.Committed, &c.Epoch, &c.Metadata, &at, &c.Kafka, &c.Queue, &c.TopicID, &c.Number)
+	if at != nil {
+		c.CommittedAt = *at
+	}
 	return c, err
+}
+
+// SubscribeKafkaGroup records that a member of a Kafka consumer group begins to read queues. It is idempotent.
+func (db *DB) SubscribeKafkaGroup(ctx context.Context, group string, queues []int64) error {
+	_, err := writeRows(ctx, db, db.write, "subscribe group", noColumns, kafkaSubscribeSQL, group, queues)
+	return err
 }
 
 // ErrLeased means that a member of the group holds a lease or a record lock.

@@ -61,6 +61,7 @@
 //	subscriptions    (queue, group) → the kind and start point of an HTTP group or share group, and its pause
 //	pending_subscriptions  (group, queue name or labels) → the start point in queues that do not exist yet
 //	deleted_subscriptions  (group, queue) → when the group was last deleted there; kept for a while
+//	kafka_subscriptions  (queue, group) → the partitions with which a Kafka consumer group began, unless they are fixed
 //	share_groups     the names of Kafka share groups
 //	share_partitions (partition, group) → the lock of a share group or unordered group
 //	share_progress   (partition, group) → the first offset never acquired, and a summary of the ranges
@@ -101,6 +102,7 @@
 //     then share_partitions by partition and group;
 //     then one row of lease_limits;
 //     then cursors by ascending partition, each before its rows in retries and canceled_deliveries;
+//     then kafka_subscriptions;
 //     then dead_letters, and dead_segments by ascending partition and offset;
 //     then dedup_index by primary key
 //  7. access_state, group_activity, cluster, then brokers, mirrors or mirror_groups

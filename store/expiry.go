@@ -14,14 +14,15 @@ var (
 	offsetsExpireSQL  = statement("offsets_expire")
 )
 
-// ExpirableRow is a group that has committed offsets.
+// ExpirableRow is a group that has committed offsets, or has begun to read a queue with named partitions.
 type ExpirableRow struct {
 	Group string
-	// Old means that a Kafka client committed one of the offsets at least the given age ago.
+	// Old means that a Kafka client committed one of the offsets at least the given age ago, or that
+	// the group has none in such a queue.
 	Old bool
 }
 
-// ExpirableGroups returns up to groupsMax groups that have committed offsets, in order of name and
+// ExpirableGroups returns up to groupsMax such groups, in order of name and
 // starting above after. age is the threshold for ExpirableRow.Old.
 func (db *DB) ExpirableGroups(ctx context.Context, after string, groupsMax int, age time.Duration) ([]ExpirableRow, error) {
 	return readRows(ctx, db, db.admin, "find expired offsets", pgx.RowToStructByPos[ExpirableRow], groupExpirableSQL,

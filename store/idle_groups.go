@@ -11,9 +11,11 @@ import (
 )
 
 var (
-	idleQueuesSQL   = statement("idle_queues")
-	idleSegmentsSQL = statement("idle_segments")
-	idleGroupsSQL   = statement("idle_groups")
+	idleQueuesSQL      = statement("idle_queues")
+	idleKafkaKnownSQL  = statement("idle_kafka_groups_known")
+	idleKafkaGroupsSQL = statement("idle_kafka_groups")
+	idleSegmentsSQL    = statement("idle_segments")
+	idleGroupsSQL      = statement("idle_groups")
 )
 
 const (
@@ -119,6 +121,20 @@ func (q *consumedQueue) hasOldMessages(query rowScanner) (old bool, err error) {
 	return old, err
 }
 
+// kafkaGroups returns the Kafka consumer groups for which deleteCompleted waits in all partitions.
+func (q *consumedQueue) kafkaGroups(query rowScanner) (names []string, _ error) {
+	var known bool
+	err := query(func(row pgx.CollectableRow) error { return row.Scan(&known) }, idleKafkaKnownSQL)
+	if err != nil || !known || !q.deleteCompleted {
+		return nil, err
+	}
+	err = query(func(row pgx.CollectableRow) error {
+		names = append(names, "")
+		return row.Scan(&names[len(names)-1])
+	}, idleKafkaGroupsSQL, q.id)
+	return names, err
+}
+
 // groupActivity sums up a group's rows of the statement idle_groups.
 type groupActivity struct {
 	reads                       bool
@@ -130,6 +146,10 @@ func (q *consumedQueue) idleGroups(query rowScanner) (idle []IdleGroup, _ error)
 	if !old || err != nil {
 		return nil, err
 	}
+	kafka, err := q.kafkaGroups(query)
+	if err != nil {
+		return nil, err
+	}
 	groups := map[string]*groupActivity{}
 	add := func(row pgx.CollectableRow) error {
 		var name string
@@ -139,7 +159,7 @@ func (q *consumedQueue) idleGroups(query rowScanner) (idle []IdleGroup, _ error)
 			return err
 		}
 		if groups[name] == nil {
-			groups[name] = &groupActivity{inactiveMs: math.MaxInt64}
+			groups[name] = &groupActivity{reads: slices.Contains(kafka, name), inactiveMs: math.MaxInt64}
 		}
 		g := groups[name]
 		g.reads, g.kept, g.waitingMs = g.reads || step.reads, g.kept+step.kept, max(g.waitingMs, step.waitingMs)
@@ -149,7 +169,7 @@ func (q *consumedQueue) idleGroups(query rowScanner) (idle []IdleGroup, _ error)
 		return nil
 	}
 	for from := 0; from < q.partitions; from += idleStep {
-		if err := query(add, idleGroupsSQL, q.id, from, from+idleStep, q.retentionGroups, q.deleteCompleted); err != nil {
+		if err := query(add, idleGroupsSQL, q.id, from, from+idleStep, append(slices.Clip(q.retentionGroups), kafka...), q.deleteCompleted); err != nil {
 			return nil, err
 		}
 	}

@@ -7,10 +7,9 @@ import (
 )
 
 var (
-	partitionPageSQL     = statement("partition_page")
-	segmentsAtTimeSQL    = statement("segments_at_time")
-	logsPurgeSQL         = statement("logs_purge")
-	cursorListLimitedSQL = statement("cursor_list_limited")
+	partitionPageSQL  = statement("partition_page")
+	segmentsAtTimeSQL = statement("segments_at_time")
+	logsPurgeSQL      = statement("logs_purge")
 )
 
 // PartitionPage returns a queue's first limit partitions from number from on, in order.
@@ -56,5 +55,5 @@ func (db *DB) PurgeLogs(ctx context.Context, partitions, before []int64) ([]int6
 // CursorsInSmallQueues returns all of a group's committed offsets, as Cursors does, except those in
 // queues with more than partitionsMax partitions.
 func (db *DB) CursorsInSmallQueues(ctx context.Context, group string, partitionsMax int) ([]CursorRow, error) {
-	return readRows(ctx, db, db.read, "list committed offsets", scanCursor, cursorListLimitedSQL, group, partitionsMax)
+	return readRows(ctx, db, db.read, "list committed offsets", scanCursor, cursorListSQL, group, partitionsMax)
 }

@@ -7,7 +7,7 @@ func init() {
 	}
 	const retries, replays = "TestRetriesOfAJobQueue$/", "TestReplayToOneGroup$/"
 	add("the delay has no cap", retries+"backoff", functions+"retry_delay_1.sql", "NULLIF(p_queue.retry_delay_max_ms, 0), ", "")
-	add("retention deletes a waiting job", retries+"delete_completed", "store/schema/functions/retention_due_1.sql", "LEAST(y.start_offset, y.retry_from)", "y.start_offset")
+	add("retention deletes a waiting job", retries+"delete_completed", "store/schema/functions/retention_due_2.sql", "LEAST(y.start_offset, y.retry_from)", "y.start_offset")
 	add("a seek keeps the retries", retries+"seek", schema, "OLD.reset_id <> NEW.reset_id", "false")
 	add("retries exceed the lock limit", retries+"lock_limit", functions+"share_resume_2.sql", "p_locks_max - s.unfinished", "p_locks_max")
 	add("retries starve new jobs", retries+"turns", "queen/internal/share/commit.go", "p.newFirst = !p.newFirst &&", "p.newFirst = p.newFirst &&")

@@ -14,7 +14,7 @@ func init() {
 	add("a retry is stored again", "TestAnImportWhoseResponseIsLost", imports, "WHEN next_offset <> p_from[k.i] THEN 1", "")
 	add("another source is accepted", "TestInvalidImportsStoreNothing", functions+"mirror_source_is_1.sql", " AND p_mirror.source_topic IN ('', p_topic)", "")
 	add("history is dated now", "TestRetentionGoesByRecordTime", imports, "LEAST(v_now, to_timestamp(p_created[s] / 1000.0))", "v_now")
-	add("retention runs during the copy", "TestRetentionGoesByRecordTime", "store/schema/functions/retention_due_1.sql", " AND NOT y.mirrored", "")
+	add("retention runs during the copy", "TestRetentionGoesByRecordTime", "store/schema/functions/retention_due_2.sql", " AND NOT y.mirrored", "")
 	add("log_txns has gaps", "TestDeduplicationWorksAfterThePromotion", imports, "p_next[k.i] - 1, mirror_import_2.next_offset,", "p_next[k.i] - 1, p_next[k.i] - 1,")
 	add("the log start stays", "TestTheLogStartFollowsTheSource", imports, "IF p_start[k.i] > log_start THEN", "IF false THEN")
 	add("a gap at the end stays open", "TestKafkaReadersReachTheEnd", "queen/internal/writer/import_layout.go", "im.Close(it.End-1, it.EndTimestamp)", "_ = im")

@@ -23,27 +23,42 @@ SELECT stored, missed_reset FROM offsets_commit_1(
        p_reset => @reset)
 
 -- name: cursor_list
--- All positions of group $1. Indexes: cursors_group, log_partitions_pkey, queues_pkey.
-SELECT c.partition_id, c.next_offset, COALESCE(c.committed, c.next_offset), c.leader_epoch, c.metadata, c.committed_at, c.kafka, q.name, q.topic_id, p.number
-  FROM cursors c
- CROSS JOIN LATERAL (SELECT x.number, x.queue_id FROM log_partitions x WHERE x.id = c.partition_id LIMIT 1) p
- CROSS JOIN LATERAL (SELECT x.name, x.topic_id, x.deleted_at FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
- WHERE c.group_name = $1 AND q.deleted_at IS NULL
- ORDER BY c.partition_id
+-- kafka_offset_1 of group $1 in all partitions. Unless $2 is null, it omits the queues that have a partition
+-- number of $2 or more. Indexes: cursors_group, kafka_subscriptions_group, log_partitions_queue_id_number_key
+-- and the primary keys.
+SELECT u.id, c.next_offset, c.committed, c.leader_epoch, c.metadata, c.committed_at, c.kafka, q.name, q.topic_id, p.number
+  FROM (SELECT x.partition_id AS id FROM cursors x WHERE x.group_name = $1
+         UNION
+        SELECT y.id FROM kafka_subscriptions k
+         CROSS JOIN LATERAL (SELECT x.id FROM log_partitions x
+                              WHERE x.queue_id = k.queue_id AND x.number < COALESCE($2::bigint, 2147483647) OFFSET 0) y
+         WHERE k.group_name = $1) u
+ CROSS JOIN LATERAL (SELECT x.number, x.queue_id FROM log_partitions x WHERE x.id = u.id LIMIT 1) p
+ CROSS JOIN LATERAL (SELECT x.name, x.topic_id, x.deleted_at FROM queues x WHERE x.id = p.queue_id AND (p.number >= $2::bigint) IS NOT TRUE LIMIT 1) q
+ CROSS JOIN LATERAL (SELECT x.* FROM kafka_offset_1(u.id, $1) x
+                      WHERE $2::bigint IS NULL OR $2::bigint > (SELECT y.number FROM log_partitions y WHERE y.queue_id = p.queue_id AND q.deleted_at IS NULL
+                                                                 ORDER BY y.number DESC LIMIT 1)
+                      LIMIT 1) c
+ WHERE q.deleted_at IS NULL
+ ORDER BY u.id
 
 -- name: cursor_find
--- The positions of group $1 in the partitions $2. Indexes: cursors_pkey, log_partitions_pkey, queues_pkey.
-SELECT c.partition_id, c.next_offset, COALESCE(c.committed, c.next_offset), c.leader_epoch, c.metadata, c.committed_at, c.kafka, q.name, q.topic_id, p.number
-  FROM unnest($2::bigint[]) s(partition_id)
- CROSS JOIN LATERAL (SELECT x.* FROM cursors x WHERE x.partition_id = s.partition_id AND x.group_name = $1 LIMIT 1) c
- CROSS JOIN LATERAL (SELECT x.number, x.queue_id FROM log_partitions x WHERE x.id = c.partition_id LIMIT 1) p
+-- kafka_offset_1 of group $1 in the partitions $2. Indexes: the primary keys.
+SELECT u.id, c.next_offset, c.committed, c.leader_epoch, c.metadata, c.committed_at, c.kafka, q.name, q.topic_id, p.number
+  FROM unnest($2::bigint[]) u(id)
+ CROSS JOIN LATERAL (SELECT x.* FROM kafka_offset_1(u.id, $1) x LIMIT 1) c
+ CROSS JOIN LATERAL (SELECT x.number, x.queue_id FROM log_partitions x WHERE x.id = u.id LIMIT 1) p
  CROSS JOIN LATERAL (SELECT x.name, x.topic_id, x.deleted_at FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
  WHERE q.deleted_at IS NULL
- ORDER BY c.partition_id
+ ORDER BY u.id
+
+-- name: kafka_subscribe
+-- The call of kafka_subscribe_1.
+SELECT kafka_subscribe_1($1, $2)
 
 -- name: cursors_delete
--- The call of group_delete_2, after group_lock_1 has fenced off the commits sent before it.
-SELECT group_delete_2(
+-- The call of group_delete_3, after group_lock_1 has fenced off the commits sent before it.
+SELECT group_delete_3(
        p_call => @call, p_group => @group, p_slot => @slot, p_slot_epoch => @slot_epoch, p_slot_serial => @slot_serial,
        p_queue => @queue, p_partition => @partition, p_subscriptions => @subscriptions, p_after => @after,
        p_rows => @rows, p_id_slot => @id_slot, p_id => @id, p_force => @force)
@@ -91,19 +106,22 @@ SELECT offsets_commit_fast_1(
        p_commit => @commit, p_partition => @partition, p_offset => @offset, p_epoch => @epoch, p_metadata => @metadata)
 
 -- name: group_expirable
--- The next $2 groups with a position, by name from $1 (exclusive) on, each with whether
--- it has one that a Kafka client committed $3 milliseconds ago or earlier. One
--- probe per group, and its positions up to the first such one. Index: cursors_group.
+-- The next $2 groups with a cursor or a row of kafka_subscriptions, by name from $1 (exclusive) on. The
+-- second column says whether a Kafka client committed one of the cursors $3 milliseconds ago or earlier,
+-- or the group has no cursor in a subscribed queue. One probe per group, and its cursors up to the first
+-- old one. Indexes: cursors_group, kafka_subscriptions_group and those of group_has_cursor_1.
 WITH RECURSIVE g(name, n) AS (
-    (SELECT c.group_name, 1 FROM cursors c WHERE c.group_name > $1 ORDER BY c.group_name LIMIT 1)
+    SELECT $1::text COLLATE "C", 0
     UNION ALL
-    SELECT (SELECT c.group_name FROM cursors c WHERE c.group_name > g.name ORDER BY c.group_name LIMIT 1), g.n + 1
+    SELECT LEAST((SELECT c.group_name FROM cursors c WHERE c.group_name > g.name ORDER BY c.group_name LIMIT 1),
+                 (SELECT k.group_name FROM kafka_subscriptions k WHERE k.group_name > g.name ORDER BY k.group_name LIMIT 1)), g.n + 1
       FROM g WHERE g.name IS NOT NULL AND g.n < $2::integer
 )
 SELECT g.name, EXISTS (SELECT FROM cursors c
                         WHERE c.group_name = g.name AND c.kafka
                           AND c.committed_at <= clock_timestamp() - $3::bigint * interval '1 millisecond')
-  FROM g WHERE g.name IS NOT NULL
+            OR EXISTS (SELECT FROM kafka_subscriptions k WHERE k.group_name = g.name AND NOT group_has_cursor_1(k.queue_id, g.name, true))
+  FROM g WHERE g.name IS NOT NULL AND g.n > 0
  ORDER BY g.name
 
 -- name: groups_seen
@@ -111,8 +129,8 @@ SELECT g.name, EXISTS (SELECT FROM cursors c
 SELECT groups_seen_1($1, $2, $3)
 
 -- name: offsets_expire
--- The call of offsets_expire_3.
-SELECT offsets_expire_3($1, $2, $3, $4, $5, $6, $7)
+-- The call of offsets_expire_4.
+SELECT offsets_expire_4($1, $2, $3, $4, $5, $6, $7)
 
 -- name: group_lag
 -- What the groups named owe in spans of queues, a row for each of their partitions, by
@@ -142,7 +160,8 @@ SELECT span, group_name, partition_id, number, partition_name, log_start, log_en
 -- owes, of those there and those named, all that is stored where there is none (group_lag_3).
 SELECT partition_id, number, partition_name,
        COALESCE(max(pending) FILTER (WHERE group_name IS NOT NULL), max(pending))
-  FROM group_lag_3(ARRAY[$1::bigint], ARRAY[$2::integer], ARRAY[$3::integer], true, array_fill(1, ARRAY[cardinality($4::text[])]), $4)
+  FROM (SELECT $4::text[] || ARRAY(SELECT k.group_name FROM kafka_groups_1($1) k) AS names OFFSET 0) g,
+       group_lag_3(ARRAY[$1::bigint], ARRAY[$2::integer], ARRAY[$3::integer], true, array_fill(1, ARRAY[cardinality(g.names)]), g.names)
  GROUP BY partition_id, number, partition_name
  ORDER BY number
 
@@ -151,7 +170,10 @@ SELECT partition_id, number, partition_name,
 -- The group null owes all that is stored; furthest, in its row alone, is what the
 -- group that is furthest behind owes, partition by partition, null where there is none.
 WITH l AS MATERIALIZED (
-    SELECT * FROM group_lag_3($1, $2, $3, true, '{}', '{}')
+    SELECT x.*
+      FROM (SELECT array_agg(s.i::integer) AS spans, array_agg(k.group_name) AS names
+              FROM unnest($1::bigint[]) WITH ORDINALITY s(id, i) CROSS JOIN LATERAL kafka_groups_1(s.id) k) g,
+           group_lag_3($1, $2, $3, true, g.spans, g.names) x
 ), furthest AS MATERIALIZED (
     SELECT x.span, sum(x.pending)::bigint AS pending
       FROM (SELECT l.span, max(l.pending) AS pending FROM l WHERE l.group_name IS NOT NULL GROUP BY l.span, l.partition_id) x
@@ -177,6 +199,9 @@ WITH positions AS MATERIALIZED (
     SELECT p.queue_id FROM positions c CROSS JOIN LATERAL (SELECT x.queue_id FROM log_partitions x WHERE x.id = c.partition_id LIMIT 1) p
      UNION
     SELECT s.queue_id FROM subscriptions s WHERE s.group_name = $1
+     UNION
+    SELECT s.queue_id FROM kafka_subscriptions s
+     WHERE s.group_name = $1 AND (SELECT true FROM kafka_groups_1(s.queue_id) k WHERE k.group_name = $1)
 )
 SELECT q.name
   FROM (SELECT f.queue_id FROM found f
@@ -202,6 +227,14 @@ SELECT q.id, q.name, c.partitions, q.delete_completed, q.retention_groups, count
  ORDER BY c.partitions, q.name
  LIMIT $1
 
+-- name: idle_kafka_groups_known
+-- Whether the schema has kafka_groups_1, because queen doctor may find an older one. Locks: none.
+SELECT to_regproc('kafka_groups_1') IS NOT NULL
+
+-- name: idle_kafka_groups
+-- The call of kafka_groups_1.
+SELECT group_name FROM kafka_groups_1($1)
+
 -- name: idle_segments
 -- Whether queue $1 stores a segment that is at least $4 milliseconds old, in the partitions numbered
 -- from $2 to below $3. It reads the first segment of each.
@@ -213,8 +246,8 @@ SELECT EXISTS (
        AND s.created_at <= now() - $4::bigint * interval '1 millisecond')
 
 -- name: idle_groups
--- The groups of queue $1 in the partitions numbered from $2 to below $3, including the names in $4, its
--- retention_groups. $5 is its delete_completed.
+-- The groups of queue $1 in the partitions numbered from $2 to below $3, including the names in $4, for which
+-- its retention waits in all partitions. $5 is its delete_completed.
 --
 -- A group keeps messages in a partition if the statement retention_due waits for it there, and another group has
 -- passed a whole segment that it has yet to finish. waiting_ms is how long the oldest of them has been due

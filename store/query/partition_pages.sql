@@ -40,15 +40,3 @@ SELECT u.i, g.partition_id, g.end_offset, g.base_offset, g.created_at, g.max_tim
 -- name: logs_purge
 -- The call of logs_purge_1.
 SELECT logs_purge_1($1, $2)
-
--- name: cursor_list_limited
--- cursor_list without the queues that have a partition number of $2 or more.
--- Indexes: cursors_group, log_partitions_pkey, log_partitions_queue_id_number_key, queues_pkey.
-SELECT c.partition_id, c.next_offset, COALESCE(c.committed, c.next_offset), c.leader_epoch, c.metadata, c.committed_at, c.kafka, q.name, q.topic_id, p.number
-  FROM cursors c
- CROSS JOIN LATERAL (SELECT x.number, x.queue_id FROM log_partitions x WHERE x.id = c.partition_id LIMIT 1) p
- CROSS JOIN LATERAL (SELECT x.name, x.topic_id, x.deleted_at FROM queues x WHERE x.id = p.queue_id AND p.number < $2::bigint LIMIT 1) q
- CROSS JOIN LATERAL (SELECT x.number FROM log_partitions x WHERE x.queue_id = p.queue_id AND q.deleted_at IS NULL
-                      ORDER BY x.number DESC LIMIT 1) highest
- WHERE c.group_name = $1 AND highest.number < $2::bigint
- ORDER BY c.partition_id

@@ -1,17 +1,17 @@
 -- Retention, compaction and merging.
 
 -- name: retention_due
--- The call of retention_due_1 for up to $2 partitions with ids above $1.
+-- The call of retention_due_2 for up to $2 partitions with ids above $1.
 SELECT partition_id, log_start, old_ids
-  FROM retention_due_1(ARRAY(SELECT p.id FROM log_partitions p WHERE p.id > $1 ORDER BY p.id LIMIT $2), $3, $4)
+  FROM retention_due_2(ARRAY(SELECT p.id FROM log_partitions p WHERE p.id > $1 ORDER BY p.id LIMIT $2), $3, $4)
 
 -- name: retention_check
--- The call of retention_due_1.
-SELECT partition_id, queue_id, log_start, last_bytes, old_ids, quiet, idle, next_at - now(), consumable FROM retention_due_1($1, $2, $3)
+-- The call of retention_due_2.
+SELECT partition_id, queue_id, log_start, last_bytes, old_ids, quiet, idle, next_at - now(), consumable FROM retention_due_2($1, $2, $3)
 
 -- name: retention_raise
--- The call of retention_raise_1.
-SELECT partition_id, log_start, postponed FROM retention_raise_1($1, $2)
+-- The call of retention_raise_2.
+SELECT partition_id, log_start, postponed FROM retention_raise_2($1, $2)
 
 -- name: partitions_delete_idle
 -- The call of partitions_delete_idle_1.

@@ -34,6 +34,7 @@ type queue struct {
 	floor      int            // the offset at which a new partition starts
 	// shared has each id's latest copy that was stored under dedupScope=queue.
 	shared map[string]place
+	kafka  *kafkaGroup // nil unless a Kafka consumer group reads the queue
 }
 
 type partition struct {
@@ -238,10 +239,12 @@ func (q *queue) deletableTo(p *partition) int64 {
 	if q.options.DeleteCompleted {
 		names = slices.AppendSeq(names, maps.Keys(q.groups))
 	}
-	if len(names) == 0 {
+	to := int64(len(p.log))
+	if q.options.DeleteCompleted && q.kafka != nil {
+		to = max(p.start, q.kafka.offset(p))
+	} else if len(names) == 0 {
 		return p.start
 	}
-	to := int64(len(p.log))
 	for _, name := range names {
 		g := q.groups[name]
 		if g == nil {

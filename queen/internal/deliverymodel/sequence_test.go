@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 func TestBrokersFollowTheModel(t *testing.T) {
 	for name, kinds := range map[string][]kind{
 		"ordered": {ordered}, "unordered": {unordered}, "share": {share, share, share, unordered}, "mixed": {ordered, ordered, unordered, share},
-		"application": {ordered, unordered}, "orders": {ordered, unordered, unordered},
+		"application": {ordered, unordered}, "orders": {ordered, unordered, unordered}, "kafka": {unordered, ordered},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -45,7 +45,7 @@ func TestBrokersFollowTheModel(t *testing.T) {
 			rapid.Check(t, func(t *rapid.T) {
 				s := c.newSequence(t, kinds)
 				defer s.cleanUp()
-				s.withApplication, s.withOrders = name == "application", name == "orders"
+				s.withApplication, s.withOrders, s.withKafkaGroup = name == "application", name == "orders", name == "kafka"
 				s.runDelivery()
 			})
 		})
@@ -117,6 +117,7 @@ type sequence struct {
 	withIDs         bool                    // ids recur on every path, and the dedup options change
 	withControl     bool                    // the steps include controlOperations, and acks report errors
 	withOrders      bool                    // idle partitions are deleted, and brokers seldom remember one
+	withKafkaGroup  bool                    // the steps include stepKafkaGroup
 	withApplication bool                    // the steps include stepApplication
 	application     *applicationTransaction // nil unless one is open
 
@@ -200,6 +201,10 @@ func (s *sequence) step(t *rapid.T) {
 			s.run((*sequence).deleteIdlePartition)
 			return
 		}
+	}
+	if s.withKafkaGroup && s.chance(20) {
+		s.run((*sequence).stepKafkaGroup)
+		return
 	}
 	if s.withControl && s.chance(45) {
 		s.run(choose(s, controlOperations))

@@ -120,8 +120,33 @@ func (svc *Service) commit(group string, moves []move, write func([]store.Cursor
 	return done, nil
 }
 
-// FetchOffsets returns a group's committed offsets, or all of them if refs is nil. A
-// partition without one has offset −1.
+// Subscribe records that a member of a Kafka consumer group begins to read queues. It skips unknown
+// queues, and topics that can never have named partitions.
+func (svc *Service) Subscribe(ctx context.Context, group string, refs []queentype.QueueRef) error {
+	group, err := model.StoredGroupName(group)
+	if err != nil {
+		return err
+	}
+	if err := svc.catalog.SyncDeletions(ctx); err != nil {
+		return err
+	}
+	queues, err := svc.catalog.Queues(ctx, refs)
+	var ids []int64
+	for _, q := range queues {
+		if q != nil && (q.Routing.Load().AutoCreated || !q.Describe().Fixed) {
+			ids = append(ids, q.ID)
+		}
+	}
+	if len(ids) == 0 {
+		return err
+	}
+	return dbcall.Wrap("subscribe group", svc.retrier.UntilKnown(ctx, func(ctx context.Context) error {
+		return svc.db.SubscribeKafkaGroup(ctx, group, ids)
+	}))
+}
+
+// FetchOffsets returns a group's committed offsets, or all of them if refs is nil. A partition
+// without one has offset −1, or its log start if it is a named partition that is newer than the group.
 func (svc *Service) FetchOffsets(ctx context.Context, group string, refs []queentype.PartitionRef) ([]queentype.Cursor, error) {
 	group, err := model.StoredGroupName(group)
 	if err != nil {

@@ -53,7 +53,7 @@ func TestASeekThatRetentionOvertakesReturnsTheNewStart(t *testing.T) {
 	tx, err := storetest.Pool(t, l.DB).Begin(ctx)
 	l.Must(err)
 	defer func() { _ = tx.Rollback(ctx) }()
-	l.Must(enginetest.ErrorOf(tx.Exec(ctx, `SELECT retention_raise_1(ARRAY[id], 10) FROM log_partitions`)))
+	l.Must(enginetest.ErrorOf(tx.Exec(ctx, `SELECT retention_raise_2(ARRAY[id], 10) FROM log_partitions`)))
 	var got []queen.Sought
 	done := make(chan error, 1)
 	go func() {

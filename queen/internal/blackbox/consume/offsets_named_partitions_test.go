@@ -1,0 +1,251 @@
+package consume_test
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"testing"
+	"time"
+
+	"queenmq/compat/testkit/poll"
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/store/storetest"
+)
+
+// kafkaOrders is the queue "orders" with deleteCompleted, an HTTP group "workers" and a Kafka group "kafka".
+// The Kafka group's calls go to another broker.
+type kafkaOrders struct {
+	enginetest.StoredLog
+	kafka *enginetest.Broker
+}
+
+func openKafkaOrders(t *testing.T) kafkaOrders {
+	db := storetest.Isolated(t)
+	o := kafkaOrders{enginetest.OpenStoredLog(t, db, enginetest.ManualMaintenance), enginetest.Open(t, storetest.Open(t, db), enginetest.ManualMaintenance)}
+	o.Must(enginetest.ErrorOf(o.Configure(t.Context(), "orders", queen.OptionsPatch{Merge: true, DeleteCompleted: new(true)})))
+	return o
+}
+
+// finish pushes a message to each partition, and lets the workers complete it.
+func (o kafkaOrders) finish(partitions ...string) {
+	for _, p := range partitions {
+		enginetest.PushTo(o.T, o.Broker, "orders", p, 1)
+		enginetest.PopBatch(o.T, o.Broker, queen.PopRequest{Queue: "orders", Partition: p, Group: "workers", AutoAck: true})
+	}
+}
+
+func (o kafkaOrders) commit(partition int32, offset int64) {
+	got, err := o.kafka.CommitOffsets(o.T.Context(), "kafka", queen.Fence{}, []queen.Cursor{{Partition: enginetest.At("orders", partition), Offset: offset, Epoch: -1}})
+	o.Must(err)
+	o.Must(got[0].Err)
+}
+
+func (o kafkaOrders) subscribe() {
+	o.Must(o.kafka.SubscribeKafkaGroup(o.T.Context(), "kafka", []queen.QueueRef{{Name: "orders"}, {Name: "unknown"}}))
+}
+
+// wantKept runs retention, and compares the messages that remain, which must also be the Kafka group's lag.
+func (o kafkaOrders) wantKept(want int64) {
+	o.T.Helper()
+	o.Must(o.Retention.RetainOnce(o.T.Context()))
+	count, err := o.CountQueue(o.T.Context(), "orders")
+	o.Must(err)
+	var lag, listed int64
+	for _, g := range count.Groups {
+		lag += g.Pending
+	}
+	page, err := o.GroupPositions(o.T.Context(), queen.PositionsQuery{Group: "kafka"})
+	o.Must(err)
+	for _, p := range page.Partitions {
+		listed += p.Pending
+	}
+	depths, _, err := o.Depth(o.T.Context(), "orders", nil, 0, 0)
+	o.Must(err)
+	var depth int64
+	for _, d := range depths {
+		depth += d.Pending
+	}
+	o.Want([]int64{count.Queues[0].Messages, lag, listed, depth}, []int64{want, want, want, want})
+}
+
+// wantOffsets compares the Kafka group's offsets by partition, as requested by number and as listed.
+func (o kafkaOrders) wantOffsets(want ...int64) {
+	o.T.Helper()
+	o.Must(o.kafka.Catalog.ReloadNamed(o.T.Context(), "orders"))
+	var refs []queen.PartitionRef
+	for n := range want {
+		refs = append(refs, enginetest.At("orders", int32(n)))
+	}
+	for _, refs := range [][]queen.PartitionRef{refs, nil} {
+		cursors, err := o.kafka.FetchStableOffsets(o.T.Context(), "kafka", refs)
+		o.Must(err)
+		got := make([]int64, len(want))
+		for n := range got {
+			got[n] = -1
+		}
+		for _, c := range cursors {
+			o.Must(c.Err)
+			got[c.Partition.Number] = c.Offset
+		}
+		o.Want(got, want)
+	}
+}
+
+// expire runs the expiry of offsets as the coordinator does, with an hour between runs.
+func (o kafkaOrders) expire(topics ...string) {
+	const week = 7 * 24 * time.Hour
+	x := queen.Expiry{Age: week, Seen: week + time.Hour, Live: topics != nil, Topics: topics}
+	var err error
+	poll.Until(o.T, "the coordinator has run the expiry", func() bool { // its slot may be moving
+		err = o.OldOffsets(o.T.Context(), week, func(group string) error {
+			at := o.Coordinator(group)
+			if !at.Mine {
+				at = o.kafka.Coordinator(group)
+			}
+			return enginetest.ErrorOf(o.ExpireOffsets(o.T.Context(), group, at.Fence, x))
+		})
+		return !errors.Is(err, queen.ErrNotCoordinator)
+	})
+	o.Must(err)
+}
+
+func (o kafkaOrders) pass(d time.Duration) {
+	for table, column := range map[string]string{"cursors": "committed_at", "kafka_subscriptions": "joined_at", "group_activity": "seen_at"} {
+		o.Exec(fmt.Sprintf(`UPDATE %s SET %s = %[2]s - $1::interval`, table, column), d)
+	}
+}
+
+func TestRetentionWaitsForAKafkaGroupUntilItsOffsetsExpire(t *testing.T) {
+	t.Parallel()
+	o := openKafkaOrders(t)
+	o.finish("order-1", "unread")
+	o.commit(0, 1)
+	o.finish("order-2", "order-3")
+	o.wantKept(3)
+	o.wantOffsets(1, -1, 0, 0)
+	o.commit(2, 1)
+	o.wantKept(2)
+
+	o.pass(24 * time.Hour)
+	o.expire()
+	o.wantKept(2)
+	o.pass(7 * 24 * time.Hour)
+	o.expire("orders")
+	o.wantKept(2)
+	o.expire()
+	o.wantKept(0)
+	o.wantOffsets(-1, -1, -1, -1)
+}
+
+func TestKafkaGroupWithoutOffsetsCountsWhileItHasMembers(t *testing.T) {
+	t.Parallel()
+	o := openKafkaOrders(t)
+	enginetest.PushTo(t, o.Broker, "orders", "order-1", 2)
+	o.subscribe()
+	enginetest.PopBatch(t, o.Broker, queen.PopRequest{Queue: "orders", Group: "workers", Batch: 2, AutoAck: true})
+	o.finish("order-2")
+	o.subscribe() // a rebalance
+	o.wantOffsets(-1, 0)
+	o.expire() // it began after the last run
+	o.wantKept(3)
+
+	o.pass(2 * time.Hour)
+	o.expire("orders")
+	o.wantKept(3)
+	o.Must(o.GroupsSeen(t.Context(), []string{"kafka"}, time.Hour))
+	o.expire() // its members restart
+	o.wantKept(3)
+	o.pass(2 * time.Hour)
+	o.expire()
+	o.wantKept(0)
+}
+
+func TestDeletedKafkaGroupHoldsNothing(t *testing.T) {
+	t.Parallel()
+	o := openKafkaOrders(t)
+	ctx := t.Context()
+	o.finish("order-1")
+	for i, remove := range []func() error{
+		func() error { return o.DeleteGroup(ctx, "kafka", queen.Fence{}) },
+		func() error { return o.DeleteGroupOffsets(ctx, queen.GroupDeletion{Group: "kafka", Queue: "orders"}) },
+		func() error {
+			return enginetest.ErrorOf(o.DeleteOffsets(ctx, "kafka", queen.Fence{}, []queen.PartitionRef{enginetest.At("orders", 0)}))
+		},
+	} {
+		o.subscribe()
+		if i > 0 {
+			o.commit(0, 1)
+		}
+		o.wantKept(int64(1 - min(i, 1)))
+		o.finish(fmt.Sprint("new-", i))
+		o.wantKept(int64(2 - min(i, 1)))
+		o.Must(remove())
+		o.wantKept(0)
+	}
+
+	o.commit(0, 1)
+	o.commit(1, 1)
+	o.finish("last")
+	o.Must(enginetest.ErrorOf(o.DeleteOffsets(ctx, "kafka", queen.Fence{}, []queen.PartitionRef{enginetest.At("orders", 0)})))
+	o.wantKept(1) // another offset remains
+	o.Must(o.DeleteGroup(ctx, "kafka", queen.Fence{}))
+	o.Want(errors.Is(o.DeleteGroup(ctx, "kafka", queen.Fence{}), queen.ErrUnknownGroup), true)
+}
+
+func TestKafkaGroupStartsAtPartitionsThatAreNewerThanItsSeek(t *testing.T) {
+	t.Parallel()
+	o := openKafkaOrders(t)
+	o.finish("order-1")
+	o.Must(enginetest.ErrorOf(o.Seek(t.Context(), "kafka", "orders", "", queen.SeekTo{End: true})))
+	o.finish("order-2")
+	o.subscribe()
+	o.wantOffsets(1, 0)
+}
+
+func TestStoppedKafkaGroupIsIdleInLaterPartitions(t *testing.T) {
+	t.Parallel()
+	o := openKafkaOrders(t)
+	o.finish("order-1")
+	o.commit(0, 1)
+	o.finish("order-2")
+	o.pass(time.Hour)
+	o.Exec(`UPDATE log_segments SET created_at = created_at - interval '1 hour'`)
+	found, err := o.DB.IdleGroups(t.Context())
+	o.Must(err)
+	if len(found.Groups) != 1 || found.Groups[0].Group != "kafka" || !found.Groups[0].Reads || found.Groups[0].Kept != 1 {
+		t.Errorf("idle groups: %+v", found.Groups)
+	}
+}
+
+func TestAddedPartitionsOfATopicHaveNoOffsetAndNoKafkaGroup(t *testing.T) {
+	t.Parallel()
+	for _, auto := range []bool{false, true} {
+		o := openKafkaOrders(t)
+		options := queen.TopicOptions()
+		options.DeleteCompleted = true
+		o.Must(enginetest.ErrorOf(o.DeleteQueue(t.Context(), queen.QueueRef{Name: "orders"})))
+		o.Must(enginetest.ErrorOf(o.CreateQueue(t.Context(), queen.NewQueue{Name: "orders", Partitions: 1, Options: options, AutoCreated: auto})))
+		o.subscribe()
+		o.commit(0, 0)
+		o.Must(enginetest.ErrorOf(o.AddPartitions(t.Context(), "orders", 2, false)))
+		o.finish("1")
+		o.wantOffsets(0, -1)
+		o.wantKept(0)
+	}
+}
+
+func TestUpgradeSubscribesKafkaGroupsThatHaveOffsets(t *testing.T) {
+	t.Parallel()
+	o := openKafkaOrders(t)
+	o.finish("unread", "order-1")
+	o.commit(1, 1)
+	o.finish("order-2")
+	o.Exec(`DELETE FROM kafka_subscriptions`)
+	migration, err := os.ReadFile("../../../../store/schema/0049_committed_groups.sql")
+	o.Must(err)
+	o.Exec(regexp.MustCompile(`(?s)INSERT INTO.*?;`).FindString(string(migration)))
+	o.wantKept(2)
+	o.wantOffsets(-1, 1, 0)
+}
