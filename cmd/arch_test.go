@@ -107,7 +107,7 @@ var layers = map[string][][]string{
 	},
 	"compat": {
 		{"cluster/run"},
-		{"cluster", "released", "suite"},
+		{"cluster", "released", "suite", "unusual"},
 	},
 	"store/localpg": {
 		{"diskguard"},

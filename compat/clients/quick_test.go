@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/unusual"
 )
 
 // This test runs the third-party clients that need no extra tools. `make clients` runs them all.
@@ -14,7 +15,11 @@ func TestQuickClientsWork(t *testing.T) {
 	t.Parallel()
 	addr := os.Getenv("COMPAT_SEEDS")
 	if addr == "" {
-		addr = broker.Temporary(t).Kafka
+		p := broker.Temporary(t)
+		addr = p.Kafka
+		if err := unusual.Create(t.Context(), p.HTTP, 0); err != nil { // exceeding the default limit would take too long
+			t.Fatal(err)
+		}
 	}
 	for _, c := range Clients() {
 		if !c.Quick {

@@ -2,8 +2,10 @@
 //
 //	run [-kafka | -brokers HOST:PORT] [NAME…]
 //
-// Without -brokers it starts the real binary on a fresh database, or with -kafka
-// an Apache Kafka node. The sasl-* clients run only against a Queen broker that it starts.
+// Without -brokers it starts the real binary on a fresh database with one queue of every unusual
+// kind, or with -kafka an Apache Kafka node.
+//
+// The sasl-* clients run only against a Queen broker that it starts.
 // The dedup-* clients need Queen too, so with -brokers they run only if they are named.
 // It exits 1 if any client failed.
 package main
@@ -21,6 +23,7 @@ import (
 
 	"queenmq/compat/broker"
 	"queenmq/compat/clients"
+	"queenmq/compat/internal/unusual"
 	"queenmq/compat/kafkanode"
 )
 
@@ -127,6 +130,9 @@ func apache(ctx context.Context) (addr string, stop func() error, err error) {
 	return n.Addr, n.Stop, nil
 }
 
+// kafkaPartitionsMax is the default of --kafka-max-partitions.
+const kafkaPartitionsMax = 10_000
+
 func queen(ctx context.Context) (kafka, http string, stop func() error, err error) {
 	tmp, err := os.MkdirTemp("", "queen-clients-")
 	if err != nil {
@@ -158,5 +164,5 @@ func queen(ctx context.Context) (kafka, http string, stop func() error, err erro
 		return "", "", nil, err
 	}
 	undo = append(undo, func() error { return p.Stop(30 * time.Second) })
-	return p.Kafka, p.HTTP, stop, nil
+	return p.Kafka, p.HTTP, stop, unusual.Create(ctx, p.HTTP, kafkaPartitionsMax)
 }
