@@ -190,6 +190,10 @@ func TestFirstMatchingHeaderIsTheID(t *testing.T) {
 		if n := len(enginetest.FetchAll(t, r.Broker, "t", "0")); n != 6 {
 			t.Fatalf("%d records, want 6", n)
 		}
+		pushed := r.Push(t.Context(), []queen.Message{{
+			Queue: "t", Partition: "0", Value: []byte("1"), Headers: []queen.Header{{Key: "order", Value: []byte("2")}, {Key: "order", Value: []byte("3")}},
+		}})
+		equal(t, "a push with the header twice", pushedText(pushed), "duplicate 0@1")
 	})
 }
 
