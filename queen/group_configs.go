@@ -20,8 +20,8 @@ func GroupConfigKeys() []GroupConfigKey { return groupconfig.Keys() }
 // DefaultGroupSettings returns the settings of a group without configs.
 func DefaultGroupSettings() GroupSettings { return groupconfig.Defaults() }
 
-// GroupSettings returns a group's settings, usually from memory. It sees a change made
-// through another broker after about Config.CatalogEvery.
+// GroupSettings returns a group's settings, usually from memory. It sees every change that has
+// returned at any broker, unless PostgreSQL does not respond within a second.
 func (e *Engine) GroupSettings(ctx context.Context, group string) (GroupSettings, error) {
 	return e.groupConfigs.Settings(ctx, group)
 }

@@ -119,7 +119,9 @@ func (e *Engine) buildServices(cfg Config) {
 	e.blocks = blocks.New(blocks.Config{
 		DB: cfg.DB, Log: cfg.Log, Brokers: func() int { return len(e.brokers.Cluster().Brokers) }, Every: cfg.RetentionEvery / 5,
 	})
-	e.groupConfigs = groupconfig.New(groupconfig.Config{DB: cfg.DB, Retrier: e.retrier, CatalogVersion: e.catalog.CatalogVersion})
+	e.groupConfigs = groupconfig.New(groupconfig.Config{
+		DB: cfg.DB, Retrier: e.retrier, CatalogVersion: e.catalog.CheckedVersion, AwaitBrokers: e.admin.AwaitChecks,
+	})
 	e.groupOffsets = offsets.New(offsets.Config{
 		DB: cfg.DB, Retrier: e.retrier, Brokers: e.brokers, Catalog: e.catalog, Reader: e.reader,
 		OnMove: e.offsetMoved, OnDelete: e.readySet.Rescan, ListMax: cfg.KafkaPartitionsMax,

@@ -11,6 +11,9 @@ func init() {
 		mutant{name: "share session epochs are not checked", pkg: "./kafkawire/internal/sharesession", test: "TestEpochsOrderRequests", changes: []change{
 			{"kafkawire/internal/sharesession/session.go", "r.Epoch != s.nextEpoch", "false"},
 		}},
+		mutant{name: "a waiting share fetch keeps its configs", pkg: "./queen/internal/blackbox/consume", test: "TestIsolationLevelApplies", changes: []change{
+			{"queen/internal/share/fetch.go", "f.settings, f.result.LockDuration = settings,", "f.result.LockDuration ="},
+		}},
 		mutant{name: "a lost share heartbeat fences its member", pkg: "./kafkawire/internal/sharegroup", test: "TestShareGroupTranscripts", changes: []change{
 			{"kafkawire/internal/sharegroup/group.go", " && epoch != m.reportedEpoch", ""},
 		}},

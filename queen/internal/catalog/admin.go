@@ -12,7 +12,6 @@ import (
 
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -135,9 +134,7 @@ func (adm *Admin) DeleteQueues(ctx context.Context, refs []queentype.QueueRef) [
 		}
 	}
 	if slices.ContainsFunc(out, func(a queentype.QueueAnswer) bool { return a.Err == nil }) {
-		if sole, err := adm.brokers.SoleBroker(ctx); err != nil || sole == (store.Registrations{}) {
-			delay.Sleep(context.WithoutCancel(ctx), deletionWait)
-		}
+		adm.AwaitChecks(ctx)
 	}
 	return out
 }

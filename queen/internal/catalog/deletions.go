@@ -10,8 +10,10 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // Once a deletion has been acknowledged, no broker serves the queue from its cache.
@@ -20,6 +22,7 @@ import (
 // acknowledge each other, so a paused or dead one delays nobody.
 //
 // Writes skip the check: their SQL finds the tombstone under the partition lock.
+// Group configs have the same guarantee, through CheckedVersion.
 const (
 	deletionLease = 50 * time.Millisecond
 	deletionWait  = deletionLease + deletionLease/10 // clocks may run at different rates
@@ -34,6 +37,7 @@ const (
 type deletionCheck struct {
 	began    atomic.Pointer[time.Time] // of the last successful check
 	failures atomic.Int64              // since then
+	checked  atomic.Int64              // its database epoch and catalog version, combined
 
 	running chan struct{} // a semaphore of one, which guards the fields below
 	epoch   int32
@@ -73,6 +77,20 @@ func (c *Catalog) SyncDeletions(ctx context.Context) error {
 	return nil
 }
 
+// CheckedVersion returns a value that reflects every change of the catalog version for which
+// AwaitChecks has returned at any broker. Compare it for equality only. It fails only if ctx ends.
+func (c *Catalog) CheckedVersion(ctx context.Context) (int64, error) {
+	err := c.SyncDeletions(ctx)
+	return c.deletions.checked.Load(), err
+}
+
+// AwaitChecks follows a committed change. It returns once no other broker trusts an earlier check.
+func (adm *Admin) AwaitChecks(ctx context.Context) {
+	if sole, err := adm.brokers.SoleBroker(ctx); err != nil || sole == (store.Registrations{}) {
+		delay.Sleep(context.WithoutCancel(ctx), deletionWait)
+	}
+}
+
 // resumeDeletionChecks retries the check after an outage, on behalf of all requests.
 func (c *Catalog) resumeDeletionChecks(ctx context.Context) error {
 	if !c.deletions.suspended() {
@@ -98,6 +116,7 @@ func (c *Catalog) checkDeletions(ctx context.Context) error {
 		c.remove(found.TopicIDs...)
 	}
 	d.epoch, d.version = found.Epoch, found.Version
+	d.checked.Store(int64(found.Epoch)<<40 ^ found.Version)
 	d.began.Store(&began)
 	d.failures.Store(0)
 	return nil

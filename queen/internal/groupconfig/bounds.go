@@ -110,7 +110,7 @@ func (s *Service) AlterBounds(ctx context.Context, c queentype.GroupConfigChange
 	}
 	defer s.invalidateAll()
 	call := uuid.Must(uuid.NewV7())
-	return dbcall.Wrap("alter the bounds of group configs", s.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) error {
+	return s.write(ctx, "alter the bounds of group configs", func(ctx context.Context) error {
 		return s.cfg.DB.AlterGroupConfigBounds(ctx, call, set, remove)
-	}))
+	})
 }

@@ -19,38 +19,46 @@ const (
 type cached struct {
 	settings queentype.GroupSettings // immutable
 	version  int64                   // immutable; the catalog version before they were read
-	reloadAt time.Time               // guarded by Service.mu; no reload starts earlier
+	reloadAt time.Time               // guarded by Service.mu; after a failure, Settings does not reload earlier
 }
 
-// Settings returns a group's settings, usually from memory. It sees this broker's changes at
-// once, and those of others after the next catalog poll. While PostgreSQL is unavailable, it
-// returns the last settings that it read.
+// Settings is like Current, but returns the last settings that it read while PostgreSQL is
+// unavailable or slow. Heartbeats use it, because they must not fail for that reason.
 func (s *Service) Settings(ctx context.Context, group string) (queentype.GroupSettings, error) {
 	s.mu.Lock()
 	c := s.cache[group]
-	reload := c != nil && c.version != s.cfg.CatalogVersion() && time.Now().After(c.reloadAt)
-	if reload {
-		c.reloadAt = time.Now().Add(2 * reloadTimeout)
-	}
+	failedRecently := c != nil && time.Now().Before(c.reloadAt)
 	s.mu.Unlock()
 	if c == nil {
-		return s.Refresh(ctx, group)
+		return s.Current(ctx, group)
 	}
-	if reload {
-		ctx, cancel := context.WithTimeout(ctx, reloadTimeout)
-		defer cancel()
-		if settings, err := s.Refresh(ctx, group); err == nil {
-			return settings, nil
-		}
+	if failedRecently {
+		return c.settings, nil
 	}
+	ctx, cancel := context.WithTimeout(ctx, reloadTimeout)
+	defer cancel()
+	if settings, err := s.Current(ctx, group); err == nil {
+		return settings, nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c.reloadAt = time.Now().Add(reloadTimeout)
 	return c.settings, nil
 }
 
-// Refresh is like Settings, but always reads PostgreSQL.
-func (s *Service) Refresh(ctx context.Context, group string) (queentype.GroupSettings, error) {
+// Current returns a group's settings, usually from memory. They include every change that has
+// returned at any broker. It fails if they may have changed and cannot be read.
+func (s *Service) Current(ctx context.Context, group string) (queentype.GroupSettings, error) {
+	version, err := s.cfg.CatalogVersion(ctx)
+	if err != nil {
+		return queentype.GroupSettings{}, err
+	}
 	s.mu.Lock()
-	writes, version := s.writes, s.cfg.CatalogVersion()
+	c, writes := s.cache[group], s.writes
 	s.mu.Unlock()
+	if c != nil && c.version == version {
+		return c.settings, nil
+	}
 	values, err := s.Values(ctx, group)
 	if err != nil {
 		return queentype.GroupSettings{}, err

@@ -4,8 +4,8 @@
 // effect with [Service.Settings]. Groups are named by their Kafka group id. The range of each
 // numeric config is a cluster setting; see [Service.AlterBounds].
 //
-// A change raises the catalog version, which every broker already polls. The cache
-// therefore needs no background task of its own.
+// A change raises the catalog version, and returns once every broker must read that version
+// again before it uses its cache.
 package groupconfig
 
 import (
@@ -26,9 +26,11 @@ import (
 type Config struct {
 	DB      *store.DB
 	Retrier *dbcall.Retrier
-	// CatalogVersion returns, from memory, a value that changes with the catalog version and
-	// the database epoch.
-	CatalogVersion func() int64
+	// CatalogVersion returns, usually from memory, a value that changes with the catalog version
+	// and the database epoch.
+	CatalogVersion func(context.Context) (int64, error)
+	// AwaitBrokers returns once CatalogVersion reflects the committed changes at all other brokers.
+	AwaitBrokers func(context.Context)
 }
 
 // Service reads, changes and caches group configs. It is safe for concurrent use.
@@ -77,9 +79,18 @@ func (s *Service) Alter(ctx context.Context, group string, c queentype.GroupConf
 	}
 	defer s.invalidate(group)
 	call := uuid.Must(uuid.NewV7())
-	return dbcall.Wrap("alter group configs", s.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) error {
+	return s.write(ctx, "alter group configs", func(ctx context.Context) error {
 		return s.cfg.DB.AlterGroupConfigs(ctx, call, stored, set, remove)
-	}))
+	})
+}
+
+// write commits a change, and waits until it applies at the other brokers.
+func (s *Service) write(ctx context.Context, verb string, call func(context.Context) error) error {
+	if err := s.cfg.Retrier.UntilKnown(ctx, call); err != nil {
+		return dbcall.Wrap(verb, err)
+	}
+	s.cfg.AwaitBrokers(ctx)
+	return nil
 }
 
 // Values reads the configs that are set on a group, by name. A value outside the cluster's

@@ -45,7 +45,7 @@ func (svc *Service) Fetch(ctx context.Context, r queentype.ShareFetchRequest) (_
 	if err := model.ValidateKey("member id", r.Member); err != nil {
 		return f.result, fmt.Errorf("%w: %s", model.ErrInvalidRequest, err.Error())
 	}
-	f.settings, err = svc.cfg.GroupConfigs.Settings(ctx, r.Group)
+	f.settings, err = svc.cfg.GroupConfigs.Current(ctx, r.Group)
 	if err != nil {
 		return f.result, err
 	}
@@ -167,6 +167,14 @@ func (f *fetch) acquireOrWait(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		}
+		settings, err := f.svc.cfg.GroupConfigs.Current(ctx, f.Group) // they may have changed during the wait
+		if ctx.Err() != nil {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		f.settings, f.result.LockDuration = settings, settings.ShareLockDuration
 	}
 }
 

@@ -100,7 +100,7 @@ const initPartitionsStep = 2000
 
 // initTopic applies share.auto.offset.reset to every partition of a topic.
 func (svc *Service) initTopic(ctx context.Context, group string, q *catalog.Queue) error {
-	settings, err := svc.cfg.GroupConfigs.Refresh(ctx, model.KafkaGroupID(group))
+	settings, err := svc.cfg.GroupConfigs.Current(ctx, model.KafkaGroupID(group))
 	if err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@ package consume_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"testing"
@@ -63,7 +62,7 @@ func TestCacheFollowsOtherBrokers(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	var version int64
-	s := groupconfig.New(groupconfig.Config{DB: db, CatalogVersion: func() int64 { return version }})
+	s := groupconfig.New(groupconfig.Config{DB: db, CatalogVersion: func(context.Context) (int64, error) { return version, nil }})
 	pollCatalog := func() {
 		var err error
 		version, err = db.CatalogVersion(t.Context())
@@ -101,6 +100,33 @@ func TestCacheFollowsOtherBrokers(t *testing.T) {
 	if got := get(failing); got != 3 {
 		t.Errorf("after a failed reload: %d, want the cached 3", got)
 	}
+	if got, err := s.Current(failing, "g"); err == nil {
+		t.Errorf("a share fetch would use the outdated %+v", got)
+	}
+}
+
+func TestIsolationLevelAppliesAtEveryBrokerOnceItsChangeReturns(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	other := enginetest.Open(t, storetest.Open(t, db), func(c *queen.Config) { c.CatalogEvery = time.Hour })
+	q := newTopic(enginetest.OpenStoredLog(t, db), other, "t")
+	elsewhere := q.elsewhere()
+	q.Want(elsewhere.fetch("a", 10), "")
+	q.begin("aborted")(false)
+	q.produce(1)
+	q.set("share.isolation.level", "read_committed")
+	q.Want(elsewhere.fetch("a", 10), "2-2x1 b2")
+
+	// The change also reaches a fetch that is waiting.
+	q.set("share.isolation.level", "read_uncommitted")
+	r, got := q.request("a", 10), make(chan string)
+	r.MaxWait = time.Minute
+	go func() { got <- elsewhere.send(r) }()
+	other.UntilWaiting(t)
+	q.set("share.isolation.level", "read_committed")
+	q.begin("aborted")(false)
+	q.produce(1)
+	q.Want(<-got, "5-5x1 b5")
 }
 
 func TestBoundsLimitNewAndStoredValues(t *testing.T) {
@@ -110,15 +136,18 @@ func TestBoundsLimitNewAndStoredValues(t *testing.T) {
 	e, other := enginetest.Open(t, db), enginetest.Open(t, db)
 	wantLimit := func(want int) {
 		t.Helper()
-		if got, err := e.GroupSettings(t.Context(), "g"); err != nil || got.ShareDeliveryLimit != want {
-			t.Fatalf("settings %+v, %v; want limit %d", got, err, want)
-		}
-		poll.Within(30*time.Second).NoError(t, "the other broker", func() error {
-			if got, err := other.GroupSettings(t.Context(), "g"); err != nil || got.ShareDeliveryLimit != want {
-				return fmt.Errorf("settings %+v, %w; want limit %d", got, err, want)
+		for _, broker := range []*enginetest.Broker{e, other} {
+			// The first attempt counts, unless a busy machine makes it fall back to the cache.
+			began := time.Now()
+			got, err := broker.GroupSettings(t.Context(), "g")
+			if err != nil || got.ShareDeliveryLimit != want && time.Since(began) < time.Second {
+				t.Fatalf("settings %+v, %v; want limit %d", got, err, want)
 			}
-			return nil
-		})
+			poll.Until(t, "the new limit", func() bool {
+				got, err := broker.GroupSettings(t.Context(), "g")
+				return err == nil && got.ShareDeliveryLimit == want
+			})
+		}
 	}
 	for i, step := range []struct {
 		bounds         queentype.GroupConfigChange
