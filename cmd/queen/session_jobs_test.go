@@ -38,3 +38,10 @@ func (s cliSession) jobs() {
 	s.reject("errands -g g")
 	s.expect("job retry errands first -g g", "", 0, `"transactionId":"first#replay-\d+".*"state":"waiting".*every group of the queue receives`)
 }
+
+func (s cliSession) pushWithoutOrder() {
+	s.ok("queue create shipments --preset jobs", "shipments")
+	s.ok("push shipments 1 2 -p order-17", `"warning":"unordered"}]\nqueen: queue "shipments" keeps no order[^\n]*"order-17"[^\n]*ordered=true\n$`)
+	s.expect("push shipments -f - --partition-field order", `{"order":"order-18"}`, 0, `"stored":1.*keeps no order`)
+	s.ok("push shipments 3", `"offset":0}]\n$`)
+}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"queenmq/queen"
+	"queenmq/queen/internal/private"
 )
 
 func (c *Console) sendPage(r *request) error {
@@ -33,7 +34,11 @@ func (c *Console) send(r *request) error {
 	back := link("/topic", "topic", topic.Name)
 	switch pushed := c.engine.Push(r.ctx, []queen.Message{m})[0]; pushed.Status {
 	case queen.Queued:
-		return r.done(back, "Stored at offset %d of partition %s.", pushed.Offset, pushed.Partition)
+		warning := ""
+		if private.PushedOf(&pushed).Unordered {
+			warning = " This queue keeps no order, so workers can run the messages of a partition at the same time."
+		}
+		return r.done(back, "Stored at offset %d of partition %s.%s", pushed.Offset, pushed.Partition, warning)
 	case queen.Duplicate:
 		return r.done(back, "Duplicate, so nothing was stored. The original is at offset %d of partition %s.", pushed.Offset, pushed.Partition)
 	default:

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"queenmq/queen"
+	"queenmq/queen/internal/private"
 )
 
 // push serves POST /api/v1/push {"items":[…]}. It responds 201 with one result per item, in request
@@ -166,6 +167,8 @@ func (t *sameText) appendPushed(b []byte, index int, m *queen.Message, o *queen.
 	}
 	if o.Unchecked {
 		b = append(b, `,"warning":"dedup_off"`...)
+	} else if private.PushedOf(o).Unordered {
+		b = append(b, `,"warning":"unordered"`...)
 	}
 	return append(b, '}')
 }

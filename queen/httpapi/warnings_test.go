@@ -24,3 +24,28 @@ func TestOnlyAUserWhoMaySeeAQueueLearnsHowItDiffers(t *testing.T) {
 		}
 	}
 }
+
+func TestPushToANamedPartitionWarnsIfTheQueueKeepsNoOrder(t *testing.T) {
+	t.Parallel()
+	s := newSecured(t)
+	s.send("", `POST configure {"queue":"jobs","preset":"jobs"}`, 200)
+	s.send("", `POST configure {"queue":"unchecked","preset":"jobs","options":{"dedupWindowSeconds":0}}`, 200)
+	for item, want := range map[string]string{
+		`"queue":"jobs","partition":"order-17"`:  "unordered",
+		`"queue":"jobs"`:                         "",
+		`"queue":"jobs","partition":"Default"`:   "",
+		`"queue":"plain","partition":"order-17"`: "",
+
+		`"queue":"unchecked","partition":"order-17"`:                     "unordered",
+		`"queue":"unchecked","partition":"order-17","transactionId":"a"`: "dedup_off",
+	} {
+		// The transaction comes first, and so also creates partitions.
+		inTransaction := s.send("", `POST transaction {"operations":[{"type":"push","payload":1,`+item+`}]}`, 200)
+		for _, got := range []string{inTransaction, s.send("", `POST push {"items":[{"payload":1,`+item+`}]}`, 201)} {
+			_, rest, _ := strings.Cut(got, `"warning":"`)
+			if warning, _, _ := strings.Cut(rest, `"`); warning != want {
+				t.Errorf("%s: %s, want the warning %q", item, got, want)
+			}
+		}
+	}
+}

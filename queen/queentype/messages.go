@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
+	"queenmq/queen/internal/private"
 )
 
 // Header is one record header. Value nil is null, distinct from empty.
@@ -48,7 +50,11 @@ type Pushed struct {
 	// Unchecked is set if the message has an id but was stored without a search for it, because
 	// the queue has no dedup window.
 	Unchecked bool
+
+	pushedState
 }
+
+type pushedState = private.Field[private.Pushed] //nolint:unused // reached through package private
 
 // StoredMessage is a message read from the log. Its slices alias its segment and keep that
 // segment in memory.

@@ -34,6 +34,14 @@ type PartitionLag struct {
 // PartitionLagOf returns the state of owner.
 func PartitionLagOf(owner interface{ pointer() *PartitionLag }) *PartitionLag { return owner.pointer() }
 
+// Pushed is the state of a queentype.Pushed.
+type Pushed struct {
+	Unordered bool // the message was stored in a partition that it named, but its queue's HTTP groups keep no order
+}
+
+// PushedOf returns the state of owner.
+func PushedOf(owner interface{ pointer() *Pushed }) *Pushed { return owner.pointer() }
+
 // ReadAnswer is the state of a queentype.ReadAnswer.
 type ReadAnswer struct {
 	Buffers     *PooledBuffers      // nil if the batches are shared with the cache

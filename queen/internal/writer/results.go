@@ -6,6 +6,7 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/private"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -119,6 +120,7 @@ func (w *Writer) settleParts(f *flush, r *store.SegmentResult) {
 			for j, it := range items {
 				off := r.Offsets[i] + int64(j)
 				w.markUnchecked(f, it)
+				markUnordered(f, it)
 				it.settle(queentype.Queued, f.base.ID(off-r.Base), off, nil)
 			}
 			continue
@@ -185,6 +187,14 @@ func (w *Writer) markUnchecked(f *flush, it *pushItem) {
 	}
 	it.out.Unchecked = true
 	w.metrics.unchecked.Inc()
+}
+
+// markUnordered reports a stored message whose producer probably expects an order that its queue does not
+// keep. Some clients name the default partition by themselves.
+func markUnordered(f *flush, it *pushItem) {
+	if name := it.msg.Partition; name != "" && f.p.Queue.Desc.Load().Options.Unordered && name != model.DefaultPartition {
+		private.PushedOf(it.out).Unordered = true
+	}
 }
 
 // dropDuplicates settles duplicate native messages and marks duplicate Kafka records.
