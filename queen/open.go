@@ -145,12 +145,12 @@ func (e *Engine) buildServices(cfg Config) {
 		CallTimeout: cfg.CallTimeout,
 	})
 	e.keyValues = kv.New(kv.Config{
-		DB: cfg.DB, Retrier: e.retrier,
+		DB: cfg.DB, Retrier: e.retrier, Responses: e.responseBudget,
 		CallTimeout: cfg.CallTimeout,
 	})
 	e.scheduler = timer.New(timer.Config{
 		DB: cfg.DB, Log: cfg.Log, Retrier: e.retrier, Catalog: e.catalog,
-		Writer:      e.writer,
+		Writer: e.writer, Responses: e.responseBudget,
 		CallTimeout: cfg.CallTimeout, Registry: cfg.Registry,
 	})
 	e.transactions = httptxn.New(httptxn.Config{
@@ -169,9 +169,10 @@ func (e *Engine) buildServices(cfg Config) {
 	e.mirrors = mirror.New(mirror.Config{DB: cfg.DB, Retrier: e.retrier, Catalog: e.catalog, Admin: e.admin, Reader: e.reader})
 	e.dlq = deadletter.New(deadletter.Config{
 		DB: cfg.DB, Retrier: e.retrier, Catalog: e.catalog, KeyValues: e.keyValues, Transactions: e.transactions, Shares: e.shares,
+		Responses: e.responseBudget,
 	})
 	e.jobs = jobs.New(jobs.Config{
-		DB: cfg.DB, Retrier: e.retrier, Catalog: e.catalog, Reader: e.reader, Shares: e.shares, DeadLetters: e.dlq,
+		DB: cfg.DB, Retrier: e.retrier, Catalog: e.catalog, Reader: e.reader, Responses: e.responseBudget, Shares: e.shares, DeadLetters: e.dlq,
 		OnChange: e.jobChanged, OnResume: e.groupResumed,
 	})
 }

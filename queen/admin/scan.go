@@ -224,7 +224,7 @@ func (s *scan) readRange(ctx context.Context, p *partitionScan, from, to, size i
 	messages, next = below(messages, to)
 	s.reads--
 	for i := range messages {
-		s.bytes -= message.Size(&messages[i]) + 256 // as decoded
+		s.bytes -= message.EncodedSize(&messages[i]) + 256
 	}
 	return messages, next, err
 }

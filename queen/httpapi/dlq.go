@@ -63,7 +63,7 @@ func (s *Server) listDLQ(x *exchange) (response, error) {
 	if err := p.read(x); err != nil {
 		return response{}, err
 	}
-	ctx, cancel := x.context()
+	ctx, cancel := x.pageContext()
 	defer cancel()
 	letters, total, err := x.caller.DeadLetters(ctx, p.q)
 	if err != nil {
@@ -165,7 +165,7 @@ func (s *Server) replayDLQ(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	ctx, cancel := x.context()
+	ctx, cancel := x.pageContext()
 	defer cancel()
 	got, err := x.caller.ReplayDeadLetterPage(ctx, q, cursor)
 	return okJSON(apiReplay(got)), err

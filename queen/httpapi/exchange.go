@@ -15,6 +15,7 @@ import (
 	"queenmq/queen/access"
 	"queenmq/queen/admin"
 	"queenmq/queen/api"
+	"queenmq/queen/internal/budget"
 	"queenmq/queen/internal/progress"
 )
 
@@ -170,6 +171,13 @@ func (x *exchange) take(n int64) error {
 // context returns the context for an engine call that does not long-poll.
 func (x *exchange) context() (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(x.req.Context(), x.s.cfg.RequestTimeout, queen.ErrTimedOut)
+}
+
+// pageContext is context for a call that returns a page of large rows. Their memory stays reserved
+// until the response is written.
+func (x *exchange) pageContext() (context.Context, context.CancelFunc) {
+	ctx, cancel := x.context()
+	return budget.WithReservation(ctx, &x.responseMemory), cancel
 }
 
 // stepContext is context for a call that works in steps. The timeout applies to each step.

@@ -32,7 +32,7 @@ func (s *Server) listJobs(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	ctx, cancel := x.context()
+	ctx, cancel := x.pageContext()
 	defer cancel()
 	page, err := x.caller.Jobs(ctx, q)
 	return okJSON(api.JobList{Jobs: convert(page.Jobs, apiJob), Total: page.Total, TotalCapped: page.TotalCapped, Next: page.Next, GroupPaused: page.Paused}), err

@@ -50,7 +50,7 @@ func (s *Server) kv(x *exchange) (response, error) {
 	}
 	got := queen.KVAnswer{Lost: -1}
 	if len(ops) > 0 {
-		ctx, cancel := x.context()
+		ctx, cancel := x.pageContext()
 		defer cancel()
 		got, err = x.guard().KV(ctx, engineOps(ops))
 		if err != nil {

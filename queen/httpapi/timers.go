@@ -318,7 +318,7 @@ func (s *Server) listTimers(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	ctx, cancel := x.context()
+	ctx, cancel := x.pageContext()
 	defer cancel()
 	page, more, err := x.caller.ListTimers(ctx, x.names.queue, after, limit, failing)
 	if err != nil {

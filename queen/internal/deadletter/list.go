@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"queenmq/queen/internal/budget"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/model"
@@ -16,8 +17,22 @@ import (
 // DeadLettersMax limits the dead letters that one call lists or replays.
 const DeadLettersMax = 1000
 
-// deadLetterBytes limits the message bytes of a page. The first message is always returned.
+// deadLetterBytes limits the pages of a purge or a search for one id. The first message is always returned.
 const deadLetterBytes = 32 << 20
+
+// newPage reserves the memory of a response. The dead letters of one id have no next page, so the
+// load on the broker must not shorten their list.
+func (svc *Service) newPage(ctx context.Context, q *queentype.DeadQuery) (*budget.Page, error) {
+	if q.TransactionID != nil {
+		return &budget.Page{Limit: deadLetterBytes}, nil
+	}
+	return svc.responses.Page(ctx)
+}
+
+// letterSize returns about the bytes of a dead letter in a response.
+func letterSize(l *queentype.DeadLetter) int {
+	return budget.RowOverhead + budget.TextSize(l.Reason) + message.EncodedSize(&l.Message)
+}
 
 func pageSize(q *queentype.DeadQuery) int {
 	if q.Limit <= 0 {
@@ -29,8 +44,14 @@ func pageSize(q *queentype.DeadQuery) int {
 // DeadLetters returns a page of dead letters, oldest first, and the total count. Large
 // messages may shorten the page.
 func (svc *Service) DeadLetters(ctx context.Context, q queentype.DeadQuery) ([]queentype.DeadLetter, int, error) {
-	letters, total, err := svc.list(ctx, q)
+	memory, err := svc.newPage(ctx, &q)
+	if err != nil {
+		return nil, 0, err
+	}
+	defer memory.Close()
+	letters, total, err := svc.list(ctx, q, memory.Limit)
 	for i := range letters {
+		memory.Used += letterSize(&letters[i])
 		if err := private.DeadLetterOf(&letters[i]).LoadErr; err != nil {
 			return nil, 0, err
 		}
@@ -39,14 +60,14 @@ func (svc *Service) DeadLetters(ctx context.Context, q queentype.DeadQuery) ([]q
 }
 
 // list is DeadLetters, but includes those whose message cannot be read.
-func (svc *Service) list(ctx context.Context, q queentype.DeadQuery) ([]queentype.DeadLetter, int, error) {
+func (svc *Service) list(ctx context.Context, q queentype.DeadQuery, bytesMax int) ([]queentype.DeadLetter, int, error) {
 	f, err := svc.deadFilter(ctx, q)
 	if err != nil {
 		return nil, 0, err
 	}
 	q.Limit = pageSize(&q)
 	if q.TransactionID != nil || q.SkipCount && q.Skip == 0 {
-		return svc.listByScan(ctx, q, f)
+		return svc.listByScan(ctx, q, f, bytesMax)
 	}
 	rows, total, err := svc.db.DeadLetters(ctx, f, q.Limit, q.Skip)
 	if err != nil {
@@ -55,14 +76,14 @@ func (svc *Service) list(ctx context.Context, q queentype.DeadQuery) ([]queentyp
 	if q.SkipCount {
 		total = -1
 	}
-	letters, _, err := svc.loadLetters(ctx, &q, rows)
+	letters, _, err := svc.loadLetters(ctx, &q, rows, bytesMax)
 	return letters, total, err
 }
 
 // listByScan is list for a query that SQL cannot count, or need not.
-func (svc *Service) listByScan(ctx context.Context, q queentype.DeadQuery, f store.DeadFilter) (found []queentype.DeadLetter, total int, _ error) {
-	left := budget{q.Limit, deadLetterBytes}
-	for s := (scan{svc: svc, query: q, filter: f}); !s.done; {
+func (svc *Service) listByScan(ctx context.Context, q queentype.DeadQuery, f store.DeadFilter, bytesMax int) (found []queentype.DeadLetter, total int, _ error) {
+	left := quota{q.Limit, bytesMax}
+	for s := (scan{svc: svc, query: q, filter: f, bytesMax: bytesMax}); !s.done; {
 		letters, err := s.next(ctx, q.Limit)
 		if err != nil {
 			return nil, 0, err
@@ -70,7 +91,7 @@ func (svc *Service) listByScan(ctx context.Context, q queentype.DeadQuery, f sto
 		for _, l := range letters {
 			total++
 			if total > q.Skip && !left.spent() {
-				found, left = append(found, l), budget{left.letters - 1, left.bytes - message.Size(&l.Message)}
+				found, left = append(found, l), quota{left.letters - 1, left.bytes - letterSize(&l)}
 			}
 		}
 		if q.SkipCount && (left.spent() || q.TransactionID == nil && len(found) > 0) {

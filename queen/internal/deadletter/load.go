@@ -43,10 +43,10 @@ const (
 )
 
 // loadLetters returns the dead letters of rows that have the query's transaction id, if it names one.
-// It stops before deadLetterBytes of messages, but returns at least one. read is the number of rows
+// It stops before bytesMax, but returns at least one. read is the number of rows
 // that it covers.
-func (svc *Service) loadLetters(ctx context.Context, q *queentype.DeadQuery, rows []store.DeadLetter) (letters []queentype.DeadLetter, read int, _ error) {
-	l := loader{id: q.TransactionID, rows: rows, letters: make([]queentype.DeadLetter, len(rows)), states: make([]loadState, len(rows)), bytesLeft: deadLetterBytes}
+func (svc *Service) loadLetters(ctx context.Context, q *queentype.DeadQuery, rows []store.DeadLetter, bytesMax int) (letters []queentype.DeadLetter, read int, _ error) {
+	l := loader{id: q.TransactionID, rows: rows, letters: make([]queentype.DeadLetter, len(rows)), states: make([]loadState, len(rows)), bytesLeft: bytesMax}
 	for i, r := range rows {
 		l.letters[i] = queentype.DeadLetter{
 			ID: r.ID, Queue: q.Queue, Group: model.DisplayGroup(r.Group), Failures: r.Failures, Reason: r.Reason, DiedAt: r.DiedAt, Lost: true,
@@ -56,7 +56,7 @@ func (svc *Service) loadLetters(ctx context.Context, q *queentype.DeadQuery, row
 			l.settle(i, nil)
 		}
 	}
-	letters, left := []queentype.DeadLetter{}, deadLetterBytes
+	letters, left := []queentype.DeadLetter{}, bytesMax
 	for i := range rows {
 		if l.states[i] == unread {
 			if err := l.loadFrom(ctx, svc.db, i); err != nil {
@@ -66,7 +66,7 @@ func (svc *Service) loadLetters(ctx context.Context, q *queentype.DeadQuery, row
 		if l.states[i] == omitted {
 			continue
 		}
-		left -= message.Size(&l.letters[i].Message)
+		left -= letterSize(&l.letters[i])
 		if left < 0 && len(letters) > 0 {
 			return letters, i, nil
 		}
@@ -175,6 +175,6 @@ func (l *loader) settle(i int, m *queentype.StoredMessage) {
 	if found {
 		m.Partition, m.PartitionID = letter.Message.Partition, letter.Message.PartitionID
 		letter.Message, letter.Lost = message.Clone(*m), false
-		l.bytesLeft -= message.Size(m)
+		l.bytesLeft -= letterSize(letter)
 	}
 }

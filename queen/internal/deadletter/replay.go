@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -22,15 +21,15 @@ type replay struct {
 	copies  map[int64]queentype.Pushed // by id of a deleted dead letter
 
 	results       []queentype.Replayed
-	passed, tried budget // for dead letters that cannot be replayed, and for the others
+	passed, tried quota  // for dead letters that cannot be replayed, and for the others
 	failed        int    // dead letters that were visited and still exist
 	rest          cursor // the dead letters that were not visited; zero at the end
 }
 
-// budget limits the results of one kind.
-type budget struct{ letters, bytes int }
+// quota limits the results of one kind.
+type quota struct{ letters, bytes int }
 
-func (b budget) spent() bool { return b.letters <= 0 || b.bytes <= 0 }
+func (b quota) spent() bool { return b.letters <= 0 || b.bytes <= 0 }
 
 // ReplayDeadLetters appends up to Limit matching dead letters to their partitions under new ids,
 // then deletes them. A retry stores nothing twice. Dead letters that cannot be replayed stay and
@@ -54,7 +53,13 @@ func (svc *Service) runReplay(ctx context.Context, q queentype.DeadQuery, at cur
 	if err != nil {
 		return nil, err
 	}
-	limit := budget{pageSize(&q), deadLetterBytes}
+	memory, err := svc.newPage(ctx, &q)
+	if err != nil {
+		return nil, err
+	}
+	defer memory.Close()
+	s.bytesMax = memory.Limit
+	limit := quota{pageSize(&q), memory.Limit}
 	r := &replay{
 		Service: svc, scope: store.DeadFilter{Queue: s.filter.Queue, Among: s.filter.Among}, toGroup: q.ToGroup,
 		ordered: map[string]bool{}, copies: map[int64]queentype.Pushed{}, results: []queentype.Replayed{}, passed: limit, tried: limit,
@@ -82,6 +87,7 @@ func (svc *Service) runReplay(ctx context.Context, q queentype.DeadQuery, at cur
 			}
 		}
 	}
+	memory.Used = 2*limit.bytes - r.passed.bytes - r.tried.bytes
 	if len(r.results) == 0 {
 		return r, svc.retrier.AwaitStandby(ctx)
 	}
@@ -107,7 +113,7 @@ func (r *replay) visit(ctx context.Context, l *queentype.DeadLetter) {
 		}
 	}
 	if !b.spent() {
-		b.letters, b.bytes = b.letters-1, b.bytes-message.Size(&l.Message)
+		b.letters, b.bytes = b.letters-1, b.bytes-letterSize(l)
 		r.results = append(r.results, queentype.Replayed{Letter: *l, Pushed: pushed, Err: err})
 	}
 }

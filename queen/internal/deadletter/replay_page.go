@@ -48,7 +48,7 @@ func (svc *Service) ReplayDeadLetterPage(ctx context.Context, q queentype.DeadQu
 	page := queentype.ReplayPage{Results: r.results, Remaining: r.failed}
 	if q.TransactionID == nil || r.rest != (cursor{}) { // counting by id would decode every dead letter again
 		q.Limit, q.Skip, q.SkipCount = 1, 0, false
-		_, page.Remaining, err = svc.list(ctx, q)
+		_, page.Remaining, err = svc.list(ctx, q, deadLetterBytes)
 		if err != nil {
 			page.Remaining = -1 // the caller must still learn the results
 		}
@@ -69,5 +69,5 @@ func (svc *Service) scanFrom(ctx context.Context, q queentype.DeadQuery, at curs
 	if at.last == 0 {
 		f.LastID, err = svc.db.NewestDeadLetter(ctx, f.Queue)
 	}
-	return &scan{svc: svc, query: q, filter: f, done: f.LastID == 0}, dbcall.Wrap("list dead letters", err)
+	return &scan{svc: svc, query: q, filter: f, bytesMax: deadLetterBytes, done: f.LastID == 0}, dbcall.Wrap("list dead letters", err)
 }

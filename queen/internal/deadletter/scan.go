@@ -12,10 +12,11 @@ import (
 // scan reads the dead letters of a query in pages, oldest first. It continues by id, so it returns
 // none twice, and a page costs the same however many dead letters the queue has.
 type scan struct {
-	svc    *Service
-	query  queentype.DeadQuery
-	filter store.DeadFilter // AfterID is the last dead letter that was read
-	done   bool
+	svc      *Service
+	query    queentype.DeadQuery
+	filter   store.DeadFilter // AfterID is the last dead letter that was read
+	bytesMax int              // of a page
+	done     bool
 }
 
 // next reads up to limit dead letters, and returns those that match. Ids are stored inside segments,
@@ -28,7 +29,7 @@ func (s *scan) next(ctx context.Context, limit int) ([]queentype.DeadLetter, err
 	if err != nil {
 		return nil, dbcall.Wrap("list dead letters", err)
 	}
-	letters, read, err := s.svc.loadLetters(ctx, &s.query, rows)
+	letters, read, err := s.svc.loadLetters(ctx, &s.query, rows, s.bytesMax)
 	if err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/httptxn"
 	"queenmq/queen/internal/kv"
+	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/share"
 	"queenmq/store"
 )
@@ -17,6 +18,8 @@ type Config struct {
 	KeyValues    *kv.Service      // expires replay markers
 	Transactions *httptxn.Service // commits a replayed message with its marker
 	Shares       *share.Service   // replays to one group
+
+	Responses *reader.ResponseBudget // limits the pages of a list or replay
 }
 
 // Service manages dead letters.
@@ -27,6 +30,7 @@ type Service struct {
 	keyValues    *kv.Service
 	transactions *httptxn.Service
 	shares       *share.Service
+	responses    *reader.ResponseBudget
 }
 
 // New returns a Service. It starts no goroutines.
@@ -38,5 +42,6 @@ func New(cfg Config) *Service {
 		keyValues:    cfg.KeyValues,
 		transactions: cfg.Transactions,
 		shares:       cfg.Shares,
+		responses:    cfg.Responses,
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 
+	"queenmq/queen/internal/budget"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
@@ -19,7 +20,7 @@ const (
 // cursorFormat has the partition id and the offset at which a page starts.
 const cursorFormat = "%d-%d"
 
-// List returns a page of a group's running or retrying jobs.
+// List returns a page of a group's running or retrying jobs. Long ids and errors shorten it.
 func (svc *Service) List(ctx context.Context, q queentype.JobQuery) (page queentype.JobPage, _ error) {
 	from, err := parseCursor(q.Cursor)
 	if err := cmp.Or(err, checkListable(&q)); err != nil {
@@ -29,18 +30,40 @@ func (svc *Service) List(ctx context.Context, q queentype.JobQuery) (page queent
 	if err != nil {
 		return page, err
 	}
+	memory, err := svc.cfg.Responses.Page(ctx)
+	if err != nil {
+		return page, err
+	}
+	defer memory.Close()
 	limit := min(cmp.Or(max(q.Limit, 0), pageDefault), model.JobPageMax)
 	rows, total, err := svc.cfg.DB.StartedJobs(ctx, s.GroupQueue, string(q.State), from, limit+1, totalMax+1)
 	if err != nil {
 		return page, dbcall.Wrap("list jobs", err)
 	}
 	page = queentype.JobPage{Paused: s.Paused, Kafka: s.Kafka, Total: min(total, totalMax), TotalCapped: total > totalMax}
-	if len(rows) > limit {
-		rows, page.Next = rows[:limit], fmt.Sprintf(cursorFormat, rows[limit].Partition, rows[limit].Offset)
+	page.Jobs = []queentype.Job{}
+	read, limit := 0, min(limit, len(rows))
+	for read < limit && !memory.Full() {
+		step := rows[read:min(limit, read+memory.Rows(model.IDBytesMax))]
+		jobs, err := s.describeStarted(ctx, step)
+		if err != nil {
+			return page, err
+		}
+		for i := range jobs {
+			j := &jobs[i]
+			if memory.Full() {
+				page.Next = fmt.Sprintf(cursorFormat, j.PartitionID, j.Offset)
+				return page, nil
+			}
+			memory.Used += budget.RowOverhead + len(j.Partition) + budget.TextSize(j.ID) + budget.TextSize(j.LastError)
+			page.Jobs = append(page.Jobs, *j)
+		}
+		read, page.Total = read+len(step), page.Total-(len(step)-len(jobs))
 	}
-	page.Jobs, err = s.describeStarted(ctx, rows)
-	page.Total -= len(rows) - len(page.Jobs)
-	return page, err
+	if read < len(rows) {
+		page.Next = fmt.Sprintf(cursorFormat, rows[read].Partition, rows[read].Offset)
+	}
+	return page, nil
 }
 
 func checkListable(q *queentype.JobQuery) error {

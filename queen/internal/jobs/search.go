@@ -24,6 +24,7 @@ const (
 	copiesMax   = 100    // of one id in a partition's index
 	backlogsMax = 10_000 // partitions whose backlog is read
 	backlogStep = 10_000 // offsets per read
+	startedStep = 128    // begun jobs whose ids are in memory at once
 )
 
 // search is the state of one search for an id.
@@ -197,16 +198,20 @@ func (q *search) searchStarted(ctx context.Context, only int64) error {
 		}
 		last := rows[len(rows)-1]
 		done := len(rows) < model.JobPageMax || only != 0 && (last.Partition != only || last.Offset >= last.IndexFrom)
-		jobs, err := q.describeStarted(ctx, slices.DeleteFunc(rows, func(r store.StartedJob) bool {
-			return r.Offset >= r.IndexFrom || only != 0 && r.Partition != only
-		}))
-		for i := range jobs {
-			if j := &jobs[i]; bytes.Equal(j.ID, q.ref.ID) {
-				q.add(place{j.PartitionID, j.Partition}, j.Offset)
+		rows = slices.DeleteFunc(rows, func(r store.StartedJob) bool { return r.Offset >= r.IndexFrom || only != 0 && r.Partition != only })
+		for step := range slices.Chunk(rows, startedStep) {
+			jobs, err := q.describeStarted(ctx, step)
+			if err != nil {
+				return err
+			}
+			for i := range jobs {
+				if j := &jobs[i]; bytes.Equal(j.ID, q.ref.ID) {
+					q.add(place{j.PartitionID, j.Partition}, j.Offset)
+				}
 			}
 		}
-		if done || err != nil {
-			return err
+		if done {
+			return nil
 		}
 		from = [2]int64{last.Partition, last.Offset + 1}
 	}
@@ -230,15 +235,14 @@ func (q *search) searchBacklog(ctx context.Context, b backlog) error {
 		if q.late() {
 			return q.incomplete()
 		}
-		msgs, err := q.cfg.Reader.ReadIDs(ctx, b.id, [][2]int64{{b.from, min(b.from+backlogStep, b.before) - 1}})
-		if err != nil {
-			return err
-		}
-		for i := range msgs {
-			if bytes.Equal(msgs[i].TransactionID, q.ref.ID) {
-				q.add(b.place, msgs[i].Offset)
+		err := q.cfg.Reader.ScanIDs(ctx, b.id, [][2]int64{{b.from, min(b.from+backlogStep, b.before) - 1}}, func(m queentype.StoredMessage) {
+			if bytes.Equal(m.TransactionID, q.ref.ID) {
+				q.add(b.place, m.Offset)
 				found = true
 			}
+		})
+		if err != nil {
+			return err
 		}
 	}
 	return nil

@@ -23,6 +23,7 @@ type Config struct {
 	Retrier     *dbcall.Retrier
 	Catalog     *catalog.Catalog
 	Reader      *reader.Reader
+	Responses   *reader.ResponseBudget
 	Shares      *share.Service
 	DeadLetters *deadletter.Service
 	// OnChange reports that a group may have messages available in a partition, or has finished some.

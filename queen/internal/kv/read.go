@@ -3,6 +3,7 @@ package kv
 import (
 	"context"
 
+	"queenmq/queen/internal/budget"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -12,6 +13,14 @@ import (
 func (svc *Service) read(ctx context.Context, ops []queentype.KVOp) (queentype.KVAnswer, error) {
 	keys, pages := readArguments(ops)
 	read := newRowCollector(len(keys), pages)
+	if len(pages) > 0 {
+		var err error
+		read.memory, err = svc.cfg.Responses.Page(ctx)
+		if err != nil {
+			return queentype.KVAnswer{}, err
+		}
+		defer read.memory.Close()
+	}
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()
 	if err := svc.db.KVRead(ctx, keys, pages, responseBytesMax, read.row); err != nil {
@@ -52,6 +61,7 @@ type rowCollector struct {
 	listed [][]queentype.KVRow // by page
 	full   []bool              // by page: more rows follow
 	left   int                 // bytes left of responseBytesMax
+	memory *budget.Page        // of all pages, with their keys; nil without pages
 }
 
 func newRowCollector(keys int, pages []store.KVPage) *rowCollector {
@@ -77,11 +87,15 @@ func (k *rowCollector) row(r store.KVRow) {
 	if !k.pages[at].Values {
 		row.Value = nil
 	}
-	// A page always gets its first row, so that pagination makes progress.
-	if k.full[at] || withheld || k.left < 0 && len(k.listed[at]) > 0 || len(k.listed[at]) == k.pages[at].Rows-1 {
+	spent := k.left < 0 || k.memory.Full()
+	if len(k.listed[at]) == 0 { // pagination must make progress, so the first row may exceed the limit
+		spent = k.memory.Used > 2*responseBytesMax
+	}
+	if k.full[at] || withheld || spent || len(k.listed[at]) == k.pages[at].Rows-1 {
 		k.full[at] = true
 		return
 	}
+	k.memory.Used += budget.RowOverhead + budget.TextSize(r.Key) + len(r.Value)
 	k.listed[at] = append(k.listed[at], row)
 }
 
@@ -115,7 +129,9 @@ func (k *rowCollector) response(ops []queentype.KVOp) queentype.KVAnswer {
 			}
 		default:
 			r.Rows, r.Truncated = k.listed[page], k.full[page]
-			if r.Truncated {
+			if r.Truncated && len(r.Rows) == 0 {
+				r.NextAfter = o.After
+			} else if r.Truncated {
 				r.NextAfter = r.Rows[len(r.Rows)-1].Key
 			}
 			page++

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/reader"
 	"queenmq/store"
 )
 
@@ -11,6 +12,8 @@ import (
 type Config struct {
 	DB      *store.DB       // holds the keys
 	Retrier *dbcall.Retrier // retries writes while PostgreSQL is unavailable
+
+	Responses *reader.ResponseBudget // limits the pages of a call
 
 	CallTimeout time.Duration // timeout of a read
 }

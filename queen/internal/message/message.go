@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"slices"
 
+	"queenmq/queen/internal/budget"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
@@ -52,4 +53,13 @@ func Clone(m queentype.StoredMessage) queentype.StoredMessage {
 		m.Headers[i].Value = bytes.Clone(m.Headers[i].Value)
 	}
 	return m
+}
+
+// EncodedSize is Size with the escapes that a message's texts need in JSON.
+func EncodedSize(m *queentype.StoredMessage) int {
+	n := budget.TextSize(m.TransactionID) + budget.TextSize(m.Key) + len(m.Value)
+	for i := range m.Headers {
+		n += model.HeaderOverhead + budget.TextSize(m.Headers[i].Key) + budget.TextSize(m.Headers[i].Value)
+	}
+	return n
 }

@@ -22,7 +22,7 @@ func NewDecodeBudget(held int) *DecodeBudget { return &DecodeBudget{left: max(he
 
 // take charges m to the budget and reports whether it fits.
 func (u *DecodeBudget) take(m *queentype.StoredMessage) bool {
-	n := message.Size(m)
+	n := message.EncodedSize(m)
 	if n > u.left && u.Used > 0 {
 		u.left = 0 // reject later messages too, to avoid a gap
 		return false

@@ -16,7 +16,15 @@ import (
 const idReadBytes, idReadBytesMax = 4 << 10, 32 << 20
 
 // ReadIDs returns the ids, offsets and times of the committed messages in ascending offset ranges.
-func (rd *Reader) ReadIDs(ctx context.Context, partition int64, ranges [][2]int64) (msgs []queentype.StoredMessage, err error) {
+func (rd *Reader) ReadIDs(ctx context.Context, partition int64, ranges [][2]int64) (msgs []queentype.StoredMessage, _ error) {
+	err := rd.ScanIDs(ctx, partition, ranges, func(m queentype.StoredMessage) {
+		msgs = append(msgs, queentype.StoredMessage{TransactionID: slices.Clone(m.TransactionID), Offset: m.Offset, CreatedAt: m.CreatedAt})
+	})
+	return msgs, err
+}
+
+// ScanIDs is ReadIDs for a caller that need not keep the ids. A message is valid only during the call of each.
+func (rd *Reader) ScanIDs(ctx context.Context, partition int64, ranges [][2]int64, each func(queentype.StoredMessage)) error {
 	var at int64
 	// seek moves at to the first wanted offset from an offset on, and reports whether there is one.
 	seek := func(offset int64) bool {
@@ -32,7 +40,7 @@ func (rd *Reader) ReadIDs(ctx context.Context, partition int64, ranges [][2]int6
 		size := int(min((ranges[0][1]-at+1)*idReadBytes, idReadBytesMax))
 		got, err := rd.db.ReadCommitted(ctx, []store.ReadSpan{{Partition: partition, Offset: at, MaxBytes: size}}, size)
 		if err != nil {
-			return nil, dbcall.Wrap("resolve ids", err)
+			return dbcall.Wrap("resolve ids", err)
 		}
 		if at < got[0].LogStart {
 			at = got[0].LogStart
@@ -45,21 +53,21 @@ func (rd *Reader) ReadIDs(ctx context.Context, partition int64, ranges [][2]int6
 		for _, row := range got[0].Segments {
 			s, err := filter.Load(row)
 			if err != nil {
-				return nil, err
+				return err
 			}
 			err = s.Messages(at, math.MaxInt, func(m queentype.StoredMessage) bool {
 				if seek(m.Offset) && at == m.Offset {
-					msgs = append(msgs, queentype.StoredMessage{TransactionID: slices.Clone(m.TransactionID), Offset: m.Offset, CreatedAt: m.CreatedAt})
+					each(m)
 				}
 				return seek(m.Offset + 1)
 			})
 			if err != nil {
-				return nil, fmt.Errorf("resolve ids: %w", err)
+				return fmt.Errorf("resolve ids: %w", err)
 			}
 			if !seek(row.End + 1) {
 				break
 			}
 		}
 	}
-	return msgs, nil
+	return nil
 }

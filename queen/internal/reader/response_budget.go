@@ -16,6 +16,7 @@ const (
 	// DecodedSizeFactor is the memory reserved per stored byte of a decoded response: one byte
 	// for the row, up to two decompressed, and one for the text.
 	DecodedSizeFactor = 4
+	pageBytesMax      = 8 << 20 // of a page of a list
 )
 
 // ResponseBudget limits the memory of responses being built or sent, so clients that stop
@@ -58,6 +59,15 @@ func (r *ResponseBudget) Reserve(ctx context.Context, a *queentype.AnswerRoom, w
 	n, err := r.grant(ctx, want)
 	r.bytes.Assign(a, n)
 	return n, err
+}
+
+// Page reserves memory for a page of a list, as Reserve does. The caller must close the page.
+func (r *ResponseBudget) Page(ctx context.Context) (*budget.Page, error) {
+	n, err := r.grant(ctx, DecodedSizeFactor*pageBytesMax)
+	if err != nil {
+		return nil, err
+	}
+	return r.bytes.NewPage(ctx, n, n/DecodedSizeFactor), nil
 }
 
 // Adjust replaces a grant of n bytes with the number actually used.

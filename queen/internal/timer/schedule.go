@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"queenmq/queen/internal/budget"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/model"
@@ -96,15 +97,33 @@ func (svc *Service) List(ctx context.Context, queue, after string, limit int, fa
 	if failing {
 		list = svc.db.ListFailingTimers
 	}
-	rows, err := list(ctx, queue, after, limit+1)
+	memory, err := svc.cfg.Responses.Page(ctx)
 	if err != nil {
-		return nil, false, dbcall.Wrap("list timers", err)
+		return nil, false, err
 	}
-	page = svc.describe(ctx, queue, rows[:min(limit, len(rows))]...)
+	defer memory.Close()
+	var rows []store.TimerRow
+	for last := false; !last && !more; {
+		n := min(limit+1-len(rows), memory.Rows(model.IDBytesMax))
+		step, err := list(ctx, queue, after, n)
+		if err != nil {
+			return nil, false, dbcall.Wrap("list timers", err)
+		}
+		last = len(step) < n
+		for _, row := range step {
+			more = len(rows) == limit || memory.Full()
+			if more {
+				break
+			}
+			memory.Used += budget.RowOverhead + budget.TextSize(row.Key) + budget.TextSize(row.ID) + errorBytesMax
+			rows, after = append(rows, row), row.Key
+		}
+	}
+	page = svc.describe(ctx, queue, rows...)
 	for i := range page {
 		page[i].RecordKey = nil // it only said that there is a key
 	}
-	return page, len(rows) > limit, nil
+	return page, more, nil
 }
 
 func pendingTimer(r *store.TimerRow) queentype.PendingTimer {

@@ -9,6 +9,7 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/publish"
+	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/writer"
 	"queenmq/store"
 )
@@ -20,6 +21,8 @@ type Config struct {
 	Retrier *dbcall.Retrier  // retries while PostgreSQL is unavailable
 	Catalog *catalog.Catalog // reloaded when queue options are stale
 	Writer  *writer.Writer   // stages the messages
+
+	Responses *reader.ResponseBudget // limits the pages of List
 
 	CallTimeout time.Duration         // timeout for firing one batch
 	Registry    prometheus.Registerer // receives the metrics; may be nil

@@ -78,7 +78,7 @@ func TestLargeDeadLettersAreListedInOrder(t *testing.T) {
 		q.AfterID = letters[len(letters)-1].ID
 	}
 	b.Must(b.Pool.QueryRow(t.Context(), `SELECT array_agg(record_offset ORDER BY id) FROM dead_letters`).Scan(&want))
-	b.Want([]any{slices.Equal(offsets, want), pages}, "[true 2]")
+	b.Want([]any{slices.Equal(offsets, want), pages}, "[true 5]")
 }
 
 func TestReplayMayExceedTheLimitOnHeaders(t *testing.T) {
