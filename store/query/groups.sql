@@ -134,22 +134,22 @@ SELECT offsets_expire_4($1, $2, $3, $4, $5, $6, $7)
 
 -- name: group_lag
 -- What the groups named owe in spans of queues, a row for each of their partitions, by
--- span, number and group (group_lag_3). With $6, it lists the offsets in share_retries.
+-- span, number and group (group_lag_4). With $6, it lists the offsets in share_retries.
 SELECT span, group_name, partition_id, number, partition_name, log_start, log_end, next_offset, known, acked,
        committed_at, lease_end, lease_until, pending, oldest_at, age_ms, kind, acquired_to, unfinished, ready_at,
        CASE WHEN $6 AND kind <> 'ordered' AND pending > 0 THEN ARRAY(
            SELECT r.record_offset FROM share_retries r
             WHERE r.partition_id = l.partition_id AND r.group_name = l.group_name AND r.record_offset >= l.next_offset ORDER BY r.record_offset) END
-  FROM group_lag_3($1, $2, $3, false, $4, $5) l
+  FROM group_lag_4($1, $2, $3, false, $4, $5) l
  ORDER BY span, number, group_name
 
 -- name: group_lagging
 -- Of the partitions of spans of queues the $7 in which a group has owed something
 -- longest, those from before $6 where that is given: of every group there, and of
--- those named (group_lag_3). With $8, only of those named.
+-- those named (group_lag_4). With $8, only of those named.
 SELECT span, group_name, partition_id, number, partition_name, log_start, log_end, next_offset, known, acked,
        committed_at, lease_end, lease_until, pending, oldest_at, age_ms, kind, acquired_to, unfinished, ready_at, NULL::bigint[]
-  FROM group_lag_3($1, $2, $3, true, $4, $5)
+  FROM group_lag_4($1, $2, $3, true, $4, $5)
  WHERE group_name IS NOT NULL AND ready_at IS NOT NULL AND ($6::timestamptz IS NULL OR ready_at < $6)
    AND (NOT $8::boolean OR (span, group_name) IN (SELECT * FROM unnest($4::integer[], $5::text[])))
  ORDER BY ready_at, span, number, group_name
@@ -157,23 +157,23 @@ SELECT span, group_name, partition_id, number, partition_name, log_start, log_en
 
 -- name: group_depth
 -- What waits in the partitions of a span of a queue: what the group that is furthest behind
--- owes, of those there and those named, all that is stored where there is none (group_lag_3).
+-- owes, of those there and those named, all that is stored where there is none (group_lag_4).
 SELECT partition_id, number, partition_name,
        COALESCE(max(pending) FILTER (WHERE group_name IS NOT NULL), max(pending))
   FROM (SELECT $4::text[] || ARRAY(SELECT k.group_name FROM kafka_groups_1($1) k) AS names OFFSET 0) g,
-       group_lag_3(ARRAY[$1::bigint], ARRAY[$2::integer], ARRAY[$3::integer], true, array_fill(1, ARRAY[cardinality(g.names)]), g.names)
+       group_lag_4(ARRAY[$1::bigint], ARRAY[$2::integer], ARRAY[$3::integer], true, array_fill(1, ARRAY[cardinality(g.names)]), g.names)
  GROUP BY partition_id, number, partition_name
  ORDER BY number
 
 -- name: group_summary
--- What groups owe in spans of queues, a row for each span and group there (group_lag_3).
+-- What groups owe in spans of queues, a row for each span and group there (group_lag_4).
 -- The group null owes all that is stored; furthest, in its row alone, is what the
 -- group that is furthest behind owes, partition by partition, null where there is none.
 WITH l AS MATERIALIZED (
     SELECT x.*
       FROM (SELECT array_agg(s.i::integer) AS spans, array_agg(k.group_name) AS names
               FROM unnest($1::bigint[]) WITH ORDINALITY s(id, i) CROSS JOIN LATERAL kafka_groups_1(s.id) k) g,
-           group_lag_3($1, $2, $3, true, g.spans, g.names) x
+           group_lag_4($1, $2, $3, true, g.spans, g.names) x
 ), furthest AS MATERIALIZED (
     SELECT x.span, sum(x.pending)::bigint AS pending
       FROM (SELECT l.span, max(l.pending) AS pending FROM l WHERE l.group_name IS NOT NULL GROUP BY l.span, l.partition_id) x
@@ -268,7 +268,11 @@ WITH l AS MATERIALIZED (
            GREATEST(l.committed_at, l.lease_until, c.lease_until) AS active_at, GREATEST(l.ready_at, c.not_before) AS ready_at,
            CASE WHEN l.pending > 0 AND l.furthest > l.next_offset AND (l.group_name = ANY ($4::text[]) OR $5::boolean AND r.reads)
                 THEN (SELECT x.end_offset < l.furthest FROM log_segments x
-                       WHERE x.partition_id = l.partition_id AND x.end_offset >= l.next_offset ORDER BY x.end_offset LIMIT 1)
+                       WHERE x.partition_id = l.partition_id AND x.end_offset >= l.next_offset
+                         -- A lone transaction marker is no message. An older schema lacks group_lag_4.
+                         AND CASE WHEN x.end_offset > GREATEST(x.base_offset, l.next_offset) OR octet_length(x.header) < 32 THEN true
+                                  ELSE get_byte(x.header, octet_length(x.header) - 13) & 1 = 0 END
+                       ORDER BY x.end_offset LIMIT 1)
            END AS keeps
       FROM l
      CROSS JOIN LATERAL (SELECT l.known OR l.group_name COLLATE "C" IN (SELECT s.group_name FROM subscribed s) AS reads) r

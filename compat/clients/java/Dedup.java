@@ -98,7 +98,7 @@ public final class Dedup implements AutoCloseable {
         Steps.expect(got.equals(ids), "read " + got.size() + " records: " + got);
     }
 
-    /** Repeats leave gaps at the start, in the middle and at the end of a batch. An abort releases the ids. */
+    /** Repeats are dropped at the start, in the middle and at the end of a batch. An abort releases the ids. */
     void repeats() throws Exception {
         var p = new Producer("p", ONE_BATCH);
         p.begin().send("0/x 0/y 0/x 0/z").flush().send("1/x 1/a 1/y 1/b 1/z").flush().abort();

@@ -111,8 +111,8 @@ func (s *sequence) produce(q *queue, p *partition, records []message, pr *produc
 	return err
 }
 
-// addBatch stores the new records of a batch, and returns its base offset. Duplicates keep their offsets,
-// unless the batch has nothing else. It then gets the offset of its first original, if that is in its partition.
+// addBatch stores the new records of a batch, and returns its base offset. Duplicates before the last new
+// record keep their offsets. A batch of only duplicates gets the offset of its first original, if that is in its partition.
 func (q *queue) addBatch(p *partition, records []message, txn *transaction) (base int64) {
 	base = int64(len(p.log))
 	if !slices.ContainsFunc(records, func(r message) bool { return len(q.originals(p, r.id)) == 0 }) {
@@ -121,9 +121,14 @@ func (q *queue) addBatch(p *partition, records []message, txn *transaction) (bas
 		}
 		return -1
 	}
+	gap := 0
 	for _, r := range records {
 		if len(q.originals(p, r.id)) > 0 {
-			r = message{}
+			gap++
+			continue
+		}
+		for ; gap > 0; gap-- {
+			q.add(p, message{txn: txn})
 		}
 		r.txn = txn
 		q.add(p, r)

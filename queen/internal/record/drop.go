@@ -55,3 +55,10 @@ func DropRecords(b []byte, drop func(delta int) bool, decompressedMax int) ([]by
 	info, err = ParseHeader(d)
 	return d, info, err
 }
+
+// SetSpan makes b cover span offsets, in place. b must have no record beyond them.
+func SetSpan(b []byte, info *BatchInfo, span int32) {
+	info.Span = span
+	binary.BigEndian.PutUint32(b[batchAtLastDelta:], uint32(span-1))
+	setCRC(b)
+}

@@ -122,6 +122,15 @@ func (e *entry) left() int {
 	return n
 }
 
+// storedSpan counts the offsets up to the last record to be stored, which must exist.
+func (e *entry) storedSpan() int32 {
+	span := e.info.Span
+	for e.omits(int(span) - 1) {
+		span--
+	}
+	return span
+}
+
 // varintGrowthMax is how many bytes a record can grow within a batch, where its offset
 // delta is a longer varint.
 const varintGrowthMax = 4

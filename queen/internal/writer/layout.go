@@ -88,6 +88,9 @@ func (l *layout) batch(e *entry, decompressedMax int) error {
 		if err != nil {
 			return err
 		}
+		// Duplicates at the end take no offsets. A consumer that commits after the last record that it
+		// received would never pass them.
+		record.SetSpan(data, &info, e.storedSpan())
 	}
 	part.Size, part.Batches, part.Span = int32(len(data)), 1, info.Span
 	part.Records, part.MaxTimestamp = int32(info.Records), info.MaxTimestamp
@@ -124,7 +127,7 @@ func (l *layout) batch(e *entry, decompressedMax int) error {
 	}
 	if e.ids.TTLs != nil {
 		l.ttls = append(l.ttls, make([]int64, at-len(l.ttls))...)
-		l.ttls = append(l.ttls, e.ids.TTLs...)
+		l.ttls = append(l.ttls, e.ids.TTLs[:info.Span]...)
 	}
 	return nil
 }

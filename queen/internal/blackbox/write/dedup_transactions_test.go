@@ -68,7 +68,7 @@ func TestAbortReleasesItsIDs(t *testing.T) {
 
 		// The abort outlasts its marker.
 		q.exec(`DELETE FROM log_segments WHERE partition_id = $1 AND end_offset < 8`, q.partition(0).ID)
-		q.wantPush(fmt.Sprintf("duplicate 0@9, new %d@%d", other, 13*(1-other)), fmt.Sprint(other, "/x"), fmt.Sprint(other, "/y"))
+		q.wantPush(fmt.Sprintf("duplicate 0@9, new %d@%d", other, 11*(1-other)), fmt.Sprint(other, "/x"), fmt.Sprint(other, "/y"))
 		q.exec(`DELETE FROM log_txns WHERE partition_id = $1 AND end_offset < 8`, q.partition(0).ID)
 		equal(t, "aborted transactions", q.number(`SELECT count(*) FROM aborted_ids`), "0")
 	})

@@ -131,20 +131,24 @@ func TestRepeatedKeyInABatchIsStoredOnce(t *testing.T) {
 	inEachMode(t, func(t *testing.T, r *fixture) {
 		createDedupTopic(t, r.Broker, "t", queen.DedupSourceKey)
 		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "a", "a", "b", "a"), 0)
-		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "b", "c", "c"), 4)
-		wantPlaces(t, r.Broker, "t", "0 a@0", "2 b@2", "5 c@1")
-		if got, err := r.Read(t.Context(), queen.ReadRequest{Items: []queen.ReadItem{{Partition: enginetest.At("t", 0), CurrentEpoch: -1, LastFetchedEpoch: -1}}, MaxBytes: 1}); err != nil || got[0].HighWatermark != 7 {
-			t.Fatalf("high watermark %d, %v; want 7", got[0].HighWatermark, err)
+		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "b", "c", "c"), 3)
+		wantPlaces(t, r.Broker, "t", "0 a@0", "2 b@2", "4 c@1")
+		if got, err := r.Read(t.Context(), queen.ReadRequest{Items: []queen.ReadItem{{Partition: enginetest.At("t", 0), CurrentEpoch: -1, LastFetchedEpoch: -1}}, MaxBytes: 1}); err != nil || got[0].HighWatermark != 5 {
+			t.Fatalf("high watermark %d, %v; want 5", got[0].HighWatermark, err)
 		}
 	})
 }
 
-// The fetch starts in the dropped duplicates at the end of the last cached batch.
+// The fetch starts in a gap at the end of the last cached batch. Release 0.4.0 left one for dropped
+// duplicates, and a mirror can still copy one.
 func TestFetchContinuesAfterGaps(t *testing.T) {
 	t.Parallel()
 	inEachMode(t, func(t *testing.T, r *fixture) {
-		createDedupTopic(t, r.Broker, "t", queen.DedupSourceKey)
-		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "a", "b", "a"), 0)
+		m := mirrored{enginetest.StoredLog{T: t, Broker: r.Broker}}
+		enginetest.CreateTopic(t, r.Broker, "t", 1)
+		m.Must(m.begin("t"))
+		m.store(item(0, 3, logtest.EncodeBatch(t, logtest.CodecNone, keyedRecords([]string{"a", "b"}), func(b *kmsg.RecordBatch) { b.LastOffsetDelta = 2 })))
+		m.promote()
 		fetch := func(wait time.Duration) queen.Fetched {
 			t.Helper()
 			f, err := r.Fetch(t.Context(), queen.FetchRequest{
@@ -207,11 +211,11 @@ func TestBatchOfDuplicatesReturnsTheFirstOriginal(t *testing.T) {
 		wantBase(t, r.Broker, "t", sequenced(t, 0, "c"), 3)
 		wantBase(t, r.Broker, "t", sequenced(t, 1, "a", "b"), 1)
 		wantBase(t, r.Broker, "t", sequenced(t, 3, "d", "a"), 4)
-		wantBase(t, r.Broker, "t", sequenced(t, 5, "e"), 6)
+		wantBase(t, r.Broker, "t", sequenced(t, 5, "e"), 5)
 		r.reopen()
 		wantBase(t, r.Broker, "t", sequenced(t, 1, "a", "b"), 1)
 		wantBase(t, r.Broker, "t", sequenced(t, 3, "d", "a"), 4)
-		wantPlaces(t, r.Broker, "t", "0 x@0", "1 a@1", "2 b@2", "3 c@0", "4 d@0", "6 e@0")
+		wantPlaces(t, r.Broker, "t", "0 x@0", "1 a@1", "2 b@2", "3 c@0", "4 d@0", "5 e@0")
 		_, err := r.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At("t", 0), Batch: sequenced(t, 9, "a")}})[0].Result(t.Context())
 		if !errors.Is(err, queen.ErrOutOfOrderSequence) {
 			t.Fatalf("a gap in the sequence, with a known key: %v", err)
@@ -407,12 +411,12 @@ func TestSourceSetOnAnotherBrokerHoldsAtOnce(t *testing.T) {
 		wantBase(t, stale, "t", keyed(t, logtest.CodecNone, "b", "b"), 1) // the first as a key: it had none before
 		wantBase(t, stale, "t", keyed(t, logtest.CodecNone, "b"), 1)
 		configure(queen.OptionsPatch{DedupSource: &header}) // the window stays
-		wantBase(t, stale, "t", logtest.EncodeBatch(t, logtest.CodecNone, []kmsg.Record{{Key: []byte("b"), Headers: []kmsg.Header{{Key: "h", Value: []byte("c")}}}}, nil), 3)
-		wantBase(t, stale, "t", logtest.EncodeBatch(t, logtest.CodecNone, []kmsg.Record{{Key: []byte("d"), Headers: []kmsg.Header{{Key: "h", Value: []byte("c")}}}}, nil), 3)
+		wantBase(t, stale, "t", logtest.EncodeBatch(t, logtest.CodecNone, []kmsg.Record{{Key: []byte("b"), Headers: []kmsg.Header{{Key: "h", Value: []byte("c")}}}}, nil), 2)
+		wantBase(t, stale, "t", logtest.EncodeBatch(t, logtest.CodecNone, []kmsg.Record{{Key: []byte("d"), Headers: []kmsg.Header{{Key: "h", Value: []byte("c")}}}}, nil), 2)
 		configure(queen.OptionsPatch{DedupWindowSeconds: &zero, DedupSource: &none})
-		wantBase(t, stale, "t", keyed(t, logtest.CodecNone, "b", "b"), 4)
-		wantBase(t, stale, "t", keyed(t, logtest.CodecNone, "e", "e"), 6)
-		wantPlaces(t, stale, "t", "0 a@0", "1 b@0", "3 ", "4 b@0", "5 b@1", "6 e@0", "7 e@1")
+		wantBase(t, stale, "t", keyed(t, logtest.CodecNone, "b", "b"), 3)
+		wantBase(t, stale, "t", keyed(t, logtest.CodecNone, "e", "e"), 5)
+		wantPlaces(t, stale, "t", "0 a@0", "1 b@0", "2 ", "3 b@0", "4 b@1", "5 e@0", "6 e@1")
 	})
 }
 
