@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/store/storetest"
@@ -84,7 +85,9 @@ func TestConversionWaitsForAnAppendInFlight(t *testing.T) {
 		  FROM (SELECT id FROM log_partitions WHERE name = '0' FOR NO KEY UPDATE) p`)))
 	pushed := make(chan queen.Pushed, 1)
 	go func() { pushed <- b.Push(t.Context(), []queen.Message{enginetest.Msg("t", "order-17", "", "1")})[0] }()
-	b.UntilBlocked(t)
+	poll.Until(t, "the push waits or has ended", func() bool {
+		return len(pushed) > 0 || a.Count(`pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`) > 0
+	})
 	a.Must(tx.Commit(t.Context()))
 	a.Want(errors.Is((<-pushed).Err, queen.ErrUnknownPartition), true)
 }
