@@ -26,7 +26,7 @@ func (s *Server) browse(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	b := []byte(`{"messages":[`)
+	b := x.pageBuffer(`{"messages":[`)
 	for i := range page.Messages {
 		b = s.appendBrowsed(appendComma(b, i), q.Queue, &page.Messages[i])
 	}

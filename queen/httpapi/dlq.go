@@ -69,7 +69,7 @@ func (s *Server) listDLQ(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	b := []byte(`{"messages":[`)
+	b := x.pageBuffer(`{"messages":[`)
 	for i := range letters {
 		b = appendComma(b, i)
 		b = s.appendLetter(b, &letters[i])

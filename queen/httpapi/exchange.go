@@ -180,6 +180,13 @@ func (x *exchange) pageContext() (context.Context, context.CancelFunc) {
 	return budget.WithReservation(ctx, &x.responseMemory), cancel
 }
 
+// pageBuffer starts the JSON of a response whose rows are reserved. Half of that memory is for their
+// encoding. A buffer that grew step by step would leave several times as much garbage.
+func (x *exchange) pageBuffer(start string) []byte {
+	size := budget.Reserved(&x.responseMemory) / 2
+	return append(make([]byte, 0, size+size/8), start...)
+}
+
 // stepContext is context for a call that works in steps. The timeout applies to each step.
 func (x *exchange) stepContext() (context.Context, context.CancelFunc) {
 	return progress.WithTimeout(x.req.Context(), x.s.cfg.RequestTimeout, queen.ErrTimedOut)

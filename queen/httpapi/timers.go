@@ -324,7 +324,7 @@ func (s *Server) listTimers(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	b := []byte(`{"queue":`)
+	b := x.pageBuffer(`{"queue":`)
 	b = appendString(b, x.names.queue)
 	b = append(b, `,"rows":[`...)
 	for i := range page {
