@@ -17,6 +17,7 @@ type ackRequest struct {
 	acks      []ack
 	anonymous bool // it omits the leaseId
 	plain     bool // it is never part of a pop or a transaction
+	atomic    bool // it is always part of a transaction
 }
 
 type ack struct {
@@ -59,6 +60,9 @@ func (s *sequence) ackAny() {
 		offsets = pick(s, []int64{foreign}, slices.Sorted(slices.Values(append(slices.Clone(offsets), foreign))))
 	}
 	r := &ackRequest{lease: l, anonymous: l.g.kind == ordered && s.chance(12)}
+	if l.g.kind == ordered && len(l.open) > 1 && s.chance(15) { // out of order, and without a leaseId
+		r.anonymous, offsets = true, []int64{pick(s, l.open[1:]...)}
+	}
 	statuses := map[string]queen.AckStatus{} // the acks of one id agree, because a surplus one has no defined target
 	r.acks = l.acksOf(offsets, func(id string) queen.AckStatus {
 		if statuses[id] == "" {
@@ -79,6 +83,9 @@ func (s *sequence) ackAny() {
 	}
 	s.requests = append(s.requests, r)
 	s.send(r)
+	if r.anonymous && len(l.open) > 0 { // the group's offset may not have passed the messages, so their ids still resolve
+		s.send(&ackRequest{lease: l, acks: r.acks, anonymous: true, atomic: true})
+	}
 	if s.chance(25) {
 		s.run((*sequence).resendAck)
 	}
@@ -112,7 +119,7 @@ func (s *sequence) send(r *ackRequest) {
 		}
 	}
 	switch how := s.rand.IntN(10); {
-	case (how == 0 || s.withIDs && how > 5) && !r.plain:
+	case r.atomic || (how == 0 || s.withIDs && how > 5) && !r.plain:
 		s.transact(r, acks)
 	case how <= 2 && !r.plain:
 		pop := s.newPop(l.g.kind)
