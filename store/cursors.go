@@ -157,9 +157,10 @@ func scanCursor(row pgx.CollectableRow) (c CursorRow, err error) {
 	return c, err
 }
 
-// SubscribeKafkaGroup records that a member of a Kafka consumer group begins to read queues. It is idempotent.
+// SubscribeKafkaGroup records that a member of a Kafka consumer group begins to read queues. It is idempotent,
+// and waits for the standby only if the group is new to a queue.
 func (db *DB) SubscribeKafkaGroup(ctx context.Context, group string, queues []int64) error {
-	_, err := writeRows(ctx, db, db.write, "subscribe group", noColumns, kafkaSubscribeSQL, group, queues)
+	_, err := pollRows(ctx, db, db.write, "subscribe group", noColumns, kafkaSubscribeSQL, group, queues)
 	return err
 }
 

@@ -99,6 +99,20 @@ func TestHeartbeatLeavesAnEpochThatHasEnded(t *testing.T) {
 	}
 }
 
+// pg_restore --disable-triggers ends with this statement.
+func TestLocalHeartbeatKeepsTheEpochAfterEnableTriggerAll(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	pool := storetest.Pool(t, db)
+	exec(t, pool, `ALTER TABLE brokers ENABLE TRIGGER ALL`)
+	if _, err := db.Register(t.Context(), broker(), store.AnyBrokerID, uuid.UUID{}); err != nil {
+		t.Fatal(err)
+	}
+	if query[int](t, pool, `SELECT count(*) FROM epoch_marker`) != 1 {
+		t.Error("a local broker has ended the epoch")
+	}
+}
+
 func TestNewEpochRestartsOnlyForeignCheckpoints(t *testing.T) {
 	t.Parallel()
 	const ahead = `(pg_current_xact_id()::text::bigint + 1000000000)`

@@ -160,8 +160,7 @@ SELECT span, group_name, partition_id, number, partition_name, log_start, log_en
 -- owes, of those there and those named, all that is stored where there is none (group_lag_4).
 SELECT partition_id, number, partition_name,
        COALESCE(max(pending) FILTER (WHERE group_name IS NOT NULL), max(pending))
-  FROM (SELECT $4::text[] || ARRAY(SELECT k.group_name FROM kafka_groups_1($1) k) AS names OFFSET 0) g,
-       group_lag_4(ARRAY[$1::bigint], ARRAY[$2::integer], ARRAY[$3::integer], true, array_fill(1, ARRAY[cardinality(g.names)]), g.names)
+  FROM group_lag_4(ARRAY[$1::bigint], ARRAY[$2::integer], ARRAY[$3::integer], true, array_fill(1, ARRAY[cardinality($4::text[])]), $4)
  GROUP BY partition_id, number, partition_name
  ORDER BY number
 
@@ -170,10 +169,7 @@ SELECT partition_id, number, partition_name,
 -- The group null owes all that is stored; furthest, in its row alone, is what the
 -- group that is furthest behind owes, partition by partition, null where there is none.
 WITH l AS MATERIALIZED (
-    SELECT x.*
-      FROM (SELECT array_agg(s.i::integer) AS spans, array_agg(k.group_name) AS names
-              FROM unnest($1::bigint[]) WITH ORDINALITY s(id, i) CROSS JOIN LATERAL kafka_groups_1(s.id) k) g,
-           group_lag_4($1, $2, $3, true, g.spans, g.names) x
+    SELECT * FROM group_lag_4($1, $2, $3, true, '{}', '{}')
 ), furthest AS MATERIALIZED (
     SELECT x.span, sum(x.pending)::bigint AS pending
       FROM (SELECT l.span, max(l.pending) AS pending FROM l WHERE l.group_name IS NOT NULL GROUP BY l.span, l.partition_id) x

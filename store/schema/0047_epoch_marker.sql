@@ -61,6 +61,7 @@ BEGIN
 END
 $$;
 
+-- The condition is needed after ENABLE TRIGGER ALL, which makes this an ordinary trigger.
 CREATE TRIGGER end_epoch AFTER INSERT OR UPDATE OR DELETE ON brokers
-    FOR EACH ROW EXECUTE FUNCTION end_epoch();
+    FOR EACH ROW WHEN (current_setting('session_replication_role') = 'replica') EXECUTE FUNCTION end_epoch();
 ALTER TABLE brokers ENABLE REPLICA TRIGGER end_epoch;

@@ -12,13 +12,14 @@ END
 $$;
 
 -- When a group began is unknown, so the partitions after its newest one count as later. Kafka clients
--- cannot use a queue with more than 10,000 partitions by default, which limits the search.
+-- cannot use a queue with more than 10,000 partitions by default, which limits the search. Nor can
+-- they use one that deletes idle partitions.
 INSERT INTO kafka_subscriptions (queue_id, group_name, last_partition)
 SELECT q.id, c.group_name, max(p.id)
   FROM queues q
  CROSS JOIN LATERAL (SELECT x.id FROM log_partitions x WHERE x.queue_id = q.id AND x.number < 10000 OFFSET 0) p
  CROSS JOIN LATERAL (SELECT x.group_name FROM cursors x WHERE x.partition_id = p.id AND x.kafka OFFSET 0) c
- WHERE q.deleted_at IS NULL AND (NOT q.fixed OR q.auto_created)
+ WHERE q.deleted_at IS NULL AND q.delete_idle_partitions_seconds = 0 AND (NOT q.fixed OR q.auto_created)
  GROUP BY q.id, c.group_name;
 
 CREATE FUNCTION delete_kafka_subscriptions() RETURNS trigger

@@ -35,10 +35,13 @@ func (s *Service) Settings(ctx context.Context, group string) (queentype.GroupSe
 	if failedRecently {
 		return c.settings, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, reloadTimeout)
+	reload, cancel := context.WithTimeout(ctx, reloadTimeout)
 	defer cancel()
-	if settings, err := s.Current(ctx, group); err == nil {
+	if settings, err := s.Current(reload, group); err == nil {
 		return settings, nil
+	}
+	if ctx.Err() != nil { // the caller has left, which says nothing about PostgreSQL
+		return c.settings, nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

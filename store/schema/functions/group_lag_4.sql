@@ -1,7 +1,8 @@
 -- group_lag_4 is group_lag_3, except that transaction markers and gaps alone are no lag, and do not
 -- start its age. Many clients commit the offset after their last record, and so never pass a marker.
+-- p_every also adds the groups of kafka_groups_1, which may have no cursor.
 --
--- Locks: none. Indexes: those of group_lag_3.
+-- Locks: none. Indexes: those of group_lag_3 and kafka_groups_1.
 CREATE FUNCTION group_lag_4(
     p_queues bigint[],
     p_from   integer[],
@@ -39,6 +40,10 @@ AS $$
 DECLARE
     v_now CONSTANT timestamptz := clock_timestamp();
 BEGIN
+    IF p_every THEN
+        SELECT p_span || array_agg(s.i::integer), p_groups || array_agg(k.group_name) INTO p_span, p_groups
+          FROM unnest(p_queues) WITH ORDINALITY s(id, i) CROSS JOIN LATERAL kafka_groups_1(s.id) k;
+    END IF;
     RETURN QUERY
     SELECT l.span, l.group_name, l.partition_id, l.number, l.partition_name, l.log_start, l.log_end, l.next_offset, l.known, l.acked,
            l.committed_at, l.lease_end, l.lease_until,

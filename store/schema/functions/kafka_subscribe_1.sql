@@ -1,26 +1,35 @@
 -- kafka_subscribe_1 records that a member of a Kafka consumer group begins to read queues. If the group
 -- is new to a queue but has cursors there, as after a seek, it began with their partitions. It is idempotent.
 --
+-- Lag monitors send the same request as members. So the call writes nothing for a topic that has records,
+-- and its commit is asynchronous unless it adds a subscription.
+--
 -- Locks: the group's advisory lock (shared), its rows of kafka_subscriptions by queue, and the retention
--- locks (shared). Indexes: log_partitions_queue_id_number_key and the primary keys.
+-- locks (shared). Indexes: log_partitions_queue_id_number_key, log_txns_feed and the primary keys.
 CREATE FUNCTION kafka_subscribe_1(p_group text, p_queues bigint[]) RETURNS void
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 DECLARE
     v_queue bigint;
+    v_added boolean := false;
 BEGIN
     PERFORM group_lock_1(p_group, false);
     FOR v_queue IN SELECT DISTINCT u.id FROM unnest(p_queues) u(id)
-                    WHERE (SELECT q.deleted_at IS NULL FROM queues q WHERE q.id = u.id) ORDER BY u.id
+                    WHERE (SELECT q.deleted_at IS NULL AND NOT (q.fixed AND EXISTS (SELECT FROM log_txns t WHERE t.queue_id = q.id))
+                             FROM queues q WHERE q.id = u.id) ORDER BY u.id
     LOOP
         UPDATE kafka_subscriptions k SET joined_at = clock_timestamp() WHERE k.queue_id = v_queue AND k.group_name = p_group;
         CONTINUE WHEN FOUND;
+        v_added := true;
         PERFORM pg_advisory_xact_lock_shared(retention_lock_key(v_queue));
         INSERT INTO kafka_subscriptions (queue_id, group_name, last_partition)
         SELECT v_queue, p_group, COALESCE(max(c.partition_id), max(p.id), 0)
           FROM (SELECT x.id FROM log_partitions x WHERE x.queue_id = v_queue OFFSET 0) p
           LEFT JOIN LATERAL (SELECT x.partition_id FROM cursors x WHERE x.partition_id = p.id AND x.group_name = p_group LIMIT 1) c ON true;
     END LOOP;
+    IF NOT v_added THEN
+        PERFORM set_config('synchronous_commit', 'off', true);
+    END IF;
 END
 $$;

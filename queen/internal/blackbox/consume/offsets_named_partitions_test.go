@@ -67,7 +67,8 @@ func (o kafkaOrders) wantKept(want int64) {
 	for _, d := range depths {
 		depth += d.Pending
 	}
-	o.Want([]int64{count.Queues[0].Messages, lag, listed, depth}, []int64{want, want, want, want})
+	view := enginetest.Query[int64](o.T, o.DB, `SELECT COALESCE(sum(lag), 0)::bigint FROM consumer_lag WHERE consumer_group = 'kafka'`)
+	o.Want([]int64{count.Queues[0].Messages, lag, listed, depth, view}, []int64{want, want, want, want, want})
 }
 
 // wantOffsets compares the Kafka group's offsets by partition, as requested by number and as listed.

@@ -52,7 +52,7 @@ func TestMessagesStayInTheirQueueAfterABackendCrash(t *testing.T) {
 		if want := fmt.Sprintf("invoices|%d|1\norders|%[1]d|1", 100*round); got != want {
 			t.Fatalf("queue, messages and most messages in a partition:\n%s\nwant:\n%s", got, want)
 		}
-		if round == 20 {
+		if round == 20 && !lost {
 			t.Fatal("no crash lost the new partitions")
 		}
 	}
