@@ -45,20 +45,23 @@ func BenchmarkHotCalls(b *testing.B) {
 type hotCalls struct {
 	b          *testing.B
 	db         *store.DB
+	topic      uuid.UUID
 	partitions []int64
 	end        int64            // of the partitions that the benchmark appends to
 	offset     int64            // the last one committed, or the next one to lease
 	leased     []store.RangeAck // by the previous call
 }
 
+var hotPartitions = []string{"a", "b"}
+
 func newHotCalls(b *testing.B) *hotCalls {
 	h := &hotCalls{b: b, db: storetest.New(b)}
-	for _, name := range []string{"a", "b"} {
-		_, p, err := h.db.EnsurePartition(b.Context(), "q", name)
+	for _, name := range hotPartitions {
+		q, p, err := h.db.EnsurePartition(b.Context(), "q", name)
 		if err != nil {
 			b.Fatal(err)
 		}
-		h.partitions = append(h.partitions, p.ID)
+		h.topic, h.partitions = q.TopicID, append(h.partitions, p.ID)
 	}
 	_, err := storetest.Pool(b, h.db).Exec(b.Context(), `
 		INSERT INTO subscriptions SELECT id, 'g', '-infinity' FROM queues;
@@ -75,7 +78,8 @@ func (h *hotCalls) append(partitions int, records int32, fast bool) (err error) 
 	segs := make([]store.Segment, partitions)
 	for i := range segs {
 		segs[i] = store.Segment{
-			Partition: h.partitions[i], Epoch: h.db.Incarnation().Epoch, Known: h.end, Window: 3600, Verified: h.end - 1,
+			Partition: h.partitions[i], TopicID: h.topic, PartitionName: hotPartitions[i],
+			Epoch: h.db.Incarnation().Epoch, Known: h.end, Window: 3600, Verified: h.end - 1,
 			IDHi: 7 << 12, IDLo: h.end << 20, Header: make([]byte, 24+32), Data: []byte{0},
 			Parts: []store.Part{{Bytes: 1, Batches: 1, Span: records, Records: records, Producer: -1}},
 		}
