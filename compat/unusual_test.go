@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/compat/broker"
@@ -107,6 +108,18 @@ func TestUnusualQueuesDisturbNoKafkaClient(t *testing.T) {
 		must(name, err)
 		if code := resp.Topics[0].ErrorCode; code != kerr.InvalidTopicException.Code {
 			t.Errorf("Metadata for %q: error %d, want INVALID_TOPIC_EXCEPTION", name, code)
+		}
+	}
+
+	// A librdkafka consumer would read none of its other topics after that error.
+	librdkafka := harness.Kafka(t, p, kgo.SoftwareNameAndVersion("librdkafka", "2"))
+	for producer, want := range map[bool]*kerr.Error{false: kerr.UnknownTopicOrPartition, true: kerr.InvalidTopicException} {
+		named := kmsg.NewPtrMetadataRequest()
+		named.Topics, named.AllowAutoTopicCreation = []kmsg.MetadataRequestTopic{{Topic: new(unusual.DeletesIdle)}}, producer
+		resp, err := named.RequestWith(ctx, librdkafka.SeedBrokers()[0])
+		must("librdkafka's Metadata", err)
+		if code := resp.Topics[0].ErrorCode; code != want.Code {
+			t.Errorf("Metadata for librdkafka, as a producer %v: error %d, want %s", producer, code, want.Message)
 		}
 	}
 

@@ -20,7 +20,7 @@ import (
 // A missing topic is created, and included in the response, if Config.AutoCreate and the
 // request both allow it. Requests before v4 always do. A queue with an invalid topic name, more
 // than Config.PartitionsMax partitions or gaps in their numbers is left out of the list of all
-// topics. A request that names it gets INVALID_TOPIC_EXCEPTION instead of a partial list.
+// topics. A request that names it gets an error instead of a partial list; see unusableCode.
 func (c *conn) metadata(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.MetadataRequest)
 	resp := req.ResponseKind().(*kmsg.MetadataResponse)
@@ -57,7 +57,7 @@ func (c *conn) metadata(ctx context.Context, r *request) (kmsg.Response, error) 
 				t.Topic = new(string) // not nullable before v12
 			}
 		case c.srv.cfg.unusable(&f.Queue) != "":
-			t.ErrorCode, t.Topic, t.TopicID = errcode.InvalidTopic, &f.Queue.Name, f.Queue.TopicID
+			t.ErrorCode, t.Topic, t.TopicID = c.unusableCode(req), &f.Queue.Name, f.Queue.TopicID
 			c.srv.logUnusable(&f.Queue)
 		default:
 			t.Topic, t.TopicID, t.IsInternal = &f.Queue.Name, f.Queue.TopicID, queen.IsInternalTopic(f.Queue.Name)
@@ -67,6 +67,16 @@ func (c *conn) metadata(ctx context.Context, r *request) (kmsg.Response, error) 
 		resp.Topics = append(resp.Topics, t)
 	}
 	return resp, nil
+}
+
+// unusableCode returns the error for a requested queue that Kafka clients cannot use. After
+// INVALID_TOPIC_EXCEPTION, a librdkafka consumer never joins its group, and so reads none of its other topics.
+// Its producers allow auto-creation. They keep that error, with which they fail at once.
+func (c *conn) unusableCode(req *kmsg.MetadataRequest) int16 {
+	if c.librdkafka.Load() && !req.AllowAutoTopicCreation {
+		return errcode.UnknownTopicOrPartition
+	}
+	return errcode.InvalidTopic
 }
 
 // visibleTopics returns the topics that the client may describe.

@@ -113,8 +113,8 @@ func (e *Engine) CommitOffsets(ctx context.Context, group string, fence Fence, c
 
 // SubscribeKafkaGroup records that a member of a Kafka consumer group begins to read queues, as the
 // group's first commit in a queue also does. It has an effect only on queues with named partitions:
-// DeleteCompleted waits for the group in all partitions, and the group starts at the beginning of those
-// that are created later. The subscription ends when the group has neither offsets nor members there.
+// the group starts at the beginning of those that are created later, and DeleteCompleted waits for it
+// there. The subscription ends when the group has neither offsets nor members there.
 func (e *Engine) SubscribeKafkaGroup(ctx context.Context, group string, queues []QueueRef) error {
 	return e.groupOffsets.Subscribe(ctx, group, queues)
 }

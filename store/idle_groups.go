@@ -121,18 +121,19 @@ func (q *consumedQueue) hasOldMessages(query rowScanner) (old bool, err error) {
 	return old, err
 }
 
-// kafkaGroups returns the Kafka consumer groups for which deleteCompleted waits in all partitions.
-func (q *consumedQueue) kafkaGroups(query rowScanner) (names []string, _ error) {
+// kafkaGroups returns the Kafka consumer groups for which deleteCompleted waits without an offset, each
+// with the partition id above which it does.
+func (q *consumedQueue) kafkaGroups(query rowScanner) (names []string, above []int64, _ error) {
 	var known bool
 	err := query(func(row pgx.CollectableRow) error { return row.Scan(&known) }, idleKafkaKnownSQL)
 	if err != nil || !known || !q.deleteCompleted {
-		return nil, err
+		return nil, nil, err
 	}
 	err = query(func(row pgx.CollectableRow) error {
-		names = append(names, "")
-		return row.Scan(&names[len(names)-1])
+		names, above = append(names, ""), append(above, 0)
+		return row.Scan(&names[len(names)-1], &above[len(above)-1])
 	}, idleKafkaGroupsSQL, q.id)
-	return names, err
+	return names, above, err
 }
 
 // groupActivity sums up a group's rows of the statement idle_groups.
@@ -146,10 +147,11 @@ func (q *consumedQueue) idleGroups(query rowScanner) (idle []IdleGroup, _ error)
 	if !old || err != nil {
 		return nil, err
 	}
-	kafka, err := q.kafkaGroups(query)
+	kafka, above, err := q.kafkaGroups(query)
 	if err != nil {
 		return nil, err
 	}
+	names, above := append(slices.Clip(q.retentionGroups), kafka...), append(make([]int64, len(q.retentionGroups)), above...)
 	groups := map[string]*groupActivity{}
 	add := func(row pgx.CollectableRow) error {
 		var name string
@@ -169,7 +171,7 @@ func (q *consumedQueue) idleGroups(query rowScanner) (idle []IdleGroup, _ error)
 		return nil
 	}
 	for from := 0; from < q.partitions; from += idleStep {
-		if err := query(add, idleGroupsSQL, q.id, from, from+idleStep, append(slices.Clip(q.retentionGroups), kafka...), q.deleteCompleted); err != nil {
+		if err := query(add, idleGroupsSQL, q.id, from, from+idleStep, names, q.deleteCompleted, above); err != nil {
 			return nil, err
 		}
 	}

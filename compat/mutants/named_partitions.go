@@ -12,6 +12,8 @@ func init() {
 		running   = "TestKafkaGroupWithoutOffsets"
 	)
 	add("retention ignores a Kafka group", consume, waits, functions+"retention_due_2.sql", "kafka_groups_1(q.id) y WHERE q.delete_completed", "kafka_groups_1(q.id) y WHERE false")
+	add("retention waits in partitions that a group skips", consume, waits, functions+"retention_due_2.sql", " AND p.id > y.last_partition", "")
+	add("a broker reports a stale partition count", write, "TestEveryBrokerReportsANewPartition", "queen/internal/catalog/admin.go", "!adm.brokers.Alone()", "false")
 	add("a new partition has no start", consume, waits, functions+"kafka_offset_1.sql", "OR p_partition >", "OR 0 >")
 	add("a subscription ends before the offsets", consume, "TestDeletedKafkaGroup", functions+"kafka_unsubscribe_1.sql",
 		"CONTINUE WHEN group_has_cursor_1(v_queue, p_group, true);", "")

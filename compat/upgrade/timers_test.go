@@ -55,6 +55,9 @@ func testMessagesThatOnlyAReleaseAcceptsFailVisibly(t *testing.T, r release) {
 	if r.featureLevel < 4 {
 		t.Skip("this release has no timers from SQL")
 	}
+	if r.featureLevel > 4 {
+		t.Skip("this release refuses such messages too")
+	}
 	binary, err := r.binary()
 	check(t, err)
 	db := externalDatabase(t)

@@ -51,7 +51,7 @@ type Pushed struct {
 	// the queue has no dedup window.
 	Unchecked bool
 
-	pushedState
+	pushedState //nolint:unused // reached through package private
 }
 
 type pushedState = private.Field[private.Pushed] //nolint:unused // reached through package private

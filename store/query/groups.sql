@@ -229,7 +229,7 @@ SELECT to_regproc('kafka_groups_1') IS NOT NULL
 
 -- name: idle_kafka_groups
 -- The call of kafka_groups_1.
-SELECT group_name FROM kafka_groups_1($1)
+SELECT group_name, last_partition FROM kafka_groups_1($1)
 
 -- name: idle_segments
 -- Whether queue $1 stores a segment that is at least $4 milliseconds old, in the partitions numbered
@@ -242,8 +242,8 @@ SELECT EXISTS (
        AND s.created_at <= now() - $4::bigint * interval '1 millisecond')
 
 -- name: idle_groups
--- The groups of queue $1 in the partitions numbered from $2 to below $3, including the names in $4, for which
--- its retention waits in all partitions. $5 is its delete_completed.
+-- The groups of queue $1 in the partitions numbered from $2 to below $3, including the names in $4. Its retention
+-- waits for those in the partitions with ids above $6, one element per name. $5 is its delete_completed.
 --
 -- A group keeps messages in a partition if the statement retention_due waits for it there, and another group has
 -- passed a whole segment that it has yet to finish. waiting_ms is how long the oldest of them has been due
@@ -262,7 +262,7 @@ WITH l AS MATERIALIZED (
 ), marked AS (
     SELECT l.group_name, r.reads, l.furthest - l.next_offset AS behind,
            GREATEST(l.committed_at, l.lease_until, c.lease_until) AS active_at, GREATEST(l.ready_at, c.not_before) AS ready_at,
-           CASE WHEN l.pending > 0 AND l.furthest > l.next_offset AND (l.group_name = ANY ($4::text[]) OR $5::boolean AND r.reads)
+           CASE WHEN l.pending > 0 AND l.furthest > l.next_offset AND ($5::boolean AND r.reads OR l.partition_id > ($6::bigint[])[array_position($4::text[], l.group_name COLLATE "default")])
                 THEN (SELECT x.end_offset < l.furthest FROM log_segments x
                        WHERE x.partition_id = l.partition_id AND x.end_offset >= l.next_offset
                          -- A lone transaction marker is no message. An older schema lacks group_lag_4.

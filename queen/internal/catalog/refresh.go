@@ -2,6 +2,8 @@ package catalog
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -23,6 +25,34 @@ func (c *Catalog) ResetWatermarks() {
 	}
 	for _, p := range c.unlisted.of(nil) {
 		p.resetWatermarks()
+	}
+}
+
+// countCheckTimeout limits syncCounts, so that Metadata is still served while PostgreSQL is slow.
+const countCheckTimeout = time.Second
+
+// syncCounts reloads those of the queues that have grown. It skips nil ones, and keeps the cached counts
+// if PostgreSQL does not respond.
+//
+// A count must not go back from one broker to the next. librdkafka rejoins its group for a new partition,
+// asks the coordinator for the partitions to assign, and does not rejoin again if that list was stale.
+func (c *Catalog) syncCounts(ctx context.Context, queues []*Queue) {
+	byTopic := make(map[uuid.UUID]*Queue, len(queues))
+	for _, q := range queues {
+		if q != nil {
+			byTopic[q.Topic] = q
+		}
+	}
+	if len(byTopic) == 0 || c.deletions.suspended() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, countCheckTimeout)
+	defer cancel()
+	rows, _ := c.db.QueueCounts(ctx, slices.Collect(maps.Keys(byTopic))) // the store logs a failure
+	for _, row := range rows {
+		if q := byTopic[row.TopicID]; row.Partitions > q.Describe().Partitions {
+			_ = c.Reload(ctx, q) // the next refresh repeats it
+		}
 	}
 }
 

@@ -1,8 +1,8 @@
 -- kafka_groups_1 returns the Kafka consumer groups that read a queue with named partitions. A topic has none.
 --
--- Where such a group has no offset, it may need every message, so retention and lag place it at the
--- log start. It starts there if the partition's id is above last_partition, which means that the
--- partition was created after the group began to read. Elsewhere its auto.offset.reset decides.
+-- A partition with an id above last_partition was created after the group began to read. The group starts
+-- at its beginning, and retention waits for it there. In older partitions its auto.offset.reset decides,
+-- and it may never commit, so retention waits only for a cursor.
 --
 -- The function sets no search_path, so that PostgreSQL inlines it into the calling statement.
 --

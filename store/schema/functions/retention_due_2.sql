@@ -13,8 +13,8 @@
 --
 -- By consumption, a segment may be deleted once all retention_groups have completed it. A group
 -- without an offset keeps everything. delete_completed adds every group that has a subscription to the
--- queue or a cursor in the partition, and those of kafka_groups_1. It places a group without an offset
--- where it would start.
+-- queue or a cursor in the partition, and those of kafka_groups_1 that are older than the partition. It
+-- places a group without an offset where it would start.
 -- Time, size and consumption apply only if cleanup.policy includes delete, and not to a mirror. Only
 -- segments that lie wholly below the last stable offset are deleted.
 --
@@ -79,7 +79,7 @@ BEGIN
                             UNION ALL
                             SELECT y.group_name FROM subscriptions y WHERE q.delete_completed AND y.queue_id = q.id
                             UNION ALL
-                            SELECT y.group_name FROM kafka_groups_1(q.id) y WHERE q.delete_completed
+                            SELECT y.group_name FROM kafka_groups_1(q.id) y WHERE q.delete_completed AND p.id > y.last_partition
                             UNION ALL
                             SELECT y.group_name FROM cursors y WHERE q.delete_completed AND y.partition_id = p.id) r(name)
                       LEFT JOIN LATERAL (SELECT y.next_offset FROM cursors y

@@ -124,17 +124,17 @@ func TestRetentionWaitsForAKafkaGroupUntilItsOffsetsExpire(t *testing.T) {
 	o.finish("order-1", "unread")
 	o.commit(0, 1)
 	o.finish("order-2", "order-3")
-	o.wantKept(3)
+	o.wantKept(2) // a consumer that starts at the end may never commit in the older partition
 	o.wantOffsets(1, -1, 0, 0)
 	o.commit(2, 1)
-	o.wantKept(2)
+	o.wantKept(1)
 
 	o.pass(24 * time.Hour)
 	o.expire()
-	o.wantKept(2)
+	o.wantKept(1)
 	o.pass(7 * 24 * time.Hour)
 	o.expire("orders")
-	o.wantKept(2)
+	o.wantKept(1)
 	o.expire()
 	o.wantKept(0)
 	o.wantOffsets(-1, -1, -1, -1)
@@ -150,14 +150,14 @@ func TestKafkaGroupWithoutOffsetsCountsWhileItHasMembers(t *testing.T) {
 	o.subscribe() // a rebalance
 	o.wantOffsets(-1, 0)
 	o.expire() // it began after the last run
-	o.wantKept(3)
+	o.wantKept(1)
 
 	o.pass(2 * time.Hour)
 	o.expire("orders")
-	o.wantKept(3)
+	o.wantKept(1)
 	o.Must(o.GroupsSeen(t.Context(), []string{"kafka"}, time.Hour))
 	o.expire() // its members restart
-	o.wantKept(3)
+	o.wantKept(1)
 	o.pass(2 * time.Hour)
 	o.expire()
 	o.wantKept(0)
@@ -179,9 +179,9 @@ func TestDeletedKafkaGroupHoldsNothing(t *testing.T) {
 		if i > 0 {
 			o.commit(0, 1)
 		}
-		o.wantKept(int64(1 - min(i, 1)))
+		o.wantKept(0)
 		o.finish(fmt.Sprint("new-", i))
-		o.wantKept(int64(2 - min(i, 1)))
+		o.wantKept(1)
 		o.Must(remove())
 		o.wantKept(0)
 	}
@@ -208,7 +208,7 @@ func TestKafkaGroupStartsAtPartitionsThatAreNewerThanItsSeek(t *testing.T) {
 func TestStoppedKafkaGroupIsIdleInLaterPartitions(t *testing.T) {
 	t.Parallel()
 	o := openKafkaOrders(t)
-	o.finish("order-1")
+	o.finish("order-1", "skipped")
 	o.commit(0, 1)
 	o.finish("order-2")
 	o.pass(time.Hour)
@@ -247,6 +247,6 @@ func TestUpgradeSubscribesKafkaGroupsThatHaveOffsets(t *testing.T) {
 	migration, err := os.ReadFile("../../../../store/schema/0049_committed_groups.sql")
 	o.Must(err)
 	o.Exec(regexp.MustCompile(`(?s)INSERT INTO.*?;`).FindString(string(migration)))
-	o.wantKept(2)
+	o.wantKept(1)
 	o.wantOffsets(-1, 1, 0)
 }

@@ -161,3 +161,23 @@ func TestRetriesThatRaceGrowthAreStoredOnce(t *testing.T) {
 	a.Must(b.Push(t.Context(), []queen.Message{enginetest.Msg("t", "0", "", "1")})[0].Err)
 	a.Must(tx.Rollback(t.Context()), <-grown)
 }
+
+// A client that has seen a partition at one broker must find it at the next, before that one polls.
+func TestEveryBrokerReportsANewPartitionAtOnce(t *testing.T) {
+	t.Parallel()
+	a, b := openUnpolled(t)
+	poll.Until(t, "the brokers know each other", func() bool { return len(b.Cluster().Brokers) == 2 })
+	a.topic("topic")
+	a.lookUp("unused", b)
+	enginetest.PushTo(t, a.Broker, "queue", "first", 1)
+	a.Exec(`SELECT partitions_ensure_2('large', ARRAY(SELECT generate_series(1, 1000)::text)); UPDATE cluster SET feature_level = 5`)
+	for _, name := range []string{"topic", "unused", "queue", "large"} {
+		before := enginetest.LookUpQueue(t, b.Broker, name).Queue.Partitions
+		if name == "topic" {
+			a.grow(name, before+1)
+		} else {
+			enginetest.PushTo(t, a.Broker, name, "new", 1)
+		}
+		a.Want([]any{name, enginetest.LookUpQueue(t, b.Broker, name).Queue.Partitions}, []any{name, before + 1})
+	}
+}
