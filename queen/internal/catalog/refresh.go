@@ -28,7 +28,7 @@ func (c *Catalog) ResetWatermarks() {
 	}
 }
 
-// countCheckTimeout limits syncCounts, so that Metadata is still served while PostgreSQL is slow.
+// countCheckTimeout limits the queries of syncCounts, so that Metadata is still served while PostgreSQL is slow.
 const countCheckTimeout = time.Second
 
 // syncCounts reloads those of the queues that have grown. It skips nil ones, and keeps the cached counts

@@ -240,8 +240,8 @@ func (q *queue) deletableTo(p *partition) int64 {
 		names = slices.AppendSeq(names, maps.Keys(q.groups))
 	}
 	to := int64(len(p.log))
-	if q.options.DeleteCompleted && q.kafka != nil {
-		to = max(p.start, q.kafka.offset(p))
+	if offset := q.kafka.offset(p); q.options.DeleteCompleted && offset >= 0 {
+		to = max(p.start, offset)
 	} else if len(names) == 0 {
 		return p.start
 	}

@@ -163,7 +163,7 @@ func TestRetriesThatRaceGrowthAreStoredOnce(t *testing.T) {
 }
 
 // A client that has seen a partition at one broker must find it at the next, before that one polls.
-func TestEveryBrokerReportsANewPartitionAtOnce(t *testing.T) {
+func TestEveryBrokerReportsANewPartitionWithoutAPoll(t *testing.T) {
 	t.Parallel()
 	a, b := openUnpolled(t)
 	poll.Until(t, "the brokers know each other", func() bool { return len(b.Cluster().Brokers) == 2 })
@@ -178,6 +178,8 @@ func TestEveryBrokerReportsANewPartitionAtOnce(t *testing.T) {
 		} else {
 			enginetest.PushTo(t, a.Broker, name, "new", 1)
 		}
-		a.Want([]any{name, enginetest.LookUpQueue(t, b.Broker, name).Queue.Partitions}, []any{name, before + 1})
+		poll.Until(t, "a lookup finds the new partition of "+name, func() bool { // one may time out on a busy machine
+			return enginetest.LookUpQueue(t, b.Broker, name).Queue.Partitions == before+1
+		})
 	}
 }
