@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -101,7 +102,11 @@ func (l *ledger) want(got store.SegmentResult, status store.SegmentStatus, base,
 // mutate redefines a SQL function with the given text replacements.
 func (l *ledger) mutate(name string, replace [][2]string) {
 	l.t.Helper()
-	b, err := os.ReadFile("schema/functions/" + name + ".sql")
+	paths, err := filepath.Glob("schema/functions/*/" + name + ".sql")
+	if err != nil || len(paths) != 1 {
+		l.t.Fatalf("the files of %s: %v, %v", name, paths, err)
+	}
+	b, err := os.ReadFile(paths[0])
 	if err != nil {
 		l.t.Fatal(err)
 	}

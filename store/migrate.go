@@ -232,7 +232,7 @@ func migrateTables(ctx context.Context, conn *pgx.Conn, cfg Config, files fs.FS)
 // installFunctions creates missing functions and drops unused ones, in one transaction. It drops
 // nothing from a newer schema.
 func installFunctions(ctx context.Context, conn *pgx.Conn, files fs.FS, newerSchema bool) error {
-	shipped, err := readFiles(files, functionPattern, retiredPattern)
+	shipped, err := readFiles(files, functionPattern)
 	if err != nil {
 		return err
 	}

@@ -208,7 +208,7 @@ func TestMigrateGoesOnWhereItWasKilled(t *testing.T) {
 	// The second run applies the migrations and fails in a function. The third must complete the
 	// schema, with all checksums recorded.
 	conn = connect()
-	broken := fstest.MapFS{"schema/functions/broken_1.sql": {Data: []byte("no SQL")}}
+	broken := fstest.MapFS{"schema/functions/log/broken_1.sql": {Data: []byte("no SQL")}}
 	more := layered(t, "more", "-- More.\nCREATE TABLE more ();")
 	if err := store.MigrateOn(t.Context(), conn, cfg, more, broken); err == nil {
 		t.Fatal("a broken function was created")

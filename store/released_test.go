@@ -6,21 +6,37 @@ import (
 	"testing"
 )
 
-// Installations store these checksums and refuse a binary whose text differs. Each
-// release appends its new files to the list, in the format of sha256sum.
-func TestReleasedSQLIsUnchanged(t *testing.T) {
-	t.Parallel()
+// releasedChecksums returns the checksum of each released migration and function, by its name.
+func releasedChecksums(t *testing.T) map[string]string {
+	t.Helper()
 	list, err := os.ReadFile("testdata/released.sha256")
 	if err != nil || len(list) == 0 {
 		t.Fatalf("the list has %d bytes: %v", len(list), err)
 	}
+	sums := map[string]string{}
 	for line := range strings.Lines(string(list)) {
-		want, name, _ := strings.Cut(strings.TrimSpace(line), "  ")
-		text, err := os.ReadFile(name)
-		if err != nil {
-			t.Errorf("a released file must stay: %v", err)
-		} else if (sqlFile{text: string(text)}).checksum() != want {
-			t.Errorf("%s is released and must not change: add a migration, or a function with the next number", name)
+		sum, file, _ := strings.Cut(strings.TrimSpace(line), "  ")
+		sums[strings.TrimSuffix(file, ".sql")] = sum
+	}
+	return sums
+}
+
+// Installations store these checksums and refuse a binary whose text differs. Each release appends its
+// new files to the list, in the format of sha256sum and without their directories.
+func TestReleasedSQLIsUnchanged(t *testing.T) {
+	t.Parallel()
+	shipped, err := shippedFiles(migrationFiles, functionFiles)
+	if err != nil {
+		t.Fatal(err)
+	}
+	missing := releasedChecksums(t)
+	for _, f := range shipped {
+		if sum, released := missing[f.name]; released && f.checksum() != sum {
+			t.Errorf("%s is released and must not change: add a migration, or a function with the next number", f.name)
 		}
+		delete(missing, f.name)
+	}
+	for name := range missing {
+		t.Errorf("%s is released and must stay", name)
 	}
 }

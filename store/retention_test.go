@@ -73,7 +73,7 @@ func TestALookForWhatHasExpiredReadsOneRowOfALog(t *testing.T) {
 	if rows, err := l.db.RetentionDue(t.Context(), 0, 10, 500, 900); err != nil || len(rows) != parts || rows[0].LogStart != -1 {
 		t.Fatalf("%+v, %v; want %d partitions in which nothing is due", rows, err, parts)
 	}
-	function, err := os.ReadFile("schema/functions/retention_due_2.sql")
+	function, err := os.ReadFile("schema/functions/retention/retention_due_2.sql")
 	if err != nil {
 		t.Fatal(err)
 	}

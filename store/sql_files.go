@@ -13,16 +13,15 @@ import (
 
 const (
 	migrationPattern = "schema/*.sql"
-	functionPattern  = "schema/functions/*.sql"
-	// This binary no longer calls the retired functions. It still installs them, because released
-	// brokers and programs do.
-	retiredPattern = "schema/functions/retired/*.sql"
+	// functionPattern matches the functions of each subject, but not its current.sql. It also matches the
+	// retired functions, which only released brokers and programs call.
+	functionPattern = "schema/functions/*/*_[0-9]*.sql"
 )
 
 //go:embed schema/*.sql
 var migrationFiles embed.FS
 
-//go:embed schema/functions/*.sql schema/functions/retired/*.sql
+//go:embed schema/functions/*/*_[0-9]*.sql
 var functionFiles embed.FS
 
 // sqlFile is a migration or a function. schema_files records its checksum once it is applied.
@@ -41,7 +40,7 @@ var functionName = regexp.MustCompile(`^[a-z]+(_[a-z]+)*_[0-9]+$`)
 
 // FunctionNames lists the numbered functions that this binary installs, in order of name.
 func FunctionNames() []string {
-	files, err := readFiles(functionFiles, functionPattern, retiredPattern)
+	files, err := readFiles(functionFiles, functionPattern)
 	if err != nil {
 		panic("BUG: " + err.Error())
 	}
@@ -58,7 +57,7 @@ func shippedFiles(migrations, functions fs.FS) ([]sqlFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	second, err := readFiles(functions, functionPattern, retiredPattern)
+	second, err := readFiles(functions, functionPattern)
 	return append(first, second...), err
 }
 

@@ -16,7 +16,11 @@ import (
 // function is named like its file, lists its locks and pins its search path.
 func TestFilesSayWhatTheyPromise(t *testing.T) {
 	t.Parallel()
-	for _, dir := range []string{"query", "schema", "schema/functions", "schema/functions/retired"} {
+	if stray, _ := filepath.Glob("schema/functions/*.sql"); stray != nil {
+		t.Errorf("%v would not be installed: move each to the directory of its subject", stray)
+	}
+	functions := map[string]string{}
+	for _, dir := range []string{"query", "schema", "schema/functions/*"} {
 		names, err := filepath.Glob(dir + "/*.sql")
 		if err != nil || len(names) == 0 {
 			t.Fatalf("%s: %d files, %v", dir, len(names), err)
@@ -29,10 +33,14 @@ func TestFilesSayWhatTheyPromise(t *testing.T) {
 			if !strings.HasPrefix(string(text), "-- ") {
 				t.Errorf("%s has no header", name)
 			}
-			if !strings.HasPrefix(dir, "schema/functions") {
+			fn := strings.TrimSuffix(filepath.Base(name), ".sql")
+			if !strings.HasPrefix(dir, "schema/functions") || fn == "current" {
 				continue
 			}
-			fn := strings.TrimSuffix(filepath.Base(name), ".sql")
+			if other, ok := functions[fn]; ok {
+				t.Errorf("%s and %s define the same function", other, name)
+			}
+			functions[fn] = name
 			if !functionName.MatchString(fn) || !strings.HasPrefix(string(text), "-- "+fn+" ") {
 				t.Errorf("%s: file, header and function must share a numbered name", name)
 			}
@@ -150,7 +158,7 @@ func TestOnlyUnusedFunctionsAreRetired(t *testing.T) {
 		return files
 	}
 	unused := map[string]sqlFile{}
-	for _, f := range read(functionPattern, retiredPattern) {
+	for _, f := range read(functionPattern) {
 		unused[f.name] = f
 	}
 	comment, word := regexp.MustCompile(`--.*`), regexp.MustCompile(`\w+`)
@@ -162,7 +170,7 @@ func TestOnlyUnusedFunctionsAreRetired(t *testing.T) {
 			}
 		}
 	}
-	for _, f := range read(retiredPattern) {
+	for _, f := range read("schema/functions/retired/*.sql") {
 		if _, ok := unused[f.name]; !ok {
 			t.Errorf("%s is retired but still called", f.name)
 		}

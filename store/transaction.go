@@ -38,7 +38,7 @@ type NewPartition struct {
 type TransactionStatus string
 
 // The values of TransactionStatus. Only TransactionCommitted has written anything. See
-// schema/functions/transaction_5.sql.
+// schema/functions/kv/transaction_5.sql.
 const (
 	TransactionCommitted TransactionStatus = "committed"
 	TransactionDuplicate TransactionStatus = "duplicate" // Dups lists the ids that are already stored

@@ -5,13 +5,12 @@ func init() {
 		register(mutant{name: "dedup: " + name, pkg: "./queen/internal/blackbox/write", test: test, changes: []change{{file, old, replacement}}})
 	}
 	const (
-		functions  = "store/schema/functions/"
 		writer     = "queen/internal/writer/"
-		claim      = functions + "append_claim_1.sql"
-		duplicates = functions + "append_duplicates_2.sql"
-		lookup     = functions + "dedup_lookup_1.sql"
-		waits      = functions + "append_waits_1.sql"
-		finished   = functions + "message_finished_1.sql"
+		claim      = "append_claim_1.sql"
+		duplicates = "append_duplicates_2.sql"
+		lookup     = "dedup_lookup_1.sql"
+		waits      = "append_waits_1.sql"
+		finished   = "message_finished_1.sql"
 		everyPath  = "TestQueueScopeStoresAnIDOnce"
 		refused    = "TestRefusedWritesLeaveTheirIDsFree"
 		limits     = "TestQueueScopeKeepsTheLimits"
@@ -22,7 +21,7 @@ func init() {
 	)
 	for _, function := range []string{"append_one_2", "append_fast_2"} {
 		register(mutant{name: "dedup: " + function + " skips the index", pkg: "./store", test: "TestFastAppendOfTransactionalIDs", changes: []change{
-			{functions + function + ".sql", "AND NOT (q.dedup_queue_wide", "AND NOT (false"},
+			{function + ".sql", "AND NOT (q.dedup_queue_wide", "AND NOT (false"},
 		}})
 	}
 	add("the index is not confirmed", refused, lookup, "AND t.hashes[o.k] = p_hashes[o.i] ", "")
@@ -31,17 +30,17 @@ func init() {
 	add("the index ignores the window", limits, lookup, "AND t.created_at >= p_now - make_interval(secs => q.dedup_window_seconds)", "")
 	add("two segments store one id", "TestQueueScopeFoldsOneID", claim, "WHERE v_segment[n.i] <> v_segment[n.first]", "WHERE false")
 	add("the lowest partition wins", everyPath, writer+"route.go", "len(v.identified) < 2 ||", "true ||")
-	add("the index expires within the window", "TestIndexedIDsExpire", functions+"dedup_expire_1.sql", "GREATEST(q.dedup_window_seconds, p_keep)", "p_keep")
+	add("the index expires within the window", "TestIndexedIDsExpire", "dedup_expire_1.sql", "GREATEST(q.dedup_window_seconds, p_keep)", "p_keep")
 
 	add("an open id is dropped", "TestIDCountsOnceItsTransaction", waits, "WHERE d.holder IS NOT NULL AND v_own[d.i] IS NOT TRUE", "WHERE false")
-	add("an aborted id counts", aborts, functions+"record_holder_1.sql", "WHEN a.first_offset <= p_offset THEN", "WHEN false THEN")
-	add("an abort releases earlier commits", aborts, functions+"record_holder_1.sql", "WHEN a.first_offset <= p_offset THEN", "WHEN true THEN")
+	add("an aborted id counts", aborts, "record_holder_1.sql", "WHEN a.first_offset <= p_offset THEN", "WHEN false THEN")
+	add("an abort releases earlier commits", aborts, "record_holder_1.sql", "WHEN a.first_offset <= p_offset THEN", "WHEN true THEN")
 	add("the fast path names no producer", aborts, "store/append_fast_columns.go", "c.producers.transactional && len(c.hashes) > 0", "false")
 	add("a batch of duplicates opens the transaction", "TestFirstBatchOfOnlyDuplicates", appendSQL, "<> '' AND p_part_records[k] > 0 THEN", "<> '' THEN")
 	add("no deadlock is found", deadlock, waits, "verdicts[k] := 9;", "")
 	add("the loser takes its id again", deadlock, waits, "WHERE x.queue_id = p_queue AND", "WHERE false AND")
 	add("a later segment overtakes a held id", "TestHeldIDKeepsTheOrder", writer+"held.go", "e.next.behindHeld = true", "")
-	add("a timer overtakes a held one", "TestSQLAndTimersWait", functions+"timers_fire_4.sql", "v_locked := array_remove(v_locked, p_partition[s]);", "")
+	add("a timer overtakes a held one", "TestSQLAndTimersWait", "timers_fire_4.sql", "v_locked := array_remove(v_locked, p_partition[s]);", "")
 	add("a flush changes after a lost response", "TestLateAttemptCannotRepeat", writer+"held.go", "return !f.unknown || !released", "return !f.unknown || released")
 	add("an older broker is ignored", "TestTransactionalIDsRaise", appendSQL, "x.feature_level >= 5", "true")
 
@@ -51,6 +50,6 @@ func init() {
 	add("a purged job keeps its id", "TestIDOfAJobThatNoGroup", finished, "p_offset < p_log_start OR ", "")
 
 	add("old copies enter the window", mirrored, "queen/internal/segment/import_ids.go", "timestamp < 0 ||", "true ||")
-	add("a stale broker imports no ids", mirrored, functions+"mirror_import_2.sql", "THEN 7", "THEN 0")
-	add("copies miss the index", mirrored, functions+"mirror_import_2.sql", "IF k.dedup_queue_wide THEN", "IF false THEN")
+	add("a stale broker imports no ids", mirrored, "mirror_import_2.sql", "THEN 7", "THEN 0")
+	add("copies miss the index", mirrored, "mirror_import_2.sql", "IF k.dedup_queue_wide THEN", "IF false THEN")
 }

@@ -1,7 +1,7 @@
 package main
 
 const (
-	appendSQL = "store/schema/functions/append_4.sql"
+	appendSQL = "append_4.sql"
 	// underFaults is the fault test. By default it does a short run with a fixed seed.
 	underFaults = "TestAllFeaturesUnderFaults"
 )
@@ -20,10 +20,10 @@ var engineMutants = []mutant{
 			v_newest := COALESCE(v_newest, '-infinity');
 			v_at := next_offset + p_parts[s];
 `},
-		{"store/schema/functions/append_duplicates_2.sql", "LANGUAGE plpgsql VOLATILE", "LANGUAGE plpgsql STABLE"},
-		{"store/schema/functions/probe_1.sql", "LANGUAGE plpgsql VOLATILE", "LANGUAGE plpgsql STABLE"},
-		{"store/schema/functions/rows_probe_1.sql", "LANGUAGE plpgsql VOLATILE", "LANGUAGE plpgsql STABLE"},
-		{"store/schema/functions/runs_probe_1.sql", "LANGUAGE plpgsql VOLATILE", "LANGUAGE plpgsql STABLE"},
+		{"append_duplicates_2.sql", "LANGUAGE plpgsql VOLATILE", "LANGUAGE plpgsql STABLE"},
+		{"probe_1.sql", "LANGUAGE plpgsql VOLATILE", "LANGUAGE plpgsql STABLE"},
+		{"rows_probe_1.sql", "LANGUAGE plpgsql VOLATILE", "LANGUAGE plpgsql STABLE"},
+		{"runs_probe_1.sql", "LANGUAGE plpgsql VOLATILE", "LANGUAGE plpgsql STABLE"},
 	}},
 	{name: "partitions locked in any order", pkg: "./store", test: "TestAppendBundlesInAnyOverlapDoNotDeadlock", changes: []change{
 		{appendSQL, "ORDER BY p.id FOR NO KEY UPDATE);", "ORDER BY random() FOR NO KEY UPDATE);"},
@@ -38,16 +38,16 @@ var engineMutants = []mutant{
 		{appendSQL, "IF p_part_epoch[k] < v_state.epoch THEN", "IF false THEN"},
 	}},
 	{name: "the epoch of a coordinator is not checked", pkg: "./queen/internal/blackbox/storage", test: "TestSlotsAreSharedAndReturned", changes: []change{
-		{"store/schema/functions/cursors_commit_1.sql", "IF p_slot_epoch <> 0 THEN", "IF false THEN"},
+		{"cursors_commit_1.sql", "IF p_slot_epoch <> 0 THEN", "IF false THEN"},
 	}},
 	{name: "a slot is looked at without its lock", pkg: "./store", test: "TestATakeoverWaitsForCommitsUnderWay", changes: []change{
-		{"store/schema/functions/cursors_commit_1.sql", "AND s.epoch = p_slot_epoch FOR SHARE;", "AND s.epoch = p_slot_epoch;"},
+		{"cursors_commit_1.sql", "AND s.epoch = p_slot_epoch FOR SHARE;", "AND s.epoch = p_slot_epoch;"},
 	}},
 	{name: "ids are purged inside the window", pkg: "./store", test: "TestSidecarPurgeKeepsTheWindowAndTheNewestRow", changes: []change{
-		{"store/schema/functions/txns_purge_2.sql", "GREATEST(q.dedup_window_seconds, ", "GREATEST("},
+		{"txns_purge_2.sql", "GREATEST(q.dedup_window_seconds, ", "GREATEST("},
 	}},
 	{name: "the log start is raised without the lock", pkg: "./store", test: "TestLogStartIsRaisedUnderTheLock", changes: []change{
-		{"store/schema/functions/log_start_raise_1.sql", "WHERE id = p_partition FOR NO KEY UPDATE;", "WHERE id = p_partition;"},
+		{"log_start_raise_1.sql", "WHERE id = p_partition FOR NO KEY UPDATE;", "WHERE id = p_partition;"},
 	}},
 	{name: "a repeated call is another call", pkg: "./compat/chaos", test: "TestALateFirstAttemptStoresNothing", changes: []change{
 		{"queen/internal/writer/send.go", "now.Before(f.seg.deadline) && ctx.Err() == nil {\n", "now.Before(f.seg.deadline) && ctx.Err() == nil {\n\t\t\tw.prepare(ctx, f)\n"},

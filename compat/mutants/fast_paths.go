@@ -7,7 +7,7 @@ func init() {
 	// sql returns a function that adds a mutant of a SQL function, for a test of package store.
 	sql := func(function, test string) func(name, old, replacement string) {
 		return func(name, old, replacement string) {
-			add(function+" "+name, "./store", test, "store/schema/functions/"+function+".sql", old, replacement)
+			add(function+" "+name, "./store", test, function+".sql", old, replacement)
 		}
 	}
 	many := sql("append_fast_2", "TestFastAppend")

@@ -2,11 +2,10 @@ package main
 
 func init() {
 	const (
-		functions = "store/schema/functions/"
-		model     = "./queen/internal/deliverymodel"
+		model = "./queen/internal/deliverymodel"
 	)
 	add := func(name, pkg, test, function, old, replacement string) {
-		register(mutant{name: "job control: " + name, pkg: pkg, test: test, changes: []change{{functions + function + ".sql", old, replacement}}})
+		register(mutant{name: "job control: " + name, pkg: pkg, test: test, changes: []change{{function + ".sql", old, replacement}}})
 	}
 	inModel := func(name, function, old, replacement string) {
 		add(name, model, "TestJobCommandsFollowTheModel", function, old, replacement)
@@ -48,6 +47,6 @@ func init() {
 
 	register(mutant{
 		name: "job control: workers exceed the limit", pkg: "./compat/chaos", test: "TestAllFeaturesUnderFaults", workload: "job-control",
-		changes: []change{{functions + "leases_left_1.sql", "GREATEST(p_limit - v_leased, 0)", "p_limit"}}, says: []string{"above maxLeased"},
+		changes: []change{{"leases_left_1.sql", "GREATEST(p_limit - v_leased, 0)", "p_limit"}}, says: []string{"above maxLeased"},
 	})
 }

@@ -1,26 +1,26 @@
 package main
 
 func init() {
-	const schema, functions = "store/schema/0023_job_queues.sql", "store/schema/functions/"
+	const schema = "store/schema/0023_job_queues.sql"
 	add := func(name, test, file, from, to string) {
 		register(mutant{name: "job queues: " + name, pkg: "./queen/internal/blackbox/consume", test: test, changes: []change{{file, from, to}}})
 	}
 	const retries, replays = "TestRetriesOfAJobQueue$/", "TestReplayToOneGroup$/"
-	add("the delay has no cap", retries+"backoff", functions+"retry_delay_1.sql", "NULLIF(p_queue.retry_delay_max_ms, 0), ", "")
-	add("retention deletes a waiting job", retries+"delete_completed", "store/schema/functions/retention_due_2.sql", "LEAST(y.start_offset, y.retry_from)", "y.start_offset")
+	add("the delay has no cap", retries+"backoff", "retry_delay_1.sql", "NULLIF(p_queue.retry_delay_max_ms, 0), ", "")
+	add("retention deletes a waiting job", retries+"delete_completed", "retention_due_2.sql", "LEAST(y.start_offset, y.retry_from)", "y.start_offset")
 	add("a seek keeps the retries", retries+"seek", schema, "OLD.reset_id <> NEW.reset_id", "false")
-	add("retries exceed the lock limit", retries+"lock_limit", functions+"share_resume_2.sql", "p_locks_max - s.unfinished", "p_locks_max")
+	add("retries exceed the lock limit", retries+"lock_limit", "share_resume_2.sql", "p_locks_max - s.unfinished", "p_locks_max")
 	add("retries starve new jobs", retries+"turns", "queen/internal/share/commit.go", "p.newFirst = !p.newFirst &&", "p.newFirst = p.newFirst &&")
-	add("a running retry ages from its push", retries+"age", functions+"share_grant_3.sql", "r.ready_at, r.dead_segment", "NULL, r.dead_segment")
+	add("a running retry ages from its push", retries+"age", "share_grant_3.sql", "r.ready_at, r.dead_segment", "NULL, r.dead_segment")
 	add("a waiting job counts as completed", retries+"repeated_acks", "store/query/share.sql", "NOT share_unfinished_1(s.progress, o.o)", "true")
-	add("a group with offsets becomes unordered", retries+"default_kind", functions+"subscribe_4.sql", "IF v_wanted <> '{}' THEN", "IF p_kind = 'unordered' THEN")
-	add("a replay is dropped with the log", replays+"stale_broker", functions+"share_unlock_2.sql", " AND r.dead_segment IS NULL", "")
-	add("a stale broker finishes a replay", replays+"stale_broker", functions+"share_grant_3.sql", "= c_hole AND r.dead_segment IS NOT NULL", "= c_hole AND false")
-	add("a purge takes a pending replay", replays+"stale_broker", functions+"dead_letters_delete_2.sql", " AND l.replay IS DISTINCT FROM 'pending'", "")
+	add("a group with offsets becomes unordered", retries+"default_kind", "subscribe_4.sql", "IF v_wanted <> '{}' THEN", "IF p_kind = 'unordered' THEN")
+	add("a replay is dropped with the log", replays+"stale_broker", "share_unlock_2.sql", " AND r.dead_segment IS NULL", "")
+	add("a stale broker finishes a replay", replays+"stale_broker", "share_grant_3.sql", "= c_hole AND r.dead_segment IS NOT NULL", "= c_hole AND false")
+	add("a purge takes a pending replay", replays+"stale_broker", "dead_letters_delete_2.sql", " AND l.replay IS DISTINCT FROM 'pending'", "")
 	add("a replay that fails again is lost", replays+"deleted", schema, "NEW.segment_end := v_old.segment_end;", "")
-	add("the fast path leaves a replay pending", replays+"unordered", functions+"share_finish_1.sql", "AND r.dead_segment IS NULL", "")
+	add("the fast path leaves a replay pending", replays+"unordered", "share_finish_1.sql", "AND r.dead_segment IS NULL", "")
 	const purges = "TestPurgeCancelsReplays$/"
-	add("a purge leaves a leased replay", purges+"every_state", functions+"share_replays_cancel_1.sql", "AND r.last_offset BETWEEN", "AND r.state <> 'acquired' AND r.last_offset BETWEEN")
-	add("a purge cancels replays up to the log start", purges+"partial", functions+"log_purge_1.sql", "(p_partition, v_point, p_replays)", "(p_partition, log_start, p_replays)")
-	add("a replay doubles an unfinished job", replays+"refused", functions+"share_replay_1.sql", " OR share_unfinished_1(s, l.record_offset)", "")
+	add("a purge leaves a leased replay", purges+"every_state", "share_replays_cancel_1.sql", "AND r.last_offset BETWEEN", "AND r.state <> 'acquired' AND r.last_offset BETWEEN")
+	add("a purge cancels replays up to the log start", purges+"partial", "log_purge_1.sql", "(p_partition, v_point, p_replays)", "(p_partition, log_start, p_replays)")
+	add("a replay doubles an unfinished job", replays+"refused", "share_replay_1.sql", " OR share_unfinished_1(s, l.record_offset)", "")
 }

@@ -6,9 +6,9 @@ func init() {
 	}
 	const (
 		consume = "./queen/internal/blackbox/consume"
-		advance = "store/schema/functions/blocks_advance_1.sql"
-		idle    = "store/schema/functions/partition_idle_1.sql"
-		remove  = "store/schema/functions/partitions_delete_idle_1.sql"
+		advance = "blocks_advance_1.sql"
+		idle    = "partition_idle_1.sql"
+		remove  = "partitions_delete_idle_1.sql"
 		visits  = "TestBlocksAreVisitedOnlyWhenWorkIsDue"
 		holds   = "TestOnlyAPartitionThatHoldsNothingIsDeleted"
 	)
@@ -30,9 +30,9 @@ func init() {
 		"r.listed, r.cursors = 0, ", "r.cursors = ")
 	add("a full configure resets the option", "./cmd/queen", "TestQueueThatDeletesIdle", "queen/admin/options.go", " && !o.Kept", "")
 
-	add("a claim of many partitions ignores the batch size", "./store", "TestClaimOfManyPartitions", "store/schema/functions/claim_many_1.sql",
+	add("a claim of many partitions ignores the batch size", "./store", "TestClaimOfManyPartitions", "claim_many_1.sql",
 		"LEAST(r.due, p_batch - r.offsets_before)", "r.due")
-	add("a lease of many partitions ignores the batch size", consume, "TestOneCallLeasesMany", "store/schema/functions/share_lease_many_1.sql",
+	add("a lease of many partitions ignores the batch size", consume, "TestOneCallLeasesMany", "share_lease_many_1.sql",
 		"d.offsets <= p_batch", "true")
 	add("no hint is sent", consume, "TestWaitingFetchLearns", "queen/internal/hints/hints.go", "len(queues) == 0", "len(queues) >= 0")
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -36,24 +37,45 @@ func register(more ...mutant) {
 	}
 }
 
-// change is one text replacement in a source file.
+// change is one text replacement in a source file. The file is a path below the root of the repository,
+// or the base name of an SQL function's file.
 type change struct{ file, old, new string }
+
+const functionsDir = "store/schema/functions"
+
+func (c change) inFunction() bool { return filepath.Dir(c.file) == "." }
+
+// path returns the path of the file below root.
+func (c change) path(root string) (string, error) {
+	if !c.inFunction() {
+		return c.file, nil
+	}
+	paths, err := fs.Glob(os.DirFS(root), functionsDir+"/*/"+c.file)
+	if err != nil || len(paths) != 1 {
+		return "", fmt.Errorf("%s has %d files named %s", functionsDir, len(paths), c.file)
+	}
+	return paths[0], nil
+}
 
 // apply returns the text of each changed file, by its path below root.
 func apply(root string, changes []change) (map[string]string, error) {
 	text := make(map[string]string)
 	for _, c := range changes {
-		if text[c.file] == "" {
-			b, err := os.ReadFile(filepath.Join(root, c.file))
+		path, err := c.path(root)
+		if err != nil {
+			return nil, err
+		}
+		if text[path] == "" {
+			b, err := os.ReadFile(filepath.Join(root, path))
 			if err != nil {
 				return nil, err
 			}
-			text[c.file] = string(b)
+			text[path] = string(b)
 		}
-		if !strings.Contains(text[c.file], c.old) {
-			return nil, fmt.Errorf("%s has no %q any more", c.file, c.old)
+		if !strings.Contains(text[path], c.old) {
+			return nil, fmt.Errorf("%s has no %q any more", path, c.old)
 		}
-		text[c.file] = strings.ReplaceAll(text[c.file], c.old, c.new)
+		text[path] = strings.ReplaceAll(text[path], c.old, c.new)
 	}
 	return text, nil
 }
@@ -96,9 +118,16 @@ func testNames(source string) (names []string) {
 // dependsOn reports whether one of the files has the mutant's code, its test or its definition.
 func (m mutant) dependsOn(root string, files []string) (bool, error) {
 	own, err := m.testFiles(root)
+	if err != nil {
+		return false, err
+	}
 	own = append(own, m.definedIn)
 	for _, c := range m.changes {
-		own = append(own, c.file)
+		path, err := c.path(root)
+		if err != nil {
+			return false, err
+		}
+		own = append(own, path)
 	}
-	return slices.ContainsFunc(own, func(file string) bool { return slices.Contains(files, file) }), err
+	return slices.ContainsFunc(own, func(file string) bool { return slices.Contains(files, file) }), nil
 }

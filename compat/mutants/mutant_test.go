@@ -24,7 +24,7 @@ func TestMutantsFit(t *testing.T) {
 func TestAMutantDependsOnItsCodeTestAndDefinition(t *testing.T) {
 	t.Parallel()
 	m := mutant{pkg: "./compat/mutants", test: "TestMutantsFit/subtest", changes: []change{{file: appendSQL}}}
-	for file, want := range map[string]bool{appendSQL: true, "compat/mutants/mutant_test.go": true, "compat/mutants/main.go": false} {
+	for file, want := range map[string]bool{functionsDir + "/log/" + appendSQL: true, "compat/mutants/mutant_test.go": true, "compat/mutants/main.go": false} {
 		if got, err := m.dependsOn(root, []string{"README.md", file}); err != nil || got != want {
 			t.Errorf("%s: %t, %v; want %t", file, got, err, want)
 		}

@@ -66,14 +66,12 @@ func (r *runner) control(ctx context.Context, m mutant) error {
 	return run()
 }
 
-const functionsDir = "store/schema/functions/"
-
 // functionsFromDisk makes package store read its SQL functions from the directory MUTANT_STORE. All
 // mutants of those functions then share one compilation.
 var functionsFromDisk = []change{
 	{"store/sql_files.go", "\t\"path\"\n", "\t\"os\"\n\t\"path\"\n"},
 	{
-		"store/sql_files.go", "//go:embed schema/functions/*.sql schema/functions/retired/*.sql\nvar functionFiles embed.FS",
+		"store/sql_files.go", "//go:embed schema/functions/*/*_[0-9]*.sql\nvar functionFiles embed.FS",
 		`var functionFiles = os.DirFS(os.Getenv("MUTANT_STORE"))`,
 	},
 }
@@ -81,7 +79,7 @@ var functionsFromDisk = []change{
 func (m mutant) needsBinary() bool { return strings.HasPrefix(m.pkg, "./compat/") }
 
 func (m mutant) readsFunctionsFromDisk() bool {
-	return !m.needsBinary() && !slices.ContainsFunc(m.changes, func(c change) bool { return !strings.HasPrefix(c.file, functionsDir) })
+	return !m.needsBinary() && !slices.ContainsFunc(m.changes, func(c change) bool { return !c.inFunction() })
 }
 
 // test runs the mutant's test with the given changes, and returns its output.

@@ -2,7 +2,7 @@ package main
 
 func init() {
 	sql := func(function, from, to string) change {
-		return change{"store/schema/functions/" + function + ".sql", from, to}
+		return change{function + ".sql", from, to}
 	}
 	add := func(name, pkg, test string, c change) {
 		register(mutant{name: "share state: " + name, pkg: pkg, test: test, changes: []change{c}})

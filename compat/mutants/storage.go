@@ -7,7 +7,7 @@ func init() {
 	add("the commit precedes the durable object", "TestFullOrDownStore",
 		change{"queen/internal/objectstore/write.go", "return 0, s.cfg.Store.Put(ctx, t.id.String(), pieces...)", "go s.cfg.Store.Put(ctx, t.id.String(), pieces...)\nreturn 0, nil"})
 	add("garbage collection takes no lock", "TestCollectorSpares",
-		change{"store/schema/functions/objects_close_1.sql", "FOR UPDATE SKIP LOCKED", ""})
+		change{"objects_close_1.sql", "FOR UPDATE SKIP LOCKED", ""})
 	add("a copy closes and deletes inherited objects", "TestPhysicalCopy",
 		change{"store/internal/lineage/lineage.go", "if !s.Lost && relation != ahead {", "if !s.Lost && relation != ahead {\nr.Record.History, recorded = nil, s.Generation\n} else if false {"})
 	add("deletion ignores standbys", "TestLaggingStandby",

@@ -1,7 +1,7 @@
 -- Appends, atomic multi-writes and the outbox. Each append passes its partitions through partition_verified_1.
 
 -- name: append
--- The call of append_4, segments in order. See schema/functions/append_4.sql.
+-- The call of append_4, segments in order. See schema/functions/log/append_4.sql.
 SELECT status, base_offset, end_offset, next_offset, log_start, window_seconds, created_at,
        part_verdicts, part_offsets, dup_index, dup_offset, dup_hi, dup_lo, dup_compacted, open_from, last_abort, dup_partition, dup_name
   FROM append_4(

@@ -1,7 +1,7 @@
 -- The key-value store.
 
 -- name: kv_apply
--- The call of kv_1: see schema/functions/kv_1.sql.
+-- The call of kv_1: see schema/functions/kv/kv_1.sql.
 SELECT kv_1($1, $2, $3)
 
 -- name: kv_read

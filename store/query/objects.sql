@@ -44,7 +44,7 @@ UPDATE objects SET dirty_at = clock_timestamp() WHERE id = ANY (ARRAY(
     SELECT o.id FROM objects o WHERE o.id = ANY ($1) AND o.dirty_at IS NULL FOR NO KEY UPDATE SKIP LOCKED))
 
 -- name: objects_close
--- See schema/functions/objects_close_1.sql.
+-- See schema/functions/objects/objects_close_1.sql.
 SELECT objects_close_1($1, $2)
 
 -- name: objects_due
@@ -75,7 +75,7 @@ SELECT r.partition_id, r.end_offset, r.dead,
  ORDER BY r.partition_id, r.end_offset, r.dead LIMIT $5
 
 -- name: segments_relocate
--- See schema/functions/segments_relocate_1.sql.
+-- See schema/functions/objects/segments_relocate_1.sql.
 SELECT segments_relocate_1($1, $2, $3, $4, $5)
 
 -- name: references_after

@@ -179,7 +179,7 @@ SELECT u.* FROM json_to_recordset($1) u("Partition" bigint, "Pass" integer, "Nex
     ON CONFLICT (partition_id, pass) DO UPDATE SET next_offset = EXCLUDED.next_offset, compaction = EXCLUDED.compaction
 
 -- name: segments_merge
--- See schema/functions/segments_merge_1.sql.
+-- See schema/functions/retention/segments_merge_1.sql.
 SELECT segments_merge_1($1, $2, $3, $4, $5, $6, $7, $8)
 
 -- name: log_size

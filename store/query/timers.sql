@@ -1,7 +1,7 @@
 -- Scheduled messages.
 
 -- name: timers_apply
--- The call of timers_2: see schema/functions/timers_2.sql.
+-- The call of timers_2: see schema/functions/timers/timers_2.sql.
 SELECT timers_2($1, $2)
 
 -- name: timers_due
@@ -82,7 +82,7 @@ SELECT t.queue, t.timer_key, t.partition, t.txn, t.payload, t.record_key, t.head
                FOR KEY SHARE SKIP LOCKED))
 
 -- name: timers_fire
--- The call of timers_fire_4, segments in order: see schema/functions/timers_fire_4.sql.
+-- The call of timers_fire_4, segments in order: see schema/functions/timers/timers_fire_4.sql.
 SELECT status, base_offset, end_offset, next_offset, log_start, window_seconds, created_at, open_from, last_abort
   FROM timers_fire_4(
        p_partition => (SELECT ids FROM partitions_verified_1(@partition, @topic, @name)),

@@ -6,7 +6,7 @@
 // # Where a duplicate is decided
 //
 // PostgreSQL decides whether an id is already stored: the append function in
-// store/schema/functions searches the dedup window while it holds the partition's row
+// store/schema/functions/log searches the dedup window while it holds the partition's row
 // lock. It checks producer sequences too. Writer.send makes that call, and Writer.settle
 // applies the result. Three steps before it only reduce its work:
 //
