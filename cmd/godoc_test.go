@@ -15,22 +15,13 @@ import (
 // fields that a public declaration exposes must be defined in a public package, such as queentype.
 func TestGoDocShowsTheFieldsOfPublicTypes(t *testing.T) {
 	t.Parallel()
-	all := &declarations{t: t, listed: map[string]goPackage{}, checked: map[string]*types.Package{}}
-	listed := packages(t)
-	for _, p := range listed {
-		all.listed[p.ImportPath] = p
-	}
 	seen := map[types.Type]bool{}
-	for _, p := range listed {
-		if p.Name == "main" || isInternal(p.ImportPath) {
-			continue
-		}
-		pkg, _ := all.Import(p.ImportPath)
+	for _, pkg := range publicPackages(t) {
 		for _, name := range pkg.Scope().Names() {
 			if token.IsExported(name) {
 				visitExposed(pkg.Scope().Lookup(name).Type(), seen, func(named *types.Named) {
 					if hasExportedFields(named) && isInternal(named.Obj().Pkg().Path()) {
-						t.Errorf("%s.%s exposes %s, whose fields go doc does not show: move it to a public package", p.ImportPath, name, named)
+						t.Errorf("%s.%s exposes %s, whose fields go doc does not show: move it to a public package", pkg.Path(), name, named)
 					}
 				})
 			}
@@ -39,6 +30,23 @@ func TestGoDocShowsTheFieldsOfPublicTypes(t *testing.T) {
 	if len(seen) < 1000 {
 		t.Errorf("%d types were found: that cannot be all", len(seen))
 	}
+}
+
+// publicPackages returns the declarations of the packages that other modules can import.
+func publicPackages(t *testing.T) (public []*types.Package) {
+	t.Helper()
+	all := &declarations{t: t, listed: map[string]goPackage{}, checked: map[string]*types.Package{}}
+	listed := packages(t)
+	for _, p := range listed {
+		all.listed[p.ImportPath] = p
+	}
+	for _, p := range listed {
+		if p.Name != "main" && !isInternal(p.ImportPath) {
+			pkg, _ := all.Import(p.ImportPath)
+			public = append(public, pkg)
+		}
+	}
+	return public
 }
 
 func isInternal(path string) bool { return strings.Contains(path+"/", "/internal/") }

@@ -16,7 +16,6 @@ var (
 	queueFindSQL        = statement("queue_find")
 	queueChangedSQL     = statement("queue_changed")
 	queueCreateSQL      = statement("queue_create")
-	topicToQueueSQL     = statement("topic_to_queue")
 	queueFirstIDSQL     = statement("queue_first_id")
 	queueDeleteSQL      = statement("queue_delete")
 	partitionEnsureSQL  = statement("partition_ensure")
@@ -42,7 +41,7 @@ type QueueRow struct {
 	DeletedAt *time.Time `json:"deleted_at"` // only ChangedQueues and DeleteQueue return such rows
 
 	FormerCounts []int `json:"former_counts"` // the partition counts before each AddPartitions
-	AutoCreated  bool  `json:"auto_created"`  // as in NewQueue, until PrepareFirstID or ConvertUnusedTopic
+	AutoCreated  bool  `json:"auto_created"`  // as in NewQueue, until PrepareFirstID or topic_to_queue_1
 	Mirrored     bool  `json:"mirrored"`      // see Mirror
 	// FreeNumbers counts the numbers below Partitions that deleted partitions have left free.
 	FreeNumbers int `json:"free_numbers"`
@@ -153,7 +152,7 @@ type NewQueue struct {
 	Fixed      bool
 	Partitions int // 0 unless Fixed is set
 	QueueOptions
-	AutoCreated bool // created by a lookup; see PrepareFirstID and ConvertUnusedTopic
+	AutoCreated bool // created by a lookup; see PrepareFirstID and topic_to_queue_1
 	// Level is the feature level that the options need. Creating the queue raises the cluster to it,
 	// or fails with ErrOlderBroker.
 	Level FeatureLevel
@@ -179,15 +178,6 @@ func (o QueueOptions) withoutNulls() QueueOptions {
 		o.RetentionGroups = []string{}
 	}
 	return o
-}
-
-// ConvertUnusedTopic turns an auto-created topic into an HTTP queue with default options, and creates
-// the named partition. It does nothing if the topic has been written to, or no longer has the options
-// with which it was created. It is idempotent.
-func (db *DB) ConvertUnusedTopic(ctx context.Context, queueID int64, partition string, created QueueOptions) error {
-	_, err := writeRows(ctx, db, db.admin, "turn an unused topic into a queue", pgx.RowTo[bool], topicToQueueSQL,
-		queueID, partition, created.withoutNulls(), DefaultQueueOptions().withoutNulls())
-	return err
 }
 
 // PrepareFirstID gives an auto-created topic a dedup window, unless it has been configured or

@@ -16,7 +16,6 @@ var (
 	cursorListSQL      = statement("cursor_list")
 	cursorFindSQL      = statement("cursor_find")
 	cursorsDeleteSQL   = statementWithNames("cursors_delete")
-	kafkaSubscribeSQL  = statement("kafka_subscribe")
 	groupSeekSQL       = statement("group_seek")
 	groupListSQL       = statement("group_list")
 	groupFindSQL       = statement("group_find")
@@ -155,13 +154,6 @@ func scanCursor(row pgx.CollectableRow) (c CursorRow, err error) {
 		c.CommittedAt = *at
 	}
 	return c, err
-}
-
-// SubscribeKafkaGroup records that a member of a Kafka consumer group begins to read queues. It is idempotent,
-// and waits for the standby only if the group is new to a queue.
-func (db *DB) SubscribeKafkaGroup(ctx context.Context, group string, queues []int64) error {
-	_, err := pollRows(ctx, db, db.write, "subscribe group", noColumns, kafkaSubscribeSQL, group, queues)
-	return err
 }
 
 // ErrLeased means that a member of the group holds a lease or a record lock.

@@ -18,101 +18,11 @@
 // The database epoch (see [Incarnation]) changes when PostgreSQL may have lost committed
 // data: after a restart, failover or restore. Caches from another epoch are invalid.
 //
-// # Tables
+// Each directory of schema/functions has a page on its tables, entry functions and locks.
+// docs/architecture.md has the lock order.
 //
-//	cluster          one row: database epoch, catalog version, feature level
-//	queues           name, topic ID and options; a tombstone after deletion
-//	epoch_marker     one unlogged row, without which a new database epoch begins
-//	topic_defaults   cluster-wide defaults of topic configs
-//	log_partitions   number, name and start offsets; an append locks the row but never updates it
-//	partition_floors   queue → the offset at which new partitions start, once idle ones were deleted
-//	partition_numbers  (queue, number) → whether it is free, and the totals of its deleted partitions
-//	log_segments     (partition, end offset) → the record batches of one flush
-//	log_txns         (partition, end offset) → the ID hashes of that flush (the "sidecar");
-//	                 the newest row determines the partition's next offset; indexed by queue, it is the feed
-//	log_runs         sorted runs of those hashes: a derived index into log_txns
-//	log_run_blocks   the contents of the runs
-//	dedup_index      (queue, ID hash) → its place in log_txns, if IDs are unique in the whole queue
-//	log_compactions  partition → compaction progress
-//	log_merges       (partition, pass) → progress of merging and offloading
-//	block_checkpoints  queue → how far its writes have made background tasks due
-//	block_tasks      (queue, task, block of partitions) → when it is next due
-//	block_counts     (queue, block, group) → the totals and the lag at the last count
-//	object_store     one row: the identity, owner and lineage of the object store
-//	object_store_copy  a materialized view: a random ID that a restored dump does not keep
-//	objects          every object that may exist, and when to delete it
-//	object_references  object → the segments and dead segments that it holds
-//	producers        (partition, producer) → epoch and the last five batches
-//	log_aborts       (partition, marker offset) → the offset range of an aborted Kafka transaction
-//	aborted_ids      the same, for as long as log_txns has the transaction's IDs
-//	transactional_ids       Kafka transactional ID → producer, epoch and state
-//	transaction_partitions  the partitions of open Kafka transactions, with their first offsets
-//	transaction_offsets     the pending offsets of open Kafka transactions
-//	transaction_waits       the open Kafka transactions that wait for an ID of another
-//	cursors          (partition, group) → committed offset, lease, out-of-order acknowledgments
-//	retries          (partition, group, offset) → failure count and last error of an unfinished message
-//	group_checkpoints  (queue, group) → how far its unfinished partitions have been recorded
-//	unfinished_partitions  (queue, group) → those partitions, by due time
-//	leases           lease ID → group and partitions; cursors determines whether it is live
-//	lease_limits     (queue, group) → the lock of its lease limit, and the partitions that hold its leases
-//	canceled_deliveries  (lease or member, partition, group, offset) → a job that was canceled while it ran
-//	dead_letters     dead-lettered messages, by group
-//	dead_segments    copies of the segments that contain dead letters
-//	subscriptions    (queue, group) → the kind and start point of an HTTP group or share group, and its pause
-//	pending_subscriptions  (group, queue name or labels) → the start point in queues that do not exist yet
-//	deleted_subscriptions  (group, queue) → when the group was last deleted there; kept for a while
-//	kafka_subscriptions  (queue, group) → the partitions with which a Kafka consumer group began, unless they are fixed
-//	share_groups     the names of Kafka share groups
-//	share_partitions (partition, group) → the lock of a share group or unordered group
-//	share_progress   (partition, group) → the first offset never acquired, and a summary of the ranges
-//	share_ranges     (partition, group, last offset) → unfinished records, their lock and delivery count
-//	share_retries    (partition, group, offset) → a record that waits for a retry or a replay
-//	calls            call ID → the result to return to a retry; kept for 900 seconds
-//	kv               (namespace, key) → value, version and expiry
-//	timers           (queue, key) → a scheduled message and its due time; SQL clients write it too
-//	outbox_pending   messages pushed from SQL that are not in the log yet
-//	outbox_rejected  such messages that their queue does not accept, with the reason
-//	mirrors          queue → the Kafka topic that it copies or copied, and the last progress report
-//	mirror_partitions  partition → the source's leader epoch, and the end offset at the promotion
-//	mirror_groups    group → the result of the last copy of its offsets
-//	mirror_offsets   (partition, group) → the position that the mirror wrote
-//	mirror_transactions  (transactional ID, producer) of the source → whether it last committed
-//	brokers          ID, process, address and last heartbeat
-//	group_activity   group → when it last had members
-//	group_configs    group → the configs set on it; guarded by the row of cluster
-//	group_config_bounds  the cluster-wide bounds of those configs; guarded likewise
-//	group_slots      coordinator slot → the owning process and its epoch
-//	group_records    (slot, group, key) → the state of a Kafka group or of one of its members
-//	group_record_writes  slot → the version and the latest writer of its records
-//	access_state     one row: the version of the tables access_users, scram_credentials, acls and client_quotas
-//	schema_version   the number of the last applied migration
-//	schema_files     the SQL files that Migrate has applied
-//
-// # Lock order
-//
-// Advisory locks come first: on the call ID (call_begin_1), on the lease ID for a claim or
-// release, or on the group for an offset commit or reset (group_lock_1). Then:
-//
-//  1. kv
-//  2. timers or outbox_pending
-//  3. queues (the whole table when topic defaults change), then transactional_ids by ID
-//  4. log_partitions, by ascending ID
-//  5. group_slots, ascending, then one row of group_record_writes
-//  6. transaction_offsets by primary key; then pending_subscriptions and subscriptions;
-//     then share_partitions by partition and group;
-//     then one row of lease_limits;
-//     then cursors by ascending partition, each before its rows in retries and canceled_deliveries;
-//     then kafka_subscriptions;
-//     then dead_letters, and dead_segments by ascending partition and offset;
-//     then dedup_index by primary key
-//  7. access_state, group_activity, cluster, then brokers, mirrors or mirror_groups
-//
-// Rows of objects and the retention lock (retention_lock_key) are share-locked at any point. A call
-// that locks one exclusively waits for no lock afterwards.
-//
-// A call that holds a later lock never waits for an earlier one. FOR UPDATE SKIP LOCKED
-// is exempt because it does not wait. The header of each file in schema/functions lists
-// its locks; "place N" in a header refers to this list.
+// Every exported name is promised for good, although only the engine needs most of them. New
+// statements therefore get no method: the engine runs them through [Query].
 //
 // # Files
 //
@@ -151,8 +61,9 @@
 //	schema_name.go      the schema names that a user may choose
 //	rights.go           privilege checks
 //	sql_files.go        the embedded migrations and functions, and their checksums
-//	schema/             migrations, and one file per SQL function; superseded ones are in retired/
+//	schema/             migrations, and one file per SQL function in a directory per subject
 //	statements.go       the embedded statements, and their named parameters
+//	query.go            running a statement for the engine
 //	query/              the statements, in one file per subject
 //
 // Catalog and cluster:

@@ -124,6 +124,11 @@ func StatementNames() []string { return slices.Sorted(maps.Keys(statements)) }
 // Statement returns the text that is sent for a statement.
 func Statement(name string) string { return findStatement(name).text }
 
+// QueryOf is Query for a statement of a test.
+func QueryOf[Args, Row any](text string) func(context.Context, *DB, Args) ([]Row, error) {
+	return queryOf[Args, Row](numberParams("test", text))
+}
+
 // Bind orders the arguments of a statement with named parameters.
 func Bind(name string, args NamedArgs) []any { return statementWithNames(name).bind(args) }
 

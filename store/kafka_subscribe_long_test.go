@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"queenmq/compat/testkit/poll"
+	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
@@ -19,7 +20,13 @@ func TestOnlyANewKafkaSubscriptionWaitsForTheStandby(t *testing.T) {
 	fill(t, pool, partitions(t, db, "written", 1)[0], stored{records: 1, size: 10})
 	exec(t, pool, `UPDATE queues SET auto_created = true; SELECT partitions_ensure_2('orders', '{order-1}')`)
 	subscribe := func(ctx context.Context, group, queue string) error {
-		return db.SubscribeKafkaGroup(ctx, group, query[[]int64](t, pool, `SELECT array_agg(id) FROM queues WHERE name = $1`, queue))
+		type args struct {
+			Group  string
+			Queues []int64
+		}
+		ids := query[[]int64](t, pool, `SELECT array_agg(id) FROM queues WHERE name = $1`, queue)
+		_, err := store.Query[args, struct{}]("kafka_subscribe")(ctx, db, args{group, ids})
+		return err
 	}
 	if err := subscribe(t.Context(), "known", "orders"); err != nil {
 		t.Fatal(err)

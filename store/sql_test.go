@@ -3,6 +3,7 @@ package store
 import (
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -71,6 +72,13 @@ func TestEachStatementHasAHeaderAndOneVariable(t *testing.T) {
 		for _, m := range declaration.FindAllStringSubmatch(f.text, -1) {
 			variables[m[1]]++
 		}
+	}
+	inEngine, err := exec.CommandContext(t.Context(), "grep", "-rhE", "--include=*.go", "--exclude=*_test.go", `^var \w+ = store\.Query\[`, "../queen").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, m := range regexp.MustCompile(`\("(\w+)"\)`).FindAllStringSubmatch(string(inEngine), -1) {
+		variables[m[1]]++
 	}
 	for name, s := range statements {
 		if !strings.HasPrefix(s.text, "-- ") {
@@ -178,5 +186,27 @@ func TestOnlyUnusedFunctionsAreRetired(t *testing.T) {
 	}
 	for name := range unused {
 		t.Errorf("nothing calls %s: move it to schema/functions/retired, or delete it if it is unreleased", name)
+	}
+}
+
+// bareStatus matches a status, verdict or outcome that is set to a number or compared with one.
+var bareStatus = regexp.MustCompile(`(?i)(status|verdict|outcome)\w*(\[\w+\]|')?\)?(::\w+)? *(:=|=>|=|<>|,|(NOT )?IN \(|(=|<>) (ANY|ALL) \('\{) *\d+|\b\d+(::\w+)? AS (status|verdict|outcome)`)
+
+func TestNewFunctionsNameTheirStatuses(t *testing.T) {
+	t.Parallel()
+	for _, line := range []string{"v_status := 3;", "IF a.verdict <> 0", "outcomes[i] IN (0, 3)", "'status', 1", "x.status = ANY ('{0, 1}')", "2::smallint AS status"} {
+		if !bareStatus.MatchString(line) {
+			t.Errorf("the number in %q is not found", line)
+		}
+	}
+	functions, err := readFiles(functionFiles, functionPattern)
+	if err != nil {
+		t.Fatal(err)
+	}
+	released := releasedChecksums(t)
+	for _, f := range functions {
+		if found := bareStatus.FindAllString(sqlComment.ReplaceAllString(f.text, ""), -1); found != nil && released[f.name] == "" {
+			t.Errorf("%s has %q: use a text, or a constant such as c_duplicate", f.name, found)
+		}
 	}
 }

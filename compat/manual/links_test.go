@@ -1,10 +1,12 @@
 package manual
 
 import (
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -26,6 +28,16 @@ func hasAnchor(text, anchor string) bool {
 	return false
 }
 
+// subjectPages returns the pages beside the SQL functions, which docs/architecture.md links to.
+func subjectPages(t *testing.T) []string {
+	t.Helper()
+	pages, err := fs.Glob(os.DirFS(repoRoot), "store/schema/functions/*/README.md")
+	if err != nil || len(pages) == 0 {
+		t.Fatalf("no pages in store/schema/functions: %v", err)
+	}
+	return pages
+}
+
 // checkLinks checks the relative links of the manual's copy below root.
 func checkLinks(t *testing.T, root string) {
 	t.Helper()
@@ -36,7 +48,7 @@ func checkLinks(t *testing.T, root string) {
 		}
 		return string(b)
 	}
-	for _, page := range append(manualPages(t), "CHANGELOG.md") {
+	for _, page := range slices.Concat(manualPages(t), subjectPages(t), []string{"CHANGELOG.md"}) {
 		for _, m := range relativeLink.FindAllStringSubmatch(fencedBlock.ReplaceAllString(read(page), ""), -1) {
 			target, anchor := page, m[2]
 			if m[1] != "" {
@@ -66,7 +78,7 @@ func TestManualLinksPathsAndTargetsExist(t *testing.T) {
 	t.Parallel()
 	checkLinks(t, repoRoot)
 	makefile := readRepoFile(t, "Makefile")
-	for _, page := range manualPages(t) {
+	for _, page := range append(manualPages(t), subjectPages(t)...) {
 		text := readRepoFile(t, page)
 		for _, m := range repoPath.FindAllStringSubmatch(text, -1) {
 			if _, err := os.Stat(filepath.Join(repoRoot, strings.TrimSuffix(m[1], "..."))); err != nil {

@@ -45,8 +45,9 @@ SELECT r FROM queue_create_4($1, $2, $3, $4, $5, $6) r
 SELECT queue_first_id_1($1, $2)
 
 -- name: topic_to_queue
--- The call of topic_to_queue_1.
-SELECT topic_to_queue_1($1, $2, $3, $4)
+-- The call of topic_to_queue_1. It is idempotent.
+-- Engine: write on the admin pool, to turn an unused topic into a queue.
+SELECT topic_to_queue_1(p_queue => @queue, p_name => @name, p_topic => @topic, p_options => @options)
 
 -- name: queue_delete
 -- The call of queue_delete_1.

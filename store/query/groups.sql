@@ -53,8 +53,9 @@ SELECT u.id, c.next_offset, c.committed, c.leader_epoch, c.metadata, c.committed
  ORDER BY u.id
 
 -- name: kafka_subscribe
--- The call of kafka_subscribe_1.
-SELECT kafka_subscribe_1($1, $2)
+-- The call of kafka_subscribe_1. It is idempotent, and waits for the standby only if the group is new to a queue.
+-- Engine: poll on the write pool, to subscribe group.
+SELECT kafka_subscribe_1(p_group => @group, p_queues => @queues)
 
 -- name: cursors_delete
 -- The call of group_delete_3, after group_lock_1 has fenced off the commits sent before it.

@@ -100,18 +100,19 @@ SELECT q.topic_id, o.partition_id, q.name, p.number
  WHERE q.deleted_at IS NULL
 
 -- name: txn_lost_deadlock
--- Whether the open transaction of id $1 has lost a deadlock. With $2, it records that.
--- Locks: with $2, one row of transaction_waits and nothing else, so it cannot be part of a cycle.
+-- Whether the open transaction of an id has lost a deadlock. With lost, it records that until the transaction ends.
+-- Engine: poll on the write pool, to check for a lost deadlock.
+-- Locks: with lost, one row of transaction_waits and nothing else, so it cannot be part of a cycle.
 -- Indexes: transactional_ids_pkey, transaction_waits_producer, transaction_waits_pkey.
 WITH waits AS MATERIALIZED (
     SELECT w.*
       FROM transactional_ids t
      CROSS JOIN LATERAL (SELECT x.queue_id, x.partition_id, x.producer_id, x.serial, x.lost FROM transaction_waits x
                           WHERE x.producer_id = t.producer_id AND x.serial = t.serial ORDER BY x.lost DESC LIMIT 1) w
-     WHERE t.id = $1
+     WHERE t.id = @id
 ), marked AS (
     UPDATE transaction_waits x SET lost = true
       FROM waits w
-     WHERE $2 AND NOT w.lost AND (x.queue_id, x.partition_id, x.producer_id, x.serial) = (w.queue_id, w.partition_id, w.producer_id, w.serial)
+     WHERE @lost AND NOT w.lost AND (x.queue_id, x.partition_id, x.producer_id, x.serial) = (w.queue_id, w.partition_id, w.producer_id, w.serial)
 )
-SELECT $2 OR EXISTS (SELECT FROM waits w WHERE w.lost)
+SELECT @lost OR EXISTS (SELECT FROM waits w WHERE w.lost)

@@ -40,11 +40,23 @@ func (c *Catalog) PrepareFirstID(ctx context.Context, q *Queue) error {
 	return c.ReloadNamed(ctx, q.Name())
 }
 
+// conversion has the arguments of topic_to_queue_1.
+type conversion struct {
+	Queue          int64
+	Name           string
+	Topic, Options store.QueueOptions
+}
+
+var topicToQueue = store.Query[conversion, struct{}]("topic_to_queue")
+
 // ConvertUnusedTopic turns an auto-created topic into a queue that has the named partition, unless it has
 // been configured or written to. Otherwise a mere lookup would make every push with a partition name fail.
 func (c *Catalog) ConvertUnusedTopic(ctx context.Context, q *Queue, partition string) error {
+	args := conversion{Queue: q.ID, Name: partition, Topic: optionsRow(queueopt.TopicOptions()), Options: store.DefaultQueueOptions()}
+	args.Topic.Configs = map[string]string{} // the column is not nullable
 	if err := c.Retry(ctx, func(ctx context.Context) error {
-		return c.db.ConvertUnusedTopic(ctx, q.ID, partition, optionsRow(queueopt.TopicOptions()))
+		_, err := topicToQueue(ctx, c.db, args)
+		return err
 	}); err != nil {
 		return dbcall.Wrap("turn an unused topic into a queue", err)
 	}

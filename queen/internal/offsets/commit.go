@@ -120,6 +120,14 @@ func (svc *Service) commit(group string, moves []move, write func([]store.Cursor
 	return done, nil
 }
 
+// subscription has the arguments of kafka_subscribe_1.
+type subscription struct {
+	Group  string
+	Queues []int64
+}
+
+var kafkaSubscribe = store.Query[subscription, struct{}]("kafka_subscribe")
+
 // Subscribe records that a member of a Kafka consumer group begins to read queues. It skips unknown
 // queues, and topics that can never have named partitions.
 func (svc *Service) Subscribe(ctx context.Context, group string, refs []queentype.QueueRef) error {
@@ -141,7 +149,8 @@ func (svc *Service) Subscribe(ctx context.Context, group string, refs []queentyp
 		return err
 	}
 	return dbcall.Wrap("subscribe group", svc.retrier.UntilKnown(ctx, func(ctx context.Context) error {
-		return svc.db.SubscribeKafkaGroup(ctx, group, ids)
+		_, err := kafkaSubscribe(ctx, svc.db, subscription{Group: group, Queues: ids})
+		return err
 	}))
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -66,6 +67,14 @@ func (w *Writer) failHeld(f *flush, r *store.SegmentResult) {
 	}
 }
 
+// deadlockCheck has the arguments of the statement txn_lost_deadlock.
+type deadlockCheck struct {
+	ID   []byte
+	Lost bool
+}
+
+var txnLostDeadlock = store.Query[deadlockCheck, bool]("txn_lost_deadlock")
+
 // shareDeadlock returns the error to report for a batch of a transaction. Once the transaction has lost a
 // deadlock at any broker, its held batches get that error too, because a retry would only delay the abort.
 // It runs when the caller takes the result, which can be long after the flush.
@@ -76,8 +85,8 @@ func (w *Writer) shareDeadlock(ctx context.Context, transactionalID string, refu
 	}
 	ctx, cancel := context.WithTimeout(ctx, w.cfg.CallTimeout)
 	defer cancel()
-	lost, err := w.db.TxnLostDeadlock(ctx, transactionalID, lost)
-	if err != nil || !lost { // the refusal is correct in either case
+	recorded, err := txnLostDeadlock(ctx, w.db, deadlockCheck{ID: []byte(transactionalID), Lost: lost})
+	if err != nil || !slices.Contains(recorded, true) { // the refusal is correct in either case
 		return refusal
 	}
 	return model.ErrIDDeadlock
