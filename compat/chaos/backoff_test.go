@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"net/http"
 	"strings"
@@ -34,12 +33,7 @@ func startBackoff(s *scenario) workload {
 	}}, nil))
 	for _, n := range s.site.Nodes { // each worker prefers another broker
 		urls := []string{n.url(), s.site.Nodes[0].url(), s.site.Nodes[1].url()}
-		worker, err := client.NewWorker(client.WorkerConfig{
-			URLs: urls, Client: s.site.clientConfig(), Queue: backoffQueue,
-			Concurrency: 2, Lease: jobsLease, ShutdownTimeout: time.Millisecond, Logger: slog.New(slog.DiscardHandler),
-		}, b.handle)
-		s.must(err)
-		s.clients.Go(func() { s.report("a worker of "+backoffQueue, worker.Run(s.ctx)) })
+		s.runWorker(client.WorkerConfig{URLs: urls, Queue: backoffQueue, Concurrency: 2}, b.handle)
 	}
 	s.write(200*time.Millisecond, func(r *rand.Rand) error {
 		id := fmt.Sprint([]string{"flaky-", "snoozing-", "rejected-", "exhausted-"}[len(b.pushed)%4], len(b.pushed))

@@ -132,6 +132,7 @@ func (s *scenario) run() {
 	running := s.startWorkloads(func(string) bool { return true })
 	s.awaitProgress(running)
 	for phase, left := uint64(0), s.span; left > 0 && !s.Failed(); phase, left = phase+1, left-phaseMax {
+		s.setLoad(fullLoad)
 		made, err := Nemesis{
 			Faults: s.faults, Least: s.least, Most: s.most, AtOnce: 3, Each: phase == 0,
 			Seed: s.seed + phase<<32, Log: slog.New(slog.NewTextHandler(s.Output(), nil)),
@@ -149,6 +150,7 @@ func (s *scenario) run() {
 
 // finish ends the input, and checks the results of the workloads and the storage.
 func (s *scenario) finish(running []workload) {
+	s.setLoad(lightLoad)
 	s.endInput()
 	for _, w := range running {
 		summary, err := w.check()

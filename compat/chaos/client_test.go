@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"net/http"
 	"os"
@@ -106,15 +107,15 @@ func (s *scenario) push(queue, partition, id string) (position, error) {
 	return results[0], err
 }
 
-// pop leases messages for a second. query holds further parameters.
+// pop leases messages briefly. query holds further parameters.
 func (s *scenario) pop(queue, group, query string) ([]received, error) {
 	var popped struct{ Messages []received }
-	err := s.call(http.MethodPost, popPath(queue, group, query), nil, &popped)
+	err := s.call(http.MethodPost, popPath(queue, group, query)+s.leaseParameter(time.Second), nil, &popped)
 	return popped.Messages, err
 }
 
 func popPath(queue, group, query string) string {
-	return fmt.Sprintf("pop/queue/%s?consumerGroup=%s&partitions=16&leaseSeconds=1&wait=true&timeout=500%s", queue, group, query)
+	return fmt.Sprintf("pop/queue/%s?consumerGroup=%s&partitions=16&wait=true&timeout=500%s", queue, group, query)
 }
 
 // ack acknowledges messages. Those whose lease has expired are delivered again.
@@ -163,6 +164,19 @@ func (t transport) clientConfig() client.Config {
 		return client.Config{}
 	}
 	return client.Config{TLS: t.login.TLS.Clone(), User: t.login.User, Password: t.login.Password}
+}
+
+// runWorker runs a Go worker until the test ends, and restarts it for the lease of each load.
+func (s *scenario) runWorker(cfg client.WorkerConfig, handle func(context.Context, *client.Job) error) {
+	cfg.Client, cfg.ShutdownTimeout, cfg.Logger = s.site.clientConfig(), time.Millisecond, slog.New(slog.DiscardHandler)
+	s.inEachPeriod("a Go worker of "+cfg.Queue, func(p *loadPeriod) error {
+		cfg.Lease = p.lease(jobsLease)
+		worker, err := client.NewWorker(cfg, handle)
+		if err != nil {
+			return err
+		}
+		return worker.Run(p.ctx)
+	})
 }
 
 // command prepares a queen command that is a client of the brokers.

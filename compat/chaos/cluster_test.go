@@ -80,6 +80,7 @@ func (f *failovers) step(name string, event func()) {
 	f.Log(time.Now().Format(time.TimeOnly), name)
 	began := time.Now()
 	f.event = name
+	f.setLoad(fullLoad)
 	event()
 	f.primary()
 	f.awaitWrites(f.probes, time.Now())
@@ -94,6 +95,7 @@ func (f *failovers) step(name string, event func()) {
 
 func (f *failovers) upgrade() {
 	for _, b := range f.cluster.Brokers {
+		f.setLoad(fullLoad)
 		f.must(b.Stop(), b.Start(f.ctx, f.current))
 		f.awaitProgress(f.running)
 	}

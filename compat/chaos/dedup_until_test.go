@@ -93,7 +93,7 @@ func (c *recurring) popPath(query string) string {
 // work pops one job, and completes, repeats, returns or dead-letters it with a single request.
 func (c *recurring) work(r *rand.Rand) error {
 	var popped struct{ Messages []received }
-	err := c.call(http.MethodPost, c.popPath("batch=1&leaseSeconds=3&wait=true&timeout=500"), nil, &popped)
+	err := c.call(http.MethodPost, c.popPath("batch=1&wait=true&timeout=500"+c.leaseParameter(3*time.Second)), nil, &popped)
 	if err != nil || len(popped.Messages) == 0 {
 		return err
 	}

@@ -182,7 +182,7 @@ func (d *deliveryLimit) stallObserver(n *Node, group string) func(began time.Tim
 
 func (d *deliveryLimit) work(n *Node, group, query string, observe func(time.Time, bool)) error {
 	began := time.Now()
-	status, text, err := n.send(d.ctx, behind(n.HTTP), http.MethodPost, popPath(d.topic, group, query), nil)
+	status, text, err := n.send(d.ctx, behind(n.HTTP), http.MethodPost, popPath(d.topic, group, query)+d.leaseParameter(time.Second), nil)
 	failed := err != nil || isRetriable(status)
 	observe(began, failed)
 	if failed {

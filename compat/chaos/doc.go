@@ -3,12 +3,13 @@
 //
 // A run starts two brokers on one database, with a synchronous standby, an object store and a
 // proxy on every connection. All workloads run at once, while a fault injector (the nemesis)
-// disrupts processes, connections and storage. Between phases of faults, every workload must
-// resume, and a failing partition must delay no other. At the end, each workload compares its
+// disrupts processes, connections and storage. Between phases of faults the load is light. Every
+// workload must then resume, and a failing partition must delay no other. At the end, each workload compares its
 // clients' history with the log. Command compat/mutants tests the harness with deliberately broken brokers.
 //
 //	chaos_test.go      the course of a run, and the list of workloads
 //	scenario_test.go   what the workloads share
+//	load_test.go       the full load for safety, and the light load for progress
 //	isolation_test.go  the checks with one failing partition
 //	dedup_cache_test.go    how the brokers run with the dedup cache on, off and too small
 //	dedup_history_test.go  what the workloads with header ids share

@@ -141,7 +141,7 @@ func (s *scenario) readersAt(n *Node, topic string) map[string]readFunc {
 		readers[group+" pop"] = func() map[position]bool {
 			var popped struct{ Messages []received }
 			got := map[position]bool{}
-			_ = callJSON(s.ctx, http.MethodPost, n, popPath(topic, group, query), nil, &popped)
+			_ = callJSON(s.ctx, http.MethodPost, n, popPath(topic, group, query)+"&leaseSeconds=1", nil, &popped) // shorter than the hang
 			for _, m := range popped.Messages {
 				got[m.position] = true
 			}
@@ -154,8 +154,6 @@ func (s *scenario) readersAt(n *Node, topic string) map[string]readFunc {
 
 // eachEventually repeats a check for all readers at once, until it has passed for each.
 func (s *scenario) eachEventually(readers map[string]readFunc, check func(readFunc) error) (all error) {
-	stop := s.relieveIfOverdue()
-	defer stop()
 	errs := make(chan error)
 	for name, read := range readers {
 		go func() {

@@ -14,7 +14,7 @@ import (
 const (
 	controlledQueue = "controlled"
 	controlledLimit = 3
-	controlledLease = 3 * time.Second
+	controlledLease = 3 * time.Second // the shortest
 	// controlledBacklog bounds the unfinished jobs, so that a slow machine has few left at the end.
 	controlledBacklog = 12
 )
@@ -75,8 +75,8 @@ func (w *jobControl) pushNext(r *rand.Rand) error {
 
 func (w *jobControl) popJobs(g *controlledGroup) ([]received, error) {
 	var popped struct{ Messages []received }
-	path := fmt.Sprintf("pop/queue/%s?consumerGroup=%s&batch=2&partitions=2&leaseSeconds=%.0f&wait=true&timeout=300%s",
-		controlledQueue, g.name, controlledLease.Seconds(), g.query)
+	path := fmt.Sprintf("pop/queue/%s?consumerGroup=%s&batch=2&partitions=2&wait=true&timeout=300%s",
+		controlledQueue, g.name, g.query+w.leaseParameter(controlledLease))
 	err := w.call(http.MethodPost, path, nil, &popped)
 	return popped.Messages, err
 }

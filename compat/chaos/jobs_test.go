@@ -63,6 +63,16 @@ func startJobs(s *scenario) workload {
 	}
 	j.produce()
 	s.write(time.Second, j.killWorker)
+	s.inEachPeriod("restart the workers with the next lease", func(p *loadPeriod) (err error) {
+		<-p.ctx.Done()
+		for _, w := range j.workers {
+			err = errors.Join(err, w.killAndRestart())
+		}
+		if errors.Is(err, context.Canceled) { // the test has ended
+			return nil
+		}
+		return err
+	})
 	freeze := Fault{"SIGSTOP a worker", func(ctx context.Context, r *rand.Rand) error {
 		j.workers[r.IntN(len(j.workers))].freeze(func() { s.outlast(ctx, r) })
 		return nil
@@ -97,6 +107,9 @@ func (j *jobs) produce() {
 }
 
 func (j *jobs) killWorker(r *rand.Rand) error {
+	if j.light() {
+		return nil
+	}
 	j.kills.Add(1)
 	return j.workers[r.IntN(len(j.workers))].killAndRestart()
 }

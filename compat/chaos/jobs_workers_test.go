@@ -64,7 +64,7 @@ func (w *goWorker) start() error {
 	line.TLSClientConfig, cfg.Transport = cfg.TLS, line
 	worker, err := client.NewWorker(client.WorkerConfig{
 		URLs: w.urls, Client: cfg, Queue: w.stage.queue, Group: w.stage.group, Unordered: w.stage.unordered,
-		Concurrency: 4, Lease: jobsLease, ShutdownTimeout: time.Millisecond, Logger: slog.New(slog.DiscardHandler),
+		Concurrency: 4, Lease: w.lease(jobsLease), ShutdownTimeout: time.Millisecond, Logger: slog.New(slog.DiscardHandler),
 	}, w.stage.handle)
 	if err != nil {
 		return err
@@ -108,7 +108,7 @@ func (j *jobs) startProcessWorker(st *jobStage) killableWorker {
 
 func (w *processWorker) start() error {
 	cmd := w.command(w.ctx, "work", w.stage.queue, "--url", w.urls[1], "--fallback-url", w.urls[0],
-		"--group", w.stage.group, fmt.Sprint("--unordered=", w.stage.unordered), "--concurrency", "2", "--lease", jobsLease.String(),
+		"--group", w.stage.group, fmt.Sprint("--unordered=", w.stage.unordered), "--concurrency", "2", "--lease", w.lease(jobsLease).String(),
 		"--result-queue", w.stage.results(), "--", "sh", "-c", jobScript, w.stage.ran)
 	var log bytes.Buffer
 	cmd.Stderr = &log

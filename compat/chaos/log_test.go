@@ -14,7 +14,7 @@ import (
 func startLog(s *scenario) workload {
 	h, w := s.history, &Workload{
 		Cluster: s.site.Cluster(), Queues: []string{"chaos-a", "chaos-b"}, Topic: "chaos", Partitions: 4,
-		Pushers: 6, Racers: 2, Producers: 3, Pause: s.slowed(200 * time.Millisecond), Seed: s.seed,
+		Pushers: 6, Racers: 2, Producers: 3, Pause: s.slowed(200 * time.Millisecond), Seed: s.seed, lighten: s.lighten,
 	}
 	s.createTopic(w.Topic, int(w.Partitions), nil, nil)
 	// Create the queues' partitions in order, so that a partition's name is its number.

@@ -37,7 +37,7 @@ func startNewGroups(s *scenario) workload {
 func (w *newGroups) round(r *rand.Rand) error {
 	group := fmt.Sprint("new-", w.names)
 	path := "consumer-groups/" + group + "/queues/" + newGroupsQueue
-	first, body := popPath(newGroupsQueue, group, newOnly+httpGroups[[]string{"ordered", "unordered"}[r.IntN(2)]]), any(nil)
+	first, body := popPath(newGroupsQueue, group, newOnly+httpGroups[[]string{"ordered", "unordered"}[r.IntN(2)]])+w.leaseParameter(time.Second), any(nil)
 	if r.IntN(3) == 0 {
 		first, body = path+"/seek", fields{"toEnd": true}
 	}

@@ -3,7 +3,6 @@ package chaos
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"net/http"
 	"sync"
@@ -74,19 +73,14 @@ func (w *orders) startApplication(name string, hold time.Duration) {
 }
 
 func (w *orders) startWorker() {
-	cfg := client.WorkerConfig{
-		Client: w.site.clientConfig(), Queue: ordersQueue, Group: "orders-worker",
-		Concurrency: 4, Lease: jobsLease, ShutdownTimeout: time.Millisecond, Logger: slog.New(slog.DiscardHandler),
-	}
+	cfg := client.WorkerConfig{Queue: ordersQueue, Group: "orders-worker", Concurrency: 4}
 	for _, n := range w.site.Nodes {
 		cfg.URLs = append(cfg.URLs, n.url())
 	}
-	worker, err := client.NewWorker(cfg, func(_ context.Context, job *client.Job) error {
+	w.runWorker(cfg, func(_ context.Context, job *client.Job) error {
 		w.report("orders", w.receive("worker", position{job.Partition, job.Offset}))
 		return nil
 	})
-	w.must(err)
-	w.clients.Go(func() { w.report("the Go worker of the orders", worker.Run(w.ctx)) })
 }
 
 func (w *orders) pushOrder(*rand.Rand) error {

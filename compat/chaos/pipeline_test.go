@@ -21,7 +21,7 @@ func startPipeline(s *scenario) workload {
 	for _, topic := range stages {
 		s.createTopic(topic, stagePartitions, nil, nil)
 	}
-	p := &pipeline{cluster: s.site.Cluster(), history: txncheck.History{Txns: map[string]txncheck.Txn{}, Readers: map[string][]txncheck.Read{}}}
+	p := &pipeline{scenario: s, cluster: s.site.Cluster(), history: txncheck.History{Txns: map[string]txncheck.Txn{}, Readers: map[string][]txncheck.Read{}}}
 	clients := []*txnClient{
 		{pipeline: p, name: "feeder-v1", feeder: true, v1: true},
 		{pipeline: p, name: "feeder-v2", feeder: true},

@@ -29,6 +29,7 @@ const (
 
 // pipeline is a consume-transform-produce workload.
 type pipeline struct {
+	scenario *scenario
 	cluster  Cluster
 	draining atomic.Bool // set to stop new input and deliberate aborts
 
@@ -98,6 +99,7 @@ func (p *pipeline) writePlain(ctx context.Context, r *rand.Rand) error {
 		if produceUntilKilled(ctx, cl, record) == nil {
 			p.record(txn, txncheck.Committed)
 		}
+		p.scenario.lighten(r)
 	}
 	return nil
 }
@@ -130,21 +132,30 @@ func (c pausableConn) Write(b []byte) (int, error) {
 
 func (c *txnClient) run(ctx context.Context, r *rand.Rand) error {
 	// A restart under the same transactional id aborts the open transaction. Under a new id,
-	// only the timeout does.
-	for id := 0; wait(ctx, r, pipelinePause); id += r.IntN(2) {
-		if err := c.runOnce(ctx, r, fmt.Sprintf("%s-%d", c.name, id)); err != nil {
+	// only the timeout does, which is long under the light load.
+	for id := 0; wait(ctx, r, pipelinePause); {
+		p := c.scenario.period.Load()
+		if err := c.runOnce(ctx, p, r, fmt.Sprintf("%s-%d", c.name, id)); err != nil {
 			return err
+		}
+		if !p.light {
+			id += r.IntN(2)
 		}
 	}
 	return nil
 }
 
-// runOnce works until the client is killed or a transaction fails.
-func (c *txnClient) runOnce(ctx context.Context, r *rand.Rand, id string) error {
+// runOnce works until the client is killed or a transaction fails. At the end of the period, it finishes
+// its transaction.
+func (c *txnClient) runOnce(ctx context.Context, p *loadPeriod, r *rand.Rand, id string) error {
+	timeout := 5 * time.Second
+	if p.light {
+		timeout = progressTimeout / 3
+	}
 	ctx, kill := context.WithCancel(ctx)
 	defer kill()
 	c.kill.Store(&kill)
-	opts := c.options(kgo.WithContext(ctx), kgo.TransactionalID(id), kgo.TransactionTimeout(5*time.Second),
+	opts := c.options(kgo.WithContext(ctx), kgo.TransactionalID(id), kgo.TransactionTimeout(timeout),
 		kgo.Dialer(func(_ context.Context, _, addr string) (net.Conn, error) {
 			conn, err := c.cluster.login.Dial(ctx, addr)
 			if err != nil {
@@ -167,7 +178,7 @@ func (c *txnClient) runOnce(ctx context.Context, r *rand.Rand, id string) error 
 			return err
 		}
 		defer cl.Close()
-		c.feed(ctx, r, cl)
+		c.feed(ctx, p, r, cl)
 		return nil
 	}
 	session, err := kgo.NewGroupTransactSession(append(opts, kgo.ConsumerGroup("pipeline"), kgo.ConsumeTopics(stages[:len(stages)-1]...),
@@ -176,15 +187,16 @@ func (c *txnClient) runOnce(ctx context.Context, r *rand.Rand, id string) error 
 		return err
 	}
 	defer session.Close()
-	c.transform(ctx, r, session)
+	c.transform(ctx, p, r, session)
 	return nil
 }
 
-func (c *txnClient) feed(ctx context.Context, r *rand.Rand, cl *kgo.Client) {
+func (c *txnClient) feed(ctx context.Context, p *loadPeriod, r *rand.Rand, cl *kgo.Client) {
 	end := func(ctx context.Context, commit kgo.TransactionEndTry) (bool, error) {
 		return bool(commit), cl.EndTransaction(ctx, commit)
 	}
-	for wait(ctx, r, pipelinePause) {
+	for wait(ctx, r, pipelinePause) && p.ctx.Err() == nil {
+		c.scenario.lighten(r)
 		if c.draining.Load() {
 			continue
 		}
@@ -196,9 +208,12 @@ func (c *txnClient) feed(ctx context.Context, r *rand.Rand, cl *kgo.Client) {
 	}
 }
 
-func (c *txnClient) transform(ctx context.Context, r *rand.Rand, session *kgo.GroupTransactSession) {
-	for wait(ctx, r, pipelinePause) {
-		inputs := session.PollFetches(ctx).Records()
+func (c *txnClient) transform(ctx context.Context, p *loadPeriod, r *rand.Rand, session *kgo.GroupTransactSession) {
+	polling, stop := context.WithCancel(ctx)
+	defer stop()
+	defer context.AfterFunc(p.ctx, stop)()
+	for wait(polling, r, pipelinePause) {
+		inputs := session.PollFetches(polling).Records()
 		if len(inputs) == 0 {
 			continue
 		}

@@ -1,7 +1,6 @@
 package chaos
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,13 +41,14 @@ type scenario struct {
 	writers   sync.WaitGroup // stop when input ends
 	clients   sync.WaitGroup // stop when ctx ends
 	streams   atomic.Uint64  // number of random streams handed out
-	overdue   atomic.Bool    // see relieveIfOverdue
+	period    atomic.Pointer[loadPeriod]
 }
 
 func newScenario(t *testing.T, p plan, seed uint64) *scenario {
 	t.Helper()
 	s := &scenario{T: t, plan: p, seed: seed, binary: harness.Executable(t), history: NewHistory(), ctx: harness.Within(t, 2*p.span+12*time.Minute)}
 	s.input, s.stopInput = context.WithCancel(s.ctx)
+	s.setLoad(lightLoad)
 	return s
 }
 
@@ -130,42 +130,6 @@ func violations[T ~string](found []T) error {
 
 func (s *scenario) random() *rand.Rand { return rand.New(rand.NewPCG(s.seed, s.streams.Add(1))) }
 
-// A writer's extra pauses.
-const (
-	backOffMax   = time.Second     // after a slow step
-	overduePause = 4 * time.Second // while a check is overdue
-)
-
-// write repeats a step until the input ends. A step that has begun is finished.
-//
-// A slow step lengthens the next pause. All workloads together would otherwise overload a small machine,
-// until most leases expired before their ack and a sequence of requests took a minute.
-func (s *scenario) write(pause time.Duration, step func(*rand.Rand) error) {
-	s.repeat(s.input, &s.writers, s.slowed(pause), func(r *rand.Rand) error {
-		began := time.Now()
-		err := step(r)
-		wait(s.input, r, min(time.Since(began), backOffMax))
-		if s.overdue.Load() {
-			wait(s.input, r, overduePause)
-		}
-		return err
-	})
-}
-
-// relieveIfOverdue slows the writers down once a check has used a quarter of its time, until stop is
-// called. On a machine that is too slow for the usual load, short leases and transactions always time out.
-func (s *scenario) relieveIfOverdue() (stop func()) {
-	timer := time.AfterFunc(progressTimeout/4, func() { s.overdue.Store(true) })
-	return func() {
-		timer.Stop()
-		s.overdue.Store(false)
-	}
-}
-
-func (s *scenario) slowed(pause time.Duration) time.Duration {
-	return pause * time.Duration(max(1, s.slowdown))
-}
-
 // consume repeats a step until the test ends.
 func (s *scenario) consume(pause time.Duration, step func(*rand.Rand) error) {
 	s.repeat(s.ctx, &s.clients, pause, step)
@@ -198,29 +162,6 @@ func (s *scenario) endInput() {
 // eventually repeats a check until it passes, and returns its last error.
 func (s *scenario) eventually(check func() error) error {
 	return poll.Within(progressTimeout).Retry(s.ctx, check)
-}
-
-// awaitProgress requires two more units of progress from each workload, since the first may
-// have begun earlier.
-func (s *scenario) awaitProgress(running []workload) {
-	stop := s.relieveIfOverdue()
-	defer stop()
-	var wg sync.WaitGroup
-	began, took := time.Now(), make([]string, len(running))
-	for i, w := range running {
-		wg.Go(func() {
-			limit := cmp.Or(w.resumeWithin, progressTimeout)
-			for before, r := w.progress(), s.random(); w.progress() < before+2; {
-				if !wait(s.ctx, r, 100*time.Millisecond) || time.Since(began) > limit {
-					s.Errorf("%s: stuck for %s without a fault", w.name, limit)
-					break
-				}
-			}
-			took[i] = fmt.Sprintf("%s %.1f s", w.name, time.Since(began).Seconds())
-		})
-	}
-	wg.Wait()
-	s.Log("progress after:", strings.Join(took, ", "))
 }
 
 // outlast sleeps for the duration of a fault, which is usually longer than several leases.

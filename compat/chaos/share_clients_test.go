@@ -29,7 +29,7 @@ func (q *workQueue) pushBatch(r *rand.Rand) error {
 func (q *workQueue) deliver(r *rand.Rand, count int, requested time.Time) sharecheck.Delivery {
 	d := sharecheck.Delivery{Count: count, Requested: requested, Received: time.Now(), Action: sharecheck.Accept}
 	switch n := r.IntN(20); {
-	case q.draining.Load():
+	case q.light():
 	case n == 0:
 		d.Action = sharecheck.Abandon
 	case n == 1:
@@ -54,7 +54,7 @@ func (q *workQueue) record(j job, d sharecheck.Delivery, sent time.Time, ok bool
 
 // work usually pauses briefly, and sometimes for about as long as a lock lasts.
 func (q *workQueue) work(ctx context.Context, r *rand.Rand) {
-	if r.IntN(50) == 0 && !q.draining.Load() {
+	if r.IntN(50) == 0 && !q.light() {
 		wait(ctx, r, shareLock)
 	}
 	wait(ctx, r, sharePause/5)
@@ -87,8 +87,8 @@ func (q *workQueue) fetch(ctx context.Context, r *rand.Rand, c *shareConsumer) {
 	}
 }
 
-// lease pops messages from any broker and acknowledges them at any broker.
-func (q *workQueue) lease(ctx context.Context, r *rand.Rand) {
+// popAndAck pops messages from any broker and acknowledges them at any broker.
+func (q *workQueue) popAndAck(ctx context.Context, r *rand.Rand) {
 	var popped struct {
 		Messages []struct {
 			job
@@ -97,8 +97,8 @@ func (q *workQueue) lease(ctx context.Context, r *rand.Rand) {
 		}
 	}
 	requested := time.Now()
-	path := fmt.Sprintf("pop/queue/%s?consumerGroup=%s&ordered=false&wait=true&timeout=200&partitions=%d&batch=%d&leaseSeconds=%d",
-		q.topic, httpGroup, stagePartitions, 1+r.IntN(16), shareLock/time.Second)
+	path := fmt.Sprintf("pop/queue/%s?consumerGroup=%s&ordered=false&wait=true&timeout=200&partitions=%d&batch=%d%s",
+		q.topic, httpGroup, stagePartitions, 1+r.IntN(16), q.leaseParameter(shareLock))
 	if callJSON(ctx, http.MethodGet, q.anyNode(r), path, nil, &popped) != nil || len(popped.Messages) == 0 {
 		return
 	}

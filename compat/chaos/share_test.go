@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -33,8 +32,7 @@ type job struct {
 // workQueue is a topic that a share group and an unordered HTTP group consume.
 type workQueue struct {
 	*scenario
-	topic    string
-	draining atomic.Bool // nothing more is written, and consumers accept everything
+	topic string
 
 	mu        sync.Mutex
 	history   map[job][]sharecheck.Delivery
@@ -59,7 +57,8 @@ func shareFaults(s *Site, longest time.Duration) []Fault {
 	}
 }
 
-// startWorkQueue has consumers of both protocols accept, release, reject and abandon records.
+// startWorkQueue has consumers of both protocols accept, release, reject and abandon records. Under the light
+// load, they accept everything.
 func startWorkQueue(s *scenario) workload {
 	q := &workQueue{scenario: s, topic: "jobs", history: map[job][]sharecheck.Delivery{}, confirmed: map[string]int{}}
 	s.createTopic(q.topic, stagePartitions, nil, nil)
@@ -68,13 +67,12 @@ func startWorkQueue(s *scenario) workload {
 	steps := []func(context.Context, *rand.Rand){func(ctx context.Context, r *rand.Rand) { q.poll(ctx, r, member) }}
 	for i, n := range slices.Repeat(s.site.Nodes, 2) {
 		raw := s.newShareConsumer(kafkaGroup, fmt.Sprint("member-", i), q.topic, stagePartitions, kgo.SeedBrokers(n.Kafka.Addr()))
-		steps = append(steps, func(ctx context.Context, r *rand.Rand) { q.fetch(ctx, r, raw) }, q.lease)
+		steps = append(steps, func(ctx context.Context, r *rand.Rand) { q.fetch(ctx, r, raw) }, q.popAndAck)
 	}
 	s.write(sharePause, q.pushBatch)
 	for _, step := range steps {
 		s.consume(sharePause, func(r *rand.Rand) error { step(s.ctx, r); return nil })
 	}
-	context.AfterFunc(s.input, func() { q.draining.Store(true) })
 	return workload{faults: shareFaults(s.site, s.longest), progress: q.progress, check: func() (summary string, err error) {
 		// Waiting cannot hide a violation, because the history and the dead letters only grow.
 		err = s.eventually(func() (err error) { summary, err = q.check(s.ctx); return err })

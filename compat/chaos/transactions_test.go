@@ -87,7 +87,7 @@ func (s *stepper) step() error {
 
 // next pops the worker's next message, which must have the id want.
 func (s *stepper) next(want string) (lease, partition string, popped bool, err error) {
-	status, text, _, err := s.ask("GET", "pop/queue/tx-in/partition/"+url.PathEscape(s.name)+"?batch=1&consumerGroup=g&leaseSeconds=1&wait=true&timeout=1500", nil)
+	status, text, _, err := s.ask("GET", "pop/queue/tx-in/partition/"+url.PathEscape(s.name)+"?batch=1&consumerGroup=g&wait=true&timeout=1500"+s.leaseParameter(time.Second), nil)
 	if err != nil || status == http.StatusNoContent {
 		return "", "", false, err
 	}

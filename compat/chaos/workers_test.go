@@ -85,7 +85,7 @@ func (w *workers) ackAndPop(n *Node, group, query string, batch []received) []re
 		Acknowledgments []struct{ Success bool }
 	}
 	began := time.Now()
-	path := fmt.Sprintf("pop/queue/%s?consumerGroup=%s&leaseSeconds=1&wait=true&timeout=300%s", workersTopic, group, query)
+	path := fmt.Sprintf("pop/queue/%s?consumerGroup=%s&wait=true&timeout=300%s", workersTopic, group, query+w.leaseParameter(time.Second))
 	if callJSON(w.ctx, http.MethodPost, n, path, fields{"acknowledgments": acks}, &got) != nil {
 		return nil
 	}

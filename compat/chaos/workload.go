@@ -42,7 +42,16 @@ type Workload struct {
 	Pause time.Duration
 	Seed  uint64
 
-	known known
+	known   known
+	lighten func(*rand.Rand) // if set, it pauses a client for longer at times
+}
+
+// pause waits between two steps of a client. It returns false once the writing has ended.
+func (w *Workload) pause(writing context.Context, r *rand.Rand, d time.Duration) bool {
+	if w.lighten != nil {
+		w.lighten(r)
+	}
+	return wait(writing, r, d)
 }
 
 // Run lets the clients write until writing ends, and settle until ctx ends. It returns when all are
@@ -150,7 +159,7 @@ func (p *pusher) fresh() item {
 // run pushes batches that span partitions. Some batches contain a message twice. Some resend a
 // message that any client has already stored, as a retrying client would.
 func (p *pusher) run(ctx, writing context.Context) error {
-	for wait(writing, p.rand, p.w.Pause) {
+	for p.w.pause(writing, p.rand, p.w.Pause) {
 		var batch []item
 		for range 1 + p.rand.IntN(5) {
 			batch = append(batch, p.fresh())
@@ -173,7 +182,7 @@ func (p *pusher) run(ctx, writing context.Context) error {
 // broker gets two requests, which it may combine in one flush. An id may be pushed to several
 // partitions, and is a separate message in each.
 func (p *pusher) race(ctx, writing context.Context) error {
-	for wait(writing, p.rand, 3*p.w.Pause) {
+	for p.w.pause(writing, p.rand, 3*p.w.Pause) {
 		var batch []item
 		for range 1 + p.rand.IntN(3) {
 			i := p.fresh()
@@ -303,7 +312,7 @@ func (p *producer) run(ctx, writing context.Context) error {
 		return fmt.Errorf("producer %s: %w", p.name, err)
 	}
 	defer cl.Close()
-	for seq := int64(0); wait(writing, p.rand, p.w.Pause); {
+	for seq := int64(0); p.w.pause(writing, p.rand, p.w.Pause); {
 		for range 1 + p.rand.IntN(10) {
 			to := p.rand.Int32N(p.w.Partitions)
 			id := fmt.Sprintf("%s/%d", p.name, seq)
