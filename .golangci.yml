@@ -69,10 +69,10 @@ linters:
     rules:
       - linters: [forbidigo]
         text: only cmd prints
-        path: ^cmd/|_test\.go$|^compat/(kafkanode|clients|pgmajors|internal/cluster)/run/|^compat/mutants/
+        path: ^cmd/|_test\.go$|^compat/(kafkanode|clients|pgmajors|internal/(cluster|tiers))/run/|^compat/mutants/
       - linters: [forbidigo]
         text: take the caller's context
-        path: ^cmd/|_test\.go$|^store/storetest/|/internal/(\w+test|harness)/|^compat/(kafkanode|clients|pgmajors|internal/cluster)/run/|^compat/(report|mutants)/main\.go$
+        path: ^cmd/|_test\.go$|^store/storetest/|/internal/(\w+test|harness)/|^compat/(kafkanode|clients|pgmajors|internal/(cluster|tiers))/run/|^compat/(report|mutants)/main\.go$
       - linters: [forbidigo]
         text: a test waits
         path-except: _test\.go$

@@ -1,12 +1,11 @@
 # `make` alone lists the targets. docs/contributing.md says when to use each.
-GOLANGCI_LINT_VERSION = v2.13.2
-NFPM_VERSION          = v2.43.0
+NFPM_VERSION = v2.43.0
 
 GO       ?= go
-GOBIN    := $(or $(shell $(GO) env GOBIN),$(shell $(GO) env GOPATH)/bin)
 # With -trimpath, all clones and the sources of earlier releases share Go's build cache. Debugging
 # information would take a fifth of the compiler's time; stack traces and profiles do not need it.
-export GOFLAGS := -trimpath -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
+# Less garbage collection in the compiler saves another fifth.
+export GOFLAGS := -trimpath -gcflags=all=-dwarf=false '-toolexec=env GOGC=400' $(shell $(GO) env GOFLAGS)
 VERSION  := $(shell sed -n 's/^const Version = "\(.*\)"$$/\1/p' queen/version.go)
 COMMIT   := $(shell git describe --always --dirty --exclude='*' 2>/dev/null)
 PREFIX   ?= /usr/local
@@ -27,23 +26,19 @@ TESTFLAGS ?= -vet=off -timeout 40m -p $(shell echo $$(($(CPUS) + 1))) -parallel 
 # The combined fault test takes minutes, so it has its own targets.
 FAULT_TEST := ^TestAllFeaturesUnderFaults$$
 RACE     ?= ./dedup/... ./kafkawire/... ./queen/... ./store/...
-# Tests of dedup's data structures that use one goroutine and take minutes with -race.
-RACE_SKIP := ^Test(MergedMemoryMissesNothing|BlockFindsWhat|Filter(IsAsPrecise|CostsWhat|NamesEvery|OfManyShards))
-# Those and the tests that count allocations run without -race.
-UNRACED_FILES = $(shell git grep -l --untracked '^//go:build .*!race' -- '*_test.go')
-UNRACED_PKG   = ./dedup $(addprefix ./,$(sort $(dir $(UNRACED_FILES))))
-UNRACED_TESTS = $(RACE_SKIP)$(shell sed -n 's/^func \(Test[A-Za-z0-9_]*\).*/|^\1/p' $(UNRACED_FILES) | tr -d '\n')
-RELEASE_STEPS ?= compat-kafka migrate-test clients mutants postgres-majors install-test helm-test deploy-test cluster-test chaos
+RELEASE_STEPS ?= manual-test compat-kafka migrate-test clients mutants postgres-majors install-test helm-test deploy-test cluster-test chaos
 
 # Test packages share one queen binary and one PostgreSQL, instead of each making its own.
 BUILD_TEST_BINARY := $(GO) build -buildvcs=false -ldflags=-w -o bin/test/queen ./cmd/queen
 TEST_BINARY := QUEEN_BINARY='$(or $(QUEEN_BINARY),$(CURDIR)/bin/test/queen)'
 WITH_SERVER := $(GO) run ./store/storetest/internal/withserver
+# compat/internal/tiers decides which tests run when.
+TIERS := GO='$(GO)' $(TEST_BINARY) $(WITH_SERVER) $(GO) run ./compat/internal/tiers/run
+TEST_TOOLS := postgresql pgbouncer kcat jq curl openssl python3
+CHECK_TOOLS := $(TEST_TOOLS) gcc node chromium seaweedfs
 # .ci/need installs some tools in bin, and Debian installs haproxy outside a user's PATH.
 export PATH := $(PATH):/usr/sbin:$(CURDIR)/bin/etcd/bin:$(CURDIR)/bin/seaweedfs/bin
-LINTER := $(GOBIN)/golangci-lint
-INSTALL_LINTER := $(LINTER) version 2>/dev/null | grep -qF '$(GOLANGCI_LINT_VERSION:v%=%) ' || \
-	$(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_LINT_VERSION)
+LINTER := $(CURDIR)/bin/golangci-lint/bin/golangci-lint
 MAKEFLAGS += --no-print-directory
 
 .PHONY: help
@@ -62,29 +57,38 @@ run: build ## Start a broker with embedded PostgreSQL (ARGS='--kafka-addr …')
 build: ## Compile bin/queen
 	@$(GO) build -buildvcs=false -ldflags '-X main.version=$(VERSION) -X main.commit=$(COMMIT)' -o bin/queen ./cmd/queen
 
+# A selection runs whatever it names, in any tier.
+SELECTION = $(or $(filter-out ./...,$(PKG)),$(TAGS),$(findstring -run,$(ARGS)),$(findstring -bench,$(ARGS)))
+
 .PHONY: test
-test: ## Run the tests, installing missing tools first (PKG=./store/... ARGS='-run Name' TAGS=long,external)
-	@.ci/need postgresql pgbouncer kcat jq curl openssl python3 $(if $(findstring long,$(TAGS)),node) $(if $(findstring external,$(TAGS)),chromium seaweedfs)
+test: ## Run the quick tests, installing missing tools first; or a selection (PKG=./store/... ARGS='-run Name' TAGS=long,external)
+	@.ci/need $(TEST_TOOLS) $(if $(findstring long,$(TAGS)),node) $(if $(findstring external,$(TAGS)),chromium seaweedfs)
 	@$(BUILD_TEST_BINARY)
-	$(TEST_BINARY) $(WITH_SERVER) $(GO) test $(TESTFLAGS) -tags '$(TAGS)' -skip '$(FAULT_TEST)' $(PKG) $(ARGS)
+	$(if $(SELECTION),$(TEST_BINARY) $(WITH_SERVER) $(GO) test $(TESTFLAGS) -tags '$(TAGS)' -skip '$(FAULT_TEST)' $(PKG),@$(TIERS) quick $(TESTFLAGS)) $(ARGS)
 
 .PHONY: fmt
 fmt: ## Format all Go files
-	@$(INSTALL_LINTER)
+	@.ci/need golangci-lint
 	$(LINTER) fmt
 
-# The linters run beside the fault test at a lower priority, and use the CPU while it waits. A test that race
-# runs is not repeated without -race. No result comes from Go's cache, which misses what a test reads
-# through other programs. The upgrade tests start first, because they would otherwise run alone at the end.
-.PHONY: check
-check: export GOFLAGS += -count=1
-check: ## Run all tests, including the long ones, and all other checks; use before pushing
-	@.ci/need postgresql gcc
+# No result comes from Go's cache, which misses what a test reads through other programs. The linters run
+# beside the fault test at a lower priority, and use the CPU while it waits.
+gate check: export GOFLAGS += -count=1
+
+.PHONY: gate
+gate: ## Run what CI runs: make test, the linters, the fault test, the gate's tests and one share of the rest
+	@$(MAKE) test
+	@.ci/need $(CHECK_TOOLS)
 	@$(MAKE) -j2 faults lint
-	@$(MAKE) test TAGS=long PKG='./compat/upgrade ./cmd/... ./compat/...'
-	@$(MAKE) test TAGS=long PKG='$(UNRACED_PKG)' ARGS="-run '$(UNRACED_TESTS)'"
-	@$(MAKE) race
-	@$(MAKE) fuzz FUZZTIME=500x
+	@$(TIERS) gate $(TESTFLAGS)
+	@$(MAKE) share
+
+.PHONY: check
+check: ## Run the gate's checks and all shares; use before a release, and after changing a migration or a lock
+	@.ci/need $(CHECK_TOOLS)
+	@$(BUILD_TEST_BINARY)
+	@$(MAKE) -j2 faults lint
+	@$(TIERS) check $(TESTFLAGS)
 
 ##@ Packages
 
@@ -116,26 +120,42 @@ helm-test: ## Install the Helm chart on a local Kubernetes API server, and run b
 ##@ Development
 
 .PHONY: lint
-lint: ## Run the checks that start no broker: formatting, linters, builds and go.mod
-	@$(INSTALL_LINTER)
+lint: ## Run the checks that start no broker: formatting, linters and go.mod
+	@.ci/need golangci-lint
 	GO='$(GO)' LINTER='$(LINTER)' nice .ci/lint
 
-.PHONY: race
-race: ## Run the tests, including the long ones, with the race detector, except cmd and compat (RACE=./store)
-	@.ci/need postgresql pgbouncer gcc chromium seaweedfs
+.PHONY: share
+share: ## Run one share of the tests that the gate takes in turn (SHARE=3; by default, the commit chooses)
+	@.ci/need $(CHECK_TOOLS)
 	@$(BUILD_TEST_BINARY)
-	$(TEST_BINARY) $(WITH_SERVER) $(GO) test -race $(TESTFLAGS) -tags long,external -skip '$(RACE_SKIP)' $(RACE) $(ARGS)
+	@$(TIERS) share '$(or $(SHARE),commit)' $(TESTFLAGS) $(ARGS)
+
+.PHONY: race
+race: ## Run the tests of some packages, including the long ones, with the race detector (RACE=./queen/client)
+	@.ci/need $(CHECK_TOOLS)
+	@$(BUILD_TEST_BINARY)
+	$(TEST_BINARY) $(WITH_SERVER) $(GO) test -race $(TESTFLAGS) -tags long,external $(RACE) $(ARGS)
 
 .PHONY: fuzz
 fuzz: ## Run each fuzz target (FUZZTIME=10s)
-	@set -e; for target in $$(grep -rEo --include='*_test.go' '^func Fuzz[A-Za-z0-9_]*' . | sed 's/func //' | sort); do \
-		echo "$$target"; $(GO) test -vet=off -run '^$$' -fuzz "^$${target#*:}$$" -fuzztime $(or $(FUZZTIME),10s) $${target%/*}; done
+	@.ci/need postgresql
+	@$(TIERS) fuzz $(or $(FUZZTIME),10s)
+
+.PHONY: build-macos
+build-macos: ## Check that all packages compile for macOS
+	GOOS=darwin $(GO) build ./...
 
 .PHONY: golden
 golden: ## Regenerate golden files and the manual's tables; review with git diff
 	@.ci/need postgresql jq curl
 	$(GO) test -tags long -run '^TestManualLists' ./compat/manual -update
 	$(GO) test $$(grep -rl --include='*_test.go' --exclude-dir=compat 'Bool("update"' . | xargs -n1 dirname | sort -u) -update
+
+.PHONY: manual-test
+manual-test: ## Run the examples of each page of the manual on a broker of its own (PAGE=jobs)
+	@.ci/need $(TEST_TOOLS) node
+	@$(BUILD_TEST_BINARY)
+	$(TEST_BINARY) $(GO) test -count=1 $(TESTFLAGS) -tags long -run '^TestManualExamplesPrintWhatTheyShow$$/^$(PAGE)' ./compat/manual
 
 .PHONY: bench
 bench: build ## Run a measurement (NAME=list shows them; NAME=river AGAINST=main ARGS='-rows workers')
@@ -185,11 +205,16 @@ kafka: ## Start a local Apache Kafka node
 ##@ Fault tests
 
 .PHONY: faults
-faults: ## Run all features with each fault once, on two storage modes, one with the race detector
+faults: ## Run all features with each fault once
+	@.ci/need postgresql
+	@$(BUILD_TEST_BINARY)
+	$(TEST_BINARY) $(GO) test -count=1 -vet=off -timeout 20m -run '$(FAULT_TEST)' ./compat/chaos $(ARGS)
+
+.PHONY: faults-race
+faults-race: ## The same with the race detector in the brokers, and without an object store
 	@.ci/need postgresql gcc
-	$(GO) test -count=1 -vet=off -timeout 20m -run '$(FAULT_TEST)' ./compat/chaos
 	@$(GO) build -buildvcs=false -race -o bin/race/queen ./cmd/queen
-	QUEEN_BINARY='$(CURDIR)/bin/race/queen' CHAOS_STORAGE=database $(GO) test -count=1 -vet=off -timeout 20m -run '$(FAULT_TEST)' ./compat/chaos
+	QUEEN_BINARY='$(CURDIR)/bin/race/queen' CHAOS_STORAGE=database $(GO) test -count=1 -vet=off -timeout 20m -run '$(FAULT_TEST)' ./compat/chaos $(ARGS)
 
 .PHONY: chaos
 chaos: ## Run all features at once under faults, for CHAOS_TIME per seed (CHAOS_TIME=10m CHAOS_SEED=1,2,3)

@@ -106,8 +106,8 @@ var layers = map[string][][]string{
 		{"connpool", "failover", "lineage", "pgbinary"},
 	},
 	"compat": {
-		{"cluster/run"},
-		{"cluster", "released", "suite", "unusual"},
+		{"cluster/run", "tiers/run"},
+		{"cluster", "released", "suite", "tiers", "unusual"},
 	},
 	"store/localpg": {
 		{"diskguard"},

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// make lint compiles the files that its build tags select on Linux, and it compiles the
+// make lint compiles the files that its build tags select on Linux, and make build-macos compiles the
 // packages for macOS without their tests.
 func TestEveryGoFileIsCompiledByMakeCheck(t *testing.T) {
 	t.Parallel()

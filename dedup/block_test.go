@@ -30,6 +30,8 @@ func keysLike(t *rapid.T, label string, n int) []uint64 {
 	return keys
 }
 
+//tier:gate
+//tier:norace
 func TestBlockFindsWhatItHoldsAndNothingElse(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

@@ -37,6 +37,8 @@ func missing(f *filter, blocks []*block) (uint64, bool) {
 	return 0, false
 }
 
+//tier:gate
+//tier:norace
 func TestFilterNamesEveryLeafThatHoldsAKey(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
@@ -76,6 +78,8 @@ func TestFilterNamesEveryLeafThatHoldsAKey(t *testing.T) {
 	})
 }
 
+//tier:gate
+//tier:norace
 func TestFilterOfManyShardsFindsAll(t *testing.T) {
 	t.Parallel()
 	blocks := spreadBlocks(rand.NewChaCha8([32]byte{3}), 130, blockIDsMax) // needs 3 shards, rounded up to 4
@@ -94,6 +98,9 @@ func TestFilterOfManyShardsFindsAll(t *testing.T) {
 
 // At every precision, false positives cover about ids/2^bits IDs per lookup, whether as single
 // leaves or as ranges of leaves.
+//
+//tier:gate
+//tier:norace
 func TestFilterIsAsPreciseAsItsBits(t *testing.T) {
 	t.Parallel()
 	rng := rand.NewChaCha8([32]byte{5})
@@ -126,6 +133,8 @@ func TestFilterIsAsPreciseAsItsBits(t *testing.T) {
 	}
 }
 
+//tier:gate
+//tier:norace
 func TestFilterCostsWhatTheFormulaSays(t *testing.T) {
 	t.Parallel()
 	var b builder

@@ -50,6 +50,7 @@ func TestListenersAdvertiseTheirOwnAddresses(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestForwardingKeepsTheUser(t *testing.T) {
 	t.Parallel()
 	front, owner, both := openPeers(t)

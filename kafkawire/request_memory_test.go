@@ -114,6 +114,8 @@ func TestPartialLargeFramesDoNotBlockOthers(t *testing.T) {
 }
 
 // Many concurrent frames do not deadlock on the memory pools.
+//
+//tier:gate
 func TestConcurrentFramesDoNotDeadlock(t *testing.T) {
 	t.Parallel()
 	for what, size := range map[string]int{"in one piece": 20 << 10, "of two pieces": 500 << 10, "with a large rest": 1200 << 10} {

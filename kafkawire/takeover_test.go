@@ -208,6 +208,7 @@ func TestRequestsWaitForTheGroupToLoad(t *testing.T) {
 	b.wantHeartbeat(consumerHeartbeat("g", "a", 1), errcode.None, 1, "[0]")
 }
 
+//tier:gate
 func TestUnusableGroupRecords(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

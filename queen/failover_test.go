@@ -98,6 +98,8 @@ func TestFailoverLosesNothingThatWasAcknowledged(t *testing.T) {
 }
 
 // A consumer that is told that its offset is out of range resets it, and so skips or repeats records.
+//
+//tier:gate
 func TestAFormerPrimaryCallsNoOffsetOutOfRange(t *testing.T) {
 	t.Parallel()
 	former := storetest.NewServer(t)

@@ -44,6 +44,7 @@ func newAppendModel(t *testing.T, source string) *appendModel {
 	return m
 }
 
+//tier:gate
 func TestFastAppendEqualsTheGeneralOne(t *testing.T) {
 	t.Parallel()
 	m := newAppendModel(t, "none")
@@ -58,6 +59,7 @@ func TestFastAppendEqualsTheGeneralOne(t *testing.T) {
 	m.compareTables()
 }
 
+//tier:gate
 func TestFastAppendOfTransactionalIDsEqualsTheGeneralOne(t *testing.T) {
 	t.Parallel()
 	m := newAppendModel(t, "header:id")

@@ -34,6 +34,7 @@ func (l *ledger) race(rounds int) (repeated int) {
 	return repeated
 }
 
+//tier:gate
 func TestAppendConcurrentIDsAreStoredOnce(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)

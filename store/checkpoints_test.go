@@ -83,6 +83,7 @@ func (c checkpointed) want(want ...int64) {
 	}
 }
 
+//tier:gate
 func TestScanFindsWorkBehindACheckpoint(t *testing.T) {
 	t.Parallel()
 	const moveBack = `UPDATE cursors SET next_offset = 0 WHERE partition_id = $1`

@@ -19,6 +19,7 @@ type deliveryModel struct {
 	serial  int64
 }
 
+//tier:gate
 func TestFastAcksClaimsAndCommitsEqualTheGeneralOnes(t *testing.T) {
 	t.Parallel()
 	m := &deliveryModel{twins: newTwins(t, 4,
@@ -44,6 +45,7 @@ func TestFastAcksClaimsAndCommitsEqualTheGeneralOnes(t *testing.T) {
 	m.compareTables()
 }
 
+//tier:gate
 func TestClaimOfManyPartitionsEqualsTheGeneralOne(t *testing.T) {
 	t.Parallel()
 	m := &deliveryModel{twins: newTwins(t, 5,

@@ -55,6 +55,8 @@ func TestMigrationStopsEarlyWithoutARequiredFunction(t *testing.T) {
 
 // Two installations share a server. Role blind may not even read its start time. Role
 // limited may, and keeps its epoch when all connections close.
+//
+//tier:gate
 func TestDeniedSystemFunctions(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()

@@ -26,6 +26,8 @@ const goldenVersion = 15
 // inside functions. No plan may scan a whole table, whether the tables have over 100,000 rows or
 // none. A connection caches its plans, and may have made them while the tables were empty. Only the
 // plans on full tables are compared with the golden files.
+//
+//tier:gate
 func TestHotStatementsEnterTablesByKey(t *testing.T) {
 	t.Parallel()
 	t.Run("empty", func(t *testing.T) {

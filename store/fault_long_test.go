@@ -59,6 +59,7 @@ func TestCommitThatSkippedItsStandbyIsUnknown(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestServerThatStoppedIsUnavailableAndFoundAgain(t *testing.T) {
 	t.Parallel()
 	s := storetest.NewServer(t)

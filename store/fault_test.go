@@ -102,6 +102,8 @@ func TestTerminatedWriteIsUnknownAndReadUnavailable(t *testing.T) {
 
 // A call must time out when its backend is frozen, even if its context has no deadline, as in
 // background work.
+//
+//tier:gate
 func TestACallThatIsNotAnsweredEnds(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

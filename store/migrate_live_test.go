@@ -87,6 +87,7 @@ func (l waitLog) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
+//tier:gate
 func TestLongWaitsOfAMigrationAreLogged(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -21,6 +21,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestMigrateManyAtOnce(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.NewSchema(t)
@@ -73,6 +74,7 @@ func TestMigrateRefusesNewerSchema(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestMigrateReplacesNothingReleased(t *testing.T) {
 	t.Parallel()
 	const function = `SELECT oid::bigint FROM pg_proc WHERE proname = 'append_1' AND pronamespace = current_schema()::regnamespace`

@@ -53,6 +53,7 @@ func wantOutbox(t *testing.T, db *store.DB, c store.OutboxCursor, want string) s
 	return c
 }
 
+//tier:gate
 func TestOutboxCursorSkipsNoRow(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.NewServer(t, "max_prepared_transactions = 1").Config(t, func(*store.Config) {})

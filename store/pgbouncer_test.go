@@ -39,6 +39,7 @@ func wantCleanSession(t *testing.T, url string) {
 	}
 }
 
+//tier:gate
 func TestPgBouncerInSessionMode(t *testing.T) {
 	t.Parallel()
 	direct := storetest.NewSchema(t)

@@ -273,6 +273,8 @@ func TestPoolerOfSessionsIsServedUntilItShares(t *testing.T) {
 }
 
 // A pooler that ignores startup parameters must not let the role's defaults weaken durability.
+//
+//tier:gate
 func TestSettingsHoldBehindAPoolerThatDropsStartupParameters(t *testing.T) {
 	t.Parallel()
 	s := storetest.NewServer(t)
@@ -304,6 +306,8 @@ func TestSettingsHoldBehindAPoolerThatDropsStartupParameters(t *testing.T) {
 
 // The next heartbeat notices that durability was turned off under open connections. Nothing is
 // written until it is turned on again.
+//
+//tier:gate
 func TestDatabaseMadeUnsafeIsNotUsed(t *testing.T) {
 	t.Parallel()
 	s := storetest.NewServer(t)

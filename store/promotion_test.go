@@ -67,6 +67,7 @@ func freeze(t *testing.T, s *storetest.Server) {
 	}
 }
 
+//tier:gate
 func TestAPromotionEndsTheWaitForAFrozenPrimary(t *testing.T) {
 	t.Parallel()
 	for _, waitsFor := range []string{"a response", "a connection"} {
@@ -112,6 +113,7 @@ func TestAPromotionEndsTheWaitForAFrozenPrimary(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestASlowPrimaryIsNotLeftForAnotherWritableHost(t *testing.T) {
 	t.Parallel()
 	former := storetest.NewServer(t)
@@ -144,6 +146,7 @@ func TestASlowPrimaryIsNotLeftForAnotherWritableHost(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestAFormerPrimaryThatStillServesReadsIsLeft(t *testing.T) {
 	t.Parallel()
 	former := storetest.NewServer(t)

@@ -46,6 +46,7 @@ func (g grants) wantQueues(role, setUp, allowed, denied string) {
 	}
 }
 
+//tier:gate
 func TestGrantPushWithAPrefix(t *testing.T) {
 	t.Parallel()
 	server := storetest.NewServer(t)

@@ -165,6 +165,8 @@ func TestReadOfManyPartitionsWalksWhatItGives(t *testing.T) {
 }
 
 // One read returns at most 50,000 segments, however small they are.
+//
+//tier:gate
 func TestReadEndsAfterManyRows(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

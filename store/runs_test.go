@@ -12,6 +12,8 @@ import (
 
 // TestRunsChangeNoVerdict runs the same id searches with and without sorted runs. The history has
 // ids that were stored twice (window 0), expired rows, purged rows and rows that no run covers.
+//
+//tier:gate
 func TestRunsChangeNoVerdict(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 0, 1)

@@ -34,6 +34,7 @@ func TestExpectedObjectsEqualTheCatalog(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestDroppedObjectsAreNamed(t *testing.T) {
 	t.Parallel()
 	for damage, want := range map[string]string{

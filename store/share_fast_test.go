@@ -16,6 +16,7 @@ type unorderedModel struct {
 	batches []store.RangeAck // that are not acknowledged yet
 }
 
+//tier:gate
 func TestFastUnorderedAcksAndGrantsEqualTheGeneralOnes(t *testing.T) {
 	t.Parallel()
 	m := &unorderedModel{twins: newTwins(t, 1, `SELECT * FROM share_ranges ORDER BY last_offset`, `SELECT * FROM leases ORDER BY id`,

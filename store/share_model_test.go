@@ -287,6 +287,7 @@ func (r *shareRun) step() {
 	}
 }
 
+//tier:gate
 func TestShareStateMatchesAPerOffsetModel(t *testing.T) {
 	t.Parallel()
 	r := newShareRun(t)

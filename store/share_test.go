@@ -29,6 +29,7 @@ func TestRepeatedShareCallReturnsOnlyLiveLocks(t *testing.T) {
 	r.same("after expiry", grants(id, call), "[[]]")
 }
 
+//tier:gate
 func TestShareCallCostsTheSameUnderAnOpenSnapshot(t *testing.T) {
 	t.Parallel()
 	r := newShareRun(t)

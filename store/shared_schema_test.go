@@ -32,6 +32,7 @@ func poolIn(t *testing.T, url, schema string) *pgxpool.Pool {
 	return pool
 }
 
+//tier:gate
 func TestSchemaSharedWithAnApplication(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.NewSchema(t)
@@ -85,6 +86,7 @@ func TestSchemaSharedWithAnApplication(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestTwoInstallationsInOneDatabase(t *testing.T) {
 	t.Parallel()
 	plain := newLedger(t, 60, 1)

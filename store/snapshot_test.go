@@ -20,6 +20,8 @@ func medianPages(counts []int) int {
 // TestAppendCostsTheSameUnderAnOpenSnapshot counts the pages that an idempotent producer's append
 // touches while an old snapshot keeps every dead row. If each append updated a row, the count would
 // grow with that row's chain of dead versions.
+//
+//tier:gate
 func TestAppendCostsTheSameUnderAnOpenSnapshot(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)

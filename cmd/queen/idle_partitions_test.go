@@ -25,6 +25,7 @@ type idleSession struct {
 	pool *pgxpool.Pool
 }
 
+//tier:gate
 func TestQueueThatDeletesIdlePartitions(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.NewSchema(t)

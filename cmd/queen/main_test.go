@@ -54,6 +54,7 @@ func runQueenWithStdin(stdin string, args ...string) (code int, stdout, stderr s
 	return code, out.String(), log.String()
 }
 
+//tier:gate
 func TestHelpIsGolden(t *testing.T) {
 	t.Parallel()
 	var got strings.Builder
@@ -106,6 +107,7 @@ func TestEveryFlagHasAVariableAndHelp(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestUsageErrorsNameTheCause(t *testing.T) {
 	t.Parallel()
 	f := func(want string, args ...string) {

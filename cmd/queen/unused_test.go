@@ -7,6 +7,7 @@ import (
 	"queenmq/cmd/queen/internal/command"
 )
 
+//tier:gate
 func TestFlagsWithoutEffectAreRejected(t *testing.T) {
 	const external = "--database-url=postgres://127.0.0.1:1/x"
 	rejected := func(flag, fix, line string) {

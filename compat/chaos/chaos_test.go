@@ -92,6 +92,7 @@ var workloads = []struct {
 	{"two-deliveries", func(s *scenario) workload { return startDeliveryLimit(s, 2) }},
 }
 
+//tier:target
 func TestAllFeaturesUnderFaults(t *testing.T) {
 	t.Parallel()
 	p := readPlan(t)

@@ -11,6 +11,7 @@ import (
 	"queenmq/compat/internal/harness"
 )
 
+//tier:target
 func TestManualExamplesPrintWhatTheyShow(t *testing.T) {
 	t.Parallel()
 	for _, page := range manualPages(t)[1:] {

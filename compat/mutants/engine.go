@@ -55,7 +55,7 @@ var engineMutants = []mutant{
 	{name: "the cache decides what is new", pkg: "./queen/internal/blackbox/write", test: "TestPushTheSameIDsThroughTwoBrokersStoresEachOnce", changes: []change{
 		{"queen/internal/writer/prepare.go", "f.call.Window, f.call.Verified = int32(window), hint.Verified", "f.call.Window, f.call.Verified = int32(window), 1<<40"},
 	}},
-	{name: "the cache does not see a gap", pkg: "./dedup", test: ".", changes: []change{
+	{name: "the cache does not see a gap", pkg: "./dedup", test: "TestGapRule", changes: []change{
 		{"dedup/memory.go", "case base > m.verified+1:\n\t\treturn gap", "case false:\n\t\treturn gap"},
 	}},
 	{name: "an id stored after the sieve was made is not in it", pkg: "./dedup", test: "TestMergedMemoryMissesNothing", changes: []change{

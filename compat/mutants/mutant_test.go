@@ -1,6 +1,13 @@
 package main
 
-import "testing"
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"queenmq/compat/internal/tiers"
+)
 
 const root = "../.."
 
@@ -31,5 +38,24 @@ func TestAMutantDependsOnItsCodeTestAndDefinition(t *testing.T) {
 	}
 	if got, err := mutants[0].dependsOn(root, []string{"compat/mutants/access.go"}); err != nil || !got {
 		t.Errorf("%q does not depend on the file that defines it: %v", mutants[0].name, err)
+	}
+}
+
+// The gate gives up no mutant: it always runs the test that catches each.
+func TestTheGateRunsTheTestOfEveryMutant(t *testing.T) {
+	t.Parallel()
+	tests, err := tiers.Load(os.DirFS(root))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, m := range mutants {
+		topLevel, _, _ := strings.Cut(m.test, "/")
+		selects := regexp.MustCompile(topLevel)
+		for _, test := range tests {
+			isFaultTest := test.Name == "TestAllFeaturesUnderFaults" // make faults
+			if "./"+test.Package == m.pkg && test.Tier > tiers.Gate && !isFaultTest && selects.MatchString(test.Name) {
+				t.Errorf("%s: add //tier:gate to %s, or name a test that the gate always runs", m.name, test.Name)
+			}
+		}
 	}
 }

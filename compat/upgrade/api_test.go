@@ -20,6 +20,7 @@ import (
 	"queenmq/compat/broker"
 )
 
+//tier:gate
 func TestReleasedCommandRunsOnCurrentPackages(t *testing.T) {
 	forEachRelease(t, testReleasedCommandRunsOnCurrentPackages)
 }
@@ -55,6 +56,7 @@ func testReleasedCommandRunsOnCurrentPackages(t *testing.T, r release) {
 	equal(t, "records over Kafka", n.consume(t, "orders", "%s"), `["a"]`)
 }
 
+//tier:gate
 func TestReleasedGoAPIIsKept(t *testing.T) { forEachRelease(t, testReleasedGoAPIIsKept) }
 
 func testReleasedGoAPIIsKept(t *testing.T, r release) {
@@ -90,6 +92,7 @@ func loadPackages(t *testing.T, dir string, paths []string) (packages []*types.P
 	return packages
 }
 
+//tier:gate
 func TestBreakingChangesAreFound(t *testing.T) {
 	t.Parallel()
 	compile := func(source string) []*types.Package {

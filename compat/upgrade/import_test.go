@@ -42,8 +42,9 @@ func TestManualProgramImportsTheModuleFromGit(t *testing.T) {
 		"GIT_CONFIG_KEY_1=protocol.allow", "GIT_CONFIG_VALUE_1=never",
 		"GIT_CONFIG_KEY_2=protocol.file.allow", "GIT_CONFIG_VALUE_2=always",
 		"GOPROXY=file://"+filepath.Join(strings.TrimSpace(downloads), "cache", "download"), "GONOPROXY=", "GOSUMDB=off", "GOWORK=off",
-		// The snapshot stays out of the user's module cache. With -trimpath the build cache still applies.
-		"GOMODCACHE="+t.TempDir(), "GOFLAGS=-modcacherw -trimpath -buildvcs=false",
+		// The snapshot stays out of the user's module cache. With -trimpath and the same compiler flags, the build
+		// cache still applies.
+		"GOMODCACHE="+t.TempDir(), "GOFLAGS=-modcacherw -trimpath -buildvcs=false "+os.Getenv("GOFLAGS"),
 	)
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

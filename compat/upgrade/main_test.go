@@ -67,9 +67,14 @@ func newRelease(name string, featureLevel int) release {
 // The level rises to 3 by itself.
 func (r release) levelAfterUpgrade() string { return fmt.Sprint(max(r.featureLevel, 3)) }
 
+// forEachRelease runs a test with each release. With -short, as in the gate, it takes only the newest.
 func forEachRelease(t *testing.T, test func(*testing.T, release)) {
 	t.Parallel()
-	for _, r := range releases {
+	selected := releases
+	if testing.Short() {
+		selected = releases[len(releases)-1:]
+	}
+	for _, r := range selected {
 		t.Run(r.name, func(t *testing.T) {
 			t.Parallel()
 			test(t, r)

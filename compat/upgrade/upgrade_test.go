@@ -22,12 +22,13 @@ import (
 func externalDatabase(t *testing.T) database {
 	t.Helper()
 	dir := broker.TempDataDir(t)
-	start(t, firstRelease.binary, broker.Config{DataDir: dir}) // only runs the server
+	start(t, currentBinary, broker.Config{DataDir: dir}) // only runs the server
 	host := openDatabase(t, dir)
 	host.exec(t, `CREATE DATABASE external`)
 	return connect(t, strings.Replace(host.url, "/queen?", "/external?", 1))
 }
 
+//tier:gate
 func TestRollingUpgrade(t *testing.T) { forEachRelease(t, testRollingUpgrade) }
 
 func testRollingUpgrade(t *testing.T, r release) {
@@ -85,6 +86,7 @@ func testRollingUpgrade(t *testing.T, r release) {
 	}
 }
 
+//tier:gate
 func TestReleasedDataDirectoryOpens(t *testing.T) { forEachRelease(t, testReleasedDataDirectoryOpens) }
 
 func testReleasedDataDirectoryOpens(t *testing.T, r release) {

@@ -210,6 +210,7 @@ func (s *ownedServer) Done() <-chan struct{}      { return s.done }
 func (s *ownedServer) Err() error                 { return io.ErrUnexpectedEOF }
 func (s *ownedServer) Stop(context.Context) error { s.stopped = true; return nil }
 
+//tier:gate
 func TestOwnDatabaseIsWatchedAndStopped(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)
@@ -253,6 +254,7 @@ func TestBadConfigsAreRefused(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestTwoBrokersInOneProcess(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)
@@ -268,6 +270,7 @@ func TestTwoBrokersInOneProcess(t *testing.T) {
 	consume(t, second, `"once"`).Close()
 }
 
+//tier:gate
 func TestGroupsAreDrainedOnlyToAPeerWithAnAddress(t *testing.T) {
 	t.Parallel()
 	const draining = "redirecting group members"

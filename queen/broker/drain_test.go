@@ -15,6 +15,7 @@ import (
 	"queenmq/compat/testkit/poll"
 )
 
+//tier:gate
 func TestAStoppingBrokerServesUntilItsLoadBalancerHasNoticed(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)
@@ -46,6 +47,7 @@ func TestAStoppingBrokerServesUntilItsLoadBalancerHasNoticed(t *testing.T) {
 	check(t, last.Close(t.Context()), <-closed) // the drain ends when no other broker is left
 }
 
+//tier:gate
 func TestAStoppingBrokerStillForwardsGroupRequests(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)

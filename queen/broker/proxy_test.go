@@ -17,6 +17,7 @@ import (
 
 const adminPassword = "correct horse"
 
+//tier:gate
 func TestOpenListenerBesideAnAdminPasswordIsReported(t *testing.T) {
 	t.Parallel()
 	for addr, open := range map[string]bool{anyPort: true, "http://" + anyPort: false} {
@@ -99,6 +100,7 @@ func (v *browser) open(target string, form url.Values, status int, want string) 
 	return string(body)
 }
 
+//tier:gate
 func TestAPIAndConsoleWorkBehindAProxy(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)

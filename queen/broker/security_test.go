@@ -118,6 +118,7 @@ const (
 	closedAsDistrust = "its CA or the key of its token was withdrawn"
 )
 
+//tier:gate
 func TestWithdrawingAKeyEndsItsSessions(t *testing.T) {
 	t.Parallel()
 	s := startSecured(t, "sasl_ssl", "https")
@@ -145,6 +146,7 @@ func TestWithdrawingAKeyEndsItsSessions(t *testing.T) {
 	s.awaitLog(closedAsDistrust)
 }
 
+//tier:gate
 func TestWithdrawingACAEndsItsConnections(t *testing.T) {
 	t.Parallel()
 	s := startSecured(t, "ssl", "ssl")
@@ -167,6 +169,7 @@ func TestWithdrawingACAEndsItsConnections(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestRefusedCertificatesAreAuditedAndCounted(t *testing.T) {
 	t.Parallel()
 	for _, address := range []func(*Broker) string{(*Broker).KafkaAddr, (*Broker).HTTPAddr} {
@@ -202,6 +205,7 @@ func TestRefusedCertificatesAreAuditedAndCounted(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestAnonymousTLSListenersApplyACLs(t *testing.T) {
 	t.Parallel()
 	s := startSecured(t, "anonymous_ssl", "anonymous_ssl")

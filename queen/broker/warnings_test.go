@@ -22,6 +22,7 @@ func openStore(t *testing.T, cfg Config) (*store.DB, func(sql string)) {
 	}
 }
 
+//tier:gate
 func TestEachPublicationIsLoggedOnce(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)
@@ -66,6 +67,7 @@ func TestLoginsThatAnOlderReleaseKeepsWorkingAreLogged(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestADisabledSuperuserCannotLogInToANewBroker(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)

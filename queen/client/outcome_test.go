@@ -13,6 +13,7 @@ import (
 	"queenmq/queen/client"
 )
 
+//tier:gate
 func TestHandlerChoosesTheDelay(t *testing.T) {
 	forEachKind(t, func(t *testing.T, c *cluster, kind groupKind) {
 		c.configure(jobs, `{"retryLimit":1,"retryDelay":3600000}`)

@@ -19,6 +19,7 @@ func pushResult(_ context.Context, job *client.Job) error {
 	return nil
 }
 
+//tier:gate
 func TestPipelineWritesEachResultOnceWithoutDeduplication(t *testing.T) {
 	forEachKind(t, func(t *testing.T, c *cluster, kind groupKind) {
 		c.configure(results, `{"dedupWindowSeconds":0}`)
@@ -45,6 +46,7 @@ func TestPipelineWritesEachResultOnceWithoutDeduplication(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestResultsAreStoredOnlyWithTheCompletion(t *testing.T) {
 	forEachKind(t, func(t *testing.T, c *cluster, kind groupKind) {
 		c.configure(jobs, `{"retryLimit":0}`)
@@ -75,6 +77,7 @@ func TestResultsAreStoredOnlyWithTheCompletion(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestRunThatLostItsLeaseStoresNoResult(t *testing.T) {
 	forEachKind(t, func(t *testing.T, c *cluster, kind groupKind) {
 		c.configure(results, `{"dedupWindowSeconds":0}`)

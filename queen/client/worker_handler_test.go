@@ -42,6 +42,7 @@ func stuckHandler(t *testing.T) (handler client.Handler, started <-chan string) 
 	}, ids
 }
 
+//tier:gate
 func TestHandlerThatIgnoresItsTimeoutIsAbandonedAndItsResultDiscarded(t *testing.T) {
 	forEachKind(t, func(t *testing.T, c *cluster, kind groupKind) {
 		c.configure(jobs, `{"retryLimit":0}`)
@@ -93,6 +94,7 @@ func TestHandlerThatIgnoresALostLeaseIsAbandoned(t *testing.T) {
 	w.stop()
 }
 
+//tier:gate
 func TestRunFailsOnceEveryHandlerIsAbandoned(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
@@ -106,6 +108,7 @@ func TestRunFailsOnceEveryHandlerIsAbandoned(t *testing.T) {
 	want(t, "2 2 2", len(started), len(c.deadLetters()), c.pending())
 }
 
+//tier:gate
 func TestBlockedLoggerStopsNeitherJobsNorShutdown(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)

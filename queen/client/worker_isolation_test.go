@@ -123,6 +123,7 @@ func startDraining(c *cluster, kind groupKind) *drainingWorker {
 	return w
 }
 
+//tier:gate
 func TestSuspectWaitsInTheQueueUntilTheWorkerIsEmpty(t *testing.T) {
 	forEachKind(t, func(t *testing.T, c *cluster, kind groupKind) {
 		w := startDraining(c, kind)

@@ -18,6 +18,7 @@ import (
 
 func succeed(context.Context, *client.Job) error { return nil }
 
+//tier:gate
 func TestWorkerUsesAllItsHandlers(t *testing.T) {
 	forEachKind(t, func(t *testing.T, c *cluster, kind groupKind) {
 		const concurrency = 5
@@ -45,6 +46,7 @@ type nilError struct{ text string }
 
 func (e *nilError) Error() string { return e.text }
 
+//tier:gate
 func TestHandlerResultDecidesTheAck(t *testing.T) {
 	forEachKind(t, func(t *testing.T, c *cluster, kind groupKind) {
 		c.configure(jobs, `{"retryLimit":1}`)
@@ -96,6 +98,8 @@ func TestOrderedPartitionStopsAtTheFirstJobThatDoesNotComplete(t *testing.T) {
 }
 
 // A later job must not settle an earlier one: by a cumulative ack, or because it has the same id.
+//
+//tier:gate
 func TestUnorderedJobIsNotCompletedByAnother(t *testing.T) {
 	t.Parallel()
 	for options, ids := range map[string][]string{`{"ackMode":"cumulative"}`: {"a", "b"}, `{"dedupWindowSeconds":0}`: {"a", "a"}} {
@@ -153,6 +157,7 @@ func TestAckOfARepeatedIDIsNotResent(t *testing.T) {
 	want(t, "true", completed.Load())
 }
 
+//tier:gate
 func TestWorkerMovesToAnotherBrokerAndResendsItsAcks(t *testing.T) {
 	forEachKind(t, func(t *testing.T, c *cluster, kind groupKind) {
 		c.push("a", "b", "c")
@@ -170,6 +175,7 @@ func TestWorkerMovesToAnotherBrokerAndResendsItsAcks(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestWorkerHoldsFewJobsOfALargeBacklog(t *testing.T) {
 	forEachKind(t, func(t *testing.T, c *cluster, kind groupKind) {
 		c.fill(5000, 4)

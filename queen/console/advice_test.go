@@ -30,6 +30,7 @@ func (s *site) abandon(queue string, groups ...string) {
 	enginetest.PassAnHour(s.t, s.db)
 }
 
+//tier:gate
 func TestAGroupCanBeDeletedInOneTopic(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))

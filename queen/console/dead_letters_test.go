@@ -46,6 +46,7 @@ func TestJobQueueIsCreatedAndReplaysToItsGroup(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestReplaySaysHowManyRemainAndAPurgeUndoesIt(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))

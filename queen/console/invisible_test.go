@@ -10,6 +10,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestNamesShowTheirInvisibleCharacters(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))

@@ -63,6 +63,7 @@ func (v *visitor) follow(page response, text string) response {
 	return v.do("GET", targets[0], "")
 }
 
+//tier:gate
 func TestJobPages(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))

@@ -38,6 +38,7 @@ func (s *site) mirror(failure string) {
 	}
 }
 
+//tier:gate
 func TestMirrorPagesShowProgressAndOfferNoWrites(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))

@@ -15,6 +15,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestTopicLifecycle(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))
@@ -70,6 +71,7 @@ func TestTopicLifecycle(t *testing.T) {
 	v.post("/topic/delete", "topic", "t", "confirm", "t").want(200, "Deleted t", "No topics")
 }
 
+//tier:gate
 func TestDeadLettersAndOffsets(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))
@@ -115,6 +117,7 @@ func TestDeadLettersAndOffsets(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestEveryBrokerShowsGroupMembers(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -150,6 +153,7 @@ func TestEveryBrokerShowsGroupMembers(t *testing.T) {
 	v.post("/group/delete", "group", "classic", "confirm", "yes").want(409, "The members are unknown")
 }
 
+//tier:gate
 func TestTenThousandTopicsArePaged(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -67,6 +67,7 @@ var routePermissions = map[string]string{
 	"POST /topic/purge-messages": "delete:topic",
 }
 
+//tier:gate
 func TestEveryRouteChecksLoginCSRFAndACLs(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))

@@ -5,6 +5,7 @@ import (
 	"testing"
 )
 
+//tier:gate
 func TestBrowserRules(t *testing.T) {
 	t.Parallel()
 	const (

@@ -58,6 +58,7 @@ func (s *secured) wantReplay(authorization, request, want string) string {
 	return got.Next
 }
 
+//tier:gate
 func TestReplaySaysHowManyRemain(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)
@@ -71,6 +72,7 @@ func TestReplaySaysHowManyRemain(t *testing.T) {
 	s.wantReplay(ann, `POST dlq/replay {"queue":"q","toGroup":true,"limit":140}`, "140 0 0 false")
 }
 
+//tier:gate
 func TestReplayCursorVisitsEachLetterOnce(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)

@@ -31,6 +31,7 @@ func (s *secured) wantRefused(authorization, request string, status int) (respon
 	return response
 }
 
+//tier:gate
 func TestARefusalLeavesTheFeatureLevel(t *testing.T) {
 	t.Parallel()
 	s, ctx := newSecured(t), t.Context()
@@ -94,6 +95,7 @@ func (e writesFirst) BeginMirror(ctx context.Context, s queen.MirrorSpec) error 
 	return e.Engine.BeginMirror(ctx, s)
 }
 
+//tier:gate
 func TestAFeatureWaitsForAnOlderBrokerAndThenRaisesTheLevel(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)

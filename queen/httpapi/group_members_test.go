@@ -5,6 +5,7 @@ import (
 	"testing"
 )
 
+//tier:gate
 func TestMembersAreUnavailableWithoutACoordinator(t *testing.T) {
 	t.Parallel()
 	s, e := newTestServer(t, Config{})

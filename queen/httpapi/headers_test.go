@@ -2,6 +2,7 @@ package httpapi
 
 import "testing"
 
+//tier:gate
 func TestStoredNamesRefuseUnpairedSurrogates(t *testing.T) {
 	t.Parallel()
 	s, _ := newTestServer(t, Config{})

@@ -7,6 +7,7 @@ import (
 	"testing"
 )
 
+//tier:gate
 func TestJobQueueOverHTTP(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)

@@ -5,6 +5,7 @@ import (
 	"testing"
 )
 
+//tier:gate
 func TestListsWithoutTheirOwnLimitHaveOne(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)

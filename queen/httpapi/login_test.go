@@ -32,6 +32,7 @@ func TestAuthorizationIsIgnoredUntilAUserExists(t *testing.T) {
 	s.send("", "GET /status", 403)
 }
 
+//tier:gate
 func TestListenersIdentifyClients(t *testing.T) {
 	t.Parallel()
 	s, ca := newSecured(t), accesstest.NewCA(t)
@@ -98,6 +99,7 @@ func (e *hookedEngine) Fetch(ctx context.Context, r queen.FetchRequest) ([]queen
 	return e.Engine.Fetch(e.before(ctx), r)
 }
 
+//tier:gate
 func TestRevocationEndsWaitingRequests(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)

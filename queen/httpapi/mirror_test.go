@@ -5,6 +5,7 @@ import (
 	"testing"
 )
 
+//tier:gate
 func TestMirrorConfigsFollowChangesOfTheSource(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)

@@ -153,6 +153,8 @@ func TestOpenAPIDescribesTheRoutes(t *testing.T) {
 }
 
 // Handlers recognize every documented parameter and reject undocumented ones.
+//
+//tier:gate
 func TestOpenAPIParametersAreThoseRead(t *testing.T) {
 	t.Parallel()
 	d := readDocument(t)
@@ -242,6 +244,8 @@ func (d described) eachMember(schema any, around string, depth int, f func(body,
 
 // Every golden response and every accepted golden request matches the OpenAPI document. Every route
 // has a golden exchange.
+//
+//tier:gate
 func TestGoldenExchangesFitOpenAPI(t *testing.T) {
 	t.Parallel()
 	d := readDocument(t)

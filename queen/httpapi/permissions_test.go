@@ -101,6 +101,7 @@ func (s *secured) seed() {
 	}
 }
 
+//tier:gate
 func TestEveryRouteEnforcesItsPermissions(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)
@@ -149,6 +150,7 @@ func TestEveryRouteEnforcesItsPermissions(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestPartialPermissionsGivePartialResults(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)
@@ -181,6 +183,7 @@ func TestPartialPermissionsGivePartialResults(t *testing.T) {
 	s.send(client, "GET resources/queues/absent", 403) // the same as for a queue that exists
 }
 
+//tier:gate
 func TestADeniedExtensionNamesNeitherGroupNorQueue(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)

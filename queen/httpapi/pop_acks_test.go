@@ -28,6 +28,7 @@ func (s *secured) ackCodes(authorization, queue string, status int, acks ...stri
 	return fmt.Sprint(append(got.Acknowledgments, got.Items...))
 }
 
+//tier:gate
 func TestAPopsAcksNeedTheirOwnPermissions(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)
@@ -59,6 +60,7 @@ func (e ackless) Pop(ctx context.Context, r queen.PopRequest) ([]queen.Popped, e
 	return e.Engine.Pop(ctx, r)
 }
 
+//tier:gate
 func TestAPopsAcksReachAnEngineThatIgnoresThem(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)

@@ -90,6 +90,7 @@ func TestPushRefusesABodyOfTheWrongForm(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestPushRefusesAnItemAlone(t *testing.T) {
 	t.Parallel()
 	s, e := newTestServer(t, Config{})
@@ -275,6 +276,7 @@ func TestPushBoundsItsItems(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestPushTenThousandItemsKeepTheirOrder(t *testing.T) {
 	t.Parallel()
 	s, _ := newTestServer(t, Config{})

@@ -49,6 +49,8 @@ type releasedEngine interface {
 }
 
 // A program can implement Engine itself. Only purging and finding ids need more than the interface.
+//
+//tier:gate
 func TestTheEngineInterfaceIsEnoughForItsRoutes(t *testing.T) {
 	t.Parallel()
 	s := serverOn(struct{ releasedEngine }{}, Config{})
@@ -63,6 +65,7 @@ func TestTheEngineInterfaceIsEnoughForItsRoutes(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestAnEngineThatResolvesNoIDsLetsOnlySuperusersAck(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)

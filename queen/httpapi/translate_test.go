@@ -13,6 +13,7 @@ import (
 	"queenmq/queen"
 )
 
+//tier:gate
 func TestPopHandsOnWhatWasAsked(t *testing.T) {
 	t.Parallel()
 	s, e := newTestServer(t, Config{PopBatchDefault: 7, PopBytesMax: 1000})

@@ -110,6 +110,7 @@ func TestVariableNamesTheBinaries(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestSettingsAreQuoted(t *testing.T) {
 	t.Parallel()
 	s := start(t, Config{

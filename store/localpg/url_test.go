@@ -6,6 +6,7 @@ import (
 	"testing"
 )
 
+//tier:gate
 func TestURLOfARunningServer(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(openTempDir(t), "q")

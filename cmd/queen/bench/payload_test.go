@@ -18,6 +18,7 @@ func payload(t *testing.T, kind PayloadKind, size int) *Payload {
 	return p
 }
 
+//tier:gate
 func TestValuesCarryTheirIDAndChecksum(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []PayloadKind{Random, Text, JSON} {
@@ -56,6 +57,7 @@ func TestDamageIsNoticedAnywhere(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestJSONValuesAreJSON(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []PayloadKind{Text, JSON} {

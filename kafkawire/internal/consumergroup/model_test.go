@@ -44,6 +44,8 @@ var modelLimits = Limits{MembersMax: 100, BytesMax: 1 << 20, RegexesMax: 10, Ses
 // TestConsumerGroupModel lets clients join, crash, resubscribe, stall, lose responses and
 // leave, while topics are created, grown and deleted. No partition may ever have two owners.
 // In the end, every subscribed partition must belong to a subscriber.
+//
+//tier:gate
 func TestConsumerGroupModel(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

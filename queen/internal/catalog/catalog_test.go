@@ -162,6 +162,8 @@ func TestRefreshReadsOnlyChangedQueues(t *testing.T) {
 }
 
 // Invalidate does not take loading, so it can evict a queue, and its version, while update runs.
+//
+//tier:gate
 func TestEvictionDuringAnUpdateDoesNotCacheTheOlderRow(t *testing.T) {
 	t.Parallel()
 	db, ctx := storetest.Isolated(t), t.Context()

@@ -61,6 +61,8 @@ func TestWritesThatDoNotFitAreLeftToAScan(t *testing.T) {
 }
 
 // Partitions that never run out of messages must not keep the rest of a backlog out of memory.
+//
+//tier:gate
 func TestLongBacklogsTakeTurnsWithThePartitionsOnDisk(t *testing.T) {
 	t.Parallel()
 	b, now := newBacklog(t), time.Now()

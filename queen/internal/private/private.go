@@ -11,9 +11,9 @@ import (
 )
 
 // Field holds a T. It promotes no exported field or method to the struct that embeds it.
-type Field[T any] struct{ value T }
+type Field[T any] struct{ value T } //nolint:unused // see pointer
 
-func (f *Field[T]) pointer() *T { return &f.value }
+func (f *Field[T]) pointer() *T { return &f.value } //nolint:unused // the functions below call it through an interface
 
 // DeadLetter is the state of a queentype.DeadLetter.
 type DeadLetter struct {

@@ -24,6 +24,7 @@ func stubServer(t *testing.T, status int, body string) string {
 	return s.URL
 }
 
+//tier:gate
 func TestClientErrorsHaveAFixAndAnExitCode(t *testing.T) {
 	t.Parallel()
 	f := func(url string, wantCode int, want ...string) {
@@ -53,6 +54,7 @@ func TestClientErrorsHaveAFixAndAnExitCode(t *testing.T) {
 	f(stubServer(t, 400, `{"error":"bad \u001b[2J\u009b name","code":"invalid_name","requestId":"r"}`), command.ExitFailed, `bad \x1b[2J\u009b name`)
 }
 
+//tier:gate
 func TestClientUsageErrorsNameTheCause(t *testing.T) {
 	t.Parallel()
 	f := func(want string, args ...string) {
@@ -92,6 +94,8 @@ func TestClientUsageErrorsNameTheCause(t *testing.T) {
 }
 
 // Both an oversized line and an interrupt must report which lines were not pushed.
+//
+//tier:gate
 func TestPushFromStdinReportsUnsentLines(t *testing.T) {
 	t.Parallel()
 	url := stubServer(t, 201, `[{"index":0,"status":"queued","offset":0}]`)

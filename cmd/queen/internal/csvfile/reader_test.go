@@ -146,6 +146,7 @@ func TestDamagedFilesAreRefused(t *testing.T) {
 	expectError(t, "a,b\n1,\""+strings.Repeat("x\n", rowBytesMax/2), Options{}, 2, "not closed within")
 }
 
+//tier:gate
 func TestRowsThatGrowTooLargeAsJSONAreRefused(t *testing.T) {
 	t.Parallel()
 	control := strings.Repeat("\x01", 11<<20)

@@ -30,6 +30,7 @@ func want(t *testing.T, run func(context.Context, *facts, *report), f *facts, st
 	t.Errorf("got %+v, want %s with %q", r.findings, status, text)
 }
 
+//tier:gate
 func TestChecksFindTheProblemsOfAServer(t *testing.T) {
 	t.Parallel()
 	server := storetest.NewServer(t, "full_page_writes = off", "autovacuum = off", "max_connections = 12")

@@ -7,6 +7,7 @@ import (
 	"queenmq/store"
 )
 
+//tier:gate
 func TestIdleGroupCheckNamesTheGroupAndTheFix(t *testing.T) {
 	t.Parallel()
 	after := diagnoseAfter(t)

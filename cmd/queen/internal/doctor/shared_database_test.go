@@ -25,6 +25,7 @@ func diagnoseAfter(t *testing.T) func(sql string) *facts {
 	}
 }
 
+//tier:gate
 func TestChecksFindWhatOtherProgramsDid(t *testing.T) {
 	t.Parallel()
 	after := diagnoseAfter(t)

@@ -80,6 +80,7 @@ func (r *slowReader) Write(b []byte) (int, error) {
 	return r.got.Write(b)
 }
 
+//tier:gate
 func TestASlowReaderGetsAllOutputOfAFinishedProgram(t *testing.T) {
 	t.Parallel()
 	var out slowReader

@@ -91,6 +91,7 @@ func (l orderLog) awaitCheckpoints(groups int) {
 	poll.Until(l.T, "the checkpoints are current", func() bool { return l.Count(`group_checkpoints WHERE scan_from IS NULL`) == groups })
 }
 
+//tier:gate
 func TestStoredCountsEqualAFullCount(t *testing.T) {
 	t.Parallel()
 	const orders = 2600
@@ -149,6 +150,7 @@ func (l orderLog) groupLag(group string) queen.GroupLag {
 	return queen.GroupLag{}
 }
 
+//tier:gate
 func TestBlocksAreVisitedOnlyWhenWorkIsDue(t *testing.T) {
 	t.Parallel()
 	const orders, late = 1600, `block_tasks WHERE due_at < 'infinity'`
@@ -198,6 +200,7 @@ func TestBlocksAreVisitedOnlyWhenWorkIsDue(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestRecheckFindsAChangeThatNobodyReported(t *testing.T) {
 	t.Parallel()
 	l := openOrders(t, storetest.Isolated(t))
@@ -212,6 +215,7 @@ func TestRecheckFindsAChangeThatNobodyReported(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestChangeDuringAVisitKeepsTheBlockDue(t *testing.T) {
 	t.Parallel()
 	l := openOrders(t, storetest.Isolated(t))
@@ -228,6 +232,7 @@ func TestChangeDuringAVisitKeepsTheBlockDue(t *testing.T) {
 	l.Want(l.Count(`block_tasks WHERE due_at <= now()`), 1)
 }
 
+//tier:gate
 func TestChangedBlockOvertakesRechecks(t *testing.T) {
 	t.Parallel()
 	l := openOrders(t, storetest.Isolated(t))

@@ -35,6 +35,7 @@ func (b broker) fill(n, partitions, perRequest int, value []byte) {
 	}
 }
 
+//tier:gate
 func TestManyDeadLettersTakeFewQueries(t *testing.T) {
 	t.Parallel()
 	const n = 4000

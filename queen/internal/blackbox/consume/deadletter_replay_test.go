@@ -63,6 +63,7 @@ func (b broker) replay(q queen.DeadQuery) (outcomes string) {
 	return outcomes
 }
 
+//tier:gate
 func TestReplay(t *testing.T) {
 	t.Parallel()
 	ctx, b, kv := t.Context(), broker{enginetest.OpenStoredLog(t, storetest.Isolated(t))}, enginetest.KeyValue

@@ -161,6 +161,7 @@ func TestAPopOutlivesItsRefusedAcksAndAcksOutliveTheirPop(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestAPopWithAcksSurvivesALostOrLateCall(t *testing.T) {
 	forBothKinds(t, func(t *testing.T, ordered bool) {
 		const group = "group whose calls are lost"
@@ -184,6 +185,8 @@ func TestAPopWithAcksSurvivesALostOrLateCall(t *testing.T) {
 }
 
 // The faulty worker retries for as long as the others run, so it often shares their calls.
+//
+//tier:gate
 func TestOneWorkersFaultDoesNotAffectThoseItSharesCommitsWith(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]string{

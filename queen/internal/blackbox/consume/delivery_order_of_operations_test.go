@@ -122,6 +122,7 @@ func (p *pair) waitForNew() (result func() string) {
 
 var newOnly = queen.PopRequest{FromEnd: true}
 
+//tier:gate
 func TestAResentAckDoesNotSettleALaterCopyOfItsID(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
 		p.configure(p.a, queen.OptionsPatch{DedupWindowSeconds: new(0)})
@@ -137,6 +138,7 @@ func TestAResentAckDoesNotSettleALaterCopyOfItsID(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestAnAckOutsideItsLeaseIsRefused(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
 		p.configure(p.a, queen.OptionsPatch{})
@@ -174,6 +176,7 @@ func TestAnAckWithoutALeaseSkipsAMessageWithAUniqueID(t *testing.T) {
 	p.take(queen.PopRequest{}, "b")
 }
 
+//tier:gate
 func TestADeletedGroupStartsWhereItsNextPopAsks(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
 		p.configure(p.a, queen.OptionsPatch{})
@@ -192,6 +195,7 @@ func TestADeletedGroupStartsWhereItsNextPopAsks(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestAWaitingPopGetsTheFirstMessageAfterADeletion(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
 		p.configure(p.a, queen.OptionsPatch{})
@@ -208,6 +212,7 @@ func TestAWaitingPopGetsTheFirstMessageAfterADeletion(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestAGroupThatASeekCreatedGetsNewPartitions(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
 		p.configure(p.a, queen.OptionsPatch{})
@@ -222,6 +227,7 @@ func TestAGroupThatASeekCreatedGetsNewPartitions(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestAGroupIsNewInARecreatedQueue(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
 		p.configure(p.a, queen.OptionsPatch{})
@@ -235,6 +241,7 @@ func TestAGroupIsNewInARecreatedQueue(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestAPopForNewMessagesGetsTheFirstOnesOfALaterQueue(t *testing.T) {
 	t.Parallel()
 	for name, r := range map[string]queen.PopRequest{
@@ -264,6 +271,7 @@ func TestAPopForNewMessagesGetsTheFirstOnesOfALaterQueue(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestASeekResetsFailureCounts(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
 		p.configure(p.a, queen.OptionsPatch{RetryLimit: new(1)})
@@ -276,6 +284,7 @@ func TestASeekResetsFailureCounts(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestRetentionRespectsASeekAfterItHasChosen(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
 		p.configure(p.a, queen.OptionsPatch{DeleteCompleted: new(true)})
@@ -295,6 +304,7 @@ func TestRetentionRespectsASeekAfterItHasChosen(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestAWaitingPopDoesNotRepeatWhatItsDeletedGroupHasCompleted(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
 		p.configure(p.a, queen.OptionsPatch{})

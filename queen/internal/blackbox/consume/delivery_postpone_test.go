@@ -65,6 +65,7 @@ func (c *counted) ack(delay *time.Duration, statuses ...queen.AckStatus) {
 
 func (c *counted) expire() { enginetest.ExpireLease(c.T, c.e, c.last) }
 
+//tier:gate
 func TestPostponedDeliveriesDoNotCount(t *testing.T) {
 	t.Parallel()
 	const failed, retry, postpone, completed = queen.AckFailed, queen.AckRetry, queen.AckPostpone, queen.AckCompleted
@@ -98,6 +99,7 @@ func TestPostponedDeliveriesDoNotCount(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestPopsCountTheLeasesThatExpiredInARow(t *testing.T) {
 	t.Parallel()
 	const retry, postpone = queen.AckRetry, queen.AckPostpone

@@ -111,6 +111,7 @@ func (w worker) wantDeadLetters(want string) {
 	}
 }
 
+//tier:gate
 func TestAcksHaveTheSameEffectHoweverTheyAreSent(t *testing.T) {
 	t.Parallel()
 	inTransaction := func(w worker, acks ...queen.Ack) {
@@ -228,6 +229,7 @@ func TestMaxDeliveriesSetOnABlockedQueueSparesNeighbours(t *testing.T) {
 	w.wantDeadLetters("B: reported")
 }
 
+//tier:gate
 func TestUnreadableLastDeliveryIsKeptAndBlocksNoOtherPartition(t *testing.T) {
 	t.Parallel()
 	w := newWorker(t, queen.OptionsPatch{MaxDeliveries: option(2)}, "A")

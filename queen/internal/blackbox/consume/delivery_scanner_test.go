@@ -16,6 +16,8 @@ import (
 )
 
 // Half of the partitions are leased through another broker, and half do not exist yet.
+//
+//tier:gate
 func TestPopsParkedOnNamedPartitionsShareOneQuery(t *testing.T) {
 	t.Parallel()
 	const pops, group = 100, "parked-group"

@@ -88,6 +88,7 @@ func (e *slowBroker) wantPop(t *testing.T, r queen.PopRequest, id string) queen.
 	return got
 }
 
+//tier:gate
 func TestASlowResponseDoesNotHideTheDeletionOfAGroup(t *testing.T) {
 	t.Parallel()
 	ordered, unordered := true, false
@@ -124,6 +125,8 @@ func TestASlowResponseDoesNotHideTheDeletionOfAGroup(t *testing.T) {
 }
 
 // A query finds a partition leased, and the lease ends while the response is in transit.
+//
+//tier:gate
 func TestASlowResponseDoesNotBringAnEndedLeaseBack(t *testing.T) {
 	t.Parallel()
 	r := queen.PopRequest{Queue: "q", Group: slowGroup, Lease: time.Hour}

@@ -12,6 +12,7 @@ import (
 
 const listeners = ` FROM pg_stat_activity WHERE datname = current_database() AND (query LIKE 'LISTEN%' OR query = ';') AND state = 'idle'`
 
+//tier:gate
 func TestWaitingFetchLearnsOfAnotherBrokersWriteWithoutAPoll(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

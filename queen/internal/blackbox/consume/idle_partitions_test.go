@@ -30,6 +30,7 @@ func (l orderLog) push(partition, id string) queen.Pushed {
 	return got
 }
 
+//tier:gate
 func TestOnlyAPartitionThatHoldsNothingIsDeleted(t *testing.T) {
 	t.Parallel()
 	l := openOrders(t, storetest.Isolated(t))
@@ -74,6 +75,7 @@ func TestOnlyAPartitionThatHoldsNothingIsDeleted(t *testing.T) {
 	l.Want(enginetest.DepthOf(t, l.Broker, "orders", nil), " unread=1 dead=0 leased=0")
 }
 
+//tier:gate
 func TestReturningNameStartsAboveItsOffsetsAndReachesEveryGroup(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -157,6 +159,7 @@ func TestPushThatRacesWithTheDeletionIsStoredOnce(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestDeletionSkipsAPartitionThatIsInUse(t *testing.T) {
 	t.Parallel()
 	l := openOrders(t, storetest.Isolated(t))

@@ -10,6 +10,7 @@ import (
 	"queenmq/store"
 )
 
+//tier:gate
 func TestCancelingAJob(t *testing.T) {
 	t.Parallel()
 	runForBothKinds(t, map[string]func(jobs){
@@ -183,6 +184,7 @@ func cancelLimit(q jobs) {
 	q.Want([]any{q.cancel("a"), q.cancel("b"), q.lag()[1]}, "[waiting>finished waiting>finished 0]")
 }
 
+//tier:gate
 func TestJobsOfRecordLocks(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){"share group": jobsOfAShareGroup, "replay": replayedJob})

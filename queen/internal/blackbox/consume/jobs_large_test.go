@@ -9,6 +9,7 @@ import (
 	"queenmq/queen/internal/enginetest"
 )
 
+//tier:gate
 func TestJobsOfAQueueWithManyPartitions(t *testing.T) {
 	t.Parallel()
 	runForBothKinds(t, map[string]func(jobs){"list and pause": func(q jobs) {

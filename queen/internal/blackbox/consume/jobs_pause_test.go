@@ -30,6 +30,7 @@ func (q jobs) waitingPop(r queen.PopRequest) func() string {
 	return func() string { return <-result }
 }
 
+//tier:gate
 func TestPausingAndLimitingAGroup(t *testing.T) {
 	t.Parallel()
 	runForBothKinds(t, map[string]func(jobs){
@@ -221,6 +222,7 @@ func concurrentPopsKeepTheLimit(q jobs) {
 	q.Want(done.Load(), total)
 }
 
+//tier:gate
 func TestPausingAndLimitingAShareGroup(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){"pause and limit": func(q topic) {

@@ -13,6 +13,8 @@ import (
 
 // Messages completed out of order are not lag. A partition without an offset counts in
 // full, or from the subscription if the group asked for new messages only.
+//
+//tier:gate
 func TestLagCountsPendingMessages(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -8,6 +8,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestUsageAddsUpTheStepsOfAQueue(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))

@@ -48,6 +48,7 @@ func drainOrders(t *testing.T, e *enginetest.Broker, ordered bool) map[string]in
 	}
 }
 
+//tier:gate
 func TestEachOrderGetsItsOwnPartition(t *testing.T) {
 	t.Parallel()
 	const orders = 1100 // more than a broker lists
@@ -127,6 +128,8 @@ func TestEachOrderGetsItsOwnPartition(t *testing.T) {
 }
 
 // A deleted queue's name gets a new queue, although the broker still has the large one in memory.
+//
+//tier:gate
 func TestPushCreatesADeletedLargeQueueAgain(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

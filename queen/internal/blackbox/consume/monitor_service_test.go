@@ -53,6 +53,7 @@ func (s samples) want(t *testing.T, want samples) {
 	}
 }
 
+//tier:gate
 func TestMetricsDescribeTheCluster(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -135,6 +136,7 @@ func TestMetricsDescribeTheCluster(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestMetricsShowFailingJobsAndPausedGroups(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

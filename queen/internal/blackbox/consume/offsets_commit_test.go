@@ -12,6 +12,8 @@ import (
 )
 
 // If a later chunk is rejected, each partition reports its own outcome.
+//
+//tier:gate
 func TestLargeCommitIsStoredInChunks(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -80,6 +82,8 @@ func TestLargeCommitIsStoredInChunks(t *testing.T) {
 }
 
 // A lease granted during the deletion stops it, and a retry finishes it.
+//
+//tier:gate
 func TestLargeGroupIsDeletedInChunks(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -142,6 +146,8 @@ func TestLargeGroupIsDeletedInChunks(t *testing.T) {
 }
 
 // A commit with an unknown outcome reaches the database after the client's next commit.
+//
+//tier:gate
 func TestLateCommitDoesNotOverwriteANewerOne(t *testing.T) { onBothPaths(t, testLateCommit) }
 
 // onBothPaths runs a test whose commits repeat their offset so often that they take the fast path,

@@ -11,6 +11,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestGroupsShareCommitsButNotFailures(t *testing.T) {
 	t.Parallel()
 	e := openCoordinated(t)

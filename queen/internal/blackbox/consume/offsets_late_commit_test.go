@@ -10,6 +10,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestLateCommitDoesNotUndoASeekOrADeletion(t *testing.T) {
 	onBothPaths(t, testLateCommitAfterReset)
 }

@@ -75,6 +75,7 @@ func (e coordinated) neighbor(id string) string {
 	}
 }
 
+//tier:gate
 func TestSeekAndForcedDeletionFenceOnlyTheGroupsMembers(t *testing.T) {
 	t.Parallel()
 	e, ctx := openCoordinated(t), t.Context()
@@ -109,6 +110,7 @@ func TestSeekAndForcedDeletionFenceOnlyTheGroupsMembers(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestDeletionIsRefusedWhileMembersAreStored(t *testing.T) {
 	t.Parallel()
 	e, ctx := openCoordinated(t), t.Context()
@@ -135,6 +137,7 @@ func TestDeletionIsRefusedWhileMembersAreStored(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestForcedDeletionEndsLeasesOfBusyConsumers(t *testing.T) {
 	t.Parallel()
 	e, ctx := openCoordinated(t), t.Context()
@@ -178,6 +181,7 @@ func TestForcedDeletionEndsLeasesOfBusyConsumers(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestOtherKindsOfGroupCannotTakeTheNameOfAGroupWithMembers(t *testing.T) {
 	t.Parallel()
 	e, ctx := openCoordinated(t), t.Context()

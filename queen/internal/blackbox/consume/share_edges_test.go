@@ -13,6 +13,7 @@ import (
 	"queenmq/queen/internal/enginetest"
 )
 
+//tier:gate
 func TestAckElsewhereAfterTheMessageWasTrimmed(t *testing.T) {
 	t.Parallel()
 	trimmed := func(tables ...string) func(topic) {
@@ -41,6 +42,7 @@ func TestAckElsewhereAfterTheMessageWasTrimmed(t *testing.T) {
 	runCases(t, map[string]func(topic){"ids kept": trimmed("log_segments"), "ids gone": trimmed("log_segments", "log_txns")})
 }
 
+//tier:gate
 func TestNewGroupStartsAtTheLastStableOffset(t *testing.T) {
 	t.Parallel()
 	start := func(ordered bool) func(topic) {
@@ -59,6 +61,7 @@ func TestNewGroupStartsAtTheLastStableOffset(t *testing.T) {
 	runCases(t, map[string]func(topic){"ordered": start(true), "unordered": start(false)})
 }
 
+//tier:gate
 func TestConsumersTakeTurnsAtTheLockLimit(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){"four consumers": func(q topic) {

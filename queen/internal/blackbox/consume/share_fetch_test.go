@@ -18,6 +18,7 @@ import (
 
 const accept, release, reject, renew = queen.ShareAccept, queen.ShareRelease, queen.ShareReject, queen.ShareRenew
 
+//tier:gate
 func TestShareGroup(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){
@@ -29,6 +30,8 @@ func TestShareGroup(t *testing.T) {
 }
 
 // A share fetch needs two waiter slots per partition.
+//
+//tier:gate
 func TestAShareFetchWithoutWaiterSlotsPolls(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -14,6 +14,7 @@ import (
 	"queenmq/queen/internal/enginetest"
 )
 
+//tier:gate
 func TestUnorderedGroup(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){

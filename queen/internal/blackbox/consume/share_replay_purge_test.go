@@ -8,6 +8,7 @@ import (
 	"queenmq/queen"
 )
 
+//tier:gate
 func TestPurgeCancelsReplays(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){

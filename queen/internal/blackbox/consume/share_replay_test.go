@@ -11,6 +11,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestReplayToOneGroup(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){

@@ -11,6 +11,7 @@ import (
 	"queenmq/store"
 )
 
+//tier:gate
 func TestRetriesOfAJobQueue(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){

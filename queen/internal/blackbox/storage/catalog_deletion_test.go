@@ -26,6 +26,7 @@ func mustDelete(t *testing.T, e *enginetest.Broker, name string) {
 	}
 }
 
+//tier:gate
 func TestNoBrokerServesADeletedTopic(t *testing.T) {
 	t.Parallel()
 	db, ctx := storetest.Isolated(t), t.Context()
@@ -162,6 +163,7 @@ func TestAPausedBrokerNeitherBlocksNorMissesADeletion(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestCachedMetadataIsServedDuringAnOutage(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -127,6 +127,8 @@ func TestTheBrokersOwnChangeAppliesRightAfterAFailover(t *testing.T) {
 }
 
 // The version of a lost row is higher than the versions of the changes that follow the failover.
+//
+//tier:gate
 func TestASlowResponseFromBeforeAFailoverDoesNotHideLaterChanges(t *testing.T) {
 	t.Parallel()
 	const marker = "slow-call"

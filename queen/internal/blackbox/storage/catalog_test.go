@@ -110,6 +110,8 @@ func TestInvalidQueueNameIsUnknown(t *testing.T) {
 
 // A failed lookup must not count as a missing queue. A message without a partition would
 // then go to Default, which a fixed queue lacks.
+//
+//tier:gate
 func TestFailedLookupIsNotAMissingQueue(t *testing.T) {
 	t.Parallel()
 	l, db := enginetest.OpenThroughProxy(t)

@@ -44,6 +44,8 @@ func awaitCoordinator(t *testing.T, e *enginetest.Broker, group, what string, ok
 
 // A new broker gets its share of the slots, both brokers agree on the coordinators, and
 // resigning returns the slots.
+//
+//tier:gate
 func TestSlotsAreSharedAndReturned(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -122,6 +124,7 @@ func TestCoordinatorStopsWhenHeartbeatExpires(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestDrainingBrokerRedirectsAndRemainsAWriter(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -142,6 +145,7 @@ func TestDrainingBrokerRedirectsAndRemainsAWriter(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestSlotsDoNotReturnToABrokerThatLeftDuringARound(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

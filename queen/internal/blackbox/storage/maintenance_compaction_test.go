@@ -16,6 +16,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestCompactionKeepsLatestRecordsAndTheirOffsets(t *testing.T) {
 	t.Parallel()
 	for codec, name := range record.CodecNames {
@@ -86,6 +87,8 @@ func TestCompactionRespectsLagAndDirtyRatio(t *testing.T) {
 }
 
 // Several passes give the same result as one.
+//
+//tier:gate
 func TestCompactionOfMoreKeysThanFit(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance, func(c *queen.Config) { c.CompactKeysMax = 7 })

@@ -13,6 +13,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestRetentionNeedsTheDeletePolicy(t *testing.T) {
 	t.Parallel()
 	l := enginetest.OpenStoredLog(t, storetest.Isolated(t))
@@ -34,6 +35,7 @@ func TestRetentionNeedsTheDeletePolicy(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestCompactionSparesTheNewestRecords(t *testing.T) {
 	t.Parallel()
 	l := enginetest.OpenStoredLog(t, storetest.Isolated(t))
@@ -73,6 +75,7 @@ func TestCompactionSparesTheNewestRecords(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestRetentionCountsFromTheLaterOfRecordAndStorageTime(t *testing.T) {
 	t.Parallel()
 	for _, merged := range []bool{false, true} {

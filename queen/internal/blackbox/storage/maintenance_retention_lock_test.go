@@ -19,6 +19,7 @@ func completedLog(t *testing.T) enginetest.StoredLog {
 	return l
 }
 
+//tier:gate
 func TestRetentionLeavesAQueueAloneWhileAChangeThatNeedsItsMessagesCommits(t *testing.T) {
 	t.Parallel()
 	const partition = `ARRAY(SELECT id FROM log_partitions)`

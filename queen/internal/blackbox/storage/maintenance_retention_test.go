@@ -99,6 +99,7 @@ func TestRetentionContinuesPastALockedPartition(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestRetentionContinuesWhileALargeQueueIsRemoved(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.RetentionEvery = time.Hour })

@@ -38,6 +38,7 @@ func sparseQueue(t *testing.T, e *enginetest.Broker, db *store.DB, n int) {
 		SELECT 1`, n)
 }
 
+//tier:gate
 func TestSeekPagesCoverEachPartitionOnce(t *testing.T) {
 	t.Parallel()
 	const page = offsets.CommitRowsMax
@@ -102,6 +103,8 @@ func TestAListOfAllOffsetsOmitsLargeQueues(t *testing.T) {
 }
 
 // A request for one partition takes the path without batches.
+//
+//tier:gate
 func TestBatchesAgreeWithSinglePartitions(t *testing.T) {
 	t.Parallel()
 	const partitions = 503

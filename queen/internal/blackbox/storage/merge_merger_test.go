@@ -44,6 +44,7 @@ func TestDelayEndsInsideAMergedSegment(t *testing.T) {
 	l.Want(offsets, "[]")
 }
 
+//tier:gate
 func TestMergeBoundaries(t *testing.T) {
 	t.Parallel()
 	l := openMerging(t, 10)
@@ -98,6 +99,7 @@ func TestUnreadableSegmentIsKept(t *testing.T) {
 	l.Want(l.Rows(), "1 2 4")
 }
 
+//tier:gate
 func TestDeadLettersFromBeforeAndAfterAMerge(t *testing.T) {
 	t.Parallel()
 	l := openMerging(t, 3)
@@ -114,6 +116,7 @@ func TestDeadLettersFromBeforeAndAfterAMerge(t *testing.T) {
 	l.Want(l.Count("dead_segments"), 2)
 }
 
+//tier:gate
 func TestNewFormatsWaitForOlderBrokers(t *testing.T) {
 	t.Parallel()
 	db, dir := storetest.Isolated(t), objects.Directory(t.TempDir())

@@ -32,6 +32,7 @@ func appendMostlyLive(l enginetest.StoredLog, segments int, value []byte) {
 	}
 }
 
+//tier:gate
 func TestCompactionVacuumsAsItGoes(t *testing.T) {
 	t.Parallel()
 	l := openMerging(t, 0)

@@ -10,6 +10,8 @@ import (
 )
 
 // After an upgrade, all files become dirty at once. Rewriting them together would double the store.
+//
+//tier:gate
 func TestErasureIsSpreadOverTime(t *testing.T) {
 	t.Parallel()
 	f := openTiered(t, true)
@@ -26,6 +28,7 @@ func TestErasureIsSpreadOverTime(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestDeletedRecordsAreErasedFromASharedObject(t *testing.T) {
 	t.Parallel()
 	inBothStores(t, func(f fixture) {

@@ -40,6 +40,8 @@ func TestFullOrDownStoreFallsBack(t *testing.T) {
 }
 
 // The upload hangs until its object has been deleted, and then creates it.
+//
+//tier:gate
 func TestSlowStoreFallsBackAndLeaksNothing(t *testing.T) {
 	t.Parallel()
 	f := openTiered(t, false, func(c *queen.Config) { c.WriteTimeout, c.ObjectDeleteDelay = 15*time.Second, time.Second })
@@ -75,6 +77,7 @@ func TestWriterPausedPastGarbageCollection(t *testing.T) {
 	f.Want(len(f.files()), 1)
 }
 
+//tier:gate
 func TestCollectorSparesAnUncommittedReference(t *testing.T) {
 	t.Parallel()
 	f := openOn(t, enginetest.OpenNamed(t), t.TempDir(), false)
@@ -93,6 +96,7 @@ func TestCollectorSparesAnUncommittedReference(t *testing.T) {
 	f.Want(f.ids(), "[a]")
 }
 
+//tier:gate
 func TestLostCommitResponseStoresOnce(t *testing.T) {
 	t.Parallel()
 	proxy, db := enginetest.OpenThroughProxy(t)
@@ -105,6 +109,7 @@ func TestLostCommitResponseStoresOnce(t *testing.T) {
 	f.Want(f.Rows(), "0* 1*")
 }
 
+//tier:gate
 func TestUnreadableObjectIsAnError(t *testing.T) {
 	t.Parallel()
 	inBothStores(t, func(f fixture) {
@@ -142,6 +147,7 @@ func TestUnreadableObjectIsAnError(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestWrongStoreIsRefused(t *testing.T) {
 	t.Parallel()
 	db, other := storetest.Isolated(t), openTiered(t, true)

@@ -40,6 +40,7 @@ func hungPartition(t *testing.T, local bool, change func(*queen.Config)) (f fixt
 	}
 }
 
+//tier:gate
 func TestHungObjectDelaysNoOtherPartition(t *testing.T) {
 	t.Parallel()
 	for _, local := range []bool{true, false} {
@@ -79,6 +80,7 @@ func TestHungObjectDelaysNoOtherPartition(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestPopDoesNotReportASkippedPartitionAsEmpty(t *testing.T) {
 	t.Parallel()
 	f, repair := hungPartition(t, true, func(*queen.Config) {})
@@ -93,6 +95,7 @@ func TestPopDoesNotReportASkippedPartitionAsEmpty(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestHungObjectFailsItsPartitionAndIsLogged(t *testing.T) {
 	t.Parallel()
 	var log logs.Buffer
@@ -106,6 +109,7 @@ func TestHungObjectFailsItsPartitionAndIsLogged(t *testing.T) {
 	f.Want(strings.Contains(log.String(), "the object store does not respond"), true)
 }
 
+//tier:gate
 func TestSlowObjectsAreDownloadedOnce(t *testing.T) {
 	t.Parallel()
 	const partitions, timeout = 32, 3 * time.Second
@@ -161,6 +165,7 @@ func TestOffsetLookupsWaitForOneTimeout(t *testing.T) {
 	f.Want([]bool{errors.Is(got[0].Err, model.ErrObjectStore), errors.Is(got[1].Err, model.ErrLoading)}, "[true true]")
 }
 
+//tier:gate
 func TestKafkaFetchEndsAtItsMaxWaitWhileAnObjectLoads(t *testing.T) {
 	t.Parallel()
 	f, repair := hungPartition(t, true, func(*queen.Config) {})

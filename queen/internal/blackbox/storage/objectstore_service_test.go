@@ -12,6 +12,7 @@ import (
 	"queenmq/queen/internal/enginetest"
 )
 
+//tier:gate
 func TestQueueInObjects(t *testing.T) {
 	t.Parallel()
 	inBothStores(t, func(f fixture) {
@@ -39,6 +40,7 @@ func TestQueueInObjects(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestDeadLettersKeepTheirObject(t *testing.T) {
 	t.Parallel()
 	f := openTiered(t, false)
@@ -53,6 +55,7 @@ func TestDeadLettersKeepTheirObject(t *testing.T) {
 	f.Want(f.files(), "[]")
 }
 
+//tier:gate
 func TestMostlyDeadObjectIsRewritten(t *testing.T) {
 	t.Parallel()
 	f := openTiered(t, true)
@@ -144,6 +147,7 @@ func TestUploadsRunAheadAndCommitInOrder(t *testing.T) {
 	f.Want(len(enginetest.Contents(t, f.Broker, "q")), 300)
 }
 
+//tier:gate
 func TestConcurrentWritersStoreEachIDOnce(t *testing.T) {
 	t.Parallel()
 	f := openTiered(t, true)

@@ -84,6 +84,8 @@ func TestResponsesShrinkAsBudgetFills(t *testing.T) {
 }
 
 // Highly compressed batches are decoded within the budget, and no message is skipped.
+//
+//tier:gate
 func TestDecodedSizeIsLimited(t *testing.T) {
 	t.Parallel()
 	const budget, size, batches = 1 << 20, 60 << 10, 6

@@ -17,6 +17,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestQueueScopeStoresAnIDOnceOnEveryPath(t *testing.T) {
 	eachCache(t, func(t *testing.T, e *enginetest.Broker) {
 		q := newTopic(t, e, headerIDs, queueWide)
@@ -102,6 +103,7 @@ func TestQueueScopeKeepsTheLimitsOfTheWindow(t *testing.T) {
 	q.wantPush("duplicate 1@2", "0/b")
 }
 
+//tier:gate
 func TestIndexedIDsExpire(t *testing.T) {
 	t.Parallel()
 	e := openTopic(t)
@@ -123,6 +125,7 @@ func TestIndexedIDsExpire(t *testing.T) {
 	short.wantPush("duplicate 1@0", "0/fresh")
 }
 
+//tier:gate
 func TestConcurrentWritersStoreEachIDOnceWithoutADeadlock(t *testing.T) {
 	t.Parallel()
 	const ids, writers = 600, 6

@@ -47,6 +47,7 @@ func TestIDCountsOnceItsTransactionCommits(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestAbortReleasesItsIDs(t *testing.T) {
 	eachScope(t, func(q topic, other int32, v2 bool) {
 		t := q.t
@@ -82,6 +83,7 @@ func TestFencingReleasesTheIDsOfTheOldProducer(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestFirstBatchOfOnlyDuplicatesExposesNoLaterRecord(t *testing.T) {
 	eachScope(t, func(q topic, _ int32, v2 bool) {
 		q.wantPush("new 0@0", "0/x")
@@ -188,6 +190,7 @@ func TestEveryBrokerKnowsTheLoserOfADeadlock(t *testing.T) {
 	old.sendIDs(nil, 0, "y").end(commit)
 }
 
+//tier:gate
 func TestHeldIDKeepsTheOrderOfNativeWrites(t *testing.T) {
 	t.Parallel()
 	// With the small segments, each message of the push has one of its own.

@@ -42,6 +42,7 @@ func (q topic) wantStatus(want queen.PushStatus, place string) {
 	}
 }
 
+//tier:gate
 func TestIDCountsUntilEveryGroupHasFinishedIt(t *testing.T) {
 	eachKind(t, func(q topic, other string) {
 		t := q.t
@@ -68,6 +69,7 @@ func TestIDCountsUntilEveryGroupHasFinishedIt(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestRecurringJobPushesItsOwnIDWithItsAck(t *testing.T) {
 	eachKind(t, func(q topic, _ string) {
 		t := q.t
@@ -101,6 +103,7 @@ func TestUntilCompletedOnEveryPath(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestIDOfAJobThatNoGroupWillGetIsFree(t *testing.T) {
 	eachKind(t, func(q topic, other string) {
 		t := q.t

@@ -139,6 +139,7 @@ func TestOffsetsFollowTheirTransaction(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestTimeoutsAndForcedAborts(t *testing.T) {
 	t.Parallel()
 	registry := prometheus.NewRegistry()

@@ -13,6 +13,8 @@ import (
 )
 
 // Every third transaction aborts, and the producer of the other topic fails in each of its commits.
+//
+//tier:gate
 func TestConcurrentTransactionsShareCommitsButNotFailures(t *testing.T) {
 	t.Parallel()
 	const producers, transactions = 8, 15

@@ -9,6 +9,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestTransactionsInEachStorageMode(t *testing.T) {
 	t.Parallel()
 	dir := objects.Directory(t.TempDir())

@@ -18,6 +18,8 @@ import (
 // TestKeysAndValuesAgreeWithAMap runs random calls, on real PostgreSQL, against
 // a map: conditions, versions, counters, expiry, several operations on one key in a
 // call, and calls that roll back because something required did not apply.
+//
+//tier:gate
 func TestKeysAndValuesAgreeWithAMap(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -22,6 +22,7 @@ func (m mirrored) copied(offset int64, age time.Duration, id string, headers ...
 	})
 }
 
+//tier:gate
 func TestMirroredRecordsEnterTheWindow(t *testing.T) {
 	t.Parallel()
 	for _, wide := range []bool{false, true} {

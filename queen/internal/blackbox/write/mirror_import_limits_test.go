@@ -94,6 +94,7 @@ func (c leavingClient) Err() error {
 	return c.Context.Err()
 }
 
+//tier:gate
 func TestAnImportEndsWhenItsClientLeaves(t *testing.T) {
 	t.Parallel()
 	m := openMirror(t)

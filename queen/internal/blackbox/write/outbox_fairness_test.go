@@ -10,6 +10,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestQueuesAndPartitionsDoNotWaitForEachOther(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.Isolated(t).Config()

@@ -74,6 +74,7 @@ func (a app) numbers(queue, partition string) (values []int) {
 	return values
 }
 
+//tier:gate
 func TestPublishing(t *testing.T) {
 	t.Parallel()
 	ctx, a := t.Context(), openOutbox(t, storetest.Isolated(t))
@@ -170,6 +171,7 @@ func TestPublishing(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestCompetingBrokersPublishEachRowOnceAndInOrder(t *testing.T) {
 	t.Parallel()
 	a := openOutbox(t, storetest.Isolated(t))

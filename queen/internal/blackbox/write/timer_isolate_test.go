@@ -11,6 +11,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestFailingPartitionDelaysNoOtherTimer(t *testing.T) {
 	t.Parallel()
 	for name, fault := range enginetest.PartitionFaults {

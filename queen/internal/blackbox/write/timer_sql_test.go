@@ -51,6 +51,7 @@ func TestRefusedTimerFromSQLStaysWithItsReason(t *testing.T) {
 	enginetest.UntilStored(t, e.Broker, "t", "1", 2)
 }
 
+//tier:gate
 func TestTimersHeldByAnOpenTransactionDelayNoOthers(t *testing.T) {
 	t.Parallel()
 	for name, call := range map[string]string{
@@ -75,6 +76,7 @@ func TestTimersHeldByAnOpenTransactionDelayNoOthers(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestRequestForAHeldTimerFailsWithTheCauseAndBlocksNoPush(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
@@ -101,6 +103,7 @@ func TestRequestForAHeldTimerFailsWithTheCauseAndBlocksNoPush(t *testing.T) {
 	e.Want(enginetest.Transact(t, e.Broker, both).Timers[1].Status, queen.TimerRescheduled)
 }
 
+//tier:gate
 func TestCancelFromSQLReportsWhetherItWon(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -27,6 +27,8 @@ func pending(t *testing.T, e *enginetest.Broker, queue string) []queen.PendingTi
 
 // Every timer becomes one message with its assigned id, never early, with any dedup
 // window.
+//
+//tier:gate
 func TestTimersFireOnceOnManyBrokers(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

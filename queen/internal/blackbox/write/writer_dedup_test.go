@@ -69,6 +69,8 @@ func (r *fixture) want(got queen.Pushed, status queen.PushStatus, original queen
 
 // Every edge case must give the same results with the dedup cache on, off and too small to
 // hold anything.
+//
+//tier:gate
 func TestDeduplicationEdgeCases(t *testing.T) {
 	t.Parallel()
 	runEdges(t, func(*queen.Config) {})

@@ -14,6 +14,8 @@ import (
 
 // A client sends its second batch before it learns that the first failed. If the second
 // were stored, the first would be out of order forever.
+//
+//tier:gate
 func TestABatchDoesNotOvertakeAFirstOneThatFailed(t *testing.T) {
 	t.Parallel()
 	for name, broken := range map[string]string{ // the table to remove for each failure

@@ -13,6 +13,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestAppendsTakeTheFastPathUnlessAnotherBrokerWrites(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))

@@ -90,6 +90,7 @@ var writePaths = map[string]func(unpolled, []queen.Message){
 	},
 }
 
+//tier:gate
 func TestRetriesAreDuplicatesAfterATopicGrows(t *testing.T) {
 	t.Parallel()
 	a, b := openUnpolled(t)
@@ -129,6 +130,7 @@ func TestRetriesAreDuplicatesAfterATopicGrows(t *testing.T) {
 	a.wantStored("results", 40)
 }
 
+//tier:gate
 func TestRetriesThatRaceGrowthAreStoredOnce(t *testing.T) {
 	t.Parallel()
 	a, b := openUnpolled(t)

@@ -50,6 +50,7 @@ func messagePaths(e enginetest.StoredLog) map[string]func(queue string, headers 
 	}
 }
 
+//tier:gate
 func TestEveryPathLimitsHeaders(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))

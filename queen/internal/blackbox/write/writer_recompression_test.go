@@ -16,6 +16,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestTopicsStoreBatchesInTheirOwnCodec(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))

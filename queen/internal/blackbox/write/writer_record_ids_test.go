@@ -96,6 +96,7 @@ func inEachMode(t *testing.T, f func(t *testing.T, r *fixture)) {
 	}
 }
 
+//tier:gate
 func TestRecordWhoseKeyIsStoredIsDropped(t *testing.T) {
 	t.Parallel()
 	inEachMode(t, func(t *testing.T, r *fixture) {
@@ -223,6 +224,7 @@ func TestBatchOfDuplicatesReturnsTheFirstOriginal(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestDuplicatesAreDroppedFromEveryCodec(t *testing.T) {
 	t.Parallel()
 	for _, codec := range logtest.AllCodecs {
@@ -252,6 +254,7 @@ func TestDuplicatesAreDroppedFromEveryCodec(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestBatchesInOneFlushDropEachOthersKeys(t *testing.T) {
 	t.Parallel()
 	inEachMode(t, func(t *testing.T, r *fixture) {
@@ -322,6 +325,7 @@ func TestKafkaAndHTTPShareIDs(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestTimeToLiveOfARecordOnlyShortens(t *testing.T) {
 	t.Parallel()
 	inEachMode(t, func(t *testing.T, r *fixture) {
@@ -365,6 +369,7 @@ func TestIDExpiresBeyondTheOffsetLimit(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestTwoBrokersStoreOneKeyOnce(t *testing.T) {
 	t.Parallel()
 	inEachMode(t, func(t *testing.T, r *fixture) {

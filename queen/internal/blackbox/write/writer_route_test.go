@@ -43,6 +43,7 @@ func TestDedupSourceAppliesToEveryWriteWithoutAnID(t *testing.T) {
 	a.Want(errors.Is(push("soon").Err, queen.ErrInvalidRecord), true)
 }
 
+//tier:gate
 func TestFirstPushWithAnIDGivesAnAutoCreatedTopicTheDefaultWindow(t *testing.T) {
 	t.Parallel()
 	a, b := openUnpolled(t)

@@ -12,6 +12,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestBrokerStampsBatchesOfALogAppendTimeTopic(t *testing.T) {
 	t.Parallel()
 	for _, codec := range logtest.AllCodecs {

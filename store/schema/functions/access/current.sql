@@ -24,8 +24,7 @@ CREATE TABLE access_users (
 -- SCRAM verifiers (RFC 5802). Passwords are not stored.
 CREATE TABLE scram_credentials (
     user_name text COLLATE "C" NOT NULL,
-    -- SHA-256, SHA-512
-    mechanism smallint NOT NULL,
+    mechanism smallint NOT NULL,  -- SHA-256, SHA-512
     salt bytea NOT NULL,
     iterations integer NOT NULL,
     stored_key bytea NOT NULL,

@@ -6,10 +6,8 @@ CREATE TABLE queues (
     id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
     name text COLLATE "C" NOT NULL,
     topic_id uuid NOT NULL DEFAULT gen_random_uuid(),
-    -- made by a Kafka client: a fixed set of partitions
-    fixed boolean NOT NULL,
-    -- how many there are: the next number
-    partitions integer NOT NULL DEFAULT 0,
+    fixed boolean NOT NULL,  -- made by a Kafka client: a fixed set of partitions
+    partitions integer NOT NULL DEFAULT 0,  -- how many there are: the next number
     dedup_window_seconds integer NOT NULL DEFAULT 3600,
     window_from text NOT NULL DEFAULT 'default'::text,
     max_message_bytes integer NOT NULL DEFAULT 1048588,
@@ -53,12 +51,9 @@ CREATE TABLE queues (
     namespace text COLLATE "C" NOT NULL DEFAULT ''::text,
     task text COLLATE "C" NOT NULL DEFAULT ''::text,
     created_at timestamptz NOT NULL DEFAULT clock_timestamp(),
-    -- tombstone: the name is free, the rows wait for the sweeper
-    deleted_at timestamptz,
-    -- the call that put it there
-    deleted_by uuid,
-    -- cluster.catalog_version of its last change
-    version bigint NOT NULL DEFAULT 0,
+    deleted_at timestamptz,  -- tombstone: the name is free, the rows wait for the sweeper
+    deleted_by uuid,  -- the call that put it there
+    version bigint NOT NULL DEFAULT 0,  -- cluster.catalog_version of its last change
     -- How often a group may receive a message before it is dead-lettered; 0 is unlimited.
     max_deliveries integer NOT NULL DEFAULT 0,
     -- Completing a message also completes the earlier messages of its batch.
@@ -110,18 +105,26 @@ CREATE TABLE queues (
     CHECK (window_from = ANY (ARRAY['default'::text, 'configured'::text, 'kafka'::text]))
 ) WITH (fillfactor=70);
 CREATE INDEX queues_compacted ON queues (id) WHERE cleanup_compact;
--- of all: an index without a row would need its first page for a tombstone
-CREATE INDEX queues_deleted ON queues (deleted_at);
+CREATE INDEX queues_deleted ON queues (deleted_at);  -- of all: an index without a row would need its first page for a tombstone
 CREATE UNIQUE INDEX queues_name ON queues (name) WHERE deleted_at IS NULL;
 CREATE INDEX queues_version ON queues (version);
-CREATE TRIGGER admit_write AFTER INSERT ON queues FOR EACH ROW WHEN (current_setting('queen.disk_guard'::text, true) = 'on'::text AND disk_space_is_limited('queen_wal_limit'::regclass)) EXECUTE FUNCTION await_disk_space();
-CREATE TRIGGER delete_kafka_subscriptions AFTER DELETE ON queues FOR EACH ROW EXECUTE FUNCTION delete_kafka_subscriptions();
-CREATE TRIGGER delete_large_queue_state AFTER DELETE ON queues FOR EACH ROW EXECUTE FUNCTION delete_large_queue_state();
-CREATE TRIGGER delete_lease_limits AFTER DELETE ON queues FOR EACH ROW EXECUTE FUNCTION delete_lease_limits();
-CREATE TRIGGER delete_mirror_state AFTER DELETE ON queues FOR EACH ROW EXECUTE FUNCTION delete_mirror_state();
-CREATE TRIGGER hold_retention AFTER UPDATE OF retention_ms, retention_bytes, retention_groups, delete_completed, retention_disabled, cleanup_delete ON queues FOR EACH ROW EXECUTE FUNCTION hold_retention();
+CREATE TRIGGER admit_write AFTER INSERT ON queues
+    FOR EACH ROW WHEN (current_setting('queen.disk_guard'::text, true) = 'on'::text AND disk_space_is_limited('queen_wal_limit'::regclass))
+    EXECUTE FUNCTION await_disk_space();
+CREATE TRIGGER delete_kafka_subscriptions AFTER DELETE ON queues
+    FOR EACH ROW EXECUTE FUNCTION delete_kafka_subscriptions();
+CREATE TRIGGER delete_large_queue_state AFTER DELETE ON queues
+    FOR EACH ROW EXECUTE FUNCTION delete_large_queue_state();
+CREATE TRIGGER delete_lease_limits AFTER DELETE ON queues
+    FOR EACH ROW EXECUTE FUNCTION delete_lease_limits();
+CREATE TRIGGER delete_mirror_state AFTER DELETE ON queues
+    FOR EACH ROW EXECUTE FUNCTION delete_mirror_state();
+CREATE TRIGGER hold_retention AFTER UPDATE OF retention_ms, retention_bytes, retention_groups, delete_completed, retention_disabled, cleanup_delete ON queues
+    FOR EACH ROW EXECUTE FUNCTION hold_retention();
 -- Leases are not recorded without a limit, so the rows from an earlier one are incomplete.
-CREATE TRIGGER restart_lease_limits AFTER UPDATE OF max_leased ON queues FOR EACH ROW WHEN (old.max_leased = 0 AND new.max_leased > 0) EXECUTE FUNCTION delete_lease_limits();
+CREATE TRIGGER restart_lease_limits AFTER UPDATE OF max_leased ON queues
+    FOR EACH ROW WHEN (old.max_leased = 0 AND new.max_leased > 0)
+    EXECUTE FUNCTION delete_lease_limits();
 
 -- topic_defaults, one row: the cluster-wide default of a topic config.
 -- Cluster-wide defaults for topics created through the Kafka API.
@@ -130,41 +133,38 @@ CREATE TRIGGER restart_lease_limits AFTER UPDATE OF max_leased ON queues FOR EAC
 -- code that enforces an option never reads this table. Writers of this table hold
 -- an EXCLUSIVE lock on queues.
 CREATE TABLE topic_defaults (
-    -- of the topic config, such as retention.ms
-    name text COLLATE "C" NOT NULL,
-    -- as it was set
-    value text NOT NULL,
-    -- the columns of queues that enforce the value
-    options jsonb NOT NULL,
-    -- the same columns at their built-in default
-    builtin jsonb NOT NULL,
+    name text COLLATE "C" NOT NULL,  -- of the topic config, such as retention.ms
+    value text NOT NULL,  -- as it was set
+    options jsonb NOT NULL,  -- the columns of queues that enforce the value
+    builtin jsonb NOT NULL,  -- the same columns at their built-in default
     CONSTRAINT topic_defaults_pkey PRIMARY KEY (name)
 );
 
 -- log_partitions, one row: a partition with its number, name and start offsets; an append locks it.
--- One row per partition. Append locks it and never updates it, so the row
--- stays one tuple whatever snapshots are open; only log start, the sidecar's
--- start and deletion change it.
 CREATE TABLE log_partitions (
     id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
     queue_id bigint NOT NULL,
     number integer NOT NULL,
     name text COLLATE "C" NOT NULL,
-    -- log start: lower offsets are gone
-    start_offset bigint NOT NULL DEFAULT 0,
-    -- lower offsets have no txns row any more
-    txns_start bigint NOT NULL DEFAULT 0,
+    start_offset bigint NOT NULL DEFAULT 0,  -- log start: lower offsets are gone
+    txns_start bigint NOT NULL DEFAULT 0,  -- lower offsets have no txns row any more
     created_at timestamptz NOT NULL DEFAULT clock_timestamp(),
     CONSTRAINT log_partitions_pkey PRIMARY KEY (id),
     CONSTRAINT log_partitions_queue_id_name_key UNIQUE (queue_id, name),
     CONSTRAINT log_partitions_queue_id_number_key UNIQUE (queue_id, number)
 ) WITH (fillfactor=50, autovacuum_vacuum_threshold=200, autovacuum_vacuum_scale_factor=0.02);
-CREATE TRIGGER admit_write AFTER INSERT ON log_partitions FOR EACH ROW WHEN (current_setting('queen.disk_guard'::text, true) = 'on'::text AND disk_space_is_limited('queen_wal_limit'::regclass) AND new.number > 0) EXECUTE FUNCTION await_disk_space();
-CREATE TRIGGER delete_merge_progress AFTER DELETE ON log_partitions FOR EACH ROW EXECUTE FUNCTION delete_merge_progress();
-CREATE TRIGGER delete_mirror_state AFTER DELETE ON log_partitions FOR EACH ROW EXECUTE FUNCTION delete_mirror_state();
+CREATE TRIGGER admit_write AFTER INSERT ON log_partitions
+    FOR EACH ROW WHEN (current_setting('queen.disk_guard'::text, true) = 'on'::text AND disk_space_is_limited('queen_wal_limit'::regclass) AND new.number > 0)
+    EXECUTE FUNCTION await_disk_space();
+CREATE TRIGGER delete_merge_progress AFTER DELETE ON log_partitions
+    FOR EACH ROW EXECUTE FUNCTION delete_merge_progress();
+CREATE TRIGGER delete_mirror_state AFTER DELETE ON log_partitions
+    FOR EACH ROW EXECUTE FUNCTION delete_mirror_state();
 -- A broker that was paused while the level rose takes the records in share_retries for finished. It
 -- must not raise the log start over them, or change their group's state.
-CREATE TRIGGER refuse_outdated_broker BEFORE UPDATE OF start_offset ON log_partitions FOR EACH STATEMENT WHEN (current_setting('queen.feature_level'::text, true) IS DISTINCT FROM '5'::text) EXECUTE FUNCTION refuse_outdated_broker();
+CREATE TRIGGER refuse_outdated_broker BEFORE UPDATE OF start_offset ON log_partitions
+    FOR EACH STATEMENT WHEN (current_setting('queen.feature_level'::text, true) IS DISTINCT FROM '5'::text)
+    EXECUTE FUNCTION refuse_outdated_broker();
 
 -- partition_floors, one row: the offset at which a queue's new partitions start, once idle ones were deleted.
 -- One row for each queue that has deleted a partition. It changes under the queue's row lock. The
@@ -172,12 +172,9 @@ CREATE TRIGGER refuse_outdated_broker BEFORE UPDATE OF start_offset ON log_parti
 -- an old snapshot keeps.
 CREATE TABLE partition_floors (
     queue_id bigint NOT NULL,
-    -- partition numbers so far
-    freed bigint NOT NULL,
-    -- of those, in the order in which they were freed
-    reused bigint NOT NULL,
-    -- above every offset of a deleted partition; new partitions start here
-    next_offset bigint NOT NULL,
+    freed bigint NOT NULL,  -- partition numbers so far
+    reused bigint NOT NULL,  -- of those, in the order in which they were freed
+    next_offset bigint NOT NULL,  -- above every offset of a deleted partition; new partitions start here
     CONSTRAINT partition_floors_pkey PRIMARY KEY (queue_id, freed, reused)
 );
 
@@ -187,10 +184,8 @@ CREATE TABLE partition_floors (
 CREATE TABLE partition_numbers (
     queue_id bigint NOT NULL,
     number integer NOT NULL,
-    -- the value of freed when it was last freed; it is free while that exceeds reused
-    freed_as bigint,
-    -- of its partition; 0 while it is free
-    first_offset bigint NOT NULL DEFAULT 0,
+    freed_as bigint,  -- the value of freed when it was last freed; it is free while that exceeds reused
+    first_offset bigint NOT NULL DEFAULT 0,  -- of its partition; 0 while it is free
     -- What its deleted partitions had received, so that a queue's totals do not fall.
     messages bigint NOT NULL DEFAULT 0,
     bytes bigint NOT NULL DEFAULT 0,

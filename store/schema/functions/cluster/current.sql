@@ -2,7 +2,6 @@
 -- README.md and the migrations, so they may name an older version of a function.
 
 -- cluster, one row: the database epoch, the catalog version and the feature level; the table has one row.
--- What belongs to the whole database. One row.
 CREATE TABLE cluster (
     one boolean NOT NULL DEFAULT true,
     cluster_id uuid NOT NULL DEFAULT gen_random_uuid(),
@@ -10,10 +9,8 @@ CREATE TABLE cluster (
     -- is raised when the incarnation changes (failover, restore), never lowered.
     system_identifier bigint NOT NULL DEFAULT 0,
     timeline bigint NOT NULL DEFAULT 0,
-    -- this very table, which a restored dump is not
-    home oid NOT NULL DEFAULT 0,
-    -- when its server was
-    started_at timestamptz NOT NULL DEFAULT '-infinity'::timestamptz,
+    home oid NOT NULL DEFAULT 0,  -- this very table, which a restored dump is not
+    started_at timestamptz NOT NULL DEFAULT '-infinity'::timestamptz,  -- when its server was
     epoch integer NOT NULL DEFAULT 0,
     -- Raised by every change of queues or partitions; polled by brokers.
     catalog_version bigint NOT NULL DEFAULT 1,
@@ -34,22 +31,30 @@ CREATE TABLE cluster (
     -- Their last heartbeats are copied with the data and may still be recent. So when the
     -- database turns out to be restored, promoted or restarted, it records the heartbeats that
     -- it started with. A broker is listed again as soon as it sends another one.
-    -- 'instance/beats'
-    inherited_heartbeats text[] NOT NULL DEFAULT '{}'::text[],
+    inherited_heartbeats text[] NOT NULL DEFAULT '{}'::text[],  -- 'instance/beats'
     -- Detects the same events on a server that denies its start time. See server_start_1.
     server_token bigint,
-    -- a database epoch
-    group_records_valid_from integer NOT NULL DEFAULT 0,
+    group_records_valid_from integer NOT NULL DEFAULT 0,  -- a database epoch
     CONSTRAINT cluster_pkey PRIMARY KEY (one),
     CHECK (one)
 );
-CREATE TRIGGER advance_id_sequences AFTER UPDATE OF epoch ON cluster FOR EACH ROW WHEN (new.epoch > GREATEST(old.epoch, 1)) EXECUTE FUNCTION advance_id_sequences();
-CREATE TRIGGER advance_outbox_sequence AFTER UPDATE OF epoch ON cluster FOR EACH ROW WHEN (new.epoch > old.epoch) EXECUTE FUNCTION advance_outbox_sequence();
-CREATE TRIGGER invalidate_group_records AFTER UPDATE OF epoch ON cluster FOR EACH ROW WHEN (new.system_identifier <> old.system_identifier OR new.timeline <> old.timeline OR new.home <> old.home OR new.started_at = old.started_at AND new.epoch <> old.epoch) EXECUTE FUNCTION invalidate_group_records();
+CREATE TRIGGER advance_id_sequences AFTER UPDATE OF epoch ON cluster
+    FOR EACH ROW WHEN (new.epoch > GREATEST(old.epoch, 1))
+    EXECUTE FUNCTION advance_id_sequences();
+CREATE TRIGGER advance_outbox_sequence AFTER UPDATE OF epoch ON cluster
+    FOR EACH ROW WHEN (new.epoch > old.epoch)
+    EXECUTE FUNCTION advance_outbox_sequence();
+CREATE TRIGGER invalidate_group_records AFTER UPDATE OF epoch ON cluster
+    FOR EACH ROW WHEN (new.system_identifier <> old.system_identifier OR new.timeline <> old.timeline OR new.home <> old.home OR new.started_at = old.started_at AND new.epoch <> old.epoch)
+    EXECUTE FUNCTION invalidate_group_records();
 -- This must be an AFTER trigger. With a BEFORE trigger on cluster, concurrent calls of
 -- incarnation_observe_1 each start an epoch of their own.
-CREATE TRIGGER record_inherited_heartbeats AFTER UPDATE OF epoch ON cluster FOR EACH ROW WHEN (new.system_identifier <> old.system_identifier OR new.timeline <> old.timeline OR new.home <> old.home OR new.started_at <> old.started_at) EXECUTE FUNCTION record_inherited_heartbeats();
-CREATE TRIGGER restart_foreign_checkpoints AFTER UPDATE OF epoch ON cluster FOR EACH ROW WHEN (new.epoch > old.epoch) EXECUTE FUNCTION restart_foreign_checkpoints();
+CREATE TRIGGER record_inherited_heartbeats AFTER UPDATE OF epoch ON cluster
+    FOR EACH ROW WHEN (new.system_identifier <> old.system_identifier OR new.timeline <> old.timeline OR new.home <> old.home OR new.started_at <> old.started_at)
+    EXECUTE FUNCTION record_inherited_heartbeats();
+CREATE TRIGGER restart_foreign_checkpoints AFTER UPDATE OF epoch ON cluster
+    FOR EACH ROW WHEN (new.epoch > old.epoch)
+    EXECUTE FUNCTION restart_foreign_checkpoints();
 
 -- epoch_marker, one row: the sign that no crash recovery has run in this database epoch; the table is unlogged.
 -- One row for as long as the current database epoch holds. PostgreSQL empties an unlogged table in
@@ -61,40 +66,33 @@ CREATE UNLOGGED TABLE epoch_marker (
 );
 
 -- brokers, one row: a broker's id, process, address and last heartbeat.
--- Live brokers. instance tells a restarted process from its predecessor.
 CREATE TABLE brokers (
     id integer NOT NULL,
     instance uuid NOT NULL,
-    -- as clients reach it
-    host text NOT NULL,
+    host text NOT NULL,  -- as clients reach it
     port integer NOT NULL,
-    -- host:port, as other brokers reach it; empty: they do not
-    peer_addr text NOT NULL,
+    peer_addr text NOT NULL,  -- host:port, as other brokers reach it; empty: they do not
     version text NOT NULL,
-    -- the numbered functions it calls; migrate drops what nobody calls
-    functions text[] NOT NULL,
+    functions text[] NOT NULL,  -- the numbered functions it calls; migrate drops what nobody calls
     started_at timestamptz NOT NULL DEFAULT clock_timestamp(),
     heartbeat_at timestamptz NOT NULL DEFAULT clock_timestamp(),
-    -- of this instance: by them it knows the database again
-    beats bigint NOT NULL DEFAULT 0,
+    beats bigint NOT NULL DEFAULT 0,  -- of this instance: by them it knows the database again
     CONSTRAINT brokers_pkey PRIMARY KEY (id),
     CHECK (id >= 0)
 );
 -- The condition is needed after ENABLE TRIGGER ALL, which makes this an ordinary trigger.
-CREATE TRIGGER end_epoch AFTER INSERT OR DELETE OR UPDATE ON brokers FOR EACH ROW WHEN (current_setting('session_replication_role'::text) = 'replica'::text) EXECUTE FUNCTION end_epoch();
+CREATE TRIGGER end_epoch AFTER INSERT OR DELETE OR UPDATE ON brokers
+    FOR EACH ROW WHEN (current_setting('session_replication_role'::text) = 'replica'::text)
+    EXECUTE FUNCTION end_epoch();
 ALTER TABLE brokers ENABLE REPLICA TRIGGER end_epoch;
 -- Registration and heartbeats. A row trigger runs once the row is locked, so it sees
 -- a level that was raised while it waited.
-CREATE TRIGGER refuse_outdated_broker BEFORE INSERT OR UPDATE ON brokers FOR EACH ROW EXECUTE FUNCTION refuse_outdated_broker();
+CREATE TRIGGER refuse_outdated_broker BEFORE INSERT OR UPDATE ON brokers
+    FOR EACH ROW EXECUTE FUNCTION refuse_outdated_broker();
 
 -- calls, one row: the result of a call id, for its retries; it is kept for 900 s.
--- What became of calls that no id base makes repeatable: acks, keys and values,
--- transactions, changes of queues, deletions of positions. A row is written with the call's other writes, so that a repeat
--- of it (a lost answer, a slow first attempt) takes effect once and is answered
--- like the first. Kept 900 s.
 CREATE TABLE calls (
-    -- UUIDv7, so that the key grows at its end
-    id uuid NOT NULL,
+    id uuid NOT NULL,  -- UUIDv7, so that the key grows at its end
     called_at timestamptz NOT NULL DEFAULT clock_timestamp(),
     answer jsonb NOT NULL,
     CONSTRAINT calls_pkey PRIMARY KEY (id)

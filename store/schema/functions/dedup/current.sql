@@ -2,9 +2,6 @@
 -- README.md and the migrations, so they may name an older version of a function.
 
 -- log_runs, one row: a sorted run of a partition's id hashes.
--- Sorted runs of the sidecar's hashes, so that a probe of a large span need not
--- read it. Derived: dropping them changes no verdict, only its cost. Between the
--- runs of a partition lies nothing but what was purged.
 CREATE TABLE log_runs (
     partition_id bigint NOT NULL,
     last_offset bigint NOT NULL,
@@ -16,17 +13,10 @@ CREATE TABLE log_runs (
 );
 
 -- log_run_blocks, one row: a block of the entries of such a run.
--- A run's entries in ascending order, some to a row: small enough to stay in line. The
--- upper half of an entry is the key, the first 32 bits of a hash, the lower the offset,
--- counted from the run's first_offset. All keys are equally probable, so a key says which of
--- the run's blocks it is in: of two, the second has those from 0 on. One without
--- entries has no row.
 CREATE TABLE log_run_blocks (
     partition_id bigint NOT NULL,
-    -- of the run
-    last_offset bigint NOT NULL,
-    -- from 0
-    block integer NOT NULL,
+    last_offset bigint NOT NULL,  -- of the run
+    block integer NOT NULL,  -- from 0
     entries bigint[] NOT NULL,
     CONSTRAINT log_run_blocks_pkey PRIMARY KEY (partition_id, last_offset, block)
 );
@@ -41,8 +31,7 @@ CREATE TABLE dedup_index (
     hash uuid NOT NULL,
     partition_id bigint NOT NULL,
     record_offset bigint NOT NULL,
-    -- as created_at in log_txns
-    stored_at timestamptz NOT NULL,
+    stored_at timestamptz NOT NULL,  -- as created_at in log_txns
     CONSTRAINT dedup_index_pkey PRIMARY KEY (queue_id, hash)
 ) WITH (autovacuum_vacuum_scale_factor=0.1, autovacuum_vacuum_cost_delay=0);
 -- The ids of one append share an entry, so this index is small.
@@ -68,8 +57,7 @@ CREATE TYPE dedup_original AS (
     record_offset bigint,
     id_hi bigint,
     id_lo bigint,
-    -- its producer, while its transaction is open
-    holder bigint
+    holder bigint  -- its producer, while its transaction is open
 );
 
 CREATE FUNCTION add_aborted_ids()

@@ -8,12 +8,9 @@
 CREATE TABLE group_checkpoints (
     queue_id bigint NOT NULL,
     group_name text COLLATE "C" NOT NULL,
-    -- see checkpoint_basis_1
-    basis text NOT NULL,
-    -- it has passed the entries of the transactions that are visible in it
-    feed_position pg_snapshot NOT NULL,
-    -- null once all partitions have been scanned
-    scan_from integer,
+    basis text NOT NULL,  -- see checkpoint_basis_1
+    feed_position pg_snapshot NOT NULL,  -- it has passed the entries of the transactions that are visible in it
+    scan_from integer,  -- null once all partitions have been scanned
     CONSTRAINT group_checkpoints_pkey PRIMARY KEY (queue_id, group_name)
 ) WITH (fillfactor=50);
 
@@ -36,13 +33,10 @@ CREATE TABLE unfinished_partitions (
 -- How far a queue's writes have been turned into tasks.
 CREATE TABLE block_checkpoints (
     queue_id bigint NOT NULL,
-    -- see blocks_advance_1
-    basis text NOT NULL,
+    basis text NOT NULL,  -- see blocks_advance_1
     feed_position pg_snapshot NOT NULL,
-    -- the blocks below it have tasks
-    end_block integer NOT NULL,
-    -- the next one to be visited although nothing is known to have changed
-    recheck_block integer NOT NULL,
+    end_block integer NOT NULL,  -- the blocks below it have tasks
+    recheck_block integer NOT NULL,  -- the next one to be visited although nothing is known to have changed
     rechecked_at timestamptz NOT NULL,
     CONSTRAINT block_checkpoints_pkey PRIMARY KEY (queue_id)
 ) WITH (fillfactor=50);
@@ -51,17 +45,12 @@ CREATE TABLE block_checkpoints (
 -- When each kind of work is next due in a block.
 CREATE TABLE block_tasks (
     queue_id bigint NOT NULL,
-    -- see store.BlockTask
-    task text COLLATE "C" NOT NULL,
+    task text COLLATE "C" NOT NULL,  -- see store.BlockTask
     block integer NOT NULL,
-    -- infinity: not until something changes
-    due_at timestamptz NOT NULL,
-    -- when a partition was last written or consumed
-    changed_at timestamptz NOT NULL,
-    -- such partitions since the last visit, at most 250
-    changes integer NOT NULL,
-    -- raised by each change of due_at
-    version bigint NOT NULL DEFAULT 0,
+    due_at timestamptz NOT NULL,  -- infinity: not until something changes
+    changed_at timestamptz NOT NULL,  -- when a partition was last written or consumed
+    changes integer NOT NULL,  -- such partitions since the last visit, at most 250
+    version bigint NOT NULL DEFAULT 0,  -- raised by each change of due_at
     CONSTRAINT block_tasks_pkey PRIMARY KEY (queue_id, task, block)
 ) WITH (autovacuum_vacuum_threshold=1000, autovacuum_vacuum_scale_factor=0.02);
 CREATE INDEX block_tasks_changed ON block_tasks (queue_id, task, due_at, block) WHERE changes > 0;
@@ -72,14 +61,10 @@ CREATE INDEX block_tasks_due ON block_tasks (queue_id, task, due_at, block);
 CREATE TABLE block_counts (
     queue_id bigint NOT NULL,
     block integer NOT NULL,
-    -- empty: the block itself, and any group without a row
-    group_name text COLLATE "C" NOT NULL,
-    -- of the task that counted
-    version bigint NOT NULL,
-    -- a hash of the names and subscriptions in the block's rows
-    group_set bigint NOT NULL,
-    -- the version of the group's subscription, if it had one
-    subscription xid,
+    group_name text COLLATE "C" NOT NULL,  -- empty: the block itself, and any group without a row
+    version bigint NOT NULL,  -- of the task that counted
+    group_set bigint NOT NULL,  -- a hash of the names and subscriptions in the block's rows
+    subscription xid,  -- the version of the group's subscription, if it had one
     kind text NOT NULL,
     partitions integer NOT NULL,
     positions integer NOT NULL,

@@ -2,36 +2,32 @@
 -- README.md and the migrations, so they may name an older version of a function.
 
 -- subscriptions, one row: the kind, start and pause of an HTTP group or share group in a queue.
--- Where a native group begins in the partitions of a queue it has no position
--- in: with what is stored after created_at, which is −infinity for everything. The
--- group's first request says it. Partitions born later start at 0.
 CREATE TABLE subscriptions (
     queue_id bigint NOT NULL,
     group_name text COLLATE "C" NOT NULL,
     created_at timestamptz NOT NULL DEFAULT clock_timestamp(),
     -- An ordered group has cursors. The kinds 'unordered' and 'share' use the tables above.
     kind text NOT NULL DEFAULT 'ordered'::text,
-    -- while it is set, the group gets no new lease in the queue
-    paused_at timestamptz,
+    paused_at timestamptz,  -- while it is set, the group gets no new lease in the queue
     CONSTRAINT subscriptions_pkey PRIMARY KEY (queue_id, group_name)
 );
 CREATE INDEX subscriptions_group ON subscriptions (group_name, queue_id);
 CREATE INDEX subscriptions_paused ON subscriptions (queue_id, group_name) WHERE paused_at IS NOT NULL;
-CREATE TRIGGER await_first_pops BEFORE UPDATE ON subscriptions FOR EACH ROW EXECUTE FUNCTION await_first_pops();
-CREATE TRIGGER hold_retention AFTER INSERT OR UPDATE ON subscriptions FOR EACH ROW EXECUTE FUNCTION hold_retention();
+CREATE TRIGGER await_first_pops BEFORE UPDATE ON subscriptions
+    FOR EACH ROW EXECUTE FUNCTION await_first_pops();
+CREATE TRIGGER hold_retention AFTER INSERT OR UPDATE ON subscriptions
+    FOR EACH ROW EXECUTE FUNCTION hold_retention();
 
 -- pending_subscriptions, one row: a group's start in queues that do not exist yet.
 -- A group that has asked for new messages only, from queues that may not exist yet. It starts at
 -- since in those queues, so it gets their first messages.
 CREATE TABLE pending_subscriptions (
     group_name text COLLATE "C" NOT NULL,
-    -- empty: all queues with the labels
-    queue_name text COLLATE "C" NOT NULL,
+    queue_name text COLLATE "C" NOT NULL,  -- empty: all queues with the labels
     namespace text COLLATE "C" NOT NULL,
     task text COLLATE "C" NOT NULL,
     since timestamptz NOT NULL,
-    -- a pop after this time moves expires_at
-    renew_at timestamptz NOT NULL,
+    renew_at timestamptz NOT NULL,  -- a pop after this time moves expires_at
     expires_at timestamptz NOT NULL,
     CONSTRAINT pending_subscriptions_pkey PRIMARY KEY (group_name, queue_name, namespace, task)
 );
@@ -60,15 +56,12 @@ CREATE TABLE kafka_subscriptions (
     -- The queue's highest partition id when the group began to read, or 0. A queue's partitions are
     -- created under its row lock, so later ones have higher ids.
     last_partition bigint NOT NULL,
-    -- when a member last began to read
-    joined_at timestamptz NOT NULL DEFAULT clock_timestamp(),
+    joined_at timestamptz NOT NULL DEFAULT clock_timestamp(),  -- when a member last began to read
     CONSTRAINT kafka_subscriptions_pkey PRIMARY KEY (queue_id, group_name, id)
 ) WITH (fillfactor=70);
 CREATE INDEX kafka_subscriptions_group ON kafka_subscriptions (group_name, queue_id);
 
 -- group_activity, one row: when a group last had members.
--- When a group's coordinator last knew members in it: positions that Kafka
--- clients committed expire after that.
 CREATE TABLE group_activity (
     group_name text COLLATE "C" NOT NULL,
     seen_at timestamptz NOT NULL,
@@ -82,8 +75,7 @@ CREATE TABLE group_activity (
 -- Writers hold the row of cluster, whose catalog version tells brokers of the change.
 CREATE TABLE group_configs (
     group_name text COLLATE "C" NOT NULL,
-    -- text values by config name
-    configs jsonb NOT NULL,
+    configs jsonb NOT NULL,  -- text values by config name
     CONSTRAINT group_configs_pkey PRIMARY KEY (group_name),
     CHECK (configs <> '{}'::jsonb)
 );
@@ -93,40 +85,35 @@ CREATE TABLE group_configs (
 --
 -- Writers hold the row of cluster, whose catalog version tells brokers of the change.
 CREATE TABLE group_config_bounds (
-    -- of the broker config, such as group.share.min.record.lock.duration.ms
-    name text COLLATE "C" NOT NULL,
+    name text COLLATE "C" NOT NULL,  -- of the broker config, such as group.share.min.record.lock.duration.ms
     value text NOT NULL,
     CONSTRAINT group_config_bounds_pkey PRIMARY KEY (name)
 );
 
 -- group_slots, one row: a coordinator slot, with its owner and epoch.
--- Who coordinates consumer groups: a group belongs to a slot by the hash of its
--- name, a slot to a process. It is that process's as long as its row in brokers
--- has a fresh heartbeat; then whoever takes it raises the epoch, and what the one
--- before still writes under its epoch is refused.
 CREATE TABLE group_slots (
     slot integer NOT NULL,
-    -- brokers.instance; NULL: nobody's
-    owner uuid,
-    -- how often it changed hands
-    epoch bigint NOT NULL DEFAULT 0,
+    owner uuid,  -- brokers.instance; NULL: nobody's
+    epoch bigint NOT NULL DEFAULT 0,  -- how often it changed hands
     -- Records are stale if they were written before either of these epochs: clients may have
     -- seen a later state. Stale records would bring back expelled members and fence live ones.
-    -- a slot epoch
-    records_valid_from bigint NOT NULL DEFAULT 0,
+    records_valid_from bigint NOT NULL DEFAULT 0,  -- a slot epoch
     CONSTRAINT group_slots_pkey PRIMARY KEY (slot),
     CHECK (slot >= 0 AND slot <= 63)
 ) WITH (fillfactor=50);
-CREATE TRIGGER invalidate_slot_records BEFORE UPDATE OF owner ON group_slots FOR EACH ROW WHEN (new.owner IS NOT NULL) EXECUTE FUNCTION invalidate_slot_records();
-CREATE TRIGGER skip_owner_without_address BEFORE UPDATE OF owner ON group_slots FOR EACH ROW WHEN (new.owner IS NOT NULL) EXECUTE FUNCTION skip_owner_without_address();
+CREATE TRIGGER invalidate_slot_records BEFORE UPDATE OF owner ON group_slots
+    FOR EACH ROW WHEN (new.owner IS NOT NULL)
+    EXECUTE FUNCTION invalidate_slot_records();
+CREATE TRIGGER skip_owner_without_address BEFORE UPDATE OF owner ON group_slots
+    FOR EACH ROW WHEN (new.owner IS NOT NULL)
+    EXECUTE FUNCTION skip_owner_without_address();
 
 -- group_records, one row: the state of a Kafka group, or of one of its members.
 -- One row per member and a few per group, so that a change rewrites only the rows that it
 -- affects. The Kafka listener defines the keys and values.
 CREATE TABLE group_records (
     slot integer NOT NULL,
-    -- may contain NUL
-    group_id bytea NOT NULL,
+    group_id bytea NOT NULL,  -- may contain NUL
     key bigint NOT NULL,
     value bytea NOT NULL,
     CONSTRAINT group_records_pkey PRIMARY KEY (slot, group_id, key)
@@ -137,8 +124,7 @@ CREATE TABLE group_records (
 -- because updating that row would block offset commits.
 CREATE TABLE group_record_writes (
     slot integer NOT NULL,
-    -- the number of writes
-    version bigint NOT NULL DEFAULT 0,
+    version bigint NOT NULL DEFAULT 0,  -- the number of writes
     slot_epoch bigint NOT NULL DEFAULT 0,
     serial bigint NOT NULL DEFAULT 0,
     database_epoch integer NOT NULL DEFAULT 0,

@@ -2,18 +2,14 @@
 -- README.md and the migrations, so they may name an older version of a function.
 
 -- dead_letters, one row: a message that a group has given up, with the reason.
--- Messages a group gave up on. The segment that holds one is kept beside, so that
--- retention of the log takes none of them.
 CREATE TABLE dead_letters (
     id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
     queue_id bigint NOT NULL,
     partition_id bigint NOT NULL,
     group_name text COLLATE "C" NOT NULL,
     record_offset bigint NOT NULL,
-    -- in dead_segments; null: its bytes were gone already
-    segment_end bigint,
-    -- that were counted
-    failures integer NOT NULL,
+    segment_end bigint,  -- in dead_segments; null: its bytes were gone already
+    failures integer NOT NULL,  -- that were counted
     reason text NOT NULL,
     died_at timestamptz NOT NULL,
     -- claim_2 can dead-letter an offset that no consumer saw. This result of aborted_transactions
@@ -29,7 +25,8 @@ CREATE INDEX dead_letters_pending ON dead_letters (partition_id, group_name, rec
 CREATE INDEX dead_letters_place ON dead_letters (partition_id, record_offset);
 CREATE INDEX dead_letters_queue ON dead_letters (queue_id, id);
 CREATE INDEX dead_letters_segment ON dead_letters (partition_id, segment_end);
-CREATE TRIGGER inherit_replayed_segment BEFORE INSERT ON dead_letters FOR EACH ROW EXECUTE FUNCTION inherit_replayed_segment();
+CREATE TRIGGER inherit_replayed_segment BEFORE INSERT ON dead_letters
+    FOR EACH ROW EXECUTE FUNCTION inherit_replayed_segment();
 
 -- dead_segments, one row: a copy of a segment that has dead letters.
 CREATE TABLE dead_segments (
@@ -48,19 +45,18 @@ CREATE TABLE dead_segments (
     CONSTRAINT dead_segments_pkey PRIMARY KEY (partition_id, end_offset)
 );
 ALTER TABLE dead_segments ALTER data SET STORAGE EXTERNAL;
-CREATE TRIGGER track_object_references AFTER INSERT OR DELETE OR UPDATE OF data ON dead_segments FOR EACH ROW EXECUTE FUNCTION track_object_references();
+CREATE TRIGGER track_object_references AFTER INSERT OR DELETE OR UPDATE OF data ON dead_segments
+    FOR EACH ROW EXECUTE FUNCTION track_object_references();
 
 -- canceled_deliveries, one row: a job that was canceled while a lease or a member held it.
 -- The messages that were canceled while a consumer held them. Its later ack is refused without
 -- affecting its other messages. A row is deleted by that ack, or by another cancellation a day later.
 CREATE TABLE canceled_deliveries (
-    -- a lease id, or the id of a share group's member
-    holder text COLLATE "C" NOT NULL,
+    holder text COLLATE "C" NOT NULL,  -- a lease id, or the id of a share group's member
     partition_id bigint NOT NULL,
     group_name text COLLATE "C" NOT NULL,
     record_offset bigint NOT NULL,
-    -- by which an ack names it
-    message_id bytea NOT NULL,
+    message_id bytea NOT NULL,  -- by which an ack names it
     canceled_at timestamptz NOT NULL DEFAULT clock_timestamp(),
     CONSTRAINT canceled_deliveries_pkey PRIMARY KEY (holder, partition_id, group_name, record_offset)
 );
@@ -71,8 +67,7 @@ CREATE INDEX canceled_deliveries_expiry ON canceled_deliveries (canceled_at);
 CREATE TABLE lease_limits (
     queue_id bigint NOT NULL,
     group_name text COLLATE "C" NOT NULL,
-    -- they hold all of the group's leases; null until these have been searched for
-    partitions bigint[],
+    partitions bigint[],  -- they hold all of the group's leases; null until these have been searched for
     CONSTRAINT lease_limits_pkey PRIMARY KEY (queue_id, group_name)
 ) WITH (fillfactor=50);
 

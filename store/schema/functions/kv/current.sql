@@ -5,17 +5,16 @@
 CREATE TABLE kv (
     ns text COLLATE "C" NOT NULL,
     key text COLLATE "C" NOT NULL,
-    -- JSON, as it was sent
-    value text NOT NULL,
-    -- 0 within a call: locked, not there yet
-    version bigint NOT NULL,
-    -- infinity: never
-    expires_at timestamptz NOT NULL,
+    value text NOT NULL,  -- JSON, as it was sent
+    version bigint NOT NULL,  -- 0 within a call: locked, not there yet
+    expires_at timestamptz NOT NULL,  -- infinity: never
     updated_at timestamptz NOT NULL,
     CONSTRAINT kv_pkey PRIMARY KEY (ns, key)
 );
 CREATE INDEX kv_expires ON kv (expires_at) WHERE expires_at < 'infinity'::timestamptz;
-CREATE TRIGGER admit_write BEFORE UPDATE ON kv FOR EACH ROW WHEN (current_setting('queen.disk_guard'::text, true) = 'on'::text AND disk_space_is_limited('queen_wal_limit'::regclass)) EXECUTE FUNCTION await_disk_space();
+CREATE TRIGGER admit_write BEFORE UPDATE ON kv
+    FOR EACH ROW WHEN (current_setting('queen.disk_guard'::text, true) = 'on'::text AND disk_space_is_limited('queen_wal_limit'::regclass))
+    EXECUTE FUNCTION await_disk_space();
 
 -- Keys and values. A version is never given twice, so that a key that was deleted
 -- or has expired cannot meet a version its earlier holder still carries.

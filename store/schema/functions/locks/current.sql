@@ -25,19 +25,14 @@ CREATE TABLE share_progress (
     partition_id bigint NOT NULL,
     group_name text COLLATE "C" NOT NULL,
     version bigint NOT NULL DEFAULT 1,
-    -- new after each reset
-    reset_id uuid NOT NULL DEFAULT gen_random_uuid(),
-    -- the first offset never acquired
-    next_offset bigint NOT NULL,
+    reset_id uuid NOT NULL DEFAULT gen_random_uuid(),  -- new after each reset
+    next_offset bigint NOT NULL,  -- the first offset never acquired
     acked_at timestamptz NOT NULL DEFAULT clock_timestamp(),
     -- A summary of the ranges, written by share_save_1.
-    -- the lowest offset in a range, else next_offset
-    start_offset bigint NOT NULL,
-    -- offsets in ranges
-    unfinished bigint NOT NULL DEFAULT 0,
+    start_offset bigint NOT NULL,  -- the lowest offset in a range, else next_offset
+    unfinished bigint NOT NULL DEFAULT 0,  -- offsets in ranges
     rejected bigint NOT NULL DEFAULT 0,
-    -- the earliest of the ranges
-    due_at timestamptz,
+    due_at timestamptz,  -- the earliest of the ranges
     -- A summary of share_retries, written by share_retries_save_1: the count, the earliest due_at
     -- and the lowest offset. The other columns do not include these records.
     retries bigint NOT NULL DEFAULT 0,
@@ -51,15 +46,26 @@ CREATE TABLE share_progress (
     skipped_for uuid,
     CONSTRAINT share_progress_pkey PRIMARY KEY (partition_id, group_name, version)
 );
-CREATE CONSTRAINT TRIGGER cancel_retries_on_delete AFTER DELETE ON share_progress DEFERRABLE INITIALLY DEFERRED FOR EACH ROW WHEN (old.retries > 0 OR old.replayed) EXECUTE FUNCTION cancel_share_retries();
+CREATE CONSTRAINT TRIGGER cancel_retries_on_delete AFTER DELETE ON share_progress DEFERRABLE INITIALLY DEFERRED
+    FOR EACH ROW WHEN (old.retries > 0 OR old.replayed)
+    EXECUTE FUNCTION cancel_share_retries();
 -- They run at the commit, after the reset has stored the letters of rejected records. So they lock
 -- letters after dead_segments. That can deadlock with a purge that raced the replay, and one of the two fails.
-CREATE CONSTRAINT TRIGGER cancel_retries_on_reset AFTER UPDATE ON share_progress DEFERRABLE INITIALLY DEFERRED FOR EACH ROW WHEN (old.reset_id <> new.reset_id) EXECUTE FUNCTION cancel_share_retries();
-CREATE TRIGGER hold_retention AFTER UPDATE OF reset_id ON share_progress FOR EACH ROW WHEN (new.reset_id <> old.reset_id) EXECUTE FUNCTION hold_retention();
-CREATE TRIGGER record_deleted_progress AFTER DELETE ON share_progress FOR EACH ROW EXECUTE FUNCTION record_unfinished();
+CREATE CONSTRAINT TRIGGER cancel_retries_on_reset AFTER UPDATE ON share_progress DEFERRABLE INITIALLY DEFERRED
+    FOR EACH ROW WHEN (old.reset_id <> new.reset_id)
+    EXECUTE FUNCTION cancel_share_retries();
+CREATE TRIGGER hold_retention AFTER UPDATE OF reset_id ON share_progress
+    FOR EACH ROW WHEN (new.reset_id <> old.reset_id)
+    EXECUTE FUNCTION hold_retention();
+CREATE TRIGGER record_deleted_progress AFTER DELETE ON share_progress
+    FOR EACH ROW EXECUTE FUNCTION record_unfinished();
 -- A partition with ranges is due at all times, so an ordinary failure needs no row.
-CREATE TRIGGER record_moved_progress AFTER UPDATE OF reset_id, retry_at ON share_progress FOR EACH ROW WHEN (new.reset_id <> old.reset_id OR old.unfinished = 0 AND new.retry_at < COALESCE(old.retry_at, 'infinity'::timestamptz)) EXECUTE FUNCTION record_unfinished();
-CREATE TRIGGER refuse_outdated_broker BEFORE UPDATE ON share_progress FOR EACH STATEMENT WHEN (current_setting('queen.feature_level'::text, true) IS DISTINCT FROM '5'::text) EXECUTE FUNCTION refuse_outdated_broker();
+CREATE TRIGGER record_moved_progress AFTER UPDATE OF reset_id, retry_at ON share_progress
+    FOR EACH ROW WHEN (new.reset_id <> old.reset_id OR old.unfinished = 0 AND new.retry_at < COALESCE(old.retry_at, 'infinity'::timestamptz))
+    EXECUTE FUNCTION record_unfinished();
+CREATE TRIGGER refuse_outdated_broker BEFORE UPDATE ON share_progress
+    FOR EACH STATEMENT WHEN (current_setting('queen.feature_level'::text, true) IS DISTINCT FROM '5'::text)
+    EXECUTE FUNCTION refuse_outdated_broker();
 
 -- share_ranges, one row: a range of a group's unfinished records, with their lock and delivery count.
 -- Unfinished records. An offset below next_offset without a range is finished, and ranges
@@ -69,23 +75,16 @@ CREATE TABLE share_ranges (
     group_name text COLLATE "C" NOT NULL,
     last_offset bigint NOT NULL,
     first_offset bigint NOT NULL,
-    -- available, acquired or rejected
-    state text NOT NULL,
-    -- the end of the lock or of the retry delay; null if rejected
-    due_at timestamptz,
-    -- the latest holder: a Kafka member id or a lease id
-    member text NOT NULL,
+    state text NOT NULL,  -- available, acquired or rejected
+    due_at timestamptz,  -- the end of the lock or of the retry delay; null if rejected
+    member text NOT NULL,  -- the latest holder: a Kafka member id or a lease id
     session uuid NOT NULL,
     deliveries integer NOT NULL,
-    -- reported by HTTP consumers; null in a share group
-    failures integer,
-    -- the latest delivery reached the limit
-    last_attempt boolean NOT NULL,
-    -- if false, a rejected record is skipped
-    dead_letter boolean NOT NULL,
+    failures integer,  -- reported by HTTP consumers; null in a share group
+    last_attempt boolean NOT NULL,  -- the latest delivery reached the limit
+    dead_letter boolean NOT NULL,  -- if false, a rejected record is skipped
     reason text,
-    -- set if the records' transaction may be open or aborted
-    producer_id bigint,
+    producer_id bigint,  -- set if the records' transaction may be open or aborted
     -- The end of the latest retry delay, or the time of the replay.
     ready_at timestamptz,
     -- Set for a replayed record, which is alone in its range. It is read from this key of

@@ -2,21 +2,16 @@
 -- README.md and the migrations, so they may name an older version of a function.
 
 -- log_segments, one row: the record batches of one flush, by partition and end offset.
--- The log: one row per flush of a partition, its record batches as served or packed.
 CREATE TABLE log_segments (
     partition_id bigint NOT NULL,
-    -- the last offset, inclusive
-    end_offset bigint NOT NULL,
+    end_offset bigint NOT NULL,  -- the last offset, inclusive
     base_offset bigint NOT NULL,
     created_at timestamptz NOT NULL,
-    -- running maximum over the partition, ms: monotone, so time is found by bisection
-    max_timestamp bigint NOT NULL,
+    max_timestamp bigint NOT NULL,  -- running maximum over the partition, ms: monotone, so time is found by bisection
     leader_epoch integer NOT NULL,
     records integer NOT NULL,
-    -- bytes as served
-    size integer NOT NULL,
-    -- versioned, see queen/segment.go
-    header bytea NOT NULL,
+    size integer NOT NULL,  -- bytes as served
+    header bytea NOT NULL,  -- versioned, see queen/segment.go
     data bytea NOT NULL,
     -- Running sum of the sizes written to the partition, this one included. It
     -- counts what was removed since, so differences are found by two looks.
@@ -28,20 +23,30 @@ CREATE TABLE log_segments (
     CONSTRAINT log_segments_pkey PRIMARY KEY (partition_id, end_offset)
 ) WITH (toast.autovacuum_vacuum_insert_threshold=-1);
 ALTER TABLE log_segments ALTER data SET STORAGE EXTERNAL;
-CREATE TRIGGER add_object_reference AFTER INSERT ON log_segments FOR EACH ROW WHEN (substr(new.header, 1, 2) = '\x0301'::bytea) EXECUTE FUNCTION track_object_references();
-CREATE TRIGGER admit_cleanup BEFORE DELETE OR UPDATE ON log_segments FOR EACH STATEMENT WHEN (current_setting('queen.disk_guard'::text, true) = 'on'::text AND disk_space_is_limited('queen_wal_limit'::regclass)) EXECUTE FUNCTION await_disk_space('cleanup');
-CREATE TRIGGER admit_write BEFORE INSERT OR UPDATE OF merged_offsets ON log_segments FOR EACH ROW WHEN (current_setting('queen.disk_guard'::text, true) = 'on'::text AND disk_space_is_limited('queen_wal_limit'::regclass)) EXECUTE FUNCTION await_disk_space();
-CREATE TRIGGER delete_abort_with_marker AFTER DELETE ON log_segments FOR EACH ROW WHEN (old.records = 1 AND substr(old.header, 1, 1) = '\x02'::bytea) EXECUTE FUNCTION delete_abort_with_marker();
-CREATE TRIGGER drop_object_reference AFTER DELETE ON log_segments FOR EACH ROW WHEN (substr(old.header, 1, 2) = '\x0301'::bytea) EXECUTE FUNCTION track_object_references();
-CREATE TRIGGER move_object_reference AFTER UPDATE OF end_offset, header, data ON log_segments FOR EACH ROW EXECUTE FUNCTION track_object_references();
+CREATE TRIGGER add_object_reference AFTER INSERT ON log_segments
+    FOR EACH ROW WHEN (substr(new.header, 1, 2) = '\x0301'::bytea)
+    EXECUTE FUNCTION track_object_references();
+CREATE TRIGGER admit_cleanup BEFORE DELETE OR UPDATE ON log_segments
+    FOR EACH STATEMENT WHEN (current_setting('queen.disk_guard'::text, true) = 'on'::text AND disk_space_is_limited('queen_wal_limit'::regclass))
+    EXECUTE FUNCTION await_disk_space('cleanup');
+CREATE TRIGGER admit_write BEFORE INSERT OR UPDATE OF merged_offsets ON log_segments
+    FOR EACH ROW WHEN (current_setting('queen.disk_guard'::text, true) = 'on'::text AND disk_space_is_limited('queen_wal_limit'::regclass))
+    EXECUTE FUNCTION await_disk_space();
+CREATE TRIGGER delete_abort_with_marker AFTER DELETE ON log_segments
+    FOR EACH ROW WHEN (old.records = 1 AND substr(old.header, 1, 1) = '\x02'::bytea)
+    EXECUTE FUNCTION delete_abort_with_marker();
+CREATE TRIGGER drop_object_reference AFTER DELETE ON log_segments
+    FOR EACH ROW WHEN (substr(old.header, 1, 2) = '\x0301'::bytea)
+    EXECUTE FUNCTION track_object_references();
+CREATE TRIGGER move_object_reference AFTER UPDATE OF end_offset, header, data ON log_segments
+    FOR EACH ROW EXECUTE FUNCTION track_object_references();
 -- Appends, compaction and retention. Brokers that support the newest level skip the
 -- check, so a migration that adds a level must replace this trigger.
-CREATE TRIGGER refuse_outdated_broker BEFORE INSERT OR DELETE OR UPDATE ON log_segments FOR EACH STATEMENT WHEN (current_setting('queen.feature_level'::text, true) IS DISTINCT FROM '5'::text) EXECUTE FUNCTION refuse_outdated_broker();
+CREATE TRIGGER refuse_outdated_broker BEFORE INSERT OR DELETE OR UPDATE ON log_segments
+    FOR EACH STATEMENT WHEN (current_setting('queen.feature_level'::text, true) IS DISTINCT FROM '5'::text)
+    EXECUTE FUNCTION refuse_outdated_broker();
 
 -- log_txns, one row: the id hashes of that flush; the newest row gives the partition's next offset.
--- The sidecar: what is known of a segment's ids. Written for every segment,
--- window or not, because acknowledging by id resolves through it; the newest
--- row of a partition is never purged, because the next offset is its end + 1.
 CREATE TABLE log_txns (
     partition_id bigint NOT NULL,
     end_offset bigint NOT NULL,
@@ -61,12 +66,9 @@ CREATE TABLE log_txns (
     -- and the parts follow one another. A repeat of the call is answered from it.
     part_verdicts smallint[],
     part_offsets bigint[],
-    -- as in log_segments
-    total_size bigint NOT NULL DEFAULT 0,
-    -- the first offset of the oldest open transaction
-    open_from bigint,
-    -- the newest marker that was added to log_aborts
-    last_abort bigint,
+    total_size bigint NOT NULL DEFAULT 0,  -- as in log_segments
+    open_from bigint,  -- the first offset of the oldest open transaction
+    last_abort bigint,  -- the newest marker that was added to log_aborts
     queue_id bigint,
     xact bigint DEFAULT pg_current_xact_id()::text::bigint,
     txn_offsets bigint[],
@@ -77,21 +79,21 @@ ALTER TABLE log_txns ALTER hashes SET STORAGE EXTERNAL;
 CREATE INDEX log_txns_feed ON log_txns (queue_id, xact) WHERE queue_id IS NOT NULL;
 -- A minted id names its row: the clock in its first half makes this index grow at its end.
 CREATE INDEX log_txns_ids ON log_txns (partition_id, id_hi);
-CREATE TRIGGER delete_aborted_ids AFTER DELETE ON log_txns FOR EACH ROW WHEN (old.last_abort = old.end_offset) EXECUTE FUNCTION delete_aborted_ids();
+CREATE TRIGGER delete_aborted_ids AFTER DELETE ON log_txns
+    FOR EACH ROW WHEN (old.last_abort = old.end_offset)
+    EXECUTE FUNCTION delete_aborted_ids();
 -- The fast paths set the queue themselves.
-CREATE TRIGGER set_feed_queue BEFORE INSERT ON log_txns FOR EACH ROW WHEN (new.queue_id IS NULL) EXECUTE FUNCTION set_feed_queue();
+CREATE TRIGGER set_feed_queue BEFORE INSERT ON log_txns
+    FOR EACH ROW WHEN (new.queue_id IS NULL)
+    EXECUTE FUNCTION set_feed_queue();
 
 -- producers, one row: a Kafka producer's epoch and last five batches in a partition.
--- Idempotent producers: epoch and the last five batches. The end offset is part
--- of the key so that the newest version is the first index entry met going
--- down, however many dead ones an open snapshot keeps.
 CREATE TABLE producers (
     partition_id bigint NOT NULL,
     producer_id bigint NOT NULL,
     end_offset bigint NOT NULL,
     epoch integer NOT NULL,
-    -- oldest first, at most five
-    first_seqs integer[] NOT NULL,
+    first_seqs integer[] NOT NULL,  -- oldest first, at most five
     last_seqs integer[] NOT NULL,
     base_offsets bigint[] NOT NULL,
     updated_at timestamptz NOT NULL,
@@ -111,12 +113,10 @@ CREATE TYPE append_row AS (
     id_lo bigint,
     records integer,
     size integer,
-    -- the data's position in the call, to avoid a copy
-    data_from integer,
+    data_from integer,  -- the data's position in the call, to avoid a copy
     data_bytes integer,
     header bytea,
-    -- the data, if parts were left out
-    cut_data bytea,
+    cut_data bytea,  -- the data, if parts were left out
     hashes uuid[],
     ttls bigint[],
     part_verdicts smallint[],

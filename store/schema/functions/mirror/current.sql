@@ -6,10 +6,8 @@
 CREATE TABLE mirrors (
     queue_id bigint NOT NULL,
     source_cluster text NOT NULL,
-    -- the topic id; empty before Kafka 2.8
-    source_topic text NOT NULL,
-    -- the source's values as last applied
-    configs jsonb NOT NULL,
+    source_topic text NOT NULL,  -- the topic id; empty before Kafka 2.8
+    configs jsonb NOT NULL,  -- the source's values as last applied
     started_at timestamptz NOT NULL DEFAULT clock_timestamp(),
     promoted_at timestamptz,
     -- The last report.
@@ -27,10 +25,8 @@ CREATE TABLE mirrors (
 -- mirror_partitions, one row: the source's leader epoch of a partition, and its end offset at the promotion.
 CREATE TABLE mirror_partitions (
     partition_id bigint NOT NULL,
-    -- the source's leader epoch at the log's end
-    source_epoch integer NOT NULL DEFAULT '-1'::integer,
-    -- the next offset at the promotion
-    promoted_end bigint,
+    source_epoch integer NOT NULL DEFAULT '-1'::integer,  -- the source's leader epoch at the log's end
+    promoted_end bigint,  -- the next offset at the promotion
     CONSTRAINT mirror_partitions_pkey PRIMARY KEY (partition_id)
 );
 
@@ -51,8 +47,7 @@ CREATE TABLE mirror_offsets (
     partition_id bigint NOT NULL,
     group_name text COLLATE "C" NOT NULL,
     next_offset bigint NOT NULL,
-    -- as in cursors; null for a share group
-    committed_at timestamptz,
+    committed_at timestamptz,  -- as in cursors; null for a share group
     CONSTRAINT mirror_offsets_pkey PRIMARY KEY (partition_id, group_name)
 ) WITH (fillfactor=50);
 
@@ -62,8 +57,7 @@ CREATE TABLE mirror_offsets (
 CREATE TABLE mirror_transactions (
     id bytea NOT NULL,
     producer_id bigint NOT NULL,
-    -- the epoch after its last transaction if that committed, else -1
-    committed_epoch integer NOT NULL,
+    committed_epoch integer NOT NULL,  -- the epoch after its last transaction if that committed, else -1
     copied_at timestamptz NOT NULL,
     CONSTRAINT mirror_transactions_pkey PRIMARY KEY (id, producer_id)
 );

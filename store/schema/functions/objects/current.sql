@@ -5,15 +5,11 @@
 -- The cluster's object store. Its marker object holds the cluster id, store_id and owner.
 CREATE TABLE object_store (
     one boolean NOT NULL DEFAULT true,
-    -- for messages; a store may move
-    location text NOT NULL,
+    location text NOT NULL,  -- for messages; a store may move
     store_id uuid NOT NULL,
-    -- changes with each adoption
-    owner uuid NOT NULL,
-    -- object_store_home() of the database that may write
-    home text NOT NULL,
-    -- the marker was written
-    confirmed boolean NOT NULL,
+    owner uuid NOT NULL,  -- changes with each adoption
+    home text NOT NULL,  -- object_store_home() of the database that may write
+    confirmed boolean NOT NULL,  -- the marker was written
     -- A lineage.State. It is null until the first broker of this version uses an existing store.
     lineage jsonb,
     CONSTRAINT object_store_pkey PRIMARY KEY (one),
@@ -23,25 +19,20 @@ CREATE TABLE object_store (
 -- objects, one row: an object that may exist, and when to delete it.
 -- Every object that may exist. The row is written before the first byte.
 CREATE TABLE objects (
-    -- a UUIDv7, and the object's name
-    id uuid NOT NULL,
-    -- its writer may use it until then
-    busy_until timestamptz NOT NULL,
-    -- measured after busy_until
-    size bigint,
-    -- once set, the object is closed and gains no reference
-    delete_at timestamptz,
-    -- that registered it; null counts as inherited
-    generation uuid,
-    -- the bytes of a file without its padding, if its writer reported them
-    written bigint,
-    -- when it was first seen to hold bytes that nothing refers to
-    dirty_at timestamptz,
+    id uuid NOT NULL,  -- a UUIDv7, and the object's name
+    busy_until timestamptz NOT NULL,  -- its writer may use it until then
+    size bigint,  -- measured after busy_until
+    delete_at timestamptz,  -- once set, the object is closed and gains no reference
+    generation uuid,  -- that registered it; null counts as inherited
+    written bigint,  -- the bytes of a file without its padding, if its writer reported them
+    dirty_at timestamptz,  -- when it was first seen to hold bytes that nothing refers to
     closed_lsn pg_lsn,
     CONSTRAINT objects_pkey PRIMARY KEY (id)
 );
 CREATE INDEX objects_closed ON objects (delete_at) WHERE delete_at IS NOT NULL;
-CREATE TRIGGER record_object_closing BEFORE UPDATE OF delete_at ON objects FOR EACH ROW WHEN (old.delete_at IS NULL AND new.delete_at IS NOT NULL) EXECUTE FUNCTION record_object_closing();
+CREATE TRIGGER record_object_closing BEFORE UPDATE OF delete_at ON objects
+    FOR EACH ROW WHEN (old.delete_at IS NULL AND new.delete_at IS NOT NULL)
+    EXECUTE FUNCTION record_object_closing();
 
 -- object_references, one row: a segment or dead segment that an object holds.
 -- The rows of log_segments and dead_segments by object, maintained by triggers. An index
@@ -50,8 +41,7 @@ CREATE TABLE object_references (
     object_id uuid NOT NULL,
     partition_id bigint NOT NULL,
     end_offset bigint NOT NULL,
-    -- the row is in dead_segments
-    dead boolean NOT NULL,
+    dead boolean NOT NULL,  -- the row is in dead_segments
     bytes integer NOT NULL,
     CONSTRAINT object_references_pkey PRIMARY KEY (object_id, partition_id, end_offset, dead)
 );

@@ -2,7 +2,6 @@
 -- README.md and the migrations, so they may name an older version of a function.
 
 -- cursors, one row: a group's committed offset in a partition, with its lease and its acks out of order; Kafka consumer groups use it too.
--- A group's position in a partition, for both doors, and its native lease.
 CREATE TABLE cursors (
     partition_id bigint NOT NULL,
     group_name text COLLATE "C" NOT NULL,
@@ -12,25 +11,18 @@ CREATE TABLE cursors (
     committed bigint,
     leader_epoch integer NOT NULL DEFAULT '-1'::integer,
     metadata bytea NOT NULL DEFAULT '\x'::bytea,
-    -- last written by a Kafka commit
-    kafka boolean NOT NULL,
+    kafka boolean NOT NULL,  -- last written by a Kafka commit
     committed_at timestamptz NOT NULL,
     lease_id uuid,
-    -- last offset under the lease
-    lease_end bigint,
+    lease_end bigint,  -- last offset under the lease
     lease_until timestamptz,
-    -- completed ahead of next_offset, ascending
-    acked bigint[] NOT NULL DEFAULT '{}'::bigint[],
-    -- after a failure: nothing is given until then
-    not_before timestamptz,
-    -- rows in retries
-    failing integer NOT NULL DEFAULT 0,
+    acked bigint[] NOT NULL DEFAULT '{}'::bigint[],  -- completed ahead of next_offset, ascending
+    not_before timestamptz,  -- after a failure: nothing is given until then
+    failing integer NOT NULL DEFAULT 0,  -- rows in retries
     -- The newest commit under the group's coordinator, of all that were begun: one begun
     -- before it may still arrive. NULL: there was none.
-    -- group_slots.epoch then
-    slot_epoch bigint,
-    -- the how manieth of that owner's
-    slot_serial bigint,
+    slot_epoch bigint,  -- group_slots.epoch then
+    slot_serial bigint,  -- the how manieth of that owner's
     -- Delivery counts. Every lease starts at next_offset, so only its end is recorded:
     -- delivered_times[i] leases ended at offset delivered_to[i], in ascending order.
     delivered_to bigint[] NOT NULL DEFAULT '{}'::bigint[],
@@ -51,20 +43,31 @@ CREATE TABLE cursors (
 ) WITH (fillfactor=50);
 -- With the whole key, so that whichever of the two indexes a plan enters finds one row.
 CREATE INDEX cursors_group ON cursors (group_name, partition_id);
-CREATE TRIGGER hold_retention AFTER UPDATE OF next_offset ON cursors FOR EACH ROW WHEN (new.next_offset < old.next_offset) EXECUTE FUNCTION hold_retention();
+CREATE TRIGGER hold_retention AFTER UPDATE OF next_offset ON cursors
+    FOR EACH ROW WHEN (new.next_offset < old.next_offset)
+    EXECUTE FUNCTION hold_retention();
 -- A claim creates its cursor where retention has already placed the group, and a seek takes the lock itself.
-CREATE TRIGGER hold_retention_for_first_commit AFTER INSERT ON cursors FOR EACH ROW WHEN (new.kafka) EXECUTE FUNCTION hold_retention();
-CREATE TRIGGER record_deleted_cursor AFTER DELETE ON cursors FOR EACH ROW EXECUTE FUNCTION record_unfinished();
-CREATE TRIGGER record_moved_cursor AFTER UPDATE OF next_offset, not_before ON cursors FOR EACH ROW WHEN (new.next_offset < old.next_offset OR old.not_before > clock_timestamp() AND (new.not_before >= old.not_before) IS NOT TRUE) EXECUTE FUNCTION record_unfinished();
+CREATE TRIGGER hold_retention_for_first_commit AFTER INSERT ON cursors
+    FOR EACH ROW WHEN (new.kafka)
+    EXECUTE FUNCTION hold_retention();
+CREATE TRIGGER record_deleted_cursor AFTER DELETE ON cursors
+    FOR EACH ROW EXECUTE FUNCTION record_unfinished();
+CREATE TRIGGER record_moved_cursor AFTER UPDATE OF next_offset, not_before ON cursors
+    FOR EACH ROW WHEN (new.next_offset < old.next_offset OR old.not_before > clock_timestamp() AND (new.not_before >= old.not_before) IS NOT TRUE)
+    EXECUTE FUNCTION record_unfinished();
 -- A claim creates its cursor where the subscription has already placed the group, and sets delivery_as_of.
-CREATE TRIGGER record_new_cursor AFTER INSERT ON cursors FOR EACH ROW WHEN (new.delivery_as_of IS NULL) EXECUTE FUNCTION record_unfinished();
+CREATE TRIGGER record_new_cursor AFTER INSERT ON cursors
+    FOR EACH ROW WHEN (new.delivery_as_of IS NULL)
+    EXECUTE FUNCTION record_unfinished();
 -- An AFTER trigger does not run for a commit that updates an existing cursor.
-CREATE TRIGGER refuse_other_group_kind AFTER INSERT ON cursors FOR EACH ROW EXECUTE FUNCTION refuse_other_group_kind();
+CREATE TRIGGER refuse_other_group_kind AFTER INSERT ON cursors
+    FOR EACH ROW EXECUTE FUNCTION refuse_other_group_kind();
 -- hold_retention_for_first_commit takes the retention lock for the same rows.
-CREATE TRIGGER subscribe_kafka_group AFTER INSERT ON cursors FOR EACH ROW WHEN (new.kafka) EXECUTE FUNCTION subscribe_kafka_group();
+CREATE TRIGGER subscribe_kafka_group AFTER INSERT ON cursors
+    FOR EACH ROW WHEN (new.kafka)
+    EXECUTE FUNCTION subscribe_kafka_group();
 
 -- retries, one row: the failure count and last error of a group's unfinished message.
--- How often a message failed that the group is not done with. Bounded like acked.
 CREATE TABLE retries (
     partition_id bigint NOT NULL,
     group_name text COLLATE "C" NOT NULL,
@@ -75,19 +78,12 @@ CREATE TABLE retries (
 );
 
 -- leases, one row: the group and partitions of a lease id; cursors decides whether the lease is live.
--- A batch given to a consumer: one lease over some partitions. Whether it is live
--- is said by their cursors alone; this finds them by the lease's id, to extend or
--- to give back, and answers a repeated claim.
 CREATE TABLE leases (
-    -- UUIDv7, so that the key grows at its end
-    id uuid NOT NULL,
+    id uuid NOT NULL,  -- UUIDv7, so that the key grows at its end
     group_name text COLLATE "C" NOT NULL,
-    -- ascending
-    partitions bigint[] NOT NULL,
-    -- as it was asked for
-    lease_ms bigint NOT NULL,
-    -- as last extended
-    until timestamptz NOT NULL,
+    partitions bigint[] NOT NULL,  -- ascending
+    lease_ms bigint NOT NULL,  -- as it was asked for
+    until timestamptz NOT NULL,  -- as last extended
     -- Ordered groups: the last offset in each of the partitions, or null while the delivery is not counted.
     counted_to bigint[],
     -- Unordered groups: [partition, call id, index of the want, reset id, granted ranges] for each

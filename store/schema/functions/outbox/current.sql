@@ -10,20 +10,20 @@ CREATE TABLE outbox_pending (
     -- nothing in another database epoch.
     xact bigint NOT NULL DEFAULT pg_current_xact_id()::text::bigint,
     pushed_at timestamptz NOT NULL DEFAULT clock_timestamp(),
-    -- approximate bytes as a record
-    size integer NOT NULL,
+    size integer NOT NULL,  -- approximate bytes as a record
     queue text COLLATE "C" NOT NULL,
     partition_name text,
     transaction_id text,
     key bytea,
-    -- an object of strings and nulls
-    headers jsonb,
+    headers jsonb,  -- an object of strings and nulls
     payload bytea,
     CONSTRAINT outbox_pending_pkey PRIMARY KEY (id)
 );
 ALTER TABLE outbox_pending ALTER payload SET STORAGE EXTERNAL;
 CREATE INDEX outbox_pending_xact ON outbox_pending (xact);
-CREATE TRIGGER admit_write BEFORE INSERT ON outbox_pending FOR EACH ROW WHEN (current_setting('queen.disk_guard'::text, true) = 'on'::text AND disk_space_is_limited('queen_wal_limit'::regclass)) EXECUTE FUNCTION await_disk_space();
+CREATE TRIGGER admit_write BEFORE INSERT ON outbox_pending
+    FOR EACH ROW WHEN (current_setting('queen.disk_guard'::text, true) = 'on'::text AND disk_space_is_limited('queen_wal_limit'::regclass))
+    EXECUTE FUNCTION await_disk_space();
 
 -- outbox_rejected, one row: such a message that its queue does not accept, with the reason.
 -- Messages that their queue does not accept. A separate table keeps them out of every poll.

@@ -2,19 +2,12 @@
 -- README.md and the migrations, so they may name an older version of a function.
 
 -- log_compactions, one row: how far a partition is compacted.
--- How far partitions are compacted. Compaction removes superseded messages from
--- log_segments and whole rows that have none left; never the last row of a
--- partition, and never anything from log_txns.
 CREATE TABLE log_compactions (
     partition_id bigint NOT NULL,
-    -- below it no message is superseded by another below it
-    clean_to bigint NOT NULL,
-    -- the size of what is left below it
-    clean_bytes bigint NOT NULL,
-    -- log_segments.total_size of what was written below it
-    clean_total bigint NOT NULL,
-    -- when the first tombstone below it may go; NULL: there is none
-    tombstones_due timestamptz,
+    clean_to bigint NOT NULL,  -- below it no message is superseded by another below it
+    clean_bytes bigint NOT NULL,  -- the size of what is left below it
+    clean_total bigint NOT NULL,  -- log_segments.total_size of what was written below it
+    tombstones_due timestamptz,  -- when the first tombstone below it may go; NULL: there is none
     CONSTRAINT log_compactions_pkey PRIMARY KEY (partition_id)
 );
 
@@ -24,8 +17,7 @@ CREATE TABLE log_merges (
     partition_id bigint NOT NULL,
     pass integer NOT NULL,
     next_offset bigint NOT NULL,
-    -- the state of log_compactions for which next_offset holds
-    compaction text NOT NULL,
+    compaction text NOT NULL,  -- the state of log_compactions for which next_offset holds
     CONSTRAINT log_merges_pkey PRIMARY KEY (partition_id, pass)
 ) WITH (fillfactor=70);
 

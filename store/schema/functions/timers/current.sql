@@ -2,26 +2,20 @@
 -- README.md and the migrations, so they may name an older version of a function.
 
 -- timers, one row: a scheduled message, by queue and timer key, with its due time.
--- Messages for later. The row goes in the call that appends its message.
 CREATE TABLE timers (
     queue text COLLATE "C" NOT NULL,
     timer_key text COLLATE "C" NOT NULL,
-    -- NULL: as for a push that names none
-    partition text,
-    -- the message's transactionId
-    txn bytea NOT NULL,
+    partition text,  -- NULL: as for a push that names none
+    txn bytea NOT NULL,  -- the message's transactionId
     payload bytea,
-    -- the message's id: it names this scheduling
-    id_hi bigint NOT NULL,
+    id_hi bigint NOT NULL,  -- the message's id: it names this scheduling
     id_lo bigint NOT NULL,
     deliver_at timestamptz NOT NULL,
-    -- deliver_at, or later after failed attempts
-    due_at timestamptz NOT NULL,
+    due_at timestamptz NOT NULL,  -- deliver_at, or later after failed attempts
     attempts integer NOT NULL DEFAULT 0,
     last_error text,
     record_key bytea,
-    -- name, value, name, value and so on
-    headers bytea[],
+    headers bytea[],  -- name, value, name, value and so on
     keyed_due_at timestamptz,
     CONSTRAINT timers_pkey PRIMARY KEY (queue, timer_key)
 );
@@ -29,8 +23,12 @@ CREATE INDEX timers_due ON timers (due_at);
 CREATE INDEX timers_failing ON timers (queue, timer_key) WHERE attempts > 0;
 CREATE INDEX timers_keyed_due ON timers (keyed_due_at) WHERE keyed_due_at IS NOT NULL;
 CREATE INDEX timers_queue_due ON timers (queue, COALESCE(keyed_due_at, due_at), timer_key) WHERE COALESCE(keyed_due_at, due_at) > '-infinity'::timestamptz;
-CREATE TRIGGER admit_write BEFORE INSERT ON timers FOR EACH ROW WHEN (current_setting('queen.disk_guard'::text, true) = 'on'::text AND disk_space_is_limited('queen_wal_limit'::regclass)) EXECUTE FUNCTION await_disk_space();
-CREATE TRIGGER clear_key BEFORE UPDATE OF id_lo ON timers FOR EACH ROW WHEN (new.due_at > '-infinity'::timestamptz AND new.keyed_due_at IS NOT NULL) EXECUTE FUNCTION timer_clear_key();
+CREATE TRIGGER admit_write BEFORE INSERT ON timers
+    FOR EACH ROW WHEN (current_setting('queen.disk_guard'::text, true) = 'on'::text AND disk_space_is_limited('queen_wal_limit'::regclass))
+    EXECUTE FUNCTION await_disk_space();
+CREATE TRIGGER clear_key BEFORE UPDATE OF id_lo ON timers
+    FOR EACH ROW WHEN (new.due_at > '-infinity'::timestamptz AND new.keyed_due_at IS NOT NULL)
+    EXECUTE FUNCTION timer_clear_key();
 
 -- An untyped literal or parameter would be ambiguous between json and jsonb. It resolves to text.
 CREATE FUNCTION schedule(queue text, timer_key anycompatible, payload json, deliver_at timestamptz, transaction_id anyelement, partition_name text DEFAULT NULL::text, key text DEFAULT NULL::text, headers jsonb DEFAULT NULL::jsonb)

@@ -9,12 +9,9 @@ CREATE TABLE transactional_ids (
     -- The producer before the last epoch bump, while it may retry its request; else -1.
     previous_id bigint NOT NULL DEFAULT '-1'::integer,
     previous_epoch smallint NOT NULL DEFAULT '-1'::integer,
-    -- or Ongoing, CompleteCommit, CompleteAbort
-    state text NOT NULL DEFAULT 'Empty'::text,
-    -- the number of transactions begun
-    serial bigint NOT NULL DEFAULT 0,
-    -- the latest began under transaction version 2
-    v2 boolean NOT NULL DEFAULT false,
+    state text NOT NULL DEFAULT 'Empty'::text,  -- or Ongoing, CompleteCommit, CompleteAbort
+    serial bigint NOT NULL DEFAULT 0,  -- the number of transactions begun
+    v2 boolean NOT NULL DEFAULT false,  -- the latest began under transaction version 2
     groups text[] COLLATE "C" NOT NULL DEFAULT '{}'::text[],
     timeout_ms bigint NOT NULL,
     started_at timestamptz,
@@ -22,7 +19,9 @@ CREATE TABLE transactional_ids (
     CONSTRAINT transactional_ids_pkey PRIMARY KEY (id)
 ) WITH (fillfactor=50);
 CREATE INDEX transactional_ids_open ON transactional_ids (started_at) WHERE state = 'Ongoing'::text;
-CREATE TRIGGER delete_transaction_waits AFTER UPDATE OF state ON transactional_ids FOR EACH ROW WHEN (old.state = 'Ongoing'::text AND new.state <> 'Ongoing'::text) EXECUTE FUNCTION delete_transaction_waits();
+CREATE TRIGGER delete_transaction_waits AFTER UPDATE OF state ON transactional_ids
+    FOR EACH ROW WHEN (old.state = 'Ongoing'::text AND new.state <> 'Ongoing'::text)
+    EXECUTE FUNCTION delete_transaction_waits();
 
 -- transaction_partitions, one row: a partition of an open transaction, with its first offset there.
 -- The partitions and pending offsets of open transactions. Only txn_end_1 deletes rows.
@@ -31,8 +30,7 @@ CREATE TABLE transaction_partitions (
     producer_id bigint NOT NULL,
     serial bigint NOT NULL,
     partition_id bigint NOT NULL,
-    -- null until the transaction writes to the partition
-    first_offset bigint,
+    first_offset bigint,  -- null until the transaction writes to the partition
     CONSTRAINT transaction_partitions_pkey PRIMARY KEY (producer_id, serial, partition_id)
 );
 CREATE INDEX transaction_partitions_open ON transaction_partitions (partition_id, first_offset) WHERE first_offset IS NOT NULL;
@@ -46,13 +44,13 @@ CREATE TABLE transaction_offsets (
     next_offset bigint NOT NULL,
     leader_epoch integer NOT NULL,
     metadata bytea NOT NULL,
-    -- as in cursors
-    slot_epoch bigint,
+    slot_epoch bigint,  -- as in cursors
     slot_serial bigint,
     CONSTRAINT transaction_offsets_pkey PRIMARY KEY (producer_id, serial, partition_id, group_name)
 );
 CREATE INDEX transaction_offsets_group ON transaction_offsets (group_name, partition_id);
-CREATE TRIGGER refuse_other_group_kind AFTER INSERT ON transaction_offsets FOR EACH ROW EXECUTE FUNCTION refuse_other_group_kind();
+CREATE TRIGGER refuse_other_group_kind AFTER INSERT ON transaction_offsets
+    FOR EACH ROW EXECUTE FUNCTION refuse_other_group_kind();
 
 -- transaction_waits, one row: an open transaction that waits for an id that another holds.
 -- The open transactions whose batch had to wait for an id of another. A row changes under its
@@ -63,8 +61,7 @@ CREATE TABLE transaction_waits (
     producer_id bigint NOT NULL,
     serial bigint NOT NULL,
     started_at timestamptz NOT NULL,
-    -- all ids that it has waited for
-    hashes uuid[] NOT NULL,
+    hashes uuid[] NOT NULL,  -- all ids that it has waited for
     -- The transactions that its latest attempt waited for.
     holders bigint[] NOT NULL,
     holder_serials bigint[] NOT NULL,
@@ -80,11 +77,11 @@ CREATE TABLE log_aborts (
     marker_offset bigint NOT NULL,
     producer_id bigint NOT NULL,
     first_offset bigint NOT NULL,
-    -- the last stable offset once the marker was written
-    stable_after bigint NOT NULL,
+    stable_after bigint NOT NULL,  -- the last stable offset once the marker was written
     CONSTRAINT log_aborts_pkey PRIMARY KEY (partition_id, marker_offset)
 );
-CREATE TRIGGER add_aborted_ids AFTER INSERT ON log_aborts FOR EACH ROW EXECUTE FUNCTION add_aborted_ids();
+CREATE TRIGGER add_aborted_ids AFTER INSERT ON log_aborts
+    FOR EACH ROW EXECUTE FUNCTION add_aborted_ids();
 
 CREATE SEQUENCE producer_ids MINVALUE 1;
 
