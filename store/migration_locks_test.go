@@ -48,7 +48,7 @@ func TestUnreleasedMigrationsBlockOneBusyTableEach(t *testing.T) {
 		must(conn.QueryRow(t.Context(), blocked).Scan(&tables))
 		_, err = conn.Exec(t.Context(), "COMMIT")
 		must(err)
-		if len(tables) > 1 && !strings.Contains(string(released), file) {
+		if len(tables) > 1 && !strings.Contains(string(released), filepath.Base(file)) {
 			t.Errorf("%s blocks %v; give each table a migration of its own", file, tables)
 		}
 	}
