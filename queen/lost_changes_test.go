@@ -12,6 +12,8 @@ import (
 
 // When the response to a queue or group change is lost, the caller must get the result of
 // the first attempt, not the "already exists" or "not found" of a retry.
+//
+//tier:gate
 func TestAdminChangesSurviveLostResponses(t *testing.T) {
 	t.Parallel()
 	l, db := enginetest.OpenThroughProxy(t)

@@ -312,6 +312,8 @@ func TestConfigureRefusesWhatDoesNotGoTogether(t *testing.T) {
 }
 
 // On a full disk no table can grow, so deleting a queue must not need a new page.
+//
+//tier:gate
 func TestDeleteTakesNoSpace(t *testing.T) {
 	t.Parallel()
 	db := storetest.New(t) // the tables of a reused database have spare pages

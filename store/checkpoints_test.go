@@ -209,6 +209,8 @@ func TestScanFindsWorkBehindACheckpoint(t *testing.T) {
 }
 
 // A scan that followed the new partitions for ever would never return to the older ones.
+//
+//tier:gate
 func TestScanEndsWhilePartitionsArrive(t *testing.T) {
 	t.Parallel()
 	for _, advancing := range []bool{false, true} {

@@ -59,6 +59,8 @@ func TestCrashBeginsOneEpochThatKeepsKafkaGroups(t *testing.T) {
 
 // A broker's connections stay open if the marker is deleted by logical replication. So do those of a
 // released broker that has reconnected after a crash, before a new one began the epoch.
+//
+//tier:gate
 func TestHeartbeatLeavesAnEpochThatHasEnded(t *testing.T) {
 	t.Parallel()
 	for name, end := range map[string]func(*testing.T, *store.DB){
@@ -113,6 +115,7 @@ func TestLocalHeartbeatKeepsTheEpochAfterEnableTriggerAll(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestNewEpochRestartsOnlyForeignCheckpoints(t *testing.T) {
 	t.Parallel()
 	const ahead = `(pg_current_xact_id()::text::bigint + 1000000000)`

@@ -33,6 +33,7 @@ func newTCPHost(t *testing.T, server *pgconn.Config) *tcpHost {
 	return h
 }
 
+//tier:gate
 func TestNewConnectionsStartAtTheHostInUse(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"127.0.0.1", "localhost"} {

@@ -115,6 +115,7 @@ func TestLongWaitsOfAMigrationAreLogged(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestBlockedMigrationLetsBrokersWorkAndFinishesLater(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

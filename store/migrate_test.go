@@ -103,6 +103,7 @@ func TestMigrateReplacesNothingReleased(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestMigrateDropsFunctionsNobodyCalls(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.IsolatedConfig(t)
@@ -170,6 +171,7 @@ func layered(t *testing.T, name, text string) fs.FS {
 	return files
 }
 
+//tier:gate
 func TestMigrateGoesOnWhereItWasKilled(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.NewSchema(t)

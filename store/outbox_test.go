@@ -197,6 +197,7 @@ func TestOutboxPollDoesNotReadDeletedRows(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestPushAsAnApplicationRole(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

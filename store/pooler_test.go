@@ -232,6 +232,8 @@ func TestPoolerThatSharesIsRefused(t *testing.T) {
 }
 
 // Session pooling works like a direct connection, until the pooler switches to transaction mode.
+//
+//tier:gate
 func TestPoolerOfSessionsIsServedUntilItShares(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.IsolatedConfig(t)

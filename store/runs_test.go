@@ -184,6 +184,8 @@ func TestRunsBeginAfterWhatWasPurged(t *testing.T) {
 
 // TestRunsOfTwoBuilders lets several brokers build the runs of one partition concurrently. The runs
 // must be complete and must not overlap, and every id must be found.
+//
+//tier:gate
 func TestRunsOfTwoBuilders(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)

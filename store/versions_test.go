@@ -14,6 +14,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestBrokerRestartsOnNewerCompatibleSchema(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.IsolatedConfig(t)

@@ -111,6 +111,7 @@ func transactionalBatch(p queen.ProducerID) []byte {
 	return b
 }
 
+//tier:gate
 func TestPagesCountMessagesAndNotMarkersOrAbortedRecords(t *testing.T) {
 	t.Parallel()
 	log, ctx := enginetest.OpenStoredLog(t, storetest.Isolated(t)), t.Context()
@@ -145,6 +146,7 @@ func TestPagesCountMessagesAndNotMarkersOrAbortedRecords(t *testing.T) {
 	wantPages(t, e.Engine, "t", want)
 }
 
+//tier:gate
 func TestPagesCountMessagesAndNotRemovedRecords(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)

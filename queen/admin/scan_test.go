@@ -14,6 +14,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestOnePageCrossesTheGapsOfAMirroredTopic(t *testing.T) {
 	t.Parallel()
 	b := enginetest.Open(t, storetest.Isolated(t))

@@ -43,6 +43,7 @@ func TestEachPublicationIsLoggedOnce(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestLoginsThatAnOlderReleaseKeepsWorkingAreLogged(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)
@@ -78,6 +79,7 @@ func TestADisabledSuperuserCannotLogInToANewBroker(t *testing.T) {
 	wantStartError(t, cfg, "no superuser could log in")
 }
 
+//tier:gate
 func TestRequestNamesADroppedTable(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)

@@ -48,6 +48,7 @@ func TestHandlerChoosesTheDelay(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestJobsBehindADelayedOneWaitWithItInAnOrderedGroup(t *testing.T) {
 	t.Parallel()
 	for _, result := range []error{client.Snooze(time.Hour), errors.New("waits for retryDelay")} {

@@ -79,6 +79,7 @@ func TestShutdownEndsAlthoughAHandlerIgnoresItsContext(t *testing.T) {
 	want(t, "[a: the handler did not return within 1ms after its context ended: the worker is shutting down]", c.deadLetters())
 }
 
+//tier:gate
 func TestHandlerThatIgnoresALostLeaseIsAbandoned(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)

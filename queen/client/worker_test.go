@@ -133,6 +133,7 @@ func TestUnorderedJobIsNotCompletedByAnother(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestAckOfARepeatedIDIsNotResent(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
@@ -203,6 +204,7 @@ func TestWorkerHoldsFewJobsOfALargeBacklog(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestJobsThatWaitBehindASlowOneGoToAnotherWorker(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)

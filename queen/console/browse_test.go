@@ -13,6 +13,7 @@ import (
 
 const keyPattern = `<dt>Key</dt><dd>(\d+)<`
 
+//tier:gate
 func TestBrowsingShowsEachMessageOnce(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))

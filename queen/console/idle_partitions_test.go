@@ -14,6 +14,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestPagesSkipDeletedPartitions(t *testing.T) {
 	t.Parallel()
 	const deleted, kept = 70, 60

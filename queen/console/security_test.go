@@ -139,6 +139,7 @@ func TestEveryRouteChecksLoginCSRFAndACLs(t *testing.T) {
 	monitor.do("GET", "/", "").want(404, "for monitoring only")
 }
 
+//tier:gate
 func TestPagesHideAndEscape(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))
@@ -171,6 +172,7 @@ func TestPagesHideAndEscape(t *testing.T) {
 	viewer.get("/groups").want(200, markup)
 }
 
+//tier:gate
 func TestLoginUsersAndACLs(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))

@@ -57,6 +57,7 @@ func TestDurationsAndSizesTakeUnits(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestEveryTimeTakesEveryForm(t *testing.T) {
 	t.Parallel()
 	s, e := newTestServer(t, Config{})

@@ -24,6 +24,7 @@ func numbered(n int, format string) string {
 	return text.String()
 }
 
+//tier:gate
 func TestSchemasWithTooManyPartsAreRefused(t *testing.T) {
 	t.Parallel()
 	const tokens, definitions = "more than 300000 tokens", "more than 50000 types, fields"

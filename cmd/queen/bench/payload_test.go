@@ -35,6 +35,7 @@ func TestValuesCarryTheirIDAndChecksum(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestDamageIsNoticedAnywhere(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []PayloadKind{Random, Text, JSON} {

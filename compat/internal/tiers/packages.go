@@ -20,7 +20,7 @@ var shortenedPackages = []string{"compat/upgrade"}
 // slowPackages start first, and the last of them before the others.
 var slowPackages = []string{
 	"queen/httpapi", "queen/internal/blackbox/storage", "queen/internal/blackbox/write", "queen/internal/blackbox/consume",
-	"compat/limits", "store", "queen/internal/deliverymodel", "compat/upgrade", "cmd/queen",
+	"compat", "compat/limits", "store", "queen/internal/deliverymodel", "compat/upgrade", "cmd/queen",
 }
 
 // share is a part of what make check runs beyond the gate.

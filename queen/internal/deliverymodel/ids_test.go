@@ -20,7 +20,9 @@ const (
 
 var recurringIDs = []string{"x", "y", "z"}
 
+//tier:gate
 func TestIDsFollowTheModel(t *testing.T) {
+	t.Parallel()
 	for name, run := range map[string]func(*sequence){"jobs": runJobs, "topic": runTopic} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -31,10 +31,21 @@ func TestMain(m *testing.M) {
 }
 
 func TestBrokersFollowTheModel(t *testing.T) {
-	for name, kinds := range map[string][]kind{
-		"ordered": {ordered}, "unordered": {unordered}, "share": {share, share, share, unordered}, "mixed": {ordered, ordered, unordered, share},
+	followTheModel(t, map[string][]kind{"mixed": {ordered, ordered, unordered, share}})
+}
+
+//tier:gate
+func TestBrokersFollowTheModelInEachVariant(t *testing.T) {
+	followTheModel(t, map[string][]kind{
+		"ordered": {ordered}, "unordered": {unordered}, "share": {share, share, share, unordered},
 		"application": {ordered, unordered}, "orders": {ordered, unordered, unordered}, "kafka": {unordered, ordered},
-	} {
+	})
+}
+
+// followTheModel runs a subtest for each variant, whose groups are of the given kinds.
+func followTheModel(t *testing.T, variants map[string][]kind) {
+	t.Parallel()
+	for name, kinds := range variants {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := openCluster(t, func(*queen.Config) {}, func(*queen.Config) {})

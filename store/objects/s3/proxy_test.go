@@ -37,6 +37,7 @@ func TestPlainNotFoundIsAnOutage(t *testing.T) {
 	wg.Wait()
 }
 
+//tier:gate
 func TestSlowDownloadIsNotRepeated(t *testing.T) {
 	t.Parallel()
 	const size, timeout = 50, 2 * time.Second

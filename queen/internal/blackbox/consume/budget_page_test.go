@@ -15,6 +15,8 @@ import (
 )
 
 // A page shrinks to the memory that is free, and keeps its share until its caller releases it.
+//
+//tier:gate
 func TestPagesReserveResponseMemory(t *testing.T) {
 	t.Parallel()
 	const rows, memory = 40, 64 << 10

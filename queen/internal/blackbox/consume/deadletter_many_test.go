@@ -60,6 +60,8 @@ func TestManyDeadLettersTakeFewQueries(t *testing.T) {
 }
 
 // Messages that are decoded ahead of their turn use up the memory for a page.
+//
+//tier:gate
 func TestLargeDeadLettersAreListedInOrder(t *testing.T) {
 	t.Parallel()
 	b := broker{enginetest.OpenStoredLog(t, storetest.Isolated(t))}

@@ -9,6 +9,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestRetryDelaysOfAnOrderedGroup(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -66,6 +66,8 @@ func forBothKinds(t *testing.T, test func(t *testing.T, ordered bool)) {
 
 // An ack that needs a second call is not stored if the first call's connection is cut and no new one opens
 // within the lease. The batch then returns, and would need two calls again.
+//
+//tier:gate
 func TestAckAfterAnExpiredLeaseTakesOneCall(t *testing.T) {
 	t.Parallel()
 	const batches = 10
@@ -94,6 +96,7 @@ func TestAckAfterAnExpiredLeaseTakesOneCall(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestAPopAndItsAcksShareOneCommit(t *testing.T) {
 	forBothKinds(t, func(t *testing.T, ordered bool) {
 		e := enginetest.Open(t, storetest.Isolated(t))
@@ -119,6 +122,7 @@ func TestAPopAndItsAcksShareOneCommit(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestAPopCommitsItsAcksBeforeItWaits(t *testing.T) {
 	forBothKinds(t, func(t *testing.T, ordered bool) {
 		e := enginetest.Open(t, storetest.Isolated(t))
@@ -141,6 +145,7 @@ func TestAPopCommitsItsAcksBeforeItWaits(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestAPopOutlivesItsRefusedAcksAndAcksOutliveTheirPop(t *testing.T) {
 	forBothKinds(t, func(t *testing.T, ordered bool) {
 		e := enginetest.Open(t, storetest.Isolated(t))

@@ -322,6 +322,7 @@ func TestAWaitingPopDoesNotRepeatWhatItsDeletedGroupHasCompleted(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestDeletingAGroupFromOneQueueKeepsItsStartInOthers(t *testing.T) {
 	p := openPair(t)
 	r := queen.PopRequest{Namespace: "n", Group: "g", FromEnd: true}
@@ -336,6 +337,7 @@ func TestDeletingAGroupFromOneQueueKeepsItsStartInOthers(t *testing.T) {
 	p.take(r, "")
 }
 
+//tier:gate
 func TestBusyPopsByLabelCheckTheirOtherQueuesOnlyAtIntervals(t *testing.T) {
 	p := openPair(t)
 	r := queen.PopRequest{Namespace: "n", Group: "g", Batch: 1, AutoAck: true}

@@ -198,6 +198,7 @@ func TestAckAfterAFailureIsRefusedOnceTheMessageIsLeasedAgain(t *testing.T) {
 	w.pop(9, "D2")
 }
 
+//tier:gate
 func TestMaxDeliveriesDeadLettersOnlyTheMessageThatCrashesWorkers(t *testing.T) {
 	t.Parallel()
 	w := newWorker(t, queen.OptionsPatch{MaxDeliveries: option(3)}, "ABC")
@@ -245,6 +246,7 @@ func TestUnreadableLastDeliveryIsKeptAndBlocksNoOtherPartition(t *testing.T) {
 	w.pop(9, "A2")
 }
 
+//tier:gate
 func TestExhaustedMessageIsSkippedOnlyIfBothDeadLetterOptionsAreOff(t *testing.T) {
 	t.Parallel()
 	options := queen.OptionsPatch{RetryLimit: option(0), MaxDeliveries: option(1), DLQDisabled: option(true), DLQAfterRetriesDisabled: option(true)}

@@ -105,6 +105,8 @@ func TestConcurrentPopsShareAScan(t *testing.T) {
 
 // A single broker sees all writes, so an empty pop only checks that no other broker has
 // run since the last scan.
+//
+//tier:gate
 func TestSingleBrokerSkipsNeedlessScans(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

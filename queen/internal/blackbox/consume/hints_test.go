@@ -42,6 +42,7 @@ func TestWaitingFetchLearnsOfAnotherBrokersWriteWithoutAPoll(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestFetchOfManyPartitionsFollowsTheFeed(t *testing.T) {
 	t.Parallel()
 	const partitions = 220

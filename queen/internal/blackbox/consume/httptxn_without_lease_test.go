@@ -11,6 +11,8 @@ import (
 )
 
 // A transaction whose ack settles nothing is rolled back, also if the ack names no lease.
+//
+//tier:gate
 func TestTransactionWithoutALeaseID(t *testing.T) {
 	t.Parallel()
 	ordered := func(run func(jobs)) func(topic) { return func(q topic) { run(jobs{q, true}) } }

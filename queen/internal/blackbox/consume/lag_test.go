@@ -88,6 +88,7 @@ func TestLagCountsPendingMessages(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestSeekMovesAGroup(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -162,6 +163,7 @@ func TestSeekBackWakesAParkedPop(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestGroupIsDeletedFromOneQueue(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))

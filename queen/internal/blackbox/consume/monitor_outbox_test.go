@@ -7,6 +7,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestMetricsShowTheOutboxBacklog(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

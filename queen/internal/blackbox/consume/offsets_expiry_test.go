@@ -15,6 +15,8 @@ import (
 
 // An offset last written by an HTTP consumer never expires, even if a Kafka client
 // committed it earlier.
+//
+//tier:gate
 func TestOnlyKafkaOffsetsExpire(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -57,6 +59,8 @@ func TestOnlyKafkaOffsetsExpire(t *testing.T) {
 }
 
 // The groups span several pages.
+//
+//tier:gate
 func TestOldOffsetsVisitsEveryGroupOnce(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -12,6 +12,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestGroupsAreListedAndDeleted(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))

@@ -118,6 +118,7 @@ func (o kafkaOrders) pass(d time.Duration) {
 	}
 }
 
+//tier:gate
 func TestRetentionWaitsForAKafkaGroupUntilItsOffsetsExpire(t *testing.T) {
 	t.Parallel()
 	o := openKafkaOrders(t)
@@ -140,6 +141,7 @@ func TestRetentionWaitsForAKafkaGroupUntilItsOffsetsExpire(t *testing.T) {
 	o.wantOffsets(-1, -1, -1, -1)
 }
 
+//tier:gate
 func TestKafkaGroupWithoutOffsetsCountsWhileItHasMembers(t *testing.T) {
 	t.Parallel()
 	o := openKafkaOrders(t)
@@ -163,6 +165,7 @@ func TestKafkaGroupWithoutOffsetsCountsWhileItHasMembers(t *testing.T) {
 	o.wantKept(0)
 }
 
+//tier:gate
 func TestDeletedKafkaGroupHoldsNothing(t *testing.T) {
 	t.Parallel()
 	o := openKafkaOrders(t)
@@ -195,6 +198,7 @@ func TestDeletedKafkaGroupHoldsNothing(t *testing.T) {
 	o.Want(errors.Is(o.DeleteGroup(ctx, "kafka", queen.Fence{}), queen.ErrUnknownGroup), true)
 }
 
+//tier:gate
 func TestKafkaGroupStartsAtPartitionsThatAreNewerThanItsSeek(t *testing.T) {
 	t.Parallel()
 	o := openKafkaOrders(t)
@@ -205,6 +209,7 @@ func TestKafkaGroupStartsAtPartitionsThatAreNewerThanItsSeek(t *testing.T) {
 	o.wantOffsets(1, 0)
 }
 
+//tier:gate
 func TestStoppedKafkaGroupIsIdleInLaterPartitions(t *testing.T) {
 	t.Parallel()
 	o := openKafkaOrders(t)
@@ -220,6 +225,7 @@ func TestStoppedKafkaGroupIsIdleInLaterPartitions(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestAddedPartitionsOfATopicHaveNoOffsetAndNoKafkaGroup(t *testing.T) {
 	t.Parallel()
 	for _, auto := range []bool{false, true} {

@@ -66,6 +66,7 @@ func (l *wholeLeases) wantPop(batch int, want string) []queen.Popped {
 	return got
 }
 
+//tier:gate
 func TestOneCallLeasesManySmallPartitions(t *testing.T) {
 	t.Parallel()
 	l := openWholeLeases(t, "a", "b", "c", "d", "e")
@@ -98,6 +99,7 @@ func TestOneCallLeasesManySmallPartitions(t *testing.T) {
 	l.Want([]any{enginetest.DepthOf(t, l.Broker, "q", new("g")), l.Count(`share_ranges`), l.Count(`dead_letters`)}, []any{" a=0 b=0 c=0 d=0 e=0", 0, 1})
 }
 
+//tier:gate
 func TestLostResponseOfThatCallCountsNoDelivery(t *testing.T) {
 	t.Parallel()
 	l := openWholeLeases(t, "a", "b")
@@ -110,6 +112,7 @@ func TestLostResponseOfThatCallCountsNoDelivery(t *testing.T) {
 	l.Want(l.Count(`share_ranges WHERE state = 'acquired'`), 2)
 }
 
+//tier:gate
 func TestPopDoesNotSpinOnALockedPartition(t *testing.T) {
 	t.Parallel()
 	l := openWholeLeases(t, "a", "b")

@@ -131,6 +131,8 @@ func replayRejectedAtASeek(q topic) {
 }
 
 // The letters of an ordered group cost no write each, and do not raise the feature level.
+//
+//tier:gate
 func TestReplayPassesAnOrderedGroup(t *testing.T) {
 	t.Parallel()
 	log := enginetest.OpenStoredLog(t, storetest.Isolated(t))

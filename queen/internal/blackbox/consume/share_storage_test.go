@@ -13,6 +13,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestRejectedRecordsOutliveMergedAndOffloadedSegments(t *testing.T) {
 	t.Parallel()
 	dir := objects.Directory(t.TempDir())
@@ -38,6 +39,7 @@ func TestRejectedRecordsOutliveMergedAndOffloadedSegments(t *testing.T) {
 	q.Want(q.rows("dead_letters"), 1003)
 }
 
+//tier:gate
 func TestFetchSurvivesALostResponseAndReadsAheadLittle(t *testing.T) {
 	t.Parallel()
 	proxy, db := enginetest.OpenThroughProxy(t)

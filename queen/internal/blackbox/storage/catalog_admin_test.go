@@ -12,6 +12,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestAddedPartitionsAreVisibleOnEveryBroker(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -63,6 +64,7 @@ func TestAddedPartitionsAreVisibleOnEveryBroker(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestQueueLabelsAreOptions(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -91,6 +93,8 @@ func TestQueueLabelsAreOptions(t *testing.T) {
 }
 
 // The cached list reflects every acknowledged change.
+//
+//tier:gate
 func TestAllQueuesIsNeverStale(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

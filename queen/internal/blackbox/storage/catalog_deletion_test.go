@@ -93,6 +93,8 @@ func TestNoBrokerServesADeletedTopic(t *testing.T) {
 }
 
 // The response to a catalog query arrives after the queue it describes was deleted.
+//
+//tier:gate
 func TestASlowLookupDoesNotBringADeletedQueueBack(t *testing.T) {
 	t.Parallel()
 	for _, path := range []string{"reload", "new-partition"} {

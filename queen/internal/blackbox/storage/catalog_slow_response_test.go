@@ -50,6 +50,8 @@ func wantNamespace(t *testing.T, e *enginetest.Broker, want string) {
 
 // The catalog follows another broker's change while an older row is in transit. No later refresh
 // returns to that change.
+//
+//tier:gate
 func TestASlowWriteDoesNotBringOldOptionsBack(t *testing.T) {
 	t.Parallel()
 	const marker = "slow-call"
@@ -168,6 +170,7 @@ func TestASlowResponseFromBeforeAFailoverDoesNotHideLaterChanges(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestAPartitionThatAFailoverLostIsCreatedAgain(t *testing.T) {
 	t.Parallel()
 	const name = "slow-call"

@@ -128,6 +128,8 @@ func TestFailedLookupIsNotAMissingQueue(t *testing.T) {
 }
 
 // The deleting broker has cached an older, deleted queue of the same name.
+//
+//tier:gate
 func TestDeleteByNameIgnoresStaleCache(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -109,6 +109,8 @@ func TestSlotsAreSharedAndReturned(t *testing.T) {
 
 // A broker with an expired heartbeat coordinates no group. After the next heartbeat it
 // resumes in the same epoch.
+//
+//tier:gate
 func TestCoordinatorStopsWhenHeartbeatExpires(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))

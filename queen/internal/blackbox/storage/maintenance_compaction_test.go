@@ -53,6 +53,7 @@ func TestCompactionKeepsLatestRecordsAndTheirOffsets(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestCompactionRespectsLagAndDirtyRatio(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)

@@ -48,6 +48,7 @@ func TestRetentionLeavesAQueueAloneWhileAChangeThatNeedsItsMessagesCommits(t *te
 	}
 }
 
+//tier:gate
 func TestASeekThatRetentionOvertakesReturnsTheNewStart(t *testing.T) {
 	t.Parallel()
 	l, ctx := completedLog(t), t.Context()

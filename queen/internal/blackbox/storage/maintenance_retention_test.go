@@ -52,6 +52,8 @@ func TestOneRetentionRoundDeletesAllExpiredSegments(t *testing.T) {
 }
 
 // A round checks a limited number of partitions.
+//
+//tier:gate
 func TestRetentionResumesWhereTheLastRoundEnded(t *testing.T) {
 	t.Parallel()
 	const n = maintenance.RetentionRoundMax/3 + 5
@@ -74,6 +76,7 @@ func TestRetentionResumesWhereTheLastRoundEnded(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestRetentionContinuesPastALockedPartition(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.IsolatedConfig(t)

@@ -87,6 +87,7 @@ func TestSeekPagesCoverEachPartitionOnce(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestAListOfAllOffsetsOmitsLargeQueues(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.KafkaPartitionsMax = 3 })
@@ -164,6 +165,7 @@ func TestBatchesAgreeWithSinglePartitions(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestAPurgeTellsADeletedPartitionFromADeletedQueue(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -188,6 +190,7 @@ func (c *lateContext) Deadline() (time.Time, bool) {
 	return time.Now().Add(-time.Second), first
 }
 
+//tier:gate
 func TestFindIDReturnsWhatItFoundBeforeTheDeadline(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -30,6 +30,7 @@ func pop(l enginetest.StoredLog, r queen.PopRequest) (p queen.Popped, offsets []
 	return p, offsets
 }
 
+//tier:gate
 func TestDelayEndsInsideAMergedSegment(t *testing.T) {
 	t.Parallel()
 	l := openMerging(t, 4)
@@ -62,6 +63,7 @@ func TestMergeBoundaries(t *testing.T) {
 	l.Want(l.Count("log_merges"), 0)
 }
 
+//tier:gate
 func TestStaleMergeChangesNothing(t *testing.T) {
 	t.Parallel()
 	l := openMerging(t, 3)

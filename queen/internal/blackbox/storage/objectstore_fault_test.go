@@ -20,6 +20,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestFullOrDownStoreFallsBack(t *testing.T) {
 	t.Parallel()
 	f := openTiered(t, false)
@@ -60,6 +61,7 @@ func TestSlowStoreFallsBackAndLeaksNothing(t *testing.T) {
 	f.Want(f.files(), "[]")
 }
 
+//tier:gate
 func TestWriterPausedPastGarbageCollection(t *testing.T) {
 	t.Parallel()
 	f := openTiered(t, false)

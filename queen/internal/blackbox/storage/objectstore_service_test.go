@@ -73,6 +73,7 @@ func TestMostlyDeadObjectIsRewritten(t *testing.T) {
 	f.Want(f.ObjectStore().Objects, 1)
 }
 
+//tier:gate
 func TestCompactionOfObjects(t *testing.T) {
 	t.Parallel()
 	f := openTiered(t, false)
@@ -97,6 +98,7 @@ func TestCompactionOfObjects(t *testing.T) {
 	enginetest.WantContents(t, f.Broker, "q", "2 c=v", "3 a=v", "4 b=v", "5 d=v")
 }
 
+//tier:gate
 func TestTopicsChooseTheirMode(t *testing.T) {
 	t.Parallel()
 	f := openTiered(t, true, func(c *queen.Config) { c.DefaultStorage, c.DirectBytesMin = "", 0 })

@@ -12,6 +12,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestChangedPartitionsMissNoWrite(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -11,6 +11,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestReadWaitsForLocalAndRemoteWrites(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -38,6 +39,8 @@ func TestReadWaitsForLocalAndRemoteWrites(t *testing.T) {
 }
 
 // Whole batches rarely add up to a limit exactly.
+//
+//tier:gate
 func TestBacklogSatisfiesMinBytes(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

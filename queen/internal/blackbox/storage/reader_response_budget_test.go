@@ -152,6 +152,8 @@ func TestDecodedSizeIsLimited(t *testing.T) {
 }
 
 // Failed reads, and fetches without a Reservation, release their memory.
+//
+//tier:gate
 func TestFinishedReadsReleaseMemory(t *testing.T) {
 	t.Parallel()
 	l, db := enginetest.OpenThroughProxy(t)

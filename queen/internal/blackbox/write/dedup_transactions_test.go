@@ -32,6 +32,7 @@ func (q topic) stored() string {
 	return strings.Join(strings.Fields(strings.NewReplacer("[", "", "]", "").Replace(q.committed())), " ")
 }
 
+//tier:gate
 func TestIDCountsOnceItsTransactionCommits(t *testing.T) {
 	eachScope(t, func(q topic, other int32, v2 bool) {
 		t := q.t
@@ -97,6 +98,7 @@ func TestFirstBatchOfOnlyDuplicatesExposesNoLaterRecord(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestYoungerTransactionLosesADeadlock(t *testing.T) {
 	eachScope(t, func(q topic, other int32, v2 bool) {
 		old, middle, young := q.producer("old", v2), q.producer("middle", v2), q.producer("young", v2)
@@ -210,6 +212,7 @@ func TestHeldIDKeepsTheOrderOfNativeWrites(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestSQLAndTimersWaitForATransaction(t *testing.T) {
 	t.Parallel()
 	e := openTopic(t)

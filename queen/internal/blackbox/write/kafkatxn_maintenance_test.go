@@ -57,6 +57,7 @@ func TestDeleteRecordsKeepsAbortedRecordsHidden(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestCompactionRespectsTransactions(t *testing.T) {
 	t.Parallel()
 	q := newTopic(t, openTopic(t), func(o *queen.QueueOptions) {

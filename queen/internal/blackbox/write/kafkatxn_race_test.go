@@ -51,6 +51,7 @@ func (q topic) awaitBlocked(pool *pgxpool.Pool, calls int) {
 	})
 }
 
+//tier:gate
 func TestProduceRacingAnAbortStaysHidden(t *testing.T) {
 	t.Parallel()
 	e := openTopic(t)
@@ -110,6 +111,7 @@ func TestDelayedCallsDoNotTouchALaterTransaction(t *testing.T) {
 	q.wantVisible("[a b c]")
 }
 
+//tier:gate
 func TestLostResponsesOfKafkaTransactionsTakeEffectOnce(t *testing.T) {
 	t.Parallel()
 	var lose atomic.Int64 // counts down the calls that name the transactional id

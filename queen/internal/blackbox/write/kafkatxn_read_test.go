@@ -16,6 +16,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestOnlyCommittedRecordsAreVisible(t *testing.T) {
 	t.Parallel()
 	e := openTopic(t)
@@ -40,6 +41,7 @@ func TestOnlyCommittedRecordsAreVisible(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestEveryWriteKeepsTheLastStableOffset(t *testing.T) {
 	t.Parallel()
 	q := newTopic(t, openTopic(t))

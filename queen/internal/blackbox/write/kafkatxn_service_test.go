@@ -16,6 +16,7 @@ import (
 	"queenmq/store/storetest"
 )
 
+//tier:gate
 func TestTakeoverFencesTheOldProducer(t *testing.T) {
 	t.Parallel()
 	e := openTopic(t)
@@ -51,6 +52,7 @@ func TestEpochOverflowAllocatesANewProducerID(t *testing.T) {
 	q.wantVisible("[b]")
 }
 
+//tier:gate
 func TestInvalidRequestsAreRefused(t *testing.T) {
 	t.Parallel()
 	e := openTopic(t)
@@ -96,6 +98,7 @@ func TestInvalidRequestsAreRefused(t *testing.T) {
 	wantErr(t, q.append(p.item(0, "x")), queen.ErrOutOfOrderSequence)
 }
 
+//tier:gate
 func TestOffsetsFollowTheirTransaction(t *testing.T) {
 	t.Parallel()
 	e := openTopic(t)
@@ -172,6 +175,7 @@ func TestTimeoutsAndForcedAborts(t *testing.T) {
 	q.wantVisible("[d]")
 }
 
+//tier:gate
 func TestUnusedIDsExpire(t *testing.T) {
 	t.Parallel()
 	q := newTopic(t, openTopic(t, func(c *queen.Config) { c.TxnIDExpiry = time.Millisecond }))
@@ -184,6 +188,7 @@ func TestUnusedIDsExpire(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestTransactionsWaitForTheFeatureLevel(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

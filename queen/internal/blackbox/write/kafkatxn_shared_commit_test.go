@@ -61,6 +61,7 @@ func TestConcurrentTransactionsShareCommitsButNotFailures(t *testing.T) {
 	equal(t, "some markers share a commit", enginetest.Query[bool](t, q.e.DB, shared, q.partition(0).ID), "true")
 }
 
+//tier:gate
 func TestABlockedEndDoesNotHoldUpOthers(t *testing.T) {
 	t.Parallel()
 	q := newTopic(t, openTopic(t))
@@ -84,6 +85,7 @@ func TestARequestAddsItsPartitionsWithOneCall(t *testing.T) {
 	equal(t, "partitions of each call", enginetest.Query[[]int](t, q.e.DB, `SELECT array_agg(partitions) FROM additions`), "[2 2 2 2 2]")
 }
 
+//tier:gate
 func TestAnAdditionWaitsForItsOwnTransactionOnly(t *testing.T) {
 	t.Parallel()
 	q := newTopic(t, openTopic(t))

@@ -105,6 +105,8 @@ func TestKeysAndValuesAgreeWithAMap(t *testing.T) {
 
 // Among concurrent callers on two brokers, exactly one putIfAbsent wins, in any key order,
 // and counters lose no increment.
+//
+//tier:gate
 func TestOneOfManyWinsAKey(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -148,6 +150,8 @@ func TestOneOfManyWinsAKey(t *testing.T) {
 }
 
 // The purge runs in limited steps that resume from each other, and keeps live keys.
+//
+//tier:gate
 func TestPurgeDeletesExpiredKeys(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

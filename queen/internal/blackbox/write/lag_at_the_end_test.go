@@ -39,6 +39,7 @@ func TestDuplicatesAtTheEndAreNoLag(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestMarkersAtTheEndAreNoLag(t *testing.T) {
 	t.Parallel()
 	q := newTopic(t, openTopic(t), headerIDs)

@@ -18,6 +18,7 @@ func (m mirrored) zeros(offset int64, size int) []byte {
 	})
 }
 
+//tier:gate
 func TestItemsShareAnImportsLimitOfDecompressedBytes(t *testing.T) {
 	t.Parallel()
 	m := openMirror(t, func(c *queen.Config) { c.DecompressedBytesMax = 1 << 20 })
@@ -64,6 +65,7 @@ func TestRefusedBatchesCountTowardsTheLimitOfAnImport(t *testing.T) {
 	m.Want([]any{got[8].Err, got[8].Status, got[8].LogStart, got[8].End}, []any{nil, queen.ImportMoved, 7, 7})
 }
 
+//tier:gate
 func TestAnImportStopsAtItsLimitOfRows(t *testing.T) {
 	t.Parallel()
 	m := openMirror(t)

@@ -13,6 +13,7 @@ import (
 	"queenmq/store/objects"
 )
 
+//tier:gate
 func TestKafkaReadersReachTheEndAcrossGaps(t *testing.T) {
 	t.Parallel()
 	for mode, rows := range map[string]string{

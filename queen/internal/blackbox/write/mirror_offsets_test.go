@@ -57,6 +57,7 @@ func (m mirrored) shareAll(group string) (offsets []int64) {
 	}
 }
 
+//tier:gate
 func TestEveryKindOfGroupReachesLagZeroAcrossGaps(t *testing.T) {
 	t.Parallel()
 	m := openMirror(t)

@@ -91,6 +91,7 @@ func TestSQLRefusesTheWritesOfAStaleBroker(t *testing.T) {
 	m.Must(m.PromoteMirror(ctx, "marker", queen.Promotion{})) // as it is, without the source
 }
 
+//tier:gate
 func TestOutboxRowsAndTimersWaitForThePromotion(t *testing.T) {
 	t.Parallel()
 	m := openMirror(t)

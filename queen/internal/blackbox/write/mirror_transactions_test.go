@@ -8,6 +8,7 @@ import (
 	"queenmq/queen/internal/enginetest"
 )
 
+//tier:gate
 func TestACommitOfTheSourceCanBeRepeated(t *testing.T) {
 	t.Parallel()
 	m := openMirror(t)

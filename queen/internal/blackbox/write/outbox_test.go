@@ -199,6 +199,7 @@ func TestCompetingBrokersPublishEachRowOnceAndInOrder(t *testing.T) {
 	a.Want(a.numbers("q", "b"), want)
 }
 
+//tier:gate
 func TestALateOrLostCallPublishesOnce(t *testing.T) {
 	t.Parallel()
 	proxy, db := enginetest.OpenThroughProxy(t)

@@ -36,6 +36,8 @@ func TestFailingPartitionDelaysNoOtherTimer(t *testing.T) {
 }
 
 // Timers that came due during an outage are older than a normal poll looks back.
+//
+//tier:gate
 func TestLongOverdueTimersAllFire(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -46,6 +48,8 @@ func TestLongOverdueTimersAllFire(t *testing.T) {
 }
 
 // With an absolute due time, any number of timers can be due in the same microsecond.
+//
+//tier:gate
 func TestFailingPartitionDelaysNoTimerWithTheSameDueTime(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))

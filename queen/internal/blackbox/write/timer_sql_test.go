@@ -40,6 +40,7 @@ func TestTimerFromSQLFiresOnlyAfterACommit(t *testing.T) {
 	e.Want(e.Count("timers"), 0)
 }
 
+//tier:gate
 func TestRefusedTimerFromSQLStaysWithItsReason(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))

@@ -129,6 +129,7 @@ func TestTimerWithADuplicateIDStoresNothing(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestRejectedTimerIsPostponedWithAReason(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
@@ -181,6 +182,8 @@ func TestTimerPollsWhenTheNextIsDue(t *testing.T) {
 }
 
 // The queue has no dedup window, so only the SQL call can prevent a second firing.
+//
+//tier:gate
 func TestTimerFiresOnceWhenTheResponseIsLost(t *testing.T) {
 	t.Parallel()
 	l, db := enginetest.OpenThroughProxy(t)

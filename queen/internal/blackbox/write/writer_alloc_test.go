@@ -24,6 +24,8 @@ const (
 )
 
 // Not parallel: it counts what the whole process allocates.
+//
+//tier:gate
 func TestRecordsAreNotCopiedMoreThanNeeded(t *testing.T) {
 	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.TailBytesMax = 1 })
 	enginetest.CreateTopic(t, e, "t", 1)

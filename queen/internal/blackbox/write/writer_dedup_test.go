@@ -466,6 +466,8 @@ var edges = map[string]func(*fixture){
 
 // Setting the window to 0 on any broker frees the partition's dedup cache entry, with or
 // without a later push.
+//
+//tier:gate
 func TestAPartitionWithoutAWindowTakesNoMemory(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

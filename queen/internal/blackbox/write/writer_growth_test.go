@@ -165,6 +165,8 @@ func TestRetriesThatRaceGrowthAreStoredOnce(t *testing.T) {
 }
 
 // A client that has seen a partition at one broker must find it at the next, before that one polls.
+//
+//tier:gate
 func TestEveryBrokerReportsANewPartitionWithoutAPoll(t *testing.T) {
 	t.Parallel()
 	a, b := openUnpolled(t)

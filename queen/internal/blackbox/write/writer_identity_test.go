@@ -11,6 +11,8 @@ import (
 )
 
 // The id that the broker has cached passes to another partition, and no new database epoch reveals it.
+//
+//tier:gate
 func TestAppendIsRefusedIfItsPartitionIDHasPassedToAnother(t *testing.T) {
 	t.Parallel()
 	push := func(t *testing.T, e *enginetest.Broker) {

@@ -40,6 +40,8 @@ func gathered(t *testing.T, r *prometheus.Registry) map[string]float64 {
 }
 
 // Dedup results are counted by layer, and searched offsets by dedup cache mode.
+//
+//tier:gate
 func TestDeduplicationIsCounted(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -143,6 +143,7 @@ func TestPushOfOldAndNewIDsKeepsOrderWithoutGaps(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestPushTheSameIDsThroughTwoBrokersStoresEachOnce(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -75,6 +75,8 @@ func TestTopicsStoreBatchesInTheirOwnCodec(t *testing.T) {
 
 // A batch that grows when recompressed counts against the memory budget at its larger
 // size.
+//
+//tier:gate
 func TestRecompressedBatchesCountAsTheyAreStored(t *testing.T) {
 	t.Parallel()
 	const size = 300 << 10

@@ -202,6 +202,7 @@ func TestFirstMatchingHeaderIsTheID(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestBatchOfDuplicatesReturnsTheFirstOriginal(t *testing.T) {
 	t.Parallel()
 	inEachMode(t, func(t *testing.T, r *fixture) {
@@ -398,6 +399,8 @@ func TestTwoBrokersStoreOneKeyOnce(t *testing.T) {
 }
 
 // A broker with stale queue options rereads the record ids under the new dedup source.
+//
+//tier:gate
 func TestSourceSetOnAnotherBrokerHoldsAtOnce(t *testing.T) {
 	t.Parallel()
 	inEachMode(t, func(t *testing.T, r *fixture) {

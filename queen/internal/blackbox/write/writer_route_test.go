@@ -8,6 +8,7 @@ import (
 	"queenmq/queen/internal/enginetest"
 )
 
+//tier:gate
 func TestDedupSourceAppliesToEveryWriteWithoutAnID(t *testing.T) {
 	t.Parallel()
 	a, b := openUnpolled(t)

@@ -17,6 +17,7 @@ func (e unpolled) lookUp(name string, other unpolled) queen.Queue {
 	return enginetest.LookUpQueue(e.T, other.Broker, name).Queue
 }
 
+//tier:gate
 func TestPushWithAPartitionNameTurnsAnUnusedTopicIntoAQueue(t *testing.T) {
 	t.Parallel()
 	a, b := openUnpolled(t)
@@ -46,6 +47,7 @@ func TestPushWithAPartitionNameTurnsAnUnusedTopicIntoAQueue(t *testing.T) {
 	enginetest.UntilStored(t, a.Broker, "scheduled", "order-17", 1)
 }
 
+//tier:gate
 func TestTopicThatWasWrittenOrConfiguredKeepsItsPartitions(t *testing.T) {
 	t.Parallel()
 	a, b := openUnpolled(t)
