@@ -33,7 +33,9 @@ func startBackoff(s *scenario) workload {
 	}}, nil))
 	for _, n := range s.site.Nodes { // each worker prefers another broker
 		urls := []string{n.url(), s.site.Nodes[0].url(), s.site.Nodes[1].url()}
-		s.runWorker(client.WorkerConfig{URLs: urls, Queue: backoffQueue, Concurrency: 2}, b.handle)
+		s.inEachPeriod("a worker of "+backoffQueue, func(p *loadPeriod) error {
+			return s.runWorker(p.ctx, client.WorkerConfig{URLs: urls, Queue: backoffQueue, Concurrency: 2, Lease: p.lease(jobsLease)}, b.handle)
+		})
 	}
 	s.write(200*time.Millisecond, func(r *rand.Rand) error {
 		id := fmt.Sprint([]string{"flaky-", "snoozing-", "rejected-", "exhausted-"}[len(b.pushed)%4], len(b.pushed))

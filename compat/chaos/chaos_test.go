@@ -133,7 +133,7 @@ func (s *scenario) run() {
 	running := s.startWorkloads(func(string) bool { return true })
 	s.awaitProgress(running)
 	for phase, left := uint64(0), s.span; left > 0 && !s.Failed(); phase, left = phase+1, left-phaseMax {
-		s.setLoad(fullLoad)
+		s.raiseLoad()
 		made, err := Nemesis{
 			Faults: s.faults, Least: s.least, Most: s.most, AtOnce: 3, Each: phase == 0,
 			Seed: s.seed + phase<<32, Log: slog.New(slog.NewTextHandler(s.Output(), nil)),

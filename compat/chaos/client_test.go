@@ -166,17 +166,14 @@ func (t transport) clientConfig() client.Config {
 	return client.Config{TLS: t.login.TLS.Clone(), User: t.login.User, Password: t.login.Password}
 }
 
-// runWorker runs a Go worker until the test ends, and restarts it for the lease of each load.
-func (s *scenario) runWorker(cfg client.WorkerConfig, handle func(context.Context, *client.Job) error) {
+// runWorker runs a Go worker until ctx ends.
+func (s *scenario) runWorker(ctx context.Context, cfg client.WorkerConfig, handle func(context.Context, *client.Job) error) error {
 	cfg.Client, cfg.ShutdownTimeout, cfg.Logger = s.site.clientConfig(), time.Millisecond, slog.New(slog.DiscardHandler)
-	s.inEachPeriod("a Go worker of "+cfg.Queue, func(p *loadPeriod) error {
-		cfg.Lease = p.lease(jobsLease)
-		worker, err := client.NewWorker(cfg, handle)
-		if err != nil {
-			return err
-		}
-		return worker.Run(p.ctx)
-	})
+	worker, err := client.NewWorker(cfg, handle)
+	if err != nil {
+		return err
+	}
+	return worker.Run(ctx)
 }
 
 // command prepares a queen command that is a client of the brokers.

@@ -80,7 +80,7 @@ func (f *failovers) step(name string, event func()) {
 	f.Log(time.Now().Format(time.TimeOnly), name)
 	began := time.Now()
 	f.event = name
-	f.setLoad(fullLoad)
+	f.raiseLoad()
 	event()
 	f.primary()
 	f.awaitWrites(f.probes, time.Now())
@@ -95,7 +95,7 @@ func (f *failovers) step(name string, event func()) {
 
 func (f *failovers) upgrade() {
 	for _, b := range f.cluster.Brokers {
-		f.setLoad(fullLoad)
+		f.raiseLoad()
 		f.must(b.Stop(), b.Start(f.ctx, f.current))
 		f.awaitProgress(f.running)
 	}
@@ -123,6 +123,7 @@ func (f *failovers) switchOver() {
 func (f *failovers) killPrimary() {
 	former, _ := f.failOver((*cluster.Database).Kill)
 	f.awaitProgress(f.running)
+	f.raiseLoad()
 	f.must(former.Start())
 }
 
@@ -136,6 +137,7 @@ func (f *failovers) crashPostgreSQL() {
 func (f *failovers) freezePrimary() {
 	former, _ := f.failOver(func(d *cluster.Database) error { d.Freeze(); return nil })
 	f.awaitProgressBesideFormer()
+	f.raiseLoad()
 	former.Thaw()
 }
 
@@ -146,6 +148,7 @@ func (f *failovers) freezePatroni() {
 	f.must(f.eventually(func() error { return f.brokersReached(p) }))
 	f.history.AllowLag(p.promoted, time.Now())
 	f.awaitProgressBesideFormer()
+	f.raiseLoad()
 	former.Thaw()
 }
 
@@ -166,6 +169,7 @@ func (f *failovers) loseEtcd() {
 	case <-f.ctx.Done():
 	}
 	f.awaitProgress(f.running)
+	f.raiseLoad()
 	f.must(f.cluster.StartEtcd())
 	if after := f.primary(); after != before {
 		f.Errorf("the primary moved from %s to %s", before.Name, after.Name)
@@ -178,6 +182,7 @@ func (f *failovers) killStandby() {
 	f.must(standby.Kill())
 	f.awaitWrites(f.probes, time.Now())
 	f.awaitProgress(f.running)
+	f.raiseLoad()
 	f.must(standby.Start())
 }
 
@@ -187,5 +192,6 @@ func (f *failovers) killBroker() {
 	n.killed = append(n.killed, time.Now())
 	b.Kill()
 	f.awaitProgress(f.running)
+	f.raiseLoad()
 	f.must(b.Start(f.ctx, f.current))
 }

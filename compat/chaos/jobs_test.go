@@ -63,8 +63,11 @@ func startJobs(s *scenario) workload {
 	}
 	j.produce()
 	s.write(time.Second, j.killWorker)
+	first := s.period.Load()
 	s.inEachPeriod("restart the workers with the next lease", func(p *loadPeriod) (err error) {
-		<-p.ctx.Done()
+		if p == first {
+			return nil
+		}
 		for _, w := range j.workers {
 			err = errors.Join(err, w.killAndRestart())
 		}

@@ -11,8 +11,8 @@ import (
 )
 
 // A run alternates between two loads. Faults strike under the full load, where leases are short and
-// often expire. A slow machine may then serve nothing in time, so only safety is checked. Every check
-// with a deadline runs under the light load.
+// often expire. A slow machine may then serve nothing in time, so only safety is checked. The checks
+// with a deadline run under the light load. Only the cluster test also times its failovers under the full one.
 
 type load int
 
@@ -54,6 +54,13 @@ func (s *scenario) setLoad(to load) {
 	if last != nil {
 		last.end()
 	}
+}
+
+// raiseLoad makes the load full, and gives the clients time to restart with short leases. A fault
+// would otherwise find few requests in flight.
+func (s *scenario) raiseLoad() {
+	s.setLoad(fullLoad)
+	wait(s.ctx, s.random(), 4*lightPause) // at least twice lightPause
 }
 
 // lease returns the current length of a lease that is short under the full load.

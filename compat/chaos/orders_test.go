@@ -72,15 +72,17 @@ func (w *orders) startApplication(name string, hold time.Duration) {
 	})
 }
 
+// startWorker starts the only worker of its group. It is never restarted, so it must itself recover from every fault.
 func (w *orders) startWorker() {
-	cfg := client.WorkerConfig{Queue: ordersQueue, Group: "orders-worker", Concurrency: 4}
+	cfg := client.WorkerConfig{Queue: ordersQueue, Group: "orders-worker", Concurrency: 4, Lease: lightLease}
 	for _, n := range w.site.Nodes {
 		cfg.URLs = append(cfg.URLs, n.url())
 	}
-	w.runWorker(cfg, func(_ context.Context, job *client.Job) error {
+	handle := func(_ context.Context, job *client.Job) error {
 		w.report("orders", w.receive("worker", position{job.Partition, job.Offset}))
 		return nil
-	})
+	}
+	w.clients.Go(func() { w.report("the Go worker of the orders", w.runWorker(w.ctx, cfg, handle)) })
 }
 
 func (w *orders) pushOrder(*rand.Rand) error {

@@ -145,15 +145,19 @@ func (c *txnClient) run(ctx context.Context, r *rand.Rand) error {
 	return nil
 }
 
-// runOnce works until the client is killed or a transaction fails. At the end of the period, it finishes
-// its transaction.
+// runOnce works until the client is killed or a transaction fails. A client from the full load goes on
+// under the light one, so that it must itself recover. A client with the long timeout leaves when its
+// period ends, after finishing its transaction.
 func (c *txnClient) runOnce(ctx context.Context, p *loadPeriod, r *rand.Rand, id string) error {
+	ctx, kill := context.WithCancel(ctx)
+	defer kill()
+	working, leave := context.WithCancel(ctx)
+	defer leave()
 	timeout := 5 * time.Second
 	if p.light {
 		timeout = progressTimeout / 3
+		defer context.AfterFunc(p.ctx, leave)()
 	}
-	ctx, kill := context.WithCancel(ctx)
-	defer kill()
 	c.kill.Store(&kill)
 	opts := c.options(kgo.WithContext(ctx), kgo.TransactionalID(id), kgo.TransactionTimeout(timeout),
 		kgo.Dialer(func(_ context.Context, _, addr string) (net.Conn, error) {
@@ -178,7 +182,7 @@ func (c *txnClient) runOnce(ctx context.Context, p *loadPeriod, r *rand.Rand, id
 			return err
 		}
 		defer cl.Close()
-		c.feed(ctx, p, r, cl)
+		c.feed(ctx, working, r, cl)
 		return nil
 	}
 	session, err := kgo.NewGroupTransactSession(append(opts, kgo.ConsumerGroup("pipeline"), kgo.ConsumeTopics(stages[:len(stages)-1]...),
@@ -187,15 +191,15 @@ func (c *txnClient) runOnce(ctx context.Context, p *loadPeriod, r *rand.Rand, id
 		return err
 	}
 	defer session.Close()
-	c.transform(ctx, p, r, session)
+	c.transform(ctx, working, r, session)
 	return nil
 }
 
-func (c *txnClient) feed(ctx context.Context, p *loadPeriod, r *rand.Rand, cl *kgo.Client) {
+func (c *txnClient) feed(ctx, working context.Context, r *rand.Rand, cl *kgo.Client) {
 	end := func(ctx context.Context, commit kgo.TransactionEndTry) (bool, error) {
 		return bool(commit), cl.EndTransaction(ctx, commit)
 	}
-	for wait(ctx, r, pipelinePause) && p.ctx.Err() == nil {
+	for wait(working, r, pipelinePause) {
 		c.scenario.lighten(r)
 		if c.draining.Load() {
 			continue
@@ -208,12 +212,9 @@ func (c *txnClient) feed(ctx context.Context, p *loadPeriod, r *rand.Rand, cl *k
 	}
 }
 
-func (c *txnClient) transform(ctx context.Context, p *loadPeriod, r *rand.Rand, session *kgo.GroupTransactSession) {
-	polling, stop := context.WithCancel(ctx)
-	defer stop()
-	defer context.AfterFunc(p.ctx, stop)()
-	for wait(polling, r, pipelinePause) {
-		inputs := session.PollFetches(polling).Records()
+func (c *txnClient) transform(ctx, working context.Context, r *rand.Rand, session *kgo.GroupTransactSession) {
+	for wait(working, r, pipelinePause) {
+		inputs := session.PollFetches(working).Records()
 		if len(inputs) == 0 {
 			continue
 		}
