@@ -51,7 +51,7 @@ CREATE TABLE mirror_offsets (
     CONSTRAINT mirror_offsets_pkey PRIMARY KEY (partition_id, group_name)
 ) WITH (fillfactor=50);
 
--- mirror_transactions, one row: whether a transactional id of the source last committed.
+-- mirror_transactions, one row: whether a producer of a transactional id of the source last committed.
 -- The transactional ids of the source, as last copied. A restored Flink job commits its last
 -- transactions again. Their producer ids are the source's, so they stay out of transactional_ids.
 CREATE TABLE mirror_transactions (
