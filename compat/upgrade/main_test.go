@@ -67,11 +67,11 @@ func newRelease(name string, featureLevel int) release {
 // The level rises to 3 by itself.
 func (r release) levelAfterUpgrade() string { return fmt.Sprint(max(r.featureLevel, 3)) }
 
-// forEachRelease runs a test with each release. With -short, as in the gate, it takes only the newest.
+// forEachRelease runs a test with each release. With UPGRADE_FROM=newest, as in the gate, it takes only the newest.
 func forEachRelease(t *testing.T, test func(*testing.T, release)) {
 	t.Parallel()
 	selected := releases
-	if testing.Short() {
+	if os.Getenv("UPGRADE_FROM") == "newest" {
 		selected = releases[len(releases)-1:]
 	}
 	for _, r := range selected {

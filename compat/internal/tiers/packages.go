@@ -14,13 +14,13 @@ var sharingPackages = []string{
 	"queen/internal/objectstore", "queen/internal/reader", "queen/internal/writer", "store/internal/connpool",
 }
 
-// shortenedPackages leave out cases under -short, which the gate passes.
-var shortenedPackages = []string{"compat/upgrade"}
+// The gate runs the tests of upgradePackage with newestReleaseOnly, so its share runs them again.
+const upgradePackage, newestReleaseOnly = "compat/upgrade", "UPGRADE_FROM=newest"
 
 // slowPackages start first, and the last of them before the others.
 var slowPackages = []string{
 	"queen/httpapi", "queen/internal/blackbox/storage", "queen/internal/blackbox/write", "queen/internal/blackbox/consume",
-	"compat", "compat/limits", "store", "queen/internal/deliverymodel", "compat/upgrade", "cmd/queen",
+	"compat", "compat/limits", "store", "queen/internal/deliverymodel", upgradePackage, "cmd/queen",
 }
 
 // share is a part of what make check runs beyond the gate.
@@ -32,7 +32,7 @@ type share struct {
 // shares take about the same time each. Each has few packages, so that it compiles little.
 var shares = [...]share{
 	{packages: []string{"cmd/..."}},
-	{packages: []string{"compat/upgrade"}},
+	{packages: []string{upgradePackage}},
 	{packages: []string{"compat/e2e", "compat/franzgo", "compat/limits"}},
 	{packages: []string{"compat/..."}, make: []string{"build-macos"}},
 	{packages: []string{"queen/internal/blackbox/consume", "queen/internal/deliverymodel"}},

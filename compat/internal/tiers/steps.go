@@ -11,7 +11,7 @@ type Step struct {
 	Tests []Test
 	Tags  string
 	Race  bool
-	Short bool
+	Env   []string // in addition to the caller's
 }
 
 // QuickSteps returns the steps of make test.
@@ -19,10 +19,11 @@ func QuickSteps(all []Test) []Step {
 	return []Step{{Tests: where(all, func(t Test) bool { return t.Tier == Quick })}}
 }
 
-// GateSteps returns the steps that every gate runs after make test.
+// GateSteps returns the steps that every gate runs after make test. None passes -short, which would make
+// rapid run a tenth of each model test.
 func GateSteps(all []Test) []Step {
 	return []Step{
-		{Tests: where(all, func(t Test) bool { return t.Tier == Gate && !t.racedInGate() }), Tags: checkTags, Short: true},
+		{Tests: where(all, func(t Test) bool { return t.Tier == Gate && !t.racedInGate() }), Tags: checkTags, Env: []string{newestReleaseOnly}},
 		{Tests: where(all, Test.racedInGate), Tags: checkTags, Race: true},
 	}
 }
@@ -60,7 +61,7 @@ func (t Test) racedInGate() bool {
 
 // completeInGate reports whether every gate runs the test as make check does.
 func (t Test) completeInGate() bool {
-	return t.racedInGate() || t.Tier <= Gate && !t.raced() && !Matches(shortenedPackages, t.Package)
+	return t.racedInGate() || t.Tier <= Gate && !t.raced() && t.Package != upgradePackage
 }
 
 // share returns the first share that lists the test's package, or 0.
@@ -83,9 +84,6 @@ func (s Step) Packages() (packages []string) {
 func (s Step) Args(all []Test) (args []string) {
 	if s.Race {
 		args = append(args, "-race")
-	}
-	if s.Short {
-		args = append(args, "-short")
 	}
 	args = append(args, "-tags="+s.Tags)
 	packages, wanted, names := s.Packages(), map[string]bool{}, map[bool][]string{}

@@ -14,10 +14,11 @@ const root = "../../.."
 
 // goTest is what the arguments of go test select.
 type goTest struct {
-	packages    []string
-	tags        string
-	race, short bool
-	run, skip   *regexp.Regexp
+	packages  []string
+	tags      string
+	env       []string
+	race      bool
+	run, skip *regexp.Regexp
 }
 
 func parseGoTest(args []string) goTest {
@@ -31,7 +32,7 @@ func parseGoTest(args []string) goTest {
 		case "-race":
 			call.race = true
 		case "-short":
-			call.short = true
+			return goTest{} // it shortens the model tests, so such a call counts for no tier
 		case "-tags":
 			call.tags = value
 		case "-run":
@@ -57,7 +58,9 @@ func (c goTest) runs(t Test) bool {
 
 func callsOf(all []Test, steps ...Step) (calls []goTest) {
 	for _, s := range steps {
-		calls = append(calls, parseGoTest(s.Args(all)))
+		call := parseGoTest(s.Args(all))
+		call.env = s.Env
+		calls = append(calls, call)
 	}
 	return calls
 }
@@ -87,7 +90,7 @@ func TestEveryTestRunsInItsTier(t *testing.T) {
 	for _, test := range where(all, func(t Test) bool { return t.Tier <= Rotating }) {
 		runs := func(c goTest) bool { return c.runs(test) }
 		runsFully := func(c goTest) bool {
-			return c.runs(test) && (c.race || !test.raced()) && !(c.short && Matches(shortenedPackages, test.Package))
+			return c.runs(test) && (c.race || !test.raced()) && (test.Package != upgradePackage || !slices.Contains(c.env, newestReleaseOnly))
 		}
 		switch {
 		case test.Tier == Quick && !slices.ContainsFunc(quick, runs):

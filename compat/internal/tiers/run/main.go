@@ -66,7 +66,7 @@ func runSteps(ctx context.Context, all []tiers.Test, steps []tiers.Step, flags [
 		}
 		fmt.Fprintln(os.Stderr, "Running", what)
 		cmd := goCommand(ctx, slices.Concat([]string{"test"}, s.Args(all), flags)...)
-		cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+		cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), s.Env...), os.Stdout, os.Stderr
 		if err := cmd.Run(); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("%s: %w", what, err))
 		}
