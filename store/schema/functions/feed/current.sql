@@ -115,19 +115,6 @@ BEGIN
 END
 $function$;
 
--- A pop that places a group in a partition holds a shared lock on the subscription. A new start
--- waits for those pops, so that the next checkpoint sees where they have placed the group.
-CREATE FUNCTION await_first_pops()
- RETURNS trigger
- LANGUAGE plpgsql
- SET search_path TO 'queen', 'pg_temp'
-AS $function$
-BEGIN
-    PERFORM FROM subscriptions b WHERE b.queue_id = OLD.queue_id AND b.group_name = OLD.group_name FOR UPDATE;
-    RETURN NEW;
-END
-$function$;
-
 -- Older releases delete no row of unfinished_partitions. While only they run, this deletes all
 -- checkpoints and some rows, once per transaction. It returns true if the transaction then needs no
 -- row: the lock keeps checkpoint_advance_1 out until the commit, and a new checkpoint checks all
@@ -154,6 +141,19 @@ BEGIN
     DELETE FROM unfinished_partitions u WHERE u.ctid = ANY (ARRAY(SELECT x.ctid FROM unfinished_partitions x LIMIT 10000));
     PERFORM set_config('queen.checkpoints_abandoned', 'on', true);
     RETURN true;
+END
+$function$;
+
+-- A pop that places a group in a partition holds a shared lock on the subscription. A new start
+-- waits for those pops, so that the next checkpoint sees where they have placed the group.
+CREATE FUNCTION await_first_pops()
+ RETURNS trigger
+ LANGUAGE plpgsql
+ SET search_path TO 'queen', 'pg_temp'
+AS $function$
+BEGIN
+    PERFORM FROM subscriptions b WHERE b.queue_id = OLD.queue_id AND b.group_name = OLD.group_name FOR UPDATE;
+    RETURN NEW;
 END
 $function$;
 
