@@ -39,6 +39,8 @@ CHECK_TOOLS := $(TEST_TOOLS) gcc node chromium seaweedfs
 # .ci/need installs some tools in bin, and Debian installs haproxy outside a user's PATH.
 export PATH := $(PATH):/usr/sbin:$(CURDIR)/bin/etcd/bin:$(CURDIR)/bin/seaweedfs/bin
 LINTER := $(CURDIR)/bin/golangci-lint/bin/golangci-lint
+# In a shared cache, the linter would find the results of another clone, with paths that no exclusion matches.
+export GOLANGCI_LINT_CACHE := $(CURDIR)/bin/lint-cache
 MAKEFLAGS += --no-print-directory
 
 .PHONY: help
