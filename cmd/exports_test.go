@@ -20,10 +20,10 @@ func TestExportedNamesAreListed(t *testing.T) {
 	}
 	listed, exported := strings.Fields(string(text)), exportedNames(t)
 	if !slices.IsSorted(listed) {
-		t.Fatalf("cmd/%s is out of order; LC_ALL=C sort sorts it", path)
+		t.Fatalf("cmd/%s is out of order: run LC_ALL=C sort -o cmd/%[1]s cmd/%[1]s", path)
 	}
 	if added := without(exported, listed); added != "" {
-		t.Errorf("make these names internal, or promise them by adding them to cmd/%s:\n%s", path, added)
+		t.Errorf("make these names internal, or promise them by adding them to cmd/%s, in sorted order:\n%s", path, added)
 	}
 	if removed := without(listed, exported); removed != "" {
 		t.Errorf("restore these names or, if no release has them, delete them from cmd/%s:\n%s", path, removed)

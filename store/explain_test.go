@@ -3,7 +3,6 @@ package store_test
 import (
 	"errors"
 	"flag"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -607,24 +606,3 @@ var (
 	scansTable = regexp.MustCompile(`Bitmap|Seq Scan on (log_|dedup_|aborted_|outbox_|producers|cursors|queues|subscriptions|group_slots|group_record|group_checkpoints|unfinished_|leases|retries|dead_|share_|transaction|calls)`)
 	scansIndex = regexp.MustCompile(`Index (Only )?Scan `)
 )
-
-// compareGolden compares with a golden file, or rewrites it.
-func compareGolden(t *testing.T, file, got string) {
-	t.Helper()
-	if *update {
-		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		return
-	}
-	want, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatalf("%v; go test -update writes it", err)
-	}
-	if got != string(want) {
-		t.Errorf("%s differs; now:\n%s", file, got)
-	}
-}

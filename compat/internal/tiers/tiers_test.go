@@ -68,8 +68,11 @@ func callsOf(all []Test, steps ...Step) (calls []goTest) {
 func load(t *testing.T) []Test {
 	t.Helper()
 	all, err := Load(os.DirFS(root))
-	if err != nil || len(all) < 2000 {
-		t.Fatalf("found %d tests: %v", len(all), err)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(all) < 2000 {
+		t.Fatalf("found only %d tests", len(all))
 	}
 	return all
 }
@@ -127,7 +130,7 @@ func TestEveryOtherTestHasAMakeTarget(t *testing.T) {
 				t.Errorf("%s does not run the tests of %s: %v", starter, test.Package, err)
 			}
 		} else if !isMeasurement && !slices.ContainsFunc(calls, func(c goTest) bool { return c.runs(test) }) {
-			t.Errorf("%s %s is in no tier: no step of make release-check runs it", test.Package, test.Name)
+			t.Errorf("%s %s is in no tier: use a build tag that docs/contributing.md lists, or run it from a target in the Makefile's RELEASE_STEPS", test.Package, test.Name)
 		}
 	}
 }
