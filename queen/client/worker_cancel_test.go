@@ -7,7 +7,6 @@ import (
 	"errors"
 	"net/url"
 	"testing"
-	"time"
 
 	"queenmq/queen/client"
 )
@@ -16,16 +15,14 @@ func (c *cluster) cancelJob(id string) {
 	want(c.t, "running", ok(c.CancelJob(c.t.Context(), jobs, id, url.Values{"consumerGroup": {group}})).PreviousState)
 }
 
-// The worker's first extension comes after a third of this.
-const canceledLease = 9 * time.Second
-
 func TestCancelEndsOnlyThatHandler(t *testing.T) {
 	forEachKind(t, func(t *testing.T, c *cluster, kind groupKind) {
 		c.push("a", "b", "c", "d")
 		var ran journal
 		started, cause := make(chan struct{}), make(chan error, 1)
 		gateway := c.oneBatch(func(r *request) { r.pass() })
-		w := c.start(client.WorkerConfig{URLs: []string{gateway}, Concurrency: 1, Unordered: kind.unordered, Lease: canceledLease}, func(ctx context.Context, job *client.Job) error {
+		extend := make(chan struct{})
+		w := c.startWith(client.WorkerConfig{URLs: []string{gateway}, Concurrency: 1, Unordered: kind.unordered}, func(ctx context.Context, job *client.Job) error {
 			ran.add(job.ID)
 			if job.ID == "a" {
 				close(started)
@@ -34,7 +31,7 @@ func TestCancelEndsOnlyThatHandler(t *testing.T) {
 				job.Push(client.Message{Queue: "results", Payload: []byte("1")})
 			}
 			return nil
-		})
+		}, func(w *client.Worker, ctx context.Context) error { return client.RunAndExtend(ctx, w, extend) })
 		await(t, started)
 		if kind.unordered && kind.ackMode == "individual" { // it may return the jobs that wait for its one handler
 			ok(c.CancelJob(t.Context(), jobs, "c", url.Values{"consumerGroup": {group}}))
@@ -42,6 +39,7 @@ func TestCancelEndsOnlyThatHandler(t *testing.T) {
 			c.cancelJob("c")
 		}
 		c.cancelJob("a")
+		close(extend)
 		if err := await(t, cause); !errors.Is(err, client.ErrJobCanceled) || !errors.Is(err, client.ErrLeaseLost) {
 			t.Errorf("the cause is %v", err)
 		}

@@ -96,7 +96,7 @@ func (s *session) runNext(ln *lane) {
 		s.queueAck(ln.tasks[0], unstarted)
 		ln.tasks = ln.tasks[1:]
 	}
-	if len(ln.tasks) == 0 || l.ctx.Err() != nil || s.stopping {
+	if len(ln.tasks) == 0 || l.ctx.Err() != nil || s.stopping || ln.stale() {
 		s.endLane(ln)
 		return
 	}
@@ -167,11 +167,13 @@ func (s *session) returnWaiting(match func(*lane) bool) {
 	})
 }
 
-// returnStale returns prefetched jobs that wait behind unexpectedly slow ones.
+// stale reports whether a lane's jobs have waited too long to start, behind unexpectedly slow ones.
+func (ln *lane) stale() bool { return time.Since(ln.lease.poppedAt) > prefetchWaitMax }
+
+// returnStale returns the stale lanes that wait for a handler.
 func (s *session) returnStale() {
-	stale := func(ln *lane) bool { return time.Since(ln.lease.poppedAt) > prefetchWaitMax }
-	if len(s.lanes.waiting) > 0 && stale(s.lanes.waiting[0]) {
+	if len(s.lanes.waiting) > 0 && s.lanes.waiting[0].stale() {
 		s.pops.jobTime = max(s.pops.jobTime, prefetchTime)
-		s.returnWaiting(stale)
+		s.returnWaiting((*lane).stale)
 	}
 }

@@ -19,8 +19,9 @@ const (
 	prefetchPerHandlerMax = 32
 	prefetchJobsMax       = 256
 	prefetchBytesMax      = 8 << 20
-	// prefetchWaitMax is when a job that still waits for a handler is returned to other workers.
-	prefetchWaitMax = 2 * time.Second
+	// prefetchWaitMax is when a job that has not started is returned. Another worker may then take it, and the
+	// next pop finds out whether it was canceled or its group paused meanwhile.
+	prefetchWaitMax = time.Second
 
 	popJobsMax             = 1000
 	popPartitionsMax       = 256
