@@ -94,7 +94,7 @@ var layers = map[string][][]string{
 		{"record"},
 		{"dbcall", "message", "queueopt"},
 		{"private"}, // this row and the next are below queen/queentype
-		{"budget", "delay", "groupcommit", "model", "progress", "proxy", "throttle"},
+		{"budget", "delay", "groupcommit", "model", "progress", "proxy", "schedule", "throttle"},
 	},
 	"queen/broker": {
 		{"listenaddr", "tlsreload"},

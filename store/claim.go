@@ -10,7 +10,6 @@ import (
 
 var (
 	claimSQL     = statementWithNames("claim")
-	claimManySQL = statementWithNames("claim_many")
 	readyListSQL = statement("ready_list")
 )
 
@@ -20,7 +19,7 @@ const claimManyMin = 4
 // ClaimRequest asks for the next messages of a group.
 type ClaimRequest struct {
 	Group      string
-	Partitions []int64       // candidates, ascending
+	Partitions []int64       // candidates, in the order in which to serve them
 	Most       int           // the most partitions to lease; at least 1
 	Batch      int           // the most offsets in total; at least 1
 	MaxBytes   int           // the most segment bytes in total; the first segment may exceed it
@@ -90,6 +89,11 @@ const (
 	ClaimLimited                    // the group holds as many messages of that queue as QueueOptions.MaxLeased allows
 )
 
+// refusals has the names that claim_5 uses.
+var refusals = map[string]Refusal{
+	"nothing": ClaimNothing, "later": ClaimLater, "busy": ClaimBusy, "gone": ClaimGone, "unknown": ClaimUnknown, "paused": ClaimPaused, "limited": ClaimLimited,
+}
+
 // Refused is a candidate partition that was checked and not leased.
 type Refused struct {
 	Partition int64
@@ -98,16 +102,13 @@ type Refused struct {
 }
 
 // Claim leases the next messages of the first candidates that have messages for the group and no
-// live lease. A candidate that is in neither result was not checked. A retry after an unknown
+// live lease, and returns them by partition id. A candidate that is in neither result was not checked. A retry after an unknown
 // outcome is safe, and returns what the lease already covers.
 func (db *DB) Claim(ctx context.Context, r ClaimRequest) (given []Claim, refused []Refused, err error) {
-	if min(len(r.Partitions), r.Most, r.Batch) >= claimManyMin {
-		return db.claim(ctx, r, claimManySQL)
-	}
-	return db.claim(ctx, r, claimSQL)
+	return db.claim(ctx, r, min(len(r.Partitions), r.Most, r.Batch) >= claimManyMin)
 }
 
-func (db *DB) claim(ctx context.Context, r ClaimRequest, sql *namedStatement) (given []Claim, refused []Refused, err error) {
+func (db *DB) claim(ctx context.Context, r ClaimRequest, many bool) (given []Claim, refused []Refused, err error) {
 	if len(r.Partitions) == 0 {
 		return nil, nil, nil
 	}
@@ -124,7 +125,7 @@ func (db *DB) claim(ctx context.Context, r ClaimRequest, sql *namedStatement) (g
 			epoch, records, size    *int32
 			header, data            []byte
 		}
-		var why Refusal
+		var why *string
 		var ms, next, end, stable *int64
 		var aborted []int64
 		var uncounted *bool
@@ -137,8 +138,8 @@ func (db *DB) claim(ctx context.Context, r ClaimRequest, sql *namedStatement) (g
 		if ms != nil {
 			in = time.Duration(*ms) * time.Millisecond
 		}
-		if why != 0 {
-			refused = append(refused, Refused{Partition: c.Partition, Why: why, In: in})
+		if why != nil {
+			refused = append(refused, Refused{Partition: c.Partition, Why: refusals[*why], In: in})
 			return struct{}{}, nil
 		}
 		if n := len(given); n == 0 || given[n-1].Partition != c.Partition {
@@ -154,7 +155,7 @@ func (db *DB) claim(ctx context.Context, r ClaimRequest, sql *namedStatement) (g
 		})
 		return struct{}{}, nil
 	}
-	_, err = pollRows(ctx, db, db.write, "claim", scan, sql.text, sql.bind(namedArgs{
+	_, err = pollRows(ctx, db, db.write, "claim", scan, claimSQL.text, claimSQL.bind(namedArgs{
 		{"group", r.Group},
 		{"partitions", r.Partitions},
 		{"most", r.Most},
@@ -163,6 +164,7 @@ func (db *DB) claim(ctx context.Context, r ClaimRequest, sql *namedStatement) (g
 		{"lease", r.Lease},
 		{"lease_ms", lease},
 		{"confirm", r.Confirm},
+		{"many", many},
 	})...)
 	if err != nil {
 		return nil, nil, err

@@ -86,6 +86,10 @@ func (m *deliveryModel) claimMany() {
 		Most: pick(m.twins, 2, 5), Batch: pick(m.twins, 3, 12, 1000, 1000), MaxBytes: pick(m.twins, 40, 80, 100_000, 100_000),
 		Lease: uuid.Must(uuid.NewV7()), LeaseFor: pick(m.twins, 0, time.Hour), Confirm: m.oneIn(2),
 	}
+	if len(r.Partitions) > 0 && m.oneIn(2) { // in turn order
+		first := slices.Index(r.Partitions, pick(m.twins, r.Partitions...))
+		r.Partitions = slices.Concat(r.Partitions[first:], r.Partitions[:first])
+	}
 	var given []store.Claim
 	for range pick(m.twins, 1, 1, 2) { // and a retry
 		both(m.twins, func(c consumer) (_ string, err error) {

@@ -271,6 +271,7 @@ func testPlans(t *testing.T, full bool) {
 				{"lease", uuid.New()},
 				{"lease_ms", time.Hour.Milliseconds()},
 				{"confirm", true},
+				{"many", false},
 			})
 		}},
 		{"share_apply", func() error {
@@ -393,9 +394,23 @@ func testPlans(t *testing.T, full bool) {
 		{"share_check", func() error { return w.query("share_check", p[:2], 0, "", 10, 1000) }},
 		{"claim_many", func() error {
 			exec(t, pool, `INSERT INTO subscriptions VALUES ($1, 'many', '-infinity')`, queue)
-			return w.bind("claim_many", store.NamedArgs{
-				{"group", "many"}, {"partitions", p[20:24]}, {"most", 4}, {"batch", 1000}, {"bytes", 1 << 20}, {"lease", uuid.New()}, {"lease_ms", nil}, {"confirm", true},
+			return w.bind("claim", store.NamedArgs{
+				{"group", "many"},
+				{"partitions", p[20:24]},
+				{"most", 4},
+				{"batch", 1000},
+				{"bytes", 1 << 20},
+				{"lease", uuid.New()},
+				{"lease_ms", nil},
+				{"confirm", true},
+				{"many", true},
 			})
+		}},
+		{"unfinished_among", func() error {
+			return w.bind("unfinished_among", store.NamedArgs{{"group", "many"}, {"partitions", p[20:24]}})
+		}},
+		{"partitions_by_last_service", func() error {
+			return w.bind("partitions_by_last_service", store.NamedArgs{{"group", "many"}, {"partitions", p[20:24]}})
 		}},
 		{"share_lease_many", func() error {
 			exec(t, pool, `INSERT INTO subscriptions (queue_id, group_name, created_at, kind) VALUES ($1, 'whole', '-infinity', 'unordered')`, queue)

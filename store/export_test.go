@@ -157,10 +157,7 @@ func SortRun(in []int64, perBlock int) (entries []int64, ends []int32) {
 // IdleGroupsWithin is DB.IdleGroups with a lower limit on partitions.
 var IdleGroupsWithin = readIdleGroups
 
-// ClaimWith is Claim with a choice between claim_many_1 and claim_4.
+// ClaimWith is Claim with a choice of whether to try claim_plain_1.
 func (db *DB) ClaimWith(ctx context.Context, r ClaimRequest, many bool) ([]Claim, []Refused, error) {
-	if many {
-		return db.claim(ctx, r, claimManySQL)
-	}
-	return db.claim(ctx, r, claimSQL)
+	return db.claim(ctx, r, many)
 }

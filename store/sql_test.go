@@ -73,7 +73,7 @@ func TestEachStatementHasAHeaderAndOneVariable(t *testing.T) {
 			variables[m[1]]++
 		}
 	}
-	inEngine, err := exec.CommandContext(t.Context(), "grep", "-rhE", "--include=*.go", "--exclude=*_test.go", `^var \w+ = store\.Query\[`, "../queen").Output()
+	inEngine, err := exec.CommandContext(t.Context(), "grep", "-rhE", "--include=*.go", "--exclude=*_test.go", `^(var |\s)\w+ += store\.Query\[`, "../queen").Output()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -32,16 +32,17 @@ func init() {
 		"queen/internal/checkpoint/checkpoint.go", "!behind && oldest.More()", "false")
 	add("a partition with pending writes is evicted", "./queen/internal/catalog", "TestCacheKeepsPartitions",
 		"queen/internal/catalog/partition_cache.go", "dropped.Writing.Load()", "false")
-	const ready = "queen/internal/delivery/ready_set.go"
-	add("a dropped partition is forgotten", "./queen/internal/delivery", "TestWritesThatDoNotFit", ready, "s.drops++", "")
-	add("long backlogs keep their places", "./queen/internal/delivery", "TestLongBacklogsTakeTurns", ready, "(s, p, readyMax)", "(s, p, 2*readyMax)")
-	add("finished partitions stay deferred", "./queen/internal/delivery", "TestScanForgetsPartitions",
-		"queen/internal/delivery/scan_page.go", "rs.release(s, id)", "_ = id")
+	const schedule = "queen/internal/schedule"
+	add("a dropped partition is forgotten", "./"+schedule, "TestWritesThatDoNotFit", schedule+"/set.go", "s.drops++", "")
+	add("long backlogs keep their places", "./"+schedule, "TestLongBacklogsTakeTurns", schedule+"/scheduler.go",
+		"default:\n\t\t\te.set.signal(e, sc.limits.served, now)", "default:\n\t\t\te.set.signal(e, 2*sc.limits.served, now)")
+	add("finished partitions stay deferred", "./"+schedule, "TestScanForgetsPartitions", schedule+"/backlog.go", "e.move(absent)", "_ = e")
 	add("an ack trusts the cached watermarks", "./queen/internal/blackbox/consume", "TestClaimTellsWhether",
-		"queen/internal/delivery/claim.go", "c.Left, c.LastStable)", "c.Left, 0)")
+		"queen/internal/delivery/claim.go", "c.Left, c.LastStable,", "c.Left, 0,")
 	add("a deleted group keeps its checkpoint", "./store", "TestCheckpointsAreRemoved",
 		"checkpoint_advance_1.sql", "DELETE FROM group_checkpoints x WHERE", "DELETE FROM group_checkpoints x WHERE false AND")
-	add("a completed partition is claimed again", "./queen/internal/delivery", "TestCompletedPartitionIsNot", ready, "!m.Known && d.end == 0", "!m.Known")
+	add("a completed partition is claimed again", "./queen/internal/delivery", "TestCompletedPartitionIsNot",
+		"queen/internal/delivery/ready_set.go", "!m.Known && end == 0", "!m.Known")
 	add("a deleted large queue is not created again", "./queen/internal/blackbox/consume", "TestPushCreatesADeletedLargeQueue",
 		"queen/internal/catalog/auto_create.go", "if r.first != nil || r.err != nil {", "if r.first == nil {\nreturn nil, model.ErrUnknownQueue\n} else {")
 	add("each new partition updates the queue's row", "./queen/internal/blackbox/consume", "TestEachOrderGetsItsOwnPartition",

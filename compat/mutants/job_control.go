@@ -14,7 +14,7 @@ func init() {
 		add(name, "./queen/internal/blackbox/consume", test, function, old, replacement)
 	}
 	inModel("a canceled job is granted", "share_apply_3", "IF s.skipped IS NOT NULL AND s.skipped_for = s.reset_id THEN", "IF false THEN")
-	inModel("an ordered claim ignores a pause", "claim_4", "WHEN k.paused_at IS NOT NULL THEN 6", "")
+	inModel("an ordered claim ignores a pause", "ordered_candidates_1", "WHEN b.paused_at IS NOT NULL THEN 'paused'", "")
 	inModel("record locks do not count against the limit", "leases_left_1", "AND (r.due_at > v_now OR", "AND (false OR")
 	inModel("a canceled job's holder is not told", "job_cancel_1", "IF r.holder IS NOT NULL THEN", "IF false THEN")
 	inModel("a grant forgets the last error", "share_grant_3", "v_acked, r.last_error);", "v_acked, NULL);")
@@ -35,15 +35,15 @@ func init() {
 
 	const twins = "TestFastAcksClaimsAndCommitsEqual"
 	add("a fast claim ignores a pause", "./store", twins, "claims_fast_2", "SELECT b.paused_at FROM", "SELECT NULL FROM")
-	add("a claim of many partitions ignores the limit", "./store", "TestClaimOfManyPartitions", "claim_many_1", " AND q.max_leased = 0", "")
+	add("a claim of many partitions ignores the limit", "./store", "TestClaimOfManyPartitions", "claim_plain_1", "r.max_leased = 0 AND ", "")
 	add("a fast grant ignores the limit", "./store", "TestFastUnorderedAcksAndGrants", "share_apply_3", " IS NOT TRUE AND v_left IS NULL", " IS NOT TRUE")
 
 	inReadySet := func(name, old, replacement string) {
-		const pkg = "queen/internal/delivery"
-		register(mutant{name: "job control: " + name, pkg: "./" + pkg, test: "TestBacklogOfALimitedQueue", changes: []change{{pkg + "/held_backlog.go", old, replacement}}})
+		const pkg = "queen/internal/schedule"
+		register(mutant{name: "job control: " + name, pkg: "./" + pkg, test: "TestBacklogOfALimitedQueue", changes: []change{{pkg + "/backlog.go", old, replacement}}})
 	}
-	inReadySet("a limited queue fills the ready set", "n -= s.readyIn[queue]", "")
-	inReadySet("a continued scan counts as complete", "qs.cursor = cursor\n\t\t\ts.drops++", "qs.cursor = cursor")
+	inReadySet("a limited queue fills the ready set", "n -= s.readyIn(queue)", "")
+	inReadySet("a continued scan counts as complete", "if resumed || !read {", "if !read {")
 
 	register(mutant{
 		name: "job control: workers exceed the limit", pkg: "./compat/chaos", test: "TestAllFeaturesUnderFaults", workload: "job-control",

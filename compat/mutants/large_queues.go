@@ -30,7 +30,7 @@ func init() {
 		"r.listed, r.cursors = 0, ", "r.cursors = ")
 	add("a full configure resets the option", "./cmd/queen", "TestQueueThatDeletesIdle", "queen/admin/options.go", " && !o.Kept", "")
 
-	add("a claim of many partitions ignores the batch size", "./store", "TestClaimOfManyPartitions", "claim_many_1.sql",
+	add("a claim of many partitions ignores the batch size", "./store", "TestClaimOfManyPartitions", "claim_plain_1.sql",
 		"LEAST(r.due, p_batch - r.offsets_before)", "r.due")
 	add("a lease of many partitions ignores the batch size", consume, "TestOneCallLeasesMany", "share_lease_many_1.sql",
 		"d.offsets <= p_batch", "true")

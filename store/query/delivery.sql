@@ -1,22 +1,13 @@
 -- Claims, acknowledgments, leases and dead letters.
 
 -- name: claim
--- The call of claim_4. A retry that finds its lease waits for the standby; an empty poll does not.
-SELECT partition_id, status, until_ms, next_offset, lease_end, acked, end_offset, base_offset, created_at,
+-- The call of claim_5. A retry that finds its lease waits for the standby; an empty poll does not.
+SELECT partition_id, refusal, until_ms, next_offset, lease_end, acked, end_offset, base_offset, created_at,
        max_timestamp, leader_epoch, records, size, header, data, delivered_to, delivered_times, last_stable, aborted, uncounted, expired_to
-  FROM claim_4(
+  FROM claim_5(
        p_group => @group, p_partitions => @partitions, p_most => @most, p_batch => @batch, p_bytes => @bytes,
-       p_lease => @lease, p_lease_ms => @lease_ms, p_confirm => @confirm)
- WHERE CASE WHEN status = 0 THEN standby_wait_1() ELSE true END
-
--- name: claim_many
--- The call of claim_many_1. A retry that finds its lease waits for the standby; an empty poll does not.
-SELECT partition_id, status, until_ms, next_offset, lease_end, acked, end_offset, base_offset, created_at,
-       max_timestamp, leader_epoch, records, size, header, data, delivered_to, delivered_times, last_stable, aborted, uncounted, expired_to
-  FROM claim_many_1(
-       p_group => @group, p_partitions => @partitions, p_most => @most, p_batch => @batch, p_bytes => @bytes,
-       p_lease => @lease, p_lease_ms => @lease_ms, p_confirm => @confirm)
- WHERE CASE WHEN status = 0 THEN standby_wait_1() ELSE true END
+       p_lease => @lease, p_lease_ms => @lease_ms, p_confirm => @confirm, p_many => @many)
+ WHERE CASE WHEN refusal IS NULL THEN standby_wait_1() ELSE true END
 
 -- name: ready_list
 -- Up to $3 partitions that the groups $2 could claim in the queues $1, from a scan of all. i counts the

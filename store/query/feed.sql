@@ -64,6 +64,27 @@ SELECT g.i, w.id, u.number, u.name, u.log_start, u.log_end,
  CROSS JOIN LATERAL unfinished_1(w.id, g.group_name) u
  WHERE u.ready_at < 'infinity'
 
+-- name: unfinished_among
+-- Those of the partitions that a group could claim, at once or after wait_ms. The claim decides.
+-- Locks: none. Indexes: those of unfinished_1.
+-- Engine: read on the read pool, to list claimable partitions.
+SELECT w.id AS partition, u.log_end,
+       CASE WHEN u.ready_at > statement_timestamp() THEN ceil(EXTRACT(EPOCH FROM u.ready_at - statement_timestamp()) * 1000)::bigint ELSE 0 END AS wait_ms
+  FROM unnest(@partitions::bigint[]) w(id)
+ CROSS JOIN LATERAL unfinished_1(w.id, @group::text) u
+ WHERE u.ready_at < 'infinity'
+
+-- name: partitions_by_last_service
+-- The positions of the partitions, from 0, ordered by the group's last ack or expired lease there. Those without one come first,
+-- also if a claim has created their cursor in advance.
+-- Locks: none. Indexes: the primary keys.
+-- Engine: read on the read pool, to list claimable partitions.
+SELECT w.i::integer - 1
+  FROM unnest(@partitions::bigint[]) WITH ORDINALITY w(id, i)
+ ORDER BY GREATEST((SELECT GREATEST(c.committed_at, c.lease_until) FROM cursors c
+                     WHERE c.partition_id = w.id AND c.group_name = @group::text AND c.delivered_to <> '{}'),
+                   (SELECT s.acked_at FROM share_progress s WHERE s.partition_id = w.id AND s.group_name = @group ORDER BY s.version DESC LIMIT 1)) NULLS FIRST, w.i
+
 -- name: checkpoints_due
 -- The queues and groups for which checkpoint_advance_1 has work, whether it should create a checkpoint,
 -- and whether the only work is to check rows again. A group needs a checkpoint in a queue with more than $1

@@ -148,7 +148,7 @@ func (svc *Service) LeaseEnded(group string, partition int64, v store.Acked) {
 		svc.returned(group, partition)
 		return
 	}
-	svc.readySet.ended(group, partition, svc.readySet.hasMore(group, partition, v.Next), v.Wait)
+	svc.readySet.acked(group, partition, v.Next, v.Wait)
 }
 
 // Settled tells the ready set that a group has acknowledged messages.

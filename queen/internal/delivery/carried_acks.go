@@ -3,7 +3,6 @@ package delivery
 import (
 	"context"
 
-	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/share"
 	"queenmq/queen/queentype"
@@ -75,18 +74,4 @@ func (svc *Service) applyCarried(ctx context.Context, c *carriedAcks) {
 	if v := c.fast.Result; v != nil && !v.Live && !c.reclaimed {
 		svc.LeaseEnded(c.fast.Group, c.fast.Partition, *v)
 	}
-}
-
-// freedBy returns the partition that a pending ack will probably free for the selection, if it has
-// more messages. It is the candidate of a pop that finds no other.
-func (rs *ReadySet) freedBy(s *popSet, ack *share.FastAck) []*catalog.Partition {
-	if ack == nil || ack.Group != s.key.group {
-		return nil
-	}
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	if d := s.deferred[ack.Partition]; d.p != nil && !s.unordered(d.p) && ack.Last+1 < max(d.end, d.p.Watermarks().LastStable()) {
-		return []*catalog.Partition{d.p}
-	}
-	return nil
 }

@@ -18,31 +18,30 @@ import (
 	"queenmq/store"
 )
 
-// claim tries to lease from the candidate partitions. Unclaimed candidates that may have
-// messages return to the ready set. The SQL call finishes even if the caller cancels, so
-// that its lease is known and can be released.
-func (svc *Service) claim(ctx context.Context, r *pop, s *popSet, parts []*catalog.Partition) ([]queentype.Popped, error) {
-	slices.SortFunc(parts, func(a, b *catalog.Partition) int { return cmp.Compare(a.ID, b.ID) })
-	held := reservation{svc: svc, set: s, candidates: parts, lease: uuid.Must(uuid.NewV7()), response: r.Room}
+// claim tries to lease up to batch messages from some of the pop's attempt's partitions, in their order. The SQL
+// call finishes even if the caller cancels, so that its lease is known and can be released.
+func (svc *Service) claim(ctx context.Context, r *pop, parts []*catalog.Partition, batch int) ([]queentype.Popped, error) {
+	held := reservation{svc: svc, group: r.set.key.group, lease: uuid.Must(uuid.NewV7()), response: r.Room}
 	defer held.scratch.Release()
-	got, holes, err := svc.tryClaim(ctx, r, &held)
+	got, holes, err := svc.tryClaim(ctx, r, &held, parts, batch)
 	held.release(ctx)
 	if corrupt, ok := errors.AsType[corruptClaimError](err); ok {
-		return svc.claimSeparately(ctx, r, s, parts, corrupt.error)
+		return svc.claimSeparately(ctx, r, parts, batch, corrupt.error)
 	}
 	if shrink, ok := errors.AsType[*shrinkError](err); ok {
 		// The claim cannot be delivered whole, so claim fewer messages.
-		smaller := *r
-		smaller.Partitions = len(shrink.parts)
-		if shrink.batch > 0 {
-			smaller.Batch = shrink.batch
-		}
-		return svc.claim(ctx, &smaller, s, shrink.parts)
+		svc.readySet.update(func(time.Time) {
+			for _, p := range parts {
+				r.attempt.Unsent(p)
+			}
+		})
+		return svc.claim(ctx, r, shrink.parts, cmp.Or(shrink.batch, batch))
 	}
 	if err != nil {
 		return nil, err
 	}
-	return svc.handOver(ctx, r, s.key.group, held.lease, got, holes)
+	slices.SortFunc(got, func(a, b queentype.Popped) int { return cmp.Compare(a.PartitionID, b.PartitionID) })
+	return svc.handOver(ctx, r, held.group, held.lease, got, holes)
 }
 
 // corruptClaimError means that SQL could not read one of a claim's candidates, and leased none.
@@ -50,17 +49,13 @@ type corruptClaimError struct{ error }
 
 // tryClaim leases, decodes and confirms messages. It releases nothing itself, but keeps held up
 // to date. holes lists the leased offsets without a message, by partition.
-func (svc *Service) tryClaim(ctx context.Context, r *pop, held *reservation) (got []queentype.Popped, holes map[int64][]int64, err error) {
-	s, parts := held.set, held.candidates
+func (svc *Service) tryClaim(ctx context.Context, r *pop, held *reservation, parts []*catalog.Partition, batch int) (got []queentype.Popped, holes map[int64][]int64, err error) {
 	if err := held.reserveMemory(ctx, reader.DecodedSizeFactor*r.MaxBytes); err != nil {
 		return nil, nil, err
 	}
 	req := store.ClaimRequest{
-		Group: s.key.group, Most: r.Partitions, Batch: r.Batch, MaxBytes: min(r.MaxBytes, held.granted/reader.DecodedSizeFactor),
+		Group: held.group, Partitions: idsOf(parts), Most: len(parts), Batch: batch, MaxBytes: min(r.MaxBytes, held.granted/reader.DecodedSizeFactor),
 		Lease: held.lease, LeaseFor: r.Lease, Confirm: true,
-	}
-	for _, p := range parts {
-		req.Partitions = append(req.Partitions, p.ID)
 	}
 	if r.AutoAck {
 		req.LeaseFor = autoAckLease
@@ -68,7 +63,6 @@ func (svc *Service) tryClaim(ctx context.Context, r *pop, held *reservation) (go
 	requested := time.Now()
 	result, err := svc.storeClaim(ctx, r, req, parts)
 	if errors.Is(err, store.ErrCorrupted) {
-		held.candidates = nil
 		return nil, nil, corruptClaimError{dbcall.Wrap("claim", err)}
 	}
 	if err != nil {
@@ -78,14 +72,16 @@ func (svc *Service) tryClaim(ctx context.Context, r *pop, held *reservation) (go
 		return nil, nil, dbcall.Wrap("claim", err)
 	}
 
-	held.candidates = nil
-	unknown := svc.recordClaims(s, parts, result.claims, result.refused, requested)
+	slices.SortFunc(result.claims, func(a, b store.Claim) int { // so that a response that is too large keeps the first in turn
+		return cmp.Compare(slices.Index(req.Partitions, a.Partition), slices.Index(req.Partitions, b.Partition))
+	})
+	unknown := svc.recordClaims(r.attempt, parts, &result)
 	if len(result.claims) > 0 || result.retried {
 		held.leaseState = leaseSurplus
 	}
 	if len(unknown) > 0 {
 		// The group was deleted after it subscribed, or has another kind.
-		err = svc.subscribeTo(ctx, s, unknown)
+		err = svc.subscribeTo(ctx, r.set, unknown)
 	}
 	if err != nil || held.leaseState == leaseNone {
 		return nil, nil, err
@@ -126,61 +122,58 @@ func (svc *Service) handOver(ctx context.Context, r *pop, group string, lease uu
 
 // claimSeparately claims candidates one at a time until one yields messages, so that an
 // unreadable partition does not block the others.
-func (svc *Service) claimSeparately(ctx context.Context, r *pop, s *popSet, parts []*catalog.Partition, readErr error) ([]queentype.Popped, error) {
+func (svc *Service) claimSeparately(ctx context.Context, r *pop, parts []*catalog.Partition, batch int, readErr error) ([]queentype.Popped, error) {
 	if len(parts) == 1 {
 		svc.reader.LogUnreadable(parts[0], readErr)
-		r.unreadable.add(parts[0], readErr)
+		svc.skipUnreadable(r, parts[0], readErr)
 		return nil, nil
 	}
-	one := *r
-	one.Partitions = 1
 	for i := range parts {
-		got, err := svc.claim(ctx, &one, s, parts[i:i+1])
+		got, err := svc.claim(ctx, r, parts[i:i+1], batch)
 		if len(got) > 0 || err != nil {
-			svc.readySet.add(s, parts[i+1:]...)
 			return got, err
 		}
 	}
 	return nil, nil
 }
 
-// recordClaims updates the ready set with a claim's results. It returns the sorted ids of
-// queues where the group has neither an offset nor a subscription.
-func (svc *Service) recordClaims(s *popSet, parts []*catalog.Partition, claims []store.Claim, refused []store.Refused, requested time.Time) (unknown []int64) {
-	candidates := make(map[int64]*catalog.Partition, len(parts))
+// recordClaims reports a claim's results to its attempt. It returns the sorted ids of queues where the group
+// has neither an offset nor a subscription.
+func (svc *Service) recordClaims(a *attempt, parts []*catalog.Partition, result *claimResult) (unknown []int64) {
+	byID := make(map[int64]*catalog.Partition, len(parts))
 	for _, p := range parts {
-		candidates[p.ID] = p
+		byID[p.ID] = p
 	}
-	for _, c := range claims {
-		svc.readySet.leased(s, candidates[c.Partition], c.Left, c.LastStable)
-		svc.cfg.OnConsume(candidates[c.Partition])
-		delete(candidates, c.Partition)
-	}
-	for _, f := range refused {
-		p := candidates[f.Partition]
-		delete(candidates, f.Partition)
-		switch f.Why {
-		case store.ClaimLater:
-			svc.readySet.later(s, p, f.In, requested)
-		case store.ClaimBusy:
-			svc.readySet.later(s, p, popBusyFor, requested)
-		case store.ClaimGone:
-			svc.catalog.Invalidate(p.Queue)
-		case store.ClaimUnknown:
-			unknown = append(unknown, p.Queue.ID)
-			svc.readySet.add(s, p)
-		case store.ClaimPaused:
-			svc.readySet.paused(s, p.Queue, requested)
-		case store.ClaimLimited:
-			svc.readySet.limited(s, p.Queue, requested)
-			svc.readySet.addFirst(s, []*catalog.Partition{p})
-		case store.ClaimNothing:
+	var gone []*catalog.Queue
+	svc.readySet.update(func(now time.Time) {
+		for _, c := range result.claims {
+			a.Leased(byID[c.Partition], c.Left, c.LastStable, now)
 		}
-	}
-	for _, p := range parts {
-		if candidates[p.ID] != nil {
-			svc.readySet.add(s, p) // the claim did not try it
+		for _, f := range result.refused {
+			switch p := byID[f.Partition]; f.Why {
+			case store.ClaimNothing:
+				a.Drained(p)
+			case store.ClaimLater:
+				a.Later(p, f.In, 0, now)
+			case store.ClaimBusy:
+				a.Busy(p, now)
+			case store.ClaimGone:
+				a.Drained(p)
+				gone = append(gone, p.Queue)
+			case store.ClaimUnknown:
+				unknown = append(unknown, p.Queue.ID)
+			case store.ClaimPaused:
+				a.Paused(p)
+			case store.ClaimLimited:
+				a.Limited(p, now)
+			}
 		}
+	})
+	for _, c := range result.claims {
+		svc.cfg.OnConsume(byID[c.Partition])
+	}
+	for _, q := range gone {
+		svc.catalog.Invalidate(q)
 	}
 	slices.Sort(unknown)
 	return slices.Compact(unknown)

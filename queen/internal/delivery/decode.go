@@ -37,7 +37,7 @@ func (svc *Service) decodeClaims(ctx context.Context, r *pop, group string, leas
 		}
 		if model.IsUnreadable(err) {
 			svc.reader.LogUnreadable(p, err)
-			r.unreadable.add(p, err)
+			svc.skipUnreadable(r, p, err)
 			continue
 		}
 		if err != nil {

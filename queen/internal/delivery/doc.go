@@ -6,8 +6,8 @@
 //
 // An ordered group holds at most one lease per partition. An unordered group leases single
 // messages through package share. PostgreSQL decides every claim and ack;
-// the ready set only suggests which partitions to try. A waiting pop holds no database
-// connection. An ack that is retried after a lost database response takes effect once.
+// the ready set only suggests which partitions to try, in the order of package schedule.
+// A waiting pop holds no database connection. An ack that is retried after a lost database response takes effect once.
 //
 // Consumers share commits on a fast path; see fast_path.go. A pop may carry the previous acks.
 package delivery

@@ -13,6 +13,12 @@ const heldBytesMax = 32 << 20
 // rowLoader decodes a segment of a claim.
 type rowLoader func(store.SegmentRow) (*segment.Segment, error)
 
+// heldKey identifies a group's cursor in a partition.
+type heldKey struct {
+	group     string
+	partition int64
+}
+
 // heldSegments keeps the segment in which each cursor's latest lease ended. A segment can hold
 // thousands of messages, and each pop of one message would otherwise read all of them.
 type heldSegments struct {

@@ -2,13 +2,17 @@ package delivery
 
 import (
 	"cmp"
+	"container/list"
 	"context"
+	"errors"
 	"fmt"
-	"strings"
+	"slices"
 	"time"
 
+	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/schedule"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -19,47 +23,27 @@ const (
 	popBytesMax      = 32 << 20
 	popPartitionsMax = 256
 	autoAckLease     = 30 * time.Second // covers the time between an AutoAck claim and its ack
+	// yieldFor lets the pops of all brokers that a lease limit has refused try again.
+	yieldFor = schedule.LimitRecheck + 2*popTick
 )
 
-// popKeyOf validates the request's names and returns its selection.
-func popKeyOf(r *queentype.PopRequest) (k popKey, err error) {
-	k.group, err = model.StoredHTTPGroup(r.Group)
-	if err != nil {
-		return k, err
-	}
-	k.queue, k.partition, k.namespace, k.task = r.Queue, r.Partition, r.Namespace, r.Task
-	k.fromEnd = r.FromEnd && r.From.IsZero()
-	if r.Among != nil {
-		k.among = "\n" + strings.Join(*r.Among, "\n") + "\n"
-	}
-	if r.Ordered != nil {
-		k.kind = store.GroupUnordered
-		if *r.Ordered {
-			k.kind = store.GroupOrdered
-		}
-	}
-	switch {
-	case r.Queue == "" && r.Namespace == "" && r.Task == "":
-		return k, fmt.Errorf("%w: a pop must specify a queue, a namespace or a task", model.ErrInvalidRequest)
-	case r.Queue == "" && r.Partition != "":
-		return k, fmt.Errorf("%w: a pop that specifies a partition must also specify its queue", model.ErrInvalidRequest)
-	}
-	for _, n := range [...]struct{ what, name string }{
-		{"queue", k.queue}, {"partition", k.partition}, {"namespace", k.namespace}, {"task", k.task},
-	} {
-		if n.name != "" {
-			if err := model.ValidateName(n.what, n.name); err != nil {
-				return k, err
-			}
-		}
-	}
-	return k, nil
+// pop is one call of Pop. One goroutine owns it.
+type pop struct {
+	queentype.PopRequest
+	arrived time.Time
+	carried *carriedAcks
+
+	set     *popSet
+	pin     *list.Element // in set.pops
+	steps   *schedule.Pop[*catalog.Partition]
+	attempt *attempt // of the current step
+	readErr error    // of the first partition that it could not read
 }
 
 // Pop leases one batch from each of up to r.Partitions partitions, under a single lease.
 // It waits up to r.Wait without holding a database connection, and returns no batches on
 // timeout. A missing queue counts as empty. A canceled caller gets no lease.
-func (svc *Service) Pop(ctx context.Context, r queentype.PopRequest) ([]queentype.Popped, error) {
+func (svc *Service) Pop(ctx context.Context, r queentype.PopRequest) (got []queentype.Popped, err error) {
 	key, err := popKeyOf(&r)
 	if err == nil && key.kind == store.GroupUnordered {
 		err = svc.cfg.Shares.CheckEnabled(ctx)
@@ -73,117 +57,137 @@ func (svc *Service) Pop(ctx context.Context, r queentype.PopRequest) ([]queentyp
 	if r.MaxBytes <= 0 || r.MaxBytes > popBytesMax {
 		r.MaxBytes = popBytesMax
 	}
-	arrived := time.Now()
-	carried := svc.carry(ctx, r.Acks)
-	defer svc.applyCarried(ctx, carried)
-	s, entry, err := svc.readySet.enter(key, popStart{arrived, r.From})
-	if err != nil {
+	p := &pop{PopRequest: r, arrived: time.Now()}
+	p.carried = svc.carry(ctx, r.Acks)
+	defer svc.applyCarried(ctx, p.carried)
+	if err := svc.readySet.join(key, p); err != nil {
 		return nil, err
 	}
-	defer svc.readySet.leave(s, entry)
+	defer func() { svc.readySet.leave(p, err != nil) }()
 	if key.queue == "" {
-		due := svc.readySet.takeDueCheck(s)
+		due := svc.readySet.takeDueCheck(p.set)
 		if due {
-			if err := svc.prepareSets(ctx, []*popSet{s}); err != nil {
+			if err := svc.prepareSets(ctx, []*popSet{p.set}); err != nil {
 				return nil, err
 			}
 		}
 	}
 	if r.Wait > yieldFor {
-		yield := svc.readySet.takeYield(s, arrived)
+		yield := svc.readySet.takeYield(p.set)
 		if yield {
-			svc.applyCarried(ctx, carried)
+			svc.applyCarried(ctx, p.carried)
 			delay.Sleep(ctx, yieldFor)
 		}
 	}
 	svc.undos.Await(ctx, key.group)
-	p := &pop{r, &unreadable{}, carried}
-	got, err := svc.leaseOrWait(ctx, p, s, arrived)
-	if err != nil {
-		p.unreadable.restore(svc.readySet, s)
+	return svc.runSteps(ctx, p)
+}
+
+// runSteps does what the scheduler says, until the pop has messages, fails or is to respond without any.
+func (svc *Service) runSteps(ctx context.Context, p *pop) (got []queentype.Popped, err error) {
+	leasing := model.WithLoadWait(ctx)
+	for stopping := false; err == nil && len(got) == 0 && !stopping; {
+		if ctx.Err() != nil {
+			return nil, fmt.Errorf("pop: %w", context.Cause(ctx))
+		}
+		if err := svc.checkKind(ctx, p.set, p.arrived); err != nil {
+			return nil, err
+		}
+		step := svc.readySet.next(p, svc.scanInterval())
+		switch step.Action {
+		case schedule.Lease:
+			got, err = svc.lease(leasing, p)
+		case schedule.Check:
+			err = svc.checkPartitions(ctx, p)
+		case schedule.SendAck:
+			svc.applyCarried(ctx, p.carried)
+		case schedule.Scan:
+			err = svc.scanFor(ctx, p)
+		case schedule.Subscribe:
+			err = svc.subscribeShared(ctx, p.set, p.arrived)
+		case schedule.Wait:
+			stopping, err = svc.wait(ctx, p, step.Wait)
+		case schedule.Respond:
+			return nil, p.readErr
+		}
 	}
 	return got, err
 }
 
-// pop is one call of Pop.
-type pop struct {
-	queentype.PopRequest
-	unreadable *unreadable
-	carried    *carriedAcks
+// lease leases from the attempt's partitions in the way that the group's kind requires.
+func (svc *Service) lease(ctx context.Context, p *pop) ([]queentype.Popped, error) {
+	defer svc.readySet.update(p.attempt.End)
+	if p.attempt.Unordered {
+		return svc.leaseUnordered(ctx, p)
+	}
+	return svc.claim(ctx, p, p.attempt.Partitions, p.Batch)
 }
 
-// leaseOrWait is the long-poll loop. An unreadable partition fails the pop only if no other
-// partition has messages. A download extends the wait, since the queue is not empty.
-func (svc *Service) leaseOrWait(ctx context.Context, r *pop, s *popSet, arrived time.Time) ([]queentype.Popped, error) {
-	w, skipped := &popWaiter{arrived: arrived, wake: make(chan struct{}, 1)}, r.unreadable
-	leasing := model.WithLoadWait(ctx)
-	for scanned, subscribed := false, false; len(skipped.failed) < unreadableMax; {
-		if err := ctx.Err(); err != nil {
-			return nil, fmt.Errorf("pop: %w", context.Cause(ctx))
-		}
-		if err := svc.checkKind(ctx, s, arrived); err != nil {
-			return nil, err
-		}
-		parts := skipped.take(svc.readySet, s, r.Partitions, arrived)
-		if len(parts) == 0 {
-			parts = svc.readySet.freedBy(s, r.carried.pending())
-		}
-		if len(parts) > 0 {
-			began := time.Now()
-			got, err := svc.lease(leasing, r, s, parts)
-			svc.readySet.tried(s, began)
-			skipped.backOff(svc.readySet, s)
-			if err != nil || len(got) > 0 {
-				return got, err
-			}
-			continue
-		}
-		if r.carried.pending() != nil {
-			svc.applyCarried(ctx, r.carried)
-			continue
-		}
-		left := r.Wait - time.Since(arrived)
-		if !scanned && (left <= 0 || skipped.err != nil || !svc.readySet.fresh(s, svc.scanInterval())) && !svc.readySet.saturated(s, arrived) {
-			var err error
-			scanned, err = svc.scanShared(ctx, s, arrived)
-			if err != nil {
-				return nil, err
-			}
-			continue
-		}
-		// The start of a group that gets only new messages cannot wait for the next scan.
-		if !subscribed && (left <= 0 || s.key.fromEnd) {
-			subscribed = true
-			if err := svc.subscribeShared(ctx, s, arrived); err != nil {
-				return nil, err
-			}
-			continue
-		}
-		if skipped.loading != nil {
-			left = model.LoadWait
-		} else if left < unreadableBackoff && skipped.err == nil {
-			offered := svc.readySet.endBackoff(s)
-			if offered {
-				continue
-			}
-		}
-		if left <= 0 || skipped.err != nil {
-			break
-		}
-		parked := svc.readySet.park(s, w)
-		if !parked {
-			continue // a partition became ready
-		}
-		svc.watch(s)
-		more, err := svc.reader.Await(ctx, w.wake, left)
-		more = more || skipped.loading != nil && !svc.reader.Stopping()
-		svc.readySet.unpark(s, w, err == nil && more)
-		if err != nil || !more && svc.reader.Stopping() {
-			return nil, err
-		}
-		if !more {
-			return nil, cmp.Or(svc.subscribeShared(ctx, s, arrived), svc.checkKind(ctx, s, arrived))
-		}
+// wait waits until a parked pop is woken, for at most d. stopping means that the broker is shutting down.
+func (svc *Service) wait(ctx context.Context, p *pop, d time.Duration) (stopping bool, err error) {
+	svc.watch(p.set)
+	woken, err := svc.reader.Await(ctx, p.steps.Wake(), d)
+	if err != nil || !woken && svc.reader.Stopping() {
+		return true, err
 	}
-	return nil, skipped.err
+	svc.readySet.update(func(time.Time) {
+		p.steps.WaitEnded(woken)
+		select {
+		case <-p.steps.Wake(): // it arrived after the timeout
+		default:
+		}
+	})
+	return false, nil
+}
+
+// join adds a pop to the set of its selection, until leave.
+func (rs *ReadySet) join(key popKey, p *pop) (err error) {
+	p.set, p.pin, err = rs.enter(key, popStart{p.arrived, p.From})
+	if err != nil {
+		return err
+	}
+	p.steps = p.set.turns.NewPop(schedule.Request{
+		Arrived: p.arrived, Wait: p.Wait, Partitions: p.Partitions, SubscribeFirst: key.fromEnd, LoadWait: model.LoadWait, Wake: make(chan struct{}, 1),
+	})
+	return nil
+}
+
+func (rs *ReadySet) leave(p *pop, failed bool) {
+	rs.update(func(now time.Time) {
+		p.steps.Leave(failed, now)
+		p.set.pops.Remove(p.pin)
+	})
+}
+
+// next returns a pop's next step. every is the base interval of scans.
+func (rs *ReadySet) next(p *pop, every time.Duration) (step schedule.Step[*catalog.Partition]) {
+	s, ack := p.set, p.carried.pending()
+	rs.update(func(now time.Time) {
+		facts := schedule.Facts{Fresh: s.turns.Fresh(s.scans.summary(), every, now), AckPending: ack != nil}
+		if ack != nil && ack.Group == s.key.group {
+			if leased, end, ok := rs.scheduler.Leased(ack.Group, ack.Partition); ok && ack.Last+1 < max(end, leased.Watermarks().LastStable()) {
+				facts.AckFrees = ack.Partition
+			}
+		}
+		step = p.steps.Next(facts, now)
+	})
+	p.attempt = step.Attempt
+	return step
+}
+
+// takeYield reports whether a pop should first wait for yieldFor.
+func (rs *ReadySet) takeYield(s *popSet) bool {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	due := s.turns.TakeYield(time.Now())
+	return due && slices.ContainsFunc(s.subscriptions.queues, func(q *catalog.Queue) bool { return q.Desc.Load().Options.MaxLeased > 0 })
+}
+
+// skipUnreadable makes a pop go on without a partition. The error fails it only if no other has messages.
+func (svc *Service) skipUnreadable(p *pop, partition *catalog.Partition, err error) {
+	loading := errors.Is(err, model.ErrLoading)
+	if !loading {
+		p.readErr = cmp.Or(p.readErr, err)
+	}
+	p.attempt.Unreadable(partition, loading, time.Now())
 }

@@ -5,17 +5,14 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen/internal/catalog"
 	"queenmq/queen/queentype"
 )
 
-// reservation owns what one claim holds: candidates from the ready set, a lease and response
-// memory. The claim records what it hands on, and release returns the rest.
+// reservation owns what one claim holds: a lease and response memory. The claim records what it
+// hands on, and release returns the rest.
 type reservation struct {
-	svc *Service
-	set *popSet
-
-	candidates []*catalog.Partition // nil once the ready set or claimSeparately has taken them over
+	svc   *Service
+	group string
 
 	lease      uuid.UUID
 	leaseState leaseState
@@ -57,10 +54,7 @@ func (r *reservation) keepMemory(used int) {
 
 // release returns what the claim has not handed on. Call it once.
 func (r *reservation) release(ctx context.Context) {
-	svc, group := r.svc, r.set.key.group
-	if len(r.candidates) > 0 {
-		svc.readySet.add(r.set, r.candidates...)
-	}
+	svc, group := r.svc, r.group
 	switch r.leaseState {
 	case leaseUnknown: // the database is probably unreachable, so the pop does not wait for the undo
 		svc.undos.Add(group, svc.undoCall(r.lease, nil))

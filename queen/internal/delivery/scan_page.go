@@ -3,8 +3,6 @@ package delivery
 import (
 	"context"
 	"errors"
-	"maps"
-	"math"
 	"slices"
 	"time"
 
@@ -21,7 +19,9 @@ type setPage struct {
 	start     scanStart
 	rest      []queueScan
 	positions map[int64]store.FeedPosition
-	checked   int // partitions and queues
+	checked   int  // partitions and queues
+	first     bool // the set has read no page before
+	claimable []*catalog.Partition
 }
 
 // queuePage is one selection of a query.
@@ -40,10 +40,10 @@ func (svc *Service) scan(ctx context.Context, sets []*popSet) (cost time.Duratio
 	}
 	var queries []queuePage
 	for _, page := range pages {
-		for _, qs := range svc.readySet.skipHeld(page) {
+		for _, qs := range svc.readySet.queuesToRead(page) {
 			// Claiming a single named partition costs no more than asking about it first.
 			if p := qs.queue.StablePartition(page.set.key.partition); p != nil && len(sets) == 1 {
-				svc.readySet.add(page.set, p)
+				page.claimable = append(page.claimable, p)
 			} else {
 				queries = append(queries, queuePage{page, qs})
 			}
@@ -58,10 +58,16 @@ func (svc *Service) scan(ctx context.Context, sets []*popSet) (cost time.Duratio
 	checked := len(sets)
 	for _, page := range pages {
 		checked += page.checked
+		if page.first && len(page.claimable) > 1 {
+			page.claimable, err = svc.sortByLastService(ctx, page.set.key.group, page.claimable)
+			if err != nil {
+				return 0, err
+			}
+		}
 	}
 	cost = dbcall.EstimateWork(time.Since(began), checked)
 	for _, page := range pages {
-		svc.readySet.recordPage(page, began, cost)
+		svc.readySet.endPage(page, began, cost)
 	}
 	return cost, nil
 }
@@ -72,11 +78,11 @@ func (svc *Service) startPages(ctx context.Context, sets []*popSet) (pages []*se
 	var starting []*popSet
 	svc.readySet.mu.Lock()
 	for _, s := range sets {
-		page := &setPage{set: s, continued: s.partial, start: start, positions: map[int64]store.FeedPosition{}}
-		if s.partial != nil {
-			page.start, page.rest = s.partial.start, s.partial.rest
+		page := &setPage{set: s, continued: s.scans.partial, start: start, positions: map[int64]store.FeedPosition{}, first: s.scans.pagedAt.IsZero()}
+		if page.continued != nil {
+			page.start, page.rest = page.continued.start, page.continued.rest
 		} else {
-			page.start.drops, starting = s.drops, append(starting, s)
+			page.start.drops, starting = s.turns.Drops(), append(starting, s)
 		}
 		pages = append(pages, page)
 	}
@@ -127,7 +133,7 @@ func (svc *Service) readPages(ctx context.Context, query []queuePage) error {
 				return err
 			}
 		}
-		svc.readySet.addFound(q.set, parts, result.Unfinished, requested)
+		svc.readySet.addFound(q.setPage, parts, result.Unfinished, requested)
 		q.checked += 1 + result.Checked
 		if result.More {
 			q.rest = append(q.rest, queueScan{q.queue, result.Next})
@@ -138,60 +144,31 @@ func (svc *Service) readPages(ctx context.Context, query []queuePage) error {
 	return nil
 }
 
-// addFound marks the partitions of a page ready or defers them. It skips nil entries of parts.
-func (rs *ReadySet) addFound(s *popSet, parts []*catalog.Partition, found []store.UnfinishedPartition, requested time.Time) {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	for i, p := range parts {
-		switch {
-		case p == nil:
-		case found[i].In > 0:
-			rs.laterLocked(s, p, found[i].In, requested)
-			s.raiseEnd(p.ID, found[i].NextOffset)
-		default:
-			rs.markReadyBelow(s, p, math.MaxInt)
+// addFound takes the partitions that a query, which began at requested, has found. It skips nil entries of parts.
+func (rs *ReadySet) addFound(page *setPage, parts []*catalog.Partition, found []store.UnfinishedPartition, requested time.Time) {
+	rs.update(func(now time.Time) {
+		for i, p := range parts {
+			switch {
+			case p == nil:
+			case found[i].In > 0:
+				page.set.turns.FoundLater(p, found[i].In, found[i].NextOffset, requested, now)
+			default:
+				page.claimable = append(page.claimable, p)
+			}
 		}
-	}
+	})
 }
 
-// recordPage stores a scan's progress, unless a concurrent call has or the scan must start again.
-func (rs *ReadySet) recordPage(page *setPage, began time.Time, cost time.Duration) {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	s := page.set
-	s.pagedAt = began
-	if s.partial != page.continued || s.rescanAt.After(page.start.at) {
-		return
-	}
-	if page.continued == nil {
-		s.positions = page.positions
-	} else {
-		cost += page.continued.cost
-		maps.Copy(s.positions, page.positions)
-	}
-	if page.rest != nil {
-		s.partial = &partialScan{page.start, cost, page.rest}
-		return
-	}
-	s.partial, s.scanCost = nil, cost
-	if page.start.at.After(s.scanned.at) {
-		s.scanned = page.start
-	}
-	if s.key.partition == "" {
-		rs.releaseUnseen(s, page.start.at)
-	}
-}
-
-// releaseUnseen ends the deferrals that a complete scan has not confirmed. Those partitions were finished
-// through another broker, or wait beyond scanHorizon. The caller holds the lock.
-func (rs *ReadySet) releaseUnseen(s *popSet, scanBegan time.Time) {
-	for id, d := range s.deferred {
-		switch {
-		case !d.seenAt.Before(scanBegan):
-		case d.written:
-			rs.markReady(s, d.p)
-		default:
-			rs.release(s, id)
+// endPage makes a page's claimable partitions ready, and stores the scan's progress.
+func (rs *ReadySet) endPage(page *setPage, began time.Time, cost time.Duration) {
+	rs.update(func(now time.Time) {
+		s := page.set
+		for _, p := range page.claimable {
+			s.turns.Found(p, began, now)
 		}
-	}
+		complete := s.scans.record(page, began, cost)
+		if complete {
+			s.turns.ScanEnded(page.start.at, now)
+		}
+	})
 }

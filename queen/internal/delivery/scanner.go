@@ -9,46 +9,24 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
+	"queenmq/queen/internal/schedule"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
-// Limits of scans.
+// Limits and intervals of scans.
 const (
-	scanSetsMax     = 500    // selections per query
-	scanRowsMax     = 20_000 // partitions of all selections in a page
-	scanPageMax     = 1000   // partitions of one selection in a page
-	scanPauseFactor = 20     // ratio of the pause between scans to their cost
-	scanIntervalMax = 10 * time.Second
+	popTick             = 20 * time.Millisecond // resolution of lease and delay expiry
+	scanTick            = 5 * popTick           // resolution of scan scheduling
+	scanIntervalAlone   = 5 * time.Second       // scan interval of a single broker
+	scanIntervalCluster = time.Second           // scan interval when other brokers are live
+
+	scanSetsMax = 500    // selections per query
+	scanRowsMax = 20_000 // partitions of all selections in a page
+	scanPageMax = 1000   // partitions of one selection in a page
 	// scanHorizon is the longest delay for which a scan must list a partition. A later scan lists the others in time.
-	scanHorizon = scanIntervalMax + 5*time.Second
+	scanHorizon = schedule.ScanIntervalMax + 5*time.Second
 )
-
-// scanStart is what was true when a scan began.
-type scanStart struct {
-	at             time.Time
-	catalogVersion int64
-	sole           store.Registrations // nonzero if this was the only broker
-	drops          uint64              // of the set
-}
-
-// partialScan is a scan that has more pages. It is immutable, so concurrent readers of a page do not
-// disturb each other.
-type partialScan struct {
-	start scanStart
-	cost  time.Duration
-	rest  []queueScan
-}
-
-// queueScan is the progress of a scan in one queue.
-type queueScan struct {
-	queue  *catalog.Queue
-	cursor store.ScanCursor
-}
-
-// complete reports whether the set holds all that its last scan found or was reported since. The caller
-// holds the lock.
-func (s *popSet) complete() bool { return s.partial == nil && s.drops == s.scanned.drops }
 
 // scanInterval returns the base scan interval for parked pops.
 func (svc *Service) scanInterval() time.Duration {
@@ -75,8 +53,8 @@ func (svc *Service) Run(ctx context.Context) {
 			if ctx.Err() != nil {
 				return
 			}
+			svc.readySet.update(svc.readySet.scheduler.Tick)
 			now := time.Now()
-			svc.readySet.tick(now)
 			if now.Sub(lastCheck) < scanTick {
 				continue
 			}
@@ -89,7 +67,7 @@ func (svc *Service) Run(ctx context.Context) {
 			}
 			if due := svc.readySet.due(now, svc.scanInterval(), svc.catalog.SeenVersion.Load()); len(due) > 0 {
 				cost, err := svc.scan(ctx, due)
-				next = time.Now().Add(scanPauseFactor * cost)
+				next = time.Now().Add(schedule.ScanPauseFactor * cost)
 				if err != nil && ctx.Err() == nil {
 					failed(err)
 				}
@@ -104,37 +82,23 @@ func (rs *ReadySet) due(now time.Time, every time.Duration, catalogVersion int64
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	for _, s := range rs.sets {
-		if s.pops.Len() == 0 && now.Sub(s.usedAt) > popSetIdle {
+		if s.pops.Len() == 0 && s.turns.Idle(now) {
 			rs.drop(s)
-		} else if s.needsPage(now, every, catalogVersion) {
+		} else if s.turns.NeedsPage(s.scans.summary(), every, s.scans.complete.catalogVersion != catalogVersion, now) {
 			due = append(due, s)
 		}
 	}
-	slices.SortFunc(due, func(a, b *popSet) int { return a.pagedAt.Compare(b.pagedAt) })
+	slices.SortFunc(due, func(a, b *popSet) int { return a.scans.pagedAt.Compare(b.scans.pagedAt) })
 	return due[:min(len(due), scanSetsMax)]
 }
 
-// needsPage reports whether the background should scan for the set. It does so for parked pops. It also
-// does for pops that always find a ready partition, which would otherwise starve the partitions that are
-// not in memory. The caller holds the lock.
-func (s *popSet) needsPage(now time.Time, every time.Duration, catalogVersion int64) bool {
-	busy := s.key.partition == "" && len(s.ready) > 0 && s.usedAt.After(s.pagedAt)
-	switch pause, ready := now.Sub(s.scanned.at), s.unheld(); {
-	case s.waiting.Len() == 0 && !busy, ready > readyMax:
-		return false
-	case s.partial != nil:
-		return ready < readyLow || now.Sub(s.pagedAt) >= every
-	case !s.complete() && ready < readyRescan:
-		return true
-	default:
-		return pause >= s.scanInterval(every) || !busy && s.scanned.catalogVersion != catalogVersion && pause >= s.scanInterval(0)
+// scanFor is scanShared for a pop.
+func (svc *Service) scanFor(ctx context.Context, p *pop) error {
+	complete, err := svc.scanShared(ctx, p.set, p.arrived)
+	if complete {
+		p.steps.Scanned()
 	}
-}
-
-// scanInterval returns the set's scan interval: at least every, and longer if its scans are
-// costly.
-func (s *popSet) scanInterval(every time.Duration) time.Duration {
-	return max(every, min(scanPauseFactor*s.scanCost, scanIntervalMax))
+	return err
 }
 
 // scanShared reads the next page of a scan for one set. It reports whether a scan that started after the
@@ -148,13 +112,6 @@ func (svc *Service) scanShared(ctx context.Context, s *popSet, arrived time.Time
 		return err
 	})
 	return svc.readySet.scannedSince(s, arrived), err
-}
-
-// hasPage reports whether a page that was read after t has left partitions ready.
-func (rs *ReadySet) hasPage(s *popSet, t time.Time) bool {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	return s.pagedAt.After(t) && s.hasReadyFor(t)
 }
 
 // share runs work unless it is done. The set's pops take turns, so one run serves all that wait for it.
@@ -178,20 +135,14 @@ func (s *popSet) share(ctx context.Context, done func() bool, work func() error)
 // broker has run since. This check reads only one row.
 func (svc *Service) canSkipScan(ctx context.Context, s *popSet) (bool, error) {
 	svc.readySet.mu.Lock()
-	was, recent := s.scanned.sole, s.complete() && time.Since(s.scanned.at) < s.scanInterval(scanIntervalAlone)
+	scans := s.scans.summary()
+	was, recent := s.scans.complete.sole, s.turns.Complete(scans) && time.Since(scans.Began) < scans.Interval(scanIntervalAlone)
 	svc.readySet.mu.Unlock()
 	if !recent || was == (store.Registrations{}) {
 		return false, nil
 	}
 	now, err := svc.brokers.SoleBroker(ctx)
 	return now == was, err
-}
-
-// scannedSince reports whether the set's last complete scan started after t.
-func (rs *ReadySet) scannedSince(s *popSet, t time.Time) bool {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	return s.scanned.at.After(t)
 }
 
 // prepareSets resolves the queues of sets and subscribes the groups there.
@@ -256,8 +207,8 @@ func (rs *ReadySet) setQueues(s *popSet, queues []*catalog.Queue) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	queues = slices.DeleteFunc(slices.Clone(queues), func(q *catalog.Queue) bool { return q == nil })
-	if !slices.Equal(queues, s.queues) {
-		s.queues, s.followedAt = queues, time.Time{}
+	if !slices.Equal(queues, s.subscriptions.queues) {
+		s.subscriptions.queues, s.scans.followedAt = queues, time.Time{}
 	}
 }
 
@@ -265,5 +216,5 @@ func (rs *ReadySet) setQueues(s *popSet, queues []*catalog.Queue) {
 func (rs *ReadySet) queuesOf(s *popSet) []*catalog.Queue {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	return s.queues
+	return s.subscriptions.queues
 }

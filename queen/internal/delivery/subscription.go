@@ -5,11 +5,14 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"time"
 
+	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/schedule"
 	"queenmq/store"
 )
 
@@ -25,6 +28,14 @@ const checkIntervalMax = 10 * time.Second
 type popStart struct {
 	arrived time.Time
 	from    time.Time // see PopRequest.From
+}
+
+// subscriptionState is what a set knows about its queues and its group's subscriptions. It is guarded by ReadySet.mu.
+type subscriptionState struct {
+	queues    []*catalog.Queue
+	checked   subscriptionCheck
+	nextCheck time.Time // see takeDueCheck
+	conflict  atomic.Pointer[kindConflict]
 }
 
 // subscriptionCheck records when a set's group last had all its subscriptions.
@@ -59,8 +70,8 @@ func (rs *ReadySet) startOf(s *popSet) (start store.Subscription, popping bool) 
 	start = store.Subscription{
 		From: oldest.from, New: s.key.fromEnd, Ago: time.Since(oldest.arrived), Pattern: s.key.pattern(), Kafka: cluster.KafkaGroup(s.key.group),
 	}
-	if s.checked.began.After(oldest.arrived) {
-		start.At = s.checked.at
+	if s.subscriptions.checked.began.After(oldest.arrived) {
+		start.At = s.subscriptions.checked.at
 	}
 	return start, true
 }
@@ -76,17 +87,17 @@ func (rs *ReadySet) takeDueCheck(s *popSet) bool {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	now := time.Now()
-	if s.nextCheck.IsZero() || now.Before(s.nextCheck) { // a new set is scanned anyway
+	if s.subscriptions.nextCheck.IsZero() || now.Before(s.subscriptions.nextCheck) { // a new set is scanned anyway
 		return false
 	}
-	s.nextCheck = now.Add(scanIntervalCluster)
+	s.subscriptions.nextCheck = now.Add(scanIntervalCluster)
 	return true
 }
 
 func (rs *ReadySet) checkedSince(s *popSet, t time.Time) bool {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	return s.checked.began.After(t)
+	return s.subscriptions.checked.began.After(t)
 }
 
 // subscribe looks up the subscriptions of all sets in one query, and stores the missing ones. began
@@ -144,23 +155,21 @@ func (svc *Service) subscribeTo(ctx context.Context, s *popSet, queues []int64) 
 	began := time.Now()
 	start, _ := svc.readySet.startOf(s) // the caller is a pop
 	kinds, err := svc.storeSubscriptions(ctx, s, queues, start)
-	svc.readySet.mu.Lock()
-	defer svc.readySet.mu.Unlock()
-	s.recordKinds(queues, kinds, began)
+	svc.readySet.update(func(time.Time) { s.recordKinds(queues, kinds, began) })
 	return err
 }
 
 // recordCheck stores the result of a check of all the set's queues, unless a later check has.
 func (rs *ReadySet) recordCheck(s *popSet, c *store.SubscriptionCheck, done subscriptionCheck) {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	if done.began.Before(s.checked.began) {
-		return
-	}
-	clear(s.kinds)
-	s.recordKinds(c.Queues, c.Kinds, done.began)
-	s.checked = done
-	s.nextCheck = time.Now().Add(min(max(scanIntervalCluster, scanPauseFactor*time.Since(done.began)), checkIntervalMax))
+	rs.update(func(now time.Time) {
+		if done.began.Before(s.subscriptions.checked.began) {
+			return
+		}
+		s.turns.ClearUnordered()
+		s.recordKinds(c.Queues, c.Kinds, done.began)
+		s.subscriptions.checked = done
+		s.subscriptions.nextCheck = now.Add(min(max(scanIntervalCluster, schedule.ScanPauseFactor*now.Sub(done.began)), checkIntervalMax))
+	})
 }
 
 // recordKinds stores the group's kind in each queue. A conflict is left in the set for checkKind, so
@@ -168,20 +177,18 @@ func (rs *ReadySet) recordCheck(s *popSet, c *store.SubscriptionCheck, done subs
 func (s *popSet) recordKinds(queues []int64, kinds []store.GroupKind, began time.Time) {
 	for i, kind := range kinds {
 		if kind == "" || s.key.accepts(kind) {
-			s.kinds[queues[i]] = kind
+			s.turns.SetUnordered(queues[i], kind == store.GroupUnordered)
 			continue
 		}
-		delete(s.kinds, queues[i])
-		s.conflict.Store(&kindConflict{kind, s.queueName(queues[i]), began})
-		for s.waiting.Len() > 0 {
-			s.wakeOne()
-		}
+		s.turns.SetUnordered(queues[i], false)
+		s.subscriptions.conflict.Store(&kindConflict{kind, s.queueName(queues[i]), began})
+		s.turns.WakeAll()
 	}
 }
 
 // queueName returns the name of one of the set's queues. The caller holds the lock.
 func (s *popSet) queueName(id int64) string {
-	for _, q := range s.queues {
+	for _, q := range s.subscriptions.queues {
 		if q.ID == id {
 			return q.Name()
 		}
@@ -199,12 +206,12 @@ type kindConflict struct {
 // checkKind returns ErrGroupType for a conflict. It checks again if the conflict is older than
 // the pop, because the group may have been deleted since.
 func (svc *Service) checkKind(ctx context.Context, s *popSet, arrived time.Time) error {
-	c := s.conflict.Load()
-	for ; c != nil && c.began.Before(arrived); c = s.conflict.Load() {
+	c := s.subscriptions.conflict.Load()
+	for ; c != nil && c.began.Before(arrived); c = s.subscriptions.conflict.Load() {
 		if err := svc.prepareSets(ctx, []*popSet{s}); err != nil {
 			return err
 		}
-		s.conflict.CompareAndSwap(c, nil)
+		s.subscriptions.conflict.CompareAndSwap(c, nil)
 	}
 	if c == nil {
 		return nil

@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/schedule"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 const (
 	PopBytesMax       = popBytesMax
-	ReadyMax          = readyMax
+	ReadyMax          = schedule.ReadyMax
 	ScanIntervalAlone = scanIntervalAlone
 )
 
@@ -32,7 +33,9 @@ func Scan(ctx context.Context, svc *Service, sets []*PopSet) error {
 }
 
 func Claim(ctx context.Context, svc *Service, r *queentype.PopRequest, s *PopSet, parts []*catalog.Partition) ([]queentype.Popped, error) {
-	return svc.claim(ctx, &pop{*r, &unreadable{}, nil}, s, parts)
+	p := &pop{PopRequest: *r, set: s, steps: s.turns.NewPop(schedule.Request{})}
+	svc.readySet.update(func(now time.Time) { p.attempt = p.steps.Try(parts, now) })
+	return svc.lease(ctx, p)
 }
 
 // Enter pins the set that a request selects.
@@ -45,19 +48,46 @@ func (rs *ReadySet) Enter(r queentype.PopRequest) (*PopSet, error) {
 	return s, err
 }
 
-func (rs *ReadySet) Leave(s *PopSet)                            { rs.leave(s, s.pops.Front()) }
-func (rs *ReadySet) Take(s *PopSet, n int) []*catalog.Partition { return rs.take(s, n, time.Now()) }
-func (rs *ReadySet) QueuesOf(s *PopSet) []*catalog.Queue        { return rs.queuesOf(s) }
-func (rs *ReadySet) SetScanPageMax(n int)                       { rs.scanPageMax = n }
-func (rs *ReadySet) Lock()                                      { rs.mu.Lock() }
-func (rs *ReadySet) Unlock()                                    { rs.mu.Unlock() }
+func (rs *ReadySet) Leave(s *PopSet) {
+	rs.leave(&pop{set: s, pin: s.pops.Front(), steps: s.turns.NewPop(schedule.Request{})}, false)
+}
+
+// Take removes up to n ready partitions, as if a claim had found them empty.
+func (rs *ReadySet) Take(s *PopSet, n int) (taken []*catalog.Partition) {
+	rs.update(func(now time.Time) {
+		if step := s.turns.NewPop(schedule.Request{Arrived: now, Partitions: n}).Next(schedule.Facts{}, now); step.Attempt != nil {
+			taken = step.Attempt.Partitions
+			for _, p := range taken {
+				step.Attempt.Drained(p)
+			}
+			step.Attempt.End(now)
+		}
+	})
+	return taken
+}
+
+// DropUnused drops the sets that have no pop, as after a minute without use.
+func (rs *ReadySet) DropUnused() {
+	rs.update(func(time.Time) {
+		for _, s := range rs.sets {
+			if s.pops.Len() == 0 {
+				rs.drop(s)
+			}
+		}
+	})
+}
+
+func (rs *ReadySet) QueuesOf(s *PopSet) []*catalog.Queue { return rs.queuesOf(s) }
+func (rs *ReadySet) SetScanPageMax(n int)                { rs.scanPageMax = n }
+func (rs *ReadySet) Lock()                               { rs.mu.Lock() }
+func (rs *ReadySet) Unlock()                             { rs.mu.Unlock() }
 
 // SetNextChecks sets when the pops by label next check their subscriptions.
 func (rs *ReadySet) SetNextChecks(at time.Time) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	for s := range rs.labelled {
-		s.nextCheck = at
+	for s := range rs.byTarget[target{}] {
+		s.subscriptions.nextCheck = at
 	}
 }
 
@@ -69,12 +99,14 @@ func (rs *ReadySet) Set(queue, group string) *PopSet {
 	return rs.sets[popKey{queue: queue, group: group}]
 }
 
-func (s *popSet) Users() int                                     { return s.pops.Len() }
-func (s *popSet) Waiters() int                                   { return s.waiting.Len() }
-func (s *popSet) ScannedAt() time.Time                           { return s.scanned.at }
-func (s *popSet) Ready() int                                     { return len(s.ready) }
-func (s *popSet) ClearSole()                                     { s.scanned.sole = store.Registrations{} }
-func (s *popSet) ScanInterval(every time.Duration) time.Duration { return s.scanInterval(every) }
+func (s *popSet) Users() int           { return s.pops.Len() }
+func (s *popSet) Waiters() int         { return s.turns.Parked() }
+func (s *popSet) ScannedAt() time.Time { return s.scans.complete.at }
+func (s *popSet) Ready() int           { return s.turns.Ready() }
+func (s *popSet) ClearSole()           { s.scans.complete.sole = store.Registrations{} }
+func (s *popSet) ScanInterval(every time.Duration) time.Duration {
+	return s.scans.summary().Interval(every)
+}
 
 func (svc *Service) ExtendUndoWait(d time.Duration) { svc.undos.ExtendWait(d) }
 

@@ -5,11 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
-	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/share"
@@ -17,38 +15,9 @@ import (
 	"queenmq/store"
 )
 
-// lease leases from candidates in the way that the group's kind requires. A lease has one
-// kind, so candidates that differ from the first return to the ready set.
-func (svc *Service) lease(ctx context.Context, r *pop, s *popSet, parts []*catalog.Partition) ([]queentype.Popped, error) {
-	rs := svc.readySet
-	rs.mu.Lock()
-	unordered := s.unordered(parts[0])
-	var signals []uint64
-	parts = slices.DeleteFunc(parts, func(p *catalog.Partition) bool {
-		if s.unordered(p) != unordered {
-			rs.markReady(s, p)
-			return true
-		}
-		if unordered {
-			signals = append(signals, s.signals[p.ID])
-		}
-		return false
-	})
-	rs.mu.Unlock()
-	if unordered {
-		return svc.leaseUnordered(ctx, r, s, parts, signals)
-	}
-	return svc.claim(ctx, r, s, parts)
-}
-
-// unordered reports whether several pops may lease from p at once. The caller holds the lock.
-func (s *popSet) unordered(p *catalog.Partition) bool {
-	return s.key.kind == store.GroupUnordered || len(s.kinds) > 0 && s.kinds[p.Queue.ID] == store.GroupUnordered
-}
-
-// leaseUnordered is claim for an unordered group. signals holds each candidate's entry of
-// s.signals from before the attempt.
-func (svc *Service) leaseUnordered(ctx context.Context, r *pop, s *popSet, parts []*catalog.Partition, signals []uint64) (got []queentype.Popped, err error) {
+// leaseUnordered is claim for an unordered group.
+func (svc *Service) leaseUnordered(ctx context.Context, r *pop) (got []queentype.Popped, err error) {
+	s, parts := r.set, r.attempt.Partitions
 	req := share.LeaseRequest{
 		Group: s.key.group, Lease: store.NewUnorderedLease(), Duration: r.Lease, Partitions: parts, Batch: r.Batch, MaxBytes: r.MaxBytes, Room: r.Room,
 	}
@@ -66,9 +35,9 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *pop, s *popSet, parts
 	} else {
 		svc.applyCarried(ctx, r.carried)
 	}
-	requested := time.Now()
 	results, err := svc.cfg.Shares.Lease(ctx, req)
 	svc.applyCarried(ctx, r.carried)
+	svc.readySet.update(func(now time.Time) { recordLeases(r.attempt, results, now) })
 	counted := slices.ContainsFunc(results, func(l share.Leased) bool { return l.Counted })
 	for i, l := range results {
 		p := parts[i]
@@ -78,23 +47,13 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *pop, s *popSet, parts
 			got = append(got, batch)
 		}
 		switch {
-		case l.Paused:
-			svc.readySet.paused(s, p.Queue, requested)
-			continue
-		case l.Limited:
-			svc.readySet.limited(s, p.Queue, requested)
-		case l.Drained || errors.Is(l.Err, model.ErrUnknownQueue):
-			svc.readySet.drained(s, p, signals[i], l.Due)
-			continue
+		case l.Paused, l.Limited, isDrained(&l):
 		case l.Err != nil:
-			r.unreadable.add(p, l.Err)
-			continue
+			svc.skipUnreadable(r, p, l.Err)
 		case l.Unsubscribed && !counted: // otherwise left to the next pop, since a failure would discard the attempt
 			err = cmp.Or(err, svc.subscribeTo(ctx, s, []int64{p.Queue.ID}))
 		}
-		svc.readySet.add(s, p) // the next waiter tries for more
 	}
-	svc.readySet.addFirst(s, parts[len(results):])
 	if err == nil && !share.MaySend(ctx, counted) {
 		err = fmt.Errorf("pop: %w", context.Cause(ctx))
 	}
@@ -105,46 +64,27 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *pop, s *popSet, parts
 	return svc.handOver(ctx, r, req.Group, req.Lease, got, nil)
 }
 
-// addFirst puts candidates that a pop did not reach at the front, so that they are not starved.
-func (rs *ReadySet) addFirst(s *popSet, parts []*catalog.Partition) {
-	if len(parts) == 0 {
-		return
-	}
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	moved := make(map[int64]bool, len(parts))
-	for _, p := range parts {
-		rs.markReadyBelow(s, p, math.MaxInt) // it has not had its turn
-		moved[p.ID] = true
-	}
-	s.removeReady(func(p *catalog.Partition) bool { return moved[p.ID] })
-	s.ready = slices.Insert(s.ready, 0, parts...)
-	for _, p := range parts {
-		s.readyIn[p.Queue.ID]++
+// recordLeases reports the results for an attempt's first partitions.
+func recordLeases(a *attempt, results []share.Leased, now time.Time) {
+	for i := range results {
+		p, l := a.Partitions[i], &results[i]
+		if len(l.Messages) > 0 {
+			a.Served(p)
+		}
+		switch {
+		case l.Paused:
+			a.Paused(p)
+		case l.Limited:
+			a.Limited(p, now)
+		case isDrained(l) && l.Due > 0:
+			a.Later(p, l.Due, 0, now)
+		case isDrained(l):
+			a.Drained(p)
+		}
 	}
 }
 
-// drained removes an unordered partition from the ready ones, until due if that is not 0. It
-// stays if it was marked ready during the attempt that found it empty.
-func (rs *ReadySet) drained(s *popSet, p *catalog.Partition, signal uint64, due time.Duration) {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	if s.signals[p.ID] != signal {
-		return
-	}
-	delete(s.signals, p.ID)
-	for i := len(s.ready) - 1; i >= 0 && s.isReady[p.ID]; i-- { // take has moved it to the back
-		if s.ready[i].ID == p.ID {
-			s.ready = slices.Delete(s.ready, i, i+1)
-			s.readyIn[p.Queue.ID]--
-			break
-		}
-	}
-	delete(s.isReady, p.ID)
-	if due > 0 {
-		rs.deferFor(s, p, due)
-	}
-}
+func isDrained(l *share.Leased) bool { return l.Drained || errors.Is(l.Err, model.ErrUnknownQueue) }
 
 // returned reports that an unordered group may have messages available in a partition again.
 func (svc *Service) returned(group string, partition int64) {
@@ -152,7 +92,7 @@ func (svc *Service) returned(group string, partition int64) {
 	if p != nil {
 		svc.readySet.OnOffsetMoved(group, p)
 	} else {
-		svc.readySet.freed(group, partition)
+		svc.readySet.released(group, partition)
 	}
 }
 

@@ -14,15 +14,15 @@ func (svc *Service) watch(s *popSet) {
 	}
 	rs, now := svc.readySet, time.Now()
 	rs.mu.Lock()
-	if now.Sub(s.followedAt) < reader.FollowFor/3 {
+	if now.Sub(s.scans.followedAt) < reader.FollowFor/3 {
 		rs.mu.Unlock()
 		return
 	}
-	queues, positions := s.queues, make([]store.FeedPosition, len(s.queues))
+	queues, positions := s.subscriptions.queues, make([]store.FeedPosition, len(s.subscriptions.queues))
 	for i, q := range queues {
-		positions[i] = s.positions[q.ID]
+		positions[i] = s.scans.positions[q.ID]
 	}
-	s.followedAt = now
+	s.scans.followedAt = now
 	rs.mu.Unlock()
 	for i, q := range queues {
 		if p := q.StablePartition(s.key.partition); p != nil {
@@ -38,7 +38,7 @@ func (rs *ReadySet) parked() (sets []*popSet) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	for _, s := range rs.sets {
-		if s.waiting.Len() > 0 {
+		if s.turns.Parked() > 0 {
 			sets = append(sets, s)
 		}
 	}

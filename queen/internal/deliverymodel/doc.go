@@ -3,7 +3,8 @@
 //
 // Each sequence mixes pushes, pops, acks, seeks, deletions and retention, one at a time and without
 // faults. The model does not predict which partition a pop chooses. It checks every response, and
-// finally drains every group.
+// finally drains every group. The variant "turns" also checks that no partition is served twice while
+// another waits.
 //
 // TestIDsFollowTheModel adds the rules for deduplication. Its subtest "jobs" runs the same operations
 // with ids that recur. Its subtest "topic" has others: Kafka producers and transactions, mirrors,

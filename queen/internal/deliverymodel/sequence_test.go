@@ -39,6 +39,7 @@ func TestBrokersFollowTheModelInEachVariant(t *testing.T) {
 	followTheModel(t, map[string][]kind{
 		"ordered": {ordered}, "unordered": {unordered}, "share": {share, share, share, unordered},
 		"application": {ordered, unordered}, "orders": {ordered, unordered, unordered}, "kafka": {unordered, ordered},
+		"turns": {ordered, unordered, ordered},
 	})
 }
 
@@ -57,6 +58,7 @@ func followTheModel(t *testing.T, variants map[string][]kind) {
 				s := c.newSequence(t, kinds)
 				defer s.cleanUp()
 				s.withApplication, s.withOrders, s.withKafkaGroup = name == "application", name == "orders", name == "kafka"
+				s.withTurns = name == "turns"
 				s.runDelivery()
 			})
 		})
@@ -129,6 +131,7 @@ type sequence struct {
 	withControl     bool                    // the steps include controlOperations, and acks report errors
 	withOrders      bool                    // idle partitions are deleted, and brokers seldom remember one
 	withKafkaGroup  bool                    // the steps include stepKafkaGroup
+	withTurns       bool                    // the steps include takeTurns
 	withApplication bool                    // the steps include stepApplication
 	application     *applicationTransaction // nil unless one is open
 
@@ -215,6 +218,10 @@ func (s *sequence) step(t *rapid.T) {
 	}
 	if s.withKafkaGroup && s.chance(20) {
 		s.run((*sequence).stepKafkaGroup)
+		return
+	}
+	if s.withTurns && s.chance(5) {
+		s.run((*sequence).takeTurns)
 		return
 	}
 	if s.withControl && s.chance(45) {

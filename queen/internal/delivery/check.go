@@ -1,0 +1,72 @@
+package delivery
+
+import (
+	"context"
+	"time"
+
+	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/dbcall"
+	"queenmq/store"
+)
+
+// groupPartitions names partitions of a group.
+type groupPartitions struct {
+	Group      string
+	Partitions []int64
+}
+
+// unfinishedPartition is a partition in which a group has messages to claim after WaitMs.
+type unfinishedPartition struct {
+	Partition, WaitMs, LogEnd int64
+}
+
+var (
+	unfinishedAmong = store.Query[groupPartitions, unfinishedPartition]("unfinished_among")
+	byLastService   = store.Query[groupPartitions, int]("partitions_by_last_service")
+)
+
+// checkPartitions finds out with one query which of an attempt's partitions have nothing to claim.
+func (svc *Service) checkPartitions(ctx context.Context, p *pop) error {
+	defer svc.readySet.update(p.attempt.End)
+	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
+	defer cancel()
+	rows, err := unfinishedAmong(ctx, svc.db, groupPartitions{p.set.key.group, idsOf(p.attempt.Partitions)})
+	if err != nil {
+		return dbcall.Wrap("scan for messages", err)
+	}
+	found := make(map[int64]unfinishedPartition, len(rows))
+	for _, row := range rows {
+		found[row.Partition] = row
+	}
+	svc.readySet.update(func(now time.Time) {
+		for _, partition := range p.attempt.Partitions {
+			if row, ok := found[partition.ID]; !ok {
+				p.attempt.Drained(partition)
+			} else if row.WaitMs > 0 {
+				p.attempt.Later(partition, time.Duration(row.WaitMs)*time.Millisecond, row.LogEnd, now)
+			}
+		}
+	})
+	return nil
+}
+
+// sortByLastService returns partitions in the order in which a group was last served from them, after those
+// from which it never was. So the order of turns survives the loss of a set.
+func (svc *Service) sortByLastService(ctx context.Context, group string, parts []*catalog.Partition) ([]*catalog.Partition, error) {
+	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
+	defer cancel()
+	order, err := byLastService(ctx, svc.db, groupPartitions{group, idsOf(parts)})
+	sorted := make([]*catalog.Partition, len(order))
+	for i, at := range order {
+		sorted[i] = parts[at]
+	}
+	return sorted, dbcall.Wrap("scan for messages", err)
+}
+
+func idsOf(parts []*catalog.Partition) []int64 {
+	ids := make([]int64, len(parts))
+	for i, p := range parts {
+		ids[i] = p.ID
+	}
+	return ids
+}
