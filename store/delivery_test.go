@@ -59,7 +59,7 @@ func TestMultiGroupAckFollowsTheLockOrder(t *testing.T) {
 	}
 }
 
-func TestLastDeliveryComesFirstAndSharesNoLease(t *testing.T) {
+func TestLastDeliveryKeepsItsTurnAndSharesNoLease(t *testing.T) {
 	t.Parallel()
 	c := newConsumer(t)
 	p := partitions(t, c.db, "q", 3)
@@ -70,6 +70,10 @@ func TestLastDeliveryComesFirstAndSharesNoLease(t *testing.T) {
 	c.claim(store.ClaimRequest{Partitions: p[1:2], Batch: 9})
 	c.exec(`UPDATE cursors SET lease_until = clock_timestamp()`)
 	given, _, _ := c.claimAll(store.ClaimRequest{Partitions: p, Most: 3, Batch: 9})
+	if len(given) != 1 || given[0].Partition != p[0] {
+		t.Fatalf("leased %+v, want only the partition before the last delivery", given)
+	}
+	given, _, _ = c.claimAll(store.ClaimRequest{Partitions: p, Most: 3, Batch: 9})
 	if len(given) != 1 {
 		t.Fatalf("%d partitions were leased, want 1", len(given))
 	}
