@@ -23,6 +23,9 @@ type (
 // deduplicated. A producer that got no response should retry instead of calling FindID,
 // because its first attempt may still be in flight.
 func (e *Engine) FindID(ctx context.Context, q IDQuery) (IDSearch, error) {
+	if err := e.outbox.AwaitID(ctx, q.Queue, q.ID); err != nil {
+		return IDSearch{}, err
+	}
 	return e.reader.FindID(ctx, q)
 }
 

@@ -76,6 +76,12 @@ func (e *Engine) Depth(ctx context.Context, queueName string, group *string, fro
 	return e.lag.Depth(ctx, queueName, group, from, limit)
 }
 
+// TotalPending returns the sum of Depth over all partitions, from a new count. Beyond 10,000 partitions, a large
+// backlog may be a few seconds old.
+func (e *Engine) TotalPending(ctx context.Context, queueName string, group *string) (int64, error) {
+	return e.lag.TotalPending(ctx, queueName, group)
+}
+
 // IdleGroups searches the queues that delete completed messages for idle groups. If the search is
 // slow it returns the previous result. The result must not be modified.
 func (e *Engine) IdleGroups(ctx context.Context) (IdleGroups, error) {

@@ -173,7 +173,7 @@ func (e *Engine) buildServices(cfg Config) {
 	})
 	e.jobs = jobs.New(jobs.Config{
 		DB: cfg.DB, Retrier: e.retrier, Catalog: e.catalog, Reader: e.reader, Responses: e.responseBudget, Shares: e.shares, DeadLetters: e.dlq,
-		OnChange: e.jobChanged, OnResume: e.groupResumed,
+		Outbox: e.outbox, OnChange: e.jobChanged, OnResume: e.groupResumed,
 	})
 }
 
@@ -183,7 +183,7 @@ func (e *Engine) buildMaintenance(cfg Config) {
 		DB: cfg.DB, Log: cfg.Log, Catalog: e.catalog, LogCache: e.logCache,
 		OnPurge: e.blocks.Touch, Registry: cfg.Registry, RetentionEvery: cfg.RetentionEvery,
 	})
-	e.checkpoints = checkpoint.New(checkpoint.Config{DB: cfg.DB, Log: cfg.Log, Maintains: e.brokers.Maintains})
+	e.checkpoints = checkpoint.New(checkpoint.Config{DB: cfg.DB, Log: cfg.Log, Maintains: e.brokers.Maintains, Scanning: e.readySet.Scanning})
 	e.merger = merge.New(merge.Config{
 		DB: cfg.DB, Log: cfg.Log, Objects: e.objects, Registry: cfg.Registry,
 		After: cfg.MergeAfter, LocalRetention: cfg.LocalRetention, Every: cfg.StorageEvery,

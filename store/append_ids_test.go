@@ -37,7 +37,7 @@ func TestAppendDuplicateNamesTheLowestLiveOriginal(t *testing.T) {
 	})
 }
 
-// In a small partition, append_4 recognizes new ids without probe_1, which costs several times as
+// In a small partition, append_5 recognizes new ids without probe_1, which costs several times as
 // much as storing them. Possible duplicates still go to probe_1.
 func TestAppendOfNewIDsToALittlePartitionNeedsNoProbe(t *testing.T) {
 	t.Parallel()

@@ -8,7 +8,7 @@ import (
 )
 
 var (
-	checkpointsDueSQL    = statement("checkpoints_due")
+	checkpointsDueSQL    = statementWithNames("checkpoints_due")
 	checkpointAdvanceSQL = statement("checkpoint_advance")
 )
 
@@ -24,10 +24,23 @@ type Checkpoint struct {
 // CheckpointsDue lists the checkpoints for which AdvanceCheckpoint may have work. A group needs one in
 // each queue that has more than partitionsMin partitions.
 func (db *DB) CheckpointsDue(ctx context.Context, partitionsMin int) ([]Checkpoint, error) {
+	return db.checkpointsDue(ctx, partitionsMin, nil, nil)
+}
+
+// CheckpointsDueFor is CheckpointsDue if only the given groups need a new checkpoint.
+func (db *DB) CheckpointsDueFor(ctx context.Context, partitionsMin int, groups []GroupQueue) ([]Checkpoint, error) {
+	queues, names := make([]int64, len(groups)), make([]string, len(groups))
+	for i, g := range groups {
+		queues[i], names[i] = g.Queue, g.Group
+	}
+	return db.checkpointsDue(ctx, partitionsMin, queues, names)
+}
+
+func (db *DB) checkpointsDue(ctx context.Context, partitionsMin int, queues []int64, groups []string) ([]Checkpoint, error) {
 	return readRows(ctx, db, db.admin, "list checkpoints", func(row pgx.CollectableRow) (c Checkpoint, err error) {
 		err = row.Scan(&c.Queue, &c.Group, &c.Needed, &c.Current)
 		return c, err
-	}, checkpointsDueSQL, partitionsMin)
+	}, checkpointsDueSQL.text, checkpointsDueSQL.bind(namedArgs{{"partitions", partitionsMin}, {"queues", queues}, {"groups", groups}})...)
 }
 
 // CheckpointStep is the result of AdvanceCheckpoint. The zero value precedes the first step.

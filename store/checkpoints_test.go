@@ -98,6 +98,33 @@ func TestScanFindsWorkBehindACheckpoint(t *testing.T) {
 	}
 	for name, test := range map[string]func(c checkpointed){
 		"nothing": func(c checkpointed) { c.want() },
+		"a pause and a resumption": func(c checkpointed) {
+			for _, version := range []string{"1", "NULL"} { // the second is that of an upgraded row
+				c.exec(`ALTER TABLE subscriptions DISABLE TRIGGER ALL; UPDATE subscriptions SET version = ` + version + `::text::xid; ALTER TABLE subscriptions ENABLE TRIGGER ALL`)
+				c.advance()
+				c.exec(`UPDATE subscriptions SET paused_at = now()`)
+				c.exec(`UPDATE subscriptions SET paused_at = NULL`)
+				if _, checked := c.scan(func() {}); checked != 0 {
+					c.t.Errorf("the scan checked %d partitions again", checked)
+				}
+			}
+		},
+		"a clock that has gone back": func(c checkpointed) {
+			c.exec(`UPDATE group_checkpoints SET rows_from = now() + interval '1 day'`)
+			c.exec(writeEntrySQL, c.p[3:5])
+			c.want(c.p[3:5]...)
+		},
+		"steps of release 0.4.0": func(c checkpointed) {
+			const step = `SELECT checkpoint_advance_1($1, 'g', true, 100, '-infinity', 0)`
+			c.exec(writeEntrySQL, c.p[3:5])
+			c.want(c.p[3:5]...)
+			c.exec(writeEntrySQL, c.p[5:6])
+			c.exec(step, c.queue)
+			c.want(c.p[3:6]...)
+			if n := query[int](c.t, c.pool, `SELECT resolved FROM checkpoint_advance_1($1, 'g', true, 100, '-infinity', 0)`, c.queue); n != 0 {
+				c.t.Errorf("the releases move %d rows back and forth", n)
+			}
+		},
 		"an append": func(c checkpointed) {
 			c.exec(writeEntrySQL, c.p[3:10])
 			c.want(c.p[3:10]...)
@@ -197,7 +224,7 @@ func TestScanFindsWorkBehindACheckpoint(t *testing.T) {
 			unordered(c)
 			c.exec(`SELECT dead_letters_add_2(jsonb_build_array(jsonb_build_object(
 				'queue', $1::bigint, 'partition', $2::bigint, 'group', 'g', 'offset', 0, 'failures', 0, 'reason', '')))`, c.queue, c.p[6])
-			c.exec(`SELECT share_replay_1($1, id) FROM dead_letters`, uuid.New())
+			c.exec(`SELECT share_replay_2($1, id) FROM dead_letters`, uuid.New())
 			c.want(c.p[6])
 		},
 	} {

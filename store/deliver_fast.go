@@ -46,6 +46,8 @@ type FastClaim struct {
 	// Held, if set, is a segment that the caller kept from an earlier claim. If it is still in the
 	// log, it is returned without Header and Data.
 	Held *SegmentVersion
+	// HasCursor saves a lookup. If the group has no cursor in the partition after all, the claim is skipped.
+	HasCursor bool
 }
 
 // SegmentVersion identifies the records of a segment of a partition. Merging changes its offsets, and
@@ -107,6 +109,12 @@ func deliverFastArgs(call uuid.UUID, acks []RangeAck, claims []FastClaim, epoch 
 		}
 		return *c.Held
 	})
+	var unsure []int32
+	for i := range claims {
+		if !claims[i].HasCursor {
+			unsure = append(unsure, int32(i+1))
+		}
+	}
 	return deliverFastSQL.bind(namedArgs{
 		{"call", call},
 		{"ack_group", column(acks, func(a *RangeAck) string { return a.Group })},
@@ -123,6 +131,7 @@ func deliverFastArgs(call uuid.UUID, acks []RangeAck, claims []FastClaim, epoch 
 		{"held_base", column(held, func(v *SegmentVersion) int64 { return v.Base })},
 		{"held_end", column(held, func(v *SegmentVersion) int64 { return v.End })},
 		{"held_size", column(held, func(v *SegmentVersion) int32 { return int32(v.Size) })},
+		{"new", unsure},
 	})
 }
 

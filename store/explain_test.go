@@ -146,6 +146,7 @@ func testPlans(t *testing.T, full bool) {
 				{"held_base", []int64{-1}},
 				{"held_end", []int64{-1}},
 				{"held_size", []int32{0}},
+				{"new", []int32{1}},
 			})
 		}},
 		{"cursors_commit_fast", func() error {
@@ -331,14 +332,14 @@ func testPlans(t *testing.T, full bool) {
 				}}, 10)
 			}
 			return errors.Join(apply(), ack([]int{1, 2}, []int{1, 3}),
-				w.query("share_replay", uuid.New(), query[int64](t, pool, `SELECT id FROM dead_letters WHERE group_name = 'u'`), nil, nil),
+				w.query("share_replay", uuid.New(), query[int64](t, pool, `SELECT id FROM dead_letters WHERE group_name = 'u'`), uuid.New(), nil, 0, nil, nil),
 				apply(), w.query("share_replays_pending", "u", p[6], []int64{2}), ack([]int{2}, []int{0}),
 				w.query("unordered_completed", "u", p[6], lease), w.query("share_replays_purge", 10))
 		}},
 		{"log_purge", func() error { // with a replay to cancel
 			exec(t, pool, `SELECT dead_letters_add_2(jsonb_build_array(jsonb_build_object(
 				'queue', $1::bigint, 'partition', $2::bigint, 'group', 'u', 'offset', 2, 'failures', 0, 'reason', '')))`, queue, p[6])
-			exec(t, pool, `SELECT share_replay_1(gen_random_uuid(), id) FROM dead_letters WHERE group_name = 'u'`)
+			exec(t, pool, `SELECT share_replay_2(gen_random_uuid(), id) FROM dead_letters WHERE group_name = 'u'`)
 			return w.query("log_purge", p[6], 3, 1, 10)
 		}},
 		{"dead_segments", func() error {
@@ -411,6 +412,17 @@ func testPlans(t *testing.T, full bool) {
 		}},
 		{"partitions_by_last_service", func() error {
 			return w.bind("partitions_by_last_service", store.NamedArgs{{"group", "many"}, {"partitions", p[20:24]}})
+		}},
+		{"share_apply_fast", func() error {
+			exec(t, pool, `INSERT INTO subscriptions (queue_id, group_name, created_at, kind) VALUES ($1, 'fast', '-infinity', 'unordered')`, queue)
+			return w.bind("share_apply_fast", store.NamedArgs{
+				{"queue", queue}, {"group", "fast"}, {"kind", "unordered"}, {"wait", true},
+				{"call", []uuid.UUID{uuid.New()}}, {"partition", p[20:21]}, {"reset", []uuid.UUID{{}}}, {"epoch", []int32{1}},
+				{"first", []int64{0}}, {"last", []int64{0}}, {"latest", []int64{0}}, {"total", []int32{1}}, {"locks_max", []int32{9}},
+				{"acks", []int32{1, 2}}, {"ack_member", []string{"m"}}, {"ack_first", []int64{0}}, {"ack_last", []int64{0}},
+				{"wants", []int32{1, 2}}, {"member", []string{uuid.NewString()}}, {"session", []uuid.UUID{{}}}, {"skip", []int32{0}},
+				{"records", []int32{1}}, {"lock_ms", []int64{3_600_000}}, {"dead_letter", []bool{true}},
+			})
 		}},
 		{"share_lease_many", func() error {
 			exec(t, pool, `INSERT INTO subscriptions (queue_id, group_name, created_at, kind) VALUES ($1, 'whole', '-infinity', 'unordered')`, queue)
@@ -618,6 +630,6 @@ func testPlans(t *testing.T, full bool) {
 // has a condition on the next line. Two full scans are allowed: the table cluster has one row, and
 // the index queues_deleted holds only queues that wait to be swept.
 var (
-	scansTable = regexp.MustCompile(`Bitmap|Seq Scan on (log_|dedup_|aborted_|outbox_|producers|cursors|queues|subscriptions|group_slots|group_record|group_checkpoints|unfinished_|leases|retries|dead_|share_|transaction|calls)`)
+	scansTable = regexp.MustCompile(`Bitmap|Seq Scan on (log_|dedup_|aborted_|outbox_|producers|cursors|queues|subscriptions|group_slots|group_record|group_checkpoints|unfinished_|leases|retries|dead_|job_outcomes|replayed_ids|leased_|share_|transaction|calls)`)
 	scansIndex = regexp.MustCompile(`Index (Only )?Scan `)
 )

@@ -14,7 +14,7 @@ type IDRow struct {
 	Partition int64
 	Name      string
 	LogStart  int64
-	IndexFrom int64      // the ids of lower offsets were purged
+	IndexFrom int64      // the ids of lower offsets were purged, or are those of a mirror
 	Offset    int64      // -1 if the id was not found
 	StoredAt  *time.Time // nil if the id was not found
 	Until     *time.Time // nil unless the id is deduplicated now

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// A job is a message as one group sees it. Nothing is stored per job: its state follows from the
+// A job is a message as one group sees it. Nothing is stored for one that succeeds: its state follows from the
 // group's offsets, leases and retries, and from the dead letters.
 
 var (

@@ -9,28 +9,20 @@ import (
 	"queenmq/store"
 )
 
-// unorderedModel runs the workers of an unordered group. The general twin grants in a loop, and
-// gets each ack through Ack.
+// unorderedModel runs the workers of an unordered group. The general twin gets each ack through Ack.
 type unorderedModel struct {
 	*twins
 	batches []store.RangeAck // that are not acknowledged yet
 }
 
 //tier:gate
-func TestFastUnorderedAcksAndGrantsEqualTheGeneralOnes(t *testing.T) {
+func TestFastUnorderedAcksEqualTheGeneralOnes(t *testing.T) {
 	t.Parallel()
 	m := &unorderedModel{twins: newTwins(t, 1, `SELECT * FROM share_ranges ORDER BY last_offset`, `SELECT * FROM leases ORDER BY id`,
 		`SELECT next_offset, start_offset, unfinished, rejected, due_at, skipped FROM share_progress`, canceledRows)}
 	m.exec(`INSERT INTO subscriptions SELECT id, 'g', '-infinity', 'unordered' FROM queues`)
 	m.exec(`ALTER TABLE share_progress ALTER reset_id SET DEFAULT '11111111-1111-1111-1111-111111111111'`) // leases record it
-	m.exec(`ALTER FUNCTION share_grant_fast_2 RENAME TO wrapped; CREATE SEQUENCE fast_grants MINVALUE 0`)
-	wrap := func(c consumer, body string) {
-		c.exec(`CREATE FUNCTION share_grant_fast_2(share_progress, uuid, jsonb, bigint, bigint[], bigint[], OUT next_offset bigint, OUT grants jsonb)
-		        LANGUAGE sql AS $$ ` + body + ` $$`)
-	}
-	wrap(m.fast, `SELECT w.next_offset, CASE WHEN w.grants IS NULL THEN NULL WHEN nextval('fast_grants') >= 0 THEN w.grants END FROM wrapped($1, $2, $3, $4, $5, $6) w`)
-	wrap(m.general, `SELECT NULL::bigint, NULL::jsonb`)
-	m.until(60, []string{"ack", "ack skipped", "fast grant", "other grant"}, m.step)
+	m.until(60, []string{"ack", "ack skipped"}, m.step)
 	m.until(2, []string{"cancel waiting", "cancel running"}, m.step)
 	m.exec(`UPDATE queues SET cumulative_ack = false`)
 	m.delayCommits("calls")
@@ -89,11 +81,6 @@ func (m *unorderedModel) apply() {
 	m.replay(r, fast)
 	m.compareTables()
 	m.sendSkipped(r, fast)
-	if n := query[int](m.t, m.fast.pool, `SELECT last_value FROM fast_grants`); n > m.counts["fast grant"] {
-		m.counts["fast grant"] = n
-	} else if len(r.Wants) > 0 {
-		m.counts["other grant"]++
-	}
 }
 
 // raceCalls lets several brokers ack and acquire in the same partition. Each call adds its row to

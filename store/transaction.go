@@ -25,6 +25,8 @@ type Transaction struct {
 	Acks []CursorAck
 	// Base, if set, is the offset that the first segment must get.
 	Base *int64
+	// Replay is for the engine only. It is the parameter p_replay of the SQL function.
+	Replay json.RawMessage
 }
 
 // NewPartition is a partition to create for a segment. Its queue is created too if it is missing.
@@ -147,6 +149,7 @@ func transactionArgs(call uuid.UUID, repeat bool, tx *Transaction, epoch int32) 
 		{"new", texts[3]},
 		{"partition", partitions},
 		{"base", tx.Base},
+		{"replay", []byte(tx.Replay)},
 	})), nil
 }
 

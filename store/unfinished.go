@@ -116,8 +116,8 @@ func (c ScanCursor) after(s *scanState, epoch int32) (next ScanCursor, more bool
 		newestPartition: cmp.Or(c.newestPartition, s.newestPartition.Int64), nextXact: cmp.Or(c.nextXact, s.nextXact.Int64),
 		endNumber: cmp.Or(c.endNumber, s.endNumber.Int64),
 	}
-	if s.due.at.InfinityModifier == pgtype.NegativeInfinity && s.due.partition.Int64 > next.newestPartition {
-		next.due.partition.Int64 = math.MaxInt64 // continue with the rows that have a time
+	if s.due.at.Valid && s.due.partition.Int64 > next.newestPartition {
+		next.due.partition.Int64 = math.MaxInt64 // continue with the rows of later times
 	}
 	if int64(s.scanFrom.Int32) >= next.endNumber && !s.due.at.Valid {
 		next.scanFrom.Valid = false

@@ -25,6 +25,8 @@ type WholeLease struct {
 // for no lock of another pop or ack. The candidates may have any order, and r.Most is ignored.
 //
 // After an unknown outcome, call UndoShare with the same call id and then UndoLease.
+//
+// Deprecated: Queen no longer uses it. Use ApplyShare.
 func (db *DB) LeaseWhole(ctx context.Context, call uuid.UUID, r ClaimRequest) (leases []WholeLease, err error) {
 	scan := func(row pgx.CollectableRow) (none struct{}, err error) {
 		var i int

@@ -87,6 +87,7 @@ var workloads = []struct {
 	{"new-groups", startNewGroups},
 	{"orders", startOrders},
 	{"returning", startReturning},
+	{"turns", startTurns},
 	{"job-control", startJobControl},
 	{"one-delivery", func(s *scenario) workload { return startDeliveryLimit(s, 1) }},
 	{"two-deliveries", func(s *scenario) workload { return startDeliveryLimit(s, 2) }},

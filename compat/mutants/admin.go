@@ -9,7 +9,7 @@ func init() {
 		add(name, "./compat/rules", "TestEveryEntryPoint/"+test, file, old, replacement)
 	}
 	add("a seek keeps the slot's epoch", offsets, "TestSeekAndForcedDeletionFence", "group_fence_1.sql", "s.epoch + 1", "s.epoch")
-	add("a seek keeps pending offsets", "./queen/internal/blackbox/write", "TestDeletionAndSeekDrop", "group_seek_2.sql", "= ANY (p_partition)", "< 0")
+	add("a seek keeps pending offsets", "./queen/internal/blackbox/write", "TestDeletionAndSeekDrop", "group_seek_3.sql", "= ANY (p_partition)", "< 0")
 	add("a deletion ignores members", offsets, "TestDeletionIsRefused", "group_delete_2.sql", "v_members > 0 AND", "false AND")
 	add("force keeps leases", offsets, "TestForcedDeletionEndsLeases", "group_delete_2.sql", "IF p_force THEN", "IF false THEN")
 	add("an unordered pop takes a live name", offsets, "TestOtherKindsOfGroup", "subscribe_4.sql", "p_id) > 0", "p_id) < 0")
@@ -17,7 +17,7 @@ func init() {
 	add("a removed member commits at once", "./kafkawire/internal/coordinator", "TestRemovedMember", "kafkawire/internal/coordinator/fenced.go", "return found &&", "return false && found &&")
 	add("markers count as messages", admin, "TestPagesCountMessagesAndNotMarkers", "store/query/read.sql", "ELSE false END", "ELSE true END")
 	add("removed records count as messages", admin, "TestPagesCountMessagesAndNotRemoved", "store/query/read.sql", "x.records = x.end", "x.records <= x.end")
-	rule("a seek keeps the members", "seek_a_classic", "group_seek_2.sql", "p_id, true)", "p_id, false)")
+	rule("a seek keeps the members", "seek_a_classic", "group_seek_3.sql", "p_id, true)", "p_id, false)")
 	rule("the default group is deleted everywhere", "delete_the_default", "queen/admin/groups.go", `d.Queue == "" && !c.Exempt()`, "false")
 	rule("share members are ignored", "delete_a_share", "queen/admin/groups.go", `!share && d.Queue == ""`, `d.Queue == ""`)
 	rule("a deny on the default group is ignored", "deny_on_the_default", "queen/admin/permissions.go", "op := c.deniedOn(r, named)", "var op access.Operation")

@@ -6,11 +6,11 @@ func init() {
 	}
 	const (
 		writer     = "queen/internal/writer/"
-		claim      = "append_claim_1.sql"
-		duplicates = "append_duplicates_2.sql"
-		lookup     = "dedup_lookup_1.sql"
+		claim      = "append_claim_2.sql"
+		duplicates = "append_duplicates_3.sql"
+		lookup     = "dedup_lookup_2.sql"
 		waits      = "append_waits_1.sql"
-		finished   = "message_finished_1.sql"
+		finished   = "message_finished_2.sql"
 		everyPath  = "TestQueueScopeStoresAnIDOnce"
 		refused    = "TestRefusedWritesLeaveTheirIDsFree"
 		limits     = "TestQueueScopeKeepsTheLimits"
@@ -40,14 +40,14 @@ func init() {
 	add("no deadlock is found", deadlock, waits, "verdicts[k] := 9;", "")
 	add("the loser takes its id again", deadlock, waits, "WHERE x.queue_id = p_queue AND", "WHERE false AND")
 	add("a later segment overtakes a held id", "TestHeldIDKeepsTheOrder", writer+"held.go", "e.next.behindHeld = true", "")
-	add("a timer overtakes a held one", "TestSQLAndTimersWait", "timers_fire_4.sql", "v_locked := array_remove(v_locked, p_partition[s]);", "")
+	add("a timer overtakes a held one", "TestSQLAndTimersWait", "timers_fire_5.sql", "v_locked := array_remove(v_locked, p_partition[s]);", "")
 	add("a flush changes after a lost response", "TestLateAttemptCannotRepeat", writer+"held.go", "return !f.unknown || !released", "return !f.unknown || released")
 	add("an older broker is ignored", "TestTransactionalIDsRaise", appendSQL, "x.feature_level >= 5", "true")
 
 	add("one group frees the id", groups, finished, "bool_and(", "bool_or(")
-	add("an id is free without a group", groups, finished, "g), false)", "g), true)")
+	add("an id is free without a group", groups, finished, "p_offset < p_log_start);", "true);")
 	add("the lowest original decides", groups, duplicates, "THEN -f.off WHEN", "THEN f.off WHEN")
-	add("a purged job keeps its id", "TestIDOfAJobThatNoGroup", finished, "p_offset < p_log_start OR ", "")
+	add("a purged job keeps its id", "TestIDOfAJobThatNoGroup", finished, "p_offset < p_log_start);", "false);")
 
 	add("old copies enter the window", mirrored, "queen/internal/segment/import_ids.go", "timestamp < 0 ||", "true ||")
 	add("a stale broker imports no ids", mirrored, "mirror_import_2.sql", "THEN 7", "THEN 0")

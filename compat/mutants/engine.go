@@ -1,7 +1,7 @@
 package main
 
 const (
-	appendSQL = "append_4.sql"
+	appendSQL = "append_5.sql"
 	// underFaults is the fault test. By default it does a short run with a fixed seed.
 	underFaults = "TestAllFeaturesUnderFaults"
 )
@@ -11,7 +11,7 @@ func init() { register(engineMutants...) }
 var engineMutants = []mutant{
 	{name: "probe in the statement that locks", pkg: "./store", test: "TestAppendConcurrentIDsAreStoredOnce", changes: []change{
 		{appendSQL, "ORDER BY p.id FOR NO KEY UPDATE);", "ORDER BY p.id);"},
-		{appendSQL, "FROM append_duplicates_2(v_pid, v_from,", "FROM (SELECT p.id FROM log_partitions p WHERE p.id = v_pid FOR NO KEY UPDATE) held CROSS JOIN LATERAL append_duplicates_2(held.id, v_from,"},
+		{appendSQL, "FROM append_duplicates_3(v_pid, v_from,", "FROM (SELECT p.id FROM log_partitions p WHERE p.id = v_pid FOR NO KEY UPDATE) held CROSS JOIN LATERAL append_duplicates_3(held.id, v_from,"},
 		{appendSQL, "v_probe := p_repeats[s] OR s = ANY (p_uid_segment);", "v_probe := true;"},
 		{appendSQL, "            -- 5 Write.\n", `
 			SELECT t.end_offset + 1, t.created_at INTO next_offset, v_newest FROM log_txns t
@@ -20,7 +20,7 @@ var engineMutants = []mutant{
 			v_newest := COALESCE(v_newest, '-infinity');
 			v_at := next_offset + p_parts[s];
 `},
-		{"append_duplicates_2.sql", "LANGUAGE plpgsql VOLATILE", "LANGUAGE plpgsql STABLE"},
+		{"append_duplicates_3.sql", "LANGUAGE plpgsql VOLATILE", "LANGUAGE plpgsql STABLE"},
 		{"probe_1.sql", "LANGUAGE plpgsql VOLATILE", "LANGUAGE plpgsql STABLE"},
 		{"rows_probe_1.sql", "LANGUAGE plpgsql VOLATILE", "LANGUAGE plpgsql STABLE"},
 		{"runs_probe_1.sql", "LANGUAGE plpgsql VOLATILE", "LANGUAGE plpgsql STABLE"},

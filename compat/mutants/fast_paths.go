@@ -36,7 +36,20 @@ func init() {
 
 	const unordered = "TestFastUnordered"
 	sql("share_finish_1", unordered)("ignores the lease", " AND r.member = p_lease[i]::text", "")
-	sql("share_grant_fast_2", unordered)("ignores the lock limit", `w.last - s.next_offset < w."locksMax"`, "w.last >= 0")
+	locks := func(name, file, old, replacement string) {
+		add("record locks: "+name, "./queen/internal/blackbox/consume", "TestFastRecordLocksEqual", file, old, replacement)
+	}
+	const fastLocks, plan = "share_apply_fast_1.sql", "queen/internal/share/plan.go"
+	locks("ignores the member", fastLocks, " AND x.member = p_ack_member[j]", "")
+	locks("ignores the lock limit", fastLocks, "s.next_offset <= p_locks_max[i]", "s.next_offset >= 0")
+	locks("ignores a pause", fastLocks, "NOT q.paused AND ", "")
+	locks("ignores the lease limit", fastLocks, "q.max_leased = 0 AND ", "")
+	locks("ignores a reset", fastLocks, " AND p_reset[i] IN (c_nil, s.reset_id)", "")
+	locks("grants a canceled job", fastLocks, " AND s.skipped IS NULL", "")
+	locks("grants a last attempt", plan, " || w.DeliveriesMax == 1", "")
+	add("record locks: an ack needs a commit of its own", "./queen/internal/blackbox/consume", "TestPopCarriesTheAck", "queen/internal/share/commit.go",
+		"if a.sent || a.p.group != g {", "if a.sent || true {")
+	add("record locks: all pops try the same partitions", "./queen/internal/schedule", "TestConcurrentPopsShare", "queen/internal/schedule/pop.go", "overlapMax = 8", "overlapMax = 256")
 
 	add("one request fails the shared call", "./queen/internal/blackbox/consume", "TestOneWorkersFault", "queen/internal/dbcall/errors.go",
 		"store.ErrUnavailable) {\n\t\treturn err", "store.ErrUnavailable) || true {\n\t\treturn err")
@@ -49,5 +62,5 @@ func init() {
 	add("barriers are all queued at once", "./queen/internal/blackbox/write", "TestWaitingForABarrier", "queen/internal/writer/barrier.go",
 		"i++ {\n\t\theld, err = w.takeBarriers(ctx, held, parts[i:i+1])", "i += len(parts) {\n\t\theld, err = w.takeBarriers(ctx, held, parts)")
 	add("waiting pops may hold the whole budget", "./queen/httpapi", "TestWaitingPopsLeave", "queen/httpapi/pop.go", "waitingShare = 4", "waitingShare = 1")
-	add("requests wait for a hung call", "./queen/internal/groupcommit", "TestAHungCall", "queen/internal/groupcommit/queue.go", "time.NewTimer(WaitMax)", "time.NewTimer(time.Hour)")
+	add("requests wait for a hung call", "./queen/internal/groupcommit", "TestAHungCall", "queen/internal/groupcommit/queue.go", "time.NewTimer(q.waitMax)", "time.NewTimer(time.Hour)")
 }

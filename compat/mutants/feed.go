@@ -6,7 +6,7 @@ func init() {
 	}
 	const (
 		feed       = "feed_read_1.sql"
-		basis      = "checkpoint_basis_1.sql"
+		basis      = "checkpoint_basis_2.sql"
 		unfinished = "unfinished_1.sql"
 		triggers   = "store/schema/0030_checkpoints.sql"
 		behind     = "TestScanFindsWorkBehindACheckpoint"
@@ -17,7 +17,7 @@ func init() {
 	add("a checkpoint outlives its subscription's start", "./store", behind, basis, "b.version, ", "")
 	add("a checkpoint outlives the delivery delay", "./store", behind, basis, "q.delay_seconds, (", "(")
 	add("a checkpoint outlives a restore", "./store", behind, basis, "c.system_identifier, ", "")
-	add("a checkpoint advances beside an older release's seek", "./store", behind, "checkpoint_advance_1.sql",
+	add("a checkpoint advances beside an older release's seek", "./store", behind, "checkpoint_advance_2.sql",
 		"OR NOT pg_try_advisory_xact_lock_shared(", "OR false AND pg_try_advisory_xact_lock_shared(")
 	add("an older release deletes rows but keeps the checkpoint", "./store", behind, triggers, "DELETE FROM group_checkpoints;", "")
 	add("a leased partition waits for its lease to expire", "./store", behind, unfinished,
@@ -40,7 +40,7 @@ func init() {
 	add("an ack trusts the cached watermarks", "./queen/internal/blackbox/consume", "TestClaimTellsWhether",
 		"queen/internal/delivery/claim.go", "c.Left, c.LastStable,", "c.Left, 0,")
 	add("a deleted group keeps its checkpoint", "./store", "TestCheckpointsAreRemoved",
-		"checkpoint_advance_1.sql", "DELETE FROM group_checkpoints x WHERE", "DELETE FROM group_checkpoints x WHERE false AND")
+		"checkpoint_advance_2.sql", "DELETE FROM group_checkpoints x WHERE", "DELETE FROM group_checkpoints x WHERE false AND")
 	add("a completed partition is claimed again", "./queen/internal/delivery", "TestCompletedPartitionIsNot",
 		"queen/internal/delivery/ready_set.go", "!m.Known && end == 0", "!m.Known")
 	add("a deleted large queue is not created again", "./queen/internal/blackbox/consume", "TestPushCreatesADeletedLargeQueue",

@@ -7,7 +7,7 @@ func init() {
 	}
 	const retries, replays = "TestRetriesOfAJobQueue$/", "TestReplayToOneGroup$/"
 	add("the delay has no cap", retries+"backoff", "retry_delay_1.sql", "NULLIF(p_queue.retry_delay_max_ms, 0), ", "")
-	add("retention deletes a waiting job", retries+"delete_completed", "retention_due_2.sql", "LEAST(y.start_offset, y.retry_from)", "y.start_offset")
+	add("retention deletes a waiting job", retries+"delete_completed", "group_position_1.sql", "s.start_offset, s.retry_from)", "s.start_offset)")
 	add("a seek keeps the retries", retries+"seek", schema, "OLD.reset_id <> NEW.reset_id", "false")
 	add("retries exceed the lock limit", retries+"lock_limit", "share_resume_2.sql", "p_locks_max - s.unfinished", "p_locks_max")
 	add("retries starve new jobs", retries+"turns", "queen/internal/share/commit.go", "p.newFirst = !p.newFirst &&", "p.newFirst = p.newFirst &&")
@@ -22,5 +22,5 @@ func init() {
 	const purges = "TestPurgeCancelsReplays$/"
 	add("a purge leaves a leased replay", purges+"every_state", "share_replays_cancel_1.sql", "AND r.last_offset BETWEEN", "AND r.state <> 'acquired' AND r.last_offset BETWEEN")
 	add("a purge cancels replays up to the log start", purges+"partial", "log_purge_1.sql", "(p_partition, v_point, p_replays)", "(p_partition, log_start, p_replays)")
-	add("a replay doubles an unfinished job", replays+"refused", "share_replay_1.sql", " OR share_unfinished_1(s, l.record_offset)", "")
+	add("a replay doubles an unfinished job", replays+"refused", "share_replay_2.sql", " OR share_unfinished_1(s, l.record_offset)", "")
 }

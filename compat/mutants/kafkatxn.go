@@ -5,8 +5,8 @@ func init() {
 		register(mutant{name: "kafkatxn: " + name, pkg: "./queen/internal/blackbox/write", test: test, changes: changes})
 	}
 	add("an append checks its transaction before the lock", "TestProduceRacingAnAbort",
-		change{"append_4.sql", "BEGIN\n    IF p_wait THEN", "v_early_verdict smallint := (append_txn_check_1(p_partition[1], 'none', p_part_txn[1], p_part_pid[1], p_part_epoch[1])).verdict;\nBEGIN\n    IF p_wait THEN"},
-		change{"append_4.sql", "p_part_epoch[k]) c;", "p_part_epoch[k]) c; v_verdict := v_early_verdict;"})
+		change{"append_5.sql", "BEGIN\n    IF p_wait THEN", "v_early_verdict smallint := (append_txn_check_1(p_partition[1], 'none', p_part_txn[1], p_part_pid[1], p_part_epoch[1])).verdict;\nBEGIN\n    IF p_wait THEN"},
+		change{"append_5.sql", "p_part_epoch[k]) c;", "p_part_epoch[k]) c; v_verdict := v_early_verdict;"})
 	add("first offsets are read before the lock", "TestProduceRacingAnAbort",
 		change{"txn_end_markers_1.sql", "v_result jsonb;", "v_result jsonb; v_first bigint := (SELECT min(first_offset) FROM transaction_partitions WHERE producer_id = p_producer);"},
 		change{"txn_end_markers_1.sql", "RETURNING x.partition_id, x.first_offset", "RETURNING x.partition_id, v_first AS first_offset"})
@@ -21,7 +21,7 @@ func init() {
 	add("pending offsets count as stable", "TestOffsetsFollow",
 		change{"queen/internal/offsets/transactional.go", "len(pending) == 0", "len(pending) >= 0"})
 	add("the first open offset is not carried forward", "TestEveryWriteKeeps",
-		change{"append_4.sql", "0), t.open_from,", "0), NULL,"})
+		change{"append_5.sql", "0), t.open_from,", "0), NULL,"})
 	add("a committed read is cut by segment", "TestEveryWriteKeeps",
 		change{"queen/internal/segment/committed.go", "if s.End < offset {", "if s.Base < offset {"})
 	add("the cache ignores the last abort", "TestCommittedReadsUseTheCache",

@@ -6,7 +6,7 @@ func init() {
 	}
 	const (
 		consume = "./queen/internal/blackbox/consume"
-		advance = "blocks_advance_1.sql"
+		advance = "blocks_advance_2.sql"
 		idle    = "partition_idle_1.sql"
 		remove  = "partitions_delete_idle_1.sql"
 		visits  = "TestBlocksAreVisitedOnlyWhenWorkIsDue"
@@ -32,7 +32,7 @@ func init() {
 
 	add("a claim of many partitions ignores the batch size", "./store", "TestClaimOfManyPartitions", "claim_plain_1.sql",
 		"LEAST(r.due, p_batch - r.offsets_before)", "r.due")
-	add("a lease of many partitions ignores the batch size", consume, "TestOneCallLeasesMany", "share_lease_many_1.sql",
-		"d.offsets <= p_batch", "true")
+	add("a lease of many partitions ignores the batch size", consume, "TestOneCallLeasesMany", "queen/internal/share/many.go",
+		"left.Records-own.Records", "left.Records")
 	add("no hint is sent", consume, "TestWaitingFetchLearns", "queen/internal/hints/hints.go", "len(queues) == 0", "len(queues) >= 0")
 }

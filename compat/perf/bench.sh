@@ -20,6 +20,7 @@ scale                The cost per message as partitions, connections and the log
 scale-kafka          10,000 topics, a topic with 10,000 partitions, 1,000 consumers
 finished-partitions  A queue whose partitions are all empty; 3 GB of disk              FINISHED='100 1000000'
 partition-per-order  A new partition per message against 64, with two brokers          FINISHED=1000000 ORDERS=5000 ORDERED=false BACKLOG=1 RELEASE=0.3.0
+first-orders         The first 1,000 partitions of a queue against 64
 sizing               CPU per GB and per request, by storage mode and number of brokers SIZING_MB=500 ORDERS=10000
 dedup-size           10 million ids, 100,000 partitions and an overfull dedup cache
 worker-memory        The Go worker's memory as the backlog grows                       WORKER_BACKLOG=1000000
@@ -106,6 +107,7 @@ scale) SCALE=${SCALE:-partitions connections log} measure '^TestCost$' "$@" ;;
 scale-kafka) COMPAT_SCALE=1 measure '^TestScale$' "$@" ;;
 finished-partitions) FINISHED=${FINISHED:-100 10000 100000 1000000} measure '^TestFinishedPartitions$' "$@" ;;
 partition-per-order) FINISHED=${FINISHED:-100000} ORDERS=${ORDERS:-5000} measure '^TestPartitionPerOrder$' "$@" ;;
+first-orders) measure '^TestFirstOrders$' "$@" ;;
 sizing) SIZING_MB=${SIZING_MB:-500} ORDERS=${ORDERS:-10000} measure '^TestSizing$' "$@" ;;
 dedup-size) measure 'TenMillion|TwiceTheBudget|HundredThousand' "$@" ;;
 worker-memory) measure '^TestWorkerMemory' "$@" ;;

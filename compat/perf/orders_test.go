@@ -104,6 +104,21 @@ func TestPartitionPerOrder(t *testing.T) {
 	harness.Figure(t, "Peak RSS of the pushing and the popping broker", "%d MB and %d MB | | ", pushing, popping)
 }
 
+// TestFirstOrders compares the first pushes to a new queue, each to a new partition, with pushes to fixed partitions.
+func TestFirstOrders(t *testing.T) {
+	const n, rounds = 1000, 9
+	young := startOrders(t, "", 0, false)
+	fixed := young
+	fixed.queue, fixed.fixed = "fixed", true
+	fixed.rate(n, fixed.push)
+	var ours, other []float64
+	for round := range rounds {
+		young.queue = fmt.Sprint("new-", round)
+		ours, other = append(ours, young.rate(n, young.push)), append(other, fixed.rate(n, fixed.push))
+	}
+	orderFigures{}.report(t, "The first 1,000 pushes to a new queue, against fixed", ours, other)
+}
+
 const (
 	pushSQL     = `push($1, '{}'::jsonb, 'created-' || n, %s)`
 	scheduleSQL = `schedule($1, 'timer-' || n, '{}'::jsonb, now(), 'created-' || n, %s)`

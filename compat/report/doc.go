@@ -11,6 +11,7 @@
 //	streams.go     Kafka loads
 //	river.go       River's loads
 //	go_worker.go   the load of package client's worker
+//	live_workers.go  HTTP workers beside their producers, on many partitions
 //	nisshi.go      the optional comparison with nisshi
 //	secured.go     a broker with login, TLS and ACLs
 //	programs.go    figures that tests and scripts measure

@@ -57,9 +57,11 @@ func consume(s stream, megabytes int64) load {
 	}
 }
 
-func shareConsume(l *lab, t target) bench.Side {
-	s := stream{kind: bench.Random, size: 256, partitions: 1}
-	return &bench.Share{Kafka: s.side(l, t, 4, linger), Members: 8, Backlog: 300_000, Take: 100}
+func shareConsume(members, partitions int) load {
+	return func(l *lab, t target) bench.Side {
+		s := stream{kind: bench.Random, size: 256, partitions: partitions}
+		return &bench.Share{Kafka: s.side(l, t, 4, linger), Members: members, Backlog: 300_000, Take: 100}
+	}
 }
 
 func endToEnd(s stream) load {

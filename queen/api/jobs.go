@@ -11,8 +11,9 @@ type Job struct {
 	Offset              int64   `json:"offset"`
 	CreatedAt           *Time   `json:"createdAt"` // nil if the message was deleted
 
-	State          string `json:"state"`    // waiting, running, retrying, finished or dead
-	Attempts       int    `json:"attempts"` // deliveries; for a dead letter a lower bound, and 0 once finished
+	State          string `json:"state"`             // waiting, running, retrying, finished or dead
+	Outcome        string `json:"outcome,omitempty"` // once finished: completed, canceled, replayed or discarded
+	Attempts       int    `json:"attempts"`          // deliveries; for a dead letter a lower bound, and 0 once finished
 	Failures       int    `json:"failures"`
 	LastError      string `json:"lastError,omitempty"`
 	NextRunAt      *Time  `json:"nextRunAt"`      // nil unless it waits for a delay

@@ -85,11 +85,12 @@ type PartitionList struct {
 	Total      int         `json:"total"` // in all pages
 }
 
-// Depth is the response of GET /resources/queues/{queue}/depth. Its totals cover only this page.
+// Depth is the response of GET /resources/queues/{queue}/depth. Its totals cover only this page, except TotalPending.
 type Depth struct {
 	Queue             string           `json:"queue"`
 	Group             *string          `json:"group"` // nil: the slowest group of each partition
 	Pending           int64            `json:"pending"`
+	TotalPending      int64            `json:"totalPending"` // in all partitions
 	PartitionsPending int              `json:"partitionsPending"`
 	Conflation        bool             `json:"conflation"`       // always false
 	EffectivePending  int64            `json:"effectivePending"` // always equal to Pending

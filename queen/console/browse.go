@@ -70,8 +70,14 @@ func (c *Console) readMessages(r *request, topic queen.Queue) (*messagePage, err
 		return nil, err
 	}
 	page := &messagePage{Backward: q.Order == admin.NewestFirst}
+	fromNewest := page.Backward && !topic.Fixed && q.Contains == "" // a queue's newest partitions have its newest messages
 	if q.Partition == "" {
-		page.Partitions, q.FromPartition, err = r.partitionPager(&topic)
+		page.Partitions = r.pager("page", partitionCountOf(topic))
+		if p := &page.Partitions; fromNewest {
+			p.From, p.To = p.Total-p.To, p.Total-p.From
+			q.Partitions = max(p.To-p.From, 1)
+		}
+		q.FromPartition, err = r.caller.PartitionNumber(r.ctx, topic, page.Partitions.From)
 		if err != nil {
 			return nil, err
 		}
@@ -94,7 +100,7 @@ func (c *Console) readMessages(r *request, topic queen.Queue) (*messagePage, err
 	if q.Contains != "" {
 		page.Search = searchProgress(&q, found, &topic)
 	}
-	if found.Next != nil && topic.FreeNumbers > 0 { // a page number does not name the partitions for long
+	if found.Next != nil && (topic.FreeNumbers > 0 || fromNewest) { // a page number does not name the partitions for long
 		page.Next = r.Here("cursor", cursor(found.Next), "first", found.NextPartition)
 	} else if found.Next != nil && found.NextPartition == q.FromPartition {
 		page.Next = r.Here("cursor", cursor(found.Next))

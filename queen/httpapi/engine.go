@@ -88,6 +88,7 @@ type optionalEngine struct {
 	resolver
 	standbyWaiter
 	cancellations
+	totals
 }
 
 // resolver finds the resources of a request.
@@ -106,16 +107,22 @@ type cancellations interface {
 	CanceledJobs(ctx context.Context, lease uuid.UUID) ([]queen.CanceledJob, error)
 }
 
+// totals counts the pending messages of a whole queue.
+type totals interface {
+	TotalPending(ctx context.Context, queue string, group *string) (int64, error)
+}
+
 var _ interface {
 	Engine
 	resolver
 	standbyWaiter
 	cancellations
+	totals
 } = (*queen.Engine)(nil)
 
 // adapt returns the optional methods of an engine, with a fallback for those that it lacks.
 func adapt(e Engine) optionalEngine {
-	o := optionalEngine{fallback{}, fallback{}, fallback{}}
+	o := optionalEngine{fallback{}, fallback{}, fallback{}, pagedTotals{e}}
 	if r, ok := e.(resolver); ok {
 		o.resolver = r
 	}
@@ -125,7 +132,26 @@ func adapt(e Engine) optionalEngine {
 	if c, ok := e.(cancellations); ok {
 		o.cancellations = c
 	}
+	if t, ok := e.(totals); ok {
+		o.totals = t
+	}
 	return o
+}
+
+// pagedTotals adds up the pages of Engine.Depth.
+type pagedTotals struct{ Engine }
+
+func (p pagedTotals) TotalPending(ctx context.Context, queue string, group *string) (total int64, _ error) {
+	for from := 0; ; {
+		page, next, err := p.Depth(ctx, queue, group, from, 0)
+		for _, d := range page {
+			total += d.Pending
+		}
+		if err != nil || next == 0 {
+			return total, err
+		}
+		from = next
+	}
 }
 
 // fallback waits for no standby and resolves no id. So only superusers can make the requests that

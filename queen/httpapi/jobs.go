@@ -96,7 +96,7 @@ func (x *exchange) changeJob(change func(context.Context, queen.JobRef) (queen.J
 func apiJob(j *queen.Job) api.Job {
 	job := api.Job{
 		Queue: j.Queue, Group: groupName(j.Group), Partition: j.Partition, PartitionID: j.PartitionID, Offset: j.Offset, CreatedAt: timeOrNull(j.CreatedAt),
-		State: string(j.State), Attempts: j.Attempts, Failures: j.Failures, LastError: j.LastError,
+		State: string(j.State), Outcome: j.Outcome, Attempts: j.Attempts, Failures: j.Failures, LastError: j.LastError,
 		NextRunAt: timeOrNull(j.NextRun), LeaseExpiresAt: timeOrNull(j.LeaseEnd), DeadLetterID: j.DeadLetterID, GroupPaused: j.Paused,
 	}
 	if utf8.Valid(j.ID) {

@@ -195,6 +195,13 @@ func (s *Server) depth(x *exchange) (response, error) {
 			depth.PartitionsPending++
 		}
 	}
-	depth.EffectivePending = depth.Pending
+	depth.EffectivePending, depth.TotalPending = depth.Pending, depth.Pending
+	if from > 0 || next > 0 {
+		total, err := s.totalPending(ctx, x.names.queue, group, from > 0)
+		if err != nil {
+			return response{}, err
+		}
+		depth.TotalPending = max(total, depth.Pending)
+	}
 	return okJSON(depth), nil
 }

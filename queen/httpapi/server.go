@@ -35,6 +35,7 @@ type Server struct {
 
 	partitionQueues partitionQueues
 	resets          resetLog
+	depthTotal      atomic.Pointer[depthTotal]
 
 	heldByWaits atomic.Int64 // bytes of budget; see holdWhileWaiting
 

@@ -42,6 +42,9 @@ type Job struct {
 	CreatedAt    time.Time // zero if the message was deleted
 
 	State JobState
+	// Outcome is empty unless the job is finished. It is then "canceled", "replayed" for a dead letter that was appended
+	// again, "discarded" for one that was purged, and otherwise "completed".
+	Outcome string
 	// Attempts counts the deliveries. For a dead letter it is a lower bound, and for a finished job it is 0.
 	Attempts  int
 	Failures  int

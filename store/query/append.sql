@@ -1,10 +1,10 @@
 -- Appends, atomic multi-writes and the outbox. Each append passes its partitions through partition_verified_1.
 
 -- name: append
--- The call of append_4, segments in order. See schema/functions/log/append_4.sql.
+-- The call of append_5, segments in order. See schema/functions/log/append_5.sql.
 SELECT status, base_offset, end_offset, next_offset, log_start, window_seconds, created_at,
        part_verdicts, part_offsets, dup_index, dup_offset, dup_hi, dup_lo, dup_compacted, open_from, last_abort, dup_partition, dup_name
-  FROM append_4(
+  FROM append_5(
        p_partition => (SELECT ids FROM partitions_verified_1(@partition, @topic, @name)),
        p_epoch => @epoch, p_wait => @wait, p_known => @known, p_id_hi => @id_hi,
        p_id_lo => @id_lo, p_window => @window, p_source => @source, p_verified => @verified, p_header => @header,
@@ -56,7 +56,7 @@ SELECT transaction_5(
        p_part_pid => @part_pid, p_part_epoch => @part_epoch, p_part_seq => @part_seq, p_part_seqs => @part_seqs,
        p_part_answer => @part_answer, p_uid_segment => @uid_segment, p_uid_index => @uid_index, p_uid_hi => @uid_hi,
        p_uid_lo => @uid_lo, p_span_segment => @span_segment, p_span_from => @span_from, p_span_to => @span_to,
-       p_span_hits => @span_hits, p_span_ids => @span_ids, p_as_of => @as_of, p_count => @count, p_base => @base)
+       p_span_hits => @span_hits, p_span_ids => @span_ids, p_as_of => @as_of, p_count => @count, p_base => @base, p_replay => @replay)
 
 -- name: outbox_read
 -- The outbox rows after a cursor, by id: at most @limit rows and @bytes bytes, but at least one row.
@@ -95,6 +95,17 @@ SELECT id, queue, COALESCE(partition_name, ''), transaction_id, key, CASE WHEN N
           FROM outbox_pending o WHERE o.id = ANY (ARRAY(SELECT id FROM candidates WHERE fits)) OFFSET 0) m
  ORDER BY id
 
+-- name: outbox_find
+-- The last of the outbox rows @from to @to that may give queue @queue a message with the id @id: as its own, or through the
+-- queue's dedup source. Indexes: outbox_pending_pkey, and that of queues by name.
+-- Engine: read on the admin pool, to read the outbox.
+SELECT o.id FROM outbox_pending o
+ WHERE o.id BETWEEN @from AND @to AND o.queue = @queue
+   AND COALESCE(convert_to(o.transaction_id, 'UTF8') = @id::bytea,
+                (SELECT CASE q.dedup_source WHEN 'key' THEN o.key ELSE convert_to(o.headers ->> substring(q.dedup_source FROM '^header:(.*)'), 'UTF8') END = @id
+                   FROM queues q WHERE q.name = @queue AND q.deleted_at IS NULL))
+ ORDER BY o.id DESC LIMIT 1
+
 -- name: outbox_backlog
 -- The totals of the outbox, as JSON with the field names of store.OutboxBacklog. It reads every row.
 SELECT json_build_object(
@@ -108,9 +119,9 @@ SELECT json_build_object(
 -- those of the statement append. Row @rows[i] is message @row_position[i] of segment @row_segment[i],
 -- both from 1. A segment with duplicates is not stored, and only the rows of the duplicates are deleted.
 --
--- Locks: those of outbox_claim_1, then of append_4. Index: outbox_pending_pkey.
+-- Locks: those of outbox_claim_1, then of append_5. Index: outbox_pending_pkey.
 WITH appended AS MATERIALIZED (
-    SELECT * FROM append_4(
+    SELECT * FROM append_5(
         p_partition => outbox_claim_1(@rows, (SELECT ids FROM partitions_verified_1(@partition, @topic, @name)), @wait),
         p_epoch => @epoch, p_wait => false, p_known => @known,
         p_id_hi => @id_hi, p_id_lo => @id_lo, p_window => @window, p_source => @source, p_verified => @verified,
@@ -131,7 +142,7 @@ WITH appended AS MATERIALIZED (
 SELECT status, base_offset, end_offset, next_offset, log_start, window_seconds, created_at,
        part_verdicts, part_offsets, dup_index, dup_offset, dup_hi, dup_lo, dup_compacted, open_from, last_abort, dup_partition, dup_name
   FROM appended
- WHERE set_config('synchronous_commit', 'on', true) = 'on'  -- append_4 turns it off if it stores nothing
+ WHERE set_config('synchronous_commit', 'on', true) = 'on'  -- append_5 turns it off if it stores nothing
 
 -- name: outbox_reject
 -- Moves the outbox rows $1 to outbox_rejected with the reasons $2.

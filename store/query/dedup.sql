@@ -52,9 +52,9 @@ SELECT run_write_1(
 -- duplicates or make wait, under a window of @window seconds, and whether the queue grew within that window.
 --
 -- Search i covers @hashes[@first[i] : @last[i]], in partition @partition[i] above offset @verified[i].
--- The other parameters are those of append_4.
+-- The other parameters are those of append_5.
 --
--- Locks: none. Indexes: queues_pkey, log_partitions_pkey, log_txns_pkey and those of append_duplicates_2.
+-- Locks: none. Indexes: queues_pkey, log_partitions_pkey, log_txns_pkey and those of append_duplicates_3.
 SELECT ARRAY(
         SELECT s.first + h.i - 1
           FROM unnest(@partition::bigint[], @verified::bigint[], @first::integer[], @last::integer[]) WITH ORDINALITY s(id, verified, first, last, n)
@@ -62,7 +62,7 @@ SELECT ARRAY(
                               ORDER BY x.end_offset DESC LIMIT 1) t
          CROSS JOIN LATERAL (SELECT x.start_offset, GREATEST(x.txns_start, t.next - q.dedup_max_ids) AS lowest
                                FROM log_partitions x WHERE x.id = s.id LIMIT 1) p
-         CROSS JOIN LATERAL append_duplicates_2(
+         CROSS JOIN LATERAL append_duplicates_3(
                p_partition => s.id,
                p_from => GREATEST(p.lowest - 1, CASE WHEN extract(epoch FROM w.now) * 1000000 >= @as_of::bigint THEN s.verified END),
                p_next => t.next, p_lowest => p.lowest, p_log_start => p.start_offset, p_open_from => t.open_from, p_last_abort => t.last_abort,
@@ -81,19 +81,20 @@ SELECT ARRAY(
 -- Looks for one id in the partitions of queue $1 with numbers from $2 to below $3.
 -- $4 is the id's hash. $5 and $6 hold its halves if it looks like a generated id, and are
 -- otherwise empty. Each partition reports the occurrence that is deduplicated longest, or with
--- dedup_until_completed its latest. Records of aborted transactions are left out.
--- A partition without one is listed only if it has messages whose ids were purged.
+-- dedup_until_completed an unfinished replay or else its latest. Records of aborted transactions are left out.
+-- A partition without one is listed only if it has messages whose ids log_txns lacks. Only a topic can be a mirror.
 --
 -- The search is the one that appends use, without its time limits. Its calls cost far more than
 -- reading a few ids, so a small partition without sorted runs is searched only if a row may have the id.
 -- Locks: none. Indexes: queues_pkey, log_partitions_queue_id_number_key, log_txns_pkey, log_runs_pkey.
-SELECT p.id, p.name, p.start_offset, p.txns_start, COALESCE(f.off, -1), f.created_at,
+SELECT p.id, p.name, p.start_offset, i.first, COALESCE(f.off, -1), f.created_at,
        CASE WHEN q.dedup_window_seconds > 0 AND f.until > clock_timestamp() AND n.end_offset - f.off < q.dedup_max_ids
-                 AND NOT (q.dedup_until_completed AND f.holder IS NULL AND message_finished_1(p.id, f.off, p.start_offset))
+                 AND NOT (q.dedup_until_completed AND f.holder IS NULL AND message_finished_2(p.id, f.off, p.start_offset))
             THEN f.until END,
        f.holder IS NOT NULL
   FROM log_partitions p
- CROSS JOIN LATERAL (SELECT x.dedup_window_seconds, x.dedup_max_ids, x.dedup_until_completed FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
+ CROSS JOIN LATERAL (SELECT x.dedup_window_seconds, x.dedup_max_ids, x.dedup_until_completed, x.fixed FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
+ CROSS JOIN LATERAL (SELECT CASE WHEN q.fixed THEN (SELECT x.first FROM ids_indexed_from_1(p.id, p.txns_start) x) ELSE p.txns_start END AS first OFFSET 0) i
  CROSS JOIN LATERAL (SELECT x.end_offset, x.open_from, x.last_abort FROM log_txns x WHERE x.partition_id = p.id ORDER BY x.end_offset DESC LIMIT 1) n
   LEFT JOIN LATERAL (
         SELECT h.off, t.created_at, o.holder,
@@ -110,19 +111,21 @@ SELECT p.id, p.name, p.start_offset, p.txns_start, COALESCE(f.off, -1), f.create
                 OR (SELECT true FROM log_txns x WHERE x.partition_id = p.id AND ($4::uuid = ANY (x.hashes) OR x.id_hi = ANY ($5::bigint[]))
                      ORDER BY x.end_offset LIMIT 1)
                 OR (SELECT true FROM log_runs x WHERE x.partition_id = p.id ORDER BY x.last_offset LIMIT 1))
-         ORDER BY CASE WHEN q.dedup_until_completed THEN h.off END DESC, until DESC, h.off DESC LIMIT 1
+         ORDER BY (SELECT NOT message_finished_2(p.id, h.off, p.start_offset) FROM replayed_ids r
+                    WHERE q.dedup_until_completed AND r.partition_id = p.id AND r.record_offset = h.off LIMIT 1) IS NOT TRUE,
+                  CASE WHEN q.dedup_until_completed THEN h.off END DESC, until DESC, h.off DESC LIMIT 1
        ) f ON true
  WHERE p.queue_id = $1 AND p.number >= $2 AND p.number < $3
-   AND (f.off IS NOT NULL OR p.start_offset < p.txns_start)
+   AND (f.off IS NOT NULL OR p.start_offset < i.first)
  ORDER BY p.number
 
 -- name: ids_indexed
 -- Returns the position (from 1) in $2 of each hash that counts in all partitions of queue $1, with the
 -- number of its original's partition.
 --
--- Locks: none. Indexes: log_partitions_pkey and those of dedup_lookup_1.
+-- Locks: none. Indexes: log_partitions_pkey and those of dedup_lookup_2.
 SELECT f.i, p.number
-  FROM dedup_lookup_1(array_fill($1::bigint, ARRAY[cardinality($2::uuid[])]), $2, statement_timestamp()) f
+  FROM dedup_lookup_2(array_fill($1::bigint, ARRAY[cardinality($2::uuid[])]), $2, statement_timestamp()) f
  CROSS JOIN LATERAL (SELECT x.number FROM log_partitions x WHERE x.id = f.partition_id LIMIT 1) p
 
 -- name: dedup_expire

@@ -39,7 +39,7 @@ SELECT acked, claim, lease_ms, next_offset, lease_end, last_stable,
        p_call => @call, p_ack_group => @ack_group, p_ack_partition => @ack_partition, p_ack_lease => @ack_lease,
        p_first => @first, p_last => @last, p_group => @group, p_partition => @partition, p_lease => @lease,
        p_lease_ms => @lease_ms, p_batch => @batch, p_bytes => @bytes, p_held_base => @held_base, p_held_end => @held_end,
-       p_held_size => @held_size)
+       p_held_size => @held_size, p_new => @new)
 
 -- name: lease_extend
 -- The call of lease_extend_1.
@@ -125,8 +125,8 @@ SELECT s.partition, COALESCE(s.last_offset, s.end_offset, -1), COALESCE(s.base_o
  ORDER BY s.n
 
 -- name: dead_letters_delete
--- The call of dead_letters_delete_2.
-SELECT dead_letters_delete_2($1, $2)
+-- The call of dead_letters_delete_3.
+SELECT dead_letters_delete_3($1, $2)
 
 -- name: partition_locate
 -- Where partition $1 belongs: its queue's name, its own, its log start. No row where

@@ -29,20 +29,18 @@ WITH pages AS MATERIALIZED (
            WITH ORDINALITY s(queue_id, group_name, name, feed_position, due_at, due_partition, scan_from, i)
       LEFT JOIN LATERAL (SELECT x.feed_position, x.scan_from FROM group_checkpoints x
                           WHERE s.feed_position = '' AND s.name = '' AND x.queue_id = s.queue_id AND x.group_name = s.group_name
-                            AND x.basis = (SELECT b.basis FROM checkpoint_basis_1(s.queue_id, s.group_name) b) LIMIT 1) k ON true
+                            AND x.basis = (SELECT b.basis FROM checkpoint_basis_2(s.queue_id, s.group_name) b) LIMIT 1) k ON true
      CROSS JOIN LATERAL (
            SELECT b.paused, CASE WHEN NOT b.paused THEN COALESCE(NULLIF(s.feed_position, '')::pg_snapshot, k.feed_position) END AS feed_position,
                   CASE WHEN b.paused THEN NULL WHEN s.feed_position <> '' THEN s.due_at WHEN k.feed_position IS NOT NULL THEN '-infinity' END AS due_at,
                   CASE WHEN b.paused THEN NULL WHEN s.feed_position <> '' THEN s.scan_from WHEN k.feed_position IS NOT NULL THEN k.scan_from
-                       WHEN s.name = '' THEN 0 END AS scan_from
+                       WHEN s.name = '' THEN 0 END AS scan_from,
+                  (SELECT x.rows_from FROM group_checkpoints x WHERE s.name = '' AND x.queue_id = s.queue_id AND x.group_name = s.group_name) AS rows_from
              FROM (SELECT (SELECT x.paused_at FROM subscriptions x WHERE x.queue_id = s.queue_id AND x.group_name = s.group_name) IS NOT NULL AS paused OFFSET 0) b
            OFFSET 0) c
      CROSS JOIN LATERAL (
            SELECT array_agg(y.partition_id) AS ids, array_agg(y.due_at) AS due_ats
-             FROM (SELECT x.partition_id, x.due_at FROM unfinished_partitions x
-                    WHERE c.due_at IS NOT NULL AND x.queue_id = s.queue_id AND x.group_name = s.group_name
-                      AND (x.due_at, x.partition_id) > (c.due_at, s.due_partition) AND x.due_at <= statement_timestamp() + @horizon::interval
-                    ORDER BY x.due_at, x.partition_id LIMIT @limit::integer) y) d
+             FROM checkpoint_rows_1(s.queue_id, s.group_name, c.rows_from, c.due_at, s.due_partition, statement_timestamp() + @horizon::interval, @limit::integer) y) d
      CROSS JOIN LATERAL (
            SELECT array_agg(y.id) AS ids, max(y.number) + 1 AS next
              FROM (SELECT x.id, x.number FROM log_partitions x
@@ -86,37 +84,40 @@ SELECT w.i::integer - 1
                    (SELECT s.acked_at FROM share_progress s WHERE s.partition_id = w.id AND s.group_name = @group ORDER BY s.version DESC LIMIT 1)) NULLS FIRST, w.i
 
 -- name: checkpoints_due
--- The queues and groups for which checkpoint_advance_1 has work, whether it should create a checkpoint,
--- and whether the only work is to check rows again. A group needs a checkpoint in a queue with more than $1
--- partitions. Rows without a checkpoint are found by one lookup per queue and group.
+-- The queues and groups for which checkpoint_advance_2 has work, whether it should create a checkpoint, and whether
+-- the only work is to check rows again. A group needs a checkpoint in a queue with more than @partitions partitions,
+-- if it is among @queues and @groups or those are null. Rows without a checkpoint are found by one lookup per queue
+-- and group, between the keys of the checkpoints.
 -- Indexes: log_txns_feed and the primary keys.
 WITH RECURSIVE with_rows AS (
-    (SELECT x.queue_id, x.group_name FROM unfinished_partitions x ORDER BY x.queue_id, x.group_name LIMIT 1)
+    SELECT k.queue_id, k.group_name, lead(k.queue_id, 1, 9223372036854775807) OVER w AS end_queue, lead(k.group_name, 1, '') OVER w AS end_group
+      FROM (SELECT 0::bigint AS queue_id, '' COLLATE "C" AS group_name
+             UNION ALL (SELECT x.queue_id, x.group_name FROM group_checkpoints x ORDER BY x.queue_id, x.group_name)) k
+    WINDOW w AS (ORDER BY k.queue_id, k.group_name)
      UNION ALL
-    SELECT n.* FROM with_rows r
+    SELECT n.*, r.end_queue, r.end_group FROM with_rows r
      CROSS JOIN LATERAL (SELECT x.queue_id, x.group_name FROM unfinished_partitions x
-                          WHERE (x.queue_id, x.group_name) > (r.queue_id, r.group_name) ORDER BY x.queue_id, x.group_name LIMIT 1) n
+                          WHERE (x.queue_id, x.group_name) > (r.queue_id, r.group_name) AND (x.queue_id, x.group_name) < (r.end_queue, r.end_group)
+                          ORDER BY x.queue_id, x.group_name LIMIT 1) n
 ), groups AS (
     SELECT g.queue_id, g.group_name, bool_or(g.large) AS large
-      FROM (SELECT r.queue_id, r.group_name, false AS large FROM with_rows r
+      FROM (SELECT r.queue_id, r.group_name, false AS large FROM with_rows r WHERE r.queue_id > 0
              UNION ALL
-            (SELECT x.queue_id, x.group_name, false FROM group_checkpoints x ORDER BY x.queue_id, x.group_name)
-             UNION ALL
-            SELECT q.id, b.group_name, true FROM (SELECT x.id FROM queues x WHERE x.partitions > $1 AND x.deleted_at IS NULL ORDER BY x.id) q
-             CROSS JOIN LATERAL (SELECT x.group_name FROM subscriptions x WHERE x.queue_id = q.id AND x.kind <> 'share' OFFSET 0) b) g
+            SELECT q.id, b.group_name, true FROM (SELECT x.id FROM queues x WHERE x.partitions > @partitions::integer AND x.deleted_at IS NULL ORDER BY x.id) q
+             CROSS JOIN LATERAL (SELECT x.group_name FROM subscriptions x WHERE x.queue_id = q.id AND x.kind <> 'share' OFFSET 0) b
+             WHERE @queues::bigint[] IS NULL OR (q.id, b.group_name) IN (SELECT * FROM unnest(@queues, @groups::text[]))) g
      GROUP BY g.queue_id, g.group_name
 )
 SELECT g.queue_id, g.group_name, g.large, w.current
   FROM groups g
   LEFT JOIN LATERAL (SELECT x.* FROM group_checkpoints x WHERE x.queue_id = g.queue_id AND x.group_name = g.group_name LIMIT 1) k ON true
- CROSS JOIN LATERAL (SELECT COALESCE(k.basis = (SELECT b.basis FROM checkpoint_basis_1(g.queue_id, g.group_name) b) AND k.scan_from IS NULL
+ CROSS JOIN LATERAL (SELECT COALESCE(k.basis = (SELECT b.basis FROM checkpoint_basis_2(g.queue_id, g.group_name) b) AND k.scan_from IS NULL
                                      AND (SELECT f.partitions = '{}' FROM feed_read_1(g.queue_id, k.feed_position, 1) f), false) AS current OFFSET 0) w
- WHERE NOT w.current OR (SELECT x.due_at <= statement_timestamp() FROM unfinished_partitions x
-                          WHERE x.queue_id = g.queue_id AND x.group_name = g.group_name ORDER BY x.due_at LIMIT 1)
+ WHERE NOT w.current OR (SELECT true FROM checkpoint_rows_1(g.queue_id, g.group_name, k.rows_from, '-infinity', 0, statement_timestamp(), 1))
 
 -- name: checkpoint_advance
--- The call of checkpoint_advance_1.
-SELECT behind, resolved, last_due, last_partition FROM checkpoint_advance_1($1, $2, $3, $4, $5, $6)
+-- The call of checkpoint_advance_2.
+SELECT behind, resolved, last_due, last_partition FROM checkpoint_advance_2($1, $2, $3, $4, $5, $6)
 
 -- name: hint_send
 -- Sends the notification $2 on channel $1. It acknowledges nothing, so the commit is asynchronous.

@@ -1,15 +1,15 @@
 -- Consumer groups: subscriptions, committed offsets and lag.
 
 -- name: subscribe
--- The call of subscribe_4.
-SELECT subscribe_4($1, $2, $3, $4, $5, $6, $7, $8)
+-- The call of subscribe_5.
+SELECT subscribe_5($1, $2, $3, $4, $5, $6, $7, $8)
 
 -- name: subscription_check
--- The kind of each group $2 in its queue $1, empty without a subscription. Then, for each group $3
+-- The kind of each group $2 in its queue $1, empty unless a pop has subscribed it. Then, for each group $3
 -- and selection ($4, $5, $6), whether pending_subscriptions has a row that needs no renewal.
 -- Indexes: the primary keys.
 SELECT now(),
-       ARRAY(SELECT COALESCE((SELECT b.kind FROM subscriptions b WHERE b.queue_id = u.queue_id AND b.group_name = u.group_name), '')
+       ARRAY(SELECT COALESCE((SELECT b.kind FROM subscriptions b WHERE b.queue_id = u.queue_id AND b.group_name = u.group_name AND b.protocol = 'http'), '')
                FROM unnest($1::bigint[], $2::text[]) WITH ORDINALITY u(queue_id, group_name, i) ORDER BY u.i),
        ARRAY(SELECT COALESCE((SELECT w.renew_at > now() FROM pending_subscriptions w
                                WHERE w.group_name = u.group_name AND w.queue_name = u.queue_name AND w.namespace = u.namespace AND w.task = u.task), false)
@@ -66,8 +66,8 @@ SELECT group_delete_3(
   FROM group_lock_1(@group, true)
 
 -- name: group_seek
--- The call of group_seek_2.
-SELECT stored, offsets, removed FROM group_seek_2($1, $2, $3, $4, $5, $6, $7, $8)
+-- The call of group_seek_3.
+SELECT stored, offsets, removed FROM group_seek_3($1, $2, $3, $4, $5, $6, $7, $8)
 
 -- name: group_list
 -- The groups that have a position in a queue that is there, by name. One probe
@@ -97,8 +97,8 @@ SELECT EXISTS (
      WHERE c.group_name = $1 AND q.deleted_at IS NULL)
 
 -- name: subscription_set
--- The call of subscription_set_1: the names of the queues.
-SELECT * FROM subscription_set_1($1, $2)
+-- The call of subscription_set_2: the names of the queues.
+SELECT * FROM subscription_set_2($1, $2)
 
 -- name: cursors_commit_fast
 -- The call of offsets_commit_fast_1.

@@ -2,10 +2,10 @@
 
 -- name: job_group
 -- What group $2 is in queue $1: its kind, or null without a subscription; whether it is paused; whether it
--- has offsets there; whether those belong to Kafka consumers; and whether the queue has another group. $3
+-- has offsets there; whether Kafka consumers read for it; and whether the queue has another group. $3
 -- and $4 locate the members of the Kafka consumer group of that name. Indexes: those of group_has_cursor_1.
 SELECT COALESCE(b.kind, ''), b.paused_at IS NOT NULL, c.offsets,
-       COALESCE(b.kind, 'ordered') = 'ordered' AND (group_members_1($3, $4) > 0 OR c.offsets AND NOT group_has_cursor_1($1, $2, false)),
+       COALESCE(b.kind, 'ordered') = 'ordered' AND (group_members_1($3, $4) > 0 OR group_protocol_1($1, $2) = 'kafka'),
        b.kind IS NULL AND (
            EXISTS (SELECT FROM subscriptions x WHERE x.queue_id = $1)
            OR EXISTS (SELECT FROM (SELECT x.id FROM log_partitions x WHERE x.queue_id = $1 ORDER BY x.number LIMIT 1000) p
@@ -16,21 +16,26 @@ SELECT COALESCE(b.kind, ''), b.paused_at IS NOT NULL, c.offsets,
  WHERE q.id = $1 AND q.deleted_at IS NULL
 
 -- name: job_states
--- The call of job_state_1 for group $1 and the offsets $3 of partition $2.
+-- The call of job_state_2 for group $1 and the offsets $3 of partition $2.
 SELECT u.o, j.state, COALESCE(j.deliveries, 0), COALESCE(j.failures, 0), COALESCE(j.last_error, ''), j.until, COALESCE(j.letter, 0)
-  FROM unnest($3::bigint[]) WITH ORDINALITY u(o, i), job_state_1($2, $1, u.o) j
+  FROM unnest($3::bigint[]) WITH ORDINALITY u(o, i), job_state_2($2, $1, u.o) j
  ORDER BY u.i
 
+-- name: job_outcome
+-- How a finished job has ended. Index: job_outcomes_pkey.
+-- Engine: read on the admin pool, to read jobs.
+SELECT COALESCE((SELECT o.outcome FROM job_outcomes o WHERE o.partition_id = @partition AND o.record_offset = @offset AND o.group_name = @group), 'completed')
+
 -- name: jobs_started
--- Up to $6 rows of started_jobs_1 for group $2 in queue $1 and the state $3, from offset $5 of partition $4
+-- Up to $6 rows of started_jobs_2 for group $2 in queue $1 and the state $3, from offset $5 of partition $4
 -- on. The last column counts up to $7 such rows. Indexes: those of the two functions.
-SELECT s.id, p.name, p.txns_start, s.record_offset, s.state, s.deliveries, s.failures, COALESCE(s.last_error, ''), s.until, s.total
+SELECT s.id, p.name, p.indexed_from, s.record_offset, s.state, s.deliveries, s.failures, COALESCE(s.last_error, ''), s.until, s.total
   FROM (SELECT c.*, count(*) OVER () AS total
           FROM (SELECT u.id, j.* FROM started_partitions_1($1, $2, $4) WITH ORDINALITY u(id, i)
-                 CROSS JOIN LATERAL started_jobs_1(u.id, $2, $3, CASE WHEN u.id = $4 THEN $5::bigint ELSE 0 END, $7) j
+                 CROSS JOIN LATERAL started_jobs_2(u.id, $2, $3, CASE WHEN u.id = $4 THEN $5::bigint ELSE 0 END, $7) j
                  ORDER BY u.i LIMIT $7::integer) c
          ORDER BY c.id, c.record_offset LIMIT $6) s
- CROSS JOIN LATERAL (SELECT x.name, x.txns_start FROM log_partitions x WHERE x.id = s.id LIMIT 1) p
+ CROSS JOIN LATERAL (SELECT x.name, (SELECT f.first FROM ids_indexed_from_1(x.id, x.txns_start) f) AS indexed_from FROM log_partitions x WHERE x.id = s.id LIMIT 1) p
  ORDER BY s.id, s.record_offset
 
 -- name: job_positions
@@ -41,12 +46,12 @@ SELECT g.next_offset, g.lowest FROM unnest($3::bigint[]) WITH ORDINALITY u(id, i
  ORDER BY u.i
 
 -- name: job_retry
--- The call of job_retry_1.
-SELECT job_retry_1($1, $2, $3, $4)
+-- The call of job_retry_2.
+SELECT job_retry_2($1, $2, $3, $4)
 
 -- name: job_cancel
--- The call of job_cancel_1. A cancellation raises the feature level to $7, unless that is null.
-SELECT r FROM job_cancel_1($1, $2, $3, $4, $5, $6) r
+-- The call of job_cancel_2. A cancellation raises the feature level to $7, unless that is null.
+SELECT r FROM job_cancel_2($1, $2, $3, $4, $5, $6) r
  WHERE CASE WHEN $7::integer IS NULL OR r NOT IN ('waiting', 'running', 'retrying') THEN true ELSE feature_level_use_1($7, $8) END
 
 -- name: jobs_canceled
@@ -56,21 +61,49 @@ SELECT d.partition_id, d.record_offset, d.message_id FROM canceled_deliveries d 
 
 -- name: jobs_failing
 -- By queue and group, the number of unfinished messages that have failed, and the most failures of one. In
--- a share group, each delivery that has ended is a failure. Indexes: the primary keys, which are read whole.
+-- a share group, each delivery that has ended is a failure. Only a deleted message can have such a row and be finished, and
+-- it waits for a retry only as a replay. Indexes: the primary keys, which are read whole.
 SELECT p.queue_id, f.group_name, sum(f.jobs)::bigint, max(f.failures)
   FROM ((SELECT r.partition_id, r.group_name, count(*) AS jobs, max(r.failures) AS failures FROM retries r
           WHERE r.partition_id > 0
             AND r.record_offset >= (SELECT c.next_offset FROM cursors c WHERE c.partition_id = r.partition_id AND c.group_name = r.group_name)
+            AND (r.record_offset >= (SELECT p.start_offset FROM log_partitions p WHERE p.id = r.partition_id)
+                 OR job_unfinished_1(r.partition_id, r.group_name, r.record_offset))
           GROUP BY r.partition_id, r.group_name)
          UNION ALL
         (SELECT r.partition_id, r.group_name, count(*), max(COALESCE(r.failures, r.deliveries)) FROM share_retries r
-          WHERE r.partition_id > 0 AND COALESCE(r.failures, r.deliveries) > 0 GROUP BY r.partition_id, r.group_name)
+          WHERE r.partition_id > 0 AND COALESCE(r.failures, r.deliveries) > 0
+            AND (r.dead_segment IS NOT NULL OR r.record_offset >= (SELECT p.start_offset FROM log_partitions p WHERE p.id = r.partition_id))
+          GROUP BY r.partition_id, r.group_name)
          UNION ALL
         (SELECT r.partition_id, r.group_name, sum(r.last_offset - r.first_offset + 1), max(n.failures) FROM share_ranges r
           CROSS JOIN LATERAL (SELECT COALESCE(r.failures, r.deliveries - (r.state = 'acquired')::integer) AS failures) n
-          WHERE r.partition_id > 0 AND r.state <> 'rejected' AND n.failures > 0 GROUP BY r.partition_id, r.group_name)) f
+          WHERE r.partition_id > 0 AND r.state <> 'rejected' AND n.failures > 0
+            AND (r.last_offset >= (SELECT p.start_offset FROM log_partitions p WHERE p.id = r.partition_id)
+                 OR job_unfinished_1(r.partition_id, r.group_name, r.last_offset))
+          GROUP BY r.partition_id, r.group_name)) f
  CROSS JOIN LATERAL (SELECT x.queue_id FROM log_partitions x WHERE x.id = f.partition_id LIMIT 1) p
  GROUP BY p.queue_id, f.group_name
+
+-- name: replay_copies
+-- The offsets in partition @partition of the ids @hashes, which count from 0, as far as group @group may not have finished
+-- them. A last row with the index -1 has the offset below which the search is complete. Indexes: those of probe_1.
+-- Engine: read on the read pool, to replay.
+SELECT c.index, c.offset
+  FROM log_partitions p
+ CROSS JOIN LATERAL group_position_1(p.id, @group::text, (SELECT b.created_at FROM subscriptions b WHERE b.queue_id = p.queue_id AND b.group_name = @group)) g
+ CROSS JOIN LATERAL (SELECT x.end_offset + 1 AS next FROM log_txns x WHERE x.partition_id = p.id ORDER BY x.end_offset DESC LIMIT 1) t
+ CROSS JOIN LATERAL (
+       SELECT h.i - 1 AS index, h.off AS offset
+         FROM probe_1(p.id, GREATEST(p.txns_start, g.lowest) - 1, t.next, '-infinity', '-infinity', @hashes::uuid[], 1, NULL, NULL, NULL, NULL) h
+        WHERE h.off >= g.lowest AND h.off < t.next
+        UNION ALL SELECT -1, t.next) c
+ WHERE p.id = @partition::bigint
+
+-- name: replay_conflict
+-- The call of replay_conflict_1.
+-- Engine: read on the read pool, to replay.
+SELECT * FROM replay_conflict_1(p_letter => @letter, p_hash => @hash, p_copies => @copies, p_searched => @searched)
 
 -- name: group_pause
 -- The call of group_pause_1. A pause raises the feature level to $5, unless that is null.

@@ -8,13 +8,22 @@ SELECT share_state_2(u.id, $1),
   FROM unnest($2::bigint[]) WITH ORDINALITY u(id, i) ORDER BY u.i
 
 -- name: share_apply
--- The call of share_apply_3, and the state that it left.
+-- The call of share_apply_4, and the state that it left.
 SELECT a.result, share_state_2(@partition, @group)
-  FROM share_apply_3(
+  FROM share_apply_4(
        p_call => @call, p_partition => @partition, p_group => @group, p_kind => @kind, p_reset => @reset,
        p_epoch => @epoch, p_acks => @acks, p_closed => @closed, p_wants => @wants, p_firsts => @firsts,
        p_lasts => @lasts, p_producers => @producers, p_batch_ends => @batch_ends, p_batch_totals => @batch_totals,
        p_done_leases => @done_leases, p_done_firsts => @done_firsts, p_done_lasts => @done_lasts) a(result)
+
+-- name: share_apply_fast
+-- The call of share_apply_fast_1.
+-- Engine: write on the write pool, to acquire or acknowledge records.
+SELECT * FROM share_apply_fast_1(
+       p_queue => @queue, p_group => @group, p_kind => @kind, p_wait => @wait, p_call => @call, p_partition => @partition, p_reset => @reset,
+       p_epoch => @epoch, p_first => @first, p_last => @last, p_latest => @latest, p_total => @total, p_locks_max => @locks_max,
+       p_acks => @acks, p_ack_member => @ack_member, p_ack_first => @ack_first, p_ack_last => @ack_last, p_wants => @wants, p_member => @member,
+       p_session => @session, p_skip => @skip, p_records => @records, p_lock_ms => @lock_ms, p_dead_letter => @dead_letter)
 
 -- name: share_due
 -- share_due_1 for the next $3 rows of share_partitions after ($1, $2). Indexes: the primary keys.
@@ -60,9 +69,9 @@ SELECT ARRAY(SELECT q.topic_id FROM subscriptions b
 SELECT group_name FROM share_groups ORDER BY group_name
 
 -- name: share_replay
--- The call of share_replay_1. A replay raises the feature level to $3, unless that is null.
-SELECT r FROM share_replay_1($1, $2) r
- WHERE CASE WHEN $3::integer IS NULL OR r <> 'replayed' THEN true ELSE feature_level_use_1($3, $4) END
+-- The call of share_replay_2. A replay raises the feature level to $6, unless that is null.
+SELECT r FROM share_replay_2($1, $2, $3, $4, $5) r
+ WHERE CASE WHEN $6::integer IS NULL OR r <> 'replayed' THEN true ELSE feature_level_use_1($6, $7) END
 
 -- name: share_replays_pending
 -- The offsets among $3 that were replayed to group $1 in partition $2 and are unfinished, each with
@@ -74,7 +83,7 @@ SELECT ARRAY[u.o, l.segment_end] FROM unnest($3::bigint[]) u(o)
 
 -- name: share_replays_purge
 -- Deletes up to $1 dead letters whose replay is done. Index: dead_letters_done.
-SELECT CASE WHEN d.ids IS NULL THEN 0 ELSE dead_letters_delete_2(gen_random_uuid(), d.ids) END
+SELECT CASE WHEN d.ids IS NULL THEN 0 ELSE dead_letters_delete_3(gen_random_uuid(), d.ids) END
   FROM (SELECT array_agg(x.id) AS ids FROM (SELECT l.id FROM dead_letters l WHERE l.replay = 'done' AND l.id > 0 ORDER BY l.id LIMIT $1) x) d
 
 -- name: unordered_extend

@@ -82,9 +82,9 @@ SELECT t.queue, t.timer_key, t.partition, t.txn, t.payload, t.record_key, t.head
                FOR KEY SHARE SKIP LOCKED))
 
 -- name: timers_fire
--- The call of timers_fire_4, segments in order: see schema/functions/timers/timers_fire_4.sql.
+-- The call of timers_fire_5, segments in order: see schema/functions/timers/timers_fire_5.sql.
 SELECT status, base_offset, end_offset, next_offset, log_start, window_seconds, created_at, open_from, last_abort
-  FROM timers_fire_4(
+  FROM timers_fire_5(
        p_partition => (SELECT ids FROM partitions_verified_1(@partition, @topic, @name)),
        p_queue => @queue, p_key => @key, p_hi => @hi, p_lo => @lo, p_epoch => @epoch,
        p_known => @known, p_window => @window, p_verified => @verified, p_header => @header, p_data => @data,

@@ -49,13 +49,13 @@ func (c *Catalog) EnsurePartition(ctx context.Context, queueName, name string, a
 			model.ErrUnknownPartition, queueName, name, valid)
 	}
 	epoch, more := c.db.Incarnation().Epoch, q.missingPartitions(queueName, name, after)
-	if q != nil && q.hasUnlisted() {
+	if q != nil {
 		r := &creation{names: append([]string{name}, more...)}
 		q.creator.Do(ctx, r)
 		if r.first != nil || r.err != nil {
 			return r.first, r.err
 		}
-		// The queue was deleted, or the database epoch has changed.
+		// The queue was deleted or has become large, or the database epoch has changed.
 	}
 	if len(more) > 0 {
 		var row store.QueueRow
@@ -83,7 +83,7 @@ func (c *Catalog) EnsurePartition(ctx context.Context, queueName, name string, a
 	return c.EnsurePartition(ctx, queueName, name, after...) // deleted in the meantime: create it again
 }
 
-// creation is one request's part of a shared call that creates partitions of a large queue.
+// creation is one request's part of a shared call that creates partitions of a queue.
 type creation struct {
 	names []string
 
@@ -96,6 +96,10 @@ func (c *Catalog) create(ctx context.Context, q *Queue, requests []*creation) {
 	var names []string
 	for _, r := range requests {
 		names = append(names, r.names...)
+	}
+	if !q.hasUnlisted() {
+		c.createListed(ctx, q, names, requests)
+		return
 	}
 	var rows []store.PartitionRow
 	var parts map[string]*Partition
@@ -111,6 +115,23 @@ func (c *Catalog) create(ctx context.Context, q *Queue, requests []*creation) {
 	}
 	for _, r := range requests {
 		r.first, r.err = parts[r.names[0]], err
+	}
+}
+
+// createListed is create for a queue whose partitions all brokers list. Kafka clients see their number, so
+// the commit is synchronous.
+func (c *Catalog) createListed(ctx context.Context, q *Queue, names []string, requests []*creation) {
+	epoch := c.db.Incarnation().Epoch
+	var row store.QueueRow
+	err := dbcall.Wrap("create partitions", c.Retry(ctx, func(ctx context.Context) (err error) {
+		row, err = c.db.EnsurePartitions(ctx, q.Name(), names)
+		return err
+	}))
+	for _, r := range requests {
+		if err == nil {
+			r.first, err = c.loadNamed(ctx, epoch, row, r.names[0])
+		}
+		r.err = err
 	}
 }
 

@@ -35,6 +35,9 @@ type Config struct {
 	DB        *store.DB              // runs the SQL calls
 	Log       *slog.Logger           // receives background errors
 	Maintains func(queue int64) bool // reports whether this broker does a queue's background work
+	// Scanning lists the groups that pop from whole queues at this broker. Only they get a new checkpoint: it records each
+	// partition that the group has not finished, which is of no use to a group that names its partitions.
+	Scanning func() []store.GroupQueue
 }
 
 // Service advances checkpoints.
@@ -79,7 +82,7 @@ func (svc *Service) Run(ctx context.Context) {
 
 // round visits each checkpoint that is due. It continues past a failure, and returns the first.
 func (svc *Service) round(ctx context.Context) (behind bool, failure error) {
-	due, err := svc.cfg.DB.CheckpointsDue(ctx, partitionsMin)
+	due, err := svc.cfg.DB.CheckpointsDueFor(ctx, partitionsMin, svc.cfg.Scanning())
 	if err != nil {
 		return false, err
 	}

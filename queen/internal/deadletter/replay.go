@@ -7,6 +7,7 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/share"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -16,6 +17,7 @@ type replay struct {
 	*Service
 	scope   store.DeadFilter // the queue and the groups whose dead letters may be deleted
 	keys    *keyIndex        // of the current page; nil unless newer records must be looked for
+	ids     *idIndex         // likewise; nil unless the queue has dedupUntil=completed
 	toGroup bool
 	ordered map[string]bool            // with toGroup: the groups that cannot get messages back
 	copies  map[int64]queentype.Pushed // by id of a deleted dead letter
@@ -75,6 +77,9 @@ func (svc *Service) runReplay(ctx context.Context, q queentype.DeadQuery, at cur
 		if queue.Describe().Options.CleanupCompact && !q.Force && !q.ToGroup {
 			r.keys = newKeyIndex(svc.db, queue, letters)
 		}
+		if o := queue.Describe().Options; o.DedupUntilCompleted && o.DedupWindowSeconds > 0 {
+			r.ids = &idIndex{svc.db, letters, map[int64]share.Letter{}}
+		}
 		for i := range letters {
 			r.visit(ctx, &letters[i])
 			last := letters[i].ID == s.filter.LastID || s.done && i == len(letters)-1
@@ -108,7 +113,7 @@ func (r *replay) visit(ctx context.Context, l *queentype.DeadLetter) {
 	b := &r.tried
 	if err != nil {
 		r.failed++
-		if l.Lost || hasNewer(err) || errors.Is(err, model.ErrInvalidRecord) || errors.Is(err, model.ErrGroupType) || errors.Is(err, errUnfinished) {
+		if l.Lost || hasNewer(err) || errors.Is(err, model.ErrInvalidRecord) || errors.Is(err, model.ErrGroupType) || errors.Is(err, errUnfinished) || errors.Is(err, errHeld) {
 			b = &r.passed
 		}
 	}

@@ -26,7 +26,11 @@ func (r *replay) giveBack(ctx context.Context, l *queentype.DeadLetter) (queenty
 	if err != nil {
 		return queentype.Pushed{}, err
 	}
-	status, err := r.shares.Replay(ctx, log, cmp.Or(l.Group, model.DefaultGroup), l.ID)
+	letter, err := r.ids.check(ctx, l)
+	if err != nil {
+		return queentype.Pushed{}, err
+	}
+	status, err := r.shares.Replay(ctx, log, cmp.Or(l.Group, model.DefaultGroup), letter)
 	switch {
 	case err != nil:
 		return queentype.Pushed{}, err
@@ -35,6 +39,8 @@ func (r *replay) giveBack(ctx context.Context, l *queentype.DeadLetter) (queenty
 		return queentype.Pushed{}, errOrdered
 	case status == store.ReplayUnfinished:
 		return queentype.Pushed{}, errUnfinished
+	case status == store.ReplayHeld:
+		return queentype.Pushed{}, fmt.Errorf("%w; replay the dead letter once that has finished, or purge it", errHeld)
 	case status == store.ReplayGone:
 		return queentype.Pushed{}, fmt.Errorf("%w: the dead letter was purged or replayed meanwhile", model.ErrUnresolvable)
 	}

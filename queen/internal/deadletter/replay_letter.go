@@ -2,8 +2,12 @@ package deadletter
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"strconv"
+
+	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/httptxn"
@@ -78,14 +82,30 @@ func (r *replay) letter(ctx context.Context, l *queentype.DeadLetter) (queentype
 	return out, err
 }
 
+// replayedLetters returns the parameter p_replay of transaction_5, or errHeld. The copy of l covers ids, which begin with its own.
+func (r *replay) replayedLetters(ctx context.Context, l *queentype.DeadLetter, ids []int64) (json.RawMessage, error) {
+	checked, err := r.ids.check(ctx, l)
+	if err != nil {
+		return nil, err
+	}
+	replay := map[string]any{"letters": ids}
+	if r.ids != nil {
+		replay["hash"], replay["copies"], replay["searched"] = uuid.UUID(checked.Hash), checked.Copies, checked.Searched
+	}
+	return json.Marshal(replay)
+}
+
 // push stores the copy unless an earlier replay has, and returns the dead letters that it covers.
 func (r *replay) push(ctx context.Context, l *queentype.DeadLetter) (out queentype.Pushed, ids []int64, err error) {
 	m := replayMessage(l)
 	out, ids = queentype.Pushed{Status: queentype.Duplicate, TransactionID: m.ID, Partition: m.Partition, Offset: -1}, []int64{l.ID}
-	var check httptxn.LogCheck
+	if _, err := r.ids.check(ctx, l); err != nil { // before writers have to wait
+		return out, ids, r.unlessReplayed(ctx, l, err)
+	}
+	checks := httptxn.ReplayChecks{Letters: func(ctx context.Context) (json.RawMessage, error) { return r.replayedLetters(ctx, l, ids) }}
 	if r.keys != nil && m.Key != nil {
-		check = func(ctx context.Context) (int64, error) { return r.keys.check(ctx, &l.Message) }
-		if _, err := check(ctx); err != nil { // the long scan, before writers have to wait
+		checks.Log = func(ctx context.Context) (int64, error) { return r.keys.check(ctx, &l.Message) }
+		if _, err := checks.Log(ctx); err != nil { // the long scan, before writers have to wait
 			return out, ids, r.unlessReplayed(ctx, l, err)
 		}
 	}
@@ -100,7 +120,7 @@ func (r *replay) push(ctx context.Context, l *queentype.DeadLetter) (out queenty
 	}
 	ops := markers(ids, 0)
 	ops[0].Op, ops[0].Required = queentype.KVPutIfAbsent, true
-	got, err := r.transactions.Replay(ctx, m, ops, check)
+	got, err := r.transactions.Replay(ctx, m, ops, checks)
 	switch {
 	case err != nil:
 		return out, ids[:1], r.unlessReplayed(ctx, l, err)
@@ -131,10 +151,10 @@ func (r *replay) lettersOf(ctx context.Context, m *queentype.StoredMessage) ([]i
 	return ids, err
 }
 
-// unlessReplayed returns nil in place of ErrSuperseded if the dead letter has a marker, because
-// the newer record is then its own copy. It saves the query if the refusal would not be reported.
+// unlessReplayed returns nil in place of ErrSuperseded or errHeld if the dead letter has a marker, because
+// the other record is then its own copy. It saves the query if the refusal would not be reported.
 func (r *replay) unlessReplayed(ctx context.Context, l *queentype.DeadLetter, cause error) error {
-	if !hasNewer(cause) || r.passed.spent() {
+	if !hasNewer(cause) && !errors.Is(cause, errHeld) || r.passed.spent() {
 		return cause
 	}
 	got, err := r.keyValues.Apply(ctx, []queentype.KVOp{{Op: queentype.KVGet, NS: replayNS, Key: strconv.FormatInt(l.ID, 10)}})

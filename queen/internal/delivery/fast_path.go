@@ -19,6 +19,10 @@ import (
 // fastBatchMax keeps large claims, which gain nothing there, out of the shared commits.
 const fastBatchMax = 100
 
+// firstPartitions is the number of a queue's partitions in which the general call creates a group's cursor. That
+// happens once, whereas the fast path would look for the cursor with every claim.
+const firstPartitions = 256
+
 // fastRequest is an ordered consumer's part of a shared commit: an ack, a claim or both.
 type fastRequest struct {
 	ack   *share.FastAck
@@ -120,7 +124,7 @@ func (svc *Service) storeClaim(ctx context.Context, r *pop, req store.ClaimReque
 	err = svc.retrier.UntilKnown(ctx, func(attempt context.Context) (err error) {
 		attempts++
 		if attempts == 1 && fast {
-			if err := svc.claimFast(ctx, r.carried, req, &out); err != nil || out.claims != nil {
+			if err := svc.claimFast(ctx, r.carried, parts[0], req, &out); err != nil || out.claims != nil {
 				return err
 			}
 		}
@@ -132,10 +136,11 @@ func (svc *Service) storeClaim(ctx context.Context, r *pop, req store.ClaimReque
 }
 
 // claimFast sets out if the fast path grants the claim.
-func (svc *Service) claimFast(ctx context.Context, carried *carriedAcks, req store.ClaimRequest, out *claimResult) error {
+func (svc *Service) claimFast(ctx context.Context, carried *carriedAcks, p *catalog.Partition, req store.ClaimRequest, out *claimResult) error {
 	cursor := heldKey{req.Group, req.Partitions[0]}
 	held := svc.heldSegments.get(cursor)
 	r := &fastRequest{ack: carried.pending(), claim: &store.FastClaim{ClaimRequest: req, Held: held.version()}}
+	r.claim.HasCursor = r.claim.Held != nil || p.Number < firstPartitions
 	svc.fast.Do(ctx, r)
 	if r.claimed != nil {
 		carried.leasedAgain(cursor)

@@ -163,7 +163,7 @@ func (rs *ReadySet) leave(p *pop, failed bool) {
 func (rs *ReadySet) next(p *pop, every time.Duration) (step schedule.Step[*catalog.Partition]) {
 	s, ack := p.set, p.carried.pending()
 	rs.update(func(now time.Time) {
-		facts := schedule.Facts{Fresh: s.turns.Fresh(s.scans.summary(), every, now), AckPending: ack != nil}
+		facts := schedule.Facts{Fresh: s.turns.Fresh(s.scans.summary(), every, now), Paging: s.scans.partial != nil, AckPending: ack != nil}
 		if ack != nil && ack.Group == s.key.group {
 			if leased, end, ok := rs.scheduler.Leased(ack.Group, ack.Partition); ok && ack.Last+1 < max(end, leased.Watermarks().LastStable()) {
 				facts.AckFrees = ack.Partition

@@ -92,6 +92,20 @@ func (rs *ReadySet) due(now time.Time, every time.Duration, catalogVersion int64
 	return due[:min(len(due), scanSetsMax)]
 }
 
+// Scanning returns the groups that have recently popped from a queue without naming a partition.
+func (rs *ReadySet) Scanning() (groups []store.GroupQueue) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	for key, s := range rs.sets {
+		for _, q := range s.subscriptions.queues {
+			if key.partition == "" {
+				groups = append(groups, store.GroupQueue{Queue: q.ID, Group: key.group})
+			}
+		}
+	}
+	return groups
+}
+
 // scanFor is scanShared for a pop.
 func (svc *Service) scanFor(ctx context.Context, p *pop) error {
 	complete, err := svc.scanShared(ctx, p.set, p.arrived)

@@ -30,7 +30,7 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *pop) (got []queentype
 	}
 	// An ack that shares the commit may be skipped, and its messages would then count against the limit.
 	unlimited := parts[0].Queue.Desc.Load().Options.MaxLeased == 0
-	if ack := r.carried.pending(); unlimited && ack != nil && store.IsUnorderedLease(ack.Lease) && ack.Group == req.Group && ack.Partition == parts[0].ID {
+	if ack := r.carried.pending(); unlimited && ack != nil && store.IsUnorderedLease(ack.Lease) && ack.Group == req.Group {
 		req.Ack = ack
 	} else {
 		svc.applyCarried(ctx, r.carried)

@@ -64,6 +64,7 @@ func (s *sequence) seekTo(target string) {
 			s.t.Fatalf("the seek returned offset %d in %s, want %d", moved.Offset, p.name, *want)
 		}
 		s.discard(q.progressIn(g, p))
+		maps.DeleteFunc(g.outcomes, func(at place, _ string) bool { return at.p == p && at.offset >= *want })
 		g.progress[p] = &progress{q: q, g: g, p: p, from: *want, records: map[int64]*record{}}
 	}
 }

@@ -71,8 +71,49 @@ func (p *partition) copiesOf(id string) (all []place) {
 
 // finished reports whether a message has released its id under dedupUntil=completed.
 func (q *queue) finished(at place) bool {
-	waits := func(g *group) bool { return !q.progressIn(g, at.p).record(at.offset).done }
-	return at.offset < at.p.start || len(q.groups) > 0 && !slices.ContainsFunc(sorted(q.groups), waits)
+	if len(q.groups) == 0 {
+		return at.offset < at.p.start
+	}
+	return !slices.ContainsFunc(sorted(q.groups), func(g *group) bool { return q.unfinishedIn(g, at) })
+}
+
+// uniqueJobs reports whether a replay must not give a group a second unfinished job of an id.
+func (q *queue) uniqueJobs() bool { return q.options.DedupUntilCompleted && q.window() > 0 }
+
+// replayID returns the id for which a replay of the message stands.
+func (m *message) replayID() string { return cmp.Or(m.firstID, m.id) }
+
+// replayConflicts reports whether a group has another unfinished job for the id of a dead letter.
+func (q *queue) replayConflicts(g *group, dead place) bool {
+	id := dead.message().replayID()
+	others := dead.p.copiesOf(id)
+	if at, ok := q.sharedOriginal(id); ok {
+		others = append(others, at)
+	}
+	for at, replayed := range g.replays {
+		if replayed == id && (at.p == dead.p || q.wide()) {
+			others = append(others, at)
+		}
+	}
+	return slices.ContainsFunc(others, func(at place) bool { return at != dead && q.unfinishedIn(g, at) })
+}
+
+// noteReplay records that a job stands for an id in a group, which may be nil.
+func (q *queue) noteReplay(g *group, at place, id string) {
+	if g == nil || !q.uniqueJobs() {
+		return
+	}
+	if g.replays == nil {
+		g.replays = map[place]string{}
+	}
+	g.replays[at] = id
+	if at.message().id != id {
+		return
+	}
+	at.message().replayed = true
+	if _, ok := q.shared[id]; !ok && q.wide() {
+		q.shared[id] = at
+	}
 }
 
 // counts reports whether a message keeps its id from being stored again.
@@ -87,15 +128,27 @@ func (q *queue) counts(at place) bool {
 func (q *queue) ownOriginals(p *partition, id string) []place {
 	copies := p.copiesOf(id)
 	if q.options.DedupUntilCompleted && len(copies) > 0 {
-		copies = copies[len(copies)-1:]
+		latest := copies[len(copies)-1]
+		copies = slices.DeleteFunc(copies, func(at place) bool { return at != latest && !at.message().replayed })
 	}
 	return slices.DeleteFunc(copies, func(at place) bool { return !q.counts(at) })
 }
 
 // sharedOriginal returns the copy of an id that counts in all partitions.
 func (q *queue) sharedOriginal(id string) (place, bool) {
-	at, ok := q.shared[id]
-	return at, ok && q.wide() && q.counts(at)
+	latest, ok := q.shared[id]
+	if !ok || !q.wide() {
+		return place{}, false
+	}
+	all := []place{latest}
+	for _, p := range sorted(q.partitions) {
+		all = append(all, slices.DeleteFunc(p.copiesOf(id), func(at place) bool { return !at.message().replayed })...)
+	}
+	all = slices.DeleteFunc(all, func(at place) bool { return !q.counts(at) })
+	if len(all) == 0 {
+		return place{}, false
+	}
+	return slices.MinFunc(all, func(a, b place) int { return cmp.Compare(a.offset, b.offset) }), true
 }
 
 // originals returns the messages that keep an id out of a partition, which is nil if it does not exist yet.
@@ -178,12 +231,17 @@ type match struct {
 	Stored, InTransaction, Deduplicated, QueueWide bool
 }
 
-// find returns each partition's latest copy of an id. If none knows the id, it returns their oldest messages with it.
+// find returns each partition's unfinished replay of an id, or else its latest copy. If none knows the id, it returns their oldest messages with it.
 func (q *queue) find(id string) (matches []match) {
 	shared, everywhere := q.sharedOriginal(id)
 	for _, p := range sorted(q.partitions) {
 		if copies := p.copiesOf(id); len(copies) > 0 {
 			at := copies[len(copies)-1]
+			for _, other := range copies {
+				if q.options.DedupUntilCompleted && other.message().replayed && !q.finished(other) {
+					at = other
+				}
+			}
 			open, counts := at.holder() != nil, q.counts(at)
 			matches = append(matches, match{at.String(), !open && !at.deleted(), open, counts, counts && everywhere && shared.p == p})
 		}

@@ -61,6 +61,24 @@ var jobOperations = []operation[*sequence]{
 	{10, (*sequence).writeJobs},
 	{8, (*sequence).ackAny},
 	{3, (*sequence).configureJobs},
+	{3, (*sequence).replayRecurring},
+}
+
+// replayRecurring lets ids die several times, and then replays dead letters between further writes.
+func (s *sequence) replayRecurring() {
+	for range 3 {
+		s.run((*sequence).writeJobs)
+		before := len(s.leases)
+		s.run((*sequence).popAny)
+		if len(s.leases) > before && s.leases[before].g.kind != share {
+			l := s.leases[before]
+			s.send(&ackRequest{lease: l, acks: l.acksOf(l.open, func(string) queen.AckStatus { return queen.AckDead })})
+		}
+	}
+	for range 3 {
+		s.run((*sequence).replay)
+	}
+	s.run((*sequence).writeJobs)
 }
 
 // configureJobs changes one dedup option, or creates the queue with all of them.

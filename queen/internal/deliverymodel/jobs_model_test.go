@@ -1,6 +1,7 @@
 package deliverymodel_test
 
 import (
+	"cmp"
 	"slices"
 
 	"queenmq/queen"
@@ -11,7 +12,7 @@ type job struct {
 	Offset             int64
 	State              queen.JobState
 	Attempts, Failures int
-	LastError          string
+	LastError, Outcome string
 	Delayed, Leased    bool
 }
 
@@ -32,6 +33,9 @@ func (pr *progress) job(offset int64) job {
 			if l.group == pr.g.name && l.p == pr.p && l.offset == offset && !l.hidden {
 				j = job{Offset: offset, State: queen.JobDead, Attempts: l.failures, Failures: l.failures, LastError: l.lastError}
 			}
+		}
+		if j.State == queen.JobFinished {
+			j.Outcome = cmp.Or(pr.g.outcomes[place{pr.p, offset}], "completed")
 		}
 	case pr.g.kind == ordered:
 		j.Delayed = pr.paused
@@ -59,10 +63,35 @@ func (pr *progress) cancel(offset int64, leases []*lease) {
 	}
 	pr.finish(offset)
 	pr.record(offset).canceled = true
+	pr.g.setOutcome(place{pr.p, offset}, "canceled")
 	pr.reach(pr.p.start)
 	if heldUp && !slices.ContainsFunc(pr.unfinished(), func(o int64) bool { return pr.record(o).failures > 0 }) {
 		pr.paused = false
 	}
+}
+
+func (g *group) setOutcome(at place, outcome string) {
+	if g.outcomes == nil {
+		g.outcomes = map[place]string{}
+	}
+	g.outcomes[at] = outcome
+}
+
+// deleteLetters deletes the visible dead letters of a message, which gives its jobs an outcome.
+func (q *queue) deleteLetters(at place, outcome string) {
+	q.letters = slices.DeleteFunc(q.letters, func(l *letter) bool {
+		same := l.p == at.p && l.offset == at.offset && !l.hidden
+		if g := q.groups[l.group]; same && g != nil && g.outcomes[at] == "" && !q.unfinishedIn(g, at) {
+			g.setOutcome(at, outcome)
+		}
+		return same
+	})
+}
+
+// unfinishedIn is the rule that job states, deduplication and replays share.
+func (q *queue) unfinishedIn(g *group, at place) bool {
+	pr := q.progressIn(g, at.p)
+	return pr.record(at.offset).lease != nil || slices.Contains(pr.unfinished(), at.offset)
 }
 
 // reach moves the group up to an offset, and past the canceled jobs that start there.

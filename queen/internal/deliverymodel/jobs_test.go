@@ -17,7 +17,6 @@ import (
 func TestJobCommandsFollowTheModel(t *testing.T) {
 	t.Parallel()
 	c := openCluster(t, func(*queen.Config) {}, func(*queen.Config) {})
-	c.brokers[1].Shares.SetWholeFrom(0)
 	rapid.Check(t, func(t *rapid.T) {
 		s := c.newSequence(t, []kind{ordered, unordered, share})
 		defer s.cleanUp()
@@ -44,6 +43,7 @@ var controlOperations = []operation[*sequence]{
 	{6, (*sequence).failNext},
 	{2, (*sequence).extendAny},
 	{2, (*sequence).popUnsent},
+	{2, (*sequence).purgeLetters},
 	{6, (*sequence).push},
 	{6, (*sequence).popAny},
 	{4, (*sequence).ackAny},
@@ -123,6 +123,26 @@ func (s *sequence) canceled(pr *progress, offset int64, got queen.JobChange, err
 		pr.cancel(offset, s.leases)
 	}
 	s.wantJob(pr, offset, &got.Job)
+}
+
+// purgeLetters deletes all dead letters of one message.
+func (s *sequence) purgeLetters() {
+	q := s.queues[s.queueName]
+	if q == nil || len(q.letters) == 0 {
+		return
+	}
+	l, query := pick(s, q.letters...), queen.DeadQuery{Queue: q.name}
+	for _, stored := range s.storedLetters(q) {
+		if stored.Message.PartitionID == l.p.id && stored.Message.Offset == l.offset {
+			query.IDs = append(query.IDs, stored.ID)
+		}
+	}
+	if query.IDs != nil {
+		s.logf("purge the dead letters of %s/%s %d", q.name, l.p.name, l.offset)
+		_, err := s.broker.PurgeDeadLetters(s.ctx, query)
+		s.must(err)
+		q.deleteLetters(place{l.p, l.offset}, "discarded")
+	}
 }
 
 func (s *sequence) retryAny() {
@@ -282,7 +302,7 @@ func (s *sequence) storedCanceled(l *lease) (offsets []int64) {
 // wantJob fails unless the broker describes a job as the model does.
 func (s *sequence) wantJob(pr *progress, offset int64, j *queen.Job) {
 	s.t.Helper()
-	got, want := job{j.Offset, j.State, j.Attempts, j.Failures, j.LastError, !j.NextRun.IsZero(), !j.LeaseEnd.IsZero()}, pr.job(offset)
+	got, want := job{j.Offset, j.State, j.Attempts, j.Failures, j.LastError, j.Outcome, !j.NextRun.IsZero(), !j.LeaseEnd.IsZero()}, pr.job(offset)
 	if got.State == queen.JobDead && want.State == queen.JobDead {
 		want.Attempts = max(want.Attempts, 1)
 		_, _ = fmt.Sscanf(got.LastError, "not completed after %d deliveries", &want.Attempts) // no match leaves it

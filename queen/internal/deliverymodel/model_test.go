@@ -55,6 +55,8 @@ type message struct {
 	age            time.Duration // the time that has passed since, by the steps
 	txn            *transaction  // nil unless a Kafka transaction wrote it
 	compacted      bool
+	firstID        string // set if a replay has appended it
+	replayed       bool   // to a group, under dedupUntil=completed
 }
 
 // group is a group in one queue.
@@ -64,6 +66,8 @@ type group struct {
 	since    int // where it has no offset, it gets the messages stored after this step
 	paused   bool
 	progress map[*partition]*progress
+	outcomes map[place]string // of the finished jobs that were not completed
+	replays  map[place]string // the ids for which jobs were replayed under dedupUntil=completed
 }
 
 // progress is a group's state in a partition. A seek replaces it.

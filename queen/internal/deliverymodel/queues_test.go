@@ -174,12 +174,23 @@ func (s *sequence) replay() {
 	s.logf("replay %s/%s %d of group %q, to the group %t: %v", q.name, p.name, offset, l.Group, toGroup, got[0].Err)
 	same := func(other *letter) bool { return other.p == p && other.offset == offset && !other.hidden }
 	g := q.groups[l.Group]
+	dead := place{p, offset}
+	conflicts := g != nil && q.uniqueJobs() && q.replayConflicts(g, dead)
 	switch {
+	case conflicts:
+		s.wantError(got[0].Err, queen.ErrPolicy)
 	case !toGroup:
 		s.must(got[0].Err)
 		copied := enginetest.Msg(q.name, p.name, string(got[0].Pushed.TransactionID), p.log[offset].value)
 		s.stored(&copied, got[0].Pushed)
-		q.letters = slices.DeleteFunc(q.letters, same)
+		appended := place{p, got[0].Pushed.Offset}
+		appended.message().firstID = dead.message().replayID()
+		for _, other := range q.letters {
+			if same(other) {
+				q.noteReplay(q.groups[other.group], appended, appended.message().firstID)
+			}
+		}
+		q.deleteLetters(dead, "replayed")
 	case g == nil || g.kind == ordered:
 		s.wantError(got[0].Err, queen.ErrGroupType)
 	case slices.Contains(q.progressIn(g, p).unfinished(), offset) || q.progressIn(g, p).record(offset).lease != nil:
@@ -192,6 +203,7 @@ func (s *sequence) replay() {
 		replayed := slices.DeleteFunc(slices.Clone(q.letters), func(other *letter) bool { return !same(other) || other.group != g.name })[len(older)]
 		replayed.hidden = true
 		q.progressIn(g, p).records[offset] = &record{replay: replayed}
+		q.noteReplay(g, dead, dead.message().replayID())
 		if s.chance(25) {
 			s.purge()
 		}

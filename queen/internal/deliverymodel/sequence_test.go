@@ -50,10 +50,6 @@ func followTheModel(t *testing.T, variants map[string][]kind) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := openCluster(t, func(*queen.Config) {}, func(*queen.Config) {})
-			if name == "orders" { // as in a queue with many partitions
-				c.brokers[0].Shares.SetWholeFrom(0)
-				c.brokers[1].Shares.SetWholeFrom(0)
-			}
 			rapid.Check(t, func(t *rapid.T) {
 				s := c.newSequence(t, kinds)
 				defer s.cleanUp()

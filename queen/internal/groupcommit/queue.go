@@ -22,8 +22,9 @@ const (
 
 // Queue batches requests of type T. It is safe for concurrent use.
 type Queue[T any] struct {
-	run    func(context.Context, []T)
-	serial bool
+	run        func(context.Context, []T)
+	waitMax    time.Duration // until a batch runs beside the calls in flight; 0 means never
+	fullStarts bool          // a full batch does so at once
 
 	mu       sync.Mutex
 	waiting  []*batch[T] // guarded by mu: oldest first; only the last one can take more requests
@@ -40,11 +41,45 @@ type batch[T any] struct {
 // New returns a Queue whose calls are made by run, which stores each result in its request. The
 // context of run ends once those of all its requests have ended. A batch that is full, or has
 // waited for WaitMax, runs beside the calls in flight.
-func New[T any](run func(context.Context, []T)) *Queue[T] { return &Queue[T]{run: run} }
+func New[T any](run func(context.Context, []T)) *Queue[T] {
+	return &Queue[T]{run: run, waitMax: WaitMax, fullStarts: true}
+}
 
 // NewSerial is New for calls that never overlap, and start in the order of their requests.
 func NewSerial[T any](run func(context.Context, []T)) *Queue[T] {
-	return &Queue[T]{run: run, serial: true}
+	return &Queue[T]{run: run}
+}
+
+// NewMostlySerial is New for calls that would compete for the same rows. They overlap only if a batch has
+// waited for waitMax.
+func NewMostlySerial[T any](run func(context.Context, []T), waitMax time.Duration) *Queue[T] {
+	return &Queue[T]{run: run, waitMax: waitMax}
+}
+
+// Idle reports whether no call is in flight.
+func (q *Queue[T]) Idle() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.inFlight == 0
+}
+
+// TryLock counts its caller as a call in flight until Unlock, unless there is one already.
+func (q *Queue[T]) TryLock() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.inFlight > 0 {
+		return false
+	}
+	q.inFlight++
+	return true
+}
+
+// Unlock ends a successful TryLock.
+func (q *Queue[T]) Unlock() {
+	next := q.end()
+	if next != nil {
+		go q.drain(next)
+	}
 }
 
 // Do returns when run has served the request.
@@ -57,11 +92,11 @@ func (q *Queue[T]) Do(ctx context.Context, request T) {
 	b.requests, b.contexts = append(b.requests, request), append(b.contexts, ctx)
 	first := len(b.requests) == 1
 	starts := false
-	if q.inFlight == 0 || !q.serial && len(b.requests) == BatchMax {
+	if q.inFlight == 0 || q.fullStarts && len(b.requests) == BatchMax {
 		starts = q.start(b)
 	}
 	q.mu.Unlock()
-	if !starts && first && !q.serial {
+	if !starts && first && q.waitMax > 0 {
 		starts = q.startLate(b)
 	}
 	if !starts {
@@ -74,19 +109,20 @@ func (q *Queue[T]) Do(ctx context.Context, request T) {
 	}
 }
 
-// start marks b as in flight, if it is the oldest waiting batch. The caller holds mu.
+// start marks b as in flight, if it still waits. The caller holds mu.
 func (q *Queue[T]) start(b *batch[T]) bool {
-	if len(q.waiting) == 0 || q.waiting[0] != b {
+	i := slices.Index(q.waiting, b)
+	if i < 0 {
 		return false
 	}
-	q.waiting = slices.Delete(q.waiting, 0, 1)
+	q.waiting = slices.Delete(q.waiting, i, i+1)
 	q.inFlight++
 	return true
 }
 
-// startLate starts b if it still waits after WaitMax.
+// startLate starts b if it still waits after waitMax.
 func (q *Queue[T]) startLate(b *batch[T]) bool {
-	timer := time.NewTimer(WaitMax)
+	timer := time.NewTimer(q.waitMax)
 	defer timer.Stop()
 	select {
 	case <-b.done:
@@ -106,19 +142,25 @@ func (q *Queue[T]) drain(b *batch[T]) {
 	}
 }
 
-// call runs a started batch. If it was the last one in flight, it starts and returns the next.
+// call runs a started batch, and returns the result of end.
 func (q *Queue[T]) call(b *batch[T]) (next *batch[T]) {
 	ctx, cancel := untilAllEnd(b.contexts)
 	q.run(ctx, b.requests)
 	cancel()
+	next = q.end()
+	close(b.done)
+	return next
+}
+
+// end ends a call. If it was the last one in flight, it starts and returns the next batch.
+func (q *Queue[T]) end() (next *batch[T]) {
 	q.mu.Lock()
+	defer q.mu.Unlock()
 	q.inFlight--
 	if q.inFlight == 0 && len(q.waiting) > 0 {
 		next = q.waiting[0]
 		q.start(next)
 	}
-	q.mu.Unlock()
-	close(b.done)
 	return next
 }
 

@@ -2,6 +2,7 @@ package httptxn
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 
 	"github.com/google/uuid"
@@ -33,15 +34,19 @@ func (svc *Service) Transact(ctx context.Context, tx queentype.Transaction) (que
 	return svc.run(ctx, &transaction{mode: writer.RouteDeferred}, tx, transactionAttempts)
 }
 
-// LogCheck inspects a partition and returns the log end offset up to which it looked.
-type LogCheck func(context.Context) (end int64, err error)
+// ReplayChecks run before each attempt of a replay. Another write in between causes another attempt.
+type ReplayChecks struct {
+	// Log, unless nil, inspects the partition and returns the log end offset up to which it looked. The message is
+	// stored only directly behind those records.
+	Log func(context.Context) (end int64, err error)
+	// Letters returns store.Transaction.Replay.
+	Letters func(context.Context) (json.RawMessage, error)
+}
 
-// Replay is Transact for one message that its queue has accepted before, so no size limit
-// applies. If check is not nil, the message is stored only directly behind the records that check
-// has seen. It runs again if another broker writes in between.
-func (svc *Service) Replay(ctx context.Context, m queentype.Message, ops []queentype.KVOp, check LogCheck) (queentype.Transacted, error) {
+// Replay is Transact for one message that its queue has accepted before, so no size limit applies.
+func (svc *Service) Replay(ctx context.Context, m queentype.Message, ops []queentype.KVOp, checks ReplayChecks) (queentype.Transacted, error) {
 	tx := queentype.Transaction{Operations: []queentype.Operation{{Push: []queentype.Message{m}}}, KV: ops}
-	return svc.run(ctx, &transaction{mode: writer.RouteReplay, check: check}, tx, replayAttempts)
+	return svc.run(ctx, &transaction{mode: writer.RouteReplay, checks: checks}, tx, replayAttempts)
 }
 
 func (svc *Service) run(ctx context.Context, t *transaction, tx queentype.Transaction, attempts int) (queentype.Transacted, error) {
@@ -70,7 +75,7 @@ func (svc *Service) run(ctx context.Context, t *transaction, tx queentype.Transa
 			return queentype.Transacted{}, timer.Uncertain(err, t.again)
 		}
 	}
-	if t.check != nil {
+	if t.checks.Log != nil {
 		return queentype.Transacted{}, fmt.Errorf("%w: another broker wrote to the compacted partition during every check for newer records; "+
 			"retry, if possible at the broker that its producers use", model.ErrUnavailable)
 	}
@@ -92,7 +97,7 @@ type transaction struct {
 	gone     map[string]bool // the queues that were found deleted, or without one of their partitions
 	msgs     []queentype.Message
 	mode     writer.RouteMode
-	check    LogCheck       // may be nil
+	checks   ReplayChecks   // zero unless it is a replay
 	routes   []writer.Route // of msgs, in the current attempt
 	msgAt    []int          // element index of each message; see Transacted.Failed
 	acks     []queentype.Ack
@@ -171,8 +176,15 @@ func (t *transaction) attempt(ctx context.Context) (*queentype.Transacted, error
 // call builds the arguments of the SQL call. The caller holds the write barriers.
 func (t *transaction) call(ctx context.Context, targets []*txTarget) (*store.Transaction, error) {
 	call := &store.Transaction{KV: t.kv, Timers: t.timers, Acks: t.cursors}
-	if t.check != nil {
-		end, err := t.check(ctx)
+	if t.checks.Letters != nil {
+		letters, err := t.checks.Letters(ctx)
+		if err != nil {
+			return nil, err
+		}
+		call.Replay = letters
+	}
+	if t.checks.Log != nil {
+		end, err := t.checks.Log(ctx)
 		if err != nil {
 			return nil, err
 		}

@@ -54,6 +54,9 @@ func (svc *Service) Cancel(ctx context.Context, ref queentype.JobRef) (queentype
 		return queentype.JobChange{}, err
 	}
 	if !unfinished(job.State) { // the write would create the group, or fix its position before its start
+		if err := s.addOutcome(ctx, &job); err != nil {
+			return queentype.JobChange{}, dbcall.Wrap("read jobs", err)
+		}
 		return canceled(queentype.JobChange{Job: job, Was: job.State}), svc.cfg.Retrier.AwaitStandby(ctx)
 	}
 	created := s.Kind == "" && !s.Offsets
@@ -110,10 +113,13 @@ func (s *scope) change(ctx context.Context, job queentype.Job, write func(contex
 	// The write has committed, so a failure from here on must not look like a refusal.
 	err = s.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) error {
 		rows, err := s.cfg.DB.JobStates(ctx, k, []int64{job.Offset})
+		if err == nil {
+			c.Job = s.job(place{job.PartitionID, job.Partition}, &rows[0], &queentype.StoredMessage{TransactionID: job.ID, CreatedAt: job.CreatedAt})
+			err = s.addOutcome(ctx, &c.Job)
+		}
 		if err != nil {
 			return fmt.Errorf("%w: %v", store.ErrOutcomeUnknown, err) //nolint:errorlint // the cause must not match as a refusal
 		}
-		c.Job = s.job(place{job.PartitionID, job.Partition}, &rows[0], &queentype.StoredMessage{TransactionID: job.ID, CreatedAt: job.CreatedAt})
 		return nil
 	})
 	return c, err

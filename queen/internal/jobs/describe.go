@@ -39,6 +39,26 @@ func (s *scope) job(p place, row *store.JobRow, m *queentype.StoredMessage) quee
 	return j
 }
 
+type outcomeQuery struct {
+	Partition int64
+	Group     string
+	Offset    int64
+}
+
+var jobOutcome = store.Query[outcomeQuery, string]("job_outcome")
+
+// addOutcome says how a job has ended, if it is finished.
+func (s *scope) addOutcome(ctx context.Context, j *queentype.Job) error {
+	if j.State != queentype.JobFinished {
+		return nil
+	}
+	outcomes, err := jobOutcome(ctx, s.cfg.DB, outcomeQuery{j.PartitionID, s.Group, j.Offset})
+	if err == nil {
+		j.Outcome = outcomes[0]
+	}
+	return err
+}
+
 // messagesAt returns the ids and times of the messages at ascending offsets, from the log or from the
 // group's unfinished replays. An offset without a message is left out.
 func (s *scope) messagesAt(ctx context.Context, partition int64, offsets []int64) (map[int64]*queentype.StoredMessage, error) {

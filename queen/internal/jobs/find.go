@@ -19,13 +19,22 @@ const choicesMax = 5
 
 // Get returns one job.
 func (svc *Service) Get(ctx context.Context, ref queentype.JobRef) (queentype.Job, error) {
-	_, job, err := svc.find(ctx, ref)
-	return job, err
+	s, job, err := svc.find(ctx, ref)
+	if err != nil {
+		return job, err
+	}
+	err = s.addOutcome(ctx, &job)
+	return job, dbcall.Wrap("read jobs", err)
 }
 
 func (svc *Service) find(ctx context.Context, ref queentype.JobRef) (s *scope, job queentype.Job, err error) {
 	if err := validateRef(&ref); err != nil {
 		return nil, job, err
+	}
+	if ref.Offset == nil {
+		if err := svc.cfg.Outbox.AwaitID(ctx, ref.Queue, ref.ID); err != nil {
+			return nil, job, err
+		}
 	}
 	s, err = svc.open(ctx, ref.Group, ref.Queue)
 	if err != nil {

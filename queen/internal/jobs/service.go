@@ -11,6 +11,7 @@ import (
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/deadletter"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/outbox"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/share"
 	"queenmq/queen/queentype"
@@ -26,6 +27,7 @@ type Config struct {
 	Responses   *reader.ResponseBudget
 	Shares      *share.Service
 	DeadLetters *deadletter.Service
+	Outbox      *outbox.Service
 	// OnChange reports that a group may have messages available in a partition, or has finished some.
 	OnChange func(group string, p *catalog.Partition)
 	OnResume func(group string)

@@ -63,6 +63,32 @@ func (svc *Service) CountQueue(ctx context.Context, name string) (*queentype.Cou
 	return c, err
 }
 
+// TotalPending returns the sum of Depth over all of a queue's partitions. It does not use the shared report, which may be old.
+func (svc *Service) TotalPending(ctx context.Context, name string, group *string) (int64, error) {
+	all, err := svc.catalog.AllQueues(ctx)
+	if err != nil {
+		return 0, err
+	}
+	c := &queentype.Count{}
+	if queue, ok := queueNamed(all, name); ok {
+		c, err = svc.countOf(ctx, []queentype.Queue{queue})
+	}
+	switch {
+	case err != nil:
+		return 0, err
+	case len(c.Queues) == 0:
+		return 0, catalog.UnknownQueueError(queentype.QueueRef{Name: name})
+	case group == nil:
+		return c.Queues[0].Pending, nil
+	}
+	for _, g := range c.Groups {
+		if g.Group == *group {
+			return g.Pending, nil
+		}
+	}
+	return c.Queues[0].Messages, nil // a new group would get them all
+}
+
 func (svc *Service) count(ctx context.Context) (*queentype.Count, error) {
 	all, err := svc.catalog.AllQueues(ctx)
 	if err != nil {

@@ -128,8 +128,7 @@ type subscription struct {
 
 var kafkaSubscribe = store.Query[subscription, struct{}]("kafka_subscribe")
 
-// Subscribe records that a member of a Kafka consumer group begins to read queues. It skips unknown
-// queues, and topics that can never have named partitions.
+// Subscribe records that a member of a Kafka consumer group begins to read queues. It skips unknown queues.
 func (svc *Service) Subscribe(ctx context.Context, group string, refs []queentype.QueueRef) error {
 	group, err := model.StoredGroupName(group)
 	if err != nil {
@@ -141,7 +140,7 @@ func (svc *Service) Subscribe(ctx context.Context, group string, refs []queentyp
 	queues, err := svc.catalog.Queues(ctx, refs)
 	var ids []int64
 	for _, q := range queues {
-		if q != nil && (q.Routing.Load().AutoCreated || !q.Describe().Fixed) {
+		if q != nil {
 			ids = append(ids, q.ID)
 		}
 	}

@@ -10,6 +10,10 @@ import (
 // failedMax is the number of unreadable partitions at which a pop stops trying others.
 const failedMax = 256
 
+// ScanWait is how long a pop with a shorter wait reads the pages of a scan, before it responds without messages.
+// The next pop continues that scan.
+const ScanWait = 2 * time.Second
+
 // Action is what a pop does next.
 type Action uint8
 
@@ -45,6 +49,7 @@ type Request struct {
 // Facts is what the caller knows when it asks for a step.
 type Facts struct {
 	Fresh      bool  // the result of Set.Fresh
+	Paging     bool  // a scan has more pages
 	AckPending bool  // the pop carries an ack that has not been sent
 	AckFrees   int64 // the id of a partition with more messages, whose lease that ack will probably end; or 0
 }
@@ -66,9 +71,9 @@ type Pop[T any] struct {
 	state   popState
 	place   *list.Element // while parked
 
-	scanned, subscribed bool
-	failed              []T          // the partitions that it could not read
-	loading             *download[T] // the first that waits for a download
+	paged, scanned, subscribed bool
+	failed                     []T          // the partitions that it could not read
+	loading                    *download[T] // the first that waits for a download
 }
 
 // download is a partition to which a pop returns regularly, so that it uses the data before the cache evicts it.
@@ -103,10 +108,12 @@ func (p *Pop[T]) Next(f Facts, now time.Time) Step[T] {
 	left, failing := p.request.Wait-now.Sub(p.request.Arrived), len(p.failed) > 0
 	// A scan of a single queue could only add to the partitions that its hold keeps from the pop.
 	saturated := !s.selection.ByLabel && s.Ready() > 0
+	overdue := p.paged && f.Paging && left <= 0 && now.Sub(p.request.Arrived) >= ScanWait
 	switch {
 	case f.AckPending:
 		return Step[T]{Action: SendAck}
-	case !p.scanned && (left <= 0 || failing || !f.Fresh) && !saturated:
+	case !p.scanned && (left <= 0 || failing || !f.Fresh) && !saturated && !overdue:
+		p.paged = true
 		return Step[T]{Action: Scan}
 	case !p.subscribed && (left <= 0 || p.request.SubscribeFirst):
 		p.subscribed = true
@@ -128,6 +135,10 @@ func (p *Pop[T]) Next(f Facts, now time.Time) Step[T] {
 	return Step[T]{Action: Wait, Wait: left}
 }
 
+// overlapMax limits an attempt's partitions if other pops are trying them too, as they may in an unordered group.
+// Most of those are drained by the time that it reaches them.
+const overlapMax = 8
+
 // take starts the pop's next attempt, or returns nil if it has nothing to try.
 func (p *Pop[T]) take(f Facts, now time.Time) *Attempt[T] {
 	s := p.set
@@ -147,6 +158,9 @@ func (p *Pop[T]) take(f Facts, now time.Time) *Attempt[T] {
 	for len(taken) < p.request.Partitions {
 		e := s.next(p.request.Arrived)
 		if e == nil || len(taken) > 0 && s.isUnordered(e.queue) != s.isUnordered(taken[0].queue) {
+			break
+		}
+		if e.attempts > 0 && len(taken) >= overlapMax {
 			break
 		}
 		if p.hasFailed(e) {

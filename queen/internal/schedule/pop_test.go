@@ -108,3 +108,20 @@ func TestFinishedPartitionsCostFewAttempts(t *testing.T) {
 		t.Errorf("%d attempts for %d finished partitions", attempts, ReadyMax-1)
 	}
 }
+
+func TestPopLeavesALongScanToTheNext(t *testing.T) {
+	for _, wait := range []time.Duration{0, 10 * ScanWait} {
+		f, paging := newFixture(t, Selection{}), Facts{Paging: true}
+		p := f.pop(1, wait)
+		f.pass(max(wait, ScanWait) - time.Millisecond)
+		f.want("within its time", p.Next(paging, f.now()).Action, Scan)
+		f.pass(time.Millisecond)
+		f.want("its time is up", p.Next(paging, f.now()).Action, Subscribe)
+		f.want("then", p.Next(paging, f.now()).Action, Respond)
+
+		late := f.pop(1, wait)
+		f.pass(time.Hour)
+		f.want("a pop that has read no page", late.Next(paging, f.now()).Action, Scan)
+		f.want("a scan that is about to begin", late.Next(Facts{}, f.now()).Action, Scan)
+	}
+}

@@ -101,6 +101,13 @@ func TestConcurrentPopsPreferDifferentUnorderedPartitions(t *testing.T) {
 	f.want("the partitions of three pops", fmt.Sprint(a.Partitions, b.Partitions, c.Partitions), "[1] [2] [1]")
 }
 
+func TestConcurrentPopsShareOnlyAFewPartitions(t *testing.T) {
+	f := newFixture(t, Selection{Unordered: true})
+	f.find(1, 150)
+	a, b, c := f.take(100), f.take(100), f.take(100)
+	f.want("the partitions of three pops", fmt.Sprint(len(a.Partitions), len(b.Partitions), len(c.Partitions)), "100 50 8")
+}
+
 func TestLeaseHasOneKindAndPassesOverNoPartition(t *testing.T) {
 	f := newFixture(t, Selection{ByLabel: true})
 	f.SetUnordered(1, true)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -56,6 +57,81 @@ func encodeAcks(member string, batches []queentype.ShareAckBatch, settings *quee
 	return ack, nil
 }
 
+// acknowledge commits the fetch's acknowledgements, except those that can wait for its first acquisition.
+func (f *fetch) acknowledge(ctx context.Context) {
+	refs := make([]queentype.PartitionRef, len(f.Acks))
+	for i, a := range f.Acks {
+		refs[i] = a.Partition
+	}
+	logs, errs := f.svc.resolve(ctx, refs)
+	f.result.AckErrs = errs
+	var urgent []*carriedAck
+	for i, a := range f.Acks {
+		if errs[i] != nil || len(a.Batches) == 0 {
+			continue
+		}
+		var ack *store.ShareAck
+		ack, errs[i] = encodeAcks(f.Member, a.Batches, &f.settings)
+		if errs[i] != nil {
+			continue
+		}
+		carried := &carriedAck{f.svc.enter(logs[i], f.group, store.GroupShare), operation{ack: ack}}
+		f.acks, f.ackErrs = append(f.acks, carried), append(f.ackErrs, &errs[i])
+		// Only the fast path lets another partition's acquisition carry it.
+		stranded := len(f.parts) > 1 && !carried.p.triesFastPath(false)
+		if stranded || !onlyFinishes(ack) || logs[i].Queue.Desc.Load().Options.MaxLeased > 0 {
+			urgent = append(urgent, carried)
+		}
+	}
+	f.svc.sendEach(ctx, urgent)
+}
+
+func onlyFinishes(ack *store.ShareAck) bool {
+	return !slices.ContainsFunc(ack.Ranges, func(r [3]int64) bool { return queentype.ShareAckType(r[2]) > queentype.ShareAccept })
+}
+
+// sendAcks commits the acknowledgements that no acquisition has carried: those for the fast path in one call
+// per topic, and the others with the commits of their partitions. The consumer has done the work, so it goes on if ctx is canceled.
+func (f *fetch) sendAcks(ctx context.Context) {
+	unsent := slices.DeleteFunc(slices.Clone(f.acks), func(a *carriedAck) bool { return a.sent })
+	if len(unsent) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), f.svc.cfg.Retrier.WriteTimeout)
+	defer cancel()
+	tried := map[*group]bool{}
+	for _, a := range unsent {
+		if g := a.p.group; len(unsent) > 1 && !tried[g] && ctx.Err() == nil {
+			tried[g] = true
+			f.svc.apply(ctx, f.svc.prepareCarried(ctx, g, unsent))
+		}
+	}
+	f.svc.sendEach(ctx, slices.DeleteFunc(unsent, func(a *carriedAck) bool { return a.sent }))
+}
+
+// endAcks gives each acknowledgement its result.
+func (f *fetch) endAcks(ctx context.Context) {
+	f.sendAcks(ctx)
+	for i, a := range f.acks {
+		*f.ackErrs[i] = a.ackErr
+		f.svc.leave(a.p)
+	}
+}
+
+// sendEach commits acks with the other waiting operations of their partitions.
+func (svc *Service) sendEach(ctx context.Context, acks []*carriedAck) {
+	if len(acks) == 0 {
+		return
+	}
+	errs := inParallel(ctx, len(acks), func(i int) error {
+		svc.run(ctx, acks[i].p, &acks[i].operation)
+		return acks[i].ackErr
+	})
+	for i, a := range acks {
+		a.sent, a.ackErr = true, errs[i]
+	}
+}
+
 // CloseSession releases the locks that a share session holds in the partitions. It bypasses
 // the shared commit, so that it ends with ctx.
 func (svc *Service) CloseSession(ctx context.Context, c queentype.ShareConsumer, refs []queentype.PartitionRef) error {
@@ -86,6 +162,7 @@ func (svc *Service) CloseSession(ctx context.Context, c queentype.ShareConsumer,
 		call := &store.ShareCall{ShareKey: parts[i].ShareKey, Kind: store.GroupShare, Closed: []uuid.UUID{c.Session}}
 		result, err := svc.db.ApplyShare(ctx, uuid.Must(uuid.NewV7()), call)
 		if err == nil {
+			svc.metrics.commits.Inc()
 			svc.metrics.count(call, &result)
 		}
 		return dbcall.Wrap("close share session", err)

@@ -2,15 +2,11 @@ package share
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/google/uuid"
 
-	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/store"
 )
 
@@ -30,8 +26,10 @@ type operation struct {
 	attempt   int
 	leaseAck  *store.CursorAck
 	fastAck   *FastAck
+	carried   []*carriedAck
 
 	// The results:
+	sent       bool  // it was part of a SQL call that may have been applied
 	ackErr     error // of ack or leaseAck
 	leaseAcked store.Acked
 	err        error     // of want
@@ -41,11 +39,37 @@ type operation struct {
 	granted
 }
 
+// carriedAck is an ack for any partition. It shares the commit of an acquisition if both take the fast path,
+// and otherwise stays unsent.
+type carriedAck struct {
+	p *partition
+	operation
+}
+
+// write is the work of operations in one partition, as one call of share_apply_4 would do it.
+type write struct {
+	p        *partition
+	id       uuid.UUID
+	call     store.ShareCall
+	before   snapshot
+	ops      []*operation
+	wanting  []*operation // per element of call.Wants, if there are any
+	offer    *proposal
+	plan     *plan // nil if it needs the general function
+	optional bool  // it is dropped if the fast path skips it
+
+	applied          bool
+	unknown          bool  // the response of an attempt was lost
+	fastErr          error // of the call on the fast path
+	result           store.ShareResult
+	unfinishedBefore int64 // at least as many records as were unfinished before the commit
+}
+
 // acquire runs op, and repeats its acquisition while it only loses races or passes holes.
 func (svc *Service) acquire(ctx context.Context, p *partition, op *operation) {
 	svc.run(ctx, p, op)
 	for op.err == nil && op.records == 0 && op.proposed && !op.limited && op.want.First && ctx.Err() == nil && p.hasRecords(op.want.LocksMax, op.committed) {
-		*op = operation{want: op.want, committed: op.committed, attempt: op.attempt + 1, ackErr: op.ackErr}
+		*op = operation{want: op.want, committed: op.committed, attempt: op.attempt + 1, carried: op.carried, ackErr: op.ackErr}
 		svc.Undos.Await(ctx, p.Group)
 		svc.run(ctx, p, op)
 	}
@@ -57,58 +81,60 @@ func (svc *Service) run(ctx context.Context, p *partition, op *operation) {
 	p.commits.Do(context.WithoutCancel(ctx), op)
 }
 
-// commit serves operations with one SQL call, or with none if there is nothing to write.
+// commit serves a partition's waiting operations. It makes no SQL call if there is nothing to write.
 func (svc *Service) commit(ctx context.Context, p *partition, ops []*operation) {
 	svc.commitLeaseAcks(ctx, ops)
-	_, before := p.view()
-	call := &store.ShareCall{ShareKey: p.ShareKey, Kind: p.kind, Reset: before.Reset, Epoch: before.StoredEpoch}
-	var acking, wanting []*operation
-	var fastAcks []*FastAck
+	defer svc.trimReadAhead(p)
+	w := svc.prepare(ctx, p, ops...)
+	if w.call.Acks == nil && w.call.Done == nil && w.call.Wants == nil {
+		return
+	}
+	var carried []*write
+	for _, op := range ops {
+		carried = append(carried, svc.prepareCarried(ctx, p.group, op.carried)...)
+	}
+	if w.plan == nil { // the general function may wait for a lock
+		svc.apply(ctx, carried)
+		carried = nil
+	}
+	svc.apply(ctx, append([]*write{w}, carried...))
+}
+
+// prepare returns the write for operations. If one has a want, the caller must be the partition's commit in flight.
+func (svc *Service) prepare(ctx context.Context, p *partition, ops ...*operation) *write {
+	w := &write{p: p, id: uuid.Must(uuid.NewV7()), ops: ops}
+	_, w.before = p.view()
+	w.call = store.ShareCall{ShareKey: p.ShareKey, Kind: p.kind, Reset: w.before.Reset, Epoch: w.before.StoredEpoch}
 	for _, op := range ops {
 		if op.fastAck != nil {
-			fastAcks, call.Done = append(fastAcks, op.fastAck), append(call.Done, op.fastAck.RangeAck)
+			w.call.Done = append(w.call.Done, op.fastAck.RangeAck)
 		}
 		if op.ack != nil {
-			acking, call.Acks = append(acking, op), append(call.Acks, *op.ack)
+			w.call.Acks = append(w.call.Acks, *op.ack)
 		}
 		if op.want != nil {
-			wanting = append(wanting, op)
+			w.wanting = append(w.wanting, op)
 		}
 	}
-	defer svc.trimReadAhead(p)
-	offer := svc.propose(ctx, p, &before, wanting, call)
-	if call.Acks == nil && call.Done == nil && call.Wants == nil {
-		return
+	w.offer = svc.propose(ctx, p, &w.before, w.wanting, &w.call)
+	if p.triesFastPath(len(w.call.Wants) > 0) {
+		w.plan = planOf(&w.call, w.before.Unfinished)
 	}
-	id, requested := uuid.Must(uuid.NewV7()), time.Now()
-	result, err := svc.apply(ctx, p, id, call)
-	settleFastAcks(fastAcks, &result, err)
-	if err != nil {
-		for _, op := range slices.Concat(acking, wanting) {
-			op.err = err
-			if op.ack != nil {
-				op.ackErr = err
-			}
+	return w
+}
+
+// prepareCarried returns the writes of the unsent acks that can take the fast path of g.
+func (svc *Service) prepareCarried(ctx context.Context, g *group, acks []*carriedAck) (writes []*write) {
+	for _, a := range acks {
+		if a.sent || a.p.group != g {
+			continue
 		}
-		return
-	}
-	for i, op := range acking {
-		if !result.Acked[i] {
-			op.ackErr = fmt.Errorf("%w; it has expired, or the record was already acknowledged", model.ErrRecordState)
+		w := svc.prepare(ctx, a.p, &a.operation)
+		if w.plan != nil {
+			w.optional, writes = true, append(writes, w)
 		}
 	}
-	for i, grants := range result.Grants {
-		op := wanting[i]
-		op.limited = result.Limited
-		if len(grants) > 0 {
-			op.granted = offer.collect(grants, result.Expiries[i])
-			op.origin, op.requested = attemptOf(id, call, i), requested
-		}
-	}
-	refused := result.Limited || result.State.Paused // waking would only repeat the call
-	if !refused && (len(result.State.Available) > 0 || len(result.State.Retries) > 0) || result.State.Unfinished < before.Unfinished {
-		svc.cfg.Waiters.Wake(releaseSignal(p.Partition))
-	}
+	return writes
 }
 
 // propose reads records for the operations and adds their wants to call, if it found any offset.
@@ -175,35 +201,6 @@ func (svc *Service) demands(wanting []*operation) (demands []demand) {
 		demands = append(demands, demand{max(records, spareRecordsMin) << n, spareBytes << n})
 	}
 	return demands
-}
-
-// apply runs the call until its outcome is known, then stores the dead letters that it caused.
-func (svc *Service) apply(ctx context.Context, p *partition, id uuid.UUID, call *store.ShareCall) (result store.ShareResult, err error) {
-	requested, unknown := time.Now(), false
-	err = svc.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
-		result, err = svc.db.ApplyShare(ctx, id, call)
-		unknown = unknown || errors.Is(err, store.ErrOutcomeUnknown)
-		return err
-	})
-	for i := range call.Wants {
-		if unknown && (err != nil || len(result.Grants[i]) == 0) { // a retry omits expired grants
-			svc.Undos.Add(p.Group, svc.undoCall(attemptOf(id, call, i)))
-		}
-	}
-	if err != nil {
-		svc.Invalidate(p.ShareKey)
-		return result, dbcall.Wrap("acquire or acknowledge records", err)
-	}
-	svc.metrics.count(call, &result)
-	log, _ := p.view()
-	svc.cfg.OnConsume(log)
-	svc.observe(p, result.State, requested)
-	if result.Rejected {
-		if err := svc.sweep(ctx, p.ShareKey); err != nil {
-			svc.cfg.Log.Debug("storing rejected records failed; the sweep will retry", "error", err)
-		}
-	}
-	return result, nil
 }
 
 func (svc *Service) trimReadAhead(p *partition) {

@@ -6,5 +6,6 @@
 // Locks and delivery counts are in PostgreSQL, so any broker serves any partition. A broker
 // reads records first and then proposes their offsets. SQL grants those that are still free,
 // so the state in memory is only a hint. Requests for one partition and group that arrive
-// during a commit share the next one.
+// during a commit share the next one (commit.go). The common commits of all its partitions in a queue share
+// one set-based call (fast_path.go), and a request may take part in it with several partitions (many.go).
 package share

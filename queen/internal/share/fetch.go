@@ -2,19 +2,16 @@ package share
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"time"
 
-	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
-// fetchPartitionsMax limits the partitions with records in one response, since each takes a commit.
+// fetchPartitionsMax limits the partitions with records in one response, since each may take a commit.
 const fetchPartitionsMax = 32
 
 // fetch is the state of one call of Fetch.
@@ -29,9 +26,9 @@ type fetch struct {
 	parts   []*partition              // in the order to try
 	results []*queentype.ShareFetched // per entry of parts
 	grants  map[int]*granted          // by index in parts
-	// ack belongs to parts[0], and waits to be committed with its acquisition.
-	ack    *store.ShareAck
-	ackErr *error
+	// acks make no record available, so they wait to be committed with the first acquisition.
+	acks    []*carriedAck
+	ackErrs []*error // per entry of acks
 }
 
 // Fetch applies acknowledgements and acquires records. It waits until it has a record or a
@@ -58,6 +55,7 @@ func (svc *Service) Fetch(ctx context.Context, r queentype.ShareFetchRequest) (_
 	defer svc.leave(f.parts...)
 	defer f.leaveLines()
 	f.acknowledge(ctx)
+	defer f.endAcks(ctx)
 	if len(f.parts) == 0 {
 		return f.result, nil
 	}
@@ -67,11 +65,7 @@ func (svc *Service) Fetch(ctx context.Context, r queentype.ShareFetchRequest) (_
 			out.Err = err
 		}
 	}
-	if f.ack != nil { // the fetch failed before its first commit
-		op := &operation{ack: f.ack}
-		svc.run(ctx, f.parts[0], op)
-		*f.ackErr = op.ackErr
-	}
+	f.sendAcks(ctx) // before the locks are confirmed, since this takes time
 	f.confirm(ctx)
 	return f.result, nil
 }
@@ -87,41 +81,6 @@ func (f *fetch) enter(ctx context.Context) {
 		} else if f.MaxRecords > 0 {
 			f.parts, f.results = append(f.parts, f.svc.enter(logs[i], f.group, store.GroupShare)), append(f.results, out)
 		}
-	}
-}
-
-// acknowledge commits the acknowledgements, except one that can share the first acquisition's
-// commit because it makes no record available.
-func (f *fetch) acknowledge(ctx context.Context) {
-	refs := make([]queentype.PartitionRef, len(f.Acks))
-	for i, a := range f.Acks {
-		refs[i] = a.Partition
-	}
-	logs, errs := f.svc.resolve(ctx, refs)
-	f.result.AckErrs = errs
-	acks := make([]*store.ShareAck, len(refs))
-	var separate []int
-	for i, a := range f.Acks {
-		if errs[i] != nil || len(a.Batches) == 0 {
-			continue
-		}
-		acks[i], errs[i] = encodeAcks(f.Member, a.Batches, &f.settings)
-		switch {
-		case errs[i] != nil:
-		case f.ack == nil && len(f.parts) > 0 && f.parts[0].Partition == logs[i].ID &&
-			!slices.ContainsFunc(acks[i].Ranges, func(r [3]int64) bool { return queentype.ShareAckType(r[2]) > queentype.ShareAccept }):
-			f.ack, f.ackErr = acks[i], &errs[i]
-		default:
-			separate = append(separate, i)
-		}
-	}
-	for n, err := range inParallel(ctx, len(separate), func(n int) error {
-		p, op := f.svc.enter(logs[separate[n]], f.group, store.GroupShare), &operation{ack: acks[separate[n]]}
-		defer f.svc.leave(p)
-		f.svc.run(ctx, p, op)
-		return op.ackErr
-	}) {
-		errs[separate[n]] = err
 	}
 }
 
@@ -210,41 +169,9 @@ func (f *fetch) acquire(ctx context.Context, since time.Time) (done bool, err er
 	if err != nil {
 		return false, err
 	}
-	served := 0
 	f.loading = false
-	limited := map[int64]bool{} // the queues whose lease limit is reached
-	for i, p := range f.parts {
-		log, _ := p.view()
-		if limited[log.Queue.ID] {
-			continue
-		}
-		op := &operation{ack: f.ack, want: &want, committed: s.ShareReadCommitted}
-		f.acquireInTurn(ctx, p, op)
-		if f.ack != nil {
-			f.ack, *f.ackErr = nil, op.ackErr
-		}
-		if _, state := p.view(); op.records == 0 && (state.Gone || log.Queue.Deleted.Load()) {
-			op.err = catalog.UnknownQueueError(queentype.QueueRef{TopicID: log.Queue.Topic})
-		}
-		if errors.Is(op.err, model.ErrLoading) {
-			op.err, f.loading = nil, true
-		}
-		*f.results[i] = queentype.ShareFetched{Err: op.err, Batches: op.batches, Acquired: op.ranges}
-		if op.err == nil && op.records == 0 {
-			if op.limited {
-				limited[log.Queue.ID] = true
-			}
-			continue
-		}
-		if op.records > 0 {
-			f.grants[i] = &op.granted
-		}
-		f.svc.cfg.ResponseBudget.Adjust(f.Room, 0, op.bytes)
-		served++
-		more := op.deductFrom(&want)
-		if !more || served == fetchPartitionsMax || databaseFailed(op.err) {
-			break
-		}
-	}
-	return served > 0, nil
+	r := &round{fetch: f, want: want, limited: map[int64]bool{}}
+	r.run(ctx)
+	f.sendAcks(ctx)
+	return r.served > 0, nil
 }

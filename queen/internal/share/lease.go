@@ -3,6 +3,7 @@ package share
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -23,7 +24,7 @@ type LeaseRequest struct {
 	Partitions      []*catalog.Partition
 	Batch, MaxBytes int // over all partitions
 	Room            *queentype.AnswerRoom
-	Ack             *FastAck // of the group in the first partition, or nil; sent only if there is a commit to share
+	Ack             *FastAck // of the group, or nil; sent only if there is a commit to share
 }
 
 // Leased is the result for one partition.
@@ -49,39 +50,18 @@ func (svc *Service) Lease(ctx context.Context, r LeaseRequest) (out []Leased, er
 		Member: r.Lease.String(), Records: r.Batch, Exact: true, Bytes: limit / responseSizeFactor, First: true, LocksMax: store.AckedMax,
 		Confirm: true,
 	}
-	var grants []granted
-	for tryWhole := true; len(out) < len(r.Partitions); {
-		rest := r.Partitions[len(out):]
-		if n := svc.wholeCandidates(r.Group, rest); n > 0 && tryWhole {
-			whole, err := svc.leaseWhole(ctx, &r, &want, out, rest[:n])
-			if err != nil {
-				return nil, err
-			}
-			tryWhole = whole.served // otherwise the rest are probably no simpler, and each attempt examines them all
-			out, grants = append(out, whole.leased...), append(grants, make([]granted, len(whole.leased))...)
-			if whole.undone || len(out) == len(r.Partitions) || want.Records <= 0 || want.Bytes <= 0 {
-				break
-			}
-		}
-		log := r.Partitions[len(out)]
-		if len(out) > 0 {
-			r.Ack = nil
-		}
-		options := log.Queue.Describe().Options
-		want.LockMs = cmp.Or(r.Duration, time.Duration(options.LeaseSeconds)*time.Second).Milliseconds()
-		want.DeliveriesMax, want.DeadLetter = options.MaxDeliveries, !options.DLQDisabled || !options.DLQAfterRetriesDisabled
-		leased, got := svc.leaseFrom(ctx, log, r.Group, &want, r.Ack)
-		if databaseFailed(leased.Err) {
-			return nil, leased.Err
-		}
-		svc.cfg.ResponseBudget.Adjust(r.Room, 0, responseSizeFactor*got.bytes)
-		grants = append(grants, got)
-		out = append(out, leased)
-		more := got.deductFrom(&want)
-		if !more || leased.Paused || leased.Limited { // the other partitions are probably of the same queue
-			break
+	l := &leasing{svc: svc, LeaseRequest: &r, began: time.Now(), want: want}
+	if r.Ack != nil {
+		p := svc.enterCached(store.ShareKey{Partition: r.Ack.Partition, Group: r.Group})
+		if p != nil {
+			defer svc.leave(p)
+			l.carried = []*carriedAck{{p, operation{fastAck: r.Ack}}}
 		}
 	}
+	if err := l.run(ctx); err != nil {
+		return nil, err
+	}
+	out, grants := l.results, l.grants
 	for i := range grants {
 		if grants[i].records == 0 {
 			continue
@@ -99,38 +79,119 @@ func (svc *Service) Lease(ctx context.Context, r LeaseRequest) (out []Leased, er
 	return out, nil
 }
 
-// leaseFrom tries a partition with the cached state, and then with the current one.
-func (svc *Service) leaseFrom(ctx context.Context, log *catalog.Partition, group string, want *store.ShareWant, ack *FastAck) (Leased, granted) {
-	p := svc.enter(log, group, store.GroupUnordered)
-	defer svc.leave(p)
-	var op operation
-	for _, since := range [...]time.Time{{}, time.Now()} {
-		op = operation{want: want, committed: true}
-		if ack != nil && !ack.Sent {
-			op.fastAck = ack
+// leasing is the state of one call of Lease.
+type leasing struct {
+	*LeaseRequest
+	svc     *Service
+	began   time.Time
+	want    store.ShareWant // what is left
+	carried []*carriedAck   // of Ack
+
+	// Per partition tried:
+	results []Leased
+	grants  []granted
+	done    bool
+}
+
+// run tries the partitions in order, several at a time where it can.
+func (l *leasing) run(ctx context.Context) error {
+	for !l.done && len(l.results) < len(l.Partitions) {
+		rest := l.Partitions[len(l.results):]
+		options := rest[0].Queue.Describe().Options
+		l.want.LockMs = cmp.Or(l.Duration, time.Duration(options.LeaseSeconds)*time.Second).Milliseconds()
+		l.want.DeliveriesMax, l.want.DeadLetter = options.MaxDeliveries, !options.DLQDisabled || !options.DLQAfterRetriesDisabled
+		var parts []*partition
+		for _, log := range rest[:min(len(rest), l.want.Records, fastWritesMax)] { // each probably has a message
+			if log.Queue != rest[0].Queue {
+				break
+			}
+			parts = append(parts, l.svc.enter(log, l.Group, store.GroupUnordered))
 		}
-		op.err = svc.refresh(ctx, since, p)
-		if op.err == nil && p.hasRecords(want.LocksMax, true) {
-			svc.acquire(ctx, p, &op)
+		ops, err := l.fromMany(ctx, parts)
+		if len(ops) == 0 && err == nil {
+			ops = []*operation{l.fromOne(ctx, parts[0])}
 		}
-		if op.err != nil || op.records > 0 || op.limited || op.proposed && (!want.First || ctx.Err() != nil) {
-			return Leased{Messages: op.messages, Err: op.err, Limited: op.limited}, op.granted
+		for i, op := range ops {
+			if databaseFailed(op.err) {
+				err = op.err
+			}
+			l.record(parts[i], op)
+		}
+		l.svc.leave(parts...)
+		if err != nil {
+			return err
 		}
 	}
+	return nil
+}
+
+// fromMany returns the operations of the leading partitions that one call has served, or that are empty.
+func (l *leasing) fromMany(ctx context.Context, parts []*partition) ([]*operation, error) {
+	if len(parts) == 1 {
+		return nil, nil
+	}
+	if err := l.svc.refresh(ctx, time.Time{}, parts...); err != nil {
+		return nil, err
+	}
+	empty := slices.DeleteFunc(slices.Clone(parts), func(p *partition) bool { return p.hasRecords(l.want.LocksMax, true) })
+	if err := l.svc.refresh(ctx, l.began, empty...); err != nil {
+		return nil, err
+	}
+	return l.svc.acquireMany(ctx, parts, operation{want: &l.want, committed: true, carried: l.carried}, len(parts)), nil
+}
+
+// fromOne tries a partition with the cached state, and then with the current one.
+func (l *leasing) fromOne(ctx context.Context, p *partition) (op *operation) {
+	for _, since := range [...]time.Time{{}, l.began} {
+		op = &operation{want: &l.want, committed: true, carried: l.carried}
+		if l.Ack != nil && l.Ack.Partition == p.Partition {
+			op.carried, l.carried = nil, nil
+			if !l.Ack.Sent {
+				op.fastAck = l.Ack
+			}
+		}
+		op.err = l.svc.refresh(ctx, since, p)
+		if op.err == nil && p.hasRecords(l.want.LocksMax, true) {
+			l.svc.acquire(ctx, p, op)
+		}
+		if op.err != nil || op.records > 0 || op.limited || op.proposed && (!l.want.First || ctx.Err() != nil) {
+			break
+		}
+	}
+	return op
+}
+
+// record adds the result of a partition.
+func (l *leasing) record(p *partition, op *operation) {
+	out := Leased{Messages: op.messages, Err: op.err, Limited: op.limited}
 	_, s := p.view()
-	if s.Paused && s.Kind == p.kind {
-		return Leased{Paused: true}, granted{}
+	current := s.requested.After(l.began)
+	switch {
+	case op.err != nil || op.limited || !current || op.proposed && p.hasRecords(l.want.LocksMax, true):
+	case s.Kind != p.kind || s.Gone:
+		out.Unsubscribed, out.Drained = !s.Gone, s.Gone
+	case s.Paused:
+		out.Paused = true
+	default:
+		out.Drained, out.Due = true, s.nextDue(op.ripe, l.want.LocksMax)
 	}
-	out := Leased{Unsubscribed: !s.Gone && s.Kind != p.kind, Drained: s.Gone || s.Kind == p.kind}
+	l.svc.cfg.ResponseBudget.Adjust(l.Room, 0, responseSizeFactor*op.bytes)
+	l.results, l.grants = append(l.results, out), append(l.grants, op.granted)
+	more := op.deductFrom(&l.want)
+	l.done = l.done || !more || out.Paused || out.Limited // the other partitions are probably of the same queue
+}
+
+// nextDue returns the time until a drained partition may have a message without a write, or 0. ripe is that of a proposal.
+func (s *snapshot) nextDue(ripe time.Time, locksMax int) (wait time.Duration) {
 	due := s.Due
-	if due.IsZero() || !op.ripe.IsZero() && op.ripe.Before(due) {
-		due = op.ripe
+	if due.IsZero() || !ripe.IsZero() && ripe.Before(due) {
+		due = ripe
 	}
 	if !due.IsZero() {
-		out.Due = max(s.until(due), time.Millisecond)
+		wait = max(s.until(due), time.Millisecond)
 	}
-	if len(s.Available) > 0 || len(s.Retries) > 0 && s.Unfinished < int64(want.LocksMax) { // due just now
-		out.Due = min(cmp.Or(out.Due, pollEvery), pollEvery)
+	if len(s.Available) > 0 || len(s.Retries) > 0 && s.Unfinished < int64(locksMax) { // due just now
+		wait = min(cmp.Or(wait, pollEvery), pollEvery)
 	}
-	return out, granted{}
+	return wait
 }

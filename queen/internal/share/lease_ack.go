@@ -37,32 +37,13 @@ func (svc *Service) AckLease(ctx context.Context, ack *store.CursorAck) (result 
 
 // runIfCached runs op if the partition is in memory for the unordered group.
 func (svc *Service) runIfCached(ctx context.Context, partition int64, group string, op *operation) bool {
-	svc.mu.Lock()
-	p := svc.partitions[partitionKey{store.ShareKey{Partition: partition, Group: group}, store.GroupUnordered}]
-	if p != nil {
-		p.users++
-	}
-	svc.mu.Unlock()
+	p := svc.enterCached(store.ShareKey{Partition: partition, Group: group})
 	if p == nil {
 		return false
 	}
 	defer svc.leave(p)
 	svc.run(ctx, p, op)
 	return true
-}
-
-// settleFastAcks stores the results of a commit's fast acks.
-func settleFastAcks(acks []*FastAck, result *store.ShareResult, err error) {
-	unfinished := result.State.Unfinished // at least as many as before the commit
-	for _, a := range acks {
-		unfinished += a.Last - a.First + 1
-	}
-	for i, a := range acks {
-		a.Sent, a.Err = true, dbcall.SharedError(err)
-		if err == nil && result.Done[i] {
-			a.Result = &store.Acked{Unordered: true, Next: -1, Live: unfinished < store.AckedMax}
-		}
-	}
 }
 
 // commitLeaseAcks serves the operations that have a leaseAck, in a commit of their own.

@@ -39,7 +39,6 @@ func newMetrics(r prometheus.Registerer, readAhead *atomic.Int64) *metrics {
 }
 
 func (m *metrics) count(call *store.ShareCall, result *store.ShareResult) {
-	m.commits.Inc()
 	m.expired.Add(float64(result.Expired))
 	for i, ack := range call.Acks {
 		if !result.Acked[i] {

@@ -32,6 +32,7 @@ type partitionKey struct {
 // partition is this broker's view of a group in a log partition.
 type partition struct {
 	partitionKey
+	group *group
 
 	users  int       // guarded by Service.mu
 	usedAt time.Time // guarded by Service.mu
@@ -45,6 +46,8 @@ type partition struct {
 	log     *catalog.Partition
 	state   snapshot
 	staleAt time.Time // a state requested before this time is out of date
+	skips   int       // the fast path has skipped so many commits in a row
+	bypass  int       // so many of the next commits do not try it
 }
 
 // snapshot is a state, with the local times at which its query was sent and returned.
@@ -63,7 +66,7 @@ func (svc *Service) enter(log *catalog.Partition, group string, kind store.Group
 	defer svc.mu.Unlock()
 	p := svc.partitions[key]
 	if p == nil {
-		p = &partition{partitionKey: key}
+		p = &partition{partitionKey: key, group: svc.joinGroup(groupKey{log.Queue.ID, group, kind})}
 		p.commits = groupcommit.NewSerial(func(ctx context.Context, ops []*operation) { svc.commit(ctx, p, ops) })
 		svc.partitions[key] = p
 	}
@@ -72,6 +75,17 @@ func (svc *Service) enter(log *catalog.Partition, group string, kind store.Group
 	defer p.mu.Unlock()
 	if p.log != log { // the catalog reloaded the queue
 		p.log, p.staleAt = log, time.Now()
+	}
+	return p
+}
+
+// enterCached is enter for an unordered group. It returns nil unless the partition is in memory.
+func (svc *Service) enterCached(key store.ShareKey) *partition {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	p := svc.partitions[partitionKey{key, store.GroupUnordered}]
+	if p != nil {
+		p.users++
 	}
 	return p
 }
@@ -92,6 +106,7 @@ func (svc *Service) dropUnused(age time.Duration) {
 		if p.users == 0 && time.Since(p.usedAt) >= age {
 			svc.readAheadBytes.Add(-p.readAhead.charged)
 			delete(svc.partitions, key)
+			svc.leaveGroup(p.group)
 		}
 	}
 }

@@ -136,14 +136,15 @@ func (p *proposal) segment(ctx context.Context, last int64) (*segment.Segment, e
 	for _, d := range p.demands {
 		size += min(d.bytes, int(min(int64(d.records), last-p.next+1))*recordBytesGuess)
 	}
-	segs, err := p.reader.Segments(ctx, p.log, p.next, min(max(size, p.read, readBytesMin), readBytesMax), p.cache.committed)
-	if err != nil {
+	reads := []reader.SegmentRead{{Partition: p.log, Offset: p.next, MaxBytes: min(max(size, p.read, readBytesMin), readBytesMax)}}
+	p.reader.Segments(ctx, reads, reads[0].MaxBytes, p.cache.committed)
+	if err := reads[0].Err; err != nil {
 		return nil, err
 	}
-	for _, seg := range segs {
+	for _, seg := range reads[0].Segments {
 		p.read += seg.Size()
 	}
-	p.cache.add(p.next, segs)
+	p.cache.add(p.next, reads[0].Segments)
 	return p.cache.at(p.next), nil
 }
 

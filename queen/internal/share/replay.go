@@ -15,11 +15,19 @@ import (
 	"queenmq/store"
 )
 
+// Letter names a dead letter, with the arguments of replay_conflict_1. Hash is zero unless its id counts until it is completed.
+type Letter struct {
+	Letter   int64
+	Hash     [16]byte
+	Copies   []int64
+	Searched int64
+}
+
 // Replay gives a dead letter back to its group. The letter's segment must hold its record.
-func (svc *Service) Replay(ctx context.Context, log *catalog.Partition, group string, letter int64) (status store.ReplayStatus, err error) {
+func (svc *Service) Replay(ctx context.Context, log *catalog.Partition, group string, l Letter) (status store.ReplayStatus, err error) {
 	call := uuid.Must(uuid.NewV7())
 	err = svc.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
-		status, err = svc.db.ReplayToGroup(ctx, call, letter)
+		status, err = svc.db.ReplayWithID(ctx, call, l.Letter, l.Hash, l.Copies, l.Searched)
 		return err
 	})
 	if errors.Is(err, store.ErrOlderBroker) {

@@ -51,12 +51,12 @@ type Service struct {
 
 	mu         sync.Mutex
 	partitions map[partitionKey]*partition // guarded by mu
-	wholeFrom  int                         // likewise
+	groups     map[groupKey]*group         // likewise
 }
 
 // New returns a Service. It starts no goroutines.
 func New(cfg Config) *Service {
-	svc := &Service{cfg: cfg, db: cfg.DB, partitions: map[partitionKey]*partition{}, wholeFrom: wholeFrom}
+	svc := &Service{cfg: cfg, db: cfg.DB, partitions: map[partitionKey]*partition{}, groups: map[groupKey]*group{}}
 	svc.Undos = dbcall.NewUndoQueue(cfg.Log, cfg.Retrier.CallTimeout)
 	svc.metrics = newMetrics(cfg.Registry, &svc.readAheadBytes)
 	return svc

@@ -2,12 +2,30 @@
 
 package share
 
-// SetWholeFrom sets the number of partitions from which a queue's pops try store.DB.LeaseWhole.
-func (svc *Service) SetWholeFrom(n int) {
-	svc.mu.Lock()
-	defer svc.mu.Unlock()
-	svc.wholeFrom = n
-}
+import (
+	"context"
+	"slices"
+
+	"github.com/google/uuid"
+
+	"queenmq/store"
+)
 
 // Forget drops the unused partitions from memory, as the passing of time would.
 func (svc *Service) Forget() { svc.dropUnused(0) }
+
+// ApplyFast sends calls of one group as the fast path would. A call that it does not serve has no result.
+func (svc *Service) ApplyFast(ctx context.Context, queue int64, ids []uuid.UUID, calls []store.ShareCall) ([]*store.ShareResult, error) {
+	results, all := make([]*store.ShareResult, len(calls)), make([]*write, len(calls))
+	for i := range calls {
+		all[i] = &write{id: ids[i], call: calls[i], plan: planOf(&calls[i], 0)}
+	}
+	planned := slices.DeleteFunc(slices.Clone(all), func(w *write) bool { return w.plan == nil })
+	err := callFast(ctx, svc.db, groupKey{queue, calls[0].Group, calls[0].Kind}, false, withoutRepeatedAcks(planned))
+	for i, w := range all {
+		if w.applied {
+			results[i] = &w.result
+		}
+	}
+	return results, err
+}

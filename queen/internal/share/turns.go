@@ -39,6 +39,13 @@ func (t *turns) admit(f *fetch, free int64) bool {
 	return free > 0
 }
 
+// contended reports whether a fetch waits in line.
+func (t *turns) contended() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.waiting) > 0
+}
+
 // leave ends a fetch, and reports whether another may have been waiting behind it.
 func (t *turns) leave(f *fetch, served bool) bool {
 	t.mu.Lock()

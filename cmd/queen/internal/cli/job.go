@@ -117,6 +117,9 @@ func (c *jobArgs) change(env *command.Env, send func(*client.Client, context.Con
 
 func jobDetails(j *api.Job) *table {
 	t := &table{header: []string{"State", j.State}}
+	if j.Outcome != "" {
+		t.add("Outcome", j.Outcome)
+	}
 	t.add("ID", jobID(j))
 	t.add("Group", j.Group)
 	t.add("Partition", j.Partition)

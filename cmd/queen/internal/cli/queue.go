@@ -159,12 +159,15 @@ func (c *queueDepthCommand) Run(env *command.Env) error {
 			t.add(itoa(d.Pending), d.Partition)
 		}
 		switch more := c.more(got.Next); {
-		case more != "":
-			t.footer = itoa(got.Pending) + " on this page; " + more
-		case c.FromPartition > 0:
-			t.footer = itoa(got.Pending) + " on this page"
-		default:
+		case more == "" && c.FromPartition == 0:
 			t.footer = itoa(got.Pending) + " in all"
+		case got.TotalPending > 0: // an older broker sends no total
+			t.footer = itoa(got.Pending) + " on this page, " + itoa(got.TotalPending) + " in all"
+		default:
+			t.footer = itoa(got.Pending) + " on this page"
+		}
+		if more := c.more(got.Next); more != "" {
+			t.footer += "; " + more
 		}
 		return t, err
 	})

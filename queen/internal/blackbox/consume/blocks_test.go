@@ -128,7 +128,7 @@ func TestStoredCountsEqualAFullCount(t *testing.T) {
 	l.Want(len(lagging), len(wantLagging))
 
 	// A group's lag follows at once, without any visit.
-	l.awaitCheckpoints(2)
+	l.awaitCheckpoints(1)
 	l.complete("g", 200)
 	got, want := l.groupLag("g"), full.groupLag("g")
 	l.Want([]any{got.Pending, got.Behind, got.OldestAt}, []any{want.Pending, want.Behind, want.OldestAt})

@@ -175,9 +175,15 @@ func TestAPopWithAcksSurvivesALostOrLateCall(t *testing.T) {
 		enginetest.PushTo(t, e, "q", "a", 9)
 		c := newCarrier(t, e, group, ordered)
 		c.next("", "0x1")
-		proxy.Lose(string(c.last.LeaseID[:]))
+		lease := func() string { // as the fast path sends it
+			if ordered {
+				return string(c.last.LeaseID[:])
+			}
+			return c.last.LeaseID.String()
+		}
+		proxy.Lose(lease())
 		c.next(queen.AckCompleted, "1x1")
-		deliver := proxy.Delay(t, string(c.last.LeaseID[:]))
+		deliver := proxy.Delay(t, lease())
 		c.next(queen.AckCompleted, "2x1")
 		enginetest.AckAll(t, e, c.last, queen.AckCompleted)
 		deliver() // must not lease the next message to nobody

@@ -144,3 +144,57 @@ func TestPushCreatesADeletedLargeQueueAgain(t *testing.T) {
 		t.Errorf("the new queue has %d partitions, want 2", got)
 	}
 }
+
+//tier:gate
+func TestLargeQueueKeepsItsStateLevel(t *testing.T) {
+	t.Parallel()
+	const orders = 2500
+	l := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	l.Lag.SetLargeFrom(1001)
+	pushOrders(t, l.Broker, 0, orders, queen.Queued)
+	enginetest.PopBatch(t, l.Broker, queen.PopRequest{Queue: "orders", Partition: "order-7", Group: "named", AutoAck: true})
+	l.Want(len(drainOrders(t, l.Broker, true)), orders)
+	poll.Until(t, "the checkpoint has ruled out all partitions", func() bool {
+		return l.Count(`group_checkpoints WHERE scan_from IS NULL`) > 0 && l.Count(`unfinished_partitions WHERE group_name = 'g'`) == 0
+	})
+	l.Want(l.Count(`group_checkpoints`)+l.Count(`unfinished_partitions`), 1) // a group that names its partition needs none
+	poll.Until(t, "the blocks are counted", func() bool {
+		l.Must(l.VisitBlocks(t.Context()))
+		return l.Count(`block_counts WHERE group_name = 'g'`) == (orders-store.BlocksFrom)/store.BlockSize
+	})
+	pending := func(group string) int64 {
+		n, err := l.TotalPending(t.Context(), "orders", &group)
+		l.Must(err)
+		return n
+	}
+	const basis = `SELECT basis FROM block_checkpoints`
+	before := enginetest.Query[string](t, l.DB, basis)
+	for _, paused := range []bool{true, false} {
+		l.Must(enginetest.ErrorOf(l.PauseGroup(t.Context(), "g", "orders", paused)))
+		l.Want(pending("g"), 0)
+	}
+	l.Must(l.VisitBlocks(t.Context()))
+	l.Want(enginetest.Query[string](t, l.DB, basis), before)
+	pushOrders(t, l.Broker, orders, orders+5, queen.Queued)
+	l.Want([]int64{pending("g"), pending("named"), pending("unknown")}, []int{5, orders + 4, orders + 5})
+}
+
+//tier:gate
+func TestConcurrentPushesShareTheCreationOfPartitions(t *testing.T) {
+	t.Parallel()
+	const orders = 40
+	l := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	pushOrders(t, l.Broker, 0, 1, queen.Queued)
+	// Each call is slow, so that later requests find one in flight.
+	l.Exec(`CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(0.05); RETURN NULL; END';
+		CREATE TRIGGER slow AFTER INSERT ON log_partitions EXECUTE FUNCTION slow()`)
+	var wg sync.WaitGroup
+	for i := range orders {
+		wg.Go(func() { pushOrders(t, l.Broker, 1+i, 2+i, queen.Queued) })
+	}
+	wg.Wait()
+	l.Want(l.Count(`log_partitions`), orders+1)
+	if commits := enginetest.Query[int](t, l.DB, `SELECT count(DISTINCT xmin::text) FROM log_partitions`); commits > orders {
+		t.Errorf("each of the %d partitions was created alone", commits)
+	}
+}

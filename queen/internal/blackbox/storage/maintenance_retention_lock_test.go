@@ -27,7 +27,7 @@ func TestRetentionLeavesAQueueAloneWhileAChangeThatNeedsItsMessagesCommits(t *te
 		return `SELECT offsets_commit_1('` + group + `', 0, 0, 0, ` + partition + `, '{0}', '{-1}', '{""}', true, NULL)`
 	}
 	for name, change := range map[string]string{
-		"a seek":                  `SELECT group_seek_2('new', NULL, NULL, ` + partition + `, '{0}', '{-1}', '{""}', NULL)`,
+		"a seek":                  `SELECT group_seek_3('new', NULL, NULL, ` + partition + `, '{0}', '{-1}', '{""}', NULL)`,
 		"a new group":             `SELECT subscribe_4(ARRAY(SELECT id FROM queues), 'new', NULL, NULL, NULL, NULL, NULL, NULL)`,
 		"a first Kafka commit":    commit("new"),
 		"a backward Kafka commit": commit("ordered"),

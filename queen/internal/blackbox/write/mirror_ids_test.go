@@ -56,3 +56,26 @@ func TestMirroredRecordsEnterTheWindow(t *testing.T) {
 		}
 	}
 }
+
+//tier:gate
+func TestMirroredRecordIsFoundByTheIDThatItsJobShows(t *testing.T) {
+	t.Parallel()
+	m := openMirror(t)
+	m.store(item(0, 2, m.batch(0, 0, 1)))
+	popped := enginetest.PopBatch(t, m.Broker, queen.PopRequest{Queue: "t", Group: "g"})
+	running, waiting := popped.Messages[0].TransactionID, enginetest.FetchFrom(t, m.Broker, "t", "0", 1)[0].TransactionID
+	want := func() {
+		t.Helper()
+		for state, id := range map[queen.JobState][]byte{queen.JobRunning: running, queen.JobWaiting: waiting} {
+			job, err := m.Job(t.Context(), queen.JobRef{Queue: "t", Group: "g", ID: id})
+			m.Must(err)
+			found, err := m.FindID(t.Context(), queen.IDQuery{Queue: "t", ID: id})
+			m.Must(err)
+			m.Want([]any{job.State, len(found.Matches)}, []any{state, 1})
+		}
+	}
+	want()
+	m.promote()
+	enginetest.PushOne(t, m.Broker, "t", "later")
+	want()
+}

@@ -43,7 +43,7 @@ func TestAppendsTakeTheFastPathUnlessAnotherBrokerWrites(t *testing.T) {
 		t.Errorf("the other broker's id is %v, want a duplicate", got.Status)
 	}
 	enginetest.PushOne(t, e, "q", "d")
-	want("a push soon after a skipped one", "append_4")
+	want("a push soon after a skipped one", "append_5")
 	for i := 0; enginetest.Query[string](t, e.DB, `SELECT stored_by FROM log_txns ORDER BY created_at DESC LIMIT 1`) != "append_one_2"; i++ {
 		enginetest.PushOne(t, e, "q", fmt.Sprint(i))
 		if i == 1000 {

@@ -160,6 +160,11 @@ CREATE TRIGGER delete_merge_progress AFTER DELETE ON log_partitions
     FOR EACH ROW EXECUTE FUNCTION delete_merge_progress();
 CREATE TRIGGER delete_mirror_state AFTER DELETE ON log_partitions
     FOR EACH ROW EXECUTE FUNCTION delete_mirror_state();
+CREATE TRIGGER delete_old_outcomes AFTER DELETE OR UPDATE OF start_offset, txns_start ON log_partitions
+    FOR EACH ROW EXECUTE FUNCTION delete_old_outcomes();
+CREATE TRIGGER end_deleted_delays AFTER UPDATE OF start_offset ON log_partitions
+    FOR EACH ROW WHEN (new.start_offset > old.start_offset)
+    EXECUTE FUNCTION end_deleted_delays();
 -- A broker that was paused while the level rose takes the records in share_retries for finished. It
 -- must not raise the log start over them, or change their group's state.
 CREATE TRIGGER refuse_outdated_broker BEFORE UPDATE OF start_offset ON log_partitions

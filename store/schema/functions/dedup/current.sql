@@ -37,6 +37,18 @@ CREATE TABLE dedup_index (
 -- The ids of one append share an entry, so this index is small.
 CREATE INDEX dedup_index_expiry ON dedup_index (queue_id, stored_at);
 
+-- replayed_ids, one row: a job that was replayed for an id, in a queue with dedupUntil=completed.
+-- In a queue with dedup_until_completed, the jobs that were replayed for an id. Such a job need not be the
+-- id's latest message, and an appended copy has another id. A row counts only while its job is unfinished.
+CREATE TABLE replayed_ids (
+    partition_id bigint NOT NULL,
+    group_name text COLLATE "C" NOT NULL,
+    record_offset bigint NOT NULL,
+    hash uuid NOT NULL,
+    CONSTRAINT replayed_ids_pkey PRIMARY KEY (partition_id, record_offset, group_name, hash)
+);
+CREATE INDEX replayed_ids_hash ON replayed_ids (hash);
+
 -- aborted_ids, one row: the offsets of an aborted Kafka transaction, for as long as log_txns has its ids.
 -- A copy of log_aborts that lasts as long as the ids. Removing the ids instead would make the time
 -- of an abort grow with its transaction.

@@ -11,6 +11,9 @@ CREATE TABLE group_checkpoints (
     basis text NOT NULL,  -- see checkpoint_basis_1
     feed_position pg_snapshot NOT NULL,  -- it has passed the entries of the transactions that are visible in it
     scan_from integer,  -- null once all partitions have been scanned
+    -- The group's rows of unfinished_partitions are due at -infinity, or at this time or later. See checkpoint_advance_2.
+    rows_from timestamptz NOT NULL DEFAULT '-infinity'::timestamptz,
+    deleted_rows bigint NOT NULL DEFAULT 0,  -- since rows_from last moved
     CONSTRAINT group_checkpoints_pkey PRIMARY KEY (queue_id, group_name)
 ) WITH (fillfactor=50);
 
@@ -153,6 +156,20 @@ CREATE FUNCTION await_first_pops()
 AS $function$
 BEGIN
     PERFORM FROM subscriptions b WHERE b.queue_id = OLD.queue_id AND b.group_name = OLD.group_name FOR UPDATE;
+    RETURN NEW;
+END
+$function$;
+
+-- Release 0.4.0 takes the row's xmin for the version. Starting from that value keeps its checkpoints and
+-- counts valid. Both releases share them until a pause or a new protocol changes only the xmin.
+CREATE FUNCTION set_subscription_version()
+ RETURNS trigger
+ LANGUAGE plpgsql
+ SET search_path TO 'queen', 'pg_temp'
+AS $function$
+BEGIN
+    NEW.version := CASE WHEN (NEW.created_at, NEW.kind) = (OLD.created_at, OLD.kind) THEN COALESCE(OLD.version, OLD.xmin)
+                        ELSE pg_current_xact_id()::xid END;
     RETURN NEW;
 END
 $function$;

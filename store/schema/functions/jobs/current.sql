@@ -62,7 +62,16 @@ CREATE TABLE canceled_deliveries (
 );
 CREATE INDEX canceled_deliveries_expiry ON canceled_deliveries (canceled_at);
 
--- lease_limits, one row: the lock of a group's maxLeased in a queue, with the partitions that hold its leases.
+-- job_outcomes, one row: how a job has ended that was canceled, or whose dead letter was appended again or purged.
+CREATE TABLE job_outcomes (
+    partition_id bigint NOT NULL,
+    group_name text COLLATE "C" NOT NULL,
+    record_offset bigint NOT NULL,
+    outcome text NOT NULL,  -- canceled, replayed or discarded
+    CONSTRAINT job_outcomes_pkey PRIMARY KEY (partition_id, record_offset, group_name)
+);
+
+-- lease_limits, one row: the lock of a group's maxLeased in a queue.
 -- A row for each group of a queue with max_leased. Its lock orders the group's new leases.
 CREATE TABLE lease_limits (
     queue_id bigint NOT NULL,
@@ -71,6 +80,17 @@ CREATE TABLE lease_limits (
     CONSTRAINT lease_limits_pkey PRIMARY KEY (queue_id, group_name)
 ) WITH (fillfactor=50);
 
+-- leased_partitions, one row: the partitions that hold such a group's leases.
+-- This table replaces lease_limits.partitions, and counts while that is null. One row is live. The version is
+-- part of the key, so a descending scan finds that row first.
+CREATE TABLE leased_partitions (
+    queue_id bigint NOT NULL,
+    group_name text COLLATE "C" NOT NULL,
+    version bigint NOT NULL,
+    partitions bigint[] NOT NULL,
+    CONSTRAINT leased_partitions_pkey PRIMARY KEY (queue_id, group_name, version)
+);
+
 CREATE FUNCTION delete_lease_limits()
  RETURNS trigger
  LANGUAGE plpgsql
@@ -78,6 +98,75 @@ CREATE FUNCTION delete_lease_limits()
 AS $function$
 BEGIN
     DELETE FROM lease_limits x WHERE x.queue_id = OLD.id;
+    DELETE FROM leased_partitions x WHERE x.queue_id = OLD.id;
+    RETURN NULL;
+END
+$function$;
+
+CREATE FUNCTION delete_leased_partitions()
+ RETURNS trigger
+ LANGUAGE plpgsql
+ SET search_path TO 'queen', 'pg_temp'
+AS $function$
+BEGIN
+    DELETE FROM leased_partitions l WHERE l.ctid = ANY (ARRAY(
+        SELECT x.ctid FROM leased_partitions x WHERE x.queue_id = OLD.queue_id AND x.group_name = OLD.group_name FOR UPDATE SKIP LOCKED));
+    RETURN NULL;
+END
+$function$;
+
+-- An ordered group's retry delay ends when its jobs are deleted.
+CREATE FUNCTION end_deleted_delays()
+ RETURNS trigger
+ LANGUAGE plpgsql
+ SET search_path TO 'queen', 'pg_temp'
+AS $function$
+BEGIN
+    UPDATE cursors c SET not_before = clock_timestamp() WHERE c.ctid = ANY (ARRAY(
+        SELECT x.ctid FROM cursors x
+         WHERE x.partition_id = NEW.id AND x.not_before > now() AND x.next_offset < NEW.start_offset
+           AND (SELECT true FROM retries r WHERE r.partition_id = x.partition_id AND r.group_name = x.group_name AND r.record_offset >= NEW.start_offset LIMIT 1) IS NULL
+           FOR NO KEY UPDATE SKIP LOCKED));
+    RETURN NULL;
+END
+$function$;
+
+-- A job cannot be found once its message and its id are deleted, unless it is being replayed.
+CREATE FUNCTION delete_old_outcomes()
+ RETURNS trigger
+ LANGUAGE plpgsql
+ SET search_path TO 'queen', 'pg_temp'
+AS $function$
+DECLARE
+    v_before CONSTANT bigint := COALESCE(LEAST(NEW.start_offset, NEW.txns_start), 9223372036854775807);
+    v_rows   CONSTANT integer := CASE WHEN TG_OP = 'UPDATE' THEN 10000 END;  -- appends wait for it
+BEGIN
+    DELETE FROM job_outcomes o WHERE o.ctid = ANY (ARRAY(
+        SELECT x.ctid FROM job_outcomes x WHERE x.partition_id = OLD.id AND x.record_offset < v_before
+         ORDER BY x.record_offset LIMIT v_rows FOR UPDATE SKIP LOCKED));
+    DELETE FROM replayed_ids r WHERE r.ctid = ANY (ARRAY(
+        SELECT x.ctid FROM replayed_ids x
+         WHERE x.partition_id = OLD.id AND x.record_offset < v_before
+           AND (SELECT true FROM dead_letters l
+                 WHERE TG_OP = 'UPDATE' AND l.partition_id = x.partition_id AND l.group_name = x.group_name AND l.replay = 'pending'
+                   AND l.record_offset BETWEEN x.record_offset AND x.record_offset ORDER BY l.record_offset LIMIT 1) IS NULL
+         ORDER BY x.record_offset LIMIT v_rows FOR UPDATE SKIP LOCKED));
+    RETURN NULL;
+END
+$function$;
+
+-- A group that is moved or deleted runs the jobs from its new offset on again.
+CREATE FUNCTION delete_reset_outcomes()
+ RETURNS trigger
+ LANGUAGE plpgsql
+ SET search_path TO 'queen', 'pg_temp'
+AS $function$
+BEGIN
+    DELETE FROM job_outcomes o
+     WHERE o.partition_id = OLD.partition_id AND o.record_offset >= COALESCE(NEW.next_offset, 0) AND o.group_name = OLD.group_name;
+    IF TG_OP = 'DELETE' THEN
+        DELETE FROM replayed_ids r WHERE r.partition_id = OLD.partition_id AND r.group_name = OLD.group_name;
+    END IF;
     RETURN NULL;
 END
 $function$;

@@ -3,7 +3,10 @@
 -- p_kv, p_timers and p_acks go to kv_apply_1, timers_apply_2 and transaction_acks_1; the first
 -- two may be null. p_new is an array of {segment, queue, name}: that segment (from 1, with
 -- a null p_partition) needs a new partition, and a new queue if there is none. The other
--- parameters are segments for append_4, in ascending partition with new partitions last.
+-- parameters are segments for append_5, in ascending partition with new partitions last.
+--
+-- p_replay says that the one segment is the copy of dead letters: {letters, hash, copies, searched} as for
+-- replay_admit_1, which is not called without a hash.
 --
 -- The result is an object with a status. Only "committed" has written anything.
 --   committed  with segments (times in microseconds), kv, timers and acks
@@ -15,14 +18,14 @@
 --   timer      another transaction holds the timer of operation number locked (from 0)
 --   window     a segment assumed other dedup options or another partition count, or repeats an id
 --              of another segment in a queue with dedup_queue_wide
---   moved      the first segment would not start at p_base
+--   moved      the first segment would not start at p_base, or replay_admit_1 has refused it
 --   gone       a segment's queue is deleted
 --   stale      a new partition already exists or cannot be created
 -- "duplicate" takes precedence over "ack", "ack" over "held", and "held" over "kv". A retry with the same
 -- p_call returns the result of the first attempt; p_repeat is as in kv_1.
 --
--- Locks: the call's advisory lock, keys, timers, growing queues by name, partitions,
--- cursors, dead_segments, dedup_index, then the cluster row.
+-- Locks: the call's advisory lock, that of a replay's id, keys, timers, growing queues by name, partitions,
+-- cursors or job_outcomes, dead_segments, dedup_index, then the cluster row.
 CREATE FUNCTION transaction_5(
     p_call            uuid,
     p_repeat          boolean,
@@ -70,13 +73,14 @@ CREATE FUNCTION transaction_5(
     p_span_ids        integer[],
     p_as_of           bigint,
     p_count           integer[],
-    p_base            bigint     -- the offset that the first segment must get, or null
+    p_base            bigint,    -- the offset that the first segment must get, or null
+    p_replay          jsonb DEFAULT NULL
 ) RETURNS jsonb
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 DECLARE
-    -- Statuses of append_4.
+    -- Statuses of append_5.
     c_stored    CONSTANT integer[] := '{0, 1}';
     c_duplicate CONSTANT integer := 2;
     c_outdated  CONSTANT integer[] := '{3, 5}';
@@ -95,11 +99,17 @@ DECLARE
     v_queue   queues;
     v_grown   bigint[] := '{}';
     v_id      bigint;
+    v_hash    uuid := p_replay ->> 'hash';
+    v_end     bigint;   -- of the first segment's partition
     n         record;
     a         record;
+    r         record;
 BEGIN
     IF v_answer IS NOT NULL THEN
         RETURN v_answer;
+    END IF;
+    IF v_hash IS NOT NULL THEN
+        PERFORM pg_advisory_xact_lock(hashtextextended(v_hash::text, hashtext(current_schema())::bigint + 4));
     END IF;
     BEGIN
         IF p_kv IS NOT NULL THEN
@@ -132,10 +142,13 @@ BEGIN
         END LOOP;
 
         -- Before the append, so that the many attempts of a replay leave no dead log rows.
-        IF p_base IS NOT NULL AND v_kv ->> 'lost' IS NULL THEN
+        IF (p_base IS NOT NULL OR p_replay IS NOT NULL) AND v_kv ->> 'lost' IS NULL THEN
             PERFORM FROM log_partitions p WHERE p.id = ANY (v_part) ORDER BY p.id FOR NO KEY UPDATE;
-            IF p_base <> COALESCE((SELECT x.end_offset + 1 FROM log_txns x WHERE x.partition_id = v_part[1]
-                                    ORDER BY x.end_offset DESC LIMIT 1), 0) THEN
+            v_end := COALESCE((SELECT x.end_offset + 1 FROM log_txns x WHERE x.partition_id = v_part[1] ORDER BY x.end_offset DESC LIMIT 1), 0);
+            SELECT x.* INTO r FROM jsonb_to_record(p_replay) AS x(letters bigint[], copies bigint[], searched bigint);
+            PERFORM dead_letters_end_1(r.letters, 'replayed');
+            IF (CASE WHEN p_base <> v_end THEN true
+                     WHEN v_hash IS NOT NULL THEN NOT replay_admit_1(r.letters, v_hash, r.copies, r.searched, v_part[1], v_end) END) THEN
                 v_status := 'moved';
                 RAISE EXCEPTION USING ERRCODE = 'QT001';
             END IF;
@@ -150,7 +163,7 @@ BEGIN
         END IF;
 
         IF cardinality(v_part) > 0 THEN
-            FOR a IN SELECT x.* FROM append_4(
+            FOR a IN SELECT x.* FROM append_5(
                 p_epoch => p_epoch, p_wait => true, p_partition => v_part,
                 p_known => p_known, p_id_hi => p_id_hi, p_id_lo => p_id_lo, p_window => p_window, p_source => p_source,
                 p_verified => p_verified, p_header => p_header, p_data => p_data, p_parts => p_parts,
@@ -216,7 +229,7 @@ BEGIN
     IF v_status IS NULL OR p_repeat AND v_status IN ('duplicate', 'ack', 'kv') THEN
         PERFORM call_end_1(p_call, v_answer);
     ELSIF current_setting('synchronous_standby_names') = '' THEN
-        -- Nothing was written: the commit need not wait for the disk. (As in append_4.)
+        -- Nothing was written: the commit need not wait for the disk. (As in append_5.)
         PERFORM set_config('synchronous_commit', 'off', true);
     END IF;
     RETURN v_answer;

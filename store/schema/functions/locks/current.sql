@@ -54,6 +54,11 @@ CREATE CONSTRAINT TRIGGER cancel_retries_on_delete AFTER DELETE ON share_progres
 CREATE CONSTRAINT TRIGGER cancel_retries_on_reset AFTER UPDATE ON share_progress DEFERRABLE INITIALLY DEFERRED
     FOR EACH ROW WHEN (old.reset_id <> new.reset_id)
     EXECUTE FUNCTION cancel_share_retries();
+CREATE TRIGGER delete_outcomes_on_delete AFTER DELETE ON share_progress
+    FOR EACH ROW EXECUTE FUNCTION delete_reset_outcomes();
+CREATE TRIGGER delete_outcomes_on_move AFTER UPDATE OF reset_id ON share_progress
+    FOR EACH ROW WHEN (new.reset_id <> old.reset_id)
+    EXECUTE FUNCTION delete_reset_outcomes();
 CREATE TRIGGER hold_retention AFTER UPDATE OF reset_id ON share_progress
     FOR EACH ROW WHEN (new.reset_id <> old.reset_id)
     EXECUTE FUNCTION hold_retention();

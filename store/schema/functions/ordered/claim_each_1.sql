@@ -5,7 +5,7 @@
 -- message of its lease. If that delivery does not complete it, the next claim dead-letters
 -- it. So a message is never dead-lettered because a neighbour crashed the consumer.
 --
--- Locks: that of leases_left_1 for at most one queue; cursors; then dead_segments. An existing cursor is skipped
+-- Locks: that of leases_left_2 for at most one queue; cursors; then dead_segments. An existing cursor is skipped
 -- if it is locked, so it may be taken in turn order. A new one may wait, so it needs a higher id than all that
 -- are held. Indexes: the primary keys.
 CREATE FUNCTION claim_each_1(
@@ -46,7 +46,7 @@ BEGIN
         IF v_refusal IS NULL AND k.max_leased > 0 THEN
             IF k.queue_id IS DISTINCT FROM v_limited THEN
                 EXIT WHEN COALESCE(v_limited, v_highest) IS NOT NULL;  -- waiting could deadlock
-                v_left := leases_left_1(k.queue_id, p_group, k.max_leased, p_partitions);
+                v_left := leases_left_2(k.queue_id, p_group, k.max_leased, p_partitions);
                 v_limited := k.queue_id;
             END IF;
             v_refusal := CASE WHEN v_left <= 0 THEN 'limited' END;

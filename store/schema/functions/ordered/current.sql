@@ -43,6 +43,11 @@ CREATE TABLE cursors (
 ) WITH (fillfactor=50);
 -- With the whole key, so that whichever of the two indexes a plan enters finds one row.
 CREATE INDEX cursors_group ON cursors (group_name, partition_id);
+CREATE TRIGGER delete_outcomes_on_delete AFTER DELETE ON cursors
+    FOR EACH ROW EXECUTE FUNCTION delete_reset_outcomes();
+CREATE TRIGGER delete_outcomes_on_move AFTER UPDATE OF metadata ON cursors
+    FOR EACH ROW WHEN (new.next_offset < old.next_offset OR old.acked <> '{}'::bigint[])
+    EXECUTE FUNCTION delete_reset_outcomes();
 CREATE TRIGGER hold_retention AFTER UPDATE OF next_offset ON cursors
     FOR EACH ROW WHEN (new.next_offset < old.next_offset)
     EXECUTE FUNCTION hold_retention();
@@ -62,6 +67,12 @@ CREATE TRIGGER record_new_cursor AFTER INSERT ON cursors
 -- An AFTER trigger does not run for a commit that updates an existing cursor.
 CREATE TRIGGER refuse_other_group_kind AFTER INSERT ON cursors
     FOR EACH ROW EXECUTE FUNCTION refuse_other_group_kind();
+CREATE TRIGGER set_protocol_on_commit AFTER UPDATE OF metadata ON cursors
+    FOR EACH ROW WHEN (new.kafka > old.kafka)
+    EXECUTE FUNCTION set_kafka_protocol();
+CREATE TRIGGER set_protocol_on_first_commit AFTER INSERT ON cursors
+    FOR EACH ROW WHEN (new.kafka)
+    EXECUTE FUNCTION set_kafka_protocol();
 -- hold_retention_for_first_commit takes the retention lock for the same rows.
 CREATE TRIGGER subscribe_kafka_group AFTER INSERT ON cursors
     FOR EACH ROW WHEN (new.kafka)

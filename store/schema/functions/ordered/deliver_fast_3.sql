@@ -6,7 +6,8 @@
 CREATE FUNCTION deliver_fast_3(
     p_call uuid, p_ack_group text[], p_ack_partition bigint[], p_ack_lease uuid[], p_first bigint[], p_last bigint[],
     p_group text[], p_partition bigint[], p_lease uuid[], p_lease_ms bigint[], p_batch integer[], p_bytes bigint[],
-    p_held_base bigint[], p_held_end bigint[], p_held_size integer[]
+    p_held_base bigint[], p_held_end bigint[], p_held_size integer[],
+    p_new integer[]  -- the claims, from 1, that may lack their cursor
 ) RETURNS TABLE (
     acked jsonb, claim integer, lease_ms bigint, next_offset bigint, lease_end bigint, last_stable bigint,
     end_offset bigint, base_offset bigint, created_at timestamptz, max_timestamp bigint,
@@ -16,9 +17,11 @@ LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 BEGIN
-    IF EXISTS (SELECT FROM generate_subscripts(p_partition, 1) i
-                WHERE (SELECT true FROM cursors c WHERE c.partition_id = p_partition[i] AND c.group_name = p_group[i]) IS NULL) THEN
-        PERFORM cursors_create_1(p_group, p_partition, p_lease, p_batch, p_bytes);
+    IF p_new <> '{}' THEN
+        IF EXISTS (SELECT FROM unnest(p_new) i
+                    WHERE (SELECT true FROM cursors c WHERE c.partition_id = p_partition[i] AND c.group_name = p_group[i]) IS NULL) THEN
+            PERFORM cursors_create_1(p_group, p_partition, p_lease, p_batch, p_bytes);
+        END IF;
     END IF;
     IF p_ack_partition <> '{}' THEN
         acked := acks_fast_3(p_call, p_ack_group, p_ack_partition, p_ack_lease, p_first, p_last);

@@ -70,11 +70,7 @@ BEGIN
            ) b ON q.id IS NOT NULL
       LEFT JOIN LATERAL (
             SELECT m.position AS next_start
-              FROM (SELECT min(COALESCE(c.next_offset, (SELECT LEAST(y.start_offset, y.retry_from) FROM share_progress y
-                                                         WHERE y.partition_id = p.id AND y.group_name = r.name
-                                                         ORDER BY y.version DESC LIMIT 1),
-                                        (SELECT first_after_2(p.id, y.created_at) FROM subscriptions y
-                                          WHERE q.delete_completed AND y.queue_id = q.id AND y.group_name = r.name AND y.created_at > '-infinity'), 0)) AS position
+              FROM (SELECT min(c.lowest) AS position
                       FROM (SELECT unnest(q.retention_groups)
                             UNION ALL
                             SELECT y.group_name FROM subscriptions y WHERE q.delete_completed AND y.queue_id = q.id
@@ -82,8 +78,8 @@ BEGIN
                             SELECT y.group_name FROM kafka_groups_1(q.id) y WHERE q.delete_completed AND p.id > y.last_partition
                             UNION ALL
                             SELECT y.group_name FROM cursors y WHERE q.delete_completed AND y.partition_id = p.id) r(name)
-                      LEFT JOIN LATERAL (SELECT y.next_offset FROM cursors y
-                                          WHERE y.partition_id = p.id AND y.group_name = r.name LIMIT 1) c ON true) m
+                     CROSS JOIN LATERAL group_position_1(p.id, r.name, (SELECT y.created_at FROM subscriptions y
+                                                                         WHERE q.delete_completed AND y.queue_id = q.id AND y.group_name = r.name)) c) m
              WHERE f.end_offset IS NOT NULL AND (q.retention_groups <> '{}' OR q.delete_completed) AND q.deletes
             OFFSET 0
            ) d ON true

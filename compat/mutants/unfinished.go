@@ -1,0 +1,25 @@
+package main
+
+// Mutants of the rules for unfinished jobs and protocols, and of the cost beside an open transaction.
+func init() {
+	const consume, model = "./queen/internal/blackbox/consume", "./queen/internal/deliverymodel"
+	add := func(name, pkg, test, file, old, replacement string) {
+		register(mutant{name: "unfinished: " + name, pkg: pkg, test: test, changes: []change{{file, old, replacement}}})
+	}
+	const meaning, protocol = "TestOneMeaningOfUnfinished", "TestOnlyConsumingSets"
+	add("a deleted job frees its id", consume, meaning, "message_finished_2.sql", "RETURN COALESCE(", "RETURN p_offset < p_log_start OR COALESCE(")
+	add("an earlier replay frees its id", consume, meaning, "append_duplicates_3.sql", "IF EXISTS (SELECT FROM unnest(v_latest)", "IF false AND EXISTS (SELECT FROM unnest(v_latest)")
+	add("a replay doubles an id", model, "TestIDsFollowTheModel/jobs", "replay_conflict_1.sql", "     LIMIT 1;", "     LIMIT 0;")
+	add("an appending replay checks without locks", consume, meaning, "transaction_5.sql", "NOT replay_admit_1(", "false AND NOT replay_admit_1(")
+	add("a purged job's delay stays", consume, meaning, "store/schema/0052_job_outcomes.sql", "x.not_before > now()", "false")
+	add("a cancel has no outcome", model, "TestJobCommandsFollow", "job_cancel_2.sql", "IF r.was IN (", "IF false AND r.was IN (")
+	add("a job is searched before the outbox", consume, meaning, "queen/internal/outbox/await.go", "len(rows) == 0", "len(rows) >= 0")
+	add("a mirror's ids count as indexed", "./queen/internal/blackbox/write", "TestMirroredRecordIsFound", "ids_indexed_from_1.sql", "GREATEST(p_txns_start,", "LEAST(p_txns_start,")
+	add("a seek makes an HTTP group", consume, protocol, "group_seek_3.sql", "SET protocol = 'none'", "SET protocol = 'http'")
+	add("a Kafka group holds ids", consume, protocol, "group_positions_2.sql", " AND x.protocol <> 'kafka'", "")
+	add("a pause changes the version", "./store", "TestScanFindsWorkBehind", "basis_version_1.sql", "COALESCE(b.version, b.xmin)", "b.xmin")
+	add("every group gets a checkpoint", consume, "TestLargeQueueKeepsItsState", "queen/internal/delivery/scanner.go", `if key.partition == "" {`, "if true {")
+	add("a scan reads the dead rows", "./store", "TestScanCostsTheSame", "checkpoint_advance_2.sql", "integer := 200;", "integer := 2000000;")
+	add("a limit reads the dead rows", "./store", "TestLimitedJobsCost", "acquired_ranges_1.sql", "SELECT s.start_offset FROM", "SELECT 0 FROM")
+	add("a pop reads a whole scan", "./queen/internal/schedule", "TestPopLeavesALongScan", "queen/internal/schedule/pop.go", "overdue := p.paged", "overdue := false && p.paged")
+}

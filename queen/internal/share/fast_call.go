@@ -1,0 +1,119 @@
+package share
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"queenmq/queen/internal/dbcall"
+	"queenmq/store"
+)
+
+// fastArgs holds the parameters of share_apply_fast_1, whose file describes them.
+type fastArgs struct {
+	Queue       int64
+	Group, Kind string
+	Wait        bool
+
+	Call, Reset                    [][16]byte
+	Partition, First, Last, Latest []int64
+	Epoch, Total, LocksMax         []int32
+
+	Acks              []int32
+	AckMember         []string
+	AckFirst, AckLast []int64
+
+	Wants, Skip, Records []int32
+	Member               []string
+	Session              [][16]byte
+	LockMs               []int64
+	DeadLetter           []bool
+}
+
+// fastRow is a row of its result.
+type fastRow struct {
+	Call                                      int32
+	Refused                                   []int32
+	NextBefore, UnfinishedBefore              int64
+	Paused                                    bool
+	Reset                                     [16]byte
+	Version, Start, Next, Unfinished, Waiting int64
+	Now                                       time.Time
+	Due                                       *time.Time
+	StoredEpoch                               int32
+	LogStart, LogEnd                          int64
+	OpenFrom, LastAbort                       *int64
+}
+
+var shareApplyFast = store.Query[fastArgs, fastRow]("share_apply_fast")
+
+// callFast sets the results of the writes that share_apply_fast_1 serves. All must have a plan.
+func callFast(ctx context.Context, db *store.DB, key groupKey, wait bool, writes []*write) error {
+	args := fastArgs{Queue: key.queue, Group: key.name, Kind: string(key.kind), Wait: wait, Acks: []int32{1}, Wants: []int32{1}}
+	for _, w := range writes {
+		args.add(w)
+	}
+	epoch := db.Incarnation().Epoch
+	rows, err := shareApplyFast(ctx, db, args)
+	if err != nil {
+		return err
+	}
+	for i := range rows {
+		row := &rows[i]
+		w := writes[row.Call-1]
+		w.applied, w.unfinishedBefore = true, row.UnfinishedBefore
+		w.result = row.result(w, args.Acks[row.Call-1])
+		w.result.State = row.state(key.kind, epoch)
+	}
+	return nil
+}
+
+func (a *fastArgs) add(w *write) {
+	for _, ack := range w.plan.acks {
+		a.AckMember, a.AckFirst, a.AckLast = append(a.AckMember, ack.member), append(a.AckFirst, ack.first), append(a.AckLast, ack.last)
+	}
+	var total int32
+	first, last := int64(0), int64(-1)
+	for i, want := range w.call.Wants {
+		first, last = w.call.Proposal.Firsts[0], w.call.Proposal.Lasts[0]
+		records := int32(min(int64(w.plan.records[i]), last-first+1))
+		a.Member, a.Session = append(a.Member, want.Member), append(a.Session, want.Session)
+		a.LockMs, a.DeadLetter = append(a.LockMs, want.LockMs), append(a.DeadLetter, want.DeadLetter)
+		a.Skip, a.Records = append(a.Skip, total), append(a.Records, records)
+		total += records
+	}
+	a.Acks, a.Wants = append(a.Acks, int32(len(a.AckMember)+1)), append(a.Wants, int32(len(a.Member)+1))
+	a.Call, a.Partition = append(a.Call, w.id), append(a.Partition, w.call.Partition)
+	a.Reset, a.Epoch = append(a.Reset, w.call.Reset), append(a.Epoch, w.call.Epoch)
+	a.First, a.Last, a.Latest = append(a.First, first), append(a.Last, last), append(a.Latest, w.plan.latest)
+	a.Total, a.LocksMax = append(a.Total, total), append(a.LocksMax, int32(w.plan.locksMax))
+}
+
+// result returns the result of a write, whose first ack has the position firstAck in the call.
+func (r *fastRow) result(w *write, firstAck int32) store.ShareResult {
+	wants := len(w.call.Wants)
+	out := store.ShareResult{
+		Acked: slices.Repeat([]bool{true}, len(w.call.Acks)), Done: make([]bool, len(w.call.Done)),
+		Grants: make([][]store.ShareGrant, wants), Expiries: make([][]int, wants),
+	}
+	for i := range out.Done {
+		out.Done[i] = !slices.Contains(r.Refused, firstAck+int32(i))
+	}
+	next := r.NextBefore
+	for i, records := range w.plan.records {
+		if n := min(int64(records), r.Next-next); n > 0 {
+			out.Grants[i], out.Expiries[i] = []store.ShareGrant{{First: next, Last: next + n - 1, Deliveries: 1}}, []int{0}
+			next += n
+		}
+	}
+	return out
+}
+
+// state returns the partition's state. epoch is the database epoch that the broker knew before the call.
+func (r *fastRow) state(kind store.GroupKind, epoch int32) store.ShareState {
+	return store.ShareState{
+		Kind: kind, Paused: r.Paused, Reset: r.Reset, Version: r.Version, Start: r.Start, Next: r.Next, Unfinished: r.Unfinished, Waiting: r.Waiting,
+		Now: r.Now, Due: dbcall.TimeOrZero(r.Due), Epoch: min(epoch, r.StoredEpoch), StoredEpoch: r.StoredEpoch,
+		LogStart: r.LogStart, LogEnd: r.LogEnd, OpenFrom: r.OpenFrom, LastAbort: r.LastAbort,
+	}
+}

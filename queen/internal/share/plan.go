@@ -1,0 +1,83 @@
+package share
+
+import (
+	"math"
+	"slices"
+
+	"queenmq/store"
+)
+
+// plan says how the fast path serves a call. Its wants get consecutive records, in order.
+type plan struct {
+	acks     []rangeAck
+	records  []int // per want; the last ones get fewer if the proposal ends
+	locksMax int
+	latest   int64 // the highest offset at which the grants may begin, if another broker was faster
+}
+
+// rangeAck completes one range.
+type rangeAck struct {
+	member      string
+	first, last int64
+}
+
+// planOf returns nil unless the fast path can serve a call with the result of the general function. unfinished is
+// the number of the partition's unfinished records, as last seen.
+func planOf(call *store.ShareCall, unfinished int64) *plan {
+	p := &plan{locksMax: math.MaxInt32}
+	for _, a := range call.Done {
+		p.acks = append(p.acks, rangeAck{a.Lease.String(), a.First, a.Last})
+	}
+	for i := range call.Acks {
+		a := &call.Acks[i]
+		if len(a.Ranges) != 1 || !onlyFinishes(a) {
+			return nil
+		}
+		p.acks = append(p.acks, rangeAck{a.Member, a.Ranges[0][0], a.Ranges[0][1]})
+	}
+	if len(call.Wants) == 0 {
+		return p
+	}
+	proposed := &call.Proposal
+	if len(proposed.Firsts) != 1 || proposed.Producers[0] != store.ShareCommitted {
+		return nil
+	}
+	next, end := proposed.Firsts[0], proposed.Lasts[0]+1
+	p.latest = math.MaxInt64
+	for _, w := range call.Wants {
+		records := w.Records
+		if !w.Exact && next < end {
+			records = int(min(proposed.BatchEnds[batchAt(proposed, min(next+int64(records), end)-1)]+1, end) - next)
+		}
+		granted := min(int64(records), end-next)
+		if w.Records <= 0 || w.DeliveriesMax == 1 || granted > 0 && sizeOf(proposed, next, next+granted-1) > w.Bytes {
+			return nil
+		}
+		if !w.Exact || sizeOf(proposed, proposed.Firsts[0], end-1) > w.Bytes { // other records might not fit
+			p.latest = proposed.Firsts[0]
+		}
+		p.records, p.locksMax, next = append(p.records, records), min(p.locksMax, w.LocksMax), next+granted
+	}
+	for _, a := range p.acks {
+		unfinished -= min(a.last-a.first, unfinished-1) + 1
+	}
+	if unfinished+next-proposed.Firsts[0] > int64(p.locksMax) {
+		return nil
+	}
+	return p
+}
+
+// batchAt returns the index of the batch that has a proposed offset.
+func batchAt(p *store.ShareProposal, offset int64) int {
+	i, _ := slices.BinarySearch(p.BatchEnds, offset)
+	return i
+}
+
+// sizeOf returns the size of the batches that have the proposed offsets first to last.
+func sizeOf(p *store.ShareProposal, first, last int64) int {
+	size := p.BatchTotals[batchAt(p, last)]
+	if i := batchAt(p, first); i > 0 {
+		size -= p.BatchTotals[i-1]
+	}
+	return int(size)
+}

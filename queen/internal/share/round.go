@@ -1,0 +1,106 @@
+package share
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+
+	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
+	"queenmq/store"
+)
+
+// round is one pass of a fetch over its partitions.
+type round struct {
+	*fetch
+	want    store.ShareWant // what is left
+	served  int             // partitions with records or an error
+	limited map[int64]bool  // the queues whose lease limit is reached
+	done    bool
+}
+
+// run tries each partition once, several at a time where it can. Those with a commit in flight come last,
+// because the fetch would have to wait for it.
+func (r *round) run(ctx context.Context) {
+	var order, busy []int
+	for i, p := range r.parts {
+		if p.commits.Idle() {
+			order = append(order, i)
+		} else {
+			busy = append(busy, i)
+		}
+	}
+	order = append(order, busy...)
+	parts := make([]*partition, len(order))
+	for n, i := range order {
+		parts[n] = r.parts[i]
+	}
+	for n := 0; n < len(parts) && !r.done; {
+		var ops []*operation
+		if ctx.Err() == nil && !r.limited[parts[n].group.queue] && parts[n].hasRecords(r.want.LocksMax, r.settings.ShareReadCommitted) {
+			ops = r.svc.acquireMany(ctx, parts[n:], r.request(), fetchPartitionsMax-r.served)
+		}
+		if len(ops) == 0 {
+			ops = []*operation{r.fromOne(ctx, parts[n])}
+		}
+		for _, op := range ops {
+			r.record(order[n], op)
+			n++
+		}
+	}
+}
+
+func (r *round) request() operation {
+	return operation{want: &r.want, committed: r.settings.ShareReadCommitted, carried: r.acks}
+}
+
+// fromOne acquires with the partition's next commit. The partition's own ack is part of that in any case, since it
+// may free the locks.
+func (r *round) fromOne(ctx context.Context, p *partition) *operation {
+	op := r.request()
+	if r.limited[p.group.queue] {
+		return &op
+	}
+	if !p.hasRecords(math.MaxInt, op.committed) {
+		r.acquireInTurn(ctx, p, &op)
+		return &op
+	}
+	own := &carriedAck{}
+	if i := slices.IndexFunc(r.acks, func(a *carriedAck) bool { return a.p == p && !a.sent }); i >= 0 {
+		own = r.acks[i]
+	}
+	op.ack, own.sent = own.ack, true
+	if !p.triesFastPath(true) { // the partition's commits may wait for a lock
+		r.sendAcks(ctx)
+	}
+	r.acquireInTurn(ctx, p, &op)
+	own.ackErr = op.ackErr
+	return &op
+}
+
+// record stores the result of the partition with the index i.
+func (r *round) record(i int, op *operation) {
+	log, state := r.parts[i].view()
+	if op.records == 0 && (state.Gone || log.Queue.Deleted.Load()) {
+		op.err = catalog.UnknownQueueError(queentype.QueueRef{TopicID: log.Queue.Topic})
+	}
+	if errors.Is(op.err, model.ErrLoading) {
+		op.err, r.loading = nil, true
+	}
+	*r.results[i] = queentype.ShareFetched{Err: op.err, Batches: op.batches, Acquired: op.ranges}
+	if op.err == nil && op.records == 0 {
+		if op.limited {
+			r.limited[log.Queue.ID] = true
+		}
+		return
+	}
+	if op.records > 0 {
+		r.grants[i] = &op.granted
+	}
+	r.svc.cfg.ResponseBudget.Adjust(r.Room, 0, op.bytes)
+	r.served++
+	more := op.deductFrom(&r.want)
+	r.done = r.done || !more || r.served >= fetchPartitionsMax || databaseFailed(op.err)
+}

@@ -1,0 +1,64 @@
+-- share_replay_2 gives a dead letter back to its share group or unordered group, with new counts.
+-- The caller has checked that the letter's segment holds the record. It returns:
+--   replayed    also if it was replayed before
+--   gone        the letter was deleted
+--   ordered     no share group or unordered group of that name reads the queue
+--   unfinished  the group has yet to finish that offset, as after a seek
+--   held        replay_admit_1 has found another job. It gets the other parameters, unless p_hash is null
+-- A retry with the same p_call returns the result of the first attempt.
+--
+-- Locks: the call's advisory lock; with p_hash, an advisory lock of the id, and the partition; the subscription (shared);
+-- that of share_lock_1; the letter; with p_hash, those of replay_admit_1.
+-- Indexes: the primary keys.
+CREATE FUNCTION share_replay_2(
+    p_call uuid, p_letter bigint, p_hash uuid DEFAULT NULL, p_copies bigint[] DEFAULT NULL, p_searched bigint DEFAULT NULL
+) RETURNS text
+LANGUAGE plpgsql VOLATILE SECURITY INVOKER
+SET search_path FROM CURRENT
+AS $$
+DECLARE
+    v_result text := call_begin_1(p_call) #>> '{}';
+    v_now    timestamptz;
+    v_kind   text;
+    l        dead_letters;
+    s        share_progress;
+BEGIN
+    IF v_result IS NOT NULL THEN
+        RETURN v_result;
+    END IF;
+    SELECT x.* INTO l FROM dead_letters x WHERE x.id = p_letter;
+    IF p_hash IS NOT NULL THEN
+        PERFORM pg_advisory_xact_lock(hashtextextended(p_hash::text, hashtext(current_schema())::bigint + 4));
+        PERFORM FROM log_partitions p WHERE p.id = l.partition_id FOR NO KEY UPDATE;
+    END IF;
+    SELECT b.kind INTO v_kind FROM subscriptions b WHERE b.queue_id = l.queue_id AND b.group_name = l.group_name FOR KEY SHARE;
+    IF v_kind <> 'ordered' THEN
+        PERFORM share_create_1(l.queue_id, l.partition_id, l.group_name, COALESCE((share_state_2(l.partition_id, l.group_name) ->> 'next')::bigint, 0));
+        s := share_lock_1(l.partition_id, l.group_name);
+        s.next_offset := GREATEST(s.next_offset, (SELECT p.start_offset FROM log_partitions p WHERE p.id = l.partition_id));
+        SELECT x.* INTO l FROM dead_letters x WHERE x.id = p_letter FOR NO KEY UPDATE;
+    END IF;
+    v_result := CASE
+        WHEN l.id IS NULL THEN 'gone'
+        WHEN l.replay IS NOT NULL THEN 'replayed'
+        WHEN s.version IS NULL THEN 'ordered'
+        WHEN l.record_offset >= s.next_offset OR share_unfinished_1(s, l.record_offset) THEN 'unfinished' END;
+    IF v_result IS NULL AND p_hash IS NOT NULL THEN
+        v_result := CASE WHEN NOT replay_admit_1(ARRAY[p_letter], p_hash, p_copies, p_searched, l.partition_id, l.record_offset) THEN 'held' END;
+    END IF;
+    IF v_result IS NULL THEN
+        v_result := 'replayed';
+        v_now := clock_timestamp();
+        UPDATE dead_letters x SET replay = 'pending' WHERE x.id = p_letter;
+        INSERT INTO share_retries (partition_id, group_name, record_offset, due_at, deliveries, failures, dead_segment)
+        VALUES (l.partition_id, l.group_name, l.record_offset, v_now, 0, CASE WHEN v_kind = 'unordered' THEN 0 END, l.segment_end);
+        s.replayed := true;
+        s.retries := s.retries + 1;
+        s.retry_at := LEAST(s.retry_at, v_now);
+        s.retry_from := LEAST(s.retry_from, l.record_offset);
+        PERFORM share_save_1(share_retries_save_1(s));
+    END IF;
+    PERFORM call_end_1(p_call, to_jsonb(v_result));
+    RETURN v_result;
+END
+$$;
