@@ -78,8 +78,15 @@ func TestScanCostsTheSameUnderAnOpenSnapshot(t *testing.T) {
 	c.exec(writeEntrySQL, []int64{p[4*perRound], p[0]}) // these stay unfinished
 	scan := func() int {
 		return c.pagesOf(store.Statement("unfinished_scan"), store.Bind("unfinished_scan", store.NamedArgs{
-			{"queues", []int64{queue}}, {"groups", []string{"g"}}, {"names", []string{""}}, {"positions", []string{""}}, {"due_ats", []string{"epoch"}},
-			{"due_partitions", []int64{0}}, {"scan_froms", []int32{0}}, {"limit", 1000}, {"horizon", "1s"},
+			{"queues", []int64{queue}},
+			{"groups", []string{"g"}},
+			{"names", []string{""}},
+			{"positions", []string{""}},
+			{"due_ats", []string{"epoch"}},
+			{"due_partitions", []int64{0}},
+			{"scan_froms", []int32{0}},
+			{"limit", 1000},
+			{"horizon", "1s"},
 		})...)
 	}
 	c.wantLevel(func(round int) {
