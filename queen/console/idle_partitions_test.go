@@ -44,7 +44,7 @@ func TestPagesSkipDeletedPartitions(t *testing.T) {
 		v.get(page.path, pairs...).want(200, "order-070", "order-119", "of 60").lacks("order-120")
 		v.get(page.path, append(pairs, "page", 2)...).want(200, "order-120", "order-129").lacks("order-119")
 	}
-	newer := v.get("/topic", "topic", "orders").want(200, "60 partitions", "value-070").all(`data-newer="([^"]+)"`)[0]
+	newer := v.get("/topic", "topic", "orders").want(200, "60 partitions", "value-129").all(`data-newer="([^"]+)"`)[0]
 	v.get("/topic", "topic", "orders", "q", "absent").want(200, "of 60 partitions")
 	s.push(enginetest.Msg("orders", "order-119", "later", `"later"`))
 	v.do(http.MethodGet, newer, "").want(200, "later").lacks("value-")

@@ -3,6 +3,7 @@ package deliverymodel_test
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 )
@@ -98,10 +99,21 @@ func (q *queue) replayConflicts(g *group, dead place) bool {
 	return slices.ContainsFunc(others, func(at place) bool { return at != dead && q.unfinishedIn(g, at) })
 }
 
-// noteReplay records that a job stands for an id in a group, which may be nil.
+// replayed reports whether a message is known to have been replayed to a group.
+func (q *queue) replayed(at place) bool {
+	return slices.ContainsFunc(sorted(q.groups), func(g *group) bool { return g.replays[at] == at.message().id })
+}
+
+// noteReplay records that a job stands for an id in a group, which may be nil. The id's finished replays are forgotten.
 func (q *queue) noteReplay(g *group, at place, id string) {
 	if g == nil || !q.uniqueJobs() {
 		return
+	}
+	for _, other := range q.groups {
+		maps.DeleteFunc(other.replays, func(earlier place, of string) bool {
+			justAppended := earlier == at && at.message().id != id
+			return of == id && (earlier.p == at.p || q.wide()) && !justAppended && !q.unfinishedIn(other, earlier)
+		})
 	}
 	if g.replays == nil {
 		g.replays = map[place]string{}
@@ -110,7 +122,6 @@ func (q *queue) noteReplay(g *group, at place, id string) {
 	if at.message().id != id {
 		return
 	}
-	at.message().replayed = true
 	if _, ok := q.shared[id]; !ok && q.wide() {
 		q.shared[id] = at
 	}
@@ -129,7 +140,7 @@ func (q *queue) ownOriginals(p *partition, id string) []place {
 	copies := p.copiesOf(id)
 	if q.options.DedupUntilCompleted && len(copies) > 0 {
 		latest := copies[len(copies)-1]
-		copies = slices.DeleteFunc(copies, func(at place) bool { return at != latest && !at.message().replayed })
+		copies = slices.DeleteFunc(copies, func(at place) bool { return at != latest && !q.replayed(at) })
 	}
 	return slices.DeleteFunc(copies, func(at place) bool { return !q.counts(at) })
 }
@@ -142,7 +153,7 @@ func (q *queue) sharedOriginal(id string) (place, bool) {
 	}
 	all := []place{latest}
 	for _, p := range sorted(q.partitions) {
-		all = append(all, slices.DeleteFunc(p.copiesOf(id), func(at place) bool { return !at.message().replayed })...)
+		all = append(all, slices.DeleteFunc(p.copiesOf(id), func(at place) bool { return !q.replayed(at) })...)
 	}
 	all = slices.DeleteFunc(all, func(at place) bool { return !q.counts(at) })
 	if len(all) == 0 {
@@ -238,7 +249,7 @@ func (q *queue) find(id string) (matches []match) {
 		if copies := p.copiesOf(id); len(copies) > 0 {
 			at := copies[len(copies)-1]
 			for _, other := range copies {
-				if q.options.DedupUntilCompleted && other.message().replayed && !q.finished(other) {
+				if q.options.DedupUntilCompleted && q.replayed(other) && !q.finished(other) {
 					at = other
 				}
 			}

@@ -56,7 +56,7 @@ type message struct {
 	txn            *transaction  // nil unless a Kafka transaction wrote it
 	compacted      bool
 	firstID        string // set if a replay has appended it
-	replayed       bool   // to a group, under dedupUntil=completed
+
 }
 
 // group is a group in one queue.

@@ -200,7 +200,7 @@ func TestFindIDReturnsWhatItFoundBeforeTheDeadline(t *testing.T) {
 		e.Push(t.Context(), []queen.Message{enginetest.Msg("q", n, "x", "1")})
 	}
 	query := queen.IDQuery{Queue: "q", ID: []byte("x")}
-	if got, err := e.FindID(&lateContext{Context: t.Context()}, query); err != nil || len(got.Matches) != 1 || got.Complete || !got.TimedOut {
+	if got, err := e.Reader.FindID(&lateContext{Context: t.Context()}, query); err != nil || len(got.Matches) != 1 || got.Complete || !got.TimedOut {
 		t.Errorf("late: %+v, %v", got, err)
 	}
 	enginetest.Query[int](t, db, `WITH gap AS (DELETE FROM log_partitions WHERE number BETWEEN 200 AND 550) SELECT 1`)
