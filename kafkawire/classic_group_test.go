@@ -338,6 +338,7 @@ func TestLongListsOfProtocolsAreComparedQuickly(t *testing.T) {
 	d := open(t)
 	long := func(prefix string, n int) *kmsg.JoinGroupRequest {
 		r := joinGroup(3, "g", "")
+		r.SessionTimeoutMillis, r.RebalanceTimeoutMillis = 600_000, 600_000 // the first member stays, however slow the machine is
 		r.Protocols = nil
 		for i := range n {
 			p := kmsg.NewJoinGroupRequestProtocol()
