@@ -194,14 +194,19 @@ func TestUpgradeUnderLoadWithAPartitionPerOrder(t *testing.T) {
 	newLoad.stop(t)
 	passed("20 orders at the new broker")
 
-	poll.Within(10*time.Minute).Until(t, "the checkpoints to pass the old partitions", func() bool {
-		return db.column(t, `SELECT count(*)::text FROM group_checkpoints WHERE scan_from IS NULL`)[0] == "2"
-	})
-	passed("the first checkpoints")
+	awaitCheckpoints := func(want string) {
+		t.Helper()
+		poll.Within(10*time.Minute).Until(t, "the checkpoints to pass the old partitions", func() bool {
+			return db.column(t, `SELECT count(*)::text FROM group_checkpoints WHERE scan_from IS NULL`)[0] == want
+		})
+	}
+	awaitCheckpoints("1") // the resting group gets its own when it pops
+	passed("the first checkpoint")
 	check(t, o.push(t.Context(), current, orderName(partitions-50), "shipped"))
 	left := len(o.pending)
 	o.drain(t, current)
 	passed(fmt.Sprint("the last ", left, " deliveries"))
+	awaitCheckpoints("2")
 	for _, partition := range []string{orderName(partitions - 1), "old-0", "new-0"} {
 		equal(t, "a repeated push to "+partition, at(current.call(t, "POST /api/v1/push", orderBody(partition, "created")), 0, "status"), "duplicate")
 	}
