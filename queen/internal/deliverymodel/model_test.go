@@ -56,7 +56,6 @@ type message struct {
 	txn            *transaction  // nil unless a Kafka transaction wrote it
 	compacted      bool
 	firstID        string // set if a replay has appended it
-
 }
 
 // group is a group in one queue.
