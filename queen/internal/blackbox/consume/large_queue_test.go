@@ -152,7 +152,9 @@ func TestLargeQueueKeepsItsStateLevel(t *testing.T) {
 	l := enginetest.OpenStoredLog(t, storetest.Isolated(t))
 	l.Lag.SetLargeFrom(1001)
 	pushOrders(t, l.Broker, 0, orders, queen.Queued)
-	enginetest.PopBatch(t, l.Broker, queen.PopRequest{Queue: "orders", Partition: "order-7", Group: "named", AutoAck: true})
+	for range 2 { // the empty pop makes the broker scan for the group
+		l.Must(enginetest.ErrorOf(l.Pop(t.Context(), queen.PopRequest{Queue: "orders", Partition: "order-7", Group: "named", AutoAck: true})))
+	}
 	l.Want(len(drainOrders(t, l.Broker, true)), orders)
 	poll.Until(t, "the checkpoint has ruled out all partitions", func() bool {
 		return l.Count(`group_checkpoints WHERE scan_from IS NULL`) > 0 && l.Count(`unfinished_partitions WHERE group_name = 'g'`) == 0
