@@ -332,9 +332,11 @@ func TestAssignmentsShareTheByteLimit(t *testing.T) {
 	})
 }
 
-// A quadratic comparison of these lists would block the group for minutes.
+// A quadratic comparison of these lists would block the group for minutes. The test runs alone, because
+// the race detector and parallel tests together make the linear one a hundred times slower.
+//
+//tier:norace
 func TestLongListsOfProtocolsAreComparedQuickly(t *testing.T) {
-	t.Parallel()
 	d := open(t)
 	long := func(prefix string, n int) *kmsg.JoinGroupRequest {
 		r := joinGroup(3, "g", "")
