@@ -12,6 +12,7 @@ produce              Produce throughput against raw PostgreSQL inserts          
 kafka                Queen against Apache Kafka                                        ARGS='--rounds 10 --loads produce --sizes 1024'
 singles              The same, for records written one at a time                       RECORDS=60000
 river                Single pushes, pops and commits, against River and Kafka          AGAINST=COMMIT compares with that instead; ARGS='-rows workers'
+brokers              Three brokers against one                                         ARGS='-rows Ordered'
 report               All figures of docs/performance.md, and writes its tables         ARGS='-tables small'; NISSHI=1 builds that peer first
 go                   A package's Go benchmarks                                         PKG=./dedup BENCH=Append; AGAINST=COMMIT COUNT=10 compares
 outbox               Publishing from SQL                                               BENCH='throughput|latency|backlog|snapshot' OUTBOX_TIME=3s OUTBOX_ROWS=1000000
@@ -88,6 +89,7 @@ river)
 	fi
 	report -tables '^small$' "$@"
 	;;
+brokers) report -tables '^brokers$' -rounds 6 "$@" ;;
 report)
 	.ci/need kcat openssl
 	# nisshi needs cargo with Rust 1.96 or newer.

@@ -52,6 +52,7 @@ type comparison struct {
 	light   bool // the load writes little, so the sides alternate quickly and without checkpoints
 	records int  // per counted operation; 0 means 1
 	chart   bool // show it in the chart
+	cpu     bool // report the servers' CPU time instead of the peak RSS
 }
 
 // lightTurn is shorter than the disk's slow phases, so that they affect both sides of a pair.
@@ -60,7 +61,8 @@ const lightTurn = 100 * time.Millisecond
 // result is a measured comparison.
 type result struct {
 	bench.Outcome
-	peakRSS int64 // of the broker, in bytes; 0 if unknown
+	peakRSS int64      // of the broker, in bytes; 0 if unknown
+	cpu     [2]cpuCost // of Queen and the peer, with comparison.cpu
 }
 
 // compare starts the servers, runs the rounds and stops the servers.
@@ -95,8 +97,12 @@ func (l *lab) compare(ctx context.Context, c comparison, delayed bool) (r result
 	if err := l.db.Settle(ctx); err != nil {
 		return r, err
 	}
-	r.Outcome, err = bench.Run(ctx, plan, c.load(l, queen), c.other(l, other))
-	r.peakRSS = peakRSS(queen.process.PID())
+	a, b := c.load(l, queen), c.other(l, other)
+	if c.cpu {
+		a, b = withCPU{a, queen, &r.cpu[0]}, withCPU{b, other, &r.cpu[1]}
+	}
+	r.Outcome, err = bench.Run(ctx, plan, a, b)
+	r.peakRSS = peakRSS(queen.brokers[0].PID())
 	return r, err
 }
 

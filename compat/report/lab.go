@@ -136,11 +136,12 @@ func (l *lab) newDatabase(ctx context.Context, delayed bool) (string, error) {
 
 // target is a running server. Fields that it has no use for are empty.
 type target struct {
-	kafka, http string // host:port
-	database    string // URL
-	process     *broker.Process
-	login       *login.Config // nil for open listeners
-	carriesAcks bool          // its pops accept acks
+	kafka, http string            // host:port
+	database    string            // URL
+	brokers     []*broker.Process // the first has the addresses above
+	config      broker.Config     // of each broker, apart from its directory
+	login       *login.Config     // nil for open listeners
+	carriesAcks bool              // its pops accept acks
 }
 
 // startBroker runs a Queen binary on a new database.
@@ -149,16 +150,11 @@ func (l *lab) startBroker(ctx context.Context, binary string, delayed bool, args
 	if err != nil {
 		return t, err
 	}
-	dir, err := l.tempDir()
-	if err != nil {
+	t.config = broker.Config{Binary: binary, DatabaseURL: t.database, Args: args}
+	if err := l.addBroker(ctx, &t); err != nil {
 		return t, err
 	}
-	p, err := broker.Start(ctx, broker.Config{Binary: binary, DataDir: dir, DatabaseURL: t.database, Args: args})
-	if err != nil {
-		return t, err
-	}
-	l.onClose(p.Kill)
-	t.kafka, t.http, t.process = p.Kafka, p.HTTP, p
+	t.kafka, t.http = t.brokers[0].Kafka, t.brokers[0].HTTP
 	t.carriesAcks = true
 	if binary == l.base {
 		t.carriesAcks, err = carriesAcks(ctx, t.http)

@@ -4,56 +4,122 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/google/uuid"
 
 	"queenmq/cmd/queen/bench"
 	"queenmq/queen/api"
 	"queenmq/queen/client"
 )
 
-// liveWorkers is a load of n producers that push single jobs, and n workers that take one at a time and carry its ack.
-func liveWorkers(n, partitions int, ordered bool) load {
-	return func(l *lab, t target) bench.Side {
-		return &liveWork{Push: newPush(l, t, n, 1, partitions), ordered: ordered}
-	}
+const (
+	liveClients = 32
+	// liveLead is how many requests the producers of a paced load may be ahead of the workers.
+	liveLead = 256
+)
+
+// liveWorkers is a load of 32 producers beside 32 workers. By default they handle single jobs in one queue, and
+// each pop carries the previous acks.
+type liveWorkers struct {
+	partitions    int // 0 gives each job its own
+	batch, queues int
+	ordered       bool
+	separateAcks  bool
+	paced         bool // no backlog grows, so that each job costs one push
+}
+
+func (o liveWorkers) load(l *lab, t target) bench.Side {
+	o.batch, o.queues = max(o.batch, 1), max(o.queues, 1)
+	return &liveWork{liveWorkers: o, target: t, prefix: l.name(), backlog: make([]atomic.Int64, o.queues)}
 }
 
 // liveWork is the side of liveWorkers. A job counts once its completion is committed.
 type liveWork struct {
-	*bench.Push
-	ordered bool
+	liveWorkers
+	target    target
+	prefix    string
+	backlog   []atomic.Int64 // by queue
+	transport http.Transport
+	broker    *client.Client
 }
 
-func (w *liveWork) Name() string {
-	return fmt.Sprintf("workers beside producers, ordered=%t", w.ordered)
+func (w *liveWork) Name() string { return fmt.Sprintf("workers beside producers, %+v", w.liveWorkers) }
+
+func (*liveWork) Clients() int { return liveClients }
+
+func (w *liveWork) queue(n int) string { return fmt.Sprint(w.prefix, "-", n) }
+
+func (w *liveWork) Prepare(context.Context) (err error) {
+	w.transport.MaxIdleConnsPerHost, w.transport.TLSClientConfig = 2*liveClients, w.target.login.TLSConfig()
+	cfg := client.Config{URL: "http://" + w.target.http, Transport: w.target.inTurn(&w.transport)}
+	if l := w.target.login; l != nil {
+		cfg.TLS, cfg.User, cfg.Password = l.TLS, l.User, l.Password
+	}
+	w.broker, err = client.New(cfg)
+	return err
+}
+
+func (*liveWork) Verify(context.Context) (bench.Verified, error) {
+	return bench.Verified{}, errors.ErrUnsupported
+}
+
+func (w *liveWork) Close(context.Context) error {
+	w.transport.CloseIdleConnections()
+	return nil
 }
 
 func (w *liveWork) Round(ctx context.Context, t bench.Times, m *bench.Meter) error {
-	transport := &http.Transport{MaxIdleConnsPerHost: w.Connections}
-	defer transport.CloseIdleConnections()
-	c, err := client.New(client.Config{URL: "http://" + w.Addr, Transport: transport})
-	if err != nil {
-		return err
-	}
-	end, errs := m.Begin(time.Now(), t), make([]error, w.Connections+1)
+	end, errs := m.Begin(time.Now(), t), make([]error, 2*liveClients)
 	var clients sync.WaitGroup
-	clients.Go(func() { errs[w.Connections] = w.Push.Round(ctx, t, bench.NewMeter(w.Connections)) })
-	for i := range w.Connections {
-		clients.Go(func() { errs[i] = w.work(ctx, c, m.Shard(i), end) })
+	for i := range liveClients {
+		clients.Go(func() { errs[2*i] = w.produce(ctx, i%w.queues, end) })
+		clients.Go(func() { errs[2*i+1] = w.work(ctx, i%w.queues, m.Shard(i), end) })
 	}
 	clients.Wait()
 	return errors.Join(errs...)
 }
 
-func (w *liveWork) work(ctx context.Context, c *client.Client, shard *bench.Shard, end time.Time) error {
-	query := url.Values{"consumerGroup": {"live"}, "ordered": {strconv.FormatBool(w.ordered)}, "batch": {"1"}, "wait": {"true"}, "timeout": {"100"}}
+func (w *liveWork) produce(ctx context.Context, queue int, end time.Time) error {
+	items, value := make([][]byte, w.batch), strings.Repeat("x", jobBytes-2)
+	for time.Now().Before(end) {
+		if w.paced && w.backlog[queue].Load() >= int64(liveLead*w.batch/w.queues) {
+			time.Sleep(10 * time.Millisecond)
+			continue
+		}
+		partition := rand.Int()
+		if w.partitions > 0 {
+			partition %= w.partitions
+		}
+		for i := range items {
+			items[i] = fmt.Appendf(items[i][:0], `{"queue":"%s","partition":"p%d","transactionId":"%s","payload":"%s"}`, w.queue(queue), partition, uuid.New(), value)
+		}
+		if _, err := w.broker.Push(ctx, items...); err != nil {
+			return err
+		}
+		w.backlog[queue].Add(int64(w.batch))
+	}
+	return nil
+}
+
+func (w *liveWork) work(ctx context.Context, queue int, shard *bench.Shard, end time.Time) error {
+	query := url.Values{"ordered": {strconv.FormatBool(w.ordered)}, "batch": {strconv.Itoa(w.batch)}, "wait": {"true"}, "timeout": {"100"}}
 	var acks []api.Ack
-	for asked := time.Now(); asked.Before(end); asked = time.Now() {
-		batch, err := c.AckAndPop(ctx, w.Queue, "", query, acks...)
+	for asked := time.Now(); asked.Before(end) || len(acks) > 0; asked = time.Now() {
+		var batch api.Batch
+		var err error
+		if len(acks) > 0 && (w.separateAcks || !asked.Before(end)) {
+			batch.Acknowledgments, err = w.broker.Ack(ctx, acks...)
+		} else {
+			batch, err = w.broker.AckAndPop(ctx, w.queue(queue), "", query, acks...)
+		}
 		if err != nil {
 			return err
 		}
@@ -61,16 +127,13 @@ func (w *liveWork) work(ctx context.Context, c *client.Client, shard *bench.Shar
 			if !result.Success {
 				return fmt.Errorf("an ack was refused: %+v", result)
 			}
-			shard.Answered(asked, time.Now(), 1, w.Payload.Size())
 		}
+		shard.Answered(asked, time.Now(), len(acks), len(acks)*jobBytes)
+		w.backlog[queue].Add(-int64(len(batch.Messages)))
 		acks = acks[:0]
 		for i := range batch.Messages {
 			acks = append(acks, batch.Messages[i].Ack("completed"))
 		}
 	}
-	if len(acks) == 0 {
-		return nil
-	}
-	_, err := c.Ack(ctx, acks...)
-	return err
+	return nil
 }

@@ -45,6 +45,8 @@ func formatTable(t table, rows []row, figures []figure) string {
 	var b strings.Builder
 	if len(rows) > 0 && t.delayed {
 		b.WriteString("| Load | Queen | Against | Ratio | With 1 ms more | Peak RSS |\n|---|---:|---|---:|---:|---:|\n")
+	} else if len(rows) > 0 && rows[0].cpu {
+		b.WriteString("| Load | Queen | Against | Ratio | PostgreSQL's CPU, ratio | Brokers' CPU, ratio |\n|---|---:|---|---:|---:|---:|\n")
 	} else if len(rows) > 0 {
 		b.WriteString("| Load | Queen | Against | Ratio | Peak RSS |\n|---|---:|---|---:|---:|\n")
 	}
@@ -57,7 +59,13 @@ func formatTable(t table, rows []row, figures []figure) string {
 			if r.delayed != nil {
 				cells = append(cells, m.format(r.delayed))
 			}
-			fmt.Fprintf(&b, "| %s | %d MB |\n", strings.Join(cells, " | "), r.result.peakRSS/1e6)
+			if r.cpu {
+				own, other, rounds := r.result.cpu[0], r.result.cpu[1], len(r.result.A.Rounds)
+				cells = append(cells, cpuCell(own.database, other.database, rounds, r.records), cpuCell(own.brokers, other.brokers, rounds, r.records))
+			} else {
+				cells = append(cells, fmt.Sprintf("%d MB", r.result.peakRSS/1e6))
+			}
+			fmt.Fprintf(&b, "| %s |\n", strings.Join(cells, " | "))
 		}
 	}
 	if len(figures) > 0 {

@@ -22,6 +22,7 @@ func tables() []table {
 	return []table{
 		{name: "small", comparisons: smallOperations(), delayed: true},
 		{name: "clients", comparisons: moreClients()},
+		{name: "brokers", comparisons: threeBrokers()},
 		{name: "kafka", comparisons: againstKafka()},
 		{name: "nisshi", comparisons: againstNisshi(), needs: nisshiBinary},
 		{name: "objects", comparisons: objectStorage()},
@@ -105,7 +106,7 @@ func shareGroups() []comparison {
 	return []comparison{
 		{name: "8 share consumers, 100 records per fetch", load: shareConsume(8, 1), against: kafkaPeer},
 		{name: "32 share consumers, 64 partitions", load: shareConsume(32, 64), against: kafkaPeer},
-		{name: "32 unordered workers beside 32 producers, 64 partitions", load: liveWorkers(32, 64, false), against: peer{name: "An ordered group"}, other: liveWorkers(32, 64, true)},
+		{name: "32 unordered workers beside 32 producers, 64 partitions", load: liveWorkers{partitions: 64}.load, against: peer{name: "An ordered group"}, other: liveWorkers{partitions: 64, ordered: true}.load},
 		{name: fmt.Sprint("8 unordered workers, jobs of ", slowJob.Milliseconds(), " ms"), load: slowJobs(8), against: peer{name: "1 worker"}, other: slowJobs(1)},
 	}
 }
