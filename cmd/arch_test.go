@@ -28,9 +28,9 @@ type goPackage struct {
 var imports = map[string][]string{
 	"cmd":             {"*"},
 	"kafkawire":       {"queen", "queen/admin", "queen/parse", "queen/access"},
-	"queen/broker":    {"queen", "queen/parse", "queen/parse/tlsfile", "queen/access", "queen/access/token", "queen/httpapi", "queen/console", "queen/schemaregistry", "queen/internal/delay", "queen/internal/proxy", "kafkawire", "store", "store/datadir", "store/fileowner", "store/objects", "store/pgurl"},
-	"queen/httpapi":   {"queen", "queen/admin", "queen/api", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/budget", "queen/internal/model", "queen/internal/private", "queen/internal/progress", "queen/internal/proxy", "queen/internal/queueopt"},
-	"queen/console":   {"queen", "queen/admin", "queen/schemaregistry", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/model", "queen/internal/private", "queen/internal/progress", "queen/internal/proxy", "queen/internal/queueopt"},
+	"queen/broker":    {"queen", "queen/parse", "queen/parse/tlsfile", "queen/access", "queen/access/token", "queen/httpapi", "queen/console", "queen/schemaregistry", "queen/internal/cluster", "queen/internal/delay", "queen/internal/forward", "queen/internal/proxy", "kafkawire", "store", "store/datadir", "store/fileowner", "store/objects", "store/pgurl"},
+	"queen/httpapi":   {"queen", "queen/admin", "queen/api", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/budget", "queen/internal/cluster", "queen/internal/model", "queen/internal/private", "queen/internal/progress", "queen/internal/proxy", "queen/internal/queueopt"},
+	"queen/console":   {"queen", "queen/admin", "queen/schemaregistry", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/cluster", "queen/internal/model", "queen/internal/private", "queen/internal/progress", "queen/internal/proxy", "queen/internal/queueopt"},
 	"queen/admin":     {"queen", "queen/parse", "queen/access", "queen/internal/message", "queen/internal/model", "queen/internal/queueopt"},
 	"queen/access":    {"queen/access", "queen/access/token", "queen/parse", "queen/internal/dbcall", "queen/internal/delay", "queen/internal/model", "queen/internal/throttle", "store"},
 	"queen":           {"queen/queentype", "store", "store/objects", "dedup"},
@@ -78,7 +78,7 @@ var imports = map[string][]string{
 var layers = map[string][][]string{
 	"queen": {
 		{"deliverymodel", "blackbox/write", "blackbox/storage", "blackbox/consume"},
-		{"jobs"},
+		{"jobs", "forward"},
 		{"checkpoint", "maintenance", "merge", "monitor", "deadletter"},
 		{"httptxn", "kafkatxn"},
 		{"timer", "kv", "outbox", "mirror"},
@@ -94,7 +94,7 @@ var layers = map[string][][]string{
 		{"record"},
 		{"dbcall", "message", "queueopt"},
 		{"private"}, // this row and the next are below queen/queentype
-		{"budget", "delay", "groupcommit", "model", "progress", "proxy", "schedule", "throttle"},
+		{"budget", "delay", "groupcommit", "model", "peerlink", "progress", "proxy", "schedule", "throttle"},
 	},
 	"queen/broker": {
 		{"listenaddr", "tlsreload"},

@@ -95,6 +95,8 @@ type conn struct {
 	throttledUntil atomic.Pointer[time.Time]
 	librdkafka     atomic.Bool // the client has named that library, or a binding of it, in ApiVersions
 
+	serveOther func(context.Context, net.Conn) // set if a broker has chosen one of Config.PeerProtocols
+
 	// ctx ends when the client disconnects or the server stops. It cancels waits, but not
 	// started appends.
 	ctx    context.Context
@@ -162,6 +164,10 @@ func (c *conn) serve() {
 	if err := c.negotiate(); err != nil {
 		c.cancel(err)
 		_ = c.nc.Close()
+		return
+	}
+	if c.serveOther != nil {
+		c.handOver()
 		return
 	}
 

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"io"
 	"net"
-	"slices"
 	"syscall"
 	"time"
 
@@ -80,7 +79,10 @@ func (c *conn) startTLS(transport net.Conn) error {
 	}
 	c.nc, c.in = tc, bufio.NewReaderSize(tc, readBufferBytes)
 	state := tc.ConnectionState()
-	c.verifiedPeer = state.NegotiatedProtocol == peer.Protocol
+	c.verifiedPeer = state.NegotiatedProtocol != "" // see tlsConfig
+	if c.verifiedPeer {
+		c.serveOther = c.srv.cfg.PeerProtocols[state.NegotiatedProtocol]
+	}
 	if c.verifiedPeer || c.listener.SASL {
 		return nil
 	}
@@ -97,8 +99,12 @@ func (c *conn) startTLS(transport net.Conn) error {
 
 // tlsConfig chooses between the configuration for brokers and the listener's.
 func (c *conn) tlsConfig(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-	if key := c.srv.cfg.Peer; key != nil && slices.Contains(hello.SupportedProtos, peer.Protocol) {
-		return key.TLSConfig(c.awaitLivePeer), c.readDeadline(access.LoginTimeout)
+	for _, protocol := range hello.SupportedProtos {
+		if key := c.srv.cfg.Peer; key != nil && (protocol == peer.Protocol || c.srv.cfg.PeerProtocols[protocol] != nil) {
+			cfg := key.TLSConfig(c.awaitLivePeer)
+			cfg.NextProtos = []string{protocol}
+			return cfg, c.readDeadline(access.LoginTimeout)
+		}
 	}
 	cfg := c.listener.TLS
 	if cfg == nil {
@@ -112,7 +118,7 @@ func (c *conn) tlsConfig(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		cfg = cmp.Or(current, cfg)
 	}
 	cfg = cfg.Clone()
-	cfg.NextProtos = nil              // so only a verified broker can negotiate peer.Protocol
+	cfg.NextProtos = nil              // so only a verified broker can negotiate a protocol
 	cfg.SessionTicketsDisabled = true // every connection is checked against the current CAs
 	if !c.listener.SASL && !c.listener.Restricted {
 		if cfg.ClientCAs == nil { // crypto/tls would trust every public CA

@@ -62,6 +62,15 @@ func (c *conn) awaitLivePeer(fingerprint string) bool {
 	return true
 }
 
+// handOver gives a verified broker's connection to the protocol that it has chosen.
+func (c *conn) handOver() {
+	c.endLogin()
+	_ = c.socket.SetDeadline(time.Time{}) // fails only on a closed connection, as the first read will
+	c.serveOther(c.ctx, c.nc)
+	c.cancel(errDisconnected)
+	_ = c.socket.Close()
+}
+
 // canAuthenticate reports whether this broker and b both have keys.
 func (s *Server) canAuthenticate(b queen.Broker) bool { return s.cfg.Peer != nil && peerKey(b) != "" }
 

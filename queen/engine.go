@@ -14,6 +14,7 @@ import (
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/deadletter"
 	"queenmq/queen/internal/delivery"
+	"queenmq/queen/internal/forward"
 	"queenmq/queen/internal/groupconfig"
 	"queenmq/queen/internal/hints"
 	"queenmq/queen/internal/httptxn"
@@ -74,6 +75,7 @@ type Engine struct {
 	compactor      *maintenance.Compactor
 	merger         *merge.Merger
 	objects        *objectstore.Service // nil without an object store
+	forwarding
 
 	epochMu sync.Mutex
 	epoch   int32 // guarded by epochMu: the database epoch that the caches belong to
@@ -85,6 +87,8 @@ type Engine struct {
 	cancel context.CancelCauseFunc
 	wg     sync.WaitGroup
 }
+
+type forwarding = forward.Holder
 
 // Close flushes accepted writes until ctx ends, then stops the engine. Stop the
 // listeners first.

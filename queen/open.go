@@ -12,6 +12,7 @@ import (
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/deadletter"
 	"queenmq/queen/internal/delivery"
+	"queenmq/queen/internal/forward"
 	"queenmq/queen/internal/groupconfig"
 	"queenmq/queen/internal/hints"
 	"queenmq/queen/internal/httptxn"
@@ -175,6 +176,10 @@ func (e *Engine) buildServices(cfg Config) {
 		DB: cfg.DB, Retrier: e.retrier, Catalog: e.catalog, Reader: e.reader, Responses: e.responseBudget, Shares: e.shares, DeadLetters: e.dlq,
 		Outbox: e.outbox, OnChange: e.jobChanged, OnResume: e.groupResumed,
 	})
+	e.forwarding = forward.Hold(forward.New(forward.Config{
+		Local: e, Log: cfg.Log, Registry: cfg.Registry, Brokers: e.brokers, Catalog: e.catalog, Responses: e.responseBudget,
+		Stopping: e.stopping, QueueOfPartition: e.QueueOfPartition, CheckObjectStore: e.checkObjectStore,
+	}))
 }
 
 // buildMaintenance creates the services that delete and rewrite stored data.

@@ -16,6 +16,10 @@ type Endpoints struct {
 	PeerKey string
 	// HTTPNeedsLogin means that the broker has no HTTP listener without login.
 	HTTPNeedsLogin bool
+	// Forwarding names the protocol by which the broker serves the HTTP requests of others. It is empty if there is none.
+	Forwarding string
+	// Unreachable holds the ids of the brokers to which it cannot forward. Registering does not store it.
+	Unreachable []int32
 }
 
 // Address is an advertised address.
@@ -28,9 +32,11 @@ type Address struct {
 // on the row type of that table. Every release replaces the whole array when it
 // registers, so a broker never inherits the key of an earlier holder of its id.
 const (
-	peerKeyEntry   = "peer_key=" // followed by the fingerprint
-	listenerEntry  = "listener=" // followed by NAME=HOST:PORT
-	httpLoginEntry = "http_login=required"
+	peerKeyEntry     = "peer_key=" // followed by the fingerprint
+	listenerEntry    = "listener=" // followed by NAME=HOST:PORT
+	httpLoginEntry   = "http_login=required"
+	forwardingEntry  = "forwarding="  // followed by the protocol
+	unreachableEntry = "unreachable=" // followed by an id; see the statement broker_unreachable
 	// noListenerEntry keeps an engine without an address out of the Kafka metadata of release
 	// 0.2.0, which omits a broker that has listeners, but not the client's.
 	noListenerEntry = listenerEntry + "NONE=:0"
@@ -56,6 +62,9 @@ func (b BrokerRow) endpointEntries() (entries []string) {
 	if e.HTTPNeedsLogin {
 		entries = append(entries, httpLoginEntry)
 	}
+	if e.Forwarding != "" {
+		entries = append(entries, forwardingEntry+e.Forwarding)
+	}
 	for _, name := range slices.Sorted(maps.Keys(e.Listeners)) {
 		a := e.Listeners[name]
 		entries = append(entries, listenerEntry+name+"="+net.JoinHostPort(a.Host, strconv.Itoa(int(a.Port))))
@@ -69,6 +78,12 @@ func parseEndpoints(entries []string) *Endpoints {
 	for _, entry := range entries {
 		if key, ok := strings.CutPrefix(entry, peerKeyEntry); ok {
 			e.PeerKey = key
+		} else if protocol, ok := strings.CutPrefix(entry, forwardingEntry); ok {
+			e.Forwarding = protocol
+		} else if broker, ok := strings.CutPrefix(entry, unreachableEntry); ok {
+			if id, err := strconv.ParseInt(broker, 10, 32); err == nil {
+				e.Unreachable = append(e.Unreachable, int32(id))
+			}
 		} else if listener, ok := strings.CutPrefix(entry, listenerEntry); ok && entry != noListenerEntry {
 			name, addr, _ := strings.Cut(listener, "=")
 			host, port, _ := net.SplitHostPort(addr) // an error leaves port empty

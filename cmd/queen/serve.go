@@ -39,6 +39,7 @@ type serveCommand struct {
 	HTTPQuotas bool `env:"QUEEN_HTTP_QUOTAS" name:"http-quotas" help:"Apply the byte rate quotas to HTTP clients too. Above its quota, a client gets status 429 with Retry-After."`
 
 	HTTPConfigureMerge bool `env:"QUEEN_HTTP_CONFIGURE_MERGE" name:"http-configure-merge" help:"Make a /configure request without a mode keep the queue options that it does not set, instead of resetting them. Use it with Queen MQ's SDKs."`
+	HTTPForwarding     bool `env:"QUEEN_HTTP_FORWARDING" name:"http-forwarding" default:"true" negatable:"" help:"Run pushes, pops and acks at their queue's preferred broker, where they share commits."`
 
 	SchemaRegistry string `env:"QUEEN_SCHEMA_REGISTRY" placeholder:"URL" help:"Schema registry with which the console decodes Avro, Protobuf and JSON Schema messages (default: none)."`
 	loginflags.RegistryFlags
@@ -124,6 +125,7 @@ func (c *serveCommand) config() broker.Config {
 			ShutdownTimeout:            c.ShutdownTimeout,
 			Console:                    c.Console,
 			HTTPQuotas:                 c.HTTPQuotas,
+			HTTPForwarding:             c.HTTPForwarding,
 			HTTPConfigureMerge:         c.HTTPConfigureMerge,
 			DefaultStorage:             c.DefaultStorage,
 			DirectMinBytes:             c.DirectMinBytes,

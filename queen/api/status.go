@@ -80,4 +80,6 @@ type QueueTotalsList struct {
 type QueueStatus struct {
 	QueueTotals
 	Groups []GroupLag `json:"groups"` // one page
+	// PreferredBroker serves the queue's pushes, pops and acks for the others. It is nil unless several brokers forward.
+	PreferredBroker *int32 `json:"preferredBroker,omitempty"`
 }

@@ -50,7 +50,7 @@ type Config struct {
 	// Insecure serves non-loopback addresses that have no scheme without TLS or login.
 	Insecure         bool
 	AdvertisedAddr   string   // HOST[:PORT] for Kafka clients; default the bound KafkaAddr
-	PeerAddr         string   // HOST:PORT for brokers that share one AdvertisedAddr; default the bound KafkaAddr
+	PeerAddr         string   // HOST:PORT at which other brokers reach this one; default the bound KafkaAddr
 	HTTPAllowedHosts []string // host names that browsers may use besides localhost and IP addresses; * allows all
 	MetricsAddr      string   // HOST:PORT that serves only metrics and health checks, without TLS or login
 

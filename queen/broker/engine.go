@@ -18,6 +18,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/httpapi"
 	"queenmq/queen/internal/delay"
+	"queenmq/queen/internal/forward"
 	"queenmq/store"
 	"queenmq/store/datadir"
 	"queenmq/store/fileowner"
@@ -109,7 +110,7 @@ func (b *Broker) readCache() (dir string, bytesMax int64, err error) {
 // before the engine closes.
 func (b *Broker) startServers(ctx context.Context, e *queen.Engine) error {
 	kafka, err := kafkawire.New(context.WithoutCancel(ctx), kafkawire.Config{
-		Engine: e, Logger: b.log, Registry: b.metrics, Access: b.access, Peer: b.peer,
+		Engine: e, Logger: b.log, Registry: b.metrics, Access: b.access, Peer: b.peer, PeerProtocols: peerProtocols(e),
 		AutoCreate:        b.settings.KafkaAutoCreate,
 		DefaultPartitions: b.settings.KafkaDefaultPartitions,
 		PartitionsMax:     b.settings.KafkaMaxPartitions,
@@ -132,11 +133,12 @@ func (b *Broker) startServers(ctx context.Context, e *queen.Engine) error {
 		Logger: b.log, Registry: b.metrics, Version: b.cfg.Version, Access: b.access, Quotas: b.settings.HTTPQuotas, Topics: kafka.Topics(), Groups: kafka, Console: ui,
 		AllowedHosts: strings.Join(b.cfg.HTTPAllowedHosts, ","), TrustedProxies: strings.Join(b.cfg.HTTPTrustedProxies, ","), PathPrefix: b.cfg.HTTPPathPrefix,
 		ConfigureMerge: b.settings.HTTPConfigureMerge,
-	}, e)
+	}, b.startForwarding(ctx, e))
 	b.onClose("http server", api.Shutdown)
 	// This runs first at shutdown. It completes long polls so that the servers can drain, and
 	// sends group members and load balancers to other brokers while this one still serves.
 	b.onClose("waiting requests", func(ctx context.Context) error {
+		forward.Of(e).Drain()
 		probed := api.Drain()
 		if probed {
 			b.drain(ctx, e, hasSeveralBrokers)

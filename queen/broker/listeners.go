@@ -15,6 +15,7 @@ import (
 	"queenmq/queen/access"
 	"queenmq/queen/broker/internal/listenaddr"
 	"queenmq/queen/httpapi"
+	"queenmq/queen/internal/cluster"
 )
 
 // listener is a bound entry of --kafka-addr or --http-addr.
@@ -137,6 +138,9 @@ func (b *Broker) registration() (cfg queen.BrokerConfig, err error) {
 		}
 	}
 	cfg.PeerAddr, err = peerAddr(b.cfg.PeerAddr, forPeers.socket.Addr(), net.InterfaceAddrs)
+	if b.settings.HTTPForwarding {
+		cfg.Endpoints.Forwarding = cluster.ForwardProtocol
+	}
 	return cfg, err
 }
 

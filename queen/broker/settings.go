@@ -12,6 +12,7 @@ type Settings struct {
 	HTTPQuotas bool // apply the byte rate quotas to HTTP clients too
 
 	HTTPConfigureMerge bool // a /configure request without a mode keeps the options that it omits
+	HTTPForwarding     bool // run pushes, pops and acks at their queue's preferred broker
 
 	KafkaAutoCreate            bool          // create a topic when a Kafka client asks for one that does not exist
 	KafkaDefaultPartitions     int           // of topics created without a partition count
@@ -50,6 +51,7 @@ const (
 func DefaultSettings() *Settings {
 	return &Settings{
 		Console:                    true,
+		HTTPForwarding:             true,
 		KafkaAutoCreate:            true,
 		KafkaDefaultPartitions:     1,
 		KafkaMaxPartitions:         10_000,

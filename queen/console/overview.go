@@ -8,6 +8,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/admin"
+	"queenmq/queen/internal/cluster"
 )
 
 const (
@@ -53,6 +54,11 @@ func (c *Console) overview(r *request) error {
 
 // SeesCluster reports whether the user may see figures about the whole cluster.
 func (r *request) SeesCluster() bool { return r.caller.Can(admin.DescribeCluster, "", "") }
+
+// PreferredBroker returns the broker that serves a topic's HTTP requests, or nil with a single broker.
+func (r *request) PreferredBroker(topic string) *int32 {
+	return cluster.Preferred(r.console.engine.Cluster(), topic)
+}
 
 func (r *request) totals(ctx context.Context) (*clusterTotals, error) {
 	count, err := r.console.engine.Count(ctx)

@@ -8,6 +8,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/api"
+	"queenmq/queen/internal/cluster"
 )
 
 // overview serves GET /api/v1/resources/overview and /api/v1/status. It returns cluster-wide totals
@@ -125,7 +126,8 @@ func (s *Server) queueStatus(x *exchange) (response, error) {
 		return response{}, err
 	}
 	groups := page.groups(c.Groups)
-	return okJSONAt(c.At, api.QueueStatus{QueueTotals: apiTotals(&c.Queues[0]), Groups: groups}), nil
+	preferred := cluster.Preferred(s.engine.Cluster(), x.names.queue)
+	return okJSONAt(c.At, api.QueueStatus{QueueTotals: apiTotals(&c.Queues[0]), Groups: groups, PreferredBroker: preferred}), nil
 }
 
 // refresh serves POST /api/v1/stats/refresh. It does nothing, because statistics are computed on

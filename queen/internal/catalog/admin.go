@@ -175,6 +175,7 @@ func (adm *Admin) deleteQueue(ctx context.Context, q *Queue) (queentype.Queue, e
 		return err
 	})
 	if err == nil || errors.Is(err, store.ErrNotFound) {
+		adm.catalog.ownChanges.Add(1)
 		adm.catalog.remove(q.Topic)
 		wasDeleted := q.Deleted.Swap(true)
 		if !wasDeleted { // it had left the cache already
@@ -263,6 +264,7 @@ func (adm *Admin) addPartitions(ctx context.Context, name string, count int, val
 		}
 		return queentype.Queue{}, fmt.Errorf("%w: %q has %d partitions, %d would not be an increase", model.ErrInvalidPartitions, name, row.Partitions, count)
 	}
+	adm.catalog.ownChanges.Add(1)
 	if q := adm.catalog.Cached(queentype.QueueRef{Name: name}); q != nil && !validate {
 		if err := adm.catalog.Reload(ctx, q); err != nil {
 			return queentype.Queue{}, err

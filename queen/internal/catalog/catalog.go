@@ -34,6 +34,9 @@ type Catalog struct {
 	unlisted  *partitionCache
 	growths   atomic.Int64 // how often a large queue was found to have more partitions
 
+	ownChanges atomic.Int64
+	refreshes  *groupcommit.Queue[*error] // runs refresh
+
 	mu         sync.RWMutex
 	byName     map[string]*Queue
 	byTopic    map[uuid.UUID]*Queue
@@ -49,7 +52,7 @@ type Catalog struct {
 // New returns an empty Catalog that evicts queues once they list more than partitionsMax
 // partitions. It also holds a quarter as many unlisted ones.
 func New(db *store.DB, partitionsMax int) *Catalog {
-	return &Catalog{
+	c := &Catalog{
 		db: db, partitionsMax: partitionsMax, epoch: db.Incarnation().Epoch,
 		byName: map[string]*Queue{}, byTopic: map[uuid.UUID]*Queue{},
 		unlisted:        newPartitionCache(partitionsMax / 4),
@@ -58,6 +61,13 @@ func New(db *store.DB, partitionsMax int) *Catalog {
 		OnDeleted:       func(*Queue) {},
 		deletions:       deletionCheck{running: make(chan struct{}, 1), epoch: db.Incarnation().Epoch},
 	}
+	c.refreshes = groupcommit.NewSerial(func(ctx context.Context, results []*error) {
+		err := c.refresh(ctx)
+		for _, result := range results {
+			*result = err
+		}
+	})
+	return c
 }
 
 // Cached returns the cached queue or nil, without querying PostgreSQL.

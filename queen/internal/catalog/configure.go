@@ -69,6 +69,7 @@ func (adm *Admin) Configure(ctx context.Context, name string, p queentype.Option
 	case err != nil:
 		return queentype.Configured{}, dbcall.Wrap("configure", err)
 	}
+	adm.catalog.ownChanges.Add(1)
 	adm.catalog.update(ctx, epoch, row)
 	return queentype.Configured{Queue: describeRow(row), Before: describeRow(before).Options, Created: created}, nil
 }

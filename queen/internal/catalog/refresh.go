@@ -56,6 +56,15 @@ func (c *Catalog) syncCounts(ctx context.Context, queues []*Queue) {
 	}
 }
 
+// OwnChanges counts the changes of existing queues that this broker has made. Other brokers have them after Sync.
+func (c *Catalog) OwnChanges() int64 { return c.ownChanges.Load() }
+
+// Sync applies all changes that were committed before the call. Concurrent callers share the queries.
+func (c *Catalog) Sync(ctx context.Context) (err error) {
+	c.refreshes.Do(ctx, &err)
+	return err
+}
+
 // refresh applies changes made by other brokers. It costs one small query if there are
 // none, and another if a large queue is cached.
 func (c *Catalog) refresh(ctx context.Context) error {
@@ -191,7 +200,7 @@ func (c *Catalog) Run(ctx context.Context, interval, timeout time.Duration, onEr
 			call, cancel := context.WithTimeout(ctx, timeout)
 			err := c.resumeDeletionChecks(call)
 			if err == nil {
-				err = c.refresh(call)
+				err = c.Sync(call)
 			}
 			if err != nil && ctx.Err() == nil {
 				onError(err)

@@ -6,4 +6,4 @@ import "context"
 
 const LookupBatchSize = lookupBatchSize
 
-func (c *Catalog) Refresh(ctx context.Context) error { return c.refresh(ctx) }
+func (c *Catalog) Refresh(ctx context.Context) error { return c.Sync(ctx) }

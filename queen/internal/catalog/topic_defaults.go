@@ -42,6 +42,7 @@ func (adm *Admin) SetTopicDefaults(ctx context.Context, changes map[string]*quee
 	if err != nil {
 		return dbcall.Wrap("set topic defaults", err)
 	}
+	adm.catalog.ownChanges.Add(1)
 	return adm.catalog.reloadAll(ctx)
 }
 

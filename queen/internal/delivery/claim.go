@@ -21,7 +21,7 @@ import (
 // claim tries to lease up to batch messages from some of the pop's attempt's partitions, in their order. The SQL
 // call finishes even if the caller cancels, so that its lease is known and can be released.
 func (svc *Service) claim(ctx context.Context, r *pop, parts []*catalog.Partition, batch int) ([]queentype.Popped, error) {
-	held := reservation{svc: svc, group: r.set.key.group, lease: uuid.Must(uuid.NewV7()), response: r.Room}
+	held := reservation{svc: svc, group: r.set.key.group, lease: svc.brokers.MarkLease(uuid.Must(uuid.NewV7())), response: r.Room}
 	defer held.scratch.Release()
 	got, holes, err := svc.tryClaim(ctx, r, &held, parts, batch)
 	held.release(ctx)

@@ -126,7 +126,7 @@ func (svc *Service) lease(ctx context.Context, p *pop) ([]queentype.Popped, erro
 // wait waits until a parked pop is woken, for at most d. stopping means that the broker is shutting down.
 func (svc *Service) wait(ctx context.Context, p *pop, d time.Duration) (stopping bool, err error) {
 	svc.watch(p.set)
-	woken, err := svc.reader.Await(ctx, p.steps.Wake(), d)
+	woken, err := svc.reader.Await(model.WaitContext(ctx), p.steps.Wake(), d)
 	if err != nil || !woken && svc.reader.Stopping() {
 		return true, err
 	}

@@ -19,7 +19,8 @@ import (
 func (svc *Service) leaseUnordered(ctx context.Context, r *pop) (got []queentype.Popped, err error) {
 	s, parts := r.set, r.attempt.Partitions
 	req := share.LeaseRequest{
-		Group: s.key.group, Lease: store.NewUnorderedLease(), Duration: r.Lease, Partitions: parts, Batch: r.Batch, MaxBytes: r.MaxBytes, Room: r.Room,
+		Group: s.key.group, Lease: svc.brokers.MarkLease(store.NewUnorderedLease()), Duration: r.Lease,
+		Partitions: parts, Batch: r.Batch, MaxBytes: r.MaxBytes, Room: r.Room,
 	}
 	if r.AutoAck {
 		req.Duration = autoAckLease

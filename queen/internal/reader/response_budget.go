@@ -61,6 +61,13 @@ func (r *ResponseBudget) Reserve(ctx context.Context, a *queentype.AnswerRoom, w
 	return n, err
 }
 
+// Available returns how many of want bytes Reserve would grant now.
+func (r *ResponseBudget) Available(want int) int {
+	n, _ := r.bytes.TryAcquire(int64(want))
+	r.bytes.Release(n)
+	return int(n)
+}
+
 // Page reserves memory for a page of a list, as Reserve does. The caller must close the page.
 func (r *ResponseBudget) Page(ctx context.Context) (*budget.Page, error) {
 	n, err := r.grant(ctx, DecodedSizeFactor*pageBytesMax)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/url"
 	"time"
 
 	"queenmq/cmd/queen/internal/command"
@@ -16,6 +17,7 @@ import (
 
 type statusCommand struct {
 	clientFlags
+	Queue string `arg:"" optional:"" help:"Also show this queue's preferred broker."`
 }
 
 // Run summarizes the cluster. If the broker is not ready, it still prints what the broker
@@ -56,11 +58,33 @@ func (c *statusCommand) Run(env *command.Env) error {
 	} else {
 		totals = nil
 	}
-	response, err := json.Marshal(map[string]any{"ready": ready, "broker": json.RawMessage(status), "totals": json.RawMessage(totals)})
+	fields := map[string]any{"ready": ready, "broker": json.RawMessage(status), "totals": json.RawMessage(totals)}
+	if problem == nil && c.Queue != "" {
+		fields["preferredBroker"], problem = c.addPreferredBroker(env, t)
+	}
+	response, err := json.Marshal(fields)
 	if err != nil {
 		return err
 	}
 	return errors.Join(problem, c.show(env, response, t))
+}
+
+// addPreferredBroker adds the queue's preferred broker to the table, and returns its id if there is one.
+func (c *statusCommand) addPreferredBroker(env *command.Env, t *table) (*int32, error) {
+	var queue api.QueueStatus
+	_, err := c.call(env, func(broker *client.Client) error {
+		response, err := broker.Do(env.Ctx, http.MethodGet, client.Path(url.Values{"limit": {"0"}}, "status", "queues", c.Queue), nil)
+		if err != nil {
+			return err
+		}
+		return json.Unmarshal(response, &queue)
+	})
+	if queue.PreferredBroker != nil {
+		t.add("Preferred broker", itoa(int(*queue.PreferredBroker)))
+	} else if err == nil {
+		t.add("Preferred broker", "none; each broker serves its own requests")
+	}
+	return queue.PreferredBroker, err
 }
 
 func statusTable(ready bool, got *api.BrokerStatus) *table {

@@ -35,6 +35,7 @@ var checks = []check{
 	{"disk", false, checkDisk},
 	{"object store", true, checkObjectStore},
 	{"advertised address", true, checkAddresses},
+	{"forwarding", true, checkForwarding},
 	{"login", true, checkLogin},
 	{"certificates", false, checkCertificates},
 }

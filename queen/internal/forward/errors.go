@@ -1,0 +1,56 @@
+package forward
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"queenmq/queen/internal/model"
+)
+
+// sentinels are the errors that errors.Is still finds in another broker's error. Brokers name them by their
+// index, so a change needs a new cluster.ForwardProtocol. The HTTP listener must tell no others apart.
+var sentinels = slices.Concat(model.Errors, []error{
+	model.ErrGroupType, model.ErrMirrored, model.ErrMirrorConflict, model.ErrObjectStore, model.ErrNewerSegment,
+	model.ErrSchemaDamaged, model.ErrIDHeld, model.ErrJobCanceled, context.Canceled, context.DeadlineExceeded,
+})
+
+// remoteError is an error of another broker's engine.
+type remoteError struct {
+	Text      string
+	Sentinels []int
+}
+
+func errorOf(err error) *remoteError {
+	if err == nil {
+		return nil
+	}
+	e := &remoteError{Text: err.Error()}
+	for i, sentinel := range sentinels {
+		if errors.Is(err, sentinel) {
+			e.Sentinels = append(e.Sentinels, i)
+		}
+	}
+	return e
+}
+
+func (e *remoteError) value() error {
+	if e == nil {
+		return nil
+	}
+	return e
+}
+
+func (e *remoteError) Error() string { return e.Text }
+
+func (e *remoteError) Is(target error) bool {
+	return slices.Contains(e.Sentinels, slices.Index(sentinels, target))
+}
+
+// causeOf returns the cause with which another broker has canceled a call.
+func causeOf(text string) error {
+	if i := slices.IndexFunc(sentinels, func(err error) bool { return err.Error() == text }); i >= 0 {
+		return sentinels[i]
+	}
+	return context.Canceled
+}

@@ -1,0 +1,163 @@
+package forward
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"queenmq/queen/internal/cluster"
+	"queenmq/queen/internal/delay"
+	"queenmq/queen/internal/peerlink"
+	"queenmq/queen/queentype"
+	"queenmq/store"
+)
+
+const (
+	membershipEvery = 250 * time.Millisecond
+	checkEvery      = 2 * time.Second
+	// dialTimeout includes the time in which the other broker learns of a new key.
+	dialTimeout = 3 * time.Second
+	// unreachableAfter outlasts the heartbeat of a dead broker, so that only live ones are reported.
+	unreachableAfter = store.BrokerDeadAfter + 2*time.Second
+	// unlistedMax is how long calls may stay at a broker whose heartbeat has expired. After an outage of
+	// PostgreSQL, all have for a moment.
+	unlistedMax = 2 * time.Second
+)
+
+var redial = delay.Backoff{Min: 100 * time.Millisecond, Max: 2 * time.Second}
+
+// view is the brokers that take part. It is immutable.
+type view struct {
+	self  int32
+	peers []*peer
+}
+
+// peer is another broker's process under one id.
+type peer struct {
+	queentype.Broker
+	link        atomic.Pointer[peerlink.Client] // the latest; nil before the first
+	unreachable atomic.Bool
+
+	// Owned by followMembership:
+	listedAt time.Time
+	stop     context.CancelFunc
+}
+
+func (p *peer) ready() bool {
+	link := p.link.Load()
+	return link != nil && link.Ready()
+}
+
+// finishing reports whether the broker is shutting down, and still has calls of this one.
+func (p *peer) finishing() bool {
+	link := p.link.Load()
+	return link != nil && link.Status() == peerlink.Draining && !isClosed(link.Done())
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// followMembership keeps the view current until ctx ends.
+func (r *Router) followMembership(ctx context.Context, dial Dialer) {
+	var known []*peer
+	for ; ctx.Err() == nil; delay.Sleep(ctx, membershipEvery) {
+		c, now := r.cfg.Brokers.Cluster(), time.Now()
+		v := &view{self: c.Self}
+		for _, b := range c.Brokers {
+			if b.ID == c.Self || !cluster.Forwards(b) {
+				continue
+			}
+			i := slices.IndexFunc(known, func(p *peer) bool { return p.ID == b.ID && p.Endpoints.PeerKey == b.Endpoints.PeerKey })
+			if i < 0 {
+				ctx, stop := context.WithCancel(ctx)
+				p := &peer{Broker: b, stop: stop}
+				i, known = len(known), append(known, p)
+				r.running.Go(func() { r.stayConnected(ctx, p, dial) })
+			}
+			known[i].listedAt = now
+			v.peers = append(v.peers, known[i])
+		}
+		r.view.Store(v)
+		var kept []*peer
+		for _, p := range known {
+			if now.Sub(p.listedAt) < unlistedMax || p.finishing() {
+				kept = append(kept, p)
+			} else {
+				p.stop()
+			}
+		}
+		known = kept
+	}
+}
+
+// stayConnected connects to a peer again and again, until ctx ends or the peer shuts down.
+func (r *Router) stayConnected(ctx context.Context, p *peer, dial Dialer) {
+	log := r.cfg.Log.With("broker", p.ID, "address", p.PeerAddr)
+	for failures, since := 0, time.Now(); ctx.Err() == nil; failures++ {
+		link, err := connect(ctx, p, dial)
+		if err == nil {
+			p.link.Store(link)
+			reported := p.unreachable.Swap(false)
+			if reported {
+				log.Info("another broker is reachable again")
+			}
+			<-link.Done()
+			log.Debug("the connection to another broker has ended", "reason", link.Close())
+			if link.Status() == peerlink.Draining {
+				return
+			}
+			failures, since = 0, time.Now()
+		} else if time.Since(since) > unreachableAfter && !p.unreachable.Load() && slices.Contains(r.view.Load().peers, p) && ctx.Err() == nil {
+			p.unreachable.Store(true)
+			log.Warn("cannot reach another broker, so HTTP queues are slower; check its --peer-addr and the firewall", "error", err)
+		}
+		delay.Sleep(ctx, redial.Delay(failures))
+	}
+}
+
+func connect(ctx context.Context, p *peer, dial Dialer) (*peerlink.Client, error) {
+	dialing, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	nc, err := dial(dialing, p.Broker)
+	if err != nil {
+		return nil, err
+	}
+	return peerlink.Connect(ctx, nc)
+}
+
+// runChecks does the part of the upkeep that needs PostgreSQL, until ctx ends. A single broker makes no call.
+func (r *Router) runChecks(ctx context.Context) {
+	for ; ctx.Err() == nil; delay.Sleep(ctx, checkEvery) {
+		call, cancel := context.WithTimeout(ctx, checkEvery)
+		if len(r.view.Load().peers) > 0 {
+			err := r.cfg.CheckObjectStore(call)
+			r.lacksStore.Store(errors.Is(err, store.ErrWrongStore))
+		}
+		r.registerUnreachable(call)
+		cancel()
+	}
+}
+
+// registerUnreachable tells queen doctor which brokers this one cannot reach.
+func (r *Router) registerUnreachable(ctx context.Context) {
+	var ids []int32
+	for _, p := range r.view.Load().peers {
+		if p.unreachable.Load() {
+			ids = append(ids, p.ID)
+		}
+	}
+	c := r.cfg.Brokers.Cluster()
+	for _, b := range c.Brokers {
+		if b.ID == c.Self && b.Endpoints != nil && !slices.Equal(ids, b.Endpoints.Unreachable) {
+			_ = r.cfg.Brokers.SetUnreachable(ctx, ids) // the next check repeats it
+		}
+	}
+}

@@ -1,0 +1,150 @@
+package forward
+
+import (
+	"context"
+	"slices"
+
+	"github.com/google/uuid"
+
+	"queenmq/queen/internal/cluster"
+	"queenmq/queen/internal/peerlink"
+	"queenmq/queen/queentype"
+)
+
+// The functions in this file choose the broker for a call. They return nil for this one.
+
+const (
+	// pushBytesMax is the size from which a push fills a commit alone, so that copying it would gain nothing.
+	pushBytesMax = 256 << 10
+	// itemBytes is about the encoded size of a message or an ack, apart from its texts.
+	itemBytes = 100
+)
+
+func (r *Router) mayForward() bool { return len(r.view.Load().peers) > 0 && r.hasDatabase() }
+
+// forQueue returns the first available broker in a queue's order of preference. If one fails, the others thus
+// agree on the next without waiting for its heartbeat to expire.
+func (r *Router) forQueue(queue string) (best *peer) {
+	v := r.view.Load()
+	var highest, skipped uint64
+	if r.status() == peerlink.Accepting {
+		highest = cluster.Preference(queue, v.self)
+	}
+	for _, p := range v.peers {
+		switch rank := cluster.Preference(queue, p.ID); {
+		case !p.ready():
+			skipped = max(skipped, rank)
+		case rank > highest:
+			best, highest = p, rank
+		}
+	}
+	if skipped > highest {
+		r.metrics.unavailable.Inc()
+	}
+	return best
+}
+
+// forLease returns the broker that issued a lease. It has the lease's ids cached, and pops that wait for its end.
+func (r *Router) forLease(lease uuid.UUID) *peer {
+	if !r.mayForward() {
+		return nil
+	}
+	for _, p := range r.view.Load().peers {
+		if !cluster.HasMark(lease, p.ID) {
+			continue
+		}
+		if p.ready() {
+			return p
+		}
+		r.metrics.unavailable.Inc()
+	}
+	return nil
+}
+
+func (r *Router) forPush(msgs []queentype.Message) *peer {
+	if !r.mayForward() || len(msgs) == 0 || sizeOfMessages(msgs) > pushBytesMax ||
+		slices.ContainsFunc(msgs, func(m queentype.Message) bool { return m.Queue != msgs[0].Queue }) {
+		return nil
+	}
+	return r.forQueue(msgs[0].Queue)
+}
+
+func (r *Router) forPop(pop *queentype.PopRequest) *peer {
+	switch {
+	case !r.mayForward() || pop.Acks != nil && sizeOfAcks(pop.Acks.Acks...) > peerlink.RequestBytesMax:
+		return nil
+	case pop.Queue == "":
+		return r.forQueue(pop.Namespace + "\x00" + pop.Task + "\x00" + pop.Group)
+	}
+	return r.forQueue(pop.Queue)
+}
+
+// forAcks follows the first ack.
+func (r *Router) forAcks(ctx context.Context, acks ...queentype.Ack) *peer {
+	if !r.mayForward() || len(acks) == 0 || sizeOfAcks(acks...) > peerlink.RequestBytesMax {
+		return nil
+	}
+	if acks[0].LeaseID != uuid.Nil {
+		return r.forLease(acks[0].LeaseID)
+	}
+	queue, err := r.cfg.QueueOfPartition(ctx, acks[0].PartitionID)
+	if err != nil {
+		return nil
+	}
+	return r.forQueue(queue)
+}
+
+// forTransaction follows the acks, or else the pushes.
+func (r *Router) forTransaction(ctx context.Context, tx *queentype.Transaction) *peer {
+	if !r.mayForward() || sizeOfTransaction(tx) > peerlink.RequestBytesMax {
+		return nil
+	}
+	var msgs []queentype.Message
+	for _, op := range tx.Operations {
+		if op.Ack != nil {
+			return r.forAcks(ctx, *op.Ack)
+		}
+		msgs = append(msgs, op.Push...)
+	}
+	return r.forPush(msgs)
+}
+
+// These estimates keep a large request from being encoded in vain.
+
+func sizeOfMessages(msgs []queentype.Message) (n int) {
+	for i := range msgs {
+		m := &msgs[i]
+		n += itemBytes + len(m.Queue) + len(m.Partition) + len(m.ID) + len(m.Key) + len(m.Value) + len(m.TraceID) + sizeOfHeaders(m.Headers)
+	}
+	return n
+}
+
+func sizeOfHeaders(headers []queentype.Header) (n int) {
+	for _, h := range headers {
+		n += itemBytes/4 + len(h.Key) + len(h.Value)
+	}
+	return n
+}
+
+func sizeOfAcks(acks ...queentype.Ack) (n int) {
+	for i := range acks {
+		n += itemBytes + len(acks[i].TransactionID) + len(acks[i].Group) + len(acks[i].Reason)
+	}
+	return n
+}
+
+func sizeOfTransaction(tx *queentype.Transaction) (n int) {
+	for _, op := range tx.Operations {
+		n += sizeOfMessages(op.Push)
+		if op.Ack != nil {
+			n += sizeOfAcks(*op.Ack)
+		}
+	}
+	for _, op := range tx.KV {
+		n += itemBytes + len(op.Key) + len(op.Value)
+	}
+	for _, op := range tx.Timers {
+		n += itemBytes + len(op.ID) + len(op.RecordKey) + len(op.Payload) + sizeOfHeaders(op.Headers)
+	}
+	return n
+}

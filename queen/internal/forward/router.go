@@ -1,0 +1,133 @@
+// Package forward runs the pushes, pops and acks of a queue at one preferred broker, so that they share commits and
+// caches as with a single broker. The engine creates a [Router]. A broker gets it with [Of], calls
+// [Router.Start], and gives it the calls of its HTTP listener and the connections of its peers.
+//
+// Only the engine call travels. The broker that has the client does everything else: login, ACLs, quotas,
+// parsing, the response and its metrics. So no identity passes between brokers, and a peer can do nothing
+// that its access to the database would not allow.
+//
+// The preference is a hint, and SQL still decides. A call that certainly had no effect at the other broker runs
+// locally. A call is never split, and never forwarded twice.
+package forward
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"queenmq/queen/internal/budget"
+	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/cluster"
+	"queenmq/queen/internal/reader"
+	"queenmq/queen/queentype"
+)
+
+// Calls are the engine's methods that can run at another broker. Router implements them too.
+type Calls interface {
+	Push(context.Context, []queentype.Message) []queentype.Pushed
+	Pop(context.Context, queentype.PopRequest) ([]queentype.Popped, error)
+	Ack(context.Context, []queentype.Ack) []queentype.Acked
+	Transact(context.Context, queentype.Transaction) (queentype.Transacted, error)
+	Release(context.Context, uuid.UUID)
+}
+
+// Config holds the parts of the engine that a Router needs.
+type Config struct {
+	Local     Calls
+	Log       *slog.Logger
+	Registry  prometheus.Registerer
+	Brokers   *cluster.Registry
+	Catalog   *catalog.Catalog
+	Responses *reader.ResponseBudget
+	Stopping  <-chan struct{} // closed when waiting pops must respond
+
+	QueueOfPartition func(context.Context, int64) (string, error)
+	CheckObjectStore func(context.Context) error
+}
+
+// Dialer opens a connection that the other broker passes to Router.Serve. Both ends must have authenticated.
+type Dialer func(context.Context, queentype.Broker) (net.Conn, error)
+
+// Router runs each call here or at another broker. It is safe for concurrent use.
+type Router struct {
+	cfg     Config
+	metrics metrics
+	// The memory for other brokers' calls. Waiting pops must not keep out the pushes that would wake them.
+	popMemory, writeMemory *budget.Budget
+
+	view       atomic.Pointer[view]
+	lacksStore atomic.Bool
+	draining   atomic.Bool // set under mu
+
+	stop    context.CancelFunc // set by Start
+	running sync.WaitGroup
+
+	mu       sync.Mutex
+	sessions sync.WaitGroup // grows under mu, until draining is set
+}
+
+// New returns a Router that runs every call locally until Start.
+func New(cfg Config) *Router {
+	r := &Router{
+		cfg: cfg, metrics: newMetrics(cfg.Registry),
+		popMemory: budget.New(servedBytesMax, budget.FirstFit), writeMemory: budget.New(servedBytesMax, budget.FirstFit),
+	}
+	r.view.Store(&view{})
+	return r
+}
+
+// Holder lets the engine have a Router without exporting it. The engine embeds it under an unexported alias.
+type Holder struct{ held *Router }
+
+// Hold returns the Holder of r.
+func Hold(r *Router) Holder { return Holder{r} }
+
+func (h Holder) router() *Router { return h.held }
+
+// Of returns an engine's Router.
+func Of(engine interface{ router() *Router }) *Router { return engine.router() }
+
+// Start connects to the other brokers, until Close.
+func (r *Router) Start(ctx context.Context, dial Dialer) {
+	ctx, r.stop = context.WithCancel(context.WithoutCancel(ctx))
+	r.running.Go(func() { r.followMembership(ctx, dial) })
+	r.running.Go(func() { r.runChecks(ctx) })
+}
+
+// Drain declines other brokers' calls for good, and returns their waiting pops. This broker still forwards its own.
+func (r *Router) Drain() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.draining.Store(true)
+}
+
+// Close follows Start and the last call. It drains, and waits until the other brokers have all their replies
+// or ctx ends.
+func (r *Router) Close(ctx context.Context) error {
+	r.Drain()
+	r.stop()
+	r.running.Wait()
+	drained := make(chan struct{})
+	go func() { // ends when the listener closes the connections, at the latest
+		r.sessions.Wait()
+		close(drained)
+	}()
+	select {
+	case <-drained:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// heartbeatAgeMax is how long a broker that cannot write to PostgreSQL goes on serving others. It then stops
+// forwarding too, because its users and ACLs may be out of date.
+const heartbeatAgeMax = 3 * time.Second
+
+func (r *Router) hasDatabase() bool { return r.cfg.Brokers.HeartbeatAge() < heartbeatAgeMax }

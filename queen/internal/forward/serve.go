@@ -1,0 +1,131 @@
+package forward
+
+import (
+	"context"
+	"errors"
+	"net"
+	"runtime/debug"
+	"sync/atomic"
+
+	"github.com/google/uuid"
+
+	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/peerlink"
+	"queenmq/queen/queentype"
+)
+
+// A broker declines the calls beyond these limits, and the others then serve them. They admit 8,192 pops, and
+// 2,048 other calls.
+const (
+	servedBytesMax = 64 << 20
+	popBytesMin    = 8 << 10
+	writeBytesMin  = 32 << 10
+)
+
+func (r *Router) status() peerlink.Status {
+	switch {
+	case r.draining.Load():
+		return peerlink.Draining
+	case !r.hasDatabase() || r.lacksStore.Load():
+		return peerlink.Unavailable
+	}
+	return peerlink.Accepting
+}
+
+// session serves one other broker.
+type session struct {
+	*Router
+	catalogChanges atomic.Int64 // a request.CatalogChanges that this broker's catalog reflects
+}
+
+// Serve runs the calls of an authenticated broker, until it disconnects or ctx ends.
+func (r *Router) Serve(ctx context.Context, nc net.Conn) {
+	r.mu.Lock()
+	if !r.draining.Load() { // a later session declines everything, so Close need not wait for it
+		r.sessions.Add(1)
+		defer r.sessions.Done()
+	}
+	r.mu.Unlock()
+	s := &session{Router: r}
+	peerlink.Serve(ctx, nc, peerlink.Handler{Handle: s.handle, Status: r.status, Cause: causeOf})
+}
+
+func (s *session) handle(ctx context.Context, call *peerlink.Call) {
+	defer func() { // as the HTTP listener does
+		if v := recover(); v != nil {
+			s.cfg.Log.Error("BUG: a forwarded request panicked", "panic", v, "stack", string(debug.Stack()))
+			call.Reply(nil)
+		}
+	}()
+	var req request
+	if err := decoder.Unmarshal(call.Request, &req); err != nil { // such as a field of a newer release
+		call.Decline()
+		return
+	}
+	memory, least := s.writeMemory, writeBytesMin
+	if req.Pop != nil {
+		memory, least = s.popMemory, popBytesMin
+	}
+	held, admitted := memory.TryAcquire(int64(max(least, 3*len(call.Request)))) // encoded, decoded, and the results
+	if !admitted {
+		call.Decline()
+		return
+	}
+	defer memory.Release(held)
+	switch err := s.syncCatalog(ctx, req.CatalogChanges); {
+	case err != nil:
+		call.Decline()
+	case req.Pop != nil:
+		s.pop(ctx, call, *req.Pop)
+	default:
+		call.Reply(encode(s.write(ctx, &req)))
+	}
+}
+
+// syncCatalog applies the changes of queues that the other broker has made. A client that configures a queue and
+// then uses it at the same broker must not get the old options.
+func (s *session) syncCatalog(ctx context.Context, changes int64) error {
+	if changes <= s.catalogChanges.Load() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, heartbeatAgeMax)
+	defer cancel()
+	err := s.cfg.Catalog.Sync(ctx)
+	if err == nil {
+		s.catalogChanges.Store(changes)
+	}
+	return err
+}
+
+func (s *session) write(ctx context.Context, req *request) (out reply) {
+	switch local := s.cfg.Local; {
+	case req.Push != nil:
+		out.Pushed = convert(local.Push(ctx, req.Push), pushedOf)
+	case req.Acks != nil:
+		out.Acked = convert(local.Ack(ctx, req.Acks), ackedOf)
+	case req.Transaction != nil:
+		got, err := local.Transact(ctx, *req.Transaction)
+		out.Transacted, out.Err = transactedOf(&got), errorOf(err)
+	case req.Release != nil:
+		local.Release(ctx, *req.Release)
+	}
+	return out
+}
+
+func (s *session) pop(ctx context.Context, call *peerlink.Call, pop queentype.PopRequest) {
+	pop.Room = &queentype.AnswerRoom{}
+	defer pop.Room.Release()
+	got, err := s.cfg.Local.Pop(model.WithWaitContext(ctx, call.Waits), pop)
+	out := reply{Popped: convert(got, poppedOf)}
+	out.WaitEnded = errors.Is(err, peerlink.ErrWaitEnded) || err == nil && len(got) == 0 && isClosed(s.cfg.Stopping) && s.draining.Load()
+	if !out.WaitEnded {
+		out.Err = errorOf(err)
+	}
+	if pop.Acks != nil {
+		out.Acked = convert(pop.Acks.Results, ackedOf)
+	}
+	sent := call.Reply(encode(out))
+	if !sent && len(got) > 0 && got[0].LeaseID != uuid.Nil {
+		s.cfg.Local.Release(ctx, got[0].LeaseID)
+	}
+}

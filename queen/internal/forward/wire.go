@@ -1,0 +1,143 @@
+package forward
+
+import (
+	"math"
+	"time"
+
+	"github.com/fxamacker/cbor/v2"
+	"github.com/google/uuid"
+
+	"queenmq/queen/internal/private"
+	"queenmq/queen/queentype"
+)
+
+// Calls travel as CBOR, which unlike gob keeps nil apart from empty and from a pointer to zero. A broker declines
+// a request with a field that it does not know. Any change of a reply needs a new cluster.ForwardProtocol.
+var (
+	encoder = must(cbor.EncOptions{Time: cbor.TimeRFC3339Nano}.EncMode())
+	decoder = must(cbor.DecOptions{
+		UTF8: cbor.UTF8DecodeInvalid, MaxArrayElements: math.MaxInt32, ExtraReturnErrors: cbor.ExtraDecErrorUnknownField,
+	}.DecMode())
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic("BUG: " + err.Error())
+	}
+	return v
+}
+
+func encode[T request | reply](v T) []byte { return must(encoder.Marshal(&v)) }
+
+// request has the arguments of one method of Calls.
+type request struct {
+	Push        []queentype.Message    `cbor:",omitempty"`
+	Pop         *queentype.PopRequest  `cbor:",omitempty"`
+	Acks        []queentype.Ack        `cbor:",omitempty"`
+	Transaction *queentype.Transaction `cbor:",omitempty"`
+	Release     *uuid.UUID             `cbor:",omitempty"`
+
+	CatalogChanges int64 // the sender's Catalog.OwnChanges
+}
+
+// reply has the results of that method.
+type reply struct {
+	_          struct{} `cbor:",toarray"`
+	Pushed     []pushed
+	Popped     []popped
+	Acked      []acked
+	Transacted *transacted
+	Err        *remoteError
+	WaitEnded  bool // the pop has no messages, and may wait elsewhere
+
+	size int // encoded
+}
+
+// convert maps a slice, and keeps nil.
+func convert[From, To any](from []From, f func(*From) To) []To {
+	if from == nil {
+		return nil
+	}
+	to := make([]To, len(from))
+	for i := range from {
+		to[i] = f(&from[i])
+	}
+	return to
+}
+
+// Each of the following types embeds a result, and shadows the fields that CBOR cannot carry.
+
+type pushed struct {
+	_ struct{} `cbor:",toarray"`
+	queentype.Pushed
+	Err       *remoteError
+	Unordered bool
+}
+
+func pushedOf(p *queentype.Pushed) pushed {
+	return pushed{Pushed: *p, Err: errorOf(p.Err), Unordered: private.PushedOf(p).Unordered}
+}
+
+func (p *pushed) value() queentype.Pushed {
+	p.Pushed.Err, private.PushedOf(&p.Pushed).Unordered = p.Err.value(), p.Unordered
+	return p.Pushed
+}
+
+type acked struct {
+	_ struct{} `cbor:",toarray"`
+	queentype.Acked
+	Err *remoteError
+}
+
+func ackedOf(a *queentype.Acked) acked { return acked{Acked: *a, Err: errorOf(a.Err)} }
+
+func (a *acked) value() queentype.Acked {
+	a.Acked.Err = a.Err.value()
+	return a.Acked
+}
+
+type popped struct {
+	_ struct{} `cbor:",toarray"`
+	queentype.Popped
+	Messages []message
+}
+
+func poppedOf(p *queentype.Popped) popped {
+	return popped{Popped: *p, Messages: convert(p.Messages, messageOf)}
+}
+
+func (p *popped) value() queentype.Popped {
+	p.Popped.Messages = convert(p.Messages, (*message).value)
+	return p.Popped
+}
+
+type message struct {
+	_ struct{} `cbor:",toarray"`
+	queentype.StoredMessage
+	Timestamp int64 // in ms; a Kafka producer can set any, also beyond the year 9999
+	CreatedAt int64 // in µs
+}
+
+func messageOf(m *queentype.StoredMessage) message {
+	return message{StoredMessage: *m, Timestamp: m.Timestamp.UnixMilli(), CreatedAt: m.CreatedAt.UnixMicro()}
+}
+
+func (m *message) value() queentype.StoredMessage {
+	m.StoredMessage.Timestamp, m.StoredMessage.CreatedAt = time.UnixMilli(m.Timestamp), time.UnixMicro(m.CreatedAt)
+	return m.StoredMessage
+}
+
+type transacted struct {
+	queentype.Transacted
+	Err    *remoteError
+	Pushed []pushed
+}
+
+func transactedOf(t *queentype.Transacted) *transacted {
+	return &transacted{*t, errorOf(t.Err), convert(t.Pushed, pushedOf)}
+}
+
+func (t *transacted) value() queentype.Transacted {
+	t.Transacted.Err, t.Transacted.Pushed = t.Err.value(), convert(t.Pushed, (*pushed).value)
+	return t.Transacted
+}
