@@ -23,8 +23,8 @@ const (
 
 // findCoordinator handles FindCoordinator (10) v0–6, with multiple keys from v4. A group's
 // coordinator is the broker that owns its slot. While the owner is unknown, clients get the
-// retriable COORDINATOR_NOT_AVAILABLE. Transactional ids use the same slots, but only to
-// spread the load: any broker serves any id.
+// retriable COORDINATOR_NOT_AVAILABLE. Any broker serves any transactional id. All are sent to
+// the owner of one slot, where their ends share commits instead of taking turns at the partition locks.
 func (c *conn) findCoordinator(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.FindCoordinatorRequest)
 	resp := req.ResponseKind().(*kmsg.FindCoordinatorResponse)
@@ -51,7 +51,7 @@ func (c *conn) findCoordinator(ctx context.Context, r *request) (kmsg.Response, 
 				a.ErrorCode, a.ErrorMessage = coordinatorCode(err), message(err)
 				break
 			}
-			at := c.srv.engine.Coordinator(key)
+			at := c.srv.engine.Coordinator("")
 			if c.srv.peers.Down(at.Broker) {
 				at.Broker, at.Mine = c.self(), true
 			}

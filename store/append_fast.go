@@ -13,8 +13,9 @@ import (
 )
 
 var (
-	appendFastSQL = statementWithNames("append_fast")
-	appendOneSQL  = statementWithNames("append_one")
+	appendFastSQL    = statementWithNames("append_fast")
+	appendShiftedSQL = statementWithNames("append_fast_shifted")
+	appendOneSQL     = statementWithNames("append_one")
 )
 
 // FitsFastPath reports whether AppendFast can store the segment, if its partition still ends at
@@ -53,8 +54,10 @@ func (s *Segment) continuesSequence(part int) bool {
 }
 
 // AppendFast is a cheaper Append for segments that fit the fast path. Each result is SegmentStored
-// or SegmentSkipped. It waits for no partition. After ErrOutcomeUnknown, retry with Append, which
-// finds the segments that were stored.
+// or SegmentSkipped. After ErrOutcomeUnknown, retry with Append, which finds the segments that were stored.
+//
+// Only a call with a transactional part waits for a locked partition, and only briefly. It may also store a
+// segment beyond Known, because any broker can write a transaction's markers.
 func (db *DB) AppendFast(ctx context.Context, segs []Segment) ([]SegmentResult, error) {
 	conn, err := db.appends.Acquire(ctx)
 	if err != nil {
@@ -76,6 +79,8 @@ func (db *DB) AppendFast(ctx context.Context, segs []Segment) ([]SegmentResult, 
 	name, sql, args, read := "append_fast", appendFastSQL.text, c.args, readFastRow
 	if c.fitsOne() {
 		name, sql, args, read = "append_one", appendOneSQL.text, c.argsOfOne, readOneRow
+	} else if c.producers.transactional {
+		name, sql = "append_fast_shifted", appendShiftedSQL.text
 	}
 	rows, err := queryWithData(ctx, conn.Conn(), name, sql, args(epoch, dataPlaceholder{}), dataOf(segs))
 	if err == nil {
@@ -92,26 +97,34 @@ func (db *DB) AppendFast(ctx context.Context, segs []Segment) ([]SegmentResult, 
 	return res, nil
 }
 
-// readFastRow reads the row of the statement append_fast into the results of the stored segments.
+// readFastRow reads the row of the statement append_fast or append_fast_shifted into the results of the stored segments.
 func readFastRow(row *pgbinary.Row, segs []Segment, res []SegmentResult) {
 	stored, logStarts, createdAts := row.Integers(pgtype.Int4OID, 4), row.Integers(pgtype.Int8OID, 8), row.Times()
 	openFroms, lastAborts := row.Integers(pgtype.Int8OID, 8), row.Integers(pgtype.Int8OID, 8)
+	var shifts []int64
+	if len(row.Values) > 0 {
+		shifts = row.Integers(pgtype.Int8OID, 8)
+	}
 	for k := 0; k < len(stored) && row.Err == nil; k++ {
 		i := stored[k] - 1
-		res[i].setStored(&segs[i], logStarts[k], createdAts[k], txnMarks(openFroms[k], lastAborts[k]))
+		base := segs[i].Known
+		if shifts != nil {
+			base += shifts[i]
+		}
+		res[i].setStored(&segs[i], base, logStarts[k], createdAts[k], txnMarks(openFroms[k], lastAborts[k]))
 	}
 }
 
 // readOneRow is readFastRow for the statement append_one.
 func readOneRow(row *pgbinary.Row, segs []Segment, res []SegmentResult) {
 	if logStart, createdAt := row.Integer(-1), row.Time(); !createdAt.IsZero() {
-		res[0].setStored(&segs[0], logStart, createdAt, txnMarks(row.Integer(-1), row.Integer(-1)))
+		res[0].setStored(&segs[0], segs[0].Known, logStart, createdAt, txnMarks(row.Integer(-1), row.Integer(-1)))
 	}
 }
 
-// setStored makes r the result of a segment that was stored whole at s.Known.
-func (r *SegmentResult) setStored(s *Segment, logStart int64, createdAt time.Time, txn TxnMarks) {
-	r.Status, r.Base, r.Next, r.WindowSeconds = SegmentStored, s.Known, s.Known, s.Window
+// setStored makes r the result of a segment that was stored whole at base.
+func (r *SegmentResult) setStored(s *Segment, base, logStart int64, createdAt time.Time, txn TxnMarks) {
+	r.Status, r.Base, r.Next, r.WindowSeconds = SegmentStored, base, base, s.Window
 	r.LogStart, r.CreatedAt, r.Txn = logStart, createdAt, txn
 	r.Verdicts, r.Offsets = make([]PartVerdict, len(s.Parts)), make([]int64, len(s.Parts))
 	for j := range s.Parts {

@@ -74,14 +74,16 @@ func (c *fastColumns) addTransactionalParts(segs []Segment) {
 	}
 }
 
-// args returns the arguments of append_fast_2. data stands for the segments' bytes.
+// args returns the arguments of append_fast, or of append_fast_shifted if a producer is transactional.
+// data stands for the segments' bytes.
 func (c *fastColumns) args(epoch int32, data any) []any {
 	p := &c.producers
 	var txns, opens any
+	statement := appendFastSQL
 	if p.transactional {
-		txns, opens = p.txn, p.opens
+		statement, txns, opens = appendShiftedSQL, p.txn, p.opens
 	}
-	return appendFastSQL.bind(namedArgs{
+	return statement.bind(namedArgs{
 		{"partition", c.partition},
 		{"topic", c.topic},
 		{"name", c.name},

@@ -69,6 +69,7 @@ func TestFastAppendOfTransactionalIDsEqualsTheGeneralOne(t *testing.T) {
 		t.Fatal("the feature level did not rise")
 	}
 	m.until(10, []string{"transactional", "transactional ids", "transactional ids beside others"}, func() { pick(m.twins, m.step, m.mixProducers)() })
+	m.until(10, []string{"shifted", "a duplicate beyond the known end"}, m.appendBehindTheEnd)
 	m.until(5, []string{"left to an older transaction"}, func() { pick(m.twins, m.step, m.step, m.contend)() })
 	m.wide = true
 	m.exec(`UPDATE queues SET dedup_queue_wide = true`)
@@ -89,6 +90,31 @@ func (m *appendModel) mixProducers() {
 		}
 		segs = append(segs, s)
 	}
+	m.append(segs)
+}
+
+// appendBehindTheEnd sends segments whose broker has missed another's markers and ids, and then sends them again.
+func (m *appendModel) appendBehindTheEnd() {
+	segs := []store.Segment{m.newSegment(m.partitions[0]), m.newSegment(m.partitions[1]), m.newSegment(m.partitions[2])}
+	m.endTransaction(firstTxnProducer + m.Int64N(2))
+	for i := range segs {
+		missed := m.newSegment(segs[i].Partition)
+		m.addPart(&missed, -1)
+		m.append([]store.Segment{missed})
+		if i == 0 { // only its id base tells a late attempt of this segment
+			m.addPart(&segs[i], -1)
+			segs[i].Hashes = nil
+			continue
+		}
+		for range 1 + m.IntN(3) {
+			m.addPart(&segs[i], pick[int64](m.twins, -1, firstTxnProducer, firstTxnProducer+1))
+		}
+		if m.oneIn(4) {
+			segs[i].Hashes[0] = missed.Hashes[0]
+			m.counts["a duplicate beyond the known end"]++
+		}
+	}
+	m.append(segs)
 	m.append(segs)
 }
 
@@ -289,6 +315,9 @@ func (m *appendModel) append(segs []store.Segment) []store.SegmentResult {
 		} else {
 			m.replay(segs[i], r)
 			m.counts[m.caseOf(segs, &segs[i])]++
+			if r.Base > segs[i].Known && i > 0 {
+				m.counts["shifted"]++
+			}
 		}
 		results[i], m.next[segs[i].Partition] = r, r.Next
 	}

@@ -120,7 +120,7 @@ func testPlans(t *testing.T, full bool) {
 			exec(t, pool, `INSERT INTO transactional_ids (id, producer_id, timeout_ms) VALUES ('fast', 1001, 1000)`)
 			s := explainedAppend(p[4], 0)[0]
 			s.Parts[0].Producer, s.Parts[0].TransactionalID = 1001, "fast"
-			return w.query("append_fast", store.FastAppendArgs([]store.Segment{s}, false)...)
+			return w.query("append_fast_shifted", store.FastAppendArgs([]store.Segment{s}, false)...)
 		}},
 		{"append_one", func() error {
 			exec(t, pool, `INSERT INTO log_txns VALUES ($1, 199, 199, now(), 0, 0, 0, '{}')`, p[5])
