@@ -18,8 +18,10 @@ type Endpoints struct {
 	HTTPNeedsLogin bool
 	// Forwarding names the protocol by which the broker serves the HTTP requests of others. It is empty if there is none.
 	Forwarding string
-	// Unreachable holds the ids of the brokers to which it cannot forward. Registering does not store it.
+	// Unreachable holds the ids of the brokers to which it cannot forward, and Busy means that it is short of CPU.
+	// Registering stores neither.
 	Unreachable []int32
+	Busy        bool
 }
 
 // Address is an advertised address.
@@ -36,7 +38,8 @@ const (
 	listenerEntry    = "listener=" // followed by NAME=HOST:PORT
 	httpLoginEntry   = "http_login=required"
 	forwardingEntry  = "forwarding="  // followed by the protocol
-	unreachableEntry = "unreachable=" // followed by an id; see the statement broker_unreachable
+	unreachableEntry = "unreachable=" // followed by an id; the statement broker_forwarding writes this entry and the next
+	busyEntry        = "cpu=busy"
 	// noListenerEntry keeps an engine without an address out of the Kafka metadata of release
 	// 0.2.0, which omits a broker that has listeners, but not the client's.
 	noListenerEntry = listenerEntry + "NONE=:0"
@@ -74,7 +77,7 @@ func (b BrokerRow) endpointEntries() (entries []string) {
 
 // parseEndpoints is the inverse of endpointEntries. It skips all other entries.
 func parseEndpoints(entries []string) *Endpoints {
-	e := &Endpoints{Listeners: map[string]Address{}, HTTPNeedsLogin: slices.Contains(entries, httpLoginEntry)}
+	e := &Endpoints{Listeners: map[string]Address{}, HTTPNeedsLogin: slices.Contains(entries, httpLoginEntry), Busy: slices.Contains(entries, busyEntry)}
 	for _, entry := range entries {
 		if key, ok := strings.CutPrefix(entry, peerKeyEntry); ok {
 			e.PeerKey = key

@@ -20,7 +20,7 @@ func threeBrokers() []comparison {
 		{name: "A partition per order", load: liveWorkers{paced: true, ordered: true}.load},
 		{name: "Batches of 25, 12 partitions", load: liveWorkers{paced: true, partitions: 12, batch: 25, ordered: true}.load},
 		{name: "Ordered, separate acks", load: liveWorkers{paced: true, partitions: 64, ordered: true, separateAcks: true}.load},
-		{name: "Ordered, twelve queues", load: liveWorkers{paced: true, partitions: 64, ordered: true, queues: 12}.load},
+		{name: "Ordered, twelve queues of 6 partitions", load: liveWorkers{paced: true, partitions: 6, ordered: true, queues: 12}.load},
 		{name: "Ordered, TLS and login", load: ordered.load, start: startSecured},
 		{name: "Go worker, 32 handlers", load: goWorker(32)},
 		{name: "Kafka transactions over 10 partitions, 8 producers", load: transactions(8, 10, false), records: txnRecords},

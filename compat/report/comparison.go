@@ -99,6 +99,7 @@ func (l *lab) compare(ctx context.Context, c comparison, delayed bool) (r result
 	}
 	a, b := c.load(l, queen), c.other(l, other)
 	if c.cpu {
+		plan.Discard++ // each new connection to PostgreSQL first compiles the functions
 		a, b = withCPU{a, queen, &r.cpu[0]}, withCPU{b, other, &r.cpu[1]}
 	}
 	r.Outcome, err = bench.Run(ctx, plan, a, b)

@@ -34,12 +34,13 @@ DELETE FROM brokers WHERE id = $1 AND instance = $2
 -- Dates the heartbeat of broker $1, process $2, back by $3 milliseconds.
 UPDATE brokers SET heartbeat_at = clock_timestamp() - $3::bigint * interval '1 millisecond' WHERE id = $1 AND instance = $2
 
--- name: broker_unreachable
--- Replaces the list of the brokers that one cannot reach. Locks: its row. Index: brokers_pkey.
--- Engine: poll on the admin pool, to record unreachable brokers.
+-- name: broker_forwarding
+-- Stores whether a broker is busy, and which others it cannot reach. Locks: its row. Index: brokers_pkey.
+-- Engine: poll on the admin pool, to record the state of forwarding.
 UPDATE brokers
-   SET functions = ARRAY(SELECT f FROM unnest(functions) f WHERE f NOT LIKE 'unreachable=%')
-                   || ARRAY(SELECT 'unreachable=' || b FROM unnest(@brokers::integer[]) b)
+   SET functions = ARRAY(SELECT f FROM unnest(functions) f WHERE f NOT LIKE 'unreachable=%' AND f <> 'cpu=busy')
+                   || ARRAY(SELECT 'cpu=busy' WHERE @busy::boolean)
+                   || ARRAY(SELECT 'unreachable=' || b FROM unnest(@unreachable::integer[]) b)
  WHERE id = @id AND instance = @instance
 
 -- name: broker_others

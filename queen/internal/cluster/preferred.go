@@ -20,28 +20,41 @@ func Forwards(b queentype.Broker) bool {
 	return b.Endpoints != nil && b.Endpoints.Forwarding == ForwardProtocol
 }
 
-// Preference ranks a broker for a queue, by rendezvous hashing. All brokers that speak ForwardProtocol must agree.
-func Preference(queue string, broker int32) uint64 {
-	return mix(xxh3.HashString(queue) ^ mix(uint64(uint32(broker))))
+// Spreads reports whether each queue has its own order of preference. Queues share commits only at one broker, so
+// all prefer the lowest id, which also publishes the outbox. They are spread while that broker is short of CPU.
+func Spreads(c queentype.Cluster) bool {
+	first, _ := best(c, false, "")
+	return Forwards(first) && first.Endpoints.Busy
+}
+
+// Preference ranks a broker for a queue. All brokers that speak ForwardProtocol must agree.
+func Preference(spread bool, queue string, broker int32) uint64 {
+	if !spread {
+		return ^uint64(broker)
+	}
+	return mix(xxh3.HashString(queue) ^ mix(uint64(broker))) // rendezvous hashing
 }
 
 // Preferred returns the broker that serves a queue's HTTP requests while the others reach it. It returns nil
 // unless several brokers take part.
 func Preferred(c queentype.Cluster, queue string) (id *int32) {
-	candidates := 0
+	if b, candidates := best(c, Spreads(c), queue); candidates > 1 {
+		return &b.ID
+	}
+	return nil
+}
+
+func best(c queentype.Cluster, spread bool, queue string) (best queentype.Broker, candidates int) {
 	for _, b := range c.Brokers {
 		if !Forwards(b) {
 			continue
 		}
-		candidates++
-		if id == nil || Preference(queue, b.ID) > Preference(queue, *id) {
-			id = &b.ID
+		if candidates == 0 || Preference(spread, queue, b.ID) > Preference(spread, queue, best.ID) {
+			best = b
 		}
+		candidates++
 	}
-	if candidates < 2 {
-		return nil
-	}
-	return id
+	return best, candidates
 }
 
 // MarkLease replaces the last random bits of a new lease id with this broker's id.
@@ -62,16 +75,18 @@ func (b *Registry) HeartbeatAge() time.Duration {
 	return store.BrokerDeadAfter - time.Until(b.leaseExpiry)
 }
 
-type unreachableArgs struct {
-	ID       int32
-	Instance uuid.UUID
-	Brokers  []int32
+// forwardingState has the arguments of the statement broker_forwarding.
+type forwardingState struct {
+	ID          int32
+	Instance    uuid.UUID
+	Busy        bool
+	Unreachable []int32
 }
 
-var setUnreachable = store.Query[unreachableArgs, struct{}]("broker_unreachable")
+var setForwarding = store.Query[forwardingState, struct{}]("broker_forwarding")
 
-// SetUnreachable stores this broker's Endpoints.Unreachable.
-func (b *Registry) SetUnreachable(ctx context.Context, brokers []int32) error {
-	_, err := setUnreachable(ctx, b.db, unreachableArgs{b.selfID(), b.cfg.Instance, brokers})
+// SetForwarding stores this broker's Endpoints.Busy and Endpoints.Unreachable.
+func (b *Registry) SetForwarding(ctx context.Context, busy bool, unreachable []int32) error {
+	_, err := setForwarding(ctx, b.db, forwardingState{b.selfID(), b.cfg.Instance, busy, unreachable})
 	return err
 }

@@ -30,8 +30,9 @@ var redial = delay.Backoff{Min: 100 * time.Millisecond, Max: 2 * time.Second}
 
 // view is the brokers that take part. It is immutable.
 type view struct {
-	self  int32
-	peers []*peer
+	self   int32
+	spread bool // see cluster.Spreads
+	peers  []*peer
 }
 
 // peer is another broker's process under one id.
@@ -70,7 +71,7 @@ func (r *Router) followMembership(ctx context.Context, dial Dialer) {
 	var known []*peer
 	for ; ctx.Err() == nil; delay.Sleep(ctx, membershipEvery) {
 		c, now := r.cfg.Brokers.Cluster(), time.Now()
-		v := &view{self: c.Self}
+		v := &view{self: c.Self, spread: cluster.Spreads(c)}
 		for _, b := range c.Brokers {
 			if b.ID == c.Self || !cluster.Forwards(b) {
 				continue
@@ -135,19 +136,21 @@ func connect(ctx context.Context, p *peer, dial Dialer) (*peerlink.Client, error
 
 // runChecks does the part of the upkeep that needs PostgreSQL, until ctx ends. A single broker makes no call.
 func (r *Router) runChecks(ctx context.Context) {
+	var cpu load
 	for ; ctx.Err() == nil; delay.Sleep(ctx, checkEvery) {
+		busy := cpu.observe(time.Now(), r.usedPerCPU())
 		call, cancel := context.WithTimeout(ctx, checkEvery)
 		if len(r.view.Load().peers) > 0 {
 			err := r.cfg.CheckObjectStore(call)
 			r.lacksStore.Store(errors.Is(err, store.ErrWrongStore))
+			r.register(call, busy)
 		}
-		r.registerUnreachable(call)
 		cancel()
 	}
 }
 
-// registerUnreachable tells queen doctor which brokers this one cannot reach.
-func (r *Router) registerUnreachable(ctx context.Context) {
+// register tells the other brokers whether this one is busy, and queen doctor which it cannot reach.
+func (r *Router) register(ctx context.Context, busy bool) {
 	var ids []int32
 	for _, p := range r.view.Load().peers {
 		if p.unreachable.Load() {
@@ -156,8 +159,8 @@ func (r *Router) registerUnreachable(ctx context.Context) {
 	}
 	c := r.cfg.Brokers.Cluster()
 	for _, b := range c.Brokers {
-		if b.ID == c.Self && b.Endpoints != nil && !slices.Equal(ids, b.Endpoints.Unreachable) {
-			_ = r.cfg.Brokers.SetUnreachable(ctx, ids) // the next check repeats it
+		if b.ID == c.Self && b.Endpoints != nil && (busy != b.Endpoints.Busy || !slices.Equal(ids, b.Endpoints.Unreachable)) {
+			_ = r.cfg.Brokers.SetForwarding(ctx, busy, ids) // the next check repeats it
 		}
 	}
 }

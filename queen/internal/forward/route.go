@@ -2,7 +2,6 @@ package forward
 
 import (
 	"context"
-	"slices"
 
 	"github.com/google/uuid"
 
@@ -28,10 +27,10 @@ func (r *Router) forQueue(queue string) (best *peer) {
 	v := r.view.Load()
 	var highest, skipped uint64
 	if r.status() == peerlink.Accepting {
-		highest = cluster.Preference(queue, v.self)
+		highest = cluster.Preference(v.spread, queue, v.self)
 	}
 	for _, p := range v.peers {
-		switch rank := cluster.Preference(queue, p.ID); {
+		switch rank := cluster.Preference(v.spread, queue, p.ID); {
 		case !p.ready():
 			skipped = max(skipped, rank)
 		case rank > highest:
@@ -61,9 +60,9 @@ func (r *Router) forLease(lease uuid.UUID) *peer {
 	return nil
 }
 
+// forPush follows the first message.
 func (r *Router) forPush(msgs []queentype.Message) *peer {
-	if !r.mayForward() || len(msgs) == 0 || sizeOfMessages(msgs) > pushBytesMax ||
-		slices.ContainsFunc(msgs, func(m queentype.Message) bool { return m.Queue != msgs[0].Queue }) {
+	if !r.mayForward() || len(msgs) == 0 || sizeOfMessages(msgs) > pushBytesMax {
 		return nil
 	}
 	return r.forQueue(msgs[0].Queue)
@@ -86,6 +85,9 @@ func (r *Router) forAcks(ctx context.Context, acks ...queentype.Ack) *peer {
 	}
 	if acks[0].LeaseID != uuid.Nil {
 		return r.forLease(acks[0].LeaseID)
+	}
+	if !r.view.Load().spread {
+		return r.forQueue("")
 	}
 	queue, err := r.cfg.QueueOfPartition(ctx, acks[0].PartitionID)
 	if err != nil {

@@ -56,8 +56,9 @@ type Dialer func(context.Context, queentype.Broker) (net.Conn, error)
 
 // Router runs each call here or at another broker. It is safe for concurrent use.
 type Router struct {
-	cfg     Config
-	metrics metrics
+	cfg        Config
+	metrics    metrics
+	usedPerCPU func() time.Duration
 	// The memory for other brokers' calls. Waiting pops must not keep out the pushes that would wake them.
 	popMemory, writeMemory *budget.Budget
 
@@ -75,7 +76,7 @@ type Router struct {
 // New returns a Router that runs every call locally until Start.
 func New(cfg Config) *Router {
 	r := &Router{
-		cfg: cfg, metrics: newMetrics(cfg.Registry),
+		cfg: cfg, metrics: newMetrics(cfg.Registry), usedPerCPU: usedPerCPU,
 		popMemory: budget.New(servedBytesMax, budget.FirstFit), writeMemory: budget.New(servedBytesMax, budget.FirstFit),
 	}
 	r.view.Store(&view{})

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -24,7 +25,7 @@ var ErrWaitEnded = errors.New("the wait was ended")
 
 // Handler is what a server does.
 type Handler struct {
-	// Handle serves a call in a goroutine of its own. It must call either Reply or Decline.
+	// Handle serves a call beside the others. It must call either Reply or Decline.
 	Handle func(context.Context, *Call)
 	Status func() Status
 	// Cause converts the text of the cause with which a client has canceled a call.
@@ -37,6 +38,7 @@ type Call struct {
 	// Waits ends with the call's context, or earlier if the call should stop waiting for events and reply.
 	Waits context.Context
 
+	ctx             context.Context
 	conn            *conn
 	id              uint64
 	cancel, endWait context.CancelCauseFunc
@@ -64,7 +66,9 @@ func (c *Call) Reply(reply []byte) (sent bool) {
 // session is the serving end of a connection.
 type session struct {
 	Handler
-	conn *conn
+	conn      *conn
+	idle      chan *Call // to a goroutine in awaitCall; closed after the last frame
+	idleCount atomic.Int32
 	// Owned by the read loop:
 	lastFrame, staleUntil time.Time
 
@@ -75,8 +79,8 @@ type session struct {
 // Serve serves a connection until ctx ends, or the client disconnects or falls silent. It then cancels the
 // remaining calls, waits for them and closes nc.
 func Serve(ctx context.Context, nc net.Conn, h Handler) {
-	s := &session{Handler: h, conn: newConn(ctx, nc), calls: map[uint64]*Call{}, lastFrame: time.Now()}
-	s.conn.start(s.receive, s.checkWaits, func() {})
+	s := &session{Handler: h, conn: newConn(ctx, nc), idle: make(chan *Call), calls: map[uint64]*Call{}, lastFrame: time.Now()}
+	s.conn.start(s.receive, s.checkWaits, func() { close(s.idle) })
 	s.conn.running.Wait()
 }
 
@@ -110,16 +114,37 @@ func (s *session) receive(f frame) {
 // begin starts a call. The caller holds mu.
 func (s *session) begin(f frame) {
 	ctx, cancel := context.WithCancelCause(s.conn.ctx)
-	c := &Call{Request: f.payload, conn: s.conn, id: f.call, cancel: cancel, fetched: make(chan struct{}, 1)}
+	c := &Call{Request: f.payload, ctx: ctx, conn: s.conn, id: f.call, cancel: cancel, fetched: make(chan struct{}, 1)}
 	c.Waits, c.endWait = context.WithCancelCause(ctx)
 	s.calls[c.id] = c
-	s.conn.running.Go(func() {
-		s.Handle(ctx, c)
-		cancel(nil)
+	select {
+	case s.idle <- c:
+	default:
+		s.conn.running.Go(func() { s.work(c) })
+	}
+}
+
+// work serves c and further calls. Growing a new goroutine's stack for each would cost a quarter of a small call.
+func (s *session) work(c *Call) {
+	for c != nil {
+		s.Handle(c.ctx, c)
+		c.cancel(nil)
 		s.mu.Lock()
-		defer s.mu.Unlock()
 		delete(s.calls, c.id)
-	})
+		s.mu.Unlock()
+		c = s.awaitCall()
+	}
+}
+
+// awaitCall returns nil if enough goroutines are idle, or the connection has ended.
+func (s *session) awaitCall() *Call {
+	const idleMax = 128
+	idle := s.idleCount.Add(1)
+	defer s.idleCount.Add(-1)
+	if idle > idleMax {
+		return nil
+	}
+	return <-s.idle
 }
 
 // checkWaits ends all waits if this server should not serve them, or the client may be frozen.

@@ -1,0 +1,33 @@
+package forward
+
+import (
+	"runtime"
+	"time"
+)
+
+// A broker is busy from when it uses most of its CPUs until it has used few for a while. The gap is wide,
+// because spreading the queues lowers its load.
+const (
+	busyFrom  = 0.75
+	busyAbove = 0.25
+	busyFor   = 30 * time.Second
+)
+
+// load decides whether this broker is busy.
+type load struct {
+	at        time.Time
+	used      time.Duration
+	busyUntil time.Time
+}
+
+// observe takes the CPU time that the process has used so far, divided by its number of CPUs.
+func (l *load) observe(now time.Time, used time.Duration) (busy bool) {
+	share := float64(used-l.used) / float64(now.Sub(l.at))
+	if share >= busyFrom || share > busyAbove && now.Before(l.busyUntil) {
+		l.busyUntil = now.Add(busyFor)
+	}
+	l.at, l.used = now, used
+	return now.Before(l.busyUntil)
+}
+
+func usedPerCPU() time.Duration { return cpuTime() / time.Duration(runtime.GOMAXPROCS(0)) }
