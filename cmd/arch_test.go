@@ -110,7 +110,7 @@ var layers = map[string][][]string{
 		{"cluster", "released", "suite", "tiers", "unusual"},
 	},
 	"store/localpg": {
-		{"diskguard"},
+		{"diskguard", "writeback"},
 	},
 	"kafkawire": {
 		{"coordinator"},

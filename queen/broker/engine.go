@@ -85,8 +85,8 @@ func (b *Broker) openEngine(ctx context.Context, db *store.DB, self queen.Broker
 }
 
 // readCacheMemoryDivisor limits the read cache to 1/20 of system memory. That is below the
-// kernel's usual dirty page threshold of 10%. A larger cache would be written back
-// constantly and compete with PostgreSQL for the disk.
+// kernel's usual dirty page threshold of 10%. On a slow disk, the kernel would write a
+// larger cache back at full speed, and compete with PostgreSQL.
 const readCacheMemoryDivisor = 20
 
 // readCache creates the read cache directory and returns it with its size limit. The

@@ -3,24 +3,24 @@ package localpg
 import (
 	"context"
 	"fmt"
+	"sync"
 
 	"queenmq/store/localpg/internal/diskguard"
+	"queenmq/store/localpg/internal/writeback"
 )
 
-// startGuard starts the disk guard, if there is one, and waits for its first decision. The
-// returned function stops it.
-func (s *Server) startGuard(ctx context.Context) (stop func()) {
-	if s.guard == nil {
-		return func() {}
-	}
+// startDiskTasks starts the writeback and the disk guard, if there is one, and waits for the guard's first
+// decision. The returned function stops both.
+func (s *Server) startDiskTasks(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	started, done := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(done)
-		s.guard.Run(ctx, func() { close(started) })
-	}()
-	<-started
-	return func() { cancel(); <-done }
+	var running sync.WaitGroup
+	running.Go(func() { writeback.Run(ctx, s.pgDir) })
+	if s.guard != nil {
+		started := make(chan struct{})
+		running.Go(func() { s.guard.Run(ctx, func() { close(started) }) })
+		<-started
+	}
+	return func() { cancel(); running.Wait() }
 }
 
 // DiskFull reports whether writes are refused for lack of space. See Config.GuardDisk.

@@ -162,7 +162,7 @@ func (s *Server) supervise(ctx context.Context, first chan<- error) {
 			if err == nil {
 				s.cfg.Log.InfoContext(ctx, "database ready", "pid", p.pid, "postgres", s.bin.major,
 					"adopted", p.adopted, "took", time.Since(began).Round(time.Millisecond), "url", s.URL())
-				stopGuard := s.startGuard(ctx)
+				stopDiskTasks := s.startDiskTasks(ctx)
 				if !wasReady {
 					wasReady, limit = true, s.cfg.RestartsMax
 					first <- nil
@@ -174,7 +174,7 @@ func (s *Server) supervise(ctx context.Context, first chan<- error) {
 					err = fmt.Errorf("server exited: %w", p.exitErr())
 				case <-ctx.Done():
 				}
-				stopGuard()
+				stopDiskTasks()
 			}
 			if ctx.Err() != nil {
 				s.end(nil, s.shutdown(p))

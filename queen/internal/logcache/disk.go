@@ -34,6 +34,7 @@ type disk struct {
 	freeMin atomic.Uint64
 	log     *slog.Logger
 	queue   chan pendingSegment
+	dirty   chan dirtyRange
 	queued  atomic.Int64 // bytes in queue
 	buf     []byte       // write buffer, owned by Run
 	// generation counts invalidations. A segment queued in an earlier generation is discarded.
@@ -85,7 +86,7 @@ type spillFile struct {
 func NewDisk(dir string, bytesMax int64, log *slog.Logger) *disk {
 	s := &disk{
 		dir: dir, bytesMax: bytesMax, fileMax: min(spillFileMax, max(1, bytesMax/4)), bytesMin: spillBytesMin, log: log,
-		queue: make(chan pendingSegment, 1024), runs: make(map[int64][]diskEntry),
+		queue: make(chan pendingSegment, 1024), dirty: make(chan dirtyRange, writebackBacklog), runs: make(map[int64][]diskEntry),
 	}
 	s.freeMin.Store(spillFreeMin)
 	return s
@@ -109,6 +110,9 @@ func (s *disk) offer(partition int64, dbEpoch int32, seg *segment.Segment) {
 // Run writes queued segments until done is closed, then drops all files.
 func (s *disk) Run(done <-chan struct{}) {
 	defer s.dropAll()
+	var writeback sync.WaitGroup
+	defer writeback.Wait()
+	writeback.Go(func() { s.runWriteback(done) })
 	check := time.NewTicker(time.Second)
 	defer check.Stop()
 	for {
@@ -156,6 +160,7 @@ func (s *disk) write(pending pendingSegment) error {
 	if err := file.write(at, header, seg.Batches); err != nil {
 		return err
 	}
+	s.queueWriteback(file, at, at+n)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	file.size += n

@@ -1,0 +1,5 @@
+//go:build !linux
+
+package writeback
+
+func start(string) {}
