@@ -123,13 +123,13 @@ var layers = map[string][][]string{
 
 // testImports lists what tests may import in addition to that, and to compat/testkit.
 var testImports = map[string][]string{
-	"queen/broker":     {"queen/broker", "queen/access/accesstest", "queen/internal/enginetest", "store/storetest"},
+	"queen/broker":     {"queen/broker", "queen/access/accesstest", "queen/internal/enginetest", "queen/internal/peerlink", "store/storetest"},
 	"queen/console":    {"queen/*", "kafkawire", "store", "store/storetest"},
 	"queen/admin":      {"queen/*", "store", "store/storetest"},
 	"queen/client":     {"queen/*", "kafkawire", "store", "store/storetest"},
 	"queen/access":     {"queen/access/*", "store/storetest"},
 	"queen":            {"store/storetest", "queen", "queen/internal/*"},
-	"queen/httpapi":    {"kafkawire", "store", "store/storetest", "queen/access/*"},
+	"queen/httpapi":    {"kafkawire", "store", "store/storetest", "queen/access/*", "queen/internal/forward"},
 	"kafkawire":        {"store", "store/storetest", "queen/access/*"},
 	"store":            {"store/storetest"},
 	"store/localpg":    {"store", "store/localpg"},

@@ -69,7 +69,7 @@ func openScenario(t *testing.T, p plan, seed uint64) *scenario {
 	}
 	s.faults = append(s.faults, s.site.Faults(p.longest)...)
 
-	// The broker with the lowest id publishes the outbox. Make it the one whose SQL calls pass the proxy.
+	// The broker with the lowest id is preferred, and publishes the outbox. Make it the one whose SQL calls pass the proxy.
 	direct := s.site.Nodes[0]
 	direct.cfg.Args = append(direct.cfg.Args, "--broker-id=9")
 	// The keeper seldom restarts, so it continues with the small cache. The other broker has the default.

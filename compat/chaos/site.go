@@ -33,6 +33,7 @@ type Site struct {
 type Node struct {
 	Name        string
 	Kafka, HTTP *Proxy // from clients
+	Peers       *Proxy // from other brokers
 	Database    *Proxy // to PostgreSQL; nil for the keeper, which uses the unix socket
 
 	transport
@@ -51,9 +52,9 @@ type Node struct {
 // stopTimeout is how long a broker may take to exit after SIGTERM.
 const stopTimeout = 30 * time.Second
 
-// Open starts one broker per data directory. The caller must call Close.
+// Open starts one broker per data directory. Each serves its own HTTP requests. The caller must call Close.
 func Open(ctx context.Context, binary string, dataDirs ...string) (*Site, error) {
-	return openWith(ctx, broker.Config{Binary: binary}, dataDirs)
+	return openWith(ctx, broker.Config{Binary: binary, Env: []string{"QUEEN_HTTP_FORWARDING=false"}}, dataDirs)
 }
 
 // openWith is Open with a configuration for all brokers.
@@ -79,6 +80,10 @@ func (s *Site) open(ctx context.Context, n *Node, proxied bool) (err error) {
 	if err != nil {
 		return err
 	}
+	n.Peers, err = NewLink(ctx)
+	if err != nil {
+		return err
+	}
 	if proxied {
 		pg, err := broker.Postgres(s.home)
 		if err != nil {
@@ -90,7 +95,7 @@ func (s *Site) open(ctx context.Context, n *Node, proxied bool) (err error) {
 		}
 		n.cfg.DatabaseURL = pg.URLAt(n.Database.Addr())
 	}
-	n.cfg.Args = append([]string{"--advertised-addr", n.Kafka.Addr()}, n.cfg.Args...)
+	n.cfg.Args = append([]string{"--advertised-addr", n.Kafka.Addr(), "--peer-addr", n.Peers.Addr()}, n.cfg.Args...)
 	return n.start(ctx)
 }
 
@@ -106,6 +111,7 @@ func (n *Node) start(ctx context.Context) error {
 	}
 	n.live = p
 	n.Kafka.Aim(p.Kafka)
+	n.Peers.Aim(p.Kafka)
 	n.HTTP.Aim(p.HTTP)
 	return nil
 }
@@ -202,7 +208,7 @@ func (s *Site) Close() error {
 				errs = append(errs, fmt.Errorf("%s reported a data race:%s", n.Name, report))
 			}
 		}
-		for _, p := range []*Proxy{n.Kafka, n.HTTP, n.Database} {
+		for _, p := range []*Proxy{n.Kafka, n.HTTP, n.Peers, n.Database} {
 			if p != nil {
 				errs = append(errs, p.Close())
 			}

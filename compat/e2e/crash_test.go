@@ -23,7 +23,7 @@ func TestDefaultConsumersSurviveAKilledCoordinator(t *testing.T) {
 	const consumers, partitions = 60, 3
 	dir := broker.TempDataDir(t)
 	keeper := harness.Start(t, broker.Config{DataDir: dir})
-	victim, _ := harness.Second(t, dir), harness.Second(t, dir)
+	victim, _ := harness.Second(t, dir, harness.NoForwarding), harness.Second(t, dir)
 	harness.OnAddr(t, keeper.Kafka, harness.CaseMax, func(ctx context.Context, k *suite.T) {
 		var groups []string
 		for range consumers {

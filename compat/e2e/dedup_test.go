@@ -36,7 +36,7 @@ func TestASecondPushIsADuplicate(t *testing.T) {
 		}
 	}
 	duplicate("at once", p)
-	duplicate("through a second broker", harness.Second(t, dir))
+	duplicate("through a second broker", harness.Second(t, dir, harness.NoForwarding))
 	if err := p.Kill(); err != nil {
 		t.Fatal(err)
 	}
@@ -83,7 +83,7 @@ func TestTwoBrokersQueueEachIDOnce(t *testing.T) {
 			t.Parallel()
 			ctx, dir := harness.Within(t, 3*time.Minute), broker.TempDataDir(t)
 			a := harness.Start(t, broker.Config{DataDir: dir, Env: []string{env}})
-			race(ctx, t, []*broker.Process{a, harness.Second(t, dir, env)}, 1000, 4)
+			race(ctx, t, []*broker.Process{a, harness.Second(t, dir, env, harness.NoForwarding)}, 1000, 4)
 		})
 	}
 }
@@ -277,7 +277,7 @@ func TestARaisedWindowHoldsAtOnce(t *testing.T) {
 	t.Parallel()
 	ctx, dir := harness.Within(t, time.Minute), broker.TempDataDir(t)
 	a := harness.Start(t, broker.Config{DataDir: dir})
-	b := harness.Second(t, dir)
+	b := harness.Second(t, dir, harness.NoForwarding)
 	window := func(p *broker.Process, seconds int) {
 		t.Helper()
 		harness.Call(ctx, t, p, "POST", "/api/v1/configure", map[string]any{

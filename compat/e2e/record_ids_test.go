@@ -50,7 +50,7 @@ func TestStockProducerIsDeduplicatedByKey(t *testing.T) {
 	check("first", offsets(p))
 	check("by another producer", offsets(p))
 	check("without idempotence, compressed", offsets(p, kgo.DisableIdempotentWrite(), kgo.ProducerBatchCompression(kgo.ZstdCompression())))
-	check("through a second broker", offsets(harness.Second(t, dir)))
+	check("through a second broker", offsets(harness.Second(t, dir, harness.NoForwarding)))
 	if err := p.Kill(); err != nil {
 		t.Fatal(err)
 	}

@@ -268,7 +268,7 @@ func TestTwiceTheBudget(t *testing.T) {
 		names[i] = fmt.Sprint("p", i)
 	}
 	p := harness.Start(t, broker.Config{DataDir: dir, Env: []string{"QUEEN_DEDUP_CACHE_MB=" + fmt.Sprint(budgetMB)}})
-	off := harness.Second(t, dir, "QUEEN_DEDUP_CACHE=0")
+	off := harness.Second(t, dir, "QUEEN_DEDUP_CACHE=0", harness.NoForwarding)
 	for i, name := range names {
 		fillIDs(ctx, t, p, "wide", name, idsEach)
 		if i == 0 {

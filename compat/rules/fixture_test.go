@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -55,6 +56,13 @@ func startCluster(t *testing.T) []*broker.Process {
 			return len(ids) == 2 && ids[1] && ids[2]
 		})
 	}
+	f := &fixture{t: t, ctx: t.Context(), broker: cluster[1]}
+	f.until("the second broker forwards", func() bool {
+		f.setUp("POST pop/queue/none")
+		_, metrics, err := harness.Try(f.ctx, f.broker, "GET", "/metrics", nil)
+		f.must(err)
+		return regexp.MustCompile(`queen_http_forwarded_total [1-9]`).Match(metrics)
+	})
 	return cluster
 }
 
@@ -63,7 +71,7 @@ type fixture struct {
 	t       *testing.T
 	ctx     context.Context
 	cluster []*broker.Process
-	broker  *broker.Process // does not coordinate group
+	broker  *broker.Process // does not coordinate group, and forwards pushes, pops and acks
 	entry   string
 
 	user, group string
@@ -75,13 +83,15 @@ var fixtures atomic.Int32
 func newFixture(t *testing.T, cluster []*broker.Process, entry string) *fixture {
 	n := fmt.Sprint(fixtures.Add(1))
 	f := &fixture{
-		t: t, ctx: harness.Within(t, harness.CaseMax), cluster: cluster, broker: cluster[0], entry: entry,
+		t: t, ctx: harness.Within(t, harness.CaseMax), cluster: cluster, broker: cluster[1], entry: entry,
 		user: "user" + n, group: "group" + n + "x", a: "a" + n + "x", b: "b" + n + "x",
 	}
-	found := kadm.NewClient(f.kafka(superuser)).FindGroupCoordinators(f.ctx, f.group)[f.group]
-	f.must(found.Err)
-	if strings.HasSuffix(f.broker.Kafka, fmt.Sprint(":", found.Port)) {
-		f.broker = cluster[1]
+	for admin := kadm.NewClient(f.kafka(superuser)); ; f.group += "x" {
+		found := admin.FindGroupCoordinators(f.ctx, f.group)[f.group]
+		f.must(found.Err)
+		if found.NodeID == 1 {
+			break
+		}
 	}
 	f.setUp(createUser(f.user).http)
 	for _, topic := range []string{f.a, f.b} {

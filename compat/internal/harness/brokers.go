@@ -109,6 +109,9 @@ func Start(t *testing.T, cfg broker.Config) *broker.Process {
 	return p
 }
 
+// NoForwarding is a variable for a broker that must serve its HTTP requests from its own caches.
+const NoForwarding = "QUEEN_HTTP_FORWARDING=false"
+
 // Second runs another broker on the database of the first.
 func Second(t *testing.T, firstDataDir string, env ...string) *broker.Process {
 	t.Helper()

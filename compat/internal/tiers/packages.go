@@ -11,7 +11,7 @@ var sharingPackages = []string{
 	"dedup", "kafkawire", "kafkawire/internal/budget", "kafkawire/internal/coordinator", "kafkawire/internal/fairshare",
 	"kafkawire/internal/fetchsession", "kafkawire/internal/peerwatch", "kafkawire/internal/sharesession", "queen", "queen/client",
 	"queen/internal/budget", "queen/internal/catalog", "queen/internal/delivery", "queen/internal/groupcommit", "queen/internal/logcache",
-	"queen/internal/objectstore", "queen/internal/reader", "queen/internal/writer", "store/internal/connpool",
+	"queen/internal/objectstore", "queen/internal/peerlink", "queen/internal/reader", "queen/internal/writer", "store/internal/connpool",
 }
 
 // The gate runs the tests of upgradePackage with newestReleaseOnly, so its share runs them again.

@@ -9,6 +9,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/internal/forward"
 )
 
 // ackRequest is a request with acks for one lease.
@@ -124,11 +125,11 @@ func (s *sequence) send(r *ackRequest) {
 	case how <= 2 && !r.plain:
 		pop := s.newPop(l.g.kind)
 		pop.Acks = &queen.PopAcks{Acks: acks}
-		got, err := s.broker.Pop(s.ctx, pop)
+		got, err := forward.Of(s.broker).Pop(s.ctx, pop)
 		s.acked(r, "in a pop", errorsOf(pop.Acks.Results))
 		s.popped(&pop, got, err)
 	default:
-		s.acked(r, "alone", errorsOf(s.broker.Ack(s.ctx, acks)))
+		s.acked(r, "alone", errorsOf(forward.Of(s.broker).Ack(s.ctx, acks)))
 	}
 }
 
@@ -149,7 +150,7 @@ func (s *sequence) transact(r *ackRequest, acks []queen.Ack) {
 	for i := range acks {
 		tx.Operations = append(tx.Operations, queen.Operation{Ack: &acks[i]})
 	}
-	got, err := s.broker.Transact(s.ctx, tx)
+	got, err := forward.Of(s.broker).Transact(s.ctx, tx)
 	s.must(err)
 	originals := s.originalsOf(&msgs[0])
 	if got.Reason == queen.RollbackDuplicate {

@@ -14,6 +14,9 @@
 // TestJobCommandsFollowTheModel mixes cancellations, retries, pauses, extensions and maxLeased into each of
 // those kinds of sequence. After each step it compares the jobs that the broker describes with the model.
 //
+// Only in TestForwardedRequestsFollowTheModel does one broker forward to the other. Elsewhere the routers have
+// no links, as during a failure.
+//
 // The seed is fixed. To try more sequences:
 //
 //	go test ./queen/internal/deliverymodel -timeout 1h -rapid.checks 500 -rapid.seed 7

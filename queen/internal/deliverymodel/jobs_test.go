@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"queenmq/queen"
+	"queenmq/queen/internal/forward"
 )
 
 // Each sequence is one of those that the other tests run, with the job commands mixed in.
@@ -277,7 +278,7 @@ func (s *sequence) popUnsent() {
 		s.canceled(l.progress, offset, got, err)
 	}
 	s.logf("the response is not sent")
-	s.broker.Release(s.ctx, unsent[0].id)
+	forward.Of(s.broker).Release(s.ctx, unsent[0].id)
 	for _, l := range unsent {
 		for _, o := range l.open {
 			r := l.record(o)

@@ -13,6 +13,7 @@ import (
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/internal/forward"
 )
 
 // topicSequence is a sequence on one Kafka topic. Its logs have markers, aborted records and gaps, which the
@@ -256,7 +257,7 @@ func (s *topicSequence) consume() {
 	s.logf("group %s reads everything", name)
 	got := map[string][]int64{}
 	for more := true; more; {
-		batches, err := s.broker.Pop(s.ctx, queen.PopRequest{
+		batches, err := forward.Of(s.broker).Pop(s.ctx, queen.PopRequest{
 			Queue: s.q.name, Group: name, Ordered: new(name == "ordered"), Batch: 1000, Partitions: len(s.q.partitions), AutoAck: true,
 		})
 		s.must(err)

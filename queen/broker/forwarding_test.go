@@ -1,0 +1,96 @@
+package broker
+
+import (
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"queenmq/compat/testkit/poll"
+	"queenmq/kafkawire"
+	"queenmq/queen/internal/cluster"
+	"queenmq/queen/internal/forward"
+	"queenmq/queen/internal/peerlink"
+)
+
+//tier:gate
+func TestOnlyABrokerWithARegisteredKeyMayForward(t *testing.T) {
+	t.Parallel()
+	b := start(t, testConfig(t))
+	stranger, err := kafkawire.NewPeerIdentity()
+	check(t, err)
+	anyKey := func(string) bool { return true }
+	for name, cfg := range map[string]*tls.Config{
+		"a registered key": b.peer.TLSConfig(anyKey), "another key": stranger.TLSConfig(anyKey), "no key": {InsecureSkipVerify: true},
+	} {
+		cfg.NextProtos = []string{cluster.ForwardProtocol}
+		conn, err := tls.Dial("tcp", b.KafkaAddr(), cfg) // in TLS 1.3, a refusal follows the handshake
+		check(t, err)
+		if name == "a registered key" {
+			link, err := peerlink.Connect(t.Context(), conn)
+			check(t, err)
+			_ = link.Close()
+		} else if _, err := io.ReadFull(conn, make([]byte, 1)); err == nil || !strings.Contains(err.Error(), "certificate") {
+			t.Errorf("a client with %s got %v", name, err)
+		}
+		_ = conn.Close()
+	}
+	impostor := b.engine.Cluster().Brokers[0]
+	endpoints := *impostor.Endpoints
+	endpoints.PeerKey, impostor.Endpoints, impostor.PeerAddr = stranger.Fingerprint(), &endpoints, b.KafkaAddr()
+	if _, err := b.dialPeer(t.Context(), impostor); err == nil {
+		t.Error("a broker would forward to an address that has another key")
+	}
+}
+
+//tier:gate
+func TestTheClientsOwnBrokerAuthorizesAndCountsAForwardedRequest(t *testing.T) {
+	t.Parallel()
+	const password = "correct horse"
+	cfg := testConfig(t)
+	cfg.AdminPassword, cfg.HTTPAddr, cfg.Settings = password, "http://"+anyPort, DefaultSettings()
+	cfg.Settings.HTTPQuotas = true
+	preferred, front := start(t, cfg), start(t, cfg)
+	send := func(b *Broker, user, method, path, body string) string {
+		req, err := http.NewRequest(method, b.HTTPURL()+path, strings.NewReader(body))
+		check(t, err)
+		req.Close = true
+		req.SetBasicAuth(user, password)
+		req.Header.Set("X-Forwarded-User", "admin")
+		res, err := http.DefaultClient.Do(req)
+		check(t, err)
+		text, err := io.ReadAll(res.Body)
+		check(t, err, res.Body.Close())
+		return fmt.Sprint(res.StatusCode, " ", string(text))
+	}
+	want := func(status, user, path, body string) {
+		t.Helper()
+		poll.Until(t, "the first broker is preferred", func() bool { return forward.Of(front.engine).Target("q") == 1 })
+		got := send(front, user, "POST", "/api/v1/"+path, body)
+		if !strings.HasPrefix(got, status) {
+			t.Fatalf("%s as %s: got %s, want %s", path, user, got, status)
+		}
+	}
+	item := `{"items":[{"queue":"q","payload":"` + strings.Repeat("x", 100_000) + `"}]}`
+	want("20", "admin", "users", `{"name":"ann","password":"`+password+`"}`)
+	want("201", "admin", "push", item)
+	want("401", "nobody", "push", item)
+	want("403", "ann", "push", item)
+	want("20", "admin", "acls", `{"acls":[{"principal":"User:ann","permission":"allow","operation":"write","resourceType":"topic","resourceName":"q"}]}`)
+	want("20", "admin", "quotas", `{"quotas":[{"user":"ann","limits":{"producer_byte_rate":100}}]}`)
+	want("201", "ann", "push", item)
+	want("429", "ann", "push", item)
+	want("403", "ann", "pop/queue/q", "")
+
+	own, other := send(front, "admin", "GET", "/metrics", ""), send(preferred, "admin", "GET", "/metrics", "")
+	for _, series := range []string{`queen_http_requests_total{code="201",route="/api/v1/push"}`, `queen_http_push_items_total{status="queued"}`} {
+		if !strings.Contains(own, series+" 2\n") || strings.Contains(other, series) {
+			t.Errorf("%s is not 2 at the client's broker and absent at the other", series)
+		}
+	}
+	if strings.Contains(own, "queen_http_forwarded_total 0\n") {
+		t.Error("nothing was forwarded")
+	}
+}

@@ -1,0 +1,30 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"testing"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/forward"
+)
+
+func TestAForwardedErrorGetsTheSameResponse(t *testing.T) {
+	t.Parallel()
+	all := []error{queen.ErrIDHeld, queen.ErrJobCanceled, context.Canceled, context.DeadlineExceeded, errors.New("a secret")}
+	for _, row := range slices.Concat(refinedErrors, errorTable) {
+		if !errors.Is(row.err, queen.ErrSuperseded) { // only a replay has it
+			all = append(all, row.err)
+		}
+	}
+	for _, err := range all {
+		local := fmt.Errorf("pop: %w", err)
+		remote := forward.AsRemote(local)
+		if got, want := problemOf(remote), problemOf(local); !reflect.DeepEqual(got, want) || !slices.Equal(appendCanceled(nil, remote), appendCanceled(nil, local)) {
+			t.Errorf("got %#v, want %#v; add the error to the sentinels of package forward", got, want)
+		}
+	}
+}

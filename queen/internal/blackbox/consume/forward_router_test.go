@@ -1,0 +1,193 @@
+package consume_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"queenmq/compat/testkit/poll"
+	"queenmq/queen"
+	"queenmq/queen/internal/budget"
+	"queenmq/queen/internal/cluster"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/internal/forward"
+	"queenmq/store/storetest"
+)
+
+// forwardingPair is a broker that forwards, with its router, and the preferred one.
+type forwardingPair struct {
+	*forward.Router
+	front, preferred *enginetest.Broker
+	links            *enginetest.Links
+}
+
+func openForwardingPair(t *testing.T) (p forwardingPair) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	p.preferred = enginetest.Open(t, db, enginetest.Forwarding, func(c *queen.Config) { c.CatalogEvery = time.Hour })
+	p.front = enginetest.Open(t, storetest.Open(t, db), enginetest.Forwarding)
+	p.links, p.Router = enginetest.Link(t, p.preferred, p.front), forward.Of(p.front)
+	return p
+}
+
+// waitingPop starts a pop that carries an ack if acks is set, and returns once it waits at a broker.
+func (p forwardingPair) waitingPop(ctx context.Context, t *testing.T, acks *queen.PopAcks) (result func() ([]queen.Popped, error)) {
+	enginetest.PushOne(t, p.preferred, "q", "first")
+	first := enginetest.PopBatch(t, p.preferred, queen.PopRequest{Queue: "q"})
+	if acks != nil {
+		acks.Acks = []queen.Ack{{TransactionID: []byte("first"), PartitionID: first.PartitionID, LeaseID: first.LeaseID, Status: queen.AckCompleted}}
+	} else {
+		enginetest.AckAll(t, p.preferred, first, queen.AckCompleted)
+	}
+	var got []queen.Popped
+	done := make(chan error, 1)
+	poll.Until(t, "the first broker is preferred", func() bool { return p.Target("q") == 1 })
+	go func() {
+		var err error
+		got, err = p.Pop(ctx, queen.PopRequest{Queue: "q", Wait: time.Hour, Acks: acks})
+		done <- err
+	}()
+	poll.Until(t, "the pop waits at the preferred broker", func() bool { return p.preferred.ReadySet.Waiting("q", "") })
+	return func() ([]queen.Popped, error) { err := <-done; return got, err }
+}
+
+//tier:gate
+func TestAForwardedPushGetsTheOptionsThatItsBrokerHasJustSet(t *testing.T) {
+	p := openForwardingPair(t)
+	msgs := []queen.Message{{Queue: "q", Value: make([]byte, 5000)}}
+	for _, limit := range []int{10_000, 2000, 10_000} {
+		if _, err := p.front.Configure(t.Context(), "q", queen.OptionsPatch{MaxMessageBytes: &limit}); err != nil {
+			t.Fatal(err)
+		}
+		got := p.Push(t.Context(), msgs)[0]
+		if errors.Is(got.Err, queen.ErrTooLarge) != (limit < 5000) {
+			t.Errorf("with a limit of %d bytes: %v", limit, got.Err)
+		}
+	}
+}
+
+//tier:gate
+func TestAWaitingPopLeavesAPreferredBrokerThatStops(t *testing.T) {
+	p, acks := openForwardingPair(t), &queen.PopAcks{}
+	result := p.waitingPop(t.Context(), t, acks)
+	if err := forward.Of(p.preferred).Close(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	enginetest.PushOne(t, p.front, "q", "second")
+	got, err := result()
+	if err != nil || len(got) != 1 || !cluster.HasMark(got[0].LeaseID, 2) || len(acks.Results) != 1 || acks.Results[0].Err != nil {
+		t.Errorf("got %v and %v, with the acks %v", got, err, acks.Results)
+	}
+}
+
+//tier:gate
+func TestAForwardedPopRespondsWhenItsOwnBrokerStops(t *testing.T) {
+	p := openForwardingPair(t)
+	result := p.waitingPop(t.Context(), t, nil)
+	p.front.Interrupt()
+	if got, err := result(); err != nil || len(got) != 0 {
+		t.Errorf("got %v and %v", got, err)
+	}
+}
+
+//tier:gate
+func TestAForwardedPopEndsWithItsClient(t *testing.T) {
+	p, revoked := openForwardingPair(t), errors.New("revoked")
+	ctx, cancel := context.WithCancelCause(t.Context())
+	result := p.waitingPop(ctx, t, nil)
+	cancel(revoked)
+	if _, err := result(); !errors.Is(err, revoked) || p.preferred.ReadySet.Waiting("q", "") {
+		t.Errorf("got %v, or the pop still waits", err)
+	}
+}
+
+//tier:gate
+func TestALostPopWithAcksHasAnUnknownOutcome(t *testing.T) {
+	p, acks := openForwardingPair(t), &queen.PopAcks{}
+	result := p.waitingPop(t.Context(), t, acks)
+	p.links.Cut()
+	if _, err := result(); !errors.Is(err, queen.ErrOutcomeUnknown) || !errors.Is(acks.Results[0].Err, queen.ErrOutcomeUnknown) {
+		t.Errorf("got %v, with the acks %v", err, acks.Results)
+	}
+}
+
+//tier:gate
+func TestALostPopWithoutAcksWaitsOn(t *testing.T) {
+	p := openForwardingPair(t)
+	result := p.waitingPop(t.Context(), t, nil)
+	p.links.Cut()
+	enginetest.PushOne(t, p.front, "q", "second")
+	if got, err := result(); err != nil || len(got) != 1 {
+		t.Errorf("got %v and %v", got, err)
+	}
+}
+
+//tier:gate
+func TestALostPushIsNotRepeated(t *testing.T) {
+	p := openForwardingPair(t)
+	enginetest.PushOne(t, p.preferred, "q", "first")
+	tx, err := storetest.Pool(t, p.front.DB).Begin(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = tx.Rollback(t.Context()) }()
+	if _, err := tx.Exec(t.Context(), "SELECT FROM log_partitions FOR NO KEY UPDATE"); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := enginetest.ContextWithTimeout()
+	defer cancel()
+	done := make(chan queen.Pushed, 1)
+	poll.Until(t, "the first broker is preferred", func() bool { return p.Target("q") == 1 })
+	go func() { done <- p.Push(ctx, []queen.Message{{Queue: "q", Value: []byte("1")}})[0] }()
+	poll.Until(t, "the push waits for the partition", func() bool {
+		return enginetest.Query[bool](t, p.front.DB, "SELECT EXISTS (SELECT FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock' AND query LIKE '%append_%')")
+	})
+	p.links.Cut()
+	_ = tx.Rollback(t.Context())
+	if got := <-done; got.Status != queen.Failed || !errors.Is(got.Err, queen.ErrOutcomeUnknown) {
+		t.Errorf("got %+v", got)
+	}
+}
+
+//tier:gate
+func TestALargeForwardedPopHoldsResponseMemoryAndCanBeUndone(t *testing.T) {
+	p, value := openForwardingPair(t), bytes.Repeat([]byte("abc"), 200_000)
+	p.Push(t.Context(), []queen.Message{{Queue: "q", Value: value}})
+	for range 2 {
+		var room queen.AnswerRoom
+		got, err := p.Pop(t.Context(), queen.PopRequest{Queue: "q", Room: &room, Wait: time.Minute})
+		if err != nil || len(got) != 1 || !bytes.Equal(got[0].Messages[0].Value, value) || got[0].Messages[0].DeliveryCount != 1 {
+			t.Fatalf("got %d batches and %v, want the first delivery", len(got), err)
+		}
+		if held := budget.Reserved(&room); held < len(value) || held > 3*len(value) {
+			t.Errorf("the response holds %d bytes", held)
+		}
+		room.Release()
+		p.Release(t.Context(), got[0].LeaseID)
+	}
+}
+
+//tier:gate
+func TestQueuesAreSpreadWhileThePreferredBrokerIsBusy(t *testing.T) {
+	p := openForwardingPair(t)
+	preferred := func(want int) func() bool {
+		return func() bool {
+			brokers := map[int32]bool{}
+			for i := range 20 {
+				queue := fmt.Sprint("q", i)
+				shown := *cluster.Preferred(p.front.Cluster(), queue)
+				if p.Target(queue) != shown || forward.Of(p.preferred).Target(queue) != shown {
+					return false
+				}
+				brokers[shown] = true
+			}
+			return len(brokers) == want
+		}
+	}
+	poll.Until(t, "all queues prefer one broker", preferred(1))
+	p.links.Busy.Store(true)
+	poll.Until(t, "both brokers agree on spread queues", preferred(2))
+}

@@ -1,0 +1,68 @@
+package enginetest
+
+import (
+	"context"
+	"crypto/rand"
+	"net"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"queenmq/compat/testkit/poll"
+	"queenmq/queen"
+	"queenmq/queen/internal/cluster"
+	"queenmq/queen/internal/forward"
+)
+
+// Forwarding registers a broker for Link.
+func Forwarding(c *queen.Config) {
+	c.Broker.Endpoints = &queen.Endpoints{PeerKey: rand.Text(), Forwarding: cluster.ForwardProtocol}
+}
+
+// Links are the connections between some brokers.
+type Links struct {
+	Busy atomic.Bool // makes the brokers short of CPU
+
+	mu    sync.Mutex
+	conns []net.Conn
+}
+
+// Cut closes the open connections. The brokers then make new ones.
+func (l *Links) Cut() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, c := range l.conns {
+		c.Close()
+	}
+}
+
+// Link starts the routers of brokers that have the ids from 1 on, and waits until all forward to the first.
+func Link(t *testing.T, brokers ...*Broker) *Links {
+	t.Helper()
+	l, began := &Links{}, time.Now()
+	var serving sync.WaitGroup
+	t.Cleanup(serving.Wait)
+	for _, b := range brokers {
+		router := forward.Of(b)
+		router.SetCPUClock(func() time.Duration {
+			if l.Busy.Load() {
+				return time.Since(began)
+			}
+			return 0
+		})
+		router.Start(t.Context(), func(_ context.Context, to queen.Broker) (net.Conn, error) {
+			near, far := net.Pipe()
+			serving.Go(func() { forward.Of(brokers[to.ID-1]).Serve(t.Context(), far) })
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			l.conns = append(l.conns, near)
+			return near, nil
+		})
+		t.Cleanup(func() { _ = router.Close(context.Background()) })
+	}
+	for _, b := range brokers {
+		poll.Until(t, "the first broker is preferred", func() bool { return forward.Of(b).Target("") == 1 })
+	}
+	return l
+}

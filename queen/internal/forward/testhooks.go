@@ -1,0 +1,19 @@
+package forward
+
+import "time"
+
+// These are for the tests of other packages.
+
+// SetCPUClock replaces the measurement of this broker's load. Call it before Start.
+func (r *Router) SetCPUClock(usedPerCPU func() time.Duration) { r.usedPerCPU = usedPerCPU }
+
+// Target returns the id of the broker that would serve a queue now.
+func (r *Router) Target(queue string) int32 {
+	if p := r.forQueue(queue); p != nil && r.mayForward() {
+		return p.ID
+	}
+	return r.view.Load().self
+}
+
+// AsRemote returns an error as another broker gets it.
+func AsRemote(err error) error { return errorOf(err).value() }
