@@ -177,7 +177,7 @@ func (e *Engine) buildServices(cfg Config) {
 		Outbox: e.outbox, OnChange: e.jobChanged, OnResume: e.groupResumed,
 	})
 	e.forwarding = forward.Hold(forward.New(forward.Config{
-		Local: e, Log: cfg.Log, Registry: cfg.Registry, Brokers: e.brokers, Catalog: e.catalog, Responses: e.responseBudget,
+		Local: e, Delivery: e.delivery, Log: cfg.Log, Registry: cfg.Registry, Brokers: e.brokers, Catalog: e.catalog, Responses: e.responseBudget,
 		Stopping: e.stopping, QueueOfPartition: e.QueueOfPartition, CheckObjectStore: e.checkObjectStore,
 	}))
 }

@@ -52,6 +52,7 @@ func TestOtherBrokersServeWhileThePreferredOneFails(t *testing.T) {
 		{"without PostgreSQL", func() { preferred.Database.Swallow(There, Back) }, func() { preferred.Database.Resume() }},
 		{"unreachable", func() { preferred.Peers.Swallow(There, Back) }, func() {
 			prints("broker 3 cannot reach broker 2", "doctor", "--data-dir", s.site.home)
+			prints("Preferred broker  3", "status", steadyQueue, "--url", keeper.url(), "-o", "table")
 			preferred.Peers.Resume()
 			prints("broker 3 reports no unreachable broker", "doctor", "--data-dir", s.site.home)
 		}},

@@ -23,7 +23,7 @@ import (
 func throughProxy(t *testing.T) (*broker.Process, *Proxy) {
 	t.Helper()
 	pg, proxy := postgres(t)
-	return harness.Start(t, broker.Config{DataDir: broker.TempDataDir(t), DatabaseURL: pg.URLAt(proxy.Addr())}), proxy
+	return harness.Start(t, broker.Config{DataDir: broker.TempDataDir(t), DatabaseURL: pg.URLAt(proxy.Addr()), Env: []string{harness.NoForwarding}}), proxy
 }
 
 // request sends JSON to a broker's HTTP listener.

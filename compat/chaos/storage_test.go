@@ -56,7 +56,7 @@ func TestObjectStoreSurvivesAKillAndARestore(t *testing.T) {
 	push(keeper, "a")
 
 	// The second broker uploads, and is killed while its commit waits for the partition.
-	victim := harness.Start(t, broker.Config{DataDir: broker.TempDataDir(t), DatabaseURL: pg.URL(), Args: args})
+	victim := harness.Start(t, broker.Config{DataDir: broker.TempDataDir(t), DatabaseURL: pg.URL(), Args: args, Env: []string{harness.NoForwarding}})
 	must(conn.Exec(ctx, `BEGIN; SELECT FROM queen.log_partitions FOR UPDATE`))
 	go func() {
 		_, _, _ = request(ctx, victim, http.MethodPost, "/api/v1/push", map[string]any{"items": []any{map[string]any{"queue": "q", "payload": 1, "transactionId": "b"}}})

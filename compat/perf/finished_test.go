@@ -100,12 +100,12 @@ func (s *finishedSite) start() {
 }
 
 // another starts a further broker on the database.
-func (s *finishedSite) another() *site {
+func (s *finishedSite) another(env ...string) *site {
 	pg, err := broker.Postgres(s.dir)
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	return &site{t: s.t, p: s.launch(broker.Config{DataDir: broker.TempDataDir(s.t), DatabaseURL: pg.URL()})}
+	return &site{t: s.t, p: s.launch(broker.Config{DataDir: broker.TempDataDir(s.t), DatabaseURL: pg.URL(), Env: env})}
 }
 
 func (s *finishedSite) launch(cfg broker.Config) *broker.Process {

@@ -131,7 +131,7 @@ func startOrders(t *testing.T, binary string, idle int, backlog bool) orderLoad 
 	if idle > 0 {
 		s.finishPartitions(idle)
 	}
-	return orderLoad{finishedSite: s, pushAt: []*site{&s.site}, popAt: []*site{s.another()}, queue: finishedQueue}
+	return orderLoad{finishedSite: s, pushAt: []*site{&s.site}, popAt: []*site{s.another(harness.NoForwarding)}, queue: finishedQueue}
 }
 
 func buildRelease(t *testing.T, version string) string {

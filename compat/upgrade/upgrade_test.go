@@ -143,7 +143,7 @@ func TestDataOfALaterReleaseIsRetriable(t *testing.T) {
 	start(t, currentBinary, broker.Config{DataDir: dir}).push(t, "q", "a")
 	db := openDatabase(t, dir)
 	db.exec(t, `UPDATE log_segments SET header = set_byte(header, 0, 200)`)
-	n := start(t, currentBinary, broker.Config{DatabaseURL: db.url}) // has nothing cached
+	n := start(t, currentBinary, broker.Config{DatabaseURL: db.url, Args: []string{"--no-http-forwarding"}}) // has nothing cached
 
 	wantUnavailable(t, n, "GET /api/v1/pop/queue/q/partition/Default", "", "upgrade this broker")
 	wantUnavailable(t, n, "GET /api/v1/messages/1/a", "", "upgrade this broker")

@@ -127,7 +127,7 @@ func Second(t *testing.T, firstDataDir string, env ...string) *broker.Process {
 func Server(t *testing.T) string {
 	t.Helper()
 	dir := broker.TempDataDir(t)
-	Start(t, broker.Config{DataDir: dir})
+	Start(t, broker.Config{DataDir: dir, Env: []string{NoForwarding}})
 	return dir
 }
 

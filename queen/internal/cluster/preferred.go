@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"encoding/binary"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -35,10 +36,16 @@ func Preference(spread bool, queue string, broker int32) uint64 {
 	return mix(xxh3.HashString(queue) ^ mix(uint64(broker))) // rendezvous hashing
 }
 
-// Preferred returns the broker that serves a queue's HTTP requests while the others reach it. It returns nil
-// unless several brokers take part.
+// Preferred returns the broker that serves a queue's HTTP requests, among those that this one reaches. It returns
+// nil unless there are several.
 func Preferred(c queentype.Cluster, queue string) (id *int32) {
-	if b, candidates := best(c, Spreads(c), queue); candidates > 1 {
+	spread := Spreads(c)
+	for _, self := range c.Brokers {
+		if self.ID == c.Self && Forwards(self) {
+			c.Brokers = slices.DeleteFunc(slices.Clone(c.Brokers), func(b queentype.Broker) bool { return slices.Contains(self.Endpoints.Unreachable, b.ID) })
+		}
+	}
+	if b, candidates := best(c, spread, queue); candidates > 1 {
 		return &b.ID
 	}
 	return nil
@@ -57,9 +64,12 @@ func best(c queentype.Cluster, spread bool, queue string) (best queentype.Broker
 	return best, candidates
 }
 
-// MarkLease replaces the last random bits of a new lease id with this broker's id.
-func (b *Registry) MarkLease(lease uuid.UUID) uuid.UUID {
-	binary.BigEndian.PutUint16(lease[14:], uint16(b.selfID()))
+// MarkLease is Mark for this broker.
+func (b *Registry) MarkLease(lease uuid.UUID) uuid.UUID { return Mark(lease, b.selfID()) }
+
+// Mark replaces the last random bits of a new lease id with the id of the broker that issues it.
+func Mark(lease uuid.UUID, broker int32) uuid.UUID {
+	binary.BigEndian.PutUint16(lease[14:], uint16(broker))
 	return lease
 }
 

@@ -3,33 +3,44 @@ package delivery
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
-
-	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
-// autoAck completes the batches of an AutoAck pop and the holes in them, and drops the batches
+// offsetsOf returns the offsets of some batches and of the holes in them, by partition.
+func offsetsOf(got []queentype.Popped, holes map[int64][]int64) map[int64][]int64 {
+	all := make(map[int64][]int64, len(got))
+	for _, batch := range got {
+		offsets := slices.Grow(holes[batch.PartitionID], len(batch.Messages))
+		for n := range batch.Messages {
+			offsets = append(offsets, batch.Messages[n].Offset)
+		}
+		all[batch.PartitionID] = offsets
+	}
+	return all
+}
+
+// InPartitions removes the batches of all other partitions.
+func InPartitions(got []queentype.Popped, partitions []int64) []queentype.Popped {
+	return slices.DeleteFunc(got, func(b queentype.Popped) bool { return !slices.Contains(partitions, b.PartitionID) })
+}
+
+// Complete completes the batches of an AutoAck pop. It returns their partitions, except those
 // whose lease was lost. Completing in a second call costs a round trip, but a caller that cancels
 // during the claim loses no messages.
 //
 // An ack that is slow or has an unknown outcome may still commit. Its batches are therefore
 // sent, before the client gives up. If it does not commit, they are delivered again.
-func (svc *Service) autoAck(ctx context.Context, group string, lease uuid.UUID, got []queentype.Popped, holes map[int64][]int64) ([]queentype.Popped, error) {
-	if len(got) == 0 {
-		return nil, nil
-	}
+func (svc *Service) Complete(ctx context.Context, h *Handover) ([]int64, error) {
+	got := slices.Sorted(maps.Keys(h.AutoAck))
 	acks := make([]store.CursorAck, len(got))
-	for i, batch := range got {
-		offsets := slices.Grow(holes[batch.PartitionID], len(batch.Messages))
-		for n := range batch.Messages {
-			offsets = append(offsets, batch.Messages[n].Offset)
-		}
-		acks[i] = completed(group, batch.PartitionID, lease, offsets)
+	for i, partition := range got {
+		acks[i] = completed(h.Group, partition, h.Lease, h.AutoAck[partition])
 	}
 	var results []store.Acked
 	done := make(chan error, 1)
@@ -47,14 +58,14 @@ func (svc *Service) autoAck(ctx context.Context, group string, lease uuid.UUID, 
 	if errors.Is(err, store.ErrOutcomeUnknown) {
 		return got, nil
 	}
-	var acked []queentype.Popped
+	var acked []int64
 	for i, v := range results {
 		if v.Err == nil {
 			acked = append(acked, got[i])
 		}
 	}
 	if len(acked) < len(got) {
-		svc.release(ctx, group, lease, acked)
+		svc.undos.Do(ctx, h.Group, svc.undoCall(h.Lease, acked))
 	}
 	return acked, dbcall.Wrap("complete on delivery", err)
 }

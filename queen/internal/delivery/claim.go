@@ -21,10 +21,13 @@ import (
 // claim tries to lease up to batch messages from some of the pop's attempt's partitions, in their order. The SQL
 // call finishes even if the caller cancels, so that its lease is known and can be released.
 func (svc *Service) claim(ctx context.Context, r *pop, parts []*catalog.Partition, batch int) ([]queentype.Popped, error) {
-	held := reservation{svc: svc, group: r.set.key.group, lease: svc.brokers.MarkLease(uuid.Must(uuid.NewV7())), response: r.Room}
+	held := reservation{svc: svc, group: r.set.key.group, lease: svc.leaseID(r, false), response: r.Room}
 	defer held.scratch.Release()
 	got, holes, err := svc.tryClaim(ctx, r, &held, parts, batch)
 	held.release(ctx)
+	if held.leaseState != leaseNone {
+		r.offered = nil
+	}
 	if corrupt, ok := errors.AsType[corruptClaimError](err); ok {
 		return svc.claimSeparately(ctx, r, parts, batch, corrupt.error)
 	}
@@ -94,7 +97,7 @@ func (svc *Service) tryClaim(ctx context.Context, r *pop, held *reservation, par
 	}
 	held.keepMemory(2 * budget.Used) // the decoded messages and their JSON encoding
 
-	got, counted, err := svc.confirm(ctx, req.Group, req.Lease, requested, result.claims, got)
+	got, counted, err := svc.confirm(ctx, r, req.Group, req.Lease, requested, result.claims, got)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -110,8 +113,18 @@ func (svc *Service) tryClaim(ctx context.Context, r *pop, held *reservation, par
 
 // handOver gives leased batches to the consumer, or completes them if the pop has AutoAck.
 func (svc *Service) handOver(ctx context.Context, r *pop, group string, lease uuid.UUID, got []queentype.Popped, holes map[int64][]int64) ([]queentype.Popped, error) {
+	if len(got) == 0 {
+		return nil, nil
+	}
+	h := cmp.Or(r.handover, &Handover{})
+	h.Group, h.Lease = group, lease
 	if r.AutoAck {
-		return svc.autoAck(ctx, group, lease, got, holes)
+		h.AutoAck = offsetsOf(got, holes)
+		if r.handover != nil {
+			return got, nil
+		}
+		completed, err := svc.Complete(ctx, h)
+		return InPartitions(got, completed), err
 	}
 	for i := range got {
 		got[i].LeaseID = lease

@@ -36,14 +36,14 @@ func (svc *Service) Release(ctx context.Context, lease uuid.UUID) { svc.release(
 
 // release is Release for the partitions that have no batch in keep.
 func (svc *Service) release(ctx context.Context, group string, lease uuid.UUID, keep []queentype.Popped) {
-	svc.undos.Do(ctx, group, svc.undoCall(lease, keep))
-}
-
-func (svc *Service) undoCall(lease uuid.UUID, keep []queentype.Popped) func(context.Context) error {
 	var kept []int64
 	for i := range keep {
 		kept = append(kept, keep[i].PartitionID)
 	}
+	svc.undos.Do(ctx, group, svc.undoCall(lease, kept))
+}
+
+func (svc *Service) undoCall(lease uuid.UUID, kept []int64) func(context.Context) error {
 	return func(ctx context.Context) error {
 		group, partitions, err := svc.db.UndoLease(ctx, lease, kept)
 		for _, id := range partitions {
@@ -56,16 +56,27 @@ func (svc *Service) undoCall(lease uuid.UUID, keep []queentype.Popped) func(cont
 // confirm is the last step before an ordered lease is sent, and returns the batches that it still
 // holds. It needs a commit only for a last permitted delivery or a late claim. counted reports
 // that it may have counted a last delivery.
-func (svc *Service) confirm(ctx context.Context, group string, lease uuid.UUID, requested time.Time, claims []store.Claim, got []queentype.Popped) (send []queentype.Popped, counted bool, err error) {
+func (svc *Service) confirm(ctx context.Context, p *pop, group string, lease uuid.UUID, requested time.Time, claims []store.Claim, got []queentype.Popped) (send []queentype.Popped, counted bool, err error) {
 	needed := func(c store.Claim) bool { return c.Uncounted || share.NeedsRenewal(requested, c.Left) }
 	if len(got) == 0 || !slices.ContainsFunc(claims, needed) {
 		return got, false, nil
 	}
+	last := slices.ContainsFunc(claims, func(c store.Claim) bool { return c.Uncounted })
+	if last && p.handover != nil {
+		svc.undos.Await(ctx, group)
+		p.handover.LastOrdered = true
+		return got, false, nil
+	}
+	return svc.confirmLease(ctx, group, lease, last, got)
+}
+
+// confirmLease is the commit of confirm.
+func (svc *Service) confirmLease(ctx context.Context, group string, lease uuid.UUID, last bool, got []queentype.Popped) (send []queentype.Popped, counted bool, err error) {
 	svc.undos.Await(ctx, group) // the claim may have counted the unsent attempts of an outage
 	if ctx.Err() != nil {
 		return got, false, nil //nolint:nilerr // the caller releases the lease of a canceled pop
 	}
-	counted = slices.ContainsFunc(claims, func(c store.Claim) bool { return c.Uncounted })
+	counted = last
 	var held []store.Claim
 	err = svc.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
 		held, err = svc.db.ConfirmLease(ctx, lease, counted)

@@ -33,6 +33,11 @@ type pop struct {
 	arrived time.Time
 	carried *carriedAcks
 
+	waits    context.Context // see PopFrom
+	age      time.Duration   // at its arrival
+	offered  *LeaseIDs       // nil once PostgreSQL may hold something under them
+	handover *Handover       // nil unless another broker has the client
+
 	set     *popSet
 	pin     *list.Element // in set.pops
 	steps   *schedule.Pop[*catalog.Partition]
@@ -43,8 +48,25 @@ type pop struct {
 // Pop leases one batch from each of up to r.Partitions partitions, under a single lease.
 // It waits up to r.Wait without holding a database connection, and returns no batches on
 // timeout. A missing queue counts as empty. A canceled caller gets no lease.
-func (svc *Service) Pop(ctx context.Context, r queentype.PopRequest) (got []queentype.Popped, err error) {
-	key, err := popKeyOf(&r)
+func (svc *Service) Pop(ctx context.Context, r queentype.PopRequest) ([]queentype.Popped, error) {
+	got, _, err := svc.PopFrom(ctx, ctx, r, Origin{})
+	return got, err
+}
+
+// PopFrom is Pop with an origin, and returns a Handover if that has Leases. It waits for messages under waits, which
+// must end when ctx does. Ending it earlier interrupts no SQL call.
+func (svc *Service) PopFrom(ctx, waits context.Context, r queentype.PopRequest, o Origin) ([]queentype.Popped, *Handover, error) {
+	p := &pop{PopRequest: r, arrived: time.Now(), waits: waits, age: o.Age, offered: o.Leases}
+	if o.Leases != nil {
+		p.handover = &Handover{}
+	}
+	got, err := svc.runPop(ctx, p)
+	return got, p.handover, err
+}
+
+func (svc *Service) runPop(ctx context.Context, p *pop) (got []queentype.Popped, err error) {
+	r := &p.PopRequest
+	key, err := popKeyOf(r)
 	if err == nil && key.kind == store.GroupUnordered {
 		err = svc.cfg.Shares.CheckEnabled(ctx)
 	}
@@ -57,7 +79,6 @@ func (svc *Service) Pop(ctx context.Context, r queentype.PopRequest) (got []quee
 	if r.MaxBytes <= 0 || r.MaxBytes > popBytesMax {
 		r.MaxBytes = popBytesMax
 	}
-	p := &pop{PopRequest: r, arrived: time.Now()}
 	p.carried = svc.carry(ctx, r.Acks)
 	defer svc.applyCarried(ctx, p.carried)
 	if err := svc.readySet.join(key, p); err != nil {
@@ -106,7 +127,7 @@ func (svc *Service) runSteps(ctx context.Context, p *pop) (got []queentype.Poppe
 		case schedule.Subscribe:
 			err = svc.subscribeShared(ctx, p.set, p.arrived)
 		case schedule.Wait:
-			stopping, err = svc.wait(ctx, p, step.Wait)
+			stopping, err = svc.wait(p, step.Wait)
 		case schedule.Respond:
 			return nil, p.readErr
 		}
@@ -124,9 +145,9 @@ func (svc *Service) lease(ctx context.Context, p *pop) ([]queentype.Popped, erro
 }
 
 // wait waits until a parked pop is woken, for at most d. stopping means that the broker is shutting down.
-func (svc *Service) wait(ctx context.Context, p *pop, d time.Duration) (stopping bool, err error) {
+func (svc *Service) wait(p *pop, d time.Duration) (stopping bool, err error) {
 	svc.watch(p.set)
-	woken, err := svc.reader.Await(model.WaitContext(ctx), p.steps.Wake(), d)
+	woken, err := svc.reader.Await(p.waits, p.steps.Wake(), d)
 	if err != nil || !woken && svc.reader.Stopping() {
 		return true, err
 	}
@@ -142,7 +163,7 @@ func (svc *Service) wait(ctx context.Context, p *pop, d time.Duration) (stopping
 
 // join adds a pop to the set of its selection, until leave.
 func (rs *ReadySet) join(key popKey, p *pop) (err error) {
-	p.set, p.pin, err = rs.enter(key, popStart{p.arrived, p.From})
+	p.set, p.pin, err = rs.enter(key, popStart{p.arrived.Add(-p.age), p.From})
 	if err != nil {
 		return err
 	}

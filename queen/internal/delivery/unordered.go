@@ -19,7 +19,7 @@ import (
 func (svc *Service) leaseUnordered(ctx context.Context, r *pop) (got []queentype.Popped, err error) {
 	s, parts := r.set, r.attempt.Partitions
 	req := share.LeaseRequest{
-		Group: s.key.group, Lease: svc.brokers.MarkLease(store.NewUnorderedLease()), Duration: r.Lease,
+		Group: s.key.group, Lease: svc.leaseID(r, true), Duration: r.Lease, Forwarded: r.handover != nil,
 		Partitions: parts, Batch: r.Batch, MaxBytes: r.MaxBytes, Room: r.Room,
 	}
 	if r.AutoAck {
@@ -42,10 +42,16 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *pop) (got []queentype
 	counted := slices.ContainsFunc(results, func(l share.Leased) bool { return l.Counted })
 	for i, l := range results {
 		p := parts[i]
+		if l.Granted || l.Err != nil {
+			r.offered = nil
+		}
 		if len(l.Messages) > 0 && l.Err == nil {
 			batch := newPopped(p, r.Group, l.Messages)
 			batch.Unordered, batch.CumulativeAck = !r.AutoAck, !r.AutoAck && p.Queue.Desc.Load().Options.CumulativeAck
 			got = append(got, batch)
+			if l.Uncounted != nil {
+				r.handover.LastUnordered = l.Uncounted
+			}
 		}
 		switch {
 		case l.Paused, l.Limited, isDrained(&l):

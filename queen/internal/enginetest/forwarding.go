@@ -1,6 +1,7 @@
 package enginetest
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"net"
@@ -23,9 +24,24 @@ func Forwarding(c *queen.Config) {
 // Links are the connections between some brokers.
 type Links struct {
 	Busy atomic.Bool // makes the brokers short of CPU
+	// LoseReplyWith, if set, cuts a connection instead of passing the next reply with this text.
+	LoseReplyWith atomic.Pointer[string]
 
 	mu    sync.Mutex
 	conns []net.Conn
+}
+
+type lossyConn struct {
+	net.Conn
+	links *Links
+}
+
+func (c lossyConn) Write(p []byte) (int, error) {
+	if text := c.links.LoseReplyWith.Load(); text != nil && bytes.Contains(p, []byte(*text)) {
+		c.links.LoseReplyWith.Store(nil)
+		return len(p), c.Close()
+	}
+	return c.Conn.Write(p)
 }
 
 // Cut closes the open connections. The brokers then make new ones.
@@ -45,6 +61,7 @@ func Link(t *testing.T, brokers ...*Broker) *Links {
 	t.Cleanup(serving.Wait)
 	for _, b := range brokers {
 		router := forward.Of(b)
+		router.TolerateStalls()
 		router.SetCPUClock(func() time.Duration {
 			if l.Busy.Load() {
 				return time.Since(began)
@@ -53,7 +70,7 @@ func Link(t *testing.T, brokers ...*Broker) *Links {
 		})
 		router.Start(t.Context(), func(_ context.Context, to queen.Broker) (net.Conn, error) {
 			near, far := net.Pipe()
-			serving.Go(func() { forward.Of(brokers[to.ID-1]).Serve(t.Context(), far) })
+			serving.Go(func() { forward.Of(brokers[to.ID-1]).Serve(t.Context(), lossyConn{far, l}) })
 			l.mu.Lock()
 			defer l.mu.Unlock()
 			l.conns = append(l.conns, near)

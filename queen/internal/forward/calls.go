@@ -5,13 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/peerlink"
-	"queenmq/queen/internal/reader"
 	"queenmq/queen/queentype"
 )
 
@@ -36,7 +34,7 @@ func (r *Router) call(ctx context.Context, to *peer, req request, o peerlink.Opt
 		r.cfg.Log.Debug("a forwarded request got no reply", "broker", to.ID, "error", err)
 		return nil, fmt.Errorf("%w: broker %d failed while it served this request; retry", model.ErrOutcomeUnknown, to.ID)
 	}
-	if !got.WaitEnded && req.Release == nil {
+	if !got.WaitEnded && req.Release == nil && req.Complete == nil {
 		r.metrics.forwarded.Inc()
 	}
 	return got, nil
@@ -84,71 +82,4 @@ func (r *Router) Release(ctx context.Context, lease uuid.UUID) {
 	if got == nil {
 		r.cfg.Local.Release(ctx, lease)
 	}
-}
-
-// Pop is the engine's Pop at the preferred broker. If that broker stops or fails, the pop spends the rest of its
-// wait at the next one.
-func (r *Router) Pop(ctx context.Context, pop queentype.PopRequest) ([]queentype.Popped, error) {
-	deadline := time.Now().Add(pop.Wait)
-	for to := r.forPop(&pop); to != nil; {
-		got, err := r.popAt(ctx, to, pop)
-		pop.Wait = max(0, time.Until(deadline))
-		if got != nil && got.Acked != nil {
-			pop.Acks.Results = convert(got.Acked, (*acked).value)
-			pop.Acks = nil
-		}
-		switch {
-		case err != nil && pop.Acks != nil:
-			pop.Acks.Results = slices.Repeat([]queentype.Acked{{Err: err}}, len(pop.Acks.Acks))
-			return nil, err
-		case err != nil && pop.AutoAck:
-			return nil, err
-		case err != nil: // a lease that it may have taken expires
-			if to.ready() {
-				return nil, err // the reply was unusable, and the next one would be too
-			}
-			to = r.forPop(&pop)
-		case got == nil, concernsOneBroker(got.Err.value()):
-			to = nil
-		case got.Err != nil && ctx.Err() != nil:
-			return nil, fmt.Errorf("pop: %w", context.Cause(ctx))
-		case got.WaitEnded && !isClosed(r.cfg.Stopping):
-			to = r.forPop(&pop)
-		default:
-			return convert(got.Popped, (*popped).value), got.Err.value()
-		}
-	}
-	return r.cfg.Local.Pop(ctx, pop)
-}
-
-// concernsOneBroker reports an error of a pop that has leased nothing, and that another broker may not have.
-func concernsOneBroker(err error) bool {
-	return errors.Is(err, model.ErrOverloaded) || errors.Is(err, model.ErrClosing) || errors.Is(err, model.ErrObjectStore)
-}
-
-// popAt is call for a pop, whose reply counts against this broker's response memory. As in a local pop, the
-// response shrinks if memory is scarce, and a waiting pop holds none.
-func (r *Router) popAt(ctx context.Context, to *peer, pop queentype.PopRequest) (*reply, error) {
-	room, memory := pop.Room, r.cfg.Responses
-	if room == nil {
-		room = &queentype.AnswerRoom{}
-		defer room.Release()
-	}
-	pop.Room = nil
-	if pop.MaxBytes > 0 {
-		pop.MaxBytes = max(1, memory.Available(reader.DecodedSizeFactor*pop.MaxBytes)/reader.DecodedSizeFactor)
-	}
-	const copies = 2 // the decoded messages and their JSON
-	held := 0
-	got, err := r.call(ctx, to, request{Pop: &pop}, peerlink.Options{EndWait: r.cfg.Stopping, BeforeLarge: func(size int) {
-		held = copies * size
-		granted, _ := memory.Reserve(ctx, room, held) // dropping the reply instead would lose the messages of an AutoAck
-		memory.Adjust(room, granted, held)
-	}})
-	used := 0
-	if got != nil && len(got.Popped) > 0 {
-		used = copies * got.size
-	}
-	memory.Adjust(room, held, used)
-	return got, err
 }

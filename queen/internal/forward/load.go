@@ -1,6 +1,8 @@
 package forward
 
 import (
+	"fmt"
+	"os"
 	"runtime"
 	"time"
 )
@@ -30,4 +32,16 @@ func (l *load) observe(now time.Time, used time.Duration) (busy bool) {
 	return now.Before(l.busyUntil)
 }
 
-func usedPerCPU() time.Duration { return cpuTime() / time.Duration(runtime.GOMAXPROCS(0)) }
+// cpusMax is the most CPUs that a broker counts on. It may share a larger host with other programs.
+const cpusMax = 4
+
+func usedPerCPU() time.Duration {
+	cpus := float64(min(runtime.GOMAXPROCS(0), cpusMax))
+	// GOMAXPROCS follows a container's limit only down to 2.
+	limit, _ := os.ReadFile("/sys/fs/cgroup/cpu.max")
+	var quota, period float64
+	if _, err := fmt.Sscan(string(limit), &quota, &period); err == nil {
+		cpus = min(cpus, quota/period)
+	}
+	return time.Duration(float64(cpuTime()) / cpus)
+}

@@ -13,7 +13,7 @@ func newMetrics(registry prometheus.Registerer) metrics {
 	})
 	fallbacks := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "queen_http_forward_fallbacks_total",
-		Help: "HTTP requests that their preferred broker did not serve: it was unavailable, it declined, or the connection was lost.",
+		Help: "Times that a preferred broker did not serve an HTTP request: it was unavailable, it declined, or the connection was lost. The next broker may then serve it.",
 	}, []string{"reason"})
 	if registry != nil {
 		registry.MustRegister(forwarded, fallbacks)

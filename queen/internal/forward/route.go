@@ -70,7 +70,7 @@ func (r *Router) forPush(msgs []queentype.Message) *peer {
 
 func (r *Router) forPop(pop *queentype.PopRequest) *peer {
 	switch {
-	case !r.mayForward() || pop.Acks != nil && sizeOfAcks(pop.Acks.Acks...) > peerlink.RequestBytesMax:
+	case !r.mayForward() || r.cfg.Responses.Available(1) == 0 || pop.Acks != nil && sizeOfAcks(pop.Acks.Acks...) > peerlink.RequestBytesMax:
 		return nil
 	case pop.Queue == "":
 		return r.forQueue(pop.Namespace + "\x00" + pop.Task + "\x00" + pop.Group)

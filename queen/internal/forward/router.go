@@ -7,7 +7,7 @@
 // that its access to the database would not allow.
 //
 // The preference is a hint, and SQL still decides. A call that certainly had no effect at the other broker runs
-// locally. A call is never split, and never forwarded twice.
+// locally. A call is never split, and never passed on.
 package forward
 
 import (
@@ -24,6 +24,7 @@ import (
 	"queenmq/queen/internal/budget"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/cluster"
+	"queenmq/queen/internal/delivery"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/queentype"
 )
@@ -40,6 +41,7 @@ type Calls interface {
 // Config holds the parts of the engine that a Router needs.
 type Config struct {
 	Local     Calls
+	Delivery  *delivery.Service
 	Log       *slog.Logger
 	Registry  prometheus.Registerer
 	Brokers   *cluster.Registry
@@ -56,9 +58,12 @@ type Dialer func(context.Context, queentype.Broker) (net.Conn, error)
 
 // Router runs each call here or at another broker. It is safe for concurrent use.
 type Router struct {
-	cfg        Config
-	metrics    metrics
-	usedPerCPU func() time.Duration
+	cfg     Config
+	metrics metrics
+	// Tests replace these:
+	usedPerCPU                func() time.Duration
+	heartbeatAgeMax, stallMax time.Duration
+
 	// The memory for other brokers' calls. Waiting pops must not keep out the pushes that would wake them.
 	popMemory, writeMemory *budget.Budget
 
@@ -76,7 +81,7 @@ type Router struct {
 // New returns a Router that runs every call locally until Start.
 func New(cfg Config) *Router {
 	r := &Router{
-		cfg: cfg, metrics: newMetrics(cfg.Registry), usedPerCPU: usedPerCPU,
+		cfg: cfg, metrics: newMetrics(cfg.Registry), usedPerCPU: usedPerCPU, heartbeatAgeMax: heartbeatAgeMax, stallMax: time.Second,
 		popMemory: budget.New(servedBytesMax, budget.FirstFit), writeMemory: budget.New(servedBytesMax, budget.FirstFit),
 	}
 	r.view.Store(&view{})
@@ -131,4 +136,4 @@ func (r *Router) Close(ctx context.Context) error {
 // forwarding too, because its users and ACLs may be out of date.
 const heartbeatAgeMax = 3 * time.Second
 
-func (r *Router) hasDatabase() bool { return r.cfg.Brokers.HeartbeatAge() < heartbeatAgeMax }
+func (r *Router) hasDatabase() bool { return r.cfg.Brokers.HeartbeatAge() < r.heartbeatAgeMax }

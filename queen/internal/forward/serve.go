@@ -7,9 +7,7 @@ import (
 	"runtime/debug"
 	"sync/atomic"
 
-	"github.com/google/uuid"
-
-	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/delivery"
 	"queenmq/queen/internal/peerlink"
 	"queenmq/queen/queentype"
 )
@@ -47,7 +45,7 @@ func (r *Router) Serve(ctx context.Context, nc net.Conn) {
 	}
 	r.mu.Unlock()
 	s := &session{Router: r}
-	peerlink.Serve(ctx, nc, peerlink.Handler{Handle: s.handle, Status: r.status, Cause: causeOf})
+	peerlink.Serve(ctx, nc, peerlink.Handler{Handle: s.handle, Status: r.status, Cause: causeOf, StallMax: r.stallMax})
 }
 
 func (s *session) handle(ctx context.Context, call *peerlink.Call) {
@@ -73,10 +71,10 @@ func (s *session) handle(ctx context.Context, call *peerlink.Call) {
 	}
 	defer memory.Release(held)
 	switch err := s.syncCatalog(ctx, req.CatalogChanges); {
-	case err != nil:
+	case err != nil, req.Pop != nil && s.cfg.Responses.Available(1) == 0:
 		call.Decline()
 	case req.Pop != nil:
-		s.pop(ctx, call, *req.Pop)
+		s.pop(ctx, call, *req.Pop, *req.Origin)
 	default:
 		call.Reply(encode(s.write(ctx, &req)))
 	}
@@ -88,7 +86,7 @@ func (s *session) syncCatalog(ctx context.Context, changes int64) error {
 	if changes <= s.catalogChanges.Load() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, heartbeatAgeMax)
+	ctx, cancel := context.WithTimeout(ctx, s.heartbeatAgeMax)
 	defer cancel()
 	err := s.cfg.Catalog.Sync(ctx)
 	if err == nil {
@@ -106,17 +104,20 @@ func (s *session) write(ctx context.Context, req *request) (out reply) {
 	case req.Transaction != nil:
 		got, err := local.Transact(ctx, *req.Transaction)
 		out.Transacted, out.Err = transactedOf(&got), errorOf(err)
+	case req.Complete != nil:
+		completed, err := s.cfg.Delivery.Complete(ctx, req.Complete)
+		out.Completed, out.Err = completed, errorOf(err)
 	case req.Release != nil:
 		local.Release(ctx, *req.Release)
 	}
 	return out
 }
 
-func (s *session) pop(ctx context.Context, call *peerlink.Call, pop queentype.PopRequest) {
+func (s *session) pop(ctx context.Context, call *peerlink.Call, pop queentype.PopRequest, origin delivery.Origin) {
 	pop.Room = &queentype.AnswerRoom{}
 	defer pop.Room.Release()
-	got, err := s.cfg.Local.Pop(model.WithWaitContext(ctx, call.Waits), pop)
-	out := reply{Popped: convert(got, poppedOf)}
+	got, rest, err := s.cfg.Delivery.PopFrom(ctx, call.Waits, pop, origin)
+	out := reply{Popped: convert(got, poppedOf), Handover: handover{Handover: *rest}}
 	out.WaitEnded = errors.Is(err, peerlink.ErrWaitEnded) || err == nil && len(got) == 0 && isClosed(s.cfg.Stopping) && s.draining.Load()
 	if !out.WaitEnded {
 		out.Err = errorOf(err)
@@ -125,7 +126,7 @@ func (s *session) pop(ctx context.Context, call *peerlink.Call, pop queentype.Po
 		out.Acked = convert(pop.Acks.Results, ackedOf)
 	}
 	sent := call.Reply(encode(out))
-	if !sent && len(got) > 0 && got[0].LeaseID != uuid.Nil {
-		s.cfg.Local.Release(ctx, got[0].LeaseID)
+	if !sent && len(got) > 0 {
+		s.cfg.Local.Release(ctx, rest.Lease)
 	}
 }

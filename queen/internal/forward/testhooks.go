@@ -7,6 +7,9 @@ import "time"
 // SetCPUClock replaces the measurement of this broker's load. Call it before Start.
 func (r *Router) SetCPUClock(usedPerCPU func() time.Duration) { r.usedPerCPU = usedPerCPU }
 
+// TolerateStalls keeps a slow machine from ending the forwarding. Call it before Start.
+func (r *Router) TolerateStalls() { r.heartbeatAgeMax, r.stallMax = time.Hour, time.Hour }
+
 // Target returns the id of the broker that would serve a queue now.
 func (r *Router) Target(queue string) int32 {
 	if p := r.forQueue(queue); p != nil && r.mayForward() {

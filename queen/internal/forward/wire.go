@@ -7,6 +7,7 @@ import (
 	"github.com/fxamacker/cbor/v2"
 	"github.com/google/uuid"
 
+	"queenmq/queen/internal/delivery"
 	"queenmq/queen/internal/private"
 	"queenmq/queen/queentype"
 )
@@ -29,15 +30,17 @@ func must[T any](v T, err error) T {
 
 func encode[T request | reply](v T) []byte { return must(encoder.Marshal(&v)) }
 
-// request has the arguments of one method of Calls.
+// request has the arguments of one method of Calls, or of delivery.Service.Complete.
 type request struct {
 	Push        []queentype.Message    `cbor:",omitempty"`
 	Pop         *queentype.PopRequest  `cbor:",omitempty"`
 	Acks        []queentype.Ack        `cbor:",omitempty"`
 	Transaction *queentype.Transaction `cbor:",omitempty"`
 	Release     *uuid.UUID             `cbor:",omitempty"`
+	Complete    *delivery.Handover     `cbor:",omitempty"`
 
-	CatalogChanges int64 // the sender's Catalog.OwnChanges
+	Origin         *delivery.Origin `cbor:",omitempty"` // of Pop
+	CatalogChanges int64            // the sender's Catalog.OwnChanges
 }
 
 // reply has the results of that method.
@@ -45,6 +48,8 @@ type reply struct {
 	_          struct{} `cbor:",toarray"`
 	Pushed     []pushed
 	Popped     []popped
+	Handover   handover // of Popped
+	Completed  []int64
 	Acked      []acked
 	Transacted *transacted
 	Err        *remoteError
@@ -81,6 +86,11 @@ func pushedOf(p *queentype.Pushed) pushed {
 func (p *pushed) value() queentype.Pushed {
 	p.Pushed.Err, private.PushedOf(&p.Pushed).Unordered = p.Err.value(), p.Unordered
 	return p.Pushed
+}
+
+type handover struct {
+	_ struct{} `cbor:",toarray"`
+	delivery.Handover
 }
 
 type acked struct {

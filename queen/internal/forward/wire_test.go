@@ -36,6 +36,8 @@ func fill(v reflect.Value, n int) {
 	case v.Kind() == reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
 		fill(v.Index(0), n)
+	case v.Kind() == reflect.Map:
+		v.Set(reflect.ValueOf(map[int64][]int64{1: {2}}))
 	case v.Kind() == reflect.Array:
 		v.Index(0).SetUint(uint64(n))
 	case v.Kind() == reflect.String:
@@ -110,7 +112,7 @@ func TestARequestWithAnUnknownFieldIsRefused(t *testing.T) {
 
 func TestRepliesHaveTheFormatOfTheProtocol(t *testing.T) {
 	sum := sha256.Sum256(fmt.Append(encode(filled[reply](1)), sentinels))
-	if got, want := fmt.Sprintf("%s %x", cluster.ForwardProtocol, sum[:8]), "queen-forward-1 c1ceec5da9989de1"; got != want {
+	if got, want := fmt.Sprintf("%s %x", cluster.ForwardProtocol, sum[:8]), "queen-forward-1 a52a6e85aea9f109"; got != want {
 		t.Errorf("the format is %q, was %q; if that protocol is released, raise the number in cluster.ForwardProtocol", got, want)
 	}
 }

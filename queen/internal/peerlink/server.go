@@ -30,6 +30,9 @@ type Handler struct {
 	Status func() Status
 	// Cause converts the text of the cause with which a client has canceled a call.
 	Cause func(text string) error
+	// StallMax is the pause of this process or the network after which the next calls are declined. Their
+	// client may have given up and retried elsewhere.
+	StallMax time.Duration
 }
 
 // Call is a call at the server.
@@ -86,9 +89,7 @@ func Serve(ctx context.Context, nc net.Conn, h Handler) {
 
 func (s *session) receive(f frame) {
 	now := time.Now()
-	// After a pause of this process or the network, the next frames may be old. Their client may have
-	// given up and retried elsewhere.
-	if now.Sub(s.lastFrame) > suspectTicks*tick {
+	if now.Sub(s.lastFrame) > s.StallMax {
 		s.staleUntil = now.Add(tick)
 	}
 	s.lastFrame = now

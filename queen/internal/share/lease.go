@@ -25,18 +25,21 @@ type LeaseRequest struct {
 	Batch, MaxBytes int // over all partitions
 	Room            *queentype.AnswerRoom
 	Ack             *FastAck // of the group, or nil; sent only if there is a commit to share
+	Forwarded       bool     // a last attempt is left for the client's broker to count
 }
 
 // Leased is the result for one partition.
 type Leased struct {
 	Messages     []queentype.StoredMessage
-	Counted      bool          // Messages is a last attempt that has been counted; see MaySend
-	Err          error         // of reading this partition
-	Unsubscribed bool          // the group was deleted, or has another kind
-	Paused       bool          // the group gets nothing from the queue
-	Limited      bool          // the group has reached the queue's lease limit, perhaps with Messages
-	Drained      bool          // PostgreSQL confirmed that no further message is available
-	Due          time.Duration // with Drained: when a lease or delay ends; 0 if there is none
+	Counted      bool                // Messages is a last attempt that has been counted; see MaySend
+	Uncounted    *store.ShareAttempt // with Forwarded: Messages is this last attempt; see ConfirmLast
+	Granted      bool                // records were locked, even if that was undone
+	Err          error               // of reading this partition
+	Unsubscribed bool                // the group was deleted, or has another kind
+	Paused       bool                // the group gets nothing from the queue
+	Limited      bool                // the group has reached the queue's lease limit, perhaps with Messages
+	Drained      bool                // PostgreSQL confirmed that no further message is available
+	Due          time.Duration       // with Drained: when a lease or delay ends; 0 if there is none
 }
 
 // Lease locks messages without waiting. It returns a result for each partition that it tried,
@@ -64,6 +67,12 @@ func (svc *Service) Lease(ctx context.Context, r LeaseRequest) (out []Leased, er
 	out, grants := l.results, l.grants
 	for i := range grants {
 		if grants[i].records == 0 {
+			continue
+		}
+		out[i].Granted = true
+		if r.Forwarded && grants[i].lastAttempt {
+			svc.Undos.Await(ctx, r.Group)
+			out[i].Uncounted = grants[i].origin
 			continue
 		}
 		send, err := svc.confirm(ctx, &grants[i])

@@ -69,6 +69,11 @@ func (svc *Service) confirm(ctx context.Context, g *granted) (send bool, err err
 	return send, dbcall.Wrap("acquire records", err)
 }
 
+// ConfirmLast is confirm for a last attempt that another broker was granted.
+func (svc *Service) ConfirmLast(ctx context.Context, a *store.ShareAttempt) (send bool, err error) {
+	return svc.confirm(ctx, &granted{origin: a, lastAttempt: true})
+}
+
 // confirm drops the grants that cannot be sent, and lets the caller undo the others.
 func (f *fetch) confirm(ctx context.Context) {
 	var sent []*store.ShareAttempt

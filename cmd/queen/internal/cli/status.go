@@ -80,9 +80,9 @@ func (c *statusCommand) addPreferredBroker(env *command.Env, t *table) (*int32, 
 		return json.Unmarshal(response, &queue)
 	})
 	if queue.PreferredBroker != nil {
-		t.add("Preferred broker", itoa(int(*queue.PreferredBroker)))
+		t.add("Preferred broker", fmt.Sprintf("%d, for queue %q", *queue.PreferredBroker, c.Queue))
 	} else if err == nil {
-		t.add("Preferred broker", "none; each broker serves its own requests")
+		t.add("Preferred broker", "none; this broker serves its own requests")
 	}
 	return queue.PreferredBroker, err
 }

@@ -8,12 +8,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
+
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/budget"
 	"queenmq/queen/internal/cluster"
+	"queenmq/queen/internal/delivery"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/forward"
+	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
@@ -33,7 +37,7 @@ func openForwardingPair(t *testing.T) (p forwardingPair) {
 	return p
 }
 
-// waitingPop starts a pop that carries an ack if acks is set, and returns once it waits at a broker.
+// waitingPop starts a pop that carries an ack if acks is set, and returns once it waits at the preferred broker.
 func (p forwardingPair) waitingPop(ctx context.Context, t *testing.T, acks *queen.PopAcks) (result func() ([]queen.Popped, error)) {
 	enginetest.PushOne(t, p.preferred, "q", "first")
 	first := enginetest.PopBatch(t, p.preferred, queen.PopRequest{Queue: "q"})
@@ -190,4 +194,92 @@ func TestQueuesAreSpreadWhileThePreferredBrokerIsBusy(t *testing.T) {
 	poll.Until(t, "all queues prefer one broker", preferred(1))
 	p.links.Busy.Store(true)
 	poll.Until(t, "both brokers agree on spread queues", preferred(2))
+}
+
+//tier:gate
+func TestALostReplyCostsNoDelivery(t *testing.T) {
+	p := openForwardingPair(t)
+	for i := range 8 {
+		queue, limit := fmt.Sprint("q", i), 1+i&1
+		pop := queen.PopRequest{Queue: queue, Ordered: new(i&2 > 0), AutoAck: i&4 > 0, Wait: 20 * time.Second}
+		if _, err := p.front.Configure(t.Context(), queue, queen.OptionsPatch{MaxDeliveries: &limit}); err != nil {
+			t.Fatal(err)
+		}
+		for _, id := range []string{"delivered at once", "lost at first"} {
+			enginetest.PushOne(t, p.preferred, queue, id)
+			poll.Until(t, "the first broker is preferred", func() bool { return p.Target(queue) == 1 })
+			p.links.LoseReplyWith.Store(new("lost at first"))
+			got, err := p.Pop(t.Context(), pop)
+			if err != nil || len(got) != 1 || string(got[0].Messages[0].TransactionID) != id || got[0].Messages[0].DeliveryCount != 1 {
+				t.Fatalf("%s: got %+v and %v, want the first delivery of %q", queue, got, err, id)
+			}
+			if limit == 1 && !pop.AutoAck { // it was counted, so it does not come back
+				enginetest.ExpireLease(t, p.preferred, got[0])
+				if again, err := p.front.Pop(t.Context(), queen.PopRequest{Queue: queue}); len(again) > 0 || err != nil {
+					t.Fatalf("%s: after the last delivery, got %+v and %v", queue, again, err)
+				}
+			} else if !pop.AutoAck {
+				enginetest.AckAll(t, p.preferred, got[0], queen.AckCompleted)
+			}
+		}
+		if p.links.LoseReplyWith.Load() != nil {
+			t.Fatal("no reply was lost")
+		}
+	}
+}
+
+//tier:gate
+func TestAPopOfAFrozenBrokerCommitsNothingFinal(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	for i := range 4 {
+		queue := fmt.Sprint("q", i)
+		if _, err := e.Configure(t.Context(), queue, queen.OptionsPatch{MaxDeliveries: new(1)}); err != nil {
+			t.Fatal(err)
+		}
+		enginetest.PushOne(t, e, queue, "only")
+		pop := queen.PopRequest{Queue: queue, Ordered: new(i&1 > 0), AutoAck: i&2 > 0, Wait: time.Minute}
+		origin := delivery.Origin{Leases: &delivery.LeaseIDs{Ordered: uuid.New(), Unordered: store.NewUnorderedLease()}}
+		got, rest, err := e.Delivery.PopFrom(t.Context(), t.Context(), pop, origin)
+		if err != nil || len(got) != 1 {
+			t.Fatal(got, err)
+		}
+		got[0].LeaseID = rest.Lease
+		enginetest.ExpireLease(t, e, got[0])
+		enginetest.PopBatch(t, e, pop)
+	}
+}
+
+//tier:gate
+func TestAPopForNewMessagesKeepsItsStartWhenItMoves(t *testing.T) {
+	t.Parallel()
+	e, arrived := enginetest.Open(t, storetest.Isolated(t)), time.Now().Add(-time.Minute)
+	enginetest.PushOne(t, e, "q", "meanwhile")
+	got, _, err := e.Delivery.PopFrom(t.Context(), t.Context(), queen.PopRequest{Queue: "q", Group: "g", FromEnd: true}, delivery.Origin{Age: time.Since(arrived)})
+	if err != nil || len(got) != 1 {
+		t.Errorf("got %v and %v", got, err)
+	}
+}
+
+//tier:gate
+func TestABrokerWithoutResponseMemoryDisturbsNoOther(t *testing.T) {
+	p := openForwardingPair(t)
+	var slowReaders queen.AnswerRoom
+	defer slowReaders.Release()
+	result := p.waitingPop(t.Context(), t, nil)
+	p.front.ResponseBudget.Adjust(&slowReaders, 0, 1<<40)
+	p.preferred.Push(t.Context(), []queen.Message{{Queue: "q", Value: make([]byte, 600_000)}})
+	poll.Until(t, "the waiting pop has woken", func() bool { return !p.preferred.ReadySet.Waiting("q", "") })
+	enginetest.AckAll(t, p.preferred, enginetest.PopBatch(t, p.preferred, queen.PopRequest{Queue: "q", Wait: time.Minute}), queen.AckCompleted)
+	slowReaders.Release()
+	p.front.Interrupt()
+	if got, _ := result(); len(got) > 0 {
+		t.Error("the message was delivered twice")
+	}
+
+	p.preferred.ResponseBudget.Adjust(&slowReaders, 0, 1<<40)
+	enginetest.PushOne(t, p.front, "r", "next")
+	if got, err := p.Pop(t.Context(), queen.PopRequest{Queue: "r"}); err != nil || len(got) != 1 {
+		t.Errorf("got %v and %v", got, err)
+	}
 }

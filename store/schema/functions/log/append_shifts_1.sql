@@ -1,5 +1,5 @@
 -- append_shifts_1 keeps the appends of Kafka transactions on the fast path while other brokers write their
--- markers. It waits up to 50 ms for the partitions, which such a commit holds together. For each segment, it then
+-- markers. It waits up to 50 ms for each partition; such a commit holds them together. For each segment, it then
 -- returns how far the log has grown beyond p_base. The caller adds that to the offsets for append_fast_2.
 --
 -- The result is 0, so that append_fast_2 skips a segment behind the end, if the new rows may hold an earlier
@@ -17,7 +17,11 @@ AS $$
 DECLARE
     c_shift_max CONSTANT bigint := 256;
 BEGIN
-    PERFORM FROM log_partitions p WHERE p.id = ANY (p_partition) ORDER BY p.id FOR NO KEY UPDATE;
+    BEGIN
+        PERFORM FROM log_partitions p WHERE p.id = ANY (p_partition) ORDER BY p.id FOR NO KEY UPDATE;
+    EXCEPTION WHEN lock_not_available THEN
+        NULL;  -- append_fast_2 takes the free partitions
+    END;
     RETURN ARRAY(
         SELECT CASE WHEN t.shift BETWEEN 1 AND c_shift_max AND (
                          SELECT true FROM log_txns x
@@ -29,7 +33,5 @@ BEGIN
           LEFT JOIN LATERAL (SELECT x.end_offset + 1 - p_base[i] AS shift FROM log_txns x
                               WHERE x.partition_id = p_partition[i] ORDER BY x.end_offset DESC LIMIT 1) t ON true
          ORDER BY i);
-EXCEPTION WHEN lock_not_available THEN
-    RETURN array_fill(0::bigint, ARRAY[cardinality(p_partition)]);
 END
 $$;

@@ -1,0 +1,130 @@
+package forward
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"queenmq/queen/internal/cluster"
+	"queenmq/queen/internal/delivery"
+	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/peerlink"
+	"queenmq/queen/internal/reader"
+	"queenmq/queen/queentype"
+	"queenmq/store"
+)
+
+const (
+	// popMovesMax limits how often a pop is forwarded. It then runs locally.
+	popMovesMax = 4
+	// memoryWaitMax is short, because the lease of a reply is already running.
+	memoryWaitMax = 100 * time.Millisecond
+)
+
+// Pop is the engine's Pop at the preferred broker. If that broker stops or fails, the pop spends the rest of its
+// wait at the next one.
+func (r *Router) Pop(ctx context.Context, pop queentype.PopRequest) ([]queentype.Popped, error) {
+	arrived, wait := time.Now(), pop.Wait
+	for range popMovesMax {
+		to := r.forPop(&pop)
+		if to == nil {
+			break
+		}
+		got, err := r.popAt(ctx, to, pop, time.Since(arrived))
+		pop.Wait = max(0, wait-time.Since(arrived))
+		if err != nil && pop.Acks != nil {
+			pop.Acks.Results = slices.Repeat([]queentype.Acked{{Err: err}}, len(pop.Acks.Acks))
+			return nil, err
+		}
+		if err != nil {
+			continue
+		}
+		if got != nil && got.Acked != nil {
+			pop.Acks.Results = convert(got.Acked, (*acked).value)
+			pop.Acks = nil
+		}
+		if got == nil || concernsOneBroker(got.Err.value()) {
+			break
+		}
+		batches, err := r.takeOver(ctx, to, got)
+		if len(batches) == 0 && ctx.Err() != nil {
+			return nil, fmt.Errorf("pop: %w", context.Cause(ctx))
+		}
+		if again := got.WaitEnded || len(got.Popped) > 0; len(batches) > 0 || err != nil || !again || isClosed(r.cfg.Stopping) {
+			return batches, err
+		}
+	}
+	batches, _, err := r.cfg.Delivery.PopFrom(ctx, ctx, pop, delivery.Origin{Age: time.Since(arrived)})
+	return batches, err
+}
+
+// concernsOneBroker reports an error of a pop that has leased nothing, and that another broker may not have.
+func concernsOneBroker(err error) bool {
+	return errors.Is(err, model.ErrOverloaded) || errors.Is(err, model.ErrClosing) ||
+		errors.Is(err, model.ErrObjectStore) || errors.Is(err, model.ErrNewerSegment)
+}
+
+// popAt is call for a pop, whose reply counts against this broker's response memory. As in a local pop, the
+// response shrinks if memory is scarce, and a waiting pop holds none.
+func (r *Router) popAt(ctx context.Context, to *peer, pop queentype.PopRequest, age time.Duration) (*reply, error) {
+	room, memory := pop.Room, r.cfg.Responses
+	if room == nil {
+		room = &queentype.AnswerRoom{}
+		defer room.Release()
+	}
+	pop.Room = nil
+	if pop.MaxBytes > 0 {
+		pop.MaxBytes = max(1, memory.Available(reader.DecodedSizeFactor*pop.MaxBytes)/reader.DecodedSizeFactor)
+	}
+	ids := delivery.LeaseIDs{Ordered: cluster.Mark(uuid.Must(uuid.NewV7()), to.ID), Unordered: cluster.Mark(store.NewUnorderedLease(), to.ID)}
+	const copies = 2 // the decoded messages and their JSON
+	held, used, fits := 0, 0, true
+	reserve := func(size int) {
+		ctx, cancel := context.WithTimeout(ctx, memoryWaitMax)
+		defer cancel()
+		granted, err := memory.Reserve(ctx, room, copies*size)
+		held, fits = copies*size, err == nil
+		memory.Adjust(room, granted, held)
+	}
+	got, err := r.call(ctx, to, request{Pop: &pop, Origin: &delivery.Origin{Age: age, Leases: &ids}}, peerlink.Options{EndWait: r.cfg.Stopping, BeforeLarge: reserve})
+	switch {
+	case err != nil:
+		r.cfg.Delivery.Abandon(ids)
+	case got == nil || len(got.Popped) == 0:
+	case fits:
+		used = copies * got.size
+	default:
+		r.Release(ctx, got.Handover.Lease)
+		got.Popped, got.Err = nil, errorOf(model.ErrOverloaded)
+	}
+	memory.Adjust(room, held, used)
+	return got, err
+}
+
+// takeOver takes the steps that cannot be undone, now that this broker has the messages. It returns those to send.
+func (r *Router) takeOver(ctx context.Context, from *peer, got *reply) ([]queentype.Popped, error) {
+	if len(got.Popped) == 0 {
+		return nil, got.Err.value()
+	}
+	h := &got.Handover.Handover
+	batches, err := r.cfg.Delivery.Confirm(ctx, h, convert(got.Popped, (*popped).value))
+	if len(batches) == 0 {
+		r.Release(ctx, h.Lease)
+	}
+	if len(batches) == 0 || h.AutoAck == nil {
+		return batches, err
+	}
+	done, lost := r.call(ctx, from, request{Complete: h}, peerlink.Options{})
+	if done != nil {
+		return delivery.InPartitions(batches, done.Completed), done.Err.value()
+	}
+	completed, err := r.cfg.Delivery.Complete(ctx, h)
+	if lost != nil { // the first call may have completed them
+		return batches, nil //nolint:nilerr // an error would lose the messages
+	}
+	return delivery.InPartitions(batches, completed), err
+}
