@@ -7,7 +7,7 @@ func init() {
 	const consume, link = "./queen/internal/blackbox/consume", "./queen/internal/peerlink"
 	add("a lost call is repeated", consume, "TestALostPushIsNotRepeated", "queen/internal/forward/calls.go", "errors.Is(err, peerlink.ErrDeclined)", "err != nil")
 	add("old options are used", consume, "TestAForwardedPushGetsTheOptions", "queen/internal/forward/serve.go", "changes <= s.catalogChanges.Load()", "true")
-	add("a lost lease stays", consume, "TestALostReplyCostsNoDelivery", "queen/internal/forward/pop.go", "r.cfg.Delivery.Abandon(ids)", "")
+	add("a lost lease stays", consume, "TestALostReplyCostsNoDelivery", "queen/internal/forward/pop.go", "r.cfg.Delivery.Abandon(ctx, ids)", "")
 	add("a last attempt is counted early", consume, "TestAPopOfAFrozenBroker", "queen/internal/delivery/leases.go", "last && p.handover != nil", "false")
 	add("a stale call runs", link, "TestAFrozenServer", "queen/internal/peerlink/server.go", "now.Before(s.staleUntil) || ", "")
 	add("a drain cuts calls", link, "TestADrainingServer", "queen/internal/peerlink/client.go", " && len(c.calls) == 0", "")

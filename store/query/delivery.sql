@@ -135,3 +135,10 @@ SELECT q.name, p.name, p.start_offset
   FROM log_partitions p
  CROSS JOIN LATERAL (SELECT x.name, x.deleted_at FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
  WHERE p.id = $1 AND q.deleted_at IS NULL
+
+-- name: leases_of_pop
+-- The leases whose ids differ from one of @first only in the last four bytes. Index: leases_pkey.
+-- Engine: read on the read pool, to find unsent leases.
+SELECT l.id FROM unnest(@first::uuid[]) f
+ CROSS JOIN LATERAL (SELECT x.id FROM leases x
+                      WHERE x.id BETWEEN (left(f::text, 28) || '00000000')::uuid AND (left(f::text, 28) || 'ffffffff')::uuid OFFSET 0) l

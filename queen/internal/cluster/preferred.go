@@ -64,12 +64,9 @@ func best(c queentype.Cluster, spread bool, queue string) (best queentype.Broker
 	return best, candidates
 }
 
-// MarkLease is Mark for this broker.
-func (b *Registry) MarkLease(lease uuid.UUID) uuid.UUID { return Mark(lease, b.selfID()) }
-
-// Mark replaces the last random bits of a new lease id with the id of the broker that issues it.
-func Mark(lease uuid.UUID, broker int32) uuid.UUID {
-	binary.BigEndian.PutUint16(lease[14:], uint16(broker))
+// MarkLease replaces the last two bytes of a new lease id with this broker's id.
+func (b *Registry) MarkLease(lease uuid.UUID) uuid.UUID {
+	binary.BigEndian.PutUint16(lease[14:], uint16(b.selfID()))
 	return lease
 }
 

@@ -25,8 +25,11 @@ func offsetsOf(got []queentype.Popped, holes map[int64][]int64) map[int64][]int6
 	return all
 }
 
-// InPartitions removes the batches of all other partitions.
-func InPartitions(got []queentype.Popped, partitions []int64) []queentype.Popped {
+// KeepCompleted returns the batches in the partitions that Complete has returned, and undoes the lease of the others.
+func (svc *Service) KeepCompleted(ctx context.Context, h *Handover, got []queentype.Popped, partitions []int64) []queentype.Popped {
+	if len(partitions) < len(got) {
+		svc.undos.Do(ctx, h.Group, svc.undoCall(h.Lease, partitions))
+	}
 	return slices.DeleteFunc(got, func(b queentype.Popped) bool { return !slices.Contains(partitions, b.PartitionID) })
 }
 
@@ -63,9 +66,6 @@ func (svc *Service) Complete(ctx context.Context, h *Handover) ([]int64, error) 
 		if v.Err == nil {
 			acked = append(acked, got[i])
 		}
-	}
-	if len(acked) < len(got) {
-		svc.undos.Do(ctx, h.Group, svc.undoCall(h.Lease, acked))
 	}
 	return acked, dbcall.Wrap("complete on delivery", err)
 }

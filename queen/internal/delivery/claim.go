@@ -25,9 +25,6 @@ func (svc *Service) claim(ctx context.Context, r *pop, parts []*catalog.Partitio
 	defer held.scratch.Release()
 	got, holes, err := svc.tryClaim(ctx, r, &held, parts, batch)
 	held.release(ctx)
-	if held.leaseState != leaseNone {
-		r.offered = nil
-	}
 	if corrupt, ok := errors.AsType[corruptClaimError](err); ok {
 		return svc.claimSeparately(ctx, r, parts, batch, corrupt.error)
 	}
@@ -124,7 +121,7 @@ func (svc *Service) handOver(ctx context.Context, r *pop, group string, lease uu
 			return got, nil
 		}
 		completed, err := svc.Complete(ctx, h)
-		return InPartitions(got, completed), err
+		return svc.KeepCompleted(ctx, h, got, completed), err
 	}
 	for i := range got {
 		got[i].LeaseID = lease

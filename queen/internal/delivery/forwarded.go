@@ -2,6 +2,9 @@ package delivery
 
 import (
 	"context"
+	"encoding/binary"
+	"errors"
+	"math"
 	"slices"
 	"time"
 
@@ -22,7 +25,7 @@ type Origin struct {
 	Leases *LeaseIDs
 }
 
-// LeaseIDs has a lease id for each kind of group.
+// LeaseIDs has a lease id for each kind of group. Each claim of the pop replaces its last four bytes.
 type LeaseIDs struct{ Ordered, Unordered uuid.UUID }
 
 // Handover is what is left to do for the batches of a forwarded pop.
@@ -37,22 +40,38 @@ type Handover struct {
 }
 
 // leaseID returns the id for a pop's next claim.
-func (svc *Service) leaseID(p *pop, unordered bool) uuid.UUID {
+func (svc *Service) leaseID(p *pop, unordered bool) (id uuid.UUID) {
 	switch {
-	case p.offered != nil && unordered:
-		return p.offered.Unordered
-	case p.offered != nil:
-		return p.offered.Ordered
+	case p.leases != nil && p.claims < math.MaxUint16:
+		id = p.leases.Ordered
+		if unordered {
+			id = p.leases.Unordered
+		}
+		p.claims++
+		binary.BigEndian.PutUint16(id[12:], p.claims)
 	case unordered:
-		return svc.brokers.MarkLease(store.NewUnorderedLease())
+		id = store.NewUnorderedLease()
+	default:
+		id = uuid.Must(uuid.NewV7())
 	}
-	return svc.brokers.MarkLease(uuid.Must(uuid.NewV7()))
+	return svc.brokers.MarkLease(id)
 }
 
-// Abandon undoes, in the background, what a forwarded pop without a reply may have leased.
-func (svc *Service) Abandon(ids LeaseIDs) {
-	svc.undos.Add("", svc.undoCall(ids.Ordered, nil))
-	svc.undos.Add("", svc.undoCall(ids.Unordered, nil))
+var leasesOfPop = store.Query[struct{ First []uuid.UUID }, uuid.UUID]("leases_of_pop")
+
+// Abandon undoes what a forwarded pop without a reply has leased. It checks twice more, for a claim that was in flight.
+func (svc *Service) Abandon(ctx context.Context, ids LeaseIDs) {
+	undo := func(ctx context.Context) error {
+		leases, err := leasesOfPop(ctx, svc.db, struct{ First []uuid.UUID }{[]uuid.UUID{ids.Ordered, ids.Unordered}})
+		for _, lease := range leases {
+			err = errors.Join(err, svc.undoCall(lease, nil)(ctx))
+		}
+		return err
+	}
+	svc.undos.Do(ctx, "", undo)
+	for _, after := range []time.Duration{time.Second, svc.cfg.CallTimeout} {
+		time.AfterFunc(after, func() { svc.undos.Add("", undo) })
+	}
 }
 
 // Confirm counts a last permitted delivery, if there is one, and returns the batches to send. If there are none,

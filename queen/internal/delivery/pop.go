@@ -35,7 +35,8 @@ type pop struct {
 
 	waits    context.Context // see PopFrom
 	age      time.Duration   // at its arrival
-	offered  *LeaseIDs       // nil once PostgreSQL may hold something under them
+	leases   *LeaseIDs       // of its Origin
+	claims   uint16          // that have used them
 	handover *Handover       // nil unless another broker has the client
 
 	set     *popSet
@@ -56,7 +57,7 @@ func (svc *Service) Pop(ctx context.Context, r queentype.PopRequest) ([]queentyp
 // PopFrom is Pop with an origin, and returns a Handover if that has Leases. It waits for messages under waits, which
 // must end when ctx does. Ending it earlier interrupts no SQL call.
 func (svc *Service) PopFrom(ctx, waits context.Context, r queentype.PopRequest, o Origin) ([]queentype.Popped, *Handover, error) {
-	p := &pop{PopRequest: r, arrived: time.Now(), waits: waits, age: o.Age, offered: o.Leases}
+	p := &pop{PopRequest: r, arrived: time.Now(), waits: waits, age: o.Age, leases: o.Leases}
 	if o.Leases != nil {
 		p.handover = &Handover{}
 	}

@@ -42,9 +42,6 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *pop) (got []queentype
 	counted := slices.ContainsFunc(results, func(l share.Leased) bool { return l.Counted })
 	for i, l := range results {
 		p := parts[i]
-		if l.Granted || l.Err != nil {
-			r.offered = nil
-		}
 		if len(l.Messages) > 0 && l.Err == nil {
 			batch := newPopped(p, r.Group, l.Messages)
 			batch.Unordered, batch.CumulativeAck = !r.AutoAck, !r.AutoAck && p.Queue.Desc.Load().Options.CumulativeAck

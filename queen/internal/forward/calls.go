@@ -76,10 +76,9 @@ func (r *Router) Transact(ctx context.Context, tx queentype.Transaction) (queent
 	return got.Transacted.value(), got.Err.value()
 }
 
-// Release is the engine's Release at the broker that issued the lease. It is idempotent, so a lost call is repeated here.
+// Release is the engine's Release at the broker that issued the lease, which wakes its pops. That broker may have
+// only queued it, so it is repeated here.
 func (r *Router) Release(ctx context.Context, lease uuid.UUID) {
-	got, _ := r.call(context.WithoutCancel(ctx), r.forLease(lease), request{Release: &lease}, peerlink.Options{})
-	if got == nil {
-		r.cfg.Local.Release(ctx, lease)
-	}
+	_, _ = r.call(context.WithoutCancel(ctx), r.forLease(lease), request{Release: &lease}, peerlink.Options{})
+	r.cfg.Local.Release(ctx, lease)
 }

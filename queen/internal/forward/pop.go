@@ -9,7 +9,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/delivery"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/peerlink"
@@ -80,7 +79,7 @@ func (r *Router) popAt(ctx context.Context, to *peer, pop queentype.PopRequest, 
 	if pop.MaxBytes > 0 {
 		pop.MaxBytes = max(1, memory.Available(reader.DecodedSizeFactor*pop.MaxBytes)/reader.DecodedSizeFactor)
 	}
-	ids := delivery.LeaseIDs{Ordered: cluster.Mark(uuid.Must(uuid.NewV7()), to.ID), Unordered: cluster.Mark(store.NewUnorderedLease(), to.ID)}
+	ids := delivery.LeaseIDs{Ordered: uuid.Must(uuid.NewV7()), Unordered: store.NewUnorderedLease()}
 	const copies = 2 // the decoded messages and their JSON
 	held, used, fits := 0, 0, true
 	reserve := func(size int) {
@@ -93,7 +92,7 @@ func (r *Router) popAt(ctx context.Context, to *peer, pop queentype.PopRequest, 
 	got, err := r.call(ctx, to, request{Pop: &pop, Origin: &delivery.Origin{Age: age, Leases: &ids}}, peerlink.Options{EndWait: r.cfg.Stopping, BeforeLarge: reserve})
 	switch {
 	case err != nil:
-		r.cfg.Delivery.Abandon(ids)
+		r.cfg.Delivery.Abandon(ctx, ids)
 	case got == nil || len(got.Popped) == 0:
 	case fits:
 		used = copies * got.size
@@ -120,11 +119,11 @@ func (r *Router) takeOver(ctx context.Context, from *peer, got *reply) ([]queent
 	}
 	done, lost := r.call(ctx, from, request{Complete: h}, peerlink.Options{})
 	if done != nil {
-		return delivery.InPartitions(batches, done.Completed), done.Err.value()
+		return r.cfg.Delivery.KeepCompleted(ctx, h, batches, done.Completed), done.Err.value()
 	}
 	completed, err := r.cfg.Delivery.Complete(ctx, h)
 	if lost != nil { // the first call may have completed them
 		return batches, nil //nolint:nilerr // an error would lose the messages
 	}
-	return delivery.InPartitions(batches, completed), err
+	return r.cfg.Delivery.KeepCompleted(ctx, h, batches, completed), err
 }

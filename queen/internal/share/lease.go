@@ -33,7 +33,6 @@ type Leased struct {
 	Messages     []queentype.StoredMessage
 	Counted      bool                // Messages is a last attempt that has been counted; see MaySend
 	Uncounted    *store.ShareAttempt // with Forwarded: Messages is this last attempt; see ConfirmLast
-	Granted      bool                // records were locked, even if that was undone
 	Err          error               // of reading this partition
 	Unsubscribed bool                // the group was deleted, or has another kind
 	Paused       bool                // the group gets nothing from the queue
@@ -69,7 +68,6 @@ func (svc *Service) Lease(ctx context.Context, r LeaseRequest) (out []Leased, er
 		if grants[i].records == 0 {
 			continue
 		}
-		out[i].Granted = true
 		if r.Forwarded && grants[i].lastAttempt {
 			svc.Undos.Await(ctx, r.Group)
 			out[i].Uncounted = grants[i].origin
