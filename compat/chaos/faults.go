@@ -87,15 +87,15 @@ func (s *Site) Faults(longest time.Duration) []Fault {
 		}},
 		{"brokers cut off from each other", func(ctx context.Context, r *rand.Rand) error {
 			for _, n := range s.Nodes {
-				n.Peers.Refuse()
-				defer n.Peers.Admit()
+				n.peers.Refuse()
+				defer n.peers.Admit()
 			}
 			wait(ctx, r, 3*longest) // only now do both serve the same queues over HTTP
 			return nil
 		}},
 		{"black hole between brokers", func(ctx context.Context, r *rand.Rand) error {
 			pastTimeout := func(ctx context.Context, r *rand.Rand) { wait(ctx, r, 4*time.Second) }
-			return swallow(ctx, r, pastTimeout, []*Proxy{s.proxied(r).Peers}, [][]Way{{There, Back}, {There}, {Back}}[r.IntN(3)]...)
+			return swallow(ctx, r, pastTimeout, []*Proxy{s.proxied(r).peers}, [][]Way{{There, Back}, {There}, {Back}}[r.IntN(3)]...)
 		}},
 		{"black hole to a broker", func(ctx context.Context, r *rand.Rand) error {
 			n := s.Nodes[r.IntN(len(s.Nodes))]

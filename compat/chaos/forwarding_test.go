@@ -50,10 +50,10 @@ func TestOtherBrokersServeWhileThePreferredOneFails(t *testing.T) {
 		{"killed", func() { s.must(preferred.kill()) }, func() { s.must(preferred.start(s.ctx)) }},
 		{"frozen", signal(syscall.SIGSTOP), signal(syscall.SIGCONT)},
 		{"without PostgreSQL", func() { preferred.Database.Swallow(There, Back) }, func() { preferred.Database.Resume() }},
-		{"unreachable", func() { preferred.Peers.Swallow(There, Back) }, func() {
+		{"unreachable", func() { preferred.peers.Swallow(There, Back) }, func() {
 			prints("broker 3 cannot reach broker 2", "doctor", "--data-dir", s.site.home)
 			prints("Preferred broker  3", "status", steadyQueue, "--url", keeper.url(), "-o", "table")
-			preferred.Peers.Resume()
+			preferred.peers.Resume()
 			prints("broker 3 reports no unreachable broker", "doctor", "--data-dir", s.site.home)
 		}},
 	} {

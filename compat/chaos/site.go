@@ -33,7 +33,7 @@ type Site struct {
 type Node struct {
 	Name        string
 	Kafka, HTTP *Proxy // from clients
-	Peers       *Proxy // from other brokers
+	peers       *Proxy // from other brokers
 	Database    *Proxy // to PostgreSQL; nil for the keeper, which uses the unix socket
 
 	transport
@@ -80,7 +80,7 @@ func (s *Site) open(ctx context.Context, n *Node, proxied bool) (err error) {
 	if err != nil {
 		return err
 	}
-	n.Peers, err = NewLink(ctx)
+	n.peers, err = NewLink(ctx)
 	if err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func (s *Site) open(ctx context.Context, n *Node, proxied bool) (err error) {
 		}
 		n.cfg.DatabaseURL = pg.URLAt(n.Database.Addr())
 	}
-	n.cfg.Args = append([]string{"--advertised-addr", n.Kafka.Addr(), "--peer-addr", n.Peers.Addr()}, n.cfg.Args...)
+	n.cfg.Args = append([]string{"--advertised-addr", n.Kafka.Addr(), "--peer-addr", n.peers.Addr()}, n.cfg.Args...)
 	return n.start(ctx)
 }
 
@@ -111,7 +111,7 @@ func (n *Node) start(ctx context.Context) error {
 	}
 	n.live = p
 	n.Kafka.Aim(p.Kafka)
-	n.Peers.Aim(p.Kafka)
+	n.peers.Aim(p.Kafka)
 	n.HTTP.Aim(p.HTTP)
 	return nil
 }
@@ -208,7 +208,7 @@ func (s *Site) Close() error {
 				errs = append(errs, fmt.Errorf("%s reported a data race:%s", n.Name, report))
 			}
 		}
-		for _, p := range []*Proxy{n.Kafka, n.HTTP, n.Peers, n.Database} {
+		for _, p := range []*Proxy{n.Kafka, n.HTTP, n.peers, n.Database} {
 			if p != nil {
 				errs = append(errs, p.Close())
 			}
