@@ -61,9 +61,10 @@ func (s *scenario) checkUnreadablePartition(topic string) error {
 	const deliveriesMax = 2
 	s.createTopic(topic, 2, fields{"queen.storage": "direct"}, fields{"maxDeliveries": deliveriesMax})
 	s.configureShareGroup(topic, deliveriesMax, time.Second)
-	// Only the broker that writes has the message in its cache.
+	// Only the broker that writes has the message in its cache. A push would be forwarded to the other.
 	writer, reader, text := s.site.Nodes[0], s.site.Nodes[1], "text of "+topic
-	s.must(callJSON(s.ctx, http.MethodPost, writer, "push", pushOf(topic, "0", text+strings.Repeat(".", 200)), nil), s.eventually(func() error {
+	record := &kgo.Record{Topic: topic, Value: fmt.Appendf(nil, "%q", text+strings.Repeat(".", 200))}
+	s.must(writer.produceOnce(s.ctx, []*kgo.Record{record}), s.eventually(func() error {
 		_, err := s.queryInt(`SELECT 1 FROM queen.object_references r JOIN queen.log_partitions p ON p.id = r.partition_id
 			JOIN queen.queues q ON q.id = p.queue_id WHERE q.name = $1`, topic)
 		return err
@@ -138,9 +139,9 @@ func (s *scenario) readersAt(n *Node, topic string) map[string]readFunc {
 		},
 	}
 	for group, query := range httpGroups {
+		got := map[position]bool{} // of all pops, because a busy broker may forward one to the writer's cache
 		readers[group+" pop"] = func() map[position]bool {
 			var popped struct{ Messages []received }
-			got := map[position]bool{}
 			_ = callJSON(s.ctx, http.MethodPost, n, popPath(topic, group, query)+"&leaseSeconds=1", nil, &popped) // shorter than the hang
 			for _, m := range popped.Messages {
 				got[m.position] = true

@@ -11,7 +11,8 @@
 //	streams.go     Kafka loads
 //	river.go       River's loads
 //	go_worker.go   the load of package client's worker
-//	live_workers.go  HTTP workers beside their producers, on many partitions
+//	live_workers.go  HTTP workers beside their producers
+//	brokers.go     three brokers against one
 //	nisshi.go      the optional comparison with nisshi
 //	secured.go     a broker with login, TLS and ACLs
 //	programs.go    figures that tests and scripts measure
@@ -19,6 +20,7 @@
 //	lab.go         starting and stopping the servers
 //	dedup.go       the loads of the table on deduplication
 //	delay.go       a proxy that lengthens the database's round trip
+//	cpu.go         the CPU time of brokers and PostgreSQL
 //	memory.go      a process's peak memory
 //	markdown.go    formatting the tables and updating the page
 //	chart.go       the chart
