@@ -5,7 +5,7 @@ func init() {
 		register(mutant{name: "forwarding: " + name, pkg: pkg, test: test, changes: []change{{file, old, replacement}}})
 	}
 	const consume, link = "./queen/internal/blackbox/consume", "./queen/internal/peerlink"
-	add("a lost call is repeated", consume, "TestALostPushIsNotRepeated", "queen/internal/forward/calls.go", "errors.Is(err, peerlink.ErrDeclined)", "err != nil")
+	add("a lost call is repeated", consume, "TestALostPushIsNotRepeated", "queen/internal/forward/calls.go", "errors.Is(err, peerlink.ErrDeclined)", "!errors.Is(err, nil)")
 	add("old options are used", consume, "TestAForwardedPushGetsTheOptions", "queen/internal/forward/serve.go", "changes <= s.catalogChanges.Load()", "true")
 	add("a lost lease stays", consume, "TestALostReplyCostsNoDelivery", "queen/internal/forward/pop.go", "r.cfg.Delivery.Abandon(ctx, ids)", "")
 	add("a last attempt is counted early", consume, "TestAPopOfAFrozenBroker", "queen/internal/delivery/leases.go", "last && p.handover != nil", "false")

@@ -238,7 +238,7 @@ func TestAPopOfAFrozenBrokerCommitsNothingFinal(t *testing.T) {
 			t.Fatal(err)
 		}
 		enginetest.PushOne(t, e, queue, "only")
-		pop := queen.PopRequest{Queue: queue, Ordered: new(i&1 > 0), AutoAck: i&2 > 0, Wait: time.Minute}
+		pop := queen.PopRequest{Queue: queue, Ordered: new(i&1 > 0), AutoAck: i&2 > 0, Wait: 20 * time.Second}
 		origin := delivery.Origin{Leases: &delivery.LeaseIDs{Ordered: uuid.New(), Unordered: store.NewUnorderedLease()}}
 		got, rest, err := e.Delivery.PopFrom(t.Context(), t.Context(), pop, origin)
 		if err != nil || len(got) != 1 {
@@ -246,7 +246,10 @@ func TestAPopOfAFrozenBrokerCommitsNothingFinal(t *testing.T) {
 		}
 		got[0].LeaseID = rest.Lease
 		enginetest.ExpireLease(t, e, got[0])
-		enginetest.PopBatch(t, e, pop)
+		again, err := e.Pop(t.Context(), pop)
+		if err != nil || len(again) != 1 {
+			t.Fatalf("%s: the unsent message did not come back: %v", queue, err)
+		}
 	}
 }
 
