@@ -39,13 +39,13 @@ func (q topic) race(whileBlocked func(), calls ...func() error) []error {
 	return errs
 }
 
-// awaitBlocked waits until that many calls of the broker wait for a lock. A shared commit does
-// not count, because it soon gives way to calls of their own.
+// awaitBlocked waits until that many calls of the broker wait for a lock. A shared commit or append does
+// not count: it soon gives way to calls of their own, which join the end of the lock's queue.
 func (q topic) awaitBlocked(pool *pgxpool.Pool, calls int) {
 	poll.Until(q.t, "a call to block", func() bool {
 		var n int
 		wantErr(q.t, pool.QueryRow(q.t.Context(), `SELECT count(*) FROM pg_stat_activity WHERE application_name = 'queen/' || $1 AND wait_event_type = 'Lock'
-			AND query NOT LIKE '%txn_ends_1%'`,
+			AND query !~ 'txn_ends_1|append_shifts_1'`,
 			q.e.DB.Config().Application).Scan(&n), nil)
 		return n >= calls
 	})
