@@ -40,6 +40,7 @@ func init() {
 	add("no deadlock is found", deadlock, waits, "verdicts[k] := 9;", "")
 	add("the loser takes its id again", deadlock, waits, "WHERE x.queue_id = p_queue AND", "WHERE false AND")
 	add("a later segment overtakes a held id", "TestHeldIDKeepsTheOrder", writer+"held.go", "e.next.behindHeld = true", "")
+	add("a timer overtakes a claimed one", "TestTimerDoesNotOvertake", "timers_fire_5.sql", "CONTINUE WHEN p_partition[s] = v_left;", "")
 	add("a timer overtakes a held one", "TestSQLAndTimersWait", "timers_fire_5.sql", "v_locked := array_remove(v_locked, p_partition[s]);", "")
 	add("a flush changes after a lost response", "TestLateAttemptCannotRepeat", writer+"held.go", "return !f.unknown || !released", "return !f.unknown || released")
 	add("an older broker is ignored", "TestTransactionalIDsRaise", appendSQL, "x.feature_level >= 5", "true")

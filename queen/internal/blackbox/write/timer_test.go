@@ -75,6 +75,39 @@ func TestTimersFireOnceOnManyBrokers(t *testing.T) {
 	}
 }
 
+// The open transaction stands for a broker that has claimed one timer, and has yet to lock its partition.
+func TestTimerDoesNotOvertakeOneThatAnotherBrokerHasClaimed(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	e := enginetest.StoredLog{T: t, Pool: storetest.Pool(t, db)}
+	e.Exec(`SELECT schedule('q', 9 - n, n::text, now(), partition_name => CASE WHEN n < 5 THEN 'a' ELSE 'b' END) FROM generate_series(1, 5) n`)
+	e.Exec(`UPDATE timers SET due_at = now() - timer_key::integer * interval '1 second'`)
+	claim := begin(t, e, `SELECT FROM timers WHERE payload = '2' FOR NO KEY UPDATE`)
+
+	e.Broker = enginetest.Open(t, db)
+	enginetest.UntilStored(t, e.Broker, "q", "b", 1)
+	e.Want(valuesOf(enginetest.UntilStored(t, e.Broker, "q", "a", 1)), "[1]")
+	e.Must(claim.Rollback(t.Context()))
+	e.Want(valuesOf(enginetest.UntilStored(t, e.Broker, "q", "a", 4)), "[1 2 3 4]")
+}
+
+//tier:gate
+func TestTimersKeepTheirOrderOnManyBrokers(t *testing.T) {
+	t.Parallel()
+	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	for range 2 {
+		enginetest.Open(t, storetest.Open(t, e.DB))
+	}
+	// All brokers wake for each burst of 20.
+	e.Exec(`SELECT schedule('q', 9999 - n, n::text, now() + interval '1 hour', partition_name => (n % 2)::text) FROM generate_series(1000, 1999) n`)
+	e.Exec(`UPDATE timers SET due_at = now() + (9999 - timer_key::integer - 800) / 20 * interval '60 ms' - timer_key::integer * interval '1 microsecond'`)
+	for _, partition := range []string{"0", "1"} {
+		if got := valuesOf(enginetest.UntilStored(t, e.Broker, "q", partition, 500)); !slices.IsSorted(got) {
+			t.Errorf("partition %s has %v", partition, got)
+		}
+	}
+}
+
 func TestTimersAreReplacedCancelledAndListed(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))

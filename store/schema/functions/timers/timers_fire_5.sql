@@ -3,12 +3,12 @@
 --
 -- p_queue, p_key, p_hi and p_lo identify the timers and their message ids. The other
 -- parameters hold one segment of one message per timer, as for append_5, in ascending
--- partition. A partition may repeat. p_uid_hi and p_uid_lo are null for ordinary ids.
+-- partition, and within one by due time. p_uid_hi and p_uid_lo are null for ordinary ids.
 -- p_hash is nil for a message without an id, and p_ttl is 0 for the queue's window.
 --
 -- It returns one row of append_5 per timer. The status is null if the timer is deleted,
--- rescheduled, not due or locked. Statuses 0, 1 and 2 delete the timer. After status 5 or 8, the
--- partition's later timers get status 5, to keep their order.
+-- rescheduled, not due or locked. Statuses 0, 1 and 2 delete the timer. To keep their order, a
+-- partition's later timers get null after a locked one, and status 5 after status 5 or 8.
 --
 -- Locks: timers, skipped if locked; then partitions. The lock on a timer is one that the poll does
 -- not skip, so another broker cannot overtake it with later timers. Rows of dedup_index are locked in
@@ -64,29 +64,31 @@ DECLARE
 
     c_nil  CONSTANT uuid := '00000000-0000-0000-0000-000000000000';
     v_ours integer[];
-    t      record;
-    v_locked  bigint[] := p_partition;
+    v_left bigint;       -- the latest partition in which another call has a timer
+    v_locked  bigint[];  -- the partitions of v_ours, as far as they can be written
     v_timeout text := current_setting('lock_timeout');
 BEGIN
-    FOR t IN SELECT x.i FROM unnest(p_queue, p_key, p_hi, p_lo) WITH ORDINALITY x(queue, key, hi, lo, i)
-              ORDER BY x.queue COLLATE "C", x.key COLLATE "C"
-    LOOP
+    FOR s IN 1 .. cardinality(p_partition) LOOP
+        CONTINUE WHEN p_partition[s] = v_left;
         PERFORM FROM timers y
-          WHERE y.queue = p_queue[t.i] AND y.timer_key = p_key[t.i] AND y.id_hi = p_hi[t.i] AND y.id_lo = p_lo[t.i]
+          WHERE y.queue = p_queue[s] AND y.timer_key = p_key[s] AND y.id_hi = p_hi[s] AND y.id_lo = p_lo[s]
             AND COALESCE(y.keyed_due_at, y.due_at) <= clock_timestamp()
             FOR NO KEY UPDATE SKIP LOCKED;
         IF FOUND THEN
-            v_ours := v_ours || t.i::integer;
+            v_ours := v_ours || s;
+            v_locked := v_locked || p_partition[s];
+        ELSIF EXISTS (SELECT FROM timers y WHERE y.queue = p_queue[s] AND y.timer_key = p_key[s] AND y.id_hi = p_hi[s] AND y.id_lo = p_lo[s]) THEN
+            v_left := p_partition[s];
         END IF;
     END LOOP;
     IF v_ours IS NOT NULL THEN
         BEGIN
             PERFORM set_config('lock_timeout', COALESCE(p_wait_ms::text, v_timeout), true);
-            PERFORM FROM log_partitions p WHERE p.id = ANY (p_partition) ORDER BY p.id FOR NO KEY UPDATE;
+            PERFORM FROM log_partitions p WHERE p.id = ANY (v_locked) ORDER BY p.id FOR NO KEY UPDATE;
             PERFORM set_config('lock_timeout', v_timeout, true);
         EXCEPTION WHEN lock_not_available THEN
             -- Decide once per partition, so that no timer overtakes an earlier one.
-            v_locked := ARRAY(SELECT p.id FROM log_partitions p WHERE p.id = ANY (p_partition)
+            v_locked := ARRAY(SELECT p.id FROM log_partitions p WHERE p.id = ANY (v_locked)
                               ORDER BY p.id FOR NO KEY UPDATE SKIP LOCKED);
         END;
     END IF;
