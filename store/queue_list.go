@@ -44,17 +44,18 @@ func (d decodedSettings) scan(row pgx.CollectableRow) (q QueueRow, err error) {
 	return q, err
 }
 
-// QueueCounts holds the fields of a QueueRow that can change without a new catalog version.
+// QueueCounts holds the fields of a QueueRow that can change without a new catalog version, and that version.
 type QueueCounts struct {
 	TopicID                 uuid.UUID
 	Partitions, FreeNumbers int
+	Version                 int64
 }
 
 // QueueCounts returns the current counts of those of the queues that exist, in any order.
 func (db *DB) QueueCounts(ctx context.Context, topicIDs []uuid.UUID) ([]QueueCounts, error) {
 	return readRows(ctx, db, db.read, "count partitions", func(row pgx.CollectableRow) (c QueueCounts, err error) {
 		var topicID pgtype.UUID
-		err = row.Scan(&topicID, &c.Partitions, &c.FreeNumbers)
+		err = row.Scan(&topicID, &c.Partitions, &c.FreeNumbers, &c.Version)
 		c.TopicID = topicID.Bytes
 		return c, err
 	}, queueCountsSQL, uuidArrayOf(topicIDs))

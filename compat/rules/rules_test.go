@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"queenmq/queen/api"
@@ -52,6 +53,23 @@ var cases = []struct {
 		f.acl("allow delete topic", topic)
 		f.want(done, deleteTopic(topic))
 		f.want(notFound, deleteTopic(topic))
+	}},
+	{"change a config that another broker has just set", "kafka", func(f *fixture) {
+		f.acl("allow alter-configs topic", f.a)
+		admin := kadm.NewClient(f.kafka(f.user))
+		for range 8 { // the client picks either broker
+			f.setUp(setConfig(f.a, "cleanup.policy", "compact").http)
+			for _, c := range []struct{ add, want string }{{"compact", "compact"}, {"delete", "compact,delete"}} {
+				results, err := admin.AlterTopicConfigs(f.ctx, []kadm.AlterConfig{{Op: kadm.AppendConfig, Name: "cleanup.policy", Value: &c.add}}, f.a)
+				f.must(err)
+				f.must(results[0].Err)
+				var configs api.TopicConfigs
+				f.setUp("GET resources/queues/"+f.a+"/configs", &configs)
+				if got := configs.Configs["cleanup.policy"]; got != c.want {
+					f.t.Fatalf("the policy is %s after appending %s, want %s", got, c.add, c.want)
+				}
+			}
+		}
 	}},
 	{"purge", all, func(f *fixture) {
 		f.acl("allow read topic", f.a)

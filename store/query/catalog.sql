@@ -19,10 +19,10 @@ SELECT q.id, q.name, q.topic_id, to_json(q.created_at), q.version,
   FROM queues q WHERE q.deleted_at IS NULL ORDER BY q.name
 
 -- name: queue_counts
--- The counts of the partition numbers and the free numbers of the queues with the topic ids $1.
+-- The counts of the partition numbers and the free numbers of the queues with the topic ids $1, and their versions.
 -- Indexes: queues_topic_id_key and those of queue_json_1.
-SELECT j.topic_id, (j.counts -> 'partitions')::integer, COALESCE((j.counts -> 'free_numbers')::integer, 0)
-  FROM (SELECT q.topic_id, queue_json_1(jsonb_build_object('id', q.id, 'fixed', q.fixed, 'partitions', q.partitions)) AS counts
+SELECT j.topic_id, (j.counts -> 'partitions')::integer, COALESCE((j.counts -> 'free_numbers')::integer, 0), j.version
+  FROM (SELECT q.topic_id, q.version, queue_json_1(jsonb_build_object('id', q.id, 'fixed', q.fixed, 'partitions', q.partitions)) AS counts
           FROM queues q WHERE q.topic_id = ANY ($1) AND q.deleted_at IS NULL OFFSET 0) j
 
 -- name: queue_changed

@@ -46,7 +46,7 @@ func NewAdmin(cfg AdminConfig) *Admin {
 	}
 }
 
-// Queues describes queues, with one result per ref, in order. The partition counts include the growth at other brokers.
+// Queues describes queues, with one result per ref, in order. The partition counts and options include the changes at other brokers.
 func (adm *Admin) Queues(ctx context.Context, refs []queentype.QueueRef) ([]queentype.QueueAnswer, error) {
 	if err := adm.catalog.SyncDeletions(ctx); err != nil {
 		return nil, err
@@ -56,7 +56,7 @@ func (adm *Admin) Queues(ctx context.Context, refs []queentype.QueueRef) ([]quee
 		return nil, err
 	}
 	if !adm.brokers.Alone() {
-		adm.catalog.syncCounts(ctx, qs)
+		adm.catalog.reloadChanged(ctx, qs)
 	}
 	out := make([]queentype.QueueAnswer, len(refs))
 	for i, q := range qs {

@@ -170,7 +170,7 @@ func (c *Catalog) load(ctx context.Context, row store.QueueRow, parts ...store.P
 // second lookup could miss q, and its newer version, because Invalidate does not take loading.
 func (c *Catalog) loadInto(ctx context.Context, q *Queue, row store.QueueRow, parts ...store.PartitionRow) (*Queue, error) {
 	d := describeRow(row)
-	if q != nil && q.sparse != Sparse(&d) && row.Version >= q.version { // its list of partitions must go, or come back
+	if q != nil && q.sparse != Sparse(&d) && row.Version >= q.version.Load() { // its list of partitions must go, or come back
 		c.Invalidate(q)
 		q = nil
 	}
@@ -178,9 +178,9 @@ func (c *Catalog) loadInto(ctx context.Context, q *Queue, row store.QueueRow, pa
 		q = &Queue{ID: row.ID, Topic: d.TopicID, unlisted: c.unlisted, sparse: Sparse(&d)}
 		q.creator = groupcommit.NewSerial(func(ctx context.Context, requests []*creation) { c.create(ctx, q, requests) })
 	}
-	if row.Version >= q.version { // never replace a newer row
-		q.version = row.Version
+	if row.Version >= q.version.Load() { // never replace a newer row
 		was := q.Desc.Swap(&d)
+		q.version.Store(row.Version)
 		if was != nil {
 			c.reconfigured(q, &was.Options, &d.Options)
 			c.keepCount(q, was)
@@ -196,7 +196,7 @@ func (c *Catalog) loadInto(ctx context.Context, q *Queue, row store.QueueRow, pa
 			return nil, err
 		}
 	}
-	if row.Version == q.version {
+	if row.Version == q.version.Load() {
 		q.Routing.Store(routingOf(&row))
 	}
 	c.mu.Lock()

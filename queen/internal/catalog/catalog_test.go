@@ -185,8 +185,8 @@ func TestEvictionDuringAnUpdateDoesNotCacheTheOlderRow(t *testing.T) {
 			c.update(ctx, c.epoch, older)
 		}
 		q = c.Cached(queentype.QueueRef{Name: "q"})
-		if q != nil && q.version != newer.Version {
-			t.Fatalf("version %d is cached, want %d", q.version, newer.Version)
+		if q != nil && q.version.Load() != newer.Version {
+			t.Fatalf("version %d is cached, want %d", q.version.Load(), newer.Version)
 		}
 	}
 }

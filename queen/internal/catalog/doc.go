@@ -11,7 +11,7 @@
 // # Guarantees
 //
 // Misses are never cached, so a queue created on any broker is usable at once. Option
-// changes reach other brokers with their next refresh. Once a deletion is acknowledged, no
+// changes reach other brokers with their next refresh, or [Admin.Queues]. Once a deletion is acknowledged, no
 // broker that can reach PostgreSQL serves the queue (see deletions.go).
 //
 // The database epoch increases when PostgreSQL may have lost commits, as after a failover

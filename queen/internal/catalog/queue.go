@@ -28,8 +28,8 @@ type Queue struct {
 
 	mirroredAt atomic.Pointer[time.Time] // when a reload began that confirmed Desc.Mirrored
 
-	version int64 // catalog version of Desc; guarded by Catalog.loading
-	counted int   // share of Catalog.partitions; guarded by Catalog.mu
+	version atomic.Int64 // catalog version of Desc; stored after it, under Catalog.loading
+	counted int          // share of Catalog.partitions; guarded by Catalog.mu
 
 	sparse   bool            // immutable; see Sparse
 	unlisted *partitionCache // shared by all queues; nil in a placeholder

@@ -28,15 +28,16 @@ func (c *Catalog) ResetWatermarks() {
 	}
 }
 
-// countCheckTimeout limits the queries of syncCounts, so that Metadata is still served while PostgreSQL is slow.
-const countCheckTimeout = time.Second
+// changeCheckTimeout limits the queries of reloadChanged, so that Metadata is still served while PostgreSQL is slow.
+const changeCheckTimeout = time.Second
 
-// syncCounts reloads those of the queues that have grown. It skips nil ones, and keeps the cached counts
-// if PostgreSQL does not respond.
+// reloadChanged reloads those of the queues that have grown or have new options. It skips nil ones, and keeps
+// the cache if PostgreSQL does not respond.
 //
 // A count must not go back from one broker to the next. librdkafka rejoins its group for a new partition,
 // asks the coordinator for the partitions to assign, and does not rejoin again if that list was stale.
-func (c *Catalog) syncCounts(ctx context.Context, queues []*Queue) {
+// Options must not go back either, because a change may be derived from them, such as an append to cleanup.policy.
+func (c *Catalog) reloadChanged(ctx context.Context, queues []*Queue) {
 	byTopic := make(map[uuid.UUID]*Queue, len(queues))
 	for _, q := range queues {
 		if q != nil {
@@ -46,11 +47,11 @@ func (c *Catalog) syncCounts(ctx context.Context, queues []*Queue) {
 	if len(byTopic) == 0 || c.deletions.suspended() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, countCheckTimeout)
+	ctx, cancel := context.WithTimeout(ctx, changeCheckTimeout)
 	defer cancel()
 	rows, _ := c.db.QueueCounts(ctx, slices.Collect(maps.Keys(byTopic))) // the store logs a failure
 	for _, row := range rows {
-		if q := byTopic[row.TopicID]; row.Partitions > q.Describe().Partitions {
+		if q := byTopic[row.TopicID]; row.Partitions > q.Describe().Partitions || row.Version > q.version.Load() {
 			_ = c.Reload(ctx, q) // the next refresh repeats it
 		}
 	}
@@ -172,7 +173,7 @@ func (c *Catalog) revalidate(ctx context.Context, row store.QueueRow) error {
 	if q == nil {
 		return nil
 	}
-	q.version = 0 // lost commits may have had higher versions
+	q.version.Store(0) // lost commits may have had higher versions
 	rows, err := c.db.Partitions(ctx, q.ID, 0, q.listLimit())
 	if err != nil {
 		return dbcall.Wrap("list partitions", err)

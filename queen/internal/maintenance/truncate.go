@@ -33,54 +33,54 @@ type truncation struct {
 func (svc *Retention) Truncate(ctx context.Context, ts []queentype.Truncation) []queentype.Truncated {
 	out := make([]queentype.Truncated, len(ts))
 	resolver := svc.catalog.Resolver(len(ts), func(i int) queentype.QueueRef { return ts[i].Partition.Queue })
-	writable := map[*catalog.Queue]bool{}
 	var batch []truncation
 	inBatch := map[int64]bool{}
 	for i, t := range ts {
-		p, err := svc.truncatable(ctx, resolver, t.Partition)
+		p, err := resolver.Partition(ctx, t.Partition)
 		out[i] = queentype.Truncated{LogStart: -1, Err: err}
 		if err != nil {
 			continue
 		}
 		if len(batch) == truncationsPerCommit || inBatch[p.ID] {
-			svc.truncateBatch(ctx, batch, writable)
+			svc.truncateBatch(ctx, batch)
 			batch = batch[:0]
 			clear(inBatch)
 		}
 		batch, inBatch[p.ID] = append(batch, truncation{Truncation: t, result: &out[i], partition: p}), true
 	}
-	svc.truncateBatch(ctx, batch, writable)
+	svc.truncateBatch(ctx, batch)
 	return out
 }
 
-// truncatable resolves a partition whose queue allows a purge.
-func (svc *Retention) truncatable(ctx context.Context, resolver *catalog.Resolver, ref queentype.PartitionRef) (*catalog.Partition, error) {
-	p, err := resolver.Partition(ctx, ref)
-	if err == nil {
-		err = svc.catalog.RequireWritable(ctx, p.Queue)
+// requireTruncatable checks that a queue's stored options allow a purge. Another broker may just have changed them.
+// Call it after reading the log ends: a topic that has records cannot become a mirror later.
+func (svc *Retention) requireTruncatable(ctx context.Context, q *catalog.Queue) error {
+	if err := svc.catalog.Reload(ctx, q); err != nil {
+		return err
 	}
-	if err != nil {
-		return nil, err
+	switch d := q.Describe(); {
+	case d.Mirrored:
+		return model.MirroredError(d.Name)
+	case d.Options.CleanupCompact && !d.Options.CleanupDelete:
+		return fmt.Errorf("%w: %q is only compacted; add delete to its cleanup.policy to delete records", model.ErrPolicy, d.Name)
 	}
-	if o := p.Queue.Describe().Options; o.CleanupCompact && !o.CleanupDelete {
-		return nil, fmt.Errorf("%w: %q is only compacted; add delete to its cleanup.policy to delete records", model.ErrPolicy, p.Queue.Name())
-	}
-	return p, nil
+	return nil
 }
 
 // truncateBatch purges distinct partitions, and sets their results. It overwrites batch.
-func (svc *Retention) truncateBatch(ctx context.Context, batch []truncation, writable map[*catalog.Queue]bool) {
+func (svc *Retention) truncateBatch(ctx context.Context, batch []truncation) {
 	if len(batch) == 0 {
 		return
 	}
 	ids, _ := truncationColumns(batch)
 	marks, err := svc.db.Marks(ctx, ids)
+	checked := map[*catalog.Queue]error{}
 	for i := range batch {
 		t := &batch[i]
 		t.result.Err = dbcall.Wrap("read log end offset", err)
 		if err == nil {
 			t.marks = marks[i]
-			t.result.Err = svc.prepareTruncation(ctx, t, writable)
+			t.result.Err = svc.prepareTruncation(ctx, t, checked)
 		}
 	}
 	batch = slices.DeleteFunc(batch, func(t truncation) bool { return t.result.Err != nil })
@@ -104,28 +104,24 @@ func truncationColumns(batch []truncation) (partitions, before []int64) {
 	return partitions, before
 }
 
-// prepareTruncation checks t against its watermarks, and replaces ToLogEnd with the offset.
-func (svc *Retention) prepareTruncation(ctx context.Context, t *truncation, writable map[*catalog.Queue]bool) error {
+// prepareTruncation checks t against its queue and watermarks, and replaces ToLogEnd with the offset.
+// checked holds the batch's results of requireTruncatable.
+func (svc *Retention) prepareTruncation(ctx context.Context, t *truncation, checked map[*catalog.Queue]error) error {
 	m, q := t.marks, t.partition.Queue
 	if !m.Found {
 		return svc.catalog.ExplainMissing(ctx, t.partition)
+	}
+	if _, ok := checked[q]; !ok {
+		checked[q] = svc.requireTruncatable(ctx, q)
+	}
+	if checked[q] != nil {
+		return checked[q]
 	}
 	if t.Before == ToLogEnd {
 		t.Before = m.NextOffset
 	}
 	if t.Before < 0 || t.Before > m.NextOffset {
 		return fmt.Errorf("%w: offset %d is outside the log's range, %d to %d", model.ErrOffsetOutOfRange, t.Before, m.LogStart, m.NextOffset)
-	}
-	// The cache may predate the start of a mirror. A topic that has records cannot become one, so one
-	// reload after reading a log end above 0 settles it for the whole queue.
-	if m.NextOffset > 0 && !writable[q] {
-		if err := svc.catalog.Reload(ctx, q); err != nil {
-			return err
-		}
-		if q.Describe().Mirrored {
-			return model.MirroredError(q.Name())
-		}
-		writable[q] = true
 	}
 	return nil
 }

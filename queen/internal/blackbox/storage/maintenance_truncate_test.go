@@ -3,6 +3,7 @@ package storage_test
 import (
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -66,5 +67,20 @@ func TestTruncateKeepsIDsDeduplicated(t *testing.T) {
 	}
 	if again := enginetest.PushOne(t, e, "q", "a"); again.Status != queen.Duplicate || again.Offset != first.Offset || again.MessageID != uuid.Nil {
 		t.Fatalf("%+v, want a duplicate at %d without an id", again, first.Offset)
+	}
+}
+
+func TestTruncateFollowsAPolicyThatAnotherBrokerHasJustSet(t *testing.T) {
+	t.Parallel()
+	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	stale := enginetest.Open(t, storetest.Open(t, e.DB), func(c *queen.Config) { c.CatalogEvery = time.Hour })
+	enginetest.CreateTopic(t, e.Broker, "t", 1)
+	enginetest.AppendPairs(t, stale, "t", enginetest.KeyValue("k", "v"))
+	for _, want := range []queen.Truncated{{LogStart: -1, Err: queen.ErrPolicy}, {LogStart: 1}} {
+		e.Must(enginetest.ErrorOf(e.Configure(t.Context(), "t", queen.OptionsPatch{Merge: true, CleanupCompact: new(true), CleanupDelete: new(want.Err == nil)})))
+		got := stale.Truncate(t.Context(), []queen.Truncation{{Partition: enginetest.At("t", 0), Before: queen.ToLogEnd}})[0]
+		if !errors.Is(got.Err, want.Err) || got.LogStart != want.LogStart {
+			t.Fatalf("got %+v, want %+v", got, want)
+		}
 	}
 }
