@@ -6,6 +6,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"queenmq/store"
+	"queenmq/store/storetest"
 )
 
 // holdSnapshot keeps all dead rows until the test ends.
@@ -64,7 +65,9 @@ func (c consumer) wantLevel(work func(round int), costs map[string]func() int) {
 func TestScanCostsTheSameUnderAnOpenSnapshot(t *testing.T) {
 	t.Parallel()
 	const perRound = 1500
-	c := newConsumer(t)
+	// Each running transaction of the server costs a probe of the feed, so no other test may share it.
+	db := storetest.OpenConfig(t, storetest.NewServer(t, "autovacuum = off").Config(t, func(*store.Config) {}))
+	c := consumer{t, db, storetest.Pool(t, db)}
 	c.exec(`SELECT partitions_ensure_2('q', ARRAY(SELECT generate_series(0, $1::integer)::text))`, 4*perRound)
 	p := query[[]int64](t, c.pool, `SELECT array_agg(id ORDER BY id) FROM log_partitions`)
 	queue := query[int64](t, c.pool, `SELECT id FROM queues`)
