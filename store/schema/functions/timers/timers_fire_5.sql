@@ -8,7 +8,7 @@
 --
 -- It returns one row of append_5 per timer. The status is null if the timer is deleted,
 -- rescheduled, not due or locked. Statuses 0, 1 and 2 delete the timer. To keep their order, a
--- partition's later timers get null after a locked one, and status 5 after status 5 or 8.
+-- partition's later timers get null after a locked one, and status 5 after any other status.
 --
 -- Locks: timers, skipped if locked; then partitions. The lock on a timer is one that the poll does
 -- not skip, so another broker cannot overtake it with later timers. Rows of dedup_index are locked in
@@ -60,10 +60,10 @@ DECLARE
     -- Statuses of append_5.
     c_done CONSTANT smallint[] := '{0, 1, 2}';
     c_busy CONSTANT smallint := 5;
-    c_held CONSTANT smallint := 8;
 
     c_nil  CONSTANT uuid := '00000000-0000-0000-0000-000000000000';
     v_ours integer[];
+    v_done integer[] := '{}';
     v_left bigint;       -- the latest partition in which another call has a timer
     v_locked  bigint[];  -- the partitions of v_ours, as far as they can be written
     v_timeout text := current_setting('lock_timeout');
@@ -120,14 +120,18 @@ BEGIN
                      p_span_ids => ARRAY(SELECT 1 FROM unnest(p_span_segment) u WHERE u = s), p_as_of => p_as_of,
                      p_count => p_count[s:s]) a;
             IF status = ANY (c_done) THEN
-                DELETE FROM timers y WHERE y.queue = p_queue[s] AND y.timer_key = p_key[s];
+                v_done := v_done || s;
             ELSIF status = c_busy THEN
                 v_locked := '{}';
-            ELSIF status = c_held THEN
+            ELSE
                 v_locked := array_remove(v_locked, p_partition[s]);
             END IF;
         END IF;
         RETURN NEXT;
+    END LOOP;
+    -- The poll skips a deleted timer. Deleting last keeps the order if an append fails.
+    FOR i IN 1 .. cardinality(v_done) LOOP
+        DELETE FROM timers y WHERE y.queue = p_queue[v_done[i]] AND y.timer_key = p_key[v_done[i]];
     END LOOP;
     -- append_5 turns this off if it stores nothing, but timers may have been deleted.
     PERFORM set_config('synchronous_commit', 'on', true);
