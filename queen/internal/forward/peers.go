@@ -20,7 +20,7 @@ const (
 	// dialTimeout includes the time in which the other broker learns of a new key.
 	dialTimeout = 3 * time.Second
 	// unreachableAfter outlasts the heartbeat of a dead broker, so that only live ones are reported.
-	unreachableAfter = store.BrokerDeadAfter + 2*time.Second
+	unreachableAfter = 2 * store.BrokerDeadAfter
 	// unlistedMax is how long calls may stay at a broker whose heartbeat has expired. After an outage of
 	// PostgreSQL, all have for a moment.
 	unlistedMax = 2 * time.Second
