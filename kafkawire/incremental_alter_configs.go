@@ -57,7 +57,7 @@ func (c *conn) alterResource(ctx context.Context, r *request, res configResource
 		u.replace = u.replace && res.name == ""
 		return c.alterBrokerConfigs(ctx, u)
 	}
-	q, err := c.srv.lookupTopic(ctx, res.name)
+	q, err := c.srv.trusted.AlterConfigs(ctx, res.name, nil) // the patch must not come from cached options
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,9 @@ func init() {
 	const consume, link = "./queen/internal/blackbox/consume", "./queen/internal/peerlink"
 	add("a lost call is repeated", consume, "TestALostPushIsNotRepeated", "queen/internal/forward/calls.go", "errors.Is(err, peerlink.ErrDeclined)", "!errors.Is(err, nil)")
 	add("old options are used", consume, "TestAForwardedPushGetsTheOptions", "queen/internal/forward/serve.go", "changes <= s.catalogChanges.Load()", "true")
+	const storage = "./queen/internal/blackbox/storage"
+	add("old options are shown", storage, "TestQueuesHasTheOptions", "queen/internal/catalog/refresh.go", " || row.Version > q.version.Load()", "")
+	add("old options are changed", storage, "TestQueuesHasTheOptions", "queen/internal/catalog/admin.go", "if uncached {", "if false {")
 	add("a lost lease stays", consume, "TestALostReplyCostsNoDelivery", "queen/internal/forward/pop.go", "r.cfg.Delivery.Abandon(ctx, ids)", "")
 	add("a last attempt is counted early", consume, "TestAPopOfAFrozenBroker", "queen/internal/delivery/leases.go", "last && p.handover != nil", "false")
 	add("a stale call runs", link, "TestAFrozenServer", "queen/internal/peerlink/server.go", "now.Before(s.staleUntil) || ", "")

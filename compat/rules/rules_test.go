@@ -64,7 +64,7 @@ var cases = []struct {
 				f.must(err)
 				f.must(results[0].Err)
 				var configs api.TopicConfigs
-				f.setUp("GET resources/queues/"+f.a+"/configs", &configs)
+				f.setUp(setConfig(f.a, "retention.bytes", "-1").http, &configs)
 				if got := configs.Configs["cleanup.policy"]; got != c.want {
 					f.t.Fatalf("the policy is %s after appending %s, want %s", got, c.add, c.want)
 				}

@@ -32,7 +32,7 @@ func (c Caller) Configure(ctx context.Context, name string, p queen.OptionsPatch
 	if err := cmp.Or(err, unsupported(c.engine.configurer), queen.ValidateName("queue", name)); err != nil {
 		return queen.Configured{}, err
 	}
-	found, err := c.engine.Queues(ctx, []queen.QueueRef{{Name: name}})
+	found, err := c.engine.Queues(model.WithoutQueueCache(ctx), []queen.QueueRef{{Name: name}})
 	if err != nil {
 		return queen.Configured{}, err
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"queenmq/queen"
+	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/queueopt"
 )
 
@@ -103,8 +104,9 @@ func (c Caller) DescribeConfigs(ctx context.Context, name string) (queen.Queue, 
 }
 
 // AlterConfigs changes topic configs through Config.Topics. A nil value restores the default.
+// Without configs, it returns the queue as PostgreSQL has it.
 func (c Caller) AlterConfigs(ctx context.Context, name string, configs map[string]*string) (queen.Queue, error) {
-	q, err := c.queueFor(ctx, AlterQueueConfigs, name)
+	q, err := c.queueFor(model.WithoutQueueCache(ctx), AlterQueueConfigs, name)
 	if err != nil || len(configs) == 0 {
 		return q, err
 	}

@@ -46,16 +46,25 @@ func NewAdmin(cfg AdminConfig) *Admin {
 	}
 }
 
-// Queues describes queues, with one result per ref, in order. The partition counts and options include the changes at other brokers.
+// Queues describes queues, with one result per ref, in order. The partition counts and options include the
+// changes at other brokers, unless PostgreSQL is slow. See model.WithoutQueueCache, which needs refs with names.
 func (adm *Admin) Queues(ctx context.Context, refs []queentype.QueueRef) ([]queentype.QueueAnswer, error) {
 	if err := adm.catalog.SyncDeletions(ctx); err != nil {
 		return nil, err
+	}
+	uncached := model.SkipsQueueCache(ctx)
+	if uncached {
+		for _, ref := range refs {
+			if err := adm.catalog.ReloadNamed(ctx, ref.Name); err != nil {
+				return nil, err
+			}
+		}
 	}
 	qs, err := adm.catalog.Queues(ctx, refs)
 	if err != nil {
 		return nil, err
 	}
-	if !adm.brokers.Alone() {
+	if !uncached && !adm.brokers.Alone() {
 		adm.catalog.reloadChanged(ctx, qs)
 	}
 	out := make([]queentype.QueueAnswer, len(refs))

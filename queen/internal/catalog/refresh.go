@@ -36,7 +36,7 @@ const changeCheckTimeout = time.Second
 //
 // A count must not go back from one broker to the next. librdkafka rejoins its group for a new partition,
 // asks the coordinator for the partitions to assign, and does not rejoin again if that list was stale.
-// Options must not go back either, because a change may be derived from them, such as an append to cleanup.policy.
+// Options must not go back either, because clients read them, change one and write all back.
 func (c *Catalog) reloadChanged(ctx context.Context, queues []*Queue) {
 	byTopic := make(map[uuid.UUID]*Queue, len(queues))
 	for _, q := range queues {

@@ -7,8 +7,10 @@ import (
 	"slices"
 	"testing"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/internal/model"
 	"queenmq/store/storetest"
 )
 
@@ -136,4 +138,22 @@ func TestAllQueuesIsNeverStale(t *testing.T) {
 		t.Fatal(err)
 	}
 	check("q 1 5")
+}
+
+func TestQueuesHasTheOptionsThatAnotherBrokerHasSet(t *testing.T) {
+	t.Parallel()
+	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	stale := enginetest.Open(t, storetest.Open(t, e.DB), func(c *queen.Config) { c.CatalogEvery = 1 << 50 })
+	enginetest.PushOne(t, stale, "q", "a")
+	setLease := func(seconds int) {
+		e.Must(enginetest.ErrorOf(e.Configure(t.Context(), "q", queen.OptionsPatch{Merge: true, LeaseSeconds: &seconds})))
+	}
+	setLease(11)
+	got, err := stale.Queues(model.WithoutQueueCache(t.Context()), []queen.QueueRef{{Name: "q"}})
+	e.Must(err)
+	e.Want(got[0].Queue.Options.LeaseSeconds, 11)
+	setLease(12)
+	poll.Until(t, "a lookup finds the change without a refresh", func() bool {
+		return enginetest.LookUpQueue(t, stale, "q").Queue.Options.LeaseSeconds == 12
+	})
 }
