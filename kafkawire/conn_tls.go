@@ -69,7 +69,7 @@ func (b bufferedConn) Read(p []byte) (int, error) { return b.in.Read(p) }
 func (c *conn) startTLS(transport net.Conn) error {
 	tc := tls.Server(transport, &tls.Config{GetConfigForClient: c.tlsConfig})
 	switch err := tc.HandshakeContext(c.ctx); {
-	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
+	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), rejectedByPeer(tc, err):
 		return errDisconnected
 	case err != nil && c.listener.TLS == nil:
 		return frame.Errorf("received a TLS handshake on the plaintext Kafka port: %v", err)
@@ -95,6 +95,13 @@ func (c *conn) startTLS(transport net.Conn) error {
 		c.finishLogin(id)
 	}
 	return err
+}
+
+// rejectedByPeer reports whether another broker ended the handshake. After this broker's restart, it
+// expects the former key for a moment.
+func rejectedByPeer(tc *tls.Conn, err error) bool {
+	alert, ok := errors.AsType[*net.OpError](err)
+	return ok && alert.Op == "remote error" && tc.ConnectionState().NegotiatedProtocol != ""
 }
 
 // tlsConfig chooses between the configuration for brokers and the listener's.

@@ -14,5 +14,5 @@ func init() {
 	add("a last attempt is counted early", consume, "TestAPopOfAFrozenBroker", "queen/internal/delivery/leases.go", "last && p.handover != nil", "false")
 	add("a stale call runs", link, "TestAFrozenServer", "queen/internal/peerlink/server.go", "now.Before(s.staleUntil) || ", "")
 	add("a drain cuts calls", link, "TestADrainingServer", "queen/internal/peerlink/client.go", " && len(c.calls) == 0", "")
-	add("any key is trusted", "./queen/broker", "TestOnlyABrokerWithARegisteredKey", "queen/broker/forwarding.go", "fingerprint == to.Endpoints.PeerKey", "true")
+	add("any key is trusted", "./queen/broker", "TestABrokerThatExpectsAnotherKey", "queen/broker/forwarding.go", "fingerprint == to.Endpoints.PeerKey", "true")
 }

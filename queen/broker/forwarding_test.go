@@ -4,12 +4,16 @@ import (
 	"crypto/tls"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 
+	"queenmq/compat/testkit/logs"
 	"queenmq/compat/testkit/poll"
 	"queenmq/kafkawire"
+	"queenmq/queen"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/forward"
 	"queenmq/queen/internal/peerlink"
@@ -37,11 +41,20 @@ func TestOnlyABrokerWithARegisteredKeyMayForward(t *testing.T) {
 		}
 		_ = conn.Close()
 	}
-	impostor := b.engine.Cluster().Brokers[0]
-	endpoints := *impostor.Endpoints
-	endpoints.PeerKey, impostor.Endpoints, impostor.PeerAddr = stranger.Fingerprint(), &endpoints, b.KafkaAddr()
-	if _, err := b.dialPeer(t.Context(), impostor); err == nil {
-		t.Error("a broker would forward to an address that has another key")
+}
+
+// After a restart, the other brokers expect the former key until their next heartbeat.
+func TestABrokerThatExpectsAnotherKeyCausesNoWarning(t *testing.T) {
+	t.Parallel()
+	cfg, log := testConfig(t), &logs.Buffer{}
+	cfg.Log = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	b := start(t, cfg)
+	if _, err := b.dialPeer(t.Context(), queen.Broker{PeerAddr: b.KafkaAddr(), Endpoints: &queen.Endpoints{PeerKey: "former"}}); err == nil {
+		t.Fatal("a broker would forward to an address that has another key")
+	}
+	poll.Until(t, "the connection's end is logged", func() bool { return regexp.MustCompile(`msg="?closed`).MatchString(log.String()) })
+	if strings.Contains(log.String(), "TLS handshake") {
+		t.Error(log.String())
 	}
 }
 
