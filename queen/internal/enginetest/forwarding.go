@@ -68,6 +68,9 @@ func Link(t *testing.T, brokers ...*Broker) *Links {
 			}
 			return 0
 		})
+	}
+	for _, b := range brokers { // a router serves as soon as another has started
+		router := forward.Of(b)
 		router.Start(t.Context(), func(_ context.Context, to queen.Broker) (net.Conn, error) {
 			near, far := net.Pipe()
 			serving.Go(func() { forward.Of(brokers[to.ID-1]).Serve(t.Context(), lossyConn{far, l}) })
