@@ -14,6 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
 
 	"queenmq/compat/broker"
 	"queenmq/compat/internal/harness"
@@ -277,5 +278,26 @@ func TestLinkSwallowsRefusesAndDeliversLate(t *testing.T) {
 	say(c, "again")
 	if got, err := hear(c, surely); got != "again" {
 		t.Fatalf("heard %q %v", got, err)
+	}
+}
+
+func TestProxyRunsNoCallBeforeItsSync(t *testing.T) {
+	t.Parallel()
+	ctx := harness.Within(t, harness.CaseMax)
+	pg, proxy := postgres(t)
+	direct, cut := connect(ctx, t, pg.URL()), connect(ctx, t, pg.URLAt(proxy.Addr())).PgConn()
+	_, err := direct.Exec(ctx, "CREATE SEQUENCE public.calls")
+	cut.Frontend().Send(&pgproto3.Parse{Query: "SELECT nextval('public.calls')"})
+	cut.Frontend().Send(&pgproto3.Bind{})
+	cut.Frontend().Send(&pgproto3.Execute{})
+	if err := errors.Join(err, cut.Frontend().Flush(), cut.Conn().Close()); err != nil {
+		t.Fatal(err)
+	}
+	poll.NoError(t, "the session has ended", func() error {
+		return direct.QueryRow(ctx, "SELECT WHERE NOT EXISTS (SELECT FROM pg_stat_activity WHERE pid = $1)", cut.PID()).Scan()
+	})
+	var ran bool
+	if err := direct.QueryRow(ctx, "SELECT is_called FROM public.calls").Scan(&ran); err != nil || ran {
+		t.Errorf("the call ran: %t, %v", ran, err)
 	}
 }

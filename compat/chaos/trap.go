@@ -147,6 +147,14 @@ func (p *Proxy) forward(c *proxied) bool {
 		}
 		text := ""
 		switch msg[0] {
+		case 'E':
+			// An Execute and its Sync nearly always share a packet. Between them, the session keeps its locks until TCP
+			// keepalive ends it, which never happens behind this proxy.
+			next, err := readMessage(c.client, true)
+			if err != nil {
+				return false
+			}
+			msg = append(msg, next...)
 		case 'P': // Parse: name, text
 			name, rest := cString(msg[5:])
 			sql, _ := cString(rest)
