@@ -122,7 +122,7 @@ func (s *scenario) checkStorage() {
 	if out := s.runStorage("verify", "intact objects"); strings.Contains(out, "objects: 0") {
 		s.Error("the run stored nothing in objects")
 	}
-	s.Log(s.runStorage("status", "unknown objects: 0"))
+	s.events.Info("checked the storage", "status", s.runStorage("status", "unknown objects: 0"))
 }
 
 // runQueen runs a command and checks its exit code and output.

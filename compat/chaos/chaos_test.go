@@ -2,7 +2,6 @@ package chaos
 
 import (
 	"fmt"
-	"log/slog"
 	"os"
 	"slices"
 	"strconv"
@@ -137,10 +136,10 @@ func (s *scenario) run() {
 		s.raiseLoad()
 		made, err := Nemesis{
 			Faults: s.faults, Least: s.least, Most: s.most, AtOnce: 3, Each: phase == 0,
-			Seed: s.seed + phase<<32, Log: slog.New(slog.NewTextHandler(s.Output(), nil)),
+			Seed: s.seed + phase<<32, Log: s.events,
 		}.Run(s.ctx, min(left, phaseMax))
 		s.must(err)
-		s.Log("faults:", made)
+		s.events.Info("faults ended", "counts", made)
 		s.awaitProgress(running)
 		s.report("a locked partition", s.checkLockedPartition(fmt.Sprint("locked-", phase)))
 		if s.bucket != nil {
@@ -160,7 +159,7 @@ func (s *scenario) finish(running []workload) {
 			s.Fatalf("%s: the run reached its time limit before this check ended: %v", w.name, err)
 		}
 		s.report(w.name, err)
-		s.Logf("%s: %s", w.name, summary)
+		s.events.Info("checked", "workload", w.name, "summary", summary)
 	}
 	s.checkStorage()
 }

@@ -128,5 +128,5 @@ func (s *scenario) awaitProgress(running []workload) {
 		})
 	}
 	wg.Wait()
-	s.Log("progress after:", strings.Join(took, ", "))
+	s.events.Info("progress", "after", strings.Join(took, ", "))
 }

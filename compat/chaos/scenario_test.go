@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -25,6 +26,7 @@ type scenario struct {
 	plan
 	seed      uint64
 	ctx       context.Context
+	events    *slog.Logger // faults, progress and summaries
 	site      *Site
 	faults    []Fault
 	binary    string
@@ -49,7 +51,19 @@ func newScenario(t *testing.T, p plan, seed uint64) *scenario {
 	s := &scenario{T: t, plan: p, seed: seed, binary: harness.Executable(t), history: NewHistory(), ctx: harness.Within(t, 2*p.span+12*time.Minute)}
 	s.input, s.stopInput = context.WithCancel(s.ctx)
 	s.setLoad(lightLoad)
+	s.events = eventLog(t)
 	return s
+}
+
+// eventLog returns a log that is printed after the test's errors, so that truncated output still has them.
+// With -v, it is printed at once.
+func eventLog(t *testing.T) *slog.Logger {
+	if testing.Verbose() {
+		return slog.New(slog.NewTextHandler(t.Output(), nil))
+	}
+	var events strings.Builder
+	t.Cleanup(func() { t.Log("events:\n" + events.String()) })
+	return slog.New(slog.NewTextHandler(&events, nil))
 }
 
 // openScenario starts two brokers with embedded PostgreSQL.
@@ -85,9 +99,8 @@ func (s *scenario) close() {
 	s.writers.Wait()
 	s.clients.Wait()
 	s.report("shutdown", s.site.Close())
-	if found, err := s.site.Deadlocks(); err != nil || len(found) > 0 {
-		s.Errorf("deadlocks: %q %v", found, err)
-	}
+	found, err := s.site.Deadlocks()
+	s.report("deadlocks", errors.Join(err, violations(found)))
 	if s.Failed() {
 		for _, n := range s.site.Nodes {
 			s.save(n.Name+".log", []byte(n.Log()))

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -164,6 +165,9 @@ func (s *Site) connect(ctx context.Context) (*pgx.Conn, error) {
 	return pgx.Connect(ctx, pg.URL())
 }
 
+// deadlockReport matches the error and the lines after it, which name the locks and statements.
+var deadlockReport = regexp.MustCompile(`deadlock detected(\n.*){0,20}`)
+
 // Deadlocks returns the deadlock errors in PostgreSQL's logs. It reads the logs because a crash
 // resets the deadlock counter.
 func (s *Site) Deadlocks() ([]string, error) {
@@ -180,11 +184,7 @@ func (s *Site) Deadlocks() ([]string, error) {
 		if err != nil {
 			return nil, fmt.Errorf("logs of PostgreSQL: %w", err)
 		}
-		for line := range strings.Lines(string(b)) {
-			if strings.Contains(line, "deadlock detected") {
-				found = append(found, strings.TrimSpace(line))
-			}
-		}
+		found = append(found, deadlockReport.FindAllString(string(b), -1)...)
 	}
 	return found, nil
 }
