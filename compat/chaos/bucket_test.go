@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"math/rand/v2"
 	"net/http"
@@ -70,11 +71,14 @@ func (s *scenario) openStore(home string) []string {
 	return append(quickObjects(), "--object-store="+s.storeURL, "--default-storage="+mode, "--object-erase-after=5s")
 }
 
-const quickMerge = "--merge-after=2s"
+const (
+	quickMerge     = "--merge-after=2s"
+	directBytesMin = 200
+)
 
 // quickObjects returns flags that make merging, uploads and garbage collection happen within a short run.
 func quickObjects() []string {
-	return []string{quickMerge, "--direct-min-bytes=200", "--local-retention=4s", "--object-delete-delay=10s"}
+	return []string{quickMerge, fmt.Sprint("--direct-min-bytes=", directBytesMin), "--local-retention=4s", "--object-delete-delay=10s"}
 }
 
 func (s *scenario) openBucket() {

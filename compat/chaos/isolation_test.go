@@ -57,20 +57,20 @@ const promptly = 3 * time.Second
 
 // checkUnreadablePartition reads through every API while the object store hangs on partition 0's
 // object.
-func (s *scenario) checkUnreadablePartition(topic string) error {
-	const deliveriesMax = 2
-	s.createTopic(topic, 2, fields{"queen.storage": "direct"}, fields{"maxDeliveries": deliveriesMax})
-	s.configureShareGroup(topic, deliveriesMax, time.Second)
-	// Only the broker that writes has the message in its cache. A push would be forwarded to the other.
-	writer, reader, text := s.site.Nodes[0], s.site.Nodes[1], "text of "+topic
-	record := &kgo.Record{Topic: topic, Value: fmt.Appendf(nil, "%q", text+strings.Repeat(".", 200))}
-	s.must(writer.produceOnce(s.ctx, []*kgo.Record{record}), s.eventually(func() error {
-		_, err := s.queryInt(`SELECT 1 FROM queen.object_references r JOIN queen.log_partitions p ON p.id = r.partition_id
-			JOIN queen.queues q ON q.id = p.queue_id WHERE q.name = $1`, topic)
+func (s *scenario) checkUnreadablePartition(prefix string) error {
+	writer, reader := s.site.Nodes[0], s.site.Nodes[1] // only the writer has the message in its cache
+	var topic string
+	defer s.bucket.unreadable.Store(nil)
+	attempts, r := 0, s.random()
+	err := s.eventually(func() error { // for a while after a failed upload, a broker writes to PostgreSQL
+		wait(s.ctx, r, time.Second)
+		attempts++
+		topic = fmt.Sprint(prefix, "-", attempts)
+		return s.createUnreadableTopic(writer, topic)
+	})
+	if err != nil {
 		return err
-	}))
-	s.bucket.hung.Store(0)
-	s.bucket.unreadable.Store(&text)
+	}
 	readers := s.readersAt(reader, topic)
 	delayed := s.eachEventually(readers, func(read readFunc) error {
 		fresh, err := s.push(topic, "1", "fresh")
@@ -93,6 +93,28 @@ func (s *scenario) checkUnreadablePartition(topic string) error {
 		}
 		return nil
 	}))
+}
+
+// createUnreadableTopic writes a message to partition 0 of a new topic, and makes reads of its object hang.
+// It does not wait for the message to be offloaded, which can take minutes on a busy machine.
+func (s *scenario) createUnreadableTopic(writer *Node, topic string) error {
+	const deliveriesMax = 2
+	s.createTopic(topic, 2, fields{"queen.storage": "direct"}, fields{"maxDeliveries": deliveriesMax})
+	s.configureShareGroup(topic, deliveriesMax, time.Second)
+	text := "text of " + topic + strings.Repeat(".", directBytesMin)
+	s.bucket.hung.Store(0)
+	s.bucket.unreadable.Store(&text)
+	// A push would be forwarded to the other broker, and a compressed batch would be too small for an object.
+	record := &kgo.Record{Topic: topic, Value: fmt.Appendf(nil, "%q", text)}
+	if err := writer.produceOnce(s.ctx, []*kgo.Record{record}, kgo.ProducerBatchCompression(kgo.NoCompression())); err != nil {
+		return err
+	}
+	references, err := s.queryInt(`SELECT count(*) FROM queen.object_references r JOIN queen.log_partitions p ON p.id = r.partition_id
+		JOIN queen.queues q ON q.id = p.queue_id WHERE q.name = $1`, topic)
+	if err == nil && references == 0 {
+		return fmt.Errorf("the message of %s was not written directly to the object store", topic)
+	}
+	return err
 }
 
 // readFunc makes one request for both partitions, and returns the messages that it delivered.
