@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
@@ -26,13 +27,15 @@ type forwardingPair struct {
 	*forward.Router
 	front, preferred *enginetest.Broker
 	links            *enginetest.Links
+	frontMetrics     *prometheus.Registry
 }
 
 func openForwardingPair(t *testing.T) (p forwardingPair) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	p.preferred = enginetest.Open(t, db, enginetest.Forwarding, func(c *queen.Config) { c.CatalogEvery = time.Hour })
-	p.front = enginetest.Open(t, storetest.Open(t, db), enginetest.Forwarding)
+	p.frontMetrics = prometheus.NewRegistry()
+	p.front = enginetest.Open(t, storetest.Open(t, db), enginetest.Forwarding, func(c *queen.Config) { c.Registry = p.frontMetrics })
 	p.links, p.Router = enginetest.Link(t, p.preferred, p.front), forward.Of(p.front)
 	return p
 }
@@ -272,7 +275,10 @@ func TestABrokerWithoutResponseMemoryDisturbsNoOther(t *testing.T) {
 	result := p.waitingPop(t.Context(), t, nil)
 	p.front.ResponseBudget.Adjust(&slowReaders, 0, 1<<40)
 	p.preferred.Push(t.Context(), []queen.Message{{Queue: "q", Value: make([]byte, 600_000)}})
-	poll.Until(t, "the waiting pop has woken", func() bool { return !p.preferred.ReadySet.Waiting("q", "") })
+	poll.Until(t, "the waiting pop has got the message", func() bool {
+		got, _ := gather(t, p.frontMetrics)
+		return got["queen_http_forwarded_total"] > 0
+	})
 	enginetest.AckAll(t, p.preferred, enginetest.PopBatch(t, p.preferred, queen.PopRequest{Queue: "q", Wait: time.Minute}), queen.AckCompleted)
 	slowReaders.Release()
 	p.front.Interrupt()

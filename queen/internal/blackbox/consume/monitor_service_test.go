@@ -24,6 +24,12 @@ func scrape(t *testing.T, db *store.DB, limit int, prepare func(*enginetest.Brok
 	// Fill the caches, because a scrape would not wait for a slow machine.
 	_, _ = e.Usage(t.Context())
 	_, _ = e.DatabaseHealth(t.Context())
+	return gather(t, registry)
+}
+
+// gather is scrape for the registry of a running broker.
+func gather(t *testing.T, registry *prometheus.Registry) (got samples, topicSeries int) {
+	t.Helper()
 	families, err := registry.Gather()
 	if err != nil {
 		t.Fatal(err)
