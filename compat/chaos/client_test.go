@@ -148,7 +148,11 @@ func (s *scenario) createTopic(name string, partitions int, configs, options fie
 	if configs == nil {
 		configs = fields{}
 	}
-	s.must(s.call(http.MethodPost, "resources/queues/"+name, fields{"partitions": partitions, "configs": configs}, nil))
+	status, text, again, err := s.ask(http.MethodPost, "resources/queues/"+name, fields{"partitions": partitions, "configs": configs})
+	s.must(err)
+	if !again || status != http.StatusConflict { // a retry may find the topic
+		s.must(decode("create "+name, status, text, nil))
+	}
 	if options != nil {
 		s.must(s.call(http.MethodPost, "configure", fields{"queue": name, "mode": "merge", "options": options}, nil))
 	}
