@@ -279,7 +279,11 @@ func TestABrokerWithoutResponseMemoryDisturbsNoOther(t *testing.T) {
 		got, _ := gather(t, p.frontMetrics)
 		return got["queen_http_forwarded_total"] > 0
 	})
-	enginetest.AckAll(t, p.preferred, enginetest.PopBatch(t, p.preferred, queen.PopRequest{Queue: "q", Wait: time.Minute}), queen.AckCompleted)
+	released := enginetest.PopBatch(t, p.preferred, queen.PopRequest{Queue: "q", Wait: time.Minute})
+	if len(released.Messages) != 1 || released.Messages[0].DeliveryCount != 1 {
+		t.Fatal("the unsent delivery was not undone")
+	}
+	enginetest.AckAll(t, p.preferred, released, queen.AckCompleted)
 	slowReaders.Release()
 	p.front.Interrupt()
 	if got, _ := result(); len(got) > 0 {
