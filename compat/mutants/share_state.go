@@ -11,7 +11,7 @@ func init() {
 	model("no owner check", sql("share_ack_2", " AND v_rest.member = p_member", ""))
 	model("no deadline check", sql("share_ack_2", " AND v_rest.due_at > v_now", ""))
 	model("no reset check", sql("share_apply_4", "p_reset = s.reset_id", "true"))
-	model("a partial grant skips the rest of its span", sql("share_grant_3", "next_offset := v_to + 1", "next_offset := p_lasts[i] + 1"))
+	model("a partial grant skips the rest of its span", sql("share_grant_4", "next_offset := v_to + 1", "next_offset := p_lasts[i] + 1"))
 	model("a repeated call counts twice", sql("share_apply_4", "PERFORM call_end_1(p_call, v_result);", ""))
 	model("closing a session releases the member",
 		sql("share_unlock_2", "r.session = p_session", "r.member IN (SELECT x.member FROM share_ranges x WHERE x.session = p_session)"))

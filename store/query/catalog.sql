@@ -36,8 +36,8 @@ SELECT c.catalog_version, c.swept_version, queue_json_1(to_jsonb(q))
  ORDER BY q.version, q.id
 
 -- name: queue_create
--- The call of queue_create_4. A new queue raises the feature level to $7, unless that is null.
-SELECT r FROM queue_create_4($1, $2, $3, $4, $5, $6) r
+-- The call of queue_create_5. A new queue raises the feature level to $7, unless that is null.
+SELECT r FROM queue_create_5($1, $2, $3, $4, $5, $6) r
  WHERE CASE WHEN $7::integer IS NULL OR r = 'null' THEN true ELSE feature_level_use_1($7, $8) END
 
 -- name: queue_first_id
@@ -107,9 +107,9 @@ SELECT c.catalog_version, c.swept_version > $1,
   FROM cluster c
 
 -- name: queue_configure
--- The call of queue_configure_4: the queue after, before, and whether it is new. A change raises the
+-- The call of queue_configure_5: the queue after, before, and whether it is new. A change raises the
 -- feature level to $7, unless that is null.
-SELECT CASE WHEN r ? 'after' THEN r || jsonb_build_object('after', queue_json_1(r -> 'after')) ELSE r END FROM queue_configure_4($1, $2, $3, $4, $5, $6) r
+SELECT CASE WHEN r ? 'after' THEN r || jsonb_build_object('after', queue_json_1(r -> 'after')) ELSE r END FROM queue_configure_5($1, $2, $3, $4, $5, $6) r
  WHERE CASE WHEN $7::integer IS NULL OR r = 'null' THEN true ELSE feature_level_use_1($7, $8) END
 
 -- name: topic_defaults

@@ -24,8 +24,8 @@ SELECT s.i, p.id, u.unknown,
  LIMIT $3
 
 -- name: ack
--- The call of ack_4.
-SELECT ack_4($1, $2, $3)
+-- The call of ack_5.
+SELECT ack_5($1, $2, $3)
 
 -- name: ids_resolve
 -- The call of ids_resolve_2.

@@ -31,7 +31,7 @@ SELECT COALESCE((SELECT o.outcome FROM job_outcomes o WHERE o.partition_id = @pa
 -- on. The last column counts up to $7 such rows. Indexes: those of the two functions.
 SELECT s.id, p.name, p.indexed_from, s.record_offset, s.state, s.deliveries, s.failures, COALESCE(s.last_error, ''), s.until, s.total
   FROM (SELECT c.*, count(*) OVER () AS total
-          FROM (SELECT u.id, j.* FROM started_partitions_1($1, $2, $4) WITH ORDINALITY u(id, i)
+          FROM (SELECT u.id, j.* FROM started_partitions_2($1, $2, $4) WITH ORDINALITY u(id, i)
                  CROSS JOIN LATERAL started_jobs_2(u.id, $2, $3, CASE WHEN u.id = $4 THEN $5::bigint ELSE 0 END, $7) j
                  ORDER BY u.i LIMIT $7::integer) c
          ORDER BY c.id, c.record_offset LIMIT $6) s

@@ -43,8 +43,8 @@ SELECT sum(d.deleted) FROM unnest($1::bigint[]) u(id) CROSS JOIN LATERAL txns_pu
 SELECT deleted, more FROM txns_purge_2($1, $2, $3, $4, $5)
 
 -- name: log_purge
--- The call of log_purge_1.
-SELECT log_start, resume FROM log_purge_1($1, $2, $3, $4)
+-- The call of log_purge_2.
+SELECT log_start, resume FROM log_purge_2($1, $2, $3, $4)
 
 -- name: compaction_due
 -- Partitions of compacted queues after ($1, $2), a queue's id and a partition's

@@ -45,8 +45,8 @@ SELECT k.partition_id, k.group_name, d.due, d.crowded, d.next_at - now()
  ORDER BY k.partition_id, k.group_name
 
 -- name: share_sweep
--- The call of share_sweep_3.
-SELECT expired, more FROM share_sweep_3($1, $2)
+-- The call of share_sweep_4.
+SELECT expired, more FROM share_sweep_4($1, $2)
 
 -- name: share_init
 -- The call of share_init_1.

@@ -23,7 +23,7 @@ BEGIN
         RETURN false;
     END IF;
     UPDATE queues q SET fixed = false, auto_created = false WHERE q.id = p_queue RETURNING q.* INTO v_queue;
-    PERFORM queue_options_set_4(jsonb_populate_record(v_queue, p_options));
+    PERFORM queue_options_set_5(jsonb_populate_record(v_queue, p_options));
     PERFORM partitions_ensure_2(v_queue.name, ARRAY[p_name]);
     RETURN true;
 END

@@ -2,7 +2,7 @@
 -- lease that may still send an ack for the message. The partition's retry delay ends with the last failure
 -- of a message that is still stored.
 --
--- Locks: those of ack_apply_4. The caller holds the subscription's. Indexes: the primary keys.
+-- Locks: those of ack_apply_5. The caller holds the subscription's. Indexes: the primary keys.
 CREATE FUNCTION cursor_cancel_2(p_partition bigint, p_group text, p_next bigint, p_offset bigint, p_acked_max integer, OUT was text, OUT holder text)
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -20,7 +20,7 @@ BEGIN
     IF was IN ('finished', 'dead') THEN
         RETURN;
     END IF;
-    IF (ack_apply_4(p_group, p_partition, NULL, ARRAY[p_offset], '{0}', NULL, NULL, NULL, false, p_acked_max)).status <> c_applied THEN
+    IF (ack_apply_5(p_group, p_partition, NULL, ARRAY[p_offset], '{0}', NULL, NULL, NULL, false, p_acked_max)).status <> c_applied THEN
         was := 'full';
         RETURN;
     END IF;

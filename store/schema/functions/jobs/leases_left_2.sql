@@ -6,7 +6,7 @@
 --
 -- Locks: the group's row of lease_limits, which guards leased_partitions; then those of leases_changing_1. The caller may hold that of
 -- share_lock_1, but no cursor and no other row of lease_limits.
--- Indexes: the primary keys, and at first those of started_partitions_1.
+-- Indexes: the primary keys, and at first those of started_partitions_2.
 CREATE FUNCTION leases_left_2(p_queue bigint, p_group text, p_limit integer, p_partitions bigint[]) RETURNS integer
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -29,7 +29,7 @@ BEGIN
         UPDATE lease_limits l SET partitions = NULL WHERE l.queue_id = p_queue AND l.group_name = p_group;
     END IF;
     SELECT l.* INTO v_stored FROM leased_partitions l WHERE l.queue_id = p_queue AND l.group_name = p_group ORDER BY l.version DESC LIMIT 1;
-    v_known := COALESCE(v_known, v_stored.partitions, ARRAY(SELECT started_partitions_1(p_queue, p_group, 0)));
+    v_known := COALESCE(v_known, v_stored.partitions, ARRAY(SELECT started_partitions_2(p_queue, p_group, 0)));
     v_unsure := ARRAY(
         SELECT u.id FROM unnest(v_known) u(id)
          WHERE COALESCE((SELECT c.lease_until <= v_now FROM cursors c WHERE c.partition_id = u.id AND c.group_name = p_group),

@@ -1,14 +1,14 @@
--- transaction_acks_1 is acks_apply_3 for a transaction, which must roll back if an ack settles nothing.
+-- transaction_acks_1 is acks_apply_4 for a transaction, which must roll back if an ack settles nothing.
 -- Outside a transaction such an ack is harmless, but here the pushes would be stored twice, or for a
 -- canceled job.
 --
 -- refused is null, or {ack, verdict} for the first such entry (from 0). The verdict is the status of
--- ack_apply_4 or one of the constants below.
+-- ack_apply_5 or one of the constants below.
 --
--- ack_apply_4 judges only the acks that name a lease. The others are judged here, by the cursor as it was
+-- ack_apply_5 judges only the acks that name a lease. The others are judged here, by the cursor as it was
 -- before them: each must complete or dead-letter an unfinished message, or return one that awaits an ack.
 --
--- Locks: those of acks_apply_3, in its order. Indexes: the primary keys.
+-- Locks: those of acks_apply_4, in its order. Indexes: the primary keys.
 CREATE FUNCTION transaction_acks_1(p_acks jsonb, p_acked_max integer, OUT results jsonb, OUT refused jsonb)
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -39,7 +39,7 @@ BEGIN
         END LOOP;
     END IF;
 
-    results := acks_apply_3(p_acks, p_acked_max);
+    results := acks_apply_4(p_acks, p_acked_max);
 
     FOR i IN 0 .. jsonb_array_length(results) - 1 LOOP
         v_verdict := CASE WHEN results -> i ->> 'canceled' IS NOT NULL THEN c_canceled ELSE (results -> i -> 'status')::integer END;

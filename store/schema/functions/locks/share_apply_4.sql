@@ -93,14 +93,14 @@ BEGIN
             SELECT u.* INTO p_firsts, p_lasts, p_producers FROM share_skip_1(s.skipped, p_firsts, p_lasts, p_producers) u;
         END IF;
         IF s.retries > 0 AND p_firsts[1] < s.next_offset THEN
-            s := share_resume_2(s, p_firsts, p_lasts, (p_wants -> 0 -> 'locksMax')::bigint);
+            s := share_resume_3(s, p_firsts, p_lasts, (p_wants -> 0 -> 'locksMax')::bigint);
         END IF;
         FOR i IN 0 .. jsonb_array_length(p_wants) - 1 LOOP
             v_want := p_wants -> i;
             IF v_left IS NOT NULL THEN
                 v_want := v_want || jsonb_build_object('records', LEAST((v_want -> 'records')::integer, v_left), 'exact', true);
             END IF;
-            g := share_grant_3(s, p_kind, v_want, p_firsts, p_lasts, p_producers, p_batch_ends, p_batch_totals);
+            g := share_grant_4(s, p_kind, v_want, p_firsts, p_lasts, p_producers, p_batch_ends, p_batch_totals);
             s.next_offset := g.next_offset;
             s.unfinished := g.unfinished;
             IF v_left IS NOT NULL THEN

@@ -1,9 +1,9 @@
--- acks_fast_3 is the set-based fast path of ack_4. Each ack completes the offsets p_first to
+-- acks_fast_3 is the set-based fast path of ack_5. Each ack completes the offsets p_first to
 -- p_last. It is applied if its lease is live and holds them, it starts at the cursor, and the cursor
--- has no failures and no acks out of order. It then leaves the same row as ack_apply_4 would. Any other
--- ack changes nothing, and the broker sends it to ack_4.
+-- has no failures and no acks out of order. It then leaves the same row as ack_apply_5 would. Any other
+-- ack changes nothing, and the broker sends it to ack_5.
 --
--- acks_apply_3 still calls acks_fast_2, which skips a batch that follows an expired lease. There a skip
+-- acks_apply_4 still calls acks_fast_2, which skips a batch that follows an expired lease. There a skip
 -- costs no round trip.
 --
 -- The result lists [position from 1, lease is still live] of each applied ack. A retry with the

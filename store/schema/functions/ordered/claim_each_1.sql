@@ -82,7 +82,7 @@ BEGIN
             v_isolate := COALESCE(v_count + 1 >= k.max_deliveries, false);
             EXIT WHEN v_isolate AND given <> '{}';
             IF v_isolate AND v_count >= k.max_deliveries AND v_cursor.isolated_offset = v_next THEN
-                PERFORM acks_apply_3(jsonb_build_array(jsonb_build_object(
+                PERFORM acks_apply_4(jsonb_build_array(jsonb_build_object(
                     'group', p_group, 'partition', k.id, 'offsets', ARRAY[v_next], 'outcomes', ARRAY[c_exhausted]
                 )), 2147483647);
                 EXIT;  -- no cursor may be locked after dead_segments

@@ -1,0 +1,40 @@
+-- share_sweep_4 ends a group's expired locks in a partition, and turns a bounded number of its
+-- rejected records into dead letters. It also deletes retries whose records have left the log, and
+-- moves those that began below feature level 4. It is safe to repeat; more says that this
+-- may do more.
+--
+-- Locks: that of share_lock_1, then those of dead_letters_add_2. Indexes: the primary keys.
+CREATE FUNCTION share_sweep_4(p_partition bigint, p_group text, OUT expired bigint, OUT more boolean)
+LANGUAGE plpgsql VOLATILE SECURITY INVOKER
+SET search_path FROM CURRENT
+AS $$
+DECLARE
+    s       share_progress := share_lock_1(p_partition, p_group);
+    v_start bigint;
+    v_gone  bigint := 0;
+    v_saved share_progress;
+BEGIN
+    expired := 0;
+    more := false;
+    SELECT p.start_offset INTO v_start FROM log_partitions p
+     WHERE p.id = p_partition AND (SELECT q.deleted_at IS NULL FROM queues q WHERE q.id = p.queue_id);
+    IF NOT FOUND THEN
+        PERFORM share_drop_1(p_partition, p_group);
+    ELSIF s.version IS NOT NULL THEN
+        expired := share_unlock_2(s, NULL, v_start);
+        PERFORM dead_letters_add_2(share_letters_2(s, 32, 1000));
+        IF s.retry_from < v_start THEN
+            DELETE FROM share_retries r WHERE r.ctid = ANY (ARRAY(
+                SELECT x.ctid FROM share_retries x
+                 WHERE x.partition_id = p_partition AND x.group_name = p_group AND x.dead_segment IS NULL
+                   AND x.record_offset >= s.retry_from AND x.record_offset < v_start
+                 ORDER BY x.record_offset LIMIT 10000));
+            GET DIAGNOSTICS v_gone = ROW_COUNT;
+            s.retries := s.retries - v_gone;
+            s := share_retries_save_1(s);
+        END IF;
+        v_saved := share_save_1(share_defer_3(s));
+        more := v_gone > 0 OR v_saved.rejected > 0 AND v_saved.unfinished < s.unfinished;
+    END IF;
+END
+$$;
