@@ -106,6 +106,9 @@ func alterGroupConfigs(ctx context.Context, caller admin.Caller, id string, u co
 	if errors.Is(err, admin.ErrNotServed) {
 		return fmt.Errorf("%w: this server does not store group configs", queen.ErrInvalidRequest)
 	}
+	if errors.Is(err, queen.ErrGroupType) { // its usual code would claim that the group does not exist
+		return fmt.Errorf("%w: %s", queen.ErrInvalidConfig, err.Error())
+	}
 	return denial(access.KindGroup, err)
 }
 

@@ -25,6 +25,7 @@ const (
 	JobWaiting  = queentype.JobWaiting
 	JobRunning  = queentype.JobRunning
 	JobRetrying = queentype.JobRetrying
+	JobHeld     = queentype.JobHeld
 	JobFinished = queentype.JobFinished
 	JobDead     = queentype.JobDead
 )
@@ -37,7 +38,7 @@ var ErrJobCanceled = model.ErrJobCanceled
 // latest. It returns ErrUnresolvable if there is none, and ErrInvalidRequest if the reference must say more.
 func (e *Engine) Job(ctx context.Context, ref JobRef) (Job, error) { return e.jobs.Get(ctx, ref) }
 
-// Jobs lists a group's running or retrying jobs. The cost does not depend on the backlog. Long ids
+// Jobs lists a group's running, retrying or held jobs. The cost does not depend on the backlog. Long ids
 // may shorten the page.
 func (e *Engine) Jobs(ctx context.Context, q JobQuery) (JobPage, error) { return e.jobs.List(ctx, q) }
 

@@ -173,7 +173,7 @@ func (e *Engine) buildServices(cfg Config) {
 		Responses: e.responseBudget,
 	})
 	e.jobs = jobs.New(jobs.Config{
-		DB: cfg.DB, Retrier: e.retrier, Catalog: e.catalog, Reader: e.reader, Responses: e.responseBudget, Shares: e.shares, DeadLetters: e.dlq,
+		DB: cfg.DB, Log: cfg.Log, Retrier: e.retrier, Catalog: e.catalog, Reader: e.reader, Responses: e.responseBudget, Shares: e.shares, DeadLetters: e.dlq,
 		Outbox: e.outbox, OnChange: e.jobChanged, OnResume: e.groupResumed,
 	})
 	e.forwarding = forward.Hold(forward.New(forward.Config{
@@ -220,6 +220,7 @@ func (e *Engine) start(cfg Config) {
 	e.wg.Go(func() { e.hints.Run(e.ctx) })
 	e.wg.Go(func() { e.delivery.Run(e.ctx) })
 	e.wg.Go(func() { e.shares.Run(e.ctx) })
+	e.wg.Go(func() { e.jobs.Run(e.ctx, e.brokers.Maintains) })
 	e.wg.Go(func() { e.retention.Run(e.ctx) })
 	e.wg.Go(func() { e.checkpoints.Run(e.ctx) })
 	e.wg.Go(func() { e.blocks.Run(e.ctx, e.blockTasks(cfg)...) })

@@ -43,7 +43,7 @@ func (db *DB) JobGroup(ctx context.Context, g GroupQueue, kafka *KafkaGroup) (Jo
 // JobRow is the state of a job.
 type JobRow struct {
 	Offset     int64
-	State      string // waiting, running, retrying, finished or dead
+	State      string // waiting, running, retrying, held, finished or dead
 	Deliveries int    // for a dead letter, a lower bound
 	Failures   int
 	LastError  string
@@ -86,7 +86,7 @@ func (db *DB) JobPositions(ctx context.Context, g GroupQueue, partitions []int64
 	return readRows(ctx, db, db.admin, "read jobs", pgx.RowToStructByPos[JobPosition], jobPositionsSQL, g.Queue, g.Group, partitions)
 }
 
-// RetryJob ends the delay of a job that is retrying, and returns the state that it had. A retry with the
+// RetryJob ends the delay of a job that is retrying, or its hold, and returns the state that it had. A retry with the
 // same call id returns the first attempt's result.
 func (db *DB) RetryJob(ctx context.Context, call uuid.UUID, k ShareKey, offset int64) (was string, err error) {
 	return only(writeRows(ctx, db, db.write, "retry a job", pgx.RowTo[string], jobRetrySQL, call, k.Partition, k.Group, offset))

@@ -69,6 +69,10 @@ type QueueOptions struct {
 	DedupQueueWide              bool `json:"dedup_queue_wide"`
 	DedupUntilCompleted         bool `json:"dedup_until_completed"`
 	MaxLeased                   int  `json:"max_leased"`
+
+	// These need FeatureKeyOrder unless they are zero.
+	KeyOrder   bool `json:"key_order"`
+	HoldFailed bool `json:"hold_failed"`
 }
 
 // DedupMaxIDsNone as QueueOptions.DedupMaxIDs sets no limit.
@@ -152,6 +156,8 @@ type QueuePatch struct {
 	DedupQueueWide              *bool `json:"dedup_queue_wide,omitempty"`
 	DedupUntilCompleted         *bool `json:"dedup_until_completed,omitempty"`
 	MaxLeased                   *int  `json:"max_leased,omitempty"`
+	KeyOrder                    *bool `json:"key_order,omitempty"`
+	HoldFailed                  *bool `json:"hold_failed,omitempty"`
 
 	// Level is the feature level that the options need. Applying the patch raises the cluster to it,
 	// or fails with ErrOlderBroker.
@@ -207,7 +213,7 @@ func (db *DB) Configure(ctx context.Context, call uuid.UUID, name string, p Queu
 
 // keptColumns lists the options that are newer than release 0.3.0. Its clients cannot name them, so a
 // replacement of all options keeps them.
-var keptColumns = []string{"delete_idle_partitions_seconds", "dedup_queue_wide", "dedup_until_completed", "max_leased"}
+var keptColumns = []string{"delete_idle_partitions_seconds", "dedup_queue_wide", "dedup_until_completed", "max_leased", "key_order", "hold_failed"}
 
 // withDefaults adds the default of each option that the JSON form of a patch omits, except for keptColumns.
 func withDefaults(patch []byte) ([]byte, error) {

@@ -29,6 +29,7 @@ type ShareState struct {
 	Gone       bool      // the queue is deleted; the rest is zero
 	Kind       GroupKind // empty without a subscription
 	Paused     bool      // the group gets no new locks
+	KeyOrder   bool      // it keeps order by key, so a proposal needs Keys
 	Reset      uuid.UUID // zero until the group has state in the partition
 	Version    int64
 	Start      int64      // the lowest unfinished offset, at least the log start
@@ -59,9 +60,9 @@ func (s *ShareState) Mark() Mark {
 // ShareStates returns a group's state in each partition, in order.
 func (db *DB) ShareStates(ctx context.Context, group string, partitions []int64) ([]ShareState, error) {
 	scan := func(row pgx.CollectableRow) (s ShareState, err error) {
-		var paused bool
-		err = row.Scan(&s, &paused)
-		s.Paused = paused
+		var paused, keyOrder bool
+		err = row.Scan(&s, &paused, &keyOrder)
+		s.Paused, s.KeyOrder = paused, keyOrder
 		return s, err
 	}
 	states, epoch, err := collect(ctx, db, db.read, "read share state", db.readError, scan, shareStateSQL, []any{group, partitions})
@@ -83,6 +84,8 @@ type ShareProposal struct {
 	Firsts, Lasts, Producers []int64
 	// The last offset of each batch in those runs, and the running total of their sizes.
 	BatchEnds, BatchTotals []int64
+	// Each record in those runs, and a hash of its key or 0. They are nil unless the group keeps order by key.
+	Offsets, Keys []int64
 }
 
 // ShareWant asks for locks on proposed records.
@@ -151,12 +154,13 @@ func (db *DB) ApplyShare(ctx context.Context, call uuid.UUID, c *ShareCall) (Sha
 			Expired  int64
 			Rejected bool
 			Paused   bool
+			KeyOrder bool
 			Limited  bool
 		}
 		err = row.Scan(&raw, &r.State)
 		r.Acked, r.Grants = make([]bool, len(c.Acks)), make([][]ShareGrant, len(c.Wants))
 		r.Expiries, r.Expired, r.Rejected = make([][]int, len(c.Wants)), raw.Expired, raw.Rejected
-		r.Limited, r.State.Paused = raw.Limited, raw.Paused
+		r.Limited, r.State.Paused, r.State.KeyOrder = raw.Limited, raw.Paused, raw.KeyOrder
 		copy(r.Acked, raw.Acked)
 		r.Done = make([]bool, len(c.Done))
 		for _, number := range raw.Finished {
@@ -193,6 +197,8 @@ func (db *DB) ApplyShare(ctx context.Context, call uuid.UUID, c *ShareCall) (Sha
 		{"done_leases", leases},
 		{"done_firsts", firsts},
 		{"done_lasts", lasts},
+		{"offsets", p.Offsets},
+		{"keys", p.Keys},
 	}))
 	result, err := only(rows, err)
 	result.State.Epoch = epoch

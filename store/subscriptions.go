@@ -40,7 +40,8 @@ func (db *DB) Subscribe(ctx context.Context, queues []int64, group string, s Sub
 
 // SubscribeAs is Subscribe for one kind of group, and returns the group's kind in each queue. If
 // any differs, nothing is stored. An empty kind accepts ordered and unordered subscriptions, and
-// creates the kind that each queue's options name.
+// creates the kind that each queue's options name. Here and in SubscriptionCheck, an unordered group
+// that keeps order by key has the kind "key". Asking for it may fail with ErrOlderBroker.
 func (db *DB) SubscribeAs(ctx context.Context, queues []int64, group string, s Subscription, kind GroupKind) ([]GroupKind, error) {
 	from := orNull(s.From)
 	var ago *int64
@@ -55,7 +56,11 @@ func (db *DB) SubscribeAs(ctx context.Context, queues []int64, group string, s S
 		queues = []int64{} // a nil slice would be NULL
 	}
 	slot, id := s.Kafka.params()
-	return only(writeRows(ctx, db, db.write, "subscribe", pgx.RowTo[[]GroupKind], subscribeSQL,
+	var level FeatureLevel
+	if kind == "key" {
+		level = FeatureKeyOrder
+	}
+	return only(writeAtLevel(ctx, db, db.write, level, "subscribe", pgx.RowTo[[]GroupKind], subscribeSQL,
 		queues, group, from, ago, orNull(kind), slot, id, pattern))
 }
 

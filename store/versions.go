@@ -53,8 +53,12 @@ const FeatureJobQueues FeatureLevel = 4
 // than FeatureJobQueues. The cluster reaches it when one of these is first used.
 const FeatureLargeQueues FeatureLevel = 5
 
+// FeatureKeyOrder allows groups that keep order by key, and held jobs. The cluster reaches it when one of
+// these is first asked for.
+const FeatureKeyOrder FeatureLevel = 6
+
 // newestFeatureLevel is the highest level this binary supports.
-const newestFeatureLevel = FeatureLargeQueues
+const newestFeatureLevel = FeatureKeyOrder
 
 // outdatedBrokerGrace is how long a silent broker still holds the feature level back.
 const outdatedBrokerGrace = time.Minute

@@ -6,7 +6,8 @@ type GroupLag struct {
 	Queue              string   `json:"queueName"`
 	Kind               string   `json:"kind,omitempty"`
 	Paused             bool     `json:"paused,omitempty"`
-	Topics             []string `json:"topics"` // only Queue
+	Order              string   `json:"order,omitempty"` // "key", or empty if the kind implies it
+	Topics             []string `json:"topics"`          // only Queue
 	Partitions         int      `json:"partitions"`
 	Positions          int      `json:"positions"` // partitions with a committed offset
 	Leases             int      `json:"leases"`
@@ -35,6 +36,7 @@ type GroupQueue struct {
 	Queue      string           `json:"queueName"`
 	Kind       string           `json:"kind,omitempty"`
 	Paused     bool             `json:"paused,omitempty"`
+	Order      string           `json:"order,omitempty"` // "key", or empty if the kind implies it
 	TotalLag   int64            `json:"totalLag"`
 	MaxTimeLag int64            `json:"maxTimeLag"` // seconds
 	Partitions []GroupPartition `json:"partitions"`

@@ -11,7 +11,7 @@ type Job struct {
 	Offset              int64   `json:"offset"`
 	CreatedAt           *Time   `json:"createdAt"` // nil if the message was deleted
 
-	State          string `json:"state"`             // waiting, running, retrying, finished or dead
+	State          string `json:"state"`             // waiting, running, retrying, held, finished or dead
 	Outcome        string `json:"outcome,omitempty"` // once finished: completed, canceled, replayed or discarded
 	Attempts       int    `json:"attempts"`          // deliveries; for a dead letter a lower bound, and 0 once finished
 	Failures       int    `json:"failures"`
@@ -20,6 +20,7 @@ type Job struct {
 	LeaseExpiresAt *Time  `json:"leaseExpiresAt"` // nil unless it is running
 	DeadLetterID   int64  `json:"deadLetterId,omitempty,string"`
 	GroupPaused    bool   `json:"groupPaused,omitempty"`
+	Behind         *Job   `json:"behind,omitempty"` // the job that it waits for; absent in lists
 }
 
 // JobList is the response of GET /jobs/{queue}.

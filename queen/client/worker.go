@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 )
 
@@ -26,8 +27,11 @@ type WorkerConfig struct {
 	Queue string
 	// Group is the consumer group, whose workers share the jobs. Empty means the default group.
 	Group string
-	// Unordered makes a new group unordered, and is an error for an existing ordered group. If it
-	// is false, the group keeps its kind, and the queue decides the kind of a new group.
+	// Order says which jobs of a new group run in sequence: those of a "partition", those of a "key",
+	// or "none". It is an error for an existing group with another order. If it is empty, the group
+	// keeps its order, and the queue decides that of a new group.
+	Order string
+	// Unordered is the Order "none".
 	Unordered bool
 	// Concurrency is how many handlers run at once, up to 10,000; default 1.
 	Concurrency int
@@ -70,6 +74,10 @@ func (c WorkerConfig) withDefaults() (WorkerConfig, error) {
 	switch {
 	case c.Queue == "":
 		return c, errors.New("client: WorkerConfig.Queue is empty; name the queue to work on")
+	case !slices.Contains([]string{"", "partition", "key", "none"}, c.Order):
+		return c, fmt.Errorf("client: WorkerConfig.Order is %q, must be partition, key, none or empty", c.Order)
+	case c.Unordered && cmp.Or(c.Order, "none") != "none":
+		return c, fmt.Errorf("client: WorkerConfig.Unordered disagrees with the Order %q; set only Order", c.Order)
 	case c.Concurrency < 1 || c.Concurrency > concurrencyMax:
 		return c, fmt.Errorf("client: WorkerConfig.Concurrency is %d, must be from 1 to %d", c.Concurrency, concurrencyMax)
 	case c.Lease < time.Second || c.Lease > leaseMax:
@@ -86,6 +94,7 @@ func (c WorkerConfig) withDefaults() (WorkerConfig, error) {
 //
 // In an unordered group any jobs run concurrently. In an ordered group the jobs of a partition run
 // one after another, and a job that does not complete returns to the queue with those behind it.
+// With order by key, the broker hands out one job of a key at a time.
 //
 // A job whose leases keep expiring runs alone in the worker, so that a job that kills the process
 // does not use up the deliveries of others.

@@ -157,6 +157,9 @@ func (s *session) popQuery(jobs, partitions int) url.Values {
 	if s.cfg.Group != "" {
 		query.Set("consumerGroup", s.cfg.Group)
 	}
+	if s.cfg.Order != "" {
+		query.Set("order", s.cfg.Order)
+	}
 	if s.cfg.Unordered {
 		query.Set("ordered", "false")
 	}

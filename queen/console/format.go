@@ -19,6 +19,7 @@ var templateFuncs = template.FuncMap{
 	"partitionCount": partitionCountOf,
 	"plural":         plural,
 	"ranges":         formatRanges,
+	"groupKind":      model.DescribeKind,
 	"groupName":      groupName,
 	"timerCount":     formatTimerCount,
 	"field":          func(s string) string { return excerpt([]byte(s), fieldBytes) },

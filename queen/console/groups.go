@@ -36,7 +36,7 @@ func (r *request) group() (string, error) {
 
 type groupRow struct {
 	Name, State string
-	Kinds       map[queen.GroupKind]bool // it can differ between topics
+	Kinds       map[string]bool // it can differ between topics
 	Topics      int
 	Paused      int // topics
 	Lag         int64
@@ -59,9 +59,9 @@ func (c *Console) listGroups(r *request) error {
 	for _, g := range count.Groups {
 		row := groups[g.Group]
 		if row.Kinds == nil {
-			row.Kinds = map[queen.GroupKind]bool{}
+			row.Kinds = map[string]bool{}
 		}
-		row.Kinds[g.Kind] = true
+		row.Kinds[model.DescribeKind(g.Kind, g.KeyOrder)] = true
 		row.Topics++
 		if g.Paused {
 			row.Paused++

@@ -23,18 +23,18 @@ const unknownCount = "–"
 
 // jobCounts holds a group's jobs by state, as text.
 type jobCounts struct {
-	Topic, Group                     string // the group as pages name it
-	Paused, Kafka                    bool
-	Waiting, Running, Retrying, Dead string
-	Failing                          []jobRow // only in a summary
+	Topic, Group                           string // the group as pages name it
+	Paused, Kafka                          bool
+	Waiting, Running, Retrying, Held, Dead string
+	Failing                                []jobRow // only in a summary
 
-	retrying queen.JobPage // its first page
+	retrying, held queen.JobPage // their first pages
 }
 
-func newJobCounts(topic, group string, retrying queen.JobPage) *jobCounts {
+func newJobCounts(topic, group string, retrying, held queen.JobPage) *jobCounts {
 	return &jobCounts{
-		Topic: topic, Group: groupName(group), Paused: retrying.Paused, Kafka: retrying.Kafka, retrying: retrying,
-		Waiting: unknownCount, Running: unknownCount, Retrying: formatJobTotal(retrying), Dead: unknownCount,
+		Topic: topic, Group: groupName(group), Paused: retrying.Paused, Kafka: retrying.Kafka, retrying: retrying, held: held,
+		Waiting: unknownCount, Running: unknownCount, Retrying: formatJobTotal(retrying), Held: formatJobTotal(held), Dead: unknownCount,
 	}
 }
 
@@ -52,8 +52,8 @@ func (n *jobCounts) setRunning(running queen.JobPage, count *queen.Count) {
 	if !known {
 		return
 	}
-	n.Waiting = formatNumber(max(lag-int64(running.Total+n.retrying.Total), 0))
-	if running.TotalCapped || n.retrying.TotalCapped {
+	n.Waiting = formatNumber(max(lag-int64(running.Total+n.retrying.Total+n.held.Total), 0))
+	if running.TotalCapped || n.retrying.TotalCapped || n.held.TotalCapped {
 		n.Waiting = "≤ " + n.Waiting
 	}
 }
@@ -149,7 +149,8 @@ func (r *request) fillSummary(ctx context.Context, s *jobSummary) error {
 	}
 	room := failingShown
 	for _, n := range s.Groups {
-		n.Failing = r.jobRows(n.retrying.Jobs[:min(len(n.retrying.Jobs), room)], "back", backToTopic)
+		failing := slices.Concat(n.held.Jobs, n.retrying.Jobs)
+		n.Failing = r.jobRows(failing[:min(len(failing), room)], "back", backToTopic)
 		room -= len(n.Failing)
 	}
 	if err != nil {
@@ -170,7 +171,7 @@ func (r *request) fillSummary(ctx context.Context, s *jobSummary) error {
 	return nil
 }
 
-// checkGroups lists the retrying jobs of a few groups, preferably of those with lag. Its result starts
+// checkGroups lists the held and retrying jobs of a few groups, preferably of those with lag. Its result starts
 // with the groups that have some, followed by the paused ones. After an error it is incomplete.
 func (r *request) checkGroups(ctx context.Context, groups []queen.GroupLag) (found []*jobCounts, failure error) {
 	slices.SortStableFunc(groups, func(a, b queen.GroupLag) int {
@@ -178,6 +179,10 @@ func (r *request) checkGroups(ctx context.Context, groups []queen.GroupLag) (fou
 	})
 	for _, g := range groups[:min(len(groups), groupsChecked)] {
 		page, err := r.caller.Jobs(ctx, queen.JobQuery{Queue: g.Queue, Group: g.Group, State: queen.JobRetrying, Limit: failingShown})
+		var held queen.JobPage
+		if err == nil {
+			held, err = r.caller.Jobs(ctx, queen.JobQuery{Queue: g.Queue, Group: g.Group, State: queen.JobHeld, Limit: failingShown})
+		}
 		if errors.Is(err, queen.ErrUnknownGroup) { // deleted since it was counted
 			continue
 		}
@@ -185,12 +190,12 @@ func (r *request) checkGroups(ctx context.Context, groups []queen.GroupLag) (fou
 			failure = err
 			break
 		}
-		if !page.Kafka || page.Paused || page.Total > 0 {
-			found = append(found, newJobCounts(g.Queue, g.Group, page))
+		if !page.Kafka || page.Paused || page.Total+held.Total > 0 {
+			found = append(found, newJobCounts(g.Queue, g.Group, page, held))
 		}
 	}
 	slices.SortStableFunc(found, func(a, b *jobCounts) int {
-		return cmp.Or(first(a.retrying.Total > 0, b.retrying.Total > 0), first(a.Paused, b.Paused))
+		return cmp.Or(first(a.held.Total > 0, b.held.Total > 0), first(a.retrying.Total > 0, b.retrying.Total > 0), first(a.Paused, b.Paused))
 	})
 	return found, failure
 }

@@ -63,7 +63,7 @@ func (r *request) viewJob(j *queen.Job, errorBytes int, pairs ...any) jobRow {
 		return row
 	}
 	dead := j.State == queen.JobDead
-	if j.State == queen.JobRetrying && j.NextRun.After(time.Now()) || dead && r.caller.Can(admin.ReplayDeadLetters, j.Queue, "") {
+	if j.State == queen.JobHeld || j.State == queen.JobRetrying && j.NextRun.After(time.Now()) || dead && r.caller.Can(admin.ReplayDeadLetters, j.Queue, "") {
 		row.Retry = jobLink("/topic/retry-job", j.Ref(), pairs...)
 	}
 	if !dead && j.State != queen.JobFinished && !j.Kafka {
@@ -160,7 +160,7 @@ func (r *request) jobList(state queen.JobState) (shown jobList, start queen.JobP
 	if err != nil {
 		return shown, start, err
 	}
-	shown.Rows = r.jobRows(page.Jobs, "back", backToJobs, "retrying", r.Get("retrying"), "running", r.Get("running"))
+	shown.Rows = r.jobRows(page.Jobs, "back", backToJobs, "held", r.Get("held"), "retrying", r.Get("retrying"), "running", r.Get("running"))
 	if page.Next != "" {
 		shown.Next = r.Here("group", group, param, page.Next)
 	}
@@ -194,7 +194,11 @@ func (c *Console) listJobs(r *request) error {
 	if err != nil {
 		return err
 	}
-	counts := newJobCounts(topic.Name, engineGroup(choice.Selected), retryingStart)
+	held, heldStart, err := r.jobList(queen.JobHeld)
+	if err != nil {
+		return err
+	}
+	counts := newJobCounts(topic.Name, engineGroup(choice.Selected), retryingStart, heldStart)
 	counts.setRunning(runningStart, choice.count)
 	_, err = awaitCount(r, func(ctx context.Context) (*jobCounts, error) { return counts, r.countDead(ctx, counts) })
 	if err != nil {
@@ -202,7 +206,7 @@ func (c *Console) listJobs(r *request) error {
 	} else if counts.Dead == unknownCount {
 		page["Counting"] = true
 	}
-	page["Counts"], page["Retrying"], page["Running"] = counts, retrying, running
+	page["Counts"], page["Retrying"], page["Running"], page["Held"] = counts, retrying, running, held
 	return r.render("jobs", page)
 }
 
@@ -216,7 +220,7 @@ func (c *Console) jobPage(r *request) error {
 	if err != nil {
 		return err
 	}
-	page := fields{"Topic": topic, "Choice": choice, "Counting": choice.count == nil, "Job": nil, "Message": nil, "Partitions": nil}
+	page := fields{"Topic": topic, "Choice": choice, "Counting": choice.count == nil, "Job": nil, "Behind": nil, "Message": nil, "Partitions": nil}
 	if choice.Selected != "" {
 		if err := r.lookUpJob(page); r.Error == "" { // keep the error of a failed action
 			r.fail(err)
@@ -246,6 +250,9 @@ func (r *request) lookUpJob(page fields) error {
 	}
 	row := r.viewJob(&job, valueBytes)
 	page["Job"] = row
+	if job.Behind != nil {
+		page["Behind"] = r.viewJob(job.Behind, fieldBytes)
+	}
 	if !r.Has("id") && row.Name == string(job.ID) && !strings.ContainsAny(row.Name, "\r\n") {
 		// In the form, a link's partition and offset would contradict the next id.
 		r.Set("id", row.Name)

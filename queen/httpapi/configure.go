@@ -51,6 +51,10 @@ func (s *Server) configure(x *exchange) (response, error) {
 	if !c.seen["queue"] {
 		return response{}, badRequest("invalid_request", "queue is missing")
 	}
+	// A replacement with ordered=false may come from a client that does not know order=key, and has read it back.
+	if u := c.patch.Unordered; u != nil && c.patch.KeyOrder == nil && (!*u || c.patch.Merge) {
+		c.patch.KeyOrder = new(false)
+	}
 	filled := c.sdkDefaults()
 	var ignored queen.OptionsPatch
 	if c.mode == "" && s.cfg.ConfigureMerge {
@@ -115,7 +119,7 @@ func (c *configureBody) resetOptions(got *queen.Configured, filled []*queueopt.O
 	}
 	for _, o := range queueopt.Options {
 		chosen := o.In(&c.patch) && !slices.Contains(filled, o)
-		if o.Name != "" && !chosen && !reflect.DeepEqual(o.Get(&got.Before), o.Get(&got.Queue.Options)) {
+		if o.Name != "" && !o.Kept && !chosen && !reflect.DeepEqual(o.Get(&got.Before), o.Get(&got.Queue.Options)) {
 			reset = append(reset, o)
 		}
 	}
@@ -174,7 +178,11 @@ func (c *configureBody) option(r *reader, name string) error {
 			return nil
 		} else if o.Name == name {
 			v, err := o.read(r)
+			before := c.patch.Unordered
 			o.Set(&c.patch, v)
+			if err == nil && before != nil && *before != *c.patch.Unordered {
+				return refuse("", "order and ordered are one setting, and disagree; send only order")
+			}
 			return err
 		}
 	}

@@ -32,7 +32,7 @@ func (p *listPage) groups(all []queen.GroupLag) []api.GroupLag {
 
 func apiGroupLag(g *queen.GroupLag) api.GroupLag {
 	return api.GroupLag{
-		Name: groupName(g.Group), Queue: g.Queue, Kind: string(g.Kind), Paused: g.Paused, Topics: []string{g.Queue},
+		Name: groupName(g.Group), Queue: g.Queue, Kind: string(g.Kind), Order: keyOrder(g.KeyOrder), Paused: g.Paused, Topics: []string{g.Queue},
 		Partitions: g.Partitions, Positions: g.Positions, Leases: g.Leases, PartitionsWithLag: g.Behind,
 		TotalLag: g.Pending, MaxTimeLag: seconds(g.OldestAge),
 		OldestUnconsumedAt: timeOrNull(g.OldestAt), CommittedAt: timeOrNull(g.CommittedAt),
@@ -94,7 +94,7 @@ func apiGroupQueues(parts []queen.PartitionLag) []api.GroupQueue {
 	for i := range parts {
 		p := &parts[i]
 		if i == 0 || p.Queue != parts[i-1].Queue {
-			queues = append(queues, api.GroupQueue{Queue: p.Queue, Kind: string(p.Kind), Paused: p.Paused})
+			queues = append(queues, api.GroupQueue{Queue: p.Queue, Kind: string(p.Kind), Order: keyOrder(p.KeyOrder), Paused: p.Paused})
 		}
 		part := api.GroupPartition{
 			Partition: p.Partition, PartitionID: p.PartitionID, Number: p.Number,
@@ -299,4 +299,12 @@ func (s *Server) setSubscription(x *exchange) (response, error) {
 		return response{}, err
 	}
 	return okJSON(api.Subscription{Success: true, Group: groupName(x.names.group), Timestamp: api.Time{Time: at}}), nil
+}
+
+// keyOrder returns the field order of a group.
+func keyOrder(byKey bool) string {
+	if byKey {
+		return "key"
+	}
+	return ""
 }

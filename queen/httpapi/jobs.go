@@ -99,6 +99,9 @@ func apiJob(j *queen.Job) api.Job {
 		State: string(j.State), Outcome: j.Outcome, Attempts: j.Attempts, Failures: j.Failures, LastError: j.LastError,
 		NextRunAt: timeOrNull(j.NextRun), LeaseExpiresAt: timeOrNull(j.LeaseEnd), DeadLetterID: j.DeadLetterID, GroupPaused: j.Paused,
 	}
+	if j.Behind != nil {
+		job.Behind = new(apiJob(j.Behind))
+	}
 	if utf8.Valid(j.ID) {
 		job.TransactionID = new(string(j.ID))
 	} else {

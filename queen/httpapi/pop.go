@@ -13,6 +13,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/api"
+	"queenmq/queen/internal/model"
 	"queenmq/queen/parse"
 )
 
@@ -66,7 +67,7 @@ func (s *Server) pop(x *exchange) (response, error) {
 	r := queen.PopRequest{
 		Queue: x.names.queue, Partition: x.names.partition, Namespace: p.namespace, Task: p.task, Group: groupOf(p.group),
 		Batch: p.batch, Partitions: p.partitions, MaxBytes: x.meter.Allowance(s.cfg.PopBytesMax),
-		Lease: p.lease, AutoAck: p.autoAck, FromEnd: p.fromEnd, From: p.from, Room: &x.responseMemory, Ordered: p.ordered,
+		Lease: p.lease, AutoAck: p.autoAck, FromEnd: p.fromEnd, From: p.from, Room: &x.responseMemory, Ordered: p.ordered, Order: p.order,
 	}
 	if p.wait {
 		mayWait, done := x.holdWhileWaiting(len(items) > 0)
@@ -145,6 +146,7 @@ type popParams struct {
 	group      string
 	autoAck    bool
 	ordered    *bool
+	order      string
 	lease      time.Duration
 	fromEnd    bool
 	from       time.Time
@@ -191,6 +193,8 @@ func (p *popParams) set(name, v string) (err error) {
 	case "ordered":
 		p.ordered = new(bool)
 		*p.ordered, err = truth(v)
+	case "order":
+		p.order, err = keyword(v, model.Orders()...)
 	case "autoAck":
 		p.autoAck, err = truth(v)
 	case "leaseSeconds":

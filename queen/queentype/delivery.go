@@ -33,6 +33,9 @@ type PopRequest struct {
 	// later. The workers of an unordered group share a partition. The default is the queue's
 	// option, and ordered without it.
 	Ordered *bool
+	// Order is Ordered with a third value: "partition" is true, "none" is false, and "key" runs the messages of
+	// each key in sequence. If both are set, they must agree.
+	Order string
 	// Acks, if set, are applied before the pop waits, where possible in one commit with its lease.
 	Acks *PopAcks
 }

@@ -14,6 +14,7 @@ const (
 	JobWaiting  JobState = "waiting"  // not delivered yet
 	JobRunning  JobState = "running"  // leased
 	JobRetrying JobState = "retrying" // to be delivered again
+	JobHeld     JobState = "held"     // past its last failure, until it is retried or canceled
 	JobFinished JobState = "finished" // completed, canceled, skipped or deleted
 	JobDead     JobState = "dead"     // a dead letter
 )
@@ -53,6 +54,8 @@ type Job struct {
 	LeaseEnd  time.Time // zero unless it is running
 	// DeadLetterID is 0 unless it is dead, and for about a second after a share group has rejected it.
 	DeadLetterID int64
+	// Behind is the job that this one waits for: another of its key, or a held job of its ordered partition. Lists omit it.
+	Behind *Job
 }
 
 // Ref returns a reference that names only this job.
@@ -64,7 +67,7 @@ func (j *Job) Ref() JobRef {
 type JobQuery struct {
 	Queue  string
 	Group  string   // empty: the default group
-	State  JobState // JobRunning or JobRetrying
+	State  JobState // JobRunning, JobRetrying or JobHeld
 	Cursor string   // empty, or Next of the previous page
 	Limit  int      // 0: 100; at most 1,000
 }

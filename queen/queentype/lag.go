@@ -32,6 +32,7 @@ type GroupLag struct {
 	OldestAge time.Duration
 	Kind      store.GroupKind
 	Paused    bool
+	KeyOrder  bool // it keeps order by key
 }
 
 // PartitionLag is a group's lag in one partition. Without a committed offset, it is
@@ -55,6 +56,7 @@ type PartitionLag struct {
 	OldestAge  time.Duration
 	Kind       store.GroupKind
 	Paused     bool // the group, in this queue; set only by GroupPositions
+	KeyOrder   bool // likewise: it keeps order by key
 
 	partitionLagState //nolint:unused // reached through package private
 }

@@ -107,6 +107,11 @@ type QueueOptions struct {
 	DedupUntilCompleted bool
 	// MaxLeased limits the messages that an HTTP group or share group holds at once. 0 is unlimited.
 	MaxLeased int
+	// KeyOrder makes a new HTTP group keep order by key unless its first pop says otherwise (HTTP: order=key).
+	// Unordered is true as long as this is.
+	KeyOrder bool
+	// HoldFailed holds a job after its last failure, instead of giving it up (HTTP: onLastFailure).
+	HoldFailed bool
 }
 
 // TopicConfig returns the text of a topic config that was set for this topic or,
@@ -230,6 +235,8 @@ type OptionsPatch struct {
 	DedupQueueWide              *bool
 	DedupUntilCompleted         *bool
 	MaxLeased                   *int
+	KeyOrder                    *bool
+	HoldFailed                  *bool
 }
 
 // Apply returns the patched options. For a new queue, pass its defaults as stored too.
@@ -240,10 +247,12 @@ func (p OptionsPatch) Apply(stored, defaults QueueOptions) QueueOptions {
 	}
 	o.DeleteIdlePartitionsSeconds, o.MaxLeased = stored.DeleteIdlePartitionsSeconds, stored.MaxLeased
 	o.DedupQueueWide, o.DedupUntilCompleted = stored.DedupQueueWide, stored.DedupUntilCompleted
+	o.KeyOrder, o.HoldFailed = stored.KeyOrder, stored.HoldFailed
 	if p.DedupWindowSeconds != nil {
 		o.WindowFrom = cmp.Or(p.WindowFrom, WindowConfigured)
 	}
 	applyFields(&o, &p)
+	o.Unordered = o.Unordered || o.KeyOrder
 	o.Configs = maps.Clone(o.Configs)
 	for name, v := range p.Configs {
 		if v == nil {

@@ -89,8 +89,8 @@ SELECT group_members_1($1, $2)
 SELECT COALESCE((SELECT configs FROM group_configs WHERE group_name = $1), '{}')
 
 -- name: group_configs_alter
--- Changes the configs of a group.
-SELECT group_configs_alter_1($1, $2, $3, $4)
+-- The call of group_configs_alter_2. It raises the feature level to $5, unless that is null.
+SELECT CASE WHEN $5::integer IS NOT NULL THEN feature_level_use_1($5, $6) END FROM group_configs_alter_2($1, $2, $3, $4)
 
 -- name: group_configs_list
 -- The groups that have configs.

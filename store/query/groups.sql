@@ -1,15 +1,17 @@
 -- Consumer groups: subscriptions, committed offsets and lag.
 
 -- name: subscribe
--- The call of subscribe_5.
-SELECT subscribe_5($1, $2, $3, $4, $5, $6, $7, $8)
+-- The call of subscribe_5. A group that keeps order by key raises the feature level to $9, unless that is null.
+SELECT r FROM subscribe_5($1, $2, $3, $4, $5, $6, $7, $8) r
+ WHERE CASE WHEN $9::integer IS NULL OR 'key' <> ALL (r) THEN true ELSE feature_level_use_1($9, $10) END
 
 -- name: subscription_check
--- The kind of each group $2 in its queue $1, empty unless a pop has subscribed it. Then, for each group $3
+-- The kind of each group $2 in its queue $1, as subscribe_5 names it; empty unless a pop has subscribed it. Then, for each group $3
 -- and selection ($4, $5, $6), whether pending_subscriptions has a row that needs no renewal.
 -- Indexes: the primary keys.
 SELECT now(),
-       ARRAY(SELECT COALESCE((SELECT b.kind FROM subscriptions b WHERE b.queue_id = u.queue_id AND b.group_name = u.group_name AND b.protocol = 'http'), '')
+       ARRAY(SELECT COALESCE((SELECT CASE WHEN b.key_order AND b.kind = 'unordered' THEN 'key' ELSE b.kind END FROM subscriptions b
+                               WHERE b.queue_id = u.queue_id AND b.group_name = u.group_name AND b.protocol = 'http'), '')
                FROM unnest($1::bigint[], $2::text[]) WITH ORDINALITY u(queue_id, group_name, i) ORDER BY u.i),
        ARRAY(SELECT COALESCE((SELECT w.renew_at > now() FROM pending_subscriptions w
                                WHERE w.group_name = u.group_name AND w.queue_name = u.queue_name AND w.namespace = u.namespace AND w.task = u.task), false)
@@ -262,7 +264,7 @@ WITH l AS MATERIALIZED (
     SELECT b.group_name, to_jsonb(b) ->> 'paused_at' IS NOT NULL AS paused FROM subscriptions b WHERE b.queue_id = $1::bigint
 ), marked AS (
     SELECT l.group_name, r.reads, l.furthest - l.next_offset AS behind,
-           GREATEST(l.committed_at, l.lease_until, c.lease_until) AS active_at, GREATEST(l.ready_at, c.not_before) AS ready_at,
+           GREATEST(l.committed_at, l.lease_until, c.lease_until) AS active_at, NULLIF(GREATEST(l.ready_at, c.not_before), 'infinity') AS ready_at,
            CASE WHEN l.pending > 0 AND l.furthest > l.next_offset AND ($5::boolean AND r.reads OR l.partition_id > ($6::bigint[])[array_position($4::text[], l.group_name COLLATE "default")])
                 THEN (SELECT x.end_offset < l.furthest FROM log_segments x
                        WHERE x.partition_id = l.partition_id AND x.end_offset >= l.next_offset
@@ -282,3 +284,8 @@ SELECT m.group_name, bool_or(m.reads), COALESCE(sum(m.behind) FILTER (WHERE m.ke
   FROM marked m
  WHERE m.group_name COLLATE "C" NOT IN (SELECT s.group_name FROM subscribed s WHERE s.paused)
  GROUP BY m.group_name
+
+-- name: groups_by_key
+-- The queues and groups that keep order by key. Locks: none. Index: subscriptions_key_order.
+-- Engine: read on the admin pool, to list groups.
+SELECT b.queue_id AS queue, b.group_name AS group FROM subscriptions b WHERE b.key_order AND b.queue_id > 0 ORDER BY b.queue_id, b.group_name

@@ -52,7 +52,7 @@ SELECT job_retry_2($1, $2, $3, $4)
 -- name: job_cancel
 -- The call of job_cancel_2. A cancellation raises the feature level to $7, unless that is null.
 SELECT r FROM job_cancel_2($1, $2, $3, $4, $5, $6) r
- WHERE CASE WHEN $7::integer IS NULL OR r NOT IN ('waiting', 'running', 'retrying') THEN true ELSE feature_level_use_1($7, $8) END
+ WHERE CASE WHEN $7::integer IS NULL OR r NOT IN ('waiting', 'running', 'retrying', 'held') THEN true ELSE feature_level_use_1($7, $8) END
 
 -- name: jobs_canceled
 -- The messages that were canceled under the lease $1, and await its ack. Index: canceled_deliveries_pkey.
@@ -62,17 +62,17 @@ SELECT d.partition_id, d.record_offset, d.message_id FROM canceled_deliveries d 
 -- name: jobs_failing
 -- By queue and group, the number of unfinished messages that have failed, and the most failures of one. In
 -- a share group, each delivery that has ended is a failure. Only a deleted message can have such a row and be finished, and
--- it waits for a retry only as a replay. Indexes: the primary keys, which are read whole.
+-- it waits for a retry only as a replay. Indexes: share_retries_started and the primary keys, which are read whole.
 SELECT p.queue_id, f.group_name, sum(f.jobs)::bigint, max(f.failures)
   FROM ((SELECT r.partition_id, r.group_name, count(*) AS jobs, max(r.failures) AS failures FROM retries r
-          WHERE r.partition_id > 0
+          WHERE r.partition_id > 0 AND r.failures > 0
             AND r.record_offset >= (SELECT c.next_offset FROM cursors c WHERE c.partition_id = r.partition_id AND c.group_name = r.group_name)
             AND (r.record_offset >= (SELECT p.start_offset FROM log_partitions p WHERE p.id = r.partition_id)
                  OR job_unfinished_1(r.partition_id, r.group_name, r.record_offset))
           GROUP BY r.partition_id, r.group_name)
          UNION ALL
         (SELECT r.partition_id, r.group_name, count(*), max(COALESCE(r.failures, r.deliveries)) FROM share_retries r
-          WHERE r.partition_id > 0 AND COALESCE(r.failures, r.deliveries) > 0
+          WHERE r.started AND r.held >= false AND COALESCE(r.failures, r.deliveries) > 0
             AND (r.dead_segment IS NOT NULL OR r.record_offset >= (SELECT p.start_offset FROM log_partitions p WHERE p.id = r.partition_id))
           GROUP BY r.partition_id, r.group_name)
          UNION ALL
@@ -84,6 +84,27 @@ SELECT p.queue_id, f.group_name, sum(f.jobs)::bigint, max(f.failures)
           GROUP BY r.partition_id, r.group_name)) f
  CROSS JOIN LATERAL (SELECT x.queue_id FROM log_partitions x WHERE x.id = f.partition_id LIMIT 1) p
  GROUP BY p.queue_id, f.group_name
+
+-- name: jobs_held
+-- The number of held jobs by queue and group. Indexes: those of held_jobs_1.
+-- Engine: read on the admin pool, to count held jobs.
+SELECT j.queue_id AS queue, j.group_name AS group, count(*) AS jobs FROM held_jobs_1() j WHERE j.stored GROUP BY j.queue_id, j.group_name
+
+-- name: jobs_held_unsure
+-- Up to @limit held jobs after the given one, whose messages may be gone: deleted, compacted away, or in a share group
+-- aborted. None is behind an open transaction. Indexes: those of held_jobs_1.
+-- Engine: read on the admin pool, to check held jobs.
+SELECT j.partition_id AS partition, j.group_name AS group, j.record_offset AS offset FROM held_jobs_1() j
+ WHERE (j.partition_id, j.group_name, j.record_offset) > (@partition::bigint, @group::text COLLATE "C", @offset::bigint)
+   AND (SELECT j.record_offset < COALESCE(t.open_from, t.end_offset + 1)
+               AND (NOT j.stored OR t.last_abort >= j.record_offset OR (SELECT q.cleanup_compact FROM queues q WHERE q.id = j.queue_id))
+          FROM log_txns t WHERE t.partition_id = j.partition_id ORDER BY t.end_offset DESC LIMIT 1)
+ ORDER BY j.partition_id, j.group_name COLLATE "C", j.record_offset LIMIT @limit::integer
+
+-- name: job_blocker
+-- The call of job_blocker_1. There is no row for null.
+-- Engine: read on the admin pool, to read jobs.
+SELECT b FROM job_blocker_1(p_partition => @partition, p_group => @group, p_offset => @offset, p_key => @key) b WHERE b IS NOT NULL
 
 -- name: replay_copies
 -- The offsets in partition @partition of the ids @hashes, which count from 0, as far as group @group may not have finished

@@ -1,11 +1,12 @@
 -- Record locks: Kafka share groups and unordered groups.
 
 -- name: share_state
--- The call of share_state_2, and whether the group is paused. Indexes: the primary keys.
-SELECT share_state_2(u.id, $1),
-       (SELECT b.paused_at FROM subscriptions b
-         WHERE b.queue_id = (SELECT p.queue_id FROM log_partitions p WHERE p.id = u.id) AND b.group_name = $1) IS NOT NULL
-  FROM unnest($2::bigint[]) WITH ORDINALITY u(id, i) ORDER BY u.i
+-- The call of share_state_2, whether the group is paused, and whether it keeps order by key. Indexes: the primary keys.
+SELECT share_state_2(u.id, $1), b.paused_at IS NOT NULL, b.key_order IS TRUE
+  FROM unnest($2::bigint[]) WITH ORDINALITY u(id, i)
+  LEFT JOIN LATERAL (SELECT x.paused_at, x.key_order FROM subscriptions x
+                      WHERE x.queue_id = (SELECT p.queue_id FROM log_partitions p WHERE p.id = u.id) AND x.group_name = $1 LIMIT 1) b ON true
+ ORDER BY u.i
 
 -- name: share_apply
 -- The call of share_apply_4, and the state that it left.
@@ -14,7 +15,7 @@ SELECT a.result, share_state_2(@partition, @group)
        p_call => @call, p_partition => @partition, p_group => @group, p_kind => @kind, p_reset => @reset,
        p_epoch => @epoch, p_acks => @acks, p_closed => @closed, p_wants => @wants, p_firsts => @firsts,
        p_lasts => @lasts, p_producers => @producers, p_batch_ends => @batch_ends, p_batch_totals => @batch_totals,
-       p_done_leases => @done_leases, p_done_firsts => @done_firsts, p_done_lasts => @done_lasts) a(result)
+       p_done_leases => @done_leases, p_done_firsts => @done_firsts, p_done_lasts => @done_lasts, p_offsets => @offsets, p_keys => @keys) a(result)
 
 -- name: share_apply_fast
 -- The call of share_apply_fast_1.
@@ -23,7 +24,8 @@ SELECT * FROM share_apply_fast_1(
        p_queue => @queue, p_group => @group, p_kind => @kind, p_wait => @wait, p_call => @call, p_partition => @partition, p_reset => @reset,
        p_epoch => @epoch, p_first => @first, p_last => @last, p_latest => @latest, p_total => @total, p_locks_max => @locks_max,
        p_acks => @acks, p_ack_member => @ack_member, p_ack_first => @ack_first, p_ack_last => @ack_last, p_wants => @wants, p_member => @member,
-       p_session => @session, p_skip => @skip, p_records => @records, p_lock_ms => @lock_ms, p_dead_letter => @dead_letter)
+       p_session => @session, p_skip => @skip, p_records => @records, p_lock_ms => @lock_ms, p_dead_letter => @dead_letter,
+       p_keys_at => @keys_at, p_keys => @keys)
 
 -- name: share_due
 -- share_due_1 for the next $3 rows of share_partitions after ($1, $2). Indexes: the primary keys.
@@ -69,9 +71,9 @@ SELECT ARRAY(SELECT q.topic_id FROM subscriptions b
 SELECT group_name FROM share_groups ORDER BY group_name
 
 -- name: share_replay
--- The call of share_replay_2. A replay raises the feature level to $6, unless that is null.
-SELECT r FROM share_replay_2($1, $2, $3, $4, $5) r
- WHERE CASE WHEN $6::integer IS NULL OR r <> 'replayed' THEN true ELSE feature_level_use_1($6, $7) END
+-- The call of share_replay_2. A replay raises the feature level to $7, unless that is null.
+SELECT r FROM share_replay_2($1, $2, $3, $4, $5, $6) r
+ WHERE CASE WHEN $7::integer IS NULL OR r <> 'replayed' THEN true ELSE feature_level_use_1($7, $8) END
 
 -- name: share_replays_pending
 -- The offsets among $3 that were replayed to group $1 in partition $2 and are unfinished, each with
@@ -128,6 +130,7 @@ SELECT share_confirm_1($1, $2, $3, $4, $5, $6, $7)
 SELECT share_undo_1($1, $2, $3, $4, $5, $6)
 
 -- name: share_lease_many
--- The call of share_lease_many_1.
+-- The call of share_lease_many_1, which knows nothing of keys. Index: subscriptions_group.
 SELECT candidate, first_offset, last_offset, lost, due_ms, end_offset, base_offset, created_at, max_timestamp, leader_epoch, records, size, header, data
   FROM share_lease_many_1($1, $2, $3, $4, $5, $6, $7, $8)
+ WHERE (SELECT bool_or(b.key_order) FROM subscriptions b WHERE b.group_name = $2) IS NOT TRUE

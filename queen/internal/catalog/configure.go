@@ -93,12 +93,8 @@ func (c *Catalog) update(ctx context.Context, epoch int32, row store.QueueRow) {
 // option that needs it.
 func requiredLevel(options *queentype.QueueOptions) (level store.FeatureLevel, feature string) {
 	for _, o := range queueopt.Options {
-		switch {
-		case !o.JobQueues && !o.LargeQueues, o.Get(options) == o.DefaultValue():
-		case o.LargeQueues:
-			return store.FeatureLargeQueues, "the option " + o.Name
-		case level == 0:
-			level, feature = store.FeatureJobQueues, "the option "+o.Name
+		if o.Level > level && !o.FieldOf(options).IsZero() {
+			level, feature = o.Level, "the option "+o.Name
 		}
 	}
 	return level, feature

@@ -30,7 +30,7 @@ func (r *replay) giveBack(ctx context.Context, l *queentype.DeadLetter) (queenty
 	if err != nil {
 		return queentype.Pushed{}, err
 	}
-	status, err := r.shares.Replay(ctx, log, cmp.Or(l.Group, model.DefaultGroup), letter)
+	status, err := r.shares.Replay(ctx, log, cmp.Or(l.Group, model.DefaultGroup), letter, m.Key)
 	switch {
 	case err != nil:
 		return queentype.Pushed{}, err

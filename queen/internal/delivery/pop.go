@@ -14,7 +14,6 @@ import (
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/schedule"
 	"queenmq/queen/queentype"
-	"queenmq/store"
 )
 
 // Defaults and limits of Pop.
@@ -25,6 +24,9 @@ const (
 	autoAckLease     = 30 * time.Second // covers the time between an AutoAck claim and its ack
 	// yieldFor lets the pops of all brokers that a lease limit has refused try again.
 	yieldFor = schedule.LimitRecheck + 2*popTick
+	// passWait is how long a pop with a shorter wait passes messages that wait for their keys, before it responds
+	// without any. The next pop continues there.
+	passWait = 5 * time.Second
 )
 
 // pop is one call of Pop. One goroutine owns it.
@@ -44,6 +46,7 @@ type pop struct {
 	steps   *schedule.Pop[*catalog.Partition]
 	attempt *attempt // of the current step
 	readErr error    // of the first partition that it could not read
+	overdue bool     // see passWait
 }
 
 // Pop leases one batch from each of up to r.Partitions partitions, under a single lease.
@@ -68,8 +71,8 @@ func (svc *Service) PopFrom(ctx, waits context.Context, r queentype.PopRequest, 
 func (svc *Service) runPop(ctx context.Context, p *pop) (got []queentype.Popped, err error) {
 	r := &p.PopRequest
 	key, err := popKeyOf(r)
-	if err == nil && key.kind == store.GroupUnordered {
-		err = svc.cfg.Shares.CheckEnabled(ctx)
+	if err == nil {
+		err = svc.checkEnabled(ctx, key.order)
 	}
 	if err != nil {
 		return nil, err
@@ -108,7 +111,7 @@ func (svc *Service) runPop(ctx context.Context, p *pop) (got []queentype.Popped,
 // runSteps does what the scheduler says, until the pop has messages, fails or is to respond without any.
 func (svc *Service) runSteps(ctx context.Context, p *pop) (got []queentype.Popped, err error) {
 	leasing := model.WithLoadWait(ctx)
-	for stopping := false; err == nil && len(got) == 0 && !stopping; {
+	for stopping := false; err == nil && len(got) == 0 && !stopping && !p.overdue; {
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("pop: %w", context.Cause(ctx))
 		}

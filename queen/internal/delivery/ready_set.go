@@ -10,7 +10,6 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/schedule"
-	"queenmq/store"
 )
 
 // popSetsMax limits the selections that are popped at once.
@@ -92,7 +91,7 @@ func (rs *ReadySet) enter(key popKey, start popStart) (*popSet, *list.Element, e
 // add creates a set. The caller holds the lock.
 func (rs *ReadySet) add(key popKey) *popSet {
 	s := &popSet{key: key, scanning: make(chan struct{}, 1), turns: rs.scheduler.NewSet(schedule.Selection{
-		Group: key.group, ByLabel: key.queue == "", OnePartition: key.partition != "", Unordered: key.kind == store.GroupUnordered,
+		Group: key.group, ByLabel: key.queue == "", OnePartition: key.partition != "", Unordered: locksRecords(key.kind()),
 	})}
 	rs.sets[key] = s
 	rs.count.Add(1)

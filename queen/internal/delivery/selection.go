@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"queenmq/queen/internal/catalog"
@@ -14,10 +15,28 @@ import (
 type popKey struct {
 	queue, partition, namespace, task, group string
 
-	among string          // the permitted queues, each between newlines; empty permits all
-	kind  store.GroupKind // that the pop asks for; empty follows the subscription
+	among string // the permitted queues, each between newlines; empty permits all
+	order string // that the pop asks for; empty follows the subscription
 
 	fromEnd bool // a new group gets only new messages
+}
+
+// kind returns the kind that the pop asks for, as store.DB.SubscribeAs names it. It is empty for any.
+func (k *popKey) kind() store.GroupKind {
+	switch k.order {
+	case model.OrderPartition:
+		return store.GroupOrdered
+	case model.OrderKey:
+		return model.GroupByKey
+	case model.OrderNone:
+		return store.GroupUnordered
+	}
+	return ""
+}
+
+// locksRecords reports whether the workers of such an HTTP group share a partition.
+func locksRecords(kind store.GroupKind) bool {
+	return kind == store.GroupUnordered || kind == model.GroupByKey
 }
 
 // target is what a selection names. An empty partition stands for all.
@@ -49,13 +68,15 @@ func popKeyOf(r *queentype.PopRequest) (k popKey, err error) {
 	if r.Among != nil {
 		k.among = "\n" + strings.Join(*r.Among, "\n") + "\n"
 	}
+	k.order = r.Order
 	if r.Ordered != nil {
-		k.kind = store.GroupUnordered
-		if *r.Ordered {
-			k.kind = store.GroupOrdered
-		}
+		k.order = model.OrderOf(!*r.Ordered, false)
 	}
 	switch {
+	case r.Order != "" && !slices.Contains(model.Orders(), r.Order):
+		return k, fmt.Errorf("%w: order is %.40q, must be partition, key or none", model.ErrInvalidRequest, r.Order)
+	case r.Order != "" && r.Order != k.order:
+		return k, fmt.Errorf("%w: ordered=%t means order=%s, which disagrees with order=%s; send only order", model.ErrInvalidRequest, *r.Ordered, k.order, r.Order)
 	case r.Queue == "" && r.Namespace == "" && r.Task == "":
 		return k, fmt.Errorf("%w: a pop must specify a queue, a namespace or a task", model.ErrInvalidRequest)
 	case r.Queue == "" && r.Partition != "":

@@ -46,7 +46,23 @@ type subscriptionCheck struct {
 
 // accepts reports whether the selection may pop from a queue in which its group has this kind.
 func (k *popKey) accepts(kind store.GroupKind) bool {
-	return kind != store.GroupShare && (k.kind == "" || k.kind == kind)
+	return kind != store.GroupShare && (k.order == "" || k.kind() == kind)
+}
+
+// checkEnabled refuses an order that an older broker would not keep. The subscription checks again, but may share its
+// failure with other pops.
+func (svc *Service) checkEnabled(ctx context.Context, order string) error {
+	switch order {
+	case model.OrderNone:
+		return svc.cfg.Shares.CheckEnabled(ctx)
+	case model.OrderKey:
+		held, err := svc.db.FeatureHeldBack(ctx, store.FeatureKeyOrder)
+		if held {
+			return dbcall.OlderBrokerError("order=key")
+		}
+		return dbcall.Wrap("read the feature level", err)
+	}
+	return nil
 }
 
 // pattern returns the selection if its start depends on when it was first asked for, and else nil.
@@ -146,7 +162,7 @@ func (k *popKey) acceptsAll(kinds []store.GroupKind) bool {
 // storeSubscriptions subscribes a set's group and returns its kind in each queue.
 func (svc *Service) storeSubscriptions(ctx context.Context, s *popSet, queues []int64, start store.Subscription) ([]store.GroupKind, error) {
 	defer svc.readySet.needScan(s) // a new group may have messages in any partition
-	kinds, err := svc.db.SubscribeAs(ctx, queues, s.key.group, start, s.key.kind)
+	kinds, err := svc.db.SubscribeAs(ctx, queues, s.key.group, start, s.key.kind())
 	return kinds, dbcall.Wrap("subscribe", err)
 }
 
@@ -177,7 +193,7 @@ func (rs *ReadySet) recordCheck(s *popSet, c *store.SubscriptionCheck, done subs
 func (s *popSet) recordKinds(queues []int64, kinds []store.GroupKind, began time.Time) {
 	for i, kind := range kinds {
 		if kind == "" || s.key.accepts(kind) {
-			s.turns.SetUnordered(queues[i], kind == store.GroupUnordered)
+			s.turns.SetUnordered(queues[i], locksRecords(kind))
 			continue
 		}
 		s.turns.SetUnordered(queues[i], false)
@@ -224,5 +240,5 @@ func (svc *Service) checkKind(ctx context.Context, s *popSet, arrived time.Time)
 		return fmt.Errorf("%w: the kind of %s is share; use another name, or delete the group first", model.ErrGroupType, name)
 	}
 	return fmt.Errorf("%w: the kind of %s is %s in queue %q; use another name, or first delete the group in that queue: %s",
-		model.ErrGroupType, name, c.kind, c.queue, model.DeleteGroupCommand(model.DisplayGroup(s.key.group), c.queue))
+		model.ErrGroupType, name, model.DescribeKind(c.kind, c.kind == model.GroupByKey), c.queue, model.DeleteGroupCommand(model.DisplayGroup(s.key.group), c.queue))
 }

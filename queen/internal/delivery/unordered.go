@@ -19,7 +19,7 @@ import (
 func (svc *Service) leaseUnordered(ctx context.Context, r *pop) (got []queentype.Popped, err error) {
 	s, parts := r.set, r.attempt.Partitions
 	req := share.LeaseRequest{
-		Group: s.key.group, Lease: svc.leaseID(r, true), Duration: r.Lease, Forwarded: r.handover != nil,
+		Group: s.key.group, Order: s.key.order, Lease: svc.leaseID(r, true), Duration: r.Lease, Forwarded: r.handover != nil,
 		Partitions: parts, Batch: r.Batch, MaxBytes: r.MaxBytes, Room: r.Room,
 	}
 	if r.AutoAck {
@@ -52,6 +52,8 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *pop) (got []queentype
 		}
 		switch {
 		case l.Paused, l.Limited, isDrained(&l):
+		case l.Passing:
+			r.overdue = time.Since(r.arrived) > max(r.Wait, passWait)
 		case l.Err != nil:
 			svc.skipUnreadable(r, p, l.Err)
 		case l.Unsubscribed && !counted: // otherwise left to the next pop, since a failure would discard the attempt
@@ -72,7 +74,7 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *pop) (got []queentype
 func recordLeases(a *attempt, results []share.Leased, now time.Time) {
 	for i := range results {
 		p, l := a.Partitions[i], &results[i]
-		if len(l.Messages) > 0 {
+		if len(l.Messages) > 0 || l.Passing {
 			a.Served(p)
 		}
 		switch {

@@ -376,8 +376,11 @@ func (l *lease) settle(acks []ack) {
 		case r.done: // by an ack without a leaseId
 		case a.status == queen.AckCompleted:
 			l.finish(a.offset)
-		case a.status == queen.AckDead, a.status == queen.AckFailed && (r.failures > l.q.options.RetryLimit || l.exhausted(r)):
+		case a.status == queen.AckDead:
 			l.deadLetter(a.offset)
+		case a.status == queen.AckFailed && (r.failures > l.q.options.RetryLimit || l.exhausted(r)):
+			held := l.giveUp(a.offset)
+			returned = returned || held
 		default:
 			returned = true
 			l.giveBack(a)
@@ -398,6 +401,7 @@ func (l *lease) giveBack(a ack) {
 	}
 	if l.g.kind == ordered {
 		l.paused = l.paused || a.delayed
+		l.dropDelay()
 	} else {
 		r.delayed, r.everDelayed = a.delayed, r.everDelayed || a.delayed
 	}

@@ -14,6 +14,8 @@
 // TestJobCommandsFollowTheModel mixes cancellations, retries, pauses, extensions and maxLeased into each of
 // those kinds of sequence. After each step it compares the jobs that the broker describes with the model.
 //
+// TestKeysAndHoldsFollowTheModel adds order by key and onLastFailure=hold to those. keys_model_test.go has their rules.
+//
 // Only in TestForwardedRequestsFollowTheModel does one broker forward to the other. Elsewhere the routers have
 // no links, as during a failure.
 //

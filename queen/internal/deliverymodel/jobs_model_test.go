@@ -2,6 +2,7 @@ package deliverymodel_test
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"queenmq/queen"
@@ -37,9 +38,11 @@ func (pr *progress) job(offset int64) job {
 		if j.State == queen.JobFinished {
 			j.Outcome = cmp.Or(pr.g.outcomes[place{pr.p, offset}], "completed")
 		}
+	case r.held:
+		j.State, j.LastError = queen.JobHeld, cmp.Or(r.lastError, fmt.Sprintf("not completed after %d deliveries", r.deliveries))
 	case pr.g.kind == ordered:
 		j.Delayed = pr.paused
-		if r.failures > 0 || offset == left[0] && (r.deliveries > 0 || pr.paused) {
+		if r.failures > 0 || r.everHeld || offset == left[0] && (r.deliveries > 0 || pr.paused || pr.holds()) {
 			j.State = queen.JobRetrying
 		}
 	case r.deliveries > 0 || r.everDelayed || r.replay != nil:
@@ -48,9 +51,10 @@ func (pr *progress) job(offset int64) job {
 	return j
 }
 
-// retry ends the delay of a job that is retrying.
+// retry ends the delay of a job that is retrying, or gives a held one another attempt.
 func (pr *progress) retry(offset int64) {
-	pr.paused, pr.record(offset).delayed = false, false
+	r := pr.record(offset)
+	pr.paused, r.delayed, r.held, r.last = false, false, false, r.last && !r.held
 }
 
 // cancel makes the group skip an unfinished job. leases are all that the sequence has had.
@@ -65,9 +69,14 @@ func (pr *progress) cancel(offset int64, leases []*lease) {
 	pr.record(offset).canceled = true
 	pr.g.setOutcome(place{pr.p, offset}, "canceled")
 	pr.reach(pr.p.start)
-	if heldUp && !slices.ContainsFunc(pr.unfinished(), func(o int64) bool { return pr.record(o).failures > 0 }) {
-		pr.paused = false
+	if heldUp {
+		pr.endLoneDelay()
 	}
+}
+
+// endLoneDelay ends the retry delay of an ordered partition, unless an unfinished job has failed.
+func (pr *progress) endLoneDelay() {
+	pr.paused = pr.paused && slices.ContainsFunc(pr.unfinished(), func(o int64) bool { return pr.record(o).failures > 0 || pr.record(o).everHeld })
 }
 
 func (g *group) setOutcome(at place, outcome string) {
@@ -133,7 +142,7 @@ func (q *queue) leasedBy(g *group) (n int) {
 	return n
 }
 
-// held reports whether a pause or maxLeased keeps all messages from the group.
-func (pr *progress) held() bool {
+// stopped reports whether a pause or maxLeased keeps all messages from the group.
+func (pr *progress) stopped() bool {
 	return pr.g.paused || pr.q.options.MaxLeased > 0 && pr.q.leasedBy(pr.g) >= pr.q.options.MaxLeased
 }

@@ -54,7 +54,7 @@ var controlOperations = []operation[*sequence]{
 // queue without groups, the default group stands for the future workers.
 func (s *sequence) jobGroup(q *queue) *group {
 	if len(q.groups) == 0 && s.groupName == "" {
-		return &group{kind: q.defaultKind(), progress: map[*partition]*progress{}}
+		return &group{kind: q.defaultKind(), byKey: q.options.KeyOrder, progress: map[*partition]*progress{}}
 	}
 	return q.groups[s.groupName]
 }
@@ -105,7 +105,7 @@ func (pr *progress) ref(offset int64) queen.JobRef {
 }
 
 func (s *sequence) cancelAny() {
-	if pr, offset := s.pickJob(pick(s, queen.JobWaiting, queen.JobRunning, queen.JobRunning, queen.JobRetrying)); pr != nil {
+	if pr, offset := s.pickJob(pick(s, queen.JobWaiting, queen.JobRunning, queen.JobRunning, queen.JobRetrying), queen.JobHeld); pr != nil {
 		got, err := s.broker.CancelJob(s.ctx, pr.ref(offset))
 		s.canceled(pr, offset, got, err)
 	}
@@ -147,23 +147,27 @@ func (s *sequence) purgeLetters() {
 }
 
 func (s *sequence) retryAny() {
-	pr, offset := s.pickJob(queen.JobRetrying)
+	pr, offset := s.pickJob(queen.JobRetrying, queen.JobHeld)
 	if pr == nil {
 		return
 	}
+	s.retry(pr, offset)
+	if s.chance(60) {
+		s.run((*sequence).popAny)
+	}
+}
+
+func (s *sequence) retry(pr *progress, offset int64) {
 	got, err := s.broker.RetryJob(s.ctx, pr.ref(offset))
 	s.logf("retry %s/%s %d for group %q: was %s, %v", pr.q.name, pr.p.name, offset, pr.g.name, got.Was, err)
 	s.must(err)
-	if was := pr.job(offset).State; got.Was != was || got.Changed != (was == queen.JobRetrying) {
+	if was := pr.job(offset).State; got.Was != was || got.Changed != (was == queen.JobRetrying || was == queen.JobHeld) {
 		s.t.Fatalf("wrong job: changed %t, but it was %s", got.Changed, was)
 	}
 	if got.Changed {
 		pr.retry(offset)
 	}
 	s.wantJob(pr, offset, &got.Job)
-	if s.chance(60) {
-		s.run((*sequence).popAny)
-	}
 }
 
 func (s *sequence) pauseOrResume() {
@@ -327,6 +331,9 @@ func (s *sequence) checkJobs(q *queue) {
 	}
 	s.checkList(q, g, queen.JobRunning)
 	s.checkList(q, g, queen.JobRetrying)
+	if s.withKeys {
+		s.checkList(q, g, queen.JobHeld)
+	}
 	if pr, offset := s.pickJob(pick(s, queen.JobWaiting, queen.JobDead)); pr != nil {
 		s.checkGet(pr, offset)
 	}
@@ -388,5 +395,6 @@ func (s *sequence) checkGet(pr *progress, offset int64) {
 	s.logf("  get %s in %q, by offset %t", ref.ID, ref.Partition, ref.Offset != nil)
 	if s.wantError(err, refusal) {
 		s.wantJob(pr, offset, &got)
+		s.wantBlocker(pr, &got)
 	}
 }

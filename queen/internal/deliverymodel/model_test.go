@@ -64,6 +64,7 @@ type group struct {
 	kind     kind
 	since    int // where it has no offset, it gets the messages stored after this step
 	paused   bool
+	byKey    bool
 	progress map[*partition]*progress
 	outcomes map[place]string // of the finished jobs that were not completed
 	replays  map[place]string // the ids for which jobs were replayed under dedupUntil=completed
@@ -86,6 +87,7 @@ type record struct {
 	sent                 bool // it was delivered, even if the delivery was given back
 	canceled             bool
 	delayed, everDelayed bool
+	held, everHeld       bool
 	lastError            string
 	last                 bool // its latest delivery was the last permitted one
 	deliveries, failures int
@@ -128,7 +130,7 @@ func sorted[V any](m map[string]V) (values []V) {
 func (g *group) storedName() string { return cmp.Or(g.name, model.DefaultGroup) }
 
 func (q *queue) addGroup(name string, k kind, since int) {
-	q.groups[name] = &group{name: name, kind: k, since: since, progress: map[*partition]*progress{}}
+	q.groups[name] = &group{name: name, kind: k, byKey: k == unordered && q.options.KeyOrder, since: since, progress: map[*partition]*progress{}}
 }
 
 // progressOf returns a group's state in every partition.
@@ -179,10 +181,13 @@ func (pr *progress) leased() bool {
 
 // available returns the offsets that a pop may deliver now.
 func (pr *progress) available() []int64 {
-	if pr.g.kind == ordered && (pr.paused || pr.leased()) {
+	if pr.g.kind == ordered && (pr.paused || pr.leased() || pr.holds()) {
 		return nil
 	}
-	return slices.DeleteFunc(pr.unfinished(), func(o int64) bool { return pr.record(o).lease != nil || pr.record(o).delayed })
+	return slices.DeleteFunc(pr.unfinished(), func(o int64) bool {
+		r := pr.record(o)
+		return r.lease != nil || r.delayed || r.held || pr.g.byKey && pr.blocker(o) != noTarget
+	})
 }
 
 func (pr *progress) deliveriesMax() int {
@@ -219,7 +224,7 @@ func (pr *progress) release(offset int64) {
 	r := pr.record(offset)
 	r.lease = nil
 	if pr.g.kind != ordered && pr.exhausted(r) {
-		pr.deadLetter(offset)
+		pr.giveUp(offset)
 	}
 }
 

@@ -53,6 +53,9 @@ func (s *sequence) newPop(k kind) queen.PopRequest {
 	if s.chance(40) {
 		r.Ordered = new(k == ordered)
 	}
+	if s.withKeys && k != ordered && r.Ordered != nil && s.chance(85) {
+		r.Ordered, r.Order = nil, model.OrderKey
+	}
 	if s.chance(20) {
 		r.Wait = time.Millisecond
 	}
@@ -76,9 +79,13 @@ func (s *sequence) join(r *queen.PopRequest, early bool, err error) (states []*p
 	if r.Ordered != nil {
 		asked = map[bool]kind{true: ordered, false: unordered}[*r.Ordered]
 	}
+	byKey := r.Order == model.OrderKey
+	if byKey {
+		asked = unordered
+	}
 	conflicts := func(q *queue) bool {
 		g := q.groups[r.Group]
-		return s.shareGroups[r.Group] || g != nil && asked != "" && g.kind != asked
+		return s.shareGroups[r.Group] || g != nil && asked != "" && (g.kind != asked || g.byKey != byKey)
 	}
 	ok, remembers := !slices.ContainsFunc(queues, conflicts), r.Queue == "" || len(queues) == 0
 	if r.Queue == "" && early {
@@ -107,6 +114,9 @@ func (s *sequence) join(r *queen.PopRequest, early bool, err error) (states []*p
 				start = max(since, q.deletedAt[r.Group])
 			}
 			s.subscribe(q, r.Group, cmp.Or(asked, q.defaultKind()), start)
+			if asked != "" {
+				q.groups[r.Group].byKey = byKey
+			}
 		}
 		for _, pr := range q.progressOf(q.groups[r.Group]) {
 			if r.Partition == "" || r.Partition == pr.p.name {
@@ -129,7 +139,7 @@ func (s *sequence) pop(r queen.PopRequest) int {
 }
 
 func (s *sequence) popped(r *queen.PopRequest, got []queen.Popped, err error) (n int) {
-	asked := "any kind"
+	asked := cmp.Or(r.Order, "any kind")
 	if r.Ordered != nil {
 		asked = map[bool]string{true: "ordered", false: "unordered"}[*r.Ordered]
 	}
@@ -143,6 +153,7 @@ func (s *sequence) popped(r *queen.PopRequest, got []queen.Popped, err error) (n
 	s.must(err)
 	for _, pr := range states {
 		s.noticeExhausted(pr)
+		s.noticePassed(pr)
 	}
 	for _, batch := range got {
 		at := slices.IndexFunc(states, func(pr *progress) bool { return pr.q.name == batch.Queue && pr.p.id == batch.PartitionID })
@@ -169,13 +180,13 @@ func (s *sequence) popped(r *queen.PopRequest, got []queen.Popped, err error) (n
 
 func (s *sequence) wantNothingAvailable(states []*progress) {
 	for _, pr := range states {
-		if offsets := pr.available(); len(offsets) > 0 && !pr.held() {
+		if offsets := pr.available(); len(offsets) > 0 && !pr.stopped() {
 			s.t.Fatalf("missed messages: the offsets %v of %s/%s are available", offsets, pr.q.name, pr.p.name)
 		}
 	}
 }
 
-// noticeExhausted follows an ordered pop that has dead-lettered a message after its last delivery.
+// noticeExhausted follows an ordered pop that has dead-lettered or held a message after its last delivery.
 // The model cannot tell which partitions the pop has tried.
 func (s *sequence) noticeExhausted(pr *progress) {
 	next := pr.available()
@@ -193,8 +204,8 @@ func (s *sequence) noticeExhausted(pr *progress) {
 			extra--
 		}
 	}
-	if extra > 0 {
-		pr.deadLetter(next[0])
+	if extra > 0 || s.exists(`retries WHERE held AND partition_id = $1 AND group_name = $2 AND record_offset = $3`, pr.p.id, pr.g.storedName(), next[0]) {
+		pr.giveUp(next[0])
 		for _, l := range s.leases {
 			if l.progress == pr {
 				l.open = slices.DeleteFunc(l.open, func(o int64) bool { return o == next[0] })
@@ -214,7 +225,7 @@ func (s *sequence) delivered(pr *progress, id uuid.UUID, msgs []queen.StoredMess
 		}
 		r, want := pr.record(m.Offset), pr.p.log[m.Offset]
 		switch {
-		case pr.held():
+		case pr.stopped():
 			s.t.Fatalf("held message: the group is paused %t, and has leased %d of at most %d", pr.g.paused, pr.q.leasedBy(pr.g), pr.q.options.MaxLeased)
 		case pr.g.kind == ordered && available[i] != m.Offset:
 			s.t.Fatalf("out of order: offset %d is next", available[i])
@@ -270,8 +281,10 @@ func (s *sequence) shareFetchFrom(q *queue, p *partition, records int) int {
 	s.shareGroups[s.groupName] = true
 	if q.groups[s.groupName] == nil {
 		q.addGroup(s.groupName, share, s.now)
+		q.groups[s.groupName].byKey = s.sharesByKey[s.groupName]
 	}
 	pr := q.progressIn(q.groups[s.groupName], p)
+	s.noticePassed(pr)
 	var msgs []queen.StoredMessage
 	for _, a := range got.Acquired {
 		for o := a.First; o <= a.Last; o++ { // package share tests the batches

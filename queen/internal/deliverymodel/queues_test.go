@@ -31,6 +31,9 @@ func (s *sequence) newMessages(n int) []queen.Message {
 			id = "m" + value
 		}
 		msgs[i] = enginetest.Msg(s.queueName, partition, id, value)
+		if s.withKeys && s.chance(90) {
+			msgs[i].Key = []byte(pick(s, "k", "k", "k", "l", "l", "m"))
+		}
 	}
 	return msgs
 }
@@ -134,7 +137,16 @@ func (s *sequence) purge() {
 	s.logf("purge %s/%s below %d", q.name, p.name, before)
 	got := s.broker.Truncate(s.ctx, []queen.Truncation{{Partition: enginetest.At(q.name, p.number), Before: before}})[0]
 	s.must(got.Err)
+	var overtaken []*progress
+	for _, g := range q.groups {
+		if pr := g.progress[p]; pr != nil && slices.ContainsFunc(pr.unfinished(), func(o int64) bool { return o < before }) {
+			overtaken = append(overtaken, pr)
+		}
+	}
 	p.start = max(p.start, before)
+	for _, pr := range overtaken {
+		pr.endLoneDelay()
+	}
 	if got.LogStart != p.start {
 		s.t.Fatalf("the log starts at %d, want %d", got.LogStart, p.start)
 	}
@@ -183,6 +195,7 @@ func (s *sequence) replay() {
 	case !toGroup:
 		s.must(got[0].Err)
 		copied := enginetest.Msg(q.name, p.name, string(got[0].Pushed.TransactionID), p.log[offset].value)
+		copied.Key = []byte(p.log[offset].key)
 		s.stored(&copied, got[0].Pushed)
 		appended := place{p, got[0].Pushed.Offset}
 		appended.message().firstID = dead.message().replayID()

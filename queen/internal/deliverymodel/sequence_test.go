@@ -118,6 +118,7 @@ type sequence struct {
 	now         int // the number of the current step
 	queues      map[string]*queue
 	shareGroups map[string]bool
+	sharesByKey map[string]bool // by the config queen.order
 	// waitingSince has the step of a group's first pop for new messages from queues that may not exist yet.
 	waitingSince map[selection]int
 	leases       []*lease
@@ -127,6 +128,7 @@ type sequence struct {
 	withControl     bool                    // the steps include controlOperations, and acks report errors
 	withOrders      bool                    // idle partitions are deleted, and brokers seldom remember one
 	withKafkaGroup  bool                    // the steps include stepKafkaGroup
+	withKeys        bool                    // messages have keys, and the steps include keyOperations
 	withTurns       bool                    // the steps include takeTurns
 	withApplication bool                    // the steps include stepApplication
 	application     *applicationTransaction // nil unless one is open
@@ -142,7 +144,7 @@ func (c *cluster) newSequence(t *rapid.T, kinds []kind) *sequence {
 	return &sequence{
 		cluster: c, t: t, kinds: kinds, salt: uint64(crc32.ChecksumIEEE(fmt.Append(nil, kinds))), rand: rand.New(rand.NewPCG(0, 0)), namespace: prefix,
 		queueNames: []string{prefix + "-q", prefix + "-r"}, groupNames: []string{prefix + "-g", "", prefix + "-h"},
-		queues: map[string]*queue{}, shareGroups: map[string]bool{}, waitingSince: map[selection]int{},
+		queues: map[string]*queue{}, shareGroups: map[string]bool{}, sharesByKey: map[string]bool{}, waitingSince: map[selection]int{},
 		broker: c.brokers[0], queueName: prefix + "-q", groupName: prefix + "-g",
 	}
 }
@@ -218,6 +220,10 @@ func (s *sequence) step(t *rapid.T) {
 	}
 	if s.withTurns && s.chance(5) {
 		s.run((*sequence).takeTurns)
+		return
+	}
+	if s.withKeys && s.chance(50) {
+		s.run(choose(s, keyOperations))
 		return
 	}
 	if s.withControl && s.chance(45) {
@@ -341,7 +347,9 @@ func (s *sequence) drainAll() {
 				s.setPaused(q, g, false)
 			}
 			s.checkDepth(q, g)
-			s.run((*sequence).drain)
+			for more := true; more; more = s.endHolds(q, g) {
+				s.run((*sequence).drain)
+			}
 			for _, pr := range q.progressOf(g) {
 				if left := pr.unfinished(); len(left) > 0 {
 					s.t.Fatalf("group %q never got the offsets %v of %s/%s", g.name, left, q.name, pr.p.name)

@@ -37,6 +37,14 @@ var keys = []key{
 		func(s *queentype.GroupSettings, d time.Duration) { s.ConsumerSession = d }),
 	boolean("queen.dead.letters.enable", true, "Whether the rejected records of a share group become dead letters.",
 		func(s *queentype.GroupSettings, b bool) { s.DeadLetters = b }),
+	{
+		GroupConfigKey: queentype.GroupConfigKey{
+			Name: "queen.order", Type: "STRING", Default: model.OrderNone, Values: "none or key",
+			Doc: "Whether a share group gets the records of each key in sequence. It cannot change while the group has unfinished records.",
+		},
+		// SQL applies it, so it has no setting.
+		parse: func(_ *queentype.GroupSettings, v string) bool { return v == model.OrderNone || v == model.OrderKey },
+	},
 	integer("share.assignment.interval.ms", 0, 0, 15_000, noEffect, func(*queentype.GroupSettings, int) {}),
 	boolean("share.assignor.offload.enable", false, noEffect, func(*queentype.GroupSettings, bool) {}),
 	{

@@ -10,6 +10,8 @@ package groupconfig
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -79,9 +81,17 @@ func (s *Service) Alter(ctx context.Context, group string, c queentype.GroupConf
 	}
 	defer s.invalidate(group)
 	call := uuid.Must(uuid.NewV7())
-	return s.write(ctx, "alter group configs", func(ctx context.Context) error {
+	err = s.write(ctx, "alter group configs", func(ctx context.Context) error {
 		return s.cfg.DB.AlterGroupConfigs(ctx, call, stored, set, remove)
 	})
+	switch {
+	case errors.Is(err, store.ErrOlderBroker):
+		return dbcall.OlderBrokerError("queen.order=key")
+	case errors.Is(err, store.ErrGroupType):
+		return fmt.Errorf("%w: queen.order cannot change while share group %.100q has records that it has fetched and not finished; "+
+			"let its consumers finish them and stop, or seek the group", model.ErrGroupType, group)
+	}
+	return err
 }
 
 // write commits a change, and waits until it applies at the other brokers.

@@ -16,7 +16,7 @@ import (
 
 const canceling = "canceling a job"
 
-// Retry makes a job that waits for a retry due now.
+// Retry makes a job that waits for a retry, or is held, due now.
 func (svc *Service) Retry(ctx context.Context, ref queentype.JobRef) (queentype.JobChange, error) {
 	s, job, err := svc.find(ctx, ref)
 	if err != nil {
@@ -25,7 +25,7 @@ func (svc *Service) Retry(ctx context.Context, ref queentype.JobRef) (queentype.
 	c, err := s.change(ctx, job, func(ctx context.Context, call uuid.UUID, k store.ShareKey) (string, error) {
 		return svc.cfg.DB.RetryJob(ctx, call, k, job.Offset)
 	})
-	c.Changed = c.Was == queentype.JobRetrying
+	c.Changed = c.Was == queentype.JobRetrying || c.Was == queentype.JobHeld
 	c.Note = retryNote(&c)
 	return c, dbcall.Wrap("retry a job", err)
 }
@@ -34,6 +34,8 @@ func retryNote(c *queentype.JobChange) string {
 	switch {
 	case c.Changed && c.Job.Paused:
 		return "the job is due, but its group is paused; to resume it, run: " + model.ResumeGroupCommand(c.Job.Group, c.Job.Queue)
+	case c.Job.Behind != nil:
+		return fmt.Sprintf("the job waits for the job %.80q, which is %s", c.Job.Behind.ID, c.Job.Behind.State)
 	case c.Changed:
 		return ""
 	case c.Was == queentype.JobFinished:
@@ -54,7 +56,7 @@ func (svc *Service) Cancel(ctx context.Context, ref queentype.JobRef) (queentype
 		return queentype.JobChange{}, err
 	}
 	if !unfinished(job.State) { // the write would create the group, or fix its position before its start
-		if err := s.addOutcome(ctx, &job); err != nil {
+		if err := s.addDetails(ctx, &job); err != nil {
 			return queentype.JobChange{}, dbcall.Wrap("read jobs", err)
 		}
 		return canceled(queentype.JobChange{Job: job, Was: job.State}), svc.cfg.Retrier.AwaitStandby(ctx)
@@ -88,7 +90,7 @@ func canceled(c queentype.JobChange) queentype.JobChange {
 		if j.DeadLetterID != 0 {
 			c.Note += "; to delete it, run: " + model.Command("dlq purge", []string{j.Queue}, slices.Concat(model.Flag("letter", fmt.Sprint(j.DeadLetterID)), []string{"--yes"}))
 		}
-	case queentype.JobWaiting, queentype.JobRunning, queentype.JobRetrying:
+	case queentype.JobWaiting, queentype.JobRunning, queentype.JobRetrying, queentype.JobHeld:
 	}
 	return c
 }
@@ -115,7 +117,7 @@ func (s *scope) change(ctx context.Context, job queentype.Job, write func(contex
 		rows, err := s.cfg.DB.JobStates(ctx, k, []int64{job.Offset})
 		if err == nil {
 			c.Job = s.job(place{job.PartitionID, job.Partition}, &rows[0], &queentype.StoredMessage{TransactionID: job.ID, CreatedAt: job.CreatedAt})
-			err = s.addOutcome(ctx, &c.Job)
+			err = s.addDetails(ctx, &c.Job)
 		}
 		if err != nil {
 			return fmt.Errorf("%w: %v", store.ErrOutcomeUnknown, err) //nolint:errorlint // the cause must not match as a refusal

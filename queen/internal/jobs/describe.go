@@ -2,6 +2,7 @@ package jobs
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -27,6 +28,9 @@ func (s *scope) job(p place, row *store.JobRow, m *queentype.StoredMessage) quee
 		ID: m.TransactionID, Partition: p.name, PartitionID: p.id, Offset: row.Offset, CreatedAt: m.CreatedAt,
 		State: queentype.JobState(row.State), Attempts: row.Deliveries, Failures: row.Failures, LastError: row.LastError, DeadLetterID: row.Letter,
 	}
+	if j.State == queentype.JobHeld && j.LastError == "" {
+		j.LastError = fmt.Sprintf("not completed after %d deliveries", j.Attempts)
+	}
 	if j.State == queentype.JobRunning {
 		j.LeaseEnd = dbcall.TimeOrZero(row.Until)
 		return j
@@ -47,8 +51,11 @@ type outcomeQuery struct {
 
 var jobOutcome = store.Query[outcomeQuery, string]("job_outcome")
 
-// addOutcome says how a job has ended, if it is finished.
-func (s *scope) addOutcome(ctx context.Context, j *queentype.Job) error {
+// addDetails says how a job has ended, or which job it waits for.
+func (s *scope) addDetails(ctx context.Context, j *queentype.Job) error {
+	if j.State == queentype.JobWaiting || j.State == queentype.JobRetrying {
+		return s.addBlocker(ctx, j)
+	}
 	if j.State != queentype.JobFinished {
 		return nil
 	}
@@ -61,7 +68,7 @@ func (s *scope) addOutcome(ctx context.Context, j *queentype.Job) error {
 
 // messagesAt returns the ids and times of the messages at ascending offsets, from the log or from the
 // group's unfinished replays. An offset without a message is left out.
-func (s *scope) messagesAt(ctx context.Context, partition int64, offsets []int64) (map[int64]*queentype.StoredMessage, error) {
+func (svc *Service) messagesAt(ctx context.Context, k store.ShareKey, offsets []int64) (map[int64]*queentype.StoredMessage, error) {
 	var ranges [][2]int64
 	for _, o := range offsets {
 		if n := len(ranges) - 1; n >= 0 && ranges[n][1]+1 == o {
@@ -77,11 +84,11 @@ func (s *scope) messagesAt(ctx context.Context, partition int64, offsets []int64
 		}
 		return err
 	}
-	if err := add(s.cfg.Reader.ReadIDs(ctx, partition, ranges)); err != nil {
+	if err := add(svc.cfg.Reader.ReadIDs(ctx, k.Partition, ranges)); err != nil {
 		return nil, err
 	}
 	missing := slices.DeleteFunc(slices.Clone(offsets), func(o int64) bool { return found[o] != nil })
-	return found, add(s.cfg.Shares.ReplayedIDs(ctx, store.ShareKey{Partition: partition, Group: s.Group}, missing))
+	return found, add(svc.cfg.Shares.ReplayedIDs(ctx, k, missing))
 }
 
 // describeStarted adds the messages to jobs, which are ordered by partition and offset. It leaves out
@@ -94,7 +101,7 @@ func (s *scope) describeStarted(ctx context.Context, started []store.StartedJob)
 		for len(offsets) < len(started) && started[len(offsets)].Partition == p.id {
 			offsets = append(offsets, started[len(offsets)].Offset)
 		}
-		messages, err := s.messagesAt(ctx, p.id, offsets)
+		messages, err := s.messagesAt(ctx, store.ShareKey{Partition: p.id, Group: s.Group}, offsets)
 		if err != nil {
 			return nil, err
 		}

@@ -23,7 +23,7 @@ func (svc *Service) Get(ctx context.Context, ref queentype.JobRef) (queentype.Jo
 	if err != nil {
 		return job, err
 	}
-	err = s.addOutcome(ctx, &job)
+	err = s.addDetails(ctx, &job)
 	return job, dbcall.Wrap("read jobs", err)
 }
 
@@ -91,11 +91,12 @@ func (s *scope) at(ctx context.Context, ref *queentype.JobRef) (queentype.Job, e
 // describe returns the jobs at ascending offsets. One whose message is gone has no id.
 func (s *scope) describe(ctx context.Context, p place, offsets []int64) ([]queentype.Job, error) {
 	// The messages are read first. One that is deleted meanwhile has then finished, and not the reverse.
-	messages, err := s.messagesAt(ctx, p.id, offsets)
+	k := store.ShareKey{Partition: p.id, Group: s.Group}
+	messages, err := s.messagesAt(ctx, k, offsets)
 	if err != nil {
 		return nil, err
 	}
-	rows, err := s.cfg.DB.JobStates(ctx, store.ShareKey{Partition: p.id, Group: s.Group}, offsets)
+	rows, err := s.cfg.DB.JobStates(ctx, k, offsets)
 	if err != nil {
 		return nil, dbcall.Wrap("read jobs", err)
 	}

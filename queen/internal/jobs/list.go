@@ -20,7 +20,7 @@ const (
 // cursorFormat has the partition id and the offset at which a page starts.
 const cursorFormat = "%d-%d"
 
-// List returns a page of a group's running or retrying jobs. Long ids and errors shorten it.
+// List returns a page of a group's running, retrying or held jobs. Long ids and errors shorten it.
 func (svc *Service) List(ctx context.Context, q queentype.JobQuery) (page queentype.JobPage, _ error) {
 	from, err := parseCursor(q.Cursor)
 	if err := cmp.Or(err, checkListable(&q)); err != nil {
@@ -69,14 +69,14 @@ func (svc *Service) List(ctx context.Context, q queentype.JobQuery) (page queent
 func checkListable(q *queentype.JobQuery) error {
 	var instead string
 	switch q.State {
-	case queentype.JobRunning, queentype.JobRetrying:
+	case queentype.JobRunning, queentype.JobRetrying, queentype.JobHeld:
 		return nil
 	case queentype.JobDead:
 		instead = "; for dead letters, run: " + model.Command("dlq list", []string{q.Queue}, nil)
 	case queentype.JobWaiting, queentype.JobFinished:
 		instead = "; to read the stored messages, run: " + model.Command("consume", []string{q.Queue}, nil)
 	}
-	return fmt.Errorf("%w: the state is %.40q, must be running or retrying%s", model.ErrInvalidRequest, q.State, instead)
+	return fmt.Errorf("%w: the state is %.40q, must be running, retrying or held%s", model.ErrInvalidRequest, q.State, instead)
 }
 
 func parseCursor(text string) (from [2]int64, _ error) {

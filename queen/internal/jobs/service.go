@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/cluster"
@@ -21,6 +22,7 @@ import (
 // Config configures a Service.
 type Config struct {
 	DB          *store.DB
+	Log         *slog.Logger
 	Retrier     *dbcall.Retrier
 	Catalog     *catalog.Catalog
 	Reader      *reader.Reader
@@ -111,6 +113,9 @@ func (s *scope) subscribe(ctx context.Context, feature string) error {
 		kinds, err := s.cfg.DB.SubscribeAs(ctx, []int64{s.Queue}, s.Group, store.Subscription{Kafka: cluster.KafkaGroup(s.Group)}, "")
 		if err == nil {
 			s.Kind = kinds[0]
+		}
+		if s.Kind == model.GroupByKey {
+			s.Kind = store.GroupUnordered
 		}
 		return err
 	}))

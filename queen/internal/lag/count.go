@@ -142,12 +142,13 @@ func (svc *Service) countSurveyed(ctx context.Context, s *survey) (*queentype.Co
 		}
 		c.Queues, c.Groups = append(c.Queues, totals), append(c.Groups, groups...)
 	}
-	paused, err := svc.pausedGroups(ctx, s.queues)
+	flags, err := svc.groupFlags(ctx, s.queues)
 	if err != nil {
 		return nil, err
 	}
 	for i := range c.Groups {
-		c.Groups[i].Paused = paused(c.Groups[i].Queue, c.Groups[i].Group)
+		g := &c.Groups[i]
+		g.Paused, g.KeyOrder = flags(g.Queue, g.Group)
 	}
 	slices.SortFunc(c.Groups, func(a, b queentype.GroupLag) int {
 		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Queue, b.Queue))

@@ -26,12 +26,13 @@ func (svc *Service) GroupPositions(ctx context.Context, q queentype.PositionsQue
 	if err != nil {
 		return nil, err
 	}
-	paused, err := svc.pausedGroups(ctx, all)
+	flags, err := svc.groupFlags(ctx, all)
 	if err != nil {
 		return nil, err
 	}
 	for i := range page.Partitions {
-		page.Partitions[i].Paused = paused(page.Partitions[i].Queue, page.Partitions[i].Group)
+		p := &page.Partitions[i]
+		p.Paused, p.KeyOrder = flags(p.Queue, p.Group)
 	}
 	return page, nil
 }

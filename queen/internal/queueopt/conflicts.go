@@ -89,6 +89,11 @@ var conflicts = []conflict{
 		fix:     fixWith(skipGoal, "deadLetterQueue=false"),
 	},
 	{
+		subjects: []string{"deadLetterQueue", "dlqAfterMaxRetries"}, cause: "onLastFailure", intended: true,
+		applies: func(o *queentype.QueueOptions) bool { return o.HoldFailed },
+		fix:     fixWith(skipGoal, "onLastFailure=deadLetter"),
+	},
+	{
 		subjects: retentionKeys, cause: "retentionEnabled", unusual: true, protects: true,
 		applies: func(o *queentype.QueueOptions) bool { return o.RetentionDisabled },
 		fix: func(o optionText) (string, string) {

@@ -47,7 +47,14 @@ func OptionDifferences(q *queentype.Queue, given queentype.OptionsPatch, preset 
 	if preset != "" {
 		flags = model.Flag("preset", preset)
 	}
+	otherForm := "order" // of one setting
+	if q.Options.KeyOrder || wanted.KeyOrder {
+		otherForm = "ordered"
+	}
 	for _, o := range Options {
+		if o.Name == otherForm {
+			continue
+		}
 		differs := !o.equal(&q.Options, &wanted)
 		switch {
 		case differs && o.TopLevel:
@@ -59,6 +66,7 @@ func OptionDifferences(q *queentype.Queue, given queentype.OptionsPatch, preset 
 		}
 		// An option that is right already must be repeated if the preset would replace it.
 		_, inPreset := presets[preset][o.Name]
+		inPreset = inPreset || preset != "" && o.Name == "order"
 		if differs && preset == "" || o.In(&given) && (differs || inPreset) {
 			args = append(args, o.assignment(&wanted))
 		}

@@ -52,6 +52,9 @@ func (o *Option) Set(p *queentype.OptionsPatch, value any) {
 	case o.Field == "CleanupCompact": // cleanup.policy has two fields
 		p.CleanupCompact, p.CleanupDelete = new(strings.Contains(text, "compact")), new(strings.Contains(text, "delete"))
 		return
+	case o.Field == "KeyOrder": // so has order
+		p.KeyOrder, p.Unordered = new(text == model.OrderKey), new(text != model.OrderPartition)
+		return
 	case o.Field == "":
 		if p.Configs == nil {
 			p.Configs = map[string]*string{}

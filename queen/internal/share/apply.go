@@ -73,11 +73,18 @@ func (svc *Service) settle(ctx context.Context, w *write, requested time.Time, e
 	svc.cfg.OnConsume(log)
 	svc.observe(p, result.State, requested)
 	if result.Rejected {
-		if err := svc.sweep(ctx, p.ShareKey); err != nil {
+		err := svc.sweep(ctx, p.ShareKey)
+		if err == nil && result.State.KeyOrder { // the next records of their keys are available now
+			err = svc.refresh(ctx, time.Time{}, p)
+		}
+		if err != nil {
 			svc.cfg.Log.Debug("storing rejected records failed; the sweep will retry", "error", err)
 		}
 	}
 	w.succeed(requested)
+	if _, s := p.view(); s.KeyOrder && p.kind == store.GroupUnordered && (w.call.Done != nil || result.Rejected) && len(s.Available) > 0 {
+		svc.cfg.OnReleased(p.Group, log)
+	}
 	refused := result.Limited || result.State.Paused // waking would only repeat the call
 	if !refused && (len(result.State.Available) > 0 || len(result.State.Retries) > 0) || result.State.Unfinished < w.before.Unfinished {
 		svc.cfg.Waiters.Wake(releaseSignal(p.Partition))

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// Other brokers may take the proposed records first, so a proposal has spare ones. Their
-	// number doubles with each lost race.
+	// Other brokers may take the proposed records first, or those may have to wait for their keys. So a
+	// proposal has spare ones. Their number doubles with each lost race.
 	spareRecordsMin = 32
 	spareBytes      = 256 << 10
 	spareDoublings  = 6
@@ -22,7 +22,8 @@ const (
 type operation struct {
 	ack       *store.ShareAck
 	want      *store.ShareWant
-	committed bool // acquire only committed records
+	committed bool   // acquire only committed records
+	order     string // acquire only if the group has it; see hasOrder
 	attempt   int
 	leaseAck  *store.CursorAck
 	fastAck   *FastAck
@@ -34,6 +35,7 @@ type operation struct {
 	leaseAcked store.Acked
 	err        error     // of want
 	proposed   bool      // records were read for want
+	passing    bool      // it has found only records that wait for their keys, and there are more
 	limited    bool      // the group has reached the queue's lease limit
 	ripe       time.Time // see proposal.ripe
 	granted
@@ -65,11 +67,16 @@ type write struct {
 	unfinishedBefore int64 // at least as many records as were unfinished before the commit
 }
 
-// acquire runs op, and repeats its acquisition while it only loses races or passes holes.
+// acquire runs op, and repeats its acquisition while it only loses races, or passes holes and waiting records.
 func (svc *Service) acquire(ctx context.Context, p *partition, op *operation) {
+	began := time.Now()
 	svc.run(ctx, p, op)
 	for op.err == nil && op.records == 0 && op.proposed && !op.limited && op.want.First && ctx.Err() == nil && p.hasRecords(op.want.LocksMax, op.committed) {
-		*op = operation{want: op.want, committed: op.committed, attempt: op.attempt + 1, carried: op.carried, ackErr: op.ackErr}
+		if _, s := p.view(); s.KeyOrder && op.attempt > spareDoublings && time.Since(began) > passFor {
+			op.passing = true
+			return
+		}
+		*op = operation{want: op.want, committed: op.committed, order: op.order, attempt: op.attempt + 1, carried: op.carried, ackErr: op.ackErr}
 		svc.Undos.Await(ctx, p.Group)
 		svc.run(ctx, p, op)
 	}
@@ -112,7 +119,7 @@ func (svc *Service) prepare(ctx context.Context, p *partition, ops ...*operation
 		if op.ack != nil {
 			w.call.Acks = append(w.call.Acks, *op.ack)
 		}
-		if op.want != nil {
+		if op.want != nil && w.before.hasOrder(op.order) {
 			w.wanting = append(w.wanting, op)
 		}
 	}
@@ -147,7 +154,10 @@ func (svc *Service) propose(ctx context.Context, p *partition, state *snapshot, 
 	log, _ := p.view()
 	committed := slices.ContainsFunc(wanting, func(op *operation) bool { return op.committed })
 	p.readAhead.use(state.StoredEpoch, committed)
-	offer := &proposal{reader: svc.cfg.Reader, db: svc.db, log: log, cache: &p.readAhead, state: state, demands: svc.demands(wanting)}
+	offer := &proposal{reader: svc.cfg.Reader, db: svc.db, log: log, cache: &p.readAhead, state: state, demands: svc.demands(wanting, state)}
+	if state.KeyOrder {
+		offer.keys, offer.Offsets, offer.Keys = map[int64]bool{}, []int64{}, []int64{}
+	}
 	if p.kind == store.GroupUnordered {
 		options := log.Queue.Describe().Options
 		offer.decode, offer.delay = true, time.Duration(options.DelaySeconds)*time.Second
@@ -167,7 +177,7 @@ func (svc *Service) propose(ctx context.Context, p *partition, state *snapshot, 
 		err = offer.addAll(ctx, nil, end)
 	}
 	if !p.newFirst || len(offer.Firsts) == 0 && len(retries) > 0 {
-		offer.demands, offer.ripe = svc.demands(wanting), time.Time{}
+		offer.demands, offer.ripe = svc.demands(wanting, state), time.Time{}
 		err = offer.addAll(ctx, retries, end)
 	}
 	call.Proposal = offer.ShareProposal
@@ -191,14 +201,14 @@ func retriesWanted(wanting []*operation) (n int) {
 	return n
 }
 
-func (svc *Service) demands(wanting []*operation) (demands []demand) {
+func (svc *Service) demands(wanting []*operation, state *snapshot) (demands []demand) {
 	records, attempt := 0, 0
 	for _, op := range wanting {
-		d := demand{min(op.want.Records, op.want.LocksMax), op.want.Bytes}
+		d := demand{records: min(op.want.Records, op.want.LocksMax), bytes: op.want.Bytes}
 		demands, records, attempt = append(demands, d), records+d.records, max(attempt, op.attempt)
 	}
-	if n := min(attempt, spareDoublings); n > 0 || !svc.cfg.Brokers.Alone() {
-		demands = append(demands, demand{max(records, spareRecordsMin) << n, spareBytes << n})
+	if n := min(attempt, spareDoublings); n > 0 || !svc.cfg.Brokers.Alone() || state.KeyOrder && state.Waiting > 0 {
+		demands = append(demands, demand{max(records, spareRecordsMin) << n, spareBytes << n, true})
 	}
 	return demands
 }
@@ -211,6 +221,9 @@ func (svc *Service) trimReadAhead(p *partition) {
 	}
 	for _, r := range s.Retries {
 		lowest = min(lowest, r[0])
+	}
+	if s.KeyOrder && s.Waiting > 0 && svc.readAheadBytes.Load() < readAheadTotalMax/2 { // most wait only briefly
+		lowest = s.Start
 	}
 	p.readAhead.trim(lowest, &svc.readAheadBytes)
 }

@@ -8,4 +8,5 @@
 // so the state in memory is only a hint. Requests for one partition and group that arrive
 // during a commit share the next one (commit.go). The common commits of all its partitions in a queue share
 // one set-based call (fast_path.go), and a request may take part in it with several partitions (many.go).
+// Either kind of group may keep order by key (keys.go).
 package share

@@ -28,6 +28,9 @@ type fastArgs struct {
 	Session              [][16]byte
 	LockMs               []int64
 	DeadLetter           []bool
+
+	KeysAt []int32
+	Keys   []int64
 }
 
 // fastRow is a row of its result.
@@ -50,6 +53,8 @@ var shareApplyFast = store.Query[fastArgs, fastRow]("share_apply_fast")
 // callFast sets the results of the writes that share_apply_fast_1 serves. All must have a plan.
 func callFast(ctx context.Context, db *store.DB, key groupKey, wait bool, writes []*write) error {
 	args := fastArgs{Queue: key.queue, Group: key.name, Kind: string(key.kind), Wait: wait, Acks: []int32{1}, Wants: []int32{1}}
+	byKey := writes[0].before.KeyOrder // the others disagree only just after a change
+	writes = slices.DeleteFunc(slices.Clone(writes), func(w *write) bool { return w.before.KeyOrder != byKey })
 	for _, w := range writes {
 		args.add(w)
 	}
@@ -64,6 +69,7 @@ func callFast(ctx context.Context, db *store.DB, key groupKey, wait bool, writes
 		w.applied, w.unfinishedBefore = true, row.UnfinishedBefore
 		w.result = row.result(w, args.Acks[row.Call-1])
 		w.result.State = row.state(key.kind, epoch)
+		w.result.State.KeyOrder = byKey
 	}
 	return nil
 }
@@ -71,6 +77,9 @@ func callFast(ctx context.Context, db *store.DB, key groupKey, wait bool, writes
 func (a *fastArgs) add(w *write) {
 	for _, ack := range w.plan.acks {
 		a.AckMember, a.AckFirst, a.AckLast = append(a.AckMember, ack.member), append(a.AckFirst, ack.first), append(a.AckLast, ack.last)
+	}
+	if w.before.KeyOrder {
+		a.KeysAt, a.Keys = append(a.KeysAt, int32(len(a.Keys)+1)), append(a.Keys, w.call.Proposal.Keys...)
 	}
 	var total int32
 	first, last := int64(0), int64(-1)

@@ -19,6 +19,7 @@ const responseSizeFactor = 2
 // LeaseRequest asks for messages for an unordered HTTP group.
 type LeaseRequest struct {
 	Group           string // the stored name
+	Order           string // that the group must have; empty accepts any
 	Lease           uuid.UUID
 	Duration        time.Duration // 0: each queue's lease time
 	Partitions      []*catalog.Partition
@@ -34,7 +35,8 @@ type Leased struct {
 	Counted      bool                // Messages is a last attempt that has been counted; see MaySend
 	Uncounted    *store.ShareAttempt // with Forwarded: Messages is this last attempt; see ConfirmLast
 	Err          error               // of reading this partition
-	Unsubscribed bool                // the group was deleted, or has another kind
+	Unsubscribed bool                // the group was deleted, or has another kind or order
+	Passing      bool                // it has more messages, but those so far wait for their keys
 	Paused       bool                // the group gets nothing from the queue
 	Limited      bool                // the group has reached the queue's lease limit, perhaps with Messages
 	Drained      bool                // PostgreSQL confirmed that no further message is available
@@ -144,13 +146,13 @@ func (l *leasing) fromMany(ctx context.Context, parts []*partition) ([]*operatio
 	if err := l.svc.refresh(ctx, l.began, empty...); err != nil {
 		return nil, err
 	}
-	return l.svc.acquireMany(ctx, parts, operation{want: &l.want, committed: true, carried: l.carried}, len(parts)), nil
+	return l.svc.acquireMany(ctx, parts, operation{want: &l.want, committed: true, order: l.Order, carried: l.carried}, len(parts)), nil
 }
 
 // fromOne tries a partition with the cached state, and then with the current one.
 func (l *leasing) fromOne(ctx context.Context, p *partition) (op *operation) {
 	for _, since := range [...]time.Time{{}, l.began} {
-		op = &operation{want: &l.want, committed: true, carried: l.carried}
+		op = &operation{want: &l.want, committed: true, order: l.Order, carried: l.carried}
 		if l.Ack != nil && l.Ack.Partition == p.Partition {
 			op.carried, l.carried = nil, nil
 			if !l.Ack.Sent {
@@ -161,7 +163,7 @@ func (l *leasing) fromOne(ctx context.Context, p *partition) (op *operation) {
 		if op.err == nil && p.hasRecords(l.want.LocksMax, true) {
 			l.svc.acquire(ctx, p, op)
 		}
-		if op.err != nil || op.records > 0 || op.limited || op.proposed && (!l.want.First || ctx.Err() != nil) {
+		if op.err != nil || op.records > 0 || op.limited || op.passing || op.proposed && (!l.want.First || ctx.Err() != nil) {
 			break
 		}
 	}
@@ -170,12 +172,12 @@ func (l *leasing) fromOne(ctx context.Context, p *partition) (op *operation) {
 
 // record adds the result of a partition.
 func (l *leasing) record(p *partition, op *operation) {
-	out := Leased{Messages: op.messages, Err: op.err, Limited: op.limited}
+	out := Leased{Messages: op.messages, Err: op.err, Limited: op.limited, Passing: op.passing}
 	_, s := p.view()
 	current := s.requested.After(l.began)
 	switch {
 	case op.err != nil || op.limited || !current || op.proposed && p.hasRecords(l.want.LocksMax, true):
-	case s.Kind != p.kind || s.Gone:
+	case s.Kind != p.kind || !s.hasOrder(l.Order) || s.Gone:
 		out.Unsubscribed, out.Drained = !s.Gone, s.Gone
 	case s.Paused:
 		out.Paused = true

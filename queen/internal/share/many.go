@@ -71,7 +71,7 @@ func (svc *Service) prepareMany(ctx context.Context, parts []*partition, request
 	left.First = false
 	for _, p := range svc.readMany(ctx, parts, request) {
 		want := left
-		w := svc.prepare(ctx, p, &operation{want: &want, committed: request.committed})
+		w := svc.prepare(ctx, p, &operation{want: &want, committed: request.committed, order: request.order})
 		if w.plan == nil || len(w.call.Wants) == 0 {
 			break
 		}

@@ -15,6 +15,9 @@ type plan struct {
 	latest   int64 // the highest offset at which the grants may begin, if another broker was faster
 }
 
+// rangeKeysMax is c_keys_max of share_grant_4, which splits a longer range.
+const rangeKeysMax = 200
+
 // rangeAck completes one range.
 type rangeAck struct {
 	member      string
@@ -50,7 +53,7 @@ func planOf(call *store.ShareCall, unfinished int64) *plan {
 			records = int(min(proposed.BatchEnds[batchAt(proposed, min(next+int64(records), end)-1)]+1, end) - next)
 		}
 		granted := min(int64(records), end-next)
-		if w.Records <= 0 || w.DeliveriesMax == 1 || granted > 0 && sizeOf(proposed, next, next+granted-1) > w.Bytes {
+		if w.Records <= 0 || w.DeliveriesMax == 1 || proposed.Keys != nil && records > rangeKeysMax || granted > 0 && sizeOf(proposed, next, next+granted-1) > w.Bytes {
 			return nil
 		}
 		if !w.Exact || sizeOf(proposed, proposed.Firsts[0], end-1) > w.Bytes { // other records might not fit

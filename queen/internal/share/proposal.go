@@ -28,7 +28,10 @@ const (
 )
 
 // demand is the number of records and bytes that a request still needs.
-type demand struct{ records, bytes int }
+type demand struct {
+	records, bytes int
+	spare          bool // no request needs it, unless others cannot be granted
+}
 
 // proposal reads records in ascending order until all demands are met.
 type proposal struct {
@@ -56,6 +59,9 @@ type proposal struct {
 	delay time.Duration   // the queue's minimum message age
 	ripe  time.Time       // when the first withheld message reaches that age
 	ids   map[string]bool // if not nil, the proposal ends before a repeated id
+
+	keys    map[int64]bool // proposed so far; nil unless the group keeps order by key
+	repeats int            // see addKey
 }
 
 func (p *proposal) full() bool {
@@ -164,6 +170,8 @@ func (p *proposal) addSegment(seg *segment.Segment, last int64) error {
 		add := p.addBatch
 		if p.decode {
 			add = p.addMessages
+		} else if p.keys != nil {
+			add = p.addKeyedBatch
 		}
 		if whole, err := add(&one, min(last, b.Last())); !whole || err != nil {
 			p.demands = nil
@@ -178,10 +186,7 @@ func (p *proposal) addSegment(seg *segment.Segment, last int64) error {
 // It decodes the batch only if compaction or deduplication has removed records from it.
 func (p *proposal) addBatch(seg *segment.Segment, last int64) (whole bool, err error) {
 	b := &seg.Batches[0]
-	producer := int64(store.ShareCommitted)
-	if b.Entry.Flags&segment.FlagTransactional != 0 && !p.cache.committed {
-		producer = b.ProducerID()
-	}
+	producer := p.producerOf(b)
 	p.addRun(b.Base-1, store.ShareHole)
 	records, whole := 0, true
 	if b.Entry.Records == b.Entry.Span {
@@ -200,12 +205,29 @@ func (p *proposal) addBatch(seg *segment.Segment, last int64) (whole bool, err e
 		})
 	}
 	size := 0
-	if n := len(p.BatchEnds); records > 0 && (n == 0 || p.BatchEnds[n-1] < b.Last()) {
-		size, p.batches = len(b.Data), append(p.batches, b.Data)
-		p.addBatchEnd(b.Last(), size)
+	if records > 0 {
+		size = p.includeBatch(b)
 	}
 	p.supply(records, size)
 	return whole, err
+}
+
+// producerOf returns a batch's value in ShareProposal.Producers.
+func (p *proposal) producerOf(b *segment.Batch) int64 {
+	if b.Entry.Flags&segment.FlagTransactional != 0 && !p.cache.committed {
+		return b.ProducerID()
+	}
+	return store.ShareCommitted
+}
+
+// includeBatch adds a batch with proposed records and returns its size, or 0 if it was added before.
+func (p *proposal) includeBatch(b *segment.Batch) (size int) {
+	if n := len(p.BatchEnds); n > 0 && p.BatchEnds[n-1] >= b.Last() {
+		return 0
+	}
+	p.batches = append(p.batches, b.Data)
+	p.addBatchEnd(b.Last(), len(b.Data))
+	return len(b.Data)
 }
 
 // addMessages is addBatch for an unordered group.
@@ -234,7 +256,7 @@ func (p *proposal) addMessages(seg *segment.Segment, last int64) (whole bool, er
 		p.messages = append(p.messages, m)
 		size := message.Size(&m)
 		p.addBatchEnd(m.Offset, size)
-		p.supply(1, size)
+		p.supply(p.addKey(&m), size)
 		return true
 	})
 	return whole, err

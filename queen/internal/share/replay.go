@@ -23,11 +23,11 @@ type Letter struct {
 	Searched int64
 }
 
-// Replay gives a dead letter back to its group. The letter's segment must hold its record.
-func (svc *Service) Replay(ctx context.Context, log *catalog.Partition, group string, l Letter) (status store.ReplayStatus, err error) {
+// Replay gives a dead letter back to its group. The letter's segment must hold its record, which has the key.
+func (svc *Service) Replay(ctx context.Context, log *catalog.Partition, group string, l Letter, key []byte) (status store.ReplayStatus, err error) {
 	call := uuid.Must(uuid.NewV7())
 	err = svc.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
-		status, err = svc.db.ReplayWithID(ctx, call, l.Letter, l.Hash, l.Copies, l.Searched)
+		status, err = svc.db.ReplayWithID(ctx, call, l.Letter, l.Hash, l.Copies, l.Searched, KeyHash(key))
 		return err
 	})
 	if errors.Is(err, store.ErrOlderBroker) {
@@ -80,7 +80,7 @@ func (p *proposal) addReplay(ctx context.Context, offset, key int64) (err error)
 	return nil
 }
 
-// ReplayedIDs returns the id, offset and time of each of the offsets that is an unfinished replay.
+// ReplayedIDs returns the id, key, offset and time of each of the offsets that is an unfinished replay.
 func (svc *Service) ReplayedIDs(ctx context.Context, k store.ShareKey, offsets []int64) (msgs []queentype.StoredMessage, err error) {
 	if len(offsets) == 0 {
 		return nil, nil
@@ -96,7 +96,7 @@ func (svc *Service) ReplayedIDs(ctx context.Context, k store.ShareKey, offsets [
 		}
 		if seg != nil {
 			err = seg.Messages(r[0], 1, func(m queentype.StoredMessage) bool {
-				msgs = append(msgs, queentype.StoredMessage{TransactionID: slices.Clone(m.TransactionID), Offset: m.Offset, CreatedAt: m.CreatedAt})
+				msgs = append(msgs, queentype.StoredMessage{TransactionID: slices.Clone(m.TransactionID), Key: slices.Clone(m.Key), Offset: m.Offset, CreatedAt: m.CreatedAt})
 				return false
 			})
 		}

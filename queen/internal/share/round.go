@@ -86,6 +86,9 @@ func (r *round) record(i int, op *operation) {
 	if op.records == 0 && (state.Gone || log.Queue.Deleted.Load()) {
 		op.err = catalog.UnknownQueueError(queentype.QueueRef{TopicID: log.Queue.Topic})
 	}
+	if op.passing {
+		r.svc.cfg.Waiters.Wake(releaseSignal(log.ID)) // the next round continues at once
+	}
 	if errors.Is(op.err, model.ErrLoading) {
 		op.err, r.loading = nil, true
 	}

@@ -93,8 +93,8 @@ func (svc *Service) sweepFound(ctx context.Context, scan store.ShareScan, take f
 		if take(key.Partition) {
 			err = cmp.Or(err, svc.sweep(ctx, key))
 			log := svc.Invalidate(key)
-			if log != nil && slices.Contains(scan.Crowded, key) {
-				svc.cfg.OnReleased(key.Group, log) // the lock limit may have stopped its pops
+			if log != nil {
+				svc.cfg.OnReleased(key.Group, log) // a key or the lock limit may have stopped its pops
 			}
 		}
 	}

@@ -192,7 +192,9 @@ func (w *Writer) markUnchecked(f *flush, it *pushItem) {
 // markUnordered reports a stored message whose producer probably expects an order that its queue does not
 // keep. Some clients name the default partition by themselves.
 func markUnordered(f *flush, it *pushItem) {
-	if name := it.msg.Partition; name != "" && f.p.Queue.Desc.Load().Options.Unordered && name != model.DefaultPartition {
+	options := &f.p.Queue.Desc.Load().Options
+	unordered := options.Unordered && (!options.KeyOrder || it.msg.Key == nil)
+	if name := it.msg.Partition; name != "" && unordered && name != model.DefaultPartition {
 		private.PushedOf(it.out).Unordered = true
 	}
 }

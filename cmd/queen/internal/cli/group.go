@@ -35,7 +35,7 @@ func (c *groupListCommand) Run(env *command.Env) error {
 		got, err := broker.Groups(env.Ctx, url.Values{"limit": {itoa(c.Limit)}, "offset": {itoa(c.Skip)}})
 		t := &table{header: []string{"GROUP", "LAG", "OLDEST", "PARTITIONS BEHIND", "LEASES", "KIND", "QUEUE"}, names: []string{"GROUP", "QUEUE"}}
 		for _, g := range got {
-			t.add(g.Name, itoa(g.TotalLag), itoa(g.MaxTimeLag)+"s", itoa(g.PartitionsWithLag), itoa(g.Leases), orDash(&g.Kind), g.Queue)
+			t.add(g.Name, itoa(g.TotalLag), itoa(g.MaxTimeLag)+"s", itoa(g.PartitionsWithLag), itoa(g.Leases), kindCell(g.Kind, g.Order), g.Queue)
 		}
 		if len(got) > 0 && len(got) == c.Limit {
 			t.footer = fmt.Sprintf("possibly more: --skip %d", c.Skip+len(got))
@@ -79,7 +79,7 @@ func addOffsets(t *table, group string, queues []api.GroupQueue) {
 			if p.Offset != nil {
 				offset = itoa(*p.Offset)
 			}
-			t.add(q.Queue, offset, itoa(p.HighWatermark), itoa(p.Lag), itoa(p.TimeLag)+"s", timeCell(p.LeaseExpiresAt), orDash(&q.Kind), p.Partition)
+			t.add(q.Queue, offset, itoa(p.HighWatermark), itoa(p.Lag), itoa(p.TimeLag)+"s", timeCell(p.LeaseExpiresAt), kindCell(q.Kind, q.Order), p.Partition)
 		}
 	}
 }

@@ -29,6 +29,7 @@ type groupDescription struct {
 type ownedPartition struct {
 	Queue  string `json:"queueName"`
 	Kind   string `json:"kind,omitempty"`
+	Order  string `json:"order,omitempty"`
 	Paused bool   `json:"paused,omitempty"`
 	api.GroupPartition
 	Owners []string `json:"owners"` // member ids; several only in a share group
@@ -97,7 +98,7 @@ func (d *groupDescription) readOffsets(ctx context.Context, broker *client.Clien
 		}
 		for _, q := range page.Queues {
 			for _, p := range q.Partitions {
-				d.Partitions = append(d.Partitions, ownedPartition{Queue: q.Queue, Kind: q.Kind, Paused: q.Paused, GroupPartition: p})
+				d.Partitions = append(d.Partitions, ownedPartition{Queue: q.Queue, Kind: q.Kind, Order: q.Order, Paused: q.Paused, GroupPartition: p})
 			}
 		}
 		if err != nil || page.Next == nil {

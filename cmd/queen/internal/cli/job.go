@@ -14,8 +14,8 @@ import (
 
 type jobCommands struct {
 	Get    jobGetCommand    `cmd:"" help:"Show a job's state, attempts, last error and next run. Exits 3 if it is not found."`
-	List   jobListCommand   `cmd:"" help:"List the jobs that are retrying or running."`
-	Retry  jobRetryCommand  `cmd:"" help:"Run a job now instead of after its retry delay, or replay its dead letter. Exits 1 in any other state."`
+	List   jobListCommand   `cmd:"" help:"List the jobs that are retrying, running or held."`
+	Retry  jobRetryCommand  `cmd:"" help:"Run a job now that is held or waits for a retry, or replay its dead letter. Exits 1 in any other state."`
 	Cancel jobCancelCommand `cmd:"" help:"Make a group skip a job, and cancel its handler if it is running. Exits 1 if it has finished or is dead."`
 }
 
@@ -135,6 +135,9 @@ func jobDetails(j *api.Job) *table {
 	case "retrying", "waiting":
 		t.add("Next run", nextRun(j))
 	}
+	if b := j.Behind; b != nil {
+		t.add("Behind", fmt.Sprintf("%s (%s, offset %d)", jobID(b), b.State, b.Offset))
+	}
 	if j.DeadLetterID != 0 {
 		t.add("Dead letter", itoa(j.DeadLetterID))
 	}
@@ -155,17 +158,20 @@ func jobID(j *api.Job) string {
 }
 
 func nextRun(j *api.Job) string {
-	if j.NextRunAt == nil {
-		return "due"
+	switch {
+	case j.NextRunAt != nil:
+		return j.NextRunAt.String()
+	case j.State == "held" || j.Behind != nil:
+		return "-"
 	}
-	return j.NextRunAt.String()
+	return "due"
 }
 
 type jobListCommand struct {
 	clientFlags
 	Queue string `arg:"" help:"Queue of the jobs."`
 	jobGroup
-	State  string `default:"retrying" placeholder:"STATE" help:"retrying or running (default: ${default})."`
+	State  string `default:"retrying" placeholder:"STATE" help:"retrying, running or held (default: ${default})."`
 	Limit  int    `short:"n" default:"100" placeholder:"N" help:"Maximum number of jobs, up to 1000 (default: ${default})."`
 	Cursor string `placeholder:"TEXT" help:"Continue after an earlier page, with the value that it printed."`
 }

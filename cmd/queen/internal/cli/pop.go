@@ -26,8 +26,8 @@ type popCommand struct {
 	Wait      time.Duration  `short:"w" default:"0s" placeholder:"TIME" help:"How long to wait if no message is available (default: ${default})."`
 	Lease     *time.Duration `placeholder:"TIME" help:"Lease duration. Messages not acknowledged in time are redelivered (default: set by the broker)."`
 	AutoAck   bool           `help:"Acknowledge the messages as they are popped."`
-	Unordered bool           `help:"Let the workers of a new group share each partition, without ordering."`
-	New       bool           `help:"Start a new group at the end of the queue instead of at the oldest message."`
+	orderFlags
+	New bool `help:"Start a new group at the end of the queue instead of at the oldest message."`
 }
 
 // Validate checks the batch size and the durations.
@@ -40,7 +40,7 @@ func (c *popCommand) Validate() error {
 	case c.Lease != nil && (*c.Lease < time.Second || *c.Lease%time.Second != 0):
 		return fmt.Errorf("--lease is %s, must be whole seconds, at least 1s", *c.Lease)
 	}
-	return c.clientFlags.Validate()
+	return cmp.Or(c.checkOrder(), c.clientFlags.Validate())
 }
 
 // explainEmpty says why a pop returned nothing, as far as the first page of the queue's depth shows.
@@ -71,6 +71,10 @@ func (c *popCommand) groupHold(ctx context.Context) string {
 	if running.GroupPaused {
 		return "the group is paused; resume it with queen group resume"
 	}
+	held, err := c.broker.Jobs(ctx, c.Queue, url.Values{"consumerGroup": {cmp.Or(c.Group, api.DefaultGroup)}, "state": {"held"}, "limit": {"1"}})
+	if err == nil && held.Total > 0 && running.Total == 0 {
+		return "the group has held jobs, and others may wait for them; see queen job list --state held"
+	}
 	var options struct {
 		MaxLeased int `json:"maxLeased"`
 	}
@@ -99,6 +103,9 @@ func (c *popCommand) Run(env *command.Env) error {
 	}
 	if c.AutoAck {
 		q.Set("autoAck", "true")
+	}
+	if c.Order != "" {
+		q.Set("order", c.Order)
 	}
 	if c.Unordered {
 		q.Set("ordered", "false")

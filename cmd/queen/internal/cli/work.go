@@ -23,8 +23,8 @@ type workCommand struct {
 	Queue   string   `arg:"" help:"Queue to work on."`
 	Command []string `arg:"" passthrough:"partial" help:"-- followed by a program and its arguments. Exit code 0 completes the job, 65 dead-letters it, 75 snoozes it, and any other fails it."`
 
-	Group           string        `short:"g" placeholder:"NAME" help:"Consumer group. Omit it for the default group."`
-	Unordered       bool          `help:"Let the workers of a new group share each partition, without ordering."`
+	Group string `short:"g" placeholder:"NAME" help:"Consumer group. Omit it for the default group."`
+	orderFlags
 	Concurrency     int           `short:"c" default:"1" placeholder:"N" help:"Number of programs to run at once (default: ${default})."`
 	Timeout         time.Duration `placeholder:"TIME" help:"End a program that runs longer, and fail its job (default: no limit)."`
 	Snooze          time.Duration `default:"10s" placeholder:"TIME" help:"How long a job waits after exit code 75 (default: ${default})."`
@@ -46,6 +46,9 @@ const (
 
 // Validate checks the command, the numbers and the URLs.
 func (c *workCommand) Validate() error {
+	if err := c.checkOrder(); err != nil {
+		return err
+	}
 	switch {
 	// Otherwise "python3 -c CODE" could lose its flag to this command, and execute the payload.
 	case len(c.Command) == 1 && c.Command[0] == "--", len(c.Command) > 0 && c.Command[0] != "--":
@@ -99,7 +102,7 @@ func (c *workCommand) Run(env *command.Env) error {
 	signal.Notify(brokenPipe, syscall.SIGPIPE)
 	defer signal.Stop(brokenPipe)
 	worker, err := client.NewWorker(client.WorkerConfig{
-		Client: login, URLs: c.FallbackURL, Queue: c.Queue, Group: c.Group, Unordered: c.Unordered, Concurrency: c.Concurrency,
+		Client: login, URLs: c.FallbackURL, Queue: c.Queue, Group: c.Group, Order: c.Order, Unordered: c.Unordered, Concurrency: c.Concurrency,
 		Lease: c.Lease, JobTimeout: c.Timeout, IdleTimeout: c.IdleTimeout, Logger: env.Log,
 		ShutdownTimeout: max(c.ShutdownTimeout, time.Nanosecond), // 0 would select the default
 	}, program.Handle)

@@ -104,6 +104,15 @@ groups:
           summary: "A job in {{ $labels.topic }} has failed {{ $value }} times in group {{ $labels.consumergroup }}"
           description: "See its error with queen job list TOPIC --group GROUP. Then fix the cause and run queen job retry, or queen job cancel."
 
+      - alert: QueenJobsHeld
+        expr: max by (job, consumergroup, topic) (queen_consumergroup_held_jobs) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Group {{ $labels.consumergroup }} holds {{ $value }} jobs in {{ $labels.topic }} after their last failure"
+          description: "Their keys or partitions wait. A held job also keeps its partition's later messages from retention by consumption, so the disk fills. Retention by age or size still deletes it. See the errors with queen job list TOPIC --group GROUP --state held, then run queen job retry or queen job cancel."
+
       - alert: QueenDeadLetters
         expr: max by (job, topic) (queen_topic_dead_letters) > 0
         for: 5m

@@ -80,7 +80,8 @@ BEGIN
     last_partition := v_rows[p_limit].partition_id;
 
     WITH unfinished AS MATERIALIZED (
-        SELECT c.id, u.due_at
+        -- A held partition is checked daily, because only a row that is due is ever deleted.
+        SELECT c.id, CASE u.due_at WHEN 'infinity' THEN date_trunc('day', v_now, 'UTC') + interval '24 hours' ELSE u.due_at END AS due_at
           FROM (SELECT unnest(v_written || v_scanned) UNION SELECT r.partition_id FROM unnest(v_rows) r) c(id)
          CROSS JOIN LATERAL unfinished_1(c.id, p_group) u
     ), outdated AS (

@@ -1,6 +1,6 @@
 -- group_lag_4 is group_lag_3, except that transaction markers and gaps alone are no lag, and do not
 -- start its age. Many clients commit the offset after their last record, and so never pass a marker.
--- p_every also adds the groups of kafka_groups_1, which may have no cursor.
+-- p_every also adds the groups of kafka_groups_1, which may have no cursor. A held job ages like one that is due.
 --
 -- Locks: none. Indexes: those of group_lag_3 and kafka_groups_1.
 CREATE FUNCTION group_lag_4(
@@ -48,12 +48,12 @@ BEGIN
     SELECT l.span, l.group_name, l.partition_id, l.number, l.partition_name, l.log_start, l.log_end, l.next_offset, l.known, l.acked,
            l.committed_at, l.lease_end, l.lease_until,
            CASE WHEN s.no_record THEN 0 ELSE l.pending END,
-           CASE WHEN s.no_record THEN NULL ELSE GREATEST(l.oldest_at, s.record_at) END,
+           CASE WHEN s.no_record THEN NULL ELSE GREATEST(NULLIF(l.oldest_at, 'infinity'), s.record_at) END,
            CASE WHEN s.no_record THEN NULL
-                WHEN s.record_at > l.ready_at THEN GREATEST((EXTRACT(EPOCH FROM v_now - s.record_at) * 1000)::bigint, 0)
+                WHEN r.ready_at <> l.ready_at THEN GREATEST((EXTRACT(EPOCH FROM v_now - r.ready_at) * 1000)::bigint, 0)
                 ELSE l.age_ms END,
            l.kind, l.leases, l.acquired_to, l.unfinished,
-           CASE WHEN s.no_record THEN NULL ELSE GREATEST(l.ready_at, s.record_at) END
+           CASE WHEN s.no_record THEN NULL ELSE r.ready_at END
       FROM group_lag_3(p_queues, p_from, p_to, p_every, p_span, p_groups) l
      CROSS JOIN LATERAL (SELECT l.next_offset + l.pending + cardinality(l.acked) AS lag_end) e
       -- The first segment with a record of the lag, or else the one in which the lag ends. This statement's
@@ -68,6 +68,7 @@ BEGIN
                      FROM log_segments y WHERE y.partition_id = l.partition_id AND y.end_offset >= l.next_offset) x
             WHERE l.pending > 0 AND l.acquired_to <= l.next_offset AND l.unfinished IS NULL AND e.lag_end <= l.log_end
               AND (x.has_record OR x.end_offset >= e.lag_end - 1)
-            ORDER BY x.end_offset LIMIT 1) s ON true;
+            ORDER BY x.end_offset LIMIT 1) s ON true
+     CROSS JOIN LATERAL (SELECT GREATEST(CASE l.ready_at WHEN 'infinity' THEN LEAST(l.oldest_at, v_now) ELSE l.ready_at END, s.record_at) AS ready_at) r;
 END
 $$;

@@ -1,4 +1,5 @@
 -- subscribe_5 is subscribe_4 for a pop. Unless it refuses the kind, the group's protocol in the queues becomes http.
+-- In p_kind and in the result, 'key' is an unordered group that keeps order by key, and 'unordered' one that does not.
 --
 -- Locks: those of subscribe_4, then subscriptions, skipped if locked; the next pop calls again. Index: subscriptions_pkey.
 CREATE FUNCTION subscribe_5(
@@ -9,8 +10,23 @@ LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 DECLARE
-    v_kinds CONSTANT text[] := subscribe_4(p_queues, p_group, p_from, p_ago_ms, p_kind, p_slot, p_id, p_selection);
+    v_kind  CONSTANT text := CASE p_kind WHEN 'key' THEN 'unordered' ELSE p_kind END;
+    v_kinds text[];
 BEGIN
+    IF v_kind = 'unordered' THEN
+        PERFORM group_lock_1(p_group, p_queues <> '{}');
+        v_kinds := ARRAY(SELECT COALESCE((SELECT b.kind FROM subscriptions b
+                                           WHERE b.queue_id = u.id AND b.group_name = p_group AND b.key_order <> (p_kind = 'key')), '')
+                           FROM unnest(p_queues) WITH ORDINALITY u(id, i) ORDER BY u.i);
+    END IF;
+    IF ('' <> ANY (v_kinds)) IS NOT TRUE THEN  -- no subscription has another order
+        v_kinds := subscribe_4(p_queues, p_group, p_from, p_ago_ms, v_kind, p_slot, p_id, p_selection);
+        UPDATE subscriptions b SET key_order = NOT b.key_order  -- the pop overrides the queue's option
+         WHERE v_kind = 'unordered' AND b.queue_id = ANY (p_queues) AND b.group_name = p_group AND b.kind = v_kind AND b.key_order <> (p_kind = 'key');
+    END IF;
+    v_kinds := ARRAY(SELECT CASE WHEN u.kind = 'unordered' AND (SELECT b.key_order FROM subscriptions b WHERE b.queue_id = u.id AND b.group_name = p_group)
+                                 THEN 'key' ELSE u.kind END
+                       FROM unnest(p_queues, v_kinds) WITH ORDINALITY u(id, kind, i) ORDER BY u.i);
     UPDATE subscriptions b SET protocol = 'http' WHERE b.ctid = ANY (ARRAY(
         SELECT y.ctid FROM unnest(p_queues) u(id)
          CROSS JOIN LATERAL (SELECT x.ctid FROM subscriptions x WHERE x.queue_id = u.id AND x.group_name = p_group AND x.protocol <> 'http'

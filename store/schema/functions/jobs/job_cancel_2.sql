@@ -1,5 +1,5 @@
 -- job_cancel_2 makes a group skip one message, and returns the state of job_state_2 that it had. Nothing
--- changes unless that is waiting, running or retrying. The other results are refusals:
+-- changes unless that is waiting, running, retrying or held. The other results are refusals:
 --   unknown  the group has no subscription to the queue
 --   full     p_acked_max messages of the partition are already settled ahead of the group's position
 -- The lease of a running message keeps its other messages. A retry with the same p_call returns the
@@ -33,7 +33,7 @@ BEGIN
         PERFORM share_create_1(b.queue_id, p_partition, p_group, v_next);
         r := share_cancel_2(share_lock_1(p_partition, p_group), p_offset, p_acked_max);
     END IF;
-    IF r.was IN ('waiting', 'running', 'retrying') THEN
+    IF r.was IN ('waiting', 'running', 'retrying', 'held') THEN
         INSERT INTO job_outcomes (partition_id, group_name, record_offset, outcome) VALUES (p_partition, p_group, p_offset, 'canceled')
             ON CONFLICT (partition_id, record_offset, group_name) DO UPDATE SET outcome = EXCLUDED.outcome;
     END IF;

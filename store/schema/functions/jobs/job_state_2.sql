@@ -19,7 +19,7 @@ BEGIN
         RETURN;
     END IF;
     IF job_unfinished_1(p_partition, p_group, p_offset) THEN
-        SELECT 'waiting', COALESCE(delivery_count_1(c.cursor, p_offset), 0), 0, NULLIF(GREATEST((c.cursor).not_before, now()), now())
+        SELECT 'waiting', COALESCE(delivery_count_1(c.cursor, p_offset), 0), 0, NULLIF(GREATEST(NULLIF((c.cursor).not_before, 'infinity'), now()), now())
           INTO state, deliveries, failures, until
           FROM (SELECT (SELECT x FROM cursors x WHERE x.partition_id = p_partition AND x.group_name = p_group) AS cursor OFFSET 0) c;
         RETURN;

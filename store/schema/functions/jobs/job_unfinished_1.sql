@@ -1,4 +1,4 @@
--- job_unfinished_1 reports whether a group has yet to finish a message: it waits, runs or awaits a retry. A dead letter is
+-- job_unfinished_1 reports whether a group has yet to finish a message: it waits, runs, is held or awaits a retry. A dead letter is
 -- finished, and so is a deleted message, unless it is still leased or was replayed. Job states, deduplication and
 -- replays all use this rule.
 --

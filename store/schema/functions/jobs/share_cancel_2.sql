@@ -7,7 +7,8 @@ LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 DECLARE
-    r share_ranges;
+    v_row tid;
+    r     share_ranges;
 BEGIN
     was := (job_state_2(s.partition_id, s.group_name, p_offset)).state;
     IF was IN ('finished', 'dead') THEN
@@ -25,10 +26,9 @@ BEGIN
         RETURN;
     END IF;
 
-    DELETE FROM share_retries x WHERE x.partition_id = s.partition_id AND x.group_name = s.group_name AND x.record_offset = p_offset;
+    SELECT x.ctid INTO v_row FROM share_retries x WHERE x.partition_id = s.partition_id AND x.group_name = s.group_name AND x.record_offset = p_offset;
     IF FOUND THEN
-        s.retries := s.retries - 1;
-        s := share_retries_save_1(s);
+        s := share_retries_delete_1(s, ARRAY[v_row]);
     ELSE
         SELECT x.* INTO STRICT r FROM share_ranges x
          WHERE x.partition_id = s.partition_id AND x.group_name = s.group_name AND x.last_offset >= p_offset ORDER BY x.last_offset LIMIT 1;
@@ -47,6 +47,6 @@ BEGIN
     IF s.replayed THEN
         PERFORM share_replays_done_1(s, jsonb_build_array(ARRAY[p_offset, p_offset, 0]));
     END IF;
-    PERFORM share_save_1(s);
+    PERFORM share_save_2(s);
 END
 $$;

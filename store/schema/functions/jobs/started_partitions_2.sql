@@ -1,5 +1,5 @@
 -- started_partitions_2 returns ascending partitions of a queue, from the id p_from on, that include all
--- for which started_jobs_1 has rows. In a large queue it reads the group's state instead of the partitions,
+-- for which started_jobs_2 has rows. In a large queue it reads the group's state instead of the partitions,
 -- so those that only hold a backlog cost nothing.
 --
 -- Locks: none. It is stable, so that it reads from its caller's snapshot.
@@ -27,7 +27,13 @@ BEGIN
              UNION
             (SELECT r.partition_id FROM share_ranges r WHERE v_kind <> 'ordered' AND r.partition_id >= p_from AND r.group_name = p_group)
              UNION
-            (SELECT r.partition_id FROM share_retries r WHERE v_kind <> 'ordered' AND r.partition_id >= p_from AND r.group_name = p_group)) u
+            (WITH RECURSIVE states AS (  -- one probe for each partition and group, however many records wait there
+                 SELECT p_from AS partition_id, '' COLLATE "C" AS group_name WHERE v_kind <> 'ordered'
+                  UNION ALL
+                 SELECT r.* FROM states s CROSS JOIN LATERAL (
+                     SELECT x.partition_id, x.group_name FROM share_retries x WHERE (x.partition_id, x.group_name) > (s.partition_id, s.group_name)
+                      ORDER BY x.partition_id, x.group_name LIMIT 1) r)
+             SELECT s.partition_id FROM states s WHERE s.group_name = p_group)) u
      WHERE (SELECT p.queue_id FROM log_partitions p WHERE p.id = u.partition_id) = p_queue
      ORDER BY u.partition_id;
 END

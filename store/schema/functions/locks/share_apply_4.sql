@@ -2,7 +2,7 @@
 -- acknowledgements, then closed sessions and expiry, then acquisitions. The parameters are
 -- the fields of store.ShareCall, and the result is the JSON form of store.ShareResult.
 --
--- Nothing is granted if the group was reset or the database epoch has changed since the broker
+-- Nothing is granted if the group was reset, or its order or the database epoch has changed, since the broker
 -- read the state, or if the group is paused. A retry changes nothing, and returns the grants that are still locked.
 --
 -- Locks: the call's advisory lock; the subscription (shared) if the state is new; that of
@@ -11,7 +11,8 @@ CREATE FUNCTION share_apply_4(
     p_call uuid, p_partition bigint, p_group text, p_kind text, p_reset uuid, p_epoch integer,
     p_acks jsonb, p_closed uuid[], p_wants jsonb,
     p_firsts bigint[], p_lasts bigint[], p_producers bigint[], p_batch_ends bigint[], p_batch_totals bigint[],
-    p_done_leases uuid[] DEFAULT '{}', p_done_firsts bigint[] DEFAULT '{}', p_done_lasts bigint[] DEFAULT '{}'
+    p_done_leases uuid[] DEFAULT '{}', p_done_firsts bigint[] DEFAULT '{}', p_done_lasts bigint[] DEFAULT '{}',
+    p_offsets bigint[] DEFAULT NULL, p_keys bigint[] DEFAULT NULL
 ) RETURNS jsonb
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -27,6 +28,8 @@ DECLARE
     v_session  uuid;
     v_want     jsonb;
     v_left     integer;  -- of the queue's max_leased; null without one
+    v_blocked  bigint[];
+    v_run      integer := 1;
     s          share_progress;
     k          record;
     g          record;
@@ -45,13 +48,13 @@ BEGIN
                         ORDER BY r.last_offset))
               FROM jsonb_array_elements(v_result -> 'grants') WITH ORDINALITY w(grants, i) ORDER BY w.i));
     END IF;
-    SELECT p.queue_id, p.start_offset, q.cumulative_ack, q.max_leased, b.paused_at IS NOT NULL AS paused, (SELECT c.epoch FROM cluster c) AS epoch
+    SELECT p.queue_id, p.start_offset, q.cumulative_ack, q.max_leased, b.paused_at IS NOT NULL AS paused, b.key_order, (SELECT c.epoch FROM cluster c) AS epoch
       INTO k FROM log_partitions p
      CROSS JOIN LATERAL (SELECT x.deleted_at, x.cumulative_ack, x.max_leased FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
-     CROSS JOIN LATERAL (SELECT x.kind, x.paused_at FROM subscriptions x WHERE x.queue_id = p.queue_id AND x.group_name = p_group LIMIT 1) b
+     CROSS JOIN LATERAL (SELECT x.kind, x.paused_at, x.key_order FROM subscriptions x WHERE x.queue_id = p.queue_id AND x.group_name = p_group LIMIT 1) b
      WHERE p.id = p_partition AND q.deleted_at IS NULL AND b.kind = p_kind;
     IF s.version IS NULL AND p_wants IS NOT NULL THEN
-        PERFORM FROM subscriptions b WHERE b.queue_id = k.queue_id AND b.group_name = p_group AND b.kind = p_kind FOR KEY SHARE;
+        SELECT b.key_order INTO k.key_order FROM subscriptions b WHERE b.queue_id = k.queue_id AND b.group_name = p_group AND b.kind = p_kind FOR KEY SHARE;
         IF FOUND THEN
             PERFORM share_create_1(k.queue_id, p_partition, p_group, COALESCE((share_state_2(p_partition, p_group) ->> 'next')::bigint, 0));
             s := share_lock_1(p_partition, p_group);
@@ -88,19 +91,27 @@ BEGIN
     IF k.max_leased > 0 AND p_wants IS NOT NULL AND NOT k.paused THEN
         v_left := leases_left_2(k.queue_id, p_group, k.max_leased, ARRAY[p_partition]);
     END IF;
-    IF p_wants IS NOT NULL AND k.epoch = p_epoch AND (p_reset IS NULL OR p_reset = s.reset_id) AND NOT k.paused AND v_left IS DISTINCT FROM 0 THEN
+    IF p_wants IS NOT NULL AND k.epoch = p_epoch AND (p_reset IS NULL OR p_reset = s.reset_id) AND NOT k.paused AND v_left IS DISTINCT FROM 0
+       AND k.key_order = (p_keys IS NOT NULL) THEN
         IF s.skipped IS NOT NULL AND s.skipped_for = s.reset_id THEN
             SELECT u.* INTO p_firsts, p_lasts, p_producers FROM share_skip_1(s.skipped, p_firsts, p_lasts, p_producers) u;
         END IF;
-        IF s.retries > 0 AND p_firsts[1] < s.next_offset THEN
+        IF s.retry_at <= clock_timestamp() AND p_firsts[1] < s.next_offset THEN
             s := share_resume_3(s, p_firsts, p_lasts, (p_wants -> 0 -> 'locksMax')::bigint);
+        END IF;
+        IF k.key_order THEN
+            IF s.replayed AND s.due_at <= clock_timestamp() THEN
+                s := share_defer_3(s, p_blocked => keys_contested_1(s));
+            END IF;
+            v_blocked := keys_blocked_1(s, p_offsets, p_keys);
         END IF;
         FOR i IN 0 .. jsonb_array_length(p_wants) - 1 LOOP
             v_want := p_wants -> i;
             IF v_left IS NOT NULL THEN
                 v_want := v_want || jsonb_build_object('records', LEAST((v_want -> 'records')::integer, v_left), 'exact', true);
             END IF;
-            g := share_grant_4(s, p_kind, v_want, p_firsts, p_lasts, p_producers, p_batch_ends, p_batch_totals);
+            g := share_grant_4(s, p_kind, v_want, p_firsts, p_lasts, p_producers, p_batch_ends, p_batch_totals, p_offsets, p_keys, v_blocked, v_run);
+            v_run := g.run;
             s.next_offset := g.next_offset;
             s.unfinished := g.unfinished;
             IF v_left IS NOT NULL THEN
@@ -117,15 +128,18 @@ BEGIN
                        lease_ms = GREATEST(l.lease_ms, EXCLUDED.lease_ms), until = GREATEST(l.until, EXCLUDED.until);
             END IF;
         END LOOP;
+        IF v_blocked[1] < s.next_offset THEN
+            s := keys_wait_1(s, p_kind, v_blocked, p_offsets, p_keys);
+        END IF;
     END IF;
 
     IF s.skipped IS NOT NULL AND (s.skipped_for <> s.reset_id OR s.skipped[1] <= s.next_offset) THEN
         s := share_skipped_save_1(s);
     END IF;
     v_n := s.rejected;
-    s := share_save_1(s);
+    s := share_save_2(s);
     v_result := jsonb_build_object('reset', s.reset_id, 'acked', v_acked, 'finished', v_finished, 'grants', v_grants,
-                                   'expired', v_expired, 'rejected', s.rejected > v_n, 'paused', k.paused, 'limited', v_left = 0);
+                                   'expired', v_expired, 'rejected', s.rejected > v_n, 'paused', k.paused, 'keyOrder', k.key_order, 'limited', v_left = 0);
     PERFORM call_end_1(p_call, v_result);
     RETURN v_result;
 END

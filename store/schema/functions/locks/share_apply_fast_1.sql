@@ -2,7 +2,7 @@
 -- any partitions of one queue. Each ack of a call completes one range. Its wants ask for consecutive new records,
 -- none of them a last attempt, and the broker has checked their sizes. Only one call of a partition has wants.
 --
--- A call is served if nothing awaits redelivery or was canceled in its partition, and no pause or limit is in
+-- A call is served if nothing awaits redelivery or was canceled in its partition, and no pause, limit or key is in
 -- the way. In a share group, the member must also hold each acknowledged range as a whole. The call then leaves
 -- the same rows as share_apply_4 would, so that function can retry it. Any other call changes nothing, except
 -- that it may give the group its state in the partition.
@@ -39,7 +39,10 @@ CREATE FUNCTION share_apply_fast_1(
     p_skip        integer[],  -- the records of the call's earlier wants
     p_records     integer[],
     p_lock_ms     bigint[],
-    p_dead_letter boolean[]
+    p_dead_letter boolean[],
+    -- Null unless the group keeps order by key. The keys of call i's proposed offsets begin at p_keys_at[i]:
+    p_keys_at     integer[],
+    p_keys        bigint[]
 ) RETURNS TABLE (
     call              integer,    -- from 1
     refused           integer[],  -- the positions in p_ack_member of an unordered group's acks that were not applied
@@ -68,6 +71,9 @@ BEGIN
         SELECT i FROM generate_subscripts(p_call, 1) i
          WHERE pg_try_advisory_xact_lock(hashtextextended(p_call[i]::text, 0))
            AND (SELECT true FROM share_partitions x WHERE x.partition_id = p_partition[i] AND x.group_name = p_group FOR UPDATE SKIP LOCKED));
+    IF p_keys_at IS NOT NULL THEN
+        v_locked := keys_plain_calls_1(v_locked, p_group, p_partition, p_first, p_last, p_total, p_acks, p_ack_last, p_keys_at, p_keys);
+    END IF;
     v_now := clock_timestamp();
 
     WITH served AS MATERIALIZED (
@@ -75,8 +81,8 @@ BEGIN
           FROM (SELECT x.max_leased, x.cumulative_ack AND p_kind = 'unordered' AS cumulative, b.paused_at IS NOT NULL AS paused,
                        (SELECT c.epoch FROM cluster c) AS epoch
                   FROM (SELECT y.deleted_at, y.max_leased, y.cumulative_ack FROM queues y WHERE y.id = p_queue LIMIT 1) x
-                 CROSS JOIN LATERAL (SELECT y.kind, y.paused_at FROM subscriptions y WHERE y.queue_id = p_queue AND y.group_name = p_group LIMIT 1) b
-                 WHERE x.deleted_at IS NULL AND b.kind = p_kind LIMIT 1) q
+                 CROSS JOIN LATERAL (SELECT y.kind, y.paused_at, y.key_order FROM subscriptions y WHERE y.queue_id = p_queue AND y.group_name = p_group LIMIT 1) b
+                 WHERE x.deleted_at IS NULL AND b.kind = p_kind AND b.key_order = (p_keys_at IS NOT NULL) LIMIT 1) q
          CROSS JOIN LATERAL (SELECT unnest(v_locked) WHERE q.epoch IS NOT NULL) l(i)  -- the reference to q makes it the outer side
          CROSS JOIN LATERAL (SELECT x.ctid, x.* FROM share_progress x WHERE x.partition_id = p_partition[i] AND x.group_name = p_group
                               ORDER BY x.version DESC LIMIT 1) s
@@ -106,9 +112,10 @@ BEGIN
         DELETE FROM share_ranges r WHERE r.ctid = ANY (ARRAY(SELECT unnest(s.held) FROM served s))
     ), range_rows AS (
         INSERT INTO share_ranges (partition_id, group_name, first_offset, last_offset, state, due_at, member, session,
-                                  deliveries, failures, last_attempt, dead_letter, acked_deliveries)
+                                  deliveries, failures, last_attempt, dead_letter, acked_deliveries, keys, keys_from)
         SELECT p_partition[w.i], p_group, w.first, w.last, 'acquired', w.until, p_member[w.j], p_session[w.j],
-               1, CASE WHEN p_kind = 'unordered' THEN 0 END, false, p_dead_letter[w.j], 0
+               1, CASE WHEN p_kind = 'unordered' THEN 0 END, false, p_dead_letter[w.j], 0,
+               p_keys[p_keys_at[w.i] + w.first - p_first[w.i] : p_keys_at[w.i] + w.last - p_first[w.i]], CASE WHEN p_keys_at IS NOT NULL THEN w.first END
           FROM wants w WHERE w.first <= w.last
     ), lease_rows AS (
         INSERT INTO leases AS l (id, group_name, partitions, lease_ms, until, grants)
@@ -124,7 +131,7 @@ BEGIN
         INSERT INTO calls (id, answer)
         SELECT p_call[s.i], jsonb_build_object(
                    'reset', s.reset_id, 'paused', s.paused, 'grants', ARRAY(SELECT to_jsonb(w.grants) FROM wants w WHERE p_total[s.i] > 0 AND w.i = s.i),
-                   'finished', CASE WHEN p_kind = 'unordered' THEN s.applied END,
+                   'keyOrder', p_keys_at IS NOT NULL, 'finished', CASE WHEN p_kind = 'unordered' THEN s.applied END,
                    'acked', array_fill(true, ARRAY[CASE WHEN p_kind = 'unordered' THEN 0 ELSE p_acks[s.i + 1] - p_acks[s.i] END]))
           FROM served s
     )

@@ -7,17 +7,22 @@
 -- after share_confirm_1. grants lists [first, last, deliveries, last attempt, uncounted, the
 -- number of locks that have expired in a row].
 --
+-- With order by key, next_offset also passes the ascending offsets p_blocked, which the caller must store. The
+-- runs before p_run are used up, and run is that value for the next want.
+--
 -- Locks: the caller holds that of share_lock_1. Index: share_ranges_pkey.
 CREATE FUNCTION share_grant_4(
     s share_progress, p_kind text, p_want jsonb,
     p_firsts bigint[], p_lasts bigint[], p_producers bigint[], p_batch_ends bigint[], p_batch_totals bigint[],
-    OUT next_offset bigint, OUT unfinished bigint, OUT grants bigint[]
+    p_offsets bigint[], p_keys bigint[], p_blocked bigint[], p_run integer,
+    OUT next_offset bigint, OUT unfinished bigint, OUT grants bigint[], OUT run integer
 )
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 DECLARE
     c_hole    CONSTANT bigint := -2;
+    c_keys_max CONSTANT integer := 200;  -- of a range, so that its row stays short; each split copies them
     v_now     CONSTANT timestamptz := clock_timestamp();
     v_records bigint := (p_want -> 'records')::bigint;
     v_bytes   bigint := (p_want -> 'bytes')::bigint;    -- the highest running total that fits
@@ -26,6 +31,7 @@ DECLARE
     v_charged integer := 0;                             -- the last batch of the grant so far
     v_batch   integer;
     v_fits    integer;
+    v_place   integer;       -- of v_at in p_blocked or p_offsets
     v_at      bigint := 0;
     v_to      bigint;
     v_n       bigint;
@@ -37,7 +43,9 @@ BEGIN
     next_offset := s.next_offset;
     unfinished := s.unfinished;
     grants := '{}';
-    FOR i IN 1 .. cardinality(p_firsts) LOOP
+    run := p_run;
+    FOR i IN p_run .. cardinality(p_firsts) LOOP
+        run := i;
         v_at := GREATEST(v_at, p_firsts[i]);
         WHILE v_at <= p_lasts[i] LOOP
             r := NULL;
@@ -57,6 +65,19 @@ BEGIN
             IF p_producers[i] = c_hole AND r.dead_segment IS NOT NULL THEN  -- the broker did not know of this replay
                 v_at := v_to + 1;
                 CONTINUE;
+            END IF;
+            IF p_keys IS NOT NULL AND p_producers[i] <> c_hole THEN
+                IF v_records <= 0 THEN
+                    RETURN;
+                END IF;
+                v_place := width_bucket(v_at, p_blocked);
+                IF p_blocked[v_place] = v_at THEN
+                    v_at := v_at + 1;
+                    next_offset := v_at;
+                    CONTINUE;
+                END IF;
+                v_to := LEAST(v_to, p_blocked[v_place + 1] - 1, v_at + c_keys_max - 1);
+                v_place := width_bucket(v_at, p_offsets);
             END IF;
 
             -- Apply the limits on records, locks, deliveries and bytes.
@@ -103,12 +124,14 @@ BEGIN
                 v_counts := (v_final AND (p_want -> 'confirm')::boolean) IS NOT TRUE;
                 v_acked := COALESCE(LEAST(r.acked_deliveries, r.deliveries), 0);
                 INSERT INTO share_ranges (partition_id, group_name, first_offset, last_offset, state, due_at, member, session,
-                                          deliveries, failures, last_attempt, dead_letter, producer_id, ready_at, dead_segment, acked_deliveries, last_error)
+                                          deliveries, failures, last_attempt, dead_letter, producer_id, ready_at, dead_segment, acked_deliveries, last_error,
+                                          keys, keys_from)
                 VALUES (s.partition_id, s.group_name, v_at, v_to, 'acquired', v_now + (p_want -> 'lockMs')::bigint * interval '1 millisecond',
                         p_want ->> 'member', (p_want ->> 'session')::uuid, COALESCE(r.deliveries, 0) + v_counts::integer,
                         CASE WHEN p_kind = 'unordered' THEN COALESCE(r.failures, 0) END, v_final AND v_counts,
                         (p_want -> 'deadLetter')::boolean OR r.dead_segment IS NOT NULL,
-                        CASE WHEN r.dead_segment IS NULL THEN NULLIF(p_producers[i], -1) END, r.ready_at, r.dead_segment, v_acked, r.last_error);
+                        CASE WHEN r.dead_segment IS NULL THEN NULLIF(p_producers[i], -1) END, r.ready_at, r.dead_segment, v_acked, r.last_error,
+                        p_keys[v_place : v_place + v_to - v_at], p_offsets[v_place]);
                 unfinished := unfinished + v_to - v_at + 1;
                 grants := grants || ARRAY[[v_at, v_to, COALESCE(r.deliveries, 0) + 1, v_final::integer, (NOT v_counts)::integer,
                                            COALESCE(r.deliveries, 0) - v_acked]];

@@ -11,7 +11,8 @@
 -- that of share_lock_1; the letter; with p_hash, those of replay_admit_1.
 -- Indexes: the primary keys.
 CREATE FUNCTION share_replay_2(
-    p_call uuid, p_letter bigint, p_hash uuid DEFAULT NULL, p_copies bigint[] DEFAULT NULL, p_searched bigint DEFAULT NULL
+    p_call uuid, p_letter bigint, p_hash uuid DEFAULT NULL, p_copies bigint[] DEFAULT NULL, p_searched bigint DEFAULT NULL,
+    p_key bigint DEFAULT NULL  -- of the record
 ) RETURNS text
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -31,7 +32,8 @@ BEGIN
         PERFORM pg_advisory_xact_lock(hashtextextended(p_hash::text, hashtext(current_schema())::bigint + 4));
         PERFORM FROM log_partitions p WHERE p.id = l.partition_id FOR NO KEY UPDATE;
     END IF;
-    SELECT b.kind INTO v_kind FROM subscriptions b WHERE b.queue_id = l.queue_id AND b.group_name = l.group_name FOR KEY SHARE;
+    SELECT b.kind, CASE WHEN b.key_order THEN p_key END INTO v_kind, p_key FROM subscriptions b
+     WHERE b.queue_id = l.queue_id AND b.group_name = l.group_name FOR KEY SHARE;
     IF v_kind <> 'ordered' THEN
         PERFORM share_create_1(l.queue_id, l.partition_id, l.group_name, COALESCE((share_state_2(l.partition_id, l.group_name) ->> 'next')::bigint, 0));
         s := share_lock_1(l.partition_id, l.group_name);
@@ -50,8 +52,8 @@ BEGIN
         v_result := 'replayed';
         v_now := clock_timestamp();
         UPDATE dead_letters x SET replay = 'pending' WHERE x.id = p_letter;
-        INSERT INTO share_retries (partition_id, group_name, record_offset, due_at, deliveries, failures, dead_segment)
-        VALUES (l.partition_id, l.group_name, l.record_offset, v_now, 0, CASE WHEN v_kind = 'unordered' THEN 0 END, l.segment_end);
+        INSERT INTO share_retries (partition_id, group_name, record_offset, due_at, deliveries, failures, dead_segment, key)
+        VALUES (l.partition_id, l.group_name, l.record_offset, v_now, 0, CASE WHEN v_kind = 'unordered' THEN 0 END, l.segment_end, p_key);
         s.replayed := true;
         s.retries := s.retries + 1;
         s.retry_at := LEAST(s.retry_at, v_now);

@@ -11,7 +11,6 @@ DECLARE
     v_letters bigint[] := '{}';
     v_group   text;
     v_found   record;
-    v_waiting bigint;
     s         share_progress;
 BEGIN
     FOR v_group IN
@@ -33,12 +32,10 @@ BEGIN
         DELETE FROM share_ranges r
          WHERE r.partition_id = p_partition AND r.group_name = v_group AND r.dead_segment IS NOT NULL
            AND r.last_offset BETWEEN v_found.first AND v_found.last;
-        DELETE FROM share_retries r
-         WHERE r.partition_id = p_partition AND r.group_name = v_group AND r.dead_segment IS NOT NULL
-           AND r.record_offset BETWEEN v_found.first AND v_found.last;
-        GET DIAGNOSTICS v_waiting = ROW_COUNT;
-        s.retries := s.retries - v_waiting;
-        PERFORM share_save_1(share_retries_save_1(s));
+        PERFORM share_save_2(share_retries_delete_1(s, ARRAY(
+            SELECT r.ctid FROM share_retries r
+             WHERE r.partition_id = p_partition AND r.group_name = v_group AND r.dead_segment IS NOT NULL
+               AND r.record_offset BETWEEN v_found.first AND v_found.last)));
     END LOOP;
     IF v_letters <> '{}' THEN
         PERFORM FROM dead_letters l WHERE l.id = ANY (v_letters) ORDER BY l.id FOR NO KEY UPDATE;

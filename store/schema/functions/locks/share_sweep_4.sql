@@ -1,5 +1,5 @@
 -- share_sweep_4 ends a group's expired locks in a partition, and turns a bounded number of its
--- rejected records into dead letters. It also deletes retries whose records have left the log, and
+-- rejected records into dead letters, unless the queue holds them. It also deletes retries whose records have left the log, and
 -- moves those that began below feature level 4. It is safe to repeat; more says that this
 -- may do more.
 --
@@ -11,7 +11,8 @@ AS $$
 DECLARE
     s       share_progress := share_lock_1(p_partition, p_group);
     v_start bigint;
-    v_gone  bigint := 0;
+    v_gone  tid[] := '{}';
+    v_records CONSTANT bigint := s.unfinished + s.retries;
     v_saved share_progress;
 BEGIN
     expired := 0;
@@ -22,19 +23,17 @@ BEGIN
         PERFORM share_drop_1(p_partition, p_group);
     ELSIF s.version IS NOT NULL THEN
         expired := share_unlock_2(s, NULL, v_start);
+        s := share_defer_3(s);
         PERFORM dead_letters_add_2(share_letters_2(s, 32, 1000));
         IF s.retry_from < v_start THEN
-            DELETE FROM share_retries r WHERE r.ctid = ANY (ARRAY(
-                SELECT x.ctid FROM share_retries x
-                 WHERE x.partition_id = p_partition AND x.group_name = p_group AND x.dead_segment IS NULL
-                   AND x.record_offset >= s.retry_from AND x.record_offset < v_start
-                 ORDER BY x.record_offset LIMIT 10000));
-            GET DIAGNOSTICS v_gone = ROW_COUNT;
-            s.retries := s.retries - v_gone;
-            s := share_retries_save_1(s);
+            v_gone := ARRAY(SELECT x.ctid FROM share_retries x
+                             WHERE x.partition_id = p_partition AND x.group_name = p_group AND x.dead_segment IS NULL
+                               AND x.record_offset >= s.retry_from AND x.record_offset < v_start
+                             ORDER BY x.record_offset LIMIT 10000);
+            s := share_retries_delete_1(s, v_gone);
         END IF;
-        v_saved := share_save_1(share_defer_3(s));
-        more := v_gone > 0 OR v_saved.rejected > 0 AND v_saved.unfinished < s.unfinished;
+        v_saved := share_save_2(s);
+        more := v_gone <> '{}' OR v_saved.rejected > 0 AND v_saved.unfinished + v_saved.retries < v_records;
     END IF;
 END
 $$;

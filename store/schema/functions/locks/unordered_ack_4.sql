@@ -1,6 +1,6 @@
--- unordered_ack_4 is ack_apply_5 for an unordered group, with the result as JSON. Its status is 1,
+-- unordered_ack_4 is ack_apply_5 for an unordered group, with the result as JSON. Its status is c_lost,
 -- and nothing is written, unless the lease holds every offset that was not canceled. lease_live is
--- false if the acks may have made messages available: by returning them, or by ending a wait for p_locks_max.
+-- false if the acks may have made messages available: by returning them, or as share_acked_1 reports.
 --
 -- Locks: that of share_lock_1. Indexes: the primary keys.
 CREATE FUNCTION unordered_ack_4(
@@ -11,6 +11,9 @@ LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 DECLARE
+    c_applied CONSTANT integer := 0;
+    c_lost    CONSTANT integer := 1;
+    c_dead    CONSTANT smallint := 3;  -- the outcome
     s         share_progress := share_lock_1(p_partition, p_group);
     v_queue   record;
     v_open    bigint[];
@@ -20,15 +23,16 @@ DECLARE
     v_letters jsonb;
     v_dead    bigint[];
     v_canceled bigint[];
+    v_live    boolean;
 BEGIN
-    SELECT q.id, q.retry_limit, q.retry_delay_ms > 0 OR q.retry_backoff > 1 AS delays, q.cumulative_ack AND p_consumer AS cumulative,
+    SELECT q.id, q.retry_limit, q.hold_failed, q.retry_delay_ms > 0 OR q.retry_backoff > 1 AS delays, q.cumulative_ack AND p_consumer AS cumulative,
            ARRAY(SELECT d.record_offset FROM canceled_deliveries d
                   WHERE d.holder = p_lease::text AND d.partition_id = p_partition AND d.group_name = p_group) AS canceled
       INTO v_queue FROM queues q
      WHERE q.id = (SELECT p.queue_id FROM log_partitions p WHERE p.id = p_partition)
        AND (SELECT b.kind FROM subscriptions b WHERE b.queue_id = q.id AND b.group_name = p_group) = 'unordered';
     IF NOT FOUND OR s.version IS NULL THEN
-        RETURN '{"status": 1}';
+        RETURN jsonb_build_object('status', c_lost);
     END IF;
     IF p_copies IS NOT NULL OR v_queue.cumulative THEN
         v_open := ARRAY(SELECT generate_series(r.first_offset, r.last_offset) FROM share_ranges r
@@ -59,7 +63,7 @@ BEGIN
                              ORDER BY u.o, u.outcome <> 3, u.outcome) d) n
              GROUP BY n.outcome, n.reason, n.alone, n.run) g;
     IF share_ack_2(s, p_lease::text, COALESCE(v_acks, '[]'), NULL, v_queue.retry_limit, 0) IS NULL THEN
-        RETURN jsonb_build_object('status', 1, 'canceled', v_canceled);
+        RETURN jsonb_build_object('status', c_lost, 'canceled', v_canceled);
     END IF;
     IF v_canceled IS NOT NULL THEN
         PERFORM canceled_forget_1(p_lease::text, p_partition, p_group, v_canceled);
@@ -76,15 +80,16 @@ BEGIN
              WHERE q.id = v_queue.id AND held.state = 'available'
         )
         UPDATE share_ranges r SET due_at = w.until, ready_at = w.until, acked_deliveries = r.deliveries FROM waiting w WHERE r.ctid = w.ctid;
-        s := share_defer_3(s);
+    END IF;
+    IF v_delayed IS NOT NULL OR v_queue.hold_failed AND 0 <> ANY (p_outcomes) THEN
+        s := share_defer_3(s, p_failed => ARRAY(SELECT u.o FROM unnest(p_offsets, p_outcomes) u(o, outcome) GROUP BY u.o HAVING bool_and(u.outcome <> c_dead)));
     END IF;
     IF 0 <> ANY (p_outcomes) THEN
         v_letters := share_letters_2(s, NULL, NULL);
         v_dead := ARRAY(SELECT (l -> 'offset')::bigint FROM jsonb_array_elements(v_letters) l);
     END IF;
-    s.acked_at := clock_timestamp();
-    PERFORM share_save_1(s);
-    RETURN jsonb_build_object('status', 0, 'lease_live', 0 = ALL (p_outcomes) AND s.unfinished < p_locks_max, 'dead', v_dead, 'canceled', v_canceled,
+    v_live := share_acked_1(s, p_locks_max);
+    RETURN jsonb_build_object('status', c_applied, 'lease_live', 0 = ALL (p_outcomes) AND v_live, 'dead', v_dead, 'canceled', v_canceled,
                               'offsets', CASE WHEN p_copies IS NOT NULL THEN p_offsets END, 'letters', COALESCE(v_letters, '[]'));
 END
 $$;

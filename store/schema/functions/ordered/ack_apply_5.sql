@@ -5,7 +5,7 @@
 --   1 failed: counted, and exhausted beyond retry_limit or on its last permitted delivery
 --   2 retry: redelivered without counting a failure
 --   3 dead-lettered on request
---   4 exhausted: dead-lettered, or skipped if the queue has dead letters disabled
+--   4 exhausted: held if the queue holds failed jobs; else dead-lettered, or skipped if it has dead letters disabled
 --   5 postponed: as retry, and the delivery does not count
 -- If an offset is named twice, done (0, 3, 4) wins over failed, failed over retry, and retry over
 -- postponed. An offset without a record must be named too, or the cursor stops there. The broker
@@ -21,7 +21,8 @@
 --
 -- A lease ends when all its messages are done, or at the first one that is returned. In the
 -- second case its holder may still send a late ack for each remaining message, until
--- that message is leased again. The partition pauses for the longest delay of the returned messages.
+-- that message is leased again. The partition pauses for the longest delay of the returned messages,
+-- and while it has a held one.
 --
 -- Locks: the cursor, then its rows in retries and canceled_deliveries. The caller passes letters to
 -- dead_letters_add_2 after it has locked its last cursor.
@@ -52,6 +53,10 @@ SET search_path FROM CURRENT
 AS $$
 #variable_conflict use_column
 DECLARE
+    c_applied   CONSTANT smallint := 0;
+    c_lost      CONSTANT smallint := 1;
+    c_no_cursor CONSTANT smallint := 2;
+    c_full      CONSTANT smallint := 3;
     v_cursor    cursors;
     v_queue     record;
     v_now       timestamptz;
@@ -62,6 +67,7 @@ DECLARE
     v_done      bigint[];
     v_failed    bigint[] := '{}';
     v_exhausted bigint[];
+    v_held      bigint[];
     v_postponed bigint[];
     v_returned  boolean := false;  -- a message is to be redelivered
     v_n         integer;
@@ -71,7 +77,7 @@ BEGIN
     SELECT c.* INTO v_cursor FROM cursors c
      WHERE c.partition_id = p_partition AND c.group_name = p_group FOR NO KEY UPDATE;
     IF NOT FOUND THEN
-        status := 2;
+        status := c_no_cursor;
         RETURN;
     END IF;
     IF v_cursor.delivery_as_of IS DISTINCT FROM v_cursor.committed_at THEN
@@ -80,8 +86,8 @@ BEGIN
     SELECT q.*, ARRAY(SELECT d.record_offset FROM canceled_deliveries d
                        WHERE d.holder = p_lease::text AND d.partition_id = p_partition AND d.group_name = p_group) AS canceled
       INTO v_queue FROM log_partitions p
-     CROSS JOIN LATERAL (SELECT x.id, x.retry_limit, x.max_deliveries, x.cumulative_ack,
-                                x.dlq_disabled AND x.dlq_after_retries_disabled AS skips
+     CROSS JOIN LATERAL (SELECT x.id, x.retry_limit, x.max_deliveries, x.cumulative_ack, x.hold_failed,
+                                x.dlq_disabled AND x.dlq_after_retries_disabled OR x.hold_failed AS no_letter
                            FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
      WHERE p.id = p_partition;
     v_now := clock_timestamp();
@@ -106,7 +112,7 @@ BEGIN
     IF 0 > ANY (p_offsets) OR (CASE WHEN v_late THEN NOT p_offsets <@ (v_open || canceled)
                                     ELSE p_lease IS NOT NULL AND (NOT lease_live OR v_cursor.lease_id <> p_lease
                                                                   OR p_consumer AND v_cursor.lease_end < ANY (p_offsets)) END) THEN
-        status := 1;
+        status := c_lost;
         RETURN;
     END IF;
     repeated := p_lease IS NOT NULL AND v_cursor.next_offset > ANY (p_offsets);
@@ -123,7 +129,7 @@ BEGIN
 
     -- Sort them into done, failed and dead.
     v_done := ARRAY(SELECT DISTINCT o FROM unnest(v_cursor.acked || v_implied || ARRAY(
-                        SELECT u.o FROM unnest(p_offsets, p_outcomes) u(o, outcome) WHERE u.outcome IN (0, 3, 4))) o
+                        SELECT u.o FROM unnest(p_offsets, p_outcomes) u(o, outcome) WHERE u.outcome IN (0, 3) OR u.outcome = 4 AND NOT v_queue.hold_failed)) o
                      WHERE o >= v_cursor.next_offset ORDER BY o);
     IF NOT v_all_completed THEN
         v_failed := ARRAY(SELECT u.o FROM unnest(p_offsets, p_outcomes) u(o, outcome)
@@ -134,9 +140,13 @@ BEGIN
                                                        AND r.group_name = p_group AND r.record_offset = f), 0)
                 OR f = v_cursor.isolated_offset AND v_queue.max_deliveries BETWEEN 1 AND delivery_count_1(v_cursor, f));
         dead := ARRAY(SELECT u.o FROM unnest(p_offsets, p_outcomes) u(o, outcome)
-                       WHERE (u.outcome = 3 OR u.outcome = 4 AND NOT v_queue.skips) AND u.o >= v_cursor.next_offset
-                      UNION SELECT unnest(v_exhausted) WHERE NOT v_queue.skips
+                       WHERE (u.outcome = 3 OR u.outcome = 4 AND NOT v_queue.no_letter) AND u.o >= v_cursor.next_offset
+                      UNION SELECT unnest(v_exhausted) WHERE NOT v_queue.no_letter
                       EXCEPT SELECT unnest(v_cursor.acked) ORDER BY 1);
+        IF v_queue.hold_failed THEN
+            v_held := ARRAY(SELECT unnest(v_exhausted) UNION SELECT u.o FROM unnest(p_offsets, p_outcomes) u(o, outcome) WHERE u.outcome = 4);
+            v_exhausted := '{}';
+        END IF;
         v_failed := ARRAY(SELECT unnest(v_failed) EXCEPT SELECT unnest(v_exhausted) ORDER BY 1);
         v_done := ARRAY(SELECT unnest(v_done || v_exhausted) ORDER BY 1);
         v_returned := EXISTS (SELECT o FROM unnest(p_offsets) o WHERE o >= v_cursor.next_offset EXCEPT SELECT unnest(v_done));
@@ -144,11 +154,11 @@ BEGIN
     -- v_done is sorted and distinct, so this counts its offsets before the first gap.
     SELECT count(*) INTO v_n FROM unnest(v_done) WITH ORDINALITY d(o, i) WHERE d.o = v_cursor.next_offset + d.i - 1;
     IF GREATEST(cardinality(v_done) - v_n, v_cursor.failing + cardinality(v_failed)) > p_acked_max THEN
-        status := 3;
+        status := c_full;
         dead := '{}';
         RETURN;
     END IF;
-    status := 0;
+    status := c_applied;
     next_offset := v_cursor.next_offset + v_n;
     IF canceled IS NOT NULL THEN
         PERFORM canceled_forget_1(p_lease::text, p_partition, p_group, canceled);
@@ -207,30 +217,39 @@ BEGIN
         ON CONFLICT (partition_id, group_name, record_offset) DO UPDATE
            SET failures = r.failures + 1, last_error = COALESCE(EXCLUDED.last_error, r.last_error);
     END IF;
+    IF v_held <> '{}' THEN
+        UPDATE retries r SET held = false  -- left by a hold that a Kafka commit has ended
+         WHERE v_cursor.not_before IS DISTINCT FROM 'infinity' AND r.partition_id = p_partition AND r.group_name = p_group AND r.held;
+        INSERT INTO retries (partition_id, group_name, record_offset, failures, held) SELECT p_partition, p_group, unnest(v_held), 0, true
+            ON CONFLICT (partition_id, group_name, record_offset) DO UPDATE SET held = true;
+    END IF;
     IF v_returned THEN
         SELECT NULLIF(max(COALESCE(u.delay, CASE WHEN u.outcome = 1 THEN retry_delay_1(q, (
                    SELECT r.failures FROM retries r WHERE r.partition_id = p_partition AND r.group_name = p_group AND r.record_offset = u.o)) END)), 0)
           INTO wait_ms
           FROM unnest(p_offsets, p_outcomes, p_delays) u(o, outcome, delay), queues q
-         WHERE q.id = v_queue.id AND u.o >= v_cursor.next_offset AND u.o NOT IN (SELECT unnest(v_done));
+         WHERE q.id = v_queue.id AND u.o >= v_cursor.next_offset AND u.o NOT IN (SELECT unnest(v_done || v_held));
     END IF;
     IF v_returned AND (p_outcomes && '{1, 2}' OR wait_ms IS NOT NULL) THEN
         v_cursor.expired_to := '{}';
     ELSIF v_cursor.expired_to <> '{}' THEN
         v_cursor.expired_to := ARRAY(SELECT o FROM unnest(v_cursor.expired_to) o WHERE o >= ack_apply_5.next_offset);
     END IF;
-    IF v_cursor.failing > 0 OR v_failed <> '{}' THEN
+    IF v_cursor.failing > 0 OR v_failed || v_held <> '{}' THEN
         DELETE FROM retries r
          WHERE r.partition_id = p_partition AND r.group_name = p_group
            AND (r.record_offset < ack_apply_5.next_offset OR r.record_offset = ANY (v_done));
         SELECT count(*) INTO v_cursor.failing FROM retries r WHERE r.partition_id = p_partition AND r.group_name = p_group;
+    END IF;
+    IF v_held <> '{}' OR v_cursor.not_before = 'infinity' THEN
+        v_cursor.not_before := CASE WHEN cursor_held_1(p_partition, p_group) <> '{}' THEN 'infinity' ELSE NULLIF(v_cursor.not_before, 'infinity') END;
     END IF;
     UPDATE cursors c
        SET next_offset = ack_apply_5.next_offset, committed = NULL, kafka = false, committed_at = v_now, acked = v_done[v_n + 1 :],
            lease_id = CASE WHEN lease_live THEN c.lease_id END,
            lease_end = CASE WHEN lease_live THEN c.lease_end END,
            lease_until = CASE WHEN lease_live THEN c.lease_until END,
-           not_before = GREATEST(v_now + wait_ms * interval '1 millisecond', c.not_before), failing = v_cursor.failing,
+           not_before = GREATEST(v_now + wait_ms * interval '1 millisecond', v_cursor.not_before), failing = v_cursor.failing,
            delivered_to = v_cursor.delivered_to, delivered_times = v_cursor.delivered_times, isolated_offset = v_cursor.isolated_offset,
            late_lease = v_cursor.late_lease, late_offsets = v_cursor.late_offsets, expired_to = v_cursor.expired_to, delivery_as_of = v_now
      WHERE c.partition_id = p_partition AND c.group_name = p_group;

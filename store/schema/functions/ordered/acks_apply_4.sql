@@ -14,6 +14,7 @@ LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 DECLARE
+    c_applied CONSTANT integer := 0;
     v_results jsonb[] := array_fill(NULL::jsonb, ARRAY[jsonb_array_length(p_acks)]);
     v_letters jsonb := '[]';
     v_result  jsonb;
@@ -31,7 +32,7 @@ BEGIN
         FOR r IN SELECT (e -> 0)::integer AS i, e -> 1 = '1' AS live
                    FROM jsonb_array_elements(acks_fast_2(gen_random_uuid(), a.groups, a.partitions, a.leases, a.firsts, a.lasts)) e
         LOOP
-            v_results[a.positions[r.i]] := jsonb_build_object('status', 0, 'next_offset', a.lasts[r.i] + 1, 'lease_live', r.live);
+            v_results[a.positions[r.i]] := jsonb_build_object('status', c_applied, 'next_offset', a.lasts[r.i] + 1, 'lease_live', r.live);
         END LOOP;
     END IF;
     FOR a IN SELECT x.* FROM ROWS FROM (jsonb_to_recordset(p_acks) AS (
@@ -45,9 +46,7 @@ BEGIN
             SELECT (share_finish_1(s, ARRAY[a.lease], a.range[1:1], a.range[2:2])).applied INTO r FROM queues q
              WHERE q.id = (SELECT p.queue_id FROM log_partitions p WHERE p.id = a.partition) AND NOT q.cumulative_ack;
             IF r.applied IS NOT NULL THEN
-                s.acked_at := clock_timestamp();
-                PERFORM share_save_1(s);
-                v_results[a.ordinality] := jsonb_build_object('status', 0, 'lease_live', s.unfinished < p_acked_max);
+                v_results[a.ordinality] := jsonb_build_object('status', c_applied, 'lease_live', share_acked_1(s, p_acked_max));
                 CONTINUE;
             END IF;
         END IF;

@@ -3,7 +3,7 @@
 --
 -- For a leased partition it returns one row per segment of the batch. All batches together hold at most
 -- p_batch offsets and p_bytes bytes, but at least one segment. For a refused candidate it returns one row:
---   nothing   there are no messages
+--   nothing   there are no messages, or the partition has a held job
 --   later     a lease or a delay lasts for another until_ms
 --   busy      another call holds the lock of the cursor or of the subscription
 --   gone      the partition does not exist
@@ -71,8 +71,8 @@ BEGIN
         END IF;
         FOR i IN 1 .. COALESCE(cardinality(r.refused), 0) LOOP
             partition_id := r.refused[i];
-            refusal := r.refusals[i];
-            until_ms := ceil(EXTRACT(EPOCH FROM r.refused_until[i] - clock_timestamp()) * 1000);
+            refusal := CASE WHEN r.refused_until[i] = 'infinity' THEN 'nothing' ELSE r.refusals[i] END;
+            until_ms := ceil(EXTRACT(EPOCH FROM NULLIF(r.refused_until[i], 'infinity') - clock_timestamp()) * 1000);
             RETURN NEXT;
         END LOOP;
         v_given := r.given;

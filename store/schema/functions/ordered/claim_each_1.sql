@@ -3,7 +3,7 @@
 --
 -- With max_deliveries, a message's last permitted delivery is isolated: it is the only
 -- message of its lease. If that delivery does not complete it, the next claim dead-letters
--- it. So a message is never dead-lettered because a neighbour crashed the consumer.
+-- or holds it. So a message is never dead-lettered because a neighbour crashed the consumer.
 --
 -- Locks: that of leases_left_2 for at most one queue; cursors; then dead_segments. An existing cursor is skipped
 -- if it is locked, so it may be taken in turn order. A new one may wait, so it needs a higher id than all that

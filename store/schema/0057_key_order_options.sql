@@ -1,0 +1,15 @@
+-- The queue options order=key and onLastFailure=hold.
+
+-- Wait for autovacuum to yield, as in 0002_upgrades.sql. This lock blocks no broker.
+DO $$
+DECLARE
+    v_timeout text := current_setting('lock_timeout');
+BEGIN
+    SET LOCAL lock_timeout = '5s';
+    LOCK TABLE queues IN SHARE UPDATE EXCLUSIVE MODE;
+    PERFORM set_config('lock_timeout', v_timeout, true);
+END
+$$;
+
+ALTER TABLE queues ADD COLUMN key_order boolean NOT NULL DEFAULT false;  -- of new HTTP groups; it implies unordered
+ALTER TABLE queues ADD COLUMN hold_failed boolean NOT NULL DEFAULT false;  -- a job is held after its last failure
