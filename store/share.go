@@ -116,7 +116,7 @@ type ShareCall struct {
 	ShareKey
 	Kind     GroupKind
 	Acks     []ShareAck
-	Done     []RangeAck  // of an unordered group; their Group and Partition are ignored
+	Done     []RangeAck  // of an unordered group; their Group and Partition are ignored; with order by key, all or none per lease
 	Closed   []uuid.UUID // sessions whose locks end
 	Wants    []ShareWant // served in order
 	Proposal ShareProposal

@@ -35,16 +35,21 @@ func threeBrokers() []comparison {
 		}
 		all[i].cpu = true
 		all[i].against = peer{name: "One", start: func(ctx context.Context, l *lab, _ bool) (target, error) { return one(ctx, l) }}
-		all[i].start = func(ctx context.Context, l *lab) (target, error) {
-			t, err := one(ctx, l)
-			for err == nil && len(t.brokers) < 3 {
-				err = l.addBroker(ctx, &t)
-			}
-			time.Sleep(2 * time.Second) // the brokers learn of each other
-			return t, err
-		}
+		all[i].start = threeOf(one)
 	}
 	return all
+}
+
+// threeOf starts a broker with one, and two more on its database.
+func threeOf(one func(context.Context, *lab) (target, error)) func(context.Context, *lab) (target, error) {
+	return func(ctx context.Context, l *lab) (target, error) {
+		t, err := one(ctx, l)
+		for err == nil && len(t.brokers) < 3 {
+			err = l.addBroker(ctx, &t)
+		}
+		time.Sleep(2 * time.Second) // the brokers learn of each other
+		return t, err
+	}
 }
 
 // addBroker starts another broker on a target's database.

@@ -32,6 +32,8 @@ type liveWorkers struct {
 	partitions    int // 0 gives each job its own
 	batch, queues int
 	ordered       bool
+	order         string        // replaces ordered; releases up to 0.4.0 refuse it
+	duration      time.Duration // of a job
 	separateAcks  bool
 	paced         bool // no backlog grows, so that each job costs one push
 }
@@ -111,6 +113,10 @@ func (w *liveWork) produce(ctx context.Context, queue int, end time.Time) error 
 
 func (w *liveWork) work(ctx context.Context, queue int, shard *bench.Shard, end time.Time) error {
 	query := url.Values{"ordered": {strconv.FormatBool(w.ordered)}, "batch": {strconv.Itoa(w.batch)}, "wait": {"true"}, "timeout": {"100"}}
+	if w.order != "" {
+		query.Del("ordered")
+		query.Set("order", w.order)
+	}
 	var acks []api.Ack
 	for asked := time.Now(); asked.Before(end) || len(acks) > 0; asked = time.Now() {
 		var batch api.Batch
@@ -132,6 +138,7 @@ func (w *liveWork) work(ctx context.Context, queue int, shard *bench.Shard, end 
 		w.backlog[queue].Add(-int64(len(batch.Messages)))
 		acks = acks[:0]
 		for i := range batch.Messages {
+			time.Sleep(w.duration)
 			acks = append(acks, batch.Messages[i].Ack("completed"))
 		}
 	}

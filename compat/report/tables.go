@@ -28,6 +28,7 @@ func tables() []table {
 		{name: "objects", comparisons: objectStorage()},
 		{name: "transactions", comparisons: kafkaTransactions()},
 		{name: "share", comparisons: shareGroups()},
+		{name: "keys", comparisons: keyOrder()},
 		{name: "dedup", comparisons: deduplication(), program: tenMillionIDs},
 		{name: "postgresql", comparisons: againstPostgreSQL()},
 		{name: "security", comparisons: security()},

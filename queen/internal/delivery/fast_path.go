@@ -78,10 +78,13 @@ func shift[T any](results *[]*T) (first *T) {
 
 // fastAckOf returns the ack in its form for the fast path, or nil if it would be skipped there.
 func (svc *Service) fastAckOf(ack *store.CursorAck) *share.FastAck {
-	if r := ack.Range(); r != nil && !svc.leases.isIrregular(leaseKey{ack.Lease, ack.Partition}) {
+	if svc.leases.isIrregular(leaseKey{ack.Lease, ack.Partition}) {
+		return nil
+	}
+	if r := ack.Range(); r != nil {
 		return &share.FastAck{RangeAck: *r}
 	}
-	return nil
+	return svc.cfg.Shares.ScatteredAck(ack)
 }
 
 // sendFast sends an ack on the fast path of its kind of group.

@@ -137,22 +137,28 @@ func (s *sequence) purge() {
 	s.logf("purge %s/%s below %d", q.name, p.name, before)
 	got := s.broker.Truncate(s.ctx, []queen.Truncation{{Partition: enginetest.At(q.name, p.number), Before: before}})[0]
 	s.must(got.Err)
-	var overtaken []*progress
-	for _, g := range q.groups {
-		if pr := g.progress[p]; pr != nil && slices.ContainsFunc(pr.unfinished(), func(o int64) bool { return o < before }) {
-			overtaken = append(overtaken, pr)
-		}
-	}
-	p.start = max(p.start, before)
-	for _, pr := range overtaken {
-		pr.endLoneDelay()
-	}
+	s.raiseStart(q, p, before)
 	if got.LogStart != p.start {
 		s.t.Fatalf("the log starts at %d, want %d", got.LogStart, p.start)
 	}
 	for _, g := range sorted(q.groups) {
 		q.progressIn(g, p).cancelReplays(before)
-		s.sweep(q.progressIn(g, p))
+	}
+}
+
+// raiseStart applies the deletion of the messages below an offset.
+func (s *sequence) raiseStart(q *queue, p *partition, start int64) {
+	var overtaken []*progress
+	for _, g := range sorted(q.groups) {
+		pr := q.progressIn(g, p)
+		if slices.ContainsFunc(pr.unfinished(), func(o int64) bool { return o < start }) {
+			overtaken = append(overtaken, pr)
+		}
+		s.sweep(pr)
+	}
+	p.start = max(p.start, start)
+	for _, pr := range overtaken {
+		pr.endLoneDelay()
 	}
 }
 

@@ -85,7 +85,9 @@ func (s *sequence) checkLogStarts() {
 			if limit := q.deletableTo(p); start < p.start || start > limit {
 				s.t.Fatalf("deleted unread: %s/%s starts at %d, want %d to %d", q.name, p.name, start, p.start, limit)
 			}
-			p.start = start
+			if start > p.start {
+				s.raiseStart(q, p, start)
+			}
 		}
 	}
 }

@@ -115,7 +115,7 @@ func (w *write) succeed(requested time.Time) {
 			if done[0] {
 				op.fastAck.Result = &store.Acked{Unordered: true, Next: -1, Live: w.unfinishedBefore < store.AckedMax}
 			}
-			done = done[1:]
+			done = done[1+len(op.fastAck.more):]
 		}
 		if op.ack != nil {
 			if !acked[0] {

@@ -114,7 +114,7 @@ func (svc *Service) prepare(ctx context.Context, p *partition, ops ...*operation
 	w.call = store.ShareCall{ShareKey: p.ShareKey, Kind: p.kind, Reset: w.before.Reset, Epoch: w.before.StoredEpoch}
 	for _, op := range ops {
 		if op.fastAck != nil {
-			w.call.Done = append(w.call.Done, op.fastAck.RangeAck)
+			w.call.Done = append(append(w.call.Done, op.fastAck.RangeAck), op.fastAck.more...)
 		}
 		if op.ack != nil {
 			w.call.Acks = append(w.call.Acks, *op.ack)

@@ -96,6 +96,9 @@ func (svc *Service) applyFast(ctx context.Context, key groupKey, writes []*write
 	for _, w := range writes {
 		w.fastErr, w.unknown = err, errors.Is(err, store.ErrOutcomeUnknown)
 		w.p.recordFastPath(w.applied)
+		if !w.applied && (w.optional || !w.before.KeyOrder) { // keys cause many skips, and the general call returns the state
+			w.p.markStale()
+		}
 	}
 }
 
@@ -123,8 +126,14 @@ func (p *partition) recordFastPath(served bool) {
 		p.skips = 0
 		return
 	}
-	p.bypass, p.staleAt = 1<<min(p.skips, bypassDoublings), time.Now()
+	p.bypass = 1 << min(p.skips, bypassDoublings)
 	p.skips++
+}
+
+func (p *partition) markStale() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.staleAt = time.Now()
 }
 
 // recordGeneralCall counts a call of the general function against the bypass.

@@ -2,6 +2,7 @@ package share
 
 import (
 	"context"
+	"slices"
 
 	"github.com/google/uuid"
 
@@ -15,9 +16,36 @@ const combinedAcksMax = 1000
 // FastAck is an ack that takes the fast path, in a commit that it shares with other acks and pops.
 type FastAck struct {
 	store.RangeAck
-	Sent   bool         // it was part of a commit, and the fields below are set
-	Result *store.Acked // nil without Err: it was not applied, and needs the general path
+	more   []store.RangeAck // see ScatteredAck
+	Sent   bool             // it was part of a commit, and the fields below are set
+	Result *store.Acked     // nil without Err: it was not applied, and needs the general path
 	Err    error
+}
+
+// ScatteredAck returns the form for the fast path of an ack that only completes messages, but not consecutive ones.
+// That is the usual ack of a batch in a group that keeps order by key. It returns nil for any other ack or group.
+func (svc *Service) ScatteredAck(ack *store.CursorAck) *FastAck {
+	completes := !slices.ContainsFunc(ack.Outcomes, func(o store.Outcome) bool { return o != store.Completed })
+	if !completes || ack.Copies != nil || !store.IsUnorderedLease(ack.Lease) || len(ack.Offsets) == 0 || len(ack.Offsets) > combinedAcksMax {
+		return nil
+	}
+	p := svc.enterCached(store.ShareKey{Partition: ack.Partition, Group: ack.Group})
+	if p == nil {
+		return nil
+	}
+	defer svc.leave(p)
+	if _, s := p.view(); !s.KeyOrder {
+		return nil
+	}
+	var runs []store.RangeAck
+	for _, o := range slices.Sorted(slices.Values(ack.Offsets)) {
+		if n := len(runs) - 1; n >= 0 && o <= runs[n].Last+1 {
+			runs[n].Last = o
+		} else {
+			runs = append(runs, store.RangeAck{Group: ack.Group, Partition: ack.Partition, Lease: ack.Lease, First: o, Last: o})
+		}
+	}
+	return &FastAck{RangeAck: runs[0], more: runs[1:]}
 }
 
 // AckFast sends an unordered group's ack on the fast path. It does nothing if the group has not

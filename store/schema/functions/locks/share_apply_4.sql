@@ -65,7 +65,11 @@ BEGIN
     END IF;
 
     IF p_done_leases <> '{}' AND p_kind = 'unordered' AND NOT k.cumulative_ack THEN
-        v_done := share_finish_1(s, p_done_leases, p_done_firsts, p_done_lasts);
+        IF k.key_order THEN
+            v_done := share_finish_scattered_1(s, p_done_leases, p_done_firsts, p_done_lasts);
+        ELSE
+            v_done := share_finish_1(s, p_done_leases, p_done_firsts, p_done_lasts);
+        END IF;
         v_finished := v_done.applied;
         s.unfinished := s.unfinished - v_done.records;
         s.acked_at := CASE WHEN v_finished IS NULL THEN s.acked_at ELSE clock_timestamp() END;

@@ -3,7 +3,7 @@
 -- none of them a last attempt, and the broker has checked their sizes. Only one call of a partition has wants.
 --
 -- A call is served if nothing awaits redelivery or was canceled in its partition, and no pause, limit or key is in
--- the way. In a share group, the member must also hold each acknowledged range as a whole. The call then leaves
+-- the way. In a share group or with order by key, the member must also hold each acknowledged range as a whole. The call then leaves
 -- the same rows as share_apply_4 would, so that function can retry it. Any other call changes nothing, except
 -- that it may give the group its state in the partition.
 --
@@ -97,7 +97,7 @@ BEGIN
                                        AND x.first_offset = p_ack_first[j] AND x.state = 'acquired' AND x.member = p_ack_member[j]
                                        AND x.due_at > v_now AND x.dead_segment IS NULL AND NOT q.cumulative LIMIT 1) r ON true) a
          WHERE (LEAST(s.due_at, s.retry_at) <= v_now) IS NOT TRUE AND s.skipped IS NULL AND s.start_offset >= p.start_offset
-           AND (a.refused IS NULL OR p_kind = 'unordered')
+           AND (a.refused IS NULL OR p_kind = 'unordered' AND p_keys_at IS NULL)
            AND (p_total[i] = 0
                 OR NOT q.paused AND q.max_leased = 0 AND q.epoch = p_epoch[i] AND p_reset[i] IN (c_nil, s.reset_id)
                    AND s.next_offset BETWEEN p_first[i] AND p_latest[i] AND s.unfinished - a.records + n.next - s.next_offset <= p_locks_max[i])

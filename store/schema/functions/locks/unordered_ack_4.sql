@@ -11,9 +11,11 @@ LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 DECLARE
-    c_applied CONSTANT integer := 0;
-    c_lost    CONSTANT integer := 1;
-    c_dead    CONSTANT smallint := 3;  -- the outcome
+    c_completed CONSTANT smallint := 0;
+    c_failed    CONSTANT smallint := 1;
+    c_dead      CONSTANT smallint := 3;
+    c_applied   CONSTANT integer := 0;
+    c_lost      CONSTANT integer := 1;
     s         share_progress := share_lock_1(p_partition, p_group);
     v_queue   record;
     v_open    bigint[];
@@ -42,7 +44,7 @@ BEGIN
             p_offsets := ack_copies_1(p_offsets, p_copies, v_open || v_queue.canceled);
         END IF;
         v_implied := ARRAY(SELECT o FROM unnest(v_open) o
-                            WHERE v_queue.cumulative AND o < (SELECT max(u.o) FROM unnest(p_offsets, p_outcomes) u(o, outcome) WHERE u.outcome = 0)
+                            WHERE v_queue.cumulative AND o < (SELECT max(u.o) FROM unnest(p_offsets, p_outcomes) u(o, outcome) WHERE u.outcome = c_completed)
                            EXCEPT SELECT unnest(p_offsets));
     END IF;
     IF v_queue.canceled && p_offsets THEN
@@ -56,11 +58,11 @@ BEGIN
       INTO v_acks, v_delayed
       FROM (SELECT min(n.o) AS first, max(n.o) AS last, n.outcome, n.reason, n.alone, min(n.delay) AS delay
               FROM (SELECT d.*, d.o - row_number() OVER (PARTITION BY d.outcome, d.reason, d.alone ORDER BY d.o) AS run
-                      FROM (SELECT DISTINCT ON (u.o) u.o, COALESCE(u.outcome, 0) AS outcome, COALESCE(u.reason, '') COLLATE "C" AS reason, u.delay,
-                                   CASE WHEN COALESCE(u.delay > 0, u.outcome = 1 AND v_queue.delays) THEN u.o END AS alone
+                      FROM (SELECT DISTINCT ON (u.o) u.o, COALESCE(u.outcome, c_completed) AS outcome, COALESCE(u.reason, '') COLLATE "C" AS reason, u.delay,
+                                   CASE WHEN COALESCE(u.delay > 0, u.outcome = c_failed AND v_queue.delays) THEN u.o END AS alone
                               FROM unnest(p_offsets || v_implied, p_outcomes, p_reasons, p_delays) u(o, outcome, reason, delay)
                              WHERE (u.o = ANY (v_canceled)) IS NOT TRUE
-                             ORDER BY u.o, u.outcome <> 3, u.outcome) d) n
+                             ORDER BY u.o, u.outcome <> c_dead, u.outcome) d) n
              GROUP BY n.outcome, n.reason, n.alone, n.run) g;
     IF share_ack_2(s, p_lease::text, COALESCE(v_acks, '[]'), NULL, v_queue.retry_limit, 0) IS NULL THEN
         RETURN jsonb_build_object('status', c_lost, 'canceled', v_canceled);
@@ -81,15 +83,15 @@ BEGIN
         )
         UPDATE share_ranges r SET due_at = w.until, ready_at = w.until, acked_deliveries = r.deliveries FROM waiting w WHERE r.ctid = w.ctid;
     END IF;
-    IF v_delayed IS NOT NULL OR v_queue.hold_failed AND 0 <> ANY (p_outcomes) THEN
+    IF v_delayed IS NOT NULL OR v_queue.hold_failed AND c_completed <> ANY (p_outcomes) THEN
         s := share_defer_3(s, p_failed => ARRAY(SELECT u.o FROM unnest(p_offsets, p_outcomes) u(o, outcome) GROUP BY u.o HAVING bool_and(u.outcome <> c_dead)));
     END IF;
-    IF 0 <> ANY (p_outcomes) THEN
+    IF c_completed <> ANY (p_outcomes) THEN
         v_letters := share_letters_2(s, NULL, NULL);
         v_dead := ARRAY(SELECT (l -> 'offset')::bigint FROM jsonb_array_elements(v_letters) l);
     END IF;
     v_live := share_acked_1(s, p_locks_max);
-    RETURN jsonb_build_object('status', c_applied, 'lease_live', 0 = ALL (p_outcomes) AND v_live, 'dead', v_dead, 'canceled', v_canceled,
+    RETURN jsonb_build_object('status', c_applied, 'lease_live', c_completed = ALL (p_outcomes) AND v_live, 'dead', v_dead, 'canceled', v_canceled,
                               'offsets', CASE WHEN p_copies IS NOT NULL THEN p_offsets END, 'letters', COALESCE(v_letters, '[]'));
 END
 $$;

@@ -53,6 +53,11 @@ SET search_path FROM CURRENT
 AS $$
 #variable_conflict use_column
 DECLARE
+    c_completed CONSTANT smallint := 0;
+    c_failed    CONSTANT smallint := 1;
+    c_dead      CONSTANT smallint := 3;
+    c_exhausted CONSTANT smallint := 4;
+    c_postponed CONSTANT smallint := 5;
     c_applied   CONSTANT smallint := 0;
     c_lost      CONSTANT smallint := 1;
     c_no_cursor CONSTANT smallint := 2;
@@ -61,7 +66,7 @@ DECLARE
     v_queue     record;
     v_now       timestamptz;
     v_late      boolean;
-    v_all_completed CONSTANT boolean := 0 = ALL (p_outcomes);
+    v_all_completed CONSTANT boolean := c_completed = ALL (p_outcomes);
     v_open      bigint[];          -- offsets of the caller's batch that await an ack
     v_implied   bigint[] := '{}';  -- completed by a cumulative ack
     v_done      bigint[];
@@ -122,29 +127,29 @@ BEGIN
     IF p_consumer AND v_queue.cumulative_ack THEN
         v_implied := ARRAY(
             SELECT o FROM unnest(v_open) o
-             WHERE o < (SELECT max(c.o) FROM (SELECT u.o FROM unnest(p_offsets, p_outcomes) u(o, outcome) WHERE u.outcome = 0
+             WHERE o < (SELECT max(c.o) FROM (SELECT u.o FROM unnest(p_offsets, p_outcomes) u(o, outcome) WHERE u.outcome = c_completed
                                               INTERSECT SELECT unnest(v_open || canceled)) c)
             EXCEPT SELECT unnest(p_offsets));
     END IF;
 
     -- Sort them into done, failed and dead.
     v_done := ARRAY(SELECT DISTINCT o FROM unnest(v_cursor.acked || v_implied || ARRAY(
-                        SELECT u.o FROM unnest(p_offsets, p_outcomes) u(o, outcome) WHERE u.outcome IN (0, 3) OR u.outcome = 4 AND NOT v_queue.hold_failed)) o
+                        SELECT u.o FROM unnest(p_offsets, p_outcomes) u(o, outcome) WHERE u.outcome IN (c_completed, c_dead) OR u.outcome = c_exhausted AND NOT v_queue.hold_failed)) o
                      WHERE o >= v_cursor.next_offset ORDER BY o);
     IF NOT v_all_completed THEN
         v_failed := ARRAY(SELECT u.o FROM unnest(p_offsets, p_outcomes) u(o, outcome)
-                           WHERE u.outcome = 1 AND u.o >= v_cursor.next_offset EXCEPT SELECT unnest(v_done));
+                           WHERE u.outcome = c_failed AND u.o >= v_cursor.next_offset EXCEPT SELECT unnest(v_done));
         v_exhausted := ARRAY(
             SELECT f FROM unnest(v_failed) f
              WHERE v_queue.retry_limit <= COALESCE((SELECT r.failures FROM retries r WHERE r.partition_id = p_partition
                                                        AND r.group_name = p_group AND r.record_offset = f), 0)
                 OR f = v_cursor.isolated_offset AND v_queue.max_deliveries BETWEEN 1 AND delivery_count_1(v_cursor, f));
         dead := ARRAY(SELECT u.o FROM unnest(p_offsets, p_outcomes) u(o, outcome)
-                       WHERE (u.outcome = 3 OR u.outcome = 4 AND NOT v_queue.no_letter) AND u.o >= v_cursor.next_offset
+                       WHERE (u.outcome = c_dead OR u.outcome = c_exhausted AND NOT v_queue.no_letter) AND u.o >= v_cursor.next_offset
                       UNION SELECT unnest(v_exhausted) WHERE NOT v_queue.no_letter
                       EXCEPT SELECT unnest(v_cursor.acked) ORDER BY 1);
         IF v_queue.hold_failed THEN
-            v_held := ARRAY(SELECT unnest(v_exhausted) UNION SELECT u.o FROM unnest(p_offsets, p_outcomes) u(o, outcome) WHERE u.outcome = 4);
+            v_held := ARRAY(SELECT unnest(v_exhausted) UNION SELECT u.o FROM unnest(p_offsets, p_outcomes) u(o, outcome) WHERE u.outcome = c_exhausted);
             v_exhausted := '{}';
         END IF;
         v_failed := ARRAY(SELECT unnest(v_failed) EXCEPT SELECT unnest(v_exhausted) ORDER BY 1);
@@ -165,9 +170,9 @@ BEGIN
     END IF;
 
     -- A postponed delivery is subtracted at its offset, and added back for the offsets below it.
-    IF 5 = ANY (p_outcomes) THEN
+    IF c_postponed = ANY (p_outcomes) THEN
         v_postponed := ARRAY(SELECT unnest(v_open)
-                             INTERSECT SELECT u.o FROM unnest(p_offsets, p_outcomes) u(o, outcome) GROUP BY u.o HAVING min(u.outcome) = 5);
+                             INTERSECT SELECT u.o FROM unnest(p_offsets, p_outcomes) u(o, outcome) GROUP BY u.o HAVING min(u.outcome) = c_postponed);
         SELECT COALESCE(array_agg(g.upto ORDER BY g.upto), '{}'), COALESCE(array_agg(g.times ORDER BY g.upto), '{}')
           INTO v_cursor.delivered_to, v_cursor.delivered_times
           FROM (SELECT d.upto, sum(d.times)::integer AS times
@@ -202,7 +207,7 @@ BEGIN
                    'reason', letter_reason_1(CASE WHEN NOT a.exhausted THEN COALESCE(a.reason, '') END, delivery_count_1(v_cursor, a.o),
                                              v_queue.max_deliveries, r.last_error)))
           INTO letters
-          FROM (SELECT u.o, bool_or(u.outcome = 1) AS failed, bool_or(u.outcome = 4) AS exhausted,
+          FROM (SELECT u.o, bool_or(u.outcome = c_failed) AS failed, bool_or(u.outcome = c_exhausted) AS exhausted,
                        (array_agg(u.reason ORDER BY u.i) FILTER (WHERE u.reason <> ''))[1] AS reason
                   FROM unnest(p_offsets, p_outcomes, p_reasons) WITH ORDINALITY u(o, outcome, reason, i)
                  WHERE u.o = ANY (dead) GROUP BY u.o) a
@@ -213,7 +218,7 @@ BEGIN
         INSERT INTO retries AS r (partition_id, group_name, record_offset, failures, last_error)
         SELECT p_partition, p_group, u.o, 1, (array_agg(u.reason ORDER BY u.i) FILTER (WHERE u.reason <> ''))[1]
           FROM unnest(p_offsets, p_outcomes, p_reasons) WITH ORDINALITY u(o, outcome, reason, i)
-         WHERE u.outcome = 1 AND u.o IN (SELECT unnest(v_failed)) GROUP BY u.o
+         WHERE u.outcome = c_failed AND u.o IN (SELECT unnest(v_failed)) GROUP BY u.o
         ON CONFLICT (partition_id, group_name, record_offset) DO UPDATE
            SET failures = r.failures + 1, last_error = COALESCE(EXCLUDED.last_error, r.last_error);
     END IF;
@@ -224,7 +229,7 @@ BEGIN
             ON CONFLICT (partition_id, group_name, record_offset) DO UPDATE SET held = true;
     END IF;
     IF v_returned THEN
-        SELECT NULLIF(max(COALESCE(u.delay, CASE WHEN u.outcome = 1 THEN retry_delay_1(q, (
+        SELECT NULLIF(max(COALESCE(u.delay, CASE WHEN u.outcome = c_failed THEN retry_delay_1(q, (
                    SELECT r.failures FROM retries r WHERE r.partition_id = p_partition AND r.group_name = p_group AND r.record_offset = u.o)) END)), 0)
           INTO wait_ms
           FROM unnest(p_offsets, p_outcomes, p_delays) u(o, outcome, delay), queues q

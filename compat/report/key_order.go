@@ -1,0 +1,133 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/url"
+	"strings"
+	"sync"
+	"time"
+
+	"queenmq/cmd/queen/bench"
+	"queenmq/queen/api"
+)
+
+const (
+	stuckRecords = 200_000
+	keyedPush    = 500 // jobs per push, which are all in one partition
+)
+
+// keyOrder compares groups that keep order by key with the other kinds, on three brokers.
+func keyOrder() []comparison {
+	againstUnordered := func(name string, jobs keyedJobs) comparison {
+		return comparison{name: name, load: jobs.in("key"), against: peer{name: "An unordered group"}, other: jobs.in("none")}
+	}
+	single := keyedJobs{keys: 10_000, partitions: 1, batch: 1, workers: liveClients, backlog: 20_000}
+	spread, batches, stuck := single, single, single
+	spread.partitions, batches.batch, batches.backlog, stuck.stuck = 16, 100, 100_000, stuckRecords
+	inTurn := batches
+	inTurn.inTurn = true
+	slow := keyedJobs{keys: 1000, partitions: 1, batch: 1, workers: liveClients, backlog: 5000, duration: 20 * time.Millisecond}
+	alone := slow
+	alone.workers = 1
+	all := []comparison{
+		againstUnordered("Single jobs, 10,000 keys", single),
+		againstUnordered("Single jobs, 10,000 keys in 16 partitions", spread),
+		againstUnordered("Batches of 100, 10,000 keys", batches),
+		againstUnordered("Batches of 100, 10,000 keys in turn", inTurn),
+		{name: "Jobs of 20 ms, 1,000 keys", load: slow.in("key"), against: peer{name: "One ordered worker"}, other: alone.in("partition")},
+		{name: "Single jobs, past 200,000 of a stuck key", load: stuck.in("key"), against: peer{name: "No stuck key"}, other: single.in("key")},
+	}
+	for i := range all {
+		all[i].start = threeOf(withFlags())
+	}
+	return all
+}
+
+// keyedJobs is a load of workers on a backlog of jobs with random keys. Each pop carries the previous acks.
+type keyedJobs struct {
+	keys, partitions, batch, workers int
+	inTurn                           bool          // the keys are not random, so no job has to wait
+	backlog                          int           // before each round, per second of it
+	stuck                            int           // jobs of a key whose first stays leased, before all others
+	duration                         time.Duration // of a job
+}
+
+func (o keyedJobs) in(order string) load {
+	return func(l *lab, t target) bench.Side {
+		live, _ := liveWorkers{batch: o.batch, order: order, duration: o.duration}.load(l, t).(*liveWork)
+		return &keyedWork{liveWork: live, jobs: o, wanted: int64(float64(o.backlog) * l.duration.Seconds())}
+	}
+}
+
+// keyedWork is the side of keyedJobs.
+type keyedWork struct {
+	*liveWork
+	jobs   keyedJobs
+	wanted int64 // backlog
+	pushed int
+}
+
+func (w *keyedWork) Name() string { return fmt.Sprintf("order=%s, %+v", w.order, w.jobs) }
+
+func (w *keyedWork) Prepare(ctx context.Context) error {
+	err := w.liveWork.Prepare(ctx)
+	if w.jobs.stuck == 0 {
+		return err
+	}
+	for n := 0; n < w.jobs.stuck && err == nil; n += keyedPush {
+		err = w.push(ctx, func() int { return -1 })
+	}
+	if err == nil {
+		err = w.push(ctx, w.nextKey)
+	}
+	w.backlog[0].Store(0)
+	for passed := false; !passed && err == nil; { // the first job after them is completed
+		var got api.Batch
+		got, err = w.broker.Pop(ctx, w.queue(0), "", url.Values{"order": {w.order}, "batch": {"1"}, "leaseSeconds": {"3600"}})
+		passed = len(got.Messages) > 0 && got.Messages[0].Offset > 0
+		if passed {
+			_, err = w.broker.Ack(ctx, got.Messages[0].Ack("completed"))
+		}
+	}
+	return err
+}
+
+// nextKey returns a key's number within its partition.
+func (w *keyedWork) nextKey() int {
+	if w.jobs.inTurn {
+		return w.pushed % w.jobs.keys
+	}
+	return rand.IntN(w.jobs.keys / w.jobs.partitions)
+}
+
+func (w *keyedWork) push(ctx context.Context, key func() int) error {
+	items, partition, value := make([][]byte, keyedPush), w.pushed/keyedPush%w.jobs.partitions, strings.Repeat("x", jobBytes-2)
+	for i := range items {
+		items[i] = fmt.Appendf(nil, `{"queue":"%s","partition":"p%d","key":"k%d","payload":"%s"}`, w.queue(0), partition, key(), value)
+		w.pushed++
+	}
+	w.backlog[0].Add(keyedPush)
+	_, err := w.broker.Push(ctx, items...)
+	return err
+}
+
+func (w *keyedWork) Round(ctx context.Context, t bench.Times, m *bench.Meter) error {
+	for w.backlog[0].Load() < w.wanted {
+		if err := w.push(ctx, w.nextKey); err != nil {
+			return err
+		}
+	}
+	end, errs := m.Begin(time.Now(), t), make([]error, w.jobs.workers)
+	var workers sync.WaitGroup
+	for i := range errs {
+		workers.Go(func() { errs[i] = w.work(ctx, 0, m.Shard(i), end) })
+	}
+	workers.Wait()
+	if w.backlog[0].Load() <= 0 {
+		return errors.New("the workers have run out of jobs; raise keyedJobs.backlog")
+	}
+	return errors.Join(errs...)
+}
