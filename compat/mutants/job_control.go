@@ -17,7 +17,7 @@ func init() {
 	inModel("an ordered claim ignores a pause", "ordered_candidates_1", "WHEN b.paused_at IS NOT NULL THEN 'paused'", "")
 	inModel("record locks do not count against the limit", "leases_left_2", "WHERE r.due_at > v_now OR", "WHERE false OR")
 	inModel("a canceled job's holder is not told", "job_cancel_2", "IF r.holder IS NOT NULL THEN", "IF false THEN")
-	inModel("a grant forgets the last error", "share_grant_4", "v_acked, r.last_error,", "v_acked, NULL,")
+	inModel("a grant forgets the last error", "share_grant_4", ":= r.last_error;", ":= NULL;")
 
 	const canceling, limiting = "TestCancelingAJob", "TestPausingAndLimitingAGroup"
 	inConsume("a seek keeps the cancellations", canceling, "share_cancel_2", "CASE WHEN s.skipped_for = s.reset_id THEN s.skipped END", "s.skipped")

@@ -11,7 +11,7 @@ func init() {
 	add("a seek keeps the retries", retries+"seek", schema, "OLD.reset_id <> NEW.reset_id", "false")
 	add("retries exceed the lock limit", retries+"lock_limit", "share_resume_3.sql", "p_locks_max - s.unfinished", "p_locks_max")
 	add("retries starve new jobs", retries+"turns", "queen/internal/share/commit.go", "p.newFirst = !p.newFirst &&", "p.newFirst = p.newFirst &&")
-	add("a running retry ages from its push", retries+"age", "share_grant_4.sql", "r.ready_at, r.dead_segment", "NULL, r.dead_segment")
+	add("a running retry ages from its push", retries+"age", "share_grant_4.sql", ":= r.ready_at;", ":= NULL;")
 	add("a waiting job counts as completed", retries+"repeated_acks", "store/query/share.sql", "NOT share_unfinished_1(s.progress, o.o)", "true")
 	add("a group with offsets becomes unordered", retries+"default_kind", "subscribe_4.sql", "IF v_wanted <> '{}' THEN", "IF p_kind = 'unordered' THEN")
 	add("a replay is dropped with the log", replays+"stale_broker", "share_unlock_2.sql", " AND r.dead_segment IS NULL", "")

@@ -207,6 +207,9 @@ func (svc *Service) demands(wanting []*operation, state *snapshot) (demands []de
 		d := demand{records: min(op.want.Records, op.want.LocksMax), bytes: op.want.Bytes}
 		demands, records, attempt = append(demands, d), records+d.records, max(attempt, op.attempt)
 	}
+	if state.KeyOrder && attempt == 0 { // SQL looks up the key of each
+		records /= 3
+	}
 	if n := min(attempt, spareDoublings); n > 0 || !svc.cfg.Brokers.Alone() || state.KeyOrder && state.Waiting > 0 {
 		demands = append(demands, demand{max(records, spareRecordsMin) << n, spareBytes << n, true})
 	}

@@ -31,33 +31,50 @@ DECLARE
     v_charged integer := 0;                             -- the last batch of the grant so far
     v_batch   integer;
     v_fits    integer;
-    v_place   integer;       -- of v_at in p_blocked or p_offsets
+    v_place   integer;       -- of v_at in p_blocked
     v_at      bigint := 0;
     v_to      bigint;
     v_n       bigint;
+    v_ahead   share_ranges[] := '{}';  -- the next available ranges, from the element v_range on
+    v_range   integer := 1;
+    v_taken   bigint[];        -- the last offsets of the ranges to delete
+    v_new     share_ranges[];  -- to insert; order by key makes many
+    g         share_ranges;    -- the latest of them
     r         share_ranges;  -- the available range at v_at; null at next_offset
     v_final   boolean;
     v_counts  boolean;
-    v_acked   integer;       -- see share_ranges.acked_deliveries
 BEGIN
     next_offset := s.next_offset;
     unfinished := s.unfinished;
     grants := '{}';
     run := p_run;
+    g.partition_id := s.partition_id;
+    g.group_name := s.group_name;
+    g.state := 'acquired';
+    g.due_at := v_now + (p_want -> 'lockMs')::bigint * interval '1 millisecond';
+    g.member := p_want ->> 'member';
+    g.session := (p_want ->> 'session')::uuid;
+    <<runs>>
     FOR i IN p_run .. cardinality(p_firsts) LOOP
         run := i;
         v_at := GREATEST(v_at, p_firsts[i]);
         WHILE v_at <= p_lasts[i] LOOP
             r := NULL;
             IF v_at > next_offset THEN
-                RETURN;
+                EXIT runs;
             ELSIF v_at < next_offset THEN
-                IF v_more THEN
-                    SELECT x.* INTO r FROM share_ranges x
-                     WHERE x.partition_id = s.partition_id AND x.group_name = s.group_name AND x.last_offset >= v_at
-                       AND x.last_offset < s.next_offset AND x.state = 'available' AND x.due_at <= v_now
-                     ORDER BY x.last_offset LIMIT 1;
+                WHILE v_ahead[v_range].last_offset < v_at LOOP
+                    v_range := v_range + 1;
+                END LOOP;
+                IF v_more AND v_range > cardinality(v_ahead) THEN
+                    v_ahead := ARRAY(SELECT x FROM share_ranges x
+                                      WHERE x.partition_id = s.partition_id AND x.group_name = s.group_name AND x.last_offset >= v_at
+                                        AND x.last_offset < s.next_offset AND x.state = 'available' AND x.due_at <= v_now
+                                      ORDER BY x.last_offset LIMIT GREATEST(v_records, 1));
+                    v_range := 1;
+                    v_more := cardinality(v_ahead) > 0;
                 END IF;
+                r := v_ahead[v_range];
                 v_at := GREATEST(v_at, COALESCE(r.first_offset, next_offset));
                 EXIT WHEN v_at > p_lasts[i];
             END IF;
@@ -68,7 +85,7 @@ BEGIN
             END IF;
             IF p_keys IS NOT NULL AND p_producers[i] <> c_hole THEN
                 IF v_records <= 0 THEN
-                    RETURN;
+                    EXIT runs;
                 END IF;
                 v_place := width_bucket(v_at, p_blocked);
                 IF p_blocked[v_place] = v_at THEN
@@ -77,7 +94,6 @@ BEGIN
                     CONTINUE;
                 END IF;
                 v_to := LEAST(v_to, p_blocked[v_place + 1] - 1, v_at + c_keys_max - 1);
-                v_place := width_bucket(v_at, p_offsets);
             END IF;
 
             -- Apply the limits on records, locks, deliveries and bytes.
@@ -92,7 +108,7 @@ BEGIN
                 v_fits := GREATEST(width_bucket(v_bytes, p_batch_totals), CASE WHEN v_first THEN v_batch ELSE v_charged END);
                 v_final := (p_want -> 'deliveriesMax')::integer BETWEEN 1 AND COALESCE(r.deliveries, 0) + 1;
                 IF v_n <= 0 OR v_fits < v_batch OR v_final AND NOT v_first THEN
-                    RETURN;
+                    EXIT runs;
                 END IF;
                 v_to := LEAST(v_to, p_batch_ends[v_fits], CASE
                     WHEN v_final THEN v_at
@@ -111,9 +127,9 @@ BEGIN
                 IF v_to < r.last_offset THEN
                     UPDATE share_ranges x SET first_offset = v_to + 1
                      WHERE x.partition_id = s.partition_id AND x.group_name = s.group_name AND x.last_offset = r.last_offset;
+                    v_ahead[v_range].first_offset := v_to + 1;
                 ELSE
-                    DELETE FROM share_ranges x
-                     WHERE x.partition_id = s.partition_id AND x.group_name = s.group_name AND x.last_offset = r.last_offset;
+                    v_taken := array_append(v_taken, v_to);
                 END IF;
                 IF r.first_offset < v_at THEN
                     r.last_offset := v_at - 1;
@@ -122,22 +138,35 @@ BEGIN
             END IF;
             IF p_producers[i] <> c_hole THEN
                 v_counts := (v_final AND (p_want -> 'confirm')::boolean) IS NOT TRUE;
-                v_acked := COALESCE(LEAST(r.acked_deliveries, r.deliveries), 0);
-                INSERT INTO share_ranges (partition_id, group_name, first_offset, last_offset, state, due_at, member, session,
-                                          deliveries, failures, last_attempt, dead_letter, producer_id, ready_at, dead_segment, acked_deliveries, last_error,
-                                          keys, keys_from)
-                VALUES (s.partition_id, s.group_name, v_at, v_to, 'acquired', v_now + (p_want -> 'lockMs')::bigint * interval '1 millisecond',
-                        p_want ->> 'member', (p_want ->> 'session')::uuid, COALESCE(r.deliveries, 0) + v_counts::integer,
-                        CASE WHEN p_kind = 'unordered' THEN COALESCE(r.failures, 0) END, v_final AND v_counts,
-                        (p_want -> 'deadLetter')::boolean OR r.dead_segment IS NOT NULL,
-                        CASE WHEN r.dead_segment IS NULL THEN NULLIF(p_producers[i], -1) END, r.ready_at, r.dead_segment, v_acked, r.last_error,
-                        p_keys[v_place : v_place + v_to - v_at], p_offsets[v_place]);
+                g.first_offset := v_at;
+                g.last_offset := v_to;
+                g.deliveries := COALESCE(r.deliveries, 0) + v_counts::integer;
+                g.acked_deliveries := COALESCE(LEAST(r.acked_deliveries, r.deliveries), 0);
+                g.failures := CASE WHEN p_kind = 'unordered' THEN COALESCE(r.failures, 0) END;
+                g.last_attempt := v_final AND v_counts;
+                g.dead_letter := (p_want -> 'deadLetter')::boolean OR r.dead_segment IS NOT NULL;
+                g.producer_id := CASE WHEN r.dead_segment IS NULL THEN NULLIF(p_producers[i], -1) END;
+                g.ready_at := r.ready_at;
+                g.dead_segment := r.dead_segment;
+                g.last_error := r.last_error;
+                IF p_keys IS NOT NULL THEN
+                    g.keys := p_keys[width_bucket(v_at, p_offsets) : width_bucket(v_to, p_offsets)];
+                    g.keys_from := v_at;
+                END IF;
+                v_new := array_append(v_new, g);
                 unfinished := unfinished + v_to - v_at + 1;
                 grants := grants || ARRAY[[v_at, v_to, COALESCE(r.deliveries, 0) + 1, v_final::integer, (NOT v_counts)::integer,
-                                           COALESCE(r.deliveries, 0) - v_acked]];
+                                           COALESCE(r.deliveries, 0) - g.acked_deliveries]];
             END IF;
             v_at := v_to + 1;
         END LOOP;
     END LOOP;
+
+    IF v_taken IS NOT NULL THEN
+        DELETE FROM share_ranges x WHERE x.ctid = ANY (ARRAY(
+            SELECT (SELECT y.ctid FROM share_ranges y WHERE y.partition_id = s.partition_id AND y.group_name = s.group_name AND y.last_offset = o)
+              FROM unnest(v_taken) o));
+    END IF;
+    INSERT INTO share_ranges SELECT * FROM unnest(v_new);
 END
 $$;
