@@ -70,6 +70,7 @@ func testPlans(t *testing.T, full bool) {
 	next := query[int64](t, pool, `SELECT COALESCE(max(end_offset) + 1, 0) FROM log_txns WHERE partition_id = $1`, first)
 
 	w := newWatch(t, db)
+	locks := &lockPlans{w, pool, queue, p}
 	for _, c := range []struct {
 		name string
 		run  func() error
@@ -162,28 +163,7 @@ func testPlans(t *testing.T, full bool) {
 				{"metadata", [][]byte{{}}},
 			})
 		}},
-		{"share_fast", func() error {
-			exec(t, pool, `INSERT INTO subscriptions VALUES ($1, 'u', '-infinity', 'unordered')`, queue)
-			return w.bind("share_apply", store.NamedArgs{
-				{"call", uuid.New()},
-				{"partition", p[6]},
-				{"group", "u"},
-				{"kind", "unordered"},
-				{"reset", nil},
-				{"epoch", 1},
-				{"acks", nil},
-				{"closed", []uuid.UUID{}},
-				{"wants", []store.ShareWant{{Member: uuid.NewString(), Records: 1, Exact: true, Bytes: 9, LockMs: 3_600_000, LocksMax: 100}}},
-				{"firsts", []int64{0}},
-				{"lasts", []int64{0}},
-				{"producers", []int64{-1}},
-				{"batch_ends", []int64{0}},
-				{"batch_totals", []int64{1}},
-				{"done_leases", []uuid.UUID{{1}}},
-				{"done_firsts", []int64{0}},
-				{"done_lasts", []int64{0}},
-			})
-		}},
+		{"share_fast", locks.firstLease},
 		{"txn_ends", func() error {
 			one, zero, id := []int64{1}, []int32{0}, [][]byte{[]byte("fast")}
 			exec(t, pool, `UPDATE transactional_ids SET groups = '{g1}' WHERE id = 'fast'`)
@@ -275,67 +255,10 @@ func testPlans(t *testing.T, full bool) {
 				{"many", false},
 			})
 		}},
-		{"share_apply", func() error {
-			exec(t, pool, `SELECT share_init_1('s', $1, '{}', '{}')`, queue)
-			apply := func(acks []store.ShareAck) error {
-				return w.bind("share_apply", store.NamedArgs{
-					{"call", uuid.New()},
-					{"partition", first},
-					{"group", "s"},
-					{"kind", "share"},
-					{"reset", nil},
-					{"epoch", 1},
-					{"acks", acks},
-					{"closed", []uuid.UUID{{1}}},
-					{"wants", []store.ShareWant{{Member: "m", Records: 4, Exact: true, First: true, LockMs: 3_600_000, LocksMax: 100, DeadLetter: true}}},
-					{"firsts", []int64{0}},
-					{"lasts", []int64{19}},
-					{"producers", []int64{-1}},
-					{"batch_ends", []int64{19}},
-					{"batch_totals", []int64{1}},
-					{"done_leases", []uuid.UUID{}},
-					{"done_firsts", []int64{}},
-					{"done_lasts", []int64{}},
-				})
-			}
-			return errors.Join(apply(nil), apply([]store.ShareAck{{Member: "m", Ranges: [][3]int64{{0, 0, 3}, {1, 1, 2}}}}), apply(nil))
-		}},
+		{"share_apply", locks.shareGroup},
 		{"share_due", func() error { return w.query("share_due", 0, "", 10, 1) }},
 		{"share_sweep", func() error { return w.query("share_sweep", first, "s") }},
-		{"share_retries", func() error { // a retry, a replay, and the acks of both
-			exec(t, pool, `UPDATE cluster SET feature_level = 4`)
-			lease := uuid.New()
-			apply := func() error {
-				return w.bind("share_apply", store.NamedArgs{
-					{"call", uuid.New()},
-					{"partition", p[6]},
-					{"group", "u"},
-					{"kind", "unordered"},
-					{"reset", nil},
-					{"epoch", 1},
-					{"acks", nil},
-					{"closed", []uuid.UUID{}},
-					{"wants", []store.ShareWant{{Member: lease.String(), Records: 9, Exact: true, Bytes: 9, LockMs: 3_600_000, LocksMax: 100}}},
-					{"firsts", []int64{1}},
-					{"lasts", []int64{3}},
-					{"producers", []int64{-1}},
-					{"batch_ends", []int64{3}},
-					{"batch_totals", []int64{1}},
-					{"done_leases", []uuid.UUID{}},
-					{"done_firsts", []int64{}},
-					{"done_lasts", []int64{}},
-				})
-			}
-			ack := func(offsets, outcomes []int) error {
-				return w.query("ack", uuid.New(), []map[string]any{{
-					"group": "u", "partition": p[6], "lease": lease, "unordered": true, "offsets": offsets, "outcomes": outcomes, "delays": []int{3_600_000},
-				}}, 10)
-			}
-			return errors.Join(apply(), ack([]int{1, 2}, []int{1, 3}),
-				w.query("share_replay", uuid.New(), query[int64](t, pool, `SELECT id FROM dead_letters WHERE group_name = 'u'`), uuid.New(), nil, 0, nil, nil),
-				apply(), w.query("share_replays_pending", "u", p[6], []int64{2}), ack([]int{2}, []int{0}),
-				w.query("unordered_completed", "u", p[6], lease), w.query("share_replays_purge", 10))
-		}},
+		{"share_retries", locks.retries},
 		{"log_purge", func() error { // with a replay to cancel
 			exec(t, pool, `SELECT dead_letters_add_2(jsonb_build_array(jsonb_build_object(
 				'queue', $1::bigint, 'partition', $2::bigint, 'group', 'u', 'offset', 2, 'failures', 0, 'reason', '')))`, queue, p[6])
@@ -414,40 +337,15 @@ func testPlans(t *testing.T, full bool) {
 			return w.bind("partitions_by_last_service", store.NamedArgs{{"group", "many"}, {"partitions", p[20:24]}})
 		}},
 		{"share_apply_fast", func() error {
-			exec(t, pool, `INSERT INTO subscriptions (queue_id, group_name, created_at, kind) VALUES ($1, 'fast', '-infinity', 'unordered')`, queue)
-			return w.bind("share_apply_fast", store.NamedArgs{
-				{"queue", queue},
-				{"group", "fast"},
-				{"kind", "unordered"},
-				{"wait", true},
-				{"call", []uuid.UUID{uuid.New()}},
-				{"partition", p[20:21]},
-				{"reset", []uuid.UUID{{}}},
-				{"epoch", []int32{1}},
-				{"first", []int64{0}},
-				{"last", []int64{0}},
-				{"latest", []int64{0}},
-				{"total", []int32{1}},
-				{"locks_max", []int32{9}},
-				{"acks", []int32{1, 2}},
-				{"ack_member", []string{"m"}},
-				{"ack_first", []int64{0}},
-				{"ack_last", []int64{0}},
-				{"wants", []int32{1, 2}},
-				{"member", []string{uuid.NewString()}},
-				{"session", []uuid.UUID{{}}},
-				{"skip", []int32{0}},
-				{"records", []int32{1}},
-				{"lock_ms", []int64{3_600_000}},
-				{"dead_letter", []bool{true}},
-			})
+			locks.subscribe("fast", false)
+			return locks.fast("fast", p[20], nil, nil)
 		}},
 		{"share_lease_many", func() error {
 			exec(t, pool, `INSERT INTO subscriptions (queue_id, group_name, created_at, kind) VALUES ($1, 'whole', '-infinity', 'unordered')`, queue)
 			return w.query("share_lease_many", uuid.New(), "whole", uuid.New(), p[20:24], 1000, 1<<20, 4000, 0)
 		}},
 		{"subscribe", func() error {
-			return w.query("subscribe", []int64{queue}, "g1", nil, 0, nil, nil, nil, []string{"", "n", ""})
+			return w.query("subscribe", []int64{queue}, "g1", nil, 0, nil, nil, nil, []string{"", "n", ""}, nil, nil)
 		}},
 		{"group_seek", func() error {
 			return w.query("group_seek", "sought", nil, nil, []int64{first}, []int64{0}, []int32{-1}, [][]byte{{}}, queue)
@@ -608,6 +506,7 @@ func testPlans(t *testing.T, full bool) {
 			exec(t, pool, `INSERT INTO subscriptions VALUES ($1, 'copied share', '-infinity', 'share')`, queue)
 			return errors.Join(copyAs("copied", false), copyAs("copied share", true))
 		}},
+		{"key_order", locks.keyOrder},
 		{"segments_purge", func() error {
 			exec(t, pool, `UPDATE log_partitions SET start_offset = 5`)
 			return w.query("segments_purge", first, 500, 1<<20)

@@ -38,6 +38,7 @@ var queues = map[string]struct {
 	"unusual_collides": {object{}, 1},
 	"__unusual":        {object{}, 1},
 	"unusual-jobs":     {object{"ordered": false, "deleteCompleted": true, "maxLeased": 5}, 2},
+	"unusual-keys":     {object{"order": "key", "onLastFailure": "hold"}, 2},
 	"unusual-delayed":  {object{"delayedProcessing": 3600, "retentionEnabled": false}, 1},
 	"unusual-dedup":    {object{"dedupSource": "key", "dedupScope": "queue", "dedupUntil": "completed"}, 2},
 	"unusual-extremes": {object{"retentionSeconds": 1<<31 - 1, "maxMessageBytes": 64 << 20, "retentionGroups": []string{"nobody"}}, 1},

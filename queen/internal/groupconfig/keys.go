@@ -40,7 +40,7 @@ var keys = []key{
 	{
 		GroupConfigKey: queentype.GroupConfigKey{
 			Name: "queen.order", Type: "STRING", Default: model.OrderNone, Values: "none or key",
-			Doc: "Whether a share group gets the records of each key in sequence. It cannot change while the group has unfinished records.",
+			Doc: "Whether a share group gets the records of each key in sequence.",
 		},
 		// SQL applies it, so it has no setting.
 		parse: func(_ *queentype.GroupSettings, v string) bool { return v == model.OrderNone || v == model.OrderKey },

@@ -14,9 +14,12 @@ CREATE TABLE subscriptions (
     -- Who began to consume last: 'http' or 'kafka'. It is 'none' for an ordered group that a seek has created.
     -- Read it through group_protocol_1.
     protocol text NOT NULL DEFAULT 'http'::text,
+    -- Only for a group with record locks. It changes only under all of them, while they have no unfinished record.
+    key_order boolean NOT NULL DEFAULT false,
     CONSTRAINT subscriptions_pkey PRIMARY KEY (queue_id, group_name)
 );
 CREATE INDEX subscriptions_group ON subscriptions (group_name, queue_id);
+CREATE INDEX subscriptions_key_order ON subscriptions (queue_id, group_name) WHERE key_order;
 CREATE INDEX subscriptions_paused ON subscriptions (queue_id, group_name) WHERE paused_at IS NOT NULL;
 CREATE TRIGGER await_first_pops BEFORE UPDATE ON subscriptions
     FOR EACH ROW EXECUTE FUNCTION await_first_pops();
@@ -24,6 +27,9 @@ CREATE TRIGGER delete_leased_partitions AFTER DELETE ON subscriptions
     FOR EACH ROW EXECUTE FUNCTION delete_leased_partitions();
 CREATE TRIGGER hold_retention AFTER INSERT OR UPDATE ON subscriptions
     FOR EACH ROW EXECUTE FUNCTION hold_retention();
+CREATE TRIGGER set_default_order BEFORE INSERT ON subscriptions
+    FOR EACH ROW WHEN (new.kind <> 'ordered'::text)
+    EXECUTE FUNCTION set_default_order();
 CREATE TRIGGER set_subscription_version BEFORE UPDATE ON subscriptions
     FOR EACH ROW EXECUTE FUNCTION set_subscription_version();
 
@@ -220,6 +226,20 @@ AS $function$
 BEGIN
     DELETE FROM kafka_subscriptions k WHERE k.queue_id = OLD.id;
     RETURN NULL;
+END
+$function$;
+
+-- A new share group's order is in its configs, and a new HTTP group's in the options of its queue.
+CREATE FUNCTION set_default_order()
+ RETURNS trigger
+ LANGUAGE plpgsql
+ SET search_path TO 'queen', 'pg_temp'
+AS $function$
+BEGIN
+    NEW.key_order := CASE NEW.kind
+        WHEN 'share' THEN (SELECT c.configs ->> 'queen.order' = 'key' FROM group_configs c WHERE c.group_name = NEW.group_name)
+        ELSE (SELECT q.key_order FROM queues q WHERE q.id = NEW.queue_id) END IS TRUE;
+    RETURN NEW;
 END
 $function$;
 

@@ -115,7 +115,7 @@ BEGIN
 END
 $function$;
 
--- An ordered group's retry delay ends when its jobs are deleted.
+-- An ordered group's retry delay or hold ends when its jobs are deleted.
 CREATE FUNCTION end_deleted_delays()
  RETURNS trigger
  LANGUAGE plpgsql
@@ -125,7 +125,8 @@ BEGIN
     UPDATE cursors c SET not_before = clock_timestamp() WHERE c.ctid = ANY (ARRAY(
         SELECT x.ctid FROM cursors x
          WHERE x.partition_id = NEW.id AND x.not_before > now() AND x.next_offset < NEW.start_offset
-           AND (SELECT true FROM retries r WHERE r.partition_id = x.partition_id AND r.group_name = x.group_name AND r.record_offset >= NEW.start_offset LIMIT 1) IS NULL
+           AND (SELECT true FROM retries r WHERE r.partition_id = x.partition_id AND r.group_name = x.group_name AND r.record_offset >= NEW.start_offset
+                   AND (r.held OR x.not_before < 'infinity') LIMIT 1) IS NULL
            FOR NO KEY UPDATE SKIP LOCKED));
     RETURN NULL;
 END

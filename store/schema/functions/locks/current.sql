@@ -44,8 +44,11 @@ CREATE TABLE share_progress (
     -- skipped_for equals reset_id, so a reset drops them without knowing about them.
     skipped bigint[],
     skipped_for uuid,
+    -- Null, or keys in share_ranges. It has each one for which a record waits in share_retries. See share_save_2.
+    awaited_keys bigint[],
     CONSTRAINT share_progress_pkey PRIMARY KEY (partition_id, group_name, version)
 );
+ALTER TABLE share_progress ALTER awaited_keys SET STORAGE EXTERNAL;
 CREATE CONSTRAINT TRIGGER cancel_retries_on_delete AFTER DELETE ON share_progress DEFERRABLE INITIALLY DEFERRED
     FOR EACH ROW WHEN (old.retries > 0 OR old.replayed)
     EXECUTE FUNCTION cancel_share_retries();
@@ -69,7 +72,7 @@ CREATE TRIGGER record_moved_progress AFTER UPDATE OF reset_id, retry_at ON share
     FOR EACH ROW WHEN (new.reset_id <> old.reset_id OR old.unfinished = 0 AND new.retry_at < COALESCE(old.retry_at, 'infinity'::timestamptz))
     EXECUTE FUNCTION record_unfinished();
 CREATE TRIGGER refuse_outdated_broker BEFORE UPDATE ON share_progress
-    FOR EACH STATEMENT WHEN (current_setting('queen.feature_level'::text, true) IS DISTINCT FROM '5'::text)
+    FOR EACH STATEMENT WHEN (current_setting('queen.feature_level'::text, true) IS DISTINCT FROM '6'::text)
     EXECUTE FUNCTION refuse_outdated_broker();
 
 -- share_ranges, one row: a range of a group's unfinished records, with their lock and delivery count.
@@ -99,25 +102,36 @@ CREATE TABLE share_ranges (
     -- deliveries have expired. Null stands for deliveries.
     acked_deliveries integer,
     last_error text,
+    -- With order by key: a hash of the key of each offset from keys_from on, or 0 for a record without a key. Both
+    -- parts of a split range keep the whole array, so read it through range_keys_1.
+    keys bigint[],
+    keys_from bigint,
     CONSTRAINT share_ranges_pkey PRIMARY KEY (partition_id, group_name, last_offset)
 );
 
--- share_retries, one row: a record that waits for a retry or a replay.
+-- share_retries, one row: a record that waits for a retry, a replay or its key, or is held.
 -- Unfinished records that wait for a retry or a replay, from feature level 4. Every call reads all
 -- of a group's share_ranges, so these stay out of that table until they are due and proposed.
 CREATE TABLE share_retries (
     partition_id bigint NOT NULL,
     group_name text COLLATE "C" NOT NULL,
     record_offset bigint NOT NULL,
-    due_at timestamptz NOT NULL,
+    due_at timestamptz,
     deliveries integer NOT NULL,
     failures integer,
     dead_segment bigint,
     last_error text,
+    key bigint,  -- as in share_ranges.keys, but null without one
+    -- The job has had its last failure, and due_at is null. Any other record without a due_at waits for its key.
+    held boolean NOT NULL DEFAULT false,
+    started boolean NOT NULL DEFAULT true,  -- false while it awaits its first delivery
     CONSTRAINT share_retries_pkey PRIMARY KEY (partition_id, group_name, record_offset)
 );
 -- The condition is always true. It keeps a lookup by offset off this index while the table is small.
 CREATE INDEX share_retries_due ON share_retries (partition_id, group_name, due_at) WHERE due_at > '-infinity'::timestamptz;
+CREATE INDEX share_retries_key ON share_retries (partition_id, group_name, key, record_offset) WHERE key IS NOT NULL;
+-- Lists of jobs and metrics skip a key's backlog.
+CREATE INDEX share_retries_started ON share_retries (held, partition_id, group_name, record_offset) WHERE started;
 
 -- When a group is reset or deleted, its retries end and its unfinished replays are dead letters again.
 CREATE FUNCTION cancel_share_retries()

@@ -85,6 +85,8 @@ CREATE TABLE retries (
     record_offset bigint NOT NULL,
     failures integer NOT NULL,
     last_error text,
+    -- It counts only while not_before of the cursor is infinity, so a Kafka commit ends a hold without knowing about it.
+    held boolean NOT NULL DEFAULT false,
     CONSTRAINT retries_pkey PRIMARY KEY (partition_id, group_name, record_offset)
 );
 

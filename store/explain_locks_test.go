@@ -1,0 +1,143 @@
+package store_test
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"queenmq/store"
+)
+
+// lockPlans has the cases of testPlans for record locks.
+type lockPlans struct {
+	*watch
+	pool  *pgxpool.Pool
+	queue int64
+	p     []int64
+}
+
+func (l *lockPlans) subscribe(group string, byKey bool) {
+	exec(l.t, l.pool, `INSERT INTO subscriptions VALUES ($1, $2, '-infinity', 'unordered')`, l.queue, group)
+	exec(l.t, l.pool, `UPDATE subscriptions SET key_order = true WHERE group_name = $1 AND $2`, group, byKey)
+}
+
+// apply makes a call whose proposal is one batch. Each element of c.Done completes offset 0.
+func (l *lockPlans) apply(c store.ShareCall, first, last int64) error {
+	done := len(c.Done)
+	return l.bind("share_apply", store.NamedArgs{
+		{"call", uuid.New()},
+		{"partition", c.Partition},
+		{"group", c.Group},
+		{"kind", c.Kind},
+		{"reset", nil},
+		{"epoch", 1},
+		{"acks", c.Acks},
+		{"closed", append([]uuid.UUID{}, c.Closed...)},
+		{"wants", c.Wants},
+		{"firsts", []int64{first}},
+		{"lasts", []int64{last}},
+		{"producers", []int64{-1}},
+		{"batch_ends", []int64{last}},
+		{"batch_totals", []int64{1}},
+		{"done_leases", make([]uuid.UUID, done)},
+		{"done_firsts", make([]int64, done)},
+		{"done_lasts", make([]int64, done)},
+		{"offsets", c.Proposal.Offsets},
+		{"keys", c.Proposal.Keys},
+	})
+}
+
+func leaseCall(partition int64, group string, records int) store.ShareCall {
+	return store.ShareCall{
+		ShareKey: store.ShareKey{Partition: partition, Group: group}, Kind: store.GroupUnordered,
+		Wants: []store.ShareWant{{Member: uuid.NewString(), Records: records, Exact: true, Bytes: 9, LockMs: 3_600_000, LocksMax: 100}},
+	}
+}
+
+func (l *lockPlans) ack(c store.ShareCall, offsets, outcomes []int) error {
+	return l.query("ack", uuid.New(), []map[string]any{{
+		"group": c.Group, "partition": c.Partition, "lease": c.Wants[0].Member, "unordered": true, "offsets": offsets, "outcomes": outcomes, "delays": []int{3_600_000},
+	}}, 10)
+}
+
+func (l *lockPlans) replay(group string) error {
+	return l.query("share_replay", uuid.New(), query[int64](l.t, l.pool, `SELECT id FROM dead_letters WHERE group_name = $1`, group), uuid.New(), nil, 0, 7, nil, nil)
+}
+
+func (l *lockPlans) firstLease() error {
+	l.subscribe("u", false)
+	c := leaseCall(l.p[6], "u", 1)
+	c.Done = []store.RangeAck{{}}
+	return l.apply(c, 0, 0)
+}
+
+func (l *lockPlans) shareGroup() error {
+	exec(l.t, l.pool, `SELECT share_init_1('s', $1, '{}', '{}')`, l.queue)
+	c := store.ShareCall{
+		ShareKey: store.ShareKey{Partition: l.p[0], Group: "s"}, Kind: store.GroupShare, Closed: []uuid.UUID{{1}},
+		Wants: []store.ShareWant{{Member: "m", Records: 4, Exact: true, First: true, LockMs: 3_600_000, LocksMax: 100, DeadLetter: true}},
+	}
+	acking := c
+	acking.Acks = []store.ShareAck{{Member: "m", Ranges: [][3]int64{{0, 0, 3}, {1, 1, 2}}}}
+	return errors.Join(l.apply(c, 0, 19), l.apply(acking, 0, 19), l.apply(c, 0, 19))
+}
+
+// retries has a retry, a replay, and the acks of both.
+func (l *lockPlans) retries() error {
+	exec(l.t, l.pool, `UPDATE cluster SET feature_level = 4`)
+	c := leaseCall(l.p[6], "u", 9)
+	return errors.Join(l.apply(c, 1, 3), l.ack(c, []int{1, 2}, []int{1, 3}), l.replay("u"),
+		l.apply(c, 1, 3), l.query("share_replays_pending", "u", c.Partition, []int64{2}), l.ack(c, []int{2}, []int{0}),
+		l.query("unordered_completed", "u", c.Partition, c.Wants[0].Member), l.query("share_replays_purge", 10))
+}
+
+// readsBacklog matches a plan that would read all waiting records to find those of one key, or the started ones.
+var readsBacklog = regexp.MustCompile(`share_retries_pkey.*\n.*\n.*Filter:.*\b(key|started)\b.*`)
+
+// keyOrder has records that wait, are woken, give way to a replay, and are canceled.
+func (l *lockPlans) keyOrder() error {
+	l.subscribe("keys", true)
+	c := leaseCall(l.p[40], "keys", 9)
+	c.Done, c.Proposal = []store.RangeAck{{}}, store.ShareProposal{Offsets: []int64{0, 1, 2}, Keys: []int64{7, 7, 7}}
+	err := errors.Join(l.apply(c, 0, 2), l.fast("keys", c.Partition, []int32{1}, []int64{7}), l.ack(c, []int{0}, []int{3}), l.replay("keys"), l.apply(c, 0, 2),
+		l.query("job_cancel", uuid.New(), c.Partition, "keys", 1, []byte{}, 10, nil, nil),
+		l.exec(`SELECT FROM job_blocker_1($1, 'keys', 2, 7), started_jobs_2($1, 'keys', 'held', 0, 1)`, c.Partition))
+	if plan := readsBacklog.FindString(l.plans.String()); plan != "" {
+		return fmt.Errorf("a plan reads the backlog of a stuck key: %s", plan)
+	}
+	return err
+}
+
+func (l *lockPlans) fast(group string, partition int64, keysAt []int32, keys []int64) error {
+	return l.bind("share_apply_fast", store.NamedArgs{
+		{"queue", l.queue},
+		{"group", group},
+		{"kind", "unordered"},
+		{"wait", true},
+		{"call", []uuid.UUID{uuid.New()}},
+		{"partition", []int64{partition}},
+		{"reset", []uuid.UUID{{}}},
+		{"epoch", []int32{1}},
+		{"first", []int64{0}},
+		{"last", []int64{0}},
+		{"latest", []int64{0}},
+		{"total", []int32{1}},
+		{"locks_max", []int32{9}},
+		{"acks", []int32{1, 2}},
+		{"ack_member", []string{"m"}},
+		{"ack_first", []int64{0}},
+		{"ack_last", []int64{0}},
+		{"wants", []int32{1, 2}},
+		{"member", []string{uuid.NewString()}},
+		{"session", []uuid.UUID{{}}},
+		{"skip", []int32{0}},
+		{"records", []int32{1}},
+		{"lock_ms", []int64{3_600_000}},
+		{"dead_letter", []bool{true}},
+		{"keys_at", keysAt},
+		{"keys", keys},
+	})
+}
