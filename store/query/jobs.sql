@@ -72,9 +72,9 @@ SELECT p.queue_id, f.group_name, sum(f.jobs)::bigint, max(f.failures)
           GROUP BY r.partition_id, r.group_name)
          UNION ALL
         (SELECT r.partition_id, r.group_name, count(*), max(COALESCE(r.failures, r.deliveries)) FROM share_retries r
-          WHERE r.started AND r.held >= false AND COALESCE(r.failures, r.deliveries) > 0
+          WHERE r.partition_id > 0 AND r.started AND COALESCE(r.failures, r.deliveries) > 0
             AND (r.dead_segment IS NOT NULL OR r.record_offset >= (SELECT p.start_offset FROM log_partitions p WHERE p.id = r.partition_id))
-          GROUP BY r.partition_id, r.group_name)
+          GROUP BY r.partition_id, r.group_name, r.held ORDER BY r.partition_id, r.group_name, r.held)  -- the order of the smaller index
          UNION ALL
         (SELECT r.partition_id, r.group_name, sum(r.last_offset - r.first_offset + 1), max(n.failures) FROM share_ranges r
           CROSS JOIN LATERAL (SELECT COALESCE(r.failures, r.deliveries - (r.state = 'acquired')::integer) AS failures) n

@@ -18,4 +18,5 @@ ALTER TABLE share_retries ADD COLUMN held boolean NOT NULL DEFAULT false;
 ALTER TABLE share_retries ADD COLUMN started boolean NOT NULL DEFAULT true;  -- false while it awaits its first delivery
 CREATE INDEX share_retries_key ON share_retries (partition_id, group_name, key, record_offset) WHERE key IS NOT NULL;
 -- Lists of jobs and metrics skip a key's backlog.
-CREATE INDEX share_retries_started ON share_retries (held, partition_id, group_name, record_offset) WHERE started;
+CREATE INDEX share_retries_started ON share_retries (partition_id, group_name, held, record_offset) WHERE started;
+CREATE INDEX share_retries_held ON share_retries (held) WHERE held;

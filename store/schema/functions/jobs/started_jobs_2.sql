@@ -78,9 +78,10 @@ BEGIN
               ORDER BY x.record_offset LIMIT p_limit)
              UNION ALL
             (SELECT x.* FROM share_retries x
-              WHERE p_state IN ('retrying', 'held') AND x.started AND x.held = (p_state = 'held') AND x.partition_id = p_partition AND x.group_name = p_group
+              WHERE p_state IN ('retrying', 'held') AND x.started AND x.partition_id = p_partition AND x.group_name = p_group
+                AND x.held BETWEEN (p_state = 'held') AND (p_state = 'held')  -- a range and an order, so that the plan uses its index
                 AND x.record_offset >= GREATEST(p_from, s.retry_from) AND (x.record_offset >= v_start OR x.dead_segment IS NOT NULL)
-              ORDER BY x.record_offset LIMIT p_limit)) r
+              ORDER BY x.held, x.record_offset LIMIT p_limit)) r
      WHERE s.retries > 0
      ORDER BY 1 LIMIT p_limit;
 END

@@ -129,9 +129,10 @@ CREATE TABLE share_retries (
 );
 -- The condition is always true. It keeps a lookup by offset off this index while the table is small.
 CREATE INDEX share_retries_due ON share_retries (partition_id, group_name, due_at) WHERE due_at > '-infinity'::timestamptz;
+CREATE INDEX share_retries_held ON share_retries (held) WHERE held;
 CREATE INDEX share_retries_key ON share_retries (partition_id, group_name, key, record_offset) WHERE key IS NOT NULL;
 -- Lists of jobs and metrics skip a key's backlog.
-CREATE INDEX share_retries_started ON share_retries (held, partition_id, group_name, record_offset) WHERE started;
+CREATE INDEX share_retries_started ON share_retries (partition_id, group_name, held, record_offset) WHERE started;
 
 -- When a group is reset or deleted, its retries end and its unfinished replays are dead letters again.
 CREATE FUNCTION cancel_share_retries()
