@@ -221,7 +221,7 @@ func TestEveryOptionIsStored(t *testing.T) {
 		MaxDeliveries: 71, CumulativeAck: true, DLQDisabled: true, DLQAfterRetriesDisabled: true, RetentionDisabled: true,
 		LeaseSeconds: 53, RetryLimit: 59, RetryDelayMs: 61, DelaySeconds: 67, RetentionGroups: []string{"g"},
 		RetryBackoff: 1.5, RetryDelayMaxMs: 73, RetryJitter: 79, Unordered: true, DeleteCompleted: true, DeleteIdlePartitionsSeconds: 983,
-		DedupQueueWide: true, DedupUntilCompleted: true, MaxLeased: 89, Namespace: "n", Task: "t",
+		DedupQueueWide: true, DedupUntilCompleted: true, MaxLeased: 89, KeyOrder: true, HoldFailed: true, Namespace: "n", Task: "t",
 	}
 	if v := reflect.ValueOf(want); !allSet(v) {
 		t.Fatalf("%+v leaves an option out", want)

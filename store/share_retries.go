@@ -34,15 +34,15 @@ const (
 // The letter's segment must hold the record. A replay raises the cluster to FeatureJobQueues, or fails
 // with ErrOlderBroker. A retry with the same call id returns the first attempt's result.
 func (db *DB) ReplayToGroup(ctx context.Context, call uuid.UUID, letter int64) (ReplayStatus, error) {
-	return db.ReplayWithID(ctx, call, letter, [16]byte{}, nil, 0, 0)
+	return db.ReplayWithID(ctx, call, letter, [16]byte{}, nil, 0, nil)
 }
 
 // ReplayWithID is ReplayToGroup for a queue in which an id counts until it is completed. hash is that of the record's id,
 // and copies has its offsets below searched in the letter's partition. A zero hash skips the check.
-// key is as in ShareProposal.Keys.
-func (db *DB) ReplayWithID(ctx context.Context, call uuid.UUID, letter int64, hash [16]byte, copies []int64, searched, key int64) (ReplayStatus, error) {
+// key is as in ShareProposal.Keys. Without it, a group that keeps order by key gets ReplayOrdered.
+func (db *DB) ReplayWithID(ctx context.Context, call uuid.UUID, letter int64, hash [16]byte, copies []int64, searched int64, key *int64) (ReplayStatus, error) {
 	return only(writeAtLevel(ctx, db, db.write, FeatureJobQueues, "replay a dead letter", pgx.RowTo[ReplayStatus], shareReplaySQL,
-		call, letter, orNull(uuid.UUID(hash)), copies, searched, orNull(key)))
+		call, letter, orNull(uuid.UUID(hash)), copies, searched, key))
 }
 
 // PendingReplays returns those of the offsets that are unfinished replays, each with its key for DeadSegment.

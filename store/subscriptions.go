@@ -8,7 +8,7 @@ import (
 )
 
 var (
-	subscribeSQL         = statement("subscribe")
+	subscribeSQL         = statementWithNames("subscribe")
 	subscriptionCheckSQL = statement("subscription_check")
 )
 
@@ -60,8 +60,19 @@ func (db *DB) SubscribeAs(ctx context.Context, queues []int64, group string, s S
 	if kind == "key" {
 		level = FeatureKeyOrder
 	}
-	return only(writeAtLevel(ctx, db, db.write, level, "subscribe", pgx.RowTo[[]GroupKind], subscribeSQL,
-		queues, group, from, ago, orNull(kind), slot, id, pattern))
+	args := subscribeSQL.bind(namedArgs{
+		{"queues", queues},
+		{"group", group},
+		{"from", from},
+		{"ago_ms", ago},
+		{"kind", orNull(kind)},
+		{"slot", slot},
+		{"id", id},
+		{"selection", pattern},
+		{"level", nil},
+		{"silent_ms", nil},
+	})
+	return only(writeAtLevel(ctx, db, db.write, level, "subscribe", pgx.RowTo[[]GroupKind], subscribeSQL.text, args[:len(args)-2]...)) // it adds the last two
 }
 
 // SubscriptionCheck asks whether SubscribeAs has anything to store for a group.

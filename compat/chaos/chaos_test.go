@@ -87,6 +87,7 @@ var workloads = []struct {
 	{"orders", startOrders},
 	{"returning", startReturning},
 	{"turns", startTurns},
+	{"keys", startKeyOrder},
 	{"job-control", startJobControl},
 	{"one-delivery", func(s *scenario) workload { return startDeliveryLimit(s, 1) }},
 	{"two-deliveries", func(s *scenario) workload { return startDeliveryLimit(s, 2) }},

@@ -18,7 +18,7 @@ const previousRelease = "0.3.0"
 
 // laterWorkloads start after the upgrade, because they need features or fixes that release lacks.
 // The mirror command resumes a copy only at upgraded brokers.
-var laterWorkloads = []string{"mirror", "new-groups", "orders", "returning", "queue-scope", "transaction-ids", "compacted-ids", "until-completed", "job-control"}
+var laterWorkloads = []string{"mirror", "new-groups", "orders", "returning", "queue-scope", "transaction-ids", "compacted-ids", "until-completed", "job-control", "keys"}
 
 // leaderTTL is ttl in patroni.yml.
 const leaderTTL = 20 * time.Second

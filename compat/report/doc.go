@@ -13,6 +13,7 @@
 //	go_worker.go   the load of package client's worker
 //	live_workers.go  HTTP workers beside their producers
 //	brokers.go     three brokers against one
+//	key_order.go   groups that keep order by key
 //	nisshi.go      the optional comparison with nisshi
 //	secured.go     a broker with login, TLS and ACLs
 //	programs.go    figures that tests and scripts measure

@@ -36,3 +36,19 @@ func testJobQueuesAreShared(t *testing.T, old, current node) {
 	old.ack(t, at(current.pop(t, "mixed", "g"), 0), "completed")
 	equal(t, "depth", at(current.call(t, "GET /api/v1/resources/queues/mixed/depth?group=g", ""), "pending"), "0")
 }
+
+// testKeyOrderIsRefused runs beside a released broker, which would deliver the records of a key at once.
+func testKeyOrderIsRefused(t *testing.T, current node, db database) {
+	for _, r := range [][2]string{
+		{"configure", `{"queue":"keys","options":{"order":"key"}}`},
+		{"configure", `{"queue":"keys","options":{"onLastFailure":"hold"}}`},
+		{"pop/queue/many?consumerGroup=keys&order=key", ""},
+		{"consumer-groups/keys/configs", `{"configs":{"queen.order":"key"}}`},
+	} {
+		status, _, err := current.request(t.Context(), "POST /api/v1/"+r[0], r[1])
+		check(t, err)
+		equal(t, fmt.Sprint(r, " beside the released broker"), status, "503")
+	}
+	equal(t, "what was stored", db.column(t, `SELECT n FROM (SELECT name FROM queues UNION ALL SELECT group_name FROM subscriptions
+		UNION ALL SELECT group_name FROM group_configs) u(n) WHERE n = 'keys'`), "[]")
+}

@@ -72,6 +72,9 @@ func testRollingUpgrade(t *testing.T, r release) {
 	if r.name != firstRelease.name {
 		restarted := start(t, r.binary, cfg)
 		equal(t, "push to a restarted released broker", restarted.push(t, "many", "new", "newer"), "[duplicate queued]")
+		if r.featureLevel < 6 {
+			testKeyOrderIsRefused(t, current, db)
+		}
 		if r.featureLevel < 4 {
 			testJobQueuesWaitFor(t, restarted, current, db)
 		} else {

@@ -62,6 +62,9 @@ func asMerge(given queen.OptionsPatch, seen *queen.Queue) queen.OptionsPatch {
 			p.Configs[o.Config] = nil
 		}
 	}
+	if given.Unordered == nil && *cmp.Or(given.KeyOrder, &seen.Options.KeyOrder) { // a reset would end order=key
+		p.Unordered = nil
+	}
 	maps.Copy(p.Configs, given.Configs)
 	return p
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"queenmq/queen"
+	"queenmq/queen/internal/model"
 )
 
 // OffsetPage holds an offset for each partition of a page.
@@ -105,7 +106,7 @@ func (c Caller) Purge(ctx context.Context, p Purge) (page OffsetPage, _ error) {
 	case p.Partition != "" && p.FromPartition > 0:
 		return page, invalid("fromPartition: cannot be combined with partition")
 	case p.Partition != "":
-		found, err := purges.GroupPositions(ctx, queen.PositionsQuery{Queue: p.Queue, Partition: p.Partition, Limit: 1})
+		found, err := purges.GroupPositions(model.WithoutWaitingOffsets(ctx), queen.PositionsQuery{Queue: p.Queue, Partition: p.Partition, Limit: 1})
 		if err != nil {
 			return page, err
 		}

@@ -9,6 +9,8 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/message"
+	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/private"
 )
 
 // A partition is read in chunks that grow, so that a merge reads little from each of many.
@@ -73,7 +75,7 @@ func (s *scan) position(p *partitionScan) int64 {
 func (s *scan) open(ctx context.Context, first int, step int64) (parts []*partitionScan, next int, _ error) {
 	q := s.q
 	s.reads--
-	listed, err := s.engine.scans.GroupPositions(ctx, queen.PositionsQuery{Group: q.Group, Queue: q.Queue, Partition: q.Partition, From: first, Limit: q.Partitions})
+	listed, err := s.engine.scans.GroupPositions(model.WithoutWaitingOffsets(ctx), queen.PositionsQuery{Group: q.Group, Queue: q.Queue, Partition: q.Partition, From: first, Limit: q.Partitions})
 	if err != nil {
 		return nil, 0, err
 	}
@@ -146,6 +148,10 @@ func (s *scan) read(ctx context.Context, p *partitionScan) error {
 	}
 	before := s.bytes
 	chunk, err := readChunk(ctx, p)
+	if state := private.PartitionLagOf(p.PartitionLag); err == nil && len(chunk) > 0 && state.LoadWaiting != nil {
+		a, b := chunk[0].Offset, chunk[len(chunk)-1].Offset
+		state.Waiting, err = state.LoadWaiting(ctx, min(a, b), max(a, b))
+	}
 	if before-s.bytes < chunkBytesMax/8 {
 		p.step = min(4*p.step, stepMax)
 	}

@@ -172,7 +172,7 @@ func (c *Console) groupPartitions(r *request, group string, members []queen.Grou
 		return shown, err
 	}
 	shown.Pager = pager
-	positions, err := r.caller.GroupPositions(r.ctx, queen.PositionsQuery{Group: group, Queue: topic.Name, From: first, Limit: pageSize})
+	positions, err := r.caller.GroupPositions(model.WithoutWaitingOffsets(r.ctx), queen.PositionsQuery{Group: group, Queue: topic.Name, From: first, Limit: pageSize})
 	if err != nil {
 		return shown, err
 	}

@@ -69,7 +69,7 @@ func TestJobPages(t *testing.T) {
 	s := newSite(t, storetest.Isolated(t))
 	for name, test := range map[string]func(*site, *visitor){
 		"states and actions": jobStatesAndActions, "ordered group": jobsOfAnOrderedGroup, "pause": pausedGroups, "permissions": jobPermissions,
-		"awkward text": awkwardJobs, "paging": jobPaging, "choice of group": jobGroupChoice,
+		"held": heldJobs, "awkward text": awkwardJobs, "paging": jobPaging, "choice of group": jobGroupChoice,
 	} {
 		t.Run(name, func(t *testing.T) {
 			sub := *s
@@ -259,9 +259,22 @@ func jobGroupChoice(s *site, v *visitor) {
 
 func TestCappedJobCountsSaySo(t *testing.T) {
 	t.Parallel()
-	n := newJobCounts("q", "", queen.JobPage{Total: 10_000, TotalCapped: true})
+	n := newJobCounts("q", "", queen.JobPage{Total: 10_000, TotalCapped: true}, queen.JobPage{})
 	n.setRunning(queen.JobPage{Total: 5}, &queen.Count{Groups: []queen.GroupLag{{Pending: 30_005}}})
 	if got := []string{n.Waiting, n.Running, n.Retrying}; !slices.Equal(got, []string{"≤ 20,000", "5", "10,000+"}) {
 		t.Errorf("got %q", got)
 	}
+}
+
+func heldJobs(s *site, v *visitor) {
+	must(s.engine.Configure(s.t.Context(), "keys", queen.OptionsPatch{KeyOrder: new(true), HoldFailed: new(true), RetryLimit: new(0)}))
+	for _, id := range []string{"created", "paid", "shipped"} {
+		s.push(queen.Message{Queue: "keys", ID: []byte(id), Key: []byte("7"), Value: []byte("1")})
+	}
+	s.work("keys", "", queen.AckFailed, "<b>no customer</b>", 3)
+	v.get("/topic/job-summary", "topic", "keys").want(200, "1 held", "<b>no customer</b>")
+	v.get("/topic/jobs", "topic", "keys").want(200, "Waiting 2 Running 0 Retrying 0 Held 1 Dead 0", "<b>no customer</b>")
+	v.get("/topic/groups", "topic", "keys").want(200, "ordered by key")
+	held := v.follow(v.get("/topic/job", "topic", "keys", "id", "paid").want(200, "It waits for a job that is held"), "created").want(200, "State held")
+	v.act(held, "/topic/retry-job").want(200, "is due now", "State retrying")
 }

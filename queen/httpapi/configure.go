@@ -51,8 +51,8 @@ func (s *Server) configure(x *exchange) (response, error) {
 	if !c.seen["queue"] {
 		return response{}, badRequest("invalid_request", "queue is missing")
 	}
-	// A replacement with ordered=false may come from a client that does not know order=key, and has read it back.
-	if u := c.patch.Unordered; u != nil && c.patch.KeyOrder == nil && (!*u || c.patch.Merge) {
+	// ordered=false ends order=key only in a merge. A replacement may come from a client that does not know that order.
+	if c.patch.Merge && c.patch.Unordered != nil && c.patch.KeyOrder == nil {
 		c.patch.KeyOrder = new(false)
 	}
 	filled := c.sdkDefaults()

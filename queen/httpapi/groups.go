@@ -7,6 +7,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/api"
+	"queenmq/queen/internal/model"
 )
 
 // listGroups serves GET /api/v1/consumer-groups?search=&limit=&offset=. It returns an array with
@@ -70,7 +71,7 @@ func (s *Server) describeGroup(x *exchange) (response, error) {
 	}
 	ctx, cancel := x.context()
 	defer cancel()
-	page, err := x.caller.GroupPositions(ctx, q)
+	page, err := x.caller.GroupPositions(model.WithoutWaitingOffsets(ctx), q)
 	if err != nil {
 		return response{}, err
 	}
@@ -304,7 +305,7 @@ func (s *Server) setSubscription(x *exchange) (response, error) {
 // keyOrder returns the field order of a group.
 func keyOrder(byKey bool) string {
 	if byKey {
-		return "key"
+		return model.OrderKey
 	}
 	return ""
 }

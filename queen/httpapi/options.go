@@ -107,6 +107,9 @@ func encodeOptions(from *queen.QueueOptions) json.RawMessage {
 		if o.Config == queen.StorageConfig && from.Storage() == queen.StorageDefault {
 			continue
 		}
+		if o.Name == "order" && !from.KeyOrder { // an older client may change ordered, and send the rest back
+			continue
+		}
 		b = append(appendString(b, o.Name), ':')
 		switch v := o.value(from).(type) {
 		case int64: // the most common type, without the cost of encode
@@ -143,9 +146,12 @@ func optionSchemas() map[string]json.RawMessage {
 	for _, o := range queueOptions {
 		request, response := o.schemas()
 		in[o.Name], out[o.Name] = request, response
-		if o.Config == queen.StorageConfig {
+		switch {
+		case o.Name == "order":
+			response["description"], response["enum"] = "Absent unless it is key; see ordered.", []string{model.OrderKey}
+		case o.Config == queen.StorageConfig:
 			response["description"], response["enum"] = "Absent if the queue uses the broker's default.", o.Choices[1:]
-		} else {
+		default:
 			required = append(required, o.Name)
 		}
 	}

@@ -235,7 +235,7 @@ type OptionsPatch struct {
 	DedupQueueWide              *bool
 	DedupUntilCompleted         *bool
 	MaxLeased                   *int
-	KeyOrder                    *bool
+	KeyOrder                    *bool // it also ends if Unordered is set to false
 	HoldFailed                  *bool
 }
 
@@ -252,6 +252,7 @@ func (p OptionsPatch) Apply(stored, defaults QueueOptions) QueueOptions {
 		o.WindowFrom = cmp.Or(p.WindowFrom, WindowConfigured)
 	}
 	applyFields(&o, &p)
+	o.KeyOrder = o.KeyOrder && (p.Unordered == nil || *p.Unordered)
 	o.Unordered = o.Unordered || o.KeyOrder
 	o.Configs = maps.Clone(o.Configs)
 	for name, v := range p.Configs {

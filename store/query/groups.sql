@@ -1,9 +1,10 @@
 -- Consumer groups: subscriptions, committed offsets and lag.
 
 -- name: subscribe
--- The call of subscribe_5. A group that keeps order by key raises the feature level to $9, unless that is null.
-SELECT r FROM subscribe_5($1, $2, $3, $4, $5, $6, $7, $8) r
- WHERE CASE WHEN $9::integer IS NULL OR 'key' <> ALL (r) THEN true ELSE feature_level_use_1($9, $10) END
+-- The call of subscribe_5. A group that keeps order by key raises the feature level, unless the given one is null.
+SELECT r FROM subscribe_5(
+       p_queues => @queues, p_group => @group, p_from => @from, p_ago_ms => @ago_ms, p_kind => @kind, p_slot => @slot, p_id => @id, p_selection => @selection) r
+ WHERE CASE WHEN @level::integer IS NULL OR 'key' <> ALL (r) THEN true ELSE feature_level_use_1(@level, @silent_ms) END
 
 -- name: subscription_check
 -- The kind of each group $2 in its queue $1, as subscribe_5 names it; empty unless a pop has subscribed it. Then, for each group $3

@@ -7,7 +7,7 @@ SELECT partition_id, log_start, old_ids
 
 -- name: retention_check
 -- The call of retention_due_2.
-SELECT partition_id, queue_id, log_start, last_bytes, old_ids, quiet, idle, next_at - now(), consumable FROM retention_due_2($1, $2, $3)
+SELECT partition_id, queue_id, log_start, last_bytes, old_ids, quiet, idle, NULLIF(next_at, 'infinity') - now(), consumable FROM retention_due_2($1, $2, $3)
 
 -- name: retention_raise
 -- The call of retention_raise_2.

@@ -50,6 +50,12 @@ SELECT k.partition_id, k.group_name, d.due, d.crowded, d.next_at - now()
 -- The call of share_sweep_4.
 SELECT expired, more FROM share_sweep_4($1, $2)
 
+-- name: share_waiting
+-- A group's offsets in share_retries, within a range. Locks: none. Index: share_retries_pkey.
+-- Engine: read on the admin pool, to list lag.
+SELECT r.record_offset FROM share_retries r
+ WHERE r.partition_id = @partition AND r.group_name = @group AND r.record_offset BETWEEN @first AND @last ORDER BY r.record_offset
+
 -- name: share_init
 -- The call of share_init_1.
 SELECT share_init_1($1, $2, $3, $4)
@@ -130,7 +136,9 @@ SELECT share_confirm_1($1, $2, $3, $4, $5, $6, $7)
 SELECT share_undo_1($1, $2, $3, $4, $5, $6)
 
 -- name: share_lease_many
--- The call of share_lease_many_1, which knows nothing of keys. Index: subscriptions_group.
+-- The call of share_lease_many_1, which must not serve a group that keeps order by key. Indexes: the primary keys.
 SELECT candidate, first_offset, last_offset, lost, due_ms, end_offset, base_offset, created_at, max_timestamp, leader_epoch, records, size, header, data
-  FROM share_lease_many_1($1, $2, $3, $4, $5, $6, $7, $8)
- WHERE (SELECT bool_or(b.key_order) FROM subscriptions b WHERE b.group_name = $2) IS NOT TRUE
+  FROM share_lease_many_1($1, $2, $3, CASE WHEN EXISTS (
+           SELECT FROM unnest($4::bigint[]) u(id) WHERE (
+               SELECT b.key_order FROM subscriptions b WHERE b.queue_id = (SELECT p.queue_id FROM log_partitions p WHERE p.id = u.id) AND b.group_name = $2)
+       ) THEN '{}' ELSE $4 END, $5, $6, $7, $8)

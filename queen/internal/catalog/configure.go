@@ -19,6 +19,12 @@ func (adm *Admin) Configure(ctx context.Context, name string, p queentype.Option
 	if err := model.ValidateName("queue", name); err != nil {
 		return queentype.Configured{}, err
 	}
+	if p.Unordered != nil && !*p.Unordered {
+		if p.KeyOrder != nil && *p.KeyOrder {
+			return queentype.Configured{}, fmt.Errorf("%w: order=key disagrees with ordered=true; set only one", model.ErrInvalidConfig)
+		}
+		p.KeyOrder = new(false)
+	}
 	if p.Validate || p.Existing || p.New {
 		// Validating against the current options lets the error name their values. The SQL call
 		// checks again under the lock.

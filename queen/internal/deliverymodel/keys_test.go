@@ -43,8 +43,9 @@ var keyOperations = []operation[*sequence]{
 }
 
 func (s *sequence) configureKeys() {
+	byKey := new(pick(s, s.kinds...) != ordered)
 	patch := queen.OptionsPatch{
-		Merge: true, KeyOrder: new(pick(s, s.kinds...) != ordered), Unordered: new(false), HoldFailed: new(s.chance(70)),
+		Merge: true, KeyOrder: byKey, Unordered: byKey, HoldFailed: new(s.chance(70)),
 		RetryLimit: new(s.rand.IntN(2)), MaxDeliveries: new(pick(s, 0, 0, 2, 3)),
 	}
 	s.setOptions(patch)

@@ -9,11 +9,12 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // A group notices that a message is gone when it tries to deliver it, which never happens to a held job. Such a
-// job would stop its key for good, and no list would show it. So the brokers look for those jobs, and retry them.
+// job would stop its key for good, and no list would show it. So the brokers look for those jobs, and cancel them.
 
 const (
 	heldCheckEvery = 5 * time.Second
@@ -62,7 +63,7 @@ func (svc *Service) checkHeld(ctx context.Context, after heldJob, mine func(part
 	jobs, err := heldUnsure(ctx, svc.cfg.DB, heldQuery{after.Partition, after.Group, after.Offset, heldPage})
 	for _, j := range jobs {
 		if mine(j.Partition) {
-			err = cmp.Or(err, svc.retryIfGone(ctx, j))
+			err = cmp.Or(err, svc.endIfGone(ctx, j))
 		}
 		if ctx.Err() != nil {
 			return j, err
@@ -74,12 +75,16 @@ func (svc *Service) checkHeld(ctx context.Context, after heldJob, mine func(part
 	return last, err
 }
 
-func (svc *Service) retryIfGone(ctx context.Context, j heldJob) error {
+func (svc *Service) endIfGone(ctx context.Context, j heldJob) error {
 	k := store.ShareKey{Partition: j.Partition, Group: j.Group}
 	found, err := svc.messagesAt(ctx, k, []int64{j.Offset})
 	if err != nil || len(found) > 0 {
 		return err
 	}
-	_, err = svc.cfg.DB.RetryJob(ctx, uuid.Must(uuid.NewV7()), k, j.Offset) // the next pass repeats a failed call
+	defer svc.cfg.OnResume(j.Group)
+	was, err := svc.cfg.DB.CancelJob(ctx, uuid.Must(uuid.NewV7()), k, j.Offset, nil) // the next pass repeats a failed call
+	if was == string(queentype.JobFinished) {                                        // it was deleted while its cursor was locked, so the partition still waits
+		_, err = svc.cfg.DB.RetryJob(ctx, uuid.Must(uuid.NewV7()), k, j.Offset)
+	}
 	return err
 }

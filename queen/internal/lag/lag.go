@@ -18,7 +18,11 @@ import (
 // GroupPositions lists a group's lag, sorted by queue and partition number. A named queue
 // is listed even if the group has no offset in it.
 func (svc *Service) GroupPositions(ctx context.Context, q queentype.PositionsQuery) (*queentype.PositionsPage, error) {
-	page, err := svc.positions(ctx, q, svc.db.Lag)
+	read, lazy := svc.db.Lag, model.SkipsWaitingOffsets(ctx)
+	if lazy {
+		read = svc.db.LagCounts
+	}
+	page, err := svc.positions(ctx, q, read)
 	if err != nil {
 		return nil, err
 	}
@@ -33,8 +37,26 @@ func (svc *Service) GroupPositions(ctx context.Context, q queentype.PositionsQue
 	for i := range page.Partitions {
 		p := &page.Partitions[i]
 		p.Paused, p.KeyOrder = flags(p.Queue, p.Group)
+		if state := private.PartitionLagOf(p); lazy && p.Position < state.AcquiredTo {
+			state.LoadWaiting = svc.waitingLoader(p.PartitionID, p.Group)
+		}
 	}
 	return page, nil
+}
+
+type waitingQuery struct {
+	Partition   int64
+	Group       string
+	First, Last int64
+}
+
+var waitingOffsets = store.Query[waitingQuery, int64]("share_waiting")
+
+func (svc *Service) waitingLoader(partition int64, group string) func(context.Context, int64, int64) ([]int64, error) {
+	return func(ctx context.Context, first, last int64) ([]int64, error) {
+		offsets, err := waitingOffsets(ctx, svc.db, waitingQuery{partition, cmp.Or(group, model.DefaultGroup), first, last})
+		return offsets, dbcall.Wrap("list lag", err)
+	}
 }
 
 // lagReader is store.DB.Lag or a cheaper variant.

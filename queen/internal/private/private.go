@@ -5,6 +5,7 @@
 package private
 
 import (
+	"context"
 	"time"
 
 	"queenmq/queen/internal/budget"
@@ -29,6 +30,8 @@ type PartitionLag struct {
 	Unfinished [][]int64
 	Waiting    []int64
 	ReadyAt    time.Time
+	// LoadWaiting, unless it is nil, returns Waiting from one offset to another. See model.WithoutWaitingOffsets.
+	LoadWaiting func(ctx context.Context, first, last int64) ([]int64, error)
 }
 
 // PartitionLagOf returns the state of owner.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"queenmq/queen/internal/dbcall"
@@ -112,10 +113,11 @@ func (w *write) succeed(requested time.Time) {
 		op.sent = true
 		if op.fastAck != nil {
 			op.fastAck.Sent = true
-			if done[0] {
+			runs := 1 + len(op.fastAck.more)
+			if !slices.Contains(done[:runs], false) {
 				op.fastAck.Result = &store.Acked{Unordered: true, Next: -1, Live: w.unfinishedBefore < store.AckedMax}
 			}
-			done = done[1+len(op.fastAck.more):]
+			done = done[runs:]
 		}
 		if op.ack != nil {
 			if !acked[0] {

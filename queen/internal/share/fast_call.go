@@ -53,7 +53,7 @@ var shareApplyFast = store.Query[fastArgs, fastRow]("share_apply_fast")
 // callFast sets the results of the writes that share_apply_fast_1 serves. All must have a plan.
 func callFast(ctx context.Context, db *store.DB, key groupKey, wait bool, writes []*write) error {
 	args := fastArgs{Queue: key.queue, Group: key.name, Kind: string(key.kind), Wait: wait, Acks: []int32{1}, Wants: []int32{1}}
-	byKey := writes[0].before.KeyOrder // the others disagree only just after a change
+	byKey := len(writes) > 0 && writes[0].before.KeyOrder // the others disagree only just after a change
 	writes = slices.DeleteFunc(slices.Clone(writes), func(w *write) bool { return w.before.KeyOrder != byKey })
 	for _, w := range writes {
 		args.add(w)

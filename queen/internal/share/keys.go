@@ -20,6 +20,8 @@ const (
 	repeatsMax = 1000
 	// passFor is how long a request stays in a partition whose records all have to wait, before it tries the others.
 	passFor = 250 * time.Millisecond
+	// passedMax limits such partitions in a round of a fetch, which must then check its deadline.
+	passedMax = 4
 )
 
 // KeyHash returns the stored form of a record's key, which must never change. It is 0 without a key. As in Kafka, an
@@ -73,4 +75,21 @@ func (p *proposal) addKeyedBatch(seg *segment.Segment, last int64) (whole bool, 
 		p.supply(0, size)
 	}
 	return whole, err
+}
+
+// extendHole continues a hole at the end of the proposal as far as its segment shows, at most to the offset last. SQL
+// then drops the waiting records in it together. After a compaction it would otherwise wake them one per commit.
+func (p *proposal) extendHole(last int64) error {
+	n, seg := len(p.Producers)-1, p.cache.at(p.next)
+	if p.keys == nil || n < 0 || p.Producers[n] != store.ShareHole || seg == nil {
+		return nil
+	}
+	err := seg.Messages(p.next, 1, func(m queentype.StoredMessage) bool {
+		last = min(last, m.Offset-1)
+		return false
+	})
+	if err == nil {
+		p.addRun(min(last, seg.End), store.ShareHole)
+	}
+	return err
 }

@@ -22,6 +22,7 @@ import (
 const (
 	proposalBytesMax = 32 << 20
 	proposalRunsMax  = 4000
+	proposalKeysMax  = 4000 // each may become a row, while other keys' acks wait
 	readBytesMin     = 64 << 10
 	readBytesMax     = 4 << 20
 	recordBytesGuess = 1 << 10
@@ -65,7 +66,7 @@ type proposal struct {
 }
 
 func (p *proposal) full() bool {
-	return len(p.demands) == 0 || p.total >= proposalBytesMax || len(p.Firsts) >= proposalRunsMax
+	return len(p.demands) == 0 || p.total >= proposalBytesMax || len(p.Firsts) >= proposalRunsMax || len(p.Keys) >= proposalKeysMax
 }
 
 // inLog is the source of a record that is not a replay.
@@ -98,7 +99,10 @@ func (p *proposal) addAll(ctx context.Context, retries [][2]int64, end int64) er
 		if p.full() || r.source != p.source && len(p.batches) > 0 {
 			break
 		}
-		var err error
+		err := p.extendHole(r.first - 1)
+		if err != nil {
+			return err
+		}
 		if r.source == inLog {
 			p.source, err = inLog, p.addRange(ctx, r.first, r.last)
 		} else {

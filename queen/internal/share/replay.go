@@ -27,7 +27,7 @@ type Letter struct {
 func (svc *Service) Replay(ctx context.Context, log *catalog.Partition, group string, l Letter, key []byte) (status store.ReplayStatus, err error) {
 	call := uuid.Must(uuid.NewV7())
 	err = svc.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
-		status, err = svc.db.ReplayWithID(ctx, call, l.Letter, l.Hash, l.Copies, l.Searched, KeyHash(key))
+		status, err = svc.db.ReplayWithID(ctx, call, l.Letter, l.Hash, l.Copies, l.Searched, new(KeyHash(key)))
 		return err
 	})
 	if errors.Is(err, store.ErrOlderBroker) {

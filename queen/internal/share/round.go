@@ -18,6 +18,7 @@ type round struct {
 	want    store.ShareWant // what is left
 	served  int             // partitions with records or an error
 	limited map[int64]bool  // the queues whose lease limit is reached
+	passed  int             // partitions in which it has spent passFor
 	done    bool
 }
 
@@ -88,6 +89,8 @@ func (r *round) record(i int, op *operation) {
 	}
 	if op.passing {
 		r.svc.cfg.Waiters.Wake(releaseSignal(log.ID)) // the next round continues at once
+		r.passed++
+		r.done = r.done || r.passed >= passedMax
 	}
 	if errors.Is(op.err, model.ErrLoading) {
 		op.err, r.loading = nil, true

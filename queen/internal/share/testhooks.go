@@ -15,10 +15,11 @@ import (
 func (svc *Service) Forget() { svc.dropUnused(0) }
 
 // ApplyFast sends calls of one group as the fast path would. A call that it does not serve has no result.
-func (svc *Service) ApplyFast(ctx context.Context, queue int64, ids []uuid.UUID, calls []store.ShareCall) ([]*store.ShareResult, error) {
+func (svc *Service) ApplyFast(ctx context.Context, queue int64, ids []uuid.UUID, calls []store.ShareCall, byKey bool) ([]*store.ShareResult, error) {
 	results, all := make([]*store.ShareResult, len(calls)), make([]*write, len(calls))
 	for i := range calls {
 		all[i] = &write{id: ids[i], call: calls[i], plan: planOf(&calls[i], 0)}
+		all[i].before.KeyOrder = byKey
 	}
 	planned := slices.DeleteFunc(slices.Clone(all), func(w *write) bool { return w.plan == nil })
 	err := callFast(ctx, svc.db, groupKey{queue, calls[0].Group, calls[0].Kind}, false, withoutRepeatedAcks(planned))

@@ -28,5 +28,8 @@ func kindCell(kind, order string) string {
 	if order == "" {
 		return orDash(&kind)
 	}
-	return strings.TrimPrefix(kind+"-by-"+order, "un")
+	if kind == "unordered" {
+		kind = "ordered"
+	}
+	return kind + "-by-" + order
 }

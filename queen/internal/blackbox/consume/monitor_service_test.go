@@ -166,3 +166,17 @@ func TestMetricsShowFailingJobsAndPausedGroups(t *testing.T) {
 		t.Errorf("a limit of 8 left %d series: %v", series, got)
 	}
 }
+
+//tier:gate
+func TestMetricsShowHeldJobs(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	e := enginetest.OpenStoredLog(t, db)
+	e.Must(enginetest.ErrorOf(e.Configure(t.Context(), "held", queen.OptionsPatch{HoldFailed: new(true), RetryLimit: new(0)})))
+	enginetest.PushTo(t, e.Broker, "held", "p", 3)
+	for order, batch := range map[string]int{"partition": 3, "key": 2} {
+		enginetest.AckAll(t, e.Broker, enginetest.PopBatch(t, e.Broker, queen.PopRequest{Queue: "held", Group: order, Order: order, Batch: batch}), queen.AckFailed)
+	}
+	got, _ := scrape(t, db, 0, func(*enginetest.Broker) {})
+	got.want(t, samples{"queen_consumergroup_held_jobs partition held": 3, "queen_consumergroup_held_jobs key held": 2})
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/google/uuid"
@@ -24,6 +25,7 @@ type lockTwins struct {
 	*rand.Rand
 	fast, general enginetest.StoredLog
 	kind          store.GroupKind
+	byKey         bool
 	queue         int64
 	partitions    []int64
 	held          []heldRange
@@ -39,12 +41,13 @@ type heldRange struct {
 //tier:gate
 func TestFastRecordLocksEqualTheGeneralOnes(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []store.GroupKind{store.GroupUnordered, store.GroupShare} {
-		t.Run(string(kind), func(t *testing.T) {
+	for _, name := range []string{"unordered", "share", "unordered by key", "share by key"} {
+		kind, byKey := strings.CutSuffix(name, " by key")
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			seed := cmp.Or(*twinsSeed, rand.Uint64())
 			t.Logf("to repeat these calls, add -twins.seed=%d", seed)
-			w := &lockTwins{Rand: rand.New(rand.NewPCG(seed, 0)), kind: kind, counts: map[string]int{}}
+			w := &lockTwins{Rand: rand.New(rand.NewPCG(seed, 0)), kind: store.GroupKind(kind), byKey: byKey, counts: map[string]int{}}
 			w.fast, w.general = w.open(t), w.open(t)
 			for step := 0; step < 300 || min(w.counts["acks"], w.counts["grants"], w.counts["skipped"]) < 100; step++ {
 				w.fast.Want(step < 5000, true)
@@ -62,6 +65,7 @@ func (w *lockTwins) open(t *testing.T) enginetest.StoredLog {
 	l.Must(enginetest.ErrorOf(l.DB.RaiseFeatureLevel(t.Context(), store.FeatureLargeQueues)), l.Close(t.Context()))
 	l.Exec(`ALTER TABLE share_progress ALTER reset_id SET DEFAULT '11111111-1111-1111-1111-111111111111'`)
 	l.Exec(`INSERT INTO subscriptions SELECT id, 'g', '-infinity', $1 FROM queues`, w.kind)
+	l.Exec(`UPDATE subscriptions SET key_order = $1`, w.byKey)
 	w.queue = enginetest.Query[int64](t, l.DB, `SELECT id FROM queues`)
 	w.partitions = enginetest.Query[[]int64](t, l.DB, `SELECT array_agg(id ORDER BY id) FROM log_partitions`)
 	return l
@@ -151,6 +155,9 @@ func (w *lockTwins) addWants(call *store.ShareCall, state *store.ShareState, lea
 	for end := first + w.Int64N(batch); end < p.Lasts[0]+batch; end += batch {
 		p.BatchEnds, p.BatchTotals = append(p.BatchEnds, end), append(p.BatchTotals, 10*int64(len(p.BatchEnds)+1))
 	}
+	for o := first; w.byKey && o <= p.Lasts[0]; o++ {
+		p.Offsets, p.Keys = append(p.Offsets, o), append(p.Keys, rand.New(rand.NewPCG(uint64(o), 0)).Int64N(100))
+	}
 	for i := range 1 + w.IntN(3) {
 		want := store.ShareWant{
 			Member: store.NewUnorderedLease().String(), Records: 1 + w.IntN(3), Exact: w.kind == store.GroupUnordered || w.oneIn(2), Bytes: 1000, First: !w.oneIn(5),
@@ -184,7 +191,7 @@ func (w *lockTwins) send(calls []store.ShareCall) {
 	for i := range ids {
 		ids[i] = uuid.New()
 	}
-	results, err := w.fast.Shares.ApplyFast(ctx, w.queue, ids, calls)
+	results, err := w.fast.Shares.ApplyFast(ctx, w.queue, ids, calls, w.byKey)
 	w.fast.Must(err)
 	apply := func(l enginetest.StoredLog, i int) *store.ShareResult {
 		result, err := l.DB.ApplyShare(ctx, ids[i], &calls[i])
@@ -214,7 +221,7 @@ func (w *lockTwins) send(calls []store.ShareCall) {
 	const rows = `SELECT concat_ws(E'\n',
 		(SELECT string_agg((to_jsonb(r) || jsonb_build_object('due_at', round(extract(epoch FROM GREATEST(due_at, now()) - now()) / 3600)))::text, E'\n'
 		                   ORDER BY partition_id, last_offset) FROM share_ranges r),
-		(SELECT string_agg((to_jsonb(s) - 'acked_at' - 'due_at')::text, E'\n' ORDER BY partition_id) FROM share_progress s),
+		(SELECT string_agg((to_jsonb(s) - 'acked_at' - 'due_at' - 'awaited_keys' || jsonb_build_object('awaited', ARRAY(SELECT unnest(awaited_keys) ORDER BY 1)))::text, E'\n' ORDER BY partition_id) FROM share_progress s),
 		(SELECT string_agg(concat_ws(' ', id, partitions, lease_ms, ARRAY(SELECT jsonb_array_elements(grants) ORDER BY 1)), E'\n' ORDER BY id) FROM leases))`
 	var fast, general string
 	w.fast.Must(w.fast.Pool.QueryRow(ctx, rows).Scan(&fast), w.general.Pool.QueryRow(ctx, rows).Scan(&general))

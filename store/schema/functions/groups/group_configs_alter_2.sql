@@ -1,7 +1,7 @@
 -- group_configs_alter_2 is group_configs_alter_1, and gives a share group the order that queen.order then names. It
 -- fails with QG001 if that changes the order in a topic where the group has unfinished records, whose keys may not be stored.
 --
--- Locks: if the change names queen.order, the group, the call, its subscriptions by queue and share_partitions by partition. Then
+-- Locks: if the change names queen.order, the group (shared), the call, its subscriptions by queue and share_partitions by partition. Then
 -- those of group_configs_alter_1. Indexes: subscriptions_group, share_partitions_queue and the primary keys.
 CREATE FUNCTION group_configs_alter_2(p_call uuid, p_group text, p_set jsonb, p_delete text[]) RETURNS void
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
@@ -15,14 +15,14 @@ DECLARE
     s           share_progress;
 BEGIN
     IF p_set ? c_name OR c_name = ANY (p_delete) THEN
-        PERFORM group_lock_1(p_group, true);
+        PERFORM group_lock_1(p_group, false);
         IF call_begin_1(p_call) IS NOT NULL THEN
             RETURN;
         END IF;
+        PERFORM FROM subscriptions b WHERE b.group_name = p_group AND b.kind = 'share' ORDER BY b.queue_id FOR UPDATE;
         v_queues := ARRAY(SELECT b.queue_id FROM subscriptions b
                            WHERE b.group_name = p_group AND b.kind = 'share' AND b.key_order <> v_by_key
-                             AND (SELECT q.deleted_at IS NULL FROM queues q WHERE q.id = b.queue_id)
-                           ORDER BY b.queue_id FOR UPDATE);
+                             AND (SELECT q.deleted_at IS NULL FROM queues q WHERE q.id = b.queue_id));
         FOR v_partition IN SELECT x.partition_id FROM share_partitions x WHERE x.queue_id = ANY (v_queues) AND x.group_name = p_group ORDER BY 1 LOOP
             s := share_lock_1(v_partition, p_group);
             IF s.unfinished + s.retries > 0 THEN

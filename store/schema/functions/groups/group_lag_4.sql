@@ -1,6 +1,6 @@
 -- group_lag_4 is group_lag_3, except that transaction markers and gaps alone are no lag, and do not
 -- start its age. Many clients commit the offset after their last record, and so never pass a marker.
--- p_every also adds the groups of kafka_groups_1, which may have no cursor. A held job ages like one that is due.
+-- p_every also adds the groups of kafka_groups_1, which may have no cursor. An ordered group's held job ages like one that is due.
 --
 -- Locks: none. Indexes: those of group_lag_3 and kafka_groups_1.
 CREATE FUNCTION group_lag_4(

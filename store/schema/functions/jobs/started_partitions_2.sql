@@ -3,7 +3,7 @@
 -- so those that only hold a backlog cost nothing.
 --
 -- Locks: none. It is stable, so that it reads from its caller's snapshot.
--- Indexes: cursors_group, log_partitions_queue_id_number_key and the primary keys.
+-- Indexes: cursors_group, log_partitions_queue_id_number_key, share_retries_due, share_retries_held and the primary keys.
 CREATE FUNCTION started_partitions_2(p_queue bigint, p_group text, p_from bigint) RETURNS SETOF bigint
 LANGUAGE plpgsql STABLE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -27,13 +27,13 @@ BEGIN
              UNION
             (SELECT r.partition_id FROM share_ranges r WHERE v_kind <> 'ordered' AND r.partition_id >= p_from AND r.group_name = p_group)
              UNION
-            (WITH RECURSIVE states AS (  -- one probe for each partition and group, however many records wait there
-                 SELECT p_from AS partition_id, '' COLLATE "C" AS group_name WHERE v_kind <> 'ordered'
-                  UNION ALL
-                 SELECT r.* FROM states s CROSS JOIN LATERAL (
-                     SELECT x.partition_id, x.group_name FROM share_retries x WHERE (x.partition_id, x.group_name) > (s.partition_id, s.group_name)
-                      ORDER BY x.partition_id, x.group_name LIMIT 1) r)
-             SELECT s.partition_id FROM states s WHERE s.group_name = p_group)) u
+            -- A record that waits for its key is behind one of the others, so these two skip it.
+            (SELECT r.partition_id FROM share_retries r
+              WHERE v_kind <> 'ordered' AND r.partition_id >= p_from AND r.group_name BETWEEN p_group AND p_group AND r.due_at > '-infinity'
+              ORDER BY r.partition_id, r.group_name, r.due_at)
+             UNION
+            (SELECT h.partition_id FROM (SELECT r.partition_id, r.group_name FROM share_retries r WHERE r.held OFFSET 0) h
+              WHERE v_kind <> 'ordered' AND h.partition_id >= p_from AND h.group_name = p_group)) u
      WHERE (SELECT p.queue_id FROM log_partitions p WHERE p.id = u.partition_id) = p_queue
      ORDER BY u.partition_id;
 END

@@ -107,6 +107,7 @@ BEGIN
             IF s.replayed AND s.due_at <= clock_timestamp() THEN
                 s := share_defer_3(s, p_blocked => keys_contested_1(s));
             END IF;
+            s := share_holes_drop_1(s, p_firsts, p_lasts, p_producers);
             v_blocked := keys_blocked_1(s, p_offsets, p_keys);
         END IF;
         FOR i IN 0 .. jsonb_array_length(p_wants) - 1 LOOP

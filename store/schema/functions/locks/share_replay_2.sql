@@ -2,7 +2,7 @@
 -- The caller has checked that the letter's segment holds the record. It returns:
 --   replayed    also if it was replayed before
 --   gone        the letter was deleted
---   ordered     no share group or unordered group of that name reads the queue
+--   ordered     no share group or unordered group of that name reads the queue, or it needs p_key
 --   unfinished  the group has yet to finish that offset, as after a seek
 --   held        replay_admit_1 has found another job. It gets the other parameters, unless p_hash is null
 -- A retry with the same p_call returns the result of the first attempt.
@@ -12,7 +12,7 @@
 -- Indexes: the primary keys.
 CREATE FUNCTION share_replay_2(
     p_call uuid, p_letter bigint, p_hash uuid DEFAULT NULL, p_copies bigint[] DEFAULT NULL, p_searched bigint DEFAULT NULL,
-    p_key bigint DEFAULT NULL  -- of the record
+    p_key bigint DEFAULT NULL  -- as in share_ranges.keys
 ) RETURNS text
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -32,7 +32,8 @@ BEGIN
         PERFORM pg_advisory_xact_lock(hashtextextended(p_hash::text, hashtext(current_schema())::bigint + 4));
         PERFORM FROM log_partitions p WHERE p.id = l.partition_id FOR NO KEY UPDATE;
     END IF;
-    SELECT b.kind, CASE WHEN b.key_order THEN p_key END INTO v_kind, p_key FROM subscriptions b
+    SELECT CASE WHEN b.key_order AND p_key IS NULL THEN 'ordered' ELSE b.kind END, CASE WHEN b.key_order THEN NULLIF(p_key, 0) END
+      INTO v_kind, p_key FROM subscriptions b
      WHERE b.queue_id = l.queue_id AND b.group_name = l.group_name FOR KEY SHARE;
     IF v_kind <> 'ordered' THEN
         PERFORM share_create_1(l.queue_id, l.partition_id, l.group_name, COALESCE((share_state_2(l.partition_id, l.group_name) ->> 'next')::bigint, 0));

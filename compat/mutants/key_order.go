@@ -1,0 +1,21 @@
+package main
+
+func init() {
+	add := func(name, pkg, test, file, old, replacement string) {
+		register(mutant{name: "key order: " + name, pkg: pkg, test: test, changes: []change{{file, old, replacement}}})
+	}
+	inModel := func(name, variant, function, old, replacement string) {
+		add(name, "./queen/internal/deliverymodel", "TestKeysAndHoldsFollowTheModel$/^"+variant, function+".sql", old, replacement)
+	}
+	inModel("a batch repeats a key", "share", "keys_blocked_1", "n.place > 1", "false")
+	inModel("a record overtakes a delayed or held one", "unordered", "keys_blocked_1", "OR (SELECT true FROM key_first_1(s, n.key))", "")
+	inModel("a cancellation wakes nothing", "unordered", "share_retries_delete_1", "IF v_keys IS NOT NULL", "IF false")
+	inModel("a held job is woken", "unordered", "key_first_1", " AND NOT r.held", "")
+	inModel("an ordered partition continues", "ordered", "ack_apply_5", "<> '{}' THEN 'infinity' ELSE", "<> '{}' THEN NULL ELSE")
+
+	const consume, cases = "./queen/internal/blackbox/consume", "TestOrderByKey$/"
+	add("a replay runs beside its key", consume, cases+"replay", "share_apply_4.sql", "IF s.replayed AND s.due_at", "IF false AND s.due_at")
+	add("compacted records are woken one by one", consume, cases+"compaction", "share_holes_drop_1.sql", "LIMIT c_rows_max", "LIMIT 0")
+	add("an ack of a part completes nothing", consume, cases+"scattered", "share_finish_scattered_1.sql", "HAVING count", "HAVING true OR count")
+	add("the fast path ignores keys", consume, "TestFastRecordLocksEqualTheGeneralOnes$/by_key", "share_apply_fast_1.sql", "IF p_keys_at IS NOT NULL THEN", "IF false THEN")
+}

@@ -1,0 +1,175 @@
+package consume_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/private"
+)
+
+// The model test has the rules. These cases need time, size, concurrency or Kafka's features.
+//
+//tier:gate
+func TestOrderByKey(t *testing.T) {
+	t.Parallel()
+	runCases(t, map[string]func(topic){
+		"stuck key": stuckKey, "empty key": emptyKey, "waiting pop": ackWakesPopForKey, "scattered ack": scatteredAck, "replay": replayBeforeWaiting,
+		"compaction": compactedWhileWaiting, "abort": abortedWhileHeld, "new order": groupWithANewOrder, "purge": purgedWhileHeld,
+	})
+}
+
+// pushKeyed stores a batch in partition 0, with a message per letter of ids. keys has their keys.
+func (q topic) pushKeyed(ids, keys string) {
+	var msgs []queen.Message
+	for i := range len(ids) {
+		m := enginetest.Msg(q.name, "0", ids[i:i+1], ids[i:i+1])
+		m.Key = []byte(keys[i : i+1])
+		msgs = append(msgs, m)
+	}
+	q.Must(q.Push(q.T.Context(), msgs)[0].Err)
+}
+
+func (q topic) pushBacklog(key string, n int) {
+	msgs := make([]queen.Message, n)
+	for i := range msgs {
+		msgs[i] = queen.Message{Queue: q.name, Partition: "0", Key: []byte(key), Value: fmt.Append(nil, i, ":")}
+	}
+	q.Must(q.Push(q.T.Context(), msgs)[0].Err)
+}
+
+// popByKey waits if it expects messages.
+func (q topic) popByKey(batch int, want string) queen.Popped {
+	q.T.Helper()
+	r := queen.PopRequest{Queue: q.name, Group: q.name, Batch: batch, Order: model.OrderKey}
+	if want != "" {
+		r.Wait = 2 * time.Minute
+	}
+	return q.popWith(r, want)
+}
+
+func (q topic) holdAtOnce() { q.merge(queen.OptionsPatch{HoldFailed: new(true), RetryLimit: new(0)}) }
+
+// The backlog is longer than a proposal, and than the limit on locks.
+func stuckKey(q topic) {
+	q.pushKeyed("a", "k")
+	first := q.popByKey(1, "a1")
+	q.pushBacklog("k", 12_000)
+	q.pushKeyed("b", "l")
+	q.Must(q.settle(q.popByKey(1, "b1"), "b", queen.AckCompleted))
+	q.wantPending(12_001)
+	q.Want(q.listed(queen.JobRetrying), "")
+
+	page, err := q.GroupPositions(model.WithoutWaitingOffsets(q.T.Context()), queen.PositionsQuery{Group: q.name})
+	q.Must(err)
+	state := private.PartitionLagOf(&page.Partitions[0])
+	last, err := state.LoadWaiting(q.T.Context(), 11_999, 12_001)
+	q.Must(err)
+	q.Want(fmt.Sprint(state.Waiting, last), "[] [11999 12000]")
+
+	q.Must(q.settle(first, "a", queen.AckCompleted))
+	q.elsewhere().popByKey(100, "0:1")
+}
+
+func emptyKey(q topic) {
+	q.push("0", "ab")
+	q.pushBacklog("", 2)
+	q.popByKey(9, "0:1 a1 b1")
+}
+
+func ackWakesPopForKey(q topic) {
+	q.pushKeyed("ab", "kk")
+	first := q.popByKey(9, "a1")
+	got := make(chan string, 1)
+	go func() {
+		batches, err := q.Pop(q.T.Context(), queen.PopRequest{Queue: q.name, Group: q.name, Wait: 2 * time.Minute})
+		got <- fmt.Sprint(describe(batches...), err)
+	}()
+	q.await("the pop to wait", func() bool { return q.ReadySet.Waiting(q.name, "") })
+	q.Must(q.settle(first, "a", queen.AckCompleted))
+	q.Want(<-got, "b1<nil>")
+}
+
+// An ack of several ranges completes only the messages that it names, even if it also names a part of a range.
+func scatteredAck(q topic) {
+	q.pushKeyed("abcdefghi", "kkllmmnoo")
+	batch := q.popByKey(9, "a1 c1 e1 g1 h1")
+	q.Must(q.settle(batch, "ae", queen.AckCompleted))
+	q.popByKey(9, "b1 f1")
+	q.Must(q.settle(batch, "cg", queen.AckCompleted))
+	q.popByKey(9, "d1")
+	q.Want(q.states("cghi"), "c:finished g:finished h:running:1/0 i:waiting")
+}
+
+func replayBeforeWaiting(q topic) {
+	q.holdAtOnce()
+	q.pushKeyed("abc", "kkk")
+	q.Must(q.settle(q.popByKey(9, "a1"), "a", queen.AckDead))
+	running := q.popByKey(9, "b1")
+	q.Must(q.replay())
+	q.popByKey(9, "")
+	q.Must(q.settle(running, "b", queen.AckFailed))
+	replayed := q.popByKey(9, "a1")
+	q.Want(q.retry("b"), "held>retrying")
+	q.popByKey(9, "")
+	q.Must(q.settle(replayed, "a", queen.AckCompleted))
+	q.Must(q.settle(q.popByKey(9, "b2"), "b", queen.AckCompleted))
+	q.popByKey(9, "c1")
+}
+
+func compactedWhileWaiting(q topic) {
+	q.holdAtOnce()
+	q.pushKeyed("a", "k")
+	q.Must(q.settle(q.popByKey(1, "a1"), "a", queen.AckFailed))
+	q.pushBacklog("k", 500)
+	q.pushKeyed("b", "k")
+	q.pushKeyed("c", "l") // compaction spares the last segment
+	q.popByKey(9, "c1")
+	q.merge(queen.OptionsPatch{CleanupCompact: new(true), DirtyRatioMin: new(0.0), Configs: map[string]*string{"segment.bytes": new("14")}})
+	enginetest.CompactNow(q.T, q.Broker)
+	q.Want(len(enginetest.Contents(q.T, q.Broker, q.name)), 2)
+	q.elsewhere().popByKey(9, "b1")
+	commits := enginetest.Query[int](q.T, q.DB, `SELECT max(version) FROM share_progress WHERE group_name = $1`, q.name)
+	q.Want(commits < 50, true)
+}
+
+func abortedWhileHeld(q topic) {
+	q.holdAtOnce()
+	q.set("share.delivery.count.limit", "2")
+	end := q.begin("a")
+	for delivery := range 2 {
+		q.Want(q.fetch("m", 1), fmt.Sprintf("0-0x%d b0", delivery+1))
+		q.Must(q.ack("m", acks(0, 0, queen.ShareRelease)))
+	}
+	q.Want(q.rows("share_retries"), 1)
+	end(false)
+	q.await("the hold to end", func() bool { return q.rows("share_retries") == 0 })
+	q.Want(len(q.letters()), 0)
+}
+
+// The first broker still remembers the old order.
+func groupWithANewOrder(q topic) {
+	q.pushKeyed("abcd", "kkll")
+	q.pop(1, "a1")
+	q.Must(q.other.DeleteGroupOffsets(q.T.Context(), queen.GroupDeletion{Group: q.name, Force: true}))
+	q.elsewhere().popByKey(1, "a1")
+	q.wantErr(enginetest.ErrorOf(q.Pop(q.T.Context(), q.popRequest(9))), queen.ErrGroupType)
+	q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Batch: 9}, "c1")
+}
+
+// The purge skips the locked cursor, so it cannot end the hold itself.
+func purgedWhileHeld(q topic) {
+	q.holdAtOnce()
+	q.push("0", "ab")
+	r := queen.PopRequest{Queue: q.name, Group: q.name, Wait: 2 * time.Minute}
+	q.Must(q.settle(q.popWith(r, "a1"), "a", queen.AckFailed))
+	tx, err := q.Pool.Begin(q.T.Context())
+	q.Must(err)
+	q.Must(enginetest.ErrorOf(tx.Exec(q.T.Context(), `SELECT FROM cursors WHERE group_name = $1 FOR UPDATE`, q.name)))
+	q.trim(1)
+	q.Must(tx.Rollback(q.T.Context()))
+	q.popWith(r, "b1")
+}
