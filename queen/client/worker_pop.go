@@ -157,11 +157,10 @@ func (s *session) popQuery(jobs, partitions int) url.Values {
 	if s.cfg.Group != "" {
 		query.Set("consumerGroup", s.cfg.Group)
 	}
-	if s.cfg.Order != "" {
+	if s.cfg.Order == "key" {
 		query.Set("order", s.cfg.Order)
-	}
-	if s.cfg.Unordered {
-		query.Set("ordered", "false")
+	} else if s.cfg.Order != "" || s.cfg.Unordered { // older brokers know only this form
+		query.Set("ordered", strconv.FormatBool(s.cfg.Order == "partition"))
 	}
 	return query
 }

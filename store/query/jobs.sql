@@ -90,11 +90,20 @@ SELECT p.queue_id, f.group_name, sum(f.jobs)::bigint, max(f.failures)
 -- Engine: read on the admin pool, to count held jobs.
 SELECT j.queue_id AS queue, j.group_name AS group, count(*) AS jobs FROM held_jobs_1() j WHERE j.stored GROUP BY j.queue_id, j.group_name
 
--- name: jobs_held_unsure
--- Up to @limit held jobs after the given one, whose messages may be gone: deleted, compacted away, or in a share group
--- aborted. None is behind an open transaction. Indexes: those of held_jobs_1.
--- Engine: read on the admin pool, to check held jobs.
-SELECT j.partition_id AS partition, j.group_name AS group, j.record_offset AS offset FROM held_jobs_1() j
+-- name: jobs_unsure
+-- Up to @limit jobs after the given one that are held, or that delay their key for long, and whose messages may be gone:
+-- deleted, compacted away, or in a share group aborted. None is behind an open transaction.
+-- Indexes: subscriptions_key_order, share_partitions_queue, share_retries_due and those of held_jobs_1.
+-- Engine: read on the admin pool, to find removed jobs.
+SELECT j.partition_id AS partition, j.group_name AS group, j.record_offset AS offset
+  FROM (SELECT * FROM held_jobs_1()
+         UNION ALL
+        SELECT b.queue_id, p.partition_id, b.group_name, r.record_offset, true FROM subscriptions b
+         CROSS JOIN LATERAL (SELECT x.partition_id FROM share_partitions x WHERE x.queue_id = b.queue_id AND x.group_name = b.group_name OFFSET 0) p
+         CROSS JOIN LATERAL (SELECT x.record_offset FROM share_retries x
+                              WHERE x.partition_id = p.partition_id AND x.group_name = b.group_name
+                                AND x.due_at > now() + interval '10 seconds' AND x.due_at > '-infinity' ORDER BY x.due_at OFFSET 0) r
+         WHERE b.key_order AND b.queue_id > 0 AND (SELECT q.cleanup_compact AND q.deleted_at IS NULL FROM queues q WHERE q.id = b.queue_id)) j
  WHERE (j.partition_id, j.group_name, j.record_offset) > (@partition::bigint, @group::text COLLATE "C", @offset::bigint)
    AND (SELECT j.record_offset < COALESCE(t.open_from, t.end_offset + 1)
                AND (NOT j.stored OR t.last_abort >= j.record_offset OR (SELECT q.cleanup_compact FROM queues q WHERE q.id = j.queue_id))

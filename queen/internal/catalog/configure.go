@@ -103,6 +103,9 @@ func requiredLevel(options *queentype.QueueOptions) (level store.FeatureLevel, f
 			level, feature = o.Level, "the option "+o.Name
 		}
 	}
+	if options.KeyOrder { // its other values need less
+		feature = "order=key"
+	}
 	return level, feature
 }
 

@@ -54,7 +54,7 @@ func (pr *progress) job(offset int64) job {
 // retry ends the delay of a job that is retrying, or gives a held one another attempt.
 func (pr *progress) retry(offset int64) {
 	r := pr.record(offset)
-	pr.paused, r.delayed, r.held, r.last = false, false, false, r.last && !r.held
+	pr.paused, r.delayed, r.held, r.last = false, false, false, r.last && !r.held && !pr.q.options.HoldFailed
 }
 
 // cancel makes the group skip an unfinished job. leases are all that the sequence has had.

@@ -104,11 +104,10 @@ func (c *popCommand) Run(env *command.Env) error {
 	if c.AutoAck {
 		q.Set("autoAck", "true")
 	}
-	if c.Order != "" {
+	if c.Order == "key" {
 		q.Set("order", c.Order)
-	}
-	if c.Unordered {
-		q.Set("ordered", "false")
+	} else if c.Order != "" || c.Unordered { // older brokers know only this form
+		q.Set("ordered", strconv.FormatBool(c.Order == "partition"))
 	}
 	if c.New {
 		q.Set("subscriptionMode", "new")

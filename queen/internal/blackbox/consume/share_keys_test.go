@@ -19,6 +19,7 @@ func TestOrderByKey(t *testing.T) {
 	runCases(t, map[string]func(topic){
 		"stuck key": stuckKey, "empty key": emptyKey, "waiting pop": ackWakesPopForKey, "scattered ack": scatteredAck, "replay": replayBeforeWaiting,
 		"compaction": compactedWhileWaiting, "abort": abortedWhileHeld, "new order": groupWithANewOrder, "purge": purgedWhileHeld,
+		"early retry": retriedBeforeHeld,
 	})
 }
 
@@ -122,16 +123,22 @@ func replayBeforeWaiting(q topic) {
 
 func compactedWhileWaiting(q topic) {
 	q.holdAtOnce()
-	q.pushKeyed("a", "k")
+	q.pushKeyed("ax", "km")
 	q.Must(q.settle(q.popByKey(1, "a1"), "a", queen.AckFailed))
+	q.Must(q.delay(q.popByKey(1, "x1"), 'x', queen.AckRetry, time.Hour))
 	q.pushBacklog("k", 500)
-	q.pushKeyed("b", "k")
+	q.pushKeyed("by", "km")
 	q.pushKeyed("c", "l") // compaction spares the last segment
 	q.popByKey(9, "c1")
 	q.merge(queen.OptionsPatch{CleanupCompact: new(true), DirtyRatioMin: new(0.0), Configs: map[string]*string{"segment.bytes": new("14")}})
 	enginetest.CompactNow(q.T, q.Broker)
-	q.Want(len(enginetest.Contents(q.T, q.Broker, q.name)), 2)
-	q.elsewhere().popByKey(9, "b1")
+	q.Want(len(enginetest.Contents(q.T, q.Broker, q.name)), 3)
+	var got []queen.Popped
+	q.await("both keys to continue", func() bool {
+		got = append(got, enginetest.PopBatch(q.T, q.other, queen.PopRequest{Queue: q.name, Group: q.name}))
+		return len(describe(got...)) >= len("b1 y1")
+	})
+	q.Want(describe(got...), "b1 y1")
 	commits := enginetest.Query[int](q.T, q.DB, `SELECT max(version) FROM share_progress WHERE group_name = $1`, q.name)
 	q.Want(commits < 50, true)
 }
@@ -172,4 +179,14 @@ func purgedWhileHeld(q topic) {
 	q.trim(1)
 	q.Must(tx.Rollback(q.T.Context()))
 	q.popWith(r, "b1")
+}
+
+// An ordered group would hold the job only in its next pop.
+func retriedBeforeHeld(q topic) {
+	q.merge(queen.OptionsPatch{HoldFailed: new(true), MaxDeliveries: new(1)})
+	q.push("0", "a")
+	r := queen.PopRequest{Queue: q.name, Group: q.name}
+	enginetest.ExpireLease(q.T, q.Broker, q.popWith(r, "a1"))
+	q.Want(q.retry("a"), "retrying>retrying")
+	q.popWith(r, "a2")
 }

@@ -20,12 +20,12 @@ BEGIN
     SELECT c.not_before INTO v_until FROM cursors c WHERE c.partition_id = p_partition AND c.group_name = p_group FOR NO KEY UPDATE;
     v_state := (job_state_2(p_partition, p_group, p_offset)).state;
     v_now := clock_timestamp();
+    IF s.version IS NULL AND (v_state = 'held' OR v_state = 'retrying' AND holds_failed_1(p_partition)) THEN  -- else the next claim would hold it
+        UPDATE cursors c SET isolated_offset = NULL WHERE c.partition_id = p_partition AND c.group_name = p_group AND c.isolated_offset = p_offset;
+    END IF;
     IF v_until = 'infinity' THEN  -- this also ends a hold whose jobs were deleted
         UPDATE retries r SET held = false WHERE r.partition_id = p_partition AND r.group_name = p_group AND r.record_offset = p_offset;
-        UPDATE cursors c
-           SET not_before = CASE WHEN cursor_held_1(p_partition, p_group) = '{}' THEN v_now ELSE c.not_before END,
-               isolated_offset = CASE WHEN v_state <> 'held' OR c.isolated_offset <> p_offset THEN c.isolated_offset END
-         WHERE c.partition_id = p_partition AND c.group_name = p_group;
+        UPDATE cursors c SET not_before = v_now WHERE c.partition_id = p_partition AND c.group_name = p_group AND cursor_held_1(p_partition, p_group) = '{}';
     ELSIF v_state = 'retrying' AND s.version IS NULL THEN
         UPDATE cursors c SET not_before = v_now WHERE c.partition_id = p_partition AND c.group_name = p_group AND c.not_before > v_now;
     ELSIF v_state IN ('retrying', 'held') THEN

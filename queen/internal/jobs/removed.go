@@ -13,35 +13,35 @@ import (
 	"queenmq/store"
 )
 
-// A group notices that a message is gone when it tries to deliver it, which never happens to a held job. Such a
-// job would stop its key for good, and no list would show it. So the brokers look for those jobs, and cancel them.
+// A group notices that a message is gone when it tries to deliver it. That never happens to a held job, and late to
+// a delayed one. Its key would wait, and no list would show it. So the brokers look for those jobs, and cancel them.
 
 const (
-	heldCheckEvery = 5 * time.Second
-	heldPage       = 100 // jobs per check
+	checkEvery = 5 * time.Second
+	checkPage  = 100 // jobs per check
 )
 
-type heldJob struct {
+type unsureJob struct {
 	Partition int64
 	Group     string
 	Offset    int64
 }
 
-type heldQuery struct {
+type unsureQuery struct {
 	Partition int64
 	Group     string
 	Offset    int64
 	Limit     int
 }
 
-var heldUnsure = store.Query[heldQuery, heldJob]("jobs_held_unsure")
+var unsureJobs = store.Query[unsureQuery, unsureJob]("jobs_unsure")
 
-// Run ends the holds of jobs whose messages are gone, in the partitions that mine accepts, until ctx ends.
+// Run cancels such jobs whose messages are gone, in the partitions that mine accepts, until ctx ends.
 func (svc *Service) Run(ctx context.Context, mine func(partition int64) bool) {
-	logError := dbcall.ErrorLogger(svc.cfg.Log, "check held jobs")
-	var after heldJob
+	logError := dbcall.ErrorLogger(svc.cfg.Log, "find removed jobs")
+	var after unsureJob
 	for {
-		delay.Sleep(ctx, heldCheckEvery)
+		delay.Sleep(ctx, checkEvery)
 		if ctx.Err() != nil {
 			return
 		}
@@ -49,18 +49,18 @@ func (svc *Service) Run(ctx context.Context, mine func(partition int64) bool) {
 			continue
 		}
 		var err error
-		after, err = svc.checkHeld(ctx, after, mine)
+		after, err = svc.checkRemoved(ctx, after, mine)
 		if err != nil && ctx.Err() == nil {
 			logError(err)
 		}
 	}
 }
 
-// checkHeld checks a page of held jobs. It returns the last one, or zero at the end.
-func (svc *Service) checkHeld(ctx context.Context, after heldJob, mine func(partition int64) bool) (last heldJob, _ error) {
+// checkRemoved checks a page of jobs. It returns the last one, or zero at the end.
+func (svc *Service) checkRemoved(ctx context.Context, after unsureJob, mine func(partition int64) bool) (last unsureJob, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.Retrier.CallTimeout)
 	defer cancel()
-	jobs, err := heldUnsure(ctx, svc.cfg.DB, heldQuery{after.Partition, after.Group, after.Offset, heldPage})
+	jobs, err := unsureJobs(ctx, svc.cfg.DB, unsureQuery{after.Partition, after.Group, after.Offset, checkPage})
 	for _, j := range jobs {
 		if mine(j.Partition) {
 			err = cmp.Or(err, svc.endIfGone(ctx, j))
@@ -69,13 +69,13 @@ func (svc *Service) checkHeld(ctx context.Context, after heldJob, mine func(part
 			return j, err
 		}
 	}
-	if len(jobs) == heldPage {
-		last = jobs[heldPage-1]
+	if len(jobs) == checkPage {
+		last = jobs[checkPage-1]
 	}
 	return last, err
 }
 
-func (svc *Service) endIfGone(ctx context.Context, j heldJob) error {
+func (svc *Service) endIfGone(ctx context.Context, j unsureJob) error {
 	k := store.ShareKey{Partition: j.Partition, Group: j.Group}
 	found, err := svc.messagesAt(ctx, k, []int64{j.Offset})
 	if err != nil || len(found) > 0 {
