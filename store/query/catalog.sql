@@ -92,7 +92,7 @@ SELECT catalog_version FROM cluster
 
 -- name: deleted_sweep
 -- The call of deleted_sweep_2, once the share state is gone.
-SELECT CASE WHEN share_purge_1($1) THEN false ELSE deleted_sweep_2($1, $2) END
+SELECT CASE WHEN share_purge_2($1) THEN false ELSE deleted_sweep_2($1, $2) END
 
 -- name: partition_first
 -- Creates the first partition of a queue that has none.

@@ -56,6 +56,11 @@ SELECT expired, more FROM share_sweep_4($1, $2)
 SELECT r.record_offset FROM share_retries r
  WHERE r.partition_id = @partition AND r.group_name = @group AND r.record_offset BETWEEN @first AND @last ORDER BY r.record_offset
 
+-- name: keys_backlog_drop
+-- The call of keys_backlog_drop_1.
+-- Engine: poll on the write pool, to seek.
+SELECT keys_backlog_drop_1(p_partitions => @partitions, p_groups => @groups, p_before => @before)
+
 -- name: share_init
 -- The call of share_init_1.
 SELECT share_init_1($1, $2, $3, $4)

@@ -151,8 +151,37 @@ func (s seek) targets(ctx context.Context, parts []*catalog.Partition) ([]move, 
 	return moves, nil
 }
 
+type backlogs struct {
+	Partitions []int64
+	Groups     []string
+	Before     []int64
+}
+
+var keysBacklogDrop = store.Query[backlogs, bool]("keys_backlog_drop")
+
+// skipBacklogs skips most of the records below the targets that wait for their keys, in commits of their own.
+func (s seek) skipBacklogs(ctx context.Context, moves []move) error {
+	if s.db.FeatureLevel() < store.FeatureKeyOrder {
+		return nil
+	}
+	var b backlogs
+	for _, m := range moves {
+		b.Partitions, b.Groups, b.Before = append(b.Partitions, m.row.Partition), append(b.Groups, s.group), append(b.Before, m.row.Offset)
+	}
+	for {
+		more, err := keysBacklogDrop(ctx, s.db, b)
+		if err != nil || !more[0] {
+			return dbcall.Wrap("seek", err)
+		}
+		progress.Report(ctx)
+	}
+}
+
 // store moves the group to the targets, or to the log start where retention has passed them since.
 func (s seek) store(ctx context.Context, moves []move) ([]queentype.Sought, error) {
+	if err := s.skipBacklogs(ctx, moves); err != nil {
+		return nil, err
+	}
 	var offsets []int64 // of the latest call, from the next move on
 	write := func(rows []store.CursorRow) ([]bool, error) {
 		result, err := s.db.Seek(ctx, s.queue.ID, s.group, cluster.KafkaGroup(s.group), rows)

@@ -19,7 +19,7 @@ func TestOrderByKey(t *testing.T) {
 	runCases(t, map[string]func(topic){
 		"stuck key": stuckKey, "empty key": emptyKey, "waiting pop": ackWakesPopForKey, "scattered ack": scatteredAck, "replay": replayBeforeWaiting,
 		"compaction": compactedWhileWaiting, "abort": abortedWhileHeld, "new order": groupWithANewOrder, "purge": purgedWhileHeld,
-		"early retry": retriedBeforeHeld,
+		"early retry": retriedBeforeHeld, "large reset": backlogIsDroppedInSteps,
 	})
 }
 
@@ -189,4 +189,25 @@ func retriedBeforeHeld(q topic) {
 	enginetest.ExpireLease(q.T, q.Broker, q.popWith(r, "a1"))
 	q.Want(q.retry("a"), "retrying>retrying")
 	q.popWith(r, "a2")
+}
+
+// The commit that resets or deletes a group's state must not have to delete a key's backlog.
+func backlogIsDroppedInSteps(q topic) {
+	q.Exec(fmt.Sprintf(`CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE ''too many''; END';
+		CREATE TRIGGER moved AFTER UPDATE ON share_progress FOR EACH ROW
+		  WHEN (OLD.group_name = '%s' AND OLD.retries > 1000 AND NEW.reset_id <> OLD.reset_id) EXECUTE FUNCTION refuse();
+		CREATE TRIGGER deleted AFTER DELETE ON share_progress FOR EACH ROW WHEN (OLD.group_name = '%[1]s' AND OLD.retries > 500) EXECUTE FUNCTION refuse()`, q.name))
+	q.pushBacklog("k", 2000)
+	q.pushKeyed("a", "l")
+	q.popByKey(1, "0:1")
+	q.popByKey(1, "a1")
+	q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "0", queen.SeekTo{Offset: new(int64(1200))})))
+	q.popByKey(1, "1200:1")
+	q.popByKey(1, "a1")
+	q.Want(q.rows("share_retries"), 799)
+	q.Must(enginetest.ErrorOf(q.DeleteQueue(q.T.Context(), queen.QueueRef{Name: q.name})))
+	q.await("the sweep", func() bool {
+		q.Must(enginetest.ErrorOf(q.DB.SweepDeleted(q.T.Context(), 100, 1<<20)))
+		return q.rows("share_retries") == 0
+	})
 }

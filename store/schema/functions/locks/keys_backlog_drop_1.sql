@@ -1,0 +1,33 @@
+-- keys_backlog_drop_1 prepares a seek or a deletion, whose one commit could not delete millions of waiting records in time.
+-- In the first of the partitions in which its group has many below p_before, it deletes a bounded number, and returns true.
+-- It takes the highest, so each key's remaining records below p_before have no gap.
+--
+-- Locks: that of share_lock_1, for one partition. Indexes: the primary keys.
+CREATE FUNCTION keys_backlog_drop_1(p_partitions bigint[], p_groups text[], p_before bigint[]) RETURNS boolean
+LANGUAGE plpgsql VOLATILE SECURITY INVOKER
+SET search_path FROM CURRENT
+AS $$
+DECLARE
+    c_many     CONSTANT integer := 500;
+    c_rows_max CONSTANT integer := 50000;
+    v_rows     tid[];
+    s          share_progress;
+    k          record;
+BEGIN
+    FOR k IN SELECT u.* FROM unnest(p_partitions, p_groups, p_before) u(id, name, before)
+              WHERE (SELECT x.retries > c_many FROM share_progress x WHERE x.partition_id = u.id AND x.group_name = u.name ORDER BY x.version DESC LIMIT 1)
+    LOOP
+        v_rows := ARRAY(SELECT r.ctid FROM share_retries r
+                         WHERE r.partition_id = k.id AND r.group_name = k.name AND r.record_offset < k.before AND NOT r.started
+                         ORDER BY r.record_offset DESC LIMIT c_rows_max);
+        IF cardinality(v_rows) > c_many THEN
+            s := share_lock_1(k.id, k.name);
+            IF s.version IS NOT NULL THEN  -- a row that has changed since has another ctid, which this statement's snapshot keeps from reuse
+                PERFORM share_save_2(share_retries_delete_1(s, v_rows));
+            END IF;
+            RETURN true;
+        END IF;
+    END LOOP;
+    RETURN false;
+END
+$$;
