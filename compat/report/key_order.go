@@ -27,14 +27,15 @@ func keyOrder() []comparison {
 	single := keyedJobs{keys: 10_000, partitions: 1, batch: 1, workers: liveClients, backlog: 20_000}
 	spread, batches, stuck := single, single, single
 	spread.partitions, batches.batch, batches.backlog, stuck.stuck = 16, 100, 100_000, stuckRecords
-	inTurn := batches
-	inTurn.inTurn = true
+	inTurn, bursts := batches, spread
+	inTurn.inTurn, bursts.inTurn = 1, 3
 	slow := keyedJobs{keys: 1000, partitions: 1, batch: 1, workers: liveClients, backlog: 5000, duration: 20 * time.Millisecond}
 	alone := slow
 	alone.workers = 1
 	all := []comparison{
 		againstUnordered("Single jobs, 10,000 keys", single),
 		againstUnordered("Single jobs, 10,000 keys in 16 partitions", spread),
+		againstUnordered("The same, three of a key in a row", bursts),
 		againstUnordered("Batches of 100, 10,000 keys", batches),
 		againstUnordered("Batches of 100, 10,000 keys in turn", inTurn),
 		{name: "Jobs of 20 ms, 1,000 keys", load: slow.in("key"), against: peer{name: "One ordered worker"}, other: alone.in("partition")},
@@ -49,7 +50,7 @@ func keyOrder() []comparison {
 // keyedJobs is a load of workers on a backlog of jobs with random keys. Each pop carries the previous acks.
 type keyedJobs struct {
 	keys, partitions, batch, workers int
-	inTurn                           bool          // the keys are not random, so no job has to wait
+	inTurn                           int           // if set, the keys are not random, and each has so many jobs in a row
 	backlog                          int           // before each round, per second of it
 	stuck                            int           // jobs of a key whose first stays leased, before all others
 	duration                         time.Duration // of a job
@@ -97,8 +98,8 @@ func (w *keyedWork) Prepare(ctx context.Context) error {
 
 // nextKey returns a key's number within its partition.
 func (w *keyedWork) nextKey() int {
-	if w.jobs.inTurn {
-		return w.pushed % w.jobs.keys
+	if w.jobs.inTurn > 0 {
+		return w.pushed / w.jobs.inTurn % w.jobs.keys
 	}
 	return rand.IntN(w.jobs.keys / w.jobs.partitions)
 }
