@@ -76,6 +76,7 @@ func recordLeases(a *attempt, results []share.Leased, now time.Time) {
 		p, l := a.Partitions[i], &results[i]
 		if len(l.Messages) > 0 || l.Passing {
 			a.Served(p)
+			a.Together(p, l.Together)
 		}
 		switch {
 		case l.Paused:

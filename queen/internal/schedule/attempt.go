@@ -51,6 +51,15 @@ func (a *Attempt[T]) Served(p T) {
 	a.pop.set.requeue(a.pop.set.entryOf(p))
 }
 
+// Together reports whether concurrent pops should share a partition's next turn. That pays if it has messages for
+// all, and cannot share a commit with other partitions.
+func (a *Attempt[T]) Together(p T, together bool) {
+	if e := a.pop.set.entryOf(p); e.together != together {
+		e.together = together
+		e.reorder(e.turn, e.attempts)
+	}
+}
+
 // Unsent reports that the attempt has released a partition again, to fit the response. It gets its turn back.
 func (a *Attempt[T]) Unsent(p T) {
 	e := a.pop.set.entryOf(p)

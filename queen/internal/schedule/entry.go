@@ -33,6 +33,7 @@ type entry[T any] struct {
 
 	turn       uint64    // its place among the ready ones; 0 once it is used up
 	attempts   int       // the pops that are trying it while it stays ready
+	together   bool      // see Attempt.Together
 	signaledAt time.Time // of the last event that may have made messages available
 
 	deadline time.Time
@@ -47,9 +48,19 @@ func (e *entry[T]) cursor() cursor { return cursor{e.set.selection.Group, e.id} 
 // before orders the entries of one heap. Concurrent pops prefer different partitions of an unordered group.
 func (e *entry[T]) before(other *entry[T]) bool {
 	if e.state == ready {
-		return cmp.Or(cmp.Compare(e.attempts, other.attempts), cmp.Compare(e.turn, other.turn)) < 0
+		return cmp.Or(cmp.Compare(e.load(), other.load()), cmp.Compare(e.turn, other.turn)) < 0
 	}
 	return e.deadline.Before(other.deadline)
+}
+
+// togetherMax is the number of pops that try a partition together before the next prefers another.
+const togetherMax = 16
+
+func (e *entry[T]) load() int {
+	if e.together {
+		return e.attempts / togetherMax
+	}
+	return e.attempts
 }
 
 // move changes an entry's state. It is the only function that updates the indexes of entries.

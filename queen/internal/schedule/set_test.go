@@ -101,6 +101,22 @@ func TestConcurrentPopsPreferDifferentUnorderedPartitions(t *testing.T) {
 	f.want("the partitions of three pops", fmt.Sprint(a.Partitions, b.Partitions, c.Partitions), "[1] [2] [1]")
 }
 
+func TestConcurrentPopsCanShareATurn(t *testing.T) {
+	f := newFixture(t, Selection{Unordered: true})
+	f.write(1, 2)
+	first := f.take(1)
+	first.Together(1, true)
+	for range togetherMax - 1 {
+		f.want("a pop in the same turn", fmt.Sprint(f.take(1).Partitions), "[1]")
+	}
+	beyond := f.take(1)
+	f.want("a pop beyond the limit", fmt.Sprint(beyond.Partitions), "[2]")
+	beyond.End(f.now())
+	first.Served(1)
+	first.End(f.now())
+	f.want("a pop after the turn", fmt.Sprint(f.take(1).Partitions), "[2]")
+}
+
 func TestConcurrentPopsShareOnlyAFewPartitions(t *testing.T) {
 	f := newFixture(t, Selection{Unordered: true})
 	f.find(1, 150)

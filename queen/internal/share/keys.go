@@ -20,6 +20,8 @@ const (
 	repeatsMax = 1000
 	// passFor is how long a request stays in a partition whose records all have to wait, before it tries the others.
 	passFor = 250 * time.Millisecond
+	// togetherBatches is the backlog from which a partition can serve concurrent pops; see Leased.Together.
+	togetherBatches = 16
 	// passedMax limits such partitions in a round of a fetch, which must then check its deadline.
 	passedMax = 4
 )

@@ -37,6 +37,7 @@ type Leased struct {
 	Err          error               // of reading this partition
 	Unsubscribed bool                // the group was deleted, or has another kind or order
 	Passing      bool                // it has more messages, but those so far wait for their keys
+	Together     bool                // it has a backlog, and waiting records keep it off the fast path
 	Paused       bool                // the group gets nothing from the queue
 	Limited      bool                // the group has reached the queue's lease limit, perhaps with Messages
 	Drained      bool                // PostgreSQL confirmed that no further message is available
@@ -173,7 +174,8 @@ func (l *leasing) fromOne(ctx context.Context, p *partition) (op *operation) {
 // record adds the result of a partition.
 func (l *leasing) record(p *partition, op *operation) {
 	out := Leased{Messages: op.messages, Err: op.err, Limited: op.limited, Passing: op.passing}
-	_, s := p.view()
+	log, s := p.view()
+	out.Together = s.KeyOrder && (s.Waiting > 0 || len(s.Available) > 0) && readableEnd(log, true)-s.Next >= int64(togetherBatches*l.Batch)
 	current := s.requested.After(l.began)
 	switch {
 	case op.err != nil || op.limited || !current || op.proposed && p.hasRecords(l.want.LocksMax, true):
