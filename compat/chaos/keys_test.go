@@ -42,7 +42,7 @@ type keyedJob struct {
 func startKeyOrder(s *scenario) workload {
 	w := &keyOrder{scenario: s, byKey: map[string][]int64{}, seen: map[job]*keyedJob{}, done: map[string]int{}}
 	s.createTopic(keysTopic, 1, nil, fields{"order": "key", "onLastFailure": "hold", "retryLimit": 1, "retryDelay": 100, "maxDeliveries": 3, "dedupWindowSeconds": 86400})
-	s.configureShareGroup(keysShare, 3, shareLock)
+	s.configureShareGroup(keysShare, 3, 2*shareLock) // it cannot grow under the light load
 	s.must(s.call(http.MethodPost, "consumer-groups/"+keysShare+"/configs", fields{"configs": fields{"queen.order": "key"}}, nil))
 	s.write(1500*time.Millisecond, w.pushNext)
 	for i, n := range s.site.Nodes {
@@ -145,6 +145,10 @@ func (w *keyOrder) slowest() int {
 func (w *keyOrder) check() (summary string, _ error) {
 	var found []string
 	err := w.eventually(func() error {
+		var depth struct{ Pending int }
+		if err := w.call(http.MethodGet, "resources/queues/"+keysTopic+"/depth", nil, &depth); err != nil || depth.Pending > 0 {
+			return cmp.Or(err, fmt.Errorf("%d jobs are unfinished", depth.Pending))
+		}
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		found, summary = nil, fmt.Sprintf("%d jobs, %d holds", len(w.seen), w.held)

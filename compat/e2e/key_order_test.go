@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"net/url"
 	"strconv"
 	"sync"
@@ -56,8 +57,13 @@ func TestOrderAndOrderedAreOneSetting(t *testing.T) {
 		}
 	}
 	for _, c := range [][2]string{
-		{"", ""}, {"order=key", ""}, {"order=none", "group_kind_conflict"}, {"ordered=false", "group_kind_conflict"}, {"order=partition", "group_kind_conflict"},
-		{"order=key&ordered=false", "invalid_request"}, {"order=keys", "invalid_request"},
+		{"", ""},
+		{"order=key", ""},
+		{"order=none", "group_kind_conflict"},
+		{"ordered=false", "group_kind_conflict"},
+		{"order=partition", "group_kind_conflict"},
+		{"order=key&ordered=false", "invalid_request"},
+		{"order=keys", "invalid_request"},
 	} {
 		query, err := url.ParseQuery(c[0])
 		q.must(err)
@@ -71,12 +77,14 @@ func TestOrderAndOrderedAreOneSetting(t *testing.T) {
 //tier:gate
 func TestShareGroupChangesItsOrderOnlyWhenIdle(t *testing.T) {
 	t.Parallel()
-	harness.On(t, harness.Shared(t), func(_ context.Context, k *suite.T) {
+	harness.On(t, harness.Shared(t), func(ctx context.Context, k *suite.T) {
 		g := k.ShareGroup(k.Topic(1), "queen.order=key")
 		g.Write(1)
 		g.Join().Expect("0x1")
 		change := suite.Alteration(kmsg.ConfigResourceTypeGroupConfig, g.Name, suite.Change{Name: "queen.order", Op: suite.OpDelete})
 		k.WantCode("a change beside a locked record", k.Control().Alter(1, false, change)[g.Name], kerr.InvalidConfig.Code)
+		harness.Call(ctx, t, harness.Shared(t), http.MethodPost, "/api/v1/consumer-groups/"+g.Name+"/queues/"+g.Topic.Name+"/seek", map[string]bool{"toEnd": true}, nil, http.StatusOK)
+		k.WantCode("a change after a seek", k.Control().Alter(1, false, change)[g.Name], 0)
 	})
 }
 

@@ -17,6 +17,7 @@ func init() {
 	add("a replay runs beside its key", consume, cases+"replay", "share_apply_4.sql", "IF s.replayed AND s.due_at", "IF false AND s.due_at")
 	add("compacted records are woken one by one", consume, cases+"compaction", "share_holes_drop_1.sql", "LIMIT c_rows_max", "LIMIT 0")
 	add("an ack of a part completes nothing", consume, cases+"scattered", "share_finish_scattered_1.sql", "HAVING count", "HAVING true OR count")
-	add("a seek deletes a backlog at once", consume, cases+"large", "keys_backlog_drop_1.sql", "x.retries > c_many", "false")
+	add("a seek deletes a backlog at once", consume, cases+"large", "keys_backlog_drop_1.sql", "p.retries > c_many", "false")
+	add("a held job is taken for compacted", consume, cases+"compaction", "queen/internal/jobs/removed.go", "len(found) > 0", "len(found) > 1")
 	add("the fast path ignores keys", consume, "TestFastRecordLocksEqualTheGeneralOnes$/by_key", "share_apply_fast_1.sql", "IF p_keys_at IS NOT NULL THEN", "IF false THEN")
 }

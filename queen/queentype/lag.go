@@ -72,13 +72,13 @@ func (l *PartitionLag) CompletedEnd() int64 {
 // Status reports whether the group has completed an offset, or holds a lease on it.
 func (l *PartitionLag) Status(offset int64) (completed, leased bool) {
 	state := private.PartitionLagOf(l)
-	if _, waiting := slices.BinarySearch(state.Waiting, offset); waiting {
-		return false, false
-	}
 	if offset < state.AcquiredTo {
 		i, _ := slices.BinarySearchFunc(state.Unfinished, offset, func(r []int64, o int64) int { return cmp.Compare(r[1], o) })
-		completed = i == len(state.Unfinished) || offset < state.Unfinished[i][0]
-		return completed, !completed && state.Unfinished[i][2] == 1
+		if i < len(state.Unfinished) && offset >= state.Unfinished[i][0] {
+			return false, state.Unfinished[i][2] == 1
+		}
+		_, waiting := slices.BinarySearch(state.Waiting, offset)
+		return !waiting, false
 	}
 	_, ahead := slices.BinarySearch(l.Ahead, offset)
 	completed = ahead || offset < l.Position

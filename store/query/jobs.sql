@@ -106,7 +106,7 @@ SELECT j.partition_id AS partition, j.group_name AS group, j.record_offset AS of
          WHERE b.key_order AND b.queue_id > 0 AND (SELECT q.cleanup_compact AND q.deleted_at IS NULL FROM queues q WHERE q.id = b.queue_id)) j
  WHERE (j.partition_id, j.group_name, j.record_offset) > (@partition::bigint, @group::text COLLATE "C", @offset::bigint)
    AND (SELECT j.record_offset < COALESCE(t.open_from, t.end_offset + 1)
-               AND (NOT j.stored OR t.last_abort >= j.record_offset OR (SELECT q.cleanup_compact FROM queues q WHERE q.id = j.queue_id))
+               AND (NOT j.stored OR t.last_abort >= j.record_offset OR (SELECT true FROM log_compactions c WHERE c.partition_id = j.partition_id))
           FROM log_txns t WHERE t.partition_id = j.partition_id ORDER BY t.end_offset DESC LIMIT 1)
  ORDER BY j.partition_id, j.group_name COLLATE "C", j.record_offset LIMIT @limit::integer
 

@@ -51,10 +51,15 @@ SELECT k.partition_id, k.group_name, d.due, d.crowded, d.next_at - now()
 SELECT expired, more FROM share_sweep_4($1, $2)
 
 -- name: share_waiting
--- A group's offsets in share_retries, within a range. Locks: none. Index: share_retries_pkey.
+-- A group's offsets in share_retries within a range, and those in share_ranges, to which they may just have moved.
+-- Locks: none. Indexes: the primary keys.
 -- Engine: read on the admin pool, to list lag.
 SELECT r.record_offset FROM share_retries r
- WHERE r.partition_id = @partition AND r.group_name = @group AND r.record_offset BETWEEN @first AND @last ORDER BY r.record_offset
+ WHERE r.partition_id = @partition AND r.group_name = @group AND r.record_offset BETWEEN @first AND @last
+ UNION ALL
+SELECT generate_series(GREATEST(r.first_offset, @first), LEAST(r.last_offset, @last)) FROM share_ranges r
+ WHERE r.partition_id = @partition AND r.group_name = @group AND r.last_offset >= @first AND r.first_offset <= @last
+ ORDER BY 1
 
 -- name: keys_backlog_drop
 -- The call of keys_backlog_drop_1.

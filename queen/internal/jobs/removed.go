@@ -60,10 +60,11 @@ func (svc *Service) Run(ctx context.Context, mine func(partition int64) bool) {
 func (svc *Service) checkRemoved(ctx context.Context, after unsureJob, mine func(partition int64) bool) (last unsureJob, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.Retrier.CallTimeout)
 	defer cancel()
+	epoch := svc.cfg.DB.Incarnation().Epoch
 	jobs, err := unsureJobs(ctx, svc.cfg.DB, unsureQuery{after.Partition, after.Group, after.Offset, checkPage})
 	for _, j := range jobs {
 		if mine(j.Partition) {
-			err = cmp.Or(err, svc.endIfGone(ctx, j))
+			err = cmp.Or(err, svc.endIfGone(ctx, j, epoch))
 		}
 		if ctx.Err() != nil {
 			return j, err
@@ -75,10 +76,11 @@ func (svc *Service) checkRemoved(ctx context.Context, after unsureJob, mine func
 	return last, err
 }
 
-func (svc *Service) endIfGone(ctx context.Context, j unsureJob) error {
+// endIfGone does nothing once the database epoch has changed, since the offset may then be given to another message.
+func (svc *Service) endIfGone(ctx context.Context, j unsureJob, epoch int32) error {
 	k := store.ShareKey{Partition: j.Partition, Group: j.Group}
 	found, err := svc.messagesAt(ctx, k, []int64{j.Offset})
-	if err != nil || len(found) > 0 {
+	if err != nil || len(found) > 0 || epoch != svc.cfg.DB.Incarnation().Epoch {
 		return err
 	}
 	defer svc.cfg.OnResume(j.Group)

@@ -159,7 +159,7 @@ type backlogs struct {
 
 var keysBacklogDrop = store.Query[backlogs, bool]("keys_backlog_drop")
 
-// skipBacklogs skips most of the records below the targets that wait for their keys, in commits of their own.
+// skipBacklogs skips records below the targets that wait for their keys, if they are too many for the commit of the seek.
 func (s seek) skipBacklogs(ctx context.Context, moves []move) error {
 	if s.db.FeatureLevel() < store.FeatureKeyOrder {
 		return nil

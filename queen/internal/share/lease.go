@@ -175,7 +175,7 @@ func (l *leasing) fromOne(ctx context.Context, p *partition) (op *operation) {
 func (l *leasing) record(p *partition, op *operation) {
 	out := Leased{Messages: op.messages, Err: op.err, Limited: op.limited, Passing: op.passing}
 	log, s := p.view()
-	out.Together = s.KeyOrder && (s.Waiting > 0 || len(s.Available) > 0) && readableEnd(log, true)-s.Next >= int64(togetherBatches*l.Batch)
+	out.Together = s.KeyOrder && op.records > 0 && (s.Waiting > 0 || len(s.Available) > 0) && readableEnd(log, true)-s.Next >= int64(togetherBatches*l.Batch)
 	current := s.requested.After(l.began)
 	switch {
 	case op.err != nil || op.limited || !current || op.proposed && p.hasRecords(l.want.LocksMax, true):

@@ -123,22 +123,23 @@ func replayBeforeWaiting(q topic) {
 
 func compactedWhileWaiting(q topic) {
 	q.holdAtOnce()
-	q.pushKeyed("ax", "km")
-	q.Must(q.settle(q.popByKey(1, "a1"), "a", queen.AckFailed))
-	q.Must(q.delay(q.popByKey(1, "x1"), 'x', queen.AckRetry, time.Hour))
+	q.pushKeyed("hdax", "hdkm") // the first two stay
+	batch := q.popByKey(4, "a1 d1 h1 x1")
+	q.Must(q.settle(batch, "ha", queen.AckFailed), q.delay(batch, 'd', queen.AckRetry, time.Hour), q.delay(batch, 'x', queen.AckRetry, time.Hour))
 	q.pushBacklog("k", 500)
 	q.pushKeyed("by", "km")
 	q.pushKeyed("c", "l") // compaction spares the last segment
 	q.popByKey(9, "c1")
 	q.merge(queen.OptionsPatch{CleanupCompact: new(true), DirtyRatioMin: new(0.0), Configs: map[string]*string{"segment.bytes": new("14")}})
 	enginetest.CompactNow(q.T, q.Broker)
-	q.Want(len(enginetest.Contents(q.T, q.Broker, q.name)), 3)
+	q.Want(len(enginetest.Contents(q.T, q.Broker, q.name)), 5)
 	var got []queen.Popped
 	q.await("both keys to continue", func() bool {
 		got = append(got, enginetest.PopBatch(q.T, q.other, queen.PopRequest{Queue: q.name, Group: q.name}))
 		return len(describe(got...)) >= len("b1 y1")
 	})
 	q.Want(describe(got...), "b1 y1")
+	q.Want(q.states("hd"), "h:held:1/1:why d:retrying:1/0:in 1h")
 	commits := enginetest.Query[int](q.T, q.DB, `SELECT max(version) FROM share_progress WHERE group_name = $1`, q.name)
 	q.Want(commits < 50, true)
 }
@@ -175,6 +176,7 @@ func purgedWhileHeld(q topic) {
 	q.Must(q.settle(q.popWith(r, "a1"), "a", queen.AckFailed))
 	tx, err := q.Pool.Begin(q.T.Context())
 	q.Must(err)
+	defer func() { _ = tx.Rollback(q.T.Context()) }() // after a failure
 	q.Must(enginetest.ErrorOf(tx.Exec(q.T.Context(), `SELECT FROM cursors WHERE group_name = $1 FOR UPDATE`, q.name)))
 	q.trim(1)
 	q.Must(tx.Rollback(q.T.Context()))
@@ -195,16 +197,24 @@ func retriedBeforeHeld(q topic) {
 func backlogIsDroppedInSteps(q topic) {
 	q.Exec(fmt.Sprintf(`CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE ''too many''; END';
 		CREATE TRIGGER moved AFTER UPDATE ON share_progress FOR EACH ROW
-		  WHEN (OLD.group_name = '%s' AND OLD.retries > 1000 AND NEW.reset_id <> OLD.reset_id) EXECUTE FUNCTION refuse();
-		CREATE TRIGGER deleted AFTER DELETE ON share_progress FOR EACH ROW WHEN (OLD.group_name = '%[1]s' AND OLD.retries > 500) EXECUTE FUNCTION refuse()`, q.name))
+		  WHEN (OLD.group_name = '%s' AND OLD.retries > 1001000 AND NEW.reset_id <> OLD.reset_id) EXECUTE FUNCTION refuse();
+		CREATE TRIGGER deleted AFTER DELETE ON share_progress FOR EACH ROW WHEN (OLD.group_name = '%[1]s' AND OLD.retries > 1000500) EXECUTE FUNCTION refuse()`, q.name))
 	q.pushBacklog("k", 2000)
 	q.pushKeyed("a", "l")
-	q.popByKey(1, "0:1")
+	partition := q.popByKey(1, "0:1").PartitionID
 	q.popByKey(1, "a1")
-	q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "0", queen.SeekTo{Offset: new(int64(1200))})))
-	q.popByKey(1, "1200:1")
+	dropBelow700 := func() bool {
+		return enginetest.Query[bool](q.T, q.DB, `SELECT keys_backlog_drop_1(ARRAY[$1::bigint], ARRAY[$2], '{700}')`, partition, q.name)
+	}
+	const addAMillion = `UPDATE share_progress SET retries = retries + 1000000 WHERE group_name = $1 AND retries > 0`
+	q.Want(dropBelow700(), false)
+	q.Exec(addAMillion, q.name)
+	q.Want([]any{dropBelow700(), q.rows("share_retries")}, "[true 1300]")
+	q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "0", queen.SeekTo{Offset: new(int64(1300))})))
+	q.popByKey(1, "1300:1")
 	q.popByKey(1, "a1")
-	q.Want(q.rows("share_retries"), 799)
+	q.Want(q.rows("share_retries"), 699)
+	q.Exec(addAMillion, q.name)
 	q.Must(enginetest.ErrorOf(q.DeleteQueue(q.T.Context(), queen.QueueRef{Name: q.name})))
 	q.await("the sweep", func() bool {
 		q.Must(enginetest.ErrorOf(q.DB.SweepDeleted(q.T.Context(), 100, 1<<20)))

@@ -20,7 +20,10 @@ BEGIN
     SELECT p.start_offset INTO v_start FROM log_partitions p
      WHERE p.id = p_partition AND (SELECT q.deleted_at IS NULL FROM queues q WHERE q.id = p.queue_id);
     IF NOT FOUND THEN
-        PERFORM share_drop_1(p_partition, p_group);
+        more := keys_backlog_drop_1(ARRAY[p_partition], ARRAY[p_group], ARRAY[s.next_offset]);
+        IF NOT more THEN
+            PERFORM share_drop_1(p_partition, p_group);
+        END IF;
     ELSIF s.version IS NOT NULL THEN
         expired := share_unlock_2(s, NULL, v_start);
         s := share_defer_3(s);
