@@ -31,7 +31,7 @@ var imports = map[string][]string{
 	"queen/broker":    {"queen", "queen/parse", "queen/parse/tlsfile", "queen/access", "queen/access/token", "queen/httpapi", "queen/console", "queen/schemaregistry", "queen/internal/cluster", "queen/internal/delay", "queen/internal/forward", "queen/internal/proxy", "kafkawire", "store", "store/datadir", "store/fileowner", "store/objects", "store/pgurl"},
 	"queen/httpapi":   {"queen", "queen/admin", "queen/api", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/budget", "queen/internal/cluster", "queen/internal/model", "queen/internal/private", "queen/internal/progress", "queen/internal/proxy", "queen/internal/queueopt"},
 	"queen/console":   {"queen", "queen/admin", "queen/schemaregistry", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/cluster", "queen/internal/model", "queen/internal/private", "queen/internal/progress", "queen/internal/proxy", "queen/internal/queueopt"},
-	"queen/admin":     {"queen", "queen/parse", "queen/access", "queen/internal/message", "queen/internal/model", "queen/internal/queueopt"},
+	"queen/admin":     {"queen", "queen/parse", "queen/access", "queen/internal/message", "queen/internal/model", "queen/internal/private", "queen/internal/queueopt"},
 	"queen/access":    {"queen/access", "queen/access/token", "queen/parse", "queen/internal/dbcall", "queen/internal/delay", "queen/internal/model", "queen/internal/throttle", "store"},
 	"queen":           {"queen/queentype", "store", "store/objects", "dedup"},
 	"queen/queentype": {"queen/internal/budget", "queen/internal/model", "queen/internal/private", "store"},

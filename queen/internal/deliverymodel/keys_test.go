@@ -23,6 +23,7 @@ func TestKeysAndHoldsFollowTheModel(t *testing.T) {
 				defer s.cleanUp()
 				s.drawChoices(t)
 				s.withKeys, s.withControl, s.withIDs, s.withOrders = true, true, s.chance(15), s.chance(15)
+				s.withOrders = s.withOrders && !s.withIDs // the model does not forget the ids of a deleted partition
 				s.run((*sequence).configureKeys)
 				s.setShareOrder(model.OrderKey)
 				s.runDelivery()
