@@ -13,3 +13,17 @@ $$;
 
 ALTER TABLE queues ADD COLUMN key_order boolean NOT NULL DEFAULT false;  -- of new HTTP groups; it implies unordered
 ALTER TABLE queues ADD COLUMN hold_failed boolean NOT NULL DEFAULT false;  -- a job is held after its last failure
+
+-- A running broker's cached plans have the old columns of the functions that return such rows. This changes nothing
+-- else, but makes PostgreSQL plan their callers again.
+DO $$
+DECLARE
+    f record;
+BEGIN
+    FOR f IN SELECT p.oid::regprocedure AS name, p.procost FROM pg_proc p
+              WHERE p.prorettype = 'queues'::regtype AND pg_has_role(p.proowner, 'USAGE')
+    LOOP
+        EXECUTE format('ALTER FUNCTION %s COST %s', f.name, f.procost);
+    END LOOP;
+END
+$$;

@@ -189,6 +189,7 @@ func (l *leasing) record(p *partition, op *operation) {
 	l.svc.cfg.ResponseBudget.Adjust(l.Room, 0, responseSizeFactor*op.bytes)
 	l.results, l.grants = append(l.results, out), append(l.grants, op.granted)
 	more := op.deductFrom(&l.want)
+	l.done = l.done || out.Passing                        // the pop must check its deadline
 	l.done = l.done || !more || out.Paused || out.Limited // the other partitions are probably of the same queue
 }
 
