@@ -77,10 +77,15 @@ func monitoringQueries(t *testing.T) []string {
 
 func TestDashboardAndAlertsNameExistingMetrics(t *testing.T) {
 	t.Parallel()
-	b := serve(t, openTempDir(t), "--metrics-series-max=11", "--object-store=file://"+t.TempDir())
+	b := serve(t, openTempDir(t), "--metrics-series-max=12", "--object-store=file://"+t.TempDir())
 	defer b.end(t, syscall.SIGTERM)
 	url := "http://" + readyPattern.FindStringSubmatch(b.ready)[2]
-	for _, args := range [][]string{{"push", "orders", "1", "--id", "a"}, {"pop", "orders"}, {"ack", "1", "a", "--status", "failed"}} {
+	for _, args := range [][]string{
+		{"push", "orders", "1", "--id", "a"},
+		{"queue", "set", "orders", "onLastFailure=hold", "retryLimit=0"},
+		{"pop", "orders"},
+		{"ack", "1", "a", "--status", "failed"},
+	} {
 		if code, _, log := runQueen(append(args, "--url", url)...); code != 0 {
 			t.Fatal(log)
 		}
@@ -100,8 +105,8 @@ func TestDashboardAndAlertsNameExistingMetrics(t *testing.T) {
 		scrape = string(body)
 		return strings.Contains(scrape, "\nqueen_topics ")
 	})
-	if n := strings.Count(scrape, `topic="orders"`); n != 11 {
-		t.Errorf("%d series with a topic label, want the limit of 11", n)
+	if n := strings.Count(scrape, `topic="orders"`); n != 12 {
+		t.Errorf("%d series with a topic label, want the limit of 12", n)
 	}
 	if got := unknownNames(`max by (queue) (rate(typo[5m]) + queen_topics{kind="x"})`, scrape); !slices.Equal(got, []string{"typo", "queue", "kind"}) {
 		t.Errorf("the check found %q in a wrong query", got)

@@ -45,6 +45,8 @@ func TestManualListsTheMetrics(t *testing.T) {
 	// A metric with labels appears only after its first use, which these requests and the page's examples provide.
 	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/mirror/topics/copied", map[string]int{"partitions": 1}, nil, http.StatusOK)
 	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/push", map[string]any{"items": []any{map[string]any{"queue": "failing", "transactionId": "a", "payload": 1}}}, nil, http.StatusCreated)
+	hold := map[string]any{"queue": "failing", "options": map[string]any{"onLastFailure": "hold", "retryLimit": 0}}
+	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/configure", hold, nil, http.StatusOK)
 	var popped struct{ PartitionID, LeaseID string }
 	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/pop/queue/failing", nil, &popped, http.StatusOK)
 	failed := map[string]string{"transactionId": "a", "partitionId": popped.PartitionID, "leaseId": popped.LeaseID, "status": "failed"}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,13 +14,14 @@ type orderFlags struct {
 }
 
 func (c *orderFlags) checkOrder() error {
-	c.Order = strings.ToLower(c.Order)
+	order := strings.ToLower(c.Order)
 	switch {
-	case !slices.Contains([]string{"", "partition", "key", "none"}, c.Order):
-		return fmt.Errorf("--order is %q, must be partition, key or none", c.Order)
-	case c.Unordered && c.Order != "" && c.Order != "none":
+	case !slices.Contains([]string{"", "partition", "key", "none"}, order):
+		return errors.New("--order must be partition, key or none")
+	case c.Unordered && order != "" && order != "none":
 		return fmt.Errorf("--unordered disagrees with --order %s; use only --order", c.Order)
 	}
+	c.Order = order
 	return nil
 }
 

@@ -266,8 +266,8 @@ func (u *upload) warnOfOrder(results []api.PushResult) {
 	}
 	u.warned = true
 	u.progress.clear()
-	notice(u.env, "queue %q does not keep the order of a partition (ordered=false), so workers can run the messages of partition %q at the same time; "+
-		"to keep the order in new groups, run queen queue set QUEUE ordered=true, or use order=key and give the messages a key", results[i].Queue, results[i].Partition)
+	notice(u.env, "queue %q keeps no order by partition (ordered=false), so workers can run the messages of partition %q at the same time; "+
+		"to keep the order in new groups, use keys and order=key, or run queen queue set QUEUE ordered=true", results[i].Queue, results[i].Partition)
 }
 
 // count adds results to the summary, and returns an error if any is a failure.
