@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -12,47 +11,31 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// The reference tables of the manual are generated from the kong model.
+// The reference tables of the manual are generated from the kong model. They only name most flags;
+// TestHelpIsGolden guards their defaults, variables and descriptions.
 func TestReferenceDocsAreGolden(t *testing.T) {
 	t.Parallel()
 	var root *kong.Node
-	var commands []*kong.Node
+	families := map[string][]*kong.Node{}
 	visit(t, func(node *kong.Node) {
 		switch {
 		case node.Parent == nil:
 			root = node
 		case node.Leaf():
-			commands = append(commands, node)
+			families[family(node)] = append(families[family(node)], node)
 		}
 	})
-	// Flags that a family of commands shares are listed once.
-	families := map[string][]*kong.Node{}
-	index := "| Command | Description |\n|---|---|\n"
-	for _, node := range commands {
-		families[family(node)] = append(families[family(node)], node)
-		index += tableRow(commandLink(node), markdown(node.Help))
-	}
-	listed := listedFlags{}
-	listed.add(families["serve"][0].Flags, commandLink(families["serve"][0]))
-	checkGenerated(t, "../../docs/cli.md", map[string]string{ // in the page's order, because later sections link to earlier ones
-		"commands": index,
-		"client":   familyReference(families["client"], "[client commands](#client-commands)", listed),
-		"bench":    familyReference(families["bench"], "[benchmarks](#benchmarks)", listed),
-		"other":    familyReference(families["other"], "[other commands](#other-commands)", listed),
+	clientFlags := sharedFlags(families["client"])
+	checkGenerated(t, "../../docs/cli.md", map[string]string{
+		"client":       commandTable(families["client"], clientFlags),
+		"client-flags": flagTable(clientFlags),
+		"bench":        summaryTable(families["bench"]),
+		"other":        commandTable(families["other"], nil),
 	})
 	checkGenerated(t, "../../docs/configuration.md", map[string]string{
 		"global": flagTable(root.Flags),
 		"serve":  flagTable(families["serve"][0].Flags),
 	})
-}
-
-// commandLink returns a link to the section of a command.
-func commandLink(node *kong.Node) string {
-	target := "#" + strings.ReplaceAll(node.FullPath(), " ", "-")
-	if family(node) == "serve" {
-		target = "configuration.md#broker-flags"
-	}
-	return fmt.Sprintf("[`%s`](%s)", node.FullPath(), target)
 }
 
 // family returns the section of the manual that documents a command.
@@ -68,66 +51,56 @@ func family(node *kong.Node) string {
 	return "other"
 }
 
-// listedFlags maps the table row of a flag to a link to the section that first has it.
-type listedFlags map[string]string
-
-func (l listedFlags) add(flags []*kong.Flag, link string) {
-	for _, f := range flags {
-		if row := flagTable([]*kong.Flag{f}); l[row] == "" {
-			l[row] = link
-		}
-	}
+func hasFlag(flags []*kong.Flag, f *kong.Flag) bool {
+	return slices.ContainsFunc(flags, func(g *kong.Flag) bool { return g.Name == f.Name && g.Help == f.Help })
 }
 
-// render is flagTable for the section with the given link. If an earlier section has several of
-// the flags, it only names those and links there.
-func (l listedFlags) render(flags []*kong.Flag, link string) []string {
-	const several = 4
-	from := func(f *kong.Flag) string { return l[flagTable([]*kong.Flag{f})] }
-	names := map[string][]string{}
-	for _, f := range flags {
-		if from(f) != "" {
-			names[from(f)] = append(names[from(f)], codeSpan("--"+f.Name))
-		}
+// sharedFlags returns the flags that all nodes have.
+func sharedFlags(nodes []*kong.Node) []*kong.Flag {
+	shared := slices.Clone(nodes[0].Flags)
+	for _, node := range nodes[1:] {
+		shared = slices.DeleteFunc(shared, func(f *kong.Flag) bool { return !hasFlag(node.Flags, f) })
 	}
-	own := slices.DeleteFunc(slices.Clone(flags), func(f *kong.Flag) bool { return len(names[from(f)]) >= several })
-	blocks := []string{flagTable(own)}
-	for _, section := range slices.Sorted(maps.Keys(names)) {
-		if len(names[section]) >= several {
-			blocks = append(blocks, "Flags as for "+section+": "+strings.Join(names[section], ", ")+".\n")
-		}
-	}
-	l.add(own, link)
-	return blocks
+	return shared
 }
 
-// familyReference renders the flags common to all nodes, then a section for each node.
-func familyReference(nodes []*kong.Node, link string, listed listedFlags) string {
-	shared := func(f *kong.Flag) bool {
-		for _, node := range nodes {
-			if !slices.ContainsFunc(node.Flags, func(g *kong.Flag) bool { return g.Name == f.Name && g.Help == f.Help }) {
-				return false
+// commandTable renders a row for each command, with the names of the flags that are not shared.
+func commandTable(nodes []*kong.Node, shared []*kong.Flag) string {
+	table := "| Command | Description | Flags |\n|---|---|---|\n"
+	for _, node := range nodes {
+		var names []string
+		for _, f := range node.Flags {
+			if !f.Hidden && !hasFlag(shared, f) {
+				names = append(names, codeSpan(longFlagName(f)))
 			}
 		}
-		return true
-	}
-	blocks := listed.render(slices.DeleteFunc(slices.Clone(nodes[0].Flags), func(f *kong.Flag) bool { return !shared(f) }), link)
-	for _, node := range nodes {
-		blocks = append(blocks, "### "+node.FullPath()+"\n", markdown(node.Help)+"\n", argumentTable(node.Positional))
-		blocks = append(blocks, listed.render(slices.DeleteFunc(slices.Clone(node.Flags), shared), commandLink(node))...)
-	}
-	return strings.Join(slices.DeleteFunc(blocks, func(s string) bool { return s == "" }), "\n")
-}
-
-func argumentTable(arguments []*kong.Positional) string {
-	if len(arguments) == 0 {
-		return ""
-	}
-	table := "| Argument | Description |\n|---|---|\n"
-	for _, a := range arguments {
-		table += tableRow(codeSpan(a.Summary()), markdown(a.Help))
+		table += tableRow(commandSynopsis(node), markdown(node.Help), strings.Join(names, " "))
 	}
 	return table
+}
+
+// summaryTable is commandTable without flags.
+func summaryTable(nodes []*kong.Node) string {
+	table := "| Command | Description |\n|---|---|\n"
+	for _, node := range nodes {
+		table += tableRow(commandSynopsis(node), markdown(node.Help))
+	}
+	return table
+}
+
+func commandSynopsis(node *kong.Node) string {
+	words := []string{node.FullPath()}
+	for _, argument := range node.Positional {
+		words = append(words, argument.Summary())
+	}
+	return codeSpan(strings.Join(words, " "))
+}
+
+func longFlagName(f *kong.Flag) string {
+	if f.Tag.Negatable != "" {
+		return "--[no-]" + f.Name
+	}
+	return "--" + f.Name
 }
 
 // flagTable renders flags, omitting the variable column if it would be empty.
@@ -144,10 +117,7 @@ func flagTable(flags []*kong.Flag) string {
 	}
 	table := row("Flag", "Variable", "Default", "Description") + row("---", "---", "---", "---")
 	for _, f := range flags {
-		name := "--" + f.Name
-		if f.Tag.Negatable != "" {
-			name = "--[no-]" + f.Name
-		}
+		name := longFlagName(f)
 		if f.Short != 0 {
 			name = fmt.Sprintf("-%c, %s", f.Short, name)
 		}
