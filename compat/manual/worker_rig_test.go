@@ -23,7 +23,7 @@ import (
 	"queenmq/compat/testkit/process"
 )
 
-// language describes a worker of docs/jobs.md.
+// language describes a worker in docs/examples.
 type language struct {
 	interpreter, worker, handler string
 	// signaled is printed once the worker has seen SIGTERM. Python needs no such line, because it
@@ -31,7 +31,7 @@ type language struct {
 	signaled string
 }
 
-// workerRig runs a worker as the page prints it, with the handler in testdata and a queue of its own.
+// workerRig runs a worker that docs/jobs.md links to, with the handler in testdata and a queue of its own.
 type workerRig struct {
 	*testing.T
 	language

@@ -1,4 +1,4 @@
-// Replaces the handler of docs/jobs.md. A job's payload selects the behavior.
+// Replaces docs/examples/handler.mjs. A job's payload selects the behavior.
 import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 

@@ -1,4 +1,4 @@
-"""Replaces the handler of docs/jobs.md. A job's payload selects the behavior."""
+"""Replaces docs/examples/handler.py. A job's payload selects the behavior."""
 
 import os
 from threading import Event

@@ -33,7 +33,7 @@ var (
 	retryDelayKeys = []string{"retryDelay", "retryBackoff", "retryDelayMax", "retryJitter"}
 )
 
-// conflicts has a row for each way in which an option can cancel another. docs/http-queues.md lists them.
+// conflicts has a row for each way in which an option can cancel another.
 var conflicts = []conflict{
 	{
 		subjects: []string{"retryLimit"}, cause: "maxDeliveries",
