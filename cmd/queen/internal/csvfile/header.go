@@ -133,6 +133,7 @@ func (r *Reader) setNames() error {
 		if _, found := columns[name]; !found {
 			return errorAt(line, "there is no column %q; the columns are %s", name, row{cells: r.names}.excerpt())
 		}
+		r.unpadded[columns[name]] = true
 	}
 	return nil
 }

@@ -131,7 +131,7 @@ var (
 // address, or a code such as A-17 above A-18.
 func dataCell(rows []sampleRow) (cell string, found bool) {
 	for i, cell := range rows[0].cells {
-		if isNumber(cell) || email.MatchString(cell) {
+		if isNumber(cell) || email.MatchString(strings.TrimSpace(cell)) {
 			return cell, true
 		}
 		if len(rows) > 1 && i < len(rows[1].cells) && digits.MatchString(cell) &&

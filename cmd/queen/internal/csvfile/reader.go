@@ -27,8 +27,8 @@ type Options struct {
 	Columns    []string          // replace the header's names; required with NoHeader
 	Ragged     bool              // accept rows that lack cells at the end, or have extra empty ones
 	Encoding   encoding.Encoding // of a file without a byte order mark; nil is UTF-8
-	Required   []string          // columns that must exist
-	Notify     func(string)      // if not nil, is told of a skipped title and of a row of totals
+	Required   []string          // columns that must exist, because they hold the id, partition or key
+	Notify     func(string)      // if not nil, is told of a skipped title, a row of totals, and spaces around a required cell
 }
 
 // Reader reads rows.
@@ -41,16 +41,17 @@ type Reader struct {
 	err     error // ends the input
 
 	separator rune
-	header    row      // its line is 0 with NoHeader
-	names     []string // nil until the header is read; empty for a column that must stay empty
-	members   [][]byte // each name as JSON, with its colon
+	header    row          // its line is 0 with NoHeader
+	names     []string     // nil until the header is read; empty for a column that must stay empty
+	members   [][]byte     // each name as JSON, with its colon
+	unpadded  map[int]bool // the required columns in which no cell has had spaces around it yet
 
 	quoter msgfile.Quoter
 }
 
 // NewReader returns a Reader. It may block until the first bytes are available.
 func NewReader(in io.Reader, options Options) *Reader {
-	return &Reader{options: options, records: newRecordReader(in, options.Encoding)}
+	return &Reader{options: options, records: newRecordReader(in, options.Encoding), unpadded: map[int]bool{}}
 }
 
 // Line returns the line on which the last row starts, or the line of the error.
@@ -101,6 +102,7 @@ func (r *Reader) nextObject() ([]byte, error) {
 			return nil, err
 		}
 		r.last = data
+		r.notePadding(data)
 		return r.encode(data)
 	}
 }
@@ -144,6 +146,18 @@ func (r *Reader) checkRow(data row) error {
 		}
 	}
 	return nil
+}
+
+// notePadding reports the first cell of each required column that has spaces around it. Trimming
+// it would change the ids of a file that was pushed before.
+func (r *Reader) notePadding(data row) {
+	for i, cell := range data.cells {
+		if trimmed := strings.TrimSpace(cell); trimmed != cell && r.unpadded[i] {
+			delete(r.unpadded, i)
+			r.notify("line %d: column %q holds %.60q, which is not the same as %.60q; an id, partition or key keeps its spaces, so remove any unintended ones from this column",
+				data.line, r.names[i], cell, trimmed)
+		}
+	}
 }
 
 func (r *Reader) encode(data row) (object []byte, err error) {

@@ -223,3 +223,36 @@ func FuzzCellsSurviveOrAreRefused(f *testing.F) {
 		}
 	})
 }
+
+func TestSpacesAroundAnIdentifierAreKeptWithOneNotice(t *testing.T) {
+	t.Parallel()
+	var notices []string
+	options := Options{Required: []string{"id", "key", "id"}, Ragged: true, Notify: func(text string) { notices = append(notices, text) }}
+	expect(t, "name, id,key\n Al,6\nAnn, 7,a b\nBo, 8,c\u00a0\n", options,
+		`{"name":" Al","id":"6","key":""}`, `{"name":"Ann","id":" 7","key":"a b"}`, `{"name":"Bo","id":" 8","key":"c`+"\u00a0"+`"}`)
+	want := `^line 3: column "id" holds " 7", which is not the same as "7".*\nline 4: column "key" holds "c\\u00a0".*$`
+	if got := strings.Join(notices, "\n"); !regexp.MustCompile(want).MatchString(got) {
+		t.Errorf("notices %q, want %s", got, want)
+	}
+}
+
+func TestASpaceOutsideQuotesIsNamed(t *testing.T) {
+	t.Parallel()
+	for row, cause := range map[string]string{
+		`1, "Lee, Ann"`:      "cell 2 has a space before its opening",
+		` "1",Bo`:            "cell 1 has a space before its opening",
+		"\"1\r\n2\",\t\"B\"": "cell 2 has a space before its opening",
+		`"1" ,Bo`:            "cell 1 has a space after its closing",
+		"1,\"B\no\" ":        "cell 2 has a space after its closing",
+		`1, 5 "inch"`:        "cell 2 has a double quote but",
+		`1,"5" inch`:         "is not closed",
+		`1," `:               "is not closed",
+	} {
+		expectError(t, "id, name\n"+row+"\n", Options{}, 2, cause)
+	}
+}
+
+func TestASpaceDoesNotTurnDataIntoAHeader(t *testing.T) {
+	t.Parallel()
+	expectError(t, "Ann, ann@example.com\nBo, bo@example.com\n", Options{}, 1, "looks like data")
+}

@@ -6,6 +6,7 @@ import (
 	"encoding/csv"
 	"errors"
 	"io"
+	"regexp"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
@@ -162,6 +163,35 @@ func (rec record) width(separator rune) int {
 	return n
 }
 
+// rawCell returns the text of a cell with its quotes. The index counts from 0.
+func (rec record) rawCell(index int, separator rune) []byte {
+	start, quoted := 0, false
+	for at, c := range string(rec.text) {
+		quoted = quoted != (c == '"')
+		if c != separator || quoted {
+			continue
+		}
+		if index == 0 {
+			return rec.text[start:at]
+		}
+		index, start = index-1, at+utf8.RuneLen(c)
+	}
+	return rec.text[start:]
+}
+
+var quotedCell = regexp.MustCompile(`^"([^"]|"")*"$`)
+
+// spaceOutsideQuotes says where a refused cell has a space, or returns "" if it has another fault.
+func spaceOutsideQuotes(cell []byte) string {
+	switch trimmed := bytes.TrimSpace(cell); {
+	case len(trimmed) == len(cell) || !quotedCell.Match(trimmed):
+		return ""
+	case cell[0] == '"':
+		return "after its closing"
+	}
+	return "before its opening"
+}
+
 const quoteRule = `a cell that contains " must be in double quotes, with each " inside it written as ""`
 
 func (r *recordReader) split(rec record, separator rune) (row, error) {
@@ -173,6 +203,11 @@ func (r *recordReader) split(rec record, separator rune) (row, error) {
 	parser := csv.NewReader(r.cells)
 	parser.Comma = separator
 	cells, err := parser.Read()
+	if err != nil {
+		if place := spaceOutsideQuotes(rec.rawCell(len(cells), separator)); place != "" {
+			return row{}, errorAt(rec.line, "cell %d has a space %s double quote; remove the space, because the quotes must enclose the whole cell", len(cells)+1, place)
+		}
+	}
 	switch {
 	case errors.Is(err, csv.ErrBareQuote):
 		return row{}, errorAt(rec.line, "cell %d has a double quote but does not start with one; %s; if %s is not the separator, use --csv-separator",
