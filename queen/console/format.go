@@ -14,6 +14,10 @@ var templateFuncs = template.FuncMap{
 	"bytes":          formatBytes,
 	"time":           formatTime,
 	"age":            formatAge,
+	"pendingAge":     pendingAge,
+	"errorLines":     errorLines,
+	"wholeError":     func(s string) string { return errorText(s, valueBytes) },
+	"internal":       model.IsInternalTopic,
 	"since":          time.Since,
 	"until":          time.Until,
 	"partitionCount": partitionCountOf,
@@ -79,6 +83,34 @@ func formatAge(d time.Duration) string {
 	default:
 		return fmt.Sprintf("%dd %dh", s/86400, s/3600%24)
 	}
+}
+
+// pendingAge returns the age of a group's oldest pending message. The time for which it has been due
+// is only a lower bound, because that starts again with each retry.
+func pendingAge(stored time.Time, due time.Duration) time.Duration {
+	if stored.IsZero() {
+		return due
+	}
+	return max(due, time.Since(stored))
+}
+
+// errorText is excerpt for an error, which is never shown in hex.
+func errorText(text string, limit int) string {
+	return excerpt([]byte(escapeInvisible(strings.ToValidUTF8(text, "\ufffd"))), limit)
+}
+
+// errorLines returns the first line of an error, and the last if it has several. A traceback may name
+// the cause in either.
+func errorLines(text string) []string {
+	all := strings.Split(strings.TrimSpace(text), "\n")
+	line := func(i int) string { return errorText(strings.TrimSpace(all[i]), fieldBytes) }
+	switch len(all) {
+	case 1:
+		return []string{line(0)}
+	case 2:
+		return []string{line(0), line(1)}
+	}
+	return []string{line(0), "… " + line(len(all)-1)}
 }
 
 var byteUnits = []model.ExactUnit{

@@ -12,6 +12,7 @@ import (
 	"queenmq/queen/access"
 	"queenmq/queen/admin"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/private"
 )
 
 // groupName converts the engine's name of a group to the one in pages and URLs.
@@ -34,6 +35,30 @@ func (r *request) group() (string, error) {
 	return engineGroup(r.Get("group")), err
 }
 
+// httpWorkers describes a group's HTTP consumers. They do not join it, so only their leases show them.
+type httpWorkers struct {
+	Seen   bool // they have popped from one of its topics
+	Leases int
+}
+
+func (w *httpWorkers) add(count *queen.Count, g *queen.GroupLag) {
+	if private.CountOf(count).HTTP[private.GroupQueue{Group: g.Group, Queue: g.Queue}] {
+		w.Seen = true
+		w.Leases += g.Leases
+	}
+}
+
+// Describe returns the group's state for a page, given its state in Kafka's terms.
+func (w httpWorkers) Describe(state string) string {
+	switch {
+	case !w.Seen || state != "" && state != "Empty":
+		return state
+	case w.Leases > 0:
+		return "HTTP, working"
+	}
+	return "HTTP, no leases"
+}
+
 type groupRow struct {
 	Name, State string
 	Kinds       map[string]bool // it can differ between topics
@@ -41,6 +66,7 @@ type groupRow struct {
 	Paused      int // topics
 	Lag         int64
 	Leases      int
+	Workers     httpWorkers
 	OldestAge   time.Duration
 	CommittedAt time.Time
 }
@@ -68,7 +94,8 @@ func (c *Console) listGroups(r *request) error {
 		}
 		row.Lag += g.Pending
 		row.Leases += g.Leases
-		row.OldestAge = max(row.OldestAge, g.OldestAge)
+		row.OldestAge = max(row.OldestAge, pendingAge(g.OldestAt, g.OldestAge))
+		row.Workers.add(count, &g)
 		if g.CommittedAt.After(row.CommittedAt) {
 			row.CommittedAt = g.CommittedAt
 		}
@@ -121,8 +148,12 @@ func (c *Console) groupPage(r *request) error {
 	if len(topics) == 0 && membership.Protocol == "" && membersErr == nil && r.Get("topic") == "" {
 		return fmt.Errorf("%w: %q has no members, and no offsets that you may see", queen.ErrUnknownGroup, groupName(group))
 	}
+	var workers httpWorkers
+	for i := range topics {
+		workers.add(count, &topics[i])
+	}
 	page := fields{
-		"Membership": membership, "Members": paginate(r, "members", membership.Members), "Problem": membersErr,
+		"Membership": membership, "Members": paginate(r, "members", membership.Members), "Problem": membersErr, "Workers": workers,
 		"Topics": paginate(r, "topics", topics), "Lag": totalLag(topics), "Named": group != "", "Partitions": nil, "Pause": pauseControl{},
 		"Idle": c.idleGroups(r, func(g *queen.IdleGroup) bool { return g.Group == group }),
 	}

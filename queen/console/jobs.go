@@ -18,7 +18,7 @@ const linkedIDBytesMax = 256
 // jobRow is a job with its text and links.
 type jobRow struct {
 	queen.Job
-	Name, Error   string
+	Name          string
 	Link          string
 	Retry, Cancel string // URLs of the actions; empty unless they apply and the user may use them
 	CSRF          string
@@ -54,11 +54,8 @@ func (r *request) jobRef() (ref queen.JobRef, err error) {
 }
 
 // viewJob adds pairs to the URLs of the actions.
-func (r *request) viewJob(j *queen.Job, errorBytes int, pairs ...any) jobRow {
-	row := jobRow{
-		Job: *j, Name: excerpt(j.ID, previewBytes), Link: jobLink("/topic/job", j.Ref()), CSRF: r.CSRF,
-		Error: excerpt([]byte(escapeInvisible(strings.ToValidUTF8(j.LastError, "\ufffd"))), errorBytes), // never in hex
-	}
+func (r *request) viewJob(j *queen.Job, pairs ...any) jobRow {
+	row := jobRow{Job: *j, Name: excerpt(j.ID, previewBytes), Link: jobLink("/topic/job", j.Ref()), CSRF: r.CSRF}
 	if !r.caller.Can(admin.SeekGroup, j.Queue, j.Group) {
 		return row
 	}
@@ -74,7 +71,7 @@ func (r *request) viewJob(j *queen.Job, errorBytes int, pairs ...any) jobRow {
 
 func (r *request) jobRows(jobs []queen.Job, pairs ...any) (rows []jobRow) {
 	for i := range jobs {
-		rows = append(rows, r.viewJob(&jobs[i], fieldBytes, pairs...))
+		rows = append(rows, r.viewJob(&jobs[i], pairs...))
 	}
 	return rows
 }
@@ -248,10 +245,10 @@ func (r *request) lookUpJob(page fields) error {
 	if err != nil {
 		return err
 	}
-	row := r.viewJob(&job, valueBytes)
+	row := r.viewJob(&job)
 	page["Job"] = row
 	if job.Behind != nil {
-		page["Behind"] = r.viewJob(job.Behind, fieldBytes)
+		page["Behind"] = r.viewJob(job.Behind)
 	}
 	if !r.Has("id") && row.Name == string(job.ID) && !strings.ContainsAny(row.Name, "\r\n") {
 		// In the form, a link's partition and offset would contradict the next id.

@@ -9,17 +9,21 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/admin"
 	"queenmq/queen/internal/cluster"
+	"queenmq/queen/internal/private"
 )
 
 const (
 	healthTimeout = 5 * time.Second
-	laggingShown  = 5
+	overviewRows  = 5 // in each table of groups
 )
 
 type clusterTotals struct {
 	Topics, Partitions, Groups   int
 	Messages, DeadLetters, Bytes int64
 	Lagging                      []queen.GroupLag
+	FailingJobs                  int64
+	Failing                      []private.FailingJobs
+	MoreFailing                  int // groups that the user may see, beyond Failing
 }
 
 // overview is rendered during a database outage too, with the parts that are in memory.
@@ -69,9 +73,12 @@ func (r *request) totals(ctx context.Context) (*clusterTotals, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &clusterTotals{Topics: len(count.Queues)}
+	t := &clusterTotals{}
 	for _, q := range count.Queues {
-		t.Partitions += q.Partitions
+		if !queen.IsInternalTopic(q.Queue) {
+			t.Topics++
+			t.Partitions += q.Partitions
+		}
 		t.Messages += q.Messages
 	}
 	for _, q := range usage.Queues {
@@ -87,6 +94,21 @@ func (r *request) totals(ctx context.Context) (*clusterTotals, error) {
 		return g.Pending == 0 || !r.caller.Can(admin.DescribeLag, g.Queue, g.Group)
 	})
 	slices.SortStableFunc(t.Lagging, func(a, b queen.GroupLag) int { return cmp.Compare(b.Pending, a.Pending) })
-	t.Lagging = t.Lagging[:min(len(t.Lagging), laggingShown)]
+	t.Lagging = t.Lagging[:min(len(t.Lagging), overviewRows)]
+	r.addFailing(t, private.UsageOf(usage).Failing)
 	return t, nil
+}
+
+// addFailing puts the groups with held jobs first, because those jobs wait for a person.
+func (r *request) addFailing(t *clusterTotals, all []private.FailingJobs) {
+	var visible []private.FailingJobs
+	for _, f := range all {
+		t.FailingJobs += f.Jobs
+		if r.caller.Can(admin.DescribeLag, f.Queue, f.Group) {
+			visible = append(visible, f)
+		}
+	}
+	slices.SortStableFunc(visible, func(a, b private.FailingJobs) int { return first(a.Held > 0, b.Held > 0) })
+	t.Failing = visible[:min(len(visible), overviewRows)]
+	t.MoreFailing = len(visible) - len(t.Failing)
 }

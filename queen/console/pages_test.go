@@ -109,10 +109,10 @@ func TestDeadLettersAndOffsets(t *testing.T) {
 
 	must(s.engine.Pop(t.Context(), queen.PopRequest{Queue: "q", Group: "unordered", Ordered: new(bool)}))
 	check(s.engine.InitShareGroup(t.Context(), "share", []queen.QueueRef{{Name: "q"}}))
-	for _, kind := range []string{"unordered", "share"} {
+	for kind, state := range map[string]string{"unordered": "HTTP, no leases", "share": "No members"} {
 		v.post("/group/reset", "group", kind, "topic", "q", "to", "offset", "at", 2, "confirm", "yes").want(200, "Kind "+kind, "Default – 2 5 3")
 		v.get("/topic/groups", "topic", "q").want(200, kind+" "+kind)
-		poll.Until(t, "the kind in the list", func() bool { return strings.Contains(v.get("/groups").text(), "No members "+kind) })
+		poll.Until(t, "the kind in the list", func() bool { return strings.Contains(v.get("/groups").text(), state+" "+kind) })
 		v.post("/group/delete", "group", kind, "confirm", "yes").want(200)
 	}
 }

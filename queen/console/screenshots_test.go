@@ -118,7 +118,7 @@ func TestBrowserLayout(t *testing.T) {
 	const job = "/topic/job?topic=invoices&"
 	for state, width := range map[string]int64{"jobs": 1280, "phone jobs": 390} {
 		b.do(chromedp.EmulateViewport(width, 1000+1280-width))
-		show(state, "/topic?topic=invoices", "/group?group=__QUEUE_MODE__&topic=invoices", job+"id=invoice-1", job+"id=twin", job+"partition=eu&offset=2", "/topic/jobs?topic=invoices")
+		show(state, "/", "/groups", "/topic/dead-letters?topic=invoices", "/topic?topic=invoices", "/group?group=__QUEUE_MODE__&topic=invoices", job+"id=invoice-1", job+"id=twin", job+"partition=eu&offset=2", "/topic/jobs?topic=invoices")
 		b.press("#retrying tr:last-child .cancel", "Keep job")
 		capture(state + " cancel")
 	}
@@ -127,14 +127,17 @@ func TestBrowserLayout(t *testing.T) {
 // fillJobs adds a queue with jobs in every state, awkward text, and a paused group with a long name.
 func (s *site) fillJobs() {
 	s.addJobs("invoices", "eu", "invoice-1", "invoice-2", strings.Repeat("<b>long", 30), "invoice-4", "invoice-5", "invoice-6", "twin")
-	s.work("invoices", "", queen.AckFailed, "tax service: 503 Service Unavailable", 2)
+	s.work("invoices", "", queen.AckFailed, "tax service: 503 Service Unavailable", 1)
+	const traceback = "Traceback (most recent call last):\n  File \"bill.py\", line 7\nKeyError: 'customer'\n"
+	s.work("invoices", "", queen.AckFailed, traceback, 1)
 	s.work("invoices", "", queen.AckFailed, "panic: "+strings.Repeat("x", 300)+strings.Repeat("\n\tat <main>.go:12 \x1b[0m", 80), 1)
-	s.work("invoices", "", queen.AckDead, "no such customer", 1)
+	s.work("invoices", "", queen.AckDead, traceback, 1)
 	must(s.engine.Pop(s.t.Context(), queen.PopRequest{Queue: "invoices", Batch: 2, Lease: time.Hour}))
 	s.addJobs("invoices", strings.Repeat("region", 20), "twin")
 	archive := strings.Repeat("archive", 20)
 	s.work("invoices", archive, queen.AckCompleted, "", 1)
 	must(s.engine.PauseGroup(s.t.Context(), archive, "invoices", true))
+	s.awaitTotals()
 }
 
 // fill adds sample data, and five minutes of traffic on a simulated clock.
@@ -186,6 +189,10 @@ func (s *site) fill() {
 		}
 		s.history.record(ctx, s.engine, start.Add(time.Duration(i)*sampleInterval))
 	}
+	s.awaitTotals()
+}
+
+func (s *site) awaitTotals() {
 	filled := time.Now()
-	poll.Until(s.t, "fresh totals", func() bool { return must(s.engine.Usage(ctx)).At.After(filled) })
+	poll.Until(s.t, "fresh totals", func() bool { return must(s.engine.Usage(s.t.Context())).At.After(filled) })
 }

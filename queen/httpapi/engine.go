@@ -89,6 +89,7 @@ type optionalEngine struct {
 	standbyWaiter
 	cancellations
 	totals
+	reports
 }
 
 // resolver finds the resources of a request.
@@ -112,17 +113,24 @@ type totals interface {
 	TotalPending(ctx context.Context, queue string, group *string) (int64, error)
 }
 
+// reports provides the details that a response can do without.
+type reports interface {
+	Usage(ctx context.Context) (*queen.Usage, error)
+	QueuesOfGroup(ctx context.Context, group string) ([]string, error)
+}
+
 var _ interface {
 	Engine
 	resolver
 	standbyWaiter
 	cancellations
 	totals
+	reports
 } = (*queen.Engine)(nil)
 
 // adapt returns the optional methods of an engine, with a fallback for those that it lacks.
 func adapt(e Engine) optionalEngine {
-	o := optionalEngine{fallback{}, fallback{}, fallback{}, pagedTotals{e}}
+	o := optionalEngine{fallback{}, fallback{}, fallback{}, pagedTotals{e}, fallback{}}
 	if r, ok := e.(resolver); ok {
 		o.resolver = r
 	}
@@ -134,6 +142,9 @@ func adapt(e Engine) optionalEngine {
 	}
 	if t, ok := e.(totals); ok {
 		o.totals = t
+	}
+	if r, ok := e.(reports); ok {
+		o.reports = r
 	}
 	return o
 }
@@ -170,4 +181,10 @@ func (fallback) QueueOfPartition(context.Context, int64) (string, error) { retur
 
 func (fallback) LeaseScope(context.Context, uuid.UUID) (string, []int64, error) {
 	return "", nil, errNoResolver
+}
+
+func (fallback) Usage(context.Context) (*queen.Usage, error) { return nil, errors.ErrUnsupported }
+
+func (fallback) QueuesOfGroup(context.Context, string) ([]string, error) {
+	return nil, errors.ErrUnsupported
 }

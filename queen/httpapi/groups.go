@@ -226,17 +226,21 @@ func (s *Server) seekGroup(x *exchange) (response, error) {
 	}
 	ctx, cancel := x.stepContext()
 	defer cancel()
+	var warning string
+	if from <= 0 {
+		warning = s.newGroupWarning(ctx, x)
+	}
 	switch {
 	case from >= 0:
-		return seekPage(ctx, x, int(from), to)
+		return seekPage(ctx, x, int(from), to, warning)
 	case partition == "":
-		return seekAll(ctx, x, to)
+		return seekAll(ctx, x, to, warning)
 	}
 	moved, err := x.caller.Seek(ctx, x.names.group, x.names.queue, partition, to)
 	if err != nil {
 		return response{}, err
 	}
-	return okJSON(seekResult(x, moved)), nil
+	return okJSON(seekResult(x, moved, warning)), nil
 }
 
 func seekMember(r *reader, name string, to *queen.SeekTo) error {

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"slices"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/api"
 	"queenmq/queen/internal/cluster"
+	"queenmq/queen/internal/private"
 )
 
 // overview serves GET /api/v1/resources/overview and /api/v1/status. It returns cluster-wide totals
@@ -30,7 +32,7 @@ func (s *Server) overview(x *exchange) (response, error) {
 		groups[c.Groups[i].Group] = true
 	}
 	o := api.Overview{
-		Queues: len(c.Queues), Namespaces: len(labels(all, namespaceOf)), Tasks: len(labels(all, taskOf)), ConsumerGroups: len(groups),
+		Namespaces: len(labels(all, namespaceOf)), Tasks: len(labels(all, taskOf)), ConsumerGroups: len(groups),
 		ServerVersion: s.cfg.Version, UptimeSeconds: seconds(time.Since(s.started)),
 	}
 	for i := range c.Groups {
@@ -39,11 +41,37 @@ func (s *Server) overview(x *exchange) (response, error) {
 		}
 	}
 	for _, q := range c.Queues {
-		o.Partitions += int64(q.Partitions)
+		if !queen.IsInternalTopic(q.Queue) {
+			o.Queues++
+			o.Partitions += int64(q.Partitions)
+		}
 		o.TotalMessages += q.Messages
 		o.PendingMessages += q.Pending
 	}
-	return okJSONAt(c.At, o), nil
+	return okJSONAt(c.At, s.withJobs(ctx, o)), nil
+}
+
+// jobCountWait limits how long the overview waits for a new count of failing jobs.
+const jobCountWait = time.Second
+
+type overviewResponse struct {
+	api.Overview
+	FailingJobs int64 `json:"failingJobs,omitempty"`
+	HeldJobs    int64 `json:"heldJobs,omitempty"`
+}
+
+// withJobs adds the latest count of failing jobs, if there is one.
+func (s *Server) withJobs(ctx context.Context, o api.Overview) overviewResponse {
+	ctx, cancel := context.WithTimeout(ctx, jobCountWait)
+	defer cancel()
+	out := overviewResponse{Overview: o}
+	if usage, _ := s.optional.Usage(ctx); usage != nil { // an error comes with the previous report
+		for _, f := range private.UsageOf(usage).Failing {
+			out.FailingJobs += f.Jobs
+			out.HeldJobs += f.Held
+		}
+	}
+	return out
 }
 
 func namespaceOf(o *queen.QueueOptions) api.Label { return api.Label{Namespace: o.Namespace} }

@@ -14,6 +14,8 @@ type Count struct {
 	At     time.Time     // when counting started
 	Queues []QueueTotals // sorted by name
 	Groups []GroupLag    // sorted by group, then queue
+
+	countState //nolint:unused // reached through package private
 }
 
 // GroupLag is a group's lag in one queue.
@@ -122,3 +124,5 @@ type PositionsPage struct {
 }
 
 type partitionLagState = private.Field[private.PartitionLag] //nolint:unused // reached through package private
+
+type countState = private.Field[private.Count] //nolint:unused // reached through package private

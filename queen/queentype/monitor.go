@@ -1,12 +1,18 @@
 package queentype
 
-import "time"
+import (
+	"time"
+
+	"queenmq/queen/internal/private"
+)
 
 // Usage is a Count with sizes, write totals and dead letters.
 type Usage struct {
 	At     time.Time    // when counting started
 	Queues []QueueUsage // sorted by name
 	Groups []GroupUsage // sorted by group, then queue
+
+	usageState //nolint:unused // reached through package private
 }
 
 // QueueUsage holds a queue's totals across all brokers.
@@ -25,3 +31,5 @@ type GroupUsage struct {
 	GroupLag
 	OffsetSum float64 // sum of the committed offsets
 }
+
+type usageState = private.Field[private.Usage] //nolint:unused // reached through package private

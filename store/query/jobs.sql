@@ -143,3 +143,8 @@ SELECT r FROM group_pause_1($1, $2, $3, $4) r
 -- name: groups_paused
 -- The queues and groups that are paused. Index: subscriptions_paused.
 SELECT b.queue_id, b.group_name FROM subscriptions b WHERE b.paused_at IS NOT NULL AND b.queue_id > 0 ORDER BY b.queue_id, b.group_name
+
+-- name: groups_over_http
+-- The queues and groups that HTTP workers have popped for. Locks: none. Index: subscriptions_pkey, which is read whole.
+-- Engine: read on the admin pool, to list groups.
+SELECT b.queue_id AS queue, b.group_name AS group FROM subscriptions b WHERE b.protocol = 'http' AND b.kind <> 'share' AND b.queue_id > 0

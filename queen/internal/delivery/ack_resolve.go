@@ -110,10 +110,12 @@ func ackDelayMs(a *queentype.Ack) *int64 {
 	return new((*a.Delay + time.Millisecond - 1).Milliseconds())
 }
 
-// cleanReason truncates a reason and makes it valid PostgreSQL text: UTF-8 without U+0000.
+// cleanReason makes a reason valid PostgreSQL text: UTF-8 without U+0000. A long one loses its
+// middle, because a traceback may name the cause at either end.
 func cleanReason(s string) string {
 	if len(s) > reasonMax {
-		s = s[:reasonMax]
+		const gap, end = "…", reasonMax / 4
+		s = strings.ToValidUTF8(s[:reasonMax-end-len(gap)], "") + gap + strings.ToValidUTF8(s[len(s)-end:], "")
 	}
 	return strings.ReplaceAll(strings.ToValidUTF8(s, "\ufffd"), "\x00", "\ufffd")
 }

@@ -94,7 +94,11 @@ func (svc *Service) count(ctx context.Context) (*queentype.Count, error) {
 	if err != nil {
 		return nil, err
 	}
-	return svc.countOf(ctx, all)
+	c, err := svc.countOf(ctx, all)
+	if err != nil {
+		return nil, err
+	}
+	return c, svc.markHTTPGroups(ctx, all, c)
 }
 
 // countOf counts the queues, which must be sorted by name.

@@ -5,8 +5,12 @@ import (
 	"context"
 	"slices"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/private"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -18,47 +22,65 @@ type heldCount struct {
 
 var heldJobs = store.Query[struct{}, heldCount]("jobs_held")
 
-// addJobs adds the series of the groups that are paused or have held or failing jobs. Each kind may use a quarter
-// of limit, and the jobs that have failed most often come first.
-func (svc *Service) addJobs(ctx context.Context, s *topicSample, limit int) (series, omitted int, _ error) {
+// readFailing counts the failing and held jobs of the groups in a report.
+func (svc *Service) readFailing(ctx context.Context, usage *queentype.Usage) ([]private.FailingJobs, error) {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()
 	failing, err := svc.cfg.DB.FailingJobs(ctx)
 	if err != nil {
-		return 0, 0, dbcall.Wrap("count failing jobs", err)
+		return nil, dbcall.Wrap("count failing jobs", err)
 	}
 	held, err := heldJobs(ctx, svc.cfg.DB, struct{}{})
 	if err != nil {
-		return 0, 0, dbcall.Wrap("count held jobs", err)
+		return nil, dbcall.Wrap("count held jobs", err)
 	}
-	before := len(s.series)
-	for _, g := range s.usage.Groups {
-		switch {
-		case !g.Paused:
-		case len(s.series)-before < limit/4:
-			s.add(groupPaused, 1, groupLabel(g.Group), g.Queue)
-		default:
-			omitted++
-		}
+	counts := make(map[store.GroupQueue]private.FailingJobs, len(failing))
+	for _, f := range failing {
+		counts[f.GroupQueue] = private.FailingJobs{Jobs: f.Jobs, FailuresMax: f.FailuresMax}
 	}
-	names := make(map[int64]string, len(s.usage.Queues))
-	for _, q := range s.usage.Queues {
+	for _, h := range held {
+		key := store.GroupQueue{Queue: h.Queue, Group: h.Group}
+		f := counts[key]
+		f.Held = h.Jobs
+		counts[key] = f
+	}
+	names := make(map[int64]string, len(usage.Queues))
+	for _, q := range usage.Queues {
 		names[q.ID] = q.Queue
 	}
-	for i, h := range slices.DeleteFunc(held, func(h heldCount) bool { return names[h.Queue] == "" }) {
-		if i < limit/4 {
-			s.add(groupHeldJobs, float64(h.Jobs), groupLabel(model.DisplayGroup(h.Group)), names[h.Queue])
-		} else {
-			omitted++
+	var groups []private.FailingJobs
+	for key, f := range counts {
+		f.Group, f.Queue = model.DisplayGroup(key.Group), names[key.Queue]
+		if f.Queue != "" {
+			groups = append(groups, f)
 		}
 	}
-	failing = slices.DeleteFunc(failing, func(f store.FailingJobs) bool { return names[f.Queue] == "" })
-	slices.SortFunc(failing, func(a, b store.FailingJobs) int { return cmp.Compare(b.FailuresMax, a.FailuresMax) })
-	fit := min(len(failing), limit/4/2)
-	for _, f := range failing[:fit] {
-		label := groupLabel(model.DisplayGroup(f.Group))
-		s.add(groupFailingJobs, float64(f.Jobs), label, names[f.Queue])
-		s.add(groupFailuresMax, float64(f.FailuresMax), label, names[f.Queue])
+	slices.SortFunc(groups, func(a, b private.FailingJobs) int {
+		return cmp.Or(cmp.Compare(b.FailuresMax, a.FailuresMax), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Queue, b.Queue))
+	})
+	return groups, nil
+}
+
+// addJobs adds the series of the groups that are paused or have held or failing jobs. Each kind may use a quarter
+// of limit, and the jobs that have failed most often come first.
+func (s *topicSample) addJobs(limit int) (series, omitted int) {
+	var paused, held, failing []prometheus.Metric
+	for _, g := range s.usage.Groups {
+		if g.Paused {
+			paused = append(paused, groupPaused.with(1, groupLabel(g.Group), g.Queue))
+		}
 	}
-	return len(s.series) - before, omitted + 2*(len(failing)-fit), nil
+	for _, f := range private.UsageOf(s.usage).Failing {
+		label := groupLabel(f.Group)
+		if f.Held > 0 {
+			held = append(held, groupHeldJobs.with(float64(f.Held), label, f.Queue))
+		}
+		if f.Jobs > 0 {
+			failing = append(failing, groupFailingJobs.with(float64(f.Jobs), label, f.Queue), groupFailuresMax.with(float64(f.FailuresMax), label, f.Queue))
+		}
+	}
+	quarter := limit / 4
+	kept := slices.Concat(paused[:min(len(paused), quarter)], held[:min(len(held), quarter)], failing[:min(len(failing), quarter-quarter%2)])
+	s.series = append(s.series, kept...)
+	return len(kept), len(paused) + len(held) + len(failing) - len(kept)
 }

@@ -11,6 +11,7 @@ import (
 
 	"queenmq/queen/internal/lag"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/private"
 	"queenmq/queen/queentype"
 )
 
@@ -26,6 +27,10 @@ func (s *topicSample) add(f family, value float64, labels ...string) {
 
 func (svc *Service) readTopics(ctx context.Context) (s topicSample, err error) {
 	s.usage, err = svc.cfg.Lag.Usage(ctx)
+	if err != nil {
+		return s, err
+	}
+	private.UsageOf(s.usage).Failing, err = svc.readFailing(ctx, s.usage)
 	if err != nil || svc.cfg.SeriesMax < 0 {
 		return s, err
 	}
@@ -33,10 +38,7 @@ func (svc *Service) readTopics(ctx context.Context) (s topicSample, err error) {
 	if err != nil {
 		return s, err
 	}
-	jobs, omitted, err := svc.addJobs(ctx, &s, svc.cfg.SeriesMax-used)
-	if err != nil {
-		return s, err
-	}
+	jobs, omitted := s.addJobs(svc.cfg.SeriesMax - used)
 	selected := selectSeries(s.usage, svc.cfg.SeriesMax-used-jobs)
 	selected.omittedGroup += omitted
 	s.addTotals(selected)
@@ -45,12 +47,15 @@ func (svc *Service) readTopics(ctx context.Context) (s topicSample, err error) {
 }
 
 func (s *topicSample) addTotals(selected selection) {
-	var partitions, deadLetters float64
+	var topics, partitions, deadLetters float64
 	for _, q := range s.usage.Queues {
-		partitions += float64(q.Partitions)
+		if !model.IsInternalTopic(q.Queue) {
+			topics++
+			partitions += float64(q.Partitions)
+		}
 		deadLetters += float64(q.DeadLetters)
 	}
-	s.add(allTopics, float64(len(s.usage.Queues)))
+	s.add(allTopics, topics)
 	s.add(allPartitions, partitions)
 	s.add(allDeadLetters, deadLetters)
 	s.add(omittedSeries, float64(selected.omittedGroup), "group")

@@ -16,6 +16,17 @@ type Field[T any] struct{ value T } //nolint:unused // see pointer
 
 func (f *Field[T]) pointer() *T { return &f.value } //nolint:unused // the functions below call it through an interface
 
+// Count is the state of a queentype.Count of all queues.
+type Count struct {
+	HTTP map[GroupQueue]bool // the groups that HTTP workers have popped for
+}
+
+// GroupQueue names a group in a queue. An empty Group is the default group.
+type GroupQueue struct{ Group, Queue string }
+
+// CountOf returns the state of owner.
+func CountOf(owner interface{ pointer() *Count }) *Count { return owner.pointer() }
+
 // DeadLetter is the state of a queentype.DeadLetter.
 type DeadLetter struct {
 	LoadErr error // why the message could not be read; Lost is then set too
@@ -65,3 +76,19 @@ type RecordErrors struct {
 
 // RecordErrorsOf returns the state of owner.
 func RecordErrorsOf(owner interface{ pointer() *RecordErrors }) *RecordErrors { return owner.pointer() }
+
+// Usage is the state of a queentype.Usage.
+type Usage struct {
+	Failing []FailingJobs // sorted by FailuresMax, descending
+}
+
+// FailingJobs counts a group's unfinished jobs that have failed.
+type FailingJobs struct {
+	GroupQueue
+	Jobs        int64
+	Held        int64 // also counted in Jobs, unless they were held without a failure
+	FailuresMax int   // of one job
+}
+
+// UsageOf returns the state of owner.
+func UsageOf(owner interface{ pointer() *Usage }) *Usage { return owner.pointer() }

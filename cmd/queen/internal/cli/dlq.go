@@ -57,7 +57,7 @@ func (c *dlqListCommand) Run(env *command.Env) error {
 		got, err := broker.DeadLetters(env.Ctx, q)
 		t := &table{header: []string{"ID", "PARTITION", "GROUP", "FAILURES", "GIVEN UP", "REASON", "TRANSACTION ID", "KEY", "DATA"}}
 		for _, m := range got.Messages {
-			t.addMessage(&m.Message, itoa(m.DeadLetterID), m.Partition, m.Group, itoa(m.RetryCount), m.FailedAt.String(), orDash(&m.ErrorMessage))
+			t.addMessage(&m.Message, itoa(m.DeadLetterID), m.Partition, m.Group, itoa(m.RetryCount), m.FailedAt.String(), errorCell(m.ErrorMessage))
 		}
 		t.footer = fmt.Sprintf("%d of %d", len(got.Messages), got.Total)
 		return t, err

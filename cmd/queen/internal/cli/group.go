@@ -1,10 +1,13 @@
 package cli
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
+	"time"
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/queen/api"
@@ -35,7 +38,7 @@ func (c *groupListCommand) Run(env *command.Env) error {
 		got, err := broker.Groups(env.Ctx, url.Values{"limit": {itoa(c.Limit)}, "offset": {itoa(c.Skip)}})
 		t := &table{header: []string{"GROUP", "LAG", "OLDEST", "PARTITIONS BEHIND", "LEASES", "KIND", "QUEUE"}, names: []string{"GROUP", "QUEUE"}}
 		for _, g := range got {
-			t.add(g.Name, itoa(g.TotalLag), itoa(g.MaxTimeLag)+"s", itoa(g.PartitionsWithLag), itoa(g.Leases), kindCell(g.Kind, g.Order), g.Queue)
+			t.add(g.Name, itoa(g.TotalLag), oldestCell(g.OldestUnconsumedAt, g.MaxTimeLag), itoa(g.PartitionsWithLag), itoa(g.Leases), kindCell(g.Kind, g.Order), g.Queue)
 		}
 		if len(got) > 0 && len(got) == c.Limit {
 			t.footer = fmt.Sprintf("possibly more: --skip %d", c.Skip+len(got))
@@ -47,6 +50,15 @@ func (c *groupListCommand) Run(env *command.Env) error {
 		}
 		return t, err
 	})
+}
+
+// oldestCell shows the age of the oldest pending message. The lag in time is only its lower bound,
+// because it starts again with each retry.
+func oldestCell(stored *api.Time, lagSeconds int64) string {
+	if stored != nil {
+		lagSeconds = max(lagSeconds, int64(time.Since(stored.Time).Seconds()))
+	}
+	return itoa(lagSeconds) + "s"
 }
 
 type groupGetCommand struct {
@@ -79,7 +91,7 @@ func addOffsets(t *table, group string, queues []api.GroupQueue) {
 			if p.Offset != nil {
 				offset = itoa(*p.Offset)
 			}
-			t.add(q.Queue, offset, itoa(p.HighWatermark), itoa(p.Lag), itoa(p.TimeLag)+"s", timeCell(p.LeaseExpiresAt), kindCell(q.Kind, q.Order), p.Partition)
+			t.add(q.Queue, offset, itoa(p.HighWatermark), itoa(p.Lag), oldestCell(p.OldestUnconsumedAt, p.TimeLag), timeCell(p.LeaseExpiresAt), kindCell(q.Kind, q.Order), p.Partition)
 		}
 	}
 }
@@ -113,9 +125,30 @@ func (c *groupSeekCommand) Validate() error {
 	return c.clientFlags.Validate()
 }
 
+type seekResponse struct {
+	Warning string `json:"warning,omitempty"`
+	api.SeekResult
+}
+
+// seekPage is client.Client.Seek with the response's warning.
+func (c *groupSeekCommand) seekPage(ctx context.Context, broker *client.Client, request api.SeekRequest) (page seekResponse, _ error) {
+	body, err := json.Marshal(request)
+	if err != nil {
+		return page, err
+	}
+	response, err := broker.Do(ctx, http.MethodPost, client.Path(nil, "consumer-groups", c.Group, "queues", c.Queue, "seek"), body)
+	if err != nil {
+		return page, err
+	}
+	if err := json.Unmarshal(response, &page); err != nil {
+		return page, fmt.Errorf("%w: %w", client.ErrBadResponse, err)
+	}
+	return page, nil
+}
+
 // Run moves a group.
 func (c *groupSeekCommand) Run(env *command.Env) error {
-	var all api.SeekResult
+	var all seekResponse
 	pages := 0
 	response, err := c.call(env, func(broker *client.Client) error {
 		request := api.SeekRequest{ToEnd: c.ToEnd, ToStart: c.ToStart, Timestamp: c.ToTime, Offset: c.ToOffset, Partition: c.Partition}
@@ -123,7 +156,7 @@ func (c *groupSeekCommand) Run(env *command.Env) error {
 			request.FromPartition = new(0)
 		}
 		for {
-			page, err := broker.Seek(env.Ctx, c.Group, c.Queue, request)
+			page, err := c.seekPage(env.Ctx, broker, request)
 			refusal, refused := errors.AsType[*client.Error](err)
 			switch {
 			case refused && refusal.Code == "unknown_field" && pages == 0 && request.FromPartition != nil: // the broker has no pages
@@ -136,6 +169,8 @@ func (c *groupSeekCommand) Run(env *command.Env) error {
 				return err
 			}
 			pages++
+			warn(env, page.Warning)
+			page.Warning += all.Warning
 			page.Partitions = append(all.Partitions, page.Partitions...)
 			all = page
 			if page.Next <= orZero(request.FromPartition) {

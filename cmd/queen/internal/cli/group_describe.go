@@ -113,7 +113,7 @@ func (d *groupDescription) readOffsets(ctx context.Context, broker *client.Clien
 // row, because they differ at the end and other columns are truncated.
 func (d *groupDescription) text(env *command.Env) string {
 	var lag int64
-	partitions := &table{header: []string{"QUEUE", "PARTITION", "OFFSET", "END", "LAG", "OWNER"}}
+	partitions := &table{header: []string{"QUEUE", "PARTITION", "OFFSET", "END", "LAG", "OWNER"}, footer: d.workersFooter()}
 	for _, p := range d.Partitions {
 		offset, owners := "-", strings.Join(p.Owners, ", ")
 		if p.Offset != nil {
@@ -142,4 +142,18 @@ func (d *groupDescription) text(env *command.Env) string {
 		}
 	}
 	return text
+}
+
+// workersFooter points out HTTP workers, whose group is Empty in Kafka's terms.
+func (d *groupDescription) workersFooter() string {
+	leased := 0
+	for _, p := range d.Partitions {
+		if p.LeaseExpiresAt != nil && p.Kind != "share" {
+			leased++
+		}
+	}
+	if leased == 0 {
+		return ""
+	}
+	return fmt.Sprintf("HTTP workers hold leases in %d of %d partitions; STATE and MEMBERS cover only Kafka consumers", leased, len(d.Partitions))
 }

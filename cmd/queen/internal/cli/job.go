@@ -192,7 +192,7 @@ func (c *jobListCommand) Run(env *command.Env) error {
 			if j.State != "running" {
 				next = nextRun(j)
 			}
-			t.add(jobID(j), j.Partition, itoa(j.Offset), itoa(j.Attempts), next, timeCell(j.LeaseExpiresAt), truncate(orDash(&j.LastError), 2*cellMax))
+			t.add(jobID(j), j.Partition, itoa(j.Offset), itoa(j.Attempts), next, timeCell(j.LeaseExpiresAt), errorCell(j.LastError))
 		}
 		switch {
 		case got.TotalCapped:

@@ -71,6 +71,17 @@ func truncate(s string, runes int) string {
 	return string([]rune(s)[:runes-1]) + "…"
 }
 
+// errorCell shows the first and the last line of an error, because a traceback may name the cause in either.
+func errorCell(text string) string {
+	text = strings.TrimSpace(text)
+	first, rest, several := strings.Cut(text, "\n")
+	if several {
+		last := " … " + strings.TrimSpace(rest[strings.LastIndexByte(rest, '\n')+1:])
+		text = truncate(strings.TrimSpace(first), max(cellMax, errorCellMax-utf8.RuneCountInString(last))) + last
+	}
+	return truncate(orDash(&text), errorCellMax)
+}
+
 // valueCell shows a message's value: JSON and text unchanged, and other bytes in base64.
 func valueCell(m *api.Message) string {
 	switch {

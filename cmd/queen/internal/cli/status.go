@@ -55,6 +55,7 @@ func (c *statusCommand) Run(env *command.Env) error {
 		}
 		t.add("Messages", itoa(overview.TotalMessages))
 		t.add("Unconsumed", itoa(overview.PendingMessages))
+		addFailingJobs(t, totals)
 	} else {
 		totals = nil
 	}
@@ -67,6 +68,18 @@ func (c *statusCommand) Run(env *command.Env) error {
 		return err
 	}
 	return errors.Join(problem, c.show(env, response, t))
+}
+
+// addFailingJobs adds the counts of an overview that api.Overview lacks.
+func addFailingJobs(t *table, overview []byte) {
+	var got struct{ FailingJobs, HeldJobs int64 }
+	_ = json.Unmarshal(overview, &got) // the client has decoded it once
+	if got.FailingJobs > 0 {
+		t.add("Failing jobs", itoa(got.FailingJobs)+"; the console's overview names their queues")
+	}
+	if got.HeldJobs > 0 {
+		t.add("Held jobs", itoa(got.HeldJobs)+"; queen job list QUEUE --state held shows them")
+	}
 }
 
 // addPreferredBroker adds the queue's preferred broker to the table, and returns its id if there is one.

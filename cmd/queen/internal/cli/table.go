@@ -27,6 +27,9 @@ func oneCell(heading, cell string) *table {
 // the leading names on a terminal.
 const cellMax = 60
 
+// errorCellMax replaces cellMax for a job's error, which errorCell shortens.
+const errorCellMax = 2 * cellMax
+
 // textFor renders the table for stdout. A terminal gets the names first and no empty columns. A
 // pipe or a file gets every column in a fixed order, because scripts select columns by position.
 func (t *table) textFor(env *command.Env) string {
@@ -78,7 +81,7 @@ func (t *table) aligned(whole int) string {
 		for i, cell := range row {
 			clean[i] = terminal.Escape(cell)
 			if i < len(row)-1 {
-				if i >= whole {
+				if i >= whole && t.header[i] != "REASON" {
 					clean[i] = truncate(clean[i], cellMax)
 				}
 				width[i] = max(width[i], utf8.RuneCountInString(clean[i]))
