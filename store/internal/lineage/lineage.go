@@ -44,6 +44,8 @@ type State struct {
 	Unverified bool
 	// History has the generations of the last delete delay, oldest first. It stops when the store is lost.
 	History []Generation
+	// Former has the latest generations that have left History. A store may apply one of their writes late.
+	Former  []Generation `json:",omitempty"`
 	Renewed time.Time
 	Owner   uuid.UUID // of the store's marker; an adoption changes it
 	Adopted time.Time
@@ -91,7 +93,7 @@ func (s State) Next(r Round) (State, *Record) {
 		s.Authority = false
 		s.begin(r)
 	}
-	relation := compare(s.History, r.Record)
+	relation := s.compare(s.History, r.Record)
 	if !s.Lost && relation != ahead {
 		s.lose(r.NewID)
 		s.Disputed = relation == tied
@@ -140,6 +142,7 @@ func (s *State) lose(newID uuid.UUID) { s.Lost, s.Authority, s.Generation = true
 func (s *State) settle(r Round) {
 	wait := settleRounds * max(Interval(r.Delay), min(s.Interval, r.Delay))
 	for len(s.History) > 1 && r.Now.Sub(s.History[1].Began) >= max(r.Delay, wait) {
+		s.Former = slices.Concat(s.Former[max(0, len(s.Former)+1-historyMax):], s.History[:1])
 		s.History = s.History[1:]
 	}
 	if !s.Unverified && r.Now.Sub(s.History[len(s.History)-1].Began) >= wait {
@@ -164,7 +167,7 @@ func (s State) Verified(foreign bool, newID uuid.UUID) State {
 
 // Continues reports whether a generation that began now would hold the store.
 func (s State) Continues(r Record) bool {
-	return !s.Lost && compare(append(slices.Clone(s.History), Generation{ID: uuid.Max}), r) == ahead
+	return !s.Lost && s.compare(append(slices.Clone(s.History), Generation{ID: uuid.Max}), r) == ahead
 }
 
 // MayPrune reports whether an object that this database does not know may be deleted.
@@ -183,7 +186,7 @@ const (
 )
 
 // compare decides by the newest generation that the history and the record share.
-func compare(history []Generation, r Record) relation {
+func (s State) compare(history []Generation, r Record) relation {
 	if len(r.History) == 0 {
 		return ahead
 	}
@@ -199,6 +202,10 @@ func compare(history []Generation, r Record) relation {
 		default:
 			return tied
 		}
+	}
+	writer := r.History[len(r.History)-1]
+	if !r.Disputed && slices.ContainsFunc(s.Former, func(g Generation) bool { return g.ID == writer.ID && g.Counter >= writer.Counter }) {
+		return ahead
 	}
 	return behind
 }

@@ -94,6 +94,18 @@ func TestWhoHoldsTheStore(t *testing.T) {
 			w.run(delay+short, moved)
 			return w.run(short, d, moved)
 		}},
+		"a write from before a failover arrives late": {"deletes", func(w *world, d *database) string {
+			late, promoted := w.record, d.fork()
+			w.run(delay+short, promoted)
+			w.record = late
+			return w.run(short, promoted)
+		}},
+		"the source writes after its generation was dropped": {"lost", func(w *world, d *database) string {
+			read, moved := w.record, d.fork()
+			w.run(delay+short, moved)
+			w.record = *w.commit(d, read)
+			return w.run(short, moved)
+		}},
 		"frequent restarts": {"deletes", func(w *world, d *database) string {
 			for range 3 * historyMax {
 				d = d.fork()
