@@ -62,3 +62,10 @@ func (e *Engine) CanceledJobs(ctx context.Context, lease uuid.UUID) ([]CanceledJ
 func (e *Engine) PauseGroup(ctx context.Context, group, queue string, paused bool) (changed bool, err error) {
 	return e.jobs.Pause(ctx, group, queue, paused)
 }
+
+// ConvertGroup gives an HTTP group the order that its queue's options name, in one commit, and reports whether that
+// changed it. Finished jobs stay finished, and the others keep their counts, delays and holds. It returns ErrGroupNotEmpty
+// while a job is leased, and ErrGroupType for a group of Kafka clients.
+func (e *Engine) ConvertGroup(ctx context.Context, group, queue string) (changed bool, err error) {
+	return e.jobs.Convert(ctx, group, queue)
+}

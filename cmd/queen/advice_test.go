@@ -9,6 +9,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"queenmq/cmd/queen/internal/command"
+	"queenmq/compat/testkit/poll"
 )
 
 // adviceSession runs commands, and the commands that their warnings advise.
@@ -82,23 +85,40 @@ func (s adviceSession) conversion() {
 		s.run(0, append(pop, "--", queue)...)
 		_, warning := s.run(0, "queue", "set", "--preset", "jobs", "--", queue, `retentionGroups=["later"]`)
 		s.follow(warning)
-		s.run(0, append(pop, "--unordered", "--", queue)...)
-		options, _ := s.run(0, "queue", "get", "--", queue)
-		s.contains(options, `"retentionGroups":["later","`)
+		batch, _ := s.run(0, append(pop, "--unordered", "--", queue)...)
+		s.contains(batch, `"offset":1`)
 		_, warning = s.run(0, "queue", "set", "--", queue, "ordered=true")
 		s.contains(warning, "existing groups stay unordered")
 	}
 	s.run(3, "pop", "bystander")
 
-	// The manual's steps for a named group of a Kafka topic.
-	for _, line := range []string{
-		"topic create fixed", "push fixed 1 2", "pop fixed -g g -n 1 --auto-ack", "queue set fixed --preset jobs",
-		"group delete g --queue fixed --yes", "pop fixed -g g --unordered", "group seek g fixed --partition 0 --to-offset 1",
-	} {
-		s.run(0, strings.Fields(line)...)
+	// A topic with a running job, and a group that a seek has prepared for Kafka consumers.
+	line := func(code int, line string) (stdout, stderr string) { return s.run(code, strings.Fields(line)...) }
+	line(0, "topic create fixed")
+	line(0, "push fixed 1 2 3 --key k")
+	line(0, "group seek stream fixed --to-end")
+	running, _ := line(0, "pop fixed -g g -n 1")
+	line(1, "queue convert fixde --preset jobs")
+	line(1, "queue convert fixed --preset jobs --group typo")
+	options, _ := line(0, "queue get fixed")
+	s.contains(options, `"deleteCompleted":false`)
+	paused := func() bool { out, _ := line(0, "group get g"); return strings.Contains(out, `"paused":true`) }
+	_, refusal := line(command.ExitRetry, "queue convert fixed --preset jobs order=key --wait 1ms")
+	s.contains(refusal, "still has running jobs")
+	if paused() {
+		s.Fatal("a failed conversion has left the group paused")
 	}
-	batch, _ := s.run(0, "pop", "fixed", "-g", "g", "-n", "1")
+	done := make(chan string, 1)
+	go func() {
+		_, stdout, stderr := runQueen("queue", "convert", "fixed", "--url", s.url)
+		done <- stdout + stderr
+	}()
+	poll.Until(s, "the pause", paused)
+	runQueenWithStdin(running, "ack", "--url", s.url)
+	s.contains(<-done, `{"consumerGroup":"g","result":"converted"}`, `{"consumerGroup":"stream","result":"skipped"}`)
+	batch, _ := line(0, "pop fixed -g g -n 9 --order key")
 	s.contains(batch, `"unordered":true`, `"offset":1`)
+	line(3, "pop fixed -g g")
 }
 
 func (s adviceSession) deletion() {

@@ -52,7 +52,7 @@ func TestCommandLineAgainstABroker(t *testing.T) {
 	f(2, "--yes", "", "dlq", "purge", "orders")
 
 	f(0, `"retryLimit":5,"retryDelay":1000,"retryBackoff":2`, "", "queue", "create", "jobs", "--preset", "jobs", "retryLimit=5")
-	f(1, "queen queue set NAME --preset jobs", "", "queue", "create", "jobs", "--preset", "jobs")
+	f(1, "queen queue convert NAME --preset jobs", "", "queue", "create", "jobs", "--preset", "jobs")
 	f(0, `"retryLimit":5`, "", "queue", "create", "jobs", "--preset", "jobs", "--if-not-exists")
 	f(0, `"retryLimit":24`, "", "queue", "set", "jobs", "--preset", "jobs")
 	f(2, "are for a topic", "", "queue", "create", "other", "--preset", "jobs", "-p", "3")

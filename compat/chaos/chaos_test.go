@@ -88,6 +88,7 @@ var workloads = []struct {
 	{"returning", startReturning},
 	{"turns", startTurns},
 	{"keys", startKeyOrder},
+	{"conversions", startConversions},
 	{"job-control", startJobControl},
 	{"one-delivery", func(s *scenario) workload { return startDeliveryLimit(s, 1) }},
 	{"two-deliveries", func(s *scenario) workload { return startDeliveryLimit(s, 2) }},

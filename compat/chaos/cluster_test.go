@@ -14,11 +14,10 @@ import (
 )
 
 // previousRelease is the release from which the cluster is upgraded.
-const previousRelease = "0.3.0"
+const previousRelease = "0.4.0"
 
 // laterWorkloads start after the upgrade, because they need features or fixes that release lacks.
-// The mirror command resumes a copy only at upgraded brokers.
-var laterWorkloads = []string{"mirror", "new-groups", "orders", "returning", "queue-scope", "transaction-ids", "compacted-ids", "until-completed", "job-control", "keys"}
+var laterWorkloads = []string{"orders", "returning", "transaction-ids", "compacted-ids", "until-completed", "job-control", "keys", "conversions"}
 
 // leaderTTL is ttl in patroni.yml.
 const leaderTTL = 20 * time.Second

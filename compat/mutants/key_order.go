@@ -13,6 +13,14 @@ func init() {
 	inModel("a held job is woken", "unordered", "key_first_1", " AND NOT r.held", "")
 	inModel("an ordered partition continues", "ordered", "ack_apply_5", "<> '{}' THEN 'infinity' ELSE", "<> '{}' THEN NULL ELSE")
 
+	converting := func(name, function, old, replacement string) {
+		add("a conversion "+name, "./queen/internal/deliverymodel", "TestConversionsFollowTheModel", function+".sql", old, replacement)
+	}
+	converting("forgets acks out of order", "cursors_to_locks_1", "s.skipped := c.acked;", "")
+	converting("ends delays", "cursors_to_locks_1", "n.until,", "NULL::timestamptz,")
+	converting("lets jobs of a key run at once", "retries_rekey_1", "> 1 AS behind", "< 1 AS behind")
+	converting("ends leases", "group_convert_1", "c.lease_until > clock_timestamp()", "false")
+
 	const consume, cases = "./queen/internal/blackbox/consume", "TestOrderByKey$/"
 	add("a replay runs beside its key", consume, cases+"replay", "share_apply_4.sql", "IF s.replayed AND s.due_at", "IF false AND s.due_at")
 	add("compacted records are woken one by one", consume, cases+"compaction", "share_holes_drop_1.sql", "LIMIT c_rows_max", "LIMIT 0")

@@ -180,3 +180,7 @@ func (absent) CancelJob(context.Context, queen.JobRef) (queen.JobChange, error) 
 func (absent) PauseGroup(context.Context, string, string, bool) (bool, error) {
 	return false, errUnsupported
 }
+
+func (absent) ConvertGroup(context.Context, string, string) (bool, error) {
+	return false, errUnsupported
+}

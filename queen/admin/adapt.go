@@ -32,6 +32,7 @@ func adapt(given any) *engine {
 		deadLetterGroups:   partOf[deadLetterGroups](given, none),
 		pagedReplayer:      partOf[pagedReplayer](given, basic),
 		jobEngine:          partOf[jobEngine](given, none),
+		groupConverter:     partOf[groupConverter](given, none),
 		timerEngine:        partOf[timerEngine](given, none),
 		timerInspector:     partOf[timerInspector](given, none),
 		timerQueueFilter:   partOf[timerQueueFilter](given, basic),

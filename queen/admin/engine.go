@@ -34,6 +34,7 @@ type engine struct {
 	deadLetterGroups
 	pagedReplayer
 	jobEngine
+	groupConverter
 	timerEngine
 	timerInspector
 	timerQueueFilter
@@ -159,6 +160,9 @@ type (
 		RetryJob(ctx context.Context, ref queen.JobRef) (queen.JobChange, error)
 		CancelJob(ctx context.Context, ref queen.JobRef) (queen.JobChange, error)
 		PauseGroup(ctx context.Context, group, queue string, paused bool) (bool, error)
+	}
+	groupConverter interface {
+		ConvertGroup(ctx context.Context, group, queue string) (bool, error)
 	}
 	timerEngine interface {
 		Timers(ctx context.Context, ops []queen.TimerOp) ([]queen.TimerResult, error)

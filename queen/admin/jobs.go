@@ -84,3 +84,11 @@ func (c Caller) PauseGroup(ctx context.Context, group, queue string, paused bool
 	}
 	return c.engine.PauseGroup(ctx, group, queue, paused)
 }
+
+// ConvertGroup is [queen.Engine.ConvertGroup].
+func (c Caller) ConvertGroup(ctx context.Context, group, queue string) (changed bool, err error) {
+	if err := c.Require(SeekGroup, queue, group); err != nil {
+		return false, err
+	}
+	return c.engine.ConvertGroup(ctx, group, queue)
+}

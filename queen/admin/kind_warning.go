@@ -3,13 +3,11 @@ package admin
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
 	"queenmq/queen"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/queueopt"
 )
 
 // kindWarningGroupsMax limits the groups that KindWarning names.
@@ -46,24 +44,12 @@ func (c Caller) KindWarning(ctx context.Context, queue string, p *queen.OptionsP
 	if groups == nil {
 		return ""
 	}
-	return fmt.Sprintf("existing groups stay %s. To make an HTTP group %s, stop its workers and delete it from this queue only. "+
-		"It then starts again at the oldest stored message, even if it had completed that. For %q, run: %s",
-		strings.Join(kept, ". Others stay "), orderTexts[wanted].kind, model.GroupName(groups[0]), conversionCommands(&q, groups[0]))
+	return fmt.Sprintf("existing groups stay %s. To make the HTTP groups %s and keep their positions, run: %s",
+		strings.Join(kept, ". Others stay "), orderTexts[wanted].kind, model.Command("queue convert", []string{q.Name}, nil))
 }
 
 var orderTexts = map[string]struct{ kind, effect string }{
 	model.OrderPartition: {"ordered", "a failed message pauses their partition"},
 	model.OrderKey:       {"ordered by key", "only the messages of one key wait for each other"},
 	model.OrderNone:      {"unordered", "their messages run in any order"},
-}
-
-// conversionCommands deletes a group from a queue. With deleteCompleted, it first protects the
-// group's backlog, which the other groups may have completed.
-func conversionCommands(q *queen.Queue, group string) string {
-	deletion := model.DeleteGroupCommand(group, q.Name)
-	if !q.Options.DeleteCompleted || slices.Contains(q.Options.RetentionGroups, group) {
-		return deletion
-	}
-	groups := append(slices.Clone(q.Options.RetentionGroups), group)
-	return model.SetOptionsCommand(q.Name, queueopt.RetentionGroupsAssignment(groups)) + " && " + deletion
 }

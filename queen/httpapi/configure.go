@@ -94,6 +94,20 @@ func (s *Server) configure(x *exchange) (response, error) {
 	}), nil
 }
 
+// ParseOptions reads the JSON object "options" of a request to /api/v1/configure.
+func ParseOptions(object []byte) (queen.OptionsPatch, error) {
+	const depthMax = 8
+	r, err := newReader(object, depthMax)
+	if err != nil {
+		return queen.OptionsPatch{}, err
+	}
+	c := configureBody{seen: map[string]bool{}}
+	if err := c.member(r, "options"); err != nil {
+		return queen.OptionsPatch{}, err
+	}
+	return c.patch, r.end()
+}
+
 // sdkDefaults returns the options that Queen MQ's SDK may have filled in. Only the SDK sends all of
 // stillOptions. Its request does not show whether the user chose a value that equals the default.
 func (c *configureBody) sdkDefaults() (filled []*queueopt.Option) {

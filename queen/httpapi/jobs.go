@@ -125,3 +125,14 @@ func (x *exchange) setPaused(paused bool) (response, error) {
 	changed, err := x.caller.PauseGroup(ctx, x.names.group, x.names.queue, paused)
 	return okJSON(api.GroupPause{Group: groupName(x.names.group), Queue: x.names.queue, Paused: paused, Changed: changed}), err
 }
+
+// convertGroup serves POST /api/v1/consumer-groups/{group}/queues/{queue}/convert.
+func (s *Server) convertGroup(x *exchange) (response, error) {
+	if err := x.readFields(fieldReaders{}); err != nil {
+		return response{}, err
+	}
+	ctx, cancel := x.stepContext()
+	defer cancel()
+	changed, err := x.caller.ConvertGroup(ctx, x.names.group, x.names.queue)
+	return okJSON(map[string]any{"consumerGroup": groupName(x.names.group), "queue": x.names.queue, "changed": changed}), err
+}

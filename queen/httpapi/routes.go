@@ -121,6 +121,7 @@ var routes = []route{
 	{method: "POST", path: "/api/v1/consumer-groups/{group}/queues/{queue}/seek", body: smallBody, needs: allowedTo(admin.SeekGroup), handle: (*Server).seekGroup},
 	{method: "POST", path: "/api/v1/consumer-groups/{group}/queues/{queue}/pause", body: optionalBody, needs: allowedTo(admin.SeekGroup), handle: (*Server).pauseGroup},
 	{method: "POST", path: "/api/v1/consumer-groups/{group}/queues/{queue}/resume", body: optionalBody, needs: allowedTo(admin.SeekGroup), handle: (*Server).resumeGroup},
+	{method: "POST", path: "/api/v1/consumer-groups/{group}/queues/{queue}/convert", body: optionalBody, needs: allowedTo(admin.SeekGroup), handle: (*Server).convertGroup},
 	{method: "GET", path: "/api/v1/mirror", safe: true, needs: listingGroups, handle: (*Server).mirrorStatus},
 	{method: "GET", path: "/api/v1/mirror/topics/{queue}", safe: true, needs: inHandler("describe queue, or alter cluster"), handle: (*Server).getMirror},
 	{method: "GET", path: "/api/v1/mirror/topics/{queue}/batches", query: ownQuery, safe: true, needs: allowedTo(admin.Mirror), handle: (*Server).mirrorBatches},

@@ -290,3 +290,9 @@ SELECT m.group_name, bool_or(m.reads), COALESCE(sum(m.behind) FILTER (WHERE m.ke
 -- The queues and groups that keep order by key. Locks: none. Index: subscriptions_key_order.
 -- Engine: read on the admin pool, to list groups.
 SELECT b.queue_id AS queue, b.group_name AS group FROM subscriptions b WHERE b.key_order AND b.queue_id > 0 ORDER BY b.queue_id, b.group_name
+
+-- name: group_convert
+-- The call of group_convert_1.
+-- Engine: write on the admin pool, to convert a group.
+SELECT group_convert_1(p_call => @call, p_queue => @queue, p_group => @group, p_slot => @slot, p_id => @id, p_rows => @rows,
+                       p_epoch => @epoch, p_partitions => @partitions, p_offsets => @offsets, p_keys => @keys)

@@ -239,6 +239,7 @@ func (svc *Service) checkKind(ctx context.Context, s *popSet, arrived time.Time)
 	if c.kind == store.GroupShare {
 		return fmt.Errorf("%w: the kind of %s is share; use another name, or delete the group first", model.ErrGroupType, name)
 	}
-	return fmt.Errorf("%w: the kind of %s is %s in queue %q; use another name, or first delete the group in that queue: %s",
-		model.ErrGroupType, name, model.DescribeKind(c.kind, c.kind == model.GroupByKey), c.queue, model.DeleteGroupCommand(model.DisplayGroup(s.key.group), c.queue))
+	return fmt.Errorf("%w: the kind of %s is %s in queue %q; pop without an order, use another name, or convert the queue and the group: %s",
+		model.ErrGroupType, name, model.DescribeKind(c.kind, c.kind == model.GroupByKey), c.queue,
+		model.Command("queue convert", []string{c.queue, "order=" + s.key.order}, model.Flag("group", model.GroupName(model.DisplayGroup(s.key.group)))))
 }

@@ -129,6 +129,7 @@ type sequence struct {
 	withOrders      bool                    // idle partitions are deleted, and brokers seldom remember one
 	withKafkaGroup  bool                    // the steps include stepKafkaGroup
 	withKeys        bool                    // messages have keys, and the steps include keyOperations
+	withConversions bool                    // the steps include convert
 	withTurns       bool                    // the steps include takeTurns
 	withApplication bool                    // the steps include stepApplication
 	application     *applicationTransaction // nil unless one is open
@@ -220,6 +221,10 @@ func (s *sequence) step(t *rapid.T) {
 	}
 	if s.withTurns && s.chance(5) {
 		s.run((*sequence).takeTurns)
+		return
+	}
+	if s.withConversions && s.chance(15) {
+		s.run((*sequence).convert)
 		return
 	}
 	if s.withKeys && s.chance(50) {

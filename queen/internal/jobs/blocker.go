@@ -38,13 +38,23 @@ func (s *scope) keyOf(ctx context.Context, j *queentype.Job) (key int64, _ error
 	if s.Kind != store.GroupUnordered && s.Kind != store.GroupShare {
 		return 0, nil
 	}
-	replayed, err := s.cfg.Shares.ReplayedIDs(ctx, store.ShareKey{Partition: j.PartitionID, Group: s.Group}, []int64{j.Offset})
+	keys, err := s.keysAt(ctx, j.PartitionID, []int64{j.Offset})
+	return keys[j.Offset], err
+}
+
+// keysAt returns the hashes of the keys at ascending offsets, from the group's unfinished replays or from the log.
+func (s *scope) keysAt(ctx context.Context, partition int64, offsets []int64) (map[int64]int64, error) {
+	replayed, err := s.cfg.Shares.ReplayedIDs(ctx, store.ShareKey{Partition: partition, Group: s.Group}, offsets)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	if len(replayed) > 0 {
-		return share.KeyHash(replayed[0].Key), nil
+	keys := make(map[int64]int64, len(offsets))
+	add := func(m queentype.StoredMessage) { keys[m.Offset] = share.KeyHash(m.Key) }
+	for _, m := range replayed {
+		add(m)
 	}
-	err = s.cfg.Reader.ScanIDs(ctx, j.PartitionID, [][2]int64{{j.Offset, j.Offset}}, func(m queentype.StoredMessage) { key = share.KeyHash(m.Key) })
-	return key, err
+	if len(keys) == len(offsets) {
+		return keys, nil
+	}
+	return keys, s.cfg.Reader.ScanIDs(ctx, partition, rangesOf(offsets), add)
 }

@@ -66,10 +66,8 @@ func (s *scope) addDetails(ctx context.Context, j *queentype.Job) error {
 	return err
 }
 
-// messagesAt returns the ids and times of the messages at ascending offsets, from the log or from the
-// group's unfinished replays. An offset without a message is left out.
-func (svc *Service) messagesAt(ctx context.Context, k store.ShareKey, offsets []int64) (map[int64]*queentype.StoredMessage, error) {
-	var ranges [][2]int64
+// rangesOf joins ascending offsets.
+func rangesOf(offsets []int64) (ranges [][2]int64) {
 	for _, o := range offsets {
 		if n := len(ranges) - 1; n >= 0 && ranges[n][1]+1 == o {
 			ranges[n][1] = o
@@ -77,6 +75,12 @@ func (svc *Service) messagesAt(ctx context.Context, k store.ShareKey, offsets []
 			ranges = append(ranges, [2]int64{o, o})
 		}
 	}
+	return ranges
+}
+
+// messagesAt returns the ids and times of the messages at ascending offsets, from the log or from the
+// group's unfinished replays. An offset without a message is left out.
+func (svc *Service) messagesAt(ctx context.Context, k store.ShareKey, offsets []int64) (map[int64]*queentype.StoredMessage, error) {
 	found := make(map[int64]*queentype.StoredMessage, len(offsets))
 	add := func(msgs []queentype.StoredMessage, err error) error {
 		for i := range msgs {
@@ -84,7 +88,7 @@ func (svc *Service) messagesAt(ctx context.Context, k store.ShareKey, offsets []
 		}
 		return err
 	}
-	if err := add(svc.cfg.Reader.ReadIDs(ctx, k.Partition, ranges)); err != nil {
+	if err := add(svc.cfg.Reader.ReadIDs(ctx, k.Partition, rangesOf(offsets))); err != nil {
 		return nil, err
 	}
 	missing := slices.DeleteFunc(slices.Clone(offsets), func(o int64) bool { return found[o] != nil })

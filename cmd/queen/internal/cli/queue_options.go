@@ -179,7 +179,7 @@ func (c *queueCreateCommand) Run(env *command.Env) error {
 			return configuredTable(&got), err
 		}
 		if !c.IfNotExists {
-			return nil, fmt.Errorf("queue %q exists; to change it, use queen queue set NAME --preset %s", c.Topic, c.Preset)
+			return nil, fmt.Errorf("queue %q exists; to change it, use queen queue convert NAME --preset %s", c.Topic, c.Preset)
 		}
 		warnOfExisting(env, err)
 		q, err := broker.Queue(env.Ctx, c.Topic)

@@ -28,6 +28,7 @@ type topicCommands struct {
 	Consume    consumeCommand         `cmd:"" hidden:"" help:"Same as queen consume."`
 	Get        queueGetCommand        `cmd:"" hidden:"" help:"Same as queen queue get."`
 	Set        queueSetCommand        `cmd:"" hidden:"" help:"Same as queen queue set."`
+	Convert    queueConvertCommand    `cmd:"" hidden:"" help:"Same as queen queue convert."`
 	Depth      queueDepthCommand      `cmd:"" hidden:"" help:"Same as queen queue depth."`
 	Partitions queuePartitionsCommand `cmd:"" hidden:"" help:"Same as queen queue partitions."`
 	Browse     queueBrowseCommand     `cmd:"" hidden:"" help:"Same as queen queue browse."`

@@ -1,0 +1,170 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"queenmq/cmd/queen/internal/command"
+	"queenmq/cmd/queen/internal/wait"
+	"queenmq/queen/api"
+	"queenmq/queen/client"
+)
+
+type queueConvertCommand struct {
+	clientFlags
+	Queue  string        `arg:"" help:"Queue or topic to convert."`
+	Option []string      `arg:"" optional:"" sep:"none" placeholder:"OPTION=VALUE" help:"Options to set first, such as order=key."`
+	Preset string        `placeholder:"NAME" help:"Preset to apply first: jobs. It deletes the messages that all groups have completed."`
+	Group  []string      `short:"g" sep:"none" placeholder:"NAME" help:"Convert only this group. Can be repeated. Use __QUEUE_MODE__ for the default group (default: all HTTP groups)."`
+	Wait   time.Duration `default:"10m" placeholder:"TIME" help:"How long a group may be paused while its running jobs finish (default: ${default})."`
+}
+
+// Validate checks the syntax of the options.
+func (c *queueConvertCommand) Validate() error {
+	return cmp.Or(validateOptions(c.Option, false), c.clientFlags.Validate())
+}
+
+// convertedGroup is a row of the command's output.
+type convertedGroup struct {
+	Group  string `json:"consumerGroup"`
+	Result string `json:"result"` // converted, unchanged, skipped or failed
+	Paused bool   `json:"paused,omitempty"`
+}
+
+// Run sets a queue's options, and gives its groups the queue's order.
+func (c *queueConvertCommand) Run(env *command.Env) error {
+	var groups []string
+	if _, err := c.call(env, func(broker *client.Client) (err error) {
+		groups, err = c.configure(env, broker)
+		return err
+	}); err != nil {
+		return err
+	}
+	t, rows := &table{header: []string{"RESULT", "GROUP"}, names: []string{"GROUP"}}, []convertedGroup{}
+	var failures error
+	for _, group := range groups {
+		row := convertedGroup{Group: group, Result: "failed"}
+		_, err := c.call(env, func(broker *client.Client) error { return c.convert(env, broker, &row) })
+		failures, rows = errors.Join(failures, err), append(rows, row)
+		t.add(row.Result, group)
+		if row.Paused {
+			notice(env, "group %s is paused; queen group resume continues it", excerpt(group))
+		}
+		if env.Ctx.Err() != nil {
+			break
+		}
+	}
+	if failures != nil {
+		failures = fmt.Errorf("%w\nthe queue has its new options, and a group that was not converted works as before; it is safe to repeat the command", failures)
+	}
+	output, err := json.Marshal(map[string]any{"queue": c.Queue, "groups": rows})
+	return errors.Join(failures, err, c.show(env, output, t))
+}
+
+// configure sets the options, and returns the groups to convert. A mistyped name changes nothing.
+func (c *queueConvertCommand) configure(env *command.Env, broker *client.Client) ([]string, error) {
+	groups, err := c.groups(env.Ctx, broker)
+	if err != nil || c.Preset == "" && c.Option == nil {
+		return groups, err
+	}
+	got, err := broker.Configure(env.Ctx, api.ConfigureRequest{Queue: c.Queue, Mode: "merge", Preset: c.Preset, Options: optionsObject(c.Option)})
+	if err != nil {
+		return nil, err
+	}
+	for warning := range strings.SplitSeq(got.Warning, "\n") {
+		if !strings.Contains(warning, "run: queen queue convert ") {
+			warn(env, warning)
+		}
+	}
+	return c.groups(env.Ctx, broker) // one may have begun meanwhile
+}
+
+func (c *queueConvertCommand) groups(ctx context.Context, broker *client.Client) (names []string, _ error) {
+	var status struct{ Groups []api.GroupLag }
+	response, err := broker.Do(ctx, "GET", client.Path(url.Values{"limit": {"10000"}}, "status", "queues", c.Queue), nil)
+	if err := cmp.Or(err, decodeResponse(response, &status)); err != nil {
+		return nil, err
+	}
+	for _, g := range status.Groups {
+		if c.Group == nil || slices.Contains(c.Group, g.Name) {
+			names = append(names, g.Name)
+		}
+	}
+	for _, name := range c.Group {
+		if !slices.Contains(names, name) {
+			return nil, fmt.Errorf("group %s does not read queue %s; see queen group list", excerpt(name), excerpt(c.Queue))
+		}
+	}
+	return names, nil
+}
+
+// convert pauses the group only if it has running jobs. It leaves a paused group paused.
+func (c *queueConvertCommand) convert(env *command.Env, broker *client.Client, row *convertedGroup) (err error) {
+	state, err := broker.Group(env.Ctx, row.Group, url.Values{"queue": {c.Queue}, "limit": {"1"}})
+	if err != nil {
+		return err
+	}
+	row.Paused = len(state.Queues) > 0 && state.Queues[0].Paused
+	err = c.attempt(env, broker, row)
+	if !client.HasCode(err, "group_not_empty") {
+		return err
+	}
+	if !row.Paused && c.Wait > 0 {
+		notice(env, "pausing group %s until its running jobs finish; if this command is killed, use queen group resume", excerpt(row.Group))
+		ctx := context.WithoutCancel(env.Ctx) // an interrupted pause could arrive after the resumption
+		defer func() {
+			resumeErr := repeatWhileUnavailable(ctx, func() error { _, err := broker.ResumeGroup(ctx, row.Group, c.Queue); return err })
+			row.Paused, err = resumeErr != nil, cmp.Or(resumeErr, err)
+		}()
+		if err := repeatWhileUnavailable(ctx, func() error { _, err := broker.PauseGroup(ctx, row.Group, c.Queue); return err }); err != nil {
+			return err
+		}
+	}
+	deadline := time.Now().Add(c.Wait)
+	for pause := 50 * time.Millisecond; client.HasCode(err, "group_not_empty"); pause = min(2*pause, time.Second) {
+		if time.Now().After(deadline) {
+			return command.Exit(command.ExitRetry, fmt.Errorf("group %s still has running jobs after %s; raise --wait, or stop its workers", excerpt(row.Group), c.Wait))
+		}
+		wait.Sleep(env.Ctx, pause)
+		err = c.attempt(env, broker, row)
+	}
+	return err
+}
+
+func (c *queueConvertCommand) attempt(env *command.Env, broker *client.Client, row *convertedGroup) error {
+	var result struct{ Changed bool }
+	err := repeatWhileUnavailable(env.Ctx, func() error {
+		response, err := broker.Do(env.Ctx, "POST", client.Path(nil, "consumer-groups", row.Group, "queues", c.Queue, "convert"), nil)
+		return cmp.Or(err, decodeResponse(response, &result))
+	})
+	switch {
+	case client.HasCode(err, "group_kind_conflict") && c.Group == nil:
+		row.Result = "skipped"
+		notice(env, "skipping group %s, which belongs to Kafka clients or has not popped yet", excerpt(row.Group))
+	case err != nil:
+		return err
+	case result.Changed:
+		row.Result = "converted"
+	default:
+		row.Result = "unchanged"
+	}
+	return nil
+}
+
+// repeatWhileUnavailable repeats an idempotent request through a restart or failover.
+func repeatWhileUnavailable(ctx context.Context, request func() error) error {
+	for deadline := time.Now().Add(requestTimeout); ; wait.Sleep(ctx, time.Second) {
+		err := request()
+		refusal, refused := errors.AsType[*client.Error](err)
+		if err == nil || refused && refusal.Status < 500 && refusal.RetryAfter == 0 || ctx.Err() != nil || time.Now().After(deadline) {
+			return err
+		}
+	}
+}

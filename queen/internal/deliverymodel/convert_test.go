@@ -1,0 +1,93 @@
+package deliverymodel_test
+
+import (
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/model"
+)
+
+//tier:gate
+func TestConversionsFollowTheModel(t *testing.T) {
+	t.Parallel()
+	c := openCluster(t, func(*queen.Config) {}, func(*queen.Config) {})
+	rapid.Check(t, func(t *rapid.T) {
+		s := c.newSequence(t, []kind{ordered, ordered, unordered})
+		defer s.cleanUp()
+		s.drawChoices(t)
+		s.withKeys, s.withControl, s.withConversions, s.withIDs = true, true, true, s.chance(15)
+		s.run((*sequence).configureKeys)
+		s.runDelivery()
+	})
+}
+
+// convert gives the queue an order, and converts the group, before and after its leases expire.
+func (s *sequence) convert() {
+	if s.chance(50) {
+		s.run((*sequence).push)
+		s.run((*sequence).popAny)
+	}
+	q := s.queues[s.queueName]
+	if q == nil || q.groups[s.groupName] == nil {
+		return
+	}
+	g, order := q.groups[s.groupName], pick(s, model.OrderKey, model.OrderKey, model.OrderNone, model.OrderPartition)
+	s.setOptions(queen.OptionsPatch{Merge: true, KeyOrder: new(order == model.OrderKey), Unordered: new(order != model.OrderPartition)})
+	if s.chance(50) {
+		s.convertTo(q, g, order)
+	}
+	for _, l := range slices.Clone(s.leases) {
+		if l.g == g && l.live && len(l.open) > 0 {
+			s.expire(l)
+		}
+	}
+	s.convertTo(q, g, order)
+}
+
+func (s *sequence) convertTo(q *queue, g *group, order string) {
+	changed, err := s.broker.ConvertGroup(s.ctx, g.name, q.name)
+	s.logf("convert group %q in %s from %s to %s: %t %v", g.name, q.name, g.order(), order, changed, err)
+	switch states := q.progressOf(g); {
+	case g.kind == share:
+		s.wantError(err, queen.ErrGroupType)
+	case g.order() != order && slices.ContainsFunc(states, (*progress).leased):
+		s.wantError(err, queen.ErrGroupNotEmpty)
+	case g.order() != order && order == model.OrderPartition && slices.ContainsFunc(states, (*progress).begun):
+		s.wantError(err, queen.ErrInvalidRequest)
+	case err != nil || changed != (g.order() != order):
+		s.t.Fatalf("wrong result")
+	case changed:
+		for _, pr := range states {
+			if g.kind == ordered {
+				pr.leaveOrder(s.leases)
+			}
+		}
+		s.leases = slices.DeleteFunc(s.leases, func(l *lease) bool { return l.g == g })
+		g.kind, g.byKey = q.defaultKind(), q.options.KeyOrder
+	}
+}
+
+// leaveOrder gives the delay of an ordered partition to the jobs that were returned.
+func (pr *progress) leaveOrder(leases []*lease) {
+	left, reached := pr.unfinished(), int64(len(pr.p.log))
+	if len(left) > 0 {
+		reached = left[0]
+	}
+	for _, o := range left {
+		r, state := pr.record(o), pr.job(o).State
+		returned := r.sent && !slices.ContainsFunc(leases, func(l *lease) bool { return l.progress == pr && slices.Contains(l.open, o) })
+		r.delayed = pr.paused && (state == queen.JobRetrying || returned)
+		r.everDelayed, r.last = r.delayed || state != queen.JobWaiting, false
+		if r.everDelayed || r.sent {
+			reached = o + 1
+		}
+	}
+	for o, r := range pr.records { // the group passes them as it does canceled jobs
+		r.canceled = r.done && o >= reached
+	}
+	pr.paused, pr.reached = false, 0
+	pr.reach(reached)
+}

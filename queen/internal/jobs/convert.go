@@ -1,0 +1,125 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/google/uuid"
+
+	"queenmq/queen/internal/cluster"
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/progress"
+	"queenmq/store"
+)
+
+const (
+	converting = "converting a group"
+	// convertRowsMax limits the partitions and the begun jobs of a conversion, which is one commit.
+	convertRowsMax = 20_000
+	// convertAttempts allows for workers that begin other jobs while the keys are read.
+	convertAttempts = 3
+)
+
+// conversion holds the parameters of group_convert_1.
+type conversion struct {
+	Call                      uuid.UUID
+	Queue                     int64
+	Group                     string
+	Slot                      int
+	ID                        []byte
+	Rows                      int
+	Epoch                     int32
+	Partitions, Offsets, Keys []int64
+}
+
+type conversionResult struct {
+	Verdict string
+	Jobs    [][2]int64 // partition and offset, ascending
+}
+
+var groupConvert = store.Query[conversion, conversionResult]("group_convert")
+
+// Convert gives a group the order of its queue, and reports whether that changed it. See queen.Engine.ConvertGroup.
+func (svc *Service) Convert(ctx context.Context, group, queue string) (changed bool, err error) {
+	s, err := svc.open(ctx, group, queue)
+	if err != nil {
+		return false, err
+	}
+	if s.Kafka || s.Kind == store.GroupShare {
+		return false, s.conversionError("kafka")
+	} else if s.Kind == "" && !s.Offsets {
+		return false, s.unknownGroup()
+	}
+	if err := s.subscribe(ctx, converting); err != nil {
+		return false, err
+	}
+	// An older broker would run the jobs again that were completed out of order.
+	enabled, err := svc.cfg.DB.RaiseFeatureLevel(ctx, store.FeatureLargeQueues)
+	if !enabled {
+		return false, cmp.Or(dbcall.Wrap(converting, err), dbcall.OlderBrokerError(converting))
+	}
+	defer svc.cfg.OnResume(s.Group) // also after an unknown outcome
+	c := conversion{Queue: s.Queue, Group: s.Group, Rows: convertRowsMax}
+	if kafka := cluster.KafkaGroup(s.Group); kafka != nil {
+		c.Slot, c.ID = kafka.Slot, []byte(kafka.ID)
+	}
+	for attempt := 1; ; attempt++ {
+		var results []conversionResult
+		c.Call = uuid.Must(uuid.NewV7())
+		if err := svc.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
+			results, err = groupConvert(ctx, svc.cfg.DB, c)
+			return err
+		}); err != nil {
+			return false, dbcall.Wrap(converting, err)
+		}
+		if verdict := results[0].Verdict; verdict != "keys" || attempt == convertAttempts {
+			return verdict == "converted", s.conversionError(verdict)
+		}
+		if err := s.readKeys(ctx, &c, results[0].Jobs); err != nil {
+			return false, err
+		}
+	}
+}
+
+// readKeys puts the keys of the jobs in c.
+func (s *scope) readKeys(ctx context.Context, c *conversion, jobs [][2]int64) error {
+	c.Epoch, c.Partitions, c.Offsets, c.Keys = s.cfg.DB.Incarnation().Epoch, nil, nil, nil
+	for len(jobs) > 0 {
+		const page = 500
+		partition, offsets := jobs[0][0], []int64(nil)
+		for ; len(jobs) > 0 && jobs[0][0] == partition && len(offsets) < page; jobs = jobs[1:] {
+			offsets = append(offsets, jobs[0][1])
+		}
+		progress.Report(ctx)
+		keys, err := s.keysAt(ctx, partition, offsets)
+		if err != nil {
+			return err
+		}
+		for _, o := range offsets {
+			c.Partitions, c.Offsets, c.Keys = append(c.Partitions, partition), append(c.Offsets, o), append(c.Keys, keys[o])
+		}
+	}
+	return nil
+}
+
+func (s *scope) conversionError(verdict string) error {
+	name := model.GroupName(s.groupName())
+	switch verdict {
+	case "converted", "unchanged":
+		return nil
+	case "unknown":
+		return s.unknownGroup()
+	case "kafka":
+		return fmt.Errorf("%w: %q is a group of Kafka clients, or has not popped yet; only HTTP groups are converted", model.ErrGroupType, name)
+	case "large":
+		return fmt.Errorf("%w: %q has more than %d partitions or begun jobs, which is too many to convert; "+
+			"let it finish the jobs, remove partitions with deleteIdlePartitionsSeconds, or send new jobs to a new queue", model.ErrInvalidRequest, name, convertRowsMax)
+	case "unfinished":
+		return fmt.Errorf("%w: %q can return to order=partition only once it has finished the jobs that it has begun; wait for them, or cancel them. To list them, run: %s",
+			model.ErrInvalidRequest, name, model.Command("job list", []string{s.queue.Name()}, model.Flag("group", name)))
+	default:
+		return fmt.Errorf("%w: workers of %q are running jobs; pause the group until they finish, as queen queue convert does", model.ErrGroupNotEmpty, name)
+	}
+}
