@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 )
 
@@ -88,7 +89,10 @@ func outcomeOf(ctx context.Context, err error) outcome {
 	}
 	if !returnsJob(o.status) {
 		o.reason = err.Error()
-		o.reason = o.reason[:min(len(o.reason), reasonBytesMax)]
+		if text := o.reason; len(text) > reasonBytesMax { // a wrapped error has its cause at the end
+			const gap, end = "…", reasonBytesMax / 4
+			o.reason = strings.ToValidUTF8(text[:reasonBytesMax-end-len(gap)]+gap+text[len(text)-end:], "")
+		}
 	}
 	return o
 }
