@@ -28,7 +28,8 @@ type goPackage struct {
 var imports = map[string][]string{
 	"cmd":             {"*"},
 	"kafkawire":       {"queen", "queen/admin", "queen/parse", "queen/access"},
-	"queen/broker":    {"queen", "queen/parse", "queen/parse/tlsfile", "queen/access", "queen/access/token", "queen/httpapi", "queen/console", "queen/schemaregistry", "queen/internal/cluster", "queen/internal/delay", "queen/internal/forward", "queen/internal/proxy", "kafkawire", "store", "store/datadir", "store/fileowner", "store/objects", "store/pgurl"},
+	"queen/queentest": {"queen/broker", "store", "store/localpg"},
+	"queen/broker":    {"queen", "queen/admin", "queen/internal/queueopt", "queen/parse", "queen/parse/tlsfile", "queen/access", "queen/access/token", "queen/httpapi", "queen/console", "queen/schemaregistry", "queen/internal/cluster", "queen/internal/delay", "queen/internal/forward", "queen/internal/proxy", "kafkawire", "store", "store/datadir", "store/fileowner", "store/objects", "store/pgurl"},
 	"queen/httpapi":   {"queen", "queen/admin", "queen/api", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/budget", "queen/internal/cluster", "queen/internal/model", "queen/internal/private", "queen/internal/progress", "queen/internal/proxy", "queen/internal/queueopt"},
 	"queen/console":   {"queen", "queen/admin", "queen/schemaregistry", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/cluster", "queen/internal/model", "queen/internal/private", "queen/internal/progress", "queen/internal/proxy", "queen/internal/queueopt"},
 	"queen/admin":     {"queen", "queen/parse", "queen/access", "queen/internal/message", "queen/internal/model", "queen/internal/private", "queen/internal/queueopt"},
@@ -42,7 +43,7 @@ var imports = map[string][]string{
 	"store/objects":   {"store/fileowner"},
 	"store/fileowner": {},
 	"store/datadir":   {"store/fileowner"},
-	"store/localpg":   {"store/datadir", "store/fileowner", "store/internal/wait"},
+	"store/localpg":   {"store", "store/datadir", "store/fileowner", "store/internal/wait"},
 	"store/storetest": {"store", "store/localpg", "compat/testkit/proxy"},
 	"dedup":           {},
 	"compat":          {"compat/*", "queen/api", "queen/client"}, // it reaches the broker only over the network
@@ -97,7 +98,7 @@ var layers = map[string][][]string{
 		{"budget", "delay", "groupcommit", "model", "peerlink", "progress", "proxy", "schedule", "throttle"},
 	},
 	"queen/broker": {
-		{"listenaddr", "tlsreload"},
+		{"declared", "listenaddr", "tlsreload"},
 	},
 	"queen/access": {
 		{"dn"},
@@ -110,7 +111,7 @@ var layers = map[string][][]string{
 		{"cluster", "released", "suite", "tiers", "unusual"},
 	},
 	"store/localpg": {
-		{"diskguard", "writeback"},
+		{"dircache", "diskguard", "tempdir", "writeback"},
 	},
 	"kafkawire": {
 		{"coordinator"},
@@ -124,6 +125,7 @@ var layers = map[string][][]string{
 // testImports lists what tests may import in addition to that, and to compat/testkit.
 var testImports = map[string][]string{
 	"queen/broker":     {"queen/broker", "queen/access/accesstest", "queen/internal/enginetest", "queen/internal/peerlink", "store/storetest"},
+	"queen/queentest":  {"queen", "queen/api", "queen/client"},
 	"queen/console":    {"queen/*", "kafkawire", "store", "store/storetest"},
 	"queen/admin":      {"queen/*", "store", "store/storetest"},
 	"queen/client":     {"queen/*", "kafkawire", "store", "store/storetest"},
@@ -151,7 +153,7 @@ var libraries = map[string][]string{
 	"github.com/zeebo/xxh3":             {"dedup", "queen"}, // hashes ids, and maps groups to slots
 	"pgregory.net/rapid":                {"queen/internal/enginetest"},
 	"go.uber.org/goleak":                {},
-	"testing":                           {"queen/access/accesstest", "queen/internal/enginetest", "queen/internal/logtest", "store/objects/objectstest", "store/storetest", "store/storetest/internal/withserver", "compat/internal/harness"},
+	"testing":                           {"queen/queentest", "queen/access/accesstest", "queen/internal/enginetest", "queen/internal/logtest", "store/objects/objectstest", "store/storetest", "store/storetest/internal/withserver", "compat/internal/harness"},
 }
 
 func TestImportsFollowTheLayers(t *testing.T) {
@@ -254,7 +256,7 @@ func allowed(name, imported string, to []string) bool {
 	if !ours {
 		return true
 	}
-	if other == "store/localpg" && !strings.HasPrefix(name, "cmd/") && !covers(other, name) && name != "store/storetest" {
+	if other == "store/localpg" && !strings.HasPrefix(name, "cmd/") && !covers(other, name) && name != "store/storetest" && name != "queen/queentest" {
 		return false
 	}
 	for _, t := range to {

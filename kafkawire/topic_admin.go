@@ -21,18 +21,23 @@ func (s *Server) Topics() TopicAdmin { return TopicAdmin{s} }
 // Create creates a topic. A partition count of 0 selects Config.DefaultPartitions.
 func (a TopicAdmin) Create(ctx context.Context, name string, partitions int, configs map[string]*string) (queen.Queue, error) {
 	t := admin.NewTopic{NewQueue: queen.NewQueue{Name: name, Partitions: cmp.Or(partitions, a.srv.cfg.DefaultPartitions)}}
+	t.Options, t.OptionsErr = a.Options(configs)
+	return a.srv.trusted.CreateQueue(ctx, t)
+}
+
+// Options returns the options of a new topic with these configs. The zero TopicAdmin can call it.
+func (TopicAdmin) Options(configs map[string]*string) (queen.QueueOptions, error) {
 	changes, err := topicconfig.ParseChanges(configs)
+	if err != nil {
+		return queen.QueueOptions{}, err
+	}
 	var given []kmsg.CreateTopicsRequestTopicConfig
 	for _, c := range changes {
 		if c.Value != nil {
 			given = append(given, kmsg.CreateTopicsRequestTopicConfig{Name: c.Name, Value: c.Value})
 		}
 	}
-	t.OptionsErr = err
-	if err == nil {
-		t.Options, t.OptionsErr = topicconfig.NewTopic(given)
-	}
-	return a.srv.trusted.CreateQueue(ctx, t)
+	return topicconfig.NewTopic(given)
 }
 
 // Grow raises a topic's partition count to total.

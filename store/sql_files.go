@@ -51,6 +51,19 @@ func FunctionNames() []string {
 	return names
 }
 
+// SchemaChecksum identifies the migrations and functions that this binary installs.
+func SchemaChecksum() string {
+	files, err := shippedFiles(migrationFiles, functionFiles)
+	if err != nil {
+		panic("BUG: " + err.Error())
+	}
+	var all strings.Builder
+	for _, f := range files {
+		all.WriteString(f.name + f.checksum())
+	}
+	return sqlFile{text: all.String()}.checksum()
+}
+
 // shippedFiles returns the migrations, then the functions.
 func shippedFiles(migrations, functions fs.FS) ([]sqlFile, error) {
 	first, err := readFiles(migrations, migrationPattern)

@@ -5,6 +5,8 @@
 //
 //	main.go      the command tree and the global flags
 //	serve.go     queen serve: its flags and the ready line
+//	ephemeral.go --ephemeral, and the end of the parent process
+//	declared.go  --topic, and the queues of the configuration file
 //	security.go  TLS, token and admin flags
 //	debug.go     the pprof handlers
 //	log.go       the logger

@@ -19,6 +19,9 @@ import (
 )
 
 type serveCommand struct {
+	Ephemeral bool `env:"QUEEN_EPHEMERAL" help:"Run for tests: with temporary data, without fsync or an initial group delay, and only as long as the parent process."`
+	declaredFlags
+
 	database.Flags
 	storage.ServeFlags
 
@@ -71,23 +74,31 @@ type serveCommand struct {
 
 	DatabaseWait    time.Duration `env:"QUEEN_DATABASE_WAIT" default:"60s" placeholder:"TIME" help:"How long to wait at startup for the database to become available (default: ${default})."`
 	ShutdownTimeout time.Duration `env:"QUEEN_SHUTDOWN_TIMEOUT" default:"30s" placeholder:"TIME" help:"Time limit for a graceful shutdown (default: ${default})."`
+
+	applicationURL string // set by start, with embedded PostgreSQL
 }
 
 // Validate checks flag values before anything is started.
 func (c *serveCommand) Validate() error {
+	if err := c.addTopics(); err != nil {
+		return err
+	}
 	if err := c.config().Validate(); err != nil {
 		return err
 	}
 	return c.checkKeystore()
 }
 
-// RejectUnused implements command.UnusedChecker.
+// RejectUnused implements command.UnusedChecker. It also applies the default that depends on another flag.
 func (c *serveCommand) RejectUnused(set command.SetFlags) error {
+	if c.Ephemeral && set["kafka-group-initial-delay"] == "" {
+		c.KafkaGroupInitialDelay = 0
+	}
 	unused := []command.Unused{{Flag: "schema-registry", When: c.SchemaRegistry != "" && !c.Console, Reason: "with --no-console; remove one of the two"}}
 	for _, flag := range []string{"ca", "user", "password-file", "token-file"} {
 		unused = append(unused, command.Unused{Flag: "schema-registry-" + flag, When: c.SchemaRegistry == "", Reason: "without --schema-registry"})
 	}
-	return errors.Join(c.Flags.RejectUnused(set), c.checkCombinations(set), c.CheckStorage(set), set.Reject(unused...), set.Reject(
+	return errors.Join(c.checkEphemeral(set), c.Flags.RejectUnused(set), c.checkCombinations(set), c.CheckStorage(set), set.Reject(unused...), set.Reject(
 		command.Unused{Flag: "dedup-cache-mb", When: !c.DedupCache, Reason: "with --no-dedup-cache (QUEEN_DEDUP_CACHE=0); remove one of the two"},
 		command.Unused{Flag: "read-cache-mb", When: c.ReadCacheMB > 0 && c.DatabaseURL != "" && c.DataDir == "", Reason: "with --database-url and no data directory; set --data-dir, or remove the flag"},
 	))
@@ -98,6 +109,7 @@ func (c *serveCommand) config() broker.Config {
 	return broker.Config{
 		DatabaseURL: string(c.DatabaseURL), DatabaseSchema: string(c.DatabaseSchema), DataDir: string(c.DataDir),
 		DatabaseMaxConnections: int(c.DatabaseMaxConnections), UnsafeDatabase: c.UnsafeDatabase,
+		Topics: c.topics, Queues: c.queues,
 		// A variable that is set but empty must be an error, so the space keeps the default away.
 		KafkaAddr: cmp.Or(c.KafkaAddr, " "), HTTPAddr: cmp.Or(c.HTTPAddr, " "),
 		AdvertisedAddr: c.AdvertisedAddr, PeerAddr: c.PeerAddr, Insecure: c.Insecure, HTTPAllowedHosts: c.HTTPAllowedHosts,
@@ -153,12 +165,17 @@ func (c *serveCommand) start(env *command.Env) (_ *broker.Broker, err error) {
 	}
 	var postgres *database.Server
 	if c.DatabaseURL == "" {
-		cfg.DataDir, err = database.DataDir(c.DataDir)
+		open := database.Open
+		if c.Ephemeral {
+			open, cfg.DataDir, cfg.UnsafeDatabase = database.OpenEphemeral, "", true
+		} else {
+			cfg.DataDir, err = database.DataDir(c.DataDir)
+		}
 		if err != nil {
 			return nil, err
 		}
 		cfg.StartDatabase = func(ctx context.Context, metrics prometheus.Registerer) (_ broker.Database, err error) {
-			postgres, err = database.Open(ctx, c.Flags, version, env.Log)
+			postgres, err = open(ctx, c.Flags, version, env.Log)
 			if err != nil {
 				return nil, err
 			}
@@ -168,9 +185,10 @@ func (c *serveCommand) start(env *command.Env) (_ *broker.Broker, err error) {
 	}
 	b, err := broker.Start(env.Ctx, cfg)
 	if err == nil && postgres != nil {
-		if url, err := postgres.AdmitApplications(env.Ctx); err != nil {
+		if url, err := postgres.Embedded.AdmitApplications(env.Ctx, c.DatabaseSchema.Name()); err != nil {
 			env.Log.Warn("the database has no URL for applications until the next start", "error", err)
 		} else {
+			c.applicationURL = url
 			env.Log.Info("applications and ORMs use this database URL; its role can publish, but cannot change Queen's tables", "application", url)
 		}
 	}
@@ -181,6 +199,11 @@ func (c *serveCommand) start(env *command.Env) (_ *broker.Broker, err error) {
 func (c *serveCommand) Run(env *command.Env) error {
 	if os.Getenv("GOGC") == "" { // an explicit GOGC takes precedence
 		defer command.TuneGC()()
+	}
+	if c.Ephemeral {
+		ctx, release := untilOrphaned(env.Ctx)
+		defer release()
+		env.Ctx = ctx
 	}
 	b, err := c.start(env)
 	if errors.Is(err, context.Canceled) && env.Ctx.Err() != nil {
@@ -193,7 +216,11 @@ func (c *serveCommand) Run(env *command.Env) error {
 	if c.DatabaseURL == "" {
 		kind = "managed"
 	}
-	_, err = fmt.Fprintf(env.Stdout, "ready kafka=%s http=%s database=%s version=%s\n", b.KafkaAddr(), b.HTTPAddr(), kind, version)
+	ready := fmt.Sprintf("ready kafka=%s http=%s database=%s version=%s", b.KafkaAddr(), b.HTTPAddr(), kind, version)
+	if c.Ephemeral {
+		ready += " application=" + c.applicationURL
+	}
+	_, err = fmt.Fprintln(env.Stdout, ready)
 	if err == nil {
 		select {
 		case <-env.Ctx.Done():

@@ -132,6 +132,10 @@ func (b *Broker) open(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
+	// Before the servers start, because a waiting client would create its topic with the defaults.
+	if err := b.retryUnavailable(ctx, deadline, func() error { return b.createDeclared(ctx) }); err != nil {
+		return err
+	}
 	if err := b.startServers(ctx, b.engine); err != nil {
 		return err
 	}

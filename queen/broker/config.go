@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"queenmq/queen"
+	"queenmq/queen/broker/internal/declared"
 	"queenmq/queen/internal/proxy"
 	"queenmq/queen/schemaregistry"
 	"queenmq/store"
@@ -41,6 +42,11 @@ type Config struct {
 	ObjectStore objects.Store
 	// BrokerID defaults to the ID saved in DataDir, or else the lowest free ID.
 	BrokerID int32
+
+	// Topics and Queues are created before any client is served. Existing ones are not changed, and a
+	// difference is logged. Each has its settings by name, as in the configuration file: "preset" and the
+	// options of /configure, and for a topic also "partitions" and topic configs such as "retention.ms".
+	Topics, Queues map[string]map[string]any
 
 	// KafkaAddr lists the Kafka listeners as [SCHEME://]HOST:PORT[=ADVERTISED], separated by
 	// commas. Port 0 picks a free port. Default: 127.0.0.1:9092.
@@ -112,6 +118,9 @@ func (c Config) Validate() error {
 		return fmt.Errorf("--http-path-prefix %w", err)
 	}
 	if err := c.SchemaRegistry.Validate(); err != nil {
+		return err
+	}
+	if _, err := declared.Parse(c.Topics, c.Queues); err != nil {
 		return err
 	}
 	if err := store.CheckSchemaName(c.DatabaseSchema); err != nil {

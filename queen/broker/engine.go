@@ -16,6 +16,8 @@ import (
 
 	"queenmq/kafkawire"
 	"queenmq/queen"
+	"queenmq/queen/admin"
+	"queenmq/queen/broker/internal/declared"
 	"queenmq/queen/httpapi"
 	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/forward"
@@ -82,6 +84,16 @@ func (b *Broker) openEngine(ctx context.Context, db *store.DB, self queen.Broker
 		return e, identity{BrokerID: e.Cluster().Self, Instance: b.instance}.write(dir)
 	}
 	return e, nil
+}
+
+// createDeclared creates Config.Topics and Config.Queues.
+func (b *Broker) createDeclared(ctx context.Context) error {
+	all, err := declared.Parse(b.cfg.Topics, b.cfg.Queues)
+	if err != nil {
+		return err
+	}
+	caller := admin.New(admin.Config{Engine: b.engine, PartitionsMax: b.settings.KafkaMaxPartitions}).As(ctx, nil)
+	return declared.Creator{Admin: caller, DefaultPartitions: b.settings.KafkaDefaultPartitions, Log: b.log}.Create(ctx, all)
 }
 
 // readCacheMemoryDivisor limits the read cache to 1/20 of system memory. That is below the

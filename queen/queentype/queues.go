@@ -64,7 +64,8 @@ type NewQueue struct {
 	Name       string
 	Partitions int  // at least 1
 	Validate   bool // check only, create nothing
-	Options    QueueOptions
+	// Options must be complete, or zero for the defaults of queen.TopicOptions.
+	Options QueueOptions
 	// AutoCreated marks a topic that a lookup created. It gets the default dedup window if it is
 	// not configured and its first write is a push with an id.
 	// A push with a partition name turns it into a queue, unless it has been written or configured.

@@ -53,6 +53,14 @@ func chooseAccount(pgDir string, needsName bool) (*account, error) {
 			return &account{name: userName(owner), uid: owner, gid: owner}, nil
 		}
 	}
+	return defaultAccount()
+}
+
+// defaultAccount returns the server's user if no directory decides it.
+func defaultAccount() (*account, error) {
+	if os.Geteuid() != 0 {
+		return nil, nil
+	}
 	for _, name := range accountNames {
 		if u, err := user.Lookup(name); err == nil && u.Uid != "0" {
 			return newAccount(u)

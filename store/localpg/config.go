@@ -37,6 +37,8 @@ type Config struct {
 	// detached lets the server outlive this process, as it does on systems without a parent-death
 	// signal. Only tests set it.
 	detached bool
+	// ephemeral is set by StartEphemeral, to the programs that it has found and tried in DataDir.
+	ephemeral *binaries
 }
 
 // BinDirVar is the environment variable that names the directory of PostgreSQL's programs. Tests

@@ -108,7 +108,7 @@ func (a *account) mayEnter(fi fs.FileInfo) bool {
 // connections need no password.
 func makeSocketDir(dataDir string, port int, as *account) (string, error) {
 	dir := filepath.Join(dataDir, "run")
-	if len(socketPath(dir, port)) > socketPathMax || strings.Contains(dir, ",") { // a comma separates socket directories
+	if !holdsSocket(dir, port) {
 		sum := sha256.Sum256([]byte(dataDir))
 		dir = filepath.Join(os.TempDir(), "queen-"+hex.EncodeToString(sum[:8]))
 		if len(socketPath(dir, port)) > socketPathMax {
@@ -143,6 +143,11 @@ func makeSocketDir(dataDir string, port int, as *account) (string, error) {
 		return "", fmt.Errorf("restrict permissions of socket directory: %w", err)
 	}
 	return dir, nil
+}
+
+// holdsSocket reports whether dir can be the socket directory. A comma would separate two directories.
+func holdsSocket(dir string, port int) bool {
+	return len(socketPath(dir, port)) <= socketPathMax && !strings.Contains(dir, ",")
 }
 
 func socketPath(dir string, port int) string {

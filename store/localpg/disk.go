@@ -14,7 +14,9 @@ import (
 func (s *Server) startDiskTasks(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
-	running.Go(func() { writeback.Run(ctx, s.pgDir) })
+	if s.cfg.ephemeral == nil {
+		running.Go(func() { writeback.Run(ctx, s.pgDir) })
+	}
 	if s.guard != nil {
 		started := make(chan struct{})
 		running.Go(func() { s.guard.Run(ctx, func() { close(started) }) })

@@ -38,6 +38,9 @@
 //	initdb.go     creating the cluster atomically
 //	settings.go   queen.conf and the settings that cannot be overridden
 //	disk.go       the disk guard, which is in internal/diskguard
+//	ephemeral.go  StartEphemeral, a server with temporary data
+//	template.go   the migrated cluster that it copies
+//	application.go  the role for applications
 //	backup.go     Backup and its file format
 //	backup_space.go  stopping a backup before it fills the disk
 //	restore.go    Restore

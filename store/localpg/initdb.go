@@ -47,7 +47,7 @@ func clusterMajor(pgDir string) (int, error) {
 
 // initCluster runs initdb in a temporary directory, and renames it to pgDir once it is durable. A
 // crash therefore leaves no partial cluster in pgDir.
-func initCluster(ctx context.Context, b binaries, as *account, dataDir, pgDir string) (err error) {
+func initCluster(ctx context.Context, b binaries, as *account, dataDir, pgDir string, ephemeral bool) (err error) {
 	tmp, err := os.MkdirTemp(dataDir, "pg.new-*")
 	if err != nil {
 		return fmt.Errorf("create cluster: %w", err)
@@ -62,6 +62,9 @@ func initCluster(ctx context.Context, b binaries, as *account, dataDir, pgDir st
 	}
 	cmd := b.command(ctx, as, tmp, "initdb", "-D", tmp, "-U", roleName, "-A", "trust",
 		"-E", "UTF8", "--locale=C", "--data-checksums")
+	if ephemeral { // each copy of the template has one WAL segment
+		cmd.Args = append(cmd.Args, "--no-sync", "--wal-segsize=1")
+	}
 	dieWithParent(cmd.SysProcAttr, syscall.SIGKILL)
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out

@@ -128,6 +128,9 @@ func (s *Server) waitGone(ctx context.Context, p *process) error {
 func (s *Server) launch(ctx context.Context) (*process, error) {
 	args := []string{"-D", s.pgDir}
 	fixed := fixedSettings(s.socketDir, s.cfg.Port)
+	if s.cfg.ephemeral != nil {
+		fixed["fsync"], fixed["full_page_writes"] = "off", "off"
+	}
 	for _, name := range slices.Sorted(maps.Keys(fixed)) {
 		args = append(args, "-c", name+"="+fixed[name])
 	}
@@ -188,6 +191,10 @@ func (s *Server) shutdown(p *process) error {
 	s.mu.Lock()
 	ctx := s.stopCtx
 	s.mu.Unlock()
+	if s.temporary != nil { // its data needs no checkpoint
+		s.abandon(p)
+		return nil
+	}
 	p.signal(syscall.SIGINT)
 	select {
 	case <-p.exited:

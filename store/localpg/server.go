@@ -13,6 +13,7 @@ import (
 
 	"queenmq/store/internal/wait"
 	"queenmq/store/localpg/internal/diskguard"
+	"queenmq/store/localpg/internal/tempdir"
 )
 
 // firstStartsMax is how often a failed first start is retried.
@@ -32,6 +33,7 @@ type Server struct {
 	guard     *diskguard.Guard   // nil without Config.GuardDisk
 	cancel    context.CancelFunc // asks the supervisor to shut down
 	done      chan struct{}
+	temporary *tempdir.Dir // set by StartEphemeral; Stop removes it
 
 	mu      sync.Mutex
 	pid     int             // of the postmaster; 0 while there is none
@@ -106,16 +108,13 @@ func prepare(ctx context.Context, cfg Config) (_ *Server, err error) {
 	if err != nil {
 		return nil, err
 	}
-	s.bin, err = locate(ctx, cfg.BinDir, as, major)
+	s.bin, err = s.programs(ctx, major)
 	if err != nil {
-		return nil, err
-	}
-	if err := checkReach(ctx, dataDir, as, s.bin); err != nil {
 		return nil, err
 	}
 	if major == 0 {
 		began := time.Now()
-		if err := initCluster(ctx, s.bin, as, dataDir, s.pgDir); err != nil {
+		if err := initCluster(ctx, s.bin, as, dataDir, s.pgDir, cfg.ephemeral != nil); err != nil {
 			return nil, err
 		}
 		cfg.Log.InfoContext(ctx, "database cluster created", "dir", s.pgDir, "postgres", s.bin.major,
@@ -132,7 +131,11 @@ func prepare(ctx context.Context, cfg Config) (_ *Server, err error) {
 	if err != nil {
 		return nil, err
 	}
-	tuned := tunedSettings(MemoryBytes(), walCompression(ctx, s.bin, as, s.pgDir))
+	compression := "off"
+	if cfg.ephemeral == nil {
+		compression = walCompression(ctx, s.bin, as, s.pgDir)
+	}
+	tuned := tunedSettings(MemoryBytes(), compression)
 	if cfg.GuardDisk {
 		maps.Copy(tuned, diskguard.WALSettings(s.pgDir))
 	}
@@ -140,6 +143,18 @@ func prepare(ctx context.Context, cfg Config) (_ *Server, err error) {
 		return nil, err
 	}
 	return s, nil
+}
+
+// programs returns the binaries for a cluster's major version, if they can run in the data directory.
+func (s *Server) programs(ctx context.Context, major int) (binaries, error) {
+	if s.cfg.ephemeral != nil {
+		return *s.cfg.ephemeral, nil
+	}
+	bin, err := locate(ctx, s.cfg.BinDir, s.as, major)
+	if err != nil {
+		return binaries{}, err
+	}
+	return bin, checkReach(ctx, s.dataDir, s.as, bin)
 }
 
 // supervise runs the server until Stop, or until restarts keep failing. It stays locked to one
@@ -247,6 +262,9 @@ func (s *Server) Stop(ctx context.Context) error {
 	<-s.done
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.temporary != nil {
+		return errors.Join(s.stopErr, s.temporary.Remove())
+	}
 	return s.stopErr
 }
 

@@ -19,12 +19,13 @@ RUN apt-get update \
  && useradd --uid 10001 --user-group --home-dir /var/lib/queen --shell /usr/sbin/nologin queen \
  && install -d -m 700 -o queen -g queen /var/lib/queen
 COPY --from=build /out /usr/local
+COPY cmd/queen/packaging/healthcheck.sh /usr/local/bin/queen-healthcheck
 USER 10001
 # On these addresses the broker starts only with authentication or QUEEN_INSECURE=true.
 ENV QUEEN_DATA_DIR=/var/lib/queen QUEEN_KAFKA_ADDR=0.0.0.0:9092 QUEEN_HTTP_ADDR=0.0.0.0:6632
 VOLUME /var/lib/queen
 EXPOSE 9092 6632
-HEALTHCHECK --interval=10s --start-period=60s CMD ["curl", "-fsS", "http://127.0.0.1:6632/readyz"]
+HEALTHCHECK --interval=10s --start-period=60s CMD ["queen-healthcheck"]
 # tini reaps the processes that a crashed PostgreSQL leaves behind.
 ENTRYPOINT ["tini", "--", "queen"]
 CMD ["serve"]

@@ -9,12 +9,12 @@ services:
       dockerfile: cmd/queen/packaging/Dockerfile
     environment:
       QUEEN_DATABASE_URL: postgres://queen:queen@postgres/queen
-      # For Kafka clients on the host. For clients in other services, use queen:9092.
-      QUEEN_ADVERTISED_ADDR: 127.0.0.1:9092
+      # Kafka clients in other services use queen:9092, and those on the host 127.0.0.1:9092.
+      QUEEN_KAFKA_ADDR: 0.0.0.0:9092=queen:9092,0.0.0.0:19092=127.0.0.1:9092
       # There is no login, so the ports are published on loopback only.
       QUEEN_INSECURE: "true"
     ports:
-      - 127.0.0.1:9092:9092
+      - 127.0.0.1:9092:19092
       - 127.0.0.1:6632:6632
     volumes:
       - broker:/var/lib/queen

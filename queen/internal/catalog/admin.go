@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"reflect"
 	"slices"
 
 	"github.com/google/uuid"
@@ -13,6 +14,7 @@ import (
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/queueopt"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -85,6 +87,12 @@ func (adm *Admin) CreateQueue(ctx context.Context, n queentype.NewQueue) (queent
 	}
 	if n.Partitions < 1 {
 		return queentype.Queue{}, fmt.Errorf("%w: %d, must be at least 1", model.ErrInvalidPartitions, n.Partitions)
+	}
+	if reflect.ValueOf(n.Options).IsZero() {
+		n.Options = queueopt.TopicOptions()
+	} else if n.Options.DedupSource == "" && n.Options.MaxMessageBytes == 0 {
+		// Defaults cannot fill the gaps, because 0 is a valid retention, for example.
+		return queentype.Queue{}, fmt.Errorf("%w: only some options are set; start from queen.TopicOptions(), or leave all of them zero", model.ErrInvalidConfig)
 	}
 	if err := n.Options.Validate(); err != nil {
 		return queentype.Queue{}, err

@@ -31,8 +31,8 @@ var (
 
 // Totals that the series limit does not affect.
 var (
-	allTopics      = gauge("queen_topics", "Topics in the cluster.")
-	allPartitions  = gauge("queen_partitions", "Partitions in the cluster.")
+	allTopics      = gauge("queen_topics", "Topics in the cluster, without Kafka's internal ones.")
+	allPartitions  = gauge("queen_partitions", "Partitions in the cluster, without those of Kafka's internal topics.")
 	allDeadLetters = gauge("queen_dead_letters", "Dead letters in the cluster.")
 	omittedSeries  = gauge("queen_metrics_omitted_series", "Series omitted because of --metrics-series-max, by level: group, topic or partition.", "level")
 	refreshedAt    = gauge("queen_metrics_refresh_timestamp_seconds", "Unix time at which topic and group metrics were last read; 0 if never.")

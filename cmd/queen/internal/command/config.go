@@ -56,6 +56,18 @@ func UseConfig(parsed *kong.Context) error {
 		return fmt.Errorf("configuration file %s: %w", c.path, err)
 	}
 	parsed.AddResolver(kong.ResolverFunc(c.resolve))
+	if node := parsed.Selected(); node != nil {
+		if command, ok := node.Target.Addr().Interface().(Declarer); ok {
+			command.Declare(c.section("topics"), c.section("queues"))
+		}
+	}
+	return nil
+}
+
+func (c *configFile) section(name string) Declarations {
+	if i := slices.IndexFunc(c.settings, func(s setting) bool { return s.name == name }); i >= 0 {
+		return c.settings[i].declared
+	}
 	return nil
 }
 
@@ -85,7 +97,7 @@ type configFile struct {
 // checkNames rejects settings that no command would read. Only flags that have an environment
 // variable can be set, so that a file cannot supply --yes or change a request.
 func (c *configFile) checkNames(app *kong.Application) error {
-	usable := map[string]bool{} // by name, for each flag that has a variable
+	usable := map[string]bool{"topics": !c.implicit, "queues": !c.implicit} // by name, also for each flag that has a variable
 	for _, node := range app.Leaves(false) {
 		for _, flag := range slices.Concat(node.AllFlags(false)...) {
 			if len(flag.Envs) > 0 && flag.Name != "config" {
@@ -113,7 +125,7 @@ func (c *configFile) resolve(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (an
 		_, set := os.LookupEnv(name)
 		return set
 	})
-	if i < 0 || len(flag.Envs) == 0 || inEnvironment {
+	if i < 0 || len(flag.Envs) == 0 || isSection(flag.Name) || inEnvironment {
 		return nil, nil
 	}
 	s := c.settings[i]

@@ -23,6 +23,8 @@ type setting struct {
 	line   int
 	values []string
 	list   bool
+
+	declared Declarations // of the sections topics and queues
 }
 
 // readSettings reads a YAML mapping from flag names to values.
@@ -67,9 +69,16 @@ func readSettings(path string) ([]setting, error) {
 	}
 }
 
-func newSetting(key, value *yaml.Node) (setting, error) {
+func newSetting(key, value *yaml.Node) (_ setting, err error) {
+	if value.Alias != nil {
+		value = value.Alias
+	}
 	name := strings.TrimPrefix(strings.ReplaceAll(strings.ToLower(key.Value), "_", "-"), "queen-")
 	s := setting{name: name, line: key.Line, list: value.Kind == yaml.SequenceNode}
+	if isSection(name) {
+		s.declared, err = readSection(value)
+		return s, err
+	}
 	items := []*yaml.Node{value}
 	if s.list {
 		items = value.Content
@@ -80,7 +89,7 @@ func newSetting(key, value *yaml.Node) (setting, error) {
 		}
 		switch {
 		case item.Kind != yaml.ScalarNode:
-			return s, errors.New("must be a value or a list of values; the file has no sections")
+			return s, errors.New("must be a value or a list of values; the file has no sections besides topics and queues")
 		case item.Value == "" || item.Tag == "!!null":
 			return s, errors.New("is empty: give it a value, or omit it")
 		}

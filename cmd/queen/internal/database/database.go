@@ -66,6 +66,17 @@ func Open(ctx context.Context, f Flags, version string, log *slog.Logger) (*Serv
 	return open(ctx, f, version, log)
 }
 
+// OpenEphemeral starts embedded PostgreSQL with temporary data.
+func OpenEphemeral(ctx context.Context, f Flags, version string, log *slog.Logger) (*Server, error) {
+	embedded, err := localpg.StartEphemeral(ctx, localpg.Config{DataDir: string(f.DataDir), BinDir: string(f.PostgresBin), Log: log}, f.DatabaseSchema.Name())
+	if err != nil {
+		return nil, err
+	}
+	log.WarnContext(ctx, "this broker is ephemeral: it syncs nothing to disk, stops with its parent process, and then deletes all data", "dir", embedded.DataDir())
+	config := store.Config{URL: embedded.URL(), Schema: f.DatabaseSchema.Name(), UnsafeDatabase: true, Application: version, Log: log}
+	return &Server{Embedded: embedded, config: config, dir: embedded.DataDir()}, nil
+}
+
 func open(ctx context.Context, f Flags, version string, log *slog.Logger) (*Server, error) {
 	db := &Server{config: store.Config{
 		URL: string(f.DatabaseURL), Schema: f.DatabaseSchema.Name(), UnsafeDatabase: f.UnsafeDatabase, Application: version, Log: log,

@@ -1,4 +1,4 @@
-package database
+package localpg
 
 import (
 	"context"
@@ -21,22 +21,17 @@ const (
 
 // AdmitApplications returns a URL of the embedded server for applications. Its role can create
 // tables and publish from SQL, and owns none of Queen's objects. The schema must be migrated.
-func (db *Server) AdmitApplications(ctx context.Context) (string, error) {
+func (s *Server) AdmitApplications(ctx context.Context, schema string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, applicationTimeout)
 	defer cancel()
-	u, err := url.Parse(db.Embedded.URL())
+	u, err := url.Parse(s.URL())
 	if err != nil {
 		return "", err
 	}
-	conn, err := pgx.Connect(ctx, db.Embedded.URL())
-	if err != nil {
-		return "", err
-	}
-	defer conn.Close(ctx)
 	// A second grant would lift a prefix that an administrator has set.
 	grant := fmt.Sprintf("SELECT %[1]s.grant_push('%[2]s') WHERE NOT EXISTS (SELECT FROM %[1]s.push_grants() WHERE grantee = '%[2]s'::regrole AND queue_prefix <> '')",
-		pgx.Identifier{db.config.Schema}.Sanitize(), applicationRole)
-	if _, err := conn.Exec(ctx, applicationSQL+";"+grant); err != nil {
+		pgx.Identifier{schema}.Sanitize(), applicationRole)
+	if err := s.execute(ctx, applicationSQL+";"+grant); err != nil {
 		return "", fmt.Errorf("set up role %s: %w", applicationRole, err)
 	}
 	u.Scheme, u.User = "postgresql", url.User(applicationRole) // SQLAlchemy refuses the short scheme

@@ -1,0 +1,89 @@
+package declared
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+
+	"queenmq/kafkawire"
+	"queenmq/queen"
+	"queenmq/queen/admin"
+	"queenmq/queen/internal/queueopt"
+)
+
+// Creator creates declared queues.
+type Creator struct {
+	Admin             admin.Caller
+	DefaultPartitions int
+	Log               *slog.Logger
+}
+
+// Create creates the queues that are missing, and logs how the others differ. It creates none
+// unless it accepts all. If all exist it writes nothing, so that a broker starts on a full disk.
+func (c Creator) Create(ctx context.Context, all []*Queue) error {
+	var missing []*Queue
+	var checked, created admin.TopicNames
+	for _, d := range all {
+		err := c.compare(ctx, d)
+		if errors.Is(err, queen.ErrUnknownQueue) {
+			missing = append(missing, d)
+			_, err = c.create(ctx, d, &checked, true)
+		}
+		if err != nil && !errors.Is(err, queen.ErrQueueExists) {
+			return d.wrap(err)
+		}
+	}
+	for _, d := range missing {
+		q, err := c.create(ctx, d, &created, false)
+		if err == nil {
+			c.Log.InfoContext(ctx, "created a declared queue", "queue", d.name)
+			c.warn(ctx, "a declared queue has settings that conflict", d, queueopt.OptionWarnings(&q))
+		} else if errors.Is(err, queen.ErrQueueExists) { // another broker starts too
+			err = c.compare(ctx, d)
+		}
+		if err != nil {
+			return d.wrap(err)
+		}
+	}
+	return nil
+}
+
+func (c Creator) create(ctx context.Context, d *Queue, names *admin.TopicNames, dryRun bool) (queen.Queue, error) {
+	if d.topic {
+		topic := queen.NewQueue{Name: d.name, Partitions: cmp.Or(d.partitions, c.DefaultPartitions), Options: d.options, Validate: dryRun}
+		return c.Admin.CreateQueue(ctx, admin.NewTopic{NewQueue: topic, Names: names})
+	}
+	patch := d.patch
+	patch.New, patch.Validate = true, dryRun
+	configured, err := c.Admin.Configure(ctx, d.name, patch)
+	return configured.Queue, err
+}
+
+// compare logs the declared settings that the existing queue lacks.
+func (c Creator) compare(ctx context.Context, d *Queue) error {
+	q, err := c.Admin.AlterConfigs(ctx, d.name, nil) // reads it from PostgreSQL
+	if err != nil {
+		return err
+	}
+	configs, _ := kafkawire.TopicAdmin{}.Configs(&q)
+	all, _ := kafkawire.TopicAdmin{}.Configs(&queen.Queue{Fixed: true, Options: d.options})
+	wanted := map[string]string{}
+	for name := range d.configs {
+		wanted[name] = all[name]
+	}
+	partitions := d.partitions
+	if d.topic && !q.Fixed {
+		partitions = max(partitions, 1)
+	}
+	c.warn(ctx, "a queue differs from its declaration, and is not changed", d, slices.Concat(
+		queueopt.PartitionDifference(&q, partitions), queueopt.ConfigDifferences(&q, configs, wanted), queueopt.OptionDifferences(&q, d.given, d.preset)))
+	return nil
+}
+
+func (c Creator) warn(ctx context.Context, message string, d *Queue, details []string) {
+	for _, detail := range details {
+		c.Log.WarnContext(ctx, message, "queue", d.name, "detail", detail)
+	}
+}

@@ -1,0 +1,130 @@
+// Package declared creates the topics and queues that a broker's configuration names. Their settings
+// are read by the parsers of the two APIs, so they have the same names, units and limits.
+package declared
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"queenmq/kafkawire"
+	"queenmq/queen"
+	"queenmq/queen/httpapi"
+	"queenmq/queen/internal/queueopt"
+)
+
+// Queue is a declared topic or queue.
+type Queue struct {
+	name       string
+	topic      bool
+	partitions int // 0 unless it is given
+	preset     string
+	configs    map[string]*string // the given topic configs
+	given      queen.OptionsPatch // the given queue options
+	patch      queen.OptionsPatch // given, with the preset
+	options    queen.QueueOptions // all that it has if it is created
+}
+
+func (d *Queue) wrap(err error) error {
+	if d.topic {
+		return fmt.Errorf("declared topic %.80q: %w", d.name, err)
+	}
+	return fmt.Errorf("declared queue %.80q: %w", d.name, err)
+}
+
+// Parse checks the declarations, without a database.
+func Parse(topics, queues map[string]map[string]any) (all []*Queue, err error) {
+	for i, section := range []map[string]map[string]any{topics, queues} {
+		for _, name := range slices.Sorted(maps.Keys(section)) {
+			d := &Queue{name: name, topic: i == 0, configs: map[string]*string{}}
+			if _, repeated := topics[name]; repeated && !d.topic {
+				return nil, d.wrap(errors.New("it is also declared as a topic; move its options there"))
+			}
+			if err := cmp.Or(queen.ValidateName("queue", name), d.read(section[name])); err != nil {
+				return nil, d.wrap(err)
+			}
+			if err := d.resolve(); err != nil {
+				return nil, d.wrap(err)
+			}
+			all = append(all, d)
+		}
+	}
+	return all, nil
+}
+
+// read sorts the settings by their names. Only a topic config has a dot.
+func (d *Queue) read(settings map[string]any) (err error) {
+	options := map[string]any{}
+	var namespace, task *string
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		text := textOf(settings[name])
+		switch {
+		case !d.topic && (name == "partitions" || strings.Contains(name, ".")):
+			return fmt.Errorf("%.60s is a setting of Kafka topics; use the options that queen queue get lists, or declare it under topics", name)
+		case name == "partitions":
+			d.partitions, err = strconv.Atoi(text)
+			if err != nil || d.partitions < 1 {
+				return fmt.Errorf("the partition count is %.40q, must be a number of at least 1", text)
+			}
+		case name == "preset":
+			d.preset = strings.ToLower(text)
+		case name == "namespace":
+			namespace = &text
+		case name == "task":
+			task = &text
+		case strings.Contains(name, "."):
+			d.configs[name] = &text
+		default:
+			options[name] = settings[name]
+		}
+	}
+	object, err := json.Marshal(options)
+	if err != nil {
+		return err
+	}
+	d.given, err = httpapi.ParseOptions(object)
+	d.given.Namespace, d.given.Task = namespace, task
+	return err
+}
+
+func textOf(value any) string {
+	if list, ok := value.([]string); ok {
+		return strings.Join(list, ",")
+	}
+	return fmt.Sprint(value)
+}
+
+// resolve computes and checks the options of the new queue.
+func (d *Queue) resolve() (err error) {
+	d.patch = d.given
+	if d.preset != "" {
+		if err := queueopt.ApplyPreset(&d.patch, d.preset); err != nil {
+			return err
+		}
+	}
+	d.options = d.patch.Apply(queen.DefaultOptions(), queen.DefaultOptions())
+	if !d.topic {
+		return d.options.Validate()
+	}
+	configs := maps.Clone(d.configs)
+	for _, o := range queueopt.Options {
+		switch {
+		case o.Config == "" || !o.In(&d.patch):
+		case configs[o.Config] != nil:
+			return fmt.Errorf("%s and %s are one setting; remove one", o.Name, o.Config)
+		case o.BrokerConfig != "": // only a config overrides the cluster-wide default
+			configs[o.Config] = new(o.ConfigValue(&d.options))
+		}
+	}
+	base, err := kafkawire.TopicAdmin{}.Options(configs)
+	if err != nil {
+		return err
+	}
+	d.options = d.patch.Apply(base, base)
+	return d.options.Validate()
+}
