@@ -101,10 +101,12 @@ func (s adviceSession) conversion() {
 	line(1, "queue convert fixde --preset jobs")
 	line(1, "queue convert fixed --preset jobs --group typo")
 	options, _ := line(0, "queue get fixed")
-	s.contains(options, `"deleteCompleted":false`)
+	s.contains(options, `"ordered":true`)
 	paused := func() bool { out, _ := line(0, "group get g"); return strings.Contains(out, `"paused":true`) }
 	_, refusal := line(command.ExitRetry, "queue convert fixed --preset jobs order=key --wait 1ms")
-	s.contains(refusal, "still has running jobs")
+	s.contains(refusal, "still has running jobs", "retryLimit was 3, and is now 24")
+	options, _ = line(0, "queue get fixed")
+	s.contains(options, `"deleteCompleted":false`, `"order":"key"`)
 	if paused() {
 		s.Fatal("a failed conversion has left the group paused")
 	}
@@ -119,6 +121,10 @@ func (s adviceSession) conversion() {
 	batch, _ := line(0, "pop fixed -g g -n 9 --order key")
 	s.contains(batch, `"unordered":true`, `"offset":1`)
 	line(3, "pop fixed -g g")
+
+	line(0, "pop bystander -g keyed --order key --auto-ack")
+	results, _ := line(0, "queue convert bystander --preset jobs")
+	s.contains(results, `"keyed","result":"skipped"`)
 }
 
 func (s adviceSession) deletion() {

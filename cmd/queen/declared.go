@@ -28,6 +28,9 @@ func (f *declaredFlags) addTopics() error {
 	for _, entry := range f.Topic {
 		name, partitions, counted := strings.Cut(entry, ":")
 		name, partitions = strings.TrimSpace(name), strings.TrimSpace(partitions)
+		if name != "" && !counted && strings.Trim(name, "0123456789") == "" {
+			return fmt.Errorf("--topic has the number %.20s alone; write NAME:PARTITIONS, such as orders:6", name)
+		}
 		if earlier, repeated := seen[name]; repeated && earlier != partitions {
 			return fmt.Errorf("--topic names %.80q twice; remove one", name)
 		}

@@ -65,6 +65,8 @@ func TestBadDeclarationsAreUsageErrors(t *testing.T) {
 	cancel() // so that an accepted file starts nothing
 	for file, want := range map[string]string{
 		"topic: a:x":                              "must be a number",
+		"topic: a,6":                              "NAME:PARTITIONS",
+		"topics: {a: {replication-factor: 1}}":    "PostgreSQL replicates",
 		"topic: a:0":                              "at least 1",
 		"topic: ['a:1', 'a:2']":                   "twice",
 		"topics: [a, b]":                          "orders: {partitions: 6}",

@@ -204,6 +204,9 @@ func (c *serveCommand) Run(env *command.Env) error {
 		ctx, release := untilOrphaned(env.Ctx)
 		defer release()
 		env.Ctx = ctx
+		if startedBy == 1 { // as in a container, so this is no error
+			env.Log.Warn("the parent is process 1; if the program that started this broker has exited already, nothing will stop it")
+		}
 	}
 	b, err := c.start(env)
 	if errors.Is(err, context.Canceled) && env.Ctx.Err() != nil {

@@ -89,6 +89,10 @@ func (w *conversions) work(r *rand.Rand) error {
 
 func (w *conversions) check() (summary string, _ error) {
 	err := w.eventually(func() error {
+		var depth struct{ TotalPending int }
+		if err := w.call(http.MethodGet, "resources/queues/"+convertQueue+"/depth", nil, &depth); err != nil || depth.TotalPending > 0 {
+			return cmp.Or(err, fmt.Errorf("%d jobs are unfinished", depth.TotalPending))
+		}
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		summary = fmt.Sprintf("%d of %d jobs, %d conversions", len(w.attempted), w.pushed, w.changes)

@@ -14,12 +14,15 @@ func init() {
 	inModel("an ordered partition continues", "ordered", "ack_apply_5", "<> '{}' THEN 'infinity' ELSE", "<> '{}' THEN NULL ELSE")
 
 	converting := func(name, function, old, replacement string) {
-		add("a conversion "+name, "./queen/internal/deliverymodel", "TestConversionsFollowTheModel", function+".sql", old, replacement)
+		add("a conversion "+name, "./queen/internal/blackbox/consume", "TestConvertingAGroup", function+".sql", old, replacement)
 	}
-	converting("forgets acks out of order", "cursors_to_locks_1", "s.skipped := c.acked;", "")
+	converting("forgets acks out of order", "cursors_to_locks_1", "EXCEPT SELECT unnest(c.acked)", "")
 	converting("ends delays", "cursors_to_locks_1", "n.until,", "NULL::timestamptz,")
-	converting("lets jobs of a key run at once", "retries_rekey_1", "> 1 AS behind", "< 1 AS behind")
-	converting("ends leases", "group_convert_1", "c.lease_until > clock_timestamp()", "false")
+	converting("ends leases", "conversion_refusal_1", "c.lease_until > clock_timestamp()", "false")
+	converting("ends late acks", "conversion_refusal_1", "c.late_offsets <> '{}'", "false")
+	converting("has no limit", "conversion_refusal_1", "count(*) > p_begun", "false")
+	converting("adds a delivery", "cursors_exhaust_1", "v_acks IS NOT NULL", "false")
+	add("converted jobs of a key run at once", "./queen/internal/deliverymodel", "TestConversionsFollowTheModel", "retries_rekey_1.sql", "> 1 AS behind", "< 1 AS behind")
 
 	const consume, cases = "./queen/internal/blackbox/consume", "TestOrderByKey$/"
 	add("a replay runs beside its key", consume, cases+"replay", "share_apply_4.sql", "IF s.replayed AND s.due_at", "IF false AND s.due_at")

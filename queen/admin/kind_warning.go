@@ -45,7 +45,7 @@ func (c Caller) KindWarning(ctx context.Context, queue string, p *queen.OptionsP
 		return ""
 	}
 	return fmt.Sprintf("existing groups stay %s. To make the HTTP groups %s and keep their positions, run: %s",
-		strings.Join(kept, ". Others stay "), orderTexts[wanted].kind, model.Command("queue convert", []string{q.Name}, nil))
+		strings.Join(kept, ". Others stay "), orderTexts[wanted].kind, model.Command("queue convert", []string{q.Name, "order=" + wanted}, nil))
 }
 
 var orderTexts = map[string]struct{ kind, effect string }{

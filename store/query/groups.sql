@@ -294,5 +294,5 @@ SELECT b.queue_id AS queue, b.group_name AS group FROM subscriptions b WHERE b.k
 -- name: group_convert
 -- The call of group_convert_1.
 -- Engine: write on the admin pool, to convert a group.
-SELECT group_convert_1(p_call => @call, p_queue => @queue, p_group => @group, p_slot => @slot, p_id => @id, p_rows => @rows,
+SELECT group_convert_1(p_call => @call, p_queue => @queue, p_group => @group, p_slot => @slot, p_id => @id, p_rows => @rows, p_begun => @begun,
                        p_epoch => @epoch, p_partitions => @partitions, p_offsets => @offsets, p_keys => @keys)

@@ -18,7 +18,7 @@ func TestConversionsFollowTheModel(t *testing.T) {
 		s := c.newSequence(t, []kind{ordered, ordered, unordered})
 		defer s.cleanUp()
 		s.drawChoices(t)
-		s.withKeys, s.withControl, s.withConversions, s.withIDs = true, true, true, s.chance(15)
+		s.withKeys, s.withControl, s.withConversions, s.withIDs = true, true, true, s.chance(30)
 		s.run((*sequence).configureKeys)
 		s.runDelivery()
 	})
@@ -36,11 +36,12 @@ func (s *sequence) convert() {
 	}
 	g, order := q.groups[s.groupName], pick(s, model.OrderKey, model.OrderKey, model.OrderNone, model.OrderPartition)
 	s.setOptions(queen.OptionsPatch{Merge: true, KeyOrder: new(order == model.OrderKey), Unordered: new(order != model.OrderPartition)})
-	if s.chance(50) {
+	lateAcks := slices.ContainsFunc(s.leases, func(l *lease) bool { return l.g == g && !l.live && len(l.open) > 0 }) // see TestConvertingAGroup
+	if !lateAcks && s.chance(50) {
 		s.convertTo(q, g, order)
 	}
 	for _, l := range slices.Clone(s.leases) {
-		if l.g == g && l.live && len(l.open) > 0 {
+		if l.g == g {
 			s.expire(l)
 		}
 	}
@@ -62,7 +63,7 @@ func (s *sequence) convertTo(q *queue, g *group, order string) {
 	case changed:
 		for _, pr := range states {
 			if g.kind == ordered {
-				pr.leaveOrder(s.leases)
+				pr.leaveOrder()
 			}
 		}
 		s.leases = slices.DeleteFunc(s.leases, func(l *lease) bool { return l.g == g })
@@ -71,15 +72,17 @@ func (s *sequence) convertTo(q *queue, g *group, order string) {
 }
 
 // leaveOrder gives the delay of an ordered partition to the jobs that were returned.
-func (pr *progress) leaveOrder(leases []*lease) {
+func (pr *progress) leaveOrder() {
+	if left := pr.unfinished(); len(left) > 0 && pr.exhausted(pr.record(left[0])) && !pr.record(left[0]).held {
+		pr.giveUp(left[0])
+	}
 	left, reached := pr.unfinished(), int64(len(pr.p.log))
 	if len(left) > 0 {
 		reached = left[0]
 	}
 	for _, o := range left {
 		r, state := pr.record(o), pr.job(o).State
-		returned := r.sent && !slices.ContainsFunc(leases, func(l *lease) bool { return l.progress == pr && slices.Contains(l.open, o) })
-		r.delayed = pr.paused && (state == queen.JobRetrying || returned)
+		r.delayed = pr.paused && (state == queen.JobRetrying || r.sent)
 		r.everDelayed, r.last = r.delayed || state != queen.JobWaiting, false
 		if r.everDelayed || r.sent {
 			reached = o + 1

@@ -16,8 +16,11 @@ import (
 
 const (
 	converting = "converting a group"
-	// convertRowsMax limits the partitions and the begun jobs of a conversion, which is one commit.
-	convertRowsMax = 20_000
+	// convertRowsMax limits the partitions and the begun jobs of a conversion, which is one commit. It holds the
+	// lock of the group in all queues, so it must not take much longer than a step of a seek.
+	convertRowsMax = 10_000
+	// convertBegunMax limits its partitions with begun jobs, each of which takes several statements.
+	convertBegunMax = 1000
 	// convertAttempts allows for workers that begin other jobs while the keys are read.
 	convertAttempts = 3
 )
@@ -29,7 +32,7 @@ type conversion struct {
 	Group                     string
 	Slot                      int
 	ID                        []byte
-	Rows                      int
+	Rows, Begun               int
 	Epoch                     int32
 	Partitions, Offsets, Keys []int64
 }
@@ -61,7 +64,7 @@ func (svc *Service) Convert(ctx context.Context, group, queue string) (changed b
 		return false, cmp.Or(dbcall.Wrap(converting, err), dbcall.OlderBrokerError(converting))
 	}
 	defer svc.cfg.OnResume(s.Group) // also after an unknown outcome
-	c := conversion{Queue: s.Queue, Group: s.Group, Rows: convertRowsMax}
+	c := conversion{Queue: s.Queue, Group: s.Group, Rows: convertRowsMax, Begun: convertBegunMax}
 	if kafka := cluster.KafkaGroup(s.Group); kafka != nil {
 		c.Slot, c.ID = kafka.Slot, []byte(kafka.ID)
 	}
@@ -114,10 +117,10 @@ func (s *scope) conversionError(verdict string) error {
 	case "kafka":
 		return fmt.Errorf("%w: %q is a group of Kafka clients, or has not popped yet; only HTTP groups are converted", model.ErrGroupType, name)
 	case "large":
-		return fmt.Errorf("%w: %q has more than %d partitions or begun jobs, which is too many to convert; "+
-			"let it finish the jobs, remove partitions with deleteIdlePartitionsSeconds, or send new jobs to a new queue", model.ErrInvalidRequest, name, convertRowsMax)
+		return fmt.Errorf("%w: %q is too large to convert, with over %d partitions or begun jobs, or over %d partitions with such jobs; "+
+			"let it finish the jobs, remove partitions with deleteIdlePartitionsSeconds, or send new jobs to a new queue", model.ErrInvalidRequest, name, convertRowsMax, convertBegunMax)
 	case "unfinished":
-		return fmt.Errorf("%w: %q can return to order=partition only once it has finished the jobs that it has begun; wait for them, or cancel them. To list them, run: %s",
+		return fmt.Errorf("%w: %q can return to order=partition only once it has finished the jobs that it has begun; wait for them, or cancel them. To list them, also with --state held, run: %s",
 			model.ErrInvalidRequest, name, model.Command("job list", []string{s.queue.Name()}, model.Flag("group", name)))
 	default:
 		return fmt.Errorf("%w: workers of %q are running jobs; pause the group until they finish, as queen queue convert does", model.ErrGroupNotEmpty, name)

@@ -6,9 +6,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
+	"os/signal"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"queenmq/cmd/queen/internal/command"
@@ -21,7 +24,7 @@ type queueConvertCommand struct {
 	clientFlags
 	Queue  string        `arg:"" help:"Queue or topic to convert."`
 	Option []string      `arg:"" optional:"" sep:"none" placeholder:"OPTION=VALUE" help:"Options to set first, such as order=key."`
-	Preset string        `placeholder:"NAME" help:"Preset to apply first: jobs. It deletes the messages that all groups have completed."`
+	Preset string        `placeholder:"NAME" help:"Preset to apply first: jobs. Except on a Kafka topic, it deletes the messages that all groups have completed."`
 	Group  []string      `short:"g" sep:"none" placeholder:"NAME" help:"Convert only this group. Can be repeated. Use __QUEUE_MODE__ for the default group (default: all HTTP groups)."`
 	Wait   time.Duration `default:"10m" placeholder:"TIME" help:"How long a group may be paused while its running jobs finish (default: ${default})."`
 }
@@ -40,6 +43,9 @@ type convertedGroup struct {
 
 // Run sets a queue's options, and gives its groups the queue's order.
 func (c *queueConvertCommand) Run(env *command.Env) error {
+	ctx, release := signal.NotifyContext(env.Ctx, syscall.SIGHUP) // a lost terminal must not leave a group paused
+	defer release()
+	env.Ctx = ctx
 	var groups []string
 	if _, err := c.call(env, func(broker *client.Client) (err error) {
 		groups, err = c.configure(env, broker)
@@ -74,9 +80,29 @@ func (c *queueConvertCommand) configure(env *command.Env, broker *client.Client)
 	if err != nil || c.Preset == "" && c.Option == nil {
 		return groups, err
 	}
+	// Only an older broker does not know the path.
+	if _, err := broker.Do(env.Ctx, "GET", c.convertPath("__QUEUE_MODE__"), nil); client.HasCode(err, "no_such_route") {
+		return nil, err
+	}
+	before, err := broker.Queue(env.Ctx, c.Queue)
+	if err != nil {
+		return nil, err
+	}
+	old := optionValues(before.Options)
+	// Retention does not know the Kafka consumers that have yet to commit.
+	if c.Preset != "" && before.FixedPartitions && string(old["deleteCompleted"]) == "false" && !c.sets("deleteCompleted") {
+		c.Option = append(c.Option, "deleteCompleted=false")
+		notice(env, "%s is a Kafka topic, so it keeps its retention; add deleteCompleted=true to delete completed jobs", excerpt(c.Queue))
+	}
 	got, err := broker.Configure(env.Ctx, api.ConfigureRequest{Queue: c.Queue, Mode: "merge", Preset: c.Preset, Options: optionsObject(c.Option)})
 	if err != nil {
 		return nil, err
+	}
+	now := optionValues(got.Options)
+	for _, name := range slices.Sorted(maps.Keys(now)) {
+		if old[name] != nil && string(old[name]) != string(now[name]) {
+			notice(env, "%s was %s, and is now %s", name, old[name], now[name])
+		}
 	}
 	for warning := range strings.SplitSeq(got.Warning, "\n") {
 		if !strings.Contains(warning, "run: queen queue convert ") {
@@ -112,6 +138,17 @@ func (c *queueConvertCommand) convert(env *command.Env, broker *client.Client, r
 		return err
 	}
 	row.Paused = len(state.Queues) > 0 && state.Queues[0].Paused
+	if len(state.Queues) > 0 && state.Queues[0].Order == "key" && !c.mayEndKeyOrder() {
+		q, err := broker.Queue(env.Ctx, c.Queue)
+		if err != nil {
+			return err
+		}
+		if optionValues(q.Options)["order"] == nil {
+			row.Result = "skipped"
+			notice(env, "group %s keeps its order by key; to end that, name it with --group", excerpt(row.Group))
+			return nil
+		}
+	}
 	err = c.attempt(env, broker, row)
 	if !client.HasCode(err, "group_not_empty") {
 		return err
@@ -138,10 +175,23 @@ func (c *queueConvertCommand) convert(env *command.Env, broker *client.Client, r
 	return err
 }
 
+// mayEndKeyOrder reports whether the user has chosen the groups or their order. A preset alone must not end a sequence.
+func (c *queueConvertCommand) mayEndKeyOrder() bool {
+	return c.Group != nil || c.sets("order") || c.sets("ordered")
+}
+
+func (c *queueConvertCommand) sets(option string) bool {
+	return slices.ContainsFunc(c.Option, func(o string) bool { return strings.HasPrefix(o, option+"=") })
+}
+
+func (c *queueConvertCommand) convertPath(group string) string {
+	return client.Path(nil, "consumer-groups", group, "queues", c.Queue, "convert")
+}
+
 func (c *queueConvertCommand) attempt(env *command.Env, broker *client.Client, row *convertedGroup) error {
 	var result struct{ Changed bool }
 	err := repeatWhileUnavailable(env.Ctx, func() error {
-		response, err := broker.Do(env.Ctx, "POST", client.Path(nil, "consumer-groups", row.Group, "queues", c.Queue, "convert"), nil)
+		response, err := broker.Do(env.Ctx, "POST", c.convertPath(row.Group), nil)
 		return cmp.Or(err, decodeResponse(response, &result))
 	})
 	switch {

@@ -38,6 +38,9 @@ func validateOptions(options []string, allowNull bool) error {
 		if !found || name == "" {
 			return fmt.Errorf("%q must be OPTION=VALUE, such as dedupWindowSeconds=86400", o)
 		}
+		if name == "preset" {
+			return errors.New("preset is not an option; use --preset jobs")
+		}
 		if strings.EqualFold(value, "null") && !allowNull {
 			return fmt.Errorf("%s would have no effect: give it a value, or use --replace and list every option that should differ from its default", o)
 		}

@@ -64,6 +64,8 @@ func (d *Queue) read(settings map[string]any) (err error) {
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		text := textOf(settings[name])
 		switch {
+		case strings.HasPrefix(name, "replica"):
+			return fmt.Errorf("%.60s would have no effect, because PostgreSQL replicates the data; remove it", name)
 		case !d.topic && (name == "partitions" || strings.Contains(name, ".")):
 			return fmt.Errorf("%.60s is a setting of Kafka topics; use the options that queen queue get lists, or declare it under topics", name)
 		case name == "partitions":

@@ -9,7 +9,6 @@ LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 DECLARE
-    v_outcomes CONSTANT job_outcomes[] := ARRAY(SELECT o FROM job_outcomes o WHERE o.partition_id = ANY (p_partitions) AND o.group_name = p_group);
     v_begun    bigint[] := '{}';
     v_first    bigint;
     c          cursors;
@@ -51,7 +50,6 @@ BEGIN
     END LOOP;
     DELETE FROM retries r WHERE r.partition_id = ANY (p_partitions) AND r.group_name = p_group;
     DELETE FROM cursors x WHERE x.partition_id = ANY (p_partitions) AND x.group_name = p_group;
-    INSERT INTO job_outcomes SELECT o.* FROM unnest(v_outcomes) o ON CONFLICT DO NOTHING;  -- a trigger has deleted them
     PERFORM kafka_unsubscribe_1(p_group, ARRAY[p_queue], 'infinity');
     RETURN v_begun;
 END

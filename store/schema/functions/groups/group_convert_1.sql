@@ -3,15 +3,15 @@
 --   unknown     the group has no subscription
 --   kafka       it is a share group, or Kafka consumers use it or may be about to
 --   leased      a worker holds a job
---   large       it has state in more than p_rows partitions, or more than p_rows begun jobs
+--   large       it has more than p_rows partitions or begun jobs, or more than p_begun partitions with such jobs
 --   unfinished  it has begun jobs, which a cursor cannot represent
 --   keys        order by key needs the key of each begun job. "jobs" lists all as [partition, offset]
 -- The arrays hold the hashes of those keys, or 0 for none, as the broker has read them in database epoch p_epoch.
 --
--- Locks: the group, the call, the subscription, share_partitions and cursors by partition, then dead_segments.
+-- Locks: the group, the call, the subscription, share_partitions and cursors by partition, then dead_segments and replayed_ids.
 -- Indexes: share_partitions_queue, cursors_group, transaction_offsets_group and the primary keys.
 CREATE FUNCTION group_convert_1(
-    p_call uuid, p_queue bigint, p_group text, p_slot integer, p_id bytea, p_rows integer,
+    p_call uuid, p_queue bigint, p_group text, p_slot integer, p_id bytea, p_rows integer, p_begun integer,
     p_epoch integer, p_partitions bigint[], p_offsets bigint[], p_keys bigint[]
 ) RETURNS jsonb
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
@@ -24,6 +24,8 @@ DECLARE
     v_parts   bigint[];
     v_begun   bigint[];  -- the partitions with rows in share_retries
     v_jobs    bigint[];
+    v_outcomes job_outcomes[];
+    v_replayed replayed_ids[];
     b         subscriptions;
     q         record;
 BEGIN
@@ -33,7 +35,7 @@ BEGIN
         RETURN v_result;
     END IF;
     SELECT x.* INTO b FROM subscriptions x WHERE x.queue_id = p_queue AND x.group_name = p_group FOR UPDATE;
-    SELECT x.fixed, x.unordered, x.key_order INTO q FROM queues x WHERE x.id = p_queue AND x.deleted_at IS NULL;
+    SELECT x.fixed, x.unordered, x.key_order, x.max_deliveries INTO q FROM queues x WHERE x.id = p_queue AND x.deleted_at IS NULL;
     v_verdict := CASE
         WHEN b.kind IS NULL OR q.fixed IS NULL THEN 'unknown'
         WHEN b.kind = 'share' THEN 'kafka'
@@ -48,14 +50,14 @@ BEGIN
                 || ARRAY(SELECT c.partition_id FROM cursors c
                           WHERE c.group_name = p_group AND p_queue = (SELECT p.queue_id FROM log_partitions p WHERE p.id = c.partition_id)
                           ORDER BY c.partition_id LIMIT p_rows + 1 FOR UPDATE);
-        v_verdict := CASE
-            WHEN cardinality(v_parts) > p_rows
-                 OR (SELECT sum(s.unfinished + s.retries) FROM share_progress s WHERE s.partition_id = ANY (v_parts) AND s.group_name = p_group) > p_rows THEN 'large'
-            WHEN share_locked_1(p_group, v_parts)
-                 OR EXISTS (SELECT FROM cursors c WHERE c.partition_id = ANY (v_parts) AND c.group_name = p_group AND c.lease_until > clock_timestamp()) THEN 'leased' END;
+        v_verdict := conversion_refusal_1(p_group, v_parts, p_rows, p_begun);
     END IF;
     IF v_verdict IS NULL THEN
         BEGIN
+            PERFORM cursors_exhaust_1(p_group, v_parts, q.max_deliveries) WHERE b.kind = 'ordered' AND q.max_deliveries > 0;
+            -- A trigger deletes these rows with the old state.
+            v_outcomes := ARRAY(SELECT o FROM job_outcomes o WHERE o.partition_id = ANY (v_parts) AND o.group_name = p_group AND (b.kind = 'ordered' OR NOT q.unordered));
+            v_replayed := ARRAY(SELECT r FROM replayed_ids r WHERE r.partition_id = ANY (v_parts) AND r.group_name = p_group AND (b.kind = 'ordered' OR NOT q.unordered));
             UPDATE subscriptions x SET kind = CASE WHEN q.unordered THEN 'unordered' ELSE 'ordered' END, key_order = q.key_order, protocol = 'http'
              WHERE x.queue_id = p_queue AND x.group_name = p_group;
             v_begun := CASE b.kind WHEN 'ordered' THEN cursors_to_locks_1(p_queue, p_group, v_parts) ELSE ranges_to_retries_1(p_group, v_parts) END;
@@ -67,14 +69,16 @@ BEGIN
                 EXCEPT SELECT u.* FROM unnest(p_partitions, p_offsets) u WHERE p_epoch = (SELECT c.epoch FROM cluster c))
             THEN
                 v_jobs := ARRAY(SELECT ARRAY[r.partition_id, r.record_offset] FROM share_retries r
-                                 WHERE r.partition_id = ANY (v_begun) AND r.group_name = p_group ORDER BY 1 LIMIT p_rows + 1);
-                v_verdict := CASE WHEN array_length(v_jobs, 1) > p_rows THEN 'large' ELSE 'keys' END;
+                                 WHERE r.partition_id = ANY (v_begun) AND r.group_name = p_group ORDER BY 1);
+                v_verdict := 'keys';
             ELSE
                 PERFORM retries_rekey_1(p_group, v_begun, p_partitions, p_offsets, CASE WHEN q.key_order THEN p_keys END);
             END IF;
             IF v_verdict IS NOT NULL THEN
                 RAISE SQLSTATE 'QG002';
             END IF;
+            INSERT INTO job_outcomes SELECT o.* FROM unnest(v_outcomes) o ON CONFLICT DO NOTHING;
+            INSERT INTO replayed_ids SELECT r.* FROM unnest(v_replayed) r ON CONFLICT DO NOTHING;
         EXCEPTION WHEN SQLSTATE 'QG002' THEN
             NULL;  -- this has undone the block
         END;

@@ -5,8 +5,6 @@ CREATE FUNCTION locks_to_cursors_1(p_group text, p_partitions bigint[]) RETURNS 
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
-DECLARE
-    v_outcomes CONSTANT job_outcomes[] := ARRAY(SELECT o FROM job_outcomes o WHERE o.partition_id = ANY (p_partitions) AND o.group_name = p_group);
 BEGIN
     WITH old AS (
         DELETE FROM share_progress s WHERE s.partition_id = ANY (p_partitions) AND s.group_name = p_group RETURNING s.*
@@ -16,6 +14,5 @@ BEGIN
            ARRAY(SELECT o FROM unnest(s.skipped) o WHERE o >= s.next_offset AND s.skipped_for = s.reset_id ORDER BY o)
       FROM old s;
     DELETE FROM share_partitions x WHERE x.partition_id = ANY (p_partitions) AND x.group_name = p_group;
-    INSERT INTO job_outcomes SELECT o.* FROM unnest(v_outcomes) o ON CONFLICT DO NOTHING;  -- a trigger has deleted them
 END
 $$;

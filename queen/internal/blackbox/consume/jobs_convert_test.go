@@ -1,0 +1,75 @@
+package consume_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"queenmq/queen"
+)
+
+// The model test has the other rules.
+//
+//tier:gate
+func TestConvertingAGroup(t *testing.T) {
+	t.Parallel()
+	runCases(t, map[string]func(topic){"running jobs": convertBesideRunningJobs, "last delivery": convertAfterTheLastDelivery, "size": convertManyPartitions})
+}
+
+func (q topic) popAsItIs(want string) queen.Popped {
+	q.T.Helper()
+	return q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Batch: 10, Lease: time.Hour, Wait: 2 * time.Minute}, want)
+}
+
+func (q topic) convertToKeys() error {
+	q.merge(queen.OptionsPatch{KeyOrder: new(true), Unordered: new(true)})
+	_, err := q.ConvertGroup(q.T.Context(), q.name, q.name)
+	return err
+}
+
+func convertBesideRunningJobs(q topic) {
+	q.merge(queen.OptionsPatch{RetryDelayMs: new(time.Hour.Milliseconds())})
+	q.pushKeyed("ab", "kl")
+	batch := q.popAsItIs("a1 b1")
+	q.pushKeyed("cd", "kl")
+	for i, status := range []queen.AckStatus{queen.AckFailed, queen.AckCompleted} {
+		if err := q.convertToKeys(); !errors.Is(err, queen.ErrGroupNotEmpty) {
+			q.T.Fatalf("after %d acks: %v", i, err)
+		}
+		q.Must(q.settle(batch, "ab"[i:i+1], status))
+	}
+	q.Must(q.convertToKeys())
+	q.popByKey(10, "d1")
+	q.wantPending(3)
+}
+
+func convertAfterTheLastDelivery(q topic) {
+	q.merge(queen.OptionsPatch{MaxDeliveries: new(1)})
+	q.pushKeyed("ab", "kk")
+	q.Must(q.settle(q.popAsItIs("a1"), "a", queen.AckRetry))
+	q.Must(q.convertToKeys())
+	q.popByKey(10, "b1")
+}
+
+func convertManyPartitions(q topic) {
+	const partitions = 1001
+	q.name += "-many"
+	msgs := make([]queen.Message, partitions)
+	for i := range msgs {
+		msgs[i] = queen.Message{Queue: q.name, Partition: fmt.Sprint(i), Value: []byte("1")}
+	}
+	for _, pushed := range q.Push(q.T.Context(), msgs) {
+		q.Must(pushed.Err)
+	}
+	for n := 0; n < partitions; {
+		got, err := q.Pop(q.T.Context(), queen.PopRequest{Queue: q.name, Group: q.name, Batch: 256, Partitions: 256, Lease: time.Hour, Wait: time.Minute})
+		q.Must(err)
+		n += len(got)
+	}
+	q.Exec(`UPDATE cursors SET lease_until = now() WHERE group_name = $1`, q.name)
+	if err := q.convertToKeys(); !errors.Is(err, queen.ErrInvalidRequest) || !strings.Contains(err.Error(), "too large") {
+		q.T.Fatal(err)
+	}
+}
