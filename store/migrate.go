@@ -142,10 +142,13 @@ func checkMigrated(ctx context.Context, conn *pgx.Conn, cfg Config, rights schem
 			return fmt.Errorf("%w: %s was applied to schema %q with different contents; %s", ErrChangedText, f.name, cfg.Schema, changedTextFix)
 		}
 	}
-	for _, f := range files { // mark them as in use, so that dropUnused keeps them
-		if _, err := conn.Exec(ctx, filesPutSQL, f.name, f.checksum()); err != nil {
-			return fmt.Errorf("note %s: %w", f.name, err)
-		}
+	return recordFiles(ctx, conn, files)
+}
+
+// recordFiles records files as applied and in use, so that another binary's dropUnused keeps them.
+func recordFiles(ctx context.Context, conn *pgx.Conn, files []sqlFile) error {
+	if _, err := conn.Exec(ctx, filesPutSQL, column(files, func(f *sqlFile) string { return f.name }), column(files, (*sqlFile).checksum)); err != nil {
+		return fmt.Errorf("record the applied files: %w", err)
 	}
 	return nil
 }
@@ -219,14 +222,7 @@ func migrateTables(ctx context.Context, conn *pgx.Conn, cfg Config, files fs.FS)
 			}
 		}
 	}
-	for _, f := range shipped {
-		if _, ok := applied[f.name]; !ok {
-			if _, err := conn.Exec(ctx, filesPutSQL, f.name, f.checksum()); err != nil {
-				return fmt.Errorf("record migration %s: %w", f.name, err)
-			}
-		}
-	}
-	return nil
+	return recordFiles(ctx, conn, slices.DeleteFunc(shipped, func(f sqlFile) bool { _, recorded := applied[f.name]; return recorded }))
 }
 
 // installFunctions creates missing functions and drops unused ones, in one transaction. It drops
@@ -272,13 +268,9 @@ func installFunctions(ctx context.Context, conn *pgx.Conn, files fs.FS, newerSch
 					return fmt.Errorf("create function %s: %w", f.name, err)
 				}
 			}
-			// This also marks the function as in use, so that another binary's dropUnused keeps it.
-			if _, err := tx.Exec(ctx, filesPutSQL, f.name, f.checksum()); err != nil {
-				return fmt.Errorf("record function %s: %w", f.name, err)
-			}
 		}
-		if newerSchema {
-			return nil
+		if err := recordFiles(ctx, tx.Conn(), shipped); err != nil || newerSchema {
+			return err
 		}
 		return dropUnused(ctx, tx, names)
 	})

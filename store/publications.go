@@ -31,12 +31,8 @@ func (p Publication) Warning(schema string) (problem, fix string) {
 
 // tableNames returns the names of Queen's tables. The schema may also hold an application's.
 var tableNames = sync.OnceValue(func() []string {
-	migrations, err := readFiles(migrationFiles, migrationPattern)
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
 	names := []string{"schema_files", versionTable}
-	for _, o := range schemaObjects(migrations) {
+	for _, o := range currentObjects() {
 		if strings.HasPrefix(o.label, "table ") {
 			names = append(names, o.name)
 		}

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -58,6 +59,15 @@ func schemaObjects(migrations []sqlFile) (objects []schemaObject) {
 	return objects
 }
 
+// currentObjects returns the objects of all migrations. Finding them is slow, and each start needs them twice.
+var currentObjects = sync.OnceValue(func() []schemaObject {
+	migrations, err := readFiles(migrationFiles, migrationPattern)
+	if err != nil {
+		panic("BUG: " + err.Error())
+	}
+	return slices.Clip(schemaObjects(migrations))
+})
+
 // checkObjects returns ErrSchemaDamaged if the schema lacks an object of a file that was applied
 // to it. The error also matches ErrNotMigrated if Migrate can create all that is missing.
 func checkObjects(ctx context.Context, conn *pgx.Conn, schema string) error {
@@ -83,7 +93,11 @@ func checkObjects(ctx context.Context, conn *pgx.Conn, schema string) error {
 	if len(migrations) == 0 {
 		return checkFilesTable(ctx, conn, schema)
 	}
-	objects := append(schemaObjects(migrations), schemaObject{"table " + versionTable, versionTable}, schemaObject{"column " + versionTable + ".version", versionTable})
+	objects := currentObjects()
+	if len(migrations) < countMigrations(migrationFiles) {
+		objects = schemaObjects(migrations)
+	}
+	objects = append(objects, schemaObject{"table " + versionTable, versionTable}, schemaObject{"column " + versionTable + ".version", versionTable})
 	if missing, err := missingObjects(ctx, conn, objects); err != nil {
 		return err
 	} else if missing != "" {

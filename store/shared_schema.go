@@ -47,6 +47,9 @@ var createdName = regexp.MustCompile(`(?m)^CREATE (?:OR REPLACE |UNIQUE |UNLOGGE
 
 // neededNames returns the names that the migrations after the first applied ones add.
 func neededNames(migrations []sqlFile, applied int) (relations, functions []string) {
+	if applied >= len(migrations) {
+		return nil, nil
+	}
 	own := map[string]bool{}
 	for i, f := range migrations {
 		// A migration without a transaction may have been interrupted halfway.

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen/client"
 )
 
@@ -143,6 +145,20 @@ func TestWorkerHookSeesEachOutcome(t *testing.T) {
 	}).drain()
 	want(t, "done:completed failed:failed panics:failed invalid:failed dead:dlq snoozed:retry snoozed:completed postponed:postpone postponed:completed", &seen)
 	want(t, "[dead: never failed: no invalid: client: Message.Queue is empty; name the queue to push to panics: panic: boom]", slices.Sorted(slices.Values(c.deadLetters())))
+}
+
+func TestALongErrorKeepsItsEnd(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	c.configure(jobs, `{"retryLimit":0}`)
+	c.push("a")
+	c.start(client.WorkerConfig{}, func(context.Context, *client.Job) error {
+		return errors.New(strings.Repeat("é", 5000) + ": the cause")
+	})
+	poll.Until(t, "the error", func() bool {
+		job, _ := c.Job(t.Context(), jobs, "a", url.Values{"consumerGroup": {group}})
+		return strings.HasSuffix(job.LastError, "é: the cause")
+	})
 }
 
 func TestWorkerHookDecidesTheOutcome(t *testing.T) {

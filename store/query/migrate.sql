@@ -37,8 +37,8 @@ CREATE TABLE IF NOT EXISTS schema_files (
 SELECT name, checksum FROM schema_files
 
 -- name: files_put
--- Notes that file $1 with checksum $2 is applied, and asked for now.
-INSERT INTO schema_files AS f (name, checksum) VALUES ($1, $2)
+-- Notes that the files $1 with the checksums $2 are applied, and asked for now.
+INSERT INTO schema_files AS f (name, checksum) SELECT u.* FROM unnest($1::text[], $2::text[]) u
 ON CONFLICT (name) DO UPDATE SET checksum = EXCLUDED.checksum, used_at = clock_timestamp()
 
 -- name: file_delete

@@ -17,7 +17,7 @@ import (
 const (
 	converting = "converting a group"
 	// convertRowsMax limits the partitions and the begun jobs of a conversion, which is one commit. It holds the
-	// lock of the group in all queues, so it must not take much longer than a step of a seek.
+	// lock of the group in all queues, so it must be short.
 	convertRowsMax = 10_000
 	// convertBegunMax limits its partitions with begun jobs, each of which takes several statements.
 	convertBegunMax = 1000
