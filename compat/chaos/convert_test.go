@@ -89,9 +89,8 @@ func (w *conversions) work(r *rand.Rand) error {
 
 func (w *conversions) check() (summary string, _ error) {
 	err := w.eventually(func() error {
-		var depth struct{ TotalPending int }
-		if err := w.call(http.MethodGet, "resources/queues/"+convertQueue+"/depth", nil, &depth); err != nil || depth.TotalPending > 0 {
-			return cmp.Or(err, fmt.Errorf("%d jobs are unfinished", depth.TotalPending))
+		if err := w.checkDrained(convertQueue); err != nil {
+			return err
 		}
 		w.mu.Lock()
 		defer w.mu.Unlock()

@@ -145,9 +145,8 @@ func (w *keyOrder) slowest() int {
 func (w *keyOrder) check() (summary string, _ error) {
 	var found []string
 	err := w.eventually(func() error {
-		var depth struct{ Pending int }
-		if err := w.call(http.MethodGet, "resources/queues/"+keysTopic+"/depth", nil, &depth); err != nil || depth.Pending > 0 {
-			return cmp.Or(err, fmt.Errorf("%d jobs are unfinished", depth.Pending))
+		if err := w.checkDrained(keysTopic); err != nil {
+			return err
 		}
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -170,4 +169,13 @@ func (w *keyOrder) check() (summary string, _ error) {
 		return nil
 	})
 	return summary, cmp.Or(violations(found), err)
+}
+
+// checkDrained fails if a group of the queue has unfinished jobs.
+func (s *scenario) checkDrained(queue string) error {
+	var depth struct{ Pending int }
+	if err := s.call(http.MethodGet, "resources/queues/"+queue+"/depth", nil, &depth); err != nil || depth.Pending == 0 {
+		return err
+	}
+	return fmt.Errorf("%d jobs are unfinished", depth.Pending)
 }

@@ -21,6 +21,7 @@ func (l *load) startHTTP() {
 		l.push(group, []time.Duration{300 * time.Millisecond, time.Second, 2 * time.Second}[i], []int{200, 2000, 10_000}[i])
 	}
 	l.push(l.workedQueue("jobs", "jobs", 2, map[string]any{"storage": "database"}), 300*time.Millisecond, 200)
+	l.push(l.workedQueue("keyed", "jobs", 2, map[string]any{"order": "key"}), 2*time.Second, 200)
 	l.timers(l.workedQueue("timers", "", 1, map[string]any{}))
 	l.transactions(l.workedQueue("invoices", "", 1, map[string]any{"dedupScope": "queue"}))
 	l.keys()
@@ -94,9 +95,9 @@ func ackOf(m api.LeasedMessage, status string) api.Ack {
 	return api.Ack{TransactionID: m.TransactionID, PartitionID: m.PartitionID, LeaseID: m.LeaseID, Group: m.Group, Status: status}
 }
 
-// pushItem returns an item of a push. The messages of one step go to one of four partitions.
+// pushItem returns an item of a push. The messages of one step have the same key, and go to one of four partitions.
 func pushItem(queue string, step int, m message) []byte {
-	return fmt.Appendf(nil, `{"queue":%q,"partition":"p%d","transactionId":%q,"payload":%s}`, queue, step%4, m.id(), m.bytes())
+	return fmt.Appendf(nil, `{"queue":%q,"partition":"p%d","key":"k%d","transactionId":%q,"payload":%s}`, queue, step%4, step, m.id(), m.bytes())
 }
 
 // push sends three new messages, and one that an earlier step has stored.

@@ -8,7 +8,7 @@ package queentest
 import (
 	"context"
 	"log/slog"
-	"testing"
+	"testing" //nolint:depguard // only tests import this package
 
 	"github.com/prometheus/client_golang/prometheus"
 

@@ -106,7 +106,7 @@ func extract(entry, dir string) error {
 	if err != nil {
 		return err
 	}
-	defer archive.Close()
+	defer func() { _ = archive.Close() }()
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return err
 	}
