@@ -41,8 +41,9 @@ func convertBesideRunningJobs(q topic) {
 		q.Must(q.settle(batch, "ab"[i:i+1], status))
 	}
 	q.Must(q.convertToKeys())
-	q.popByKey(10, "d1")
 	q.wantPending(3)
+	q.popByKey(10, "d1")
+	q.popByKey(10, "")
 }
 
 func convertAfterTheLastDelivery(q topic) {
