@@ -58,8 +58,8 @@ func TestGoldenExchanges(t *testing.T) {
 	}
 }
 
-// replay checks the exchanges of a file, except for those that skip selects, on a new database.
-func replay(t *testing.T, file string, wrap func(*testEngine) Engine, skip func(goldenExchange) bool) {
+// replay checks the exchanges of a file on a new database. adjust is optional.
+func replay(t *testing.T, file string, wrap func(*testEngine) Engine, adjust func(*goldenExchange) (skip bool)) {
 	text, err := os.ReadFile(file)
 	must(t, err)
 	e := openEngine(t)
@@ -70,8 +70,11 @@ func replay(t *testing.T, file string, wrap func(*testEngine) Engine, skip func(
 	n := newNormalizer(e.Cluster().ID)
 	s := serverOn(wrap(e), cfg)
 	for _, x := range parseExchanges(t, string(text)) {
-		if skip != nil && skip(x) {
-			continue
+		if adjust != nil {
+			skip := adjust(&x)
+			if skip {
+				continue
+			}
 		}
 		w := do(s, x.method, n.request(x.target), n.request(x.body))
 		if w.Code != x.status {
