@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/compat/testkit/inprocess"
 	"queenmq/compat/testkit/poll"
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/frame"
@@ -22,7 +21,7 @@ import (
 // shareSite is a secured server on the real engine. Each case has a topic and a group of one name.
 type shareSite struct {
 	*securedServer
-	engine *queen.Engine
+	engine *soleOwner
 	name   string
 	topic  [16]byte
 	admin  *client
@@ -31,7 +30,7 @@ type shareSite struct {
 func TestShareGroupsOnPostgreSQL(t *testing.T) {
 	t.Parallel()
 	realm := newRealm(t)
-	engine := inprocess.Engine(t, queen.Config{DB: realm.db, Broker: queen.BrokerConfig{ID: -1}, AnswerBytesMax: 1 << 20})
+	engine := openSoleOwner(t, queen.Config{DB: realm.db, AnswerBytesMax: 1 << 20})
 	for _, c := range []struct {
 		name string
 		run  func(*shareSite)
@@ -49,7 +48,6 @@ func TestShareGroupsOnPostgreSQL(t *testing.T) {
 			s.serve(t, realm)
 			create := &kmsg.CreateTopicsRequest{Version: 7, Topics: []kmsg.CreateTopicsRequestTopic{newTopic(c.name, 1, 1, "retention.ms", "-1")}}
 			s.topic = ask[*kmsg.CreateTopicsResponse](s.admin, create).Topics[0].TopicID
-			poll.Until(t, "the broker coordinates the group", func() bool { return engine.Coordinator(c.name).Mine })
 			s.admin.shareHeartbeat(shareJoin(c.name, "m", c.name), errcode.None)
 			c.run(s)
 		})
@@ -139,7 +137,6 @@ func (s *shareSite) storedGroupWinsARaceForItsName() {
 			s.admin.want("first join", s.admin.heartbeat(consumerJoin(name, "c", s.name)).ErrorCode, errcode.None)
 		},
 	} {
-		poll.Until(s.t, "the broker coordinates the group", func() bool { return s.engine.Coordinator(name).Mine })
 		join(name)
 		s.admin.shareHeartbeat(shareJoin(name, "m", s.name), errcode.GroupIDNotFound)
 		s.realm.must(s.realm.db.InitShareGroup(s.t.Context(), name, 0, nil, nil))
@@ -258,7 +255,7 @@ func (e observedShares) ShareFetch(ctx context.Context, r queen.ShareFetchReques
 
 func (s *shareSite) unwrittenResponseDoesNotCount() {
 	s.write(1, 1)
-	engine := observedShares{s.engine, make(chan struct{})}
+	engine := observedShares{s.engine.Engine, make(chan struct{})}
 	c := open(s.t, func(c *Config) { c.Engine = engine }).dial()
 	c.send(s.request(0))
 	<-engine.acquired

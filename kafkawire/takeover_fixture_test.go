@@ -29,10 +29,21 @@ type soleOwner struct {
 	unreadable atomic.Bool
 }
 
+func openSoleOwner(t testing.TB, cfg queen.Config) *soleOwner {
+	t.Helper()
+	cfg.Broker.ID = -1
+	e := &soleOwner{Engine: inprocess.Engine(t, cfg)}
+	poll.Until(t, "the broker owns all slots", func() bool {
+		e.fences = e.Engine.OwnedSlots()
+		return len(e.fences) == store.GroupSlots
+	})
+	return e
+}
+
 func (e *soleOwner) OwnedSlots() []queen.Fence { return append([]queen.Fence{}, e.fences...) }
 
 func (e *soleOwner) Coordinator(group string) queen.Coordination {
-	return queen.Coordination{Fence: e.fences[e.Engine.Coordinator(group).Slot], Mine: true, Known: true}
+	return queen.Coordination{Fence: e.fences[e.Engine.Coordinator(group).Slot], Mine: true, Known: true, Broker: queen.Broker{ID: e.Cluster().Self}}
 }
 
 func (e *soleOwner) ReadGroupRecords(ctx context.Context, fences []queen.Fence) ([]queen.SlotRecords, error) {
@@ -60,12 +71,7 @@ type storingBroker struct {
 
 func startStoringBroker(t testing.TB, db *store.DB, change ...func(*Config)) *storingBroker {
 	t.Helper()
-	e := inprocess.Engine(t, queen.Config{DB: db, Broker: queen.BrokerConfig{ID: -1}})
-	b := &storingBroker{engine: &soleOwner{Engine: e}, db: db}
-	poll.Until(t, "the broker owns all slots", func() bool {
-		b.engine.fences = e.OwnedSlots()
-		return len(b.engine.fences) == store.GroupSlots
-	})
+	b := &storingBroker{engine: openSoleOwner(t, queen.Config{DB: db}), db: db}
 	defaults := func(c *Config) { c.Engine, c.Groups.ConsumerSession = b.engine, time.Hour }
 	b.server = open(t, append([]func(*Config){defaults}, change...)...)
 	b.client = b.server.dial()

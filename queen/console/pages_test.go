@@ -144,9 +144,10 @@ func TestEveryBrokerShowsGroupMembers(t *testing.T) {
 	}
 
 	// Without its coordinator, a group must not look empty.
-	if a.engine.Coordinator("classic").Mine {
+	poll.Until(t, "a broker coordinates the group", func() bool {
 		a, b = b, a
-	}
+		return b.engine.Coordinator("classic").Mine
+	})
 	check(b.kafka.Close())
 	v := visit(t, a.url)
 	v.get("/groups").want(200, "Some states are unknown")
