@@ -22,6 +22,8 @@ func init() {
 	converting("ends late acks", "conversion_refusal_1", "c.late_offsets <> '{}'", "false")
 	converting("has no limit", "conversion_refusal_1", "count(*) > p_begun", "false")
 	converting("adds a delivery", "cursors_exhaust_1", "v_acks IS NOT NULL", "false")
+	converting("forgets replays", "group_convert_1", "unnest(v_replayed) r", "unnest(v_replayed) r WHERE false")
+	converting("forgets outcomes", "group_convert_1", "unnest(v_outcomes) o", "unnest(v_outcomes) o WHERE false")
 	add("converted jobs of a key run at once", "./queen/internal/deliverymodel", "TestConversionsFollowTheModel", "retries_rekey_1.sql", "> 1 AS behind", "< 1 AS behind")
 
 	const consume, cases = "./queen/internal/blackbox/consume", "TestOrderByKey$/"

@@ -79,6 +79,7 @@ func testRollingUpgrade(t *testing.T, r release) {
 			testJobQueuesWaitFor(t, restarted, current, db)
 		} else {
 			testJobQueuesAreShared(t, restarted, current)
+			testConversion(t, r, restarted, current)
 		}
 		return
 	}

@@ -15,7 +15,9 @@ import (
 //tier:gate
 func TestConvertingAGroup(t *testing.T) {
 	t.Parallel()
-	runCases(t, map[string]func(topic){"running jobs": convertBesideRunningJobs, "last delivery": convertAfterTheLastDelivery, "size": convertManyPartitions})
+	runCases(t, map[string]func(topic){
+		"running jobs": convertBesideRunningJobs, "last delivery": convertAfterTheLastDelivery, "replays": convertBesideAReplay, "size": convertManyPartitions,
+	})
 }
 
 func (q topic) popAsItIs(want string) queen.Popped {
@@ -52,6 +54,20 @@ func convertAfterTheLastDelivery(q topic) {
 	q.Must(q.settle(q.popAsItIs("a1"), "a", queen.AckRetry))
 	q.Must(q.convertToKeys())
 	q.popByKey(10, "b1")
+}
+
+func convertBesideAReplay(q topic) {
+	group := jobs{q, true}
+	group.pop(1, "")
+	q.untilCompleted(false)
+	group.kill("0", "a")
+	group.kill("0", "a")
+	q.Want(group.replayAll(), [2]int{1, 1})
+	q.push("1", "b")
+	q.Want(group.cancel("b"), "waiting>finished")
+	q.Must(q.convertToKeys())
+	q.Want(group.replayAll(), [2]int{0, 1})
+	q.Want(q.outcomes("b"), "[finished:canceled]")
 }
 
 func convertManyPartitions(q topic) {
