@@ -195,7 +195,8 @@ clients: ## Test third-party clients, serializers and the Queen MQ SDK (CLIENTS=
 .PHONY: postgres-majors
 postgres-majors: ## Run the tests on each supported PostgreSQL version (MAJORS='14 18' PKG=./store ARGS='-run Name')
 	@.ci/need pgbouncer kcat jq curl node pytest
-	$(GO) run ./compat/pgmajors/run -majors '$(MAJORS)' -- -p 1 -timeout 60m -tags long $(ARGS) \
+	@$(BUILD_TEST_BINARY)
+	$(TEST_BINARY) $(GO) run ./compat/pgmajors/run -majors '$(MAJORS)' -- $(WITH_SERVER) $(GO) test -count=1 $(TESTFLAGS) -tags long $(ARGS) \
 		$(if $(filter ./...,$(PKG)),./store/... ./queen/... ./kafkawire ./cmd/queen,$(PKG))
 
 .PHONY: kafka

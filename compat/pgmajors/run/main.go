@@ -1,7 +1,7 @@
 // Command run runs tests on each major version of PostgreSQL, for `make postgres-majors`.
 //
-//	run [-majors '14 18'] -- ARG…   `go test ARG…` on each version
-//	run -majors 18 bin              print its binary directory, for QUEEN_POSTGRES_BIN
+//	run [-majors '14 18'] -- COMMAND…   run the tests' command on each version
+//	run -majors 18 bin                  print its binary directory, for QUEEN_POSTGRES_BIN
 package main
 
 import (
@@ -64,13 +64,13 @@ func run(ctx context.Context, args []string) error {
 	return nil
 }
 
-// test runs go test so that every PostgreSQL server, including embedded ones, uses the binaries in
+// test runs a command so that every PostgreSQL server, including embedded ones, uses the binaries in
 // bin.
 func test(ctx context.Context, bin string, args []string) error {
 	if len(args) == 0 {
-		return errors.New("usage: run [-majors '14 18'] (bin | -- ARG… of go test)")
+		return errors.New("usage: run [-majors '14 18'] (bin | -- COMMAND…)")
 	}
-	cmd := exec.CommandContext(ctx, "go", slices.Concat([]string{"test", "-count=1"}, args)...)
+	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.Env = append(os.Environ(), "QUEEN_POSTGRES_BIN="+bin)
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 	return cmd.Run()
