@@ -57,7 +57,7 @@ func (e *Engine) GroupPositions(ctx context.Context, q PositionsQuery) (*Positio
 
 // Lagging returns up to LagPageMax partitions with a pending message at least age old,
 // oldest first, and the time of the report. If refreshing is slow it uses the previous
-// report.
+// report. If they do not all fit, each group's oldest partition in each queue has priority.
 func (e *Engine) Lagging(ctx context.Context, age time.Duration) ([]PartitionLag, time.Time, error) {
 	return e.lag.Lagging(ctx, age)
 }

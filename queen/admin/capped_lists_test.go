@@ -3,6 +3,7 @@
 package admin
 
 import (
+	"fmt"
 	"testing"
 
 	"queenmq/queen"
@@ -43,4 +44,28 @@ func TestHiddenGroupsDoNotFillTheLaggingList(t *testing.T) {
 	lagging, _, err := describer(e, "mine").Lagging(t.Context(), 0)
 	e.Want([]any{len(lagging), err}, "[1 <nil>]")
 	e.Want([]any{lagging[0].Queue, lagging[0].Group, lagging[0].Pending}, "[mine mine 1]")
+}
+
+func TestWideBacklogsDoNotFillTheLaggingList(t *testing.T) {
+	t.Parallel()
+	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	const partitions, groups = 100, queen.LagPageMax / 100 // each wide queue would fill the list
+	for _, queue := range []string{"wide", "later"} {
+		for n := range partitions {
+			enginetest.PushTo(t, e.Broker, queue, fmt.Sprint(n), 1)
+		}
+	}
+	enginetest.PushTo(t, e.Broker, "newest", "0", 1)
+	e.Exec(`INSERT INTO cursors (partition_id, group_name, next_offset, kafka, committed_at)
+		SELECT p.id, 'g' || n, 0, true, now() FROM log_partitions p, generate_series(1, $1::int) n`, groups)
+	lagging, _, err := e.Lagging(t.Context(), 0)
+	e.Must(err)
+	oldest := map[string]int{}
+	for _, l := range lagging {
+		if l.Partition == "0" {
+			oldest[l.Queue]++
+		}
+	}
+	e.Want(oldest, map[string]int{"wide": groups, "later": groups, "newest": groups})
+	e.Want([]any{len(lagging), lagging[0].Queue, lagging[len(lagging)-1].Queue}, "[10000 wide newest]")
 }

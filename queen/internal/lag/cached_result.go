@@ -13,6 +13,9 @@ const (
 	// Slower refreshes are rate limited.
 	refreshWait        = 400 * time.Millisecond
 	refreshPauseFactor = 10 // ratio of the pause after a slow refresh to its duration
+	// A result whose refresh has been due for staleAfter says little, so a caller waits for staleWait instead.
+	staleAfter = 10 * time.Second
+	staleWait  = 5 * time.Second
 )
 
 // cachedResult caches an expensive report. Run refreshes it on demand, once for all concurrent
@@ -37,8 +40,6 @@ type snapshot[T any] struct {
 // is slow. It always waits for the first result.
 func (c *cachedResult[T]) get(ctx context.Context, svc *Service, compute func(context.Context) (T, error)) (*snapshot[T], error) {
 	arrived := time.Now()
-	timer := time.NewTimer(refreshWait)
-	defer timer.Stop()
 	var waited bool // waited for a refresh that began after this call
 	for {
 		c.mu.Lock()
@@ -61,7 +62,7 @@ func (c *cachedResult[T]) get(ctx context.Context, svc *Service, compute func(co
 		c.mu.Unlock()
 		var timeout <-chan time.Time // nil without a previous result
 		if last != nil {
-			timeout = timer.C
+			timeout = time.After(last.wait(ctx, arrived) - time.Since(arrived))
 		}
 		select {
 		case <-done:
@@ -78,6 +79,17 @@ func (c *cachedResult[T]) get(ctx context.Context, svc *Service, compute func(co
 // due reports whether another refresh may start.
 func (c *snapshot[T]) due(now time.Time) bool {
 	return c.took <= refreshWait || now.Sub(c.ended) >= refreshPauseFactor*c.took
+}
+
+// wait returns how long a caller waits for a newer result.
+func (c *snapshot[T]) wait(ctx context.Context, arrived time.Time) time.Duration {
+	if c.took >= staleWait || arrived.Sub(c.ended) <= refreshPauseFactor*c.took+staleAfter {
+		return refreshWait
+	}
+	if deadline, ok := ctx.Deadline(); ok {
+		return min(staleWait, deadline.Sub(arrived)/2) // an old result is better than a timeout
+	}
+	return staleWait
 }
 
 // finish records the outcome of a refresh and wakes its waiters.

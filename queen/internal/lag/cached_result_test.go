@@ -81,5 +81,17 @@ func TestSlowRefreshReturnsThePreviousResult(t *testing.T) {
 		if _, err := c.get(short, svc, compute); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("canceled caller: %v", err)
 		}
+
+		<-time.After(time.Hour)
+		takes, at = time.Second, time.Since(began)
+		f("the previous result is stale", 10, at, takes)
+		<-time.After(time.Hour)
+		takes = time.Minute
+		f("it is stale, and the refresh hangs", 10, at, staleWait)
+		hurried, stopHurried := context.WithTimeout(t.Context(), time.Second)
+		defer stopHurried()
+		if _, err := c.get(hurried, svc, compute); err != nil {
+			t.Errorf("a caller with less time: %v", err)
+		}
 	})
 }

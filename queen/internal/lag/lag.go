@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
@@ -150,121 +149,6 @@ func queueNamed(all []queentype.Queue, name string) (queentype.Queue, bool) {
 		return queentype.Queue{}, false
 	}
 	return all[i], true
-}
-
-// Lagging returns up to LagPageMax partitions with a pending message at least age old,
-// oldest first, and the time of the report. If refreshing is slow it uses the previous
-// report.
-func (svc *Service) Lagging(ctx context.Context, age time.Duration) ([]queentype.PartitionLag, time.Time, error) {
-	t, err := svc.lagging.get(ctx, svc, svc.oldestPending)
-	if err != nil {
-		return nil, time.Time{}, err
-	}
-	return atLeast(age, t.result), t.at, nil
-}
-
-// atLeast cuts a list that is sorted by age.
-func atLeast(age time.Duration, all []queentype.PartitionLag) []queentype.PartitionLag {
-	n := len(all)
-	for n > 0 && all[n-1].OldestAge < age {
-		n--
-	}
-	return all[:n:n]
-}
-
-// LaggingWhere is Lagging for the pairs of queue and group that keep accepts. It makes a report of
-// its own only if other pairs may have displaced them from the shared one.
-func (svc *Service) LaggingWhere(ctx context.Context, age time.Duration, keep func(queue, group string) bool) ([]queentype.PartitionLag, time.Time, error) {
-	all, at, err := svc.Lagging(ctx, age)
-	kept := slices.DeleteFunc(slices.Clone(all), func(l queentype.PartitionLag) bool { return !keep(l.Queue, l.Group) })
-	if len(all) < model.LagPageMax || len(kept) == len(all) {
-		return kept, at, err
-	}
-	count, err := svc.Count(ctx)
-	if err != nil {
-		return nil, time.Time{}, err
-	}
-	queues, err := svc.catalog.AllQueues(ctx)
-	if err != nil {
-		return nil, time.Time{}, err
-	}
-	groups, err := groupsByQueue(slices.DeleteFunc(slices.Clone(count.Groups), func(g queentype.GroupLag) bool { return !keep(g.Queue, g.Group) }))
-	if err != nil {
-		return nil, time.Time{}, err
-	}
-	queues = slices.DeleteFunc(slices.Clone(queues), func(q queentype.Queue) bool { return groups[q.Name] == nil })
-	at = time.Now()
-	kept, err = svc.oldestOf(ctx, queues, groups, svc.db.LaggingNamed)
-	return atLeast(age, kept), at, err
-}
-
-// oldestPending returns the LagPageMax partitions with the oldest pending messages.
-func (svc *Service) oldestPending(ctx context.Context) ([]queentype.PartitionLag, error) {
-	queues, err := svc.catalog.AllQueues(ctx)
-	if err != nil {
-		return nil, err
-	}
-	count, err := svc.countOf(ctx, queues) // a step alone would miss groups with no offset in its range
-	if err != nil {
-		return nil, err
-	}
-	groups, err := groupsByQueue(count.Groups)
-	if err != nil {
-		return nil, err
-	}
-	return svc.oldestOf(ctx, queues, groups, svc.db.Lagging)
-}
-
-// groupsByQueue returns the stored names of groups.
-func groupsByQueue(lags []queentype.GroupLag) (map[string][]string, error) {
-	groups := map[string][]string{}
-	for _, g := range lags {
-		name, err := model.StoredHTTPGroup(g.Group)
-		if err != nil {
-			return nil, err
-		}
-		groups[g.Queue] = append(groups[g.Queue], name)
-	}
-	return groups, nil
-}
-
-// laggingQuery is store.DB.Lagging or store.DB.LaggingNamed.
-type laggingQuery func(ctx context.Context, spans []store.Span, groups []store.SpanGroup, before *time.Time, limit int) ([]store.LagRow, error)
-
-// oldestOf is oldestPending for some queues and their groups.
-func (svc *Service) oldestOf(ctx context.Context, queues []queentype.Queue, groups map[string][]string, query laggingQuery) ([]queentype.PartitionLag, error) {
-	s, err := svc.survey(ctx, queues)
-	if err != nil {
-		return nil, err
-	}
-	lagging, err := svc.laggingSpans(ctx, s, groups)
-	if err != nil {
-		return nil, err
-	}
-	var all []queentype.PartitionLag
-	err = svc.inSteps(ctx, queues, lagging, func(ctx context.Context, spans []store.Span, queueIndex []int) error {
-		var named []store.SpanGroup
-		for i := range spans {
-			for _, g := range groups[queues[queueIndex[i]].Name] {
-				named = append(named, store.SpanGroup{Span: i, Group: g})
-			}
-		}
-		var before *time.Time
-		if len(all) == model.LagPageMax {
-			before = &private.PartitionLagOf(&all[model.LagPageMax-1]).ReadyAt
-		}
-		rows, err := query(ctx, spans, named, before, model.LagPageMax)
-		if err != nil {
-			return dbcall.Wrap("list lagging groups", err)
-		}
-		all = append(all, partitionLags(rows, func(span int) string { return queues[queueIndex[span]].Name })...)
-		slices.SortFunc(all, func(a, b queentype.PartitionLag) int {
-			return cmp.Or(private.PartitionLagOf(&a).ReadyAt.Compare(private.PartitionLagOf(&b).ReadyAt), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Queue, b.Queue), cmp.Compare(a.Number, b.Number))
-		})
-		all = all[:min(len(all), model.LagPageMax)]
-		return nil
-	})
-	return all, err
 }
 
 func partitionLags(rows []store.LagRow, queue func(span int) string) []queentype.PartitionLag {

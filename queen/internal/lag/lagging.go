@@ -1,0 +1,174 @@
+package lag
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/private"
+	"queenmq/queen/queentype"
+	"queenmq/store"
+)
+
+// Lagging returns the partitions with a pending message at least age old. See queen.Engine.Lagging.
+func (svc *Service) Lagging(ctx context.Context, age time.Duration) ([]queentype.PartitionLag, time.Time, error) {
+	t, err := svc.lagging.get(ctx, svc, svc.oldestPending)
+	if err != nil {
+		return nil, time.Time{}, err
+	}
+	return laggingPage(age, t.result), t.at, nil
+}
+
+// subscription names a group in a queue.
+type subscription struct{ queue, group string }
+
+// firstIndexes returns where each subscription first occurs in a list.
+func firstIndexes(all []queentype.PartitionLag) map[subscription]int {
+	first := map[subscription]int{}
+	for i := range slices.Backward(all) {
+		first[subscription{all[i].Queue, all[i].Group}] = i
+	}
+	return first
+}
+
+// laggingPage returns up to LagPageMax entries of a report that are at least age old. The first entry of each
+// subscription has priority, so that a wide backlog hides no other.
+func laggingPage(age time.Duration, all []queentype.PartitionLag) (page []queentype.PartitionLag) {
+	all = slices.DeleteFunc(slices.Clone(all), func(l queentype.PartitionLag) bool { return l.OldestAge < age })
+	first := firstIndexes(all)
+	spare := model.LagPageMax - len(first)
+	for i, l := range all {
+		if first[subscription{l.Queue, l.Group}] == i {
+			page = append(page, l)
+		} else if spare > 0 {
+			page, spare = append(page, l), spare-1
+		}
+	}
+	return page[:min(len(page), model.LagPageMax)]
+}
+
+// LaggingWhere is Lagging for the pairs of queue and group that keep accepts. It makes a report of
+// its own only if other pairs may have displaced them from the shared one.
+func (svc *Service) LaggingWhere(ctx context.Context, age time.Duration, keep func(queue, group string) bool) ([]queentype.PartitionLag, time.Time, error) {
+	all, at, err := svc.Lagging(ctx, age)
+	kept := slices.DeleteFunc(slices.Clone(all), func(l queentype.PartitionLag) bool { return !keep(l.Queue, l.Group) })
+	if len(all) < model.LagPageMax || len(kept) == len(all) {
+		return kept, at, err
+	}
+	count, err := svc.Count(ctx)
+	if err != nil {
+		return nil, time.Time{}, err
+	}
+	queues, err := svc.catalog.AllQueues(ctx)
+	if err != nil {
+		return nil, time.Time{}, err
+	}
+	groups := slices.DeleteFunc(slices.Clone(count.Groups), func(g queentype.GroupLag) bool { return !keep(g.Queue, g.Group) })
+	at = time.Now()
+	kept, err = svc.laggingReport(ctx, queues, groups, svc.db.LaggingNamed)
+	return laggingPage(age, kept), at, err
+}
+
+// oldestPending makes the report of all groups.
+func (svc *Service) oldestPending(ctx context.Context) ([]queentype.PartitionLag, error) {
+	queues, err := svc.catalog.AllQueues(ctx)
+	if err != nil {
+		return nil, err
+	}
+	count, err := svc.countOf(ctx, queues) // a step alone would miss groups with no offset in its range
+	if err != nil {
+		return nil, err
+	}
+	return svc.laggingReport(ctx, queues, count.Groups, svc.db.Lagging)
+}
+
+// laggingReport is oldestOf, and adds the oldest partition of each subscription that did not fit.
+func (svc *Service) laggingReport(ctx context.Context, queues []queentype.Queue, groups []queentype.GroupLag, query laggingQuery) ([]queentype.PartitionLag, error) {
+	all, err := svc.oldestOf(ctx, queues, groups, query)
+	if err != nil || len(all) < model.LagPageMax {
+		return all, err
+	}
+	listed := firstIndexes(all)
+	missing := slices.DeleteFunc(slices.Clone(groups), func(g queentype.GroupLag) bool {
+		_, found := listed[subscription{g.Queue, g.Group}]
+		return found || g.Behind == 0
+	})
+	for len(missing) > 0 && len(listed) < model.LagPageMax {
+		n := 1 // those that are read together must not displace each other, even if their lag has grown
+		for rows := missing[0].Behind; n < len(missing) && rows+missing[n].Behind <= model.LagPageMax/2; n++ {
+			rows += missing[n].Behind
+		}
+		more, err := svc.oldestOf(ctx, queues, missing[:n], svc.db.LaggingNamed)
+		if err != nil {
+			return nil, err
+		}
+		for _, i := range firstIndexes(more) {
+			all = append(all, more[i])
+		}
+		missing = missing[n:]
+	}
+	slices.SortFunc(all, oldestFirst)
+	return all, nil
+}
+
+func oldestFirst(a, b queentype.PartitionLag) int {
+	return cmp.Or(private.PartitionLagOf(&a).ReadyAt.Compare(private.PartitionLagOf(&b).ReadyAt), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Queue, b.Queue), cmp.Compare(a.Number, b.Number))
+}
+
+// groupsByQueue returns the stored names of groups.
+func groupsByQueue(lags []queentype.GroupLag) (map[string][]string, error) {
+	groups := map[string][]string{}
+	for _, g := range lags {
+		name, err := model.StoredHTTPGroup(g.Group)
+		if err != nil {
+			return nil, err
+		}
+		groups[g.Queue] = append(groups[g.Queue], name)
+	}
+	return groups, nil
+}
+
+// laggingQuery is store.DB.Lagging or store.DB.LaggingNamed.
+type laggingQuery func(ctx context.Context, spans []store.Span, groups []store.SpanGroup, before *time.Time, limit int) ([]store.LagRow, error)
+
+// oldestOf returns the LagPageMax partitions in which the groups have their oldest pending messages.
+func (svc *Service) oldestOf(ctx context.Context, queues []queentype.Queue, lags []queentype.GroupLag, query laggingQuery) ([]queentype.PartitionLag, error) {
+	groups, err := groupsByQueue(lags)
+	if err != nil {
+		return nil, err
+	}
+	queues = slices.DeleteFunc(slices.Clone(queues), func(q queentype.Queue) bool { return groups[q.Name] == nil })
+	s, err := svc.survey(ctx, queues)
+	if err != nil {
+		return nil, err
+	}
+	lagging, err := svc.laggingSpans(ctx, s, groups)
+	if err != nil {
+		return nil, err
+	}
+	var all []queentype.PartitionLag
+	err = svc.inSteps(ctx, queues, lagging, func(ctx context.Context, spans []store.Span, queueIndex []int) error {
+		var named []store.SpanGroup
+		for i := range spans {
+			for _, g := range groups[queues[queueIndex[i]].Name] {
+				named = append(named, store.SpanGroup{Span: i, Group: g})
+			}
+		}
+		var before *time.Time
+		if len(all) == model.LagPageMax {
+			before = &private.PartitionLagOf(&all[model.LagPageMax-1]).ReadyAt
+		}
+		rows, err := query(ctx, spans, named, before, model.LagPageMax)
+		if err != nil {
+			return dbcall.Wrap("list lagging groups", err)
+		}
+		all = append(all, partitionLags(rows, func(span int) string { return queues[queueIndex[span]].Name })...)
+		slices.SortFunc(all, oldestFirst)
+		all = all[:min(len(all), model.LagPageMax)]
+		return nil
+	})
+	return all, err
+}
