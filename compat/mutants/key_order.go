@@ -20,6 +20,8 @@ func init() {
 	converting("ends delays", "cursors_to_locks_1", "n.until,", "NULL::timestamptz,")
 	converting("ends leases", "conversion_refusal_1", "c.lease_until > clock_timestamp()", "false")
 	converting("ends late acks", "conversion_refusal_1", "c.late_offsets <> '{}'", "false")
+	converting("ends late acks without a delay", "conversion_refusal_1", "c.late_offsets <> '{}'", "c.late_offsets <> '{}' AND c.not_before > now()")
+	converting("overlooks a failure far ahead", "conversion_refusal_1", "AND c.failing > 0)", "AND false)")
 	converting("has no limit", "conversion_refusal_1", "count(*) > p_begun", "false")
 	converting("adds a delivery", "cursors_exhaust_1", "v_acks IS NOT NULL", "false")
 	converting("forgets replays", "group_convert_1", "unnest(v_replayed) r", "unnest(v_replayed) r WHERE false")

@@ -17,6 +17,7 @@ func TestConvertingAGroup(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){
 		"running jobs": convertBesideRunningJobs, "last delivery": convertAfterTheLastDelivery, "replays": convertBesideAReplay, "size": convertManyPartitions,
+		"no retry delay": convertBeforeALateAck, "a failure far ahead": convertBehindAFailure,
 	})
 }
 
@@ -46,6 +47,23 @@ func convertBesideRunningJobs(q topic) {
 	q.wantPending(3)
 	q.popByKey(10, "d1")
 	q.popByKey(10, "")
+}
+
+func convertBeforeALateAck(q topic) {
+	q.pushKeyed("ab", "kl")
+	batch := q.popAsItIs("a1 b1")
+	q.Must(q.settle(batch, "a", queen.AckFailed))
+	q.wantErr(q.convertToKeys(), queen.ErrGroupNotEmpty)
+	q.Must(q.settle(batch, "b", queen.AckCompleted))
+	q.Must(q.convertToKeys())
+	q.popByKey(10, "a2")
+}
+
+func convertBehindAFailure(q topic) {
+	q.push("0", "a")
+	q.Must(q.settle(q.popAsItIs("a1"), "a", queen.AckFailed))
+	q.Exec(`UPDATE retries SET record_offset = 10000 WHERE group_name = $1`, q.name)
+	q.wantErr(q.convertToKeys(), queen.ErrInvalidRequest)
 }
 
 func convertAfterTheLastDelivery(q topic) {
