@@ -83,7 +83,7 @@ func (c *snapshot[T]) due(now time.Time) bool {
 
 // wait returns how long a caller waits for a newer result.
 func (c *snapshot[T]) wait(ctx context.Context, arrived time.Time) time.Duration {
-	if c.took >= staleWait || arrived.Sub(c.ended) <= refreshPauseFactor*c.took+staleAfter {
+	if arrived.Sub(c.ended) <= refreshPauseFactor*c.took+staleAfter {
 		return refreshWait
 	}
 	if deadline, ok := ctx.Deadline(); ok {

@@ -85,11 +85,12 @@ func (svc *Service) oldestPending(ctx context.Context) ([]queentype.PartitionLag
 	return svc.laggingReport(ctx, queues, count.Groups, svc.db.Lagging)
 }
 
-// laggingReport is oldestOf, and adds the oldest partition of each subscription that did not fit.
+// laggingReport is oldestOf, and adds the oldest partition of each subscription that others have displaced,
+// from the list or from the blocks that were searched.
 func (svc *Service) laggingReport(ctx context.Context, queues []queentype.Queue, groups []queentype.GroupLag, query laggingQuery) ([]queentype.PartitionLag, error) {
 	all, err := svc.oldestOf(ctx, queues, groups, query)
-	if err != nil || len(all) < model.LagPageMax {
-		return all, err
+	if err != nil {
+		return nil, err
 	}
 	listed := firstIndexes(all)
 	missing := slices.DeleteFunc(slices.Clone(groups), func(g queentype.GroupLag) bool {
@@ -105,7 +106,8 @@ func (svc *Service) laggingReport(ctx context.Context, queues []queentype.Queue,
 		if err != nil {
 			return nil, err
 		}
-		for _, i := range firstIndexes(more) {
+		for s, i := range firstIndexes(more) {
+			listed[s] = len(all)
 			all = append(all, more[i])
 		}
 		missing = missing[n:]
