@@ -2,6 +2,7 @@ package storage_test
 
 import (
 	"errors"
+	"sync"
 	"testing"
 	"time"
 
@@ -32,9 +33,12 @@ func TestPollIsDueWhenBrokerJoins(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	resume := sync.OnceFunc(e.Brokers.ExpireLease()) // a heartbeat would discover the peer too early
+	defer resume()
 	other := enginetest.Open(t, storetest.OpenConfig(t, db.Config()))
 	f("another came", true)
 	f("peer not discovered yet", false) // still the single-broker pause
+	resume()
 	refresh()
 	f("peer discovered", true)
 	f("peer unchanged", false)
