@@ -252,4 +252,4 @@ soak: ## Run all features across PostgreSQL's wraparound, and check that nothing
 .PHONY: mutants
 mutants: ## Inject known bugs into the files changed since BASE, and check that a test catches each (BASE=main; MUTANTS=. runs all)
 	@.ci/need postgresql pgbouncer
-	$(GO) run ./compat/mutants -base '$(or $(BASE),main)' -run '$(MUTANTS)'
+	$(WITH_SERVER) $(GO) run ./compat/mutants -base '$(or $(BASE),main)' -run '$(MUTANTS)'

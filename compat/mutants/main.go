@@ -40,7 +40,12 @@ func checkMutants(ctx context.Context, base, names string) error {
 	if err != nil {
 		return err
 	}
-	r := &runner{root: root, controls: map[control]func() error{}}
+	scratch, err := os.MkdirTemp("", "mutants")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(scratch) }()
+	r := &runner{root: root, scratch: scratch}
 	selected, err := r.choose(ctx, base, names)
 	if err != nil {
 		return err
@@ -82,7 +87,7 @@ func (r *runner) choose(ctx context.Context, base, names string) ([]mutant, erro
 	}
 	var changed string
 	if base != "" {
-		changed, err = r.run(ctx, nil, "git", "diff", "--name-only", "--merge-base", base, "--")
+		changed, err = run(ctx, r.root, nil, "git", "diff", "--name-only", "--merge-base", base, "--")
 		if err != nil {
 			return nil, fmt.Errorf("list the files changed since %s: %w: %s", base, err, changed)
 		}

@@ -15,7 +15,7 @@ const root = "../.."
 // and seldom run.
 func TestMutantsFit(t *testing.T) {
 	t.Parallel()
-	if _, err := apply(root, functionsFromDisk); err != nil {
+	if _, err := apply(root, sqlFromDisk); err != nil {
 		t.Error(err)
 	}
 	for _, m := range mutants {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -17,17 +16,15 @@ import (
 
 // runner runs tests on changed code, without modifying the source tree.
 type runner struct {
-	root string
+	root    string
+	scratch string   // a temporary directory
+	results sync.Map // see once
 
-	mu       sync.Mutex
-	controls map[control]func() error // guarded by mu
+	sharedBuild sync.Mutex // builds side by side would each compile their common dependencies
 }
 
 // control identifies a run of a test without a bug. Mutants with the same test share it.
-type control struct {
-	pkg, test, workload string
-	fromDisk            bool
-}
+type control struct{ pkg, test, workload string }
 
 // unrelatedFailure matches failures that say nothing about the test: SQL that no longer parses or
 // names something that is gone, and a PostgreSQL that did not start.
@@ -49,109 +46,75 @@ func (r *runner) check(ctx context.Context, m mutant) error {
 	return nil
 }
 
-// control runs the mutant's test in the same way, but without the bug.
+// control runs the mutant's test without the bug.
 func (r *runner) control(ctx context.Context, m mutant) error {
-	key := control{m.pkg, m.test, m.workload, m.readsFunctionsFromDisk()}
-	r.mu.Lock()
-	if r.controls[key] == nil {
-		r.controls[key] = sync.OnceValue(func() error {
-			if out, err := r.test(ctx, m, nil); err != nil {
-				return fmt.Errorf("%s fails without the bug: %w\n%s", m.test, err, out)
-			}
-			return nil
-		})
-	}
-	run := r.controls[key]
-	r.mu.Unlock()
-	return run()
+	return r.once(control{m.pkg, m.test, m.workload}, func() error {
+		if out, err := r.test(ctx, m, nil); err != nil {
+			return fmt.Errorf("%s fails without the bug: %w\n%s", m.test, err, out)
+		}
+		return nil
+	})
 }
 
-// functionsFromDisk makes package store read its SQL functions from the directory MUTANT_STORE. All
-// mutants of those functions then share one compilation.
-var functionsFromDisk = []change{
-	{"store/sql_files.go", "\t\"path\"\n", "\t\"os\"\n\t\"path\"\n"},
-	{
-		"store/sql_files.go", "//go:embed schema/functions/*/*_[0-9]*.sql\nvar functionFiles embed.FS",
-		`var functionFiles = os.DirFS(os.Getenv("MUTANT_STORE"))`,
-	},
-}
-
-func (m mutant) needsBinary() bool { return strings.HasPrefix(m.pkg, "./compat/") }
-
-func (m mutant) readsFunctionsFromDisk() bool {
-	return !m.needsBinary() && !slices.ContainsFunc(m.changes, func(c change) bool { return !c.inFunction() })
+// once calls f the first time it sees key. Later callers wait for that result.
+func (r *runner) once(key any, f func() error) error {
+	first, _ := r.results.LoadOrStore(key, sync.OnceValue(f))
+	return first.(func() error)()
 }
 
 // test runs the mutant's test with the given changes, and returns its output.
 func (r *runner) test(ctx context.Context, m mutant, changes []change) (string, error) {
-	dir, err := os.MkdirTemp("", "mutant")
+	dir, err := os.MkdirTemp(r.scratch, "run")
 	if err != nil {
 		return "", err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	env := []string{"CHAOS_ONLY=" + m.workload}
-	if m.readsFunctionsFromDisk() {
-		if err := r.copyFunctions(dir, changes); err != nil {
-			return "", err
-		}
-		env, changes = append(env, "MUTANT_STORE="+filepath.Join(dir, "store")), functionsFromDisk
-	}
-	overlay, err := r.writeOverlay(dir, changes)
+	programs, err := r.build(ctx, dir, m, changes)
 	if err != nil {
 		return "", err
 	}
-	if m.needsBinary() {
-		binary := filepath.Join(dir, "queen")
-		if out, err := r.run(ctx, nil, "go", "build", "-buildvcs=false", "-ldflags=-s", "-overlay", overlay, "-o", binary, "./cmd/queen"); err != nil {
-			return out, err
+	env, store := os.Environ(), filepath.Join(r.root, "store")
+	if slices.ContainsFunc(changes, change.inStore) {
+		// The shared server has databases that were migrated without the bug, so this run starts its own.
+		env = slices.DeleteFunc(env, func(v string) bool { return strings.HasPrefix(v, "QUEEN_TEST_SERVER=") })
+		store = filepath.Join(dir, "store")
+		if err := r.copySQL(dir, changes); err != nil {
+			return "", err
 		}
-		env = append(env, "QUEEN_BINARY="+binary)
 	}
-	return r.run(ctx, env, "go", "test", "-count=1", "-vet=off", "-tags", "long", "-failfast", "-overlay", overlay, "-run", m.test, m.pkg)
+	env = append(env, "CHAOS_ONLY="+m.workload, "MUTANT_STORE="+store)
+	if m.needsBinary() {
+		env = append(env, "QUEEN_BINARY="+filepath.Join(programs, "queen"))
+	}
+	return run(ctx, filepath.Join(r.root, m.pkg), env, filepath.Join(programs, testProgram),
+		"-test.failfast", "-test.paniconexit0", "-test.timeout=10m", "-test.run", m.test)
 }
 
-// copyFunctions copies the SQL functions to dir and changes them there.
-func (r *runner) copyFunctions(dir string, changes []change) error {
-	if err := os.CopyFS(filepath.Join(dir, functionsDir), os.DirFS(filepath.Join(r.root, functionsDir))); err != nil {
-		return err
+// copySQL copies the SQL files of package store to dir and changes them there.
+func (r *runner) copySQL(dir string, changes []change) error {
+	for _, tree := range []string{"store/schema", "store/query"} {
+		if err := os.CopyFS(filepath.Join(dir, tree), os.DirFS(filepath.Join(r.root, tree))); err != nil {
+			return err
+		}
 	}
 	files, err := apply(r.root, changes)
 	for file, text := range files {
-		err = errors.Join(err, os.WriteFile(filepath.Join(dir, file), []byte(text), 0o600))
+		if (change{file: file}).inSQL() {
+			err = errors.Join(err, os.WriteFile(filepath.Join(dir, file), []byte(text), 0o600))
+		}
 	}
 	return err
 }
 
-// writeOverlay writes the changed files to dir, and returns the path of the list that go -overlay reads.
-func (r *runner) writeOverlay(dir string, changes []change) (string, error) {
-	files, err := apply(r.root, changes)
-	if err != nil {
-		return "", err
-	}
-	overlay := struct{ Replace map[string]string }{make(map[string]string)}
-	for file, text := range files {
-		path := filepath.Join(dir, strings.ReplaceAll(file, "/", "-"))
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			return "", err
-		}
-		overlay.Replace[filepath.Join(r.root, file)] = path
-	}
-	list, err := json.Marshal(overlay)
-	if err != nil {
-		return "", err
-	}
-	path := filepath.Join(dir, "overlay.json")
-	return path, os.WriteFile(path, list, 0o600)
-}
-
-// commandTimeout is longer than a build and the timeout of go test, which shows where a test hangs.
+// commandTimeout is longer than a test's own timeout, which shows where a test hangs.
 const commandTimeout = 20 * time.Minute
 
-func (r *runner) run(ctx context.Context, env []string, program string, args ...string) (string, error) {
+// run returns the output of a program. If env is nil, it inherits the environment.
+func run(ctx context.Context, dir string, env []string, program string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, program, args...)
-	cmd.Dir, cmd.Env = r.root, append(os.Environ(), env...)
+	cmd.Dir, cmd.Env = dir, env
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
