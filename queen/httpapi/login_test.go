@@ -104,6 +104,8 @@ func TestRevocationEndsWaitingRequests(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)
 	s.seed()
+	// The pops below must find nothing. They cannot subscribe themselves, since they may be interrupted first.
+	s.send("", "POST pop/queue/last?subscriptionMode=new", 204)
 	engine := &hookedEngine{Engine: s.engine.(*queen.Engine)}
 	s.engine = engine
 	otherBroker := accesstest.Open(t, access.Config{DB: s.db})
@@ -127,7 +129,7 @@ func TestRevocationEndsWaitingRequests(t *testing.T) {
 		}
 	}
 	for _, request := range []string{
-		"POST pop/queue/last?wait=true&timeout=20000&subscriptionMode=new",
+		"POST pop/queue/last?wait=true&timeout=20000",
 		"POST pop?task=last&wait=true&timeout=20000",
 		`POST fetch {"maxWaitMs":20000,"minBytes":1,"entries":[{"queue":"last","offset":2}]}`,
 	} {
