@@ -82,7 +82,8 @@ func (r *runner) test(ctx context.Context, m mutant, changes []change) (string, 
 			return "", err
 		}
 	}
-	env = append(env, "CHAOS_ONLY="+m.workload, "MUTANT_STORE="+store)
+	// A model test only has to fail, and need not search for the shortest failing sequence.
+	env = append(env, "RAPID_SHRINKTIME=0s", "CHAOS_ONLY="+m.workload, "MUTANT_STORE="+store)
 	if m.needsBinary() {
 		env = append(env, "QUEEN_BINARY="+filepath.Join(programs, "queen"))
 	}
