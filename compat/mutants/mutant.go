@@ -45,9 +45,7 @@ const functionsDir = "store/schema/functions"
 
 func (c change) inFunction() bool { return filepath.Dir(c.file) == "." }
 
-func (c change) inSQL() bool { return c.inStore() && filepath.Ext(c.file) == ".sql" }
-
-func (c change) inStore() bool { return c.inFunction() || strings.HasPrefix(c.file, "store/") }
+func (c change) inSQL() bool { return filepath.Ext(c.file) == ".sql" }
 
 // path returns the path of the file below root.
 func (c change) path(root string) (string, error) {

@@ -74,8 +74,9 @@ func (r *runner) test(ctx context.Context, m mutant, changes []change) (string, 
 		return "", err
 	}
 	env, store := os.Environ(), filepath.Join(r.root, "store")
-	if slices.ContainsFunc(changes, change.inStore) {
-		// The shared server has databases that were migrated without the bug, so this run starts its own.
+	if len(changes) > 0 {
+		// A run with a bug starts its own server. The shared one has a template without the bug, and a bug
+		// could fail other tests there, for example by taking all connections.
 		env = slices.DeleteFunc(env, func(v string) bool { return strings.HasPrefix(v, "QUEEN_TEST_SERVER=") })
 		store = filepath.Join(dir, "store")
 		if err := r.copySQL(dir, changes); err != nil {
@@ -116,6 +117,7 @@ func run(ctx context.Context, dir string, env []string, program string, args ...
 	defer cancel()
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Dir, cmd.Env = dir, env
+	cmd.WaitDelay = time.Minute // a process that a test left behind may hold the output open
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }

@@ -12,7 +12,9 @@ import (
 // Query runs SQL that returns a single value.
 func Query[T any](t *testing.T, db *store.DB, sql string, args ...any) (v T) {
 	t.Helper()
-	if err := storetest.Pool(t, db).QueryRow(t.Context(), sql, args...).Scan(&v); err != nil {
+	pool := storetest.Pool(t, db)
+	defer pool.Close() // a test that polls would otherwise take all connections of the server
+	if err := pool.QueryRow(t.Context(), sql, args...).Scan(&v); err != nil {
 		t.Fatal(err)
 	}
 	return v
