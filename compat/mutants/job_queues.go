@@ -18,7 +18,8 @@ func init() {
 	add("a stale broker finishes a replay", replays+"stale_broker", "share_grant_4.sql", "= c_hole AND r.dead_segment IS NOT NULL", "= c_hole AND false")
 	add("a purge takes a pending replay", replays+"stale_broker", "dead_letters_delete_2.sql", " AND l.replay IS DISTINCT FROM 'pending'", "")
 	add("a replay that fails again is lost", replays+"deleted", schema, "NEW.segment_end := v_old.segment_end;", "")
-	add("the fast path leaves a replay pending", replays+"unordered", "share_finish_1.sql", "AND r.dead_segment IS NULL", "")
+	add("the fast path leaves a replay pending", replays+"unordered", "share_apply_fast_1.sql", "AND x.dead_segment IS NULL", "")
+	add("many acks leave a replay pending", replays+"among_other_acks", "share_finish_1.sql", "AND r.dead_segment IS NULL", "")
 	const purges = "TestPurgeCancelsReplays$/"
 	add("a purge leaves a leased replay", purges+"every_state", "share_replays_cancel_2.sql", "AND r.last_offset BETWEEN", "AND r.state <> 'acquired' AND r.last_offset BETWEEN")
 	add("a purge cancels replays up to the log start", purges+"partial", "log_purge_2.sql", "(p_partition, v_point, p_replays)", "(p_partition, log_start, p_replays)")

@@ -41,7 +41,7 @@ func init() {
 	add("records keep the old header version", "TestTransactionsWaitFor",
 		change{"queen/internal/writer/flush.go", "Transactional: l.transactional", "Transactional: false"})
 	add("an outdated broker may write to the log", "TestTransactionsWaitFor",
-		change{"store/schema/0033_large_queues.sql", "IS DISTINCT FROM '5'", "IS DISTINCT FROM '0'"})
+		change{"store/schema/0056_key_order_level.sql", "IS DISTINCT FROM '6'", "IS DISTINCT FROM '0'"})
 	add("an outdated broker may send heartbeats", "TestTransactionsWaitFor",
 		change{"store/schema/0002_upgrades.sql", "BEFORE INSERT OR UPDATE ON brokers", "BEFORE INSERT ON brokers"})
 }

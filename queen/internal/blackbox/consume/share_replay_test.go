@@ -17,6 +17,7 @@ func TestReplayToOneGroup(t *testing.T) {
 	runCases(t, map[string]func(topic){
 		"unordered": replayUnordered, "deleted from the log": replayDeleted, "share": replayShare, "seek": replayAndSeek,
 		"refused": replayRefused, "stale broker": replayAtAStaleBroker, "rejected at a seek": replayRejectedAtASeek,
+		"among other acks": replayAmongOtherAcks,
 	})
 }
 
@@ -58,6 +59,18 @@ func replayUnordered(q topic) {
 	q.Want(q.stored(), "[1 1]")
 	q.Must(q.settle(again, "a", queen.AckCompleted))
 	q.Want([]any{q.stored(), q.CatalogEnd(q.T, q.name)}, "[[0 0] 1]")
+}
+
+// A request with acks for several partitions has a fast path of its own.
+func replayAmongOtherAcks(q topic) {
+	q.push("0", "a")
+	q.Must(q.settle(q.pop(9, "a1"), "a", queen.AckDead), q.replay())
+	replayed := q.pop(9, "a1")
+	q.push("1", "b")
+	other := q.pop(9, "b1")
+	acked := q.Ack(q.T.Context(), []queen.Ack{*ackOf(replayed, 'a', queen.AckCompleted), *ackOf(other, 'b', queen.AckCompleted)})
+	q.Must(acked[0].Err, acked[1].Err)
+	q.Want(q.stored(), "[0 0]")
 }
 
 func replayDeleted(q topic) {
