@@ -136,9 +136,14 @@ func (t *transaction) duplicates(ctx context.Context, targets []*txTarget, out [
 	for i := range t.routes {
 		indexOf[t.routes[i].Message()] = i
 	}
+	byTarget := make([][]*store.Dup, len(targets))
 	for _, d := range dups {
-		m := targets[d.Segment].staged.Duplicate(ctx, d.Dup)
-		first = min(first, indexOf[m])
+		byTarget[d.Segment] = append(byTarget[d.Segment], &d.Dup)
+	}
+	for i, own := range byTarget {
+		for _, m := range targets[i].staged.Duplicates(ctx, own) {
+			first = min(first, indexOf[m])
+		}
 	}
 	t.svc.writer.CountDuplicates(writer.LayerStore, len(dups))
 	m := t.routes[first].Message()

@@ -10,7 +10,6 @@ import (
 
 	"github.com/klauspost/compress/s2"
 
-	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -112,40 +111,4 @@ func decodeBlock(data []byte) ([]byte, error) {
 		return nil, fmt.Errorf("the compressed data declares %d bytes, the limit is %d", n, decompressedBytesMax)
 	}
 	return s2.Decode(store.Borrow(n)[:n], data[blockPrefixLen:])
-}
-
-// IDAt returns the message id of a row's record at an offset, or zero if it has none there. It does not
-// need the object store: for a row in an object, a batch that covers the offset is enough.
-func IDAt(row store.SegmentRow, offset int64) (id queentype.IDBase, err error) {
-	h, err := DecodeHeader(row.Header)
-	if err != nil {
-		return id, err
-	}
-	held, err := mayHold(row, &h, offset)
-	for _, run := range h.Runs {
-		if i := offset - row.Base - int64(run.First); held && i >= 0 {
-			id = queentype.IDBase{Hi: run.Base.Hi, Lo: run.Base.Lo + i}
-		}
-	}
-	return id, err
-}
-
-func mayHold(row store.SegmentRow, h *Header, offset int64) (held bool, err error) {
-	if row.InObject() {
-		end := row.Base
-		for _, e := range h.Entries {
-			start := end + int64(e.Gap)
-			end = start + int64(e.Span)
-			held = held || start <= offset && offset < end
-		}
-		return held, nil
-	}
-	s, err := LoadRow(row)
-	if err == nil {
-		err = s.Messages(offset, 1, func(m queentype.StoredMessage) bool {
-			held = m.Offset == offset
-			return false
-		})
-	}
-	return held, err
 }

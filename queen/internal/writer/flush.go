@@ -156,7 +156,8 @@ type flush struct {
 	search   search
 	claims   bool // its ids need rows in dedup_index, which the fast path does not write
 
-	cooldown time.Duration // delay before the partition's next flush
+	originals originalIDs
+	cooldown  time.Duration // delay before the partition's next flush
 }
 
 // flushState names the next step of a flush.

@@ -117,16 +117,17 @@ func (s *Staged) Stored(r *store.SegmentResult, base queentype.IDBase) {
 	}
 }
 
-// Duplicate reports that an id of the segment is already stored. It fills in the result and returns
-// the message.
-func (s *Staged) Duplicate(ctx context.Context, d store.Dup) *queentype.Message {
+// Duplicates reports that ids of the segment are already stored. It fills in their results and returns
+// their messages.
+func (s *Staged) Duplicates(ctx context.Context, dups []*store.Dup) (msgs []*queentype.Message) {
 	compacted := s.flush.p.Queue.Desc.Load().Options.CleanupCompact
-	if err := s.w.readOriginalIDs(ctx, s.flush.p.ID, []*store.Dup{&d}, compacted); err != nil {
-		d.IDHi, d.IDLo = 0, 0 // the duplicate is certain all the same
+	_ = s.w.readOriginalIDs(ctx, &s.flush, dups, compacted) // the duplicates are certain without those ids
+	for _, d := range dups {
+		it := s.flush.natives[d.Index]
+		it.settleDuplicate(d)
+		msgs = append(msgs, it.msg)
 	}
-	it := s.flush.natives[d.Index]
-	it.settleDuplicate(&d)
-	return it.msg
+	return msgs
 }
 
 // PartitionDeleted reports that the partition no longer exists, and evicts it from the caches.
