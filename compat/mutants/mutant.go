@@ -45,7 +45,12 @@ const functionsDir = "store/schema/functions"
 
 func (c change) inFunction() bool { return filepath.Dir(c.file) == "." }
 
-func (c change) inSQL() bool { return filepath.Ext(c.file) == ".sql" }
+// sqlDirs hold the files that package store embeds.
+var sqlDirs = []string{"store/schema/", "store/query/"}
+
+func (c change) inSQL() bool {
+	return c.inFunction() || slices.ContainsFunc(sqlDirs, func(dir string) bool { return strings.HasPrefix(c.file, dir) })
+}
 
 // path returns the path of the file below root.
 func (c change) path(root string) (string, error) {

@@ -27,8 +27,8 @@ type runner struct {
 type control struct{ pkg, test, workload string }
 
 // unrelatedFailure matches failures that say nothing about the test: SQL that no longer parses or
-// names something that is gone, and a PostgreSQL that did not start.
-var unrelatedFailure = regexp.MustCompile(`SQLSTATE (42601|42703|42883|42P01)|start PostgreSQL: `)
+// names something that is gone, and a PostgreSQL that did not start or lacks disk space or memory.
+var unrelatedFailure = regexp.MustCompile(`SQLSTATE (42601|42703|42883|42P01|53100|53200)|start PostgreSQL: `)
 
 // check returns an error unless the mutant's test passes without the bug and fails with it.
 func (r *runner) check(ctx context.Context, m mutant) error {
@@ -94,7 +94,7 @@ func (r *runner) test(ctx context.Context, m mutant, changes []change) (string, 
 
 // copySQL copies the SQL files of package store to dir and changes them there.
 func (r *runner) copySQL(dir string, changes []change) error {
-	for _, tree := range []string{"store/schema", "store/query"} {
+	for _, tree := range sqlDirs {
 		if err := os.CopyFS(filepath.Join(dir, tree), os.DirFS(filepath.Join(r.root, tree))); err != nil {
 			return err
 		}

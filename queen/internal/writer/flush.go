@@ -156,8 +156,7 @@ type flush struct {
 	search   search
 	claims   bool // its ids need rows in dedup_index, which the fast path does not write
 
-	originals originalIDs
-	cooldown  time.Duration // delay before the partition's next flush
+	cooldown time.Duration // delay before the partition's next flush
 }
 
 // flushState names the next step of a flush.
