@@ -97,6 +97,7 @@ func (svc *Service) laggingReport(ctx context.Context, queues []queentype.Queue,
 		_, found := listed[subscription{g.Queue, g.Group}]
 		return found || g.Behind == 0
 	})
+	slices.SortStableFunc(missing, func(a, b queentype.GroupLag) int { return cmp.Compare(b.OldestAge, a.OldestAge) })
 	for len(missing) > 0 && len(listed) < model.LagPageMax {
 		n := 1 // those that are read together must not displace each other, even if their lag has grown
 		for rows := missing[0].Behind; n < len(missing) && rows+missing[n].Behind <= model.LagPageMax/2; n++ {
