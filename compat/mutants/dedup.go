@@ -50,8 +50,7 @@ func init() {
 	add("the lowest original decides", groups, duplicates, "THEN -f.off WHEN", "THEN f.off WHEN")
 	add("a purged job keeps its id", "TestIDOfAJobThatNoGroup", finished, "p_offset < p_log_start);", "false);")
 
-	add("a retry reads all originals again", "TestALargeResend", writer+"originals.go", "if f.originals == nil {", "if true {")
-	add("each original takes a read", "TestALargeResend", writer+"originals.go", "offsets = offsets[n:]", "offsets = offsets[1:]\nbreak")
+	add("each original takes a read", "TestALargeResend", writer+"originals.go", "setNext(ids)", "setNext(ids[:1])\nbreak")
 
 	add("old copies enter the window", mirrored, "queen/internal/segment/import_ids.go", "timestamp < 0 ||", "true ||")
 	add("a stale broker imports no ids", mirrored, "mirror_import_2.sql", "THEN 7", "THEN 0")

@@ -40,7 +40,7 @@ const (
 type Pushed struct {
 	Status PushStatus
 	// MessageID is the stored message's id. For a duplicate it is the original's id, or zero
-	// if the original was deleted.
+	// if the original was deleted or cannot be read.
 	MessageID uuid.UUID
 	// TransactionID is the client's id, or the text of MessageID for a generated one.
 	TransactionID []byte

@@ -9,7 +9,7 @@ import (
 	"queenmq/store"
 )
 
-// IDsAt returns the message id of a row's record at each of the distinct, ascending offsets, or zero if it has
+// IDsAt returns the message id of a row's record at each of the ascending offsets, or zero if it has
 // none there. It does not need the object store: for a row in an object, a batch that covers the offset is enough.
 // After an error, the ids that it has not reached are zero.
 func IDsAt(row store.SegmentRow, offsets []int64) ([]queentype.IDBase, error) {

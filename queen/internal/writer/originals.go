@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
@@ -16,17 +17,11 @@ const (
 	originalsReadMax = 256 << 10
 )
 
-type logPosition struct{ partition, offset int64 }
-
-// originalIDs holds the message ids that a flush has read from the log. It outlasts an attempt, so that
-// a flush ends even if its reads together take longer than the call timeout.
-type originalIDs map[logPosition]queentype.IDBase
-
 // checkOriginals corrects the message ids of the originals of native duplicates. Kafka's response has
 // no such ids.
-func (w *Writer) checkOriginals(ctx context.Context, f *flush, r *store.SegmentResult) error {
+func (w *Writer) checkOriginals(ctx context.Context, f *flush, r *store.SegmentResult) {
 	if r.Status == store.SegmentHeld {
-		return nil
+		return
 	}
 	var dups []*store.Dup
 	for i := range r.Dups {
@@ -37,62 +32,69 @@ func (w *Writer) checkOriginals(ctx context.Context, f *flush, r *store.SegmentR
 	for i := range r.Withheld {
 		dups = append(dups, &r.Withheld[i])
 	}
-	return w.readOriginalIDs(ctx, f, dups, r.Compacted)
+	w.readOriginalIDs(ctx, f.p.ID, dups, r.Compacted)
 }
 
 // readOriginalIDs reads the message id of each original that a mirror has copied, because log_txns lacks
-// it. With compacted, it also clears the id of each original that compaction has removed. After an error, the
-// ids that it has not read are cleared.
-func (w *Writer) readOriginalIDs(ctx context.Context, f *flush, dups []*store.Dup, compacted bool) (err error) {
-	dups = slices.DeleteFunc(slices.Clone(dups), func(d *store.Dup) bool { return d.IDHi == 0 && d.IDLo == 0 || d.IDHi != 0 && !compacted })
-	if len(dups) == 0 {
-		return nil
-	}
-	if f.originals == nil {
-		f.originals = originalIDs{}
-	}
-	positionOf := func(d *store.Dup) logPosition { return logPosition{cmp.Or(d.Partition, f.p.ID), d.Offset} }
-	unread := map[int64][]int64{} // offsets by partition
+// it. With compacted, it also clears the id of each original that compaction has removed.
+//
+// The write's outcome is certain by now, so a failed read neither repeats nor fails it. The unread
+// originals keep the id that log_txns has, if any.
+func (w *Writer) readOriginalIDs(ctx context.Context, partition int64, dups []*store.Dup, compacted bool) {
+	byPartition := map[int64][]*store.Dup{}
 	for _, d := range dups {
-		at := positionOf(d)
-		if _, read := f.originals[at]; !read {
-			unread[at.partition] = append(unread[at.partition], at.offset)
+		copied := d.IDHi == 0 && d.IDLo != 0
+		if copied {
+			d.IDLo = 0
+		}
+		if copied || compacted && d.IDHi != 0 {
+			p := cmp.Or(d.Partition, partition)
+			byPartition[p] = append(byPartition[p], d)
 		}
 	}
-	for partition, offsets := range unread {
-		slices.Sort(offsets)
-		if err = w.readIDs(ctx, f.originals, partition, slices.Compact(offsets)); err != nil {
-			break
+	if deadline, ok := ctx.Deadline(); ok && len(byPartition) > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2) // the rest of the bundle needs time too
+		defer cancel()
+	}
+	for p, own := range byPartition {
+		if err := w.readIDs(ctx, p, own); err != nil {
+			w.log.Debug("cannot look up the original of a duplicate", "error", err)
+			return
 		}
 	}
-	for _, d := range dups {
-		id := f.originals[positionOf(d)]
-		d.IDHi, d.IDLo = id.Hi, id.Lo
-	}
-	return err
 }
 
-// readIDs adds the ids at distinct, ascending offsets. Nearby offsets share a read.
-func (w *Writer) readIDs(ctx context.Context, into originalIDs, partition int64, offsets []int64) error {
+// readIDs sets the ids of originals in one partition to those in the log. Nearby originals share a read.
+func (w *Writer) readIDs(ctx context.Context, partition int64, dups []*store.Dup) error {
+	slices.SortFunc(dups, func(a, b *store.Dup) int { return cmp.Compare(a.Offset, b.Offset) })
+	offsets := make([]int64, len(dups))
+	for i, d := range dups {
+		offsets[i] = d.Offset
+	}
+	setNext := func(ids []queentype.IDBase) {
+		for i, id := range ids {
+			dups[i].IDHi, dups[i].IDLo = id.Hi, id.Lo
+		}
+		dups, offsets = dups[len(ids):], offsets[len(ids):]
+	}
 	for len(offsets) > 0 {
 		nearby, _ := slices.BinarySearch(offsets, offsets[0]+originalsNearby)
 		rows, err := w.db.ScanRows(ctx, partition, offsets[0], originalsReadMax, nearby)
-		if err != nil || len(rows) == 0 {
+		if err != nil {
 			return err
 		}
+		if len(rows) == 0 {
+			setNext(make([]queentype.IDBase, len(offsets)))
+		}
 		for _, row := range rows {
-			n, _ := slices.BinarySearch(offsets, row.End+1)
-			if n == 0 {
-				continue
+			if n, _ := slices.BinarySearch(offsets, row.End+1); n > 0 {
+				ids, err := segment.IDsAt(row, offsets[:n])
+				if err != nil {
+					w.log.Error("the original of a duplicate cannot be read", "error", err)
+				}
+				setNext(ids)
 			}
-			ids, err := segment.IDsAt(row, offsets[:n])
-			if err != nil {
-				w.log.Error("the original of a duplicate cannot be read", "error", err)
-			}
-			for i, id := range ids {
-				into[logPosition{partition, offsets[i]}] = id
-			}
-			offsets = offsets[n:]
 		}
 	}
 	return nil

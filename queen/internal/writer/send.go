@@ -84,11 +84,7 @@ func (w *Writer) send(ctx context.Context, bundle []*flush) (again []*flush, err
 	finished := make([]*flush, 0, len(bundle))
 	defer func() { w.finish(finished...) }()
 	for i, f := range bundle {
-		if err := w.checkOriginals(ctx, f, &res[i]); err != nil {
-			w.log.Debug("cannot look up the original of a duplicate", "error", err)
-			again = append(again, f) // the retry reports the duplicates again
-			continue
-		}
+		w.checkOriginals(ctx, f, &res[i])
 		grown := w.settle(f, &res[i])
 		if grown {
 			written = append(written, f.p.ID)

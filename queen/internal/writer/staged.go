@@ -18,7 +18,7 @@ import (
 //  2. Call [Writer.Reserve] if clients control how much is staged at once.
 //  3. Call [Writer.AcquireBarriers] for the partitions that already exist.
 //  4. Pass the result of [Staged.Encode] to the SQL call.
-//  5. Report the result with [Staged.Stored], [Staged.Duplicate] or
+//  5. Report the result with [Staged.Stored], [Staged.Duplicates] or
 //     [Staged.PartitionDeleted]. Other results need no report.
 //  6. Release the barriers and the reservation.
 type Staged struct {
@@ -121,7 +121,7 @@ func (s *Staged) Stored(r *store.SegmentResult, base queentype.IDBase) {
 // their messages.
 func (s *Staged) Duplicates(ctx context.Context, dups []*store.Dup) (msgs []*queentype.Message) {
 	compacted := s.flush.p.Queue.Desc.Load().Options.CleanupCompact
-	_ = s.w.readOriginalIDs(ctx, &s.flush, dups, compacted) // the duplicates are certain without those ids
+	s.w.readOriginalIDs(ctx, s.flush.p.ID, dups, compacted)
 	for _, d := range dups {
 		it := s.flush.natives[d.Index]
 		it.settleDuplicate(d)

@@ -44,7 +44,7 @@ func TestALargeResendToACompactedTopicEnds(t *testing.T) {
 		stored[i], stored[j] = stored[j], stored[i]
 	})
 
-	// Every third read of the log fails, so that no attempt of the write gets through all of them.
+	var readsFail atomic.Bool
 	var reads atomic.Int64
 	var scan atomic.Value
 	statementName := regexp.MustCompile(`stmtcache_\w+`)
@@ -54,20 +54,27 @@ func TestALargeResendToACompactedTopicEnds(t *testing.T) {
 			scan.Store(name)
 			return true
 		}
-		return name != scan.Load() || reads.Add(1)%3 != 0
+		if name != scan.Load() {
+			return true
+		}
+		reads.Add(1)
+		return !readsFail.Load()
 	}), enginetest.ManualMaintenance)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	for i, got := range e.Push(ctx, updates) {
-		want := stored[i]
-		if want.Offset%2 == 0 {
-			want.MessageID = uuid.Nil
+	for _, fail := range []bool{false, true} {
+		readsFail.Store(fail)
+		for i, got := range e.Push(ctx, updates) {
+			want := stored[i]
+			if want.Offset%2 == 0 && !fail {
+				want.MessageID = uuid.Nil
+			}
+			if got.Status != queen.Duplicate || got.Offset != want.Offset || got.MessageID != want.MessageID {
+				t.Fatalf("reads fail: %t; got %+v, want a duplicate of %+v", fail, got, want)
+			}
 		}
-		if got.Status != queen.Duplicate || got.Offset != want.Offset || got.MessageID != want.MessageID {
-			t.Fatalf("got %+v, want a duplicate of %+v", got, want)
+		if n := reads.Swap(0); n == 0 || n > messages/20 {
+			t.Errorf("reads fail: %t; %d duplicates took %d reads", fail, messages, n)
 		}
-	}
-	if n := reads.Load(); n < 3 || n > messages/20 {
-		t.Errorf("%d duplicates took %d reads", messages, n)
 	}
 }
