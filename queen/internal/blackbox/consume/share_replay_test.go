@@ -61,15 +61,19 @@ func replayUnordered(q topic) {
 	q.Want([]any{q.stored(), q.CatalogEnd(q.T, q.name)}, "[[0 0] 1]")
 }
 
-// A request with acks for several partitions has a fast path of its own.
+// A request with acks for many partitions has a fast path of its own.
 func replayAmongOtherAcks(q topic) {
 	q.push("0", "a")
 	q.Must(q.settle(q.pop(9, "a1"), "a", queen.AckDead), q.replay())
-	replayed := q.pop(9, "a1")
-	q.push("1", "b")
-	other := q.pop(9, "b1")
-	acked := q.Ack(q.T.Context(), []queen.Ack{*ackOf(replayed, 'a', queen.AckCompleted), *ackOf(other, 'b', queen.AckCompleted)})
-	q.Must(acked[0].Err, acked[1].Err)
+	all := []queen.Ack{*ackOf(q.pop(9, "a1"), 'a', queen.AckCompleted)}
+	for i := range 16 {
+		other := newTopic(q.StoredLog, q.other, fmt.Sprint(q.name, "-", i))
+		other.push("0", "b")
+		all = append(all, *ackOf(other.pop(9, "b1"), 'b', queen.AckCompleted))
+	}
+	for _, acked := range q.Ack(q.T.Context(), all) {
+		q.Must(acked.Err)
+	}
 	q.Want(q.stored(), "[0 0]")
 }
 
