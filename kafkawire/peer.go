@@ -51,13 +51,14 @@ func (c *conn) awaitLivePeer(fingerprint string) bool {
 	if c.srv.engine.TrustsPeerKey(fingerprint) {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, newPeerWait)
-	defer cancel()
-	for !slices.ContainsFunc(c.srv.engine.Cluster().Brokers, func(b queen.Broker) bool { return peerKey(b) == fingerprint }) {
-		wait.Sleep(ctx, newPeerWait/20)
-		if ctx.Err() != nil {
+	// A deadline would also pass while the process is stalled, and cannot read the membership.
+	const polls = 20
+	hasKey := func(b queen.Broker) bool { return peerKey(b) == fingerprint }
+	for i := 0; !slices.ContainsFunc(c.srv.engine.Cluster().Brokers, hasKey); i++ {
+		if i == polls || c.ctx.Err() != nil {
 			return false
 		}
+		wait.Sleep(c.ctx, newPeerWait/polls)
 	}
 	return true
 }

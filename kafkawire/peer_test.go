@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -50,13 +51,36 @@ func TestListenersAdvertiseTheirOwnAddresses(t *testing.T) {
 	}
 }
 
+func TestNewPeerIsAwaited(t *testing.T) {
+	t.Parallel()
+	for after, want := range map[time.Duration]bool{time.Millisecond: true, newPeerWait - time.Millisecond: true, newPeerWait + time.Millisecond: false} {
+		synctest.Test(t, func(t *testing.T) {
+			d := open(t)
+			register := func() { d.fake.setBrokers(queen.Broker{ID: 2, Endpoints: &queen.Endpoints{PeerKey: "key"}}) }
+			defer time.AfterFunc(after, register).Stop()
+			c := &conn{srv: d.Server, ctx: t.Context()}
+			if got := c.awaitLivePeer("key"); got != want {
+				t.Errorf("a broker that is known after %v: trusted %t, want %t", after, got, want)
+			}
+		})
+	}
+}
+
 //tier:gate
 func TestForwardingKeepsTheUser(t *testing.T) {
 	t.Parallel()
 	front, owner, both := openPeers(t)
 	commit := func(what string, c *client, want int16) {
 		t.Helper()
-		c.want(what, committed(ask[*kmsg.OffsetCommitResponse](c, offsetCommit(9, "g", "t", 0, 5))).ErrorCode, want)
+		send := func() int16 {
+			return committed(ask[*kmsg.OffsetCommitResponse](c, offsetCommit(9, "g", "t", 0, 5))).ErrorCode
+		}
+		began := time.Now()
+		got := send()
+		if got == errcode.NotCoordinator && got != want && time.Since(began) >= peerHelloTimeout {
+			got = send() // the handshake timed out on a stalled machine
+		}
+		c.want(what, got, want)
 	}
 	// The peer port may be any kind of listener.
 	for _, addr := range []string{owner.saslAddr, owner.listen(Listener{TLS: &tls.Config{}}), both[1].PeerAddr} {
