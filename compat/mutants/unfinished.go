@@ -11,7 +11,7 @@ func init() {
 	add("an earlier replay frees its id", consume, meaning, "append_duplicates_3.sql", "IF EXISTS (SELECT FROM unnest(v_latest)", "IF false AND EXISTS (SELECT FROM unnest(v_latest)")
 	add("a replay doubles an id", model, "TestIDsFollowTheModel/jobs", "replay_conflict_1.sql", "     LIMIT 1;", "     LIMIT 0;")
 	add("an appending replay checks without locks", consume, meaning, "transaction_5.sql", "NOT replay_admit_1(", "false AND NOT replay_admit_1(")
-	add("a purged job's delay stays", consume, meaning, "store/schema/0052_job_outcomes.sql", "x.not_before > now()", "false")
+	add("a purged job's delay stays", consume, meaning, "store/schema/0062_held_jobs.sql", "x.not_before > now()", "false")
 	add("a cancel has no outcome", model, "TestJobCommandsFollow", "job_cancel_2.sql", "IF r.was IN (", "IF false AND r.was IN (")
 	add("a job is searched before the outbox", consume, meaning, "queen/internal/outbox/await.go", "len(rows) == 0", "len(rows) >= 0")
 	add("a mirror's ids count as indexed", "./queen/internal/blackbox/write", "TestMirroredRecordIsFound", "ids_indexed_from_1.sql", "GREATEST(p_txns_start,", "LEAST(p_txns_start,")

@@ -159,7 +159,6 @@ func TestLargeQueueKeepsItsStateLevel(t *testing.T) {
 	poll.Until(t, "the checkpoint has ruled out all partitions", func() bool {
 		return l.Count(`group_checkpoints WHERE scan_from IS NULL`) > 0 && l.Count(`unfinished_partitions WHERE group_name = 'g'`) == 0
 	})
-	l.Want(l.Count(`group_checkpoints`)+l.Count(`unfinished_partitions`), 1) // a group that names its partition needs none
 	poll.Until(t, "the blocks are counted", func() bool {
 		l.Must(l.VisitBlocks(t.Context()))
 		return l.Count(`block_counts WHERE group_name = 'g'`) == (orders-store.BlocksFrom)/store.BlockSize
@@ -177,6 +176,7 @@ func TestLargeQueueKeepsItsStateLevel(t *testing.T) {
 	}
 	l.Must(l.VisitBlocks(t.Context()))
 	l.Want(enginetest.Query[string](t, l.DB, basis), before)
+	l.Want(l.Count(`group_checkpoints`)+l.Count(`unfinished_partitions`), 1) // a group that names its partition needs none
 	pushOrders(t, l.Broker, orders, orders+5, queen.Queued)
 	l.Want([]int64{pending("g"), pending("named"), pending("unknown")}, []int{5, orders + 4, orders + 5})
 }
