@@ -67,6 +67,12 @@ func (s *finishedSite) awaitCheckpoint() {
 		return
 	}
 	s.exec(`DELETE FROM group_checkpoints; DELETE FROM block_checkpoints`) // the copies have the feed entries of their originals
+	// Only a group that has popped recently gets a checkpoint, and the copying may have taken minutes.
+	const pop = "/api/v1/pop/queue/" + finishedQueue + "?autoAck=true&"
+	harness.Pop(s.t.Context(), s.t, s.p, pop+finishedConsumer())
+	if s.backlog {
+		harness.Pop(s.t.Context(), s.t, s.p, pop+"consumerGroup=stopped")
+	}
 	poll.Within(20*time.Minute).Until(s.t, "the checkpoints are current", func() bool {
 		pause(s.t.Context(), 200*time.Millisecond)
 		return s.number(`
