@@ -39,7 +39,7 @@ const (
 // Pushed is the outcome of one Message, in request order.
 type Pushed struct {
 	Status PushStatus
-	// MessageID is the stored message's id. For a duplicate it is the original's id, or zero
+	// MessageID is the stored message's id. For a duplicate it is the original's id. It may be zero
 	// if the original was deleted or cannot be read.
 	MessageID uuid.UUID
 	// TransactionID is the client's id, or the text of MessageID for a generated one.
