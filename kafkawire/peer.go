@@ -51,7 +51,7 @@ func (c *conn) awaitLivePeer(fingerprint string) bool {
 	if c.srv.engine.TrustsPeerKey(fingerprint) {
 		return true
 	}
-	// A deadline would also pass while the process is stalled, and cannot read the membership.
+	// Count polls instead of time, because a stalled process does not read the membership either.
 	const polls = 20
 	hasKey := func(b queen.Broker) bool { return peerKey(b) == fingerprint }
 	for i := 0; !slices.ContainsFunc(c.srv.engine.Cluster().Brokers, hasKey); i++ {
