@@ -94,8 +94,9 @@ var layers = map[string][][]string{
 		{"segment"},
 		{"record"},
 		{"dbcall", "message", "queueopt"},
+		{"healthwatch"},
 		{"private"}, // this row and the next are below queen/queentype
-		{"budget", "delay", "groupcommit", "model", "peerlink", "progress", "proxy", "schedule", "throttle"},
+		{"budget", "delay", "groupcommit", "health", "model", "peerlink", "progress", "proxy", "schedule", "throttle"},
 	},
 	"queen/broker": {
 		{"declared", "listenaddr", "tlsreload"},

@@ -32,6 +32,7 @@ func (c *conn) apiVersions(_ context.Context, r *request) (kmsg.Response, error)
 			resp.ErrorCode = errcode.InvalidRequest
 			return resp, nil
 		}
+		c.java.Store(req.ClientSoftwareName == "apache-kafka-java")
 		c.librdkafka.Store(strings.Contains(req.ClientSoftwareName, "rdkafka") || strings.HasPrefix(req.ClientSoftwareName, "confluent-kafka-"))
 	}
 	if (req.ClusterID == nil) != (req.NodeID < 0) {
@@ -80,21 +81,13 @@ func (s *Server) addFeatures(resp *kmsg.ApiVersionsResponse) {
 // softwareName is the form of a client's name and version (KIP-511).
 var softwareName = regexp.MustCompile(`^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$`)
 
-// isMisrouted reports whether the client expected another cluster or broker. Brokers that
-// share an advertised address are interchangeable.
+// isMisrouted reports whether the client expected another cluster or broker.
 func (c *conn) isMisrouted(req *kmsg.ApiVersionsRequest) bool {
 	if req.ClusterID == nil {
 		return false
 	}
 	cl := c.cluster()
-	if *req.ClusterID != cl.ID {
-		return true
-	}
-	self := func(b queen.Broker) bool { return b.ID == cl.Self }
-	at := slices.IndexFunc(cl.Brokers, self)
-	return at < 0 || !slices.ContainsFunc(cl.Brokers, func(b queen.Broker) bool {
-		return b.ID == req.NodeID && b.Host == cl.Brokers[at].Host && b.Port == cl.Brokers[at].Port
-	})
+	return *req.ClusterID != cl.ID || req.NodeID != cl.Self
 }
 
 // advertised returns the version ranges for ApiVersions, sorted by key.

@@ -87,6 +87,7 @@ type conn struct {
 	nc       net.Conn // socket, or TLS on top of it
 	host     string
 	log      *slog.Logger
+	term     context.Context // in which it was accepted; see queen.Engine.Term
 
 	identity       atomic.Pointer[access.Identity] // nil before login
 	login          loginState
@@ -94,6 +95,7 @@ type conn struct {
 	verifiedPeer   bool   // the other end proved in the TLS handshake that it is a live broker
 	throttledUntil atomic.Pointer[time.Time]
 	librdkafka     atomic.Bool // the client has named that library, or a binding of it, in ApiVersions
+	java           atomic.Bool // the same for Apache Kafka's client
 
 	serveOther func(context.Context, net.Conn) // set if a broker has chosen one of Config.PeerProtocols
 
@@ -133,7 +135,7 @@ type conn struct {
 
 func newConn(s *Server, nc net.Conn, host string, listener *Listener) *conn {
 	c := &conn{
-		srv: s, listener: listener, socket: nc, nc: nc, host: host,
+		srv: s, listener: listener, socket: nc, nc: nc, host: host, term: s.engine.Term(),
 		log:      s.log.With("remote", host),
 		done:     make(chan struct{}),
 		dequeued: make(chan struct{}, 1),
@@ -170,6 +172,7 @@ func (c *conn) serve() {
 		c.handOver()
 		return
 	}
+	defer context.AfterFunc(c.term, c.reset)()
 
 	var reading sync.WaitGroup
 	var readErr error
@@ -221,6 +224,9 @@ func (c *conn) start(req *request) (a awaitResponse) {
 			a = func() (kmsg.Response, error) { return nil, err }
 		}
 	}()
+	if err := c.checkTerm(); err != nil {
+		return func() (kmsg.Response, error) { return nil, err }
+	}
 	return req.api.start(c, c.srv.ctx, req)
 }
 
@@ -230,6 +236,9 @@ func (c *conn) handle(req *request) (resp kmsg.Response, err error) {
 			err = c.panicked(req, p)
 		}
 	}()
+	if err := c.checkTerm(); err != nil {
+		return nil, err
+	}
 	ctx := c.ctx
 	if req.api.survivesDisconnect {
 		ctx = c.srv.ctx

@@ -34,6 +34,12 @@ func (c *conn) consumerGroupHeartbeat(ctx context.Context, r *request) (kmsg.Res
 	if result.Code == errcode.None {
 		fence, result.Code = c.checkCoordinator(r, access.Read, req.Group)
 	}
+	// A member sends each change only once, so a heartbeat with a change must fail.
+	unchanged := req.MemberEpoch > 0 && req.SubscribedTopicNames == nil && req.SubscribedTopicRegex == nil && req.ServerAssignor == nil && req.Topics == nil
+	if unchanged && c.srv.inOutage(result.Code, req.Group) {
+		resp.MemberID, resp.MemberEpoch, resp.HeartbeatIntervalMillis = &req.MemberID, req.MemberEpoch, int32(time.Second.Milliseconds())
+		return resp, nil
+	}
 	if result.Code == errcode.None && req.MemberEpoch == 0 {
 		err := c.srv.checkNotShareGroup(ctx, req.Group, fence)
 		result.Code, result.Message = offsetFetchCode(c.logUnexpected(r, err)), text(message(err))

@@ -83,6 +83,7 @@ type adaptedEngine struct {
 	peerKeyChecker
 	standbyWaiter
 	groupSubscriber
+	healthSource
 
 	// Each is nil if the Engine does not implement it.
 	defaults   TopicDefaultsEngine
@@ -108,6 +109,11 @@ type (
 	groupSubscriber interface {
 		SubscribeKafkaGroup(ctx context.Context, group string, queues []queen.QueueRef) error
 	}
+	// healthSource follows the broker's health state. Ready also reloads the membership.
+	healthSource interface {
+		Term() context.Context
+		Ready(ctx context.Context) error
+	}
 )
 
 var _ interface {
@@ -120,13 +126,14 @@ var _ interface {
 	peerKeyChecker
 	standbyWaiter
 	groupSubscriber
+	healthSource
 	coordinator.Store
 } = (*queen.Engine)(nil)
 
 // adapt resolves the optional methods of an engine, so that no handler needs a type assertion.
 // Transactions and share groups are nil if the engine lacks them, and are then not advertised.
 func adapt(given Engine) (e adaptedEngine, txns TransactionEngine, shares ShareEngine) {
-	e = adaptedEngine{Engine: given, groupSettingsReader: fallback{}, peerKeyChecker: fallback{}, standbyWaiter: fallback{}, groupSubscriber: fallback{}}
+	e = adaptedEngine{Engine: given, groupSettingsReader: fallback{}, peerKeyChecker: fallback{}, standbyWaiter: fallback{}, groupSubscriber: fallback{}, healthSource: fallback{}}
 	if part, ok := given.(GroupConfigEngine); ok {
 		e.groupSettingsReader = part
 	}
@@ -139,6 +146,9 @@ func adapt(given Engine) (e adaptedEngine, txns TransactionEngine, shares ShareE
 	if part, ok := given.(groupSubscriber); ok {
 		e.groupSubscriber = part
 	}
+	if part, ok := given.(healthSource); ok {
+		e.healthSource = part
+	}
 	e.defaults, _ = given.(TopicDefaultsEngine)
 	e.bounds, _ = given.(groupBoundsEngine)
 	e.groupStore, _ = given.(coordinator.Store)
@@ -147,7 +157,7 @@ func adapt(given Engine) (e adaptedEngine, txns TransactionEngine, shares ShareE
 	return e, txns, shares
 }
 
-// fallback has no group configs, no keys of draining brokers, no standby and no subscriptions.
+// fallback has no group configs, no keys of draining brokers, no standby and no subscriptions. It is always healthy.
 type fallback struct{}
 
 func (fallback) GroupSettings(context.Context, string) (queen.GroupSettings, error) {
@@ -155,6 +165,8 @@ func (fallback) GroupSettings(context.Context, string) (queen.GroupSettings, err
 }
 
 func (fallback) ConfiguredGroups(context.Context) ([]string, error) { return nil, nil }
+func (fallback) Term() context.Context                              { return context.Background() }
+func (fallback) Ready(context.Context) error                        { return nil }
 func (fallback) TrustsPeerKey(string) bool                          { return false }
 func (fallback) AwaitStandby(context.Context) error                 { return nil }
 

@@ -160,6 +160,9 @@ func (c *conn) readPartitions(ctx context.Context, r *request, req *kmsg.FetchRe
 			results[i] = failedPartition(codeOf(c.logUnexpected(r, err)))
 			continue
 		}
+		if errors.Is(got[k].Err, queen.ErrObjectStore) && c.srv.degraded() {
+			c.stop(got[k].Err) // behind a load balancer, only a new connection can reach another broker
+		}
 		results[i] = fetchsession.Result{ReadAnswer: got[k], Code: codeOf(c.logUnexpected(r, got[k].Err))}
 		if req.Version < 10 && containsZstd(got[k].Batches) {
 			results[i].Code, results[i].Batches = errcode.UnsupportedCompression, nil

@@ -10,6 +10,7 @@ import (
 
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/peerwatch"
+	"queenmq/kafkawire/internal/placement"
 	"queenmq/kafkawire/internal/wait"
 	"queenmq/queen"
 	"queenmq/queen/access"
@@ -98,11 +99,22 @@ func (s *Server) awaitHandover(ctx context.Context, group string, began time.Tim
 
 // setCoordinator fills in the coordinator's address, or an error if it has none.
 func (c *conn) setCoordinator(at queen.Coordination, a *kmsg.FindCoordinatorResponseCoordinator) {
-	// An engine without an address takes over the slots while the last broker shuts down.
-	if !at.Known || !at.Mine && !at.Broker.HasAddress() {
+	switch {
+	case at.InDoubt:
+		// Name the last known coordinator. A KafkaJS consumer stops for good if every broker returns an error.
+		if !at.Broker.HasAddress() {
+			at.Broker = c.self()
+		}
+	case !at.Known, !at.Mine && !at.Broker.HasAddress():
+		// An engine without an address takes over the slots while the last broker shuts down.
 		a.ErrorCode = errcode.CoordinatorNotAvailable
 		return
 	}
 	b := c.contactFor(at.Broker)
+	for _, listed := range c.cluster().Brokers {
+		if placement.SameAddress(b, listed) {
+			b = listed
+		}
+	}
 	a.NodeID, a.Host, a.Port = b.ID, b.Host, b.Port
 }

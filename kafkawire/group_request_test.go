@@ -101,7 +101,9 @@ func TestGroupsPauseWhileOwnershipIsInDoubt(t *testing.T) {
 		a.want("OffsetCommit", committed(ask[*kmsg.OffsetCommitResponse](a, offsetCommit(9, "g", "t", 0, 1))).ErrorCode, errcode.NotCoordinator)
 		find := at(kmsg.NewPtrFindCoordinatorRequest(), 6)
 		find.CoordinatorKeys = []string{"g"}
-		a.want("FindCoordinator", ask[*kmsg.FindCoordinatorResponse](a, find).Coordinators[0].ErrorCode, errcode.CoordinatorNotAvailable)
+		if got := ask[*kmsg.FindCoordinatorResponse](a, find).Coordinators[0]; got.ErrorCode != errcode.None || got.NodeID != 1 {
+			t.Errorf("FindCoordinator: %+v; an error would stop KafkaJS for good", got)
+		}
 		a.want("ListGroups", ask[*kmsg.ListGroupsResponse](a, at(kmsg.NewPtrListGroupsRequest(), 5)).ErrorCode, errcode.CoordinatorNotAvailable)
 		k.want("ConsumerGroupHeartbeat", k.heartbeat(consumerHeartbeat("k", "m", 1)).ErrorCode, errcode.NotCoordinator)
 		d.wantGroups(2)

@@ -18,6 +18,8 @@ func (c *conn) heartbeat(_ context.Context, r *request) (kmsg.Response, error) {
 	fence, resp.ErrorCode = c.checkCoordinator(r, access.Read, req.Group)
 	if resp.ErrorCode == errcode.None {
 		resp.ErrorCode = c.srv.groups.Heartbeat(req.Group, fence, req.MemberID, text(req.InstanceID), req.Generation)
+	} else if c.srv.inOutage(resp.ErrorCode, req.Group) {
+		resp.ErrorCode = errcode.None
 	}
 	return resp, nil
 }

@@ -22,6 +22,7 @@ func (c *conn) listGroups(ctx context.Context, r *request) (kmsg.Response, error
 	resp := req.ResponseKind().(*kmsg.ListGroupsResponse)
 	ctx, cancel := withRequestTimeout(ctx, 0)
 	defer cancel()
+	c.srv.refreshCoordinators(ctx)
 	names, err := c.srv.engine.Groups(ctx)
 	var shareNames []string
 	if err == nil && c.srv.sharesEnabled() {
@@ -54,7 +55,7 @@ func (c *conn) listGroups(ctx context.Context, r *request) (kmsg.Response, error
 			continue
 		}
 		at := c.srv.engine.Coordinator(name)
-		if at.InDoubt { // a partial list would make groups look deleted
+		if !at.Known || c.srv.peers.Down(at.Broker) { // no broker would list the group, so it would look deleted
 			return &kmsg.ListGroupsResponse{Version: resp.Version, ErrorCode: errcode.CoordinatorNotAvailable}, nil
 		}
 		if !at.Mine || !has(req.StatesFilter, g.State) || !has(req.TypesFilter, g.Type) {
@@ -66,4 +67,12 @@ func (c *conn) listGroups(ctx context.Context, r *request) (kmsg.Response, error
 	}
 	slices.SortFunc(resp.Groups, func(a, b kmsg.ListGroupsResponseGroup) int { return strings.Compare(a.Group, b.Group) })
 	return resp, nil
+}
+
+// refreshCoordinators precedes a list that clients join from all brokers. A broker that has just been given a slot
+// would otherwise leave its entries to the previous owner.
+func (s *Server) refreshCoordinators(ctx context.Context) {
+	if len(s.engine.Cluster().Brokers) > 1 {
+		_ = s.engine.Ready(ctx) // without a heartbeat, the coordinators soon become unknown
+	}
 }

@@ -36,11 +36,8 @@ func (c *conn) listTransactions(ctx context.Context, r *request) (kmsg.Response,
 	slices.Sort(req.StateFilters)
 	slices.Sort(req.ProducerIDFilters)
 	resp.UnknownStateFilters = slices.DeleteFunc(slices.Compact(slices.Clone(req.StateFilters)), func(s string) bool { return slices.Contains(txnStates, s) })
-	var self queen.Broker
-	cluster := c.cluster()
-	if i := slices.IndexFunc(cluster.Brokers, func(b queen.Broker) bool { return b.ID == cluster.Self }); i >= 0 {
-		self = cluster.Brokers[i]
-	}
+	c.srv.refreshCoordinators(ctx)
+	self := c.self()
 	err = c.srv.txns.ListTxns(ctx, func(txn queen.TxnInfo) bool {
 		id := txn.TransactionalID
 		if !matchesTxnFilters(req, txn) || !pattern.MatchString(id) || !r.checker.Allowed(access.Describe, access.TransactionalID(id)) {
@@ -48,7 +45,7 @@ func (c *conn) listTransactions(ctx context.Context, r *request) (kmsg.Response,
 		}
 		at := c.srv.engine.Coordinator(id)
 		switch owner := c.contactFor(at.Broker); {
-		case !at.Known: // no broker would list the id, and Flink would not abort its transaction
+		case !at.Known || c.srv.peers.Down(at.Broker): // no broker would list the id, and Flink would not abort its transaction
 			resp.ErrorCode = errcode.CoordinatorLoading
 			return false
 		case at.Mine || owner.Host == self.Host && owner.Port == self.Port:

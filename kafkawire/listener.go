@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"crypto/tls"
 	"slices"
+	"time"
 
 	"queenmq/kafkawire/internal/placement"
 	"queenmq/kafkawire/internal/sasl"
+	"queenmq/kafkawire/internal/wait"
 	"queenmq/queen"
 )
 
@@ -55,17 +57,37 @@ func (l *Listener) address(b queen.Broker) (_ queen.Broker, ok bool) {
 	return b, ok
 }
 
-// cluster returns the brokers that this client can reach, with the addresses of its listener.
-func (c *conn) cluster() queen.Cluster {
-	cl := c.srv.engine.Cluster()
-	reachable := make([]queen.Broker, 0, len(cl.Brokers))
+// cluster returns the brokers as this client sees them. Every response that names a broker takes it from here.
+func (c *conn) cluster() queen.Cluster { return c.srv.clusterAt(c.listener) }
+
+// clusterAt returns the brokers that the clients of a listener can reach, one for each of its addresses.
+func (s *Server) clusterAt(l *Listener) queen.Cluster {
+	cl := s.engine.Cluster()
+	var all, reachable []queen.Broker
 	for _, b := range cl.Brokers {
-		if b, ok := c.listener.address(b); ok && !c.srv.peers.Down(b) || b.ID == cl.Self {
+		if b, ok := l.address(b); ok || b.ID == cl.Self {
+			all = append(all, b)
+		}
+	}
+	for _, b := range all {
+		shared := placement.SharesAddress(b, all)
+		if shared && b.ID == cl.Self {
+			s.sharedListeners.Store(l.Name, true)
+		}
+		if shared || b.ID == cl.Self || !s.peers.Down(b) {
 			reachable = append(reachable, b)
 		}
 	}
 	cl.Brokers = reachable
-	return cl
+	_, wasShared := s.sharedListeners.Load(l.Name)
+	return placement.OnePerAddress(cl, wasShared)
+}
+
+// watchAddress notices that a listener's address is shared even if no client asks, until the server stops.
+func (s *Server) watchAddress(l *Listener) {
+	for ; s.ctx.Err() == nil; wait.Sleep(s.ctx, time.Second) {
+		s.clusterAt(l)
+	}
 }
 
 // contactFor returns the broker that this client must contact to reach b. If b lacks the

@@ -15,6 +15,11 @@ import (
 	"queenmq/queen/access"
 )
 
+// kafkaJSMetadataVersion is the only sign of KafkaJS, which does not send its name. For it, one broker leads all
+// partitions. When KafkaJS retries a send, it skips each broker that has responded to a part of it. It would thus
+// report success without sending the records whose partition has moved to such a broker.
+const kafkaJSMetadataVersion = 6
+
 // metadata handles Metadata (3) v0–13. Every partition has one replica, its leader.
 //
 // A missing topic is created, and included in the response, if Config.AutoCreate and the
@@ -32,6 +37,10 @@ func (c *conn) metadata(ctx context.Context, r *request) (kmsg.Response, error) 
 		resp.Brokers = append(resp.Brokers, rb)
 	}
 	resp.AuthorizedOperations = r.operations(req.IncludeClusterAuthorizedOperations, clusterOperations, access.Cluster())
+	if req.Version == kafkaJSMetadataVersion {
+		cl.Self = resp.ControllerID
+		cl.Brokers = slices.DeleteFunc(cl.Brokers, func(b queen.Broker) bool { return b.ID != cl.Self })
+	}
 
 	var found []queen.QueueAnswer
 	var err error

@@ -70,6 +70,7 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 
 					TransactionalID: text(req.TransactionID),
 					TxnV2:           req.Version >= 12,
+					StartsAtZero:    c.startsAtZero(req),
 				})
 			}
 		}
@@ -89,6 +90,15 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 		r.appends = p.appends
 	}
 	return p.wait
+}
+
+// startsAtZero reports whether a producer must begin each partition at sequence 0. Java sends later batches to a new
+// leader while the first ones are still in flight to the old one. If they were accepted, the first could never be stored.
+//
+// Kafka accepts any first sequence, because the producer's state may have expired. In that case Java starts again at 0
+// after the refusal, from release 2.8 (v9) and outside transactions. For other clients it would be a fatal error.
+func (c *conn) startsAtZero(req *kmsg.ProduceRequest) bool {
+	return c.java.Load() && req.Version >= 9 && req.TransactionID == nil
 }
 
 // pendingProduce is a Produce request whose appends are in flight.

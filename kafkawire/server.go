@@ -49,6 +49,7 @@ type Server struct {
 	topicIDs    topicIDCache
 
 	offsetsTopicState offsetsTopicState
+	sharedListeners   sync.Map // the names of the listeners whose address another broker has advertised too
 
 	ctx  context.Context // ends with New's context or Shutdown's deadline, and aborts everything
 	kill context.CancelFunc
@@ -129,6 +130,7 @@ func (s *Server) ServeListener(l net.Listener, listener Listener) error {
 		return nil
 	}
 	s.listeners[l] = struct{}{}
+	s.background.Go(func() { s.watchAddress(&listener) })
 	s.running.Add(1)
 	s.mu.Unlock()
 	defer s.running.Done()

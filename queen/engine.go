@@ -16,6 +16,8 @@ import (
 	"queenmq/queen/internal/delivery"
 	"queenmq/queen/internal/forward"
 	"queenmq/queen/internal/groupconfig"
+	"queenmq/queen/internal/health"
+	"queenmq/queen/internal/healthwatch"
 	"queenmq/queen/internal/hints"
 	"queenmq/queen/internal/httptxn"
 	"queenmq/queen/internal/jobs"
@@ -43,6 +45,7 @@ type Engine struct {
 	db  *store.DB
 	log *slog.Logger
 
+	health         *healthwatch.Watch
 	retrier        *dbcall.Retrier
 	brokers        *cluster.Registry
 	catalog        *catalog.Catalog
@@ -95,6 +98,7 @@ type forwarding = forward.Holder
 func (e *Engine) Close(ctx context.Context) error {
 	e.Interrupt()
 	err := e.writer.Close(ctx)
+	e.health.Observe(func(f *health.Facts) { f.Stopping, f.Resigned = true, true })
 	e.cancel(ErrClosing)
 	e.wg.Wait()
 	e.dedupCache.Close()
@@ -103,12 +107,3 @@ func (e *Engine) Close(ctx context.Context) error {
 
 // Interrupt ends all waiting reads at once, so that listeners can shut down.
 func (e *Engine) Interrupt() { e.stopOnce.Do(func() { close(e.stopping) }) }
-
-// Ready returns an error unless the database is reachable and accepts writes, and this
-// broker has the cluster's object store.
-func (e *Engine) Ready(ctx context.Context) error {
-	if err := e.brokers.Heartbeat(ctx); err != nil {
-		return dbcall.Wrap("heartbeat", err)
-	}
-	return e.checkObjectStore(ctx)
-}

@@ -60,7 +60,7 @@ var (
 	ErrTransactional = model.ErrTransactional
 	// ErrOutOfOrderSequence: a gap in a producer's sequence numbers.
 	ErrOutOfOrderSequence = model.ErrOutOfOrderSequence
-	// ErrDuplicateSequence: a retried batch is older than the producer's last five.
+	// ErrDuplicateSequence: a retried batch is older than the producer's last five. See AppendItem.StartsAtZero.
 	ErrDuplicateSequence = model.ErrDuplicateSequence
 	// ErrProducerFenced: a newer epoch of this producer id has written.
 	ErrProducerFenced = model.ErrProducerFenced

@@ -14,6 +14,7 @@ import (
 	"queenmq/queen/internal/delivery"
 	"queenmq/queen/internal/forward"
 	"queenmq/queen/internal/groupconfig"
+	"queenmq/queen/internal/healthwatch"
 	"queenmq/queen/internal/hints"
 	"queenmq/queen/internal/httptxn"
 	"queenmq/queen/internal/jobs"
@@ -43,8 +44,9 @@ func Open(ctx context.Context, cfg Config) (*Engine, error) {
 	}
 	e := &Engine{db: cfg.DB, log: cfg.Log, stopping: make(chan struct{})}
 	e.ctx, e.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
+	e.health = healthwatch.New(cfg.Log, cfg.Registry)
 	e.retrier = &dbcall.Retrier{
-		DB: cfg.DB, Log: cfg.Log,
+		DB: cfg.DB, Log: cfg.Log, Health: e.health,
 		WriteTimeout: cfg.WriteTimeout, CallTimeout: cfg.CallTimeout, Backoff: cfg.backoff(),
 	}
 	if err := e.openObjectStore(ctx, cfg); err != nil {
@@ -54,7 +56,7 @@ func Open(ctx context.Context, cfg Config) (*Engine, error) {
 	if err != nil {
 		return nil, err
 	}
-	e.brokers, err = cluster.Open(ctx, cluster.Config{DB: cfg.DB, Log: cfg.Log, Broker: cfg.Broker, CallTimeout: cfg.CallTimeout})
+	e.brokers, err = cluster.Open(ctx, cluster.Config{DB: cfg.DB, Log: cfg.Log, Health: e.health, Broker: cfg.Broker, CallTimeout: cfg.CallTimeout})
 	if err != nil {
 		e.dedupCache.Close()
 		return nil, err
@@ -106,7 +108,7 @@ func (e *Engine) buildLog(cfg Config) {
 	e.writer = writer.New(writer.Config{
 		Context: e.ctx, DB: cfg.DB, Log: cfg.Log, Catalog: e.catalog, LogCache: e.logCache,
 		Waiters: e.waiters, DedupCache: e.dedupCache, OnWrite: e.written,
-		Objects: e.objects, Tailed: e.reader.Tailed,
+		Objects: e.objects, Tailed: e.reader.Tailed, Health: e.health,
 		BundleBytesMax: cfg.BundleBytesMax, BundlePartitionsMax: cfg.BundlePartitionsMax,
 		CallTimeout: cfg.CallTimeout, DecompressedBytesMax: cfg.DecompressedBytesMax, Flushers: cfg.Flushers,
 		PendingBytesMax: cfg.PendingBytesMax, ProbeAloneOffsets: cfg.ProbeAloneOffsets, Registry: cfg.Registry,
@@ -178,7 +180,7 @@ func (e *Engine) buildServices(cfg Config) {
 	})
 	e.forwarding = forward.Hold(forward.New(forward.Config{
 		Local: e, Delivery: e.delivery, Log: cfg.Log, Registry: cfg.Registry, Brokers: e.brokers, Catalog: e.catalog, Responses: e.responseBudget,
-		Stopping: e.stopping, QueueOfPartition: e.QueueOfPartition, CheckObjectStore: e.checkObjectStore,
+		Stopping: e.stopping, QueueOfPartition: e.QueueOfPartition, Health: e.health,
 	}))
 }
 
@@ -213,6 +215,8 @@ func (e *Engine) blockTasks(cfg Config) []blocks.Task {
 func (e *Engine) start(cfg Config) {
 	e.wg.Go(func() { e.logCache.Disk.Run(e.ctx.Done()) })
 	e.wg.Go(func() { e.brokers.Run(e.ctx) })
+	e.wg.Go(func() { e.health.Run(e.ctx) })
+	e.wg.Go(func() { e.runHealthChecks(e.ctx) })
 	e.wg.Go(func() {
 		e.catalog.Run(e.ctx, cfg.CatalogEvery, cfg.CallTimeout, dbcall.ErrorLogger(e.log, "refresh catalog"))
 	})

@@ -2,9 +2,7 @@ package queen
 
 import (
 	"context"
-	"errors"
 
-	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/objectstore"
 	"queenmq/queen/queentype"
@@ -66,17 +64,4 @@ func (e *Engine) openObjectStore(ctx context.Context, cfg Config) (err error) {
 		DeleteDelay: cfg.ObjectDeleteDelay, EraseAfter: cfg.ObjectEraseAfter, CollectEvery: cfg.StorageEvery, ReadTimeout: cfg.CallTimeout,
 	})
 	return err
-}
-
-// checkObjectStore ignores an outage of the store, because writes then go to PostgreSQL.
-func (e *Engine) checkObjectStore(ctx context.Context) (err error) {
-	if e.objects == nil {
-		_, err = e.db.CheckObjectStore(ctx, nil)
-	} else if problem := e.objects.Problem(); errors.Is(problem, store.ErrWrongStore) {
-		err = problem
-	}
-	if errors.Is(err, store.ErrWrongStore) {
-		return dbcall.Wrap("this broker lacks the cluster's object store; check --object-store", err)
-	}
-	return dbcall.Wrap("check the object store", err)
 }

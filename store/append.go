@@ -20,7 +20,9 @@ func (db *DB) Append(ctx context.Context, segs []Segment, wait bool) ([]SegmentR
 	}
 	defer conn.Release()
 	epoch := incarnationOf(conn.Conn()).Epoch
-	rows, err := queryWithData(ctx, conn.Conn(), "append", appendSQL.text, appendArgs(segs, epoch, wait, dataPlaceholder{}), dataOf(segs))
+	data := dataOf(segs)
+	sql, args := beforeDeadline(ctx, appendSQL.text, appendArgs(segs, epoch, wait, dataPlaceholder{}), data...)
+	rows, err := queryWithData(ctx, conn.Conn(), "append", sql, args, data)
 	if err != nil {
 		return nil, db.writeError("append", conn.Conn(), err)
 	}

@@ -29,7 +29,8 @@ func (s *Segment) FitsFastPath() bool {
 		if p.Answered || p.Records == 0 || p.TransactionalID != "" && (s.Source == "" || p.Producer < 0) {
 			return false
 		}
-		if p.Producer >= 0 && (p.Follows || !s.continuesSequence(i)) {
+		// The fast path lets a producer start only at sequence 0.
+		if p.Producer >= 0 && (p.Follows && p.BaseSequence == 0 || !s.continuesSequence(i)) {
 			return false
 		}
 	}
@@ -82,7 +83,9 @@ func (db *DB) AppendFast(ctx context.Context, segs []Segment) ([]SegmentResult, 
 	} else if c.producers.transactional {
 		name, sql = "append_fast_shifted", appendShiftedSQL.text
 	}
-	rows, err := queryWithData(ctx, conn.Conn(), name, sql, args(epoch, dataPlaceholder{}), dataOf(segs))
+	data := dataOf(segs)
+	sql, values := beforeDeadline(ctx, sql, args(epoch, dataPlaceholder{}), data...)
+	rows, err := queryWithData(ctx, conn.Conn(), name, sql, values, data)
 	if err == nil {
 		_, err = pgx.CollectRows(rows, func(r pgx.CollectableRow) (struct{}, error) {
 			row := pgbinary.Row{Values: r.RawValues()}

@@ -83,3 +83,15 @@ func readDeniable[T any](ctx context.Context, db *DB, lane *connpool.Lane, verb 
 	rows, _, err := collect(ctx, db, lane, verb, translate, scan, sql, args)
 	return only(rows, err)
 }
+
+// optionalRow is readDeniable with no row in place of errDenied.
+func optionalRow[T any](ctx context.Context, db *DB, lane *connpool.Lane, verb string, scan pgx.RowToFunc[T], sql string, args ...any) ([]T, error) {
+	switch row, err := readDeniable(ctx, db, lane, verb, scan, sql, args...); {
+	case errors.Is(err, errDenied):
+		return nil, nil
+	case err != nil:
+		return nil, err
+	default:
+		return []T{row}, nil
+	}
+}

@@ -38,6 +38,7 @@
 //	call.go long.go     running a statement with the normal or a longer timeout
 //	calls.go            call IDs, which make retries idempotent
 //	standby.go          waiting for the synchronous standby
+//	write_deadline.go   refusing the late writes of a dropped broker
 //	vacuum.go           vacuuming the log during merging and compaction
 //	disk_reserve.go     writes that embedded PostgreSQL refuses for lack of space
 //	internal/wait       the cancellable sleep and the retry backoff

@@ -63,7 +63,8 @@ func (db *DB) KV(ctx context.Context, call uuid.UUID, repeat bool, ops []KVOp) (
 	if err != nil {
 		return a, fmt.Errorf("apply KV operations: %w", err)
 	}
-	response, err := only(writeRows(ctx, db, db.write, "apply KV operations", pgx.RowTo[[]byte], kvApplySQL, call, repeat, text))
+	sql, args := beforeDeadline(ctx, kvApplySQL, []any{call, repeat, text}, text)
+	response, err := only(writeRows(ctx, db, db.write, "apply KV operations", pgx.RowTo[[]byte], sql, args...))
 	if err != nil {
 		return a, err
 	}

@@ -23,7 +23,7 @@ const (
 	// SpareConns is how many of the server's connections a DB tries to leave to other clients.
 	SpareConns = connpool.Spare
 
-	// heartbeatConns lets a readiness check run beside the periodic heartbeat.
+	// heartbeatConns lets a second call run beside the periodic heartbeat.
 	heartbeatConns = 2
 )
 

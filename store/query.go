@@ -15,17 +15,18 @@ import (
 
 // engineLine is the line of a statement that lets [Query] run it, such as
 // "-- Engine: poll on the write pool, to subscribe a group."
-var engineLine = regexp.MustCompile(`(?m)^-- Engine: (read|write|poll) on the (read|write|admin) pool, to (.+)\.$`)
+var engineLine = regexp.MustCompile(`(?m)^-- Engine: (read|write|poll|optional) on the (read|write|admin|heartbeat) pool, to (.+)\.$`)
 
 // Query returns a function that runs a statement of the directory query. It is for Queen's engine only:
 // the names, parameters and results of the statements may change in any release.
 //
 // The statement's header has a line "-- Engine: KIND on the POOL pool, to ACTION." ACTION names the call in
-// errors. POOL is read, write or admin, and KIND is one of these:
+// errors. POOL is read, write, admin or heartbeat, and KIND is one of these:
 //
-//	read   changes nothing
-//	write  returns once the synchronous standby has all that the call wrote or read
-//	poll   like write, but a call that changes nothing does not wait for the standby
+//	read      changes nothing
+//	write     returns once the synchronous standby has all that the call wrote or read
+//	poll      like write, but a call that changes nothing does not wait for the standby
+//	optional  returns one row, or none if the server denies a system function or view that it uses
 //
 // Args is a struct with one exported field per parameter: QueueID for @queue_id. A result of one column is
 // scanned into Row, and a result of several into Row's fields of the same names. A Row of struct{} ignores
@@ -49,6 +50,8 @@ func queryOf[Args, Row any](s *namedStatement) func(context.Context, *DB, Args) 
 		run = readRows[Row]
 	case "write":
 		run = writeRows[Row]
+	case "optional":
+		run = optionalRow[Row]
 	}
 	return func(ctx context.Context, db *DB, args Args) ([]Row, error) {
 		values, from := make([]any, len(fields)), reflect.ValueOf(args)
@@ -82,6 +85,8 @@ func (db *DB) laneNamed(name string) *connpool.Lane {
 		return db.read
 	case "write":
 		return db.write
+	case "heartbeat":
+		return db.heartbeat
 	default:
 		return db.admin
 	}

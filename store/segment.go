@@ -70,8 +70,7 @@ type Part struct {
 	// the offset to return for it, now and for a resend, or -1 for none.
 	Answered bool
 	Answer   int64
-	// Follows marks a part that must not be its producer's first, because an earlier batch failed
-	// and will be resent. If the partition has no state for the producer, the part is out of order.
+	// Follows marks a part that must not be its producer's first, because an earlier batch may still arrive.
 	Follows bool
 	// TransactionalID is set for a batch of a Kafka transaction.
 	TransactionalID string
@@ -130,7 +129,7 @@ const (
 	PartResend     PartVerdict = 1 // stored before; its offset is the original's
 	PartOutOfOrder PartVerdict = 2
 	PartFenced     PartVerdict = 3
-	PartForgotten  PartVerdict = 4 // a resend older than the remembered batches
+	PartForgotten  PartVerdict = 4 // older than the remembered batches; a resend only if the producer started at sequence 0
 
 	PartNotAdded      PartVerdict = 5 // the partition is not in an open transaction of the producer
 	PartWrongProducer PartVerdict = 6 // the transactional id is unknown or has another producer id

@@ -86,7 +86,7 @@ func (s *namedStatement) bind(args namedArgs) []any {
 	if len(args) != len(s.params) {
 		panic(fmt.Sprintf("BUG: statement %s has %d parameters, but got %d arguments", s.name, len(s.params), len(args)))
 	}
-	values, at := make([]any, len(args)), 0
+	values, at := make([]any, len(args), len(args)+1), 0 // beforeDeadline may add a value
 	for i, param := range s.params {
 		for start := at; args[at].Name != param; {
 			at = (at + 1) % len(args)

@@ -70,7 +70,8 @@ func (db *DB) Timers(ctx context.Context, call uuid.UUID, ops []TimerOp) ([]Time
 	if err != nil {
 		return nil, fmt.Errorf("timers: %w", err)
 	}
-	response, err := only(writeRows(ctx, db, db.write, "timers", pgx.RowTo[[]byte], timersApplySQL, call, text))
+	sql, args := beforeDeadline(ctx, timersApplySQL, []any{call, text}, text)
+	response, err := only(writeRows(ctx, db, db.write, "timers", pgx.RowTo[[]byte], sql, args...))
 	if err != nil {
 		return nil, err
 	}

@@ -94,7 +94,8 @@ func (db *DB) Transact(ctx context.Context, call uuid.UUID, repeat bool, tx *Tra
 	if err != nil {
 		return Transacted{}, fmt.Errorf("transaction: %w", err)
 	}
-	rows, err := conn.Query(ctx, replicated(transactionSQL.text), args...)
+	sql, args := beforeDeadline(ctx, transactionSQL.text, args, dataOf(tx.Segments)...)
+	rows, err := conn.Query(ctx, replicated(sql), args...)
 	var responses [][]byte
 	if err == nil {
 		responses, err = pgx.CollectRows(rows, pgx.RowTo[[]byte])

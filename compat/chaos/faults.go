@@ -26,15 +26,14 @@ func (s *Site) Faults(longest time.Duration) []Fault {
 		{"kill -9 a broker", s.kill},
 		{"kill -9 all brokers", s.killAll},
 		{"SIGTERM to a broker", s.terminate},
-		{"SIGSTOP a broker", func(ctx context.Context, r *rand.Rand) error {
-			n := s.Nodes[r.IntN(len(s.Nodes))]
-			n.process.Lock()
-			defer n.process.Unlock()
-			if err := n.live.Signal(syscall.SIGSTOP); err != nil {
-				return err
-			}
-			last(ctx, r)
-			return n.live.Signal(syscall.SIGCONT)
+		{"SIGSTOP a broker", func(ctx context.Context, r *rand.Rand) error { return s.freeze(ctx, r, last) }},
+		{"SIGSTOP a broker until it is dropped", func(ctx context.Context, r *rand.Rand) error {
+			return s.freeze(ctx, r, func(ctx context.Context, _ *rand.Rand) {
+				select {
+				case <-ctx.Done():
+				case <-time.After(6 * time.Second):
+				}
+			})
 		}},
 		{"SIGSTOP a backend", func(ctx context.Context, r *rand.Rand) error {
 			pids := s.backends(ctx, r, 1)
@@ -108,6 +107,17 @@ func (s *Site) Faults(longest time.Duration) []Fault {
 // proxied returns a random broker other than the keeper. Its database connections go through a
 // proxy, and killing it leaves PostgreSQL running.
 func (s *Site) proxied(r *rand.Rand) *Node { return s.Nodes[1+r.IntN(len(s.Nodes)-1)] }
+
+func (s *Site) freeze(ctx context.Context, r *rand.Rand, last func(context.Context, *rand.Rand)) error {
+	n := s.Nodes[r.IntN(len(s.Nodes))]
+	n.process.Lock()
+	defer n.process.Unlock()
+	if err := n.live.Signal(syscall.SIGSTOP); err != nil {
+		return err
+	}
+	last(ctx, r)
+	return n.live.Signal(syscall.SIGCONT)
+}
 
 func (s *Site) kill(ctx context.Context, r *rand.Rand) error {
 	n := s.proxied(r)

@@ -148,8 +148,8 @@ func (p *Proxy) forward(c *proxied) bool {
 		text := ""
 		switch msg[0] {
 		case 'E':
-			// An Execute and its Sync nearly always share a packet. Between them, the session keeps its locks until TCP
-			// keepalive ends it, which never happens behind this proxy.
+			// An Execute and its Sync nearly always share a packet. Between them, the session keeps its locks until a
+			// broker ends it, which takes longer than a fault here. That has a test of its own.
 			next, err := readMessage(c.client, true)
 			if err != nil {
 				return false

@@ -23,6 +23,8 @@ type Broker struct {
 	ID         int32   `json:"id"`
 	Kafka      Address `json:"kafka"`
 	GroupSlots int     `json:"groupSlots"`
+	State      string  `json:"state,omitempty"` // its health state; empty for another broker that does not respond
+	Cause      string  `json:"cause,omitempty"` // the reason for the state
 }
 
 // Address is the advertised address of a listener.

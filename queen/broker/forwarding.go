@@ -20,14 +20,14 @@ type forwardingEngine struct {
 // otherMethods embeds the engine one level deeper than the methods that replace some of its own.
 type otherMethods struct{ *queen.Engine }
 
-// startForwarding returns the engine for the HTTP listeners.
+// startForwarding connects to the other brokers, and returns the engine for the HTTP listeners.
 func (b *Broker) startForwarding(ctx context.Context, e *queen.Engine) httpapi.Engine {
-	if !b.settings.HTTPForwarding {
-		return e
-	}
 	router := forward.Of(e)
 	router.Start(ctx, b.dialPeer)
 	b.onClose("forwarding", router.Close)
+	if !b.settings.HTTPForwarding {
+		return e
+	}
 	return forwardingEngine{router, otherMethods{e}}
 }
 

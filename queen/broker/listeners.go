@@ -138,6 +138,7 @@ func (b *Broker) registration() (cfg queen.BrokerConfig, err error) {
 		}
 	}
 	cfg.PeerAddr, err = peerAddr(b.cfg.PeerAddr, forPeers.socket.Addr(), net.InterfaceAddrs)
+	cfg.Endpoints.Forwarding = cluster.HealthOnly
 	if b.settings.HTTPForwarding {
 		cfg.Endpoints.Forwarding = cluster.ForwardProtocol
 	}

@@ -90,6 +90,7 @@ type optionalEngine struct {
 	cancellations
 	totals
 	reports
+	terms
 }
 
 // resolver finds the resources of a request.
@@ -126,11 +127,12 @@ var _ interface {
 	cancellations
 	totals
 	reports
+	terms
 } = (*queen.Engine)(nil)
 
 // adapt returns the optional methods of an engine, with a fallback for those that it lacks.
 func adapt(e Engine) optionalEngine {
-	o := optionalEngine{fallback{}, fallback{}, fallback{}, pagedTotals{e}, fallback{}}
+	o := optionalEngine{fallback{}, fallback{}, fallback{}, pagedTotals{e}, fallback{}, fallback{}}
 	if r, ok := e.(resolver); ok {
 		o.resolver = r
 	}
@@ -145,6 +147,9 @@ func adapt(e Engine) optionalEngine {
 	}
 	if r, ok := e.(reports); ok {
 		o.reports = r
+	}
+	if t, ok := e.(terms); ok {
+		o.terms = t
 	}
 	return o
 }

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -101,7 +102,7 @@ func (x *exchange) run() (response, error) {
 	}
 	if console := x.s.consoleHandler(x.req); console != nil {
 		x.route = consolePath
-		return response{handler: console}, x.s.checkBrowser(x.req, &route{safe: true})
+		return response{handler: console}, cmp.Or(x.s.checkBrowser(x.req, &route{safe: true}), x.checkTerm(x.req.Method != http.MethodPost))
 	}
 	row, n, p := match(x.req.Method, x.req.URL.EscapedPath())
 	if p != nil {
@@ -145,6 +146,9 @@ func (x *exchange) run() (response, error) {
 			return response{}, err
 		}
 		x.body = body
+	}
+	if err := x.checkTerm(row.safe); err != nil {
+		return response{}, err
 	}
 	a, err := x.handleMetered(row)
 	return a, x.explainUnknown(err)

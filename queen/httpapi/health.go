@@ -53,7 +53,7 @@ func notReady(err error) *problem {
 func (s *Server) status(*exchange) (response, error) {
 	c := s.engine.Cluster()
 	brokers := convert(c.Brokers, func(b *queen.Broker) api.Broker {
-		return api.Broker{ID: b.ID, Kafka: api.Address{Host: b.Host, Port: int(b.Port)}, GroupSlots: b.Slots}
+		return api.Broker{ID: b.ID, Kafka: api.Address{Host: b.Host, Port: int(b.Port)}, GroupSlots: b.Slots, State: b.State, Cause: b.Cause}
 	})
 	return okJSON(api.BrokerStatus{
 		Version: s.cfg.Version, UptimeSeconds: seconds(time.Since(s.started)), Closing: s.closing.Load(),

@@ -40,8 +40,9 @@ type Server struct {
 	heldByWaits atomic.Int64 // bytes of budget; see holdWhileWaiting
 
 	closing atomic.Bool
-	probed  atomic.Pointer[time.Time] // the latest readiness check
-	parked  parked                    // long polls in progress, which Shutdown interrupts
+	term    atomic.Pointer[context.Context] // of the newest connection
+	probed  atomic.Pointer[time.Time]       // the latest readiness check
+	parked  parked                          // long polls in progress, which Shutdown interrupts
 }
 
 // New returns a server for the engine and registers its metrics.
@@ -70,7 +71,7 @@ func New(cfg Config, e Engine) *Server {
 			s.trackCertificate(c, state)
 			s.metrics.connState(state)
 		},
-		ConnContext: func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) },
+		ConnContext: s.connContext,
 	}
 	return s
 }
@@ -145,8 +146,15 @@ func (p *parked) enter(cancel context.CancelCauseFunc) (leave func()) {
 
 func (p *parked) end(why error) {
 	p.mu.Lock()
-	defer p.mu.Unlock()
 	p.ended = why
+	p.mu.Unlock()
+	p.interrupt(why)
+}
+
+// interrupt cancels the long polls in progress.
+func (p *parked) interrupt(why error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	for cancel := range p.waits {
 		(*cancel)(why)
 	}

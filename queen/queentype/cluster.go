@@ -27,12 +27,14 @@ type Coordination struct {
 	// Fence is the token for this broker's writes. It is valid only if Mine is true.
 	store.Fence
 	Mine bool // this broker is the coordinator
-	// Broker is the coordinator, if Known is true.
+	// Broker is the coordinator, if Known is true. While InDoubt, it is the last known one.
 	Broker Broker
 	Known  bool // false if there is no coordinator or this broker cannot tell
 	// InDoubt means that this broker's heartbeat may have expired. It coordinates no group
 	// until a heartbeat succeeds.
 	InDoubt bool
+	// Outage means that all brokers are in doubt, so that no group can move or change.
+	Outage bool
 }
 
 // Broker is one live broker, or an embedded engine without an address.
@@ -45,6 +47,9 @@ type Broker struct {
 	Slots    int // how many of the 64 group coordinator slots it owns
 	// Endpoints lists all listeners. Nil means one plaintext listener at Host and Port.
 	Endpoints *store.Endpoints
+	// State is its health state in a Cluster: serving, degraded, unavailable, cut_off or stopping. It is empty for
+	// another broker that does not respond. Cause is the reason for the state, if it has one.
+	State, Cause string
 }
 
 // HasAddress reports whether b advertises an address to Kafka clients.

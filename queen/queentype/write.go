@@ -22,6 +22,10 @@ type AppendItem struct {
 	TransactionalID string
 	// TxnV2 adds the partition to the transaction, and begins it if necessary (KIP-890).
 	TxnV2 bool
+	// StartsAtZero refuses a producer's first batch in a partition unless its sequence is 0. The partition then has
+	// all earlier batches, so an old one gets ErrDuplicateSequence instead of ErrOutOfOrderSequence. Set it for all
+	// batches of a producer or for none. The producer must start again at 0 if its state has expired.
+	StartsAtZero bool
 }
 
 // Appended is the result of an AppendItem.

@@ -75,3 +75,33 @@ WITH result AS MATERIALIZED (
 SELECT 'placeholder for the write'
 )
 SELECT * FROM result WHERE (SELECT set_config('synchronous_commit', 'local', true) = 'local')
+
+-- name: write_deadline
+-- A write that fails if it arrives after the time $1. The comparison saves the call of the function.
+SELECT 'placeholder for the write' WHERE statement_timestamp() < $1::timestamptz OR refuse_late_write_1($1)
+
+-- name: database_clock
+-- The server's time. Takes no locks.
+-- Engine: read on the heartbeat pool, to read the database's clock.
+SELECT clock_timestamp()
+
+-- name: stuck_sessions_end
+-- Ends the sessions that hold row locks in this schema while they wait for a frozen or unreachable broker, and
+-- returns their process ids. No timeout of PostgreSQL covers both of these waits: to send a result, and for the Sync
+-- message after a statement. Their transactions are rolled back.
+--
+-- A broker has given up on a statement that began @age_ms ago. A backup has no transaction id, and a migration holds
+-- the lock of the statement migration_lock. Takes no locks.
+-- Engine: optional on the admin pool, to end stuck sessions.
+WITH waiting AS MATERIALIZED (
+    SELECT a.pid FROM pg_stat_activity a
+     WHERE a.datname = current_database() AND a.usename = session_user AND a.application_name LIKE 'queen/%'
+       AND a.state = 'active' AND a.backend_xid IS NOT NULL AND a.wait_event IN ('ClientRead', 'ClientWrite')
+       AND a.query_start < statement_timestamp() - @age_ms::bigint * interval '1 millisecond'
+), stuck AS MATERIALIZED (
+    SELECT w.pid FROM waiting w
+     WHERE (SELECT bool_or(c.relnamespace = (SELECT x.relnamespace FROM pg_class x WHERE x.oid = 'brokers'::regclass))
+                   AND NOT bool_or(l.locktype = 'advisory' AND (l.classid::bigint << 32 | l.objid::bigint) = 7165797901)
+              FROM pg_locks l LEFT JOIN pg_class c ON c.oid = l.relation WHERE l.pid = w.pid)
+)
+SELECT ARRAY(SELECT pid FROM stuck WHERE pg_terminate_backend(pid))

@@ -62,7 +62,7 @@ func resend(_ context.Context, t *T) {
 	t.WantCode("the next sequence", got[0].ErrorCode, 0)
 	// The broker remembers a producer's last five batches, so it has forgotten the first of six.
 	got = w.Produce(tp, v, -1, Part{0, sent[0]})
-	t.WantCode("the sixth last batch again", got[0].ErrorCode, kerr.OutOfOrderSequenceNumber.Code, kerr.DuplicateSequenceNumber.Code)
+	t.WantCode("the sixth last batch again", got[0].ErrorCode, kerr.OutOfOrderSequenceNumber.Code)
 	t.WantStored(tp, 0, 16)
 }
 

@@ -29,23 +29,34 @@ func WithSelf(cl queen.Cluster) []queen.Broker {
 	return append([]queen.Broker{{ID: cl.Self}}, cl.Brokers...)
 }
 
-// Controller returns the live broker with the lowest id. Clients need a controller for
+// Fit returns the brokers that are not degraded, or all if there are none.
+func Fit(live []queen.Broker) []queen.Broker {
+	if fit := slices.DeleteFunc(slices.Clone(live), isDegraded); len(fit) > 0 {
+		return fit
+	}
+	return live
+}
+
+func isDegraded(b queen.Broker) bool { return b.State == "degraded" }
+
+// Controller returns the fit broker with the lowest id. Clients need a controller for
 // admin requests, although any broker can serve them.
 func Controller(cl queen.Cluster) int32 {
 	id := int32(math.MaxInt32)
-	for _, b := range Brokers(cl) {
+	for _, b := range Fit(Brokers(cl)) {
 		id = min(id, b.ID)
 	}
 	return id
 }
 
 // Leaders returns the leader of each partition of a queue. Any broker serves any
-// partition, so leaders only spread the clients.
+// partition, so leaders only spread the clients over the fit brokers.
 //
 // It uses rendezvous hashing with bounded load: a partition goes to the broker with the
 // highest hash that is still below its fair share. Shares of a topic differ by at most
 // one partition, and few other partitions move when a broker joins or leaves.
 func Leaders(q queen.Queue, live []queen.Broker) []int32 {
+	live = Fit(live)
 	ids := make([]int32, VisiblePartitions(q))
 	share, extras := len(ids)/len(live), len(ids)%len(live)
 	load := make([]int, len(live))

@@ -4,17 +4,21 @@ import (
 	"context"
 	"encoding/binary"
 	"slices"
-	"time"
 
 	"github.com/google/uuid"
 	"github.com/zeebo/xxh3"
 
+	"queenmq/queen/internal/health"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // ForwardProtocol names the protocol of package forward, in TLS and in a broker's registration.
 const ForwardProtocol = "queen-forward-1"
+
+// HealthOnly is registered in place of ForwardProtocol by a broker that uses that protocol only to exchange its
+// health state.
+const HealthOnly = "health-only"
 
 // Forwards reports whether a broker takes part in the forwarding of HTTP requests.
 func Forwards(b queentype.Broker) bool {
@@ -45,7 +49,7 @@ func Preferred(c queentype.Cluster, queue string) (id *int32) {
 			c.Brokers = slices.DeleteFunc(slices.Clone(c.Brokers), func(b queentype.Broker) bool { return slices.Contains(self.Endpoints.Unreachable, b.ID) })
 		}
 	}
-	if b, candidates := best(c, spread, queue); candidates > 1 {
+	if b, candidates := best(c, spread, queue); candidates > 1 && Forwards(b) {
 		return &b.ID
 	}
 	return nil
@@ -56,10 +60,13 @@ func best(c queentype.Cluster, spread bool, queue string) (best queentype.Broker
 		if !Forwards(b) {
 			continue
 		}
-		if candidates == 0 || Preference(spread, queue, b.ID) > Preference(spread, queue, best.ID) {
+		candidates++
+		if b.State != "" && b.State != health.Serving.String() {
+			continue
+		}
+		if !Forwards(best) || Preference(spread, queue, b.ID) > Preference(spread, queue, best.ID) {
 			best = b
 		}
-		candidates++
 	}
 	return best, candidates
 }
@@ -73,13 +80,6 @@ func (b *Registry) MarkLease(lease uuid.UUID) uuid.UUID {
 // HasMark reports whether a broker has probably issued a lease, and so has it cached.
 func HasMark(lease uuid.UUID, broker int32) bool {
 	return binary.BigEndian.Uint16(lease[14:]) == uint16(broker)
-}
-
-// HeartbeatAge returns the time since the last successful round began.
-func (b *Registry) HeartbeatAge() time.Duration {
-	b.mu.RLock()
-	defer b.mu.RUnlock()
-	return store.BrokerDeadAfter - time.Until(b.leaseExpiry)
 }
 
 // forwardingState has the arguments of the statement broker_forwarding.

@@ -14,6 +14,8 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/health"
+	"queenmq/queen/internal/healthwatch"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -25,40 +27,41 @@ type Registry struct {
 	db          *store.DB
 	cfg         queentype.BrokerConfig
 	log         *slog.Logger
-	interval    time.Duration
+	health      *healthwatch.Watch
 
-	stale       chan struct{} // capacity 1; asks Run for an early round
-	registering atomic.Bool   // set while a goroutine registers this broker again
-	serial      atomic.Int64  // the last Fence.Serial assigned
+	stale     chan struct{}                 // capacity 1; asks Run for an early round
+	nextRound atomic.Pointer[chan struct{}] // closed after the round that Run begins next
+	serial    atomic.Int64                  // the last Fence.Serial assigned
 
 	mu          sync.RWMutex
 	self        int32
 	live        []store.BrokerRow // ordered by id
 	slots       [store.GroupSlots]store.SlotRow
 	leaseExpiry time.Time // no other broker can take this broker's slots before then
+	failure     error     // of the latest heartbeat
 	resigned    bool      // set by Drain and Resign
 	draining    bool      // set from Drain until Resign
 
 	peerKeys map[string]time.Time // by fingerprint: when its broker was last listed; guarded by mu
 
-	refreshMu sync.Mutex // serializes Round and Resign
+	refreshMu   sync.Mutex // serializes Round and Resign, and guards the fields below
+	epoch       int32      // the database epoch of the last heartbeat
+	reconnected time.Time  // the first heartbeat after the last outage
 }
-
-// heartbeatInterval is the time between heartbeats. A broker that misses five is
-// considered dead.
-const heartbeatInterval = time.Second
 
 // Config holds the dependencies and settings of a Registry.
 type Config struct {
 	DB          *store.DB              // stores registrations and slots
 	Log         *slog.Logger           // receives heartbeat failures
+	Health      *healthwatch.Watch     // receives the results of heartbeats
 	Broker      queentype.BrokerConfig // the identity to register
 	CallTimeout time.Duration          // timeout of SoleBroker and of calls for group records
 }
 
 // Open registers this broker and claims its share of the unowned slots.
 func Open(ctx context.Context, cfg Config) (*Registry, error) {
-	b := &Registry{callTimeout: cfg.CallTimeout, db: cfg.DB, cfg: cfg.Broker, log: cfg.Log, interval: heartbeatInterval, stale: make(chan struct{}, 1)}
+	b := &Registry{callTimeout: cfg.CallTimeout, db: cfg.DB, cfg: cfg.Broker, log: cfg.Log, health: cfg.Health, stale: make(chan struct{}, 1)}
+	b.nextRound.Store(new(make(chan struct{})))
 	b.peerKeys = map[string]time.Time{}
 	if b.cfg.Instance == uuid.Nil {
 		b.cfg.Instance = uuid.New()
@@ -98,41 +101,10 @@ func (b *Registry) loadMembership(ctx context.Context) error {
 		return err
 	}
 	b.mu.Lock()
-	b.live, b.slots = live, slots
-	b.notePeerKeys(live)
+	b.live, b.slots = b.withReconnecting(live), slots
+	b.notePeerKeys(b.live)
 	b.mu.Unlock()
 	return nil
-}
-
-// Round sends a heartbeat, reloads the membership and rebalances the slots. Slots owned
-// after a successful heartbeat stay owned for store.BrokerDeadAfter.
-func (b *Registry) Round(ctx context.Context) error {
-	b.refreshMu.Lock()
-	defer b.refreshMu.Unlock()
-	b.mu.RLock()
-	resigned, draining := b.resigned, b.draining
-	b.mu.RUnlock()
-	if draining { // in every round, because a heartbeat from before Drain may arrive late
-		if err := b.db.ExpireHeartbeat(ctx, b.selfID(), b.cfg.Instance); err != nil {
-			return err
-		}
-	} else if resigned {
-		return nil
-	}
-	if err := b.db.SyncVersions(ctx); err != nil {
-		return err
-	}
-	began := time.Now()
-	if err := b.Heartbeat(ctx); err != nil {
-		return err
-	}
-	if err := b.loadMembership(ctx); err != nil {
-		return err
-	}
-	b.mu.Lock()
-	b.leaseExpiry = began.Add(store.BrokerDeadAfter)
-	b.mu.Unlock()
-	return b.rebalance(ctx)
 }
 
 // rebalance applies slotMoves.
@@ -172,6 +144,7 @@ func (b *Registry) Drain(ctx context.Context) error {
 	b.mu.Lock()
 	b.resigned, b.draining = true, true
 	b.mu.Unlock()
+	b.health.Observe(func(f *health.Facts) { f.Stopping = true })
 	return dbcall.Wrap("hand over consumer groups", b.Round(ctx))
 }
 
@@ -180,6 +153,7 @@ func (b *Registry) Resign(ctx context.Context) error {
 	b.mu.Lock()
 	b.resigned, b.draining = true, false
 	b.mu.Unlock()
+	b.health.Observe(func(f *health.Facts) { f.Stopping, f.Resigned = true, true })
 	b.refreshMu.Lock()
 	defer b.refreshMu.Unlock()
 	err := b.db.Unregister(ctx, b.selfID(), b.cfg.Instance)
@@ -207,17 +181,15 @@ func (b *Registry) Coordinator(group string) queentype.Coordination {
 	s := b.slots[slot]
 	c := queentype.Coordination{Fence: store.Fence{Slot: slot, Epoch: s.Epoch}, Broker: queentype.Broker{ID: -1, Port: -1}}
 	c.InDoubt = !time.Now().Before(b.leaseExpiry)
-	if c.InDoubt || s.Owner == uuid.Nil {
-		return c
-	}
-	c.Mine = s.Owner == b.cfg.Instance && !b.resigned
-	if c.Mine {
-		c.Broker, c.Known = queentype.Broker{ID: b.self, Host: b.cfg.Host, Port: b.cfg.Port, Endpoints: b.cfg.Endpoints}, true
+	c.Outage = c.InDoubt && b.health.Now().Outage
+	if s.Owner == b.cfg.Instance && !b.resigned {
+		c.Mine = !c.InDoubt
+		c.Broker, c.Known = queentype.Broker{ID: b.self, Host: b.cfg.Host, Port: b.cfg.Port, Endpoints: b.cfg.Endpoints}, !c.InDoubt
 		return c
 	}
 	for _, r := range b.live {
 		if r.Instance == s.Owner && r.Instance != b.cfg.Instance {
-			c.Broker, c.Known = queentype.Broker{ID: r.ID, Host: r.Host, Port: r.Port, PeerAddr: r.PeerAddr, Endpoints: r.Endpoints}, true
+			c.Broker, c.Known = queentype.Broker{ID: r.ID, Host: r.Host, Port: r.Port, PeerAddr: r.PeerAddr, Endpoints: r.Endpoints}, !c.InDoubt
 		}
 	}
 	return c
@@ -235,23 +207,16 @@ func (b *Registry) AssignSerial(fence store.Fence) store.Fence {
 	return fence
 }
 
-// Heartbeat records that this broker is alive. If its id was reassigned, for example
+// heartbeat records that this broker is alive. If its id was reassigned, for example
 // during a long pause, it registers again under a new id.
-func (b *Registry) Heartbeat(ctx context.Context) error {
+func (b *Registry) heartbeat(ctx context.Context) error {
 	if b.isResigned() {
 		return nil
 	}
 	self := b.selfID()
 	ok, err := b.db.Heartbeat(ctx, self, b.cfg.Instance)
-	if err != nil {
+	if ok || err != nil {
 		return err
-	}
-	if ok || !b.registering.CompareAndSwap(false, true) { // concurrent registrations would take two ids
-		return nil
-	}
-	defer b.registering.Store(false)
-	if b.selfID() != self {
-		return nil // another goroutine already registered it again
 	}
 	if err := b.register(ctx, -1); err != nil {
 		return err
@@ -286,37 +251,6 @@ func (b *Registry) idLossCause(id int32) string {
 		}
 	}
 	return "its registration was deleted, and no other broker has the id"
-}
-
-// Run sends heartbeats and rebalances slots until ctx is done.
-func (b *Registry) Run(ctx context.Context) {
-	t := time.NewTicker(b.interval)
-	defer t.Stop()
-	var last time.Time
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-		case <-b.stale:
-		}
-		call, cancel := context.WithTimeout(ctx, 3*b.interval)
-		err := b.Round(call)
-		cancel()
-		if err != nil && ctx.Err() == nil && !dbcall.AlreadyLogged(err) && time.Since(last) >= time.Second {
-			last = time.Now()
-			b.log.Warn("heartbeat failed; will retry", "error", err)
-		}
-	}
-}
-
-// SlotsChanged makes Run read the slots now. Until it has, the groups of a slot with a new epoch
-// cannot commit.
-func (b *Registry) SlotsChanged() {
-	select {
-	case b.stale <- struct{}{}:
-	default:
-	}
 }
 
 // Alone reports whether the last refresh found at most one live broker.
@@ -358,6 +292,14 @@ func (b *Registry) Cluster() queentype.Cluster {
 	}
 	if !seen { // a broker with a late heartbeat still serves clients
 		c.Brokers = append(c.Brokers, queentype.Broker{ID: b.self, Host: b.cfg.Host, Port: b.cfg.Port, Endpoints: b.cfg.Endpoints})
+	}
+	now := b.health.Now()
+	for i := range c.Brokers {
+		report := now.Report
+		if id := c.Brokers[i].ID; id != b.self {
+			report = now.Peers[id].Report
+		}
+		c.Brokers[i].State, c.Brokers[i].Cause = report.State.String(), report.Cause.String()
 	}
 	return c
 }

@@ -2,7 +2,10 @@
 
 package cluster
 
-import "time"
+import (
+	"context"
+	"time"
+)
 
 // ExpireLease expires the slot lease and blocks its renewal until resume is called.
 func (b *Registry) ExpireLease() (resume func()) {
@@ -11,4 +14,9 @@ func (b *Registry) ExpireLease() (resume func()) {
 	defer b.mu.Unlock()
 	b.leaseExpiry = time.Now()
 	return b.refreshMu.Unlock
+}
+
+// EndSessionsStuckFor is EndStuckSessions with another age.
+func (b *Registry) EndSessionsStuckFor(ctx context.Context, age time.Duration) error {
+	return b.endSessionsStuckFor(ctx, age)
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"queenmq/queen/internal/healthwatch"
 	"queenmq/queen/internal/model"
 	"queenmq/store"
 )
@@ -43,6 +44,10 @@ func Wrap(verb string, err error) error {
 	switch {
 	case err == nil:
 		return nil
+	case errors.Is(err, healthwatch.ErrCutOff):
+		return err
+	case errors.Is(err, healthwatch.ErrNoHeartbeat):
+		return &Error{verb + ": PostgreSQL does not confirm commits; it may be down, or lack its synchronous standby", model.ErrUnavailable, err}
 	case errors.Is(err, store.ErrOutcomeUnknown):
 		return &Error{verb, model.ErrOutcomeUnknown, err}
 	case errors.Is(err, store.ErrStorageFull):

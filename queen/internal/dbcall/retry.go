@@ -1,6 +1,7 @@
 package dbcall
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,15 +9,17 @@ import (
 	"time"
 
 	"queenmq/queen/internal/delay"
+	"queenmq/queen/internal/healthwatch"
 	"queenmq/queen/internal/model"
 	"queenmq/store"
 )
 
-// Retrier retries idempotent store calls with exponential backoff. All fields are
-// required.
+// Retrier retries idempotent store calls with exponential backoff. Only UntilAvailable
+// needs Health.
 type Retrier struct {
-	DB  *store.DB
-	Log *slog.Logger
+	DB     *store.DB
+	Log    *slog.Logger
+	Health *healthwatch.Watch
 	// WriteTimeout limits how long a call is retried, and CallTimeout each attempt.
 	WriteTimeout, CallTimeout time.Duration
 	Backoff                   delay.Backoff
@@ -24,13 +27,17 @@ type Retrier struct {
 
 // UntilAvailable retries an idempotent call while its outcome is unknown or the database
 // is unavailable or full, until WriteTimeout passes or ctx is done. again is true once an
-// earlier attempt may have committed or still be in flight.
+// earlier attempt may have committed or still be in flight. The attempts are fenced; see package healthwatch.
 func (r *Retrier) UntilAvailable(ctx context.Context, verb string, call func(ctx context.Context, again bool) error) error {
 	deadline := time.Now().Add(r.WriteTimeout)
-	unknown := false
+	term, unknown := r.Health.Now().Term, false
 	for retries := 0; ; retries++ {
 		attempt, cancel := context.WithTimeout(ctx, r.CallTimeout)
-		err := call(attempt, unknown)
+		attempt, err := r.Health.Fence(attempt)
+		err = cmp.Or(context.Cause(term), err)
+		if err == nil {
+			err = call(attempt, unknown)
+		}
 		cancel()
 		if err == nil {
 			return nil
@@ -41,7 +48,7 @@ func (r *Retrier) UntilAvailable(ctx context.Context, verb string, call func(ctx
 			if unknown {
 				return fmt.Errorf("%w: the database did not confirm in time; retry", model.ErrOutcomeUnknown)
 			}
-			if !retry {
+			if !retry && term.Err() == nil {
 				r.Log.Error(verb+" failed", "error", err)
 			}
 			return Wrap(verb, err)

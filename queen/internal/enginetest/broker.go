@@ -15,6 +15,7 @@ import (
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/deadletter"
 	"queenmq/queen/internal/delivery"
+	"queenmq/queen/internal/healthwatch"
 	"queenmq/queen/internal/lag"
 	"queenmq/queen/internal/logcache"
 	"queenmq/queen/internal/maintenance"
@@ -67,6 +68,7 @@ type Broker struct {
 
 	DB             *store.DB
 	Brokers        *cluster.Registry
+	Health         *healthwatch.Watch
 	Catalog        *catalog.Catalog
 	LogCache       *logcache.Cache
 	waiters        *logcache.Waiters
@@ -98,6 +100,7 @@ func Start(ctx context.Context, cfg queen.Config) (*Broker, error) {
 		Engine:         e,
 		DB:             service[store.DB](e),
 		Brokers:        service[cluster.Registry](e),
+		Health:         service[healthwatch.Watch](e),
 		Catalog:        service[catalog.Catalog](e),
 		LogCache:       service[logcache.Cache](e),
 		waiters:        service[logcache.Waiters](e),

@@ -2,13 +2,13 @@ package forward
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/delay"
+	"queenmq/queen/internal/health"
 	"queenmq/queen/internal/peerlink"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -31,8 +31,9 @@ var redial = delay.Backoff{Min: 100 * time.Millisecond, Max: 2 * time.Second}
 // view is the brokers that take part. It is immutable.
 type view struct {
 	self   int32
-	spread bool // see cluster.Spreads
-	peers  []*peer
+	spread bool    // see cluster.Spreads
+	linked []*peer // all that exchange health reports
+	peers  []*peer // those of them that forward
 }
 
 // peer is another broker's process under one id.
@@ -49,6 +50,30 @@ type peer struct {
 func (p *peer) ready() bool {
 	link := p.link.Load()
 	return link != nil && link.Ready()
+}
+
+// healthOf returns another broker's last report.
+func (r *Router) healthOf(id int32) health.Peer {
+	var link *peerlink.Client
+	for _, p := range r.view.Load().linked {
+		if p.ID == id {
+			link = p.link.Load()
+		}
+	}
+	out := health.Peer{Reached: link != nil}
+	switch {
+	case link == nil:
+	case link.Status() == peerlink.Draining:
+		out.State = health.Stopping
+	case !link.Responds():
+	case link.Report() != 0:
+		out.Report = health.Decode(link.Report())
+	case link.Status() == peerlink.Accepting: // release 0.5.0 sends only its status
+		out.State = health.Serving
+	default:
+		out.State, out.HeartbeatAge = health.Unavailable, health.DroppedAfter
+	}
+	return out
 }
 
 // finishing reports whether the broker is shutting down, and still has calls of this one.
@@ -73,7 +98,7 @@ func (r *Router) followMembership(ctx context.Context, dial Dialer) {
 		c, now := r.cfg.Brokers.Cluster(), time.Now()
 		v := &view{self: c.Self, spread: cluster.Spreads(c)}
 		for _, b := range c.Brokers {
-			if b.ID == c.Self || !cluster.Forwards(b) {
+			if b.ID == c.Self || !cluster.Forwards(b) && (b.Endpoints == nil || b.Endpoints.Forwarding != cluster.HealthOnly) {
 				continue
 			}
 			i := slices.IndexFunc(known, func(p *peer) bool { return p.ID == b.ID && p.Endpoints.PeerKey == b.Endpoints.PeerKey })
@@ -84,7 +109,10 @@ func (r *Router) followMembership(ctx context.Context, dial Dialer) {
 				r.running.Go(func() { r.stayConnected(ctx, p, dial) })
 			}
 			known[i].listedAt = now
-			v.peers = append(v.peers, known[i])
+			v.linked = append(v.linked, known[i])
+			if cluster.Forwards(b) {
+				v.peers = append(v.peers, known[i])
+			}
 		}
 		r.view.Store(v)
 		var kept []*peer
@@ -116,7 +144,7 @@ func (r *Router) stayConnected(ctx context.Context, p *peer, dial Dialer) {
 				return
 			}
 			failures, since = 0, time.Now()
-		} else if time.Since(since) > unreachableAfter && !p.unreachable.Load() && slices.Contains(r.view.Load().peers, p) && ctx.Err() == nil {
+		} else if time.Since(since) > unreachableAfter && !p.unreachable.Load() && slices.Contains(r.view.Load().linked, p) && ctx.Err() == nil {
 			p.unreachable.Store(true)
 			log.Warn("cannot reach another broker, so HTTP queues are slower; check its --peer-addr and the firewall", "error", err)
 		}
@@ -140,9 +168,7 @@ func (r *Router) runChecks(ctx context.Context) {
 	for ; ctx.Err() == nil; delay.Sleep(ctx, checkEvery) {
 		busy := cpu.observe(time.Now(), r.usedPerCPU())
 		call, cancel := context.WithTimeout(ctx, checkEvery)
-		if len(r.view.Load().peers) > 0 {
-			err := r.cfg.CheckObjectStore(call)
-			r.lacksStore.Store(errors.Is(err, store.ErrWrongStore))
+		if len(r.view.Load().linked) > 0 {
 			r.register(call, busy)
 		}
 		cancel()
@@ -152,7 +178,7 @@ func (r *Router) runChecks(ctx context.Context) {
 // register tells the other brokers whether this one is busy, and queen doctor which it cannot reach.
 func (r *Router) register(ctx context.Context, busy bool) {
 	var ids []int32
-	for _, p := range r.view.Load().peers {
+	for _, p := range r.view.Load().linked {
 		if p.unreachable.Load() {
 			ids = append(ids, p.ID)
 		}

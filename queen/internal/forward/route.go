@@ -6,6 +6,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/cluster"
+	"queenmq/queen/internal/health"
 	"queenmq/queen/internal/peerlink"
 	"queenmq/queen/queentype"
 )
@@ -19,7 +20,14 @@ const (
 	itemBytes = 100
 )
 
-func (r *Router) mayForward() bool { return len(r.view.Load().peers) > 0 && r.hasDatabase() }
+// mayForward is false for a broker without PostgreSQL, because its users and ACLs may be out of date.
+func (r *Router) mayForward() bool {
+	if len(r.view.Load().peers) == 0 {
+		return false
+	}
+	state := r.state()
+	return state != health.Unavailable && state != health.CutOff
+}
 
 // forQueue returns the first available broker in a queue's order of preference. If one fails, the others thus
 // agree on the next without waiting for its heartbeat to expire.

@@ -8,6 +8,8 @@
 //
 // The preference is a hint, and SQL still decides. A call that certainly had no effect at the other broker runs
 // locally. A call is never split, and never passed on.
+//
+// The same connections carry each broker's health report, also between brokers that do not forward.
 package forward
 
 import (
@@ -25,6 +27,8 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/delivery"
+	"queenmq/queen/internal/health"
+	"queenmq/queen/internal/healthwatch"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/queentype"
 )
@@ -45,12 +49,12 @@ type Config struct {
 	Log       *slog.Logger
 	Registry  prometheus.Registerer
 	Brokers   *cluster.Registry
+	Health    *healthwatch.Watch
 	Catalog   *catalog.Catalog
 	Responses *reader.ResponseBudget
 	Stopping  <-chan struct{} // closed when waiting pops must respond
 
 	QueueOfPartition func(context.Context, int64) (string, error)
-	CheckObjectStore func(context.Context) error
 }
 
 // Dialer opens a connection that the other broker passes to Router.Serve. Both ends must have authenticated.
@@ -61,15 +65,15 @@ type Router struct {
 	cfg     Config
 	metrics metrics
 	// Tests replace these:
-	usedPerCPU                func() time.Duration
-	heartbeatAgeMax, stallMax time.Duration
+	usedPerCPU func() time.Duration
+	state      func() health.State
+	stallMax   time.Duration
 
 	// The memory for other brokers' calls. Waiting pops must not keep out the pushes that would wake them.
 	popMemory, writeMemory *budget.Budget
 
-	view       atomic.Pointer[view]
-	lacksStore atomic.Bool
-	draining   atomic.Bool // set under mu
+	view     atomic.Pointer[view]
+	draining atomic.Bool // set under mu
 
 	stop    context.CancelFunc // set by Start
 	running sync.WaitGroup
@@ -81,10 +85,12 @@ type Router struct {
 // New returns a Router that runs every call locally until Start.
 func New(cfg Config) *Router {
 	r := &Router{
-		cfg: cfg, metrics: newMetrics(cfg.Registry), usedPerCPU: usedPerCPU, heartbeatAgeMax: heartbeatAgeMax, stallMax: time.Second,
+		cfg: cfg, metrics: newMetrics(cfg.Registry), usedPerCPU: usedPerCPU, stallMax: time.Second,
 		popMemory: budget.New(servedBytesMax, budget.FirstFit), writeMemory: budget.New(servedBytesMax, budget.FirstFit),
 	}
+	r.state = func() health.State { return cfg.Health.Now().State }
 	r.view.Store(&view{})
+	cfg.Health.SetPeerSource(r.healthOf)
 	return r
 }
 
@@ -111,6 +117,7 @@ func (r *Router) Drain() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.draining.Store(true)
+	r.cfg.Health.Observe(func(f *health.Facts) { f.Stopping = true })
 }
 
 // Close follows Start and the last call. It drains, and waits until the other brokers have all their replies
@@ -131,9 +138,3 @@ func (r *Router) Close(ctx context.Context) error {
 		return context.Cause(ctx)
 	}
 }
-
-// heartbeatAgeMax is how long a broker that cannot write to PostgreSQL goes on serving others. It then stops
-// forwarding too, because its users and ACLs may be out of date.
-const heartbeatAgeMax = 3 * time.Second
-
-func (r *Router) hasDatabase() bool { return r.cfg.Brokers.HeartbeatAge() < r.heartbeatAgeMax }

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"queenmq/queen/internal/delivery"
+	"queenmq/queen/internal/health"
 	"queenmq/queen/internal/peerlink"
 	"queenmq/queen/queentype"
 )
@@ -24,7 +25,7 @@ func (r *Router) status() peerlink.Status {
 	switch {
 	case r.draining.Load():
 		return peerlink.Draining
-	case !r.hasDatabase() || r.lacksStore.Load():
+	case r.state() != health.Serving:
 		return peerlink.Unavailable
 	}
 	return peerlink.Accepting
@@ -45,7 +46,8 @@ func (r *Router) Serve(ctx context.Context, nc net.Conn) {
 	}
 	r.mu.Unlock()
 	s := &session{Router: r}
-	peerlink.Serve(ctx, nc, peerlink.Handler{Handle: s.handle, Status: r.status, Cause: causeOf, StallMax: r.stallMax})
+	report := func() uint64 { return r.cfg.Health.Now().Encode() }
+	peerlink.Serve(ctx, nc, peerlink.Handler{Handle: s.handle, Status: r.status, Report: report, Cause: causeOf, StallMax: r.stallMax})
 }
 
 func (s *session) handle(ctx context.Context, call *peerlink.Call) {
@@ -86,7 +88,7 @@ func (s *session) syncCatalog(ctx context.Context, changes int64) error {
 	if changes <= s.catalogChanges.Load() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.heartbeatAgeMax)
+	ctx, cancel := context.WithTimeout(ctx, 3*s.stallMax)
 	defer cancel()
 	err := s.cfg.Catalog.Sync(ctx)
 	if err == nil {

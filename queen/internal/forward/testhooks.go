@@ -1,6 +1,10 @@
 package forward
 
-import "time"
+import (
+	"time"
+
+	"queenmq/queen/internal/health"
+)
 
 // These are for the tests of other packages.
 
@@ -8,7 +12,9 @@ import "time"
 func (r *Router) SetCPUClock(usedPerCPU func() time.Duration) { r.usedPerCPU = usedPerCPU }
 
 // TolerateStalls keeps a slow machine from ending the forwarding. Call it before Start.
-func (r *Router) TolerateStalls() { r.heartbeatAgeMax, r.stallMax = time.Hour, time.Hour }
+func (r *Router) TolerateStalls() {
+	r.state, r.stallMax = func() health.State { return health.Serving }, time.Hour
+}
 
 // Target returns the id of the broker that would serve a queue now.
 func (r *Router) Target(queue string) int32 {

@@ -183,6 +183,16 @@ func (s *Service) Problem() error {
 	return nil
 }
 
+// Failure returns the error of this broker's last use of the store. Unlike Problem, it ignores the state of other brokers.
+func (s *Service) Failure() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if errors.Is(s.problem, errBrokersWithout) {
+		return nil
+	}
+	return s.problem
+}
+
 // Mode returns the storage mode in force for a queue.
 func (s *Service) Mode(o *queentype.QueueOptions) string {
 	if mode := o.Storage(); mode != model.StorageDefault {

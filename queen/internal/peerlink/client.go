@@ -21,7 +21,8 @@ var errDrained = errors.New("the broker is shutting down")
 type Client struct {
 	conn    *conn
 	status  atomic.Uint32 // the server's last Status
-	greeted chan struct{} // closed at the first one
+	report  atomic.Uint64 // sent with it
+	greeted chan struct{} // closed at the first Status
 
 	mu    sync.Mutex
 	last  uint64              // guarded by mu
@@ -65,10 +66,14 @@ func (c *Client) Done() <-chan struct{} { return c.conn.ctx.Done() }
 // Status returns what the server last reported.
 func (c *Client) Status() Status { return Status(c.status.Load()) }
 
+// Report returns the server's last Handler.Report.
+func (c *Client) Report() uint64 { return c.report.Load() }
+
+// Responds reports whether the server has sent something lately.
+func (c *Client) Responds() bool { return !c.conn.suspect() && c.conn.ctx.Err() == nil }
+
 // Ready reports whether the server responds and accepts calls.
-func (c *Client) Ready() bool {
-	return c.Status() == Accepting && !c.conn.suspect() && c.conn.ctx.Err() == nil
-}
+func (c *Client) Ready() bool { return c.Status() == Accepting && c.Responds() }
 
 func (c *Client) ping() { c.conn.send(kindPing, 0, nil) }
 
@@ -132,6 +137,7 @@ func (c *Client) receive(f frame) {
 	defer c.mu.Unlock()
 	switch p := c.calls[f.call]; {
 	case f.kind == kindStatus && f.payload[0] != 0:
+		c.report.Store(f.call)
 		was := c.status.Swap(uint32(f.payload[0]))
 		if was == 0 {
 			close(c.greeted)

@@ -33,7 +33,7 @@ const (
 	kindFetch        // asks for a reply that was announced
 
 	// From the server:
-	kindStatus   // a Status, in response to a ping
+	kindStatus   // a Status, in response to a ping; Handler.Report is in place of the call
 	kindDeclined // the call had no effect
 	kindAnnounce // u32: the size of a reply that needs several chunks
 	kindChunk    // a part of it

@@ -57,7 +57,7 @@ func open(t *testing.T, handle func(context.Context, *Call)) *link {
 	l.status.Store(uint32(Accepting))
 	var serving sync.WaitGroup
 	serving.Go(func() {
-		Serve(t.Context(), freezable{far, l}, Handler{Handle: handle, Cause: errors.New, StallMax: time.Second, Status: func() Status { return Status(l.status.Load()) }})
+		Serve(t.Context(), freezable{far, l}, Handler{Report: func() uint64 { return 42 }, Handle: handle, Cause: errors.New, StallMax: time.Second, Status: func() Status { return Status(l.status.Load()) }})
 	})
 	var err error
 	l.Client, err = Connect(t.Context(), near)

@@ -28,6 +28,8 @@ type Handler struct {
 	// Handle serves a call beside the others. It must call either Reply or Decline.
 	Handle func(context.Context, *Call)
 	Status func() Status
+	// Report returns a value that is sent with each status. Release 0.5.0 sends 0, and ignores it.
+	Report func() uint64
 	// Cause converts the text of the cause with which a client has canceled a call.
 	Cause func(text string) error
 	// StallMax is the pause of this process or the network after which the next calls are declined. Their
@@ -97,7 +99,7 @@ func (s *session) receive(f frame) {
 	defer s.mu.Unlock()
 	switch c := s.calls[f.call]; {
 	case f.kind == kindPing:
-		s.conn.send(kindStatus, 0, []byte{byte(s.Status())})
+		s.conn.send(kindStatus, s.Report(), []byte{byte(s.Status())})
 	case f.kind == kindCall && (now.Before(s.staleUntil) || s.Status() != Accepting):
 		s.conn.send(kindDeclined, f.call, nil)
 	case f.kind == kindCall:
@@ -155,7 +157,7 @@ func (s *session) checkWaits() {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.conn.send(kindStatus, 0, []byte{byte(s.Status())}) // so that the calls do not come back
+	s.conn.send(kindStatus, s.Report(), []byte{byte(s.Status())}) // so that the calls do not come back
 	for _, c := range s.calls {
 		c.endWait(ErrWaitEnded)
 	}

@@ -1,6 +1,7 @@
 package writer
 
 import (
+	"context"
 	"time"
 
 	"github.com/google/uuid"
@@ -13,6 +14,8 @@ import (
 
 // entry is one Kafka batch, or the messages of one push for one partition.
 type entry struct {
+	term context.Context // in which the broker accepted it; nil if it is staged
+
 	// Kafka: one batch as sent.
 	batch    []byte
 	held     int // bytes held in the memory budget
@@ -27,6 +30,8 @@ type entry struct {
 	number   int32
 	retried  bool
 	txn      *entryTxn // nil unless the batch is transactional
+	timeout  time.Time // of its request, or zero
+	fromZero bool      // see AppendItem.StartsAtZero
 
 	// Native: messages of one push, in order.
 	items      []*pushItem

@@ -91,7 +91,7 @@ func (w *Writer) prepare(ctx context.Context, f *flush) {
 	f.assumeBasis(&options)
 	now := time.Now()
 	for i, e := range f.kafka {
-		f.call.Parts[i].Follows = e != nil && w.failedBatches.follows(e.producerKey(), &e.info, now)
+		f.call.Parts[i].Follows = e != nil && (e.fromZero && e.info.BaseSequence > 0 || w.failedBatches.follows(e.producerKey(), &e.info, now))
 	}
 	w.chooseStorage(f)
 }

@@ -47,9 +47,8 @@ func sequenceAfter(sequence int32, n int64) int32 {
 //	before everything remembered       ErrDuplicateSequence, see below
 //	anything else                      ErrOutOfOrderSequence
 //
-// Clients treat ErrDuplicateSequence as success, so it is returned only if five batches
-// are tracked: an older batch must then have been stored. With fewer, the state may be new
-// and the batch may never have arrived.
+// ErrDuplicateSequence stands for SQL's verdict on a batch before five tracked ones. Clients treat
+// that error as success, so the writer passes it on only with AppendItem.StartsAtZero.
 func (s *producerState) judge(epoch int16, first, last int32, follows bool) (baseOffset int64, duplicate bool, err error) {
 	switch {
 	case !s.Known && follows:

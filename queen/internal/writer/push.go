@@ -16,6 +16,7 @@ import (
 
 // pushCall tracks one call of Push. It is done when every item is settled.
 type pushCall struct {
+	term context.Context
 	open atomic.Int64
 	done chan struct{}
 }
@@ -51,7 +52,8 @@ type pushFollower struct{ at, leader int }
 // If ctx ends first, the results are ErrOutcomeUnknown. The write may then continue, so the
 // caller must not modify msgs.
 func (w *Writer) Push(ctx context.Context, msgs []queentype.Message) []queentype.Pushed {
-	out := w.pushOnce(ctx, msgs)
+	term := w.cfg.Health.Now().Term
+	out := w.pushOnce(ctx, term, msgs)
 	var retries pushRetries
 	for {
 		at, pause := retries.next(out, time.Now())
@@ -68,16 +70,16 @@ func (w *Writer) Push(ctx context.Context, msgs []queentype.Message) []queentype
 		for i, from := range at {
 			again[i] = msgs[from]
 		}
-		for i, result := range w.pushOnce(ctx, again) {
+		for i, result := range w.pushOnce(ctx, term, again) {
 			out[at[i]] = result
 		}
 	}
 }
 
 // pushOnce is Push with the cached state of the queues.
-func (w *Writer) pushOnce(ctx context.Context, msgs []queentype.Message) []queentype.Pushed {
+func (w *Writer) pushOnce(ctx, term context.Context, msgs []queentype.Message) []queentype.Pushed {
 	out := make([]queentype.Pushed, len(msgs))
-	pu := &pushCall{done: make(chan struct{})}
+	pu := &pushCall{term: term, done: make(chan struct{})}
 	pu.open.Store(1) // held until all items are enqueued
 	plan := w.planPush(ctx, msgs, out, pu)
 	size := plan.size
@@ -197,7 +199,7 @@ func (w *Writer) addPush(idle []*catalog.Partition, p *catalog.Partition, items 
 			size += s
 			n++
 		}
-		*link = &entry{items: items[:n:n], distinct: distinct, ref: queentype.QueueRef{Name: items[0].msg.Queue}}
+		*link = &entry{term: items[0].push.term, items: items[:n:n], distinct: distinct, ref: queentype.QueueRef{Name: items[0].msg.Queue}}
 		items = items[n:]
 	}
 	for e := first; e != nil; e = e.next {

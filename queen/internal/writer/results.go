@@ -147,7 +147,12 @@ func (w *Writer) settleParts(f *flush, r *store.SegmentResult) {
 		case store.PartFenced:
 			err = fmt.Errorf("%w: producer %d sent epoch %d", model.ErrProducerFenced, e.info.ProducerID, e.info.ProducerEpoch)
 		case store.PartForgotten:
-			err = fmt.Errorf("%w: producer %d sent sequence %d", model.ErrDuplicateSequence, e.info.ProducerID, e.info.BaseSequence)
+			// Clients take a duplicate as stored, but a producer that may start anywhere can have skipped this batch.
+			kind := model.ErrOutOfOrderSequence
+			if e.fromZero {
+				kind = model.ErrDuplicateSequence
+			}
+			err = fmt.Errorf("%w: producer %d sent sequence %d", kind, e.info.ProducerID, e.info.BaseSequence)
 		default:
 			err = e.txnError(r.Verdicts[i])
 		}

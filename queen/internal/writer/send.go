@@ -44,7 +44,14 @@ func (w *Writer) flushBundle(ctx context.Context, flushes []*flush) {
 // attempt makes one SQL call and returns the flushes to retry. It backs off after an
 // error, and counts consecutive errors in retries.
 func (w *Writer) attempt(ctx context.Context, flushes []*flush, retries *int) (again []*flush) {
-	again, err := w.send(ctx, flushes)
+	fenced, err := w.cfg.Health.Fence(ctx)
+	flushes, changed := w.dropStale(ctx, flushes)
+	if changed || len(flushes) == 0 {
+		return flushes
+	}
+	if err == nil {
+		again, err = w.send(fenced, flushes)
+	}
 	if err == nil {
 		*retries = 0
 		return again

@@ -16,6 +16,7 @@ import (
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/groupcommit"
+	"queenmq/queen/internal/healthwatch"
 	"queenmq/queen/internal/logcache"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/objectstore"
@@ -27,6 +28,7 @@ type Config struct {
 	Context    context.Context          // ends when the engine stops
 	DB         *store.DB                // holds the log
 	Log        *slog.Logger             // receives write failures
+	Health     *healthwatch.Watch       // fences the writes
 	Catalog    *catalog.Catalog         // resolves queues and partitions
 	LogCache   *logcache.Cache          // receives each committed segment
 	Waiters    *logcache.Waiters        // woken after each commit

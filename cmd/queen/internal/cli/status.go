@@ -114,6 +114,12 @@ func statusTable(ready bool, got *api.BrokerStatus) *table {
 		if b.ID == got.BrokerID {
 			text += fmt.Sprintf(" (this broker: version %s, up %s)", releaseOf(got.Version), time.Duration(got.UptimeSeconds)*time.Second)
 		}
+		if b.State != "" {
+			text += ", " + b.State
+		}
+		if b.Cause != "" {
+			text += ": " + b.Cause
+		}
 		t.add("Broker "+itoa(int(b.ID)), text)
 	}
 	return t

@@ -12,6 +12,15 @@ groups:
           summary: "Broker {{ $labels.instance }} cannot be scraped"
           description: "Check the process and its log."
 
+      - alert: QueenBrokerUnhealthy
+        expr: queen_broker_state{state=~"degraded|cut_off"} == 1
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Broker {{ $labels.instance }} is {{ $labels.state }}: {{ $labels.cause }}"
+          description: "The other brokers do its work. Check its network, and run queen doctor on its host."
+
       - alert: QueenDatabaseDown
         expr: queen_database_up == 0
         for: 1m

@@ -1,0 +1,54 @@
+package placement
+
+import (
+	"fmt"
+	"hash/crc32"
+	"slices"
+
+	"queenmq/queen"
+)
+
+// SameAddress reports whether clients cannot tell two brokers apart.
+func SameAddress(a, b queen.Broker) bool {
+	return a.HasAddress() && a.Host == b.Host && a.Port == b.Port
+}
+
+// SharesAddress reports whether another of the brokers advertises b's address. If they have the same peer address
+// too, the other is b's predecessor, whose heartbeat has yet to expire.
+func SharesAddress(b queen.Broker, brokers []queen.Broker) bool {
+	return slices.ContainsFunc(brokers, func(other queen.Broker) bool {
+		return other.ID != b.ID && SameAddress(b, other) && (b.PeerAddr == "" || other.PeerAddr != b.PeerAddr)
+	})
+}
+
+// OnePerAddress returns the cluster with one broker for each advertised address. KafkaJS and librdkafka keep one
+// connection and one id for an address, and silently skip the partitions of its other ids.
+//
+// A shared address gets an id of its own, so that the id stays the same while its brokers come and go. wasShared
+// keeps that id when this broker is the last one left.
+func OnePerAddress(cl queen.Cluster, wasShared bool) queen.Cluster {
+	out := cl
+	out.Brokers = make([]queen.Broker, 0, len(cl.Brokers))
+	for _, b := range cl.Brokers {
+		self := b.ID == cl.Self
+		if SharesAddress(b, cl.Brokers) || self && wasShared && len(Brokers(cl)) == 1 {
+			b.ID = addressID(b)
+		}
+		at := slices.IndexFunc(out.Brokers, func(listed queen.Broker) bool { return SameAddress(b, listed) })
+		if at < 0 {
+			at, out.Brokers = len(out.Brokers), append(out.Brokers, b)
+		} else if !isDegraded(b) {
+			out.Brokers[at].State = b.State
+		}
+		if self {
+			out.Self = out.Brokers[at].ID
+		}
+	}
+	return out
+}
+
+// addressID returns a nine-digit id. Brokers of all versions must agree on it. It is below 2^30, because Java
+// subtracts an id from the largest int to name its connection to a coordinator.
+func addressID(b queen.Broker) int32 {
+	return 100_000_000 + int32(crc32.ChecksumIEEE(fmt.Appendf(nil, "%s:%d", b.Host, b.Port))%900_000_000)
+}

@@ -1,0 +1,84 @@
+package queen
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
+	"queenmq/queen/internal/health"
+	"queenmq/queen/internal/healthwatch"
+	"queenmq/store"
+)
+
+// Ready returns an error unless the database is reachable and accepts writes, and this broker has the
+// cluster's object store. It waits for a new heartbeat. If ctx ends first, it goes by the earlier ones.
+func (e *Engine) Ready(ctx context.Context) error {
+	failure := e.brokers.Refresh(ctx)
+	switch state := e.health.Now().State; {
+	case state == health.CutOff && !errors.Is(failure, store.ErrNewerSchema):
+		return healthwatch.ErrCutOff
+	case state == health.Unavailable || failure != nil:
+		return dbcall.Wrap("heartbeat", cmp.Or(failure, healthwatch.ErrNoHeartbeat))
+	}
+	e.checkObjectStore(ctx)
+	if e.health.Now().Cause == health.WrongStore {
+		return dbcall.Wrap("this broker lacks the cluster's object store; check --object-store", store.ErrWrongStore)
+	}
+	return nil
+}
+
+// Term returns a context that ends when this broker is cut off from the cluster. While the broker is cut off, the
+// context has ended already, and afterwards Term returns a new one. Its cause matches ErrUnavailable.
+//
+// A listener calls Term when it accepts a connection, and again before each request. It must not run the request
+// if the first context has ended, because the client may have retried elsewhere and gone on.
+func (e *Engine) Term() context.Context {
+	if e == nil { // a partial implementation for a listener may embed a nil Engine
+		return context.Background()
+	}
+	return e.health.Now().Term
+}
+
+// healthCheckEvery is the pause between the checks that are not part of a heartbeat.
+const healthCheckEvery = 3 * time.Second
+
+// runHealthChecks runs until ctx ends. It is apart from the heartbeats, which a stuck session can block.
+func (e *Engine) runHealthChecks(ctx context.Context) {
+	logError := dbcall.ErrorLogger(e.log, "end stuck sessions")
+	for delay.Sleep(ctx, healthCheckEvery); ctx.Err() == nil; delay.Sleep(ctx, healthCheckEvery) {
+		call, cancel := context.WithTimeout(ctx, e.retrier.CallTimeout)
+		if e.objects != nil || !e.brokers.Alone() { // only another broker can add a store
+			e.checkObjectStore(call)
+		}
+		if err := e.brokers.EndStuckSessions(call); err != nil {
+			logError(err)
+		}
+		cancel()
+	}
+}
+
+// checkObjectStore tells the health state whether this broker can use the cluster's object store.
+func (e *Engine) checkObjectStore(ctx context.Context) {
+	var err error
+	switch {
+	case e.objects != nil:
+		err = e.objects.Failure()
+	case ctx.Err() != nil:
+		return
+	default:
+		_, err = e.db.CheckObjectStore(ctx, nil)
+		if err != nil && !errors.Is(err, store.ErrWrongStore) {
+			return // the heartbeats judge the database
+		}
+	}
+	cause := health.NoCause
+	if errors.Is(err, store.ErrWrongStore) {
+		cause = health.WrongStore
+	} else if err != nil {
+		cause = health.StoreFailing
+	}
+	e.health.Observe(func(f *health.Facts) { f.Store = cause })
+}

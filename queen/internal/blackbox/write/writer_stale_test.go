@@ -1,0 +1,128 @@
+package write_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"queenmq/compat/testkit/poll"
+	"queenmq/queen"
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/internal/health"
+	"queenmq/store"
+	"queenmq/store/storetest"
+)
+
+// A producer's first batch is delayed at one broker, while it sends the next ones to another.
+func TestAnOvertakenFirstBatchIsNeverReportedAsStored(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	enginetest.CreateTopic(t, e, "t", 1)
+	send := func(producer int64, sequence int32, fromZero bool) error {
+		item := queen.AppendItem{Partition: enginetest.At("t", 0), Batch: enginetest.IdempotentBatch(t, producer, 0, sequence, 1), StartsAtZero: fromZero}
+		return enginetest.ErrorOf(e.Append(t.Context(), []queen.AppendItem{item})[0].Result(t.Context()))
+	}
+	for sequence := int32(1); sequence < 8; sequence++ {
+		wantErr(t, send(1, sequence, false), nil)
+		wantErr(t, send(2, sequence, true), queen.ErrOutOfOrderSequence)
+	}
+	wantErr(t, send(1, 0, false), queen.ErrOutOfOrderSequence)
+	for sequence := range int32(8) {
+		wantErr(t, send(2, sequence, true), nil)
+	}
+	wantErr(t, send(2, 0, true), queen.ErrDuplicateSequence)
+	if got := len(enginetest.FetchAll(t, e, "t", "0")); got != 7+8 {
+		t.Errorf("%d records are stored", got)
+	}
+}
+
+// withoutHeartbeat stops a broker's heartbeats, and lets the last one expire.
+func withoutHeartbeat(e *enginetest.Broker) (resume func()) {
+	resume = e.Brokers.ExpireLease()
+	expired := time.Now().Add(-store.BrokerDeadAfter)
+	e.Health.Committed(expired, expired)
+	return resume
+}
+
+// Without a synchronous standby, heartbeats do not commit. Each retry of a producer must not add a copy.
+func TestABatchThatTimedOutWithoutAHeartbeatIsNeverStored(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	enginetest.CreateTopic(t, e, "t", 1)
+	items := []queen.AppendItem{{Partition: enginetest.At("t", 0), Batch: enginetest.KafkaBatch(t, 10)}}
+	enginetest.AppendBatch(t, e, items[0].Partition, enginetest.KafkaBatch(t, 1))
+	resume := withoutHeartbeat(e)
+	for range 3 {
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		if _, err := e.Append(ctx, items)[0].Result(ctx); err == nil {
+			t.Error("a batch was stored without a heartbeat")
+		}
+		cancel()
+	}
+	last := e.Append(t.Context(), items)[0]
+	resume()
+	if got, err := last.Result(t.Context()); err != nil || got.BaseOffset != 1 {
+		t.Errorf("the last retry got offset %d, %v", got.BaseOffset, err)
+	}
+}
+
+//tier:gate
+func TestAWriteFromBeforeACutOffIsNotSentAfterwards(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	other, e := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
+	enginetest.CreateTopic(t, other, "t", 1)
+	resume := withoutHeartbeat(e)
+	stale := e.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At("t", 0), Batch: enginetest.KafkaBatch(t, 1)}})[0]
+	term := e.Term()
+	e.Health.Committed(time.Now().Add(-store.BrokerDeadAfter), time.Now().Add(time.Hour)) // the host was suspended
+	if now := e.Health.Now(); now.Cause != health.Paused || term.Err() == nil {
+		t.Errorf("the state is %+v, and the term has ended with %v", now.Status, term.Err())
+	}
+	resume()
+	poll.NoError(t, "the broker rejoins", func() error { return e.Ready(t.Context()) })
+	wantErr(t, enginetest.ErrorOf(stale.Result(t.Context())), queen.ErrUnavailable)
+	if got := enginetest.AppendBatch(t, e, enginetest.At("t", 0), enginetest.KafkaBatch(t, 1)); got.BaseOffset != 0 {
+		t.Errorf("the first write of the new term got offset %d", got.BaseOffset)
+	}
+}
+
+// The broker takes its heartbeat for fresh, but by the database's clock it has expired.
+//
+//tier:gate
+func TestSQLRefusesTheWritesOfADroppedBroker(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	enginetest.PushOne(t, enginetest.Open(t, db), "q", "first")
+	e := enginetest.Open(t, storetest.Open(t, db), func(c *queen.Config) { c.WriteTimeout = 100 * time.Millisecond })
+	defer e.Brokers.ExpireLease()()
+	ctx := t.Context()
+	push := func(partition, id string) func() error {
+		return func() error { return e.Push(ctx, []queen.Message{enginetest.Msg("q", partition, id, "1")})[0].Err }
+	}
+	for name, write := range map[string]func() error{
+		"a push":                    push("", "second"),
+		"a push of a duplicate":     push("", "first"),
+		"a push to a new partition": push("new", uuid.NewString()),
+		"a transaction": func() error {
+			return enginetest.ErrorOf(e.Transact(ctx, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("q", "", "third", "1"))}}))
+		},
+		"a put": func() error {
+			return enginetest.ErrorOf(e.KV(ctx, []queen.KVOp{{Op: queen.KVPut, NS: "n", Key: "k", Value: json.RawMessage("1"), Forever: true}}))
+		},
+		"a timer": func() error {
+			return enginetest.ErrorOf(e.Timers(ctx, []queen.TimerOp{{Queue: "q", Key: "k", Payload: json.RawMessage("1")}}))
+		},
+	} {
+		e.Health.Committed(time.Now(), time.Now().Add(-time.Minute))
+		if err := write(); !errors.Is(err, queen.ErrUnavailable) || !strings.Contains(dbcall.Cause(err).Error(), "heartbeat") {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}

@@ -1,0 +1,161 @@
+// Package health decides a broker's one health state. It is pure: [Machine.Step] takes the time and the
+// facts, and package healthwatch supplies both.
+//
+// A broker judges itself only in comparison with the others. Trouble that all of them share, such as an
+// outage of PostgreSQL or a busy machine, makes none of them degraded or cut off, because clients have nowhere
+// better to go.
+package health
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// DroppedAfter is the age of a heartbeat at which the cluster drops its broker.
+	DroppedAfter = 5 * time.Second
+	// lateAfter is the age at which a heartbeat is overdue. It leaves time to learn that the heartbeats of the
+	// others are overdue too, before DroppedAfter.
+	lateAfter = 2 * time.Second
+	// reconnectGrace is how much longer than the others a broker may take to reconnect after an outage.
+	reconnectGrace = 10 * time.Second
+	// cutOffMin lets a resumed process accept and refuse the connections that arrived while it was paused.
+	cutOffMin = time.Second
+
+	// RoundTrips is the number of recent queries that count. All must be slow, so that a stall is not taken for distance.
+	RoundTrips = 5
+	// A broker is slow if its round trip exceeds slowFactor times that of another, plus slowMargin.
+	slowFactor = 4
+	slowMargin = 25 * time.Millisecond
+	// rejoinRoundTripMax is the longest round trip with which a broker reliably keeps its heartbeat fresh.
+	rejoinRoundTripMax = 250 * time.Millisecond
+	// degradedMin is how long a broker stays degraded after the cause has ended, so that work does not move back and forth.
+	degradedMin = 30 * time.Second
+)
+
+// Facts are a broker's observations.
+type Facts struct {
+	Renewed    time.Time                 // when it began the last heartbeat that committed and read the membership
+	Failed     bool                      // its latest heartbeat failed
+	Woke       time.Time                 // when it last found that its host had been suspended
+	RoundTrips [RoundTrips]time.Duration // of its recent queries, the newest first
+	Store      Cause                     // StoreFailing, WrongStore or NoCause
+	Stopping   bool
+	Resigned   bool           // it has left the cluster, and sends no more heartbeats
+	Peers      map[int32]Peer // by broker id
+}
+
+// Status is the result of a step.
+type Status struct {
+	Report
+	Outage  bool // no broker can commit, or none could until a moment ago
+	StayOut bool // it must send no heartbeat, so that the cluster does not take it back yet
+}
+
+// Machine holds what the state depends on beyond the current facts. The zero value is ready to use.
+type Machine struct {
+	stepped  time.Time
+	outageAt time.Time // when the heartbeats of all brokers were last overdue
+	cutOff   episode   // at is its beginning
+	degraded episode   // at is the last time that its cause held
+}
+
+// episode is a period in one state. The zero value means none.
+type episode struct {
+	cause Cause
+	at    time.Time
+}
+
+// Step returns the status at now. Call it several times a second, and both before and after a fact changes.
+// A long gap between two calls means that the process was paused.
+func (m *Machine) Step(now time.Time, f *Facts) Status {
+	s := Status{Report: Report{
+		State: Serving, LacksStore: f.Store != NoCause, HeartbeatAge: now.Sub(f.Renewed), RoundTrip: slices.Min(f.RoundTrips[:]),
+	}}
+	m.stepCutOff(now, f)
+	m.stepDegraded(now, f, s.Report)
+	m.stepped = now
+	s.Outage = m.inOutage(now, f)
+
+	switch {
+	case m.cutOff.cause != NoCause:
+		s.State, s.Cause = CutOff, m.cutOff.cause
+		tooSlow := f.RoundTrips[0] > rejoinRoundTripMax && f.anyPeer(func(p Peer) bool { return p.State == Serving && p.muchFaster(f.RoundTrips[0]) })
+		if tooSlow {
+			s.Cause = SlowDatabase
+		}
+		s.StayOut = tooSlow || now.Sub(m.cutOff.at) < cutOffMin
+	case f.Stopping:
+		s.State = Stopping
+	case f.Failed || s.HeartbeatAge >= DroppedAfter:
+		s.State, s.Cause = Unavailable, HeartbeatFailed
+	case f.Store == WrongStore:
+		s.State, s.Cause = Degraded, WrongStore
+	case m.degraded.cause != NoCause:
+		s.State, s.Cause = Degraded, m.degraded.cause
+	}
+	return s
+}
+
+func (m *Machine) stepCutOff(now time.Time, f *Facts) {
+	age := now.Sub(f.Renewed)
+	paused := !m.stepped.IsZero() && (now.Sub(m.stepped) >= DroppedAfter || f.Woke.After(m.stepped))
+	switch {
+	case f.Resigned:
+	case paused && len(f.Peers) > 0:
+		m.cutOff = episode{Paused, now}
+	case m.cutOff.cause != NoCause:
+		earliest := m.cutOff.at.Add(cutOffMin)
+		rejoined := !f.Renewed.Before(earliest)
+		if rejoined || !now.Before(earliest) && f.othersOverdue(DroppedAfter) {
+			m.cutOff = episode{}
+		}
+	case age >= DroppedAfter && !m.inOutage(now, f) && f.anyPeer(func(p Peer) bool { return p.Reached }):
+		// Either another broker commits, or this one has lost them along with the database.
+		m.cutOff = episode{HeartbeatFailed, now}
+	}
+	if age >= lateAfter && f.othersOverdue(lateAfter) {
+		m.outageAt = now
+	}
+}
+
+func (m *Machine) inOutage(now time.Time, f *Facts) bool {
+	return m.outageAt.After(f.Renewed) && now.Sub(m.outageAt) < reconnectGrace
+}
+
+// stepDegraded ranks a lack of the object store below slowness, so that one broker is always left serving.
+func (m *Machine) stepDegraded(now time.Time, f *Facts, own Report) {
+	roundTrip := own.RoundTrip
+	if m.degraded.cause == SlowDatabase {
+		roundTrip *= 2 // a broker near the limit stays degraded
+	}
+	switch {
+	case own.LacksStore && f.anyPeer(func(p Peer) bool { return p.works() && !p.LacksStore }):
+		m.degraded = episode{StoreFailing, now}
+	case f.anyPeer(func(p Peer) bool { return p.works() && (own.LacksStore || !p.LacksStore) && p.muchFaster(roundTrip) }):
+		m.degraded = episode{SlowDatabase, now}
+	case now.Sub(m.degraded.at) >= degradedMin || !f.anyPeer(func(p Peer) bool { return p.State == Serving && !p.LacksStore }):
+		m.degraded = episode{}
+	}
+}
+
+func (p Peer) works() bool { return p.State == Serving || p.State == Degraded }
+
+func (p Peer) muchFaster(than time.Duration) bool {
+	return p.RoundTrip > 0 && than > slowFactor*p.RoundTrip+slowMargin
+}
+
+// othersOverdue reports whether there is evidence that no other broker has a heartbeat younger than age.
+func (f *Facts) othersOverdue(age time.Duration) bool {
+	responds := func(p Peer) bool { return p.State != Unknown }
+	return len(f.Peers) == 0 || f.anyPeer(responds) && !f.anyPeer(func(p Peer) bool { return responds(p) && p.HeartbeatAge < age })
+}
+
+func (f *Facts) anyPeer(match func(Peer) bool) bool {
+	for _, p := range f.Peers {
+		if match(p) {
+			return true
+		}
+	}
+	return false
+}

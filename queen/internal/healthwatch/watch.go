@@ -1,0 +1,182 @@
+// Package healthwatch runs the state machine of package health on the real clock, and fences the writes of a
+// broker that the cluster has dropped.
+//
+// A term is a period in which a broker was never cut off. Once a term has ended, its clients may have retried
+// their requests at another broker and gone on, so running those requests would put old writes after newer ones.
+// Three checks prevent that:
+//
+//   - A listener runs no request from a connection of an earlier term.
+//   - The engine sends no write that it accepted in an earlier term.
+//   - PostgreSQL refuses a write that was already on its way, by the deadline that [Watch.Fence] gave it.
+package healthwatch
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"queenmq/queen/internal/delay"
+	"queenmq/queen/internal/health"
+	"queenmq/queen/internal/model"
+	"queenmq/store"
+)
+
+const (
+	// stepEvery is the longest time for which a status is used.
+	stepEvery = 250 * time.Millisecond
+	// suspendedMin is how far the database's clock must get ahead of this host's to show that the host was suspended.
+	suspendedMin = 3 * time.Second
+)
+
+var (
+	// ErrCutOff is the cause with which a term ends.
+	ErrCutOff = fmt.Errorf("%w: this broker was cut off from the cluster; retry, if possible at another broker", model.ErrUnavailable)
+	// ErrNoHeartbeat means that this broker's heartbeats do not commit. A write that got it was not sent.
+	ErrNoHeartbeat = fmt.Errorf("%w: this broker cannot commit a heartbeat", store.ErrUnavailable)
+)
+
+// Watch holds a broker's health state. It is safe for concurrent use.
+type Watch struct {
+	log     *slog.Logger
+	current atomic.Pointer[Snapshot] // stored under mu
+
+	mu        sync.Mutex // guards the fields below
+	machine   health.Machine
+	facts     health.Facts
+	heartbeat heartbeat
+	members   []int32
+	peer      func(id int32) health.Peer
+	endTerm   context.CancelCauseFunc
+}
+
+// heartbeat is a moment just before a heartbeat that has committed, on both clocks.
+type heartbeat struct{ local, database time.Time }
+
+// Snapshot is the state at one moment. It is immutable.
+type Snapshot struct {
+	health.Status
+	Peers map[int32]health.Peer
+	Term  context.Context // ends with ErrCutOff; while the broker is cut off, it has ended already
+
+	at        time.Time
+	heartbeat heartbeat
+	resigned  bool
+}
+
+// New returns the Watch of a broker that is about to send its first heartbeat. registry may be nil.
+func New(log *slog.Logger, registry prometheus.Registerer) *Watch {
+	w := &Watch{log: log, facts: health.Facts{Renewed: time.Now()}, peer: func(int32) health.Peer { return health.Peer{} }}
+	w.current.Store(&Snapshot{Status: health.Status{Report: health.Report{State: health.Serving}}, Term: w.beginTerm()})
+	if registry != nil {
+		desc := prometheus.NewDesc("queen_broker_state",
+			"Always 1. The labels are this broker's health state and its cause.", []string{"state", "cause"}, nil)
+		registry.MustRegister(prometheus.CollectorFunc(func(out chan<- prometheus.Metric) {
+			s := w.Now()
+			out <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, 1, s.State.String(), s.Cause.String())
+		}))
+	}
+	return w
+}
+
+func (w *Watch) beginTerm() (term context.Context) {
+	term, w.endTerm = context.WithCancelCause(context.Background())
+	return term
+}
+
+// Run keeps the state current until ctx ends.
+func (w *Watch) Run(ctx context.Context) {
+	for ; ctx.Err() == nil; delay.Sleep(ctx, stepEvery) {
+		w.refresh()
+	}
+}
+
+// Now returns the current state. It does not rely on Run, which a resumed process may schedule after a request.
+func (w *Watch) Now() *Snapshot {
+	if time.Since(w.current.Load().at) > stepEvery {
+		w.refresh()
+	}
+	return w.current.Load()
+}
+
+func (w *Watch) refresh() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.step()
+}
+
+// Observe changes the facts, except for Facts.Peers.
+func (w *Watch) Observe(change func(*health.Facts)) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.step() // a new heartbeat must not hide that the previous one had expired
+	change(&w.facts)
+	w.step()
+}
+
+// SetPeerSource sets the function that returns another broker's report. It must not block.
+func (w *Watch) SetPeerSource(peer func(id int32) health.Peer) {
+	w.Observe(func(*health.Facts) { w.peer = peer })
+}
+
+// Committed records a heartbeat. The database's clock was read after began, and before the heartbeat.
+func (w *Watch) Committed(began, database time.Time) {
+	w.Observe(func(f *health.Facts) {
+		// The clock of a suspended virtual machine may stand still.
+		if last := w.heartbeat; !last.local.IsZero() && database.Sub(last.database) > time.Since(last.local)+suspendedMin {
+			f.Woke = time.Now()
+		}
+		w.heartbeat = heartbeat{began, database}
+	})
+}
+
+// Renewed records the ids of the other brokers, as read after the last heartbeat.
+func (w *Watch) Renewed(members []int32) {
+	w.Observe(func(f *health.Facts) { f.Renewed, f.Failed, w.members = w.heartbeat.local, false, members })
+}
+
+// step publishes a new snapshot. The caller holds mu.
+func (w *Watch) step() {
+	w.facts.Peers = make(map[int32]health.Peer, len(w.members))
+	for _, id := range w.members {
+		if p := w.peer(id); p.State != health.Stopping {
+			w.facts.Peers[id] = p
+		}
+	}
+	was, now := w.current.Load(), time.Now()
+	s := &Snapshot{Status: w.machine.Step(now, &w.facts), Peers: w.facts.Peers, Term: was.Term, at: now, heartbeat: w.heartbeat, resigned: w.facts.Resigned}
+	if s.State == health.CutOff {
+		w.endTerm(ErrCutOff)
+	} else if was.State == health.CutOff {
+		s.Term = w.beginTerm()
+	}
+	w.current.Store(s)
+	switch {
+	case s.State == was.State && s.Cause == was.Cause:
+	case s.Cause == health.NoCause:
+		w.log.Info("broker state changed", "state", s.State.String(), "was", was.State.String())
+	default:
+		w.log.Warn("broker state changed", "state", s.State.String(), "cause", s.Cause.String(), "was", was.State.String(),
+			"heartbeat_age", s.HeartbeatAge.Round(time.Millisecond), "round_trip", s.RoundTrip.Round(time.Microsecond))
+	}
+}
+
+// Fence returns the context for one attempt of a write. PostgreSQL refuses the attempt if it arrives after the
+// current heartbeat has expired. Afterwards, the caller must check that the write's term has not ended.
+//
+// Fence fails with ErrNoHeartbeat if the heartbeat has expired already. Without a synchronous standby, the write
+// would be stored but never confirmed, and each of the client's retries would add a copy.
+func (w *Watch) Fence(ctx context.Context) (context.Context, error) {
+	s := w.Now()
+	if s.resigned {
+		return ctx, nil
+	}
+	if time.Since(s.heartbeat.local) >= store.BrokerDeadAfter {
+		return ctx, ErrNoHeartbeat
+	}
+	return store.WithWriteDeadline(ctx, s.heartbeat.database.Add(store.BrokerDeadAfter)), nil
+}
