@@ -12,7 +12,8 @@ import (
 	"queenmq/compat/testkit/poll"
 )
 
-// The released broker has the lowest id, but must not be preferred.
+// The released broker has the lowest id. It is preferred only if it serves forwarded requests, as
+// releases do from 0.5.0.
 func TestBrokersForwardBesideAReleasedOne(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, r release) {
 		cfg := broker.Config{DatabaseURL: externalDatabase(t).url}
@@ -29,8 +30,12 @@ func TestBrokersForwardBesideAReleasedOne(t *testing.T) {
 			check(t, err)
 			return regexp.MustCompile(`queen_http_forwarded_total [1-9]`).Match(metrics)
 		})
-		poll.Until(t, "the second broker is preferred", func() bool {
-			return fmt.Sprint(at(front.call(t, "GET /api/v1/status/queues/q", ""), "preferredBroker")) == "2"
+		preferred := "1"
+		if r.featureLevel < 6 {
+			preferred = "2"
+		}
+		poll.Until(t, "broker "+preferred+" is preferred", func() bool {
+			return fmt.Sprint(at(front.call(t, "GET /api/v1/status/queues/q", ""), "preferredBroker")) == preferred
 		})
 	})
 }

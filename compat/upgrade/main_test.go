@@ -47,7 +47,7 @@ type release struct {
 
 var (
 	firstRelease = newRelease("0.1.0", 0)
-	releases     = []release{firstRelease, newRelease("0.2.0", 3), newRelease("0.3.0", 4), newRelease("0.4.0", 5)}
+	releases     = []release{firstRelease, newRelease("0.2.0", 3), newRelease("0.3.0", 4), newRelease("0.4.0", 5), newRelease("0.5.0", 6)}
 )
 
 func newRelease(name string, featureLevel int) release {

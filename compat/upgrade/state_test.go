@@ -27,6 +27,7 @@ type state struct {
 	level3     *level3State // nil for an earlier release
 	level4     *level4State // likewise
 	level5     *level5State
+	level6     *level6State
 }
 
 // storeState fills every table of the released schema through the broker's APIs. A running
@@ -42,6 +43,9 @@ func storeState(t *testing.T, r release, n node, db database) state {
 	}
 	if r.featureLevel >= 5 {
 		s.level5 = storeLevel5State(t, n, db)
+	}
+	if r.featureLevel >= 6 {
+		s.level6 = storeLevel6State(t, n)
 	}
 	db.exec(t, `INSERT INTO group_activity VALUES ('members', now()) ON CONFLICT DO NOTHING`) // a broker writes this table too rarely to wait for it
 	for _, table := range db.column(t, `SELECT tablename::text FROM pg_tables WHERE schemaname = 'queen' AND tablename <> 'outbox_pending'`) {
@@ -218,6 +222,9 @@ func (s state) resume(t *testing.T, n node, db database) {
 	db.exec(t, `UPDATE timers SET due_at = now(), deliver_at = now()`)
 	poll.Until(t, "the timer", func() bool { return len(db.column(t, `SELECT timer_key FROM timers`)) == 0 })
 	equal(t, "timer messages", pluck(n.pop(t, "reminders", "g"), "transactionId"), "[reminder]")
+	if s.level6 != nil { // before level 4, which makes every waiting and held message due
+		s.level6.resume(t, n)
+	}
 	if s.level3 != nil {
 		s.level3.resume(t, n, db)
 	}
