@@ -26,7 +26,7 @@ func deduplication() []comparison {
 	half := batches(func(p *bench.Push) { p.Fill, p.Duplicates = windowIDs, 50 })
 	return []comparison{
 		{name: "A window with a million ids", load: filled, against: peer{name: "No window"}, other: noWindow, light: true},
-		{name: "A window with a million ids", load: filled, against: releasePeer("0.4.0"), light: true},
+		{name: "A window with a million ids", load: filled, against: releasePeer("0.5.0"), light: true},
 		{name: "The same, and half are duplicates", load: half, against: peer{name: "No duplicates"}, other: filled, light: true},
 		{name: "A million ids, without the cache", load: filled, against: peer{name: "No window"}, other: noWindow, start: withFlags("--no-dedup-cache")},
 		{name: "A million ids, `dedupScope=queue`", load: withOptions(filled, `{"dedupScope":"queue"}`), against: peer{name: "Partition scope"}, other: filled, light: true},
