@@ -110,6 +110,9 @@ func distinctTopics(topics []kmsg.MetadataRequestTopic) []kmsg.MetadataRequestTo
 	seen := make(map[topicKey]bool, len(topics))
 	return slices.DeleteFunc(topics, func(t kmsg.MetadataRequestTopic) bool {
 		n := topicKey{t.TopicID, text(t.Topic), t.Topic == nil}
+		if t.TopicID != uuid.Nil {
+			n = topicKey{id: t.TopicID} // or each name beside one id would add all its partitions to the response
+		}
 		duplicate := seen[n]
 		seen[n] = true
 		return duplicate
@@ -131,25 +134,23 @@ func partitionMetadata(q queen.Queue, cl queen.Cluster) []kmsg.MetadataResponseT
 }
 
 // resolveTopics looks up the requested topics. With create, it creates missing ones.
+// As in Kafka, the name beside an id is ignored. Java sends an empty one.
 func (c *conn) resolveTopics(ctx context.Context, r *request, topics []kmsg.MetadataRequestTopic, create bool) []queen.QueueAnswer {
 	found := make([]queen.QueueAnswer, len(topics))
 	var refs []queen.QueueRef
 	var indexes []int
 	for i, t := range topics {
-		switch {
-		case t.Topic == nil && uuid.UUID(t.TopicID) == uuid.Nil,
-			r.version < 12 && (t.Topic == nil || uuid.UUID(t.TopicID) != uuid.Nil):
+		switch byID := uuid.UUID(t.TopicID) != uuid.Nil; {
+		case byID && r.version < 12, !byID && t.Topic == nil:
 			found[i].Err = fmt.Errorf("%w: a topic needs a name or, from Metadata v12, an id", queen.ErrInvalidRequest)
-		case t.Topic != nil && !validTopicName(*t.Topic):
+		case byID:
+			refs, indexes = append(refs, queen.QueueRef{TopicID: t.TopicID}), append(indexes, i)
+		case !validTopicName(*t.Topic):
 			found[i].Err = queen.ErrInvalidName
 		default:
-			ref := queen.QueueRef{TopicID: t.TopicID}
-			if t.Topic != nil {
-				ref = queen.QueueRef{Name: *t.Topic}
-				found[i].Err = r.require(access.Describe, access.Topic(ref.Name)) // whether or not it exists
-			}
+			found[i].Err = r.require(access.Describe, access.Topic(*t.Topic)) // whether or not it exists
 			if found[i].Err == nil {
-				refs, indexes = append(refs, ref), append(indexes, i)
+				refs, indexes = append(refs, queen.QueueRef{Name: *t.Topic}), append(indexes, i)
 			}
 		}
 	}

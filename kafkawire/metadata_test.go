@@ -236,3 +236,18 @@ func TestDescribeCluster(t *testing.T) {
 		}
 	}
 }
+
+// Java's network client throws on a null name before it marks its metadata request as done.
+func TestFailedLookupByIDKeepsJavasEmptyName(t *testing.T) {
+	t.Parallel()
+	d := open(t)
+	c := d.dial()
+	req := metadataRequest(13, true)
+	req.Topics = []kmsg.MetadataRequestTopic{{TopicID: uuid.UUID{9}, Topic: new("")}}
+	for failure, want := range map[error]int16{nil: errcode.UnknownTopicID, queen.ErrUnavailable: errcode.LeaderNotAvailable} {
+		d.fake.setFail(failure)
+		if got := ask[*kmsg.MetadataResponse](c, req).Topics[0]; got.ErrorCode != want || got.Topic == nil {
+			t.Errorf("%+v, want code %d and an empty name", got, want)
+		}
+	}
+}

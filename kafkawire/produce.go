@@ -27,20 +27,19 @@ import (
 // partition.
 func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 	req := r.body.(*kmsg.ProduceRequest)
-	p := &pendingProduce{c: c, req: r, acks: req.Acks, canAbort: req.TransactionID != nil && req.Version >= 11}
+	transactionalID := text(req.TransactionID) // as in Kafka, a plain batch may come with an empty id
+	p := &pendingProduce{c: c, req: r, acks: req.Acks, canAbort: transactionalID != "" && req.Version >= 11}
 	p.resp = req.ResponseKind().(*kmsg.ProduceResponse)
 
 	var requestErr error
 	switch {
 	case req.Acks != -1 && req.Acks != 0 && req.Acks != 1:
 		requestErr = errInvalidAcks
-	case req.TransactionID == nil:
+	case transactionalID == "":
 	case c.srv.txns == nil:
 		requestErr = queen.ErrTransactional
-	case *req.TransactionID == "":
-		requestErr = fmt.Errorf("%w: the transactional id is empty", queen.ErrInvalidRequest)
 	default:
-		requestErr = r.require(access.Write, access.TransactionalID(*req.TransactionID))
+		requestErr = r.require(access.Write, access.TransactionalID(transactionalID))
 	}
 	p.resp.ThrottleMillis = c.charge(r, access.ProducerByteRate, r.size)
 	denied := c.deniedTopics(ctx, r, access.Write, len(req.Topics), func(i int) queen.QueueRef {
@@ -68,7 +67,7 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 					Partition: partitionRef(t.Topic, t.TopicID, part.Partition),
 					Batch:     part.Records,
 
-					TransactionalID: text(req.TransactionID),
+					TransactionalID: transactionalID,
 					TxnV2:           req.Version >= 12,
 					StartsAtZero:    c.startsAtZero(req),
 				})
@@ -83,7 +82,7 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 	}
 	p.ctx, r.cancelWait = context.WithTimeoutCause(ctx, timeout, queen.ErrTimedOut)
 	if len(items) > 0 {
-		if req.TransactionID != nil && !p.canAbort {
+		if transactionalID != "" && !p.canAbort {
 			p.producer = producerEpochOf(items[0].Batch)
 		}
 		p.appends = c.srv.engine.Append(p.ctx, items)

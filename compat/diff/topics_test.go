@@ -66,6 +66,7 @@ func diffMetadata(s *side) {
 	s.ends("empty-name", ask(suite.Topic{Name: ""}, nil))
 	s.last("by-id", ask(tp, func(r *kmsg.MetadataRequest) { r.Topics[0].Topic, r.Topics[0].TopicID = nil, tp.ID })())
 	s.last("by-unknown-id", ask(tp, func(r *kmsg.MetadataRequest) { r.Topics[0].Topic, r.Topics[0].TopicID = nil, noTopic.ID })())
+	s.last("by-id-as-java", ask(suite.Topic{}, func(r *kmsg.MetadataRequest) { r.Topics[0].TopicID = tp.ID })())
 	s.last("operations", ask(tp, func(r *kmsg.MetadataRequest) { r.IncludeTopicAuthorizedOperations = true })())
 	s.ask("with-cluster-operations", 8, ask(tp, func(r *kmsg.MetadataRequest) { r.IncludeClusterAuthorizedOperations = true })())
 	s.ends("twice", ask(tp, func(r *kmsg.MetadataRequest) { r.Topics = append(r.Topics, r.Topics[0]) }))

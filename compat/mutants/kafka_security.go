@@ -9,8 +9,8 @@ func init() {
 	add("a session outlives its token", "TestReauthentication", "conn_login.go", "id.Expired(time.Now())", "false")
 	add("any peer key is trusted", "TestForwardingKeepsTheUser", "peer.go", "return peerKey(b) == fingerprint", "return true")
 	add("a hidden topic is revealed by error 3", "TestDeniedTopicsAreHidden", "metadata.go",
-		"found[i].Err = r.require(access.Describe, access.Topic(ref.Name))",
-		"if found[i].Err = r.require(access.Describe, access.Topic(ref.Name)); found[i].Err != nil { if _, err := c.srv.lookupTopic(ctx, ref.Name); err != nil { found[i].Err = err } }")
+		"found[i].Err = r.require(access.Describe, access.Topic(*t.Topic))",
+		"if found[i].Err = r.require(access.Describe, access.Topic(*t.Topic)); found[i].Err != nil { if _, err := c.srv.lookupTopic(ctx, *t.Topic); err != nil { found[i].Err = err } }")
 	add("a waiting Fetch is not authorized again", "TestRevocationEndsWaitingRequests", "fetch.go", "return errReadRevoked", "return nil")
 	add("a handler checks the wrong operation", "TestRequestsNeedTheirDeclaredPermissions", "../queen/admin/topic_deletion.go", "c.Require(DeleteQueue, ref.Name", "c.Require(DescribeQueue, ref.Name")
 	add("the throttle time is only advice", "TestQuotas", "conn_read.go", "c.awaitThrottle()", "")

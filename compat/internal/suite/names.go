@@ -19,6 +19,8 @@ var nameCases = []Case{
 	{"names/empty-and-long-group-ids-commit", unusualGroupIDsCommit},
 	{"names/odd-client-ids", oddClientIDs},
 	{"names/odd-topic-names-are-17", oddTopics},
+	{"names/metadata-prefers-the-topic-id", metadataByID},
+	{"names/empty-transactional-id-in-produce-is-none", emptyTransactionalID},
 }
 
 func anyBytes(ctx context.Context, t *T) {
@@ -141,4 +143,37 @@ func oddTopics(_ context.Context, t *T) {
 		md := MetadataOf(w, v, name, true)
 		t.WantCode(fmt.Sprintf("Metadata of %.20q", name), md.ErrorCode, kerr.InvalidTopicException.Code)
 	}
+}
+
+// metadataByID checks that the name beside a topic id is ignored. librdkafka sends a null name,
+// and Java an empty one.
+func metadataByID(_ context.Context, t *T) {
+	tp, other := t.Topic(2), t.Topic(1)
+	w := t.Dial()
+	for v := int16(12); v <= t.Max(kmsg.Metadata, Newest); v++ {
+		for kind, name := range map[string]*string{"a null": nil, "an empty": new(""), "another topic's": &other.Name} {
+			what := fmt.Sprintf("v%d with %s name", v, kind)
+			lookup := func(id [16]byte) kmsg.MetadataResponseTopic {
+				req := kmsg.NewPtrMetadataRequest()
+				req.Topics, req.AllowAutoTopicCreation = []kmsg.MetadataRequestTopic{{TopicID: id, Topic: name}, {TopicID: id, Topic: new("again")}}, true
+				topics := Ask[*kmsg.MetadataResponse](w, req, v).Topics
+				if len(topics) != 1 || topics[0].TopicID != id {
+					t.Fatalf("%s: %+v, want only the topic with id %x", what, topics, id)
+				}
+				return topics[0]
+			}
+			if got := lookup(tp.ID); got.ErrorCode != 0 || got.Topic == nil || *got.Topic != tp.Name || len(got.Partitions) != 2 {
+				t.Errorf("%s: %+v, want %s with 2 partitions", what, got, tp.Name)
+			}
+			t.WantCode(what+" and an unknown id", lookup([16]byte{1, 2, 3}).ErrorCode, kerr.UnknownTopicID.Code)
+		}
+	}
+}
+
+func emptyTransactionalID(_ context.Context, t *T) {
+	tp := t.Topic(1)
+	req := ProduceRequest(tp, -1, Part{0, Values("v").Encode()})
+	req.TransactionID = new("")
+	resp := Ask[*kmsg.ProduceResponse](t.DialTo(t.leader(tp.Name, 0)), req, t.Max(kmsg.Produce, Newest))
+	t.WantCode("produce", resp.Topics[0].Partitions[0].ErrorCode, 0)
 }
