@@ -241,8 +241,22 @@ func TestCommitsOfConsumerGroups(t *testing.T) {
 	r := offsetCommit(9, "moved", "t", 0, 7)
 	r.MemberID, r.Generation = uuid.NewString(), 5
 	c.want("forgotten", committed(ask[*kmsg.OffsetCommitResponse](c, r)).ErrorCode, errcode.UnknownMemberID)
-	r.MemberID = "iy1Pp7t4RrWUhI0nNQ0Qdg" // as Java writes a UUID
-	c.want("forgotten", committed(ask[*kmsg.OffsetCommitResponse](c, r)).ErrorCode, errcode.UnknownMemberID)
+	for client, id := range map[string]string{"Java": "iy1Pp7t4RrWUhI0n-Q_Qdg", "librdkafka": "iy1Pp7t4RrWUhI0n+Q/Qdg"} {
+		r.MemberID = id
+		c.want("a member id of "+client, committed(ask[*kmsg.OffsetCommitResponse](c, r)).ErrorCode, errcode.UnknownMemberID)
+	}
+}
+
+// REQUEST_TIMED_OUT in a heartbeat stops a Java consumer for good.
+func TestConsumerJoinSurvivesATimeout(t *testing.T) {
+	t.Parallel()
+	d := open(t)
+	d.fake.topic("t", 1)
+	c := d.dial()
+	d.fake.setFail(queen.ErrTimedOut)
+	c.want("join", c.heartbeat(consumerJoin("g", "m", "t")).ErrorCode, errcode.CoordinatorNotAvailable)
+	d.fake.setFail(nil)
+	c.wantHeartbeat(consumerJoin("g", "m", "t"), errcode.None, 1, "[0]")
 }
 
 // Requests of each protocol are sent to a group of the other protocol.

@@ -26,7 +26,7 @@ var errorTable = []errorRow{
 	{err: queen.ErrUnavailable, code: errcode.NotLeaderOrFollower, coordinator: errcode.CoordinatorNotAvailable},
 	{err: queen.ErrClosing, code: errcode.NotLeaderOrFollower, coordinator: errcode.NotCoordinator},
 	{err: queen.ErrOutcomeUnknown, code: errcode.RequestTimedOut, coordinator: errcode.CoordinatorNotAvailable},
-	{err: queen.ErrTimedOut, code: errcode.RequestTimedOut},
+	{err: queen.ErrTimedOut, code: errcode.RequestTimedOut, coordinator: errcode.CoordinatorNotAvailable},
 	{err: queen.ErrOverloaded, code: errcode.RequestTimedOut, coordinator: errcode.CoordinatorLoading},
 	{err: queen.ErrStorageFull, code: errcode.KafkaStorage, coordinator: errcode.CoordinatorNotAvailable},
 
@@ -156,7 +156,17 @@ func adminCode(err error) int16 {
 	return errcode.RequestTimedOut
 }
 
-// coordinatorCode is codeOf for group coordinator responses.
+// fetchCode is codeOf for a partition of a Fetch response. Kafka never returns REQUEST_TIMED_OUT
+// there, so Java throws it from poll as an IllegalStateException.
+func fetchCode(err error) int16 {
+	if code := codeOf(err); code != errcode.RequestTimedOut {
+		return code
+	}
+	return errcode.NotLeaderOrFollower
+}
+
+// coordinatorCode is codeOf for group coordinator responses. It never returns REQUEST_TIMED_OUT,
+// which is fatal in a heartbeat of the Java client.
 func coordinatorCode(err error) int16 {
 	if err == nil {
 		return errcode.None

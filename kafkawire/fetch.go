@@ -129,7 +129,7 @@ func (c *conn) readPartitions(ctx context.Context, r *request, req *kmsg.FetchRe
 		return queueRef(parts[i].Topic, parts[i].TopicID)
 	})
 	for i, p := range parts {
-		if code := cmp.Or(checkFetchPartition(req.Version, p), codeOf(denied[queueRef(p.Topic, p.TopicID)])); code != errcode.None {
+		if code := cmp.Or(checkFetchPartition(req.Version, p), fetchCode(denied[queueRef(p.Topic, p.TopicID)])); code != errcode.None {
 			results[i], wait = failedPartition(code), 0
 			continue
 		}
@@ -157,13 +157,13 @@ func (c *conn) readPartitions(ctx context.Context, r *request, req *kmsg.FetchRe
 	}
 	for k, i := range at {
 		if err != nil {
-			results[i] = failedPartition(codeOf(c.logUnexpected(r, err)))
+			results[i] = failedPartition(fetchCode(c.logUnexpected(r, err)))
 			continue
 		}
 		if errors.Is(got[k].Err, queen.ErrObjectStore) && c.srv.degraded() {
 			c.stop(got[k].Err) // behind a load balancer, only a new connection can reach another broker
 		}
-		results[i] = fetchsession.Result{ReadAnswer: got[k], Code: codeOf(c.logUnexpected(r, got[k].Err))}
+		results[i] = fetchsession.Result{ReadAnswer: got[k], Code: fetchCode(c.logUnexpected(r, got[k].Err))}
 		if req.Version < 10 && containsZstd(got[k].Batches) {
 			results[i].Code, results[i].Batches = errcode.UnsupportedCompression, nil
 		}

@@ -2,6 +2,7 @@ package kafkawire
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -271,6 +272,10 @@ func TestFetchErrorsReturnImmediately(t *testing.T) {
 		}
 		d.fake.setFail(queen.ErrUnavailable)
 		f("no database", 12, 6, func(*kmsg.FetchRequestTopic) {})
+		for _, err := range []error{queen.ErrTimedOut, queen.ErrOverloaded, errors.New("an unmapped error")} {
+			d.fake.setFail(err)
+			f(err.Error(), 12, 6, func(*kmsg.FetchRequestTopic) {})
+		}
 		if took := time.Since(began); took != 0 {
 			t.Errorf("errors took %v", took)
 		}

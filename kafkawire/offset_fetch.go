@@ -249,10 +249,8 @@ func setOffset(p *kmsg.OffsetFetchResponseGroupTopicPartition, cursor queen.Curs
 // offsetFetchCode maps an error for OffsetFetch, where some Java client versions retry only
 // COORDINATOR_LOAD_IN_PROGRESS and NOT_COORDINATOR.
 func offsetFetchCode(err error) int16 {
-	switch code := coordinatorCode(err); code {
-	case errcode.CoordinatorNotAvailable, errcode.RequestTimedOut:
-		return errcode.CoordinatorLoading
-	default:
+	if code := coordinatorCode(err); code != errcode.CoordinatorNotAvailable {
 		return code
 	}
+	return errcode.CoordinatorLoading
 }

@@ -9,13 +9,16 @@ import (
 )
 
 // isConsumerMemberID reports whether id looks like the id of a KIP-848 client: a UUID in
-// standard form or in Java's base64 form.
+// standard form, in Java's URL-safe base64 or in librdkafka's standard base64.
 func isConsumerMemberID(id string) bool {
 	if len(id) == 36 {
 		_, err := uuid.Parse(id)
 		return err == nil
 	}
 	b, err := base64.RawURLEncoding.DecodeString(id)
+	if err != nil {
+		b, err = base64.RawStdEncoding.DecodeString(id)
+	}
 	return err == nil && len(b) == 16
 }
 
