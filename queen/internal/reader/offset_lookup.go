@@ -100,7 +100,12 @@ func (rd *Reader) specialOffset(ctx context.Context, p *catalog.Partition, at in
 		a.Offset, a.Epoch = m.NextOffset, epoch
 		return a, nil
 	case AtStart:
-		a.Offset, a.Epoch = m.LogStart, epoch
+		// The epoch stays unknown if the first record may be from an earlier one. Tools commit this
+		// result, and librdkafka then commits no offset whose epoch is lower.
+		a.Offset = m.LogStart
+		if epoch == 1 || m.LogStart == m.NextOffset {
+			a.Epoch = epoch
+		}
 		return a, nil
 	case AtMaxTimestamp:
 		return rd.atNewest(ctx, p, m)

@@ -158,3 +158,32 @@ func TestOffsetsByTime(t *testing.T) {
 		t.Fatalf("%+v, %v; want the current epoch to end at 4 and the next unknown", ends, err)
 	}
 }
+
+func TestLogStartHasNoNewerEpochThanItsRecords(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	ref := enginetest.At("t", 0)
+	startEpoch := func(e *enginetest.Broker) int32 {
+		t.Helper()
+		a, err := e.Offsets(t.Context(), []queen.OffsetQuery{{Partition: ref, Timestamp: queen.AtStart, CurrentEpoch: -1}})
+		if err != nil || a[0].Err != nil {
+			t.Fatal(err, a)
+		}
+		return a[0].Epoch
+	}
+	before := enginetest.Open(t, db)
+	written := before.Cluster().Epoch
+	enginetest.CreateTopic(t, before, "t", 1)
+	if got := startEpoch(before); got != written {
+		t.Errorf("the empty log starts in epoch %d, want %d", got, written)
+	}
+	enginetest.AppendBatch(t, before, ref, enginetest.KafkaBatch(t, 1))
+	if _, err := storetest.Pool(t, db).Exec(t.Context(), `UPDATE cluster SET epoch = epoch + 1`); err != nil {
+		t.Fatal(err)
+	}
+	after := enginetest.Open(t, storetest.Open(t, db))
+	enginetest.AppendBatch(t, after, ref, enginetest.KafkaBatch(t, 1))
+	if got := startEpoch(after); got > written {
+		t.Errorf("the log starts in epoch %d, but its first record has epoch %d", got, written)
+	}
+}
