@@ -27,6 +27,9 @@
 // The dedup-* programs test deduplication across partitions and in transactions, so they are
 // not run against Apache Kafka either. compat/e2e has their cases for franz-go.
 //
+// java/Api.java calls every method of the Java clients. It needs a broker of its own, so a test
+// runs it, against both Queen and Apache Kafka.
+//
 // confluent-serializers is not in the matrix. `make clients` runs it with Apicurio
 // Registry, and checks how the console and queen consume decode its messages.
 //
