@@ -224,9 +224,6 @@ func (c *conn) start(req *request) (a awaitResponse) {
 			a = func() (kmsg.Response, error) { return nil, err }
 		}
 	}()
-	if err := c.checkTerm(); err != nil {
-		return func() (kmsg.Response, error) { return nil, err }
-	}
 	return req.api.start(c, c.srv.ctx, req)
 }
 

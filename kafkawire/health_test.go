@@ -127,3 +127,8 @@ func TestOnlyProducersThatCanStartAgainMustStartAtZero(t *testing.T) {
 		c.want(p.software, produced(ask[*kmsg.ProduceResponse](c, produceRequest(p.version, -1, "t", batch(nil, record{value: "a"})))).ErrorCode, p.want)
 	}
 }
+
+func TestAProduceThatKafkaJSLeftEmptyGetsNoSuccess(t *testing.T) {
+	t.Parallel()
+	open(t).dial().refuses(&kmsg.ProduceRequest{Version: 7, Acks: -1})
+}

@@ -17,6 +17,10 @@ import (
 	"queenmq/queen/access"
 )
 
+// kafkaJSProduceVersion is the version that KafkaJS uses. If the id of a broker changes during a send, KafkaJS leaves
+// all records out of its request, and would take any response for success. After a disconnect, it sends them again.
+const kafkaJSProduceVersion = 7
+
 // produce handles Produce (0) v3–13. It passes the batches unchanged to the engine,
 // which validates and deduplicates them. From v12, a transactional batch adds its
 // partition to the transaction (KIP-890).
@@ -27,6 +31,9 @@ import (
 // partition.
 func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 	req := r.body.(*kmsg.ProduceRequest)
+	if len(req.Topics) == 0 && req.Version == kafkaJSProduceVersion {
+		return func() (kmsg.Response, error) { return nil, errors.New("a Produce request has no topics") }
+	}
 	transactionalID := text(req.TransactionID) // as in Kafka, a plain batch may come with an empty id
 	p := &pendingProduce{c: c, req: r, acks: req.Acks, canAbort: transactionalID != "" && req.Version >= 11}
 	p.resp = req.ResponseKind().(*kmsg.ProduceResponse)
@@ -85,7 +92,12 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 		if transactionalID != "" && !p.canAbort {
 			p.producer = producerEpochOf(items[0].Batch)
 		}
-		p.appends = c.srv.engine.Append(p.ctx, items)
+		if err := c.checkTerm(); err != nil {
+			return func() (kmsg.Response, error) { return nil, err }
+		}
+		var awaited context.Context
+		awaited, p.abandon = context.WithCancel(p.ctx)
+		p.appends = c.srv.engine.Append(awaited, items)
 		r.appends = p.appends
 	}
 	return p.wait
@@ -97,15 +109,16 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 // Kafka accepts any first sequence, because the producer's state may have expired. In that case Java starts again at 0
 // after the refusal, from release 2.8 (v9) and outside transactions. For other clients it would be a fatal error.
 func (c *conn) startsAtZero(req *kmsg.ProduceRequest) bool {
-	return c.java.Load() && req.Version >= 9 && req.TransactionID == nil
+	return c.java.Load() && req.Version >= 9 && text(req.TransactionID) == ""
 }
 
 // pendingProduce is a Produce request whose appends are in flight.
 type pendingProduce struct {
-	c    *conn
-	req  *request
-	acks int16
-	ctx  context.Context // limits the wait; canceled by request.cancelWait
+	c       *conn
+	req     *request
+	acks    int16
+	ctx     context.Context    // limits the wait; canceled by request.cancelWait
+	abandon context.CancelFunc // tells the engine that the client has left; nil without appends
 
 	canAbort bool          // the producer understands TRANSACTION_ABORTABLE
 	producer producerEpoch // set only for a transaction without canAbort
@@ -117,6 +130,9 @@ type pendingProduce struct {
 
 // wait waits for the appends and completes the response, in request order.
 func (p *pendingProduce) wait() (kmsg.Response, error) {
+	if p.abandon != nil && p.acks != 0 {
+		defer context.AfterFunc(p.c.ctx, p.abandon)()
+	}
 	var firstErr error
 	rejected, appends := p.rejected, p.appends
 	for i := range p.resp.Topics {

@@ -16,12 +16,12 @@ import (
 // Ready returns an error unless the database is reachable and accepts writes, and this broker has the
 // cluster's object store. It waits for a new heartbeat. If ctx ends first, it goes by the earlier ones.
 func (e *Engine) Ready(ctx context.Context) error {
-	failure := e.brokers.Refresh(ctx)
-	switch state := e.health.Now().State; {
-	case state == health.CutOff && !errors.Is(failure, store.ErrNewerSchema):
+	e.brokers.Refresh(ctx)
+	switch now := e.health.Now(); {
+	case now.State == health.CutOff && !errors.Is(now.Failure, store.ErrNewerSchema):
 		return healthwatch.ErrCutOff
-	case state == health.Unavailable || failure != nil:
-		return dbcall.Wrap("heartbeat", cmp.Or(failure, healthwatch.ErrNoHeartbeat))
+	case now.State == health.Unavailable || now.Failure != nil:
+		return dbcall.Wrap("heartbeat", cmp.Or(now.Failure, healthwatch.ErrNoHeartbeat))
 	}
 	e.checkObjectStore(ctx)
 	if e.health.Now().Cause == health.WrongStore {

@@ -36,7 +36,7 @@ const (
 
 // Timers schedules and cancels timers in one call, all or nothing.
 func (e *Engine) Timers(ctx context.Context, ops []TimerOp) ([]TimerResult, error) {
-	return e.scheduler.Apply(ctx, ops)
+	return e.scheduler.Apply(e.health.WithTerm(ctx), ops)
 }
 
 // Timer returns a pending timer. found is false if it does not exist or has fired.

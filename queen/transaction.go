@@ -34,5 +34,5 @@ const (
 // rollback is a result, not an error. An error is one of Errors and means that nothing was
 // done or that the outcome is unknown.
 func (e *Engine) Transact(ctx context.Context, tx Transaction) (Transacted, error) {
-	return e.transactions.Transact(ctx, tx)
+	return e.transactions.Transact(e.health.WithTerm(ctx), tx)
 }

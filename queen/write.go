@@ -30,7 +30,8 @@ func NewPending() (*Pending, func(Appended, error)) { return writer.NewPending()
 func CompletedPending(res Appended, err error) *Pending { return writer.CompletedPending(res, err) }
 
 // Append starts the appends in order and returns one Pending per item. It does not wait
-// for the commit, but blocks while the memory budget is exhausted, until ctx ends.
+// for the commit, but blocks while the memory budget is exhausted, until ctx ends. While the
+// database confirms no commits, the end of ctx also fails the unsent batches without a producer id.
 func (e *Engine) Append(ctx context.Context, items []AppendItem) []*Pending {
 	return e.writer.Append(ctx, items)
 }
@@ -43,7 +44,7 @@ func (e *Engine) NewProducer(ctx context.Context) (ProducerID, error) {
 // Push stores messages and returns one result per message, in order. Within a request the
 // first message with a given queue, partition and id wins, even without a dedup window.
 //
-// If ctx ends first, every result is ErrOutcomeUnknown. The write then continues, so the
+// If ctx ends first, every result is ErrOutcomeUnknown. The write may then continue, so the
 // caller must not modify msgs.
 func (e *Engine) Push(ctx context.Context, msgs []Message) []Pushed {
 	return e.writer.Push(ctx, msgs)

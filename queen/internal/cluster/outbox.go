@@ -7,21 +7,25 @@ import (
 	"queenmq/store"
 )
 
-// DrainsOutbox reports whether this broker has the lowest id among the live brokers that
-// support the outbox. Degraded brokers come last. While the membership changes, two brokers may both report true.
+// DrainsOutbox reports whether this broker has the lowest id among the live brokers that support the outbox.
+// Degraded brokers come last. While the membership or a state changes, two brokers may both report true.
 func (b *Registry) DrainsOutbox() bool {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
 	now := b.health.Now()
-	return !slices.ContainsFunc(b.live, func(r store.BrokerRow) bool {
-		peer := now.Peers[r.ID]
-		switch {
-		case !r.SupportsOutbox(), peer.State == health.Degraded && now.State != health.Degraded:
-			return false
-		case peer.State == health.Serving && now.State == health.Degraded:
-			// The other broker takes over only if it sees this one's state. An older release does not, and measures no round trip.
-			return r.ID < b.self || peer.RoundTrip > 0 && r.Endpoints != nil && !slices.Contains(r.Endpoints.Unreachable, b.self)
-		}
-		return r.ID < b.self
-	})
+	others := slices.DeleteFunc(slices.Clone(b.live), func(r store.BrokerRow) bool { return r.ID == b.self || !r.SupportsOutbox() })
+	return drainsOutbox(b.self, now.State, others, now.Peers)
+}
+
+func drainsOutbox(self int32, state health.State, others []store.BrokerRow, peers map[int32]health.Peer) bool {
+	if state != health.Degraded {
+		return !slices.ContainsFunc(others, func(r store.BrokerRow) bool { return r.ID < self && peers[r.ID].State != health.Degraded })
+	}
+	// A broker that does not see this one's state would wait for it. Older releases report no round trip.
+	unaware := func(r store.BrokerRow) bool {
+		return peers[r.ID].RoundTrip == 0 || r.Endpoints != nil && len(r.Endpoints.Unreachable) > 0
+	}
+	serving := func(r store.BrokerRow) bool { return peers[r.ID].State == health.Serving }
+	replaced := slices.ContainsFunc(others, serving) && !slices.ContainsFunc(others, unaware)
+	return !replaced && !slices.ContainsFunc(others, func(r store.BrokerRow) bool { return r.ID < self })
 }

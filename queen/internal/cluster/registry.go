@@ -38,7 +38,6 @@ type Registry struct {
 	live        []store.BrokerRow // ordered by id
 	slots       [store.GroupSlots]store.SlotRow
 	leaseExpiry time.Time // no other broker can take this broker's slots before then
-	failure     error     // of the latest heartbeat
 	resigned    bool      // set by Drain and Resign
 	draining    bool      // set from Drain until Resign
 
@@ -46,6 +45,7 @@ type Registry struct {
 
 	refreshMu   sync.Mutex // serializes Round and Resign, and guards the fields below
 	epoch       int32      // the database epoch of the last heartbeat
+	sampled     time.Time  // when the newest sample of the round trip was added
 	reconnected time.Time  // the first heartbeat after the last outage
 }
 
@@ -153,7 +153,7 @@ func (b *Registry) Resign(ctx context.Context) error {
 	b.mu.Lock()
 	b.resigned, b.draining = true, false
 	b.mu.Unlock()
-	b.health.Observe(func(f *health.Facts) { f.Stopping, f.Resigned = true, true })
+	defer b.health.Observe(func(f *health.Facts) { f.Stopping, f.Resigned = true, true })
 	b.refreshMu.Lock()
 	defer b.refreshMu.Unlock()
 	err := b.db.Unregister(ctx, b.selfID(), b.cfg.Instance)

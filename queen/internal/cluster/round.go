@@ -33,14 +33,17 @@ func (b *Registry) Run(ctx context.Context) {
 		case <-t.C:
 		case <-b.stale:
 		}
+		began := time.Now()
 		done := b.nextRound.Swap(new(make(chan struct{})))
 		call, cancel := context.WithTimeout(ctx, timeout)
 		err := b.Round(call)
 		cancel()
 		close(*done)
 		timeout = roundTimeout
-		if err != nil && ctx.Err() == nil {
+		if time.Since(began) > roundTimeout/2 {
 			timeout = store.BrokerDeadAfter // writes need a heartbeat, and commits may only be slow
+		}
+		if err != nil && ctx.Err() == nil {
 			logError(err)
 		}
 	}
@@ -55,18 +58,14 @@ func (b *Registry) SlotsChanged() {
 	}
 }
 
-// Refresh waits for a new round, or until ctx ends. Concurrent callers share the round. It returns the error
-// of the latest heartbeat.
-func (b *Registry) Refresh(ctx context.Context) error {
+// Refresh waits for a new round, or until ctx ends. Concurrent callers share the round.
+func (b *Registry) Refresh(ctx context.Context) {
 	done := b.nextRound.Load()
 	b.SlotsChanged()
 	select {
 	case <-*done:
 	case <-ctx.Done():
 	}
-	b.mu.RLock()
-	defer b.mu.RUnlock()
-	return b.failure
 }
 
 // Round sends a heartbeat, reloads the membership and rebalances the slots. Slots owned
@@ -84,12 +83,8 @@ func (b *Registry) Round(ctx context.Context) error {
 	} else if resigned {
 		return nil
 	}
-	err := b.renew(ctx)
-	b.mu.Lock()
-	b.failure = err
-	b.mu.Unlock()
-	if err != nil {
-		b.health.Observe(func(f *health.Facts) { f.Failed = true })
+	if err := b.renew(ctx); err != nil {
+		b.health.Failed(err)
 		return err
 	}
 	return b.rebalance(ctx)
@@ -107,7 +102,10 @@ func (b *Registry) renew(ctx context.Context) error {
 	}
 	roundTrip := time.Since(began)
 	b.health.Observe(func(f *health.Facts) {
-		copy(f.RoundTrips[1:], f.RoundTrips[:])
+		if began.Sub(b.sampled) >= heartbeatInterval*9/10 { // extra rounds must not shorten the period of the samples
+			b.sampled = began
+			copy(f.RoundTrips[1:], f.RoundTrips[:])
+		}
 		f.RoundTrips[0] = roundTrip
 	})
 	if b.health.Now().StayOut {
@@ -130,7 +128,7 @@ func (b *Registry) renew(ctx context.Context) error {
 	b.mu.Lock()
 	b.leaseExpiry = began.Add(store.BrokerDeadAfter)
 	for _, r := range b.live {
-		if r.ID != b.self {
+		if r.ID != b.self && r.HasAddress() { // no client can move to an embedded engine
 			others = append(others, r.ID)
 		}
 	}
@@ -143,14 +141,14 @@ func (b *Registry) renew(ctx context.Context) error {
 // Otherwise the first broker to return would take all groups and partitions, and give them back a second later.
 // The caller holds refreshMu and mu.
 func (b *Registry) withReconnecting(live []store.BrokerRow) []store.BrokerRow {
-	if time.Since(b.reconnected) >= store.BrokerDeadAfter {
+	if time.Since(b.reconnected) >= health.ReconnectGrace {
 		return live
 	}
 	peers := b.health.Now().Peers
 	for _, known := range b.live {
 		state := peers[known.ID].State
 		listed := slices.ContainsFunc(live, func(r store.BrokerRow) bool { return r.ID == known.ID || r.Instance == known.Instance })
-		if !listed && state != health.Unknown && state != health.CutOff {
+		if !listed && state != health.Unknown && state != health.CutOff && state != health.Stopping {
 			live = append(live, known)
 		}
 	}

@@ -46,8 +46,6 @@ func Wrap(verb string, err error) error {
 		return nil
 	case errors.Is(err, healthwatch.ErrCutOff):
 		return err
-	case errors.Is(err, healthwatch.ErrNoHeartbeat):
-		return &Error{verb + ": PostgreSQL does not confirm commits; it may be down, or lack its synchronous standby", model.ErrUnavailable, err}
 	case errors.Is(err, store.ErrOutcomeUnknown):
 		return &Error{verb, model.ErrOutcomeUnknown, err}
 	case errors.Is(err, store.ErrStorageFull):
@@ -59,6 +57,8 @@ func Wrap(verb string, err error) error {
 	case errors.Is(err, store.ErrSchemaDamaged):
 		op := verb + ": " + store.MissingObject(err) + "; run queen doctor to list what is missing"
 		return &Error{op, model.ErrSchemaDamaged, fmt.Errorf("%w: %w", model.ErrUnavailable, err)}
+	case errors.Is(err, healthwatch.ErrNoHeartbeat):
+		return &Error{verb + ": PostgreSQL does not confirm commits; it may be down, or lack its synchronous standby", model.ErrUnavailable, err}
 	case errors.Is(err, store.ErrGroupType):
 		return &Error{"cannot " + verb + "; use another name, or see the kind and the queues of that group with queen group get", model.ErrGroupType, err}
 	case errors.Is(err, store.ErrCorrupted):

@@ -30,7 +30,7 @@ type Retrier struct {
 // earlier attempt may have committed or still be in flight. The attempts are fenced; see package healthwatch.
 func (r *Retrier) UntilAvailable(ctx context.Context, verb string, call func(ctx context.Context, again bool) error) error {
 	deadline := time.Now().Add(r.WriteTimeout)
-	term, unknown := r.Health.Now().Term, false
+	term, unknown := r.Health.TermOf(ctx), false
 	for retries := 0; ; retries++ {
 		attempt, cancel := context.WithTimeout(ctx, r.CallTimeout)
 		attempt, err := r.Health.Fence(attempt)

@@ -3,7 +3,7 @@
 //
 // A broker judges itself only in comparison with the others. Trouble that all of them share, such as an
 // outage of PostgreSQL or a busy machine, makes none of them degraded or cut off, because clients have nowhere
-// better to go.
+// better to go. Only a pause of its own process needs no comparison.
 package health
 
 import (
@@ -17,8 +17,10 @@ const (
 	// lateAfter is the age at which a heartbeat is overdue. It leaves time to learn that the heartbeats of the
 	// others are overdue too, before DroppedAfter.
 	lateAfter = 2 * time.Second
-	// reconnectGrace is how much longer than the others a broker may take to reconnect after an outage.
-	reconnectGrace = 10 * time.Second
+	// ReconnectGrace is how much longer than the others a broker may take to reconnect after an outage.
+	ReconnectGrace = 10 * time.Second
+	// unconfirmedOutageMax limits Status.Outage while a broker is silent, because that one may still commit.
+	unconfirmedOutageMax = time.Minute
 	// cutOffMin lets a resumed process accept and refuse the connections that arrived while it was paused.
 	cutOffMin = time.Second
 
@@ -75,7 +77,7 @@ func (m *Machine) Step(now time.Time, f *Facts) Status {
 	m.stepCutOff(now, f)
 	m.stepDegraded(now, f, s.Report)
 	m.stepped = now
-	s.Outage = m.inOutage(now, f)
+	s.Outage = m.inOutage(now, f) && (s.HeartbeatAge < unconfirmedOutageMax || !f.anyPeer(func(p Peer) bool { return p.State == Unknown }))
 
 	switch {
 	case m.cutOff.cause != NoCause:
@@ -102,7 +104,7 @@ func (m *Machine) stepCutOff(now time.Time, f *Facts) {
 	paused := !m.stepped.IsZero() && (now.Sub(m.stepped) >= DroppedAfter || f.Woke.After(m.stepped))
 	switch {
 	case f.Resigned:
-	case paused && len(f.Peers) > 0:
+	case paused && !f.alone():
 		m.cutOff = episode{Paused, now}
 	case m.cutOff.cause != NoCause:
 		earliest := m.cutOff.at.Add(cutOffMin)
@@ -114,13 +116,13 @@ func (m *Machine) stepCutOff(now time.Time, f *Facts) {
 		// Either another broker commits, or this one has lost them along with the database.
 		m.cutOff = episode{HeartbeatFailed, now}
 	}
-	if age >= lateAfter && f.othersOverdue(lateAfter) {
+	if age >= lateAfter && (f.alone() || f.othersOverdue(lateAfter)) {
 		m.outageAt = now
 	}
 }
 
 func (m *Machine) inOutage(now time.Time, f *Facts) bool {
-	return m.outageAt.After(f.Renewed) && now.Sub(m.outageAt) < reconnectGrace
+	return m.outageAt.After(f.Renewed) && now.Sub(m.outageAt) < ReconnectGrace
 }
 
 // stepDegraded ranks a lack of the object store below slowness, so that one broker is always left serving.
@@ -148,12 +150,15 @@ func (p Peer) muchFaster(than time.Duration) bool {
 // othersOverdue reports whether there is evidence that no other broker has a heartbeat younger than age.
 func (f *Facts) othersOverdue(age time.Duration) bool {
 	responds := func(p Peer) bool { return p.State != Unknown }
-	return len(f.Peers) == 0 || f.anyPeer(responds) && !f.anyPeer(func(p Peer) bool { return responds(p) && p.HeartbeatAge < age })
+	return f.anyPeer(responds) && !f.anyPeer(func(p Peer) bool { return responds(p) && p.HeartbeatAge < age })
 }
 
+func (f *Facts) alone() bool { return !f.anyPeer(func(Peer) bool { return true }) }
+
+// anyPeer ignores the brokers that are stopping or have stopped.
 func (f *Facts) anyPeer(match func(Peer) bool) bool {
 	for _, p := range f.Peers {
-		if match(p) {
+		if p.State != Stopping && match(p) {
 			return true
 		}
 	}

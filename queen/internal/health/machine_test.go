@@ -217,3 +217,23 @@ func TestReportsKeepTheirEncoding(t *testing.T) {
 		t.Errorf("long times: %#x", n)
 	}
 }
+
+func TestABrokerStaysCutOffWhileTheOthersRestart(t *testing.T) {
+	c := newCluster(t, 2)
+	c.b[0].noDatabase = true
+	c.run(10)
+	c.b[1].Stopping = true
+	c.run(60)
+	c.want("1 unavailable heartbeat_failed, 5 cut_off heartbeat_failed", "10 stopping")
+}
+
+func TestAnOutageThatOneBrokerDoesNotConfirmIsAssumedOnlyForAMinute(t *testing.T) {
+	c := newCluster(t, 3)
+	c.b[0].noDatabase, c.b[1].noDatabase, c.b[2].isolated = true, true, true
+	for _, want := range []bool{true, false} {
+		c.run(45)
+		if got := c.b[0].status; got.Outage != want || got.State != Unavailable {
+			t.Errorf("%+v", got)
+		}
+	}
+}

@@ -12,6 +12,7 @@ package healthwatch
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -49,6 +50,7 @@ type Watch struct {
 	machine   health.Machine
 	facts     health.Facts
 	heartbeat heartbeat
+	failure   error
 	members   []int32
 	peer      func(id int32) health.Peer
 	endTerm   context.CancelCauseFunc
@@ -60,8 +62,9 @@ type heartbeat struct{ local, database time.Time }
 // Snapshot is the state at one moment. It is immutable.
 type Snapshot struct {
 	health.Status
-	Peers map[int32]health.Peer
-	Term  context.Context // ends with ErrCutOff; while the broker is cut off, it has ended already
+	Peers   map[int32]health.Peer
+	Failure error           // of the latest heartbeat
+	Term    context.Context // ends with ErrCutOff; while the broker is cut off, it has ended already
 
 	at        time.Time
 	heartbeat heartbeat
@@ -136,19 +139,24 @@ func (w *Watch) Committed(began, database time.Time) {
 
 // Renewed records the ids of the other brokers, as read after the last heartbeat.
 func (w *Watch) Renewed(members []int32) {
-	w.Observe(func(f *health.Facts) { f.Renewed, f.Failed, w.members = w.heartbeat.local, false, members })
+	w.Observe(func(f *health.Facts) {
+		f.Renewed, f.Failed, w.failure, w.members = w.heartbeat.local, false, nil, members
+	})
+}
+
+// Failed records a failed heartbeat.
+func (w *Watch) Failed(err error) {
+	w.Observe(func(f *health.Facts) { f.Failed, w.failure = true, err })
 }
 
 // step publishes a new snapshot. The caller holds mu.
 func (w *Watch) step() {
 	w.facts.Peers = make(map[int32]health.Peer, len(w.members))
 	for _, id := range w.members {
-		if p := w.peer(id); p.State != health.Stopping {
-			w.facts.Peers[id] = p
-		}
+		w.facts.Peers[id] = w.peer(id)
 	}
 	was, now := w.current.Load(), time.Now()
-	s := &Snapshot{Status: w.machine.Step(now, &w.facts), Peers: w.facts.Peers, Term: was.Term, at: now, heartbeat: w.heartbeat, resigned: w.facts.Resigned}
+	s := &Snapshot{Status: w.machine.Step(now, &w.facts), Peers: w.facts.Peers, Failure: w.failure, Term: was.Term, at: now, heartbeat: w.heartbeat, resigned: w.facts.Resigned}
 	if s.State == health.CutOff {
 		w.endTerm(ErrCutOff)
 	} else if was.State == health.CutOff {
@@ -172,11 +180,28 @@ func (w *Watch) step() {
 // would be stored but never confirmed, and each of the client's retries would add a copy.
 func (w *Watch) Fence(ctx context.Context) (context.Context, error) {
 	s := w.Now()
-	if s.resigned {
+	switch {
+	case s.resigned:
 		return ctx, nil
-	}
-	if time.Since(s.heartbeat.local) >= store.BrokerDeadAfter {
+	case time.Since(s.heartbeat.local) < store.BrokerDeadAfter:
+		return store.WithWriteDeadline(ctx, s.heartbeat.database.Add(store.BrokerDeadAfter)), nil
+	case errors.Is(s.Failure, store.ErrOutcomeUnknown): // that is the heartbeat's outcome, not the write's
 		return ctx, ErrNoHeartbeat
 	}
-	return store.WithWriteDeadline(ctx, s.heartbeat.database.Add(store.BrokerDeadAfter)), nil
+	return ctx, errors.Join(ErrNoHeartbeat, s.Failure)
+}
+
+type termKey struct{}
+
+// WithTerm records the current term for a request that may wait before its first attempt.
+func (w *Watch) WithTerm(ctx context.Context) context.Context {
+	return context.WithValue(ctx, termKey{}, w.Now().Term)
+}
+
+// TermOf returns the term that WithTerm has recorded, or else the current one.
+func (w *Watch) TermOf(ctx context.Context) context.Context {
+	if term, ok := ctx.Value(termKey{}).(context.Context); ok {
+		return term
+	}
+	return w.Now().Term
 }

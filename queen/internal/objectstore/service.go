@@ -79,6 +79,7 @@ type Service struct {
 
 	mu       sync.Mutex
 	problem  error                      // guarded by mu: why writes go to PostgreSQL, or nil
+	checked  error                      // guarded by mu: the result of the last check
 	epoch    int32                      // guarded by mu: the database epoch of the last check
 	usage    queentype.ObjectStoreUsage // guarded by mu
 	deletion store.ObjectDeletion       // guarded by mu
@@ -150,6 +151,9 @@ func (s *Service) Check(ctx context.Context) error {
 	}
 	if ctx.Err() == nil && !dbcall.AlreadyLogged(err) {
 		s.setProblem(err, epoch)
+		s.mu.Lock()
+		s.checked = err
+		s.mu.Unlock()
 	}
 	return err
 }
@@ -183,14 +187,14 @@ func (s *Service) Problem() error {
 	return nil
 }
 
-// Failure returns the error of this broker's last use of the store. Unlike Problem, it ignores the state of other brokers.
+// Failure returns the error of this broker's last check. Unlike Problem, it ignores failed uploads and other brokers.
 func (s *Service) Failure() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if errors.Is(s.problem, errBrokersWithout) {
+	if errors.Is(s.checked, errBrokersWithout) {
 		return nil
 	}
-	return s.problem
+	return s.checked
 }
 
 // Mode returns the storage mode in force for a queue.

@@ -72,9 +72,9 @@ func (w *Writer) Append(ctx context.Context, items []queentype.AppendItem) []*Pe
 	out := make([]*Pending, len(items))
 	resolver := w.catalog.WriteResolver(len(items), func(i int) queentype.QueueRef { return items[i].Partition.Queue })
 	var group entryGroup
-	term := w.cfg.Health.Now().Term
+	from := w.originOf(ctx)
 	for i, it := range items {
-		out[i] = w.appendOne(ctx, term, resolver, &group, it)
+		out[i] = w.appendOne(ctx, from, resolver, &group, it)
 		if group.bytes >= groupBytesMax {
 			w.enqueueGroup(ctx, &group)
 		}
@@ -108,7 +108,7 @@ func (w *Writer) enqueueGroup(ctx context.Context, g *entryGroup) {
 	*g = entryGroup{}
 }
 
-func (w *Writer) appendOne(ctx, term context.Context, resolver *catalog.Resolver, group *entryGroup, it queentype.AppendItem) *Pending {
+func (w *Writer) appendOne(ctx context.Context, from origin, resolver *catalog.Resolver, group *entryGroup, it queentype.AppendItem) *Pending {
 	refuse := func(err error) *Pending {
 		if info, parseErr := record.ParseHeader(it.Batch); parseErr == nil {
 			w.failedBatches.failed(producerKey{ref: it.Partition.Queue, number: it.Partition.Number}, &info, err, time.Now())
@@ -155,10 +155,9 @@ func (w *Writer) appendOne(ctx, term context.Context, resolver *catalog.Resolver
 	}
 	pending := &Pending{done: make(chan struct{}), writer: w, txn: txn}
 	group.partitions, group.bytes = append(group.partitions, p), group.bytes+len(batch)
-	timeout, _ := ctx.Deadline()
 	group.entries = append(group.entries, &entry{
 		batch: batch, held: len(batch), info: info, source: o.DedupSource, ids: ids, pending: pending,
-		ref: it.Partition.Queue, number: it.Partition.Number, txn: txn, term: term, timeout: timeout, fromZero: it.StartsAtZero,
+		ref: it.Partition.Queue, number: it.Partition.Number, txn: txn, origin: from, fromZero: it.StartsAtZero,
 	})
 	return pending
 }

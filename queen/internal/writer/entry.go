@@ -1,7 +1,6 @@
 package writer
 
 import (
-	"context"
 	"time"
 
 	"github.com/google/uuid"
@@ -14,7 +13,7 @@ import (
 
 // entry is one Kafka batch, or the messages of one push for one partition.
 type entry struct {
-	term context.Context // in which the broker accepted it; nil if it is staged
+	origin
 
 	// Kafka: one batch as sent.
 	batch    []byte
@@ -30,7 +29,6 @@ type entry struct {
 	number   int32
 	retried  bool
 	txn      *entryTxn // nil unless the batch is transactional
-	timeout  time.Time // of its request, or zero
 	fromZero bool      // see AppendItem.StartsAtZero
 
 	// Native: messages of one push, in order.

@@ -16,7 +16,7 @@ import (
 
 // pushCall tracks one call of Push. It is done when every item is settled.
 type pushCall struct {
-	term context.Context
+	from origin
 	open atomic.Int64
 	done chan struct{}
 }
@@ -52,8 +52,8 @@ type pushFollower struct{ at, leader int }
 // If ctx ends first, the results are ErrOutcomeUnknown. The write may then continue, so the
 // caller must not modify msgs.
 func (w *Writer) Push(ctx context.Context, msgs []queentype.Message) []queentype.Pushed {
-	term := w.cfg.Health.Now().Term
-	out := w.pushOnce(ctx, term, msgs)
+	from := w.originOf(ctx)
+	out := w.pushOnce(ctx, from, msgs)
 	var retries pushRetries
 	for {
 		at, pause := retries.next(out, time.Now())
@@ -67,19 +67,19 @@ func (w *Writer) Push(ctx context.Context, msgs []queentype.Message) []queentype
 			}
 		}
 		again := make([]queentype.Message, len(at))
-		for i, from := range at {
-			again[i] = msgs[from]
+		for i, index := range at {
+			again[i] = msgs[index]
 		}
-		for i, result := range w.pushOnce(ctx, term, again) {
+		for i, result := range w.pushOnce(ctx, from, again) {
 			out[at[i]] = result
 		}
 	}
 }
 
 // pushOnce is Push with the cached state of the queues.
-func (w *Writer) pushOnce(ctx, term context.Context, msgs []queentype.Message) []queentype.Pushed {
+func (w *Writer) pushOnce(ctx context.Context, from origin, msgs []queentype.Message) []queentype.Pushed {
 	out := make([]queentype.Pushed, len(msgs))
-	pu := &pushCall{term: term, done: make(chan struct{})}
+	pu := &pushCall{from: from, done: make(chan struct{})}
 	pu.open.Store(1) // held until all items are enqueued
 	plan := w.planPush(ctx, msgs, out, pu)
 	size := plan.size
@@ -199,7 +199,7 @@ func (w *Writer) addPush(idle []*catalog.Partition, p *catalog.Partition, items 
 			size += s
 			n++
 		}
-		*link = &entry{term: items[0].push.term, items: items[:n:n], distinct: distinct, ref: queentype.QueueRef{Name: items[0].msg.Queue}}
+		*link = &entry{origin: items[0].push.from, items: items[:n:n], distinct: distinct, ref: queentype.QueueRef{Name: items[0].msg.Queue}}
 		items = items[n:]
 	}
 	for e := first; e != nil; e = e.next {

@@ -45,6 +45,9 @@ func (w *Writer) flushBundle(ctx context.Context, flushes []*flush) {
 // error, and counts consecutive errors in retries.
 func (w *Writer) attempt(ctx context.Context, flushes []*flush, retries *int) (again []*flush) {
 	fenced, err := w.cfg.Health.Fence(ctx)
+	if err != nil {
+		w.holds.Add(1)
+	}
 	flushes, changed := w.dropStale(ctx, flushes)
 	if changed || len(flushes) == 0 {
 		return flushes

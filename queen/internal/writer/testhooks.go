@@ -81,3 +81,6 @@ func (w *Writer) StoredBytes() prometheus.Collector { return w.metrics.storedByt
 func (w *Writer) AcquireSlot(ctx context.Context) error { return w.decompression.acquire(ctx) }
 
 func (w *Writer) ReleaseSlot() { w.decompression.release() }
+
+// Holds counts the attempts that were not sent for lack of a heartbeat.
+func (w *Writer) Holds() int64 { return w.holds.Load() }

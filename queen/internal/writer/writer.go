@@ -79,6 +79,7 @@ type Writer struct {
 	closing  atomic.Bool
 	stopped  atomic.Bool    // the flushers have ended
 	bundles  atomic.Int64   // shared SQL calls made so far
+	holds    atomic.Int64   // attempts that were not sent for lack of a heartbeat
 	isolated chan struct{}  // semaphore for isolated flushes
 	wg       sync.WaitGroup // flushers and isolated flushes
 	open     atomic.Int64   // segments not yet completed

@@ -24,7 +24,7 @@ func checkForwarding(_ context.Context, f *facts, r *report) {
 		for _, other := range brokers {
 			if slices.Contains(b.Endpoints.Unreachable, other.ID) {
 				reachesAll = false
-				r.warn(fmt.Sprintf("broker %d cannot reach broker %d at %q, so HTTP queues are slower", b.ID, other.ID, other.PeerAddr),
+				r.warn(fmt.Sprintf("broker %d cannot reach broker %d at %q, so HTTP queues are slower, and it cannot compare their health", b.ID, other.ID, other.PeerAddr),
 					fmt.Sprintf("give broker %d a --peer-addr that the other brokers can reach, and check the firewall", other.ID))
 			}
 		}

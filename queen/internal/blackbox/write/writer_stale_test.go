@@ -64,8 +64,15 @@ func TestABatchThatTimedOutWithoutAHeartbeatIsNeverStored(t *testing.T) {
 			t.Error("a batch was stored without a heartbeat")
 		}
 		cancel()
+		ctx, cancel = context.WithTimeout(t.Context(), 50*time.Millisecond)
+		if got := e.Push(ctx, []queen.Message{{Queue: "t", Value: []byte("1")}}); got[0].Err == nil {
+			t.Error("a message was stored without a heartbeat")
+		}
+		cancel()
 	}
+	holds := e.Writer.Holds()
 	last := e.Append(t.Context(), items)[0]
+	poll.Until(t, "a flush waits for the heartbeat", func() bool { return e.Writer.Holds() > holds })
 	resume()
 	if got, err := last.Result(t.Context()); err != nil || got.BaseOffset != 1 {
 		t.Errorf("the last retry got offset %d, %v", got.BaseOffset, err)
@@ -100,7 +107,7 @@ func TestSQLRefusesTheWritesOfADroppedBroker(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	enginetest.PushOne(t, enginetest.Open(t, db), "q", "first")
-	e := enginetest.Open(t, storetest.Open(t, db), func(c *queen.Config) { c.WriteTimeout = 100 * time.Millisecond })
+	e := enginetest.Open(t, storetest.Open(t, db), func(c *queen.Config) { c.WriteTimeout = time.Second })
 	defer e.Brokers.ExpireLease()()
 	ctx := t.Context()
 	push := func(partition, id string) func() error {
@@ -121,7 +128,7 @@ func TestSQLRefusesTheWritesOfADroppedBroker(t *testing.T) {
 		},
 	} {
 		e.Health.Committed(time.Now(), time.Now().Add(-time.Minute))
-		if err := write(); !errors.Is(err, queen.ErrUnavailable) || !strings.Contains(dbcall.Cause(err).Error(), "heartbeat") {
+		if err := write(); !errors.Is(err, queen.ErrUnavailable) || !strings.Contains(dbcall.Cause(err).Error(), "55006") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
