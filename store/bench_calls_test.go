@@ -74,7 +74,7 @@ func newHotCalls(b *testing.B) *hotCalls {
 	return h
 }
 
-func (h *hotCalls) append(partitions int, records int32, fast bool) (err error) {
+func (h *hotCalls) segments(partitions int, records int32) []store.Segment {
 	segs := make([]store.Segment, partitions)
 	for i := range segs {
 		segs[i] = store.Segment{
@@ -84,6 +84,11 @@ func (h *hotCalls) append(partitions int, records int32, fast bool) (err error) 
 			Parts: []store.Part{{Bytes: 1, Batches: 1, Span: records, Records: records, Producer: -1}},
 		}
 	}
+	return segs
+}
+
+func (h *hotCalls) append(partitions int, records int32, fast bool) (err error) {
+	segs := h.segments(partitions, records)
 	var res []store.SegmentResult
 	if fast {
 		res, err = h.db.AppendFast(h.b.Context(), segs)

@@ -115,6 +115,9 @@ func FastAppendArgs(segs []Segment, one bool) []any {
 // SegmentArgs returns the arguments that describe segments, followed by more.
 var SegmentArgs = segmentArgs
 
+// BeforeDeadline adds the check of a write deadline to a statement.
+var BeforeDeadline = beforeDeadline
+
 // NamedArgs are the arguments of Bind.
 type NamedArgs = namedArgs
 
