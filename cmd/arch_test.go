@@ -109,7 +109,7 @@ var layers = map[string][][]string{
 	},
 	"compat": {
 		{"cluster/run", "tiers/run"},
-		{"cluster", "released", "suite", "tiers", "unusual"},
+		{"clientinstall", "cluster", "released", "suite", "tiers", "unusual"},
 	},
 	"store/localpg": {
 		{"dircache", "diskguard", "tempdir", "writeback"},

@@ -2,14 +2,11 @@ package clients
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 
+	"queenmq/compat/internal/clientinstall"
 	"queenmq/compat/kafkanode"
 )
 
@@ -80,7 +77,7 @@ func golang(folder string) func(context.Context, kit) ([]string, []string, error
 		binary := filepath.Join(k.work, folder)
 		cmd := exec.CommandContext(ctx, "go", "build", "-o", binary, ".")
 		cmd.Dir = filepath.Join(k.source, folder)
-		return []string{binary}, nil, run(cmd)
+		return []string{binary}, nil, clientinstall.Run(cmd)
 	}
 }
 
@@ -98,7 +95,7 @@ func java(folder, main string, properties ...string) func(context.Context, kit) 
 		}
 		cmd := exec.CommandContext(ctx, "javac", "-nowarn", "-d", classes, "-cp", jars,
 			"-sourcepath", source+":"+filepath.Join(k.source, "java"), filepath.Join(source, main+".java"))
-		if err := run(cmd); err != nil {
+		if err := clientinstall.Run(cmd); err != nil {
 			return nil, nil, err
 		}
 		return []string{"java", "-XX:TieredStopAtLevel=1", "-Xmx256m", "-cp", classes + ":" + jars, main}, nil, nil
@@ -134,17 +131,11 @@ func python(folder string) func(context.Context, kit) ([]string, []string, error
 func pythonScript(folder, script string) func(context.Context, kit) ([]string, []string, error) {
 	return func(ctx context.Context, k kit) ([]string, []string, error) {
 		source := filepath.Join(k.source, folder)
-		dir, err := installed(filepath.Join(source, "requirements.txt"), func(dir string) []*exec.Cmd {
-			return []*exec.Cmd{
-				exec.CommandContext(ctx, "python3", "-m", "venv", dir),
-				exec.CommandContext(ctx, filepath.Join(dir, "bin", "python"), "-m", "pip", "install", "-q",
-					"--disable-pip-version-check", "-r", filepath.Join(source, "requirements.txt")),
-			}
-		})
+		interpreter, err := clientinstall.Python(ctx, filepath.Join(source, "requirements.txt"))
 		if err != nil {
 			return nil, nil, err
 		}
-		return []string{filepath.Join(dir, "bin", "python"), filepath.Join(source, script)}, []string{"PYTHONDONTWRITEBYTECODE=1"}, nil
+		return []string{interpreter, filepath.Join(source, script)}, []string{"PYTHONDONTWRITEBYTECODE=1"}, nil
 	}
 }
 
@@ -156,56 +147,10 @@ func node(folder string) func(context.Context, kit) ([]string, []string, error) 
 func nodeScript(folder, script string) func(context.Context, kit) ([]string, []string, error) {
 	return func(ctx context.Context, k kit) ([]string, []string, error) {
 		source := filepath.Join(k.source, folder)
-		manifest := filepath.Join(source, "package.json")
-		dir, err := installed(manifest, func(dir string) []*exec.Cmd {
-			return []*exec.Cmd{
-				exec.CommandContext(ctx, "cp", manifest, dir),
-				exec.CommandContext(ctx, "npm", "install", "--prefix", dir, "--no-audit", "--no-fund", "--no-package-lock", "--ignore-scripts"),
-			}
-		})
+		modules, err := clientinstall.Node(ctx, filepath.Join(source, "package.json"))
 		if err != nil {
 			return nil, nil, err
 		}
-		return []string{"node", filepath.Join(source, script)}, []string{"NODE_PATH=" + filepath.Join(dir, "node_modules")}, nil
+		return []string{"node", filepath.Join(source, script)}, []string{"NODE_PATH=" + modules}, nil
 	}
-}
-
-// installed returns a directory in the user's cache, keyed by the content of a manifest. It runs
-// commands to fill the directory on first use, and again if that was interrupted.
-func installed(manifest string, commands func(dir string) []*exec.Cmd) (string, error) {
-	content, err := os.ReadFile(manifest)
-	if err != nil {
-		return "", err
-	}
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		return "", err
-	}
-	sum := sha256.Sum256(content)
-	dir := filepath.Join(cache, "queen-clients", filepath.Base(filepath.Dir(manifest))+"-"+hex.EncodeToString(sum[:6]))
-	complete := filepath.Join(dir, "complete")
-	if _, err := os.Stat(complete); err == nil {
-		return dir, nil
-	}
-	if err := os.RemoveAll(dir); err != nil {
-		return "", err
-	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return "", err
-	}
-	for _, cmd := range commands(dir) {
-		if err := run(cmd); err != nil {
-			return "", err
-		}
-	}
-	return dir, os.WriteFile(complete, nil, 0o644)
-}
-
-// run runs a build command. Its error includes the command's output.
-func run(cmd *exec.Cmd) error {
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("%s: %w\n%s", strings.Join(cmd.Args, " "), err, out)
-	}
-	return nil
 }

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"queenmq/compat/broker"
+	"queenmq/compat/internal/clientinstall"
 )
 
 func must(t *testing.T, err error) {
@@ -32,7 +33,7 @@ func startApicurio(t *testing.T) string {
 	const manifest = "confluent-serializers/apicurio.txt" // holds the Maven coordinates
 	artifact, err := os.ReadFile(manifest)
 	must(t, err)
-	dir, err := installed(manifest, func(dir string) []*exec.Cmd {
+	dir, err := clientinstall.Cached(manifest, func(dir string) []*exec.Cmd {
 		return []*exec.Cmd{
 			exec.CommandContext(t.Context(), "mvn", "-q", "-B", "dependency:copy", "-Dartifact="+strings.TrimSpace(string(artifact)), "-DoutputDirectory="+dir),
 			exec.CommandContext(t.Context(), "sh", "-c", `cd "$0" && tar xzf *.tar.gz && rm *.tar.gz && mv *-runner.jar runner.jar`, dir),
@@ -67,7 +68,7 @@ func TestConfluentSerializersAreDecoded(t *testing.T) {
 	defer func() { must(t, p.Stop(time.Minute)) }()
 	argv, _, err := python("confluent-serializers")(t.Context(), kit{source: "."})
 	must(t, err)
-	must(t, run(exec.CommandContext(t.Context(), argv[0], argv[1], p.Kafka, registry)))
+	must(t, clientinstall.Run(exec.CommandContext(t.Context(), argv[0], argv[1], p.Kafka, registry)))
 
 	for topic, want := range map[string]string{
 		"avro-boolean": `true`, "avro-int": `-666`, "avro-long": `4611686018427387904`, "avro-float": `0.5`, "avro-double": `-0.1`,
