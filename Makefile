@@ -26,7 +26,7 @@ TESTFLAGS ?= -vet=off -timeout 40m -p $(shell echo $$(($(CPUS) + 1))) -parallel 
 # The combined fault test takes minutes, so it has its own targets.
 FAULT_TEST := ^TestAllFeaturesUnderFaults$$
 RACE     ?= ./dedup/... ./kafkawire/... ./queen/... ./store/...
-RELEASE_STEPS ?= manual-test compat-kafka migrate-test clients mutants postgres-majors install-test helm-test deploy-test cluster-test chaos
+RELEASE_STEPS ?= manual-test compat-kafka migrate-test clients client-faults mutants postgres-majors install-test helm-test deploy-test cluster-test chaos
 
 # Test packages share one queen binary and one PostgreSQL, instead of each making its own.
 BUILD_TEST_BINARY := $(GO) build -buildvcs=false -ldflags=-w -o bin/test/queen ./cmd/queen
@@ -223,6 +223,12 @@ faults-race: ## The same with the race detector in the brokers, and without an o
 chaos: ## Run all features at once under faults, for CHAOS_TIME per seed (CHAOS_TIME=10m CHAOS_SEED=1,2,3)
 	@.ci/need postgresql
 	CHAOS_TIME=$(or $(CHAOS_TIME),10m) CHAOS_SEED=$(CHAOS_SEED) $(GO) test -count=1 -v -timeout 24h -run '$(FAULT_TEST)' ./compat/chaos
+
+.PHONY: client-faults
+client-faults: ## Run third-party Kafka clients on three brokers under faults (CLIENTS='java kafkajs' SETUPS=balancer FAULTS=kill; SETUPS=kafka uses Apache Kafka)
+	@.ci/need postgresql jdk maven node npm venv
+	@$(if $(QUEEN_BINARY),,$(BUILD_TEST_BINARY))
+	$(TEST_BINARY) $(GO) test -count=1 -vet=off -v -timeout 2h -parallel $(CPUS) -tags clients -run '^TestStockClients' ./compat/clientfaults $(ARGS)
 
 CLUSTER_TOOLS := postgresql patroni pgbackrest haproxy etcd seaweedfs
 

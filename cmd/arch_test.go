@@ -63,6 +63,9 @@ var imports = map[string][]string{
 	// A row of its own, because its tests start PostgreSQL and SeaweedFS themselves.
 	"compat/soak": {"compat/*", "queen/api", "queen/client"},
 
+	// Its tests stop a PostgreSQL server and its standby.
+	"compat/clientfaults": {"compat/*"},
+
 	// Test support.
 	"compat/testkit":                      {"compat/testkit/logs"},
 	"compat/testkit/inprocess":            {"queen"},
@@ -139,6 +142,8 @@ var testImports = map[string][]string{
 	"store/objects":    {"store/objects/*"},
 	"store/objects/s3": {"store/objects/objectstest", "compat/broker"},
 	"compat/soak":      {"store/storetest", "store/objects/objectstest"},
+
+	"compat/clientfaults": {"store/storetest"},
 }
 
 // libraries lists third-party packages that only some components may use.
