@@ -23,7 +23,7 @@ func parseEvent(at time.Duration, line string) (event, bool) {
 	case "sent", "acked", "failed", "consumed":
 		id, text, _ := strings.Cut(rest, " ")
 		return event{at: at, kind: kind, id: id, text: text}, true
-	case "error", "fatal":
+	case "error", "gave-up", "fatal":
 		return event{at: at, kind: kind, text: rest}, true
 	default:
 		return event{}, false
@@ -67,6 +67,8 @@ type rules struct {
 	noCopies period
 	// noErrors forbids failed sends and consumer errors.
 	noErrors bool
+	// mayGiveUp allows a consumer to use up its retries, as it does on Apache Kafka when a broker is away.
+	mayGiveUp bool
 }
 
 // The violations that check reports.
@@ -79,6 +81,7 @@ const (
 	reordered       = "stored out of order"
 	stale           = "stored again after its acknowledgement"
 	stopped         = "stopped"
+	gaveUp          = "consumer gave up"
 	needlessError   = "error without a fault"
 	producerStalled = "producer stalled "
 	consumerStalled = "consumer stalled "
@@ -130,12 +133,20 @@ func check(h history, log finalLog, r rules) verdict {
 			v.failed++
 		case "error":
 			v.consumerErrors++
+		case "gave-up":
+			v.consumerErrors++
+			if !r.mayGiveUp {
+				v.add(gaveUp, e.text)
+			}
 		case "fatal":
 			v.add(stopped, e.text)
 		}
 		if r.noErrors && (e.kind == "failed" || e.kind == "error") {
 			v.add(needlessError, e.text)
 		}
+	}
+	if v.violations[stopped] != nil {
+		return v // the scenario has not waited for this client
 	}
 	for _, p := range r.progress {
 		producer, consumer := h.stalled(p)

@@ -51,6 +51,8 @@ func TestCheckerFindsEachViolationAndNoOther(t *testing.T) {
 		{"reordering despite idempotence", pipelined, "#2 #1", idempotent, reordered},
 		{"an abandoned request runs late", sequential, "#1 #2 #1", rules{}, stale},
 		{"a fatal error", one + ", fatal crash", "#1", rules{}, stopped},
+		{"a consumer gives up", one + ", gave-up EOF", "#1", rules{}, gaveUp},
+		{"a consumer gives up on a dead broker", one + ", gave-up EOF", "#1", rules{mayGiveUp: true}, ""},
 		{"progress in time", sequential, "#1 #2", progress(3, 6), ""},
 		{"a late consumer", sequential, "#1 #2", progress(3, 5), consumerStalled},
 		{"a late producer", sequential, "#1 #2", progress(3, 4), producerStalled},

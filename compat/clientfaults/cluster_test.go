@@ -69,7 +69,7 @@ func (n *node) start() {
 }
 
 func (n *node) awaitReady() {
-	poll.Until(n.t, "a broker to be ready", func() bool {
+	poll.Within(5*time.Minute).Until(n.t, "a broker to be ready", func() bool {
 		n.signal(0)
 		return n.ready()
 	})

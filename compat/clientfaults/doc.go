@@ -12,6 +12,7 @@
 //	failed ID TEXT   the producer gave up, and the record may or may not be stored
 //	consumed ID      the consumer returned the record
 //	error TEXT       the consumer returned an error, and continues by itself
+//	gave-up TEXT     the consumer has used up its retries, and the program calls it again
 //	fatal TEXT       the producer or consumer has stopped
 //
 // A program never resends a record or replaces a producer or consumer. The checker sees only these

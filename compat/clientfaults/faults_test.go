@@ -21,9 +21,10 @@ const (
 )
 
 type fault struct {
-	name      string
-	queenOnly bool
-	prepare   func(*scenario) // optional
+	name       string
+	queenOnly  bool
+	brokerAway bool            // the clients have to move to another broker
+	prepare    func(*scenario) // optional
 	// inject causes the fault, calls scenario.hold and repairs the damage.
 	inject func(*scenario)
 }
@@ -32,15 +33,16 @@ func (f fault) String() string { return f.name }
 
 var faults = []fault{
 	{name: "none", inject: noFault},
-	{name: "kill", inject: kill},
-	{name: "freeze-kill", inject: freezeAndKill},
-	{name: "freeze-resume", inject: freezeAndResume},
-	{name: "postgres-refused", queenOnly: true, inject: refuseDatabase},
-	{name: "postgres-silent", queenOnly: true, inject: silenceDatabase},
+	{name: "kill", brokerAway: true, inject: kill},
+	{name: "freeze-kill", brokerAway: true, inject: freezeAndKill},
+	{name: "freeze-resume", brokerAway: true, inject: freezeAndResume},
+	{name: "postgres-refused", brokerAway: true, queenOnly: true, inject: refuseDatabase},
+	{name: "postgres-silent", brokerAway: true, queenOnly: true, inject: silenceDatabase},
 	{name: "postgres-slow", queenOnly: true, inject: delayDatabase},
 	{name: "postgres-down", queenOnly: true, inject: stopDatabase},
 	{name: "standby-away", queenOnly: true, prepare: (*scenario).addStandby, inject: stopStandby},
-	{name: "rolling-restart", inject: restartAll},
+	{name: "standby-away-idle", queenOnly: true, prepare: (*scenario).addStandby, inject: stopStandbyWhileIdle},
+	{name: "rolling-restart", brokerAway: true, inject: restartAll},
 }
 
 // victim returns the broker with the lowest id. It coordinates each group, and leads a partition of
@@ -84,7 +86,8 @@ func freezeAndKill(s *scenario) {
 func freezeAndResume(s *scenario) {
 	s.victim().signal(syscall.SIGSTOP)
 	s.hold(outageTime)
-	s.requireProgress(whileAway)
+	// These clients keep waiting for a frozen broker for minutes, also on Apache Kafka.
+	s.requireProgress(whileAway, "kafkajs", "sarama", "kafka-go")
 	s.victim().signal(syscall.SIGCONT)
 	s.hold(detectionTime)
 }
@@ -124,11 +127,20 @@ func stopStandby(s *scenario) {
 	s.database.standby.Stop(s, "fast")
 	s.hold(detectionTime)
 	known := s.now()
+	s.idle.Store(false)
 	s.hold(outageTime)
 	for _, p := range s.programs {
 		p.rules.noCopies = period{from: known, to: s.now()}
 	}
 	s.database.standby.Start(s)
+}
+
+// stopStandbyWhileIdle lets the producers send only once the standby has been away for a while.
+// Otherwise most of them spend the outage retrying an earlier batch, which may have copies.
+func stopStandbyWhileIdle(s *scenario) {
+	s.idle.Store(true)
+	s.await((*program).flushed)
+	stopStandby(s)
 }
 
 func restartAll(s *scenario) {

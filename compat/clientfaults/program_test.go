@@ -92,12 +92,12 @@ func (p *program) feed(ctx context.Context, s *scenario, input io.Writer) {
 			ids = append(ids, fmt.Sprintf("%s/%d", partition, number))
 		}
 		p.mu.Lock()
-		blocked := p.unread > 0 // a blocked producer gets no backlog
-		if !blocked {
+		send := p.unread == 0 && !s.idle.Load() // a blocked producer gets no backlog
+		if send {
 			p.unread = len(ids)
 		}
 		p.mu.Unlock()
-		if !blocked {
+		if send {
 			fmt.Fprintln(input, strings.Join(ids, " "))
 		}
 	}

@@ -38,7 +38,9 @@ func TestStockClientsSurviveFaults(t *testing.T) {
 				if setup == apacheKafka && f.queenOnly {
 					t.Skip("Apache Kafka has no database")
 				}
-				t.Parallel()
+				if setup != apacheKafka { // three JVMs need the whole of a small machine
+					t.Parallel()
+				}
 				s := newScenario(t, setup)
 				for _, c := range clients {
 					s.programs = append(s.programs, s.startProgram(c, commands[c.name], s.newWorkload(c.name)))
@@ -75,6 +77,7 @@ type scenario struct {
 	database   *database // nil with Apache Kafka
 	programs   []*program
 	faultBegan atomic.Pointer[time.Duration]
+	idle       atomic.Bool // the producers get no records
 }
 
 func newScenario(t *testing.T, setup setup) *scenario {
@@ -114,6 +117,9 @@ func (s *scenario) run(f fault) {
 	if slices.ContainsFunc(s.programs, (*program).stalledLately) {
 		s.Error("the fault was left out, because a client does not work without it")
 		return
+	}
+	for _, p := range s.programs {
+		p.rules.mayGiveUp = f.brokerAway
 	}
 	f.inject(s)
 	s.requireProgress("after the fault")

@@ -16,22 +16,24 @@ async function consume() {
   await consumer.run({ eachMessage: async ({ message }) => console.log(`consumed ${message.value}`) });
 }
 
+// Each call has one partition. KafkaJS 2.2.4 retries a call only at the brokers that have not responded
+// yet. So with several partitions, it drops the records whose new leader has, also on Apache Kafka.
+async function send(producer, id) {
+  const [topic, partition] = id.split("/");
+  console.log(`sent ${id}`);
+  try {
+    await producer.send({ topic, messages: [{ partition: Number(partition), value: id }] });
+    console.log(`acked ${id}`);
+  } catch (error) {
+    console.log(`failed ${id} ${error}`);
+  }
+}
+
 async function produce() {
   const producer = kafka.producer();
   await producer.connect();
   for await (const line of readline.createInterface({ input: process.stdin })) {
-    const ids = line.split(" ");
-    const topicMessages = ids.map((id) => {
-      const [topic, partition] = id.split("/");
-      return { topic, messages: [{ partition: Number(partition), value: id }] };
-    });
-    for (const id of ids) console.log(`sent ${id}`);
-    try {
-      await producer.sendBatch({ topicMessages });
-      for (const id of ids) console.log(`acked ${id}`);
-    } catch (error) {
-      for (const id of ids) console.log(`failed ${id} ${error}`);
-    }
+    await Promise.all(line.split(" ").map((id) => send(producer, id)));
   }
   process.exit(0);
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/IBM/sarama"
 )
@@ -38,11 +39,17 @@ func consumeSarama(ctx context.Context, brokers []string, group string, topics [
 	cfg := sarama.NewConfig()
 	cfg.Consumer.Offsets.Initial = sarama.OffsetOldest
 	consumer, err := sarama.NewConsumerGroup(brokers, group, cfg)
-	// Consume returns nil at each rebalance. As in Sarama's example, an error ends the consumer.
-	for err == nil {
-		err = consumer.Consume(ctx, topics, saramaHandler{})
+	if err != nil {
+		return err
 	}
-	return err
+	// Consume returns nil at each rebalance. Sarama's example exits after an error, but it then exits
+	// on Apache Kafka too when the coordinator dies. So the checker decides whether one is acceptable.
+	for {
+		if err := consumer.Consume(ctx, topics, saramaHandler{}); err != nil {
+			fmt.Println("gave-up", err)
+			time.Sleep(time.Second)
+		}
+	}
 }
 
 type saramaHandler struct{}
