@@ -230,6 +230,10 @@ client-faults: ## Run third-party Kafka clients on three brokers under faults (C
 	@$(if $(QUEEN_BINARY),,$(BUILD_TEST_BINARY))
 	$(TEST_BINARY) $(GO) test -count=1 -vet=off -v -timeout 2h -parallel $(CPUS) -tags clients -run '^TestStockClients' ./compat/clientfaults $(ARGS)
 
+.PHONY: client-faults-short
+client-faults-short: ## The part of it that one of the gate's shares runs
+	@$(MAKE) client-faults CLIENTS='java librdkafka kafkajs' SETUPS='direct balancer' FAULTS='freeze-kill postgres-down'
+
 CLUSTER_TOOLS := postgresql patroni pgbackrest haproxy etcd seaweedfs
 
 .PHONY: cluster

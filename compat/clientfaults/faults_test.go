@@ -21,10 +21,12 @@ const (
 )
 
 type fault struct {
-	name       string
-	queenOnly  bool
-	brokerAway bool            // the clients have to move to another broker
-	prepare    func(*scenario) // optional
+	name      string
+	queenOnly bool
+	// mayGiveUp lists the clients whose consumer may use up its retries. On Apache Kafka, Sarama's
+	// does when its coordinator goes away, and kafka-go's when a node freezes.
+	mayGiveUp []string
+	prepare   func(*scenario) // optional
 	// inject causes the fault, calls scenario.hold and repairs the damage.
 	inject func(*scenario)
 }
@@ -33,16 +35,16 @@ func (f fault) String() string { return f.name }
 
 var faults = []fault{
 	{name: "none", inject: noFault},
-	{name: "kill", brokerAway: true, inject: kill},
-	{name: "freeze-kill", brokerAway: true, inject: freezeAndKill},
-	{name: "freeze-resume", brokerAway: true, inject: freezeAndResume},
-	{name: "postgres-refused", brokerAway: true, queenOnly: true, inject: refuseDatabase},
-	{name: "postgres-silent", brokerAway: true, queenOnly: true, inject: silenceDatabase},
+	{name: "kill", inject: kill, mayGiveUp: []string{"sarama"}},
+	{name: "freeze-kill", inject: freezeAndKill, mayGiveUp: []string{"sarama", "kafka-go"}},
+	{name: "freeze-resume", inject: freezeAndResume, mayGiveUp: []string{"sarama", "kafka-go"}},
+	{name: "postgres-refused", queenOnly: true, inject: refuseDatabase, mayGiveUp: []string{"sarama"}},
+	{name: "postgres-silent", queenOnly: true, inject: silenceDatabase, mayGiveUp: []string{"sarama"}},
 	{name: "postgres-slow", queenOnly: true, inject: delayDatabase},
 	{name: "postgres-down", queenOnly: true, inject: stopDatabase},
 	{name: "standby-away", queenOnly: true, prepare: (*scenario).addStandby, inject: stopStandby},
 	{name: "standby-away-idle", queenOnly: true, prepare: (*scenario).addStandby, inject: stopStandbyWhileIdle},
-	{name: "rolling-restart", brokerAway: true, inject: restartAll},
+	{name: "rolling-restart", inject: restartAll, mayGiveUp: []string{"sarama"}},
 }
 
 // victim returns the broker with the lowest id. It coordinates each group, and leads a partition of

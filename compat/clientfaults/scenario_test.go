@@ -119,7 +119,7 @@ func (s *scenario) run(f fault) {
 		return
 	}
 	for _, p := range s.programs {
-		p.rules.mayGiveUp = f.brokerAway
+		p.rules.mayGiveUp = slices.Contains(f.mayGiveUp, p.name)
 	}
 	f.inject(s)
 	s.requireProgress("after the fault")

@@ -40,7 +40,7 @@ var shares = [...]share{
 	{packages: []string{"queen/httpapi", "queen/console", "queen/broker/..."}},
 	{packages: []string{"dedup/...", "kafkawire/...", "queen/...", "store/..."}},
 	{make: []string{"faults-race"}},
-	{make: []string{"fuzz", "FUZZTIME=500x"}},
+	{make: []string{"fuzz", "client-faults-short", "FUZZTIME=500x"}},
 }
 
 // Shares is the number of shares.

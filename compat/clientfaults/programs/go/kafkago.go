@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/segmentio/kafka-go"
 )
@@ -35,8 +36,13 @@ func consumeKafkaGo(ctx context.Context, brokers []string, group string, topics 
 	reader := kafka.NewReader(kafka.ReaderConfig{Brokers: brokers, GroupID: group, GroupTopics: topics})
 	for {
 		m, err := reader.FetchMessage(ctx)
+		if errors.Is(err, io.EOF) {
+			return err // the reader is closed
+		}
 		if err != nil {
-			return err
+			// kafka-go's example exits here. The checker decides whether that is acceptable.
+			fmt.Println("gave-up", err)
+			continue
 		}
 		fmt.Println("consumed", string(m.Value))
 		if m.Offset+1 < m.HighWaterMark {
