@@ -81,13 +81,15 @@ func (s *Server) addFeatures(resp *kmsg.ApiVersionsResponse) {
 // softwareName is the form of a client's name and version (KIP-511).
 var softwareName = regexp.MustCompile(`^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$`)
 
-// isMisrouted reports whether the client expected another cluster or broker.
+// isMisrouted reports whether the client expected another cluster or broker. Brokers that
+// share an advertised address are interchangeable, also with those that have left.
 func (c *conn) isMisrouted(req *kmsg.ApiVersionsRequest) bool {
 	if req.ClusterID == nil {
 		return false
 	}
 	cl := c.cluster()
-	return *req.ClusterID != cl.ID || req.NodeID != cl.Self
+	_, shared := c.srv.clusterAt(c.listener)
+	return *req.ClusterID != cl.ID || req.NodeID != cl.Self && !shared
 }
 
 // advertised returns the version ranges for ApiVersions, sorted by key.

@@ -3,6 +3,7 @@ package kafkawire
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -111,10 +112,9 @@ func (c *conn) setCoordinator(at queen.Coordination, a *kmsg.FindCoordinatorResp
 		return
 	}
 	b := c.contactFor(at.Broker)
-	for _, listed := range c.cluster().Brokers {
-		if placement.SameAddress(b, listed) {
-			b = listed
-		}
+	listed := slices.DeleteFunc(c.cluster().Brokers, func(other queen.Broker) bool { return !placement.SameAddress(b, other) })
+	if len(listed) == 1 {
+		b = listed[0]
 	}
 	a.NodeID, a.Host, a.Port = b.ID, b.Host, b.Port
 }

@@ -12,7 +12,7 @@ import (
 
 // reset ends a connection of a broker that was cut off. To its clients, such a broker is as good as dead, which
 // all of them handle, also behind a load balancer. An error code would let them ask it for metadata, which it
-// no longer has. KafkaJS tries its next bootstrap address only after a TCP reset, not after an orderly close.
+// no longer has. Package broker closes the port too.
 func (c *conn) reset() {
 	if tcp, ok := c.socket.(*net.TCPConn); ok {
 		_ = tcp.SetLinger(0) // fails only on a closed connection

@@ -30,8 +30,12 @@ func TestBrokersWithOneAddressAppearAsOneWithAStableID(t *testing.T) {
 	d := open(t)
 	d.fake.topic("t", 6)
 	c := d.dial()
-	const id = 100_000_000 + 0xa14d384a%900_000_000 // with the CRC-32 of "shared.test:9092"
-	for _, ids := range [][]int32{{1, 2, 3}, {1, 3}, {1}} {
+	d.fake.mu.Lock()
+	d.fake.cluster.Self = 3
+	d.fake.mu.Unlock()
+	java := d.dial()
+	ask[*kmsg.ApiVersionsResponse](java, &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: "apache-kafka-java", ClientSoftwareVersion: "1"})
+	for _, ids := range [][]int32{{1, 2, 3}, {2, 3}, {3}} {
 		var brokers []queen.Broker
 		for _, n := range ids {
 			brokers = append(brokers, queen.Broker{ID: n, Host: "shared.test", Port: 9092})
@@ -43,9 +47,17 @@ func TestBrokersWithOneAddressAppearAsOneWithAStableID(t *testing.T) {
 		for _, b := range ask[*kmsg.DescribeClusterResponse](c, kmsg.NewPtrDescribeClusterRequest()).Brokers {
 			named = append(named, b.NodeID)
 		}
-		if !slices.Equal(named, []int32{id, id, id, id}) {
+		if !slices.Equal(named, []int32{1, 1, 1, 1}) {
 			t.Errorf("brokers %v are named %v", ids, named)
 		}
+		if listed, _ := java.leaders(12); !slices.Equal(listed, ids) {
+			t.Errorf("Java sees %v of %v", listed, ids)
+		}
+	}
+	const id = 100_000_000 + 0xa14d384a%900_000_000 // with the CRC-32 of "shared.test:9092"
+	d.fake.setBrokers(queen.Broker{ID: 1, Host: "a", Port: 1}, queen.Broker{ID: 2, Host: "shared.test", Port: 9092}, queen.Broker{ID: 3, Host: "shared.test", Port: 9092})
+	if listed, _ := c.leaders(12); !slices.Equal(listed, []int32{1, id}) {
+		t.Errorf("beside another address, %v are listed", listed)
 	}
 	// A predecessor at the same place does not make an address shared.
 	d.fake.setBrokers(queen.Broker{ID: 1, Host: "a", Port: 1}, queen.Broker{ID: 2, Host: "b", Port: 1, PeerAddr: "b"}, queen.Broker{ID: 3, Host: "b", Port: 1, PeerAddr: "b"})

@@ -58,11 +58,21 @@ func (l *Listener) address(b queen.Broker) (_ queen.Broker, ok bool) {
 }
 
 // cluster returns the brokers as this client sees them. Every response that names a broker takes it from here.
-func (c *conn) cluster() queen.Cluster { return c.srv.clusterAt(c.listener) }
+//
+// Java tells brokers apart by id, so it sees all of them. With only one, it would drop its metadata at each
+// disconnect, and its group would rebalance.
+func (c *conn) cluster() queen.Cluster {
+	cl, wasShared := c.srv.clusterAt(c.listener)
+	if c.java.Load() {
+		return cl
+	}
+	return placement.OnePerAddress(cl, wasShared)
+}
 
-// clusterAt returns the brokers that the clients of a listener can reach, one for each of its addresses.
-func (s *Server) clusterAt(l *Listener) queen.Cluster {
-	cl := s.engine.Cluster()
+// clusterAt returns the brokers that the clients of a listener can reach, and whether another broker has
+// ever advertised this one's address.
+func (s *Server) clusterAt(l *Listener) (cl queen.Cluster, wasShared bool) {
+	cl = s.engine.Cluster()
 	var all, reachable []queen.Broker
 	for _, b := range cl.Brokers {
 		if b, ok := l.address(b); ok || b.ID == cl.Self {
@@ -79,8 +89,8 @@ func (s *Server) clusterAt(l *Listener) queen.Cluster {
 		}
 	}
 	cl.Brokers = reachable
-	_, wasShared := s.sharedListeners.Load(l.Name)
-	return placement.OnePerAddress(cl, wasShared)
+	_, wasShared = s.sharedListeners.Load(l.Name)
+	return cl, wasShared
 }
 
 // watchAddress notices that a listener's address is shared even if no client asks, until the server stops.

@@ -95,9 +95,7 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 		if err := c.checkTerm(); err != nil {
 			return func() (kmsg.Response, error) { return nil, err }
 		}
-		var awaited context.Context
-		awaited, p.abandon = context.WithCancel(p.ctx)
-		p.appends = c.srv.engine.Append(awaited, items)
+		p.appends = c.srv.engine.Append(p.ctx, items)
 		r.appends = p.appends
 	}
 	return p.wait
@@ -114,11 +112,10 @@ func (c *conn) startsAtZero(req *kmsg.ProduceRequest) bool {
 
 // pendingProduce is a Produce request whose appends are in flight.
 type pendingProduce struct {
-	c       *conn
-	req     *request
-	acks    int16
-	ctx     context.Context    // limits the wait; canceled by request.cancelWait
-	abandon context.CancelFunc // tells the engine that the client has left; nil without appends
+	c    *conn
+	req  *request
+	acks int16
+	ctx  context.Context // limits the wait; canceled by request.cancelWait
 
 	canAbort bool          // the producer understands TRANSACTION_ABORTABLE
 	producer producerEpoch // set only for a transaction without canAbort
@@ -130,9 +127,6 @@ type pendingProduce struct {
 
 // wait waits for the appends and completes the response, in request order.
 func (p *pendingProduce) wait() (kmsg.Response, error) {
-	if p.abandon != nil && p.acks != 0 {
-		defer context.AfterFunc(p.c.ctx, p.abandon)()
-	}
 	var firstErr error
 	rejected, appends := p.rejected, p.appends
 	for i := range p.resp.Topics {

@@ -21,7 +21,7 @@ func (e *Engine) Ready(ctx context.Context) error {
 	case now.State == health.CutOff && !errors.Is(now.Failure, store.ErrNewerSchema):
 		return healthwatch.ErrCutOff
 	case now.State == health.Unavailable || now.Failure != nil:
-		return dbcall.Wrap("heartbeat", cmp.Or(now.Failure, healthwatch.ErrNoHeartbeat))
+		return dbcall.Wrap("this broker cannot commit its heartbeat", cmp.Or(now.Failure, healthwatch.ErrNoHeartbeat))
 	}
 	e.checkObjectStore(ctx)
 	if e.health.Now().Cause == health.WrongStore {

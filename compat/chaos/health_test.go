@@ -195,6 +195,13 @@ func TestABrokerThatAloneLosesPostgreSQLShedsItsClientsAndSaysWhy(t *testing.T) 
 	if _, err := io.Copy(io.Discard, c); !errors.Is(err, syscall.ECONNRESET) {
 		t.Errorf("a client's connection ended with %v", err)
 	}
+	poll.Until(t, "the Kafka port is closed", func() bool {
+		c, err := net.Dial("tcp", p.faulty.Kafka)
+		if err == nil {
+			_ = c.Close()
+		}
+		return errors.Is(err, syscall.ECONNREFUSED)
+	})
 	p.awaitText(p.faulty, "/readyz", "cut off from the cluster")
 	p.awaitText(p.faulty, "/metrics", `queen_broker_state{cause="heartbeat_failed",state="cut_off"} 1`)
 	p.awaitText(p.faulty, "/console/", "cut_off")

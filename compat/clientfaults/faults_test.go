@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// detectionTime is enough for a cluster to notice a fault. A broker's heartbeat lasts 6 s, and a
+	// detectionTime is enough for a cluster to notice a fault. A broker's heartbeat lasts 5 s, and a
 	// session of an Apache Kafka node 9 s.
 	detectionTime = 15 * time.Second
 	// outageTime is longer than the request timeout of most clients, and than all retries of KafkaJS.

@@ -24,6 +24,7 @@ import (
 	"queenmq/compat/broker"
 	"queenmq/compat/internal/harness"
 	"queenmq/compat/internal/suite"
+	"queenmq/compat/testkit/poll"
 )
 
 // coordinated returns the name of a new group that the broker by coordinates. It first waits until
@@ -123,10 +124,10 @@ func pausedCoordinatorCannotCommit(t *testing.T, a, b *broker.Process) {
 		pausedNow(k, a)
 		defer func() { _ = a.Signal(syscall.SIGCONT) }()
 		stale := suite.OffsetCommitRequest(group, tp, suite.Commit{Member: j.MemberID, Generation: j.Generation, Offset: 1})
-		corr := old.Send(stale, v)
+		old.Send(stale, v)
 		beat := kmsg.NewPtrHeartbeatRequest()
 		beat.Group, beat.MemberID, beat.Generation = group, j.MemberID, j.Generation
-		beatCorr := old.Send(beat, k.Max(kmsg.Heartbeat, suite.Newest))
+		old.Send(beat, k.Max(kmsg.Heartbeat, suite.Newest))
 
 		var next *suite.Wire
 		for settled := false; !settled; { // the new coordinator may not know its role yet
@@ -142,9 +143,20 @@ func pausedCoordinatorCannotCommit(t *testing.T, a, b *broker.Process) {
 		k.WantCode("a commit at the successor", next.Commit(group, tp, v, suite.Commit{Member: now.MemberID, Generation: now.Generation, Offset: 9}), 0)
 
 		k.Must(a.Signal(syscall.SIGCONT), "wake a broker")
-		r := suite.Answer[*kmsg.OffsetCommitResponse](old, stale, corr)
-		k.WantCode("the commit it had in its hands", r.Topics[0].Partitions[0].ErrorCode, 16, 25)
-		k.WantCode("a heartbeat to it", suite.Answer[*kmsg.HeartbeatResponse](old, beat, beatCorr).ErrorCode, 16, 25)
+		k.Must(old.Conn.SetReadDeadline(time.Now().Add(time.Minute)), "set a deadline")
+		if n, err := old.Conn.Read(make([]byte, 1)); n > 0 || errors.Is(err, os.ErrDeadlineExceeded) {
+			k.Errorf("the resumed broker kept its old connection: %d bytes, %v", n, err)
+		}
+		poll.NoError(t, "it has rejoined", func() error {
+			if status, _, err := harness.Try(ctx, a, "GET", "/readyz", nil); status != 200 {
+				return errors.Join(err, fmt.Errorf("/readyz has status %d", status))
+			}
+			c, err := net.Dial("tcp", a.Kafka)
+			if err != nil {
+				return err
+			}
+			return c.Close()
+		})
 		for { // the slot may be moving back
 			var got kadm.OffsetResponses
 			var err error

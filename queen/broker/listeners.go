@@ -150,7 +150,8 @@ func (b *Broker) serveListeners(kafka *kafkawire.Server, api *httpapi.Server) {
 	for _, l := range b.listeners.kafka {
 		options := kafkawire.Listener{Name: l.Name, TLS: b.tlsConfig(l, tls.NoClientCert), SASL: l.Login, SCRAMOnly: l.unencryptedLogin(), Restricted: l.Anonymous}
 		b.logListener("kafka", l)
-		b.running.Go(func() { b.serverStopped("kafka server", kafka.ServeListener(l.socket, options)) })
+		socket := newTermListener(l.socket, b.engine.Term)
+		b.running.Go(func() { b.serverStopped("kafka server", kafka.ServeListener(socket, options)) })
 	}
 	optionalCertificate := tls.NoClientCert
 	if b.cfg.TLSClientCA != "" {

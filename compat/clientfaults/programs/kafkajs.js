@@ -16,16 +16,20 @@ async function consume() {
   await consumer.run({ eachMessage: async ({ message }) => console.log(`consumed ${message.value}`) });
 }
 
-// Each call has one partition. KafkaJS 2.2.4 retries a call only at the brokers that have not responded
-// yet. So with several partitions, it drops the records whose new leader has, also on Apache Kafka.
-async function send(producer, id) {
-  const [topic, partition] = id.split("/");
-  console.log(`sent ${id}`);
+// One call has all records of a line. KafkaJS 2.2.4 retries a call only at the brokers that have not responded
+// yet. So on Apache Kafka, it drops the records whose new leader has.
+async function send(producer, ids) {
+  const report = (event, detail = "") => console.log(ids.map((id) => `${event} ${id}${detail}`).join("\n"));
+  const topicMessages = ids.map((id) => {
+    const [topic, partition] = id.split("/");
+    return { topic, messages: [{ partition: Number(partition), value: id }] };
+  });
+  report("sent");
   try {
-    await producer.send({ topic, messages: [{ partition: Number(partition), value: id }] });
-    console.log(`acked ${id}`);
+    await producer.sendBatch({ topicMessages });
+    report("acked");
   } catch (error) {
-    console.log(`failed ${id} ${error}`);
+    report("failed", ` ${error}`);
   }
 }
 
@@ -33,7 +37,7 @@ async function produce() {
   const producer = kafka.producer();
   await producer.connect();
   for await (const line of readline.createInterface({ input: process.stdin })) {
-    await Promise.all(line.split(" ").map((id) => send(producer, id)));
+    await send(producer, line.split(" "));
   }
   process.exit(0);
 }

@@ -24,15 +24,15 @@ func SharesAddress(b queen.Broker, brokers []queen.Broker) bool {
 // OnePerAddress returns the cluster with one broker for each advertised address. KafkaJS and librdkafka keep one
 // connection and one id for an address, and silently skip the partitions of its other ids.
 //
-// A shared address gets an id of its own, so that the id stays the same while its brokers come and go. wasShared
-// keeps that id when this broker is the last one left.
+// The id of a shared address stays the same while its brokers come and go, because a change can stop a KafkaJS
+// consumer. wasShared keeps that id when this broker is the last one left.
 func OnePerAddress(cl queen.Cluster, wasShared bool) queen.Cluster {
 	out := cl
 	out.Brokers = make([]queen.Broker, 0, len(cl.Brokers))
 	for _, b := range cl.Brokers {
 		self := b.ID == cl.Self
 		if SharesAddress(b, cl.Brokers) || self && wasShared && len(Brokers(cl)) == 1 {
-			b.ID = addressID(b)
+			b.ID = addressID(b, Brokers(cl))
 		}
 		at := slices.IndexFunc(out.Brokers, func(listed queen.Broker) bool { return SameAddress(b, listed) })
 		if at < 0 {
@@ -47,8 +47,13 @@ func OnePerAddress(cl queen.Cluster, wasShared bool) queen.Cluster {
 	return out
 }
 
-// addressID returns a nine-digit id. Brokers of all versions must agree on it. It is below 2^30, because Java
-// subtracts an id from the largest int to name its connection to a coordinator.
-func addressID(b queen.Broker) int32 {
+// addressID returns the id of a shared address. Brokers of all versions must agree on it.
+//
+// A cluster's only address has id 1, as its first broker had before the others joined. Any other id has nine digits,
+// to differ from those of brokers. It is below 2^30, because clients derive the id of a coordinator's connection from it.
+func addressID(b queen.Broker, all []queen.Broker) int32 {
+	if !slices.ContainsFunc(all, func(other queen.Broker) bool { return !SameAddress(b, other) }) {
+		return 1
+	}
 	return 100_000_000 + int32(crc32.ChecksumIEEE(fmt.Appendf(nil, "%s:%d", b.Host, b.Port))%900_000_000)
 }

@@ -28,7 +28,7 @@ const (
 	RoundTrips = 5
 	// A broker is slow if its round trip exceeds slowFactor times that of another, plus slowMargin.
 	slowFactor = 4
-	slowMargin = 25 * time.Millisecond
+	slowMargin = 50 * time.Millisecond
 	// rejoinRoundTripMax is the longest round trip with which a broker reliably keeps its heartbeat fresh.
 	rejoinRoundTripMax = 250 * time.Millisecond
 	// degradedMin is how long a broker stays degraded after the cause has ended, so that work does not move back and forth.

@@ -146,7 +146,12 @@ func (w *Watch) Renewed(members []int32) {
 
 // Failed records a failed heartbeat.
 func (w *Watch) Failed(err error) {
-	w.Observe(func(f *health.Facts) { f.Failed, w.failure = true, err })
+	w.Observe(func(f *health.Facts) {
+		f.Failed, w.failure = true, err
+		if !errors.Is(err, ErrNoHeartbeat) {
+			f.RoundTrips[0] = 0 // the last measurement no longer holds
+		}
+	})
 }
 
 // step publishes a new snapshot. The caller holds mu.
@@ -175,20 +180,24 @@ func (w *Watch) step() {
 
 // Fence returns the context for one attempt of a write. PostgreSQL refuses the attempt if it arrives after the
 // current heartbeat has expired. Afterwards, the caller must check that the write's term has not ended.
-//
-// Fence fails with ErrNoHeartbeat if the heartbeat has expired already. Without a synchronous standby, the write
-// would be stored but never confirmed, and each of the client's retries would add a copy.
 func (w *Watch) Fence(ctx context.Context) (context.Context, error) {
 	s := w.Now()
-	switch {
-	case s.resigned:
-		return ctx, nil
-	case time.Since(s.heartbeat.local) < store.BrokerDeadAfter:
-		return store.WithWriteDeadline(ctx, s.heartbeat.database.Add(store.BrokerDeadAfter)), nil
-	case errors.Is(s.Failure, store.ErrOutcomeUnknown): // that is the heartbeat's outcome, not the write's
-		return ctx, ErrNoHeartbeat
+	if err := s.CheckHeartbeat(); err != nil || s.resigned {
+		return ctx, err
 	}
-	return ctx, errors.Join(ErrNoHeartbeat, s.Failure)
+	return store.WithWriteDeadline(ctx, s.heartbeat.database.Add(store.BrokerDeadAfter)), nil
+}
+
+// CheckHeartbeat returns ErrNoHeartbeat if the heartbeat has expired, so that no write may be sent. Without a
+// synchronous standby, it would be stored but never confirmed, and each of the client's retries would add a copy.
+func (s *Snapshot) CheckHeartbeat() error {
+	switch {
+	case s.resigned || time.Since(s.heartbeat.local) < store.BrokerDeadAfter:
+		return nil
+	case errors.Is(s.Failure, store.ErrOutcomeUnknown): // that is the heartbeat's outcome, not the write's
+		return ErrNoHeartbeat
+	}
+	return errors.Join(ErrNoHeartbeat, s.Failure)
 }
 
 type termKey struct{}

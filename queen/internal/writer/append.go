@@ -132,6 +132,9 @@ func (w *Writer) appendOne(ctx context.Context, from origin, resolver *catalog.R
 	if err != nil {
 		return refuse(err)
 	}
+	if err := w.cfg.Health.Now().CheckHeartbeat(); err != nil && info.ProducerID < 0 {
+		return refuse(dbcall.Wrap("append", err)) // see Writer.abandoned
+	}
 	held := len(it.Batch)
 	if !record.RecompressionOf(&o).Keeps(&info) {
 		held = max(held, o.MaxMessageBytes) // recompression can grow a tiny batch to the limit

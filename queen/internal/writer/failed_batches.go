@@ -2,6 +2,7 @@ package writer
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -40,8 +41,9 @@ type failedBatch struct {
 	epoch    int16
 	sequence int32
 	until    time.Time
-	idErr    error // ErrIDHeld or ErrIDDeadlock if the batch failed with it, or nil
-	last     int32 // the sequence of the latest held batch, or else sequence
+	failedAt time.Time // of the latest of its producer's batches
+	idErr    error     // ErrIDHeld or ErrIDDeadlock if the batch failed with it, or nil
+	last     int32     // the sequence of the latest held batch, or else sequence
 }
 
 const (
@@ -65,9 +67,9 @@ func isRetriable(err error) bool {
 // failed records a failed batch, unless an earlier batch is already recorded. Each failure of the same
 // batch renews its record, because a held batch can be retried for longer than failedBatchTTL.
 func (s *failedBatches) failed(at producerKey, b *record.BatchInfo, err error, now time.Time) {
-	batch := failedBatch{epoch: b.ProducerEpoch, sequence: b.BaseSequence, last: b.BaseSequence, until: now.Add(failedBatchTTL)}
+	batch := failedBatch{epoch: b.ProducerEpoch, sequence: b.BaseSequence, last: b.BaseSequence, until: now.Add(failedBatchTTL), failedAt: now}
 	switch {
-	case b.ProducerID < 0:
+	case b.ProducerID < 0, errors.Is(err, model.ErrOutOfOrderSequence):
 		return
 	case errors.Is(err, model.ErrIDDeadlock):
 		batch.idErr, batch.until = model.ErrIDDeadlock, now.Add(deadlockTTL)
@@ -108,6 +110,7 @@ func (f failedBatch) merge(next failedBatch) failedBatch {
 	if errors.Is(kept.idErr, model.ErrIDHeld) && comesAfter(other.last, kept.last) {
 		kept.last = other.last
 	}
+	kept.failedAt = next.failedAt
 	return kept
 }
 
@@ -130,12 +133,18 @@ func (s *failedBatches) follows(at producerKey, b *record.BatchInfo, now time.Ti
 // explain returns the error for b. If b is out of order behind a held or deadlocked batch, that is the
 // earlier batch's error. A sequence error would make librdkafka fail a transaction that only has to
 // wait, and Java applications commonly treat it as fatal.
+//
+// Just behind any other failed batch, the error is retriable too. After a sequence error, librdkafka would send all
+// its unacknowledged batches again in a new epoch, including one that was stored.
 func (s *failedBatches) explain(at producerKey, b *record.BatchInfo, err error, now time.Time) error {
 	if !errors.Is(err, model.ErrOutOfOrderSequence) {
 		return err
 	}
-	if earlier, ok := s.before(at, b, now); ok && earlier.idErr != nil {
+	switch earlier, ok := s.before(at, b, now); {
+	case ok && earlier.idErr != nil:
 		return earlier.idErr
+	case ok && now.Sub(earlier.failedAt) < deadlockTTL:
+		return fmt.Errorf("%w: an earlier batch has failed: %w", model.ErrUnavailable, err)
 	}
 	return err
 }

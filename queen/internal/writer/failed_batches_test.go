@@ -69,3 +69,20 @@ func TestFailedBatchesAreLimited(t *testing.T) {
 		t.Errorf("%d are tracked after all others expired", len(s.m))
 	}
 }
+
+func TestABatchJustBehindAFailedOneIsRetriable(t *testing.T) {
+	t.Parallel()
+	var s failedBatches
+	at, now := producerKey{}, time.Now()
+	s.failed(at, &record.BatchInfo{ProducerID: 1}, model.ErrOutcomeUnknown, now.Add(-20*time.Second))
+	s.failed(at, &record.BatchInfo{ProducerID: 1, BaseSequence: 1}, model.ErrUnavailable, now)
+	next := &record.BatchInfo{ProducerID: 1, BaseSequence: 2}
+	for _, want := range []bool{true, true, false} { // a producer that has given up on those must learn of the gap
+		now = now.Add(2 * time.Second)
+		err := s.explain(at, next, model.ErrOutOfOrderSequence, now)
+		s.failed(at, next, err, now)
+		if isRetriable(err) != want {
+			t.Errorf("%v: want retriable %t", err, want)
+		}
+	}
+}

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/healthwatch"
-	"queenmq/queen/internal/model"
 )
 
 // origin describes the request of an entry when the writer accepted it. It is zero for a staged entry.
@@ -31,7 +31,7 @@ func (w *Writer) dropStale(ctx context.Context, flushes []*flush) (left []*flush
 			f.unfold()
 			for _, e := range f.seg.entries {
 				if w.abandoned(e) {
-					w.failEntry(e, model.ErrTimedOut)
+					w.failEntry(e, errRefused)
 					e.origin = origin{}
 				}
 			}
@@ -50,9 +50,17 @@ func (w *Writer) dropStale(ctx context.Context, flushes []*flush) (left []*flush
 // termEnded reports whether the broker has been cut off since it accepted the entry.
 func (e *entry) termEnded() bool { return e.term != nil && e.term.Err() != nil }
 
-// abandoned reports whether an entry had to wait for a heartbeat, and its client has given up. Storing it would
-// add a copy of the client's retry. The batch of an idempotent producer stays, because its next batches need it.
+// errRefused is the error of a write that does not wait for the next heartbeat.
+var errRefused = dbcall.Wrap("append", healthwatch.ErrNoHeartbeat)
+
+// abandoned reports whether an entry had to wait for a heartbeat, and could become a copy of its client's retry.
+// A Kafka client gives no sign when it stops waiting, so only the batches of idempotent producers may wait.
 func (w *Writer) abandoned(e *entry) bool {
-	idempotent := e.batch != nil && e.info.ProducerID >= 0
-	return e.request != nil && e.holds != w.holds.Load() && e.request.Err() != nil && !idempotent
+	switch {
+	case e.request == nil || e.holds == w.holds.Load():
+		return false
+	case e.batch != nil:
+		return e.info.ProducerID < 0
+	}
+	return e.request.Err() != nil
 }

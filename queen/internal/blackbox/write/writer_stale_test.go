@@ -51,7 +51,7 @@ func withoutHeartbeat(e *enginetest.Broker) (resume func()) {
 }
 
 // Without a synchronous standby, heartbeats do not commit. Each retry of a producer must not add a copy.
-func TestABatchThatTimedOutWithoutAHeartbeatIsNeverStored(t *testing.T) {
+func TestRetriesWithoutAHeartbeatAddNoCopies(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CreateTopic(t, e, "t", 1)
@@ -60,22 +60,21 @@ func TestABatchThatTimedOutWithoutAHeartbeatIsNeverStored(t *testing.T) {
 	resume := withoutHeartbeat(e)
 	for range 3 {
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-		if _, err := e.Append(ctx, items)[0].Result(ctx); err == nil {
-			t.Error("a batch was stored without a heartbeat")
+		if _, err := e.Append(ctx, items)[0].Result(ctx); !errors.Is(err, queen.ErrUnavailable) {
+			t.Errorf("a batch was not refused at once: %v", err)
 		}
-		cancel()
-		ctx, cancel = context.WithTimeout(t.Context(), 50*time.Millisecond)
 		if got := e.Push(ctx, []queen.Message{{Queue: "t", Value: []byte("1")}}); got[0].Err == nil {
 			t.Error("a message was stored without a heartbeat")
 		}
 		cancel()
 	}
 	holds := e.Writer.Holds()
+	items[0].Batch = enginetest.IdempotentBatch(t, 1, 0, 0, 1)
 	last := e.Append(t.Context(), items)[0]
 	poll.Until(t, "a flush waits for the heartbeat", func() bool { return e.Writer.Holds() > holds })
 	resume()
 	if got, err := last.Result(t.Context()); err != nil || got.BaseOffset != 1 {
-		t.Errorf("the last retry got offset %d, %v", got.BaseOffset, err)
+		t.Errorf("the idempotent batch got offset %d, %v", got.BaseOffset, err)
 	}
 }
 
@@ -86,7 +85,7 @@ func TestAWriteFromBeforeACutOffIsNotSentAfterwards(t *testing.T) {
 	other, e := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
 	enginetest.CreateTopic(t, other, "t", 1)
 	resume := withoutHeartbeat(e)
-	stale := e.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At("t", 0), Batch: enginetest.KafkaBatch(t, 1)}})[0]
+	stale := e.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At("t", 0), Batch: enginetest.IdempotentBatch(t, 1, 0, 0, 1)}})[0]
 	term := e.Term()
 	e.Health.Committed(time.Now().Add(-store.BrokerDeadAfter), time.Now().Add(time.Hour)) // the host was suspended
 	if now := e.Health.Now(); now.Cause != health.Paused || term.Err() == nil {
