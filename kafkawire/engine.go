@@ -165,7 +165,7 @@ func (fallback) GroupSettings(context.Context, string) (queen.GroupSettings, err
 }
 
 func (fallback) ConfiguredGroups(context.Context) ([]string, error) { return nil, nil }
-func (fallback) Term() context.Context                              { return context.Background() }
+func (fallback) Term() context.Context                              { return context.Background() } //nolint:forbidigo // a term belongs to no caller
 func (fallback) Ready(context.Context) error                        { return nil }
 func (fallback) TrustsPeerKey(string) bool                          { return false }
 func (fallback) AwaitStandby(context.Context) error                 { return nil }

@@ -37,7 +37,7 @@ func (e *Engine) Ready(ctx context.Context) error {
 // if the first context has ended, because the client may have retried elsewhere and gone on.
 func (e *Engine) Term() context.Context {
 	if e == nil { // a partial implementation for a listener may embed a nil Engine
-		return context.Background()
+		return context.Background() //nolint:forbidigo // a term belongs to no caller
 	}
 	return e.health.Now().Term
 }

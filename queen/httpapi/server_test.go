@@ -177,7 +177,7 @@ func (e slow) Pop(ctx context.Context, r queen.PopRequest) ([]queen.Popped, erro
 func TestAWaitMayBeLongerThanARequest(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := serverOn(slow{takes: time.Hour}, Config{RequestTimeout: time.Second})
+		s := serverOn(slow{testEngine: &testEngine{}, takes: time.Hour}, Config{RequestTimeout: time.Second})
 		began := time.Now()
 		if w := do(s, "GET", "/api/v1/pop/queue/q?wait=true&timeout=5000", ""); w.Code != 204 || time.Since(began) != 5*time.Second {
 			t.Errorf("%d after %v", w.Code, time.Since(began))

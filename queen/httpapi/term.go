@@ -10,7 +10,7 @@ type terms interface {
 	Term() context.Context
 }
 
-func (fallback) Term() context.Context { return context.Background() }
+func (fallback) Term() context.Context { return context.Background() } //nolint:forbidigo // a term belongs to no caller
 
 type termKey struct{}
 

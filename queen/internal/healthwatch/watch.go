@@ -87,7 +87,7 @@ func New(log *slog.Logger, registry prometheus.Registerer) *Watch {
 }
 
 func (w *Watch) beginTerm() (term context.Context) {
-	term, w.endTerm = context.WithCancelCause(context.Background())
+	term, w.endTerm = context.WithCancelCause(context.Background()) //nolint:forbidigo // a term belongs to no caller
 	return term
 }
 

@@ -38,12 +38,12 @@ type producerKey struct {
 
 // failedBatch is a producer's earliest failed batch.
 type failedBatch struct {
-	epoch    int16
-	sequence int32
-	until    time.Time
-	failedAt time.Time // of the latest of its producer's batches
-	idErr    error     // ErrIDHeld or ErrIDDeadlock if the batch failed with it, or nil
-	last     int32     // the sequence of the latest held batch, or else sequence
+	epoch     int16
+	sequence  int32
+	until     time.Time
+	explained int32 // the latest sequence that explain has made retriable since the last failure, or else sequence
+	idErr     error // ErrIDHeld or ErrIDDeadlock if the batch failed with it, or nil
+	last      int32 // the sequence of the latest held batch, or else sequence
 }
 
 const (
@@ -67,7 +67,7 @@ func isRetriable(err error) bool {
 // failed records a failed batch, unless an earlier batch is already recorded. Each failure of the same
 // batch renews its record, because a held batch can be retried for longer than failedBatchTTL.
 func (s *failedBatches) failed(at producerKey, b *record.BatchInfo, err error, now time.Time) {
-	batch := failedBatch{epoch: b.ProducerEpoch, sequence: b.BaseSequence, last: b.BaseSequence, until: now.Add(failedBatchTTL), failedAt: now}
+	batch := failedBatch{epoch: b.ProducerEpoch, sequence: b.BaseSequence, last: b.BaseSequence, until: now.Add(failedBatchTTL), explained: b.BaseSequence}
 	switch {
 	case b.ProducerID < 0, errors.Is(err, model.ErrOutOfOrderSequence):
 		return
@@ -110,7 +110,7 @@ func (f failedBatch) merge(next failedBatch) failedBatch {
 	if errors.Is(kept.idErr, model.ErrIDHeld) && comesAfter(other.last, kept.last) {
 		kept.last = other.last
 	}
-	kept.failedAt = next.failedAt
+	kept.explained = kept.sequence
 	return kept
 }
 
@@ -134,8 +134,9 @@ func (s *failedBatches) follows(at producerKey, b *record.BatchInfo, now time.Ti
 // earlier batch's error. A sequence error would make librdkafka fail a transaction that only has to
 // wait, and Java applications commonly treat it as fatal.
 //
-// Just behind any other failed batch, the error is retriable too. After a sequence error, librdkafka would send all
-// its unacknowledged batches again in a new epoch, including one that was stored.
+// Behind any other failed batch, the error is retriable once. After a sequence error, librdkafka would send all
+// its unacknowledged batches again in a new epoch, including one that was stored. A producer that repeats b without
+// the earlier batch has given up on that one, and must be told of the gap.
 func (s *failedBatches) explain(at producerKey, b *record.BatchInfo, err error, now time.Time) error {
 	if !errors.Is(err, model.ErrOutOfOrderSequence) {
 		return err
@@ -143,10 +144,21 @@ func (s *failedBatches) explain(at producerKey, b *record.BatchInfo, err error, 
 	switch earlier, ok := s.before(at, b, now); {
 	case ok && earlier.idErr != nil:
 		return earlier.idErr
-	case ok && now.Sub(earlier.failedAt) < deadlockTTL:
+	case ok && comesAfter(b.BaseSequence, earlier.explained):
+		s.setExplained(at, b)
 		return fmt.Errorf("%w: an earlier batch has failed: %w", model.ErrUnavailable, err)
 	}
 	return err
+}
+
+func (s *failedBatches) setExplained(at producerKey, b *record.BatchInfo) {
+	at.producer = b.ProducerID
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if old, ok := s.m[at]; ok {
+		old.explained = b.BaseSequence
+		s.m[at] = old
+	}
 }
 
 // before returns the failed batch that b comes after.

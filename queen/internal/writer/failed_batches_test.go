@@ -70,19 +70,20 @@ func TestFailedBatchesAreLimited(t *testing.T) {
 	}
 }
 
-func TestABatchJustBehindAFailedOneIsRetriable(t *testing.T) {
+func TestEachBatchBehindAFailedOneIsRetriableOnce(t *testing.T) {
 	t.Parallel()
 	var s failedBatches
 	at, now := producerKey{}, time.Now()
-	s.failed(at, &record.BatchInfo{ProducerID: 1}, model.ErrOutcomeUnknown, now.Add(-20*time.Second))
-	s.failed(at, &record.BatchInfo{ProducerID: 1, BaseSequence: 1}, model.ErrUnavailable, now)
-	next := &record.BatchInfo{ProducerID: 1, BaseSequence: 2}
-	for _, want := range []bool{true, true, false} { // a producer that has given up on those must learn of the gap
-		now = now.Add(2 * time.Second)
-		err := s.explain(at, next, model.ErrOutOfOrderSequence, now)
-		s.failed(at, next, err, now)
-		if isRetriable(err) != want {
-			t.Errorf("%v: want retriable %t", err, want)
+	for range 2 {
+		s.failed(at, &record.BatchInfo{ProducerID: 1}, model.ErrOutcomeUnknown, now)
+		for i, sequence := range []int32{2, 3, 4, 2} {
+			now = now.Add(10 * time.Second) // each has waited for the database in turn
+			b := &record.BatchInfo{ProducerID: 1, BaseSequence: sequence}
+			err := s.explain(at, b, model.ErrOutOfOrderSequence, now)
+			s.failed(at, b, err, now)
+			if want := i < 3; isRetriable(err) != want {
+				t.Errorf("batch %d: %v, want retriable %t", i, err, want)
+			}
 		}
 	}
 }

@@ -31,7 +31,7 @@ type termListener struct {
 
 func newTermListener(socket net.Listener, term func() context.Context) *termListener {
 	l := &termListener{addr: socket.Addr(), term: term, socket: socket}
-	l.ctx, l.stop = context.WithCancel(context.Background())
+	l.ctx, l.stop = context.WithCancel(context.Background()) //nolint:forbidigo // it ends with Close
 	return l
 }
 
