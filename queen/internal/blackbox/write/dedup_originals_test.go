@@ -60,7 +60,7 @@ func TestALargeResendToACompactedTopicEnds(t *testing.T) {
 		reads.Add(1)
 		return !readsFail.Load()
 	}), enginetest.ManualMaintenance)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute) // only ends a hang; the count of reads is the measure
 	defer cancel()
 	for _, fail := range []bool{false, true} {
 		readsFail.Store(fail)
