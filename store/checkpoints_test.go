@@ -115,6 +115,7 @@ func TestScanFindsWorkBehindACheckpoint(t *testing.T) {
 			c.want(c.p[3:5]...)
 		},
 		"steps of release 0.4.0": func(c checkpointed) {
+			installReleasedFunctions(c.t, c.pool)
 			const step = `SELECT checkpoint_advance_1($1, 'g', true, 100, '-infinity', 0)`
 			c.exec(writeEntrySQL, c.p[3:5])
 			c.want(c.p[3:5]...)

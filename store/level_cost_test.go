@@ -145,6 +145,7 @@ func TestLeaseLimitSharesItsPartitionsWithAnOlderBroker(t *testing.T) {
 	c := newConsumer(t)
 	p := partitions(t, c.db, "q", 3)
 	c.subscribe("g", store.Subscription{})
+	installReleasedFunctions(t, c.pool)
 	for i, function := range []string{"leases_left_2", "leases_left_1", "leases_left_2"} {
 		if left := query[int](t, c.pool, `SELECT `+function+`((SELECT id FROM queues), 'g', 5, $1)`, p[i:i+1]); left != 5-i {
 			t.Fatalf("call %d leaves %d leases, want %d", i, left, 5-i)

@@ -253,7 +253,7 @@ func TestPushAsAnApplicationRole(t *testing.T) {
 		`push('q', '1', headers => '{"a": {}}')`:                  "headers must",
 		`push_bytes('q', NULL)`:                                   "needs a key",
 		`push('q', '1', key => repeat(repeat('k', 1024), 65536))`: "64 MiB",
-		`partitions_ensure_1('q', '{p}')`:                         "permission denied",
+		`partitions_ensure_2('q', '{p}')`:                         "permission denied",
 		`grant_monitor(current_user::text::regrole)`:              "permission denied",
 	} {
 		want("SELECT queen."+call, failure)

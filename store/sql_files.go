@@ -13,8 +13,7 @@ import (
 
 const (
 	migrationPattern = "schema/*.sql"
-	// functionPattern matches the functions of each subject, but not its current.sql. It also matches the
-	// retired functions, which only released brokers and programs call.
+	// functionPattern matches the functions of each subject, but not its current.sql.
 	functionPattern = "schema/functions/*/*_[0-9]*.sql"
 )
 

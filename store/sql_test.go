@@ -155,8 +155,7 @@ func TestArgumentsAreBoundByName(t *testing.T) {
 	}
 }
 
-// A function is retired exactly when no query or migration calls it, directly or indirectly.
-func TestOnlyUnusedFunctionsAreRetired(t *testing.T) {
+func TestEachFunctionIsCalled(t *testing.T) {
 	t.Parallel()
 	read := func(patterns ...string) []sqlFile {
 		files, err := readFiles(os.DirFS("."), patterns...)
@@ -178,14 +177,8 @@ func TestOnlyUnusedFunctionsAreRetired(t *testing.T) {
 			}
 		}
 	}
-	for _, f := range read("schema/functions/retired/*.sql") {
-		if _, ok := unused[f.name]; !ok {
-			t.Errorf("%s is retired but still called", f.name)
-		}
-		delete(unused, f.name)
-	}
 	for name := range unused {
-		t.Errorf("nothing calls %s: move it to schema/functions/retired, or delete it if it is unreleased", name)
+		t.Errorf("nothing calls %s: delete it", name)
 	}
 }
 

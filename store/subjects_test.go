@@ -25,9 +25,7 @@ func subjects(t *testing.T) (all []subject) {
 		t.Fatalf("%d subjects, %v", len(dirs), err)
 	}
 	for _, dir := range dirs {
-		if filepath.Base(dir) != "retired" {
-			all = append(all, subject{dir, readFile(t, dir+"/README.md")})
-		}
+		all = append(all, subject{dir, readFile(t, dir+"/README.md")})
 	}
 	return all
 }

@@ -74,6 +74,8 @@ func TestScheduleFromSQLNamesBadArguments(t *testing.T) {
 }
 
 // Released brokers call timers_apply_1, and poll the due times above '-infinity'.
+//
+//tier:gate
 func TestReleasedBrokersSeeNoKeyedTimerButCanReplaceIt(t *testing.T) {
 	t.Parallel()
 	pool := storetest.Pool(t, storetest.Isolated(t))
@@ -82,6 +84,7 @@ func TestReleasedBrokersSeeNoKeyedTimerButCanReplaceIt(t *testing.T) {
 	if got := query[string](t, pool, polled); got != "c" {
 		t.Errorf("a released broker polls %q, want only c", got)
 	}
+	installReleasedFunctions(t, pool)
 	exec(t, pool, `SELECT timers_apply_1('[{"op":"schedule","queue":"q","key":"a","txn":"","payload":"","hi":1,"lo":1,"delay":1}]')`)
 	if got := query[string](t, pool, polled); got != "a c" {
 		t.Errorf("after it replaced a, it polls %q, want a without its key, and c", got)
