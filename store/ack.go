@@ -106,7 +106,7 @@ func (db *DB) Ack(ctx context.Context, call uuid.UUID, acks []CursorAck) ([]Acke
 	return decodeAcked(results, acks), nil
 }
 
-// ackJSON is a CursorAck as acks_apply_4 reads it.
+// ackJSON is a CursorAck as acks_apply reads it.
 type ackJSON struct {
 	Group     string        `json:"group"`
 	Partition int64         `json:"partition"`
@@ -144,7 +144,7 @@ func encodeAcks(acks []CursorAck) []ackJSON {
 	return out
 }
 
-// ackedJSON is one result of acks_apply_4.
+// ackedJSON is one result of acks_apply.
 type ackedJSON struct {
 	Status     int16   `json:"status"`
 	NextOffset *int64  `json:"next_offset"`
@@ -204,7 +204,7 @@ func (db *DB) ResolveIDs(ctx context.Context, partition, from int64, hashes [][1
 	return byHash, byUID, nil
 }
 
-// ackError converts a status of ack_apply_5 or transaction_acks_1 to an error. Status 0 is success.
+// ackError converts a status of ack_apply or transaction_acks to an error. Status 0 is success.
 func ackError(verdict int16, group string) error {
 	switch verdict {
 	case 0:

@@ -9,7 +9,7 @@ import (
 	"queenmq/store/internal/pgbinary"
 )
 
-// fastColumns holds the array parameters of append_fast_2. Its SQL file documents each of them.
+// fastColumns holds the array parameters of append_fast. Its SQL file documents each of them.
 type fastColumns struct {
 	asOf                                           int64
 	partition, base, end, idHi, idLo, maxTS, uidHi []int64
@@ -122,13 +122,13 @@ func (c *fastColumns) args(epoch int32, data any) []any {
 	})
 }
 
-// fitsOne reports whether append_one_2 can serve the call.
+// fitsOne reports whether append_one can serve the call.
 func (c *fastColumns) fitsOne() bool {
 	p := &c.producers
 	return len(c.base) == 1 && c.base[0] > 0 && (p.id == nil || len(p.id) == 1 && !p.transactional && p.firstSeqs[0] != 0)
 }
 
-// argsOfOne returns the arguments of append_one_2.
+// argsOfOne returns the arguments of append_one.
 func (c *fastColumns) argsOfOne(epoch int32, data any) []any {
 	var pid, pidEpoch any
 	p := &c.producers
@@ -171,7 +171,7 @@ func nilAsNull[T any](s []T) any {
 	return s
 }
 
-// producerColumns holds the parameters of append_fast_2 that describe idempotent producers.
+// producerColumns holds the parameters of append_fast that describe idempotent producers.
 type producerColumns struct {
 	id, baseOffsets, opens                         []int64
 	idempotent                                     []int32

@@ -37,12 +37,12 @@ func TestAppendDuplicateNamesTheLowestLiveOriginal(t *testing.T) {
 	})
 }
 
-// In a small partition, append_5 recognizes new ids without probe_1, which costs several times as
-// much as storing them. Possible duplicates still go to probe_1.
+// In a small partition, append recognizes new ids without probe, which costs several times as
+// much as storing them. Possible duplicates still go to probe.
 func TestAppendOfNewIDsToALittlePartitionNeedsNoProbe(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)
-	l.exec(`ALTER FUNCTION probe_1 RENAME TO probe_away`)
+	l.exec(`ALTER FUNCTION probe RENAME TO probe_away`)
 	l.want(l.append(l.db, l.segment(0, 3600, 1, 2))[0], store.SegmentStored, 0, 1, 2)
 	l.want(l.append(l.db, l.segment(0, 3600, 3, -1, 4))[0], store.SegmentStored, 2, 4, 5) // with a generated id
 	for _, ids := range [][]int{{5, 2}, {6, 6}} {
@@ -50,14 +50,14 @@ func TestAppendOfNewIDsToALittlePartitionNeedsNoProbe(t *testing.T) {
 			t.Errorf("ids %d were not probed", ids)
 		}
 	}
-	many := make([]int, 4000) // a large search needs the hash join of probe_1
+	many := make([]int, 4000) // a large search needs the hash join of probe
 	for i := range many {
 		many[i] = 100 + i
 	}
 	if _, err := l.db.Append(t.Context(), []store.Segment{l.segment(0, 3600, many...)}, true); err == nil {
 		t.Error("4,000 ids among five were compared one by one")
 	}
-	l.exec(`ALTER FUNCTION probe_away RENAME TO probe_1`)
+	l.exec(`ALTER FUNCTION probe_away RENAME TO probe`)
 	l.want(l.append(l.db, l.segment(0, 3600, many...))[0], store.SegmentStored, 5, 4004, 4005)
 	if r := l.append(l.db, l.segment(0, 3600, 5, 2))[0]; len(r.Dups) != 1 || r.Dups[0].Offset != 1 {
 		t.Errorf("%+v, want the second id found at offset 1", r.Dups)

@@ -48,14 +48,14 @@ func TestAppendConcurrentIDsAreStoredOnce(t *testing.T) {
 	}
 }
 
-// This checks that the race test can fail. It mutates append_5 to search for ids in the statement
+// This checks that the race test can fail. It mutates append to search for ids in the statement
 // that takes the lock, whose snapshot predates the wait for that lock.
 func TestAppendRaceCatchesAProbeInTheLockingStatement(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)
-	l.mutate("append_5", [][2]string{
+	l.mutate("append", [][2]string{
 		{"ORDER BY p.id FOR NO KEY UPDATE);", "ORDER BY p.id);"},
-		{"FROM append_duplicates_3(v_pid, v_from,", "FROM (SELECT p.id FROM log_partitions p WHERE p.id = v_pid FOR NO KEY UPDATE) held CROSS JOIN LATERAL append_duplicates_3(held.id, v_from,"},
+		{"FROM append_duplicates(v_pid, v_from,", "FROM (SELECT p.id FROM log_partitions p WHERE p.id = v_pid FOR NO KEY UPDATE) held CROSS JOIN LATERAL append_duplicates(held.id, v_from,"},
 		{"IF v_spans OR v_probe OR v_originals IS NOT NULL THEN", "IF true THEN"},
 		{"s, v_probe, v_spans,", "s, true, v_spans,"},
 		// Keep the rest of the function correct, so that only the search is stale.
@@ -67,7 +67,7 @@ func TestAppendRaceCatchesAProbeInTheLockingStatement(t *testing.T) {
 			v_at := next_offset + p_parts[s];
 `},
 	})
-	for _, inner := range []string{"append_duplicates_3", "probe_1", "rows_probe_1", "runs_probe_1"} { // STABLE makes them share the caller's snapshot
+	for _, inner := range []string{"append_duplicates", "probe", "rows_probe", "runs_probe"} { // STABLE makes them share the caller's snapshot
 		l.mutate(inner, [][2]string{{"LANGUAGE plpgsql VOLATILE", "LANGUAGE plpgsql STABLE"}})
 	}
 	for range 30 {

@@ -19,11 +19,11 @@ func TestCallTakesEffectOnce(t *testing.T) {
 	exec(t, pool, `
 		CREATE TABLE effects (n integer);
 		CREATE FUNCTION act(p_call uuid, p_answer jsonb) RETURNS jsonb LANGUAGE plpgsql VOLATILE SET search_path FROM CURRENT AS $$
-		DECLARE v jsonb := call_begin_1(p_call);
+		DECLARE v jsonb := call_begin(p_call);
 		BEGIN
 			IF v IS NULL THEN
 				INSERT INTO effects VALUES (1);
-				PERFORM call_end_1(p_call, p_answer);
+				PERFORM call_end(p_call, p_answer);
 				v := p_answer;
 			END IF;
 			RETURN v;

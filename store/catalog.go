@@ -41,7 +41,7 @@ type QueueRow struct {
 	DeletedAt *time.Time `json:"deleted_at"` // only ChangedQueues and DeleteQueue return such rows
 
 	FormerCounts []int `json:"former_counts"` // the partition counts before each AddPartitions
-	AutoCreated  bool  `json:"auto_created"`  // as in NewQueue, until PrepareFirstID or topic_to_queue_1
+	AutoCreated  bool  `json:"auto_created"`  // as in NewQueue, until PrepareFirstID or topic_to_queue
 	Mirrored     bool  `json:"mirrored"`      // see Mirror
 	// FreeNumbers counts the numbers below Partitions that deleted partitions have left free.
 	FreeNumbers int `json:"free_numbers"`
@@ -152,7 +152,7 @@ type NewQueue struct {
 	Fixed      bool
 	Partitions int // 0 unless Fixed is set
 	QueueOptions
-	AutoCreated bool // created by a lookup; see PrepareFirstID and topic_to_queue_1
+	AutoCreated bool // created by a lookup; see PrepareFirstID and topic_to_queue
 	// Level is the feature level that the options need. Creating the queue raises the cluster to it,
 	// or fails with ErrOlderBroker.
 	Level FeatureLevel

@@ -89,7 +89,7 @@ func TestScanFindsWorkBehindACheckpoint(t *testing.T) {
 	const moveBack = `UPDATE cursors SET next_offset = 0 WHERE partition_id = $1`
 	unordered := func(c checkpointed) {
 		c.exec(`DELETE FROM cursors; UPDATE subscriptions SET kind = 'unordered'`)
-		c.exec(`SELECT share_create_1(queue_id, id, 'g', 1) FROM log_partitions`)
+		c.exec(`SELECT share_create(queue_id, id, 'g', 1) FROM log_partitions`)
 		c.want()
 	}
 	onlyNew := func(c checkpointed) {
@@ -196,7 +196,7 @@ func TestScanFindsWorkBehindACheckpoint(t *testing.T) {
 			c.exec(moveBack, c.p[1])
 			_, lease, _ := c.claim(store.ClaimRequest{Partitions: c.p[1:2], Batch: 1})
 			c.advance()
-			c.exec(`SELECT lease_release_4($1, '{}')`, lease)
+			c.exec(`SELECT lease_release($1, '{}')`, lease)
 			c.want(c.p[1])
 		},
 		"a shorter delivery delay": func(c checkpointed) {
@@ -213,19 +213,19 @@ func TestScanFindsWorkBehindACheckpoint(t *testing.T) {
 		},
 		"a reset of an unordered group": func(c checkpointed) {
 			unordered(c)
-			c.exec(`SELECT share_reset_1('g', $1, '{0}')`, c.p[8:9])
+			c.exec(`SELECT share_reset('g', $1, '{0}')`, c.p[8:9])
 			c.want(c.p[8])
 		},
 		"deleted state of an unordered group": func(c checkpointed) {
 			unordered(c)
-			c.exec(`SELECT share_drop_1($1, 'g')`, c.p[8])
+			c.exec(`SELECT share_drop($1, 'g')`, c.p[8])
 			c.want(c.p[8])
 		},
 		"a replay to an unordered group": func(c checkpointed) {
 			unordered(c)
-			c.exec(`SELECT dead_letters_add_2(jsonb_build_array(jsonb_build_object(
+			c.exec(`SELECT dead_letters_add(jsonb_build_array(jsonb_build_object(
 				'queue', $1::bigint, 'partition', $2::bigint, 'group', 'g', 'offset', 0, 'failures', 0, 'reason', '')))`, c.queue, c.p[6])
-			c.exec(`SELECT share_replay_2($1, id) FROM dead_letters`, uuid.New())
+			c.exec(`SELECT share_replay($1, id) FROM dead_letters`, uuid.New())
 			c.want(c.p[6])
 		},
 	} {
@@ -247,7 +247,7 @@ func TestScanEndsWhilePartitionsArrive(t *testing.T) {
 		c.advance()
 		got, _ := c.scan(func() {
 			for range 4 {
-				c.exec(writeEntrySQL, query[[]int64](t, c.pool, `SELECT partitions_insert_1($1, ARRAY[gen_random_uuid()::text])`, c.queue))
+				c.exec(writeEntrySQL, query[[]int64](t, c.pool, `SELECT partitions_insert($1, ARRAY[gen_random_uuid()::text])`, c.queue))
 			}
 			if advancing {
 				c.advance()

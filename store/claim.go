@@ -89,7 +89,7 @@ const (
 	ClaimLimited                    // the group holds as many messages of that queue as QueueOptions.MaxLeased allows
 )
 
-// refusals has the names that claim_5 uses.
+// refusals has the names that claim uses.
 var refusals = map[string]Refusal{
 	"nothing": ClaimNothing, "later": ClaimLater, "busy": ClaimBusy, "gone": ClaimGone, "unknown": ClaimUnknown, "paused": ClaimPaused, "limited": ClaimLimited,
 }

@@ -27,7 +27,7 @@ func (db *DB) CommitFast(ctx context.Context, commits []OffsetCommit) (stored []
 	return stored, err
 }
 
-// commitFastArgs returns the arguments of offsets_commit_fast_1. It leaves out the offsets of each
+// commitFastArgs returns the arguments of offsets_commit_fast. It leaves out the offsets of each
 // commit that names a cursor a second time.
 func commitFastArgs(commits []OffsetCommit) []any {
 	type cursor struct {

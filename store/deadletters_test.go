@@ -24,7 +24,7 @@ func TestSweepDoesNotDeadlockWithAPurgeOfDeadLetters(t *testing.T) {
 	db := storetest.Isolated(t)
 	pool, p := storetest.Pool(t, db), partitions(t, db, "q", 1)[0]
 	exec(t, pool, `INSERT INTO log_segments VALUES ($1, 0, 0, now(), 0, 1, 1, 10, 'header', 'data')`, p)
-	exec(t, pool, `SELECT dead_letters_add_2(jsonb_build_array(jsonb_build_object(
+	exec(t, pool, `SELECT dead_letters_add(jsonb_build_array(jsonb_build_object(
 		'queue', id, 'partition', $1::bigint, 'group', 'g', 'offset', 0, 'failures', 0, 'reason', ''))) FROM queues`, p)
 	exec(t, pool, `UPDATE dead_letters SET replay = 'done'; UPDATE queues SET deleted_at = now()`)
 	purge := outboxSession(t, db.Config().URL+" search_path="+db.Config().Schema)
@@ -40,7 +40,7 @@ func TestSweepDoesNotDeadlockWithAPurgeOfDeadLetters(t *testing.T) {
 		swept <- err
 	}()
 	awaitSession(t, pool, `datname = current_database() AND wait_event_type = 'Lock'`)
-	if err := purge(`SELECT dead_letters_delete_2(gen_random_uuid(), array_agg(id)) FROM dead_letters; COMMIT`); err != nil {
+	if err := purge(`SELECT dead_letters_delete_base(gen_random_uuid(), array_agg(id)) FROM dead_letters; COMMIT`); err != nil {
 		t.Fatalf("purge: %v", err)
 	}
 	if err := <-swept; err != nil {

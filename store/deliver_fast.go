@@ -135,7 +135,7 @@ func deliverFastArgs(call uuid.UUID, acks []RangeAck, claims []FastClaim, epoch 
 	})
 }
 
-// readAcks reads the result of acks_fast_3.
+// readAcks reads the result of acks_fast.
 func (d *Delivered) readAcks(result []byte, acks []RangeAck) error {
 	var applied [][2]int
 	err := json.Unmarshal(result, &applied)
@@ -145,7 +145,7 @@ func (d *Delivered) readAcks(result []byte, acks []RangeAck) error {
 	return err
 }
 
-// readClaim reads a row of claims_fast_2.
+// readClaim reads a row of claims_fast.
 func (d *Delivered) readClaim(row *pgbinary.Row, claims []FastClaim) error {
 	i := row.Integer(0) - 1
 	c := &Claim{Left: time.Duration(row.Integer(0)) * time.Millisecond, Next: row.Integer(0), End: row.Integer(0), LastStable: row.Integer(0)}

@@ -394,7 +394,7 @@ func (m *deliveryModel) commit() {
 	commits := m.drawCommits()
 	// Offsets of epochs 1 and 2 now precede a failover.
 	m.exec(`UPDATE cluster SET epoch = 3 WHERE epoch < 3`)
-	m.exec(`SELECT group_lock_1('reset', true)`)
+	m.exec(`SELECT group_lock('reset', true)`)
 	stored, err := m.fast.db.CommitFast(m.t.Context(), commits)
 	m.must(err)
 	m.replayCommits(commits, stored)

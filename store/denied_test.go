@@ -96,7 +96,7 @@ func TestDeniedSystemFunctions(t *testing.T) {
 	if err := db.SyncVersions(ctx); err != nil || db.FeatureLevel() != store.FeatureShareGroups {
 		t.Errorf("feature level %d, %v", db.FeatureLevel(), err)
 	}
-	exec(t, poolIn(t, configs["blind"].URL, "blind"), `SELECT object_store_home(), feature_level_raise_1(0, 0)`)
+	exec(t, poolIn(t, configs["blind"].URL, "blind"), `SELECT object_store_home(), feature_level_raise(0, 0)`)
 	exec(t, poolIn(t, configs["blind"].URL, "blind"), `DELETE FROM log_segments`) // evaluates the disk guard's condition
 	// The second call uses the remembered denials.
 	for range 2 {

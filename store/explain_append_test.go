@@ -8,7 +8,7 @@ import (
 	"queenmq/store"
 )
 
-// explainedAppend returns a call that reaches every statement of append_5 under the default options. It
+// explainedAppend returns a call that reaches every statement of append under the default options. It
 // searches for an earlier attempt, checks a producer, and searches for hashes, generated ids and suspect spans.
 func explainedAppend(partition, next int64) []store.Segment {
 	part := store.Part{Bytes: 4, Batches: 1, Span: 2, Records: 2, Producer: -1}

@@ -75,7 +75,7 @@ func (l *lockPlans) firstLease() error {
 }
 
 func (l *lockPlans) shareGroup() error {
-	exec(l.t, l.pool, `SELECT share_init_1('s', $1, '{}', '{}')`, l.queue)
+	exec(l.t, l.pool, `SELECT share_init('s', $1, '{}', '{}')`, l.queue)
 	c := store.ShareCall{
 		ShareKey: store.ShareKey{Partition: l.p[0], Group: "s"}, Kind: store.GroupShare, Closed: []uuid.UUID{{1}},
 		Wants: []store.ShareWant{{Member: "m", Records: 4, Exact: true, First: true, LockMs: 3_600_000, LocksMax: 100, DeadLetter: true}},
@@ -104,7 +104,7 @@ func (l *lockPlans) keyOrder() error {
 	c.Done, c.Proposal = []store.RangeAck{{}}, store.ShareProposal{Offsets: []int64{0, 1, 2}, Keys: []int64{7, 7, 7}}
 	err := errors.Join(l.apply(c, 0, 2), l.fast("keys", c.Partition, []int32{1}, []int64{7}), l.ack(c, []int{0}, []int{3}), l.replay("keys"), l.apply(c, 0, 2),
 		l.query("job_cancel", uuid.New(), c.Partition, "keys", 1, []byte{}, 10, nil, nil),
-		l.query("jobs_failing"), l.exec(`SELECT FROM job_blocker_1($1, 'keys', 2, 7), started_jobs_2($1, 'keys', 'held', 0, 1)`, c.Partition))
+		l.query("jobs_failing"), l.exec(`SELECT FROM job_blocker($1, 'keys', 2, 7), started_jobs($1, 'keys', 'held', 0, 1)`, c.Partition))
 	if plan := readsBacklog.FindString(l.plans.String()); plan != "" {
 		return fmt.Errorf("a plan reads the backlog of a stuck key: %s", plan)
 	}

@@ -260,9 +260,9 @@ func testPlans(t *testing.T, full bool) {
 		{"share_sweep", func() error { return w.query("share_sweep", first, "s") }},
 		{"share_retries", locks.retries},
 		{"log_purge", func() error { // with a replay to cancel
-			exec(t, pool, `SELECT dead_letters_add_2(jsonb_build_array(jsonb_build_object(
+			exec(t, pool, `SELECT dead_letters_add(jsonb_build_array(jsonb_build_object(
 				'queue', $1::bigint, 'partition', $2::bigint, 'group', 'u', 'offset', 2, 'failures', 0, 'reason', '')))`, queue, p[6])
-			exec(t, pool, `SELECT share_replay_2(gen_random_uuid(), id) FROM dead_letters WHERE group_name = 'u'`)
+			exec(t, pool, `SELECT share_replay(gen_random_uuid(), id) FROM dead_letters WHERE group_name = 'u'`)
 			return w.query("log_purge", p[6], 3, 1, 10)
 		}},
 		{"dead_segments", func() error {
@@ -289,7 +289,7 @@ func testPlans(t *testing.T, full bool) {
 		}},
 		{"feed_read", func() error { return w.query("feed_read", []int64{queue}, []string{"1:5:3"}, 10) }},
 		{"partitions_create", func() error {
-			id := query[int64](t, pool, `SELECT id FROM partitions_ensure_2('large', '{a}')`)
+			id := query[int64](t, pool, `SELECT id FROM partitions_ensure('large', '{a}')`)
 			return w.query("partitions_create", id, []string{"b", "a"})
 		}},
 		{"queue_deleted", func() error { return w.query("queue_deleted", 1) }},

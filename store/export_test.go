@@ -160,7 +160,7 @@ func SortRun(in []int64, perBlock int) (entries []int64, ends []int32) {
 // IdleGroupsWithin is DB.IdleGroups with a lower limit on partitions.
 var IdleGroupsWithin = readIdleGroups
 
-// ClaimWith is Claim with a choice of whether to try claim_plain_1.
+// ClaimWith is Claim with a choice of whether to try claim_plain.
 func (db *DB) ClaimWith(ctx context.Context, r ClaimRequest, many bool) ([]Claim, []Refused, error) {
 	return db.claim(ctx, r, many)
 }

@@ -16,7 +16,7 @@ var featureLevelHeldSQL = statement("feature_level_held")
 // Nothing was written.
 var ErrOlderBroker = errors.New("an older broker holds the feature level back")
 
-// isOlderBrokerError reports an error from feature_level_use_1.
+// isOlderBrokerError reports an error from feature_level_use.
 func isOlderBrokerError(err error) bool {
 	pe, ok := errors.AsType[*pgconn.PgError](err)
 	return ok && pe.Code == "QF001"
@@ -32,7 +32,7 @@ func (db *DB) FeatureHeldBack(ctx context.Context, level FeatureLevel) (bool, er
 }
 
 // writeAtLevel is writeRows for a statement that raises the feature level if it takes effect, so that
-// a refusal leaves the level alone. Its last two parameters are those of feature_level_use_1. The level
+// a refusal leaves the level alone. Its last two parameters are those of feature_level_use. The level
 // is null if the cluster has it already.
 func writeAtLevel[T any](ctx context.Context, db *DB, lane *connpool.Lane, level FeatureLevel, verb string, scan pgx.RowToFunc[T], sql string, args ...any) ([]T, error) {
 	enabled, err := db.FeatureEnabled(ctx, level)

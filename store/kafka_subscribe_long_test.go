@@ -18,7 +18,7 @@ func TestOnlyANewKafkaSubscriptionWaitsForTheStandby(t *testing.T) {
 	db := storetest.OpenConfig(t, s.Config(t, nil))
 	pool := storetest.Pool(t, db)
 	fill(t, pool, partitions(t, db, "written", 1)[0], stored{records: 1, size: 10})
-	exec(t, pool, `UPDATE queues SET auto_created = true; SELECT partitions_ensure_2('orders', '{order-1}')`)
+	exec(t, pool, `UPDATE queues SET auto_created = true; SELECT partitions_ensure('orders', '{order-1}')`)
 	subscribe := func(ctx context.Context, group, queue string) error {
 		type args struct {
 			Group  string

@@ -112,7 +112,7 @@ type MovedOffset struct {
 	Group     string
 }
 
-// txnEndedJSON is the result of txn_end_1.
+// txnEndedJSON is the result of txn_end.
 type txnEndedJSON struct {
 	Markers []struct {
 		Topic                             uuid.UUID

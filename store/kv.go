@@ -18,7 +18,7 @@ var (
 	kvPurgeSQL = statement("kv_purge")
 )
 
-// KVOp is one operation on a key; see schema/functions/kv/kv_apply_1.sql.
+// KVOp is one operation on a key; see schema/functions/kv/kv_apply.sql.
 type KVOp struct {
 	Op    string `json:"op"` // get, put, delete, check, incr
 	NS    string `json:"ns"`

@@ -68,13 +68,13 @@ func TestScanCostsTheSameUnderAnOpenSnapshot(t *testing.T) {
 	// Each running transaction of the server costs a probe of the feed, so no other test may share it.
 	db := storetest.OpenConfig(t, storetest.NewServer(t, "autovacuum = off").Config(t, func(*store.Config) {}))
 	c := consumer{t, db, storetest.Pool(t, db)}
-	c.exec(`SELECT partitions_ensure_2('q', ARRAY(SELECT generate_series(0, $1::integer)::text))`, 4*perRound)
+	c.exec(`SELECT partitions_ensure('q', ARRAY(SELECT generate_series(0, $1::integer)::text))`, 4*perRound)
 	p := query[[]int64](t, c.pool, `SELECT array_agg(id ORDER BY id) FROM log_partitions`)
 	queue := query[int64](t, c.pool, `SELECT id FROM queues`)
 	c.subscribe("g", store.Subscription{})
 	advance := func() {
 		for range 3 {
-			c.exec(`SELECT checkpoint_advance_2($1, 'g', true, 10000, '-infinity', 0)`, queue)
+			c.exec(`SELECT checkpoint_advance($1, 'g', true, 10000, '-infinity', 0)`, queue)
 		}
 	}
 	advance()
@@ -101,7 +101,7 @@ func TestScanCostsTheSameUnderAnOpenSnapshot(t *testing.T) {
 	}, map[string]func() int{
 		"a scan": scan,
 		"a step": func() int {
-			return c.pagesOf(`SELECT checkpoint_advance_2($1, 'g', true, 1000, '-infinity', 0)`, queue)
+			return c.pagesOf(`SELECT checkpoint_advance($1, 'g', true, 1000, '-infinity', 0)`, queue)
 		},
 		"the lag": func() int { return c.pagesOf(store.Statement("unfinished_numbers"), queue, 100) },
 	})
@@ -122,7 +122,7 @@ func TestLimitedJobsCostTheSameUnderAnOpenSnapshot(t *testing.T) {
 		// Each job is acquired and accepted, in the two partitions in turn.
 		var calls int
 		if err := c.db.QueryWriter(t.Context(), `
-			SELECT count(share_apply_4(gen_random_uuid(), id, 'g', 'share', NULL, (SELECT epoch FROM cluster),
+			SELECT count(share_apply(gen_random_uuid(), id, 'g', 'share', NULL, (SELECT epoch FROM cluster),
 			                           CASE WHEN ack THEN format('[{"member": "m", "ranges": [[%s, %1$s, 1]]}]', o)::jsonb END, '{}',
 			                           CASE WHEN NOT ack THEN $1::jsonb END, ARRAY[o], ARRAY[o], '{-1}', ARRAY[o], '{1}'))
 			  FROM (SELECT * FROM generate_series($2::bigint, $3) o, unnest($4::bigint[]) id, unnest('{f, t}'::boolean[]) ack ORDER BY 1, 2, 3) j`,
@@ -130,8 +130,8 @@ func TestLimitedJobsCostTheSameUnderAnOpenSnapshot(t *testing.T) {
 			t.Fatal(err)
 		}
 	}, map[string]func() int{
-		"the limit":      func() int { return c.pagesOf(`SELECT leases_left_2($1, 'g', 5, $2)`, queue, p) },
-		"a job's state":  func() int { return c.pagesOf(`SELECT job_state_2($1, 'g', 0)`, p[0]) },
+		"the limit":      func() int { return c.pagesOf(`SELECT leases_left($1, 'g', 5, $2)`, queue, p) },
+		"a job's state":  func() int { return c.pagesOf(`SELECT job_state($1, 'g', 0)`, p[0]) },
 		"a list of jobs": func() int { return c.pagesOf(store.Statement("jobs_started"), queue, "g", "running", 0, 0, 10, 10) },
 	})
 	if next := query[int](t, c.pool, `SELECT min(start_offset) FROM share_progress`); next != 4*perRound {
@@ -146,7 +146,7 @@ func TestLeaseLimitSharesItsPartitionsWithAnOlderBroker(t *testing.T) {
 	p := partitions(t, c.db, "q", 3)
 	c.subscribe("g", store.Subscription{})
 	installReleasedFunctions(t, c.pool)
-	for i, function := range []string{"leases_left_2", "leases_left_1", "leases_left_2"} {
+	for i, function := range []string{"leases_left", "leases_left_1", "leases_left"} {
 		if left := query[int](t, c.pool, `SELECT `+function+`((SELECT id FROM queues), 'g', 5, $1)`, p[i:i+1]); left != 5-i {
 			t.Fatalf("call %d leaves %d leases, want %d", i, left, 5-i)
 		}

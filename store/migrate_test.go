@@ -77,7 +77,7 @@ func TestMigrateRefusesNewerSchema(t *testing.T) {
 //tier:gate
 func TestMigrateReplacesNothingReleased(t *testing.T) {
 	t.Parallel()
-	const function = `SELECT oid::bigint FROM pg_proc WHERE proname = 'append_5' AND pronamespace = current_schema()::regnamespace`
+	const function = `SELECT oid::bigint FROM pg_proc WHERE proname = 'append' AND pronamespace = current_schema()::regnamespace`
 	for _, scratch := range []bool{false, true} {
 		cfg := storetest.NewSchema(t)
 		cfg.Scratch = scratch
@@ -87,7 +87,7 @@ func TestMigrateReplacesNothingReleased(t *testing.T) {
 		pool := storetest.Pool(t, storetest.OpenConfig(t, cfg))
 		before := query[int64](t, pool, function)
 		cfg.Scratch = true // has no effect on an existing schema
-		exec(t, pool, `UPDATE schema_files SET checksum = 'another' WHERE name = 'append_5'`)
+		exec(t, pool, `UPDATE schema_files SET checksum = 'another' WHERE name = 'append'`)
 		err := store.Migrate(t.Context(), cfg)
 		after := query[int64](t, pool, function)
 		switch {

@@ -16,7 +16,7 @@ import (
 var queueConfigureSQL = statement("queue_configure")
 
 // QueueOptions are the configurable columns of a queue. The JSON names are the column names. A new
-// option must also be added to queue_options_set_5 and QueuePatch.
+// option must also be added to queue_options_set and QueuePatch.
 type QueueOptions struct {
 	DedupWindowSeconds        int    `json:"dedup_window_seconds"`
 	WindowFrom                string `json:"window_from"`   // "default", "configured" or "kafka"

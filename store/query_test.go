@@ -50,7 +50,7 @@ func TestTheKindOfAQueryDecidesItsGuarantees(t *testing.T) {
 	} {
 		header := "-- Engine: " + kind + " on the admin pool, to test a query.\n"
 		sent, err := store.QueryOf[struct{}, string](header+`SELECT current_query()`)(t.Context(), db, struct{}{})
-		if err != nil || strings.Contains(sent[0], "standby_wait_1") != want.standby {
+		if err != nil || strings.Contains(sent[0], "standby_wait") != want.standby {
 			t.Errorf("a %s was sent as %q, %v", kind, sent, err)
 		}
 		_, err = store.QueryOf[struct{}, struct{}](header+`SELECT pg_terminate_backend(pg_backend_pid()), pg_sleep(60)`)(t.Context(), db, struct{}{})

@@ -64,7 +64,7 @@ func (db *DB) CheckRetention(ctx context.Context, partitions []int64, segmentsMa
 	}, retentionCheckSQL, partitions, segmentsMax, keepSeconds)
 }
 
-// raised is a row of retention_raise_2.
+// raised is a row of retention_raise.
 type raised struct {
 	Partition, LogStart int64
 	Postponed           bool

@@ -73,7 +73,7 @@ func TestALookForWhatHasExpiredReadsOneRowOfALog(t *testing.T) {
 	if rows, err := l.db.RetentionDue(t.Context(), 0, 10, 500, 900); err != nil || len(rows) != parts || rows[0].LogStart != -1 {
 		t.Fatalf("%+v, %v; want %d partitions in which nothing is due", rows, err, parts)
 	}
-	function, err := os.ReadFile("schema/functions/retention/retention_due_2.sql")
+	function, err := os.ReadFile("schema/functions/retention/retention_due.sql")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -92,7 +92,7 @@ func TestALookForWhatHasExpiredReadsOneRowOfALog(t *testing.T) {
 
 // rowsRead runs a statement with the pool's planner settings, and counts the rows that it reads
 // from a table. types and args are the statement's parameter types and values. A plan does not show
-// what a function reads, so retained_from_1 is replaced by a function that fails.
+// what a function reads, so retained_from is replaced by a function that fails.
 func rowsRead(t *testing.T, pool *pgxpool.Pool, sql, types, args, table string) int {
 	t.Helper()
 	tx, err := pool.Begin(t.Context())
@@ -103,7 +103,7 @@ func rowsRead(t *testing.T, pool *pgxpool.Pool, sql, types, args, table string) 
 	var text []byte
 	for _, s := range []string{
 		"SET LOCAL plan_cache_mode = force_generic_plan", "SET LOCAL enable_seqscan = off", "SET LOCAL enable_bitmapscan = off",
-		"CREATE OR REPLACE FUNCTION retained_from_1(p_partition bigint, p_bytes bigint) RETURNS bigint LANGUAGE plpgsql AS 'BEGIN RAISE ''called''; END'",
+		"CREATE OR REPLACE FUNCTION retained_from(p_partition bigint, p_bytes bigint) RETURNS bigint LANGUAGE plpgsql AS 'BEGIN RAISE ''called''; END'",
 		"PREPARE counted_" + table + " (" + types + ") AS " + sql,
 	} {
 		if _, err := tx.Exec(t.Context(), s); err != nil {
@@ -272,7 +272,7 @@ func TestLogStartIsRaisedUnderTheLock(t *testing.T) {
 		t.Fatal(err)
 	}
 	var start int64
-	if err := tx.QueryRow(t.Context(), `SELECT log_start_raise_1($1, 3)`, l.parts[0]).Scan(&start); err != nil || start != 3 {
+	if err := tx.QueryRow(t.Context(), `SELECT log_start_raise($1, 3)`, l.parts[0]).Scan(&start); err != nil || start != 3 {
 		t.Fatalf("raised to %d, %v; want 3", start, err)
 	}
 	other := openNamed(t, l.db.Config(), nil)

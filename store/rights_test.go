@@ -73,11 +73,11 @@ func TestMigrateByARoleOfFewRights(t *testing.T) {
 		t.Errorf("commit: %v", err)
 	}
 
-	exec(t, pool, fmt.Sprintf(`DELETE FROM %s.schema_files WHERE name = 'append_5'`, owner.Schema))
-	refused("that may not add a function", store.ErrNotMigrated, "append_5", `role "postgres"`)
-	exec(t, pool, fmt.Sprintf(`INSERT INTO %s.schema_files VALUES ('append_5', 'another'), ('9999_later', 'x')`, owner.Schema))
+	exec(t, pool, fmt.Sprintf(`DELETE FROM %s.schema_files WHERE name = 'append'`, owner.Schema))
+	refused("that may not add a function", store.ErrNotMigrated, "append", `role "postgres"`)
+	exec(t, pool, fmt.Sprintf(`INSERT INTO %s.schema_files VALUES ('append', 'another'), ('9999_later', 'x')`, owner.Schema))
 	refused("of another binary", store.ErrChangedText)
-	exec(t, pool, fmt.Sprintf(`DELETE FROM %s.schema_files WHERE name = 'append_5'`, owner.Schema))
+	exec(t, pool, fmt.Sprintf(`DELETE FROM %s.schema_files WHERE name = 'append'`, owner.Schema))
 	if err := store.Migrate(t.Context(), owner); err != nil {
 		t.Fatal(err)
 	}

@@ -22,7 +22,7 @@ func runEntry(h *[16]byte, off int64) int64 {
 }
 
 // blockOf returns the index of the block that holds an entry. The blocks divide the key space into
-// equal, ascending ranges. runs_probe_1 must use the same formula.
+// equal, ascending ranges. runs_probe must use the same formula.
 func blockOf(entry int64, blocks int) int {
 	return int(((entry>>32 + 1<<31) * int64(blocks)) >> 32)
 }

@@ -44,7 +44,7 @@ func TestDroppedObjectsAreNamed(t *testing.T) {
 		`DROP TABLE schema_files`:    "lacks table schema_files",
 		`DROP TABLE schema_version`:  "schema_version",
 		`DROP VIEW queue_info; DROP TRIGGER refuse_outdated_broker ON brokers`: "lacks trigger refuse_outdated_broker on brokers, view queue_info",
-		`DROP FUNCTION kv_purge_1`: "lacks function kv_purge_1",
+		`DROP FUNCTION kv_purge`: "lacks function kv_purge",
 	} {
 		cfg := storetest.IsolatedConfig(t)
 		exec(t, storetest.Pool(t, storetest.OpenConfig(t, cfg)), damage)

@@ -107,7 +107,7 @@ type Suspect struct {
 // SegmentStatus says what Append did with a Segment.
 type SegmentStatus int16
 
-// The statuses of a segment; see schema/functions/log/append_5.sql.
+// The statuses of a segment; see schema/functions/log/append.sql.
 const (
 	SegmentStored        SegmentStatus = 0
 	SegmentAlready       SegmentStatus = 1 // by an earlier attempt of this call
@@ -123,7 +123,7 @@ const (
 // PartVerdict is the result for one Part of a segment that was not rejected as a whole.
 type PartVerdict int16
 
-// The verdicts of a part; see schema/functions/log/append_5.sql.
+// The verdicts of a part; see schema/functions/log/append.sql.
 const (
 	PartStored     PartVerdict = 0
 	PartResend     PartVerdict = 1 // stored before; its offset is the original's

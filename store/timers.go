@@ -26,7 +26,7 @@ var (
 	timerListFailingSQL = statement("timer_list_failing")
 )
 
-// TimerOp schedules or cancels a timer; see schema/functions/timers/timers_apply_2.sql.
+// TimerOp schedules or cancels a timer; see schema/functions/timers/timers_apply.sql.
 type TimerOp struct {
 	Op        string  `json:"op"` // schedule, cancel
 	Queue     string  `json:"queue"`

@@ -97,12 +97,12 @@ func TestCancelThatWaitedFindsATimerThatWasScheduledAgain(t *testing.T) {
 	t.Parallel()
 	for name, cancel := range map[string]string{
 		"application": `SELECT cancel_timer('q', 'k')`,
-		"broker":      `SELECT timers_apply_2('[{"op":"cancel","queue":"q","key":"k"}]') -> 0 ->> 'status' = 'cancelled'`,
+		"broker":      `SELECT timers_apply('[{"op":"cancel","queue":"q","key":"k"}]') -> 0 ->> 'status' = 'cancelled'`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			pool := storetest.Pool(t, storetest.Isolated(t))
-			exec(t, pool, `ALTER FUNCTION timers_apply_2 SET lock_timeout = 0`) // the commit must come during the wait
+			exec(t, pool, `ALTER FUNCTION timers_apply SET lock_timeout = 0`) // the commit must come during the wait
 			exec(t, pool, `SELECT schedule('q', 'k', '1', now())`)
 			tx, err := pool.Begin(t.Context())
 			if err != nil {

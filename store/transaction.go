@@ -40,7 +40,7 @@ type NewPartition struct {
 type TransactionStatus string
 
 // The values of TransactionStatus. Only TransactionCommitted has written anything. See
-// schema/functions/kv/transaction_5.sql.
+// schema/functions/kv/transaction.sql.
 const (
 	TransactionCommitted TransactionStatus = "committed"
 	TransactionDuplicate TransactionStatus = "duplicate" // Dups lists the ids that are already stored
@@ -154,7 +154,7 @@ func transactionArgs(call uuid.UUID, repeat bool, tx *Transaction, epoch int32) 
 	})), nil
 }
 
-// transactedJSON is the result of transaction_5.
+// transactedJSON is the result of transaction.
 type transactedJSON struct {
 	Status  TransactionStatus
 	At      []int

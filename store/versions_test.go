@@ -23,7 +23,7 @@ func TestBrokerRestartsOnNewerCompatibleSchema(t *testing.T) {
 		t.Fatal(err)
 	}
 	exec(t, pool, `INSERT INTO schema_files VALUES ('later_1', 'x', now() - interval '1 day')`)
-	exec(t, pool, `DROP FUNCTION kv_purge_1`) // the newer release no longer calls it
+	exec(t, pool, `DROP FUNCTION kv_purge`) // the newer release no longer calls it
 	if err := store.Migrate(t.Context(), cfg); err != nil {
 		t.Fatal(err)
 	}
@@ -141,11 +141,11 @@ func TestFeatureLevelFollowsTheOldestBroker(t *testing.T) {
 	}
 }
 
-// setUptime makes feature_level_raise_1 see a server that started an interval ago.
+// setUptime makes feature_level_raise see a server that started an interval ago.
 func setUptime(t *testing.T, pool *pgxpool.Pool, schema, interval string) {
 	t.Helper()
 	exec(t, pool, fmt.Sprintf(`CREATE OR REPLACE FUNCTION %[1]s.pg_postmaster_start_time() RETURNS timestamptz RETURN now() - interval '%[2]s';
-		ALTER FUNCTION feature_level_raise_1 SET search_path = %[1]s, pg_catalog`, schema, interval))
+		ALTER FUNCTION feature_level_raise SET search_path = %[1]s, pg_catalog`, schema, interval))
 }
 
 func TestPausedBrokerIsRefusedOnceTheLevelRises(t *testing.T) {

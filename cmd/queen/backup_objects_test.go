@@ -50,7 +50,7 @@ func checkBackupHoldsObjects(t *testing.T, dataDir string) {
 		if err != nil {
 			return err
 		}
-		return tx.QueryRow(ctx, `UPDATE queen.objects SET delete_at = now() RETURNING closed_lsn > (queen.slowest_standby_1()).lsn`).Scan(&held)
+		return tx.QueryRow(ctx, `UPDATE queen.objects SET delete_at = now() RETURNING closed_lsn > (queen.slowest_standby()).lsn`).Scan(&held)
 	})
 	if err != nil || !held {
 		t.Fatalf("an object that is closed during a backup is not held: %v", err)

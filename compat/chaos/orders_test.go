@@ -42,7 +42,7 @@ type orders struct {
 func startOrders(s *scenario) workload {
 	w := &orders{scenario: s, received: map[string]map[position]bool{"ordered": {}, "unordered": {}, "worker": {}}}
 	s.must(s.call(http.MethodPost, "configure", fields{"queue": ordersQueue, "options": fields{"dedupWindowSeconds": 86400}}, nil))
-	s.must(s.exec(`SELECT queen.partitions_ensure_2('` + ordersQueue + `', ARRAY(SELECT 'idle-' || generate_series(1, 1000)))`))
+	s.must(s.exec(`SELECT queen.partitions_ensure('` + ordersQueue + `', ARRAY(SELECT 'idle-' || generate_series(1, 1000)))`))
 	s.write(300*time.Millisecond, w.pushOrder)
 	s.must(s.exec(ordersApplication))
 	w.startApplication("quick", 100*time.Millisecond)

@@ -13,7 +13,7 @@ func init() {
 		name: "client: transaction repeated under a live ordered lease", pkg: "./queen/client", test: "TestPipelineWritesEachResultOnceWithoutDeduplication",
 		changes: []change{
 			{"queen/client/worker_commit.go", "!t.repeated && (l.unordered || len(ln.tasks) == 0)", "true"},
-			{"transaction_acks_1.sql", "results -> i -> 'repeated' = 'true'", "false"},
+			{"transaction_acks.sql", "results -> i -> 'repeated' = 'true'", "false"},
 		},
 	})
 	add("ack of a repeated id resent", "TestAckOfARepeatedIDIsNotResent", "worker_ack.go", "case t.resent && t.repeated:", "case false:")

@@ -6,11 +6,11 @@ func init() {
 	}
 	const (
 		writer     = "queen/internal/writer/"
-		claim      = "append_claim_2.sql"
-		duplicates = "append_duplicates_3.sql"
-		lookup     = "dedup_lookup_2.sql"
-		waits      = "append_waits_1.sql"
-		finished   = "message_finished_2.sql"
+		claim      = "append_claim.sql"
+		duplicates = "append_duplicates.sql"
+		lookup     = "dedup_lookup.sql"
+		waits      = "append_waits.sql"
+		finished   = "message_finished.sql"
 		everyPath  = "TestQueueScopeStoresAnIDOnce"
 		refused    = "TestRefusedWritesLeaveTheirIDsFree"
 		limits     = "TestQueueScopeKeepsTheLimits"
@@ -19,7 +19,7 @@ func init() {
 		groups     = "TestIDCountsUntilEveryGroup"
 		mirrored   = "TestMirroredRecordsEnter"
 	)
-	for _, function := range []string{"append_one_2", "append_fast_2"} {
+	for _, function := range []string{"append_one", "append_fast"} {
 		register(mutant{name: "dedup: " + function + " skips the index", pkg: "./store", test: "TestFastAppendOfTransactionalIDs", changes: []change{
 			{function + ".sql", "AND NOT (q.dedup_queue_wide", "AND NOT (false"},
 		}})
@@ -30,18 +30,18 @@ func init() {
 	add("the index ignores the window", limits, lookup, "AND t.created_at >= p_now - make_interval(secs => q.dedup_window_seconds)", "")
 	add("two segments store one id", "TestQueueScopeFoldsOneID", claim, "WHERE v_segment[n.i] <> v_segment[n.first]", "WHERE false")
 	add("the lowest partition wins", everyPath, writer+"route.go", "len(v.identified) < 2 ||", "true ||")
-	add("the index expires within the window", "TestIndexedIDsExpire", "dedup_expire_1.sql", "GREATEST(q.dedup_window_seconds, p_keep)", "p_keep")
+	add("the index expires within the window", "TestIndexedIDsExpire", "dedup_expire.sql", "GREATEST(q.dedup_window_seconds, p_keep)", "p_keep")
 
 	add("an open id is dropped", "TestIDCountsOnceItsTransaction", waits, "WHERE d.holder IS NOT NULL AND v_own[d.i] IS NOT TRUE", "WHERE false")
-	add("an aborted id counts", aborts, "record_holder_1.sql", "WHEN a.first_offset <= p_offset THEN", "WHEN false THEN")
-	add("an abort releases earlier commits", aborts, "record_holder_1.sql", "WHEN a.first_offset <= p_offset THEN", "WHEN true THEN")
+	add("an aborted id counts", aborts, "record_holder.sql", "WHEN a.first_offset <= p_offset THEN", "WHEN false THEN")
+	add("an abort releases earlier commits", aborts, "record_holder.sql", "WHEN a.first_offset <= p_offset THEN", "WHEN true THEN")
 	add("the fast path names no producer", aborts, "store/append_fast_columns.go", "c.producers.transactional && len(c.hashes) > 0", "false")
 	add("a batch of duplicates opens the transaction", "TestFirstBatchOfOnlyDuplicates", appendSQL, "<> '' AND p_part_records[k] > 0 THEN", "<> '' THEN")
 	add("no deadlock is found", deadlock, waits, "verdicts[k] := 9;", "")
 	add("the loser takes its id again", deadlock, waits, "WHERE x.queue_id = p_queue AND", "WHERE false AND")
 	add("a later segment overtakes a held id", "TestHeldIDKeepsTheOrder", writer+"held.go", "e.next.behindHeld = true", "")
-	add("a timer overtakes a claimed one", "TestTimerDoesNotOvertake", "timers_fire_5.sql", "CONTINUE WHEN p_partition[s] = v_left;", "")
-	add("a timer overtakes a held one", "TestSQLAndTimersWait", "timers_fire_5.sql", "v_locked := array_remove(v_locked, p_partition[s]);", "")
+	add("a timer overtakes a claimed one", "TestTimerDoesNotOvertake", "timers_fire.sql", "CONTINUE WHEN p_partition[s] = v_left;", "")
+	add("a timer overtakes a held one", "TestSQLAndTimersWait", "timers_fire.sql", "v_locked := array_remove(v_locked, p_partition[s]);", "")
 	add("a flush changes after a lost response", "TestLateAttemptCannotRepeat", writer+"held.go", "return !f.unknown || !released", "return !f.unknown || released")
 	add("an older broker is ignored", "TestTransactionalIDsRaise", appendSQL, "x.feature_level >= 5", "true")
 
@@ -53,6 +53,6 @@ func init() {
 	add("each original takes a read", "TestALargeResend", writer+"originals.go", "setNext(ids)", "setNext(ids[:1])\nbreak")
 
 	add("old copies enter the window", mirrored, "queen/internal/segment/import_ids.go", "timestamp < 0 ||", "true ||")
-	add("a stale broker imports no ids", mirrored, "mirror_import_2.sql", "THEN 7", "THEN 0")
-	add("copies miss the index", mirrored, "mirror_import_2.sql", "IF k.dedup_queue_wide THEN", "IF false THEN")
+	add("a stale broker imports no ids", mirrored, "mirror_import.sql", "THEN 7", "THEN 0")
+	add("copies miss the index", mirrored, "mirror_import.sql", "IF k.dedup_queue_wide THEN", "IF false THEN")
 }

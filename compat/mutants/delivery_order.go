@@ -8,14 +8,14 @@ func init() {
 	}
 	add("an ack leaves its lease",
 		change{delivery + "ack_outside.go", "last := span.End", "last := int64(1 << 62)"},
-		change{"ack_apply_5.sql", "p_consumer AND v_cursor.lease_end < ANY (p_offsets)", "false"})
+		change{"ack_apply.sql", "p_consumer AND v_cursor.lease_end < ANY (p_offsets)", "false"})
 	add("a broker remembers a deleted group", change{delivery + "subscription.go", `slices.Contains(c.Kinds, "")`, `s.subscriptions.checked.at.IsZero() && slices.Contains(c.Kinds, "")`})
-	add("a seek creates no group", change{"group_seek_3.sql", "AND removed = 0", "AND p_partition <> '{}'"})
+	add("a seek creates no group", change{"group_seek.sql", "AND removed = 0", "AND p_partition <> '{}'"})
 	add("retention does not check again", change{
 		"queen/internal/maintenance/expire.go",
 		"start, postponed, err := svc.db.ApplyRetention(ctx, d.Partition, retentionRowsMax)",
 		"start, err := svc.db.RaiseLogStart(ctx, d.Partition, d.LogStart); postponed := false",
 	})
-	add("a later queue skips its first messages", change{"subscribe_4.sql", "IF p_selection IS NOT NULL THEN", "IF false THEN"})
-	add("a postponed delivery counts", change{"share_ack_2.sql", "GREATEST(v_part.deliveries - 1, 0)", "v_part.deliveries"})
+	add("a later queue skips its first messages", change{"subscriptions_add.sql", "IF p_selection IS NOT NULL THEN", "IF false THEN"})
+	add("a postponed delivery counts", change{"share_ack.sql", "GREATEST(v_part.deliveries - 1, 0)", "v_part.deliveries"})
 }

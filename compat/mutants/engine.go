@@ -1,7 +1,7 @@
 package main
 
 const (
-	appendSQL = "append_5.sql"
+	appendSQL = "append.sql"
 	// underFaults is the fault test. By default it does a short run with a fixed seed.
 	underFaults = "TestAllFeaturesUnderFaults"
 )
@@ -11,7 +11,7 @@ func init() { register(engineMutants...) }
 var engineMutants = []mutant{
 	{name: "probe in the statement that locks", pkg: "./store", test: "TestAppendConcurrentIDsAreStoredOnce", changes: []change{
 		{appendSQL, "ORDER BY p.id FOR NO KEY UPDATE);", "ORDER BY p.id);"},
-		{appendSQL, "FROM append_duplicates_3(v_pid, v_from,", "FROM (SELECT p.id FROM log_partitions p WHERE p.id = v_pid FOR NO KEY UPDATE) held CROSS JOIN LATERAL append_duplicates_3(held.id, v_from,"},
+		{appendSQL, "FROM append_duplicates(v_pid, v_from,", "FROM (SELECT p.id FROM log_partitions p WHERE p.id = v_pid FOR NO KEY UPDATE) held CROSS JOIN LATERAL append_duplicates(held.id, v_from,"},
 		{appendSQL, "v_probe := p_repeats[s] OR s = ANY (p_uid_segment);", "v_probe := true;"},
 		{appendSQL, "            -- 5 Write.\n", `
 			SELECT t.end_offset + 1, t.created_at INTO next_offset, v_newest FROM log_txns t
@@ -20,10 +20,10 @@ var engineMutants = []mutant{
 			v_newest := COALESCE(v_newest, '-infinity');
 			v_at := next_offset + p_parts[s];
 `},
-		{"append_duplicates_3.sql", "LANGUAGE plpgsql VOLATILE", "LANGUAGE plpgsql STABLE"},
-		{"probe_1.sql", "LANGUAGE plpgsql VOLATILE", "LANGUAGE plpgsql STABLE"},
-		{"rows_probe_1.sql", "LANGUAGE plpgsql VOLATILE", "LANGUAGE plpgsql STABLE"},
-		{"runs_probe_1.sql", "LANGUAGE plpgsql VOLATILE", "LANGUAGE plpgsql STABLE"},
+		{"append_duplicates.sql", "LANGUAGE plpgsql VOLATILE", "LANGUAGE plpgsql STABLE"},
+		{"probe.sql", "LANGUAGE plpgsql VOLATILE", "LANGUAGE plpgsql STABLE"},
+		{"rows_probe.sql", "LANGUAGE plpgsql VOLATILE", "LANGUAGE plpgsql STABLE"},
+		{"runs_probe.sql", "LANGUAGE plpgsql VOLATILE", "LANGUAGE plpgsql STABLE"},
 	}},
 	{name: "partitions locked in any order", pkg: "./store", test: "TestAppendBundlesInAnyOverlapDoNotDeadlock", changes: []change{
 		{appendSQL, "ORDER BY p.id FOR NO KEY UPDATE);", "ORDER BY random() FOR NO KEY UPDATE);"},
@@ -38,16 +38,16 @@ var engineMutants = []mutant{
 		{appendSQL, "IF p_part_epoch[k] < v_state.epoch THEN", "IF false THEN"},
 	}},
 	{name: "the epoch of a coordinator is not checked", pkg: "./queen/internal/blackbox/storage", test: "TestSlotsAreSharedAndReturned", changes: []change{
-		{"cursors_commit_1.sql", "IF p_slot_epoch <> 0 THEN", "IF false THEN"},
+		{"cursors_commit.sql", "IF p_slot_epoch <> 0 THEN", "IF false THEN"},
 	}},
 	{name: "a slot is looked at without its lock", pkg: "./store", test: "TestATakeoverWaitsForCommitsUnderWay", changes: []change{
-		{"cursors_commit_1.sql", "AND s.epoch = p_slot_epoch FOR SHARE;", "AND s.epoch = p_slot_epoch;"},
+		{"cursors_commit.sql", "AND s.epoch = p_slot_epoch FOR SHARE;", "AND s.epoch = p_slot_epoch;"},
 	}},
 	{name: "ids are purged inside the window", pkg: "./store", test: "TestSidecarPurgeKeepsTheWindowAndTheNewestRow", changes: []change{
-		{"txns_purge_2.sql", "GREATEST(q.dedup_window_seconds, ", "GREATEST("},
+		{"txns_purge.sql", "GREATEST(q.dedup_window_seconds, ", "GREATEST("},
 	}},
 	{name: "the log start is raised without the lock", pkg: "./store", test: "TestLogStartIsRaisedUnderTheLock", changes: []change{
-		{"log_start_raise_1.sql", "WHERE id = p_partition FOR NO KEY UPDATE;", "WHERE id = p_partition;"},
+		{"log_start_raise.sql", "WHERE id = p_partition FOR NO KEY UPDATE;", "WHERE id = p_partition;"},
 	}},
 	{name: "a repeated call is another call", pkg: "./compat/chaos", test: "TestALateFirstAttemptStoresNothing", changes: []change{
 		{"queen/internal/writer/send.go", "now.Before(f.seg.deadline) && ctx.Err() == nil {\n", "now.Before(f.seg.deadline) && ctx.Err() == nil {\n\t\t\tw.prepare(ctx, f)\n"},

@@ -5,8 +5,8 @@ func init() {
 		register(mutant{name: "epochs: " + name, pkg: pkg, test: test, changes: []change{{file, old, replacement}}})
 	}
 	const (
-		observe  = "incarnation_observe_3.sql"
-		verified = "partition_verified_1.sql"
+		observe  = "epoch_observe.sql"
+		verified = "partition_verified.sql"
 		marker   = "store/schema/0047_epoch_marker.sql"
 		writes   = "./queen/internal/blackbox/write"
 		refused  = "TestAppendIsRefusedIfItsPartitionID"

@@ -10,39 +10,39 @@ func init() {
 			add(function+" "+name, "./store", test, function+".sql", old, replacement)
 		}
 	}
-	many := sql("append_fast_2", "TestFastAppend")
+	many := sql("append_fast", "TestFastAppend")
 	many("ignores a skipped lock", "p_partition[i] = ANY (v_locked) AND ", "")
 	many("trusts the end offset", "COALESCE(t.end_offset + 1, 0) = p_base[i]", "true")
 	many("ignores the dedup window", "q.dedup_window_seconds = p_window[i]", "true")
 	many("ignores the sequence", "IS DISTINCT FROM p_first_seqs[p_batches_at[k] + 1]", "IS NULL")
 	many("ignores the transaction", "a.ctid IS NULL AND p_pid_txn[k] <> ''", "false")
 	many("opens no transaction", "NULLIF(p_opens[i], -1)", "NULL")
-	shifts := sql("append_shifts_1", "TestFastAppendOfTransactionalIDs")
+	shifts := sql("append_shifts", "TestFastAppendOfTransactionalIDs")
 	shifts("passes an earlier attempt", "x.id_hi = p_id_hi[i] AND x.id_lo = p_id_lo[i] OR ", "")
 	shifts("passes a duplicate", "OR x.hashes &&", "OR false AND x.hashes &&")
-	one := sql("append_one_2", "TestFastAppend")
+	one := sql("append_one", "TestFastAppend")
 	one("trusts the end offset", "t.end_offset + 1 = p_base", "true")
 	one("keeps six batches", "cardinality(p_first_seqs) - 4", "cardinality(p_first_seqs) - 5")
 
 	const delivery = "TestFastAcksClaimsAndCommits"
-	acks := sql("acks_fast_3", delivery)
+	acks := sql("acks_fast", delivery)
 	acks("ignores the lease", "x.lease_id = p_lease[i] AND ", "")
 	acks("skips messages", " AND x.next_offset = p_first[i]", "")
 	acks("keeps the expired leases", "WHERE o > p_last[i]", "")
-	claims := sql("claims_fast_2", delivery)
+	claims := sql("claims_fast", delivery)
 	claims("forgets earlier deliveries", " AND x.next_offset > ALL (x.delivered_to)", "")
 	claims("passes the last stable offset", "COALESCE(x.open_from, x.end_offset + 1)", "x.end_offset + 1")
 	claims("ignores an undo", "(SELECT true FROM leases l WHERE l.id = p_lease[i]) IS NULL", "true")
-	commits := sql("offsets_commit_fast_1", delivery)
-	sql("offsets_commit_fast_1", "TestFastCommitSkipsAFormerCoordinator")("ignores the slot's epoch", " AND s.epoch = p_slot_epoch[n]", "")
+	commits := sql("offsets_commit_fast", delivery)
+	sql("offsets_commit_fast", "TestFastCommitSkipsAFormerCoordinator")("ignores the slot's epoch", " AND s.epoch = p_slot_epoch[n]", "")
 	commits("ignores a reset", "k.id = left(", "false AND k.id = left(")
 
 	const unordered = "TestFastUnordered"
-	sql("share_finish_1", unordered)("ignores the lease", " AND r.member = p_lease[i]::text", "")
+	sql("share_finish", unordered)("ignores the lease", " AND r.member = p_lease[i]::text", "")
 	locks := func(name, file, old, replacement string) {
 		add("record locks: "+name, "./queen/internal/blackbox/consume", "TestFastRecordLocksEqual", file, old, replacement)
 	}
-	const fastLocks, plan = "share_apply_fast_1.sql", "queen/internal/share/plan.go"
+	const fastLocks, plan = "share_apply_fast.sql", "queen/internal/share/plan.go"
 	locks("ignores the member", fastLocks, " AND x.member = p_ack_member[j]", "")
 	locks("ignores the lock limit", fastLocks, "s.next_offset <= p_locks_max[i]", "s.next_offset >= 0")
 	locks("ignores a pause", fastLocks, "NOT q.paused AND ", "")

@@ -5,9 +5,9 @@ func init() {
 		register(mutant{name: "feed: " + name, pkg: pkg, test: test, changes: []change{{file, old, replacement}}})
 	}
 	const (
-		feed       = "feed_read_1.sql"
-		basis      = "checkpoint_basis_2.sql"
-		unfinished = "unfinished_1.sql"
+		feed       = "feed_read.sql"
+		basis      = "checkpoint_basis.sql"
+		unfinished = "unfinished.sql"
 		triggers   = "store/schema/0030_checkpoints.sql"
 		behind     = "TestScanFindsWorkBehindACheckpoint"
 	)
@@ -17,7 +17,7 @@ func init() {
 	add("a checkpoint outlives its subscription's start", "./store", behind, basis, "b.version, ", "")
 	add("a checkpoint outlives the delivery delay", "./store", behind, basis, "q.delay_seconds, (", "(")
 	add("a checkpoint outlives a restore", "./store", behind, basis, "c.system_identifier, ", "")
-	add("a checkpoint advances beside an older release's seek", "./store", behind, "checkpoint_advance_2.sql",
+	add("a checkpoint advances beside an older release's seek", "./store", behind, "checkpoint_advance.sql",
 		"OR NOT pg_try_advisory_xact_lock_shared(", "OR false AND pg_try_advisory_xact_lock_shared(")
 	add("an older release deletes rows but keeps the checkpoint", "./store", behind, triggers, "DELETE FROM group_checkpoints;", "")
 	add("a leased partition waits for its lease to expire", "./store", behind, unfinished,
@@ -27,7 +27,7 @@ func init() {
 	add("a replay is not recorded", "./store", behind, "store/schema/0031_share_triggers.sql", "OLD.unfinished = 0 AND", "false AND")
 	add("a scan follows new partitions for ever", "./store", "TestScanEndsWhilePartitionsArrive", "store/unfinished.go", " && s.xact.Int64 < next.nextXact", "")
 	add("a first claim ignores the subscription's start", "./store", "TestFastPathGrantsAFirstClaim",
-		"cursors_create_1.sql", " AND b.created_at < f.created_at", "")
+		"cursors_create.sql", " AND b.created_at < f.created_at", "")
 	add("only the oldest rows are checked again", "./queen/internal/blackbox/consume", "TestCheckpointDropsFinished",
 		"queen/internal/checkpoint/checkpoint.go", "!behind && oldest.More()", "false")
 	add("a partition with pending writes is evicted", "./queen/internal/catalog", "TestCacheKeepsPartitions",
@@ -40,11 +40,11 @@ func init() {
 	add("an ack trusts the cached watermarks", "./queen/internal/blackbox/consume", "TestClaimTellsWhether",
 		"queen/internal/delivery/claim.go", "c.Left, c.LastStable,", "c.Left, 0,")
 	add("a deleted group keeps its checkpoint", "./store", "TestCheckpointsAreRemoved",
-		"checkpoint_advance_2.sql", "DELETE FROM group_checkpoints x WHERE", "DELETE FROM group_checkpoints x WHERE false AND")
+		"checkpoint_advance.sql", "DELETE FROM group_checkpoints x WHERE", "DELETE FROM group_checkpoints x WHERE false AND")
 	add("a completed partition is claimed again", "./queen/internal/delivery", "TestCompletedPartitionIsNot",
 		"queen/internal/delivery/ready_set.go", "!m.Known && end == 0", "!m.Known")
 	add("a deleted large queue is not created again", "./queen/internal/blackbox/consume", "TestPushCreatesADeletedLargeQueue",
 		"queen/internal/catalog/auto_create.go", "if r.first != nil || r.err != nil {", "if r.first == nil {\nreturn nil, model.ErrUnknownQueue\n} else {")
 	add("each new partition updates the queue's row", "./queen/internal/blackbox/consume", "TestEachOrderGetsItsOwnPartition",
-		"partitions_announce_1.sql", "c.feature_level >= 5", "false")
+		"partitions_announce.sql", "c.feature_level >= 5", "false")
 }

@@ -1,7 +1,7 @@
 package main
 
 func init() {
-	const save, write = "kafkawire/internal/coordinator/save.go", "group_records_write_1.sql"
+	const save, write = "kafkawire/internal/coordinator/save.go", "group_records_write.sql"
 	register(
 		mutant{name: "stored groups: respond before the write", pkg: "./kafkawire/internal/coordinator", test: "TestJoinIsRetriableWhileWritesFail", changes: []change{
 			{save, "; stored < change;", "; false && stored < change;"},

@@ -13,29 +13,29 @@ func init() {
 	inConsume := func(name, test, function, old, replacement string) {
 		add(name, "./queen/internal/blackbox/consume", test, function, old, replacement)
 	}
-	inModel("a canceled job is granted", "share_apply_4", "IF s.skipped IS NOT NULL AND s.skipped_for = s.reset_id THEN", "IF false THEN")
-	inModel("an ordered claim ignores a pause", "ordered_candidates_1", "WHEN b.paused_at IS NOT NULL THEN 'paused'", "")
-	inModel("record locks do not count against the limit", "leases_left_2", "WHERE r.due_at > v_now OR", "WHERE false OR")
-	inModel("a canceled job's holder is not told", "job_cancel_2", "IF r.holder IS NOT NULL THEN", "IF false THEN")
-	inModel("a grant forgets the last error", "share_grant_4", ":= r.last_error;", ":= NULL;")
+	inModel("a canceled job is granted", "share_apply", "IF s.skipped IS NOT NULL AND s.skipped_for = s.reset_id THEN", "IF false THEN")
+	inModel("an ordered claim ignores a pause", "ordered_candidates", "WHEN b.paused_at IS NOT NULL THEN 'paused'", "")
+	inModel("record locks do not count against the limit", "leases_left", "WHERE r.due_at > v_now OR", "WHERE false OR")
+	inModel("a canceled job's holder is not told", "job_cancel", "IF r.holder IS NOT NULL THEN", "IF false THEN")
+	inModel("a grant forgets the last error", "share_grant", ":= r.last_error;", ":= NULL;")
 
 	const canceling, limiting = "TestCancelingAJob", "TestPausingAndLimitingAGroup"
-	inConsume("a seek keeps the cancellations", canceling, "share_cancel_2", "CASE WHEN s.skipped_for = s.reset_id THEN s.skipped END", "s.skipped")
-	inConsume("a canceled job's transaction commits", canceling, "transaction_acks_1", "results -> i ->> 'canceled' IS NOT NULL", "false")
-	inConsume("a resent transaction commits", canceling, "transaction_acks_1", "results -> i -> 'repeated' = 'true'", "false")
+	inConsume("a seek keeps the cancellations", canceling, "share_cancel", "CASE WHEN s.skipped_for = s.reset_id THEN s.skipped END", "s.skipped")
+	inConsume("a canceled job's transaction commits", canceling, "transaction_acks", "results -> i ->> 'canceled' IS NOT NULL", "false")
+	inConsume("a resent transaction commits", canceling, "transaction_acks", "results -> i -> 'repeated' = 'true'", "false")
 	const withoutLease = "TestTransactionWithoutALeaseID"
-	inConsume("a transaction without a lease commits for a finished job", withoutLease, "transaction_acks_1", "SELECT unnest(c.acked)", "SELECT -1")
-	inConsume("a transaction without a lease returns a job twice", withoutLease, "transaction_acks_1", "(u.o <= c.lease_end) IS NOT TRUE", "false")
-	inConsume("a transaction without a lease is judged before the lock", withoutLease, "transaction_acks_1", " FOR NO KEY UPDATE;", ";")
-	inConsume("a cancellation ends another job's delay", canceling, "cursor_cancel_2", "SELECT true FROM retries", "SELECT NULL FROM retries")
-	inConsume("a grant ignores a pause", "TestPausingAndLimiting", "share_apply_4", "AND NOT k.paused AND v_left IS DISTINCT FROM 0", "AND v_left IS DISTINCT FROM 0")
-	inConsume("the limit forgets a partition", limiting, "leases_left_2", "SELECT unnest(v_busy)", "SELECT unnest(v_busy) WHERE false")
-	inConsume("a late extension does not count", limiting, "leases_left_2", "leases_changing_1(p_group, v_unsure)", "'{}'")
-	inConsume("a retry leaves the partition delayed", "TestJobsByID", "job_retry_2", "SET not_before = v_now", "SET not_before = c.not_before")
+	inConsume("a transaction without a lease commits for a finished job", withoutLease, "transaction_acks", "SELECT unnest(c.acked)", "SELECT -1")
+	inConsume("a transaction without a lease returns a job twice", withoutLease, "transaction_acks", "(u.o <= c.lease_end) IS NOT TRUE", "false")
+	inConsume("a transaction without a lease is judged before the lock", withoutLease, "transaction_acks", " FOR NO KEY UPDATE;", ";")
+	inConsume("a cancellation ends another job's delay", canceling, "cursor_cancel", "SELECT true FROM retries", "SELECT NULL FROM retries")
+	inConsume("a grant ignores a pause", "TestPausingAndLimiting", "share_apply", "AND NOT k.paused AND v_left IS DISTINCT FROM 0", "AND v_left IS DISTINCT FROM 0")
+	inConsume("the limit forgets a partition", limiting, "leases_left", "SELECT unnest(v_busy)", "SELECT unnest(v_busy) WHERE false")
+	inConsume("a late extension does not count", limiting, "leases_left", "leases_changing(p_group, v_unsure)", "'{}'")
+	inConsume("a retry leaves the partition delayed", "TestJobsByID", "job_retry", "SET not_before = v_now", "SET not_before = c.not_before")
 
 	const twins = "TestFastAcksClaimsAndCommitsEqual"
-	add("a fast claim ignores a pause", "./store", twins, "claims_fast_2", "SELECT b.paused_at FROM", "SELECT NULL FROM")
-	add("a claim of many partitions ignores the limit", "./store", "TestClaimOfManyPartitions", "claim_plain_1", "r.max_leased = 0 AND ", "")
+	add("a fast claim ignores a pause", "./store", twins, "claims_fast", "SELECT b.paused_at FROM", "SELECT NULL FROM")
+	add("a claim of many partitions ignores the limit", "./store", "TestClaimOfManyPartitions", "claim_plain", "r.max_leased = 0 AND ", "")
 
 	inReadySet := func(name, old, replacement string) {
 		const pkg = "queen/internal/schedule"
@@ -46,6 +46,6 @@ func init() {
 
 	register(mutant{
 		name: "job control: workers exceed the limit", pkg: "./compat/chaos", test: "TestAllFeaturesUnderFaults", workload: "job-control",
-		changes: []change{{"leases_left_2.sql", "GREATEST(p_limit - v_leased, 0)", "p_limit"}}, says: []string{"above maxLeased"},
+		changes: []change{{"leases_left.sql", "GREATEST(p_limit - v_leased, 0)", "p_limit"}}, says: []string{"above maxLeased"},
 	})
 }

@@ -5,23 +5,23 @@ func init() {
 		register(mutant{name: "kafkatxn: " + name, pkg: "./queen/internal/blackbox/write", test: test, changes: changes})
 	}
 	add("an append checks its transaction before the lock", "TestProduceRacingAnAbort",
-		change{"append_5.sql", "BEGIN\n    IF p_wait THEN", "v_early_verdict smallint := (append_txn_check_1(p_partition[1], 'none', p_part_txn[1], p_part_pid[1], p_part_epoch[1])).verdict;\nBEGIN\n    IF p_wait THEN"},
-		change{"append_5.sql", "p_part_epoch[k]) c;", "p_part_epoch[k]) c; v_verdict := v_early_verdict;"})
+		change{"append.sql", "BEGIN\n    IF p_wait THEN", "v_early_verdict smallint := (append_txn_check(p_partition[1], 'none', p_part_txn[1], p_part_pid[1], p_part_epoch[1])).verdict;\nBEGIN\n    IF p_wait THEN"},
+		change{"append.sql", "p_part_epoch[k]) c;", "p_part_epoch[k]) c; v_verdict := v_early_verdict;"})
 	add("first offsets are read before the lock", "TestProduceRacingAnAbort",
-		change{"txn_end_markers_1.sql", "v_result jsonb;", "v_result jsonb; v_first bigint := (SELECT min(first_offset) FROM transaction_partitions WHERE producer_id = p_producer);"},
-		change{"txn_end_markers_1.sql", "RETURNING x.partition_id, x.first_offset", "RETURNING x.partition_id, v_first AS first_offset"})
+		change{"txn_end_markers.sql", "v_result jsonb;", "v_result jsonb; v_first bigint := (SELECT min(first_offset) FROM transaction_partitions WHERE producer_id = p_producer);"},
+		change{"txn_end_markers.sql", "RETURNING x.partition_id, x.first_offset", "RETURNING x.partition_id, v_first AS first_offset"})
 	add("the end does not bump the epoch", "TestDelayedCalls",
 		change{"queen/internal/kafkatxn/transition.go", "bump: r.V2,", "bump: false,"})
 	add("the end ignores the serial", "TestDelayedCalls",
-		change{"txn_end_1.sql", " OR v_txn.serial <> p_serial", ""})
+		change{"txn_end.sql", " OR v_txn.serial <> p_serial", ""})
 	add("the end ignores the state", "TestDelayedCalls",
-		change{"txn_end_1.sql", " OR v_txn.state <> p_state", ""})
+		change{"txn_end.sql", " OR v_txn.state <> p_state", ""})
 	add("the previous producer survives a takeover", "TestTakeoverFences",
 		change{"queen/internal/kafkatxn/transition.go", "if t.keepPrevious {", "if true {"})
 	add("pending offsets count as stable", "TestOffsetsFollow",
 		change{"queen/internal/offsets/transactional.go", "len(pending) == 0", "len(pending) >= 0"})
 	add("the first open offset is not carried forward", "TestEveryWriteKeeps",
-		change{"append_5.sql", "0), t.open_from,", "0), NULL,"})
+		change{"append.sql", "0), t.open_from,", "0), NULL,"})
 	add("a committed read is cut by segment", "TestEveryWriteKeeps",
 		change{"queen/internal/segment/committed.go", "if s.End < offset {", "if s.Base < offset {"})
 	add("the cache ignores the last abort", "TestCommittedReadsUseTheCache",
@@ -33,11 +33,11 @@ func init() {
 	add("an aborted key supersedes a committed one", "TestCompactionRespects",
 		change{"queen/internal/maintenance/compactor.go", "if filter.Hides(b) {", "if false {"})
 	add("aborts are purged by the log start", "TestDeleteRecordsKeeps",
-		change{"log_start_raise_1.sql", "RETURN v_start;", "DELETE FROM log_aborts WHERE partition_id = p_partition AND marker_offset < v_start; RETURN v_start;"})
+		change{"log_start_raise.sql", "RETURN v_start;", "DELETE FROM log_aborts WHERE partition_id = p_partition AND marker_offset < v_start; RETURN v_start;"})
 	add("the end locks partitions out of order", "TestEndLocksPartitions",
-		change{"txn_end_markers_1.sql", "ORDER BY p.id FOR", "ORDER BY p.id DESC FOR"})
+		change{"txn_end_markers.sql", "ORDER BY p.id FOR", "ORDER BY p.id DESC FOR"})
 	add("offsets of a deleted topic are written", "TestTransactionOutlives",
-		change{"txn_end_offsets_1.sql", " AND q.deleted_at IS NULL", ""})
+		change{"txn_end_offsets.sql", " AND q.deleted_at IS NULL", ""})
 	add("records keep the old header version", "TestTransactionsWaitFor",
 		change{"queen/internal/writer/flush.go", "Transactional: l.transactional", "Transactional: false"})
 	add("an outdated broker may write to the log", "TestTransactionsWaitFor",

@@ -6,9 +6,9 @@ func init() {
 	}
 	const (
 		consume = "./queen/internal/blackbox/consume"
-		advance = "blocks_advance_2.sql"
-		idle    = "partition_idle_1.sql"
-		remove  = "partitions_delete_idle_1.sql"
+		advance = "blocks_advance.sql"
+		idle    = "partition_idle.sql"
+		remove  = "partitions_delete_idle.sql"
 		visits  = "TestBlocksAreVisitedOnlyWhenWorkIsDue"
 		holds   = "TestOnlyAPartitionThatHoldsNothingIsDeleted"
 	)
@@ -22,7 +22,7 @@ func init() {
 	add("a partition is deleted within the dedup window", consume, holds, idle, "q.idle, q.dedup_window_seconds,", "q.idle,")
 	add("a leased partition is deleted", consume, holds, idle, "x.committed_at, x.lease_until,", "x.committed_at,")
 	add("the deletion trusts the broker", consume, "TestDeletionSkipsAPartition", remove,
-		"CROSS JOIN LATERAL partition_idle_1(u.id, p_keep_seconds) i", "CROSS JOIN (SELECT now() AS idle_at) i")
+		"CROSS JOIN LATERAL partition_idle(u.id, p_keep_seconds) i", "CROSS JOIN (SELECT now() AS idle_at) i")
 	add("the deletion ignores a seek", consume, "TestDeletionSkipsAPartition", remove, "IF NOT pg_try_advisory_xact_lock(", "IF false AND pg_try_advisory_xact_lock(")
 	add("a returning name repeats its offsets", consume, "TestReturningNameStarts", remove, "max(g.start_offset) INTO", "0 INTO")
 	add("the console pages by number", "./queen/console", "TestPagesSkipDeleted", "queen/admin/purge.go", "if q.FreeNumbers == 0 {", "if true {")
@@ -30,7 +30,7 @@ func init() {
 		"r.listed, r.cursors = 0, ", "r.cursors = ")
 	add("a full configure resets the option", "./cmd/queen", "TestQueueThatDeletesIdle", "queen/admin/options.go", " && !o.Kept", "")
 
-	add("a claim of many partitions ignores the batch size", "./store", "TestClaimOfManyPartitions", "claim_plain_1.sql",
+	add("a claim of many partitions ignores the batch size", "./store", "TestClaimOfManyPartitions", "claim_plain.sql",
 		"LEAST(r.due, p_batch - r.offsets_before)", "r.due")
 	add("a lease of many partitions ignores the batch size", consume, "TestOneCallLeasesMany", "queen/internal/share/many.go",
 		"left.Records-own.Records", "left.Records")

@@ -10,14 +10,14 @@ func init() {
 		waits   = "TestRetentionWaitsForAKafkaGroup"
 		running = "TestKafkaGroupWithoutOffsets"
 	)
-	add("retention ignores a Kafka group", consume, waits, "retention_due_2.sql", "kafka_groups_1(q.id) y WHERE q.delete_completed", "kafka_groups_1(q.id) y WHERE false")
-	add("retention waits in partitions that a group skips", consume, waits, "retention_due_2.sql", " AND p.id > y.last_partition", "")
+	add("retention ignores a Kafka group", consume, waits, "retention_due.sql", "kafka_groups(q.id) y WHERE q.delete_completed", "kafka_groups(q.id) y WHERE false")
+	add("retention waits in partitions that a group skips", consume, waits, "retention_due.sql", " AND p.id > y.last_partition", "")
 	add("a broker reports a stale partition count", write, "TestEveryBrokerReportsANewPartition", "queen/internal/catalog/admin.go", "!adm.brokers.Alone()", "false")
-	add("a new partition has no start", consume, waits, "kafka_offset_1.sql", "OR p_partition >", "OR 0 >")
-	add("a subscription ends before the offsets", consume, "TestDeletedKafkaGroup", "kafka_unsubscribe_1.sql",
-		"CONTINUE WHEN group_has_cursor_1(v_queue, p_group, true);", "")
-	add("a running group loses its subscription", consume, running, "offsets_expire_4.sql", "q.name = ANY (p_keep)", "false")
-	add("a restart ends a subscription", consume, running, "offsets_expire_4.sql", "a.seen_at > v_before", "false")
+	add("a new partition has no start", consume, waits, "kafka_offset.sql", "OR p_partition >", "OR 0 >")
+	add("a subscription ends before the offsets", consume, "TestDeletedKafkaGroup", "kafka_unsubscribe.sql",
+		"CONTINUE WHEN group_has_cursor(v_queue, p_group, true);", "")
+	add("a running group loses its subscription", consume, running, "offsets_expire.sql", "q.name = ANY (p_keep)", "false")
+	add("a restart ends a subscription", consume, running, "offsets_expire.sql", "a.seen_at > v_before", "false")
 	add("a lookup blocks partition names", write, "TestPushWithAPartitionName", "queen/internal/writer/route.go", "err != nil || !q.Routing.Load().AutoCreated", "true")
-	add("a conversion overtakes an append", write, "TestConversionWaits", "topic_to_queue_1.sql", "ORDER BY p.id FOR NO KEY UPDATE;", "ORDER BY p.id;")
+	add("a conversion overtakes an append", write, "TestConversionWaits", "topic_to_queue.sql", "ORDER BY p.id FOR NO KEY UPDATE;", "ORDER BY p.id;")
 }

@@ -14,7 +14,7 @@ func init() {
 	add("each poll scans dead rows", "./store", "TestOutboxPollDoesNotReadDeletedRows", queries, "xact >= @xmax::bigint", "xact >= 0 * @xmax::bigint")
 	add("every role may push", "./store", "TestPushAsAnApplicationRole", schema, "FROM PUBLIC;", "FROM pg_monitor;")
 	add("deleted rows are appended", service, "TestALateOrLostCallPublishesOnce",
-		"outbox_claim_1.sql", "v_locked < cardinality(p_rows)", "false")
+		"outbox_claim.sql", "v_locked < cardinality(p_rows)", "false")
 	add("new rows are deleted with a duplicate", service, "TestPublishing/duplicates", queries, " AND r.position = ANY (a.dup_index)", "")
 	add("a retry changes the partition", service, "TestPublishing/locked", "queen/internal/outbox/route.go", "r.Count > 0", "false")
 }

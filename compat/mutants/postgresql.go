@@ -5,7 +5,7 @@ func init() {
 		register(mutant{name: "postgresql: " + name, pkg: pkg, test: test, changes: changes})
 	}
 	add("a denied start time hides a restart", "./store", "TestDeniedSystemFunctions",
-		change{"server_start_1.sql", "IF v_held IS NOT TRUE THEN", "IF v_held IS NULL THEN"})
+		change{"server_start.sql", "IF v_held IS NOT TRUE THEN", "IF v_held IS NULL THEN"})
 	add("the safe time passes running transactions", "./store", "TestDeniedSystemFunctions",
 		change{"store/safe_time.go", "case s.Oldest >= h.pending.ID:", "case s.ID >= h.pending.ID:"})
 	add("an application's version table is taken over", "./store", "TestSchemaSharedWithAnApplication",

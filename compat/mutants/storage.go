@@ -7,11 +7,11 @@ func init() {
 	add("the commit precedes the durable object", "TestFullOrDownStore",
 		change{"queen/internal/objectstore/write.go", "return 0, s.cfg.Store.Put(ctx, t.id.String(), pieces...)", "go s.cfg.Store.Put(ctx, t.id.String(), pieces...)\nreturn 0, nil"})
 	add("garbage collection takes no lock", "TestCollectorSpares",
-		change{"objects_close_1.sql", "FOR UPDATE SKIP LOCKED", ""})
+		change{"objects_close.sql", "FOR UPDATE SKIP LOCKED", ""})
 	add("a copy closes and deletes inherited objects", "TestPhysicalCopy",
 		change{"store/internal/lineage/lineage.go", "if !s.Lost && relation != ahead {", "if !s.Lost && relation != ahead {\nr.Record.History, recorded = nil, s.Generation\n} else if false {"})
 	add("deletion ignores standbys", "TestLaggingStandby",
-		change{"store/query/objects.sql", "o.closed_lsn > (SELECT lsn FROM slowest_standby_1())", "false"})
+		change{"store/query/objects.sql", "o.closed_lsn > (SELECT lsn FROM slowest_standby())", "false"})
 	add("no broker vouches for a failover", "TestDeletionResumes",
 		change{"store/object_authority.go", "l.round.Served = served.Generation", ""})
 	add("an upgrade trusts the database", "TestUpgradeLooks",

@@ -16,7 +16,7 @@ func init() {
 		"@only::boolean\n        AND (t.locker = '0'::xid", "@only::boolean AND (true")
 	add("a cancel misses a newer timer", service, "TestCancelWithAnOldSnapshot", limits, "IN ('repeatable read', 'serializable')", "= ''")
 	add("a cancel ignores the prefix", "./store", "TestGrantPushWithAPrefix", limits, ", push_prefix_check(queue);", ";")
-	add("the wrong timer is reported as locked", service, "TestRequestForAHeldTimer", "timers_apply_2.sql", "v_n := o.n;", "")
+	add("the wrong timer is reported as locked", service, "TestRequestForAHeldTimer", "timers_apply.sql", "v_n := o.n;", "")
 	add("the dedup source is ignored", service, "TestTimerTakesItsIDFromTheDedupSource", "queen/internal/timer/message.go", "m.ID = nil", "_ = m")
 	add("an id's lifetime is ignored", service, "TestTimerTakesItsIDFromTheDedupSource", "store/timers.go", "ttl[i] = s.TTLs[0]", "ttl[i] = 0")
 	add("headers are lost", service, "TestTimerStoresWhatAPushWould", "queen/internal/timer/message.go", "Headers: headersFromStore(t.Headers)", "Headers: nil")

@@ -33,7 +33,7 @@ func TestPausedReleasedBrokerServesNoAbortedRecord(t *testing.T) {
 	check(t, old.Signal(syscall.SIGSTOP))
 	defer func() { _ = old.Signal(syscall.SIGCONT) }()
 	// By the time the level rises, the new broker no longer directs clients to the paused one.
-	poll.Until(t, "the level to rise", func() bool { return db.column(t, `SELECT feature_level_raise_1(1, 8000)::text`)[0] == "1" })
+	poll.Until(t, "the level to rise", func() bool { return db.column(t, `SELECT feature_level_raise(1, 8000)::text`)[0] == "1" })
 	producer := current.kafka(t, kgo.TransactionalID("t"))
 	for _, end := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit} {
 		check(t, producer.BeginTransaction())

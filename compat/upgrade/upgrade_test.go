@@ -121,10 +121,10 @@ func TestPausedReleasedBrokerCannotWriteAtAHigherFeatureLevel(t *testing.T) {
 	old.push(t, "q", "before")
 	_, err = run(t.Context(), ".", binary, "migrate", "--database-url", db.url)
 	check(t, err)
-	equal(t, "level while it is registered", db.column(t, `SELECT feature_level_raise_1(1, 3600000)::text`), "[0]")
+	equal(t, "level while it is registered", db.column(t, `SELECT feature_level_raise(1, 3600000)::text`), "[0]")
 
 	check(t, old.Signal(syscall.SIGSTOP))
-	poll.Until(t, "the level to rise", func() bool { return db.column(t, `SELECT feature_level_raise_1(1, 2000)::text`)[0] == "1" })
+	poll.Until(t, "the level to rise", func() bool { return db.column(t, `SELECT feature_level_raise(1, 2000)::text`)[0] == "1" })
 	check(t, old.Signal(syscall.SIGCONT))
 	wantUnavailable(t, old, "POST /api/v1/push", pushBody("q", "after"), "")
 	wantUnavailable(t, old, "GET /readyz", "", "")

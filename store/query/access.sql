@@ -19,4 +19,4 @@ SELECT s.version, s.secret,
 
 -- name: access_change
 -- Changes users, ACLs and client quotas.
-SELECT access_change_2($1, $2, $3)
+SELECT access_change($1, $2, $3)

@@ -1,11 +1,11 @@
--- Appends, atomic multi-writes and the outbox. Each append passes its partitions through partition_verified_1.
+-- Appends, atomic multi-writes and the outbox. Each append passes its partitions through partition_verified.
 
 -- name: append
--- The call of append_5, segments in order. See schema/functions/log/append_5.sql.
+-- The call of append, segments in order. See schema/functions/log/append.sql.
 SELECT status, base_offset, end_offset, next_offset, log_start, window_seconds, created_at,
        part_verdicts, part_offsets, dup_index, dup_offset, dup_hi, dup_lo, dup_compacted, open_from, last_abort, dup_partition, dup_name
-  FROM append_5(
-       p_partition => (SELECT ids FROM partitions_verified_1(@partition, @topic, @name)),
+  FROM append(
+       p_partition => (SELECT ids FROM partitions_verified(@partition, @topic, @name)),
        p_epoch => @epoch, p_wait => @wait, p_known => @known, p_id_hi => @id_hi,
        p_id_lo => @id_lo, p_window => @window, p_source => @source, p_verified => @verified, p_header => @header,
        p_data => @data, p_parts => @parts, p_hashed => @hashed, p_withheld => @withheld, p_repeats => @repeats,
@@ -18,10 +18,10 @@ SELECT status, base_offset, end_offset, next_offset, log_start, window_seconds, 
        p_span_ids => @span_ids, p_as_of => @as_of, p_follows => @follows, p_part_txn => @part_txn, p_count => @count)
 
 -- name: append_fast
--- The call of append_fast_2.
+-- The call of append_fast.
 SELECT segments, log_starts, created_ats, open_froms, last_aborts
-  FROM append_fast_2(
-       p_partition => (SELECT ids FROM partitions_verified_1(@partition, @topic, @name)),
+  FROM append_fast(
+       p_partition => (SELECT ids FROM partitions_verified(@partition, @topic, @name)),
        p_epoch => @epoch, p_as_of => @as_of, p_base => @base, p_end => @end,
        p_id_hi => @id_hi, p_id_lo => @id_lo, p_window => @window, p_source => @source, p_count => @count,
        p_records => @records, p_size => @size, p_max_ts => @max_ts, p_header => @header, p_data => @data,
@@ -32,12 +32,12 @@ SELECT segments, log_starts, created_ats, open_froms, last_aborts
        p_txn_at => @txn_at, p_txn_offsets => @txn_offsets, p_txn_producers => @txn_producers)
 
 -- name: append_fast_shifted
--- The statement append_fast after append_shifts_1, whose result is added to all offsets.
+-- The statement append_fast after append_shifts, whose result is added to all offsets.
 WITH v AS MATERIALIZED (
-    SELECT ids, append_shifts_1(ids, @base, @id_hi, @id_lo, @hashes, @hashes_at) AS shifts FROM partitions_verified_1(@partition, @topic, @name)
+    SELECT ids, append_shifts(ids, @base, @id_hi, @id_lo, @hashes, @hashes_at) AS shifts FROM partitions_verified(@partition, @topic, @name)
 )
 SELECT segments, log_starts, created_ats, open_froms, last_aborts, shifts
-  FROM v, append_fast_2(
+  FROM v, append_fast(
        p_base => ARRAY(SELECT o + shifts[i] FROM unnest(@base::bigint[]) WITH ORDINALITY u(o, i) ORDER BY i),
        p_end => ARRAY(SELECT o + shifts[i] FROM unnest(@end::bigint[]) WITH ORDINALITY u(o, i) ORDER BY i),
        p_opens => ARRAY(SELECT CASE WHEN o < 0 THEN o ELSE o + shifts[i] END FROM unnest(@opens::bigint[]) WITH ORDINALITY u(o, i) ORDER BY i),
@@ -54,10 +54,10 @@ SELECT segments, log_starts, created_ats, open_froms, last_aborts, shifts
        p_idempotent => @idempotent, p_pid_txn => @pid_txn, p_txn_at => @txn_at, p_txn_producers => @txn_producers)
 
 -- name: append_one
--- The call of append_one_2.
+-- The call of append_one.
 SELECT log_start, created_at, open_from, last_abort
-  FROM append_one_2(
-       p_partition => (SELECT id FROM partition_verified_1(@partition, @topic, @name)),
+  FROM append_one(
+       p_partition => (SELECT id FROM partition_verified(@partition, @topic, @name)),
        p_epoch => @epoch, p_as_of => @as_of, p_base => @base, p_end => @end,
        p_id_hi => @id_hi, p_id_lo => @id_lo, p_window => @window, p_source => @source, p_count => @count,
        p_records => @records, p_size => @size, p_max_ts => @max_ts, p_header => @header, p_data => @data,
@@ -65,9 +65,9 @@ SELECT log_start, created_at, open_from, last_abort
        p_last_seqs => @last_seqs, p_base_offsets => @base_offsets)
 
 -- name: transaction
--- The call of transaction_5.
-SELECT transaction_5(
-       p_partition => (SELECT ids FROM partitions_verified_1(@partition, @topic, @name)),
+-- The call of transaction.
+SELECT transaction(
+       p_partition => (SELECT ids FROM partitions_verified(@partition, @topic, @name)),
        p_call => @call, p_repeat => @repeat, p_kv => @kv, p_timers => @timers, p_acks => @acks,
        p_acked_max => @acked_max, p_new => @new, p_epoch => @epoch, p_known => @known,
        p_id_hi => @id_hi, p_id_lo => @id_lo, p_window => @window, p_source => @source, p_verified => @verified,
@@ -141,10 +141,10 @@ SELECT json_build_object(
 -- those of the statement append. Row @rows[i] is message @row_position[i] of segment @row_segment[i],
 -- both from 1. A segment with duplicates is not stored, and only the rows of the duplicates are deleted.
 --
--- Locks: those of outbox_claim_1, then of append_5. Index: outbox_pending_pkey.
+-- Locks: those of outbox_claim, then of append. Index: outbox_pending_pkey.
 WITH appended AS MATERIALIZED (
-    SELECT * FROM append_5(
-        p_partition => outbox_claim_1(@rows, (SELECT ids FROM partitions_verified_1(@partition, @topic, @name)), @wait),
+    SELECT * FROM append(
+        p_partition => outbox_claim(@rows, (SELECT ids FROM partitions_verified(@partition, @topic, @name)), @wait),
         p_epoch => @epoch, p_wait => false, p_known => @known,
         p_id_hi => @id_hi, p_id_lo => @id_lo, p_window => @window, p_source => @source, p_verified => @verified,
         p_header => @header, p_data => @data, p_parts => @parts, p_hashed => @hashed, p_withheld => @withheld,
@@ -164,7 +164,7 @@ WITH appended AS MATERIALIZED (
 SELECT status, base_offset, end_offset, next_offset, log_start, window_seconds, created_at,
        part_verdicts, part_offsets, dup_index, dup_offset, dup_hi, dup_lo, dup_compacted, open_from, last_abort, dup_partition, dup_name
   FROM appended
- WHERE set_config('synchronous_commit', 'on', true) = 'on'  -- append_5 turns it off if it stores nothing
+ WHERE set_config('synchronous_commit', 'on', true) = 'on'  -- append turns it off if it stores nothing
 
 -- name: outbox_reject
 -- Moves the outbox rows $1 to outbox_rejected with the reasons $2.
@@ -179,8 +179,8 @@ INSERT INTO outbox_rejected (id, pushed_at, queue, partition_name, transaction_i
 SELECT m.*, r.reason FROM moved m JOIN unnest($1, $2::text[]) r(id, reason) ON r.id = m.id
 
 -- name: calls_purge
--- The call of calls_purge_1.
-SELECT deleted, upto FROM calls_purge_1($1, $2, $3)
+-- The call of calls_purge.
+SELECT deleted, upto FROM calls_purge($1, $2, $3)
 
 -- name: producer_id_new
 -- A producer id that was never given before, not even in an incarnation of the

@@ -26,17 +26,17 @@ SELECT q.id, p.number, p.id
  LIMIT $3
 
 -- name: block_queues
--- The queues that have blocks. It reads the table queues once. Indexes: those of partition_count_1.
+-- The queues that have blocks. It reads the table queues once. Indexes: those of partition_count.
 SELECT q.id FROM (SELECT x.id FROM queues x WHERE x.partitions >= 1000 AND x.deleted_at IS NULL ORDER BY x.id) q
- CROSS JOIN LATERAL partition_count_1(q.id) c WHERE c.partitions > 1000
+ CROSS JOIN LATERAL partition_count(q.id) c WHERE c.partitions > 1000
 
 -- name: blocks_advance
--- The call of blocks_advance_2.
-SELECT blocks_advance_2($1, $2, $3)
+-- The call of blocks_advance.
+SELECT blocks_advance($1, $2, $3)
 
 -- name: blocks_mark
--- The call of blocks_mark_1.
-SELECT blocks_mark_1($1, $2, $3, $4, NULL)
+-- The call of blocks_mark.
+SELECT blocks_mark($1, $2, $3, $4, NULL)
 
 -- name: blocks_due
 -- The time, and those of the queues $1 in which task $2 is due. Index: block_tasks_due.
@@ -69,8 +69,8 @@ UPDATE block_tasks t
  WHERE (t.queue_id, t.task, t.block) = ($1, $2, $3) AND set_config('synchronous_commit', 'off', true) <> ''
 
 -- name: block_counts_save
--- The call of block_counts_save_2.
-SELECT block_counts_save_2($1, $2, $3, $4)
+-- The call of block_counts_save.
+SELECT block_counts_save($1, $2, $3, $4)
 
 -- name: block_counts_sum
 -- The stored counts of queue $1, from block 4 up to block $2 or the first block without any. Blocks
@@ -91,7 +91,7 @@ WITH counted AS MATERIALIZED (
      GROUP BY x.group_set, x.group_name, x.subscription
 ), judged AS (
     SELECT s.*, s.group_name = '' OR COALESCE(
-               s.subscription = (SELECT b.version FROM basis_version_1($1, s.group_name) b),
+               s.subscription = (SELECT b.version FROM basis_version($1, s.group_name) b),
                s.subscription IS NULL AND (SELECT true FROM cursors c WHERE c.group_name = s.group_name ORDER BY c.partition_id LIMIT 1), false) AS valid
       FROM sums s
 ), adjusted AS (
@@ -130,9 +130,9 @@ SELECT b.group_name, b.kind,
            SELECT p.number FROM unnest(c.ids) u(id) CROSS JOIN LATERAL (SELECT x.number FROM log_partitions x WHERE x.id = u.id LIMIT 1) p) END
   FROM subscriptions b
   LEFT JOIN LATERAL (
-        SELECT f.more, f.partitions || ARRAY(SELECT x.partition_id FROM checkpoint_rows_1($1, b.group_name, k.rows_from, '-infinity', 0, 'infinity', $2 + 1) x) AS ids
+        SELECT f.more, f.partitions || ARRAY(SELECT x.partition_id FROM checkpoint_rows($1, b.group_name, k.rows_from, '-infinity', 0, 'infinity', $2 + 1) x) AS ids
           FROM (SELECT x.feed_position, x.rows_from FROM group_checkpoints x
                  WHERE x.queue_id = $1 AND x.group_name = b.group_name AND x.scan_from IS NULL
-                   AND x.basis = (SELECT y.basis FROM checkpoint_basis_2($1, b.group_name) y) LIMIT 1) k
-         CROSS JOIN LATERAL feed_read_1($1, k.feed_position, 10 * $2) f OFFSET 0) c ON true
+                   AND x.basis = (SELECT y.basis FROM checkpoint_basis($1, b.group_name) y) LIMIT 1) k
+         CROSS JOIN LATERAL feed_read($1, k.feed_position, 10 * $2) f OFFSET 0) c ON true
  WHERE b.queue_id = $1

@@ -2,16 +2,16 @@
 
 -- name: queue_find
 -- The queues with the names $1 or the topic ids $2. Indexes: queues_name, queues_topic_id_key.
-SELECT queue_json_1(to_jsonb(q)) FROM queues q WHERE q.name = ANY ($1) AND q.deleted_at IS NULL
+SELECT queue_json(to_jsonb(q)) FROM queues q WHERE q.name = ANY ($1) AND q.deleted_at IS NULL
 UNION ALL
-SELECT queue_json_1(to_jsonb(q)) FROM queues q WHERE q.topic_id = ANY ($2) AND q.deleted_at IS NULL
+SELECT queue_json(to_jsonb(q)) FROM queues q WHERE q.topic_id = ANY ($2) AND q.deleted_at IS NULL
 
 -- name: queue_list
--- Every queue, by name, with the counts that queue_json_1 would add. The last column is the JSON of all
+-- Every queue, by name, with the counts that queue_json would add. The last column is the JSON of all
 -- other columns, so it is the same text for queues with the same settings.
--- Indexes: queues_name, partition_floors_pkey and those of partition_count_1.
+-- Indexes: queues_name, partition_floors_pkey and those of partition_count.
 SELECT q.id, q.name, q.topic_id, to_json(q.created_at), q.version,
-       CASE WHEN q.partitions < 1000 THEN q.partitions ELSE GREATEST(q.partitions, (SELECT c.partitions FROM partition_count_1(q.id) c)) END,
+       CASE WHEN q.partitions < 1000 THEN q.partitions ELSE GREATEST(q.partitions, (SELECT c.partitions FROM partition_count(q.id) c)) END,
        COALESCE((SELECT f.freed - f.reused FROM partition_floors f WHERE NOT q.fixed AND f.queue_id = q.id
                   ORDER BY f.freed DESC, f.reused DESC LIMIT 1), 0),
        row_to_json(jsonb_populate_record(q,
@@ -20,9 +20,9 @@ SELECT q.id, q.name, q.topic_id, to_json(q.created_at), q.version,
 
 -- name: queue_counts
 -- The counts of the partition numbers and the free numbers of the queues with the topic ids $1, and their versions.
--- Indexes: queues_topic_id_key and those of queue_json_1.
+-- Indexes: queues_topic_id_key and those of queue_json.
 SELECT j.topic_id, (j.counts -> 'partitions')::integer, COALESCE((j.counts -> 'free_numbers')::integer, 0), j.version
-  FROM (SELECT q.topic_id, q.version, queue_json_1(jsonb_build_object('id', q.id, 'fixed', q.fixed, 'partitions', q.partitions)) AS counts
+  FROM (SELECT q.topic_id, q.version, queue_json(jsonb_build_object('id', q.id, 'fixed', q.fixed, 'partitions', q.partitions)) AS counts
           FROM queues q WHERE q.topic_id = ANY ($1) AND q.deleted_at IS NULL OFFSET 0) j
 
 -- name: queue_changed
@@ -30,43 +30,43 @@ SELECT j.topic_id, (j.counts -> 'partitions')::integer, COALESCE((j.counts -> 'f
 -- now and the highest one of a deleted queue that was swept: a row without a queue
 -- where there is none. Index: queues_version.
 -- A deleted queue is listed until it is swept, and its name may be in use again.
-SELECT c.catalog_version, c.swept_version, queue_json_1(to_jsonb(q))
+SELECT c.catalog_version, c.swept_version, queue_json(to_jsonb(q))
   FROM cluster c
   LEFT JOIN LATERAL (SELECT x.* FROM queues x WHERE x.version > $1) q ON true
  ORDER BY q.version, q.id
 
 -- name: queue_create
--- The call of queue_create_5. A new queue raises the feature level to $7, unless that is null.
-SELECT r FROM queue_create_5($1, $2, $3, $4, $5, $6) r
- WHERE CASE WHEN $7::integer IS NULL OR r = 'null' THEN true ELSE feature_level_use_1($7, $8) END
+-- The call of queue_create. A new queue raises the feature level to $7, unless that is null.
+SELECT r FROM queue_create($1, $2, $3, $4, $5, $6) r
+ WHERE CASE WHEN $7::integer IS NULL OR r = 'null' THEN true ELSE feature_level_use($7, $8) END
 
 -- name: queue_first_id
--- The call of queue_first_id_1.
-SELECT queue_first_id_1($1, $2)
+-- The call of queue_first_id.
+SELECT queue_first_id($1, $2)
 
 -- name: topic_to_queue
--- The call of topic_to_queue_1. It is idempotent.
+-- The call of topic_to_queue. It is idempotent.
 -- Engine: write on the admin pool, to turn an unused topic into a queue.
-SELECT topic_to_queue_1(p_queue => @queue, p_name => @name, p_topic => @topic, p_options => @options)
+SELECT topic_to_queue(p_queue => @queue, p_name => @name, p_topic => @topic, p_options => @options)
 
 -- name: queue_delete
--- The call of queue_delete_1.
-SELECT queue_json_1(queue_delete_1($1, $2))
+-- The call of queue_delete.
+SELECT queue_json(queue_delete($1, $2))
 
 -- name: partition_ensure
--- The call of partition_ensure_2: the queue, the partition (its id 0 when there is none) and its marks.
-SELECT queue_json_1(to_jsonb(e.q)), COALESCE((e.p).id, 0), COALESCE((e.p).number, 0), COALESCE((e.p).name, ''), COALESCE((e.p).start_offset, 0),
+-- The call of partition_ensure: the queue, the partition (its id 0 when there is none) and its marks.
+SELECT queue_json(to_jsonb(e.q)), COALESCE((e.p).id, 0), COALESCE((e.p).number, 0), COALESCE((e.p).name, ''), COALESCE((e.p).start_offset, 0),
        COALESCE((SELECT t.end_offset + 1 FROM log_txns t WHERE t.partition_id = (e.p).id
                   ORDER BY t.end_offset DESC LIMIT 1), 0)
-  FROM partition_ensure_2($1, $2) e
+  FROM partition_ensure($1, $2) e
 
 -- name: partitions_ensure
--- The call of partitions_ensure_2.
-SELECT queue_json_1(to_jsonb(q)) FROM partitions_ensure_2($1, $2) q
+-- The call of partitions_ensure.
+SELECT queue_json(to_jsonb(q)) FROM partitions_ensure($1, $2) q
 
 -- name: partitions_add
--- The call of partitions_add_2: the queue after, and whether any were added.
-SELECT partitions_add_2($1, $2, $3)
+-- The call of partitions_add: the queue after, and whether any were added.
+SELECT partitions_add($1, $2, $3)
 
 -- name: partition_list
 -- The partitions of queue $1 from number $2 on, below $3, with their marks, by number.
@@ -79,24 +79,24 @@ SELECT p.id, p.queue_id, p.number, p.name, p.start_offset, COALESCE(t.next_offse
  ORDER BY p.number
 
 -- name: partitions_find
--- The call of partitions_find_1.
-SELECT id, queue_id, number, name, log_start, log_end, first_offset FROM partitions_find_1($1, $2)
+-- The call of partitions_find.
+SELECT id, queue_id, number, name, log_start, log_end, first_offset FROM partitions_find($1, $2)
 
 -- name: partitions_create
--- The call of partitions_create_1.
-SELECT id, queue_id, number, name, log_start, log_end, first_offset FROM partitions_create_1($1, $2)
+-- The call of partitions_create.
+SELECT id, queue_id, number, name, log_start, log_end, first_offset FROM partitions_create($1, $2)
 
 -- name: catalog_version
--- The number raised by every change of queues, and by partitions_announce_1.
+-- The number raised by every change of queues, and by partitions_announce.
 SELECT catalog_version FROM cluster
 
 -- name: deleted_sweep
--- The call of deleted_sweep_2, once the share state is gone.
-SELECT CASE WHEN share_purge_2($1) THEN false ELSE deleted_sweep_2($1, $2) END
+-- The call of deleted_sweep, once the share state is gone.
+SELECT CASE WHEN share_purge($1) THEN false ELSE deleted_sweep($1, $2) END
 
 -- name: partition_first
 -- Creates the first partition of a queue that has none.
-SELECT partition_first_2($1, $2)
+SELECT partition_first($1, $2)
 
 -- name: queue_deleted
 -- The catalog version, whether a queue deleted after version $1 has already been
@@ -107,10 +107,10 @@ SELECT c.catalog_version, c.swept_version > $1,
   FROM cluster c
 
 -- name: queue_configure
--- The call of queue_configure_5: the queue after, before, and whether it is new. A change raises the
+-- The call of queue_configure: the queue after, before, and whether it is new. A change raises the
 -- feature level to $7, unless that is null.
-SELECT CASE WHEN r ? 'after' THEN r || jsonb_build_object('after', queue_json_1(r -> 'after')) ELSE r END FROM queue_configure_5($1, $2, $3, $4, $5, $6) r
- WHERE CASE WHEN $7::integer IS NULL OR r = 'null' THEN true ELSE feature_level_use_1($7, $8) END
+SELECT CASE WHEN r ? 'after' THEN r || jsonb_build_object('after', queue_json(r -> 'after')) ELSE r END FROM queue_configure($1, $2, $3, $4, $5, $6) r
+ WHERE CASE WHEN $7::integer IS NULL OR r = 'null' THEN true ELSE feature_level_use($7, $8) END
 
 -- name: topic_defaults
 -- The cluster-wide topic defaults, as one object of values by topic config name.
@@ -118,4 +118,4 @@ SELECT COALESCE(jsonb_object_agg(name, value), '{}') FROM topic_defaults
 
 -- name: topic_defaults_set
 -- Changes the cluster-wide topic defaults.
-SELECT topic_defaults_set_1($1, $2)
+SELECT topic_defaults_set($1, $2)

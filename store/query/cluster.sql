@@ -1,10 +1,10 @@
 -- Brokers, coordinator slots, and the records and configs of Kafka groups.
 
 -- name: broker_register
--- The call of broker_register_1.
+-- The call of broker_register.
 SELECT r.status, (r.broker).id, (r.broker).instance, (r.broker).host, (r.broker).port, (r.broker).peer_addr, (r.broker).version,
        (r.broker).functions, (r.broker).started_at, (r.broker).heartbeat_at
-  FROM broker_register_1(
+  FROM broker_register(
        p_wanted => @wanted, p_instance => @instance, p_previous => @previous, p_host => @host, p_port => @port,
        p_peer => @peer, p_version => @version, p_functions => @functions, p_dead_ms => @dead_ms) r
 
@@ -56,8 +56,8 @@ SELECT c.registrations, EXISTS (SELECT FROM brokers b WHERE b.instance <> $1
 SELECT owner, epoch FROM group_slots ORDER BY slot
 
 -- name: slots_assign
--- The call of slots_assign_1.
-SELECT slots_assign_1($1, $2, $3, $4)
+-- The call of slots_assign.
+SELECT slots_assign($1, $2, $3, $4)
 
 -- name: group_records_read
 -- The group records of those slots $2 that process $1 owns in the epochs $3, one row per
@@ -77,20 +77,20 @@ SELECT u.slot, u.epoch, COALESCE(w.version, 0), r.group_ids, r.keys, r.vals
          FROM group_records r WHERE r.slot = u.slot AND w.version > 0) r
 
 -- name: group_records_write
--- The call of group_records_write_1.
-SELECT group_records_write_1($1, $2, $3, $4, $5, $6, $7, $8)
+-- The call of group_records_write.
+SELECT group_records_write($1, $2, $3, $4, $5, $6, $7, $8)
 
 -- name: group_members
--- The call of group_members_1.
-SELECT group_members_1($1, $2)
+-- The call of group_members.
+SELECT group_members($1, $2)
 
 -- name: group_configs
 -- The configs that are set on a group, as one object of values by name.
 SELECT COALESCE((SELECT configs FROM group_configs WHERE group_name = $1), '{}')
 
 -- name: group_configs_alter
--- The call of group_configs_alter_2. It raises the feature level to $5, unless that is null.
-SELECT CASE WHEN $5::integer IS NOT NULL THEN feature_level_use_1($5, $6) END FROM group_configs_alter_2($1, $2, $3, $4)
+-- The call of group_configs_alter. It raises the feature level to $5, unless that is null.
+SELECT CASE WHEN $5::integer IS NOT NULL THEN feature_level_use($5, $6) END FROM group_configs_alter($1, $2, $3, $4)
 
 -- name: group_configs_list
 -- The groups that have configs.
@@ -102,4 +102,4 @@ SELECT COALESCE(jsonb_object_agg(name, value), '{}') FROM group_config_bounds
 
 -- name: group_config_bounds_alter
 -- Changes the bounds of group configs.
-SELECT group_config_bounds_alter_1($1, $2, $3)
+SELECT group_config_bounds_alter($1, $2, $3)

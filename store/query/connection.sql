@@ -26,8 +26,8 @@ SELECT l.scope, l.most, l.used::integer
  LIMIT 1
 
 -- name: incarnation_observe
--- The call of incarnation_observe_3.
-SELECT cluster_id, system_id, timeline, epoch FROM incarnation_observe_3($1)
+-- The call of epoch_observe.
+SELECT cluster_id, system_id, timeline, epoch FROM epoch_observe($1)
 
 -- name: server_check
 -- What must be known of a server before it is trusted, and what the settings named
@@ -58,16 +58,16 @@ SELECT COALESCE(max(timeline), 0) FROM (
 ) server WHERE timeline > $2::bigint
 
 -- name: replicated
--- A write followed by standby_wait_1. Counting the result runs the write to its
+-- A write followed by standby_wait. Counting the result runs the write to its
 -- end first, and the filter is evaluated once, even if the result is empty.
 WITH result AS MATERIALIZED (
 SELECT 'placeholder for the write'
 )
-SELECT * FROM result WHERE (SELECT standby_wait_1() FROM result HAVING count(*) >= 0)
+SELECT * FROM result WHERE (SELECT standby_wait() FROM result HAVING count(*) >= 0)
 
 -- name: standby_wait
--- The call of standby_wait_1 on its own.
-SELECT standby_wait_1()
+-- The call of standby_wait on its own.
+SELECT standby_wait()
 
 -- name: unreplicated
 -- A write that does not wait for the standby. The filter is evaluated once, even if the result is empty.
@@ -78,7 +78,7 @@ SELECT * FROM result WHERE (SELECT set_config('synchronous_commit', 'local', tru
 
 -- name: write_deadline
 -- A write that fails if it arrives after the time $1. The comparison saves the call of the function.
-SELECT 'placeholder for the write' WHERE statement_timestamp() < $1::timestamptz OR refuse_late_write_1($1)
+SELECT 'placeholder for the write' WHERE statement_timestamp() < $1::timestamptz OR refuse_late_write($1)
 
 -- name: database_clock
 -- The server's time. Takes no locks.

@@ -42,8 +42,8 @@ SELECT base_offset, hashes FROM log_txns WHERE partition_id = $1 AND end_offset 
 SELECT last_offset, entries FROM log_run_blocks WHERE partition_id = $1 AND last_offset = ANY ($2)
 
 -- name: run_write
--- The call of run_write_1.
-SELECT run_write_1(
+-- The call of run_write.
+SELECT run_write(
        p_partition => @partition, p_above => @above, p_replaced => @replaced, p_first => @first, p_last => @last,
        p_level => @level, p_ids => @ids, p_entries => @entries, p_ends => @ends)
 
@@ -52,9 +52,9 @@ SELECT run_write_1(
 -- duplicates or make wait, under a window of @window seconds, and whether the queue grew within that window.
 --
 -- Search i covers @hashes[@first[i] : @last[i]], in partition @partition[i] above offset @verified[i].
--- The other parameters are those of append_5.
+-- The other parameters are those of append.
 --
--- Locks: none. Indexes: queues_pkey, log_partitions_pkey, log_txns_pkey and those of append_duplicates_3.
+-- Locks: none. Indexes: queues_pkey, log_partitions_pkey, log_txns_pkey and those of append_duplicates.
 SELECT ARRAY(
         SELECT s.first + h.i - 1
           FROM unnest(@partition::bigint[], @verified::bigint[], @first::integer[], @last::integer[]) WITH ORDINALITY s(id, verified, first, last, n)
@@ -62,7 +62,7 @@ SELECT ARRAY(
                               ORDER BY x.end_offset DESC LIMIT 1) t
          CROSS JOIN LATERAL (SELECT x.start_offset, GREATEST(x.txns_start, t.next - q.dedup_max_ids) AS lowest
                                FROM log_partitions x WHERE x.id = s.id LIMIT 1) p
-         CROSS JOIN LATERAL append_duplicates_3(
+         CROSS JOIN LATERAL append_duplicates(
                p_partition => s.id,
                p_from => GREATEST(p.lowest - 1, CASE WHEN extract(epoch FROM w.now) * 1000000 >= @as_of::bigint THEN s.verified END),
                p_next => t.next, p_lowest => p.lowest, p_log_start => p.start_offset, p_open_from => t.open_from, p_last_abort => t.last_abort,
@@ -89,29 +89,29 @@ SELECT ARRAY(
 -- Locks: none. Indexes: queues_pkey, log_partitions_queue_id_number_key, log_txns_pkey, log_runs_pkey.
 SELECT p.id, p.name, p.start_offset, i.first, COALESCE(f.off, -1), f.created_at,
        CASE WHEN q.dedup_window_seconds > 0 AND f.until > clock_timestamp() AND n.end_offset - f.off < q.dedup_max_ids
-                 AND NOT (q.dedup_until_completed AND f.holder IS NULL AND message_finished_2(p.id, f.off, p.start_offset))
+                 AND NOT (q.dedup_until_completed AND f.holder IS NULL AND message_finished(p.id, f.off, p.start_offset))
             THEN f.until END,
        f.holder IS NOT NULL
   FROM log_partitions p
  CROSS JOIN LATERAL (SELECT x.dedup_window_seconds, x.dedup_max_ids, x.dedup_until_completed, x.fixed FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
- CROSS JOIN LATERAL (SELECT CASE WHEN q.fixed THEN (SELECT x.first FROM ids_indexed_from_1(p.id, p.txns_start) x) ELSE p.txns_start END AS first OFFSET 0) i
+ CROSS JOIN LATERAL (SELECT CASE WHEN q.fixed THEN (SELECT x.first FROM ids_indexed_from(p.id, p.txns_start) x) ELSE p.txns_start END AS first OFFSET 0) i
  CROSS JOIN LATERAL (SELECT x.end_offset, x.open_from, x.last_abort FROM log_txns x WHERE x.partition_id = p.id ORDER BY x.end_offset DESC LIMIT 1) n
   LEFT JOIN LATERAL (
         SELECT h.off, t.created_at, o.holder,
                t.created_at + interval '1 millisecond'
                    * LEAST(q.dedup_window_seconds * 1000::bigint, NULLIF(t.ttls[(h.off - t.base_offset + 1)::integer], 0)) AS until
-          FROM probe_1(p.id, p.txns_start - 1, n.end_offset + 1, '-infinity', '-infinity', ARRAY[$4::uuid],
+          FROM probe(p.id, p.txns_start - 1, n.end_offset + 1, '-infinity', '-infinity', ARRAY[$4::uuid],
                        1, '{1}', '{1}', $5::bigint[], $6::bigint[]) h
          CROSS JOIN LATERAL (SELECT x.base_offset, x.created_at, x.ttls FROM log_txns x
                               WHERE x.partition_id = p.id AND x.end_offset >= h.off ORDER BY x.end_offset LIMIT 1) t
          CROSS JOIN LATERAL (SELECT CASE WHEN h.off >= n.open_from OR h.off < n.last_abort
-                                         THEN record_holder_1(p.id, h.off, n.open_from) END AS holder OFFSET 0) o
+                                         THEN record_holder(p.id, h.off, n.open_from) END AS holder OFFSET 0) o
          WHERE t.base_offset <= h.off AND o.holder IS DISTINCT FROM -1
            AND (n.end_offset - p.txns_start >= 256
                 OR (SELECT true FROM log_txns x WHERE x.partition_id = p.id AND ($4::uuid = ANY (x.hashes) OR x.id_hi = ANY ($5::bigint[]))
                      ORDER BY x.end_offset LIMIT 1)
                 OR (SELECT true FROM log_runs x WHERE x.partition_id = p.id ORDER BY x.last_offset LIMIT 1))
-         ORDER BY (SELECT NOT message_finished_2(p.id, h.off, p.start_offset) FROM replayed_ids r
+         ORDER BY (SELECT NOT message_finished(p.id, h.off, p.start_offset) FROM replayed_ids r
                     WHERE q.dedup_until_completed AND r.partition_id = p.id AND r.record_offset = h.off LIMIT 1) IS NOT TRUE,
                   CASE WHEN q.dedup_until_completed THEN h.off END DESC, until DESC, h.off DESC LIMIT 1
        ) f ON true
@@ -123,11 +123,11 @@ SELECT p.id, p.name, p.start_offset, i.first, COALESCE(f.off, -1), f.created_at,
 -- Returns the position (from 1) in $2 of each hash that counts in all partitions of queue $1, with the
 -- number of its original's partition.
 --
--- Locks: none. Indexes: log_partitions_pkey and those of dedup_lookup_2.
+-- Locks: none. Indexes: log_partitions_pkey and those of dedup_lookup.
 SELECT f.i, p.number
-  FROM dedup_lookup_2(array_fill($1::bigint, ARRAY[cardinality($2::uuid[])]), $2, statement_timestamp()) f
+  FROM dedup_lookup(array_fill($1::bigint, ARRAY[cardinality($2::uuid[])]), $2, statement_timestamp()) f
  CROSS JOIN LATERAL (SELECT x.number FROM log_partitions x WHERE x.id = f.partition_id LIMIT 1) p
 
 -- name: dedup_expire
--- The call of dedup_expire_1.
-SELECT queue, more, upto FROM dedup_expire_1($1, $2, $3, $4, $5)
+-- The call of dedup_expire.
+SELECT queue, more, upto FROM dedup_expire($1, $2, $3, $4, $5)

@@ -1,57 +1,57 @@
 -- Claims, acknowledgments, leases and dead letters.
 
 -- name: claim
--- The call of claim_5. A retry that finds its lease waits for the standby; an empty poll does not.
+-- The call of claim. A retry that finds its lease waits for the standby; an empty poll does not.
 SELECT partition_id, refusal, until_ms, next_offset, lease_end, acked, end_offset, base_offset, created_at,
        max_timestamp, leader_epoch, records, size, header, data, delivered_to, delivered_times, last_stable, aborted, uncounted, expired_to
-  FROM claim_5(
+  FROM claim(
        p_group => @group, p_partitions => @partitions, p_most => @most, p_batch => @batch, p_bytes => @bytes,
        p_lease => @lease, p_lease_ms => @lease_ms, p_confirm => @confirm, p_many => @many)
- WHERE CASE WHEN refusal IS NULL THEN standby_wait_1() ELSE true END
+ WHERE CASE WHEN refusal IS NULL THEN standby_wait() ELSE true END
 
 -- name: ready_list
 -- Up to $3 partitions that the groups $2 could claim in the queues $1, from a scan of all. i counts the
 -- pairs from 1. $4 limits each pair to the partition of that name, unless it is empty. The last column
--- is the wait in ms, or null. Indexes: both of log_partitions by queue, and those of unfinished_1.
+-- is the wait in ms, or null. Indexes: both of log_partitions by queue, and those of unfinished.
 SELECT s.i, p.id, u.unknown,
        CASE WHEN u.ready_at > clock_timestamp() THEN ceil(EXTRACT(EPOCH FROM u.ready_at - clock_timestamp()) * 1000)::bigint END
   FROM unnest($1::bigint[], $2::text[], $4::text[]) WITH ORDINALITY s(queue_id, group_name, partition_name, i)
  CROSS JOIN LATERAL ((SELECT x.id FROM log_partitions x WHERE s.partition_name = '' AND x.queue_id = s.queue_id ORDER BY x.number)
                      UNION ALL
                      (SELECT x.id FROM log_partitions x WHERE x.queue_id = s.queue_id AND x.name = s.partition_name LIMIT 1)) p
- CROSS JOIN LATERAL unfinished_1(p.id, s.group_name) u
+ CROSS JOIN LATERAL unfinished(p.id, s.group_name) u
  WHERE u.ready_at < 'infinity'
  LIMIT $3
 
 -- name: ack
--- The call of ack_5.
-SELECT ack_5($1, $2, $3)
+-- The call of ack.
+SELECT ack($1, $2, $3)
 
 -- name: ids_resolve
--- The call of ids_resolve_2.
-SELECT i, off FROM ids_resolve_2($1, $2, $3, $4, $5)
+-- The call of ids_resolve.
+SELECT i, off FROM ids_resolve($1, $2, $3, $4, $5)
 
 -- name: deliver_fast
--- The call of deliver_fast_3.
+-- The call of deliver_fast.
 SELECT acked, claim, lease_ms, next_offset, lease_end, last_stable,
        end_offset, base_offset, created_at, max_timestamp, leader_epoch, records, size, header, data
-  FROM deliver_fast_3(
+  FROM deliver_fast(
        p_call => @call, p_ack_group => @ack_group, p_ack_partition => @ack_partition, p_ack_lease => @ack_lease,
        p_first => @first, p_last => @last, p_group => @group, p_partition => @partition, p_lease => @lease,
        p_lease_ms => @lease_ms, p_batch => @batch, p_bytes => @bytes, p_held_base => @held_base, p_held_end => @held_end,
        p_held_size => @held_size, p_new => @new)
 
 -- name: lease_extend
--- The call of lease_extend_1.
-SELECT renewed, until FROM lease_extend_1($1, $2)
+-- The call of lease_extend.
+SELECT renewed, until FROM lease_extend($1, $2)
 
 -- name: lease_find
 -- The group and partitions of lease $1. Index: leases_pkey.
 SELECT group_name, partitions FROM leases WHERE id = $1
 
 -- name: lease_release
--- The call of lease_release_4.
-SELECT group_name, partition_id FROM lease_release_4($1, $2)
+-- The call of lease_release.
+SELECT group_name, partition_id FROM lease_release($1, $2)
 
 -- name: leased_span
 -- What group $1 has leased in partition $2: its position, and the live lease with its
@@ -69,12 +69,12 @@ SELECT c.next_offset,
   FROM cursors c WHERE c.partition_id = $2 AND c.group_name = $1
 
 -- name: leases_purge
--- The call of leases_purge_1.
-SELECT deleted, upto FROM leases_purge_1($1, $2, $3)
+-- The call of leases_purge.
+SELECT deleted, upto FROM leases_purge($1, $2, $3)
 
 -- name: lease_confirm
--- The call of lease_confirm_1.
-SELECT partition_id, delivered_to, delivered_times FROM lease_confirm_1($1, $2)
+-- The call of lease_confirm.
+SELECT partition_id, delivered_to, delivered_times FROM lease_confirm($1, $2)
 
 -- name: dead_letter_list
 -- The dead letters of @queue with ids from @first_id to @last_id, oldest first: at most @limit,
@@ -125,8 +125,8 @@ SELECT s.partition, COALESCE(s.last_offset, s.end_offset, -1), COALESCE(s.base_o
  ORDER BY s.n
 
 -- name: dead_letters_delete
--- The call of dead_letters_delete_3.
-SELECT dead_letters_delete_3($1, $2)
+-- The call of dead_letters_delete.
+SELECT dead_letters_delete($1, $2)
 
 -- name: partition_locate
 -- Where partition $1 belongs: its queue's name, its own, its log start. No row where

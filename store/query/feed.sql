@@ -6,7 +6,7 @@
 -- a partition that holds its new position. Indexes: log_txns_feed and the primary keys.
 SELECT s.i, CASE WHEN w.id IS NULL THEN f.feed_position::text END, f.more, p.id, p.number, p.name, p.start_offset, t.end_offset + 1, t.open_from, t.last_abort
   FROM unnest($1::bigint[], $2::text[]) WITH ORDINALITY s(queue_id, feed_position, i)
- CROSS JOIN LATERAL feed_read_1(s.queue_id, NULLIF(s.feed_position, '')::pg_snapshot, $3) f
+ CROSS JOIN LATERAL feed_read(s.queue_id, NULLIF(s.feed_position, '')::pg_snapshot, $3) f
  CROSS JOIN LATERAL unnest(f.partitions || NULL::bigint) w(id)
   LEFT JOIN LATERAL (SELECT x.id, x.number, x.name, x.start_offset FROM log_partitions x WHERE x.id = w.id LIMIT 1) p ON true
   LEFT JOIN LATERAL (SELECT x.end_offset, x.open_from, x.last_abort FROM log_txns x WHERE x.partition_id = w.id
@@ -29,7 +29,7 @@ WITH pages AS MATERIALIZED (
            WITH ORDINALITY s(queue_id, group_name, name, feed_position, due_at, due_partition, scan_from, i)
       LEFT JOIN LATERAL (SELECT x.feed_position, x.scan_from FROM group_checkpoints x
                           WHERE s.feed_position = '' AND s.name = '' AND x.queue_id = s.queue_id AND x.group_name = s.group_name
-                            AND x.basis = (SELECT b.basis FROM checkpoint_basis_2(s.queue_id, s.group_name) b) LIMIT 1) k ON true
+                            AND x.basis = (SELECT b.basis FROM checkpoint_basis(s.queue_id, s.group_name) b) LIMIT 1) k ON true
      CROSS JOIN LATERAL (
            SELECT b.paused, CASE WHEN NOT b.paused THEN COALESCE(NULLIF(s.feed_position, '')::pg_snapshot, k.feed_position) END AS feed_position,
                   CASE WHEN b.paused THEN NULL WHEN s.feed_position <> '' THEN s.due_at WHEN k.feed_position IS NOT NULL THEN '-infinity' END AS due_at,
@@ -40,16 +40,16 @@ WITH pages AS MATERIALIZED (
            OFFSET 0) c
      CROSS JOIN LATERAL (
            SELECT array_agg(y.partition_id) AS ids, array_agg(y.due_at) AS due_ats
-             FROM checkpoint_rows_1(s.queue_id, s.group_name, c.rows_from, c.due_at, s.due_partition, statement_timestamp() + @horizon::interval, @limit::integer) y) d
+             FROM checkpoint_rows(s.queue_id, s.group_name, c.rows_from, c.due_at, s.due_partition, statement_timestamp() + @horizon::interval, @limit::integer) y) d
      CROSS JOIN LATERAL (
            SELECT array_agg(y.id) AS ids, max(y.number) + 1 AS next
              FROM (SELECT x.id, x.number FROM log_partitions x
                     WHERE d.ids[@limit] IS NULL AND x.queue_id = s.queue_id AND x.number >= c.scan_from ORDER BY x.number LIMIT @limit) y) p
-     CROSS JOIN LATERAL feed_read_1(s.queue_id, CASE WHEN COALESCE(d.ids[@limit], p.ids[@limit]) IS NULL THEN c.feed_position END, @limit) f
+     CROSS JOIN LATERAL feed_read(s.queue_id, CASE WHEN COALESCE(d.ids[@limit], p.ids[@limit]) IS NULL THEN c.feed_position END, @limit) f
 )
 SELECT g.i, NULL::bigint, NULL::integer, NULL::text, NULL::bigint, NULL::bigint, NULL::bigint,
        cardinality(g.candidates), g.due_at, g.due_partition, g.scan_from,
-       CASE WHEN g.scan_from IS NOT NULL THEN (SELECT c.partitions FROM partition_count_1(g.queue_id) c) END, g.feed_position::text, g.more,
+       CASE WHEN g.scan_from IS NOT NULL THEN (SELECT c.partitions FROM partition_count(g.queue_id) c) END, g.feed_position::text, g.more,
        pg_snapshot_xmax(g.feed_position)::text::bigint, pg_snapshot_xmax(pg_current_snapshot())::text::bigint,
        CASE WHEN g.due_partition IS NOT NULL THEN (SELECT x.id FROM log_partitions x WHERE x.id > 0 ORDER BY x.id DESC LIMIT 1) END
   FROM pages g
@@ -59,17 +59,17 @@ SELECT g.i, w.id, u.number, u.name, u.log_start, u.log_end,
        NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL
   FROM pages g
  CROSS JOIN LATERAL unnest(g.candidates) w(id)
- CROSS JOIN LATERAL unfinished_1(w.id, g.group_name) u
+ CROSS JOIN LATERAL unfinished(w.id, g.group_name) u
  WHERE u.ready_at < 'infinity'
 
 -- name: unfinished_among
 -- Those of the partitions that a group could claim, at once or after wait_ms. The claim decides.
--- Locks: none. Indexes: those of unfinished_1.
+-- Locks: none. Indexes: those of unfinished.
 -- Engine: read on the read pool, to list claimable partitions.
 SELECT w.id AS partition, u.log_end,
        CASE WHEN u.ready_at > statement_timestamp() THEN ceil(EXTRACT(EPOCH FROM u.ready_at - statement_timestamp()) * 1000)::bigint ELSE 0 END AS wait_ms
   FROM unnest(@partitions::bigint[]) w(id)
- CROSS JOIN LATERAL unfinished_1(w.id, @group::text) u
+ CROSS JOIN LATERAL unfinished(w.id, @group::text) u
  WHERE u.ready_at < 'infinity'
 
 -- name: partitions_by_last_service
@@ -84,7 +84,7 @@ SELECT w.i::integer - 1
                    (SELECT s.acked_at FROM share_progress s WHERE s.partition_id = w.id AND s.group_name = @group ORDER BY s.version DESC LIMIT 1)) NULLS FIRST, w.i
 
 -- name: checkpoints_due
--- The queues and groups for which checkpoint_advance_2 has work, whether it should create a checkpoint, and whether
+-- The queues and groups for which checkpoint_advance has work, whether it should create a checkpoint, and whether
 -- the only work is to check rows again. A group needs a checkpoint in a queue with more than @partitions partitions,
 -- if it is among @queues and @groups or those are null. Rows without a checkpoint are found by one lookup per queue
 -- and group, between the keys of the checkpoints.
@@ -111,13 +111,13 @@ WITH RECURSIVE with_rows AS (
 SELECT g.queue_id, g.group_name, g.large, w.current
   FROM groups g
   LEFT JOIN LATERAL (SELECT x.* FROM group_checkpoints x WHERE x.queue_id = g.queue_id AND x.group_name = g.group_name LIMIT 1) k ON true
- CROSS JOIN LATERAL (SELECT COALESCE(k.basis = (SELECT b.basis FROM checkpoint_basis_2(g.queue_id, g.group_name) b) AND k.scan_from IS NULL
-                                     AND (SELECT f.partitions = '{}' FROM feed_read_1(g.queue_id, k.feed_position, 1) f), false) AS current OFFSET 0) w
- WHERE NOT w.current OR (SELECT true FROM checkpoint_rows_1(g.queue_id, g.group_name, k.rows_from, '-infinity', 0, statement_timestamp(), 1))
+ CROSS JOIN LATERAL (SELECT COALESCE(k.basis = (SELECT b.basis FROM checkpoint_basis(g.queue_id, g.group_name) b) AND k.scan_from IS NULL
+                                     AND (SELECT f.partitions = '{}' FROM feed_read(g.queue_id, k.feed_position, 1) f), false) AS current OFFSET 0) w
+ WHERE NOT w.current OR (SELECT true FROM checkpoint_rows(g.queue_id, g.group_name, k.rows_from, '-infinity', 0, statement_timestamp(), 1))
 
 -- name: checkpoint_advance
--- The call of checkpoint_advance_2.
-SELECT behind, resolved, last_due, last_partition FROM checkpoint_advance_2($1, $2, $3, $4, $5, $6)
+-- The call of checkpoint_advance.
+SELECT behind, resolved, last_due, last_partition FROM checkpoint_advance($1, $2, $3, $4, $5, $6)
 
 -- name: hint_send
 -- Sends the notification $2 on channel $1. It acknowledges nothing, so the commit is asynchronous.

@@ -1,13 +1,13 @@
 -- Consumer groups: subscriptions, committed offsets and lag.
 
 -- name: subscribe
--- The call of subscribe_5. A group that keeps order by key raises the feature level, unless the given one is null.
-SELECT r FROM subscribe_5(
+-- The call of subscribe. A group that keeps order by key raises the feature level, unless the given one is null.
+SELECT r FROM subscribe(
        p_queues => @queues, p_group => @group, p_from => @from, p_ago_ms => @ago_ms, p_kind => @kind, p_slot => @slot, p_id => @id, p_selection => @selection) r
- WHERE CASE WHEN @level::integer IS NULL OR 'key' <> ALL (r) THEN true ELSE feature_level_use_1(@level, @silent_ms) END
+ WHERE CASE WHEN @level::integer IS NULL OR 'key' <> ALL (r) THEN true ELSE feature_level_use(@level, @silent_ms) END
 
 -- name: subscription_check
--- The kind of each group $2 in its queue $1, as subscribe_5 names it; empty unless a pop has subscribed it. Then, for each group $3
+-- The kind of each group $2 in its queue $1, as subscribe names it; empty unless a pop has subscribed it. Then, for each group $3
 -- and selection ($4, $5, $6), whether pending_subscriptions has a row that needs no renewal.
 -- Indexes: the primary keys.
 SELECT now(),
@@ -19,14 +19,14 @@ SELECT now(),
                FROM unnest($3::text[], $4::text[], $5::text[], $6::text[]) WITH ORDINALITY u(group_name, queue_name, namespace, task, i) ORDER BY u.i)
 
 -- name: cursor_commit
--- The call of offsets_commit_1.
-SELECT stored, missed_reset FROM offsets_commit_1(
+-- The call of offsets_commit.
+SELECT stored, missed_reset FROM offsets_commit(
        p_group => @group, p_slot => @slot, p_slot_epoch => @slot_epoch, p_slot_serial => @slot_serial,
        p_partition => @partition, p_offset => @offset, p_epoch => @epoch, p_metadata => @metadata, p_kafka => @kafka,
        p_reset => @reset)
 
 -- name: cursor_list
--- kafka_offset_1 of group $1 in all partitions. Unless $2 is null, it omits the queues that have a partition
+-- kafka_offset of group $1 in all partitions. Unless $2 is null, it omits the queues that have a partition
 -- number of $2 or more. Indexes: cursors_group, kafka_subscriptions_group, log_partitions_queue_id_number_key
 -- and the primary keys.
 SELECT u.id, c.next_offset, c.committed, c.leader_epoch, c.metadata, c.committed_at, c.kafka, q.name, q.topic_id, p.number
@@ -38,7 +38,7 @@ SELECT u.id, c.next_offset, c.committed, c.leader_epoch, c.metadata, c.committed
          WHERE k.group_name = $1) u
  CROSS JOIN LATERAL (SELECT x.number, x.queue_id FROM log_partitions x WHERE x.id = u.id LIMIT 1) p
  CROSS JOIN LATERAL (SELECT x.name, x.topic_id, x.deleted_at FROM queues x WHERE x.id = p.queue_id AND (p.number >= $2::bigint) IS NOT TRUE LIMIT 1) q
- CROSS JOIN LATERAL (SELECT x.* FROM kafka_offset_1(u.id, $1) x
+ CROSS JOIN LATERAL (SELECT x.* FROM kafka_offset(u.id, $1) x
                       WHERE $2::bigint IS NULL OR $2::bigint > (SELECT y.number FROM log_partitions y WHERE y.queue_id = p.queue_id AND q.deleted_at IS NULL
                                                                  ORDER BY y.number DESC LIMIT 1)
                       LIMIT 1) c
@@ -46,31 +46,31 @@ SELECT u.id, c.next_offset, c.committed, c.leader_epoch, c.metadata, c.committed
  ORDER BY u.id
 
 -- name: cursor_find
--- kafka_offset_1 of group $1 in the partitions $2. Indexes: the primary keys.
+-- kafka_offset of group $1 in the partitions $2. Indexes: the primary keys.
 SELECT u.id, c.next_offset, c.committed, c.leader_epoch, c.metadata, c.committed_at, c.kafka, q.name, q.topic_id, p.number
   FROM unnest($2::bigint[]) u(id)
- CROSS JOIN LATERAL (SELECT x.* FROM kafka_offset_1(u.id, $1) x LIMIT 1) c
+ CROSS JOIN LATERAL (SELECT x.* FROM kafka_offset(u.id, $1) x LIMIT 1) c
  CROSS JOIN LATERAL (SELECT x.number, x.queue_id FROM log_partitions x WHERE x.id = u.id LIMIT 1) p
  CROSS JOIN LATERAL (SELECT x.name, x.topic_id, x.deleted_at FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
  WHERE q.deleted_at IS NULL
  ORDER BY u.id
 
 -- name: kafka_subscribe
--- The call of kafka_subscribe_1. It is idempotent, and waits for the standby only if the group is new to a queue.
+-- The call of kafka_subscribe. It is idempotent, and waits for the standby only if the group is new to a queue.
 -- Engine: poll on the write pool, to subscribe group.
-SELECT kafka_subscribe_1(p_group => @group, p_queues => @queues)
+SELECT kafka_subscribe(p_group => @group, p_queues => @queues)
 
 -- name: cursors_delete
--- The call of group_delete_3, after group_lock_1 has fenced off the commits sent before it.
-SELECT group_delete_3(
+-- The call of group_delete, after group_lock has fenced off the commits sent before it.
+SELECT group_delete(
        p_call => @call, p_group => @group, p_slot => @slot, p_slot_epoch => @slot_epoch, p_slot_serial => @slot_serial,
        p_queue => @queue, p_partition => @partition, p_subscriptions => @subscriptions, p_after => @after,
        p_rows => @rows, p_id_slot => @id_slot, p_id => @id, p_force => @force)
-  FROM group_lock_1(@group, true)
+  FROM group_lock(@group, true)
 
 -- name: group_seek
--- The call of group_seek_3.
-SELECT stored, offsets, removed FROM group_seek_3($1, $2, $3, $4, $5, $6, $7, $8)
+-- The call of group_seek.
+SELECT stored, offsets, removed FROM group_seek($1, $2, $3, $4, $5, $6, $7, $8)
 
 -- name: group_list
 -- The groups that have a position in a queue that is there, by name. One probe
@@ -100,12 +100,12 @@ SELECT EXISTS (
      WHERE c.group_name = $1 AND q.deleted_at IS NULL)
 
 -- name: subscription_set
--- The call of subscription_set_2: the names of the queues.
-SELECT * FROM subscription_set_2($1, $2)
+-- The call of subscription_set: the names of the queues.
+SELECT * FROM subscription_set($1, $2)
 
 -- name: cursors_commit_fast
--- The call of offsets_commit_fast_1.
-SELECT offsets_commit_fast_1(
+-- The call of offsets_commit_fast.
+SELECT offsets_commit_fast(
        p_group => @group, p_slot => @slot, p_slot_epoch => @slot_epoch, p_slot_serial => @slot_serial,
        p_commit => @commit, p_partition => @partition, p_offset => @offset, p_epoch => @epoch, p_metadata => @metadata)
 
@@ -113,7 +113,7 @@ SELECT offsets_commit_fast_1(
 -- The next $2 groups with a cursor or a row of kafka_subscriptions, by name from $1 (exclusive) on. The
 -- second column says whether a Kafka client committed one of the cursors $3 milliseconds ago or earlier,
 -- or the group has no cursor in a subscribed queue. One probe per group, and its cursors up to the first
--- old one. Indexes: cursors_group, kafka_subscriptions_group and those of group_has_cursor_1.
+-- old one. Indexes: cursors_group, kafka_subscriptions_group and those of group_has_cursor.
 WITH RECURSIVE g(name, n) AS (
     SELECT $1::text COLLATE "C", 0
     UNION ALL
@@ -124,55 +124,55 @@ WITH RECURSIVE g(name, n) AS (
 SELECT g.name, EXISTS (SELECT FROM cursors c
                         WHERE c.group_name = g.name AND c.kafka
                           AND c.committed_at <= clock_timestamp() - $3::bigint * interval '1 millisecond')
-            OR EXISTS (SELECT FROM kafka_subscriptions k WHERE k.group_name = g.name AND NOT group_has_cursor_1(k.queue_id, g.name, true))
+            OR EXISTS (SELECT FROM kafka_subscriptions k WHERE k.group_name = g.name AND NOT group_has_cursor(k.queue_id, g.name, true))
   FROM g WHERE g.name IS NOT NULL AND g.n > 0
  ORDER BY g.name
 
 -- name: groups_seen
--- The call of groups_seen_1.
-SELECT groups_seen_1($1, $2, $3)
+-- The call of groups_seen.
+SELECT groups_seen($1, $2, $3)
 
 -- name: offsets_expire
--- The call of offsets_expire_4.
-SELECT offsets_expire_4($1, $2, $3, $4, $5, $6, $7)
+-- The call of offsets_expire.
+SELECT offsets_expire($1, $2, $3, $4, $5, $6, $7)
 
 -- name: group_lag
 -- What the groups named owe in spans of queues, a row for each of their partitions, by
--- span, number and group (group_lag_4). With $6, it lists the offsets in share_retries.
+-- span, number and group (group_lag). With $6, it lists the offsets in share_retries.
 SELECT span, group_name, partition_id, number, partition_name, log_start, log_end, next_offset, known, acked,
        committed_at, lease_end, lease_until, pending, oldest_at, age_ms, kind, acquired_to, unfinished, ready_at,
        CASE WHEN $6 AND kind <> 'ordered' AND pending > 0 THEN ARRAY(
            SELECT r.record_offset FROM share_retries r
             WHERE r.partition_id = l.partition_id AND r.group_name = l.group_name AND r.record_offset >= l.next_offset ORDER BY r.record_offset) END
-  FROM group_lag_4($1, $2, $3, false, $4, $5) l
+  FROM group_lag($1, $2, $3, false, $4, $5) l
  ORDER BY span, number, group_name
 
 -- name: group_lagging
 -- Of the partitions of spans of queues the $7 in which a group has owed something
 -- longest, those from before $6 where that is given: of every group there, and of
--- those named (group_lag_4). With $8, only of those named.
+-- those named (group_lag). With $8, only of those named.
 SELECT span, group_name, partition_id, number, partition_name, log_start, log_end, next_offset, known, acked,
        committed_at, lease_end, lease_until, pending, oldest_at, age_ms, kind, acquired_to, unfinished, ready_at, NULL::bigint[]
-  FROM group_lag_4($1, $2, $3, NOT $8::boolean, $4, $5)
+  FROM group_lag($1, $2, $3, NOT $8::boolean, $4, $5)
  WHERE group_name IS NOT NULL AND ready_at IS NOT NULL AND ($6::timestamptz IS NULL OR ready_at < $6)
  ORDER BY ready_at, span, number, group_name
  LIMIT $7
 
 -- name: group_depth
 -- What waits in the partitions of a span of a queue: what the group that is furthest behind
--- owes, of those there and those named, all that is stored where there is none (group_lag_4).
+-- owes, of those there and those named, all that is stored where there is none (group_lag).
 SELECT partition_id, number, partition_name,
        COALESCE(max(pending) FILTER (WHERE group_name IS NOT NULL), max(pending))
-  FROM group_lag_4(ARRAY[$1::bigint], ARRAY[$2::integer], ARRAY[$3::integer], true, array_fill(1, ARRAY[cardinality($4::text[])]), $4)
+  FROM group_lag(ARRAY[$1::bigint], ARRAY[$2::integer], ARRAY[$3::integer], true, array_fill(1, ARRAY[cardinality($4::text[])]), $4)
  GROUP BY partition_id, number, partition_name
  ORDER BY number
 
 -- name: group_summary
--- What groups owe in spans of queues, a row for each span and group there (group_lag_4).
+-- What groups owe in spans of queues, a row for each span and group there (group_lag).
 -- The group null owes all that is stored; furthest, in its row alone, is what the
 -- group that is furthest behind owes, partition by partition, null where there is none.
 WITH l AS MATERIALIZED (
-    SELECT * FROM group_lag_4($1, $2, $3, true, '{}', '{}')
+    SELECT * FROM group_lag($1, $2, $3, true, '{}', '{}')
 ), furthest AS MATERIALIZED (
     SELECT x.span, sum(x.pending)::bigint AS pending
       FROM (SELECT l.span, max(l.pending) AS pending FROM l WHERE l.group_name IS NOT NULL GROUP BY l.span, l.partition_id) x
@@ -200,7 +200,7 @@ WITH positions AS MATERIALIZED (
     SELECT s.queue_id FROM subscriptions s WHERE s.group_name = $1
      UNION
     SELECT s.queue_id FROM kafka_subscriptions s
-     WHERE s.group_name = $1 AND (SELECT true FROM kafka_groups_1(s.queue_id) k WHERE k.group_name = $1)
+     WHERE s.group_name = $1 AND (SELECT true FROM kafka_groups(s.queue_id) k WHERE k.group_name = $1)
 )
 SELECT q.name
   FROM (SELECT f.queue_id FROM found f
@@ -227,12 +227,12 @@ SELECT q.id, q.name, c.partitions, q.delete_completed, q.retention_groups, count
  LIMIT $1
 
 -- name: idle_kafka_groups_known
--- Whether the schema has kafka_groups_1, because queen doctor may find an older one. Locks: none.
-SELECT to_regproc('kafka_groups_1') IS NOT NULL
+-- Whether the schema has kafka_groups, because queen doctor may find an older one. Locks: none.
+SELECT to_regproc('kafka_groups') IS NOT NULL
 
 -- name: idle_kafka_groups
--- The call of kafka_groups_1.
-SELECT group_name, last_partition FROM kafka_groups_1($1)
+-- The call of kafka_groups.
+SELECT group_name, last_partition FROM kafka_groups($1)
 
 -- name: idle_segments
 -- Whether queue $1 stores a segment that is at least $4 milliseconds old, in the partitions numbered
@@ -254,10 +254,10 @@ SELECT EXISTS (
 -- null if it has had neither. reads is false for a name that is only in $4. A paused group is not idle, and
 -- is left out. Its column is read as JSON because queen doctor may find an older schema.
 --
--- Locks: none. Indexes: those of group_lag_3.
+-- Locks: none. Indexes: those of offset_lag.
 WITH l AS MATERIALIZED (
     SELECT g.*, max(g.next_offset) FILTER (WHERE g.known) OVER (PARTITION BY g.partition_id) AS furthest
-      FROM group_lag_3(ARRAY[$1::bigint], ARRAY[$2::integer], ARRAY[$3::integer], true,
+      FROM offset_lag(ARRAY[$1::bigint], ARRAY[$2::integer], ARRAY[$3::integer], true,
                        array_fill(1, ARRAY[cardinality($4::text[])]), $4::text[]) g
      WHERE g.group_name IS NOT NULL
 ), subscribed AS MATERIALIZED (
@@ -268,7 +268,7 @@ WITH l AS MATERIALIZED (
            CASE WHEN l.pending > 0 AND l.furthest > l.next_offset AND ($5::boolean AND r.reads OR l.partition_id > ($6::bigint[])[array_position($4::text[], l.group_name COLLATE "default")])
                 THEN (SELECT x.end_offset < l.furthest FROM log_segments x
                        WHERE x.partition_id = l.partition_id AND x.end_offset >= l.next_offset
-                         -- A lone transaction marker is no message. An older schema lacks group_lag_4.
+                         -- A lone transaction marker is no message. An older schema lacks group_lag.
                          AND CASE WHEN x.end_offset > GREATEST(x.base_offset, l.next_offset) OR octet_length(x.header) < 32 THEN true
                                   ELSE get_byte(x.header, octet_length(x.header) - 13) & 1 = 0 END
                        ORDER BY x.end_offset LIMIT 1)
@@ -291,7 +291,7 @@ SELECT m.group_name, bool_or(m.reads), COALESCE(sum(m.behind) FILTER (WHERE m.ke
 SELECT b.queue_id AS queue, b.group_name AS group FROM subscriptions b WHERE b.key_order AND b.queue_id > 0 ORDER BY b.queue_id, b.group_name
 
 -- name: group_convert
--- The call of group_convert_1.
+-- The call of group_convert.
 -- Engine: write on the admin pool, to convert a group.
-SELECT group_convert_1(p_call => @call, p_queue => @queue, p_group => @group, p_slot => @slot, p_id => @id, p_rows => @rows, p_begun => @begun,
+SELECT group_convert(p_call => @call, p_queue => @queue, p_group => @group, p_slot => @slot, p_id => @id, p_rows => @rows, p_begun => @begun,
                        p_epoch => @epoch, p_partitions => @partitions, p_offsets => @offsets, p_keys => @keys)

@@ -3,22 +3,22 @@
 -- name: job_group
 -- What group $2 is in queue $1: its kind, or null without a subscription; whether it is paused; whether it
 -- has offsets there; whether Kafka consumers read for it; and whether the queue has another group. $3
--- and $4 locate the members of the Kafka consumer group of that name. Indexes: those of group_has_cursor_1.
+-- and $4 locate the members of the Kafka consumer group of that name. Indexes: those of group_has_cursor.
 SELECT COALESCE(b.kind, ''), b.paused_at IS NOT NULL, c.offsets,
-       COALESCE(b.kind, 'ordered') = 'ordered' AND (group_members_1($3, $4) > 0 OR group_protocol_1($1, $2) = 'kafka'),
+       COALESCE(b.kind, 'ordered') = 'ordered' AND (group_members($3, $4) > 0 OR group_protocol($1, $2) = 'kafka'),
        b.kind IS NULL AND (
            EXISTS (SELECT FROM subscriptions x WHERE x.queue_id = $1)
            OR EXISTS (SELECT FROM (SELECT x.id FROM log_partitions x WHERE x.queue_id = $1 ORDER BY x.number LIMIT 1000) p
                        CROSS JOIN LATERAL (SELECT FROM cursors x WHERE x.partition_id = p.id AND x.group_name <> $2 LIMIT 1) other))
   FROM queues q
   LEFT JOIN LATERAL (SELECT x.kind, x.paused_at FROM subscriptions x WHERE x.queue_id = q.id AND x.group_name = $2 LIMIT 1) b ON true
- CROSS JOIN LATERAL (SELECT CASE WHEN b.kind IS NULL OR b.kind = 'ordered' AND q.fixed THEN group_has_cursor_1($1, $2, true) ELSE false END AS offsets OFFSET 0) c
+ CROSS JOIN LATERAL (SELECT CASE WHEN b.kind IS NULL OR b.kind = 'ordered' AND q.fixed THEN group_has_cursor($1, $2, true) ELSE false END AS offsets OFFSET 0) c
  WHERE q.id = $1 AND q.deleted_at IS NULL
 
 -- name: job_states
--- The call of job_state_2 for group $1 and the offsets $3 of partition $2.
+-- The call of job_state for group $1 and the offsets $3 of partition $2.
 SELECT u.o, j.state, COALESCE(j.deliveries, 0), COALESCE(j.failures, 0), COALESCE(j.last_error, ''), j.until, COALESCE(j.letter, 0)
-  FROM unnest($3::bigint[]) WITH ORDINALITY u(o, i), job_state_2($2, $1, u.o) j
+  FROM unnest($3::bigint[]) WITH ORDINALITY u(o, i), job_state($2, $1, u.o) j
  ORDER BY u.i
 
 -- name: job_outcome
@@ -27,32 +27,32 @@ SELECT u.o, j.state, COALESCE(j.deliveries, 0), COALESCE(j.failures, 0), COALESC
 SELECT COALESCE((SELECT o.outcome FROM job_outcomes o WHERE o.partition_id = @partition AND o.record_offset = @offset AND o.group_name = @group), 'completed')
 
 -- name: jobs_started
--- Up to $6 rows of started_jobs_2 for group $2 in queue $1 and the state $3, from offset $5 of partition $4
+-- Up to $6 rows of started_jobs for group $2 in queue $1 and the state $3, from offset $5 of partition $4
 -- on. The last column counts up to $7 such rows. Indexes: those of the two functions.
 SELECT s.id, p.name, p.indexed_from, s.record_offset, s.state, s.deliveries, s.failures, COALESCE(s.last_error, ''), s.until, s.total
   FROM (SELECT c.*, count(*) OVER () AS total
-          FROM (SELECT u.id, j.* FROM started_partitions_2($1, $2, $4) WITH ORDINALITY u(id, i)
-                 CROSS JOIN LATERAL started_jobs_2(u.id, $2, $3, CASE WHEN u.id = $4 THEN $5::bigint ELSE 0 END, $7) j
+          FROM (SELECT u.id, j.* FROM started_partitions($1, $2, $4) WITH ORDINALITY u(id, i)
+                 CROSS JOIN LATERAL started_jobs(u.id, $2, $3, CASE WHEN u.id = $4 THEN $5::bigint ELSE 0 END, $7) j
                  ORDER BY u.i LIMIT $7::integer) c
          ORDER BY c.id, c.record_offset LIMIT $6) s
- CROSS JOIN LATERAL (SELECT x.name, (SELECT f.first FROM ids_indexed_from_1(x.id, x.txns_start) f) AS indexed_from FROM log_partitions x WHERE x.id = s.id LIMIT 1) p
+ CROSS JOIN LATERAL (SELECT x.name, (SELECT f.first FROM ids_indexed_from(x.id, x.txns_start) f) AS indexed_from FROM log_partitions x WHERE x.id = s.id LIMIT 1) p
  ORDER BY s.id, s.record_offset
 
 -- name: job_positions
--- group_position_1 of group $2 in each of the partitions $3 of queue $1: the first offset that it has
+-- group_position of group $2 in each of the partitions $3 of queue $1: the first offset that it has
 -- not reached, and its lowest unfinished one. Indexes: the primary keys.
 SELECT g.next_offset, g.lowest FROM unnest($3::bigint[]) WITH ORDINALITY u(id, i)
- CROSS JOIN LATERAL group_position_1(u.id, $2, (SELECT b.created_at FROM subscriptions b WHERE b.queue_id = $1 AND b.group_name = $2)) g
+ CROSS JOIN LATERAL group_position(u.id, $2, (SELECT b.created_at FROM subscriptions b WHERE b.queue_id = $1 AND b.group_name = $2)) g
  ORDER BY u.i
 
 -- name: job_retry
--- The call of job_retry_2.
-SELECT job_retry_2($1, $2, $3, $4)
+-- The call of job_retry.
+SELECT job_retry($1, $2, $3, $4)
 
 -- name: job_cancel
--- The call of job_cancel_2. A cancellation raises the feature level to $7, unless that is null.
-SELECT r FROM job_cancel_2($1, $2, $3, $4, $5, $6) r
- WHERE CASE WHEN $7::integer IS NULL OR r NOT IN ('waiting', 'running', 'retrying', 'held') THEN true ELSE feature_level_use_1($7, $8) END
+-- The call of job_cancel. A cancellation raises the feature level to $7, unless that is null.
+SELECT r FROM job_cancel($1, $2, $3, $4, $5, $6) r
+ WHERE CASE WHEN $7::integer IS NULL OR r NOT IN ('waiting', 'running', 'retrying', 'held') THEN true ELSE feature_level_use($7, $8) END
 
 -- name: jobs_canceled
 -- The messages that were canceled under the lease $1, and await its ack. Index: canceled_deliveries_pkey.
@@ -68,7 +68,7 @@ SELECT p.queue_id, f.group_name, sum(f.jobs)::bigint, max(f.failures)
           WHERE r.partition_id > 0 AND r.failures > 0
             AND r.record_offset >= (SELECT c.next_offset FROM cursors c WHERE c.partition_id = r.partition_id AND c.group_name = r.group_name)
             AND (r.record_offset >= (SELECT p.start_offset FROM log_partitions p WHERE p.id = r.partition_id)
-                 OR job_unfinished_1(r.partition_id, r.group_name, r.record_offset))
+                 OR job_unfinished(r.partition_id, r.group_name, r.record_offset))
           GROUP BY r.partition_id, r.group_name)
          UNION ALL
         (SELECT r.partition_id, r.group_name, count(*), max(COALESCE(r.failures, r.deliveries)) FROM share_retries r
@@ -80,23 +80,23 @@ SELECT p.queue_id, f.group_name, sum(f.jobs)::bigint, max(f.failures)
           CROSS JOIN LATERAL (SELECT COALESCE(r.failures, r.deliveries - (r.state = 'acquired')::integer) AS failures) n
           WHERE r.partition_id > 0 AND r.state <> 'rejected' AND n.failures > 0
             AND (r.last_offset >= (SELECT p.start_offset FROM log_partitions p WHERE p.id = r.partition_id)
-                 OR job_unfinished_1(r.partition_id, r.group_name, r.last_offset))
+                 OR job_unfinished(r.partition_id, r.group_name, r.last_offset))
           GROUP BY r.partition_id, r.group_name)) f
  CROSS JOIN LATERAL (SELECT x.queue_id FROM log_partitions x WHERE x.id = f.partition_id LIMIT 1) p
  GROUP BY p.queue_id, f.group_name
 
 -- name: jobs_held
--- The number of held jobs by queue and group. Indexes: those of held_jobs_1.
+-- The number of held jobs by queue and group. Indexes: those of held_jobs.
 -- Engine: read on the admin pool, to count held jobs.
-SELECT j.queue_id AS queue, j.group_name AS group, count(*) AS jobs FROM held_jobs_1() j WHERE j.stored GROUP BY j.queue_id, j.group_name
+SELECT j.queue_id AS queue, j.group_name AS group, count(*) AS jobs FROM held_jobs() j WHERE j.stored GROUP BY j.queue_id, j.group_name
 
 -- name: jobs_unsure
 -- Up to @limit jobs after the given one that are held, or that delay their key for long, and whose messages may be gone:
 -- deleted, compacted away, or in a share group aborted. None is behind an open transaction.
--- Indexes: subscriptions_key_order, share_partitions_queue, share_retries_due and those of held_jobs_1.
+-- Indexes: subscriptions_key_order, share_partitions_queue, share_retries_due and those of held_jobs.
 -- Engine: read on the admin pool, to find removed jobs.
 SELECT j.partition_id AS partition, j.group_name AS group, j.record_offset AS offset
-  FROM (SELECT * FROM held_jobs_1()
+  FROM (SELECT * FROM held_jobs()
          UNION ALL
         SELECT b.queue_id, p.partition_id, b.group_name, r.record_offset, true FROM subscriptions b
          CROSS JOIN LATERAL (SELECT x.partition_id FROM share_partitions x WHERE x.queue_id = b.queue_id AND x.group_name = b.group_name OFFSET 0) p
@@ -111,34 +111,34 @@ SELECT j.partition_id AS partition, j.group_name AS group, j.record_offset AS of
  ORDER BY j.partition_id, j.group_name COLLATE "C", j.record_offset LIMIT @limit::integer
 
 -- name: job_blocker
--- The call of job_blocker_1. There is no row for null.
+-- The call of job_blocker. There is no row for null.
 -- Engine: read on the admin pool, to read jobs.
-SELECT b FROM job_blocker_1(p_partition => @partition, p_group => @group, p_offset => @offset, p_key => @key) b WHERE b IS NOT NULL
+SELECT b FROM job_blocker(p_partition => @partition, p_group => @group, p_offset => @offset, p_key => @key) b WHERE b IS NOT NULL
 
 -- name: replay_copies
 -- The offsets in partition @partition of the ids @hashes, which count from 0, as far as group @group may not have finished
--- them. A last row with the index -1 has the offset below which the search is complete. Indexes: those of probe_1.
+-- them. A last row with the index -1 has the offset below which the search is complete. Indexes: those of probe.
 -- Engine: read on the read pool, to replay.
 SELECT c.index, c.offset
   FROM log_partitions p
- CROSS JOIN LATERAL group_position_1(p.id, @group::text, (SELECT b.created_at FROM subscriptions b WHERE b.queue_id = p.queue_id AND b.group_name = @group)) g
+ CROSS JOIN LATERAL group_position(p.id, @group::text, (SELECT b.created_at FROM subscriptions b WHERE b.queue_id = p.queue_id AND b.group_name = @group)) g
  CROSS JOIN LATERAL (SELECT x.end_offset + 1 AS next FROM log_txns x WHERE x.partition_id = p.id ORDER BY x.end_offset DESC LIMIT 1) t
  CROSS JOIN LATERAL (
        SELECT h.i - 1 AS index, h.off AS offset
-         FROM probe_1(p.id, GREATEST(p.txns_start, g.lowest) - 1, t.next, '-infinity', '-infinity', @hashes::uuid[], 1, NULL, NULL, NULL, NULL) h
+         FROM probe(p.id, GREATEST(p.txns_start, g.lowest) - 1, t.next, '-infinity', '-infinity', @hashes::uuid[], 1, NULL, NULL, NULL, NULL) h
         WHERE h.off >= g.lowest AND h.off < t.next
         UNION ALL SELECT -1, t.next) c
  WHERE p.id = @partition::bigint
 
 -- name: replay_conflict
--- The call of replay_conflict_1.
+-- The call of replay_conflict.
 -- Engine: read on the read pool, to replay.
-SELECT * FROM replay_conflict_1(p_letter => @letter, p_hash => @hash, p_copies => @copies, p_searched => @searched)
+SELECT * FROM replay_conflict(p_letter => @letter, p_hash => @hash, p_copies => @copies, p_searched => @searched)
 
 -- name: group_pause
--- The call of group_pause_1. A pause raises the feature level to $5, unless that is null.
-SELECT r FROM group_pause_1($1, $2, $3, $4) r
- WHERE CASE WHEN $5::integer IS NULL OR r IS NOT TRUE THEN true ELSE feature_level_use_1($5, $6) END
+-- The call of group_pause. A pause raises the feature level to $5, unless that is null.
+SELECT r FROM group_pause($1, $2, $3, $4) r
+ WHERE CASE WHEN $5::integer IS NULL OR r IS NOT TRUE THEN true ELSE feature_level_use($5, $6) END
 
 -- name: groups_paused
 -- The queues and groups that are paused. Index: subscriptions_paused.

@@ -8,19 +8,19 @@ ON CONFLICT (id) DO UPDATE SET used_at = EXCLUDED.used_at
 RETURNING t.producer_id = $2 AND t.epoch = 0
 
 -- name: txn_add
--- The call of txn_add_1.
-SELECT txn_add_1($1, $2, $3, $4, $5, $6, $7, $8)
+-- The call of txn_add.
+SELECT txn_add($1, $2, $3, $4, $5, $6, $7, $8)
 
 -- name: txn_offsets
--- The call of txn_offsets_1.
-SELECT txn_offsets_1(
+-- The call of txn_offsets.
+SELECT txn_offsets(
        p_id => @id, p_producer => @producer, p_epoch => @epoch, p_serial => @serial, p_limit => @limit,
        p_group => @group, p_slot => @slot, p_slot_epoch => @slot_epoch, p_slot_serial => @slot_serial,
        p_partition => @partition, p_offset => @offset, p_leader_epoch => @leader_epoch, p_metadata => @metadata)
 
 -- name: txn_end
--- The call of txn_end_1.
-SELECT txn_end_1(
+-- The call of txn_end.
+SELECT txn_end(
        p_call => @call, p_id => @id, p_producer => @producer, p_epoch => @epoch, p_serial => @serial, p_state => @state,
        p_next_producer => @next_producer, p_next_epoch => @next_epoch, p_previous_id => @previous_id,
        p_previous_epoch => @previous_epoch, p_next_state => @next_state, p_timeout_ms => @timeout_ms, p_id_hi => @id_hi,
@@ -43,16 +43,16 @@ WITH page AS MATERIALIZED (
 SELECT (SELECT id FROM page ORDER BY id DESC LIMIT 1)
 
 -- name: txns_add
--- Runs txn_add_1 without a WAL flush for several transactions, and skips those that are locked or
+-- Runs txn_add without a WAL flush for several transactions, and skips those that are locked or
 -- unknown. Transaction i adds the elements of $4 after $5[i], up to $5[i + 1].
 -- Index: transactional_ids_pkey.
-SELECT u.i, txn_add_1(u.id, u.producer, u.epoch::smallint, NULL, ($4::bigint[])[($5::integer[])[u.i] + 1 : $5[u.i + 1]], NULL, $6, false)
+SELECT u.i, txn_add(u.id, u.producer, u.epoch::smallint, NULL, ($4::bigint[])[($5::integer[])[u.i] + 1 : $5[u.i + 1]], NULL, $6, false)
   FROM unnest($1::bytea[], $2::bigint[], $3::integer[]) WITH ORDINALITY u(id, producer, epoch, i)
  CROSS JOIN LATERAL (SELECT FROM transactional_ids x WHERE x.id = u.id FOR NO KEY UPDATE SKIP LOCKED) locked
 
 -- name: txn_ends
--- The call of txn_ends_1.
-SELECT txn_ends_1(
+-- The call of txn_ends.
+SELECT txn_ends(
        p_call => @call, p_id => @id, p_producer => @producer, p_epoch => @epoch, p_serial => @serial, p_state => @state,
        p_next_producer => @next_producer, p_next_epoch => @next_epoch, p_previous_id => @previous_id,
        p_previous_epoch => @previous_epoch, p_next_state => @next_state, p_timeout_ms => @timeout_ms, p_id_hi => @id_hi,

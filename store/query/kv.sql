@@ -1,8 +1,8 @@
 -- The key-value store.
 
 -- name: kv_apply
--- The call of kv_1: see schema/functions/kv/kv_1.sql.
-SELECT kv_1($1, $2, $3)
+-- The call of kv_call: see schema/functions/kv/kv_call.sql.
+SELECT kv_call($1, $2, $3)
 
 -- name: kv_read
 -- Keys, by name and by prefix, in one snapshot: one row per key that exists, with the position
@@ -34,5 +34,5 @@ SELECT cardinality(@ns::text[]) + z.i, z.key, CASE WHEN z.vals AND (z.n = 1 OR z
        ) z
 
 -- name: kv_purge
--- The call of kv_purge_1: how many went, and where to go on.
-SELECT deleted, upto FROM kv_purge_1($1, $2)
+-- The call of kv_purge: how many went, and where to go on.
+SELECT deleted, upto FROM kv_purge($1, $2)

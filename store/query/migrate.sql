@@ -129,8 +129,8 @@ SELECT v.version, c.min_schema_version, c.feature_level FROM schema_version v, c
 SELECT set_config('queen.feature_level', $1::integer::text, false)
 
 -- name: feature_level_raise
--- The call of feature_level_raise_1.
-SELECT feature_level_raise_1($1, $2)
+-- The call of feature_level_raise.
+SELECT feature_level_raise($1, $2)
 
 -- name: feature_level_held
 -- Whether a broker that supports less than level $1 was alive in the last $2 ms. Locks: none.

@@ -1,13 +1,13 @@
 -- Topics that are copied from Kafka.
 
 -- name: mirror_begin
--- The call of mirror_begin_1. A mirror that begins raises the feature level to $6, unless that is null.
-SELECT v FROM mirror_begin_1($1, $2, $3, $4, $5) v
- WHERE CASE WHEN $6::integer IS NULL OR $5::jsonb IS NULL OR v <> 'ok' THEN true ELSE feature_level_use_1($6, $7) END
+-- The call of mirror_begin. A mirror that begins raises the feature level to $6, unless that is null.
+SELECT v FROM mirror_begin($1, $2, $3, $4, $5) v
+ WHERE CASE WHEN $6::integer IS NULL OR $5::jsonb IS NULL OR v <> 'ok' THEN true ELSE feature_level_use($6, $7) END
 
 -- name: mirror_promote
--- The call of mirror_promote_1.
-SELECT verdict, unread FROM mirror_promote_1($1, $2, $3)
+-- The call of mirror_promote.
+SELECT verdict, unread FROM mirror_promote($1, $2, $3)
 
 -- name: mirror_list
 -- The fields of store.Mirror for the queues with ids from $1 to $2, by name. The configs are read
@@ -56,17 +56,17 @@ UPDATE mirrors m
 RETURNING true
 
 -- name: mirror_offsets
--- The call of mirror_offsets_2.
-SELECT $1::text, $4::boolean, o_active, o_behind, o_reported_at, o_used FROM mirror_offsets_2($1, $2, $3, $4, $5, $6, $7, $8)
+-- The call of mirror_offsets_copy.
+SELECT $1::text, $4::boolean, o_active, o_behind, o_reported_at, o_used FROM mirror_offsets_copy($1, $2, $3, $4, $5, $6, $7, $8)
 
 -- name: mirror_group_list
 -- The fields of store.MirrorGroup for all groups, by name. Index: mirror_groups_pkey.
 SELECT group_name, share, active, behind, reported_at FROM mirror_groups WHERE group_name > '' ORDER BY group_name
 
 -- name: mirror_import
--- The call of mirror_import_2.
+-- The call of mirror_import.
 SELECT status, log_start, next_offset, source_epoch
-  FROM mirror_import_2(
+  FROM mirror_import(
        p_epoch => @epoch, p_partition => @partition, p_cluster => @cluster, p_topic => @topic, p_from => @from,
        p_next => @next, p_start => @start, p_source_epoch => @source_epoch, p_segments => @segments, p_base => @base,
        p_end => @end, p_max_ts => @max_ts, p_created => @created, p_records => @records, p_size => @size,

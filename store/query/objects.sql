@@ -44,8 +44,8 @@ UPDATE objects SET dirty_at = clock_timestamp() WHERE id = ANY (ARRAY(
     SELECT o.id FROM objects o WHERE o.id = ANY ($1) AND o.dirty_at IS NULL FOR NO KEY UPDATE SKIP LOCKED))
 
 -- name: objects_close
--- See schema/functions/objects/objects_close_1.sql.
-SELECT objects_close_1($1, $2)
+-- See schema/functions/objects/objects_close.sql.
+SELECT objects_close($1, $2)
 
 -- name: objects_due
 -- Up to $1 closed objects that may be deleted. A restored dump has none, nor has a clone that receives its
@@ -56,7 +56,7 @@ WITH own AS MATERIALIZED (
 )
 SELECT o.id, o.delete_at FROM objects o
  WHERE o.delete_at <= now() AND ((SELECT authority FROM own) OR o.generation = (SELECT generation FROM own))
-   AND (o.closed_lsn > (SELECT lsn FROM slowest_standby_1())) IS NOT TRUE
+   AND (o.closed_lsn > (SELECT lsn FROM slowest_standby())) IS NOT TRUE
  ORDER BY o.delete_at LIMIT $1
 
 -- name: objects_forget
@@ -75,8 +75,8 @@ SELECT r.partition_id, r.end_offset, r.dead,
  ORDER BY r.partition_id, r.end_offset, r.dead LIMIT $5
 
 -- name: segments_relocate
--- See schema/functions/objects/segments_relocate_1.sql.
-SELECT segments_relocate_1($1, $2, $3, $4, $5)
+-- See schema/functions/objects/segments_relocate.sql.
+SELECT segments_relocate($1, $2, $3, $4, $5)
 
 -- name: references_after
 -- The references of the $3 segments of partition $1 that follow offset $2. Index: log_segments_pkey.
@@ -148,7 +148,7 @@ WITH own AS MATERIALIZED (
     SELECT (s.lineage->>'Generation')::uuid AS generation, (s.lineage->>'Lost')::boolean IS TRUE AS lost,
            (s.home = object_store_home() AND (s.lineage->>'Epoch')::integer = c.epoch AND (s.lineage->>'Authority')::boolean) IS TRUE AS authority,
            b.name AS standby, b.lsn
-      FROM cluster c LEFT JOIN object_store s ON true, slowest_standby_1() b
+      FROM cluster c LEFT JOIN object_store s ON true, slowest_standby() b
 ), held AS (
     SELECT COALESCE(o.size, o.written) AS size, o.closed_lsn > own.lsn AS by_standby FROM own, objects o
      WHERE o.delete_at <= now() AND (o.closed_lsn > own.lsn OR NOT own.authority AND (o.generation = own.generation) IS NOT TRUE)

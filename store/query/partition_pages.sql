@@ -38,5 +38,5 @@ SELECT u.i, g.partition_id, g.end_offset, g.base_offset, g.created_at, g.max_tim
                       WHERE x.partition_id = u.id AND x.end_offset >= b.best ORDER BY x.end_offset LIMIT 1) g
 
 -- name: logs_purge
--- The call of logs_purge_1.
-SELECT logs_purge_1($1, $2)
+-- The call of logs_purge.
+SELECT logs_purge($1, $2)

@@ -1,29 +1,29 @@
 -- Retention, compaction and merging.
 
 -- name: retention_due
--- The call of retention_due_2 for up to $2 partitions with ids above $1.
+-- The call of retention_due for up to $2 partitions with ids above $1.
 SELECT partition_id, log_start, old_ids
-  FROM retention_due_2(ARRAY(SELECT p.id FROM log_partitions p WHERE p.id > $1 ORDER BY p.id LIMIT $2), $3, $4)
+  FROM retention_due(ARRAY(SELECT p.id FROM log_partitions p WHERE p.id > $1 ORDER BY p.id LIMIT $2), $3, $4)
 
 -- name: retention_check
--- The call of retention_due_2.
-SELECT partition_id, queue_id, log_start, last_bytes, old_ids, quiet, idle, NULLIF(next_at, 'infinity') - now(), consumable FROM retention_due_2($1, $2, $3)
+-- The call of retention_due.
+SELECT partition_id, queue_id, log_start, last_bytes, old_ids, quiet, idle, NULLIF(next_at, 'infinity') - now(), consumable FROM retention_due($1, $2, $3)
 
 -- name: retention_raise
--- The call of retention_raise_2.
-SELECT partition_id, log_start, postponed FROM retention_raise_2($1, $2)
+-- The call of retention_raise.
+SELECT partition_id, log_start, postponed FROM retention_raise($1, $2)
 
 -- name: partitions_delete_idle
--- The call of partitions_delete_idle_1.
-SELECT partitions_delete_idle_1($1, $2, $3)
+-- The call of partitions_delete_idle.
+SELECT partitions_delete_idle($1, $2, $3)
 
 -- name: log_start_raise
--- The call of log_start_raise_1.
-SELECT log_start_raise_1($1, $2)
+-- The call of log_start_raise.
+SELECT log_start_raise($1, $2)
 
 -- name: segments_purge
--- The call of segments_purge_1.
-SELECT deleted, more FROM segments_purge_1($1, $2, $3)
+-- The call of segments_purge.
+SELECT deleted, more FROM segments_purge($1, $2, $3)
 
 -- name: segments_purge_many
 -- Deletes up to $2 segments below the log start in each of the partitions $1.
@@ -35,23 +35,23 @@ DELETE FROM log_segments s WHERE s.ctid = ANY (ARRAY(
                           ORDER BY x.end_offset LIMIT $2 FOR UPDATE SKIP LOCKED) g))
 
 -- name: txns_purge_many
--- The call of txns_purge_2 for each of the ascending partitions $1.
-SELECT sum(d.deleted) FROM unnest($1::bigint[]) u(id) CROSS JOIN LATERAL txns_purge_2(u.id, $2, $3, $4, $5) d
+-- The call of txns_purge for each of the ascending partitions $1.
+SELECT sum(d.deleted) FROM unnest($1::bigint[]) u(id) CROSS JOIN LATERAL txns_purge(u.id, $2, $3, $4, $5) d
 
 -- name: txns_purge
--- The call of txns_purge_2.
-SELECT deleted, more FROM txns_purge_2($1, $2, $3, $4, $5)
+-- The call of txns_purge.
+SELECT deleted, more FROM txns_purge($1, $2, $3, $4, $5)
 
 -- name: log_purge
--- The call of log_purge_2.
-SELECT log_start, resume FROM log_purge_2($1, $2, $3, $4)
+-- The call of log_purge.
+SELECT log_start, resume FROM log_purge($1, $2, $3, $4)
 
 -- name: compaction_due
 -- Partitions of compacted queues after ($1, $2), a queue's id and a partition's
 -- number, at most $3 of them, and what there is to compact:
 -- clean_to: below it no message is superseded by another below it.
 -- upto: where what may be compacted ends. The last segment is left alone unless it is
---   older than the largest lag. So are the newest segments (see compaction_spared_1), and
+--   older than the largest lag. So are the newest segments (see compaction_spared), and
 --   what is younger than the smallest lag, or not wholly below the last stable offset.
 -- clean_bytes, dirty_bytes: what lies below clean_to, and from there to upto.
 -- clean_total: the running size of what was written below clean_to.
@@ -82,12 +82,12 @@ SELECT p.queue_id, p.number, p.id, now.at, p.dirty_ratio_min, p.tombstone_retent
   LEFT JOIN LATERAL (SELECT x.* FROM log_compactions x WHERE x.partition_id = p.id LIMIT 1) c ON true
  CROSS JOIN LATERAL (
         SELECT LEAST(CASE WHEN n.age_ms > p.compaction_lag_max_ms THEN n.end_offset + 1 ELSE n.base_offset END,
-                     compaction_spared_1(p.id, GREATEST(c.clean_to, p.start_offset), now.at, p.configs, p.compaction_lag_max_ms),
+                     compaction_spared(p.id, GREATEST(c.clean_to, p.start_offset), now.at, p.configs, p.compaction_lag_max_ms),
                      (SELECT x.base_offset FROM log_segments x
                        WHERE x.partition_id = p.id AND x.end_offset >= (
                                  SELECT t.open_from FROM log_txns t WHERE t.partition_id = p.id ORDER BY t.end_offset DESC LIMIT 1)
                        ORDER BY x.end_offset LIMIT 1),
-                     CASE WHEN p.compaction_lag_min_ms > 0 THEN first_after_1(p.id,
+                     CASE WHEN p.compaction_lag_min_ms > 0 THEN first_after_base(p.id,
                           now.at - LEAST(p.compaction_lag_min_ms, 3155760000000) * interval '1 millisecond') END) AS upto
         OFFSET 0
        ) u
@@ -125,12 +125,12 @@ SELECT w.partition_id, w.end_offset, w.base_offset, w.created_at, w.max_timestam
   FROM walk w ORDER BY w.end_offset
 
 -- name: segments_compact
--- The call of segments_compact_1.
-SELECT segments_compact_1($1, $2, $3, $4, $5, $6, $7, $8)
+-- The call of segments_compact.
+SELECT segments_compact($1, $2, $3, $4, $5, $6, $7, $8)
 
 -- name: compaction_done
--- The call of compaction_done_1.
-SELECT compaction_done_1($1, $2, $3, $4, $5)
+-- The call of compaction_done.
+SELECT compaction_done($1, $2, $3, $4, $5)
 
 -- name: merge_due
 -- The fields of store.MergeState for $3 passes over the partitions $4, or else over up to $2 after id $1.
@@ -179,8 +179,8 @@ SELECT u.* FROM json_to_recordset($1) u("Partition" bigint, "Pass" integer, "Nex
     ON CONFLICT (partition_id, pass) DO UPDATE SET next_offset = EXCLUDED.next_offset, compaction = EXCLUDED.compaction
 
 -- name: segments_merge
--- See schema/functions/retention/segments_merge_1.sql.
-SELECT segments_merge_1($1, $2, $3, $4, $5, $6, $7, $8)
+-- See schema/functions/retention/segments_merge.sql.
+SELECT segments_merge($1, $2, $3, $4, $5, $6, $7, $8)
 
 -- name: log_size
 -- The size of the log table, with TOAST. Locks: the table, in access share mode.

@@ -1,26 +1,26 @@
 -- Record locks: Kafka share groups and unordered groups.
 
 -- name: share_state
--- The call of share_state_2, whether the group is paused, and whether it keeps order by key. Indexes: the primary keys.
-SELECT share_state_2(u.id, $1), b.paused_at IS NOT NULL, b.key_order IS TRUE
+-- The call of share_state, whether the group is paused, and whether it keeps order by key. Indexes: the primary keys.
+SELECT share_state(u.id, $1), b.paused_at IS NOT NULL, b.key_order IS TRUE
   FROM unnest($2::bigint[]) WITH ORDINALITY u(id, i)
   LEFT JOIN LATERAL (SELECT x.paused_at, x.key_order FROM subscriptions x
                       WHERE x.queue_id = (SELECT p.queue_id FROM log_partitions p WHERE p.id = u.id) AND x.group_name = $1 LIMIT 1) b ON true
  ORDER BY u.i
 
 -- name: share_apply
--- The call of share_apply_4, and the state that it left.
-SELECT a.result, share_state_2(@partition, @group)
-  FROM share_apply_4(
+-- The call of share_apply, and the state that it left.
+SELECT a.result, share_state(@partition, @group)
+  FROM share_apply(
        p_call => @call, p_partition => @partition, p_group => @group, p_kind => @kind, p_reset => @reset,
        p_epoch => @epoch, p_acks => @acks, p_closed => @closed, p_wants => @wants, p_firsts => @firsts,
        p_lasts => @lasts, p_producers => @producers, p_batch_ends => @batch_ends, p_batch_totals => @batch_totals,
        p_done_leases => @done_leases, p_done_firsts => @done_firsts, p_done_lasts => @done_lasts, p_offsets => @offsets, p_keys => @keys) a(result)
 
 -- name: share_apply_fast
--- The call of share_apply_fast_1.
+-- The call of share_apply_fast.
 -- Engine: write on the write pool, to acquire or acknowledge records.
-SELECT * FROM share_apply_fast_1(
+SELECT * FROM share_apply_fast(
        p_queue => @queue, p_group => @group, p_kind => @kind, p_wait => @wait, p_call => @call, p_partition => @partition, p_reset => @reset,
        p_epoch => @epoch, p_first => @first, p_last => @last, p_latest => @latest, p_total => @total, p_locks_max => @locks_max,
        p_acks => @acks, p_ack_member => @ack_member, p_ack_first => @ack_first, p_ack_last => @ack_last, p_wants => @wants, p_member => @member,
@@ -28,27 +28,27 @@ SELECT * FROM share_apply_fast_1(
        p_keys_at => @keys_at, p_keys => @keys)
 
 -- name: share_due
--- share_due_1 for the next $3 rows of share_partitions after ($1, $2). Indexes: the primary keys.
+-- share_due for the next $3 rows of share_partitions after ($1, $2). Indexes: the primary keys.
 SELECT k.partition_id, k.group_name, d.due, d.crowded, NULL::interval
   FROM (SELECT x.partition_id, x.group_name FROM share_partitions x WHERE (x.partition_id, x.group_name) > ($1, $2)
          ORDER BY x.partition_id, x.group_name LIMIT $3) k
- CROSS JOIN LATERAL share_due_1(k.partition_id, k.group_name, $4) d
+ CROSS JOIN LATERAL share_due(k.partition_id, k.group_name, $4) d
  ORDER BY k.partition_id, k.group_name
 
 -- name: share_check
--- share_due_1 for up to $4 rows of share_partitions in the ascending partitions $1, after ($2, $3).
+-- share_due for up to $4 rows of share_partitions in the ascending partitions $1, after ($2, $3).
 -- Indexes: the primary keys.
 SELECT k.partition_id, k.group_name, d.due, d.crowded, d.next_at - now()
   FROM (SELECT x.partition_id, x.group_name FROM unnest($1::bigint[]) WITH ORDINALITY u(id, i)
          CROSS JOIN LATERAL (SELECT y.partition_id, y.group_name FROM share_partitions y
                               WHERE u.id >= $2 AND y.partition_id = u.id AND (u.id > $2 OR y.group_name > $3) ORDER BY y.group_name) x
          ORDER BY u.i, x.group_name LIMIT $4) k
- CROSS JOIN LATERAL share_due_1(k.partition_id, k.group_name, $5) d
+ CROSS JOIN LATERAL share_due(k.partition_id, k.group_name, $5) d
  ORDER BY k.partition_id, k.group_name
 
 -- name: share_sweep
--- The call of share_sweep_4.
-SELECT expired, more FROM share_sweep_4($1, $2)
+-- The call of share_sweep.
+SELECT expired, more FROM share_sweep($1, $2)
 
 -- name: share_waiting
 -- A group's offsets in share_retries within a range, and those in share_ranges, to which they may just have moved.
@@ -62,17 +62,17 @@ SELECT generate_series(GREATEST(r.first_offset, @first), LEAST(r.last_offset, @l
  ORDER BY 1
 
 -- name: keys_backlog_drop
--- The call of keys_backlog_drop_1.
+-- The call of keys_backlog_drop.
 -- Engine: poll on the write pool, to seek.
-SELECT keys_backlog_drop_1(p_partitions => @partitions, p_groups => @groups, p_before => @before)
+SELECT keys_backlog_drop(p_partitions => @partitions, p_groups => @groups, p_before => @before)
 
 -- name: share_init
--- The call of share_init_1.
-SELECT share_init_1($1, $2, $3, $4)
+-- The call of share_init.
+SELECT share_init($1, $2, $3, $4)
 
 -- name: share_alter
--- The call of share_alter_1.
-SELECT share_alter_1($1, $2, $3, $4, $5, $6)
+-- The call of share_alter.
+SELECT share_alter($1, $2, $3, $4, $5, $6)
 
 -- name: share_group_find
 -- The topics of share group $1, by name; no row if there is no such group.
@@ -87,9 +87,9 @@ SELECT ARRAY(SELECT q.topic_id FROM subscriptions b
 SELECT group_name FROM share_groups ORDER BY group_name
 
 -- name: share_replay
--- The call of share_replay_2. A replay raises the feature level to $7, unless that is null.
-SELECT r FROM share_replay_2($1, $2, $3, $4, $5, $6) r
- WHERE CASE WHEN $7::integer IS NULL OR r <> 'replayed' THEN true ELSE feature_level_use_1($7, $8) END
+-- The call of share_replay. A replay raises the feature level to $7, unless that is null.
+SELECT r FROM share_replay($1, $2, $3, $4, $5, $6) r
+ WHERE CASE WHEN $7::integer IS NULL OR r <> 'replayed' THEN true ELSE feature_level_use($7, $8) END
 
 -- name: share_replays_pending
 -- The offsets among $3 that were replayed to group $1 in partition $2 and are unfinished, each with
@@ -101,16 +101,16 @@ SELECT ARRAY[u.o, l.segment_end] FROM unnest($3::bigint[]) u(o)
 
 -- name: share_replays_purge
 -- Deletes up to $1 dead letters whose replay is done. Index: dead_letters_done.
-SELECT CASE WHEN d.ids IS NULL THEN 0 ELSE dead_letters_delete_3(gen_random_uuid(), d.ids) END
+SELECT CASE WHEN d.ids IS NULL THEN 0 ELSE dead_letters_delete(gen_random_uuid(), d.ids) END
   FROM (SELECT array_agg(x.id) AS ids FROM (SELECT l.id FROM dead_letters l WHERE l.replay = 'done' AND l.id > 0 ORDER BY l.id LIMIT $1) x) d
 
 -- name: unordered_extend
--- The call of unordered_extend_1.
-SELECT renewed, until FROM unordered_extend_1($1, $2)
+-- The call of unordered_extend.
+SELECT renewed, until FROM unordered_extend($1, $2)
 
 -- name: unordered_release
--- The call of unordered_release_2.
-SELECT group_name, partition_id FROM unordered_release_2($1, $2)
+-- The call of unordered_release.
+SELECT group_name, partition_id FROM unordered_release($1, $2)
 
 -- name: unordered_leased
 -- The offset ranges that lease $3 of group $1 holds in partition $2. With $4, also those of its canceled
@@ -132,23 +132,23 @@ SELECT o.o FROM leases l
  CROSS JOIN LATERAL generate_series((r.range -> 0)::bigint, (r.range -> 1)::bigint) o(o)
  WHERE l.id = $3 AND l.group_name = $1 AND l.until > clock_timestamp()
    AND (g.entry -> 0)::bigint = $2 AND (g.entry ->> 3)::uuid = (s.progress).reset_id
-   AND NOT share_unfinished_1(s.progress, o.o)
+   AND NOT share_unfinished(s.progress, o.o)
    AND (SELECT d.id FROM dead_letters d WHERE d.partition_id = $2 AND d.record_offset BETWEEN o.o AND o.o AND d.group_name = $1 AND d.replay IS NULL
          ORDER BY d.record_offset LIMIT 1) IS NULL
  ORDER BY o.o
 
 -- name: share_confirm
--- The call of share_confirm_1.
-SELECT share_confirm_1($1, $2, $3, $4, $5, $6, $7)
+-- The call of share_confirm.
+SELECT share_confirm($1, $2, $3, $4, $5, $6, $7)
 
 -- name: share_undo
--- The call of share_undo_1.
-SELECT share_undo_1($1, $2, $3, $4, $5, $6)
+-- The call of share_undo.
+SELECT share_undo($1, $2, $3, $4, $5, $6)
 
 -- name: share_lease_many
--- The call of share_lease_many_1, which must not serve a group that keeps order by key. Indexes: the primary keys.
+-- The call of share_lease_many, which must not serve a group that keeps order by key. Indexes: the primary keys.
 SELECT candidate, first_offset, last_offset, lost, due_ms, end_offset, base_offset, created_at, max_timestamp, leader_epoch, records, size, header, data
-  FROM share_lease_many_1($1, $2, $3, CASE WHEN EXISTS (
+  FROM share_lease_many($1, $2, $3, CASE WHEN EXISTS (
            SELECT FROM unnest($4::bigint[]) u(id) WHERE (
                SELECT b.key_order FROM subscriptions b WHERE b.queue_id = (SELECT p.queue_id FROM log_partitions p WHERE p.id = u.id) AND b.group_name = $2)
        ) THEN '{}' ELSE $4 END, $5, $6, $7, $8)

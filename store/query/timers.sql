@@ -1,8 +1,8 @@
 -- Scheduled messages.
 
 -- name: timers_apply
--- The call of timers_2: see schema/functions/timers/timers_2.sql.
-SELECT timers_2($1, $2)
+-- The call of timers_call: see schema/functions/timers/timers_call.sql.
+SELECT timers_call($1, $2)
 
 -- name: timers_due
 -- The next @limit timers to fire, with the milliseconds that each has to wait, and the messages of
@@ -82,10 +82,10 @@ SELECT t.queue, t.timer_key, t.partition, t.txn, t.payload, t.record_key, t.head
                FOR KEY SHARE SKIP LOCKED))
 
 -- name: timers_fire
--- The call of timers_fire_5, segments in order: see schema/functions/timers/timers_fire_5.sql.
+-- The call of timers_fire, segments in order: see schema/functions/timers/timers_fire.sql.
 SELECT status, base_offset, end_offset, next_offset, log_start, window_seconds, created_at, open_from, last_abort
-  FROM timers_fire_5(
-       p_partition => (SELECT ids FROM partitions_verified_1(@partition, @topic, @name)),
+  FROM timers_fire(
+       p_partition => (SELECT ids FROM partitions_verified(@partition, @topic, @name)),
        p_queue => @queue, p_key => @key, p_hi => @hi, p_lo => @lo, p_epoch => @epoch,
        p_known => @known, p_window => @window, p_verified => @verified, p_header => @header, p_data => @data,
        p_hash => @hash, p_bytes => @bytes, p_size => @size, p_max_ts => @max_ts, p_uid_hi => @uid_hi,

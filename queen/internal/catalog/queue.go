@@ -42,7 +42,7 @@ type Queue struct {
 }
 
 // listedMax is the number of an HTTP queue's partitions that a broker loads with the queue. It looks
-// the others up on demand. partitions_announce_1 has the same number. All partitions of a topic are listed.
+// the others up on demand. partitions_announce has the same number. All partitions of a topic are listed.
 const listedMax = 1000
 
 // Sparse reports whether a queue's partitions may be deleted, or their numbers have gaps. A broker lists

@@ -40,7 +40,7 @@ func (c *Catalog) PrepareFirstID(ctx context.Context, q *Queue) error {
 	return c.ReloadNamed(ctx, q.Name())
 }
 
-// conversion has the arguments of topic_to_queue_1.
+// conversion has the arguments of topic_to_queue.
 type conversion struct {
 	Queue          int64
 	Name           string

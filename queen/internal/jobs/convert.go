@@ -25,7 +25,7 @@ const (
 	convertAttempts = 3
 )
 
-// conversion holds the parameters of group_convert_1.
+// conversion holds the parameters of group_convert.
 type conversion struct {
 	Call                      uuid.UUID
 	Queue                     int64

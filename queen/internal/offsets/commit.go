@@ -120,7 +120,7 @@ func (svc *Service) commit(group string, moves []move, write func([]store.Cursor
 	return done, nil
 }
 
-// subscription has the arguments of kafka_subscribe_1.
+// subscription has the arguments of kafka_subscribe.
 type subscription struct {
 	Group  string
 	Queues []int64

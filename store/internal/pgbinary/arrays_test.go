@@ -8,7 +8,7 @@ import (
 )
 
 // The one-pass encoder must produce the same bytes as pgx. Empty arrays are not compared, because
-// pgx gives them one dimension without elements. Every call of append_5 covers them.
+// pgx gives them one dimension without elements. Every call of append covers them.
 func TestArraysAreEncodedAsPgxDoes(t *testing.T) {
 	t.Parallel()
 	ours, theirs := pgtype.NewMap(), pgtype.NewMap()

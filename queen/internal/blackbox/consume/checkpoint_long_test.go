@@ -28,10 +28,10 @@ func TestCheckpointDropsFinishedPartitionsBehindUnfinishedOnes(t *testing.T) {
 			return enginetest.Query[int](t, db, `SELECT count(*) FROM unfinished_partitions`) == rows
 		})
 	}
-	exec(`SELECT partitions_ensure_2('q', ARRAY(SELECT generate_series(1, 2500)::text));
+	exec(`SELECT partitions_ensure('q', ARRAY(SELECT generate_series(1, 2500)::text));
 		INSERT INTO log_txns SELECT id, 0, 0, now(), 0, 0, 0, '{}' FROM log_partitions;
 		INSERT INTO subscriptions SELECT id, 'g', '-infinity' FROM queues;
-		SELECT checkpoint_advance_2(id, 'g', true, 1, '-infinity', 0) FROM queues`)
+		SELECT checkpoint_advance(id, 'g', true, 1, '-infinity', 0) FROM queues`)
 	enginetest.Open(t, db)
 	await(2500)
 	exec(`INSERT INTO cursors (partition_id, group_name, next_offset, kafka, committed_at, delivery_as_of)

@@ -29,7 +29,7 @@ var backlogGroups = []string{"ordered", "unordered"}
 // finished and unfinished partitions.
 func newBacklog(t *testing.T, e *enginetest.Broker) backlog {
 	t.Helper()
-	enginetest.Query[int](t, e.DB, `SELECT partitions FROM partitions_ensure_2('orders', ARRAY(SELECT 'idle-' || generate_series(1, 1000)))`)
+	enginetest.Query[int](t, e.DB, `SELECT partitions FROM partitions_ensure('orders', ARRAY(SELECT 'idle-' || generate_series(1, 1000)))`)
 	b := backlog{}
 	b.push(t, e, "finished", 0)
 	b.drain(t, e)
@@ -98,7 +98,7 @@ func (b backlog) awaitCheckpoints(t *testing.T, e *enginetest.Broker) {
 	t.Helper()
 	poll.Until(t, "the checkpoints have passed all writes", func() bool {
 		return enginetest.Query[bool](t, e.DB, `SELECT count(*) = 2 AND (SELECT count(*) FROM unfinished_partitions) = $1
-			FROM group_checkpoints k, checkpoint_basis_2(k.queue_id, k.group_name) b WHERE k.basis = b.basis AND k.scan_from IS NULL`, len(b))
+			FROM group_checkpoints k, checkpoint_basis(k.queue_id, k.group_name) b WHERE k.basis = b.basis AND k.scan_from IS NULL`, len(b))
 	})
 }
 

@@ -16,7 +16,7 @@ import (
 
 // killAll makes a dead letter of each message of the queue q. The ids follow an order by offset o and partition p.
 func (b broker) killAll(order string) {
-	b.Exec(`SELECT dead_letters_add_2(jsonb_build_array(jsonb_build_object(
+	b.Exec(`SELECT dead_letters_add(jsonb_build_array(jsonb_build_object(
 			'queue', q, 'partition', p, 'group', 'g', 'offset', o, 'failures', 1, 'reason', 'why')))
 		FROM (SELECT x.queue_id q, x.id p, o FROM log_partitions x JOIN log_segments s ON s.partition_id = x.id,
 		             generate_series(s.base_offset, s.end_offset) o ORDER BY ` + order + `) l`)

@@ -43,7 +43,7 @@ func TestJobsOfAQueueWithManyPartitions(t *testing.T) {
 					}
 				}
 				q.Must(conn.QueryRow(ctx, fmt.Sprintf(`EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) SELECT FROM queues q,
-					started_partitions_2(q.id, '%s', 0) u(id), started_jobs_2(u.id, '%[1]s', 'retrying', 0, 100) WHERE q.name = '%[1]s'`, q.name)).Scan(&plan))
+					started_partitions(q.id, '%s', 0) u(id), started_jobs(u.id, '%[1]s', 'retrying', 0, 100) WHERE q.name = '%[1]s'`, q.name)).Scan(&plan))
 				least = min(least, plan[0].Plan.Hit+plan[0].Plan.Read)
 			}
 			return least

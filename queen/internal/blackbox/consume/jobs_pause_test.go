@@ -167,7 +167,7 @@ func extensionThatCommitsLateCounts(q jobs) {
 	q.Must(enginetest.ErrorOf(extension.Exec(ctx, `
 		WITH c AS (UPDATE cursors SET lease_until = now() + interval '1 hour' WHERE lease_id = $1),
 		     r AS (UPDATE share_ranges SET due_at = now() + interval '1 hour' WHERE member = $1::text)
-		SELECT share_lock_1($2, $3)`, p.LeaseID, p.PartitionID, q.name)))
+		SELECT share_lock($2, $3)`, p.LeaseID, p.PartitionID, q.name)))
 	other := q.popRequest(9)
 	other.Partition = "1"
 	q.popWith(other, "")

@@ -134,7 +134,7 @@ func TestPushCreatesADeletedLargeQueueAgain(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	a := enginetest.Open(t, db, func(c *queen.Config) { c.CatalogEvery = time.Hour })
-	enginetest.Query[int](t, db, `SELECT partitions FROM partitions_ensure_2('orders', ARRAY(SELECT generate_series(1, 1001)::text))`)
+	enginetest.Query[int](t, db, `SELECT partitions FROM partitions_ensure('orders', ARRAY(SELECT generate_series(1, 1001)::text))`)
 	pushOrders(t, a, 0, 2, queen.Queued)
 	if _, err := enginetest.Open(t, storetest.Open(t, db)).DeleteQueue(t.Context(), queen.QueueRef{Name: "orders"}); err != nil {
 		t.Fatal(err)

@@ -91,7 +91,7 @@ func (w *lockTwins) step() {
 	case 3:
 		w.exec(`UPDATE queues SET cumulative_ack = true`)
 	case 4:
-		w.exec(`SELECT job_cancel_2($2, $1, 'g', next_offset + 1, 'id', 100) FROM share_progress WHERE partition_id = $1`, p, uuid.New())
+		w.exec(`SELECT job_cancel($2, $1, 'g', next_offset + 1, 'id', 100) FROM share_progress WHERE partition_id = $1`, p, uuid.New())
 	case 5:
 		w.exec(`UPDATE log_partitions p SET start_offset = s.next_offset + 1 FROM share_progress s WHERE s.partition_id = p.id AND p.id = $1`, p)
 	}

@@ -204,7 +204,7 @@ func backlogIsDroppedInSteps(q topic) {
 	partition := q.popByKey(1, "0:1").PartitionID
 	q.popByKey(1, "a1")
 	dropBelow700 := func() bool {
-		return enginetest.Query[bool](q.T, q.DB, `SELECT keys_backlog_drop_1(ARRAY[$1::bigint], ARRAY[$2], '{700}')`, partition, q.name)
+		return enginetest.Query[bool](q.T, q.DB, `SELECT keys_backlog_drop(ARRAY[$1::bigint], ARRAY[$2], '{700}')`, partition, q.name)
 	}
 	const addAMillion = `UPDATE share_progress SET retries = retries + 1000000 WHERE group_name = $1 AND retries > 0`
 	q.Want(dropBelow700(), false)

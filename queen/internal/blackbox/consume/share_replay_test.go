@@ -142,8 +142,8 @@ func replayRejectedAtASeek(q topic) {
 	// In one transaction, so that no sweep comes between the lease's end and the seek.
 	q.Exec(fmt.Sprintf(`SELECT FROM share_partitions WHERE group_name = '%s' FOR UPDATE;
 		UPDATE share_ranges SET due_at = 'epoch' WHERE group_name = '%[1]s';
-		SELECT share_save_1(s) FROM share_progress s WHERE group_name = '%[1]s';
-		SELECT share_reset_1('%[1]s', '{%d}', '{1}')`, q.name, p.PartitionID))
+		SELECT share_progress_write(s) FROM share_progress s WHERE group_name = '%[1]s';
+		SELECT share_reset('%[1]s', '{%d}', '{1}')`, q.name, p.PartitionID))
 	q.Want([]any{q.letters(), q.stored()}, "[[0:a:0:not completed after 1 deliveries] [1 1]]")
 }
 

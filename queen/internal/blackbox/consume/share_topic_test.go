@@ -111,7 +111,7 @@ func (q topic) begin(value string) (end func(commit bool)) {
 func (q topic) expire() {
 	q.Exec(fmt.Sprintf(`SELECT FROM share_partitions WHERE group_name = '%s' FOR UPDATE;
 		UPDATE share_ranges SET due_at = 'epoch' WHERE group_name = '%[1]s' AND due_at IS NOT NULL;
-		SELECT share_save_1(s) FROM share_progress s WHERE group_name = '%[1]s'`, q.name))
+		SELECT share_progress_write(s) FROM share_progress s WHERE group_name = '%[1]s'`, q.name))
 	p, err := q.Catalog.Partition(q.T.Context(), q.at(0))
 	q.Must(err)
 	q.ReadySet.OnWrite(p)

@@ -63,7 +63,7 @@ func TestOlderReleasesLeaveNoSlotWithoutAnAddress(t *testing.T) {
 
 	// The broker's heartbeat is renewed in the same statement, so it is fresh on a slow machine too.
 	if n := enginetest.Query[int](t, db, `WITH beat AS (UPDATE brokers SET heartbeat_at = clock_timestamp() WHERE instance = $1 RETURNING 1)
-		SELECT slots_assign_1($1, '{0}', ARRAY[$2::uuid], 5000) FROM beat`, instance, old.Instance); n != 0 {
+		SELECT slots_assign($1, '{0}', ARRAY[$2::uuid], 5000) FROM beat`, instance, old.Instance); n != 0 {
 		t.Errorf("a broker gave %d slots to the engine", n)
 	}
 

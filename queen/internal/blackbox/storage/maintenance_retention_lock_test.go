@@ -24,15 +24,15 @@ func TestRetentionLeavesAQueueAloneWhileAChangeThatNeedsItsMessagesCommits(t *te
 	t.Parallel()
 	const partition = `ARRAY(SELECT id FROM log_partitions)`
 	commit := func(group string) string {
-		return `SELECT offsets_commit_1('` + group + `', 0, 0, 0, ` + partition + `, '{0}', '{-1}', '{""}', true, NULL)`
+		return `SELECT offsets_commit('` + group + `', 0, 0, 0, ` + partition + `, '{0}', '{-1}', '{""}', true, NULL)`
 	}
 	for name, change := range map[string]string{
-		"a seek":                  `SELECT group_seek_3('new', NULL, NULL, ` + partition + `, '{0}', '{-1}', '{""}', NULL)`,
-		"a new group":             `SELECT subscribe_4(ARRAY(SELECT id FROM queues), 'new', NULL, NULL, NULL, NULL, NULL, NULL)`,
+		"a seek":                  `SELECT group_seek('new', NULL, NULL, ` + partition + `, '{0}', '{-1}', '{""}', NULL)`,
+		"a new group":             `SELECT subscriptions_add(ARRAY(SELECT id FROM queues), 'new', NULL, NULL, NULL, NULL, NULL, NULL)`,
 		"a first Kafka commit":    commit("new"),
 		"a backward Kafka commit": commit("ordered"),
-		"a share reset":           `SELECT share_reset_1('unordered', ` + partition + `, '{0}')`,
-		"deleted offsets":         `SELECT group_delete_2(gen_random_uuid(), 'ordered', 0, 0, 0, NULL, NULL, false, 0, 10, NULL, NULL, false)`,
+		"a share reset":           `SELECT share_reset('unordered', ` + partition + `, '{0}')`,
+		"deleted offsets":         `SELECT group_delete_base(gen_random_uuid(), 'ordered', 0, 0, 0, NULL, NULL, false, 0, 10, NULL, NULL, false)`,
 		"an option":               `UPDATE queues SET delete_completed = false`,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -55,7 +55,7 @@ func TestASeekThatRetentionOvertakesReturnsTheNewStart(t *testing.T) {
 	tx, err := storetest.Pool(t, l.DB).Begin(ctx)
 	l.Must(err)
 	defer func() { _ = tx.Rollback(ctx) }()
-	l.Must(enginetest.ErrorOf(tx.Exec(ctx, `SELECT retention_raise_2(ARRAY[id], 10) FROM log_partitions`)))
+	l.Must(enginetest.ErrorOf(tx.Exec(ctx, `SELECT retention_raise(ARRAY[id], 10) FROM log_partitions`)))
 	var got []queen.Sought
 	done := make(chan error, 1)
 	go func() {

@@ -31,7 +31,7 @@ func TestMergingIsInvisible(t *testing.T) {
 	l.Want(l.Count("cursors WHERE next_offset = 2"), 1)
 	_, offsets := pop(l, queen.PopRequest{Group: "late", Batch: 2, From: before[100].CreatedAt})
 	l.Want(offsets, "[101 102]")
-	oldest := enginetest.Query[time.Time](t, l.DB, `SELECT oldest_at FROM queues q, group_lag_3(ARRAY[q.id], '{0}', '{1}', false, '{1}', '{late}')`)
+	oldest := enginetest.Query[time.Time](t, l.DB, `SELECT oldest_at FROM queues q, offset_lag(ARRAY[q.id], '{0}', '{1}', false, '{1}', '{late}')`)
 	l.Want(oldest.UnixMicro(), before[101].CreatedAt.UnixMicro())
 }
 

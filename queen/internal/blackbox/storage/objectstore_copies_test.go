@@ -203,7 +203,7 @@ func TestLaggingStandbyKeepsItsObjects(t *testing.T) {
 	primary.Must(syscall.Kill(sender, syscall.SIGCONT))
 	primary.await(`cluster WHERE NOT EXISTS (TABLE pg_stat_replication)`)
 	primary.server.Standby(t, "current")
-	primary.await(`slowest_standby_1() WHERE lsn > (SELECT max(closed_lsn) FROM objects)`)
+	primary.await(`slowest_standby() WHERE lsn > (SELECT max(closed_lsn) FROM objects)`)
 	primary.collect()
 	primary.Want(len(primary.files()), 1)
 }

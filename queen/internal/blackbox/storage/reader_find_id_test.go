@@ -35,7 +35,7 @@ func TestFindIDAgreesWithTheNextPush(t *testing.T) {
 		{name: "past dedupMaxIds", options: queen.OptionsPatch{DedupMaxIDs: new(int64(1))}},
 		{name: "own time to live", sql: []string{`UPDATE log_txns SET ttls = '{0,1800000}' WHERE partition_id = $1`}, window: 30 * time.Minute},
 		{name: "window over", sql: []string{age}},
-		{name: "id purged", sql: []string{age, `SELECT txns_purge_2($1, 100, 1000000, 900, 86400)`}},
+		{name: "id purged", sql: []string{age, `SELECT txns_purge($1, 100, 1000000, 900, 86400)`}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if _, err := e.Configure(t.Context(), c.name, c.options); err != nil {

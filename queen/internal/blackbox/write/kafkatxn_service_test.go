@@ -204,7 +204,7 @@ func TestTransactionsWaitForTheFeatureLevel(t *testing.T) {
 	equal(t, "header versions", enginetest.Query[[]int](t, db, `SELECT array_agg(get_byte(header, 0) ORDER BY end_offset) FROM log_segments`), "[1 2 2]")
 
 	for _, write := range []string{
-		`UPDATE brokers SET heartbeat_at = now()`, `DELETE FROM log_segments`, `SELECT log_start_raise_1(id, 1) FROM log_partitions`, `UPDATE share_progress SET rejected = 0`,
+		`UPDATE brokers SET heartbeat_at = now()`, `DELETE FROM log_segments`, `SELECT log_start_raise(id, 1) FROM log_partitions`, `UPDATE share_progress SET rejected = 0`,
 	} {
 		_, err := storetest.Pool(t, db).Exec(t.Context(), `SET LOCAL application_name = 'queen/old'; SET LOCAL queen.feature_level = '0'; `+write)
 		if !strings.Contains(fmt.Sprint(err), "SQLSTATE 55006") {

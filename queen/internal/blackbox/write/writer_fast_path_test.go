@@ -29,22 +29,22 @@ func TestAppendsTakeTheFastPathUnlessAnotherBrokerWrites(t *testing.T) {
 		}
 	}
 	enginetest.CreateTopic(t, e, "t", 1)
-	for sequence, function := range []string{"append_fast_2", "append_one_2"} {
+	for sequence, function := range []string{"append_fast", "append_one"} {
 		enginetest.AppendBatch(t, e, enginetest.At("t", 0), enginetest.IdempotentBatch(t, 7, 0, int32(sequence), 1))
 		want("an idempotent batch", function)
 	}
 	for _, id := range []string{"a", "b", "01900000-0000-7000-8000-000000000002"} {
 		enginetest.PushOne(t, e, "q", id)
 	}
-	want("a new id", "append_one_2")
+	want("a new id", "append_one")
 
 	enginetest.PushOne(t, enginetest.Open(t, storetest.Open(t, e.DB)), "q", "c")
 	if got := enginetest.PushOne(t, e, "q", "c"); got.Status != queen.Duplicate {
 		t.Errorf("the other broker's id is %v, want a duplicate", got.Status)
 	}
 	enginetest.PushOne(t, e, "q", "d")
-	want("a push soon after a skipped one", "append_5")
-	for i := 0; enginetest.Query[string](t, e.DB, `SELECT stored_by FROM log_txns ORDER BY created_at DESC LIMIT 1`) != "append_one_2"; i++ {
+	want("a push soon after a skipped one", "append")
+	for i := 0; enginetest.Query[string](t, e.DB, `SELECT stored_by FROM log_txns ORDER BY created_at DESC LIMIT 1`) != "append_one"; i++ {
 		enginetest.PushOne(t, e, "q", fmt.Sprint(i))
 		if i == 1000 {
 			t.Fatal("pushes never return to the fast path")

@@ -20,7 +20,7 @@ func TestMessagesStayInTheirQueueAfterABackendCrash(t *testing.T) {
 	cfg := server.Config(t, nil)
 	a, b := enginetest.Open(t, storetest.OpenConfig(t, cfg)), enginetest.Open(t, storetest.OpenConfig(t, cfg))
 	sql := func(text string) string { return enginetest.Psql(t, server, "SET search_path = "+cfg.Schema+";"+text) }
-	sql(`SELECT count(*) FROM unnest('{orders,invoices}'::text[]) q, partitions_ensure_2(q, ARRAY(SELECT 'idle-' || generate_series(1, 1000)))`)
+	sql(`SELECT count(*) FROM unnest('{orders,invoices}'::text[]) q, partitions_ensure(q, ARRAY(SELECT 'idle-' || generate_series(1, 1000)))`)
 	messages := func(queue string, round int) (msgs []queen.Message) {
 		for i := range 100 {
 			name := fmt.Sprint(queue, "-", round, "-", i)

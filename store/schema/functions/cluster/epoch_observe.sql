@@ -1,0 +1,37 @@
+-- epoch_observe is epoch_of_server, but also begins a database epoch if the row of
+-- epoch_marker is missing. That epoch counts as a restart, so Kafka groups keep their members.
+--
+-- A broker of 0.4.0 or older does not read the marker, and may have reconnected in the old epoch.
+-- Its count of heartbeats is therefore reset, which makes it connect again.
+--
+-- Locks: those of epoch_of_server. Without the marker, the row of cluster, then those of brokers.
+CREATE FUNCTION epoch_observe(
+    p_floor        integer,
+    OUT cluster_id uuid,
+    OUT system_id  bigint,
+    OUT timeline   bigint,
+    OUT epoch      integer
+)
+LANGUAGE plpgsql VOLATILE SECURITY INVOKER
+SET search_path FROM CURRENT
+AS $$
+DECLARE
+    v_marked     boolean;
+    v_before     integer;
+    v_started_at timestamptz;
+BEGIN
+    -- The marker is read first. Afterwards, it might belong to a later epoch than the one returned.
+    SELECT EXISTS (SELECT FROM epoch_marker m WHERE m.one), c.epoch INTO v_marked, v_before FROM cluster c;
+    SELECT o.* INTO cluster_id, system_id, timeline, epoch FROM epoch_of_server(p_floor) o;
+    IF v_marked THEN
+        RETURN;
+    END IF;
+    SELECT c.epoch, c.started_at INTO epoch, v_started_at FROM cluster c FOR NO KEY UPDATE;
+    INSERT INTO epoch_marker DEFAULT VALUES ON CONFLICT DO NOTHING;
+    IF FOUND AND epoch = v_before THEN
+        UPDATE brokers SET beats = 0;
+        UPDATE cluster SET started_at = '-infinity';
+        SELECT o.epoch INTO epoch FROM epoch_advance(system_id, timeline, v_started_at, p_floor) o;
+    END IF;
+END
+$$;

@@ -1,0 +1,90 @@
+-- group_convert gives an HTTP group the order that its queue's options name, and keeps its progress. "verdict" is
+-- converted, unchanged, or the reason why nothing has changed:
+--   unknown     the group has no subscription
+--   kafka       it is a share group, or Kafka consumers use it or may be about to
+--   leased      a worker holds a job
+--   large       it has more than p_rows partitions or begun jobs, or more than p_begun partitions with such jobs
+--   unfinished  it has begun jobs, which a cursor cannot represent
+--   keys        order by key needs the key of each begun job. "jobs" lists all as [partition, offset]
+-- The arrays hold the hashes of those keys, or 0 for none, as the broker has read them in database epoch p_epoch.
+--
+-- Locks: the group, the call, the subscription, share_partitions and cursors by partition, then dead_segments and replayed_ids.
+-- Indexes: share_partitions_queue, cursors_group, transaction_offsets_group and the primary keys.
+CREATE FUNCTION group_convert(
+    p_call uuid, p_queue bigint, p_group text, p_slot integer, p_id bytea, p_rows integer, p_begun integer,
+    p_epoch integer, p_partitions bigint[], p_offsets bigint[], p_keys bigint[]
+) RETURNS jsonb
+LANGUAGE plpgsql VOLATILE SECURITY INVOKER
+SET search_path FROM CURRENT
+AS $$
+DECLARE
+    c_default_group CONSTANT text := chr(1);
+    v_result  jsonb;
+    v_verdict text;
+    v_parts   bigint[];
+    v_begun   bigint[];  -- the partitions with rows in share_retries
+    v_jobs    bigint[];
+    v_outcomes job_outcomes[];
+    v_replayed replayed_ids[];
+    b         subscriptions;
+    q         record;
+BEGIN
+    PERFORM group_lock(p_group, true);
+    v_result := call_begin(p_call);
+    IF v_result IS NOT NULL THEN
+        RETURN v_result;
+    END IF;
+    SELECT x.* INTO b FROM subscriptions x WHERE x.queue_id = p_queue AND x.group_name = p_group FOR UPDATE;
+    SELECT x.fixed, x.unordered, x.key_order, x.max_deliveries INTO q FROM queues x WHERE x.id = p_queue AND x.deleted_at IS NULL;
+    v_verdict := CASE
+        WHEN b.kind IS NULL OR q.fixed IS NULL THEN 'unknown'
+        WHEN b.kind = 'share' THEN 'kafka'
+        WHEN (b.kind = 'unordered', b.key_order) = (q.unordered, q.key_order) THEN 'unchanged'
+        WHEN b.kind = 'ordered' AND p_group <> c_default_group
+             AND (b.protocol = 'kafka' OR b.protocol = 'none' AND q.fixed OR group_members(p_slot, p_id) > 0 OR EXISTS (
+                     SELECT FROM transaction_offsets o
+                      WHERE o.group_name = p_group AND p_queue = (SELECT p.queue_id FROM log_partitions p WHERE p.id = o.partition_id))) THEN 'kafka' END;
+    IF v_verdict IS NULL THEN
+        v_parts := ARRAY(SELECT x.partition_id FROM share_partitions x WHERE x.queue_id = p_queue AND x.group_name = p_group
+                          ORDER BY x.partition_id LIMIT p_rows + 1 FOR UPDATE)
+                || ARRAY(SELECT c.partition_id FROM cursors c
+                          WHERE c.group_name = p_group AND p_queue = (SELECT p.queue_id FROM log_partitions p WHERE p.id = c.partition_id)
+                          ORDER BY c.partition_id LIMIT p_rows + 1 FOR UPDATE);
+        v_verdict := conversion_refusal(p_group, v_parts, p_rows, p_begun);
+    END IF;
+    IF v_verdict IS NULL THEN
+        BEGIN
+            PERFORM cursors_exhaust(p_group, v_parts, q.max_deliveries) WHERE b.kind = 'ordered' AND q.max_deliveries > 0;
+            -- A trigger deletes these rows with the old state.
+            v_outcomes := ARRAY(SELECT o FROM job_outcomes o WHERE o.partition_id = ANY (v_parts) AND o.group_name = p_group AND (b.kind = 'ordered' OR NOT q.unordered));
+            v_replayed := ARRAY(SELECT r FROM replayed_ids r WHERE r.partition_id = ANY (v_parts) AND r.group_name = p_group AND (b.kind = 'ordered' OR NOT q.unordered));
+            UPDATE subscriptions x SET kind = CASE WHEN q.unordered THEN 'unordered' ELSE 'ordered' END, key_order = q.key_order, protocol = 'http'
+             WHERE x.queue_id = p_queue AND x.group_name = p_group;
+            v_begun := CASE b.kind WHEN 'ordered' THEN cursors_to_locks(p_queue, p_group, v_parts) ELSE ranges_to_retries(p_group, v_parts) END;
+            IF NOT q.unordered THEN
+                v_verdict := CASE WHEN v_begun <> '{}' THEN 'unfinished' END;
+                PERFORM locks_to_cursors(p_group, v_parts) WHERE v_verdict IS NULL;
+            ELSIF q.key_order AND EXISTS (
+                SELECT r.partition_id, r.record_offset FROM share_retries r WHERE r.partition_id = ANY (v_begun) AND r.group_name = p_group
+                EXCEPT SELECT u.* FROM unnest(p_partitions, p_offsets) u WHERE p_epoch = (SELECT c.epoch FROM cluster c))
+            THEN
+                v_jobs := ARRAY(SELECT ARRAY[r.partition_id, r.record_offset] FROM share_retries r
+                                 WHERE r.partition_id = ANY (v_begun) AND r.group_name = p_group ORDER BY 1);
+                v_verdict := 'keys';
+            ELSE
+                PERFORM retries_rekey(p_group, v_begun, p_partitions, p_offsets, CASE WHEN q.key_order THEN p_keys END);
+            END IF;
+            IF v_verdict IS NOT NULL THEN
+                RAISE SQLSTATE 'QG002';
+            END IF;
+            INSERT INTO job_outcomes SELECT o.* FROM unnest(v_outcomes) o ON CONFLICT DO NOTHING;
+            INSERT INTO replayed_ids SELECT r.* FROM unnest(v_replayed) r ON CONFLICT DO NOTHING;
+        EXCEPTION WHEN SQLSTATE 'QG002' THEN
+            NULL;  -- this has undone the block
+        END;
+    END IF;
+    v_result := jsonb_build_object('verdict', COALESCE(v_verdict, 'converted'), 'jobs', v_jobs);
+    PERFORM call_end(p_call, v_result);
+    RETURN v_result;
+END
+$$;

@@ -1,0 +1,18 @@
+-- kafka_offset returns a row with the offset from which a Kafka consumer group reads a partition: its
+-- cursor, or else the start that kafka_groups gives it. Without a row, its auto.offset.reset decides.
+-- The columns are those of cursors. committed_at is null for a start.
+--
+-- The function sets no search_path, so that PostgreSQL inlines it into the calling statement.
+--
+-- Locks: none. Indexes: the primary keys.
+CREATE FUNCTION kafka_offset(p_partition bigint, p_group text)
+RETURNS TABLE (next_offset bigint, committed bigint, leader_epoch integer, metadata bytea, committed_at timestamptz, kafka boolean)
+LANGUAGE sql STABLE SECURITY INVOKER
+AS $$
+    SELECT COALESCE(c.next_offset, p.start_offset), COALESCE(c.committed, c.next_offset, p.start_offset),
+           COALESCE(c.leader_epoch, -1), COALESCE(c.metadata, ''), c.committed_at, COALESCE(c.kafka, false)
+      FROM (SELECT x.queue_id, x.start_offset FROM log_partitions x WHERE x.id = p_partition LIMIT 1) p
+      LEFT JOIN LATERAL (SELECT x.* FROM cursors x WHERE x.partition_id = p_partition AND x.group_name = p_group LIMIT 1) c ON true
+     WHERE c.next_offset IS NOT NULL
+        OR p_partition > (SELECT k.last_partition FROM kafka_groups(p.queue_id) k WHERE k.group_name = p_group)
+$$;

@@ -1,0 +1,37 @@
+-- subscribe is subscriptions_add for a pop. Unless it refuses the kind, the group's protocol in the queues becomes http.
+-- In p_kind and in the result, 'key' is an unordered group that keeps order by key, and 'unordered' one that does not.
+--
+-- Locks: those of subscriptions_add, then subscriptions, skipped if locked; the next pop calls again. Index: subscriptions_pkey.
+CREATE FUNCTION subscribe(
+    p_queues bigint[], p_group text, p_from timestamptz, p_ago_ms bigint, p_kind text, p_slot integer, p_id bytea,
+    p_selection text[]
+) RETURNS text[]
+LANGUAGE plpgsql VOLATILE SECURITY INVOKER
+SET search_path FROM CURRENT
+AS $$
+DECLARE
+    v_kind  CONSTANT text := CASE p_kind WHEN 'key' THEN 'unordered' ELSE p_kind END;
+    v_kinds text[];
+BEGIN
+    IF v_kind = 'unordered' THEN
+        PERFORM group_lock(p_group, p_queues <> '{}');
+        v_kinds := ARRAY(SELECT COALESCE((SELECT b.kind FROM subscriptions b
+                                           WHERE b.queue_id = u.id AND b.group_name = p_group AND b.key_order <> (p_kind = 'key')), '')
+                           FROM unnest(p_queues) WITH ORDINALITY u(id, i) ORDER BY u.i);
+    END IF;
+    IF ('' <> ANY (v_kinds)) IS NOT TRUE THEN  -- no subscription has another order
+        v_kinds := subscriptions_add(p_queues, p_group, p_from, p_ago_ms, v_kind, p_slot, p_id, p_selection);
+        UPDATE subscriptions b SET key_order = NOT b.key_order  -- the pop overrides the queue's option
+         WHERE v_kind = 'unordered' AND b.queue_id = ANY (p_queues) AND b.group_name = p_group AND b.kind = v_kind AND b.key_order <> (p_kind = 'key');
+    END IF;
+    v_kinds := ARRAY(SELECT CASE WHEN u.kind = 'unordered' AND (SELECT b.key_order FROM subscriptions b WHERE b.queue_id = u.id AND b.group_name = p_group)
+                                 THEN 'key' ELSE u.kind END
+                       FROM unnest(p_queues, v_kinds) WITH ORDINALITY u(id, kind, i) ORDER BY u.i);
+    UPDATE subscriptions b SET protocol = 'http' WHERE b.ctid = ANY (ARRAY(
+        SELECT y.ctid FROM unnest(p_queues) u(id)
+         CROSS JOIN LATERAL (SELECT x.ctid FROM subscriptions x WHERE x.queue_id = u.id AND x.group_name = p_group AND x.protocol <> 'http'
+                                FOR NO KEY UPDATE SKIP LOCKED) y
+         WHERE (p_kind <> ANY (array_remove(v_kinds, ''))) IS NOT TRUE));
+    RETURN v_kinds;
+END
+$$;

@@ -1,0 +1,33 @@
+-- cursor_cancel is job_cancel for an ordered group, whose missing cursor starts at p_next. holder is the
+-- lease that may still send an ack for the message. The partition's retry delay ends with the last failure
+-- of a message that is still stored.
+--
+-- Locks: those of ack_apply. The caller holds the subscription's. Indexes: the primary keys.
+CREATE FUNCTION cursor_cancel(p_partition bigint, p_group text, p_next bigint, p_offset bigint, p_acked_max integer, OUT was text, OUT holder text)
+LANGUAGE plpgsql VOLATILE SECURITY INVOKER
+SET search_path FROM CURRENT
+AS $$
+DECLARE
+    c_applied CONSTANT integer := 0;
+    c         cursors;
+BEGIN
+    INSERT INTO cursors (partition_id, group_name, next_offset, kafka, committed_at, delivery_as_of)
+    SELECT p_partition, p_group, p_next, false, now.at, now.at FROM clock_timestamp() now(at)
+     WHERE NOT EXISTS (SELECT FROM cursors x WHERE x.partition_id = p_partition AND x.group_name = p_group)
+        ON CONFLICT DO NOTHING;
+    SELECT x.* INTO c FROM cursors x WHERE x.partition_id = p_partition AND x.group_name = p_group FOR NO KEY UPDATE;
+    was := (job_state(p_partition, p_group, p_offset)).state;
+    IF was IN ('finished', 'dead') THEN
+        RETURN;
+    END IF;
+    IF (ack_apply(p_group, p_partition, NULL, ARRAY[p_offset], '{0}', NULL, NULL, NULL, false, p_acked_max)).status <> c_applied THEN
+        was := 'full';
+        RETURN;
+    END IF;
+    holder := CASE WHEN was = 'running' THEN c.lease_id WHEN p_offset = ANY (c.late_offsets) THEN c.late_lease END;
+    UPDATE cursors x SET not_before = clock_timestamp()
+     WHERE x.partition_id = p_partition AND x.group_name = p_group AND was = 'retrying' AND x.not_before > clock_timestamp()
+       AND (SELECT true FROM retries r WHERE r.partition_id = p_partition AND r.group_name = p_group
+               AND r.record_offset >= (SELECT p.start_offset FROM log_partitions p WHERE p.id = p_partition) LIMIT 1) IS NULL;
+END
+$$;

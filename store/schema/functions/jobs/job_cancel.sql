@@ -1,0 +1,50 @@
+-- job_cancel makes a group skip one message, and returns the state of job_state that it had. Nothing
+-- changes unless that is waiting, running, retrying or held. The other results are refusals:
+--   unknown  the group has no subscription to the queue
+--   full     p_acked_max messages of the partition are already settled ahead of the group's position
+-- The lease of a running message keeps its other messages. A retry with the same p_call returns the
+-- result of the first attempt.
+--
+-- Locks: the call's advisory lock; the subscription (shared); those of cursor_cancel or share_cancel;
+-- its row of job_outcomes; then expired rows of canceled_deliveries, skipped if locked. Indexes: canceled_deliveries_expiry and the primary keys.
+CREATE FUNCTION job_cancel(p_call uuid, p_partition bigint, p_group text, p_offset bigint, p_id bytea, p_acked_max integer) RETURNS text
+LANGUAGE plpgsql VOLATILE SECURITY INVOKER
+SET search_path FROM CURRENT
+AS $$
+DECLARE
+    v_result text := call_begin(p_call) #>> '{}';
+    v_next   bigint;
+    b        subscriptions;
+    r        record;
+BEGIN
+    IF v_result IS NOT NULL THEN
+        RETURN v_result;
+    END IF;
+    SELECT x.* INTO b FROM subscriptions x
+     WHERE x.queue_id = (SELECT p.queue_id FROM log_partitions p WHERE p.id = p_partition) AND x.group_name = p_group FOR KEY SHARE;
+    IF NOT FOUND THEN
+        RETURN 'unknown';
+    END IF;
+    SELECT GREATEST(g.next_offset, p.start_offset) INTO v_next FROM log_partitions p, group_position(p_partition, p_group, b.created_at) g
+     WHERE p.id = p_partition;
+    IF b.kind = 'ordered' THEN
+        r := cursor_cancel(p_partition, p_group, v_next, p_offset, p_acked_max);
+    ELSE
+        PERFORM share_create(b.queue_id, p_partition, p_group, v_next);
+        r := share_cancel(share_lock(p_partition, p_group), p_offset, p_acked_max);
+    END IF;
+    IF r.was IN ('waiting', 'running', 'retrying', 'held') THEN
+        INSERT INTO job_outcomes (partition_id, group_name, record_offset, outcome) VALUES (p_partition, p_group, p_offset, 'canceled')
+            ON CONFLICT (partition_id, record_offset, group_name) DO UPDATE SET outcome = EXCLUDED.outcome;
+    END IF;
+    IF r.holder IS NOT NULL THEN
+        DELETE FROM canceled_deliveries d WHERE d.ctid = ANY (ARRAY(
+            SELECT x.ctid FROM canceled_deliveries x WHERE x.canceled_at < now() - interval '1 day'
+             ORDER BY x.canceled_at LIMIT 1000 FOR UPDATE SKIP LOCKED));
+        INSERT INTO canceled_deliveries (holder, partition_id, group_name, record_offset, message_id)
+        VALUES (r.holder, p_partition, p_group, p_offset, p_id) ON CONFLICT DO NOTHING;
+    END IF;
+    PERFORM call_end(p_call, to_jsonb(r.was));
+    RETURN r.was;
+END
+$$;

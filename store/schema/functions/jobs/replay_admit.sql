@@ -1,0 +1,35 @@
+-- replay_admit reports whether replay_conflict finds no other job for a dead letter's id. If so, it records that the
+-- job at p_offset of p_partition stands for that id in the groups of p_letters, the first of which is replayed.
+-- It forgets the id's finished replays.
+--
+-- Locks: the id's row of dedup_index, then rows of replayed_ids. The caller holds the id's advisory lock and the
+-- partition, so no push or replay of the id runs until its commit. Indexes: replayed_ids_hash and the primary keys.
+CREATE FUNCTION replay_admit(
+    p_letters bigint[], p_hash uuid, p_copies bigint[], p_searched bigint, p_partition bigint, p_offset bigint
+) RETURNS boolean
+LANGUAGE plpgsql VOLATILE SECURITY INVOKER
+SET search_path FROM CURRENT
+AS $$
+DECLARE
+    v_wide CONSTANT bigint := (SELECT q.id FROM queues q  -- null if ids count per partition
+                                WHERE q.id = (SELECT p.queue_id FROM log_partitions p WHERE p.id = p_partition) AND q.dedup_queue_wide);
+BEGIN
+    INSERT INTO dedup_index AS x (queue_id, hash, partition_id, record_offset, stored_at)
+    SELECT v_wide, p_hash, l.partition_id, l.record_offset, clock_timestamp() FROM dead_letters l WHERE l.id = p_letters[1] AND v_wide IS NOT NULL
+        ON CONFLICT (queue_id, hash) DO UPDATE SET stored_at = x.stored_at WHERE false;  -- only lock it
+    IF EXISTS (SELECT FROM replay_conflict(p_letters[1], p_hash, p_copies, p_searched)) THEN
+        RETURN false;
+    END IF;
+    DELETE FROM replayed_ids r WHERE r.ctid = ANY (ARRAY(
+        SELECT x.ctid FROM replayed_ids x
+         WHERE x.hash = p_hash
+           AND CASE WHEN x.partition_id = p_partition OR (SELECT p.queue_id FROM log_partitions p WHERE p.id = x.partition_id) = v_wide
+                    THEN NOT job_unfinished(x.partition_id, x.group_name, x.record_offset) END
+           FOR UPDATE SKIP LOCKED));
+    INSERT INTO replayed_ids (partition_id, group_name, record_offset, hash)
+    SELECT p_partition, l.group_name, p_offset, p_hash FROM unnest(p_letters) u(id)
+     CROSS JOIN LATERAL (SELECT x.group_name FROM dead_letters x WHERE x.id = u.id LIMIT 1) l
+        ON CONFLICT DO NOTHING;
+    RETURN true;
+END
+$$;

@@ -1,0 +1,52 @@
+-- share_cancel is job_cancel for a share group or an unordered group.
+-- holder is the member or lease that has the record's lock. A canceled replay counts as finished.
+--
+-- Locks: a replayed dead letter. The caller holds that of share_lock. Indexes: the primary keys.
+CREATE FUNCTION share_cancel(s share_progress, p_offset bigint, p_acked_max integer, OUT was text, OUT holder text)
+LANGUAGE plpgsql VOLATILE SECURITY INVOKER
+SET search_path FROM CURRENT
+AS $$
+DECLARE
+    v_row tid;
+    r     share_ranges;
+BEGIN
+    was := (job_state(s.partition_id, s.group_name, p_offset)).state;
+    IF was IN ('finished', 'dead') THEN
+        RETURN;
+    END IF;
+    IF p_offset >= s.next_offset THEN
+        s.skipped := ARRAY(SELECT unnest(CASE WHEN s.skipped_for = s.reset_id THEN s.skipped END || p_offset) ORDER BY 1);
+        s.skipped_for := s.reset_id;
+        s.next_offset := GREATEST(s.next_offset, (SELECT p.start_offset FROM log_partitions p WHERE p.id = s.partition_id));
+        IF cardinality(s.skipped) > p_acked_max AND p_offset > s.next_offset THEN
+            was := 'full';
+        ELSE
+            PERFORM share_progress_write(share_skipped_save(s));
+        END IF;
+        RETURN;
+    END IF;
+
+    SELECT x.ctid INTO v_row FROM share_retries x WHERE x.partition_id = s.partition_id AND x.group_name = s.group_name AND x.record_offset = p_offset;
+    IF FOUND THEN
+        s := share_retries_delete(s, ARRAY[v_row]);
+    ELSE
+        SELECT x.* INTO STRICT r FROM share_ranges x
+         WHERE x.partition_id = s.partition_id AND x.group_name = s.group_name AND x.last_offset >= p_offset ORDER BY x.last_offset LIMIT 1;
+        holder := CASE WHEN was = 'running' THEN r.member END;
+        IF p_offset < r.last_offset THEN
+            UPDATE share_ranges x SET first_offset = p_offset + 1
+             WHERE x.partition_id = s.partition_id AND x.group_name = s.group_name AND x.last_offset = r.last_offset;
+        ELSE
+            DELETE FROM share_ranges x WHERE x.partition_id = s.partition_id AND x.group_name = s.group_name AND x.last_offset = r.last_offset;
+        END IF;
+        IF r.first_offset < p_offset THEN
+            r.last_offset := p_offset - 1;
+            INSERT INTO share_ranges SELECT r.*;
+        END IF;
+    END IF;
+    IF s.replayed THEN
+        PERFORM share_replays_done(s, jsonb_build_array(ARRAY[p_offset, p_offset, 0]));
+    END IF;
+    PERFORM share_save(s);
+END
+$$;

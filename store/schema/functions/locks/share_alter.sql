@@ -1,0 +1,26 @@
+-- share_alter runs share_reset for a group's coordinator, once per call id. It returns
+-- {"reset": partitions}, or {"refused": "fenced"} if the slot has moved, or {"refused": "leased"}
+-- if a record in the partitions is locked. A lock that is taken during the call is revoked.
+--
+-- Locks: the group's and the call's advisory locks, the slot (shared), then those of share_reset.
+CREATE FUNCTION share_alter(
+    p_call uuid, p_group text, p_slot integer, p_slot_epoch bigint, p_partitions bigint[], p_offsets bigint[]
+) RETURNS jsonb
+LANGUAGE plpgsql VOLATILE SECURITY INVOKER
+SET search_path FROM CURRENT
+AS $$
+DECLARE
+    v_result jsonb;
+BEGIN
+    PERFORM group_lock(p_group, true);
+    v_result := call_begin(p_call);
+    IF v_result IS NULL THEN
+        PERFORM FROM group_slots g WHERE g.slot = p_slot AND g.epoch = p_slot_epoch FOR SHARE;
+        v_result := CASE WHEN NOT FOUND AND p_slot_epoch <> 0 THEN '{"refused": "fenced"}'
+                         WHEN share_locked(p_group, p_partitions) THEN '{"refused": "leased"}'
+                         ELSE jsonb_build_object('reset', share_reset(p_group, p_partitions, p_offsets)) END;
+        PERFORM call_end(p_call, v_result);
+    END IF;
+    RETURN v_result;
+END
+$$;

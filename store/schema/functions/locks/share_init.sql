@@ -1,0 +1,29 @@
+-- share_init creates a Kafka share group. If it is new to p_queue, which may be null, it is
+-- subscribed there and starts at the given offsets; other partitions start at 0. The result is
+-- false, and nothing is stored, if another kind of group has the name. It is idempotent.
+--
+-- Locks: the group's advisory lock, then the new rows. Indexes: cursors_group,
+-- subscriptions_group, transaction_offsets_group and the primary keys.
+CREATE FUNCTION share_init(p_group text, p_queue bigint, p_partitions bigint[], p_offsets bigint[]) RETURNS boolean
+LANGUAGE plpgsql VOLATILE SECURITY INVOKER
+SET search_path FROM CURRENT
+AS $$
+BEGIN
+    PERFORM group_lock(p_group, true);
+    IF NOT EXISTS (SELECT FROM share_groups g WHERE g.group_name = p_group) THEN
+        IF EXISTS (SELECT FROM (SELECT b.queue_id FROM subscriptions b WHERE b.group_name = p_group
+                                UNION ALL SELECT unnest(offset_queues(p_group))) u
+                    WHERE (SELECT q.deleted_at IS NULL FROM queues q WHERE q.id = u.queue_id)) THEN
+            RETURN false;
+        END IF;
+        INSERT INTO share_groups VALUES (p_group);
+    END IF;
+    INSERT INTO subscriptions (queue_id, group_name, created_at, kind)
+    SELECT q.id, p_group, '-infinity', 'share' FROM queues q WHERE q.id = p_queue AND q.deleted_at IS NULL
+    ON CONFLICT DO NOTHING;
+    IF FOUND THEN
+        PERFORM share_create(p_queue, u.id, p_group, u.target) FROM unnest(p_partitions, p_offsets) u(id, target);
+    END IF;
+    RETURN true;
+END
+$$;

@@ -1,0 +1,24 @@
+-- share_retries_delete finishes rows of share_retries. The lowest record of each of their keys becomes due, if it waits
+-- for nothing else. It stays in that table, because share_ranges may have no room for all. share_save sees to the awaited keys.
+--
+-- Locks: the caller holds that of share_lock, and ends with share_save. Indexes: share_retries_key and those of share_retries_save.
+CREATE FUNCTION share_retries_delete(s share_progress, p_rows tid[]) RETURNS share_progress
+LANGUAGE plpgsql VOLATILE SECURITY INVOKER
+SET search_path FROM CURRENT
+AS $$
+DECLARE
+    v_now  CONSTANT timestamptz := clock_timestamp();
+    v_keys bigint[];
+BEGIN
+    WITH deleted AS (
+        DELETE FROM share_retries r WHERE r.ctid = ANY (p_rows) RETURNING r.key
+    )
+    SELECT s.retries - count(*), array_agg(d.key) FILTER (WHERE d.key IS NOT NULL) INTO s.retries, v_keys FROM deleted d;
+    IF v_keys IS NOT NULL THEN
+        UPDATE share_retries r SET due_at = v_now WHERE r.ctid = ANY (ARRAY(
+            SELECT f.row_id FROM (SELECT unnest(v_keys) EXCEPT SELECT unnest(s.awaited_keys)) u(key), key_first(s, u.key) f WHERE f.blocked));
+        s.retry_at := LEAST(s.retry_at, v_now);
+    END IF;
+    RETURN share_retries_save(s);
+END
+$$;

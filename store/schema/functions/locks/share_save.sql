@@ -1,0 +1,26 @@
+-- share_save is share_progress_write for a caller that may have removed records from share_ranges. For each awaited key
+-- that has left that table, it makes the key's lowest record available, if that waits for nothing else. So no caller
+-- needs to know which records it has finished.
+--
+-- Locks: the caller holds that of share_lock. Indexes: share_retries_key and the primary keys.
+CREATE FUNCTION share_save(s share_progress) RETURNS share_progress
+LANGUAGE plpgsql VOLATILE SECURITY INVOKER
+SET search_path FROM CURRENT
+AS $$
+DECLARE
+    v_free bigint[];
+BEGIN
+    IF s.awaited_keys IS NOT NULL THEN
+        v_free := ARRAY(SELECT unnest(s.awaited_keys)
+                        EXCEPT SELECT unnest(range_keys(r)) FROM share_ranges r
+                                WHERE r.partition_id = s.partition_id AND r.group_name = s.group_name AND r.last_offset >= s.start_offset);
+        s.awaited_keys := NULLIF(ARRAY(SELECT unnest(s.awaited_keys) EXCEPT SELECT unnest(v_free)), '{}');
+        IF v_free <> '{}' THEN
+            s := share_restore(s, ARRAY(SELECT f.row_id FROM unnest(v_free) k, key_first(s, k) f WHERE f.blocked));
+        END IF;
+        UPDATE share_progress x SET awaited_keys = s.awaited_keys
+         WHERE x.partition_id = s.partition_id AND x.group_name = s.group_name AND x.version = s.version AND x.awaited_keys IS DISTINCT FROM s.awaited_keys;
+    END IF;
+    RETURN share_progress_write(s);
+END
+$$;

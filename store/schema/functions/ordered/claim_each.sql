@@ -1,0 +1,117 @@
+-- claim_each is the general step of claim. It leases the candidates one after another, and returns those
+-- that it has leased and refused. The caller stores the lease.
+--
+-- With max_deliveries, a message's last permitted delivery is isolated: it is the only
+-- message of its lease. If that delivery does not complete it, the next claim dead-letters
+-- or holds it. So a message is never dead-lettered because a neighbour crashed the consumer.
+--
+-- Locks: that of leases_left for at most one queue; cursors; then dead_segments. An existing cursor is skipped
+-- if it is locked, so it may be taken in turn order. A new one may wait, so it needs a higher id than all that
+-- are held. Indexes: the primary keys.
+CREATE FUNCTION claim_each(
+    p_group text, p_partitions bigint[], p_most integer, p_batch integer, p_bytes bigint, p_lease uuid, p_lease_ms bigint, p_confirm boolean,
+    OUT given bigint[], OUT counted_to bigint[], OUT lease_ms bigint, OUT until timestamptz,
+    OUT refused bigint[], OUT refusals text[], OUT refused_until timestamptz[]
+)
+LANGUAGE plpgsql VOLATILE SECURITY INVOKER
+SET search_path FROM CURRENT
+AS $$
+DECLARE
+    c_exhausted CONSTANT integer := 4;  -- the outcome of an ack that dead-letters a message after its last delivery
+    v_now     CONSTANT timestamptz := clock_timestamp();
+    v_offsets integer := p_batch;
+    v_bytes   bigint := p_bytes;
+    v_limited bigint;            -- the queue whose limit is locked
+    v_left    integer;           -- of that limit
+    v_highest bigint;            -- no cursor with a higher id is locked; null until the first may be
+    v_started bigint[] := '{}';  -- the candidates whose missing cursors were created in advance
+    v_refusal text;
+    v_wait    timestamptz;
+    v_cursor  cursors;
+    v_next    bigint;
+    v_count   bigint;            -- deliveries so far of the first message
+    v_isolate boolean;
+    v_ms      bigint;
+    v_until   timestamptz;
+    k         record;
+    batch     record;
+BEGIN
+    given := '{}';
+    FOR k IN SELECT c.i, c.id, c.queue_id, c.refusal, c.stable, c.held_until, c.cursor_row, c.start_offset,
+                    c.lease_seconds, c.delay_seconds, c.max_deliveries, c.max_leased
+               FROM ordered_candidates(p_group, p_partitions, v_now) c ORDER BY c.i
+    LOOP
+        v_refusal := k.refusal;
+        v_wait := CASE WHEN v_refusal = 'later' THEN k.held_until END;
+        IF v_refusal IS NULL AND k.max_leased > 0 THEN
+            IF k.queue_id IS DISTINCT FROM v_limited THEN
+                EXIT WHEN COALESCE(v_limited, v_highest) IS NOT NULL;  -- waiting could deadlock
+                v_left := leases_left(k.queue_id, p_group, k.max_leased, p_partitions);
+                v_limited := k.queue_id;
+            END IF;
+            v_refusal := CASE WHEN v_left <= 0 THEN 'limited' END;
+        END IF;
+
+        -- Lock the cursor and check again.
+        IF v_refusal IS NULL THEN
+            IF v_highest IS NULL AND k.i < cardinality(p_partitions) THEN
+                IF p_partitions <> ARRAY(SELECT u.id FROM unnest(p_partitions) u(id) ORDER BY u.id) THEN
+                    v_started := cursors_start(p_group, p_partitions[k.i :], p_most, p_batch);
+                    v_highest := v_started[cardinality(v_started)];
+                END IF;
+            END IF;
+            IF k.cursor_row IS NULL AND k.id <> ALL (v_started) THEN
+                EXIT WHEN k.id < v_highest;
+                PERFORM cursors_start(p_group, ARRAY[k.id], 1, 1);
+            END IF;
+            v_highest := GREATEST(v_highest, k.id);
+            SELECT c.* INTO v_cursor FROM cursors c WHERE c.partition_id = k.id AND c.group_name = p_group FOR NO KEY UPDATE SKIP LOCKED;
+            v_refusal := CASE WHEN NOT FOUND THEN 'busy' END;
+        END IF;
+        IF v_refusal IS NULL THEN
+            IF v_cursor.delivery_as_of IS DISTINCT FROM v_cursor.committed_at THEN
+                v_cursor := delivery_reset(v_cursor);
+            END IF;
+            v_next := cursor_next(v_cursor, k.start_offset);
+            v_wait := GREATEST(v_cursor.lease_until, v_cursor.not_before);
+            v_refusal := CASE WHEN v_wait > clock_timestamp() THEN 'later' END;
+        END IF;
+
+        IF v_refusal IS NULL THEN
+            v_count := CASE WHEN k.max_deliveries > 0 THEN delivery_count(v_cursor, v_next) END;
+            v_isolate := COALESCE(v_count + 1 >= k.max_deliveries, false);
+            EXIT WHEN v_isolate AND given <> '{}';
+            IF v_isolate AND v_count >= k.max_deliveries AND v_cursor.isolated_offset = v_next THEN
+                PERFORM acks_apply(jsonb_build_array(jsonb_build_object(
+                    'group', p_group, 'partition', k.id, 'offsets', ARRAY[v_next], 'outcomes', ARRAY[c_exhausted]
+                )), 2147483647);
+                EXIT;  -- no cursor may be locked after dead_segments
+            END IF;
+            batch := claim_batch(k.id, v_next, k.stable, k.delay_seconds,
+                                   CASE WHEN v_isolate THEN 1 ELSE LEAST(v_offsets, CASE WHEN k.queue_id = v_limited THEN v_left END) END,
+                                   v_bytes, given = '{}');
+            EXIT WHEN batch.too_large;
+            v_wait := batch.delayed_until;
+            v_refusal := CASE WHEN batch.last IS NOT NULL THEN NULL WHEN v_wait IS NULL THEN 'nothing' ELSE 'later' END;
+        END IF;
+        IF v_refusal IS NOT NULL THEN
+            refused := refused || k.id;
+            refusals := refusals || v_refusal;
+            refused_until := array_append(refused_until, v_wait);
+            CONTINUE;
+        END IF;
+
+        v_ms := COALESCE(p_lease_ms, k.lease_seconds * 1000::bigint);
+        v_until := clock_timestamp() + v_ms * interval '1 millisecond';
+        PERFORM cursor_lease(v_cursor, v_next, batch.last, p_lease, v_until, v_isolate, NOT (v_isolate AND p_confirm));
+        given := given || k.id;
+        counted_to := array_append(counted_to, CASE WHEN NOT (v_isolate AND p_confirm) THEN batch.last END);
+        lease_ms := GREATEST(lease_ms, v_ms);
+        until := GREATEST(until, v_until);
+        v_left := v_left - CASE WHEN k.queue_id = v_limited THEN (batch.last - v_next + 1)::integer ELSE 0 END;
+        v_offsets := v_offsets - (batch.last - v_next + 1)::integer;
+        v_bytes := v_bytes - batch.bytes;
+        EXIT WHEN v_isolate OR cardinality(given) = p_most OR v_offsets <= 0 OR v_bytes <= 0;
+    END LOOP;
+END
+$$;

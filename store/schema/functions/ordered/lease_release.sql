@@ -1,0 +1,48 @@
+-- lease_release undoes an ordered lease whose messages were not sent, except in the partitions
+-- p_keep. The delivery stops counting even if the lease has expired and the messages were claimed
+-- again. A claim that arrives later gets nothing. It returns the released cursors, and is idempotent.
+--
+-- Locks: the lease's advisory lock, to wait for a claim in flight; cursors in ascending
+-- partition; then the lease's row. Indexes: leases_pkey, cursors_pkey.
+CREATE FUNCTION lease_release(p_lease uuid, p_keep bigint[]) RETURNS TABLE (group_name text, partition_id bigint)
+LANGUAGE plpgsql VOLATILE SECURITY INVOKER
+SET search_path FROM CURRENT
+AS $$
+#variable_conflict use_column
+DECLARE
+    v_lease leases;
+    v_part  bigint;
+    v_end   bigint;
+    v_held  boolean;
+BEGIN
+    PERFORM pg_advisory_xact_lock(hashtextextended(p_lease::text, 0));
+    SELECT l.* INTO v_lease FROM leases l WHERE l.id = p_lease;
+    IF NOT FOUND THEN
+        INSERT INTO leases (id, group_name, partitions, lease_ms, until) VALUES (p_lease, '', '{}', 0, clock_timestamp());
+        RETURN;
+    ELSIF v_lease.counted_to IS NULL THEN
+        RETURN QUERY SELECT * FROM lease_release_held(p_lease);
+        RETURN;
+    END IF;
+    FOR i IN 1 .. cardinality(v_lease.partitions) LOOP
+        v_part := v_lease.partitions[i];
+        CONTINUE WHEN v_part = ANY (p_keep);
+        v_end := v_lease.counted_to[i];
+        v_lease.counted_to[i] := NULL;
+        SELECT c.lease_id IS NOT DISTINCT FROM p_lease, CASE WHEN delivery_count(c, v_end) > 0 THEN v_end END INTO v_held, v_end FROM cursors c
+         WHERE c.partition_id = v_part AND c.group_name = v_lease.group_name FOR NO KEY UPDATE;
+        UPDATE cursors c
+           SET lease_id = CASE WHEN NOT v_held THEN c.lease_id END, lease_end = CASE WHEN NOT v_held THEN c.lease_end END,
+               lease_until = CASE WHEN NOT v_held THEN c.lease_until END, isolated_offset = CASE WHEN NOT v_held THEN c.isolated_offset END,
+               delivered_times = ARRAY(SELECT d.times - (d.upto IS NOT DISTINCT FROM v_end)::integer
+                                         FROM unnest(c.delivered_to, c.delivered_times) d(upto, times) ORDER BY d.upto)
+         WHERE c.partition_id = v_part AND c.group_name = v_lease.group_name;
+        IF v_held THEN
+            group_name := v_lease.group_name;
+            partition_id := v_part;
+            RETURN NEXT;
+        END IF;
+    END LOOP;
+    UPDATE leases l SET counted_to = v_lease.counted_to WHERE l.id = p_lease;
+END
+$$;

@@ -1,0 +1,32 @@
+-- retention_raise raises the log starts of partitions as far as retention_due allows under the
+-- retention lock. A seek, a new group or an option that was committed before is therefore
+-- respected, and a later one sees the new start. It returns the log start of each partition that it
+-- has locked. postponed means that another call holds the retention lock, and nothing was changed.
+--
+-- Locks: the partitions, skipped if locked unless there is only one; then the retention locks, which
+-- it does not wait for. Indexes: those of retention_due.
+CREATE FUNCTION retention_raise(p_partitions bigint[], p_segments integer)
+RETURNS TABLE (partition_id bigint, log_start bigint, postponed boolean)
+LANGUAGE plpgsql VOLATILE SECURITY INVOKER
+SET search_path FROM CURRENT
+AS $$
+#variable_conflict use_column
+DECLARE
+    v_locked log_partitions[];
+    v_queues bigint[];
+BEGIN
+    IF cardinality(p_partitions) = 1 THEN
+        v_locked := ARRAY(SELECT p FROM log_partitions p WHERE p.id = p_partitions[1] FOR NO KEY UPDATE);
+    ELSE
+        v_locked := ARRAY(SELECT p FROM log_partitions p WHERE p.id = ANY (p_partitions) FOR NO KEY UPDATE SKIP LOCKED);
+    END IF;
+    v_queues := ARRAY(SELECT q.id FROM (SELECT DISTINCT p.queue_id AS id FROM unnest(v_locked) p OFFSET 0) q
+                       WHERE pg_try_advisory_xact_lock(retention_lock_key(q.id)));
+    -- The log start never passes the end of a segment, so it stays within the log.
+    UPDATE log_partitions p SET start_offset = d.log_start
+      FROM retention_due(ARRAY(SELECT p.id FROM unnest(v_locked) p WHERE p.queue_id = ANY (v_queues)), p_segments, 0) d
+     CROSS JOIN LATERAL (SELECT x.ctid FROM log_partitions x WHERE x.id = d.partition_id AND x.start_offset < d.log_start LIMIT 1) r
+     WHERE p.ctid = r.ctid;
+    RETURN QUERY SELECT p.id, (SELECT x.start_offset FROM log_partitions x WHERE x.id = p.id), p.queue_id <> ALL (v_queues) FROM unnest(v_locked) p;
+END
+$$;

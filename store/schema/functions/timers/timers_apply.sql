@@ -1,0 +1,56 @@
+-- timers_apply schedules and cancels timers.
+--
+-- p_ops is an array of store.TimerOp. Scheduling replaces a pending timer, with its attempts.
+--
+-- It returns one {"status", "deliver"} per operation, in order, with the time in microseconds.
+-- The status is scheduled, rescheduled, cancelled or absent.
+--
+-- An application's transaction can hold a timer for a long time. So the wait for a lock is short.
+-- After it, nothing is changed and the result is {"locked": n}, for operation n (from 0).
+--
+-- Locks: the timers, ascending by queue and key. Index: timers_pkey.
+CREATE FUNCTION timers_apply(p_ops jsonb) RETURNS jsonb
+LANGUAGE plpgsql VOLATILE SECURITY INVOKER
+SET search_path FROM CURRENT
+SET lock_timeout TO '25ms'
+AS $$
+DECLARE
+    v_results jsonb[] := array_fill(NULL::jsonb, ARRAY[jsonb_array_length(p_ops)]);
+    o         record;
+    v_n       integer := 1;
+    v_status  text;
+    v_headers bytea[];
+    v_at      timestamptz;
+BEGIN
+    FOR o IN SELECT e.n::integer AS n, x.*
+               FROM jsonb_array_elements(p_ops) WITH ORDINALITY e(o, n)
+              CROSS JOIN LATERAL jsonb_to_record(e.o) AS x(op text, queue text, key text, partition text, txn text, payload text,
+                                                           record_key text, headers text[], hi bigint, lo bigint, delay bigint, at timestamptz)
+              ORDER BY x.queue COLLATE "C", x.key COLLATE "C", e.n
+    LOOP
+        v_n := o.n;
+        IF o.op = 'cancel' THEN
+            LOOP  -- as in cancel_timer, for a timer that was cancelled and scheduled again during the wait
+                DELETE FROM timers t WHERE t.queue = o.queue AND t.timer_key = o.key RETURNING t.deliver_at INTO v_at;
+                EXIT WHEN FOUND;
+                EXIT WHEN NOT EXISTS (SELECT FROM timers t WHERE t.queue = o.queue AND t.timer_key = o.key);
+            END LOOP;
+            v_status := CASE WHEN FOUND THEN 'cancelled' ELSE 'absent' END;
+        ELSE
+            PERFORM FROM timers t WHERE t.queue = o.queue AND t.timer_key = o.key FOR UPDATE;
+            v_status := CASE WHEN FOUND THEN 'rescheduled' ELSE 'scheduled' END;
+            v_at := GREATEST(o.at, clock_timestamp() + o.delay * interval '1 millisecond');
+            v_headers := NULL;
+            IF o.headers IS NOT NULL THEN
+                v_headers := ARRAY(SELECT decode(h.field, 'base64') FROM unnest(o.headers) WITH ORDINALITY h(field, n) ORDER BY h.n);
+            END IF;
+            PERFORM timer_put(o.queue, o.key, o.partition, decode(o.txn, 'base64'), decode(o.payload, 'base64'),
+                              decode(o.record_key, 'base64'), v_headers, o.hi, o.lo, v_at);
+        END IF;
+        v_results[o.n] := jsonb_build_object('status', v_status, 'deliver', (extract(epoch FROM v_at) * 1000000)::bigint);
+    END LOOP;
+    RETURN to_jsonb(v_results);
+EXCEPTION WHEN lock_not_available THEN
+    RETURN jsonb_build_object('locked', v_n - 1);
+END
+$$;
