@@ -141,6 +141,7 @@ var testImports = map[string][]string{
 	"store/localpg":    {"store", "store/localpg"},
 	"store/objects":    {"store/objects/*"},
 	"store/objects/s3": {"store/objects/objectstest", "compat/broker"},
+	"compat/upgrade":   {"store/storetest"},
 	"compat/soak":      {"store/storetest", "store/objects/objectstest"},
 
 	"compat/clientfaults": {"store/storetest"},

@@ -42,7 +42,7 @@ func TestAppendDuplicateNamesTheLowestLiveOriginal(t *testing.T) {
 func TestAppendOfNewIDsToALittlePartitionNeedsNoProbe(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)
-	l.exec(`ALTER FUNCTION probe RENAME TO probe_away`)
+	l.exec(`ALTER FUNCTION ` + store.InstalledName("probe") + ` RENAME TO probe_away`)
 	l.want(l.append(l.db, l.segment(0, 3600, 1, 2))[0], store.SegmentStored, 0, 1, 2)
 	l.want(l.append(l.db, l.segment(0, 3600, 3, -1, 4))[0], store.SegmentStored, 2, 4, 5) // with a generated id
 	for _, ids := range [][]int{{5, 2}, {6, 6}} {
@@ -57,7 +57,7 @@ func TestAppendOfNewIDsToALittlePartitionNeedsNoProbe(t *testing.T) {
 	if _, err := l.db.Append(t.Context(), []store.Segment{l.segment(0, 3600, many...)}, true); err == nil {
 		t.Error("4,000 ids among five were compared one by one")
 	}
-	l.exec(`ALTER FUNCTION probe_away RENAME TO probe`)
+	l.exec(`ALTER FUNCTION probe_away RENAME TO ` + store.InstalledName("probe"))
 	l.want(l.append(l.db, l.segment(0, 3600, many...))[0], store.SegmentStored, 5, 4004, 4005)
 	if r := l.append(l.db, l.segment(0, 3600, 5, 2))[0]; len(r.Dups) != 1 || r.Dups[0].Offset != 1 {
 		t.Errorf("%+v, want the second id found at offset 1", r.Dups)

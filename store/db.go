@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -53,8 +51,9 @@ type Config struct {
 	// UnsafeDatabase accepts a server that runs with fsync or full_page_writes
 	// off, which loses acknowledged messages when the machine stops.
 	UnsafeDatabase bool
-	// Scratch marks the schema, when Migrate creates it, as one whose functions
-	// may be replaced when their text changes. It has no effect on a schema that exists.
+	// Scratch has no effect.
+	//
+	// Deprecated: Migrate installs edited functions in any schema, beside their earlier versions.
 	Scratch bool
 
 	// Application is "<version>/<broker>". PostgreSQL shows it in application_name, after "queen/".
@@ -193,8 +192,7 @@ func Open(ctx context.Context, cfg Config) (*DB, error) {
 	}
 	missing, err := missingFunctions(ctx, conn, FunctionNames())
 	if err == nil && len(missing) > 0 {
-		err = fmt.Errorf("%w: schema %q lacks %s; run queen migrate", ErrNotMigrated, cfg.Schema,
-			strings.Join(slices.Sorted(maps.Keys(missing)), ", "))
+		err = fmt.Errorf("%w: schema %q lacks %s; run queen migrate", ErrNotMigrated, cfg.Schema, listMissing(missing))
 	}
 	if err != nil {
 		err = lostError(err, conn.Conn().IsClosed())

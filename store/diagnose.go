@@ -81,7 +81,7 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 	if d.SchemaErr == nil {
 		rows, _ := conn.Query(ctx, brokerListSQL, BrokerDeadAfter.Milliseconds()) // CollectRows returns the error
 		d.Brokers, d.SchemaErr = pgx.CollectRows(rows, scanBroker)
-	} else if err := checkNames(ctx, conn, cfg.Schema, migrationFiles, functionFiles); errors.Is(err, ErrNameConflict) {
+	} else if err := checkNames(ctx, conn, cfg.Schema, migrationFiles, shippedFunctions()); errors.Is(err, ErrNameConflict) {
 		d.SchemaErr = err
 	}
 	if err := checkObjects(ctx, conn, cfg.Schema); errors.Is(err, ErrSchemaDamaged) || d.SchemaErr == nil && err != nil {

@@ -51,7 +51,9 @@
 //
 // Schema:
 //
-//	migrate.go          applying migrations and functions
+//	migrate.go          applying migrations
+//	functions.go        installing SQL functions, and dropping those of obsolete releases
+//	internal/sqlfunc    the suffix of their installed names
 //	migration_locks.go  the migration lock and retries after lock conflicts
 //	release.go          the numbers of releases that report a commit as their version
 //	versions.go         schema compatibility and feature levels

@@ -142,9 +142,12 @@ func RegisterTypes(m *pgtype.Map) {
 
 // Migration internals, for tests with files of their own.
 var (
-	MigrationFiles = migrationFiles
-	FunctionFiles  = functionFiles
-	MigrateOn      = migrateOn
+	MigrationFiles  = migrationFiles
+	FunctionFiles   = shippedFunctions()
+	FunctionSources = functionSources
+	FunctionsOf     = definitions
+	InstalledName   = functionSet.Name
+	MigrateOn       = migrateOn
 )
 
 // QueryWriter runs a statement on a connection of the kind Append uses and scans its one row.

@@ -224,7 +224,7 @@ func TestTimeoutsOnTheServerAreDefinite(t *testing.T) {
 		t.Errorf("statement timeout: %v, want ErrUnavailable", err)
 	}
 	// The log names each failed call and the function in which it failed.
-	for _, want := range []string{`SQLSTATE 55P03`, `SQLSTATE 57014`, `cursors_commit(`, `function stall()`} {
+	for _, want := range []string{`SQLSTATE 55P03`, `SQLSTATE 57014`, store.InstalledName("cursors_commit"), `function stall()`} {
 		if !strings.Contains(said.String(), want) {
 			t.Errorf("no %q in the log", want)
 		}

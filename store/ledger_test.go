@@ -3,8 +3,6 @@ package store_test
 import (
 	"encoding/binary"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -42,14 +40,14 @@ func newLedger(t *testing.T, window, partitions int) *ledger {
 
 func (l *ledger) scan(sql string, args []any, dst ...any) {
 	l.t.Helper()
-	if err := l.pool.QueryRow(l.t.Context(), sql, args...).Scan(dst...); err != nil {
+	if err := l.pool.QueryRow(l.t.Context(), storetest.SQL(sql), args...).Scan(dst...); err != nil {
 		l.t.Fatalf("%s: %v", sql, err)
 	}
 }
 
 func (l *ledger) exec(sql string, args ...any) {
 	l.t.Helper()
-	if _, err := l.pool.Exec(l.t.Context(), sql, args...); err != nil {
+	if _, err := l.pool.Exec(l.t.Context(), storetest.SQL(sql), args...); err != nil {
 		l.t.Fatalf("%s: %v", sql, err)
 	}
 }
@@ -102,15 +100,7 @@ func (l *ledger) want(got store.SegmentResult, status store.SegmentStatus, base,
 // mutate redefines a SQL function with the given text replacements.
 func (l *ledger) mutate(name string, replace [][2]string) {
 	l.t.Helper()
-	paths, err := filepath.Glob("schema/functions/*/" + name + ".sql")
-	if err != nil || len(paths) != 1 {
-		l.t.Fatalf("the files of %s: %v, %v", name, paths, err)
-	}
-	b, err := os.ReadFile(paths[0])
-	if err != nil {
-		l.t.Fatal(err)
-	}
-	text := string(b)
+	text := strings.ReplaceAll(store.FunctionSources()[name], " "+name+".", " "+store.InstalledName(name)+".")
 	for _, r := range replace {
 		if !strings.Contains(text, r[0]) {
 			l.t.Fatalf("%s has no %q any more", name, r[0])

@@ -18,11 +18,6 @@ var (
 	filesCreateSQL          = statement("files_create")
 	filesListSQL            = statement("files_list")
 	filesPutSQL             = statement("files_put")
-	fileDeleteSQL           = statement("file_delete")
-	functionsUnusedSQL      = statement("functions_unused")
-	functionsMissingSQL     = statement("functions_missing")
-	scratchSetSQL           = statement("scratch_set")
-	scratchGetSQL           = statement("scratch_get")
 )
 
 // versionTable is tern's. It must be qualified, because tern resets search_path before it
@@ -30,8 +25,10 @@ var (
 const versionTable = "schema_version"
 
 // Migrate creates or upgrades the schema for this binary. It applies missing migrations, installs
-// missing functions and drops unused functions. Concurrent calls are safe, and an interrupted call
-// is continued by the next. While another session locks a table that it must change, it retries
+// missing functions, and drops those of releases that can no longer start on the schema.
+//
+// Concurrent calls are safe, and an interrupted call is continued by the next.
+// While another session locks a table that it must change, it retries
 // until ctx ends. A newer schema is accepted unless one of its migrations or its feature level
 // excludes this binary (ErrNewerSchema).
 func Migrate(ctx context.Context, cfg Config) error {
@@ -59,7 +56,7 @@ func Migrate(ctx context.Context, cfg Config) error {
 		return fmt.Errorf("migrate: %w", lostError(err, conn.IsClosed()))
 	}
 	before, _ := installations(ctx, conn) // migrateOn repeats the query, and explains its error
-	err = migrateOn(ctx, conn, cfg, migrationFiles, functionFiles)
+	err = migrateOn(ctx, conn, cfg, migrationFiles, shippedFunctions())
 	if slices.Contains(before, cfg.Schema) {
 		// This is no error, because the features that do not need the missing objects still work.
 		if damage := checkObjects(ctx, conn, cfg.Schema); errors.Is(damage, ErrSchemaDamaged) && !errors.Is(damage, ErrNotMigrated) {
@@ -84,12 +81,12 @@ func Migrate(ctx context.Context, cfg Config) error {
 }
 
 // migrateOn runs the migration on an open connection, with the given files.
-func migrateOn(ctx context.Context, conn *pgx.Conn, cfg Config, migrations, functions fs.FS) error {
+func migrateOn(ctx context.Context, conn *pgx.Conn, cfg Config, migrations fs.FS, functions []sqlFile) error {
 	return withMigrationLock(ctx, conn, cfg, func() error { return migrateLocked(ctx, conn, cfg, migrations, functions) })
 }
 
 // migrateLocked is one attempt to migrate, under the migration lock.
-func migrateLocked(ctx context.Context, conn *pgx.Conn, cfg Config, migrations, functions fs.FS) error {
+func migrateLocked(ctx context.Context, conn *pgx.Conn, cfg Config, migrations fs.FS, functions []sqlFile) error {
 	if err := setLockTimeout(ctx, conn, tableLockTimeout); err != nil {
 		return err
 	}
@@ -120,14 +117,17 @@ func migrateLocked(ctx context.Context, conn *pgx.Conn, cfg Config, migrations, 
 	}
 	err = migrateTables(ctx, conn, cfg, migrations)
 	if err == nil {
-		err = installFunctions(ctx, conn, functions, stored.schema > known)
+		err = installFunctions(ctx, conn, cfg, functions, known)
+	}
+	if err == nil && stored.schema <= known { // a newer release may keep functions by other rules
+		err = dropObsoleteFunctions(ctx, conn, cfg)
 	}
 	return rights.explain(cfg.Schema, err)
 }
 
 // checkMigrated replaces the migration for a role that may only change rows. It succeeds if every
 // file has already been applied.
-func checkMigrated(ctx context.Context, conn *pgx.Conn, cfg Config, rights schemaRights, migrations, functions fs.FS) error {
+func checkMigrated(ctx context.Context, conn *pgx.Conn, cfg Config, rights schemaRights, migrations fs.FS, functions []sqlFile) error {
 	files, applied, err := filesAndApplied(ctx, conn, migrations, functions)
 	if err != nil {
 		return err
@@ -145,16 +145,16 @@ func checkMigrated(ctx context.Context, conn *pgx.Conn, cfg Config, rights schem
 	return recordFiles(ctx, conn, files)
 }
 
-// recordFiles records files as applied and in use, so that another binary's dropUnused keeps them.
+// recordFiles records files as applied and in use now.
 func recordFiles(ctx context.Context, conn *pgx.Conn, files []sqlFile) error {
-	if _, err := conn.Exec(ctx, filesPutSQL, column(files, func(f *sqlFile) string { return f.name }), column(files, (*sqlFile).checksum)); err != nil {
+	if _, err := conn.Exec(ctx, filesPutSQL, fileNames(files), column(files, (*sqlFile).checksum)); err != nil {
 		return fmt.Errorf("record the applied files: %w", err)
 	}
 	return nil
 }
 
 // filesAndApplied returns this binary's SQL files, and the checksums of the applied files by name.
-func filesAndApplied(ctx context.Context, conn *pgx.Conn, migrations, functions fs.FS) (shipped []sqlFile, applied map[string]string, err error) {
+func filesAndApplied(ctx context.Context, conn *pgx.Conn, migrations fs.FS, functions []sqlFile) (shipped []sqlFile, applied map[string]string, err error) {
 	shipped, err = shippedFiles(migrations, functions)
 	if err != nil {
 		return nil, nil, err
@@ -169,7 +169,7 @@ func filesAndApplied(ctx context.Context, conn *pgx.Conn, migrations, functions 
 
 // changedTextFix is the advice for ErrChangedText.
 const changedTextFix = "keep the schema and its data, and run the build that last migrated it; " +
-	"if you edited the SQL, undo the edit and put the change in a file with the next number"
+	"if you edited a migration, undo the edit and put the change in a new one"
 
 // migrateTables applies the missing migrations, each in a transaction of its own.
 func migrateTables(ctx context.Context, conn *pgx.Conn, cfg Config, files fs.FS) error {
@@ -216,116 +216,13 @@ func migrateTables(ctx context.Context, conn *pgx.Conn, cfg Config, files fs.FS)
 		if err := applyMigration(ctx, conn, cfg, m, next); err != nil {
 			return fmt.Errorf("apply migrations: %w", err)
 		}
-		if next.Sequence == 1 && cfg.Scratch {
-			if _, err := conn.Exec(ctx, scratchSetSQL); err != nil {
-				return fmt.Errorf("mark as scratch: %w", err)
-			}
-		}
 	}
 	return recordFiles(ctx, conn, slices.DeleteFunc(shipped, func(f sqlFile) bool { _, recorded := applied[f.name]; return recorded }))
-}
-
-// installFunctions creates missing functions and drops unused ones, in one transaction. It drops
-// nothing from a newer schema.
-func installFunctions(ctx context.Context, conn *pgx.Conn, files fs.FS, newerSchema bool) error {
-	shipped, err := readFiles(files, functionPattern)
-	if err != nil {
-		return err
-	}
-	var scratch bool
-	if err := conn.QueryRow(ctx, scratchGetSQL).Scan(&scratch); err != nil {
-		return fmt.Errorf("read scratch mark: %w", err)
-	}
-	return pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
-		applied, err := appliedFiles(ctx, tx)
-		if err != nil {
-			return err
-		}
-		names := make([]string, len(shipped))
-		for i, f := range shipped {
-			if !functionName.MatchString(f.name) {
-				return fmt.Errorf("BUG: %s.sql is not named like a numbered function", f.name)
-			}
-			names[i] = f.name
-		}
-		missing, err := missingFunctions(ctx, tx, names)
-		if err != nil {
-			return err
-		}
-		for _, f := range shipped {
-			was, known := applied[f.name]
-			if known && was != f.checksum() {
-				if !scratch {
-					return fmt.Errorf("%w: function %s was changed without a new number; %s", ErrChangedText, f.name, changedTextFix)
-				}
-				if err := dropFunction(ctx, tx, f.name); err != nil {
-					return err
-				}
-				missing[f.name] = true
-			}
-			if missing[f.name] {
-				if _, err := tx.Exec(ctx, f.text); err != nil {
-					return fmt.Errorf("create function %s: %w", f.name, err)
-				}
-			}
-		}
-		if err := recordFiles(ctx, tx.Conn(), shipped); err != nil || newerSchema {
-			return err
-		}
-		return dropUnused(ctx, tx, names)
-	})
-}
-
-// dropUnused drops the functions that this binary does not ship, unless a broker or a call of
-// Migrate has needed them within the last hour.
-func dropUnused(ctx context.Context, tx pgx.Tx, shipped []string) error {
-	rows, err := tx.Query(ctx, functionsUnusedSQL, shipped)
-	if err != nil {
-		return fmt.Errorf("find unused functions: %w", err)
-	}
-	unused, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	if err != nil {
-		return fmt.Errorf("find unused functions: %w", err)
-	}
-	for _, name := range unused {
-		if err := dropFunction(ctx, tx, name); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// dropFunction drops a function, whose name matches functionName.
-func dropFunction(ctx context.Context, tx pgx.Tx, name string) error {
-	if _, err := tx.Exec(ctx, "DROP FUNCTION IF EXISTS "+pgx.Identifier{name}.Sanitize()); err != nil {
-		return fmt.Errorf("drop function %s: %w", name, err)
-	}
-	if _, err := tx.Exec(ctx, fileDeleteSQL, name); err != nil {
-		return fmt.Errorf("delete record of function %s: %w", name, err)
-	}
-	return nil
 }
 
 // querier is what a connection and a transaction have in common.
 type querier interface {
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
-}
-
-// missingFunctions returns the subset of names that the schema lacks.
-func missingFunctions(ctx context.Context, q querier, names []string) (map[string]bool, error) {
-	rows, err := q.Query(ctx, functionsMissingSQL, names)
-	if err != nil {
-		return nil, fmt.Errorf("find missing functions: %w", err)
-	}
-	list, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	if err != nil {
-		return nil, fmt.Errorf("find missing functions: %w", err)
-	}
-	missing := make(map[string]bool, len(list))
-	for _, name := range list {
-		missing[name] = true
-	}
-	return missing, nil
 }
 
 // appliedFiles returns the checksums of the applied files, by name.

@@ -13,11 +13,11 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"queenmq/store"
+	"queenmq/store/internal/sqlfunc"
 	"queenmq/store/storetest"
 )
 
@@ -50,7 +50,7 @@ func TestOpenRefusesSchemaThatIsNotMigrated(t *testing.T) {
 
 func exec(t *testing.T, pool *pgxpool.Pool, sql string, args ...any) {
 	t.Helper()
-	if _, err := pool.Exec(t.Context(), sql, args...); err != nil {
+	if _, err := pool.Exec(t.Context(), storetest.SQL(sql), args...); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -58,7 +58,7 @@ func exec(t *testing.T, pool *pgxpool.Pool, sql string, args ...any) {
 // query returns the one value of a query.
 func query[T any](t *testing.T, pool *pgxpool.Pool, sql string, args ...any) (v T) {
 	t.Helper()
-	if err := pool.QueryRow(t.Context(), sql, args...).Scan(&v); err != nil {
+	if err := pool.QueryRow(t.Context(), storetest.SQL(sql), args...).Scan(&v); err != nil {
 		t.Fatal(err)
 	}
 	return v
@@ -74,63 +74,14 @@ func TestMigrateRefusesNewerSchema(t *testing.T) {
 	}
 }
 
-//tier:gate
-func TestMigrateReplacesNothingReleased(t *testing.T) {
+func TestMigrateRefusesChangedText(t *testing.T) {
 	t.Parallel()
-	const function = `SELECT oid::bigint FROM pg_proc WHERE proname = 'append' AND pronamespace = current_schema()::regnamespace`
-	for _, scratch := range []bool{false, true} {
-		cfg := storetest.NewSchema(t)
-		cfg.Scratch = scratch
-		if err := store.Migrate(t.Context(), cfg); err != nil {
-			t.Fatal(err)
+	for _, name := range []string{"0001_log", store.InstalledName("append")} {
+		db := storetest.Isolated(t)
+		exec(t, storetest.Pool(t, db), `UPDATE schema_files SET checksum = 'another' WHERE name = $1`, name)
+		if err := store.Migrate(t.Context(), db.Config()); !errors.Is(err, store.ErrChangedText) || !strings.Contains(err.Error(), "keep the schema") {
+			t.Errorf("%s with different contents: %v, want ErrChangedText with advice that keeps the data", name, err)
 		}
-		pool := storetest.Pool(t, storetest.OpenConfig(t, cfg))
-		before := query[int64](t, pool, function)
-		cfg.Scratch = true // has no effect on an existing schema
-		exec(t, pool, `UPDATE schema_files SET checksum = 'another' WHERE name = 'append'`)
-		err := store.Migrate(t.Context(), cfg)
-		after := query[int64](t, pool, function)
-		switch {
-		case scratch && (err != nil || after == before):
-			t.Errorf("in a scratch schema: %v, function %d is now %d; want it replaced", err, before, after)
-		case !scratch && (!errors.Is(err, store.ErrChangedText) || after != before):
-			t.Errorf("elsewhere: %v, function %d is now %d; want ErrChangedText", err, before, after)
-		}
-		exec(t, pool, `UPDATE schema_files SET checksum = 'another' WHERE name = '0001_log'`)
-		if err := store.Migrate(t.Context(), cfg); !errors.Is(err, store.ErrChangedText) || !strings.Contains(err.Error(), "keep the schema") {
-			t.Errorf("an applied migration with different contents: %v, want ErrChangedText with advice that keeps the data", err)
-		}
-	}
-}
-
-//tier:gate
-func TestMigrateDropsFunctionsNobodyCalls(t *testing.T) {
-	t.Parallel()
-	cfg := storetest.IsolatedConfig(t)
-	db := storetest.OpenConfig(t, cfg)
-	pool := storetest.Pool(t, db)
-	for _, f := range []struct{ name, used string }{{"unused_1", "2 hours"}, {"recent_1", "1 minute"}, {"called_1", "2 hours"}} {
-		exec(t, pool, `CREATE FUNCTION `+f.name+`() RETURNS integer LANGUAGE sql AS 'SELECT 1'`)
-		exec(t, pool, `INSERT INTO schema_files VALUES ($1, 'x', clock_timestamp() - $2::interval)`, f.name, f.used)
-	}
-	if _, err := db.Register(t.Context(), broker(), 3, uuid.Nil); err != nil {
-		t.Fatal(err)
-	}
-	exec(t, pool, `UPDATE brokers SET functions = functions || '{called_1}'::text[]`)
-	left := func() []string {
-		t.Helper()
-		if err := store.Migrate(t.Context(), cfg); err != nil {
-			t.Fatal(err)
-		}
-		return query[[]string](t, pool, `SELECT array_agg(proname::text ORDER BY proname) FROM pg_proc
-			WHERE pronamespace = current_schema()::regnamespace AND proname IN ('unused_1', 'recent_1', 'called_1')`)
-	}
-	if got := left(); !slices.Equal(got, []string{"called_1", "recent_1"}) {
-		t.Errorf("left are %v, want called_1 and recent_1", got)
-	}
-	exec(t, pool, `UPDATE brokers SET heartbeat_at = heartbeat_at - interval '2 hours'`)
-	if got := left(); !slices.Equal(got, []string{"recent_1"}) {
-		t.Errorf("left after the broker died are %v, want recent_1", got)
 	}
 }
 
@@ -212,7 +163,7 @@ func TestMigrateGoesOnWhereItWasKilled(t *testing.T) {
 	// The second run applies the migrations and fails in a function. The third must complete the
 	// schema, with all checksums recorded.
 	conn = connect()
-	broken := fstest.MapFS{"schema/functions/log/broken_1.sql": {Data: []byte("no SQL")}}
+	broken := store.FunctionsOf(sqlfunc.New(map[string]string{"broken": "no SQL"}))
 	more := layered(t, "more", "-- More.\nCREATE TABLE more ();")
 	if err := store.MigrateOn(t.Context(), conn, cfg, more, broken); err == nil {
 		t.Fatal("a broken function was created")

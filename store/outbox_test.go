@@ -232,10 +232,7 @@ func TestPushAsAnApplicationRole(t *testing.T) {
 	want(`CREATE TEMP TABLE outbox_pending (n integer); -- must not receive the rows
 		CREATE FUNCTION pg_temp.publish() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN PERFORM queen.push('q', to_jsonb(NEW)); RETURN NULL; END$$;
 		CREATE TRIGGER publish AFTER INSERT ON outbox_pending FOR EACH ROW EXECUTE FUNCTION pg_temp.publish()`, "")
-	exec(t, pool, `UPDATE schema_files SET checksum = 'older' WHERE name IN ('outbox_claim', 'offset_lag')`)
-	if err := store.Migrate(t.Context(), cfg); err != nil { // replaces these functions
-		t.Fatal(err)
-	}
+	migrateEdited(t, cfg, "group_lag", "\nBEGIN", "\nBEGIN -- edited") // grants outlast an upgrade
 	wantAccess("cancel_timer push push_bytes schedule schedule_bytes")
 	want(`INSERT INTO outbox_pending SELECT 1; SELECT queen.push('q', '[2]'), queen.push(payload => '3'::json, queue => 'q'),
 		queen.push('q', '4'::varchar), queen.push_bytes('q', '5', repeat('i', 65535))`, "")
@@ -253,7 +250,7 @@ func TestPushAsAnApplicationRole(t *testing.T) {
 		`push('q', '1', headers => '{"a": {}}')`:                  "headers must",
 		`push_bytes('q', NULL)`:                                   "needs a key",
 		`push('q', '1', key => repeat(repeat('k', 1024), 65536))`: "64 MiB",
-		`partitions_ensure('q', '{p}')`:                         "permission denied",
+		`partitions_ensure('q', '{p}')`:                           "permission denied",
 		`grant_monitor(current_user::text::regrole)`:              "permission denied",
 	} {
 		want("SELECT queen."+call, failure)

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"queenmq/store"
+	"queenmq/store/storetest"
 )
 
 // watch is a connection with the pool's settings that records the plan of every statement.
@@ -26,7 +27,7 @@ var (
 	planOID   = regexp.MustCompile(`'\d+'::oid`) // depends on what else the server has created
 	planHead  = regexp.MustCompile(`(?s)^duration: .*?Query Text: (.*?)\n((?:[A-Z][A-Za-z ]*?)(?: on [^\n]*| using [^\n]*)?  \(cost=.*)$`)
 	blanks    = regexp.MustCompile(`\s+`)
-	sqlRemark = regexp.MustCompile(`(?m)^--.*$`)
+	sqlRemark = regexp.MustCompile(`--.*`)
 )
 
 func newWatch(t *testing.T, db *store.DB) *watch {
@@ -39,7 +40,7 @@ func newWatch(t *testing.T, db *store.DB) *watch {
 	}
 	cfg.Pin(&cc.Config)
 	cc.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
-		m := planHead.FindStringSubmatch(n.Message)
+		m := planHead.FindStringSubmatch(strings.ReplaceAll(n.Message, store.InstalledName(""), ""))
 		if m == nil {
 			return
 		}
@@ -77,7 +78,7 @@ func newWatch(t *testing.T, db *store.DB) *watch {
 
 // exec runs a statement to its end.
 func (w *watch) exec(sql string, args ...any) error {
-	rows, err := w.conn.Query(w.t.Context(), sql, args...)
+	rows, err := w.conn.Query(w.t.Context(), storetest.SQL(sql), args...)
 	if err != nil {
 		return err
 	}

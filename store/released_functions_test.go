@@ -32,6 +32,6 @@ func installReleasedFunctions(t *testing.T, pool *pgxpool.Pool) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		exec(t, pool, strings.Replace(string(text), "CREATE FUNCTION", "CREATE OR REPLACE FUNCTION", 1))
+		exec(t, pool, string(text))
 	}
 }

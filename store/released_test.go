@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// releasedChecksums returns the checksum of each released migration and function, by its name.
+// releasedChecksums returns the checksum of each released migration, by its name.
 func releasedChecksums(t *testing.T) map[string]string {
 	t.Helper()
 	list, err := os.ReadFile("testdata/released.sha256")
@@ -22,17 +22,17 @@ func releasedChecksums(t *testing.T) map[string]string {
 }
 
 // Installations store these checksums and refuse a binary whose text differs. Each release appends its
-// new files to the list, in the format of sha256sum and without their directories.
-func TestReleasedSQLIsUnchanged(t *testing.T) {
+// new migrations to the list, in the format of sha256sum and without their directories.
+func TestReleasedMigrationsAreUnchanged(t *testing.T) {
 	t.Parallel()
-	shipped, err := shippedFiles(migrationFiles, functionFiles)
+	shipped, err := readFiles(migrationFiles, migrationPattern)
 	if err != nil {
 		t.Fatal(err)
 	}
 	missing := releasedChecksums(t)
 	for _, f := range shipped {
 		if sum, released := missing[f.name]; released && f.checksum() != sum {
-			t.Errorf("%s is released and must not change: add a migration, or a function with the next number", f.name)
+			t.Errorf("%s is released and must not change: add a migration", f.name)
 		}
 		delete(missing, f.name)
 	}

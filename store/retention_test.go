@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"queenmq/store"
+	"queenmq/store/storetest"
 )
 
 func TestRetentionRaisesLogStartThenDeletesSegments(t *testing.T) {
@@ -106,7 +107,7 @@ func rowsRead(t *testing.T, pool *pgxpool.Pool, sql, types, args, table string) 
 		"CREATE OR REPLACE FUNCTION retained_from(p_partition bigint, p_bytes bigint) RETURNS bigint LANGUAGE plpgsql AS 'BEGIN RAISE ''called''; END'",
 		"PREPARE counted_" + table + " (" + types + ") AS " + sql,
 	} {
-		if _, err := tx.Exec(t.Context(), s); err != nil {
+		if _, err := tx.Exec(t.Context(), storetest.SQL(s)); err != nil {
 			t.Fatalf("%s: %v", s, err)
 		}
 	}
@@ -272,7 +273,7 @@ func TestLogStartIsRaisedUnderTheLock(t *testing.T) {
 		t.Fatal(err)
 	}
 	var start int64
-	if err := tx.QueryRow(t.Context(), `SELECT log_start_raise($1, 3)`, l.parts[0]).Scan(&start); err != nil || start != 3 {
+	if err := tx.QueryRow(t.Context(), storetest.SQL(`SELECT log_start_raise($1, 3)`), l.parts[0]).Scan(&start); err != nil || start != 3 {
 		t.Fatalf("raised to %d, %v; want 3", start, err)
 	}
 	other := openNamed(t, l.db.Config(), nil)

@@ -73,11 +73,12 @@ func TestMigrateByARoleOfFewRights(t *testing.T) {
 		t.Errorf("commit: %v", err)
 	}
 
-	exec(t, pool, fmt.Sprintf(`DELETE FROM %s.schema_files WHERE name = 'append'`, owner.Schema))
-	refused("that may not add a function", store.ErrNotMigrated, "append", `role "postgres"`)
-	exec(t, pool, fmt.Sprintf(`INSERT INTO %s.schema_files VALUES ('append', 'another'), ('9999_later', 'x')`, owner.Schema))
+	function := store.InstalledName("append")
+	exec(t, pool, fmt.Sprintf(`DELETE FROM %s.schema_files WHERE name = $1`, owner.Schema), function)
+	refused("that may not add a function", store.ErrNotMigrated, function, `role "postgres"`)
+	exec(t, pool, fmt.Sprintf(`INSERT INTO %s.schema_files VALUES ($1, 'another'), ('9999_later', 'x')`, owner.Schema), function)
 	refused("of another binary", store.ErrChangedText)
-	exec(t, pool, fmt.Sprintf(`DELETE FROM %s.schema_files WHERE name = 'append'`, owner.Schema))
+	exec(t, pool, fmt.Sprintf(`DELETE FROM %s.schema_files WHERE name = $1`, owner.Schema), function)
 	if err := store.Migrate(t.Context(), owner); err != nil {
 		t.Fatal(err)
 	}

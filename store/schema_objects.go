@@ -71,14 +71,14 @@ var currentObjects = sync.OnceValue(func() []schemaObject {
 // checkObjects returns ErrSchemaDamaged if the schema lacks an object of a file that was applied
 // to it. The error also matches ErrNotMigrated if Migrate can create all that is missing.
 func checkObjects(ctx context.Context, conn *pgx.Conn, schema string) error {
-	shipped, applied, err := filesAndApplied(ctx, conn, migrationFiles, functionFiles)
+	shipped, applied, err := filesAndApplied(ctx, conn, migrationFiles, shippedFunctions())
 	if err != nil {
 		return err
 	}
 	var migrations []sqlFile
 	var functions []schemaObject
 	for _, f := range shipped {
-		if _, ok := applied[f.name]; ok && functionName.MatchString(f.name) {
+		if _, ok := applied[f.name]; ok && isFunction(f.name) {
 			functions = append(functions, schemaObject{"function " + f.name, f.name})
 		} else if ok {
 			migrations = append(migrations, f)
@@ -86,7 +86,7 @@ func checkObjects(ctx context.Context, conn *pgx.Conn, schema string) error {
 		delete(applied, f.name)
 	}
 	for name := range applied {
-		if !functionName.MatchString(name) {
+		if !isFunction(name) {
 			return nil // the migration of a newer release may have dropped objects
 		}
 	}
@@ -142,8 +142,13 @@ func missingObjects(ctx context.Context, conn *pgx.Conn, objects []schemaObject)
 			missing = append(missing, o.label)
 		}
 	}
+	return listMissing(missing), nil
+}
+
+// listMissing joins the first names of missing objects, for an error.
+func listMissing(missing []string) string {
 	if more := len(missing) - missingShown; more > 0 {
 		missing = append(missing[:missingShown], fmt.Sprintf("and %d more", more))
 	}
-	return strings.Join(missing, ", "), nil
+	return strings.Join(missing, ", ")
 }

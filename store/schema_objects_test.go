@@ -16,17 +16,17 @@ import (
 func TestExpectedObjectsEqualTheCatalog(t *testing.T) {
 	t.Parallel()
 	pool := storetest.Pool(t, storetest.Isolated(t))
-	// Without the bookkeeping, the numbered functions, and the implicit indexes and sequences.
+	// Without the bookkeeping, the internal functions, and the implicit indexes and sequences.
 	names := query[[]string](t, pool, `SELECT array_agg(n::text) FROM (
 		SELECT relname FROM pg_class c WHERE relnamespace = current_schema()::regnamespace AND relname NOT IN ('schema_files', 'schema_version')
 		   AND NOT EXISTS (SELECT FROM pg_depend WHERE objid = c.oid AND deptype = 'i' AND relkind IN ('i', 'S'))
-		UNION SELECT proname FROM pg_proc WHERE pronamespace = current_schema()::regnamespace AND proname !~ '_\d+$') o (n)`)
+		UNION SELECT proname FROM pg_proc WHERE pronamespace = current_schema()::regnamespace AND proname NOT IN (SELECT name FROM schema_files)) o (n)`)
 	rows, _ := pool.Query(t.Context(), store.ObjectsListSQL, names)
 	catalog, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
 		t.Fatal(err)
 	}
-	expected := store.SchemaObjects()
+	expected := slices.DeleteFunc(store.SchemaObjects(), func(label string) bool { return strings.Contains(label, " schema_files.") })
 	for _, label := range slices.Concat(catalog, expected) {
 		if exists, read := slices.Contains(catalog, label), slices.Contains(expected, label); exists != read {
 			t.Errorf("%s: in the catalog %t, read from the migrations %t", label, exists, read)
@@ -44,7 +44,7 @@ func TestDroppedObjectsAreNamed(t *testing.T) {
 		`DROP TABLE schema_files`:    "lacks table schema_files",
 		`DROP TABLE schema_version`:  "schema_version",
 		`DROP VIEW queue_info; DROP TRIGGER refuse_outdated_broker ON brokers`: "lacks trigger refuse_outdated_broker on brokers, view queue_info",
-		`DROP FUNCTION kv_purge`: "lacks function kv_purge",
+		`DROP FUNCTION ` + store.InstalledName("kv_purge"):                     "lacks function kv_purge",
 	} {
 		cfg := storetest.IsolatedConfig(t)
 		exec(t, storetest.Pool(t, storetest.OpenConfig(t, cfg)), damage)

@@ -75,7 +75,7 @@ func neededNames(migrations []sqlFile, applied int) (relations, functions []stri
 // checkNames returns ErrNameConflict if migrating would run into an object that Queen did
 // not create. It runs before any change, because a migration would otherwise stop halfway,
 // or take over an application's schema_version table.
-func checkNames(ctx context.Context, conn *pgx.Conn, schema string, migrations, functions fs.FS) error {
+func checkNames(ctx context.Context, conn *pgx.Conn, schema string, migrations fs.FS, functions []sqlFile) error {
 	installed, err := installations(ctx, conn)
 	if err != nil {
 		return err

@@ -51,7 +51,7 @@ func TestSchemaSharedWithAnApplication(t *testing.T) {
 		{"TYPE", "acls", "AS ENUM ()"},
 		{"INDEX", "queues_name", "ON users (id)"},
 		{"SEQUENCE", "queues_id_seq", ""},
-		{"FUNCTION", "ack()", "RETURNS integer RETURN 1"},
+		{"FUNCTION", storetest.SQL("ack()"), "RETURNS integer RETURN 1"},
 		{"FUNCTION", "broker_feature_level()", "RETURNS integer RETURN 1"},
 	} {
 		exec(t, app, fmt.Sprintln("CREATE", c.kind, c.name, c.definition))

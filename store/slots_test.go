@@ -146,7 +146,7 @@ func TestATakeoverWaitsForCommitsUnderWay(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = tx.Rollback(t.Context()) }()
-	if _, err := tx.Exec(t.Context(), `SELECT cursors_commit('g', 7, 1, 1, $1, '{5}', '{-1}', '{""}', true)`, p); err != nil {
+	if _, err := tx.Exec(t.Context(), storetest.SQL(`SELECT cursors_commit('g', 7, 1, 1, $1, '{5}', '{-1}', '{""}', true)`), p); err != nil {
 		t.Fatal(err)
 	}
 	done := make(chan error, 1)

@@ -6,26 +6,27 @@ import (
 	"encoding/hex"
 	"io/fs"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
+	"sync"
+
+	"queenmq/store/internal/sqlfunc"
 )
 
 const (
 	migrationPattern = "schema/*.sql"
-	// functionPattern matches the functions of each subject, but not its current.sql.
-	functionPattern = "schema/functions/*/*_[0-9]*.sql"
+	functionPattern  = "schema/functions/*/*.sql"
 )
 
 //go:embed schema/*.sql
 var migrationFiles embed.FS
 
-//go:embed schema/functions/*/*_[0-9]*.sql
+//go:embed schema/functions/*/*.sql
 var functionFiles embed.FS
 
 // sqlFile is a migration or a function. schema_files records its checksum once it is applied.
 type sqlFile struct {
-	name string // the file name without .sql
+	name string // the file name without .sql, and for a function with its suffix
 	text string
 }
 
@@ -34,25 +35,44 @@ func (f sqlFile) checksum() string {
 	return hex.EncodeToString(sum[:])
 }
 
-// functionName matches the name of a numbered function, which is also the name of its file.
-var functionName = regexp.MustCompile(`^[a-z]+(_[a-z]+)*_[0-9]+$`)
+// isFunction reports whether a name in schema_files is that of a function. A migration's name begins with its number.
+func isFunction(name string) bool { return name >= "a" }
 
-// FunctionNames lists the numbered functions that this binary installs, in order of name.
-func FunctionNames() []string {
+func fileNames(files []sqlFile) []string {
+	return column(files, func(f *sqlFile) string { return f.name })
+}
+
+// functionSet is the SQL functions of this binary.
+var functionSet = sqlfunc.New(functionSources())
+
+// functionSources returns the text of each function's file, by its plain name.
+func functionSources() map[string]string {
 	files, err := readFiles(functionFiles, functionPattern)
 	if err != nil {
 		panic("BUG: " + err.Error())
 	}
-	names := make([]string, len(files))
-	for i, f := range files {
-		names[i] = f.name
+	sources := map[string]string{}
+	for _, f := range files {
+		sources[f.name] = f.text
 	}
-	return names
+	delete(sources, "current") // each subject's current.sql only documents its tables
+	return sources
 }
+
+// shippedFunctions returns the functions of this binary as they are installed. Callers must not modify the result.
+var shippedFunctions = sync.OnceValue(func() []sqlFile { return definitions(functionSet) })
+
+func definitions(set sqlfunc.Set) []sqlFile {
+	return column(set.Definitions(), func(d *sqlfunc.Definition) sqlFile { return sqlFile{d.Name, d.Text} })
+}
+
+// FunctionNames lists the internal SQL functions that this binary installs, in order of name. Each name ends
+// in a suffix that changes with any edit of them.
+func FunctionNames() []string { return functionSet.Names() }
 
 // SchemaChecksum identifies the migrations and functions that this binary installs.
 func SchemaChecksum() string {
-	files, err := shippedFiles(migrationFiles, functionFiles)
+	files, err := shippedFiles(migrationFiles, shippedFunctions())
 	if err != nil {
 		panic("BUG: " + err.Error())
 	}
@@ -64,13 +84,9 @@ func SchemaChecksum() string {
 }
 
 // shippedFiles returns the migrations, then the functions.
-func shippedFiles(migrations, functions fs.FS) ([]sqlFile, error) {
+func shippedFiles(migrations fs.FS, functions []sqlFile) ([]sqlFile, error) {
 	first, err := readFiles(migrations, migrationPattern)
-	if err != nil {
-		return nil, err
-	}
-	second, err := readFiles(functions, functionPattern)
-	return append(first, second...), err
+	return append(first, functions...), err
 }
 
 // readFiles reads the files that match the patterns, in order of base name.

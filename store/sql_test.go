@@ -42,12 +42,12 @@ func TestFilesSayWhatTheyPromise(t *testing.T) {
 				t.Errorf("%s and %s define the same function", other, name)
 			}
 			functions[fn] = name
-			if !functionName.MatchString(fn) || !strings.HasPrefix(string(text), "-- "+fn+" ") {
-				t.Errorf("%s: file, header and function must share a numbered name", name)
+			if !statementName.MatchString(fn) || !strings.HasPrefix(string(text), "-- "+fn+" ") {
+				t.Errorf("%s: file, header and function must share a name without a number", name)
 			}
 			// PostgreSQL inlines a read-only SQL function only if it has no SET. It then uses its caller's search_path.
 			const searchPath = `(?m)^SET search_path FROM CURRENT$|^LANGUAGE sql STABLE SECURITY INVOKER$`
-			for _, need := range []string{`(?m)^CREATE FUNCTION ` + fn + `\(`, `VOLATILE SECURITY INVOKER|(?s)-- Locks: none.*STABLE SECURITY INVOKER`, searchPath, `(?m)^-- Locks: `} {
+			for _, need := range []string{`(?m)^CREATE FUNCTION ` + fn + `\(`, `VOLATILE SECURITY INVOKER|(?s)-- Locks: none.*STABLE SECURITY INVOKER`, searchPath, `(?m)^-- Locks: `, `(?m)^AS \$\$`} {
 				if !regexp.MustCompile(need).Match(text) {
 					t.Errorf("%s lacks %q", name, need)
 				}
@@ -157,23 +157,16 @@ func TestArgumentsAreBoundByName(t *testing.T) {
 
 func TestEachFunctionIsCalled(t *testing.T) {
 	t.Parallel()
-	read := func(patterns ...string) []sqlFile {
-		files, err := readFiles(os.DirFS("."), patterns...)
-		if err != nil || len(files) == 0 {
-			t.Fatalf("%s: %d files, %v", patterns, len(files), err)
-		}
-		return files
+	callers, err := readFiles(queryFiles, queryPattern)
+	if err != nil {
+		t.Fatal(err)
 	}
-	unused := map[string]sqlFile{}
-	for _, f := range read(functionPattern) {
-		unused[f.name] = f
-	}
-	comment, word := regexp.MustCompile(`--.*`), regexp.MustCompile(`\w+`)
-	for callers := read(queryPattern, migrationPattern); len(callers) > 0; callers = callers[1:] {
-		for _, name := range word.FindAllString(comment.ReplaceAllString(callers[0].text, ""), -1) {
-			if f, ok := unused[name]; ok {
-				delete(unused, name)
-				callers = append(callers, f)
+	unused, call := functionSources(), regexp.MustCompile(`(\w+)\(`)
+	for ; len(callers) > 0; callers = callers[1:] {
+		for _, m := range call.FindAllStringSubmatch(sqlComment.ReplaceAllString(callers[0].text, ""), -1) {
+			if text, ok := unused[m[1]]; ok {
+				delete(unused, m[1])
+				callers = append(callers, sqlFile{m[1], text})
 			}
 		}
 	}
@@ -182,24 +175,45 @@ func TestEachFunctionIsCalled(t *testing.T) {
 	}
 }
 
+// PostgreSQL would find these mistakes only when the statement first runs.
+func TestEveryCallGetsItsSuffix(t *testing.T) {
+	t.Parallel()
+	sources := functionSources()
+	for _, o := range currentObjects() {
+		if sources[o.name] != "" {
+			t.Errorf("the function %s has the name of the %s, which could get its suffix", o.name, o.label)
+		}
+	}
+	files, err := shippedFiles(migrationFiles, shippedFunctions())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, s := range statements {
+		files = append(files, sqlFile{s.name, s.text})
+	}
+	released, call := releasedChecksums(t), regexp.MustCompile(`\b(\w+?)(_\d)?\s*\(`)
+	for _, f := range files {
+		for _, m := range call.FindAllStringSubmatch(sqlComment.ReplaceAllString(f.text, ""), -1) {
+			if sources[strings.ToLower(m[1])] != "" && released[f.name] == "" {
+				t.Errorf("%s has %q: write the plain name directly before the parenthesis, and not in a migration", f.name, m[0])
+			}
+		}
+	}
+}
+
 // bareStatus matches a status, verdict or outcome that is set to a number or compared with one.
 var bareStatus = regexp.MustCompile(`(?i)(status|verdict|outcome)\w*(\[\w+\]|')?\)?(::\w+)? *(:=|=>|=|<>|,|(NOT )?IN \(|(=|<>) (ANY|ALL) \('\{) *\d+|\b\d+(::\w+)? AS (status|verdict|outcome)`)
 
-func TestNewFunctionsNameTheirStatuses(t *testing.T) {
+func TestFunctionsNameTheirStatuses(t *testing.T) {
 	t.Parallel()
 	for _, line := range []string{"v_status := 3;", "IF a.verdict <> 0", "outcomes[i] IN (0, 3)", "'status', 1", "x.status = ANY ('{0, 1}')", "2::smallint AS status"} {
 		if !bareStatus.MatchString(line) {
 			t.Errorf("the number in %q is not found", line)
 		}
 	}
-	functions, err := readFiles(functionFiles, functionPattern)
-	if err != nil {
-		t.Fatal(err)
-	}
-	released := releasedChecksums(t)
-	for _, f := range functions {
-		if found := bareStatus.FindAllString(sqlComment.ReplaceAllString(f.text, ""), -1); found != nil && released[f.name] == "" {
-			t.Errorf("%s has %q: use a text, or a constant such as c_duplicate", f.name, found)
+	for name, text := range functionSources() {
+		if found := bareStatus.FindAllString(sqlComment.ReplaceAllString(text, ""), -1); found != nil {
+			t.Errorf("%s has %q: use a text, or a constant such as c_duplicate", name, found)
 		}
 	}
 }

@@ -119,7 +119,7 @@ func readStatements(tree fs.FS) (map[string]*namedStatement, error) {
 			if _, ok := all[name]; ok {
 				return nil, fmt.Errorf("query/%s.sql: statement %q is defined twice", f.name, name)
 			}
-			all[name] = numberParams(name, text+"\n")
+			all[name] = numberParams(name, functionSet.Resolve(text)+"\n")
 		}
 	}
 	return all, nil

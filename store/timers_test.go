@@ -102,7 +102,7 @@ func TestCancelThatWaitedFindsATimerThatWasScheduledAgain(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			pool := storetest.Pool(t, storetest.Isolated(t))
-			exec(t, pool, `ALTER FUNCTION timers_apply SET lock_timeout = 0`) // the commit must come during the wait
+			exec(t, pool, `ALTER FUNCTION timers_apply(jsonb) SET lock_timeout = 0`) // the commit must come during the wait
 			exec(t, pool, `SELECT schedule('q', 'k', '1', now())`)
 			tx, err := pool.Begin(t.Context())
 			if err != nil {

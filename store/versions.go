@@ -119,7 +119,7 @@ func (c Config) automaticLevel() FeatureLevel {
 // capabilities is the value of brokers.functions: the functions this broker calls, and
 // its feature level in the form that broker_feature_level reads.
 func (c Config) capabilities() []string {
-	return append(FunctionNames(), "feature_level="+strconv.Itoa(int(c.supportedLevel())))
+	return append(FunctionNames(), "access_change_1", "access_change_2", "feature_level="+strconv.Itoa(int(c.supportedLevel())))
 }
 
 // countMigrations returns the schema version that a set of migrations produces.

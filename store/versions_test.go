@@ -22,8 +22,8 @@ func TestBrokerRestartsOnNewerCompatibleSchema(t *testing.T) {
 	if err := <-startMigration(t, cfg, `CREATE TABLE more (); CREATE FUNCTION later_1() RETURNS integer RETURN 1;`); err != nil {
 		t.Fatal(err)
 	}
-	exec(t, pool, `INSERT INTO schema_files VALUES ('later_1', 'x', now() - interval '1 day')`)
-	exec(t, pool, `DROP FUNCTION kv_purge`) // the newer release no longer calls it
+	exec(t, pool, `INSERT INTO schema_files VALUES ('later_1', 'x', now() - interval '1 day', 0, 0)`)
+	exec(t, pool, `DROP FUNCTION `+store.InstalledName("kv_purge")) // the newer release no longer calls it
 	if err := store.Migrate(t.Context(), cfg); err != nil {
 		t.Fatal(err)
 	}
@@ -145,7 +145,7 @@ func TestFeatureLevelFollowsTheOldestBroker(t *testing.T) {
 func setUptime(t *testing.T, pool *pgxpool.Pool, schema, interval string) {
 	t.Helper()
 	exec(t, pool, fmt.Sprintf(`CREATE OR REPLACE FUNCTION %[1]s.pg_postmaster_start_time() RETURNS timestamptz RETURN now() - interval '%[2]s';
-		ALTER FUNCTION feature_level_raise SET search_path = %[1]s, pg_catalog`, schema, interval))
+		ALTER FUNCTION feature_level_raise(integer, bigint) SET search_path = %[1]s, pg_catalog`, schema, interval))
 }
 
 func TestPausedBrokerIsRefusedOnceTheLevelRises(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"queenmq/store/localpg"
+	"queenmq/store/storetest"
 )
 
 // memoryTempDir prefers a directory in memory, because each restore syncs a thousand files.
@@ -50,7 +51,7 @@ func checkBackupHoldsObjects(t *testing.T, dataDir string) {
 		if err != nil {
 			return err
 		}
-		return tx.QueryRow(ctx, `UPDATE queen.objects SET delete_at = now() RETURNING closed_lsn > (queen.slowest_standby()).lsn`).Scan(&held)
+		return tx.QueryRow(ctx, storetest.SQL(`UPDATE queen.objects SET delete_at = now() RETURNING closed_lsn > (queen.slowest_standby()).lsn`)).Scan(&held)
 	})
 	if err != nil || !held {
 		t.Fatalf("an object that is closed during a backup is not held: %v", err)

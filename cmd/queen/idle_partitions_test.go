@@ -101,8 +101,8 @@ func (s idleSession) deletePartition(name string) {
 		     t AS (UPDATE log_txns SET created_at = '2020-01-01' WHERE partition_id = (SELECT id FROM p))
 		DELETE FROM log_segments WHERE partition_id = (SELECT id FROM p)`, name)
 	poll.Until(s.T, "the partition is deleted", func() (deleted bool) {
-		err = cmp.Or(err, s.pool.QueryRow(s.Context(), `SELECT CASE WHEN count(*) = 0 THEN true
-			ELSE partitions_delete_idle(min(queue_id), array_agg(id), 900) <> '{}' END FROM log_partitions WHERE name = $1`, name).Scan(&deleted))
+		err = cmp.Or(err, s.pool.QueryRow(s.Context(), storetest.SQL(`SELECT CASE WHEN count(*) = 0 THEN true
+			ELSE partitions_delete_idle(min(queue_id), array_agg(id), 900) <> '{}' END FROM log_partitions WHERE name = $1`), name).Scan(&deleted))
 		if err != nil {
 			s.Fatal(err)
 		}

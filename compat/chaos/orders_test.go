@@ -42,7 +42,8 @@ type orders struct {
 func startOrders(s *scenario) workload {
 	w := &orders{scenario: s, received: map[string]map[position]bool{"ordered": {}, "unordered": {}, "worker": {}}}
 	s.must(s.call(http.MethodPost, "configure", fields{"queue": ordersQueue, "options": fields{"dedupWindowSeconds": 86400}}, nil))
-	s.must(s.exec(`SELECT queen.partitions_ensure('` + ordersQueue + `', ARRAY(SELECT 'idle-' || generate_series(1, 1000)))`))
+	s.must(s.exec(`DO $$ BEGIN EXECUTE format('SELECT queen.%I($1, $2)', (SELECT max(name) FROM queen.schema_files WHERE name ~ '^partitions_ensure_'))
+		USING '` + ordersQueue + `', ARRAY(SELECT 'idle-' || generate_series(1, 1000)); END $$`))
 	s.write(300*time.Millisecond, w.pushOrder)
 	s.must(s.exec(ordersApplication))
 	w.startApplication("quick", 100*time.Millisecond)

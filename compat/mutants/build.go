@@ -21,7 +21,7 @@ var sqlFromDisk = []change{
 		`var migrationFiles = os.DirFS(os.Getenv("MUTANT_STORE"))`,
 	},
 	{
-		"store/sql_files.go", "//go:embed schema/functions/*/*_[0-9]*.sql\nvar functionFiles embed.FS",
+		"store/sql_files.go", "//go:embed schema/functions/*/*.sql\nvar functionFiles embed.FS",
 		`var functionFiles = migrationFiles`,
 	},
 	{"store/statements.go", "\t\"embed\"\n", ""},

@@ -16,6 +16,7 @@ import (
 
 	"queenmq/compat/broker"
 	"queenmq/compat/internal/released"
+	"queenmq/store/storetest"
 )
 
 const (
@@ -150,7 +151,7 @@ func (db database) exec(t *testing.T, sql string) {
 
 func (db database) column(t *testing.T, sql string) []string {
 	t.Helper()
-	rows, err := db.conn.Query(t.Context(), sql)
+	rows, err := db.conn.Query(t.Context(), storetest.SQL(sql))
 	check(t, err)
 	values, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	check(t, err)

@@ -26,11 +26,11 @@ func TestPagesSkipDeletedPartitions(t *testing.T) {
 	}
 	s.push(messages...)
 	must(s.engine.Pop(t.Context(), queen.PopRequest{Queue: "orders", Group: "g", Partition: "order-129"}))
-	must(storetest.Pool(t, s.db).Exec(t.Context(), fmt.Sprintf(`
+	must(storetest.Pool(t, s.db).Exec(t.Context(), fmt.Sprintf(storetest.SQL(`
 		UPDATE log_txns SET created_at = '2020-01-01';
 		UPDATE log_partitions SET created_at = '2020-01-01', start_offset = 1 WHERE number < %d;
 		DELETE FROM log_segments WHERE partition_id IN (SELECT id FROM log_partitions WHERE start_offset = 1);
-		SELECT partitions_delete_idle(min(queue_id), array_agg(id), 900) FROM log_partitions`, deleted)))
+		SELECT partitions_delete_idle(min(queue_id), array_agg(id), 900) FROM log_partitions`), deleted)))
 
 	v := visit(t, s.url)
 	poll.Until(t, "the broker knows", func() bool {

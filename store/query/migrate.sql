@@ -45,14 +45,17 @@ ON CONFLICT (name) DO UPDATE SET checksum = EXCLUDED.checksum, used_at = clock_t
 -- Forgets that function $1 was created; it was dropped in the same transaction.
 DELETE FROM schema_files WHERE name = $1
 
--- name: functions_unused
--- The installed functions that can go: not among those shipped ($1), not
--- registered by a broker that was alive in the last hour, and not asked for by
--- a migration in that time. The hour covers a broker that is paused or cut off,
--- and one between its migration and its registration.
+-- name: functions_keep
+-- Records that the functions $1 belong to a build that knows schema version $2 and supports feature level $3.
+UPDATE schema_files SET schema_version = GREATEST(schema_version, $2), feature_level = GREATEST(feature_level, $3)
+ WHERE name = ANY ($1) AND (schema_version < $2 OR feature_level < $3)
+
+-- name: functions_obsolete
+-- The functions of the builds that are too old to start on this schema. They stay for an hour after such a build has
+-- migrated or sent a heartbeat, so that a broker that resumes gets the retriable error of an outdated broker.
 SELECT f.name
-  FROM schema_files f
- WHERE f.name ~ '^[a-z]' AND f.name <> ALL ($1)
+  FROM schema_files f, cluster c
+ WHERE f.name ~ '^[a-z]' AND (f.schema_version < c.min_schema_version OR f.feature_level < c.feature_level)
    AND f.used_at < clock_timestamp() - interval '1 hour'
    AND NOT EXISTS (SELECT 1 FROM brokers b
                     WHERE f.name = ANY (b.functions) AND b.heartbeat_at >= clock_timestamp() - interval '1 hour')
@@ -63,14 +66,7 @@ SELECT f.name
 SELECT n FROM unnest($1::text[]) n
  WHERE NOT EXISTS (SELECT 1 FROM pg_proc p JOIN pg_namespace s ON s.oid = p.pronamespace
                     WHERE p.proname = n AND s.nspname = current_schema())
-
--- name: scratch_set
--- Marks the schema as one whose functions may be replaced.
-UPDATE cluster SET scratch = true
-
--- name: scratch_get
--- Whether the schema's functions may be replaced.
-SELECT scratch FROM cluster
+ ORDER BY n
 
 -- name: migration_lock
 -- Tries to take the database-wide migration lock. The number differs from tern's own

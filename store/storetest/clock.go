@@ -27,7 +27,7 @@ func NewClock(t testing.TB, db *store.DB) *Clock {
 	        'SELECT COALESCE(stopped, pg_catalog.clock_timestamp() + ahead) FROM the_clock'`)
 	c.exec(`DO $$ BEGIN EXECUTE (
 	          SELECT string_agg(format('ALTER FUNCTION %s SET search_path = %I, pg_catalog, pg_temp', p.oid::regprocedure, current_schema()), ';')
-	            FROM pg_proc p WHERE p.pronamespace = current_schema()::regnamespace AND p.proname IN ('append', 'append_fast', 'append_one')); END $$`)
+	            FROM pg_proc p WHERE p.pronamespace = current_schema()::regnamespace AND p.proname ~ '^append(_fast|_one)?_[0-9a-f]{8}$'); END $$`)
 	return c
 }
 

@@ -78,7 +78,6 @@ func config(url string) store.Config {
 		URL:        url,
 		Schema:     "t_" + random(),
 		WriteConns: 4, ReadConns: 2, AdminConns: 2,
-		Scratch: true,
 		// The timeouts allow for a machine that runs many tests at once. No test waits for them to
 		// expire.
 		LockTimeout: 30 * time.Second, StatementTimeout: time.Minute, ConnectTimeout: 30 * time.Second,

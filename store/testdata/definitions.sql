@@ -1,4 +1,4 @@
--- The definitions in the current schema, without the numbered functions. owner is the object that a
+-- The definitions in the current schema, without the functions of schema/functions. owner is the object that a
 -- subject's page lists. Its parts are in the order in which they are printed.
 WITH relations AS (
     SELECT c.oid, c.relname::text AS name, c.relkind, c.relpersistence, c.relreplident,
@@ -52,6 +52,6 @@ WITH relations AS (
      WHERE NOT EXISTS (SELECT FROM pg_depend d WHERE d.classid = 'pg_class'::regclass AND d.objid = r.oid AND d.deptype = 'i')
     UNION ALL
     SELECT p.proname, 9, 0, 'function', p.proname, rtrim(pg_get_functiondef(p.oid), E'\n')
-      FROM pg_proc p WHERE p.pronamespace = current_schema()::regnamespace AND p.proname !~ '_\d+$'
+      FROM pg_proc p WHERE p.pronamespace = current_schema()::regnamespace AND p.proname NOT IN (SELECT name FROM schema_files)
 )
 SELECT owner, kind, name, definition FROM parts ORDER BY owner, step, position, name COLLATE "C", definition COLLATE "C"

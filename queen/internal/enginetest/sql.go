@@ -14,7 +14,7 @@ func Query[T any](t *testing.T, db *store.DB, sql string, args ...any) (v T) {
 	t.Helper()
 	pool := storetest.Pool(t, db)
 	defer pool.Close() // a test that polls would otherwise take all connections of the server
-	if err := pool.QueryRow(t.Context(), sql, args...).Scan(&v); err != nil {
+	if err := pool.QueryRow(t.Context(), storetest.SQL(sql), args...).Scan(&v); err != nil {
 		t.Fatal(err)
 	}
 	return v

@@ -44,7 +44,7 @@ func (l StoredLog) Want(got, want any) {
 // Exec runs SQL.
 func (l StoredLog) Exec(sql string, args ...any) {
 	l.T.Helper()
-	l.Must(ErrorOf(l.Pool.Exec(l.T.Context(), sql, args...)))
+	l.Must(ErrorOf(l.Pool.Exec(l.T.Context(), storetest.SQL(sql), args...)))
 }
 
 // Count returns the number of rows of a FROM clause.

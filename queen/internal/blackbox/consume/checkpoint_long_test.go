@@ -18,7 +18,7 @@ func TestCheckpointDropsFinishedPartitionsBehindUnfinishedOnes(t *testing.T) {
 	db := storetest.Isolated(t)
 	exec := func(sql string) {
 		t.Helper()
-		if _, err := storetest.Pool(t, db).Exec(t.Context(), sql); err != nil {
+		if _, err := storetest.Pool(t, db).Exec(t.Context(), storetest.SQL(sql)); err != nil {
 			t.Fatal(err)
 		}
 	}

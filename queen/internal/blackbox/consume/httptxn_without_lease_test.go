@@ -108,7 +108,7 @@ func concurrentWithoutLease(q jobs) {
 	other, err := storetest.Pool(q.T, q.DB).Begin(ctx)
 	q.Must(err)
 	defer func() { _ = other.Rollback(ctx) }()
-	q.Must(enginetest.ErrorOf(other.Exec(ctx, `SELECT ack_apply($1, $2, NULL, '{1}', '{0}', NULL, NULL, NULL, true, 9)`, q.name, p.PartitionID)))
+	q.Must(enginetest.ErrorOf(other.Exec(ctx, storetest.SQL(`SELECT ack_apply($1, $2, NULL, '{1}', '{0}', NULL, NULL, NULL, true, 9)`), q.name, p.PartitionID)))
 	var got queen.Transacted
 	done := make(chan error, 1)
 	go func() {

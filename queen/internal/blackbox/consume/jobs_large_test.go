@@ -7,6 +7,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/store/storetest"
 )
 
 //tier:gate
@@ -42,8 +43,8 @@ func TestJobsOfAQueueWithManyPartitions(t *testing.T) {
 						Read int `json:"Shared Read Blocks"`
 					}
 				}
-				q.Must(conn.QueryRow(ctx, fmt.Sprintf(`EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) SELECT FROM queues q,
-					started_partitions(q.id, '%s', 0) u(id), started_jobs(u.id, '%[1]s', 'retrying', 0, 100) WHERE q.name = '%[1]s'`, q.name)).Scan(&plan))
+				q.Must(conn.QueryRow(ctx, fmt.Sprintf(storetest.SQL(`EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) SELECT FROM queues q,
+					started_partitions(q.id, '%s', 0) u(id), started_jobs(u.id, '%[1]s', 'retrying', 0, 100) WHERE q.name = '%[1]s'`), q.name)).Scan(&plan))
 				least = min(least, plan[0].Plan.Hit+plan[0].Plan.Read)
 			}
 			return least

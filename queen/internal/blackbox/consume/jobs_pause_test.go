@@ -9,6 +9,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/store/storetest"
 )
 
 func (q topic) pause(paused bool) (changed bool) {
@@ -164,10 +165,10 @@ func extensionThatCommitsLateCounts(q jobs) {
 	extension, err := q.Pool.Begin(ctx)
 	q.Must(err)
 	defer func() { _ = extension.Rollback(ctx) }()
-	q.Must(enginetest.ErrorOf(extension.Exec(ctx, `
+	q.Must(enginetest.ErrorOf(extension.Exec(ctx, storetest.SQL(`
 		WITH c AS (UPDATE cursors SET lease_until = now() + interval '1 hour' WHERE lease_id = $1),
 		     r AS (UPDATE share_ranges SET due_at = now() + interval '1 hour' WHERE member = $1::text)
-		SELECT share_lock($2, $3)`, p.LeaseID, p.PartitionID, q.name)))
+		SELECT share_lock($2, $3)`), p.LeaseID, p.PartitionID, q.name)))
 	other := q.popRequest(9)
 	other.Partition = "1"
 	q.popWith(other, "")

@@ -32,7 +32,7 @@ func TestRetentionLeavesAQueueAloneWhileAChangeThatNeedsItsMessagesCommits(t *te
 		"a first Kafka commit":    commit("new"),
 		"a backward Kafka commit": commit("ordered"),
 		"a share reset":           `SELECT share_reset('unordered', ` + partition + `, '{0}')`,
-		"deleted offsets":         `SELECT group_delete_base(gen_random_uuid(), 'ordered', 0, 0, 0, NULL, NULL, false, 0, 10, NULL, NULL, false)`,
+		"deleted offsets":         `SELECT group_delete(gen_random_uuid(), 'ordered', 0, 0, 0, NULL, NULL, false, 0, 10, NULL, NULL, false)`,
 		"an option":               `UPDATE queues SET delete_completed = false`,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -41,7 +41,7 @@ func TestRetentionLeavesAQueueAloneWhileAChangeThatNeedsItsMessagesCommits(t *te
 			tx, err := l.Pool.Begin(ctx)
 			l.Must(err)
 			defer func() { _ = tx.Rollback(ctx) }()
-			l.Must(enginetest.ErrorOf(tx.Exec(ctx, change)))
+			l.Must(enginetest.ErrorOf(tx.Exec(ctx, storetest.SQL(change))))
 			l.Must(l.Retention.RetainOnce(ctx), tx.Commit(ctx), l.Retention.RetainOnce(ctx))
 			l.Want(l.Count("log_segments"), 2)
 		})
@@ -55,7 +55,7 @@ func TestASeekThatRetentionOvertakesReturnsTheNewStart(t *testing.T) {
 	tx, err := storetest.Pool(t, l.DB).Begin(ctx)
 	l.Must(err)
 	defer func() { _ = tx.Rollback(ctx) }()
-	l.Must(enginetest.ErrorOf(tx.Exec(ctx, `SELECT retention_raise(ARRAY[id], 10) FROM log_partitions`)))
+	l.Must(enginetest.ErrorOf(tx.Exec(ctx, storetest.SQL(`SELECT retention_raise(ARRAY[id], 10) FROM log_partitions`))))
 	var got []queen.Sought
 	done := make(chan error, 1)
 	go func() {

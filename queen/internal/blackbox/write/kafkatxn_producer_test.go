@@ -71,7 +71,7 @@ func (q topic) partition(n int32) *catalog.Partition {
 
 func (q topic) exec(sql string, args ...any) {
 	q.t.Helper()
-	wantErr(q.t, enginetest.ErrorOf(storetest.Pool(q.t, q.e.DB).Exec(q.t.Context(), sql, args...)), nil)
+	wantErr(q.t, enginetest.ErrorOf(storetest.Pool(q.t, q.e.DB).Exec(q.t.Context(), storetest.SQL(sql), args...)), nil)
 }
 
 // batch holds one record, whose key is the first byte of its value.

@@ -206,7 +206,7 @@ func TestTransactionsWaitForTheFeatureLevel(t *testing.T) {
 	for _, write := range []string{
 		`UPDATE brokers SET heartbeat_at = now()`, `DELETE FROM log_segments`, `SELECT log_start_raise(id, 1) FROM log_partitions`, `UPDATE share_progress SET rejected = 0`,
 	} {
-		_, err := storetest.Pool(t, db).Exec(t.Context(), `SET LOCAL application_name = 'queen/old'; SET LOCAL queen.feature_level = '0'; `+write)
+		_, err := storetest.Pool(t, db).Exec(t.Context(), `SET LOCAL application_name = 'queen/old'; SET LOCAL queen.feature_level = '0'; `+storetest.SQL(write))
 		if !strings.Contains(fmt.Sprint(err), "SQLSTATE 55006") {
 			t.Errorf("%s by an outdated broker: %v, want SQLSTATE 55006", write, err)
 		}
