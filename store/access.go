@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"slices"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
@@ -92,12 +91,4 @@ func (db *DB) ReadAccess(ctx context.Context, known uuid.UUID) (rows AccessRows,
 // with the same call id take effect once.
 func (db *DB) ChangeAccess(ctx context.Context, call, version uuid.UUID, change AccessChange) (applied bool, err error) {
 	return only(writeRows(ctx, db, db.admin, "change users and ACLs", pgx.RowTo[bool], accessChangeSQL, call, version, change))
-}
-
-// EnforcesAccess reports whether the broker's version knows about users and ACLs.
-func (b BrokerRow) EnforcesAccess() bool { return slices.Contains(b.Functions, "access_change_1") }
-
-// EnforcesDisabledUsers reports whether the broker's version refuses disabled users.
-func (b BrokerRow) EnforcesDisabledUsers() bool {
-	return slices.Contains(b.Functions, "access_change_2")
 }

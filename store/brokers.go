@@ -1,8 +1,10 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"strconv"
 	"time"
 
 	"github.com/google/uuid"
@@ -33,7 +35,7 @@ type BrokerRow struct {
 	Port        int32
 	PeerAddr    string // host:port for other brokers; empty if there is none
 	Version     string
-	Functions   []string // the numbered functions it calls, and its feature level; Register fills them in
+	Functions   []string // the SQL functions that it calls, and its capabilities; Register fills them in
 	StartedAt   time.Time
 	HeartbeatAt time.Time
 	Endpoints   *Endpoints // nil if Host and Port are its only listener and it has no key
@@ -52,13 +54,14 @@ func (b *BrokerRow) fields() []any {
 // takes over that instance's row even if its heartbeat is recent.
 func (db *DB) Register(ctx context.Context, b BrokerRow, wanted int32, previous uuid.UUID) (id int32, err error) {
 	type result struct {
-		status int16
-		row    BrokerRow
+		taken bool
+		row   BrokerRow
 	}
 	scan := func(row pgx.CollectableRow) (a result, err error) {
-		err = row.Scan(append([]any{&a.status}, a.row.fields()...)...)
+		err = row.Scan(append([]any{&a.taken}, a.row.fields()...)...)
 		return a, err
 	}
+	e := cmp.Or(b.Endpoints, &Endpoints{})
 	a, err := only(pollRows(ctx, db, db.heartbeat, "register broker", scan, brokerRegisterSQL.text, brokerRegisterSQL.bind(namedArgs{
 		{"wanted", wanted},
 		{"instance", b.Instance},
@@ -67,18 +70,32 @@ func (db *DB) Register(ctx context.Context, b BrokerRow, wanted int32, previous 
 		{"port", b.Port},
 		{"peer", b.PeerAddr},
 		{"version", b.Version},
-		{"functions", append(b.endpointEntries(), db.capabilities()...)},
+		{"functions", append(b.releasedEntries(), db.capabilities()...)},
+		{"listeners", e.Listeners},
+		{"peer_key", e.PeerKey},
+		{"http_needs_login", e.HTTPNeedsLogin},
+		{"forwarding", e.Forwarding},
 		{"dead_ms", BrokerDeadAfter.Milliseconds()},
 	})...))
 	if err != nil {
 		return 0, err
 	}
-	if a.status != 0 {
+	if a.taken {
 		return 0, fmt.Errorf("broker id %d: %w: a broker at %s:%d (version %s, last heartbeat %s) is using it; "+
 			"choose another id, or wait %v after that broker stops",
 			wanted, ErrExists, a.row.Host, a.row.Port, a.row.Release(), a.row.HeartbeatAt.Format(time.RFC3339), BrokerDeadAfter)
 	}
 	return a.row.ID, nil
+}
+
+// capabilities returns the entries of brokers.functions that SQL reads: the functions that this broker calls,
+// its feature level, and whether it can read objects.
+func (db *DB) capabilities() []string {
+	entries := append(FunctionNames(), "feature_level="+strconv.Itoa(int(db.cfg.supportedLevel())))
+	if db.objectLoader.Load() != nil {
+		entries = append(entries, "object_store")
+	}
+	return entries
 }
 
 // Heartbeat records that the broker is alive. ok is false if the broker has lost its id, because it
@@ -133,8 +150,13 @@ func (db *DB) LiveBrokers(ctx context.Context) ([]BrokerRow, error) {
 }
 
 func scanBroker(row pgx.CollectableRow) (b BrokerRow, err error) {
-	err = row.Scan(b.fields()...)
-	b.Endpoints = parseEndpoints(b.Functions)
+	err = row.Scan(append(b.fields(), &b.Endpoints)...)
+	if b.Endpoints == nil {
+		b.Endpoints = releasedEndpoints(b.Functions)
+	}
+	if b.Endpoints.PeerKey == "" && len(b.Endpoints.Listeners) == 0 {
+		b.Endpoints = nil
+	}
 	return b, err
 }
 

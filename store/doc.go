@@ -55,7 +55,7 @@
 //	functions.go        installing SQL functions, and dropping those of obsolete releases
 //	internal/sqlfunc    the suffix of their installed names
 //	migration_locks.go  the migration lock and retries after lock conflicts
-//	release.go          the numbers of releases that report a commit as their version
+//	released_brokers.go sharing the table brokers with releases up to 0.5.0
 //	versions.go         schema compatibility and feature levels
 //	feature_use.go      raising the level in the commit of the write that needs it
 //	shared_schema.go    finding installations, and name conflicts with an application

@@ -146,14 +146,6 @@ type ObjectLoader func(ctx context.Context, rows []*SegmentRow)
 // Register, which tells other brokers that this broker can read objects.
 func (db *DB) SetObjectLoader(load ObjectLoader) { db.objectLoader.Store(&load) }
 
-// capabilities is the value of brokers.functions, apart from the endpoints.
-func (db *DB) capabilities() []string {
-	if db.objectLoader.Load() == nil {
-		return db.cfg.capabilities()
-	}
-	return append(db.cfg.capabilities(), "object_store")
-}
-
 // loadObjects resolves references. The caller must not hold a connection.
 func (db *DB) loadObjects(ctx context.Context, lists ...[]SegmentRow) {
 	var rows []*SegmentRow

@@ -3,8 +3,6 @@ package store
 import (
 	"context"
 	"errors"
-	"slices"
-	"strings"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -87,9 +85,4 @@ func (db *DB) writeOutbox(ctx context.Context, verb string, epoch OutboxEpoch, w
 		return ErrOutboxChanged
 	}
 	return db.writeError(verb, conn.Conn(), write(conn.Conn()))
-}
-
-// SupportsOutbox reports whether the broker's release can publish outbox rows.
-func (b BrokerRow) SupportsOutbox() bool {
-	return slices.ContainsFunc(b.Functions, func(name string) bool { return strings.HasPrefix(name, "outbox_claim_") })
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"strconv"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -114,12 +113,6 @@ func (c Config) automaticLevel() FeatureLevel {
 		return c.supportedLevel()
 	}
 	return FeatureShareGroups
-}
-
-// capabilities is the value of brokers.functions: the functions this broker calls, and
-// its feature level in the form that broker_feature_level reads.
-func (c Config) capabilities() []string {
-	return append(FunctionNames(), "access_change_1", "access_change_2", "feature_level="+strconv.Itoa(int(c.supportedLevel())))
 }
 
 // countMigrations returns the schema version that a set of migrations produces.

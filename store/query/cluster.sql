@@ -2,11 +2,12 @@
 
 -- name: broker_register
 -- The call of broker_register.
-SELECT r.status, (r.broker).id, (r.broker).instance, (r.broker).host, (r.broker).port, (r.broker).peer_addr, (r.broker).version,
+SELECT r.taken, (r.broker).id, (r.broker).instance, (r.broker).host, (r.broker).port, (r.broker).peer_addr, (r.broker).version,
        (r.broker).functions, (r.broker).started_at, (r.broker).heartbeat_at
   FROM broker_register(
        p_wanted => @wanted, p_instance => @instance, p_previous => @previous, p_host => @host, p_port => @port,
-       p_peer => @peer, p_version => @version, p_functions => @functions, p_dead_ms => @dead_ms) r
+       p_peer => @peer, p_version => @version, p_functions => @functions, p_listeners => @listeners, p_peer_key => @peer_key,
+       p_http_needs_login => @http_needs_login, p_forwarding => @forwarding, p_dead_ms => @dead_ms) r
 
 -- name: broker_heartbeat
 -- Broker $1, process $2, is alive. Answers how many heartbeats that makes, which a
@@ -19,29 +20,39 @@ RETURNING beats, current_setting('fsync') = 'on' AND current_setting('full_page_
 -- name: broker_list
 -- The brokers with a heartbeat in the last $1 milliseconds, by id. One far ahead
 -- comes from a clock that was set back since. A heartbeat that was copied with the
--- database does not count. Index: brokers_pkey.
-SELECT id, instance, host, port, peer_addr, version, functions, started_at, heartbeat_at
-  FROM brokers
+-- database does not count. The last column is a store.Endpoints, or null for a broker of 0.5.0 or older.
+-- Indexes: brokers_pkey, broker_endpoints_pkey.
+SELECT id, instance, host, port, peer_addr, version, functions, started_at, heartbeat_at,
+       (SELECT json_build_object('Listeners', e.listeners, 'PeerKey', e.peer_key, 'HTTPNeedsLogin', e.http_needs_login,
+                                 'Forwarding', e.forwarding, 'Unreachable', e.unreachable, 'Busy', e.busy)
+          FROM broker_endpoints e WHERE e.id = b.id AND e.instance = b.instance)
+  FROM brokers b
  WHERE abs(extract(epoch FROM clock_timestamp() - heartbeat_at)) * 1000 < $1::bigint
    AND NOT EXISTS (SELECT FROM cluster c WHERE instance || '/' || beats = ANY (c.inherited_heartbeats))
  ORDER BY id
 
 -- name: broker_delete
--- Broker $1, process $2, has ended.
-DELETE FROM brokers WHERE id = $1 AND instance = $2
+-- Broker $1, process $2, has ended. Locks: its row of brokers, then that of broker_endpoints.
+WITH deleted AS (DELETE FROM brokers WHERE id = $1 AND instance = $2 RETURNING id)
+DELETE FROM broker_endpoints WHERE id = (SELECT id FROM deleted)
 
 -- name: broker_expire
 -- Dates the heartbeat of broker $1, process $2, back by $3 milliseconds.
 UPDATE brokers SET heartbeat_at = clock_timestamp() - $3::bigint * interval '1 millisecond' WHERE id = $1 AND instance = $2
 
 -- name: broker_forwarding
--- Stores whether a broker is busy, and which others it cannot reach. Locks: its row. Index: brokers_pkey.
+-- Stores whether a broker is busy, and which others it cannot reach. The entries of brokers.functions are for
+-- release 0.5.0; see released_brokers.go. Locks: its row of brokers, then that of broker_endpoints. Indexes: the primary keys.
 -- Engine: poll on the admin pool, to record the state of forwarding.
-UPDATE brokers
-   SET functions = ARRAY(SELECT f FROM unnest(functions) f WHERE f NOT LIKE 'unreachable=%' AND f <> 'cpu=busy')
-                   || ARRAY(SELECT 'cpu=busy' WHERE @busy::boolean)
-                   || ARRAY(SELECT 'unreachable=' || b FROM unnest(@unreachable::integer[]) b)
- WHERE id = @id AND instance = @instance
+WITH released AS (
+    UPDATE brokers
+       SET functions = ARRAY(SELECT f FROM unnest(functions) f WHERE f NOT LIKE 'unreachable=%' AND f <> 'cpu=busy')
+                       || ARRAY(SELECT 'cpu=busy' WHERE @busy::boolean)
+                       || ARRAY(SELECT 'unreachable=' || b FROM unnest(@unreachable::integer[]) b)
+     WHERE id = @id AND instance = @instance
+    RETURNING id
+)
+UPDATE broker_endpoints SET busy = @busy, unreachable = NULLIF(@unreachable, '{}') WHERE id = (SELECT id FROM released)
 
 -- name: broker_others
 -- How often a broker was registered, and whether another process than $1 may write:

@@ -1,14 +1,12 @@
--- broker_register gives a broker its id, or says who has it.
+-- broker_register gives a broker its id, stores its addresses and returns its row. If another live broker has the id
+-- p_wanted, it sets taken and returns that broker's row. With p_wanted -1, the id is that of the caller's own row, or
+-- else the lowest free one from 1.
 --
--- Promise: cluster.registrations has risen before the broker acts. Status 0 and the id; or status 1 and the row of the live broker that
--- has the wanted id. A row whose instance is p_instance or p_previous is the caller's
--- own, from a try whose answer was lost or from before its restart, and no obstacle,
--- nor is one without a heartbeat for
--- p_dead_ms. With p_wanted −1 the id is that of the caller's own row, else the
--- lowest free one from 1.
+-- A row is the caller's own if its instance is p_instance, after a lost response, or p_previous, after a restart. An id
+-- is free after p_dead_ms without a heartbeat. cluster.registrations rises before the broker can write anything.
 --
--- Locks: the row of cluster (a leaf), so that two do not find the same id free;
--- then rows of brokers, which only this and their owners write.
+-- Locks: the row of cluster, so that two brokers do not find the same id free; then the id's rows of brokers and
+-- broker_endpoints.
 CREATE FUNCTION broker_register(
     p_wanted    integer,
     p_instance  uuid,
@@ -18,8 +16,12 @@ CREATE FUNCTION broker_register(
     p_peer      text,
     p_version   text,
     p_functions text[],
+    p_listeners jsonb,
+    p_peer_key  text,
+    p_http_needs_login boolean,
+    p_forwarding text,
     p_dead_ms   bigint,
-    OUT status  smallint,
+    OUT taken   boolean,
     OUT broker  brokers
 )
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
@@ -44,11 +46,10 @@ BEGIN
     SELECT b.* INTO broker FROM brokers b
      WHERE b.id = v_id AND b.instance <> p_instance AND b.instance IS DISTINCT FROM p_previous
        AND abs(extract(epoch FROM v_now - b.heartbeat_at)) * 1000 < p_dead_ms;
-    IF FOUND THEN
-        status := 1;
+    taken := FOUND;
+    IF taken THEN
         RETURN;
     END IF;
-    status := 0;
     INSERT INTO brokers AS b (id, instance, host, port, peer_addr, version, functions, started_at, heartbeat_at)
     VALUES (v_id, p_instance, p_host, p_port, p_peer, p_version, p_functions, v_now, v_now)
     ON CONFLICT (id) DO UPDATE
@@ -56,5 +57,8 @@ BEGIN
            functions = EXCLUDED.functions, started_at = EXCLUDED.started_at, heartbeat_at = EXCLUDED.heartbeat_at,
            beats = CASE WHEN b.instance = EXCLUDED.instance THEN b.beats ELSE 0 END
     RETURNING b.* INTO broker;
+    DELETE FROM broker_endpoints e WHERE e.id = v_id;
+    INSERT INTO broker_endpoints (id, instance, listeners, peer_key, http_needs_login, forwarding)
+    VALUES (v_id, p_instance, COALESCE(p_listeners, '{}'), p_peer_key, p_http_needs_login, p_forwarding);
 END
 $$;
