@@ -96,7 +96,7 @@ func (c consumer) want(got store.Claim, ok bool, partition, next, end int64, end
 
 func (c consumer) exec(sql string, args ...any) {
 	c.t.Helper()
-	if _, err := c.pool.Exec(c.t.Context(), sql, args...); err != nil {
+	if _, err := c.pool.Exec(c.t.Context(), storetest.SQL(sql), args...); err != nil {
 		c.t.Fatal(err)
 	}
 }

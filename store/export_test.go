@@ -152,7 +152,7 @@ var (
 
 // QueryWriter runs a statement on a connection of the kind Append uses and scans its one row.
 func (db *DB) QueryWriter(ctx context.Context, sql string, args []any, dst ...any) error {
-	return Lane{db.write}.QueryRow(ctx, sql, args...).Scan(dst...)
+	return Lane{db.write}.QueryRow(ctx, functionSet.Resolve(sql), args...).Scan(dst...)
 }
 
 // SortRun returns the sorted entries of a run, and the end index of each block.

@@ -28,6 +28,7 @@ func migrateEdited(t *testing.T, cfg store.Config, function, old, replacement st
 		t.Fatal(err)
 	}
 	defer conn.Release()
+	defer func() { _ = conn.Conn().Close(t.Context()) }() // releases the migration lock
 	cfg.Log = slog.New(slog.DiscardHandler)
 	set := sqlfunc.New(sources)
 	if err := store.MigrateOn(t.Context(), conn.Conn(), cfg, store.MigrationFiles, store.FunctionsOf(set)); err != nil {
@@ -67,7 +68,7 @@ func TestLagViewCallsTheNewestBuild(t *testing.T) {
 			t.Errorf("%s, the lag is %d, want %d", when, got, lag)
 		}
 	}
-	name := migrateEdited(t, db.Config(), "group_lag", "ELSE l.pending END", "ELSE 7 END").Name("group_lag")
+	name := migrateEdited(t, db.Config(), "group_lag", "ELSE l.pending END", "ELSE 7::bigint END").Name("group_lag")
 	want("after an upgrade", 7)
 	if err := store.Migrate(t.Context(), db.Config()); err != nil {
 		t.Fatal(err)

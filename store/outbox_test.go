@@ -23,7 +23,7 @@ func outboxSession(t *testing.T, url string) func(sql string) error {
 	}
 	t.Cleanup(func() { _ = conn.Close(context.Background()) })
 	return func(sql string) error {
-		_, err := conn.Exec(t.Context(), sql)
+		_, err := conn.Exec(t.Context(), storetest.SQL(sql))
 		return err
 	}
 }

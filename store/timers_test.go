@@ -114,7 +114,7 @@ func TestCancelThatWaitedFindsATimerThatWasScheduledAgain(t *testing.T) {
 			}
 			var cancelled bool
 			done := make(chan error, 1)
-			go func() { done <- pool.QueryRow(t.Context(), cancel).Scan(&cancelled) }()
+			go func() { done <- pool.QueryRow(t.Context(), storetest.SQL(cancel)).Scan(&cancelled) }()
 			awaitSession(t, pool, `$1 = ANY (pg_blocking_pids(pid))`, tx.Conn().PgConn().PID())
 			if err := errors.Join(tx.Commit(t.Context()), <-done); err != nil {
 				t.Fatal(err)

@@ -10,8 +10,8 @@ func init() {
 	}
 	add("a seek keeps the slot's epoch", offsets, "TestSeekAndForcedDeletionFence", "group_fence.sql", "s.epoch + 1", "s.epoch")
 	add("a seek keeps pending offsets", "./queen/internal/blackbox/write", "TestDeletionAndSeekDrop", "group_seek.sql", "= ANY (p_partition)", "< 0")
-	add("a deletion ignores members", offsets, "TestDeletionIsRefused", "group_delete_base.sql", "v_members > 0 AND", "false AND")
-	add("force keeps leases", offsets, "TestForcedDeletionEndsLeases", "group_delete_base.sql", "IF p_force THEN", "IF false THEN")
+	add("a deletion ignores members", offsets, "TestDeletionIsRefused", "group_delete.sql", "v_members > 0 AND", "false AND")
+	add("force keeps leases", offsets, "TestForcedDeletionEndsLeases", "group_delete.sql", "IF p_force THEN", "IF false THEN")
 	add("an unordered pop takes a live name", offsets, "TestOtherKindsOfGroup", "subscriptions_add.sql", "p_id) > 0", "p_id) < 0")
 	add("a share fetch takes a live name", offsets, "TestOtherKindsOfGroup", "queen/internal/share/groups.go", "members > 0", "members < 0")
 	add("a removed member commits at once", "./kafkawire/internal/coordinator", "TestRemovedMember", "kafkawire/internal/coordinator/fenced.go", "return found &&", "return false && found &&")

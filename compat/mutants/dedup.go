@@ -37,7 +37,7 @@ func init() {
 	add("an abort releases earlier commits", aborts, "record_holder.sql", "WHEN a.first_offset <= p_offset THEN", "WHEN true THEN")
 	add("the fast path names no producer", aborts, "store/append_fast_columns.go", "c.producers.transactional && len(c.hashes) > 0", "false")
 	add("a batch of duplicates opens the transaction", "TestFirstBatchOfOnlyDuplicates", appendSQL, "<> '' AND p_part_records[k] > 0 THEN", "<> '' THEN")
-	add("no deadlock is found", deadlock, waits, "verdicts[k] := 9;", "")
+	add("no deadlock is found", deadlock, waits, "verdicts[k] := c_deadlock;", "")
 	add("the loser takes its id again", deadlock, waits, "WHERE x.queue_id = p_queue AND", "WHERE false AND")
 	add("a later segment overtakes a held id", "TestHeldIDKeepsTheOrder", writer+"held.go", "e.next.behindHeld = true", "")
 	add("a timer overtakes a claimed one", "TestTimerDoesNotOvertake", "timers_fire.sql", "CONTINUE WHEN p_partition[s] = v_left;", "")

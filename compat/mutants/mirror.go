@@ -9,8 +9,8 @@ func init() {
 	add := func(name, test, file, from, to string) {
 		register(mutant{name: "mirror: " + name, pkg: service, test: test, changes: []change{{file, from, to}}})
 	}
-	add("an import ignores the log end", "TestTwoMirrorsStoreEachRecordOnce", imports, "WHEN next_offset <> p_from[k.i] THEN 1", "")
-	add("a retry is stored again", "TestAnImportWhoseResponseIsLost", imports, "WHEN next_offset <> p_from[k.i] THEN 1", "")
+	add("an import ignores the log end", "TestTwoMirrorsStoreEachRecordOnce", imports, "WHEN next_offset <> p_from[k.i] THEN c_moved", "")
+	add("a retry is stored again", "TestAnImportWhoseResponseIsLost", imports, "WHEN next_offset <> p_from[k.i] THEN c_moved", "")
 	add("another source is accepted", "TestInvalidImportsStoreNothing", "mirror_source_is.sql", " AND p_mirror.source_topic IN ('', p_topic)", "")
 	add("history is dated now", "TestRetentionGoesByRecordTime", imports, "LEAST(v_now, to_timestamp(p_created[s] / 1000.0))", "v_now")
 	add("retention runs during the copy", "TestRetentionGoesByRecordTime", "retention_due.sql", " AND NOT y.mirrored", "")
@@ -19,7 +19,7 @@ func init() {
 	add("a gap at the end stays open", "TestKafkaReadersReachTheEnd", "queen/internal/writer/import_layout.go", "im.Close(it.End-1, it.EndTimestamp)", "_ = im")
 	add("a gap inside a row is lost", "TestCompactionAndMergingWorkAcrossGaps", "queen/internal/segment/import.go", "uint32(base - r.row.End - 1)", "0")
 	add("a stale broker appends", "TestSQLRefusesTheWritesOfAStaleBroker", appendSQL, "ELSIF v_mirrored THEN", "ELSIF false THEN")
-	add("a marker shifts the copy", "TestSQLRefusesTheWritesOfAStaleBroker", imports, "WHEN k.id_hi <> 0 THEN 5", "")
+	add("a marker shifts the copy", "TestSQLRefusesTheWritesOfAStaleBroker", imports, "WHEN k.id_hi <> 0 THEN c_written", "")
 	add("a stale broker refuses for good", "TestOtherWritesAreRefused", "queen/internal/catalog/mirrored.go", "time.Since(*at) >= mirroredTrust", "false")
 	add("outbox rows are rejected", "TestOutboxRowsAndTimersWait", "queen/internal/writer/route.go", "model.ErrTooLarge, model.ErrInvalidRecord,", "model.ErrTooLarge, model.ErrInvalidRecord, model.ErrPolicy,")
 	add("a written topic is taken over", "TestConflictsChangeNothing", "mirror_begin.sql", "RETURN 'data';", "")

@@ -19,5 +19,5 @@ func init() {
 	const engine = "./queen/internal/blackbox/consume"
 	add("an aborted record is delivered", engine, "TestShareGroup$/read_committed",
 		change{"queen/internal/reader/segments.go", "s.result.Aborted", "nil"})
-	add("an aborted record becomes a dead letter", engine, "TestShareGroup$/uncommitted_rejects", sql("share_letters_base", "r.aborted OR ", ""))
+	add("an aborted record becomes a dead letter", engine, "TestShareGroup$/uncommitted_rejects", sql("share_letters", "r.aborted OR ", ""))
 }

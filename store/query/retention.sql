@@ -87,8 +87,8 @@ SELECT p.queue_id, p.number, p.id, now.at, p.dirty_ratio_min, p.tombstone_retent
                        WHERE x.partition_id = p.id AND x.end_offset >= (
                                  SELECT t.open_from FROM log_txns t WHERE t.partition_id = p.id ORDER BY t.end_offset DESC LIMIT 1)
                        ORDER BY x.end_offset LIMIT 1),
-                     CASE WHEN p.compaction_lag_min_ms > 0 THEN first_after_base(p.id,
-                          now.at - LEAST(p.compaction_lag_min_ms, 3155760000000) * interval '1 millisecond') END) AS upto
+                     CASE WHEN p.compaction_lag_min_ms > 0 THEN first_after(p.id,
+                          now.at - LEAST(p.compaction_lag_min_ms, 3155760000000) * interval '1 millisecond', p_whole => true) END) AS upto
         OFFSET 0
        ) u
   LEFT JOIN LATERAL (SELECT x.total_size FROM log_segments x

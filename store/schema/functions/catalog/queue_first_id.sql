@@ -26,7 +26,7 @@ BEGIN
         v_queue.dedup_window_seconds := p_window;
         v_queue.window_from := 'default';
     END IF;
-    PERFORM queue_options_set_base(v_queue);
+    PERFORM queue_options_set(v_queue);
     RETURN v_unused;
 END
 $$;

@@ -1,21 +1,64 @@
--- queue_options_set is queue_options_set_base with the options that are newer than that function.
--- Every such column must be listed here.
+-- queue_options_set stores a queue's options and returns its row with a new
+-- catalog version. A topic inherits the cluster-wide defaults it does not override.
+-- Every option column must be listed here.
 --
--- Locks: those of queue_options_set_base. Index: queues_pkey.
+-- Locks: the queue's row, which the caller holds, then the cluster row.
+-- Index: queues_pkey.
 CREATE FUNCTION queue_options_set(p_queue queues) RETURNS SETOF queues
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
+DECLARE
+    v_version bigint;
 BEGIN
-    p_queue.unordered := p_queue.unordered OR p_queue.key_order;
-    UPDATE queues SET
-        delete_idle_partitions_seconds = p_queue.delete_idle_partitions_seconds,
+    -- The trigger on this column locks lease_limits, which comes before cluster in the lock order.
+    UPDATE queues SET max_leased = p_queue.max_leased WHERE id = p_queue.id AND max_leased <> p_queue.max_leased;
+    p_queue := topic_defaults_apply(p_queue, NULL);
+    UPDATE cluster SET catalog_version = catalog_version + 1 RETURNING catalog_version INTO v_version;
+    RETURN QUERY UPDATE queues SET
+        dedup_window_seconds = p_queue.dedup_window_seconds,
+        window_from = p_queue.window_from,
+        dedup_source = p_queue.dedup_source,
+        dedup_max_ids = p_queue.dedup_max_ids,
         dedup_queue_wide = p_queue.dedup_queue_wide,
         dedup_until_completed = p_queue.dedup_until_completed,
-        max_leased = p_queue.max_leased,
+        max_message_bytes = p_queue.max_message_bytes,
+        retention_ms = p_queue.retention_ms,
+        retention_bytes = p_queue.retention_bytes,
+        log_append_time = p_queue.log_append_time,
+        timestamp_before_max_ms = p_queue.timestamp_before_max_ms,
+        timestamp_after_max_ms = p_queue.timestamp_after_max_ms,
+        cleanup_delete = p_queue.cleanup_delete,
+        cleanup_compact = p_queue.cleanup_compact,
+        compaction_lag_min_ms = p_queue.compaction_lag_min_ms,
+        compaction_lag_max_ms = p_queue.compaction_lag_max_ms,
+        tombstone_retention_ms = p_queue.tombstone_retention_ms,
+        dirty_ratio_min = p_queue.dirty_ratio_min,
+        compression = p_queue.compression,
+        completed_retention_seconds = p_queue.completed_retention_seconds,
+        lease_seconds = p_queue.lease_seconds,
+        retry_limit = p_queue.retry_limit,
+        retry_delay_ms = p_queue.retry_delay_ms,
+        retry_backoff = p_queue.retry_backoff,
+        retry_delay_max_ms = p_queue.retry_delay_max_ms,
+        retry_jitter = p_queue.retry_jitter,
+        unordered = p_queue.unordered OR p_queue.key_order,
         key_order = p_queue.key_order,
-        hold_failed = p_queue.hold_failed
-     WHERE id = p_queue.id;
-    RETURN QUERY SELECT q.* FROM queue_options_set_base(p_queue) q;
+        hold_failed = p_queue.hold_failed,
+        delete_completed = p_queue.delete_completed,
+        delete_idle_partitions_seconds = p_queue.delete_idle_partitions_seconds,
+        delay_seconds = p_queue.delay_seconds,
+        retention_groups = p_queue.retention_groups,
+        max_deliveries = p_queue.max_deliveries,
+        cumulative_ack = p_queue.cumulative_ack,
+        dlq_disabled = p_queue.dlq_disabled,
+        dlq_after_retries_disabled = p_queue.dlq_after_retries_disabled,
+        retention_disabled = p_queue.retention_disabled,
+        configs = p_queue.configs,
+        namespace = p_queue.namespace,
+        task = p_queue.task,
+        version = v_version
+     WHERE id = p_queue.id
+    RETURNING *;
 END
 $$;

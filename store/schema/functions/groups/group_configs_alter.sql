@@ -1,8 +1,12 @@
--- group_configs_alter is group_configs_alter_base, and gives a share group the order that queen.order then names. It
--- fails with QG001 if that changes the order in a topic where the group has unfinished records, whose keys may not be stored.
+-- group_configs_alter removes the configs p_delete of a group, then sets those of p_set. A group that has none left
+-- loses its row. A retry with the same p_call changes nothing.
 --
--- Locks: if the change names queen.order, the group (shared), the call, its subscriptions by queue and share_partitions by partition. Then
--- those of group_configs_alter_base. Indexes: subscriptions_group, share_partitions_queue and the primary keys.
+-- A share group gets the order that queen.order then names. The call fails with QG001 if that changes the order in a
+-- topic where the group has unfinished records, whose keys may not be stored.
+--
+-- Locks: the call's advisory lock, then the row of cluster, which guards group_configs. A change of queen.order first locks the
+-- group (shared), and before cluster its subscriptions by queue and share_partitions by partition.
+-- Indexes: subscriptions_group, share_partitions_queue and the primary keys.
 CREATE FUNCTION group_configs_alter(p_call uuid, p_group text, p_set jsonb, p_delete text[]) RETURNS void
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -10,15 +14,19 @@ AS $$
 DECLARE
     c_name      CONSTANT text := 'queen.order';
     v_by_key    CONSTANT boolean := (p_set ->> c_name = 'key') IS TRUE;
+    v_sets_order CONSTANT boolean := p_set ? c_name OR c_name = ANY (p_delete);
+    v_configs   jsonb;
     v_queues    bigint[];
     v_partition bigint;
     s           share_progress;
 BEGIN
-    IF p_set ? c_name OR c_name = ANY (p_delete) THEN
+    IF v_sets_order THEN
         PERFORM group_lock(p_group, false);
-        IF call_begin(p_call) IS NOT NULL THEN
-            RETURN;
-        END IF;
+    END IF;
+    IF call_begin(p_call) IS NOT NULL THEN
+        RETURN;
+    END IF;
+    IF v_sets_order THEN
         PERFORM FROM subscriptions b WHERE b.group_name = p_group AND b.kind = 'share' ORDER BY b.queue_id FOR UPDATE;
         v_queues := ARRAY(SELECT b.queue_id FROM subscriptions b
                            WHERE b.group_name = p_group AND b.kind = 'share' AND b.key_order <> v_by_key
@@ -31,6 +39,12 @@ BEGIN
         END LOOP;
         UPDATE subscriptions b SET key_order = v_by_key WHERE b.queue_id = ANY (v_queues) AND b.group_name = p_group;
     END IF;
-    PERFORM group_configs_alter_base(p_call, p_group, p_set, p_delete);
+    UPDATE cluster SET catalog_version = catalog_version + 1;
+    DELETE FROM group_configs WHERE group_name = p_group RETURNING configs INTO v_configs;
+    v_configs := (COALESCE(v_configs, '{}') - COALESCE(p_delete, '{}')) || COALESCE(p_set, '{}');
+    IF v_configs <> '{}' THEN
+        INSERT INTO group_configs (group_name, configs) VALUES (p_group, v_configs);
+    END IF;
+    PERFORM call_end(p_call, 'true');
 END
 $$;

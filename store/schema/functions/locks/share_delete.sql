@@ -47,7 +47,7 @@ BEGIN
         FOREACH v_part IN ARRAY v_parts[:p_rows] LOOP
             s := share_lock(v_part, p_group);
             IF s.unfinished > 0 THEN
-                PERFORM share_unlock_base(s, NULL, NULL);
+                PERFORM share_unlock(s, NULL, NULL);
                 v_letters := v_letters || share_letters(s, NULL, NULL);
             END IF;
             PERFORM share_drop(v_part, p_group);

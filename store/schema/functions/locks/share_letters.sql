@@ -1,15 +1,54 @@
--- share_letters is share_letters_base for records that may have a last error, which it adds to their reasons.
+-- share_letters removes rejected records and returns them as the argument of
+-- dead_letters_add. It takes up to p_ranges ranges and p_records records; null is unlimited.
+-- A record's last error is added to its reason.
+--
+-- A transactional record stays until it is below the last stable offset. It gets no letter if
+-- it was aborted, or if it is below the log start, where the abort may be forgotten. One
+-- statement decides all three.
 --
 -- Locks: the caller holds that of share_lock. Indexes: the primary keys.
 CREATE FUNCTION share_letters(s share_progress, p_ranges integer, p_records bigint) RETURNS jsonb
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
+DECLARE
+    v_letters jsonb[] := '{}';
+    v_to      bigint;
+    r         record;
 BEGIN
-    UPDATE share_ranges r
-       SET reason = letter_reason(r.reason, r.deliveries, NULL, r.last_error), last_error = NULL
-     WHERE r.partition_id = s.partition_id AND r.group_name = s.group_name AND r.last_offset >= s.start_offset
-       AND r.last_offset < s.next_offset AND r.state = 'rejected' AND r.last_error IS NOT NULL;
-    RETURN share_letters_base(s, p_ranges, p_records);
+    UPDATE share_ranges x
+       SET reason = letter_reason(x.reason, x.deliveries, NULL, x.last_error), last_error = NULL
+     WHERE x.partition_id = s.partition_id AND x.group_name = s.group_name AND x.last_offset >= s.start_offset
+       AND x.last_offset < s.next_offset AND x.state = 'rejected' AND x.last_error IS NOT NULL;
+    FOR r IN
+        SELECT x.*, p.queue_id, p.start_offset AS log_start, x.producer_id IS NOT NULL AND COALESCE(
+                   x.producer_id = ANY ((aborted_transactions(s.partition_id, x.last_offset, x.last_offset))[:][1:1]), false) AS aborted
+          FROM share_ranges x, log_partitions p
+         WHERE x.partition_id = s.partition_id AND x.group_name = s.group_name AND p.id = s.partition_id
+           AND x.last_offset >= s.start_offset AND x.last_offset < s.next_offset AND x.state = 'rejected'
+           AND (x.producer_id IS NULL OR NOT x.dead_letter OR x.last_offset < GREATEST(p.start_offset, (
+                   SELECT COALESCE(t.open_from, t.end_offset + 1) FROM log_txns t WHERE t.partition_id = s.partition_id
+                    ORDER BY t.end_offset DESC LIMIT 1)))
+         ORDER BY x.last_offset LIMIT p_ranges
+    LOOP
+        EXIT WHEN p_records = 0;
+        v_to := LEAST(r.last_offset, r.first_offset + p_records - 1);
+        p_records := p_records - (v_to - r.first_offset + 1);
+        IF v_to < r.last_offset THEN
+            UPDATE share_ranges x SET first_offset = v_to + 1
+             WHERE x.partition_id = s.partition_id AND x.group_name = s.group_name AND x.last_offset = r.last_offset;
+        ELSE
+            DELETE FROM share_ranges x WHERE x.partition_id = s.partition_id AND x.group_name = s.group_name AND x.last_offset = r.last_offset;
+        END IF;
+        CONTINUE WHEN r.aborted OR NOT r.dead_letter;
+        FOR i IN 0 .. v_to - r.first_offset LOOP
+            CONTINUE WHEN r.producer_id IS NOT NULL AND r.first_offset + i < r.log_start;
+            v_letters := array_append(v_letters, jsonb_build_object(
+                'queue', r.queue_id, 'partition', s.partition_id, 'group', s.group_name, 'offset', r.first_offset + i,
+                'failures', COALESCE(r.failures, r.deliveries),
+                'reason', COALESCE(r.reason, format('not completed after %s deliveries', r.deliveries))));
+        END LOOP;
+    END LOOP;
+    RETURN to_jsonb(v_letters);
 END
 $$;

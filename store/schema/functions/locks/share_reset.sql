@@ -26,8 +26,8 @@ BEGIN
         PERFORM share_create(k.queue_id, k.id, p_group, k.target);
         s := share_lock(k.id, p_group);
         IF s.unfinished > 0 THEN
-            PERFORM share_unlock_base(s, NULL, NULL);
-            v_letters := v_letters || share_letters_base(s, NULL, NULL);
+            PERFORM share_unlock(s, NULL, NULL);
+            v_letters := v_letters || share_letters(s, NULL, NULL);
             DELETE FROM share_ranges r WHERE r.partition_id = k.id AND r.group_name = p_group AND r.last_offset >= s.start_offset;
         END IF;
         s.reset_id := gen_random_uuid();

@@ -10,6 +10,7 @@ LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 DECLARE
+    c_kept   CONSTANT smallint := 0;
     c_entry  CONSTANT integer := 32;  -- header bytes per batch
     v_header CONSTANT bytea := header;
     v_data   CONSTANT bytea := data;
@@ -22,7 +23,7 @@ BEGIN
     header := substr(v_header, 1, v_entry);
     data := ''; hashes := '{}'; ttls := '{}';
     FOR k IN 1 .. cardinality(p_verdicts) LOOP
-        IF p_verdicts[k] = 0 THEN
+        IF p_verdicts[k] = c_kept THEN
             header := header || substr(v_header, v_entry + 1, c_entry * p_batches[k]);
             data := data || substr(v_data, v_byte + 1, p_bytes[k]);
             hashes := hashes || v_hashes[v_offset + 1 : v_offset + p_span[k]];

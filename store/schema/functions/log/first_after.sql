@@ -1,8 +1,9 @@
 -- first_after returns the first offset of a partition that was stored after p_since, or
 -- the partition's next offset. Creation times never decrease, so it uses binary search.
+-- With p_whole, it never returns an offset inside a merged segment, but the base offset of that segment.
 --
 -- Locks: none. Indexes: log_segments_pkey, log_txns_pkey.
-CREATE FUNCTION first_after(p_partition bigint, p_since timestamptz) RETURNS bigint
+CREATE FUNCTION first_after(p_partition bigint, p_since timestamptz, p_whole boolean DEFAULT false) RETURNS bigint
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
@@ -30,7 +31,7 @@ BEGIN
         IF NOT FOUND THEN
             v_hi := v_mid - 1;
         ELSIF s.created_at > p_since THEN
-            v_best := CASE WHEN s.merged_offsets IS NULL THEN s.base_offset
+            v_best := CASE WHEN p_whole OR s.merged_offsets IS NULL THEN s.base_offset
                            ELSE LEAST(merged_offset_after(s.merged_offsets, s.merged_times, p_since), s.end_offset + 1) END;
             v_hi := v_mid - 1;
         ELSE

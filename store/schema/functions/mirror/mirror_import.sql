@@ -49,6 +49,15 @@ SET search_path FROM CURRENT
 AS $$
 #variable_conflict use_column
 DECLARE
+    c_stored       CONSTANT smallint := 0;
+    c_moved        CONSTANT smallint := 1;
+    c_promoted     CONSTANT smallint := 2;
+    c_not_mirror   CONSTANT smallint := 3;
+    c_other_source CONSTANT smallint := 4;
+    c_written      CONSTANT smallint := 5;
+    c_overlaps     CONSTANT smallint := 6;
+    c_changed      CONSTANT smallint := 7;
+
     v_now     timestamptz;
     v_segment integer := 0;  -- segments and bytes of the earlier partitions
     v_at      integer := 0;
@@ -81,20 +90,20 @@ BEGIN
         log_start := COALESCE(k.start_offset, 0);
         next_offset := COALESCE(k.end_offset + 1, 0);
         source_epoch := k.source_epoch;
-        status := CASE WHEN k.mirrored IS NULL OR (k.mirror).queue_id IS NULL THEN 3
-                       WHEN NOT mirror_source_is(k.mirror, p_cluster[k.i], p_topic[k.i]) THEN 4
-                       WHEN NOT k.mirrored THEN 2
-                       WHEN k.id_hi <> 0 THEN 5
-                       WHEN next_offset <> p_from[k.i] THEN 1
-                       WHEN p_segments[k.i] > 0 AND p_base[v_segment + 1] <= k.segment_end THEN 6
+        status := CASE WHEN k.mirrored IS NULL OR (k.mirror).queue_id IS NULL THEN c_not_mirror
+                       WHEN NOT mirror_source_is(k.mirror, p_cluster[k.i], p_topic[k.i]) THEN c_other_source
+                       WHEN NOT k.mirrored THEN c_promoted
+                       WHEN k.id_hi <> 0 THEN c_written
+                       WHEN next_offset <> p_from[k.i] THEN c_moved
+                       WHEN p_segments[k.i] > 0 AND p_base[v_segment + 1] <= k.segment_end THEN c_overlaps
                        WHEN p_source[k.i] NOT IN ('', k.dedup_source)
-                            OR p_source[k.i] NOT IN ('', 'none') AND p_window[k.i] <> k.dedup_window_seconds THEN 7
-                       ELSE 0 END;
+                            OR p_source[k.i] NOT IN ('', 'none') AND p_window[k.i] <> k.dedup_window_seconds THEN c_changed
+                       ELSE c_stored END;
         v_created := k.segment_created;
         v_max_ts := COALESCE(k.max_timestamp, -1);
         v_total := COALESCE(k.total_size, 0);
         FOR s IN v_segment + 1 .. v_segment + p_segments[k.i] LOOP
-            IF status = 0 THEN
+            IF status = c_stored THEN
                 v_created := COALESCE(GREATEST(v_created, CASE WHEN p_created[s] >= 0 THEN LEAST(v_now, to_timestamp(p_created[s] / 1000.0)) END), v_now);
                 v_max_ts := GREATEST(v_max_ts, p_max_ts[s]);
                 v_total := v_total + p_size[s];
@@ -108,7 +117,7 @@ BEGIN
         v_segment := v_segment + p_segments[k.i];
         v_created := GREATEST(v_now, k.created_at);
         WHILE p_ids_item[v_range] = k.i LOOP
-            IF status = 0 THEN
+            IF status = c_stored THEN
                 IF p_ids_base[v_range] > next_offset THEN
                     INSERT INTO log_txns (partition_id, end_offset, base_offset, created_at, max_timestamp, total_size, id_hi, id_lo, hashes)
                     VALUES (k.id, p_ids_base[v_range] - 1, mirror_import.next_offset, v_created, v_max_ts, v_total, 0, 0, '{}');
@@ -126,7 +135,7 @@ BEGIN
             END IF;
             v_range := v_range + 1;
         END LOOP;
-        IF status = 0 THEN
+        IF status = c_stored THEN
             IF p_next[k.i] > next_offset THEN
                 INSERT INTO log_txns (partition_id, end_offset, base_offset, created_at, max_timestamp, total_size, id_hi, id_lo, hashes)
                 VALUES (k.id, p_next[k.i] - 1, mirror_import.next_offset, v_created, v_max_ts, v_total, 0, 0, '{}');

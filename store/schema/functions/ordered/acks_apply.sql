@@ -4,7 +4,7 @@
 -- (partition, group). The result is an array of its results, in the same order.
 -- A refusal at one cursor does not affect the others.
 --
--- An ack with a range completes exactly those offsets, and first tries its fast path: acks_fast_base for
+-- An ack with a range completes exactly those offsets, and first tries its fast path: acks_fast for
 -- all ordered groups at once, or share_finish.
 --
 -- Locks: the state of unordered groups, all cursors, then dead_segments. Groups share its rows,
@@ -30,7 +30,7 @@ BEGIN
           FROM ROWS FROM (jsonb_to_recordset(p_acks) AS ("group" text, partition bigint, lease uuid, range bigint[])) WITH ORDINALITY x
          CROSS JOIN LATERAL (SELECT FROM cursors c WHERE c.partition_id = x.partition AND c.group_name = x."group" FOR NO KEY UPDATE) locked;
         FOR r IN SELECT (e -> 0)::integer AS i, e -> 1 = '1' AS live
-                   FROM jsonb_array_elements(acks_fast_base(gen_random_uuid(), a.groups, a.partitions, a.leases, a.firsts, a.lasts)) e
+                   FROM jsonb_array_elements(acks_fast(gen_random_uuid(), a.groups, a.partitions, a.leases, a.firsts, a.lasts)) e
         LOOP
             v_results[a.positions[r.i]] := jsonb_build_object('status', c_applied, 'next_offset', a.lasts[r.i] + 1, 'lease_live', r.live);
         END LOOP;

@@ -3,9 +3,6 @@
 -- has no failures and no acks out of order. It then leaves the same row as ack_apply would. Any other
 -- ack changes nothing, and the broker sends it to ack.
 --
--- acks_apply still calls acks_fast_base, which skips a batch that follows an expired lease. There a skip
--- costs no round trip.
---
 -- The result lists [position from 1, lease is still live] of each applied ack. A retry with the
 -- same p_call returns the result of the first attempt.
 --

@@ -17,18 +17,24 @@ CREATE FUNCTION append_txn_check(
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
+DECLARE
+    c_kept           CONSTANT smallint := 0;
+    c_fenced         CONSTANT smallint := 3;
+    c_not_added      CONSTANT smallint := 5;
+    c_other_producer CONSTANT smallint := 6;
+    c_has_source     CONSTANT smallint := 7;
 BEGIN
-    SELECT CASE WHEN p_producer NOT IN (t.producer_id, t.previous_id) THEN 6
-                WHEN (t.producer_id, t.epoch) <> (p_producer, p_epoch) THEN 3
-                WHEN p_source <> 'none' THEN 7
-                WHEN p.serial IS NULL THEN 5
-                ELSE 0 END,
+    SELECT CASE WHEN p_producer NOT IN (t.producer_id, t.previous_id) THEN c_other_producer
+                WHEN (t.producer_id, t.epoch) <> (p_producer, p_epoch) THEN c_fenced
+                WHEN p_source <> 'none' THEN c_has_source
+                WHEN p.serial IS NULL THEN c_not_added
+                ELSE c_kept END,
            t.v2, CASE WHEN p.first_offset IS NULL THEN p.serial END
       INTO verdict, v2, opens
       FROM transactional_ids t
       LEFT JOIN LATERAL (SELECT x.serial, x.first_offset FROM transaction_partitions x
                           WHERE x.producer_id = t.producer_id AND x.serial = t.serial AND x.partition_id = p_partition LIMIT 1) p ON true
      WHERE t.id = p_id;
-    verdict := COALESCE(verdict, 6);
+    verdict := COALESCE(verdict, c_other_producer);
 END
 $$;

@@ -20,6 +20,8 @@ LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 DECLARE
+    c_kept     CONSTANT smallint := 0;
+    c_deadlock CONSTANT smallint := 9;
     v_first   integer := 1;  -- the part's first position
     v_own     boolean[];     -- by position: it belongs to a transaction
     v_txn     transactional_ids;
@@ -29,7 +31,7 @@ DECLARE
 BEGIN
     v_own := array_fill(false, ARRAY[cardinality(p_hashes)]);
     FOR k IN 1 .. cardinality(p_span) LOOP
-        IF p_txn[k] <> '' AND verdicts[k] = 0 AND p_span[k] > 0 THEN
+        IF p_txn[k] <> '' AND verdicts[k] = c_kept AND p_span[k] > 0 THEN
             v_own[v_first : v_first + p_span[k] - 1] := array_fill(true, p_span[k : k]);
             SELECT t.* INTO v_txn FROM transactional_ids t WHERE t.id = p_txn[k];
             WITH waits AS MATERIALIZED (
@@ -66,7 +68,7 @@ BEGIN
                                                 AND (x.started_at, x.producer_id) < (v_txn.started_at, p_pid[k]) OFFSET 0) w
                          CROSS JOIN LATERAL unnest(w.holders, w.holder_serials) h
                     ) SELECT * FROM reached) THEN
-                    verdicts[k] := 9;
+                    verdicts[k] := c_deadlock;
                 END IF;
             END IF;
         END IF;
