@@ -19,7 +19,8 @@ import (
 )
 
 const (
-	// ackRangesMax limits the runs of one type in a partition's acknowledgements.
+	// ackRangesMax limits the ranges in a request's acknowledgements for one partition. A range is a run of consecutive
+	// offsets with the same acknowledgement type.
 	ackRangesMax = 100_000
 	// parallelCommits limits the partitions that one request writes to at a time.
 	parallelCommits = 4
@@ -77,7 +78,7 @@ func (f *fetch) acknowledge(ctx context.Context) {
 		}
 		carried := &carriedAck{f.svc.enter(logs[i], f.group, store.GroupShare), operation{ack: ack}}
 		f.acks, f.ackErrs = append(f.acks, carried), append(f.ackErrs, &errs[i])
-		// Only the fast path lets another partition's acquisition carry it.
+		// An ack can share the commit of another partition's acquisition only on the fast path.
 		stranded := len(f.parts) > 1 && !carried.p.triesFastPath(false)
 		if stranded || !onlyFinishes(ack) || logs[i].Queue.Desc.Load().Options.MaxLeased > 0 {
 			urgent = append(urgent, carried)
@@ -90,8 +91,9 @@ func onlyFinishes(ack *store.ShareAck) bool {
 	return !slices.ContainsFunc(ack.Ranges, func(r [3]int64) bool { return queentype.ShareAckType(r[2]) > queentype.ShareAccept })
 }
 
-// sendAcks commits the acknowledgements that no acquisition has carried: those for the fast path in one call
-// per topic, and the others with the commits of their partitions. The consumer has done the work, so it goes on if ctx is canceled.
+// sendAcks commits the acknowledgements that have not shared the commit of an acquisition. It makes one call per topic
+// for the acks that can take the fast path, and sends the others with the next commits of their partitions. It
+// continues if ctx is canceled, because the consumer has already processed the records.
 func (f *fetch) sendAcks(ctx context.Context) {
 	unsent := slices.DeleteFunc(slices.Clone(f.acks), func(a *carriedAck) bool { return a.sent })
 	if len(unsent) == 0 {
@@ -109,7 +111,7 @@ func (f *fetch) sendAcks(ctx context.Context) {
 	f.svc.sendEach(ctx, slices.DeleteFunc(unsent, func(a *carriedAck) bool { return a.sent }))
 }
 
-// endAcks gives each acknowledgement its result.
+// endAcks sends the remaining acknowledgements, copies each one's error to the result, and leaves their partitions.
 func (f *fetch) endAcks(ctx context.Context) {
 	f.sendAcks(ctx)
 	for i, a := range f.acks {
@@ -132,8 +134,8 @@ func (svc *Service) sendEach(ctx context.Context, acks []*carriedAck) {
 	}
 }
 
-// CloseSession releases the locks that a share session holds in the partitions. It bypasses
-// the shared commit, so that it ends with ctx.
+// CloseSession releases the locks that a share session holds in the partitions. It makes its own SQL calls, because a
+// shared commit could not be canceled through ctx.
 func (svc *Service) CloseSession(ctx context.Context, c queentype.ShareConsumer, refs []queentype.PartitionRef) error {
 	group, err := model.StoredGroupName(c.Group)
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"queenmq/store"
 )
 
-// apply runs writes of one group until their outcomes are known, and gives their operations the results.
-// If there are several, all must have a plan.
+// apply commits writes of one group, retries until their outcomes are known, and stores the results in their
+// operations. If there are several writes, each must have a plan for the fast path.
 func (svc *Service) apply(ctx context.Context, writes []*write) {
 	if len(writes) == 0 {
 		return
@@ -35,7 +35,8 @@ func (svc *Service) apply(ctx context.Context, writes []*write) {
 	}
 }
 
-// applyGeneral makes the general call for each write that needs it. That also retries one from the fast path.
+// applyGeneral calls share_apply for each write that is not applied yet, except optional writes that certainly had no
+// effect. It reuses the write's call id, so it is also the retry of a fast-path call whose response was lost.
 func (svc *Service) applyGeneral(ctx context.Context, writes []*write) error {
 	for _, w := range writes {
 		if w.applied || w.optional && !w.unknown {
@@ -56,11 +57,14 @@ func (svc *Service) applyGeneral(ctx context.Context, writes []*write) error {
 	return nil
 }
 
-// settle ends a write, which has failed with err unless it was applied. It stores the dead letters that it has caused.
+// settle finishes a write. If the write was not applied, its operations fail with err. Otherwise settle caches the new
+// state, stores rejected records as dead letters, gives the operations their results and wakes waiting requests.
 func (svc *Service) settle(ctx context.Context, w *write, requested time.Time, err error) {
 	p, result := w.p, &w.result
 	for i := range w.call.Wants {
-		if w.unknown && (!w.applied || len(result.Grants[i]) == 0) { // a retry omits expired grants
+		// A call whose response was lost may have granted records that will not be sent. That is possible even if the
+		// retry shows no grants, because a retry omits the grants that have expired.
+		if w.unknown && (!w.applied || len(result.Grants[i]) == 0) {
 			svc.Undos.Add(p.Group, svc.undoCall(attemptOf(w.id, &w.call, i)))
 		}
 	}
@@ -75,7 +79,8 @@ func (svc *Service) settle(ctx context.Context, w *write, requested time.Time, e
 	svc.observe(p, result.State, requested)
 	if result.Rejected {
 		err := svc.sweep(ctx, p.ShareKey)
-		if err == nil && result.State.KeyOrder { // the next records of their keys are available now
+		// Storing the dead letters has freed their keys, so the next records with those keys are available now.
+		if err == nil && result.State.KeyOrder {
 			err = svc.refresh(ctx, time.Time{}, p)
 		}
 		if err != nil {
@@ -86,7 +91,7 @@ func (svc *Service) settle(ctx context.Context, w *write, requested time.Time, e
 	if _, s := p.view(); s.KeyOrder && p.kind == store.GroupUnordered && (w.call.Done != nil || result.Rejected) && len(s.Available) > 0 {
 		svc.cfg.OnReleased(p.Group, log)
 	}
-	refused := result.Limited || result.State.Paused // waking would only repeat the call
+	refused := result.Limited || result.State.Paused // a woken fetch would only be refused again
 	if !refused && (len(result.State.Available) > 0 || len(result.State.Retries) > 0) || result.State.Unfinished < w.before.Unfinished {
 		svc.cfg.Waiters.Wake(releaseSignal(p.Partition))
 	}

@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	// Other brokers may take the proposed records first, or those may have to wait for their keys. So a
-	// proposal has spare ones. Their number doubles with each lost race.
+	// A proposal includes spare records, because another broker may acquire the proposed records first, or they may
+	// have to wait for their keys. The spare amount doubles with each attempt that acquires nothing, at most
+	// spareDoublings times.
 	spareRecordsMin = 32
 	spareBytes      = 256 << 10
 	spareDoublings  = 6
@@ -23,51 +24,53 @@ type operation struct {
 	ack       *store.ShareAck
 	want      *store.ShareWant
 	committed bool   // acquire only committed records
-	order     string // acquire only if the group has it; see hasOrder
+	order     string // acquire only if the group has this order; see hasOrder
 	attempt   int
 	leaseAck  *store.CursorAck
 	fastAck   *FastAck
 	carried   []*carriedAck
 
-	// The results:
-	sent       bool  // it was part of a SQL call that may have been applied
-	ackErr     error // of ack or leaseAck
+	// The commit sets the remaining fields.
+	sent       bool  // a SQL call has decided the operation, so it must not be sent again
+	ackErr     error // the error of ack or leaseAck
 	leaseAcked store.Acked
-	err        error     // of want
+	err        error     // the error of the acquisition
 	proposed   bool      // records were read for want
-	passing    bool      // it has found only records that wait for their keys, and there are more
+	passing    bool      // all records so far wait for their keys, and time ran out before the rest were tried
 	limited    bool      // the group has reached the queue's lease limit
 	ripe       time.Time // see proposal.ripe
 	granted
 }
 
-// carriedAck is an ack for any partition. It shares the commit of an acquisition if both take the fast path,
-// and otherwise stays unsent.
+// carriedAck is an ack that waits to share the commit of an acquisition, possibly in another partition. That happens
+// only if both take the fast path. Otherwise the ack stays unsent, and its request must send it separately.
 type carriedAck struct {
 	p *partition
 	operation
 }
 
-// write is the work of operations in one partition, as one call of share_apply_4 would do it.
+// write combines operations in one partition into the arguments and the result of one call of share_apply. The fast
+// path commits several writes at once.
 type write struct {
 	p        *partition
 	id       uuid.UUID
 	call     store.ShareCall
 	before   snapshot
 	ops      []*operation
-	wanting  []*operation // per element of call.Wants, if there are any
+	wanting  []*operation // the operation of each element of call.Wants, unless that is empty
 	offer    *proposal
-	plan     *plan // nil if it needs the general function
-	optional bool  // it is dropped if the fast path skips it
+	plan     *plan // nil if the write cannot take the fast path
+	optional bool  // if the fast path skips the write, it is not sent to share_apply
 
 	applied          bool
 	unknown          bool  // the response of an attempt was lost
-	fastErr          error // of the call on the fast path
+	fastErr          error // the error of the fast-path call
 	result           store.ShareResult
-	unfinishedBefore int64 // at least as many records as were unfinished before the commit
+	unfinishedBefore int64 // an upper bound on the records that were unfinished before the commit
 }
 
-// acquire runs op, and repeats its acquisition while it only loses races, or passes holes and waiting records.
+// acquire runs op, and repeats its acquisition while nothing is granted although the partition has more records. That
+// happens when another broker was faster, or when the proposal had only holes and records that wait for their keys.
 func (svc *Service) acquire(ctx context.Context, p *partition, op *operation) {
 	began := time.Now()
 	svc.run(ctx, p, op)
@@ -100,14 +103,16 @@ func (svc *Service) commit(ctx context.Context, p *partition, ops []*operation) 
 	for _, op := range ops {
 		carried = append(carried, svc.prepareCarried(ctx, p.group, op.carried)...)
 	}
-	if w.plan == nil { // the general function may wait for a lock
+	// share_apply may wait for a lock, so the carried acks are committed first.
+	if w.plan == nil {
 		svc.apply(ctx, carried)
 		carried = nil
 	}
 	svc.apply(ctx, append([]*write{w}, carried...))
 }
 
-// prepare returns the write for operations. If one has a want, the caller must be the partition's commit in flight.
+// prepare builds the write for ops. If any of them has a want, the caller must be running the partition's commit or
+// have locked p.commits, because a proposal uses p.readAhead and p.newFirst.
 func (svc *Service) prepare(ctx context.Context, p *partition, ops ...*operation) *write {
 	w := &write{p: p, id: uuid.Must(uuid.NewV7()), ops: ops}
 	_, w.before = p.view()
@@ -144,7 +149,7 @@ func (svc *Service) prepareCarried(ctx context.Context, g *group, acks []*carrie
 	return writes
 }
 
-// propose reads records for the operations and adds their wants to call, if it found any offset.
+// propose reads records for the operations. If it finds any offset to propose, it adds their wants to call.
 func (svc *Service) propose(ctx context.Context, p *partition, state *snapshot, wanting []*operation, call *store.ShareCall) *proposal {
 	if len(wanting) == 0 || state.Kind != p.kind {
 		return nil
@@ -165,7 +170,7 @@ func (svc *Service) propose(ctx context.Context, p *partition, state *snapshot, 
 			offer.ids = map[string]bool{}
 		}
 	}
-	end := state.Next // of the new records
+	end := state.Next // new records are proposed below this offset
 	var retries [][2]int64
 	if call.Acks != nil || call.Done != nil || state.Unfinished < int64(wanting[0].want.LocksMax) {
 		end, retries = readableEnd(log, committed), state.Retries[:min(len(state.Retries), retriesWanted(wanting))]
@@ -186,14 +191,14 @@ func (svc *Service) propose(ctx context.Context, p *partition, state *snapshot, 
 		if op.proposed {
 			call.Wants = append(call.Wants, *op.want)
 		} else {
-			op.err = err // only once the records before the failure are delivered
+			op.err = err // a read error is reported only once the records before it have been delivered
 		}
 	}
 	return offer
 }
 
-// retriesWanted returns how many due retries to propose. There are no spare ones until a race is
-// lost, because a proposed retry becomes available, and then goes ahead of all new records.
+// retriesWanted returns how many due retries to propose. The first attempt proposes no spare retries, because a
+// proposed retry becomes available even if it is not granted, and then goes ahead of all new records.
 func retriesWanted(wanting []*operation) (n int) {
 	for _, op := range wanting {
 		n += min(op.want.Records, op.want.LocksMax) << min(op.attempt, spareDoublings)
@@ -207,7 +212,8 @@ func (svc *Service) demands(wanting []*operation, state *snapshot) (demands []de
 		d := demand{records: min(op.want.Records, op.want.LocksMax), bytes: op.want.Bytes}
 		demands, records, attempt = append(demands, d), records+d.records, max(attempt, op.attempt)
 	}
-	if state.KeyOrder && attempt == 0 { // SQL looks up the key of each
+	// Spare records cost more with order by key, because SQL looks up the key of each one.
+	if state.KeyOrder && attempt == 0 {
 		records /= 3
 	}
 	if n := min(attempt, spareDoublings); n > 0 || !svc.cfg.Brokers.Alone() || state.KeyOrder && state.Waiting > 0 {
@@ -225,7 +231,8 @@ func (svc *Service) trimReadAhead(p *partition) {
 	for _, r := range s.Retries {
 		lowest = min(lowest, r[0])
 	}
-	if s.KeyOrder && s.Waiting > 0 && svc.readAheadBytes.Load() < readAheadTotalMax/2 { // most wait only briefly
+	// Most records wait only briefly for their keys, so keep their segments while there is memory to spare.
+	if s.KeyOrder && s.Waiting > 0 && svc.readAheadBytes.Load() < readAheadTotalMax/2 {
 		lowest = s.Start
 	}
 	p.readAhead.trim(lowest, &svc.readAheadBytes)

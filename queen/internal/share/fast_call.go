@@ -9,7 +9,7 @@ import (
 	"queenmq/store"
 )
 
-// fastArgs holds the parameters of share_apply_fast_1, whose file describes them.
+// fastArgs holds the parameters of share_apply_fast. That function's SQL file describes them.
 type fastArgs struct {
 	Queue       int64
 	Group, Kind string
@@ -33,7 +33,7 @@ type fastArgs struct {
 	Keys   []int64
 }
 
-// fastRow is a row of its result.
+// fastRow is a result row of share_apply_fast. There is one for each write that it has applied.
 type fastRow struct {
 	Call                                      int32
 	Refused                                   []int32
@@ -50,10 +50,12 @@ type fastRow struct {
 
 var shareApplyFast = store.Query[fastArgs, fastRow]("share_apply_fast")
 
-// callFast sets the results of the writes that share_apply_fast_1 serves. All must have a plan.
+// callFast calls share_apply_fast and sets the results of the writes that it has applied. Each write must have a plan.
 func callFast(ctx context.Context, db *store.DB, key groupKey, wait bool, writes []*write) error {
 	args := fastArgs{Queue: key.queue, Group: key.name, Kind: string(key.kind), Wait: wait, Acks: []int32{1}, Wants: []int32{1}}
-	byKey := len(writes) > 0 && writes[0].before.KeyOrder // the others disagree only just after a change
+	// One call cannot mix writes with and without keys, so the first write decides and those that differ are skipped.
+	// Writes differ only just after the group's order has changed.
+	byKey := len(writes) > 0 && writes[0].before.KeyOrder
 	writes = slices.DeleteFunc(slices.Clone(writes), func(w *write) bool { return w.before.KeyOrder != byKey })
 	for _, w := range writes {
 		args.add(w)
@@ -98,7 +100,8 @@ func (a *fastArgs) add(w *write) {
 	a.Total, a.LocksMax = append(a.Total, total), append(a.LocksMax, int32(w.plan.locksMax))
 }
 
-// result returns the result of a write, whose first ack has the position firstAck in the call.
+// result converts the row to the result of w. firstAck is the position of w's first ack among all acks of the call,
+// counted from 1.
 func (r *fastRow) result(w *write, firstAck int32) store.ShareResult {
 	wants := len(w.call.Wants)
 	out := store.ShareResult{

@@ -15,10 +15,11 @@ import (
 const (
 	// fastWritesMax limits the writes of one SQL call. Each takes a slot in PostgreSQL's lock table.
 	fastWritesMax = 128
-	// fastWaitMax limits the wait for a group's call in flight, whose connection may hang. Calls that overlap
-	// skip each other's partitions.
+	// fastWaitMax limits how long a group's next call waits for its call in flight, whose connection may hang.
+	// Overlapping calls are safe, because each skips the partitions that the other has locked.
 	fastWaitMax = 50 * time.Millisecond
-	// bypassDoublings limits the commits for which a partition avoids the fast path after being skipped.
+	// After the fast path skips a partition, the partition's next commits go straight to share_apply. Their number
+	// doubles with each consecutive skip, at most bypassDoublings times.
 	bypassDoublings = 4
 )
 
@@ -28,15 +29,15 @@ type groupKey struct {
 	kind  store.GroupKind
 }
 
-// group has the fast path of a group's partitions in one queue. A call of its own keeps other groups and
-// queues from delaying it, and reads the queue and the subscription once.
+// group batches the fast-path writes of one consumer group in one queue. Each group makes its own SQL calls, so other
+// groups and queues cannot delay it, and a call reads the queue and the subscription only once.
 type group struct {
 	groupKey
-	partitions int // in memory; guarded by Service.mu
+	partitions int // how many of its partitions are in memory; guarded by Service.mu
 	commits    *groupcommit.Queue[[]*write]
 }
 
-// joinGroup returns a group for a new partition. The caller holds mu.
+// joinGroup finds or creates the group of a new partition, and counts the partition. The caller holds mu.
 func (svc *Service) joinGroup(key groupKey) *group {
 	g := svc.groups[key]
 	if g == nil {
@@ -60,8 +61,9 @@ func (svc *Service) leaveGroup(g *group) {
 	}
 }
 
-// commit sends writes with those of the group's other requests. It returns an error only if the general function
-// would get it too. It prefers an unknown outcome, which the caller must retry.
+// commit sends writes on the fast path, together with the writes of the group's other requests. It returns an error
+// only if share_apply would fail in the same way. An unknown outcome takes precedence over other errors, because the
+// caller must retry it.
 func (g *group) commit(ctx context.Context, writes []*write) (err error) {
 	g.commits.Do(ctx, writes)
 	for _, w := range writes {
@@ -73,7 +75,8 @@ func (g *group) commit(ctx context.Context, writes []*write) (err error) {
 	return err
 }
 
-// withoutRepeatedAcks leaves a write to the general function if it acknowledges a range again.
+// withoutRepeatedAcks drops each write that acknowledges a range which the call already acknowledges. A dropped write
+// counts as skipped by the fast path.
 func withoutRepeatedAcks(writes []*write) []*write {
 	seen := make(map[[2]int64]bool, len(writes))
 	return slices.DeleteFunc(writes, func(w *write) (repeats bool) {
@@ -85,10 +88,11 @@ func withoutRepeatedAcks(writes []*write) []*write {
 	})
 }
 
-// applyFast makes one SQL call.
+// applyFast makes one call of share_apply_fast, and records in each partition whether its write was skipped.
 func (svc *Service) applyFast(ctx context.Context, key groupKey, writes []*write) {
 	log, _ := writes[0].p.view()
-	// With one partition, the wait for another broker's lock delays no request that could be served.
+	// The call waits for another broker's lock only if the queue has a single partition. Waiting then delays no request
+	// that could have been served.
 	err := callFast(ctx, svc.db, key, log.Queue.Desc.Load().Partitions == 1 && onePartition(writes), writes)
 	if slices.ContainsFunc(writes, func(w *write) bool { return w.applied }) {
 		svc.metrics.commits.Inc()
@@ -96,7 +100,9 @@ func (svc *Service) applyFast(ctx context.Context, key groupKey, writes []*write
 	for _, w := range writes {
 		w.fastErr, w.unknown = err, errors.Is(err, store.ErrOutcomeUnknown)
 		w.p.recordFastPath(w.applied)
-		if !w.applied && (w.optional || !w.before.KeyOrder) { // keys cause many skips, and the general call returns the state
+		// A skip suggests that the cached state is out of date. With order by key, however, skips are routine, and the
+		// call of share_apply that follows returns the state anyway. No such call follows an optional write.
+		if !w.applied && (w.optional || !w.before.KeyOrder) {
 			w.p.markStale()
 		}
 	}
@@ -136,7 +142,8 @@ func (p *partition) markStale() {
 	p.staleAt = time.Now()
 }
 
-// recordGeneralCall counts a call of the general function against the bypass.
+// recordGeneralCall notes a call of share_apply, which brings the partition one commit closer to trying the fast path
+// again.
 func (p *partition) recordGeneralCall() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -11,24 +11,25 @@ import (
 	"queenmq/store"
 )
 
-// fetchPartitionsMax limits the partitions with records in one response, since each may take a commit.
+// fetchPartitionsMax limits the partitions with records in one response, since each may need its own commit.
 const fetchPartitionsMax = 32
 
 // fetch is the state of one call of Fetch.
 type fetch struct {
 	queentype.ShareFetchRequest
 	svc      *Service
-	group    string // the stored name
+	group    string // the group's name as stored in PostgreSQL
 	settings queentype.GroupSettings
 	result   queentype.ShareFetchResult
-	loading  bool // the last round skipped a partition whose object is still being read
+	loading  bool // the last round skipped a partition whose records are still loading from object storage
 
 	parts   []*partition              // in the order to try
 	results []*queentype.ShareFetched // per entry of parts
 	grants  map[int]*granted          // by index in parts
-	// acks make no record available, so they wait to be committed with the first acquisition.
+	// acks holds the request's valid acknowledgements. An ack that makes no record available usually waits to share the
+	// commit of the first acquisition; see acknowledge.
 	acks    []*carriedAck
-	ackErrs []*error // per entry of acks
+	ackErrs []*error // where to store the error of each entry of acks
 }
 
 // Fetch applies acknowledgements and acquires records. It waits until it has a record or a
@@ -65,7 +66,7 @@ func (svc *Service) Fetch(ctx context.Context, r queentype.ShareFetchRequest) (_
 			out.Err = err
 		}
 	}
-	f.sendAcks(ctx) // before the locks are confirmed, since this takes time
+	f.sendAcks(ctx) // this takes time, so it comes before confirm, which renews locks that have aged
 	f.confirm(ctx)
 	return f.result, nil
 }
@@ -137,8 +138,8 @@ func (f *fetch) acquireOrWait(ctx context.Context) error {
 	}
 }
 
-// subscribe stores the group's first position in topics that no coordinator has assigned yet, or in
-// which the group was deleted.
+// subscribe stores the group's start offsets in the topics where it has none. That is the case if no coordinator has
+// assigned the topic yet, or if the group was deleted there.
 func (f *fetch) subscribe(ctx context.Context, since time.Time) error {
 	if err := f.svc.refresh(ctx, since, f.parts...); err != nil {
 		return err

@@ -17,8 +17,8 @@ type granted struct {
 	records, bytes int
 	lastAttempt    bool
 	counted        bool                // confirm may have counted the last attempt
-	origin         *store.ShareAttempt // set if there are records
-	requested      time.Time           // the locks began after this
+	origin         *store.ShareAttempt // identifies the grant to confirm or undo; nil without records
+	requested      time.Time           // when the SQL call began; the locks are no older than this
 }
 
 // collect returns the proposed records that belong to grants.

@@ -51,8 +51,7 @@ func (svc *Service) find(ctx context.Context, id string) (g storedGroup, err err
 	return g, dbcall.Wrap("find share group", err)
 }
 
-// InitGroup creates a share group if needed, and stores its first position in each existing
-// topic that is new to it.
+// InitGroup creates a share group if needed, and stores its start offsets in each existing topic where it has none yet.
 func (svc *Service) InitGroup(ctx context.Context, id string, topics []queentype.QueueRef) error {
 	if err := svc.CheckEnabled(ctx); err != nil {
 		return err
@@ -82,8 +81,8 @@ func (svc *Service) InitGroup(ctx context.Context, id string, topics []queentype
 	return err
 }
 
-// create stores a new share group, unless another kind of group has the name. A consumer group
-// has it as soon as it has members, even before its first commit.
+// create stores a new share group, unless another kind of group uses the name. A consumer group uses its name as soon
+// as it has members, even before its first offset commit.
 func (svc *Service) create(ctx context.Context, name string) error {
 	members, err := svc.db.GroupMembers(ctx, cluster.KafkaGroup(name))
 	if members > 0 {
@@ -156,7 +155,7 @@ func (svc *Service) storeStart(ctx context.Context, group string, queue int64, p
 	return dbcall.Wrap("create share group", err)
 }
 
-// queues resolves topics. An unknown one is nil.
+// queues resolves topics. The entry for an unknown topic is nil.
 func (svc *Service) queues(ctx context.Context, topics []queentype.QueueRef) ([]*catalog.Queue, error) {
 	if err := svc.cfg.Catalog.SyncDeletions(ctx); err != nil {
 		return nil, err

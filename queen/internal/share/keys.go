@@ -12,22 +12,26 @@ import (
 	"queenmq/store"
 )
 
-// A group that keeps order by key gets the key of each proposed record, and SQL decides which must wait. The broker
-// remembers no key beyond a proposal. store/schema/functions/locks/README.md has the rules.
+// If a group keeps order by key, a proposal includes a hash of each record's key, and SQL decides which records must
+// wait for an earlier one with the same key. The broker remembers no keys between proposals.
+// store/schema/functions/locks/README.md has the rules.
 
 const (
-	// repeatsMax limits the records that a proposal adds because others repeat a key.
+	// repeatsMax limits the extra records that a proposal adds to make up for records with a repeated key.
 	repeatsMax = 1000
-	// passFor is how long a request stays in a partition whose records all have to wait, before it tries the others.
+	// passFor is how long a request keeps reading past records that wait for their keys in one partition, before it
+	// tries other partitions.
 	passFor = 250 * time.Millisecond
-	// togetherBatches is the backlog from which a partition can serve concurrent pops; see Leased.Together.
+	// togetherBatches is the backlog, in pop batches, from which concurrent pops should share a partition; see
+	// Leased.Together.
 	togetherBatches = 16
-	// passedMax limits such partitions in a round of a fetch, which must then check its deadline.
+	// passedMax limits the partitions in which one round of a fetch spends passFor. The round then ends, so that the
+	// fetch can check its deadline.
 	passedMax = 4
 )
 
-// KeyHash returns the stored form of a record's key, which must never change. It is 0 without a key. As in Kafka, an
-// empty key is a key.
+// KeyHash returns the hash of a record's key, or 0 if it has no key. As in Kafka, an empty key is a key. The hashes are
+// stored in PostgreSQL, so this function must never change.
 func KeyHash(key []byte) int64 {
 	if key == nil {
 		return 0
@@ -35,13 +39,13 @@ func KeyHash(key []byte) int64 {
 	return cmp.Or(int64(xxh3.Hash(key)), 1)
 }
 
-// hasOrder reports whether the group has the order that a pop asks for. An empty one accepts any.
+// hasOrder reports whether the group has the order that a pop asks for. An empty order matches any group.
 func (s *snapshot) hasOrder(order string) bool {
 	return order == "" || s.KeyOrder == (order == model.OrderKey)
 }
 
-// addKey adds the key of a proposed record, and returns how many records that supplies. A repeated key will have
-// to wait, so a request needs another record in its place.
+// addKey adds the key of a proposed record. It returns 1 if the record counts towards the current demand, and otherwise
+// 0. A record that repeats a key of the proposal will have to wait, so the request needs another in its place.
 func (p *proposal) addKey(m *queentype.StoredMessage) (records int) {
 	if p.keys == nil {
 		return 1
@@ -73,14 +77,17 @@ func (p *proposal) addKeyedBatch(seg *segment.Segment, last int64) (whole bool, 
 		}
 		return whole
 	})
-	if len(p.demands) > 0 { // only now, because the rest of a batch adds nothing to a response
+	// The bytes are deducted only now, so that the byte limit cannot end the proposal within the batch. A response
+	// contains the whole batch anyway.
+	if len(p.demands) > 0 {
 		p.supply(0, size)
 	}
 	return whole, err
 }
 
-// extendHole continues a hole at the end of the proposal as far as its segment shows, at most to the offset last. SQL
-// then drops the waiting records in it together. After a compaction it would otherwise wake them one per commit.
+// extendHole extends a hole at the end of the proposal up to the next record in the cached segment, but not beyond the
+// offset last. It applies only to order by key. SQL then drops all waiting records in the hole at once. Otherwise it
+// would wake the records that compaction has removed one at a time, with a commit for each.
 func (p *proposal) extendHole(last int64) error {
 	n, seg := len(p.Producers)-1, p.cache.at(p.next)
 	if p.keys == nil || n < 0 || p.Producers[n] != store.ShareHole || seg == nil {

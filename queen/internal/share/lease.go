@@ -18,15 +18,15 @@ const responseSizeFactor = 2
 
 // LeaseRequest asks for messages for an unordered HTTP group.
 type LeaseRequest struct {
-	Group           string // the stored name
-	Order           string // that the group must have; empty accepts any
+	Group           string // the group's name as stored in PostgreSQL
+	Order           string // the order that the group must have; empty accepts any
 	Lease           uuid.UUID
 	Duration        time.Duration // 0: each queue's lease time
 	Partitions      []*catalog.Partition
-	Batch, MaxBytes int // over all partitions
+	Batch, MaxBytes int // limits for all partitions together
 	Room            *queentype.AnswerRoom
-	Ack             *FastAck // of the group, or nil; sent only if there is a commit to share
-	Forwarded       bool     // a last attempt is left for the client's broker to count
+	Ack             *FastAck // an optional ack of the same group; sent only if there is a commit to share
+	Forwarded       bool     // the client is at another broker, which will count a last attempt
 }
 
 // Leased is the result for one partition.
@@ -94,10 +94,10 @@ type leasing struct {
 	*LeaseRequest
 	svc     *Service
 	began   time.Time
-	want    store.ShareWant // what is left
-	carried []*carriedAck   // of Ack
+	want    store.ShareWant // Records and Bytes shrink as messages are granted
+	carried []*carriedAck   // Ack, while it may share the commit of another partition
 
-	// Per partition tried:
+	// results and grants have an entry for each partition tried so far.
 	results []Leased
 	grants  []granted
 	done    bool
@@ -111,7 +111,8 @@ func (l *leasing) run(ctx context.Context) error {
 		l.want.LockMs = cmp.Or(l.Duration, time.Duration(options.LeaseSeconds)*time.Second).Milliseconds()
 		l.want.DeliveriesMax, l.want.DeadLetter = options.MaxDeliveries, !options.DLQDisabled || !options.DLQAfterRetriesDisabled
 		var parts []*partition
-		for _, log := range rest[:min(len(rest), l.want.Records, fastWritesMax)] { // each probably has a message
+		// Each partition probably has a message, so more partitions than wanted messages would be of no use.
+		for _, log := range rest[:min(len(rest), l.want.Records, fastWritesMax)] {
 			if log.Queue != rest[0].Queue {
 				break
 			}
@@ -135,7 +136,8 @@ func (l *leasing) run(ctx context.Context) error {
 	return nil
 }
 
-// fromMany returns the operations of the leading partitions that one call has served, or that are empty.
+// fromMany tries to lease from several partitions with one fast-path call. It returns an operation for each of the
+// leading partitions that it has dealt with, including empty ones; see acquireMany.
 func (l *leasing) fromMany(ctx context.Context, parts []*partition) ([]*operation, error) {
 	if len(parts) == 1 {
 		return nil, nil
@@ -150,7 +152,8 @@ func (l *leasing) fromMany(ctx context.Context, parts []*partition) ([]*operatio
 	return l.svc.acquireMany(ctx, parts, operation{want: &l.want, committed: true, order: l.Order, carried: l.carried}, len(parts)), nil
 }
 
-// fromOne tries a partition with the cached state, and then with the current one.
+// fromOne leases from one partition. It uses the cached state first. If that yields nothing, it tries again with a
+// state that was read after the request began.
 func (l *leasing) fromOne(ctx context.Context, p *partition) (op *operation) {
 	for _, since := range [...]time.Time{{}, l.began} {
 		op = &operation{want: &l.want, committed: true, order: l.Order, carried: l.carried}
@@ -193,7 +196,8 @@ func (l *leasing) record(p *partition, op *operation) {
 	l.done = l.done || !more || out.Paused || out.Limited // the other partitions are probably of the same queue
 }
 
-// nextDue returns the time until a drained partition may have a message without a write, or 0. ripe is that of a proposal.
+// nextDue returns the time until a lock or a delay ends in a drained partition, which may make a message available
+// without a new write. It returns 0 if there is none. ripe is proposal.ripe of the latest proposal.
 func (s *snapshot) nextDue(ripe time.Time, locksMax int) (wait time.Duration) {
 	due := s.Due
 	if due.IsZero() || !ripe.IsZero() && ripe.Before(due) {
@@ -202,7 +206,8 @@ func (s *snapshot) nextDue(ripe time.Time, locksMax int) (wait time.Duration) {
 	if !due.IsZero() {
 		wait = max(s.until(due), time.Millisecond)
 	}
-	if len(s.Available) > 0 || len(s.Retries) > 0 && s.Unfinished < int64(locksMax) { // due just now
+	// A message may have become due since the attempt, so the next attempt must come soon.
+	if len(s.Available) > 0 || len(s.Retries) > 0 && s.Unfinished < int64(locksMax) {
 		wait = min(cmp.Or(wait, pollEvery), pollEvery)
 	}
 	return wait

@@ -16,14 +16,15 @@ const combinedAcksMax = 1000
 // FastAck is an ack that takes the fast path, in a commit that it shares with other acks and pops.
 type FastAck struct {
 	store.RangeAck
-	more   []store.RangeAck // see ScatteredAck
-	Sent   bool             // it was part of a commit, and the fields below are set
-	Result *store.Acked     // nil without Err: it was not applied, and needs the general path
+	more   []store.RangeAck // the ranges after the first; see ScatteredAck
+	Sent   bool             // the ack was part of a SQL call, and the fields below are set
+	Result *store.Acked     // if Result and Err are both nil, the ack was skipped and needs the general path
 	Err    error
 }
 
-// ScatteredAck returns the form for the fast path of an ack that only completes messages, but not consecutive ones.
-// That is the usual ack of a batch in a group that keeps order by key. It returns nil for any other ack or group.
+// ScatteredAck converts an ack that only completes messages to a FastAck, even if their offsets are not consecutive.
+// Such acks are usual in a group that keeps order by key. It returns nil for any other ack or group, for a large ack,
+// and if the partition is not in memory.
 func (svc *Service) ScatteredAck(ack *store.CursorAck) *FastAck {
 	completes := !slices.ContainsFunc(ack.Outcomes, func(o store.Outcome) bool { return o != store.Completed })
 	if !completes || ack.Copies != nil || !store.IsUnorderedLease(ack.Lease) || len(ack.Offsets) == 0 || len(ack.Offsets) > combinedAcksMax {

@@ -7,11 +7,13 @@ import (
 	"queenmq/queen/internal/reader"
 )
 
-// acquireMany serves request from the leading partitions, all of one group, with one call on the fast path. It takes new
-// records from at most partitionsMax of them, and stops before one that needs more than that or has a commit in flight.
+// acquireMany serves request from a prefix of parts with one fast-path call. It acquires new records from at most
+// partitionsMax partitions. It stops before a partition that is in another queue, cannot take the fast path, has
+// fetches waiting for its locks or has a commit in flight.
 //
-// It returns an operation for each partition that it has passed, and none if the first needs a commit of its own. One that
-// was proposed but not sent is left for a later request. The caller deducts the grants from the request's want.
+// It returns an operation for each partition of that prefix, including the empty partitions. It returns none if the
+// first partition needs a commit of its own. An operation that is proposed but not sent was skipped by the fast path,
+// and its records are left for a later request. The caller deducts the grants from the request's want.
 func (svc *Service) acquireMany(ctx context.Context, parts []*partition, request operation, partitionsMax int) []*operation {
 	passed, chosen := chooseMany(parts, &request, partitionsMax)
 	ops := make([]*operation, passed)
@@ -23,7 +25,8 @@ func (svc *Service) acquireMany(ctx context.Context, parts []*partition, request
 	}
 	var locked []*partition
 	for _, i := range chosen {
-		if len(chosen) == 1 || !parts[i].commits.TryLock() { // alone, it shares its partition's commit
+		// A request that needs only one partition shares that partition's next commit instead.
+		if len(chosen) == 1 || !parts[i].commits.TryLock() {
 			break
 		}
 		locked = append(locked, parts[i])
@@ -36,7 +39,7 @@ func (svc *Service) acquireMany(ctx context.Context, parts []*partition, request
 		svc.trimReadAhead(p)
 		p.commits.Unlock()
 	}
-	end := chosen[0] // behind the last that was sent
+	end := chosen[0] // the prefix ends after the last write that was sent, or else before the first chosen partition
 	for n, w := range writes {
 		ops[chosen[n]] = w.ops[0]
 		if w.ops[0].sent {
@@ -46,7 +49,8 @@ func (svc *Service) acquireMany(ctx context.Context, parts []*partition, request
 	return ops[:end]
 }
 
-// chooseMany returns the indexes of the partitions that will probably fill a request, and how many it has passed for them.
+// chooseMany returns the indexes of the partitions whose records will probably fill a request. passed is the length of
+// the prefix of parts that consists of the chosen partitions and empty ones.
 func chooseMany(parts []*partition, request *operation, partitionsMax int) (passed int, chosen []int) {
 	records := int64(request.want.Records)
 	for i, p := range parts {
@@ -64,8 +68,9 @@ func chooseMany(parts []*partition, request *operation, partitionsMax int) (pass
 	return len(parts), chosen
 }
 
-// prepareMany returns a write for each of the leading partitions, whose commits the caller has locked. Each asks for
-// just the records that it was given of the request's want, so that a retry cannot exceed that either.
+// prepareMany divides the request's want among a prefix of parts, and returns a write for each of those partitions.
+// Each write asks for exactly its portion, so the total stays within the want even if the writes are retried
+// separately. The caller has locked the partitions' commits.
 func (svc *Service) prepareMany(ctx context.Context, parts []*partition, request *operation) (writes []*write) {
 	left := *request.want
 	left.First = false
@@ -88,8 +93,8 @@ func (svc *Service) prepareMany(ctx context.Context, parts []*partition, request
 	return writes
 }
 
-// readMany reads the next segments of partitions with one query, unless they are read ahead. It returns the leading
-// partitions that then have them.
+// readMany fills the read-ahead caches that lack their partition's next segment, with one query. It returns the
+// partitions before the first one that could not be read.
 func (svc *Service) readMany(ctx context.Context, parts []*partition, request *operation) []*partition {
 	var reads []reader.SegmentRead
 	var lacking []int
@@ -107,7 +112,7 @@ func (svc *Service) readMany(ctx context.Context, parts []*partition, request *o
 	defer cancel()
 	svc.cfg.Reader.Segments(ctx, reads, min(max(request.want.Bytes, readBytesMin), readBytesMax), request.committed)
 	for n, r := range reads {
-		if r.Err != nil || len(r.Segments) == 0 { // its own commit reports the cause
+		if r.Err != nil || len(r.Segments) == 0 { // the error is reported when the partition is tried alone
 			return parts[:lacking[n]]
 		}
 		parts[lacking[n]].readAhead.add(r.Offset, r.Segments)

@@ -17,7 +17,7 @@ import (
 	"queenmq/store"
 )
 
-// Offsets returns a share group's positions in refs, or in all its topics if refs is nil.
+// Offsets returns a share group's start offset and lag in each of refs, or in all its topics if refs is nil.
 func (svc *Service) Offsets(ctx context.Context, id string, refs []queentype.PartitionRef) ([]queentype.ShareOffset, error) {
 	g, err := svc.find(ctx, id)
 	if err == nil && refs == nil {

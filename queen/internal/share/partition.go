@@ -16,7 +16,7 @@ import (
 const (
 	// pollEvery is how often a waiting fetch checks for expired locks and other brokers' releases.
 	pollEvery = 200 * time.Millisecond
-	// stateAgeAlone is how long a single broker trusts its cached state.
+	// stateAgeAlone is how long a broker trusts its cached state while no other broker is running.
 	stateAgeAlone = time.Second
 	// idleAfter is how long an unused partition stays in memory.
 	idleAfter = 5 * time.Second
@@ -37,20 +37,21 @@ type partition struct {
 	users  int       // guarded by Service.mu
 	usedAt time.Time // guarded by Service.mu
 
-	commits   *groupcommit.Queue[*operation] // serial
+	commits   *groupcommit.Queue[*operation] // runs one commit at a time
 	readAhead readAhead                      // used only by the commit in flight
-	newFirst  bool                           // likewise: the next proposal prefers new records to due retries
+	newFirst  bool                           // the latest proposal preferred new records to due retries; guarded like readAhead
 	turns     turns
 
 	mu      sync.Mutex
 	log     *catalog.Partition
 	state   snapshot
 	staleAt time.Time // a state requested before this time is out of date
-	skips   int       // the fast path has skipped so many commits in a row
-	bypass  int       // so many of the next commits do not try it
+	skips   int       // how many consecutive writes the fast path has skipped
+	bypass  int       // how many more commits go straight to share_apply
 }
 
-// snapshot is a state, with the local times at which its query was sent and returned.
+// snapshot is a group's state in a partition as read from PostgreSQL, with the local times at which the query was sent
+// and its response arrived.
 type snapshot struct {
 	store.ShareState
 	requested, received time.Time
@@ -111,8 +112,9 @@ func (svc *Service) dropUnused(age time.Duration) {
 	}
 }
 
-// Invalidate reports a change of a group's state that bypassed the cache. It returns the log
-// partition if the group has recently used it on this broker.
+// Invalidate marks a group's cached state in a partition as stale, and wakes the waiting fetches. Call it after a
+// change that bypassed the cache. It returns the log partition if the group has recently used it on this broker, and
+// otherwise nil.
 func (svc *Service) Invalidate(key store.ShareKey) (log *catalog.Partition) {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
@@ -167,7 +169,8 @@ func (svc *Service) observe(p *partition, s store.ShareState, requested time.Tim
 	}
 }
 
-// refresh rereads those states of one group that are stale or were requested before since.
+// refresh rereads the cached states that are stale or were requested before since. All partitions must belong to groups
+// of the same name.
 func (svc *Service) refresh(ctx context.Context, since time.Time, parts ...*partition) error {
 	maxAge, epoch := pollEvery, svc.db.Incarnation().Epoch
 	if svc.cfg.Brokers.Alone() {

@@ -7,15 +7,15 @@ import (
 	"queenmq/store"
 )
 
-// plan says how the fast path serves a call. Its wants get consecutive records, in order.
+// plan describes how the fast path serves a call. The call's wants get consecutive records, in order.
 type plan struct {
 	acks     []rangeAck
-	records  []int // per want; the last ones get fewer if the proposal ends
+	records  []int // how many records each want gets; the last wants get fewer if the proposal runs out
 	locksMax int
-	latest   int64 // the highest offset at which the grants may begin, if another broker was faster
+	latest   int64 // the highest offset at which the grants may begin, if another broker has taken the first records
 }
 
-// rangeKeysMax is c_keys_max of share_grant_4, which splits a longer range.
+// rangeKeysMax must equal c_keys_max in share_grant, which splits a range with more keys than that.
 const rangeKeysMax = 200
 
 // rangeAck completes one range.
@@ -24,8 +24,8 @@ type rangeAck struct {
 	first, last int64
 }
 
-// planOf returns nil unless the fast path can serve a call with the result of the general function. unfinished is
-// the number of the partition's unfinished records, as last seen.
+// planOf returns the fast path's plan for a call, or nil if the fast path would not give the same result as
+// share_apply. unfinished is the number of the partition's unfinished records, as last seen.
 func planOf(call *store.ShareCall, unfinished int64) *plan {
 	p := &plan{locksMax: math.MaxInt32}
 	for _, a := range call.Done {
@@ -56,7 +56,8 @@ func planOf(call *store.ShareCall, unfinished int64) *plan {
 		if w.Records <= 0 || w.DeliveriesMax == 1 || proposed.Keys != nil && records > rangeKeysMax || granted > 0 && sizeOf(proposed, next, next+granted-1) > w.Bytes {
 			return nil
 		}
-		if !w.Exact || sizeOf(proposed, proposed.Firsts[0], end-1) > w.Bytes { // other records might not fit
+		// If the grants began at a later offset, they might end within a batch or exceed the byte limit.
+		if !w.Exact || sizeOf(proposed, proposed.Firsts[0], end-1) > w.Bytes {
 			p.latest = proposed.Firsts[0]
 		}
 		p.records, p.locksMax, next = append(p.records, records), min(p.locksMax, w.LocksMax), next+granted

@@ -18,11 +18,11 @@ import (
 	"queenmq/store"
 )
 
-// Limits of one proposal. Requests that it cannot serve wait for the next.
+// These are the limits of one proposal and of its reads. A request that it cannot serve waits for the next proposal.
 const (
 	proposalBytesMax = 32 << 20
 	proposalRunsMax  = 4000
-	proposalKeysMax  = 4000 // each may become a row, while other keys' acks wait
+	proposalKeysMax  = 4000 // each key may need a row, and the partition's acks wait while those are inserted
 	readBytesMin     = 64 << 10
 	readBytesMax     = 4 << 20
 	recordBytesGuess = 1 << 10
@@ -31,14 +31,14 @@ const (
 // demand is the number of records and bytes that a request still needs.
 type demand struct {
 	records, bytes int
-	spare          bool // no request needs it, unless others cannot be granted
+	spare          bool // the records belong to no request, and replace proposed records that cannot be granted
 }
 
 // proposal reads records in ascending order until all demands are met.
 type proposal struct {
 	store.ShareProposal
-	// One of these has an entry per batch end. For an unordered group each message counts as
-	// a batch, so that the byte limit applies to decompressed sizes.
+	// Either batches (for a share group) or messages (for an unordered group) has an entry per element of BatchEnds.
+	// Each message counts as a batch, so that the byte limit applies to decompressed sizes.
 	batches  [][]byte
 	messages []queentype.StoredMessage
 
@@ -49,19 +49,19 @@ type proposal struct {
 	state   *snapshot
 	decode  bool
 	demands []demand
-	next    int64 // the first offset of the current range that is not in a run
+	next    int64 // the next offset to propose in the current range
 	read    int   // bytes of segments read
 	total   int64 // bytes proposed
 
 	singles singles
-	source  int64            // the dead segment of the latest record, or inLog
-	dead    *segment.Segment // that segment
+	source  int64            // where the latest record came from: a key in dead_segments, or inLog
+	dead    *segment.Segment // the dead-letter segment that source names
 
 	delay time.Duration   // the queue's minimum message age
 	ripe  time.Time       // when the first withheld message reaches that age
-	ids   map[string]bool // if not nil, the proposal ends before a repeated id
+	ids   map[string]bool // the message ids so far, if the proposal must end before a repeated id; otherwise nil
 
-	keys    map[int64]bool // proposed so far; nil unless the group keeps order by key
+	keys    map[int64]bool // the key hashes proposed so far; nil unless the group keeps order by key
 	repeats int            // see addKey
 }
 
@@ -69,7 +69,7 @@ func (p *proposal) full() bool {
 	return len(p.demands) == 0 || p.total >= proposalBytesMax || len(p.Firsts) >= proposalRunsMax || len(p.Keys) >= proposalKeysMax
 }
 
-// inLog is the source of a record that is not a replay.
+// inLog is the source of a record that is read from the log, unlike a replayed dead letter.
 const inLog = -1
 
 // addAll proposes the available records and the given retries, and then the new records below end.
@@ -95,7 +95,8 @@ func (p *proposal) addAll(ctx context.Context, retries [][2]int64, end int64) er
 		}
 	}
 	for _, r := range append(runs, run{p.state.Next, end - 1, inLog}) {
-		// Two copies of a batch may hold different records, and a response has each batch once.
+		// A share group's proposal reads from only one source. The copies of a batch in two sources may hold different
+		// records, and a response can contain each batch only once.
 		if p.full() || r.source != p.source && len(p.batches) > 0 {
 			break
 		}
@@ -266,7 +267,8 @@ func (p *proposal) addMessages(seg *segment.Segment, last int64) (whole bool, er
 	return whole, err
 }
 
-// addRun describes the offsets from p.next to last, if there are any.
+// addRun proposes the offsets from p.next to last, if there are any, and advances p.next. producer is their value in
+// ShareProposal.Producers.
 func (p *proposal) addRun(last, producer int64) {
 	switch n := len(p.Lasts) - 1; {
 	case last < p.next:
@@ -284,7 +286,7 @@ func (p *proposal) addBatchEnd(last int64, size int) {
 	p.BatchEnds, p.BatchTotals = append(p.BatchEnds, last), append(p.BatchTotals, p.total)
 }
 
-// supply deducts records from the first demand.
+// supply deducts records and bytes from the first demand, and removes the demand once it is met.
 func (p *proposal) supply(records, bytes int) {
 	d := &p.demands[0]
 	d.records, d.bytes = d.records-records, d.bytes-bytes

@@ -20,16 +20,16 @@ type readAhead struct {
 	epoch     int32
 	committed bool
 	spans     []span // ascending, without overlap
-	charged   int64  // its part of Service.readAheadBytes
+	charged   int64  // the bytes that this cache has added to Service.readAheadBytes
 }
 
-// span says that seg has all deliverable records from an offset to its end.
+// span is a cached segment. It holds every deliverable record between the offset from and seg.End.
 type span struct {
 	from int64
 	seg  *segment.Segment
 }
 
-// use drops the segments of another database epoch or isolation level.
+// use sets the database epoch and the isolation level of the next reads. It empties the cache if either has changed.
 func (r *readAhead) use(epoch int32, committed bool) {
 	if r.epoch != epoch || r.committed != committed {
 		r.epoch, r.committed, r.spans = epoch, committed, nil
@@ -62,7 +62,8 @@ func (r *readAhead) add(from int64, segs []*segment.Segment) {
 	r.spans = slices.Replace(r.spans, first, rest, spans...)
 }
 
-// trim drops the segments that end below an offset, and all if a limit is exceeded.
+// trim drops the segments that end below offset, and updates total. It empties the cache if the partition's or the
+// broker's memory limit is exceeded.
 func (r *readAhead) trim(offset int64, total *atomic.Int64) {
 	r.spans = slices.Delete(r.spans, 0, r.search(offset))
 	var size int64

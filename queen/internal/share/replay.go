@@ -15,7 +15,8 @@ import (
 	"queenmq/store"
 )
 
-// Letter names a dead letter, with the arguments of replay_conflict_1. Hash is zero unless its id counts until it is completed.
+// Letter identifies a dead letter to replay. Its fields are the arguments of the SQL function replay_conflict. Hash is
+// the hash of the message id. It is zero unless the queue deduplicates ids until their jobs are completed.
 type Letter struct {
 	Letter   int64
 	Hash     [16]byte
@@ -23,7 +24,8 @@ type Letter struct {
 	Searched int64
 }
 
-// Replay gives a dead letter back to its group. The letter's segment must hold its record, which has the key.
+// Replay makes a dead letter available to its group again. The record must be in the letter's row of dead_segments, and
+// key must be the record's key.
 func (svc *Service) Replay(ctx context.Context, log *catalog.Partition, group string, l Letter, key []byte) (status store.ReplayStatus, err error) {
 	call := uuid.Must(uuid.NewV7())
 	err = svc.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
@@ -74,7 +76,8 @@ func (p *proposal) addReplay(ctx context.Context, offset, key int64) (err error)
 	if err := p.addSegment(p.dead, offset); err != nil {
 		return err
 	}
-	if n := len(p.Lasts) - 1; p.next > offset && p.Producers[n] == store.ShareHole { // SQL would never finish it
+	// SQL would never finish a replayed record that is proposed as a hole, so a missing record is an error.
+	if n := len(p.Lasts) - 1; p.next > offset && p.Producers[n] == store.ShareHole {
 		return segment.DecodeError(key, fmt.Errorf("the replayed dead letter at offset %d is missing", offset))
 	}
 	return nil

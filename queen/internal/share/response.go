@@ -17,7 +17,7 @@ func (svc *Service) responseLimit(ctx context.Context, reservation *queentype.An
 	return n, err
 }
 
-// deductFrom reduces a request's limits, and reports whether it may take more records.
+// deductFrom subtracts the granted records from a request's limits, and reports whether the request may take more.
 func (g *granted) deductFrom(want *store.ShareWant) bool {
 	want.Records -= g.records
 	want.Bytes -= g.bytes
@@ -25,7 +25,7 @@ func (g *granted) deductFrom(want *store.ShareWant) bool {
 	return want.Records > 0 && want.Bytes > 0 && !g.lastAttempt
 }
 
-// databaseFailed reports an error that the request's other partitions would get too.
+// databaseFailed reports whether err is a failure of PostgreSQL, which the request's other partitions would hit too.
 func databaseFailed(err error) bool {
 	return !model.IsUnreadable(err) &&
 		(errors.Is(err, model.ErrUnavailable) || errors.Is(err, model.ErrOutcomeUnknown) || errors.Is(err, model.ErrStorageFull))

@@ -15,15 +15,15 @@ import (
 // round is one pass of a fetch over its partitions.
 type round struct {
 	*fetch
-	want    store.ShareWant // what is left
+	want    store.ShareWant // Records and Bytes shrink as records are granted
 	served  int             // partitions with records or an error
 	limited map[int64]bool  // the queues whose lease limit is reached
-	passed  int             // partitions in which it has spent passFor
+	passed  int             // partitions that the round has left after passFor
 	done    bool
 }
 
-// run tries each partition once, several at a time where it can. Those with a commit in flight come last,
-// because the fetch would have to wait for it.
+// run tries each partition once, several at a time where it can. Partitions with a commit in flight come last, because
+// the fetch would have to wait for that commit.
 func (r *round) run(ctx context.Context) {
 	var order, busy []int
 	for i, p := range r.parts {
@@ -57,8 +57,8 @@ func (r *round) request() operation {
 	return operation{want: &r.want, committed: r.settings.ShareReadCommitted, carried: r.acks}
 }
 
-// fromOne acquires with the partition's next commit. The partition's own ack is part of that in any case, since it
-// may free the locks.
+// fromOne acquires records with the partition's next commit. If the partition has records, the fetch's ack for it joins
+// that commit even off the fast path, because the ack may free the locks that the acquisition needs.
 func (r *round) fromOne(ctx context.Context, p *partition) *operation {
 	op := r.request()
 	if r.limited[p.group.queue] {
@@ -73,7 +73,8 @@ func (r *round) fromOne(ctx context.Context, p *partition) *operation {
 		own = r.acks[i]
 	}
 	op.ack, own.sent = own.ack, true
-	if !p.triesFastPath(true) { // the partition's commits may wait for a lock
+	// share_apply may wait for a lock, so the acks for other partitions are committed first.
+	if !p.triesFastPath(true) {
 		r.sendAcks(ctx)
 	}
 	r.acquireInTurn(ctx, p, &op)

@@ -44,14 +44,15 @@ type Service struct {
 	db      *store.DB
 	metrics *metrics
 
-	// Undos takes back unsent deliveries, also for ordered groups. Run runs it.
+	// Undos undoes deliveries that were granted but never sent. Package delivery uses it for ordered groups too.
+	// Service.Run processes the queue.
 	Undos *dbcall.UndoQueue
 
-	readAheadBytes atomic.Int64 // of all partitions
+	readAheadBytes atomic.Int64 // the total size of all partitions' read-ahead caches
 
 	mu         sync.Mutex
 	partitions map[partitionKey]*partition // guarded by mu
-	groups     map[groupKey]*group         // likewise
+	groups     map[groupKey]*group         // guarded by mu
 }
 
 // New returns a Service. It starts no goroutines.

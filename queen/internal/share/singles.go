@@ -8,16 +8,16 @@ import (
 	"queenmq/queen/queentype"
 )
 
-// singles decodes a batch once for all the single offsets that a proposal takes from it. Reaching a
-// message means walking its batch from the start, and retries are scattered.
+// singles decodes a batch once for all the isolated offsets that a proposal takes from it, such as those of retries.
+// Otherwise each offset would mean decoding the batch from its start.
 type singles struct {
 	offsets []int64 // ascending
 	batch   *segment.Batch
 	found   map[int64]queentype.StoredMessage // the messages of batch at offsets
 }
 
-// messages visits the messages of seg, which has one batch, from an offset on. If that is one of
-// the single offsets, it visits no other.
+// messages visits the messages of seg, which has one batch, starting at the offset from. If from is in s.offsets, it
+// visits only the message at that offset.
 func (s *singles) messages(seg *segment.Segment, from int64, visit func(queentype.StoredMessage) bool) error {
 	i, single := slices.BinarySearch(s.offsets, from)
 	if !single {

@@ -16,13 +16,14 @@ import (
 const (
 	// SweepEvery is the pause between checks for expired locks.
 	SweepEvery = time.Second
-	// orphanRounds is the number of rounds between checks of a page of all states, which find
-	// those that have outlived their partition.
+	// Every orphanRounds rounds, Run also checks one page of all groups' states in all partitions. That finds the
+	// states whose partition has been deleted.
 	orphanRounds = 60
 )
 
-// Run expires locks and stores dead letters until ctx ends. Requests do the same for their own partitions,
-// so it checks only a page of states each second, in the queues' first partitions. VisitBlock serves the others.
+// Run expires locks and stores dead letters until ctx ends. Requests do the same for the partitions that they use, so
+// Run checks only one page of states each second. It covers the partitions with numbers below store.BlocksFrom, and
+// VisitBlock covers the rest.
 func (svc *Service) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -47,10 +48,10 @@ func (svc *Service) Run(ctx context.Context) {
 	}
 }
 
-// sweepPass is the progress of a pass over the states in the queues' first partitions.
+// sweepPass is the progress of one pass over the states in the partitions with numbers below store.BlocksFrom.
 type sweepPass struct {
 	partitions []int64
-	after      store.ShareKey // within partitions; zero once they are done
+	after      store.ShareKey // the last state checked in partitions; zero once all are checked
 	next       store.PassCursor
 }
 
@@ -67,7 +68,7 @@ func (svc *Service) sweepPage(ctx context.Context, p *sweepPass) (err error) {
 	return cmp.Or(err, svc.sweepFound(ctx, scan, svc.cfg.Brokers.Maintains))
 }
 
-// VisitBlock is the task of expiring locks in large queues.
+// VisitBlock expires locks and stores dead letters in one block of a large queue's partitions.
 func (svc *Service) VisitBlock(ctx context.Context, b store.Block) (o blocks.Outcome, err error) {
 	for scan, more := (store.ShareScan{}), true; more && err == nil; more = scan.Next != (store.ShareKey{}) {
 		scan, err = svc.db.CheckShares(ctx, b.Partitions, scan.Next, partitionsPerCall)
@@ -80,7 +81,7 @@ func (svc *Service) VisitBlock(ctx context.Context, b store.Block) (o blocks.Out
 	return o, err
 }
 
-// sweepFound sweeps the states of a scan in the partitions that take accepts.
+// sweepFound sweeps the states that a scan has found due, in the partitions for which take returns true.
 func (svc *Service) sweepFound(ctx context.Context, scan store.ShareScan, take func(partition int64) bool) (err error) {
 	if len(scan.Crowded) > 0 {
 		var movable bool
@@ -94,7 +95,7 @@ func (svc *Service) sweepFound(ctx context.Context, scan store.ShareScan, take f
 			err = cmp.Or(err, svc.sweep(ctx, key))
 			log := svc.Invalidate(key)
 			if log != nil {
-				svc.cfg.OnReleased(key.Group, log) // a key or the lock limit may have stopped its pops
+				svc.cfg.OnReleased(key.Group, log) // the group's pops may be waiting for a key or a lock that is free now
 			}
 		}
 	}

@@ -15,13 +15,13 @@ const servedMembersMax = 4096
 // Members are ranked by their last turn, so they keep their place from one long poll to the next.
 type turns struct {
 	mu      sync.Mutex
-	waiting map[*fetch]struct{} // kept from acquiring by the lock limit
+	waiting map[*fetch]struct{} // the fetches that the lock limit keeps from acquiring
 	served  map[string]uint64   // each member's last turn
 	last    uint64
 }
 
-// admit reports whether some of the free locks are left for f after the fetches ahead of it.
-// Otherwise f waits in line until leave.
+// admit reports whether any of the free locks are left for f, after the waiting fetches whose members were served less
+// recently. If none are, f counts as waiting until it calls leave.
 func (t *turns) admit(f *fetch, free int64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -46,7 +46,8 @@ func (t *turns) contended() bool {
 	return len(t.waiting) > 0
 }
 
-// leave ends a fetch, and reports whether another may have been waiting behind it.
+// leave removes a fetch that has ended, and records its member's turn if it was served. It reports whether another
+// fetch may have been waiting behind it.
 func (t *turns) leave(f *fetch, served bool) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -78,7 +79,7 @@ func (p *partition) freeLocks(locksMax int, ack *store.ShareAck) int64 {
 	return free
 }
 
-// acquireInTurn runs op, or only its acknowledgement if the locks belong to other fetches.
+// acquireInTurn runs op. If the fetches ahead of f need all free locks, it commits only op's acknowledgement.
 func (f *fetch) acquireInTurn(ctx context.Context, p *partition, op *operation) {
 	locksMax := op.want.LocksMax
 	admitted := p.turns.admit(f, p.freeLocks(locksMax, op.ack))
@@ -94,7 +95,7 @@ func (f *fetch) acquireInTurn(ctx context.Context, p *partition, op *operation) 
 	}
 }
 
-// leaveLines passes the fetch's turns on.
+// leaveLines removes the fetch from each partition's waiting line, and wakes the fetches behind it.
 func (f *fetch) leaveLines() {
 	for i, p := range f.parts {
 		othersWait := p.turns.leave(f, f.grants[i] != nil)

@@ -13,8 +13,8 @@ import (
 	"queenmq/store"
 )
 
-// NeedsRenewal reports whether the broker itself has used up so much of a lease that it must
-// start again before the consumer gets it.
+// NeedsRenewal reports whether more than a quarter of a lease has passed inside the broker. The lease must then be
+// renewed before the consumer gets it.
 func NeedsRenewal(requested time.Time, lease time.Duration) bool {
 	return time.Since(requested) > lease/4
 }
@@ -49,8 +49,10 @@ func (svc *Service) undoCall(a *store.ShareAttempt) func(context.Context) error 
 func (svc *Service) confirm(ctx context.Context, g *granted) (send bool, err error) {
 	send = true
 	needed := g.lastAttempt || NeedsRenewal(g.requested, time.Duration(g.origin.Want.LockMs)*time.Millisecond)
-	if g.lastAttempt { // a request has at most one
-		svc.Undos.Await(ctx, g.origin.Group) // the grant is refused if it counted the unsent attempts of an outage
+	if g.lastAttempt { // a request has at most one last attempt, so it waits only once
+		// After an outage, the delivery count may include attempts that were never sent. Undo those first, so that SQL
+		// refuses to confirm a grant that is not really the last attempt.
+		svc.Undos.Await(ctx, g.origin.Group)
 	}
 	if needed && ctx.Err() == nil {
 		g.counted = g.lastAttempt
@@ -69,12 +71,14 @@ func (svc *Service) confirm(ctx context.Context, g *granted) (send bool, err err
 	return send, dbcall.Wrap("acquire records", err)
 }
 
-// ConfirmLast is confirm for a last attempt that another broker was granted.
+// ConfirmLast counts the last attempt of a forwarded pop, which another broker has leased. If it returns false, the
+// grant is undone and must not be sent.
 func (svc *Service) ConfirmLast(ctx context.Context, a *store.ShareAttempt) (send bool, err error) {
 	return svc.confirm(ctx, &granted{origin: a, lastAttempt: true})
 }
 
-// confirm drops the grants that cannot be sent, and lets the caller undo the others.
+// confirm removes the grants that cannot be sent from the result. It sets result.Unsent, with which the caller undoes
+// the other grants if it fails to send the response.
 func (f *fetch) confirm(ctx context.Context) {
 	var sent []*store.ShareAttempt
 	for i, g := range f.grants {
@@ -88,7 +92,9 @@ func (f *fetch) confirm(ctx context.Context) {
 	if svc := f.svc; sent != nil {
 		f.result.Unsent = func() {
 			for _, a := range sent {
-				if a.Want.First { // possibly a last attempt, which closing the session would reject
+				// The response's first grant may be a last attempt. It is undone at once, because closing the session
+				// would reject its record.
+				if a.Want.First {
 					svc.Undos.Do(ctx, a.Group, svc.undoCall(a))
 				} else {
 					svc.Undos.Add(a.Group, svc.undoCall(a))
