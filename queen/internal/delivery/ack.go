@@ -74,8 +74,8 @@ func (svc *Service) applyAcks(ctx context.Context, cursors []CursorAcks, out []q
 	return again
 }
 
-// confirmUnresolvable makes ErrUnresolvable retriable while the standby is missing:
-// the earlier ack that completed the message could still be lost in a failover.
+// confirmUnresolvable replaces ErrUnresolvable with a retriable error while PostgreSQL's standby is missing. The
+// earlier ack that completed the message could still be lost in a failover.
 func (svc *Service) confirmUnresolvable(ctx context.Context, out []queentype.Acked) {
 	unresolvable := func(a queentype.Acked) bool { return errors.Is(a.Err, model.ErrUnresolvable) }
 	if !slices.ContainsFunc(out, unresolvable) {

@@ -12,8 +12,9 @@ import (
 	"queenmq/store"
 )
 
-// resolveCanceled sets the offsets of the acks in missing whose jobs were canceled under their lease, and
-// returns the other elements of missing. The lease no longer holds those jobs, but SQL must see their acks.
+// resolveCanceled resolves the acks of jobs that were canceled while they were leased. The lease no longer holds those
+// jobs, but SQL must still see their acks. missing lists the unresolved indexes of offsets, and the result lists the
+// indexes that remain unresolved.
 func (svc *Service) resolveCanceled(ctx context.Context, k ackKey, acks []queentype.Ack, index []int, offsets []int64, missing []int) ([]int, error) {
 	if k.lease == uuid.Nil || len(missing) == 0 {
 		return missing, nil

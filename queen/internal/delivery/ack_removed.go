@@ -8,9 +8,10 @@ import (
 // resolveRemoved resolves the missing ids of an unordered lease whose messages were trimmed or
 // compacted away before this broker read the batch.
 //
-// The id index usually outlives a message. If it does not, nothing tells the trimmed messages
-// apart and none can be delivered again, so with substitute each unknown id stands for one of them.
-// A transaction must not substitute: a repeated ack would commit its pushes a second time.
+// A message's entry in the id index usually outlives the message. Without those entries, the trimmed messages cannot be
+// told apart, and none of them can be delivered again. So if substitute is set, each unknown id resolves to any one of
+// the lease's trimmed offsets. A transaction must not set substitute, because a repeated ack would then commit its
+// pushes a second time.
 func (svc *Service) resolveRemoved(ctx context.Context, k ackKey, batch *leasedBatch, ids [][]byte, offsets []int64, missing []int, substitute bool) error {
 	ranges, err := svc.db.LeasedRanges(ctx, k.group, k.partition, k.lease)
 	removed := batch.absent(ranges)
@@ -20,7 +21,7 @@ func (svc *Service) resolveRemoved(ctx context.Context, k ackKey, batch *leasedB
 	if err := svc.lookUpIDs(ctx, k.partition, removed[0], ids, offsets, missing); err != nil {
 		return err
 	}
-	// An id below the lease's remaining offsets is a repeated ack, not an unknown id.
+	// Search the earlier offsets too. An id that is found there belongs to a repeated ack, and must not be substituted.
 	if unknown := slices.DeleteFunc(slices.Clone(missing), func(n int) bool { return offsets[n] != unknownID }); len(unknown) > 0 {
 		if err := svc.lookUpIDs(ctx, k.partition, 0, ids, offsets, unknown); err != nil {
 			return err

@@ -11,9 +11,9 @@ import (
 	"queenmq/store"
 )
 
-// acceptRepeated turns the refusal of a repeated ack into a success, if it completes a message that
-// its unordered lease received and that is completed. A transaction must not do this, because its
-// pushes would be stored twice.
+// acceptRepeated makes completing a message idempotent for unordered groups. It clears the error of a refused ack with
+// the status completed, if the ack's lease received the message and the message is already completed. A transaction
+// must not do this, because its pushes would be stored twice.
 func (svc *Service) acceptRepeated(ctx context.Context, acks []queentype.Ack, out []queentype.Acked) {
 	var refused map[ackKey][]int
 	for i := range acks {
@@ -25,7 +25,7 @@ func (svc *Service) acceptRepeated(ctx context.Context, acks []queentype.Ack, ou
 		if refused == nil {
 			refused = map[ackKey][]int{}
 		}
-		group, _ := model.StoredHTTPGroup(a.Group) // an invalid name has another error
+		group, _ := model.StoredHTTPGroup(a.Group) // an ack with an invalid name was skipped above
 		k := ackKey{group, a.PartitionID, a.LeaseID}
 		refused[k] = append(refused[k], i)
 	}

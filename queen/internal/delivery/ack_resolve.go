@@ -171,8 +171,8 @@ func (svc *Service) resolve(ctx context.Context, k ackKey, acks []queentype.Ack,
 	return offsets, copies, dbcall.Wrap("resolve ids", svc.resolveOutsideBatch(ctx, k, ids, offsets, missing))
 }
 
-// lookUpIDs sets offsets[n], for each n in missing, to the first offset of ids[n] in the stored id
-// index from an offset on.
+// lookUpIDs searches the stored id index. For each n in missing, it sets offsets[n] to the first offset of ids[n] that
+// is at least from, or to unknownID.
 func (svc *Service) lookUpIDs(ctx context.Context, partition, from int64, ids [][]byte, offsets []int64, missing []int) error {
 	hashes := make([][16]byte, len(missing))
 	uids := make([]store.UID, 0, len(missing))
@@ -200,9 +200,9 @@ func (svc *Service) lookUpIDs(ctx context.Context, partition, from int64, ids []
 	return nil
 }
 
-// readLease reads the batch of an uncached lease from the log. The batch is the zero value if the
-// lease no longer accepts acks. It includes the canceled messages, so that the ack of one is not
-// taken for that of a later copy of its id.
+// readLease reads the batch of an uncached lease from the log. The batch is the zero value if the lease no longer
+// accepts acks. It includes canceled messages, so that an ack for a canceled message is not applied to a later message
+// with the same id.
 func (svc *Service) readLease(ctx context.Context, k ackKey) (leasedBatch, error) {
 	if store.IsUnorderedLease(k.lease) {
 		return svc.readUnorderedLease(ctx, k)
@@ -218,8 +218,8 @@ func (svc *Service) readLease(ctx context.Context, k ackKey) (leasedBatch, error
 	return svc.leases.put(leaseKey{span.Lease, k.partition}, msgs), nil
 }
 
-// spanOf returns an ordered group's span with the lease that the acks refer to as Lease and End. Lease
-// is zero if that lease accepts no acks.
+// spanOf reads an ordered group's cursor. In the result, Lease and End describe the lease that the acks refer to, which
+// is either the current lease or an ended one that still accepts late acks. Lease is zero if there is no such lease.
 func (svc *Service) spanOf(ctx context.Context, k ackKey) (store.LeasedSpan, error) {
 	span, err := svc.db.LeasedSpanFor(ctx, k.group, k.partition, k.lease)
 	if errors.Is(err, store.ErrNotFound) {

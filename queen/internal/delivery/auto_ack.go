@@ -12,7 +12,8 @@ import (
 	"queenmq/store"
 )
 
-// offsetsOf returns the offsets of some batches and of the holes in them, by partition.
+// offsetsOf returns, by partition, the offsets of the batches' messages and of their holes. A hole is a leased offset
+// without a message.
 func offsetsOf(got []queentype.Popped, holes map[int64][]int64) map[int64][]int64 {
 	all := make(map[int64][]int64, len(got))
 	for _, batch := range got {
@@ -25,7 +26,8 @@ func offsetsOf(got []queentype.Popped, holes map[int64][]int64) map[int64][]int6
 	return all
 }
 
-// KeepCompleted returns the batches in the partitions that Complete has returned, and undoes the lease of the others.
+// KeepCompleted filters got down to the batches that were completed, and undoes the lease of the others. partitions is
+// the result of Complete.
 func (svc *Service) KeepCompleted(ctx context.Context, h *Handover, got []queentype.Popped, partitions []int64) []queentype.Popped {
 	if len(partitions) < len(got) {
 		svc.undos.Do(ctx, h.Group, svc.undoCall(h.Lease, partitions))
@@ -33,12 +35,12 @@ func (svc *Service) KeepCompleted(ctx context.Context, h *Handover, got []queent
 	return slices.DeleteFunc(got, func(b queentype.Popped) bool { return !slices.Contains(partitions, b.PartitionID) })
 }
 
-// Complete completes the batches of an AutoAck pop. It returns their partitions, except those
-// whose lease was lost. Completing in a second call costs a round trip, but a caller that cancels
-// during the claim loses no messages.
+// Complete acknowledges the batches of an AutoAck pop as completed. It returns their partitions, except where the lease
+// was lost. Doing this apart from the claim costs a round trip, but a caller that cancels during the claim loses no
+// messages.
 //
-// An ack that is slow or has an unknown outcome may still commit. Its batches are therefore
-// sent, before the client gives up. If it does not commit, they are delivered again.
+// An ack that is slow or has an unknown outcome may still commit. Complete then returns all partitions, so that the
+// batches are sent before the client gives up. If the ack does not commit, they are delivered again.
 func (svc *Service) Complete(ctx context.Context, h *Handover) ([]int64, error) {
 	got := slices.Sorted(maps.Keys(h.AutoAck))
 	acks := make([]store.CursorAck, len(got))
@@ -47,7 +49,7 @@ func (svc *Service) Complete(ctx context.Context, h *Handover) ([]int64, error) 
 	}
 	var results []store.Acked
 	done := make(chan error, 1)
-	go func() { // ends by the write timeout
+	go func() { // the write timeout limits how long this goroutine runs
 		var err error
 		results, err = svc.ackUntilKnown(ctx, acks)
 		done <- err

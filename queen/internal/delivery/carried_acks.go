@@ -20,8 +20,8 @@ type carriedAcks struct {
 	reclaimed bool // the same commit leased the partition again
 }
 
-// carry resolves the acks of a pop. It applies them at once, and returns nil, unless they are one
-// ack for the fast path.
+// carry resolves the acks of a pop. If they form a single fast-path ack, it returns them unsent, to share the commit of
+// the pop's claim. Otherwise it applies them at once and returns nil.
 func (svc *Service) carry(ctx context.Context, acks *queentype.PopAcks) *carriedAcks {
 	if acks == nil {
 		return nil
@@ -47,15 +47,16 @@ func (c *carriedAcks) pending() *share.FastAck {
 	return c.fast
 }
 
-// leasedAgain reports the cursor that the commit of the acks has leased.
+// leasedAgain notes that a fast-path claim has leased cursor. If that is the cursor of the acks, applyCarried must not
+// tell the ready set that the partition is free.
 func (c *carriedAcks) leasedAgain(cursor heldKey) {
 	if c != nil && cursor == (heldKey{c.fast.Group, c.fast.Partition}) {
 		c.reclaimed = true
 	}
 }
 
-// applyCarried gives the acks their results. It sends them alone unless a shared commit has
-// decided them. It is idempotent.
+// applyCarried stores the results of the carried acks. If no shared commit has decided them, it first sends them in a
+// call of their own. It is idempotent.
 func (svc *Service) applyCarried(ctx context.Context, c *carriedAcks) {
 	if c == nil || c.settled {
 		return

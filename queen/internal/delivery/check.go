@@ -50,8 +50,9 @@ func (svc *Service) checkPartitions(ctx context.Context, p *pop) error {
 	return nil
 }
 
-// sortByLastService returns partitions in the order in which a group was last served from them, after those
-// from which it never was. So the order of turns survives the loss of a set.
+// sortByLastService sorts partitions by when the group last got messages from them, least recently first. Partitions
+// that never served the group come before all others. The order comes from PostgreSQL, so turns stay fair after a set
+// has been dropped from memory.
 func (svc *Service) sortByLastService(ctx context.Context, group string, parts []*catalog.Partition) ([]*catalog.Partition, error) {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()

@@ -18,8 +18,9 @@ import (
 	"queenmq/store"
 )
 
-// claim tries to lease up to batch messages from some of the pop's attempt's partitions, in their order. The SQL
-// call finishes even if the caller cancels, so that its lease is known and can be released.
+// claim tries to lease up to batch messages for an ordered group from parts, in their order. parts is a subset of
+// r.attempt.Partitions. The SQL call finishes even if the caller cancels, so that its lease is known and can be
+// released.
 func (svc *Service) claim(ctx context.Context, r *pop, parts []*catalog.Partition, batch int) ([]queentype.Popped, error) {
 	held := reservation{svc: svc, group: r.set.key.group, lease: svc.leaseID(r, false), response: r.Room}
 	defer held.scratch.Release()
@@ -72,7 +73,8 @@ func (svc *Service) tryClaim(ctx context.Context, r *pop, held *reservation, par
 		return nil, nil, dbcall.Wrap("claim", err)
 	}
 
-	slices.SortFunc(result.claims, func(a, b store.Claim) int { // so that a response that is too large keeps the first in turn
+	// Restore the scheduler's order, so that a response that must shrink keeps the partitions whose turn came first.
+	slices.SortFunc(result.claims, func(a, b store.Claim) int {
 		return cmp.Compare(slices.Index(req.Partitions, a.Partition), slices.Index(req.Partitions, b.Partition))
 	})
 	unknown := svc.recordClaims(r.attempt, parts, &result)
@@ -102,13 +104,15 @@ func (svc *Service) tryClaim(ctx context.Context, r *pop, held *reservation, par
 		return nil, nil, fmt.Errorf("pop: %w", context.Cause(ctx)) // the caller canceled during the claim
 	}
 	held.sent = got
-	if !result.retried && len(got) >= len(result.claims) { // a retry omits the partitions that it has lost
+	// A retried claim omits the partitions whose lease it has lost meanwhile, so those may still need an undo.
+	if !result.retried && len(got) >= len(result.claims) {
 		held.leaseState = leaseSent
 	}
 	return got, holes, nil
 }
 
-// handOver gives leased batches to the consumer, or completes them if the pop has AutoAck.
+// handOver prepares leased batches for the response, and caches their ids for the acks. With AutoAck it completes the
+// batches instead. A forwarded pop only records their offsets, because the client's broker starts that step.
 func (svc *Service) handOver(ctx context.Context, r *pop, group string, lease uuid.UUID, got []queentype.Popped, holes map[int64][]int64) ([]queentype.Popped, error) {
 	if len(got) == 0 {
 		return nil, nil

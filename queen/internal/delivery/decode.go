@@ -17,9 +17,9 @@ import (
 	"queenmq/store"
 )
 
-// decodeClaims decodes claims and completes offsets that hold no message, since no consumer can
-// ack them. With AutoAck it returns the holes of each batch instead, by partition. It skips
-// unreadable partitions, which the caller must release.
+// decodeClaims decodes the claimed messages. It completes holes, the leased offsets without a message, since no
+// consumer can ack them. With AutoAck it returns the holes of each batch instead, by partition. It skips unreadable
+// partitions, which the caller must release.
 func (svc *Service) decodeClaims(ctx context.Context, r *pop, group string, lease uuid.UUID, parts []*catalog.Partition, result *claimResult,
 	budget *reader.DecodeBudget,
 ) (got []queentype.Popped, batchHoles map[int64][]int64, err error) {

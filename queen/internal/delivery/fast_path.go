@@ -12,15 +12,16 @@ import (
 	"queenmq/store"
 )
 
-// The common acks and claims take a fast path, on which all consumers share commits. That call
-// waits for no lock and skips what it cannot serve, so no request delays or fails another. A
-// skipped request then makes the general call alone.
+// The common acks and claims of ordered groups take a fast path, on which all consumers share one SQL call and its
+// commit. That call waits for no lock and skips the requests that it cannot serve, so no request delays or fails
+// another. A skipped request then calls the general SQL function on its own.
 
 // fastBatchMax keeps large claims, which gain nothing there, out of the shared commits.
 const fastBatchMax = 100
 
-// firstPartitions is the number of a queue's partitions in which the general call creates a group's cursor. That
-// happens once, whereas the fast path would look for the cursor with every claim.
+// firstPartitions is the partition number below which a fast claim assumes that the group has a cursor. If it has none,
+// the claim is skipped and the general call creates the cursor. That happens only once, whereas checking for the cursor
+// would cost a lookup in every claim.
 const firstPartitions = 256
 
 // fastRequest is an ordered consumer's part of a shared commit: an ack, a claim or both.
@@ -28,13 +29,13 @@ type fastRequest struct {
 	ack   *share.FastAck
 	claim *store.FastClaim
 
-	claimed  *store.Claim // nil without claimErr: the claim was skipped
-	epoch    int32        // of claimed
+	claimed  *store.Claim // if claimed and claimErr are both nil, the claim was skipped
+	epoch    int32        // the database epoch in which the claim was granted
 	claimErr error
 }
 
-// commitFast is the call of Service.fast. After a lost response it retries only the acks, because
-// each claim is retried alone under its lease id.
+// commitFast makes one SQL call for the requests that Service.fast has batched. After a lost response it retries only
+// the acks, because storeClaim retries each claim separately under its lease id.
 func (svc *Service) commitFast(ctx context.Context, requests []*fastRequest) {
 	var acks []store.RangeAck
 	var claims []store.FastClaim
@@ -76,7 +77,7 @@ func shift[T any](results *[]*T) (first *T) {
 	return first
 }
 
-// fastAckOf returns the ack in its form for the fast path, or nil if it would be skipped there.
+// fastAckOf converts an ack for the fast path. It returns nil if the fast path would skip the ack.
 func (svc *Service) fastAckOf(ack *store.CursorAck) *share.FastAck {
 	if svc.leases.isIrregular(leaseKey{ack.Lease, ack.Partition}) {
 		return nil
@@ -96,8 +97,8 @@ func (svc *Service) sendFast(ctx context.Context, ack *share.FastAck) {
 	}
 }
 
-// recordFastAck reports whether the fast path gave an ack its outcome. If it skipped the ack, the
-// lease's later acks do not try it.
+// recordFastAck reports whether the fast path has decided an ack. If the ack was skipped, it marks the leased batch so
+// that its later acks go straight to the general call.
 func (svc *Service) recordFastAck(ack *share.FastAck) (decided bool) {
 	skipped := ack.Sent && ack.Result == nil && ack.Err == nil
 	if skipped {

@@ -15,24 +15,27 @@ import (
 	"queenmq/store"
 )
 
-// The reply to a forwarded pop may be lost while its client still waits. So such a pop commits nothing that cannot
-// be undone, and the client's broker takes those steps once it has the messages.
+// The reply to a forwarded pop may be lost between the brokers while the client still waits. So the serving broker
+// commits nothing that cannot be undone. Once the client's broker has the messages, it takes the irreversible steps: it
+// counts a last permitted delivery, and starts the ack of an AutoAck pop.
 
-// Origin describes a pop that may have been at another broker. The zero value is a pop that has just arrived here.
+// Origin describes where a pop comes from. The zero value is a pop that has just arrived from a client of this broker.
 type Origin struct {
-	Age time.Duration // since the pop reached its first broker
-	// Leases is set if another broker has the client. That broker chooses the ids, so that it can undo the lease without a reply.
+	Age time.Duration // the time since the pop reached the client's broker
+	// Leases is set if the client is connected to another broker. That broker chooses the lease ids, so that it can
+	// undo the lease even if it gets no reply.
 	Leases *LeaseIDs
 }
 
-// LeaseIDs has a lease id for each kind of group. Each claim of the pop replaces its last four bytes.
+// LeaseIDs holds a forwarded pop's base lease id for each kind of group. Each claim derives its own id by replacing the
+// last four bytes with a claim counter and the serving broker's id.
 type LeaseIDs struct{ Ordered, Unordered uuid.UUID }
 
-// Handover is what is left to do for the batches of a forwarded pop.
+// Handover describes the steps that the client's broker must take before it sends the batches of a forwarded pop.
 type Handover struct {
 	Group string
 	Lease uuid.UUID
-	// These describe a last permitted delivery, which Confirm counts.
+	// LastOrdered or LastUnordered is set if the batches include a last permitted delivery, which Confirm must count.
 	LastOrdered   bool
 	LastUnordered *store.ShareAttempt
 	// AutoAck has the offsets for Complete, by partition.
@@ -59,7 +62,8 @@ func (svc *Service) leaseID(p *pop, unordered bool) (id uuid.UUID) {
 
 var leasesOfPop = store.Query[struct{ First []uuid.UUID }, uuid.UUID]("leases_of_pop")
 
-// Abandon undoes what a forwarded pop without a reply has leased. It checks twice more, for a claim that was in flight.
+// Abandon undoes the leases of a forwarded pop whose reply was lost. It repeats that twice in the background, because a
+// claim that was still in flight may commit later.
 func (svc *Service) Abandon(ctx context.Context, ids LeaseIDs) {
 	undo := func(ctx context.Context) error {
 		leases, err := leasesOfPop(ctx, svc.db, struct{ First []uuid.UUID }{[]uuid.UUID{ids.Ordered, ids.Unordered}})

@@ -27,7 +27,7 @@ type heldSegments struct {
 	bytes    int
 }
 
-// heldSegment is immutable.
+// heldSegment is a decoded segment, with the version by which SQL checks that it is still current. It is immutable.
 type heldSegment struct {
 	store.SegmentVersion
 	segment *segment.Segment
@@ -47,8 +47,9 @@ func (c *heldSegments) get(cursor heldKey) *heldSegment {
 	return c.segments[cursor]
 }
 
-// loader returns the rowLoader of a fast claim that named held and was granted up to leaseEnd.
-// It keeps the last segment if that has further messages.
+// loader returns the rowLoader for a fast claim that was granted up to the offset leaseEnd. held is the cached segment
+// that the claim named, for which SQL returns a row without data. The loader caches the claim's last segment if that
+// extends beyond the lease.
 func (c *heldSegments) loader(cursor heldKey, held *heldSegment, epoch int32, leaseEnd int64) rowLoader {
 	return func(row store.SegmentRow) (*segment.Segment, error) {
 		loaded := held

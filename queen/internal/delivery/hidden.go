@@ -9,8 +9,8 @@ import (
 	"queenmq/store"
 )
 
-// dropHidden sets offsets[i] to unknownID, for each i in index, if a Kafka transaction hides
-// that record. The id index does not know about transactions.
+// dropHidden sets offsets[i] to unknownID, for each i in index, if a read_committed consumer could not see that record
+// because of an open or aborted Kafka transaction. The id index does not know about transactions.
 func (svc *Service) dropHidden(ctx context.Context, partition int64, offsets []int64, index []int) error {
 	index = slices.DeleteFunc(slices.Clone(index), func(i int) bool { return offsets[i] < 0 })
 	if len(index) == 0 {
@@ -41,7 +41,8 @@ func (svc *Service) dropHidden(ctx context.Context, partition int64, offsets []i
 	return nil
 }
 
-// visibleSegment returns the filtered segment at an offset. It is empty if there is none.
+// visibleSegment returns the segment at an offset, with only its committed batches. It returns an empty segment if
+// there is none.
 func (svc *Service) visibleSegment(ctx context.Context, partition, offset int64) (*segment.Segment, error) {
 	reads, err := svc.db.ReadCommitted(ctx, []store.ReadSpan{{Partition: partition, Offset: offset, MaxBytes: 1}}, 1)
 	if err != nil {

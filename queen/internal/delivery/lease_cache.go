@@ -24,7 +24,7 @@ type leaseCache struct {
 	bytes int
 }
 
-// leaseKey is the part of a lease in one partition.
+// leaseKey identifies the batch that a lease holds in one partition.
 type leaseKey struct {
 	lease     uuid.UUID
 	partition int64
@@ -62,7 +62,8 @@ func (l *leasedBatch) addCopy(first, offset int64) {
 	l.copies[first] = append(l.copies[first], offset)
 }
 
-// copiesOf returns store.CursorAck.Copies for acks of these first offsets.
+// copiesOf returns the value of store.CursorAck.Copies: all offsets of each acknowledged id that the batch has more
+// than once. offsets holds the first offset of each acknowledged id.
 func (l *leasedBatch) copiesOf(offsets []int64) (copies [][]int64) {
 	if l.copies == nil {
 		return nil

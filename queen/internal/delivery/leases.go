@@ -34,7 +34,7 @@ func (svc *Service) Extend(ctx context.Context, lease uuid.UUID, by time.Duratio
 // unreachable, it is retried in the background.
 func (svc *Service) Release(ctx context.Context, lease uuid.UUID) { svc.release(ctx, "", lease, nil) }
 
-// release is Release for the partitions that have no batch in keep.
+// release undoes a lease, except in the partitions that have a batch in keep.
 func (svc *Service) release(ctx context.Context, group string, lease uuid.UUID, keep []queentype.Popped) {
 	var kept []int64
 	for i := range keep {
@@ -53,9 +53,9 @@ func (svc *Service) undoCall(lease uuid.UUID, kept []int64) func(context.Context
 	}
 }
 
-// confirm is the last step before an ordered lease is sent, and returns the batches that it still
-// holds. It needs a commit only for a last permitted delivery or a late claim. counted reports
-// that it may have counted a last delivery.
+// confirm is the last step before an ordered group's batches are sent. It returns the batches that the lease still
+// holds. It needs a commit only to count a last permitted delivery, or to renew the lease after a slow claim. counted
+// reports that a last delivery may have been counted.
 func (svc *Service) confirm(ctx context.Context, p *pop, group string, lease uuid.UUID, requested time.Time, claims []store.Claim, got []queentype.Popped) (send []queentype.Popped, counted bool, err error) {
 	needed := func(c store.Claim) bool { return c.Uncounted || share.NeedsRenewal(requested, c.Left) }
 	if len(got) == 0 || !slices.ContainsFunc(claims, needed) {
@@ -70,9 +70,11 @@ func (svc *Service) confirm(ctx context.Context, p *pop, group string, lease uui
 	return svc.confirmLease(ctx, group, lease, last, got)
 }
 
-// confirmLease is the commit of confirm.
+// confirmLease renews a lease in PostgreSQL, and counts its last permitted delivery if last is set. Its results are
+// those of confirm.
 func (svc *Service) confirmLease(ctx context.Context, group string, lease uuid.UUID, last bool, got []queentype.Popped) (send []queentype.Popped, counted bool, err error) {
-	svc.undos.Await(ctx, group) // the claim may have counted the unsent attempts of an outage
+	// After an outage, the claim's delivery counts may include attempts that were never sent. Undo those first.
+	svc.undos.Await(ctx, group)
 	if ctx.Err() != nil {
 		return got, false, nil //nolint:nilerr // the caller releases the lease of a canceled pop
 	}

@@ -22,10 +22,11 @@ const (
 	popBytesMax      = 32 << 20
 	popPartitionsMax = 256
 	autoAckLease     = 30 * time.Second // covers the time between an AutoAck claim and its ack
-	// yieldFor lets the pops of all brokers that a lease limit has refused try again.
+	// yieldFor is how long a pop pauses to give other pops a turn under a queue's lease limit. It is long enough for
+	// the refused pops of all brokers to try again.
 	yieldFor = schedule.LimitRecheck + 2*popTick
-	// passWait is how long a pop with a shorter wait passes messages that wait for their keys, before it responds
-	// without any. The next pop continues there.
+	// passWait is how long a pop may keep reading past messages that wait for their keys, unless its own wait is
+	// longer. It then responds without messages, and the next pop continues from there.
 	passWait = 5 * time.Second
 )
 
@@ -35,18 +36,18 @@ type pop struct {
 	arrived time.Time
 	carried *carriedAcks
 
-	waits    context.Context // see PopFrom
-	age      time.Duration   // at its arrival
-	leases   *LeaseIDs       // of its Origin
-	claims   uint16          // that have used them
-	handover *Handover       // nil unless another broker has the client
+	waits    context.Context // ends the wait for messages, but no SQL call; see PopFrom
+	age      time.Duration   // how long the pop had already waited when PopFrom was called
+	leases   *LeaseIDs       // Origin.Leases; nil unless the pop was forwarded
+	claims   uint16          // how many lease ids have been derived from leases
+	handover *Handover       // nil unless the pop was forwarded
 
 	set     *popSet
-	pin     *list.Element // in set.pops
+	pin     *list.Element // the pop's entry in set.pops, which keeps the set in memory
 	steps   *schedule.Pop[*catalog.Partition]
-	attempt *attempt // of the current step
-	readErr error    // of the first partition that it could not read
-	overdue bool     // see passWait
+	attempt *attempt // the partitions that the current step tries
+	readErr error    // the error of the first partition that could not be read
+	overdue bool     // the pop has used up passWait and its own wait, and must respond
 }
 
 // Pop leases one batch from each of up to r.Partitions partitions, under a single lease.
@@ -57,8 +58,9 @@ func (svc *Service) Pop(ctx context.Context, r queentype.PopRequest) ([]queentyp
 	return got, err
 }
 
-// PopFrom is Pop with an origin, and returns a Handover if that has Leases. It waits for messages under waits, which
-// must end when ctx does. Ending it earlier interrupts no SQL call.
+// PopFrom is Pop for a request that may have been at another broker. It returns a Handover if o.Leases is set. The
+// context waits governs only the wait for messages, and must end no later than ctx. Ending it earlier interrupts no SQL
+// call.
 func (svc *Service) PopFrom(ctx, waits context.Context, r queentype.PopRequest, o Origin) ([]queentype.Popped, *Handover, error) {
 	p := &pop{PopRequest: r, arrived: time.Now(), waits: waits, age: o.Age, leases: o.Leases}
 	if o.Leases != nil {
@@ -108,7 +110,7 @@ func (svc *Service) runPop(ctx context.Context, p *pop) (got []queentype.Popped,
 	return svc.runSteps(ctx, p)
 }
 
-// runSteps does what the scheduler says, until the pop has messages, fails or is to respond without any.
+// runSteps runs the steps that the scheduler chooses, until the pop has messages, fails or must respond without any.
 func (svc *Service) runSteps(ctx context.Context, p *pop) (got []queentype.Popped, err error) {
 	leasing := model.WithLoadWait(ctx)
 	for stopping := false; err == nil && len(got) == 0 && !stopping && !p.overdue; {
@@ -158,7 +160,7 @@ func (svc *Service) wait(p *pop, d time.Duration) (stopping bool, err error) {
 	svc.readySet.update(func(time.Time) {
 		p.steps.WaitEnded(woken)
 		select {
-		case <-p.steps.Wake(): // it arrived after the timeout
+		case <-p.steps.Wake(): // discard a wake-up that arrived after the timeout
 		default:
 		}
 	})
@@ -208,7 +210,8 @@ func (rs *ReadySet) takeYield(s *popSet) bool {
 	return due && slices.ContainsFunc(s.subscriptions.queues, func(q *catalog.Queue) bool { return q.Desc.Load().Options.MaxLeased > 0 })
 }
 
-// skipUnreadable makes a pop go on without a partition. The error fails it only if no other has messages.
+// skipUnreadable makes a pop continue without a partition that it could not read. The pop fails with err only if no
+// other partition has messages. A partition that is still loading is not an error.
 func (svc *Service) skipUnreadable(p *pop, partition *catalog.Partition, err error) {
 	loading := errors.Is(err, model.ErrLoading)
 	if !loading {

@@ -12,7 +12,7 @@ import (
 	"queenmq/queen/internal/schedule"
 )
 
-// popSetsMax limits the selections that are popped at once.
+// popSetsMax limits the different selections that can have pops in progress at once.
 const popSetsMax = 20_000
 
 // The types of package schedule, for the catalog's partitions.
@@ -21,22 +21,22 @@ type (
 	attempt = schedule.Attempt[*catalog.Partition]
 )
 
-// ReadySet tracks, per selection, the partitions that probably have messages to claim. It gives package
-// schedule its lock, its clock and its events. Shared database scans find changes that it missed, such as
-// those made by other brokers. Writes are reported after they commit, and a pop checks for ready partitions
-// and parks under one lock, so no wake-up is lost.
+// ReadySet tracks, per selection, the partitions that probably have messages to claim. It wraps the pure state machine
+// of package schedule with a lock and a clock, and reports events to it. Database scans, which pops share, find the
+// changes that were not reported, such as other brokers' writes. Writes are reported after they commit, and a pop
+// checks for ready partitions and parks under one lock, so no wake-up is lost.
 type ReadySet struct {
 	started chan struct{} // capacity 1; wakes Run when a set is added
 
 	scanPageMax int // immutable
 
 	count   atomic.Int64 // len(sets), readable without the lock
-	holding atomic.Bool  // the result of scheduler.Holding, likewise
+	holding atomic.Bool  // scheduler.Holding(), readable without the lock
 
 	mu        sync.Mutex
 	scheduler *schedule.Scheduler[*catalog.Partition]
 	sets      map[popKey]*popSet
-	byTarget  map[target]map[*popSet]struct{} // the selections by label have the empty target
+	byTarget  map[target]map[*popSet]struct{} // selections by label are listed under the zero target
 }
 
 // popSet is the state of one selection. Its mutable fields are guarded by ReadySet.mu.
@@ -45,7 +45,7 @@ type popSet struct {
 	scanning chan struct{} // capacity 1; held by the pop that is scanning or checking the subscriptions
 
 	turns         *turns
-	pops          list.List // of popStart, for the pops in progress; oldest first
+	pops          list.List // a popStart for each pop in progress, oldest first
 	scans         scanState
 	subscriptions subscriptionState
 }
@@ -59,7 +59,7 @@ func NewReadySet() *ReadySet {
 	}
 }
 
-// update runs f under the lock, and wakes the pops that its events have released.
+// update runs f under the lock, and then wakes the parked pops that the scheduler has chosen as a result.
 func (rs *ReadySet) update(f func(now time.Time)) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -70,8 +70,8 @@ func (rs *ReadySet) update(f func(now time.Time)) {
 	rs.holding.Store(rs.scheduler.Holding())
 }
 
-// enter finds or creates a selection's set and pins it until the element is removed from its pops. It returns
-// ErrOverloaded if too many sets are in use.
+// enter finds or creates a selection's set, and adds start to its list of pops. The set stays in memory until the
+// caller removes the returned element. enter returns ErrOverloaded if too many sets are in use.
 func (rs *ReadySet) enter(key popKey, start popStart) (*popSet, *list.Element, error) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -164,7 +164,7 @@ func (rs *ReadySet) OnOffsetMoved(group string, p *catalog.Partition) {
 	})
 }
 
-// OnSettled reports that a group has fewer messages leased.
+// OnSettled reports that a group has fewer messages leased, so pops that a lease limit has refused may try again.
 func (rs *ReadySet) OnSettled(group string) {
 	if rs.holding.Load() {
 		rs.update(func(time.Time) { rs.scheduler.Settled(group) })
@@ -176,7 +176,8 @@ func (rs *ReadySet) released(group string, id int64) {
 	rs.update(func(now time.Time) { rs.scheduler.LeaseEnded(group, id, true, 0, now) })
 }
 
-// acked reports that an ack has ended a group's lease on a partition, and left it at the offset next.
+// acked reports that an ack has ended a group's lease on a partition. next is the group's new committed offset, and
+// delay is the time until it may claim the partition again.
 func (rs *ReadySet) acked(group string, id, next int64, delay time.Duration) {
 	if rs.count.Load() == 0 {
 		return
@@ -187,8 +188,8 @@ func (rs *ReadySet) acked(group string, id, next int64, delay time.Duration) {
 	})
 }
 
-// hasMore reports whether a partition probably has messages from next on. end is how far a query found its log
-// to reach, or 0. The cached watermarks may lack other brokers' writes.
+// hasMore reports whether a partition probably has messages at or after the offset next. end is the log end offset that
+// a query last saw, or 0. It is needed because the cached watermarks may lack other brokers' writes.
 func hasMore(p *catalog.Partition, next, end int64) bool {
 	m := p.Watermarks()
 	return next < end || m.Known && next < m.Next || !m.Known && end == 0

@@ -8,29 +8,29 @@ import (
 	"queenmq/queen/queentype"
 )
 
-// reservation owns what one claim holds: a lease and response memory. The claim records what it
-// hands on, and release returns the rest.
+// reservation tracks the resources of one claim: a lease and response memory. The claim records how much of each goes
+// into the response, and release frees the rest.
 type reservation struct {
 	svc   *Service
 	group string
 
 	lease      uuid.UUID
 	leaseState leaseState
-	sent       []queentype.Popped // the batches whose partitions stay leased in leaseSurplus
+	sent       []queentype.Popped // with leaseSurplus: the batches whose partitions stay leased
 
-	response *queentype.AnswerRoom // the caller's; may be nil
+	response *queentype.AnswerRoom // the caller's memory reservation; may be nil
 	scratch  queentype.AnswerRoom  // stands in for a nil response
-	granted  int                   // bytes that no decoded message accounts for yet
+	granted  int                   // reserved bytes that no decoded message uses yet
 }
 
-// leaseState is what PostgreSQL may hold under a claim's lease id.
+// leaseState says which partitions may be leased in PostgreSQL under a claim's lease id.
 type leaseState uint8
 
 const (
-	leaseNone    leaseState = iota // nothing
-	leaseUnknown                   // anything, because no attempt was confirmed
-	leaseSurplus                   // partitions that are not among those sent
-	leaseSent                      // only the partitions that the consumer gets
+	leaseNone    leaseState = iota // no partition is leased
+	leaseUnknown                   // any partition may be leased, because the claim's outcome is unknown
+	leaseSurplus                   // partitions may be leased whose batches the consumer does not get
+	leaseSent                      // the consumer gets a batch from every leased partition
 )
 
 func (r *reservation) memory() *queentype.AnswerRoom {
@@ -40,19 +40,19 @@ func (r *reservation) memory() *queentype.AnswerRoom {
 	return &r.scratch
 }
 
-// reserveMemory waits for up to want bytes.
+// reserveMemory waits for response memory, and reserves at most want bytes.
 func (r *reservation) reserveMemory(ctx context.Context, want int) (err error) {
 	r.granted, err = r.svc.responseBudget.Reserve(ctx, r.memory(), want)
 	return err
 }
 
-// keepMemory leaves used bytes with the response, and returns the rest of the grant.
+// keepMemory keeps used bytes reserved for the response, and returns the rest to the memory budget.
 func (r *reservation) keepMemory(used int) {
 	r.svc.responseBudget.Adjust(r.memory(), r.granted, used)
 	r.granted = 0
 }
 
-// release returns what the claim has not handed on. Call it once.
+// release undoes the lease of the partitions that are not sent, and frees the unused memory. Call it once.
 func (r *reservation) release(ctx context.Context) {
 	svc, group := r.svc, r.group
 	switch r.leaseState {

@@ -12,19 +12,19 @@ import (
 	"queenmq/store"
 )
 
-// setPage is one set's part of a call of scan.
+// setPage is the page that one call of scan reads for one set.
 type setPage struct {
 	set       *popSet
 	continued *partialScan // nil if the scan starts with this page
 	start     scanStart
 	rest      []queueScan
 	positions map[int64]store.FeedPosition
-	checked   int  // partitions and queues
+	checked   int  // how many partitions and queues were checked, for the cost estimate
 	first     bool // the set has read no page before
 	claimable []*catalog.Partition
 }
 
-// queuePage is one selection of a query.
+// queuePage is the part of a setPage in one queue. It becomes one store.Selection of a query.
 type queuePage struct {
 	*setPage
 	queueScan
@@ -108,7 +108,7 @@ func (svc *Service) startPages(ctx context.Context, sets []*popSet) (pages []*se
 	return pages, nil
 }
 
-// readPages runs one query.
+// readPages reads a page for each element of query with one SQL call, and records where each scan continues.
 func (svc *Service) readPages(ctx context.Context, query []queuePage) error {
 	selections, cursors := make([]store.Selection, len(query)), make([]store.ScanCursor, len(query))
 	for i, q := range query {
@@ -144,7 +144,8 @@ func (svc *Service) readPages(ctx context.Context, query []queuePage) error {
 	return nil
 }
 
-// addFound takes the partitions that a query, which began at requested, has found. It skips nil entries of parts.
+// addFound records the partitions that a query has found. It adds the claimable ones to the page, and tells the
+// scheduler when the others are due. requested is when the query began. It skips nil entries of parts.
 func (rs *ReadySet) addFound(page *setPage, parts []*catalog.Partition, found []store.UnfinishedPartition, requested time.Time) {
 	rs.update(func(now time.Time) {
 		for i, p := range parts {

@@ -11,24 +11,25 @@ import (
 
 // scanState is what a set knows from its scans. It is guarded by ReadySet.mu.
 type scanState struct {
-	complete scanStart     // of the last complete scan
-	cost     time.Duration // its estimated cost
+	complete scanStart     // the start of the last complete scan
+	cost     time.Duration // the estimated cost of that scan
 	partial  *partialScan  // nil unless a scan has more pages
 	pagedAt  time.Time     // when the last page was read
-	rescanAt time.Time     // responses to earlier queries may describe the group before its deletion or resumption
+	rescanAt time.Time     // when Rescan was last called; a scan that began earlier is out of date
 	// suspended has, by queue, the progress of the scans that a lease limit has interrupted.
 	suspended map[int64]store.ScanCursor
-	// positions has, by queue, where the feed continues after the last scan.
+	// positions has, by queue, the position in the feed of written partitions from which watch follows the writes since
+	// the last scan.
 	positions  map[int64]store.FeedPosition
-	followedAt time.Time // see watch
+	followedAt time.Time // when watch last asked the reader to poll for this set
 }
 
-// scanStart is what was true when a scan began.
+// scanStart records the conditions at the start of a scan, which later show whether its result is still valid.
 type scanStart struct {
 	at             time.Time
 	catalogVersion int64
 	sole           store.Registrations // nonzero if this was the only broker
-	drops          uint64              // of the set
+	drops          uint64              // how often the set had left partitions to a later scan
 }
 
 // partialScan is a scan that has more pages. It is immutable, so concurrent readers of a page do not
@@ -51,8 +52,8 @@ func (sc *scanState) summary() schedule.Scans {
 
 func (sc *scanState) restart() { sc.complete, sc.partial, sc.suspended = scanStart{}, nil, nil }
 
-// record stores a scan's progress, unless a concurrent call has or the scan must start again. It reports
-// whether the scan is complete.
+// record stores a scan's progress after a page, and reports whether the scan is complete. It ignores the page if a
+// concurrent call has already recorded it, or if the scan must start again.
 func (sc *scanState) record(page *setPage, began time.Time, cost time.Duration) (complete bool) {
 	sc.pagedAt = began
 	if sc.partial != page.continued || sc.rescanAt.After(page.start.at) {
@@ -124,7 +125,8 @@ func (rs *ReadySet) scannedSince(s *popSet, t time.Time) bool {
 	return s.scans.complete.at.After(t)
 }
 
-// hasPage reports whether a page that was read after t has left partitions ready for a pop that arrived then.
+// hasPage reports whether a pop that arrived at t can do without another page: a page has been read since t, and the
+// set has ready partitions for that pop.
 func (rs *ReadySet) hasPage(s *popSet, t time.Time) bool {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()

@@ -24,7 +24,8 @@ const (
 	scanSetsMax = 500    // selections per query
 	scanRowsMax = 20_000 // partitions of all selections in a page
 	scanPageMax = 1000   // partitions of one selection in a page
-	// scanHorizon is the longest delay for which a scan must list a partition. A later scan lists the others in time.
+	// A scan may omit a partition that becomes claimable more than scanHorizon from now, because a later scan finds it
+	// in time.
 	scanHorizon = schedule.ScanIntervalMax + 5*time.Second
 )
 
@@ -36,8 +37,8 @@ func (svc *Service) scanInterval() time.Duration {
 	return scanIntervalCluster
 }
 
-// Run expires deferrals, scans for parked pops and drops idle sets until ctx ends. It sleeps
-// while there are no sets.
+// Run makes partitions ready when their leases or delays end, scans on behalf of parked pops and drops idle sets, until
+// ctx ends. It sleeps while there are no sets.
 func (svc *Service) Run(ctx context.Context) {
 	failed := dbcall.ErrorLogger(svc.log, "scan for messages to pop")
 	var lastCheck time.Time // last check for due sets
@@ -106,7 +107,7 @@ func (rs *ReadySet) Scanning() (groups []store.GroupQueue) {
 	return groups
 }
 
-// scanFor is scanShared for a pop.
+// scanFor reads the next page of a scan for a pop, and tells the scheduler if the scan is complete.
 func (svc *Service) scanFor(ctx context.Context, p *pop) error {
 	complete, err := svc.scanShared(ctx, p.set, p.arrived)
 	if complete {
@@ -115,8 +116,9 @@ func (svc *Service) scanFor(ctx context.Context, p *pop) error {
 	return err
 }
 
-// scanShared reads the next page of a scan for one set. It reports whether a scan that started after the
-// pop arrived is complete. Such pops share it.
+// scanShared reads the next page of a scan for one set. All pops that arrived before a scan began share that scan. It
+// reports whether the set is up to date for a pop that arrived at the given time: either such a scan is complete, or
+// none is needed.
 func (svc *Service) scanShared(ctx context.Context, s *popSet, arrived time.Time) (bool, error) {
 	if known, err := svc.canSkipScan(ctx, s); known || err != nil {
 		return known, err
@@ -128,7 +130,8 @@ func (svc *Service) scanShared(ctx context.Context, s *popSet, arrived time.Time
 	return svc.readySet.scannedSince(s, arrived), err
 }
 
-// share runs work unless it is done. The set's pops take turns, so one run serves all that wait for it.
+// share runs work unless done returns true. Only one of the set's pops runs work at a time, and the others check done
+// again after waiting, so one run can serve them all.
 func (s *popSet) share(ctx context.Context, done func() bool, work func() error) error {
 	if done() {
 		return nil

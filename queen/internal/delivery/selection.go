@@ -16,12 +16,13 @@ type popKey struct {
 	queue, partition, namespace, task, group string
 
 	among string // the permitted queues, each between newlines; empty permits all
-	order string // that the pop asks for; empty follows the subscription
+	order string // the order that the pop asks for; empty accepts the order of the group's subscription
 
 	fromEnd bool // a new group gets only new messages
 }
 
-// kind returns the kind that the pop asks for, as store.DB.SubscribeAs names it. It is empty for any.
+// kind returns the kind of group that the pop asks for, as store.DB.SubscribeAs names it. It is empty if the pop names
+// no order.
 func (k *popKey) kind() store.GroupKind {
 	switch k.order {
 	case model.OrderPartition:
@@ -34,12 +35,13 @@ func (k *popKey) kind() store.GroupKind {
 	return ""
 }
 
-// locksRecords reports whether the workers of such an HTTP group share a partition.
+// locksRecords reports whether an HTTP group of this kind leases single messages through package share, so that several
+// workers can consume one partition.
 func locksRecords(kind store.GroupKind) bool {
 	return kind == store.GroupUnordered || kind == model.GroupByKey
 }
 
-// target is what a selection names. An empty partition stands for all.
+// target is the queue and partition that a selection names. An empty partition stands for all partitions.
 type target struct{ queue, partition string }
 
 func (k *popKey) target() target { return target{k.queue, k.partition} }

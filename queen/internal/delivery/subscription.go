@@ -16,15 +16,16 @@ import (
 	"queenmq/store"
 )
 
-// Only PostgreSQL knows whether a group exists and where it starts, because any broker can delete or
-// move it. No pop responds before a call that began after its arrival has found or stored the
-// subscription. That call is the claim, or else a check that the set's pops share. A claim shows
-// nothing about the other queues of a selection by label, so those are also checked at intervals.
+// Only PostgreSQL knows whether a group exists and where it starts, because any broker can delete the group or move its
+// offsets. So a pop responds only after a SQL call that began after its arrival has found or stored the subscription.
+// That call is the pop's claim, or else a check that the set's pops share. A selection by label may cover queues that
+// the claim does not touch, so its subscriptions are also checked at intervals.
 
-// checkIntervalMax keeps one stalled check from putting off the next for long.
+// checkIntervalMax limits the interval between subscription checks. The interval grows with the duration of the last
+// check, so one stalled check could otherwise delay the next for long.
 const checkIntervalMax = 10 * time.Second
 
-// popStart is where a pop in progress would start a new group.
+// popStart holds the times that decide where a group starts if this pop creates it.
 type popStart struct {
 	arrived time.Time
 	from    time.Time // see PopRequest.From
@@ -49,8 +50,8 @@ func (k *popKey) accepts(kind store.GroupKind) bool {
 	return kind != store.GroupShare && (k.order == "" || k.kind() == kind)
 }
 
-// checkEnabled refuses an order that an older broker would not keep. The subscription checks again, but may share its
-// failure with other pops.
+// checkEnabled refuses an order that a running broker of an older release does not support. Storing the subscription
+// checks this again, but a failure there could also fail the other pops that share the call.
 func (svc *Service) checkEnabled(ctx context.Context, order string) error {
 	switch order {
 	case model.OrderNone:
@@ -65,7 +66,8 @@ func (svc *Service) checkEnabled(ctx context.Context, order string) error {
 	return nil
 }
 
-// pattern returns the selection if its start depends on when it was first asked for, and else nil.
+// pattern returns the selection as a queue pattern if a new group gets only new messages, and otherwise nil. Such a
+// group's start depends on when the pattern was first popped, also in queues that are created later.
 func (k *popKey) pattern() *store.QueuePattern {
 	if !k.fromEnd {
 		return nil
@@ -73,9 +75,12 @@ func (k *popKey) pattern() *store.QueuePattern {
 	return &store.QueuePattern{Queue: k.queue, Namespace: k.namespace, Task: k.task}
 }
 
-// startOf returns where a set's group starts, as the set's oldest pop asks. If a check has found the
-// group while that pop waited, the group was deleted since. The time of the check then stands for
-// that of the pop, because it does not depend on how long the next call takes to reach PostgreSQL.
+// startOf returns where a set's group starts if it has to be created, as the set's oldest pop requests. popping is
+// false if the set has no pop.
+//
+// If a check found the group while that pop was waiting, the group has been deleted since. The database time of that
+// check then replaces the pop's arrival time, because it does not depend on how long the next call takes to reach
+// PostgreSQL.
 func (rs *ReadySet) startOf(s *popSet) (start store.Subscription, popping bool) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -97,8 +102,8 @@ func (svc *Service) subscribeShared(ctx context.Context, s *popSet, arrived time
 	return s.share(ctx, func() bool { return svc.readySet.checkedSince(s, arrived) }, func() error { return svc.prepareSets(ctx, []*popSet{s}) })
 }
 
-// takeDueCheck reports whether the caller should check a busy set's subscriptions. It does so for one
-// pop per interval, which grows with the cost of a check.
+// takeDueCheck reports whether the caller should check a busy set's subscriptions. It returns true for one pop per
+// interval. The interval grows with the cost of a check.
 func (rs *ReadySet) takeDueCheck(s *popSet) bool {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -169,13 +174,14 @@ func (svc *Service) storeSubscriptions(ctx context.Context, s *popSet, queues []
 // subscribeTo subscribes a set's group to queues in which a claim did not find it with the expected kind.
 func (svc *Service) subscribeTo(ctx context.Context, s *popSet, queues []int64) error {
 	began := time.Now()
-	start, _ := svc.readySet.startOf(s) // the caller is a pop
+	start, _ := svc.readySet.startOf(s) // the set has a pop, namely the caller
 	kinds, err := svc.storeSubscriptions(ctx, s, queues, start)
 	svc.readySet.update(func(time.Time) { s.recordKinds(queues, kinds, began) })
 	return err
 }
 
-// recordCheck stores the result of a check of all the set's queues, unless a later check has.
+// recordCheck stores the result of checking the subscriptions in all the set's queues, unless the result of a later
+// check is already stored.
 func (rs *ReadySet) recordCheck(s *popSet, c *store.SubscriptionCheck, done subscriptionCheck) {
 	rs.update(func(now time.Time) {
 		if done.began.Before(s.subscriptions.checked.began) {
@@ -216,11 +222,11 @@ func (s *popSet) queueName(id int64) string {
 type kindConflict struct {
 	kind  store.GroupKind
 	queue string
-	began time.Time // of the call that found it
+	began time.Time // when the call that found the conflict began
 }
 
-// checkKind returns ErrGroupType for a conflict. It checks again if the conflict is older than
-// the pop, because the group may have been deleted since.
+// checkKind returns ErrGroupType if the group has a kind that the selection does not accept. If that conflict was found
+// before the pop arrived, it queries PostgreSQL again, because the group may have been deleted since.
 func (svc *Service) checkKind(ctx context.Context, s *popSet, arrived time.Time) error {
 	c := s.subscriptions.conflict.Load()
 	for ; c != nil && c.began.Before(arrived); c = s.subscriptions.conflict.Load() {

@@ -15,7 +15,7 @@ import (
 	"queenmq/store"
 )
 
-// leaseUnordered is claim for an unordered group.
+// leaseUnordered leases messages for an unordered group from the partitions of the pop's attempt.
 func (svc *Service) leaseUnordered(ctx context.Context, r *pop) (got []queentype.Popped, err error) {
 	s, parts := r.set, r.attempt.Partitions
 	req := share.LeaseRequest{
@@ -29,7 +29,8 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *pop) (got []queentype
 		req.Room = &queentype.AnswerRoom{}
 		defer req.Room.Release()
 	}
-	// An ack that shares the commit may be skipped, and its messages would then count against the limit.
+	// If the queue has a lease limit, the carried ack is committed first. In a shared commit it might be skipped, and
+	// its messages would then still count against the limit.
 	unlimited := parts[0].Queue.Desc.Load().Options.MaxLeased == 0
 	if ack := r.carried.pending(); unlimited && ack != nil && store.IsUnorderedLease(ack.Lease) && ack.Group == req.Group {
 		req.Ack = ack
@@ -56,7 +57,9 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *pop) (got []queentype
 			r.overdue = time.Since(r.arrived) > max(r.Wait, passWait)
 		case l.Err != nil:
 			svc.skipUnreadable(r, p, l.Err)
-		case l.Unsubscribed && !counted: // otherwise left to the next pop, since a failure would discard the attempt
+		case l.Unsubscribed && !counted:
+			// After a counted last attempt, subscribing is left to the next pop, because an error here would discard
+			// that attempt.
 			err = cmp.Or(err, svc.subscribeTo(ctx, s, []int64{p.Queue.ID}))
 		}
 	}
@@ -70,7 +73,7 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *pop) (got []queentype
 	return svc.handOver(ctx, r, req.Group, req.Lease, got, nil)
 }
 
-// recordLeases reports the results for an attempt's first partitions.
+// recordLeases reports results to the scheduler. They belong to a prefix of the attempt's partitions.
 func recordLeases(a *attempt, results []share.Leased, now time.Time) {
 	for i := range results {
 		p, l := a.Partitions[i], &results[i]
@@ -93,7 +96,8 @@ func recordLeases(a *attempt, results []share.Leased, now time.Time) {
 
 func isDrained(l *share.Leased) bool { return l.Drained || errors.Is(l.Err, model.ErrUnknownQueue) }
 
-// returned reports that an unordered group may have messages available in a partition again.
+// returned tells the ready set and package share that a group may have messages available in a partition again. It
+// follows an unordered group's ack, or the undo of any group's lease.
 func (svc *Service) returned(group string, partition int64) {
 	p := svc.cfg.Shares.Invalidate(store.ShareKey{Partition: partition, Group: group})
 	if p != nil {
@@ -103,8 +107,8 @@ func (svc *Service) returned(group string, partition int64) {
 	}
 }
 
-// stillLeased returns the acks of c whose messages its lease holds. A repeated id counts by its
-// first copy, so that a resent ack is not moved to another message.
+// stillLeased returns the acks of c whose messages the lease still holds. If several messages have the same id, only
+// the first is considered, so that a resent ack is not applied to another message.
 func (svc *Service) stillLeased(ctx context.Context, c *CursorAcks) (CursorAcks, error) {
 	ranges, err := svc.db.LeasedRanges(ctx, c.Group, c.Partition, c.Lease)
 	held := *c

@@ -27,7 +27,7 @@ func (svc *Service) watch(s *popSet) {
 	for i, q := range queues {
 		if p := q.StablePartition(s.key.partition); p != nil {
 			svc.reader.Watches.Add(p, now)
-		} else { // the set has all partitions, or another broker may create its one
+		} else { // the set covers all partitions, or names a partition that another broker may yet create
 			svc.reader.Follow(q, positions[i])
 		}
 	}
