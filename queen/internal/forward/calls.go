@@ -13,8 +13,9 @@ import (
 	"queenmq/queen/queentype"
 )
 
-// call runs a request at a peer, which may be nil. Without a reply or an error, the request has had no effect
-// and must run locally. An error is always ErrOutcomeUnknown.
+// call sends a request to a peer and waits for the reply. It returns nil, nil if to is nil, ctx has already ended or
+// the peer declines. The request has then had no effect, and the caller must run it locally. Any error wraps
+// ErrOutcomeUnknown.
 func (r *Router) call(ctx context.Context, to *peer, req request, o peerlink.Options) (*reply, error) {
 	if to == nil || ctx.Err() != nil {
 		return nil, nil //nolint:nilerr // the local engine reports the cancellation
@@ -40,7 +41,7 @@ func (r *Router) call(ctx context.Context, to *peer, req request, o peerlink.Opt
 	return got, nil
 }
 
-// Push is the engine's Push at the preferred broker.
+// Push runs the engine's Push at the preferred broker.
 func (r *Router) Push(ctx context.Context, msgs []queentype.Message) []queentype.Pushed {
 	got, err := r.call(ctx, r.forPush(msgs), request{Push: msgs}, peerlink.Options{})
 	switch {
@@ -52,7 +53,7 @@ func (r *Router) Push(ctx context.Context, msgs []queentype.Message) []queentype
 	return convert(got.Pushed, (*pushed).value)
 }
 
-// Ack is the engine's Ack at the broker that issued the lease.
+// Ack runs the engine's Ack at the broker that issued the lease.
 func (r *Router) Ack(ctx context.Context, acks []queentype.Ack) []queentype.Acked {
 	got, err := r.call(ctx, r.forAcks(ctx, acks...), request{Acks: acks}, peerlink.Options{})
 	switch {
@@ -64,7 +65,7 @@ func (r *Router) Ack(ctx context.Context, acks []queentype.Ack) []queentype.Acke
 	return convert(got.Acked, (*acked).value)
 }
 
-// Transact is the engine's Transact at the broker for its acks or pushes.
+// Transact runs the engine's Transact at the broker that would serve the transaction's acks, or else its pushes.
 func (r *Router) Transact(ctx context.Context, tx queentype.Transaction) (queentype.Transacted, error) {
 	got, err := r.call(ctx, r.forTransaction(ctx, &tx), request{Transaction: &tx}, peerlink.Options{})
 	switch {
@@ -76,8 +77,8 @@ func (r *Router) Transact(ctx context.Context, tx queentype.Transaction) (queent
 	return got.Transacted.value(), got.Err.value()
 }
 
-// Release is the engine's Release at the broker that issued the lease, which wakes its pops. That broker may have
-// only queued it, so it is repeated here.
+// Release undoes a lease at the broker that issued it, so that the pops waiting there are woken. That broker may only
+// have queued the undo, so Release also runs it locally.
 func (r *Router) Release(ctx context.Context, lease uuid.UUID) {
 	_, _ = r.call(context.WithoutCancel(ctx), r.forLease(lease), request{Release: &lease}, peerlink.Options{})
 	r.cfg.Local.Release(ctx, lease)

@@ -8,8 +8,9 @@ import (
 	"queenmq/queen/internal/model"
 )
 
-// sentinels are the errors that errors.Is still finds in another broker's error. Brokers name them by their
-// index, so a change needs a new cluster.ForwardProtocol. The HTTP listener must tell no others apart.
+// sentinels lists the errors that errors.Is can still match in an error from another broker. It must include every
+// error that the HTTP listener distinguishes. Brokers send indexes into this list, so changing it needs a new
+// cluster.ForwardProtocol.
 var sentinels = slices.Concat(model.Errors, []error{
 	model.ErrGroupType, model.ErrMirrored, model.ErrMirrorConflict, model.ErrObjectStore, model.ErrNewerSegment,
 	model.ErrSchemaDamaged, model.ErrIDHeld, model.ErrJobCanceled, context.Canceled, context.DeadlineExceeded,

@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// A broker is busy from when it uses most of its CPUs until it has used few for a while. The gap is wide,
-// because spreading the queues lowers its load.
+// A broker becomes busy when its CPU utilization reaches busyFrom. It stays busy until the utilization has been at most
+// busyAbove for busyFor. The thresholds are far apart because a busy broker's queues are spread over all brokers, which
+// lowers its load.
 const (
 	busyFrom  = 0.75
 	busyAbove = 0.25
@@ -23,7 +24,8 @@ type load struct {
 	busyUntil time.Time
 }
 
-// observe takes the CPU time that the process has used so far, divided by its number of CPUs.
+// observe records a sample and reports whether the broker is busy. used is the CPU time that the process has used so
+// far, divided by its number of CPUs.
 func (l *load) observe(now time.Time, used time.Duration) (busy bool) {
 	share := float64(used-l.used) / float64(now.Sub(l.at))
 	if share >= busyFrom || share > busyAbove && now.Before(l.busyUntil) {
@@ -33,12 +35,12 @@ func (l *load) observe(now time.Time, used time.Duration) (busy bool) {
 	return now.Before(l.busyUntil)
 }
 
-// cpusMax is the most CPUs that a broker counts on. It may share a larger host with other programs.
+// cpusMax limits the CPUs that a broker assumes it can use, because it may share a larger host with other programs.
 const cpusMax = 4
 
 func usedPerCPU() time.Duration {
 	cpus := float64(min(runtime.GOMAXPROCS(0), cpusMax))
-	// GOMAXPROCS follows a container's limit only down to 2.
+	// Read the container's CPU limit too, because Go does not lower GOMAXPROCS below 2 for it.
 	limit, _ := os.ReadFile("/sys/fs/cgroup/cpu.max")
 	var quota, period float64
 	if _, err := fmt.Sscan(string(limit), &quota, &period); err == nil {

@@ -17,29 +17,30 @@ import (
 const (
 	membershipEvery = 250 * time.Millisecond
 	checkEvery      = 2 * time.Second
-	// dialTimeout includes the time in which the other broker learns of a new key.
+	// dialTimeout includes the time that the other broker needs to learn a new broker's peer key.
 	dialTimeout = 3 * time.Second
-	// unreachableAfter outlasts the heartbeat of a dead broker, so that only live ones are reported.
+	// unreachableAfter is how long dialing must fail before a peer is reported as unreachable. A dead broker's
+	// heartbeat expires sooner, so only live brokers are reported.
 	unreachableAfter = 2 * store.BrokerDeadAfter
-	// unlistedMax is how long calls may stay at a broker whose heartbeat has expired. After an outage of
-	// PostgreSQL, all have for a moment.
+	// unlistedMax is how long the connection to a broker, with its calls in flight, is kept after the broker's
+	// heartbeat has expired. After an outage of PostgreSQL, every broker's heartbeat is expired for a moment.
 	unlistedMax = 2 * time.Second
 )
 
 var redial = delay.Backoff{Min: 100 * time.Millisecond, Max: 2 * time.Second}
 
-// view is the brokers that take part. It is immutable.
+// view is an immutable snapshot of the other brokers to which this broker connects.
 type view struct {
 	self   int32
 	spread bool    // see cluster.Spreads
-	linked []*peer // all that exchange health reports
-	peers  []*peer // those of them that forward
+	linked []*peer // the brokers that exchange health reports
+	peers  []*peer // the subset of linked that takes part in forwarding
 }
 
-// peer is another broker's process under one id.
+// peer is one process of another broker, identified by its broker id and its peer key.
 type peer struct {
 	queentype.Broker
-	link        atomic.Pointer[peerlink.Client] // the latest; nil before the first
+	link        atomic.Pointer[peerlink.Client] // the latest connection; nil until the first succeeds
 	unreachable atomic.Bool
 
 	// Owned by followMembership:
@@ -52,7 +53,7 @@ func (p *peer) ready() bool {
 	return link != nil && link.Ready()
 }
 
-// healthOf returns another broker's last report.
+// healthOf returns another broker's health, judged from its connection and its last report.
 func (r *Router) healthOf(id int32) health.Peer {
 	var link *peerlink.Client
 	for _, p := range r.view.Load().linked {
@@ -76,7 +77,7 @@ func (r *Router) healthOf(id int32) health.Peer {
 	return out
 }
 
-// finishing reports whether the broker is shutting down, and still has calls of this one.
+// finishing reports whether the peer is shutting down but still connected, so that it may yet reply to calls in flight.
 func (p *peer) finishing() bool {
 	link := p.link.Load()
 	return link != nil && link.Status() == peerlink.Draining && !isClosed(link.Done())
@@ -127,7 +128,7 @@ func (r *Router) followMembership(ctx context.Context, dial Dialer) {
 	}
 }
 
-// stayConnected connects to a peer again and again, until ctx ends or the peer shuts down.
+// stayConnected connects to a peer and reconnects after each failure, until ctx ends or the peer shuts down.
 func (r *Router) stayConnected(ctx context.Context, p *peer, dial Dialer) {
 	log := r.cfg.Log.With("broker", p.ID, "address", p.PeerAddr)
 	for failures, since := 0, time.Now(); ctx.Err() == nil; failures++ {
@@ -162,7 +163,8 @@ func connect(ctx context.Context, p *peer, dial Dialer) (*peerlink.Client, error
 	return peerlink.Connect(ctx, nc)
 }
 
-// runChecks does the part of the upkeep that needs PostgreSQL, until ctx ends. A single broker makes no call.
+// runChecks periodically measures this broker's CPU load and calls register, until ctx ends. A broker without peers
+// makes no SQL call.
 func (r *Router) runChecks(ctx context.Context) {
 	var cpu load
 	for ; ctx.Err() == nil; delay.Sleep(ctx, checkEvery) {
@@ -175,7 +177,8 @@ func (r *Router) runChecks(ctx context.Context) {
 	}
 }
 
-// register tells the other brokers whether this one is busy, and queen doctor which it cannot reach.
+// register stores in PostgreSQL whether this broker is busy and which peers it cannot reach, if either has changed. The
+// other brokers route by the busy flag, and `queen doctor` reports the unreachable peers.
 func (r *Router) register(ctx context.Context, busy bool) {
 	var ids []int32
 	for _, p := range r.view.Load().linked {
@@ -186,7 +189,7 @@ func (r *Router) register(ctx context.Context, busy bool) {
 	c := r.cfg.Brokers.Cluster()
 	for _, b := range c.Brokers {
 		if b.ID == c.Self && b.Endpoints != nil && (busy != b.Endpoints.Busy || !slices.Equal(ids, b.Endpoints.Unreachable)) {
-			_ = r.cfg.Brokers.SetForwarding(ctx, busy, ids) // the next check repeats it
+			_ = r.cfg.Brokers.SetForwarding(ctx, busy, ids) // after a failure, the next check tries again
 		}
 	}
 }

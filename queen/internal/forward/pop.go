@@ -18,14 +18,15 @@ import (
 )
 
 const (
-	// popMovesMax limits how often a pop is forwarded. It then runs locally.
+	// popMovesMax limits how many times one pop is forwarded. After that, the pop runs locally.
 	popMovesMax = 4
-	// memoryWaitMax is short, because the lease of a reply is already running.
+	// memoryWaitMax limits the wait for memory to receive a reply. It is short, because the reply's messages are
+	// already leased.
 	memoryWaitMax = 100 * time.Millisecond
 )
 
-// Pop is the engine's Pop at the preferred broker. If that broker stops or fails, the pop spends the rest of its
-// wait at the next one.
+// Pop runs the engine's Pop at the preferred broker. If that broker stops or fails, the pop spends the rest of its wait
+// at the next broker in the order of preference.
 func (r *Router) Pop(ctx context.Context, pop queentype.PopRequest) ([]queentype.Popped, error) {
 	arrived, wait := time.Now(), pop.Wait
 	for range popMovesMax {
@@ -61,14 +62,15 @@ func (r *Router) Pop(ctx context.Context, pop queentype.PopRequest) ([]queentype
 	return batches, err
 }
 
-// concernsOneBroker reports an error of a pop that has leased nothing, and that another broker may not have.
+// concernsOneBroker reports whether a pop's error may be specific to the broker that served it. Such a pop has leased
+// nothing, so it can be retried locally.
 func concernsOneBroker(err error) bool {
 	return errors.Is(err, model.ErrOverloaded) || errors.Is(err, model.ErrClosing) ||
 		errors.Is(err, model.ErrObjectStore) || errors.Is(err, model.ErrNewerSegment)
 }
 
-// popAt is call for a pop, whose reply counts against this broker's response memory. As in a local pop, the
-// response shrinks if memory is scarce, and a waiting pop holds none.
+// popAt forwards a pop to a peer, with the same results as call. The reply counts against this broker's response
+// memory. As in a local pop, the response shrinks if memory is scarce, and a waiting pop holds no memory.
 func (r *Router) popAt(ctx context.Context, to *peer, pop queentype.PopRequest, age time.Duration) (*reply, error) {
 	room, memory := pop.Room, r.cfg.Responses
 	if room == nil {
@@ -104,7 +106,8 @@ func (r *Router) popAt(ctx context.Context, to *peer, pop queentype.PopRequest, 
 	return got, err
 }
 
-// takeOver takes the steps that cannot be undone, now that this broker has the messages. It returns those to send.
+// takeOver takes the irreversible steps of a forwarded pop, now that this broker has the messages. It counts a last
+// permitted delivery, and completes the batches of an AutoAck pop. It returns the batches to send to the client.
 func (r *Router) takeOver(ctx context.Context, from *peer, got *reply) ([]queentype.Popped, error) {
 	if len(got.Popped) == 0 {
 		return nil, got.Err.value()
@@ -122,7 +125,7 @@ func (r *Router) takeOver(ctx context.Context, from *peer, got *reply) ([]queent
 		return r.cfg.Delivery.KeepCompleted(ctx, h, batches, done.Completed), done.Err.value()
 	}
 	completed, err := r.cfg.Delivery.Complete(ctx, h)
-	if lost != nil { // the first call may have completed them
+	if lost != nil { // the peer may have completed the batches, so they must be sent
 		return batches, nil //nolint:nilerr // an error would lose the messages
 	}
 	return r.cfg.Delivery.KeepCompleted(ctx, h, batches, completed), err

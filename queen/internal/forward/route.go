@@ -11,16 +11,18 @@ import (
 	"queenmq/queen/queentype"
 )
 
-// The functions in this file choose the broker for a call. They return nil for this one.
+// The functions in this file choose the broker for a call. A nil peer means that the call runs locally.
 
 const (
-	// pushBytesMax is the size from which a push fills a commit alone, so that copying it would gain nothing.
+	// pushBytesMax is the size of the largest push that is forwarded. A larger push fills a commit by itself, so
+	// sending it to another broker would gain nothing.
 	pushBytesMax = 256 << 10
-	// itemBytes is about the encoded size of a message or an ack, apart from its texts.
+	// itemBytes estimates the encoded size of a message or an ack, without its variable-length fields.
 	itemBytes = 100
 )
 
-// mayForward is false for a broker without PostgreSQL, because its users and ACLs may be out of date.
+// mayForward reports whether this broker has peers and may forward to them. It must not while it cannot reach
+// PostgreSQL, because its users and ACLs may be out of date.
 func (r *Router) mayForward() bool {
 	if len(r.view.Load().peers) == 0 {
 		return false
@@ -29,8 +31,8 @@ func (r *Router) mayForward() bool {
 	return state != health.Unavailable && state != health.CutOff
 }
 
-// forQueue returns the first available broker in a queue's order of preference. If one fails, the others thus
-// agree on the next without waiting for its heartbeat to expire.
+// forQueue returns the first available broker in a queue's order of preference. All brokers compute the same order, so
+// they agree on the successor of a failed broker without waiting for its heartbeat to expire.
 func (r *Router) forQueue(queue string) (best *peer) {
 	v := r.view.Load()
 	var highest, skipped uint64
@@ -51,7 +53,8 @@ func (r *Router) forQueue(queue string) (best *peer) {
 	return best
 }
 
-// forLease returns the broker that issued a lease. It has the lease's ids cached, and pops that wait for its end.
+// forLease returns the broker that issued a lease. That broker has cached the lease's message ids, and may have pops
+// that wait for the lease to end.
 func (r *Router) forLease(lease uuid.UUID) *peer {
 	if !r.mayForward() {
 		return nil
@@ -68,7 +71,7 @@ func (r *Router) forLease(lease uuid.UUID) *peer {
 	return nil
 }
 
-// forPush follows the first message.
+// forPush returns the preferred broker of the first message's queue.
 func (r *Router) forPush(msgs []queentype.Message) *peer {
 	if !r.mayForward() || len(msgs) == 0 || sizeOfMessages(msgs) > pushBytesMax {
 		return nil
@@ -86,7 +89,8 @@ func (r *Router) forPop(pop *queentype.PopRequest) *peer {
 	return r.forQueue(pop.Queue)
 }
 
-// forAcks follows the first ack.
+// forAcks returns the broker that issued the first ack's lease. If that ack has no lease id, it returns the preferred
+// broker of the ack's queue.
 func (r *Router) forAcks(ctx context.Context, acks ...queentype.Ack) *peer {
 	if !r.mayForward() || len(acks) == 0 || sizeOfAcks(acks...) > peerlink.RequestBytesMax {
 		return nil
@@ -104,7 +108,7 @@ func (r *Router) forAcks(ctx context.Context, acks ...queentype.Ack) *peer {
 	return r.forQueue(queue)
 }
 
-// forTransaction follows the acks, or else the pushes.
+// forTransaction routes a transaction by its first ack, or by its pushes if it has no ack.
 func (r *Router) forTransaction(ctx context.Context, tx *queentype.Transaction) *peer {
 	if !r.mayForward() || sizeOfTransaction(tx) > peerlink.RequestBytesMax {
 		return nil
@@ -119,7 +123,7 @@ func (r *Router) forTransaction(ctx context.Context, tx *queentype.Transaction) 
 	return r.forPush(msgs)
 }
 
-// These estimates keep a large request from being encoded in vain.
+// The following functions estimate encoded sizes, so that a request that is too large to forward is never encoded.
 
 func sizeOfMessages(msgs []queentype.Message) (n int) {
 	for i := range msgs {

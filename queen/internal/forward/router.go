@@ -2,12 +2,13 @@
 // caches as with a single broker. The engine creates a [Router]. A broker gets it with [Of], calls
 // [Router.Start], and gives it the calls of its HTTP listener and the connections of its peers.
 //
-// Only the engine call travels. The broker that has the client does everything else: login, ACLs, quotas,
-// parsing, the response and its metrics. So no identity passes between brokers, and a peer can do nothing
-// that its access to the database would not allow.
+// Only the engine call is forwarded. The broker to which the client is connected does everything else: login, ACLs,
+// quotas, parsing, the response and its metrics. So no client identity passes between brokers, and a peer can do
+// nothing that its access to the database would not allow.
 //
-// The preference is a hint, and SQL still decides. A call that certainly had no effect at the other broker runs
-// locally. A call is never split, and never passed on.
+// The preference is only a hint: any broker can serve any call, because PostgreSQL decides the outcome. A call that
+// certainly had no effect at the other broker runs locally. A call is never split between brokers, and the broker that
+// receives it never forwards it again.
 //
 // The same connections carry each broker's health report, also between brokers that do not forward.
 package forward
@@ -69,7 +70,8 @@ type Router struct {
 	state      func() health.State
 	stallMax   time.Duration
 
-	// The memory for other brokers' calls. Waiting pops must not keep out the pushes that would wake them.
+	// These are the memory budgets for calls from other brokers. Pops have their own, so that waiting pops cannot keep
+	// out the pushes that would wake them.
 	popMemory, writeMemory *budget.Budget
 
 	view     atomic.Pointer[view]
@@ -79,7 +81,7 @@ type Router struct {
 	running sync.WaitGroup
 
 	mu       sync.Mutex
-	sessions sync.WaitGroup // grows under mu, until draining is set
+	sessions sync.WaitGroup // Add is called only under mu, and only before draining is set
 }
 
 // New returns a Router that runs every call locally until Start.
@@ -112,7 +114,8 @@ func (r *Router) Start(ctx context.Context, dial Dialer) {
 	r.running.Go(func() { r.runChecks(ctx) })
 }
 
-// Drain declines other brokers' calls for good, and returns their waiting pops. This broker still forwards its own.
+// Drain makes this broker decline all further calls from other brokers, and sends their waiting pops back to them. This
+// broker still forwards the calls of its own clients.
 func (r *Router) Drain() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -120,8 +123,8 @@ func (r *Router) Drain() {
 	r.cfg.Health.Observe(func(f *health.Facts) { f.Stopping = true })
 }
 
-// Close follows Start and the last call. It drains, and waits until the other brokers have all their replies
-// or ctx ends.
+// Close drains the Router, and waits until the other brokers have all their replies or ctx ends. Call it only after
+// Start, and after the last call through the Router has returned.
 func (r *Router) Close(ctx context.Context) error {
 	r.Drain()
 	r.stop()

@@ -13,8 +13,9 @@ import (
 	"queenmq/queen/queentype"
 )
 
-// A broker declines the calls beyond these limits, and the others then serve them. They admit 8,192 pops, and
-// 2,048 other calls.
+// Forwarded pops and other forwarded calls each have a memory budget of servedBytesMax. A call is charged at least
+// popBytesMin or writeBytesMin, which admits up to 8,192 pops and 2,048 other calls. Further calls are declined, and
+// their senders run them locally.
 const (
 	servedBytesMax = 64 << 20
 	popBytesMin    = 8 << 10
@@ -34,7 +35,7 @@ func (r *Router) status() peerlink.Status {
 // session serves one other broker.
 type session struct {
 	*Router
-	catalogChanges atomic.Int64 // a request.CatalogChanges that this broker's catalog reflects
+	catalogChanges atomic.Int64 // a request.CatalogChanges up to which this broker's catalog is in sync
 }
 
 // Serve runs the calls of an authenticated broker, until it disconnects or ctx ends.
@@ -51,14 +52,14 @@ func (r *Router) Serve(ctx context.Context, nc net.Conn) {
 }
 
 func (s *session) handle(ctx context.Context, call *peerlink.Call) {
-	defer func() { // as the HTTP listener does
+	defer func() { // a panic fails only this request, as in the HTTP listener
 		if v := recover(); v != nil {
 			s.cfg.Log.Error("BUG: a forwarded request panicked", "panic", v, "stack", string(debug.Stack()))
 			call.Reply(nil)
 		}
 	}()
 	var req request
-	if err := decoder.Unmarshal(call.Request, &req); err != nil { // such as a field of a newer release
+	if err := decoder.Unmarshal(call.Request, &req); err != nil { // for example, a newer release has sent an unknown field
 		call.Decline()
 		return
 	}
@@ -66,7 +67,8 @@ func (s *session) handle(ctx context.Context, call *peerlink.Call) {
 	if req.Pop != nil {
 		memory, least = s.popMemory, popBytesMin
 	}
-	held, admitted := memory.TryAcquire(int64(max(least, 3*len(call.Request)))) // encoded, decoded, and the results
+	// The factor 3 covers the encoded request, the decoded request and the results.
+	held, admitted := memory.TryAcquire(int64(max(least, 3*len(call.Request))))
 	if !admitted {
 		call.Decline()
 		return
@@ -82,8 +84,8 @@ func (s *session) handle(ctx context.Context, call *peerlink.Call) {
 	}
 }
 
-// syncCatalog applies the changes of queues that the other broker has made. A client that configures a queue and
-// then uses it at the same broker must not get the old options.
+// syncCatalog updates this broker's catalog if the sender has changed a queue since the last update. A client that
+// configures a queue and then uses it through the same broker must not get the old options.
 func (s *session) syncCatalog(ctx context.Context, changes int64) error {
 	if changes <= s.catalogChanges.Load() {
 		return nil

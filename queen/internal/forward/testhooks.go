@@ -11,7 +11,7 @@ import (
 // SetCPUClock replaces the measurement of this broker's load. Call it before Start.
 func (r *Router) SetCPUClock(usedPerCPU func() time.Duration) { r.usedPerCPU = usedPerCPU }
 
-// TolerateStalls keeps a slow machine from ending the forwarding. Call it before Start.
+// TolerateStalls keeps forwarding on even if a slow test machine stalls the broker. Call it before Start.
 func (r *Router) TolerateStalls() {
 	r.state, r.stallMax = func() health.State { return health.Serving }, time.Hour
 }

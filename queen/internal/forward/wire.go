@@ -12,8 +12,9 @@ import (
 	"queenmq/queen/queentype"
 )
 
-// Calls travel as CBOR, which unlike gob keeps nil apart from empty and from a pointer to zero. A broker declines
-// a request with a field that it does not know. Any change of a reply needs a new cluster.ForwardProtocol.
+// Calls are encoded as CBOR, which unlike gob distinguishes nil from an empty value and from a pointer to zero. A
+// broker declines a request with a field that it does not know. Any change to the fields of a reply needs a new
+// cluster.ForwardProtocol.
 var (
 	encoder = must(cbor.EncOptions{Time: cbor.TimeRFC3339Nano}.EncMode())
 	decoder = must(cbor.DecOptions{
@@ -39,26 +40,26 @@ type request struct {
 	Release     *uuid.UUID             `cbor:",omitempty"`
 	Complete    *delivery.Handover     `cbor:",omitempty"`
 
-	Origin         *delivery.Origin `cbor:",omitempty"` // of Pop
+	Origin         *delivery.Origin `cbor:",omitempty"` // set together with Pop
 	CatalogChanges int64            // the sender's Catalog.OwnChanges
 }
 
-// reply has the results of that method.
+// reply has the results of the method that a request called.
 type reply struct {
 	_          struct{} `cbor:",toarray"`
 	Pushed     []pushed
 	Popped     []popped
-	Handover   handover // of Popped
+	Handover   handover // the steps left to take before Popped is sent
 	Completed  []int64
 	Acked      []acked
 	Transacted *transacted
 	Err        *remoteError
-	WaitEnded  bool // the pop has no messages, and may wait elsewhere
+	WaitEnded  bool // the pop's wait was cut short without messages, and may continue at another broker
 
-	size int // encoded
+	size int // the length of the encoded reply in bytes
 }
 
-// convert maps a slice, and keeps nil.
+// convert applies f to each element of a slice. A nil slice stays nil.
 func convert[From, To any](from []From, f func(*From) To) []To {
 	if from == nil {
 		return nil
@@ -124,7 +125,7 @@ func (p *popped) value() queentype.Popped {
 type message struct {
 	_ struct{} `cbor:",toarray"`
 	queentype.StoredMessage
-	Timestamp int64 // in ms; a Kafka producer can set any, also beyond the year 9999
+	Timestamp int64 // in ms, because a Kafka producer can set a time beyond RFC 3339's year 9999
 	CreatedAt int64 // in µs
 }
 
