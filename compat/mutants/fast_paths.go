@@ -49,7 +49,7 @@ func init() {
 	locks("ignores the lease limit", fastLocks, "q.max_leased = 0 AND ", "")
 	locks("ignores a reset", fastLocks, " AND p_reset[i] IN (c_nil, s.reset_id)", "")
 	locks("grants a canceled job", fastLocks, " AND s.skipped IS NULL", "")
-	locks("grants a last attempt", plan, " || w.DeliveriesMax == 1", "")
+	locks("grants a last attempt", plan, "case w.DeliveriesMax == 1:", "case false:")
 	add("record locks: an ack needs a commit of its own", "./queen/internal/blackbox/consume", "TestPopCarriesTheAck", "queen/internal/share/commit.go",
 		"if a.sent || a.p.group != g {", "if a.sent || true {")
 	add("record locks: all pops try the same partitions", "./queen/internal/schedule", "TestConcurrentPopsShare", "queen/internal/schedule/pop.go", "overlapMax = 8", "overlapMax = 256")

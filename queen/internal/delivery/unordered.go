@@ -52,12 +52,12 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *pop) (got []queentype
 			}
 		}
 		switch {
-		case l.Paused, l.Limited, isDrained(&l):
-		case l.Passing:
+		case l.State == share.Paused, l.State == share.Limited, isDrained(&l):
+		case l.BlockedByKeys:
 			r.overdue = time.Since(r.arrived) > max(r.Wait, passWait)
 		case l.Err != nil:
 			svc.skipUnreadable(r, p, l.Err)
-		case l.Unsubscribed && !counted:
+		case l.State == share.Unsubscribed && !counted:
 			// After a counted last attempt, subscribing is left to the next pop, because an error here would discard
 			// that attempt.
 			err = cmp.Or(err, svc.subscribeTo(ctx, s, []int64{p.Queue.ID}))
@@ -77,14 +77,14 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *pop) (got []queentype
 func recordLeases(a *attempt, results []share.Leased, now time.Time) {
 	for i := range results {
 		p, l := a.Partitions[i], &results[i]
-		if len(l.Messages) > 0 || l.Passing {
+		if len(l.Messages) > 0 || l.BlockedByKeys {
 			a.Served(p)
-			a.Together(p, l.Together)
+			a.Together(p, l.PopTogether)
 		}
 		switch {
-		case l.Paused:
+		case l.State == share.Paused:
 			a.Paused(p)
-		case l.Limited:
+		case l.State == share.Limited:
 			a.Limited(p, now)
 		case isDrained(l) && l.Due > 0:
 			a.Later(p, l.Due, 0, now)
@@ -94,7 +94,9 @@ func recordLeases(a *attempt, results []share.Leased, now time.Time) {
 	}
 }
 
-func isDrained(l *share.Leased) bool { return l.Drained || errors.Is(l.Err, model.ErrUnknownQueue) }
+func isDrained(l *share.Leased) bool {
+	return l.State == share.Drained || errors.Is(l.Err, model.ErrUnknownQueue)
+}
 
 // returned tells the ready set and package share that a group may have messages available in a partition again. It
 // follows an unordered group's ack, or the undo of any group's lease.

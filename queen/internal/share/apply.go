@@ -88,12 +88,34 @@ func (svc *Service) settle(ctx context.Context, w *write, requested time.Time, e
 		}
 	}
 	w.succeed(requested)
-	if _, s := p.view(); s.KeyOrder && p.kind == store.GroupUnordered && (w.call.Done != nil || result.Rejected) && len(s.Available) > 0 {
+	if w.unblocksPops() {
 		svc.cfg.OnReleased(p.Group, log)
 	}
-	refused := result.Limited || result.State.Paused // a woken fetch would only be refused again
-	if !refused && (len(result.State.Available) > 0 || len(result.State.Retries) > 0) || result.State.Unfinished < w.before.Unfinished {
+	if w.unblocksFetches() {
 		svc.cfg.Waiters.Wake(releaseSignal(p.Partition))
+	}
+}
+
+// unblocksPops reports whether an applied write may have freed keys for which an HTTP group's messages were waiting.
+func (w *write) unblocksPops() bool {
+	_, s := w.p.view()
+	popsByKey := s.KeyOrder && w.p.kind == store.GroupUnordered
+	finishedRecords := w.call.Done != nil || w.result.Rejected
+	return popsByKey && finishedRecords && len(s.Available) > 0
+}
+
+// unblocksFetches reports whether a waiting fetch may be able to acquire records after an applied write.
+func (w *write) unblocksFetches() bool {
+	after := &w.result.State
+	switch {
+	case after.Unfinished < w.before.Unfinished:
+		// The write has freed locks.
+		return true
+	case w.result.Limited, after.Paused:
+		// A woken fetch would only be refused again.
+		return false
+	default:
+		return len(after.Available) > 0 || len(after.Retries) > 0
 	}
 }
 

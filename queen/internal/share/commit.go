@@ -31,14 +31,14 @@ type operation struct {
 	carried   []*carriedAck
 
 	// The commit sets the remaining fields.
-	sent       bool  // a SQL call has decided the operation, so it must not be sent again
-	ackErr     error // the error of ack or leaseAck
-	leaseAcked store.Acked
-	err        error     // the error of the acquisition
-	proposed   bool      // records were read for want
-	passing    bool      // all records so far wait for their keys, and time ran out before the rest were tried
-	limited    bool      // the group has reached the queue's lease limit
-	ripe       time.Time // see proposal.ripe
+	sent          bool  // a SQL call has decided the operation, so it must not be sent again
+	ackErr        error // the error of ack or leaseAck
+	leaseAcked    store.Acked
+	err           error     // the error of the acquisition
+	proposed      bool      // records were read for want
+	blockedByKeys bool      // all records so far wait for their keys, and time ran out before the rest were tried
+	limited       bool      // the group has reached the queue's lease limit
+	ripe          time.Time // see proposal.ripe
 	granted
 }
 
@@ -74,14 +74,31 @@ type write struct {
 func (svc *Service) acquire(ctx context.Context, p *partition, op *operation) {
 	began := time.Now()
 	svc.run(ctx, p, op)
-	for op.err == nil && op.records == 0 && op.proposed && !op.limited && op.want.First && ctx.Err() == nil && p.hasRecords(op.want.LocksMax, op.committed) {
+	for op.shouldRetry(ctx, p) {
 		if _, s := p.view(); s.KeyOrder && op.attempt > spareDoublings && time.Since(began) > passFor {
-			op.passing = true
+			op.blockedByKeys = true
 			return
 		}
 		*op = operation{want: op.want, committed: op.committed, order: op.order, attempt: op.attempt + 1, carried: op.carried, ackErr: op.ackErr}
 		svc.Undos.Await(ctx, p.Group)
 		svc.run(ctx, p, op)
+	}
+}
+
+// shouldRetry reports whether acquire should propose further records after op has run.
+func (op *operation) shouldRetry(ctx context.Context, p *partition) bool {
+	switch {
+	case op.err != nil, op.records > 0:
+		// The operation has a result.
+		return false
+	case !op.proposed, op.limited:
+		// There was nothing to propose, or the lease limit refuses any record. A retry would end the same way.
+		return false
+	case !op.want.First:
+		// The response has records from another partition, which a retry would delay.
+		return false
+	default:
+		return ctx.Err() == nil && p.hasRecords(op.want.LocksMax, op.committed)
 	}
 }
 
@@ -172,7 +189,8 @@ func (svc *Service) propose(ctx context.Context, p *partition, state *snapshot, 
 	}
 	end := state.Next // new records are proposed below this offset
 	var retries [][2]int64
-	if call.Acks != nil || call.Done != nil || state.Unfinished < int64(wanting[0].want.LocksMax) {
+	mayFreeLocks := call.Acks != nil || call.Done != nil
+	if mayFreeLocks || state.Unfinished < int64(wanting[0].want.LocksMax) {
 		end, retries = readableEnd(log, committed), state.Retries[:min(len(state.Retries), retriesWanted(wanting))]
 	}
 	// Due retries and new records take turns, so that neither can starve the other.

@@ -117,10 +117,22 @@ func (p *partition) triesFastPath(acquires bool) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := &p.state
-	if s.Kind != p.kind || p.bypass > 0 || len(s.Available) > 0 || len(s.Retries) > 0 || !s.Due.IsZero() && s.until(s.Due) <= 0 {
+	switch {
+	case s.Kind != p.kind:
+		// The group is not known to have a subscription of this kind.
 		return false
+	case p.bypass > 0:
+		// The fast path has recently skipped the partition.
+		return false
+	case len(s.Available) > 0, len(s.Retries) > 0, s.isDue():
+		// Only share_apply expires locks and delivers records again.
+		return false
+	case acquires:
+		// A pause or a lease limit restricts acquisitions, but not acks.
+		return !s.Paused && p.log.Queue.Desc.Load().Options.MaxLeased == 0
+	default:
+		return true
 	}
-	return !acquires || !s.Paused && p.log.Queue.Desc.Load().Options.MaxLeased == 0
 }
 
 // recordFastPath notes whether the fast path has served a write. The cached state does not show every reason

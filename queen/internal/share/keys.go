@@ -23,7 +23,7 @@ const (
 	// tries other partitions.
 	passFor = 250 * time.Millisecond
 	// togetherBatches is the backlog, in pop batches, from which concurrent pops should share a partition; see
-	// Leased.Together.
+	// Leased.PopTogether.
 	togetherBatches = 16
 	// passedMax limits the partitions in which one round of a fetch spends passFor. The round then ends, so that the
 	// fetch can check its deadline.

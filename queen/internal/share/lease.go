@@ -29,19 +29,41 @@ type LeaseRequest struct {
 	Forwarded       bool     // the client is at another broker, which will count a last attempt
 }
 
-// Leased is the result for one partition.
+// PartitionState says whether a group can lease more from a partition after a call of Lease, and if not, why.
+// It does not say whether that call got messages: it may have taken the last ones, or reached the limit with them.
+type PartitionState uint8
+
+const (
+	// MayHaveMore means that nothing is known to prevent another lease. Either messages are left, or the
+	// cached state is too old to tell, or the attempt failed.
+	MayHaveMore PartitionState = iota
+	// Drained means that PostgreSQL has confirmed that no further message is available, or that the queue is deleted.
+	Drained
+	// Limited means that the group has reached the queue's lease limit.
+	Limited
+	// Paused means that the group is paused in the queue.
+	Paused
+	// Unsubscribed means that the group was deleted, or has another kind or order than the request needs.
+	Unsubscribed
+)
+
+// Leased is the result of Lease for one partition.
 type Leased struct {
-	Messages     []queentype.StoredMessage
-	Counted      bool                // Messages is a last attempt that has been counted; see MaySend
-	Uncounted    *store.ShareAttempt // with Forwarded: Messages is this last attempt; see ConfirmLast
-	Err          error               // of reading this partition
-	Unsubscribed bool                // the group was deleted, or has another kind or order
-	Passing      bool                // it has more messages, but those so far wait for their keys
-	Together     bool                // it has a backlog, and waiting records keep it off the fast path
-	Paused       bool                // the group gets nothing from the queue
-	Limited      bool                // the group has reached the queue's lease limit, perhaps with Messages
-	Drained      bool                // PostgreSQL confirmed that no further message is available
-	Due          time.Duration       // with Drained: when a lease or delay ends; 0 if there is none
+	Messages []queentype.StoredMessage
+	Err      error // why this partition could not be read
+
+	State PartitionState
+	Due   time.Duration // if State is Drained: the time until a lease or delay ends, or 0 if there is none
+
+	// If Messages is a last attempt, one of these two is set.
+	Counted   bool                // the attempt has been counted; see MaySend
+	Uncounted *store.ShareAttempt // the request is Forwarded, and the client's broker must call ConfirmLast
+
+	// BlockedByKeys means that every message tried so far waits for its key, and that time ran out before the
+	// rest were tried. It is independent of State, because another request may drain the partition meanwhile.
+	BlockedByKeys bool
+	// PopTogether means that concurrent pops should share this partition instead of spreading over others.
+	PopTogether bool
 }
 
 // Lease locks messages without waiting. It returns a result for each partition that it tried,
@@ -167,33 +189,92 @@ func (l *leasing) fromOne(ctx context.Context, p *partition) (op *operation) {
 		if op.err == nil && p.hasRecords(l.want.LocksMax, true) {
 			l.svc.acquire(ctx, p, op)
 		}
-		if op.err != nil || op.records > 0 || op.limited || op.passing || op.proposed && (!l.want.First || ctx.Err() != nil) {
+		if !l.needsFreshState(ctx, op) {
 			break
 		}
 	}
 	return op
 }
 
-// record adds the result of a partition.
-func (l *leasing) record(p *partition, op *operation) {
-	out := Leased{Messages: op.messages, Err: op.err, Limited: op.limited, Passing: op.passing}
-	log, s := p.view()
-	out.Together = s.KeyOrder && op.records > 0 && (s.Waiting > 0 || len(s.Available) > 0) && readableEnd(log, true)-s.Next >= int64(togetherBatches*l.Batch)
-	current := s.requested.After(l.began)
+// needsFreshState reports whether op may have found nothing only because the cached state was out of date.
+func (l *leasing) needsFreshState(ctx context.Context, op *operation) bool {
 	switch {
-	case op.err != nil || op.limited || !current || op.proposed && p.hasRecords(l.want.LocksMax, true):
-	case s.Kind != p.kind || !s.hasOrder(l.Order) || s.Gone:
-		out.Unsubscribed, out.Drained = !s.Gone, s.Gone
-	case s.Paused:
-		out.Paused = true
+	case op.err != nil, op.records > 0:
+		// The operation has a result.
+		return false
+	case op.limited:
+		// PostgreSQL itself has refused the lease.
+		return false
+	case op.blockedByKeys:
+		// The request has used up its time in this partition.
+		return false
+	case op.proposed:
+		// SQL granted none of the proposed messages. Another attempt is worthwhile only while the
+		// response is empty and the client still waits.
+		return l.want.First && ctx.Err() == nil
 	default:
-		out.Drained, out.Due = true, s.nextDue(op.ripe, l.want.LocksMax)
+		// The cached state showed nothing to propose.
+		return true
 	}
+}
+
+// record adds the result of a partition, and decides whether to try further partitions.
+func (l *leasing) record(p *partition, op *operation) {
+	log, s := p.view()
+	out := Leased{Messages: op.messages, Err: op.err, BlockedByKeys: op.blockedByKeys}
+	out.PopTogether = op.records > 0 && l.shouldPopTogether(log, &s)
+	out.State, out.Due = l.stateAfter(p, op, &s)
 	l.svc.cfg.ResponseBudget.Adjust(l.Room, 0, responseSizeFactor*op.bytes)
 	l.results, l.grants = append(l.results, out), append(l.grants, op.granted)
 	more := op.deductFrom(&l.want)
-	l.done = l.done || out.Passing                        // the pop must check its deadline
-	l.done = l.done || !more || out.Paused || out.Limited // the other partitions are probably of the same queue
+	l.done = l.done || !more || out.endsRequest()
+}
+
+// shouldPopTogether reports whether a partition has a backlog for many pops, while order by key keeps it off the
+// fast path. It then cannot share a commit with other partitions, but the pops that choose it can share one.
+func (l *leasing) shouldPopTogether(log *catalog.Partition, s *snapshot) bool {
+	offFastPath := s.KeyOrder && (s.Waiting > 0 || len(s.Available) > 0)
+	return offFastPath && readableEnd(log, true)-s.Next >= int64(togetherBatches*l.Batch)
+}
+
+// stateAfter returns Leased.State and Leased.Due for a partition whose cached state after op is s.
+func (l *leasing) stateAfter(p *partition, op *operation, s *snapshot) (state PartitionState, due time.Duration) {
+	switch {
+	case op.limited:
+		return Limited, 0
+	case op.err != nil:
+		// A failed attempt shows nothing about the partition.
+		return MayHaveMore, 0
+	case !s.requested.After(l.began):
+		// A state from before the request may lack messages that the client knows to be committed.
+		return MayHaveMore, 0
+	case op.proposed && p.hasRecords(l.want.LocksMax, true):
+		// Records are left. They do not count if none could be proposed, for example because they are delayed.
+		return MayHaveMore, 0
+	case s.Gone:
+		// The queue is deleted, so nothing will become due.
+		return Drained, 0
+	case s.Kind != p.kind || !s.hasOrder(l.Order):
+		return Unsubscribed, 0
+	case s.Paused:
+		return Paused, 0
+	default:
+		return Drained, s.nextDue(op.ripe, l.want.LocksMax)
+	}
+}
+
+// endsRequest reports whether Lease should stop after this partition, even if the response is not full.
+func (l *Leased) endsRequest() bool {
+	switch {
+	case l.BlockedByKeys:
+		// The partition has taken long, so the pop must check its deadline.
+		return true
+	case l.State == Paused, l.State == Limited:
+		// The remaining partitions are probably in the same queue, and would be refused too.
+		return true
+	default:
+		return false
+	}
 }
 
 // nextDue returns the time until a lock or a delay ends in a drained partition, which may make a message available
@@ -207,7 +288,7 @@ func (s *snapshot) nextDue(ripe time.Time, locksMax int) (wait time.Duration) {
 		wait = max(s.until(due), time.Millisecond)
 	}
 	// A message may have become due since the attempt, so the next attempt must come soon.
-	if len(s.Available) > 0 || len(s.Retries) > 0 && s.Unfinished < int64(locksMax) {
+	if s.hasRedeliveries(locksMax) {
 		wait = min(cmp.Or(wait, pollEvery), pollEvery)
 	}
 	return wait

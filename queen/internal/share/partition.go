@@ -60,6 +60,15 @@ type snapshot struct {
 // until returns the time left until t on the database's clock. It errs on the long side.
 func (s *snapshot) until(t time.Time) time.Duration { return t.Sub(s.Now) - time.Since(s.received) }
 
+// isDue reports whether a lock or a retry delay has ended since the state was read.
+func (s *snapshot) isDue() bool { return !s.Due.IsZero() && s.until(s.Due) <= 0 }
+
+// hasRedeliveries reports whether a record below Next can be acquired. An available record already counts as
+// unfinished, whereas a due retry must fit under the lock limit.
+func (s *snapshot) hasRedeliveries(locksMax int) bool {
+	return len(s.Available) > 0 || len(s.Retries) > 0 && s.Unfinished < int64(locksMax)
+}
+
 // enter returns a group's partition, which stays in memory until leave.
 func (svc *Service) enter(log *catalog.Partition, group string, kind store.GroupKind) *partition {
 	key := partitionKey{store.ShareKey{Partition: log.ID, Group: group}, kind}
@@ -176,13 +185,7 @@ func (svc *Service) refresh(ctx context.Context, since time.Time, parts ...*part
 	if svc.cfg.Brokers.Alone() {
 		maxAge = stateAgeAlone
 	}
-	stale := slices.DeleteFunc(slices.Clone(parts), func(p *partition) bool {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		s := &p.state
-		return s.Kind == p.kind && s.Epoch == epoch && time.Since(s.requested) < maxAge &&
-			s.requested.After(since) && s.requested.After(p.staleAt) && (s.Due.IsZero() || s.until(s.Due) > 0)
-	})
+	stale := slices.DeleteFunc(slices.Clone(parts), func(p *partition) bool { return p.isFresh(since, maxAge, epoch) })
 	for chunk := range slices.Chunk(stale, partitionsPerCall) {
 		ids := make([]int64, len(chunk))
 		for i, p := range chunk {
@@ -200,10 +203,36 @@ func (svc *Service) refresh(ctx context.Context, since time.Time, parts ...*part
 	return nil
 }
 
+// isFresh reports whether the cached state can be used without reading it again.
+func (p *partition) isFresh(since time.Time, maxAge time.Duration, epoch int32) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s := &p.state
+	switch {
+	case s.Kind != p.kind:
+		// The state was never read, or the group had no subscription of this kind. It may have one now.
+		return false
+	case s.Epoch != epoch:
+		// PostgreSQL has restarted, failed over or been restored, and may have lost commits.
+		return false
+	case time.Since(s.requested) >= maxAge, !s.requested.After(since):
+		// The state is too old, in general or for this caller.
+		return false
+	case !s.requested.After(p.staleAt):
+		// The state was invalidated after its query began.
+		return false
+	default:
+		return !s.isDue()
+	}
+}
+
 // hasRecords reports whether an acquisition could succeed, judging from memory.
 func (p *partition) hasRecords(locksMax int, committed bool) bool {
 	log, s := p.view()
-	return s.Kind == p.kind && !s.Paused && (len(s.Available) > 0 || s.Unfinished < int64(locksMax) && (len(s.Retries) > 0 || s.Next < readableEnd(log, committed)))
+	if s.Kind != p.kind || s.Paused {
+		return false
+	}
+	return s.hasRedeliveries(locksMax) || s.Unfinished < int64(locksMax) && s.Next < readableEnd(log, committed)
 }
 
 // readableEnd returns the first offset that a consumer cannot read yet.

@@ -53,7 +53,17 @@ func planOf(call *store.ShareCall, unfinished int64) *plan {
 			records = int(min(proposed.BatchEnds[batchAt(proposed, min(next+int64(records), end)-1)]+1, end) - next)
 		}
 		granted := min(int64(records), end-next)
-		if w.Records <= 0 || w.DeliveriesMax == 1 || proposed.Keys != nil && records > rangeKeysMax || granted > 0 && sizeOf(proposed, next, next+granted-1) > w.Bytes {
+		switch {
+		case w.Records <= 0:
+			return nil
+		case w.DeliveriesMax == 1:
+			// The first delivery is also the last attempt, which only share_apply grants.
+			return nil
+		case proposed.Keys != nil && records > rangeKeysMax:
+			// share_apply would split the range.
+			return nil
+		case granted > 0 && sizeOf(proposed, next, next+granted-1) > w.Bytes:
+			// The fast path does not cut a grant to fit the byte limit.
 			return nil
 		}
 		// If the grants began at a later offset, they might end within a batch or exceed the byte limit.

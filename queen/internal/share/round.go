@@ -88,7 +88,7 @@ func (r *round) record(i int, op *operation) {
 	if op.records == 0 && (state.Gone || log.Queue.Deleted.Load()) {
 		op.err = catalog.UnknownQueueError(queentype.QueueRef{TopicID: log.Queue.Topic})
 	}
-	if op.passing {
+	if op.blockedByKeys {
 		r.svc.cfg.Waiters.Wake(releaseSignal(log.ID)) // the next round continues at once
 		r.passed++
 		r.done = r.done || r.passed >= passedMax
