@@ -79,7 +79,7 @@ func shift[T any](results *[]*T) (first *T) {
 
 // fastAckOf converts an ack for the fast path. It returns nil if the fast path would skip the ack.
 func (svc *Service) fastAckOf(ack *store.CursorAck) *share.FastAck {
-	if svc.leases.isIrregular(leaseKey{ack.Lease, ack.Partition}) {
+	if svc.leases.bypassesFastPath(leaseKey{ack.Lease, ack.Partition}) {
 		return nil
 	}
 	if r := ack.Range(); r != nil {
@@ -102,7 +102,7 @@ func (svc *Service) sendFast(ctx context.Context, ack *share.FastAck) {
 func (svc *Service) recordFastAck(ack *share.FastAck) (decided bool) {
 	skipped := ack.Sent && ack.Result == nil && ack.Err == nil
 	if skipped {
-		svc.leases.setIrregular(leaseKey{ack.Lease, ack.Partition})
+		svc.leases.setBypassFastPath(leaseKey{ack.Lease, ack.Partition})
 	}
 	return ack.Sent && !skipped
 }

@@ -35,8 +35,8 @@ type leasedBatch struct {
 	offsets map[string]int64  // the first offset of each id
 	copies  map[int64][]int64 // all offsets of a repeated id, by its first offset
 	bytes   int
-	// irregular is set once the fast path has skipped an ack of the batch, such as one out of order.
-	irregular bool
+	// bypassFastPath is set once the fast path has skipped an ack of the batch, such as one out of order.
+	bypassFastPath bool
 }
 
 // index fills an empty batch from messages in ascending order.
@@ -108,16 +108,16 @@ func (l *leaseCache) get(lease leaseKey) (batch leasedBatch, known bool) {
 	return batch, known
 }
 
-func (l *leaseCache) isIrregular(lease leaseKey) bool {
+func (l *leaseCache) bypassesFastPath(lease leaseKey) bool {
 	batch, _ := l.get(lease)
-	return batch.irregular
+	return batch.bypassFastPath
 }
 
-func (l *leaseCache) setIrregular(lease leaseKey) {
+func (l *leaseCache) setBypassFastPath(lease leaseKey) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if batch, known := l.ids[lease]; known {
-		batch.irregular = true
+		batch.bypassFastPath = true
 		l.ids[lease] = batch
 	}
 }

@@ -25,9 +25,9 @@ const (
 	// yieldFor is how long a pop pauses to give other pops a turn under a queue's lease limit. It is long enough for
 	// the refused pops of all brokers to try again.
 	yieldFor = schedule.LimitRecheck + 2*popTick
-	// passWait is how long a pop may keep reading past messages that wait for their keys, unless its own wait is
+	// keySearchTimeout is how long a pop may keep reading past messages that wait for their keys, unless its own wait is
 	// longer. It then responds without messages, and the next pop continues from there.
-	passWait = 5 * time.Second
+	keySearchTimeout = 5 * time.Second
 )
 
 // pop is one call of Pop. One goroutine owns it.
@@ -36,18 +36,18 @@ type pop struct {
 	arrived time.Time
 	carried *carriedAcks
 
-	waits    context.Context // ends the wait for messages, but no SQL call; see PopFrom
-	age      time.Duration   // how long the pop had already waited when PopFrom was called
-	leases   *LeaseIDs       // Origin.Leases; nil unless the pop was forwarded
-	claims   uint16          // how many lease ids have been derived from leases
-	handover *Handover       // nil unless the pop was forwarded
+	waits        context.Context // ends the wait for messages, but no SQL call; see PopFrom
+	ageOnArrival time.Duration   // how long the pop had already waited when PopFrom was called
+	leases       *LeaseIDs       // Origin.Leases; nil unless the pop was forwarded
+	claims       uint16          // how many lease ids have been derived from leases
+	handover     *Handover       // nil unless the pop was forwarded
 
 	set     *popSet
 	pin     *list.Element // the pop's entry in set.pops, which keeps the set in memory
 	steps   *schedule.Pop[*catalog.Partition]
 	attempt *attempt // the partitions that the current step tries
 	readErr error    // the error of the first partition that could not be read
-	overdue bool     // the pop has used up passWait and its own wait, and must respond
+	overdue bool     // the pop has used up keySearchTimeout and its own wait, and must respond
 }
 
 // Pop leases one batch from each of up to r.Partitions partitions, under a single lease.
@@ -62,7 +62,7 @@ func (svc *Service) Pop(ctx context.Context, r queentype.PopRequest) ([]queentyp
 // context waits governs only the wait for messages, and must end no later than ctx. Ending it earlier interrupts no SQL
 // call.
 func (svc *Service) PopFrom(ctx, waits context.Context, r queentype.PopRequest, o Origin) ([]queentype.Popped, *Handover, error) {
-	p := &pop{PopRequest: r, arrived: time.Now(), waits: waits, age: o.Age, leases: o.Leases}
+	p := &pop{PopRequest: r, arrived: time.Now(), waits: waits, ageOnArrival: o.Age, leases: o.Leases}
 	if o.Leases != nil {
 		p.handover = &Handover{}
 	}
@@ -169,7 +169,7 @@ func (svc *Service) wait(p *pop, d time.Duration) (stopping bool, err error) {
 
 // join adds a pop to the set of its selection, until leave.
 func (rs *ReadySet) join(key popKey, p *pop) (err error) {
-	p.set, p.pin, err = rs.enter(key, popStart{p.arrived.Add(-p.age), p.From})
+	p.set, p.pin, err = rs.enter(key, popStart{p.arrived.Add(-p.ageOnArrival), p.From})
 	if err != nil {
 		return err
 	}

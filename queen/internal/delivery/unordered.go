@@ -54,7 +54,7 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *pop) (got []queentype
 		switch {
 		case l.State == share.Paused, l.State == share.Limited, isDrained(&l):
 		case l.BlockedByKeys:
-			r.overdue = time.Since(r.arrived) > max(r.Wait, passWait)
+			r.overdue = time.Since(r.arrived) > max(r.Wait, keySearchTimeout)
 		case l.Err != nil:
 			svc.skipUnreadable(r, p, l.Err)
 		case l.State == share.Unsubscribed && !counted:

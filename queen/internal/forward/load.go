@@ -9,12 +9,12 @@ import (
 )
 
 // A broker becomes busy when its CPU utilization reaches busyFrom. It stays busy until the utilization has been at most
-// busyAbove for busyFor. The thresholds are far apart because a busy broker's queues are spread over all brokers, which
+// staysBusyAbove for busyFor. The thresholds are far apart because a busy broker's queues are spread over all brokers, which
 // lowers its load.
 const (
-	busyFrom  = 0.75
-	busyAbove = 0.25
-	busyFor   = 30 * time.Second
+	busyFrom       = 0.75
+	staysBusyAbove = 0.25
+	busyFor        = 30 * time.Second
 )
 
 // load decides whether this broker is busy.
@@ -28,7 +28,7 @@ type load struct {
 // far, divided by its number of CPUs.
 func (l *load) observe(now time.Time, used time.Duration) (busy bool) {
 	share := float64(used-l.used) / float64(now.Sub(l.at))
-	if share >= busyFrom || share > busyAbove && now.Before(l.busyUntil) {
+	if share >= busyFrom || share > staysBusyAbove && now.Before(l.busyUntil) {
 		l.busyUntil = now.Add(busyFor)
 	}
 	l.at, l.used = now, used

@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// popMovesMax limits how many times one pop is forwarded. After that, the pop runs locally.
-	popMovesMax = 4
+	// popForwardsMax limits how many times one pop is forwarded. After that, the pop runs locally.
+	popForwardsMax = 4
 	// memoryWaitMax limits the wait for memory to receive a reply. It is short, because the reply's messages are
 	// already leased.
 	memoryWaitMax = 100 * time.Millisecond
@@ -29,7 +29,7 @@ const (
 // at the next broker in the order of preference.
 func (r *Router) Pop(ctx context.Context, pop queentype.PopRequest) ([]queentype.Popped, error) {
 	arrived, wait := time.Now(), pop.Wait
-	for range popMovesMax {
+	for range popForwardsMax {
 		to := r.forPop(&pop)
 		if to == nil {
 			break
@@ -47,7 +47,7 @@ func (r *Router) Pop(ctx context.Context, pop queentype.PopRequest) ([]queentype
 			pop.Acks.Results = convert(got.Acked, (*acked).value)
 			pop.Acks = nil
 		}
-		if got == nil || concernsOneBroker(got.Err.value()) {
+		if got == nil || isBrokerSpecific(got.Err.value()) {
 			break
 		}
 		batches, err := r.takeOver(ctx, to, got)
@@ -62,9 +62,9 @@ func (r *Router) Pop(ctx context.Context, pop queentype.PopRequest) ([]queentype
 	return batches, err
 }
 
-// concernsOneBroker reports whether a pop's error may be specific to the broker that served it. Such a pop has leased
+// isBrokerSpecific reports whether a pop's error may be specific to the broker that served it. Such a pop has leased
 // nothing, so it can be retried locally.
-func concernsOneBroker(err error) bool {
+func isBrokerSpecific(err error) bool {
 	return errors.Is(err, model.ErrOverloaded) || errors.Is(err, model.ErrClosing) ||
 		errors.Is(err, model.ErrObjectStore) || errors.Is(err, model.ErrNewerSegment)
 }

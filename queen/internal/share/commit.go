@@ -38,7 +38,7 @@ type operation struct {
 	proposed      bool      // records were read for want
 	blockedByKeys bool      // all records so far wait for their keys, and time ran out before the rest were tried
 	limited       bool      // the group has reached the queue's lease limit
-	ripe          time.Time // see proposal.ripe
+	delayEnd      time.Time // see proposal.delayEnd
 	granted
 }
 
@@ -75,7 +75,7 @@ func (svc *Service) acquire(ctx context.Context, p *partition, op *operation) {
 	began := time.Now()
 	svc.run(ctx, p, op)
 	for op.shouldRetry(ctx, p) {
-		if _, s := p.view(); s.KeyOrder && op.attempt > spareDoublings && time.Since(began) > passFor {
+		if _, s := p.view(); s.KeyOrder && op.attempt > spareDoublings && time.Since(began) > keySearchMax {
 			op.blockedByKeys = true
 			return
 		}
@@ -200,12 +200,12 @@ func (svc *Service) propose(ctx context.Context, p *partition, state *snapshot, 
 		err = offer.addAll(ctx, nil, end)
 	}
 	if !p.newFirst || len(offer.Firsts) == 0 && len(retries) > 0 {
-		offer.demands, offer.ripe = svc.demands(wanting, state), time.Time{}
+		offer.demands, offer.delayEnd = svc.demands(wanting, state), time.Time{}
 		err = offer.addAll(ctx, retries, end)
 	}
 	call.Proposal = offer.ShareProposal
 	for _, op := range wanting {
-		op.ripe, op.proposed = offer.ripe, len(offer.Firsts) > 0
+		op.delayEnd, op.proposed = offer.delayEnd, len(offer.Firsts) > 0
 		if op.proposed {
 			call.Wants = append(call.Wants, *op.want)
 		} else {

@@ -19,15 +19,15 @@ import (
 const (
 	// repeatsMax limits the extra records that a proposal adds to make up for records with a repeated key.
 	repeatsMax = 1000
-	// passFor is how long a request keeps reading past records that wait for their keys in one partition, before it
+	// keySearchMax is how long a request keeps reading past records that wait for their keys in one partition, before it
 	// tries other partitions.
-	passFor = 250 * time.Millisecond
+	keySearchMax = 250 * time.Millisecond
 	// togetherBatches is the backlog, in pop batches, from which concurrent pops should share a partition; see
 	// Leased.PopTogether.
 	togetherBatches = 16
-	// passedMax limits the partitions in which one round of a fetch spends passFor. The round then ends, so that the
+	// keySearchesPerRound limits the partitions in which one round of a fetch spends keySearchMax. The round then ends, so that the
 	// fetch can check its deadline.
-	passedMax = 4
+	keySearchesPerRound = 4
 )
 
 // KeyHash returns the hash of a record's key, or 0 if it has no key. As in Kafka, an empty key is a key. The hashes are

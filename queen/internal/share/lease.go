@@ -259,7 +259,7 @@ func (l *leasing) stateAfter(p *partition, op *operation, s *snapshot) (state Pa
 	case s.Paused:
 		return Paused, 0
 	default:
-		return Drained, s.nextDue(op.ripe, l.want.LocksMax)
+		return Drained, s.nextDue(op.delayEnd, l.want.LocksMax)
 	}
 }
 
@@ -278,11 +278,11 @@ func (l *Leased) endsRequest() bool {
 }
 
 // nextDue returns the time until a lock or a delay ends in a drained partition, which may make a message available
-// without a new write. It returns 0 if there is none. ripe is proposal.ripe of the latest proposal.
-func (s *snapshot) nextDue(ripe time.Time, locksMax int) (wait time.Duration) {
+// without a new write. It returns 0 if there is none. delayEnd is proposal.delayEnd of the latest proposal.
+func (s *snapshot) nextDue(delayEnd time.Time, locksMax int) (wait time.Duration) {
 	due := s.Due
-	if due.IsZero() || !ripe.IsZero() && ripe.Before(due) {
-		due = ripe
+	if due.IsZero() || !delayEnd.IsZero() && delayEnd.Before(due) {
+		due = delayEnd
 	}
 	if !due.IsZero() {
 		wait = max(s.until(due), time.Millisecond)

@@ -57,9 +57,9 @@ type proposal struct {
 	source  int64            // where the latest record came from: a key in dead_segments, or inLog
 	dead    *segment.Segment // the dead-letter segment that source names
 
-	delay time.Duration   // the queue's minimum message age
-	ripe  time.Time       // when the first withheld message reaches that age
-	ids   map[string]bool // the message ids so far, if the proposal must end before a repeated id; otherwise nil
+	delay    time.Duration   // the queue's minimum message age
+	delayEnd time.Time       // when the first withheld message reaches that age
+	ids      map[string]bool // the message ids so far, if the proposal must end before a repeated id; otherwise nil
 
 	keys    map[int64]bool // the key hashes proposed so far; nil unless the group keeps order by key
 	repeats int            // see addKey
@@ -242,10 +242,10 @@ func (p *proposal) addMessages(seg *segment.Segment, last int64) (whole bool, er
 		if m.Offset > last {
 			return false
 		}
-		if ripe := m.CreatedAt.Add(p.delay); p.delay > 0 && p.state.until(ripe) > 0 {
-			p.ripe = ripe
+		if delayEnd := m.CreatedAt.Add(p.delay); p.delay > 0 && p.state.until(delayEnd) > 0 {
+			p.delayEnd = delayEnd
 		}
-		whole = !p.full() && p.ripe.IsZero() && !p.ids[string(m.TransactionID)]
+		whole = !p.full() && p.delayEnd.IsZero() && !p.ids[string(m.TransactionID)]
 		if !whole {
 			return false
 		}

@@ -15,11 +15,11 @@ import (
 // round is one pass of a fetch over its partitions.
 type round struct {
 	*fetch
-	want    store.ShareWant // Records and Bytes shrink as records are granted
-	served  int             // partitions with records or an error
-	limited map[int64]bool  // the queues whose lease limit is reached
-	passed  int             // partitions that the round has left after passFor
-	done    bool
+	want        store.ShareWant // Records and Bytes shrink as records are granted
+	served      int             // partitions with records or an error
+	limited     map[int64]bool  // the queues whose lease limit is reached
+	keySearches int             // partitions that the round has left after keySearchMax
+	done        bool
 }
 
 // run tries each partition once, several at a time where it can. Partitions with a commit in flight come last, because
@@ -90,8 +90,8 @@ func (r *round) record(i int, op *operation) {
 	}
 	if op.blockedByKeys {
 		r.svc.cfg.Waiters.Wake(releaseSignal(log.ID)) // the next round continues at once
-		r.passed++
-		r.done = r.done || r.passed >= passedMax
+		r.keySearches++
+		r.done = r.done || r.keySearches >= keySearchesPerRound
 	}
 	if errors.Is(op.err, model.ErrLoading) {
 		op.err, r.loading = nil, true
