@@ -61,8 +61,8 @@ func TestSeekKeepsTheLastErrorOfARejectedRecord(t *testing.T) {
 		INSERT INTO subscriptions SELECT id, 'g', '-infinity', 'unordered' FROM queues;
 		SELECT share_create(queue_id, id, 'g', 0) FROM log_partitions;
 		UPDATE share_progress SET next_offset = 1, unfinished = 1, rejected = 1;
-		INSERT INTO share_ranges (partition_id, group_name, first_offset, last_offset, state, deliveries, last_attempt, dead_letter, last_error)
-		SELECT id, 'g', 0, 0, 'rejected', 2, true, true, 'why' FROM log_partitions`)
+		INSERT INTO share_ranges (partition_id, group_name, first_offset, last_offset, state, deliveries, last_attempt, dead_letter, last_error, member, session)
+		SELECT id, 'g', 0, 0, 'rejected', 2, true, true, 'why', '', gen_random_uuid() FROM log_partitions`)
 	exec(t, pool, `SELECT share_reset('g', $1, '{1}')`, []int64{p})
 	if got, want := query[string](t, pool, `SELECT reason FROM dead_letters`), "not completed after 2 deliveries; last error: why"; got != want {
 		t.Errorf("the dead letter says %q, want %q", got, want)
