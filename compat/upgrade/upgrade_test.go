@@ -62,12 +62,7 @@ func testRollingUpgrade(t *testing.T, r release) {
 	verifyLoads(t, current, oldLoad, newLoad)
 	sameState(t, "new broker alone", readState(t, current), want)
 	stored.resume(t, current, db)
-	for line := range strings.Lines(old.Log() + current.Log()) {
-		// Retries and background tasks would hide SQL that no longer fits the schema.
-		if strings.Contains(line, "SQLSTATE 42") || strings.Contains(line, "SQLSTATE 2") {
-			t.Errorf("a broker logged %s", line)
-		}
-	}
+	wantNoSQLErrors(t, old, current)
 
 	if r.name != firstRelease.name {
 		restarted := start(t, r.binary, cfg)
@@ -87,6 +82,18 @@ func testRollingUpgrade(t *testing.T, r release) {
 	check(t, err)
 	if _, err := run(t.Context(), ".", binary, "migrate", "--database-url", db.url); !strings.Contains(fmt.Sprint(err), "schema is newer") {
 		t.Errorf("the released binary on the migrated schema: %v, want a refusal", err)
+	}
+}
+
+// wantNoSQLErrors reads the logs, because retries and background tasks would hide SQL that no longer fits the schema.
+func wantNoSQLErrors(t *testing.T, nodes ...node) {
+	t.Helper()
+	for _, n := range nodes {
+		for line := range strings.Lines(n.Log()) {
+			if strings.Contains(line, "SQLSTATE 42") || strings.Contains(line, "SQLSTATE 2") {
+				t.Errorf("a broker logged %s", line)
+			}
+		}
 	}
 }
 

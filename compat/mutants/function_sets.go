@@ -1,0 +1,23 @@
+package main
+
+func init() {
+	add := func(name, test, file, old, replacement string) {
+		register(mutant{name: "function sets: " + name, pkg: "./store", test: test, changes: []change{{file, old, replacement}}})
+	}
+	const (
+		migrate   = "store/query/migrate.sql"
+		excluded  = "(f.schema_version < c.min_schema_version OR f.feature_level < c.feature_level)"
+		stay      = "TestFunctionsStayWhileTheirBuildCanStart"
+		endpoints = "TestEndpointsAreSharedWithReleasedBrokers"
+	)
+	register(mutant{
+		name: "function sets: an idle release cannot come back", pkg: "./compat/upgrade", test: "TestRestrictedRoleGoesBack/0.5.0",
+		changes: []change{{migrate, excluded, "true"}}, says: []string{"run queen migrate"},
+	})
+	add("obsolete functions stay", stay, migrate, excluded, "false")
+	add("a running broker loses its functions", stay, migrate, "f.name = ANY (b.functions)", "false")
+	add("a new build counts as 0.5.0", stay, migrate, "(schema_version < $2 OR feature_level < $3)", "false")
+	add("the lag view calls an older build", "TestLagViewCallsTheNewestBuild", "store/schema/0063_function_sets.sql", "f.schema_version DESC, ", "")
+	add("a released broker inherits a peer key", endpoints, "store/query/cluster.sql", " AND e.instance = b.instance", "")
+	add("released brokers miss a capability", endpoints, "store/released_brokers.go", "{accessEntry, disabledUsersEntry}", "{accessEntry}")
+}
