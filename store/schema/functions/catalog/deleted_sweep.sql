@@ -1,16 +1,13 @@
--- deleted_sweep deletes rows of the oldest queue that has a tombstone, at most p_rows
--- of them, and no more after p_bytes of messages or of ids: each byte lies in a chunk
--- of TOAST that is deleted for itself.
+-- deleted_sweep deletes a batch of the rows of the oldest deleted queue. It stops after about p_rows rows, or p_bytes of
+-- messages and ids. The bytes matter because PostgreSQL deletes each TOAST chunk as a row of its own.
 --
--- Promise: true when there is no such queue that nobody else is sweeping. A
--- partition's row goes after all that names it, the queue's row after all its
--- partitions, so a step that is cut off is taken up by the next.
+-- It returns true if there is nothing to do: no deleted queue is left, or other sessions have them locked. A partition's row
+-- stays as long as rows refer to it, and the queue's row is deleted last. So the next call can continue where this one stops.
 --
--- Locks: the queue's row (place 3; one that is locked is left to whoever holds
--- it), its partitions in ascending id (place 4), then what is deleted; with the queue's row that of cluster (a leaf).
--- Dead letters are locked in ascending id, in a call that locks no partition or segment.
--- Indexes: queues_deleted and the primary keys. A step finds the key it may go up
--- to and deletes that range: with IN the planner would join against the whole partition.
+-- Locks: the queue's row, skipped if locked; its partitions in ascending id; the rows to delete; and, when the queue's row is
+-- deleted, the cluster row. Dead letters are locked in ascending id, in a call that locks no partition or segment.
+-- Indexes: queues_deleted, log_partitions_queue_id_number_key and the primary keys. Each step finds its last key and deletes
+-- the range up to it. With IN, the planner would join against the whole partition.
 CREATE FUNCTION deleted_sweep(p_rows integer, p_bytes bigint) RETURNS boolean
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -33,7 +30,7 @@ BEGIN
     IF NOT FOUND THEN
         RETURN true;
     END IF;
-    -- A large queue mostly has small partitions, of about four rows each. Those go in one batch.
+    -- A large queue mostly has small partitions, of about four rows each. They are deleted in one batch.
     v_batch := ARRAY(
         SELECT p.id FROM (SELECT x.id FROM log_partitions x WHERE x.queue_id = v_queue AND x.number >= 1000 ORDER BY x.number LIMIT p_rows / 4) p
          WHERE (SELECT count(*) <= 16 AND COALESCE(sum(y.size), 0) <= p_bytes * 4 / p_rows
@@ -88,7 +85,7 @@ BEGIN
         DELETE FROM log_runs WHERE partition_id = v_part;
         DELETE FROM log_compactions WHERE partition_id = v_part;
 
-        -- A producer has one row that is alive.
+        -- A producer has only one live row, so this counts producers.
         SELECT x.producer_id INTO v_to FROM producers x WHERE x.partition_id = v_part
          ORDER BY x.producer_id OFFSET v_left - 1 LIMIT 1;
         DELETE FROM producers WHERE partition_id = v_part AND producer_id <= COALESCE(v_to, c_all);
@@ -117,14 +114,14 @@ BEGIN
         v_bytes := v_bytes - COALESCE(v_size, 0);
         IF v_left <= 0 OR v_bytes <= 0 THEN RETURN false; END IF;
 
-        -- What is failing is bounded per group, and few.
+        -- These rows need no batching, because a group's number of failing messages is limited.
         DELETE FROM retries WHERE partition_id = v_part;
 
         DELETE FROM log_partitions WHERE id = v_part;
         v_left := v_left - 1;
         IF v_left <= 0 THEN RETURN false; END IF;
     END LOOP;
-    -- A purge locks letters before their segments, so no call may delete segments and then letters.
+    -- A purge locks dead letters before their segments, so no call may delete segments and then dead letters.
     IF v_left < p_rows AND EXISTS (SELECT FROM dead_letters x WHERE x.queue_id = v_queue) THEN RETURN false; END IF;
     DELETE FROM subscriptions WHERE queue_id = v_queue;
     SELECT x.id INTO v_to FROM dead_letters x WHERE x.queue_id = v_queue ORDER BY x.id OFFSET v_left - 1 LIMIT 1;

@@ -1,6 +1,6 @@
 -- partition_idle returns a row if a partition of a queue that deletes idle partitions holds no
 -- message, record lock, retry or dead letter. idle_at is when it may be deleted:
---   - its ids have left the dedup window, and its last append can no longer be retried (p_keep_seconds);
+--   - its last append is older than the dedup window, the completed retention and p_keep_seconds (the time for retries);
 --   - for the queue's delete_idle_partitions_seconds, nothing was written, leased or committed.
 --
 -- The function sets no search_path, so that PostgreSQL inlines it into the calling statement.

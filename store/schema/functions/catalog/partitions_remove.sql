@@ -1,6 +1,5 @@
--- partitions_remove deletes partitions with their ids, producers and cursors. They must have no
--- segments, dead letters or share state. The partitions go first, so that the triggers of cursors
--- record no work.
+-- partitions_remove deletes partitions with their ids, producers and cursors. The caller is responsible for their segments,
+-- dead letters and share state. The partitions' rows are deleted first, so that the triggers of cursors record no work.
 --
 -- Locks: the caller holds the partitions; then their cursors. Indexes: the primary keys.
 CREATE FUNCTION partitions_remove(p_partitions bigint[]) RETURNS void

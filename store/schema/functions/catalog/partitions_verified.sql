@@ -1,4 +1,5 @@
--- partitions_verified is partition_verified for arrays. It returns one row. A null id stays null.
+-- partitions_verified applies partition_verified to each element of its arrays, and returns one row with the ids in
+-- the same order. A null id stays null.
 --
 -- The function sets no search_path, so that PostgreSQL inlines it into the calling statement.
 --

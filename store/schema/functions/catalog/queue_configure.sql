@@ -7,7 +7,7 @@
 -- It returns {after, before, created}, or JSON null if the queue does not exist.
 -- A retry with the same p_call returns the result of the first attempt.
 --
--- Locks: the call's advisory lock, the queue's row, then the cluster and calls rows.
+-- Locks: the call's advisory lock, the queue's row, those of queue_options_set, then the row of calls.
 -- Index: queues_name.
 CREATE FUNCTION queue_configure(
     p_call     uuid,

@@ -1,14 +1,12 @@
--- queue_delete puts a tombstone on a queue: its name is free at once, its rows
--- wait for deleted_sweep.
+-- queue_delete marks a queue as deleted. Its name is free at once, and deleted_sweep removes its rows later.
 --
--- Promise: JSON null when there is no such queue, else its row. When this returns
--- no append is half way: later ones find the tombstone after their lock. A repeat of
--- a call is answered with what its first attempt did, until the sweep is through: the
--- tombstone names the call. There is no row of calls, nor any other new one: on a full disk
--- there may be no page for it, and this is what frees one.
+-- It returns the queue's row, or JSON null if there is no such queue. It waits for appends in flight, and later ones see the
+-- tombstone once they have their partition's lock.
 --
--- Locks: the queue's row (place 3), its partitions in ascending id (place 4), the row
--- of cluster (a leaf).
+-- The tombstone records p_call, so a retry returns the same result until the queue is swept. The function inserts no row,
+-- not even into calls: a full disk may have no page for one, and deleting a queue is the way to free space.
+--
+-- Locks: the queue's row, its partitions in ascending id, then the cluster row.
 CREATE FUNCTION queue_delete(p_call uuid, p_id bigint) RETURNS jsonb
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT

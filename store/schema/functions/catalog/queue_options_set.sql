@@ -2,8 +2,8 @@
 -- catalog version. A topic inherits the cluster-wide defaults it does not override.
 -- Every option column must be listed here.
 --
--- Locks: the queue's row, which the caller holds, then the cluster row.
--- Index: queues_pkey.
+-- Locks: the queue's row, which the caller holds; its rows of lease_limits, if max_leased is turned on; then the cluster row.
+-- The trigger hold_retention takes the retention lock (shared). Index: queues_pkey.
 CREATE FUNCTION queue_options_set(p_queue queues) RETURNS SETOF queues
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT

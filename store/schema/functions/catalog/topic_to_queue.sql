@@ -1,6 +1,6 @@
 -- topic_to_queue turns an auto-created topic that nobody has written or configured into a queue with
 -- named partitions, and creates the partition p_name. It returns whether it did. p_topic has the options
--- that a lookup gives a topic, and p_options those of a new queue.
+-- of an auto-created topic, and p_options those of a new queue.
 --
 -- The topic id and the numbered partitions stay, because Kafka clients may be reading them. The new
 -- partition changes the count, so an append that a broker routed as for the topic is refused.

@@ -1,4 +1,4 @@
--- topic_unused reports whether a topic is still as a lookup created it: it has the options p_topic and
+-- topic_unused reports whether an auto-created topic is still untouched: it has the options p_topic and
 -- the cluster-wide defaults, has not grown, and has no record or open transaction.
 --
 -- Locks: none. Indexes: log_partitions_queue_id_number_key and the primary keys.
