@@ -1,14 +1,12 @@
--- call_begin begins a call that must take effect once, however often it is sent.
+-- call_begin begins a call that must take effect only once, however often it is retried. p_call identifies the call.
 --
--- Promise: the answer of the attempt that took effect, or null: then this one is
--- the first and no other is under way, and it ends with call_end in the same
--- transaction. A repeat waits here until an attempt under way has ended.
+-- It waits for any attempt in flight, and returns the result that an earlier attempt stored with call_end. If there is none,
+-- it returns null. The caller then does its work, and calls call_end in the same transaction.
 --
--- Use it as the first statement of a VOLATILE function, so that what follows
--- sees all that an earlier attempt committed.
+-- Use it as the first statement of a VOLATILE function, so that later statements see all that an earlier attempt committed.
 --
--- Locks: an advisory one that stands for the call (before all others, held to the end of the
--- transaction); only repeats of one call meet on it. Index: calls_pkey.
+-- Locks: an advisory lock on the call id, before any row lock and until the transaction ends. Only attempts of the same
+-- call contend for it. Index: calls_pkey.
 CREATE FUNCTION call_begin(p_call uuid) RETURNS jsonb
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT

@@ -1,10 +1,7 @@
--- call_end keeps the answer of a call that took effect, for its repeats.
+-- call_end stores the result of a call, so that call_begin returns it to retries until calls_purge deletes it after 900 s.
+-- Call it in the transaction of the call's other writes, after call_begin has returned null.
 --
--- Promise: call_begin answers p_answer from now on, for the 900 s that
--- calls_purge is told to keep. It belongs in the transaction of the call's
--- other writes, after call_begin answered null.
---
--- Locks: none but its new row. Index: calls_pkey.
+-- Locks: only its new row of calls. Index: calls_pkey.
 CREATE FUNCTION call_end(p_call uuid, p_answer jsonb) RETURNS void
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT

@@ -1,10 +1,9 @@
--- calls_purge forgets calls older than p_keep seconds by the database's clock, at
--- most about p_rows of them, starting after p_after: where the step before ended, so
--- that dead rows which an open snapshot keeps are not walked again.
+-- calls_purge deletes up to about p_rows stored call results that are older than p_keep seconds by the database's clock.
 --
--- Promise: how many rows went, and where the next step starts.
+-- It returns their number, and in upto the p_after for the next call. Starting there avoids another scan of the dead rows
+-- that an open snapshot keeps.
 --
--- Locks: the rows deleted, which nobody else writes. Index: calls_called.
+-- Locks: the deleted rows, which only this function changes. Index: calls_called.
 CREATE FUNCTION calls_purge(
     p_after timestamptz,
     p_keep  integer,

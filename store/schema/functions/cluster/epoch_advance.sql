@@ -1,18 +1,14 @@
--- epoch_advance compares the database's incarnation with the stored one
--- and gives a new one its leader epoch.
+-- epoch_advance is a step of epoch_observe. It compares the server's identity with the one stored in cluster, and returns
+-- the cluster id and the database epoch. It begins a new epoch if:
+--   - the system identifier or the timeline differs, as after a failover or a point-in-time recovery;
+--   - the table cluster has another OID, because a dump was restored;
+--   - the server's start time differs. Its files may have been replaced by older ones, which nothing else reveals;
+--   - the stored epoch is below p_floor, the lowest that the caller accepts. This database has then lost commits.
 --
--- Promise: the epoch returned is above every epoch given to another incarnation
--- that this database or the caller knows of, and never goes back. From the second on
--- it is also a time, in seconds, so that it is above the epochs of an incarnation that
--- nobody is left to know of: one that was lost to a backup made before it began. The
--- incarnation is another one where
---   the system identifier or the timeline is: failover, recovery to a point in time,
---   the row of cluster lies in another table: a dump was restored,
---   the server was started since: its files may be older ones, which nothing else shows,
---   p_floor, the lowest epoch the caller can take, is above the stored one: this
---     database lost commits.
+-- A new epoch is above the stored one and p_floor. The first epoch is 1, and later ones are also above the seconds since 2026.
+-- So after a restore, the epoch exceeds those that began after the backup, even if no broker remembers them.
 --
--- Locks: the row of cluster (a leaf), only when something changed.
+-- Locks: none unless an epoch begins. Then the cluster row, and the checkpoints that restart_foreign_checkpoints resets.
 CREATE FUNCTION epoch_advance(
     p_system_identifier bigint,
     p_timeline          bigint,
@@ -35,7 +31,7 @@ BEGIN
         RETURN;
     END IF;
     v_seconds := extract(epoch FROM clock_timestamp() - timestamptz '2026-01-01 00:00:00Z')::integer;
-    -- Judged again under the row's lock: twenty connections may come at once.
+    -- The condition is checked again under the row lock, because many connections may arrive at once.
     UPDATE cluster AS c
        SET system_identifier = p_system_identifier, timeline = p_timeline, home = c.tableoid, started_at = p_started_at,
            epoch = CASE WHEN c.epoch = 0 AND p_floor = 0 THEN 1 ELSE GREATEST(c.epoch, p_floor, v_seconds) + 1 END

@@ -1,5 +1,8 @@
--- epoch_observe is epoch_of_server, but also begins a database epoch if the row of
--- epoch_marker is missing. That epoch counts as a restart, so Kafka groups keep their members.
+-- epoch_observe returns the database epoch, which is at least p_floor, with the cluster id and the server's system identifier
+-- and timeline. It begins a new epoch after a restart, crash, failover or restore, because each may have lost commits.
+--
+-- epoch_of_server detects most of these. Recovery after a backend crash keeps the server's start time, and shows only in that
+-- the unlogged table epoch_marker is empty. Such an epoch counts as a restart, so Kafka groups keep their members.
 --
 -- A broker of 0.4.0 or older does not read the marker, and may have reconnected in the old epoch.
 -- Its count of heartbeats is therefore reset, which makes it connect again.

@@ -1,12 +1,12 @@
--- epoch_of_server identifies the server and returns its database epoch, which is at
--- least p_floor. See epoch_advance.
+-- epoch_of_server is a step of epoch_observe, and has the same results. It reads the server's system identifier, timeline and
+-- start time, and passes them to epoch_advance.
 --
 -- A managed service may deny any of the system functions, with an error code of its own.
 -- The stored system identifier or timeline then stays, so that roles with different
 -- privileges agree. That is safe because a failover or a physical restore always leads to a
 -- server with another start time, and a restored dump to another cluster table.
 --
--- Locks: those of server_start, then the row of cluster if something changed.
+-- Locks: those of server_start if the start time is denied, then those of epoch_advance.
 CREATE FUNCTION epoch_of_server(
     p_floor        integer,
     OUT cluster_id uuid,

@@ -1,4 +1,4 @@
--- server_start stands in for pg_postmaster_start_time(). Call it once per session.
+-- server_start stands in for pg_postmaster_start_time() where that is denied. Call it once per session.
 --
 -- Each caller holds a shared advisory lock on cluster.server_token until it disconnects. No
 -- lock survives a restart, failover or physical restore. So while the lock is held, this is
