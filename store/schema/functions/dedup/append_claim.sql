@@ -1,10 +1,10 @@
 -- append_claim is a step of append. It claims the ids of the segments from p_first on whose queues have
 -- dedup_queue_wide. Each id's row of dedup_index stays locked until the commit. It points to the id's
--- place in its segment, unless it names an original that counts.
+-- offset in this append, unless it already points to an original: a stored message that makes the id a duplicate.
 --
 --   originals  those originals, or null
---   busy       the segments that must be sent again: an earlier segment has one of their new ids or,
---              without p_wait, another call has held one for 50 ms
+--   busy       the segments that must be sent again, because an earlier segment has one of their new ids. Without
+--              p_wait, it lists all claiming segments if the wait for one id's lock exceeds 50 ms
 --
 -- Locks: dedup_index in key order, for all segments at once. The caller holds the partitions p_locked.
 -- Indexes: the primary keys.

@@ -1,9 +1,8 @@
--- append_duplicates is a step of append. It returns the original of each id of a segment that is
--- already stored, or nulls. Parameters and results that share a name with those of append have the
--- same meaning.
+-- append_duplicates is a step of append. For each duplicate id of a segment, it returns the original: the message that
+-- already has the id. Without duplicates it returns nulls. Parameters and results mean the same as their namesakes in append.
 --
--- Records of aborted transactions are no originals. Of the others, it takes the lowest, and prefers a
--- committed one. With p_completed it takes the latest, unless that is finished, and else one that was replayed. An id with no original in
+-- Records of aborted transactions are not originals. Of the others, it takes the lowest offset, and prefers a committed record.
+-- With p_completed it takes the latest if that is unfinished, and otherwise an unfinished replay. An id with no original in
 -- this partition may have one in p_claimed, or earlier in the segment.
 --
 -- Locks: none; the caller holds the partition.
@@ -99,7 +98,7 @@ BEGIN
                          WHERE p_probe
                        ) g WHERE g.off >= v_lowest OFFSET 0) f
                  WHERE f.holder IS DISTINCT FROM -1
-                 -- A repeat within the segment has an offset from p_next on, and serves only if no stored copy does.
+                 -- An original within the segment has an offset from p_next on, and is used only if no stored one qualifies.
                  ORDER BY f.i, p_completed AND f.off >= p_next,
                           CASE WHEN p_completed THEN -f.off WHEN f.holder IS NULL AND f.off < p_next THEN -1 ELSE f.off END, f.off
                ) d;

@@ -1,9 +1,10 @@
--- ids_resolve returns the lowest offset at or above p_from of each hash in p_hashes, and of each
--- generated id, which is given as halves. i counts the hashes from 1, and the generated ids from -1
--- downwards. An id has no row if log_txns lacks it, or has it only in aborted transactions.
+-- ids_resolve returns the lowest offset at or above p_from of each hash in p_hashes, and of each generated id, whose halves
+-- are in p_uid_hi and p_uid_lo. i counts the hashes from 1, and the generated ids from -1 downwards. An id has no row if
+-- log_txns lacks it, or has it only in aborted transactions.
 --
--- Locks: none. Indexes: log_txns_pkey and those of record_holder. It is a function because it pins its
--- join method, as rows_probe does.
+-- It is a function so that it can force a hash join, as rows_probe does.
+--
+-- Locks: none. Indexes: log_txns_pkey and those of record_holder.
 CREATE FUNCTION ids_resolve(
     p_partition bigint,
     p_from      bigint,

@@ -1,14 +1,13 @@
 -- probe finds which ids of a segment are already stored in its partition.
 --
--- Promise: one row per occurrence found: i is the offset within the segment (from 1),
--- off the original's offset, hi and lo its message id. Found is what was created
--- at or after p_since and is younger, at p_now, than its own time to live. Hashes
--- are looked for in what the sidecar holds above p_from; ids that look like minted
--- ones in all of the window; and an id repeated inside the segment is reported at
--- its later places, with the offset its first place would get (p_next + place − 1)
--- and no message id.
+-- It returns one row per occurrence: i is the id's position in the segment (from 1), off the original's offset, and hi and lo
+-- its message id. An occurrence counts if it was stored at or after p_since, and its own TTL has not expired at p_now.
+--   - Hashes are searched in log_txns above offset p_from.
+--   - Ids that look like broker-generated ones (the p_uid arrays) are searched in the whole window.
+--   - An id that occurs again in the segment is reported at its later positions, with the offset that its first position
+--     would get (p_next + position - 1) and a zero message id.
 --
--- Locks: none; the caller holds the partition's row. Indexes: log_runs_pkey, log_txns_ids.
+-- Locks: none; an append holds the partition. Indexes: log_runs_pkey, log_txns_ids and those of runs_probe and rows_probe.
 CREATE FUNCTION probe(
     p_partition    bigint,
     p_from         bigint,
@@ -31,8 +30,7 @@ DECLARE
     v_from bigint := p_from;
     v_runs record;
 BEGIN
-    -- The sorted runs first: what is stored above what they cover is looked
-    -- through in a later statement, and cannot grow while the row is locked.
+    -- Search the sorted runs first. A later statement scans the rows above them, which cannot grow while the partition is locked.
     SELECT NULL::bigint AS covered, NULL::integer[] AS idx, NULL::bigint[] AS off, NULL::bigint[] AS hi, NULL::bigint[] AS lo
       INTO v_runs;
     PERFORM FROM log_runs r WHERE r.partition_id = p_partition AND r.last_offset > p_from LIMIT 1;
@@ -45,8 +43,7 @@ BEGIN
     UNION ALL
     SELECT u.* FROM unnest(v_runs.idx, v_runs.off, v_runs.hi, v_runs.lo) u
     UNION ALL
-    -- A minted id given back as a client's: its row's range says it, if
-    -- that place was indeed minted.
+    -- A client may send a generated id as its own. It matches if it is in a row's id range, and that offset has no hash.
     SELECT u.i, t.base_offset + (u.lo - t.id_lo), u.hi, u.lo
       FROM unnest(p_uid_segment, p_uid_index, p_uid_hi, p_uid_lo) u(seg, i, hi, lo)
       JOIN log_txns t ON t.partition_id = p_partition AND t.id_hi = u.hi

@@ -1,6 +1,6 @@
--- record_holder returns the producer of the record with an id at an offset while its transaction is
--- open, and -1 if that was aborted. Otherwise it returns null, and the id counts. Callers need it only
--- at or above the partition's open_from, and below its last_abort.
+-- record_holder returns the transaction state of the record at p_offset, which must have an id: its producer id while its
+-- Kafka transaction is open, -1 if that was aborted, and otherwise null. Callers need it only for offsets at or above the
+-- partition's open_from, or below its last_abort.
 --
 -- Locks: none. It is stable, so that it reads from its caller's snapshot.
 -- Indexes: log_txns_pkey, transaction_partitions_open, aborted_ids_pkey.

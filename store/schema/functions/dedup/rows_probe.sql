@@ -1,11 +1,10 @@
--- rows_probe looks for hashes of a segment in the sidecar's newest rows.
+-- rows_probe is a step of probe, and has the same results. It scans the rows of log_txns that end above p_above for a
+-- segment's hashes, and also finds the hashes that occur twice in the segment.
 --
--- Promise: as probe, for the rows that end above p_above (created at or after
--- p_since) and the segment itself.
+-- It is a separate function so that it can force a hash join. The planner assumes ten elements per array, and would
+-- compare every pair.
 --
--- Locks: none; the caller holds the partition's row. Index: log_txns_pkey.
--- It is a function of its own because it pins its join method: the planner
--- guesses ten elements per array and would compare every pair.
+-- Locks: none; an append holds the partition. Index: log_txns_pkey.
 CREATE FUNCTION rows_probe(
     p_partition bigint,
     p_above     bigint,
@@ -31,10 +30,10 @@ BEGIN
       FROM (SELECT unnest(t.hashes) AS h, t.hashes, t.ttls, t.base_offset, t.id_hi, t.id_lo, t.created_at
               FROM log_txns t
              WHERE t.partition_id = p_partition AND t.end_offset > p_above AND t.created_at >= p_since
-            OFFSET 0  -- else each row is hashed, instead of mine
+            OFFSET 0  -- so that the hash table is built from mine, and not from the stored rows
            ) x
       JOIN mine ON mine.h = x.h
-     -- Its places only where there is one: counting them all along takes as long as the search.
+     -- Positions are computed only for matches. Numbering all elements would take as long as the search.
      CROSS JOIN LATERAL unnest(array_positions(x.hashes, x.h)) q(k)
      WHERE x.ttls IS NULL OR x.ttls[q.k] = 0 OR x.created_at > p_now - x.ttls[q.k] * interval '1 millisecond'
     UNION ALL

@@ -1,15 +1,16 @@
--- run_write writes a sorted run of a partition's sidecar, in the place of
--- others or as its newest. It works beside appends: what a run says does not change.
+-- run_write stores a sorted run: an index of a partition's id hashes from offset p_first to p_last, which are boundaries of
+-- rows of log_txns. Those rows do not change, so appends can continue meanwhile.
 --
--- Promise: one step, whole or not at all. p_entries ascends, and p_ends says where each
--- block of them ends, also one without any. The run has an entry for every hash its caller
--- found from p_first to p_last, which are the ends of rows. It is written if the runs p_replaced (last offsets, all of
--- the level below) are all there, or, with none, if no run reaches beyond p_above.
--- Returns true, or nothing: somebody else was faster, and may have merged what he wrote.
+-- p_entries ascends, and has an entry for each hash in that range. p_ends has the position at which each block of entries
+-- ends, including empty blocks.
 --
--- Locks: an advisory one per partition, so that one step runs at a time.
+-- A merged run atomically replaces the runs with the last offsets p_replaced, which must all be of level p_level - 1. With an
+-- empty p_replaced, the run is the newest, and is stored only if no run ends above p_above. The result is true, or null if
+-- another broker wrote or merged those runs first.
+--
 -- It is plain SQL because PL/pgSQL would copy the arrays once for each block.
--- Indexes: log_runs_pkey, log_run_blocks_pkey.
+--
+-- Locks: an advisory lock of the partition, which serializes these calls. Indexes: log_runs_pkey, log_run_blocks_pkey.
 CREATE FUNCTION run_write(
     p_partition bigint,
     p_above     bigint,
@@ -24,7 +25,7 @@ CREATE FUNCTION run_write(
 LANGUAGE sql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
-    -- Each statement has a snapshot of its own: the others see what was committed while this one waited.
+    -- Each statement takes a new snapshot, so the later ones see what was committed during this wait.
     SELECT pg_advisory_xact_lock(hashtextextended(current_schema() || ' run', p_partition));
 
     DELETE FROM log_runs d

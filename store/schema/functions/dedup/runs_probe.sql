@@ -1,14 +1,12 @@
--- runs_probe finds ids of a segment in the sorted runs of its partition.
+-- runs_probe is a step of probe. It finds a segment's ids in the sorted runs of its partition.
 --
--- Promise: covered is the last offset the runs cover (−1: there are none), and
--- the arrays name hits: idx is the place within the segment (from 1), off the
--- offset of a live occurrence above p_from, hi and lo its message id. A run only
--- says where to look, by 32 bits of a hash: each hit is confirmed in the sidecar,
--- by hash and creation time. All of it is one statement, so that runs merged meanwhile are
--- seen either all as they were or all as they are.
+-- covered is the last offset of the runs, or -1 if none ends above p_from. The arrays have one element per hit: idx is the
+-- position in the segment (from 1), off the offset of an unexpired occurrence above p_from, and hi and lo its message id.
 --
--- Locks: none; the caller holds the partition's row. Indexes: log_runs_pkey,
--- log_run_blocks_pkey, log_txns_pkey.
+-- A run has only 32 bits of each hash, so each hit is confirmed in log_txns, by hash and creation time. The search is one
+-- statement, so that it sees a concurrent merge of runs either completely or not at all.
+--
+-- Locks: none; an append holds the partition. Indexes: log_runs_pkey, log_run_blocks_pkey, log_txns_pkey.
 CREATE FUNCTION runs_probe(
     p_partition bigint,
     p_from      bigint,
@@ -45,10 +43,10 @@ BEGIN
                 SELECT b.entries FROM log_run_blocks b
                  WHERE b.partition_id = p_partition AND b.last_offset = r.last_offset
                    AND b.block = (((m.key + 2147483648) * r.blocks) >> 32)::integer
-                 LIMIT 1  -- there is no other, and so this stays inside
+                 LIMIT 1  -- the key is unique; this keeps the planner from flattening the subquery
                ) b
          CROSS JOIN LATERAL unnest(b.entries) u(e)
-            -- The last entry that is not of a greater key, found by halving.
+            -- width_bucket does a binary search for the last entry whose key is not greater.
          WHERE b.entries[width_bucket((m.key << 32) + 4294967295, b.entries)] >> 32 = m.key AND u.e >> 32 = m.key
     ), hits AS (
         SELECT p.i, p.off, t.id_hi, t.id_lo + (p.off - t.base_offset) AS id_lo
