@@ -1,5 +1,5 @@
 -- unfinished returns a row if an HTTP group has unfinished messages in a partition, below the last
--- stable offset. It only proposes; the claim decides.
+-- stable offset. The result is only a hint, because a claim checks again under its locks.
 --   unknown   the group has neither a cursor here nor a subscription to the queue
 --   ready_at  when a message can be delivered, if no consumer acts; infinity if never
 --   due_at    as in unfinished_partitions
