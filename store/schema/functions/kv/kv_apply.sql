@@ -1,25 +1,24 @@
--- kv_apply applies operations on keys, each judged by what those before it left.
+-- kv_apply applies operations on keys. Each operation sees the effects of the earlier ones. A key that has expired by the
+-- database's clock counts as absent.
 --
--- p_ops is an array of {"op", "ns", "key"} and, by op:
---   get                  –
---   put                  value (JSON text), expect, ttl
---   delete, check        expect
---   incr                 delta, low, high, ttl
--- expect: 0 the key must not be there, N it must have that version; without it
--- there is no condition. ttl is in seconds; without it the value never expires.
--- incr gives its ttl only to a key that is not there. required: see lost.
+-- p_ops is an array of {"op", "ns", "key", "required"}, with further fields by op:
+--   get            none
+--   put            value (JSON text), expect, ttl
+--   delete, check  expect
+--   incr           delta, low, high, ttl
+-- expect is an optional condition: the version that the key must have, or 0 if it must be absent. ttl is in seconds, and
+-- without it the value never expires. incr applies its ttl only when it creates the key.
 --
--- Promise: {"results": […], "lost": N, "wrote": true|false}, one result per operation, in order:
---   applied   the operation took effect (get: the key is there; check: the condition holds)
---   reason    else: exists, absent, version, limit (incr left low … high), type (incr met no number)
---   version, value, expires, updated   what is there afterwards: version 0 and nothing else where
---             nothing is; value is left out where a put has just set it; times in µs, null: never
--- lost is the first operation, from 0, that is required and did not apply; null:
--- none. What has expired by the database's clock is not there.
+-- It returns {"results", "lost", "wrote"}. wrote says whether a key was changed. lost is the first required operation (from 0)
+-- that did not apply, or null. If it is set, the caller must roll back. results has one object per operation, in order:
+--   applied           the operation took effect; for get, the key exists; for check, the condition holds
+--   reason            why not: exists, absent, version, limit (the sum is out of range) or type (the value is not a number)
+--   version           the key's version afterwards; 0 if it is absent, and then the fields below are left out
+--   value             left out after a put that applied
+--   expires, updated  Unix microseconds; expires is null if the key never expires
 --
--- Locks: the keys' rows (place 1), ascending, keys that are only read shared. A
--- key that is not there is locked by a row of version 0, which is gone at the
--- end. Index: kv_pkey.
+-- Locks: the keys' rows in ascending order, shared for a key whose operations are all gets. Any other key that has no row is
+-- locked by inserting a placeholder of version 0, which is overwritten or deleted at the end. Index: kv_pkey.
 CREATE FUNCTION kv_apply(p_ops jsonb) RETURNS jsonb
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -29,10 +28,10 @@ DECLARE
     v_results jsonb[] := array_fill(NULL::jsonb, ARRAY[jsonb_array_length(p_ops)]);
     v_lost    integer;
     v_wrote   boolean := false;
-    k         record;   -- a key, and the places of its operations
+    k         record;   -- a key, and the positions of its operations
     o         record;
     r         kv;
-    v_row     boolean;  -- there is a row, ours now
+    v_row     boolean;  -- the key has a row, which is now locked
     v_live    boolean;
     v_dirty   boolean;
     v_now     timestamptz;
@@ -52,7 +51,7 @@ BEGIN
                 INSERT INTO kv AS x (ns, key, value, version, expires_at, updated_at)
                 VALUES (k.ns, k.key, '', 0, '-infinity', '-infinity')
                 ON CONFLICT DO NOTHING RETURNING x.* INTO r;
-                EXIT WHEN FOUND;  -- else somebody was quicker: once more
+                EXIT WHEN FOUND;  -- retry if another transaction inserted the key first
             END LOOP;
             v_row := true;
         ELSE
@@ -67,7 +66,7 @@ BEGIN
             SELECT x.* INTO o
               FROM jsonb_to_record(p_ops -> (v_i - 1)) AS x(op text, value text, expect bigint, ttl bigint,
                                                             delta numeric, low numeric, high numeric, required boolean);
-            -- The condition, then what is special to an operation.
+            -- Check expect first, and then the operation's own conditions.
             v_reason := CASE
                 WHEN o.expect = 0 AND v_live THEN 'exists'
                 WHEN o.expect > 0 AND NOT v_live THEN 'absent'
@@ -99,9 +98,8 @@ BEGIN
                 ELSE
                 END CASE;
                 IF o.op IN ('put', 'incr') THEN
-                    -- Taken while the row is ours, so that it rises from holder to holder, and
-                    -- above those of an incarnation that was lost and took the sequence with it
-                    -- (see producer_id_new.sql). Below 2^53, for readers of JSON.
+                    -- The version is taken under the row lock, so a key's versions only rise. The database epoch keeps
+                    -- it above those of lost commits, as in the statement producer_id_new. It is below 2^53, for JSON readers.
                     r.version := (SELECT (x.epoch - 1)::bigint << 22 FROM cluster x) + nextval('kv_versions');
                     r.updated_at := v_now;
                     v_live := true;

@@ -1,14 +1,11 @@
--- kv_call is a call of operations on keys that take effect together.
+-- kv_call applies operations on keys atomically, and returns the result of kv_apply. If a required operation does not apply,
+-- no key is changed. A subtransaction undoes the changes without an error; only calls with a required operation pay for it.
 --
--- Promise: what kv_apply answers for p_ops. Where an operation that was
--- required did not apply, nothing of the call is written. A repeat of a call is
--- answered with what its first attempt did. p_repeat says that an
--- attempt may be under way still: then a verdict that wrote nothing is kept too,
--- so that the late attempt does not do what was reported not done.
+-- A retry with the same p_call returns the result of the attempt that wrote. p_repeat marks a retry whose earlier attempt may
+-- still be in flight. Its result is stored even if it wrote nothing, so that the late attempt cannot apply operations that
+-- were reported as not applied.
 --
--- Locks: of call_begin, then the keys' rows (place 1), then the row of calls (a leaf).
--- A lost requirement ends a sub-block, so that the answer is no error; calls
--- without one have no sub-block.
+-- Locks: those of call_begin, then those of kv_apply, then the row of calls.
 CREATE FUNCTION kv_call(p_call uuid, p_repeat boolean, p_ops jsonb) RETURNS jsonb
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT

@@ -1,7 +1,7 @@
--- kv_purge deletes at most p_rows keys that have expired by the database's clock,
--- those after p_after, in order of their expiry. Returns how many went, and the
--- expiry to go on after: so a step does not walk over what the steps before it left dead.
--- Locks: the keys' rows (place 1); one that is locked is left to the next round. Index: kv_expires.
+-- kv_purge deletes up to p_rows keys that have expired by the database's clock, in order of expiry and starting after p_after.
+-- It returns their number, and in upto the p_after for the next call, which thus skips the dead rows of this one.
+--
+-- Locks: the keys' rows. A locked row is left to the next round. Index: kv_expires.
 CREATE FUNCTION kv_purge(p_after timestamptz, p_rows integer, OUT deleted integer, OUT upto timestamptz)
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT

@@ -12,17 +12,18 @@
 --   committed  with segments (times in microseconds), kv, timers and acks
 --   duplicate  dups lists the stored ids: segment and index (from 1), offset, message id, and
 --              the original's partition if it is another
---   held       an id of segment number at must wait for a Kafka transaction
+--   held       an id must wait for a Kafka transaction
 --   ack        entry number ack (from 0) was refused; verdict is as in transaction_acks
 --   kv         a required operation did not apply; kv is the result of kv_apply
 --   timer      another transaction holds the timer of operation number locked (from 0)
 --   window     a segment assumed other dedup options or another partition count, or repeats an id
 --              of another segment in a queue with dedup_queue_wide
 --   moved      the first segment would not start at p_base, or replay_admit has refused it
---   gone       a segment's queue is deleted
+--   gone       a segment's partition or queue is deleted
 --   stale      a new partition already exists or cannot be created
--- "duplicate" takes precedence over "ack", "ack" over "held", and "held" over "kv". A retry with the same
--- p_call returns the result of the first attempt; p_repeat is as in kv_call.
+-- With held, window and gone, the array "at" has the number of the segment. "duplicate" takes precedence over "ack", "ack" over
+-- "held", and "held" over "kv". A retry with the same p_call returns the result of the attempt that committed. With p_repeat,
+-- the results duplicate, ack and kv are stored too, for the reason given in kv_call.
 --
 -- Locks: the call's advisory lock, that of a replay's id, keys, timers, growing queues by name, partitions,
 -- cursors or job_outcomes, dead_segments, dedup_index, then the cluster row.

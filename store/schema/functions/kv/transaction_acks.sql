@@ -1,11 +1,11 @@
--- transaction_acks is acks_apply for a transaction, which must roll back if an ack settles nothing.
--- Outside a transaction such an ack is harmless, but here the pushes would be stored twice, or for a
--- canceled job.
+-- transaction_acks is a step of transaction. It applies acks with acks_apply, and reports the first that settles nothing,
+-- for which the caller must roll back. Outside a transaction such an ack is harmless, but here the pushes would be stored
+-- twice, or for a canceled job.
 --
 -- refused is null, or {ack, verdict} for the first such entry (from 0). The verdict is the status of
 -- ack_apply or one of the constants below.
 --
--- ack_apply judges only the acks that name a lease. The others are judged here, by the cursor as it was
+-- ack_apply checks only the acks that name a lease. The others are checked here, against the cursor as it was
 -- before them: each must complete or dead-letter an unfinished message, or return one that awaits an ack.
 --
 -- Locks: those of acks_apply, in its order. Indexes: the primary keys.
