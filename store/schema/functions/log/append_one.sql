@@ -1,7 +1,6 @@
--- append_one is append_fast for one segment in a partition that is not new. It has at most one
--- producer, which is not transactional and continues its sequence. The function has few arrays to
--- decode and no joins to start, which cost more than a small row. created_at is null if nothing
--- was stored.
+-- append_one is the fast path for a single segment, which it stores under the conditions of append_fast. The partition must
+-- have a row in log_txns. The segment has at most one producer, which is not transactional and continues its sequence.
+-- The function avoids most arrays and all joins, whose setup costs more than a small row. created_at is null if nothing was stored.
 --
 -- Locks: the partition, skipped if locked, in a statement of its own. Indexes: those of append_fast.
 CREATE FUNCTION append_one(

@@ -1,9 +1,7 @@
--- epoch_end finds where a partition's log ends for who has read it up to an epoch.
+-- epoch_end returns the offset at which leader epoch p_epoch ends in a partition: the base offset of the first segment of a
+-- later epoch, or null if there is none. Epochs never decrease along the log, so it uses binary search.
 --
--- Promise: the base of the first segment of a later epoch, or null: there is none.
--- Epochs never fall along the log, so the range of offsets is halved.
---
--- Locks: none. Index: log_segments_pkey (about 20 looks per million offsets).
+-- Locks: none. Index: log_segments_pkey (about 20 lookups for a million offsets).
 CREATE FUNCTION epoch_end(p_partition bigint, p_epoch integer) RETURNS bigint
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
