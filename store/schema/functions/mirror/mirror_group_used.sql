@@ -1,5 +1,5 @@
--- mirror_group_used returns the queues in which a group is or was used in this cluster: it has a
--- position there that the mirror did not write. Deleting the group from a queue therefore lets the
+-- mirror_group_used returns the queues in which a group is or was used in this cluster: it has an
+-- offset there that the mirror did not write. Deleting the group from a queue therefore lets the
 -- mirror copy it again. The result is null if the name belongs to another kind of group.
 --
 -- Members do not count, because they may read other topics than those that are still copied.

@@ -1,7 +1,8 @@
--- mirror_offsets_copy copies a group's position from the source, except in the topics that
--- mirror_group_used returns. o_used names those, and o_active says whether any offset was left out:
--- without o_used, all were, because another kind of group has the name. It ignores the partitions of
--- other topics than mirrors, and is idempotent. With p_validate, it changes nothing.
+-- mirror_offsets_copy stores a group's committed offsets from the source cluster. It ignores topics that were never mirrors,
+-- and is idempotent. With p_validate, it changes nothing.
+--   o_used    the topics that it left out, because mirror_group_used returns them
+--   o_active  offsets were left out. If o_used is empty, all were, because another kind of group has the name
+--   o_behind  the total by which offsets were lowered
 --
 -- The row of mirror_groups is active if the group was used in any mirror, also outside this call.
 --
