@@ -1,10 +1,9 @@
--- compaction_done notes how far a partition is compacted.
+-- compaction_done records how far a partition is compacted.
 --
--- Promise: the highest note wins, so of two brokers' the one that says more; one
--- of the same height replaces the other, because it tells of later tombstones.
+-- If two brokers report, the higher p_clean_to wins. A report with the same p_clean_to replaces the stored one, because it
+-- has the newer due time for tombstones.
 --
--- Locks: the partition's row (place 4), so that none is left of a partition that
--- is swept at the same time. Index: log_compactions_pkey.
+-- Locks: the partition's row, so that no row is left behind for a partition that is being deleted. Index: log_compactions_pkey.
 CREATE FUNCTION compaction_done(
     p_partition      bigint,
     p_clean_to       bigint,

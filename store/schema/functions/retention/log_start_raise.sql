@@ -1,7 +1,7 @@
--- log_start_raise raises a partition's log start, and never lowers it or
--- passes the log's end. It is short: the rows below go in steps of their own.
--- Returns the log start as it is afterwards, null when the partition is gone.
--- Locks: the partition's row (place 4). Index: log_partitions_pkey, log_txns_pkey.
+-- log_start_raise raises a partition's log start to p_start, but not beyond the log's end. It never lowers it, and leaves the
+-- deletion of segments to segments_purge. It returns the log start afterwards, or null if the partition does not exist.
+--
+-- Locks: the partition's row. Indexes: log_partitions_pkey, log_txns_pkey.
 CREATE FUNCTION log_start_raise(p_partition bigint, p_start bigint) RETURNS bigint
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT

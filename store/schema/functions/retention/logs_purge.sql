@@ -1,4 +1,4 @@
--- logs_purge is log_purge for many distinct partitions in one commit. It returns the log start of
+-- logs_purge raises the log starts of many distinct partitions to p_before, in one commit. It returns the log start of
 -- each. That is null, and the partition is unchanged, if the caller must use log_purge: the
 -- partition is gone, is locked by another call, or has a replay to cancel.
 --

@@ -1,12 +1,10 @@
--- retained_from finds where a partition's log may start so that what is left
--- has p_bytes bytes.
+-- retained_from returns the log start that retention by size allows, or null if no segment may be deleted. As in Kafka, the
+-- oldest segments are deleted as long as the remaining ones still have p_bytes bytes.
 --
--- Promise: as Kafka, the oldest segments go while those after them still have
--- p_bytes; null when none may go. The running sizes of the rows say it, so the
--- range of offsets is halved; where compaction took something out of the middle,
--- the sizes themselves are added up, from the newest down.
+-- It uses binary search on the running total_size. Compaction does not update those totals, so in a compacted partition it
+-- adds up the segments' sizes, from the newest down.
 --
--- Locks: none. Index: log_segments_pkey, log_compactions_pkey.
+-- Locks: none. Indexes: log_segments_pkey, log_compactions_pkey.
 CREATE FUNCTION retained_from(p_partition bigint, p_bytes bigint) RETURNS bigint
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT

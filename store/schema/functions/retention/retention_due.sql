@@ -4,8 +4,9 @@
 --                segments ahead
 --   last_bytes   the size of the segments below log_start, if they are the partition's last and hold
 --                at most p_segments offsets; otherwise null
---   old_ids      log_txns has a row besides its newest that is older than the dedup window and p_keep_seconds
---   quiet        so is its newest row
+--   old_ids      log_txns has a row besides its newest that is older than the dedup window, the completed retention
+--                and p_keep_seconds
+--   quiet        its newest row is that old
 --   idle         partition_idle allows the partition's deletion
 --   next_at      when time alone may make more of this due, or null. It has passed if a record is dated later
 --                than it was stored, or is in an open transaction
@@ -45,7 +46,7 @@ BEGIN
      CROSS JOIN LATERAL (SELECT x.id, x.queue_id, x.start_offset, x.txns_start FROM log_partitions x WHERE x.id = u.id LIMIT 1) p
       LEFT JOIN LATERAL (
             SELECT x.*, CASE WHEN x.deletes AND x.retention_ms >= 0
-                             -- A hundred years at most: timestamps end somewhere, and one queue must not stop all.
+                             -- At most a hundred years, because a timestamp overflow in one queue would fail the call for all.
                              THEN make_interval(secs => LEAST(x.retention_ms, 3155760000000) / 1000.0) END AS retention
               FROM (SELECT y.id, y.deleted_at, y.retention_ms, y.retention_bytes, y.retention_groups, y.delete_completed, y.delete_idle_partitions_seconds,
                            y.cleanup_delete AND NOT y.retention_disabled AND NOT y.mirrored AS deletes,

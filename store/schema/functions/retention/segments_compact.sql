@@ -1,18 +1,14 @@
--- segments_compact puts segments of one partition in the place of those they
--- were made from by taking messages out.
+-- segments_compact replaces segments of one partition with their compacted versions, and deletes those with no records left.
+-- It returns how many it has processed, or null if the queue is deleted or no longer compacted.
 --
--- Promise: how many were replaced, from the first on: the stored one was the
--- one named (end offset and header; a header tells every batch's length and
--- count, and messages are only ever taken out, so no two versions share one) and is
--- now the new one, or, with no records, gone. At the first that is not, it ends,
--- so what is done is a beginning of the list: a repeat of the call, or another broker's
--- compaction. (A tombstone may only go when all below it was compacted.) The
--- partition's last row is neither removed nor cut at its end, so that whoever reads on
--- below the log's end finds something. Null when the queue is gone or no longer compacted.
--- log_txns is not touched: offsets, ids and verdicts stay what they were.
+-- A segment must still have the end offset p_end and the header p_was. A header has each batch's length and record count, and
+-- compaction only removes records, so no two versions share a header. After a retry or another broker's compaction, a segment
+-- may not match. The function then stops, because a tombstone may be removed only when everything below it is compacted.
 --
--- Locks: the partition's row (place 4): appends and compactions wait for each
--- other, for as long as this call's rows take. Index: log_segments_pkey.
+-- It also stops rather than delete the partition's last segment or lower its end, so that a read below the log's end always
+-- finds a segment. log_txns is unchanged, so offsets, ids and deduplication are not affected.
+--
+-- Locks: the partition's row, so appends wait while the segments are written. Indexes: the primary keys.
 CREATE FUNCTION segments_compact(
     p_partition bigint,
     p_end       bigint[],

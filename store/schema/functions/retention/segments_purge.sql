@@ -1,10 +1,8 @@
--- segments_purge deletes segments that lie wholly below their partition's log
--- start: at most p_rows of them, and no more after p_bytes, because each byte
--- lies in a chunk of TOAST that is deleted for itself. Returns how many, and
--- whether there are more.
+-- segments_purge deletes segments that lie wholly below their partition's log start. It stops after p_rows segments or p_bytes
+-- bytes, because PostgreSQL deletes each TOAST chunk as a row of its own. It returns their number, and whether more remain.
 --
--- Locks: none is needed, readers below the log start are refused before they
--- look. Index: log_segments_pkey.
+-- Locks: the deleted segments. The partition needs no lock, because reads below the log start are refused.
+-- Indexes: log_partitions_pkey, log_segments_pkey.
 CREATE FUNCTION segments_purge(p_partition bigint, p_rows integer, p_bytes bigint, OUT deleted integer, OUT more boolean)
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
