@@ -6,7 +6,7 @@
 -- is written and the result is null. Otherwise the result is {markers, offsets}, also for
 -- a retry with the same p_call.
 --
--- Locks: the call's advisory lock, the transactional id, partitions, then cursors.
+-- Locks: the call's advisory lock, the transactional id, partitions, its rows of transaction_offsets, then cursors.
 -- Index: transactional_ids_pkey.
 CREATE FUNCTION txn_end(
     p_call uuid, p_id bytea,

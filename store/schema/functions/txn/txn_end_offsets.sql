@@ -3,8 +3,8 @@
 -- and serial of the request decide, so an offset that was requested later stays.
 -- It returns a JSON array of the committed offsets' groups and partitions, or null.
 --
--- Locks: cursors in ascending (partition, group). Deleted queues are skipped, because the
--- sweep holds their cursors while it waits for partitions that the caller holds.
+-- Locks: the pending offsets, then cursors in ascending (partition, group). Deleted queues are skipped, because
+-- deleted_sweep holds their cursors while it waits for partitions that the caller holds.
 -- Indexes: transaction_offsets_pkey and those of cursors_commit.
 CREATE FUNCTION txn_end_offsets(p_producer bigint, p_serial bigint, p_commit boolean, p_leader_epoch integer) RETURNS jsonb
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
