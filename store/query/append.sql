@@ -183,7 +183,6 @@ SELECT m.*, r.reason FROM moved m JOIN unnest($1, $2::text[]) r(id, reason) ON r
 SELECT deleted, upto FROM calls_purge($1, $2, $3)
 
 -- name: producer_id_new
--- A producer id that was never given before, not even in an incarnation of the
--- database that was lost and took the sequence with it: an epoch is a time in seconds,
--- and nobody takes four million ids a second. Below 2^53.
+-- A producer id that was never issued before, even if lost commits have set the sequence back. The database epoch is a time
+-- in seconds, and fewer than four million ids are issued per second. The id is below 2^53.
 SELECT ((c.epoch - 1)::bigint << 22) + nextval('producer_ids') FROM cluster c

@@ -26,9 +26,8 @@ SELECT j.topic_id, (j.counts -> 'partitions')::integer, COALESCE((j.counts -> 'f
           FROM queues q WHERE q.topic_id = ANY ($1) AND q.deleted_at IS NULL OFFSET 0) j
 
 -- name: queue_changed
--- The queues changed, deleted included, after catalog version $1, with that version
--- now and the highest one of a deleted queue that was swept: a row without a queue
--- where there is none. Index: queues_version.
+-- The queues that were changed or deleted after catalog version $1. Each row also has the current version, and the highest
+-- version of a swept queue. If nothing has changed, there is one row without a queue. Index: queues_version.
 -- A deleted queue is listed until it is swept, and its name may be in use again.
 SELECT c.catalog_version, c.swept_version, queue_json(to_jsonb(q))
   FROM cluster c
@@ -54,7 +53,7 @@ SELECT topic_to_queue(p_queue => @queue, p_name => @name, p_topic => @topic, p_o
 SELECT queue_json(queue_delete($1, $2))
 
 -- name: partition_ensure
--- The call of partition_ensure: the queue, the partition (its id 0 when there is none) and its marks.
+-- The call of partition_ensure: the queue, the partition (with id 0 if there is none) and its watermarks.
 SELECT queue_json(to_jsonb(e.q)), COALESCE((e.p).id, 0), COALESCE((e.p).number, 0), COALESCE((e.p).name, ''), COALESCE((e.p).start_offset, 0),
        COALESCE((SELECT t.end_offset + 1 FROM log_txns t WHERE t.partition_id = (e.p).id
                   ORDER BY t.end_offset DESC LIMIT 1), 0)
@@ -69,8 +68,8 @@ SELECT queue_json(to_jsonb(q)) FROM partitions_ensure($1, $2) q
 SELECT partitions_add($1, $2, $3)
 
 -- name: partition_list
--- The partitions of queue $1 from number $2 on, below $3, with their marks, by number.
--- Indexes: log_partitions_queue_id_number_key, log_txns_pkey (one look per partition).
+-- The partitions of queue $1 from number $2 on, below $3, with their watermarks, by number.
+-- Indexes: log_partitions_queue_id_number_key, log_txns_pkey (one lookup per partition).
 SELECT p.id, p.queue_id, p.number, p.name, p.start_offset, COALESCE(t.next_offset, 0)
   FROM log_partitions p
   LEFT JOIN LATERAL (SELECT x.end_offset + 1 AS next_offset FROM log_txns x WHERE x.partition_id = p.id

@@ -10,9 +10,9 @@ SELECT r.taken, (r.broker).id, (r.broker).instance, (r.broker).host, (r.broker).
        p_http_needs_login => @http_needs_login, p_forwarding => @forwarding, p_dead_ms => @dead_ms) r
 
 -- name: broker_heartbeat
--- Broker $1, process $2, is alive. Answers how many heartbeats that makes, which a
--- database that lost commits knows less of, whether commits still reach the disk, which process
--- answered, and whether the epoch's marker exists: all can change under open connections. No row: the id is another's by now.
+-- Records a heartbeat of broker $1, process $2. It returns no row if that process has lost the id. Otherwise it returns values
+-- that can change under an open connection: the count of heartbeats, which goes back if commits were lost, whether commits
+-- are durable, the backend's process id, and whether epoch_marker has its row.
 UPDATE brokers SET heartbeat_at = clock_timestamp(), beats = beats + 1 WHERE id = $1 AND instance = $2
 RETURNING beats, current_setting('fsync') = 'on' AND current_setting('full_page_writes') = 'on', pg_backend_pid(),
           EXISTS (SELECT FROM epoch_marker WHERE one)
@@ -32,7 +32,7 @@ SELECT id, instance, host, port, peer_addr, version, functions, started_at, hear
  ORDER BY id
 
 -- name: broker_delete
--- Broker $1, process $2, has ended. Locks: its row of brokers, then that of broker_endpoints.
+-- Unregisters broker $1, process $2. Locks: its row of brokers, then that of broker_endpoints.
 WITH deleted AS (DELETE FROM brokers WHERE id = $1 AND instance = $2 RETURNING id)
 DELETE FROM broker_endpoints WHERE id = (SELECT id FROM deleted)
 
@@ -55,9 +55,8 @@ WITH released AS (
 UPDATE broker_endpoints SET busy = @busy, unreachable = NULLIF(@unreachable, '{}') WHERE id = (SELECT id FROM released)
 
 -- name: broker_others
--- How often a broker was registered, and whether another process than $1 may write:
--- it has a row, and gave a sign of life in the last $2 milliseconds. Where both are
--- what they were, nobody else has written meanwhile.
+-- The count of broker registrations, and whether a process other than $1 sent a heartbeat in the last $2 milliseconds.
+-- If two reads find the same count and no such process, no other broker has written between them.
 SELECT c.registrations, EXISTS (SELECT FROM brokers b WHERE b.instance <> $1
                                    AND abs(extract(epoch FROM clock_timestamp() - b.heartbeat_at)) * 1000 < $2::bigint)
   FROM cluster c

@@ -30,9 +30,8 @@ SELECT l.scope, l.most, l.used::integer
 SELECT cluster_id, system_id, timeline, epoch FROM epoch_observe($1)
 
 -- name: server_check
--- What must be known of a server before it is trusted, and what the settings named
--- in $1 are on this connection. Two settings that not all versions have, and that would
--- end a connection in the middle of a call or while it waits for one, are set here.
+-- The server's version, durability settings and encoding, and this session's values of the settings named in $1. It also turns
+-- off two timeouts that would close the connection, on the PostgreSQL versions that have them.
 SELECT current_setting('server_version_num')::integer,
        current_setting('fsync'),
        current_setting('full_page_writes'),

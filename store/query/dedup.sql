@@ -1,9 +1,8 @@
 -- Transaction ID hashes: the dedup window, sorted runs and lookups.
 
 -- name: window_read
--- The sidecar of partition $1 above offset $3, oldest row first, back to $2
--- seconds before now on the database's clock, and with each row where the log ends and what the
--- time is: all of one snapshot. One row without offsets where there is none.
+-- The rows of log_txns of partition $1 above offset $3 from the last $2 seconds, oldest first. Each also has the log's last
+-- offset and the database's time, from the same snapshot. If there are none, one row has only those two values.
 -- Index: log_txns_pkey.
 SELECT n.end_offset, n.at, t.base_offset, t.end_offset, t.created_at, t.hashes
   FROM (SELECT COALESCE((SELECT x.end_offset FROM log_txns x WHERE x.partition_id = $1
@@ -18,10 +17,9 @@ SELECT n.end_offset, n.at, t.base_offset, t.end_offset, t.created_at, t.hashes
 SELECT last_offset, first_offset, level, ids FROM log_runs WHERE partition_id = $1 ORDER BY last_offset
 
 -- name: run_due
--- The oldest rows of partition $1's sidecar above offset $2 that have $3 hashes
--- together: their offsets, and how many; all rows with hashes, if they have fewer. The
--- size of an array says how many elements it has, without reading it. A row looked at
--- has one at least, so $3 of them are enough, however long the log is above $2.
+-- The offset range and hash count of the next sorted run of partition $1: the oldest rows of log_txns above offset $2 that
+-- together have $3 hashes, or all rows with hashes if they have fewer. An array's stored size gives its length without
+-- reading it. Each selected row has at least one hash, so $3 rows are enough however long the log is.
 -- Index: log_txns_pkey.
 SELECT min(x.base_offset), max(x.end_offset), max(x.total)
   FROM (SELECT t.base_offset, t.end_offset, t.n, sum(t.n) OVER (ORDER BY t.end_offset) AS total
@@ -32,7 +30,7 @@ SELECT min(x.base_offset), max(x.end_offset), max(x.total)
  WHERE x.total - x.n < $3
 
 -- name: run_rows
--- The hashes of partition $1's sidecar rows that end above offset $2, up to $3.
+-- The hashes of partition $1's rows of log_txns that end above offset $2, up to $3.
 -- Index: log_txns_pkey.
 SELECT base_offset, hashes FROM log_txns WHERE partition_id = $1 AND end_offset > $2 AND end_offset <= $3 ORDER BY end_offset
 

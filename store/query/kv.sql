@@ -34,5 +34,5 @@ SELECT cardinality(@ns::text[]) + z.i, z.key, CASE WHEN z.vals AND (z.n = 1 OR z
        ) z
 
 -- name: kv_purge
--- The call of kv_purge: how many went, and where to go on.
+-- The call of kv_purge.
 SELECT deleted, upto FROM kv_purge($1, $2)

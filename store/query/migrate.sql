@@ -13,8 +13,8 @@ END
 $$
 
 -- name: schema_find
--- Whether schema $1 exists, whose it is, who asks, and what that role may do in
--- it. CREATE SCHEMA IF NOT EXISTS would ask for the right to create one even then.
+-- Whether schema $1 exists, its owner, the current role and database, and that role's privileges on the schema.
+-- CREATE SCHEMA IF NOT EXISTS would need the privilege to create a schema even if it exists.
 SELECT s.oid IS NOT NULL,
        coalesce(pg_get_userbyid(s.nspowner), ''),
        current_user,
@@ -24,8 +24,8 @@ SELECT s.oid IS NOT NULL,
   FROM (SELECT 1) one LEFT JOIN pg_namespace s ON s.nspname = $1
 
 -- name: files_create
--- Which migrations and functions were applied, with the checksum of their text.
--- used_at is when a binary last asked for it.
+-- Creates the table of the applied migrations and functions, with the checksums of their texts.
+-- used_at is when a binary that has the file last migrated.
 CREATE TABLE IF NOT EXISTS schema_files (
     name     text PRIMARY KEY,
     checksum text NOT NULL,
@@ -33,16 +33,16 @@ CREATE TABLE IF NOT EXISTS schema_files (
 )
 
 -- name: files_list
--- What was applied. A few dozen rows.
+-- The applied migrations and functions, with their checksums.
 SELECT name, checksum FROM schema_files
 
 -- name: files_put
--- Notes that the files $1 with the checksums $2 are applied, and asked for now.
+-- Records that the files $1 with the checksums $2 are applied and in use now.
 INSERT INTO schema_files AS f (name, checksum) SELECT u.* FROM unnest($1::text[], $2::text[]) u
 ON CONFLICT (name) DO UPDATE SET checksum = EXCLUDED.checksum, used_at = clock_timestamp()
 
 -- name: file_delete
--- Forgets that function $1 was created; it was dropped in the same transaction.
+-- Deletes the record of function $1, which the same transaction has dropped.
 DELETE FROM schema_files WHERE name = $1
 
 -- name: functions_keep

@@ -1,26 +1,22 @@
 -- Reading the log: segments, watermarks, sizes and producer state.
 
 -- name: segment_read
--- The marks of partitions, and of each the segments from an offset on: one
--- snapshot, so that no segment lies at or above the next offset returned.
+-- The watermarks of partitions and their segments from an offset on. Both come from one snapshot, so no segment lies at or
+-- above the returned next offset.
 --
--- $1 partitions, $2 first offsets wanted, $3 bytes wanted of each, $4 bytes
--- wanted in all. A span's first segment comes whatever its size, unless the
--- spans before it used up $4; the very first one comes in any case. An offset
--- below the log start gets marks only, a partition that does not exist nothing.
+-- Span i reads partition $1[i] from offset $2[i], up to $3[i] bytes. $4 limits the bytes of all spans. A span's first segment
+-- may exceed $3[i], and the result's first segment may also exceed $4. An offset below the log start gets only watermarks,
+-- and a partition that does not exist gets no row.
 --
--- With $5, only segments with a wanted offset below the last stable offset are read, and
--- a span may have one more row, with only the aborted transactions that overlap its walk.
+-- With $5, only segments with a wanted offset below the last stable offset are read, and a span may have one more row, with
+-- only the aborted transactions that overlap its segments.
 --
--- All spans are walked side by side, and no further when those that are not done
--- have $4 bytes together, or some 50,000 rows: what a thousand spans could give each
--- for itself is a thousand times what is wanted. Then those first in order may
--- get less than they could.
+-- All spans advance together, a segment at a time, until the unfinished ones have $4 bytes or about 50,000 rows in total.
+-- Otherwise a thousand spans could read a thousand times the limit. The first spans may therefore get less than would fit.
 --
--- Rows: i names the span, from 1; first its marks, with end_offset NULL, then its
--- segments in order. The walk goes from key to key, so it stops where enough is
--- found; data travels as a pointer until a row is chosen.
--- Indexes: log_partitions_pkey, log_txns_pkey, log_segments_pkey (one look per segment).
+-- Rows are ordered by i, from 1. A span's watermarks come first, with a null end_offset, and then its segments in order.
+-- The data stays a TOAST pointer until a row is chosen.
+-- Indexes: log_partitions_pkey, log_txns_pkey, log_segments_pkey (one lookup per segment).
 WITH RECURSIVE marked AS MATERIALIZED (
     SELECT s.i, s.partition_id, s.from_offset, s.bytes_max, p.start_offset, COALESCE(t.next_offset, 0) AS next_offset,
            t.open_from, t.last_abort, CASE WHEN $5::boolean THEN t.open_from END AS stop,
@@ -63,9 +59,9 @@ SELECT w.i, NULL, NULL, w.partition_id, NULL, NULL, NULL, NULL, NULL, NULL, NULL
  ORDER BY 1, 5 NULLS FIRST
 
 -- name: mark_list
--- The marks of the partitions $1, and the leader epoch of each one's newest
--- segment (−1 for none). i is the place in $1, from 1.
--- Indexes: log_partitions_pkey, log_txns_pkey, log_segments_pkey (one look each per partition).
+-- The watermarks of the partitions $1, and the leader epoch of each one's newest
+-- segment (-1 for none). i is the position in $1, from 1.
+-- Indexes: log_partitions_pkey, log_txns_pkey, log_segments_pkey (one lookup each per partition).
 SELECT s.i, p.start_offset, COALESCE(t.next_offset, 0), COALESCE(g.leader_epoch, -1), t.open_from, t.last_abort
   FROM unnest($1::bigint[]) WITH ORDINALITY s(partition_id, i)
   CROSS JOIN LATERAL (SELECT x.start_offset FROM log_partitions x WHERE x.id = s.partition_id LIMIT 1) p
@@ -77,13 +73,11 @@ SELECT s.i, p.start_offset, COALESCE(t.next_offset, 0), COALESCE(g.leader_epoch,
 -- name: segment_at_time
 -- The first segment of partition $1, at or above its log start, whose running
 -- maximum timestamp is at least $2; with $2 NULL, at least that of the last
--- segment. No row: there is none.
+-- segment. It returns no row if there is none.
 --
--- max_timestamp never falls from segment to segment, so the answer is found by
--- halving the range of offsets: each step looks at the first segment that ends
--- at or above the middle. lo … hi holds the ends not judged yet, best the lowest
--- end known to qualify.
--- Indexes: log_partitions_pkey, log_segments_pkey (about 20 looks per million offsets).
+-- max_timestamp never decreases along the log, so this is a binary search. Each step reads the first segment that ends at or
+-- above the middle. The end offsets from lo to hi are still unchecked, and best is the lowest that is known to qualify.
+-- Indexes: log_partitions_pkey, log_segments_pkey (about 20 lookups for a million offsets).
 WITH RECURSIVE last AS MATERIALIZED (
     SELECT p.start_offset, g.end_offset, COALESCE($2::bigint, g.max_timestamp) AS wanted
       FROM log_partitions p
@@ -109,9 +103,9 @@ SELECT g.partition_id, g.end_offset, g.base_offset, g.created_at, g.max_timestam
  WHERE s.lo > s.hi
 
 -- name: segment_headers
--- The ends and headers of partition $1's segments from offset $2 on, in order, until
--- they have $3 bytes or are $4 in number: at least one. Their data is not touched.
--- Index: log_segments_pkey (one look per segment).
+-- The end offsets and headers of partition $1's segments from offset $2 on, in order. It stops once it has $3 bytes of headers
+-- or $4 segments, but always returns the first. It does not read their data.
+-- Index: log_segments_pkey (one lookup per segment).
 WITH RECURSIVE walk AS (
     SELECT octet_length(g.header)::bigint AS bytes, 1 AS n, g.end_offset, g.header
       FROM (SELECT x.end_offset, x.header FROM log_segments x
@@ -128,14 +122,12 @@ WITH RECURSIVE walk AS (
 SELECT w.end_offset, w.header FROM walk w ORDER BY w.end_offset
 
 -- name: epoch_end
--- The largest leader epoch at or below $2 in partition $1, and where it ended:
--- the base of the first segment of a later epoch, or the next offset. Where all
--- that an epoch so old wrote is gone, it is $2 itself that ended there, as in Kafka:
--- retention and compaction are no reason to think that a log was cut. No row: no segments.
+-- The largest leader epoch at or below $2 in partition $1, and its end: the base offset of the first segment of a later epoch,
+-- or the next offset. If no segment of such an epoch is left, the epoch is $2 itself, as in Kafka, so that clients do not
+-- mistake retention or compaction for truncation. A partition without segments gets no row.
 --
--- Epochs never fall from segment to segment; the search is that of
--- the statement segment_at_time for the first segment of an epoch above $2.
--- Indexes: log_txns_pkey, log_segments_pkey (about 20 looks per million offsets).
+-- Epochs never decrease along the log, so this is a binary search, as in the statement segment_at_time.
+-- Indexes: log_txns_pkey, log_segments_pkey (about 20 lookups for a million offsets).
 WITH RECURSIVE ends AS MATERIALIZED (
     SELECT a.end_offset AS first, z.end_offset AS last
       FROM (SELECT x.end_offset FROM log_segments x WHERE x.partition_id = $1 ORDER BY x.end_offset LIMIT 1) a,
@@ -180,9 +172,9 @@ SELECT COALESCE(r.first_gap, r.last_end + 1, u.first)
  ORDER BY u.i
 
 -- name: partition_changes
--- Up to $4 partitions of queue $1 from number $3 on to which something was written at
--- or after $2, or all of them where that is null, with what was written last.
--- Indexes: log_partitions_queue_id_number_key, log_txns_pkey (a look per partition).
+-- Up to $4 partitions of queue $1 from number $3 on, with the last offset and the time of their last write.
+-- Unless $2 is null, only partitions that were written at or after $2 are listed.
+-- Indexes: log_partitions_queue_id_number_key, log_txns_pkey (one lookup per partition).
 SELECT p.id, p.number, p.name, p.start_offset, COALESCE(t.end_offset, -1), t.created_at
   FROM log_partitions p
   LEFT JOIN LATERAL (SELECT x.end_offset, x.created_at FROM log_txns x WHERE x.partition_id = p.id
@@ -192,10 +184,9 @@ SELECT p.id, p.number, p.name, p.start_offset, COALESCE(t.end_offset, -1), t.cre
  LIMIT $4
 
 -- name: safe_time
--- The moment up to which every write is seen by whatever is read from now on. A write
--- that is not committed yet is stamped by the clock after it began and took its locks,
--- so after the start of its transaction, which has an id by then; one without an id
--- is stamped later than now. Brokers must be able to see each other's transactions:
+-- A time such that every later read sees all writes stamped before it. A write gets its timestamp after it has taken its
+-- locks, so its transaction has begun and has an id by then. A transaction that has no id yet will stamp its writes later
+-- than now. Brokers must be able to see each other's transactions:
 -- they share one database user, or have pg_read_all_stats.
 -- An open Kafka transaction hides records, so the result is not after its start either.
 SELECT LEAST(statement_timestamp(), min(a.xact_start), (SELECT min(t.started_at) FROM transactional_ids t WHERE t.state = 'Ongoing'))
@@ -210,8 +201,8 @@ SELECT statement_timestamp(), pg_current_xact_id()::text::bigint, pg_snapshot_xm
        (SELECT min(t.started_at) FROM transactional_ids t WHERE t.state = 'Ongoing')
 
 -- name: size_list
--- The bytes of what the partitions $1 hold from their log starts on. Running sizes
--- say it; what compaction has been over is added up. i is the place in $1, from 1.
+-- The bytes that each of the partitions $1 holds from its log start on. The running totals give the size, except in the
+-- compacted range, whose segments are added up. i is the position in $1, from 1.
 -- Indexes: log_partitions_pkey, log_segments_pkey, log_compactions_pkey.
 SELECT s.i, COALESCE(n.total_size - GREATEST(c.clean_total, f.total_size - f.size, 0) + COALESCE(k.size, 0), 0)::bigint
   FROM unnest($1::bigint[]) WITH ORDINALITY s(partition_id, i)
@@ -228,7 +219,7 @@ SELECT s.i, COALESCE(n.total_size - GREATEST(c.clean_total, f.total_size - f.siz
 
 -- name: producer_list
 -- The idempotent producers of partition $1 that wrote in the last $2 seconds, by
--- id, at most $3: epoch, last sequence and time. Of a producer the newest row counts.
+-- id, at most $3: epoch, last sequence and time, from each producer's newest row.
 -- A producer with an open transaction is always listed, with its first offset.
 -- Indexes: producers_pkey, transaction_partitions_open.
 SELECT DISTINCT ON (r.producer_id) r.producer_id, r.epoch, r.last_seqs[cardinality(r.last_seqs)], r.updated_at,

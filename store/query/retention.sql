@@ -47,16 +47,18 @@ SELECT deleted, more FROM txns_purge($1, $2, $3, $4, $5)
 SELECT log_start, resume FROM log_purge($1, $2, $3, $4)
 
 -- name: compaction_due
--- Partitions of compacted queues after ($1, $2), a queue's id and a partition's
--- number, at most $3 of them, and what there is to compact:
--- clean_to: below it no message is superseded by another below it.
--- upto: where what may be compacted ends. The last segment is left alone unless it is
---   older than the largest lag. So are the newest segments (see compaction_spared), and
---   what is younger than the smallest lag, or not wholly below the last stable offset.
--- clean_bytes, dirty_bytes: what lies below clean_to, and from there to upto.
--- clean_total: the running size of what was written below clean_to.
--- overdue: something there is older than the largest lag. tombstones: one is due.
--- OFFSET 0 keeps an expression from being evaluated wherever it is named.
+-- The compaction state of up to $3 partitions of compacted queues, after queue id $1 and partition number $2.
+-- The last seven columns are:
+--   clean_to     below this offset, no message is superseded by another below it
+--   upto         the end of the range that may be compacted. It excludes the last segment unless that is older than the
+--                maximum lag, the segments of compaction_spared, those younger than the minimum lag, and those not wholly
+--                below the last stable offset
+--   clean_bytes  the size below clean_to
+--   clean_total  the running total of the bytes written below clean_to
+--   dirty_bytes  the size from clean_to to upto
+--   overdue      a segment in that range is older than the maximum lag
+--   tombstones   a tombstone is due for removal
+-- OFFSET 0 keeps an expression from being evaluated again at each use.
 -- Indexes: queues_compacted, log_partitions_queue_id_number_key, log_segments_pkey, log_compactions_pkey.
 SELECT p.queue_id, p.number, p.id, now.at, p.dirty_ratio_min, p.tombstone_retention_ms, p.start_offset,
        GREATEST(c.clean_to, p.start_offset), COALESCE(u.upto, p.start_offset),
@@ -100,10 +102,10 @@ SELECT p.queue_id, p.number, p.id, now.at, p.dirty_ratio_min, p.tombstone_retent
  ORDER BY p.queue_id, p.number
 
 -- name: segment_scan
--- The segments of partition $1 from offset $2 on, in order, until they have $3 bytes
--- or are $4 in number: at least one. Those below the log start are left out.
+-- The segments of partition $1 from offset $2 on, in order. It stops once it has $3 bytes or $4 segments, but always
+-- returns the first. Segments below the log start are left out.
 -- The first row has the aborted transactions that overlap any of the segments.
--- Index: log_partitions_pkey, log_segments_pkey (one look per segment).
+-- Indexes: log_partitions_pkey, log_segments_pkey (one lookup per segment).
 WITH RECURSIVE walk AS (
     SELECT g.size::bigint AS bytes, 1 AS n, g.*
       FROM log_partitions p
