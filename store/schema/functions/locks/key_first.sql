@@ -1,4 +1,4 @@
--- key_first returns the lowest record of a key in share_retries, if there is one. blocked says that it waits for its key.
+-- key_first returns the lowest record of a key in share_retries, if any. blocked is true if the record waits only for its key.
 --
 -- The function sets no search_path, so that PostgreSQL inlines it into the calling statement.
 --

@@ -1,6 +1,7 @@
--- keys_backlog_drop prepares a seek or a deletion, whose one commit could not delete millions of waiting records in time.
--- If the groups have that many in their partitions, it deletes a bounded number below p_before in one, and returns true.
--- It takes the highest, so each key's remaining records below p_before have no gap.
+-- keys_backlog_drop prepares a seek or a deletion, whose single commit could not delete millions of waiting records in time.
+-- The arrays have one element per group and partition. If they have more than c_fits rows of share_retries in total, it deletes
+-- up to c_rows_max unstarted records below p_before in one partition, and returns true: the caller should call it again.
+-- It deletes the highest offsets, so each key's remaining records below p_before have no gap.
 --
 -- Locks: that of share_lock, for one partition. Indexes: the primary keys.
 CREATE FUNCTION keys_backlog_drop(p_partitions bigint[], p_groups text[], p_before bigint[]) RETURNS boolean

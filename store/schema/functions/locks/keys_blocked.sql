@@ -1,5 +1,5 @@
--- keys_blocked returns the ascending offsets among the proposed ones that are new, and whose key has an
--- earlier unfinished record. That may be a proposed one: share_grant reaches a record only after those before it.
+-- keys_blocked returns, in ascending order, the new offsets among p_offsets whose key has an earlier unfinished record.
+-- That record may be in p_offsets too, because share_grant grants in offset order. p_keys has each key's hash, or 0 for none.
 --
 -- Locks: the caller holds that of share_lock. Indexes: share_ranges_pkey, share_retries_key.
 CREATE FUNCTION keys_blocked(s share_progress, p_offsets bigint[], p_keys bigint[]) RETURNS bigint[]

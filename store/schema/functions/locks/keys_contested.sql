@@ -1,5 +1,5 @@
--- keys_contested returns the ascending offsets of the available records that must wait for their key after all: it has a
--- lower unfinished record, or one that is not available. Only a replay can cause that, because nothing else adds a record below others.
+-- keys_contested returns the ascending offsets of the available records that must wait after all, because their key has a lower
+-- unfinished record, or a locked or rejected one. Only a replay, which adds a record below others, or retries_rekey can cause that.
 --
 -- Locks: the caller holds that of share_lock. Indexes: share_ranges_pkey, share_retries_key.
 CREATE FUNCTION keys_contested(s share_progress) RETURNS bigint[]

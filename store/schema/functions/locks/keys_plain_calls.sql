@@ -1,5 +1,5 @@
--- keys_plain_calls returns those of the calls p_calls of share_apply_fast in which keys make no difference: no record waits
--- for one that the call completes, and none that it takes has to wait. The other parameters are those of that function.
+-- keys_plain_calls returns the calls among p_calls that share_apply_fast may serve under order by key. Such a call completes no
+-- record that another waits for, and acquires no record that has to wait. The other parameters are those of share_apply_fast.
 --
 -- Locks: the caller holds those of share_lock. Indexes: the primary keys, and those of keys_blocked.
 CREATE FUNCTION keys_plain_calls(

@@ -1,4 +1,5 @@
--- keys_wait stores the records of keys_blocked that the group has passed, to wait for their keys.
+-- keys_wait stores blocked records in share_retries, where they wait for their keys, and returns the new progress.
+-- p_blocked is the result of keys_blocked. Only its offsets below s.next_offset are stored.
 --
 -- Locks: the caller holds that of share_lock, and ends with share_save. Indexes: those of share_retries_save.
 CREATE FUNCTION keys_wait(s share_progress, p_kind text, p_blocked bigint[], p_offsets bigint[], p_keys bigint[]) RETURNS share_progress

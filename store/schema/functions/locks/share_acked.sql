@@ -1,5 +1,5 @@
--- share_acked is share_save after the acks of an unordered group. It returns false if they may have ended a wait
--- for a key, or for fewer than p_locks_max unfinished records.
+-- share_acked saves an unordered group's progress after acks. It returns false if the acks may have made messages available:
+-- a record has stopped waiting for its key, or the group was at its limit of p_locks_max unfinished records.
 --
 -- Locks: the caller holds that of share_lock. Indexes: those of share_save.
 CREATE FUNCTION share_acked(s share_progress, p_locks_max integer) RETURNS boolean

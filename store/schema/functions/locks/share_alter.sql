@@ -1,6 +1,6 @@
--- share_alter runs share_reset for a group's coordinator, once per call id. It returns
--- {"reset": partitions}, or {"refused": "fenced"} if the slot has moved, or {"refused": "leased"}
--- if a record in the partitions is locked. A lock that is taken during the call is revoked.
+-- share_alter restarts a share group at the given offsets for its coordinator, by running share_reset once per call id. It
+-- returns {"reset": partitions}, or {"refused": "fenced"} if the slot's epoch is not p_slot_epoch (0 skips that check), or
+-- {"refused": "leased"} if a record in the partitions is locked. A record lock that is taken during the call is revoked.
 --
 -- Locks: the group's and the call's advisory locks, the slot (shared), then those of share_reset.
 CREATE FUNCTION share_alter(

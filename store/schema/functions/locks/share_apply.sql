@@ -1,6 +1,7 @@
 -- share_apply serves the waiting requests for one partition and group in one commit: first
 -- acknowledgements, then closed sessions and expiry, then acquisitions. The parameters are
 -- the fields of store.ShareCall, and the result is the JSON form of store.ShareResult.
+-- A want is one consumer's request for records, and a grant is a range that was locked for it. See share_grant.
 --
 -- Nothing is granted if the group was reset, or its order or the database epoch has changed, since the broker
 -- read the state, or if the group is paused. A retry changes nothing, and returns the grants that are still locked.
@@ -27,7 +28,7 @@ DECLARE
     v_n        bigint;
     v_session  uuid;
     v_want     jsonb;
-    v_left     integer;  -- of the queue's max_leased; null without one
+    v_left     integer;  -- how many more records max_leased allows; null without a limit
     v_blocked  bigint[];
     v_run      integer := 1;
     s          share_progress;

@@ -1,17 +1,17 @@
--- share_apply_fast is the set-based fast path of share_apply. It makes many of its calls, for one group in
--- any partitions of one queue. Each ack of a call completes one range. Its wants ask for consecutive new records,
--- none of them a last attempt, and the broker has checked their sizes. Only one call of a partition has wants.
+-- share_apply_fast is the set-based fast path of share_apply. It does the work of many share_apply calls, for one group in
+-- any partitions of one queue. Each ack of a call completes one range. A call's wants ask for consecutive new records,
+-- none of them a last attempt, and the broker has checked their sizes. Only one call per partition has wants.
 --
--- A call is served if nothing awaits redelivery or was canceled in its partition, and no pause, limit or key is in
--- the way. In a share group or with order by key, the member must also hold each acknowledged range as a whole. The call then leaves
--- the same rows as share_apply would, so that function can retry it. Any other call changes nothing, except
--- that it may give the group its state in the partition.
+-- A call is served if its partition has no due redelivery and no canceled record ahead, and no pause, limit or key blocks it.
+-- In a share group or with order by key, the member must also hold each acknowledged range as a whole. A served call leaves
+-- the same rows as share_apply would, so share_apply can retry it. Any other call changes nothing, except
+-- that it may create the group's state in the partition.
 --
--- It returns a row for each call served, with the state that all of them have left. See store.ShareState.
+-- It returns a row for each call served, with the partition's state after all the calls. See store.ShareState.
 --
 -- Locks: if a state is new, the subscription (shared, skipped if locked) and new rows of share_partitions in ascending
--- partition. Then the calls' advisory locks and share_partitions, both skipped if locked; then rows of leases.
--- Indexes: the primary keys.
+-- partition. With p_wait, the partition's row of share_partitions. Then the calls' advisory locks and share_partitions, both
+-- skipped if locked; then rows of leases. Indexes: the primary keys.
 CREATE FUNCTION share_apply_fast(
     p_queue       bigint,
     p_group       text,
@@ -45,7 +45,7 @@ CREATE FUNCTION share_apply_fast(
     p_keys        bigint[]
 ) RETURNS TABLE (
     call              integer,    -- from 1
-    refused           integer[],  -- the positions in p_ack_member of an unordered group's acks that were not applied
+    refused           integer[],  -- the indexes in p_ack_member of an unordered group's acks that were not applied
     next_before       bigint,     -- where the first want began
     unfinished_before bigint,
     paused boolean, reset uuid, version bigint, start bigint, next bigint, unfinished bigint, waiting bigint, now timestamptz, due timestamptz,

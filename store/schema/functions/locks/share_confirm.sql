@@ -1,7 +1,7 @@
--- share_confirm prepares the grants of one want of share_apply for being sent: their locks
--- start again, and a last attempt is counted. It returns false if a lock was lost; the caller must
+-- share_confirm runs before the broker sends the records that the share_apply call p_call granted to its want p_want (from 0).
+-- It restarts their lock timeout, and counts a last attempt. It returns false if a lock was lost; the caller must
 -- then call share_undo. It is idempotent. Once a last attempt is counted, a retry returns true even
--- if the lock is lost, because the record will get no other.
+-- if the lock is lost, because the record will not be delivered again.
 --
 -- Locks: the call's advisory lock, then that of share_lock. Indexes: the primary keys.
 CREATE FUNCTION share_confirm(

@@ -1,4 +1,4 @@
--- share_create gives a group state in a partition, starting at p_offset, unless it has some.
+-- share_create creates a group's state in a partition, starting at p_offset, unless the state exists.
 --
 -- Locks: the new row. The caller holds the subscription's lock or the group's, so that the
 -- group is not deleted meanwhile. Index: share_partitions_pkey.

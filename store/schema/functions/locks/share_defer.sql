@@ -1,6 +1,6 @@
 -- share_defer moves the records that cannot be delivered for now from share_ranges to share_retries:
---   - Those that wait for a retry. Below feature level 4 they stay, because an older broker would take them for finished.
---   - If the queue holds failed jobs, those that were rejected at the delivery limit or by the failures of the offsets p_failed,
+--   - Records in a retry delay. Below feature level 4 they stay, because an older broker would treat them as finished.
+--   - If the queue holds failed jobs, records that were rejected at the delivery limit or by a failure of an offset in p_failed,
 --     unless their transaction was aborted.
 --   - The ascending offsets p_blocked, to wait for their keys. The other records of their ranges are due at once.
 --

@@ -1,8 +1,8 @@
--- share_delete is one step of deleting a group that may be a share group or unordered. The
--- parameters and the result are those of cursors_delete, which it calls once no share state
--- is left. Until then "after" is minus the last partition deleted. Rejected records become dead letters.
+-- share_delete is one step of deleting a group of any kind. It deletes the record lock state of up to p_rows partitions,
+-- whose rejected records become dead letters. Once no such state is left, it calls cursors_delete, which documents the
+-- parameters and the result. Until then, "after" is the negated id of the last partition deleted.
 --
--- Only the first and last steps list all states, so the steps between check only their own for locks.
+-- The first and last steps check all remaining partitions for live record locks. The steps between check only their own.
 --
 -- Locks: the call's advisory lock; the slot (shared); subscriptions; share_partitions by
 -- ascending partition; those of cursors_delete; then dead_segments. The caller holds the

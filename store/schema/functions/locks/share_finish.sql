@@ -1,7 +1,6 @@
--- share_finish is the set-based fast path of unordered_ack. Each ack completes the offsets
--- p_first to p_last, and is applied if they are exactly one range that its lease holds, and not a replay.
--- Any other ack changes nothing, and the broker sends it to ack. It returns the applied acks,
--- from 1, and the number of records finished.
+-- share_finish is the set-based fast path of unordered_ack. Each ack completes the offsets p_first to p_last. It is applied if
+-- they are exactly one range that its lease holds, and not a replay. Any other ack changes nothing, and is left to unordered_ack.
+-- It returns the indexes (from 1) of the applied acks, and the number of records finished.
 --
 -- Locks: the caller holds that of share_lock. Index: share_ranges_pkey.
 CREATE FUNCTION share_finish(

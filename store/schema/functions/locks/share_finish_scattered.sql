@@ -1,5 +1,6 @@
--- share_finish_scattered is share_finish for a group that keeps order by key, whose batches have many ranges. An ack
--- may cover several whole ranges, and the acks of one lease are applied together or not at all.
+-- share_finish_scattered is the fast path of unordered_ack under order by key, where a batch has many ranges. Each ack completes
+-- the offsets p_first to p_last, which must be whole ranges that its lease holds, and no replays. The acks of one lease are applied
+-- together or not at all. It returns the indexes (from 1) of the applied acks, and the number of records finished.
 --
 -- Locks: the caller holds that of share_lock. Index: share_ranges_pkey.
 CREATE FUNCTION share_finish_scattered(

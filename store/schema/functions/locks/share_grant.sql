@@ -7,8 +7,8 @@
 -- after share_confirm. grants lists [first, last, deliveries, last attempt, uncounted, the
 -- number of locks that have expired in a row].
 --
--- With order by key, next_offset also passes the ascending offsets p_blocked, which the caller must store. The
--- runs before p_run are used up, and run is that value for the next want.
+-- With order by key, next_offset also passes the ascending offsets p_blocked, which the caller must store with keys_wait.
+-- The proposal's runs before index p_run are used up. The caller passes the result run as p_run for the next want.
 --
 -- Locks: the caller holds that of share_lock. Index: share_ranges_pkey.
 CREATE FUNCTION share_grant(

@@ -1,4 +1,5 @@
--- share_holes_drop finishes a bounded number of the rows of share_retries whose offsets a proposal has found empty.
+-- share_holes_drop deletes up to c_rows_max rows of share_retries at offsets where the broker's proposal has no deliverable
+-- record, as after compaction. Replays stay. It returns the new progress.
 --
 -- Locks: the caller holds that of share_lock, and ends with share_save. Indexes: those of share_retries_delete.
 CREATE FUNCTION share_holes_drop(s share_progress, p_firsts bigint[], p_lasts bigint[], p_producers bigint[]) RETURNS share_progress

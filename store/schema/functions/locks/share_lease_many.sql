@@ -3,7 +3,7 @@
 -- that all fit what is left of p_batch and p_bytes. Those must be in PostgreSQL, without gaps or
 -- transactions, in a queue without a delay, cumulative acks, a lease limit or a delivery limit of 1. The
 -- group must not be paused, and must have none of them canceled. It leases them, and leaves the same
--- state as share_apply would. The broker sends the next candidate there.
+-- state as share_apply would. The broker sends the first candidate that was not served to share_apply.
 --
 -- It returns a row without a segment for each candidate served, and then their segments. first_offset is
 -- null if nothing was leased. lost means that another call holds or has changed the state. due_ms is the

@@ -2,9 +2,9 @@
 -- dead_letters_add. It takes up to p_ranges ranges and p_records records; null is unlimited.
 -- A record's last error is added to its reason.
 --
--- A transactional record stays until it is below the last stable offset. It gets no letter if
--- it was aborted, or if it is below the log start, where the abort may be forgotten. One
--- statement decides all three.
+-- A transactional record that needs a letter stays until it is below the last stable offset. It gets no letter if
+-- it was aborted, or if it is below the log start, where retention may have deleted the abort. One
+-- statement, and so one snapshot, decides all three.
 --
 -- Locks: the caller holds that of share_lock. Indexes: the primary keys.
 CREATE FUNCTION share_letters(s share_progress, p_ranges integer, p_records bigint) RETURNS jsonb

@@ -1,5 +1,6 @@
 -- share_lock locks a group's state in a partition and returns its progress, which is all
--- null if there is no state. A caller that changes anything must end with share_progress_write.
+-- null if there is no state. A caller that changes anything must end with share_save, or with share_progress_write
+-- if it has not ended a wait for a key.
 --
 -- Locks: the row of share_partitions. Indexes: share_partitions_pkey, share_progress_pkey.
 CREATE FUNCTION share_lock(p_partition bigint, p_group text) RETURNS share_progress

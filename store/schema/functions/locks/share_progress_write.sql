@@ -1,4 +1,4 @@
--- share_progress_write stores the progress with a new summary of its ranges, and returns it.
+-- share_progress_write stores s as the next version of the group's progress, with a new summary of its ranges, and returns it.
 --
 -- Locks: the caller holds that of share_lock. Indexes: share_progress_pkey, share_ranges_pkey.
 CREATE FUNCTION share_progress_write(s share_progress) RETURNS share_progress

@@ -1,10 +1,10 @@
--- share_replay gives a dead letter back to its share group or unordered group, with new counts.
+-- share_replay returns a dead letter to its share group or unordered group, with its delivery and failure counts at zero.
 -- The caller has checked that the letter's segment holds the record. It returns:
 --   replayed    also if it was replayed before
 --   gone        the letter was deleted
---   ordered     no share group or unordered group of that name reads the queue, or it needs p_key
+--   ordered     no share group or unordered group of that name reads the queue, or it keeps order by key and p_key is null
 --   unfinished  the group has yet to finish that offset, as after a seek
---   held        replay_admit has found another job. It gets the other parameters, unless p_hash is null
+--   held        another unfinished job has the id p_hash; null skips this check. See replay_conflict for p_copies and p_searched
 -- A retry with the same p_call returns the result of the first attempt.
 --
 -- Locks: the call's advisory lock; with p_hash, an advisory lock of the id, and the partition; the subscription (shared);

@@ -1,6 +1,6 @@
 -- share_reset restarts a group at the given offsets, limited to the log's end. Rejected
--- records become dead letters, and all other ranges are deleted. It skips deleted queues and
--- those without a subscription, and returns the other partitions in ascending order.
+-- records become dead letters, and all other ranges are deleted. It skips deleted queues and queues in which the group is
+-- ordered or has no subscription. It returns the partitions that it has reset, in ascending order.
 --
 -- Locks: those of share_lock by ascending partition, then those of dead_letters_add. The
 -- caller holds the group's lock. Indexes: the primary keys.

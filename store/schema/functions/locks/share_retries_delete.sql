@@ -1,5 +1,6 @@
--- share_retries_delete finishes rows of share_retries. The lowest record of each of their keys becomes due, if it waits
--- for nothing else. It stays in that table, because share_ranges may have no room for all. share_save sees to the awaited keys.
+-- share_retries_delete deletes rows of share_retries, which finishes their records. The lowest remaining record of each of their
+-- keys becomes due, unless it is delayed or held. It stays in share_retries, because the size of share_ranges is limited.
+-- Keys in s.awaited_keys are left to share_save.
 --
 -- Locks: the caller holds that of share_lock, and ends with share_save. Indexes: share_retries_key and those of share_retries_save.
 CREATE FUNCTION share_retries_delete(s share_progress, p_rows tid[]) RETURNS share_progress

@@ -1,6 +1,6 @@
--- share_save is share_progress_write for a caller that may have removed records from share_ranges. For each awaited key
--- that has left that table, it makes the key's lowest record available, if that waits for nothing else. So no caller
--- needs to know which records it has finished.
+-- share_save stores and returns a group's progress after a change that may have removed records from share_ranges. For each key
+-- in s.awaited_keys that has left that table, it first makes the key's lowest record available, unless that is delayed or held.
+-- So no caller needs to know which records it has finished.
 --
 -- Locks: the caller holds that of share_lock. Indexes: share_retries_key and the primary keys.
 CREATE FUNCTION share_save(s share_progress) RETURNS share_progress

@@ -1,7 +1,7 @@
 -- share_skipped_save moves s.next_offset past the canceled offsets that start there, stores those that
 -- remain ahead of it, and returns s.
 --
--- Locks: the caller holds that of share_lock, and ends with share_progress_write. Index: share_progress_pkey.
+-- Locks: the caller holds that of share_lock, and ends with share_save or share_progress_write. Index: share_progress_pkey.
 CREATE FUNCTION share_skipped_save(s share_progress) RETURNS share_progress
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT

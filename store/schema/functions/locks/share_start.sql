@@ -1,5 +1,5 @@
--- share_start gives a group its state in those of a queue's partitions that lack it, at the start of its
--- subscription. It does nothing unless that has the kind p_kind.
+-- share_start creates a group's missing state in partitions of one queue, at the start of its subscription.
+-- It does nothing if the subscription is locked, or is not of the kind p_kind.
 --
 -- Locks: the subscription (shared, skipped if locked), then new rows of share_partitions in ascending partition.
 -- Indexes: the primary keys.

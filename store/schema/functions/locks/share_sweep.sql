@@ -1,7 +1,7 @@
--- share_sweep ends a group's expired locks in a partition, and turns a bounded number of its
--- rejected records into dead letters, unless the queue holds them. It also deletes retries whose records have left the log, and
--- moves those that began below feature level 4. It is safe to repeat; more says that this
--- may do more.
+-- share_sweep ends a group's expired locks in a partition, and turns a limited number of its rejected records into dead letters,
+-- unless the queue holds them. It deletes retries whose records have left the log, and moves delays that began below feature
+-- level 4 to share_retries. If the partition or its queue was deleted, it deletes the group's state instead.
+-- It is safe to retry. expired counts the records unlocked, and more is true if another call may find more work.
 --
 -- Locks: that of share_lock, then those of dead_letters_add. Indexes: the primary keys.
 CREATE FUNCTION share_sweep(p_partition bigint, p_group text, OUT expired bigint, OUT more boolean)

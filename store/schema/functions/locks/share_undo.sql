@@ -1,6 +1,6 @@
--- share_undo undoes the grants of one want of share_apply, whose records were not sent. The
--- delivery stops counting even if the locks have expired and the records were acquired again. If
--- the call has not arrived yet, it will do nothing. It is idempotent, and returns whether a record changed.
+-- share_undo undoes the grants to want p_want (from 0) of the share_apply call p_call, whose records were not sent. The
+-- delivery stops counting even if the locks have expired and the records were acquired again. If that call has not
+-- arrived yet, it will do nothing when it does. share_undo is idempotent, and returns whether a record changed.
 --
 -- Ranges are split but never joined, so a range lies either inside a grant or outside it.
 --

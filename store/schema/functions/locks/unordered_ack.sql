@@ -1,8 +1,9 @@
--- unordered_ack is ack_apply for an unordered group, with the result as JSON. Its status is c_lost,
--- and nothing is written, unless the lease holds every offset that was not canceled. lease_live is
--- false if the acks may have made messages available: by returning them, or as share_acked reports.
+-- unordered_ack applies the acks of one lease of an unordered group in one partition. See ack_apply for the parameters and the
+-- result's fields, which are JSON here. The status is c_lost, and nothing is written, unless the lease holds every offset that was
+-- not canceled. lease_live is false if the acks may have made messages available: by returning them, or as share_acked reports.
 --
--- Locks: that of share_lock. Indexes: the primary keys.
+-- Locks: that of share_lock, then rows of canceled_deliveries and replayed dead letters. The caller passes letters to
+-- dead_letters_add. Indexes: the primary keys.
 CREATE FUNCTION unordered_ack(
     p_group text, p_partition bigint, p_lease uuid, p_offsets bigint[], p_outcomes smallint[], p_reasons text[],
     p_delays bigint[], p_copies jsonb, p_consumer boolean, p_locks_max integer

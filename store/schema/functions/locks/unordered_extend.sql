@@ -1,5 +1,5 @@
--- unordered_extend is lease_extend for an unordered group: it renews the lease's live locks
--- for p_ms, or for the original duration, and never shortens one.
+-- unordered_extend renews the live record locks of an unordered group's lease for p_ms, or for the original duration if that is
+-- null. It never shortens a lock. It returns the number of partitions with such locks, and the time at which the last lock ends.
 --
 -- Locks: those of share_lock by ascending partition, then the lease's row. Indexes: the primary keys.
 CREATE FUNCTION unordered_extend(p_lease uuid, p_ms bigint, OUT renewed integer, OUT until timestamptz)

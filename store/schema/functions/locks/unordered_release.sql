@@ -1,4 +1,5 @@
--- unordered_release is lease_release for an unordered group.
+-- unordered_release undoes an unordered group's lease whose messages were not sent, except in the partitions p_keep. The messages
+-- become available, and the delivery does not count; see share_undo. It returns a row for each grant undone, and is idempotent.
 --
 -- Locks: the advisory locks of the lease's calls, then those of share_lock, each by ascending
 -- partition. Indexes: the primary keys.

@@ -1,5 +1,5 @@
--- unordered_release_held is lease_release_held for an unordered group: the lease's messages become
--- available, and their delivery is not counted.
+-- unordered_release_held makes the messages that a lease still holds available, and subtracts their delivery. It returns their
+-- partitions. unordered_release uses it for a lease whose grants are not stored.
 --
 -- Locks: those of share_lock by ascending partition. Indexes: the primary keys.
 CREATE FUNCTION unordered_release_held(p_lease uuid) RETURNS TABLE (group_name text, partition_id bigint)
