@@ -54,9 +54,8 @@ SELECT group_name, partitions FROM leases WHERE id = $1
 SELECT group_name, partition_id FROM lease_release($1, $2)
 
 -- name: leased_span
--- What group $1 has leased in partition $2: its position, and the live lease with its
--- last offset, null where there is none. Then the same for the lease that accepts late acks,
--- the highest offset that was leased, and the lowest for which lease $3 may send an ack.
+-- The cursor of group $1 in partition $2: its next offset; the live lease and its last offset, or nulls; the same for the
+-- lease that accepts late acks; the highest offset that was leased; and the lowest for which lease $3 may send an ack.
 -- Indexes: the primary keys.
 SELECT c.next_offset,
        CASE WHEN c.lease_until > clock_timestamp() THEN c.lease_id END,
@@ -129,8 +128,8 @@ SELECT s.partition, COALESCE(s.last_offset, s.end_offset, -1), COALESCE(s.base_o
 SELECT dead_letters_delete($1, $2)
 
 -- name: partition_locate
--- Where partition $1 belongs: its queue's name, its own, its log start. No row where
--- either is gone. Indexes: log_partitions_pkey, queues_pkey.
+-- The queue name, partition name and log start of partition $1. There is no row if the partition or its queue
+-- was deleted. Indexes: log_partitions_pkey, queues_pkey.
 SELECT q.name, p.name, p.start_offset
   FROM log_partitions p
  CROSS JOIN LATERAL (SELECT x.name, x.deleted_at FROM queues x WHERE x.id = p.queue_id LIMIT 1) q

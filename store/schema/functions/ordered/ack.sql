@@ -1,4 +1,4 @@
--- ack runs acks_apply once per call id. A retry returns the result of the first attempt.
+-- ack applies the acks of HTTP groups, by running acks_apply once per call id. A retry returns the result of the first attempt.
 --
 -- Locks: the call's advisory lock, then the locks of acks_apply. Index: calls_pkey.
 CREATE FUNCTION ack(p_call uuid, p_acks jsonb, p_acked_max integer) RETURNS jsonb

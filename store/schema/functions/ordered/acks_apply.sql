@@ -1,13 +1,13 @@
--- acks_apply applies acknowledgments to several cursors and stores their dead letters.
+-- acks_apply applies the acknowledgments of ordered and unordered groups in several partitions, and stores their dead letters.
 --
 -- p_acks is an array of objects that hold the arguments of ack_apply, in ascending
--- (partition, group). The result is an array of its results, in the same order.
--- A refusal at one cursor does not affect the others.
+-- (partition, group). An object with "unordered" goes to unordered_ack instead. The result is an array of their results,
+-- in the same order. A refusal in one partition does not affect the others.
 --
--- An ack with a range completes exactly those offsets, and first tries its fast path: acks_fast for
--- all ordered groups at once, or share_finish.
+-- An ack with a range completes exactly those offsets, and first tries a fast path. That is share_finish for an
+-- unordered group, or acks_fast for all acks at once if every group is ordered.
 --
--- Locks: the state of unordered groups, all cursors, then dead_segments. Groups share its rows,
+-- Locks: the state of unordered groups, all cursors, then dead_segments. Groups share the rows of dead_segments,
 -- so locking them cursor by cursor could deadlock.
 CREATE FUNCTION acks_apply(p_acks jsonb, p_acked_max integer) RETURNS jsonb
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER

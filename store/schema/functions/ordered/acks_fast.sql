@@ -1,9 +1,9 @@
 -- acks_fast is the set-based fast path of ack. Each ack completes the offsets p_first to
 -- p_last. It is applied if its lease is live and holds them, it starts at the cursor, and the cursor
 -- has no failures and no acks out of order. It then leaves the same row as ack_apply would. Any other
--- ack changes nothing, and the broker sends it to ack.
+-- ack changes nothing, and is left to ack_apply.
 --
--- The result lists [position from 1, lease is still live] of each applied ack. A retry with the
+-- The result lists [index from 1, 1 if the lease is still live] for each applied ack. A retry with the
 -- same p_call returns the result of the first attempt.
 --
 -- Locks: the call's advisory lock; cursors, skipped if locked. A cursor that changed after the

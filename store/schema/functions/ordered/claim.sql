@@ -1,5 +1,5 @@
--- claim leases a group's next messages from the first candidates that have any, and from at most p_most.
--- The candidates are in turn order. The claim stops at the first that cannot join its lease, so none is overtaken.
+-- claim leases an ordered group's next messages from up to p_most of the candidate partitions p_partitions. It takes the
+-- candidates in the given order, and stops at the first that has messages but cannot join the lease, so none is overtaken.
 --
 -- For a leased partition it returns one row per segment of the batch. All batches together hold at most
 -- p_batch offsets and p_bytes bytes, but at least one segment. For a refused candidate it returns one row:

@@ -1,13 +1,13 @@
--- claim_each is the general step of claim. It leases the candidates one after another, and returns those
--- that it has leased and refused. The caller stores the lease.
+-- claim_each is the general path of claim. It leases the candidates one after another, and returns the partitions
+-- that it has leased (given) and refused. The caller stores the row of leases.
 --
 -- With max_deliveries, a message's last permitted delivery is isolated: it is the only
 -- message of its lease. If that delivery does not complete it, the next claim dead-letters
 -- or holds it. So a message is never dead-lettered because a neighbour crashed the consumer.
 --
--- Locks: that of leases_left for at most one queue; cursors; then dead_segments. An existing cursor is skipped
--- if it is locked, so it may be taken in turn order. A new one may wait, so it needs a higher id than all that
--- are held. Indexes: the primary keys.
+-- Locks: that of leases_left for at most one queue; those of cursors_start; cursors; then dead_segments. An existing cursor is
+-- skipped if it is locked, so it may be taken in the candidates' order. The insert of a new cursor may wait, so its partition id
+-- must be higher than that of every cursor held. Indexes: the primary keys.
 CREATE FUNCTION claim_each(
     p_group text, p_partitions bigint[], p_most integer, p_batch integer, p_bytes bigint, p_lease uuid, p_lease_ms bigint, p_confirm boolean,
     OUT given bigint[], OUT counted_to bigint[], OUT lease_ms bigint, OUT until timestamptz,
@@ -22,8 +22,8 @@ DECLARE
     v_offsets integer := p_batch;
     v_bytes   bigint := p_bytes;
     v_limited bigint;            -- the queue whose limit is locked
-    v_left    integer;           -- of that limit
-    v_highest bigint;            -- no cursor with a higher id is locked; null until the first may be
+    v_left    integer;           -- how many more messages that limit allows
+    v_highest bigint;            -- no cursor with a higher id is locked; null before any cursor is locked
     v_started bigint[] := '{}';  -- the candidates whose missing cursors were created in advance
     v_refusal text;
     v_wait    timestamptz;

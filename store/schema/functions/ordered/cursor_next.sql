@@ -1,5 +1,6 @@
 -- cursor_next returns the offset at which a cursor's next lease starts. That skips what retention or compaction
--- has removed, and completed messages after such a gap. It stores that progress even if nothing is left to lease.
+-- has removed, and completed messages after such a gap. If it skips completed messages, it stores the new offset, even if
+-- nothing is left to lease.
 --
 -- Locks: the caller holds the cursor's. Indexes: the primary keys.
 CREATE FUNCTION cursor_next(p_cursor cursors, p_log_start bigint) RETURNS bigint

@@ -1,6 +1,6 @@
 -- cursors_start creates the missing cursors of the candidates that a claim of p_batch offsets from p_most
--- partitions will reach, unless others turn out to be locked or delayed. It returns their ids, ascending,
--- also where a lock or another call has kept it from creating the cursor.
+-- partitions will reach, unless others turn out to be locked or delayed. It returns their partition ids in ascending order,
+-- even if a lock or another call has kept it from creating the cursor.
 --
 -- Locks: the subscriptions (shared, skipped if locked), which keeps a cursor from outliving a concurrent deletion of
 -- its group; new cursors in ascending partition. An insert waits for the commit of another insert of the same

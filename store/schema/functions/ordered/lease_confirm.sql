@@ -1,8 +1,7 @@
--- lease_confirm prepares an ordered lease for being sent: its time starts again, and a last
--- permitted delivery is counted. It returns the partitions that nobody else has claimed since,
--- with their current delivery counts. It is idempotent. p_last says that this is a last delivery: once
--- counted, it is returned even if the lease is lost, because the message will get no other. Its counts
--- are then null.
+-- lease_confirm runs before the broker sends the messages of an ordered lease. It restarts the lease's timeout, and counts a last
+-- permitted delivery. It returns the partitions that no other lease has claimed since, with their current delivery counts.
+-- It is idempotent. p_last marks a last delivery: once that is counted, its partition is returned even if the lease is lost,
+-- because the message will not be delivered again. Its counts are then null.
 --
 -- Locks: the lease's advisory lock, cursors in ascending partition, then the lease's row.
 -- Indexes: leases_pkey, cursors_pkey.

@@ -1,11 +1,10 @@
--- lease_extend lets a live lease run on.
+-- lease_extend renews an ordered group's live lease for p_ms from now, or for its original duration if that is null.
+-- It never shortens a lease, and extensions do not add up, so it is safe to retry.
 --
--- Promise: in how many partitions it was live, and in how many ms from now it ends
--- there, by the database's clock: p_ms, or as long as it was asked for at first; a
--- later end stays. 0 partitions: it is over, and nothing is written. Saying it
--- twice does no more than once.
+-- renewed counts the partitions in which the lease was live, and until is its latest end, by the database's clock.
+-- If renewed is 0, the lease has ended and nothing is written.
 --
--- Locks: cursors in ascending partition (place 6), then the lease's row.
+-- Locks: cursors in ascending partition, then the lease's row.
 -- Indexes: leases_pkey, cursors_pkey.
 CREATE FUNCTION lease_extend(p_lease uuid, p_ms bigint, OUT renewed integer, OUT until timestamptz)
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER

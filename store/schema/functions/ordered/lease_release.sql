@@ -1,6 +1,6 @@
 -- lease_release undoes an ordered lease whose messages were not sent, except in the partitions
 -- p_keep. The delivery stops counting even if the lease has expired and the messages were claimed
--- again. A claim that arrives later gets nothing. It returns the released cursors, and is idempotent.
+-- again. A claim with this lease id that arrives later gets nothing. It returns the released cursors, and is idempotent.
 --
 -- Locks: the lease's advisory lock, to wait for a claim in flight; cursors in ascending
 -- partition; then the lease's row. Indexes: leases_pkey, cursors_pkey.

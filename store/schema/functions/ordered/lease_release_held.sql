@@ -1,5 +1,5 @@
--- lease_release_held undoes a lease whose messages never reached a consumer. They can be
--- claimed at once, and the delivery is not counted. It returns the released cursors.
+-- lease_release_held releases the cursors that an unsent lease still holds, and returns them. Their messages can be claimed at
+-- once, and the delivery does not count. lease_release uses it for a row of leases whose counted_to is null.
 --
 -- Locks: the lease's advisory lock, to wait for a claim in flight; then cursors in
 -- ascending partition. Indexes: leases_pkey, cursors_pkey.

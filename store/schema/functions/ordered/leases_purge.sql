@@ -1,8 +1,6 @@
--- leases_purge forgets leases that ended more than p_keep seconds ago by the
--- database's clock, at most about p_rows of them, starting after p_after: where the
--- step before ended, so that dead rows which an open snapshot keeps are not walked again.
---
--- Promise: how many rows went, and where the next step starts.
+-- leases_purge deletes about p_rows leases at most that ended after p_after, and more than p_keep seconds ago by the
+-- database's clock. It returns the number deleted, and in upto the p_after for the next call. Starting there avoids
+-- another scan of the dead rows that an open snapshot keeps.
 --
 -- Locks: the rows deleted. Index: leases_until.
 CREATE FUNCTION leases_purge(

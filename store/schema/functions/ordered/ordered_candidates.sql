@@ -1,6 +1,6 @@
 -- ordered_candidates returns what a claim needs to know about its candidates before it takes a lock. A group
 -- without a cursor starts at the first segment stored after it subscribed.
---   i            the candidate's position, from 1
+--   i            the candidate's index, from 1
 --   refusal      as in claim, or null
 --   first        the offset at which the group continues
 --   stable       the last stable offset
