@@ -56,7 +56,7 @@ SELECT u.id, c.next_offset, c.committed, c.leader_epoch, c.metadata, c.committed
  ORDER BY u.id
 
 -- name: kafka_subscribe
--- The call of kafka_subscribe. It is idempotent, and waits for the standby only if the group is new to a queue.
+-- The call of kafka_subscribe. It is idempotent, and waits for the standby only if it adds or changes a subscription.
 -- Engine: poll on the write pool, to subscribe group.
 SELECT kafka_subscribe(p_group => @group, p_queues => @queues)
 
@@ -73,8 +73,8 @@ SELECT group_delete(
 SELECT stored, offsets, removed FROM group_seek($1, $2, $3, $4, $5, $6, $7, $8)
 
 -- name: group_list
--- The groups that have a position in a queue that is there, by name. One probe
--- per group; only positions in deleted queues are looked through one by one.
+-- The groups that have a cursor in an existing queue, by name. It takes one index probe
+-- per group, and scans only the cursors in deleted queues.
 -- Indexes: cursors_group, log_partitions_pkey, queues_pkey.
 WITH RECURSIVE g(name) AS (
     (SELECT c.group_name FROM cursors c WHERE c.group_name >= '' ORDER BY c.group_name LIMIT 1)
@@ -91,8 +91,8 @@ SELECT g.name FROM g
  ORDER BY g.name
 
 -- name: group_find
--- Whether group $1 has a position in a queue that is there. Only positions in deleted
--- queues are looked through one by one. Indexes: cursors_group, log_partitions_pkey, queues_pkey.
+-- Whether group $1 has a cursor in an existing queue. It scans only the cursors in deleted queues.
+-- Indexes: cursors_group, log_partitions_pkey, queues_pkey.
 SELECT EXISTS (
     SELECT FROM cursors c
      CROSS JOIN LATERAL (SELECT x.queue_id FROM log_partitions x WHERE x.id = c.partition_id LIMIT 1) p
@@ -137,8 +137,8 @@ SELECT groups_seen($1, $2, $3)
 SELECT offsets_expire($1, $2, $3, $4, $5, $6, $7)
 
 -- name: group_lag
--- What the groups named owe in spans of queues, a row for each of their partitions, by
--- span, number and group (group_lag). With $6, it lists the offsets in share_retries.
+-- The rows of group_lag for the groups $5, ordered by span, partition number and group.
+-- With $6, the last column lists the offsets in share_retries.
 SELECT span, group_name, partition_id, number, partition_name, log_start, log_end, next_offset, known, acked,
        committed_at, lease_end, lease_until, pending, oldest_at, age_ms, kind, acquired_to, unfinished, ready_at,
        CASE WHEN $6 AND kind <> 'ordered' AND pending > 0 THEN ARRAY(
@@ -148,9 +148,8 @@ SELECT span, group_name, partition_id, number, partition_name, log_start, log_en
  ORDER BY span, number, group_name
 
 -- name: group_lagging
--- Of the partitions of spans of queues the $7 in which a group has owed something
--- longest, those from before $6 where that is given: of every group there, and of
--- those named (group_lag). With $8, only of those named.
+-- The $7 rows of group_lag with the earliest ready_at, which must be before $6 unless that is null.
+-- It covers the groups $5 and, unless $8 is set, every other group in the spans.
 SELECT span, group_name, partition_id, number, partition_name, log_start, log_end, next_offset, known, acked,
        committed_at, lease_end, lease_until, pending, oldest_at, age_ms, kind, acquired_to, unfinished, ready_at, NULL::bigint[]
   FROM group_lag($1, $2, $3, NOT $8::boolean, $4, $5)
@@ -159,8 +158,8 @@ SELECT span, group_name, partition_id, number, partition_name, log_start, log_en
  LIMIT $7
 
 -- name: group_depth
--- What waits in the partitions of a span of a queue: what the group that is furthest behind
--- owes, of those there and those named, all that is stored where there is none (group_lag).
+-- The depth of each partition of queue $1 numbered from $2 to below $3: the largest lag among the groups there
+-- and the groups $4. Without any group, all stored messages count.
 SELECT partition_id, number, partition_name,
        COALESCE(max(pending) FILTER (WHERE group_name IS NOT NULL), max(pending))
   FROM group_lag(ARRAY[$1::bigint], ARRAY[$2::integer], ARRAY[$3::integer], true, array_fill(1, ARRAY[cardinality($4::text[])]), $4)
@@ -168,9 +167,8 @@ SELECT partition_id, number, partition_name,
  ORDER BY number
 
 -- name: group_summary
--- What groups owe in spans of queues, a row for each span and group there (group_lag).
--- The group null owes all that is stored; furthest, in its row alone, is what the
--- group that is furthest behind owes, partition by partition, null where there is none.
+-- The totals of group_lag, with a row for each span and group. The null group's lag is all stored messages.
+-- Only its row has f.pending: the sum of each partition's largest lag, or null if the span has no group.
 WITH l AS MATERIALIZED (
     SELECT * FROM group_lag($1, $2, $3, true, '{}', '{}')
 ), furthest AS MATERIALIZED (
@@ -189,8 +187,8 @@ SELECT s.span, s.group_name, s.partitions, s.positions, s.behind, s.pending, s.l
  ORDER BY s.span, s.group_name
 
 -- name: group_queues
--- The queues in which group $1 has a position or a subscription, by name. If it has more than 10,000
--- positions, the other queues are searched instead: their first 10,000 partitions, and their blocks' counts.
+-- The queues in which group $1 has a cursor or a subscription, by name. If it has more than 10,000
+-- cursors, the other queues are searched instead: their first 10,000 partitions, and their blocks' counts.
 -- Indexes: cursors_group, both of log_partitions by id and number, subscriptions_group and the primary keys.
 WITH positions AS MATERIALIZED (
     SELECT c.partition_id FROM cursors c WHERE c.group_name = $1 ORDER BY c.partition_id LIMIT 10001
@@ -245,14 +243,14 @@ SELECT EXISTS (
        AND s.created_at <= now() - $4::bigint * interval '1 millisecond')
 
 -- name: idle_groups
--- The groups of queue $1 in the partitions numbered from $2 to below $3, including the names in $4. Its retention
--- waits for those in the partitions with ids above $6, one element per name. $5 is its delete_completed.
+-- The groups of queue $1 in the partitions numbered from $2 to below $3, including the names in $4. Retention
+-- waits for the group $4[i] in the partitions with ids above $6[i]. $5 is the queue's delete_completed.
 --
 -- A group keeps messages in a partition if the statement retention_due waits for it there, and another group has
 -- passed a whole segment that it has yet to finish. waiting_ms is how long the oldest of them has been due
 -- for the group. inactive_ms is the time since its last commit or the end of its last lease, and is
 -- null if it has had neither. reads is false for a name that is only in $4. A paused group is not idle, and
--- is left out. Its column is read as JSON because queen doctor may find an older schema.
+-- is left out. paused_at is read through JSON because queen doctor may find an older schema.
 --
 -- Locks: none. Indexes: those of offset_lag.
 WITH l AS MATERIALIZED (
@@ -268,7 +266,7 @@ WITH l AS MATERIALIZED (
            CASE WHEN l.pending > 0 AND l.furthest > l.next_offset AND ($5::boolean AND r.reads OR l.partition_id > ($6::bigint[])[array_position($4::text[], l.group_name COLLATE "default")])
                 THEN (SELECT x.end_offset < l.furthest FROM log_segments x
                        WHERE x.partition_id = l.partition_id AND x.end_offset >= l.next_offset
-                         -- A lone transaction marker is no message. An older schema lacks group_lag.
+                         -- A lone transaction marker is no message, but offset_lag counts it.
                          AND CASE WHEN x.end_offset > GREATEST(x.base_offset, l.next_offset) OR octet_length(x.header) < 32 THEN true
                                   ELSE get_byte(x.header, octet_length(x.header) - 13) & 1 = 0 END
                        ORDER BY x.end_offset LIMIT 1)

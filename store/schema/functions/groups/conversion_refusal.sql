@@ -1,4 +1,4 @@
--- conversion_refusal returns the verdict large or leased of group_convert for a group's state in partitions, or null.
+-- conversion_refusal returns 'large' or 'leased' if group_convert must refuse a group's state in the partitions, or else null.
 -- A lease that a failure has ended still counts until its time is up, because its holder may be running the other jobs.
 --
 -- Locks: the caller holds those of the state. Indexes: the primary keys.

@@ -1,23 +1,19 @@
--- cursors_commit stores a group's positions as a Kafka client commits them, or
--- as somebody moves them by hand.
+-- cursors_commit stores a group's offsets for a Kafka commit or a seek. An offset may move backwards. Any HTTP lease on the
+-- cursor ends, so its acks find it lost. If a partition is named twice, the last offset wins. It returns a row for each
+-- partition stored, and leaves out those that do not exist or whose queue is deleted.
 --
--- Promise: each position is stored as given, also backwards, and a native lease
--- on it is void: an ack of it will find it lost. Kafka reads back what it gave
--- (committed). Where the log does not reach so far the group goes on at its end as it
--- is now, or what is written next would be passed over; and where the message below
--- the position is of a later epoch than the client read, so another one, where that
--- epoch ended: a failover lost what the client had read. One row per partition stored is
--- returned; partitions that do not exist, or whose queue is deleted, are left
--- out. Of a partition named twice the last counts. Where slot p_slot of the group
--- coordinator has another epoch than p_slot_epoch by now, −1 alone is returned and
--- nothing is stored; p_slot_epoch 0 asks for no epoch. Under a slot the owner's commits
--- count in the order it began them, p_slot_serial: one that arrives after a later one
--- changes nothing there, as if it had been stored before that one, and is answered so.
+-- A Kafka client reads back the offset that it sent (the column committed), but next_offset is lower in two cases:
+--   - An offset beyond the log's end becomes that end. Otherwise the group would skip the records written next.
+--   - If the record below the offset has a later leader epoch than p_epoch, a failover has lost the records that the client
+--     read. The offset becomes the end of the client's epoch.
 --
--- Locks: the slot, shared and in a statement of its own, so that whoever takes
--- it waits for this or is seen by it (place 5); cursors in ascending partition
--- (place 6). Indexes: group_slots_pkey, log_partitions_pkey, queues_pkey, log_txns_pkey,
--- cursors_pkey; for positions of earlier epochs log_segments_pkey.
+-- If the epoch of the coordinator slot p_slot is not p_slot_epoch, it stores nothing and returns only -1. A p_slot_epoch
+-- of 0 skips that check. p_slot_serial numbers the commits in the order in which the slot's owner began them. A commit that
+-- arrives after a later one leaves that cursor unchanged, and is reported as stored, as if it had arrived first.
+--
+-- Locks: the slot (shared) in a statement of its own, so that a takeover either waits for this commit or is seen by it; then
+-- cursors in ascending partition. Indexes: group_slots_pkey, log_partitions_pkey, queues_pkey, log_txns_pkey,
+-- cursors_pkey; log_segments_pkey for offsets of earlier epochs.
 CREATE FUNCTION cursors_commit(
     p_group       text,
     p_slot        integer,
@@ -27,7 +23,7 @@ CREATE FUNCTION cursors_commit(
     p_offset      bigint[],
     p_epoch       integer[],
     p_metadata    bytea[],
-    p_kafka       boolean   -- a Kafka client commits; else a group is moved by hand
+    p_kafka       boolean   -- true for a Kafka commit, false for a seek
 ) RETURNS SETOF bigint
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT

@@ -1,19 +1,16 @@
--- cursors_delete deletes a step of a group's positions, ascending by partition: up to
--- p_rows of those above partition p_after that lie in the partitions p_partition; where
--- that is null, in queue p_queue; where that is null too, of all. The last step of a
--- group takes its subscriptions there along, if p_subscriptions, and that of a whole
--- group what is known of its activity.
+-- cursors_delete is one step of deleting a group's cursors: up to p_rows, in ascending partition above p_after. The scope is
+-- the partitions p_partition; if that is null, the queue p_queue; if both are null, all queues. Without p_partition, the last
+-- step also deletes the subscriptions in scope if p_subscriptions is set, and for all queues the row of group_activity.
 --
--- Promise: how many positions and subscriptions went, and the partition to go on
--- after, null after the last step. Else why nothing was deleted: "leased" where a
--- member holds a lease on a position of the step, and, at the first one (p_after 0),
--- on any that is to go; "fenced" where slot p_slot of the group coordinator has
--- another epoch than p_slot_epoch by now; 0 asks for no epoch. Under a slot a position
--- stays that was committed by what its owner began later (p_slot_serial). A repeat of a
--- call is answered with what its first attempt did.
+-- It returns {"deleted": cursors and subscriptions, "after": the next p_after, or null after the last step}.
+-- Or it deletes nothing and returns {"refused": reason}:
+--   leased  a cursor of this step has a live lease. Without p_partition, the first step (p_after 0) checks the whole scope
+--   fenced  the epoch of the coordinator slot p_slot is not p_slot_epoch; 0 skips this check
+-- With a slot epoch, a cursor stays if the slot's owner began its commit after this deletion, as p_slot_serial shows.
+-- A retry with the same p_call returns the result of the first attempt.
 --
--- Locks: of call_begin; the slot, shared (place 5); the group's subscriptions in ascending queue,
--- its cursors in ascending partition (place 6), its activity and the row of calls (place 7).
+-- Locks: the call's advisory lock; the slot (shared); the group's subscriptions in ascending queue; its cursors in
+-- ascending partition and their rows of retries; then its row of group_activity.
 -- Indexes: group_slots_pkey, group_activity_pkey, cursors_group, cursors_pkey, subscriptions_group, log_partitions_pkey.
 CREATE FUNCTION cursors_delete(
     p_call          uuid,

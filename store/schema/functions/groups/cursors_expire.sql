@@ -1,6 +1,6 @@
 -- cursors_expire deletes up to p_rows offsets of a group that a Kafka client committed
 -- at least p_age_ms ago. It skips leased partitions and those with a pending transactional
--- offset. It returns the number deleted, or -1 if the slot's epoch has changed.
+-- offset. It returns the number deleted, or -1 if the slot's epoch has changed. It is a step of offsets_expire.
 --
 -- If the group has members, p_keep lists the queues they read, whose offsets stay.
 -- Otherwise it is null, and nothing is deleted if a member was seen within p_seen_ms.

@@ -1,6 +1,6 @@
 -- cursors_to_locks replaces a group's cursors, which have no live lease, by the state of record locks. Each unfinished
 -- offset up to the last begun one gets a row of share_retries. It returns the partitions with such rows, for retries_rekey.
--- A cursor does not say which jobs were postponed, so its delay goes to all of them but those that the last lease has not returned.
+-- A cursor does not record which jobs were postponed, so every job gets its delay, except jobs that the last lease has not returned.
 --
 -- Locks: the caller holds the group, the subscription and the cursors, so nobody else inserts these rows of share_partitions.
 -- Then those of kafka_unsubscribe. Indexes: the primary keys.

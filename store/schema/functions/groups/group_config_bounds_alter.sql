@@ -1,5 +1,5 @@
--- group_config_bounds_alter removes the bounds p_delete, then sets those of p_set.
--- A retry of a call changes nothing.
+-- group_config_bounds_alter removes the cluster-wide bounds of group configs named in p_delete, then sets those of p_set.
+-- A retry with the same p_call changes nothing.
 --
 -- Locks: those of call_begin, then the row of cluster, which guards group_config_bounds.
 CREATE FUNCTION group_config_bounds_alter(p_call uuid, p_set jsonb, p_delete text[]) RETURNS void

@@ -4,8 +4,8 @@
 -- A share group gets the order that queen.order then names. The call fails with QG001 if that changes the order in a
 -- topic where the group has unfinished records, whose keys may not be stored.
 --
--- Locks: the call's advisory lock, then the row of cluster, which guards group_configs. A change of queen.order first locks the
--- group (shared), and before cluster its subscriptions by queue and share_partitions by partition.
+-- Locks: the call's advisory lock, then the row of cluster, which guards group_configs. With queen.order: the group's advisory
+-- lock (shared), the call's, subscriptions by queue, share_partitions by partition, then cluster.
 -- Indexes: subscriptions_group, share_partitions_queue and the primary keys.
 CREATE FUNCTION group_configs_alter(p_call uuid, p_group text, p_set jsonb, p_delete text[]) RETURNS void
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER

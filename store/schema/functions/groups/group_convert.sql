@@ -6,7 +6,8 @@
 --   large       it has more than p_rows partitions or begun jobs, or more than p_begun partitions with such jobs
 --   unfinished  it has begun jobs, which a cursor cannot represent
 --   keys        order by key needs the key of each begun job. "jobs" lists all as [partition, offset]
--- The arrays hold the hashes of those keys, or 0 for none, as the broker has read them in database epoch p_epoch.
+-- p_keys has the hashes of those keys, or 0 for none, as the broker read them at p_partitions and p_offsets in database
+-- epoch p_epoch. p_slot and p_id identify the Kafka consumer group of the same name.
 --
 -- Locks: the group, the call, the subscription, share_partitions and cursors by partition, then dead_segments and replayed_ids.
 -- Indexes: share_partitions_queue, cursors_group, transaction_offsets_group and the primary keys.
@@ -80,7 +81,7 @@ BEGIN
             INSERT INTO job_outcomes SELECT o.* FROM unnest(v_outcomes) o ON CONFLICT DO NOTHING;
             INSERT INTO replayed_ids SELECT r.* FROM unnest(v_replayed) r ON CONFLICT DO NOTHING;
         EXCEPTION WHEN SQLSTATE 'QG002' THEN
-            NULL;  -- this has undone the block
+            NULL;  -- the exception has rolled back the block
         END;
     END IF;
     v_result := jsonb_build_object('verdict', COALESCE(v_verdict, 'converted'), 'jobs', v_jobs);

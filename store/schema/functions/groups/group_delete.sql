@@ -1,11 +1,11 @@
--- group_delete is one step of deleting a group or some of its offsets. Its result and its first
--- ten parameters are those of share_delete, which it calls. The first step also deletes and
+-- group_delete is one step of deleting a group or some of its offsets. cursors_delete, which it calls through share_delete,
+-- documents the result and the first ten parameters. The first step also deletes and
 -- counts the offsets in scope that are pending in Kafka transactions, so that no commit restores
--- them. As in cursors, an offset stays if the slot's owner began its request later. The last step also
+-- them. Like a cursor, such an offset stays if the slot's owner began its request later. The last step also
 -- deletes and counts the group's kafka_subscriptions in scope, unless it still has a cursor in their queue.
 --
--- If p_id is not null, the step is refused with "members" while that Kafka consumer group has
--- any. With p_force, it removes and counts them instead, and ends leases and record locks.
+-- If p_id is not null, the step is refused with "members" while that Kafka consumer group in slot p_id_slot has
+-- members. With p_force, it removes and counts them instead, and ends leases and record locks.
 --
 -- Pending offsets are locked before cursors, as in txn_end_offsets. A transaction that is
 -- committing therefore finishes first, and its cursors are deleted too. A deadlock remains

@@ -1,6 +1,11 @@
--- group_lag is offset_lag, except that transaction markers and gaps alone are no lag, and do not
--- start its age. Many clients commit the offset after their last record, and so never pass a marker.
--- p_every also adds the groups of kafka_groups, which may have no cursor. An ordered group's held job ages like one that is due.
+-- group_lag returns the lag of groups by partition, as it is shown to users. offset_lag, which it calls, documents the
+-- parameters and columns. p_every here also adds the groups of kafka_groups, which may have no cursor.
+--
+-- A lag of only transaction markers and gaps is reported as 0, and the age of a lag starts at its first record. Many clients
+-- commit the offset after their last record, and so never pass a marker. An ordered group's held job ages like one that is due.
+--
+-- The view consumer_lag calls this function with positional arguments, through consumer_lag_rows (migration 0063). So its name,
+-- its parameters and these columns must stay: group_name, partition_name, number, next_offset, log_end, pending and oldest_at.
 --
 -- Locks: none. Indexes: those of offset_lag and kafka_groups.
 CREATE FUNCTION group_lag(

@@ -1,4 +1,4 @@
--- group_position returns one row with a group's position in a partition. A group without state there is
+-- group_position returns one row with a group's progress in a partition. A group without state there is
 -- placed where it would start. p_since is the start of its subscription, or null.
 --   next_offset  the first offset that the group has not completed or, with record locks, never acquired
 --   acked        the offsets beyond next_offset that it has completed, or that were canceled

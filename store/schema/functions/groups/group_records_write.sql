@@ -8,7 +8,7 @@
 --       another version or to stale records.
 --
 -- Locks: the slot, shared, so that the next owner waits for this write; then the slot's row of
--- group_record_writes, which guards its records (place 5).
+-- group_record_writes, which guards its records.
 -- Indexes: group_slots_pkey, group_record_writes_pkey, group_records_pkey.
 CREATE FUNCTION group_records_write(
     p_owner      uuid,

@@ -6,6 +6,7 @@
 -- A group that is new to the queue is subscribed to all its messages, even if no partition is
 -- given. It gets the kind that the queue's options name. On a Kafka topic a named group is ordered,
 -- because Kafka consumers may be about to use it. A seek never decides a group's protocol.
+-- The call fails with QG001 for a share group that is new to the queue.
 --
 -- An offset below the log start is raised to it, and retention by consumption then keeps everything
 -- from there on. The result has the partitions that exist in ascending order, the offset for each

@@ -1,9 +1,7 @@
--- groups_seen notes that groups have, or just had, members.
+-- groups_seen records that groups have, or just had, members: it sets their seen_at to the database's current time.
+-- It also deletes up to p_rows rows of group_activity whose groups have no cursor and were not seen for p_forget_ms.
 --
--- Promise: seen_at of each is now, by the database's clock. Of the groups not seen for
--- p_forget_ms that have no position left, at most p_rows are forgotten.
---
--- Locks: group_activity in ascending order (place 7). Index: group_activity_pkey, cursors_group.
+-- Locks: group_activity by group name, then the expired rows, skipped if locked. Indexes: group_activity_pkey, cursors_group.
 CREATE FUNCTION groups_seen(p_group text[], p_forget_ms bigint, p_rows integer) RETURNS void
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT

@@ -1,5 +1,6 @@
--- kafka_subscribe records that a member of a Kafka consumer group begins to read queues, which decides its
--- protocol there. If the group is new to a queue but has cursors there, as after a seek, it began with their partitions. It is idempotent.
+-- kafka_subscribe records that a member of a Kafka consumer group begins to read queues, which sets the group's protocol there
+-- to kafka. If the group is new to a queue but has cursors there, as after a seek, its last_partition (see kafka_groups) is the
+-- highest partition with a cursor. It is idempotent.
 --
 -- Lag monitors send the same request as members. So a repeated call writes nothing for a topic that has records,
 -- and its commit is asynchronous unless it adds or changes a subscription.

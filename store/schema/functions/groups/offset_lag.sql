@@ -1,5 +1,5 @@
--- offset_lag returns the lag of groups, by partition. Span i (from 1) is the partitions
--- of queue p_queues[i] numbered from p_from[i] to below p_to[i]. Spans must not overlap.
+-- offset_lag returns the lag of groups by partition, in offsets, so transaction markers and gaps count. Span i (from 1) is the
+-- partitions of queue p_queues[i] numbered from p_from[i] to below p_to[i]. Spans must not overlap.
 --
 -- There is a row for each partition of span p_span[j] and group p_groups[j]. p_every adds
 -- the groups with a subscription or a cursor in the span, and the null group, which has

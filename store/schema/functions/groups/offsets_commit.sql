@@ -1,4 +1,4 @@
--- offsets_commit runs cursors_commit, unless that could undo a seek or a deletion.
+-- offsets_commit stores a group's offsets with cursors_commit, unless that could undo a reset: a seek or a deletion.
 --
 -- A Kafka commit must pass the token of the group's latest reset as p_reset, which
 -- proves that it was sent after that reset. Otherwise nothing is stored and the token

@@ -3,7 +3,7 @@
 -- given epoch, all its cursors exist, no later commit has overtaken it, and the log has each
 -- offset as the client read it. It then leaves the same rows as cursors_commit would. Any other
 -- commit changes nothing, and the broker sends it to offsets_commit. No cursor may be named twice.
--- It returns the stored commits, from 1.
+-- It returns the indexes (from 1) of the stored commits.
 --
 -- Locks: those of offsets_commit, all skipped if locked.
 -- Indexes: those of offsets_commit.

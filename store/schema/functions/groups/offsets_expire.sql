@@ -1,5 +1,6 @@
--- offsets_expire is cursors_expire. It also ends the group's kafka_subscriptions to the queues in which
--- it has no offset left, unless members read them.
+-- offsets_expire deletes up to p_rows expired Kafka offsets of a group with cursors_expire, which documents the parameters. It
+-- then deletes the group's kafka_subscriptions to the queues in which it has no offset left, unless members read them.
+-- It returns the number of offsets deleted, or -1 if the slot's epoch has changed.
 --
 -- A group that never committed has no offset that could expire. Its subscription lasts one more run after
 -- its last member, so that it survives a restart. p_seen_ms exceeds p_age_ms by the time between runs.

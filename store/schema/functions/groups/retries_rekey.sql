@@ -1,5 +1,6 @@
--- retries_rekey gives a group's rows of share_retries in the partitions p_begun the keys from the other arrays, or none, and stores their
--- summary. The group has no other unfinished records. Delays and holds stay. Any other record is due, unless its key has a lower one.
+-- retries_rekey sets the keys of a group's rows of share_retries in the partitions p_begun, and stores their summary. The other
+-- arrays give each record's key; a null p_keys removes the keys. The group must have no other unfinished records.
+-- Delays and holds stay. Any other record becomes due, unless its key has a lower record.
 --
 -- A delay or hold behind a lower record can end before that is finished. A replay has the same effect, so the partition is
 -- marked as replayed, and keys_contested checks its grants.

@@ -1,13 +1,11 @@
--- slots_assign gives slots of the group coordinator to the brokers named: p_owner[i], a
--- process, gets slot p_slot[i]; NULL makes it nobody's.
+-- slots_assign assigns the coordinator slot p_slot[i] to the broker instance p_owner[i], or to no owner if that is null.
+-- It returns the number of slots that changed their owner.
 --
--- Promise: only what is nobody's, is p_instance's, or belongs to a process without
--- a heartbeat for p_dead_ms changes hands, and with it its epoch rises. How many
--- did is returned. A commit under the old epoch has been stored before this
--- returns, or is refused.
+-- A slot changes only if it has no owner, belongs to p_instance, or belongs to an instance without a heartbeat for p_dead_ms.
+-- Its epoch then rises. An offset commit under the old epoch is either stored before this function returns, or refused.
 --
--- Locks: the slots in ascending order (place 5), then the rows of their owners in
--- brokers (place 7), so that a heartbeat under way is judged as before or after.
+-- Locks: the slots in ascending order, then their owners' rows of brokers (shared), so that a heartbeat in flight commits
+-- either before the check or after the assignment.
 -- Index: group_slots_pkey.
 CREATE FUNCTION slots_assign(
     p_instance uuid,

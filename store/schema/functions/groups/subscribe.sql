@@ -1,4 +1,6 @@
--- subscribe is subscriptions_add for a pop. Unless it refuses the kind, the group's protocol in the queues becomes http.
+-- subscribe subscribes an HTTP group to the queues of a pop, and returns its kind in each queue. See subscriptions_add for the
+-- parameters and for where the group starts. If the group has another kind than p_kind in any queue, nothing is stored.
+-- Otherwise its protocol in the queues becomes http.
 -- In p_kind and in the result, 'key' is an unordered group that keeps order by key, and 'unordered' one that does not.
 --
 -- Locks: those of subscriptions_add, then subscriptions, skipped if locked; the next pop calls again. Index: subscriptions_pkey.

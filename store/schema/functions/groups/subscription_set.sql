@@ -2,7 +2,7 @@
 -- offset. That applies to each queue in which it has an offset or a subscription, and it returns their names. The
 -- group keeps its offsets and its protocol.
 --
--- Locks: subscriptions in ascending queue (place 6). Indexes: subscriptions_group,
+-- Locks: subscriptions in ascending queue. Indexes: subscriptions_group,
 -- cursors_group, log_partitions_pkey, queues_pkey, subscriptions_pkey.
 CREATE FUNCTION subscription_set(p_group text, p_at timestamptz) RETURNS SETOF text
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER

@@ -1,6 +1,6 @@
--- subscription_start returns the time from which a group gets new messages in the queues that are
--- new to it. p_selection is the {queue, namespace, task} that it pops from. That is p_since, unless
--- the group has asked for the same selection before its queues existed.
+-- subscription_start returns the time from which a group gets messages in the queues that are new to it. That is p_since,
+-- or the earlier time at which the group asked for the same selection, before its queues existed.
+-- p_selection is the {queue, namespace, task} that the group pops from.
 --
 -- With p_remember, more of those queues may follow, so the time is stored until no pop has used it
 -- for 7 days.

@@ -1,4 +1,4 @@
--- subscriptions_deleted ends the deletion of a group from queue p_queue, or from all queues if that
+-- subscriptions_deleted completes the deletion of a group from queue p_queue, or from all queues if that
 -- is null. p_subscribed lists the queues whose subscriptions were deleted. It deletes the group's
 -- pending_subscriptions in that scope and returns their number. A row that selects by labels stays
 -- for the other queues.
