@@ -1,9 +1,9 @@
 -- Single jobs, and the pausing of groups.
 
 -- name: job_group
--- What group $2 is in queue $1: its kind, or null without a subscription; whether it is paused; whether it
--- has offsets there; whether Kafka consumers read for it; and whether the queue has another group. $3
--- and $4 locate the members of the Kafka consumer group of that name. Indexes: those of group_has_cursor.
+-- Group $2 in queue $1: its kind, or '' without a subscription; whether it is paused; whether it has cursors there, checked only
+-- without a subscription or in a topic; whether Kafka consumers read for it; and, without a subscription, whether the queue has
+-- another group. $3 and $4 are the slot and id of the Kafka consumer group of that name. Indexes: those of group_has_cursor.
 SELECT COALESCE(b.kind, ''), b.paused_at IS NOT NULL, c.offsets,
        COALESCE(b.kind, 'ordered') = 'ordered' AND (group_members($3, $4) > 0 OR group_protocol($1, $2) = 'kafka'),
        b.kind IS NULL AND (
@@ -60,9 +60,9 @@ SELECT d.partition_id, d.record_offset, d.message_id FROM canceled_deliveries d 
  ORDER BY d.partition_id, d.group_name, d.record_offset
 
 -- name: jobs_failing
--- By queue and group, the number of unfinished messages that have failed, and the most failures of one. In
--- a share group, each delivery that has ended is a failure. Only a deleted message can have such a row and be finished, and
--- it waits for a retry only as a replay. Indexes: share_retries_started and the primary keys, which are read whole.
+-- By queue and group, the number of unfinished messages that have failed, and their highest failure count. In a share group,
+-- each delivery that has ended is a failure. Only a message below the log start can have a row here and be finished; in
+-- share_retries it counts only as a replay. Indexes: share_retries_started and the primary keys, which are read whole.
 SELECT p.queue_id, f.group_name, sum(f.jobs)::bigint, max(f.failures)
   FROM ((SELECT r.partition_id, r.group_name, count(*) AS jobs, max(r.failures) AS failures FROM retries r
           WHERE r.partition_id > 0 AND r.failures > 0
@@ -116,8 +116,8 @@ SELECT j.partition_id AS partition, j.group_name AS group, j.record_offset AS of
 SELECT b FROM job_blocker(p_partition => @partition, p_group => @group, p_offset => @offset, p_key => @key) b WHERE b IS NOT NULL
 
 -- name: replay_copies
--- The offsets in partition @partition of the ids @hashes, which count from 0, as far as group @group may not have finished
--- them. A last row with the index -1 has the offset below which the search is complete. Indexes: those of probe.
+-- The offsets of the given id hashes in a partition, from the group's lowest unfinished offset on. index counts the hashes
+-- from 0. A last row with the index -1 has the offset below which the search is complete. Indexes: those of probe.
 -- Engine: read on the read pool, to replay.
 SELECT c.index, c.offset
   FROM log_partitions p

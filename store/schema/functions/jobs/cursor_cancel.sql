@@ -1,6 +1,6 @@
--- cursor_cancel is job_cancel for an ordered group, whose missing cursor starts at p_next. holder is the
--- lease that may still send an ack for the message. The partition's retry delay ends with the last failure
--- of a message that is still stored.
+-- cursor_cancel cancels one message of an ordered group, by completing it with ack_apply. A missing cursor is created at p_next.
+-- was is the message's earlier state or 'full', as job_cancel returns it. holder is the lease that may still send an ack for it.
+-- Canceling a retrying message ends the partition's retry delay, unless another message that is still stored has failed.
 --
 -- Locks: those of ack_apply. The caller holds the subscription's. Indexes: the primary keys.
 CREATE FUNCTION cursor_cancel(p_partition bigint, p_group text, p_next bigint, p_offset bigint, p_acked_max integer, OUT was text, OUT holder text)

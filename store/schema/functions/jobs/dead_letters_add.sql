@@ -1,4 +1,4 @@
--- dead_letters_add stores the dead letters that ack_apply returned. It copies their
+-- dead_letters_add stores the dead letters that ack_apply or share_letters returned. It copies their
 -- segments to dead_segments, so that they outlive the log's retention.
 --
 -- A merged segment can end where a shorter copy from before the merge ends. It is then

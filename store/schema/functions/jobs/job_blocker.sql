@@ -1,5 +1,5 @@
--- job_blocker returns the offset of the job that an unfinished one is behind, or null. With order by key, that is the
--- key's running job or else its lowest, as far as the group has come. In an ordered group, it is the partition's first held job.
+-- job_blocker returns the offset of the job that an unfinished job waits for, or null. With order by key, that is the key's running
+-- job, or else its lowest among the offsets that the group has reached. In an ordered group, it is the partition's first held job.
 --
 -- Locks: none. It is stable, so that it reads from its caller's snapshot. Indexes: share_retries_key and the primary keys.
 CREATE FUNCTION job_blocker(p_partition bigint, p_group text, p_offset bigint, p_key bigint) RETURNS bigint

@@ -1,12 +1,13 @@
--- job_cancel makes a group skip one message, and returns the state of job_state that it had. Nothing
+-- job_cancel makes a group skip one message, and returns the message's earlier state, as job_state names it. Nothing
 -- changes unless that is waiting, running, retrying or held. The other results are refusals:
 --   unknown  the group has no subscription to the queue
---   full     p_acked_max messages of the partition are already settled ahead of the group's position
+--   full     p_acked_max messages of the partition are already finished ahead of the group's next offset
 -- The lease of a running message keeps its other messages. A retry with the same p_call returns the
 -- result of the first attempt.
 --
 -- Locks: the call's advisory lock; the subscription (shared); those of cursor_cancel or share_cancel;
--- its row of job_outcomes; then expired rows of canceled_deliveries, skipped if locked. Indexes: canceled_deliveries_expiry and the primary keys.
+-- its row of job_outcomes; then expired rows of canceled_deliveries, skipped if locked.
+-- Indexes: canceled_deliveries_expiry and the primary keys.
 CREATE FUNCTION job_cancel(p_call uuid, p_partition bigint, p_group text, p_offset bigint, p_id bytea, p_acked_max integer) RETURNS text
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT

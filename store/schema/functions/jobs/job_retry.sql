@@ -1,6 +1,6 @@
--- job_retry ends the delay of a message that is retrying, or the hold of one, and returns the state of job_state that it
--- had. In an ordered group, that is the delay of its partition. Its counts stay, so a held one gets one more attempt. A retry with the same
--- p_call returns the result of the first attempt.
+-- job_retry ends a message's retry delay or hold, and returns its earlier state, as job_state names it. In an ordered group,
+-- it ends the delay of the whole partition. The message keeps its counts, so a held message gets one more attempt.
+-- A retry with the same p_call returns the result of the first attempt.
 --
 -- Locks: the call's advisory lock; that of share_lock, or the cursor. Indexes: the primary keys.
 CREATE FUNCTION job_retry(p_call uuid, p_partition bigint, p_group text, p_offset bigint) RETURNS text

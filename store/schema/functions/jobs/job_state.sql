@@ -1,6 +1,6 @@
--- job_state describes one message for a group, as started_jobs does. A message that the group has yet
--- to begin is waiting, and until is then the end of its partition's retry delay. Any other is dead if it
--- has a dead letter, and finished if not. That includes a deleted message, and one from before the group's start.
+-- job_state returns the state of one message for a group. started_jobs lists the states of begun messages. A message that the group
+-- has yet to begin is waiting, and until is then the end of its partition's retry delay. Any other is dead if it has a dead
+-- letter, whose id is letter, and finished if not. That includes a deleted message, and one from before the group's start.
 --
 -- Locks: none. It is stable, so that it reads from its caller's snapshot.
 -- Indexes: dead_letters_place and the primary keys.

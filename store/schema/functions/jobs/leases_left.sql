@@ -1,12 +1,12 @@
 -- leases_left returns how many more messages a group may lease in a queue whose limit is p_limit. Until
 -- its commit, the caller may lease that many from p_partitions, and no other call leases any.
 --
--- The leases themselves are counted, so nothing has to be given back when one ends. An expired one
+-- It counts the leases themselves, so no counter needs an update when a lease ends. An expired lease
 -- counts while its extension may be about to commit.
 --
--- Locks: the group's row of lease_limits, which guards leased_partitions; then those of leases_changing. The caller may hold that of
--- share_lock, but no cursor and no other row of lease_limits.
--- Indexes: the primary keys, and at first those of started_partitions.
+-- Locks: the group's row of lease_limits, which guards leased_partitions; then those of leases_changing. The caller may hold
+-- that of share_lock, but no cursor and no other row of lease_limits.
+-- Indexes: the primary keys, and in a group's first call those of started_partitions.
 CREATE FUNCTION leases_left(p_queue bigint, p_group text, p_limit integer, p_partitions bigint[]) RETURNS integer
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -25,7 +25,7 @@ BEGIN
         INSERT INTO lease_limits (queue_id, group_name) VALUES (p_queue, p_group) ON CONFLICT DO NOTHING;
     END LOOP;
     v_now := clock_timestamp();
-    IF v_known IS NOT NULL THEN  -- release 0.4.0 has written it, and will search for the partitions again
+    IF v_known IS NOT NULL THEN  -- a broker of release 0.4.0 wrote it, and will search for the partitions again
         UPDATE lease_limits l SET partitions = NULL WHERE l.queue_id = p_queue AND l.group_name = p_group;
     END IF;
     SELECT l.* INTO v_stored FROM leased_partitions l WHERE l.queue_id = p_queue AND l.group_name = p_group ORDER BY l.version DESC LIMIT 1;

@@ -1,6 +1,6 @@
--- replay_admit reports whether replay_conflict finds no other job for a dead letter's id. If so, it records that the
--- job at p_offset of p_partition stands for that id in the groups of p_letters, the first of which is replayed.
--- It forgets the id's finished replays.
+-- replay_admit reports whether the dead letter p_letters[1] may be replayed: replay_conflict finds no other job with its id p_hash.
+-- If so, it records in replayed_ids that the job at p_offset of p_partition has that id in the groups of all p_letters,
+-- and deletes the rows of the id's finished replays.
 --
 -- Locks: the id's row of dedup_index, then rows of replayed_ids. The caller holds the id's advisory lock and the
 -- partition, so no push or replay of the id runs until its commit. Indexes: replayed_ids_hash and the primary keys.

@@ -1,5 +1,5 @@
--- replay_conflict returns a row with another unfinished job for which a dead letter's group holds its id, if the
--- queue has dedup_until_completed. That is an earlier replay or a message with the id p_hash, in the scope of the
+-- replay_conflict returns one other job that has a dead letter's id p_hash and that the letter's group has yet to finish, if the
+-- queue has dedup_until_completed. That job is an earlier replay or another message, in the scope of the
 -- queue's deduplication. p_copies has the id's offsets below p_searched in the letter's partition.
 --
 -- Locks: none. It is stable, so that it reads from its caller's snapshot.

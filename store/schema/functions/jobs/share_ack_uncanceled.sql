@@ -1,6 +1,6 @@
--- share_ack_uncanceled repeats a refused share_ack of a share group's member without the records that
--- were canceled while it held them. Kafka has one result for all, so it returns null only if the rest is
--- refused too or nothing is left.
+-- share_ack_uncanceled retries a refused share_ack of a share group's member, without the records that were canceled while the
+-- member held them. Kafka has one result for all acks of a partition, so those records must not fail the others. It returns the
+-- number of records finished, or null if none was canceled, none is left, or the rest is refused too.
 --
 -- Locks: the caller holds that of share_lock. Indexes: the primary keys.
 CREATE FUNCTION share_ack_uncanceled(s share_progress, p_member text, p_acks jsonb, p_lock_ms bigint) RETURNS bigint

@@ -1,5 +1,5 @@
--- share_cancel is job_cancel for a share group or an unordered group.
--- holder is the member or lease that has the record's lock. A canceled replay counts as finished.
+-- share_cancel cancels one record of a share group or an unordered group. was is the record's earlier state or 'full', as
+-- job_cancel returns it. holder is the member or lease that has the record's lock. A canceled replay counts as finished.
 --
 -- Locks: a replayed dead letter. The caller holds that of share_lock. Indexes: the primary keys.
 CREATE FUNCTION share_cancel(s share_progress, p_offset bigint, p_acked_max integer, OUT was text, OUT holder text)

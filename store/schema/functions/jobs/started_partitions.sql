@@ -1,6 +1,6 @@
--- started_partitions returns ascending partitions of a queue, from the id p_from on, that include all
--- for which started_jobs has rows. In a large queue it reads the group's state instead of the partitions,
--- so those that only hold a backlog cost nothing.
+-- started_partitions returns a queue's partitions in which started_jobs may have rows for a group, in ascending id from p_from.
+-- For a small queue it returns all partitions. In a large queue it reads the group's state instead,
+-- so partitions that only hold a backlog cost nothing.
 --
 -- Locks: none. It is stable, so that it reads from its caller's snapshot.
 -- Indexes: cursors_group, log_partitions_queue_id_number_key, share_retries_due, share_retries_held and the primary keys.
