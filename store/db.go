@@ -190,11 +190,7 @@ func Open(ctx context.Context, cfg Config) (*DB, error) {
 		db.Close()
 		return nil, fmt.Errorf("open database: %w", openError(err))
 	}
-	missing, err := missingFunctions(ctx, conn, FunctionNames())
-	if err == nil && len(missing) > 0 {
-		err = fmt.Errorf("%w: schema %q lacks %s; run queen migrate", ErrNotMigrated, cfg.Schema, listMissing(missing))
-	}
-	if err != nil {
+	if err := checkFunctions(ctx, conn, cfg.Schema); err != nil {
 		err = lostError(err, conn.Conn().IsClosed())
 		conn.Release()
 		db.Close()

@@ -79,6 +79,9 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 	db := &DB{cfg: cfg} // without a pool: only its version check is used
 	d.SchemaErr = db.checkVersions(ctx, conn)
 	if d.SchemaErr == nil {
+		d.SchemaErr = checkFunctions(ctx, conn, cfg.Schema)
+	}
+	if d.SchemaErr == nil {
 		rows, _ := conn.Query(ctx, brokerListSQL, BrokerDeadAfter.Milliseconds()) // CollectRows returns the error
 		d.Brokers, d.SchemaErr = pgx.CollectRows(rows, scanBroker)
 	} else if err := checkNames(ctx, conn, cfg.Schema, migrationFiles, shippedFunctions()); errors.Is(err, ErrNameConflict) {

@@ -72,6 +72,16 @@ func dropObsoleteFunctions(ctx context.Context, conn *pgx.Conn, cfg Config) erro
 	return nil
 }
 
+// checkFunctions returns ErrNotMigrated if the schema lacks functions of this build. The schema version does not
+// show that, because a release may edit functions without a migration.
+func checkFunctions(ctx context.Context, q querier, schema string) error {
+	missing, err := missingFunctions(ctx, q, FunctionNames())
+	if len(missing) > 0 {
+		return fmt.Errorf("%w: schema %q lacks %s; run queen migrate", ErrNotMigrated, schema, listMissing(missing))
+	}
+	return err
+}
+
 // missingFunctions returns the names that the schema lacks, sorted.
 func missingFunctions(ctx context.Context, q querier, names []string) ([]string, error) {
 	rows, err := q.Query(ctx, functionsMissingSQL, names)

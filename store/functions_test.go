@@ -116,3 +116,20 @@ func TestFunctionsStayWhileTheirBuildCanStart(t *testing.T) {
 		t.Error("an obsolete function is still installed")
 	}
 }
+
+//tier:gate
+func TestSchemaOfAnotherBuildIsNotMigrated(t *testing.T) {
+	t.Parallel()
+	cfg := storetest.NewSchema(t)
+	migrateEdited(t, cfg, "kv_purge", "\nBEGIN", "\nBEGIN -- edited")
+	if _, err := store.Open(t.Context(), cfg); !errors.Is(err, store.ErrNotMigrated) {
+		t.Errorf("Open: %v, want ErrNotMigrated", err)
+	}
+	d, err := store.Diagnose(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !errors.Is(d.SchemaErr, store.ErrNotMigrated) || errors.Is(d.SchemaErr, store.ErrSchemaDamaged) {
+		t.Errorf("Diagnose: %v, want only ErrNotMigrated", d.SchemaErr)
+	}
+}

@@ -12,7 +12,6 @@ import (
 
 var (
 	idleQueuesSQL      = statement("idle_queues")
-	idleKafkaKnownSQL  = statement("idle_kafka_groups_known")
 	idleKafkaGroupsSQL = statement("idle_kafka_groups")
 	idleSegmentsSQL    = statement("idle_segments")
 	idleGroupsSQL      = statement("idle_groups")
@@ -124,12 +123,10 @@ func (q *consumedQueue) hasOldMessages(query rowScanner) (old bool, err error) {
 // kafkaGroups returns the Kafka consumer groups for which deleteCompleted waits without an offset, each
 // with the partition id above which it does.
 func (q *consumedQueue) kafkaGroups(query rowScanner) (names []string, above []int64, _ error) {
-	var known bool
-	err := query(func(row pgx.CollectableRow) error { return row.Scan(&known) }, idleKafkaKnownSQL)
-	if err != nil || !known || !q.deleteCompleted {
-		return nil, nil, err
+	if !q.deleteCompleted {
+		return nil, nil, nil
 	}
-	err = query(func(row pgx.CollectableRow) error {
+	err := query(func(row pgx.CollectableRow) error {
 		names, above = append(names, ""), append(above, 0)
 		return row.Scan(&names[len(names)-1], &above[len(above)-1])
 	}, idleKafkaGroupsSQL, q.id)

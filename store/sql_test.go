@@ -175,7 +175,7 @@ func TestEachFunctionIsCalled(t *testing.T) {
 	}
 }
 
-// PostgreSQL would find these mistakes only when the statement first runs.
+// PostgreSQL would find these mistakes only when the statement first runs, and a name in a string perhaps never.
 func TestEveryCallGetsItsSuffix(t *testing.T) {
 	t.Parallel()
 	sources := functionSources()
@@ -191,10 +191,10 @@ func TestEveryCallGetsItsSuffix(t *testing.T) {
 	for _, s := range statements {
 		files = append(files, sqlFile{s.name, s.text})
 	}
-	released, call := releasedChecksums(t), regexp.MustCompile(`\b(\w+?)(_\d)?\s*\(`)
+	released, call := releasedChecksums(t), regexp.MustCompile(`\b(\w+?)(?:_\d)?\s*\(|'(\w+_\w+)'`)
 	for _, f := range files {
 		for _, m := range call.FindAllStringSubmatch(sqlComment.ReplaceAllString(f.text, ""), -1) {
-			if sources[strings.ToLower(m[1])] != "" && released[f.name] == "" {
+			if sources[strings.ToLower(m[1]+m[2])] != "" && released[f.name] == "" {
 				t.Errorf("%s has %q: write the plain name directly before the parenthesis, and not in a migration", f.name, m[0])
 			}
 		}

@@ -224,10 +224,6 @@ SELECT q.id, q.name, c.partitions, q.delete_completed, q.retention_groups, count
  ORDER BY c.partitions, q.name
  LIMIT $1
 
--- name: idle_kafka_groups_known
--- Whether the schema has kafka_groups, because queen doctor may find an older one. Locks: none.
-SELECT to_regproc('kafka_groups') IS NOT NULL
-
 -- name: idle_kafka_groups
 -- The call of kafka_groups.
 SELECT group_name, last_partition FROM kafka_groups($1)
@@ -250,7 +246,7 @@ SELECT EXISTS (
 -- passed a whole segment that it has yet to finish. waiting_ms is how long the oldest of them has been due
 -- for the group. inactive_ms is the time since its last commit or the end of its last lease, and is
 -- null if it has had neither. reads is false for a name that is only in $4. A paused group is not idle, and
--- is left out. paused_at is read through JSON because queen doctor may find an older schema.
+-- is left out.
 --
 -- Locks: none. Indexes: those of offset_lag.
 WITH l AS MATERIALIZED (
@@ -259,7 +255,7 @@ WITH l AS MATERIALIZED (
                        array_fill(1, ARRAY[cardinality($4::text[])]), $4::text[]) g
      WHERE g.group_name IS NOT NULL
 ), subscribed AS MATERIALIZED (
-    SELECT b.group_name, to_jsonb(b) ->> 'paused_at' IS NOT NULL AS paused FROM subscriptions b WHERE b.queue_id = $1::bigint
+    SELECT b.group_name, b.paused_at IS NOT NULL AS paused FROM subscriptions b WHERE b.queue_id = $1::bigint
 ), marked AS (
     SELECT l.group_name, r.reads, l.furthest - l.next_offset AS behind,
            GREATEST(l.committed_at, l.lease_until, c.lease_until) AS active_at, NULLIF(GREATEST(l.ready_at, c.not_before), 'infinity') AS ready_at,
