@@ -27,11 +27,3 @@ type Address struct {
 func (b BrokerRow) HasAddress() bool {
 	return b.Host != "" || b.Port != 0 || b.Endpoints != nil && len(b.Endpoints.Listeners) > 0
 }
-
-// PeerKey returns the fingerprint of the broker's key, or "" if it has none.
-func (b BrokerRow) PeerKey() string {
-	if b.Endpoints == nil {
-		return ""
-	}
-	return b.Endpoints.PeerKey
-}

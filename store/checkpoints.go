@@ -21,12 +21,6 @@ type Checkpoint struct {
 	Current bool
 }
 
-// CheckpointsDue lists the checkpoints for which AdvanceCheckpoint may have work. A group needs one in
-// each queue that has more than partitionsMin partitions.
-func (db *DB) CheckpointsDue(ctx context.Context, partitionsMin int) ([]Checkpoint, error) {
-	return db.checkpointsDue(ctx, partitionsMin, nil, nil)
-}
-
 // CheckpointsDueFor is CheckpointsDue if only the given groups need a new checkpoint.
 func (db *DB) CheckpointsDueFor(ctx context.Context, partitionsMin int, groups []GroupQueue) ([]Checkpoint, error) {
 	queues, names := make([]int64, len(groups)), make([]string, len(groups))

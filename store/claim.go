@@ -8,10 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	claimSQL     = statementWithNames("claim")
-	readyListSQL = statement("ready_list")
-)
+var claimSQL = statementWithNames("claim")
 
 // claimManyMin is the number of partitions from which a set-based claim or ack costs less.
 const claimManyMin = 4
@@ -183,47 +180,9 @@ type GroupQueue struct {
 	Group string
 }
 
-// Ready is a partition that a group could claim.
-type Ready struct {
-	Pair      int // the index of the pair or selection in the request
-	Partition int64
-	// Unknown means that the group has neither a cursor here nor a subscription to the queue.
-	Unknown bool
-	In      time.Duration // the time until it can be claimed, by the database's clock
-}
-
-// Ready lists up to rowsMax partitions that the groups could claim. The result is only a hint, and
-// Claim decides.
-func (db *DB) Ready(ctx context.Context, pairs []GroupQueue, rowsMax int) ([]Ready, error) {
-	selections := make([]Selection, len(pairs))
-	for i, p := range pairs {
-		selections[i] = Selection{Queue: p.Queue, Group: p.Group}
-	}
-	return db.ReadyIn(ctx, selections, rowsMax)
-}
-
 // Selection is the partitions of a queue that a group pops from.
 type Selection struct {
 	Queue     int64
 	Partition string // empty for all
 	Group     string
-}
-
-// ReadyIn is Ready for selections, which may name a single partition.
-func (db *DB) ReadyIn(ctx context.Context, selections []Selection, rowsMax int) ([]Ready, error) {
-	n := len(selections)
-	queues, groups, names := make([]int64, n), make([]string, n), make([]string, n)
-	for i, s := range selections {
-		queues[i], groups[i], names[i] = s.Queue, s.Group, s.Partition
-	}
-	scan := func(row pgx.CollectableRow) (r Ready, err error) {
-		var ms *int64
-		err = row.Scan(&r.Pair, &r.Partition, &r.Unknown, &ms)
-		r.Pair--
-		if ms != nil {
-			r.In = time.Duration(*ms) * time.Millisecond
-		}
-		return r, err
-	}
-	return readRows(ctx, db, db.read, "list claimable partitions", scan, readyListSQL, queues, groups, rowsMax, names)
 }

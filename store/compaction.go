@@ -45,14 +45,6 @@ func (db *DB) CompactionDue(ctx context.Context, afterQueue int64, afterNumber, 
 	}, compactionDueSQL, afterQueue, afterNumber, max)
 }
 
-// ScanSegments returns a partition's segments in order, starting with the first that ends at or
-// above from. It stops at bytesMax bytes or rowsMax rows, but returns at least one segment if there
-// is any.
-func (db *DB) ScanSegments(ctx context.Context, partition, from int64, bytesMax, rowsMax int) ([]SegmentRow, error) {
-	rows, _, err := db.ScanWithAborted(ctx, partition, from, bytesMax, rowsMax)
-	return rows, err
-}
-
 // ScanWithAborted is ScanSegments with the aborted transactions that overlap the segments,
 // from the same snapshot.
 func (db *DB) ScanWithAborted(ctx context.Context, partition, from int64, bytesMax, rowsMax int) (rows []SegmentRow, aborted []AbortedTxn, err error) {

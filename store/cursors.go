@@ -85,14 +85,6 @@ func (db *DB) CommitCursors(ctx context.Context, group string, under Fence, curs
 	return missing(parts, committed), nil
 }
 
-// SeekCursors is CommitCursors for a seek within one queue that no earlier consumer can undo. It
-// deletes the offsets in these partitions that are pending in Kafka transactions. Unless members
-// is nil, it also removes that group's members, and returns their number.
-func (db *DB) SeekCursors(ctx context.Context, group string, members *KafkaGroup, cursors []CursorRow) (gone []bool, removed int, err error) {
-	result, err := db.Seek(ctx, 0, group, members, cursors)
-	return result.Gone, result.Removed, err
-}
-
 // SeekResult is the result of Seek.
 type SeekResult struct {
 	Offsets []int64 // per cursor: the offset that was asked for, or the log start if that is higher

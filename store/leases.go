@@ -39,12 +39,6 @@ func (db *DB) ExtendLease(ctx context.Context, lease uuid.UUID, by time.Duration
 	return a.renewed, until, err
 }
 
-// ReleaseLease ends a lease without counting its deliveries. It returns the lease's group and the
-// partitions that it released. It is idempotent.
-func (db *DB) ReleaseLease(ctx context.Context, lease uuid.UUID) (group string, partitions []int64, err error) {
-	return db.releaseLease(ctx, replicated, lease, nil)
-}
-
 func (db *DB) releaseLease(ctx context.Context, wrap func(string) string, lease uuid.UUID, keep []int64) (group string, partitions []int64, err error) {
 	partitions, err = pollRows(ctx, db, db.write, "release lease", func(row pgx.CollectableRow) (partition int64, err error) {
 		err = row.Scan(&group, &partition)
@@ -74,11 +68,6 @@ type LeasedSpan struct {
 	Delivered int64
 	// AwaitedFrom is Next, or a lower offset that was canceled under the caller's lease and awaits its ack.
 	AwaitedFrom int64
-}
-
-// LeasedSpan returns a group's lease in a partition, or ErrNotFound if it has no cursor there.
-func (db *DB) LeasedSpan(ctx context.Context, group string, partition int64) (LeasedSpan, error) {
-	return db.LeasedSpanFor(ctx, group, partition, uuid.Nil)
 }
 
 // LeasedSpanFor is LeasedSpan for the holder of a lease, to which AwaitedFrom then refers.

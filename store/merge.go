@@ -34,11 +34,6 @@ type MergeState struct {
 	Below       int64 // segments that end at or above it must not change
 }
 
-// MergeStates returns the state of each pass in up to limit partitions with ids above after.
-func (db *DB) MergeStates(ctx context.Context, after int64, limit, passes int) ([]MergeState, error) {
-	return readRows(ctx, db, db.admin, "find segments to merge", pgx.RowToStructByPos[MergeState], mergeDueSQL, after, limit, passes, nil)
-}
-
 // MergeStatesOf is MergeStates for those of the given partitions that exist.
 func (db *DB) MergeStatesOf(ctx context.Context, partitions []int64, passes int) ([]MergeState, error) {
 	return readRows(ctx, db, db.admin, "find segments to merge", pgx.RowToStructByPos[MergeState], mergeDueSQL, 0, 0, passes, partitions)

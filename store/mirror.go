@@ -157,12 +157,6 @@ type MirrorGroupCopy struct {
 	UsedTopics []string
 }
 
-// MirrorOffsets is CopyMirrorGroup without validate.
-func (db *DB) MirrorOffsets(ctx context.Context, group string, kafka *KafkaGroup, share bool, rows []CursorRow) (MirrorGroup, error) {
-	copied, err := db.CopyMirrorGroup(ctx, group, kafka, share, rows, false)
-	return copied.MirrorGroup, err
-}
-
 // CopyMirrorGroup copies the position of a consumer group or share group, in each topic in which it
 // was not used in this cluster. rows must be in ascending and distinct partitions. It is idempotent.
 // With validate, it only reports what it would leave out.

@@ -8,9 +8,7 @@ import (
 )
 
 var (
-	retentionDueSQL   = statement("retention_due")
 	retentionRaiseSQL = statement("retention_raise")
-	logStartRaiseSQL  = statement("log_start_raise")
 	segmentsPurgeSQL  = statement("segments_purge")
 	txnsPurgeSQL      = statement("txns_purge")
 
@@ -27,19 +25,6 @@ type DueRow struct {
 	LogStart int64
 	// Sidecar means that the oldest row of log_txns (the "sidecar") has expired.
 	Sidecar bool
-}
-
-// RetentionDue returns a row for each of up to partitionsMax partitions with ids above after. It
-// checks the age of up to segmentsMax segments per partition. Rows of log_txns are kept for the
-// dedup window, and for at least keepSeconds.
-func (db *DB) RetentionDue(ctx context.Context, after int64, partitionsMax, segmentsMax, keepSeconds int) ([]DueRow, error) {
-	return readRows(ctx, db, db.admin, "find expired data", func(row pgx.CollectableRow) (d DueRow, err error) {
-		var start *int64
-		var old *bool
-		err = row.Scan(&d.Partition, &start, &old)
-		d.LogStart, d.Sidecar = orMinus1(start), old != nil && *old
-		return d, err
-	}, retentionDueSQL, after, partitionsMax, segmentsMax, keepSeconds)
 }
 
 // RetentionCheck is a DueRow with what is needed to serve many partitions at once, and to plan the next check.
@@ -104,16 +89,6 @@ func (db *DB) PurgeExpired(ctx context.Context, partitions []int64, segmentsMax 
 // and returns them. It skips those that are in use.
 func (db *DB) DeleteIdlePartitions(ctx context.Context, queue int64, partitions []int64, keepSeconds int) ([]int64, error) {
 	return only(pollRows(ctx, db, db.admin, "delete idle partitions", pgx.RowTo[[]int64], partitionsDeleteIdleSQL, queue, partitions, keepSeconds))
-}
-
-// RaiseLogStart raises the log start offset to start, but never beyond the log's end. It never
-// lowers it. It returns the resulting log start, or ErrNotFound.
-func (db *DB) RaiseLogStart(ctx context.Context, partition, start int64) (int64, error) {
-	at, err := only(writeRows(ctx, db, db.admin, "raise log start", pgx.RowTo[*int64], logStartRaiseSQL, partition, start))
-	if err == nil && at == nil {
-		err = ErrNotFound
-	}
-	return orMinus1(at), err
 }
 
 // PurgeSegments deletes up to rowsMax segments below the log start, and stops once it has deleted

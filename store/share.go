@@ -205,12 +205,6 @@ func (db *DB) ApplyShare(ctx context.Context, call uuid.UUID, c *ShareCall) (Sha
 	return result, err
 }
 
-// DueShares is ScanShares without ShareScan.Crowded.
-func (db *DB) DueShares(ctx context.Context, after ShareKey, rowsMax int) (due []ShareKey, next ShareKey, err error) {
-	scan, err := db.ScanShares(ctx, after, rowsMax)
-	return scan.Due, scan.Next, err
-}
-
 // crowdedRetries is the number of waiting records in share_ranges that slows a group noticeably.
 const crowdedRetries = 1000
 

@@ -30,13 +30,6 @@ const (
 	ReplayHeld       ReplayStatus = "held"       // the group has another unfinished job with the id
 )
 
-// ReplayToGroup makes a dead letter's record available again to its share group or unordered group.
-// The letter's segment must hold the record. A replay raises the cluster to FeatureJobQueues, or fails
-// with ErrOlderBroker. A retry with the same call id returns the first attempt's result.
-func (db *DB) ReplayToGroup(ctx context.Context, call uuid.UUID, letter int64) (ReplayStatus, error) {
-	return db.ReplayWithID(ctx, call, letter, [16]byte{}, nil, 0, nil)
-}
-
 // ReplayWithID is ReplayToGroup for a queue in which an id counts until it is completed. hash is that of the record's id,
 // and copies has its offsets below searched in the letter's partition. A zero hash skips the check.
 // key is as in ShareProposal.Keys. Without it, a group that keeps order by key gets ReplayOrdered.

@@ -32,12 +32,6 @@ type Subscription struct {
 // QueuePattern selects queues by name and labels. An empty field matches all queues.
 type QueuePattern struct{ Queue, Namespace, Task string }
 
-// Subscribe records where a group starts in the queues. Existing subscriptions are not changed.
-func (db *DB) Subscribe(ctx context.Context, queues []int64, group string, s Subscription) error {
-	_, err := db.SubscribeAs(ctx, queues, group, s, "")
-	return err
-}
-
 // SubscribeAs is Subscribe for one kind of group, and returns the group's kind in each queue. If
 // any differs, nothing is stored. An empty kind accepts ordered and unordered subscriptions, and
 // creates the kind that each queue's options name. Here and in SubscriptionCheck, an unordered group

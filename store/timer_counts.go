@@ -28,11 +28,6 @@ func (db *DB) TimerTotals(ctx context.Context) (TimerTotals, error) {
 	return only(readRows(ctx, db, db.read, "count timers", pgx.RowTo[TimerTotals], timerTotalsSQL, timerTotalsCounted))
 }
 
-// TimerQueues returns the names of up to rowsMax queues that have timers, in order.
-func (db *DB) TimerQueues(ctx context.Context, rowsMax int) ([]string, error) {
-	return db.TimerQueuesAfter(ctx, "", rowsMax)
-}
-
 // TimerQueuesAfter is TimerQueues for the names above after.
 func (db *DB) TimerQueuesAfter(ctx context.Context, after string, rowsMax int) ([]string, error) {
 	return readRows(ctx, db, db.read, "list queues with timers", pgx.RowTo[string], timerQueuesSQL, rowsMax, after)

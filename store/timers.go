@@ -16,8 +16,6 @@ import (
 var (
 	timersApplySQL      = statement("timers_apply")
 	timersDueSQL        = statementWithNames("timers_due")
-	timerKeysDueAtSQL   = statement("timer_keys_due_at")
-	timersDueByKeySQL   = statement("timers_due_by_key")
 	timersFireSQL       = statementWithNames("timers_fire")
 	timerDelaySQL       = statement("timer_delay")
 	timersFailedSQL     = statement("timers_failed")
@@ -101,12 +99,6 @@ type DueTimer struct {
 	TooManyHeaders bool     // the timer is due, but its message was not read
 }
 
-// DueTimers lists the next rowsMax timers to fire. Unless since is 0, it omits timers that have
-// been due for longer than since.
-func (db *DB) DueTimers(ctx context.Context, since time.Duration, rowsMax int) ([]DueTimer, error) {
-	return db.FindDueTimers(ctx, TimerQuery{Since: max(since, 0), RowsMax: rowsMax})
-}
-
 // TimerQuery selects timers by due time. A zero bound does not apply.
 type TimerQuery struct {
 	Since, Within time.Duration // before and after now
@@ -149,34 +141,11 @@ func scanDueTimer(row pgx.CollectableRow) (t DueTimer, err error) {
 	return t, err
 }
 
-// TimerKeysDueAt lists up to rowsMax keys above after, in order, of a queue's timers that are due
-// exactly at dueAt.
-//
-// Deprecated: Each call reads all timers with that due time. Use FindDueTimers with TimerQuery.Queue.
-func (db *DB) TimerKeysDueAt(ctx context.Context, queue string, dueAt time.Time, after string, rowsMax int) ([]string, error) {
-	return readRows(ctx, db, db.read, "find due timers", pgx.RowTo[string], timerKeysDueAtSQL, queue, dueAt, after, rowsMax)
-}
-
-// DueTimersByKey is FindDueTimers for keys that TimerKeysDueAt returned for a past time.
-//
-// Deprecated: Use FindDueTimers with TimerQuery.Queue.
-func (db *DB) DueTimersByKey(ctx context.Context, queue string, dueAt time.Time, keys []string) ([]DueTimer, error) {
-	return readRows(ctx, db, db.read, "find due timers", scanDueTimer, timersDueByKeySQL, queue, dueAt, keys)
-}
-
 // FiringTimer is a timer with the segment that holds its message. The segment's id base is the
 // timer's message id.
 type FiringTimer struct {
 	Queue, Key string
 	Segment    Segment
-}
-
-// FireTimers appends the messages of due timers and deletes the timers, in one autocommit call. The
-// timers must be sorted by partition. res holds the result that Append would return for each. fired
-// is false for a timer that was deleted, rescheduled, locked or not due. After ErrOutcomeUnknown, a
-// retry fires only the timers that the first attempt did not.
-func (db *DB) FireTimers(ctx context.Context, timers []FiringTimer) (res []SegmentResult, fired []bool, err error) {
-	return db.FireTimersWithin(ctx, timers, 0)
 }
 
 // FireTimersWithin is FireTimers, but reports SegmentBusy for a partition that stays locked for
@@ -282,12 +251,6 @@ func fireArgs(timers []FiringTimer, epoch int32, wait time.Duration) []any {
 		{"ttl", ttl},
 		{"wait_ms", orNull(wait.Milliseconds())},
 	})
-}
-
-// DelayTimer postpones a timer whose message cannot be stored to by from now, and records the
-// reason. It does nothing if the timer is locked or has been rescheduled.
-func (db *DB) DelayTimer(ctx context.Context, t DueTimer, by time.Duration, why string) error {
-	return db.DelayTimers(ctx, []TimerDelay{{t, by, why}})
 }
 
 // TimerDelay holds the arguments of DelayTimer.
