@@ -21,7 +21,8 @@ type Checkpoint struct {
 	Current bool
 }
 
-// CheckpointsDueFor is CheckpointsDue if only the given groups need a new checkpoint.
+// CheckpointsDueFor lists the checkpoints for which AdvanceCheckpoint may have work. Only the given
+// groups need a new checkpoint, and only in queues that have more than partitionsMin partitions.
 func (db *DB) CheckpointsDueFor(ctx context.Context, partitionsMin int, groups []GroupQueue) ([]Checkpoint, error) {
 	queues, names := make([]int64, len(groups)), make([]string, len(groups))
 	for i, g := range groups {

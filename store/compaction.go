@@ -45,15 +45,16 @@ func (db *DB) CompactionDue(ctx context.Context, afterQueue int64, afterNumber, 
 	}, compactionDueSQL, afterQueue, afterNumber, max)
 }
 
-// ScanWithAborted is ScanSegments with the aborted transactions that overlap the segments,
-// from the same snapshot.
+// ScanWithAborted returns a partition's segments in order, starting with the first that ends at or
+// above from. It stops at bytesMax bytes or rowsMax rows, but returns at least one segment if there
+// is any. It also returns the aborted transactions that overlap the segments, from the same snapshot.
 func (db *DB) ScanWithAborted(ctx context.Context, partition, from int64, bytesMax, rowsMax int) (rows []SegmentRow, aborted []AbortedTxn, err error) {
 	rows, aborted, err = db.scan(ctx, partition, from, bytesMax, rowsMax)
 	db.loadObjects(ctx, rows)
 	return rows, aborted, err
 }
 
-// ScanRows is ScanSegments without access to the object store.
+// ScanRows returns the same segments as ScanWithAborted, without access to the object store.
 func (db *DB) ScanRows(ctx context.Context, partition, from int64, bytesMax, rowsMax int) ([]SegmentRow, error) {
 	rows, _, err := db.scan(ctx, partition, from, bytesMax, rowsMax)
 	return rows, err

@@ -92,7 +92,11 @@ type SeekResult struct {
 	Removed int     // Kafka members
 }
 
-// Seek is SeekCursors in a queue that may have no partitions yet. A group that is new to the queue is
+// Seek is CommitCursors for a seek within one queue that no earlier consumer can undo. It deletes
+// the offsets in these partitions that are pending in Kafka transactions. Unless members is nil, it
+// also removes that group's members.
+//
+// The queue may have no partitions yet. A group that is new to the queue is
 // subscribed to all its messages. If queue is 0, it is that of the cursors.
 func (db *DB) Seek(ctx context.Context, queue int64, group string, members *KafkaGroup, cursors []CursorRow) (SeekResult, error) {
 	parts, offsets, epochs, metadata := cursorColumns(cursors)

@@ -9,6 +9,9 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
+// Queen no longer calls the methods in this file. They were released, so they must keep working.
+// Each needs a test, because nothing else notices when an edit of a SQL function breaks it.
+
 var (
 	retentionDueSQL   = statement("retention_due")
 	logStartRaiseSQL  = statement("log_start_raise")
@@ -19,6 +22,8 @@ var (
 )
 
 // PeerKey returns the fingerprint of the broker's key, or "" if it has none.
+//
+// Deprecated: Use the field PeerKey of BrokerRow.Endpoints, after checking that Endpoints is not nil.
 func (b BrokerRow) PeerKey() string {
 	if b.Endpoints == nil {
 		return ""
@@ -29,12 +34,16 @@ func (b BrokerRow) PeerKey() string {
 // ScanSegments returns a partition's segments in order, starting with the first that ends at or
 // above from. It stops at bytesMax bytes or rowsMax rows, but returns at least one segment if there
 // is any.
+//
+// Deprecated: Use [DB.ScanWithAborted].
 func (db *DB) ScanSegments(ctx context.Context, partition, from int64, bytesMax, rowsMax int) ([]SegmentRow, error) {
 	rows, _, err := db.ScanWithAborted(ctx, partition, from, bytesMax, rowsMax)
 	return rows, err
 }
 
 // MergeStates returns the state of each pass in up to limit partitions with ids above after.
+//
+// Deprecated: Use [DB.MergeStatesOf], which takes a list of partitions.
 func (db *DB) MergeStates(ctx context.Context, after int64, limit, passes int) ([]MergeState, error) {
 	return readRows(ctx, db, db.admin, "find segments to merge", pgx.RowToStructByPos[MergeState], mergeDueSQL, after, limit, passes, nil)
 }
@@ -42,6 +51,8 @@ func (db *DB) MergeStates(ctx context.Context, after int64, limit, passes int) (
 // RetentionDue returns a row for each of up to partitionsMax partitions with ids above after. It
 // checks the age of up to segmentsMax segments per partition. Rows of log_txns are kept for the
 // dedup window, and for at least keepSeconds.
+//
+// Deprecated: Use [DB.CheckRetention], which takes a list of partitions.
 func (db *DB) RetentionDue(ctx context.Context, after int64, partitionsMax, segmentsMax, keepSeconds int) ([]DueRow, error) {
 	return readRows(ctx, db, db.admin, "find expired data", func(row pgx.CollectableRow) (d DueRow, err error) {
 		var start *int64
@@ -54,6 +65,9 @@ func (db *DB) RetentionDue(ctx context.Context, after int64, partitionsMax, segm
 
 // RaiseLogStart raises the log start offset to start, but never beyond the log's end. It never
 // lowers it. It returns the resulting log start, or ErrNotFound.
+//
+// Deprecated: Use [DB.ApplyRetention] for expired messages, or [DB.PurgeLog] for a given offset.
+// PurgeLog also cancels the replays below that offset.
 func (db *DB) RaiseLogStart(ctx context.Context, partition, start int64) (int64, error) {
 	at, err := only(writeRows(ctx, db, db.admin, "raise log start", pgx.RowTo[*int64], logStartRaiseSQL, partition, start))
 	if err == nil && at == nil {
@@ -63,12 +77,16 @@ func (db *DB) RaiseLogStart(ctx context.Context, partition, start int64) (int64,
 }
 
 // MirrorOffsets is CopyMirrorGroup without validate.
+//
+// Deprecated: Use [DB.CopyMirrorGroup].
 func (db *DB) MirrorOffsets(ctx context.Context, group string, kafka *KafkaGroup, share bool, rows []CursorRow) (MirrorGroup, error) {
 	copied, err := db.CopyMirrorGroup(ctx, group, kafka, share, rows, false)
 	return copied.MirrorGroup, err
 }
 
 // Subscribe records where a group starts in the queues. Existing subscriptions are not changed.
+//
+// Deprecated: Use [DB.SubscribeAs] with an empty kind.
 func (db *DB) Subscribe(ctx context.Context, queues []int64, group string, s Subscription) error {
 	_, err := db.SubscribeAs(ctx, queues, group, s, "")
 	return err
@@ -77,6 +95,8 @@ func (db *DB) Subscribe(ctx context.Context, queues []int64, group string, s Sub
 // SeekCursors is CommitCursors for a seek within one queue that no earlier consumer can undo. It
 // deletes the offsets in these partitions that are pending in Kafka transactions. Unless members
 // is nil, it also removes that group's members, and returns their number.
+//
+// Deprecated: Use [DB.Seek].
 func (db *DB) SeekCursors(ctx context.Context, group string, members *KafkaGroup, cursors []CursorRow) (gone []bool, removed int, err error) {
 	result, err := db.Seek(ctx, 0, group, members, cursors)
 	return result.Gone, result.Removed, err
@@ -84,11 +104,15 @@ func (db *DB) SeekCursors(ctx context.Context, group string, members *KafkaGroup
 
 // CheckpointsDue lists the checkpoints for which AdvanceCheckpoint may have work. A group needs one in
 // each queue that has more than partitionsMin partitions.
+//
+// Deprecated: Use [DB.CheckpointsDueFor], which takes the groups that need a checkpoint.
 func (db *DB) CheckpointsDue(ctx context.Context, partitionsMin int) ([]Checkpoint, error) {
 	return db.checkpointsDue(ctx, partitionsMin, nil, nil)
 }
 
 // Ready is a partition that a group could claim.
+//
+// Deprecated: Use [DB.ScanUnfinished], which returns a [ScanPage] for each selection.
 type Ready struct {
 	Pair      int // the index of the pair or selection in the request
 	Partition int64
@@ -99,6 +123,8 @@ type Ready struct {
 
 // Ready lists up to rowsMax partitions that the groups could claim. The result is only a hint, and
 // Claim decides.
+//
+// Deprecated: Use [DB.ScanUnfinished].
 func (db *DB) Ready(ctx context.Context, pairs []GroupQueue, rowsMax int) ([]Ready, error) {
 	selections := make([]Selection, len(pairs))
 	for i, p := range pairs {
@@ -108,6 +134,8 @@ func (db *DB) Ready(ctx context.Context, pairs []GroupQueue, rowsMax int) ([]Rea
 }
 
 // ReadyIn is Ready for selections, which may name a single partition.
+//
+// Deprecated: Use [DB.ScanUnfinished].
 func (db *DB) ReadyIn(ctx context.Context, selections []Selection, rowsMax int) ([]Ready, error) {
 	n := len(selections)
 	queues, groups, names := make([]int64, n), make([]string, n), make([]string, n)
@@ -128,16 +156,23 @@ func (db *DB) ReadyIn(ctx context.Context, selections []Selection, rowsMax int) 
 
 // ReleaseLease ends a lease without counting its deliveries. It returns the lease's group and the
 // partitions that it released. It is idempotent.
+//
+// Deprecated: Use [DB.UndoLease] with a nil keep. Unlike ReleaseLease, it does not wait for the
+// synchronous standby.
 func (db *DB) ReleaseLease(ctx context.Context, lease uuid.UUID) (group string, partitions []int64, err error) {
 	return db.releaseLease(ctx, replicated, lease, nil)
 }
 
 // LeasedSpan returns a group's lease in a partition, or ErrNotFound if it has no cursor there.
+//
+// Deprecated: Use [DB.LeasedSpanFor] with uuid.Nil as the caller.
 func (db *DB) LeasedSpan(ctx context.Context, group string, partition int64) (LeasedSpan, error) {
 	return db.LeasedSpanFor(ctx, group, partition, uuid.Nil)
 }
 
 // DueShares is ScanShares without ShareScan.Crowded.
+//
+// Deprecated: Use [DB.ScanShares].
 func (db *DB) DueShares(ctx context.Context, after ShareKey, rowsMax int) (due []ShareKey, next ShareKey, err error) {
 	scan, err := db.ScanShares(ctx, after, rowsMax)
 	return scan.Due, scan.Next, err
@@ -146,12 +181,16 @@ func (db *DB) DueShares(ctx context.Context, after ShareKey, rowsMax int) (due [
 // ReplayToGroup makes a dead letter's record available again to its share group or unordered group.
 // The letter's segment must hold the record. A replay raises the cluster to FeatureJobQueues, or fails
 // with ErrOlderBroker. A retry with the same call id returns the first attempt's result.
+//
+// Deprecated: Use [DB.ReplayWithID] with a zero hash.
 func (db *DB) ReplayToGroup(ctx context.Context, call uuid.UUID, letter int64) (ReplayStatus, error) {
 	return db.ReplayWithID(ctx, call, letter, [16]byte{}, nil, 0, nil)
 }
 
 // WholeLease is the result of LeaseWhole for one partition. Unless Lost is set, the group now has no
 // message available there.
+//
+// Deprecated: Use [DB.ApplyShare], which returns a [ShareResult].
 type WholeLease struct {
 	First, Last int64 // the leased offsets, each of which holds a message; First is -1 if there are none
 	Segments    []SegmentRow
@@ -165,7 +204,7 @@ type WholeLease struct {
 //
 // After an unknown outcome, call UndoShare with the same call id and then UndoLease.
 //
-// Deprecated: Queen no longer uses it. Use ApplyShare.
+// Deprecated: Use [DB.ApplyShare].
 func (db *DB) LeaseWhole(ctx context.Context, call uuid.UUID, r ClaimRequest) (leases []WholeLease, err error) {
 	scan := func(row pgx.CollectableRow) (none struct{}, err error) {
 		var i int
@@ -200,12 +239,16 @@ func (db *DB) LeaseWhole(ctx context.Context, call uuid.UUID, r ClaimRequest) (l
 }
 
 // TimerQueues returns the names of up to rowsMax queues that have timers, in order.
+//
+// Deprecated: Use [DB.TimerQueuesAfter].
 func (db *DB) TimerQueues(ctx context.Context, rowsMax int) ([]string, error) {
 	return db.TimerQueuesAfter(ctx, "", rowsMax)
 }
 
 // DueTimers lists the next rowsMax timers to fire. Unless since is 0, it omits timers that have
 // been due for longer than since.
+//
+// Deprecated: Use [DB.FindDueTimers].
 func (db *DB) DueTimers(ctx context.Context, since time.Duration, rowsMax int) ([]DueTimer, error) {
 	return db.FindDueTimers(ctx, TimerQuery{Since: max(since, 0), RowsMax: rowsMax})
 }
@@ -213,14 +256,14 @@ func (db *DB) DueTimers(ctx context.Context, since time.Duration, rowsMax int) (
 // TimerKeysDueAt lists up to rowsMax keys above after, in order, of a queue's timers that are due
 // exactly at dueAt.
 //
-// Deprecated: Each call reads all timers with that due time. Use FindDueTimers with TimerQuery.Queue.
+// Deprecated: Each call reads all timers with that due time. Use [DB.FindDueTimers] with TimerQuery.Queue.
 func (db *DB) TimerKeysDueAt(ctx context.Context, queue string, dueAt time.Time, after string, rowsMax int) ([]string, error) {
 	return readRows(ctx, db, db.read, "find due timers", pgx.RowTo[string], timerKeysDueAtSQL, queue, dueAt, after, rowsMax)
 }
 
 // DueTimersByKey is FindDueTimers for keys that TimerKeysDueAt returned for a past time.
 //
-// Deprecated: Use FindDueTimers with TimerQuery.Queue.
+// Deprecated: Use [DB.FindDueTimers] with TimerQuery.Queue.
 func (db *DB) DueTimersByKey(ctx context.Context, queue string, dueAt time.Time, keys []string) ([]DueTimer, error) {
 	return readRows(ctx, db, db.read, "find due timers", scanDueTimer, timersDueByKeySQL, queue, dueAt, keys)
 }
@@ -229,12 +272,16 @@ func (db *DB) DueTimersByKey(ctx context.Context, queue string, dueAt time.Time,
 // timers must be sorted by partition. res holds the result that Append would return for each. fired
 // is false for a timer that was deleted, rescheduled, locked or not due. After ErrOutcomeUnknown, a
 // retry fires only the timers that the first attempt did not.
+//
+// Deprecated: Use [DB.FireTimersWithin] with a wait of 0.
 func (db *DB) FireTimers(ctx context.Context, timers []FiringTimer) (res []SegmentResult, fired []bool, err error) {
 	return db.FireTimersWithin(ctx, timers, 0)
 }
 
 // DelayTimer postpones a timer whose message cannot be stored to by from now, and records the
 // reason. It does nothing if the timer is locked or has been rescheduled.
+//
+// Deprecated: Use [DB.DelayTimers].
 func (db *DB) DelayTimer(ctx context.Context, t DueTimer, by time.Duration, why string) error {
 	return db.DelayTimers(ctx, []TimerDelay{{t, by, why}})
 }

@@ -1,5 +1,17 @@
-// Package store is the PostgreSQL layer. Call [Migrate] to create or upgrade the schema,
-// then [Open] to get a [DB]. The engine decides policy, such as window and lease lengths.
+// Package store is the PostgreSQL layer of Queen's engine. New programs should use package
+// [queenmq/queen] instead. They need only these names from this package:
+//
+//   - [Config] names the database and the schema.
+//   - [Migrate] creates or upgrades the schema.
+//   - [Open] returns the [DB] that queen.Config takes.
+//   - [DB.Close] closes its connections, after the engine is closed.
+//
+// Package [queenmq/queen/broker] makes these calls itself; see docs/embedding.md. The methods that
+// Queen no longer calls are marked as deprecated, and keep working.
+//
+// # Design
+//
+// The engine decides policy, such as window and lease lengths.
 // SQL functions decide what is stored, under row locks.
 //
 // Every write is one function call in autocommit mode, so no lock is held while waiting
@@ -131,7 +143,6 @@
 //	share.go share_groups.go   record locks, and Kafka share groups
 //	share_retries.go           records that wait for a retry, and replays to one group
 //	unordered.go               leases of unordered groups
-//	unordered_many.go          their fast path for many small partitions
 //	stored_ids.go              looking up ids without a lock
 //	unsent.go                  confirming and undoing deliveries
 //	jobs.go                    the state of single jobs, changing them, and pausing groups
@@ -141,6 +152,10 @@
 //	outbox_*.go                reading and publishing messages pushed from SQL
 //	transaction.go             several kinds of writes in one atomic call
 //	kafka_txn*.go              Kafka transactions
+//
+// Kept for existing programs:
+//
+//	deprecated.go  the methods that Queen no longer calls
 //
 // Package localpg runs embedded PostgreSQL, and package storetest gives each test a schema.
 package store

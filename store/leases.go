@@ -70,7 +70,8 @@ type LeasedSpan struct {
 	AwaitedFrom int64
 }
 
-// LeasedSpanFor is LeasedSpan for the holder of a lease, to which AwaitedFrom then refers.
+// LeasedSpanFor returns a group's lease in a partition, or ErrNotFound if it has no cursor there.
+// caller is the lease to which AwaitedFrom refers, or uuid.Nil.
 func (db *DB) LeasedSpanFor(ctx context.Context, group string, partition int64, caller uuid.UUID) (LeasedSpan, error) {
 	return only(readRows(ctx, db, db.read, "find lease", func(row pgx.CollectableRow) (s LeasedSpan, err error) {
 		var lease, late uuid.NullUUID

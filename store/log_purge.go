@@ -13,7 +13,8 @@ var logPurgeSQL = statement("log_purge")
 // end within the statement timeout.
 const purgeReplaysMax = 10_000
 
-// PurgeLog is RaiseLogStart for a user's purge. It also turns the unfinished replays of offsets below
+// PurgeLog serves a user's purge. It raises the log start offset to before, but never beyond the
+// log's end, and never lowers it. It also turns the unfinished replays of offsets below
 // before back into dead letters. It returns the resulting log start, or ErrNotFound.
 //
 // at is zero unless before was derived from that time. The replays of messages that had left the log

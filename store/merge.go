@@ -34,7 +34,7 @@ type MergeState struct {
 	Below       int64 // segments that end at or above it must not change
 }
 
-// MergeStatesOf is MergeStates for those of the given partitions that exist.
+// MergeStatesOf returns the state of each pass in those of the given partitions that exist.
 func (db *DB) MergeStatesOf(ctx context.Context, partitions []int64, passes int) ([]MergeState, error) {
 	return readRows(ctx, db, db.admin, "find segments to merge", pgx.RowToStructByPos[MergeState], mergeDueSQL, 0, 0, passes, partitions)
 }

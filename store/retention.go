@@ -39,7 +39,9 @@ type RetentionCheck struct {
 	Consumable bool           // messages may become due when groups complete them
 }
 
-// CheckRetention is RetentionDue for those of the given partitions that exist, in ascending id.
+// CheckRetention returns a row for each of the given partitions that exists, in ascending id. It
+// checks the age of up to segmentsMax segments per partition. Rows of log_txns are kept for the
+// dedup window, and for at least keepSeconds.
 func (db *DB) CheckRetention(ctx context.Context, partitions []int64, segmentsMax, keepSeconds int) ([]RetentionCheck, error) {
 	return readRows(ctx, db, db.admin, "find expired data", func(row pgx.CollectableRow) (c RetentionCheck, err error) {
 		var start, bytes *int64
@@ -59,7 +61,7 @@ func (db *DB) raise(ctx context.Context, partitions []int64, segmentsMax int) ([
 	return writeRows(ctx, db, db.admin, "raise log start", pgx.RowToStructByPos[raised], retentionRaiseSQL, partitions, segmentsMax)
 }
 
-// ApplyRetention raises the log start offset as far as RetentionDue would allow now, and returns it,
+// ApplyRetention raises the log start offset as far as CheckRetention would allow now, and returns it,
 // or ErrNotFound. It does not race with a seek, a new group or a change of options: while one is in
 // flight, it changes nothing and reports postponed.
 func (db *DB) ApplyRetention(ctx context.Context, partition int64, segmentsMax int) (start int64, postponed bool, err error) {

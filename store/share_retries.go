@@ -18,10 +18,10 @@ var (
 	shareReplaysPurgeSQL   = statement("share_replays_purge")
 )
 
-// ReplayStatus is the result of ReplayToGroup.
+// ReplayStatus is the result of ReplayWithID.
 type ReplayStatus string
 
-// The results of ReplayToGroup. Only ReplayDone has changed anything.
+// The results of ReplayWithID. Only ReplayDone has changed anything.
 const (
 	ReplayDone       ReplayStatus = "replayed"
 	ReplayGone       ReplayStatus = "gone"       // the letter was deleted
@@ -30,7 +30,11 @@ const (
 	ReplayHeld       ReplayStatus = "held"       // the group has another unfinished job with the id
 )
 
-// ReplayWithID is ReplayToGroup for a queue in which an id counts until it is completed. hash is that of the record's id,
+// ReplayWithID makes a dead letter's record available again to its share group or unordered group.
+// The letter's segment must hold the record. A replay raises the cluster to FeatureJobQueues, or fails
+// with ErrOlderBroker. A retry with the same call id returns the first attempt's result.
+//
+// In a queue in which an id counts until it is completed, hash is that of the record's id,
 // and copies has its offsets below searched in the letter's partition. A zero hash skips the check.
 // key is as in ShareProposal.Keys. Without it, a group that keeps order by key gets ReplayOrdered.
 func (db *DB) ReplayWithID(ctx context.Context, call uuid.UUID, letter int64, hash [16]byte, copies []int64, searched int64, key *int64) (ReplayStatus, error) {

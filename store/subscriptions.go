@@ -32,7 +32,9 @@ type Subscription struct {
 // QueuePattern selects queues by name and labels. An empty field matches all queues.
 type QueuePattern struct{ Queue, Namespace, Task string }
 
-// SubscribeAs is Subscribe for one kind of group, and returns the group's kind in each queue. If
+// SubscribeAs records where a group starts in the queues. Existing subscriptions are not changed.
+//
+// It subscribes one kind of group, and returns the group's kind in each queue. If
 // any differs, nothing is stored. An empty kind accepts ordered and unordered subscriptions, and
 // creates the kind that each queue's options name. Here and in SubscriptionCheck, an unordered group
 // that keeps order by key has the kind "key". Asking for it may fail with ErrOlderBroker.

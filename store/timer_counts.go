@@ -28,7 +28,8 @@ func (db *DB) TimerTotals(ctx context.Context) (TimerTotals, error) {
 	return only(readRows(ctx, db, db.read, "count timers", pgx.RowTo[TimerTotals], timerTotalsSQL, timerTotalsCounted))
 }
 
-// TimerQueuesAfter is TimerQueues for the names above after.
+// TimerQueuesAfter returns the names of up to rowsMax queues that have timers, in order, starting
+// with the first name above after.
 func (db *DB) TimerQueuesAfter(ctx context.Context, after string, rowsMax int) ([]string, error) {
 	return readRows(ctx, db, db.read, "list queues with timers", pgx.RowTo[string], timerQueuesSQL, rowsMax, after)
 }

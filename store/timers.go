@@ -148,8 +148,12 @@ type FiringTimer struct {
 	Segment    Segment
 }
 
-// FireTimersWithin is FireTimers, but reports SegmentBusy for a partition that stays locked for
-// wait. Zero sets no limit.
+// FireTimersWithin appends the messages of due timers and deletes the timers, in one autocommit call.
+// The timers must be sorted by partition. res holds the result that Append would return for each. fired
+// is false for a timer that was deleted, rescheduled, locked or not due. After ErrOutcomeUnknown, a
+// retry fires only the timers that the first attempt did not.
+//
+// It reports SegmentBusy for a partition that stays locked for wait. Zero sets no limit.
 func (db *DB) FireTimersWithin(ctx context.Context, timers []FiringTimer, wait time.Duration) (res []SegmentResult, fired []bool, err error) {
 	conn, err := db.write.Acquire(ctx)
 	if err != nil {
@@ -253,14 +257,15 @@ func fireArgs(timers []FiringTimer, epoch int32, wait time.Duration) []any {
 	})
 }
 
-// TimerDelay holds the arguments of DelayTimer.
+// TimerDelay asks DelayTimers to postpone a timer until By from now, for the reason Why.
 type TimerDelay struct {
 	Timer DueTimer
 	By    time.Duration
 	Why   string
 }
 
-// DelayTimers is DelayTimer for several timers in one call.
+// DelayTimers postpones timers whose messages cannot be stored, and records the reasons. It skips
+// a timer that is locked or has been rescheduled.
 func (db *DB) DelayTimers(ctx context.Context, delays []TimerDelay) error {
 	_, err := pollRows(ctx, db, db.write, "delay timers", noColumns, timerDelaySQL,
 		column(delays, func(d *TimerDelay) string { return d.Timer.Queue }), column(delays, func(d *TimerDelay) string { return d.Timer.Key }),

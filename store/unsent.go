@@ -33,7 +33,8 @@ func (db *DB) ConfirmLease(ctx context.Context, lease uuid.UUID, uncounted bool)
 	return pollRows(ctx, db, db.write, "confirm lease", scan, unreplicated(leaseConfirmSQL), lease, uncounted)
 }
 
-// UndoLease is ReleaseLease for the partitions outside keep. It does not wait for the standby.
+// UndoLease ends a lease in the partitions outside keep, without counting its deliveries. It returns the
+// lease's group and the partitions that it released. It is idempotent, and does not wait for the standby.
 func (db *DB) UndoLease(ctx context.Context, lease uuid.UUID, keep []int64) (group string, partitions []int64, err error) {
 	return db.releaseLease(ctx, unreplicated, lease, keep)
 }

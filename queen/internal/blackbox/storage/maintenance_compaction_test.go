@@ -140,7 +140,7 @@ func TestALateCompactionChangesNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rows, err := e.DB.ScanSegments(t.Context(), p.ID, 0, 1<<20, 10)
+	rows, _, err := e.DB.ScanWithAborted(t.Context(), p.ID, 0, 1<<20, 10)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -161,7 +161,7 @@ func TestALateCompactionChangesNothing(t *testing.T) {
 	enginetest.WantContents(t, e, "t", want...)
 	// Edits after a stale edit are skipped too, because a tombstone's retention must not
 	// start before all lower offsets are compacted.
-	rows, err = e.DB.ScanSegments(t.Context(), p.ID, 1, 1<<20, 10)
+	rows, _, err = e.DB.ScanWithAborted(t.Context(), p.ID, 1, 1<<20, 10)
 	if err != nil {
 		t.Fatal(err)
 	}
