@@ -73,7 +73,7 @@ func appendArgs(segs []Segment, epoch int32, wait bool, data any) []any {
 	}))
 }
 
-// segmentArgs returns the arguments that every statement that calls append takes, followed by
+// segmentArgs returns the arguments of every statement that calls the SQL function append, followed by
 // more. Cached state from a database epoch other than epoch is left out.
 func segmentArgs(segs []Segment, epoch int32, data any, more namedArgs) namedArgs {
 	c := newAppendColumns(segs)
@@ -124,7 +124,7 @@ func segmentArgs(segs []Segment, epoch int32, data any, more namedArgs) namedArg
 	}, more)
 }
 
-// appendColumns holds the array parameters of append. Its SQL file documents each of them.
+// appendColumns holds the array parameters of the SQL function append. Its file documents each of them.
 type appendColumns struct {
 	hasTTLs bool  // some segment has TTLs, so every hash of the call needs one
 	asOf    int64 // the latest AsOf of the segments

@@ -86,7 +86,7 @@ const (
 	ClaimLimited                    // the group holds as many messages of that queue as QueueOptions.MaxLeased allows
 )
 
-// refusals has the names that claim uses.
+// refusals has the names that the SQL function claim uses.
 var refusals = map[string]Refusal{
 	"nothing": ClaimNothing, "later": ClaimLater, "busy": ClaimBusy, "gone": ClaimGone, "unknown": ClaimUnknown, "paused": ClaimPaused, "limited": ClaimLimited,
 }

@@ -154,7 +154,7 @@ func transactionArgs(call uuid.UUID, repeat bool, tx *Transaction, epoch int32) 
 	})), nil
 }
 
-// transactedJSON is the result of transaction.
+// transactedJSON is the result of the SQL function transaction.
 type transactedJSON struct {
 	Status  TransactionStatus
 	At      []int

@@ -82,7 +82,8 @@ func (r *replay) letter(ctx context.Context, l *queentype.DeadLetter) (queentype
 	return out, err
 }
 
-// replayedLetters returns the parameter p_replay of transaction, or errHeld. The copy of l covers ids, which begin with its own.
+// replayedLetters returns the parameter p_replay of the SQL function transaction, or errHeld.
+// The copy of l covers ids, which begin with its own.
 func (r *replay) replayedLetters(ctx context.Context, l *queentype.DeadLetter, ids []int64) (json.RawMessage, error) {
 	checked, err := r.ids.check(ctx, l)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 )
 
 // This file encodes and decodes arrays in PostgreSQL's binary format, in one pass. pgx's generic
-// encoder makes a plan for each element, and a call of append has two dozen numeric arrays and
+// encoder makes a plan for each element, and the SQL function append takes two dozen numeric arrays and
 // often thousands of hashes.
 //
 // The format is: dimensions, flags, element type, length, lower bound, then each element prefixed
