@@ -108,7 +108,7 @@ var layers = map[string][][]string{
 		{"dn"},
 	},
 	"store": {
-		{"connpool", "failover", "lineage", "pgbinary"},
+		{"connpool", "failover", "lineage", "pgbinary", "sqlfunc"},
 	},
 	"compat": {
 		{"cluster/run", "tiers/run"},

@@ -43,7 +43,7 @@ func init() {
 	add("a timer overtakes a claimed one", "TestTimerDoesNotOvertake", "timers_fire.sql", "CONTINUE WHEN p_partition[s] = v_left;", "")
 	add("a timer overtakes a held one", "TestSQLAndTimersWait", "timers_fire.sql", "v_locked := array_remove(v_locked, p_partition[s]);", "")
 	add("a flush changes after a lost response", "TestLateAttemptCannotRepeat", writer+"held.go", "return !f.unknown || !released", "return !f.unknown || released")
-	add("an older broker is ignored", "TestTransactionalIDsRaise", appendSQL, "x.feature_level >= 5", "true")
+	add("an older broker is ignored", "TestTransactionalIDsRaise", "append_txn_check.sql", "x.feature_level >= 5", "true")
 
 	add("one group frees the id", groups, finished, "bool_and(", "bool_or(")
 	add("an id is free without a group", groups, finished, "p_offset < p_log_start);", "true);")
@@ -53,6 +53,6 @@ func init() {
 	add("each original takes a read", "TestALargeResend", writer+"originals.go", "setNext(ids)", "setNext(ids[:1])\nbreak")
 
 	add("old copies enter the window", mirrored, "queen/internal/segment/import_ids.go", "timestamp < 0 ||", "true ||")
-	add("a stale broker imports no ids", mirrored, "mirror_import.sql", "THEN 7", "THEN 0")
+	add("a stale broker imports no ids", mirrored, "mirror_import.sql", "THEN c_changed", "THEN c_stored")
 	add("copies miss the index", mirrored, "mirror_import.sql", "IF k.dedup_queue_wide THEN", "IF false THEN")
 }

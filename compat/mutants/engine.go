@@ -35,7 +35,7 @@ var engineMutants = []mutant{
 		{appendSQL, "[v_count - 3 :]", "[v_count + 1 :]"},
 	}},
 	{name: "a producer's epoch is not fenced", pkg: "./queen/internal/writer", test: "TestSequenceChecksAgreeWithAModel", changes: []change{
-		{appendSQL, "IF p_part_epoch[k] < v_state.epoch THEN", "IF false THEN"},
+		{"append_sequence_check.sql", "WHEN p_epoch < p_state.epoch THEN", "WHEN false THEN"},
 	}},
 	{name: "the epoch of a coordinator is not checked", pkg: "./queen/internal/blackbox/storage", test: "TestSlotsAreSharedAndReturned", changes: []change{
 		{"cursors_commit.sql", "IF p_slot_epoch <> 0 THEN", "IF false THEN"},

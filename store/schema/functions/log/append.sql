@@ -9,10 +9,13 @@
 --     queue with dedup_queue_wide, they are also claimed in dedup_index;
 --   5 if the topic has the assumed partition count, the segment, its log_txns row and the
 --     producer states are written.
--- Refusals are values, because an error would roll back the other segments. Work that
--- a plain produce does not need is in the append_* functions; the rest is inline for speed.
--- Starting a statement costs more than a small row, so one statement reads all partitions
--- and one per log table inserts all rows.
+-- Refusals are results, because an error would roll back the other segments.
+--
+-- The steps that an ordinary batch does not need are functions named append_*. The others are inline,
+-- because each call would add a few percent to a small append. Starting a statement also costs more than
+-- a small row, so one statement reads all partitions, and one per log table inserts all rows.
+--
+-- A part is the batches of one request, and a withheld id is a probable duplicate that was sent without its payload.
 -- A part's bytes are never parsed, so they may be batches or references to batches.
 --
 -- Status: 0 stored, 1 stored by an earlier attempt, 2 duplicates found, 3 dedup options or
@@ -100,7 +103,6 @@ SET search_path FROM CURRENT
 AS $$
 #variable_conflict use_column
 DECLARE
-    c_nil     CONSTANT uuid := '00000000-0000-0000-0000-000000000000';
     c_short   CONSTANT bigint := 16384;  -- this many comparisons cost about as much as starting a probe
     -- Statuses.
     c_stored       CONSTANT smallint := 0;
@@ -115,8 +117,6 @@ DECLARE
     c_kept         CONSTANT smallint := 0;
     c_resend       CONSTANT smallint := 1;
     c_out_of_order CONSTANT smallint := 2;
-    c_fenced       CONSTANT smallint := 3;
-    c_forgotten    CONSTANT smallint := 4;
     c_inside_txn   CONSTANT smallint := 8;
 
     v_locked  bigint[];
@@ -159,7 +159,6 @@ DECLARE
     v_from    bigint;
     v_probe   boolean;
     v_spans   boolean;
-    v_offset  integer;
     v_in      bigint[];       -- the partitions of the originals; null stands for v_pid
     v_holders bigint[];
     v_waiting integer[];
@@ -174,15 +173,13 @@ DECLARE
     v_i       integer;
     v_first   integer;        -- the part's sequence numbers
     v_last    integer;
-    v_seq     integer;        -- the producer's newest sequence number
-    v_behind  integer;
+    v_checked record;
     v_count   integer;        -- batches remembered
     v_verdict smallint;
     -- Transactions.
     v_txn_v2  boolean;
     v_opens   bigint;
     v_opened  transaction_partitions[];  -- kept parts of transactions that had no first offset
-    v_open    transaction_partitions;
     v_txn_ids boolean;        -- a kept part may have ids of a transaction
     v_txn_offsets   bigint[];
     v_txn_producers bigint[];
@@ -263,10 +260,7 @@ BEGIN
                 v_verdict := c_kept;
                 IF p_part_txn[k] <> '' THEN
                     SELECT c.* INTO v_verdict, v_txn_v2, v_opens
-                      -- That function refuses every source. So must this one while an older broker may run,
-                      -- which would take the ids of open and aborted transactions for stored.
-                      FROM append_txn_check(v_pid, CASE WHEN v_source = 'none' OR (SELECT x.feature_level >= 5 FROM cluster x) THEN 'none' ELSE v_source END,
-                                              p_part_txn[k], p_part_pid[k], p_part_epoch[k]) c;
+                      FROM append_txn_check(v_pid, v_source, p_part_txn[k], p_part_pid[k], p_part_epoch[k]) c;
                 ELSIF p_part_pid[k] >= 0 AND (open_from IS NOT NULL OR v_opened IS NOT NULL) THEN
                     IF p_part_pid[k] IN (SELECT x.producer_id FROM transaction_partitions x
                                           WHERE x.partition_id = v_pid AND x.first_offset >= append.open_from
@@ -291,43 +285,21 @@ BEGIN
                     END IF;
                     v_first := p_part_seq[k];
                     v_last := ((v_first::bigint + p_part_seqs[k] - 1) & 2147483647)::integer;
-                    IF p_part_epoch[k] < v_state.epoch THEN
-                        v_verdict := c_fenced;
-                    ELSIF p_part_epoch[k] > v_state.epoch THEN
-                        IF v_first <> 0 THEN  -- a new epoch starts at sequence 0
-                            v_verdict := c_out_of_order;
-                        ELSE
-                            v_state.epoch := p_part_epoch[k];
-                            v_state.first_seqs := '{}'; v_state.last_seqs := '{}'; v_state.base_offsets := '{}';
+                    v_count := cardinality(v_state.first_seqs);
+                    -- The batch that directly follows its producer's newest one needs no further check.
+                    IF p_part_epoch[k] <> v_state.epoch OR v_first::bigint - 1 <> v_state.last_seqs[v_count] OR v_first = ANY (v_state.first_seqs) THEN
+                        v_checked := append_sequence_check(v_state, p_part_epoch[k], v_first, v_last);
+                        v_verdict := v_checked.verdict;
+                        IF v_verdict = c_resend THEN
+                            part_offsets := part_offsets || v_checked.base_offset;
+                        ELSIF p_part_epoch[k] > v_state.epoch THEN
+                            v_state := ROW(v_pid, v_state.producer_id, v_state.end_offset, p_part_epoch[k], '{}', '{}', '{}', NULL);
                         END IF;
-                    ELSIF cardinality(v_state.first_seqs) > 0 THEN
-                        IF v_first = ANY (v_state.first_seqs) THEN
-                            FOR j IN REVERSE cardinality(v_state.first_seqs) .. 1 LOOP
-                                IF v_state.first_seqs[j] = v_first AND v_state.last_seqs[j] = v_last THEN
-                                    v_verdict := c_resend;
-                                    part_offsets := part_offsets || v_state.base_offsets[j];
-                                    EXIT;
-                                END IF;
-                            END LOOP;
-                        END IF;
-                        IF v_verdict = c_kept THEN
-                            v_seq := v_state.last_seqs[cardinality(v_state.last_seqs)];
-                            IF v_first <> ((v_seq::bigint + 1) & 2147483647)::integer THEN
-                                -- Only a batch before all five remembered ones is surely a resend.
-                                v_behind := ((v_state.first_seqs[1]::bigint - v_last) & 2147483647)::integer;
-                                IF cardinality(v_state.first_seqs) >= 5 AND v_behind BETWEEN 1 AND 1073741823 THEN
-                                    v_verdict := c_forgotten;
-                                ELSE
-                                    v_verdict := c_out_of_order;
-                                END IF;
-                            END IF;
-                        END IF;
-                    ELSIF k = ANY (p_follows) OR p_part_txn[k] <> '' AND v_txn_v2 AND v_first <> 0 THEN
+                    ELSIF v_count = 0 AND (k = ANY (p_follows) OR p_part_txn[k] <> '' AND v_txn_v2 AND v_first <> 0) THEN
                         v_verdict := c_out_of_order;
                         v_pids[v_i] := -1;  -- the producer stays unknown
                     END IF;
                     IF v_verdict = c_kept THEN
-                        v_count := cardinality(v_state.first_seqs);
                         v_states[v_i] := ROW(v_pid, v_state.producer_id, v_state.end_offset, v_state.epoch,
                             v_state.first_seqs[v_count - 3 :] || v_first,  -- the last five batches
                             v_state.last_seqs[v_count - 3 :] || v_last,
@@ -368,16 +340,7 @@ BEGIN
             IF p_hashed[s] > 0 THEN
                 v_hashes := p_hashes[v_hash + 1 : v_hash + p_hashed[s]];
                 IF v_kept < v_n THEN
-                    -- Do not search for the ids of parts that are left out.
-                    v_offset := 0;
-                    FOR k IN v_part + 1 .. v_part + v_n LOOP
-                        IF part_verdicts[k - v_part] <> c_kept THEN
-                            FOR j IN v_offset + 1 .. v_offset + p_part_span[k] LOOP
-                                v_hashes[j] := c_nil;
-                            END LOOP;
-                        END IF;
-                        v_offset := v_offset + p_part_span[k];
-                    END LOOP;
+                    v_hashes := append_kept_hashes(v_hashes, part_verdicts, p_part_span[v_part + 1 : v_part + v_n]);
                 END IF;
             END IF;
             IF window_seconds > 0 AND p_hashed[s] + p_withheld[s] > 0 THEN
@@ -445,11 +408,7 @@ BEGIN
                   FROM append_cut(part_verdicts, p_part_bytes[v_part + 1 : v_part + v_n], p_part_batches[v_part + 1 : v_part + v_n],
                                     p_part_span[v_part + 1 : v_part + v_n], v_header, v_data, v_hashes, v_ttls) c;
                 IF v_claimed AND v_wide AND window_seconds > 0 THEN
-                    -- The claims assumed that all parts would be stored.
-                    UPDATE dedup_index x SET record_offset = next_offset + u.i - 1
-                      FROM unnest(v_hashes) WITH ORDINALITY u(hash, i)
-                     CROSS JOIN LATERAL (SELECT y.ctid FROM dedup_index y WHERE y.queue_id = v_queue AND y.hash = u.hash LIMIT 1) e
-                     WHERE x.ctid = e.ctid AND x.partition_id = v_pid;
+                    PERFORM append_claims_move(v_queue, v_pid, next_offset, v_hashes);
                 END IF;
             END IF;
             IF v_txn_ids THEN
@@ -464,12 +423,7 @@ BEGIN
             next_offset := v_at;
             created_at := GREATEST(v_now, v_newest);
             IF v_opened IS NOT NULL THEN
-                open_from := COALESCE(open_from, v_opened[1].first_offset);
-                FOREACH v_open IN ARRAY v_opened LOOP
-                    UPDATE transaction_partitions x SET first_offset = v_open.first_offset
-                     WHERE x.producer_id = v_open.producer_id AND x.serial = v_open.serial AND x.partition_id = v_pid
-                       AND x.first_offset IS NULL;
-                END LOOP;
+                open_from := append_txn_open(v_opened, open_from);
             END IF;
             IF v_records > 0 THEN
                 v_rows := array_append(v_rows, ROW(v_pid, end_offset, base_offset, created_at, v_max_ts, v_total + v_size,

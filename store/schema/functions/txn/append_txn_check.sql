@@ -26,7 +26,8 @@ DECLARE
 BEGIN
     SELECT CASE WHEN p_producer NOT IN (t.producer_id, t.previous_id) THEN c_other_producer
                 WHEN (t.producer_id, t.epoch) <> (p_producer, p_epoch) THEN c_fenced
-                WHEN p_source <> 'none' THEN c_has_source
+                -- Below this level, an older broker may run. It would count the ids of open and aborted transactions as stored.
+                WHEN p_source <> 'none' AND NOT (SELECT x.feature_level >= 5 FROM cluster x) THEN c_has_source
                 WHEN p.serial IS NULL THEN c_not_added
                 ELSE c_kept END,
            t.v2, CASE WHEN p.first_offset IS NULL THEN p.serial END
