@@ -44,7 +44,7 @@ var imports = map[string][]string{
 	"store/fileowner": {},
 	"store/datadir":   {"store/fileowner"},
 	"store/localpg":   {"store", "store/datadir", "store/fileowner", "store/internal/wait"},
-	"store/storetest": {"store", "store/localpg", "compat/testkit/proxy"},
+	"store/storetest": {"store", "store/internal/sqlfunc", "store/localpg", "compat/testkit/proxy"},
 	"dedup":           {},
 	"compat":          {"compat/*", "queen/api", "queen/client"}, // it reaches the broker only over the network
 

@@ -15,7 +15,7 @@ var (
 	cursorCommitSQL    = statementWithNames("cursor_commit")
 	cursorListSQL      = statement("cursor_list")
 	cursorFindSQL      = statement("cursor_find")
-	cursorsDeleteSQL   = statementWithNames("cursors_delete")
+	groupDeleteSQL     = statementWithNames("group_delete")
 	groupSeekSQL       = statement("group_seek")
 	groupListSQL       = statement("group_list")
 	groupFindSQL       = statement("group_find")
@@ -195,7 +195,7 @@ func (db *DB) DeleteCursors(ctx context.Context, call uuid.UUID, group string, u
 		After   int64
 	}
 	slot, id := scope.Members.params()
-	s, err := only(writeRows(ctx, db, db.admin, "delete committed offsets", pgx.RowTo[step], cursorsDeleteSQL.text, cursorsDeleteSQL.bind(namedArgs{
+	s, err := only(writeRows(ctx, db, db.admin, "delete committed offsets", pgx.RowTo[step], groupDeleteSQL.text, groupDeleteSQL.bind(namedArgs{
 		{"call", call},
 		{"group", group},
 		{"slot", under.Slot},

@@ -381,8 +381,8 @@ func testPlans(t *testing.T, full bool) {
 			exec(t, pool, `UPDATE queues SET cleanup_compact = true, compaction_lag_min_ms = 1`)
 			return w.query("compaction_due", 0, 0, 3)
 		}},
-		{"kv_apply", func() error {
-			return w.query("kv_apply", uuid.New(), false, []byte(`[{"op":"put","ns":"n1","key":"new","value":"1"},{"op":"incr","ns":"n1","key":"k1","delta":"1"},
+		{"kv_call", func() error {
+			return w.query("kv_call", uuid.New(), false, []byte(`[{"op":"put","ns":"n1","key":"new","value":"1"},{"op":"incr","ns":"n1","key":"k1","delta":"1"},
 				{"op":"delete","ns":"n2","key":"k2"},{"op":"get","ns":"n3","key":"k3"}]`))
 		}},
 		{"kv_read", func() error {
@@ -399,8 +399,8 @@ func testPlans(t *testing.T, full bool) {
 			})
 		}},
 		{"kv_purge", func() error { return w.query("kv_purge", time.Time{}, 5) }},
-		{"timers_apply", func() error {
-			return w.query("timers_apply", uuid.New(), []byte(`[{"op":"schedule","queue":"q1","key":"k1","txn":"","payload":"","hi":1,"lo":1,"delay":1},{"op":"cancel","queue":"q2","key":"k2"}]`))
+		{"timers_call", func() error {
+			return w.query("timers_call", uuid.New(), []byte(`[{"op":"schedule","queue":"q1","key":"k1","txn":"","payload":"","hi":1,"lo":1,"delay":1},{"op":"cancel","queue":"q2","key":"k2"}]`))
 		}},
 		{"outbox_read", func() error {
 			return w.bind("outbox_read", store.NamedArgs{

@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-var incarnationObserveSQL = statement("incarnation_observe")
+var epochObserveSQL = statement("epoch_observe")
 
 var serverCheckSQL = statement("server_check")
 
@@ -83,7 +83,7 @@ func (db *DB) observe(ctx context.Context, conn *pgx.Conn) (Incarnation, error) 
 	db.mu.Lock()
 	floor := db.floor
 	db.mu.Unlock()
-	err := conn.QueryRow(ctx, incarnationObserveSQL, floor).
+	err := conn.QueryRow(ctx, epochObserveSQL, floor).
 		Scan(&inc.ClusterID, &inc.SystemID, &inc.Timeline, &inc.Epoch)
 	if err != nil {
 		var pe *pgconn.PgError

@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	kvApplySQL = statement("kv_apply")
+	kvCallSQL  = statement("kv_call")
 	kvReadSQL  = statementWithNames("kv_read")
 	kvPurgeSQL = statement("kv_purge")
 )
@@ -63,7 +63,7 @@ func (db *DB) KV(ctx context.Context, call uuid.UUID, repeat bool, ops []KVOp) (
 	if err != nil {
 		return a, fmt.Errorf("apply KV operations: %w", err)
 	}
-	sql, args := beforeDeadline(ctx, kvApplySQL, []any{call, repeat, text}, text)
+	sql, args := beforeDeadline(ctx, kvCallSQL, []any{call, repeat, text}, text)
 	response, err := only(writeRows(ctx, db, db.write, "apply KV operations", pgx.RowTo[[]byte], sql, args...))
 	if err != nil {
 		return a, err

@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	timersApplySQL      = statement("timers_apply")
+	timersCallSQL       = statement("timers_call")
 	timersDueSQL        = statementWithNames("timers_due")
 	timersFireSQL       = statementWithNames("timers_fire")
 	timerDelaySQL       = statement("timer_delay")
@@ -68,7 +68,7 @@ func (db *DB) Timers(ctx context.Context, call uuid.UUID, ops []TimerOp) ([]Time
 	if err != nil {
 		return nil, fmt.Errorf("timers: %w", err)
 	}
-	sql, args := beforeDeadline(ctx, timersApplySQL, []any{call, text}, text)
+	sql, args := beforeDeadline(ctx, timersCallSQL, []any{call, text}, text)
 	response, err := only(writeRows(ctx, db, db.write, "timers", pgx.RowTo[[]byte], sql, args...))
 	if err != nil {
 		return nil, err

@@ -25,7 +25,7 @@ SELECT l.scope, l.most, l.used::integer
  ORDER BY l.most - l.used
  LIMIT 1
 
--- name: incarnation_observe
+-- name: epoch_observe
 -- The call of epoch_observe.
 SELECT cluster_id, system_id, timeline, epoch FROM epoch_observe($1)
 

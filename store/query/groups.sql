@@ -60,7 +60,7 @@ SELECT u.id, c.next_offset, c.committed, c.leader_epoch, c.metadata, c.committed
 -- Engine: poll on the write pool, to subscribe group.
 SELECT kafka_subscribe(p_group => @group, p_queues => @queues)
 
--- name: cursors_delete
+-- name: group_delete
 -- The call of group_delete, after group_lock has fenced off the commits sent before it.
 SELECT group_delete(
        p_call => @call, p_group => @group, p_slot => @slot, p_slot_epoch => @slot_epoch, p_slot_serial => @slot_serial,

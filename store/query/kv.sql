@@ -1,6 +1,6 @@
 -- The key-value store.
 
--- name: kv_apply
+-- name: kv_call
 -- The call of kv_call: see schema/functions/kv/kv_call.sql.
 SELECT kv_call($1, $2, $3)
 

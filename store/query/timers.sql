@@ -1,6 +1,6 @@
 -- Scheduled messages.
 
--- name: timers_apply
+-- name: timers_call
 -- The call of timers_call: see schema/functions/timers/timers_call.sql.
 SELECT timers_call($1, $2)
 

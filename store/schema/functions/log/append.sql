@@ -15,7 +15,7 @@
 -- because each call would add a few percent to a small append. Starting a statement also costs more than
 -- a small row, so one statement reads all partitions, and one per log table inserts all rows.
 --
--- A part is the batches of one request, and a withheld id is a probable duplicate that was sent without its payload.
+-- A part is one Kafka or HTTP batch. A withheld id is a probable duplicate, sent without its payload.
 -- A part's bytes are never parsed, so they may be batches or references to batches.
 --
 -- Status: 0 stored, 1 stored by an earlier attempt, 2 duplicates found, 3 dedup options or
