@@ -10,6 +10,9 @@ import (
 
 // This file has what is needed to share the table brokers with releases 0.1.0 to 0.5.0. They know no
 // broker_endpoints, and instead read and write these entries of brokers.functions.
+//
+// Two readers use the entries of current brokers too, and must change before the entries can be removed: the
+// trigger skip_owner_without_address, and the methods below that report a capability.
 const (
 	peerKeyEntry     = "peer_key=" // followed by the fingerprint
 	listenerEntry    = "listener=" // followed by NAME=HOST:PORT

@@ -16,7 +16,7 @@ import (
 // It returns the output without column names.
 func Psql(t *testing.T, s *storetest.Server, sql string) string {
 	t.Helper()
-	return strings.TrimSpace(string(s.Run(t, []byte(sql), "psql", "-XAtq", "-v", "ON_ERROR_STOP=1")))
+	return strings.TrimSpace(string(s.Run(t, []byte(storetest.SQL(sql)), "psql", "-XAtq", "-v", "ON_ERROR_STOP=1")))
 }
 
 // CrashAfter calls write, kills a process of the server, and waits until the server has recovered by

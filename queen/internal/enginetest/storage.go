@@ -50,7 +50,7 @@ func (l StoredLog) Exec(sql string, args ...any) {
 // Count returns the number of rows of a FROM clause.
 func (l StoredLog) Count(from string) (n int) {
 	l.T.Helper()
-	l.Must(l.Pool.QueryRow(l.T.Context(), "SELECT count(*) FROM "+from).Scan(&n))
+	l.Must(l.Pool.QueryRow(l.T.Context(), "SELECT count(*) FROM "+storetest.SQL(from)).Scan(&n))
 	return n
 }
 

@@ -74,8 +74,8 @@ func (w *lockTwins) open(t *testing.T) enginetest.StoredLog {
 func (w *lockTwins) oneIn(n int) bool { return w.IntN(n) == 0 }
 
 func (w *lockTwins) exec(sql string, args ...any) {
-	w.fast.Exec(storetest.SQL(sql), args...)
-	w.general.Exec(storetest.SQL(sql), args...)
+	w.fast.Exec(sql, args...)
+	w.general.Exec(sql, args...)
 }
 
 func (w *lockTwins) step() {

@@ -53,7 +53,7 @@ func TestFindIDAgreesWithTheNextPush(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, sql := range c.sql {
-				if _, err := pool.Exec(t.Context(), sql, parts[0].ID); err != nil {
+				if _, err := pool.Exec(t.Context(), storetest.SQL(sql), parts[0].ID); err != nil {
 					t.Fatal(err)
 				}
 			}
