@@ -133,3 +133,23 @@ func TestSchemaOfAnotherBuildIsNotMigrated(t *testing.T) {
 		t.Errorf("Diagnose: %v, want only ErrNotMigrated", d.SchemaErr)
 	}
 }
+
+// The view looks its function up for each queue.
+func TestLagViewReadsOnlyItsOwnRowsOfTheInstalledFunctions(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	pool := storetest.Pool(t, db)
+	partitions(t, db, "q", 1)
+	exec(t, pool, `ANALYZE schema_files`)
+	exec(t, pool, `DO $$
+		DECLARE
+			c_read CONSTANT text := 'SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_xact_user_tables WHERE relid = ''schema_files''::regclass';
+			v_before bigint;
+			v_after bigint;
+		BEGIN
+			EXECUTE c_read INTO v_before;
+			PERFORM FROM consumer_lag;
+			EXECUTE c_read INTO v_after;
+			ASSERT v_after - v_before = 1, format('the view read %s rows of schema_files', v_after - v_before);
+		END $$`)
+}

@@ -169,10 +169,11 @@ CREATE FUNCTION consumer_lag_rows(p_queue bigint)
  SET jit TO 'off'
 AS $function$
 DECLARE
+    -- This runs for each queue, so it reads both tables by index.
     v_function CONSTANT text := (
-        SELECT f.name FROM schema_files f
-         WHERE f.name = ANY (ARRAY(SELECT p.proname::text COLLATE "default" FROM pg_proc p WHERE p.proname ~ '^group_lag_[0-9a-f]+$'))
-           AND to_regproc(quote_ident(f.name)) IS NOT NULL
+        SELECT f.name FROM pg_proc p
+         CROSS JOIN LATERAL (SELECT x.* FROM schema_files x WHERE x.name = p.proname::text COLLATE "default" LIMIT 1) f
+         WHERE p.proname ~ '^group_lag_[0-9a-f]+$' AND p.pronamespace = quote_ident(current_schema())::regnamespace
          ORDER BY f.schema_version DESC, f.used_at DESC, f.name DESC LIMIT 1);
 BEGIN
     IF v_function IS NULL THEN
