@@ -76,6 +76,14 @@ func TestMergeKeepsEveryMessage(t *testing.T) {
 	if !reflect.DeepEqual(collect(t, cached, 0, 1000), want[:600]) || len(m.Data) > len(s.Data)/2 {
 		t.Errorf("the messages differ, or %d bytes take %d", len(s.Data), len(m.Data))
 	}
+	var extracted []queentype.StoredMessage
+	err = s.Extract(want[3].Offset, want[500].Offset, func(int64, []byte) bool { return true }, func(single *Segment) bool {
+		extracted = append(extracted, collect(t, single, 0, 9)...)
+		return true
+	})
+	if err != nil || !reflect.DeepEqual(extracted, want[3:501]) {
+		t.Errorf("the extracted messages differ: %v", err)
+	}
 
 	h := s.Header() // compaction leaves one batch
 	h.Entries = h.Entries[7:8]

@@ -158,6 +158,7 @@ func (w *write) succeed(requested time.Time) {
 		op.limited = w.result.Limited
 		if len(grants) > 0 {
 			op.granted = w.offer.collect(grants, w.result.Expiries[i])
+			w.offer.advanceKeys(grants, requested)
 			op.origin, op.requested = attemptOf(w.id, &w.call, i), requested
 		}
 	}

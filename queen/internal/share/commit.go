@@ -179,6 +179,7 @@ func (svc *Service) propose(ctx context.Context, p *partition, state *snapshot, 
 	offer := &proposal{reader: svc.cfg.Reader, db: svc.db, log: log, cache: &p.readAhead, state: state, demands: svc.demands(wanting, state)}
 	if state.KeyOrder {
 		offer.keys, offer.Offsets, offer.Keys = map[int64]bool{}, []int64{}, []int64{}
+		offer.cacheLimit = p.readAhead.limit(&svc.readAheadBytes)
 	}
 	if p.kind == store.GroupUnordered {
 		options := log.Queue.Describe().Options
@@ -242,16 +243,5 @@ func (svc *Service) demands(wanting []*operation, state *snapshot) (demands []de
 
 func (svc *Service) trimReadAhead(p *partition) {
 	_, s := p.view()
-	lowest := s.Next
-	if len(s.Available) > 0 {
-		lowest = s.Available[0][0]
-	}
-	for _, r := range s.Retries {
-		lowest = min(lowest, r[0])
-	}
-	// Most records wait only briefly for their keys, so keep their segments while there is memory to spare.
-	if s.KeyOrder && s.Waiting > 0 && svc.readAheadBytes.Load() < readAheadTotalMax/2 {
-		lowest = s.Start
-	}
-	p.readAhead.trim(lowest, &svc.readAheadBytes)
+	p.readAhead.trim(&s, &svc.readAheadBytes)
 }

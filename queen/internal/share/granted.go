@@ -1,10 +1,13 @@
 package share
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"queenmq/queen/internal/message"
+	"queenmq/queen/internal/record"
+	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -39,10 +42,29 @@ func (p *proposal) collect(grants []store.ShareGrant, expiries []int) (out grant
 				m := p.messages[next]
 				m.DeliveryCount, m.ExpiredLeases = g.Deliveries, expiries[i]
 				out.messages, out.bytes = append(out.messages, m), out.bytes+message.Size(&m)
-			} else {
-				out.batches, out.bytes = append(out.batches, p.batches[next]), out.bytes+len(p.batches[next])
+			} else if batch := p.batchFor(next, grants); batch != nil {
+				out.batches, out.bytes = append(out.batches, batch), out.bytes+len(batch)
 			}
 		}
 	}
 	return out
+}
+
+// batchFor returns the proposed batch with the index i as it is sent to the holder of grants. With order by key, a grant
+// may have only a few records of each batch, so the others are removed. Any other group gets whole batches, as in Kafka.
+func (p *proposal) batchFor(i int, grants []store.ShareGrant) []byte {
+	if p.keys == nil {
+		return p.batches[i]
+	}
+	trimmed, err := record.Trim(p.batches[i], segment.StoredRecordsMax, func(offset int64) bool {
+		if i > 0 && offset <= p.BatchEnds[i-1] {
+			return false // the record was proposed from the cache by key, as a batch of its own
+		}
+		n, _ := slices.BinarySearchFunc(grants, offset, func(g store.ShareGrant, offset int64) int { return cmp.Compare(g.Last, offset) })
+		return n < len(grants) && grants[n].First <= offset
+	})
+	if err != nil {
+		return p.batches[i] // a record after the proposed ones is damaged, which the client will report
+	}
+	return trimmed
 }

@@ -2,6 +2,8 @@ package share
 
 import (
 	"cmp"
+	"context"
+	"slices"
 	"time"
 
 	"github.com/zeebo/xxh3"
@@ -13,7 +15,7 @@ import (
 )
 
 // If a group keeps order by key, a proposal includes a hash of each record's key, and SQL decides which records must
-// wait for an earlier one with the same key. The broker remembers no keys between proposals.
+// wait for an earlier one with the same key. The broker remembers keys only to choose the records that it caches.
 // store/schema/functions/locks/README.md has the rules.
 
 const (
@@ -77,12 +79,59 @@ func (p *proposal) addKeyedBatch(seg *segment.Segment, last int64) (whole bool, 
 		}
 		return whole
 	})
-	// The bytes are deducted only now, so that the byte limit cannot end the proposal within the batch. A response
-	// contains the whole batch anyway.
+	// The bytes are deducted only now, so that the byte limit cannot end the proposal within the batch. The whole batch
+	// counts, because SQL has yet to decide which of its records the response will contain.
 	if len(p.demands) > 0 {
 		p.supply(0, size)
 	}
 	return whole, err
+}
+
+// passedSegment is proposal.segment for an offset that the group has passed. It prefers the record's copy in the cache
+// by key. If there is none, it fills that cache from the record's segment and from those that were read with it.
+func (p *proposal) passedSegment(ctx context.Context, last int64) (*segment.Segment, error) {
+	cache := &p.cache.byKey
+	if record := cache.records[p.next]; record != nil {
+		return record, nil
+	}
+	offered := p.read
+	first, err := p.logSegment(ctx, last, passedReadMax)
+	if first == nil || p.next < p.filledTo {
+		return first, err
+	}
+	if p.ready == nil {
+		p.ready = p.state.readyOffsets()
+	}
+	for seg, now := first, time.Now(); seg == first || seg != nil && offered < p.read; seg = p.cache.at(p.filledTo) {
+		_ = cache.fill(seg, p.state.Next, p.ready, now) // a damaged batch is reported when one of its records is proposed
+		cache.trim(p.state.Start, p.cacheLimit, now)
+		offered, p.filledTo = offered+seg.Size(), seg.End+1
+	}
+	return cmp.Or(cache.records[p.next], first), nil
+}
+
+// readyOffsets returns the ascending offsets of the due retries and of the available ranges that have one record. A
+// record that has waited for its key is one or the other.
+func (s *snapshot) readyOffsets() (offsets []int64) {
+	for _, r := range s.Available {
+		if r[0] == r[1] {
+			offsets = append(offsets, r[0])
+		}
+	}
+	for _, r := range s.Retries {
+		offsets = append(offsets, r[0])
+	}
+	slices.Sort(offsets)
+	return offsets
+}
+
+// advanceKeys tells the cache by key which records were granted.
+func (p *proposal) advanceKeys(grants []store.ShareGrant, now time.Time) {
+	for _, g := range grants {
+		for i, _ := slices.BinarySearch(p.Offsets, g.First); i < len(p.Offsets) && p.Offsets[i] <= g.Last; i++ {
+			p.cache.byKey.advance(p.Keys[i], p.Offsets[i], now)
+		}
+	}
 }
 
 // extendHole extends a hole at the end of the proposal up to the next record in the cached segment, but not beyond the

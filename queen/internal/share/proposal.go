@@ -26,6 +26,7 @@ const (
 	readBytesMin     = 64 << 10
 	readBytesMax     = 4 << 20
 	recordBytesGuess = 1 << 10
+	passedReadMax    = 256 << 10 // for a record that has waited for its key; the next such record may be far away
 )
 
 // demand is the number of records and bytes that a request still needs.
@@ -63,6 +64,11 @@ type proposal struct {
 
 	keys    map[int64]bool // the key hashes proposed so far; nil unless the group keeps order by key
 	repeats int            // see addKey
+
+	// These fields are for passedSegment.
+	cacheLimit int64   // see readAhead.limit
+	ready      []int64 // the result of state.readyOffsets, once it is needed
+	filledTo   int64   // the segments below this offset have been offered to cache.byKey
 }
 
 func (p *proposal) full() bool {
@@ -140,6 +146,14 @@ func (p *proposal) addRange(ctx context.Context, first, last int64) error {
 
 // segment returns the segment at p.next, or nil if there is none or enough has been read.
 func (p *proposal) segment(ctx context.Context, last int64) (*segment.Segment, error) {
+	if p.keys != nil && p.next < p.state.Next {
+		return p.passedSegment(ctx, last)
+	}
+	return p.logSegment(ctx, last, readBytesMax)
+}
+
+// logSegment is segment without the cache by key. It reads about bytesMax at most.
+func (p *proposal) logSegment(ctx context.Context, last int64, bytesMax int) (*segment.Segment, error) {
 	if seg := p.cache.at(p.next); seg != nil || p.read >= proposalBytesMax {
 		return seg, nil
 	}
@@ -147,7 +161,7 @@ func (p *proposal) segment(ctx context.Context, last int64) (*segment.Segment, e
 	for _, d := range p.demands {
 		size += min(d.bytes, int(min(int64(d.records), last-p.next+1))*recordBytesGuess)
 	}
-	reads := []reader.SegmentRead{{Partition: p.log, Offset: p.next, MaxBytes: min(max(size, p.read, readBytesMin), readBytesMax)}}
+	reads := []reader.SegmentRead{{Partition: p.log, Offset: p.next, MaxBytes: min(max(size, p.read, readBytesMin), bytesMax)}}
 	p.reader.Segments(ctx, reads, reads[0].MaxBytes, p.cache.committed)
 	if err := reads[0].Err; err != nil {
 		return nil, err

@@ -4,14 +4,16 @@ import (
 	"slices"
 	"sort"
 	"sync/atomic"
+	"time"
 
 	"queenmq/queen/internal/segment"
 )
 
-// Limits of the segments that are kept between commits.
 const (
-	readAheadPartitionMax = 8 << 20
-	readAheadTotalMax     = 64 << 20
+	// readAheadTotalMax limits the memory that all partitions keep between commits.
+	readAheadTotalMax = 64 << 20
+	// passedBytesMax limits the segments that a partition keeps only for redeliveries and for records that wait for their keys.
+	passedBytesMax = 8 << 20
 )
 
 // readAhead keeps segments that are not fully acquired yet. A segment often holds the records
@@ -20,7 +22,8 @@ type readAhead struct {
 	epoch     int32
 	committed bool
 	spans     []span // ascending, without overlap
-	charged   int64  // the bytes that this cache has added to Service.readAheadBytes
+	byKey     keyCache
+	charged   int64 // the bytes that this cache has added to Service.readAheadBytes
 }
 
 // span is a cached segment. It holds every deliverable record between the offset from and seg.End.
@@ -29,10 +32,12 @@ type span struct {
 	seg  *segment.Segment
 }
 
+func (s span) size() int64 { return int64(s.seg.Size()) }
+
 // use sets the database epoch and the isolation level of the next reads. It empties the cache if either has changed.
 func (r *readAhead) use(epoch int32, committed bool) {
 	if r.epoch != epoch || r.committed != committed {
-		r.epoch, r.committed, r.spans = epoch, committed, nil
+		*r = readAhead{epoch: epoch, committed: committed, charged: r.charged}
 	}
 }
 
@@ -62,18 +67,53 @@ func (r *readAhead) add(from int64, segs []*segment.Segment) {
 	r.spans = slices.Replace(r.spans, first, rest, spans...)
 }
 
-// trim drops the segments that end below offset, and updates total. It empties the cache if the partition's or the
-// broker's memory limit is exceeded.
-func (r *readAhead) trim(offset int64, total *atomic.Int64) {
-	r.spans = slices.Delete(r.spans, 0, r.search(offset))
+// limit returns the memory that the cache may use: half of what the other caches leave free. Busy partitions therefore
+// converge on equal shares, and leave one share free for the next partition.
+func (r *readAhead) limit(total *atomic.Int64) int64 {
+	return max(readAheadTotalMax-total.Load()+r.charged, 0) / 2
+}
+
+// trim drops the records that a group in the state s no longer needs, enforces the memory limit, and updates total.
+// Memory goes first to the segments with new records, then to byKey, and then to the newest of the other segments.
+func (r *readAhead) trim(s *snapshot, total *atomic.Int64) {
+	r.spans = slices.Delete(r.spans, 0, r.search(s.lowestNeeded()))
+	limit, first := r.limit(total), r.search(s.Next)
 	var size int64
-	for _, s := range r.spans {
-		size += int64(s.seg.Size())
+	for i := first; i < len(r.spans); i++ {
+		if size+r.spans[i].size() > limit {
+			r.spans = slices.Delete(r.spans, i, len(r.spans))
+			break
+		}
+		size += r.spans[i].size()
 	}
+	if s.Waiting == 0 && len(s.Available) == 0 {
+		r.byKey = keyCache{}
+	}
+	r.byKey.trim(s.Start, limit-size, time.Now())
+	size += r.byKey.size
+	for limit = min(limit, size+passedBytesMax); first > 0 && size+r.spans[first-1].size() <= limit; first-- {
+		size += r.spans[first-1].size()
+	}
+	r.spans = slices.Delete(r.spans, 0, first)
 	sum := total.Add(size - r.charged)
-	if sum > readAheadTotalMax || size > readAheadPartitionMax {
+	if sum > readAheadTotalMax { // other partitions have grown at the same time
 		total.Add(-size)
-		r.spans, size = nil, 0
+		r.spans, r.byKey, size = nil, keyCache{}, 0
 	}
 	r.charged = size
+}
+
+// lowestNeeded returns the lowest offset that the next proposals are likely to read.
+func (s *snapshot) lowestNeeded() int64 {
+	if s.KeyOrder && s.Waiting > 0 {
+		return s.Start // most records wait only briefly for their keys
+	}
+	lowest := s.Next
+	if len(s.Available) > 0 {
+		lowest = s.Available[0][0]
+	}
+	for _, r := range s.Retries {
+		lowest = min(lowest, r[0])
+	}
+	return lowest
 }

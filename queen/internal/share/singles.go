@@ -20,7 +20,7 @@ type singles struct {
 // visits only the message at that offset.
 func (s *singles) messages(seg *segment.Segment, from int64, visit func(queentype.StoredMessage) bool) error {
 	i, single := slices.BinarySearch(s.offsets, from)
-	if !single {
+	if !single || seg.Batches[0].Entry.Span == 1 {
 		return seg.Messages(from, math.MaxInt, visit)
 	}
 	if batch := &seg.Batches[0]; batch != s.batch {
