@@ -5,6 +5,7 @@
 CREATE FUNCTION job_blocker(p_partition bigint, p_group text, p_offset bigint, p_key bigint) RETURNS bigint
 LANGUAGE plpgsql STABLE SECURITY INVOKER
 SET search_path FROM CURRENT
+SET enable_sort = off
 AS $$
 DECLARE
     s share_progress;

@@ -1,6 +1,7 @@
 -- key_first returns the lowest record of a key in share_retries, if any. blocked is true if the record waits only for its key.
 --
--- The function sets no search_path, so that PostgreSQL inlines it into the calling statement.
+-- The function sets no search_path, so that PostgreSQL inlines it into the calling statement. The calling function must set
+-- enable_sort to off. A plan that is made before the table has statistics may otherwise read and sort all rows of the group.
 --
 -- Locks: none. Index: share_retries_key.
 CREATE FUNCTION key_first(s share_progress, p_key bigint) RETURNS TABLE (row_id tid, record_offset bigint, blocked boolean)

@@ -5,6 +5,7 @@
 CREATE FUNCTION keys_blocked(s share_progress, p_offsets bigint[], p_keys bigint[]) RETURNS bigint[]
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
+SET enable_sort = off
 AS $$
 DECLARE
     v_canceled CONSTANT bigint[] := CASE WHEN s.skipped_for = s.reset_id THEN s.skipped END;

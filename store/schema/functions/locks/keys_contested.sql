@@ -5,6 +5,7 @@
 CREATE FUNCTION keys_contested(s share_progress) RETURNS bigint[]
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
+SET enable_sort = off
 AS $$
 BEGIN
     RETURN ARRAY(

@@ -8,7 +8,6 @@ LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 DECLARE
-    v_now  CONSTANT timestamptz := clock_timestamp();
     v_keys bigint[];
 BEGIN
     WITH deleted AS (
@@ -16,9 +15,7 @@ BEGIN
     )
     SELECT s.retries - count(*), array_agg(d.key) FILTER (WHERE d.key IS NOT NULL) INTO s.retries, v_keys FROM deleted d;
     IF v_keys IS NOT NULL THEN
-        UPDATE share_retries r SET due_at = v_now WHERE r.ctid = ANY (ARRAY(
-            SELECT f.row_id FROM (SELECT unnest(v_keys) EXCEPT SELECT unnest(s.awaited_keys)) u(key), key_first(s, u.key) f WHERE f.blocked));
-        s.retry_at := LEAST(s.retry_at, v_now);
+        s := keys_wake(s, ARRAY(SELECT unnest(v_keys) EXCEPT SELECT unnest(s.awaited_keys)), p_available => 0);
     END IF;
     RETURN share_retries_save(s);
 END
