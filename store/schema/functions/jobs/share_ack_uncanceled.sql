@@ -18,6 +18,6 @@ BEGIN
      -- A range cannot end at the highest bigint. No member holds next_offset, so such an ack is still refused.
      CROSS JOIN LATERAL int8range(LEAST((a.ack -> 0)::bigint, s.next_offset), LEAST((a.ack -> 1)::bigint, s.next_offset), '[]') r(named)
      CROSS JOIN LATERAL unnest(int8multirange(r.named) - v_canceled) p(part);
-    RETURN CASE WHEN p_acks IS NOT NULL THEN share_ack(s, p_member, p_acks, p_lock_ms, NULL, NULL) END;
+    RETURN CASE WHEN p_acks IS NOT NULL THEN share_ack(s, p_member, p_acks, p_lock_ms, NULL) END;
 END
 $$;

@@ -4,7 +4,7 @@
 --   2    released
 --   3    rejected
 --   4    renewed for p_lock_ms
---   5    failed: counted, then released after p_retry_ms or rejected beyond p_retry_limit
+--   5    failed: counted, then released, or rejected beyond p_retry_limit
 --   6    rejected, with a dead letter even if they are disabled
 --   7    postponed: released, and the delivery does not count
 -- It returns the number of records finished, or null unless the member holds a live lock on
@@ -12,7 +12,7 @@
 --
 -- Locks: the caller holds that of share_lock. Index: share_ranges_pkey.
 CREATE FUNCTION share_ack(
-    s share_progress, p_member text, p_acks jsonb, p_lock_ms bigint, p_retry_limit integer, p_retry_ms bigint
+    s share_progress, p_member text, p_acks jsonb, p_lock_ms bigint, p_retry_limit integer
 ) RETURNS bigint
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -78,7 +78,7 @@ BEGIN
                 v_part.reason := CASE v_type WHEN 2 THEN NULL WHEN 3 THEN 'rejected by the consumer' ELSE p_acks -> i ->> 3 END;
             ELSE
                 v_part.state := 'available';
-                v_part.due_at := CASE WHEN v_type = 5 AND p_retry_ms > 0 THEN v_now + p_retry_ms * interval '1 millisecond' ELSE '-infinity' END;
+                v_part.due_at := '-infinity';
             END IF;
             v_new := array_append(v_new, v_part);
         END LOOP;

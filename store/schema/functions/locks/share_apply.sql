@@ -76,7 +76,7 @@ BEGIN
         s.acked_at := CASE WHEN v_finished IS NULL THEN s.acked_at ELSE clock_timestamp() END;
     END IF;
     FOR i IN 0 .. COALESCE(jsonb_array_length(p_acks), 0) - 1 LOOP
-        v_n := share_ack(s, p_acks -> i ->> 'member', p_acks -> i -> 'ranges', (p_acks -> i -> 'lockMs')::bigint, NULL, NULL);
+        v_n := share_ack(s, p_acks -> i ->> 'member', p_acks -> i -> 'ranges', (p_acks -> i -> 'lockMs')::bigint, NULL);
         v_n := COALESCE(v_n, share_ack_uncanceled(s, p_acks -> i ->> 'member', p_acks -> i -> 'ranges', (p_acks -> i -> 'lockMs')::bigint));
         v_acked := array_append(v_acked, v_n IS NOT NULL);
         IF v_n IS NOT NULL THEN

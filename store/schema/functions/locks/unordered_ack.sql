@@ -65,7 +65,7 @@ BEGIN
                              WHERE (u.o = ANY (v_canceled)) IS NOT TRUE
                              ORDER BY u.o, u.outcome <> c_dead, u.outcome) d) n
              GROUP BY n.outcome, n.reason, n.alone, n.run) g;
-    IF share_ack(s, p_lease::text, COALESCE(v_acks, '[]'), NULL, v_queue.retry_limit, 0) IS NULL THEN
+    IF share_ack(s, p_lease::text, COALESCE(v_acks, '[]'), NULL, v_queue.retry_limit) IS NULL THEN
         RETURN jsonb_build_object('status', c_lost, 'canceled', v_canceled);
     END IF;
     IF v_canceled IS NOT NULL THEN
