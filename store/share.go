@@ -95,7 +95,8 @@ type ShareWant struct {
 	Records int       `json:"records"`
 	Exact   bool      `json:"exact"` // Records and LocksMax are not rounded up to the end of a batch
 	Bytes   int       `json:"bytes"`
-	// First says that the response is still empty, so it may take an oversized batch or a last attempt.
+	// First says that the response is still empty, so it may take an oversized batch or a last attempt. A call
+	// that has only wants, and none with First, skips a partition that another call has locked.
 	First         bool  `json:"first"`
 	LockMs        int64 `json:"lockMs"`
 	LocksMax      int   `json:"locksMax"`      // unfinished records at which no new ones are granted

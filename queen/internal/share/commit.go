@@ -35,6 +35,7 @@ type operation struct {
 	ackErr        error // the error of ack or leaseAck
 	leaseAcked    store.Acked
 	err           error     // the error of the acquisition
+	busy          bool      // the operation was skipped, because the partition had a commit in flight
 	proposed      bool      // records were read for want
 	blockedByKeys bool      // all records so far wait for their keys, and time ran out before the rest were tried
 	limited       bool      // the group has reached the queue's lease limit
@@ -103,9 +104,24 @@ func (op *operation) shouldRetry(ctx context.Context, p *partition) bool {
 }
 
 // run commits op with the partition's other waiting operations. It returns when that is done, even
-// if ctx is canceled.
+// if ctx is canceled. An extra operation is skipped if the partition has a commit in flight, which may wait for a lock.
 func (svc *Service) run(ctx context.Context, p *partition, op *operation) {
-	p.commits.Do(context.WithoutCancel(ctx), op)
+	ctx = context.WithoutCancel(ctx)
+	if !op.isExtra() {
+		p.commits.Do(ctx, op)
+		return
+	}
+	op.busy = !p.commits.TryLock()
+	if !op.busy {
+		defer p.commits.Unlock()
+		svc.commit(ctx, p, []*operation{op})
+	}
+}
+
+// isExtra reports whether op only adds records to a response that has some already. It must not wait for a lock, because
+// the locks on those records are running out.
+func (op *operation) isExtra() bool {
+	return op.want != nil && !op.want.First && op.ack == nil && op.fastAck == nil
 }
 
 // commit serves a partition's waiting operations. It makes no SQL call if there is nothing to write.

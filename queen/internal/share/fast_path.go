@@ -93,7 +93,7 @@ func (svc *Service) applyFast(ctx context.Context, key groupKey, writes []*write
 	log, _ := writes[0].p.view()
 	// The call waits for another broker's lock only if the queue has a single partition. Waiting then delays no request
 	// that could have been served.
-	err := callFast(ctx, svc.db, key, log.Queue.Desc.Load().Partitions == 1 && onePartition(writes), writes)
+	err := callFast(ctx, svc.db, key, log.Queue.Desc.Load().Partitions == 1 && mayWait(writes), writes)
 	if slices.ContainsFunc(writes, func(w *write) bool { return w.applied }) {
 		svc.metrics.commits.Inc()
 	}
@@ -108,8 +108,11 @@ func (svc *Service) applyFast(ctx context.Context, key groupKey, writes []*write
 	}
 }
 
-func onePartition(writes []*write) bool {
-	return !slices.ContainsFunc(writes, func(w *write) bool { return w.p != writes[0].p })
+// mayWait reports whether all writes are for one partition, and none of them has an extra operation.
+func mayWait(writes []*write) bool {
+	return !slices.ContainsFunc(writes, func(w *write) bool {
+		return w.p != writes[0].p || slices.ContainsFunc(w.ops, (*operation).isExtra)
+	})
 }
 
 // triesFastPath reports whether the fast path will probably serve the partition, judging from memory.

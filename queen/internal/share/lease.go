@@ -205,6 +205,9 @@ func (l *leasing) needsFreshState(ctx context.Context, op *operation) bool {
 	case op.limited:
 		// PostgreSQL itself has refused the lease.
 		return false
+	case op.busy:
+		// The partition is left for a later request.
+		return false
 	case op.blockedByKeys:
 		// The request has used up its time in this partition.
 		return false
@@ -242,8 +245,8 @@ func (l *leasing) stateAfter(p *partition, op *operation, s *snapshot) (state Pa
 	switch {
 	case op.limited:
 		return Limited, 0
-	case op.err != nil:
-		// A failed attempt shows nothing about the partition.
+	case op.err != nil, op.busy:
+		// A failed or skipped attempt shows nothing about the partition.
 		return MayHaveMore, 0
 	case !s.requested.After(l.began):
 		// A state from before the request may lack messages that the client knows to be committed.

@@ -6,6 +6,8 @@
 -- Nothing is granted if the group was reset, or its order or the database epoch has changed, since the broker
 -- read the state, or if the group is paused. A retry changes nothing, and returns the grants that are still locked.
 --
+-- A call that only adds records to responses which have some already does not wait for a locked partition, and grants nothing there.
+--
 -- Locks: the call's advisory lock; the subscription (shared) if the state is new; that of
 -- share_lock; then replayed dead letters, that of leases_left, and rows of leases. Indexes: the primary keys.
 CREATE FUNCTION share_apply(
@@ -35,6 +37,13 @@ DECLARE
     k          record;
     g          record;
 BEGIN
+    IF v_result IS NULL AND NOT p_wants @> '[{"first": true}]' AND p_acks IS NULL AND p_closed = '{}' AND p_done_leases = '{}' THEN
+        v_result := share_busy(p_partition, p_group);
+        IF v_result IS NOT NULL THEN
+            PERFORM call_end(p_call, v_result);
+            RETURN v_result;
+        END IF;
+    END IF;
     s := share_lock(p_partition, p_group);
     IF v_result IS NOT NULL THEN
         RETURN v_result || jsonb_build_object('grants', ARRAY(
