@@ -20,9 +20,6 @@ BEGIN
     IF NOT FOUND THEN
         INSERT INTO leases (id, group_name, partitions, lease_ms, until) VALUES (p_lease, '', '{}', 0, clock_timestamp());
         RETURN;
-    ELSIF v_lease.counted_to IS NULL THEN
-        RETURN QUERY SELECT * FROM lease_release_held(p_lease);
-        RETURN;
     END IF;
     FOR i IN 1 .. cardinality(v_lease.partitions) LOOP
         v_part := v_lease.partitions[i];
