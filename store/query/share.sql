@@ -1,9 +1,10 @@
 -- Record locks: Kafka share groups and unordered groups.
 
 -- name: share_state
--- The call of share_state, whether the group is paused, and whether it keeps order by key. Indexes: the primary keys.
-SELECT share_state(u.id, $1), b.paused_at IS NOT NULL, b.key_order IS TRUE
+-- The call of share_state_at, whether the group is paused, and whether it keeps order by key. Indexes: the primary keys.
+SELECT s.state, b.paused_at IS NOT NULL, b.key_order IS TRUE
   FROM unnest($2::bigint[]) WITH ORDINALITY u(id, i)
+ CROSS JOIN LATERAL share_state_at(u.id, $1, statement_timestamp()) s
   LEFT JOIN LATERAL (SELECT x.paused_at, x.key_order FROM subscriptions x
                       WHERE x.queue_id = (SELECT p.queue_id FROM log_partitions p WHERE p.id = u.id) AND x.group_name = $1 LIMIT 1) b ON true
  ORDER BY u.i
